@@ -4,10 +4,20 @@
 import { readReading, writeReading } from "./detail";
 import type { Lessons, Place } from "./lessons";
 import type { Session } from "./session";
-import { decode, encode, isWhole, type Link, readNamed, seal, type View } from "./share";
+import {
+  decode,
+  encode,
+  isWhole,
+  type Link,
+  readNamed,
+  readView,
+  seal,
+  type View,
+} from "./share";
 import { entryOf, textOf } from "./shelf";
 import { framed, STAGE } from "./stage";
 import type { Entry, Store, Tab } from "./store";
+import { saveUnwritten, takeUnwritten } from "./unwritten";
 
 const QUIET_MS = 200;
 /**
@@ -38,6 +48,8 @@ export class Address {
   private links = new Map<string, string>();
   private timer: ReturnType<typeof setTimeout> | undefined;
   private written = "";
+  /** The text that this page has put into the address, and the last fragment of the one before. */
+  private held: { text: string; before: string } | undefined;
   private writtenAt = -Infinity;
   /** The state that the address was last written for: a redraw of the same delays no write. */
   private lastState: unknown[] = [];
@@ -68,6 +80,7 @@ export class Address {
   /** Opens the address to which a person went; the browser has its entry already. */
   private onHashChange(): void {
     this.written = location.hash;
+    this.held = undefined;
     this.pushNext = false;
     clearTimeout(this.timer);
     document.body.dataset.address = "behind";
@@ -78,13 +91,14 @@ export class Address {
   async open(): Promise<void> {
     const visit = ++this.visits;
     const asked = location.hash;
+    const unwritten = takeUnwritten(asked);
     if (asked.startsWith("#t=")) return await this.openTrace(asked);
     this.store.run = this.session.run;
     const lesson = this.lesson(asked);
-    if (lesson) return await this.session.begin(lesson.page.run);
+    if (lesson && !unwritten) return await this.session.begin(lesson.page.run);
     if (asked.length > 1) {
       try {
-        const link = await this.read(asked);
+        const link = unwritten ?? (await this.read(asked));
         if (visit !== this.visits) return;
         const [tab = "", reading = ""] = (link.view ?? "").split("-");
         this.store.set({ staged: framed || tab === STAGE });
@@ -170,6 +184,19 @@ export class Address {
   leave(): void {
     this.visits++;
     this.writing = this.write().finally(() => (this.pushNext = true));
+  }
+
+  /** Keeps the text for the page after a reload, which may come before the address has it. */
+  save(): void {
+    if (!this.held || this.store.run !== this.session.run) return;
+    const { text, position, pending, branches, branch } = this.session.run.state;
+    // A reload asks for the address at which it began, even if a write has come in between.
+    const outdated = text === this.held.text ? this.held.before : this.written;
+    if (!outdated) return;
+    // While a run is pending, the position is that of the run before.
+    const at = (pending ? (branches[branch]?.position ?? position) : position) - 1;
+    const choices = readView(this.choices(this.store.state.staged ? STAGE : undefined));
+    saveUnwritten(outdated, { text, at, ...choices });
   }
 
   /** Warns if the run differs from the one that the link was made from, by a change of the core. */
@@ -280,6 +307,7 @@ export class Address {
         const whole = seal(link + view);
         const { state } = this.store;
         if (whole !== state.link || short !== state.short) this.store.set({ link: whole, short });
+        if (text !== this.held?.text) this.held = { text, before: this.held ? this.written : "" };
         // The stage survives a reload; who gets the link sees the whole page.
         this.putFragment(staged ? seal(link + this.view(position, STAGE)) : (lesson ?? whole));
         if (lastState === this.lastState) document.body.dataset.address = "current";

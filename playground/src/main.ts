@@ -412,7 +412,10 @@ async function start(): Promise<void> {
   const theme = savedTheme();
   applyTheme(theme);
   store.onFrame(draw);
-  addEventListener("pagehide", () => session.save());
+  addEventListener("pagehide", () => {
+    session.save(); // first: it takes in what is being typed
+    address.save();
+  });
   listenStage(app);
   document.querySelector(".skip")!.addEventListener("click", (e) => {
     e.preventDefault(); // the address holds the run

@@ -63,7 +63,12 @@ export function readNamed(fragment: string): { id: string; view: View } | undefi
   if (!id) return undefined;
   if (!new RegExp(`^${VIEW}$`).test(fields))
     throw new Error(`what stands behind ${id} cannot be read`);
-  return { id, view: viewOf(new Map(fields.split("&").map(splitOnce))) };
+  return { id, view: readView(fields) };
+}
+
+/** What fields like `&at=12&case=1` say. */
+export function readView(fields: string): View {
+  return viewOf(new Map(fields.split("&").map(splitOnce)));
 }
 
 /** Puts the checksum behind a fragment, which begins with `#`. */

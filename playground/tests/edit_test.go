@@ -84,6 +84,25 @@ func TestADeedAnswersAndIsUndoneAndOutlivesAReload(t *testing.T) {
 	p.shows(".happening", "restarts")
 }
 
+func TestARedoOutlivesAReloadThatComesAtOnce(t *testing.T) {
+	p := open(t, desk, "")
+	p.goTo(2)
+	p.press("#panel", "Crash")
+	p.settle()
+	hash, position := p.text("#trace-hash"), p.position()
+	p.chord("z")
+	p.settle()
+	p.shows(".branch[aria-pressed=true]", "original")
+
+	// However slow the machine is, the reload comes before the address has changed.
+	p.do(`history.replaceState = () => {}`)
+	p.chord("y")
+	p.reload()
+	p.shows(".branch[aria-pressed=true]", "+ crash")
+	require.Equal(t, hash, p.text("#trace-hash"))
+	require.Equal(t, position, p.position())
+}
+
 func TestWhatWasTypedIsThereWhereverOneWentMeanwhile(t *testing.T) {
 	p := open(t, desk, "")
 	p.goTo(2)
