@@ -32,6 +32,7 @@ export function library(app: App): TemplateResult {
         aria-label="Find a scenario"
         .value=${sought}
         @input=${(e: Event) => app.store.set({ sought: (e.target as HTMLInputElement).value })}
+        @keydown=${(e: KeyboardEvent) => e.key === "Enter" && !e.isComposing && openBest(app)}
       />
       ${newButton(app)}
       <button
@@ -61,6 +62,12 @@ export function library(app: App): TemplateResult {
           : groups(all, (e) => e.document).map((shelved) => shelf(app, ...shelved))
       }
     </nav>`;
+}
+
+function openBest(app: App): void {
+  const { library: all, sought } = app.store.state;
+  const best = sought.trim() && find(all, sought).found[0];
+  if (best) app.openEntry(best);
 }
 
 function openGame(app: App): void {

@@ -79,7 +79,8 @@ function room(table: HTMLElement, columns: number, names: string[], beside: bool
   const small = beside || innerWidth <= PHONE;
   const longest = Math.max(...names.map((name) => printed(name).length));
   const first = Math.min(small ? 84 : 164, 16 + longest * (small ? 7 : 7.6));
-  table.style.minWidth = `${first + columns * (small ? 54 : 76)}px`;
+  // In a lesson all nodes are to be in sight.
+  table.style.minWidth = beside ? "" : `${first + columns * (small ? 54 : 76)}px`;
   table.querySelector("col")!.style.width = `${first}px`;
 }
 
@@ -106,9 +107,12 @@ function head(app: App, n: number): TemplateResult {
     <button
       aria-pressed=${chosen}
       title="Inspect ${name}"
-      @click=${() => {
+      @click=${(e: Event) => {
         app.run.set({ selection: { is: "node", node: n } });
-        app.show("inspect");
+        if (!app.lessons.calm) return app.show("inspect");
+        // A lesson has no panel, and the keyboard no other way to a node.
+        const { left, bottom } = (e.currentTarget as HTMLElement).getBoundingClientRect();
+        app.late?.openMenu(app, { is: "node", node: n }, left, bottom);
       }}
     >
       ${name}${how === "up" ? nothing : html`<small> ${how}</small>`}

@@ -86,3 +86,20 @@ func TestTheLibraryTakesTheFocusWhereItLiesOverThePage(t *testing.T) {
 	p.settle()
 	p.focuses("Library")
 }
+
+func TestTheKeyboardReachesTheNodesOfALesson(t *testing.T) {
+	p := open(t, desk, "#paxos.2")
+	p.calmly()
+	p.pressFocused("#tables thead button", "Oslo")
+	p.wait(`document.activeElement.closest(".menu")`)
+	p.press(".menu", "Crash")
+	p.wait(`document.querySelector(".lesson.met")`)
+}
+
+func TestEnterOpensTheBestMatchOfTheFinder(t *testing.T) {
+	p := open(t, desk, "")
+	p.do(`document.querySelector(".find input").focus()`)
+	p.keys("M-05")
+	p.enter()
+	p.shows(".entry[aria-current]", "M-05")
+}
