@@ -62,10 +62,12 @@ function now(app: App): TemplateResult | typeof nothing {
   let i = position - 1;
   // A lesson tells what happens, and its goal what is wrong with it.
   while (app.lessons.calm && i >= 0 && trace.kind(i) === Kind.Violation) i--;
+  const idle = app.run.state.source === "cluster" && trace.count === 0;
+  const hint = idle ? " Writes and elections will appear here." : "";
   return html`<p class="happening" aria-live=${playing ? "off" : "polite"}>
     ${
       i < 0
-        ? html`<span class="when">${time(0)}</span> Nothing has happened yet.`
+        ? html`<span class="when">${time(0)}</span> Nothing has happened yet.${hint}`
         : html`<span class="when">${time(trace.at(i))}</span> ${withFullStop(speech.sentence(i))}
           ${app.late?.whyButton(app, i)}`
     }
