@@ -16,6 +16,8 @@ const LAG_US = 3_000_000;
 /** When nothing has come for so long, what still waits is drawn. */
 const QUIET_MS = 1000;
 const TURN_MS = 150;
+/** How long the first picture waits for a node that neither answers nor refuses. */
+const JOIN_MS = 3000;
 /** How far one can look back, at least. The picture begins anew when it is twice as long. */
 const KEPT_MS = 150_000;
 /** After this time the past is dropped even if somebody looks at it. */
@@ -57,6 +59,9 @@ export class Cluster {
   private frames: string[] = [];
   private timer: ReturnType<typeof setTimeout> | undefined;
   private heard = 0;
+  /** The nodes whose first frame is still to come, and until when the frames of the others wait. */
+  private awaited = new Set<Member>();
+  private heldUntil = 0;
 
   constructor(
     private store: Store,
@@ -86,6 +91,8 @@ export class Cluster {
         this.members.map((m) => m.name),
         MOST,
       );
+      this.awaited = new Set(this.members);
+      this.heldUntil = performance.now() + JOIN_MS;
       for (const m of this.members) this.connect(m);
       this.turnSoon();
       this.store.changed();
@@ -99,7 +106,7 @@ export class Cluster {
     try {
       socket = new WebSocket(new URL(m.trace, wsBase()));
     } catch {
-      return;
+      return this.stopAwaiting(m);
     }
     socket.onopen = () => {
       [m.up, m.tries] = [true, 0];
@@ -108,6 +115,7 @@ export class Cluster {
     socket.onmessage = (e: MessageEvent) => typeof e.data === "string" && this.receive(m, e.data);
     socket.onclose = () => {
       m.up = false;
+      this.stopAwaiting(m);
       void this.feed.core.loseNode(m.name);
       this.turnSoon();
       this.store.changed();
@@ -118,11 +126,18 @@ export class Cluster {
   /** One frame: one or several lines of JSON, most of them events, some the state of the node. */
   private receive(m: Member, frame: string): void {
     this.frames.push(frame);
+    this.stopAwaiting(m);
     this.turnSoon();
     const said = frame.split("\n").findLast((line) => line.startsWith('{"status"'));
     if (!said || said === m.said) return;
     [m.said, m.status] = [said, statusOf(said) ?? m.status];
     this.store.changed();
+  }
+
+  /** The last node gets one turn more, for the rest of its past. */
+  private stopAwaiting(m: Member): void {
+    if (this.awaited.delete(m) && !this.awaited.size)
+      this.heldUntil = Math.min(this.heldUntil, performance.now() + TURN_MS);
   }
 
   private turnSoon(): void {
@@ -131,7 +146,9 @@ export class Cluster {
 
   /** Has what came drawn. When nothing more comes, what still waits is drawn, too. */
   private async turn(): Promise<void> {
-    const frames = this.frames.splice(0);
+    // Each node begins with its past, which is older than the lag. If that of one were drawn alone,
+    // its messages would arrive before they are sent, and stay on their way for ever.
+    const frames = performance.now() < this.heldUntil ? [] : this.frames.splice(0);
     if (frames.length) this.heard = performance.now();
     const quiet = performance.now() - this.heard > QUIET_MS;
     try {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/net/websocket"
@@ -58,6 +59,35 @@ func TestALiveClusterIsShownAndReconnectedTo(t *testing.T) {
 	p = openAt(t, desk, origin, linkOf(t, []byte(half)))
 	p.wait(textOf(".tabs") + `.includes("Cluster")`)
 	p.shows(".tabs [aria-selected=true]", "Inspect")
+}
+
+func TestThePastOfANodeThatAnswersLateIsDrawnInItsPlace(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.Handle("/", playground.New(site, playground.Options{}))
+	serve := func(node string, delay time.Duration, slots ...int) {
+		mux.Handle("/"+node, websocket.Handler(func(c *websocket.Conn) {
+			time.Sleep(delay)
+			var frame strings.Builder
+			for i, slot := range slots { // ten seconds a slot
+				fmt.Fprintf(&frame, `{"event":%d,"at":17000000%d0000000,"node":%q,"kind":"chosen",`+
+					`"slot":%d,"value":"red"}`+"\n", i, slot, node, slot)
+			}
+			_ = websocket.Message.Send(c, frame.String())
+			_ = websocket.Message.Receive(c, new([]byte)) // until the page leaves
+		}))
+	}
+	serve("n1", 0, 2, 3)
+	serve("n2", 700*time.Millisecond, 1)
+	mux.HandleFunc("/cluster.json", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"nodes":[{"name":"n1","trace":"n1"},{"name":"n2","trace":"n2"}]}`)
+	})
+	server := httptest.NewServer(mux)
+	t.Cleanup(server.Close)
+
+	p := openAt(t, desk, server.URL, "")
+	p.shows(".log", "slot 1")
+	p.shows(".log", "slot 3")
+	require.Regexp(t, `(?s)slot 3.*slot 2.*slot 1`, p.text(".log"), "the newest is first")
 }
 
 func TestFilesOpenByWhatTheyHold(t *testing.T) {
