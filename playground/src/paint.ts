@@ -90,6 +90,9 @@ function span(s: Sheet): [number, number] {
   return [timeAt(v, v.gutter) - 90, timeAt(v, v.gutter + extent(v)) + 30];
 }
 
+/** The room of a time beside the first lifeline, where time runs down. */
+const TIME_WIDTH = 49;
+
 function axis(c: Context, s: Sheet): void {
   const { view: v, inks, layout } = s;
   const [from, to] = span(s);
@@ -109,7 +112,7 @@ function axis(c: Context, s: Sheet): void {
     const covered = cut || start < free || (now > start - 6 && now < end + 6);
     const [x, y] = v.vertical ? [2, t - 4] : [t + 4, AXIS - 8];
     if (text !== last && !covered) {
-      c.fillText(text, x, y);
+      c.fillText(text, x, y, v.vertical ? TIME_WIDTH : undefined);
       free = end + 6;
     }
     last = text;
