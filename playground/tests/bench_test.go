@@ -127,6 +127,8 @@ func benchPlay(b *testing.B, f *figures, play time.Duration) {
 	time.Sleep(min(play/10, 30*time.Second)) // until all code has run that plays
 	first := memory()
 	time.Sleep(play)
+	// A page that has stopped playing would not grow either.
+	p.wait(fmt.Sprintf(`parseInt(%s) !== %d`, textOf(".count"), p.position()))
 	f.add(fmt.Sprintf("memory of the tab, before and after %v of play", play),
 		fmt.Sprintf("%d MB, %d MB", first>>20, memory()>>20), "no growth")
 }
