@@ -199,6 +199,9 @@ func (t *Peers) read(c *Conn, hello Hello) error {
 		t.count.messages.Add(uint64(count))
 		t.count.bytes.Add(uint64(len(buf)))
 		eachMessage(buf, deliver)
+		if t.cfg.OnFrame != nil {
+			t.cfg.OnFrame(hello.Purpose)
+		}
 	}
 }
 

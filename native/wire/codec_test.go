@@ -63,8 +63,8 @@ func FuzzAFrameIsExactOrRefused(f *testing.F) {
 	q := newQueue(100, 1000, &PeerStats{})
 	q.open(Urgent)
 	q.open(Bulk)
-	q.put(Bulk, []byte("one"))
-	q.put(Urgent, []byte("two"))
+	q.add(Bulk, []byte("one"))
+	q.add(Urgent, []byte("two"))
 	frame, _ := q.take(nil, 1000, ForAll)
 	f.Add(frame)
 	f.Add(frame[frameFixed:])
@@ -125,9 +125,9 @@ func TestQueueingAndFramingAllocateNothing(t *testing.T) {
 	var frame []byte
 	round := func() {
 		for range 64 {
-			q.put(Bulk, msg)
+			q.add(Bulk, msg)
 		}
-		q.put(Urgent, msg)
+		q.add(Urgent, msg)
 		frame, _ = q.take(frame, DefaultFrameBytes, ForAll)
 		if _, err := checkFrame(frame); err != nil {
 			t.Fatal(err)

@@ -63,6 +63,8 @@ func (e *ClosedError) Error() string {
 type Conn struct {
 	ws       *websocket.Conn
 	out      *coalescer    // of the end that dialed; else nil
+	in       *directReader // of the end that was dialed, or nil
+	limit    int           // of a message that is read
 	sender   sync.Mutex    // held while a message is written; pings may go between its fragments
 	activity atomic.Uint64 // rises with each part of a message that is read or written
 	ctx      context.Context
@@ -120,6 +122,8 @@ func dial(ctx context.Context, url string, opt DialOptions, protocols []string) 
 	}
 	c := newConn(ws, opt.ReadLimit)
 	c.out, c.certificate = d.out, d.certificate
+	// The library ends only the writes that it knows of.
+	context.AfterFunc(c.ctx, func() { _ = c.out.Close() })
 	return c, nil
 }
 
@@ -146,13 +150,18 @@ func Accept(w http.ResponseWriter, r *http.Request, opt AcceptOptions) (*Conn, e
 	for i, host := range opt.Origins {
 		origins[i] = literal(host)
 	}
-	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{
+	upgrade := &directUpgrade{ResponseWriter: w}
+	ws, err := websocket.Accept(upgrade, r, &websocket.AcceptOptions{
 		OriginPatterns: origins, Subprotocols: opt.Protocols,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("wire: accepting %s: %w", r.RemoteAddr, err)
 	}
 	c := newConn(ws, opt.ReadLimit)
+	if c.in = upgrade.reader; c.in != nil {
+		// The library ends only the reads that it knows of.
+		context.AfterFunc(c.ctx, func() { _ = c.in.Close() })
+	}
 	// Only what was verified says who is there: a listener may ask for certificates and not judge.
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
 		c.certificate = r.TLS.VerifiedChains[0][0]
@@ -182,11 +191,20 @@ func newConn(ws *websocket.Conn, limit int) *Conn {
 func (c *Conn) protocol() string { return c.ws.Subprotocol() }
 
 // setReadLimit bounds the messages that are read from now on.
-func (c *Conn) setReadLimit(bytes int) { c.ws.SetReadLimit(int64(bytes)) }
+func (c *Conn) setReadLimit(bytes int) {
+	c.limit = bytes
+	c.ws.SetReadLimit(int64(bytes))
+}
 
 // Read waits for a message and returns it in buf, or in a larger buffer in its place; hand the
 // result to the next Read. The error is a *ClosedError if the other end said why it closed.
 func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
+	if c.in != nil {
+		if msg, taken := c.in.take(buf[:0], c.limit); taken {
+			c.activity.Add(1)
+			return msg, false, nil
+		}
+	}
 	typ, r, err := c.ws.Reader(c.ctx)
 	if err != nil {
 		return buf[:0], false, closed(err)
@@ -224,6 +242,10 @@ func (c *Conn) Write(msg []byte, text bool) error {
 	defer c.sender.Unlock()
 	if len(msg) > fragmentBytes {
 		return closed(c.writeFragments(typ, msg))
+	}
+	if !text {
+		c.activity.Add(1)
+		return closed(c.out.writeDirect(msg))
 	}
 	c.out.hold()
 	err := c.ws.Write(c.ctx, typ, msg)

@@ -8,6 +8,7 @@ import (
 	"net"
 
 	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/internal/socket"
 )
 
 // dialer makes the network connection below one WebSocket connection, and knows afterwards what it
@@ -25,7 +26,7 @@ func (d *dialer) plain(ctx context.Context, network, addr string) (net.Conn, err
 		return nil, err
 	}
 	leaveQueued(c)
-	d.out = &coalescer{Conn: c}
+	d.out = &coalescer{Conn: socket.Wrap(c)}
 	return d.out, nil
 }
 

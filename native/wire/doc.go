@@ -82,4 +82,5 @@
 // This package is the only importer of nhooyr.io/websocket, and conn.go its only file that is: the
 // library is deprecated in favour of its successor at another path, and one file changes the day it
 // is replaced. Reading goes through its Reader into a reused buffer; its Read allocates each time.
+// Small binary messages, which most are, go past it on the same connection: direct.go says why.
 package wire

@@ -180,7 +180,7 @@ func (l *link) serve(c *Conn, hello Hello) error {
 	var readErr, pingErr error
 	beside.Go(func() { readErr = t.read(c, hello) })
 	beside.Go(func() { pingErr = t.ping(c, hello.Purpose, l.measured) })
-	writeErr := l.write(c, hello.Purpose)
+	writeErr := (&writer{peer: l.peer, conn: c, purpose: hello.Purpose}).run()
 	c.cancel()
 	beside.Wait()
 	// The other end's own reason explains more than the error of a write to a closed connection.
@@ -207,32 +207,4 @@ func (l *link) measured(rtt time.Duration) {
 	l.peer.mu.Lock()
 	defer l.peer.mu.Unlock()
 	l.peer.rtt = rtt
-}
-
-// write sends frames of all that waits in the lanes of this connection.
-func (l *link) write(c *Conn, purpose Purpose) error {
-	p := l.peer
-	if purpose.carries(Bulk) {
-		c.out.throughput = &p.throughput
-	}
-	var frame []byte
-	wakes := p.queue.wakes(purpose)
-	for {
-		select {
-		case <-c.ctx.Done():
-			return nil
-		case <-wakes[Urgent]:
-		case <-wakes[Bulk]:
-		}
-		for {
-			var count int
-			frame, count = p.queue.take(frame, p.peers.cfg.FrameBytes, purpose)
-			if count == 0 {
-				break
-			}
-			if err := p.send(c, frame, purpose); err != nil {
-				return fmt.Errorf("wire: sending: %w", err)
-			}
-		}
-	}
 }

@@ -20,6 +20,8 @@ type peer struct {
 	sending    atomic.Int64  // bytes of data that were taken from the queue and are being written
 	dataWanted chan struct{} // holds a token when the peer was found to take a connection for data
 
+	writer atomic.Pointer[writer] // of the connection for data, if there is one of its own
+
 	mu      sync.Mutex
 	urls    []string // the first is dialed now or next
 	up      bool
@@ -165,13 +167,4 @@ func (p *peer) lost(data bool, why error) (known bool) {
 		p.queue.close(Bulk)
 	}
 	return known
-}
-
-// send writes a frame, and counts what is on its way out.
-func (p *peer) send(c *Conn, frame []byte, purpose Purpose) error {
-	if purpose.carries(Bulk) {
-		p.sending.Store(int64(len(frame)))
-		defer p.sending.Store(0)
-	}
-	return c.Write(frame, false)
 }

@@ -68,6 +68,8 @@ type Config struct {
 	// Receive gets each message, and borrows it until it returns. Those of one connection come in
 	// order, and wait while it blocks; if it blocks for Timeout the connection may be given up.
 	Receive func(from uint8, life uint16, msg []byte)
+	// OnFrame, unless it is nil, is called after Receive got the messages that came together.
+	OnFrame func(connection Purpose)
 	// TLS is for dialing wss addresses. Judge sees the certificate of the other end.
 	TLS *tls.Config
 	// PlainToo dials peers at wss addresses without TLS if they speak none.
@@ -195,6 +197,31 @@ func (t *Peers) Disconnect(node uint8) {
 // message arrives: the errors are ErrNoPeer and ErrMessageSize only.
 func (t *Peers) Send(to uint8, lane Lane, msg []byte) error {
 	p := t.peers[to].Load()
+	err := t.add(p, to, lane, msg)
+	if err == nil {
+		p.queue.wake(lane)
+	}
+	return err
+}
+
+// Queue is Send in the lane Bulk, of a message that may wait for the next Flush.
+func (t *Peers) Queue(to uint8, msg []byte) error {
+	return t.add(t.peers[to].Load(), to, Bulk, msg)
+}
+
+// Flush sends what was queued for a node. It never blocks, but writes on the caller's goroutine
+// what the system takes at once.
+func (t *Peers) Flush(to uint8) {
+	p := t.peers[to].Load()
+	if p == nil {
+		return
+	}
+	if w := p.writer.Load(); w == nil || !w.try() {
+		p.queue.wake(Bulk)
+	}
+}
+
+func (t *Peers) add(p *peer, to uint8, lane Lane, msg []byte) error {
 	if p == nil {
 		return fmt.Errorf("%w: node %d", ErrNoPeer, to)
 	}
@@ -202,7 +229,7 @@ func (t *Peers) Send(to uint8, lane Lane, msg []byte) error {
 	if len(msg) == 0 || len(msg) > room {
 		return fmt.Errorf("%w: %d, from 1 to %d expected", ErrMessageSize, len(msg), room)
 	}
-	p.queue.put(lane, msg)
+	p.queue.add(lane, msg)
 	return nil
 }
 

@@ -17,7 +17,7 @@ const (
 // ring holds messages in a fixed number of bytes, each behind its length, oldest first.
 type ring struct {
 	buf        []byte
-	head, tail uint64 // bytes taken and put since the beginning
+	head, tail uint64 // bytes taken and put since it was empty
 }
 
 func (r *ring) free() int   { return len(r.buf) - int(r.tail-r.head) }
@@ -69,6 +69,9 @@ func (r *ring) take(dst []byte, limit int) (_ []byte, count int) {
 		r.head += uint64(n)
 		count++
 	}
+	if r.empty() {
+		r.head, r.tail = 0, 0 // memory that no backlog needs is never touched
+	}
 	return dst, count
 }
 
@@ -79,7 +82,7 @@ type laneQueue struct {
 	wake chan struct{} // holds one token while something may wait
 }
 
-// queue is what waits for one peer. Any goroutine may put; one goroutine takes from each lane.
+// queue is what waits for one peer. Any goroutine may add; one at a time takes from a lane.
 type queue struct {
 	mu    sync.Mutex
 	lanes [lanes]laneQueue
@@ -96,8 +99,8 @@ func newQueue(urgentBytes, bulkBytes int, stats *PeerStats) *queue {
 	return q
 }
 
-// put queues a copy of a message, or counts it as lost while its lane is closed.
-func (q *queue) put(to Lane, msg []byte) {
+// add queues a copy of a message, or counts it as lost while its lane is closed.
+func (q *queue) add(to Lane, msg []byte) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	lane := &q.lanes[to]
@@ -106,10 +109,36 @@ func (q *queue) put(to Lane, msg []byte) {
 		return
 	}
 	q.stats.LostFull += uint64(lane.put(msg))
+}
+
+// wake tells the goroutine that takes from a lane.
+func (q *queue) wake(l Lane) {
 	select {
-	case lane.wake <- struct{}{}:
+	case q.lanes[l].wake <- struct{}{}:
 	default:
 	}
+}
+
+// takeSmall makes one frame of all data that waits; nil if there is none, or more than limit.
+func (q *queue) takeSmall(b []byte, limit int) []byte {
+	q.mu.Lock()
+	lane := &q.lanes[Bulk]
+	if lane.empty() || frameFixed+len(lane.buf)-lane.free() > limit {
+		q.mu.Unlock()
+		return nil
+	}
+	b, count := lane.take(beginFrame(b), limit)
+	q.count(b, count)
+	q.mu.Unlock()
+	sealFrame(b, count)
+	return b
+}
+
+// count counts a frame of so many messages. The caller holds mu.
+func (q *queue) count(frame []byte, messages int) {
+	q.stats.Frames++
+	q.stats.Messages += uint64(messages)
+	q.stats.Bytes += uint64(len(frame))
 }
 
 // take makes one frame of what waits in the lanes of a purpose, the urgent messages first. count is
@@ -125,9 +154,7 @@ func (q *queue) take(b []byte, limit int, of Purpose) (frame []byte, count int) 
 		}
 	}
 	if count > 0 {
-		q.stats.Frames++
-		q.stats.Messages += uint64(count)
-		q.stats.Bytes += uint64(len(b))
+		q.count(b, count)
 	}
 	q.mu.Unlock()
 	if count > 0 {

@@ -1,0 +1,22 @@
+//go:build !race
+
+package socket
+
+import (
+	"syscall"
+	"unsafe"
+)
+
+// These calls never block, so the scheduler is not told of them. Telling it wakes its monitor
+// thread whenever the process was idle, which costs more than the call.
+
+func read(fd uintptr, b []byte) (int, error)  { return raw(syscall.SYS_READ, fd, b) }
+func write(fd uintptr, b []byte) (int, error) { return raw(syscall.SYS_WRITE, fd, b) }
+
+func raw(trap, fd uintptr, b []byte) (int, error) {
+	n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)))
+	if errno != 0 {
+		return 0, errno
+	}
+	return int(n), nil
+}

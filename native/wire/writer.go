@@ -1,0 +1,78 @@
+package wire
+
+import (
+	"fmt"
+	"sync"
+)
+
+// writer sends frames of all that waits in the lanes of one connection.
+type writer struct {
+	peer    *peer
+	conn    *Conn
+	purpose Purpose
+
+	mu    sync.Mutex // held from taking a frame until it is written, so that none overtakes it
+	frame []byte
+}
+
+// run sends whenever it is woken, until the connection ends.
+func (w *writer) run() error {
+	p := w.peer
+	if w.purpose.carries(Bulk) {
+		w.conn.out.throughput = &p.throughput
+	}
+	if w.purpose == ForBulk {
+		p.writer.Store(w)
+		defer p.writer.Store(nil)
+	}
+	wakes := p.queue.wakes(w.purpose)
+	for {
+		select {
+		case <-w.conn.ctx.Done():
+			return nil
+		case <-wakes[Urgent]:
+		case <-wakes[Bulk]:
+		}
+		if err := w.sendAll(); err != nil {
+			return fmt.Errorf("wire: sending: %w", err)
+		}
+	}
+}
+
+func (w *writer) sendAll() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	err := closed(w.conn.out.flush()) // what try left
+	for count := 0; err == nil; err = w.send() {
+		w.frame, count = w.peer.queue.take(w.frame, w.peer.peers.cfg.FrameBytes, w.purpose)
+		if count == 0 {
+			break
+		}
+	}
+	return err
+}
+
+// send writes the frame, and counts what is on its way out.
+func (w *writer) send() error {
+	if w.purpose.carries(Bulk) {
+		w.peer.sending.Store(int64(len(w.frame)))
+		defer w.peer.sending.Store(0)
+	}
+	return w.conn.Write(w.frame, false)
+}
+
+// try sends without waiting, and reports whether nothing is left for run.
+func (w *writer) try() bool {
+	if !w.mu.TryLock() {
+		return false
+	}
+	defer w.mu.Unlock()
+	return w.conn.out.tryDirect(func() []byte {
+		frame := w.peer.queue.takeSmall(w.frame, min(directBytes, w.peer.peers.cfg.FrameBytes))
+		if frame != nil {
+			w.frame = frame
+			w.conn.activity.Add(1)
+		}
+		return frame
+	})
+}
