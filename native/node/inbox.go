@@ -24,6 +24,11 @@ type inbox struct {
 	wake    chan struct{} // holds one token while something waits
 	filling *batch        // gets what arrives, until the loop takes it
 	closed  bool
+
+	turn      func() turnResult // nil while none may be taken
+	turning   bool              // a goroutine is at one
+	due       bool              // something waits for one
+	gathering gathering         // as the last turn left it
 }
 
 // batch is all that arrived since the loop looked last.
@@ -66,7 +71,7 @@ func (in *inbox) take(empty *batch) *batch {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	full := in.filling
-	in.filling = empty
+	in.filling, in.due = empty, false
 	in.room.Broadcast()
 	return full
 }
@@ -83,17 +88,49 @@ func (b *batch) reset() {
 
 // put changes the batch and wakes the loop; it reports false if the node stops.
 func (in *inbox) put(change func(*batch)) bool {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	if in.closed {
-		return false
-	}
-	change(in.filling)
-	in.signal()
-	return true
+	defer in.wakeLoop()
+	return in.add(change)
 }
 
+// add is put for a caller that calls work next.
+func (in *inbox) add(change func(*batch)) bool {
+	return in.change(func(b *batch) bool { change(b); return true })
+}
+
+func (in *inbox) addProposal(p *proposal) bool {
+	return in.change(func(b *batch) bool {
+		b.proposals = append(b.proposals, p)
+		return !in.gathering.commands || len(b.proposals) >= gatherCount
+	})
+}
+
+func (in *inbox) addRead(r *readRequest) bool {
+	return in.change(func(b *batch) bool {
+		b.reads = append(b.reads, r)
+		return !in.gathering.reads || len(b.reads) >= gatherCount
+	})
+}
+
+func (in *inbox) change(change func(*batch) (due bool)) bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if !in.closed && change(in.filling) {
+		in.due = true
+	}
+	return !in.closed
+}
+
+func (in *inbox) wakeLoop() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.signal()
+}
+
+// signal wakes the loop if a turn is due. Who is at one calls it afterwards.
 func (in *inbox) signal() {
+	if !in.due || in.turning {
+		return
+	}
 	select {
 	case in.wake <- struct{}{}:
 	default: // one token is enough: the loop takes everything that waits
@@ -106,6 +143,7 @@ func (in *inbox) receive(from uint8, life uint16, msg []byte) {
 	defer in.mu.Unlock()
 	// A connection that waits reads no more: then the peer's own queue fills, which is bounded too.
 	for !in.closed && in.filling.full() {
+		in.signal()
 		in.room.Wait()
 	}
 	if in.closed {
@@ -117,15 +155,28 @@ func (in *inbox) receive(from uint8, life uint16, msg []byte) {
 	b.packets = append(b.packets, packet{
 		paxos.NodeID(from), paxos.Life(life), lo, len(b.data),
 	})
-	in.signal()
+	in.due = true
+}
+
+// onFrame has a turn taken for what receive got. The connection for beats takes none itself: it
+// must answer pings however long a turn lasts.
+func (in *inbox) onFrame(connection wire.Purpose) {
+	if connection == wire.ForBulk {
+		in.work()
+	} else {
+		in.wakeLoop()
+	}
 }
 
 func (b *batch) full() bool { return len(b.data) >= inboxBytes || len(b.packets) >= inboxMessages }
 
-// close turns away all that comes, and ends the waiting of connections.
+// close refuses all that comes, ends the waiting of connections, and waits for the last turn.
 func (in *inbox) close() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.closed = true
+	in.closed, in.turn = true, nil
 	in.room.Broadcast()
+	for in.turning {
+		in.room.Wait()
+	}
 }

@@ -149,10 +149,11 @@ func (j *journal) sync() {
 			err = nil
 		}
 		j.stuck.Store(full)
-		j.inbox.put(func(b *batch) {
+		j.inbox.add(func(b *batch) {
 			b.durable = max(b.durable, paxos.LSN(to))
 			b.err = err
 		})
+		j.inbox.work()
 		if err != nil {
 			return
 		}

@@ -16,9 +16,9 @@ import (
 // statusPeriod is how often the node tells how it is.
 const statusPeriod = 500 * paxos.Time(time.Millisecond)
 
-// loop is the goroutine that owns the replica, and what it hands the replica's output to. Requests
-// come in at the top and are answered there; each part knows those below it, and none knows the
-// loop.
+// loop is the replica and what its output is handed to. It belongs to the goroutine whose turn it
+// is. Requests come in at the top and are answered there; each part knows those below it, and none
+// knows the loop.
 type loop struct {
 	cfg     *Config
 	clock   clock
@@ -59,6 +59,7 @@ type loop struct {
 	statusAt  paxos.Time    // when the node tells next how it is
 	sent      uint32        // messages, for their numbers
 	forwarded *atomic.Int64 // for Node.Settle: commands of peers whose fate is open
+	reading   *atomic.Int64 // reads without an answer
 	era       paxos.Era     // the newest that was seen
 	spare     *batch        // to be filled next
 	arena     []paxos.Entry
@@ -70,7 +71,7 @@ func newLoop(n *Node) (*loop, error) {
 	r := recording.New(cfg.Logger)
 	l := &loop{cfg: cfg, clock: n.clock, inbox: n.inbox, replica: r, machine: n.machine,
 		metrics: n.metrics, forwarded: &n.forwarded, readiness: n.ready, events: newEvents(cfg),
-		spare: new(batch), arena: make([]paxos.Entry, 1), wakeAt: paxos.Never}
+		spare: new(batch), arena: make([]paxos.Entry, 1), wakeAt: paxos.Never, reading: &n.reading}
 	l.journal = newJournal(cfg, r, n.inbox, n.metrics)
 	if err := l.journal.open(); err != nil {
 		return nil, err
@@ -116,33 +117,6 @@ func (l *loop) openSnapshots(n *Node, log *disk.Log) {
 		n.inbox.put(func(b *batch) { b.fetched = s })
 	})
 	l.supplier = newSupplier(l.cfg, n.inbox, log.NewReader(), snapshot.NewSupplier(files, n.send))
-}
-
-// run is the loop. It returns nil when the node is to stop, and an error if it must.
-func (l *loop) run(stopped <-chan struct{}) error {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-stopped:
-			return nil
-		case <-l.inbox.wake:
-		case <-timer.C:
-		}
-		if err := l.turn(); err != nil {
-			return err
-		}
-		timer.Reset(time.Duration(l.idleTime()))
-	}
-}
-
-// idleTime is how long nothing is due.
-func (l *loop) idleTime() paxos.Time {
-	at := min(l.wakeAt, l.statusAt, l.leases.wakeAt, l.compaction.wakeAt)
-	if l.proposals.busy() || l.reads.busy() || l.changes.busy() || l.transfers.busy() {
-		at = min(at, l.timeoutAt)
-	}
-	return max(at-l.clock.now(), 0)
 }
 
 // turn takes in all that waits, and does what follows from it.
@@ -194,6 +168,7 @@ func (l *loop) turn() error {
 		l.statusAt = now + statusPeriod
 		l.report()
 	}
+	l.peers.flush(now)
 	l.reporter.refresh(l.machine.stats(), l.readiness.is())
 	l.forwarded.Store(int64(len(l.proposals.forwarded)))
 	l.replica.Flush()
@@ -256,8 +231,10 @@ func (l *loop) drainAll(now paxos.Time) error {
 		if err := l.drain(); err != nil {
 			return err
 		}
-		// Nothing was executed, so there is no more room in the window than before.
-		if l.replica.AppliedTo() == applied || len(l.proposals.queue) == 0 {
+		// Only what was executed makes room in the window, and only a round that ended lets the
+		// reads go that waited for it.
+		commands := l.replica.AppliedTo() != applied && len(l.proposals.queue) > 0
+		if reads := l.reads.gather.waits && !l.reads.underWay(); !commands && !reads {
 			return nil
 		}
 	}
@@ -272,6 +249,7 @@ func (l *loop) drain() error {
 		for i := range o.Send {
 			l.send(&o.Send[i])
 		}
+		l.peers.flush(0)
 		if err := l.write(o); err != nil {
 			return err
 		}
@@ -303,7 +281,12 @@ func (l *loop) send(m *paxos.Message) {
 	if m.Kind == paxos.Beat || m.Kind == paxos.Prepare || m.Kind == paxos.Nack {
 		lane = wire.Urgent
 	}
-	l.peers.send(m.To, lane, frame.AppendMessage(l.peers.buf[:0], l.peers.tag, number, m))
+	f := frame.AppendMessage(l.peers.buf[:0], l.peers.tag, number, m)
+	if m.Kind == paxos.Chosen && len(m.Entries) == 0 && l.proposals.expectsMore() {
+		l.peers.sendWithNext(m.To, f)
+	} else {
+		l.peers.send(m.To, lane, f)
+	}
 	l.events.message(sendEvent, number, m)
 }
 
@@ -429,4 +412,6 @@ func (l *loop) stop() {
 	l.changes.stop()
 	l.reads.stop()
 	l.proposals.stop()
+	l.peers.flush(paxos.Never)
+	l.takeAnswers().tell()
 }

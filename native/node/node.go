@@ -96,8 +96,8 @@ func (n *Node) openPeers() (err error) {
 		OnHello: func(h wire.Hello) {
 			n.inbox.put(func(b *batch) { b.hellos = append(b.hellos, h) })
 		},
-		Receive: n.inbox.receive,
-		TLS:     n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers,
+		Receive: n.inbox.receive, OnFrame: n.inbox.onFrame,
+		TLS: n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers,
 		Logger: n.cfg.Logger,
 		OnDuplicate: func(why string) {
 			n.inbox.put(func(b *batch) { b.duplicate = why })

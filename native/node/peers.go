@@ -30,10 +30,15 @@ type peers struct {
 	links      links
 	tag        frame.Tag // of the cluster; zero before genesis
 	buf        []byte    // in which the next frame is made
+
+	queued  paxos.NodeSet // for whom frames wait for the next flush
+	later   paxos.NodeSet // for whom frames wait for company
+	flushAt paxos.Time    // when these leave without
 }
 
 func newPeers(cfg *Config, c clock, r *recording.Replica, m *metrics) *peers {
-	p := &peers{cfg: cfg, clock: c, replica: r, metrics: m, known: member.NewPeers()}
+	p := &peers{cfg: cfg, clock: c, replica: r, metrics: m, known: member.NewPeers(),
+		flushAt: paxos.Never}
 	for id := range cfg.Peers {
 		p.dialed = p.dialed.With(id)
 	}
@@ -56,8 +61,38 @@ func (p *peers) send(to paxos.NodeID, lane wire.Lane, f []byte) {
 	if len(f) <= smallFrame && p.links[to].queued > 0 {
 		lane = wire.Urgent // it may be an answer that a client waits for: data can wait longer
 	}
-	if err := p.wire.Send(uint8(to), lane, f); err != nil {
+	if lane == wire.Bulk {
+		p.queue(to, f, &p.queued)
+	} else if err := p.wire.Send(uint8(to), lane, f); err != nil {
 		p.metrics.dropped(dropUnsent)
+	}
+}
+
+// sendWithNext is send of a frame that may wait for the next one to that node, for gatherTime.
+func (p *peers) sendWithNext(to paxos.NodeID, f []byte) {
+	p.buf = f[:0]
+	p.queue(to, f, &p.later)
+	p.flushAt = min(p.flushAt, p.clock.now()+gatherTime)
+}
+
+func (p *peers) queue(to paxos.NodeID, f []byte, waiting *paxos.NodeSet) {
+	if err := p.wire.Queue(uint8(to), f); err != nil {
+		p.metrics.dropped(dropUnsent)
+		return
+	}
+	*waiting = waiting.With(to)
+}
+
+// flush sends the frames that wait; those that wait for company only if it is time.
+func (p *peers) flush(now paxos.Time) {
+	if now >= p.flushAt {
+		p.queued |= p.later
+	}
+	for id := p.queued.Next(0); id != paxos.NoNode; id = p.queued.Next(id + 1) {
+		p.wire.Flush(uint8(id))
+	}
+	if p.queued, p.later = 0, p.later&^p.queued; p.later == 0 {
+		p.flushAt = paxos.Never
 	}
 }
 

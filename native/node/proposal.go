@@ -144,6 +144,11 @@ type proposals struct {
 	forwarded map[frame.ID]*proposal // of peers
 	// forwardedQueued is how many of forwarded are in queue.
 	forwardedQueued int
+	answers         answers // for waiters, when the turn is over
+
+	gather gather
+	last   *proposal // that was given to a leader, until it is answered
+	dense  bool      // it left within gatherTime of the batch before
 
 	// inherited is a read that ends when everything is executed here that the leader at heir found
 	// of those before it; nil if no command waits for that.
@@ -188,7 +193,10 @@ func (k *proposals) identify(p *proposal) {
 
 // give gives the leader what it can take now, and keeps the rest in order.
 func (k *proposals) give(now paxos.Time) {
-	kept := k.queue[:0]
+	if k.gather.holds(now, len(k.queue), k.underWay()) {
+		return
+	}
+	kept, before := k.queue[:0], k.gather.sentAt
 	full := !k.replica.IsOpen()
 	for _, p := range k.queue {
 		switch {
@@ -198,11 +206,27 @@ func (k *proposals) give(now paxos.Time) {
 			kept = append(kept, p)
 		case !k.giveOne(now, p, &full):
 			kept = append(kept, p)
+		default:
+			k.last, k.gather.sentAt, k.dense = p, now, now-before < gatherTime
 		}
 	}
 	clear(k.queue[len(kept):])
 	k.queue = kept
 }
+
+// underWay reports whether the last command that a leader was given is not chosen yet.
+func (k *proposals) underWay() bool {
+	p := k.last
+	if p == nil || p.state == answered {
+		k.last = nil // it may be large
+		return false
+	}
+	return p.state == forwarded || p.state == proposed && p.slot > k.replica.Prefix()
+}
+
+// expectsMore reports whether commands follow each other closely, and no peer waits to hear that
+// its own was chosen: then the news can travel with the next command.
+func (k *proposals) expectsMore() bool { return k.dense && len(k.forwarded) == 0 }
 
 // expire ends a command that waited for a leader for too long, or that nobody waits for, and
 // reports whether it did.
@@ -222,7 +246,7 @@ func (k *proposals) expire(now paxos.Time, p *proposal) bool {
 	case p.doubtful:
 		wait = 2 * leaderWait // to hear soon that nothing is known is worth nothing
 	}
-	if now < p.deadline+paxos.Time(wait-leaderWait) && !p.abandoned.Load() {
+	if now < p.deadline+paxos.Time(wait-leaderWait) && !p.gone() {
 		return false
 	}
 	k.fail(p, fmt.Errorf("%w: not proposed within %v", why, wait))
@@ -344,8 +368,15 @@ func (k *proposals) end(p *proposal, data []byte, err error) {
 	}
 	delete(k.own, p.id)
 	p.state = answered
-	p.answer <- commandResult{data, err}
 	k.pending.dismiss(len(p.command))
+	if p.waiter == nil {
+		p.answer <- commandResult{data, err}
+		return
+	}
+	if err != nil {
+		k.peers.metrics.failed.Add(1)
+	}
+	k.answers = append(k.answers, waiterAnswer{p.waiter, commandResult{data, err}})
 }
 
 // onFates hears how the commands ended that the replica took. A command that was chosen is answered
@@ -387,7 +418,7 @@ func (k *proposals) checkTimeouts(now paxos.Time) {
 	for _, p := range k.own {
 		switch {
 		case p.state == waiting: // expire looks after it
-		case now >= p.deadline || p.abandoned.Load() || p.id.Seq+pendingCommands < k.seq:
+		case p.overdue(now) || p.id.Seq+pendingCommands < k.seq:
 			// The store remembers a window of the commands of each process: before this one
 			// falls behind it, it must not be sent any more.
 			k.end(p, nil, fmt.Errorf("%w: no answer in time", ErrUnknownOutcome))

@@ -76,6 +76,8 @@ type reads struct {
 	confirmed  []*readRequest // wait for their index to be executed here
 
 	forwarded int // reads of peers
+	gather    gather
+	answers   answers // for waiters, when the turn is over
 }
 
 func newReads(p *peers) *reads { return &reads{replica: p.replica, peers: p, process: random()} }
@@ -90,6 +92,7 @@ func (k *reads) add(all []*readRequest) { k.waiting = append(k.waiting, all...) 
 func (k *reads) give(now paxos.Time) {
 	r := k.replica
 	switch {
+	case k.gather.holds(now, len(k.waiting), k.underWay()):
 	case len(k.waiting) == 0 || !r.IsOpen():
 	case r.Role() == paxos.Leader:
 		if round, refusal := r.Read(now); refusal == paxos.Taken {
@@ -103,6 +106,18 @@ func (k *reads) give(now paxos.Time) {
 	}
 }
 
+// underWay reports whether reads wait for a leader's word.
+func (k *reads) underWay() bool { return len(k.confirming)+len(k.asked) > 0 }
+
+// end tells a client of this node that it may read now, or why not.
+func (k *reads) end(r *readRequest, err error) {
+	if r.waiter == nil {
+		r.answer <- err
+		return
+	}
+	k.answers = append(k.answers, waiterAnswer{r.waiter, commandResult{err: err}})
+}
+
 // moveWaiting appends the waiting reads to list, under a number.
 func (k *reads) moveWaiting(list []*readRequest, now paxos.Time, number uint64) []*readRequest {
 	for _, r := range k.waiting {
@@ -111,7 +126,7 @@ func (k *reads) moveWaiting(list []*readRequest, now paxos.Time, number uint64) 
 	}
 	list = append(list, k.waiting...)
 	clear(k.waiting)
-	k.waiting = k.waiting[:0]
+	k.waiting, k.gather.sentAt = k.waiting[:0], now
 	return list
 }
 
@@ -148,7 +163,7 @@ func (k *reads) finish(list []*readRequest, to uint64, index paxos.Slot,
 func (k *reads) onExecuted(to paxos.Slot) {
 	k.confirmed = slices.DeleteFunc(k.confirmed, func(r *readRequest) bool {
 		if r.index <= to {
-			r.answer <- nil
+			k.end(r, nil)
 			return true
 		}
 		return false
@@ -202,22 +217,23 @@ func (k *reads) checkTimeouts(now paxos.Time) {
 	noLeader := func(*readRequest) error {
 		return fmt.Errorf("%w within %v", ErrNoLeader, leaderWait)
 	}
-	k.waiting = expire(k.waiting, now, noLeader)
-	k.confirming = expire(k.confirming, now, noLeader)
-	k.asked = expire(k.asked, now, noLeader)
-	k.confirmed = expire(k.confirmed, now, func(r *readRequest) error {
+	k.waiting = k.expire(k.waiting, now, noLeader)
+	k.confirming = k.expire(k.confirming, now, noLeader)
+	k.asked = k.expire(k.asked, now, noLeader)
+	k.confirmed = k.expire(k.confirmed, now, func(r *readRequest) error {
 		return fmt.Errorf("%w: it executed slot %d, the read needs %d", ErrBehind,
 			k.replica.AppliedTo(), r.index)
 	})
 }
 
 // expire ends the reads of list that are overdue.
-func expire(list []*readRequest, now paxos.Time, why func(*readRequest) error) []*readRequest {
+func (k *reads) expire(list []*readRequest, now paxos.Time,
+	why func(*readRequest) error) []*readRequest {
 	return slices.DeleteFunc(list, func(r *readRequest) bool {
 		if !r.overdue(now) {
 			return false
 		}
-		r.answer <- why(r)
+		k.end(r, why(r))
 		return true
 	})
 }
@@ -227,7 +243,7 @@ func (k *reads) stop() {
 	for _, list := range [...][]*readRequest{k.waiting, k.confirming, k.asked, k.confirmed} {
 		for _, r := range list {
 			if !r.fromPeer() {
-				r.answer <- ErrStopped
+				k.end(r, ErrStopped)
 			}
 		}
 	}

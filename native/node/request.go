@@ -33,7 +33,8 @@ type request[A any] struct {
 	sentAt   paxos.Time   // when the leader was asked last
 	deadline paxos.Time
 
-	answer    chan A      // of one; nil if a peer waits
+	answer    chan A // of one; nil if a peer waits, or a Waiter
+	waiter    Waiter
 	abandoned atomic.Bool // the client has gone
 }
 
@@ -58,8 +59,11 @@ func (r *request[A]) fromPeer() bool { return r.from != 0 }
 
 // overdue reports whether it is too late for an answer, or nobody waits for it.
 func (r *request[A]) overdue(now paxos.Time) bool {
-	return now >= r.deadline || r.abandoned.Load()
+	return now >= r.deadline || r.gone()
 }
+
+// gone reports whether nobody waits for the answer.
+func (r *request[A]) gone() bool { return r.abandoned.Load() || r.waiter != nil && r.waiter.Gone() }
 
 // sent notes that the leader was asked, for the first time or again.
 func (r *request[A]) sent(now paxos.Time) { r.sentAt = now }

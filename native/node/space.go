@@ -26,9 +26,7 @@ const (
 // alarm in the log.
 func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, error) {
 	s := n.reporter.stored()
-	// What is added cannot be longer than the command.
-	if most := s.Bytes + int64(len(command)) + leaseBytes; s.Alarms.NoSpace == 0 &&
-		!n.cfg.exceeds(most) && most <= n.machine.limit && !n.room.refuses.Load() {
+	if n.hasSpace(&s, len(command)) {
 		return nil, nil
 	}
 	var r kv.Request
@@ -68,6 +66,14 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 		_ = n.useLevel(ctx, levelOfAlarms)
 	}
 	return nil, nil
+}
+
+// hasSpace reports whether there is room for any command of that size.
+func (n *Node) hasSpace(s *kv.Stats, commandBytes int) bool {
+	// What is added cannot be longer than the command.
+	most := s.Bytes + int64(commandBytes) + leaseBytes
+	return s.Alarms.NoSpace == 0 && !n.cfg.exceeds(most) && most <= n.machine.limit &&
+		!n.room.refuses.Load()
 }
 
 // levelOfAlarms is the feature level that brings alarms, and stores without a limit of their own.

@@ -1,0 +1,98 @@
+package node
+
+import (
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// A Waiter hears the end of a request for which no goroutine waits. Its methods are called by
+// goroutines that the node needs, so they must not wait for anything.
+type Waiter interface {
+	// Answer is called once. Response and error are as those of Node.Do.
+	Answer(response []byte, err error)
+	// Flush is called after Answer was, for all requests that ended together: a waiter that writes
+	// to a connection sends them in one piece.
+	Flush()
+	// Gone reports whether nobody cares for the answer any more: then the node may give up. It must
+	// not call the node.
+	Gone() bool
+}
+
+// Start is Do without a goroutine that waits. The node keeps command, and begins with it at the
+// next [Node.Work] at the latest. Start reports false, and does nothing, if something stands in the
+// way: Do waits for that, or tells what it is.
+func (n *Node) Start(command []byte, w Waiter) bool {
+	size, stored := len(command), n.reporter.stored()
+	if level := kv.LevelNeeded(command); level > 0 && level > n.machine.level() {
+		return false
+	}
+	if kv.RaisesLevel(command) || !n.hasSpace(&stored, size) || size > n.cfg.Limits.EntryBytes ||
+		n.ready.obstacle() != nil || !n.pending.admit(size) {
+		return false
+	}
+	p := &proposal{command: command}
+	p.waiter, p.deadline = w, n.clock.now()+paxos.Time(leaderWait)
+	if !n.inbox.addProposal(p) {
+		n.pending.dismiss(size)
+		return false
+	}
+	return true
+}
+
+// Confirm is the first half of Read, in the manner of Start: w is answered, without a response,
+// when this node's store holds everything that was answered anywhere before the call.
+func (n *Node) Confirm(w Waiter) bool {
+	r := new(readRequest)
+	r.waiter, r.deadline = w, n.clock.now()+paxos.Time(leaderWait)
+	if n.reading.Add(1) > pendingReads || n.ready.obstacle() != nil || !n.inbox.addRead(r) {
+		n.reading.Add(-1)
+		return false
+	}
+	return true
+}
+
+// Work has the node begin with what Start and Confirm were given. If the node is idle it does so on
+// the caller's goroutine, and may call any Waiter before it returns.
+func (n *Node) Work() { n.inbox.work() }
+
+// Peek is ReadLocal for a command that takes no time, as the read of one key. It makes no copy of
+// the store, so writes wait for it.
+func (n *Node) Peek(command []byte) ([]byte, error) {
+	if err := n.ready.obstacle(); err != nil {
+		return nil, err
+	}
+	const usual = 512 // bytes that hold most answers
+	dst := make([]byte, 0, usual)
+	n.machine.mu.Lock()
+	defer n.machine.mu.Unlock()
+	return n.machine.store.Read(command, dst), nil
+}
+
+// answers are what waiters are told when a turn is over.
+type answers []waiterAnswer
+
+type waiterAnswer struct {
+	to Waiter
+	commandResult
+}
+
+// fewAnswers cost less to give than a goroutine costs to wake.
+const fewAnswers = 16
+
+// give tells the waiters. Many are told beside the caller, which has a disk or a peer to attend.
+func (all answers) give() {
+	if len(all) > fewAnswers {
+		go all.tell()
+	} else {
+		all.tell()
+	}
+}
+
+func (all answers) tell() {
+	for _, a := range all {
+		a.to.Answer(a.response, a.err)
+	}
+	for _, a := range all {
+		a.to.Flush()
+	}
+}
