@@ -71,8 +71,8 @@ var rooms = []room{
 		"native/node/internal/member"}},
 	{dir: "native/node/internal/snapshot", ours: []string{"core/paxos", "core/kv", "native/disk",
 		"native/node/internal/frame"}},
-	{dir: "native/etcd", ours: []string{"core/paxos", "core/kv", "native/node", "native/snapfile"},
-		foreign: []string{"*"}},
+	{dir: "native/etcd", ours: []string{"core/paxos", "core/kv", "native/node", "native/snapfile",
+		"native/internal/rpc", "native/internal/socket"}, foreign: []string{"*"}},
 }
 
 // source is one Go file and what it imports directly.

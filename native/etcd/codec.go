@@ -26,12 +26,12 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	if !ok {
 		return c.CodecV2.Marshal(v)
 	}
-	if r, ok := v.(*pb.RangeResponse); ok && len(r.Kvs) > 0 {
+	size := m.Size()
+	if r, ok := v.(*pb.RangeResponse); ok && size+pairBytes*len(r.Kvs) >= largeAnswer {
 		if release, large := take(c.answers, r); large {
 			return encodeRange(r, release)
 		}
 	}
-	size := m.Size()
 	if r, ok := v.(*pb.TxnResponse); ok && size >= largeAnswer {
 		if release, given := take(c.answers, r); given {
 			// Not from the pool, which would keep as much for answers that may never come.

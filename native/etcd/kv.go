@@ -19,36 +19,18 @@ func (s *kvServer) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResp
 	if node, ok := s.node.(stateNode); ok && len(r.RangeEnd) > 0 && !r.CountOnly {
 		return s.rangeOf(ctx, node, &request, r.Serializable)
 	}
-	response, err := s.do(ctx, &request, r.Serializable)
-	if err != nil {
-		return nil, err
-	}
-	answer := rangeResponse(response)
-	answer.Header = s.header(response.Revision)
-	return answer, nil
+	return execute[pb.RangeResponse](ctx, s, &request, r.Serializable)
 }
 
 func (s *kvServer) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
 	request := putRequest(r)
-	response, err := s.do(ctx, &request, false)
-	if err != nil {
-		return nil, err
-	}
-	answer := putResponse(response)
-	answer.Header = s.header(response.Revision)
-	return answer, nil
+	return execute[pb.PutResponse](ctx, s, &request, false)
 }
 
 func (s *kvServer) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (
 	*pb.DeleteRangeResponse, error) {
 	request := deleteRequest(r)
-	response, err := s.do(ctx, &request, false)
-	if err != nil {
-		return nil, err
-	}
-	answer := deleteResponse(response)
-	answer.Header = s.header(response.Revision)
-	return answer, nil
+	return execute[pb.DeleteRangeResponse](ctx, s, &request, false)
 }
 
 // Txn runs through the log unless all that it may do is read, serializably.
@@ -58,13 +40,17 @@ func (s *kvServer) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, 
 	if node, ok := s.node.(stateNode); ok && request.ReadOnly() {
 		return s.readTxn(ctx, node, &request, local)
 	}
-	response, err := s.do(ctx, &request, local)
+	return execute[pb.TxnResponse](ctx, s, &request, local)
+}
+
+// execute executes a request whose operation is answered by a Message.
+func execute[Message any](ctx context.Context, s *kvServer, r *kv.Request, local bool) (
+	*Message, error) {
+	response, err := s.do(ctx, r, local)
 	if err != nil {
 		return nil, err
 	}
-	answer := txnResponse(response)
-	answer.Header = s.header(response.Revision)
-	return answer, nil
+	return kvAnswer(response, s.header(response.Revision)).(*Message), nil
 }
 
 // Compact takes effect for readers at once, on every replica. Memory is given back little by little

@@ -17,15 +17,15 @@ import (
 
 // registerLocks registers the Lock and Election services. They are etcd's own, which need a client:
 // this one calls the other services directly.
-func registerLocks(s *grpc.Server, kv pb.KVServer, leases *leaseServer, watches pb.WatchServer) {
+func registerLocks(s grpc.ServiceRegistrar, kv pb.KVServer, leases *leaseServer,
+	watches pb.WatchServer) {
 	c := clientv3.NewCtxClient(context.Background(), clientv3.WithZapLogger(zap.NewNop()))
 	c.KV = clientv3.NewKVFromKVClient(adapter.KvServerToKvClient(kv), c)
 	c.Lease = briefLease{clientv3.NewLeaseFromLeaseClient(
 		adapter.LeaseServerToLeaseClient(leases), c, time.Second)}
 	c.Watcher = clientv3.NewWatchFromWatchClient(adapter.WatchServerToWatchClient(watches), c)
-	v3lockpb.RegisterLockServer(s, lockServer{v3lock.NewLockServer(c), leases.lessor})
-	v3electionpb.RegisterElectionServer(s,
-		electionServer{v3election.NewElectionServer(c), leases.lessor})
+	lockServer{v3lock.NewLockServer(c), leases.lessor}.register(s)
+	electionServer{v3election.NewElectionServer(c), leases.lessor}.register(s)
 }
 
 // lockServer and electionServer end what waits for others when the node has stopped: the client in

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	grpcprom "github.com/grpc-ecosystem/go-grpc-middleware/providers/prometheus"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 )
@@ -14,16 +13,15 @@ type Metrics interface {
 }
 
 // NewMetrics returns the Metrics of one server.
-func NewMetrics() Metrics {
-	return &metrics{calls: grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram(
-		// A read takes a fraction of a millisecond, a write a sync of some disks.
-		grpcprom.WithHistogramBuckets(prometheus.ExponentialBuckets(0.0001, 3, 12))))}
-}
+func NewMetrics() Metrics { return newMetrics() }
+
+func newMetrics() *metrics { return &metrics{calls: newCallMetrics()} }
 
 type metrics struct {
 	grpc.EmptyServerOption
-	calls   *grpcprom.ServerMetrics
-	watches *watchServer // nil before NewServer has the option
+	calls   *callMetrics
+	watches *watchServer                   // nil before NewServer has the option
+	traffic func() (received, sent uint64) // nil unless a Frontend has it
 }
 
 func describeWatch(name, help string) *prometheus.Desc {
@@ -35,6 +33,11 @@ var (
 	watchersDesc = describeWatch("watcher_total", "Watches that are open.")
 	slowDesc     = describeWatch("slow_watcher_total",
 		"Watches that are behind: their clients read slowly, or began at an old revision.")
+
+	receivedDesc = prometheus.NewDesc("etcd_network_client_grpc_received_bytes_total",
+		"Bytes that gRPC's clients sent to this node.", nil, nil)
+	sentDesc = prometheus.NewDesc("etcd_network_client_grpc_sent_bytes_total",
+		"Bytes that this node sent to gRPC's clients.", nil, nil)
 )
 
 // Describe is that of prometheus.Collector.
@@ -43,11 +46,18 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	ch <- streamsDesc
 	ch <- watchersDesc
 	ch <- slowDesc
+	ch <- receivedDesc
+	ch <- sentDesc
 }
 
 // Collect is that of prometheus.Collector.
 func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	m.calls.Collect(ch)
+	if m.traffic != nil {
+		in, out := m.traffic()
+		ch <- prometheus.MustNewConstMetric(receivedDesc, prometheus.CounterValue, float64(in))
+		ch <- prometheus.MustNewConstMetric(sentDesc, prometheus.CounterValue, float64(out))
+	}
 	if m.watches == nil {
 		return
 	}

@@ -84,6 +84,17 @@ func nodeError(err error) error {
 	return status.Error(codes.Unavailable, "synod: "+ErrUnknownOutcome.Error()+": "+err.Error())
 }
 
+// callError is nodeError for a call whose client may have given up: gone is why, or nil.
+func callError(err, gone error, read bool) error {
+	switch {
+	case gone == nil:
+		return nodeError(err)
+	case read: // it has no outcome to be unsure of
+		return status.FromContextError(gone).Err()
+	}
+	return nodeError(gone)
+}
+
 // unreadable is the error for a response that does not answer the command, which may have been
 // executed all the same.
 func unreadable(why string) error {
@@ -94,6 +105,10 @@ func unreadable(why string) error {
 // unserved answers the methods of services that are not registered.
 func unserved(_ any, stream grpc.ServerStream) error {
 	method, _ := grpc.MethodFromServerStream(stream)
+	return unknownMethod(method)
+}
+
+func unknownMethod(method string) error {
 	return status.Error(codes.Unimplemented, "synod does not serve "+method)
 }
 

@@ -49,9 +49,16 @@ func (r replica) change(ctx context.Context, op node.Op, id uint64) error {
 	return err
 }
 
-// Status is Node's.
-func (r replica) Status() Status {
-	s := r.Node.Status()
+// briefStatus is the status of a node for who needs no Members, as each answer's header.
+func briefStatus(n Node) Status {
+	if r, ok := n.(replica); ok {
+		s := r.Node.Status()
+		return withoutMembers(&s)
+	}
+	return n.Status()
+}
+
+func withoutMembers(s *node.Status) Status {
 	out := Status{
 		ClusterID: binary.BigEndian.Uint64(s.Cluster[:]),
 		MemberID:  uint64(s.Node), Ballot: s.Promised.Round(),
@@ -64,6 +71,13 @@ func (r replica) Status() Status {
 		// All that follow it say the same, whatever some of them promised to who did not win.
 		out.LeaderID, out.Ballot = uint64(s.Leader), s.Ballot.Round()
 	}
+	return out
+}
+
+// Status is Node's.
+func (r replica) Status() Status {
+	s := r.Node.Status()
+	out := withoutMembers(&s)
 	scheme := "http://"
 	if s.PeerTLS {
 		scheme = "https://"

@@ -36,19 +36,7 @@ const (
 // NewServer returns a gRPC server that serves node, ready for Serve. opts are added to its own, for
 // instance credentials for TLS. Stopping the server does not stop the node.
 func NewServer(node Node, opts ...grpc.ServerOption) *grpc.Server {
-	var unary []grpc.UnaryServerInterceptor
-	var stream []grpc.StreamServerInterceptor
-	progress, counts := progressInterval, (*metrics)(nil)
-	for _, o := range opts {
-		switch o := o.(type) {
-		case watchProgress:
-			progress = o.interval
-		case *metrics: // first, so that they see what the others refuse
-			counts = o
-			unary = append(unary, o.calls.UnaryServerInterceptor())
-			stream = append(stream, o.calls.StreamServerInterceptor())
-		}
-	}
+	set := settingsOf(node, opts)
 	answers := newAnswers()
 	own := []grpc.ServerOption{
 		grpc.MaxRecvMsgSize(kv.MaxCommandBytes + overheadBytes),
@@ -60,14 +48,36 @@ func NewServer(node Node, opts ...grpc.ServerOption) *grpc.Server {
 		}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: idlePing, Timeout: pingTimeout}),
 		grpc.UnknownServiceHandler(unserved),
-		grpc.ChainUnaryInterceptor(append(unary, unaryWithLeader(node))...),
-		grpc.ChainStreamInterceptor(append(stream, streamWithLeader(node))...),
+		grpc.ChainUnaryInterceptor(set.unary...),
+		grpc.ChainStreamInterceptor(set.stream...),
 	}
 	s := grpc.NewServer(append(own, opts...)...)
-	if watches := register(s, node, progress, answers); counts != nil {
-		counts.watches = watches
-	}
+	set.counts.watches = register(s, node, set.progress, answers)
 	return s
+}
+
+// settings are what the options of this package say, and the interceptors of every call.
+type settings struct {
+	progress time.Duration
+	counts   *metrics
+	unary    []grpc.UnaryServerInterceptor
+	stream   []grpc.StreamServerInterceptor
+}
+
+func settingsOf(node Node, opts []grpc.ServerOption) settings {
+	set := settings{progress: progressInterval, counts: newMetrics()}
+	for _, o := range opts {
+		switch o := o.(type) {
+		case watchProgress:
+			set.progress = o.interval
+		case *metrics:
+			set.counts = o
+		}
+	}
+	// The counters come first, so that they see what the others refuse.
+	set.unary = append(set.unary, set.counts.calls.unary, unaryWithLeader(node))
+	set.stream = append(set.stream, set.counts.calls.stream, streamWithLeader(node))
+	return set
 }
 
 // Register registers every service of this package, over node, with s, for a server that has its
@@ -77,24 +87,24 @@ func Register(s *grpc.Server, node Node) { register(s, node, progressInterval, n
 
 // register returns the server of watches, which counts them. answers are those of the codec of s;
 // nil if it has another one.
-func register(s *grpc.Server, node Node, progress time.Duration, answers *answers) (
+func register(s grpc.ServiceRegistrar, node Node, progress time.Duration, answers *answers) (
 	watches *watchServer) {
 	e := endpoint{node}
 	kvs := &kvServer{e, answers}
-	pb.RegisterKVServer(s, kvs)
-	pb.RegisterMaintenanceServer(s, &maintenanceServer{e})
-	pb.RegisterClusterServer(s, &clusterServer{e})
-	pb.RegisterAuthServer(s, &authServer{e})
+	kvs.register(s)
+	(&maintenanceServer{e}).register(s)
+	(&clusterServer{e}).register(s)
+	(&authServer{e}).register(s)
 	healthpb.RegisterHealthServer(s, &healthServer{endpoint: e})
 	lessor, isLessor := node.(Lessor)
 	leases := &leaseServer{e, lessor}
 	if isLessor {
-		pb.RegisterLeaseServer(s, leases)
+		leases.register(s)
 	}
 	follower, isFollower := node.(Follower)
 	watches = &watchServer{endpoint: e, follower: follower, progress: progress}
 	if isFollower {
-		pb.RegisterWatchServer(s, watches)
+		watches.register(s)
 	}
 	if isLessor && isFollower {
 		registerLocks(s, kvs, leases, watches)
@@ -107,7 +117,7 @@ type endpoint struct{ node Node }
 
 // header is the header of a response that was made at revision.
 func (e endpoint) header(revision int64) *pb.ResponseHeader {
-	status := e.node.Status()
+	status := briefStatus(e.node)
 	return statusHeader(&status, revision)
 }
 
@@ -120,32 +130,45 @@ func statusHeader(status *Status, revision int64) *pb.ResponseHeader {
 
 // do checks, encodes and executes r, and decodes the response. Its errors are gRPC's.
 func (e endpoint) do(ctx context.Context, r *kv.Request, local bool) (*kv.Response, error) {
+	command, err := encodeCommand(r, 0)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := e.ask(ctx, command, r.ReadOnly(), local)
+	if err != nil {
+		return nil, callError(err, ctx.Err(), r.ReadOnly())
+	}
+	response := new(kv.Response)
+	if err := decodeResponse(answer, r.Op, response); err != nil {
+		return nil, err
+	}
+	return response, nil
+}
+
+// encodeCommand checks and encodes r, which takes about so many bytes. Its errors are gRPC's.
+func encodeCommand(r *kv.Request, bytes int) ([]byte, error) {
 	if err := check(r); err != nil {
 		return nil, err
 	}
-	command := kv.AppendRequest(nil, r)
+	command := kv.AppendRequest(make([]byte, 0, bytes), r)
 	if len(command) > kv.MaxCommandBytes {
 		return nil, nodeError(ErrTooLarge)
 	}
-	answer, err := e.ask(ctx, command, r.ReadOnly(), local)
-	if err != nil && r.ReadOnly() && ctx.Err() != nil {
-		// A read has no outcome to be unsure of.
-		return nil, status.FromContextError(ctx.Err()).Err()
-	}
-	if err != nil {
-		return nil, nodeError(err)
-	}
-	response := new(kv.Response)
+	return command, nil
+}
+
+// decodeResponse decodes the answer to an operation. A refusal is an error of gRPC.
+func decodeResponse(answer []byte, op kv.Op, response *kv.Response) error {
 	if err := kv.DecodeResponse(answer, response); err != nil {
-		return nil, unreadable(err.Error())
+		return unreadable(err.Error())
 	}
 	if response.Code != kv.OK {
-		return nil, refusal(response.Code)
+		return refusal(response.Code)
 	}
-	if response.Op != r.Op {
-		return nil, unreadable("it answers another operation")
+	if response.Op != op {
+		return unreadable("it answers another operation")
 	}
-	return response, nil
+	return nil
 }
 
 // check returns gRPC's error for a command that no store would execute.

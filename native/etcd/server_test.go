@@ -136,7 +136,7 @@ func serve(t *testing.T, node Node, opts ...grpc.ServerOption) *clientv3.Client 
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	server := NewServer(node, opts...)
+	server := NewFrontend(node, opts...)
 	done := make(chan error, 1)
 	go func() { done <- server.Serve(l) }()
 	t.Cleanup(func() {

@@ -6,16 +6,17 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"google.golang.org/grpc/credentials"
+
+	"github.com/synodlab/synod/native/internal/certs"
 )
 
 func TestThePortOfClientsTellsGRPCAndHTTPApartAndLosesNoByte(t *testing.T) {
 	for said, isRPC := range map[string]bool{
-		http2Preface + "\x00\x00\x00\x04": true,
-		"GET /health HTTP/1.1\r\n\r\n":    false,
-		"PROPFIND / HTTP/1.1\r\n\r\n":     false,
-		"PRINT / HTTP/1.1\r\n\r\n":        false,
-		"\x16\x03\x01\x02\x00":            false,
+		"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n": true,
+		"GET /health HTTP/1.1\r\n\r\n":     false,
+		"PROPFIND / HTTP/1.1\r\n\r\n":      false,
+		"PRINT / HTTP/1.1\r\n\r\n":         false,
+		"\x16\x03\x01\x02\x00":             false,
 	} {
 		for _, piece := range []int{1, 3, len(said)} {
 			client, conn := net.Pipe()
@@ -25,18 +26,17 @@ func TestThePortOfClientsTellsGRPCAndHTTPApartAndLosesNoByte(t *testing.T) {
 				}
 				_ = client.Close()
 			}()
-			web := newDoor(nil)
-			other := make(chan net.Conn, 1)
-			go func() {
-				c, _ := web.Accept()
-				other <- c
-			}()
-			got, _, err := newPrefaces(web).Clone().(*prefaces).ServerHandshake(conn)
-			if !isRPC {
-				require.Equal(t, credentials.ErrConnDispatched, err, said)
-				got = <-other
-			} else {
-				require.NoError(t, err, said)
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			require.NoError(t, err)
+			rpc := make(chan net.Conn, 1)
+			web := newClientPort(l, func(c net.Conn, first []byte) { rpc <- certs.Begun(c, first) })
+			go web.sort(conn)
+			var got net.Conn
+			select {
+			case got = <-rpc:
+				require.True(t, isRPC, said)
+			case got = <-web.web:
+				require.False(t, isRPC, said)
 			}
 			all, err := io.ReadAll(got)
 			require.NoError(t, err)

@@ -141,8 +141,7 @@ func TestTheManualListsTheMetricsThatThereAre(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, n.Close()) }()
 	registry := prometheus.NewRegistry()
-	rpc := newPrefaces(nil)
-	registry.MustRegister(n, version.Get().Collector(), etcd.NewMetrics(), rpc.received, rpc.sent)
+	registry.MustRegister(n, version.Get().Collector(), etcd.NewMetrics())
 	families, err := registry.Gather()
 	require.NoError(t, err)
 	// A replica counts only once there is a cluster, peers and clients only when they are there.
@@ -151,6 +150,8 @@ func TestTheManualListsTheMetricsThatThereAre(t *testing.T) {
 		"synod_snapshot_bytes", "synod_snapshot_timestamp_seconds",
 		"etcd_network_peer_round_trip_time_seconds", "etcd_debugging_mvcc_watch_stream_total",
 		"etcd_debugging_mvcc_watcher_total", "etcd_debugging_mvcc_slow_watcher_total",
+		"etcd_network_client_grpc_received_bytes_total",
+		"etcd_network_client_grpc_sent_bytes_total",
 		"grpc_server_started_total", "grpc_server_handled_total", "grpc_server_handling_seconds",
 		"grpc_server_msg_received_total", "grpc_server_msg_sent_total"}
 	for _, f := range families {

@@ -4,7 +4,7 @@ import (
 	"net"
 	"syscall"
 
-	"golang.org/x/net/netutil"
+	"github.com/synodlab/synod/native/internal/socket"
 )
 
 const (
@@ -26,7 +26,7 @@ func limitConnections(files int, listen *[3]net.Listener) {
 	most := [...]int{clientListener: min(room/2, maxClients), peerListener: room / 4,
 		pageListener: min(room/4, maxPages)}
 	for i, l := range listen {
-		listen[i] = netutil.LimitListener(l, max(most[i], minConnections))
+		listen[i] = socket.Limit(l, max(most[i], minConnections))
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
-	"google.golang.org/grpc"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
@@ -39,12 +38,12 @@ type serverConfig struct {
 type server struct {
 	node      *node.Node
 	feed      *wire.Feed
-	grpc      *grpc.Server
+	grpc      *etcd.Frontend
 	peers     *http.Server
 	web       *http.Server
 	probes    *http.Server    // at the port of clients, beside grpc
 	listeners [3]net.Listener // clients, peers, http
-	clients   *handshakes     // the first of them, while it serves
+	clients   *clientPort     // the first of them, while it serves
 	ended     chan error      // of a listener that failed
 	number    paxos.NodeID
 	cluster   string
@@ -174,11 +173,9 @@ func (p *serverConfig) names() []string {
 }
 
 func (s *server) serve(p *serverConfig) {
-	s.clients = newHandshakes(s.listeners[clientListener])
-	probes := newDoor(s.clients.Addr())
-	counts, rpc := etcd.NewMetrics(), newPrefaces(probes)
-	s.grpc = etcd.NewServer(etcd.FromNode(s.node), grpc.Creds(rpc), counts,
-		etcd.WatchProgress(p.watchProgress))
+	counts := etcd.NewMetrics()
+	s.grpc = etcd.NewFrontend(etcd.FromNode(s.node), counts, etcd.WatchProgress(p.watchProgress))
+	s.clients = newClientPort(s.listeners[clientListener], s.grpc.ServeConn)
 	s.grpc.RegisterService(&memberService, s.node)
 	mux := http.NewServeMux()
 	mux.Handle(wire.PeerPath, s.node.Peers())
@@ -189,12 +186,11 @@ func (s *server) serve(p *serverConfig) {
 		Hosts: p.names(), AnyHost: reachOf(hostOf(p.node.HTTPAddress)) == unspecified,
 		Peers: p.httpPeers, TLS: p.security.scheme() == "https://", Certificates: p.security.demand,
 		PublicURL: p.publicURL,
-		Metrics:   append(p.security.metrics(), counts, rpc.received, rpc.sent)}
+		Metrics:   append(p.security.metrics(), counts)}
 	s.web, s.probes = web.Server(options), web.ProbeServer(options)
 	quiet := slog.NewLogLogger(p.log.Handler(), slog.LevelInfo)
 	s.peers.ErrorLog, s.web.ErrorLog, s.probes.ErrorLog = quiet, quiet, quiet
-	go func() { s.ended <- s.grpc.Serve(s.clients) }()
-	go func() { s.ended <- s.probes.Serve(probes) }()
+	go func() { s.ended <- s.probes.Serve(s.clients) }()
 	go func() { s.ended <- s.peers.Serve(s.listeners[peerListener]) }()
 	go func() { s.ended <- s.web.Serve(s.listeners[pageListener]) }()
 }
@@ -232,12 +228,12 @@ func (s *server) tellSystemd(state string) {
 // requests under way get their answers, and these get a while to arrive.
 func (s *server) close() error {
 	within(transferWait, s.node.HandOver)
+	_ = s.clients.Close() // the server of probes closes it again, and tells the error
 	gone := make(chan struct{})
 	go func() {
 		defer close(gone)
 		s.grpc.GracefulStop()
 	}()
-	s.clients.end()
 	// Requests still come until each client has heard that the server stops. It is not waited for
 	// for long, since a stream may stay open for ever.
 	select {

@@ -1,0 +1,147 @@
+package etcd
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+
+	"github.com/synodlab/synod/native/internal/rpc"
+)
+
+// callMetrics counts calls under the names of go-grpc-prometheus, which etcd uses. That library
+// counts from an interceptor alone, and a call that no goroutine waits for passes none.
+type callMetrics struct {
+	started, handled, received, sent *prometheus.CounterVec
+	seconds                          *prometheus.HistogramVec
+	methods                          sync.Map // path → *methodMetrics
+}
+
+// methodMetrics are the counters of one method, looked up once.
+type methodMetrics struct {
+	started, ok, received, sent prometheus.Counter
+	handled                     *prometheus.CounterVec // by code
+	seconds                     prometheus.Observer
+}
+
+func newCallMetrics() *callMetrics {
+	labels := []string{"grpc_type", "grpc_service", "grpc_method"}
+	counter := func(name, help string, more ...string) *prometheus.CounterVec {
+		return prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "grpc_server_" + name + "_total", Help: help}, append(more, labels...))
+	}
+	return &callMetrics{
+		started:  counter("started", "Calls that began."),
+		handled:  counter("handled", "Calls that ended, well or not.", "grpc_code"),
+		received: counter("msg_received", "Messages of clients."),
+		sent:     counter("msg_sent", "Messages to clients."),
+		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Name: "grpc_server_handling_seconds", Help: "How long calls took.",
+			// A read takes a fraction of a millisecond, a write a sync of some disks.
+			Buckets: prometheus.ExponentialBuckets(0.0001, 3, 12)}, labels),
+	}
+}
+
+// Describe is that of prometheus.Collector.
+func (m *callMetrics) Describe(ch chan<- *prometheus.Desc) {
+	for _, c := range m.all() {
+		c.Describe(ch)
+	}
+}
+
+// Collect is that of prometheus.Collector.
+func (m *callMetrics) Collect(ch chan<- prometheus.Metric) {
+	for _, c := range m.all() {
+		c.Collect(ch)
+	}
+}
+
+func (m *callMetrics) all() []prometheus.Collector {
+	return []prometheus.Collector{m.started, m.handled, m.received, m.sent, m.seconds}
+}
+
+func (m *callMetrics) of(kind, path string) *methodMetrics {
+	if known, ok := m.methods.Load(path); ok {
+		return known.(*methodMetrics)
+	}
+	service, name, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	l := prometheus.Labels{"grpc_type": kind, "grpc_service": service, "grpc_method": name}
+	c := &methodMetrics{started: m.started.With(l), received: m.received.With(l),
+		sent: m.sent.With(l), handled: m.handled.MustCurryWith(l), seconds: m.seconds.With(l)}
+	c.ok = c.handled.WithLabelValues(codes.OK.String())
+	m.methods.Store(path, c)
+	return c
+}
+
+func (c *methodMetrics) end(began time.Time, err error) {
+	c.seconds.Observe(time.Since(began).Seconds())
+	if err == nil {
+		c.ok.Inc()
+	} else {
+		c.handled.WithLabelValues(rpc.Status(err).Code().String()).Inc()
+	}
+}
+
+func (c *methodMetrics) beginUnary() {
+	c.started.Inc()
+	c.received.Inc()
+}
+
+func (c *methodMetrics) endUnary(began time.Time, err error) {
+	if err == nil {
+		c.sent.Inc()
+	}
+	c.end(began, err)
+}
+
+func (m *callMetrics) unary(ctx context.Context, r any, info *grpc.UnaryServerInfo,
+	next grpc.UnaryHandler) (any, error) {
+	c, began := m.of("unary", info.FullMethod), time.Now()
+	c.beginUnary()
+	answer, err := next(ctx, r)
+	c.endUnary(began, err)
+	return answer, err
+}
+
+func (m *callMetrics) stream(server any, s grpc.ServerStream, info *grpc.StreamServerInfo,
+	next grpc.StreamHandler) error {
+	if server == nil { // no such method: its name is whatever a client sent
+		return next(server, s)
+	}
+	kind := "server_stream"
+	if info.IsClientStream {
+		kind = "bidi_stream"
+	}
+	c, began := m.of(kind, info.FullMethod), time.Now()
+	c.started.Inc()
+	err := next(server, countedStream{s, c})
+	c.end(began, err)
+	return err
+}
+
+type countedStream struct {
+	grpc.ServerStream
+	counts *methodMetrics
+}
+
+// SendMsg is grpc.ServerStream's.
+func (s countedStream) SendMsg(m any) error {
+	err := s.ServerStream.SendMsg(m)
+	if err == nil {
+		s.counts.sent.Inc()
+	}
+	return err
+}
+
+// RecvMsg is grpc.ServerStream's.
+func (s countedStream) RecvMsg(m any) error {
+	err := s.ServerStream.RecvMsg(m)
+	if err == nil {
+		s.counts.received.Inc()
+	}
+	return err
+}

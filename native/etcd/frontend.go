@@ -1,0 +1,125 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"net"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rpc"
+	"github.com/synodlab/synod/native/internal/socket"
+)
+
+// Frontend serves the API as `synod serve` does. It speaks gRPC by itself, at a fraction of what a
+// grpc.Server costs, and so takes none of that server's options: [NewServer] does.
+type Frontend struct {
+	rpc     *rpc.Server
+	starts  starts
+	methods map[string]served // by path: /etcdserverpb.KV/Put
+	unary   grpc.UnaryServerInterceptor
+	stream  grpc.StreamServerInterceptor
+	stopped context.Context // done when no more requests are to come
+	stop    context.CancelFunc
+}
+
+// served is a method of one of the two kinds.
+type served struct {
+	server any
+	unary  grpc.MethodHandler
+	stream *grpc.StreamDesc
+}
+
+// NewFrontend returns a frontend for node. Of opts only those of this package count. Stopping it
+// does not stop the node.
+func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
+	set, answers := settingsOf(node, opts), newAnswers()
+	f := &Frontend{methods: map[string]served{}, starts: newStarts(node, set.counts.calls),
+		unary: chainUnary(set.unary), stream: chainStream(set.stream)}
+	f.stopped, f.stop = context.WithCancel(context.Background())
+	f.rpc = rpc.NewServer(rpc.Options{Codec: newCodec(answers), Unary: f.unary, Stream: f.stream,
+		MaxMessageBytes: kv.MaxCommandBytes + overheadBytes, Unknown: unknownMethod,
+		Started: f.starts.work})
+	set.counts.watches, set.counts.traffic = register(f, node, set.progress, answers), f.rpc.Traffic
+	for path, m := range f.starts.methods {
+		f.rpc.RegisterStarter(path, func(c *rpc.Call, r []byte) bool { return m.start(c, r) })
+	}
+	return f
+}
+
+// RegisterService is grpc.ServiceRegistrar's: it adds a service, before anything is served.
+func (f *Frontend) RegisterService(desc *grpc.ServiceDesc, server any) {
+	f.rpc.RegisterService(desc, server)
+	for _, m := range desc.Methods {
+		f.methods["/"+desc.ServiceName+"/"+m.MethodName] = served{server: server, unary: m.Handler}
+	}
+	for _, m := range desc.Streams {
+		f.methods["/"+desc.ServiceName+"/"+m.StreamName] = served{server: server, stream: &m}
+	}
+}
+
+// Serve serves gRPC on the connections of l, which may be a listener of package tls that offers
+// "h2". When the frontend stops, Serve closes l and returns nil.
+func (f *Frontend) Serve(l net.Listener) error {
+	defer l.Close()
+	defer context.AfterFunc(f.stopped, func() { _ = l.Close() })()
+	for {
+		conn, err := l.Accept()
+		var passing interface{ Temporary() bool }
+		switch {
+		case err == nil:
+			go f.ServeConn(conn, nil)
+		case f.stopped.Err() != nil:
+			return nil
+		case errors.As(err, &passing) && passing.Temporary(): // too many files are open
+			time.Sleep(100 * time.Millisecond)
+		default:
+			return err
+		}
+	}
+}
+
+// ServeConn serves gRPC on one connection until it ends. first was read from it already.
+func (f *Frontend) ServeConn(conn net.Conn, first []byte) {
+	f.rpc.ServeConn(socket.Wrap(conn), first)
+}
+
+// GracefulStop has clients of gRPC begin no more calls, and returns when their last one is over.
+func (f *Frontend) GracefulStop() {
+	f.stop()
+	f.rpc.GracefulStop()
+}
+
+// Stop closes all connections.
+func (f *Frontend) Stop() {
+	f.stop()
+	f.rpc.Stop()
+}
+
+func chainUnary(all []grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
+	if len(all) == 1 {
+		return all[0]
+	}
+	rest := chainUnary(all[1:])
+	return func(ctx context.Context, r any, info *grpc.UnaryServerInfo, last grpc.UnaryHandler) (
+		any, error) {
+		return all[0](ctx, r, info, func(ctx context.Context, r any) (any, error) {
+			return rest(ctx, r, info, last)
+		})
+	}
+}
+
+func chainStream(all []grpc.StreamServerInterceptor) grpc.StreamServerInterceptor {
+	if len(all) == 1 {
+		return all[0]
+	}
+	rest := chainStream(all[1:])
+	return func(server any, s grpc.ServerStream, info *grpc.StreamServerInfo,
+		last grpc.StreamHandler) error {
+		return all[0](server, s, info, func(server any, s grpc.ServerStream) error {
+			return rest(server, s, info, last)
+		})
+	}
+}

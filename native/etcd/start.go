@@ -1,0 +1,167 @@
+package etcd
+
+import (
+	"context"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/node"
+)
+
+// caller is a unary call as its connection has it: rpc.Call explains the methods.
+type caller interface {
+	Header(name string) string
+	Connection() context.Context
+	Err() error
+	Answer(message any, err error)
+	Flush()
+}
+
+// starts serves the commonest calls without a goroutine: writes, and reads of one key. It takes a
+// call only if nothing stands in its way, so every refusal is left to the method's handler.
+type starts struct {
+	work    func()              // to be called after calls were started
+	methods map[string]*starter // by path; none unless the Node is one of FromNode
+}
+
+// starter starts the calls of one method.
+type starter struct {
+	endpoint
+	replica replica
+	op      kv.Op
+	counts  *methodMetrics
+}
+
+func newStarts(n Node, counts *callMetrics) starts {
+	r, ok := n.(replica)
+	if !ok {
+		return starts{work: func() {}}
+	}
+	s := starts{work: r.Work, methods: map[string]*starter{}}
+	for name, op := range map[string]kv.Op{"Range": kv.OpRange, "Put": kv.OpPut,
+		"DeleteRange": kv.OpDelete, "Txn": kv.OpTxn} {
+		path := "/etcdserverpb.KV/" + name
+		s.methods[path] = &starter{endpoint{n}, r, op, counts.of("unary", path)}
+	}
+	return s
+}
+
+// decode reads a request, and reports whether it can be started. Other reads may take long, and
+// their answers may have to wait for room.
+func (s *starter) decode(message []byte, r *kv.Request) (local, ok bool) {
+	switch s.op {
+	case kv.OpRange:
+		var in pb.RangeRequest
+		ok = in.Unmarshal(message) == nil && len(in.RangeEnd) == 0
+		*r, local = rangeRequest(&in), in.Serializable
+	case kv.OpPut:
+		var in pb.PutRequest
+		ok = in.Unmarshal(message) == nil
+		*r = putRequest(&in)
+	case kv.OpDelete:
+		var in pb.DeleteRangeRequest
+		ok = in.Unmarshal(message) == nil
+		*r = deleteRequest(&in)
+	case kv.OpTxn:
+		if in := new(pb.TxnRequest); in.Unmarshal(message) == nil {
+			*r = txnRequest(in)
+			ok = !r.ReadOnly()
+		}
+	}
+	return local, ok
+}
+
+// start is an rpc.Starter.
+func (s *starter) start(c caller, message []byte) bool {
+	var r kv.Request
+	local, ok := s.decode(message, &r)
+	if !ok || c.Header(rpctypes.MetadataRequireLeaderKey) != "" &&
+		briefStatus(s.node).LeaderID == 0 {
+		return false
+	}
+	const numbers = 16 // bytes of the fields that protobuf leaves out when they are zero
+	command, err := encodeCommand(&r, len(message)+numbers)
+	if err != nil {
+		return false
+	}
+	w := &started{starter: s, call: c, command: command, began: time.Now()}
+	switch {
+	case local:
+		w.Answer(nil, nil)
+	case s.op == kv.OpRange:
+		ok = s.replica.Confirm(w)
+	default:
+		ok = s.replica.Start(command, w)
+	}
+	if ok {
+		s.counts.beginUnary()
+	}
+	return ok
+}
+
+// started is a call that waits for the node.
+type started struct {
+	*starter
+	call    caller
+	command []byte
+	began   time.Time
+}
+
+var _ node.Waiter = (*started)(nil)
+
+// Gone is node.Waiter's.
+func (w *started) Gone() bool { return w.call.Err() != nil || time.Since(w.began) > requestTimeout }
+
+// Flush is node.Waiter's.
+func (w *started) Flush() { w.call.Flush() }
+
+// Answer is node.Waiter's.
+func (w *started) Answer(answer []byte, err error) {
+	if err == nil && w.op == kv.OpRange {
+		answer, err = w.replica.Peek(w.command)
+	}
+	if len(answer) < largeAnswer {
+		w.finish(answer, err)
+		return
+	}
+	go func(answer []byte) { // it takes a while, and the node needs this goroutine
+		w.finish(answer, nil)
+		w.Flush()
+	}(answer)
+}
+
+func (w *started) finish(answer []byte, err error) {
+	var message any
+	var response kv.Response
+	if err != nil {
+		err = callError(err, w.call.Err(), w.op == kv.OpRange)
+	} else if err = decodeResponse(answer, w.op, &response); err == nil {
+		message = kvAnswer(&response, w.header(response.Revision))
+	}
+	w.counts.endUnary(w.began, err)
+	w.call.Answer(message, err)
+}
+
+// kvAnswer is the message that answers a range, put, delete or transaction.
+func kvAnswer(r *kv.Response, header *pb.ResponseHeader) any {
+	switch r.Op {
+	case kv.OpRange:
+		a := rangeResponse(r)
+		a.Header = header
+		return a
+	case kv.OpPut:
+		a := putResponse(r)
+		a.Header = header
+		return a
+	case kv.OpDelete:
+		a := deleteResponse(r)
+		a.Header = header
+		return a
+	}
+	a := txnResponse(r)
+	a.Header = header
+	return a
+}

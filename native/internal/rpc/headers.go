@@ -1,0 +1,217 @@
+package rpc
+
+import (
+	"encoding/base64"
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+)
+
+const (
+	// maxHeaderBytes bounds the headers of a request, compressed and not.
+	maxHeaderBytes = 1 << 20
+	tableBytes     = 4096 // of HPACK, as HTTP/2 begins
+	contentType    = "application/grpc"
+)
+
+// headerReader decodes the headers of one request after the other.
+type headerReader struct {
+	decoder *hpack.Decoder
+	last    []hpack.HeaderField // of the request before; calls share them
+	request
+}
+
+// request is what the headers of a request say.
+type request struct {
+	verb, path, contentType, encoding, timeout string
+
+	fields      []hpack.HeaderField // the metadata
+	deadline    time.Time           // zero if there is none
+	endsStream  bool
+	packed, all int // bytes as they came, and decoded
+}
+
+func (h *headerReader) init() {
+	h.decoder = hpack.NewDecoder(tableBytes, h.onField)
+	h.decoder.SetMaxStringLength(maxHeaderBytes)
+}
+
+func (h *headerReader) begin(endsStream bool) {
+	h.request = request{fields: h.fields[:0], endsStream: endsStream}
+}
+
+func (h *headerReader) read(fragment []byte, last bool) error {
+	_, err := h.decoder.Write(fragment)
+	if err == nil && last {
+		err = h.decoder.Close()
+	}
+	if err != nil {
+		return http2.ConnectionError(http2.ErrCodeCompression)
+	}
+	if h.packed += frameHeaderBytes + len(fragment); max(h.packed, h.all) > maxHeaderBytes {
+		return http2.ConnectionError(http2.ErrCodeEnhanceYourCalm)
+	}
+	return nil
+}
+
+func (h *headerReader) onField(f hpack.HeaderField) {
+	h.all += int(f.Size())
+	switch f.Name {
+	case ":scheme", "te":
+	case ":method":
+		h.verb = f.Value
+	case ":path":
+		h.path = f.Value
+	case "content-type":
+		h.contentType = f.Value
+	case "grpc-encoding":
+		h.encoding = f.Value
+	case "grpc-timeout":
+		h.timeout = f.Value
+		if d, ok := parseTimeout(f.Value); ok {
+			h.deadline = time.Now().Add(d)
+		}
+	default:
+		h.fields = append(h.fields, f)
+	}
+}
+
+// shared returns the metadata, to be kept and not changed. Most requests repeat those of the last.
+func (h *headerReader) shared() []hpack.HeaderField {
+	if !slices.Equal(h.fields, h.last) {
+		h.last = slices.Clone(h.fields)
+	}
+	return h.last
+}
+
+// judge returns why a request is not served, for gRPC and for HTTP.
+func (r *request) judge() (httpStatus int, err error) {
+	subtype, isRPC := strings.CutPrefix(r.contentType, contentType)
+	switch {
+	case !isRPC || subtype != "" && subtype[0] != '+' && subtype[0] != ';':
+		return http.StatusUnsupportedMediaType, status.Errorf(codes.InvalidArgument,
+			"grpc: the content-type is %q: this port speaks all but gRPC in HTTP/1.1",
+			r.contentType)
+	case r.verb != http.MethodPost:
+		return http.StatusMethodNotAllowed, status.Errorf(codes.Internal,
+			"grpc: the method is %q, expected POST", r.verb)
+	case r.timeout != "" && r.deadline.IsZero():
+		return http.StatusBadRequest, status.Errorf(codes.Internal,
+			"grpc: malformed grpc-timeout %q", r.timeout)
+	case r.encoding != "" && r.encoding != "identity":
+		return http.StatusOK, errCompressed
+	}
+	return http.StatusOK, nil
+}
+
+// parseTimeout reads up to eight digits and a unit.
+func parseTimeout(text string) (d time.Duration, ok bool) {
+	if len(text) < 2 || len(text) > 9 {
+		return 0, false
+	}
+	n, err := strconv.ParseUint(text[:len(text)-1], 10, 32)
+	i := strings.IndexByte("numSMH", text[len(text)-1])
+	if err != nil || i < 0 {
+		return 0, false
+	}
+	unit := [...]time.Duration{time.Nanosecond, time.Microsecond, time.Millisecond, time.Second,
+		time.Minute, time.Hour}[i]
+	return min(time.Duration(n), math.MaxInt64/unit) * unit, true
+}
+
+// binarySuffix marks metadata that travel in base 64.
+const binarySuffix = "-bin"
+
+func toMetadata(fields []hpack.HeaderField) metadata.MD {
+	md := make(metadata.MD, len(fields))
+	for _, f := range fields {
+		if strings.HasSuffix(f.Name, binarySuffix) {
+			b, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(f.Value, "="))
+			if err != nil {
+				continue
+			}
+			f.Value = string(b)
+		}
+		md[f.Name] = append(md[f.Name], f.Value)
+	}
+	return md
+}
+
+// field adds to the header block that is being made.
+func (o *output) field(name, value string) {
+	if strings.HasSuffix(name, binarySuffix) {
+		value = base64.RawStdEncoding.EncodeToString([]byte(value))
+	}
+	_ = o.encoder.WriteField(hpack.HeaderField{Name: name, Value: value}) // into memory
+}
+
+func (o *output) metadataFields(md metadata.MD) {
+	for name, values := range md {
+		for _, v := range values {
+			o.field(name, v)
+		}
+	}
+}
+
+// headerFields adds what an answer begins with.
+func (o *output) headerFields(call *Call) {
+	call.begun = true
+	if call.httpStatus == 0 {
+		o.field(":status", "200")
+	} else {
+		o.field(":status", strconv.Itoa(call.httpStatus))
+	}
+	o.field("content-type", contentType)
+	if call.stream != nil {
+		o.metadataFields(call.stream.header)
+	}
+}
+
+// trailerFields adds what an answer ends with.
+func (o *output) trailerFields(call *Call) {
+	s := Status(call.err)
+	o.field("grpc-status", strconv.Itoa(int(s.Code())))
+	if call.err != nil {
+		o.field("grpc-message", escape(s.Message()))
+		if p := s.Proto(); len(p.GetDetails()) > 0 {
+			if b, err := proto.Marshal(p); err == nil {
+				o.field("grpc-status-details-bin", string(b))
+			}
+		}
+	}
+	if call.stream != nil {
+		o.metadataFields(call.stream.trailer)
+	}
+}
+
+// Status is what a client is told of a handler's error.
+func Status(err error) *status.Status {
+	if s, ok := status.FromError(err); ok {
+		return s
+	}
+	return status.FromContextError(err)
+}
+
+// escape is gRPC's percent-encoding. HTTP/2 allows no space at either end of a value.
+func escape(text string) string {
+	var b []byte
+	for i, c := range []byte(text) {
+		if c < ' ' || c > '~' || c == '%' || c == ' ' && (i == 0 || i == len(text)-1) {
+			b = fmt.Appendf(b, "%%%02X", c)
+		} else {
+			b = append(b, c)
+		}
+	}
+	return string(b)
+}

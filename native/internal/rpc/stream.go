@@ -1,0 +1,172 @@
+package rpc
+
+import (
+	"context"
+	"io"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+)
+
+// stream is a call as a handler sees it: a grpc.ServerStream.
+type stream struct {
+	call   *Call
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	readable chan struct{} // holds a token when more of the request has come
+	writable chan struct{} // and when a message has left
+
+	header, trailer metadata.MD // guarded by the connection's mu
+}
+
+// newStream is called with the connection's mu.
+func newStream(call *Call) *stream {
+	s := &stream{call: call}
+	if call.method.stream != nil {
+		s.readable, s.writable = make(chan struct{}, 1), make(chan struct{}, 1)
+	}
+	ctx := metadata.NewIncomingContext(call.conn.ctx, toMetadata(call.fields))
+	ctx = grpc.NewContextWithServerTransportStream(ctx, transportStream{s})
+	if call.deadline.IsZero() {
+		s.ctx, s.cancel = context.WithCancel(ctx)
+	} else {
+		s.ctx, s.cancel = context.WithDeadline(ctx, call.deadline)
+	}
+	call.stream = s
+	return s
+}
+
+func signal(token chan struct{}) {
+	select {
+	case token <- struct{}{}:
+	default:
+	}
+}
+
+func (s *stream) serveUnary(request []byte) {
+	server, m := s.call.conn.server, s.call.method
+	decode := func(v any) error { return server.decode(request, v) }
+	s.call.Answer(m.unary(m.service, s.ctx, decode, server.opt.Unary))
+	s.call.Flush()
+}
+
+func (s *stream) serveStream() {
+	c, m := s.call.conn, s.call.method
+	err := c.server.opt.Stream(m.service, s, &grpc.StreamServerInfo{FullMethod: m.path,
+		IsClientStream: m.stream.ClientStreams, IsServerStream: m.stream.ServerStreams,
+	}, m.stream.Handler)
+	s.cancel() // for goroutines that the handler left behind
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.finish(s.call, err)
+	c.flushSoon()
+}
+
+// Context is grpc.ServerStream's.
+func (s *stream) Context() context.Context { return s.ctx }
+
+// await waits for a token, and lets go of the connection's mu meanwhile.
+func (s *stream) await(token chan struct{}) {
+	s.call.conn.mu.Unlock()
+	defer s.call.conn.mu.Lock()
+	select {
+	case <-token:
+	case <-s.ctx.Done():
+	}
+}
+
+// SendMsg is grpc.ServerStream's. It waits until the message before has left.
+func (s *stream) SendMsg(v any) error {
+	call, c := s.call, s.call.conn
+	parts, err := c.server.encode(v)
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for ; s.ctx.Err() == nil; s.await(s.writable) {
+		if call.message.left == 0 {
+			call.message.set(parts)
+			c.send(call)
+			c.flushSoon()
+			return nil
+		}
+	}
+	parts.Free()
+	return Status(s.ctx.Err()).Err()
+}
+
+// RecvMsg is grpc.ServerStream's.
+func (s *stream) RecvMsg(v any) error {
+	message, err := s.receive()
+	if err != nil {
+		return err
+	}
+	return s.call.conn.server.decode(message, v)
+}
+
+func (s *stream) receive() ([]byte, error) {
+	call, c := s.call, s.call.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for ; s.ctx.Err() == nil; s.await(s.readable) {
+		message, rest, err := cutMessage(call.body, c.server.opt.MaxMessageBytes)
+		switch {
+		case err != nil:
+			return nil, err
+		case message != nil:
+			if call.body = rest; len(rest) == 0 {
+				call.body = nil // an idle stream holds no memory
+			}
+			c.giveBack(call, prefixBytes+len(message))
+			return message, nil
+		case call.requested && len(call.body) > 0:
+			return nil, status.Error(codes.Internal, "grpc: the stream ends within a message")
+		case call.requested:
+			return nil, io.EOF
+		}
+	}
+	return nil, Status(s.ctx.Err()).Err()
+}
+
+// SetHeader is grpc.ServerStream's.
+func (s *stream) SetHeader(md metadata.MD) error { return s.addHeader(md, false) }
+
+// SendHeader is grpc.ServerStream's.
+func (s *stream) SendHeader(md metadata.MD) error { return s.addHeader(md, true) }
+
+func (s *stream) addHeader(md metadata.MD, send bool) error {
+	c := s.call.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s.call.begun || s.call.gone.Load() {
+		return status.Error(codes.Internal, "grpc: it is too late for headers")
+	}
+	if s.header = metadata.Join(s.header, md); send {
+		c.begin(s.call)
+		c.flushSoon()
+	}
+	return nil
+}
+
+// SetTrailer is grpc.ServerStream's.
+func (s *stream) SetTrailer(md metadata.MD) {
+	s.call.conn.mu.Lock()
+	defer s.call.conn.mu.Unlock()
+	s.trailer = metadata.Join(s.trailer, md)
+}
+
+// transportStream is what grpc.Method and grpc.SetHeader look for in a context.
+type transportStream struct{ *stream }
+
+// Method is grpc.ServerTransportStream's.
+func (s transportStream) Method() string { return s.call.method.path }
+
+// SetTrailer is grpc.ServerTransportStream's.
+func (s transportStream) SetTrailer(md metadata.MD) error {
+	s.stream.SetTrailer(md)
+	return nil
+}
