@@ -1,0 +1,162 @@
+package rpc
+
+import (
+	"bytes"
+	"io"
+	"math"
+	"net"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
+)
+
+// speak connects a client that writes its frames by hand.
+func speak(t *testing.T, e *echoes) (*http2.Framer, net.Conn) {
+	c, err := net.Dial("tcp", e.listen(t))
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = c.Close() })
+	require.NoError(t, c.SetDeadline(time.Now().Add(time.Minute)))
+	_, err = io.WriteString(c, http2.ClientPreface)
+	require.NoError(t, err)
+	f := http2.NewFramer(c, c)
+	require.NoError(t, f.WriteSettings())
+	return f, c
+}
+
+func beginCall(f *http2.Framer, id uint32, method string) error {
+	var block bytes.Buffer
+	for _, p := range [][2]string{{":method", "POST"}, {":path", "/t/" + method},
+		{"content-type", contentType}, {"grpc-timeout", "99999999H"}} {
+		_ = hpack.NewEncoder(&block).WriteField(hpack.HeaderField{Name: p[0], Value: p[1]})
+	}
+	return f.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: block.Bytes(),
+		EndHeaders: true})
+}
+
+func next[F http2.Frame](t *testing.T, f *http2.Framer) F {
+	for {
+		frame, err := f.ReadFrame()
+		require.NoError(t, err)
+		if wanted, ok := frame.(F); ok {
+			return wanted
+		}
+	}
+}
+
+const abc = "\x00\x00\x00\x00\x03abc"
+
+func TestAnAnswerKeepsWithinAWindowThatChanges(t *testing.T) {
+	f, _ := speak(t, newEchoes())
+	window := func(bytes uint32) {
+		require.NoError(t,
+			f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: bytes}))
+	}
+	window(2)
+	require.NoError(t, beginCall(f, 1, "Echo"))
+	for i := range abc {
+		require.NoError(t, f.WriteDataPadded(1, false, []byte{abc[i]}, make([]byte, 9)))
+	}
+	require.NoError(t, f.WriteData(1, true, nil))
+	require.EqualValues(t, abc[:2], next[*http2.DataFrame](t, f).Data())
+	window(0) // the stream owes two bytes now
+	require.NoError(t, f.WriteWindowUpdate(1, 6))
+	require.EqualValues(t, abc[2:6], next[*http2.DataFrame](t, f).Data())
+	window(2)
+	require.EqualValues(t, abc[6:], next[*http2.DataFrame](t, f).Data())
+	require.True(t, next[*http2.HeadersFrame](t, f).StreamEnded())
+}
+
+// A client sends a call again that GOAWAY does not cover: a write would take effect twice.
+func TestTheLastGoAwayCoversEveryCallThatWasServed(t *testing.T) {
+	e := newEchoes()
+	f, _ := speak(t, e)
+	next[*http2.SettingsFrame](t, f)
+	go e.GracefulStop()
+	require.EqualValues(t, math.MaxInt32, next[*http2.GoAwayFrame](t, f).LastStreamID)
+	require.NoError(t, beginCall(f, 1, "Stream"))
+	require.NoError(t, f.WritePing(true, next[*http2.PingFrame](t, f).Data))
+	require.NoError(t, beginCall(f, 3, "Stream"))
+	require.EqualValues(t, 1, next[*http2.GoAwayFrame](t, f).LastStreamID)
+	require.Equal(t, http2.ErrCodeRefusedStream, next[*http2.RSTStreamFrame](t, f).ErrCode)
+}
+
+func TestEveryPingIsAnsweredAndAProbeLast(t *testing.T) {
+	f, c := speak(t, newEchoes())
+	var both bytes.Buffer
+	for _, ping := range [][8]byte{probePing, {}} {
+		require.NoError(t, http2.NewFramer(&both, nil).WritePing(false, ping))
+	}
+	_, err := both.WriteTo(c)
+	require.NoError(t, err)
+	require.Zero(t, next[*http2.PingFrame](t, f).Data)
+	require.Equal(t, probePing, next[*http2.PingFrame](t, f).Data)
+}
+
+func TestAClientThatBreaksTheProtocolIsToldHow(t *testing.T) {
+	for code, say := range map[http2.ErrCode]func(*http2.Framer){
+		http2.ErrCodeProtocol:    func(f *http2.Framer) { _ = beginCall(f, 2, "Echo") },
+		http2.ErrCodeFlowControl: func(f *http2.Framer) { _ = f.WriteWindowUpdate(0, 1<<31-1) },
+		http2.ErrCodeFrameSize: func(f *http2.Framer) {
+			_ = f.WriteData(1, true, make([]byte, frameBytes+1))
+		},
+		http2.ErrCodeCompression: func(f *http2.Framer) {
+			_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: []byte{0xfe}})
+		},
+		http2.ErrCodeEnhanceYourCalm: func(f *http2.Framer) {
+			_ = f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1})
+			for range 2 {
+				_ = f.WriteContinuation(1, false, bytes.Repeat([]byte{0x90}, frameBytes))
+			}
+		},
+	} {
+		f, _ := speak(t, newEchoes())
+		say(f)
+		require.Equal(t, code, next[*http2.GoAwayFrame](t, f).ErrCode)
+	}
+}
+
+func TestAClientThatNeverReadsIsNotReadFrom(t *testing.T) {
+	client, server := net.Pipe()
+	defer client.Close()
+	go newEchoes().ServeConn(server, []byte(http2.ClientPreface))
+	var pings bytes.Buffer
+	for f := http2.NewFramer(&pings, nil); pings.Len() < 4*backlogBytes; {
+		require.NoError(t, f.WritePing(false, [8]byte{}))
+	}
+	require.NoError(t, client.SetDeadline(time.Now().Add(time.Second)))
+	_, err := pings.WriteTo(client)
+	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+}
+
+// Whatever a client sends, the server answers in frames, and forgets all calls at the end.
+func FuzzConnection(f *testing.F) {
+	for _, method := range []string{"Echo", "Stream", "Fail"} {
+		var b bytes.Buffer
+		w := http2.NewFramer(&b, nil)
+		_ = w.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 3})
+		_ = beginCall(w, 1, method)
+		_ = w.WriteData(1, true, []byte(abc))
+		_ = w.WriteWindowUpdate(1, 2)
+		_ = w.WriteRSTStream(1, http2.ErrCodeCancel)
+		f.Add(b.Bytes())
+	}
+	f.Fuzz(func(t *testing.T, frames []byte) {
+		client, server := net.Pipe()
+		require.NoError(t, client.Close())
+		c := newConn(newEchoes().Server, server, append([]byte(http2.ClientPreface), frames...))
+		c.writing = true // all stays in the buffer
+		c.serve()
+		c.close()
+		require.Empty(t, c.calls)
+		answers := http2.NewFramer(nil, bytes.NewReader(c.buf))
+		var err error
+		for err == nil {
+			_, err = answers.ReadFrame()
+		}
+		require.Equal(t, io.EOF, err)
+	})
+}
