@@ -121,15 +121,8 @@ func (c *conn) serve() {
 	}
 }
 
-// greet reads the client's preface, and answers with the server's.
+// greet sends the server's preface, and reads the client's.
 func (c *conn) greet() bool {
-	_ = c.socket.SetReadDeadline(time.Now().Add(prefaceWait)) // the read tells if it is broken
-	preface := make([]byte, len(http2.ClientPreface))
-	if _, err := io.ReadFull(c.in, preface); err != nil || string(preface) != http2.ClientPreface {
-		return false
-	}
-	_ = c.socket.SetReadDeadline(time.Time{})
-	c.ctx = peer.NewContext(context.Background(), peerOf(c.socket))
 	var settings []byte
 	for _, s := range [...]http2.Setting{
 		{ID: http2.SettingInitialWindowSize, Val: uint32(c.streamWindow())},
@@ -139,9 +132,19 @@ func (c *conn) greet() bool {
 		settings = binary.BigEndian.AppendUint32(settings, s.Val)
 	}
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	c.frame(http2.FrameSettings, 0, 0, settings)
 	c.numbers(http2.FrameWindowUpdate, 0, connWindow-firstWindow)
+	c.mu.Unlock()
+
+	_ = c.socket.SetReadDeadline(time.Now().Add(prefaceWait)) // the read tells if it is broken
+	preface := make([]byte, len(http2.ClientPreface))
+	if _, err := io.ReadFull(c.in, preface); err != nil || string(preface) != http2.ClientPreface {
+		return false
+	}
+	_ = c.socket.SetReadDeadline(time.Time{})
+	c.ctx = peer.NewContext(context.Background(), peerOf(c.socket))
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.state = max(c.state, open)
 	return true
 }

@@ -75,6 +75,7 @@ func TestTheLastGoAwayCoversEveryCallThatWasServed(t *testing.T) {
 	e := newEchoes()
 	f, _ := speak(t, e)
 	next[*http2.SettingsFrame](t, f)
+	require.True(t, next[*http2.SettingsFrame](t, f).IsAck())
 	go e.GracefulStop()
 	require.EqualValues(t, math.MaxInt32, next[*http2.GoAwayFrame](t, f).LastStreamID)
 	require.NoError(t, beginCall(f, 1, "Stream"))
