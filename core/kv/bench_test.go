@@ -140,11 +140,11 @@ func BenchmarkRestore(b *testing.B) {
 	}
 }
 
-func TestAPutAllocatesItsVersionAndItsValue(t *testing.T) {
+func TestAPutAllocatesOnce(t *testing.T) {
 	p := newPutter()
 	command := p.command
 	allocs := testing.AllocsPerRun(2000, func() { p.answer = p.s.Apply(command, p.answer[:0]) })
-	require.LessOrEqual(t, allocs, 2.0, "one for the version, one for the value, few for trees")
+	require.LessOrEqual(t, allocs, 1.0, "one for the version, few for trees")
 }
 
 func TestAReadAllocatesNothing(t *testing.T) {

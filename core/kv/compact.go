@@ -29,12 +29,12 @@ func (s *Store) sweep() {
 		switch {
 		case v == nil:
 			return
-		case v.Mod < s.compacted:
+		case v.mod < s.compacted:
 			s.changes.PopMin()
 			s.retire(v)
 		default:
 			s.unveiled = v.sub + 1
-			s.dropBefore(v)
+			s.dropBefore(v, s.keys.edit(s.owner, v.key()))
 		}
 	}
 }
@@ -44,16 +44,24 @@ func (s *Store) sweep() {
 // room. Below level 1 the next compaction does that.
 func (s *Store) unswept() *version {
 	v, ok := s.changes.Min()
-	if !ok || v.Mod >= s.compacted {
-		if v = nil; s.level > 0 {
-			s.versionProbe.Mod, s.versionProbe.sub = s.compacted, s.unveiled
-			s.changes.Ascend(&s.versionProbe, func(next *version) bool {
-				if next.Mod == s.compacted {
-					v = next
-				}
-				return false
-			})
+	switch {
+	case !ok || v.mod > s.compacted:
+		return nil
+	case v.mod < s.compacted:
+		return v
+	case s.level == 0 || s.sweptAt == s.compacted:
+		return nil
+	}
+	s.versionProbe.mod, s.versionProbe.sub = s.compacted, s.unveiled
+	v = nil
+	s.changes.Ascend(&s.versionProbe, func(next *version) bool {
+		if next.mod == s.compacted {
+			v = next
 		}
+		return false
+	})
+	if v == nil {
+		s.sweptAt = s.compacted
 	}
 	return v
 }
@@ -61,30 +69,35 @@ func (s *Store) unswept() *version {
 // retire frees what v, whose revision was compacted, has made invisible: the version before it,
 // and v itself if it is a deletion. What came before that was freed when its own turn came.
 func (s *Store) retire(v *version) {
-	s.dropBefore(v)
+	c := s.keys.edit(s.owner, v.key())
+	s.dropBefore(v, c)
 	// A later read at v's revision or above still sees this pair.
 	if !v.dead {
 		return
 	}
 	// The key may have been put again since. Then its newest version stays.
-	if head, _ := s.keys.Get(view(v.Key)); head == v {
-		s.keys.Delete(view(v.Key))
+	if c.head != v {
+		c.remove(c.upTo(v.mod - 1))
 	} else {
-		s.past.Delete(v)
+		for _, left := range c.older { // none, unless a snapshot held more than a store leaves
+			s.freed(left)
+		}
+		s.keys.delete(s.owner, v.key())
 	}
 	s.freed(v)
 }
 
-// dropBefore frees the version before v, if it is still there.
-func (s *Store) dropBefore(v *version) {
-	if before := s.superseded(v.Key, v.Mod-1); before != nil {
-		s.past.Delete(before)
-		s.freed(before)
+// dropBefore frees the version before v in its chain, if it is still there.
+func (s *Store) dropBefore(v *version, c *chain) {
+	if i := c.upTo(v.mod-1) - 1; i >= 0 {
+		s.freed(c.older[i])
+		c.remove(i)
 	}
 }
 
-// freed counts out a version that left the trees.
+// freed counts out a version that leaves the index.
 func (s *Store) freed(v *version) {
+	s.versions--
 	s.bytes -= v.weight()
 	s.sum -= v.digest()
 }

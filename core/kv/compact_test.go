@@ -53,8 +53,7 @@ func TestCompactionFreesWhatNobodyCanRead(t *testing.T) {
 		Revision: 1004, CompactRevision: 1004, Keys: 2, Versions: 2, Bytes: 19,
 	}, s.Stats())
 	require.Equal(t, 1, s.changes.Len(), "that of the compacted revision")
-	require.Equal(t, 2, s.keys.Len())
-	require.Zero(t, s.past.Len())
+	require.Len(t, versionsIn(&s.keys, nil), 2)
 }
 
 func TestSweepingIsSpreadOverTheCommandsThatFollow(t *testing.T) {
@@ -85,7 +84,7 @@ func TestSweepingChangesNoAnswer(t *testing.T) {
 	compacted, pairs := do(t, s, Request{Op: OpHash}), do(t, s, past)
 	require.NotEqual(t, before.Hash, compacted.Hash)
 	for s.changes.Len() > 0 {
-		if oldest, _ := s.changes.Min(); oldest.Mod >= rev {
+		if oldest, _ := s.changes.Min(); oldest.mod >= rev {
 			return
 		}
 		require.Equal(t, compacted, do(t, s, Request{Op: OpHash}))

@@ -10,21 +10,20 @@
 //
 // # What is kept
 //
-//	keys      key -> newest version            what is read now
-//	past      (key, revision) -> version       what is read at a revision that is over
+//	keys      key -> its versions              what is read, now or at a revision that is over
 //	changes   (revision, sub) -> version       what a watch tells, and a compaction looks at
 //	leases    id -> lease                      (renewal) -> lease, for the driver's clock
 //	attached  (lease, key) -> version          what goes when a lease ends
-//	sessions  client -> highest sequence number, last use
-//	replies   (client, seq) -> encoded response
+//	sessions  client -> highest sequence number, last use, the latest encoded responses
 //
 // The revision of the store is 1 when it is empty and rises by one with each command that changes a
 // pair: a transaction is one revision whatever it writes, and so is the end of many leases; a
 // transaction that writes nothing is none, nor is a lease granted or a compaction. A version is
-// never changed once it is in a tree; a newer one takes its place, and it moves to past.
+// never changed once it is in a tree. With its key and value it is one allocation without pointers.
 //
-// All are B-trees (github.com/tidwall/btree), not hash tables, for two reasons. Ranges are the data
-// model's first operation, so order is needed anyway. And their copy is copy-on-write:
+// All are B-trees, not hash tables: keys is this package's own, the others are those of
+// github.com/tidwall/btree. Ranges are the data model's first operation, so order is needed anyway.
+// And their copy is copy-on-write:
 // [Store.Clone] costs a few words whatever the store holds, so a snapshot is written, or a large
 // range read, from the clone while the original goes on applying, with no pause.
 //

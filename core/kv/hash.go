@@ -53,9 +53,9 @@ func mix(u uint64) uint64 {
 }
 
 func (v *version) digest() uint64 {
-	h := digest(kindVersion).bytes(v.Key).word(uint64(v.Mod)).word(uint64(v.sub))
+	h := digest(kindVersion).bytes(v.key()).word(uint64(v.mod)).word(uint64(v.sub))
 	if !v.dead {
-		h = h.bytes(v.Value).word(uint64(v.Create)).word(uint64(v.Version)).word(uint64(v.Lease))
+		h = h.bytes(v.value()).word(uint64(v.create)).word(uint64(v.count)).word(uint64(v.lease))
 	}
 	return mix(uint64(h))
 }
@@ -64,13 +64,13 @@ func (l *Lease) digest() uint64 {
 	return mix(uint64(digest(kindLease).word(uint64(l.ID)).word(uint64(l.TTL)).word(l.Renewal)))
 }
 
-func (k session) digest(client uint64) uint64 {
-	return mix(uint64(digest(kindSession).word(client).word(k.high).word(k.used)))
+func (k *session) digest() uint64 {
+	return mix(uint64(digest(kindSession).word(k.client).word(k.high).word(k.used)))
 }
 
 // sum is the digest of a reply; that of the response is taken once, when it is given.
-func (r *reply) sum() uint64 {
-	return mix(uint64(digest(kindReply).word(r.client).word(r.seq).word(r.digest)))
+func (r *reply) sum(client uint64) uint64 {
+	return mix(uint64(digest(kindReply).word(client).word(r.seq).word(r.digest)))
 }
 
 func responseDigest(response []byte) uint64 {

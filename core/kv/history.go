@@ -1,9 +1,6 @@
 package kv
 
-import (
-	"bytes"
-	"slices"
-)
+import "slices"
 
 // History returns what a reader at the compacted revision or later can see, and how it came about:
 // each version, in the order in which they were written, with the place where it was. That is all
@@ -11,17 +8,24 @@ import (
 // versions came, so stores at the same revision and compaction have the same. The store must not be
 // written during the iteration.
 func (s *Store) History() func(yield func(at Position, e Event) bool) {
-	old := s.compactedPairs()
+	versions := s.history()
 	return func(yield func(Position, Event) bool) {
-		next := func(v *version) bool {
-			return yield(v.position(), Event{Delete: v.dead, KV: &v.KeyValue})
-		}
+		var pairs pairSlab
+		versions(func(v *version) bool {
+			return yield(v.position(), Event{Delete: v.dead, KV: pairs.of(v)})
+		})
+	}
+}
+
+func (s *Store) history() func(yield func(*version) bool) {
+	old := s.compactedPairs()
+	return func(yield func(*version) bool) {
 		for _, v := range old {
-			if !next(v) {
+			if !yield(v) {
 				return
 			}
 		}
-		s.changes.Ascend(&version{KeyValue: KeyValue{Mod: s.compacted}}, next)
+		s.changes.Ascend(&version{mod: s.compacted}, yield)
 	}
 }
 
@@ -29,12 +33,8 @@ func (s *Store) History() func(yield func(at Position, e Event) bool) {
 // first. Their places are no longer in the index of changes once they were swept.
 func (s *Store) compactedPairs() []*version {
 	var out []*version
-	s.keys.Scan(func(_ string, head *version) bool {
-		v := head
-		if v.Mod > s.compacted {
-			v = s.superseded(v.Key, s.compacted)
-		}
-		if v = v.pair(); v != nil && v.Mod < s.compacted {
+	s.keys.ascend(nil, func(c *chain) bool {
+		if v := c.at(s.compacted); v != nil && v.mod < s.compacted {
 			out = append(out, v)
 		}
 		return true
@@ -79,8 +79,8 @@ func (b *Builder) Add(s *Store) (code Code) {
 			return code
 		}
 	}
-	for at, e := range s.History() {
-		if code = b.change(at, e, *e.KV); code != OK {
+	for v := range s.history() {
+		if code = b.add(v); code != OK {
 			return code
 		}
 	}
@@ -107,45 +107,38 @@ func (b *Builder) Lease(l Lease) Code {
 // key or value out of bounds, DuplicateKey for a key that has a version at this revision already,
 // and Malformed for numbers that no history has.
 func (b *Builder) Change(at Position, e Event) Code {
-	own := *e.KV
-	own.Key, own.Value = bytes.Clone(own.Key), bytes.Clone(own.Value)
-	return b.change(at, e, own)
-}
-
-// change adds a version, and keeps the pair p of it.
-func (b *Builder) change(at Position, e Event, p KeyValue) Code {
-	s := b.s
+	p := e.KV
 	switch {
 	case len(p.Key) == 0:
 		return EmptyKey
 	case len(p.Key) > MaxKeyBytes || len(p.Value) > MaxValueBytes:
 		return TooLarge
+	case e.Delete:
+		p = &KeyValue{Key: p.Key}
+	case p.Mod != at.Revision:
+		return Malformed
+	}
+	v := newVersion(p.Key, p.Value)
+	v.mod, v.sub, v.dead = at.Revision, at.Sub, e.Delete
+	v.create, v.count, v.lease = p.Create, p.Version, p.Lease
+	return b.add(v)
+}
+
+// add adds a version, which another store may hold too.
+func (b *Builder) add(v *version) Code {
+	s, at := b.s, v.position()
+	switch {
 	case at.Revision <= 0 || at.Revision > mostRevision || at.Sub < 0 || at.Before(b.next):
 		return Malformed
-	case !e.Delete && (p.Mod != at.Revision || p.Create <= 0 || p.Create > p.Mod || p.Version <= 0):
+	case !v.dead && (v.create <= 0 || v.create > v.mod || v.count <= 0):
 		return Malformed
 	}
-	head, _ := s.keys.Get(view(p.Key))
-	if head != nil && head.Mod == at.Revision {
+	c := s.keys.edit(s.owner, v.key())
+	if c != nil && c.head.mod == at.Revision {
 		return DuplicateKey
 	}
-	v := &version{KeyValue: p, dead: e.Delete}
-	if e.Delete {
-		v.KeyValue = KeyValue{Key: p.Key}
-	}
-	if head != nil {
-		v.Key = head.Key // one copy of each key is enough
-	}
-	if head.pair() != nil {
-		s.live--
-	}
-	if !e.Delete {
-		s.live++
-	}
-	// The same way in as for a write that is executed at this place.
-	s.revision, s.changed = at.Revision-1, at.Sub
-	s.push(v, head)
-	s.revision, s.changed = at.Revision, 0
+	s.push(v, c)
+	s.revision = at.Revision
 	b.next = Position{Revision: at.Revision, Sub: at.Sub + 1}
 	b.sweep()
 	return OK
@@ -157,7 +150,7 @@ func (b *Builder) sweep() {
 	s := b.s
 	for {
 		v, ok := s.changes.Min()
-		if !ok || v.Mod >= s.compacted {
+		if !ok || v.mod >= s.compacted {
 			return
 		}
 		s.changes.PopMin()
@@ -172,7 +165,7 @@ func (b *Builder) Store(revision int64) (s *Store, unleased int) {
 	s.revision = max(b.Revision(), revision)
 	var orphans []*version
 	s.attached.Scan(func(v *version) bool {
-		if s.lease(v.Lease) == nil {
+		if s.lease(v.lease) == nil {
 			orphans = append(orphans, v)
 		}
 		return true
@@ -180,7 +173,7 @@ func (b *Builder) Store(revision int64) (s *Store, unleased int) {
 	for _, v := range orphans {
 		s.attached.Delete(v)
 		s.sum -= v.digest()
-		v.Lease = 0 // nobody else has seen this version yet
+		v.lease = 0 // nobody else has this version: what Add shares comes with its lease
 		s.sum += v.digest()
 	}
 	return s, len(orphans)

@@ -162,10 +162,10 @@ func (s *Store) runRevoke(id int64, out *Response) {
 
 // attachedTo visits the pairs that live by a lease, in the order of keys.
 func (s *Store) attachedTo(id int64, visit func(*version)) {
-	// A nil key is below all others: the search begins at the first pair of the lease.
-	s.versionProbe.Key, s.versionProbe.Lease = nil, id
+	// The probe has no key, so the search begins at the first pair of the lease.
+	s.versionProbe.lease = id
 	s.attached.Ascend(&s.versionProbe, func(v *version) bool {
-		if v.Lease != id {
+		if v.lease != id {
 			return false
 		}
 		visit(v)
@@ -181,7 +181,7 @@ func (s *Store) runTimeToLive(id int64, keys bool, out *Response) {
 	}
 	out.Leases = []Lease{*l}
 	if keys {
-		s.attachedTo(id, func(v *version) { out.Keys = append(out.Keys, v.Key) })
+		s.attachedTo(id, func(v *version) { out.Keys = append(out.Keys, v.key()) })
 	}
 }
 

@@ -2,12 +2,15 @@ package kv
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"math"
+	"slices"
 )
 
 // Loader reads a snapshot in pieces. It trusts nothing, since the bytes come from a disk or a peer:
-// wrong bytes give an error, and it allocates in proportion to what was sent.
+// wrong bytes give an error, and it allocates in proportion to the pairs that were sent, each
+// version with its key, as Stats.Bytes counts them.
 type Loader struct {
 	s        *Store
 	buf      []byte // of a chunk that is not complete
@@ -20,10 +23,11 @@ type Loader struct {
 
 	// The last element read of each kind.
 	lease    Lease
-	version  *version
+	chain    chain // not in the index yet
 	client   uint64
-	answered reply
+	answered commandID
 	first    Position // of the changes that were not swept; {0, 0} if there is none
+	changes  []change // these, as they came
 }
 
 // NewLoader returns a Loader that waits for the first byte.
@@ -175,7 +179,7 @@ func (l *Loader) readHead(c *cursor) {
 	if c.at != len(c.data) {
 		c.fail("the end of the head")
 	}
-	l.s, l.version = s, &version{}
+	l.s, l.chain.head = s, &version{}
 	l.lease.ID = math.MinInt64
 }
 
@@ -205,7 +209,7 @@ func (l *Loader) readLease(c *cursor) {
 
 func (l *Loader) readSession(c *cursor) {
 	client := c.uvarint("a client")
-	known := session{high: c.uvarint("a sequence number"), used: c.uvarint("a turn")}
+	known := &session{high: c.uvarint("a sequence number"), used: c.uvarint("a turn")}
 	switch {
 	case c.err != nil:
 		return
@@ -214,114 +218,138 @@ func (l *Loader) readSession(c *cursor) {
 	case l.s.sessions.Len() >= l.s.limits.Sessions:
 		c.fail("as many sessions as allowed")
 	default:
-		l.s.keep(client, session{}, known)
+		known.owner, known.client = l.s.owner, client
+		l.s.sessions.Load(known)
+		l.s.sum += known.digest()
 		l.client = client
 	}
 }
 
 func (l *Loader) readReply(c *cursor) {
-	next := reply{client: c.uvarint("a client"), seq: c.uvarint("a sequence number")}
+	client := c.uvarint("a client")
+	next := reply{seq: c.uvarint("a sequence number")}
 	if c.bool("kept, 0 or 1") {
 		next.response = append([]byte{}, c.bytes("a response")...)
 		next.digest = responseDigest(next.response)
 	} else {
 		next.digest = c.uvarint("a digest")
 	}
-	known, found := l.s.sessions.Get(next.client)
+	known, before := l.s.session(client), l.answered
 	switch {
 	case c.err != nil:
 		return
-	case !found || next.seq > known.high || next.seq <= l.s.low(known.high) ||
-		len(next.response) > l.s.limits.ReplyBytes || !replyBefore(&l.answered, &next):
+	case known == nil || next.seq > known.high || next.seq <= l.s.low(known.high) ||
+		len(next.response) > l.s.limits.ReplyBytes ||
+		client < before.client || client == before.client && next.seq <= before.seq:
 		c.fail("a reply after the one before, in the window of a known client")
 	default:
-		kept := next
-		l.s.replies.Load(&kept)
-		l.s.sum += kept.sum()
-		l.answered = next
+		known.add(next)
+		l.s.sum += next.sum(client)
+		l.answered = commandID{client, next.seq}
 	}
 }
 
 // readVersion reads one version. start says that it is the first of its chunk, and names its key.
 func (l *Loader) readVersion(c *cursor, start bool) {
-	before := l.version
 	flags := c.byte(1|2, "version flags")
-	v := &version{dead: flags&2 != 0}
-	if flags&1 != 0 && !start {
-		v.Key = before.Key
-	} else {
-		v.Key = c.bytes("a key")
-		if again := bytes.Equal(v.Key, before.Key); again && start {
-			v.Key = before.Key
-		} else if again || bytes.Compare(v.Key, before.Key) < 0 || flags&1 != 0 {
+	key, order := l.chain.head.key(), 0
+	if flags&1 == 0 || start {
+		next := c.bytes("a key")
+		key, order = next, bytes.Compare(next, key)
+		if order < 0 || order == 0 && !start || order > 0 && flags&1 != 0 {
 			c.fail("a key above the one before")
 		}
 	}
-	v.Mod, v.sub = c.int64("a revision"), c.int64("a sub-revision")
-	if !v.dead {
-		v.Value = bytes.Clone(c.bytes("a value"))
-		v.Create = c.int64("a revision")
-		v.Version = c.int64("a version")
-		v.Lease = c.int64("a lease")
+	mod, sub, dead := c.int64("a revision"), c.int64("a sub-revision"), flags&2 != 0
+	var value []byte
+	if !dead {
+		value = c.bytes("a value")
+	}
+	if len(key) == 0 || len(key) > MaxKeyBytes || len(value) > MaxValueBytes {
+		c.fail("a key and value within their bounds")
+		return
+	}
+	v := newVersion(key, value)
+	if v.mod, v.sub, v.dead = mod, sub, dead; !dead {
+		v.create, v.count, v.lease = c.int64("a revision"), c.int64("a version"), c.int64("a lease")
 	}
 	if c.err == nil {
-		l.addVersion(c, v)
+		l.addVersion(c, v, order == 0)
 	}
 }
 
-// addVersion puts v into its trees, and the version before it.
-func (l *Loader) addVersion(c *cursor, v *version) {
-	before := l.version
-	if len(before.Key) > 0 && bytes.Equal(v.Key, before.Key) {
-		if v.Key = before.Key; v.Mod <= before.Mod {
+// addVersion adds v to the chain of the version before it, or begins the next chain.
+func (l *Loader) addVersion(c *cursor, v *version, sameKey bool) {
+	if sameKey {
+		if v.mod <= l.chain.head.mod {
 			c.fail("a revision above the one before")
 		}
-		// A newer version of the same key follows, so before is not the newest.
-		l.s.past.Load(before)
+		l.chain.push(v)
 	} else {
-		v.Key = bytes.Clone(v.Key)
 		l.finishKey(c)
+		l.chain = chain{head: v}
 	}
 	swept := l.first == Position{} || v.position().Before(l.first)
 	switch {
-	case len(v.Key) == 0 || len(v.Key) > MaxKeyBytes || len(v.Value) > MaxValueBytes:
-		c.fail("a key and value within their bounds")
-	case v.Mod <= 0 || v.Mod > l.s.revision || v.sub < 0:
+	case v.mod <= 0 || v.mod > l.s.revision || v.sub < 0:
 		c.fail("a revision up to now")
-	case swept && v.Mod >= l.s.compacted:
+	case swept && v.mod >= l.s.compacted:
 		c.fail("a change that was compacted, or is listed as not swept")
 	case !swept:
-		if _, twice := l.s.changes.Set(v); twice {
-			c.fail("another sub-revision for each change of a revision")
+		if len(l.changes) == cap(l.changes) { // append would leave four times as much garbage
+			l.changes = append(make([]change, 0, 2*len(l.changes)+8), l.changes...)
 		}
+		l.changes = append(l.changes, change{v.position(), v})
 	}
-	l.version = v
-	l.s.bytes += v.weight()
-	l.s.sum += v.digest()
+	l.s.added(v)
 }
 
-// finishKey makes the last version that was read the newest of its key.
+// finishKey puts the chain that was read last into the index.
 func (l *Loader) finishKey(c *cursor) {
-	v := l.version
-	if len(v.Key) == 0 {
+	v := l.chain.head
+	if v.keyBytes == 0 {
 		return
 	}
-	l.s.keys.Load(view(v.Key), v)
+	l.s.keys.insert(l.s.owner, l.chain)
 	if v.dead {
 		return
 	}
 	l.s.live++
-	if v.Lease != 0 {
-		if l.s.lease(v.Lease) == nil {
+	if v.lease != 0 {
+		if l.s.lease(v.lease) == nil {
 			c.fail("a lease that is there")
 		}
 		l.s.attached.Set(v)
 	}
 }
 
+// change is a version with its place, so that sorting follows no pointers.
+type change struct {
+	at      Position
+	version *version
+}
+
+// finishChanges fills the tree of changes. They came in the order of keys, and to sort them is
+// several times as fast as to insert each in its place.
+func (l *Loader) finishChanges(c *cursor) {
+	slices.SortFunc(l.changes, func(a, b change) int {
+		if a.at.Revision != b.at.Revision {
+			return cmp.Compare(a.at.Revision, b.at.Revision)
+		}
+		return cmp.Compare(a.at.Sub, b.at.Sub)
+	})
+	for _, next := range l.changes {
+		if _, twice := l.s.changes.Load(next.version); twice {
+			c.fail("another sub-revision for each change of a revision")
+		}
+	}
+	l.changes = nil
+}
+
 // readEnd reads the last chunk, and compares the hash of the snapshot with that of the store.
 func (l *Loader) readEnd(c *cursor) {
 	l.finishKey(c)
+	l.finishChanges(c)
 	if v, _ := l.s.changes.Min(); v != nil && v.position() != l.first ||
 		v == nil && l.first != (Position{}) {
 		c.fail("the first change that was not swept")

@@ -21,18 +21,17 @@ func (s *Store) readable(rev int64) Code {
 // returns false. visit must not write.
 func (s *Store) scan(key, end []byte, rev int64, visit func(*version) bool) {
 	if len(end) == 0 {
-		head, _ := s.keys.Get(view(key))
-		if v := s.at(head, rev); v != nil {
+		if v := s.keys.find(key).at(rev); v != nil {
 			visit(v)
 		}
 		return
 	}
-	last, all := view(end), unbounded(end)
-	s.keys.Ascend(view(key), func(k string, head *version) bool {
-		if !all && k >= last {
+	all := unbounded(end)
+	s.keys.ascend(key, func(c *chain) bool {
+		if !all && bytes.Compare(c.head.key(), end) >= 0 {
 			return false
 		}
-		v := s.at(head, rev)
+		v := c.at(rev)
 		return v == nil || visit(v)
 	})
 }
@@ -44,7 +43,7 @@ func (s *Store) runRange(q *Range, out *Response) {
 	if rev <= 0 {
 		rev = s.now()
 	}
-	s.eachPair(q, rev, out, func(p *KeyValue) { out.KVs = append(out.KVs, *p) })
+	s.eachPair(q, rev, out, func(v *version) { out.KVs = append(out.KVs, v.keyValue()) })
 	q.sort(out.KVs)
 	if q.Limit > 0 && int64(len(out.KVs)) > q.Limit {
 		out.KVs, out.More = out.KVs[:q.Limit], true
@@ -58,7 +57,7 @@ func (s *Store) runRange(q *Range, out *Response) {
 
 // eachPair calls visit for the pairs that q asks for, in the order of keys, and for no more than
 // its limit if that is its order, too. It sets Count, and More where it kept to the limit.
-func (s *Store) eachPair(q *Range, rev int64, out *Response, visit func(*KeyValue)) {
+func (s *Store) eachPair(q *Range, rev int64, out *Response, visit func(*version)) {
 	// Sorting needs all pairs before it can tell which ones come first.
 	most := int64(0) // how many pairs are worth visiting, 0 for all
 	if q.Limit > 0 && !q.sorted() {
@@ -73,7 +72,7 @@ func (s *Store) eachPair(q *Range, rev int64, out *Response, visit func(*KeyValu
 			out.More = true
 		default:
 			visited++
-			visit(&v.KeyValue)
+			visit(v)
 		}
 		return true
 	})
@@ -105,15 +104,16 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 	if rev <= 0 {
 		rev = s.revision
 	}
-	s.eachPair(q, rev, &out, visit)
+	var pairs pairSlab
+	s.eachPair(q, rev, &out, func(v *version) { visit(pairs.of(v)) })
 	return out
 }
 
 // admits says whether the revisions of v are within q's bounds.
 func (q *Range) admits(v *version) bool {
-	return (q.MinMod == 0 || v.Mod >= q.MinMod) && (q.MaxMod == 0 || v.Mod <= q.MaxMod) &&
-		(q.MinCreate == 0 || v.Create >= q.MinCreate) &&
-		(q.MaxCreate == 0 || v.Create <= q.MaxCreate)
+	return (q.MinMod == 0 || v.mod >= q.MinMod) && (q.MaxMod == 0 || v.mod <= q.MaxMod) &&
+		(q.MinCreate == 0 || v.create >= q.MinCreate) &&
+		(q.MaxCreate == 0 || v.create <= q.MaxCreate)
 }
 
 // sorted says whether the answer is in another order than the tree's.
@@ -154,15 +154,12 @@ func (s *Store) runHash(rev int64, out *Response) {
 	if rev <= 0 {
 		rev = s.now()
 	}
-	s.keys.Scan(func(_ string, v *version) bool {
-		if v.Mod > rev {
-			v = s.superseded(v.Key, rev)
+	s.keys.ascend(nil, func(c *chain) bool {
+		i := c.upTo(rev) - 1
+		for ; i >= 0 && c.version(i).mod > s.compacted; i-- {
+			out.Hash += c.version(i).digest()
 		}
-		for v != nil && v.Mod > s.compacted {
-			out.Hash += v.digest()
-			v = s.superseded(v.Key, v.Mod-1)
-		}
-		if v = v.pair(); v != nil {
+		if v := c.version(i).pair(); v != nil {
 			out.Hash += v.digest()
 		}
 		return true

@@ -1,23 +1,15 @@
 package kv
 
-import "bytes"
-
-// session is what is remembered of a client besides its replies.
+// session is what is remembered of a client.
 type session struct {
-	high uint64 // the highest sequence number executed
-	used uint64 // the turn of its last command
+	owner  owner
+	client uint64
+	high   uint64  // the highest sequence number executed
+	used   uint64  // the turn of its last command
+	pages  []*page // of its replies, ascending
 }
 
-// reply is what a command was answered. It never changes, because clones share it.
-type reply struct {
-	client, seq uint64
-	digest      uint64 // of the response
-	response    []byte // encoded; nil if it was longer than Limits.ReplyBytes
-}
-
-func replyBefore(a, b *reply) bool {
-	return a.client < b.client || a.client == b.client && a.seq < b.seq
-}
+func lowerClient(a, b *session) bool { return a.client < b.client }
 
 // ApplyOnce executes the command of (client, seq) like Apply if it was never executed, else appends
 // the response that it got then (B-31). A client may have several commands outstanding, executed in
@@ -45,45 +37,58 @@ func (s *Store) ApplyNext(client, seq uint64, command, dst []byte) []byte {
 }
 
 func (s *Store) apply(client, seq uint64, inOrder bool, command, dst []byte) []byte {
-	known, found := s.sessions.Get(client)
+	k, high := s.session(client), uint64(0)
+	if k != nil {
+		high = k.high
+	}
 	// SessionExpired comes before OutOfOrder: the state no longer has the number that an evicted
 	// client came to, and the client would wait for its turn for ever.
 	switch {
 	case client == 0 || seq == 0:
 		return s.refuse(dst, Malformed)
-	case !found && client <= s.floor || seq <= s.low(known.high):
+	case k == nil && client <= s.floor || seq <= s.low(high):
 		return s.refuse(dst, SessionExpired)
-	case inOrder && seq-1 > known.high:
+	case inOrder && seq-1 > high:
 		return s.refuse(dst, OutOfOrder)
 	}
 	// From here on the command counts as a use of its session, whatever the answer is.
 	s.turn++
-	if !found {
+	if k == nil {
 		s.makeRoom()
-	} else if old := s.replied(client, seq); old != nil {
-		s.keep(client, known, session{high: known.high, used: s.turn})
-		return s.repeat(old, command, dst)
+		k = &session{client: client}
+	} else {
+		s.sum -= k.digest()
+	}
+	k = s.ownSession(k)
+	k.high, k.used = max(high, seq), s.turn
+	s.sum += k.digest()
+	if seq <= high {
+		if old := k.replyFrom(seq); old != nil && old.seq == seq {
+			return s.repeat(old, command, dst)
+		}
 	}
 	start := len(dst)
 	dst = s.Apply(command, dst)
-	s.remember(client, seq, known, dst[start:])
+	s.remember(k, seq, dst[start:])
 	return dst
 }
 
-// replied returns what the command was answered, nil if it was not executed.
-func (s *Store) replied(client, seq uint64) *reply {
-	s.replyProbe = reply{client: client, seq: seq}
-	old, _ := s.replies.Get(&s.replyProbe)
-	return old
+// session returns the session of a client, nil if it has none.
+func (s *Store) session(client uint64) *session {
+	s.sessionProbe.client = client
+	k, _ := s.sessions.Get(&s.sessionProbe)
+	return k
 }
 
-// keep replaces what is known of a client; zero for a new one.
-func (s *Store) keep(client uint64, old, known session) {
-	if old.used != 0 {
-		s.sum -= old.digest(client)
+// ownSession returns k if s may write it, else a copy that takes its place in the tree.
+func (s *Store) ownSession(k *session) *session {
+	if k.owner == s.owner {
+		return k
 	}
-	s.sum += known.digest(client)
-	s.sessions.Set(client, known)
+	c := *k
+	c.owner, c.pages = s.owner, append([]*page(nil), k.pages...)
+	s.sessions.Set(&c)
+	return &c
 }
 
 // low is the highest sequence number that a client whose highest is high has let go of.
@@ -106,38 +111,16 @@ func (s *Store) repeat(old *reply, command, dst []byte) []byte {
 	return s.refuse(dst, ReplyGone)
 }
 
-// remember records that (client, seq) was answered with response, which it copies, and forgets what
-// leaves the client's window.
-func (s *Store) remember(client, seq uint64, known session, response []byte) {
-	given := &reply{client: client, seq: seq, digest: responseDigest(response)}
+// remember records that seq was answered with response, which it copies, and forgets what has left
+// the client's window.
+func (s *Store) remember(k *session, seq uint64, response []byte) {
+	given := reply{seq: seq, digest: responseDigest(response)}
 	if len(response) <= s.limits.ReplyBytes {
-		given.response = bytes.Clone(response)
+		given.response = make([]byte, len(response))
+		copy(given.response, response)
 	}
-	s.replies.Set(given)
-	s.sum += given.sum()
-	high := known.high
-	if seq > high {
-		high = seq
-		s.forget(client, s.low(high))
-	}
-	s.keep(client, known, session{high: high, used: s.turn})
-}
-
-// forget drops the replies of a client up to sequence number last.
-func (s *Store) forget(client, last uint64) {
-	for {
-		var old *reply
-		s.replyProbe = reply{client: client}
-		s.replies.Ascend(&s.replyProbe, func(r *reply) bool {
-			old = r
-			return false
-		})
-		if old == nil || old.client != client || old.seq > last {
-			return
-		}
-		s.replies.Delete(old)
-		s.sum -= old.sum()
-	}
+	k.add(given)
+	s.sum += given.sum(k.client) - k.forget(s.low(k.high))
 }
 
 // makeRoom evicts the session whose last command is the oldest if the table is full. Its id becomes
@@ -146,15 +129,14 @@ func (s *Store) makeRoom() {
 	if s.sessions.Len() < s.limits.Sessions {
 		return
 	}
-	victim, oldest := uint64(0), session{used: s.turn}
-	s.sessions.Scan(func(client uint64, known session) bool {
-		if known.used < oldest.used {
-			victim, oldest = client, known
+	var oldest *session
+	s.sessions.Scan(func(k *session) bool {
+		if oldest == nil || k.used < oldest.used {
+			oldest = k
 		}
 		return true
 	})
-	s.sessions.Delete(victim)
-	s.sum -= oldest.digest(victim)
-	s.floor = max(s.floor, victim)
-	s.forget(victim, oldest.high)
+	s.sum -= oldest.digest() + s.ownSession(oldest).forget(oldest.high)
+	s.sessions.Delete(oldest)
+	s.floor = max(s.floor, oldest.client)
 }

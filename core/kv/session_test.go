@@ -60,7 +60,7 @@ func TestASequenceNumberThatLeftTheWindowIsNeverExecuted(t *testing.T) {
 	for seq := uint64(1); seq <= 96; seq++ {
 		require.Equal(t, SessionExpired, once(t, s, 7, seq, put("a", "again")).Code)
 	}
-	require.Equal(t, 1, s.replies.Len())
+	require.Equal(t, 1, countReplies(s))
 	require.EqualValues(t, 5, s.Stats().Revision)
 }
 
@@ -72,7 +72,7 @@ func TestTheTableIsBounded(t *testing.T) {
 		}
 	}
 	require.Equal(t, 3, s.sessions.Len())
-	require.LessOrEqual(t, s.replies.Len(), 3*5)
+	require.LessOrEqual(t, countReplies(s), 3*5)
 }
 
 func TestAnEvictedClientIsRefusedForEver(t *testing.T) { // B-36
@@ -198,4 +198,14 @@ func TestNoCommandIsEverExecutedTwice(t *testing.T) { // B-31, B-36
 		}
 		require.EqualValues(t, len(first), s.Stats().Keys)
 	})
+}
+
+func countReplies(s *Store) (n int) {
+	s.sessions.Scan(func(k *session) bool {
+		for _, p := range k.pages {
+			n += len(p.replies)
+		}
+		return true
+	})
+	return n
 }

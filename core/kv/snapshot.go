@@ -44,17 +44,24 @@ type Snapshot struct {
 	kind byte   // of the next chunk; 0 at the start
 	body []byte // of the chunk being made
 
+	ahead   []*version // to be written next, in room
+	room    [128]*version
+	fetched byte // keeps the compiler from dropping the reads of readAhead
+
 	// The last element written of each kind; the next one is looked for from there.
 	lease    *Lease
 	version  *version
 	client   uint64
-	answered *reply
+	answered commandID
 }
+
+// commandID names the command that a reply belongs to.
+type commandID struct{ client, seq uint64 }
 
 // Snapshot returns a writer of the state.
 func (s *Store) Snapshot() *Snapshot {
 	return &Snapshot{
-		s: s, lease: &Lease{ID: math.MinInt64}, version: &version{}, answered: &reply{},
+		s: s, lease: &Lease{ID: math.MinInt64}, version: &version{},
 	}
 }
 
@@ -158,44 +165,60 @@ func (p *Snapshot) appendLeases() (last bool) {
 	return last
 }
 
-// versions walks the trees of superseded and of newest versions side by side.
 func (p *Snapshot) appendVersions() (last bool) {
-	written := p.version
-	older := p.s.past.Iter()
-	left := older.Seek(written)
-	last = true
-	write := func(v *version) bool {
-		if v != written {
-			if last = !p.full(); last {
-				p.appendVersion(v)
-			}
+	for {
+		if len(p.ahead) == 0 {
+			p.readAhead()
 		}
-		return last
+		if len(p.ahead) == 0 || p.full() {
+			return len(p.ahead) == 0
+		}
+		p.appendVersion(p.ahead[0])
+		p.ahead = p.ahead[1:]
 	}
-	p.s.keys.Ascend(view(written.Key), func(_ string, head *version) bool {
-		for ; left && bytes.Equal(older.Item().Key, head.Key); left = older.Next() {
-			if !write(older.Item()) {
-				return false
-			}
+}
+
+// readAhead finds the versions that follow the last one written.
+func (p *Snapshot) readAhead() {
+	written, ahead := p.version, p.room[:0]
+	p.s.keys.ascend(written.key(), func(c *chain) bool {
+		i := 0
+		if len(ahead) == 0 && bytes.Equal(c.head.key(), written.key()) {
+			i = c.upTo(written.mod)
 		}
-		return write(head)
+		for ; i < c.len() && len(ahead) < cap(ahead); i++ {
+			ahead = append(ahead, c.version(i))
+		}
+		return len(ahead) < cap(ahead)
 	})
-	older.Release()
-	return last
+	// They lie all over the memory. In loops as short as these the processor fetches many at once;
+	// while encoding it would wait for each in turn.
+	const line, most = 64, 512
+	sum := byte(0)
+	for _, v := range ahead {
+		sum += byte(v.keyBytes)
+	}
+	for _, v := range ahead {
+		value := v.value()
+		for i := min(len(value), most) - 1; i >= 0; i -= line {
+			sum += value[i]
+		}
+	}
+	p.ahead, p.fetched = ahead, sum
 }
 
 func (p *Snapshot) appendVersion(v *version) {
-	same := len(p.body) > 0 && bytes.Equal(p.version.Key, v.Key)
+	same := len(p.body) > 0 && bytes.Equal(p.version.key(), v.key())
 	p.body = append(p.body, flag(same, 1)|flag(v.dead, 2))
 	if !same {
-		p.body = appendBytes(p.body, v.Key)
+		p.body = appendBytes(p.body, v.key())
 	}
-	p.body = appendInt64(appendInt64(p.body, v.Mod), v.sub)
+	p.body = appendInt64(appendInt64(p.body, v.mod), v.sub)
 	if !v.dead {
-		p.body = appendBytes(p.body, v.Value)
-		p.body = appendInt64(p.body, v.Create)
-		p.body = appendInt64(p.body, v.Version)
-		p.body = appendInt64(p.body, v.Lease)
+		p.body = appendBytes(p.body, v.value())
+		p.body = appendInt64(p.body, v.create)
+		p.body = appendInt64(p.body, v.count)
+		p.body = appendInt64(p.body, v.lease)
 	}
 	p.version = v
 }
@@ -203,15 +226,15 @@ func (p *Snapshot) appendVersion(v *version) {
 func (p *Snapshot) appendSessions() (last bool) {
 	written := p.client
 	last = true
-	p.s.sessions.Ascend(written, func(client uint64, known session) bool {
-		if client == written { // no client is 0
+	p.s.sessions.Ascend(&session{client: written}, func(known *session) bool {
+		if known.client == written { // no client is 0
 			return true
 		}
 		if last = !p.full(); last {
-			p.body = binary.AppendUvarint(p.body, client)
+			p.body = binary.AppendUvarint(p.body, known.client)
 			p.body = binary.AppendUvarint(p.body, known.high)
 			p.body = binary.AppendUvarint(p.body, known.used)
-			p.client = client
+			p.client = known.client
 		}
 		return last
 	})
@@ -221,20 +244,29 @@ func (p *Snapshot) appendSessions() (last bool) {
 func (p *Snapshot) appendReplies() (last bool) {
 	written := p.answered
 	last = true
-	p.s.replies.Ascend(written, func(r *reply) bool {
-		if r == written {
-			return true
+	p.s.sessions.Ascend(&session{client: written.client}, func(k *session) bool {
+		if k.client != written.client {
+			written.seq = 0
 		}
-		if last = !p.full(); last {
-			p.appendReply(r)
+		first, _ := k.pageOf(written.seq)
+		for _, page := range k.pages[first:] {
+			for i := range page.replies {
+				if page.replies[i].seq <= written.seq {
+					continue
+				}
+				if last = !p.full(); !last {
+					return false
+				}
+				p.appendReply(k.client, &page.replies[i])
+			}
 		}
-		return last
+		return true
 	})
 	return last
 }
 
-func (p *Snapshot) appendReply(r *reply) {
-	p.body = binary.AppendUvarint(p.body, r.client)
+func (p *Snapshot) appendReply(client uint64, r *reply) {
+	p.body = binary.AppendUvarint(p.body, client)
 	p.body = binary.AppendUvarint(p.body, r.seq)
 	p.body = appendBool(p.body, r.response != nil)
 	if r.response != nil {
@@ -242,5 +274,5 @@ func (p *Snapshot) appendReply(r *reply) {
 	} else {
 		p.body = binary.AppendUvarint(p.body, r.digest)
 	}
-	p.answered = r
+	p.answered = commandID{client, r.seq}
 }

@@ -184,8 +184,7 @@ func TestAStateThatNoStoreComesToIsRefused(t *testing.T) {
 		"version in the future":     func(s *Store) { s.revision -= 2 },
 		"session used in future":    func(s *Store) { s.turn-- },
 		"more sessions than fit":    func(s *Store) { s.limits.Sessions = 1 },
-		"reply of nobody":           func(s *Store) { s.replies.Set(&reply{client: 99, seq: 1}) },
-		"reply above the highest":   func(s *Store) { s.replies.Set(&reply{client: 5, seq: 10}) },
+		"reply above the highest":   func(s *Store) { s.session(5).add(reply{seq: 10}) },
 		"reply below the window":    func(s *Store) { s.limits.Window = 1 },
 		"reply longer than allowed": func(s *Store) { s.limits.ReplyBytes = 1 },
 		"no window":                 func(s *Store) { s.limits.Window = 0 },
@@ -199,12 +198,14 @@ func TestAStateThatNoStoreComesToIsRefused(t *testing.T) {
 			s.leases.Set(&Lease{ID: 1, TTL: 60, Renewal: s.renewed})
 		},
 		"key too long": func(s *Store) {
-			s.push(&version{KeyValue: KeyValue{Key: make([]byte, MaxKeyBytes+1)}}, nil)
+			s.write(newVersion(make([]byte, MaxKeyBytes+1), nil), nil)
 			s.revision++
 		},
 		"two changes at one place": func(s *Store) {
 			v, _ := s.changes.Max()
-			s.keys.Set("z", &version{KeyValue: KeyValue{Key: raw("z"), Mod: v.Mod}, sub: v.sub})
+			twin := newVersion(raw("z"), nil)
+			twin.mod, twin.sub = v.mod, v.sub
+			s.keys.insert(s.owner, chain{head: twin})
 		},
 	} {
 		s := sampleState(t)
@@ -216,6 +217,12 @@ func TestAStateThatNoStoreComesToIsRefused(t *testing.T) {
 		require.ErrorAs(t, err, &format, name)
 		require.NotContains(t, err.Error(), "the hash", name)
 	}
+}
+
+func TestAReplyOfNobodyIsRefused(t *testing.T) {
+	head, _ := New(Limits{}).Snapshot().Append(nil)
+	_, err := Restore(appendBytes(append(head, kindReply), []byte{99, 1, 0, 0}))
+	require.ErrorContains(t, err, "of a known client")
 }
 
 // encodedHash is the body of the last chunk.

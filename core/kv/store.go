@@ -57,11 +57,13 @@ type Store struct {
 	compacted int64 // reads below are refused; what only they could see is swept little by little
 	unveiled  int64 // how many changes of the compacted revision lost what they replaced
 
-	keys    *btree.Map[string, *version] // the newest version of each key
-	past    *btree.BTreeG[*version]      // the other versions, olderOfKey
-	changes *btree.BTreeG[*version]      // those not swept yet, changedBefore
-	bytes   int64                        // what keys and values of all versions take
-	live    int64                        // how many keys have a pair
+	owner owner // of what this store may write in place
+
+	keys     index                   // the versions of each key
+	versions int64                   // how many there are
+	changes  *btree.BTreeG[*version] // those not swept yet, changedBefore
+	bytes    int64                   // what keys and values of all versions take
+	live     int64                   // how many keys have a pair
 
 	leases   *btree.BTreeG[*Lease]   // lowerID
 	renewals *btree.BTreeG[*Lease]   // the same ones, renewedBefore
@@ -69,12 +71,13 @@ type Store struct {
 	renewed  uint64                  // the number of the latest grant or renewal
 	granted  uint64                  // counts the ids that the store chose
 
-	sessions *btree.Map[uint64, session]
-	replies  *btree.BTreeG[*reply]
-	floor    uint64 // the highest client id that was ever evicted
-	turn     uint64 // counts the commands given to ApplyOnce and ApplyNext that were not refused
+	sessions *btree.BTreeG[*session] // lowerClient
+	floor    uint64                  // the highest client id that was ever evicted
+	turn     uint64                  // counts the commands given to ApplyOnce and ApplyNext that were not refused
 
 	sum uint64 // of the digests of all versions, leases, sessions and replies; see Hash
+
+	sweptAt int64 // a compaction known to have left nothing; it spares each command a search
 
 	// The rest is working memory of one command, and no part of the state.
 	request      Request
@@ -86,7 +89,7 @@ type Store struct {
 	matched      []*version // pairs that the command deletes
 	versionProbe version    // key of a search in a tree of versions
 	leaseProbe   Lease      // key of a search in a tree of leases
-	replyProbe   reply      // key of a search in the tree of replies
+	sessionProbe session    // key of a search in the tree of sessions
 }
 
 // New returns an empty store at revision 1.
@@ -95,14 +98,12 @@ func New(limits Limits) *Store {
 		limits:    limits.filled(),
 		revision:  firstRevision,
 		compacted: neverCompacted,
-		keys:      btree.NewMap[string, *version](0),
-		past:      tree(olderOfKey),
+		owner:     newOwner(),
 		changes:   tree(changedBefore),
 		leases:    tree(lowerID),
 		renewals:  tree(renewedBefore),
 		attached:  tree(lowerOfLease),
-		sessions:  btree.NewMap[uint64, session](0),
-		replies:   tree(replyBefore),
+		sessions:  tree(lowerClient),
 	}
 }
 
@@ -117,9 +118,10 @@ func tree[T any](before func(a, b *T) bool) *btree.BTreeG[*T] {
 // passes, once.
 func (s *Store) Clone() *Store {
 	c := *s
-	c.keys, c.past, c.changes = s.keys.Copy(), s.past.Copy(), s.changes.Copy()
+	s.owner.clones++
+	c.owner = newOwner()
+	c.changes, c.sessions = s.changes.Copy(), s.sessions.Copy()
 	c.leases, c.renewals, c.attached = s.leases.Copy(), s.renewals.Copy(), s.attached.Copy()
-	c.sessions, c.replies = s.sessions.Copy(), s.replies.Copy()
 	c.request, c.response = Request{}, Response{}
 	c.outcomes, c.matched = nil, nil
 	return &c
@@ -144,7 +146,7 @@ type Stats struct {
 func (s *Store) Stats() Stats {
 	return Stats{
 		Revision: s.revision, CompactRevision: s.compacted,
-		Keys: s.live, Versions: int64(s.keys.Len() + s.past.Len()), Bytes: s.bytes,
+		Keys: s.live, Versions: s.versions, Bytes: s.bytes,
 		Sessions: s.sessions.Len(), Leases: s.leases.Len(), Alarms: s.alarms,
 	}
 }

@@ -59,7 +59,8 @@ func (s *Store) holds(c *Compare) bool {
 	all, some := true, false
 	s.scan(c.Key, c.End, s.revision, func(v *version) bool {
 		some = true
-		all = c.holds(&v.KeyValue)
+		pair := v.keyValue()
+		all = c.holds(&pair)
 		return all
 	})
 	if !some {

@@ -8,17 +8,58 @@ import (
 
 // version is one state of a key: a pair, or its absence. It never changes after it entered a tree,
 // because clones, snapshots and events share it.
+//
+// Its key and value follow it in the same allocation. So a put allocates once, and what makes up
+// most of a store holds no pointer: the garbage collector does not read it. Only newVersion makes
+// one that has a key, and it must not be copied.
 type version struct {
-	KeyValue
-	sub  int64 // which write of its revision it is, from 0
-	dead bool  // deleted; only Key and Mod count
+	mod        int64 // the revision that wrote it
+	sub        int64 // which write of that revision it is, from 0
+	create     int64 // KeyValue.Create
+	count      int64 // KeyValue.Version
+	lease      int64
+	valueBytes uint32
+	keyBytes   uint16
+	dead       bool // deleted; only the key, mod and sub count
+}
+
+const (
+	versionBytes = int(unsafe.Sizeof(version{}))
+	_            = uint16(MaxKeyBytes) // must fit into keyBytes
+)
+
+// newVersion returns a version with copies of key and value, which are within their bounds.
+func newVersion(key, value []byte) *version {
+	words := make([]uint64, (versionBytes+len(key)+len(value)+7)/8)
+	v := (*version)(unsafe.Pointer(&words[0]))
+	v.keyBytes, v.valueBytes = uint16(len(key)), uint32(len(value))
+	copy(v.key(), key)
+	copy(v.value(), value)
+	return v
+}
+
+func (v *version) key() []byte   { return v.behind(0, int(v.keyBytes)) }
+func (v *version) value() []byte { return v.behind(int(v.keyBytes), int(v.valueBytes)) }
+
+// behind returns n of the bytes that follow the struct.
+func (v *version) behind(offset, n int) []byte {
+	if n == 0 { // the pointer might be one to the next allocation
+		return nil
+	}
+	return unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(v), versionBytes+offset)), n)
+}
+
+// keyValue returns the pair, which shares key and value with v.
+func (v *version) keyValue() KeyValue {
+	return KeyValue{Key: v.key(), Value: v.value(), Create: v.create, Mod: v.mod, Version: v.count,
+		Lease: v.lease}
 }
 
 // weight is how many bytes of key and value the version accounts for.
-func (v *version) weight() int64 { return int64(len(v.Key) + len(v.Value)) }
+func (v *version) weight() int64 { return int64(v.keyBytes) + int64(v.valueBytes) }
 
 // leased says whether the version is a pair that lives by a lease.
-func (v *version) leased() bool { return !v.dead && v.Lease != 0 }
+func (v *version) leased() bool { return !v.dead && v.lease != 0 }
 
 // pair is v if there is a pair, nil if there is none.
 func (v *version) pair() *version {
@@ -28,54 +69,28 @@ func (v *version) pair() *version {
 	return v
 }
 
-func (v *version) position() Position { return Position{Revision: v.Mod, Sub: v.sub} }
-
-// olderOfKey orders versions by key, then age: the tree past.
-func olderOfKey(a, b *version) bool {
-	if order := bytes.Compare(a.Key, b.Key); order != 0 {
-		return order < 0
-	}
-	return a.Mod < b.Mod
-}
+func (v *version) position() Position { return Position{Revision: v.mod, Sub: v.sub} }
 
 // changedBefore orders versions as they were written: the tree changes.
 func changedBefore(a, b *version) bool {
-	return a.Mod < b.Mod || a.Mod == b.Mod && a.sub < b.sub
+	return a.mod < b.mod || a.mod == b.mod && a.sub < b.sub
 }
 
 // lowerOfLease orders pairs by lease, then key: the tree attached.
 func lowerOfLease(a, b *version) bool {
-	if order := cmp.Compare(a.Lease, b.Lease); order != 0 {
+	if order := cmp.Compare(a.lease, b.lease); order != 0 {
 		return order < 0
 	}
-	return bytes.Compare(a.Key, b.Key) < 0
+	return bytes.Compare(a.key(), b.key()) < 0
 }
 
-// at returns the pair that head's key had at revision rev, or nil if there was none. head is the
-// newest version of the key, nil if there never was one.
-func (s *Store) at(head *version, rev int64) *version {
-	if head != nil && head.Mod > rev {
-		head = s.superseded(head.Key, rev)
+// pairSlab makes pairs for callers who may keep a pointer to them, up to 64 with one allocation.
+type pairSlab []KeyValue
+
+func (p *pairSlab) of(v *version) *KeyValue {
+	if len(*p) == cap(*p) {
+		*p = make(pairSlab, 0, min(2*cap(*p)+1, 64))
 	}
-	return head.pair()
+	*p = append(*p, v.keyValue())
+	return &(*p)[len(*p)-1]
 }
-
-// superseded returns the newest version of key at rev or before that is not the newest of all, or
-// nil if there is none.
-func (s *Store) superseded(key []byte, rev int64) *version {
-	s.versionProbe.Key, s.versionProbe.Mod = key, rev
-	var found *version
-	s.past.Descend(&s.versionProbe, func(v *version) bool {
-		if bytes.Equal(v.Key, key) {
-			found = v
-		}
-		return false
-	})
-	// The probe must not keep the key's memory.
-	s.versionProbe.Key = nil
-	return found
-}
-
-// view is b as a string that shares its memory, so that a lookup does not copy the key. It is used
-// for lookups, which keep nothing, and for keys of versions, which never change.
-func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

@@ -1,7 +1,5 @@
 package kv
 
-import "bytes"
-
 // watchChanges is about how many changes one call of Watch looks at, so that a watch that wants few
 // of them does not hold up its caller for long.
 const watchChanges = 1 << 14
@@ -55,11 +53,13 @@ func (p Position) Before(q Position) bool {
 
 // Wants says whether e is one of the events that w asks for. A driver with many watches that are
 // all up to date reads the new events once, with a watch of everything, and asks each watch.
-func (w *Watch) Wants(e *Event) bool {
-	if e.Delete && w.NoDelete || !e.Delete && w.NoPut {
+func (w *Watch) Wants(e *Event) bool { return w.wants(e.KV.Key, e.Delete) }
+
+func (w *Watch) wants(key []byte, deleted bool) bool {
+	if deleted && w.NoDelete || !deleted && w.NoPut {
 		return false
 	}
-	return within(e.KV.Key, w.Key, w.End)
+	return within(key, w.Key, w.End)
 }
 
 // Watch appends to dst the events that w wants, from place from on, in the order in which they
@@ -91,7 +91,7 @@ func (s *Store) Watch(w *Watch, from Position, most int, dst []Event) ([]Event, 
 	if len(w.End) == 0 {
 		s.changesOf(w.Key, from, visit)
 	} else {
-		s.changes.Ascend(&version{KeyValue: KeyValue{Mod: from.Revision}, sub: from.Sub}, visit)
+		s.changes.Ascend(&version{mod: from.Revision, sub: from.Sub}, visit)
 	}
 	return b.events, b.next, OK
 }
@@ -99,24 +99,21 @@ func (s *Store) Watch(w *Watch, from Position, most int, dst []Event) ([]Event, 
 // changesOf calls visit for each version of one key, from a place on that is not compacted, until
 // visit returns false. Many watch a key of their own, and other keys change more often.
 func (s *Store) changesOf(key []byte, from Position, visit func(*version) bool) {
-	more := true
-	s.past.Ascend(&version{KeyValue: KeyValue{Key: key, Mod: from.Revision}},
-		func(v *version) bool {
-			if !bytes.Equal(v.Key, key) {
-				return false
-			}
-			more = v.position().Before(from) || visit(v)
-			return more
-		})
-	head, _ := s.keys.Get(view(key))
-	if more && head != nil && !head.position().Before(from) {
-		visit(head)
+	c := s.keys.find(key)
+	if c == nil {
+		return
+	}
+	for i := c.upTo(from.Revision - 1); i < c.len(); i++ {
+		if v := c.version(i); !v.position().Before(from) && !visit(v) {
+			return
+		}
 	}
 }
 
 // batch is what one call of Watch gathers.
 type batch struct {
 	events   []Event
+	pairs    pairSlab
 	start    int // how many events were there before
 	room     int // bytes
 	seen     int // changes looked at
@@ -127,8 +124,8 @@ type batch struct {
 
 // visit looks at one change and says whether to go on.
 func (b *batch) visit(s *Store, w *Watch, v *version) bool {
-	if v.Mod != b.revision {
-		b.revision, b.first = v.Mod, len(b.events)
+	if v.mod != b.revision {
+		b.revision, b.first = v.mod, len(b.events)
 		// Only between revisions: a batch must hold all events of a revision.
 		if b.seen >= watchChanges {
 			b.next = v.position()
@@ -136,13 +133,13 @@ func (b *batch) visit(s *Store, w *Watch, v *version) bool {
 		}
 	}
 	b.seen++
-	e := Event{Delete: v.dead, KV: &v.KeyValue}
-	if !w.Wants(&e) {
+	if !w.wants(v.key(), v.dead) {
 		return true
 	}
-	if w.PrevKV && v.Version != 1 && v.Mod > s.compacted {
-		if prev := s.superseded(v.Key, v.Mod-1).pair(); prev != nil {
-			e.Prev = &prev.KeyValue
+	e := Event{Delete: v.dead, KV: b.pairs.of(v)}
+	if w.PrevKV && v.count != 1 && v.mod > s.compacted {
+		if prev := s.keys.find(v.key()).at(v.mod - 1); prev != nil {
+			e.Prev = b.pairs.of(prev)
 		}
 	}
 	b.room -= e.Bytes()
@@ -153,7 +150,7 @@ func (b *batch) visit(s *Store, w *Watch, v *version) bool {
 		b.next = v.position()
 		return false
 	case b.first > b.start:
-		b.events, b.next = b.events[:b.first], Position{Revision: v.Mod}
+		b.events, b.next = b.events[:b.first], Position{Revision: v.mod}
 		return false
 	}
 	b.events = append(b.events, e)

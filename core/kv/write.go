@@ -1,7 +1,5 @@
 package kv
 
-import "bytes"
-
 func (s *Store) admitPut(p *Put) Code {
 	// Of two things that are wrong with a put etcd tells the lease first, within a transaction
 	// last.
@@ -11,13 +9,12 @@ func (s *Store) admitPut(p *Put) Code {
 	}
 	grown := int64(len(p.Key) + len(p.Value))
 	if p.IgnoreValue || p.IgnoreLease {
-		head, _ := s.keys.Get(view(p.Key))
-		old := head.pair()
+		old := s.keys.find(p.Key).at(s.revision)
 		if old == nil {
 			return KeyNotFound
 		}
 		if p.IgnoreValue {
-			grown += int64(len(old.Value))
+			grown += int64(len(old.value()))
 		}
 	}
 	if unknown {
@@ -30,34 +27,25 @@ func (s *Store) admitPut(p *Put) Code {
 	return OK
 }
 
-// runPut stores a pair. Of the request it copies the value, and the key if it is new here.
+// runPut stores a pair. It copies key and value.
 func (s *Store) runPut(p *Put, out *Response) {
-	head, _ := s.keys.Get(view(p.Key))
-	old := head.pair()
+	c := s.keys.edit(s.owner, p.Key)
+	old, value := c.at(s.revision), p.Value
 	if p.PrevKV && old != nil {
-		out.KVs = append(out.KVs, old.KeyValue)
-	}
-	v := &version{}
-	v.Create, v.Version, v.Lease = s.revision+1, 1, p.Lease
-	if old != nil {
-		v.Create, v.Version = old.Create, old.Version+1
-	} else {
-		s.live++
-	}
-	if p.IgnoreLease {
-		v.Lease = old.Lease
+		out.KVs = append(out.KVs, old.keyValue())
 	}
 	if p.IgnoreValue {
-		v.Value = old.Value
-	} else {
-		v.Value = bytes.Clone(p.Value)
+		value = old.value()
 	}
-	if head != nil {
-		v.Key = head.Key
-	} else {
-		v.Key = bytes.Clone(p.Key)
+	v := newVersion(p.Key, value)
+	v.create, v.count, v.lease = s.revision+1, 1, p.Lease
+	if old != nil {
+		v.create, v.count = old.create, old.count+1
 	}
-	s.push(v, head)
+	if p.IgnoreLease {
+		v.lease = old.lease
+	}
+	s.write(v, c)
 }
 
 // runDelete removes pairs. They are collected before the first one goes, since a tree may not be
@@ -70,7 +58,7 @@ func (s *Store) runDelete(d *Delete, out *Response) {
 	})
 	if d.PrevKV {
 		for _, v := range s.matched {
-			out.KVs = append(out.KVs, v.KeyValue)
+			out.KVs = append(out.KVs, v.keyValue())
 		}
 	}
 	out.Count = s.removeMatched()
@@ -81,33 +69,52 @@ func (s *Store) runDelete(d *Delete, out *Response) {
 func (s *Store) removeMatched() int64 {
 	n := int64(len(s.matched))
 	for _, v := range s.matched {
-		s.push(&version{KeyValue: KeyValue{Key: v.Key}, dead: true}, v)
+		gone := newVersion(v.key(), nil)
+		gone.dead = true
+		s.write(gone, s.keys.edit(s.owner, v.key()))
 	}
-	s.live -= n
 	clear(s.matched)
 	s.matched = s.matched[:0]
 	return n
 }
 
-// push makes v the newest version of its key, in place of head, at the next revision.
-func (s *Store) push(v, head *version) {
-	v.Mod, v.sub = s.revision+1, s.changed
-	if head != nil {
-		if head.Mod >= v.Mod {
+// write pushes v as the next change of the next revision.
+func (s *Store) write(v *version, c *chain) {
+	v.mod, v.sub = s.revision+1, s.changed
+	s.changed++
+	s.push(v, c)
+}
+
+// push makes v the newest version of its key. c is what index.edit gave for the key.
+func (s *Store) push(v *version, c *chain) {
+	if c == nil {
+		s.keys.insert(s.owner, chain{head: v})
+	} else {
+		if c.head.mod >= v.mod {
 			// Check refuses transactions that write a key twice, and revisions only rise.
 			panic("kv: a key was written twice in one revision")
 		}
-		s.past.Set(head)
-		if head.leased() {
-			s.attached.Delete(head)
+		if !c.head.dead {
+			s.live--
 		}
+		if c.head.leased() {
+			s.attached.Delete(c.head)
+		}
+		c.push(v)
 	}
-	s.keys.Set(view(v.Key), v)
 	s.changes.Load(v)
+	if !v.dead {
+		s.live++
+	}
 	if v.leased() {
 		s.attached.Set(v)
 	}
-	s.changed++
+	s.added(v)
+}
+
+// added counts in a version that entered the index.
+func (s *Store) added(v *version) {
+	s.versions++
 	s.bytes += v.weight()
 	s.sum += v.digest()
 }

@@ -1,0 +1,65 @@
+package kv
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func versionsIn(x *index, from []byte) (all []*version) {
+	x.ascend(from, func(c *chain) bool {
+		all = append(append(all, c.older...), c.head)
+		return true
+	})
+	return all
+}
+
+// awkwardKey returns one of n keys, among which are prefixes of each other, keys that end in zeros,
+// and keys that differ only behind what a hint holds.
+func awkwardKey(r *rand.Rand, n int) string {
+	i := r.IntN(n)
+	return []string{"", "\x00", "/registry/pods/", "/registry/pods/default/", "\xff"}[i%5] +
+		strconv.Itoa(i/20) + []string{"", "\x00", "/a long way/1", "/a long way/2"}[i/5%4]
+}
+
+func TestTheIndexAndItsCopiesHoldWhatAMapHolds(t *testing.T) {
+	r, o := rand.New(rand.NewPCG(1, 2)), newOwner()
+	x, want := index{}, map[string]*version{}
+	check := func(x index, want map[string]*version) {
+		keys := slices.Sorted(maps.Keys(want))
+		for _, from := range []string{"", awkwardKey(r, 8000), awkwardKey(r, 8000)} {
+			i, _ := slices.BinarySearch(keys, from)
+			require.True(t, slices.EqualFunc(keys[i:], versionsIn(&x, raw(from)),
+				func(key string, v *version) bool { return want[key] == v }), from)
+		}
+	}
+	for _, inserts := range []int{100, 90, 50, 0, 0, 0, 5, 100, 30} { // of 100 writes
+		before, wanted := x, maps.Clone(want)
+		o.clones++
+		for range 8000 {
+			key := awkwardKey(r, 8000)
+			c := x.find(raw(key))
+			require.True(t, c == nil && want[key] == nil || c != nil && c.head == want[key], key)
+			switch v, insert := newVersion(raw(key), nil), r.IntN(100) < inserts; {
+			case insert && c == nil:
+				x.insert(o, chain{head: v})
+				want[key] = v
+			case insert:
+				x.edit(o, raw(key)).head, want[key] = v, v
+			case c != nil:
+				x.delete(o, raw(key))
+				delete(want, key)
+			}
+		}
+		check(x, want)
+		check(before, wanted)
+	}
+	for key := range want {
+		x.delete(o, raw(key))
+	}
+	require.Nil(t, x.root)
+}

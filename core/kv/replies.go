@@ -1,0 +1,92 @@
+package kv
+
+// reply is what a command was answered.
+type reply struct {
+	seq      uint64
+	digest   uint64 // of the response
+	response []byte // encoded, and never changed; nil if it was longer than Limits.ReplyBytes
+}
+
+// pageReplies is how many sequence numbers in a row share a page.
+const pageReplies = 32
+
+// page holds the replies of a session whose sequence numbers, divided by pageReplies, are the same:
+// at least one, in ascending order. It is what is copied when a clone shares it.
+type page struct {
+	owner   owner
+	replies []reply
+}
+
+func (p *page) number() uint64 { return p.replies[0].seq / pageReplies }
+
+// pageOf returns the index of the page that seq belongs to and whether it is there; if not, of the
+// one that would follow it.
+func (k *session) pageOf(seq uint64) (i int, found bool) {
+	number, lo, hi := seq/pageReplies, 0, len(k.pages)
+	for mid := hi - 1; lo < hi; mid = (lo + hi) / 2 { // mostly it is the last
+		switch at := k.pages[mid].number(); {
+		case at == number:
+			return mid, true
+		case at < number:
+			lo = mid + 1
+		default:
+			hi = mid
+		}
+	}
+	return lo, false
+}
+
+// replyFrom returns the first reply whose sequence number is seq or higher, nil if there is none.
+func (k *session) replyFrom(seq uint64) *reply {
+	i, _ := k.pageOf(seq)
+	for _, p := range k.pages[i:] {
+		for j := range p.replies {
+			if p.replies[j].seq >= seq {
+				return &p.replies[j]
+			}
+		}
+	}
+	return nil
+}
+
+// ownPage returns a page that the owner of the session may write.
+func (k *session) ownPage(i int) *page {
+	if p := k.pages[i]; p.owner != k.owner {
+		replies := append(make([]reply, 0, len(p.replies)+1), p.replies...)
+		k.pages[i] = &page{owner: k.owner, replies: replies}
+	}
+	return k.pages[i]
+}
+
+// add adds the reply of a sequence number that has none.
+func (k *session) add(r reply) {
+	i, found := k.pageOf(r.seq)
+	if !found {
+		room := 1 // a client that skips numbers gets no room that it does not use
+		if i > 0 {
+			room = len(k.pages[i-1].replies)
+		}
+		k.pages = append(k.pages, nil)
+		copy(k.pages[i+1:], k.pages[i:])
+		k.pages[i] = &page{owner: k.owner, replies: make([]reply, 0, room)}
+	}
+	p := k.ownPage(i)
+	p.replies = append(p.replies, r)
+	for j := len(p.replies) - 1; j > 0 && p.replies[j-1].seq > r.seq; j-- {
+		p.replies[j-1], p.replies[j] = r, p.replies[j-1]
+	}
+}
+
+// forget drops the replies up to sequence number last, and returns the sum of their digests.
+func (k *session) forget(last uint64) (sum uint64) {
+	for len(k.pages) > 0 && k.pages[0].replies[0].seq <= last {
+		p := k.ownPage(0)
+		sum += p.replies[0].sum(k.client)
+		p.replies[0].response = nil
+		if p.replies = p.replies[1:]; len(p.replies) == 0 {
+			k.pages[0] = nil
+			k.pages = k.pages[1:]
+		}
+	}
+	return sum
+}
