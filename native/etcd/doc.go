@@ -3,7 +3,7 @@
 //
 // # What is served
 //
-//	KV           Range, Put, DeleteRange, Txn, Compact
+//	KV           Range, RangeStream, Put, DeleteRange, Txn, Compact
 //	Lease        LeaseGrant, LeaseRevoke, LeaseKeepAlive, LeaseTimeToLive, LeaseLeases
 //	Watch        all of it, if the Node is a [Follower]
 //	Lock         etcd's own service, over these three

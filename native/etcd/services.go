@@ -18,6 +18,7 @@ func (s *kvServer) register(r grpc.ServiceRegistrar) {
 		unary("DeleteRange", s.DeleteRange),
 		unary("Txn", s.Txn),
 		unary("Compact", s.Compact),
+		toClient[rangeChunk]("RangeStream", s.RangeStream),
 	)
 }
 
