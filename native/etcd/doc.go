@@ -14,6 +14,7 @@
 //	health       Check, of the gRPC health protocol
 //
 // Everything else answers Unimplemented, and says what to use instead where there is something.
+// [Frontend.Gateway] serves the same methods as JSON over HTTP.
 //
 // # Over a node
 //

@@ -18,6 +18,7 @@ import (
 type Frontend struct {
 	rpc     *rpc.Server
 	starts  starts
+	answers *answers
 	methods map[string]served // by path: /etcdserverpb.KV/Put
 	unary   grpc.UnaryServerInterceptor
 	stream  grpc.StreamServerInterceptor
@@ -37,7 +38,7 @@ type served struct {
 func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 	set, answers := settingsOf(node, opts), newAnswers()
 	f := &Frontend{methods: map[string]served{}, starts: newStarts(node, set.counts.calls),
-		unary: chainUnary(set.unary), stream: chainStream(set.stream)}
+		unary: chainUnary(set.unary), stream: chainStream(set.stream), answers: answers}
 	f.stopped, f.stop = context.WithCancel(context.Background())
 	f.rpc = rpc.NewServer(rpc.Options{Codec: newCodec(answers), Unary: f.unary, Stream: f.stream,
 		MaxMessageBytes: kv.MaxCommandBytes + overheadBytes, Unknown: unknownMethod,

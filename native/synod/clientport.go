@@ -19,8 +19,8 @@ const (
 )
 
 // clientPort lets the port of clients speak HTTP/1 beside gRPC, since tools that were made for etcd
-// ask there for /health and /metrics. It is the listener of the connections that speak HTTP/1, and
-// gives the others away.
+// ask there for /health, /metrics and /v3/. It is the listener of the connections that speak
+// HTTP/1, and gives the others away.
 //
 // Over TLS a client may offer both protocols, as curl does. It must then be given HTTP/1: with
 // HTTP/2 it would end up at the gRPC server. So tls.Config.NextProtos is "http/1.1", "h2".

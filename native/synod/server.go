@@ -186,6 +186,7 @@ func (s *server) serve(p *serverConfig) {
 		Hosts: p.names(), AnyHost: reachOf(hostOf(p.node.HTTPAddress)) == unspecified,
 		Peers: p.httpPeers, TLS: p.security.scheme() == "https://", Certificates: p.security.demand,
 		PublicURL: p.publicURL,
+		Gateway:   s.grpc.Gateway(),
 		Metrics:   append(p.security.metrics(), counts)}
 	s.web, s.probes = web.Server(options), web.ProbeServer(options)
 	quiet := slog.NewLogLogger(p.log.Handler(), slog.LevelInfo)
@@ -244,6 +245,8 @@ func (s *server) close() error {
 	err := s.node.Close()
 	late := time.AfterFunc(lastAnswers, s.grpc.Stop)
 	defer late.Stop()
+	// The gateway's last answers. Close, below, ends what takes longer.
+	within(lastAnswers, func(ctx context.Context) { _ = s.probes.Shutdown(ctx) })
 	<-gone
 	s.feed.Close()
 	return errors.Join(err, s.peers.Close(), s.web.Close(), s.probes.Close())

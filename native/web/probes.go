@@ -25,10 +25,14 @@ import (
 const probeWait = 7 * time.Second
 
 // ProbeServer is an http.Server for the listener of clients: it answers what monitoring asks an
-// etcd server for there, and has no page.
+// etcd server for there, and the JSON gateway. It has no page.
 func ProbeServer(o Options) *http.Server {
 	mux := http.NewServeMux()
 	o.probes(mux)
+	if o.Gateway != nil {
+		mux.Handle("/v3/", o.Gateway)
+		mux.Handle("/v3beta/", o.Gateway)
+	}
 	return server(mux)
 }
 

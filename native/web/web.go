@@ -53,6 +53,8 @@ type Options struct {
 	Node *node.Node
 	// Trace is the handler of /trace, usually the Feed that the node publishes to.
 	Trace http.Handler
+	// Gateway is the handler of /v3/ and /v3beta/, for ProbeServer alone.
+	Gateway http.Handler
 	// Address is where this listener is: host:port.
 	Address string
 	// Hosts are names, besides that in Address, under which browsers may open the page; ports do

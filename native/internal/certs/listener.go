@@ -144,7 +144,20 @@ func (l *listener) secure(c net.Conn) (net.Conn, error) {
 
 // Begun returns a connection of which something was read already, to tell what is spoken there: its
 // readers get that first.
-func Begun(c net.Conn, first []byte) net.Conn { return &begun{c, first} }
+func Begun(c net.Conn, first []byte) net.Conn {
+	if secure, ok := c.(*tls.Conn); ok {
+		return &begunTLS{begun{c, first}, secure}
+	}
+	return &begun{c, first}
+}
+
+type begunTLS struct {
+	begun
+	secure *tls.Conn
+}
+
+// ConnectionState is where an http.Server gets Request.TLS from.
+func (b *begunTLS) ConnectionState() tls.ConnectionState { return b.secure.ConnectionState() }
 
 type begun struct {
 	net.Conn

@@ -1,0 +1,93 @@
+package etcd
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/netip"
+
+	gateway "github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+)
+
+// Gateway returns etcd's JSON gateway, the handler of /v3/ and /v3beta/. Its calls pass the same
+// checks as those of gRPC: the header Authorization is their token, and Request.TLS has their
+// certificate. Calls that wait are exempt from the timeouts of the http.Server; streams end when
+// the frontend stops. Requests of web pages are refused.
+func (f *Frontend) Gateway() http.Handler {
+	mux := gateway.NewServeMux(gateway.WithMarshalerOption(gateway.MIMEWildcard, gatewayJSON))
+	for route, method := range gatewayRoutes {
+		handle := func(w http.ResponseWriter, r *http.Request, _ map[string]string) {
+			c := &jsonCall{w: w, control: http.NewResponseController(w), answers: f.answers}
+			c.finish(f.serveJSON(c, mux, r, method))
+		}
+		for _, prefix := range [...]string{"/v3/", "/v3beta/"} {
+			if err := mux.HandlePath(http.MethodPost, prefix+route, handle); err != nil {
+				panic(err) // the routes are constants
+			}
+		}
+	}
+	return mux
+}
+
+func (f *Frontend) serveJSON(c *jsonCall, mux *gateway.ServeMux, r *http.Request,
+	method string) error {
+	m, known := f.methods[method]
+	switch {
+	case fromPage(r):
+		return status.Error(codes.PermissionDenied, "synod: web pages may not use the gateway: "+
+			"this request has the header Origin or Sec-Fetch-Site")
+	case !known:
+		return unknownMethod(method)
+	case f.stopped.Err() != nil:
+		return rpctypes.ErrGRPCStopped
+	}
+	ctx, cancel := context.WithCancel(peer.NewContext(r.Context(), httpPeer(r)))
+	defer cancel()
+	var err error
+	if c.ctx, err = gateway.AnnotateIncomingContext(ctx, mux, r, method); err != nil {
+		return err
+	}
+	if err := c.begin(r, m.stream); err != nil {
+		return err
+	}
+	if m.stream == nil {
+		answer, err := m.unary(m.server, c.ctx, c.RecvMsg, f.unary)
+		if err != nil {
+			return err
+		}
+		return c.SendMsg(answer)
+	}
+	defer context.AfterFunc(f.stopped, cancel)()
+	err = f.stream(m.server, c, &grpc.StreamServerInfo{FullMethod: method,
+		IsClientStream: m.stream.ClientStreams, IsServerStream: true}, m.stream.Handler)
+	if err != nil && f.stopped.Err() != nil {
+		return rpctypes.ErrGRPCStopped
+	}
+	return err
+}
+
+// fromPage reports whether a browser sent a POST: it adds Origin to each, and no script can take
+// that away. An origin that equals the host is foreign, too, since this port has no page: that is
+// how DNS rebinding looks. So no list of host names is needed.
+func fromPage(r *http.Request) bool {
+	return r.Header["Origin"] != nil || r.Header["Sec-Fetch-Site"] != nil
+}
+
+// httpPeer is the client of a request, as gRPC describes one.
+func httpPeer(r *http.Request) *peer.Peer {
+	remote, _ := netip.ParseAddrPort(r.RemoteAddr) // zero if it is not one of TCP
+	p := &peer.Peer{Addr: net.TCPAddrFromAddrPort(remote)}
+	p.LocalAddr, _ = r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+	if r.TLS != nil {
+		info := credentials.TLSInfo{State: *r.TLS}
+		info.SecurityLevel = credentials.PrivacyAndIntegrity
+		p.AuthInfo = info
+	}
+	return p
+}

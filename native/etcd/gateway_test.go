@@ -1,0 +1,134 @@
+package etcd
+
+import (
+	"bufio"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// testGateway is the gateway of a node alone.
+type testGateway struct {
+	*Frontend
+	t      *testing.T
+	server *httptest.Server
+}
+
+func newTestGateway(t *testing.T, change func(*http.Server)) *testGateway {
+	f := NewFrontend(newReplica(t, nil))
+	server := httptest.NewUnstartedServer(f.Gateway())
+	if change != nil {
+		change(server.Config)
+	}
+	server.Start()
+	t.Cleanup(func() { f.Stop(); server.Close() })
+	return &testGateway{f, t, server}
+}
+
+// open begins a call. headers are names and values in turn.
+func (g *testGateway) open(path string, body io.Reader, headers ...string) *http.Response {
+	r, err := http.NewRequestWithContext(g.t.Context(), http.MethodPost, g.server.URL+path, body)
+	require.NoError(g.t, err)
+	r.Host = "any.example"
+	for i := 0; i < len(headers); i += 2 {
+		r.Header.Set(headers[i], headers[i+1])
+	}
+	answer, err := g.server.Client().Do(r)
+	require.NoError(g.t, err)
+	g.t.Cleanup(func() { _ = answer.Body.Close() })
+	return answer
+}
+
+func (g *testGateway) post(code int, path, body string, headers ...string) string {
+	g.t.Helper()
+	answer := g.open(path, strings.NewReader(body), headers...)
+	text, err := io.ReadAll(answer.Body)
+	require.NoError(g.t, err)
+	require.Equal(g.t, code, answer.StatusCode, "%s: %s", path, text)
+	return string(text)
+}
+
+func TestTheGatewayAnswersInEtcdsJSON(t *testing.T) {
+	t.Parallel()
+	g := newTestGateway(t, nil)
+	for _, method := range gatewayRoutes {
+		require.Contains(t, g.methods, method)
+	}
+	large := strings.Repeat("AAAA", largeAnswer/2)
+	for _, c := range []struct {
+		path, body string
+		code       int
+		want       string
+	}{
+		{"/v3/kv/put", `{"key":"YQ==","value":"MQ==","unknown":1}`, 200, `"revision":"2"`},
+		{"/v3beta/kv/range", `{"key":"YQ=="}`, 200, `"kvs":[{"key":"YQ==","create_revision":"2",` +
+			`"mod_revision":"2","version":"1","value":"MQ=="}],"count":"1"}`},
+		{"/v3/kv/txn", `{"compare":[{"key":"YQ==","target":"MOD","modRevision":2}],"success":` +
+			`[{"requestPut":{"key":"Yg==","value":"` + large + `"}}]}`, 200,
+			`"succeeded":true,"responses":[{"response_put":`},
+		{"/v3/kv/range", `{"key":"AA==","range_end":"AA=="}`, 200, large},
+		{"/v3/lease/grant", `{"ID":7,"TTL":600}`, 200, `"ID":"7","TTL":"600"}`},
+		{"/v3/lease/keepalive", `{"ID":7}{"ID":8}`, 200, `"TTL":"600"}}` + "\n" + `{"result":`},
+		{"/v3/lock/lock", `{"name":"bA==","lease":7}`, 200, `"key":"bC83"`},
+		{"/v3/cluster/member/list", ``, 200, `"name":"node1"`},
+		{"/v3/maintenance/snapshot", ``, 200, `"blob":`},
+		{"/v3/kv/put", ``, 400, `{"code":3,"message":"etcdserver: key is not provided"}`},
+		{"/v3/kv/put", `{"key"`, 400, `{"code":3,"message":"unexpected EOF"}`},
+		{"/v3/kv/put", strings.Repeat(" ", jsonBytes+1), 429, `too large`},
+		{"/v3/watch", `[]`, 400, `{"error":{"code":3,`},
+		{"/v3/nothing", ``, 404, `"Not Found"`},
+	} {
+		require.Contains(t, g.post(c.code, c.path, c.body), c.want)
+	}
+	require.Empty(t, g.answers.room, "the large answer gave its room back")
+}
+
+func TestAWebPageCannotUseTheGateway(t *testing.T) {
+	t.Parallel()
+	g := newTestGateway(t, nil)
+	for _, origin := range []string{"http://other.example", "http://any.example", "null"} {
+		for _, path := range []string{"/v3/kv/put", "/v3beta/kv/range", "/v3/watch"} {
+			g.post(403, path, `{"key":"YQ=="}`, "Origin", origin)
+		}
+	}
+	// A GET has no Origin.
+	answer, err := g.server.Client().Get(g.server.URL + "/v3/maintenance/snapshot")
+	require.NoError(t, err)
+	require.NoError(t, answer.Body.Close())
+	require.Equal(t, http.StatusNotImplemented, answer.StatusCode)
+	// The fetch of Node.js sends this header, and is no page.
+	require.NotContains(t, g.post(200, "/v3/kv/range", `{"key":"YQ=="}`, "Sec-Fetch-Mode", "cors"),
+		"kvs")
+}
+
+func TestAStreamOfTheGatewayOutlivesTimeoutsAndEndsWithTheFrontend(t *testing.T) {
+	t.Parallel()
+	g := newTestGateway(t, func(s *http.Server) {
+		// These are over before a handler begins.
+		s.ReadTimeout, s.WriteTimeout = time.Nanosecond, time.Nanosecond
+		s.ReadHeaderTimeout, s.IdleTimeout = time.Hour, time.Hour
+	})
+	g.post(200, "/v3/lease/leases", "") // the node is ready
+	body, more := io.Pipe()
+	defer more.Close()
+	first := strings.NewReader(`{"create_request":{"key":"YQ==","watch_id":5}}`)
+	lines := bufio.NewScanner(g.open("/v3/watch", io.MultiReader(first, body)).Body)
+	hears := func(want string) {
+		require.True(t, lines.Scan(), lines.Err())
+		require.Contains(t, lines.Text(), want)
+	}
+	hears(`"watch_id":"5","created":true`)
+	_, err := io.WriteString(more, `{"cancel_request":{"watch_id":5}}`)
+	require.NoError(t, err)
+	hears(`"watch_id":"5","canceled":true`)
+	g.GracefulStop()
+	hears(`{"error":{"code":14,"message":"etcdserver: server stopped"}}`)
+	require.False(t, lines.Scan())
+	require.NoError(t, lines.Err())
+	g.post(503, "/v3/lease/leases", "")
+}

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestTheGatewayIsServedAtThePortOfClients(t *testing.T) {
+	t.Parallel()
+	c := newCertified(t)
+	c.start(1, append(c.with("node-1"), "--peers", "1="+c.places[0].peer)...)
+	client := c.client(1)
+	again(t, func(ctx context.Context) error {
+		_, err := client.Get(ctx, "a")
+		return err
+	})
+	post := func(path, body, token string, code int) *bufio.Reader {
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+			"https://"+c.places[0].client+path, strings.NewReader(body))
+		require.NoError(t, err)
+		if token != "" {
+			r.Header.Set("Authorization", token)
+		}
+		answer, err := (&http.Transport{TLSClientConfig: c.clientConfig("client")}).RoundTrip(r)
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = answer.Body.Close() })
+		require.Equal(t, code, answer.StatusCode, "%s %s", path, body)
+		return bufio.NewReader(answer.Body)
+	}
+	watch := post("/v3/watch", `{"create_request":{"key":"YQ=="}}`, "", 200)
+	post("/v3beta/kv/put", `{"key":"YQ==","value":"MQ=="}`, "", 200)
+	for _, want := range []string{`"created":true`, `"value":"MQ=="`} {
+		line, err := watch.ReadString('\n')
+		require.NoError(t, err)
+		require.Contains(t, line, want)
+	}
+	require.NoError(t, c.stop(1))
+	rest, err := io.ReadAll(watch)
+	require.NoError(t, err)
+	require.Contains(t, string(rest), "server stopped")
+}
