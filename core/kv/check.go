@@ -10,6 +10,11 @@ func (r *Request) Check() Code {
 	case OpCompact, OpHash, OpLeaseRevoke, OpLeaseTimeToLive, OpLeases, OpLevel,
 		OpAlarm:
 		return OK
+	case OpAuth:
+		if r.Auth == nil || r.Auth.Action >= authActions {
+			return Malformed
+		}
+		return OK
 	case OpLeaseGrant:
 		return r.Lease.check()
 	case OpLeaseKeepAlive, OpLeaseExpire:

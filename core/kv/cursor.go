@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// formatVersion is the first byte of every encoded request and response.
+// formatVersion is the first byte of an encoded response, and of a request without a caller.
 const formatVersion = 1
 
 // FormatError tells where encoded bytes are not what they must be.

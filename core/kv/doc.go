@@ -79,6 +79,14 @@
 // there on every replica refuses the same commands, until the alarm is cleared. [Alarms] tells
 // which.
 //
+// # Users
+//
+// Users, roles and tokens are part of the state, [Auth], and OpAuth changes them. The driver checks
+// passwords, tokens and certificates, and writes who asks into the command: [Caller]. The store
+// judges a command when it executes it, [Store.Permits], so nothing is done with a permission or a
+// password that the log has taken away before. A command without a caller is nobody's: a driver
+// that has not heard yet that authentication is enabled lets no stranger in.
+//
 // # Snapshots
 //
 // [Store.Snapshot] writes the state in chunks, a [Loader] reads it in pieces of any size. Equal
@@ -109,6 +117,7 @@
 //	level  what it brings
 //	1      OpAlarm; Limits.Bytes has no effect any more; a compaction frees what the compacted
 //	       revision itself replaced, too
+//	2      OpAuth; commands that name their caller
 //
 // # What is not protected
 //

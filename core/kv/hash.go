@@ -15,6 +15,7 @@ const (
 	kindSession
 	kindReply
 	kindEnd
+	kindAuth // comes before kindEnd, whose number older snapshots have fixed
 )
 
 const golden = 0x9E3779B97F4A7C15 // 2^64 divided by the golden ratio
@@ -96,6 +97,9 @@ func (s *Store) Hash() uint64 {
 		for _, n := range s.levelHead() {
 			h = h.word(n)
 		}
+	}
+	if s.auth != nil {
+		h = h.word(s.auth.accountsDigest).word(s.auth.tokensSum)
 	}
 	return mix(uint64(h.word(s.sum)))
 }

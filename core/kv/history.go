@@ -69,9 +69,11 @@ func (b *Builder) Compact(revision int64) {
 // Revision returns the revision that the history has come to.
 func (b *Builder) Revision() int64 { return max(b.s.revision, b.s.compacted) }
 
-// Add adds all leases and pairs of a store, with their history and its compaction. It leaves out
-// what concerns the cluster that wrote them: sessions, alarms, the feature level. The stores share
-// keys and values. The code is OK, or that of what does not fit into the limits.
+// Add adds all leases and pairs of a store, with their history and its compaction, and its users
+// and roles. It leaves out what concerns the cluster that wrote them: sessions, tokens, alarms, the
+// feature level. The stores share keys and values.
+//
+// The code is OK, or that of what does not fit into the limits.
 func (b *Builder) Add(s *Store) (code Code) {
 	b.Compact(s.compacted)
 	for l := range s.LeasesRenewedAfter(0) {
@@ -84,7 +86,7 @@ func (b *Builder) Add(s *Store) (code Code) {
 			return code
 		}
 	}
-	return OK
+	return b.Accounts(s.auth.Accounts())
 }
 
 // Lease grants a lease with its id, for its whole TTL, as OpLeaseGrant does.

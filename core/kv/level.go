@@ -2,12 +2,15 @@ package kv
 
 // Level is the newest feature level whose commands this package can execute. A cluster uses the
 // level that its log says, which is 0 until every node can do more.
-const Level = 1
+const Level = 2
+
+// authLevel brings users and roles: OpAuth, and commands that name their caller.
+const authLevel = 2
 
 // levelNeeded is the feature level that each operation needs. Below it every replica answers
 // Malformed, as older programs do that do not know the operation: all answer alike, whichever
 // program they run.
-var levelNeeded = [ops]uint16{OpAlarm: 1}
+var levelNeeded = [ops]uint16{OpAlarm: 1, OpAuth: authLevel}
 
 // Level returns the feature level that the log has come to. If it is above the constant Level, the
 // driver must give the store no further command: it could not execute what others can.
@@ -20,6 +23,9 @@ func (s *Store) raiseLevel(to uint16) { s.level = max(s.level, to) }
 // LevelNeeded returns the feature level that a command needs. A driver sees that the cluster uses
 // it before it proposes the command.
 func LevelNeeded(command []byte) uint16 {
+	if len(command) > 0 && command[0] == callerVersion {
+		return authLevel
+	}
 	if len(command) > 1 && command[0] == formatVersion && command[1] < byte(ops) {
 		return levelNeeded[command[1]]
 	}

@@ -18,6 +18,7 @@ type Loader struct {
 	kind     byte   // of the last chunk; 0 before the first
 	hasLevel bool   // the head holds a feature level
 	full     bool   // the last chunk was full: another of its kind may follow
+	auth     []byte // the bodies of kindAuth
 	ended    bool
 	err      error
 
@@ -93,12 +94,12 @@ func (l *Loader) readChunk(data []byte) int {
 		l.err = c.failure()
 		return c.at
 	}
-	kind := c.byte(kindEnd, "a kind of chunk")
+	kind := c.byte(kindAuth, "a kind of chunk")
 	size, n := binary.Uvarint(data[1:])
 	switch {
 	case c.err != nil:
-	case l.ended || kind < max(l.kind, kindHead) || kind > kindHead && l.s == nil ||
-		kind == l.kind && !l.full:
+	case l.ended || kind < max(l.kind, kindHead) && kind != kindEnd ||
+		kind > kindHead && l.s == nil || kind == l.kind && !l.full:
 		c.at--
 		c.fail("a chunk in its turn")
 	case n < 0 || size > MaxChunkBytes || size == 0 && n > 0 || n > 1 && data[n] == 0:
@@ -120,7 +121,10 @@ func (l *Loader) readBody(data []byte, base int) {
 	switch l.kind {
 	case kindHead:
 		l.readHead(&c)
+	case kindAuth:
+		l.auth = append(l.auth, data...)
 	case kindEnd:
+		l.readAuth(&c)
 		l.readEnd(&c)
 	default:
 		l.readElements(&c)

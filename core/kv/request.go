@@ -40,6 +40,7 @@ const (
 	OpLeases
 	OpLevel
 	OpAlarm
+	OpAuth
 
 	ops // one more than the last
 )
@@ -112,6 +113,11 @@ type Request struct {
 	Level uint16
 	// Raise and Clear are the alarms that OpAlarm turns on and off. Without any it only lists them.
 	Raise, Clear Alarms
+	// Auth is what OpAuth changes.
+	Auth *AuthChange
+	// Caller is who asks, whatever the operation; within a transaction it does not count. A command
+	// of the log that has one needs feature level 2.
+	Caller Caller
 }
 
 // Range asks for the pairs of Key, or of [Key, End) if End is not empty. An End of one zero byte

@@ -5,7 +5,7 @@ import "encoding/binary"
 // Requests are encoded as follows. "number" is the shortest base-128 form of the 64 bits, low
 // groups first; "bytes" is a number and that many bytes; a list is a number and its elements.
 //
-//	request   version(1)=1  operation
+//	request   version(1)=1  operation, or version(1)=2  operation  caller
 //	operation op(1), then by op
 //	  range   flags(1: 1 keys only, 2 count only)  order(1)  target(1)  key bytes  end bytes
 //	          limit  revision  min mod  max mod  min create  max create       numbers
@@ -23,6 +23,7 @@ import "encoding/binary"
 //	  leases  nothing
 //	  level   level(2), little-endian
 //	  alarm   alarms to raise  alarms to clear                                not in a transaction
+//	  auth    change, which like caller is drawn in auth_codec.go             not in a transaction
 //	alarms    no space  corrupt                                               numbers
 //	compare   target(1)  result(1)  key bytes  end bytes  value bytes (target value) or number
 
@@ -30,6 +31,9 @@ import "encoding/binary"
 // passes Check decodes to itself, but for empty slices, which decode as nil; what Check refuses may
 // not decode.
 func AppendRequest(dst []byte, r *Request) []byte {
+	if r.Caller != (Caller{}) {
+		return appendCaller(appendOp(append(dst, callerVersion), r), &r.Caller)
+	}
 	return appendOp(append(dst, formatVersion), r)
 }
 
@@ -55,6 +59,8 @@ func appendOp(dst []byte, r *Request) []byte {
 		return binary.LittleEndian.AppendUint16(dst, r.Level)
 	case OpAlarm:
 		return appendAlarms(appendAlarms(dst, r.Raise), r.Clear)
+	case OpAuth:
+		return appendAuthChange(dst, r.Auth)
 	}
 	return appendLeaseOp(dst, r)
 }
@@ -109,8 +115,17 @@ func flag(on bool, bit byte) byte {
 	return 0
 }
 
-// DecodeRequest decodes command into r, overwriting it. The slices of r then point into command.
-// It allocates only for transactions. The error is a *FormatError; r is then not to be used.
+// OpOf returns the operation of a command, if it is well-formed, without decoding it.
+func OpOf(command []byte) Op {
+	if len(command) < 2 {
+		return 0
+	}
+	return Op(command[1])
+}
+
+// DecodeRequest decodes command into r, overwriting it. The slices of r, and the name of its
+// caller, then point into command. It allocates only for transactions and OpAuth. The error is a
+// *FormatError; r is then not to be used.
 //
 // What decodes is well-formed, not yet sensible: that is for Check. Each well-formed request has
 // one encoding, so AppendRequest gives back the same bytes.
@@ -121,14 +136,22 @@ func DecodeRequest(command []byte, r *Request) error {
 		c.fail("at most 1572864 bytes")
 		return c.err
 	}
-	c.exact(formatVersion, "format version 1")
+	hasCaller := len(command) > 0 && command[0] == callerVersion
+	if hasCaller {
+		c.at++
+	} else {
+		c.exact(formatVersion, "format version 1 or 2")
+	}
 	total := 0
 	c.operation(r, 0, &total)
+	if hasCaller {
+		c.caller(r)
+	}
 	return c.end()
 }
 
 func (c *cursor) operation(r *Request, depth int, total *int) {
-	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 14"))
+	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 15"))
 	switch r.Op {
 	case OpRange:
 		c.rangeOp(&r.Range)
@@ -149,14 +172,18 @@ func (c *cursor) operation(r *Request, depth int, total *int) {
 		r.Revision = c.int64("a revision")
 	case OpLevel:
 		r.Level = uint16(c.byte(255, "a level")) | uint16(c.byte(255, "a level"))<<8
-	case OpAlarm:
+	case OpAlarm, OpAuth:
 		// Programs that do not know it say so too, whatever else the transaction holds.
 		if depth > 0 {
 			c.fail("an operation that a transaction may hold")
 		}
-		r.Raise, r.Clear = c.alarms(), c.alarms()
+		if r.Op == OpAuth {
+			r.Auth = c.authChange()
+		} else {
+			r.Raise, r.Clear = c.alarms(), c.alarms()
+		}
 	case 0:
-		c.fail("an operation from 1 to 14")
+		c.fail("an operation from 1 to 15")
 	default:
 		c.leaseOp(r)
 	}

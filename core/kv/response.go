@@ -57,6 +57,34 @@ const (
 	OutOfOrder
 	// Corrupt: the alarm of that name is on, and the command writes.
 	Corrupt
+	// UserEmpty: nobody asks while authentication is enabled, or a new user has no name.
+	UserEmpty
+	// InvalidToken: the password that was shown is not the user's any more.
+	InvalidToken
+	// PermissionDenied: the caller's roles do not allow all that the command may do.
+	PermissionDenied
+	// AuthNotEnabled: there are no tokens while authentication is disabled.
+	AuthNotEnabled
+	// UserExists: the user to add is there.
+	UserExists
+	// UserNotFound: there is no user of that name.
+	UserNotFound
+	// RoleEmpty: a new role has no name.
+	RoleEmpty
+	// RoleExists: the role to add is there.
+	RoleExists
+	// RoleNotFound: there is no role of that name.
+	RoleNotFound
+	// RoleNotGranted: the user does not have the role to revoke.
+	RoleNotGranted
+	// PermissionNotGranted: the role has no permission for just that range.
+	PermissionNotGranted
+	// NoRootUser: authentication cannot be enabled without the user Root.
+	NoRootUser
+	// NoRootRole: nor before that user has the role Root.
+	NoRootRole
+	// InvalidAuthChange: root would lose its rights, or a permission is for no key.
+	InvalidAuthChange
 
 	codes // how many there are
 )
@@ -86,6 +114,21 @@ var codeText = [codes]string{
 	NoSpace:          "database space exceeded",
 	OutOfOrder:       "not executed: the commands before it in its session were not",
 	Corrupt:          "corrupt cluster",
+
+	UserEmpty:            "user name is empty",
+	InvalidToken:         "invalid auth token",
+	PermissionDenied:     "permission denied",
+	AuthNotEnabled:       "authentication is not enabled",
+	UserExists:           "user name already exists",
+	UserNotFound:         "user name not found",
+	RoleEmpty:            "role name is empty",
+	RoleExists:           "role name already exists",
+	RoleNotFound:         "role name not found",
+	RoleNotGranted:       "role is not granted to the user",
+	PermissionNotGranted: "permission is not granted to the role",
+	NoRootUser:           "root user does not exist",
+	NoRootRole:           "root user does not have root role",
+	InvalidAuthChange:    "invalid auth management",
 }
 
 // String describes the code in a few words.

@@ -14,7 +14,7 @@ import (
 //	  put     pairs                                     a list of at most one
 //	  delete  count number  pairs                       a list
 //	  txn     succeeded(1)  (revision number, answer)   a list
-//	  compact nothing
+//	  compact, auth  nothing
 //	  hash    hash number  compact revision number
 //	  grant, renew, leases  leases                      a list
 //	  revoke  count number
@@ -110,7 +110,7 @@ const (
 )
 
 func (c *cursor) answer(r *Response, depth int) {
-	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 14"))
+	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 15"))
 	switch r.Op {
 	case OpRange:
 		r.More = c.bool("more, 0 or 1")
@@ -130,7 +130,7 @@ func (c *cursor) answer(r *Response, depth int) {
 	case OpAlarm:
 		r.Alarms = c.alarms()
 	case 0:
-		c.fail("an operation from 1 to 14")
+		c.fail("an operation from 1 to 15")
 	default:
 		c.leaseAnswer(r)
 	}

@@ -106,7 +106,7 @@ func (s *Store) repeat(old *reply, command, dst []byte) []byte {
 	}
 	// Running a read again changes nothing, and gives an answer that is at least as new.
 	if DecodeRequest(command, &s.request) == nil && s.request.ReadOnly() {
-		return s.execute(dst)
+		return s.executePermitted(dst)
 	}
 	return s.refuse(dst, ReplyGone)
 }

@@ -21,6 +21,7 @@ import (
 //	                    value bytes  create  version  lease  numbers
 //	kind 4    sessions  client  high  used                 numbers
 //	kind 5    replies   client  seq  kept(1)  response bytes if kept, else its digest number
+//	kind 7    from level 2 on: auth, as auth_codec.go draws it, cut into bodies of 64 KiB
 //	kind 6    the end: the state's Hash, number; the last chunk
 
 // stateVersion is the first byte of a snapshot, and levelVersion that of one with a feature level:
@@ -43,6 +44,7 @@ type Snapshot struct {
 	s    *Store
 	kind byte   // of the next chunk; 0 at the start
 	body []byte // of the chunk being made
+	auth []byte // what is left to write of users and roles
 
 	ahead   []*version // to be written next, in room
 	room    [128]*version
@@ -85,11 +87,15 @@ func (p *Snapshot) Append(dst []byte) (chunk []byte, more bool) {
 			version = levelVersion
 		}
 		dst = append(dst, version)
-		p.kind = kindHead
+		p.kind, p.auth = kindHead, appendAuth(nil, p.s.auth)
 	}
 	p.body = p.body[:0]
 	kind := p.kind
 	for len(p.body) == 0 {
+		if n := min(len(p.auth), chunkBytes); n > 0 && p.kind == kindEnd {
+			dst, p.auth = appendBytes(append(dst, kindAuth), p.auth[:n]), p.auth[n:]
+			return dst, true
+		}
 		if kind = p.kind; p.fill() {
 			p.kind++
 		}

@@ -53,6 +53,7 @@ type Store struct {
 	limits    Limits
 	level     uint16 // feature level of the cluster
 	alarms    Alarms // none at level 0
+	auth      *Auth  // none below level 2
 	revision  int64
 	compacted int64 // reads below are refused; what only they could see is swept little by little
 	unveiled  int64 // how many changes of the compacted revision lost what they replaced
@@ -157,14 +158,27 @@ func (s *Store) Stats() Stats {
 //
 // Apply executes a repeated command again. ApplyOnce and ApplyNext do not.
 func (s *Store) Apply(command, dst []byte) []byte {
+	return s.applyWith((*Store).executePermitted, command, dst)
+}
+
+// ApplyWithoutUsers is Apply for a small program whose stores never have users: if it calls no
+// other, it does not hold their code. All that has to do with users is Malformed.
+func (s *Store) ApplyWithoutUsers(command, dst []byte) []byte {
+	if s.auth != nil || LevelNeeded(command) == authLevel {
+		return s.refuse(dst, Malformed)
+	}
+	return s.applyWith((*Store).execute, command, dst)
+}
+
+func (s *Store) applyWith(execute func(*Store, []byte) []byte, command, dst []byte) []byte {
 	code := s.decode(command)
-	if code == OK && levelNeeded[s.request.Op] > s.level {
+	if code == OK && LevelNeeded(command) > s.level {
 		code = Malformed
 	}
 	if code != OK {
 		return s.refuse(dst, code)
 	}
-	dst = s.execute(dst)
+	dst = execute(s, dst)
 	s.sweep()
 	return dst
 }
@@ -179,7 +193,7 @@ func (s *Store) Read(command, dst []byte) []byte {
 	if !s.request.ReadOnly() {
 		return s.refuse(dst, NotReadOnly)
 	}
-	return s.execute(dst)
+	return s.executePermitted(dst)
 }
 
 // Query answers a request as Read would, but that the pairs in the response share memory with the
@@ -187,6 +201,9 @@ func (s *Store) Read(command, dst []byte) []byte {
 func (s *Store) Query(r *Request) Response {
 	if !r.ReadOnly() {
 		return Response{Code: NotReadOnly, Revision: s.revision}
+	}
+	if code := s.Permits(r); code != OK {
+		return Response{Code: code, Revision: s.revision}
 	}
 	s.request = *r
 	out := Response{Code: s.perform(), Revision: s.revision}

@@ -31,7 +31,7 @@ func (m *kvMachine) execute(command, _ string) string {
 		req.Op, req.Delete.Key = kv.OpDelete, key
 	}
 	m.bytes = kv.AppendRequest(m.bytes[:0], &req)
-	m.answer = m.store.Apply(m.bytes, m.answer[:0])
+	m.answer = m.store.ApplyWithoutUsers(m.bytes, m.answer[:0])
 	if err := kv.DecodeResponse(m.answer, &m.reply); err != nil {
 		panic("protocols: the store's own answer does not decode: " + err.Error())
 	}
@@ -60,7 +60,7 @@ func (m *kvMachine) fillRows(cells []sim.Cell) {
 		req.Range.Key = []byte(m.place.Machine.Keys[i])
 		m.bytes = kv.AppendRequest(m.bytes[:0], &req)
 		cells[i] = sim.Empty
-		err := kv.DecodeResponse(m.store.Read(m.bytes, nil), &m.reply)
+		err := kv.DecodeResponse(m.store.ApplyWithoutUsers(m.bytes, nil), &m.reply)
 		if err == nil && m.reply.Code == kv.OK && len(m.reply.KVs) > 0 {
 			cells[i] = sim.ValueCell(m.place.Log.Names.OfBytes(m.reply.KVs[0].Value))
 		}

@@ -322,6 +322,8 @@ func describe(command []byte) string {
 		return "renew " + leasesText(r.Leases)
 	case kv.OpLeaseExpire:
 		return "end " + leasesText(r.Leases)
+	case kv.OpAuth: // anybody may see a trace: it tells no names
+		return "change users, roles or tokens"
 	case kv.OpLevel:
 		return "raise the feature level to " + strconv.Itoa(int(r.Level))
 	case kv.OpAlarm:

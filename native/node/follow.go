@@ -32,12 +32,10 @@ func (m *stateMachine) keep(to int64) {
 	}
 }
 
-// compactedBy returns the revision of a compaction, and 0 for any other command. None is longer
-// than its version, its operation and a revision.
+// compactedBy returns the revision of a compaction, and 0 for any other command.
 func compactedBy(command []byte) int64 {
-	const longest = 12
 	var r kv.Request
-	if len(command) > longest || kv.DecodeRequest(command, &r) != nil || r.Op != kv.OpCompact {
+	if kv.OpOf(command) != kv.OpCompact || kv.DecodeRequest(command, &r) != nil {
 		return 0
 	}
 	return r.Revision

@@ -3,6 +3,7 @@ package node
 import (
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
@@ -17,6 +18,9 @@ type stateMachine struct {
 
 	changed   chan struct{} // closed when the store changes next; nil if nobody waits for that
 	followers []*follower
+
+	usedLevel atomic.Uint32           // of the store
+	auth      atomic.Pointer[kv.Auth] // of the store
 }
 
 func newStateMachine() *stateMachine {
@@ -34,6 +38,7 @@ func (m *stateMachine) apply(e *paxos.Entry) []byte {
 		m.keep(compactedBy(e.Data))
 	}
 	response := m.store.ApplyOnce(e.Client, e.Seq, e.Data, m.buf[:0])
+	m.publish()
 	if cap(response) <= keptBytes {
 		m.buf = response
 	}
@@ -54,6 +59,7 @@ func (m *stateMachine) replace(store *kv.Store) {
 	defer m.mu.Unlock()
 	m.keep(math.MaxInt64)
 	m.store = store
+	m.publish()
 	m.tell()
 }
 
@@ -73,11 +79,7 @@ func (m *stateMachine) change() <-chan struct{} {
 	return m.changed
 }
 
-func (m *stateMachine) level() uint16 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.store.Level()
-}
+func (m *stateMachine) level() uint16 { return uint16(m.usedLevel.Load()) }
 
 func (m *stateMachine) stats() kv.Stats {
 	m.mu.Lock()

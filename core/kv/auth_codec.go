@@ -1,0 +1,184 @@
+package kv
+
+import (
+	"encoding/binary"
+	"unsafe"
+)
+
+// Users and roles are encoded as follows; numbers, bytes and lists as in requests.
+//
+//	caller      trusted(1)  user bytes  epoch number
+//	change      action(1)  user bytes  role bytes  password bytes  no password(1)  permission
+//	            token  now number
+//	auth        enabled(1)  revision number  users  roles  tokens      lists, ascending
+//	user        name bytes  password bytes  no password(1)  epoch number  roles, a list of bytes
+//	role        name bytes  permissions                                a list
+//	permission  access(1)  key bytes  end bytes
+//	token       id bytes  user bytes  epoch  expires                   numbers
+
+// callerVersion is the first byte of a request that ends with its caller.
+const callerVersion = 2
+
+func appendText(dst []byte, text string) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
+}
+
+func (c *cursor) text(want string) string { return string(c.bytes(want)) }
+
+func appendCaller(dst []byte, c *Caller) []byte {
+	return binary.AppendUvarint(appendText(appendBool(dst, c.Trusted), c.User), c.Epoch)
+}
+
+func (c *cursor) caller(r *Request) {
+	trusted, user := c.bool("trusted, 0 or 1"), c.bytes("a user")
+	// The name is borrowed as the keys are: a copy would cost each command an allocation.
+	r.Caller = Caller{Trusted: trusted, User: unsafe.String(unsafe.SliceData(user), len(user)),
+		Epoch: c.uvarint("an epoch")}
+	// RaisesLevel must know an OpLevel by its first two bytes.
+	if r.Caller == (Caller{}) || r.Op == OpLevel {
+		c.fail("a caller, of what clients may ask for")
+	}
+}
+
+func appendAuthChange(dst []byte, c *AuthChange) []byte {
+	if c == nil {
+		return dst
+	}
+	dst = appendText(appendText(append(dst, byte(c.Action)), c.User), c.Role)
+	dst = appendBool(appendBytes(dst, c.Password), c.NoPassword)
+	return appendInt64(appendToken(appendPermission(dst, &c.Permission), &c.Token), c.Now)
+}
+
+func (c *cursor) authChange() *AuthChange {
+	return &AuthChange{
+		Action: AuthAction(c.byte(byte(authActions-1), "an action")),
+		User:   c.text("a user"), Role: c.text("a role"),
+		Password: c.bytes("a password"), NoPassword: c.bool("no password, 0 or 1"),
+		Permission: c.permission(), Token: c.token(), Now: c.int64("a time"),
+	}
+}
+
+func appendPermission(dst []byte, p *Permission) []byte {
+	return appendBytes(appendBytes(append(dst, byte(p.Access)), p.Key), p.End)
+}
+
+func (c *cursor) permission() Permission {
+	return Permission{Access: Access(c.byte(byte(MayReadWrite), "a kind of access")),
+		Key: c.bytes("a key"), End: c.bytes("a range end")}
+}
+
+func appendToken(dst []byte, t *Token) []byte {
+	dst = appendText(appendText(dst, t.ID), t.User)
+	return appendInt64(binary.AppendUvarint(dst, t.Epoch), t.Expires)
+}
+
+func (c *cursor) token() Token {
+	return Token{ID: c.text("a token"), User: c.text("a user"), Epoch: c.uvarint("an epoch"),
+		Expires: c.int64("a time")}
+}
+
+func appendAccounts(dst []byte, a *Accounts) []byte {
+	dst = binary.AppendUvarint(appendBool(dst, a.Enabled), a.Revision)
+	dst = appendInt64(dst, int64(len(a.Users)))
+	for _, u := range a.Users {
+		dst = appendBool(appendBytes(appendText(dst, u.Name), u.Password), u.NoPassword)
+		dst = appendInt64(binary.AppendUvarint(dst, u.Epoch), int64(len(u.Roles)))
+		for _, role := range u.Roles {
+			dst = appendText(dst, role)
+		}
+	}
+	dst = appendInt64(dst, int64(len(a.Roles)))
+	for _, r := range a.Roles {
+		dst = appendInt64(appendText(dst, r.Name), int64(len(r.Permissions)))
+		for i := range r.Permissions {
+			dst = appendPermission(dst, &r.Permissions[i])
+		}
+	}
+	return dst
+}
+
+// appendAuth appends nothing for nil.
+func appendAuth(dst []byte, a *Auth) []byte {
+	if a == nil {
+		return dst
+	}
+	dst = appendInt64(appendAccounts(dst, &a.accounts), int64(len(a.tokens)))
+	for _, t := range a.tokens {
+		dst = appendToken(dst, t)
+	}
+	return dst
+}
+
+// auth reads what appendAuth wrote, and keeps the bytes.
+func (c *cursor) auth() *Auth {
+	a := new(Auth)
+	all := &a.accounts
+	all.Enabled, all.Revision = c.bool("enabled, 0 or 1"), c.uvarint("a revision")
+	c.ascending(MaxAccountsBytes, func() string {
+		u := c.user(all.Revision)
+		all.Users = append(all.Users, u)
+		return u.Name
+	})
+	c.ascending(MaxAccountsBytes, func() string {
+		name := c.text("a role")
+		permissions := make([]Permission, c.count(MaxAccountsBytes, 3, "permissions"))
+		for i := range permissions {
+			permissions[i] = c.permission()
+		}
+		all.Roles = append(all.Roles, newRole(name, permissions))
+		return name
+	})
+	c.ascending(MaxTokens, func() string {
+		t := c.token()
+		a.tokens, a.tokensSum = append(a.tokens, &t), a.tokensSum+t.digest()
+		return t.ID
+	})
+	if all.Revision > mostRevision || all.Enabled && !a.User(Root).Has(Root) {
+		c.fail("a revision up to 2^62, and root if authentication is enabled")
+	}
+	a.accountsDigest = authDigest(appendAccounts(nil, all))
+	return a
+}
+
+func (c *cursor) user(revision uint64) *User {
+	u := &User{Name: c.text("a user"), Password: c.bytes("a password"),
+		NoPassword: c.bool("no password, 0 or 1"), Epoch: c.uvarint("an epoch")}
+	if u.Epoch == 0 || u.Epoch > revision {
+		c.fail("an epoch that has begun")
+	}
+	c.ascending(MaxAccountsBytes, func() string {
+		u.Roles = append(u.Roles, c.text("a role"))
+		return u.Roles[len(u.Roles)-1]
+	})
+	return u
+}
+
+// ascending reads a list. read reads one element, and returns its name.
+func (c *cursor) ascending(most int, read func() string) {
+	last := ""
+	for n := c.count(most, 2, "a number of names"); n > 0 && c.err == nil; n-- {
+		name := read()
+		if name <= last {
+			c.fail("a name above the one before")
+		}
+		last = name
+	}
+}
+
+// readAuth decodes the chunks of users and roles, once all have come. end is the last chunk.
+func (l *Loader) readAuth(end *cursor) {
+	if l.auth == nil {
+		return
+	}
+	c := cursor{data: l.auth}
+	if l.s.level < authLevel {
+		c.fail("their feature level")
+	}
+	if l.s.auth = c.auth(); c.end() != nil {
+		end.fail("users and roles before the end, with " + c.err.Want)
+	}
+}
+
+func authDigest(encoded []byte) uint64 { return mix(uint64(digest(kindAuth).bytes(encoded))) }
+
+func (t *Token) digest() uint64 { return authDigest(appendToken(nil, t)) }

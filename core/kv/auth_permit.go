@@ -1,0 +1,158 @@
+package kv
+
+// Caller is who asks, as far as the driver has verified it. The zero Caller is nobody.
+type Caller struct {
+	User    string
+	Epoch   uint64 // of the password that was shown; 0 if a certificate names the user
+	Trusted bool   // the driver itself asks, and may do everything
+}
+
+// Knows returns OK if c is somebody, or need not be. As in etcd a name from a certificate is, even
+// if no user has it.
+func (a *Auth) Knows(c Caller) Code {
+	_, _, code := a.userOf(c)
+	return code
+}
+
+// IsRoot returns OK if c may do everything, else why not.
+func (a *Auth) IsRoot(c Caller) Code {
+	u, root, code := a.userOf(c)
+	switch {
+	case root || code != OK:
+		return code
+	case u == nil:
+		return UserNotFound
+	}
+	return PermissionDenied
+}
+
+func (a *Auth) userOf(c Caller) (u *User, root bool, code Code) {
+	switch {
+	case !a.Enabled() || c.Trusted:
+		return nil, true, OK
+	case c.User == "":
+		return nil, false, UserEmpty
+	}
+	if u = a.User(c.User); c.Epoch != 0 && (u == nil || u.Epoch != c.Epoch) {
+		return nil, false, InvalidToken
+	}
+	return u, u.Has(Root), OK
+}
+
+// Permits returns OK if r.Caller may ask for r now, else why not. Apply, Read and Query ask it
+// themselves; a driver does before it calls Range or Watch for a client.
+func (s *Store) Permits(r *Request) Code {
+	if !s.auth.Enabled() {
+		return OK
+	}
+	if r.Caller == (Caller{}) {
+		// Drivers propose these by themselves, in a form that every feature level has.
+		switch r.Op {
+		case OpCompact, OpHash, OpLeaseKeepAlive, OpLeaseExpire, OpLevel, OpAlarm:
+			return OK
+		}
+	}
+	u, root, code := s.auth.userOf(r.Caller)
+	if root || code != OK || s.allows(u, r) {
+		return code
+	}
+	return PermissionDenied
+}
+
+// allows judges r for a user who is not root. What has no rule here is for root.
+func (s *Store) allows(u *User, r *Request) (all bool) {
+	a := s.auth
+	switch r.Op {
+	case OpRange:
+		return a.covers(u, MayRead, r.Range.Key, r.Range.End)
+	case OpPut:
+		// With a key of this user in it, the owner of the lease could not end it any more.
+		p := &r.Put
+		return a.covers(u, MayWrite, p.Key, nil) && s.coversLease(u, MayWrite, p.Lease) &&
+			(!p.PrevKV || a.covers(u, MayRead, p.Key, nil))
+	case OpDelete:
+		d := &r.Delete
+		return a.covers(u, MayWrite, d.Key, d.End) &&
+			(!d.PrevKV || a.covers(u, MayRead, d.Key, d.End))
+	case OpTxn:
+		return r.Txn == nil || s.allowsTxn(u, r.Txn)
+	case OpLeaseGrant:
+		return true
+	case OpLeaseRevoke:
+		return s.coversLease(u, MayWrite, r.Lease.ID)
+	case OpLeaseTimeToLive:
+		return !r.Keys || s.coversLease(u, MayRead, r.Lease.ID)
+	case OpLeaseKeepAlive:
+		all = true
+		for _, l := range r.Leases {
+			all = all && s.coversLease(u, MayWrite, l.ID)
+		}
+	case OpLeases:
+		all = true
+		for l := range s.LeasesRenewedAfter(0) {
+			all = all && s.coversLease(u, MayRead, l.ID)
+		}
+	case OpAlarm:
+		return r.ReadOnly()
+	}
+	return all
+}
+
+// allowsTxn judges both branches, whichever will run.
+func (s *Store) allowsTxn(u *User, t *Txn) bool {
+	for i := range t.Compare {
+		if c := &t.Compare[i]; !s.auth.covers(u, MayRead, c.Key, c.End) {
+			return false
+		}
+	}
+	for _, branch := range [2][]Request{t.Success, t.Failure} {
+		for i := range branch {
+			if !s.allows(u, &branch[i]) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// coversLease reports whether a user has access to every key that lives by a lease.
+func (s *Store) coversLease(u *User, access Access, id int64) bool {
+	all := true
+	if id != 0 {
+		s.attachedTo(id, func(v *version) { all = all && s.auth.covers(u, access, v.key(), nil) })
+	}
+	return all
+}
+
+// covers reports whether the roles of a user, together, give access to a whole range.
+func (a *Auth) covers(u *User, access Access, key, end []byte) bool {
+	for moved := u != nil; moved; {
+		moved = false
+		for _, name := range u.Roles {
+			s := a.Role(name).holding(access, key)
+			if s == nil {
+				continue
+			}
+			if s.to == nil || !unbounded(end) && s.reaches(end) {
+				return true
+			}
+			key, moved = s.to, true // another role may go on from there
+		}
+	}
+	return false
+}
+
+// executePermitted is execute for a request that may be of a user, or about users.
+func (s *Store) executePermitted(dst []byte) []byte {
+	r := &s.request
+	if code := s.Permits(r); code != OK {
+		return s.refuse(dst, code)
+	}
+	if r.Op != OpAuth {
+		return s.execute(dst)
+	}
+	// No alarm stands in the way: root must log in to clear one.
+	var code Code
+	s.auth, code = s.auth.With(r.Auth)
+	return AppendResponse(dst, &Response{Code: code, Op: OpAuth, Revision: s.revision})
+}
