@@ -15,9 +15,10 @@
 //
 // # The loop
 //
-// One goroutine owns the replica. All that arrives waits in one bounded inbox; the loop takes all
-// of it, and drains once, so that whatever came while it was busy becomes one message to each
-// peer, one record, one sync:
+// All that arrives waits in one bounded inbox. A turn of the loop takes all of it, and drains once,
+// so that whatever came while it was busy becomes one message to each peer, one record, one sync.
+// One goroutine at a time is at a turn, and owns the replica meanwhile: the one that brought the
+// work if the node is idle, else one that the loop has for itself.
 //
 //	connections ─┐                         ┌─ Send ───> lanes of package wire
 //	clients ─────┼─> inbox ─> loop: Step,  ├─ Write ──> log ─> syncer ─> inbox: Persisted
@@ -59,6 +60,10 @@
 //	there is always room for a snapshot, or the log waits      room.go         look
 //	old history is compacted, and its memory given back        compaction.go   work
 //	what arrived is taken in, and the replica is drained        loop.go         turn
+//	whoever brings work takes the turn                          turns.go        work
+//	a request is answered without a goroutine that waits        waiter.go       Start
+//	requests wait for the batch before them                     gather.go       holds
+//	a follower that the quorum does not need is told later      thrift.go       delays
 //	what a peer sent goes to the part that it is for            receive.go      dispatch
 //	a command is proposed here, or sent to the leader           proposal.go     giveOne
 //	a command whose leader died is sent to the next             proposal.go     checkInherited

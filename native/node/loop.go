@@ -40,6 +40,7 @@ type loop struct {
 	fetcher   *snapshot.Fetcher
 	machine   *stateMachine
 	peers     *peers
+	thrift    thrift
 
 	// What the node knows of itself, and tells.
 	founding  *founding
@@ -54,6 +55,7 @@ type loop struct {
 	sideFiles *sideFiles
 	addresses *addressBook
 
+	turnAt    paxos.Time    // when this turn began
 	wakeAt    paxos.Time    // when the replica wants to be told the time
 	timeoutAt paxos.Time    // when requests are looked after next
 	statusAt  paxos.Time    // when the node tells next how it is
@@ -127,6 +129,7 @@ func (l *loop) turn() error {
 		return b.err
 	}
 	now := l.clock.now()
+	l.turnAt = now
 	if b.duplicate != "" {
 		l.reporter.duplicate, l.statusAt = b.duplicate, 0
 	}
@@ -167,6 +170,7 @@ func (l *loop) turn() error {
 	if now >= l.statusAt {
 		l.statusAt = now + statusPeriod
 		l.report()
+		l.thrift.forget()
 	}
 	l.peers.flush(now)
 	l.reporter.refresh(l.machine.stats(), l.readiness.is())
@@ -282,7 +286,7 @@ func (l *loop) send(m *paxos.Message) {
 		lane = wire.Urgent
 	}
 	f := frame.AppendMessage(l.peers.buf[:0], l.peers.tag, number, m)
-	if m.Kind == paxos.Chosen && len(m.Entries) == 0 && l.proposals.expectsMore() {
+	if l.thrift.delays(l.turnAt, m) {
 		l.peers.sendWithNext(m.To, f)
 	} else {
 		l.peers.send(m.To, lane, f)

@@ -31,9 +31,10 @@ type peers struct {
 	tag        frame.Tag // of the cluster; zero before genesis
 	buf        []byte    // in which the next frame is made
 
-	queued  paxos.NodeSet // for whom frames wait for the next flush
-	later   paxos.NodeSet // for whom frames wait for company
-	flushAt paxos.Time    // when these leave without
+	queued     paxos.NodeSet // for whom frames wait for the next flush
+	later      paxos.NodeSet // for whom frames wait for company
+	laterBytes [paxos.MaxNodes]int
+	flushAt    paxos.Time // when these leave without
 }
 
 func newPeers(cfg *Config, c clock, r *recording.Replica, m *metrics) *peers {
@@ -68,11 +69,16 @@ func (p *peers) send(to paxos.NodeID, lane wire.Lane, f []byte) {
 	}
 }
 
-// sendWithNext is send of a frame that may wait for the next one to that node, for gatherTime.
+// sendWithNext is send of a frame that may wait for the next one to that node, for thriftTime.
 func (p *peers) sendWithNext(to paxos.NodeID, f []byte) {
+	p.laterBytes[to] += len(f)
+	if p.laterBytes[to] > thriftBytes || p.links[to].queued > 0 {
+		p.send(to, wire.Bulk, f)
+		return
+	}
 	p.buf = f[:0]
 	p.queue(to, f, &p.later)
-	p.flushAt = min(p.flushAt, p.clock.now()+gatherTime)
+	p.flushAt = min(p.flushAt, p.clock.now()+thriftTime)
 }
 
 func (p *peers) queue(to paxos.NodeID, f []byte, waiting *paxos.NodeSet) {
@@ -90,6 +96,7 @@ func (p *peers) flush(now paxos.Time) {
 	}
 	for id := p.queued.Next(0); id != paxos.NoNode; id = p.queued.Next(id + 1) {
 		p.wire.Flush(uint8(id))
+		p.laterBytes[id] = 0
 	}
 	if p.queued, p.later = 0, p.later&^p.queued; p.later == 0 {
 		p.flushAt = paxos.Never

@@ -148,7 +148,6 @@ type proposals struct {
 
 	gather gather
 	last   *proposal // that was given to a leader, until it is answered
-	dense  bool      // it left within gatherTime of the batch before
 
 	// inherited is a read that ends when everything is executed here that the leader at heir found
 	// of those before it; nil if no command waits for that.
@@ -196,7 +195,7 @@ func (k *proposals) give(now paxos.Time) {
 	if k.gather.holds(now, len(k.queue), k.underWay()) {
 		return
 	}
-	kept, before := k.queue[:0], k.gather.sentAt
+	kept := k.queue[:0]
 	full := !k.replica.IsOpen()
 	for _, p := range k.queue {
 		switch {
@@ -207,7 +206,7 @@ func (k *proposals) give(now paxos.Time) {
 		case !k.giveOne(now, p, &full):
 			kept = append(kept, p)
 		default:
-			k.last, k.gather.sentAt, k.dense = p, now, now-before < gatherTime
+			k.last, k.gather.sentAt = p, now
 		}
 	}
 	clear(k.queue[len(kept):])
@@ -223,10 +222,6 @@ func (k *proposals) underWay() bool {
 	}
 	return p.state == forwarded || p.state == proposed && p.slot > k.replica.Prefix()
 }
-
-// expectsMore reports whether commands follow each other closely, and no peer waits to hear that
-// its own was chosen: then the news can travel with the next command.
-func (k *proposals) expectsMore() bool { return k.dense && len(k.forwarded) == 0 }
 
 // expire ends a command that waited for a leader for too long, or that nobody waits for, and
 // reports whether it did.

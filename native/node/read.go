@@ -109,6 +109,11 @@ func (k *reads) give(now paxos.Time) {
 // underWay reports whether reads wait for a leader's word.
 func (k *reads) underWay() bool { return len(k.confirming)+len(k.asked) > 0 }
 
+// waitsFor reports whether a round of the own replica would confirm a read.
+func (k *reads) waitsFor(round uint64) bool {
+	return len(k.confirming) > 0 && k.confirming[0].number <= round
+}
+
 // end tells a client of this node that it may read now, or why not.
 func (k *reads) end(r *readRequest, err error) {
 	if r.waiter == nil {

@@ -1,0 +1,46 @@
+package node
+
+import (
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+const (
+	// thriftTime and thriftBytes bound what waits for a peer though nothing needs it yet.
+	thriftTime  = 5 * paxos.Time(time.Millisecond)
+	thriftBytes = queuedStep * 3 / 4 // more would pass for a link that is too slow
+)
+
+// thrift decides which messages of a busy leader may wait for the next ones to the same peer, so
+// that the peer wakes and syncs once for several: the news that something is chosen, and questions
+// to a peer whose last answer came after the quorum's. Every message is still sent, in its order;
+// if the quick peer falls silent, the other one's answer counts, and it is the quick one.
+type thrift struct {
+	askedAt paxos.Time    // when peers were asked last, to accept or to confirm
+	busy    bool          // that was within thriftTime of the time before
+	spare   paxos.NodeSet // whose last answer was not needed
+	serving paxos.NodeSet // whose own clients wait for this leader
+}
+
+// delays reports whether a message that is made now may wait.
+func (t *thrift) delays(now paxos.Time, m *paxos.Message) bool {
+	asks := m.Kind == paxos.Accept || m.Kind == paxos.Read
+	if asks && now != t.askedAt {
+		t.askedAt, t.busy = now, now-t.askedAt < thriftTime
+	}
+	if !t.busy || t.serving.Has(m.To) {
+		return false
+	}
+	return asks && t.spare.Has(m.To) || m.Kind == paxos.Chosen && len(m.Entries) == 0
+}
+
+// noteAnswer notes whether a peer's answer was still waited for.
+func (t *thrift) noteAnswer(from paxos.NodeID, needed bool) {
+	if t.spare = t.spare.With(from); needed {
+		t.spare = t.spare.Without(from)
+	}
+}
+
+// forget lets all peers race again: one that is asked late can hardly be the first.
+func (t *thrift) forget() { t.spare, t.serving = 0, 0 }

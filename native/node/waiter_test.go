@@ -1,0 +1,109 @@
+package node
+
+import (
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// heard is a Waiter that passes its answer on when it is flushed.
+type heard struct {
+	to     chan commandResult
+	result commandResult
+	gone   bool
+}
+
+func (h *heard) Answer(response []byte, err error) { h.result = commandResult{response, err} }
+func (h *heard) Flush()                            { h.to <- h.result }
+func (h *heard) Gone() bool                        { return h.gone }
+
+func TestStartedCommandsThatFillTheWindowAreExecutedOnceAndNotSentAgain(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, func(c *Config) { c.Election = 2 * time.Second })
+	c.startAll()
+	leader := c.leader()
+	n, other := c.nodes[leader], c.nodes[leader%3+1]
+	do(t, other, put("k", ""))
+	do(t, n, put("k", ""))
+	const windows = 60
+	count := windows * testLimits().Window
+	results := make(chan commandResult, count)
+	for i := range count {
+		require.True(t, n.Start(put("k", strconv.Itoa(i)), &heard{to: results}))
+	}
+	n.Work()
+	revisions, last := map[int64]bool{}, int64(0)
+	for range count {
+		r := <-results
+		require.NoError(t, r.err)
+		revision := response(t, r.response).Revision
+		revisions[revision], last = true, max(last, revision)
+	}
+	require.Len(t, revisions, count)
+
+	require.True(t, other.Confirm(&heard{to: results}))
+	other.Work()
+	require.NoError(t, (<-results).err)
+	b, err := other.Peek(get("k"))
+	require.NoError(t, err)
+	require.Equal(t, last, response(t, b).Revision)
+
+	c.stop(leader)
+	// A disk that stalls has a few sent again; followers that drop what does not fit, hundreds.
+	require.Less(t, n.reporter.replica.Counter(paxos.Resent), uint64(windows))
+}
+
+func TestAWaiterIsAnsweredWhenItIsGoneAndWhenTheNodeStops(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, nil)
+	c.start(1)
+	n, results := c.nodes[1], make(chan commandResult, 2)
+	require.False(t, n.Start(put("k", "v"), &heard{}), "it is not ready")
+	c.start(2)
+	do(t, n, put("k", "v"))
+	c.stop(2)
+	require.True(t, n.Start(put("k", "w"), &heard{to: results, gone: true}))
+	n.Work()
+	err := (<-results).err
+	require.Error(t, err)
+	require.NotErrorIs(t, err, ErrUnknownOutcome, "it was given to no leader")
+
+	require.True(t, n.Start(put("k", "w"), &heard{to: results}))
+	require.True(t, n.Confirm(&heard{to: results}))
+	c.stop(1)
+	require.Error(t, (<-results).err)
+	require.Error(t, (<-results).err)
+	require.False(t, n.Start(put("k", "v"), &heard{}) || n.Confirm(&heard{}))
+	require.Zero(t, n.pending.count.Load()+n.reading.Load())
+}
+
+func TestRequestsWaitOnlyBehindABatchAndNotForLong(t *testing.T) {
+	g := gather{sentAt: 100}
+	require.True(t, g.holds(101, 1, true))
+	require.False(t, g.holds(g.dueAt(), 1, true))
+	require.False(t, g.holds(101, 1, false))
+	require.False(t, g.holds(101, gatherCount, true))
+	require.Equal(t, paxos.Never, g.dueAt())
+}
+
+func TestOnlyABusyLeaderDelaysAndOnlyWhatNobodyWaitsFor(t *testing.T) {
+	var k thrift
+	now := thriftTime
+	delays := func(kind paxos.Kind, to paxos.NodeID) bool {
+		return k.delays(now, &paxos.Message{Kind: kind, To: to})
+	}
+	k.noteAnswer(2, true)
+	k.noteAnswer(3, false)
+	require.False(t, delays(paxos.Accept, 2) || delays(paxos.Accept, 3) || delays(paxos.Chosen, 2))
+	now++
+	require.False(t, delays(paxos.Accept, 2) || delays(paxos.Beat, 3) || delays(paxos.Prepare, 3))
+	require.True(t, delays(paxos.Accept, 3) && delays(paxos.Read, 3) && delays(paxos.Chosen, 2))
+	k.noteAnswer(3, true)
+	require.False(t, delays(paxos.Accept, 3), "the other one fell silent")
+	k.serving = k.serving.With(2)
+	require.False(t, delays(paxos.Chosen, 2))
+}

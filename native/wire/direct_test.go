@@ -1,0 +1,43 @@
+package wire
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The receiver stalls, so that frames are written in part; pings and large messages come between.
+func TestWhatGoesPastTheLibraryKeepsItsPlaceAmongTheRest(t *testing.T) {
+	often := func(_ *Hello, c *Config) { c.PingEvery = time.Millisecond }
+	a, b := newNode(t, 1, often), newNode(t, 2, often)
+	require.NoError(t, a.Connect(2, b.url()))
+	until(t, "a connection for data", func() bool { return a.Status()[0].Data })
+	hold := make(chan struct{})
+	b.mu.Lock()
+	b.hold = hold
+	b.mu.Unlock()
+	var want []string
+	send := func(bytes int) {
+		msg := fmt.Sprint(len(want), strings.Repeat("x", bytes))
+		want = append(want, "1/1 "+msg)
+		require.NoError(t, a.Queue(2, []byte(msg)))
+		a.Flush(2)
+	}
+	for i := range 300 {
+		send(i)
+		send(100 * i)
+	}
+	close(hold)
+	for i := range 40 {
+		until(t, "all so far", func() bool { return len(b.received()) == len(want) })
+		send(directBytes - i)
+	}
+	send(5 * directBytes)
+	until(t, "all", func() bool { return len(b.received()) == len(want) })
+	for i, got := range b.received() {
+		require.True(t, got == want[i], "message %d", i)
+	}
+}
