@@ -1,10 +1,11 @@
 // A live cluster, where a node serves this page: what its nodes do as a diagram, who leads, and how
-// far each node is. It is read from their traces; nothing is ever sent to a node.
+// far each node is. It is read from their traces.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "./app";
 import type { Cores } from "./cores";
 import { Feed } from "./feed";
+import { KeyForm } from "./keyform";
 import type { Run } from "./run";
 import { time } from "./speech";
 import type { Store } from "./store";
@@ -53,6 +54,7 @@ export class Cluster {
   readonly run: Run;
   readonly feed: Feed;
   private members: Member[] = [];
+  private keys: KeyForm | undefined;
   private only = "";
   private beats = false;
   /** What came since the last turn. */
@@ -87,6 +89,8 @@ export class Cluster {
         tries: 0,
       }));
       if (!this.present) return;
+      const kv = nodes.filter(isNode).find((n) => n.kv)?.kv;
+      if (kv) this.keys = new KeyForm(new URL(kv, wsBase()), this.store);
       await this.feed.begin(
         this.members.map((m) => m.name),
         MOST,
@@ -214,6 +218,7 @@ export class Cluster {
           </table>
         </div>
       </section>
+      ${this.keys?.view() ?? nothing}
       <section>
         <h2>
           Last events<small>${this.only ? `of node ${this.only}, ` : ""}newest first</small>
@@ -294,7 +299,7 @@ function statusOf(line: string): Status | undefined {
   }
 }
 
-function isNode(n: unknown): n is { name: string; trace: string; status?: Status } {
+function isNode(n: unknown): n is { name: string; trace: string; kv?: string; status?: Status } {
   const node = n as Record<string, unknown> | null;
   return typeof node?.name === "string" && typeof node.trace === "string";
 }

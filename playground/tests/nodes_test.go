@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -84,11 +85,12 @@ func realNodes(t *testing.T, count int) (nodes []*realNode, origin string) {
 		to := &url.URL{Scheme: "http", Host: n.page}
 		forward := func(r *httputil.ProxyRequest) {
 			r.SetURL(to)
-			r.Out.URL.Path = "/trace"
+			r.Out.URL.Path = path.Dir(r.In.URL.Path)
 			r.Out.Header.Set("Origin", to.String())
 		}
 		mux.Handle("/trace/"+number, &httputil.ReverseProxy{Rewrite: forward})
-		listed[i] = fmt.Sprintf(`{"name":%q,"trace":"trace/%s"}`, number, number)
+		mux.Handle("/kv/"+number, &httputil.ReverseProxy{Rewrite: forward})
+		listed[i] = fmt.Sprintf(`{"name":%[1]q,"trace":"trace/%[1]s","kv":"kv/%[1]s"}`, number)
 	}
 	mux.HandleFunc("/cluster.json", func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, `{"nodes":[`+strings.Join(listed, ",")+`]}`)
