@@ -72,7 +72,8 @@ var rooms = []room{
 	{dir: "native/node/internal/snapshot", ours: []string{"core/paxos", "core/kv", "native/disk",
 		"native/node/internal/frame"}},
 	{dir: "native/etcd", ours: []string{"core/paxos", "core/kv", "native/node", "native/snapfile",
-		"native/internal/rpc", "native/internal/socket"}, foreign: []string{"*"}},
+		"native/internal/rpc", "native/internal/socket", "native/pipeline", "native/wire"},
+		foreign: []string{"*"}},
 }
 
 // source is one Go file and what it imports directly.

@@ -17,6 +17,14 @@ type codec struct {
 
 func newCodec(a *answers) codec { return codec{encoding.GetCodecV2(proto.Name), a} }
 
+// isLarge reports whether an answer of so many bytes may have been given room, which Marshal takes.
+func isLarge(answer any, bytes int) bool {
+	if r, ok := answer.(*pb.RangeResponse); ok {
+		bytes += pairBytes * len(r.Kvs)
+	}
+	return bytes >= largeAnswer
+}
+
 // Marshal is encoding.CodecV2's.
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	m, ok := v.(interface {
@@ -27,12 +35,12 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 		return c.CodecV2.Marshal(v)
 	}
 	size := m.Size()
-	if r, ok := v.(*pb.RangeResponse); ok && size+pairBytes*len(r.Kvs) >= largeAnswer {
+	if r, ok := v.(*pb.RangeResponse); ok && isLarge(v, size) {
 		if release, large := take(c.answers, r); large {
 			return encodeRange(r, release)
 		}
 	}
-	if r, ok := v.(*pb.TxnResponse); ok && size >= largeAnswer {
+	if r, ok := v.(*pb.TxnResponse); ok && isLarge(v, size) {
 		if release, given := take(c.answers, r); given {
 			// Not from the pool, which would keep as much for answers that may never come.
 			b := make([]byte, size)

@@ -17,8 +17,8 @@ import (
 // grpc.Server costs, and so takes none of that server's options: [NewServer] does.
 type Frontend struct {
 	rpc     *rpc.Server
+	codec   codec
 	starts  starts
-	answers *answers
 	methods map[string]served // by path: /etcdserverpb.KV/Put
 	unary   grpc.UnaryServerInterceptor
 	stream  grpc.StreamServerInterceptor
@@ -38,9 +38,9 @@ type served struct {
 func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 	set, answers := settingsOf(node, opts), newAnswers()
 	f := &Frontend{methods: map[string]served{}, starts: newStarts(node, set.counts.calls),
-		unary: chainUnary(set.unary), stream: chainStream(set.stream), answers: answers}
+		unary: chainUnary(set.unary), stream: chainStream(set.stream), codec: newCodec(answers)}
 	f.stopped, f.stop = context.WithCancel(context.Background())
-	f.rpc = rpc.NewServer(rpc.Options{Codec: newCodec(answers), Unary: f.unary, Stream: f.stream,
+	f.rpc = rpc.NewServer(rpc.Options{Codec: f.codec, Unary: f.unary, Stream: f.stream,
 		MaxMessageBytes: kv.MaxCommandBytes + overheadBytes, Unknown: unknownMethod,
 		Started: f.starts.work})
 	set.counts.watches, set.counts.traffic = register(f, node, set.progress, answers), f.rpc.Traffic

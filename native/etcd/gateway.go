@@ -23,7 +23,7 @@ func (f *Frontend) Gateway() http.Handler {
 	mux := gateway.NewServeMux(gateway.WithMarshalerOption(gateway.MIMEWildcard, gatewayJSON))
 	for route, method := range gatewayRoutes {
 		handle := func(w http.ResponseWriter, r *http.Request, _ map[string]string) {
-			c := &jsonCall{w: w, control: http.NewResponseController(w), answers: f.answers}
+			c := &jsonCall{w: w, control: http.NewResponseController(w), answers: f.codec.answers}
 			c.finish(f.serveJSON(c, mux, r, method))
 		}
 		for _, prefix := range [...]string{"/v3/", "/v3beta/"} {

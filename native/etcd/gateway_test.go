@@ -85,7 +85,7 @@ func TestTheGatewayAnswersInEtcdsJSON(t *testing.T) {
 	} {
 		require.Contains(t, g.post(c.code, c.path, c.body), c.want)
 	}
-	require.Empty(t, g.answers.room, "the large answer gave its room back")
+	require.Empty(t, g.codec.answers.room, "the large answer gave its room back")
 }
 
 func TestAWebPageCannotUseTheGateway(t *testing.T) {

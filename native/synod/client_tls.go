@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -42,19 +43,28 @@ func (c *clientTLS) endpoint(text string) (address string, secure bool, err erro
 	return address, secure || !plain && c.files != (certs.Files{}), err
 }
 
+// transport returns the address of an endpoint, and how TLS is spoken there; nil if it is not.
+func (c *clientTLS) transport(endpoint string) (address string, config *tls.Config, err error) {
+	address, secure, err := c.endpoint(endpoint)
+	if err != nil || !secure {
+		return address, nil, err
+	}
+	files, err := certs.Open(c.files, slog.New(slog.DiscardHandler), nil)
+	if err != nil {
+		return "", nil, err
+	}
+	return address, files.Client(), nil
+}
+
 // connect makes a connection to an endpoint.
 func (c *clientTLS) connect(endpoint string) (*grpc.ClientConn, error) {
-	address, secure, err := c.endpoint(endpoint)
+	address, config, err := c.transport(endpoint)
 	if err != nil {
 		return nil, err
 	}
 	transport := insecure.NewCredentials()
-	if secure {
-		files, err := certs.Open(c.files, slog.New(slog.DiscardHandler), nil)
-		if err != nil {
-			return nil, err
-		}
-		transport = credentials.NewTLS(files.Client())
+	if config != nil {
+		transport = credentials.NewTLS(config)
 	}
 	return grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(transport))
 }

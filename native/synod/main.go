@@ -76,6 +76,7 @@ the nodes of a cluster. Begin with
 		statusCommand(),
 		memberCommand(),
 		restoreCommand(),
+		benchCommand(),
 	} {
 		root.AddCommand(configurable(c))
 	}

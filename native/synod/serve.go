@@ -34,6 +34,7 @@ type serveFlags struct {
 	advertise, advertisePeer, httpPeers  string
 	publicURL                            string
 	httpHosts                            []string
+	httpKV                               bool
 	election, beat, watchProgress        time.Duration
 	record, level                        string
 	values, insecure, untilDone, inherit bool
@@ -74,6 +75,10 @@ flag is wrong.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if !c.Flags().Changed("segment-mib") {
 				f.segmentMiB = int(disk.SegmentBytesFor(f.dir) >> 20)
+			}
+			if !c.Flags().Changed("http-kv") {
+				// Who may watch from elsewhere, or through a proxy, is not let write unasked.
+				f.httpKV = reachOf(hostOf(f.http)) == thisMachine && len(f.httpHosts) == 0
 			}
 			return f.run(c.Context(), c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr())
 		},
@@ -117,6 +122,8 @@ func (f *serveFlags) define(c *cobra.Command) {
 		"`URL` of a playground for the links that the page copies; without it: the page's own")
 	flags.StringSliceVar(&f.httpHosts, "http-host", nil,
 		"another host `NAME` under which browsers may open the page; several as NAME,NAME")
+	flags.BoolVar(&f.httpKV, "http-kv", false, "let who reaches --http-listen read and write "+
+		"keys, as the page does; without it: if that is a loopback address without --http-host")
 	flags.DurationVar(&f.election, "election", time.Second,
 		"shortest silence of the leader after which another node tries to lead")
 	flags.DurationVar(&f.beat, "beat", 0,
@@ -188,7 +195,7 @@ func failed(err error) error {
 func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	p := &serverConfig{client: f.client, peer: f.peer, http: f.http, inherit: f.inherit,
 		advertise: f.advertise, publicURL: f.publicURL, httpHosts: f.httpHosts,
-		watchProgress: f.watchProgress}
+		watchProgress: f.watchProgress, httpKV: f.httpKV}
 	var err error
 	if p.log, err = f.logger(log); err != nil {
 		return nil, err

@@ -29,6 +29,7 @@ type serverConfig struct {
 	httpPeers          map[paxos.NodeID]string
 	publicURL          string
 	httpHosts          []string // names of this machine besides those in its addresses
+	httpKV             bool     // /kv is served beside the page, too
 	watchProgress      time.Duration
 	security           security
 	log                *slog.Logger
@@ -188,7 +189,12 @@ func (s *server) serve(p *serverConfig) {
 		PublicURL: p.publicURL,
 		Gateway:   s.grpc.Gateway(),
 		Metrics:   append(p.security.metrics(), counts)}
-	s.web, s.probes = web.Server(options), web.ProbeServer(options)
+	options.Pipeline = s.grpc.Pipeline()
+	s.probes = web.ProbeServer(options)
+	if !p.httpKV {
+		options.Pipeline = nil
+	}
+	s.web = web.Server(options)
 	quiet := slog.NewLogLogger(p.log.Handler(), slog.LevelInfo)
 	s.peers.ErrorLog, s.web.ErrorLog, s.probes.ErrorLog = quiet, quiet, quiet
 	go func() { s.ended <- s.probes.Serve(s.clients) }()

@@ -33,6 +33,7 @@ func ProbeServer(o Options) *http.Server {
 		mux.Handle("/v3/", o.Gateway)
 		mux.Handle("/v3beta/", o.Gateway)
 	}
+	o.pipeline(mux)
 	return server(mux)
 }
 

@@ -4,6 +4,7 @@
 //	/              the page (package playground)
 //	/cluster.json  the nodes, where the trace of each is, and what this one was built from
 //	/trace         what this node does, as lines of JSON over WebSocket (wire.Feed)
+//	/kv            requests for keys, over WebSocket (package pipeline)
 //	/healthz       200 if this node follows a leader and has caught up once, else 503 and why
 //	/health, /livez, /readyz, /version   as etcd answers them
 //	/metrics       counters, for Prometheus
@@ -13,8 +14,8 @@
 //
 // # What is assumed, and what is not protected
 //
-// No request changes anything. Pages of other origins can read nothing: answers have no CORS
-// headers, and /trace checks the origin. A request under a name that is not this server's is
+// Only /kv changes anything. Pages of other origins can read nothing: answers have no CORS
+// headers, /trace and /kv check the origin. A request under a name that is not this server's is
 // refused, so that no foreign page can point its own host name here; only what monitoring asks for,
 // which holds no keys or values, is answered under any name. Everyone who can reach the listener
 // can read all of it, unless Options demand certificates: keys and values are in the trace only
@@ -55,6 +56,8 @@ type Options struct {
 	Trace http.Handler
 	// Gateway is the handler of /v3/ and /v3beta/, for ProbeServer alone.
 	Gateway http.Handler
+	// Pipeline is the handler of /kv; nil if keys are not served here.
+	Pipeline http.Handler
 	// Address is where this listener is: host:port.
 	Address string
 	// Hosts are names, besides that in Address, under which browsers may open the page; ports do
@@ -92,6 +95,7 @@ func Handler(o Options) http.Handler {
 		PublicURL: o.PublicURL}))
 	mux.HandleFunc("GET /cluster.json", o.cluster)
 	o.probes(mux)
+	o.pipeline(mux)
 	if o.Trace != nil {
 		mux.Handle("GET /trace", o.Trace)
 	}
@@ -119,13 +123,15 @@ func Names(address string) []string {
 	return slices.Compact(names)
 }
 
+const unknownName = "this server does not go by that name; `synod serve --http-host NAME` " +
+	"gives it one more"
+
 // guard refuses requests under foreign names, and forbids pages of others to embed or read answers.
 func (o *Options) guard(next http.Handler) http.Handler {
 	known := o.hosts()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !o.AnyHost && !public(r.URL.Path) && !known.has(r.Host) {
-			http.Error(w, "this server does not go by that name; `synod serve --http-host NAME` "+
-				"gives it one more", http.StatusMisdirectedRequest)
+			http.Error(w, unknownName, http.StatusMisdirectedRequest)
 			return
 		}
 		if o.Certificates && !public(r.URL.Path) && r.TLS != nil && len(r.TLS.VerifiedChains) == 0 {
@@ -167,7 +173,8 @@ type view struct {
 
 type viewNode struct {
 	Name   string          `json:"name"`
-	Trace  string          `json:"trace"` // relative to the page, or a WebSocket's URL
+	Trace  string          `json:"trace"`        // relative to the page, or a WebSocket's URL
+	KV     string          `json:"kv,omitempty"` // relative to the page, if keys are served there
 	Status json.RawMessage `json:"status,omitempty"`
 	Build  *version.Info   `json:"build,omitempty"`
 }
@@ -179,6 +186,9 @@ func (o *Options) cluster(w http.ResponseWriter, _ *http.Request) {
 	v := view{Nodes: []viewNode{{
 		Name: strconv.Itoa(int(s.Node)), Trace: "trace", Status: s.AppendJSON(nil), Build: &build,
 	}}}
+	if o.Pipeline != nil {
+		v.Nodes[0].KV = "kv"
+	}
 	for id, address := range o.Peers {
 		if id != s.Node {
 			v.Nodes = append(v.Nodes, viewNode{

@@ -1,0 +1,241 @@
+package etcd
+
+import (
+	"bytes"
+	"context"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	"github.com/synodlab/synod/native/internal/rpc"
+	"github.com/synodlab/synod/native/pipeline"
+	"github.com/synodlab/synod/native/wire"
+)
+
+// pipePaths are the methods of /kv by their numbers.
+var pipePaths = [256]string{
+	pipeline.Range:        "/etcdserverpb.KV/Range",
+	pipeline.Put:          "/etcdserverpb.KV/Put",
+	pipeline.DeleteRange:  "/etcdserverpb.KV/DeleteRange",
+	pipeline.Txn:          "/etcdserverpb.KV/Txn",
+	pipeline.Compact:      "/etcdserverpb.KV/Compact",
+	pipeline.Authenticate: "/etcdserverpb.Auth/Authenticate",
+}
+
+// pipePatience is how long a client may take to read one message.
+const pipePatience = time.Minute
+
+// Pipeline returns the handler of /kv, which package pipeline describes. It refuses pages of other
+// origins. When the frontend stops, a connection ends as soon as its requests are answered.
+func (f *Frontend) Pipeline() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		conn, err := wire.Accept(w, r, wire.AcceptOptions{ReadLimit: pipeline.MaxMessageBytes,
+			Protocols: []string{pipeline.Protocol}})
+		if err != nil {
+			return // the client was told
+		}
+		ctx, cancel := context.WithCancel(peer.NewContext(context.Background(), httpPeer(r)))
+		p := &pipe{frontend: f, conn: conn, ctx: ctx, wake: make(chan struct{}, 1),
+			open: make(chan struct{}, pipeline.MaxOutstanding)}
+		p.token.Store(new(string))
+		go func() {
+			defer cancel()
+			p.read()
+		}()
+		p.write()
+		cancel()
+		conn.Cut()
+	})
+}
+
+// pipe is one connection of /kv. One goroutine reads, one writes.
+type pipe struct {
+	frontend *Frontend
+	conn     *wire.Conn
+	ctx      context.Context // knows the peer, and ends with the connection
+	token    atomic.Pointer[string]
+	open     chan struct{} // a token for each request whose answer was not sent
+	wake     chan struct{} // holds one token while answers wait
+
+	mu     sync.Mutex
+	unsent pipeAnswers
+}
+
+// pipeAnswers wait for the goroutine that writes.
+type pipeAnswers struct {
+	count int
+	small []byte            // records
+	large []mem.BufferSlice // a record each, which may share memory with the store
+}
+
+func (p *pipe) read() {
+	var message []byte
+	for {
+		var text bool
+		var err error
+		if message, text, err = p.conn.Read(message); err != nil {
+			return
+		}
+		if text || p.beginAll(message) != nil {
+			p.conn.Close(wire.CodeGarbage, "binary messages of whole records are expected")
+			return
+		}
+	}
+}
+
+// beginAll begins the requests of a message.
+func (p *pipe) beginAll(message []byte) (err error) {
+	work := p.frontend.starts.work
+	defer p.Flush()
+	defer work()
+	for len(message) > 0 {
+		var r pipeline.Record
+		if r, message, err = pipeline.Cut(message); err != nil {
+			return err
+		}
+		select {
+		case p.open <- struct{}{}:
+		default:
+			work() // only the answers to those before make room
+			p.Flush()
+			select {
+			case p.open <- struct{}{}:
+			case <-p.ctx.Done():
+				return nil
+			}
+		}
+		p.begin(&r)
+	}
+	return nil
+}
+
+func (p *pipe) begin(r *pipeline.Record) {
+	call, path := &pipeCall{p, r.ID, p.token.Load()}, pipePaths[r.Kind]
+	switch s := p.frontend.starts.methods[path]; {
+	case path == "":
+		call.Answer(nil, status.Errorf(codes.Unimplemented, "synod: /kv has no method %d", r.Kind))
+	case p.frontend.stopped.Err() != nil:
+		call.Answer(nil, nodeError(ErrStopped))
+	case s == nil || !s.start(call, r.Body):
+		go call.serve(p.frontend.methods[path], bytes.Clone(r.Body))
+	}
+}
+
+func (p *pipe) write() {
+	var a pipeAnswers
+	for stopped := p.frontend.stopped.Done(); stopped != nil || len(p.open) > 0; {
+		select {
+		case <-p.ctx.Done():
+			return
+		case <-stopped:
+			stopped = nil
+		case <-p.wake:
+		}
+		if cap(a.small) > largeAnswer {
+			a.small = nil
+		}
+		p.mu.Lock()
+		a, p.unsent = p.unsent, pipeAnswers{small: a.small[:0]}
+		p.mu.Unlock()
+		sent := len(a.small) == 0 || p.send(a.small)
+		for _, record := range a.large {
+			sent = sent && p.send(record.Materialize())
+			record.Free()
+		}
+		if !sent {
+			return
+		}
+		for range a.count {
+			<-p.open
+		}
+	}
+	p.conn.Close(wire.CodeAway, "the node stops")
+}
+
+func (p *pipe) send(message []byte) bool {
+	defer time.AfterFunc(pipePatience, p.conn.Cut).Stop()
+	return p.conn.Write(message, false) == nil
+}
+
+// Connection is caller's.
+func (p *pipe) Connection() context.Context { return p.ctx }
+
+// Err is caller's.
+func (p *pipe) Err() error { return p.ctx.Err() }
+
+// Flush is caller's.
+func (p *pipe) Flush() {
+	select {
+	case p.wake <- struct{}{}:
+	default:
+	}
+}
+
+// pipeCall is one request.
+type pipeCall struct {
+	*pipe
+	id   uint32
+	user *string // the connection's token when it came
+}
+
+// Header is caller's.
+func (c *pipeCall) Header(name string) string {
+	if name == rpctypes.TokenFieldNameGRPC {
+		return *c.user
+	}
+	return ""
+}
+
+// serve has the method's handler answer.
+func (c *pipeCall) serve(m served, request []byte) {
+	md := metadata.MD{}
+	if *c.user != "" {
+		md.Set(rpctypes.TokenFieldNameGRPC, *c.user)
+	}
+	decode := func(v any) error {
+		err := c.frontend.codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer(request)}, v)
+		if err != nil {
+			return status.Errorf(codes.InvalidArgument, "synod: malformed request: %v", err)
+		}
+		return nil
+	}
+	ctx := metadata.NewIncomingContext(c.ctx, md)
+	answer, err := m.unary(m.server, ctx, decode, c.frontend.unary)
+	if a, ok := answer.(*pb.AuthenticateResponse); ok && err == nil {
+		c.token.Store(&a.Token)
+	}
+	c.Answer(answer, err)
+	c.Flush()
+}
+
+// Answer is caller's.
+func (c *pipeCall) Answer(message any, err error) {
+	var large mem.BufferSlice
+	if err == nil && isLarge(message, message.(pipeline.Message).Size()) {
+		large, err = c.frontend.codec.Marshal(message)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	a := &c.unsent
+	a.count++
+	switch {
+	case err != nil:
+		s := rpc.Status(err)
+		a.small = pipeline.AppendHeader(a.small, c.id, uint8(s.Code()), len(s.Message()))
+		a.small = append(a.small, s.Message()...)
+	case large != nil:
+		header := mem.SliceBuffer(pipeline.AppendHeader(nil, c.id, 0, large.Len()))
+		a.large = append(a.large, append(mem.BufferSlice{header}, large...))
+	default:
+		a.small = pipeline.Append(a.small, c.id, 0, message.(pipeline.Message))
+	}
+}

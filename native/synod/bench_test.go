@@ -1,0 +1,56 @@
+package main
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+func TestBenchCountsWhatTheClusterDidAndLeavesNoKeys(t *testing.T) {
+	t.Parallel()
+	c := newProcesses(t)
+	c.start(1)
+	c.start(2, "--http-host", "proxy.example")
+	c.start(3)
+	c.leader()
+	out, log, code := run(t, "bench", "--endpoint", c.places[1].client, "--total", "3000", "--json")
+	require.Zero(t, code, log)
+	var r benchResult
+	require.NoError(t, json.Unmarshal([]byte(out), &r))
+	require.Equal(t, 3000, r.Requests)
+	left, err := c.client(3).Get(t.Context(), "", clientv3.WithPrefix())
+	require.NoError(t, err)
+	require.Zero(t, left.Count)
+	require.EqualValues(t, 1+1+3000+1, left.Header.Revision, "a put before, the deletion after")
+
+	out, log, code = run(t, "bench", "get", "--endpoint", c.places[0].http, "--for", "50ms",
+		"--keys", "10")
+	require.Zero(t, code, log)
+	require.Regexp(t, `(?s)^\d+ gets a second.*█{40}.*p99 `, out)
+	_, log, code = run(t, "bench", "--endpoint", c.places[1].http)
+	require.Equal(t, exitUnmet, code)
+	require.Contains(t, log, "--http-kv", "a page behind a proxy serves no keys unasked")
+
+	for _, wrong := range []string{"set", "--outstanding 0", "--keys 0", "--value-bytes -1"} {
+		_, log, code = run(t, strings.Fields("bench "+wrong)...)
+		require.Equal(t, exitBad, code)
+		require.Contains(t, log, wrong)
+	}
+}
+
+func TestLatenciesAreRoundedUpToThreeDigits(t *testing.T) {
+	var l latencies
+	for ms := range time.Duration(999) {
+		l.add((ms + 1) * time.Millisecond)
+	}
+	l.add(12_301 * time.Millisecond)
+	r := l.result(2 * time.Second)
+	require.EqualValues(t, 500, r.PerSecond)
+	require.Equal(t, benchLatency{1, 500, 900, 990, 999, 12_400}, r.Latency)
+	require.Equal(t, []benchRow{{1, 1}, {1.5, 0}, {2, 1}, {3, 1}, {5, 2}}, r.Histogram[:5])
+	require.Equal(t, benchRow{15_000, 1}, r.Histogram[len(r.Histogram)-1])
+}
