@@ -6,7 +6,8 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DELETE_ON_ERROR:
 .DEFAULT_GOAL := build
 .PHONY: build play test site page page-check picture package bench bench-explore bench-links profile
-.PHONY: bench-page bench-watches mutants soak clean help check unit race simulation wasm-tests page-tests
+.PHONY: bench-node bench-page bench-watches
+.PHONY: mutants soak clean help check unit race simulation wasm-tests page-tests
 
 # All but the race detector and what is installed share one set of compiled packages: without C, and
 # without the profile. Otherwise each of them compiles all libraries anew. `check` vets everything
@@ -88,6 +89,10 @@ profile:
 	go -C native/bench run -trimpath -pgo=off ./raft -rounds 40 -time 100ms -profile raft/default.pgo
 	go -C native/bench run -trimpath -pgo=off ./explore -rounds 8 -profile explore/default.pgo
 	cd native/bench && go tool pprof -proto raft/default.pgo explore/default.pgo >../synod/default.pgo
+
+## bench-node: a cluster of three beside etcd 3.7: gRPC, /kv, and a million keys; takes ten minutes
+bench-node: bin/synod
+	go -C native/bench run ./node
 
 ## bench-links: how long slow links are without a leader when it dies, beside etcd
 bench-links:

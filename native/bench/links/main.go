@@ -17,6 +17,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
 // A shape is what the links are, and what is written.
@@ -61,9 +63,10 @@ func compare(ctx context.Context, s *shape, rounds, port int, keep, synod, etcd 
 		return err
 	}
 	defer os.RemoveAll(dir)
-	contenders := []contender{{"etcd", etcd, etcdArguments}, {"synod", synod, synodArguments}}
+	contenders := []servers.Contender{{Name: "etcd", Program: etcd},
+		{Name: "synod", Program: synod}}
 	for i := range contenders {
-		if err := contenders[i].build(ctx, dir); err != nil {
+		if err := build(ctx, &contenders[i], dir); err != nil {
 			return err
 		}
 	}
@@ -74,38 +77,38 @@ func compare(ctx context.Context, s *shape, rounds, port int, keep, synod, etcd 
 		for k := range contenders {
 			which := (k + round) % len(contenders)
 			c := &contenders[which]
-			logs := filepath.Join(dir, fmt.Sprintf("%s-%d", c.name, round))
+			logs := filepath.Join(dir, fmt.Sprintf("%s-%d", c.Name, round))
 			if keep != "" {
-				logs = filepath.Join(keep, fmt.Sprintf("%s-%d", c.name, round))
+				logs = filepath.Join(keep, fmt.Sprintf("%s-%d", c.Name, round))
 			}
 			took, err := outage(ctx, c, s, port, logs)
 			if err != nil {
-				return fmt.Errorf("%s, round %d: %w", c.name, round+1, err)
+				return fmt.Errorf("%s, round %d: %w", c.Name, round+1, err)
 			}
-			fmt.Printf("  round %d: %-5s %v\n", round+1, c.name, took.Round(10*time.Millisecond))
+			fmt.Printf("  round %d: %-5s %v\n", round+1, c.Name, took.Round(10*time.Millisecond))
 			outages[which] = append(outages[which], took)
 		}
 	}
 	for i, all := range outages {
 		slices.Sort(all)
-		fmt.Printf("%-5s %v\n", contenders[i].name, all[len(all)/2].Round(10*time.Millisecond))
+		fmt.Printf("%-5s %v\n", contenders[i].Name, all[len(all)/2].Round(10*time.Millisecond))
 	}
 	return nil
 }
 
 // build builds the program if none was named.
-func (c *contender) build(ctx context.Context, dir string) error {
-	if c.program != "" {
+func build(ctx context.Context, c *servers.Contender, dir string) error {
+	if c.Program != "" {
 		return nil
 	}
-	c.program = filepath.Join(dir, c.name)
-	cmd := exec.CommandContext(ctx, "go", "build", "-C", "../..", "-o", c.program, "./native/synod")
-	if c.name == "etcd" {
-		cmd = exec.CommandContext(ctx, "go", "build", "-o", c.program, "go.etcd.io/etcd/server/v3")
+	c.Program = filepath.Join(dir, c.Name)
+	cmd := exec.CommandContext(ctx, "go", "build", "-C", "../..", "-o", c.Program, "./native/synod")
+	if c.Name == "etcd" {
+		cmd = exec.CommandContext(ctx, "go", "build", "-o", c.Program, "go.etcd.io/etcd/server/v3")
 	}
 	cmd.Stderr = os.Stderr
 	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("building %s: %w", c.name, err)
+		return fmt.Errorf("building %s: %w", c.Name, err)
 	}
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
 // outageMost is how long an outage is waited for.
@@ -14,14 +16,14 @@ const outageMost = 2 * time.Minute
 
 // outage loads a cluster, kills its leader, and returns how long it took until a write was done
 // that began after that.
-func outage(ctx context.Context, c *contender, s *shape, port int, dir string,
+func outage(ctx context.Context, c *servers.Contender, s *shape, port int, dir string,
 ) (time.Duration, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var work sync.WaitGroup
 	defer work.Wait()
 	defer cancel()
 	x, err := start(ctx, c, s, port, dir)
-	defer x.stop()
+	defer x.Stop()
 	if err != nil {
 		return 0, err
 	}
@@ -34,7 +36,7 @@ func outage(ctx context.Context, c *contender, s *shape, port int, dir string,
 		work.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
 				key := fmt.Sprintf("large-%d-%d", w, n%4)
-				if x.write(ctx, (w+n)%nodes, key, string(value), 10*time.Second) != nil {
+				if x.Write(ctx, (w+n)%servers.Nodes, key, string(value), 10*time.Second) != nil {
 					time.Sleep(20 * time.Millisecond)
 				}
 			}
@@ -45,30 +47,30 @@ func outage(ctx context.Context, c *contender, s *shape, port int, dir string,
 		return 0, ctx.Err()
 	case <-time.After(s.load):
 	}
-	leader, err := x.leader(ctx)
+	leader, err := x.Leader(ctx)
 	if err != nil {
 		return 0, err
 	}
-	if err := x.processes[leader].Process.Kill(); err != nil {
+	if err := x.Processes[leader].Process.Kill(); err != nil {
 		return 0, err
 	}
-	return x.served(ctx, &work, leader)
+	return served(ctx, x, &work, leader)
 }
 
 // served returns how long it takes until a node that lives has done a small write. One begins every
 // 100 ms at each of them.
-func (x *cluster) served(ctx context.Context, work *sync.WaitGroup, dead int,
+func served(ctx context.Context, x *servers.Cluster, work *sync.WaitGroup, dead int,
 ) (time.Duration, error) {
 	begin, done := time.Now(), make(chan time.Duration, 1)
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for n := 0; ; n++ {
-		for i := range nodes {
+		for i := range servers.Nodes {
 			if i == dead {
 				continue
 			}
 			work.Go(func() {
-				if x.write(ctx, i, "small", strconv.Itoa(n), 10*time.Second) == nil {
+				if x.Write(ctx, i, "small", strconv.Itoa(n), 10*time.Second) == nil {
 					select {
 					case done <- time.Since(begin):
 					default:
@@ -87,4 +89,17 @@ func (x *cluster) served(ctx context.Context, work *sync.WaitGroup, dead int,
 			}
 		}
 	}
+}
+
+// start starts a cluster behind its links, and returns when it takes writes.
+func start(ctx context.Context, c *servers.Contender, s *shape, port int, dir string) (
+	*servers.Cluster, error) {
+	x := &servers.Cluster{Contender: *c, Dir: dir, Port: port + servers.Nodes}
+	for i := range servers.Nodes {
+		x.Links = append(x.Links, servers.Address(port+i))
+		if err := forward(ctx, x.Links[i], x.Peer(i), s); err != nil {
+			return x, err
+		}
+	}
+	return x, x.Start(ctx)
 }

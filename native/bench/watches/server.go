@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"os/exec"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -18,6 +16,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
 func arguments(name, dir string, port int) []string {
@@ -50,7 +50,7 @@ func measure(ctx context.Context, program, name, dir string, port int, l *load) 
 		return nil, err
 	}
 	pid := server.Process.Pid
-	_, before, err := usage(pid)
+	_, before, err := servers.Usage(pid)
 	if err != nil {
 		return nil, err
 	}
@@ -61,14 +61,14 @@ func measure(ctx context.Context, program, name, dir string, port int, l *load) 
 		return nil, err
 	}
 	time.Sleep(time.Second) // in which the server collects its garbage
-	cpu, after, err := usage(pid)
+	cpu, after, err := servers.Usage(pid)
 	if err != nil {
 		return nil, err
 	}
 	if err := o.write(ctx, client, l); err != nil {
 		return nil, err
 	}
-	used, _, err := usage(pid)
+	used, _, err := servers.Usage(pid)
 	if err != nil {
 		return nil, err
 	}
@@ -90,22 +90,6 @@ func ready(ctx context.Context, client *clientv3.Client) error {
 		time.Sleep(100 * time.Millisecond)
 	}
 	return errors.New("it takes no write")
-}
-
-// usage returns the time that a process has used, and the bytes of memory that it holds.
-func usage(pid int) (time.Duration, int, error) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0, 0, err
-	}
-	// What follows the name in brackets: fields 14 and 15 of proc(5) count ticks, 24 counts pages.
-	_, rest, _ := strings.Cut(string(stat), ") ")
-	fields := strings.Fields(rest)
-	user, _ := strconv.Atoi(fields[11])
-	system, _ := strconv.Atoi(fields[12])
-	pages, _ := strconv.Atoi(fields[21])
-	const tick = 10 * time.Millisecond
-	return time.Duration(user+system) * tick, pages * os.Getpagesize(), nil
 }
 
 // observer notes when writes begin and when their events arrive.

@@ -1,0 +1,156 @@
+// Package servers runs clusters of synod and of etcd as processes on this machine, for benchmarks.
+package servers
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.uber.org/zap"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// Nodes is the size of a cluster.
+const Nodes = 3
+
+// A Contender is a program that serves the API of etcd.
+type Contender struct {
+	Name    string // etcd or synod
+	Program string
+}
+
+// A Cluster is three processes of a contender, with its default settings.
+type Cluster struct {
+	Contender
+	Dir  string // of data and logs
+	Port int    // the first of nine
+	// Links are where the nodes look for each other; none: where they listen.
+	Links []string
+
+	Processes [Nodes]*exec.Cmd
+	Clients   [Nodes]*clientv3.Client
+}
+
+// Address is a port of this machine.
+func Address(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
+
+// Peer is where node i, from 0, listens for the others.
+func (x *Cluster) Peer(i int) string { return Address(x.Port + i) }
+
+// Endpoint is where it listens for clients.
+func (x *Cluster) Endpoint(i int) string { return Address(x.Port + Nodes + i) }
+
+func (x *Cluster) arguments(i int, dir string) []string {
+	link, number := x.Peer, strconv.Itoa(i+1)
+	if x.Links != nil {
+		link = func(i int) string { return x.Links[i] }
+	}
+	peers := func(scheme string) string {
+		var all []string
+		for i := range Nodes {
+			all = append(all, strconv.Itoa(i+1)+"="+scheme+link(i))
+		}
+		return strings.Join(all, ",")
+	}
+	if x.Name == "synod" {
+		return []string{"serve", "--data-dir", dir, "--node", number, "--peers", peers(""),
+			"--peer-listen", x.Peer(i), "--client-listen", x.Endpoint(i),
+			"--http-listen", Address(x.Port + 2*Nodes + i), "--log-level", "info"}
+	}
+	// Below "error", etcd spends its time on a line for each request that takes 100 ms.
+	return []string{"--data-dir", dir, "--name", number, "--initial-cluster", peers("http://"),
+		"--initial-advertise-peer-urls", "http://" + link(i),
+		"--listen-peer-urls", "http://" + x.Peer(i),
+		"--listen-client-urls", "http://" + x.Endpoint(i),
+		"--advertise-client-urls", "http://" + x.Endpoint(i), "--log-level", "error"}
+}
+
+// Start starts all nodes and returns when they take writes. Stop must follow, also after an error.
+func (x *Cluster) Start(ctx context.Context) (err error) {
+	for i := range Nodes {
+		if err := x.StartNode(ctx, i); err != nil {
+			return err
+		}
+		x.Clients[i], err = clientv3.New(clientv3.Config{Endpoints: []string{x.Endpoint(i)},
+			Logger: zap.NewNop(), MaxCallSendMsgSize: 64 << 20})
+		if err != nil {
+			return err
+		}
+	}
+	for until := time.Now().Add(time.Minute); time.Now().Before(until) && ctx.Err() == nil; {
+		if x.Write(ctx, 0, "a", "b", 2*time.Second) == nil {
+			return nil
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	return errors.New("it takes no write within a minute")
+}
+
+// StartNode starts one process.
+func (x *Cluster) StartNode(ctx context.Context, i int) error {
+	data := filepath.Join(x.Dir, strconv.Itoa(i+1))
+	if err := os.MkdirAll(data, 0o700); err != nil {
+		return err
+	}
+	log, err := os.OpenFile(data+".log", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	p := exec.CommandContext(ctx, x.Program, x.arguments(i, data)...)
+	p.Stdout, p.Stderr = log, log
+	if err = p.Start(); err == nil {
+		x.Processes[i] = p
+	}
+	return err
+}
+
+// Kill ends one process with SIGKILL.
+func (x *Cluster) Kill(i int) {
+	if p := x.Processes[i]; p != nil {
+		_ = p.Process.Kill()
+		_ = p.Wait()
+	}
+}
+
+// Stop ends all processes.
+func (x *Cluster) Stop() {
+	for i := range Nodes {
+		if x.Clients[i] != nil {
+			x.Clients[i].Close()
+		}
+		x.Kill(i)
+	}
+}
+
+// Write puts a value by way of one node.
+func (x *Cluster) Write(ctx context.Context, by int, key, value string,
+	within time.Duration,
+) error {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	_, err := x.Clients[by].Put(ctx, key, value)
+	return err
+}
+
+// Leader returns the index of the node that leads.
+func (x *Cluster) Leader(ctx context.Context) (int, error) {
+	for range 100 {
+		for i, c := range x.Clients {
+			within, cancel := context.WithTimeout(ctx, time.Second)
+			s, err := c.Status(within, c.Endpoints()[0])
+			cancel()
+			if err == nil && s.Leader != 0 && s.Leader == s.Header.MemberId {
+				return i, nil
+			}
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	return 0, errors.New("nobody leads")
+}

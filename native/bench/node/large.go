@@ -1,0 +1,148 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"text/tabwriter"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/synodlab/synod/native/bench/internal/servers"
+)
+
+// large is what a large state costs.
+type large struct {
+	filled, rested int // bytes that the largest process holds
+	start, pause   time.Duration
+}
+
+func (b *bench) compareLarge(ctx context.Context) error {
+	var both [2]large
+	for which := range both {
+		err := b.with(ctx, which, func(x *servers.Cluster) error {
+			fmt.Fprintf(os.Stderr, "%d keys in %s\n", b.keys, x.Name)
+			return both[which].measure(ctx, x, b.keys)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	theirs, ours := &both[etcd], &both[synod]
+	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintf(table, "\n%d keys of 100 bytes\tetcd\tsynod\n", b.keys)
+	memory := func(when string, theirs, ours int) {
+		fmt.Fprintf(table, "memory %s, MiB\t%d\t%d, ratio %s\n", when, theirs>>20, ours>>20,
+			goal{most: 1}.judge(float64(ours)/float64(theirs)))
+	}
+	memory("when filled", theirs.filled, ours.filled)
+	memory("at rest", theirs.rested, ours.rested)
+	fmt.Fprintf(table, "from a start after SIGKILL to a read, s\t%.3g\t%s\n",
+		theirs.start.Seconds(), goal{most: 3}.judge(ours.start.Seconds()))
+	fmt.Fprintf(table, "longest put across snapshots, ms\t%.3g\t%s\n",
+		1000*theirs.pause.Seconds(), goal{most: 50}.judge(1000*ours.pause.Seconds()))
+	return table.Flush()
+}
+
+func (l *large) measure(ctx context.Context, x *servers.Cluster, keys int) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	defer cancel()
+	leader, err := x.Leader(ctx)
+	if err != nil {
+		return err
+	}
+	if err := fill(ctx, x.Clients[leader], keys); err != nil {
+		return err
+	}
+	if _, l.filled, err = x.Usage(); err != nil {
+		return err
+	}
+	time.Sleep(10 * time.Second)
+	if _, l.rested, err = x.Usage(); err != nil {
+		return err
+	}
+	if l.start, err = restart(ctx, x, (leader+1)%servers.Nodes, key(keys-1)); err != nil {
+		return err
+	}
+	l.pause, err = longestPut(ctx, x, leader, keys)
+	return err
+}
+
+func key(i int) string { return fmt.Sprintf("key/%08d", i) }
+
+func fill(ctx context.Context, c *clientv3.Client, keys int) error {
+	const writers, together = 8, 100
+	var all sync.WaitGroup
+	var errs [writers]error
+	value := strings.Repeat("v", 100)
+	for w := range writers {
+		all.Go(func() {
+			for first := w * together; first < keys && errs[w] == nil; first += writers * together {
+				var puts []clientv3.Op
+				for i := first; i < min(first+together, keys); i++ {
+					puts = append(puts, clientv3.OpPut(key(i), value))
+				}
+				_, errs[w] = c.Txn(ctx).Then(puts...).Commit()
+			}
+		})
+	}
+	all.Wait()
+	return errors.Join(errs[:]...)
+}
+
+// restart returns how long a node takes until it answers a linearizable read.
+func restart(ctx context.Context, x *servers.Cluster, i int, key string) (time.Duration, error) {
+	x.Kill(i)
+	began, conn := time.Now(), x.Clients[i].ActiveConnection()
+	if err := x.StartNode(ctx, i); err != nil {
+		return 0, err
+	}
+	for ctx.Err() == nil {
+		conn.ResetConnectBackoff() // the client's own pauses are not the server's
+		try, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+		r, err := pb.NewKVClient(conn).Range(try, &pb.RangeRequest{Key: []byte(key)})
+		cancel()
+		if err == nil && r.Count == 1 {
+			return time.Since(began), nil
+		}
+		time.Sleep(5 * time.Millisecond)
+	}
+	return 0, ctx.Err()
+}
+
+// longestPut writes one value after the other, enough for a snapshot on every node: etcd makes one
+// after 10,000 entries, synod after 64 MiB or half of its last one.
+func longestPut(ctx context.Context, x *servers.Cluster, leader, keys int) (time.Duration, error) {
+	value, longest := strings.Repeat("v", 8<<10), time.Duration(0)
+	before := newestSnapshots(x)
+	isOld := func(name string) bool { return slices.Contains(before, name) }
+	for i, more := 0, true; more; {
+		// One more thousand follows the last snapshot: old files are removed behind it.
+		more = slices.ContainsFunc(newestSnapshots(x), isOld)
+		for end := i + 1000; i < end; i++ {
+			began := time.Now()
+			if _, err := x.Clients[leader].Put(ctx, key(i*7919%keys), value); err != nil {
+				return 0, err
+			}
+			longest = max(longest, time.Since(began))
+		}
+	}
+	return longest, nil
+}
+
+// newestSnapshots names a file for each node, "" if it has none.
+func newestSnapshots(x *servers.Cluster) (newest []string) {
+	pattern := map[string]string{"etcd": "member/snap/*.snap", "synod": "snap-*"}[x.Name]
+	for i := range servers.Nodes {
+		names, _ := filepath.Glob(filepath.Join(x.Dir, fmt.Sprint(i+1), pattern))
+		newest = append(newest, slices.Max(append(names, "")))
+	}
+	return newest
+}
