@@ -48,6 +48,9 @@ type AuthChange struct {
 
 // With returns what a change makes of a: a itself if it changes nothing, or is refused.
 func (a *Auth) With(c *AuthChange) (*Auth, Code) {
+	if max(len(c.User), len(c.Role)) > MaxKeyBytes { // names are keys in a backup
+		return a, TooLarge
+	}
 	next := Auth{accounts: a.Accounts()}
 	if a != nil {
 		next = *a

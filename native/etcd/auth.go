@@ -3,99 +3,214 @@ package etcd
 import (
 	"context"
 
+	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/synodlab/synod/core/kv"
 )
 
-// authServer answers as an etcd without users and roles, where authentication is off: so a client
-// that logs in goes on without, as it does there. Users and roles cannot be made.
+// authServer serves the Auth service. Over a Node that is no Authority it answers as an etcd
+// without users and roles, and none can be made.
 type authServer struct{ endpoint }
 
-func noUsers(what string) error {
-	return notServed(what, "there are no users and roles; certificates say who may connect")
+func (s *authServer) headerNow() *pb.ResponseHeader {
+	return s.header(briefStatus(s.node).Revision)
 }
 
-func (s *authServer) AuthStatus(context.Context, *pb.AuthStatusRequest) (
+// read returns users and roles that hold every acknowledged change: to root, and to a user for whom
+// own, unless nil, holds.
+func (s *authServer) read(ctx context.Context, own func(*kv.User) bool) (*kv.Auth, error) {
+	if err := s.confirm(ctx); err != nil {
+		return nil, err
+	}
+	a := s.auth()
+	_, err := s.judge(ctx, func(a *kv.Auth, c kv.Caller) kv.Code {
+		if u := a.User(c.User); own != nil && u != nil && own(u) {
+			return kv.OK
+		}
+		return a.IsRoot(c)
+	})
+	return a, err
+}
+
+// change executes a change, and returns the header of its answer.
+func (s *authServer) change(ctx context.Context, c kv.AuthChange) (*pb.ResponseHeader, error) {
+	a, err := s.read(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	// A command that changes nothing would cost the way back to versions that know no users.
+	switch next, code := a.With(&c); {
+	case code != kv.OK:
+		return nil, refusal(code)
+	case next == a:
+		return s.headerNow(), nil
+	case s.logins == nil:
+		return nil, errNoAuthority
+	}
+	response, err := s.do(ctx, &kv.Request{Op: kv.OpAuth, Auth: &c}, false)
+	if err != nil {
+		return nil, err
+	}
+	return s.header(response.Revision), nil
+}
+
+func (s *authServer) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (
 	*pb.AuthStatusResponse, error) {
-	return &pb.AuthStatusResponse{Header: s.header(0), AuthRevision: 1}, nil
+	if err := s.confirm(ctx); err != nil {
+		return nil, err
+	}
+	all := s.auth().Accounts()
+	return &pb.AuthStatusResponse{Header: s.headerNow(), Enabled: all.Enabled,
+		AuthRevision: all.Revision}, nil
 }
 
-func (s *authServer) AuthEnable(context.Context, *pb.AuthEnableRequest) (
+func (s *authServer) AuthEnable(ctx context.Context, _ *pb.AuthEnableRequest) (
 	*pb.AuthEnableResponse, error) {
-	return nil, noUsers("Auth.AuthEnable")
+	header, err := s.change(ctx, kv.AuthChange{Action: kv.EnableAuth})
+	return &pb.AuthEnableResponse{Header: header}, err
 }
 
-func (s *authServer) AuthDisable(context.Context, *pb.AuthDisableRequest) (
+func (s *authServer) AuthDisable(ctx context.Context, _ *pb.AuthDisableRequest) (
 	*pb.AuthDisableResponse, error) {
-	return &pb.AuthDisableResponse{Header: s.header(0)}, nil
+	header, err := s.change(ctx, kv.AuthChange{Action: kv.DisableAuth})
+	return &pb.AuthDisableResponse{Header: header}, err
 }
 
-func (s *authServer) Authenticate(context.Context, *pb.AuthenticateRequest) (
-	*pb.AuthenticateResponse, error) {
-	return nil, rpctypes.ErrGRPCAuthNotEnabled
+func (s *authServer) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (
+	_ *pb.AuthUserAddResponse, err error) {
+	c := kv.AuthChange{Action: kv.AddUser, User: r.Name,
+		NoPassword: r.Options != nil && r.Options.NoPassword}
+	if !c.NoPassword {
+		if c.Password, err = s.hashOf(r.Password, r.HashedPassword); err != nil {
+			return nil, err
+		}
+	}
+	header, err := s.change(ctx, c)
+	return &pb.AuthUserAddResponse{Header: header}, err
 }
 
-func (s *authServer) UserAdd(context.Context, *pb.AuthUserAddRequest) (
-	*pb.AuthUserAddResponse, error) {
-	return nil, noUsers("Auth.UserAdd")
+func (s *authServer) UserChangePassword(ctx context.Context, r *pb.AuthUserChangePasswordRequest) (
+	_ *pb.AuthUserChangePasswordResponse, err error) {
+	c := kv.AuthChange{Action: kv.ChangePassword, User: r.Name}
+	if r.Password != "" || r.HashedPassword != "" { // else no password fits any more, as in etcd
+		if c.Password, err = s.hashOf(r.Password, r.HashedPassword); err != nil {
+			return nil, err
+		}
+	}
+	header, err := s.change(ctx, c)
+	return &pb.AuthUserChangePasswordResponse{Header: header}, err
 }
 
-func (s *authServer) UserGet(context.Context, *pb.AuthUserGetRequest) (
+func (s *authServer) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (
 	*pb.AuthUserGetResponse, error) {
-	return nil, rpctypes.ErrGRPCUserNotFound
+	a, err := s.read(ctx, func(u *kv.User) bool { return u.Name == r.Name })
+	if err != nil {
+		return nil, err
+	}
+	u := a.User(r.Name)
+	if u == nil {
+		return nil, rpctypes.ErrGRPCUserNotFound
+	}
+	return &pb.AuthUserGetResponse{Header: s.headerNow(), Roles: u.Roles}, nil
 }
 
-func (s *authServer) UserList(context.Context, *pb.AuthUserListRequest) (
+func (s *authServer) UserList(ctx context.Context, _ *pb.AuthUserListRequest) (
 	*pb.AuthUserListResponse, error) {
-	return &pb.AuthUserListResponse{Header: s.header(0)}, nil
+	a, err := s.read(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	answer := &pb.AuthUserListResponse{Header: s.headerNow()}
+	for _, u := range a.Accounts().Users {
+		answer.Users = append(answer.Users, u.Name)
+	}
+	return answer, nil
 }
 
-func (s *authServer) UserDelete(context.Context, *pb.AuthUserDeleteRequest) (
+func (s *authServer) UserDelete(ctx context.Context, r *pb.AuthUserDeleteRequest) (
 	*pb.AuthUserDeleteResponse, error) {
-	return nil, rpctypes.ErrGRPCUserNotFound
+	header, err := s.change(ctx, kv.AuthChange{Action: kv.DeleteUser, User: r.Name})
+	return &pb.AuthUserDeleteResponse{Header: header}, err
 }
 
-func (s *authServer) UserChangePassword(context.Context, *pb.AuthUserChangePasswordRequest) (
-	*pb.AuthUserChangePasswordResponse, error) {
-	return nil, rpctypes.ErrGRPCUserNotFound
-}
-
-func (s *authServer) UserGrantRole(context.Context, *pb.AuthUserGrantRoleRequest) (
+func (s *authServer) UserGrantRole(ctx context.Context, r *pb.AuthUserGrantRoleRequest) (
 	*pb.AuthUserGrantRoleResponse, error) {
-	return nil, rpctypes.ErrGRPCUserNotFound
+	header, err := s.change(ctx, kv.AuthChange{Action: kv.GrantRole, User: r.User, Role: r.Role})
+	return &pb.AuthUserGrantRoleResponse{Header: header}, err
 }
 
-func (s *authServer) UserRevokeRole(context.Context, *pb.AuthUserRevokeRoleRequest) (
+func (s *authServer) UserRevokeRole(ctx context.Context, r *pb.AuthUserRevokeRoleRequest) (
 	*pb.AuthUserRevokeRoleResponse, error) {
-	return nil, rpctypes.ErrGRPCUserNotFound
+	header, err := s.change(ctx, kv.AuthChange{Action: kv.RevokeRole, User: r.Name, Role: r.Role})
+	return &pb.AuthUserRevokeRoleResponse{Header: header}, err
 }
 
-func (s *authServer) RoleAdd(context.Context, *pb.AuthRoleAddRequest) (
+func (s *authServer) RoleAdd(ctx context.Context, r *pb.AuthRoleAddRequest) (
 	*pb.AuthRoleAddResponse, error) {
-	return nil, noUsers("Auth.RoleAdd")
+	header, err := s.change(ctx, kv.AuthChange{Action: kv.AddRole, Role: r.Name})
+	return &pb.AuthRoleAddResponse{Header: header}, err
 }
 
-func (s *authServer) RoleGet(context.Context, *pb.AuthRoleGetRequest) (
+func (s *authServer) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (
 	*pb.AuthRoleGetResponse, error) {
-	return nil, rpctypes.ErrGRPCRoleNotFound
+	a, err := s.read(ctx, func(u *kv.User) bool { return u.Has(r.Role) })
+	if err != nil {
+		return nil, err
+	}
+	role := a.Role(r.Role)
+	if role == nil {
+		return nil, rpctypes.ErrGRPCRoleNotFound
+	}
+	all := role.Permissions
+	if role.Name == kv.Root { // whatever it was granted
+		all = []kv.Permission{{Access: kv.MayReadWrite, End: []byte{0}}}
+	}
+	answer := &pb.AuthRoleGetResponse{Header: s.headerNow()}
+	for _, p := range all {
+		answer.Perm = append(answer.Perm, &authpb.Permission{
+			PermType: authpb.Permission_Type(p.Access), Key: p.Key, RangeEnd: p.End})
+	}
+	return answer, nil
 }
 
-func (s *authServer) RoleList(context.Context, *pb.AuthRoleListRequest) (
+func (s *authServer) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (
 	*pb.AuthRoleListResponse, error) {
-	return &pb.AuthRoleListResponse{Header: s.header(0)}, nil
+	a, err := s.read(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	answer := &pb.AuthRoleListResponse{Header: s.headerNow()}
+	for _, role := range a.Accounts().Roles {
+		answer.Roles = append(answer.Roles, role.Name)
+	}
+	return answer, nil
 }
 
-func (s *authServer) RoleDelete(context.Context, *pb.AuthRoleDeleteRequest) (
+func (s *authServer) RoleDelete(ctx context.Context, r *pb.AuthRoleDeleteRequest) (
 	*pb.AuthRoleDeleteResponse, error) {
-	return nil, rpctypes.ErrGRPCRoleNotFound
+	header, err := s.change(ctx, kv.AuthChange{Action: kv.DeleteRole, Role: r.Role})
+	return &pb.AuthRoleDeleteResponse{Header: header}, err
 }
 
-func (s *authServer) RoleGrantPermission(context.Context, *pb.AuthRoleGrantPermissionRequest) (
-	*pb.AuthRoleGrantPermissionResponse, error) {
-	return nil, rpctypes.ErrGRPCRoleNotFound
+func (s *authServer) RoleGrantPermission(ctx context.Context,
+	r *pb.AuthRoleGrantPermissionRequest) (*pb.AuthRoleGrantPermissionResponse, error) {
+	p := r.Perm
+	switch {
+	case p == nil:
+		return nil, rpctypes.ErrGRPCPermissionNotGiven
+	case p.PermType < authpb.READ || p.PermType > authpb.READWRITE:
+		return nil, rpctypes.ErrGRPCInvalidAuthMgmt
+	}
+	header, err := s.change(ctx, kv.AuthChange{Action: kv.GrantPermission, Role: r.Name,
+		Permission: kv.Permission{Access: kv.Access(p.PermType), Key: p.Key, End: p.RangeEnd}})
+	return &pb.AuthRoleGrantPermissionResponse{Header: header}, err
 }
 
-func (s *authServer) RoleRevokePermission(context.Context, *pb.AuthRoleRevokePermissionRequest) (
-	*pb.AuthRoleRevokePermissionResponse, error) {
-	return nil, rpctypes.ErrGRPCRoleNotFound
+func (s *authServer) RoleRevokePermission(ctx context.Context,
+	r *pb.AuthRoleRevokePermissionRequest) (*pb.AuthRoleRevokePermissionResponse, error) {
+	header, err := s.change(ctx, kv.AuthChange{Action: kv.RevokePermission, Role: r.Role,
+		Permission: kv.Permission{Key: r.Key, End: r.RangeEnd}})
+	return &pb.AuthRoleRevokePermissionResponse{Header: header}, err
 }

@@ -18,7 +18,7 @@ func TestAClientThatLogsInGoesOnWithout(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestThereAreNoUsersAndRoles(t *testing.T) {
+func TestANodeThatIsNoAuthorityHasNoUsersAndRoles(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	ctx := t.Context()
 	status, err := client.AuthStatus(ctx)
@@ -36,6 +36,6 @@ func TestThereAreNoUsersAndRoles(t *testing.T) {
 	require.ErrorIs(t, err, rpctypes.ErrUserNotFound)
 	_, err = client.RoleGet(ctx, "reader")
 	require.ErrorIs(t, err, rpctypes.ErrRoleNotFound)
-	_, err = client.AuthEnable(ctx)
-	require.ErrorContains(t, err, "certificates say who may connect")
+	_, err = client.RoleAdd(ctx, "reader")
+	require.ErrorContains(t, err, "no etcd.Authority")
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-
-	"github.com/synodlab/synod/core/kv"
 )
 
 // clusterServer lists the members, and changes them where etcd's requests can express the change.
@@ -16,8 +14,7 @@ type clusterServer struct{ endpoint }
 func (s *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest) (
 	*pb.MemberListResponse, error) {
 	if r.Linearizable {
-		nothing := kv.Request{Op: kv.OpRange, Range: kv.Range{Key: []byte{0}, CountOnly: true}}
-		if _, err := s.do(ctx, &nothing, false); err != nil {
+		if err := s.confirm(ctx); err != nil {
 			return nil, err
 		}
 	}

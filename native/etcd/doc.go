@@ -10,7 +10,7 @@
 //	Election     likewise
 //	Maintenance  Status, Alarm, Hash, HashKV, MoveLeader, Snapshot
 //	Cluster      MemberList, MemberPromote, MemberRemove
-//	Auth         as an etcd without users and roles
+//	Auth         all of it, if the Node is an [Authority]
 //	health       Check, of the gRPC health protocol
 //
 // Everything else answers Unimplemented, and says what to use instead where there is something.
@@ -49,6 +49,13 @@
 //
 // The messages are etcd's, in its order and with its texts: testdata/watch.txt is what an etcd
 // answered, and a test compares.
+//
+// # Who asks
+//
+// While authentication is enabled a call is that of its token's user, or without a token of the
+// common name in a client certificate that TLS has verified. The name goes into the command, and
+// the store judges it. All else is judged here, by a table of methods: one that is not in it is for
+// root, also if it belongs to a service that a program adds to a Frontend or to NewServer's server.
 //
 // # What an error means
 //

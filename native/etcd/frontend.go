@@ -37,13 +37,14 @@ type served struct {
 // does not stop the node.
 func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 	set, answers := settingsOf(node, opts), newAnswers()
-	f := &Frontend{methods: map[string]served{}, starts: newStarts(node, set.counts.calls),
+	f := &Frontend{methods: map[string]served{}, starts: newStarts(set.endpoint, set.counts.calls),
 		unary: chainUnary(set.unary), stream: chainStream(set.stream), codec: newCodec(answers)}
 	f.stopped, f.stop = context.WithCancel(context.Background())
 	f.rpc = rpc.NewServer(rpc.Options{Codec: f.codec, Unary: f.unary, Stream: f.stream,
 		MaxMessageBytes: kv.MaxCommandBytes + overheadBytes, Unknown: unknownMethod,
 		Started: f.starts.work})
-	set.counts.watches, set.counts.traffic = register(f, node, set.progress, answers), f.rpc.Traffic
+	set.counts.watches = register(f, set.endpoint, set.progress, answers)
+	set.counts.traffic = f.rpc.Traffic
 	for path, m := range f.starts.methods {
 		f.rpc.RegisterStarter(path, func(c *rpc.Call, r []byte) bool { return m.start(c, r) })
 	}

@@ -302,7 +302,7 @@ func TestWhatIsNotServedSaysSo(t *testing.T) {
 			first := <-unfollowed.Watch(ctx, "a")
 			return first.Err()
 		},
-		"Auth.UserAdd: there are no users": func() error {
+		"users and roles here: its Node is no": func() error {
 			_, err := client.UserAdd(ctx, "ann", "secret")
 			return err
 		},

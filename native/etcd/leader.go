@@ -51,7 +51,7 @@ func streamWithLeader(node Node) grpc.StreamServerInterceptor {
 		ctx, end := context.WithCancelCause(s.Context())
 		defer end(nil)
 		go watchLeader(ctx, node, end)
-		err := next(service, ledStream{s, ctx})
+		err := next(service, contextStream{s, ctx})
 		if context.Cause(ctx) == rpctypes.ErrGRPCNoLeader {
 			return rpctypes.ErrGRPCNoLeader
 		}
@@ -59,14 +59,14 @@ func streamWithLeader(node Node) grpc.StreamServerInterceptor {
 	}
 }
 
-// ledStream is a stream whose context ends when no leader is known for a while.
-type ledStream struct {
+// contextStream is a stream with another context.
+type contextStream struct {
 	grpc.ServerStream
 	ctx context.Context
 }
 
 // Context is grpc.ServerStream's.
-func (s ledStream) Context() context.Context { return s.ctx }
+func (s contextStream) Context() context.Context { return s.ctx }
 
 // awaitLeader returns once a leader is known, or ErrGRPCNoLeader if none is for a while.
 func awaitLeader(ctx context.Context, node Node) error {

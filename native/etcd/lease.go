@@ -98,6 +98,9 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 		defer close(asked)
 		for {
 			r, err := stream.Recv()
+			if err == nil {
+				err = s.permitKeepAlive(ctx, r.ID)
+			}
 			if err != nil {
 				ended <- err
 				return

@@ -13,19 +13,23 @@ import (
 	"go.etcd.io/etcd/server/v3/proxy/grpcproxy/adapter"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 )
 
 // registerLocks registers the Lock and Election services. They are etcd's own, which need a client:
-// this one calls the other services directly.
+// this one calls the other services directly, with the context of the call and so as its user.
 func registerLocks(s grpc.ServiceRegistrar, kv pb.KVServer, leases *leaseServer,
 	watches pb.WatchServer) {
-	c := clientv3.NewCtxClient(context.Background(), clientv3.WithZapLogger(zap.NewNop()))
+	// With the client's own context they only take back the key of a caller who gave up waiting.
+	own := withCaller(context.Background(), trusted)
+	c := clientv3.NewCtxClient(own, clientv3.WithZapLogger(zap.NewNop()))
 	c.KV = clientv3.NewKVFromKVClient(adapter.KvServerToKvClient(kv), c)
 	c.Lease = briefLease{clientv3.NewLeaseFromLeaseClient(
 		adapter.LeaseServerToLeaseClient(leases), c, time.Second)}
-	c.Watcher = clientv3.NewWatchFromWatchClient(adapter.WatchServerToWatchClient(watches), c)
+	c.Watcher = trustedWatcher{
+		clientv3.NewWatchFromWatchClient(adapter.WatchServerToWatchClient(watches), c)}
 	lockServer{v3lock.NewLockServer(c), leases.lessor}.register(s)
-	electionServer{v3election.NewElectionServer(c), leases.lessor}.register(s)
+	electionServer{v3election.NewElectionServer(c), leases.lessor, leases.endpoint}.register(s)
 }
 
 // lockServer and electionServer end what waits for others when the node has stopped: the client in
@@ -38,6 +42,7 @@ type (
 	electionServer struct {
 		v3electionpb.ElectionServer
 		lessor Lessor
+		endpoint
 	}
 )
 
@@ -61,6 +66,12 @@ func (s electionServer) Campaign(ctx context.Context, r *v3electionpb.CampaignRe
 
 func (s electionServer) Observe(r *v3electionpb.LeaderRequest,
 	stream v3electionpb.Election_ObserveServer) error {
+	// etcd's service would end the stream without a word.
+	prefix := string(r.Name) + "/"
+	end := clientv3.GetPrefixRangeEnd(prefix)
+	if err := s.permitRead(stream.Context(), []byte(prefix), []byte(end)); err != nil {
+		return err
+	}
 	return whileItRuns(stream.Context(), s.lessor, func(ctx context.Context) error {
 		return s.ElectionServer.Observe(r, observeStream{stream, ctx})
 	})
@@ -91,6 +102,18 @@ func whileItRuns(ctx context.Context, node Lessor, wait func(context.Context) er
 		return nodeError(ErrStopped)
 	}
 	return err
+}
+
+// trustedWatcher watches in no user's name, since the watches of all callers share one stream. The
+// services watch only what they have just read as the caller.
+type trustedWatcher struct{ clientv3.Watcher }
+
+// Watch is that of clientv3.Watcher.
+func (w trustedWatcher) Watch(ctx context.Context, key string,
+	opts ...clientv3.OpOption) clientv3.WatchChan {
+	// Without the metadata, the watches of others do not keep the first caller's token alive.
+	ctx = metadata.NewIncomingContext(withCaller(ctx, trusted), nil)
+	return w.Watcher.Watch(ctx, key, opts...)
 }
 
 // briefLease renews nothing. The services ask for that and end it at once, since it is for their

@@ -23,7 +23,7 @@ const (
 )
 
 // storeFor returns a copy of the node's store that may answer a request: it knows all that was
-// acknowledged before, unless what this node knows is enough.
+// acknowledged before, unless what this node knows is enough, and it permits the request.
 func (s *kvServer) storeFor(ctx context.Context, node stateNode, request *kv.Request, local bool) (
 	*kv.Store, error) {
 	if err := check(request); err != nil {
@@ -34,11 +34,17 @@ func (s *kvServer) storeFor(ctx context.Context, node stateNode, request *kv.Req
 			return nil, err
 		}
 	}
-	store, _, err := node.State()
-	if err != nil {
-		return nil, nodeError(err)
-	}
-	return store, nil
+	var store *kv.Store
+	err := s.asCaller(ctx, request, func() (err error) {
+		if store, _, err = node.State(); err != nil {
+			return nodeError(err)
+		}
+		if code := store.Permits(request); code != kv.OK {
+			return refusal(code)
+		}
+		return nil
+	})
+	return store, err
 }
 
 // rangeOf answers from a copy of the node's store. The answer shares keys and values with it.

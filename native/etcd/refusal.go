@@ -41,6 +41,21 @@ var refusals = map[kv.Code]error{
 		"synod: the sequence number is not the next of its session"),
 	kv.ReplyGone: status.Error(codes.Unavailable,
 		"synod: the command took effect, once; its answer was too large to keep for this retry"),
+
+	kv.UserEmpty:            rpctypes.ErrGRPCUserEmpty,
+	kv.InvalidToken:         rpctypes.ErrGRPCInvalidAuthToken,
+	kv.PermissionDenied:     rpctypes.ErrGRPCPermissionDenied,
+	kv.AuthNotEnabled:       rpctypes.ErrGRPCAuthNotEnabled,
+	kv.UserExists:           rpctypes.ErrGRPCUserAlreadyExist,
+	kv.UserNotFound:         rpctypes.ErrGRPCUserNotFound,
+	kv.RoleEmpty:            rpctypes.ErrGRPCRoleEmpty,
+	kv.RoleExists:           rpctypes.ErrGRPCRoleAlreadyExist,
+	kv.RoleNotFound:         rpctypes.ErrGRPCRoleNotFound,
+	kv.RoleNotGranted:       rpctypes.ErrGRPCRoleNotGranted,
+	kv.PermissionNotGranted: rpctypes.ErrGRPCPermissionNotGranted,
+	kv.NoRootUser:           rpctypes.ErrGRPCRootUserNotExist,
+	kv.NoRootRole:           rpctypes.ErrGRPCRootRoleNotExist,
+	kv.InvalidAuthChange:    rpctypes.ErrGRPCInvalidAuthMgmt,
 }
 
 // refusal is the gRPC error for a command that the state machine did not execute.

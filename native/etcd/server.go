@@ -52,12 +52,13 @@ func NewServer(node Node, opts ...grpc.ServerOption) *grpc.Server {
 		grpc.ChainStreamInterceptor(set.stream...),
 	}
 	s := grpc.NewServer(append(own, opts...)...)
-	set.counts.watches = register(s, node, set.progress, answers)
+	set.counts.watches = register(s, set.endpoint, set.progress, answers)
 	return s
 }
 
 // settings are what the options of this package say, and the interceptors of every call.
 type settings struct {
+	endpoint endpoint
 	progress time.Duration
 	counts   *metrics
 	unary    []grpc.UnaryServerInterceptor
@@ -66,30 +67,38 @@ type settings struct {
 
 func settingsOf(node Node, opts []grpc.ServerOption) settings {
 	set := settings{progress: progressInterval, counts: newMetrics()}
+	var logins Logins
 	for _, o := range opts {
 		switch o := o.(type) {
 		case watchProgress:
 			set.progress = o.interval
+		case Logins:
+			logins = o
 		case *metrics:
 			set.counts = o
 		}
 	}
+	e := newEndpoint(node, logins)
+	set.endpoint = e
 	// The counters come first, so that they see what the others refuse.
-	set.unary = append(set.unary, set.counts.calls.unary, unaryWithLeader(node))
-	set.stream = append(set.stream, set.counts.calls.stream, streamWithLeader(node))
+	set.unary = append(set.unary, set.counts.calls.unary, unaryWithLeader(node), e.guardUnary)
+	set.stream = append(set.stream, set.counts.calls.stream, streamWithLeader(node), e.guardStream)
 	return set
 }
 
 // Register registers every service of this package, over node, with s, for a server that has its
 // own options. It must read messages of 2 MiB. Requests that require a leader are judged by
-// NewServer's servers only.
-func Register(s *grpc.Server, node Node) { register(s, node, progressInterval, nil) }
+// NewServer's servers only. Who asks is checked for these services, and for no others of s.
+func Register(s *grpc.Server, node Node) {
+	e := newEndpoint(node, Logins{})
+	register(guarded{e, s}, e, progressInterval, nil)
+}
 
 // register returns the server of watches, which counts them. answers are those of the codec of s;
 // nil if it has another one.
-func register(s grpc.ServiceRegistrar, node Node, progress time.Duration, answers *answers) (
+func register(s grpc.ServiceRegistrar, e endpoint, progress time.Duration, answers *answers) (
 	watches *watchServer) {
-	e := endpoint{node}
+	node := e.node
 	kvs := &kvServer{e, answers}
 	kvs.register(s)
 	(&maintenanceServer{e}).register(s)
@@ -113,7 +122,10 @@ func register(s grpc.ServiceRegistrar, node Node, progress time.Duration, answer
 }
 
 // endpoint is what the services share: the node, and how to ask it.
-type endpoint struct{ node Node }
+type endpoint struct {
+	node   Node
+	logins *logins // nil unless the node is an Authority
+}
 
 // header is the header of a response that was made at revision.
 func (e endpoint) header(revision int64) *pb.ResponseHeader {
@@ -128,8 +140,18 @@ func statusHeader(status *Status, revision int64) *pb.ResponseHeader {
 	}
 }
 
-// do checks, encodes and executes r, and decodes the response. Its errors are gRPC's.
-func (e endpoint) do(ctx context.Context, r *kv.Request, local bool) (*kv.Response, error) {
+// do is run in the name of who asks.
+func (e endpoint) do(ctx context.Context, r *kv.Request, local bool) (response *kv.Response,
+	err error) {
+	err = e.asCaller(ctx, r, func() error {
+		response, err = e.run(ctx, r, local)
+		return err
+	})
+	return response, err
+}
+
+// run checks, encodes and executes r, and decodes the response. Its errors are gRPC's.
+func (e endpoint) run(ctx context.Context, r *kv.Request, local bool) (*kv.Response, error) {
 	command, err := encodeCommand(r, 0)
 	if err != nil {
 		return nil, err

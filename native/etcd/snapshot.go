@@ -20,9 +20,12 @@ type stateNode interface {
 
 // confirm returns when the node has executed all that was answered anywhere before.
 func (e endpoint) confirm(ctx context.Context) error {
-	nothing := kv.Request{Op: kv.OpRange, Range: kv.Range{Key: []byte{0}, CountOnly: true}}
-	_, err := e.do(ctx, &nothing, false)
+	_, err := e.run(ctx, readNothing(trusted), false)
 	return err
+}
+
+func readNothing(c kv.Caller) *kv.Request {
+	return &kv.Request{Op: kv.OpRange, Range: kv.Range{Key: []byte{0}, CountOnly: true}, Caller: c}
 }
 
 // Snapshot sends the snapshot file of this member's state, as etcd would: etcdctl saves it, and
@@ -44,6 +47,10 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	store, _, err := node.State()
 	if err != nil {
 		return nodeError(err)
+	}
+	// The guard has judged by an older state, which may have had no users yet.
+	if _, err := s.judge(ctx, (*kv.Auth).IsRoot); err != nil {
+		return err
 	}
 	file, err := snapfile.New(store)
 	if err != nil {

@@ -35,8 +35,8 @@ type starter struct {
 	counts  *methodMetrics
 }
 
-func newStarts(n Node, counts *callMetrics) starts {
-	r, ok := n.(replica)
+func newStarts(e endpoint, counts *callMetrics) starts {
+	r, ok := e.node.(replica)
 	if !ok {
 		return starts{work: func() {}}
 	}
@@ -44,7 +44,7 @@ func newStarts(n Node, counts *callMetrics) starts {
 	for name, op := range map[string]kv.Op{"Range": kv.OpRange, "Put": kv.OpPut,
 		"DeleteRange": kv.OpDelete, "Txn": kv.OpTxn} {
 		path := "/etcdserverpb.KV/" + name
-		s.methods[path] = &starter{endpoint{n}, r, op, counts.of("unary", path)}
+		s.methods[path] = &starter{e, r, op, counts.of("unary", path)}
 	}
 	return s
 }
@@ -82,12 +82,19 @@ func (s *starter) start(c caller, message []byte) bool {
 		briefStatus(s.node).LeaderID == 0 {
 		return false
 	}
+	if a := s.auth(); a.Enabled() {
+		var code kv.Code
+		if r.Caller, code = s.callerOf(c.Connection(), a, c.Header); code != kv.OK {
+			return false
+		}
+	}
 	const numbers = 16 // bytes of the fields that protobuf leaves out when they are zero
-	command, err := encodeCommand(&r, len(message)+numbers)
+	command, err := encodeCommand(&r, len(message)+numbers+len(r.Caller.User))
 	if err != nil {
 		return false
 	}
-	w := &started{starter: s, call: c, command: command, began: time.Now()}
+	w := &started{starter: s, call: c, command: command, began: time.Now(),
+		named: r.Caller != nobody}
 	switch {
 	case local:
 		w.Answer(nil, nil)
@@ -108,6 +115,7 @@ type started struct {
 	call    caller
 	command []byte
 	began   time.Time
+	named   bool // the command names its caller
 }
 
 var _ node.Waiter = (*started)(nil)
@@ -140,6 +148,9 @@ func (w *started) finish(answer []byte, err error) {
 		err = callError(err, w.call.Err(), w.op == kv.OpRange)
 	} else if err = decodeResponse(answer, w.op, &response); err == nil {
 		message = kvAnswer(&response, w.header(response.Revision))
+	} else if w.enabledMeanwhile(w.named, err) {
+		go w.startAgain()
+		return
 	}
 	w.counts.endUnary(w.began, err)
 	w.call.Answer(message, err)

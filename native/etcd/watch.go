@@ -83,7 +83,7 @@ func (s *watchServer) Watch(stream pb.Watch_WatchServer) error {
 	defer s.leave(w)
 	failed := make(chan error, 1)
 	go func() {
-		if err := w.receive(stream, s.follower); !errors.Is(err, io.EOF) {
+		if err := w.receive(stream, s); !errors.Is(err, io.EOF) {
 			failed <- err
 		}
 		// A client that has nothing more to ask may listen on.

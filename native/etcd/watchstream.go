@@ -7,6 +7,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/core/kv"
 )
@@ -74,7 +76,7 @@ func (s *watchStream) wakeUp() {
 }
 
 // receive does what the client asks for until it has nothing more to ask, or fails.
-func (s *watchStream) receive(stream pb.Watch_WatchServer, node Follower) error {
+func (s *watchStream) receive(stream pb.Watch_WatchServer, server *watchServer) error {
 	done := stream.Context().Done()
 	for {
 		r, err := stream.Recv()
@@ -90,8 +92,33 @@ func (s *watchStream) receive(stream pb.Watch_WatchServer, node Follower) error 
 				return stream.Context().Err()
 			}
 		}
-		s.handle(r, node.Stats())
+		if create := r.GetCreateRequest(); create != nil {
+			w := watchOf(create)
+			err = server.permitRead(stream.Context(), w.Key, w.End)
+		}
+		switch now := server.follower.Stats(); {
+		case err == nil:
+			s.handle(r, now)
+		case status.Code(err) == codes.Unavailable: // the client asks another member
+			return err
+		default:
+			s.deny(err, now.Revision)
+		}
 	}
+}
+
+// deny answers the request for a watch that its client may not have.
+func (s *watchStream) deny(why error, now int64) {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	if s.watchers != nil {
+		s.refuse(why.Error(), now)
+	}
+}
+
+func (s *watchStream) refuse(why string, now int64) {
+	s.push(&pb.WatchResponse{WatchId: anyWatch, Created: true, Canceled: true, CancelReason: why},
+		now, 0)
 }
 
 // holds says whether so many bytes wait for the client.
@@ -126,9 +153,7 @@ func (s *watchStream) create(r *pb.WatchCreateRequest, now int64) {
 	w := &watcher{Watch: watchOf(r), fragment: r.Fragment, stream: s, id: r.WatchId,
 		next: kv.Position{Revision: r.StartRevision}, notify: r.ProgressNotify, quiet: true}
 	if why := s.refuses(w); why != "" {
-		s.push(&pb.WatchResponse{
-			WatchId: anyWatch, Created: true, Canceled: true, CancelReason: why,
-		}, now, 0)
+		s.refuse(why, now)
 		return
 	}
 	if w.id == 0 {

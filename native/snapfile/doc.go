@@ -12,7 +12,9 @@
 //	lease  id (8, big-endian)  →  leasepb.Lease
 //	meta   finishedCompactRev, scheduledCompactRev  →  main (8) '_' sub (8)
 //	       storageVersion  →  text
+//	auth   authEnabled  →  0 or 1 (1);  authRevision  →  number (8, big-endian)
+//	authUsers, authRoles  name  →  authpb.User, authpb.Role
 //
-// The others are there, and empty: members, versions, alarms, users and roles belong to the cluster
-// and not to its data. [Read] tells what it found there and left out.
+// The others are there, and empty: members, versions and alarms belong to the cluster and not to
+// its data. Tokens are in no bucket.
 package snapfile

@@ -129,6 +129,9 @@ func (l *loader) load(o *Options) (*kv.Store, error) {
 	if o.MarkCompacted {
 		l.b.Compact(revision)
 	}
+	if err := l.accounts(); err != nil {
+		return nil, err
+	}
 	s, unleased := l.b.Store(revision)
 	l.contents.Store = s.Stats()
 	if unleased > 0 {
@@ -138,7 +141,7 @@ func (l *loader) load(o *Options) (*kv.Store, error) {
 		l.leaveOut("a quota for %d bytes of keys and values: a node takes %d unless its "+
 			"--quota-backend-bytes is higher", l.contents.Store.Bytes, most)
 	}
-	return s, l.others()
+	return s, nil
 }
 
 func (l *loader) leaveOut(format string, args ...any) {
@@ -199,25 +202,4 @@ func (l *loader) version(place, value []byte) error {
 			len(pair.Key), len(pair.Value), kv.MaxKeyBytes, kv.MaxValueBytes)
 	}
 	return fmt.Errorf("revision %d: %v", at.Revision, code)
-}
-
-// others looks at what belongs to a cluster of etcd.
-func (l *loader) others() error {
-	count := func(bucket string) (n int, err error) {
-		err = l.db.Pairs(bucket, func(_, _ []byte) error { n++; return nil })
-		return n, err
-	}
-	users, err := count(usersBucket)
-	if err != nil {
-		return err
-	}
-	roles, err := count(rolesBucket)
-	if err != nil {
-		return err
-	}
-	if users+roles > 0 {
-		l.leaveOut("users (%d) and roles (%d): certificates say who may connect, and whoever may "+
-			"reads and writes everything", users, roles)
-	}
-	return nil
 }

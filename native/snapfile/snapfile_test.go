@@ -103,8 +103,9 @@ func TestWhatEtcdSavedIsRead(t *testing.T) {
 		require.NoError(t, err, name)
 		require.EqualValues(t, 12, held.Store.Revision)
 		require.EqualValues(t, 6, held.Store.CompactRevision)
-		require.Len(t, held.LeftOut, 1)
-		require.Contains(t, held.LeftOut[0], "users (1) and roles (1)")
+		require.Empty(t, held.LeftOut)
+		require.Len(t, s.Auth().Accounts().Users, 1)
+		require.Len(t, s.Auth().Accounts().Roles, 1)
 		var lease kv.Lease
 		for lease = range s.LeasesRenewedAfter(0) {
 			require.EqualValues(t, 600, lease.TTL)

@@ -17,8 +17,8 @@ import (
 type File struct{ db *bolt.File }
 
 // New lays out the file of a store, which must not be written before WriteTo has returned: a copy
-// costs nothing. Stores at the same revision and compaction, with the same leases, have the same
-// bytes.
+// costs nothing. Stores at the same revision and compaction, with the same leases and users, have
+// the same bytes.
 func New(s *kv.Store) (*File, error) {
 	c := content{history: s.History(), compacted: s.Stats().CompactRevision}
 	for l := range s.LeasesRenewedAfter(0) {
@@ -27,12 +27,13 @@ func New(s *kv.Store) (*File, error) {
 	slices.SortFunc(c.leases, func(a, b kv.Lease) int {
 		return cmp.Compare(uint64(a.ID), uint64(b.ID))
 	})
+	a := accounts(s.Auth().Accounts())
 	none := func(func(key, value []byte) error) error { return nil }
 	db, err := bolt.NewFile([]bolt.Bucket{
 		{Name: alarmBucket, Pairs: none},
-		{Name: authBucket, Pairs: none},
-		{Name: rolesBucket, Pairs: none},
-		{Name: usersBucket, Pairs: none},
+		{Name: authBucket, Pairs: a.putSettings},
+		{Name: rolesBucket, Pairs: a.putRoles},
+		{Name: usersBucket, Pairs: a.putUsers},
 		{Name: clusterBucket, Pairs: none},
 		{Name: keyBucket, Pairs: c.putVersions},
 		{Name: leaseBucket, Pairs: c.putLeases},

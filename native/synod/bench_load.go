@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"math"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/synodlab/synod/native/pipeline"
@@ -33,6 +35,13 @@ func newLoad(f *benchFlags, client *pipeline.Client) *load {
 // measure prepares the keys, measures, and deletes them. After an error the result is of the
 // requests that succeeded.
 func (l *load) measure(ctx context.Context, operation string) (benchResult, error) {
+	if name, password := l.account(); name != "" {
+		login := &pb.AuthenticateRequest{Name: name, Password: password}
+		_, err := l.repeat(ctx, 1, pipeline.Authenticate, login)
+		if err != nil && !errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) {
+			return benchResult{}, err
+		}
+	}
 	put := &pb.PutRequest{Key: l.key, Value: make([]byte, l.valueBytes)}
 	rand.Read(put.Value)
 	method, request, prepared := pipeline.Put, pipeline.Message(put), 1

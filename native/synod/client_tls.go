@@ -18,7 +18,8 @@ import (
 
 // clientTLS are the flags with which a command connects to nodes. Their names are etcdctl's.
 type clientTLS struct {
-	files certs.Files
+	files          certs.Files
+	user, password string
 }
 
 func (c *clientTLS) define(flags *pflag.FlagSet) {
@@ -26,6 +27,10 @@ func (c *clientTLS) define(flags *pflag.FlagSet) {
 		"`FILE` with the authority of the nodes' certificates; without it: those of the system")
 	flags.StringVar(&c.files.Cert, "cert", "", "`FILE` with a certificate for this client")
 	flags.StringVar(&c.files.Key, "key", "", "`FILE` with the key of --cert")
+	flags.StringVar(&c.user, "user", "",
+		"`NAME`, or NAME:PASSWORD, to log in with where authentication is enabled")
+	flags.StringVar(&c.password, "password", "",
+		"`PASSWORD` of --user; in SYNOD_PASSWORD others on this machine do not see it")
 }
 
 // endpoint takes an address, which may be a URL as `synod member list` prints it, and returns it as
@@ -34,11 +39,13 @@ func (c *clientTLS) define(flags *pflag.FlagSet) {
 func (c *clientTLS) endpoint(text string) (address string, secure bool, err error) {
 	address, secure = strings.CutPrefix(strings.TrimSuffix(text, "/"), "https://")
 	address, plain := strings.CutPrefix(address, "http://")
-	switch {
+	switch name, password := c.account(); {
 	case !dialable(address):
 		err = fmt.Errorf("--endpoint %q: HOST:PORT is expected, the port from 1 to 65535", address)
 	case (c.files.Cert == "") != (c.files.Key == ""):
 		err = errors.New("--cert and --key belong together: both are expected, or none")
+	case c.user+c.password != "" && (name == "" || password == ""):
+		err = errors.New("--user NAME:PASSWORD is expected, or --user NAME and --password")
 	}
 	return address, secure || !plain && c.files != (certs.Files{}), err
 }
@@ -66,7 +73,13 @@ func (c *clientTLS) connect(endpoint string) (*grpc.ClientConn, error) {
 	if config != nil {
 		transport = credentials.NewTLS(config)
 	}
-	return grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(transport))
+	opts := []grpc.DialOption{grpc.WithTransportCredentials(transport)}
+	if c.user != "" {
+		l := &login{flags: c}
+		opts = append(opts, grpc.WithUnaryInterceptor(l.unary),
+			grpc.WithStreamInterceptor(l.stream))
+	}
+	return grpc.NewClient("passthrough:///"+address, opts...)
 }
 
 // hints say which flag is behind an error that gRPC describes in its own words. A node with TLS
@@ -78,6 +91,8 @@ var hints = []struct{ text, hint string }{
 		"its address, or no certificate"},
 	{"certificate required", "the node demands a certificate: --cert and --key are expected"},
 	{"signed by unknown authority", "--cacert must name the authority of the node's certificate"},
+	{"user name is empty", "authentication is enabled: --user and --password are expected"},
+	{"user name not found", "no user has the name in the certificate: --user names another one"},
 	{"no application protocol", "this is not the node's port for clients"},
 	{"unexpected HTTP status code", "this is not the node's port for clients"},
 }

@@ -19,7 +19,7 @@ func TestEtcdctlWorksAsItIs(t *testing.T) {
 	// A machine must be very busy for the leader to change: what a tool is told then, is told once.
 	c := newProcesses(t, "--election", "5s")
 	c.startAll()
-	compareTranscript(t, tool, c.places[c.leader()-1].client)
+	compareTranscript(t, transcriptFile, tool, c.places[c.leader()-1].client)
 	endpoints := c.places[0].client + "," + c.places[1].client + "," + c.places[2].client
 	ctl := func(args ...string) string {
 		t.Helper()

@@ -38,7 +38,7 @@ func restoreCommand() *cobra.Command {
 		Short: "Make a new cluster of a snapshot, or of the one disk that is left",
 		Long: `Make the data directory of a new cluster, which begins with the keys of a snapshot
 file: one that 'etcdctl snapshot save' got from a node, or from an etcd of version 3.4 to 3.6.
-Keys, their history, revisions and leases are as they were; each lease begins anew.
+Keys, their history, revisions, leases, users and roles are as they were; each lease begins anew.
 
 Restore on one machine only, also if you know 'etcdutl snapshot restore' with --initial-cluster
 on each: every restore makes a cluster of its own, with one node that votes, and nodes of different
@@ -199,6 +199,12 @@ func contents(s *kv.Store) string {
 		t.Versions, t.Leases)
 	if t.CompactRevision > 0 {
 		text += fmt.Sprintf(", compacted at %d", t.CompactRevision)
+	}
+	if a := s.Auth().Accounts(); len(a.Users)+len(a.Roles) > 0 {
+		text += fmt.Sprintf(", users %d, roles %d", len(a.Users), len(a.Roles))
+	}
+	if s.Auth().Enabled() {
+		text += ", authentication enabled"
 	}
 	return text
 }

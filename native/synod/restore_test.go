@@ -51,7 +51,7 @@ func TestAClusterIsMadeOfASnapshotAndThenOfItsOnlyDisk(t *testing.T) {
 	require.Zero(t, code, log)
 	require.NotContains(t, log, "\r", "nothing is drawn into a file")
 	require.Contains(t, out, "revision 12: keys 5, ")
-	require.Contains(t, out, "not taken over: users (1) and roles (1)")
+	require.Contains(t, out, "users 1, roles 1")
 	require.Contains(t, out, "synod serve --data-dir "+dir+" --node 3 --cluster moved\n")
 	got := holds(t, dir, "moved", 3, "a")
 	require.EqualValues(t, 12, got.Revision)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/etcd"
 	"github.com/synodlab/synod/native/internal/version"
 	"github.com/synodlab/synod/native/node"
 )
@@ -36,6 +37,7 @@ type serveFlags struct {
 	httpHosts                            []string
 	httpKV                               bool
 	election, beat, watchProgress        time.Duration
+	tokenSeconds, bcryptCost             int
 	record, level                        string
 	values, insecure, untilDone, inherit bool
 	join                                 bool
@@ -128,6 +130,10 @@ func (f *serveFlags) define(c *cobra.Command) {
 		"shortest silence of the leader after which another node tries to lead")
 	flags.DurationVar(&f.beat, "beat", 0,
 		"time between two heartbeats of the leader; 0: a tenth of --election")
+	flags.IntVar(&f.tokenSeconds, "auth-token-ttl", 300,
+		"`SECONDS` that a user's token lasts after its last use")
+	flags.IntVar(&f.bcryptCost, "bcrypt-cost", 10,
+		"`COST` of the hash of a new password; one more doubles the time of a login")
 	flags.DurationVar(&f.watchProgress, "watch-progress", 5*time.Second,
 		"how often a watch that asks for it hears how far it is, while nothing happens")
 	flags.StringVar(&f.record, "record", "",
@@ -195,7 +201,9 @@ func failed(err error) error {
 func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	p := &serverConfig{client: f.client, peer: f.peer, http: f.http, inherit: f.inherit,
 		advertise: f.advertise, publicURL: f.publicURL, httpHosts: f.httpHosts,
-		watchProgress: f.watchProgress, httpKV: f.httpKV}
+		watchProgress: f.watchProgress, httpKV: f.httpKV,
+		logins: etcd.Logins{BcryptCost: f.bcryptCost,
+			TokenTTL: time.Duration(f.tokenSeconds) * time.Second}}
 	var err error
 	if p.log, err = f.logger(log); err != nil {
 		return nil, err
@@ -293,6 +301,11 @@ func (f *serveFlags) checkBounds() error {
 		return fmt.Errorf("--beat %v: 1ms or more, and less than --election, is expected", f.beat)
 	case f.watchProgress < 100*time.Millisecond || f.watchProgress > time.Hour:
 		return fmt.Errorf("--watch-progress %v: from 100ms to 1h is expected", f.watchProgress)
+	case f.tokenSeconds < 1 || f.tokenSeconds > 1e9:
+		return fmt.Errorf("--auth-token-ttl %d: from 1 to 1000000000 is expected", f.tokenSeconds)
+	case f.bcryptCost < 4 || f.bcryptCost > etcd.MaxBcryptCost:
+		return fmt.Errorf("--bcrypt-cost %d: from 4 to %d is expected", f.bcryptCost,
+			etcd.MaxBcryptCost)
 	case f.segmentMiB < 8 || f.segmentMiB > 1<<14:
 		return fmt.Errorf("--segment-mib %d: from 8 to 16384 is expected", f.segmentMiB)
 	case f.snapshotMiB < 1 || f.snapshotMiB > 1<<20:

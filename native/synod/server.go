@@ -31,6 +31,7 @@ type serverConfig struct {
 	httpHosts          []string // names of this machine besides those in its addresses
 	httpKV             bool     // /kv is served beside the page, too
 	watchProgress      time.Duration
+	logins             etcd.Logins
 	security           security
 	log                *slog.Logger
 }
@@ -175,7 +176,8 @@ func (p *serverConfig) names() []string {
 
 func (s *server) serve(p *serverConfig) {
 	counts := etcd.NewMetrics()
-	s.grpc = etcd.NewFrontend(etcd.FromNode(s.node), counts, etcd.WatchProgress(p.watchProgress))
+	s.grpc = etcd.NewFrontend(etcd.FromNode(s.node), counts, etcd.WatchProgress(p.watchProgress),
+		p.logins)
 	s.clients = newClientPort(s.listeners[clientListener], s.grpc.ServeConn)
 	s.grpc.RegisterService(&memberService, s.node)
 	mux := http.NewServeMux()

@@ -43,8 +43,8 @@ type exchange struct {
 	output  string
 }
 
-func readTranscript(t *testing.T) (preface string, all []*exchange) {
-	text, err := os.ReadFile(transcriptFile)
+func readTranscript(t *testing.T, file string) (preface string, all []*exchange) {
+	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	var x *exchange
 	for line := range strings.Lines(string(text)) {
@@ -175,8 +175,8 @@ func (r *transcriber) raiseAlarm(ctx context.Context) {
 
 // compareTranscript runs every command of the transcript with an empty cluster, and expects what an
 // etcd answers.
-func compareTranscript(t *testing.T, tool, endpoint string) {
-	preface, all := readTranscript(t)
+func compareTranscript(t *testing.T, file, tool, endpoint string) {
+	preface, all := readTranscript(t, file)
 	etcd := os.Getenv("SYNOD_ETCD")
 	r := &transcriber{t: t, tool: tool, endpoint: endpoint}
 	if etcd != "" {
@@ -193,6 +193,6 @@ func compareTranscript(t *testing.T, tool, endpoint string) {
 		x.write(&b)
 	}
 	if etcd != "" {
-		require.NoError(t, os.WriteFile(transcriptFile, []byte(b.String()), 0o644))
+		require.NoError(t, os.WriteFile(file, []byte(b.String()), 0o644))
 	}
 }

@@ -1,0 +1,315 @@
+package etcd
+
+import (
+	"context"
+	"encoding/base64"
+	"net"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+	"go.uber.org/zap"
+	"golang.org/x/crypto/bcrypt"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/pipeline"
+)
+
+// withUsers is a node with authentication enabled. ann and bob may use the keys from their names
+// on, up to the next letter; every password is "pw".
+type withUsers struct {
+	*clientv3.Client
+	t    *testing.T
+	node Node
+}
+
+func newWithUsers(t *testing.T) *withUsers {
+	n, ctx := newReplica(t, nil), t.Context()
+	u := &withUsers{serve(t, n, Logins{BcryptCost: bcrypt.MinCost}), t, n}
+	for _, name := range []string{"root", "ann", "bob"} {
+		u.ok(u.UserAdd(ctx, name, "pw"))
+		u.ok(u.RoleAdd(ctx, name))
+		u.ok(u.RoleGrantPermission(ctx, name, name, string(name[0]+1),
+			clientv3.PermissionType(clientv3.PermReadWrite)))
+		u.ok(u.UserGrantRole(ctx, name, name))
+	}
+	u.ok(u.AuthEnable(ctx))
+	return u
+}
+
+func (u *withUsers) ok(_ any, err error) {
+	u.t.Helper()
+	require.NoError(u.t, err)
+}
+
+func (u *withUsers) token(name string) string {
+	answer, err := u.Authenticate(u.t.Context(), name, "pw")
+	require.NoError(u.t, err)
+	return answer.Token
+}
+
+// as returns a context that is good for a client, and for a method of the server.
+func (u *withUsers) as(name string) context.Context {
+	md := metadata.Pairs("token", u.token(name))
+	return metadata.NewIncomingContext(metadata.NewOutgoingContext(u.t.Context(), md), md)
+}
+
+type anyServer interface {
+	Serve(net.Listener) error
+	Stop()
+}
+
+func dialServer(t *testing.T, s anyServer) *grpc.ClientConn {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	go s.Serve(l)
+	t.Cleanup(s.Stop)
+	conn, err := grpc.NewClient(l.Addr().String(),
+		grpc.WithTransportCredentials(insecure.NewCredentials()))
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+// firstAnswer calls a method of any kind, and returns its error or first message as text.
+func firstAnswer(ctx context.Context, conn *grpc.ClientConn, method string, request any) string {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var answer emptypb.Empty
+	s, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, method)
+	if err == nil {
+		_ = s.SendMsg(request) // RecvMsg tells why
+		err = s.RecvMsg(&answer)
+	}
+	if err != nil {
+		return err.Error()
+	}
+	return string(answer.ProtoReflect().GetUnknown())
+}
+
+func TestEveryMethodOfEveryServerChecksWhoAsks(t *testing.T) {
+	t.Parallel()
+	u := newWithUsers(t)
+	ann, bob, key := u.as("ann"), u.as("bob"), []byte("bob")
+	lease, err := u.Grant(bob, 600)
+	require.NoError(t, err)
+	u.ok(u.Put(bob, "bob", "1", clientv3.WithLease(lease.ID)))
+	id := int64(lease.ID)
+	keyed, leader := &pb.RangeRequest{Key: key}, &v3electionpb.LeaderKey{Key: key, Lease: id}
+	requests := map[string]any{
+		"Range": keyed, "RangeStream": keyed, "Put": keyed, "DeleteRange": keyed, "Lock": keyed,
+		"Unlock": keyed, "Txn": &pb.TxnRequest{Compare: []*pb.Compare{{Key: key}}},
+		"Watch": &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+			CreateRequest: &pb.WatchCreateRequest{Key: []byte("ann"), RangeEnd: []byte{0}}}},
+		"LeaseRevoke":     &pb.LeaseRevokeRequest{ID: id},
+		"LeaseKeepAlive":  &pb.LeaseKeepAliveRequest{ID: id},
+		"LeaseTimeToLive": &pb.LeaseTimeToLiveRequest{ID: id, Keys: true},
+		"Alarm":           &pb.AlarmRequest{Action: pb.AlarmRequest_DEACTIVATE},
+		"Proclaim":        &v3electionpb.ProclaimRequest{Leader: leader},
+		"Resign":          &v3electionpb.ResignRequest{Leader: leader},
+	}
+	frontend, own := NewFrontend(u.node), grpc.NewServer()
+	Register(own, u.node)
+	stale := metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer none")
+	for _, server := range []anyServer{frontend, NewServer(u.node), own} {
+		conn := dialServer(t, server)
+		for method := range frontend.methods {
+			name := method[strings.LastIndex(method, "/")+1:]
+			if name == "Authenticate" || name == "AuthStatus" || strings.Contains(method, "Health") {
+				continue
+			}
+			r, ok := requests[name]
+			if !ok {
+				r = new(emptypb.Empty)
+			}
+			require.Contains(t, firstAnswer(t.Context(), conn, method, r), "name is empty", method)
+			require.Contains(t, firstAnswer(stale, conn, method, r), "invalid auth token", method)
+			got := firstAnswer(ann, conn, method, r)
+			if name == "Status" || name == "MemberList" || name == "LeaseGrant" {
+				require.NotContains(t, got, "rpc error", method)
+			} else {
+				require.Contains(t, got, "permission denied", method)
+			}
+		}
+	}
+	_, err = serve(t, struct{ Node }{u.node}).MemberRemove(t.Context(), 1)
+	require.ErrorContains(t, err, "no etcd.Authority")
+}
+
+func TestThePipelineAndTheGatewayCheckWhoAsks(t *testing.T) {
+	t.Parallel()
+	u := newWithUsers(t)
+	f, c, _ := servePipeline(t, u.node)
+	ask := func(key string, want error) {
+		for _, m := range []pipeline.Method{pipeline.Put, pipeline.Range, pipeline.DeleteRange} {
+			for _, end := range [][]byte{nil, []byte(key + "z")} {
+				r := &pb.RangeRequest{Key: []byte(key), RangeEnd: end}
+				require.ErrorIs(t, askPipeline(t, c, m, r).Err(), want)
+			}
+		}
+	}
+	ask("ann", rpctypes.ErrGRPCUserEmpty)
+	login := &pb.AuthenticateRequest{Name: "ann", Password: "pw"}
+	require.NoError(t, askPipeline(t, c, pipeline.Authenticate, login).Err())
+	ask("ann", nil)
+	ask("bob", rpctypes.ErrGRPCPermissionDenied)
+
+	g := &testGateway{f, t, httptest.NewServer(f.Gateway())}
+	defer g.server.Close()
+	const ann = `{"key":"YW5u"}`
+	g.post(400, "/v3/kv/put", ann)
+	g.post(401, "/v3/kv/put", ann, "Authorization", "none")
+	g.post(403, "/v3/kv/put", ann, "Authorization", u.token("bob"))
+	g.post(200, "/v3/kv/put", ann, "Authorization", "Bearer "+u.token("ann"))
+}
+
+func TestAFeatureLevelIsRaisedOnlyAsFarAsNeeded(t *testing.T) {
+	t.Parallel()
+	n, ctx := newReplica(t, nil), metadata.AppendToOutgoingContext(t.Context(), "token", "old")
+	u := &withUsers{serve(t, n), t, n}
+	level := func() uint16 {
+		store, _, err := n.(stateNode).State()
+		require.NoError(t, err)
+		return store.Level()
+	}
+	u.ok(u.Put(ctx, "k", "v"))
+	u.ok(u.AuthDisable(ctx))
+	_, err := u.AuthEnable(ctx)
+	require.ErrorIs(t, err, rpctypes.ErrRootUserNotExist)
+	require.Zero(t, level())
+	u.ok(pb.NewMaintenanceClient(u.ActiveConnection()).Alarm(ctx, &pb.AlarmRequest{
+		Action: pb.AlarmRequest_ACTIVATE, Alarm: pb.AlarmType_CORRUPT, MemberID: 1}))
+	require.EqualValues(t, 1, level())
+	u.ok(u.RoleAdd(ctx, "r"))
+	require.EqualValues(t, 2, level())
+}
+
+func TestAClientLogsInAgainAfterANewHash(t *testing.T) {
+	t.Parallel()
+	u := newWithUsers(t)
+	client, err := clientv3.New(clientv3.Config{Endpoints: u.Endpoints(), Logger: zap.NewNop(),
+		Username: "ann", Password: "pw"})
+	require.NoError(t, err)
+	defer client.Close()
+	old, root, auth := u.as("ann"), u.as("root"), pb.NewAuthClient(u.ActiveConnection())
+	hash, err := bcrypt.GenerateFromPassword([]byte("pw"), bcrypt.MinCost)
+	require.NoError(t, err)
+	u.ok(auth.UserChangePassword(root, &pb.AuthUserChangePasswordRequest{Name: "ann",
+		HashedPassword: base64.StdEncoding.EncodeToString(hash)}))
+	_, err = pb.NewKVClient(dialServer(t, NewFrontend(u.node))).Put(old,
+		&pb.PutRequest{Key: []byte("ann")})
+	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
+	u.ok(client.Put(t.Context(), "ann", "1"))
+
+	_, err = auth.UserAdd(root, &pb.AuthUserAddRequest{Name: "eve", HashedPassword: "AAAA"})
+	require.ErrorContains(t, err, "a hash of bcrypt")
+	_, err = u.UserAdd(root, "eve", strings.Repeat("p", 73))
+	require.ErrorContains(t, err, "72 bytes")
+	_, err = auth.RoleGrantPermission(root, &pb.AuthRoleGrantPermissionRequest{Name: "ann",
+		Perm: &authpb.Permission{PermType: 258, Key: []byte("k")}})
+	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthMgmt)
+}
+
+func TestATokenLastsWhileItIsUsed(t *testing.T) {
+	t.Parallel()
+	u := newWithUsers(t)
+	used, idle := u.as("ann"), u.as("ann")
+	e, minutes := newEndpoint(u.node, Logins{}), new(atomic.Int64)
+	e.logins.now = func() time.Time {
+		return time.Now().Add(time.Duration(minutes.Load()) * time.Minute)
+	}
+	stream, err := e.guard(idle, "/etcdserverpb.Watch/Watch", nil)
+	require.NoError(t, err)
+	before := e.auth()
+	minutes.Store(4)
+	u.ok(e.judge(used, nil))
+	require.Eventually(t, func() bool { return e.auth() != before }, time.Minute, time.Millisecond)
+	minutes.Store(8)
+	u.ok(e.judge(used, nil))
+	u.ok(e.judge(stream, nil))
+	_, err = e.judge(idle, nil)
+	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
+	u.ok(u.UserDelete(u.as("root"), "ann"))
+	_, err = e.judge(stream, nil)
+	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
+}
+
+// lagging tells of older users for a number of times.
+type lagging struct {
+	Authority
+	old   *kv.Auth
+	times atomic.Int64
+}
+
+func (l *lagging) Auth() *kv.Auth {
+	if l.times.Add(-1) >= 0 {
+		return l.old
+	}
+	return l.Authority.Auth()
+}
+
+func TestANodeThatLagsJudgesAsTheOthers(t *testing.T) {
+	t.Parallel()
+	u := newWithUsers(t)
+	put := func(ctx context.Context, old *kv.Auth, times int64) error {
+		f, node := NewFrontend(u.node), &lagging{Authority: u.node.(Authority), old: old}
+		node.times.Store(times)
+		f.starts.methods["/etcdserverpb.KV/Put"].logins.node = node
+		_, err := pb.NewKVClient(dialServer(t, f)).Put(ctx, &pb.PutRequest{Key: []byte("ann")})
+		return err
+	}
+	before := u.node.(Authority).Auth()
+	ann := u.as("ann")
+	require.NoError(t, put(ann, before, 2), "it has not heard of the token")
+	require.NoError(t, put(ann, nil, 1), "nor of any user")
+	require.ErrorIs(t, put(t.Context(), nil, 99), rpctypes.ErrGRPCUserEmpty)
+	before = u.node.(Authority).Auth()
+	u.ok(u.UserRevokeRole(u.as("root"), "ann", "ann"))
+	require.ErrorIs(t, put(ann, before, 99), rpctypes.ErrGRPCPermissionDenied)
+}
+
+func TestUsersWaitForTheirLocksSideBySide(t *testing.T) {
+	t.Parallel()
+	u := newWithUsers(t)
+	locks, root := v3lockpb.NewLockClient(u.ActiveConnection()), u.as("root")
+	keys := func(want int64) {
+		require.Eventually(t, func() bool {
+			all, err := u.Get(root, "a", clientv3.WithFromKey())
+			return err == nil && all.Count == want
+		}, time.Minute, time.Millisecond)
+	}
+	ended := make(chan error, 2)
+	wait := func(ctx context.Context, name string) []byte {
+		held, err := locks.Lock(ctx, &v3lockpb.LockRequest{Name: []byte(name)})
+		require.NoError(t, err)
+		go func() {
+			_, err := locks.Lock(ctx, &v3lockpb.LockRequest{Name: []byte(name)})
+			ended <- err
+		}()
+		return held.Key
+	}
+	ann, giveUp := context.WithCancel(u.as("ann"))
+	defer giveUp()
+	wait(ann, "ann")
+	keys(2)
+	held := wait(u.as("bob"), "bob")
+	keys(4)
+	u.ok(locks.Unlock(u.as("bob"), &v3lockpb.UnlockRequest{Key: held}))
+	require.NoError(t, <-ended)
+	giveUp()
+	require.Error(t, <-ended)
+	keys(2)
+}

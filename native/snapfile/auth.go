@@ -1,0 +1,127 @@
+package snapfile
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+
+	"github.com/synodlab/synod/core/kv"
+)
+
+// Keys of the bucket auth, in ascending order.
+const (
+	authEnabled  = "authEnabled"
+	authRevision = "authRevision"
+)
+
+// accounts are the three buckets of users and roles.
+type accounts kv.Accounts
+
+func (a *accounts) putSettings(put func(key, value []byte) error) error {
+	if len(a.Users)+len(a.Roles) == 0 {
+		return nil
+	}
+	enabled := []byte{0}
+	if a.Enabled {
+		enabled[0] = 1
+	}
+	if err := put([]byte(authEnabled), enabled); err != nil {
+		return err
+	}
+	return put([]byte(authRevision), binary.BigEndian.AppendUint64(nil, a.Revision))
+}
+
+func (a *accounts) putUsers(put func(key, value []byte) error) error {
+	for _, u := range a.Users {
+		user := authpb.User{Name: []byte(u.Name), Password: u.Password, Roles: u.Roles,
+			Options: &authpb.UserAddOptions{NoPassword: u.NoPassword}}
+		value, err := user.Marshal()
+		if err == nil {
+			err = put(user.Name, value)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *accounts) putRoles(put func(key, value []byte) error) error {
+	for _, r := range a.Roles {
+		role := authpb.Role{Name: []byte(r.Name)}
+		for _, p := range r.Permissions {
+			role.KeyPermission = append(role.KeyPermission, &authpb.Permission{
+				PermType: authpb.Permission_Type(p.Access), Key: p.Key, RangeEnd: p.End})
+		}
+		value, err := role.Marshal()
+		if err == nil {
+			err = put(role.Name, value)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *accounts) readSetting(key, value []byte) error {
+	switch string(key) {
+	case authEnabled:
+		a.Enabled = bytes.Equal(value, []byte{1})
+	case authRevision:
+		if len(value) != 8 {
+			return errors.New("their revision is none")
+		}
+		a.Revision = max(a.Revision, binary.BigEndian.Uint64(value))
+	}
+	return nil
+}
+
+func (a *accounts) readUser(name, value []byte) error {
+	var u authpb.User
+	if err := u.Unmarshal(value); err != nil {
+		return err
+	}
+	slices.Sort(u.Roles)
+	// No token comes along, so any epoch will do.
+	a.Users = append(a.Users, &kv.User{Name: string(name), Password: u.Password, Epoch: 1,
+		Roles: slices.Compact(u.Roles), NoPassword: u.Options != nil && u.Options.NoPassword})
+	return nil
+}
+
+func (a *accounts) readRole(name, value []byte) error {
+	var r authpb.Role
+	if err := r.Unmarshal(value); err != nil {
+		return err
+	}
+	role := &kv.Role{Name: string(name)}
+	for _, p := range r.KeyPermission {
+		// etcd keeps any number here, and the others allow nothing.
+		if p.PermType >= authpb.READ && p.PermType <= authpb.READWRITE {
+			role.Permissions = append(role.Permissions,
+				kv.Permission{Access: kv.Access(p.PermType), Key: p.Key, End: p.RangeEnd})
+		}
+	}
+	a.Roles = append(a.Roles, role)
+	return nil
+}
+
+// accounts moves users and roles into the store.
+func (l *loader) accounts() error {
+	a := accounts{Revision: 1}
+	if err := errors.Join(l.db.Pairs(authBucket, a.readSetting),
+		l.db.Pairs(usersBucket, a.readUser), l.db.Pairs(rolesBucket, a.readRole)); err != nil {
+		return fmt.Errorf("users and roles: %w", err)
+	}
+	switch l.b.Accounts(kv.Accounts(a)) {
+	case kv.OK:
+		return nil
+	case kv.TooLarge:
+		return fmt.Errorf("users and roles: at most %d bytes can be held", kv.MaxAccountsBytes)
+	}
+	return errors.New("users and roles: they are damaged, or root is missing")
+}

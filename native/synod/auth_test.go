@@ -1,0 +1,122 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/certs"
+)
+
+func TestEtcdctlManagesUsersAsWithEtcd(t *testing.T) {
+	t.Parallel()
+	tool := etcdctl(t)
+	c := newProcesses(t, "--election", "5s", "--bcrypt-cost", "4")
+	c.startAll()
+	follower := c.leader()%3 + 1
+	c.allowUsers(follower)
+	compareTranscript(t, "testdata/auth.txt", tool, c.places[follower-1].client)
+}
+
+// allowUsers waits until a node has met all others, as it must for the first user.
+func (c *processes) allowUsers(number int) {
+	c.eventually("all nodes to be connected", func() bool {
+		return strings.Contains(c.page(number, "/metrics"), "\nsynod_peers_connected 2\n") &&
+			strings.HasPrefix(c.page(number, "/healthz"), "ok")
+	})
+}
+
+// TestUsersOutliveDisksAndLeaders has clients with certificates: root, and one that is no user.
+func TestUsersOutliveDisksAndLeaders(t *testing.T) {
+	t.Parallel()
+	const password = "a password in the clear"
+	c, ctx := newCertified(t), t.Context()
+	start := func(number int) {
+		c.start(number, append(c.with("node-"+strconv.Itoa(number)), "--snapshot-mib", "1",
+			"--bcrypt-cost", "4")...)
+	}
+	ok := func(_ any, err error) { t.Helper(); require.NoError(t, err) }
+	for i := range 3 {
+		start(i + 1)
+	}
+	c.allowUsers(1)
+	stranger := c.tls
+	c.issue("root", certs.Subject{Name: "root"}, time.Hour)
+	c.tls = c.clientConfig("root")
+	root := c.client(1)
+	c.tls = stranger
+	ok(root.UserAddWithOptions(ctx, "root", "", &clientv3.UserAddOptions{NoPassword: true}))
+	ok(root.UserGrantRole(ctx, "root", "root"))
+	ok(root.UserAdd(ctx, "ann", password))
+	ok(root.RoleAdd(ctx, "app"))
+	ok(root.RoleGrantPermission(ctx, "app", "a", "",
+		clientv3.PermissionType(clientv3.PermReadWrite)))
+	ok(root.UserGrantRole(ctx, "ann", "app"))
+	ok(root.AuthEnable(ctx))
+	login, err := root.Authenticate(ctx, "ann", password)
+	require.NoError(t, err)
+	holdsAt := func(number int) {
+		client := c.client(number)
+		again(t, func(ctx context.Context) error {
+			ctx = metadata.AppendToOutgoingContext(ctx, "token", login.Token)
+			_, err := client.Put(ctx, "a", "1")
+			return err
+		})
+		_, err := client.Get(ctx, "a", clientv3.WithSerializable())
+		require.ErrorIs(t, err, rpctypes.ErrPermissionDenied)
+		require.Contains(t, c.page(number, "/health?serializable=true"), `"true"`)
+	}
+	member := func(cert string, args ...string) string {
+		out, log, _ := run(t, append([]string{"member", "--endpoint", c.places[2].client,
+			"--cacert", c.file("ca.crt"), "--cert", c.file(cert + ".crt"),
+			"--key", c.file(cert + ".key")}, args...)...)
+		return out + log
+	}
+	c.kill(2)
+	logs, _ := filepath.Glob(filepath.Join(c.data(1), "log-*"))
+	log, err := os.ReadFile(logs[0])
+	require.NoError(t, err)
+	for text, held := range map[string]bool{"$2a$04$": true, password: false, login.Token: false} {
+		require.Equal(t, held, bytes.Contains(log, []byte(text)), text)
+	}
+	start(2)
+	holdsAt(2)
+
+	c.eventually("the first file of each log to go", func() bool {
+		put(t, root, "large", strings.Repeat("v", 1<<20))
+		left, _ := filepath.Glob(filepath.Join(c.processes.dir, "node[12]", filepath.Base(logs[0])))
+		now, err := root.Delete(ctx, "large")
+		if err == nil {
+			_, _ = root.Compact(ctx, now.Header.Revision) // it only keeps snapshots small
+		}
+		return len(left) == 0
+	})
+	c.kill(3)
+	require.NoError(t, os.RemoveAll(c.data(3)))
+	start(3)
+	require.Contains(t, member("client", "replace", "3", "--wait", "1m"), "no user has the name")
+	holdsAt(3)
+	require.Contains(t, member("root", "lead", "1", "--user", "ann:"+password), "permission denied")
+	require.Contains(t, member("root", "replace", "3", "--wait", "1m"), "era 2")
+
+	dir := filepath.Join(t.TempDir(), "data")
+	out, _, _ := run(t, "restore", save(t, root), "--data-dir", dir)
+	require.Contains(t, out, "users 2, roles 1, authentication enabled")
+	require.Equal(t, kv.UserEmpty, holds(t, dir, "synod", 1, "a").Code)
+
+	c.kill(1)
+	c.kill(2)
+	require.Contains(t, member("client", "list", "--user", "ann", "--password", password), "voter")
+	require.Contains(t, member("client", "list", "--user", "ann:wrong"), "authentication failed")
+}
