@@ -60,21 +60,26 @@ func (f *featureLevel) follow(level uint16, where string) error {
 	return nil
 }
 
-// answer tells those who wait for the next feature level whether they may propose it.
-func (f *featureLevel) answer(waiting []chan error) {
-	if len(waiting) == 0 {
-		return
-	}
-	err := f.obstacle(f.peers.wire.Status())
-	for _, answer := range waiting {
-		answer <- err
+// levelQuestion asks the loop whether a feature level may be proposed.
+type levelQuestion struct {
+	level  uint16
+	answer chan error
+}
+
+// answer tells those who wait for a feature level whether they may propose it.
+func (f *featureLevel) answer(waiting []levelQuestion) {
+	for _, q := range waiting {
+		q.answer <- f.obstacle(q.level, f.peers.wire.Status())
 	}
 }
 
-// obstacle returns why the cluster may not use the next feature level yet. It may when every voter,
+// obstacle returns why the cluster may not use a feature level yet. It may when every voter,
 // and every learner that is there, said in its handshake that it knows the level. A node that was
 // there lately may come back: it is waited for.
-func (f *featureLevel) obstacle(all []wire.PeerStatus) error {
+func (f *featureLevel) obstacle(level uint16, all []wire.PeerStatus) error {
+	if level <= f.used { // somebody else was faster
+		return nil
+	}
 	r, now := f.peers.replica, f.peers.clock.now()
 	if !r.IsOpen() {
 		return ErrNotReady
@@ -86,7 +91,7 @@ func (f *featureLevel) obstacle(all []wire.PeerStatus) error {
 		id := paxos.NodeID(p.Node)
 		seen := f.peers.known.Nodes[id].SeenAt
 		switch {
-		case p.Up && p.Hello.Level <= f.used:
+		case p.Up && p.Hello.Level < level:
 			return fmt.Errorf("%w: node %d runs an older one", ErrOlderNode, id)
 		case p.Up:
 			missing = missing.Without(id)
@@ -106,16 +111,15 @@ func (f *featureLevel) obstacle(all []wire.PeerStatus) error {
 // already. From then on no older program can take part, so it is called for nothing less.
 func (n *Node) useLevel(ctx context.Context, level uint16) error {
 	for {
-		used := n.machine.level()
-		if used >= level {
+		if n.machine.level() >= level {
 			return nil
 		}
-		answer := make(chan error, 1)
-		if !n.inbox.put(func(b *batch) { b.levels = append(b.levels, answer) }) {
+		q := levelQuestion{level, make(chan error, 1)}
+		if !n.inbox.put(func(b *batch) { b.levels = append(b.levels, q) }) {
 			return ErrStopped
 		}
 		select {
-		case err := <-answer:
+		case err := <-q.answer:
 			if err != nil {
 				return err
 			}
@@ -124,7 +128,8 @@ func (n *Node) useLevel(ctx context.Context, level uint16) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		raise := kv.Request{Op: kv.OpLevel, Level: used + 1}
+		// In one step: after each the nodes shake hands anew, and are not there for a moment.
+		raise := kv.Request{Op: kv.OpLevel, Level: level}
 		if _, err := n.do(ctx, kv.AppendRequest(nil, &raise)); err != nil {
 			return err
 		}
