@@ -115,7 +115,7 @@ func (e endpoint) guard(ctx context.Context, method string, request any) (contex
 		if err := e.confirmWithin(ctx, wait); err != nil {
 			return ctx, err
 		}
-	// Such a method tells what went through the node, before its store knows whether that is secret.
+	// Such a method tells what went through the node, before its store knows if that is secret.
 	case strings.HasPrefix(method, "/synod.") && briefStatus(e.node).NotReady && !e.isAstray():
 		return ctx, nodeError(ErrNotReady)
 	case e.auth() != nil:

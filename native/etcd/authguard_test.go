@@ -128,7 +128,8 @@ func TestEveryMethodOfEveryServerChecksWhoAsks(t *testing.T) {
 		conn := dialServer(t, server)
 		for method := range frontend.methods {
 			name := method[strings.LastIndex(method, "/")+1:]
-			if name == "Authenticate" || name == "AuthStatus" || strings.Contains(method, "Health") {
+			if name == "Authenticate" || name == "AuthStatus" ||
+				strings.Contains(method, "Health") {
 				continue
 			}
 			r, ok := requests[name]

@@ -39,7 +39,7 @@ type batch struct {
 	reads     []*readRequest
 	changes   []*change
 	transfers []*transfer
-	levels    []levelQuestion // of those who need the next feature level
+	levels    []levelQuestion // of those who need a higher feature level
 	hellos    []wire.Hello
 	supplied  []suppliedEntries
 	durable   paxos.LSN       // up to here the log is
