@@ -8,7 +8,7 @@
 //	Watch        all of it, if the Node is a [Follower]
 //	Lock         etcd's own service, over these three
 //	Election     likewise
-//	Maintenance  Status, Alarm, Hash, HashKV, MoveLeader, Snapshot
+//	Maintenance  Status, Alarm, Defragment, Hash, HashKV, MoveLeader, Snapshot
 //	Cluster      MemberList, MemberPromote, MemberRemove
 //	Auth         all of it, if the Node is an [Authority]
 //	health       Check, of the gRPC health protocol

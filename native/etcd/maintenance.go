@@ -3,9 +3,12 @@ package etcd
 import (
 	"context"
 	"errors"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/core/kv"
 )
@@ -68,10 +71,34 @@ func (s *maintenanceServer) HashKV(ctx context.Context, r *pb.HashKVRequest) (
 	}, nil
 }
 
-// Defragment has nothing to do, as no file has holes: jobs that call it now and then go on.
-func (s *maintenanceServer) Defragment(context.Context, *pb.DefragmentRequest) (
+// defragmenter is a Node that holds more than it needs, until it is asked.
+type defragmenter interface {
+	Defragment(context.Context) error
+}
+
+// Defragment returns when this member has given back the memory and disk that it does not need.
+func (s *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (
 	*pb.DefragmentResponse, error) {
-	return &pb.DefragmentResponse{Header: s.header(0)}, nil
+	var err error
+	if node, ok := s.node.(defragmenter); ok {
+		s.tryConfirm(ctx) // the compaction may have been made at another member
+		err = node.Defragment(ctx)
+	}
+	switch {
+	case err == nil:
+		return &pb.DefragmentResponse{Header: s.header(0)}, nil
+	case ctx.Err() != nil, errors.Is(err, ErrNoLeader), errors.Is(err, ErrStopped),
+		errors.Is(err, ErrAstray):
+		return nil, callError(err, ctx.Err(), true)
+	}
+	return nil, status.Error(codes.Internal, "synod: "+err.Error())
+}
+
+// tryConfirm is confirm for a call that must be answered without a leader, too.
+func (e endpoint) tryConfirm(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // etcdctl waits for 5
+	defer cancel()
+	_ = e.confirm(ctx)
 }
 
 // MoveLeader makes another voter the leader, whichever member is asked.

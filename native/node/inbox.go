@@ -40,6 +40,7 @@ type batch struct {
 	changes   []*change
 	transfers []*transfer
 	levels    []levelQuestion // of those who need a higher feature level
+	rewrites  []*rewrite
 	hellos    []wire.Hello
 	supplied  []suppliedEntries
 	durable   paxos.LSN       // up to here the log is

@@ -196,6 +196,7 @@ func (l *loop) workReplica(now paxos.Time, b *batch) error {
 	if err := l.snapshots.release(); err != nil {
 		return err
 	}
+	l.snapshots.workRewrites(b)
 	if b.durable > l.replica.Durable() {
 		l.replica.Persisted(b.durable)
 		l.events.durable(b.durable)

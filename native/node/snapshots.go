@@ -35,6 +35,7 @@ type snapshots struct {
 	lastFile uint64     // the number of that, of those begun since the start
 	thinned  paxos.Slot // of the last one that was to be the only one
 	thinAt   paxos.Time // when that is tried again
+	rewrites []*rewrite // that Defragment waits for
 }
 
 const (
@@ -120,14 +121,16 @@ func (s *snapshots) onWritten(err error) {
 // checkpoint has a snapshot written when it is time for one. It is called when all that was handed
 // out is executed.
 func (s *snapshots) checkpoint() {
-	if !s.due() {
+	if !s.due() || !s.write() {
 		s.thin()
-		return
 	}
+}
+
+// write has a snapshot written, and reports false if there is no newer state for one.
+func (s *snapshots) write() bool {
 	var rec paxos.Record
 	if !s.replica.Checkpoint(&rec) || rec.Chosen <= s.files.Newest() {
-		s.thin()
-		return
+		return false
 	}
 	// The replica lends the record's entry until the next call; the writer needs it for longer.
 	entry := rec.Entries[0]
@@ -135,6 +138,7 @@ func (s *snapshots) checkpoint() {
 	rec.Entries = []paxos.Entry{entry}
 	s.writing, s.journal.sinceSnapshot = true, 0
 	s.writer.Write(&snapshot.State{Record: rec, Highest: s.highest, Store: s.machine.clone()})
+	return true
 }
 
 // thin has the older snapshot removed, and the log that belongs to it, where room is short.

@@ -98,7 +98,7 @@ func (f *Files) thin() {
 	f.mu.Lock()
 	f.sound, f.alone, f.all = []paxos.Slot{newest}, newest, f.size
 	f.mu.Unlock()
-	f.logger.Info("room is short: only the newest snapshot is kept", "dir", f.dir, "slot", newest)
+	f.logger.Info("to make room, only the newest snapshot is kept", "dir", f.dir, "slot", newest)
 	if err := f.files.Keep(uint64(newest)); err != nil {
 		f.logger.Warn("an old snapshot cannot be removed", "dir", f.dir, "err", err)
 	}

@@ -1,0 +1,42 @@
+package node
+
+import (
+	"os"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestDefragmentReturnsWhenHistoryAndOldFilesAreGone(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, func(c *Config) { c.SegmentBytes, c.SnapshotBytes = 64<<10, 200<<10 })
+	c.startAll()
+	n := c.nodes[c.leader()]
+	for range 200 {
+		do(t, n, put("a", strings.Repeat("v", 3000)))
+	}
+	revision := do(t, n, put("a", "last")).Revision
+	require.Greater(t, n.log.Status().Files, 2)
+	do(t, n, compactAt(revision))
+	var callers sync.WaitGroup
+	for range 3 {
+		callers.Go(func() { assert.NoError(t, n.Defragment(t.Context())) })
+	}
+	callers.Wait()
+	require.LessOrEqual(t, n.Stats().Versions, int64(2))
+	require.LessOrEqual(t, n.log.Status().Files, 2)
+	require.Len(t, c.snapshots(1), 1)
+	file, err := os.Stat(c.snapshots(1)[0])
+	require.NoError(t, err)
+	require.Less(t, file.Size(), int64(30<<10))
+
+	c.stop(1)
+	require.ErrorIs(t, n.Defragment(t.Context()), ErrStopped)
+	c.start(1)
+	n = c.nodes[c.leader()]
+	require.Equal(t, "last", string(do(t, n, get("a")).KVs[0].Value))
+	require.NoError(t, n.Defragment(t.Context()))
+}
