@@ -48,7 +48,7 @@ func (s *Store) Permits(r *Request) Code {
 	if r.Caller == (Caller{}) {
 		// Drivers propose these by themselves, in a form that every feature level has.
 		switch r.Op {
-		case OpCompact, OpHash, OpLeaseKeepAlive, OpLeaseExpire, OpLevel, OpAlarm:
+		case OpCompact, OpHash, OpLeaseKeepAlive, OpLeaseExpire, OpLevel, OpAlarm, OpMemo:
 			return OK
 		}
 	}
@@ -147,6 +147,9 @@ func (s *Store) executePermitted(dst []byte) []byte {
 	r := &s.request
 	if code := s.Permits(r); code != OK {
 		return s.refuse(dst, code)
+	}
+	if r.Op == OpMemo {
+		return s.executeMemo(r.Memo, dst)
 	}
 	if r.Op != OpAuth {
 		return s.execute(dst)

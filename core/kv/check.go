@@ -10,6 +10,11 @@ func (r *Request) Check() Code {
 	case OpCompact, OpHash, OpLeaseRevoke, OpLeaseTimeToLive, OpLeases, OpLevel,
 		OpAlarm:
 		return OK
+	case OpMemo:
+		if r.Memo == nil || max(len(r.Memo.Old), len(r.Memo.New)) > MaxMemoBytes {
+			return Malformed
+		}
+		return OK
 	case OpAuth:
 		if r.Auth == nil || r.Auth.Action >= authActions {
 			return Malformed

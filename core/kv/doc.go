@@ -117,7 +117,7 @@
 //	level  what it brings
 //	1      OpAlarm; Limits.Bytes has no effect any more; a compaction frees what the compacted
 //	       revision itself replaced, too
-//	2      OpAuth; commands that name their caller
+//	2      OpAuth; commands that name their caller; OpMemo
 //
 // # What is not protected
 //

@@ -98,6 +98,9 @@ func (s *Store) Hash() uint64 {
 			h = h.word(n)
 		}
 	}
+	if s.memo != "" {
+		h = h.word(s.memoSum)
+	}
 	if s.auth != nil {
 		h = h.word(s.auth.accountsDigest).word(s.auth.tokensSum)
 	}

@@ -10,7 +10,7 @@ const authLevel = 2
 // levelNeeded is the feature level that each operation needs. Below it every replica answers
 // Malformed, as older programs do that do not know the operation: all answer alike, whichever
 // program they run.
-var levelNeeded = [ops]uint16{OpAlarm: 1, OpAuth: authLevel}
+var levelNeeded = [ops]uint16{OpAlarm: 1, OpAuth: authLevel, OpMemo: memoLevel}
 
 // Level returns the feature level that the log has come to. If it is above the constant Level, the
 // driver must give the store no further command: it could not execute what others can.

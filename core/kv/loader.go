@@ -180,6 +180,11 @@ func (l *Loader) readHead(c *cursor) {
 		}
 		s.alarms, s.unveiled = c.alarms(), c.int64("a sub-revision")
 	}
+	if s.level >= memoLevel && c.at < len(c.data) {
+		if s.setMemo(c.memo()); s.memo == "" {
+			c.fail("a memo that is not empty")
+		}
+	}
 	if c.at != len(c.data) {
 		c.fail("the end of the head")
 	}

@@ -41,6 +41,7 @@ const (
 	OpLevel
 	OpAlarm
 	OpAuth
+	OpMemo
 
 	ops // one more than the last
 )
@@ -115,6 +116,8 @@ type Request struct {
 	Raise, Clear Alarms
 	// Auth is what OpAuth changes.
 	Auth *AuthChange
+	// Memo is what OpMemo changes.
+	Memo *MemoChange
 	// Caller is who asks, whatever the operation; within a transaction it does not count. A command
 	// of the log that has one needs feature level 2.
 	Caller Caller

@@ -24,6 +24,7 @@ import "encoding/binary"
 //	  level   level(2), little-endian
 //	  alarm   alarms to raise  alarms to clear                                not in a transaction
 //	  auth    change, which like caller is drawn in auth_codec.go             not in a transaction
+//	  memo    old bytes  new bytes                                            not in a transaction
 //	alarms    no space  corrupt                                               numbers
 //	compare   target(1)  result(1)  key bytes  end bytes  value bytes (target value) or number
 
@@ -59,6 +60,11 @@ func appendOp(dst []byte, r *Request) []byte {
 		return binary.LittleEndian.AppendUint16(dst, r.Level)
 	case OpAlarm:
 		return appendAlarms(appendAlarms(dst, r.Raise), r.Clear)
+	case OpMemo:
+		if r.Memo == nil {
+			return dst
+		}
+		return appendBytes(appendBytes(dst, r.Memo.Old), r.Memo.New)
 	case OpAuth:
 		return appendAuthChange(dst, r.Auth)
 	}
@@ -124,8 +130,8 @@ func OpOf(command []byte) Op {
 }
 
 // DecodeRequest decodes command into r, overwriting it. The slices of r, and the name of its
-// caller, then point into command. It allocates only for transactions and OpAuth. The error is a
-// *FormatError; r is then not to be used.
+// caller, then point into command. It allocates only for transactions, OpAuth and OpMemo. The error
+// is a *FormatError; r is then not to be used.
 //
 // What decodes is well-formed, not yet sensible: that is for Check. Each well-formed request has
 // one encoding, so AppendRequest gives back the same bytes.
@@ -151,7 +157,7 @@ func DecodeRequest(command []byte, r *Request) error {
 }
 
 func (c *cursor) operation(r *Request, depth int, total *int) {
-	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 15"))
+	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 16"))
 	switch r.Op {
 	case OpRange:
 		c.rangeOp(&r.Range)
@@ -172,18 +178,21 @@ func (c *cursor) operation(r *Request, depth int, total *int) {
 		r.Revision = c.int64("a revision")
 	case OpLevel:
 		r.Level = uint16(c.byte(255, "a level")) | uint16(c.byte(255, "a level"))<<8
-	case OpAlarm, OpAuth:
+	case OpAlarm, OpAuth, OpMemo:
 		// Programs that do not know it say so too, whatever else the transaction holds.
 		if depth > 0 {
 			c.fail("an operation that a transaction may hold")
 		}
-		if r.Op == OpAuth {
+		switch r.Op {
+		case OpAuth:
 			r.Auth = c.authChange()
-		} else {
+		case OpMemo:
+			r.Memo = &MemoChange{Old: c.memo(), New: c.memo()}
+		default:
 			r.Raise, r.Clear = c.alarms(), c.alarms()
 		}
 	case 0:
-		c.fail("an operation from 1 to 15")
+		c.fail("an operation from 1 to 16")
 	default:
 		c.leaseOp(r)
 	}

@@ -15,6 +15,7 @@ import (
 //	  delete  count number  pairs                       a list
 //	  txn     succeeded(1)  (revision number, answer)   a list
 //	  compact, auth  nothing
+//	  memo    succeeded(1)
 //	  hash    hash number  compact revision number
 //	  grant, renew, leases  leases                      a list
 //	  revoke  count number
@@ -57,6 +58,8 @@ func appendAnswer(dst []byte, r *Response) []byte {
 	case OpHash:
 		dst = binary.AppendUvarint(dst, r.Hash)
 		return appendInt64(dst, r.CompactRevision)
+	case OpMemo:
+		return appendBool(dst, r.Succeeded)
 	case OpAlarm:
 		return appendAlarms(dst, r.Alarms)
 	}
@@ -110,7 +113,7 @@ const (
 )
 
 func (c *cursor) answer(r *Response, depth int) {
-	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 15"))
+	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 16"))
 	switch r.Op {
 	case OpRange:
 		r.More = c.bool("more, 0 or 1")
@@ -127,10 +130,12 @@ func (c *cursor) answer(r *Response, depth int) {
 	case OpHash:
 		r.Hash = c.uvarint("a hash")
 		r.CompactRevision = c.int64("a revision")
+	case OpMemo:
+		r.Succeeded = c.bool("succeeded, 0 or 1")
 	case OpAlarm:
 		r.Alarms = c.alarms()
 	case 0:
-		c.fail("an operation from 1 to 15")
+		c.fail("an operation from 1 to 16")
 	default:
 		c.leaseAnswer(r)
 	}

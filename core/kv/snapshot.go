@@ -15,6 +15,7 @@ import (
 //	chunk     kind(1)  body bytes
 //	kind 1    the head: numbers, as Store.head lists them, and in version 3 those of
 //	          Store.levelHead; the first chunk
+//	          from level 2 on, unless it is empty: memo bytes
 //	kind 2    leases    id  ttl  renewal                   numbers, until the body ends
 //	kind 3    versions  flags(1: 1 key of the one before, 2 deleted)  key bytes unless flag 1
 //	                    revision  sub  numbers, and unless flag 2:
@@ -114,6 +115,9 @@ func (p *Snapshot) fill() (last bool) {
 			for _, n := range p.s.levelHead() {
 				p.body = binary.AppendUvarint(p.body, n)
 			}
+		}
+		if p.s.memo != "" {
+			p.body = appendBytes(p.body, []byte(p.s.memo))
 		}
 	case kindLease:
 		return p.appendLeases()

@@ -54,6 +54,8 @@ type Store struct {
 	level     uint16 // feature level of the cluster
 	alarms    Alarms // none at level 0
 	auth      *Auth  // none below level 2
+	memo      string // empty below level 2
+	memoSum   uint64 // its digest
 	revision  int64
 	compacted int64 // reads below are refused; what only they could see is swept little by little
 	unveiled  int64 // how many changes of the compacted revision lost what they replaced

@@ -9,7 +9,7 @@
 //	Lock         etcd's own service, over these three
 //	Election     likewise
 //	Maintenance  Status, Alarm, Defragment, Hash, HashKV, MoveLeader, Snapshot
-//	Cluster      MemberList, MemberPromote, MemberRemove
+//	Cluster      MemberList, MemberAdd, MemberUpdate, MemberPromote, MemberRemove
 //	Auth         all of it, if the Node is an [Authority]
 //	health       Check, of the gRPC health protocol
 //

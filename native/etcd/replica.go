@@ -41,7 +41,7 @@ func (r replica) change(ctx context.Context, op node.Op, id uint64) error {
 	}
 	_, err := r.Change(ctx, node.Change{Op: op, Node: paxos.NodeID(id)})
 	if refused := (*node.ChangeError)(nil); errors.As(err, &refused) {
-		if !slices.ContainsFunc(r.Status().Members, func(m Member) bool { return m.ID == id }) {
+		if !slices.ContainsFunc(r.members(), func(m Member) bool { return m.ID == id }) {
 			return ErrNoMember // a tool that removes a member twice expects this
 		}
 		return fmt.Errorf("%w: %w", ErrRefused, refused)
@@ -78,16 +78,21 @@ func withoutMembers(s *node.Status) Status {
 func (r replica) Status() Status {
 	s := r.Node.Status()
 	out := withoutMembers(&s)
-	scheme := "http://"
-	if s.PeerTLS {
-		scheme = "https://"
-	}
 	for _, m := range s.Members {
 		out.Members = append(out.Members, Member{
-			ID: uint64(m.Node), Name: "node" + strconv.Itoa(int(m.Node)),
-			PeerURLs: []string{scheme + m.PeerAddress}, ClientURLs: m.ClientURLs,
+			ID: uint64(m.Node), Name: memberName(m.Node),
+			PeerURLs: []string{peerURL(&s, m.PeerAddress)}, ClientURLs: m.ClientURLs,
 			Learner: s.Founded() && m.Life == 0, // before that, nobody has a life
 		})
 	}
 	return out
+}
+
+func memberName(id paxos.NodeID) string { return "node" + strconv.Itoa(int(id)) }
+
+func peerURL(s *node.Status, address string) string {
+	if s.PeerTLS {
+		return "https://" + address
+	}
+	return "http://" + address
 }

@@ -63,7 +63,7 @@ func TestAMemberThatIsNotThereIsNotFound(t *testing.T) {
 		require.Equal(t, rpctypes.ErrBadLeaderTransferee, err, "id %d", id)
 	}
 	_, err = client.MemberPromote(t.Context(), 1)
-	require.Equal(t, codes.FailedPrecondition, status.Code(err), "it is there, and votes")
+	require.Equal(t, rpctypes.ErrMemberNotLearner, err, "it is there, and votes")
 }
 
 func TestANodeThatHasMetNoClusterSaysThatItIsNotReady(t *testing.T) {

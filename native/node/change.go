@@ -22,7 +22,7 @@ const (
 	Add     Op = 1 + iota // makes a connected node a voter, when it has caught up
 	Promote               // makes it a voter, if it has caught up
 	Replace               // makes the connected disk of a voter vote in place of its other one
-	Remove                // makes a voter a learner
+	Remove                // makes a voter a learner, or ends the Plan of a new node
 	Lead                  // makes a voter the leader
 )
 
@@ -53,6 +53,9 @@ const (
 type ChangeError struct{ Why string }
 
 func (e *ChangeError) Error() string { return e.Why }
+
+// Lags reports whether the reason is that the node is not there, or has not caught up.
+func (e *ChangeError) Lags() bool { return member.Lags(e.Why) }
 
 // Change changes the members, wherever the leader is, and returns the newest configuration when it
 // governs and its voters know all that was chosen before: a node that it does not name may then be
@@ -88,6 +91,7 @@ type change struct {
 	ballot   paxos.Ballot   // at which
 	waits    string         // what for
 	governed paxos.Governed // once it is decided
+	planned  bool           // the node to remove had a plan, which is withdrawn first
 }
 
 // changeState is how far a change has come.
@@ -98,6 +102,7 @@ const (
 	changeForwarded                       // it was sent to the leader
 	changeProposed                        // it is a command of the own replica
 	changeTransferring                    // this node gave up to lead for another
+	changeWithdrawing                     // the end of the node's plan is proposed
 	changeDecided                         // it is chosen, and does not govern everywhere yet
 )
 
@@ -135,6 +140,7 @@ type changes struct {
 	cfg     *Config
 	replica *recording.Replica
 	peers   *peers
+	planner *planner
 
 	process uint64 // drawn at the start, so that ids of two processes differ
 	number  uint64 // of the last change of a client
@@ -193,6 +199,7 @@ func (k *changes) onChange(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
 
 // work moves each change on as far as it goes now.
 func (k *changes) work(now paxos.Time) {
+	k.planner.work(now)
 	for _, c := range slices.Clone(k.open) { // a change that ends leaves k.open
 		switch {
 		case c.abandoned.Load() && c.state != changeProposed:
@@ -201,6 +208,8 @@ func (k *changes) work(now paxos.Time) {
 			k.attempt(now, c)
 		case c.state == changeForwarded && c.silent(now, paxos.Time(resendAfter)):
 			k.forward(now, c)
+		case c.state == changeWithdrawing && k.replica.Role() == paxos.Leader:
+			k.propose(now, c)
 		case c.state == changeTransferring:
 			k.checkTransfer(c)
 		case c.state == changeDecided && k.peers.known.Governs(k.replica, &c.governed):
@@ -291,10 +300,16 @@ func (k *changes) propose(now paxos.Time, c *change) {
 			base.Era, c.Base))
 		return
 	}
-	cluster := member.Cluster{Replica: k.replica, Peers: k.peers.known,
-		Connected: k.peers.connected(), Election: paxos.Time(k.cfg.Election),
-		Window: paxos.Slot(k.cfg.Limits.Window)}
-	m, waits, err := cluster.Compose(now, &c.Change)
+	// The plan goes first: it would give the node its vote back.
+	if c.Op == member.Remove && k.planner.withdraw(c.Node) {
+		c.state, c.planned = changeWithdrawing, true
+		return
+	}
+	if c.state = changeWaiting; c.planned && !base.Members.Voters().Has(c.Node) {
+		k.end(c, changeResult{governed: base})
+		return
+	}
+	m, waits, err := k.peers.compose(now, &c.Change)
 	if err != nil {
 		k.refuse(c, err.Error())
 		return
@@ -314,6 +329,13 @@ func (k *changes) propose(now paxos.Time, c *change) {
 	default:
 		k.refuse(c, "the leader says: "+refusal.String())
 	}
+}
+
+// compose is member.Cluster.Compose for the cluster as this node sees it.
+func (p *peers) compose(now paxos.Time, c *member.Change) (paxos.Members, string, error) {
+	cluster := member.Cluster{Replica: p.replica, Peers: p.known, Connected: p.connected(),
+		Election: paxos.Time(p.cfg.Election), Window: paxos.Slot(p.cfg.Limits.Window)}
+	return cluster.Compose(now, c)
 }
 
 // onFates hears how the commands ended that the replica took.

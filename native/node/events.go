@@ -324,6 +324,8 @@ func describe(command []byte) string {
 		return "end " + leasesText(r.Leases)
 	case kv.OpAuth: // anybody may see a trace: it tells no names
 		return "change users, roles or tokens"
+	case kv.OpMemo:
+		return "change the planned members"
 	case kv.OpLevel:
 		return "raise the feature level to " + strconv.Itoa(int(r.Level))
 	case kv.OpAlarm:

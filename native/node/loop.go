@@ -96,6 +96,7 @@ func newLoop(n *Node) (*loop, error) {
 	l.reads, l.changes = newReads(l.peers), newChanges(l.peers)
 	l.proposals = newProposals(cfg, n.clock, l.reads, &n.pending, newClient)
 	l.proposals.room = l.room
+	l.changes.planner = &planner{peers: l.peers, machine: l.machine, proposals: l.proposals}
 	l.transfers = &transfers{cfg: cfg, replica: r, peers: l.peers}
 	l.leases = newLeases(l, n.terms)
 	l.compaction = newCompaction(l)

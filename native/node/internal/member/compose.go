@@ -3,6 +3,7 @@ package member
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/node/internal/recording"
@@ -91,6 +92,13 @@ func (c *Cluster) lag(now paxos.Time, id paxos.NodeID) string {
 		return ""
 	}
 	return fmt.Sprintf("node %d is %d slots behind", id, prefix-peer.Prefix)
+}
+
+// Lags reports whether Compose said that it waits for the node itself. Leaders of all versions send
+// only the text.
+func Lags(waits string) bool {
+	return strings.HasSuffix(waits, ", which leads") ||
+		strings.HasSuffix(waits, " heard of late") || strings.HasSuffix(waits, " slots behind")
 }
 
 var errQuorums = errors.New("the quorums are not majorities: name the sizes of the new ones")

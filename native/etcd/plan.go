@@ -1,0 +1,105 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/node"
+)
+
+// planner is a Node that can be told of members before they are there. Its errors are gRPC's.
+type planner interface {
+	add(ctx context.Context, urls []string, learner bool) (Member, error)
+	update(ctx context.Context, id uint64, urls []string) error
+	// members are those of Status, as the plans change them.
+	members() []Member
+}
+
+func (r replica) add(ctx context.Context, urls []string, learner bool) (Member, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	p, err := r.PlanMember(ctx, peerAddresses(urls), learner)
+	return r.planned(&p), planError(err)
+}
+
+func (r replica) update(ctx context.Context, id uint64, urls []string) error {
+	if id >= paxos.MaxNodes {
+		return rpctypes.ErrGRPCMemberNotFound
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return planError(r.PlanAddress(ctx, paxos.NodeID(id), peerAddresses(urls)))
+}
+
+func (r replica) members() []Member {
+	plans := r.Plans() // first: a plan ends after the status has its voter
+	all := r.Status().Members
+	for _, p := range plans {
+		m := r.planned(&p)
+		switch i := slices.IndexFunc(all, func(o Member) bool { return o.ID == m.ID }); {
+		case i < 0 && p.Kind == node.NewAddress: // it was removed
+		case i < 0:
+			all = append(all, m)
+		case p.Kind == node.NewVoter && all[i].Learner:
+			// It stays unstarted until it votes: who waits for that may then remove another.
+			all[i] = m
+		default:
+			all[i].PeerURLs = m.PeerURLs
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
+	return all
+}
+
+// planned is the member that a plan describes. Tools call one without a name unstarted.
+func (r replica) planned(p *node.Plan) Member {
+	s := r.Node.Status()
+	m := Member{ID: uint64(p.Node), Learner: p.Kind == node.NewLearner}
+	if p.Started {
+		m.Name = memberName(p.Node)
+	}
+	for _, address := range p.Addresses {
+		m.PeerURLs = append(m.PeerURLs, peerURL(&s, address))
+	}
+	return m
+}
+
+// peerAddresses returns host:port of each URL, or none if one of them is no URL of a peer.
+func peerAddresses(urls []string) (addresses []string) {
+	for _, text := range urls {
+		u, err := url.Parse(text)
+		if err != nil || text != "http://"+u.Host && text != "https://"+u.Host {
+			return nil
+		}
+		if _, err := strconv.ParseUint(u.Port(), 10, 16); err != nil || u.Hostname() == "" {
+			return nil
+		}
+		addresses = append(addresses, u.Host)
+	}
+	return addresses
+}
+
+func planError(err error) error {
+	var refused *node.ChangeError
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, node.ErrBadAddress):
+		return rpctypes.ErrGRPCMemberBadURLs
+	case errors.Is(err, node.ErrAddressInUse):
+		return rpctypes.ErrGRPCPeerURLExist
+	case errors.Is(err, node.ErrUnknownNode):
+		return rpctypes.ErrGRPCMemberNotFound
+	case errors.As(err, &refused):
+		err = fmt.Errorf("%w: %w", ErrRefused, refused)
+	}
+	return nodeError(err)
+}

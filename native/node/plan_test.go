@@ -1,0 +1,85 @@
+package node
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// planMember announces a node, as soon as the others have told that they know how.
+func (c *cluster) planMember(address string, learner bool) (p Plan) {
+	var err error
+	c.eventually("a plan", func() bool {
+		p, err = c.nodes[1].PlanMember(c.t.Context(), []string{address}, learner)
+		return !errors.Is(err, ErrOlderNode) && !errors.Is(err, ErrNoLeader)
+	})
+	require.NoError(c.t, err)
+	return p
+}
+
+func (c *cluster) awaitPlans(count int) {
+	for _, n := range c.nodes {
+		c.eventually("the plans", func() bool { return len(n.Plans()) == count })
+	}
+}
+
+func TestAPlannedVoterOutlastsRestartsAndItsVoteGoesToOneDisk(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, nil)
+	c.startAll()
+	first, address := c.leader(), freeAddress(t)
+	require.EqualValues(t, 3, c.planMember(address, false).Node)
+	require.NoError(t, c.nodes[1].Defragment(t.Context())) // it starts from a snapshot
+	c.stop(1)
+	c.stop(2)
+	c.startAll()
+	c.alter(c.leader(), Change{Op: Lead, Node: 3 - first})
+	c.awaitPlans(1)
+	c.peers[3] = address
+	c.join(3)
+	c.eventually("its vote", func() bool { return c.nodes[3].Status().Votes })
+	c.awaitPlans(0)
+
+	c.stop(3)
+	require.NoError(t, os.RemoveAll(c.dir(3)))
+	c.join(3)
+	c.eventually("the wiped disk to learn", func() bool {
+		return strings.Contains(c.troubles(3), "another disk of node 3 votes")
+	})
+	_, err := c.nodes[1].PlanMember(t.Context(), []string{address}, false)
+	require.ErrorIs(t, err, ErrAddressInUse)
+}
+
+func TestNeitherAPlannedLearnerNorANodeFromElsewhereGetsAVoteByItself(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	c.startAll()
+	n := c.nodes[c.leader()]
+	c.peers[2] = freeAddress(t)
+	c.planMember(c.peers[2], true)
+	c.planMember("elsewhere.test:1", false)
+	c.join(2)
+	c.join(3)
+	c.eventually("both to be met", func() bool {
+		return n.Plans()[0].Started && strings.Contains(c.logs[1].String(), "gets no vote")
+	})
+	require.Equal(t, paxos.Era(1), n.Status().Era)
+	require.NoError(t, n.PlanAddress(t.Context(), 3, []string{c.peers[3]}))
+	c.eventually("its vote", func() bool { return c.nodes[3].Status().Votes })
+	require.Equal(t, "1", c.voters(c.alter(1, Change{Op: Remove, Node: 3})))
+	require.Len(t, n.Plans(), 1, "no plan is left that would bring it back")
+	c.alter(1, Change{Op: Add, Node: 2})
+	c.awaitPlans(0)
+
+	c.peers[2] = freeAddress(t)
+	require.NoError(t, n.PlanAddress(t.Context(), 2, []string{c.peers[2]}))
+	require.Equal(t, NewAddress, n.Plans()[0].Kind)
+	c.stop(2)
+	c.start(2)
+	c.awaitPlans(0)
+}
