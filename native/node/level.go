@@ -75,7 +75,7 @@ func (f *featureLevel) answer(waiting []levelQuestion) {
 
 // obstacle returns why the cluster may not use a feature level yet. It may when every voter,
 // and every learner that is there, said in its handshake that it knows the level. A node that was
-// there lately may come back: it is waited for.
+// there lately with an older program may come back: it is waited for.
 func (f *featureLevel) obstacle(level uint16, all []wire.PeerStatus) error {
 	if level <= f.used { // somebody else was faster
 		return nil
@@ -95,7 +95,7 @@ func (f *featureLevel) obstacle(level uint16, all []wire.PeerStatus) error {
 			return fmt.Errorf("%w: node %d runs an older one", ErrOlderNode, id)
 		case p.Up:
 			missing = missing.Without(id)
-		case seen != 0 && now-seen < paxos.Time(strangerPatience):
+		case seen != 0 && now-seen < paxos.Time(strangerPatience) && f.roster.knew(id) < level:
 			missing = missing.With(id)
 		}
 	}
@@ -141,4 +141,11 @@ func (r *roster) raise(level uint16) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.level = level
+}
+
+// knew returns the level that a node told when it was met last; 0 if it was not.
+func (r *roster) knew(id paxos.NodeID) uint16 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.met[id].Level
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -82,4 +83,23 @@ func TestNeitherAPlannedLearnerNorANodeFromElsewhereGetsAVoteByItself(t *testing
 	c.stop(2)
 	c.start(2)
 	c.awaitPlans(0)
+}
+
+func TestAFailedVoterThatWasRemovedCanBePlannedAgainAtOnce(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, nil)
+	c.startAll()
+	c.alter(c.leader(), Change{Op: Lead, Node: 1})
+	c.eventually("it to be met", func() bool { return c.nodes[1].roster.knew(3) > 0 })
+	c.stop(3)
+	c.alter(1, Change{Op: Remove, Node: 3})
+	c.eventually("it to be gone", func() bool { return len(c.nodes[1].Status().Members) == 2 })
+	var p Plan
+	c.eventually("a plan", func() bool { // node 2 may be in a handshake
+		var err error
+		p, err = c.nodes[1].PlanMember(t.Context(), []string{c.peers[3]}, false)
+		require.NotContains(t, fmt.Sprint(err), "node 3")
+		return err == nil
+	})
+	require.EqualValues(t, 3, p.Node)
 }
