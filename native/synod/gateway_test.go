@@ -40,6 +40,17 @@ func TestTheGatewayIsServedAtThePortOfClients(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, line, want)
 	}
+	// The certificate names the user "client", unless a token names another.
+	post("/v3/auth/user/add", `{"name":"root","options":{"no_password":true}}`, "", 200)
+	post("/v3/auth/user/add", `{"name":"client","options":{"no_password":true}}`, "", 200)
+	post("/v3/auth/user/grant", `{"user":"root","role":"root"}`, "", 200)
+	post("/v3/auth/user/grant", `{"user":"client","role":"root"}`, "", 200)
+	post("/v3/auth/enable", "", "", 200)
+	post("/v3/kv/range", `{"key":"YQ=="}`, "wrong", 401)
+	post("/v3/cluster/member/add", `{"peerURLs":["https://b.test:1"]}`, "", 200)
+	post("/v3/cluster/member/remove", `{"ID":2}`, "", 200)
+	post("/v3/maintenance/defragment", "", "", 200)
+
 	require.NoError(t, c.stop(1))
 	rest, err := io.ReadAll(watch)
 	require.NoError(t, err)
