@@ -84,4 +84,8 @@
 //
 // One write call a sync, with O_DIRECT|O_DSYNC from aligned buffers; where that is refused, one
 // pwrite and one fdatasync. No allocation in Append and Sync but for a new segment, once in 64 MiB.
+//
+// A snapshot goes to the disk a MiB or two at a time, and on Linux the blocks of a removed file are
+// freed in steps of 4 MiB in the background, unless room is short: a sync of the log waits for one
+// such step, not for a whole file.
 package disk

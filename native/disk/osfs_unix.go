@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -17,6 +19,9 @@ import (
 type osFS struct {
 	dir    string
 	direct bool // segments are opened past the page cache, durable on write
+
+	shrinking sync.Mutex   // held while the blocks of a removed file are freed
+	owed      atomic.Int64 // bytes of the removed files whose blocks are not all free yet
 }
 
 // openDir makes the directory if it is missing, durably, and finds out whether its file system
@@ -89,6 +94,8 @@ func (f *osFS) probeSegment() error {
 	return err
 }
 
+func (f *osFS) writesDirectly() bool { return f.direct }
+
 func (f *osFS) List() ([]string, error) {
 	entries, err := os.ReadDir(f.dir)
 	names := make([]string, 0, len(entries))
@@ -139,7 +146,7 @@ func (f *osFS) Rename(old, new string) error {
 	return os.Rename(filepath.Join(f.dir, old), filepath.Join(f.dir, new))
 }
 
-func (f *osFS) Remove(name string) error { return os.Remove(filepath.Join(f.dir, name)) }
+func (f *osFS) Remove(name string) error { return f.remove(filepath.Join(f.dir, name)) }
 
 func (f *osFS) SyncDir() error { return syncPath(f.dir) }
 

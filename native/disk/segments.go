@@ -328,9 +328,10 @@ func (l *Log) drop(n int) error {
 	gone := slices.Clone(l.segs[:n])
 	l.segs = slices.Delete(l.segs, 0, n)
 	l.mu.Unlock()
-	for i, s := range gone {
+	for _, s := range gone {
 		err := s.file.Close()
-		if i == 0 && s.size == l.opt.SegmentBytes {
+		// Not in place of another spare one: the rename would wait until its blocks are freed.
+		if !l.spare && s.size == l.opt.SegmentBytes {
 			err = errors.Join(err, l.fs.Rename(s.name, spareName))
 			l.mu.Lock()
 			l.spare = err == nil

@@ -101,14 +101,13 @@ func (s *Snapshots) Keep(numbers ...uint64) error {
 	return s.fs.SyncDir()
 }
 
-// SnapshotWriter writes a snapshot. It holds one chunk in memory.
+// SnapshotWriter writes a snapshot. It holds about 1 MiB of it in memory.
 type SnapshotWriter struct {
 	fs     FS
 	begun  *atomic.Int64
-	file   File
+	file   *appender
 	number uint64
 	buf    []byte // of the chunk, its head first
-	at     int64
 	crc    uint32
 	total  uint64
 	err    error
@@ -116,7 +115,7 @@ type SnapshotWriter struct {
 
 // Create begins a snapshot, in place of any that was begun and not committed.
 func (s *Snapshots) Create(number uint64) (*SnapshotWriter, error) {
-	file, err := s.fs.Create(snapshotNew, 0)
+	file, err := newAppender(s.fs, snapshotNew)
 	if err != nil {
 		return nil, err
 	}
@@ -130,9 +129,8 @@ func (s *Snapshots) Create(number uint64) (*SnapshotWriter, error) {
 
 func (w *SnapshotWriter) put(b []byte) {
 	if w.err == nil {
-		_, w.err = w.file.WriteAt(b, w.at)
-		w.at += int64(len(b))
-		w.begun.Store(w.at)
+		w.err = w.file.add(b)
+		w.begun.Store(w.file.at)
 	}
 }
 
@@ -326,7 +324,7 @@ func (s *Snapshots) Receive(number uint64) (*SnapshotPart, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &SnapshotPart{s, file, number}, nil
+	return &SnapshotPart{s, &pacedFile{File: file}, number}, nil
 }
 
 // WriteAt takes a piece.

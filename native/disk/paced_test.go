@@ -1,0 +1,56 @@
+//go:build unix
+
+package disk
+
+import (
+	"bytes"
+	"crypto/rand"
+	"slices"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestAFileIsTheSameThroughTheCacheAndPastIt(t *testing.T) {
+	data := make([]byte, 2*paceBytes+5)
+	rand.Read(data)
+	for _, buffered := range []bool{false, true} {
+		dir, _, err := openDir(t.TempDir(), buffered)
+		require.NoError(t, err)
+		for _, size := range []int{len(data), paceBytes, 1} {
+			a, err := newAppender(dir, "file")
+			require.NoError(t, err)
+			for piece := range slices.Chunk(data[:size], 70_001) {
+				require.NoError(t, a.add(piece))
+			}
+			require.NoError(t, a.Sync())
+			require.NoError(t, a.Close())
+			got, err := dir.ReadFile("file")
+			require.NoError(t, err)
+			require.True(t, bytes.Equal(data[:size], got), size)
+		}
+	}
+}
+
+// failsOnce is a file whose first sync fails.
+type failsOnce struct {
+	File
+	syncs int
+}
+
+func (f *failsOnce) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
+
+func (f *failsOnce) Sync() error {
+	if f.syncs++; f.syncs == 1 {
+		return syscall.EIO
+	}
+	return nil
+}
+
+func TestASyncThatFailedOnTheWayFailsTheFile(t *testing.T) {
+	f := pacedFile{File: &failsOnce{}}
+	_, err := f.WriteAt(make([]byte, 2*paceBytes), 0)
+	require.ErrorIs(t, err, syscall.EIO)
+	require.ErrorIs(t, f.Sync(), syscall.EIO)
+}
