@@ -154,3 +154,10 @@ func TestAReadAllocatesNothing(t *testing.T) {
 	allocs := testing.AllocsPerRun(100, func() { p.answer = p.s.Apply(command, p.answer[:0]) })
 	require.Zero(t, allocs)
 }
+
+func TestATransactionOfPutsAllocatesLittleBesidesTheirVersions(t *testing.T) {
+	s, r := New(Limits{}), Request{Op: OpTxn, Txn: &Txn{Success: []Request{put("a", "1")}}}
+	command, answer := AppendRequest(nil, &r), []byte(nil)
+	allocs := testing.AllocsPerRun(2000, func() { answer = s.Apply(command, answer[:0]) })
+	require.LessOrEqual(t, allocs, 2.0, "the transaction and the version")
+}

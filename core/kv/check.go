@@ -32,7 +32,7 @@ func (r *Request) Check() Code {
 	if code := r.checkOp(MaxTxnOps, 0, &total); code != OK {
 		return code
 	}
-	if r.Op != OpTxn || r.ReadOnly() {
+	if r.Op != OpTxn || r.ReadOnly() || distinct(r.Txn.Success) && distinct(r.Txn.Failure) {
 		return OK
 	}
 	if _, ok := r.Txn.writes(nil); !ok {
@@ -146,6 +146,28 @@ func (c *Compare) check() Code {
 		return TooLarge
 	}
 	return OK
+}
+
+// distinct says whether a branch, of at most MaxTxnOps, only reads and puts, and no key twice. Most
+// do, and are spared the comparison of each write with each.
+func distinct(branch []Request) bool {
+	var table [2 * MaxTxnOps]uint8 // by the hash of a key: 1 + the index of its put
+	for i := range branch {
+		if op := branch[i].Op; op == OpRange {
+			continue
+		} else if op != OpPut {
+			return false
+		}
+		key := branch[i].Put.Key
+		at := int(mix(uint64(digest(0).bytes(key))) % uint64(len(table)))
+		for ; table[at] != 0; at = (at + 1) % len(table) {
+			if bytes.Equal(branch[table[at]-1].Put.Key, key) {
+				return false
+			}
+		}
+		table[at] = uint8(i + 1)
+	}
+	return true
 }
 
 // write is what one operation of a transaction writes: a key, or a range of keys to delete.

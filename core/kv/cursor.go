@@ -28,6 +28,7 @@ type cursor struct {
 	base int // what data begins with is this byte of the whole
 	at   int
 	err  *FormatError
+	room []Request // see decodeRequest
 }
 
 func (c *cursor) fail(want string) {

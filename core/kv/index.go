@@ -151,8 +151,11 @@ func (n *node) search(key []byte) (i int, found bool) {
 		}
 		return n.n - 1, false
 	}
-	// From the left and not by halves: the processor fetches ahead, and guesses wrong only once.
+	// From the left and not by halves: the processor fetches ahead, and seldom guesses wrong.
 	h, hints, lo := hint(key[len(n.prefix):]), n.hints[:n.n], 0
+	for lo+4 <= len(hints) && hints[lo+3] < h {
+		lo += 4
+	}
 	for lo < len(hints) && hints[lo] < h {
 		lo++
 	}

@@ -135,9 +135,12 @@ func OpOf(command []byte) Op {
 //
 // What decodes is well-formed, not yet sensible: that is for Check. Each well-formed request has
 // one encoding, so AppendRequest gives back the same bytes.
-func DecodeRequest(command []byte, r *Request) error {
+func DecodeRequest(command []byte, r *Request) error { return decodeRequest(command, r, nil) }
+
+// decodeRequest is DecodeRequest with zeroed room for the first list of operations that it fits.
+func decodeRequest(command []byte, r *Request, room []Request) error {
 	*r = Request{}
-	c := cursor{what: "request", data: command}
+	c := cursor{what: "request", data: command, room: room}
 	if len(command) > MaxCommandBytes {
 		c.fail("at most 1572864 bytes")
 		return c.err
@@ -243,7 +246,12 @@ func (c *cursor) operations(depth int, total *int) []Request {
 	if n == 0 {
 		return nil
 	}
-	ops := make([]Request, n)
+	var ops []Request
+	if n <= cap(c.room) {
+		ops, c.room = c.room[:n], nil
+	} else {
+		ops = make([]Request, n)
+	}
 	for i := range ops {
 		c.operation(&ops[i], depth, total)
 	}

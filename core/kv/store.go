@@ -89,6 +89,7 @@ type Store struct {
 	incoming     int64      // bytes that the puts will add
 	outcomes     []bool     // of each transaction that runs, outermost first
 	nextOutcome  int        // index in outcomes
+	answers      []Response // zeroed room for those of a transaction
 	matched      []*version // pairs that the command deletes
 	versionProbe version    // key of a search in a tree of versions
 	leaseProbe   Lease      // key of a search in a tree of leases
@@ -126,7 +127,7 @@ func (s *Store) Clone() *Store {
 	c.changes, c.sessions = s.changes.Copy(), s.sessions.Copy()
 	c.leases, c.renewals, c.attached = s.leases.Copy(), s.renewals.Copy(), s.attached.Copy()
 	c.request, c.response = Request{}, Response{}
-	c.outcomes, c.matched = nil, nil
+	c.outcomes, c.matched, c.answers = nil, nil, nil
 	return &c
 }
 
@@ -221,7 +222,14 @@ func (s *Store) decode(command []byte) Code {
 	if len(command) > MaxCommandBytes {
 		return TooLarge
 	}
-	if DecodeRequest(command, &s.request) != nil {
+	// The operations of a transaction take several times the memory of its pairs, so the next one
+	// uses it again.
+	var room []Request
+	if last := s.request.Txn; last != nil {
+		room = last.Success
+		clear(room)
+	}
+	if decodeRequest(command, &s.request, room) != nil {
 		return Malformed
 	}
 	return OK
@@ -280,6 +288,10 @@ func (s *Store) dropScratch() {
 		s.response.KVs = nil
 	} else if len(kvs) > 0 {
 		clear(kvs[:cap(kvs)])
+	}
+	if answers := s.response.Responses; answers != nil {
+		clear(answers)
+		s.answers, s.response.Responses = answers, nil
 	}
 	if cap(found) > scratchPairs {
 		s.matched = nil

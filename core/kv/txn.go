@@ -47,7 +47,11 @@ func (s *Store) runTxn(t *Txn, out *Response) {
 	if len(ops) == 0 {
 		return
 	}
-	out.Responses = make([]Response, len(ops))
+	if len(ops) <= cap(s.answers) {
+		out.Responses, s.answers = s.answers[:len(ops)], nil
+	} else {
+		out.Responses = make([]Response, len(ops))
+	}
 	for i := range ops {
 		s.run(&ops[i], &out.Responses[i])
 	}
