@@ -64,8 +64,9 @@ type Config struct {
 	// disk.DefaultSegmentBytes. It must hold two of the largest records that Limits allow.
 	SegmentBytes int64
 	// SnapshotBytes is how much the log grows at least between two snapshots; 0 is
-	// DefaultSnapshotBytes. It grows by half of the last snapshot if that is more, so a large store
-	// is not written all the time. The log is kept from the last snapshot but one on.
+	// DefaultSnapshotBytes. It grows by half of the last snapshot or of the store if that is more,
+	// so a large store is not written all the time. The log is kept from the last snapshot but one
+	// on.
 	SnapshotBytes int64
 
 	// QuotaBytes is how many bytes the keys and values of all versions may take before this node

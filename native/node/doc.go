@@ -178,7 +178,7 @@
 //
 // # Snapshots
 //
-// When the log has grown by Config.SnapshotBytes, and by half of the last snapshot, the store is
+// When the log has grown by Config.SnapshotBytes, and by half of the store's size, the store is
 // cloned, which costs nothing, and written beside the log by a goroutine of its own. Two snapshots
 // are kept, and the log from the older one on: whole segments go whose records name no later slot,
 // which the header of the segment behind them says. A node starts from the newest sound snapshot

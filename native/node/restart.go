@@ -159,6 +159,10 @@ func (l *loop) replay(lsn uint64, b []byte) error {
 	if err != nil {
 		return fmt.Errorf("node: record %d of %s: %w", lsn, l.cfg.Dir, err)
 	}
+	// A node that is restarted often would otherwise write no snapshot, and start ever more slowly.
+	if rec.Span.Hi > l.snapshots.files.Newest()+1 {
+		l.journal.sinceSnapshot += int64(len(b))
+	}
 	return l.replayRecord(&rec)
 }
 

@@ -67,6 +67,7 @@ func (r *diskRoom) look(now paxos.Time) (changed bool) {
 	}
 	stats := r.machine.stats()
 	needs := r.snapshots.needs(&stats)
+	r.snapshots.held = stats.Bytes
 	r.lacks = 0
 	if least := r.least(&stats, needs); free < least {
 		r.lacks = max(least-free-log.Taken(), 0)

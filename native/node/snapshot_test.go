@@ -141,7 +141,11 @@ func slotsBetween(t *testing.T, files []string) int {
 
 func TestADamagedSnapshotIsPassedOverIfTheOneBeforeWillDo(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, tight)
+	every := int64(20 << 10)
+	c := newCluster(t, 1, func(c *Config) {
+		tight(c)
+		c.SnapshotBytes = every
+	})
 	c.start(1)
 	c.fill(1, 0, 200)
 	c.eventually("the log to be released", func() bool { return c.firstRecord(1) > 1 })
@@ -151,6 +155,7 @@ func TestADamagedSnapshotIsPassedOverIfTheOneBeforeWillDo(t *testing.T) {
 	require.Len(t, files, snapshot.Kept)
 	require.Greater(t, slotsBetween(t, files), 35, "a large store is written less often")
 	damage(t, files[1])
+	every = 1 << 30 // or it would write a sound one at once
 	c.start(1)
 	require.Contains(t, c.logs[1].String(), "a snapshot is damaged")
 	require.Contains(t, c.logs[1].String(), filepath.Base(files[1]))
@@ -205,4 +210,16 @@ func TestAWholeSnapshotIsTornAtNoByteWithoutBeingNoticed(t *testing.T) {
 		require.NoError(t, os.WriteFile(name, changed, 0o600))
 		require.Error(t, read(), n)
 	}
+}
+
+func TestANodeThatIsRestartedOftenWritesSnapshotsToo(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, tight)
+	c.start(1)
+	c.fill(1, 0, 14)
+	c.stop(1)
+	require.Empty(t, c.snapshots(1))
+	c.start(1)
+	c.fill(1, 14, 14)
+	c.eventually("a snapshot", func() bool { return len(c.snapshots(1)) > 0 })
 }

@@ -28,6 +28,7 @@ type snapshots struct {
 	fits     bool       // the disk has room for one, if it takes a little less than was reckoned
 	surely   bool       // it has room in any case
 	needed   int64      // bytes that it takes
+	held     int64      // bytes of keys and values in the store, at the last look at the disk
 	pause    paxos.Time // before which none is written, since the last one found no room
 	released paxos.Slot // up to which the log is not needed
 	triedAt  paxos.Time // when that could not be noted, for want of room
@@ -86,7 +87,8 @@ func (s *snapshots) reserve(free, needs int64) int64 {
 }
 
 // due reports whether it is time for a snapshot. The log grows by half as much as the last one was
-// long, and by Config.SnapshotBytes at least. So each byte of the log has two more written at most.
+// long or the store holds now, and by Config.SnapshotBytes at least. So each byte of the log has
+// about two more written, also while the store grows.
 // Half costs a byte more than the whole would; in return the directory takes four times the data
 // and not five, while the third snapshot is written, and a start has half as much log to read.
 func (s *snapshots) due() bool {
@@ -96,7 +98,7 @@ func (s *snapshots) due() bool {
 	if !s.room.tight.Load() {
 		// After a large compaction the last one is a waste of room, and what a node would get that
 		// has little.
-		return s.journal.sinceSnapshot >= max(s.cfg.SnapshotBytes, s.files.Size()/2) ||
+		return s.journal.sinceSnapshot >= max(s.cfg.SnapshotBytes, s.files.Size()/2, s.held/2) ||
 			s.files.Size() >= 2*s.needed+s.cfg.SegmentBytes && s.needed > 0 && !s.machine.sweeps()
 	}
 	if !s.fits || !s.surely && !s.files.Alone() { // without the older one there is more

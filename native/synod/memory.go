@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
@@ -10,8 +11,10 @@ import (
 
 const (
 	// spareGarbage is how much garbage may come together before it is collected, if that is more
-	// than what is in use: a small store would be searched many times a second otherwise.
+	// than leastPercent of what is in use: a small store would be searched many times a second
+	// otherwise. A large one is mostly pairs, which hold no pointers and cost the collector little.
 	spareGarbage = 64 << 20
+	leastPercent = 40
 	// idleGarbage is how much of it a node keeps that has nothing to do.
 	idleGarbage = 16 << 20
 	// quietBytes is what a node allocates at most between two looks that has nothing to do.
@@ -29,7 +32,6 @@ type memory struct {
 	wasBusy   bool   // since memory was given back
 	quiet     int    // looks in a row
 	allocated uint64 // until the last look
-	percent   int    // that the collector was told
 	notBefore time.Time
 }
 
@@ -43,16 +45,13 @@ type usage struct {
 // keepMemory looks after the memory of the process until ctx ends.
 func keepMemory(ctx context.Context, trim func()) {
 	m := memory{trim: trim, give: debug.FreeOSMemory, wasBusy: true}
-	paced := os.Getenv("GOGC") == "" // else whoever starts the process has decided
+	if os.Getenv("GOGC") == "" { // else whoever starts the process has decided
+		pace(ctx, 0)
+	}
 	ticker := time.NewTicker(memoryLooks)
 	defer ticker.Stop()
 	for {
-		u := readUsage()
-		if percent := garbagePercent(u.live); paced && percent != m.percent {
-			debug.SetGCPercent(percent)
-			m.percent = percent
-		}
-		m.look(time.Now(), u)
+		m.look(time.Now(), readUsage())
 		select {
 		case <-ctx.Done():
 			return
@@ -61,11 +60,25 @@ func keepMemory(ctx context.Context, trim func()) {
 	}
 }
 
+// pace tells the collector how much garbage to allow, now and after each collection until ctx ends:
+// a store that is being filled outgrows its percentage within a second. told is the last one.
+func pace(ctx context.Context, told int) {
+	if ctx.Err() != nil {
+		return
+	}
+	percent := garbagePercent(readUsage().live)
+	if percent != told {
+		debug.SetGCPercent(percent)
+	}
+	// Nothing refers to this object, so the next collection finds it.
+	runtime.AddCleanup(new(*byte), func(told int) { pace(ctx, told) }, percent)
+}
+
 // garbagePercent is the GOGC of a process that has so much in use, in steps, since it stops the
 // process for a moment to set it.
 func garbagePercent(live uint64) int {
-	const step, most = 100, 1600
-	return int(min(max(spareGarbage*100/max(live, 1)/step*step, step), most))
+	const step, most = 20, 1600
+	return int(min(max(spareGarbage*100/max(live, 1)/step*step, leastPercent), most))
 }
 
 // look gives memory back when the node had much to do before and has nothing now, or when much

@@ -93,7 +93,7 @@ func TestMemoryIsGivenBackOnceAfterMuchWork(t *testing.T) {
 
 func TestASmallStoreIsCollectedNoMoreOftenThanALargeOne(t *testing.T) {
 	for live, percent := range map[uint64]int{
-		0: 1600, 1 << 20: 1600, 16 << 20: 400, 100 << 20: 100, 4 << 30: 100,
+		0: 1600, 1 << 20: 1600, 16 << 20: 400, 100 << 20: 60, 4 << 30: 40,
 	} {
 		require.Equal(t, percent, garbagePercent(live), live)
 	}

@@ -153,7 +153,7 @@ func (f *serveFlags) define(c *cobra.Command) {
 		"`SIZE` of each file of the log, in MiB; less on a disk below 2 GiB, if not given")
 	flags.IntVar(&f.snapshotMiB, "snapshot-mib", 64,
 		"least `SIZE` by which the log grows between two snapshots, in MiB; it is half the last "+
-			"snapshot's if that is more")
+			"snapshot's or the store's if that is more")
 	f.space.define(flags)
 	flags.BoolVar(&f.untilDone, "until-stdin-ends", false, "stop when standard input ends")
 	flags.BoolVar(&f.inherit, "inherit", false,
