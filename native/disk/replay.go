@@ -1,7 +1,6 @@
 package disk
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 )
@@ -113,45 +112,22 @@ func (r *replay) endOfChain(i int) error {
 // where the last of them ends, 0 if there is none, or a *CorruptError if one of them proves that
 // the missing record was durable.
 func (r *replay) recordsBehind(s *segment) (end int64, err error) {
-	for off := r.off; off+frameBytes < s.size; {
-		b, err := r.w.at(off, windowBytes)
-		if err != nil {
-			return 0, fmt.Errorf("disk: reading %s at %d: %w", s.name, off, err)
-		}
-		at, found := seek(b, r.want, uint64(s.size))
-		if !found {
-			off += int64(max(len(b)-frameBytes, 1))
-			continue
-		}
-		off += int64(at)
-		f := getFrame(b[at:])
-		_, whole, ok, err := r.w.record(s, off, f.lsn)
-		if err != nil {
-			return 0, fmt.Errorf("disk: reading %s at %d: %w", s.name, off, err)
-		}
-		if !ok { // a command's bytes looked like a frame, or its record is torn itself
-			off++
+	found, err := r.leftovers(s)
+	if err != nil {
+		return 0, fmt.Errorf("disk: reading %s behind %d: %w", s.name, r.off, err)
+	}
+	for _, f := range found {
+		if f.off < end { // bytes of the record before
 			continue
 		}
 		// A batch is written when all before it is durable, so the missing record was, too.
 		if f.firstOfBatch() > r.want {
 			return 0, corrupt(s.name, r.off, "record %d cannot be read, but record %d at byte %d "+
-				"was written after it was acknowledged", r.want, f.lsn, off)
+				"was written after it was acknowledged", r.want, f.lsn, f.off)
 		}
-		off += int64(len(whole))
-		end = off
+		end = f.end()
 	}
 	return end, nil
-}
-
-// seek finds the first place in b that may be a frame with an LSN in [from, from+n).
-func seek(b []byte, from, n uint64) (at int, found bool) {
-	for i := 0; i+frameBytes <= len(b); i++ {
-		if binary.LittleEndian.Uint64(b[i+8:])-from < n {
-			return i, true
-		}
-	}
-	return 0, false
 }
 
 // erase overwrites what a torn batch left behind its tear, so that none of it can follow a record

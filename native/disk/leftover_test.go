@@ -1,0 +1,48 @@
+package disk
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// countedFile counts the bytes that are read of it.
+type countedFile struct {
+	File
+	data []byte
+	read int
+}
+
+func (f *countedFile) ReadAt(b []byte, at int64) (int, error) {
+	f.read += len(b)
+	return copy(b, f.data[at:]), nil
+}
+
+func TestWholeRecordsAreFoundAmongFalseFramesInTwoPasses(t *testing.T) {
+	const size, tail = 8 * windowBytes, 100
+	le := binary.LittleEndian
+	// The whole one lies before, across and behind the end of the first read.
+	for at := tail + windowBytes - frameBytes - 2; at < tail+windowBytes+2; at++ {
+		file, s := &countedFile{data: make([]byte, size)}, &segment{first: 1, size: size, salt: 7}
+		frame := func(off, length int) []byte {
+			le.PutUint32(file.data[off+4:], uint32(length))
+			le.PutUint64(file.data[off+8:], 1000)
+			return file.data[off : off+frameBytes+length]
+		}
+		for off := blockBytes; off < size/2; off += blockBytes {
+			frame(off, size/2)
+		}
+		b := frame(at, at)
+		le.PutUint32(b, crc32.Update(s.salt, castagnoli, b[4:]))
+		require.True(t, intact(b, s.salt))
+
+		r := replay{want: 999, off: tail, w: window{file: file, size: size}}
+		found, err := r.leftovers(s)
+		require.NoError(t, err)
+		require.Len(t, found, 1)
+		require.EqualValues(t, at, found[0].off)
+		require.Less(t, file.read, 3*size)
+	}
+}
