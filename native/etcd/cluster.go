@@ -49,7 +49,7 @@ func (s *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequ
 	if err := s.node.Remove(ctx, r.ID); err != nil {
 		return nil, nodeError(err)
 	}
-	s.tryConfirm(ctx) // the leader's answer may come before its command
+	s.catchUp(ctx) // the leader's answer may come before its command
 	return &pb.MemberRemoveResponse{Header: s.header(0), Members: s.members()}, nil
 }
 
@@ -84,7 +84,7 @@ func (s *clusterServer) MemberPromote(ctx context.Context, r *pb.MemberPromoteRe
 	if err != nil {
 		return nil, nodeError(err)
 	}
-	s.tryConfirm(ctx)
+	s.catchUp(ctx)
 	return &pb.MemberPromoteResponse{Header: s.header(0), Members: s.members()}, nil
 }
 

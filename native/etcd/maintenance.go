@@ -3,7 +3,6 @@ package etcd
 import (
 	"context"
 	"errors"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -81,7 +80,7 @@ func (s *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequ
 	*pb.DefragmentResponse, error) {
 	var err error
 	if node, ok := s.node.(defragmenter); ok {
-		s.tryConfirm(ctx) // the compaction may have been made at another member
+		s.catchUp(ctx) // the compaction may have been made at another member
 		err = node.Defragment(ctx)
 	}
 	switch {
@@ -92,13 +91,6 @@ func (s *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequ
 		return nil, callError(err, ctx.Err(), true)
 	}
 	return nil, status.Error(codes.Internal, "synod: "+err.Error())
-}
-
-// tryConfirm is confirm for a call that must be answered without a leader, too.
-func (e endpoint) tryConfirm(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // etcdctl waits for 5
-	defer cancel()
-	_ = e.confirm(ctx)
 }
 
 // MoveLeader makes another voter the leader, whichever member is asked.
