@@ -43,13 +43,16 @@ func (s *Store) sweep() {
 // come last, and lose only what they replaced: all, if that revision deleted everything to make
 // room. Below level 1 the next compaction does that.
 func (s *Store) unswept() *version {
+	if s.compacted == neverCompacted || s.compacted == s.sweptAt {
+		return nil
+	}
 	v, ok := s.changes.Min()
 	switch {
 	case !ok || v.mod > s.compacted:
 		return nil
 	case v.mod < s.compacted:
 		return v
-	case s.level == 0 || s.sweptAt == s.compacted:
+	case s.level == 0:
 		return nil
 	}
 	s.versionProbe.mod, s.versionProbe.sub = s.compacted, s.unveiled

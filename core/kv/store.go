@@ -76,7 +76,7 @@ type Store struct {
 
 	sessions *btree.BTreeG[*session] // lowerClient
 	floor    uint64                  // the highest client id that was ever evicted
-	turn     uint64                  // counts the commands given to ApplyOnce and ApplyNext that were not refused
+	turn     uint64                  // counts the commands of sessions that were not refused
 
 	sum uint64 // of the digests of all versions, leases, sessions and replies; see Hash
 
