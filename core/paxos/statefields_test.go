@@ -15,12 +15,20 @@ import (
 // other: the bytes of AppendState must change too, or a search would take two replicas for one that
 // do not behave equally.
 func TestEachFieldIsPartOfTheState(t *testing.T) {
+	eachFieldChanges(t, func(r *Replica) []byte { return r.AppendState(nil) })
+}
+
+// eachFieldChanges sees that the bytes of a replica change with each field, but for those named.
+func eachFieldChanges(t *testing.T, bytesOf func(*Replica) []byte, but ...string) {
 	if testing.Short() {
 		t.Skip("encodes each replica once for each of its fields")
 	}
 	seen := map[string]bool{} // by path: whether the bytes changed in any of the replicas
+	for _, path := range but {
+		seen[path] = true
+	}
 	look := func(r *Replica) {
-		was := string(r.AppendState(nil))
+		was := string(bytesOf(r))
 		fields(reflect.ValueOf(r).Elem(), "", func(path string, v reflect.Value) {
 			if seen[path] {
 				return
@@ -31,12 +39,12 @@ func TestEachFieldIsPartOfTheState(t *testing.T) {
 			changed := false
 			func() {
 				defer func() { changed = recover() != nil || changed }()
-				changed = string(r.AppendState(nil)) != was
+				changed = string(bytesOf(r)) != was
 			}()
 			v.Set(back)
 			seen[path] = seen[path] || changed
 		})
-		require.Equal(t, was, string(r.AppendState(nil)))
+		require.Equal(t, was, string(bytesOf(r)))
 	}
 	atWork(t, look)
 	for _, r := range betweenDrains(t) {

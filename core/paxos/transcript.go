@@ -30,7 +30,7 @@ import "errors"
 //	18 open       as 1
 //
 // A recording of version 1 begins with 1 and has none of the last two; one of version 2 begins with
-// 18. Both are played.
+// 18; one of version 3 is an [Excerpt]. All are played.
 type Transcript []byte
 
 const (
@@ -52,6 +52,11 @@ const (
 	eventInstalled
 	eventCarries
 	eventOpen2
+	eventResume
+	eventBareStep
+	eventBarePropose
+	eventBareSupplied
+	eventCheckedDrain
 )
 
 const eventHeaderBytes = 5
@@ -186,6 +191,8 @@ type Player struct {
 	hash     uint64
 	events   uint64
 	drains   uint64
+	compared Comparison
+	zeros    []byte // stand for the payloads that an excerpt leaves out
 }
 
 const (
@@ -197,7 +204,7 @@ const (
 func NewPlayer(maxBytes int) *Player { return &Player{maxBytes: maxBytes, hash: fnvOffset} }
 
 // Hash returns the FNV-1a 64 hash of all that came out: every Output of a drain and every message
-// of a supplied event, in canonical bytes, one after the other.
+// of a supplied event, in canonical bytes, one after the other. Of an excerpt it takes digests.
 func (p *Player) Hash() uint64 { return p.hash }
 
 // Events returns how many events were played, Drains how many of them were drains.
@@ -212,6 +219,13 @@ func (p *Player) Replica() *Replica { return p.replica }
 // Play plays the whole events at the front of b and returns the bytes that they took: the rest is
 // the beginning of an event that goes on. After an error the player is of no use.
 func (p *Player) Play(b []byte) (n int, err error) {
+	// A replica judges its inputs, and trusts its own state. An image is state from outside: one
+	// that no replica ever had may lead it out of bounds.
+	defer func() {
+		if p.compared.Images > 0 && recover() != nil {
+			err = errImage
+		}
+	}()
 	for len(b)-n >= eventHeaderBytes {
 		size := uint64(order.Uint32(b[n+1:]))
 		if size > uint64(len(b)-n-eventHeaderBytes) {
@@ -228,6 +242,9 @@ func (p *Player) Play(b []byte) (n int, err error) {
 }
 
 func (p *Player) event(kind byte, b []byte) error {
+	if kind == eventResume {
+		return p.resume(b)
+	}
 	if (kind == eventOpen || kind == eventOpen2) != (p.replica == nil) {
 		return errNotOpen
 	}
@@ -241,8 +258,12 @@ func (p *Player) event(kind byte, b []byte) error {
 		p.replica.Carries(NodeID(b[0]), order.Uint64(b[1:]), int(order.Uint64(b[9:])))
 	case eventReplay, eventInstalled:
 		return p.record(kind, b)
-	case eventStep:
-		return p.step(b)
+	case eventStep, eventBareStep:
+		return p.step(kind, b)
+	case eventBarePropose:
+		return p.barePropose(b)
+	case eventBareSupplied:
+		return p.bareSupplied(b)
 	case eventPropose:
 		entries, n, err := decodeEntries(b, p.arena[:1])
 		if err = whole(n, b, err); err != nil || len(entries) != 1 {
@@ -266,17 +287,21 @@ func (p *Player) event(kind byte, b []byte) error {
 			p.replica.Campaign()
 			return nil
 		}
-		p.drains++
-		out := p.replica.Drain()
-		if p.Watch != nil {
-			p.Watch(p.now, nil, out)
-		}
-		p.buf = out.AppendTo(p.buf[:0])
+		p.buf = p.drain().AppendTo(p.buf[:0])
 		p.sum()
 	default:
 		return p.number(kind, b)
 	}
 	return nil
+}
+
+func (p *Player) drain() *Output {
+	p.drains++
+	out := p.replica.Drain()
+	if p.Watch != nil {
+		p.Watch(p.now, nil, out)
+	}
+	return out
 }
 
 // record plays the events that are one record.
@@ -307,7 +332,7 @@ func (p *Player) reconfigure(b []byte) error {
 // number plays the events that are one number.
 func (p *Player) number(kind byte, b []byte) error {
 	if len(b) != 8 {
-		if kind > eventOpen2 {
+		if kind > eventCheckedDrain {
 			return errEventKind
 		}
 		return errEventBody
@@ -326,6 +351,8 @@ func (p *Player) number(kind byte, b []byte) error {
 		p.replica.Applied(Slot(n))
 	case eventRead:
 		p.replica.Read(Time(n))
+	case eventCheckedDrain:
+		p.compare(p.drain().digest(), n)
 	case eventSnapshotted:
 		p.replica.Snapshotted(Slot(n))
 	default:
@@ -360,12 +387,16 @@ func (p *Player) open(b []byte) error {
 	return nil
 }
 
-func (p *Player) step(b []byte) error {
+func (p *Player) step(kind byte, b []byte) error {
 	if len(b) < 8 {
 		return errEventBody
 	}
 	var m Message
 	n, err := DecodeMessage(b[8:], &m, p.arena)
+	if err == nil && kind == eventBareStep {
+		m.Entries, err = p.bareEntries(b[8+n:])
+		n = len(b) - 8
+	}
 	if err = whole(n, b[8:], err); err != nil {
 		return err
 	}
@@ -377,18 +408,23 @@ func (p *Player) step(b []byte) error {
 	return nil
 }
 
-func (p *Player) supplied(b []byte) error {
-	const fixed = 1 + 2 + 16 + 1
-	if len(b) < fixed {
-		return errEventBody
-	}
-	s := Supply{
+const supplyBytes = 1 + 2 + 16 + 1
+
+func decodeSupply(b []byte) Supply {
+	return Supply{
 		To: NodeID(b[0]), Life: Life(order.Uint16(b[1:])),
 		Span:     Span{Slot(order.Uint64(b[3:])), Slot(order.Uint64(b[11:]))},
 		Snapshot: b[19] != 0,
 	}
-	entries, n, err := decodeEntries(b[fixed:], p.arena)
-	if err = whole(n, b[fixed:], err); err != nil {
+}
+
+func (p *Player) supplied(b []byte) error {
+	if len(b) < supplyBytes {
+		return errEventBody
+	}
+	s := decodeSupply(b)
+	entries, n, err := decodeEntries(b[supplyBytes:], p.arena)
+	if err = whole(n, b[supplyBytes:], err); err != nil {
 		return err
 	}
 	var m Message

@@ -1,0 +1,72 @@
+package paxos
+
+import "math/bits"
+
+// mix takes a word into a digest. Digests find accidents, not forgeries; excerpts store them.
+func mix(h, word uint64) uint64 { return bits.RotateLeft64((h^word)*0x9e3779b97f4a7c15, 29) }
+
+func mixAll(h uint64, words ...uint64) uint64 {
+	for _, w := range words {
+		h = mix(h, w)
+	}
+	return h
+}
+
+func digestBytes(b []byte) uint64 {
+	h := uint64(len(b))
+	for ; len(b) >= 8; b = b[8:] {
+		h = mix(h, order.Uint64(b))
+	}
+	for _, c := range b {
+		h = mix(h, uint64(c))
+	}
+	return h
+}
+
+// Digest names an entry by its identity, kind and length, alike on all nodes. It does not read
+// Data, so nobody can test a guess of the data against it.
+func (e *Entry) Digest() uint64 { return mix(fnvOffset, e.word()) }
+
+func (e *Entry) word() uint64 {
+	return mix(e.Client, uint64(len(e.Data))<<8|uint64(e.Kind)) + e.Seq
+}
+
+func digestEntries(h uint64, entries []Entry) uint64 {
+	for i := range entries {
+		h = mix(h, entries[i].word())
+	}
+	return mix(h, uint64(len(entries)))
+}
+
+func (m *Message) digest(h uint64) uint64 {
+	head := uint64(m.Kind) | uint64(m.From)<<8 | uint64(m.To)<<16 | uint64(m.Life)<<24 |
+		uint64(m.Echo)<<40
+	return digestEntries(mixAll(h, head, uint64(m.Era), uint64(m.Ballot), uint64(m.VBallot),
+		uint64(m.Span.Lo), uint64(m.Span.Hi), uint64(m.Chosen), m.Round), m.Entries)
+}
+
+// digest covers all that AppendTo writes, but for payloads.
+func (o *Output) digest() uint64 {
+	h := mix(mix(flag(o.Sync)<<63|flag(o.More)<<62, uint64(o.First)), uint64(o.WakeAt))
+	for i := range o.Send {
+		h = o.Send[i].digest(h)
+	}
+	for i := range o.Write {
+		r := &o.Write[i]
+		h = digestEntries(mixAll(h, uint64(r.Kind), uint64(r.LSN), uint64(r.Ballot),
+			uint64(r.Span.Lo), uint64(r.Span.Hi), uint64(r.Chosen)), r.Entries)
+	}
+	h = digestEntries(h, o.Chosen)
+	for i := range o.Fates {
+		f := &o.Fates[i]
+		h = mix(h, mix(f.Client, uint64(f.Slot)<<16|uint64(f.Kind)<<8|uint64(f.Outcome))+f.Seq)
+	}
+	for _, c := range o.Reads {
+		h = mixAll(h, c.Round, uint64(c.Index), uint64(c.Until), uint64(c.Refusal))
+	}
+	for _, s := range o.Supply {
+		h = mixAll(h, uint64(s.To), uint64(s.Life), uint64(s.Span.Lo), uint64(s.Span.Hi),
+			flag(s.Snapshot))
+	}
+	return h
+}

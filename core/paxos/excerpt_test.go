@@ -1,0 +1,165 @@
+package paxos
+
+import (
+	"encoding/binary"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func imageOf(r *Replica) []byte {
+	var m image
+	m.replica(r)
+	return m.b
+}
+
+// excerpts plays a whole transcript, and cuts the run into excerpts of so many events. With each it
+// passes the replica as it is at its end.
+func excerpts(t *testing.T, script []byte, events int, each func([]byte, *Replica)) {
+	var x Excerpt
+	p := NewPlayer(1 << 20)
+	p.Watch = func(at Time, in *Message, out *Output) {
+		if in != nil {
+			x.Step(at, in)
+		} else {
+			x.Drain(out)
+		}
+	}
+	for i, begun := 0, false; len(script) > 0; i++ {
+		event := script[:eventHeaderBytes+order.Uint32(script[1:])]
+		script = script[len(event):]
+		_, err := p.Play(event)
+		require.NoError(t, err)
+		switch body := event[eventHeaderBytes:]; event[0] {
+		case eventStep, eventDrain:
+		case eventPropose:
+			x.Propose(&p.arena[0])
+		case eventSupplied:
+			s, made := decodeSupply(body), new(Message)
+			entries, _, _ := decodeEntries(body[supplyBytes:], p.arena)
+			if !p.replica.Supplied(&s, entries, made) {
+				made = nil
+			}
+			x.Supplied(&s, entries, made)
+		default:
+			x.Transcript = append(x.Transcript, event...)
+		}
+		if p.replica.started && i%events == 0 {
+			if b := x.Take(); begun {
+				each(b, p.replica)
+			}
+			x.Resume(p.replica, 1)
+			begun = true
+		}
+	}
+}
+
+// troubled returns the nodes of a cluster that were recorded under faults, or changes of members.
+func troubled(t *testing.T, seed int64) (scripts []Transcript) {
+	w := newNetwork(t, 3, roomyLimits(), seed)
+	w.record = true
+	for len(w.nodes) < 5 {
+		w.add(DiskID{byte(len(w.nodes) + 1)})
+	}
+	for _, nd := range w.nodes {
+		nd.log = nd.log[:nd.durable]
+		w.start(nd)
+	}
+	if seed%2 == 0 {
+		chaosIn(w)
+	} else {
+		churn(w)
+	}
+	for _, nd := range w.nodes {
+		scripts = append(scripts, nd.script)
+	}
+	return scripts
+}
+
+func TestAnExcerptFromAnyMomentDecidesAlikeAndEndsAlike(t *testing.T) {
+	p := NewPlayer(1 << 20)
+	for seed := range int64(8) {
+		for _, script := range troubled(t, seed) {
+			excerpts(t, script, 61, func(b []byte, end *Replica) {
+				n, err := p.Play(b)
+				require.NoError(t, err, "seed %d", seed)
+				require.Len(t, b, n)
+				require.Zero(t, p.Comparison().Different, "seed %d", seed)
+				require.Equal(t, imageOf(end), imageOf(p.Replica()), "seed %d", seed)
+			})
+		}
+	}
+	require.Greater(t, p.Comparison().Images, uint64(100))
+	require.Greater(t, p.Comparison().Decisions, uint64(1000))
+}
+
+func TestEachFieldIsPartOfTheImage(t *testing.T) {
+	eachFieldChanges(t, imageOf,
+		".memory.fates.count", ".memory.log.mask", // follow from the rest
+		".memory.log.arena", ".memory.log.entries.Data", ".memory.proposer.adopted.entries.Data")
+}
+
+func TestAnExcerptHoldsNoPayloadAndShowsAnInputThatIsMissing(t *testing.T) {
+	s := newSolo(t, 3, 1)
+	s.elect(2)
+	var x Excerpt
+	before, within, unseen := value(9, 1, "secret"), value(9, 2, "secret"), value(9, 3, "x")
+	s.r.Propose(&before)
+	x.Resume(s.r, 7)
+	x.Propose(&within)
+	s.r.Propose(&within)
+	x.Drain(s.r.Drain())
+	s.r.Propose(&unseen)
+	out := s.r.Drain()
+	x.Drain(out)
+	b := x.Take()
+	require.NotContains(t, string(b), "secret")
+	p := NewPlayer(1 << 20)
+	_, err := p.Play(b)
+	require.NoError(t, err)
+	require.Equal(t, Comparison{Images: 1, Epoch: 7, Decisions: 2, Different: 1, First: 4},
+		p.Comparison())
+
+	b[200]++
+	_, err = NewPlayer(1 << 20).Play(b)
+	require.ErrorIs(t, err, errImage)
+
+	require.Zero(t, testing.AllocsPerRun(10, func() {
+		x.Resume(s.r, 7)
+		x.Propose(&within)
+		x.Step(1, &out.Send[0])
+		x.Drain(out)
+		x.Take()
+	}))
+}
+
+// Each number of an image is made wrong in turn, and its digest right again.
+func TestAMadeUpImageNeitherCrashesNorHangs(t *testing.T) {
+	byRole := map[Role][]byte{}
+	for _, script := range troubled(t, 0) {
+		excerpts(t, script, 100, func(b []byte, end *Replica) {
+			if byRole[end.role] == nil {
+				byRole[end.role] = slices.Clone(b)
+			}
+		})
+	}
+	refused := 0
+	for _, b := range byRole {
+		const open = eventHeaderBytes + 16
+		end := eventHeaderBytes + int(order.Uint32(b[1:]))
+		for at := open + eventHeaderBytes + int(order.Uint32(b[open+1:])); at < end; {
+			_, size := binary.Uvarint(b[at:])
+			size = max(size, 1)
+			wrong := slices.Concat(b[:at], binary.AppendUvarint(nil, 1<<50+77), b[at+size:end])
+			order.PutUint32(wrong[1:], uint32(len(wrong)-eventHeaderBytes))
+			order.PutUint64(wrong[eventHeaderBytes:], digestBytes(wrong[eventHeaderBytes+8:]))
+			if _, err := NewPlayer(1 << 20).Play(append(wrong, b[end:]...)); err != nil {
+				require.ErrorIs(t, err, errImage)
+				refused++
+			}
+			at += size
+		}
+	}
+	require.Positive(t, refused)
+}

@@ -1,0 +1,234 @@
+package paxos
+
+import "encoding/binary"
+
+// An image is a replica between two calls, as a row of varints: all that decides what it will do,
+// but for its Config and the payloads of commands. One walk over the fields both writes and reads
+// it, so the two cannot disagree. The order of the walk is a stored format: a new field needs a new
+// kind of event in place of eventResume.
+type image struct {
+	b      []byte  // what was written, or what is left to read
+	player *Player // that reads; nil: the image is written
+	last   Entry   // the entry before, against which the next one is written
+	bad    bool    // what was read is no image
+}
+
+func (m *image) word(n uint64) uint64 {
+	if m.player == nil {
+		m.b = binary.AppendUvarint(m.b, n)
+		return n
+	}
+	n, size := binary.Uvarint(m.b)
+	m.expect(size > 0)
+	m.b = m.b[max(size, 0):]
+	return n
+}
+
+func (m *image) expect(holds bool) { m.bad = m.bad || !holds }
+
+// count walks a length or an index, which is at most most.
+func (m *image) count(n, most int) int {
+	read := m.word(uint64(n))
+	m.expect(read <= uint64(most))
+	return int(min(read, uint64(most)))
+}
+
+//go:noinline
+func walk[T ~uint8 | ~uint16 | ~uint32 | ~uint64 | ~int64 | ~int](m *image, fields ...*T) {
+	for _, f := range fields { // inlined at each call, this would cost the tab some kilobytes
+		*f = T(m.word(uint64(*f)))
+	}
+}
+
+func (m *image) flags(fields ...*bool) {
+	for _, f := range fields {
+		*f = m.word(flag(*f)) != 0
+	}
+}
+
+func (m *image) replica(r *Replica) {
+	a, c := &r.acceptor, &r.catchup
+	m.flags(&r.started, &r.workPending, &r.ackPending, &r.voter, &r.formatPending)
+	walk(m, &r.now, &r.lease.until, &r.lease.grantedUntil, &c.at)
+	walk(m, &r.role)
+	walk(m, &r.incarnation, &a.incarnation)
+	walk(m, &r.ackTo, &r.peers, &r.sendingPromise, &r.congested, &c.requesters, &c.hints)
+	walk(m, &r.next, &r.refillFrom, &r.refillTo, &r.announced, &r.delivered, &r.applied,
+		&a.firstSupplied, &a.run.Lo, &a.run.Hi, &a.durable, &c.to, &c.snapshotSlot)
+	walk(m, &r.bottleneck, &c.from)
+	walk(m, &r.budget, &c.unansweredFetches)
+	walk(m, &r.lease.holder, &a.promised, &a.voted)
+	walk(m, &a.promiseLSN)
+	for n := range NodeID(MaxNodes) {
+		m.peer(r, n)
+	}
+	m.ring(&r.log)
+	m.proposer(&r.proposer)
+	m.elector(&r.elector)
+	m.eras(&r.eras)
+	m.reader(&r.reader)
+	m.journal(&r.journal)
+	m.outbox(&r.outbox)
+	m.fates(&r.fates)
+
+	// The replica loops over the slots between these, and trusts that they lie in its window.
+	g, p := &r.log, &r.proposer
+	m.expect(g.base <= g.prefix && g.prefix < g.top() && r.delivered == g.base &&
+		max(r.applied, r.next, a.run.Hi, a.durable, p.next, p.chosen, p.prefix) <= g.top())
+}
+
+// peer walks what the parts of a replica know of one node.
+func (m *image) peer(r *Replica, n NodeID) {
+	e, p, d := &r.elector, &r.proposer, &r.reader
+	heard, reply, promise, fetch := &e.peers[n], &r.replies[n], &r.promises[n],
+		&r.catchup.requests[n]
+	m.flags(&heard.known, &promise.waitsForDisk)
+	walk(m, &r.incarnations[n], &p.incarnations[n], &d.incarnations[n], &r.catchup.hinted[n],
+		&heard.incarnation, &reply.echo, &promise.echo, &fetch.incarnation)
+	walk(m, &p.covered[n], &p.match[n], &e.coveredAtAsk[n], &e.matchAtBeat[n], &d.answered[n],
+		&heard.prefix, &reply.from, &promise.from, &fetch.span.Lo, &fetch.span.Hi, &fetch.sent)
+	walk(m, &e.retries[n].notBefore, &e.retries[n].pause, &heard.heardAt, &heard.claim.since,
+		&heard.claim.last, &promise.at, &promise.retry.notBefore, &promise.retry.pause,
+		&fetch.retry.notBefore, &fetch.retry.pause)
+	walk(m, &reply.ballot, &promise.ballot)
+	walk(m, &heard.claim.round, (*uint64)(&heard.presence), &r.links[n].rate)
+	walk(m, &promise.linkBytes, &r.links[n].queued)
+}
+
+// ring walks history too, and how full the arena is: they decide whether a peer that is behind is
+// answered from memory or from the log.
+func (m *image) ring(g *ring) {
+	m.flags(&g.replaying, &g.locked, &g.flipped)
+	walk(m, &g.base, &g.prefix, &g.lastConfig, &g.high)
+	walk(m, &g.sealed, &g.lastLSN)
+	var before cell // neighbours differ in few bits
+	for i := range g.cells {
+		c, e := &g.cells[i], &g.entries[i]
+		c.slot = before.slot ^ Slot(m.word(uint64(c.slot^before.slot)))
+		c.ballot = before.ballot ^ Ballot(m.word(uint64(c.ballot^before.ballot)))
+		c.lsn = before.lsn ^ LSN(m.word(uint64(c.lsn^before.lsn)))
+		if before = *c; c.slot == 0 {
+			continue
+		}
+		if m.player == nil {
+			m.b = appendBare(m.b, e, &m.last)
+			continue
+		}
+		m.bare(e)
+		if m.expect(c.slot&g.mask == Slot(i) && g.room(len(e.Data))); m.bad {
+			return
+		}
+		g.copyData(e, e.Data)
+	}
+	g.used, g.openBytes = m.count(g.used, g.capacity), m.count(g.openBytes, g.capacity)
+}
+
+func (m *image) proposer(p *Proposer) {
+	m.flags(&p.ready)
+	walk(m, &p.incarnation)
+	walk(m, &p.ballot)
+	walk(m, &p.limit, &p.phase1From, &p.prefix, &p.behind, &p.reported, &p.next, &p.chosen)
+	walk(m, &p.promised, &p.aboveChosen)
+	m.ring(p.adopted)
+}
+
+func (m *image) elector(e *elector) {
+	m.flags(&e.promiseDurable, &e.beatPending)
+	walk(m, &e.leader, &e.transferTo)
+	walk(m, &e.following, &e.resignedBallot)
+	walk(m, &e.round, (*uint64)(&e.random), (*uint64)(&e.nextAtBeat))
+	walk(m, &e.heard, &e.lastContact, &e.electionTimeout, &e.beatAt, &e.repeatAt, &e.reachedAt,
+		&e.movedAt, &e.choiceTime, &e.begunAt, &e.writeTime, &e.progressAt, &e.askedAt)
+	walk(m, &e.prepareTo, &e.resendFrom, &e.incomplete, &e.silent)
+}
+
+func (m *image) eras(all *eras) {
+	all.n = 1 + m.count(all.n-1, maxEras-1)
+	for i := range all.n {
+		e := &all.list[i]
+		walk(m, &e.From)
+		walk(m, &e.Era)
+		walk(m, &e.Members.voters)
+		walk(m, &e.Members.prepare, &e.Members.accept)
+		for n := range MaxNodes {
+			walk(m, &e.lives[n], &e.Members.lives[n])
+			for k := range e.disks[n] {
+				walk(m, &e.disks[n][k], &e.Members.disks[n][k])
+			}
+		}
+	}
+}
+
+func (m *image) reader(d *reader) {
+	m.flags(&d.readsWaiting, &d.askPending)
+	walk(m, &d.round)
+	d.first, d.n = m.count(d.first, maxRounds-1), m.count(d.n, maxRounds)
+	for i := range d.waiting {
+		m.confirmed(&d.waiting[i])
+		walk(m, &d.startedAt[i])
+	}
+	d.ended = m.count(d.ended, maxEnded)
+	for i := range d.ended {
+		m.confirmed(&d.done[d.doneIndex][i])
+	}
+}
+
+func (m *image) confirmed(c *Confirmed) {
+	walk(m, &c.Round, (*uint64)(&c.Index))
+	walk(m, &c.Until)
+	walk(m, &c.Refusal)
+}
+
+func (m *image) journal(j *journal) {
+	m.flags(&j.formatted)
+	walk(m, &j.lsn, &j.sealed, &j.durable)
+	walk(m, &j.loggedPrefix, &j.delivered)
+	walk(m, &j.floor)
+	walk(m, &j.bytes)
+	format := j.formatEntries()[0].Data
+	walk(m, &format[formatLife], &format[formatLife+1])
+	j.waiting = j.waiting[:m.count(len(j.waiting), cap(j.waiting))]
+	for i := range j.waiting {
+		rec := &j.waiting[i]
+		walk(m, &rec.Kind)
+		walk(m, &rec.LSN)
+		walk(m, &rec.Ballot)
+		walk(m, &rec.Span.Lo, &rec.Span.Hi)
+	}
+}
+
+func (m *image) outbox(b *Outbox) {
+	walk(m, &b.durable)
+	b.n = m.count(b.n, len(b.held))
+	for i := range b.n {
+		h := &b.held[(b.first+i)%len(b.held)]
+		walk(m, &h.lsn)
+		walk(m, &h.m.Kind) // a replica withholds no entries
+		walk(m, &h.m.From, &h.m.To)
+		walk(m, &h.m.Life, &h.m.Echo)
+		walk(m, &h.m.Era)
+		walk(m, &h.m.Ballot, &h.m.VBallot)
+		walk(m, &h.m.Span.Lo, &h.m.Span.Hi, &h.m.Chosen, (*Slot)(&h.m.Round))
+	}
+}
+
+func (m *image) fates(f *fates) {
+	for i, c := range f.bySlot {
+		if walk(m, &c.slot); c.slot == 0 {
+			continue
+		}
+		walk(m, &c.client, &c.seq)
+		walk(m, &c.kind)
+		// The index is made anew: in a wrong one a search would never end.
+		if m.expect(c.slot&f.mask == Slot(i)); m.player != nil && !m.bad {
+			f.begin(c.slot, &Entry{Kind: c.kind, Client: c.client, Seq: c.seq})
+		}
+	}
+	f.ended = f.ended[:m.count(len(f.ended), cap(f.ended))]
+	for i := range f.ended {
+		e := &f.ended[i]
+		walk(m, &e.Kind)
+		walk(m, &e.Client, &e.Seq, (*uint64)(&e.Slot))
+		walk(m, &e.Outcome)
+	}
+}
