@@ -145,7 +145,11 @@ func (d *Diagram) markText(log *trace.Log, r *trace.Record, kind MarkKind) trace
 		t = append(t, log.Names.Bytes(r.Value)...)
 	case Reply:
 		t = appendShown(t, log, r)
-	case Timer, Configure, Note, Alarm, Waits:
+	case Note: // its text is a verb, and the value its object
+		if t = append(t, log.Names.Bytes(r.Note)...); r.Value != 0 {
+			t = append(append(t, ' '), log.Names.Bytes(r.Value)...)
+		}
+	case Timer, Configure, Alarm, Waits:
 		t = append(t, log.Names.Bytes(r.Note)...)
 	case Violation:
 		t = append(append(t, "breaks "...), log.Names.Bytes(r.Note)...)
