@@ -15,7 +15,7 @@ import (
 //	19 resume    digest of the rest 8 · epoch 8 · an open event · image
 //	20 step      time 8 · message without entries · bare entries
 //	21 propose   bare entries, each of which was offered
-//	22 supplied  digest of the message or 0, 8 · to 1 · life 2 · span 16 · snapshot 1 · bare entries
+//	22 supplied  digest 8, of the message or 0 · as 9, with bare entries
 //	23 drain     digest of the output 8
 //
 // A bare entry is varints: twice its length, plus 1 if kind, client and seq follow. Without them it

@@ -46,10 +46,10 @@ func eachFieldChanges(t *testing.T, bytesOf func(*Replica) []byte, but ...string
 		})
 		require.Equal(t, was, string(bytesOf(r)))
 	}
-	atWork(t, look)
 	for _, r := range betweenDrains(t) {
 		look(r)
 	}
+	atWork(t, look)
 	var missing []string
 	for path, changed := range seen {
 		if !changed {

@@ -80,10 +80,10 @@ func (r *Reader) hear(l *line) {
 		return
 	}
 	q := &r.queues[n]
-	if q.heard && l.number <= q.number && l.at <= q.at {
+	if !r.Whole && q.heard && l.number <= q.number && l.at <= q.at {
 		return // heard before, on another connection
 	}
-	if !q.heard && l.number > 0 {
+	if !r.Whole && !q.heard && l.number > 0 {
 		q.since = l.at
 	}
 	q.heard, q.number, q.at = true, l.number, l.at
@@ -203,6 +203,12 @@ func (r *Reader) setClocks() {
 		}
 	}
 }
+
+// Began returns the time of the log's beginning, by the clock of the first node that was heard.
+func (r *Reader) Began() int64 { return r.base }
+
+// Behind returns by how many microseconds Merge has put the clock of a node forward.
+func (r *Reader) Behind(n Node) int64 { return r.queues[n].behind }
 
 // heard returns the time up to which every node has told what it did, but for those that give no
 // answer.
@@ -420,6 +426,9 @@ const second = 1_000_000
 
 // keeps reports whether an event is kept.
 func (r *Reader) keeps(l *line, n Node) bool {
+	if r.Whole {
+		return true
+	}
 	t := &r.thinner
 	if c := &t.rates[n]; l.every != c.every {
 		c.every, t.nodes = l.every, 1
@@ -486,13 +495,17 @@ func (r *Reader) tellPart(at int64) {
 		return
 	}
 	r.told = part
-	text := "all commands are drawn from here on"
-	if part > 1 {
-		text = "1 of " + strconv.FormatInt(part, 10) + " commands is drawn from here on"
-	}
 	x := New(Note, NoNode)
-	x.At, x.Note = at, r.Log.Names.Of(text)
+	x.At, x.Note = at, r.Log.Names.Of(PartText(part))
 	r.append(x)
+}
+
+// PartText is the note which says that a log goes on with one command in so many.
+func PartText(part int64) string {
+	if part > 1 {
+		return "1 of " + strconv.FormatInt(part, 10) + " commands is drawn from here on"
+	}
+	return "all commands are drawn from here on"
 }
 
 // Part returns which part of the commands is kept now: one in so many.

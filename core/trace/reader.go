@@ -18,6 +18,9 @@ type Reader struct {
 	// Most is how many events a second of a busy cluster are kept, 0: all. One command in a power
 	// of two is kept then, with all that happens to it; the log says which part.
 	Most int
+	// Whole says that each node's events come once, and all before the first Merge. Then none is
+	// left out for being older than another node's first, or of a command that another left out.
+	Whole bool
 
 	rest    []byte // of a line whose end did not come yet
 	dropped bool   // the line is too long, and its end is to be found

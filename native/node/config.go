@@ -85,12 +85,16 @@ type Config struct {
 	// HTTPAddress is the host:port of this node's HTTP listener, up to 512 bytes: the other nodes
 	// have it in their Status. "" is none.
 	HTTPAddress string
-	// Feed is shown what the node does: at most 50 events in each tenth of a second, and how many
-	// were left out. Nil shows nobody, and costs nothing.
+	// Feed is shown what the node does: elections, at most 50 other events in each tenth of a
+	// second, and how many were left out. Nil shows nobody, and costs nothing.
 	Feed *wire.Feed
-	// TraceValues shows keys and values in Feed, each cut to 64 bytes. Else there are a digest and
-	// a length of each command.
+	// TraceValues shows keys and values in Feed and in the events of the flight recorder, each cut
+	// to 64 bytes. Else there are a digest and a length of each command.
 	TraceValues bool
+	// FlightBytes bounds the files of the flight recorder in Dir, from 1 MiB to MaxFlightBytes:
+	// half are for events, half for inputs. 0 is half of SegmentBytes, from 1 to 32 MiB.
+	// A negative number records nothing, and removes the files.
+	FlightBytes int64
 	// Record is the file that gets every input of the replica, all commands included, for `synod
 	// replay`. One that holds something is left alone: Record.2 is written then, or the next that
 	// is free. A disk that is full ends the recording, not the node. "" records nothing.
@@ -112,6 +116,8 @@ const (
 	// DefaultSnapshotBytes is how much the log grows between two snapshots, if Config leaves it
 	// open.
 	DefaultSnapshotBytes = 64 << 20
+	// MaxFlightBytes bounds a flight recorder, so that the page can open what it holds.
+	MaxFlightBytes = 256 << 20
 	// MaxNameBytes bounds the name of a cluster: it stands in each handshake and segment.
 	MaxNameBytes = 64
 )
@@ -148,6 +154,9 @@ func (c *Config) fill() error {
 	if c.SegmentBytes == 0 {
 		c.SegmentBytes = disk.DefaultSegmentBytes
 	}
+	if c.FlightBytes == 0 {
+		c.FlightBytes = min(max(c.SegmentBytes/2, 1<<20), 32<<20)
+	}
 	if c.SnapshotBytes == 0 {
 		c.SnapshotBytes = DefaultSnapshotBytes
 	}
@@ -175,6 +184,8 @@ func (c *Config) fill() error {
 		return errRoom
 	case c.KeepFor != 0 && c.KeepFor < time.Second || c.KeepRevisions < 0:
 		return errors.New("node: the history to keep is less than a second, or revisions below 0")
+	case c.FlightBytes > 0 && c.FlightBytes < 1<<20 || c.FlightBytes > MaxFlightBytes:
+		return errors.New("node: the flight recorder takes from 1 to 256 MiB")
 	case c.KeepFor != 0 && c.KeepRevisions != 0:
 		return errors.New("node: history is kept for a time or for a number of revisions, not both")
 	case int64(c.Limits.RecordBytes()) > min(disk.DefaultBatchBytes, c.SegmentBytes/2)-1024:

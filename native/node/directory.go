@@ -125,6 +125,8 @@ func purpose(name string) string {
 	switch {
 	case strings.HasPrefix(name, "log-"):
 		return "the log, but not needed any more"
+	case strings.HasPrefix(name, "flight-"):
+		return "the flight recorder, for `synod trace`; not needed"
 	case strings.HasPrefix(name, "snap-"):
 		return "a snapshot of the store"
 	}

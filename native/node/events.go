@@ -1,7 +1,6 @@
 package node
 
 import (
-	"hash/fnv"
 	"strconv"
 	"time"
 
@@ -20,21 +19,23 @@ const (
 	// costs the loop next to nothing. A node that does more shows one command in a power of two,
 	// with all that happens to it. All nodes choose the same ones, by their slots, so that a
 	// message is seen at both of its ends. What is left out beyond that is counted, and the count
-	// is shown.
+	// is shown. Elections and faults are never left out.
 	eventsPerRefill = 50
 	refillPeriod    = 100 * time.Millisecond
 	// calmPeriods is how long a node must do less before it shows more commands.
 	calmPeriods     = 50
 	maxPart         = 1 << 20
-	maxHeld         = 256 // events that wait for their record
+	maxHeld         = 256 // accepts that wait for their record
 	shownValueBytes = 64
 )
 
 // events shows what the node does, as lines of the one format of package trace. Values are shown as
-// a digest and their length. It has no effect on anything: without a feed it does nothing, and
-// beyond its budget it only counts.
+// a digest and their length. It has no effect on anything: without a feed and a flight recorder
+// it does nothing, and beyond its budget it only counts.
 type events struct {
 	feed   *wire.Feed
+	flight *flightRecorder
+	faults faults
 	values bool
 	self   string
 
@@ -50,6 +51,9 @@ type events struct {
 	// accepted.
 	accepted [paxos.MaxNodes]paxos.Slot
 	leads    bool
+
+	lastBallot     paxos.Ballot // nearly all events are of the same one
+	lastBallotText string
 }
 
 // heldEvent is a promise or an accept whose record is not durable yet: it has not happened.
@@ -66,9 +70,19 @@ func newEvents(c *Config) *events {
 		self: strconv.Itoa(int(c.Node)), budget: eventsPerRefill, part: 1}
 }
 
+func (v *events) off() bool { return v.feed == nil && v.flight == nil }
+
+// notable reports whether an event of an election is shown. It is, whatever the budget.
+func (v *events) notable() bool {
+	if v.flight != nil {
+		v.flight.notable = true
+	}
+	return !v.off()
+}
+
 // spend reports whether one more event may be shown now, and takes it from the budget if so.
 func (v *events) spend() bool {
-	if v.feed == nil {
+	if v.off() {
 		return false
 	}
 	if now := time.Now(); now.Sub(v.filled) >= refillPeriod {
@@ -77,7 +91,8 @@ func (v *events) spend() bool {
 		if v.leftOut > 0 {
 			v.begin(trace.Note)
 			v.text(`,"note":`, strconv.FormatUint(v.leftOut, 10)+" events are not shown")
-			v.end()
+			v.finish()
+			v.publish()
 			v.leftOut = 0
 		}
 	}
@@ -104,14 +119,14 @@ func (v *events) choosePart(wanted uint64) {
 
 // shows reports whether one of n slots from first on is shown now, and spends an event on it.
 func (v *events) shows(first, n uint64) bool {
-	if v.feed == nil || (first+v.part-1)/v.part*v.part >= first+n {
-		return false
-	}
-	return v.spend()
+	return v.nextShown(first) < first+n && v.spend()
 }
 
+// nextShown returns the first slot from s on whose command is shown.
+func (v *events) nextShown(s uint64) uint64 { return (s + v.part - 1) &^ (v.part - 1) }
+
 // slotsOf returns the slots of which a message brings news. A question of a reader counts as the
-// slot of its number. All else is about leading, and always shown: that is n = 0.
+// slot of its number. All else is about no command: that is n = 0.
 func (v *events) slotsOf(kind trace.Kind, m *paxos.Message) (first, n uint64) {
 	switch m.Kind {
 	case paxos.Accepted: // names all slots up to the last one; what is new is behind the one before
@@ -124,6 +139,8 @@ func (v *events) slotsOf(kind trace.Kind, m *paxos.Message) (first, n uint64) {
 			return first, to - first
 		}
 		return uint64(m.Span.Hi), 1
+	case paxos.Fetch:
+		return uint64(m.Span.Lo), 1
 	case paxos.Read, paxos.ReadOK:
 		return m.Round, 1
 	case paxos.Chosen:
@@ -146,7 +163,6 @@ func (v *events) begin(kind trace.Kind) {
 	b = trace.AppendString(append(b, `,"node":`...), v.self)
 	b = append(append(b, `,"kind":"`...), kind.String()...)
 	v.line = append(b, '"')
-	v.next++
 }
 
 func (v *events) text(key, text string) {
@@ -165,21 +181,52 @@ func (v *events) number(key string, n uint64) {
 // need keep.
 func (v *events) ballot(key string, b paxos.Ballot) {
 	if b != 0 {
-		v.text(key, ballotText(b))
+		if b != v.lastBallot {
+			v.lastBallot, v.lastBallotText = b, ballotText(b)
+		}
+		v.text(key, v.lastBallotText)
 	}
 }
 
 func (v *events) end() {
+	v.finish()
+	v.publish()
+	v.record()
+}
+
+func (v *events) finish() {
 	if v.part > 1 {
 		v.number(`,"every":`, v.part)
 	}
-	_ = v.feed.Publish(append(v.line, '}')) // a line is never empty, and far below the bound
+	v.line = append(v.line, '}')
+}
+
+func (v *events) publish() {
+	if v.next++; v.feed != nil {
+		_ = v.feed.Publish(v.line) // a line is never empty, and far below the bound
+	}
+}
+
+func (v *events) record() {
+	if f := v.flight; f != nil {
+		f.lines = append(append(f.lines, v.line...), '\n')
+	}
 }
 
 // message shows that a message leaves or arrives; of its entries the first stands for all.
 func (v *events) message(kind trace.Kind, number uint32, m *paxos.Message) {
+	v.faults.met = v.faults.met.With(m.From)
 	first, n := v.slotsOf(kind, m)
-	if n == 0 && !v.spend() || n > 0 && !v.shows(first, n) {
+	var shown bool
+	switch {
+	case n > 0:
+		shown = v.shows(first, n)
+	case m.Kind == paxos.Prepare, m.Kind == paxos.Promise, m.Kind == paxos.Nack:
+		shown = v.notable()
+	default:
+		shown = v.spend()
+	}
+	if !shown {
 		return
 	}
 	value := ""
@@ -209,14 +256,15 @@ func (v *events) message(kind trace.Kind, number uint32, m *paxos.Message) {
 
 // write holds the events that a record brings about, until it is durable (B-01).
 func (v *events) write(rec *paxos.Record) {
-	if v.feed == nil || len(v.held)+len(rec.Entries) >= maxHeld {
+	if v.off() {
 		return
 	}
 	switch rec.Kind {
 	case paxos.Promised:
 		v.held = append(v.held, heldEvent{rec.LSN, trace.Promise, rec.Ballot, 0, ""})
 	case paxos.Accepted:
-		for i := range rec.Entries {
+		lo, n := uint64(rec.Span.Lo), uint64(len(rec.Entries))
+		for i := v.nextShown(lo) - lo; i < n && len(v.held) < maxHeld; i += v.part {
 			v.held = append(v.held, heldEvent{rec.LSN, trace.Accept, rec.Ballot,
 				rec.Span.Lo + paxos.Slot(i), v.value(&rec.Entries[i])})
 		}
@@ -228,7 +276,7 @@ func (v *events) durable(to paxos.LSN) {
 	n := 0
 	for ; n < len(v.held) && v.held[n].lsn <= to; n++ {
 		h := &v.held[n]
-		if h.slot == 0 && v.spend() || h.slot > 0 && v.shows(uint64(h.slot), 1) {
+		if h.slot == 0 && v.notable() || h.slot > 0 && v.shows(uint64(h.slot), 1) {
 			v.show(h.kind, h.ballot, h.slot, h.value)
 		}
 	}
@@ -237,7 +285,13 @@ func (v *events) durable(to paxos.LSN) {
 
 // chosen shows that a slot is known to be chosen, and executed.
 func (v *events) chosen(s paxos.Slot, e *paxos.Entry) {
-	if !v.shows(uint64(s), 1) {
+	if uint64(s)&(v.part-1) == 0 { // small enough to be inlined: it is asked of every command
+		v.showChosen(s, e)
+	}
+}
+
+func (v *events) showChosen(s paxos.Slot, e *paxos.Entry) {
+	if !v.spend() {
 		return
 	}
 	value := v.value(e)
@@ -251,7 +305,7 @@ func (v *events) chosen(s paxos.Slot, e *paxos.Entry) {
 func (v *events) role(r *recording.Replica) {
 	if leads := r.Role() == paxos.Leader; leads != v.leads {
 		v.leads = leads
-		if !v.spend() {
+		if !v.notable() {
 			return
 		}
 		kind := trace.StepDown
@@ -264,7 +318,7 @@ func (v *events) role(r *recording.Replica) {
 
 // configured shows a configuration that is decided.
 func (v *events) configured(era *paxos.Governed) {
-	if !v.spend() {
+	if !v.notable() {
 		return
 	}
 	v.begin(trace.Configure)
@@ -283,7 +337,7 @@ func (v *events) show(kind trace.Kind, b paxos.Ballot, s paxos.Slot, value strin
 	v.end()
 }
 
-// value is what is shown of an entry: the digest and length of its data, or what it does.
+// value is what is shown of an entry: the digest of its identity and its length, or what it does.
 func (v *events) value(e *paxos.Entry) string {
 	if e.Kind != paxos.Value {
 		return e.Kind.String()
@@ -291,10 +345,8 @@ func (v *events) value(e *paxos.Entry) string {
 	if v.values {
 		return describe(e.Data)
 	}
-	h := fnv.New64a()
-	_, _ = h.Write(e.Data) // a hash takes everything
-	digest := strconv.FormatUint(h.Sum64(), 16)
-	return digest + "/" + strconv.Itoa(len(e.Data))
+	b := strconv.AppendUint(make([]byte, 0, 32), e.Digest()|1<<63, 16) // always 16 digits
+	return string(strconv.AppendInt(append(b, '/'), int64(len(e.Data)), 10))
 }
 
 // describe puts a command of the store into a few words.

@@ -74,6 +74,7 @@ func newLoop(n *Node) (*loop, error) {
 	l := &loop{cfg: cfg, clock: n.clock, inbox: n.inbox, replica: r, machine: n.machine,
 		metrics: n.metrics, forwarded: &n.forwarded, readiness: n.ready, events: newEvents(cfg),
 		spare: new(batch), arena: make([]paxos.Entry, 1), wakeAt: paxos.Never, reading: &n.reading}
+	l.sent = uint32(random()) // a trace tells its messages from those of the process before
 	l.journal = newJournal(cfg, r, n.inbox, n.metrics)
 	if err := l.journal.open(); err != nil {
 		return nil, err
@@ -177,6 +178,7 @@ func (l *loop) turn() error {
 	l.reporter.refresh(l.machine.stats(), l.readiness.is())
 	l.forwarded.Store(int64(len(l.proposals.forwarded)))
 	l.replica.Flush()
+	l.events.flight.work(now)
 	if b.trim {
 		l.trim(b)
 	}
@@ -283,6 +285,8 @@ func (l *loop) drain() error {
 func (l *loop) send(m *paxos.Message) {
 	l.sent++
 	number := uint32(l.cfg.Node)<<28 | l.sent&(1<<28-1) // different from those of all other nodes
+	// Before it leaves, or it may seem to arrive earlier, as if two clocks were apart.
+	l.events.message(sendEvent, number, m)
 	lane := wire.Bulk
 	if m.Kind == paxos.Beat || m.Kind == paxos.Prepare || m.Kind == paxos.Nack {
 		lane = wire.Urgent
@@ -293,7 +297,6 @@ func (l *loop) send(m *paxos.Message) {
 	} else {
 		l.peers.send(m.To, lane, f)
 	}
-	l.events.message(sendEvent, number, m)
 }
 
 // write appends the records, and has them synced beside what comes next.
@@ -361,6 +364,7 @@ func (l *loop) install(s *snapshot.State) error {
 		return err
 	}
 	l.cfg.Logger.Info("a snapshot was installed", "slot", s.Slot())
+	l.events.installed()
 	return l.drain()
 }
 
@@ -405,6 +409,7 @@ func (l *loop) report() {
 	}
 	logBytes := int64(l.journal.log.Status().Files) * l.cfg.SegmentBytes
 	l.addresses.keep(l.reporter.report(all, logBytes))
+	l.events.health(l.replica, all, l.reporter.last.Troubles)
 	l.metrics.copy(l.replica, len(l.proposals.queue), len(l.proposals.own))
 }
 

@@ -29,6 +29,7 @@ type Node struct {
 	ready    *readiness
 	terms    *terms
 	room     *diskRoom
+	flight   *flightRecorder
 
 	renewals  renewals     // leases that clients keep alive together
 	pending   pending      // commands without an answer
@@ -71,6 +72,7 @@ func Open(c Config) (*Node, error) {
 		c.Logger.Warn("no address is known of some members, so this node waits for them to come: "+
 			"--peers says where they are", "nodes", strings.Trim(fmt.Sprint(lost), "[]"))
 	}
+	l.beginFlight(n)
 	n.work.Go(l.journal.sync)
 	n.work.Go(l.supplier.run)
 	n.work.Go(l.snapshots.writer.Run)
@@ -114,6 +116,8 @@ func (n *Node) run(l *loop) {
 	}
 	n.inbox.close() // so that no request comes behind those that are answered now
 	l.stop()
+	l.events.stopped(err)
+	n.flight.close()
 	n.stop()
 	l.journal.close()
 	l.supplier.close()

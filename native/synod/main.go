@@ -74,6 +74,7 @@ the nodes of a cluster. Begin with
 		serveCommand(),
 		playCommand(),
 		statusCommand(),
+		traceCommand(),
 		memberCommand(),
 		restoreCommand(),
 		benchCommand(),

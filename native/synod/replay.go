@@ -23,9 +23,13 @@ the replica put out: every message, record and result, byte for byte. The same r
 the same hash on every machine, and in the browser.
 
 Each start of a node has a recording of its own: FILE, then FILE.2, FILE.3 and so on. If a
-recording ends in the middle of an event, as after a crash, that event is left out.`,
+recording ends in the middle of an event, as after a crash, that event is left out.
+
+The inputs that 'synod trace' writes begin in the middle of a run, and hold a digest of each
+decision of the node. The exit code is 1 if the replica decides otherwise here.`,
 		Example: `  synod serve --data-dir d --record run.transcript
-  synod replay run.transcript`,
+  synod replay run.transcript
+  synod replay incident.node1.inputs`,
 		Args: one("a recording"),
 		RunE: func(c *cobra.Command, args []string) error {
 			f, err := os.Open(args[0])
@@ -39,9 +43,24 @@ recording ends in the middle of an event, as after a crash, that event is left o
 			}
 			fmt.Fprintf(c.OutOrStdout(), "%016x  %d events, %d drains\n", p.Hash(), p.Events(),
 				p.Drains())
-			return nil
+			return printComparison(c.OutOrStdout(), p.Comparison())
 		},
 	}
+}
+
+// printComparison says whether an excerpt was played as it was recorded. Its error is the exit
+// code.
+func printComparison(out io.Writer, c paxos.Comparison) error {
+	switch {
+	case c.Different > 0:
+		fmt.Fprintf(out, "%d decisions, %d NOT as recorded, the first at event %d: the node ran "+
+			"another version, or computed wrongly, or the file is damaged\n", c.Decisions,
+			c.Different, c.First)
+		return &exit{exitUnmet, nil}
+	case c.Images > 0:
+		fmt.Fprintf(out, "%d decisions, each as recorded\n", c.Decisions)
+	}
+	return nil
 }
 
 // playBack plays a transcript, a piece at a time.

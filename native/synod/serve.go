@@ -38,6 +38,7 @@ type serveFlags struct {
 	httpKV                               bool
 	election, beat, watchProgress        time.Duration
 	tokenSeconds, bcryptCost             int
+	flightMiB                            int
 	record, level                        string
 	values, insecure, untilDone, inherit bool
 	join                                 bool
@@ -140,7 +141,10 @@ func (f *serveFlags) define(c *cobra.Command) {
 		"record every input of this node in `FILE`, for 'synod replay'; the file holds all keys "+
 			"and values; later starts write FILE.2, FILE.3 and so on")
 	flags.BoolVar(&f.values, "trace-values", false,
-		"show keys and values in /trace, not only digests")
+		"show keys and values in /trace and 'synod trace', not only digests")
+	flags.IntVar(&f.flightMiB, "flight-mib", -1,
+		"`SIZE` of the flight recorder, for 'synod trace', up to 256; 0: none; -1: half of "+
+			"--segment-mib, at most 32")
 	flags.BoolVar(&f.insecure, "insecure", false,
 		"let in who speaks no TLS, from other machines, too; beside certificates: for the time in "+
 			"which a cluster changes to TLS")
@@ -264,6 +268,14 @@ func (f *serveFlags) config() (node.Config, error) {
 		Election: f.election, Beat: f.beat, Record: f.record, TraceValues: f.values,
 		SegmentBytes: int64(f.segmentMiB) << 20, Join: f.join,
 		SnapshotBytes: int64(f.snapshotMiB) << 20,
+	}
+	switch {
+	case f.flightMiB < -1 || f.flightMiB > node.MaxFlightBytes>>20:
+		return c, fmt.Errorf("--flight-mib %d: 0 to 256 is expected", f.flightMiB)
+	case f.flightMiB == 0:
+		c.FlightBytes = -1
+	case f.flightMiB > 0:
+		c.FlightBytes = int64(f.flightMiB) << 20
 	}
 	c.Limits.Window = f.window
 	c.Limits.BatchEntries = min(c.Limits.BatchEntries, max(f.window, 1))

@@ -15,6 +15,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/etcd"
+	"github.com/synodlab/synod/native/internal/flight"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/web"
 	"github.com/synodlab/synod/native/wire"
@@ -107,6 +108,7 @@ func (s *server) open(ctx context.Context, c *node.Config) (*node.Node, error) {
 	if !disk.Full(err) {
 		return n, err
 	}
+	flight.Remove(c.Dir) // their room may be all that is missing
 	s.log.Error("the disk is full: this node waits for room, then it starts", "err", err)
 	s.tellSystemd(daemon.SdNotifyReady + "\nSTATUS=waits for room on the disk")
 	for disk.Full(err) {
@@ -180,6 +182,7 @@ func (s *server) serve(p *serverConfig) {
 		p.logins)
 	s.clients = newClientPort(s.listeners[clientListener], s.grpc.ServeConn)
 	s.grpc.RegisterService(&memberService, s.node)
+	s.grpc.RegisterService(&flightService, s.node)
 	mux := http.NewServeMux()
 	mux.Handle(wire.PeerPath, s.node.Peers())
 	const patience, headerBytes = 10 * time.Second, 16 << 10

@@ -45,6 +45,7 @@ type Replica struct {
 	State
 	replica *paxos.Replica // nil before Open
 	file    file
+	excerpt *paxos.Excerpt // of the flight recorder; nil is none
 }
 
 // New returns a replica that is not open yet and records nothing.
@@ -60,6 +61,16 @@ func (r *Replica) Flush() { r.file.flushIfDue() }
 
 // Close ends the recording, and returns the error that ended it before, if one did.
 func (r *Replica) Close() error { return r.file.close() }
+
+// BeginExcerpt records in x the replica as it is now, which is after Start, and all that follows.
+// epoch is that of [paxos.Excerpt.Resume].
+func (r *Replica) BeginExcerpt(x *paxos.Excerpt, epoch int64) {
+	r.excerpt = x
+	x.Resume(r.replica, epoch)
+}
+
+// EndExcerpt records no more in the excerpt.
+func (r *Replica) EndExcerpt() { r.excerpt = nil }
 
 // IsOpen reports whether Open has succeeded.
 func (r *Replica) IsOpen() bool { return r.replica != nil }
@@ -99,6 +110,9 @@ func (r *Replica) Tick(now paxos.Time) {
 	if r.file.on() {
 		r.file.transcript.Tick(now)
 	}
+	if r.excerpt != nil {
+		r.excerpt.Tick(now)
+	}
 	r.replica.Tick(now)
 }
 
@@ -106,6 +120,9 @@ func (r *Replica) Tick(now paxos.Time) {
 func (r *Replica) Step(now paxos.Time, m *paxos.Message) {
 	if r.file.on() {
 		r.file.transcript.Step(now, m)
+	}
+	if r.excerpt != nil {
+		r.excerpt.Step(now, m)
 	}
 	r.replica.Step(now, m)
 }
@@ -115,6 +132,9 @@ func (r *Replica) Persisted(to paxos.LSN) {
 	if r.file.on() {
 		r.file.transcript.Persisted(to)
 	}
+	if r.excerpt != nil {
+		r.excerpt.Persisted(to)
+	}
 	r.replica.Persisted(to)
 }
 
@@ -122,6 +142,9 @@ func (r *Replica) Persisted(to paxos.LSN) {
 func (r *Replica) Propose(e *paxos.Entry) (paxos.Slot, paxos.Refusal) {
 	if r.file.on() {
 		r.file.transcript.Propose(e)
+	}
+	if r.excerpt != nil {
+		r.excerpt.Propose(e)
 	}
 	return r.replica.Propose(e)
 }
@@ -131,6 +154,9 @@ func (r *Replica) Applied(to paxos.Slot) {
 	if r.file.on() {
 		r.file.transcript.Applied(to)
 	}
+	if r.excerpt != nil {
+		r.excerpt.Applied(to)
+	}
 	r.replica.Applied(to)
 }
 
@@ -139,13 +165,22 @@ func (r *Replica) Supplied(s *paxos.Supply, entries []paxos.Entry, out *paxos.Me
 	if r.file.on() {
 		r.file.transcript.Supplied(s, entries)
 	}
-	return r.replica.Supplied(s, entries, out)
+	if !r.replica.Supplied(s, entries, out) {
+		out = nil
+	}
+	if r.excerpt != nil {
+		r.excerpt.Supplied(s, entries, out)
+	}
+	return out != nil
 }
 
 // Read is that of paxos.Replica.
 func (r *Replica) Read(now paxos.Time) (round uint64, refusal paxos.Refusal) {
 	if r.file.on() {
 		r.file.transcript.Read(now)
+	}
+	if r.excerpt != nil {
+		r.excerpt.Read(now)
 	}
 	return r.replica.Read(now)
 }
@@ -155,6 +190,9 @@ func (r *Replica) Transfer(to paxos.NodeID) paxos.Refusal {
 	if r.file.on() {
 		r.file.transcript.Transfer(to)
 	}
+	if r.excerpt != nil {
+		r.excerpt.Transfer(to)
+	}
 	return r.replica.Transfer(to)
 }
 
@@ -162,6 +200,9 @@ func (r *Replica) Transfer(to paxos.NodeID) paxos.Refusal {
 func (r *Replica) Reconfigure(base paxos.Era, m *paxos.Members) (paxos.Slot, paxos.Refusal) {
 	if r.file.on() {
 		r.file.transcript.Reconfigure(base, m)
+	}
+	if r.excerpt != nil {
+		r.excerpt.Reconfigure(base, m)
 	}
 	return r.replica.Reconfigure(base, m)
 }
@@ -171,6 +212,9 @@ func (r *Replica) Carries(to paxos.NodeID, rate uint64, queued int) {
 	if r.file.on() {
 		r.file.transcript.Carries(to, rate, queued)
 	}
+	if r.excerpt != nil {
+		r.excerpt.Carries(to, rate, queued)
+	}
 	r.replica.Carries(to, rate, queued)
 }
 
@@ -178,6 +222,9 @@ func (r *Replica) Carries(to paxos.NodeID, rate uint64, queued int) {
 func (r *Replica) Snapshotted(to paxos.Slot) {
 	if r.file.on() {
 		r.file.transcript.Snapshotted(to)
+	}
+	if r.excerpt != nil {
+		r.excerpt.Snapshotted(to)
 	}
 	r.replica.Snapshotted(to)
 }
@@ -187,6 +234,9 @@ func (r *Replica) Installed(rec *paxos.Record) error {
 	if r.file.on() {
 		r.file.transcript.Installed(rec)
 	}
+	if r.excerpt != nil {
+		r.excerpt.Installed(rec)
+	}
 	return r.replica.Installed(rec)
 }
 
@@ -195,5 +245,9 @@ func (r *Replica) Drain() *paxos.Output {
 	if r.file.on() {
 		r.file.transcript.Drain()
 	}
-	return r.replica.Drain()
+	o := r.replica.Drain()
+	if r.excerpt != nil {
+		r.excerpt.Drain(o)
+	}
+	return o
 }

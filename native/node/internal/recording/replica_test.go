@@ -26,11 +26,15 @@ func alone() *paxos.Config {
 // inputs calls each method by which something goes into a replica, however little comes of it.
 func inputs(t *testing.T, r *Replica) map[string]bool {
 	called := map[string]bool{}
+	var x paxos.Excerpt
 	call := func(name string, in func()) {
 		called[name] = true
-		before := len(r.file.transcript)
+		before, excerpt := len(r.file.transcript), len(x.Transcript)
 		in()
 		require.Greater(t, len(r.file.transcript), before, "%s is not recorded", name)
+		if r.excerpt != nil {
+			require.Greater(t, len(x.Transcript), excerpt, "%s is not in the excerpt", name)
+		}
 	}
 	drain := func() {
 		o := r.Drain()
@@ -44,6 +48,7 @@ func inputs(t *testing.T, r *Replica) map[string]bool {
 	earlier.Start(1)
 	call("Replay", func() { require.NoError(t, r.Replay(&earlier.Drain().Write[0])) })
 	call("Start", func() { r.Start(1) })
+	r.BeginExcerpt(&x, 1)
 	call("Drain", drain)
 	call("Persisted", func() { r.Persisted(r.Written()) })
 	for now := paxos.Time(1000); r.Role() != paxos.Leader; now += 1000 {
@@ -74,6 +79,11 @@ func inputs(t *testing.T, r *Replica) map[string]bool {
 		m := r.Members()
 		r.Reconfigure(r.Era().Era, &m)
 	})
+	p := paxos.NewPlayer(1 << 24)
+	_, err = p.Play(x.Take())
+	require.NoError(t, err)
+	require.Zero(t, p.Comparison().Different)
+	require.Equal(t, r.replica.AppendState(nil), p.Replica().AppendState(nil))
 	return called
 }
 

@@ -1,0 +1,63 @@
+package flight
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sort"
+)
+
+// maxAbridged is more events than any link holds.
+const maxAbridged = 4096
+
+// Abridge returns the lines of as many events as fit: first those of elections and faults, the
+// newest first; then the others that are nearest to one of these, or to the end. Of a message it
+// takes both ends or none. missing counts the events of elections and faults that found no room.
+func (t *Trace) Abridge(fits func(lines []byte) bool) (lines []byte, missing int) {
+	records := t.Log.Records
+	ranked := t.ranked()
+	first := func(n int) (lines []byte, missing int) {
+		taken := make([]bool, len(records))
+		for _, i := range ranked[:n] {
+			taken[i] = true
+		}
+		for i := range records {
+			if x := &records[i]; taken[i] || x.Cause != 0 && taken[x.Cause-1] {
+				lines = t.Log.AppendJSON(lines, i)
+			} else if t.notable(x) {
+				missing++
+			}
+		}
+		if n < len(ranked) { // who gets the link alone must know
+			lines = fmt.Appendf(lines, `{"event":%d,"at":%d,"kind":"note","note":%q}`+"\n",
+				len(records), records[len(records)-1].At, "abridged: the file has more")
+		}
+		return lines, missing
+	}
+	return first(sort.Search(min(len(ranked), maxAbridged), func(n int) bool {
+		lines, _ := first(n + 1)
+		return !fits(lines)
+	}))
+}
+
+// ranked returns the records without a cause, in the order in which they are taken.
+func (t *Trace) ranked() (ranked []int) {
+	records := t.Log.Records
+	distance := make([]int, len(records))
+	for i, next := len(records)-1, len(records); i >= 0; i-- {
+		if t.notable(&records[i]) {
+			next = i
+		}
+		distance[i] = next - i
+	}
+	for i := range records {
+		if i > 0 {
+			distance[i] = min(distance[i], distance[i-1]+1)
+		}
+		if records[i].Cause == 0 {
+			ranked = append(ranked, i)
+		}
+	}
+	slices.SortFunc(ranked, func(a, b int) int { return cmp.Or(distance[a]-distance[b], b-a) })
+	return ranked
+}

@@ -1,0 +1,100 @@
+package flight
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/trace"
+)
+
+// pair is two busy nodes; the clock of node 2 is an hour behind.
+type pair struct {
+	nodes [2]Recording
+	now   int64
+}
+
+func (p *pair) event(node int, kind, more string) {
+	p.now += 100
+	r := &p.nodes[node-1]
+	r.Events = fmt.Appendf(r.Events, `{"event":9,"at":%d,"node":"%d","kind":%q%s,"every":%d}`+"\n",
+		1e15+p.now-int64(node)*3600e6, node, kind, more, 8*node)
+}
+
+func (p *pair) message(from int, kind string, arrives bool) {
+	more := fmt.Sprintf(`,"id":%d,"from":"%d","to":"%d","message":%q,"slot":8`, p.now+1, from,
+		3-from, kind)
+	if p.event(from, "send", more); arrives {
+		p.event(3-from, "deliver", more)
+	}
+}
+
+func (p *pair) commands(n int) {
+	for range n {
+		p.message(1, "accept", true)
+		p.message(2, "accepted", true)
+	}
+}
+
+func (p *pair) merge(span time.Duration) *Trace {
+	return Merge([]*Recording{&p.nodes[0], &p.nodes[1]}, span)
+}
+
+func TestClocksAnHourApartGiveTheOrderThatHappened(t *testing.T) {
+	var p pair
+	p.event(2, "lead", "") // older than all of node 1
+	p.commands(1)
+	p.message(1, "accept", false) // node 2 may have left it out
+	p.message(1, "prepare", false)
+	p.commands(1)
+	p.message(1, "accept", false)
+	p.event(2, "restart", "")
+	p.nodes[0].Events = append(p.nodes[0].Events, "\x00\x00\n"...)
+	merged := p.merge(time.Minute)
+	var kinds []string
+	for _, x := range merged.Log.Records {
+		kinds = append(kinds, x.Kind.String())
+		if x.Kind == trace.Deliver {
+			require.Equal(t, x.At-100, merged.Log.Records[x.Cause-1].At)
+		}
+	}
+	require.Equal(t, "lead send deliver send deliver send lose "+
+		"send deliver send crash deliver send lose restart", strings.Join(kinds, " "))
+	require.Equal(t, -time.Hour, merged.Nodes[1].Ahead)
+	require.Equal(t, 1, merged.Skipped)
+	require.NotContains(t, string(p.merge(time.Millisecond).Lines()), "lead")
+}
+
+func TestATraceHasTheCommandsThatAllKeptAndSaysSo(t *testing.T) {
+	var p pair
+	p.commands(1)
+	p.event(1, "chosen", `,"slot":24`)
+	p.event(1, "chosen", `,"slot":32`)
+	p.commands(1)
+	lines := string(p.merge(0).Lines())
+	require.NotContains(t, lines, `"slot":24`)
+	require.Regexp(t, `1 of 16 commands.*\n.*"slot":32`, lines)
+	alone := Merge([]*Recording{&p.nodes[0]}, 0)
+	require.Regexp(t, `(?s)"slot":24.*node 2 are missing`, string(alone.Lines()))
+}
+
+func TestAnAbridgedTraceHasTheElectionAndWholeMessages(t *testing.T) {
+	var p pair
+	p.commands(500)
+	p.message(2, "prepare", true)
+	p.event(2, "lead", "")
+	p.commands(500)
+	merged := p.merge(0)
+	b, missing := merged.Abridge(func(b []byte) bool { return len(b) < 5000 })
+	lines := string(b)
+	require.Zero(t, missing)
+	require.InDelta(t, 4800, len(b), 200)
+	require.Regexp(t, `(?s)accepted.*prepare.*lead.*accepted`, lines)
+	require.Equal(t, strings.Count(lines, "send"), strings.Count(lines, "deliver"))
+	b, missing = merged.Abridge(func(b []byte) bool { return len(b) < 200 })
+	require.Contains(t, string(b), "lead")
+	require.Equal(t, 2, missing)
+}

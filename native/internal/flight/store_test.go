@@ -1,0 +1,91 @@
+package flight
+
+import (
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const testBytes = 32 << 10
+
+func open(t *testing.T, dir string, room *bool) *Store {
+	s := Open(dir, testBytes, func() bool { return *room }, slog.New(slog.DiscardHandler))
+	t.Cleanup(func() {
+		s.Close()
+		s.Run()
+	})
+	return s
+}
+
+// fill appends full files of inputs, and returns the name of the last.
+func fill(t *testing.T, s *Store, files int, notable bool) string {
+	var names []string
+	for range files {
+		require.True(t, s.Append(Part{Inputs, make([]byte, s.FileBytes()), true, notable}))
+		names = s.Names()
+	}
+	return names[len(names)-1]
+}
+
+func TestOldFilesGoButThoseOfAnElectionAndOfTheLastProcess(t *testing.T) {
+	dir := t.TempDir()
+	beforeKill := fill(t, open(t, dir, new(true)), 20, false)
+	s := open(t, dir, new(true))
+	election, plain := fill(t, s, 1, true), fill(t, s, 1, false)
+	fill(t, s, 40, false)
+	names, err := List(dir)
+	require.NoError(t, err)
+	require.Len(t, names, filesPerTrack)
+	require.Subset(t, names, []string{beforeKill, election})
+	for _, name := range []string{plain, "../" + filepath.Base(dir) + "/" + election} {
+		_, err = s.Read(name)
+		require.ErrorIs(t, err, fs.ErrNotExist)
+	}
+	fill(t, s, 40, true)
+	require.Len(t, s.Names(), filesPerTrack)
+	require.NotContains(t, s.Names(), election)
+}
+
+func TestADiskWithoutRoomGetsAllBackAndNothingIsLost(t *testing.T) {
+	dir, room, want := t.TempDir(), true, ""
+	s := open(t, dir, &room)
+	for _, room = range []bool{true, false, false, true, true} {
+		s.Append(Part{Bytes: []byte("line\n"), Begins: want == ""})
+		want += "line\n"
+		b, err := s.Read(s.Names()[0])
+		require.NoError(t, err)
+		require.Equal(t, want, string(b))
+		names, _ := List(dir)
+		require.Equal(t, room, len(names) > 0)
+	}
+}
+
+func TestWhatCannotBeWrittenIsKeptUntilItCan(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "later")
+	s := open(t, dir, new(true))
+	name := fill(t, s, 40, false)
+	require.Len(t, s.Names(), filesPerTrack)
+	require.NoError(t, os.Mkdir(dir, 0o700))
+	fill(t, s, 1, false)
+	require.FileExists(t, filepath.Join(dir, name))
+}
+
+func TestNoMoreWaitsForASlowDiskThanAQuarter(t *testing.T) {
+	s := open(t, t.TempDir(), new(true))
+	require.True(t, s.Append(Part{Bytes: make([]byte, testBytes/4), Begins: true}))
+	require.False(t, s.Append(Part{Bytes: []byte{1}}))
+}
+
+func TestTornEndsAreCutOff(t *testing.T) {
+	const whole = "\x04\x01\x00\x00\x00x"
+	var r Recording
+	r.Add(Events.fileName(1), []byte("{}\n{\"ev"))
+	r.Add(Inputs.fileName(2), []byte(whole+whole[:5]))
+	r.Add(Inputs.fileName(3), append([]byte(whole), make([]byte, 64)...))
+	r.Add("flight-0000000004.other", []byte("{}\n"))
+	require.Equal(t, Recording{Events: []byte("{}\n"), Inputs: []byte(whole + whole)}, r)
+}

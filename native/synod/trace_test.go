@@ -1,0 +1,184 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/scenario/link"
+)
+
+// gate passes bytes on while it is open, and fails otherwise.
+type gate struct {
+	io.Writer
+	open func() bool
+}
+
+func (g gate) Write(b []byte) (int, error) {
+	if !g.open() {
+		return 0, net.ErrClosed
+	}
+	return g.Writer.Write(b)
+}
+
+// relay returns an address that leads to another while open says so.
+func relay(t *testing.T, to string, open func() bool) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = l.Close() })
+	pass := func(to, from net.Conn) {
+		_, _ = io.Copy(gate{to, open}, from)
+		_ = to.Close()
+	}
+	go func() {
+		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
+			out, err := net.Dial("tcp", to)
+			if err != nil {
+				_ = in.Close()
+				continue
+			}
+			go pass(in, out)
+			go pass(out, in)
+		}
+	}()
+	return l.Addr().String()
+}
+
+// relayedPeers returns --peers for a node, by which the node that is apart reaches nobody. Its own
+// address, which it tells the others, leads nowhere.
+func (c *processes) relayedPeers(from int, apart *atomic.Int32) string {
+	var peers []string
+	for to := 1; to <= playNodes; to++ {
+		peers = append(peers, fmt.Sprint(to, "=", relay(c.t, c.places[to-1].peer, func() bool {
+			n := int(apart.Load())
+			return from != to && n != from && n != to
+		})))
+	}
+	return "--peers=" + strings.Join(peers, ",")
+}
+
+// traced runs synod trace, and returns its report and its file.
+func traced(t *testing.T, wantCode int, args ...string) (r traceReport, lines string) {
+	t.Helper()
+	file := filepath.Join(t.ArtifactDir(), "incident.jsonl")
+	out, log, code := run(t, append([]string{"trace", "--json", "--out", file}, args...)...)
+	require.Equal(t, wantCode, code, out+log)
+	require.NoError(t, json.Unmarshal([]byte(out), &r), log)
+	b, err := os.ReadFile(file)
+	require.NoError(t, err)
+	return r, string(b)
+}
+
+func TestAKillAndAPartitionAreTracedAndReplayed(t *testing.T) {
+	t.Parallel()
+	c := newProcesses(t)
+	var apart atomic.Int32
+	for n := 1; n <= playNodes; n++ {
+		c.start(n, c.relayedPeers(n, &apart))
+	}
+	puts := func(by int) {
+		client := c.client(by)
+		for range 3 {
+			put(t, client, "secret-key", "secret-value")
+		}
+	}
+	event := func(n int, kind string) string {
+		return fmt.Sprintf(`"node":"%d","kind":%q`, n, kind)
+	}
+	awaitOnDisk := func(n int, text string) {
+		c.eventually(text, func() bool {
+			r, err := readFlightDir(c.data(n))
+			return err == nil && bytes.Contains(r.Events, []byte(text))
+		})
+	}
+	killed := c.leader()
+	other := killed%playNodes + 1
+	endpoint := "--endpoint=" + c.places[other-1].client
+	puts(killed)
+	awaitOnDisk(killed, event(killed, "execute"))
+	c.kill(killed)
+	puts(other)
+
+	r, _ := traced(t, 1, endpoint)
+	require.Len(t, r.Nodes, 2)
+	var said strings.Builder
+	r.print(&said)
+	require.Contains(t, said.String(), fmt.Sprintf("node %d is missing: ", killed))
+	r, lines := traced(t, 0, endpoint, c.data(killed))
+	require.Len(t, r.Nodes, 3)
+	require.Contains(t, lines, event(killed, "crash"))
+
+	c.start(killed, c.relayedPeers(killed, &apart))
+	puts(killed)
+	cut := c.leader()
+	apart.Store(int32(cut))
+	puts(cut%playNodes + 1)
+	awaitOnDisk(cut, event(cut, "step-down"))
+	apart.Store(0)
+	puts(cut)
+	awaitOnDisk(cut, `"trusts"`)
+
+	r, lines = traced(t, 0, endpoint)
+	inLink, err := link.Decode(strings.Replace(r.Link, "#t=", "#s=", 1))
+	require.NoError(t, err)
+	for _, text := range []string{lines, inLink} {
+		require.Regexp(t, "(?s)"+strings.Join([]string{event(killed, "lead"),
+			event(killed, "crash"), `"lead"`, event(killed, "restart"),
+			event(cut, "step-down")}, ".*"), text)
+		require.Contains(t, text, fmt.Sprintf(`"to":"%d","note":"suspects"`, cut))
+		require.NotContains(t, text, "secret")
+	}
+	for _, n := range r.Nodes {
+		out, log, code := run(t, "replay", n.Inputs)
+		require.Zero(t, code, out+log)
+		require.Regexp(t, `\d{2,} decisions, each as recorded`, out)
+		b, err := os.ReadFile(n.Inputs)
+		require.NoError(t, err)
+		require.NotContains(t, string(b), "secret")
+		if int(n.Node) == killed {
+			p, err := playBack(bytes.NewReader(b))
+			require.NoError(t, err)
+			require.Greater(t, p.Comparison().Images, uint64(1), "before the kill, and after")
+		}
+	}
+}
+
+// The file is of a leader that was killed, restarted, and saw a partition.
+func TestKeptInputsReplayAndAnotherDecisionIsNamed(t *testing.T) {
+	const kept = "testdata/version3.inputs"
+	out, log, code := run(t, "replay", kept)
+	require.Zero(t, code, out+log)
+	require.Contains(t, out, "each as recorded")
+
+	b, err := os.ReadFile(kept)
+	require.NoError(t, err)
+	const drain = "\x17\x08\x00\x00\x00"
+	b[bytes.LastIndex(b, []byte(drain))+len(drain)]++
+	changed := filepath.Join(t.TempDir(), "changed")
+	require.NoError(t, os.WriteFile(changed, b, 0o600))
+	out, _, code = run(t, "replay", changed)
+	require.Equal(t, 1, code)
+	require.Contains(t, out, " 1 NOT as recorded, the first at event ")
+}
+
+func TestTraceSaysWhatIsWrongWithItsArguments(t *testing.T) {
+	dir := t.TempDir()
+	for want, args := range map[string][]string{
+		"holds no events of a flight recorder": {"trace", dir},
+		"no such file":                         {"trace", filepath.Join(dir, "none")},
+		"0 or more is expected":                {"trace", dir, "--last=-1s"},
+	} {
+		_, log, code := run(t, args...)
+		require.Equal(t, 2, code, log)
+		require.Contains(t, log, want)
+	}
+}
