@@ -49,6 +49,8 @@ export interface Describe {
   /** Of events from outside: one command in so many is there, and lines that could not be read. */
   part?: number;
   skipped?: number;
+  /** Of a flight recorder's inputs: how the decisions in this tab compare with the node's. */
+  replayed?: { decisions: number; different: number; first: number; thinned: boolean };
 }
 
 /** What a turn of a feed brought: its events are streamed before. */

@@ -6,6 +6,8 @@ import type { App } from "./app";
 const MOST_BYTES = 256 << 20;
 /** What is looked at to tell what a file is. */
 const BEGINNING = 4096;
+/** The event with which a recording begins in the middle of a run. It holds a whole replica. */
+const RESUME = 19;
 
 /** Opens files that are dropped anywhere on the page. */
 export function listenDrops(app: App): void {
@@ -52,13 +54,13 @@ export async function openFile(app: App, file: File): Promise<void> {
 }
 
 /**
- * Whether a file is a recording that `synod serve --record` made: its first event opens a replica,
- * in one of two versions, and is longer than its fixed fields and shorter than any other file.
+ * Whether a file is a recording of a node's inputs: its first event opens a replica, in one of
+ * three versions, and is longer than its fixed fields and shorter than any other file.
  */
 export function isRecording(bytes: Uint8Array): boolean {
-  if (bytes.length < 80 || (bytes[0] !== 1 && bytes[0] !== 18)) return false;
+  if (bytes.length < 80 || ![1, 18, RESUME].includes(bytes[0] ?? 0)) return false;
   const size = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1, true);
-  return size > 60 && size < 1 << 16;
+  return size > 60 && size < (bytes[0] === RESUME ? bytes.length : 1 << 16);
 }
 
 /** The text of a file as editors write it, in UTF-8 or UTF-16; undefined: it is none. */

@@ -41,6 +41,24 @@ function file(app: App): TemplateResult {
   return html`<p class="about">
     ${several(trace.count, "event")} of ${several(nodes.length, "node")} in ${span}.
     ${skipped ? `Left out: ${several(skipped, "line")} that could not be read.` : nothing}
+  </p>
+  ${comparison(app)}`;
+}
+
+function comparison(app: App): TemplateResult | typeof nothing {
+  const replayed = app.run.state.describe?.replayed;
+  if (!replayed) return nothing;
+  const { decisions, different, first, thinned } = replayed;
+  const all = several(decisions, "decision");
+  if (different)
+    return html`<p class="alarm replayed" role="alert">
+      <b>Replayed in this tab: ${all}, ${different} not as recorded.</b>
+      The first is input ${first}.
+      The node ran another version, or computed wrongly, or the file is damaged.
+    </p>`;
+  return html`<p class="about replayed">
+    <b>Replayed in this tab: ${all}, each as recorded.</b>
+    ${thinned ? "Of batches and busy seconds only the first commands are drawn." : nothing}
   </p>`;
 }
 

@@ -2,7 +2,6 @@ package tests
 
 import (
 	"context"
-	"encoding/base64"
 	"fmt"
 	"io"
 	"net"
@@ -31,6 +30,7 @@ import (
 type realNode struct {
 	process *exec.Cmd
 	record  string // file with all that went into it
+	dir     string
 	client  string
 	page    string
 }
@@ -67,9 +67,9 @@ func realNodes(t *testing.T, count int) (nodes []*realNode, origin string) {
 	listed := make([]string, count)
 	for i, n := range nodes {
 		number := strconv.Itoa(i + 1)
-		n.record = filepath.Join(t.TempDir(), "recording")
+		n.dir, n.record = t.TempDir(), filepath.Join(t.TempDir(), "recording")
 		n.process = exec.Command(program, "serve", "--inherit", "--node", number, "--data-dir",
-			t.TempDir(), "--peers", strings.Join(peers, ","), "--client-listen", n.client,
+			n.dir, "--peers", strings.Join(peers, ","), "--client-listen", n.client,
 			"--peer-listen", strings.SplitN(peers[i], "=", 2)[1], "--http-listen", n.page,
 			"--segment-mib", "8", "--log-level", "error", "--trace-values",
 			"--record", n.record)
@@ -159,10 +159,10 @@ func TestWhatRealNodesDoIsDrawnAndKept(t *testing.T) {
 
 	recorded, err := os.ReadFile(nodes[leader%3].record)
 	require.NoError(t, err)
-	p.drop("node.recording", `Uint8Array.from(atob("`+
-		base64.StdEncoding.EncodeToString(recorded)+`"), (c) => c.charCodeAt(0))`)
-	p.shows("#story h1", "node.recording")
+	p.dropBytes("node.recording", recorded)
 	require.Regexp(t, `^\d+$`, p.row("chosen")[leader%3])
+
+	p.opensTheFlightOf(nodes[leader-1], nodes[leader%3])
 
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -180,7 +180,7 @@ func describeFeed(dst []byte, r *trace.Reader) []byte {
 	dst = strconv.AppendInt(append(dst, `],"initial":`...), int64(r.Initial), 10)
 	dst = strconv.AppendInt(append(dst, `,"part":`...), r.Part(), 10)
 	dst = strconv.AppendInt(append(dst, `,"skipped":`...), int64(r.Skipped), 10)
-	return append(dst, '}')
+	return append(session.recorded.appendComparison(dst), '}')
 }
 
 func comma(dst []byte, i int) []byte {
