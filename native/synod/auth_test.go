@@ -77,12 +77,13 @@ func TestUsersOutliveDisksAndLeaders(t *testing.T) {
 		require.ErrorIs(t, err, rpctypes.ErrPermissionDenied)
 		require.Contains(t, c.page(number, "/health?serializable=true"), `"true"`)
 	}
-	member := func(cert string, args ...string) string {
-		out, log, _ := run(t, append([]string{"member", "--endpoint", c.places[2].client,
+	command := func(name, cert string, args ...string) string {
+		out, log, _ := run(t, append([]string{name, "--endpoint", c.places[2].client,
 			"--cacert", c.file("ca.crt"), "--cert", c.file(cert + ".crt"),
 			"--key", c.file(cert + ".key")}, args...)...)
 		return out + log
 	}
+	member := func(cert string, args ...string) string { return command("member", cert, args...) }
 	c.kill(2)
 	logs, _ := filepath.Glob(filepath.Join(c.data(1), "log-*"))
 	log, err := os.ReadFile(logs[0])
@@ -119,4 +120,9 @@ func TestUsersOutliveDisksAndLeaders(t *testing.T) {
 	c.kill(2)
 	require.Contains(t, member("client", "list", "--user", "ann", "--password", password), "voter")
 	require.Contains(t, member("client", "list", "--user", "ann:wrong"), "authentication failed")
+	trace := filepath.Join(t.TempDir(), "trace.jsonl")
+	require.Contains(t, command("trace", "root", "--out", trace, "--user", "ann:"+password),
+		"permission denied")
+	require.NoFileExists(t, trace)
+	require.FileExists(t, trace, command("trace", "root", "--out", trace))
 }
