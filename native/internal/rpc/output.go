@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"runtime"
+	"slices"
 	"sync"
 
 	"golang.org/x/net/http2"
@@ -95,6 +96,9 @@ func (o *output) schedule(call *Call) {
 	if call.message.left > 0 && call.window > 0 && !call.scheduled {
 		call.scheduled = true
 		o.ready = append(o.ready, call)
+	}
+	if len(o.ready) > 2*maxStreams { // the client gives no window, and cancels call after call
+		o.ready = slices.DeleteFunc(o.ready, func(call *Call) bool { return call.gone.Load() })
 	}
 }
 
