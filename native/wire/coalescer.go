@@ -47,6 +47,21 @@ func (g *coalescer) flush() error {
 	return g.write()
 }
 
+// measure has all writes from now on measured.
+func (g *coalescer) measure(t *throughput) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.throughput = t
+}
+
+// wholeBytes is the size up to which a message is written without fragments.
+func (g *coalescer) wholeBytes() int {
+	if g.throughput != nil && g.throughput.perSecond() >= quickRate {
+		return directBytes
+	}
+	return fragmentBytes
+}
+
 // writeDirect writes a binary message past the library.
 func (g *coalescer) writeDirect(msg []byte) error {
 	g.mu.Lock()

@@ -200,9 +200,9 @@ func (c *Conn) setReadLimit(bytes int) {
 // result to the next Read. The error is a *ClosedError if the other end said why it closed.
 func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
 	if c.in != nil {
-		if msg, taken := c.in.take(buf[:0], c.limit); taken {
+		if msg, taken, err := c.in.take(buf, c.limit); taken {
 			c.activity.Add(1)
-			return msg, false, nil
+			return msg, false, closed(err)
 		}
 	}
 	typ, r, err := c.ws.Reader(c.ctx)
@@ -240,7 +240,7 @@ func (c *Conn) Write(msg []byte, text bool) error {
 	}
 	c.sender.Lock()
 	defer c.sender.Unlock()
-	if len(msg) > fragmentBytes {
+	if len(msg) > c.out.wholeBytes() {
 		return closed(c.writeFragments(typ, msg))
 	}
 	if !text {

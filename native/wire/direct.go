@@ -2,10 +2,14 @@ package wire
 
 import (
 	"bufio"
+	"crypto/subtle"
 	"encoding/binary"
+	"io"
+	"math"
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 )
 
@@ -13,40 +17,46 @@ import (
 // which costs more than all else that a node does for a command. So the commonest WebSocket frame
 // goes past it: a whole binary message of at most directBytes, from the end that dialed.
 //
-//	0x82 | 0x80 + length, or + 126 and the length in two bytes | key (4) | message ^ key
+//	0x82 | 0x80 + length, or + 126 and two bytes, or + 127 and eight | key (4) | message ^ key
 
 const (
-	directBytes = fragmentBytes
+	directBytes = DefaultFrameBytes
+	// quickRate is the rate of a link, in bytes a second, on which no ping waits long for so much.
+	quickRate = 32 << 20
 
-	wholeBinary     = 0x82
-	masked          = 0x80
-	lengthInTwo     = 126
-	lengthInEight   = 127
-	keyBytes        = 4
-	mostHeaderBytes = 2 + 8 + keyBytes
+	wholeBinary   = 0x82
+	masked        = 0x80
+	lengthInTwo   = 126
+	lengthInEight = 127
+	keyBytes      = 4
 )
 
 // appendDirect appends the WebSocket frame of a message.
 func appendDirect(dst, msg []byte) []byte {
-	if len(msg) < lengthInTwo {
-		dst = append(dst, wholeBinary, masked|byte(len(msg)))
-	} else {
-		dst = append(dst, wholeBinary, masked|lengthInTwo, byte(len(msg)>>8), byte(len(msg)))
+	switch n := len(msg); {
+	case n < lengthInTwo:
+		dst = append(dst, wholeBinary, masked|byte(n))
+	case n <= math.MaxUint16:
+		dst = append(dst, wholeBinary, masked|lengthInTwo, byte(n>>8), byte(n))
+	default:
+		dst = append(dst, wholeBinary, masked|lengthInEight)
+		dst = binary.BigEndian.AppendUint64(dst, uint64(n))
 	}
 	key := rand.Uint32() // of ChaCha8, seeded by the system
-	return appendMasked(binary.LittleEndian.AppendUint32(dst, key), msg, key)
+	dst = append(binary.LittleEndian.AppendUint32(dst, key), msg...)
+	mask(dst[len(dst)-len(msg):], key)
+	return dst
 }
 
-func appendMasked(dst, msg []byte, key uint32) []byte {
-	dst = append(dst, msg...)
-	b, twice := dst[len(dst)-len(msg):], uint64(key)<<32|uint64(key)
-	for ; len(b) >= 8; b = b[8:] {
-		binary.LittleEndian.PutUint64(b, binary.LittleEndian.Uint64(b)^twice)
+// mask masks a message, or unmasks it.
+func mask(b []byte, key uint32) {
+	var keys [512]byte
+	for i := 0; i < min(len(keys), len(b)); i += keyBytes {
+		binary.LittleEndian.PutUint32(keys[i:], key)
 	}
-	for i := range b {
-		b[i] ^= byte(twice >> (8 * i))
+	for len(b) > 0 {
+		b = b[subtle.XORBytes(b, b, keys[:]):]
 	}
-	return dst
 }
 
 // directReader is the network connection beneath the library, at the end that was dialed. It gives
@@ -98,27 +108,27 @@ func (d *directReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// take waits for the next frame, and appends its message to dst if it is of the commonest kind and
-// within limit. All else is left to the library, errors too.
-func (d *directReader) take(dst []byte, limit int) (msg []byte, taken bool) {
+// take waits for the next frame, and returns its message in buf, or a larger buffer, if it is of
+// the commonest kind and within limit. All else is left to the library.
+func (d *directReader) take(buf []byte, limit int) (msg []byte, taken bool, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.left > 0 {
-		return nil, false
+		return nil, false, nil
 	}
 	header, length, err := d.peek()
 	if err != nil || header[0] != wholeBinary || header[1]&masked == 0 ||
 		length > uint64(min(limit, directBytes)) {
-		return nil, false
+		return nil, false, nil // the library meets the same error, and knows if it is the cause
 	}
 	key := binary.LittleEndian.Uint32(header[len(header)-keyBytes:])
-	frame, err := d.in.Peek(len(header) + int(length))
-	if err != nil {
-		return nil, false
+	_, _ = d.in.Discard(len(header)) // it is in the buffer
+	msg = slices.Grow(buf[:0], int(length))[:length]
+	if _, err := io.ReadFull(d.in, msg); err != nil {
+		return msg[:0], true, err
 	}
-	msg = appendMasked(dst, frame[len(header):], key)
-	_, _ = d.in.Discard(len(frame)) // it is in the buffer
-	return msg, true
+	mask(msg, key)
+	return msg, true, nil
 }
 
 // directUpgrade puts a directReader beneath the connection that the library takes from a request.
@@ -133,6 +143,6 @@ func (u *directUpgrade) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if err != nil || rw.Reader.Buffered() > 0 { // frames came before the upgrade was answered
 		return c, rw, err
 	}
-	u.reader = &directReader{Conn: c, in: bufio.NewReaderSize(c, mostHeaderBytes+directBytes)}
+	u.reader = &directReader{Conn: c, in: bufio.NewReaderSize(c, fragmentBytes)}
 	return u.reader, rw, nil
 }

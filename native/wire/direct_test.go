@@ -33,7 +33,7 @@ func TestWhatGoesPastTheLibraryKeepsItsPlaceAmongTheRest(t *testing.T) {
 	close(hold)
 	for i := range 40 {
 		until(t, "all so far", func() bool { return len(b.received()) == len(want) })
-		send(directBytes - i)
+		send(fragmentBytes<<(i%4) - i)
 	}
 	send(5 * directBytes)
 	until(t, "all", func() bool { return len(b.received()) == len(want) })

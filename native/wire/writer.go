@@ -19,7 +19,7 @@ type writer struct {
 func (w *writer) run() error {
 	p := w.peer
 	if w.purpose.carries(Bulk) {
-		w.conn.out.throughput = &p.throughput
+		w.conn.out.measure(&p.throughput)
 	}
 	if w.purpose == ForBulk {
 		p.writer.Store(w)
@@ -68,7 +68,8 @@ func (w *writer) try() bool {
 	}
 	defer w.mu.Unlock()
 	return w.conn.out.tryDirect(func() []byte {
-		frame := w.peer.queue.takeSmall(w.frame, min(directBytes, w.peer.peers.cfg.FrameBytes))
+		limit := min(w.conn.out.wholeBytes(), w.peer.peers.cfg.FrameBytes)
+		frame := w.peer.queue.takeSmall(w.frame, limit)
 		if frame != nil {
 			w.frame = frame
 			w.conn.activity.Add(1)
