@@ -42,9 +42,10 @@ func (b *batch) follow(prev *batch) {
 	b.reset(prev.end(), prev.buf[blockDown(prev.n):prev.n])
 }
 
-// blocks is the whole batch as it goes to the file, the rest of its last block zero.
-func (b *batch) blocks() []byte {
-	out := b.buf[:blockUp(b.n)]
+// blocks is the whole batch as it goes to the file, the rest of its last block zero, and up to so
+// many zeros more.
+func (b *batch) blocks(zeros int) []byte {
+	out := b.buf[:min(blockUp(b.n)+zeros, len(b.buf))]
 	clear(out[b.n:])
 	return out
 }

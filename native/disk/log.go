@@ -245,7 +245,7 @@ func (l *Log) flush() error {
 // writeBatch makes a batch durable. File systems that never write in place may have no room for it:
 // then it is written again by the next flush.
 func (l *Log) writeBatch(b *batch, seg *segment) error {
-	blocks := b.blocks()
+	blocks := b.blocks(seg.zerosBehind(b))
 	_, err := seg.file.WriteAt(blocks, b.start)
 	full := Full(err)
 	if err == nil && !seg.file.Durable() {
@@ -259,7 +259,7 @@ func (l *Log) writeBatch(b *batch, seg *segment) error {
 	if l.late = full; full {
 		return noRoom(err)
 	}
-	l.durable = b.last
+	l.durable, seg.written = b.last, max(seg.written, b.start+int64(len(blocks)))
 	l.stats.Writes++
 	l.stats.Bytes += uint64(len(blocks))
 	return nil

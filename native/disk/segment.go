@@ -30,6 +30,20 @@ type segment struct {
 	data  int64  // offset of the first record
 	head  []byte // the caller's header record
 	marks []mark // ascending, some markBytes apart, to find a record
+
+	written int64 // up to here all blocks are known to have been written once; guarded by Log.io
+}
+
+// zerosBehind returns how many zeros are to be written behind a batch. The first write to a
+// reserved block has the file system write its own records, too, and takes half as long again. So a
+// small batch that pays for that does so for the next ones as well.
+func (s *segment) zerosBehind(b *batch) int {
+	const small, ahead = 32 << 10, 256 << 10
+	end := b.start + int64(blockUp(b.n))
+	if end <= s.written || b.n > small {
+		return 0
+	}
+	return int(min(ahead, s.size-end))
 }
 
 // mark says where a record stands.

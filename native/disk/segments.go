@@ -235,6 +235,7 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 func (l *Log) openBlank(s *segment) (name string, err error) {
 	if s.file, err = l.fs.Open(spareName); err == nil {
 		if size, err := s.file.Size(); err == nil && size == s.size {
+			s.written = size
 			return spareName, nil
 		}
 		s.file.Close()

@@ -1,0 +1,18 @@
+package disk
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOnlyASmallBatchOnNewBlocksWritesZerosAheadAndNeverPastTheFile(t *testing.T) {
+	s, b := &segment{size: 1 << 20}, &batch{start: blockBytes, n: 100}
+	require.Equal(t, 256<<10, s.zerosBehind(b))
+	s.written = 2 * blockBytes
+	require.Zero(t, s.zerosBehind(b))
+	b.n = 100 << 10
+	require.Zero(t, s.zerosBehind(b))
+	b.start, b.n = s.size-3*blockBytes, 100
+	require.Equal(t, 2*blockBytes, s.zerosBehind(b))
+}
