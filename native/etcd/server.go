@@ -152,7 +152,7 @@ func (e endpoint) do(ctx context.Context, r *kv.Request, local bool) (response *
 
 // run checks, encodes and executes r, and decodes the response. Its errors are gRPC's.
 func (e endpoint) run(ctx context.Context, r *kv.Request, local bool) (*kv.Response, error) {
-	command, err := encodeCommand(r, 0)
+	command, err := encodeCommand(nil, r)
 	if err != nil {
 		return nil, err
 	}
@@ -167,12 +167,12 @@ func (e endpoint) run(ctx context.Context, r *kv.Request, local bool) (*kv.Respo
 	return response, nil
 }
 
-// encodeCommand checks and encodes r, which takes about so many bytes. Its errors are gRPC's.
-func encodeCommand(r *kv.Request, bytes int) ([]byte, error) {
+// encodeCommand checks r, and encodes it in the memory of buf. Its errors are gRPC's.
+func encodeCommand(buf []byte, r *kv.Request) ([]byte, error) {
 	if err := check(r); err != nil {
 		return nil, err
 	}
-	command := kv.AppendRequest(make([]byte, 0, bytes), r)
+	command := kv.AppendRequest(buf, r)
 	if len(command) > kv.MaxCommandBytes {
 		return nil, nodeError(ErrTooLarge)
 	}

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -51,16 +52,17 @@ func newStarts(e endpoint, counts *callMetrics) starts {
 
 // decode reads a request, and reports whether it can be started. Other reads may take long, and
 // their answers may have to wait for room.
-func (s *starter) decode(message []byte, r *kv.Request) (local, ok bool) {
-	switch s.op {
+func (w *started) decode(message []byte, r *kv.Request) (local, ok bool) {
+	switch w.op {
 	case kv.OpRange:
 		var in pb.RangeRequest
 		ok = in.Unmarshal(message) == nil && len(in.RangeEnd) == 0
 		*r, local = rangeRequest(&in), in.Serializable
 	case kv.OpPut:
-		var in pb.PutRequest
+		in := &w.put
+		*in = pb.PutRequest{Key: in.Key[:0], Value: in.Value[:0]}
 		ok = in.Unmarshal(message) == nil
-		*r = putRequest(&in)
+		*r = putRequest(in)
 	case kv.OpDelete:
 		var in pb.DeleteRangeRequest
 		ok = in.Unmarshal(message) == nil
@@ -77,7 +79,9 @@ func (s *starter) decode(message []byte, r *kv.Request) (local, ok bool) {
 // start is an rpc.Starter.
 func (s *starter) start(c caller, message []byte) bool {
 	var r kv.Request
-	local, ok := s.decode(message, &r)
+	w := idleCalls.Get().(*started)
+	w.starter, w.call, w.began = s, c, time.Now()
+	local, ok := w.decode(message, &r)
 	if !ok || c.Header(rpctypes.MetadataRequireLeaderKey) != "" &&
 		briefStatus(s.node).LeaderID == 0 {
 		return false
@@ -88,13 +92,11 @@ func (s *starter) start(c caller, message []byte) bool {
 			return false
 		}
 	}
-	const numbers = 16 // bytes of the fields that protobuf leaves out when they are zero
-	command, err := encodeCommand(&r, len(message)+numbers+len(r.Caller.User))
+	command, err := encodeCommand(w.command[:0], &r)
 	if err != nil {
 		return false
 	}
-	w := &started{starter: s, call: c, command: command, began: time.Now(),
-		named: r.Caller != nobody}
+	w.command, w.named = command, r.Caller != nobody
 	switch {
 	case local:
 		w.Answer(nil, nil)
@@ -112,19 +114,33 @@ func (s *starter) start(c caller, message []byte) bool {
 // started is a call that waits for the node.
 type started struct {
 	*starter
-	call    caller
-	command []byte
-	began   time.Time
-	named   bool // the command names its caller
+	call     caller
+	command  []byte
+	began    time.Time
+	named    bool          // the command names its caller
+	handedOn bool          // a goroutine answers it
+	put      pb.PutRequest // whose memory the next request is decoded into
 }
+
+// idleCalls are *started that are over. Their memory would be most of the garbage of a busy node.
+var idleCalls = sync.Pool{New: func() any { return new(started) }}
+
+// reusedBytes is the longest command whose memory is kept.
+const reusedBytes = 16 << 10
 
 var _ node.Waiter = (*started)(nil)
 
 // Gone is node.Waiter's.
 func (w *started) Gone() bool { return w.call.Err() != nil || time.Since(w.began) > requestTimeout }
 
-// Flush is node.Waiter's.
-func (w *started) Flush() { w.call.Flush() }
+// Flush is node.Waiter's, and the last that the node does with it.
+func (w *started) Flush() {
+	w.call.Flush()
+	if !w.handedOn && cap(w.command) <= reusedBytes {
+		w.starter, w.call = nil, nil
+		idleCalls.Put(w)
+	}
+}
 
 // Answer is node.Waiter's.
 func (w *started) Answer(answer []byte, err error) {
@@ -135,6 +151,7 @@ func (w *started) Answer(answer []byte, err error) {
 		w.finish(answer, err)
 		return
 	}
+	w.handedOn = true
 	go func(answer []byte) { // it takes a while, and the node needs this goroutine
 		w.finish(answer, nil)
 		w.Flush()
@@ -149,6 +166,7 @@ func (w *started) finish(answer []byte, err error) {
 	} else if err = decodeResponse(answer, w.op, &response); err == nil {
 		message = kvAnswer(&response, w.header(response.Revision))
 	} else if w.enabledMeanwhile(w.named, err) {
+		w.handedOn = true
 		go w.startAgain()
 		return
 	}

@@ -371,6 +371,9 @@ func (k *proposals) end(p *proposal, data []byte, err error) {
 	if err != nil {
 		k.peers.metrics.failed.Add(1)
 	}
+	if k.answers == nil { // they are given away, and the next turn's will be about as many
+		k.answers = make(answers, 0, min(len(k.own)+1, k.cfg.Limits.BatchEntries))
+	}
 	k.answers = append(k.answers, waiterAnswer{p.waiter, commandResult{data, err}})
 }
 

@@ -18,9 +18,9 @@ type Waiter interface {
 	Gone() bool
 }
 
-// Start is Do without a goroutine that waits. The node keeps command, and begins with it at the
-// next [Node.Work] at the latest. Start reports false, and does nothing, if something stands in the
-// way: Do waits for that, or tells what it is.
+// Start is Do without a goroutine that waits. The node borrows command until it answers, and begins
+// with it at the next [Node.Work] at the latest. Start reports false, and does nothing, if
+// something stands in the way: Do waits for that, or tells what it is.
 func (n *Node) Start(command []byte, w Waiter) bool {
 	size, stored := len(command), n.reporter.stored()
 	if level := kv.LevelNeeded(command); level > 0 && level > n.machine.level() {
