@@ -33,8 +33,8 @@
 // # A segment
 //
 // Integers are little-endian. The file is preallocated and never grows: a new one by reserving
-// blocks, a released one by using its blocks again. Small batches fill a new one with zeros a little
-// ahead of themselves; large ones do not, since every byte would be written twice.
+// blocks, a released one by using its blocks again. Small batches fill a new one with zeros a
+// little ahead of themselves; large ones do not, since every byte would be written twice.
 //
 //	offset      bytes  header
 //	0           8      "synodlg1"

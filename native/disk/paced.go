@@ -4,7 +4,7 @@ import "errors"
 
 // paceBytes is how much of a snapshot goes to the disk at a time. A sync of the log waits for what
 // is ahead of it there, which must not be a whole snapshot.
-const paceBytes = 1 << 20
+const paceBytes = 256 << 10
 
 // pacedFile is a file that is synced while it is written.
 type pacedFile struct {
@@ -15,7 +15,7 @@ type pacedFile struct {
 
 func (f *pacedFile) WriteAt(b []byte, at int64) (int, error) {
 	n, err := f.File.WriteAt(b, at)
-	if f.unsynced += n; err == nil && f.unsynced >= 2*paceBytes {
+	if f.unsynced += n; err == nil && f.unsynced >= 8*paceBytes {
 		err = f.Sync()
 	}
 	return n, err

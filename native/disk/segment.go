@@ -32,6 +32,7 @@ type segment struct {
 	marks []mark // ascending, some markBytes apart, to find a record
 
 	written int64 // up to here all blocks are known to have been written once; guarded by Log.io
+	large   int64 // where the last large batch ended; likewise
 }
 
 // zerosBehind returns how many zeros are to be written behind a batch. The first write to a
@@ -40,7 +41,11 @@ type segment struct {
 func (s *segment) zerosBehind(b *batch) int {
 	const small, ahead = 32 << 10, 256 << 10
 	end := b.start + int64(blockUp(b.n))
-	if end <= s.written || b.n > small {
+	if b.n > small {
+		s.large = end
+	}
+	// Among large batches, the zeros would be written over at once.
+	if end <= s.written || s.large > 0 && end < s.large+ahead {
 		return 0
 	}
 	return int(min(ahead, s.size-end))

@@ -13,6 +13,8 @@ func TestOnlyASmallBatchOnNewBlocksWritesZerosAheadAndNeverPastTheFile(t *testin
 	require.Zero(t, s.zerosBehind(b))
 	b.n = 100 << 10
 	require.Zero(t, s.zerosBehind(b))
+	b.start, b.n = 26*blockBytes, 100
+	require.Zero(t, s.zerosBehind(b), "it follows a large one")
 	b.start, b.n = s.size-3*blockBytes, 100
 	require.Equal(t, 2*blockBytes, s.zerosBehind(b))
 }

@@ -101,7 +101,7 @@ func (s *Snapshots) Keep(numbers ...uint64) error {
 	return s.fs.SyncDir()
 }
 
-// SnapshotWriter writes a snapshot. It holds about 1 MiB of it in memory.
+// SnapshotWriter writes a snapshot. It holds less than 1 MiB of it in memory.
 type SnapshotWriter struct {
 	fs     FS
 	begun  *atomic.Int64
