@@ -187,6 +187,7 @@ func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) 
 	if err != nil {
 		return failed(err)
 	}
+	relaxTimers()
 	go keepMemory(ctx, s.node.Trim)
 	fmt.Fprintln(out, s.greeting())
 	s.tellSystemd(daemon.SdNotifyReady + "\nSTATUS=" + s.greeting())
