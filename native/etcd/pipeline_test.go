@@ -14,7 +14,7 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-func servePipeline(t *testing.T, n Node) (f *Frontend, c *pipeline.Client, address string) {
+func servePipeline(t testing.TB, n Node) (f *Frontend, c *pipeline.Client, address string) {
 	f = NewFrontend(n)
 	server := httptest.NewServer(f.Pipeline())
 	address = server.Listener.Addr().String()

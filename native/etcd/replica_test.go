@@ -16,7 +16,7 @@ import (
 )
 
 // newReplica opens node 1, alone or with others that are to found the cluster with it.
-func newReplica(t *testing.T, others map[paxos.NodeID]string) Node {
+func newReplica(t testing.TB, others map[paxos.NodeID]string) Node {
 	t.Helper()
 	peers := map[paxos.NodeID]string{1: "127.0.0.1:2380"} // nobody dials it
 	maps.Copy(peers, others)

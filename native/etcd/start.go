@@ -120,6 +120,10 @@ type started struct {
 	named    bool          // the command names its caller
 	handedOn bool          // a goroutine answers it
 	put      pb.PutRequest // whose memory the next request is decoded into
+
+	// The answer to a put. It is encoded before Answer returns.
+	putAnswer pb.PutResponse
+	putHeader pb.ResponseHeader
 }
 
 // idleCalls are *started that are over. Their memory would be most of the garbage of a busy node.
@@ -164,7 +168,7 @@ func (w *started) finish(answer []byte, err error) {
 	if err != nil {
 		err = callError(err, w.call.Err(), w.op == kv.OpRange)
 	} else if err = decodeResponse(answer, w.op, &response); err == nil {
-		message = kvAnswer(&response, w.header(response.Revision))
+		message = w.message(&response)
 	} else if w.enabledMeanwhile(w.named, err) {
 		w.handedOn = true
 		go w.startAgain()
@@ -172,6 +176,16 @@ func (w *started) finish(answer []byte, err error) {
 	}
 	w.counts.endUnary(w.began, err)
 	w.call.Answer(message, err)
+}
+
+// message is kvAnswer, which for the commonest answer needs no new memory.
+func (w *started) message(r *kv.Response) any {
+	if r.Op != kv.OpPut || len(r.KVs) > 0 {
+		return kvAnswer(r, w.header(r.Revision))
+	}
+	status := briefStatus(w.node)
+	w.putHeader, w.putAnswer.Header = *statusHeader(&status, r.Revision), &w.putHeader
+	return &w.putAnswer
 }
 
 // kvAnswer is the message that answers a range, put, delete or transaction.

@@ -144,7 +144,7 @@ type proposals struct {
 	forwarded map[frame.ID]*proposal // of peers
 	// forwardedQueued is how many of forwarded are in queue.
 	forwardedQueued int
-	answers         answers // for waiters, when the turn is over
+	answers         *answers // for waiters, when the turn is over
 
 	gather gather
 	last   *proposal // that was given to a leader, until it is answered
@@ -342,7 +342,13 @@ func (k *proposals) onExecuted(id frame.ID, data []byte) {
 	if len(data) <= keptBytes { // else it is lent for ever, and a copy would double what it takes
 		data = bytes.Clone(data)
 	}
+	// The queue keeps what is answered until its next pass.
+	free := p.waiter != nil && p.state != waiting && p != k.last
 	k.end(p, data, nil)
+	if free {
+		p.command, p.waiter = nil, nil
+		idleProposals.Put(p)
+	}
 }
 
 // fail ends a command that is given to no leader any more. Its client is told that it has no
@@ -371,10 +377,7 @@ func (k *proposals) end(p *proposal, data []byte, err error) {
 	if err != nil {
 		k.peers.metrics.failed.Add(1)
 	}
-	if k.answers == nil { // they are given away, and the next turn's will be about as many
-		k.answers = make(answers, 0, min(len(k.own)+1, k.cfg.Limits.BatchEntries))
-	}
-	k.answers = append(k.answers, waiterAnswer{p.waiter, commandResult{data, err}})
+	k.answers = k.answers.with(p.waiter, commandResult{data, err})
 }
 
 // onFates hears how the commands ended that the replica took. A command that was chosen is answered

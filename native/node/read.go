@@ -77,7 +77,7 @@ type reads struct {
 
 	forwarded int // reads of peers
 	gather    gather
-	answers   answers // for waiters, when the turn is over
+	answers   *answers // for waiters, when the turn is over
 }
 
 func newReads(p *peers) *reads { return &reads{replica: p.replica, peers: p, process: random()} }
@@ -120,7 +120,7 @@ func (k *reads) end(r *readRequest, err error) {
 		r.answer <- err
 		return
 	}
-	k.answers = append(k.answers, waiterAnswer{r.waiter, commandResult{err: err}})
+	k.answers = k.answers.with(r.waiter, commandResult{err: err})
 }
 
 // moveWaiting appends the waiting reads to list, under a number.

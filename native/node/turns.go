@@ -49,19 +49,22 @@ func (l *loop) dueAt() paxos.Time {
 }
 
 // takeAnswers returns what waiters are to be told.
-func (l *loop) takeAnswers() answers {
+func (l *loop) takeAnswers() *answers {
 	commands, reads := l.proposals.answers, l.reads.answers
 	l.proposals.answers, l.reads.answers = nil, nil
-	l.reading.Add(-int64(len(reads)))
-	if len(commands) == 0 {
-		return reads
+	if reads == nil {
+		return commands
 	}
-	return append(commands, reads...)
+	l.reading.Add(-int64(len(reads.list)))
+	if commands != nil {
+		reads.list = append(reads.list, commands.list...)
+	}
+	return reads
 }
 
 // turnResult is what a turn leaves to the goroutine that took it.
 type turnResult struct {
-	answers   answers
+	answers   *answers
 	gathering gathering
 	last      bool // the node must stop
 }

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"sync"
+
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 )
@@ -18,6 +20,12 @@ type Waiter interface {
 	Gone() bool
 }
 
+// What is over is used again: a busy node would else collect garbage twice as often.
+var (
+	idleProposals = sync.Pool{New: func() any { return new(proposal) }}
+	idleAnswers   = sync.Pool{New: func() any { return new(answers) }}
+)
+
 // Start is Do without a goroutine that waits. The node borrows command until it answers, and begins
 // with it at the next [Node.Work] at the latest. Start reports false, and does nothing, if
 // something stands in the way: Do waits for that, or tells what it is.
@@ -30,7 +38,8 @@ func (n *Node) Start(command []byte, w Waiter) bool {
 		n.ready.obstacle() != nil || !n.pending.admit(size) {
 		return false
 	}
-	p := &proposal{command: command}
+	p := idleProposals.Get().(*proposal)
+	*p = proposal{command: command}
 	p.waiter, p.deadline = w, n.clock.now()+paxos.Time(leaderWait)
 	if !n.inbox.addProposal(p) {
 		n.pending.dismiss(size)
@@ -68,8 +77,8 @@ func (n *Node) Peek(command []byte) ([]byte, error) {
 	return n.machine.store.Read(command, dst), nil
 }
 
-// answers are what waiters are told when a turn is over.
-type answers []waiterAnswer
+// answers are what waiters are told when a turn is over; nil is none.
+type answers struct{ list []waiterAnswer }
 
 type waiterAnswer struct {
 	to Waiter
@@ -79,20 +88,35 @@ type waiterAnswer struct {
 // fewAnswers cost less to give than a goroutine costs to wake.
 const fewAnswers = 16
 
+// with returns all and one more.
+func (all *answers) with(to Waiter, r commandResult) *answers {
+	if all == nil {
+		all = idleAnswers.Get().(*answers)
+	}
+	all.list = append(all.list, waiterAnswer{to, r})
+	return all
+}
+
 // give tells the waiters. Many are told beside the caller, which has a disk or a peer to attend.
-func (all answers) give() {
-	if len(all) > fewAnswers {
+func (all *answers) give() {
+	if all != nil && len(all.list) > fewAnswers {
 		go all.tell()
 	} else {
 		all.tell()
 	}
 }
 
-func (all answers) tell() {
-	for _, a := range all {
+func (all *answers) tell() {
+	if all == nil {
+		return
+	}
+	for _, a := range all.list {
 		a.to.Answer(a.response, a.err)
 	}
-	for _, a := range all {
+	for _, a := range all.list {
 		a.to.Flush()
 	}
+	clear(all.list)
+	all.list = all.list[:0]
+	idleAnswers.Put(all)
 }

@@ -15,6 +15,7 @@ const (
 	// otherwise. A large one is mostly pairs, which hold no pointers and cost the collector little.
 	spareGarbage = 64 << 20
 	leastPercent = 40
+	mostGarbage  = 4 * spareGarbage // once, when a store has ceased to grow
 	// idleGarbage is how much of it a node keeps that has nothing to do.
 	idleGarbage = 16 << 20
 	// quietBytes is what a node allocates at most between two looks that has nothing to do.
@@ -46,7 +47,7 @@ type usage struct {
 func keepMemory(ctx context.Context, trim func()) {
 	m := memory{trim: trim, give: debug.FreeOSMemory, wasBusy: true}
 	if os.Getenv("GOGC") == "" { // else whoever starts the process has decided
-		pace(ctx, 0)
+		pace(ctx, 0, usage{})
 	}
 	ticker := time.NewTicker(memoryLooks)
 	defer ticker.Stop()
@@ -61,17 +62,32 @@ func keepMemory(ctx context.Context, trim func()) {
 }
 
 // pace tells the collector how much garbage to allow, now and after each collection until ctx ends:
-// a store that is being filled outgrows its percentage within a second. told is the last one.
-func pace(ctx context.Context, told int) {
+// a store that is being filled outgrows its percentage within a second. told is the last one, and
+// before the usage at that time.
+func pace(ctx context.Context, told int, before usage) {
 	if ctx.Err() != nil {
 		return
 	}
-	percent := garbagePercent(readUsage().live)
+	now := readUsage()
+	percent := growthPercent(before, now)
 	if percent != told {
 		debug.SetGCPercent(percent)
 	}
 	// Nothing refers to this object, so the next collection finds it.
-	runtime.AddCleanup(new(*byte), func(told int) { pace(ctx, told) }, percent)
+	runtime.AddCleanup(new(*byte), func(told int) { pace(ctx, told, now) }, percent)
+}
+
+// growthPercent is garbagePercent for a store that grows. Most of what is allocated then stays, so
+// the same garbage comes together later, and a collection before that would only delay clients.
+func growthPercent(before, now usage) int {
+	percent, allocated := garbagePercent(now.live), now.allocated-before.allocated
+	if before.live == 0 || now.live <= before.live || allocated < spareGarbage/2 {
+		return percent // it does not grow, or there is too little to judge by
+	}
+	garbage := max(allocated-min(now.live-before.live, allocated), 1)
+	// All may be garbage from now on: then it is mostGarbage, or as much as is in use.
+	most := max(mostGarbage*100/now.live, 100)
+	return int(min(uint64(percent)*allocated/garbage, most))
 }
 
 // garbagePercent is the GOGC of a process that has so much in use, in steps, since it stops the

@@ -98,3 +98,13 @@ func TestASmallStoreIsCollectedNoMoreOftenThanALargeOne(t *testing.T) {
 		require.Equal(t, percent, garbagePercent(live), live)
 	}
 }
+
+func TestAStoreThatGrowsIsCollectedAsSeldomAsItsGarbageAllows(t *testing.T) {
+	const mib = 1 << 20
+	for kept, percent := range map[uint64]int{0: 40, 50: 80, 100: 128} {
+		require.Equal(t, percent, growthPercent(usage{live: (200 - kept) * mib},
+			usage{live: 200 * mib, allocated: 100 * mib}), kept)
+	}
+	require.Equal(t, 100, growthPercent(usage{live: 1000 * mib},
+		usage{live: 2000 * mib, allocated: 1000 * mib}))
+}

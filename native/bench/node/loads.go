@@ -37,12 +37,13 @@ const (
 )
 
 var (
-	manyPuts = [figures]goal{{least: 1.8}, {most: 0.5}, {most: 0.35}}
-	reads    = [figures]goal{cpu: {most: 0.5}}
-	loads    = []load{
+	manyPuts  = [figures]goal{{least: 1.8}, {most: 0.5}, {most: 0.35}}
+	manyReads = [figures]goal{{least: 1.8}, {most: 0.5}, {most: 0.5}}
+	loads     = []load{
 		{put, 1, 2000, [figures]goal{rate: {least: 1.5}, cpu: {most: 0.35}}},
 		{put, 10, 8000, manyPuts}, {put, 100, 20_000, manyPuts}, {put, 1000, 40_000, manyPuts},
-		{read, 1, 4000, reads}, {read, 100, 25_000, reads}, {read, 1000, 50_000, reads},
+		{read, 1, 4000, [figures]goal{rate: {least: 1.5}, cpu: {most: 0.5}}},
+		{read, 100, 25_000, manyReads}, {read, 1000, 50_000, manyReads},
 		{pipelined, 1000, 40_000, [figures]goal{{least: 10}, {most: 0.1}, {most: 0.1}}},
 	}
 )

@@ -1,0 +1,30 @@
+package etcd
+
+import (
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/synodlab/synod/native/pipeline"
+)
+
+// BenchmarkPipelinedPuts is the whole way of a put through one node, for profiles.
+func BenchmarkPipelinedPuts(b *testing.B) {
+	const outstanding, keys = 1000, 100_000
+	_, c, _ := servePipeline(b, newReplica(b, nil))
+	put := &pb.PutRequest{Value: make([]byte, 256)}
+	b.ReportAllocs()
+	for i := 0; b.Loop(); i++ {
+		put.Key = strconv.AppendInt(put.Key[:0], int64(i%keys), 10)
+		var answer pipeline.Record
+		err := c.Send(uint32(i), pipeline.Put, put)
+		if err == nil && i >= outstanding {
+			answer, err = c.Receive()
+		}
+		if err != nil || answer.Kind != 0 {
+			require.FailNow(b, "a put failed", "%v %v", err, answer.Err())
+		}
+	}
+}
