@@ -20,6 +20,7 @@ type thrift struct {
 	askedAt paxos.Time    // when peers were asked last, to accept or to confirm
 	busy    bool          // that was within thriftTime of the time before
 	spare   paxos.NodeSet // whose last answer was not needed
+	quick   paxos.NodeID  // whose answer was needed last
 	serving paxos.NodeSet // whose own clients wait for this leader
 }
 
@@ -37,8 +38,10 @@ func (t *thrift) delays(now paxos.Time, m *paxos.Message) bool {
 
 // noteAnswer notes whether a peer's answer was still waited for.
 func (t *thrift) noteAnswer(from paxos.NodeID, needed bool) {
-	if t.spare = t.spare.With(from); needed {
-		t.spare = t.spare.Without(from)
+	if needed {
+		t.spare, t.quick = t.spare.Without(from), from
+	} else if from != t.quick { // an answer may come twice, and somebody must be asked at once
+		t.spare = t.spare.With(from)
 	}
 }
 

@@ -97,6 +97,7 @@ func TestOnlyABusyLeaderDelaysAndOnlyWhatNobodyWaitsFor(t *testing.T) {
 		return k.delays(now, &paxos.Message{Kind: kind, To: to})
 	}
 	k.noteAnswer(2, true)
+	k.noteAnswer(2, false)
 	k.noteAnswer(3, false)
 	require.False(t, delays(paxos.Accept, 2) || delays(paxos.Accept, 3) || delays(paxos.Chosen, 2))
 	now++
