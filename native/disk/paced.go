@@ -6,6 +6,9 @@ import "errors"
 // is ahead of it there, which must not be a whole snapshot.
 const paceBytes = 256 << 10
 
+// syncBytes is the same for what goes through the page cache, where each step costs a sync.
+const syncBytes = 2 << 20
+
 // pacedFile is a file that is synced while it is written.
 type pacedFile struct {
 	File
@@ -15,7 +18,7 @@ type pacedFile struct {
 
 func (f *pacedFile) WriteAt(b []byte, at int64) (int, error) {
 	n, err := f.File.WriteAt(b, at)
-	if f.unsynced += n; err == nil && f.unsynced >= 8*paceBytes {
+	if f.unsynced += n; err == nil && f.unsynced >= syncBytes {
 		err = f.Sync()
 	}
 	return n, err

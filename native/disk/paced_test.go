@@ -50,7 +50,7 @@ func (f *failsOnce) Sync() error {
 
 func TestASyncThatFailedOnTheWayFailsTheFile(t *testing.T) {
 	f := pacedFile{File: &failsOnce{}}
-	_, err := f.WriteAt(make([]byte, 2*paceBytes), 0)
+	_, err := f.WriteAt(make([]byte, syncBytes), 0)
 	require.ErrorIs(t, err, syscall.EIO)
 	require.ErrorIs(t, f.Sync(), syscall.EIO)
 }

@@ -97,7 +97,10 @@ func ruleOf(method string, request any) (_ rule, wait time.Duration) {
 		}
 		wait = time.Duration(ask.WaitMS) * time.Millisecond
 	}
-	return rules[method], wait
+	if r, listed := rules[method]; listed {
+		return r, wait
+	}
+	return forRoot, wait
 }
 
 // guard refuses a call, or returns its context with the caller in it.

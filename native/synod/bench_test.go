@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"strings"
 	"testing"
@@ -40,6 +41,31 @@ func TestBenchCountsWhatTheClusterDidAndLeavesNoKeys(t *testing.T) {
 		require.Equal(t, exitBad, code)
 		require.Contains(t, log, wrong)
 	}
+}
+
+func TestPipelinedPutsTakeEffectOnceThoughTheLeaderIsKilled(t *testing.T) {
+	t.Parallel()
+	c := newProcesses(t)
+	c.startAll()
+	leader := c.leader()
+	client, out := c.client(leader%3+1), new(buffer)
+	stored := func() (r *clientv3.GetResponse) {
+		again(t, func(ctx context.Context) (err error) {
+			r, err = client.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithCountOnly())
+			return err
+		})
+		return r
+	}
+	bench := synod(t.Context(), "bench", "--endpoint", c.places[leader%3].client, "--keep",
+		"--json", "--total", "30000", "--keys", "30000", "--value-bytes", "8")
+	bench.Stdout, bench.Stderr = out, out
+	require.NoError(t, bench.Start())
+	c.eventually("the first puts", func() bool { return stored().Count > 1 })
+	c.kill(leader)
+	require.NoError(t, bench.Wait(), out)
+	r := stored()
+	require.EqualValues(t, 30000, r.Count)
+	require.EqualValues(t, 1+1+30000, r.Header.Revision)
 }
 
 func TestLatenciesAreRoundedUpToThreeDigits(t *testing.T) {
