@@ -6,7 +6,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DELETE_ON_ERROR:
 .DEFAULT_GOAL := build
 .PHONY: build play test site page page-check picture package bench bench-explore bench-links profile
-.PHONY: bench-node bench-page bench-watches
+.PHONY: bench-node bench-page bench-watches systems windows
 .PHONY: mutants soak clean help check unit race simulation wasm-tests page-tests
 
 # All but the race detector and what is installed share one set of compiled packages: without C, and
@@ -40,6 +40,7 @@ test:
 	.ci/setup
 	$(MAKE) build
 	$(MAKE) check
+	$(MAKE) windows
 	$(MAKE) unit
 	$(MAKE) race
 	$(MAKE) simulation
@@ -79,6 +80,12 @@ package:
 	done
 	go run ./.ci/package -command bin/synod bin/package
 	cd bin/package && sha256sum * > SHA256SUMS
+
+## systems: the command for Windows and macOS, in bin/systems
+systems: bin/overlay.json
+	for system in windows-amd64 darwin-arm64 darwin-amd64; do \
+	  GOOS=$${system%-*} GOARCH=$${system#*-} $(compile) -o bin/systems/$$system/ ./native/synod; \
+	done
 
 ## bench: the core beside etcd raft, in ratios
 bench:
@@ -124,7 +131,7 @@ mutants:
 ## Kubernetes' own tests of its storage, a client in Node, and etcd's tests of robustness, with synod
 ## in place of etcd
 SOAK ?= 1m
-soak: build mutants
+soak: build mutants systems
 	SYNOD_SOAK=1 go test -timeout 30m ./core ./core/explore/...
 	SYNOD_SOAK=1 CGO_ENABLED=1 go test -race -timeout 30m ./native/synod
 	SYNOD_SOAK=1 $(built) go test -timeout 30m ./wasm/edge
@@ -199,6 +206,12 @@ check:
 	go -C native/bench tool -modfile=../../.ci/tools.mod staticcheck ./...
 	npm --prefix playground run check
 	@$(released) || true # it fails in CI alone, which runs on what others get
+
+# Every library is compiled anew for another system, so without optimizing. For macOS, which shares
+# most files with Linux, core/systems_test.go checks the types.
+windows:
+	GOOS=windows GOARCH=amd64 go build -gcflags=all='-N -l -dwarf=false' -ldflags='-s -w' \
+	  -o /dev/null ./native/synod
 
 unit: build
 	$(built) go test -timeout 10m ./core/...

@@ -11,7 +11,8 @@
 // Not protected: the records of the last batch, if they rot after they were acknowledged and before
 // another batch follows, look exactly like a torn write and are cut. A disk that lies about syncs
 // loses what it lied about. Records are checked by CRC-32C, which finds accidents, not attacks by
-// those who may write to the directory.
+// those who may write to the directory. On Windows a directory is not synced, so a power cut may
+// undo the making or removal of a file: tools read and make logs there, and no node runs.
 //
 // # The directory
 //

@@ -17,7 +17,7 @@ const ballastName = "ballast"
 // Full reports whether an error says that a disk, or somebody's share of it, is full.
 func Full(err error) bool {
 	return errors.Is(err, ErrNoRoom) || errors.Is(err, syscall.ENOSPC) ||
-		errors.Is(err, syscall.EDQUOT)
+		errors.Is(err, syscall.EDQUOT) || errors.Is(err, errDiskFull)
 }
 
 // noRoom wraps the error of a full disk in ErrNoRoom, and returns any other as it is.

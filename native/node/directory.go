@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/synodlab/synod/core/paxos"
 )
@@ -104,9 +103,7 @@ func (d *Directory) list() error {
 			return err
 		}
 		f := DirectoryFile{Name: e.Name(), Size: info.Size(), Holds: purpose(e.Name())}
-		if stat, ok := info.Sys().(*syscall.Stat_t); ok {
-			d.Bytes += stat.Blocks * 512 // whatever the blocks of the file system are
-		}
+		d.Bytes += occupiedBytes(info)
 		if info.Mode().IsRegular() {
 			f.Format = begins(filepath.Join(d.Path, f.Name))
 		}

@@ -50,6 +50,9 @@ type Node struct {
 // where they dial it. The error is of c itself, of the disk (*disk.LockedError, *disk.CorruptError,
 // the system's), a *MismatchError or a *LevelError.
 func Open(c Config) (*Node, error) {
+	if err := checkSystem(); err != nil {
+		return nil, err
+	}
 	if err := c.fill(); err != nil {
 		return nil, err
 	}

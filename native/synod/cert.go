@@ -176,8 +176,9 @@ func (f *certFlags) makeNode(out io.Writer, args []string) error {
 }
 
 func (f *certFlags) makeClient(out io.Writer, args []string) error {
+	// On Windows NUL is a device, and a:b a hidden part of the file a: neither is local.
 	if name := args[0]; name != filepath.Base(name) || strings.HasPrefix(name, ".") ||
-		name == "ca" || strings.HasPrefix(name, "node-") {
+		!filepath.IsLocal(name) || name == "ca" || strings.HasPrefix(name, "node-") {
 		return fmt.Errorf("%q: a name is expected that can be that of a file, and is not ca or "+
 			"node-…", name)
 	}

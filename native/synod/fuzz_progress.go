@@ -77,9 +77,5 @@ func rate(t fuzz.Totals, since time.Duration) string {
 // isTerminal reports whether a person reads w as it is written.
 func isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
+	return ok && takesEscapes(f)
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"net"
-	"syscall"
 
 	"github.com/synodlab/synod/native/internal/socket"
 )
@@ -28,13 +27,4 @@ func limitConnections(files int, listen *[3]net.Listener) {
 	for i, l := range listen {
 		listen[i] = socket.Limit(l, max(most[i], minConnections))
 	}
-}
-
-// openFiles is how many files this process may have open, as far as that matters here.
-func openFiles() int {
-	var limit syscall.Rlimit
-	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
-		return ownFiles
-	}
-	return int(min(limit.Cur, 4*maxClients))
 }

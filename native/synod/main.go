@@ -71,8 +71,8 @@ the nodes of a cluster. Begin with
 		diskCommand(),
 		versionCommand(), licensesCommand(), manCommand(), scenarioHelp())
 	for _, c := range [...]*cobra.Command{ // that run nodes, or ask them
-		serveCommand(),
-		playCommand(),
+		runsNodes(serveCommand()),
+		runsNodes(playCommand()),
 		statusCommand(),
 		traceCommand(),
 		memberCommand(),

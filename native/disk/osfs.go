@@ -1,5 +1,3 @@
-//go:build unix
-
 package disk
 
 import (
@@ -57,6 +55,9 @@ func makeDir(dir string) error {
 		return err
 	}
 	parent := filepath.Dir(dir)
+	if parent == dir { // a drive that is not there
+		return err
+	}
 	if err := makeDir(parent); err != nil {
 		return err
 	}
@@ -112,7 +113,7 @@ func (f *osFS) ReadFile(name string) ([]byte, error) {
 func (f *osFS) Open(name string) (File, error) {
 	path := filepath.Join(f.dir, name)
 	if !f.direct {
-		file, err := os.OpenFile(path, os.O_RDWR, 0)
+		file, err := openFile(path, os.O_RDWR)
 		return wrapFile(file, false, err)
 	}
 	file, err := openDirect(path, 0)
@@ -120,13 +121,13 @@ func (f *osFS) Open(name string) (File, error) {
 }
 
 func (f *osFS) OpenBuffered(name string) (File, error) {
-	file, err := os.Open(filepath.Join(f.dir, name))
+	file, err := openFile(filepath.Join(f.dir, name), os.O_RDONLY)
 	return wrapFile(file, false, err)
 }
 
 func (f *osFS) Create(name string, bytes int64) (File, error) {
 	path := filepath.Join(f.dir, name)
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	file, err := openFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil || bytes == 0 {
 		return wrapFile(file, false, err)
 	}
@@ -143,7 +144,7 @@ func (f *osFS) Create(name string, bytes int64) (File, error) {
 }
 
 func (f *osFS) Rename(old, new string) error {
-	return os.Rename(filepath.Join(f.dir, old), filepath.Join(f.dir, new))
+	return renameFile(filepath.Join(f.dir, old), filepath.Join(f.dir, new))
 }
 
 func (f *osFS) Remove(name string) error { return f.remove(filepath.Join(f.dir, name)) }
@@ -165,8 +166,8 @@ func (f *osFS) Lock() (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-	if errors.Is(err, syscall.EWOULDBLOCK) {
+	err = lockFile(file)
+	if errors.Is(err, errLockHeld) {
 		err = lockedBy(f.dir, file)
 		file.Close()
 		return nil, err
@@ -188,14 +189,6 @@ func (f *osFS) Lock() (io.Closer, error) {
 func writeText(file *os.File, text string) error {
 	_, err := file.WriteAt([]byte(text), 0)
 	return err
-}
-
-func syncPath(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // osFile is a file of the operating system.

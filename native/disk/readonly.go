@@ -1,5 +1,3 @@
-//go:build unix
-
 package disk
 
 import (
@@ -9,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
-	"syscall"
 )
 
 // ReadOnly returns the directory of an existing log for Options.FS, to look at it and leave it as
@@ -86,8 +83,8 @@ func (f *readOnlyFS) Lock() (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-	if errors.Is(err, syscall.EWOULDBLOCK) {
+	err = lockFile(file)
+	if errors.Is(err, errLockHeld) {
 		return nil, errors.Join(lockedBy(f.dir, file), file.Close())
 	}
 	if err != nil {

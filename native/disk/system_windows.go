@@ -1,0 +1,62 @@
+package disk
+
+import (
+	"os"
+
+	"golang.org/x/sys/windows"
+)
+
+const (
+	errLockHeld = windows.ERROR_LOCK_VIOLATION
+	errDiskFull = windows.ERROR_DISK_FULL
+)
+
+// openFile opens a file that may be renamed while it is open, as a new segment is; one of
+// os.OpenFile may not. It knows O_RDWR, and O_CREATE together with O_TRUNC.
+func openFile(path string, flags int) (*os.File, error) {
+	const share = windows.FILE_SHARE_READ | windows.FILE_SHARE_WRITE | windows.FILE_SHARE_DELETE
+	var access, how uint32 = windows.GENERIC_READ, windows.OPEN_EXISTING
+	if flags&os.O_RDWR != 0 {
+		access |= windows.GENERIC_WRITE
+	}
+	if flags&os.O_CREATE != 0 {
+		how = windows.CREATE_ALWAYS
+	}
+	var h windows.Handle
+	name, err := windows.UTF16PtrFromString(path)
+	if err == nil {
+		h, err = windows.CreateFile(name, access, share, nil, how, windows.FILE_ATTRIBUTE_NORMAL, 0)
+	}
+	if err != nil {
+		return nil, &os.PathError{Op: "open", Path: path, Err: err}
+	}
+	return os.NewFile(uintptr(h), path), nil
+}
+
+// renameFile asks that the new name be on the disk when it returns, since syncPath cannot.
+func renameFile(old, new string) error {
+	var to *uint16
+	from, err := windows.UTF16PtrFromString(old)
+	if err == nil {
+		to, err = windows.UTF16PtrFromString(new)
+	}
+	if err == nil {
+		err = windows.MoveFileEx(from, to,
+			windows.MOVEFILE_REPLACE_EXISTING|windows.MOVEFILE_WRITE_THROUGH)
+	}
+	if err != nil {
+		return &os.LinkError{Op: "rename", Old: old, New: new, Err: err}
+	}
+	return nil
+}
+
+// lockFile claims a file until it is closed, or returns errLockHeld. Nobody else can read locked
+// bytes, so it takes one far behind the number of the process.
+func lockFile(f *os.File) error {
+	return windows.LockFileEx(windows.Handle(f.Fd()),
+		windows.LOCKFILE_EXCLUSIVE_LOCK|windows.LOCKFILE_FAIL_IMMEDIATELY, 0, 1, 0,
+		&windows.Overlapped{Offset: 1 << 30})
+}
+
+// syncPath does nothing: os.File.Sync of a directory is refused here.
+func syncPath(string) error { return nil }
