@@ -30,7 +30,22 @@ func documents(t *testing.T) map[string]string {
 	return all
 }
 
-// What a document shows of Go is part of an example that go test compiles and runs.
+// guides are the sections that steps_test.go follows from an empty folder, by their documents.
+var guides = map[string]string{
+	"core/README.md":   "A log of your own",
+	"native/README.md": "Inside your own program",
+	"wasm/README.md":   "Your own Worker",
+}
+
+func guide(t *testing.T, name string) string {
+	t.Helper()
+	_, text, found := strings.Cut(strings.Join(lines(t, name), "\n"), "\n## "+guides[name]+"\n")
+	require.True(t, found, name)
+	text, _, _ = strings.Cut(text, "\n## ")
+	return text
+}
+
+// What a document shows of Go is part of a guide, or of an example that go test compiles and runs.
 func TestTheDocumentsShowGoThatRuns(t *testing.T) {
 	var examples strings.Builder
 	for _, name := range files(t, ".go") {
@@ -40,6 +55,9 @@ func TestTheDocumentsShowGoThatRuns(t *testing.T) {
 	}
 	source, shown := squeezed(examples.String()), 0
 	for name, text := range documents(t) {
+		if guides[name] != "" {
+			text = strings.Replace(text, guide(t, name), "", 1)
+		}
 		for _, block := range strings.Split(text, "```go\n")[1:] {
 			code, _, _ := strings.Cut(block, "```")
 			require.Contains(t, source, squeezed(code), name)

@@ -1,0 +1,133 @@
+//go:build unix
+
+package core_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestTheStepsLeadToAReplicatedLog(t *testing.T) {
+	follow(t, "", guide(t, "core/README.md"))
+}
+
+func TestTheStepsLeadToTheEtcdAPIInAnotherModule(t *testing.T) {
+	follow(t, "", guide(t, "native/README.md"))
+}
+
+func TestTheStepsLeadToARunningWorker(t *testing.T) {
+	text := guide(t, "wasm/README.md")
+	if os.Getenv("SYNOD_SOAK") != "" {
+		follow(t, "export WRANGLER_SEND_METRICS=false WRANGLER_HIDE_BANNER=true "+
+			"CLOUDFLARE_CF_FETCH_ENABLED=false\n", text)
+		return
+	}
+	// npm would fetch 400 MB. The workerd that is installed stands in, and wrangler is left out.
+	const workerd = "/wasm/edge/node_modules/@cloudflare/workerd-linux-64/bin/workerd"
+	if _, err := os.Stat(house + workerd); err != nil && os.Getenv("CI") == "" {
+		t.Skip("workerd is missing: run .ci/setup")
+	}
+	text, _, found := strings.Cut(text, "### 4. Pack it with wrangler")
+	require.True(t, found)
+	follow(t, `npm() { mkdir -p node_modules/.bin; ln -s "$HOUSE`+workerd+`" node_modules/.bin; }
+`, text)
+}
+
+// outside makes a new module take Synod from this checkout, and all else from the module cache.
+const outside = `set -euo pipefail
+export GOWORK=off GOPROXY="file://$(go env GOMODCACHE)/cache/download" GOSUMDB=off
+go() {
+	command go "$@"
+	[ "$1 ${2-}" != "mod init" ] || command go mod edit -replace "github.com/synodlab/synod=$HOUSE"
+}
+trap 'echo "failed: $BASH_COMMAND" >&2' ERR
+`
+
+var (
+	savedAs  = regexp.MustCompile(`^(?://|#) (\w+\.\w+)\n`)
+	fenced   = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
+	loopback = regexp.MustCompile(`127\.0\.0\.1:(\d+)`)
+)
+
+// script turns a guide into what its reader does: a block that begins with the name of a file is
+// saved, and the commands of a console block are typed. Its other lines are what they print.
+func script(t *testing.T, text string) (typed, printed string) {
+	t.Helper()
+	for _, block := range fenced.FindAllStringSubmatch(text, -1) {
+		if name := savedAs.FindStringSubmatch(block[2]); name != nil {
+			typed += fmt.Sprintf("cat > %s <<'SAVED'\n%sSAVED\n", name[1], block[2])
+			continue
+		}
+		require.Equal(t, "console", block[1], "neither a file nor commands: %s", block[2])
+		for line := range strings.Lines(block[2]) {
+			if command, ok := strings.CutPrefix(line, "$ "); ok {
+				typed += command
+			} else {
+				printed += line
+			}
+		}
+	}
+	require.NotEmpty(t, printed)
+	return typed, printed
+}
+
+// onFreePorts moves a guide to ports that nobody has. They lie below those that the system hands
+// out, so that no connection takes the port of a node while it is down.
+func onFreePorts(t *testing.T, text string) string {
+	t.Helper()
+	var moves []string
+	for _, address := range loopback.FindAllStringSubmatch(text, -1) {
+		if slices.Contains(moves, ":"+address[1]) {
+			continue
+		}
+		var port string
+		require.Eventually(t, func() bool {
+			port = strconv.Itoa(10_000 + (os.Getpid()*16+int(portsTried.Add(1)))%10_000)
+			l, err := net.Listen("tcp", "127.0.0.1:"+port)
+			return err == nil && l.Close() == nil
+		}, time.Minute, time.Millisecond)
+		moves = append(moves, ":"+address[1], ":"+port, "--port "+address[1], "--port "+port)
+	}
+	return strings.NewReplacer(moves...).Replace(text)
+}
+
+// portsTried keeps apart the guides that run side by side.
+var portsTried atomic.Int32
+
+// follow does what a guide says, in one shell and an empty folder, after the commands of before.
+func follow(t *testing.T, before, text string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("builds programs and runs them")
+	}
+	t.Parallel()
+	typed, printed := script(t, onFreePorts(t, text))
+	root, err := filepath.Abs(house)
+	require.NoError(t, err)
+	ctx, stop := context.WithTimeout(t.Context(), 8*time.Minute)
+	defer stop()
+	var out, log strings.Builder
+	shell := exec.CommandContext(ctx, "bash", "-c", outside+before+typed)
+	shell.Dir, shell.Stdout, shell.Stderr = t.TempDir(), &out, &log
+	shell.Env = append(shell.Environ(), "HOUSE="+root)
+	// A step that fails leaves servers behind, which hold the output open.
+	shell.SysProcAttr, shell.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, 20*time.Second
+	require.NoError(t, shell.Start())
+	defer syscall.Kill(-shell.Process.Pid, syscall.SIGKILL)
+	require.NoError(t, shell.Wait(), "%s\n%s", &out, &log)
+	require.Equal(t, printed, out.String(), log.String())
+}
