@@ -6,7 +6,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DELETE_ON_ERROR:
 .DEFAULT_GOAL := build
 .PHONY: build play test site page page-check picture package bench bench-explore bench-links profile
-.PHONY: bench-node bench-page bench-watches systems windows
+.PHONY: bench-node bench-page bench-watches systems windows npm bench-npm
 .PHONY: mutants soak clean help check unit race simulation wasm-tests page-tests
 
 # All but the race detector and what is installed share one set of compiled packages: without C, and
@@ -70,8 +70,8 @@ released := go run ./playground/bundle -check playground/released/page.zip
 page-check:
 	@$(released)
 
-## package: what people install, in bin/package: a tar.gz and a .deb for amd64 and arm64, and an
-## image for both that docker, podman and skopeo load
+## package: what people install, in bin/package: a tar.gz and a .deb for amd64 and arm64, an
+## image for both that docker, podman and skopeo load, and the npm package
 package:
 	rm -rf bin/package bin/synod
 	$(MAKE) bin/synod
@@ -79,7 +79,17 @@ package:
 	  GOOS=linux GOARCH=$$processor $(compile) -o bin/package/$$processor/synod ./native/synod; \
 	done
 	go run ./.ci/package -command bin/synod bin/package
+	$(MAKE) npm
 	cd bin/package && sha256sum * > SHA256SUMS
+
+## npm: the npm package alone, in bin/package
+npm:
+	rm -f bin/package/synodlab-synod-*.tgz
+	go run $(stamp) ./wasm/npm -o bin/package
+
+## bench-npm: the sizes of the npm package, and the processor time and memory of its calls in Node
+bench-npm:
+	go test -run '^$$' -bench Package -benchtime 1x ./wasm/npm
 
 ## systems: the command for Windows and macOS, in bin/systems
 systems: bin/overlay.json
@@ -136,6 +146,8 @@ soak: build mutants systems
 	SYNOD_SOAK=1 CGO_ENABLED=1 go test -race -timeout 30m ./native/synod
 	SYNOD_SOAK=1 $(built) go test -timeout 30m ./wasm/edge
 	.ci/kubernetes/run
+	.ci/setup npm wasm/npm/deno
+	SYNOD_SOAK=1 $(built) go test -timeout 60m ./wasm/npm
 	.ci/setup npm .ci/etcd3
 	SYNOD_COMMAND=bin/synod node --test .ci/etcd3/
 	go -C .ci/robustness test -mod=mod -timeout 30m .
@@ -197,7 +209,7 @@ check:
 	  [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
 	go vet ./...
 	GOOS=js GOARCH=wasm go vet ./wasm/edge
-	GOOS=wasip1 GOARCH=wasm go vet ./wasm/synod
+	GOOS=wasip1 GOARCH=wasm go vet -tags npm ./wasm/synod
 	go -C native/bench vet ./...
 	go vet ./.ci/mutants ./.ci/package
 	go test ./.ci/package
@@ -205,6 +217,8 @@ check:
 	$(tool) staticcheck ./...
 	go -C native/bench tool -modfile=../../.ci/tools.mod staticcheck ./...
 	npm --prefix playground run check
+	cd wasm/npm && PATH="$(CURDIR)/playground/node_modules/.bin:$$PATH" && \
+	  tsc && biome check --error-on-warnings
 	@$(released) || true # it fails in CI alone, which runs on what others get
 
 # Every library is compiled anew for another system, so without optimizing. For macOS, which shares

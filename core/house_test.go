@@ -278,7 +278,7 @@ func pinned(t *testing.T, file, wanted string) string {
 
 func TestLockfilesNameNoRegistry(t *testing.T) {
 	for _, file := range []string{"playground/package-lock.json", "wasm/edge/package-lock.json",
-		".ci/etcd3/package-lock.json"} {
+		".ci/etcd3/package-lock.json", "wasm/npm/deno/package-lock.json"} {
 		text := strings.Join(lines(t, file), "\n")
 		require.NotContains(t, text, `"resolved"`, file)
 		require.Contains(t, text, `"integrity"`, file)

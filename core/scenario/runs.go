@@ -16,6 +16,9 @@ type Choice struct {
 
 	// First, if not nil, is called with the first run once it has ended. It keeps nothing of it.
 	First func(*Run)
+	// Advance, if not nil, is called by RunFile with each run that has begun, for a caller that has
+	// other things to do between its slices. What it leaves of the run is done at once.
+	Advance func(*Run)
 }
 
 // RunFile runs every case of f, every run of each, and the controls of each. The error is bad
@@ -194,6 +197,9 @@ func (a *runner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 	r, err := Begin(s, setup)
 	if err != nil {
 		return nil, err
+	}
+	if a.choice.Advance != nil {
+		a.choice.Advance(r)
 	}
 	if err := r.Finish(); err != nil {
 		return nil, err

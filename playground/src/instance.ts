@@ -18,9 +18,18 @@ export class Instance {
   private exports: Exports;
   private wasi: Wasi;
 
-  constructor(module: WebAssembly.Module) {
-    this.wasi = wasi();
-    const made = new WebAssembly.Instance(module, this.wasi.imports);
+  /** For a page's main thread, on which Chromium makes no instance of over 8 MiB at once. */
+  static async start(module: WebAssembly.Module): Promise<Instance> {
+    const system = wasi();
+    return new Instance(module, system, await WebAssembly.instantiate(module, system.imports));
+  }
+
+  constructor(
+    module: WebAssembly.Module,
+    system = wasi(),
+    made = new WebAssembly.Instance(module, system.imports),
+  ) {
+    this.wasi = system;
     this.exports = made.exports as Exports;
     this.wasi.attach(this.exports.memory);
     this.call("_initialize");

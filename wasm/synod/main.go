@@ -7,6 +7,8 @@
 // length; a result is read at out, of length outlen. Arrays (records, changes, names, the diagram)
 // are read in place. Pointers and lengths are good until the next call, after which every view of
 // the memory is to be made anew.
+//
+// The build tag npm adds what only the package of wasm/npm calls, so that no tab downloads it.
 package main
 
 import (

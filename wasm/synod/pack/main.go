@@ -48,16 +48,18 @@ func main() {
 	out := flag.String("o", "bin/synod.wasm", "file to write")
 	without := flag.String("without", "", "passes to leave out, separated by commas:\n"+
 		"calls, jumps, dormant, lines, fields, entries, segment")
+	tags := flag.String("tags", "", "build tags; npm adds the exports of the npm package")
 	flag.Parse()
-	if err := build(*out, strings.Split(*without, ",")); err != nil {
+	if err := build(*out, *tags, strings.Split(*without, ",")); err != nil {
 		fmt.Fprintln(os.Stderr, "pack:", err)
 		os.Exit(1)
 	}
 }
 
 // build compiles the program to the file out and packs it there.
-func build(out string, without []string) error {
-	args := []string{"build", "-buildmode=c-shared", "-trimpath", "-ldflags=-s -w", "-o", out}
+func build(out, tags string, without []string) error {
+	args := []string{"build", "-buildmode=c-shared", "-trimpath", "-ldflags=-s -w", "-o", out,
+		"-tags=" + tags}
 	if !slices.Contains(without, "calls") {
 		args = append(args, calls()...)
 	}

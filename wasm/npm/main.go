@@ -1,0 +1,121 @@
+// Npm writes the npm package, and prints the name of its tarball. README.md is the package's own.
+//
+//	go run ./wasm/npm -o bin/package
+//
+// The package is wasm/synod with the build tag npm, and src/ as one file, which takes the WASI
+// functions and the links from the page's sources.
+package main
+
+import (
+	"bytes"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+
+	"github.com/evanw/esbuild/pkg/api"
+)
+
+func main() {
+	out := flag.String("o", "bin/package", "folder of the tarball")
+	flag.Parse()
+	tarball, err := build(".", *out)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "npm:", err)
+		os.Exit(1)
+	}
+	fmt.Println(tarball)
+}
+
+// build packs the repository at root into the folder out.
+func build(root, out string) (tarball string, err error) {
+	stage, err := os.MkdirTemp("", "synod-npm")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(stage)
+	if _, err := output(root, "go", "run", "./wasm/synod/pack", "-tags", "npm",
+		"-o", filepath.Join(stage, "synod.wasm")); err != nil {
+		return "", err
+	}
+	script := api.BuildOptions{EntryPoints: []string{filepath.Join(root, "wasm/npm/src/synod.ts")},
+		Outdir: stage}
+	if err := errors.Join(bundle(script), copyFiles(root, stage), writeNotice(root, stage),
+		os.MkdirAll(out, 0o755)); err != nil {
+		return "", err
+	}
+	name, err := output(out, "npm", "pack", "--offline", "--no-update-notifier", stage)
+	return filepath.Join(out, name), err
+}
+
+// bundle writes each entry point as one module. It is not minified: people debug through it.
+func bundle(options api.BuildOptions) error {
+	options.Bundle, options.Write = true, true
+	options.Format, options.Target = api.FormatESModule, api.ES2022
+	if failed := api.Build(options).Errors; len(failed) > 0 {
+		return errors.New(strings.Join(api.FormatMessages(failed, api.FormatMessagesOptions{}), ""))
+	}
+	return nil
+}
+
+func copyFiles(root, stage string) error {
+	for _, name := range []string{"package.json", "synod.d.ts", "workerd.js", "README.md",
+		"../../LICENSE"} {
+		text, err := os.ReadFile(filepath.Join(root, "wasm/npm", name))
+		if err != nil {
+			return err
+		}
+		if name == "package.json" {
+			text = bytes.Replace(text, []byte(noVersion), []byte(version()), 1)
+		}
+		if err := os.WriteFile(filepath.Join(stage, filepath.Base(name)), text, 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+const noVersion = "0.0.0"
+
+// version is that of the command, which Go knows with -buildvcs.
+func version() string {
+	if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(info.Main.Version, "v") {
+		return info.Main.Version[1:]
+	}
+	return noVersion
+}
+
+// writeNotice takes the licenses of what the core links from those of the command.
+func writeNotice(root, stage string) error {
+	all, err := os.ReadFile(filepath.Join(root, "native/synod/licenses.txt"))
+	if err != nil {
+		return err
+	}
+	notice := "synod.wasm contains these works of others.\n"
+	for _, name := range []string{"Go", "github.com/tidwall/btree"} {
+		_, rest, found := strings.Cut("\n"+string(all), "\n"+name+"\n")
+		if !found {
+			return fmt.Errorf("the command has no license of %s", name)
+		}
+		_, rest, _ = strings.Cut("\n"+rest, "\n\n") // behind the others that have this license
+		license, _, _ := strings.Cut(rest, "\n--------")
+		notice += "\n" + name + "\n\n" + license
+	}
+	return os.WriteFile(filepath.Join(stage, "NOTICE"), []byte(notice), 0o644)
+}
+
+// output runs a program in dir, and returns what it printed.
+func output(dir, program string, args ...string) (string, error) {
+	var complaint bytes.Buffer
+	c := exec.Command(program, args...)
+	c.Dir, c.Stderr = dir, &complaint
+	out, err := c.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w\n%s%s", c, err, out, &complaint)
+	}
+	return strings.TrimSpace(string(out)), nil
+}

@@ -1,0 +1,170 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/evanw/esbuild/pkg/api"
+	"github.com/stretchr/testify/require"
+)
+
+const maxPackedBytes = 1_800_000
+
+func size(t testing.TB, path ...string) int {
+	t.Helper()
+	info, err := os.Stat(filepath.Join(path...))
+	require.NoError(t, err)
+	return int(info.Size())
+}
+
+func TestThePackageIsSmallAndWorksInNode(t *testing.T) {
+	t.Parallel()
+	dir := project(t)
+	packed, _ := tarball()
+	require.Less(t, size(t, packed), maxPackedBytes)
+	notice, err := os.ReadFile(filepath.Join(dir, installed, "NOTICE"))
+	require.NoError(t, err)
+	require.Regexp(t, "(?s)The Go Authors.*Josh Baker", string(notice))
+	requireProcess(t, dir, "node")
+}
+
+func TestThePackageWorksInDeno(t *testing.T) {
+	if !soak && os.Getenv("SYNOD_DENO") == "" {
+		t.Skip("for make soak, or SYNOD_DENO=1 after .ci/setup npm wasm/npm/deno")
+	}
+	found, _ := filepath.Glob("deno/node_modules/@deno/*/deno")
+	require.NotEmpty(t, found, "run .ci/setup npm wasm/npm/deno")
+	t.Setenv("DENO_NO_UPDATE_CHECK", "1")
+	t.Setenv("DENO_DIR", t.TempDir())
+	t.Setenv("NO_COLOR", "1")
+	requireProcess(t, project(t), program(t, found[0]), "run", "--allow-read")
+}
+
+// requireProcess runs the suite, and the README's examples, which print what stands below them.
+func requireProcess(t *testing.T, dir, runtime string, args ...string) {
+	script(t, dir, "process", packageName)
+	requireSuite(t, func(task string) string {
+		write(t, dir, "task.json", task)
+		return run(t, dir, runtime, append(args, "process.js")...)
+	})
+	prints := examples(t, "text")
+	for i, example := range examples(t, "js") {
+		write(t, dir, "example.mjs", example)
+		require.Equal(t, prints[i], run(t, dir, runtime, append(args, "example.mjs")...))
+	}
+}
+
+func TestTheTypesFitTheSuiteAndWhatTheCommandPrints(t *testing.T) {
+	t.Parallel()
+	tsc, dir := program(t, root+"/playground/node_modules/.bin/tsc"), project(t)
+	require.NoError(t, os.CopyFS(dir, os.DirFS("tests")))
+	all, err := theTask()
+	require.NoError(t, err)
+	text := `import { svg, type Verdict } from "` + packageName + `";
+		// @ts-expect-error
+		svg("K-15", { theme: "pink" });`
+	for _, p := range all.Printed { // a literal may have no field too few, and none too many
+		text += fmt.Sprintf("\n(%s) satisfies Verdict;", p.Verdict)
+	}
+	write(t, dir, "verdicts.ts", text)
+	run(t, dir, tsc, "--noEmit", "--strict", "--module", "nodenext", "--target", "es2023",
+		"suite.ts", "verdicts.ts")
+}
+
+func TestThePackageWorksInWorkerd(t *testing.T) {
+	t.Parallel()
+	dir := project(t)
+	script(t, dir, "worker", packageName)
+	requireSuite(t, worker(t, dir, "worker.js"))
+	write(t, dir, "example.js", examples(t, "js worker")[0])
+	post := worker(t, dir, "example.js")
+	require.Contains(t, post("protocol none"), `{"errors":[{"line":1,"col":10,`)
+	require.Contains(t, post("K-15"), `"passed":true,"link":"#s=1.`)
+}
+
+const workerdConfig = `using Workerd = import "/workerd/workerd.capnp";
+const config :Workerd.Config = (
+  services = [(name = "main", worker = (compatibilityDate = "2026-04-01", modules = [
+    (name = "main.js", esModule = embed "main.js"), (name = "synod.wasm", wasm = embed "synod.wasm")
+  ]))],
+  sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")]);`
+
+// worker bundles a script of a project as wrangler does, and serves it until the test ends.
+func worker(t *testing.T, dir, name string) (post func(body string) string) {
+	workerd := program(t, "../edge/node_modules/@cloudflare/workerd-linux-64/bin/workerd")
+	out := t.TempDir()
+	require.NoError(t, bundle(api.BuildOptions{EntryPoints: []string{filepath.Join(dir, name)},
+		Outfile: filepath.Join(out, "main.js"), Conditions: []string{"workerd"},
+		Loader: map[string]api.Loader{".wasm": api.LoaderCopy}, AssetNames: "[name]"}))
+	write(t, out, "config.capnp", workerdConfig)
+	c := exec.CommandContext(t.Context(), workerd, "serve", "config.capnp", "--control-fd=1")
+	c.Dir, c.Stderr = out, t.Output()
+	reports, err := c.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, c.Start())
+	t.Cleanup(func() { _ = c.Wait() }) // killed: its status says nothing
+	var listens struct{ Port int }
+	require.NoError(t, json.NewDecoder(reports).Decode(&listens))
+	return func(body string) string {
+		response, err := http.Post(fmt.Sprint("http://127.0.0.1:", listens.Port), "text/plain",
+			strings.NewReader(body))
+		require.NoError(t, err)
+		defer response.Body.Close()
+		said, err := io.ReadAll(response.Body)
+		require.NoError(t, err)
+		return string(said)
+	}
+}
+
+func TestThePackageAndItsElementWorkInAPage(t *testing.T) {
+	t.Parallel()
+	dir := project(t)
+	script(t, dir, "page", "/"+installed+"/synod.js")
+	tab := visit(t, dir, examples(t, "html")[0])
+	requireSuite(t, func(task string) string {
+		write(t, dir, "task.json", task)
+		said, err := chromedp.Run(tab, chromedp.Evaluate[string](
+			`import("/page.js").then((m) => m.page()).catch(String)`, chromedp.EvalAwaitPromise))
+		require.NoError(t, err)
+		return said
+	})
+}
+
+// visit opens a page of a project in Chromium, under the policy that the README names.
+func visit(t *testing.T, dir, html string) context.Context {
+	write(t, dir, "index.html", "<!doctype html>"+html)
+	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Security-Policy", "default-src 'self' 'wasm-unsafe-eval'")
+		http.FileServer(http.Dir(dir)).ServeHTTP(w, r)
+	}))
+	t.Cleanup(site.Close)
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox,
+		chromedp.DisableGPU, chromedp.ExecPath(program(t, "chromium")))
+	browser, end := chromedp.NewExecAllocator(context.Background(), options...)
+	t.Cleanup(end)
+	tab, leave := chromedp.NewContext(browser)
+	t.Cleanup(leave)
+	require.NoError(t, chromedp.Do(tab, chromedp.EmulateViewport(1200, 800),
+		chromedp.Navigate(site.URL)))
+	return tab
+}
+
+// BenchmarkPackage prints the figures of wasm/README.md.
+func BenchmarkPackage(b *testing.B) {
+	dir := project(b)
+	packed, _ := tarball()
+	fmt.Println("bytes: tarball", size(b, packed), "synod.wasm", size(b, dir, installed,
+		"synod.wasm"), "synod.js", size(b, dir, installed, "synod.js"))
+	script(b, dir, "measure", packageName)
+	fmt.Println(run(b, dir, "node", "measure.js"))
+}

@@ -1,0 +1,175 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/evanw/esbuild/pkg/api"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/scenario/library"
+	"github.com/synodlab/synod/core/scenario/link"
+)
+
+const (
+	root        = "../.."
+	packageName = "@synodlab/synod"
+	installed   = "node_modules/" + packageName
+)
+
+var (
+	soak    = os.Getenv("SYNOD_SOAK") != ""
+	scratch string // holds what the tests share
+	tarball = sync.OnceValues(func() (string, error) { return build(root, scratch) })
+	theTask = sync.OnceValues(askCommand)
+)
+
+func TestMain(m *testing.M) {
+	var err error
+	if scratch, err = os.MkdirTemp("", "synod-npm-test"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(scratch)
+	m.Run()
+}
+
+// project returns a new folder in which npm has installed the tarball, and nothing else.
+func project(t testing.TB) (dir string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("builds and installs the package")
+	}
+	npm := program(t, "npm")
+	packed, err := tarball()
+	require.NoError(t, err)
+	dir = t.TempDir()
+	write(t, dir, "package.json", `{"private": true, "type": "module"}`)
+	run(t, dir, npm, "install", "--offline", "--no-audit", "--no-fund", "--no-update-notifier",
+		"--cache", t.TempDir(), packed)
+	return dir
+}
+
+// program finds one. Without it the test is skipped, but never in CI or in a soak.
+func program(t testing.TB, name string) string {
+	t.Helper()
+	path, err := exec.LookPath(name)
+	if err != nil && os.Getenv("CI") == "" && !soak {
+		t.Skip(name, "is missing: run .ci/setup")
+	}
+	require.NoError(t, err)
+	path, err = filepath.Abs(path)
+	require.NoError(t, err)
+	return path
+}
+
+func run(t testing.TB, dir, program string, args ...string) string {
+	t.Helper()
+	out, err := output(dir, program, args...)
+	require.NoError(t, err)
+	return out
+}
+
+func write(t testing.TB, dir, name, text string) {
+	t.Helper()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+}
+
+// script writes tests/NAME.ts as NAME.js into a project. It imports the package as from.
+func script(t testing.TB, dir, name, from string) {
+	t.Helper()
+	require.NoError(t, bundle(api.BuildOptions{EntryPoints: []string{"tests/" + name + ".ts"},
+		Outdir: dir, Alias: map[string]string{packageName: from},
+		External: []string{from, "node:*"}}))
+}
+
+// examples returns the README's blocks of code of one kind.
+func examples(t testing.TB, kind string) (blocks []string) {
+	t.Helper()
+	readme, err := os.ReadFile("README.md")
+	require.NoError(t, err)
+	fenced := regexp.MustCompile("(?s)```" + kind + "\n(.*?)\n```")
+	for _, m := range fenced.FindAllSubmatch(readme, -1) {
+		blocks = append(blocks, string(m[1]))
+	}
+	require.NotEmpty(t, blocks)
+	return blocks
+}
+
+// task is the Task of tests/suite.ts.
+type task struct {
+	Printed []printed `json:"printed"`
+	Seeds   int       `json:"seeds"`
+}
+
+type printed struct {
+	ID       string          `json:"id"`
+	Text     string          `json:"text"`
+	Verdict  json.RawMessage `json:"verdict"`
+	SVG      string          `json:"svg"`
+	Explored json.RawMessage `json:"explored,omitempty"`
+}
+
+// few have a table, a violation, a control, cases, families and a search between them.
+var few = []string{"K-15", "B-01", "M-50"}
+
+// askCommand lets the command run a few scenarios; in a soak also all that have no search.
+// SYNOD_COMMAND names one that was built before.
+func askCommand() (task, error) {
+	synod, all := os.Getenv("SYNOD_COMMAND"), task{Seeds: 1}
+	if soak {
+		all.Seeds = 20
+	}
+	var failed error
+	if synod == "" {
+		synod = filepath.Join(scratch, "synod")
+		_, failed = output(root, "go", "build", "-o", synod, "./native/synod")
+	}
+	ask := func(args ...string) (out []byte) {
+		if failed == nil {
+			if out, failed = exec.Command(synod, args...).Output(); failed != nil {
+				failed = fmt.Errorf("synod %v: %w", args, failed)
+			}
+		}
+		return out
+	}
+	for _, e := range library.All() {
+		searches := strings.Contains(e.Text, "\nexplore")
+		if !slices.Contains(few, e.ID) && (!soak || searches) {
+			continue
+		}
+		p := printed{ID: e.ID, Text: e.Text, Verdict: ask("run", "--json", e.ID),
+			SVG: string(ask("run", "--svg", e.ID))}
+		if searches {
+			p.Explored = ask("explore", "--json", "--symmetry", "--workers=1", e.ID)
+		}
+		all.Printed = append(all.Printed, p)
+	}
+	return all, failed
+}
+
+// requireSuite gives the task to a runtime, and reads the links that the suite made there.
+func requireSuite(t *testing.T, runtime func(task string) (links string)) {
+	t.Helper()
+	all, err := theTask()
+	require.NoError(t, err)
+	text, err := json.Marshal(all)
+	require.NoError(t, err)
+	said := runtime(string(text))
+	links := strings.Split(said, "\n")
+	require.Equal(t, len(all.Printed), len(links), said)
+	for i, p := range all.Printed {
+		var verdict struct{ Link string }
+		require.NoError(t, json.Unmarshal(p.Verdict, &verdict))
+		got, err := link.Parse(links[i])
+		require.NoError(t, err, said)
+		require.Equal(t, verdict.Link, got.String(), p.ID)
+	}
+}

@@ -1,0 +1,61 @@
+// Draws one run.
+
+import type * as api from "@synodlab/synod";
+import type { Describe } from "../../../playground/src/abi";
+import { BOOLEAN, check, checkOptions, integer, oneOf, STRING } from "./argument";
+import { must } from "./error";
+import { withCore } from "./program";
+import { linkTo, MAX_NUMBER, read, SELECTION, select } from "./source";
+
+// In the order in which the core numbers them.
+const THEMES = ["auto", "light", "dark"];
+const DETAILS = ["all", "messages", "story"];
+
+export interface Picture {
+  svg: string;
+  link: string;
+  describe: Describe;
+  verdict: api.RunVerdict;
+}
+
+/** `fit` chooses the spacing for so many nodes, unless the options name one. */
+export async function draw(
+  source: api.Source,
+  options: api.SvgOptions,
+  fit?: (nodes: number) => number,
+): Promise<Picture> {
+  checkOptions(options, {
+    ...SELECTION,
+    theme: oneOf(THEMES),
+    detail: oneOf(DETAILS),
+    words: STRING,
+    vertical: BOOLEAN,
+    spacing: integer(24, 1024),
+    heading: BOOLEAN,
+    from: integer(0, MAX_NUMBER),
+    to: integer(1, MAX_NUMBER),
+  });
+  const { words = "", from = 0, to = 0, vertical = false, heading = true } = options;
+  if (to) check("to", to, integer(from + 1, MAX_NUMBER));
+  const theme = THEMES.indexOf(options.theme ?? "auto");
+  const detail = DETAILS.indexOf(options.detail ?? "all");
+  const scenario = await read(source);
+  const view = select(scenario, options);
+  const link = await linkTo(scenario, view, options.publicUrl);
+  return withCore((core) => {
+    const { case: index = 0, run = 0, control = -1 } = view;
+    must(core, "openControl", core.input(scenario.text), index, run, control);
+    must(core, "describe");
+    const describe = core.json() as Describe;
+    if (words) check("words", words, oneOf(describe.vocabularies));
+    const spacing = options.spacing ?? fit?.(describe.nodes.length) ?? 0;
+    const size = core.input(`${words}\0${link}`);
+    must(core, "draw", size, theme, detail, spacing, from, to, +vertical, +heading);
+    const svg = core.out();
+    must(core, "verdict");
+    return { svg, link, describe, verdict: core.json() as api.RunVerdict };
+  });
+}
+
+export const svg: typeof api.svg = async (source, options = {}) =>
+  (await draw(source, options)).svg;

@@ -1,0 +1,272 @@
+// A replica of core/paxos in an instance of its own, so that nothing else can take it down.
+
+import type * as api from "@synodlab/synod";
+import { MAX_INPUT } from "../../../playground/src/core.gen";
+import type { Instance } from "../../../playground/src/instance";
+import { BYTES, check, checkOptions, FUNCTION, integer, OBJECT, type Rule } from "./argument";
+import { DISK, decodeDisks, encodeDisk, encodeDisks, MAX_NODES, NODE } from "./disks";
+import { failure, refusal } from "./error";
+import { type Item, readItems } from "./item";
+import { Journal } from "./journal";
+import { start } from "./program";
+
+// In the order in which the core numbers them.
+const ROLES = ["follower", "candidate", "leader"] as const;
+const OUTCOMES = ["decided", "lost", "unknown", "superseded"] as const;
+/** No message holds more. */
+const BATCH_ENTRIES = 64;
+
+const FROM_0 = integer(0);
+const FROM_1 = integer(1);
+/** The core counts nanoseconds in 63 bits. */
+const TIME: Rule = ["a time in milliseconds", (v) => typeof v === "number" && v >= 0 && v < 8e12];
+
+const CONFIG: Record<keyof api.Config, Rule> = {
+  node: NODE,
+  disk: DISK,
+  founders: OBJECT,
+  records: [
+    "the records of this disk ([] for a new one)",
+    (v) => Symbol.iterator in Object(v) || Symbol.asyncIterator in Object(v),
+  ],
+  checkpoint: OBJECT,
+  now: TIME,
+  name: ["a string of at most 64 bytes", (v) => typeof v === "string" && v.length <= 64],
+  window: integer(1, 1 << 16),
+  entryBytes: integer(1, MAX_INPUT / 2),
+  electionMs: integer(10, 3_600_000),
+  contacts: ["an array of nodes", (v) => Array.isArray(v) && v.every(NODE[1])],
+};
+
+function empty(): api.Output {
+  return { send: [], write: [], chosen: [], fates: [], reads: [], behind: [], wakeAt: 0 };
+}
+
+function join(parts: Uint8Array[]): Uint8Array {
+  const all = new Uint8Array(parts.reduce((size, part) => size + part.length, 0));
+  let at = 0;
+  for (const part of parts) {
+    all.set(part, at);
+    at += part.length;
+  }
+  return all;
+}
+
+function refused({ bytes }: Item): api.Refused | undefined {
+  return bytes.length ? ({ refused: new TextDecoder().decode(bytes) } as api.Refused) : undefined;
+}
+
+class Driver implements api.Replica {
+  #core: Instance;
+  /** The user's time at the core's 0: nanoseconds since 1970 would not fit a number. */
+  #origin: number;
+  #journal = new Journal();
+  /** What the core has given, and the user has not drained. */
+  #output = empty();
+  /** The last slot that the user's state has. */
+  #executed = 0;
+  #stopped = false;
+
+  private constructor(core: Instance, now: number) {
+    this.#core = core;
+    this.#origin = Math.floor(now);
+  }
+
+  static async open(config: api.Config): Promise<api.Replica> {
+    checkOptions(config, CONFIG);
+    for (const name of ["node", "disk", "records", "now"] as const)
+      check(name, config[name], CONFIG[name]);
+    // The first three defaults are in every log that was made with them, and must stay.
+    const { name = "synod", window = 256, entryBytes = 64 << 10, electionMs = 1000 } = config;
+    const founders = encodeDisks("founders", config.founders);
+    const disk = encodeDisk(config.disk);
+    const contacts = (config.contacts ?? []).reduce((set, node) => set | (1 << node), 0);
+    // Timeouts need only differ between nodes; so equal inputs give equal outputs.
+    const seed = disk.reduce((hash, byte) => Math.imul(hash, 31) + byte, config.node);
+    const r = new Driver(await start(), config.now);
+    const size = r.#input("name", join([founders, disk, new TextEncoder().encode(name)]));
+    r.#call("Open", size, config.node, contacts, window, entryBytes, seed, electionMs);
+    for await (const record of config.records) r.#replay(record, config.checkpoint);
+    if (config.checkpoint && !r.#journal.last)
+      throw refusal(
+        "there is a checkpoint and no record: a node that lost its log is a new disk",
+      );
+    r.#call("Start");
+    return r;
+  }
+
+  #replay(record: api.LogRecord, checkpoint: api.Checkpoint | undefined): void {
+    check("the index of a record", record?.index, FROM_1);
+    const { last } = this.#journal;
+    const restores = !last && checkpoint;
+    // A missing record may be a vote. Only a snapshot stands for any, and only at the front.
+    if (record.index !== last + 1 && !restores)
+      throw refusal(`record ${last + 1} is missing: the next one is ${record.index}`);
+    const [item] = this.#call("Replay", this.#input("the bytes of a record", record.bytes));
+    this.#journal.replayed(record.index, item!.numbers[0]);
+    if (restores) this.installed(restores);
+    this.#collect("Drain");
+  }
+
+  get status(): api.Status {
+    const { numbers, bytes } = this.#call("Status")[0]!;
+    const [role, leader, chosen, era, votes] = numbers;
+    return {
+      role: ROLES[role]!,
+      leader: leader < MAX_NODES ? leader : undefined,
+      chosen,
+      votes: votes === 1,
+      era,
+      voters: decodeDisks(bytes),
+    };
+  }
+
+  step(message: Uint8Array, now: number): void {
+    this.#call("Step", this.#input("message", message), this.#time(now));
+  }
+
+  tick(now: number): void {
+    this.#call("Tick", this.#time(now));
+  }
+
+  propose(command: api.Command) {
+    check("command", command, OBJECT);
+    const { client, seq, data } = command;
+    check("client", client, FROM_1);
+    check("seq", seq, FROM_0);
+    const item = this.#call("Propose", this.#input("data", data), client, seq)[0]!;
+    return refused(item) ?? { slot: item.numbers[0] };
+  }
+
+  read(now: number) {
+    const item = this.#call("Read", this.#time(now))[0]!;
+    return refused(item) ?? { round: item.numbers[0] };
+  }
+
+  reconfigure(era: number, voters: api.Disks) {
+    check("era", era, integer(0, 2 ** 32 - 1));
+    const size = this.#input("voters", encodeDisks("voters", voters));
+    const item = this.#call("Reconfigure", size, era)[0]!;
+    return refused(item) ?? { slot: item.numbers[0] };
+  }
+
+  drain(): api.Output {
+    this.#collect("Drain");
+    const output = this.#output;
+    this.#output = empty();
+    this.#executed = output.chosen.at(-1)?.slot ?? this.#executed;
+    return output;
+  }
+
+  persisted(index: number): void {
+    const drained = this.#journal.last - this.#output.write.length;
+    check("the index of a record that was drained", index, integer(0, drained));
+    this.#call("Persisted", this.#journal.persisted(index));
+  }
+
+  supply(peer: api.Behind, entry: (slot: number) => Uint8Array | undefined): boolean {
+    checkOptions(peer, { node: NODE, life: integer(0, 0xffff), first: FROM_1, last: FROM_1 });
+    check("entry", entry, FUNCTION);
+    const entries: Uint8Array[] = [];
+    let size = 0;
+    for (let slot = peer.first; slot <= peer.last && entries.length < BATCH_ENTRIES; slot++) {
+      const bytes = entry(slot);
+      if (bytes === undefined) break;
+      check(`the entry of slot ${slot}`, bytes, BYTES);
+      size += bytes.length;
+      if (size > MAX_INPUT) break;
+      entries.push(bytes);
+    }
+    if (!entries.length) return false;
+    this.#collect(
+      "Supply",
+      this.#input("entry", join(entries)),
+      peer.node,
+      peer.life,
+      peer.first,
+    );
+    return true;
+  }
+
+  checkpoint(): api.Checkpoint {
+    if (this.#output.chosen.length) throw refusal("checkpoint: drain and execute first");
+    const { numbers, bytes } = this.#call("Checkpoint")[0]!;
+    // The header states the LSN of the last record that was made, so those that wait go first.
+    this.#collect("Drain");
+    this.#collect("Header");
+    this.#journal.markHeader();
+    return { slot: numbers[0], bytes };
+  }
+
+  snapshotted(checkpoint: api.Checkpoint): number {
+    check("checkpoint.slot", checkpoint?.slot, integer(1, this.#executed));
+    this.#call("Snapshotted", checkpoint.slot);
+    return this.#journal.cut(checkpoint.slot);
+  }
+
+  installed(checkpoint: api.Checkpoint): void {
+    this.#collect("Drain"); // the core installs only right after one
+    const [item] = this.#call("Install", this.#input("checkpoint.bytes", checkpoint?.bytes));
+    const [slot] = item!.numbers;
+    // The core has ignored it. A state that went back would never get the slots between again.
+    if (slot < this.#executed)
+      throw refusal(`the snapshot ends at slot ${slot}, and slot ${this.#executed} was drained`);
+    this.#executed = slot;
+    this.#output.chosen = this.#output.chosen.filter((entry) => entry.slot > slot);
+  }
+
+  #time(now: number): number {
+    check("now", now, TIME);
+    if (now < this.#origin) throw new TypeError("now is before that of open: use one clock");
+    return now - this.#origin;
+  }
+
+  /** What is cut here is above every limit, and refused for that. */
+  #input(name: string, bytes: Uint8Array): number {
+    check(name, bytes, BYTES);
+    return this.#core.inputBytes(bytes.subarray(0, MAX_INPUT));
+  }
+
+  #call(name: string, ...args: number[]): Item[] {
+    if (this.#stopped) throw new Error("this replica has stopped: open it from its records");
+    // It stays set after a trap: a replica that stopped halfway must not vote.
+    this.#stopped = true;
+    const done = this.#core.call(`replica${name}`, ...args);
+    this.#stopped = false;
+    if (!done) throw refusal(`${name.toLowerCase()}: ${failure(this.#core).message}`);
+    return readItems(this.#core);
+  }
+
+  /** Calls the core, and keeps what it gives for the next drain. */
+  #collect(name: string, ...args: number[]): void {
+    const output = this.#output;
+    for (const { kind, numbers, bytes } of this.#call(name, ...args)) {
+      if (kind === "send") {
+        output.send.push({ to: numbers[0], bytes });
+      } else if (kind === "write") {
+        const [lsn, slot] = numbers;
+        output.write.push({ index: this.#journal.add(lsn, slot), bytes });
+      } else if (kind === "chosen") {
+        const [slot, isCommand, client, seq, size] = numbers;
+        const data = bytes.subarray(bytes.length - size);
+        output.chosen.push({
+          slot,
+          command: isCommand ? { client, seq, data } : undefined,
+          bytes,
+        });
+      } else if (kind === "fate") {
+        const [slot, outcome, client, seq] = numbers;
+        output.fates.push({ slot, client, seq, outcome: OUTCOMES[outcome - 1]! });
+      } else if (kind === "read") {
+        output.reads.push({ round: numbers[0], confirmed: numbers[1] === 1 });
+      } else if (kind === "supply") {
+        const [node, life, first, last] = numbers;
+        output.behind.push({ node, life, first, last });
+      } else if (kind === "wake") {
+        output.wakeAt = this.#origin + numbers[0];
+      }
+    }
+  }
+}
+
+export const Replica: typeof api.Replica = { open: Driver.open };

@@ -1,0 +1,164 @@
+// Replicas in virtual time, driven as the README says. Their state lists the commands' numbers.
+
+import type { Checkpoint, Fate, LogRecord, Output } from "@synodlab/synod";
+import { Replica } from "@synodlab/synod";
+import { equal, holds } from "./claim.js";
+
+export const diskId = (n: number) => `00000000-0000-4000-8000-${String(n).padStart(12, "0")}`;
+export const FOUNDERS = [0, 1, 2].map(diskId);
+
+interface Snapshot {
+  checkpoint: Checkpoint;
+  state: number[];
+}
+
+interface Disk {
+  id: string;
+  records: LogRecord[];
+  snapshot?: Snapshot;
+}
+
+export interface Member {
+  node: number;
+  replica: Replica;
+  disk: Disk;
+  /** Written, and lost in a crash. */
+  unsynced: LogRecord[];
+  state: number[];
+  entries: Map<number, Uint8Array>;
+  reads: Output["reads"];
+  wakeAt: number;
+}
+
+export class Cluster {
+  now = 1_800_000_000_000.25;
+  disks: Disk[] = FOUNDERS.map((id) => ({ id, records: [] }));
+  up = new Map<number, Member>();
+  fates: Fate[] = [];
+  supplied = 0;
+  installed = 0;
+  private flying: Output["send"] = [];
+  private chosen = new Map<number, string>();
+  private seq = 0;
+
+  constructor(private seed: number) {}
+
+  random(below: number): number {
+    this.seed = (Math.imul(this.seed, 1664525) + 1013904223) >>> 0;
+    return (this.seed >>> 8) % below;
+  }
+
+  async start(node: number): Promise<void> {
+    const disk = this.disks[node]!;
+    const replica = await Replica.open({
+      ...{ node, disk: disk.id, founders: FOUNDERS, window: 8, electionMs: 300, now: this.now },
+      ...{ records: disk.records, checkpoint: disk.snapshot?.checkpoint },
+    });
+    const state = [...(disk.snapshot?.state ?? [])];
+    const entries = new Map();
+    this.up.set(node, {
+      node,
+      replica,
+      disk,
+      state,
+      entries,
+      unsynced: [],
+      reads: [],
+      wakeAt: 0,
+    });
+  }
+
+  until<T>(what: string, found: () => T): NonNullable<T> {
+    for (let turns = 0; turns < 5000; turns++) {
+      const value = found();
+      if (value) return value;
+      this.turn();
+    }
+    throw new Error(`never: ${what}`);
+  }
+
+  leader(): Member {
+    const leads = (m: Member) => m.replica.status.role === "leader";
+    return this.until("a leader", () => [...this.up.values()].find(leads));
+  }
+
+  /** Returns when so many commands were taken; the last ones are still under way. */
+  propose(commands: number): void {
+    for (let i = 0; i < commands; i++) {
+      const command = { client: 2 ** 40, seq: ++this.seq, data: Uint8Array.of(0, this.seq) };
+      this.until("a slot", () => !this.leader().replica.propose(command).refused);
+    }
+  }
+
+  /** Waits until all nodes that are up have every command that was reported as decided. */
+  settle(): void {
+    this.propose(1);
+    const members = [...this.up.values()];
+    this.until("all execute", () => members.every((m) => m.state.includes(this.seq)));
+    for (const m of members) equal(m.state, members[0]!.state, `state of node ${m.node}`);
+    for (const { client, seq, outcome } of this.fates)
+      if (client && outcome !== "unknown")
+        equal(members[0]!.state.includes(seq), outcome === "decided", `${seq} is ${outcome}`);
+  }
+
+  snapshot(m: Member): void {
+    this.drain(m);
+    const checkpoint = m.replica.checkpoint();
+    m.disk.snapshot = { checkpoint, state: [...m.state] };
+    m.entries.clear();
+    this.drain(m);
+    this.sync(m);
+    const first = m.replica.snapshotted(checkpoint);
+    m.disk.records = m.disk.records.filter((record) => record.index >= first);
+  }
+
+  /** Of twenty messages one is lost, one is late, and one comes twice. */
+  turn(): void {
+    this.now += 10;
+    for (const message of this.flying.splice(0)) {
+      const luck = this.random(20);
+      if (luck === 1 || luck === 2) this.flying.push(message);
+      if (luck >= 2) this.up.get(message.to)?.replica.step(message.bytes, this.now);
+    }
+    for (const m of this.up.values()) {
+      if (this.random(2)) this.sync(m);
+      if (this.now >= m.wakeAt) m.replica.tick(this.now);
+      this.drain(m);
+    }
+  }
+
+  private sync(m: Member): void {
+    m.disk.records.push(...m.unsynced.splice(0));
+    m.replica.persisted(m.disk.records.at(-1)?.index ?? 0);
+  }
+
+  private drain(m: Member): void {
+    const out = m.replica.drain();
+    this.flying.push(...out.send);
+    this.fates.push(...out.fates);
+    m.unsynced.push(...out.write);
+    m.reads.push(...out.reads);
+    m.wakeAt = out.wakeAt;
+    for (const { slot, command, bytes } of out.chosen) {
+      equal(String(bytes), this.chosen.get(slot) ?? String(bytes), `entry of slot ${slot}`);
+      this.chosen.set(slot, String(bytes));
+      m.entries.set(slot, bytes);
+      if (!command) continue;
+      equal([command.client, ...command.data], [2 ** 40, 0, command.seq % 256], "a command");
+      m.state.push(command.seq);
+    }
+    for (const peer of out.behind) {
+      if (m.replica.supply(peer, (slot) => m.entries.get(slot))) this.supplied++;
+      else this.install(this.up.get(peer.node), m.disk.snapshot);
+    }
+  }
+
+  private install(m: Member | undefined, snapshot: Snapshot | undefined): void {
+    holds(snapshot, "a node that lacks entries has a snapshot");
+    if (!m || snapshot.checkpoint.slot <= m.replica.status.chosen) return;
+    m.disk.snapshot = snapshot;
+    m.state = [...snapshot.state];
+    m.replica.installed(snapshot.checkpoint);
+    this.installed++;
+  }
+}

@@ -1,0 +1,114 @@
+import { type Config, type LogRecord, Replica } from "@synodlab/synod";
+import { equal, fails, holds } from "./claim.js";
+import { Cluster, diskId, FOUNDERS } from "./cluster.js";
+
+export async function aLogOutlivesCrashesSnapshotsAndItsDisks(seed: number): Promise<void> {
+  const c = new Cluster(seed);
+  for (const node of [0, 1, 2]) await c.start(node);
+  c.propose(20);
+  const { node: away } = c.leader();
+  c.up.delete(away);
+  c.propose(60);
+  await c.start(away);
+  c.settle();
+  holds(c.supplied, "the old leader got entries that had left memory");
+
+  // Snapshots among open slots, then a power cut.
+  for (const m of c.up.values()) {
+    for (let i = 0; i < 3; i++) {
+      c.propose(20 + c.random(8));
+      c.snapshot(m);
+    }
+    holds(m.disk.records[0]!.index > 1, "the log was cut");
+  }
+  for (const node of [0, 1, 2]) await c.start(node);
+  c.settle();
+
+  c.disks[2] = { id: diskId(9), records: [] };
+  await c.start(2);
+  c.settle();
+  const { replica: fresh } = c.up.get(2)!;
+  holds(c.installed && !fresh.status.votes, "a new disk learns by a snapshot, and has no vote");
+  const { era } = fresh.status;
+  const voters = { ...FOUNDERS, 2: diskId(9) };
+  c.until("a change", () => !c.leader().replica.reconfigure(era, voters).refused);
+  c.propose(20);
+  c.settle();
+  equal(fresh.status.voters, voters, "voters");
+  equal(c.leader().replica.reconfigure(era, voters), { refused: "stale" }, "an old era");
+  c.up.delete(0); // from here on nothing is chosen without the new disk
+  await c.start(2);
+  c.settle();
+
+  const leader = c.leader();
+  for (const confirmed of [true, false]) {
+    const read = leader.replica.read(c.now);
+    holds(!read.refused, "the leader takes a read");
+    const ended = c.until("a read ends", () => leader.reads.shift());
+    equal(ended, { round: read.round, confirmed }, "a read, with a quorum and without");
+    c.up.delete(3 - leader.node);
+  }
+}
+
+export async function aReplicaWaitsForItsDiskAndRefusesMisuse(): Promise<void> {
+  const config = { node: 0, disk: diskId(0), founders: [diskId(0)], records: [], now: 5 };
+  const open = (other: Partial<Config>) => Replica.open({ ...config, ...other });
+  const r = await open({});
+  const records: LogRecord[] = [];
+  const persist = () => {
+    records.push(...r.drain().write);
+    r.persisted(records.length);
+  };
+  const command = { client: 1, seq: 1, data: new Uint8Array(64 << 10) };
+  equal(r.propose(command), { refused: "electing" }, "before an election");
+  await fails(() => r.checkpoint(), /nothing is chosen/);
+  r.tick(5000);
+  for (let i = 0; i < 3; i++) persist();
+
+  const stranger = await open({ node: 1, disk: diskId(1), founders: FOUNDERS });
+  stranger.tick(5000);
+  const { bytes } = stranger.drain().send[0]!;
+  await fails(() => r.step(bytes, 5000), /^SynodError: .*no message of this cluster/);
+  await fails(() => stranger.step(bytes, 5000), /for another node/);
+  await fails(() => stranger.step(bytes.subarray(0, 30), 5000), /^SynodError: step/);
+  await fails(() => r.step("x" as never, 5000), /message must be a Uint8Array/);
+  await fails(() => r.tick(Number.NaN), /now must be a time/);
+  await fails(() => r.tick(1), /one clock/);
+  await fails(() => r.persisted(99), /record that was drained/);
+  await fails(() => r.propose({ ...command, client: 0 }), /client must be an integer from 1/);
+  await fails(() => r.reconfigure(1, {}), /no voters/);
+  await fails(() => r.installed({ slot: 1, bytes: records[0]!.bytes }), /not a Snapshot/);
+  equal(
+    r.propose({ ...command, data: new Uint8Array(2 << 20) }),
+    { refused: "too large" },
+    "size",
+  );
+
+  equal(r.propose(command), { slot: 1 }, "a command after all that");
+  records.push(...r.drain().write);
+  equal(r.status.chosen, 0, "chosen before the disk has it");
+  persist();
+  const { chosen, fates } = r.drain();
+  equal(fates, [{ slot: 1, client: 1, seq: 1, outcome: "decided" }], "fates");
+  const peer = { node: 1, life: 1, first: 2, last: 2 };
+  await fails(() => r.supply(peer, () => chosen[0]?.bytes), /entry of that slot/);
+  const checkpoint = r.checkpoint();
+  equal(r.snapshotted(checkpoint), 1, "first record while the header is not durable");
+  persist();
+  equal(r.snapshotted(checkpoint), records.length, "first record afterwards");
+  r.propose({ ...command, seq: 2 });
+  const early = r.checkpoint();
+  persist();
+  equal(r.snapshotted(early), records.length - 2, "first record while a vote is in no snapshot");
+  r.drain();
+  await fails(() => r.installed(early), /slot 2 was drained/);
+
+  await fails(() => open({ node: 16 }), /node must be an integer from 0 to 15/);
+  await fails(() => open({ disk: "a" }), /disk must be a random UUID/);
+  await fails(() => open({ records: undefined as never }), /records must be/);
+  await fails(() => open({ window: 100 }), /power of two/);
+  await fails(() => open({ records, disk: diskId(7) }), /log is of another/);
+  await fails(() => open({ records: records.slice(1) }), /record 1 is missing/);
+  await fails(() => open({ records: records.toSpliced(1, 1) }), /record 2 is missing/);
+  await fails(() => open({ checkpoint }), /checkpoint and no record/);
+}

@@ -1,0 +1,124 @@
+//go:build wasip1 && npm
+
+package main
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// An item is one part of what a replica's call leaves as its result; wasm/npm/src/item.ts reads it.
+//
+//	 0  kind     4
+//	 4  bytes    4
+//	 8  numbers  5 × float64
+//	48  data     bytes
+type item uint32
+
+// The kinds, with their numbers; and their data.
+const (
+	itemAnswer item = iota // as the call says
+	itemSend               // to; the cluster's id and the message
+	itemWrite              // LSN, last slot; the record
+	itemChosen             // slot, is a command, client, seq, bytes of data; a Chosen record
+	itemFate               // slot, outcome, client, seq
+	itemRead               // round, is confirmed
+	itemSupply             // to, life, first slot, last slot
+	itemWake               // milliseconds
+)
+
+// encoded is the data of the item that is being made.
+var encoded []byte
+
+func add(kind item, data []byte, numbers ...uint64) {
+	order := binary.LittleEndian
+	b := order.AppendUint32(order.AppendUint32(session.out, uint32(kind)), uint32(len(data)))
+	var all [5]uint64
+	copy(all[:], numbers)
+	for _, n := range all {
+		b = order.AppendUint64(b, math.Float64bits(float64(n)))
+	}
+	session.out = append(b, data...)
+}
+
+// noItems empties the result and returns 1.
+func noItems() uint32 {
+	session.out = session.out[:0]
+	return 1
+}
+
+// answer makes one item the result and returns 1.
+func answer(data []byte, numbers ...uint64) uint32 {
+	noItems()
+	add(itemAnswer, data, numbers...)
+	return 1
+}
+
+func bit(set bool) uint64 {
+	if set {
+		return 1
+	}
+	return 0
+}
+
+func lastSlot(rec *paxos.Record) uint64 { return uint64(max(rec.Span.Hi, 1) - 1) }
+
+// addMessage puts the cluster's id first: the user's transport has no handshake that compares it.
+func addMessage(m *paxos.Message) {
+	cluster := replica.Cluster()
+	encoded = paxos.AppendMessage(append(encoded[:0], cluster[:]...), m)
+	add(itemSend, encoded, uint64(m.To))
+}
+
+func addRecord(rec *paxos.Record) {
+	encoded = paxos.AppendRecord(encoded[:0], rec)
+	add(itemWrite, encoded, uint64(rec.LSN), lastSlot(rec))
+}
+
+// replicaDrain leaves all that is to be done. What is chosen counts as applied: it is a copy.
+//
+//go:wasmexport replicaDrain
+func replicaDrain() uint32 {
+	noItems()
+	for {
+		out := replica.Drain()
+		addOutput(out)
+		replica.Applied(out.First + paxos.Slot(len(out.Chosen)) - 1)
+		if !out.More {
+			// Rounded up: a tick before the time would do nothing, and be due again at once.
+			add(itemWake, nil, (uint64(out.WakeAt)+millisecond-1)/millisecond)
+			return 1
+		}
+	}
+}
+
+func addOutput(out *paxos.Output) {
+	for i := range out.Send {
+		addMessage(&out.Send[i])
+	}
+	for i := range out.Write {
+		addRecord(&out.Write[i])
+	}
+	for i, e := range out.Chosen {
+		slot := out.First + paxos.Slot(i)
+		encoded = paxos.AppendRecord(encoded[:0], &paxos.Record{Kind: paxos.Chosen,
+			Span: paxos.Span{Lo: slot, Hi: slot + 1}, Entries: out.Chosen[i : i+1]})
+		add(itemChosen, encoded, uint64(slot), bit(e.Kind == paxos.Value), e.Client, e.Seq,
+			uint64(len(e.Data)))
+	}
+	for _, f := range out.Fates {
+		if f.Kind != paxos.Value {
+			f.Client, f.Seq = 0, 0 // a configuration's could be taken for those of a command
+		}
+		add(itemFate, nil, uint64(f.Slot), uint64(f.Outcome), f.Client, f.Seq)
+	}
+	for _, r := range out.Reads {
+		add(itemRead, nil, r.Round, bit(r.Refusal == paxos.Taken))
+	}
+	// Supply.Snapshot warns of what the log holds (B-34). Here only chosen entries are supplied.
+	for _, s := range out.Supply {
+		add(itemSupply, nil, uint64(s.To), uint64(s.Life), uint64(s.Span.Lo), uint64(s.Span.Hi-1))
+	}
+}

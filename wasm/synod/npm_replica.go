@@ -1,0 +1,239 @@
+//go:build wasip1 && npm
+
+package main
+
+import (
+	"bytes"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// replica is the one replica of this instance. Its driver is wasm/npm/src/replica.ts, which judges
+// numbers, and calls nothing before replicaOpen. Numbers beyond 32 bits come as float64, times in
+// milliseconds. A call answers 1 and leaves items (npm_item.go), or 0 and an error.
+var replica struct {
+	*paxos.Replica
+	limits paxos.Limits
+	arena  []paxos.Entry // of the message or record that came in
+}
+
+const millisecond = 1_000_000
+
+func nanoseconds(ms float64) paxos.Time { return paxos.Time(ms * millisecond) }
+
+// disksOf reads a disk for each node, and returns what follows them.
+func disksOf(b []byte) (disks [paxos.MaxNodes]paxos.DiskID, rest []byte) {
+	for i := range disks {
+		b = b[copy(disks[i][:], b):]
+	}
+	return disks, b
+}
+
+// replicaOpen takes the founders' disks, this node's, and the name of the cluster.
+//
+//go:wasmexport replicaOpen
+func replicaOpen(n, node, contacts, window, entryBytes, seed uint32, election float64) uint32 {
+	// These numbers are part of the genesis: with others, no log that was written would open.
+	batch := max(int(entryBytes), 64<<10)
+	replica.limits = paxos.Limits{Window: int(window), EntryBytes: int(entryBytes),
+		WindowBytes: 8 * batch, BatchEntries: min(int(window), 64), BatchBytes: batch}
+	c := paxos.Config{Node: paxos.NodeID(node), Contacts: paxos.NodeSet(contacts),
+		Seed: uint64(seed), Election: nanoseconds(election)}
+	founders, rest := disksOf(session.in[:n])
+	name := rest[copy(c.Disk[:], rest):]
+	c.Genesis = paxos.Genesis{Name: string(name), Founders: founders, Limits: replica.limits}
+	if founders[node] == c.Disk {
+		c.Life = 1 // any other disk learns until a configuration names it (B-11)
+	}
+	var err error
+	if replica.Replica, err = paxos.Open(&c); err != nil {
+		return fail(err)
+	}
+	replica.arena = make([]paxos.Entry, replica.limits.BatchEntries)
+	return noItems()
+}
+
+const errTrailing = missing("there are bytes behind its end")
+
+// inputRecord reads the input, which is exactly one record.
+func inputRecord(n uint32) (rec paxos.Record, err error) {
+	used, err := paxos.DecodeRecord(session.in[:n], &rec, replica.arena)
+	if err == nil && used != int(n) {
+		err = errTrailing
+	}
+	return rec, err
+}
+
+// replicaReplay answers the last slot that the record names.
+//
+//go:wasmexport replicaReplay
+func replicaReplay(n uint32) uint32 {
+	rec, err := inputRecord(n)
+	if err == nil {
+		err = replica.Replay(&rec)
+	}
+	if err != nil {
+		return fail(err)
+	}
+	return answer(nil, lastSlot(&rec))
+}
+
+//go:wasmexport replicaStart
+func replicaStart() uint32 {
+	replica.Start(0)
+	return noItems()
+}
+
+//go:wasmexport replicaTick
+func replicaTick(now float64) uint32 {
+	replica.Tick(nanoseconds(now))
+	return noItems()
+}
+
+//go:wasmexport replicaStep
+func replicaStep(n uint32, now float64) uint32 {
+	cluster := replica.Cluster()
+	b, ours := bytes.CutPrefix(session.in[:n], cluster[:])
+	if !ours {
+		return fail(missing("it is no message of this cluster; " +
+			"name, founders, window and entryBytes must be equal on all nodes"))
+	}
+	var m paxos.Message
+	switch used, err := paxos.DecodeMessage(b, &m, replica.arena); {
+	case err != nil:
+		return fail(err)
+	case used != len(b):
+		return fail(errTrailing)
+	case m.To != replica.Node():
+		return fail(missing("the message is for another node"))
+	}
+	replica.Step(nanoseconds(now), &m)
+	return noItems()
+}
+
+//go:wasmexport replicaPersisted
+func replicaPersisted(lsn float64) uint32 {
+	replica.Persisted(paxos.LSN(lsn))
+	return noItems()
+}
+
+// offered answers a slot or a round, and the refusal in words.
+func offered[N ~uint64](number N, refusal paxos.Refusal) uint32 {
+	if refusal == paxos.Taken {
+		return answer(nil, uint64(number))
+	}
+	return answer([]byte(refusal.String()))
+}
+
+//go:wasmexport replicaPropose
+func replicaPropose(n uint32, client, seq float64) uint32 {
+	return offered(replica.Propose(&paxos.Entry{Kind: paxos.Value, Client: uint64(client),
+		Seq: uint64(seq), Data: session.in[:n]}))
+}
+
+//go:wasmexport replicaRead
+func replicaRead(now float64) uint32 { return offered(replica.Read(nanoseconds(now))) }
+
+// replicaReconfigure takes the disks of the next voters.
+//
+//go:wasmexport replicaReconfigure
+func replicaReconfigure(n, era uint32) uint32 {
+	disks, _ := disksOf(session.in[:n])
+	var voters []paxos.Member
+	for node, disk := range disks {
+		if disk != (paxos.DiskID{}) {
+			voters = append(voters, replica.Voter(paxos.NodeID(node), disk))
+		}
+	}
+	members, err := paxos.Majority(voters...)
+	if err != nil {
+		return fail(err)
+	}
+	return offered(replica.Reconfigure(paxos.Era(era), &members))
+}
+
+// replicaStatus answers the disks of the newest voters; role, leader, chosen prefix, era, and
+// whether this node votes.
+//
+//go:wasmexport replicaStatus
+func replicaStatus() uint32 {
+	newest := replica.Era()
+	var disks []byte
+	for node := range paxos.NodeID(paxos.MaxNodes) {
+		disk := newest.Members.Disk(node)
+		disks = append(disks, disk[:]...)
+	}
+	return answer(disks, uint64(replica.Role()), uint64(replica.Leader()),
+		uint64(replica.Prefix()), uint64(newest.Era), bit(replica.Votes()))
+}
+
+// replicaSupply takes chosen entries as items gave them, one behind the other, and leaves the
+// message with as many as a batch holds.
+//
+//go:wasmexport replicaSupply
+func replicaSupply(n, to, life uint32, first float64) uint32 {
+	s := paxos.Supply{To: paxos.NodeID(to), Life: paxos.Life(life),
+		Span: paxos.Span{Lo: paxos.Slot(first), Hi: replica.Prefix() + 1}}
+	var entries []paxos.Entry
+	var m paxos.Message
+	for b := session.in[:n]; len(b) > 0; {
+		var rec paxos.Record
+		used, err := paxos.DecodeRecord(b, &rec, replica.arena)
+		// The peer believes what it is sent: an entry of another slot would split the log.
+		if err != nil || rec.Kind != paxos.Chosen || len(rec.Entries) != 1 ||
+			rec.Span.Lo != s.Span.Lo+paxos.Slot(len(entries)) {
+			return fail(missing("these are not the bytes of the entry of that slot"))
+		}
+		b, entries = b[used:], append(entries, rec.Entries[0])
+		if !replica.Supplied(&s, entries, &m) {
+			break // m stays the batch without this entry
+		}
+	}
+	noItems()
+	if len(m.Entries) > 0 {
+		addMessage(&m)
+	}
+	return 1
+}
+
+// replicaCheckpoint answers the Snapshot record and its slot.
+//
+//go:wasmexport replicaCheckpoint
+func replicaCheckpoint() uint32 {
+	var rec paxos.Record
+	if !replica.Checkpoint(&rec) {
+		return fail(missing("nothing is chosen yet"))
+	}
+	return answer(paxos.AppendRecord(nil, &rec), uint64(rec.Chosen))
+}
+
+// replicaHeader leaves a record with which the log may begin.
+//
+//go:wasmexport replicaHeader
+func replicaHeader() uint32 {
+	var rec paxos.Record
+	replica.Header(&rec)
+	noItems()
+	addRecord(&rec)
+	return 1
+}
+
+//go:wasmexport replicaSnapshotted
+func replicaSnapshotted(slot float64) uint32 {
+	replica.Snapshotted(paxos.Slot(slot))
+	return noItems()
+}
+
+// replicaInstall answers the slot of the checkpoint.
+//
+//go:wasmexport replicaInstall
+func replicaInstall(n uint32) uint32 {
+	rec, err := inputRecord(n)
+	if err == nil {
+		err = replica.Installed(&rec)
+	}
+	if err != nil {
+		return fail(err)
+	}
+	return answer(nil, uint64(rec.Chosen))
+}
