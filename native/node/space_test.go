@@ -86,6 +86,7 @@ func TestAnAlarmOfTheLoopIsRaisedOnce(t *testing.T) {
 	applied := n.Status().Applied
 	n.raiseAlarmSoon(on)
 	require.Equal(t, kv.Corrupt, ask(t, n, putOf("k", 1)).Code)
+	c.eventually("the status to follow", func() bool { return n.Status().Applied > applied })
 	require.Equal(t, applied+1, n.Status().Applied)
 
 	// A lease whose time is over stays as well, and costs nothing meanwhile.
