@@ -13,6 +13,8 @@ type picture struct {
 	log *trace.Log
 	svg *SVG
 
+	about []string // the lines of the sentence
+
 	from, to      int   // records
 	x0, x1        int32 // px along time
 	left, top     int32 // place of the first lifeline at x0
@@ -55,6 +57,9 @@ func (p *picture) measure() {
 			p.top += bandRoom
 		}
 		p.width = max(p.left+along+margin, leastWidth)
+		if p.isUncut() {
+			p.makeRoom()
+		}
 		p.foot = p.top + across + rowRoom + axisRoom
 		if len(d.Folds) > 0 {
 			p.foot += foldRoom

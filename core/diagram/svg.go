@@ -15,6 +15,7 @@ type SVG struct {
 	To    int
 	Max   int // draws at most so many records, and says so; 0: 2,000
 	Theme Theme
+	Uncut bool // wraps About, and lets labels reach beyond the window; not in a vertical picture
 }
 
 // Theme is the background of a picture.
@@ -37,19 +38,26 @@ func AppendSVG(dst []byte, d *Diagram, log *trace.Log, opt *Options, svg *SVG) [
 	if svg == nil {
 		svg = &SVG{}
 	}
-	p := picture{pen: pen{out: dst}, d: d, log: log, svg: svg}
+	p := picture{pen: pen{out: dst}, d: d, log: log, svg: svg, about: []string{svg.About}}
 	p.measure()
 	p.open()
 	p.bands()
 	p.axis()
 	p.lifelines()
 	p.folds()
-	p.raw(`<g clip-path="url(#synod-window)">`)
+	const clipped = `<g clip-path="url(#synod-window)">`
+	p.raw(clipped)
 	p.hairlines()
 	p.arrows()
 	// Texts stand over all lines, and crosses and marks over the texts: what is drawn last is never
 	// hidden.
-	p.labels()
+	if p.isUncut() {
+		p.raw("</g>")
+		p.labels()
+		p.raw(clipped)
+	} else {
+		p.labels()
+	}
 	p.crosses()
 	p.marks()
 	p.raw("</g>\n")
@@ -103,9 +111,12 @@ func (p *picture) heading() {
 		p.raw("</a>")
 	}
 	if p.svg.About != "" {
-		p.f(`<text class="about" x="%" y="%">`, margin, p.headingHeight()-22)
-		p.text(cut(p.svg.About, (p.width-2*margin)*10/11))
-		p.raw("</text>")
+		for i, line := range p.about {
+			y := p.headingHeight() - 22 + int32(i)*headerLine
+			p.f(`<text class="about" x="%" y="%">`, margin, y)
+			p.text(cut(line, p.aboutWidth()))
+			p.raw("</text>")
+		}
 	}
 	if p.from > 0 || p.to < len(p.log.Records) {
 		p.f(`<text class="tick" x="%" y="%">`, margin, p.height-12)

@@ -1,0 +1,43 @@
+package diagram
+
+import (
+	"strings"
+
+	"github.com/synodlab/synod/core/trace"
+)
+
+// aboutLinesMax bounds the lines of a sentence that is wrapped.
+const aboutLinesMax = 5
+
+// isUncut reports whether the sheet makes room for its texts.
+func (p *picture) isUncut() bool { return p.svg.Uncut && !p.d.opt.Vertical }
+
+// makeRoom widens the sheet to the end of the last label, and wraps the sentence.
+func (p *picture) makeRoom() {
+	reach := func(x int32, label trace.Value) {
+		if x != NoPlace {
+			p.width = max(p.width, p.left+x-p.x0+width([]byte(p.d.Labels.Text(label)))+margin)
+		}
+	}
+	for k := range p.arrowsShown() {
+		reach(p.d.Arrows[k].LabelX, trace.Value(p.d.Arrows[k].Label))
+	}
+	for k := range p.marksShown() {
+		reach(p.d.Marks[k].LabelX, trace.Value(p.d.Marks[k].Label))
+	}
+	p.width = max(p.width, min(width([]byte(p.svg.Title))*14/10+3*margin, 2*leastWidth))
+	for len(p.about) < aboutLinesMax {
+		last := len(p.about) - 1
+		rest := p.about[last]
+		fits := cut(rest, p.aboutWidth())
+		blank := strings.LastIndexByte(fits, ' ')
+		if fits == rest || blank < 0 {
+			return
+		}
+		p.about = append(p.about[:last], rest[:blank], rest[blank+1:])
+		p.top += headerLine
+	}
+}
+
+// aboutWidth is the room for a line of the sentence, in px of a label's smaller letters.
+func (p *picture) aboutWidth() int32 { return (p.width - 2*margin) * 10 / 11 }
