@@ -108,14 +108,7 @@ func wordsOf(vocabulary string) *diagram.Words {
 	if session.run != nil {
 		return session.run.Words(vocabulary)
 	}
-	w := &diagram.Words{}
-	if session.feed.FromNodes() { // the colour tells whose ballot it is
-		for range 1 << 8 {
-			w.Kinds = append(w.Kinds, diagram.KindWords{Fields: []diagram.Field{diagram.Value}})
-		}
-		return w
-	}
-	return scenario.WordsOf(likely(session.feed.Log), vocabulary, session.feed.Log.Kinds)
+	return scenario.WordsOfTrace(session.feed, vocabulary)
 }
 
 // beats returns the kinds of messages that are mere heartbeats, as diagram.Options have them.
@@ -123,33 +116,7 @@ func beats() uint64 {
 	if session.run != nil {
 		return session.run.Beats()
 	}
-	beats := uint64(0)
-	for i, name := range session.feed.Log.Kinds {
-		if name == "beat" || name == "ping" {
-			beats |= 1 << i
-		}
-	}
-	return beats
-}
-
-// likely returns the protocol that knows the most messages of a log: paxos, unless another one
-// knows more.
-func likely(l *trace.Log) *protocols.Protocol {
-	best, most := protocols.All[0], -1
-	for _, p := range append([]*protocols.Protocol{protocols.Find("paxos")}, protocols.All...) {
-		known := 0
-		for _, name := range l.Kinds {
-			for i := range p.Kinds {
-				if p.Kinds[i].Name == name {
-					known++
-				}
-			}
-		}
-		if known > most {
-			best, most = p, known
-		}
-	}
-	return best
+	return scenario.BeatsOfTrace(session.feed)
 }
 
 // describeFeed appends what the page shows around a log from outside, as scenario.Run does of a
