@@ -6,7 +6,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DELETE_ON_ERROR:
 .DEFAULT_GOAL := build
 .PHONY: build play test site page page-check picture package bench bench-explore bench-links profile
-.PHONY: bench-node bench-page bench-watches systems windows npm bench-npm
+.PHONY: bench-edge bench-node bench-page bench-watches systems windows npm bench-npm
 .PHONY: mutants soak clean help check unit race simulation wasm-tests page-tests
 
 # All but the race detector and what is installed share one set of compiled packages: without C, and
@@ -131,6 +131,10 @@ bench-page: bin/page.zip
 	SYNOD_PAGE='$(CURDIR)/bin/page.zip' SYNOD_PLAY=$(PLAY) \
 	  go test -timeout 30m -run '^$$' -bench Page -benchtime 1x ./playground/tests
 
+## bench-edge: the worker's size, and its processor time and memory for each request, in workerd
+bench-edge: wasm/edge/build/app.wasm
+	$(built) go test -run '^$$' -bench Worker -benchtime 1x ./wasm/edge
+
 ## mutants: breaks each rule of the core in turn, and fails if the tests do not notice
 mutants:
 	go run ./.ci/mutants
@@ -192,9 +196,9 @@ bin/synod: $(core) $(call go_in,native playground) native/synod/default.pgo \
 		native/synod/licenses.txt bin/overlay.json $(head)
 	$(compile) -o $@ ./native/synod
 
-wasm/edge/build/app.wasm: $(core) $(call go_in,wasm/edge)
-	$(tool) workers-assets-gen -mode=go -o wasm/edge/build
-	GOOS=js GOARCH=wasm go build $(lean) -o $@ ./wasm/edge
+wasm/edge/build/app.wasm: $(core) $(call go_in,wasm/edge) wasm/edge/welcome.txt \
+		$(call all_in,wasm/edge/src playground/lessons) wasm/edge/node_modules/.package-lock.json
+	go -C wasm/edge run ./pack -o build
 
 %/node_modules/.package-lock.json: %/package-lock.json
 	.ci/setup npm $*
@@ -209,6 +213,7 @@ check:
 	  [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
 	go vet ./...
 	GOOS=js GOARCH=wasm go vet ./wasm/edge
+	npm --prefix wasm/edge run check
 	GOOS=wasip1 GOARCH=wasm go vet -tags npm ./wasm/synod
 	go -C native/bench vet ./...
 	go vet ./.ci/mutants ./.ci/package

@@ -1,5 +1,5 @@
 # workerd serve config.capnp: the worker on a loopback port, as it runs at the edge.
-# The files of build/ come from `make build`; see main.go.
+# The files of build/ come from `make build`; see pack/main.go.
 using Workerd = import "/workerd/workerd.capnp";
 
 const config :Workerd.Config = (
@@ -10,10 +10,13 @@ const config :Workerd.Config = (
 const synod :Workerd.Worker = (
   modules = [
     (name = "entry.mjs", esModule = embed "entry.mjs"),
-    (name = "build/worker.mjs", esModule = embed "build/worker.mjs"),
-    (name = "build/runtime.mjs", esModule = embed "build/runtime.mjs"),
+    (name = "build/front.mjs", esModule = embed "build/front.mjs"),
     (name = "build/wasm_exec.js", esModule = embed "build/wasm_exec.js"),
     (name = "build/app.wasm", wasm = embed "build/app.wasm"),
+    (name = "build/index_bg.wasm", wasm = embed "build/index_bg.wasm"),
+    (name = "build/DejaVuSansCondensed.ttf", data = embed "build/DejaVuSansCondensed.ttf"),
+    (name = "build/version.txt", text = embed "build/version.txt"),
   ],
+  bindings = [(name = "PLAYGROUND_URL", fromEnvironment = "PLAYGROUND_URL")],
   compatibilityDate = "2026-11-01",
 );

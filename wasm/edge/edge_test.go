@@ -32,7 +32,7 @@ const workerd = "node_modules/@cloudflare/workerd-linux-64/bin/workerd"
 // Patience with a machine that is busy: the whole life of one workerd, its start,
 // and one request.
 const (
-	lifeMax    = 5 * time.Minute
+	lifeMax    = 15 * time.Minute
 	startMax   = time.Minute
 	requestMax = time.Minute
 )
@@ -43,8 +43,8 @@ func TestTheWorkerInWorkerdAnswersAsTheNativeProgram(t *testing.T) {
 	}
 	t.Parallel()
 	requireWorkerd(t)
-	origin := serve(t, build(t))
-	native := handler(judge)
+	origin, _ := serve(t, build(t), "config.capnp")
+	native := handler(judge, playground)
 
 	for _, entry := range shown(t) {
 		t.Run(entry.ID, func(t *testing.T) {
@@ -73,10 +73,16 @@ func TestTheWorkerInWorkerdAnswersAsTheNativeProgram(t *testing.T) {
 		same(t, origin, native, "GET", "/", "", "")
 		same(t, origin, native, "GET", "/healthz", "", "")
 	})
+	t.Run("pictures", func(t *testing.T) {
+		for _, l := range []string{"L-08&at=12", "paxos.3", "Z-99", "s=2.AA", "%23K-15%26at%3D3",
+			fragmentOf(hostile), traceOf(t, "K-15")} {
+			same(t, origin, native, "GET", "/d/"+l+".svg", "", "")
+		}
+	})
 }
 
 // requireWorkerd skips where workerd cannot be had, but never in CI.
-func requireWorkerd(t *testing.T) {
+func requireWorkerd(t testing.TB) {
 	t.Helper()
 	_, err := os.Stat(workerd)
 	if err == nil {
@@ -91,48 +97,45 @@ func requireWorkerd(t *testing.T) {
 
 // build makes the worker in a new folder, as `make build` does in this one. SYNOD_EDGE names a
 // folder build/ that was made before.
-func build(t *testing.T) (dir string) {
+func build(t testing.TB) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	out := filepath.Join(dir, "build")
 	if made := os.Getenv("SYNOD_EDGE"); made != "" {
 		require.NoError(t, os.CopyFS(out, os.DirFS(made)))
 	} else {
-		command(t, nil, "go", "tool", "-modfile=../../.ci/tools.mod", "workers-assets-gen",
-			"-mode=go", "-o", out)
-		command(t, []string{"GOOS=js", "GOARCH=wasm"}, "go", "build", "-trimpath",
-			"-ldflags=-s -w", "-o", filepath.Join(out, "app.wasm"), ".")
+		command(t, "go", "run", "./pack", "-o", out)
 	}
-	for _, name := range []string{"config.capnp", "entry.mjs"} {
+	for _, name := range []string{"config.capnp", "entry.mjs", "testdata/probe.mjs"} {
 		text, err := os.ReadFile(name)
 		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, filepath.Base(name)), text, 0o600))
 	}
 	return dir
 }
 
-func command(t *testing.T, env []string, name string, args ...string) {
+func command(t testing.TB, name string, args ...string) {
 	t.Helper()
 	cmd := exec.Command(name, args...)
-	cmd.Env = append(os.Environ(), env...)
 	said, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s: %s", name, said)
 }
 
 // serve starts workerd on a free loopback port, waits until it listens, and ends
 // it with the test.
-func serve(t *testing.T, dir string) (origin string) {
+func serve(t testing.TB, dir, config string) (origin string, pid int) {
 	t.Helper()
-	said, err := os.Create(filepath.Join(dir, "workerd.log"))
+	said, err := os.CreateTemp(dir, "workerd.log")
 	require.NoError(t, err)
 	events, theirs, err := os.Pipe()
 	require.NoError(t, err)
 	program, err := filepath.Abs(workerd)
 	require.NoError(t, err)
 	ctx, stop := context.WithTimeout(context.Background(), lifeMax)
-	cmd := exec.CommandContext(ctx, program, "serve", "config.capnp",
+	cmd := exec.CommandContext(ctx, program, "serve", config,
 		"--socket-addr=http=127.0.0.1:0", "--control-fd=3")
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = dir, said, said, []*os.File{theirs}
+	cmd.Env = append(os.Environ(), "PLAYGROUND_URL="+playground)
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		stop()
@@ -144,11 +147,11 @@ func serve(t *testing.T, dir string) (origin string) {
 		}
 	})
 	require.NoError(t, theirs.Close())
-	return "http://127.0.0.1:" + strconv.Itoa(listening(t, events))
+	return "http://127.0.0.1:" + strconv.Itoa(listening(t, events)), cmd.Process.Pid
 }
 
 // listening reads workerd's reports until one names the port.
-func listening(t *testing.T, events *os.File) (port int) {
+func listening(t testing.TB, events *os.File) (port int) {
 	t.Helper()
 	require.NoError(t, events.SetReadDeadline(time.Now().Add(startMax)))
 	lines := bufio.NewScanner(events)
@@ -215,7 +218,7 @@ func TestTheWorkersLoaderIsGosButForTheContext(t *testing.T) {
 		t.Skip("runs the assets generator")
 	}
 	out := filepath.Join(t.TempDir(), "build")
-	command(t, nil, "go", "tool", "-modfile=../../.ci/tools.mod", "workers-assets-gen",
+	command(t, "go", "tool", "-modfile=../../.ci/tools.mod", "workers-assets-gen",
 		"-mode=go", "-o", out)
 	theirs, err := os.ReadFile(filepath.Join(out, "wasm_exec.js"))
 	require.NoError(t, err)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	_ "embed"
 	"encoding/json"
 	"io"
 	"mime"
@@ -17,12 +18,10 @@ const bodyMax = 64 << 10
 
 const jsonType = "application/json"
 
-const welcome = `Synod at the edge: the same Paxos core as in the tab and on a server.
-
-    POST /run      a scenario or its link as text, or {"link": "..."} as application/json;
-                   answers the verdict of synod run --json
-    GET  /healthz  whether this worker runs
-`
+// welcome is a file, since src/front.ts answers with it too.
+//
+//go:embed welcome.txt
+var welcome string
 
 // A fault is why a request was refused that holds no scenario's text: it has no
 // place in one, so its line and column are 0.
@@ -34,7 +33,8 @@ type fault struct {
 
 // handler serves the worker's addresses. Judge runs the text of a scenario and
 // returns its verdict; if nothing ran, what is wrong with the text. Both are JSON.
-func handler(judge func(text string) (out []byte, ran bool)) http.Handler {
+// Pictures and pages lead to the address playground, if it is not empty.
+func handler(judge func(text string) (out []byte, ran bool), playground string) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, http.StatusOK, "text/plain; charset=utf-8", []byte(welcome))
@@ -55,6 +55,9 @@ func handler(judge func(text string) (out []byte, ran bool)) http.Handler {
 		}
 		answer(w, http.StatusOK, jsonType, out)
 	})
+	v := previews{playground}
+	mux.HandleFunc("GET /d/{link...}", v.checked(v.serveDiagram))
+	mux.HandleFunc("GET /r/{link...}", v.checked(v.servePage))
 	return caught(mux)
 }
 
@@ -104,10 +107,10 @@ func refuse(w http.ResponseWriter, status int, wrong string) {
 }
 
 // answer writes once: each write to a worker's response is a trip to JavaScript.
+// It sets no Content-Length, with which the library would answer through I/O: see src/program.ts.
 func answer(w http.ResponseWriter, status int, kind string, body []byte) {
 	h := w.Header()
 	h.Set("Content-Type", kind)
-	h.Set("Content-Length", strconv.Itoa(len(body)))
 	h.Set("X-Content-Type-Options", "nosniff")
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // a client that left cannot be told

@@ -15,7 +15,7 @@ import (
 // ask sends one request to a worker whose judge is given.
 func ask(judge func(string) ([]byte, bool), r *http.Request) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
-	handler(judge).ServeHTTP(w, r)
+	handler(judge, playground).ServeHTTP(w, r)
 	return w
 }
 

@@ -10,7 +10,7 @@ import (
 
 // search is how far the searches of one request may go: an isolate has 128 MiB and some seconds.
 // What is cut there says so, and the command and the page go on to the end.
-var search = scenario.Bounds{States: 250_000, Bytes: 64 << 20}
+var search = scenario.Bounds{States: 250_000, Bytes: 40 << 20, Drive: drive}
 
 // judge runs a text as `synod run --json` does, but for the room of its searches: its
 // verdict with its link or, if nothing ran, what is wrong with the text.

@@ -6,13 +6,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+const largeSearch = "protocol paxos\nproposers P1\nacceptors A1 A2 A3 A4\n" +
+	"explore numbers 0..3 values red blue\nexpect safe\n"
+
 func TestASearchAtTheEdgeIsCutAndSaysSo(t *testing.T) {
-	for what, limit := range map[string]string{
-		"numbers 0..4 values red":      "states",
-		"numbers 0..3 values red blue": "memory",
+	for text, limit := range map[string]string{
+		"protocol textbook accept=literal accept-to=all\nproposers P0 P1 P2\nacceptors a1 a2 a3\n" +
+			"explore numbers 0..2 values red blue\nexpect violation chosen-once\n": "states",
+		largeSearch: "memory",
 	} {
-		out, ran := judge("protocol paxos\nproposers P1\nacceptors A1 A2 A3 A4\n" +
-			"explore " + what + "\nexpect safe\n")
+		out, ran := judge(text)
 		require.True(t, ran)
 		require.Contains(t, string(out), "not complete: cut at its limit of "+limit)
 		require.Contains(t, string(out), `"passed":false`)

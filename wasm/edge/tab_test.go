@@ -87,7 +87,7 @@ func tabs(t *testing.T) (open func(*testing.T) tab) {
 	file := os.Getenv("SYNOD_WASM")
 	if file == "" {
 		file = filepath.Join(t.TempDir(), "synod.wasm")
-		command(t, nil, "go", "run", "../synod/pack", "-o", file)
+		command(t, "go", "run", "../synod/pack", "-o", file)
 	}
 	program, err := os.ReadFile(file)
 	require.NoError(t, err)

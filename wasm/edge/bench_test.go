@@ -1,0 +1,97 @@
+//go:build !js
+
+package main
+
+import (
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/scenario/library"
+)
+
+// BenchmarkWorkerRequests gives each kind of request a new workerd, and reports the processor time
+// of the first, the median of the later ones, and the memory at the end.
+func BenchmarkWorkerRequests(b *testing.B) {
+	requireWorkerd(b)
+	dir := build(b)
+	k15, _ := library.Find("K-15")
+	for _, c := range []struct {
+		name  string
+		later int
+		path  string // an N in it is new each time, so that no cache has it
+		texts []string
+	}{
+		{"healthz", 50, "/healthz", nil},
+		{"cached", 50, "/d/K-15.png", nil},
+		{"page", 50, "/r/K-15&x=N", nil},
+		{"svg", 50, "/d/K-15&x=N.svg", nil},
+		{"png", 9, "/d/K-15&x=N.png", nil},
+		{"run", 50, "", []string{k15.Text}},
+		{"search", 1, "", []string{largeSearch}},
+		{"4-searches", 1, "", slices.Repeat([]string{largeSearch}, 4)},
+		{"too-large", 1, "", []string{endless}},
+	} {
+		b.Run(c.name, func(b *testing.B) {
+			in := startIsolate(b, dir)
+			ms := make([]float64, 1+c.later)
+			for i := range ms {
+				before := in.processorMs(b)
+				if c.path != "" {
+					got, _ := in.do(b, "GET", strings.ReplaceAll(c.path, "N", fmt.Sprint(i)), "")
+					require.Equal(b, http.StatusOK, got.StatusCode)
+				}
+				for _, got := range in.runAtOnce(b, c.texts...) {
+					require.Equal(b, c.texts[0] != endless, got.status == http.StatusOK, got.body)
+				}
+				found := in.probe(b) // by now the kernel has counted the request's time
+				ms[i] = in.processorMs(b) - before
+				b.ReportMetric(float64(found.Bytes)/1e6, "wasm-MB")
+			}
+			slices.Sort(ms[1:])
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(ms[0], "first-ms")
+			b.ReportMetric(ms[1+c.later/2], "later-ms")
+			b.ReportMetric(in.number(b, "status", "VmHWM:")*1024/1e6, "process-MB")
+		})
+	}
+}
+
+// processorMs is the time so far of the thread that runs requests. V8 optimises on others.
+func (in isolate) processorMs(b *testing.B) float64 { return in.number(b, "schedstat", "") / 1e6 }
+
+// number reads the number behind a label in a file that Linux keeps of workerd.
+func (in isolate) number(b *testing.B, file, label string) (n float64) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", in.pid, file))
+	require.NoError(b, err)
+	_, behind, _ := strings.Cut(string(text), label)
+	_, err = fmt.Sscan(behind, &n)
+	require.NoError(b, err)
+	return n
+}
+
+func BenchmarkWorkerSize(b *testing.B) {
+	names, err := filepath.Glob(filepath.Join(build(b), "build", "*"))
+	require.NoError(b, err)
+	for _, name := range names {
+		b.Run(filepath.Base(name), func(b *testing.B) {
+			content, err := os.ReadFile(name)
+			require.NoError(b, err)
+			var packed bytes.Buffer
+			w := gzip.NewWriter(&packed)
+			_, _ = w.Write(content) // Close reports it
+			require.NoError(b, w.Close())
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(float64(len(content))/1e6, "MB")
+			b.ReportMetric(float64(packed.Len())/1e6, "gzip-MB")
+		})
+	}
+}

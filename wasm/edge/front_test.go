@@ -1,0 +1,233 @@
+//go:build !js
+
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"image/png"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// wasmBytesMax is what all memories of WebAssembly may take: it leaves JavaScript 16 of 128 MB.
+const wasmBytesMax = 112_000_000
+
+// cacheService is what workerd asks for the Cache API. It holds whole responses by their path.
+type cacheService struct {
+	kept   sync.Map
+	stored chan struct{}
+}
+
+func (c *cacheService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.Method == "PUT" {
+		whole, _ := io.ReadAll(r.Body)
+		c.kept.Store(r.URL.Path, whole)
+		w.WriteHeader(http.StatusNoContent)
+		select {
+		case c.stored <- struct{}{}:
+		default:
+		}
+		return
+	}
+	value, _ := c.kept.Load(r.URL.Path)
+	whole, _ := value.([]byte)
+	kept, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(whole)), nil)
+	if err != nil {
+		w.Header().Set("CF-Cache-Status", "MISS")
+		w.WriteHeader(http.StatusGatewayTimeout)
+		return
+	}
+	maps.Copy(w.Header(), kept.Header)
+	w.Header().Set("CF-Cache-Status", "HIT")
+	_, _ = io.Copy(w, kept.Body)
+}
+
+// isolate is the worker in a workerd of its own, with a cache and with testdata/probe.mjs.
+type isolate struct {
+	origin string
+	pid    int
+	cache  *cacheService
+}
+
+func startIsolate(t testing.TB, dir string) isolate {
+	t.Helper()
+	in := isolate{cache: &cacheService{stored: make(chan struct{}, 1)}}
+	cache := httptest.NewServer(in.cache)
+	t.Cleanup(cache.Close)
+	config, err := os.ReadFile("config.capnp")
+	require.NoError(t, err)
+	probed := strings.NewReplacer(
+		"services = [", `services = [(name = "cache", external = (address = "`+
+			cache.Listener.Addr().String()+`", http = ())), `,
+		"modules = [", `cacheApiOutbound = "cache",
+			modules = [(name = "probe.mjs", esModule = embed "probe.mjs"),`,
+	).Replace(string(config))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "probed.capnp"), []byte(probed), 0o600))
+	in.origin, in.pid = serve(t, dir, "probed.capnp")
+	return in
+}
+
+// do sends a request, with headers as names and values. Any page may read the answer.
+func (in isolate) do(t testing.TB, method, path, body string, headers ...string,
+) (*http.Response, string) {
+	t.Helper()
+	request, err := http.NewRequest(method, in.origin, strings.NewReader(body))
+	require.NoError(t, err)
+	request.URL.Opaque = path // as it is, also if it is damaged
+	for i := 0; i < len(headers); i += 2 {
+		request.Header.Set(headers[i], headers[i+1])
+	}
+	response, err := (&http.Client{Timeout: lifeMax}).Do(request)
+	require.NoError(t, err)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	require.Equal(t, "*", response.Header.Get("Access-Control-Allow-Origin"), path)
+	return response, string(text)
+}
+
+func (in isolate) probe(t testing.TB) (found struct{ Starts, Bytes int }) {
+	t.Helper()
+	got, err := fetch(http.DefaultClient, in.origin, "GET", "/probe", "", "")
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal([]byte(got.body), &found))
+	return found
+}
+
+// runAtOnce sends all texts to /run at the same time.
+func (in isolate) runAtOnce(t testing.TB, texts ...string) []answered {
+	t.Helper()
+	answers, errs := make([]answered, len(texts)), make([]error, len(texts))
+	client := &http.Client{Timeout: lifeMax, Transport: &http.Transport{DisableKeepAlives: true}}
+	var asked sync.WaitGroup
+	for i, text := range texts {
+		asked.Go(func() {
+			answers[i], errs[i] = fetch(client, in.origin, "POST", "/run", "", text)
+		})
+	}
+	asked.Wait()
+	require.Equal(t, make([]error, len(texts)), errs)
+	return answers
+}
+
+// The parts share one isolate, in this order.
+func TestTheFrontOfTheWorker(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the worker and starts workerd")
+	}
+	t.Parallel()
+	requireWorkerd(t)
+	in := startIsolate(t, build(t))
+	t.Run("answers health and preflight without Go", in.answersWithoutGo)
+	t.Run("makes a picture once", in.makesOnce)
+	t.Run("lets pages read refusals, and no cache keep them", in.refuses)
+	t.Run("has pixels at the address that a page names", in.drawsPixels)
+	t.Run("replaces its program unnoticed", in.replacesItsProgram)
+	t.Run("stays within its memory", in.staysWithinMemory)
+}
+
+func (in isolate) answersWithoutGo(t *testing.T) {
+	for _, path := range []string{"/", "/healthz", "/healthz?from=monitor"} {
+		got, _ := in.do(t, "GET", path, "")
+		require.Equal(t, http.StatusOK, got.StatusCode)
+	}
+	got, _ := in.do(t, "OPTIONS", "/run", "", "Access-Control-Request-Method", "POST")
+	require.Equal(t, http.StatusNoContent, got.StatusCode)
+	require.Contains(t, got.Header.Get("Access-Control-Allow-Methods"), "POST")
+	require.Equal(t, "*", got.Header.Get("Access-Control-Allow-Headers"))
+	require.Zero(t, in.probe(t))
+}
+
+func (in isolate) makesOnce(t *testing.T) {
+	path := "/d/" + fragmentOf(small) + ".svg"
+	first, none := in.do(t, "HEAD", path, "")
+	require.Empty(t, none)
+	require.Equal(t, "public, max-age=31536000, immutable", first.Header.Get("Cache-Control"))
+	select {
+	case <-in.cache.stored:
+	case <-time.After(requestMax):
+		require.Fail(t, "the cache got nothing")
+	}
+	again, svg := in.do(t, "GET", path+"?utm_source=chat", "")
+	require.Equal(t, "HIT", again.Header.Get("CF-Cache-Status"))
+	require.Equal(t, policy, again.Header.Get("Content-Security-Policy"))
+	require.Equal(t, get(path).Body.String(), svg)
+
+	tags := `"other", W/` + first.Header.Get("ETag")
+	known, _ := in.do(t, "GET", path, "", "If-None-Match", tags)
+	require.Equal(t, http.StatusNotModified, known.StatusCode)
+	named, _ := in.do(t, "GET", "/d/K-15.svg", "", "If-None-Match", tags)
+	require.Equal(t, http.StatusOK, named.StatusCode)
+	require.Equal(t, "public, max-age=86400", named.Header.Get("Cache-Control"))
+}
+
+func (in isolate) refuses(t *testing.T) {
+	for path, status := range map[string]int{"/d/Z-99.svg": 404, "/d/Z-99.png": 404, "/r/": 400,
+		"/r/%zz": 400, "/r/%ff": 400, "/run": 405, "/nowhere": 404} {
+		got, _ := in.do(t, "GET", path, "")
+		require.Equal(t, status, got.StatusCode, path)
+		require.Equal(t, "no-store", got.Header.Get("Cache-Control"), path)
+	}
+}
+
+func (in isolate) drawsPixels(t *testing.T) {
+	var cards []string
+	for _, title := range []string{"one", "two"} {
+		_, page := in.do(t, "GET", "/r/"+fragmentOf("title "+title+"\n"+small), "")
+		path, ours := strings.CutPrefix(tagsOf(t, page)["og:image"], in.origin)
+		require.True(t, ours, path)
+		got, card := in.do(t, "GET", path, "")
+		require.Equal(t, "image/png", got.Header.Get("Content-Type"))
+		image, err := png.Decode(strings.NewReader(card))
+		require.NoError(t, err)
+		require.Equal(t, "(1200,630)", image.Bounds().Size().String())
+		cards = append(cards, card)
+	}
+	require.True(t, cards[0] != cards[1], "without a font no text is drawn")
+}
+
+func (in isolate) replacesItsProgram(t *testing.T) {
+	require.Equal(t, 1, in.probe(t).Starts)
+	texts := make([]string, 30)
+	for i := range texts {
+		texts[i] = strings.Repeat("\n", i) + "wrong"
+	}
+	for range 10 {
+		for i, got := range in.runAtOnce(t, texts...) {
+			want, _ := judge(texts[i])
+			require.Equal(t, string(want), got.body)
+		}
+	}
+	require.Equal(t, 2, in.probe(t).Starts, "more: a request came in the middle of another")
+}
+
+func (in isolate) staysWithinMemory(t *testing.T) {
+	got := in.runAtOnce(t, largeSearch, largeSearch, endless, small)
+	require.Contains(t, got[0].body, "not complete: cut at its limit of memory")
+	require.Equal(t, got[0], got[1])
+	require.Equal(t, http.StatusUnprocessableEntity, got[2].status, got[2].body)
+	require.Contains(t, got[2].body, "more memory than a worker has")
+	want, _ := judge(small)
+	require.Equal(t, string(want), got[3].body)
+	require.Equal(t, got[3:], in.runAtOnce(t, small), "it goes on afterwards")
+	for _, entry := range shown(t) {
+		card, _ := in.do(t, "GET", "/d/"+entry.ID+".png", "")
+		require.Equal(t, http.StatusOK, card.StatusCode, entry.ID)
+		if os.Getenv("SYNOD_SOAK") == "" {
+			break
+		}
+	}
+	require.Less(t, in.probe(t).Bytes, wasmBytesMax)
+}

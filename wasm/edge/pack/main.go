@@ -1,0 +1,93 @@
+// Pack builds the worker: the Go program, the JavaScript in front of it, and the PNG renderer with
+// its font. It runs in wasm/edge, after npm has installed there.
+//
+//	go run ./pack -o build
+package main
+
+import (
+	"crypto/sha256"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+
+	"github.com/evanw/esbuild/pkg/api"
+)
+
+func main() {
+	out := flag.String("o", "build", "folder to write")
+	flag.Parse()
+	if err := build(*out); err != nil {
+		fmt.Fprintln(os.Stderr, "pack:", err)
+		os.Exit(1)
+	}
+}
+
+func build(out string) error {
+	err := goCommand(nil, "tool", "-modfile=../../.ci/tools.mod", "workers-assets-gen",
+		"-mode=go", "-o", out)
+	if err != nil {
+		return err
+	}
+	// src/program.ts takes the place of these.
+	for _, name := range []string{"worker.mjs", "runtime.mjs"} {
+		if err := os.Remove(filepath.Join(out, name)); err != nil {
+			return err
+		}
+	}
+	program, pages, err := compile(filepath.Join(out, "app.wasm"))
+	if err != nil {
+		return err
+	}
+	front := bundle(out, pages)
+	if len(front.Errors) > 0 {
+		return fmt.Errorf("%s (has `.ci/setup npm wasm/edge` run?)", front.Errors[0].Text)
+	}
+	version := sha256.New()
+	version.Write(program)
+	for _, file := range front.OutputFiles {
+		version.Write(file.Contents)
+	}
+	return os.WriteFile(filepath.Join(out, "version.txt"),
+		fmt.Appendf(nil, "%x", version.Sum(nil)), 0o644)
+}
+
+// compile writes the Go program. It tells no commit: equal sources keep what caches hold.
+func compile(file string) (program []byte, pages uint64, err error) {
+	err = goCommand([]string{"GOOS=js", "GOARCH=wasm"}, "build", "-trimpath", "-buildvcs=false",
+		"-ldflags=-s -w", "-o", file, ".")
+	if err != nil {
+		return nil, 0, err
+	}
+	if program, err = os.ReadFile(file); err != nil {
+		return nil, 0, err
+	}
+	if program, pages, err = importMemory(program); err != nil {
+		return nil, 0, err
+	}
+	return program, pages, os.WriteFile(file, program, 0o644)
+}
+
+// bundle writes front.mjs, and beside it the files that the runtime loads as modules.
+func bundle(out string, pages uint64) api.BuildResult {
+	return api.Build(api.BuildOptions{
+		EntryPoints: []string{"src/front.ts"},
+		Outfile:     filepath.Join(out, "front.mjs"),
+		Bundle:      true,
+		Write:       true,
+		Format:      api.FormatESModule,
+		External:    []string{"*/app.wasm", "*/wasm_exec.js", "*/version.txt"},
+		Loader:      map[string]api.Loader{".wasm": api.LoaderCopy, ".ttf": api.LoaderCopy},
+		AssetNames:  "[name]",
+		Define:      map[string]string{"INITIAL_PAGES": strconv.FormatUint(pages, 10)},
+		LogLevel:    api.LogLevelWarning,
+	})
+}
+
+func goCommand(env []string, args ...string) error {
+	c := exec.Command("go", args...)
+	c.Env, c.Stdout, c.Stderr = append(os.Environ(), env...), os.Stderr, os.Stderr
+	return c.Run()
+}

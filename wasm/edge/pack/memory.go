@@ -1,0 +1,67 @@
+package main
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"slices"
+)
+
+// A module is a header and sections: id, size, content.
+const (
+	header        = "\x00asm\x01\x00\x00\x00"
+	importSection = 2
+	memorySection = 5
+
+	// Each is followed by the least number of pages.
+	ownMemory      = "\x01\x00"                   // one memory, no maximum
+	importedMemory = "\x04edge\x06memory\x02\x00" // edge.memory, a memory, no maximum
+)
+
+var errModule = errors.New("not a module as the Go linker writes it")
+
+type section struct {
+	id      byte
+	content []byte
+}
+
+// importMemory makes a program take its memory from JavaScript, which can then bound it and use it
+// again. Go's linker has no flag for that. Pages is the size that the memory must have at first.
+func importMemory(program []byte) (changed []byte, pages uint64, err error) {
+	sections, err := sectionsOf(program)
+	if err != nil {
+		return nil, 0, err
+	}
+	own := slices.IndexFunc(sections, func(s section) bool { return s.id == memorySection })
+	if own < 0 || !bytes.HasPrefix(sections[own].content, []byte(ownMemory)) {
+		return nil, 0, errModule
+	}
+	pages, _ = binary.Uvarint(sections[own].content[len(ownMemory):])
+	changed = []byte(header)
+	for _, s := range slices.Delete(sections, own, own+1) {
+		if s.id == importSection {
+			count, n := binary.Uvarint(s.content)
+			s.content = slices.Concat(binary.AppendUvarint(nil, count+1), s.content[n:],
+				binary.AppendUvarint([]byte(importedMemory), pages))
+		}
+		changed = binary.AppendUvarint(append(changed, s.id), uint64(len(s.content)))
+		changed = append(changed, s.content...)
+	}
+	return changed, pages, nil
+}
+
+func sectionsOf(program []byte) (sections []section, err error) {
+	rest, found := bytes.CutPrefix(program, []byte(header))
+	if !found {
+		return nil, errModule
+	}
+	for len(rest) > 0 {
+		size, n := binary.Uvarint(rest[1:])
+		if n <= 0 || size > uint64(len(rest)-1-n) {
+			return nil, errModule
+		}
+		sections = append(sections, section{rest[0], rest[1+n:][:size]})
+		rest = rest[1+n:][size:]
+	}
+	return sections, nil
+}

@@ -1,0 +1,187 @@
+package main
+
+import (
+	"encoding/xml"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/net/html"
+
+	"github.com/synodlab/synod/core/scenario/library"
+	"github.com/synodlab/synod/core/scenario/link"
+)
+
+const (
+	playground = "https://example.org/synod/"
+
+	injected = `"'></title></text><script>alert(1)</script>&lt;%s`
+	small    = "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nP1 proposes red\n"
+	hostile  = "title " + injected + "\nabout " + injected + "\n" + small +
+		"note \"<script>alert(2)</script>\"\n"
+	// endless has nearly as many events as the language allows.
+	endless = "protocol paxos numbers=modular refuse=nack restart=timeout\nproposers P1 P2\n" +
+		"acceptors A1 A2 A3\ntimeout 30ms\nP1 proposes red\nafter 15ms P2 proposes blue\n" +
+		"until 400s\n"
+)
+
+func fragmentOf(text string) string { return link.Link{Text: text}.String()[1:] }
+
+// traceOf returns the link that holds the events of a scenario.
+func traceOf(t testing.TB, id string) string {
+	t.Helper()
+	entry, _ := library.Find(id)
+	r, err := begin(link.Link{Text: entry.Text})
+	require.NoError(t, err)
+	require.NoError(t, r.Finish())
+	return "t" + fragmentOf(string(r.AppendTrace(nil)))[1:]
+}
+
+func get(path string) *httptest.ResponseRecorder {
+	return ask(judge, httptest.NewRequest("GET", path, nil))
+}
+
+// textsOf returns all text of the SVG at a path. It must be XML, and without a script.
+func textsOf(t *testing.T, path string) string {
+	t.Helper()
+	w := get(path)
+	require.Equal(t, http.StatusOK, w.Code, "%s: %s", path, w.Body)
+	require.Equal(t, "image/svg+xml", w.Header().Get("Content-Type"))
+	var texts strings.Builder
+	for d := xml.NewDecoder(w.Body); ; {
+		token, err := d.Token()
+		if err == io.EOF {
+			return texts.String()
+		}
+		require.NoError(t, err)
+		switch x := token.(type) {
+		case xml.StartElement:
+			require.NotEqual(t, "script", x.Name.Local)
+		case xml.CharData:
+			texts.Write(x)
+		}
+	}
+}
+
+// tagsOf returns the Open Graph tags of a page, and under "a" and "img" where these lead.
+func tagsOf(t *testing.T, page string) map[string]string {
+	t.Helper()
+	root, err := html.Parse(strings.NewReader(page))
+	require.NoError(t, err)
+	tags := map[string]string{}
+	for n := range root.Descendants() {
+		require.NotEqual(t, "script", n.Data)
+		of := map[string]string{}
+		for _, a := range n.Attr {
+			of[a.Key] = a.Val
+		}
+		tags[of["property"]], tags[n.Data] = of["content"], of["href"]+of["src"]
+	}
+	return tags
+}
+
+func TestEachKindOfLinkHasItsPicture(t *testing.T) {
+	at := link.Link{Text: small, View: link.View{HasAt: true, At: 4}}
+	for fragment, want := range map[string]string{
+		"L-08":                        "Two proposers that overtake each other",
+		"l08&at=12":                   "Events 0 to 12 of",
+		"%23L-08%26at%3D12":           "Events 0 to 12 of",
+		"L-08&at=-1":                  "And now blue does.",
+		"L-08&at=9223372036854775807": "And now blue does.",
+		"L-08&at=5000&run=1&case=1":   "Events 3001 to 5000 of",
+		"L-08&view=inspect-karp":      "Q1(",
+		"L-08&view=text-karpmessages": "Q1(",
+		"L-08&view=text-newer":        "accept?(",
+		"L-08&h=00000000":             "ran differently",
+		"T-12":                        "chosen-once",
+		"T-12&case=1":                 "Its search runs in the playground.",
+		"paxos":                       "Two servers, one account",
+		"paxos.1":                     "Two servers, one account",
+		link.Encode(small)[1:]:        "events at 4 nodes.",
+		at.String()[1:]:               "Events 0 to 4 of",
+		traceOf(t, "T-12"):            "is violated at event",
+		traceOf(t, "K-15") + "&at=7":  "Events 0 to 7 of",
+	} {
+		require.Contains(t, textsOf(t, "/d/"+fragment+".svg"), want, fragment)
+		require.NotEmpty(t, textsOf(t, "/d/"+fragment+".svg?card"))
+	}
+	require.NotContains(t, textsOf(t, "/d/T-12&control=0.svg"), "chosen-once")
+	require.Equal(t, 2, strings.Count(textsOf(t, "/d/L-08&at=1.svg"), "chosen."),
+		"a narrow picture shows the whole sentence, as its description does")
+}
+
+func TestEveryScenarioOfTheLibraryHasACard(t *testing.T) {
+	for _, entry := range library.All() {
+		w := get("/d/" + entry.ID + ".svg?card")
+		require.Equal(t, http.StatusOK, w.Code, "%s: %s", entry.ID, w.Body)
+		require.Contains(t, w.Body.String(), `width="1200" height="630">`)
+	}
+}
+
+func TestALinkWithoutAPictureIsRefusedWithTheReason(t *testing.T) {
+	for _, c := range []struct {
+		fragment string
+		status   int
+		reason   string
+	}{
+		{"", 400, "without the `#`"},
+		{"x=1", 400, "expected what stands behind"},
+		{"s=2.AA", 400, "unknown version"},
+		{fragmentOf(small)[:30], 400, "damaged or incomplete"},
+		{fragmentOf("protocol nothing\n"), 400, "nothing"},
+		{"t" + fragmentOf(small)[1:], 400, "no events in it"},
+		{"L-08&at=x", 400, "the view cannot be read"},
+		{"L-08&case=9", 400, "no such case or run"},
+		{"L-08&run=9", 400, "no such case or run"},
+		{"L-08&control=0", 400, "no such control"},
+		{"Z-99", 404, "no scenario Z-99"},
+		{"paxos.0", 404, "no lesson paxos.0"},
+		{"paxos.999", 404, "no lesson paxos.999"},
+		{fragmentOf(endless), 422, "more than 100000 events"},
+	} {
+		for _, path := range []string{"/d/" + c.fragment + ".svg", "/r/" + c.fragment} {
+			w := get(path)
+			require.Equal(t, c.status, w.Code, "%s: %.300s", path, w.Body)
+			require.Contains(t, w.Body.String(), c.reason, path)
+		}
+	}
+	require.Equal(t, http.StatusNotFound, get("/d/L-08.gif").Code)
+}
+
+func TestAPageNamesItsPictureAndLeadsToThePlayground(t *testing.T) {
+	tags := tagsOf(t, get("https://edge.example/r/L-08&at=12.").Body.String())
+	require.Equal(t, "Two proposers that overtake each other for ever", tags["og:title"])
+	require.Contains(t, tags["og:description"], "Each asks for promises")
+	require.Equal(t, "https://edge.example/r/L-08&at=12", tags["og:url"])
+	require.Equal(t, "https://edge.example/d/L-08&at=12.png", tags["og:image"])
+	require.Equal(t, "/d/L-08&at=12.svg", tags["img"])
+	require.Equal(t, playground+"#L-08&at=12", tags["a"])
+
+	for address, want := range map[string]string{"": "<code>#K-15</code>",
+		"javascript:alert(1)": "PLAYGROUND_URL is wrong",
+		"example.org":         "PLAYGROUND_URL is wrong"} {
+		w := httptest.NewRecorder()
+		handler(judge, address).ServeHTTP(w, httptest.NewRequest("GET", "/r/K-15", nil))
+		require.Contains(t, w.Body.String(), want)
+	}
+}
+
+func TestAStrangersTextStaysText(t *testing.T) {
+	fragment := fragmentOf(hostile)
+	require.Contains(t, textsOf(t, "/d/"+fragment+".svg"), injected)
+	w := get("/r/" + fragment)
+	require.Equal(t, policy, w.Header().Get("Content-Security-Policy"))
+	tags := tagsOf(t, w.Body.String())
+	require.Equal(t, injected, tags["og:title"])
+	require.Equal(t, injected, tags["og:description"])
+
+	// In the address itself, and in an error that quotes the text.
+	for _, fragment := range []string{url.PathEscape(injected), fragmentOf("<script>\n"),
+		"K-15&at=1" + url.PathEscape(injected)} {
+		require.Equal(t, playground+"#"+fragment, tagsOf(t, get("/r/"+fragment).Body.String())["a"])
+	}
+}

@@ -1,0 +1,37 @@
+// Bodies, read within a limit and written whole.
+
+/** Reads a stream to its end, or the first `most` bytes of it. */
+export async function readUpTo(
+  stream: ReadableStream<Uint8Array> | null,
+  most: number,
+): Promise<Uint8Array<ArrayBuffer>> {
+  const reader = stream?.getReader();
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  while (reader && length < most) {
+    const { value } = await reader.read();
+    if (!value) break;
+    const chunk = value.subarray(0, most - length);
+    chunks.push(chunk);
+    length += chunk.length;
+  }
+  reader?.releaseLock();
+  const bytes = new Uint8Array(length);
+  let at = 0;
+  for (const chunk of chunks) {
+    bytes.set(chunk, at);
+    at += chunk.length;
+  }
+  return bytes;
+}
+
+export function answer(status: number, type: string, body: BodyInit): Response {
+  const headers = { "Content-Type": type, "X-Content-Type-Options": "nosniff" };
+  return new Response(body, { status, headers });
+}
+
+/** An answer in the shape of a scenario's errors. */
+export function refusal(status: number, text: string): Response {
+  const errors = [{ line: 0, col: 0, text }];
+  return answer(status, "application/json", `${JSON.stringify({ errors })}\n`);
+}

@@ -1,0 +1,54 @@
+// Every request comes here first. Only what needs the core goes on to the Go program.
+
+import welcome from "../welcome.txt";
+import { answer, readUpTo, refusal } from "./body";
+import { type Context, cached } from "./cache";
+import { png } from "./png";
+import { ask } from "./program";
+
+/** As much as handler.go reads of a body before it refuses it. */
+const BODY_BYTES = 2 * (64 << 10) + 3;
+
+const PREFLIGHT = {
+  "Access-Control-Allow-Methods": "GET, HEAD, POST",
+  "Access-Control-Allow-Headers": "*",
+  "Access-Control-Max-Age": "86400",
+};
+
+async function route(request: Request, playground: string, context: Context): Promise<Response> {
+  const { method, headers } = request;
+  const { origin, pathname } = new URL(request.url);
+  const url = origin + pathname; // a query is what chats add to count clicks
+  if (method === "OPTIONS") return new Response(null, { status: 204, headers: PREFLIGHT });
+  if (/%(?![0-9a-f]{2})/i.test(pathname))
+    return refusal(400, "the address is damaged; expected two hex digits behind each %");
+  if (method === "GET" || method === "HEAD") {
+    if (pathname === "/") return answer(200, "text/plain; charset=utf-8", welcome);
+    if (pathname === "/healthz") return answer(200, "application/json", '{"ok":true}\n');
+    const get = /^\/d\/.*\.png$/.test(pathname)
+      ? () => card(url, playground)
+      : () => ask({ method: "GET", url }, playground);
+    if (/^\/[dr]\//.test(pathname)) return await cached(request, playground, context, get);
+  }
+  const body = await readUpTo(request.body, BODY_BYTES);
+  return await ask({ method, url, headers, body }, playground);
+}
+
+async function card(url: string, playground: string): Promise<Response> {
+  const svg = await ask({ method: "GET", url: url.replace(/png$/, "svg?card") }, playground);
+  return svg.ok ? answer(200, "image/png", await png(await svg.text())) : svg;
+}
+
+export default {
+  async fetch(request: Request, env: { PLAYGROUND_URL?: string }, context: Context) {
+    const response = await route(request, env.PLAYGROUND_URL ?? "", context).catch((error) => {
+      console.error(error);
+      return refusal(500, "the worker failed on this request");
+    });
+    // No answer depends on who asks, so every page may read every answer.
+    response.headers.set("Access-Control-Allow-Origin", "*");
+    response.headers.set("Access-Control-Expose-Headers", "ETag");
+    if (response.status >= 400) response.headers.set("Cache-Control", "no-store");
+    return response;
+  },
+};

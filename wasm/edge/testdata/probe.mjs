@@ -1,0 +1,29 @@
+// The worker, and beside it /probe: how often Go was started, and the size of every memory of
+// WebAssembly that the isolate has ever had. None shrinks, so their sum bounds the peak.
+import worker from "./entry.mjs";
+
+const memories = new Set();
+let starts = 0;
+
+const { Instance, instantiate } = WebAssembly;
+WebAssembly.Instance = new Proxy(Instance, {
+  construct(_, given) {
+    const instance = new Instance(...given);
+    starts++;
+    memories.add(instance.exports.mem);
+    return instance;
+  },
+});
+WebAssembly.instantiate = async (...given) => {
+  const instance = await instantiate(...given);
+  memories.add(instance.exports.memory);
+  return instance;
+};
+
+export default {
+  fetch(request, env, context) {
+    if (!request.url.endsWith("/probe")) return worker.fetch(request, env, context);
+    const bytes = [...memories].reduce((sum, memory) => sum + memory.buffer.byteLength, 0);
+    return Response.json({ starts, bytes });
+  },
+};
