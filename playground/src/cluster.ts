@@ -183,9 +183,10 @@ export class Cluster {
   get standing(): string {
     const up = this.members.filter((m) => m.up);
     const leader = up.find((m) => m.status?.role === "leader");
+    const all = up.length === 1 ? "One node answers" : `All ${up.length} nodes answer`;
     const some =
       up.length === this.members.length
-        ? `All ${up.length} nodes answer`
+        ? all
         : `${up.length} of ${this.members.length} nodes answer`;
     if (!up.length) return "No node answers.";
     return `${some}${leader ? `, and node ${leader.name} leads` : ". No leader is known"}.`;

@@ -3,9 +3,6 @@ package tests
 import (
 	"strings"
 	"testing"
-
-	"github.com/chromedp/chromedp"
-	"github.com/stretchr/testify/require"
 )
 
 func TestThePageReadsAndWritesKeysOfItsCluster(t *testing.T) {
@@ -13,15 +10,13 @@ func TestThePageReadsAndWritesKeysOfItsCluster(t *testing.T) {
 	long := "<b>grün</b>" + strings.Repeat("x", 200)
 	put(t, nodes[0], "colour", long)
 	p := openAt(t, desk, origin, "")
-	enter := func(keys string) {
-		_, err := chromedp.Run(p.ctx, chromedp.KeyEvent(keys))
-		require.NoError(t, err)
-	}
 	p.shows(".keyform", "Put")
 	p.do(`document.querySelector(".keyform [name=key]").focus()`)
-	enter("colour\r")
+	p.keys("colour")
+	p.enter()
 	p.shows(".keyform output", "“colour” is “"+long+"” since revision 2.")
-	enter("\tred\r")
+	p.keys("\tred")
+	p.enter()
 	p.shows(".keyform output", "“colour” is written: revision 3.")
 	p.shows(".log", "put colour=red")
 	p.press(".keyform", "Delete")
