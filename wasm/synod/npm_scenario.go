@@ -11,12 +11,26 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/address"
 	"github.com/synodlab/synod/core/scenario/library"
+	"github.com/synodlab/synod/core/scenario/link"
 )
 
 // islink tells a link, as mail and chat leave it, from a scenario.
 //
 //go:wasmexport islink
 func islink(n uint32) bool { return address.Holds(text(n)) }
+
+// linkText gives the text of a link. The runtime's DecompressionStream will not do: Deno's takes a
+// stream that was cut off for a shorter text, and not every link has a checksum.
+//
+//go:wasmexport linkText
+func linkText(n uint32) uint32 {
+	plain, err := link.Decode(text(n))
+	if err != nil {
+		return fail(err)
+	}
+	session.out = append(session.out[:0], plain...)
+	return 1
+}
 
 // libraryText gives the scenario of the library that has this id.
 //
@@ -98,7 +112,7 @@ func draw(n, theme, detail uint32, spacing, from, to int32, vertical, heading bo
 	if from > 0 && int(from) >= len(r.Log.Records) {
 		return fail(missing("from is behind the last event of the run"))
 	}
-	words, link, _ := strings.Cut(text(n), "\x00")
+	words, url, _ := strings.Cut(text(n), "\x00")
 	options := diagram.Options{Words: r.Words(words), RowHeight: spacing, Vertical: vertical,
 		Detail: [...]diagram.Detail{diagram.All, diagram.Messages, diagram.Story}[detail]}
 	if options.Detail != diagram.All {
@@ -106,7 +120,7 @@ func draw(n, theme, detail uint32, spacing, from, to int32, vertical, heading bo
 	}
 	picture := &diagram.SVG{}
 	if heading {
-		picture = r.Picture(link)
+		picture = r.Picture(url)
 	}
 	picture.Theme, picture.From, picture.To = diagram.Theme(theme), int(from), int(to)
 	session.out = diagram.AppendSVG(session.out[:0], &diagram.Diagram{}, r.Log, &options, picture)

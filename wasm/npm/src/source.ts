@@ -2,7 +2,7 @@
 
 import type * as api from "@synodlab/synod";
 import type { Parsed } from "../../../playground/src/abi";
-import { decode, encode, readNamed, seal, type View } from "../../../playground/src/share";
+import { encode, readNamed, readView, seal, type View } from "../../../playground/src/share";
 import { check, checkOptions, integer, PUBLIC_URL, type Rule, STRING } from "./argument";
 import { must, reason, refusal } from "./error";
 import { withCore } from "./program";
@@ -31,32 +31,26 @@ function call(name: string, text: string): Promise<string> {
   });
 }
 
-/** The page's readers of links throw plain errors. */
-async function reading<T>(read: () => T | Promise<T>): Promise<T> {
+/** What an id of the library says, alone or at the end of a URL. */
+function named(text: string) {
   try {
-    return await read();
+    return readNamed(`#${text.trim().replace(/^[^\s#]*#/, "")}`);
   } catch (error) {
     throw refusal(reason(error));
   }
 }
 
-/** What an id of the library says, alone or at the end of a URL. */
-function named(text: string) {
-  return reading(() => readNamed(`#${text.trim().replace(/^[^\s#]*#/, "")}`));
-}
-
 export const open: typeof api.open = async (link) => {
   check("link", link, STRING);
-  const short = await named(link);
+  const short = named(link);
   if (short) return { text: await call("libraryText", short.id), ...short.view };
-  const mended = await call("address", link);
-  return reading(() => decode(mended));
+  return { text: await call("linkText", link), ...readView(await call("address", link)) };
 };
 
 export async function read(source: api.Source): Promise<Scenario> {
   check("the scenario", source, STRING);
   const linked =
-    (await withCore((core) => core.call("islink", core.input(source)))) || (await named(source));
+    (await withCore((core) => core.call("islink", core.input(source)))) || named(source);
   // No scenario is a single word. This one may be the name of a file.
   if (!linked && /^\S+$/.test(source.trim()))
     throw refusal(`${source.trim().slice(0, 60)} is no scenario, link or id of the library`);
