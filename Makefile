@@ -156,6 +156,7 @@ soak: build mutants systems
 	SYNOD_COMMAND=bin/synod node --test .ci/etcd3/
 	go -C .ci/robustness test -mod=mod -timeout 30m .
 	bin/synod fuzz --for $(SOAK)
+	bin/synod fuzz --witness --for $(SOAK)
 	for package in $$(go list ./core/... ./native/... ./wasm/...); do \
 	  for target in $$(go test -list '^Fuzz' "$$package" | grep '^Fuzz' || true); do \
 	    go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(SOAK) "$$package"; \
@@ -164,7 +165,7 @@ soak: build mutants systems
 
 ## clean: removes what was built; what npm installed stays
 clean:
-	rm -rf bin wasm/edge/build
+	rm -rf bin wasm/edge/build wasm/witness/build
 
 ## help: this list
 help:
@@ -203,6 +204,9 @@ wasm/edge/build/app.wasm: $(core) $(call go_in,wasm/edge) wasm/edge/welcome.txt 
 %/node_modules/.package-lock.json: %/package-lock.json
 	.ci/setup npm $*
 
+wasm/witness/build/witness.wasm: $(core) $(call go_in,wasm/witness)
+	GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared $(lean) -o $@ ./wasm/witness
+
 # What `make build` made, for the tests that build it themselves where it is not named.
 built := SYNOD_COMMAND='$(CURDIR)/bin/synod' SYNOD_EDGE='$(CURDIR)/wasm/edge/build' \
 	SYNOD_PAGE='$(CURDIR)/bin/page.zip' SYNOD_WASM='$(CURDIR)/bin/synod.wasm'
@@ -218,6 +222,9 @@ check:
 	go -C native/bench vet ./...
 	go vet ./.ci/mutants ./.ci/package
 	go test ./.ci/package
+	GOOS=wasip1 GOARCH=wasm go vet ./wasm/witness
+	cd wasm/witness && PATH="$(CURDIR)/playground/node_modules/.bin:$$PATH" && \
+	  tsc && biome check --error-on-warnings
 	go run ./.ci/mutants -check
 	$(tool) staticcheck ./...
 	go -C native/bench tool -modfile=../../.ci/tools.mod staticcheck ./...

@@ -118,6 +118,7 @@
 //	1      OpAlarm; Limits.Bytes has no effect any more; a compaction frees what the compacted
 //	       revision itself replaced, too
 //	2      OpAuth; commands that name their caller; OpMemo
+//	3      nothing here: configurations of package paxos may name a witness
 //
 // # What is not protected
 //

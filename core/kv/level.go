@@ -2,7 +2,7 @@ package kv
 
 // Level is the newest feature level whose commands this package can execute. A cluster uses the
 // level that its log says, which is 0 until every node can do more.
-const Level = 2
+const Level = 3
 
 // authLevel brings users and roles: OpAuth, and commands that name their caller.
 const authLevel = 2

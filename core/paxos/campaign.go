@@ -97,6 +97,10 @@ func (r *Replica) makesProgress() bool {
 // onPromise takes in a part of a promise. A leader still counts them: the next configuration may
 // need promises of nodes that the last one did not name.
 func (r *Replica) onPromise(m *Message) {
+	if m.Ballot == 0 && r.standby.witnesses.Has(m.From) {
+		r.onVotes(m)
+		return
+	}
 	if r.role == Follower || m.Ballot != r.proposer.ballot {
 		r.counts[DropStale]++
 		return

@@ -255,6 +255,44 @@ func (r *Replica) takeChosen(m *Message) {
 			break
 		}
 	}
+	r.fetchMore(m, was)
+}
+
+// onVotes takes in a witness's answer to a fetch: its votes in slots that it knew to be chosen. If
+// no accept quorum can do without both the witness and this node, one of the two voted at the
+// ballot that chose, and every vote from that ballot on is for the chosen value (P2b): so the
+// higher of their two votes is.
+func (r *Replica) onVotes(m *Message) {
+	if !r.log.limits.batch(m.Entries) {
+		r.counts[DropMalformed]++
+		return
+	}
+	was := r.log.prefix
+	for s := was + 1; m.Span.Has(s) && s <= m.Chosen; s++ {
+		members := &r.eras.governing(s).Members
+		others := members.voters
+		if members.Names(r.config.Node, r.incarnation) {
+			others = others.Without(r.config.Node)
+		}
+		if members.Names(m.From, m.Life) {
+			others = others.Without(m.From)
+		}
+		var e Entry
+		b := r.acceptor.Accepted(s, &e)
+		if i := s - m.Span.Lo; i < Slot(len(m.Entries)) && m.VBallot > b {
+			b, e = m.VBallot, m.Entries[i]
+		}
+		if others.Len() >= members.Accept() || b == 0 || !r.storeChosen(s, &e) {
+			break
+		}
+	}
+	if r.log.prefix > was { // else a machine is the better one to ask
+		r.fetchMore(m, was)
+	}
+}
+
+// fetchMore goes on after m, the answer to a fetch, which found the chosen prefix at was.
+func (r *Replica) fetchMore(m *Message, was Slot) {
 	if r.log.prefix > was {
 		r.catchup.at, r.catchup.unansweredFetches = r.now, 0
 		if r.role == Candidate && r.elector.promiseDurable && r.proposer.behind == 0 {

@@ -89,6 +89,12 @@
 // that lacks older slots gets the snapshot. What it had accepted above it stays, since it may have
 // said so; what lies below may differ from what was chosen, and is dropped.
 //
+// # Two machines and a witness
+//
+// A voter whose disk [WitnessDisk] named is a [Witness]: an acceptor and no more. Quorums count it
+// like any other, but replicas send it nothing while the machines answer. A configuration may have
+// one, if both its quorums are two; there are no leases then.
+//
 // # The parts
 //
 // [Acceptor], [Proposer] and [Learner] are the three roles, safe by themselves, for one slot or
@@ -117,6 +123,9 @@
 //	a node stands                                               elector.go      campaignIfDue
 //	a leader gives up                                           elector.go      checkLeadership
 //	a node that was away learns what it missed                  catchup.go      scheduleFetch
+//	... from the votes of a witness                             catchup.go      onVotes
+//	a witness is asked                                          standby.go      needsWitnesses
+//	... and forgets                                             witness.go      save
 //	a snapshot takes the place of slots                         snapshot.go     Installed
 //
 // A handler refuses in one order: first what the sender may not ask or this node may not answer;

@@ -82,8 +82,8 @@ func (r *Replica) stepDown() {
 }
 
 // Transfer lets this leader give up for node to, which stands at once. It returns NotLeader or
-// Electing if this node does not lead, Malformed if to does not vote or was not heard within an
-// election timeout.
+// Electing if this node does not lead, Malformed if to does not vote, is a witness, or was not
+// heard within an election timeout.
 func (r *Replica) Transfer(to NodeID) Refusal {
 	switch {
 	case r.role != Leader:
@@ -91,6 +91,8 @@ func (r *Replica) Transfer(to NodeID) Refusal {
 		return ref
 	case to == r.config.Node:
 		return Taken
+	case r.standby.witnesses.Has(to):
+		return Malformed
 	case to >= MaxNodes || !r.heardWithin(r.config.Election).Has(to):
 		// If it is down, nobody would lead before the others' election timeouts.
 		return Malformed
@@ -127,6 +129,9 @@ func (r *Replica) tick() {
 				e.beatAt = min(e.beatAt, silence)
 			}
 		}
+	}
+	if r.standby.witnesses != 0 {
+		r.wakeWitnesses()
 	}
 	if r.role == Candidate && r.now >= e.repeatAt {
 		r.repeatPrepare()

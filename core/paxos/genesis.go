@@ -31,6 +31,7 @@ const (
 var (
 	errName       = errors.New("paxos: genesis: Name is longer than 64 bytes")
 	errGenesisIn  = errors.New("paxos: genesis: encoding is cut short or too long")
+	errWitnesses  = errors.New("paxos: genesis: one witness at most, with quorums of two")
 	errSharedDisk = errors.New("paxos: genesis: two founders have the same disk")
 )
 
@@ -71,7 +72,10 @@ func (g *Genesis) check() error {
 	if err := g.Limits.check(); err != nil {
 		return err
 	}
-	_, err := g.Members()
+	m, err := g.Members()
+	if err == nil && !m.suitsWitness() {
+		return errWitnesses
+	}
 	return err
 }
 

@@ -70,6 +70,7 @@ func (m *image) replica(r *Replica) {
 	m.journal(&r.journal)
 	m.outbox(&r.outbox)
 	m.fates(&r.fates)
+	m.standby(&r.standby, &r.eras)
 
 	// The replica loops over the slots between these, and trusts that they lie in its window.
 	g, p := &r.log, &r.proposer
@@ -155,6 +156,18 @@ func (m *image) eras(all *eras) {
 			for k := range e.disks[n] {
 				walk(m, &e.disks[n][k], &e.Members.disks[n][k])
 			}
+		}
+	}
+}
+
+// standby is there only if a configuration names a witness, as none in an older image does.
+func (m *image) standby(s *standby, all *eras) {
+	for i := range all.n {
+		if all.list[i].Members.Witnesses() != 0 {
+			walk(m, &s.witnesses)
+			walk(m, &s.until, &s.markedAt)
+			walk(m, &s.mark)
+			return
 		}
 	}
 }

@@ -49,7 +49,8 @@ func (r *Replica) renewLease() {
 
 // extendLease extends the leader's lease: a quorum answered the round that began at that time.
 func (r *Replica) extendLease(began Time) {
-	if r.config.Lease > 0 {
+	// A witness grants no lease: it would promise to the other machine at once.
+	if r.config.Lease > 0 && r.standby.witnesses == 0 {
 		r.lease.until = max(r.lease.until, began+r.config.Lease-r.config.Drift)
 	}
 }

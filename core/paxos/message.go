@@ -88,6 +88,7 @@ type Entry struct {
 // A Promise is a set of parts whose spans together cover what was asked (B-24 of library/pitfalls).
 // In one part the first len(Entries) slots of Span hold Entries, accepted at VBallot; the rest of
 // Span is empty at this acceptor. VBallot is Certain if the entries are known to be chosen.
+// With Ballot 0 it promises nothing: so a Witness answers a Fetch.
 //
 // From, To, Life: the sender, the addressee, and the sender's life. Echo: in an answer, the life of
 // the asker. Era: the configuration of the slots in Span, as far as the sender knows.

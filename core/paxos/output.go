@@ -90,6 +90,9 @@ func (r *Replica) Drain() *Output {
 		o.WakeAt = r.wakeRest(o.WakeAt)
 		r.workPending = r.hasWork()
 	}
+	if r.standby.witnesses != 0 && r.now >= r.standby.until {
+		r.spareWitnesses()
+	}
 	return &o.Output
 }
 

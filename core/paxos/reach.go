@@ -69,8 +69,10 @@ func (r *Replica) heardWithin(within Time) (set NodeSet) {
 // of every configuration that governs an open slot: with less it could win and choose nothing. It
 // looks back as far as anyPeerSays does: a node that is cut off loses its quorums and the word of
 // its peers at once, and does not stand in between (B-23).
-func (r *Replica) reachesQuorums() bool {
-	hears := r.heardWithin(r.heartbeatTTL())
+func (r *Replica) reachesQuorums() bool { return r.makeQuorums(r.heardWithin(r.heartbeatTTL())) }
+
+// makeQuorums reports whether this node, and those of hears that hear it, are all these quorums.
+func (r *Replica) makeQuorums(hears NodeSet) bool {
 	list := r.eras.governingFrom(r.log.prefix + 1)
 	for i := range list {
 		m := &list[i].Members

@@ -20,6 +20,8 @@ func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 		ref, why = Stale, RefusedStale
 	case !r.eras.mayFollow(m):
 		ref, why = Malformed, RefusedMalformed
+	case !m.suitsWitness():
+		ref, why = Malformed, RefusedMalformed
 	case r.eras.full(r.next):
 		// Chosen there it would have no effect: too many wait to govern.
 		ref, why = Full, RefusedFull
@@ -74,12 +76,16 @@ func (r *Replica) findVoters() {
 	open := r.log.prefix + 1
 	r.peers = r.eras.voters(open).Without(r.config.Node)
 	r.incarnations = r.eras.newest().Members.lives
-	r.voter = false
+	r.voter, r.standby.witnesses = false, 0
 	list := r.eras.governingFrom(open)
 	for i := range list {
 		m := &list[i].Members
+		r.standby.witnesses |= m.Witnesses()
 		r.voter = r.voter || m.Names(r.config.Node, r.incarnation) &&
 			m.Disk(r.config.Node) == r.config.Disk
+	}
+	if r.standby.witnesses == 0 {
+		r.standby = standby{}
 	}
 }
 
@@ -103,7 +109,7 @@ func (r *Replica) setIncarnation(life Life) {
 
 // bestSuccessor returns the reachable peer that acknowledged most.
 func (r *Replica) bestSuccessor() NodeID {
-	hears := r.heardWithin(r.config.Election)
+	hears := r.heardWithin(r.config.Election) &^ r.standby.witnesses
 	best := NoNode
 	for n := hears.Next(0); n != NoNode; n = hears.Next(n + 1) {
 		if best == NoNode || r.proposer.match[n] > r.proposer.match[best] {

@@ -72,6 +72,7 @@ type Replica struct {
 	catchup        catchup
 	formatPending  bool // a Format record with a new life waits for the next Drain
 	counts         [counters]uint64
+	standby        standby
 }
 
 // A reply is what an Accepted answers, and how much of it was acknowledged.

@@ -123,6 +123,10 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	for n := c.hints.Next(0); n != NoNode; n = c.hints.Next(n + 1) {
 		dst = order.AppendUint16(dst, uint16(c.hinted[n]))
 	}
+	if s := &r.standby; s.witnesses != 0 {
+		dst = appendWords(dst, uint64(s.witnesses), uint64(s.until), uint64(s.mark),
+			uint64(s.markedAt))
+	}
 	return r.fates.appendState(dst)
 }
 

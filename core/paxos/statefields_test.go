@@ -50,6 +50,7 @@ func eachFieldChanges(t *testing.T, bytesOf func(*Replica) []byte, but ...string
 		look(r)
 	}
 	atWork(t, look)
+	look(withWitness(t, 0).r)
 	var missing []string
 	for path, changed := range seen {
 		if !changed {

@@ -29,6 +29,10 @@ var multiPaxos = Protocol{
 			Doc: "the servers to which apply applies"},
 		{Name: "batch", Values: []string{"at-once", "TIME"},
 			Doc: "how long a server may collect messages before it handles them together"},
+		{Name: "witness", Values: []string{"none", "WORD"},
+			Doc: "the last of three servers, if it only votes, and only while another is away"},
+		{Name: "keep", Values: []string{"N"},
+			Doc: "how many bytes of votes the witness keeps; four full windows by default"},
 	},
 	Kinds: []Kind{requestKind, replyKind,
 		{Name: "beat", Words: Words{"beat"}, Fields: []string{"n"}, Beat: true},
@@ -46,10 +50,14 @@ var multiPaxos = Protocol{
 	To:       "the first server",
 	MaxNodes: paxos.MaxNodes,
 	Client:   true,
-	Judged: func(p *sim.Place, _ Options) Judged {
+	Judged: func(p *sim.Place, o Options) Judged {
 		servers := p.With(sim.Server)
-		return Judged{Acceptors: servers, Quorum: len(servers)/2 + 1, Accept: kindLogAccept + 1,
+		j := Judged{Acceptors: servers, Quorum: len(servers)/2 + 1, Accept: kindLogAccept + 1,
 			AcceptPromises: true}
+		if o.Word("witness") != "none" && len(servers) == 3 {
+			j.Witnesses = servers[2:]
+		}
+		return j
 	},
 	Open: openMultiPaxos,
 }
@@ -112,6 +120,8 @@ type multiPaxosRun struct {
 	snapshotEvery   paxos.Slot // slots from one snapshot to the next; 0: no snapshots
 	applyTime       sim.Micros // how long a slow server takes to execute a slot
 	slow            paxos.NodeSet
+	witnesses       paxos.NodeSet
+	keepBytes       int                  // of a witness
 	batchTime       sim.Micros           // how long a server may collect messages before a Drain
 	largeData       map[sim.Value][]byte // by command: its entry, if that is longer than the text
 }
@@ -156,7 +166,14 @@ func openMultiPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 	for _, n := range e.servers {
 		e.genesis.Founders[n] = diskOf(n, 0)
 	}
+	if err := e.readWitness(p, o); err != nil {
+		return nil, err
+	}
 	return func(n sim.Node) sim.Process {
+		if e.witnesses.Has(paxos.NodeID(n)) {
+			return &witnessServer{server: replicaServer{multiPaxosRun: e, self: n,
+				service: newService(p, n)}}
+		}
 		if p.Roles[n]&(sim.Server|sim.Spare) == 0 {
 			return &tableClient{newClient(p, e.servers[:1]), rowLogAnswer}
 		}

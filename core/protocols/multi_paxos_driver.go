@@ -13,7 +13,7 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 	config := paxos.Config{Genesis: m.genesis, Node: paxos.NodeID(m.self),
 		Disk: diskOf(m.self, d.Wipes()), Seed: sim.Own(m.place.Seed, m.self, 1, uint64(d.Last())),
 		Election: paxos.Time(m.place.Timeout.Lo) * 1000, Beat: paxos.Time(m.place.Timeout.Lo) * 250,
-		Contacts: m.possibleMembers}
+		Contacts: m.possibleMembers &^ m.witnesses}
 	if m.genesis.Founders[m.self] == config.Disk {
 		// Any other disk must wait until a configuration names it (B-11).
 		config.Life = firstIncarnation
@@ -25,6 +25,9 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 		panic("protocols: the replica refuses what was checked before: " + err.Error())
 	}
 	m.disks[m.self] = config.Disk
+	if n := m.witnesses.Next(0); n != paxos.NoNode {
+		m.disks[n] = m.genesis.Founders[n] // it tells nobody unasked
+	}
 	replay := func(rec *paxos.Record) {
 		if err := m.replica.Replay(rec); err != nil {
 			panic("protocols: the replica refuses its own record: " + err.Error())
@@ -80,6 +83,11 @@ func (m *replicaServer) deliver(s *sim.Message, now paxos.Time, out *sim.Out) {
 			// Each message names the disk of its sender: a change of the members must name the
 			// present one.
 			m.disks[msg.From] = paxos.DiskID(s.Body[n:])
+			if m.witnesses.Has(msg.From) {
+				if msg.Life = m.witnessLife(msg.From); msg.Life == 0 {
+					return
+				}
+			}
 			m.replica.Step(now, &msg)
 		}
 	}

@@ -144,6 +144,9 @@ func (m *replicaServer) reconfigure(set paxos.NodeSet) {
 
 // isCaughtUp reports whether node n was heard lately, and lacks less than a window of slots.
 func (m *replicaServer) isCaughtUp(n paxos.NodeID) bool {
+	if m.witnesses.Has(n) {
+		return true // it has nothing to learn
+	}
 	prefix, lately := m.replica.Heard(n)
 	return lately && prefix+paxos.Slot(m.genesis.Limits.Window) >= m.replica.Prefix()
 }

@@ -176,6 +176,7 @@ type Judged struct {
 	Accept    uint8      // kind of the message that asks to accept, plus 1; 0: none
 	// AcceptPromises says that accepting a number promises it too.
 	AcceptPromises bool
+	Witnesses      []sim.Node // servers that execute nothing
 }
 
 // Options are the settings of one run: the values of each option, by name.

@@ -264,6 +264,7 @@ func (r *Run) judging(options protocols.Options) check.Config {
 	if r.Protocol.Judged != nil {
 		j := r.Protocol.Judged(&r.place, options)
 		c.Acceptors = check.SetOf(j.Acceptors...)
+		c.Servers &^= check.SetOf(j.Witnesses...)
 		c.Quorum, c.AcceptKind, c.AcceptPromises = j.Quorum, j.Accept, j.AcceptPromises
 	}
 	return c

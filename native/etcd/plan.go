@@ -45,6 +45,7 @@ func (r replica) members() []Member {
 	for _, p := range plans {
 		m := r.planned(&p)
 		switch i := slices.IndexFunc(all, func(o Member) bool { return o.ID == m.ID }); {
+		case p.Kind == node.Witness:
 		case i < 0 && p.Kind == node.NewAddress: // it was removed
 		case i < 0:
 			all = append(all, m)

@@ -79,6 +79,9 @@ func (r replica) Status() Status {
 	s := r.Node.Status()
 	out := withoutMembers(&s)
 	for _, m := range s.Members {
+		if m.Witness {
+			continue // tools would ask it for a store
+		}
 		out.Members = append(out.Members, Member{
 			ID: uint64(m.Node), Name: memberName(m.Node),
 			PeerURLs: []string{peerURL(&s, m.PeerAddress)}, ClientURLs: m.ClientURLs,

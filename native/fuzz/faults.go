@@ -82,7 +82,7 @@ func (w *generator) mayStayDown(n int) bool {
 			others++
 		}
 	}
-	return !w.asksOneServer && !w.changesMembers && n <= w.plan.Servers &&
+	return !w.asksOneServer && !w.changesMembers && !w.forgetful && n <= w.plan.Servers &&
 		others < (w.plan.Servers-1)/2
 }
 

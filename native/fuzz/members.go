@@ -5,6 +5,11 @@ import "strings"
 // changes asks for other members: one more, one less, or a set of them. Only one server of a run
 // leaves: the last one cannot.
 func (w *generator) changes(at Millis) {
+	if w.hasWitness { // it comes and goes, and a spare takes the place of a machine
+		other := pick(&w.random, "S2", "S4")
+		w.try(at, "members S1 "+other+pick(&w.random, " S3", " S3", ""))
+		return
+	}
 	switch n := server(w.server()); w.below(4) {
 	case 0:
 		if !w.oneHasLeft {
@@ -15,6 +20,20 @@ func (w *generator) changes(at Millis) {
 		w.try(at, "members "+strings.Join(w.someServers(), " "))
 	default:
 		w.try(at, "join "+n)
+	}
+}
+
+// addWitness makes S3 a witness.
+func (w *generator) addWitness() {
+	w.hasWitness = true
+	w.plan.Protocol += " witness=S3"
+	if w.forgetful = w.oneIn(2); w.forgetful {
+		w.plan.Protocol += " keep=" + pick(&w.random, "1", "300", "2000")
+	} else {
+		w.plan.Protocol += " keep=1000000"
+	}
+	if w.changesMembers {
+		w.plan.Spares = 1
 	}
 }
 

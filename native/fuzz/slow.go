@@ -19,6 +19,10 @@ func (w *generator) slowWorld() {
 	}
 	if own.oneIn(3) {
 		w.sync = Millis(own.within(1, 4*int(w.timeout)))
+		if w.hasWitness {
+			// Its heartbeats wait for its storage, so that must be quicker than a timeout.
+			w.sync = 1 + w.sync/8
+		}
 		w.option("disk sync " + w.sync.String())
 		p.Rest += 10 * w.sync
 	}

@@ -6,6 +6,7 @@ import "strconv"
 type Shape struct {
 	Servers  int    // how many; 0: the seed decides, from 3 to 7
 	Protocol string // name and options; "": the replica that ships
+	Witness  bool   // there are three servers, and the last is a witness
 }
 
 // Shipping is the protocol that is fuzzed if none is named.
@@ -25,6 +26,8 @@ type generator struct {
 	lastVictim     int    // the server of the last fault
 	changesMembers bool   // members change
 	oneHasLeft     bool   // a server has left, or will
+	hasWitness     bool
+	forgetful      bool   // the witness keeps so little that both machines must come back
 	maxBurst       int    // most commands at once
 	maxCommands    int    // commands in all
 	asksOneServer  bool   // a client repeats its command to the same server: none may stay down
@@ -44,10 +47,16 @@ func Draw(seed uint64, shape Shape) *Plan {
 	if p.Servers = shape.Servers; p.Servers == 0 {
 		p.Servers = pick(&w.random, 3, 3, 3, 4, 5, 5, 5, 6, 7)
 	}
+	if shape.Witness {
+		p.Servers = 3
+	}
 	for i := range w.within(1, 4) {
 		p.Clients = append(p.Clients, i+1)
 	}
 	w.sizes()
+	if shape.Witness {
+		w.addWitness()
+	}
 	w.down, w.mayBeDown = make([]bool, p.all()+1), make([]bool, p.all()+1)
 	w.impaired = make([]bool, p.all()+1)
 	w.lastVictim = w.server()
@@ -114,6 +123,9 @@ func (w *generator) world() {
 	}
 	w.retry, w.delay = w.timeout*Millis(w.within(2, 6)), Millis(2*most)
 	whom := pick(&w.random, "next", "next", "all", "same")
+	if w.hasWitness && whom == "same" {
+		whom = "next" // it answers no client
+	}
 	w.plan.World = append(w.plan.World, Option{Line: "retry " + w.retry.String() + " " + whom,
 		Simpler: []string{"retry 200ms next"}}) // without a retry a lost command is never answered
 	w.asksOneServer = whom == "same"

@@ -154,7 +154,7 @@ func (w *judge) diverged() *Failure {
 			continue
 		}
 		if other, has = w.run.World.AppendMachine(other[:0], sim.Node(n)); !has {
-			return nil
+			continue
 		}
 		if who == trace.NoNode {
 			first, who = append(first, other...), trace.Node(n)

@@ -217,7 +217,7 @@ func (k *addressBook) keep(members []Member) {
 	a := addresses{Version: addressesVersion, Join: !founded && k.cfg.Join}
 	for i := range members {
 		m := &members[i]
-		if m.Life == 0 && m.Node != k.cfg.Node && founded ||
+		if m.Witness || m.Life == 0 && m.Node != k.cfg.Node && founded ||
 			slices.ContainsFunc(a.Nodes, func(n nodeAddresses) bool { return n.Node == m.Node }) {
 			continue
 		}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,8 @@ type Change struct {
 	Prepare, Accept int
 	// Wait bounds how long the node may take to catch up, or to lead; 0 is 10 s, an hour the most.
 	Wait time.Duration
+	// Witness, with Add, is the address of a witness that is to vote as Node: wss://HOST/NAME.
+	Witness string
 }
 
 const (
@@ -67,6 +70,11 @@ func (n *Node) Change(ctx context.Context, c Change) (paxos.Governed, error) {
 	if !p.Valid() {
 		return paxos.Governed{}, &ChangeError{fmt.Sprintf("%v of node %d: no such thing", c.Op,
 			c.Node)}
+	}
+	if c.Witness != "" {
+		if err := n.planWitness(ctx, &c); err != nil {
+			return paxos.Governed{}, err
+		}
 	}
 	if c.Wait == 0 {
 		p.Wait = defaultChangeWait
@@ -275,6 +283,10 @@ func (k *changes) transfer(c *change) {
 		k.refuse(c, fmt.Sprintf("node %d does not vote", c.Node))
 		return
 	}
+	if governing.Witnesses().Has(c.Node) {
+		k.refuse(c, fmt.Sprintf("node %d is a witness, which never leads", c.Node))
+		return
+	}
 	if k.replica.Transfer(c.Node) != paxos.Taken {
 		c.waits = fmt.Sprintf("node %d was not heard of late", c.Node)
 		return
@@ -309,6 +321,12 @@ func (k *changes) propose(now paxos.Time, c *change) {
 		k.end(c, changeResult{governed: base})
 		return
 	}
+	// The connection follows the plan only twice a second: it may still be to the witness before.
+	all, w := parsePlans(k.planner.machine.memo()), k.peers.witness
+	if id, url := all.witness(); id != w.node || url != w.url {
+		c.waits = "the witness is being dialed"
+		return
+	}
 	m, waits, err := k.peers.compose(now, &c.Change)
 	if err != nil {
 		k.refuse(c, err.Error())
@@ -335,6 +353,11 @@ func (k *changes) propose(now paxos.Time, c *change) {
 func (p *peers) compose(now paxos.Time, c *member.Change) (paxos.Members, string, error) {
 	cluster := member.Cluster{Replica: p.replica, Peers: p.known, Connected: p.connected(),
 		Election: paxos.Time(p.cfg.Election), Window: paxos.Slot(p.cfg.Limits.Window)}
+	if w := p.witness; w.disk.IsWitness() {
+		cluster.Connected = cluster.Connected.With(w.node)
+	} else if c.Node == w.node && c.Op != member.Remove {
+		return paxos.Members{}, cmp.Or(w.trouble, "the witness is being dialed"), nil
+	}
 	return cluster.Compose(now, c)
 }
 

@@ -104,6 +104,10 @@ type Config struct {
 
 	// files is the directory for ReadSurvivor, which learns the limits from there, too; else nil.
 	files disk.FS
+	// WitnessSecretFile holds the secret that the cluster's witness asks for. It is read whenever
+	// that is dialed.
+	WitnessSecretFile string
+
 	// level is the highest feature level that this program knows. It is kv.Level, unless a test
 	// plays a later program.
 	level uint16
@@ -170,6 +174,9 @@ func (c *Config) fill() error {
 		c.Election = time.Second
 	}
 	c.level = max(c.level, kv.Level)
+	if _, err := c.witnessSecret(); err != nil && c.WitnessSecretFile != "" {
+		return err
+	}
 	if c.Beat == 0 {
 		c.Beat = c.Election / 10
 	}

@@ -67,7 +67,7 @@ func (k *copies) tell(all []wire.PeerStatus) {
 	h := frame.Holds{Process: k.process, Record: uint64(p.replica.Durable()), Slot: k.last,
 		Hash: k.hashes[k.last%hashedSlots], Same: k.same, Other: k.other}
 	era := p.replica.Era()
-	k.voters = era.Members.Voters()
+	k.voters = era.Members.Voters() &^ era.Members.Witnesses() // which have no store
 	there := paxos.NodeSet(0)
 	for i := range all {
 		id := paxos.NodeID(all[i].Node)

@@ -72,6 +72,8 @@
 //	a read waits for the leader's word, and for its slot        read.go         give
 //	watches see what is compacted at once                       follow.go       keep
 //	a change of the members is proposed, and waited for         change.go       work
+//	a witness is announced                                      witnessplan.go  planWitness
+//	... and its answers count                                   witness.go      dialWitness
 //	records become durable                                      journal.go      sync
 //	chosen commands are executed                                loop.go         apply
 //	a snapshot is written, and the log released                 snapshots.go    checkpoint

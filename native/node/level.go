@@ -85,7 +85,8 @@ func (f *featureLevel) obstacle(level uint16, all []wire.PeerStatus) error {
 		return ErrNotReady
 	}
 	era := r.Era()
-	missing := era.Members.Voters().Without(f.cfg.Node)
+	// A witness executes nothing.
+	missing := era.Members.Voters().Without(f.cfg.Node) &^ era.Members.Witnesses()
 	for i := range all {
 		p := &all[i]
 		id := paxos.NodeID(p.Node)

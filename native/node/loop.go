@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -55,6 +56,8 @@ type loop struct {
 	sideFiles *sideFiles
 	addresses *addressBook
 
+	background func(func(context.Context)) context.CancelFunc
+
 	turnAt    paxos.Time    // when this turn began
 	wakeAt    paxos.Time    // when the replica wants to be told the time
 	timeoutAt paxos.Time    // when requests are looked after next
@@ -90,7 +93,7 @@ func newLoop(n *Node) (*loop, error) {
 	l.copies = &copies{cfg: cfg, peers: l.peers, readiness: n.ready, raise: n.raiseAlarmSoon,
 		process: l.founding.roster.hello.Incarnation}
 	l.reporter.copies, l.reporter.roster = l.copies, l.founding.roster
-	l.raise = n.raiseAlarmSoon
+	l.raise, l.background = n.raiseAlarmSoon, n.background
 	l.openSnapshots(n, log)
 
 	newClient := func() uint64 { return mint(l.snapshots.highest, cfg.Node) }
@@ -284,9 +287,13 @@ func (l *loop) drain() error {
 // send queues a message. Beats and elections go in the lane that never waits for data (B-54).
 func (l *loop) send(m *paxos.Message) {
 	l.sent++
-	number := uint32(l.cfg.Node)<<28 | l.sent&(1<<28-1) // different from those of all other nodes
+	number := messageNumber(l.cfg.Node, l.sent)
 	// Before it leaves, or it may seem to arrive earlier, as if two clocks were apart.
 	l.events.message(sendEvent, number, m)
+	if m.To == l.peers.witness.node && m.To != 0 {
+		l.peers.sendWitness(m)
+		return
+	}
 	lane := wire.Bulk
 	if m.Kind == paxos.Beat || m.Kind == paxos.Prepare || m.Kind == paxos.Nack {
 		lane = wire.Urgent
@@ -298,6 +305,9 @@ func (l *loop) send(m *paxos.Message) {
 		l.peers.send(m.To, lane, f)
 	}
 }
+
+// messageNumber numbers a message of a node, differently from those of all other nodes.
+func messageNumber(from paxos.NodeID, n uint32) uint32 { return uint32(from)<<28 | n&(1<<28-1) }
 
 // write appends the records, and has them synced beside what comes next.
 func (l *loop) write(o *paxos.Output) error {
@@ -406,6 +416,7 @@ func (l *loop) report() {
 	l.copies.tell(all)
 	if l.replica.IsOpen() {
 		l.reportRoom()
+		l.updateWitness()
 	}
 	logBytes := int64(l.journal.log.Status().Files) * l.cfg.SegmentBytes
 	l.addresses.keep(l.reporter.report(all, logBytes))

@@ -133,6 +133,13 @@ func (n *Node) run(l *loop) {
 	close(n.done)
 }
 
+// background runs work until it is cancelled, or the node stops.
+func (n *Node) background(work func(context.Context)) context.CancelFunc {
+	ctx, cancel := context.WithCancel(n.stopped)
+	n.work.Go(func() { work(ctx) })
+	return cancel
+}
+
 // Close stops the node and returns when it has stopped: commands that wait are answered with
 // ErrStopped, those under way with ErrUnknownOutcome, and the log is closed. It returns the error
 // that had stopped the node before, if one had.

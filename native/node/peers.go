@@ -28,6 +28,7 @@ type peers struct {
 	known      *member.Peers // by handshakes and heartbeats
 	dialed     paxos.NodeSet // whose address is known
 	links      links
+	witness    *witness
 	tag        frame.Tag // of the cluster; zero before genesis
 	buf        []byte    // in which the next frame is made
 
@@ -39,7 +40,7 @@ type peers struct {
 
 func newPeers(cfg *Config, c clock, r *recording.Replica, m *metrics) *peers {
 	p := &peers{cfg: cfg, clock: c, replica: r, metrics: m, known: member.NewPeers(),
-		flushAt: paxos.Never}
+		flushAt: paxos.Never, witness: new(witness)}
 	for id := range cfg.Peers {
 		p.dialed = p.dialed.With(id)
 	}
@@ -168,7 +169,7 @@ func (p *peers) update(all []wire.PeerStatus) {
 	if p.replica.IsOpen() {
 		p.known.NotePrefix(p.replica.Prefix())
 		era := p.replica.Era()
-		voters = era.Members.Voters()
+		voters = era.Members.Voters() &^ era.Members.Witnesses()
 	}
 	f := frame.BeginAddresses(p.buf[:0], p.tag)
 	for i := range all {
@@ -207,7 +208,7 @@ func (p *peers) unlocated() (out []paxos.NodeID) {
 		return nil
 	}
 	era := p.replica.Era()
-	others := era.Members.Voters().Without(p.cfg.Node)
+	others := era.Members.Voters().Without(p.cfg.Node) &^ era.Members.Witnesses()
 	for id := others.Next(0); id != paxos.NoNode; id = others.Next(id + 1) {
 		if !p.dialed.Has(id) {
 			out = append(out, id)

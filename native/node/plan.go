@@ -29,6 +29,7 @@ const (
 	NewVoter   PlanKind = "voter"   // gets its vote from the leader when it has caught up
 	NewLearner PlanKind = "learner" // is a member, up or down, and waits for a Change
 	NewAddress PlanKind = "address" // a voter moves; it ends when that is there
+	Witness    PlanKind = "witness" // its address is a URL; it ends when the vote has ended
 )
 
 // addressesBytes bounds those of one plan, in JSON, so that all plans fit into the memo.
@@ -92,6 +93,9 @@ func (n *Node) PlanMember(ctx context.Context, addresses []string, learner bool)
 		voters, listed := s.nodeSets()
 		if !learner {
 			p.Kind = NewVoter
+			if id, _ := all.witness(); voters.Has(id) && voters.Len() > 2 {
+				return p, &ChangeError{"a witness is for two machines: remove it first"}
+			}
 			if most := voters.Len()/2 + 1; s.Prepare != most || s.Accept != most {
 				return p, &ChangeError{"the quorums are not majorities: add a learner, and name " +
 					"the new ones to `synod member add`"}
@@ -118,6 +122,8 @@ func (n *Node) PlanAddress(ctx context.Context, id paxos.NodeID, addresses []str
 	_, err := n.plan(ctx, addresses, func(all *plans, s *Status) (Plan, error) {
 		switch voters, listed := s.nodeSets(); {
 		case id >= paxos.MaxNodes:
+		case all[id].Kind == Witness:
+			return Plan{}, &ChangeError{"a witness does not move: remove it, and add it again"}
 		case voters.Has(id):
 			return Plan{Node: id, Kind: NewAddress}, nil
 		case all[id].Node != 0:
@@ -137,6 +143,12 @@ func (n *Node) plan(ctx context.Context, addresses []string,
 		slices.ContainsFunc(addresses, func(a string) bool { return !dialable(a) }) {
 		return Plan{}, ErrBadAddress
 	}
+	return n.writePlan(ctx, addresses, choose)
+}
+
+// writePlan is plan for addresses that were judged.
+func (n *Node) writePlan(ctx context.Context, addresses []string,
+	choose func(*plans, *Status) (Plan, error)) (Plan, error) {
 	for {
 		// The status must be no older than the memo, or the number of a node whose plan has just
 		// ended with a vote would look free. The read waits for that, and has no other use.

@@ -39,6 +39,13 @@ func (k *planner) work(now paxos.Time) {
 		votes, address := era.Members.Voters().Has(p.Node), k.address(p.Node)
 		arrived := slices.Contains(p.Addresses, address)
 		switch {
+		case p.Kind == Witness:
+			// Its address is needed until the last slot in which it votes is chosen.
+			if votes && !p.Started {
+				all[p.Node].Started, write = true, true
+			} else if p.Started && k.peers.witnessVoter(p.Node).Life == 0 {
+				all[p.Node], write = Plan{}, true
+			}
 		case p.Kind == NewAddress && (arrived || !votes), p.Kind != NewAddress && votes:
 			all[p.Node], write = Plan{}, true
 		case p.Kind == NewLearner && address != "" && !p.Started:
@@ -82,7 +89,7 @@ func (k *planner) giveVote(now paxos.Time, id paxos.NodeID) {
 func (k *planner) withdraw(id paxos.NodeID) bool {
 	memo := k.machine.memo()
 	all := parsePlans(memo)
-	if all[id].Node == 0 || all[id].Kind == NewAddress {
+	if all[id].Node == 0 || all[id].Kind == NewAddress || k.peers.witnessVoter(id).Life != 0 {
 		return false
 	}
 	if k.idle() {

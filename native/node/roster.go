@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
@@ -13,6 +14,7 @@ import (
 // roster knows which nodes to admit: connections ask it, the loop tells it.
 type roster struct {
 	cfg     *Config
+	genesis atomic.Pointer[paxos.Genesis] // once it is durable
 	mu      sync.Mutex
 	hello   wire.Hello
 	expect  map[paxos.NodeID]string // before genesis
@@ -57,6 +59,9 @@ func (r *roster) judge(h wire.Hello) error {
 	if err := r.cfg.identify(&h); err != nil {
 		return fmt.Errorf("node %d: %w", h.Node, err)
 	}
+	if r.members.Witnesses().Has(id) {
+		return fmt.Errorf("node %d is a witness: remove that, or take another number", id)
+	}
 	_, expected := r.expect[id]
 	if !r.founded && !expected && h.ClusterID == [32]byte{} {
 		return fmt.Errorf("node %d is not among the peers of node %d, and the cluster is not "+
@@ -83,6 +88,7 @@ func (r *roster) prefers(h wire.Hello) bool {
 func (r *roster) setGenesis(g *paxos.Genesis, life paxos.Life) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.genesis.Store(g)
 	id := g.ID()
 	copy(r.hello.ClusterID[:], id[:])
 	r.hello.Life = uint16(life)

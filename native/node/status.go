@@ -67,6 +67,10 @@ type Member struct {
 	Behind int64
 	// RoundTrip is the time of the last ping; 0 before the first.
 	RoundTrip time.Duration
+	// Witness says that it has no store and serves nobody. Its PeerAddress is a URL, and Note says
+	// why it is of no use to this node now, if that is so.
+	Witness bool
+	Note    string
 }
 
 // Status tells how the node is. It costs a copy.
@@ -231,7 +235,7 @@ func (r *reporter) members(all []wire.PeerStatus) []Member {
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		m := r.member(id, &era, all)
 		_, configured := r.cfg.Peers[id]
-		if m.Life != 0 || m.Up && founded || configured && !founded {
+		if m.Life != 0 || m.Witness || m.Up && founded || configured && !founded {
 			out = append(out, m)
 		}
 		if connected := disk.ID(r.diskOf(id)); m.Life != 0 && m.Up && connected != m.Disk {
@@ -272,6 +276,9 @@ func (r *reporter) member(id paxos.NodeID, era *paxos.Governed, all []wire.PeerS
 	if address := r.peers.known.Nodes[id].Address; address != "" {
 		m.PeerAddress = address
 	}
+	if w := r.peers.witness; id == w.node && id != 0 {
+		w.describe(&m)
+	}
 	return m
 }
 
@@ -286,6 +293,9 @@ func (r *reporter) troubles(all []wire.PeerStatus) (out []string) {
 		out = append(out, text)
 	}
 	if text := r.room.trouble(); text != "" {
+		out = append(out, text)
+	}
+	if text := r.peers.witness.trouble; text != "" {
 		out = append(out, text)
 	}
 	for _, id := range r.peers.unlocated() {

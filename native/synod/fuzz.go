@@ -26,7 +26,7 @@ type fuzzFlags struct {
 	events          int64
 	nodes, workers  int
 	json, keepGoing bool
-	show            bool
+	show, witness   bool
 	budget          fuzz.Budget // to make a failure smaller
 	publicURL       string
 	one             bool   // --seed was given
@@ -74,6 +74,7 @@ the command that repeats its seed. The exit code is 0 if nothing failed, 1 if so
 	flags.Int64Var(&f.events, "events", 0, "stop after about `N` events")
 	flags.IntVar(&f.nodes, "nodes", 0,
 		"`NUMBER` of servers in each cluster; without it the seed decides")
+	flags.BoolVar(&f.witness, "witness", false, "run clusters of two machines and a witness")
 	flags.IntVar(&f.workers, "workers", 0,
 		"`NUMBER` of runs at a time; without it one for each core")
 	flags.BoolVar(&f.json, "json", false, "print the report as one JSON object")
@@ -82,11 +83,12 @@ the command that repeats its seed. The exit code is 0 if nothing failed, 1 if so
 	flags.DurationVar(&f.budget.For, "shrink", time.Minute, "how long to shrink a failure")
 	flags.StringVar(&f.publicURL, "public-url", "", "`URL` of a playground, put before the links")
 	c.MarkFlagsMutuallyExclusive("seed", "seeds")
+	c.MarkFlagsMutuallyExclusive("nodes", "witness")
 	return c
 }
 
 func (f *fuzzFlags) shape() fuzz.Shape {
-	return fuzz.Shape{Servers: f.nodes, Protocol: f.protocol}
+	return fuzz.Shape{Servers: f.nodes, Protocol: f.protocol, Witness: f.witness}
 }
 
 // mostFuzzed is how many servers a cluster may have: the clients need names too.
@@ -186,6 +188,9 @@ func (f *fuzzFlags) shrunk(ctx context.Context, r *fuzz.Report, log io.Writer) [
 // again returns the command that repeats a seed.
 func (f *fuzzFlags) repeatCommand(seed uint64) string {
 	text := "synod fuzz --seed " + strconv.FormatUint(seed, 10)
+	if f.witness {
+		text += " --witness"
+	}
 	if f.nodes > 0 {
 		text += " --nodes " + strconv.Itoa(f.nodes)
 	}

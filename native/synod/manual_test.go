@@ -146,7 +146,7 @@ func TestTheManualIsFollowedByTheLetter(t *testing.T) {
 	r.serve(2, 2)
 	r.serve(3, 5)
 	r.types("synod member add 2")
-	r.types("synod member add 3")
+	r.types("synod member add 3 --endpoint")
 	require.Equal(t, "hello\n", r.on(operator, getGreeting, clientFlags...))
 	for _, d := range r.nodes {
 		d.stop()

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/node"
 )
 
 // memberFlags are the flags of `synod member`.
@@ -23,6 +24,7 @@ type memberFlags struct {
 	json     bool
 	era      uint32
 	quorums  string
+	witness  string
 	wait     time.Duration
 	tls      clientTLS
 }
@@ -39,6 +41,9 @@ a vote once it has caught up. A node that lost its disk is started with the same
 and copies the data, too; 'replace' gives its new disk the vote of the lost one. 'remove' takes
 the vote from a node, which can then be switched off.
 
+Two nodes can take a witness as their third voter, with 'add --witness': a Durable Object that
+is asked only while one of them is away.
+
 Each change makes a new configuration, with the next era number. With --era the change is
 refused if another configuration is the newest by now. When the command returns, the new
 configuration is in force.
@@ -49,6 +54,7 @@ The exit code is 0 if the change was made, 1 if it was refused or its outcome is
 if a flag is wrong.`,
 		Example: `  synod member list
   synod member add 4 --wait 1m
+  synod member add 3 --witness wss://witness.example.com/demo
   synod member replace 2 --endpoint 127.0.0.1:2479
   synod member remove 1 --era 3
   synod member list --endpoint https://10.0.0.1:2379 --cacert ca.crt --cert client.crt \
@@ -96,6 +102,10 @@ func (f *memberFlags) command(op, short string, changes bool) *cobra.Command {
 	c.Use, c.Args = op+" NODE", one("the number of a node")
 	c.Flags().DurationVar(&f.wait, "wait", 10*time.Second,
 		"how long the change may take, catching up included")
+	if op == "add" {
+		c.Flags().StringVar(&f.witness, "witness", "",
+			"add the witness at `URL`; the nodes need --witness-secret-file")
+	}
 	if op != "lead" {
 		c.Flags().Uint32Var(&f.era, "era", 0,
 			"refuse the change unless `ERA` is the newest; 0: whichever is the newest")
@@ -122,6 +132,13 @@ func (f *memberFlags) request(op string, args []string) (*memberRequest, error) 
 				paxos.MaxNodes-1)
 		}
 		r.Node = uint8(n)
+	}
+	if f.witness != "" {
+		if err := node.CheckWitnessURL(f.witness); err != nil {
+			return nil, fmt.Errorf("--witness: %w", err)
+		}
+		// An older node would pass over the address, and add a machine.
+		r.Op, r.Witness = "add witness", f.witness
 	}
 	if f.quorums == "" {
 		return r, nil
@@ -187,7 +204,7 @@ func (a *memberAnswer) print(out io.Writer) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "node\trole\tlife\tdisk\tup\tpeers\tclients")
 	for _, m := range a.Members {
-		role, life, up := m.Role, strconv.Itoa(int(m.Life)), "yes"
+		role, life, up := m.shownRole(), strconv.Itoa(int(m.Life)), "yes"
 		if m.Node == a.Leader && m.Life != 0 {
 			role = "leader"
 		}
@@ -201,4 +218,9 @@ func (a *memberAnswer) print(out io.Writer) {
 			strings.Join(m.Clients, ","))
 	}
 	_ = w.Flush() // the command checks its output as a whole
+	for _, m := range a.Members {
+		if m.Note != "" {
+			fmt.Fprintln(out, m.Note)
+		}
+	}
 }

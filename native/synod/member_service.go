@@ -36,6 +36,7 @@ type memberRequest struct {
 	Prepare uint8  `json:"prepare,omitempty"`
 	Accept  uint8  `json:"accept,omitempty"`
 	WaitMS  int64  `json:"wait_ms,omitempty"`
+	Witness string `json:"witness,omitempty"`
 }
 
 // memberAnswer is the newest configuration, and the nodes that are connected.
@@ -88,6 +89,15 @@ type memberLine struct {
 	Peer    string   `json:"peer,omitempty"`
 	Clients []string `json:"clients,omitempty"`
 	Behind  *int64   `json:"behind,omitempty"` // slots, as the node that was asked knows
+	Witness bool     `json:"witness,omitempty"`
+	Note    string   `json:"note,omitempty"` // why the witness is of no use to that node
+}
+
+func (m *memberLine) shownRole() string {
+	if m.Witness && m.Life != 0 {
+		return "witness"
+	}
+	return m.Role
 }
 
 func askMembers(server any, ctx context.Context, decode func(any) error,
@@ -119,7 +129,7 @@ func answerMembers(ctx context.Context, n *node.Node, request []byte) (any, erro
 }
 
 var memberOps = map[string]node.Op{"add": node.Add, "promote": node.Promote,
-	"replace": node.Replace, "remove": node.Remove, "lead": node.Lead}
+	"replace": node.Replace, "remove": node.Remove, "lead": node.Lead, "add witness": node.Add}
 
 // do changes the members, unless they are only to be listed, and lists them.
 func (r *memberRequest) do(ctx context.Context, n *node.Node) (*memberAnswer, error) {
@@ -132,7 +142,7 @@ func (r *memberRequest) do(ctx context.Context, n *node.Node) (*memberAnswer, er
 	}
 	governed, err := n.Change(ctx, node.Change{Op: op, Node: paxos.NodeID(r.Node),
 		Base: paxos.Era(r.Era), Prepare: int(r.Prepare), Accept: int(r.Accept),
-		Wait: time.Duration(r.WaitMS) * time.Millisecond})
+		Wait: time.Duration(r.WaitMS) * time.Millisecond, Witness: r.Witness})
 	if refused := (*node.ChangeError)(nil); errors.As(err, &refused) {
 		return nil, status.Error(codes.FailedPrecondition, refused.Why)
 	}
@@ -169,7 +179,8 @@ func list(n *node.Node, changed *paxos.Governed) *memberAnswer {
 			role = "learner"
 		}
 		line := memberLine{Node: uint8(m.Node), Role: role, Life: uint16(life),
-			Disk: m.Disk.String()[:8], Up: m.Up, Peer: m.PeerAddress, Clients: m.ClientURLs}
+			Disk: m.Disk.String()[:8], Up: m.Up, Peer: m.PeerAddress, Clients: m.ClientURLs,
+			Witness: m.Witness, Note: m.Note}
 		if m.Up && m.Behind >= 0 {
 			line.Behind = &m.Behind
 		}

@@ -39,6 +39,7 @@ type serveFlags struct {
 	election, beat, watchProgress        time.Duration
 	tokenSeconds, bcryptCost             int
 	flightMiB                            int
+	witnessSecretFile                    string
 	record, level                        string
 	values, insecure, untilDone, inherit bool
 	join                                 bool
@@ -137,6 +138,8 @@ func (f *serveFlags) define(c *cobra.Command) {
 		"`COST` of the hash of a new password; one more doubles the time of a login")
 	flags.DurationVar(&f.watchProgress, "watch-progress", 5*time.Second,
 		"how often a watch that asks for it hears how far it is, while nothing happens")
+	flags.StringVar(&f.witnessSecretFile, "witness-secret-file", "",
+		"`FILE` with the secret that the cluster's witness asks for")
 	flags.StringVar(&f.record, "record", "",
 		"record every input of this node in `FILE`, for 'synod replay'; the file holds all keys "+
 			"and values; later starts write FILE.2, FILE.3 and so on")
@@ -267,7 +270,8 @@ func (f *serveFlags) config() (node.Config, error) {
 	c := node.Config{
 		Dir: f.dir, Cluster: f.cluster, Node: paxos.NodeID(f.node), Limits: node.DefaultLimits(),
 		Election: f.election, Beat: f.beat, Record: f.record, TraceValues: f.values,
-		SegmentBytes: int64(f.segmentMiB) << 20, Join: f.join,
+		WitnessSecretFile: f.witnessSecretFile,
+		SegmentBytes:      int64(f.segmentMiB) << 20, Join: f.join,
 		SnapshotBytes: int64(f.snapshotMiB) << 20,
 	}
 	switch {

@@ -141,6 +141,9 @@ func (f *statusFlags) look(ctx context.Context) (*clusterStatus, error) {
 	var all sync.WaitGroup
 	for i := range first.Members {
 		s.Nodes[i].memberLine = first.Members[i]
+		if first.Members[i].Witness {
+			continue
+		}
 		if first.Self != nil && first.Self.Node == first.Members[i].Node {
 			answers[i] = first
 			continue
@@ -212,6 +215,7 @@ func (s *clusterStatus) judge() {
 			}
 		}
 		switch {
+		case n.Witness: // each machine tells if it has trouble with it
 		case !n.Up && s.Era == 0:
 			s.problem(n.Node, "not met yet", "start it")
 		case !n.Up:
@@ -291,7 +295,7 @@ func (s *clusterStatus) print(out io.Writer) {
 	fmt.Fprintln(w, "node\trole\tup\tbehind\trevision\tstore\tquota\tversion\tclients")
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
-		role, up, behind := n.Role, "yes", "-"
+		role, up, behind := n.shownRole(), "yes", "-"
 		if n.Node == s.Leader && n.Role == "voter" {
 			role = "leader"
 		}

@@ -132,7 +132,9 @@ func (f *traceFlags) fetchAll(ctx context.Context, origins map[uint8]*origin) er
 	}
 	addresses := map[uint8][]string{}
 	for _, m := range first.Members { // a node whose disk was replaced is there twice
-		addresses[m.Node] = append(addresses[m.Node], m.Clients...)
+		if !m.Witness {
+			addresses[m.Node] = append(addresses[m.Node], m.Clients...)
+		}
 	}
 	if first.Self != nil {
 		addresses[first.Self.Node] = []string{f.endpoint}

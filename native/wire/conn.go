@@ -78,6 +78,7 @@ type DialOptions struct {
 	TLS       *tls.Config // for wss; nil takes the system's roots
 	PlainToo  bool        // a wss address whose other end speaks no TLS is dialed without
 	ReadLimit int         // bytes of a message at most; 0 is 32 KiB
+	Bearer    string      // a token for the header Authorization; "" sends none
 }
 
 // Dial connects to a ws:// or wss:// address within the time of ctx. Proxies are not asked.
@@ -97,8 +98,12 @@ func dial(ctx context.Context, url string, opt DialOptions, protocols []string) 
 			return http.ErrUseLastResponse
 		},
 	}
+	header := http.Header{}
+	if opt.Bearer != "" {
+		header.Set("Authorization", "Bearer "+opt.Bearer)
+	}
 	ws, resp, err := websocket.Dial(ctx, url, &websocket.DialOptions{
-		HTTPClient: client, Subprotocols: protocols,
+		HTTPClient: client, Subprotocols: protocols, HTTPHeader: header,
 	})
 	if err != nil && resp != nil && resp.Body != nil {
 		said, _ := io.ReadAll(io.LimitReader(resp.Body, 200))

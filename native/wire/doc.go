@@ -28,6 +28,9 @@
 // operator does not expect: a refusal, once, a connection that breaks without a word, a peer that
 // stays away for ten seconds.
 //
+// A witness is no peer: it dials nobody, and sleeps. [Witness] keeps one connection to it, with a
+// secret in place of the handshake and TLS in place of the checksum.
+//
 // # One process under each number
 //
 // One disk is connected under each number: another disk would be a second node under the same name.

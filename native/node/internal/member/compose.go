@@ -46,10 +46,16 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 			return m, fmt.Sprintf("node %d is not connected to node %d, which leads", change.Node,
 				c.Replica.Node()), nil
 		}
-		waits = c.lag(now, change.Node)
+		if !disk.IsWitness() { // which has nothing to learn
+			waits = c.lag(now, change.Node)
+		}
 		voters = append(voters, c.Replica.Voter(change.Node, disk))
 	}
-	if m, err = quorums(&old, change, voters); err == nil && waits == "" {
+	m, err = quorums(&old, change, voters)
+	if m.Witnesses() != 0 && (m.Prepare() != 2 || m.Accept() != 2) {
+		err = errors.New("a witness is for two machines and quorums of 2/2: remove it first")
+	}
+	if err == nil && waits == "" {
 		waits = c.unreachable(&m, change)
 	}
 	return m, waits, err
@@ -121,6 +127,9 @@ func (c *Cluster) unreachable(m *paxos.Members, change *Change) string {
 	here := 0
 	for v := m.Voters().Next(0); v != paxos.NoNode; v = m.Voters().Next(v + 1) {
 		_, heard := c.Replica.Heard(v)
+		if m.Witnesses().Has(v) { // it is silent unless it is needed
+			heard = c.Connected.Has(v) && c.Peers.Nodes[v].Disk == m.Disk(v)
+		}
 		if heard || v == c.Replica.Node() || v == change.Node {
 			here++
 		}
@@ -140,10 +149,11 @@ func (p *Peers) Governs(r recording.State, g *paxos.Governed) bool {
 	if r.Prefix() < last {
 		return false
 	}
-	for v := g.Members.Voters().Next(0); v != paxos.NoNode; v = g.Members.Voters().Next(v + 1) {
+	machines := g.Members.Voters() &^ g.Members.Witnesses()
+	for v := machines.Next(0); v != paxos.NoNode; v = machines.Next(v + 1) {
 		if v == r.Node() || p.Nodes[v].Prefix >= last {
 			has++
 		}
 	}
-	return has >= g.Members.Accept()
+	return has >= min(g.Members.Accept(), machines.Len())
 }

@@ -1,0 +1,141 @@
+package paxos
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// withWitness returns node 0 of two machines and witness 2.
+func withWitness(t *testing.T, lease Time) *solo {
+	c := configOf(3, 0, smallLimits(), 1)
+	c.Genesis.Founders[2], c.Lease = WitnessDisk(7), lease
+	return soloOf(t, 3, c)
+}
+
+// witnessTable is the storage of a witness that is opened anew for each message.
+type witnessTable struct {
+	t    *testing.T
+	rows [64][]byte
+	puts int
+}
+
+func (w *witnessTable) Next(s Slot) (Slot, []byte) {
+	for ; s < Slot(len(w.rows)); s++ {
+		if w.rows[s] != nil {
+			return s, w.rows[s]
+		}
+	}
+	return 0, nil
+}
+
+func (w *witnessTable) Put(s Slot, row []byte) { w.rows[s], w.puts = slices.Clone(row), w.puts+1 }
+
+const threeVotes = 3 * (RecordHeaderBytes + EntryHeaderBytes + 1)
+
+func (w *witnessTable) ask(m Message) (answers []Message) {
+	witness, err := OpenWitness(smallLimits(), threeVotes, w)
+	require.NoError(w.t, err)
+	m.From, m.To, m.Life = m.Ballot.Node(), 2, 1
+	witness.Step(0, defaultElection, &m, func(m *Message) { answers = append(answers, *m) })
+	return answers
+}
+
+func oneAccept(b Ballot, s Slot) Message {
+	return Message{Kind: Accept, Ballot: b, Span: Span{s, s + 1}, Chosen: s - 1,
+		Entries: []Entry{value(1, uint64(s), "x")}}
+}
+
+func TestEachVoteOfAWitnessWritesAndBindsIt(t *testing.T) {
+	low, high := NewBallot(1, 1, 0), NewBallot(2, 1, 1)
+	for answer, m := range map[Kind]Message{Accepted: oneAccept(high, 1),
+		Promise: {Kind: Prepare, Ballot: high, Span: Span{1, Forever}},
+		ReadOK:  {Kind: Read, Ballot: high, Round: 1}} {
+		w := &witnessTable{t: t}
+		for range 2 {
+			w.puts = 0
+			require.Equal(t, answer, w.ask(m)[0].Kind)
+			require.Positive(t, w.puts)
+		}
+		require.Equal(t, Nack, w.ask(oneAccept(low, 1))[0].Kind)
+		require.Equal(t, Nack, w.ask(Message{Kind: Read, Ballot: low})[0].Kind)
+	}
+}
+
+func TestAWitnessKeepsItsBoundAndIsSilentOfWhatItForgot(t *testing.T) {
+	w := &witnessTable{t: t}
+	for s := Slot(30); s < 40; s++ {
+		require.Equal(t, Span{s, s + 1}, w.ask(oneAccept(NewBallot(1, 1, 0), s))[0].Span)
+		require.LessOrEqual(t, len(slices.Concat(w.rows[1:]...)), threeVotes)
+	}
+	require.Empty(t, w.ask(Message{Kind: Fetch, Span: Span{36, 50}}))
+	require.Equal(t, Span{37, 39}, w.ask(Message{Kind: Fetch, Span: Span{37, 50}})[0].Span)
+	prepare := func(prefix Slot) []Message {
+		return w.ask(Message{Kind: Prepare, Ballot: NewBallot(2, 1, 1), Chosen: prefix,
+			Span: Span{prefix + 1, Forever}})
+	}
+	require.Empty(t, prepare(35))
+	require.Zero(t, prepare(36)[0].Span.Len())
+	require.Len(t, prepare(38)[0].Entries, 1)
+
+	w.rows[39] = w.rows[39][:9]
+	_, err := OpenWitness(smallLimits(), threeVotes, w)
+	require.ErrorIs(t, err, errWitnessRow)
+}
+
+func TestTheHigherVoteOfMachineAndWitnessIsTheChosenOne(t *testing.T) {
+	for round, want := range map[uint64]string{1: "own", 3: "its"} {
+		s := withWitness(t, 0)
+		s.step(s.accept(1, NewBallot(2, 1, 1), 1, 0, "own", "gap"))
+		s.persist()
+		s.step(Message{Kind: Promise, From: 2, Life: 1, Echo: 1, VBallot: NewBallot(round, 1, 1),
+			Span: Span{1, 4}, Chosen: 3, Entries: []Entry{value(1, 1, "its")}})
+		chosen := s.drain().Chosen
+		require.Len(t, chosen, 2, "neither has a vote in slot 3")
+		require.Equal(t, want, string(chosen[0].Data))
+		require.Equal(t, "gap", string(chosen[1].Data))
+	}
+}
+
+func TestANewDiskLearnsNothingFromTheVotesOfAWitness(t *testing.T) {
+	c := withWitness(t, 0).r.config
+	c.Disk, c.Life = DiskID{99}, 0
+	s := soloOf(t, 3, c)
+	s.step(Message{Kind: Promise, From: 2, Life: 1, VBallot: NewBallot(1, 1, 1),
+		Span: Span{1, 2}, Chosen: 1, Entries: []Entry{value(1, 1, "old")}})
+	require.Zero(t, s.r.Prefix(), "the two machines may have chosen another value since")
+}
+
+func TestAWitnessNeitherLeadsNorGrantsALeaseNorDecidesAlone(t *testing.T) {
+	s := withWitness(t, 200*millisecond)
+	s.elect(1)
+	require.Equal(t, Malformed, s.r.Transfer(2))
+
+	round, _ := s.r.Read(s.now)
+	s.drain()
+	s.step(Message{Kind: ReadOK, From: 2, Life: 1, Echo: 1, Ballot: s.r.Ballot(),
+		VBallot: s.r.Ballot(), Round: round})
+	require.Len(t, s.drain().Reads, 1)
+	require.False(t, s.r.holdsLease())
+
+	alone, err := Majority(s.r.Voter(2, WitnessDisk(7)))
+	require.NoError(t, err)
+	_, refusal := s.r.Reconfigure(1, &alone)
+	require.Equal(t, Malformed, refusal)
+}
+
+func TestAMachineThatBeatsAndDoesNotVoteWakesTheWitness(t *testing.T) {
+	s := withWitness(t, 0)
+	s.elect(1)
+	s.offer(1)
+	began := s.now
+	for len(s.sent(Accept, 2)) == 0 {
+		s.now += s.r.config.Beat
+		s.step(s.beat(1, diskBusy))
+		s.r.Tick(s.now)
+		s.drain()
+		require.Less(t, s.now-began, s.r.config.Election)
+	}
+	require.Greater(t, s.now-began, s.r.config.Election/2)
+}

@@ -1,0 +1,149 @@
+package protocols
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/sim"
+)
+
+// readWitness reads which server is a witness, and how much it keeps.
+func (e *multiPaxosRun) readWitness(p *sim.Place, o Options) error {
+	name := o.Word("witness")
+	if name == "none" {
+		return nil
+	}
+	n := slices.Index(p.Nodes, name)
+	if len(e.servers) != 3 || n != int(e.servers[2]) {
+		return Error("witness must name the last of three servers")
+	}
+	e.witnesses = e.witnesses.With(paxos.NodeID(n))
+	e.genesis.Founders[n] = paxos.WitnessDisk(0)
+	e.keepBytes = 4 * e.genesis.Limits.WindowBytes
+	if text := o.Word("keep"); text != "N" {
+		e.keepBytes = int(number(text))
+	}
+	return nil
+}
+
+// witnessLife returns the life in which the disk of witness n that answered last votes; 0 if it
+// does not.
+func (m *replicaServer) witnessLife(n paxos.NodeID) paxos.Life {
+	for _, g := range m.replica.Governing(nil) {
+		if g.Members.Disk(n) == m.disks[n] {
+			return g.Members.Life(n)
+		}
+	}
+	return 0
+}
+
+// witnessServer drives a paxos.Witness, and is its storage. It writes all rows as one record, and
+// the world withholds what it says until that is durable, as the runtime of a Durable Object does.
+type witnessServer struct {
+	server  replicaServer // without a replica: it names values and sends messages
+	witness *paxos.Witness
+	rows    []byte // in order, each behind its slot and its length, of four bytes each
+	written bool
+	votes   []unreportedVote
+}
+
+// find returns where the first row from s on begins and ends, and its slot.
+func (w *witnessServer) find(s paxos.Slot) (lo, hi int, at paxos.Slot) {
+	for ; lo < len(w.rows); lo = hi {
+		hi = lo + 8 + int(binary.LittleEndian.Uint32(w.rows[lo+4:]))
+		if at = paxos.Slot(binary.LittleEndian.Uint32(w.rows[lo:])); at >= s {
+			break
+		}
+	}
+	return lo, hi, at
+}
+
+// Next implements paxos.WitnessStorage.
+func (w *witnessServer) Next(s paxos.Slot) (paxos.Slot, []byte) {
+	lo, hi, at := w.find(s)
+	if lo == hi {
+		return 0, nil
+	}
+	return at, w.rows[lo+8 : hi]
+}
+
+// Put implements paxos.WitnessStorage.
+func (w *witnessServer) Put(s paxos.Slot, row []byte) {
+	lo, hi, at := w.find(s)
+	if at != s {
+		hi = lo
+	}
+	rows := w.rows[:lo:lo]
+	if row != nil {
+		rows = binary.LittleEndian.AppendUint64(rows, uint64(len(row))<<32|uint64(s))
+		rows = append(rows, row...)
+	}
+	w.rows, w.written = append(rows, w.rows[hi:]...), true
+	var rec paxos.Record
+	var entry [1]paxos.Entry
+	if _, err := paxos.DecodeRecord(row, &rec, entry[:]); s != 0 && err == nil {
+		w.votes = append(w.votes, unreportedVote{0, rec.Ballot, s, w.server.value(&entry[0])})
+	}
+}
+
+// Step implements sim.Process.
+func (w *witnessServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
+	m := &w.server
+	switch in.Kind {
+	case sim.Boot:
+		m.disks[m.self] = paxos.WitnessDisk(uint64(in.Disk.Wipes()))
+		w.rows = append([]byte(nil), in.Disk.Field(fieldSnapshot)...)
+		var err error
+		if w.witness, err = paxos.OpenWitness(m.genesis.Limits, m.keepBytes, w); err != nil {
+			panic("protocols: the witness refuses its own rows: " + err.Error())
+		}
+	case sim.Deliver:
+		if k := in.Message.Kind; k >= kindLogBeat && k <= kindLogFetch {
+			w.deliver(in, out)
+		}
+	case sim.Durable:
+	default:
+		return "a witness only answers"
+	}
+	return ""
+}
+
+func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
+	m, promised := &w.server, w.witness.Promised()
+	var msg paxos.Message
+	if _, err := paxos.DecodeMessage(in.Message.Body, &msg, m.arena[:]); err != nil {
+		return
+	}
+	var answers []byte
+	w.witness.Step(paxos.Time(in.Now)*1000, paxos.Time(m.place.Timeout.Lo)*1000, &msg,
+		func(answer *paxos.Message) { answers = paxos.AppendMessage(answers, answer) })
+	if w.written {
+		out.Write(fieldSnapshot, w.rows)
+	}
+	if msg.Kind == paxos.Prepare && w.witness.Promised() > promised {
+		out.Promise(m.numbers.number(msg.Ballot), sim.NoNumber)
+	}
+	for _, v := range w.votes {
+		out.Accept(m.numbers.number(v.ballot), int64(v.slot), v.value)
+	}
+	w.written, w.votes = false, w.votes[:0]
+	for len(answers) > 0 {
+		n, err := paxos.DecodeMessage(answers, &msg, m.arena[:])
+		if err != nil {
+			panic("protocols: an answer of the witness does not decode: " + err.Error())
+		}
+		m.send(out, &msg)
+		answers = answers[n:]
+	}
+}
+
+// Rows implements sim.Process.
+func (w *witnessServer) Rows(cells []sim.Cell) {
+	cells[rowLogPromised] = sim.NumberCell(w.server.numbers.number(w.witness.Promised()))
+}
+
+// AppendState implements sim.Process.
+func (w *witnessServer) AppendState(dst []byte) []byte {
+	return append(w.witness.AppendState(dst), w.rows...)
+}

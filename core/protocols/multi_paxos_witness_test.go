@@ -1,0 +1,99 @@
+package protocols_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/scenario"
+)
+
+// witnessed is a run in which two machines have chosen more than a window without their witness.
+func witnessed(options string) string {
+	return "protocol multi-paxos window=4 witness=S3 " + options + `
+servers S1 S2 S3
+clients C1 C2
+network delay 1ms
+timeout 100ms..200ms
+retry 300ms same
+at 5ms S1 leads
+at 500ms C1 sends a1..a20 to S1
+`
+}
+
+func TestAWitnessGetsNoMessageWhileBothMachinesAnswer(t *testing.T) {
+	// Until they have heard each other, and for a timeout more, they do ask.
+	requirePassed(t, witnessed("")+`until 10s
+expect C1 has heard a20
+expect sent accept S1 -> S3 = 0
+expect sent chosen S1 -> S3 = 0
+expect sent beat S1 -> S3 < 10
+expect sent beat S2 -> S3 < 10
+`)
+}
+
+func TestMachinesThatAreCutFromEachOtherDoNotDuelForTheWitness(t *testing.T) {
+	requirePassed(t, witnessed("")+`at 1s cut S1 -> S2
+at 1s cut S2 -> S1
+at 1s C1 sends b1..b20 to S1
+until 5s
+expect C1 has heard b20
+expect rounds < 2
+expect same-state S1 S2
+`)
+}
+
+// inTurn has S2 miss five windows, and return when S1 is dead.
+const inTurn = `at 1s crash S2
+at 1s C1 sends b1..b20 to S1
+at 2s expect C1 has heard b20
+at 2s crash S1
+at 2s restart S2
+at 2s C2 sends c to S2
+`
+
+func TestAMachineCatchesUpWithTheWitnessAlone(t *testing.T) {
+	requirePassed(t, witnessed("")+inTurn+"until 5s\nexpect C2 has heard c\n"+
+		"expect S2.executed = 41\nexpect order\n")
+}
+
+func TestAMachineWaitsForWhatTheWitnessHasForgotten(t *testing.T) {
+	requirePassed(t, witnessed("keep=300")+inTurn+`at 4s expect S2.executed < 21
+at 4s expect rounds < 2
+at 4s restart S1
+until 8s
+expect C2 has heard c
+expect same-state S1 S2
+`)
+}
+
+func TestAWitnessIsTheThirdOfThreeServers(t *testing.T) {
+	_, err := scenario.RunFile(parsed(t, "", "protocol multi-paxos witness=S1\n"+slowly),
+		scenario.Choice{})
+	require.ErrorContains(t, err, "the last of three servers")
+}
+
+func TestNoOrderOfEventsLetsAWitnessHelpToChooseTwice(t *testing.T) {
+	const cut = `
+servers S1 S2 S3
+clients C1 C2
+schedule by-hand
+S1 leads
+run 50ms
+C1 sends m0 to S1
+run 50ms
+cut S1 -> S2
+cut S2 -> S1
+C1 sends m1 m2 to S1
+deliver request C1 -> S1
+deliver request C1 -> S1
+C2 sends m3 to S2
+deliver request C2 -> S2
+S2 leads
+explore messages once crashes 1 restarts 1 timeouts 1 depth 8
+expect safe
+`
+	for _, keep := range []string{"1", "1000"} {
+		requirePassed(t, "protocol multi-paxos window=1 witness=S3 keep="+keep+cut)
+	}
+}

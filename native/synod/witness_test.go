@@ -1,0 +1,222 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+func (c *witnessed) addWitness() {
+	require.Regexp(c.t, `3 +witness`, c.member(1, "add", "3", "--witness", c.url, "--wait", "50s"))
+	put(c.t, c.client(2), "added", "")
+}
+
+func (c *witnessed) refuses(why string, args ...string) {
+	c.t.Helper()
+	args = append([]string{"member", "--endpoint", c.places[0].client}, args...)
+	_, log, code := run(c.t, args...)
+	require.NotZero(c.t, code)
+	require.Contains(c.t, log, why)
+	require.NotContains(c.t, log, witnessSecret)
+}
+
+func (c *witnessed) lists(by int, text string) {
+	c.t.Helper()
+	c.eventually(text, func() bool { return strings.Contains(c.member(by, "list"), text) })
+}
+
+// writeOn writes through both nodes until the test ends. What it returns sees that a node takes a
+// write, and has all that were acknowledged.
+func (c *witnessed) writeOn() (serves func(node int)) {
+	var mu sync.Mutex
+	var acknowledged []string
+	var writers sync.WaitGroup
+	for n := range 4 {
+		client := c.client(1 + n%2)
+		writers.Go(func() {
+			for i := 0; c.t.Context().Err() == nil; i++ {
+				key := fmt.Sprintf("k/%d/%d", n, i)
+				if _, err := client.Put(c.t.Context(), key, ""); err == nil {
+					mu.Lock()
+					acknowledged = append(acknowledged, key)
+					mu.Unlock()
+				}
+				time.Sleep(5 * time.Millisecond)
+			}
+		})
+	}
+	c.t.Cleanup(writers.Wait)
+	return func(node int) {
+		c.t.Helper()
+		client, key := c.client(node), fmt.Sprint("k/", rand.Uint64())
+		defer client.Close()
+		put(c.t, client, key, "")
+		mu.Lock()
+		acknowledged = append(acknowledged, key)
+		want := acknowledged
+		mu.Unlock()
+		var got *clientv3.GetResponse
+		again(c.t, func(ctx context.Context) (err error) {
+			got, err = client.Get(ctx, "k/", clientv3.WithPrefix())
+			return err
+		})
+		has := map[string]bool{}
+		for _, kv := range got.Kvs {
+			has[string(kv.Key)] = true
+		}
+		for _, key := range want {
+			require.True(c.t, has[key], "node %d has lost %s", node, key)
+		}
+	}
+}
+
+func TestOneNodeAndTheWitnessGoOnAndLoseNothing(t *testing.T) {
+	t.Parallel()
+	c := newWitnessed(t, "400ms")
+	c.setSecret(witnessSecret + "-not")
+	c.refuses("the secret is missing or wrong", "add", "3", "--witness", c.url)
+	c.setSecret(witnessSecret)
+	c.refuses("no query", "add", "3", "--witness", c.url+"?"+witnessSecret)
+	c.refuses("has the number 2", "add", "2", "--witness", c.url)
+	c.addWitness()
+	c.refuses("a witness already", "add", "4", "--witness", c.url)
+	require.NotContains(t, c.nodes[0].log.String()+c.member(1, "list", "--json"), witnessSecret)
+
+	serves := c.writeOn()
+	c.kill(1)
+	serves(2)
+	// Only the storage of the witness brings these writes to the other node.
+	c.kill(3)
+	c.kill(2)
+	c.start(3, 1)
+	serves(1)
+	c.start(2)
+	c.eventually("the witness to get no message", func() bool {
+		before := c.usage().Requests
+		serves(2)
+		time.Sleep(400 * time.Millisecond) // ten beats
+		return c.usage().Requests == before
+	})
+	c.kill(3)
+	serves(1)
+	c.lists(1, "witness 3 is not reached")
+	if os.Getenv("SYNOD_SOAK") == "" {
+		return
+	}
+	// Each of the three follows each other as the one that is down, twice.
+	down := 3
+	for _, next := range []int{1, 2, 3, 2, 1, 3, 1, 2, 3, 2, 1, 3} {
+		time.Sleep(rand.N(2 * time.Second))
+		c.kill(next)
+		c.start(down)
+		down = next
+		serves(1 + next%2)
+	}
+}
+
+func soakWitnessed(t *testing.T) *witnessed {
+	if os.Getenv("SYNOD_SOAK") == "" {
+		t.Skip("part of make soak")
+	}
+	c := newWitnessed(t, "1s")
+	c.addWitness()
+	return c
+}
+
+func TestANodeThatLacksMoreThanTheWitnessKeepsWaitsAndSaysSo(t *testing.T) {
+	c := soakWitnessed(t)
+	serves := c.writeOn()
+	c.kill(2)
+	client := c.client(1)
+	var writers sync.WaitGroup
+	for range 16 { // a full window
+		writers.Go(func() {
+			for range 8 {
+				put(t, client, "large", strings.Repeat("x", 1<<20))
+			}
+		})
+	}
+	writers.Wait()
+	u := c.usage()
+	t.Logf("after 128 MiB: %+v", u)
+	require.Less(t, u.StorageBytes, 70<<20)
+	require.Less(t, u.MemoryBytes, 100<<20)
+	c.kill(1)
+	c.start(2)
+	c.lists(2, "node 2 waits for the other machine")
+	c.start(1)
+	serves(2)
+	c.kill(1)
+	serves(2)
+}
+
+func TestAWipedWitnessHasNoVoteUntilItIsAddedAgain(t *testing.T) {
+	c := soakWitnessed(t)
+	c.refuses("never leads", "lead", "3")
+	serves := c.writeOn()
+	c.kill(2)
+	serves(1)
+	c.kill(1)
+	c.kill(3)
+	require.NoError(t, os.RemoveAll(c.data(3)))
+	c.start(3, 2)
+	c.lists(2, "has lost its storage")
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+	defer cancel()
+	_, err := c.client(2).Get(ctx, "added")
+	require.Error(t, err)
+	c.start(1)
+	serves(2)
+	c.member(1, "remove", "3")
+	c.addWitness()
+
+	// With its vote the disk of a machine is replaced.
+	c.kill(1)
+	serves(2)
+	require.NoError(t, os.RemoveAll(c.data(1)))
+	c.start(1)
+	c.member(2, "replace", "1", "--wait", "50s")
+	serves(1)
+	c.kill(2)
+	serves(1)
+
+	// It helps to remove a dead machine, and then itself.
+	c.member(1, "remove", "2")
+	c.refuses("remove it first", "remove", "1")
+	c.member(1, "remove", "3")
+	c.kill(3)
+	serves(1)
+	c.eventually("its address to go", func() bool {
+		return !strings.Contains(c.member(1, "list"), c.url)
+	})
+}
+
+func TestAWitnessSleepsOnOpenConnectionsAndWakes(t *testing.T) {
+	c := soakWitnessed(t)
+	c.eventually("the object to leave memory", func() bool {
+		time.Sleep(15 * time.Second) // to ask wakes it
+		return c.usage().MemoryBytes == 0
+	})
+	out, _, code := run(t, "status", "--endpoint", c.places[0].client)
+	require.Zero(t, code, out)
+	c.kill(2)
+	client := c.client(1)
+	const writes = 2000
+	for range writes {
+		put(t, client, "small", "x")
+	}
+	require.NotContains(t, c.nodes[0].log.String(), "is not reached")
+	c.start(2)
+	put(t, c.client(2), "back", "")
+	out, _, code = run(t, "trace", "--endpoint", c.places[0].client, "--out", c.dir+"/trace")
+	require.Zero(t, code, out)
+	t.Logf("after %d writes: %+v; workerd took %v", writes, c.usage(), c.killWorkerd())
+}

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"encoding/json"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	workerdProgram = "../../wasm/edge/node_modules/@cloudflare/workerd-linux-64/bin/workerd"
+	witnessSources = "../../wasm/witness"
+	witnessSecret  = "the-secret-of-this-test"
+)
+
+// witnessed is two nodes, and workerd in the place of the third.
+type witnessed struct {
+	*processes
+	url, secretFile string
+}
+
+func newWitnessed(t *testing.T, election string) *witnessed {
+	if _, err := os.Stat(workerdProgram); err != nil {
+		require.Empty(t, os.Getenv("CI"), "workerd is missing: run .ci/setup")
+		t.Skip("workerd is missing: run .ci/setup")
+	}
+	c := &witnessed{processes: newProcesses(t)}
+	c.url, c.secretFile = "ws://"+c.places[2].peer+"/test", filepath.Join(c.dir, "secret")
+	c.extra = []string{"--peers", "1=" + c.places[0].peer + ",2=" + c.places[1].peer,
+		"--witness-secret-file", c.secretFile, "--election", election, "--log-level", "info"}
+	c.setSecret(witnessSecret)
+	require.NoError(t, os.CopyFS(c.dir, os.DirFS(witnessSources)))
+	build := exec.Command("go", "build", "-buildmode=c-shared", "-trimpath", "-ldflags=-s -w",
+		"-o", filepath.Join(c.dir, "build/witness.wasm"), witnessSources)
+	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
+	said, err := build.CombinedOutput()
+	require.NoError(t, err, "%s", said)
+	c.start(3, 1, 2)
+	put(t, c.client(1), "founded", "")
+	return c
+}
+
+func (c *witnessed) setSecret(secret string) {
+	require.NoError(c.t, os.WriteFile(c.secretFile, []byte(secret+"\n"), 0o600))
+}
+
+func (c *witnessed) start(numbers ...int) {
+	for _, n := range numbers {
+		if n == 3 {
+			c.startWorkerd()
+		} else {
+			c.processes.start(n)
+		}
+	}
+}
+
+func (c *witnessed) startWorkerd() {
+	require.NoError(c.t, os.MkdirAll(c.data(3), 0o700))
+	p := &process{log: new(buffer), ended: make(chan error, 1)}
+	p.cmd = exec.Command(workerdProgram, "serve", filepath.Join(c.dir, "config.capnp"),
+		"--socket-addr=http="+c.places[2].peer, "--directory-path=storage="+c.data(3))
+	p.cmd.Env, p.cmd.Stderr = append(os.Environ(), "WITNESS_SECRET="+witnessSecret), p.log
+	require.NoError(c.t, p.cmd.Start())
+	go func() { p.ended <- p.cmd.Wait() }()
+	c.nodes[2] = p
+	c.eventually("workerd", func() bool {
+		require.Empty(c.t, p.ended)
+		return get(c.t, c.places[2].peer, "/test") == "the secret is missing or wrong"
+	})
+}
+
+// usage asks the object what it has used.
+func (c *witnessed) usage() (u struct{ Requests, MemoryBytes, StorageBytes int }) {
+	r, err := http.NewRequest(http.MethodGet, "http"+c.url[2:], nil)
+	require.NoError(c.t, err)
+	r.Header.Set("Authorization", "Bearer "+witnessSecret)
+	r.Close = true
+	answer, err := (&http.Client{Timeout: patience}).Do(r)
+	require.NoError(c.t, err)
+	defer answer.Body.Close()
+	require.NoError(c.t, json.NewDecoder(answer.Body).Decode(&u))
+	return u
+}
+
+// killWorkerd returns the processor time that it has used.
+func (c *witnessed) killWorkerd() time.Duration {
+	c.kill(3)
+	s := c.nodes[2].cmd.ProcessState
+	return s.UserTime() + s.SystemTime()
+}

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+type table map[paxos.Slot][]byte
+
+func (t table) Next(from paxos.Slot) (at paxos.Slot, row []byte) {
+	for s, b := range t {
+		if b != nil && s >= from && (row == nil || s < at) {
+			at, row = s, b
+		}
+	}
+	return at, row
+}
+
+func (t table) Put(s paxos.Slot, row []byte) { t[s] = slices.Clone(row) }
+
+// ask has a new object answer, as after a sleep.
+func (t table) ask(random uint64, b []byte) (answer []byte, err error) {
+	o := object{table: t, random: func() uint64 { return random },
+		send: func(b []byte) { answer = b }}
+	err = o.Step(0, b)
+	return answer, err
+}
+
+func requestOf(cluster string, entryBytes int) []byte {
+	g := paxos.Genesis{Name: cluster, Limits: paxos.OneSlot(entryBytes)}
+	g.Founders[1][0] = 1
+	return g.AppendTo([]byte{0: version, 8: 0})
+}
+
+func TestStorageKeepsItsNameAndItsCluster(t *testing.T) {
+	rows := table{}
+	for random := range uint64(2) {
+		answer, err := rows.ask(random, requestOf("a", 8))
+		require.NoError(t, err)
+		require.Equal(t, paxos.WitnessDisk(0), paxos.DiskID(answer[1:]))
+	}
+	for want, b := range map[error][]byte{errCluster: requestOf("b", 8),
+		errLimits: requestOf("a", 2<<20), errRequest: append(requestOf("a", 8), 1)} {
+		_, err := rows.ask(0, b)
+		require.ErrorIs(t, err, want)
+	}
+	rows[0][0]++
+	_, err := rows.ask(0, requestOf("a", 8))
+	require.ErrorIs(t, err, errStorage)
+}
+
+func FuzzStorageOpensAfterAnyMessages(f *testing.F) {
+	var all []byte
+	for kind := paxos.Beat; kind <= paxos.ReadOK; kind++ {
+		all = paxos.AppendMessage(all, &paxos.Message{Kind: kind, From: 1, To: 3, Life: 1,
+			Ballot: paxos.NewBallot(1, 1, 1), Span: paxos.Span{Lo: 1, Hi: 2},
+			Chosen: paxos.Slot(kind / paxos.Chosen), Entries: []paxos.Entry{{Kind: paxos.Noop}}})
+		f.Add(all)
+	}
+	f.Fuzz(func(t *testing.T, messages []byte) {
+		rows := table{}
+		if _, err := rows.ask(0, append(requestOf("a", 8), messages...)); err != nil {
+			require.ErrorIs(t, err, errRequest)
+		}
+		_, err := rows.ask(0, requestOf("a", 8))
+		require.NoError(t, err)
+	})
+}

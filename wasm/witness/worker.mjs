@@ -1,0 +1,87 @@
+// A Worker whose Durable Objects are witnesses, one for each path. Paxos is in object.go.
+import { Reactor } from "./reactor.mjs";
+
+const MIN_SECRET_LENGTH = 16;
+const MAX_REQUEST_BYTES = 4 << 20;
+const CLOSE_NORMAL = 1000;
+const CLOSE_REFUSED = 1008;
+
+/** @param {string} text */
+const digest = (text) => crypto.subtle.digest("SHA-256", new TextEncoder().encode(text));
+
+/** @param {number} status @param {string} why */
+const refusal = (status, why) => new Response(why, { status });
+
+export default {
+  /**
+   * Without the secret no object is made or woken.
+   * @param {Request} request @param {Env} env
+   */
+  async fetch(request, env) {
+    const secret = env.WITNESS_SECRET?.trim() ?? "";
+    if (secret.length < MIN_SECRET_LENGTH) {
+      return refusal(503, `WITNESS_SECRET must have ${MIN_SECRET_LENGTH} characters or more`);
+    }
+    const given = await digest(request.headers.get("Authorization") ?? "");
+    if (!crypto.subtle.timingSafeEqual(given, await digest(`Bearer ${secret}`))) {
+      return refusal(401, "the secret is missing or wrong");
+    }
+    const name = new URL(request.url).pathname.slice(1);
+    if (!/^[\w.-]{1,64}$/.test(name)) {
+      return refusal(404, "the path must be a name of 1 to 64 letters, digits, . _ or -");
+    }
+    return env.WITNESS.get(env.WITNESS.idFromName(name)).fetch(request);
+  },
+};
+
+export class Witness {
+  #state;
+  /** @type {Reactor | undefined} */
+  #reactor;
+  #requests = 0;
+
+  /** @param {ObjectState} state */
+  constructor(state) {
+    this.#state = state;
+  }
+
+  /** @param {Request} request */
+  fetch(request) {
+    if (request.headers.get("Upgrade")?.toLowerCase() !== "websocket") {
+      return Response.json({
+        requests: this.#requests,
+        memoryBytes: this.#reactor?.memoryBytes ?? 0,
+        storageBytes: this.#state.storage.sql.databaseSize,
+      });
+    }
+    const pair = new WebSocketPair();
+    this.#state.acceptWebSocket(pair[1]); // the runtime holds it while this object sleeps
+    return new Response(null, { status: 101, webSocket: pair[0] });
+  }
+
+  /** @param {WebSocket} socket @param {ArrayBuffer | string} request */
+  webSocketMessage(socket, request) {
+    this.#requests++;
+    if (typeof request === "string" || request.byteLength > MAX_REQUEST_BYTES) {
+      socket.close(CLOSE_REFUSED, "a binary request of 4 MiB at most is expected");
+      return;
+    }
+    const storage = this.#state.storage;
+    try {
+      const reactor = this.#reactor ?? new Reactor(storage.sql);
+      // If the transaction is rolled back, the reactor knows more than the storage does.
+      this.#reactor = undefined;
+      const answers = storage.transactionSync(() => reactor.step(request));
+      this.#reactor = reactor;
+      // The runtime's output gate holds these back until what was written is durable.
+      for (const answer of answers) socket.send(answer);
+    } catch (error) {
+      socket.close(CLOSE_REFUSED, String(error).slice(0, 120));
+    }
+  }
+
+  /** @param {WebSocket} socket */
+  webSocketClose(socket) {
+    socket.close(CLOSE_NORMAL);
+  }
+}
