@@ -60,6 +60,9 @@ func (r *Replica) Installed(rec *Record) error {
 	if len(r.journal.waiting) > 0 {
 		return errDrain
 	}
+	if r.proposer.next > r.log.prefix+1 {
+		r.stopCertifying()
+	}
 	r.fates.endUnknown(at)
 	r.eras = next
 	r.log.forgetUpTo(at)

@@ -1,0 +1,27 @@
+package paxos
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestAnOvertakenLeaderThatFetchesCertifiesNothingWrong(t *testing.T) {
+	a, b := newSolo(t, 5, 0), newSolo(t, 5, 1)
+	a.stand()
+	a.promise(1, a.nothing())
+	a.promise(2, a.nothing())
+	e := value(1, 1, "lost")
+	a.r.Propose(&e)
+	a.drain()
+	b.step(a.sent(Accept, 1)[0])
+	a.persist()
+	b.persist()
+	// Nodes 2, 3 and 4 choose another value at a higher ballot, and node 0 fetches it.
+	a.chosen(3, value(2, 1, "chosen"))
+	a.drain()
+	for _, m := range a.sent(Chosen, 1) {
+		b.step(m)
+	}
+	require.Empty(t, b.drain().Chosen, "it has only the value that lost")
+}
