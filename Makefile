@@ -7,7 +7,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DEFAULT_GOAL := build
 .PHONY: build play test site page page-check picture package bench bench-explore bench-links profile
 .PHONY: bench-edge bench-node bench-page bench-watches systems windows npm bench-npm
-.PHONY: mutants soak clean help check unit race simulation wasm-tests page-tests
+.PHONY: mutants soak clean help check unit race simulation wasm-tests wasm-core wasm-hosts page-tests
 
 # All but the race detector and what is installed share one set of compiled packages: without C, and
 # without the profile. Otherwise each of them compiles all libraries anew. `check` vets everything
@@ -39,12 +39,11 @@ play: build
 test:
 	.ci/setup
 	$(MAKE) build
-	$(MAKE) check
-	$(MAKE) windows
+	@# Side by side: none of these waits for a clock, and most leave a core idle.
+	$(MAKE) -j2 wasm-core check windows simulation
 	$(MAKE) unit
 	$(MAKE) race
-	$(MAKE) simulation
-	$(MAKE) wasm-tests
+	$(MAKE) wasm-hosts
 	$(MAKE) page-tests
 
 ## site: the page as static files in bin/site, for any web server; links begin at PUBLIC_URL
@@ -216,13 +215,12 @@ check:
 	@unformatted=$$(gofmt -l $(call go_files,core native wasm playground .ci)); \
 	  [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
 	go vet ./...
-	GOOS=js GOARCH=wasm go vet ./wasm/edge
+	GOOS=js GOARCH=wasm go vet -trimpath ./wasm/edge
 	npm --prefix wasm/edge run check
-	GOOS=wasip1 GOARCH=wasm go vet -tags npm ./wasm/synod
+	GOOS=wasip1 GOARCH=wasm go vet -trimpath -tags npm ./wasm/synod ./wasm/witness
 	go -C native/bench vet ./...
 	go vet ./.ci/mutants ./.ci/package
 	go test ./.ci/package
-	GOOS=wasip1 GOARCH=wasm go vet ./wasm/witness
 	cd wasm/witness && PATH="$(CURDIR)/playground/node_modules/.bin:$$PATH" && \
 	  tsc && biome check --error-on-warnings
 	go run ./.ci/mutants -check
@@ -258,11 +256,15 @@ simulation: bin/synod
 	bin/synod fuzz --seeds 1000 --for 45s
 
 # The core's own tests once more, compiled as for the tab; then the edge in workerd.
-wasm-tests: build
+wasm-tests: wasm-core wasm-hosts
+
+wasm-core:
 	wazero=$$($(tool) -n wazero); \
 	  PATH="$${wazero%/*}:$$PATH" GOWASIRUNTIME=wazero GOOS=wasip1 GOARCH=wasm \
-	  go test -short -timeout 10m -exec "$$(go env GOROOT)/lib/wasm/go_wasip1_wasm_exec" \
+	  go test -short -trimpath -timeout 10m -exec "$$(go env GOROOT)/lib/wasm/go_wasip1_wasm_exec" \
 	  ./core/paxos ./core/sim
+
+wasm-hosts: build
 	$(built) go test -timeout 10m ./wasm/...
 
 page-tests: build
