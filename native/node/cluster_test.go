@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -177,6 +178,15 @@ func (c *cluster) eventually(what string, is func() bool) {
 		c.t.Logf("node %d: %+v\n%s", id, n.Status(), c.logs[id])
 	}
 	c.t.Fatalf("waited in vain for %s", what)
+}
+
+// logged waits until the log of a node has the text. A node logs on goroutines of its own, so the
+// line may come after the state that it tells of.
+func (c *cluster) logged(id paxos.NodeID, text string) {
+	c.t.Helper()
+	c.eventually(fmt.Sprintf("node %d to log %q", id, text), func() bool {
+		return strings.Contains(c.logs[id].String(), text)
+	})
 }
 
 func encode(r kv.Request) []byte { return kv.AppendRequest(nil, &r) }

@@ -57,9 +57,7 @@ func TestAFounderWipedBeforeGenesisFoundsWithItsNewDisk(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.start(1, 3)
-	c.eventually("nodes 1 and 3 to meet", func() bool {
-		return strings.Contains(c.logs[1].String(), "peer is up")
-	})
+	c.logged(1, "peer is up")
 	old := c.nodes[3].Status().Disk
 	require.False(t, c.votes(1), "not all founders are known")
 	c.stop(3)

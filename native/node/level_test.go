@@ -52,9 +52,7 @@ func TestAClusterUsesALevelWhenItNeedsItAndAllKnowIt(t *testing.T) {
 	c.start(4)
 	why := fmt.Sprintf("too old: it knows feature level %d, and the cluster uses level %d",
 		kv.Level, next)
-	c.eventually("node 4 to hear why it is refused", func() bool {
-		return strings.Contains(c.logs[4].String(), why)
-	})
+	c.logged(4, why)
 	c.stop(4)
 	delete(c.peers, 4)
 

@@ -89,7 +89,8 @@ func TestAnOldCopyOfADirectoryIsRefusedUntilTheDiskIsReplaced(t *testing.T) { //
 	c.startAll()
 	c.says(1, 3, lostRecords)
 	c.says(2, 3, lostRecords)
-	require.Contains(t, c.logs[3].String(), "refused by node 1: node 3"+lostRecords)
+	// Node 1 may have refused a connection that it dialed itself: node 3 dials after a pause.
+	c.logged(3, "refused by node 1: node 3"+lostRecords)
 
 	c.stop(3)
 	require.NoError(t, os.RemoveAll(c.dir(3)))

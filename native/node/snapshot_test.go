@@ -91,7 +91,7 @@ func TestANodeThatWasAwayWhileTheLogsWereReleasedGetsASnapshot(t *testing.T) {
 	})
 	c.start(away)
 	c.sameState()
-	require.Contains(t, c.logs[away].String(), "a snapshot was installed")
+	c.logged(away, "a snapshot was installed")
 	c.stop(away)
 	c.start(away)
 	c.sameState()

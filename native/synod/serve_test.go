@@ -172,8 +172,12 @@ func TestNodesRestartWithoutPeersAndSayWhomTheyLookFor(t *testing.T) {
 	}
 	for i := range c.places {
 		c.start(i+1, "--peers=")
-		require.Contains(t, c.nodes[i].log.String(), "the last known addresses")
-		require.Contains(t, c.nodes[i].log.String(), c.places[(i+1)%playNodes].peer)
+		// The log comes through another pipe than the greeting, and may be read later.
+		c.eventually("the node to say where it looks for the others", func() bool {
+			log := c.nodes[i].log.String()
+			return strings.Contains(log, "the last known addresses") &&
+				strings.Contains(log, c.places[(i+1)%playNodes].peer)
+		})
 	}
 	put(t, c.client(1), "k", "v2")
 }
