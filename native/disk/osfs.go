@@ -61,7 +61,8 @@ func makeDir(dir string) error {
 	if err := makeDir(parent); err != nil {
 		return err
 	}
-	if err := os.Mkdir(dir, 0o700); err != nil {
+	// Nodes that start together under one new folder all make it: MkdirAll lets each go on.
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	return syncPath(parent)
