@@ -47,9 +47,11 @@ func TestTheStepsLeadToARunningWorker(t *testing.T) {
 `, text)
 }
 
-// outside makes a new module take Synod from this checkout, and all else from the module cache.
+// outside makes a new module take Synod from this checkout, and all else from the module cache if
+// it is there: a new module reads go.mod files that no build of this one has needed.
 const outside = `set -euo pipefail
-export GOWORK=off GOPROXY="file://$(go env GOMODCACHE)/cache/download" GOSUMDB=off
+export GOWORK=off GOSUMDB=off
+export GOPROXY="file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"
 go() {
 	command go "$@"
 	[ "$1 ${2-}" != "mod init" ] || command go mod edit -replace "github.com/synodlab/synod=$HOUSE"

@@ -17,8 +17,8 @@ const (
 	releasedProgram = "SYNOD_RELEASED"
 )
 
-// buildReleased returns the program of the released commit. It is built of this repository alone,
-// and the test is skipped where that cannot be: a shallow clone has no such commit.
+// buildReleased returns the program of the released commit. The test is skipped where git does not
+// know that commit, as in a shallow clone.
 func buildReleased(t *testing.T) string {
 	if program := os.Getenv(releasedProgram); program != "" {
 		return program
@@ -33,18 +33,20 @@ func buildReleasedTo(ctx context.Context, t *testing.T, program string) {
 	source := filepath.Join(dir, "source")
 	require.NoError(t, os.Mkdir(source, 0o700))
 	archive := filepath.Join(dir, "source.tar")
+	git := exec.CommandContext(ctx, "git", "-C", "../..", "archive", "--output", archive, released)
+	if out, err := git.CombinedOutput(); err != nil {
+		t.Skipf("git has no sources of %s here; %s may name its program: %v\n%s",
+			released, releasedProgram, err, out)
+	}
 	steps := [][]string{
-		{"git", "-C", "../..", "archive", "--output", archive, released},
 		{"tar", "-xf", archive, "-C", source},
 		{"go", "-C", source, "build", "-pgo=off", "-o", program, "./native/synod"},
 	}
 	for _, step := range steps {
 		c := exec.CommandContext(ctx, step[0], step[1:]...)
-		c.Env = append(os.Environ(), "GOPROXY=off", "GOFLAGS=", "GOWORK=off", "CGO_ENABLED=0")
-		if out, err := c.CombinedOutput(); err != nil {
-			t.Skipf("the program of %s cannot be built here: %s names one that is; %v: %v\n%s",
-				released, releasedProgram, step, err, out)
-		}
+		c.Env = append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0")
+		out, err := c.CombinedOutput()
+		require.NoError(t, err, "%v: %s", step, out)
 	}
 }
 
