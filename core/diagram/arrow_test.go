@@ -149,6 +149,15 @@ func TestAColourIsWhoseBallotItIs(t *testing.T) {
 	require.NotEqual(t, one.Hue, two.Hue)
 }
 
+func TestTheSentenceOfAViolationIsNobodysCommand(t *testing.T) {
+	s := newStory("A1")
+	s.event(trace.Violation, 0, s.value("A1 breaks its promise"))
+	var d Diagram
+	d.Layout(s.Log, nil)
+	require.Len(t, d.Marks, 1)
+	require.Zero(t, d.Marks[0].Hue)
+}
+
 // E-30: clients whose tickets are equal.
 func TestANumberThatTwoBeganBelongsToTheOneAtWhoseEndItIs(t *testing.T) {
 	s := newStory("u1", "u2", "s1")

@@ -43,7 +43,8 @@ func (o *owners) learn(log *trace.Log, r *trace.Record, words *noteWords) {
 	if r.Ballot != trace.NoNumber {
 		o.noteBallot(log, r.Ballot, at, w == round || r.Kind == trace.Lead)
 	}
-	if _, known := o.issuers[r.Value]; r.Value != 0 && !known {
+	// The value of a violation is the sentence that explains it, and nobody's command.
+	if _, known := o.issuers[r.Value]; r.Value != 0 && !known && r.Kind != trace.Violation {
 		if o.issuers == nil {
 			o.issuers = make(map[trace.Value]trace.Node)
 		}
