@@ -199,6 +199,40 @@ func TestAWipedWitnessHasNoVoteUntilItIsAddedAgain(t *testing.T) {
 	})
 }
 
+func TestOneNodeGoesOnWhicheverWayIsCut(t *testing.T) {
+	c := soakWitnessed(t)
+	serves := c.writeOn()
+	takesWrites := func(node int) bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		_, err := c.client(node).Put(ctx, "probe", "")
+		return err == nil
+	}
+	for range 3 {
+		c.machinesCut.Store(true)
+		var survivor int
+		c.eventually("a node to serve with the witness", func() bool {
+			survivor = survivor%2 + 1
+			return takesWrites(survivor)
+		})
+		serves(survivor)
+		other := survivor%2 + 1
+		require.False(t, takesWrites(other), "it has no way to the leader")
+
+		// Only the witness can tell the other node what it has missed.
+		c.kill(survivor)
+		serves(other)
+		c.witnessCut.Store(true)
+		c.lists(other, "witness 3 is not reached")
+		require.False(t, takesWrites(other), "a node alone is no quorum")
+
+		c.start(survivor)
+		c.machinesCut.Store(false)
+		serves(survivor)
+		c.witnessCut.Store(false)
+	}
+}
+
 func TestAWitnessSleepsOnOpenConnectionsAndWakes(t *testing.T) {
 	c := soakWitnessed(t)
 	c.eventually("the object to leave memory", func() bool {

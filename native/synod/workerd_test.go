@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,6 +23,8 @@ const (
 type witnessed struct {
 	*processes
 	url, secretFile string
+	// The way between the machines and the way to the witness lead through relays, which these cut.
+	machinesCut, witnessCut atomic.Bool
 }
 
 func newWitnessed(t *testing.T, election string) *witnessed {
@@ -30,9 +33,14 @@ func newWitnessed(t *testing.T, election string) *witnessed {
 		t.Skip("workerd is missing: run .ci/setup")
 	}
 	c := &witnessed{processes: newProcesses(t)}
-	c.url, c.secretFile = "ws://"+c.places[2].peer+"/test", filepath.Join(c.dir, "secret")
-	c.extra = []string{"--peers", "1=" + c.places[0].peer + ",2=" + c.places[1].peer,
-		"--witness-secret-file", c.secretFile, "--election", election, "--log-level", "info"}
+	machinesOpen := func() bool { return !c.machinesCut.Load() }
+	peers := "1=" + relay(t, c.places[0].peer, machinesOpen) +
+		",2=" + relay(t, c.places[1].peer, machinesOpen)
+	c.url = "ws://" + relay(t, c.places[2].peer, func() bool { return !c.witnessCut.Load() }) +
+		"/test"
+	c.secretFile = filepath.Join(c.dir, "secret")
+	c.extra = []string{"--peers", peers, "--witness-secret-file", c.secretFile,
+		"--election", election, "--log-level", "info"}
 	c.setSecret(witnessSecret)
 	require.NoError(t, os.CopyFS(c.dir, os.DirFS(witnessSources)))
 	build := exec.Command("go", "build", "-buildmode=c-shared", "-trimpath", "-ldflags=-s -w",
