@@ -6,8 +6,10 @@ import type { Store } from "./store";
 
 /** How much of a value is shown. */
 const SHOWN = 500;
+/** What etcd says to a request that names nobody. */
+const NO_USER = "user name is empty";
 /** etcd's errors that a user and a password may mend. */
-const WANTS_USER = /user name is empty|auth token|auth store|permission denied/;
+const WANTS_USER = new RegExp(`${NO_USER}|auth token|auth store|permission denied`);
 
 export class KeyForm {
   private kv: KV;
@@ -51,7 +53,7 @@ export class KeyForm {
     } catch (error) {
       const why = (error as Error).message;
       this.asksWho ||= WANTS_USER.test(why);
-      this.say(why);
+      this.say(why.endsWith(NO_USER) ? "This cluster asks for a user and a password." : why);
     }
   }
 

@@ -3,6 +3,10 @@ package tests
 import (
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 )
 
 func TestThePageReadsAndWritesKeysOfItsCluster(t *testing.T) {
@@ -23,4 +27,34 @@ func TestThePageReadsAndWritesKeysOfItsCluster(t *testing.T) {
 	p.shows(".keyform output", "“colour” is deleted.")
 	p.press(".keyform", "Get")
 	p.shows(".keyform output", "There is no key “colour”.")
+}
+
+func TestTheFormAsksForAUserWhereTheClusterWantsOne(t *testing.T) {
+	nodes, origin := realNodes(t, 1)
+	put(t, nodes[0], "colour", "green")
+	client, err := clientv3.New(clientv3.Config{
+		Endpoints: []string{nodes[0].client}, Logger: zap.NewNop()})
+	require.NoError(t, err)
+	defer client.Close()
+	must := func(_ any, err error) { require.NoError(t, err) }
+	must(client.UserAdd(t.Context(), "root", "sesame"))
+	must(client.RoleAdd(t.Context(), "root"))
+	must(client.UserGrantRole(t.Context(), "root", "root"))
+	p := openAt(t, desk, origin, "")
+	p.shows(".keyform", "Put")
+	must(client.AuthEnable(t.Context()))
+
+	p.do(`document.querySelector(".keyform [name=key]").focus()`)
+	p.keys("colour")
+	p.enter()
+	p.shows(".keyform output", "asks for a user and a password")
+	p.keys("\t\troot\tses")
+	p.enter()
+	p.shows(".keyform output", "authentication failed")
+	p.keys("ame")
+	p.enter()
+	p.shows(".keyform output", "“colour” is “green”")
+	require.False(t, eval[bool](p, `!!document.querySelector(".keyform [name=password]")`))
+	p.press(".keyform", "Delete")
+	p.shows(".keyform output", "“colour” is deleted.")
 }
