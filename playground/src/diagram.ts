@@ -8,7 +8,6 @@ import { paint } from "./paint";
 import type { Run } from "./run";
 import {
   AXIS,
-  across,
   extent,
   follow,
   type Hit,
@@ -332,14 +331,6 @@ export class Diagram {
     if (JSON.stringify(over) === JSON.stringify(this.hover)) return;
     this.hover = over;
     this.draw();
-  }
-
-  /** Where a node's name stands, for a menu that opens without a pointer. */
-  placeOf(node: number): [number, number] {
-    const scene = this.scene();
-    if (!scene) return [0, 0];
-    const a = across(scene.view, node);
-    return this.vertical ? [a, scene.view.gutter] : [scene.view.gutter, a];
   }
 }
 

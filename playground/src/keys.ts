@@ -5,7 +5,7 @@ import { ref } from "lit-html/directives/ref.js";
 import type { App } from "./app";
 import { icon } from "./icons";
 import { turn } from "./lessonpage";
-import { closeMenu } from "./menu";
+import { closeMenu, openArrows } from "./menu";
 import { move, type Unit } from "./moves";
 import { enterStage, leaveStage, pressOnStage } from "./stage";
 
@@ -24,6 +24,7 @@ const list: [string[], string][] = [
   [["Ctrl wheel", "pinch"], "zoom"],
   [["drag an arrow's head"], "delay a message; a finger selects it first"],
   [["right click", "long press"], "open the menu of a message, an event or a node"],
+  [["M"], "choose a message that has not arrived yet, and open its menu"],
   [["?"], "show this list"],
 ];
 
@@ -81,6 +82,7 @@ function press(app: App, e: KeyboardEvent): boolean {
     "-": () => app.player.faster(-1),
     n: () => turn(app, 1),
     b: () => turn(app, -1),
+    m: () => openArrows(app),
     "?": () => openHelp(app),
     p: () => enterStage(app),
     P: () => enterStage(app),

@@ -24,7 +24,7 @@ export { inspector } from "./inspector";
 export { helpSheet, listenKeys, openHelp } from "./keys";
 export { legend } from "./legend";
 export { library } from "./library";
-export { menu, openMenu } from "./menu";
+export { menu, openArrows, openMenu } from "./menu";
 export { outside } from "./outside";
 export { listen } from "./pointer";
 export { revealLine, scenario } from "./scenario";

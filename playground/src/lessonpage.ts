@@ -19,6 +19,7 @@ export function lessonPage(app: App, here: Place): TemplateResult {
     <h1>${page.title}</h1>
     <p class="about">${page.say}</p>
     <p class="do">${icon("hand")}<span>${marked(page.do)}</span></p>
+    <button class="skip" @click=${() => app.late?.openArrows(app)}>Choose an arrow</button>
     <p class="goal" role="status">
       <span class="tick">${icon("holds")}</span>
       <span

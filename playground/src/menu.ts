@@ -16,6 +16,30 @@ export function openMenu(app: App, hit: Hit, x: number, y: number): void {
   if (offer) app.store.set({ menu: { x, y, ...offer, from: document.activeElement } });
 }
 
+/** How many arrows their menu lists. Stepping on brings later ones into it. */
+const LISTED = 12;
+
+/**
+ * For who has no pointer: lists the arrows that have not arrived yet. To choose one is to touch it.
+ */
+export function openArrows(app: App): void {
+  const { layout, position } = app.run.state;
+  const { speech } = app.run;
+  if (!layout || !speech) return;
+  const box = document.querySelector("#diagram")!.getBoundingClientRect();
+  const [x, y] = [box.left + 16, box.top + 16];
+  const items: Menu["items"] = [];
+  for (let i = 0; i < layout.arrowCount && items.length < LISTED; i++) {
+    const { send, end, from, to } = layout.arrow(i);
+    if (end >= 0 && end < position) continue;
+    const name = `${speech.node(from)} → ${speech.node(to)}: ${speech.label(send)}`;
+    items.push([name, () => openMenu(app, { is: "arrow", send, end }, x, y)]);
+  }
+  if (!items.length) return app.session.toast("No message is on its way, or still to be sent.");
+  const title = (): string => "Which message?";
+  app.store.set({ menu: { x, y, title, items, from: document.activeElement } });
+}
+
 export function closeMenu(app: App): boolean {
   const { menu } = app.store.state;
   if (!menu) return false;

@@ -1,8 +1,10 @@
 package tests
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 )
 
@@ -94,6 +96,42 @@ func TestTheKeyboardReachesTheNodesOfALesson(t *testing.T) {
 	p.wait(`document.activeElement.closest(".menu")`)
 	p.press(".menu", "Crash")
 	p.wait(`document.querySelector(".lesson.met")`)
+}
+
+func TestTheKeyboardReachesTheArrowsOfALesson(t *testing.T) {
+	for _, byKey := range []bool{true, false} {
+		p := open(t, desk, "#paxos.1")
+		p.calmly()
+		if byKey {
+			p.keys("m")
+		} else {
+			for tabs := 0; eval[string](p, focused) != "Choose an arrow"; tabs++ {
+				require.Less(t, tabs, 20, "Tab does not reach the button")
+				p.keys("\t")
+			}
+			p.enter()
+		}
+		p.walkTo("Ben → Rome")
+		p.enter()
+		p.walkTo("Deliver now")
+		p.enter()
+		p.wait(`document.querySelector(".lesson.met")`)
+	}
+}
+
+// walkTo moves down a menu, once it has an item that begins with the text, until the item has the
+// focus.
+func (p *tab) walkTo(item string) {
+	p.t.Helper()
+	p.shows(".menu", item)
+	p.wait(`document.activeElement.closest(".menu")`)
+	for range eval[int](p, `document.querySelectorAll(".menu button").length`) {
+		if strings.HasPrefix(eval[string](p, focused), item) {
+			return
+		}
+		p.keys(kb.ArrowDown)
+	}
+	require.Fail(p.t, "the arrow keys do not reach "+item)
 }
 
 func TestEnterOpensTheBestMatchOfTheFinder(t *testing.T) {
