@@ -16,8 +16,8 @@ import (
 
 // writeArchive writes a built page as the one file that package playground embeds: each file packed
 // by brotli, and as comment the hash of the sources. Equal pages make equal bytes: nothing in it
-// tells a time or a place.
-func writeArchive(to, site, sources string) error {
+// tells a time or a place. Files that the earlier archive holds unchanged are not packed again.
+func writeArchive(to, site, sources string, earlier fs.FS) error {
 	var all bytes.Buffer
 	w := zip.NewWriter(&all)
 	if err := w.SetComment(sources); err != nil {
@@ -35,7 +35,9 @@ func writeArchive(to, site, sources string) error {
 		}
 		if len(data) >= smallest {
 			name += ".br"
-			if data, err = byBrotli(data); err != nil {
+			if packed := packedBefore(earlier, name, data); packed != nil {
+				data = packed
+			} else if data, err = byBrotli(data); err != nil {
 				return err
 			}
 		}
@@ -51,6 +53,18 @@ func writeArchive(to, site, sources string) error {
 		return err
 	}
 	return os.WriteFile(to, all.Bytes(), 0o644)
+}
+
+// packedBefore returns a file of an archive if it unpacks to data, else nil.
+func packedBefore(archive fs.FS, name string, data []byte) []byte {
+	packed, err := fs.ReadFile(archive, name)
+	if err != nil {
+		return nil
+	}
+	if plain, err := unbrotli(packed); err != nil || !bytes.Equal(plain, data) {
+		return nil
+	}
+	return packed
 }
 
 // errBehind is told to people who need not do anything about it at once.

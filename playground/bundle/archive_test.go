@@ -2,8 +2,11 @@ package main
 
 import (
 	"archive/zip"
+	"bytes"
 	"compress/gzip"
+	"errors"
 	"io"
+	"io/fs"
 	"maps"
 	"net/http/httptest"
 	"os"
@@ -46,6 +49,35 @@ func TestTheHashIsOfAllThatThePageIsMadeOf(t *testing.T) {
 	}
 }
 
+func TestOnlyAFileThatIsUnchangedIsTakenFromAnEarlierArchive(t *testing.T) {
+	text := []byte(strings.Repeat("a long text, ", 1000))
+	var loose bytes.Buffer // other bytes than this program would make of the text
+	w := brotli.NewWriterLevel(&loose, brotli.BestSpeed)
+	_, err := w.Write(text)
+	require.NoError(t, errors.Join(err, w.Close()))
+	changed := append(bytes.Clone(text), '!')
+	site, earlier := t.TempDir(), fstest.MapFS{"same.js.br": {Data: loose.Bytes()},
+		"changed.js.br": {Data: loose.Bytes()}, "damaged.js.br": {Data: loose.Bytes()[:20]}}
+	files := map[string][]byte{"same.js": text, "changed.js": changed, "damaged.js": text,
+		"new.js": text}
+	for name, data := range files {
+		require.NoError(t, os.WriteFile(filepath.Join(site, name), data, 0o644))
+	}
+	to := filepath.Join(t.TempDir(), "page.zip")
+	require.NoError(t, writeArchive(to, site, "sources", earlier))
+	archive, err := zip.OpenReader(to)
+	require.NoError(t, err)
+	defer archive.Close()
+	for name, data := range files {
+		packed, err := fs.ReadFile(archive, name+".br")
+		require.NoError(t, err)
+		require.Equal(t, name == "same.js", bytes.Equal(packed, loose.Bytes()), name)
+		plain, err := unbrotli(packed)
+		require.NoError(t, err)
+		require.Equal(t, data, plain, name)
+	}
+}
+
 func TestOnePageMakesOneArchiveThatIsServed(t *testing.T) {
 	dir := t.TempDir()
 	site := filepath.Join(dir, "site")
@@ -56,7 +88,7 @@ func TestOnePageMakesOneArchiveThatIsServed(t *testing.T) {
 	var archives [2][]byte
 	for i := range archives {
 		to := filepath.Join(dir, "page.zip")
-		require.NoError(t, writeArchive(to, site, "sources"))
+		require.NoError(t, writeArchive(to, site, "sources", new(zip.Reader)))
 		var err error
 		archives[i], err = os.ReadFile(to)
 		require.NoError(t, err)

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -63,7 +64,7 @@ func writePacked(path string, data []byte, pack func([]byte) ([]byte, error)) er
 }
 
 // packedIn is a directory that keeps what was packed, by the hash of its content: to pack the core
-// takes half a minute, and it seldom changes. "" keeps nothing.
+// takes a minute and more, and it seldom changes. "" keeps nothing.
 var packedIn string
 
 // kept returns what pack makes of data, from the directory if it is there.
@@ -108,6 +109,10 @@ func brotliBest(data []byte) ([]byte, error) {
 	}
 	err := w.Close()
 	return packed.Bytes(), err
+}
+
+func unbrotli(packed []byte) ([]byte, error) {
+	return io.ReadAll(brotli.NewReader(bytes.NewReader(packed)))
 }
 
 func byGzip(data []byte) ([]byte, error) { return kept(data, ".gz", gzipBest) }

@@ -10,6 +10,7 @@
 package main
 
 import (
+	"archive/zip"
 	"flag"
 	"fmt"
 	"os"
@@ -72,7 +73,13 @@ func buildArchive(to, source, wasm, library string) error {
 	if err := build(source, wasm, library, site); err != nil {
 		return err
 	}
-	return writeArchive(to, site, sources)
+	// A fresh clone has the sources of the released page. Without that page all is packed anew.
+	earlier := new(zip.Reader)
+	if released, err := zip.OpenReader(filepath.Join(source, "released/page.zip")); err == nil {
+		defer released.Close()
+		earlier = &released.Reader
+	}
+	return writeArchive(to, site, sources, earlier)
 }
 
 // build fills out with the files of the page as a node serves them.

@@ -13,8 +13,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-
-	"github.com/andybalholm/brotli"
 )
 
 const (
@@ -62,7 +60,7 @@ func unpackArchive(archive, out string) error {
 		if !packed {
 			continue
 		}
-		if data, err = io.ReadAll(brotli.NewReader(bytes.NewReader(data))); err != nil {
+		if data, err = unbrotli(data); err != nil {
 			return err
 		}
 		if err := os.WriteFile(plain, data, 0o644); err != nil {
