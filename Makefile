@@ -6,17 +6,21 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DELETE_ON_ERROR:
 .DEFAULT_GOAL := build
 .PHONY: build play test site page page-check picture package bench bench-explore bench-links profile
-.PHONY: bench-edge bench-node bench-page bench-watches systems windows npm bench-npm
+.PHONY: bench-edge bench-node bench-page bench-watches systems windows npm bench-npm clockless
 .PHONY: mutants soak clean help check unit race simulation wasm-tests wasm-core wasm-hosts page-tests
 
-# All but the race detector and what is installed share one set of compiled packages: without C, and
-# without the profile. Otherwise each of them compiles all libraries anew. `check` vets everything
-# once, so the tests need not.
+# Builds and tests share one set of compiled packages: without C, without paths, and without the
+# profile. Each other choice compiles all libraries anew. `check` vets everything once, so the tests
+# need not.
 export CGO_ENABLED := 0
-export GOFLAGS := $(shell go env GOFLAGS) -pgo=off -vet=off
+export GOFLAGS := $(shell go env GOFLAGS) -trimpath -pgo=off -vet=off
+# A program that is built without paths knows Go's sources only by this.
+export GOROOT := $(shell go env GOROOT)
+# The profile makes the command a few percent faster, and its first build twice as long.
+export PGO ?= $(if $(filter play test,$(MAKECMDGOALS)),off,auto)
 
 tool := go tool -modfile=.ci/tools.mod
-lean := -trimpath -ldflags='-s -w'
+lean := -ldflags='-s -w'
 # A program tells the commit that it is of, where git knows one.
 stamp := -buildvcs=$(if $(shell git rev-parse HEAD 2>/dev/null),true,false)
 head := $(wildcard $(shell git rev-parse --git-path logs/HEAD 2>/dev/null))
@@ -38,13 +42,11 @@ play: build
 ## test: everything that CI checks; installs what is missing first
 test:
 	.ci/setup
-	$(MAKE) build
-	@# Side by side: none of these waits for a clock, and most leave a core idle.
-	$(MAKE) -j2 wasm-core check windows simulation
+	$(MAKE) -j2 build
+	$(MAKE) -j2 page-tests clockless
 	$(MAKE) unit
 	$(MAKE) race
 	$(MAKE) wasm-hosts
-	$(MAKE) page-tests
 
 ## site: the page as static files in bin/site, for any web server; links begin at PUBLIC_URL
 PUBLIC_URL ?=
@@ -102,8 +104,8 @@ bench:
 
 ## profile: by which the compiler inlines what is called most, in the benchmarks and in synod
 profile:
-	go -C native/bench run -trimpath -pgo=off ./raft -rounds 40 -time 100ms -profile raft/default.pgo
-	go -C native/bench run -trimpath -pgo=off ./explore -rounds 8 -profile explore/default.pgo
+	go -C native/bench run ./raft -rounds 40 -time 100ms -profile raft/default.pgo
+	go -C native/bench run ./explore -rounds 8 -profile explore/default.pgo
 	cd native/bench && go tool pprof -proto raft/default.pgo explore/default.pgo >../synod/default.pgo
 
 ## bench-node: a cluster of three beside etcd 3.7: gRPC, /kv, and a million keys; takes ten minutes
@@ -145,7 +147,7 @@ mutants:
 ## in place of etcd
 SOAK ?= 1m
 soak: build mutants systems
-	SYNOD_SOAK=1 go test -timeout 30m ./core ./core/explore/...
+	SYNOD_SOAK=1 go test -timeout 30m ./core ./core/explore/... ./native/fuzz
 	SYNOD_SOAK=1 CGO_ENABLED=1 go test -race -timeout 30m ./native/synod
 	SYNOD_SOAK=1 $(built) go test -timeout 30m ./wasm/edge
 	.ci/kubernetes/run
@@ -190,11 +192,15 @@ bin/overlay.json: bin/page.zip
 	echo '{"Replace": {"playground/released/page.zip": "$<"}}' > $@
 
 # Static, as it is without C, so that it runs wherever it is copied to.
-compile := go build -pgo=auto $(stamp) $(lean) -overlay bin/overlay.json
+compile := go build -pgo=$(PGO) $(stamp) $(lean) -overlay bin/overlay.json
 
 bin/synod: $(core) $(call go_in,native playground) native/synod/default.pgo \
-		native/synod/licenses.txt bin/overlay.json $(head)
+		native/synod/licenses.txt bin/overlay.json bin/pgo-$(PGO) $(head)
 	$(compile) -o $@ ./native/synod
+
+# The file's name tells how the command was built last, so that another choice builds it again.
+bin/pgo-$(PGO):
+	@mkdir -p bin && rm -f bin/pgo-* && touch $@
 
 wasm/edge/build/app.wasm: $(core) $(call go_in,wasm/edge) wasm/edge/welcome.txt \
 		$(call all_in,wasm/edge/src playground/lessons) wasm/edge/node_modules/.package-lock.json
@@ -215,9 +221,9 @@ check:
 	@unformatted=$$(gofmt -l $(call go_files,core native wasm playground .ci)); \
 	  [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
 	go vet ./...
-	GOOS=js GOARCH=wasm go vet -trimpath ./wasm/edge
+	GOOS=js GOARCH=wasm go vet ./wasm/edge
 	npm --prefix wasm/edge run check
-	GOOS=wasip1 GOARCH=wasm go vet -trimpath -tags npm ./wasm/synod ./wasm/witness
+	GOOS=wasip1 GOARCH=wasm go vet -tags npm ./wasm/synod ./wasm/witness
 	go -C native/bench vet ./...
 	go vet ./.ci/mutants ./.ci/package
 	go test ./.ci/package
@@ -230,6 +236,10 @@ check:
 	cd wasm/npm && PATH="$(CURDIR)/playground/node_modules/.bin:$$PATH" && \
 	  tsc && biome check --error-on-warnings
 	@$(released) || true # it fails in CI alone, which runs on what others get
+
+# The browser's tests leave a core idle. What waits for no clock takes it, and gives way to them.
+clockless:
+	nice $(MAKE) check windows wasm-core simulation
 
 # Every library is compiled anew for another system, so without optimizing. For macOS, which shares
 # most files with Linux, core/systems_test.go checks the types.
@@ -261,7 +271,7 @@ wasm-tests: wasm-core wasm-hosts
 wasm-core:
 	wazero=$$($(tool) -n wazero); \
 	  PATH="$${wazero%/*}:$$PATH" GOWASIRUNTIME=wazero GOOS=wasip1 GOARCH=wasm \
-	  go test -short -trimpath -timeout 10m -exec "$$(go env GOROOT)/lib/wasm/go_wasip1_wasm_exec" \
+	  go test -short -timeout 10m -exec "$$(go env GOROOT)/lib/wasm/go_wasip1_wasm_exec" \
 	  ./core/paxos ./core/sim
 
 wasm-hosts: build
@@ -269,4 +279,4 @@ wasm-hosts: build
 
 page-tests: build
 	npm --prefix playground test
-	$(built) go test -timeout 10m ./playground/...
+	$(built) go test -timeout 20m ./playground/...

@@ -438,12 +438,13 @@ func TestACumulativeAcknowledgementEndsAtAGap(t *testing.T) {
 // reordering and restarts that lose what was not synced, for many seeds, and counts what is chosen.
 func TestAgentsAgreeWhateverTheNetworkAndDiskDo(t *testing.T) {
 	decided := 0
-	for seed := int64(0); seed < 4000; seed++ {
-		if runAgents(t, seed) {
+	first, seeds := campaign(4000)
+	for seed := first; seed < first+seeds; seed++ {
+		if runAgents(t, int64(seed)) {
 			decided++
 		}
 	}
-	require.Greater(t, decided, 500)
+	require.Greater(t, decided, seeds/8)
 }
 
 func runAgents(t *testing.T, seed int64) bool {

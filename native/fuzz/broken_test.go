@@ -1,6 +1,7 @@
 package fuzz
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -137,6 +138,9 @@ func TestABrokenServerIsFoundAndItsRunMadeShort(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			broken(t, name, wrap)
 			p, f := found(t, name)
+			if name == "stingy" && os.Getenv("SYNOD_SOAK") == "" {
+				t.Skip("it is found; to make its run short takes a minute: make soak does")
+			}
 			s := Shrink(p, f, Budget{Runs: 1500})
 			t.Log(s.Tries, "runs\n"+s.Text)
 			require.True(t, s.Failure.Alike(f))
