@@ -75,6 +75,9 @@ func run(m *testing.M) int {
 func launch(data string) (stop func(), err error) {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(chromium),
 		chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(data),
+		// Each tab has a window of its own, for whose unseen toolbar Chromium would load pages.
+		chromedp.Flag("disable-features", "Translate,BlinkGenPropertyTrees,"+
+			"WebUIOmniboxPopup,WebUIOmniboxAimPopup,InitialWebUI,PreloadTopChromeWebUI"),
 		// A name by which a page on loopback is one of the network, which may do less.
 		chromedp.Flag("host-resolver-rules", "MAP page.test 127.0.0.1"))
 	allocator, end := chromedp.NewExecAllocator(context.Background(), options...)
