@@ -155,7 +155,7 @@ soak: build mutants systems
 	SYNOD_SOAK=1 $(built) go test -timeout 60m ./wasm/npm
 	.ci/setup npm .ci/etcd3
 	SYNOD_COMMAND=bin/synod node --test .ci/etcd3/
-	go -C .ci/robustness test -mod=mod -timeout 30m .
+	go -C .ci/robustness test -trimpath=false -mod=mod -timeout 30m .
 	bin/synod fuzz --for $(SOAK)
 	bin/synod fuzz --witness --for $(SOAK)
 	for package in $$(go list ./core/... ./native/... ./wasm/...); do \
@@ -254,8 +254,11 @@ unit: build
 # Goroutines live in native alone. The command starts whole nodes, each a process that the detector
 # makes many times slower, so one of its tests stands for all; `make soak` runs the rest.
 race: detected = $(filter-out %/fuzz %/synod,$(shell go list ./native/...))
+# These tests only go through the bytes of files, for which the detector takes minutes.
+race: bytewise = TornAtAnyByte|AnyChangedByte|AmongFalseFrames|ReleasedNodesLeft|OfAReleasedNode
 race:
-	CGO_ENABLED=1 go test -race -timeout 10m $(detected)
+	CGO_ENABLED=1 go test -race -timeout 10m -skip '$(bytewise)' $(detected)
+	go test -timeout 10m -run '$(bytewise)' ./native/disk ./native/node
 	CGO_ENABLED=1 go test -race -timeout 10m -run 'Workers|Campaign' ./native/fuzz
 	CGO_ENABLED=1 go test -race -timeout 10m -run 'WhileLeadersAreKilled$$' ./native/synod
 	go test -timeout 10m ./native/synod
