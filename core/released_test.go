@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"cmp"
 	"fmt"
 	"go/importer"
 	"go/token"
@@ -10,15 +11,16 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// releasedNames lists what the packages of the oldest supported version export, a name, field or
-// method a line. SYNOD_SOURCE=DIR writes it anew from the checkout of that version in DIR.
-const releasedNames = "testdata/released.txt"
+// releasedNames are the files that list the exported names, fields and methods of each supported
+// release, oldest first. SYNOD_SOURCE=DIR rewrites the last one from the checkout in DIR.
+var releasedNames = []string{"testdata/released.txt", "testdata/released-77c13e5.txt"}
 
 // exports is what the packages of one checkout export: for each name its type, in full.
 type exports struct {
@@ -148,8 +150,16 @@ func tuple(all *types.Tuple) string {
 // ourName is a type of this module in a line of the list.
 var ourName = regexp.MustCompile(`(core|native|playground)(/\w+)*\.\w+`)
 
-// newest are constants that name the newest of something.
-var newest = []string{"native/wire.Version"}
+// mayRise are the constants that hold the newest version of something.
+var mayRise = []string{"native/wire.Version", "core/kv.Level"}
+
+// rose reports whether a constant has kept its type and has a greater value than before.
+func rose(was, is string) bool {
+	at := strings.LastIndexByte(was, ' ') + 1
+	before, _ := strconv.Atoi(was[at:])
+	now, err := strconv.Atoi(strings.TrimPrefix(is, was[:at]))
+	return err == nil && now > before
+}
 
 func TestWhatWasExportedIsStillThere(t *testing.T) {
 	if dir := os.Getenv("SYNOD_SOURCE"); dir != "" {
@@ -158,21 +168,20 @@ func TestWhatWasExportedIsStillThere(t *testing.T) {
 			all = append(all, name+" "+is+"\n")
 		}
 		slices.Sort(all)
-		require.NoError(t, os.WriteFile(releasedNames, []byte(strings.Join(all, "")), 0o666))
+		newest := releasedNames[len(releasedNames)-1]
+		require.NoError(t, os.WriteFile(newest, []byte(strings.Join(all, "")), 0o666))
 	}
-	kept, err := os.ReadFile(releasedNames)
-	require.NoError(t, err)
 	today := exported(t, house)
-	for line := range strings.Lines(string(kept)) {
-		name, was, _ := strings.Cut(strings.TrimSpace(line), " ")
-		was = ourName.ReplaceAllStringFunc(was, func(s string) string {
-			if defined := today.defined[s]; defined != "" {
-				return defined
+	for _, file := range releasedNames {
+		for _, line := range lines(t, "core/"+file) {
+			name, was, _ := strings.Cut(line, " ")
+			was = ourName.ReplaceAllStringFunc(was, func(s string) string {
+				return cmp.Or(today.defined[s], s)
+			})
+			is := today.named[name]
+			if is != was && !(slices.Contains(mayRise, name) && rose(was, is)) {
+				t.Errorf("%s: %s was %s, and is %s", file, name, was, is)
 			}
-			return s
-		})
-		if is := today.named[name]; is != was && !slices.Contains(newest, name) {
-			t.Errorf("%s was %s, and is %s", name, was, is)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,9 +22,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// releasedFields lists what others read of the released program: the fields of all its JSON, each
-// with its type, its metrics and its flags. With SYNOD_FIELDS=1 that program writes the list anew.
-const releasedFields = "testdata/fields.txt"
+// releasedFields are the files that list the JSON fields with their types, the metrics and the
+// flags of each release, oldest first. SYNOD_FIELDS=1 rewrites the last one from its release.
+var releasedFields = []string{"testdata/fields.txt", "testdata/77c13e5/fields.txt"}
 
 // searched has every kind of answer that a search gives.
 const searched = `title a search
@@ -77,29 +78,35 @@ func (f fields) read(t *testing.T, output, text string) {
 	}
 }
 
-// releasedCommands are those of the released program.
+// releasedCommands are the commands of the newest release.
 var releasedCommands = []string{"run", "fmt", "link", "show", "explore", "protocols", "library",
 	"serve", "play", "replay", "fuzz", "member list", "member add", "member lead", "member promote",
-	"member remove", "member replace"}
+	"member remove", "member replace", "bench", "cert", "disk inspect", "disk verify", "licenses",
+	"man", "restore", "status", "trace", "version", "cert ca", "cert client", "cert cluster",
+	"cert node", "cert renew", "cert show"}
 
-var longFlag = regexp.MustCompile(`(?m)^ +(?:-\w, )?(--[a-z-]+)`)
+var longFlag = regexp.MustCompile(`(?m)^ +(?:-\w, )?(--[a-z0-9-]+)`)
 
-// ofCommands are the fields that the commands of a program write, and the flags that they take; ""
-// is the program under test.
+// outputOf runs a program, or the one under test if program is empty, and returns its output.
+func outputOf(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	c := synod(t.Context(), args...)
+	if program != "" {
+		c = exec.CommandContext(t.Context(), program, args...)
+		c.Env = withoutSettings(os.Environ())
+	}
+	c.Stdin = strings.NewReader(searched)
+	out, err := c.Output()
+	if err != nil {
+		require.Equal(t, exitUnmet, c.ProcessState.ExitCode(), args)
+	}
+	return string(out)
+}
+
+// ofCommands adds the flags of a program, and the fields of the commands that need no cluster.
 func (f fields) ofCommands(t *testing.T, program string) {
 	t.Helper()
-	execute := func(line string) string {
-		c := synod(t.Context(), strings.Fields(line)...)
-		if program != "" {
-			c = exec.CommandContext(t.Context(), program, strings.Fields(line)...)
-		}
-		c.Stdin = strings.NewReader(searched)
-		out, err := c.Output()
-		if err != nil {
-			require.Equal(t, exitUnmet, c.ProcessState.ExitCode(), line)
-		}
-		return string(out)
-	}
+	execute := func(line string) string { return outputOf(t, program, strings.Fields(line)...) }
 	for _, command := range releasedCommands {
 		if program == "" { // a flag with a better name may stay without standing in the help
 			c, _, err := rootCommand().Find(strings.Fields(command))
@@ -116,16 +123,17 @@ func (f fields) ofCommands(t *testing.T, program string) {
 	}
 	for _, line := range []string{"run --json B-14", "run --json K-15", "run --json -",
 		"explore --json -", "library --json", "protocols --json", "fuzz --json --seeds 2",
-		"run --trace K-15", "run --trace B-14", "run --trace B-31", "run --trace M-55"} {
+		"run --trace K-15", "run --trace B-14", "run --trace B-31", "run --trace M-55",
+		"version --json"} {
 		output := strings.Join(strings.Fields(line)[:2], " ")
 		f.read(t, output, execute(line))
 	}
 }
 
-var metric = regexp.MustCompile(`(?m)^# TYPE (synod_.*)$`)
+var metric = regexp.MustCompile(`(?m)^# TYPE ((?:synod|etcd|grpc)_.*)$`)
 
-// ofNodes are the fields that nodes of a program tell, until all that are wanted were seen: which
-// events there are is partly chance.
+// ofNodes adds the fields and metrics of a running cluster. Some appear only by chance, so it keeps
+// looking until it has seen all that are wanted.
 func (f fields) ofNodes(t *testing.T, program string, wanted fields) {
 	t.Helper()
 	c := newProcesses(t)
@@ -133,13 +141,20 @@ func (f fields) ofNodes(t *testing.T, program string, wanted fields) {
 	c.startAll()
 	client := c.client()
 	put(t, client, "a", "1")
-	f.read(t, "member list --json", c.member(1, "list", "--json"))
-	f.read(t, "member lead --json", c.member(1, "lead", "2", "--json"))
-	f.read(t, "/cluster.json", c.page(1, "/cluster.json"))
-	require.Regexp(t, `^ok: node \d leads\n$`, c.page(1, "/healthz"))
-	for _, m := range metric.FindAllStringSubmatch(c.page(1, "/metrics"), -1) {
-		f["/metrics "+m[1]] = true
+	ask := func(command string, args ...string) {
+		args = append(append(strings.Fields(command), args...), "--json")
+		f.read(t, command+" --json", outputOf(t, program, args...))
 	}
+	endpoint := "--endpoint=" + c.places[0].client
+	ask("member lead", "2", endpoint)
+	require.Regexp(t, `^ok: node \d leads\n$`, c.page(1, "/healthz"))
+	f.read(t, "/trace", c.trace(2)) // while it still has the start and the election
+	ask("disk inspect", c.data(3))  // while it is in use
+	ask("status", endpoint)
+	ask("member list", endpoint)
+	require.NoError(t, c.stop(3))
+	ask("disk inspect", c.data(3))
+	ask("disk verify", c.data(3))
 	for end := time.Now().Add(patience); time.Now().Before(end) && !f.has(wanted); {
 		var writers sync.WaitGroup
 		for range 50 { // more at a time than a node shows
@@ -147,6 +162,17 @@ func (f fields) ofNodes(t *testing.T, program string, wanted fields) {
 		}
 		writers.Wait()
 		f.read(t, "/trace", c.trace(2))
+		ask("bench", "--total=10", endpoint)
+		ask("status", endpoint)
+		ask("member lead", "2", endpoint)
+		ask("member list", endpoint)
+		ask("trace", "--out", filepath.Join(c.dir, "trace.jsonl"), endpoint)
+		for _, path := range []string{"/cluster.json", "/health", "/version"} {
+			f.read(t, path, c.page(1, path))
+		}
+		for _, m := range metric.FindAllStringSubmatch(c.page(1, "/metrics"), -1) {
+			f["/metrics "+m[1]] = true
+		}
 	}
 }
 
@@ -202,24 +228,23 @@ func TestWhatOthersReadOfTheReleasedProgramIsStillThere(t *testing.T) {
 	t.Parallel()
 	if os.Getenv("SYNOD_FIELDS") != "" {
 		all := fields{}
-		old := buildReleased(t)
+		old := buildReleased(t, releases[len(releases)-1])
 		all.ofCommands(t, old)
 		all.ofNodes(t, old, fields{"/trace:.note string": true})
 		text := strings.Join(slices.Sorted(maps.Keys(all)), "\n") + "\n"
-		require.NoError(t, os.WriteFile(releasedFields, []byte(text), 0o666))
+		newest := releasedFields[len(releasedFields)-1]
+		require.NoError(t, os.WriteFile(newest, []byte(text), 0o666))
 	}
-	kept, err := os.ReadFile(releasedFields)
-	require.NoError(t, err)
 	wanted, today := fields{}, fields{}
-	for line := range strings.Lines(string(kept)) {
-		wanted[strings.TrimSpace(line)] = true
+	for _, file := range releasedFields {
+		kept, err := os.ReadFile(file)
+		require.NoError(t, err)
+		for line := range strings.Lines(string(kept)) {
+			wanted[strings.TrimSpace(line)] = true
+		}
 	}
 	today.ofCommands(t, "")
-	ofNodes := maps.Clone(wanted)
-	maps.DeleteFunc(ofNodes, func(name string, _ bool) bool {
-		return today[name] || !strings.HasPrefix(name, "/") && !strings.HasPrefix(name, "member")
-	})
-	today.ofNodes(t, "", ofNodes)
+	today.ofNodes(t, "", wanted)
 	for name := range wanted {
 		if !today[name] {
 			t.Errorf("%s is gone", name)

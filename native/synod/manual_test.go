@@ -159,7 +159,7 @@ func TestTheManualUpgradesAReleasedClusterAndGoesBack(t *testing.T) {
 		t.Skip("it makes hosts, and builds another program")
 	}
 	t.Parallel()
-	old := buildReleased(t)
+	old := buildReleased(t, releases[0])
 	r := newReader(t, 1, 2, 3, operator)
 	// The released program knows no certificates.
 	withoutTLS := []string{"--trusted-ca-file /etc/synod/ca.crt", "", "--cert-file", "--insecure #"}

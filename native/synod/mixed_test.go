@@ -10,33 +10,28 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const (
-	// released is the commit of the oldest program that nodes of today must work with.
-	released = "83c901e"
-	// releasedProgram, in the environment, names that program if it is built already.
-	releasedProgram = "SYNOD_RELEASED"
-)
+// releases are the commits of the versions that this one must work with, oldest first.
+var releases = []string{"83c901e", "77c13e5"}
 
-// buildReleased returns the program of the released commit. The test is skipped where git does not
-// know that commit, as in a shallow clone.
-func buildReleased(t *testing.T) string {
-	if program := os.Getenv(releasedProgram); program != "" {
+// buildReleased returns the program of a release, which it builds from the git history. If the
+// program is already built, SYNOD_RELEASED_<commit> can name it.
+func buildReleased(t *testing.T, commit string) string {
+	if program := os.Getenv("SYNOD_RELEASED_" + commit); program != "" {
 		return program
 	}
-	return tools.build(t, released, func(ctx context.Context, program string) {
-		buildReleasedTo(ctx, t, program)
+	return tools.build(t, commit, func(ctx context.Context, program string) {
+		buildReleasedTo(ctx, t, commit, program)
 	})
 }
 
-func buildReleasedTo(ctx context.Context, t *testing.T, program string) {
+func buildReleasedTo(ctx context.Context, t *testing.T, commit, program string) {
 	dir := t.TempDir()
 	source := filepath.Join(dir, "source")
 	require.NoError(t, os.Mkdir(source, 0o700))
 	archive := filepath.Join(dir, "source.tar")
-	git := exec.CommandContext(ctx, "git", "-C", "../..", "archive", "--output", archive, released)
+	git := exec.CommandContext(ctx, "git", "-C", "../..", "archive", "--output", archive, commit)
 	if out, err := git.CombinedOutput(); err != nil {
-		t.Skipf("git has no sources of %s here; %s may name its program: %v\n%s",
-			released, releasedProgram, err, out)
+		t.Skipf("the git history lacks commit %s: %v: %s", commit, err, out)
 	}
 	steps := [][]string{
 		{"tar", "-xf", archive, "-C", source},
@@ -58,7 +53,15 @@ func TestNothingAcknowledgedIsLostWhileReleasedNodesAreUpgraded(t *testing.T) {
 		t.Skip("it builds another program")
 	}
 	t.Parallel()
-	old := buildReleased(t)
+	for _, commit := range releases {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			upgradeUnderLoad(t, buildReleased(t, commit))
+		})
+	}
+}
+
+func upgradeUnderLoad(t *testing.T, old string) {
 	c := newProcesses(t, "--election", "400ms", "--snapshot-mib", "1")
 	c.programs = [playNodes]string{old, old, ""}
 	judge(t, c, func(h *history) {

@@ -171,6 +171,7 @@ func (c *processes) start(number int, more ...string) {
 	args := append(c.arguments(number), more...)
 	if p.cmd = synod(context.Background(), args...); c.programs[number-1] != "" {
 		p.cmd = exec.Command(c.programs[number-1], args...)
+		p.cmd.Env = withoutSettings(os.Environ())
 	}
 	p.cmd.Stderr = p.log
 	out, err := p.cmd.StdoutPipe()
