@@ -127,6 +127,7 @@
 //	a witness is asked                                          standby.go      needsWitnesses
 //	... and forgets                                             witness.go      save
 //	a snapshot takes the place of slots                         snapshot.go     Installed
+//	... and the log records that                                prefix.go       writeInstall
 //
 // A handler refuses in one order: first what the sender may not ask or this node may not answer;
 // then a ballot below the promise, which alone is answered, with a Nack; then what is malformed;

@@ -119,6 +119,7 @@ func (r *Replica) tick() {
 	if r.now >= e.beatAt {
 		e.beatPending = true
 		e.beatAt = r.now + r.config.Beat
+		r.writePrefixIfIdle()
 		if r.role == Leader {
 			r.checkLeadership()
 		} else if r.config.Beat <= r.config.Election/8 {

@@ -193,7 +193,9 @@ func (m *image) confirmed(c *Confirmed) {
 }
 
 func (m *image) journal(j *journal) {
-	m.flags(&j.formatted)
+	// Two flags share a word, so that images without the second one have the same layout.
+	flags := m.word(flag(j.formatted) | flag(j.idle)<<1)
+	j.formatted, j.idle = flags&1 != 0, flags&2 != 0
 	walk(m, &j.lsn, &j.sealed, &j.durable)
 	walk(m, &j.loggedPrefix, &j.delivered)
 	walk(m, &j.floor)

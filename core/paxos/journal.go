@@ -11,6 +11,7 @@ type journal struct {
 	loggedPrefix  Slot     // the chosen prefix that the last record states
 	delivered     Slot     // as of the last Drain
 	floor         Ballot   // the promise in a segment's header; later records may state less
+	idle          bool     // no record was handed out since the last heartbeat
 	formatted     bool
 	format        [2][]Entry // the identity of this disk; two, because one may be lent
 	currentFormat int        // which of the two is valid
@@ -90,7 +91,9 @@ func (j *journal) recordFor(k Kind, b Ballot, s Slot, bytes int) LSN {
 	}
 	if n := len(j.waiting); n > 0 {
 		p := &j.waiting[n-1]
+		// A record with an empty span is a mark, which entries would turn into an ordinary record.
 		if p.Kind == k && (k == Chosen || !j.eras.starts(s)) && p.Ballot == b && p.Span.Hi == s &&
+			p.Span.Lo < s &&
 			p.Span.Len() < uint64(j.limits.BatchEntries) && j.bytes+bytes <= j.limits.BatchBytes {
 			return p.LSN
 		}
@@ -153,8 +156,9 @@ func (j *journal) add(k Kind, lsn LSN) *Record {
 
 // Replay takes back one record of this node's log, in the order of writing, before Start. After
 // each call the driver drains, executes what Output.Chosen hands out, and calls Applied. An error
-// says that the log is not this replica's, or not whole; the replica is then of no use. rec is
-// borrowed until Replay returns, what was drained before only until Replay is called.
+// says that the log is not this replica's, or not whole, or that it depends on a snapshot that was
+// not replayed before it (ErrSnapshotNeeded); the replica must not be started then. rec is borrowed
+// until Replay returns, what was drained before only until Replay is called.
 func (r *Replica) Replay(rec *Record) error {
 	j := &r.journal
 	switch {
@@ -183,6 +187,10 @@ func (r *Replica) replay(rec *Record) error {
 	case Promised:
 		return r.acceptor.Restore(rec)
 	case Chosen:
+		if snapshot, _ := rec.Mark(); snapshot > r.log.prefix {
+			// The votes that the log holds up to that slot may have lost.
+			return ErrSnapshotNeeded
+		}
 		if len(rec.Entries) == 0 {
 			return nil
 		}
@@ -250,6 +258,10 @@ func (r *Replica) replayPrefix(to Slot) error {
 		if r.log.cell(s) == nil {
 			return errGap
 		}
+	}
+	// Only now does the prefix move: a gap means that a snapshot covered these slots, so the votes
+	// before the gap need not be chosen either.
+	for s := r.log.prefix + 1; s <= to; s++ {
 		if e := r.log.entry(s); e.Kind == Configure {
 			r.applyConfiguration(s, e)
 		}

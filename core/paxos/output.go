@@ -143,7 +143,7 @@ func (r *Replica) writeRecords() {
 	}
 	j.loggedPrefix = r.log.prefix // every slot up to it is in the last record or before
 	write[len(write)-1].Chosen = j.loggedPrefix
-	r.formatPending = false
+	r.formatPending, j.idle = false, false
 	j.sealed, r.log.sealed = j.lsn, j.lsn
 }
 

@@ -2,6 +2,11 @@ package paxos
 
 import "errors"
 
+// ErrSnapshotNeeded is returned by Replay if the log depends on a snapshot that the replica was not
+// given.
+var ErrSnapshotNeeded = errors.New("paxos: Replay: the log lacks chosen entries; " +
+	"replay the newest snapshot before it")
+
 var (
 	errRecordOrder = errors.New("paxos: record: its ballot is 0 or below one written before it")
 	errRecordKind  = errors.New("paxos: record: of a kind that has no place here")
@@ -25,7 +30,9 @@ var (
 // node knew when it wrote the record; every slot up to it is in this record or before it.
 //
 // For a slot that is chosen, the last record that names it holds the chosen entry: ballots only
-// rise in the stream, and every ballot above the choosing one carries the same value.
+// rise in the stream, and every ballot above the choosing one carries the same value. The exception
+// is a slot that the node learned from a snapshot, for which the log may hold a vote that lost. A
+// mark in the log says so: see [Record.Mark].
 type Record struct {
 	Kind    Kind
 	LSN     LSN
@@ -33,4 +40,17 @@ type Record struct {
 	Span    Span
 	Chosen  Slot
 	Entries []Entry
+}
+
+// Mark reports whether rec is a mark: a Chosen record with the empty span [n+1, n+1). A mark with
+// n > 0 records that the snapshot of slot n was installed, so that the log cannot be replayed past
+// it without that snapshot or a later one. A mark with n = 0 only states the chosen prefix.
+//
+// Versions that wrote no marks read one as a record that states the prefix. Their logs do not show
+// where a snapshot was installed, so you must replay those with the newest snapshot.
+func (rec *Record) Mark() (snapshot Slot, ok bool) {
+	if rec.Kind != Chosen || rec.Span.Lo == 0 || rec.Span.Lo != rec.Span.Hi {
+		return 0, false
+	}
+	return rec.Span.Lo - 1, true
 }

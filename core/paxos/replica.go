@@ -90,7 +90,7 @@ var (
 		"cluster or limits")
 	errDrain = errors.New("paxos: Replay: no room for the record; " +
 		"Drain and Applied come after each")
-	errGap = errors.New("paxos: Replay: the log lacks an entry that it says is chosen")
+	errGap = ErrSnapshotNeeded
 )
 
 // Open returns a replica that knows nothing, or says what is wrong with c. It allocates all that
@@ -142,6 +142,7 @@ func (r *Replica) Start(now Time) {
 	if !r.journal.formatted {
 		r.journal.writeFormat()
 	}
+	r.writeInstall()
 	r.lease.grantedUntil = now + r.config.Lease // what was granted before is forgotten
 	r.awaitLeader()
 	r.updateMembership()

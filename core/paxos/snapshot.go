@@ -40,7 +40,8 @@ var errSnapshot = errors.New("paxos: snapshot: not a Snapshot record, or it cont
 // Installed tells that the state machine has the state that belongs to rec, which Checkpoint made
 // here or on another node, and that it is durable. Everything up to its slot is dropped from
 // memory, whatever was accepted there; everything above stays (B-34). Commands of this node whose
-// slots it skips end as Unknown. If this replica is further already, nothing changes.
+// slots it skips end as Unknown. If this replica is further already, nothing changes. Otherwise the
+// log records the install, and from then on Replay needs this snapshot or a later one.
 //
 // It may be called before Start, after the log's first record or header and before the others, and
 // then at any time right after a Drain. rec is borrowed until it returns. After an error nothing
@@ -67,9 +68,10 @@ func (r *Replica) Installed(rec *Record) error {
 	r.eras = next
 	r.log.forgetUpTo(at)
 	r.delivered, r.applied = at, at
-	r.journal.delivered, r.journal.loggedPrefix = at, max(r.journal.loggedPrefix, at)
+	r.journal.delivered = at
 	r.acceptor.firstSupplied = max(r.acceptor.firstSupplied, at+1)
 	r.catchup.snapshotSlot = at
+	r.writeInstall()
 	if r.role != Follower {
 		r.proposer.Learned(at)
 		r.next = max(r.next, at+1)

@@ -86,7 +86,7 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	dst = r.reader.appendState(dst)
 	dst = appendWords(dst, uint64(j.lsn), uint64(j.sealed), uint64(j.durable),
 		uint64(j.loggedPrefix), uint64(j.delivered))
-	dst = order.AppendUint32(dst, uint32(len(j.waiting)))
+	dst = order.AppendUint32(appendBool(dst, j.idle), uint32(len(j.waiting)))
 	for _, p := range j.waiting {
 		dst = append(dst, byte(p.Kind))
 		dst = appendWords(dst, uint64(p.LSN), uint64(p.Ballot), uint64(p.Span.Lo),

@@ -28,8 +28,9 @@ import "errors"
 //	16 installed  record
 //	17 carries    node 1 · rate 8 · queued 8
 //	18 open       as 1
+//	24 write prefix
 //
-// A recording of version 1 begins with 1 and has none of the last two; one of version 2 begins with
+// A recording of version 1 begins with 1 and has no events above 16; one of version 2 begins with
 // 18; one of version 3 is an [Excerpt]. All are played.
 type Transcript []byte
 
@@ -57,6 +58,7 @@ const (
 	eventBarePropose
 	eventBareSupplied
 	eventCheckedDrain
+	eventWritePrefix
 )
 
 const eventHeaderBytes = 5
@@ -134,6 +136,9 @@ func (t *Transcript) Drain() { t.end(t.begin(eventDrain)) }
 
 // Campaign records that the node was told to stand.
 func (t *Transcript) Campaign() { t.end(t.begin(eventCampaign)) }
+
+// WritePrefix records that the node was told to write its chosen prefix down.
+func (t *Transcript) WritePrefix() { t.end(t.begin(eventWritePrefix)) }
 
 // Read records that a read was asked for.
 func (t *Transcript) Read(now Time) { t.number(eventRead, uint64(now)) }
@@ -279,6 +284,11 @@ func (p *Player) event(kind byte, b []byte) error {
 		p.replica.Transfer(NodeID(b[0]))
 	case eventReconfigure:
 		return p.reconfigure(b)
+	case eventWritePrefix:
+		if len(b) != 0 {
+			return errEventBody
+		}
+		p.replica.WritePrefix()
 	case eventDrain, eventCampaign:
 		if len(b) != 0 {
 			return errEventBody

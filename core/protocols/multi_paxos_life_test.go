@@ -7,7 +7,7 @@ func TestASecondIncarnationInTheFirstRoundIsPrintedAboveIt(t *testing.T) {
 	meets(t, `protocol multi-paxos
 servers S1..S3
 clients C1
-seed 3
+seed 6
 network delay 1ms
 at 0ms wipe S1
 at 0ms restart S1

@@ -1,0 +1,146 @@
+package paxos
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// logged is a follower whose records are kept, so that it can be restarted.
+type logged struct {
+	*solo
+	log []Record
+}
+
+func newLogged(t *testing.T) *logged {
+	l := &logged{solo: &solo{t: t}}
+	require.NoError(t, l.restart(nil))
+	return l
+}
+
+// sync drains, makes the records durable, and returns how many there were.
+func (l *logged) sync() int {
+	written := l.drain().Write
+	for _, rec := range written {
+		rec.Entries = cloneEntries(rec.Entries)
+		l.log = append(l.log, rec)
+	}
+	l.r.Persisted(l.r.Written())
+	l.execute()
+	return len(written)
+}
+
+// restart replays the log, with a snapshot unless that is nil.
+func (l *logged) restart(snapshot *Record) error {
+	c := configOf(3, 2, roomyLimits(), 1)
+	r, err := Open(&c)
+	require.NoError(l.t, err)
+	l.solo = &solo{t: l.t, n: 3, r: r}
+	for i := range l.log {
+		if err := r.Replay(&l.log[i]); err != nil {
+			return err
+		}
+		if i == 0 && snapshot != nil {
+			require.NoError(l.t, r.Replay(snapshot))
+		}
+		l.drain()
+		l.execute()
+	}
+	r.Start(0)
+	l.sync()
+	return nil
+}
+
+// choose has the follower vote in a slot, and then learn that the slot is chosen.
+func (l *logged) choose(s Slot) {
+	b := NewBallot(1, 1, 1)
+	l.step(l.accept(1, b, s, s-1, "x"))
+	l.sync()
+	l.step(Message{Kind: Chosen, From: 1, To: 2, Life: 1, Ballot: b, Chosen: s})
+	require.Zero(l.t, l.sync())
+}
+
+// heartbeat advances the time to the next heartbeat, and returns how many records that makes.
+func (l *logged) heartbeat() int {
+	l.now = l.r.elector.beatAt
+	l.r.Tick(l.now)
+	return l.sync()
+}
+
+func TestAnIdleReplicaWritesItsPrefixOnceAndABusyOneNever(t *testing.T) {
+	l := newLogged(t)
+	for s := Slot(1); s <= 5; s++ {
+		l.choose(s)
+		require.Zero(t, l.heartbeat())
+	}
+	require.Equal(t, 1, l.heartbeat())
+	require.Zero(t, l.heartbeat()+l.heartbeat())
+	require.NoError(t, l.restart(nil))
+	require.EqualValues(t, 5, l.r.Prefix())
+}
+
+func TestWritePrefixAddsARecordOnlyIfNoOtherCarriesThePrefix(t *testing.T) {
+	l := newLogged(t)
+	l.choose(1)
+	lsn := l.r.WritePrefix()
+	require.Greater(t, lsn, l.r.Durable())
+	require.Equal(t, 1, l.sync())
+	require.Equal(t, lsn, l.r.WritePrefix())
+
+	l.choose(2)
+	l.step(l.accept(1, NewBallot(1, 1, 1), 3, 2, "x"))
+	lsn = l.r.WritePrefix()
+	require.Equal(t, 1, l.sync())
+	require.Equal(t, lsn, l.r.Durable())
+	require.NoError(t, l.restart(nil))
+	require.EqualValues(t, 2, l.r.Prefix())
+}
+
+func TestVotesBelowAnInstalledSnapshotAreNeverReplayedAsChosen(t *testing.T) {
+	older := snapshotOf(t, value(9, 1, "a"))
+	snapshot := snapshotOf(t, value(9, 1, "a"), value(9, 2, "b"))
+	for name, install := range map[string]func(*logged){
+		"while running": func(l *logged) { require.NoError(t, l.r.Installed(&snapshot)) },
+		"across a crash": func(l *logged) {
+			// The snapshot was stored, and the node crashed before it wrote anything else.
+			require.NoError(t, l.restart(&snapshot))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLogged(t)
+			l.step(l.accept(1, NewBallot(1, 1, 1), 1, 0, "lost", "lost too"))
+			l.sync()
+			install(l)
+			l.chosen(0, value(9, 3, "c")) // must not be merged into the record of the install
+			l.sync()
+
+			require.ErrorIs(t, l.restart(nil), ErrSnapshotNeeded)
+			require.Zero(t, l.r.Prefix())
+			require.ErrorIs(t, l.restart(&older), ErrSnapshotNeeded)
+			records := len(l.log)
+			require.NoError(t, l.restart(&snapshot))
+			require.EqualValues(t, 3, l.r.Prefix())
+			require.Len(t, l.log, records, "the install is recorded once")
+		})
+	}
+}
+
+func TestALogDoesNotDependOnASnapshotOfItsOwnEntries(t *testing.T) {
+	l := newLogged(t)
+	l.choose(1)
+	own := l.checkpoint()
+	l.r.WritePrefix()
+	l.sync()
+	require.NoError(t, l.restart(&own))
+	require.NoError(t, l.restart(nil))
+	require.EqualValues(t, 1, l.r.Prefix())
+}
+
+func TestAGapInTheLogLeavesThePrefixWhereItWas(t *testing.T) {
+	l := newLogged(t)
+	l.step(l.accept(1, NewBallot(1, 1, 1), 1, 0, "lost"))
+	l.sync()
+	l.log = append(l.log, Record{Kind: Chosen, LSN: l.r.Written() + 1, Chosen: 2})
+	require.ErrorIs(t, l.restart(nil), ErrSnapshotNeeded)
+	require.Zero(t, l.r.Prefix())
+}
