@@ -17,7 +17,8 @@ type Node interface {
 	// Do has command chosen and applied, wherever the leader is, and returns the encoded
 	// kv.Response, which the caller then owns. command is borrowed until Do returns. It returns
 	// when ctx is done at the latest. Its errors wrap those of this package, or ctx.Err() when the
-	// outcome was still open.
+	// outcome was still open. If command grants a lease with id 0, Do should choose an id that no
+	// other cluster is likely to choose; the store would choose the same ones in every cluster.
 	Do(ctx context.Context, command []byte) (response []byte, err error)
 	// Read answers a read-only command from a state that holds everything that was answered
 	// anywhere before Read was called. Errors and ownership are those of Do, but nothing is ever

@@ -67,6 +67,7 @@
 //	what a peer sent goes to the part that it is for            receive.go      dispatch
 //	a command is proposed here, or sent to the leader           proposal.go     giveOne
 //	a command whose leader died is sent to the next             proposal.go     checkInherited
+//	a new lease gets its id                                     grant.go        grant
 //	leases are kept alive together                              keepalive.go    renew
 //	a lease ends                                                lease.go        work
 //	a read waits for the leader's word, and for its slot        read.go         give

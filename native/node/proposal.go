@@ -59,6 +59,8 @@ type commandResult struct {
 // encoded kv.Response, which the caller then owns. command is borrowed until Do returns. Do
 // returns when ctx is done at the latest, with ctx.Err(): whether the command takes effect is
 // then open. All other errors wrap those of this package.
+//
+// If command grants a lease with id 0, this node chooses a random id before it proposes the grant.
 func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err error) {
 	defer func() {
 		if err != nil {
@@ -75,6 +77,9 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 	}
 	if refusal, err := n.refuseForSpace(ctx, command); refusal != nil || err != nil {
 		return refusal, err
+	}
+	if r := grantWithoutID(command); r != nil {
+		return n.grant(ctx, r, random)
 	}
 	return n.do(ctx, command)
 }

@@ -1,0 +1,41 @@
+package node
+
+import (
+	"context"
+
+	"github.com/synodlab/synod/core/kv"
+)
+
+// grantWithoutID decodes command if it grants a lease and leaves the choice of the id open.
+// It returns nil for every other command.
+func grantWithoutID(command []byte) *kv.Request {
+	if kv.OpOf(command) != kv.OpLeaseGrant {
+		return nil
+	}
+	r := new(kv.Request)
+	if kv.DecodeRequest(command, r) != nil || r.Lease.ID != 0 {
+		return nil
+	}
+	return r
+}
+
+// grant executes the lease grant r under an id made from 63 bits of draw.
+//
+// The store can choose an id too, but it derives the id from its own state, so every new or
+// restored cluster would hand out the same ones. A client that outlived its cluster would then
+// renew and revoke another client's lease. Random ids need neither a clock nor a stored counter.
+func (n *Node) grant(ctx context.Context, r *kv.Request, draw func() uint64) ([]byte, error) {
+	for {
+		if r.Lease.ID = int64(draw() >> 1); r.Lease.ID == 0 {
+			continue // zero would leave the choice to the store
+		}
+		answer, err := n.do(ctx, kv.AppendRequest(nil, r))
+		// The store answers a resent command as it answered the first copy, so LeaseExists always
+		// refers to another lease, and trying again cannot grant two.
+		var response kv.Response
+		if err != nil || kv.DecodeResponse(answer, &response) != nil ||
+			response.Code != kv.LeaseExists {
+			return answer, err
+		}
+	}
+}
