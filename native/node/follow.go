@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/synodlab/synod/core/kv"
@@ -41,16 +42,21 @@ func compactedBy(command []byte) int64 {
 	return r.Revision
 }
 
-// Follow calls tell with copies of this node's store, the first at once and a newer one whenever
-// the node has executed more, until ctx is done or the node stops. Each is the callee's.
+// Follow calls tell with copies of this node's store, a first one and then a newer one whenever the
+// node has executed more, until ctx is done or the node stops. Each is the callee's.
+//
+// The first copy comes at once if the node has [Node.CaughtUp]. Otherwise Follow waits for that as
+// long as Read would, so that tell does not mistake writes from before the start for new ones.
 //
 // Nothing that this node executes is missing from the history that tell sees: if a compaction ends
 // what the last copy did not have yet, a copy from before the compaction comes first. Only what
 // this node never executed, as it took over the state of another one, may be compacted already.
 //
-// The error is ErrNotReady, as long as this disk has never held the state of the cluster,
-// ErrAstray, ErrStopped, or that of ctx.
+// The error is ErrNotReady if the node has not caught up, ErrAstray, ErrStopped, or that of ctx.
 func (n *Node) Follow(ctx context.Context, tell func(*kv.Store)) error {
+	if err := n.awaitCatchUp(ctx); err != nil {
+		return err
+	}
 	m, f := n.machine, new(follower)
 	m.mu.Lock()
 	f.revision = m.store.Stats().Revision
@@ -81,6 +87,19 @@ func (n *Node) Follow(ctx context.Context, tell func(*kv.Store)) error {
 			return ErrStopped
 		}
 	}
+}
+
+// awaitCatchUp returns nil once the node has caught up since it was opened. Its errors are those of
+// Follow.
+func (n *Node) awaitCatchUp(ctx context.Context) error {
+	if err := n.ready.obstacle(); err != nil || n.CaughtUp() {
+		return err
+	}
+	_, err := n.Read(ctx, nil) // only the confirmation matters, not the response
+	if err == nil || ctx.Err() != nil || errors.Is(err, ErrAstray) || errors.Is(err, ErrStopped) {
+		return err
+	}
+	return ErrNotReady
 }
 
 // Stats counts what this node's store holds. It is never older than an answer that the node has

@@ -21,13 +21,22 @@ const incompleteText = "synod incomplete 1\n" +
 	"This directory has not held the whole state of its cluster yet.\n"
 
 // readiness knows whether the disk has held the state of the cluster once. Then it answers local
-// reads for ever, however old what it has.
+// reads for ever, however old what it has. It also knows whether this process has caught up since
+// it started, which a watch needs and a local read does not.
 type readiness struct {
 	reached chan struct{} // closed when it has
 	read    *readRequest  // by which the loop finds out; nil if it does not wait for one
 	durable paxos.LSN     // the record that must be durable before the file may go; 0: it is gone
 	astray  atomic.Bool   // most voters have another store
+
+	caughtUp atomic.Bool // a leader has confirmed a read of this process
 }
+
+// CaughtUp reports whether this node has caught up with its cluster at least once since it was
+// opened. Until then its store is as old as its disk, and may lack any number of acknowledged
+// writes, including changes to users and permissions. A node can still fall behind afterwards:
+// only Read and Confirm guarantee a current state.
+func (n *Node) CaughtUp() bool { return n.ready.caughtUp.Load() }
 
 // obstacle returns why clients are not answered from the store; nil if they are.
 func (r *readiness) obstacle() error {
@@ -86,11 +95,12 @@ func (r *readiness) recall(log *disk.Log, files *sideFiles, isNew bool) error {
 	return err
 }
 
-// check has a read confirmed as if a client had asked, and reports whether it was just now. Then
-// this node followed a leader, and has executed all that was chosen before.
+// check has one read confirmed after each start, as if a client had asked. Once it is, this node
+// has executed everything that was chosen before it started. check reports whether that has just
+// made a new disk ready.
 func (r *readiness) check(k *reads, files *sideFiles) (reached bool) {
 	switch {
-	case r.is():
+	case r.caughtUp.Load():
 		if r.durable != 0 && k.replica.Durable() >= r.durable {
 			r.durable = 0
 			files.keep(incompleteFile, nil)
@@ -98,7 +108,9 @@ func (r *readiness) check(k *reads, files *sideFiles) (reached bool) {
 	case r.read != nil:
 		select {
 		case err := <-r.read.answer:
-			if r.read = nil; err == nil {
+			r.read = nil
+			r.caughtUp.Store(err == nil)
+			if err == nil && !r.is() {
 				// A crash takes back what is not durable yet: the file stays until it is.
 				r.durable = k.replica.Written()
 				close(r.reached)

@@ -1,11 +1,15 @@
 package node
 
 import (
+	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/kv"
 )
 
 func (c *cluster) incomplete(dir string) bool {
@@ -75,4 +79,39 @@ func TestADiskWithStateAnswersLocalReadsThoughNobodyLeads(t *testing.T) {
 	b, err := c.nodes[leader].ReadLocal(get("a"))
 	require.NoError(t, err)
 	require.Len(t, response(t, b).KVs, 1)
+}
+
+func TestARestartedNodeIsNotFollowedBeforeItHasCaughtUp(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, nil)
+	c.startAll()
+	do(t, c.nodes[3], put("a", "1"))
+	c.eventually("the disk to count as complete", func() bool { return !c.incomplete(c.dir(3)) })
+	c.stop(3)
+	missed := do(t, c.nodes[1], put("a", "2")).Revision
+	c.stop(1)
+	c.stop(2)
+	c.start(3)
+	n := c.nodes[3]
+	require.False(t, n.CaughtUp())
+
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	first := make(chan int64, 1)
+	go func() {
+		defer close(first)
+		for err := ErrNotReady; errors.Is(err, ErrNotReady); {
+			err = n.Follow(ctx, func(s *kv.Store) {
+				if ctx.Err() == nil {
+					first <- s.Stats().Revision
+					cancel()
+				}
+			})
+		}
+	}()
+	c.start(1, 2)
+	require.GreaterOrEqual(t, <-first, missed)
+	for _, n := range c.nodes {
+		c.eventually("every node to catch up, even without a client", n.CaughtUp)
+	}
 }
