@@ -111,7 +111,8 @@ func (e endpoint) judge(ctx context.Context, rule func(*kv.Auth, kv.Caller) kv.C
 	}
 }
 
-// permit judges by this node's state what the store never sees as a client's command.
+// permit judges by this node's state what the store never sees as a client's command. It writes the
+// caller into r.
 func (e endpoint) permit(ctx context.Context, r *kv.Request) error {
 	_, err := e.judge(ctx, func(_ *kv.Auth, c kv.Caller) kv.Code {
 		r.Caller = c
@@ -120,8 +121,9 @@ func (e endpoint) permit(ctx context.Context, r *kv.Request) error {
 	return err
 }
 
-func (e endpoint) permitRead(ctx context.Context, key, end []byte) error {
-	return e.permit(ctx, &kv.Request{Op: kv.OpRange, Range: kv.Range{Key: key, End: end}})
+// readOf returns the request whose permission is needed to watch a range.
+func readOf(key, end []byte) *kv.Request {
+	return &kv.Request{Op: kv.OpRange, Range: kv.Range{Key: key, End: end}}
 }
 
 func (e endpoint) permitKeepAlive(ctx context.Context, id int64) error {

@@ -29,6 +29,7 @@ const (
 	// this node must know all that was acknowledged before: with a new disk it knows no user.
 	forRootNow
 	forUsers   // everybody who is known; the method may ask for more
+	forLocks   // like forUsers, but not before the node has caught up since it started
 	forAnybody // who reaches the port
 	byCommand  // the store judges the command that the method makes
 	byMessage  // the method judges each message of its stream
@@ -53,13 +54,13 @@ var rules = map[string]rule{
 	"/etcdserverpb.Lease/LeaseLeases":     byCommand,
 	"/etcdserverpb.Lease/LeaseKeepAlive":  byMessage,
 
-	"/v3lockpb.Lock/Lock":             forUsers,
-	"/v3lockpb.Lock/Unlock":           forUsers,
-	"/v3electionpb.Election/Campaign": forUsers,
-	"/v3electionpb.Election/Proclaim": forUsers,
-	"/v3electionpb.Election/Leader":   forUsers,
-	"/v3electionpb.Election/Resign":   forUsers,
-	"/v3electionpb.Election/Observe":  forUsers,
+	"/v3lockpb.Lock/Lock":             forLocks,
+	"/v3lockpb.Lock/Unlock":           forLocks,
+	"/v3electionpb.Election/Campaign": forLocks,
+	"/v3electionpb.Election/Proclaim": forLocks,
+	"/v3electionpb.Election/Leader":   forLocks,
+	"/v3electionpb.Election/Resign":   forLocks,
+	"/v3electionpb.Election/Observe":  forLocks,
 
 	"/etcdserverpb.Cluster/MemberList":     forUsers,
 	"/etcdserverpb.Cluster/MemberAdd":      forRootNow,
@@ -112,7 +113,14 @@ func (e endpoint) guard(ctx context.Context, method string, request any) (contex
 		return ctx, nil
 	case e.logins == nil:
 		return ctx, e.refuseIfEnabled(ctx)
-	case rule == forUsers || rule == byMessage:
+	case rule == forUsers:
+		needs = nil
+	case rule == forLocks || rule == byMessage:
+		// These calls last, and keep the caller that is identified here. The state that a node
+		// finds on its disk is too old for that.
+		if err := e.confirmAfterStart(ctx); err != nil {
+			return ctx, notCaughtUp(err)
+		}
 		needs = nil
 	case rule == forRootNow:
 		if err := e.confirmWithin(ctx, wait); err != nil {
@@ -121,7 +129,7 @@ func (e endpoint) guard(ctx context.Context, method string, request any) (contex
 	// Such a method tells what went through the node, before its store knows if that is secret.
 	case strings.HasPrefix(method, "/synod.") && briefStatus(e.node).NotReady && !e.isAstray():
 		return ctx, nodeError(ErrNotReady)
-	case e.auth() != nil:
+	case e.auth() != nil || !e.caughtUp(): // users may have been added while the node was down
 		e.catchUp(ctx)
 	}
 	c, err := e.judge(ctx, needs)
@@ -129,6 +137,16 @@ func (e endpoint) guard(ctx context.Context, method string, request any) (contex
 		err = nil // clients expect it as the answer to a message
 	}
 	return withCaller(ctx, c), err
+}
+
+// notCaughtUp turns the error of confirm into one that makes clients try again, at any member.
+// After ErrGRPCNoLeader, etcd's client would give up its watches for good.
+func notCaughtUp(err error) error {
+	if errors.Is(err, rpctypes.ErrGRPCNoLeader) ||
+		errors.Is(err, rpctypes.ErrGRPCRequestTooManyRequests) {
+		return nodeError(ErrNotReady)
+	}
+	return err
 }
 
 var errNoAuthority = notServed("users and roles here", "its Node is no etcd.Authority")

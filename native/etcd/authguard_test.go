@@ -36,8 +36,10 @@ type withUsers struct {
 	node Node
 }
 
-func newWithUsers(t *testing.T) *withUsers {
-	n, ctx := newReplica(t, nil), t.Context()
+func newWithUsers(t *testing.T) *withUsers { return addUsers(t, newReplica(t, nil)) }
+
+func addUsers(t *testing.T, n Node) *withUsers {
+	ctx := t.Context()
 	u := &withUsers{serve(t, n, Logins{BcryptCost: bcrypt.MinCost}), t, n}
 	for _, name := range []string{"root", "ann", "bob"} {
 		u.ok(u.UserAdd(ctx, name, "pw"))

@@ -47,6 +47,10 @@
 // changes sides at one revision, so it misses nothing and hears nothing twice. What waits for one
 // client is bounded, and so is what waits for all.
 //
+// A node that has just started serves no watch before it has caught up, and a watch without a start
+// revision has the leader confirm the node's state first. A running watch ends when its caller
+// loses the permission to read its keys (watchaccess.go).
+//
 // The messages are etcd's, in its order and with its texts: testdata/watch.txt is what an etcd
 // answered, and a test compares.
 //

@@ -1,11 +1,13 @@
 package etcd
 
 import (
+	"bytes"
 	"context"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock"
@@ -28,8 +30,8 @@ func registerLocks(s grpc.ServiceRegistrar, kv pb.KVServer, leases *leaseServer,
 		adapter.LeaseServerToLeaseClient(leases), c, time.Second)}
 	c.Watcher = trustedWatcher{
 		clientv3.NewWatchFromWatchClient(adapter.WatchServerToWatchClient(watches), c)}
-	lockServer{v3lock.NewLockServer(c), leases.lessor}.register(s)
-	electionServer{v3election.NewElectionServer(c), leases.lessor, leases.endpoint}.register(s)
+	lockServer{v3lock.NewLockServer(c), c, leases.lessor}.register(s)
+	electionServer{v3election.NewElectionServer(c), c, leases.lessor, leases.endpoint}.register(s)
 }
 
 // lockServer and electionServer end what waits for others when the node has stopped: the client in
@@ -37,10 +39,12 @@ func registerLocks(s grpc.ServiceRegistrar, kv pb.KVServer, leases *leaseServer,
 type (
 	lockServer struct {
 		v3lockpb.LockServer
+		keys   clientv3.KV
 		lessor Lessor
 	}
 	electionServer struct {
 		v3electionpb.ElectionServer
+		keys   clientv3.KV
 		lessor Lessor
 		endpoint
 	}
@@ -52,7 +56,15 @@ func (s lockServer) Lock(ctx context.Context, r *v3lockpb.LockRequest) (
 		answer, err = s.LockServer.Lock(ctx, r)
 		return err
 	})
-	return answer, err
+	if err != nil {
+		return nil, err
+	}
+	// etcd's service checks only that the key exists. It may have been deleted and created again,
+	// at the end of the queue.
+	if _, err := holds(ctx, s.keys, r.Name, answer.Key); err != nil {
+		return nil, err
+	}
+	return answer, nil
 }
 
 func (s electionServer) Campaign(ctx context.Context, r *v3electionpb.CampaignRequest) (
@@ -61,26 +73,62 @@ func (s electionServer) Campaign(ctx context.Context, r *v3electionpb.CampaignRe
 		answer, err = s.ElectionServer.Campaign(ctx, r)
 		return err
 	})
-	return answer, err
+	if err != nil {
+		return nil, err
+	}
+	// etcd's service waits for the earlier candidates to go, and never looks at its own key again.
+	created, err := holds(ctx, s.keys, r.Name, answer.Leader.Key)
+	if err != nil {
+		return nil, err
+	}
+	if created != answer.Leader.Rev { // the key belongs to a later campaign with the same lease id
+		return nil, concurrency.ErrSessionExpired
+	}
+	return answer, nil
+}
+
+// holds checks that key is first in the queue of the lock or election called name, and returns the
+// revision at which it was created. A local read is enough: the service has just finished a write
+// or a linearizable read at this node.
+func holds(ctx context.Context, keys clientv3.KV, name, key []byte) (created int64, err error) {
+	first, err := keys.Get(ctx, string(name)+"/",
+		append(clientv3.WithFirstCreate(), clientv3.WithSerializable())...)
+	if err != nil {
+		return 0, err
+	}
+	if len(first.Kvs) == 0 || !bytes.Equal(first.Kvs[0].Key, key) {
+		return 0, concurrency.ErrSessionExpired
+	}
+	return first.Kvs[0].CreateRevision, nil
 }
 
 func (s electionServer) Observe(r *v3electionpb.LeaderRequest,
 	stream v3electionpb.Election_ObserveServer) error {
-	// etcd's service would end the stream without a word.
 	prefix := string(r.Name) + "/"
 	end := clientv3.GetPrefixRangeEnd(prefix)
-	if err := s.permitRead(stream.Context(), []byte(prefix), []byte(end)); err != nil {
-		return err
-	}
 	return whileItRuns(stream.Context(), s.lessor, func(ctx context.Context) error {
-		return s.ElectionServer.Observe(r, observeStream{stream, ctx})
+		permit := func() error { return s.permit(ctx, readOf([]byte(prefix), []byte(end))) }
+		if err := s.ElectionServer.Observe(r, observeStream{stream, ctx, permit}); err != nil {
+			return err
+		}
+		return permit() // etcd's service ends the stream without an error when a read is refused
 	})
 }
 
 // observeStream is a stream whose context ends with the node, too.
 type observeStream struct {
 	v3electionpb.Election_ObserveServer
-	ctx context.Context
+	ctx    context.Context
+	permit func() error
+}
+
+// Send checks the caller's permission for each message, because the watch behind the stream is
+// trusted and would outlast a revocation.
+func (s observeStream) Send(r *v3electionpb.LeaderResponse) error {
+	if err := s.permit(); err != nil {
+		return err
+	}
+	return s.Election_ObserveServer.Send(r)
 }
 
 // Context is grpc.ServerStream's.

@@ -7,9 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"google.golang.org/grpc/status"
@@ -133,4 +136,78 @@ func lockTranscript(t *testing.T, client *clientv3.Client) string {
 func TestLocksAndElectionsAnswerAsEtcdDoes(t *testing.T) {
 	t.Parallel()
 	answersAsEtcd(t, "testdata/lock.txt", newReplica(t, nil), lockTranscript)
+}
+
+func TestAWaiterThatLostItsKeyWinsNeitherLockNorElection(t *testing.T) {
+	t.Parallel()
+	client, ctx := serve(t, newReplica(t, nil)), t.Context()
+	conn := client.ActiveConnection()
+	grant := func(id clientv3.LeaseID) {
+		_, err := pb.NewLeaseClient(conn).LeaseGrant(ctx,
+			&pb.LeaseGrantRequest{ID: int64(id), TTL: 600})
+		require.NoError(t, err)
+	}
+	revoke := func(id clientv3.LeaseID) {
+		_, err := client.Revoke(ctx, id)
+		require.NoError(t, err)
+	}
+	enqueue := func(id clientv3.LeaseID) {
+		grant(id)
+		_, err := client.Put(ctx, fmt.Sprintf("q/%x", id), "", clientv3.WithLease(id))
+		require.NoError(t, err)
+	}
+	lock := func() error {
+		_, err := v3lockpb.NewLockClient(conn).Lock(ctx,
+			&v3lockpb.LockRequest{Name: []byte("q"), Lease: 2})
+		return err
+	}
+	campaign := func() error {
+		_, err := v3electionpb.NewElectionClient(conn).Campaign(ctx,
+			&v3electionpb.CampaignRequest{Name: []byte("q"), Lease: 2})
+		return err
+	}
+	for _, c := range []struct {
+		name  string
+		wait  func() error
+		later []clientv3.LeaseID // join the queue after the waiter's lease, 2, has ended
+	}{
+		{"campaign alone", campaign, nil},
+		{"campaign with a successor", campaign, []clientv3.LeaseID{3}},
+		{"campaign whose key is created again", campaign, []clientv3.LeaseID{2}},
+		{"lock alone", lock, nil},
+		{"lock whose key is created again behind another", lock, []clientv3.LeaseID{3, 2}},
+	} {
+		enqueue(1)
+		grant(2)
+		ended := make(chan error, 1)
+		go func() { ended <- c.wait() }()
+		require.Eventually(t, func() bool {
+			got, err := client.Get(ctx, "q/2")
+			return err == nil && got.Count == 1
+		}, time.Minute, time.Millisecond)
+		revoke(2)
+		for _, id := range c.later {
+			enqueue(id)
+		}
+		revoke(1)
+		assert.ErrorContains(t, <-ended, concurrency.ErrSessionExpired.Error(), c.name)
+		for _, id := range c.later {
+			revoke(id)
+		}
+	}
+}
+
+func TestAnObserverThatLosesItsPermissionHearsNoMore(t *testing.T) {
+	t.Parallel()
+	u := newWithUsers(t)
+	root := u.as("root")
+	u.ok(u.Put(root, "ann/1", "public"))
+	observed, err := v3electionpb.NewElectionClient(u.ActiveConnection()).Observe(u.as("ann"),
+		&v3electionpb.LeaderRequest{Name: []byte("ann")})
+	require.NoError(t, err)
+	u.ok(observed.Recv())
+	u.ok(u.UserRevokeRole(root, "ann", "ann"))
+	u.ok(u.Put(root, "ann/1", "secret"))
+	_, err = observed.Recv()
+	require.ErrorIs(t, err, rpctypes.ErrGRPCPermissionDenied)
 }

@@ -3,8 +3,10 @@ package etcd
 import (
 	"bytes"
 	"context"
+	"errors"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/snapfile"
@@ -24,6 +26,22 @@ func (e endpoint) confirm(ctx context.Context) error {
 	return err
 }
 
+// caughtUp reports whether the node has caught up at least once since it started. A Node that
+// cannot tell is assumed to have.
+func (e endpoint) caughtUp() bool {
+	node, ok := e.node.(interface{ CaughtUp() bool })
+	return !ok || node.CaughtUp()
+}
+
+// confirmAfterStart is confirm at a node that has not caught up since it started, and returns at
+// once at any other.
+func (e endpoint) confirmAfterStart(ctx context.Context) error {
+	if e.caughtUp() {
+		return nil
+	}
+	return e.confirm(ctx)
+}
+
 func readNothing(c kv.Caller) *kv.Request {
 	return &kv.Request{Op: kv.OpRange, Range: kv.Range{Key: []byte{0}, CountOnly: true}, Caller: c}
 }
@@ -41,7 +59,8 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 		return notServed("Maintenance.Snapshot", "`etcdctl make-mirror` copies all keys")
 	}
 	ctx := stream.Context()
-	if err := s.confirm(ctx); err != nil && ctx.Err() != nil {
+	// A member that has a leader but is still catching up must not pass its state off as a backup.
+	if err := s.confirm(ctx); err != nil && !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
 		return err
 	}
 	store, _, err := node.State()

@@ -2,11 +2,14 @@ package etcd
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/snapfile"
@@ -30,4 +33,28 @@ func TestASnapshotHoldsWhatWasAcknowledged(t *testing.T) {
 	require.EqualValues(t, 3, held.Versions)
 	require.EqualValues(t, 4, s.Stats().Revision)
 	require.EqualValues(t, 2, s.Stats().Keys)
+}
+
+// unconfirmed is a node whose linearizable reads fail with err.
+type unconfirmed struct {
+	replica
+	err error
+}
+
+func (n unconfirmed) Read(context.Context, []byte) ([]byte, error) { return nil, n.err }
+
+func TestOnlyANodeWithoutALeaderSendsAnUnconfirmedSnapshot(t *testing.T) {
+	t.Parallel()
+	n := newReplica(t, nil).(replica)
+	_, err := serve(t, n).Put(t.Context(), "a", "1")
+	require.NoError(t, err)
+	first := func(why error) error {
+		conn := dialServer(t, NewFrontend(unconfirmed{n, why}))
+		stream, err := pb.NewMaintenanceClient(conn).Snapshot(t.Context(), &pb.SnapshotRequest{})
+		require.NoError(t, err)
+		_, err = stream.Recv()
+		return err
+	}
+	require.NoError(t, first(ErrNoLeader))
+	require.ErrorIs(t, first(ErrBehind), rpctypes.ErrGRPCTimeout)
 }

@@ -91,6 +91,9 @@ func (s *starter) start(c caller, message []byte) bool {
 		if r.Caller, code = s.callerOf(c.Connection(), a, c.Header); code != kv.OK {
 			return false
 		}
+		if !local && !s.replica.CaughtUp() { // the handler catches up before it trusts a token
+			return false
+		}
 	}
 	command, err := encodeCommand(w.command[:0], &r)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 
 // Follower is what a Node must be besides for Watch to be served; a node of package node is one.
 type Follower interface {
-	// Follow calls tell with copies of the replica's state, the first at once and a newer one
+	// Follow calls tell with copies of the replica's state, a first one and then a newer one
 	// whenever more was applied, until ctx is done or the replica stops. tell owns them. Events
 	// that were applied here are in one of the copies, whatever is compacted meanwhile. Errors are
 	// those of Node.ReadLocal, or that of ctx.
@@ -59,6 +59,9 @@ func (s *watchServer) join() *watchStream {
 	if h == nil || h.isOver() {
 		ctx, cancel := context.WithCancel(context.Background())
 		h = newWatchHub(cancel)
+		if s.logins != nil {
+			h.authority = s.logins.node
+		}
 		s.hub = h
 		go h.run(ctx, s.follower)
 	}
@@ -105,6 +108,8 @@ func (s *watchServer) send(stream pb.Watch_WatchServer, w *watchStream, failed <
 			return ctx.Err()
 		case err := <-failed:
 			return err
+		case <-w.disowned:
+			return errCallerGone
 		case <-w.hub.over:
 			return nodeError(w.hub.err)
 		case <-due:

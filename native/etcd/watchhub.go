@@ -36,6 +36,8 @@ type watchHub struct {
 	cancel context.CancelFunc
 	over   chan struct{} // closed when nothing more will come; err says why
 	err    error
+	// authority checks the permissions of running watches; nil if the node has no users.
+	authority Authority
 
 	mu      sync.Mutex
 	store   *kv.Store // newest copy; nil before the first one came
@@ -90,6 +92,15 @@ func (h *watchHub) advance(store *kv.Store) {
 	first, next := h.store == nil, kv.Position{Revision: h.told + 1}
 	if first {
 		h.told = newest
+	}
+	// This comes before anyone can read the new copy, so no event written after a revocation is
+	// sent to a watch that has lost its permission.
+	if first || accessChanged(h.store.Auth(), store.Auth()) {
+		for s := range h.streams {
+			for _, w := range s.watchers {
+				s.recheck(w, newest)
+			}
+		}
 	}
 	h.store = store
 	for s := range h.early {

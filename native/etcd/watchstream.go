@@ -3,6 +3,7 @@ package etcd
 import (
 	"bytes"
 	"fmt"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -28,7 +29,14 @@ type watchStream struct {
 	wake chan struct{} // holds one if there is something to do for the sender
 	room chan struct{} // holds one if something was sent
 
+	disowned chan struct{} // holds one if the caller is no longer a valid user
+
+	// The goroutine that receives owns these two.
+	confirmed time.Time // when the last successful confirmation began
+	cutOff    bool      // the last confirmation found no leader
+
 	// The hub's mu guards the rest.
+	caller   kv.Caller // whose permissions the watches need
 	watchers map[int64]*watcher
 	lastID   int64 // that the server chose; the next free one is taken
 	lagging  []*watcher
@@ -44,7 +52,7 @@ type watchStream struct {
 
 func (h *watchHub) open() *watchStream {
 	s := &watchStream{hub: h, wake: make(chan struct{}, 1), room: make(chan struct{}, 1),
-		watchers: map[int64]*watcher{}, lastID: -1}
+		disowned: make(chan struct{}, 1), watchers: map[int64]*watcher{}, lastID: -1}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.streams[s] = struct{}{}
@@ -93,14 +101,13 @@ func (s *watchStream) receive(stream pb.Watch_WatchServer, server *watchServer) 
 			}
 		}
 		if create := r.GetCreateRequest(); create != nil {
-			w := watchOf(create)
-			err = server.permitRead(stream.Context(), w.Key, w.End)
+			err = s.admit(stream.Context(), server.endpoint, create)
 		}
 		switch now := server.follower.Stats(); {
 		case err == nil:
 			s.handle(r, now)
 		case status.Code(err) == codes.Unavailable: // the client asks another member
-			return err
+			return notCaughtUp(err)
 		default:
 			s.deny(err, now.Revision)
 		}
@@ -141,7 +148,7 @@ func (s *watchStream) handle(r *pb.WatchRequest, now kv.Stats) {
 		s.known = now
 		s.create(r.GetCreateRequest(), now.Revision)
 	case r.GetCancelRequest() != nil:
-		s.cancel(r.GetCancelRequest().WatchId, now.Revision)
+		s.cancel(r.GetCancelRequest().WatchId, "", now.Revision)
 	case r.GetProgressRequest() != nil:
 		s.asked = now.Revision
 		s.hub.asking[s] = struct{}{}
@@ -169,6 +176,7 @@ func (s *watchStream) create(r *pb.WatchCreateRequest, now int64) {
 	s.notify = s.notify || w.notify
 	s.push(&pb.WatchResponse{WatchId: w.id, Created: true}, now, 0)
 	s.hub.place(w)
+	s.recheck(w, now) // the hub may have passed a revocation since the watch was admitted
 }
 
 // watchOf is what r wants to hear.
@@ -202,17 +210,23 @@ func (s *watchStream) refuses(w *watcher) string {
 	return ""
 }
 
-func (s *watchStream) cancel(id, now int64) {
+// cancel ends a watch. why is empty if the client asked for that.
+func (s *watchStream) cancel(id int64, why string, now int64) {
 	w := s.watchers[id]
 	if w == nil {
 		return
 	}
-	delete(s.watchers, id)
+	s.forget(w)
+	s.push(&pb.WatchResponse{WatchId: id, Canceled: true, CancelReason: why}, now, 0)
+	s.answerProgress()
+}
+
+// forget stops the events of a watch.
+func (s *watchStream) forget(w *watcher) {
+	delete(s.watchers, w.id)
 	if w.group != nil {
 		s.hub.index.remove(w)
 	}
-	s.push(&pb.WatchResponse{WatchId: id, Canceled: true}, now, 0)
-	s.answerProgress()
 }
 
 // push queues a message; eventBytes is what its events count for.

@@ -1,0 +1,148 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/node"
+)
+
+// trio is a cluster of three nodes that keep their addresses when they restart.
+type trio struct {
+	t     *testing.T
+	root  string
+	peers map[paxos.NodeID]string
+	nodes [4]atomic.Pointer[node.Node] // by number; nil while stopped
+}
+
+func newTrio(t *testing.T) *trio {
+	c := &trio{t: t, root: t.TempDir(), peers: map[paxos.NodeID]string{}}
+	for id := paxos.NodeID(1); id <= 3; id++ {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			n := c.nodes[id].Load()
+			if n == nil {
+				panic(http.ErrAbortHandler) // drops the connection, like a process that is down
+			}
+			n.Peers().ServeHTTP(w, r)
+		}))
+		t.Cleanup(s.Close)
+		c.peers[id] = s.Listener.Addr().String()
+	}
+	t.Cleanup(func() { c.stop(1, 2, 3) })
+	c.start(1, 2, 3)
+	return c
+}
+
+func (c *trio) dir(id paxos.NodeID) string { return filepath.Join(c.root, strconv.Itoa(int(id))) }
+
+func (c *trio) node(id paxos.NodeID) Node { return FromNode(c.nodes[id].Load()) }
+
+func (c *trio) start(ids ...paxos.NodeID) {
+	for _, id := range ids {
+		n, err := node.Open(node.Config{Dir: c.dir(id), Cluster: "test", Node: id, Peers: c.peers,
+			SegmentBytes: 16 << 20, Election: 300 * time.Millisecond})
+		require.NoError(c.t, err)
+		c.nodes[id].Store(n)
+	}
+}
+
+func (c *trio) stop(ids ...paxos.NodeID) {
+	for _, id := range ids {
+		if n := c.nodes[id].Swap(nil); n != nil {
+			require.NoError(c.t, n.Close())
+		}
+	}
+}
+
+// await waits until a node has caught up with a leader, and its disk records that it once did.
+func (c *trio) await(id paxos.NodeID) {
+	require.Eventually(c.t, func() bool {
+		_, err := c.node(id).Read(c.t.Context(), nil)
+		_, marked := os.Stat(filepath.Join(c.dir(id), "INCOMPLETE"))
+		return err == nil && errors.Is(marked, os.ErrNotExist)
+	}, time.Minute, 10*time.Millisecond)
+}
+
+func watchFrom(revision int64) *pb.WatchRequest {
+	return &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+		CreateRequest: &pb.WatchCreateRequest{Key: []byte("bob"), StartRevision: revision}}}
+}
+
+func TestARestartedNodeDecidesNothingLastingFromItsOldState(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t)
+	admin := serve(t, c.node(1))
+	require.Eventually(t, func() bool {
+		_, err := admin.RoleAdd(t.Context(), "first")
+		return err == nil || errors.Is(err, rpctypes.ErrRoleAlreadyExist)
+	}, time.Minute, 10*time.Millisecond, "the first role needs a connection to every node")
+	u := addUsers(t, c.node(1))
+	ann, oldToken := u.as("ann"), u.as("bob")
+	lease, err := u.Grant(ann, 600)
+	require.NoError(t, err)
+	c.await(3)
+	u.ok(u.Put(ann, "ann", "1")) // its record tells a restarted node that the rest was chosen
+	c.await(3)
+	c.stop(3)
+
+	c.await(1)
+	u.ok(u.AuthDisable(u.as("root"))) // ends all tokens
+	u.ok(u.AuthEnable(t.Context()))
+	c.stop(1, 2)
+	c.start(3)
+	conn := dialServer(t, NewFrontend(c.node(3)))
+	_, err = pb.NewKVClient(conn).Range(ann,
+		&pb.RangeRequest{Key: []byte("ann"), Serializable: true})
+	require.NoError(t, err, "a serializable read needs no quorum")
+
+	key := []byte("bob")
+	var calls sync.WaitGroup
+	refused := func(ctx context.Context, method string, request any) {
+		calls.Go(func() {
+			// On a busy machine, the node may give up before the others are back.
+			assert.Regexp(t, rpctypes.ErrInvalidAuthToken.Error()+"|code = Unavailable",
+				firstAnswer(ctx, conn, method, request), method)
+		})
+	}
+	refused(oldToken, "/etcdserverpb.Watch/Watch", watchFrom(0))
+	refused(oldToken, "/etcdserverpb.Watch/Watch", watchFrom(1))
+	refused(oldToken, "/etcdserverpb.KV/Put", &pb.PutRequest{Key: key})
+	refused(oldToken, "/etcdserverpb.KV/Range", &pb.RangeRequest{Key: key})
+	refused(oldToken, "/v3lockpb.Lock/Lock", &v3lockpb.LockRequest{Name: key})
+	refused(oldToken, "/etcdserverpb.Lease/LeaseKeepAlive",
+		&pb.LeaseKeepAliveRequest{ID: int64(lease.ID)})
+	c.start(1, 2)
+	calls.Wait()
+}
+
+// starting is a node that has not caught up since it started, and finds no leader.
+type starting struct{ unconfirmed }
+
+func (starting) CaughtUp() bool { return false }
+
+func TestAWatchAtANodeThatCannotCatchUpMayBeTriedAgain(t *testing.T) {
+	t.Parallel()
+	n := newReplica(t, nil).(replica)
+	_, err := serve(t, n).Put(t.Context(), "a", "1")
+	require.NoError(t, err)
+	conn := dialServer(t, NewFrontend(starting{unconfirmed{n, ErrNoLeader}}))
+	require.Equal(t, nodeError(ErrNotReady).Error(),
+		firstAnswer(t.Context(), conn, "/etcdserverpb.Watch/Watch", watchFrom(0)),
+		"clients give up after ErrGRPCNoLeader")
+}

@@ -1,0 +1,104 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/synodlab/synod/core/kv"
+)
+
+// confirmationReuse is how long the new watches of one stream share a confirmation, so that a
+// client that creates thousands does not wait for the leader each time.
+const confirmationReuse = 500 * time.Millisecond
+
+// errCallerGone ends a stream whose caller is not a valid user any more. Its code makes etcd's
+// client log in again and resume its watches where they stopped.
+var errCallerGone = status.Error(codes.Unavailable, "synod: authentication was enabled or the "+
+	"user's credentials changed: log in and watch again")
+
+// admit returns nil when the watch r may begin: the node knows the current revision, if the watch
+// depends on it, and the caller may read the keys.
+func (s *watchStream) admit(ctx context.Context, e endpoint, r *pb.WatchCreateRequest) error {
+	if r.StartRevision == 0 {
+		if err := s.confirmNow(ctx, e); err != nil {
+			return err
+		}
+	}
+	w := watchOf(r)
+	read := readOf(w.Key, w.End)
+	if err := e.permit(ctx, read); err != nil {
+		return err
+	}
+	// Nobody is identified while authentication is off. The services of this package and clients
+	// with a certificate need no login, so their watches can continue when it is enabled.
+	if read.Caller == nobody {
+		if read.Caller, _ = ctx.Value(callerKey{}).(kv.Caller); read.Caller == nobody {
+			read.Caller.User = certifiedName(ctx)
+		}
+	}
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	s.caller = read.Caller
+	return nil
+}
+
+// confirmNow brings the node up to date before a watch begins at its current revision. A node that
+// returns from a pause or a partition would otherwise report old writes as new.
+func (s *watchStream) confirmNow(ctx context.Context, e endpoint) error {
+	began := time.Now()
+	// A stream waits for an election once, not once for each of its watches.
+	if began.Sub(s.confirmed) < confirmationReuse || s.cutOff && briefStatus(e.node).LeaderID == 0 {
+		return nil
+	}
+	err := e.confirm(ctx)
+	// As in etcd, a member without a leader still accepts watches, at the revision that it has.
+	// One that has just started does not get this far: the guard holds its streams back.
+	if s.cutOff = errors.Is(err, rpctypes.ErrGRPCNoLeader); s.cutOff {
+		return nil
+	}
+	if err != nil {
+		return notCaughtUp(err)
+	}
+	s.confirmed = began
+	return nil
+}
+
+// accessChanged reports whether users, roles or permissions differ between two states of a store.
+// Tokens do not count: a stream outlasts its token.
+func accessChanged(before, after *kv.Auth) bool {
+	return before.Enabled() != after.Enabled() ||
+		before.Accounts().Revision != after.Accounts().Revision
+}
+
+// recheck ends a watch whose caller may no longer read its keys. The caller of recheck holds the
+// hub's mu.
+//
+// It asks the node and not the hub's copy of the store, which may be older than the grant that
+// admitted the watch.
+func (s *watchStream) recheck(w *watcher, now int64) {
+	a := s.hub.authority
+	if a == nil || !a.Auth().Enabled() {
+		return
+	}
+	read := readOf(w.Key, w.End)
+	read.Caller = s.caller
+	switch code := a.Permits(read); code {
+	case kv.OK:
+	case kv.PermissionDenied:
+		s.cancel(w.id, refusal(code).Error(), now)
+	default:
+		// Logging in again may help, so the stream ends instead. The client is not sent a
+		// cancellation, after which it would not resume the watch.
+		s.forget(w)
+		select {
+		case s.disowned <- struct{}{}:
+		default:
+		}
+	}
+}

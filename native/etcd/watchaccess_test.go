@@ -1,0 +1,127 @@
+package etcd
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// watch opens a stream with the credentials in ctx, and waits until it watches each of keys.
+func (u *withUsers) watch(ctx context.Context, keys ...string) watching {
+	stream, err := pb.NewWatchClient(u.ActiveConnection()).Watch(ctx)
+	require.NoError(u.t, err)
+	w := watching{u.t, stream}
+	for _, key := range keys {
+		w.create(&pb.WatchCreateRequest{Key: []byte(key)})
+		require.NotContains(u.t, w.next(1), "canceled")
+	}
+	return w
+}
+
+func TestAWatchEndsWithItsPermissionAndOthersOnItsStreamContinue(t *testing.T) {
+	t.Parallel()
+	u := newWithUsers(t)
+	root := u.as("root")
+	u.ok(u.UserGrantRole(root, "ann", "bob"))
+	w := u.watch(u.as("ann"), "ann", "bob")
+	u.ok(u.RoleRevokePermission(root, "bob", "bob", "c"))
+	u.ok(u.Put(root, "bob", "secret"))
+	u.ok(u.Put(root, "ann", "public"))
+	require.Regexp(t, "watch 1 .* canceled: .*permission denied", w.next(1))
+	require.Contains(t, w.next(1), `PUT ann="public"`)
+}
+
+func TestAWatchStreamEndsWhenItsCallerIsNoLongerAValidUser(t *testing.T) {
+	t.Parallel()
+	u := newWithUsers(t)
+	ends := func(w watching, key string) {
+		u.ok(u.Put(u.as("root"), key, "secret"))
+		heard, err := w.Recv()
+		require.Equal(t, codes.Unavailable, status.Code(err), "%v", heard)
+	}
+	w := u.watch(u.as("ann"), "ann")
+	u.ok(u.UserChangePassword(u.as("root"), "ann", "new"))
+	ends(w, "ann")
+
+	w = u.watch(u.as("bob"), "bob")
+	u.ok(u.UserDelete(u.as("root"), "bob"))
+	ends(w, "bob")
+
+	u.ok(u.AuthDisable(u.as("root")))
+	w = u.watch(t.Context(), "ann")
+	u.ok(u.AuthEnable(t.Context()))
+	ends(w, "ann")
+}
+
+func TestAClientWithAPasswordKeepsItsWatchWhenAuthenticationIsEnabled(t *testing.T) {
+	t.Parallel()
+	u := newWithUsers(t)
+	u.ok(u.AuthDisable(u.as("root")))
+	ann, err := clientv3.New(clientv3.Config{Endpoints: u.Endpoints(), Logger: zap.NewNop(),
+		Username: "ann", Password: "pw"})
+	require.NoError(t, err)
+	defer ann.Close()
+	own := ann.Watch(t.Context(), "ann", clientv3.WithCreatedNotify())
+	require.True(t, (<-own).Created)
+	other := ann.Watch(t.Context(), "bob", clientv3.WithCreatedNotify())
+	require.True(t, (<-other).Created)
+	u.ok(u.AuthEnable(t.Context()))
+	u.ok(u.Put(u.as("root"), "bob", "secret"))
+	u.ok(u.Put(u.as("root"), "ann", "public"))
+	require.Len(t, (<-own).Events, 1)
+	refused := <-other
+	require.ErrorContains(t, refused.Err(), rpctypes.ErrPermissionDenied.Error())
+}
+
+func TestAWatchFromNowSkipsTheWritesThatItsNodeHadMissed(t *testing.T) {
+	t.Parallel()
+	node := newMemoryNode()
+	w := openWatch(t, serve(t, pausedNode{node, t}))
+	w.create(&pb.WatchCreateRequest{Key: []byte("k")})
+	require.Equal(t, "  watch 0 revision 2 created\n", w.next(1))
+	node.write(t, "k", "new")
+	require.Contains(t, w.next(1), `PUT k="new"`)
+}
+
+// pausedNode has missed a write, and executes it only when it asks the leader.
+type pausedNode struct {
+	*memoryNode
+	t *testing.T
+}
+
+func (n pausedNode) Read(ctx context.Context, command []byte) ([]byte, error) {
+	n.write(n.t, "k", "old")
+	return n.memoryNode.Read(ctx, command)
+}
+
+func TestANodeThatLostItsLeaderAcceptsWatchesAndWaitsOnlyOnce(t *testing.T) {
+	t.Parallel()
+	node := newMemoryNode()
+	node.setLeader(0)
+	node.failWith(func(context.Context, []byte) error { return ErrNoLeader })
+	w := openWatch(t, serve(t, node))
+	for range 3 {
+		w.create(&pb.WatchCreateRequest{Key: []byte("k")})
+		require.Contains(t, w.next(1), "created\n")
+	}
+	require.Equal(t, 1, node.confirmations())
+}
+
+func TestANodeThatIsFarBehindSendsAWatchFromNowElsewhere(t *testing.T) {
+	t.Parallel()
+	node := newMemoryNode()
+	node.failWith(func(context.Context, []byte) error { return ErrBehind })
+	w := openWatch(t, serve(t, node))
+	w.create(&pb.WatchCreateRequest{Key: []byte("k"), StartRevision: 1})
+	require.Contains(t, w.next(1), "created\n", "this one does not depend on the current revision")
+	w.create(&pb.WatchCreateRequest{Key: []byte("k")})
+	_, err := w.Recv()
+	require.Equal(t, codes.Unavailable, status.Code(err))
+}
