@@ -40,13 +40,19 @@ play: build
 	bin/synod play
 
 ## test: everything that CI checks; installs what is missing first
+test: export SKIPPED_TESTS := $(CURDIR)/bin/skipped.txt
 test:
 	.ci/setup
+	rm -f "$$SKIPPED_TESTS"
 	$(MAKE) -j2 build
 	$(MAKE) -j2 page-tests clockless
 	$(MAKE) unit
 	$(MAKE) race
 	$(MAKE) wasm-hosts
+	@if [ -s "$$SKIPPED_TESTS" ]; then \
+	  echo "These tests were skipped on this machine:"; sort -u "$$SKIPPED_TESTS" | sed 's/^/  /'; \
+	else echo "No test was skipped for lack of a program or a privilege."; fi
+	@echo 'The longest tests run only in `make soak`.'
 
 ## site: the page as static files in bin/site, for any web server; links begin at PUBLIC_URL
 PUBLIC_URL ?=
@@ -225,8 +231,8 @@ check:
 	npm --prefix wasm/edge run check
 	GOOS=wasip1 GOARCH=wasm go vet -tags npm ./wasm/synod ./wasm/witness
 	go -C native/bench vet ./...
-	go vet ./.ci/mutants ./.ci/package
-	go test ./.ci/package
+	go vet ./.ci/mutants ./.ci/package ./.ci/testenv
+	go test ./.ci/package ./.ci/testenv
 	cd wasm/witness && PATH="$(CURDIR)/playground/node_modules/.bin:$$PATH" && \
 	  tsc && biome check --error-on-warnings
 	go run ./.ci/mutants -check

@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 func TestTheStepsLeadToAReplicatedLog(t *testing.T) {
@@ -38,9 +40,7 @@ func TestTheStepsLeadToARunningWorker(t *testing.T) {
 	}
 	// npm would fetch 400 MB. The workerd that is installed stands in, and wrangler is left out.
 	const workerd = "/wasm/edge/node_modules/@cloudflare/workerd-linux-64/bin/workerd"
-	if _, err := os.Stat(house + workerd); err != nil && os.Getenv("CI") == "" {
-		t.Skip("workerd is missing: run .ci/setup")
-	}
+	testenv.Program(t, house+workerd)
 	text, _, found := strings.Cut(text, "### 4. Pack it with wrangler")
 	require.True(t, found)
 	follow(t, `npm() { mkdir -p node_modules/.bin; ln -s "$HOUSE`+workerd+`" node_modules/.bin; }

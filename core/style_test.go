@@ -82,6 +82,22 @@ func TestNothingIsPutOff(t *testing.T) {
 	}
 }
 
+// A test may skip itself if another mode of the suite runs it. If the machine lacks something, the
+// test must call package testenv instead, which fails in CI.
+func TestNoTestSkipsSilently(t *testing.T) {
+	skip := regexp.MustCompile(`\b(t|b|f|tb)\.Skip(f|Now)?\(`)
+	mode := regexp.MustCompile(`Short\(\)|SYNOD_SOAK|\bsoak\b|\braced?\b|SYNOD_PICTURES|--- SKIP`)
+	for _, name := range files(t, ".go") {
+		all := lines(t, name)
+		for i, line := range all {
+			if strings.HasSuffix(name, "_test.go") && skip.MatchString(line) &&
+				!mode.MatchString(all[i-2]+all[i-1]) {
+				t.Errorf("%s:%d: call testenv.Missing instead of Skip", name, i+1)
+			}
+		}
+	}
+}
+
 func TestEveryExportedNameOfCoreIsDocumented(t *testing.T) {
 	for _, name := range files(t, ".go") {
 		if !strings.HasPrefix(name, "core/") || strings.HasSuffix(name, "_test.go") {

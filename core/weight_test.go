@@ -3,8 +3,6 @@ package core_test
 import (
 	"archive/zip"
 	"bytes"
-	"compress/gzip"
-	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -13,11 +11,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// What the tab may download before it can run anything: bytes of synod.wasm at brotli's best, so
-// that it does not grow unseen. A Go release that pack does not know gives the larger file. Without
-// brotli the same size is judged by gzip, which packs a Go program 1.38 times as large.
+// The budget for the size of synod.wasm at brotli's best compression. The tab must download it
+// before it can run anything. With a Go release that pack does not know, the file is larger.
 const (
 	brotliMax        = 1_050_000
 	brotliMaxUnknown = 1_330_000
@@ -76,16 +75,12 @@ func TestTheTabDownloadsAtMostItsBudget(t *testing.T) {
 // packed packs the tab's program, and returns its size by brotli and what pack said.
 func packed(t *testing.T, flags ...string) (size int, said string) {
 	t.Helper()
+	brotli := testenv.Program(t, "brotli")
 	program := filepath.Join(t.TempDir(), "synod.wasm")
 	args := append([]string{"run", module + "wasm/synod/pack", "-o", program}, flags...)
 	out, err := exec.Command("go", args...).CombinedOutput()
 	require.NoError(t, err, string(out))
-	if _, err := exec.LookPath("brotli"); err != nil {
-		size = gzipped(t, program) * 100 / 138
-		t.Logf("%d bytes, as gzip lets us guess", size)
-		return size, string(out)
-	}
-	b, err := exec.Command("brotli", "--best", "--stdout", program).Output()
+	b, err := exec.Command(brotli, "--best", "--stdout", program).Output()
 	require.NoError(t, err)
 	t.Logf("%d bytes by brotli", len(b))
 	return len(b), string(out)
@@ -101,18 +96,4 @@ func held(t *testing.T, page string) int {
 	require.NoError(t, err)
 	t.Logf("%d bytes by brotli, in %s", program.Size(), page)
 	return int(program.Size())
-}
-
-func gzipped(t *testing.T, name string) int {
-	t.Helper()
-	file, err := os.Open(name)
-	require.NoError(t, err)
-	defer file.Close()
-	var packed bytes.Buffer
-	w, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
-	require.NoError(t, err)
-	_, err = io.Copy(w, file)
-	require.NoError(t, err)
-	require.NoError(t, w.Close())
-	return packed.Len()
 }

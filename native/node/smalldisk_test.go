@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 )
@@ -35,11 +36,11 @@ func TestAClusterOnFullDisksIsLedOutOfIt(t *testing.T) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
 	out, err := cmd.CombinedOutput()
 	if errors.Is(err, syscall.EPERM) {
-		t.Skip("only root may mount file systems")
+		testenv.Missing(t, "only root may mount file systems")
 	}
 	require.NoError(t, err, "%s", out)
 	if strings.Contains(string(out), "--- SKIP") {
-		t.Skip(string(out))
+		t.Skip(string(out)) // the child process has called testenv.Missing
 	}
 }
 
@@ -64,7 +65,7 @@ func leadOutOfFullDisks(t *testing.T) {
 		require.NoError(t, os.Mkdir(dir, 0o700))
 		err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size)
 		if errors.Is(err, syscall.EPERM) {
-			t.Skip("this root may not mount file systems")
+			testenv.Missing(t, "root may not mount file systems here")
 		}
 		require.NoError(t, err)
 	}

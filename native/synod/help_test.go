@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/scenario"
 )
 
@@ -54,7 +55,7 @@ func TestOutputThatDoesNotArriveIsNoSuccess(t *testing.T) {
 	t.Parallel()
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {
-		t.Skip("no device here is always full")
+		testenv.Missing(t, "%v", err)
 	}
 	defer full.Close()
 	for _, args := range []string{"run --svg K-15", "run --trace K-15", "run K-15", "show K-15",

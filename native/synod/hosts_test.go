@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // hosts are machines for a test: each has an address, ports and files of its own, by namespaces of
@@ -27,13 +29,15 @@ type hosts struct {
 // theSwitch is the number of the host that connects the others.
 const theSwitch = 0
 
-// newHosts makes a host for each last number of an address, 10.0.0.1 for 1. That needs root, and
-// Linux as people run it: the test is skipped elsewhere.
+// newHosts makes a host for each last number of an address, 10.0.0.1 for 1. That needs Linux
+// and root.
 func newHosts(t *testing.T, numbers ...int) *hosts {
 	h := &hosts{t: t, dir: t.TempDir(), spaces: map[int]int{}}
 	if os.Getuid() != 0 {
-		t.Skip("it makes network namespaces, for which one must be root")
+		testenv.Missing(t, "only root may create network namespaces")
 	}
+	testenv.Program(t, "ip")
+	testenv.Program(t, "curl")
 	h.hold(theSwitch)
 	h.in(theSwitch, "ip link add br0 type bridge; ip link set br0 up")
 	for _, n := range numbers {
@@ -60,7 +64,7 @@ func (h *hosts) hold(n int) {
 	input, err := c.StdinPipe()
 	require.NoError(h.t, err)
 	if err := c.Start(); err != nil {
-		h.t.Skipf("no namespaces here: %v", err)
+		testenv.Missing(h.t, "cannot create namespaces: %v", err)
 	}
 	h.t.Cleanup(func() {
 		_ = input.Close()

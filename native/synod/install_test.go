@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // said returns what a program prints.
@@ -82,7 +84,7 @@ func TestWhatGoInstallsIsACommandWithAPage(t *testing.T) {
 	t.Parallel()
 	head, err := exec.CommandContext(t.Context(), "git", "rev-parse", "HEAD").Output()
 	if err != nil {
-		t.Skip("these sources are no git repository")
+		testenv.Missing(t, "the sources are not in a git repository: %v", err)
 	}
 	commit := strings.TrimSpace(string(head))
 	page := serveAlone(t, installed(t, commit))

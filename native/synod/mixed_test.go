@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // releases are the commits of the versions that this one must work with, oldest first.
@@ -31,7 +33,8 @@ func buildReleasedTo(ctx context.Context, t *testing.T, commit, program string) 
 	archive := filepath.Join(dir, "source.tar")
 	git := exec.CommandContext(ctx, "git", "-C", "../..", "archive", "--output", archive, commit)
 	if out, err := git.CombinedOutput(); err != nil {
-		t.Skipf("the git history lacks commit %s: %v: %s", commit, err, out)
+		testenv.Missing(t, "the git history lacks commit %s; run git fetch --unshallow (%v: %s)",
+			commit, err, out)
 	}
 	steps := [][]string{
 		{"tar", "-xf", archive, "-C", source},

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 const (
@@ -28,10 +30,7 @@ type witnessed struct {
 }
 
 func newWitnessed(t *testing.T, election string) *witnessed {
-	if _, err := os.Stat(workerdProgram); err != nil {
-		require.Empty(t, os.Getenv("CI"), "workerd is missing: run .ci/setup")
-		t.Skip("workerd is missing: run .ci/setup")
-	}
+	testenv.Program(t, workerdProgram)
 	c := &witnessed{processes: newProcesses(t)}
 	machinesOpen := func() bool { return !c.machinesCut.Load() }
 	peers := "1=" + relay(t, c.places[0].peer, machinesOpen) +

@@ -17,11 +17,10 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/scenario/library"
 	"github.com/synodlab/synod/playground"
 )
-
-const chromium = "/usr/bin/chromium"
 
 // What the tests share: the built page, where it is served, and the browser.
 var (
@@ -34,8 +33,13 @@ var (
 func TestMain(m *testing.M) { os.Exit(run(m)) }
 
 func run(m *testing.M) int {
-	if _, err := os.Stat(chromium); err != nil && os.Getenv("CI") == "" {
-		fmt.Println("skipped: there is no", chromium)
+	chromium, missing := testenv.Chromium()
+	if missing != nil {
+		if err := testenv.Skipped("playground/tests", missing.Error()); err != nil {
+			fmt.Println(err)
+			return 1
+		}
+		fmt.Println("skipped:", missing)
 		return 0
 	}
 	dir, err := os.MkdirTemp("", "synod-page")
@@ -62,7 +66,7 @@ func run(m *testing.M) int {
 	server := httptest.NewServer(playground.New(site, playground.Options{}))
 	defer server.Close()
 	address = server.URL
-	stop, err := launch(filepath.Join(dir, "browser"))
+	stop, err := launch(chromium, filepath.Join(dir, "browser"))
 	if err != nil {
 		fmt.Println("starting the browser:", err)
 		return 1
@@ -72,7 +76,7 @@ func run(m *testing.M) int {
 }
 
 // launch starts the browser.
-func launch(data string) (stop func(), err error) {
+func launch(chromium, data string) (stop func(), err error) {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(chromium),
 		chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(data),
 		// Each tab has a window of its own, for whose unseen toolbar Chromium would load pages.

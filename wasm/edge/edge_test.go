@@ -23,6 +23,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/scenario/link"
 )
 
@@ -81,18 +82,13 @@ func TestTheWorkerInWorkerdAnswersAsTheNativeProgram(t *testing.T) {
 	})
 }
 
-// requireWorkerd skips where workerd cannot be had, but never in CI.
+// requireWorkerd ends the test if workerd is not installed.
 func requireWorkerd(t testing.TB) {
 	t.Helper()
-	_, err := os.Stat(workerd)
-	if err == nil {
-		return
-	}
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
-		t.Skip("workerd is pinned for linux/amd64 alone")
+		testenv.Missing(t, "workerd is pinned only for linux/amd64")
 	}
-	require.Empty(t, os.Getenv("CI"), "workerd is missing: run .ci/setup")
-	t.Skip("workerd is missing: run .ci/setup")
+	testenv.Program(t, workerd)
 }
 
 // build makes the worker in a new folder, as `make build` does in this one. SYNOD_EDGE names a

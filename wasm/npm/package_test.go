@@ -16,6 +16,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/evanw/esbuild/pkg/api"
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 const maxPackedBytes = 1_800_000
@@ -47,7 +49,7 @@ func TestThePackageWorksInDeno(t *testing.T) {
 	t.Setenv("DENO_NO_UPDATE_CHECK", "1")
 	t.Setenv("DENO_DIR", t.TempDir())
 	t.Setenv("NO_COLOR", "1")
-	requireProcess(t, project(t), program(t, found[0]), "run", "--allow-read")
+	requireProcess(t, project(t), testenv.Program(t, found[0]), "run", "--allow-read")
 }
 
 // requireProcess runs the suite, and the README's examples, which print what stands below them.
@@ -66,7 +68,7 @@ func requireProcess(t *testing.T, dir, runtime string, args ...string) {
 
 func TestTheTypesFitTheSuiteAndWhatTheCommandPrints(t *testing.T) {
 	t.Parallel()
-	tsc, dir := program(t, root+"/playground/node_modules/.bin/tsc"), project(t)
+	tsc, dir := testenv.Program(t, root+"/playground/node_modules/.bin/tsc"), project(t)
 	require.NoError(t, os.CopyFS(dir, os.DirFS("tests")))
 	all, err := theTask()
 	require.NoError(t, err)
@@ -101,7 +103,7 @@ const config :Workerd.Config = (
 
 // worker bundles a script of a project as wrangler does, and serves it until the test ends.
 func worker(t *testing.T, dir, name string) (post func(body string) string) {
-	workerd := program(t, "../edge/node_modules/@cloudflare/workerd-linux-64/bin/workerd")
+	workerd := testenv.Program(t, "../edge/node_modules/@cloudflare/workerd-linux-64/bin/workerd")
 	out := t.TempDir()
 	require.NoError(t, bundle(api.BuildOptions{EntryPoints: []string{filepath.Join(dir, name)},
 		Outfile: filepath.Join(out, "main.js"), Conditions: []string{"workerd"},
@@ -142,6 +144,10 @@ func TestThePackageAndItsElementWorkInAPage(t *testing.T) {
 
 // visit opens a page of a project in Chromium, under the policy that the README names.
 func visit(t *testing.T, dir, html string) context.Context {
+	chromium, err := testenv.Chromium()
+	if err != nil {
+		testenv.Missing(t, "%v", err)
+	}
 	write(t, dir, "index.html", "<!doctype html>"+html)
 	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Security-Policy", "default-src 'self' 'wasm-unsafe-eval'")
@@ -149,7 +155,7 @@ func visit(t *testing.T, dir, html string) context.Context {
 	}))
 	t.Cleanup(site.Close)
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox,
-		chromedp.DisableGPU, chromedp.ExecPath(program(t, "chromium")))
+		chromedp.DisableGPU, chromedp.ExecPath(chromium))
 	browser, end := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(end)
 	tab, leave := chromedp.NewContext(browser)

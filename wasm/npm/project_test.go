@@ -15,6 +15,7 @@ import (
 	"github.com/evanw/esbuild/pkg/api"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/scenario/library"
 	"github.com/synodlab/synod/core/scenario/link"
 )
@@ -33,6 +34,9 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	if soak { // like CI, a soak must not skip tests
+		os.Setenv("CI", "true")
+	}
 	var err error
 	if scratch, err = os.MkdirTemp("", "synod-npm-test"); err != nil {
 		panic(err)
@@ -47,7 +51,7 @@ func project(t testing.TB) (dir string) {
 	if testing.Short() {
 		t.Skip("builds and installs the package")
 	}
-	npm := program(t, "npm")
+	npm := testenv.Program(t, "npm")
 	packed, err := tarball()
 	require.NoError(t, err)
 	dir = t.TempDir()
@@ -55,19 +59,6 @@ func project(t testing.TB) (dir string) {
 	run(t, dir, npm, "install", "--offline", "--no-audit", "--no-fund", "--no-update-notifier",
 		"--cache", t.TempDir(), packed)
 	return dir
-}
-
-// program finds one. Without it the test is skipped, but never in CI or in a soak.
-func program(t testing.TB, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil && os.Getenv("CI") == "" && !soak {
-		t.Skip(name, "is missing: run .ci/setup")
-	}
-	require.NoError(t, err)
-	path, err = filepath.Abs(path)
-	require.NoError(t, err)
-	return path
 }
 
 func run(t testing.TB, dir, program string, args ...string) string {
