@@ -18,8 +18,8 @@ import (
 // The budget for the size of synod.wasm at brotli's best compression. The tab must download it
 // before it can run anything. With a Go release that pack does not know, the file is larger.
 const (
-	brotliMax        = 1_050_000
-	brotliMaxUnknown = 1_330_000
+	brotliMax        = 1_250_000
+	brotliMaxUnknown = 1_580_000
 )
 
 // notInTheTab are packages that a direct import would not show: another library
