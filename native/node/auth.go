@@ -13,9 +13,10 @@ func (n *Node) Permits(r *kv.Request) kv.Code {
 	return n.machine.store.Permits(r)
 }
 
-// publish shows the level and the users of the store: each request of a user needs them, and should
-// not wait for mu. The caller holds mu.
+// publish copies the size, the level and the users of the store to atomic fields, because requests
+// need them and should not wait for mu. The caller holds mu.
 func (m *stateMachine) publish() {
+	m.usedBytes.Store(m.store.Stats().Bytes)
 	if level := uint32(m.store.Level()); level != m.usedLevel.Load() {
 		m.usedLevel.Store(level)
 	}

@@ -25,7 +25,7 @@ const (
 // disk. Nodes may have different quotas, so what they find is no rule for others before it is an
 // alarm in the log.
 func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, error) {
-	s := n.reporter.stored()
+	s := n.usage()
 	if n.hasSpace(&s, len(command)) {
 		return nil, nil
 	}
@@ -66,6 +66,14 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 		_ = n.useLevel(ctx, levelOfAlarms)
 	}
 	return nil, nil
+}
+
+// usage returns the store's statistics for a check of free space. The reporter's copy is refreshed
+// only at the end of a turn, so its size may not yet include a write that was already acknowledged.
+func (n *Node) usage() kv.Stats {
+	s := n.reporter.stored()
+	s.Bytes = n.machine.usedBytes.Load()
+	return s
 }
 
 // hasSpace reports whether there is room for any command of that size.

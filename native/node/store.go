@@ -19,6 +19,7 @@ type stateMachine struct {
 	changed   chan struct{} // closed when the store changes next; nil if nobody waits for that
 	followers []*follower
 
+	usedBytes atomic.Int64            // of the store
 	usedLevel atomic.Uint32           // of the store
 	auth      atomic.Pointer[kv.Auth] // of the store
 }

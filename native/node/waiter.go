@@ -31,7 +31,7 @@ var (
 // something stands in the way: Do waits for that, or tells what it is. It also reports false for a
 // lease grant without an id, which may take more than one command.
 func (n *Node) Start(command []byte, w Waiter) bool {
-	size, stored := len(command), n.reporter.stored()
+	size, stored := len(command), n.usage()
 	if level := kv.LevelNeeded(command); level > 0 && level > n.machine.level() {
 		return false
 	}
