@@ -1,4 +1,4 @@
-# Synod. `make` builds, `make help` says what else there is.
+# Synod. `make` builds it, and `make help` lists the other targets.
 
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
@@ -7,6 +7,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DEFAULT_GOAL := build
 .PHONY: build play test site page page-check picture package bench bench-explore bench-links profile
 .PHONY: bench-edge bench-node bench-page bench-watches systems windows npm bench-npm clockless
+.PHONY: quick lint
 .PHONY: mutants soak clean help check unit race simulation wasm-tests wasm-core wasm-hosts page-tests
 
 # Builds and tests share one set of compiled packages: without C, without paths, and without the
@@ -32,14 +33,19 @@ core := go.mod go.sum $(call go_in,core) $(shell find core -name '*.synod')
 page := $(call all_in,playground/src playground/lessons) $(call go_in,playground/bundle) \
 	$(wildcard $(addprefix playground/*.,css html json png svg))
 
-## build: the command bin/synod with its page inside, and the edge worker
+## build: build bin/synod, which embeds the page, and the edge worker
 build: bin/synod wasm/edge/build/app.wasm
 
-## play: three nodes on this machine and the page that shows them
+## play: run three nodes on this machine, and serve the page that shows them
 play: build
 	bin/synod play
 
-## test: everything that CI checks; installs what is missing first
+## quick: run `make lint` and the short tests of the central packages (about a minute)
+quick: lint
+	go test -short ./core $(addprefix ./core/,paxos kv sim check trace diagram) \
+	  $(addprefix ./native/,disk wire node/... etcd)
+
+## test: install missing tools, run everything that CI checks, and list any skipped tests
 test: export SKIPPED_TESTS := $(CURDIR)/bin/skipped.txt
 test:
 	.ci/setup
@@ -54,31 +60,29 @@ test:
 	else echo "No test was skipped for lack of a program or a privilege."; fi
 	@echo 'The longest tests run only in `make soak`.'
 
-## site: the page as static files in bin/site, for any web server; links begin at PUBLIC_URL
+## site: write the page as static files to bin/site; PUBLIC_URL sets the base of its links
 PUBLIC_URL ?=
 site: bin/page.zip
 	go run ./playground/bundle -page $< -out bin/site -public-url '$(PUBLIC_URL)'
 
-## page: renews the page that `go install` and `go run` embed, for the last commit before others
-## get it
+## page: rebuild the page that `go install` and `go run` embed; do this before you publish
 page:
 	rm -f bin/synod.wasm bin/library.json bin/page.zip
 	$(MAKE) bin/page.zip
 	cp bin/page.zip playground/released/page.zip
 
-## picture: the README's picture of the page, taken anew
+## picture: retake the README's screenshot of the page
 picture: build
 	SYNOD_PICTURE='$(CURDIR)/playground/page.png' $(built) \
 	  go test -count=1 -run TestThePageShowsWhatTheReadmeDoes ./playground/tests
 
 released := go run ./playground/bundle -check playground/released/page.zip
 
-## page-check: fails if the sources have changed since `make page`
+## page-check: fail if the sources have changed since the last `make page`
 page-check:
 	@$(released)
 
-## package: what people install, in bin/package: a tar.gz and a .deb for amd64 and arm64, an
-## image for both that docker, podman and skopeo load, and the npm package
+## package: build the tar.gz, .deb, container image and npm packages in bin/package
 package:
 	rm -rf bin/package bin/synod
 	$(MAKE) bin/synod
@@ -89,68 +93,64 @@ package:
 	$(MAKE) npm
 	cd bin/package && sha256sum * > SHA256SUMS
 
-## npm: the npm package alone, in bin/package
+## npm: build only the npm package, in bin/package
 npm:
 	rm -f bin/package/synodlab-synod-*.tgz
 	go run $(stamp) ./wasm/npm -o bin/package
 
-## bench-npm: the sizes of the npm package, and the processor time and memory of its calls in Node
+## bench-npm: measure the npm package's size, and its CPU time and memory in Node
 bench-npm:
 	go test -run '^$$' -bench Package -benchtime 1x ./wasm/npm
 
-## systems: the command for Windows and macOS, in bin/systems
+## systems: build the command for Windows and macOS, in bin/systems
 systems: bin/overlay.json
 	for system in windows-amd64 darwin-arm64 darwin-amd64; do \
 	  GOOS=$${system%-*} GOARCH=$${system#*-} $(compile) -o bin/systems/$$system/ ./native/synod; \
 	done
 
-## bench: the core beside etcd raft, in ratios
+## bench: compare the speed of the core with etcd raft
 bench:
 	go -C native/bench run -pgo=auto ./raft
 
-## profile: by which the compiler inlines what is called most, in the benchmarks and in synod
+## profile: record a new CPU profile for profile-guided optimization
 profile:
 	go -C native/bench run ./raft -rounds 40 -time 100ms -profile raft/default.pgo
 	go -C native/bench run ./explore -rounds 8 -profile explore/default.pgo
 	cd native/bench && go tool pprof -proto raft/default.pgo explore/default.pgo >../synod/default.pgo
 
-## bench-node: a cluster of three beside etcd 3.7: gRPC, /kv, and a million keys; takes ten minutes
+## bench-node: compare a cluster of three nodes with etcd 3.7 (takes ten minutes)
 bench-node: bin/synod
 	go -C native/bench run ./node
 
-## bench-links: how long slow links are without a leader when it dies, beside etcd
+## bench-links: compare failover time on slow links with etcd
 bench-links:
 	go -C native/bench run -pgo=auto ./links
 
-## bench-watches: what 10,000 watchers cost a node, beside etcd
+## bench-watches: compare the cost of 10,000 watchers with etcd
 bench-watches:
 	go -C native/bench run -pgo=auto ./watches
 
-## bench-explore: the search of the shipping agents beside Spin, which it installs, on one graph
+## bench-explore: compare the exhaustive search with Spin, which it installs
 bench-explore:
 	.ci/setup spin
 	go -C native/bench run -pgo=auto ./explore
 
-## bench-page: how soon the page is there, how smooth it is, and what it takes, beside the goals;
-## it plays for PLAY
+## bench-page: measure the page's load time, frame rate and memory; PLAY sets the duration
 PLAY ?= 10m
 bench-page: bin/page.zip
 	SYNOD_PAGE='$(CURDIR)/bin/page.zip' SYNOD_PLAY=$(PLAY) \
 	  go test -timeout 30m -run '^$$' -bench Page -benchtime 1x ./playground/tests
 
-## bench-edge: the worker's size, and its processor time and memory for each request, in workerd
+## bench-edge: measure the edge worker's size, and its CPU time and memory per request
 bench-edge: wasm/edge/build/app.wasm
 	$(built) go test -run '^$$' -bench Worker -benchtime 1x ./wasm/edge
 
-## mutants: breaks each rule of the core in turn, and fails if the tests do not notice
+## mutants: break each rule of the core in turn, and fail if the tests do not notice
 mutants:
 	go run ./.ci/mutants
 
-## soak: clusters under faults, of seeds that nobody ran before, then every fuzz target, each
-## for SOAK (1m); and before them the mutants, the searches that take long and 4 GB, processes that
-## are killed ten times as often as in `make test`, the whole library in WebAssembly, and
-## Kubernetes' own tests of its storage, a client in Node, and etcd's tests of robustness, with synod
-## in place of etcd
+## soak: run the mutants, the long tests (which need 4 GB), the suites of Kubernetes, etcd and a
+## Node client against synod, and then new seeds and every fuzz target for SOAK (1m) each
 SOAK ?= 1m
 soak: build mutants systems
 	SYNOD_SOAK=1 go test -timeout 30m ./core ./core/explore/... ./native/fuzz
@@ -170,13 +170,14 @@ soak: build mutants systems
 	  done; \
 	done
 
-## clean: removes what was built; what npm installed stays
+## clean: remove build outputs, but keep the installed npm packages
 clean:
 	rm -rf bin wasm/edge/build wasm/witness/build
 
-## help: this list
+## help: print this list
 help:
-	@sed -n 's/^## //p' Makefile
+	@sed -n 's/^## //p' Makefile | awk '{ name = $$1 ~ /:$$/ ? $$1 : ""; sub(/^[a-z-]+: /, ""); \
+	  printf "%-15s%s\n", name, $$0 }'
 
 # The tab's program, from the same core as everything else. It tells no commit: a page of equal
 # sources has equal bytes.
@@ -222,11 +223,18 @@ wasm/witness/build/witness.wasm: $(core) $(call go_in,wasm/witness)
 built := SYNOD_COMMAND='$(CURDIR)/bin/synod' SYNOD_EDGE='$(CURDIR)/wasm/edge/build' \
 	SYNOD_PAGE='$(CURDIR)/bin/page.zip' SYNOD_WASM='$(CURDIR)/bin/synod.wasm'
 
-# What `make test` runs, part by part.
-check:
+# The parts of `make test`.
+
+## lint: check the formatting, and run go vet, staticcheck and the page's linters
+lint: playground/node_modules/.package-lock.json
 	@unformatted=$$(gofmt -l $(call go_files,core native wasm playground .ci)); \
 	  [ -z "$$unformatted" ] || { echo "gofmt these: $$unformatted"; exit 1; }
 	go vet ./...
+	$(tool) staticcheck ./...
+	npm --prefix playground run check
+
+## check: run `make lint`, and lint the WebAssembly builds, the benchmarks and the CI tools
+check: lint
 	GOOS=js GOARCH=wasm go vet ./wasm/edge
 	npm --prefix wasm/edge run check
 	GOOS=wasip1 GOARCH=wasm go vet -tags npm ./wasm/synod ./wasm/witness
@@ -236,9 +244,7 @@ check:
 	cd wasm/witness && PATH="$(CURDIR)/playground/node_modules/.bin:$$PATH" && \
 	  tsc && biome check --error-on-warnings
 	go run ./.ci/mutants -check
-	$(tool) staticcheck ./...
 	go -C native/bench tool -modfile=../../.ci/tools.mod staticcheck ./...
-	npm --prefix playground run check
 	cd wasm/npm && PATH="$(CURDIR)/playground/node_modules/.bin:$$PATH" && \
 	  tsc && biome check --error-on-warnings
 	@$(released) || true # it fails in CI alone, which runs on what others get
@@ -249,14 +255,17 @@ clockless:
 
 # Every library is compiled anew for another system, so without optimizing. For macOS, which shares
 # most files with Linux, core/systems_test.go checks the types.
+## windows: check that the command compiles for Windows
 windows:
 	GOOS=windows GOARCH=amd64 go build -gcflags=all='-N -l -dwarf=false' -ldflags='-s -w' \
 	  -o /dev/null ./native/synod
 
+## unit: run the tests of core and of the benchmarks
 unit: build
 	$(built) go test -timeout 10m ./core/...
 	go -C native/bench test -timeout 10m ./...
 
+## race: run the tests of native, most of them with the race detector
 # Goroutines live in native alone. The command starts whole nodes, each a process that the detector
 # makes many times slower, so one of its tests stands for all; `make soak` runs the rest.
 race: detected = $(filter-out %/fuzz %/synod,$(shell go list ./native/...))
@@ -269,23 +278,26 @@ race:
 	CGO_ENABLED=1 go test -race -timeout 10m -run 'WhileLeadersAreKilled$$' ./native/synod
 	go test -timeout 10m ./native/synod
 
-# Clusters under faults in virtual time, always of the same seeds. A slow machine runs fewer.
+## simulation: simulate clusters under faults, with fixed seeds; a slow machine runs fewer
 simulation: bin/synod
 	go test -timeout 10m ./native/fuzz
 	bin/synod fuzz --seeds 1000 --for 45s
 
-# The core's own tests once more, compiled as for the tab; then the edge in workerd.
+## wasm-tests: run `make wasm-core` and `make wasm-hosts`
 wasm-tests: wasm-core wasm-hosts
 
+## wasm-core: run the core's tests compiled to WebAssembly
 wasm-core:
 	wazero=$$($(tool) -n wazero); \
 	  PATH="$${wazero%/*}:$$PATH" GOWASIRUNTIME=wazero GOOS=wasip1 GOARCH=wasm \
 	  go test -short -timeout 10m -exec "$$(go env GOROOT)/lib/wasm/go_wasip1_wasm_exec" \
 	  ./core/paxos ./core/sim
 
+## wasm-hosts: test the tab's program, the edge worker, the witness and the npm package
 wasm-hosts: build
 	$(built) go test -timeout 10m ./wasm/...
 
+## page-tests: run the page's unit tests, and its browser tests in Chromium
 page-tests: build
 	npm --prefix playground test
 	$(built) go test -timeout 20m ./playground/...
