@@ -36,8 +36,8 @@ func (x *Excerpt) Take() []byte {
 	return b
 }
 
-// Resume records r as it is now, after Start. It comes first. epoch is what a wall clock showed at
-// the replica's time 0, in microseconds since 1970.
+// Resume records r as it is now, after Start. It comes before all inputs. epoch is what a wall
+// clock showed at the replica's time 0, in microseconds since 1970.
 func (x *Excerpt) Resume(r *Replica, epoch int64) {
 	at := x.begin(eventResume)
 	x.Transcript = appendWords(x.Transcript, 0, uint64(epoch))
@@ -207,6 +207,9 @@ func (p *Player) compare(played, recorded uint64) {
 	if played != recorded {
 		if c.Different++; c.First == 0 {
 			c.First = p.events + 1
+		}
+		if p.isForeign {
+			p.foreign.Different++
 		}
 	}
 	p.buf = order.AppendUint64(p.buf[:0], played)

@@ -29,9 +29,11 @@ import "errors"
 //	17 carries    node 1 · rate 8 · queued 8
 //	18 open       as 1
 //	24 write prefix
+//	25 origin     behaviour 8 · the version of the program, as text
 //
-// A recording of version 1 begins with 1 and has no events above 16; one of version 2 begins with
-// 18; one of version 3 is an [Excerpt]. All are played.
+// A recording of version 1 begins with event 1, and has no events after 16. Version 2 begins with
+// event 18, and version 3 is an [Excerpt]. Version 4 is either of the last two, with an origin
+// event before each open or resume. All versions can be played.
 type Transcript []byte
 
 const (
@@ -59,7 +61,13 @@ const (
 	eventBareSupplied
 	eventCheckedDrain
 	eventWritePrefix
+	eventOrigin
 )
+
+// behaviour identifies how this version of the replica responds to its inputs. It lets a program
+// that does not know its own version, such as the one in the browser, recognize a recording of
+// another. Keep it equal to the hash in TestARunHasThisHashOnEveryMachine.
+const behaviour uint64 = 0xfa3f573c30f3d142
 
 const eventHeaderBytes = 5
 
@@ -78,7 +86,15 @@ func (t *Transcript) number(kind byte, n uint64) {
 	t.end(at)
 }
 
-// Open records what the replica is opened with. It comes first.
+// Origin records the version of the program that makes the recording. Call it right before Open,
+// and before each [Excerpt.Resume].
+func (t *Transcript) Origin(program string) {
+	at := t.begin(eventOrigin)
+	*t = append(order.AppendUint64(*t, behaviour), program...)
+	t.end(at)
+}
+
+// Open records what the replica is opened with. It comes before all inputs.
 func (t *Transcript) Open(c *Config) {
 	at := t.begin(eventOpen2)
 	*t = append(*t, byte(c.Node))
@@ -187,6 +203,9 @@ type Player struct {
 	// Watch, if it is set, is called with each message before it goes in, and with each output; at
 	// is the last time that the replica was told. What it is lent is good until it returns.
 	Watch func(at Time, in *Message, out *Output)
+	// Program is the version of the program that plays, as it would give it to [Transcript.Origin].
+	// If it is empty, only a version whose replica behaves differently counts as another one.
+	Program string
 
 	now      Time
 	maxBytes int
@@ -198,7 +217,25 @@ type Player struct {
 	drains   uint64
 	compared Comparison
 	zeros    []byte // stand for the payloads that an excerpt leaves out
+
+	// Joined excerpts may come from several versions, if the node was upgraded in between.
+	announced bool // an origin event has begun the part that the next open or resume belongs to
+	isForeign bool // another version recorded the part that is being played
+	abandoned bool // the rest of this part is skipped
+	foreign   Foreign
 }
+
+// Foreign describes the parts of a recording that another version made. Their replay may diverge
+// from what the node did even though the node worked correctly.
+type Foreign struct {
+	Parts     int    // how many runs of a replica another version recorded; 0 if none
+	Program   string // that recorded the last one; empty if it is too old to name itself
+	Different uint64 // how many of [Comparison.Different] are in these parts
+	Abandoned uint64 // the first event that this version could not follow, counted from 1; or 0
+}
+
+// Foreign reports which of the events played so far were recorded by another version.
+func (p *Player) Foreign() Foreign { return p.foreign }
 
 const (
 	fnvOffset = 0xcbf29ce484222325
@@ -224,26 +261,75 @@ func (p *Player) Replica() *Replica { return p.replica }
 // Play plays the whole events at the front of b and returns the bytes that they took: the rest is
 // the beginning of an event that goes on. After an error the player is of no use.
 func (p *Player) Play(b []byte) (n int, err error) {
-	// A replica judges its inputs, and trusts its own state. An image is state from outside: one
-	// that no replica ever had may lead it out of bounds.
-	defer func() {
-		if p.compared.Images > 0 && recover() != nil {
-			err = errImage
-		}
-	}()
 	for len(b)-n >= eventHeaderBytes {
 		size := uint64(order.Uint32(b[n+1:]))
 		if size > uint64(len(b)-n-eventHeaderBytes) {
 			break
 		}
 		body := b[n+eventHeaderBytes : n+eventHeaderBytes+int(size)]
-		if err := p.event(b[n], body); err != nil {
+		if err := p.play(b[n], body); err != nil {
 			return n, err
 		}
 		p.events++
 		n += eventHeaderBytes + int(size)
 	}
 	return n, nil
+}
+
+// play plays one event, unless it belongs to a part that was abandoned.
+func (p *Player) play(kind byte, b []byte) (err error) {
+	switch kind {
+	case eventOrigin:
+		if len(b) < 8 || len(b) > maxOriginBytes {
+			return errEventBody
+		}
+		program := string(b[8:])
+		p.beginPart(program,
+			order.Uint64(b) != behaviour || p.Program != "" && p.Program != program)
+		p.announced = true
+		return nil
+	case eventOpen, eventOpen2, eventResume:
+		if !p.announced {
+			p.beginPart("", true)
+		}
+		p.announced = false
+	}
+	if p.abandoned {
+		return nil
+	}
+	// A replica validates its inputs, but trusts its own state. An image is state from outside, and
+	// one that this version could not have produced may lead it out of bounds.
+	defer func() {
+		if p.compared.Images > 0 && recover() != nil {
+			if err = errImage; kind != eventResume {
+				err = p.refused(err)
+			}
+		}
+	}()
+	return p.event(kind, b)
+}
+
+const maxOriginBytes = 8 + 255
+
+// beginPart notes which version recorded the run of a replica that begins here.
+func (p *Player) beginPart(program string, isForeign bool) {
+	p.isForeign, p.abandoned = isForeign, false
+	if isForeign {
+		p.foreign.Parts++
+		p.foreign.Program = program
+	}
+}
+
+// refused handles an input that the replica could not take. If another version recorded it, the
+// file is not at fault: the replay has diverged, and continues with the next image.
+func (p *Player) refused(err error) error {
+	if err == nil || !p.isForeign {
+		return err
+	}
+	if p.abandoned = true; p.foreign.Abandoned == 0 {
+		p.foreign.Abandoned = p.events + 1
+	}
+	return nil
 }
 
 func (p *Player) event(kind byte, b []byte) error {
@@ -322,9 +408,9 @@ func (p *Player) record(kind byte, b []byte) error {
 		return err
 	}
 	if kind == eventReplay {
-		return p.replica.Replay(&rec)
+		return p.refused(p.replica.Replay(&rec))
 	}
-	return p.replica.Installed(&rec)
+	return p.refused(p.replica.Installed(&rec))
 }
 
 func (p *Player) reconfigure(b []byte) error {

@@ -66,6 +66,8 @@ func replayOld(t *testing.T, file string) (out string) {
 	out, log, code := run(t, "replay", file)
 	require.Contains(t, []int{0, exitUnmet}, code, out+log)
 	require.Regexp(t, `^[0-9a-f]{16}  \d+ events`, out)
+	require.Contains(t, out, "recorded by another version")
+	require.NotContains(t, out, "wrongly")
 	return out
 }
 
@@ -83,9 +85,9 @@ func TestReleasedFlightFilesAreMergedAndReplayed(t *testing.T) {
 
 func TestReleasedRecordingsAreReplayed(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"recording", "incident.inputs"} {
-		replayOld(t, releasedFiles+name)
-	}
+	require.Contains(t, replayOld(t, releasedFiles+"recording"), " 410 events, ")
+	require.Contains(t, replayOld(t, releasedFiles+"incident.inputs"), " 160 events, ")
+	replayOld(t, "testdata/version3.inputs")
 }
 
 func TestReleasedLinksOpen(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/version"
 )
 
 // replayBytes bounds the memory of a replica that a recording opens.
@@ -26,7 +27,11 @@ Each start of a node has a recording of its own: FILE, then FILE.2, FILE.3 and s
 recording ends in the middle of an event, as after a crash, that event is left out.
 
 The inputs that 'synod trace' writes begin in the middle of a run, and hold a digest of each
-decision of the node. The exit code is 1 if the replica decides otherwise here.`,
+decision of the node. The exit code is 1 if the replica decides otherwise here.
+
+If another version of synod made the recording, the output says so. This version may then
+decide differently although the node worked correctly. To check the node, replay the recording
+with the version that made it.`,
 		Example: `  synod serve --data-dir d --record run.transcript
   synod replay run.transcript
   synod replay incident.node1.inputs`,
@@ -43,30 +48,56 @@ decision of the node. The exit code is 1 if the replica decides otherwise here.`
 			}
 			fmt.Fprintf(c.OutOrStdout(), "%016x  %d events, %d drains\n", p.Hash(), p.Events(),
 				p.Drains())
-			return printComparison(c.OutOrStdout(), p.Comparison())
+			return printComparison(c.OutOrStdout(), p.Comparison(), p.Foreign())
 		},
 	}
 }
 
-// printComparison says whether an excerpt was played as it was recorded. Its error is the exit
-// code.
-func printComparison(out io.Writer, c paxos.Comparison) error {
+// printComparison reports whether the replay matched the recording, and whether another version
+// made the recording. Its error is the exit code.
+func printComparison(out io.Writer, c paxos.Comparison, f paxos.Foreign) error {
 	switch {
 	case c.Different > 0:
-		fmt.Fprintf(out, "%d decisions, %d NOT as recorded, the first at event %d: the node ran "+
-			"another version, or computed wrongly, or the file is damaged\n", c.Decisions,
+		fmt.Fprintf(out, "%d decisions, %d NOT as recorded, the first at event %d\n", c.Decisions,
 			c.Different, c.First)
-		return &exit{exitUnmet, nil}
-	case c.Images > 0:
+	case c.Images > 0 && f.Abandoned == 0:
 		fmt.Fprintf(out, "%d decisions, each as recorded\n", c.Decisions)
 	}
+	if f.Abandoned > 0 {
+		fmt.Fprintf(out, "This version cannot follow the recording at event %d, and skipped the "+
+			"rest of that run.\n", f.Abandoned)
+	}
+	if f.Parts > 0 {
+		subject := "This file"
+		if uint64(f.Parts) < c.Images {
+			subject = "Part of this file"
+		}
+		fmt.Fprintf(out, "%s was %s.\nThis is synod %s, which may decide differently even if the "+
+			"node worked correctly.\nFor an exact replay, use the version that made the file.\n",
+			subject, recordedBy(f), version.Get().Version)
+	}
+	if own := c.Different - f.Different; own > 0 {
+		fmt.Fprintf(out, "This version recorded %d of the decisions that differ: the node "+
+			"computed wrongly, or the file is damaged.\n", own)
+	}
+	if c.Different > 0 || f.Abandoned > 0 {
+		return &exit{exitUnmet, nil}
+	}
 	return nil
+}
+
+func recordedBy(f paxos.Foreign) string {
+	if f.Program == "" {
+		return "recorded by another version of synod, an older one that did not record its name"
+	}
+	return fmt.Sprintf("recorded by another version of synod, %q", f.Program)
 }
 
 // playBack plays a transcript, a piece at a time.
 func playBack(r io.Reader) (*paxos.Player, error) {
 	const piece = 1 << 20
 	p := paxos.NewPlayer(replayBytes)
+	p.Program = version.Get().Version
 	var b []byte
 	for at := 0; ; {
 		if len(b)+piece > cap(b) {
@@ -79,6 +110,9 @@ func playBack(r io.Reader) (*paxos.Player, error) {
 		}
 		played, bad := p.Play(b)
 		if at += played; bad != nil {
+			if f := p.Foreign(); f.Parts > 0 {
+				bad = fmt.Errorf("%w; the file was %s", bad, recordedBy(f))
+			}
 			return nil, fmt.Errorf("at byte %d: %w", at, bad)
 		}
 		b = b[:copy(b, b[played:])]
@@ -86,7 +120,7 @@ func playBack(r io.Reader) (*paxos.Player, error) {
 			break
 		}
 	}
-	if p.Events() == 0 {
+	if p.Replica() == nil {
 		return nil, errors.New("it holds no event: a recording of a node is expected")
 	}
 	return p, nil

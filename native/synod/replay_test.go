@@ -7,12 +7,14 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/version"
 )
 
 // enough is a prefix of the log that a recording of some use has come to.
@@ -80,6 +82,7 @@ func TestARecordedRunHasOneHash(t *testing.T) {
 		_, err := fmt.Sscanf(first, "%s %d events, %d drains", &hash, &events, &drains)
 		require.NoError(t, err, first)
 		require.Greater(t, drains, uint64(20), first)
+		require.NotContains(t, first, "another version")
 		seen[hash] = true
 		second, _, _ := run(t, "replay", file)
 		require.Equal(t, first, second)
@@ -88,8 +91,7 @@ func TestARecordedRunHasOneHash(t *testing.T) {
 	require.Len(t, seen, len(files), "every run is another")
 }
 
-// TestARecordingOfAReleasedNodeIsPlayed plays what a node of the oldest version in use recorded.
-// The replica comes to where that node was.
+// TestARecordingOfAReleasedNodeIsPlayed plays what a node of the oldest supported release recorded.
 func TestARecordingOfAReleasedNodeIsPlayed(t *testing.T) {
 	t.Parallel()
 	packed, err := os.Open("../node/testdata/released/recording.gz")
@@ -101,10 +103,73 @@ func TestARecordingOfAReleasedNodeIsPlayed(t *testing.T) {
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "recording")
 	require.NoError(t, os.WriteFile(file, b, 0o600))
-	said, log, code := run(t, "replay", file)
-	require.Zero(t, code, log)
-	require.Contains(t, said, " 1766 events, 1072 drains\n")
-	require.Equal(t, paxos.Slot(1127), recorded(file))
+	require.Contains(t, replayOld(t, file), " 1766 events, ")
+}
+
+// excerpt records one decision of a new replica, as made by a program; "" is one too old to name
+// itself. If diverges is set, the recorded decision is not the one that the replica makes.
+func excerpt(t *testing.T, program string, diverges bool) *paxos.Excerpt {
+	c := paxos.Config{Genesis: paxos.Genesis{Name: "test", Limits: paxos.OneSlot(8)}, Node: 1,
+		Disk: paxos.DiskID{1}, Life: 1, Election: 1000, Beat: 100}
+	c.Genesis.Founders[1] = c.Disk
+	r, err := paxos.Open(&c)
+	require.NoError(t, err)
+	r.Start(1)
+	var x paxos.Excerpt
+	if program != "" {
+		x.Origin(program)
+	}
+	x.Resume(r, 1)
+	x.Drain(r.Drain())
+	if diverges {
+		x.Transcript[len(x.Transcript)-1]++
+	}
+	return &x
+}
+
+func TestAReplayNamesAnotherVersionAndBlamesOnlyItsOwn(t *testing.T) {
+	t.Parallel()
+	const other, blame = "another version", "computed wrongly"
+	own := version.Get().Version
+	join := func(a, b *paxos.Excerpt) *paxos.Excerpt {
+		a.Transcript = append(a.Transcript, b.Transcript...)
+		return a
+	}
+	refusing := func(x *paxos.Excerpt) *paxos.Excerpt {
+		x.Installed(&paxos.Record{Kind: paxos.Promised, LSN: 1, Ballot: paxos.NewBallot(1, 1, 1)})
+		return x
+	}
+	otherBehaviour := excerpt(t, own, false)
+	otherBehaviour.Transcript[5]++
+	for name, c := range map[string]struct {
+		file  *paxos.Excerpt
+		code  int
+		words []string
+	}{
+		"own":                {excerpt(t, own, false), 0, nil},
+		"own, diverging":     {excerpt(t, own, true), exitUnmet, []string{blame}},
+		"own, refused":       {refusing(excerpt(t, own, false)), exitBad, nil},
+		"named":              {excerpt(t, "v9.9.9", false), 0, []string{other, "v9.9.9"}},
+		"named, diverging":   {excerpt(t, "v9.9.9", true), exitUnmet, []string{other, "v9.9.9"}},
+		"unnamed":            {excerpt(t, "", false), 0, []string{other, "older"}},
+		"unnamed, diverging": {excerpt(t, "", true), exitUnmet, []string{other, "older"}},
+		"another behaviour":  {otherBehaviour, 0, []string{other}},
+		"upgraded": {join(excerpt(t, "", false), excerpt(t, own, true)), exitUnmet,
+			[]string{"Part", other, "older", blame}},
+		"downgraded": {join(excerpt(t, own, false), excerpt(t, "", true)), exitUnmet,
+			[]string{"Part", other, "older"}},
+		"refused, then upgraded": {join(refusing(excerpt(t, "", false)), excerpt(t, own, true)),
+			exitUnmet, []string{"cannot follow", "Part", other, "older", blame}},
+	} {
+		file := filepath.Join(t.TempDir(), "inputs")
+		require.NoError(t, os.WriteFile(file, c.file.Transcript, 0o600))
+		out, log, code := run(t, "replay", file)
+		require.Equal(t, c.code, code, "%s: %s", name, out+log)
+		for _, word := range []string{other, blame, "v9.9.9", "older", "Part", "cannot follow"} {
+			require.Equal(t, slices.Contains(c.words, word), strings.Contains(out+log, word),
+				"%s: %q in %s", name, word, out+log)
+		}
+	}
 }
 
 func TestWhatIsNoRecordingIsRefused(t *testing.T) {

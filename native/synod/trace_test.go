@@ -141,6 +141,7 @@ func TestAKillAndAPartitionAreTracedAndReplayed(t *testing.T) {
 		out, log, code := run(t, "replay", n.Inputs)
 		require.Zero(t, code, out+log)
 		require.Regexp(t, `\d{2,} decisions, each as recorded`, out)
+		require.NotContains(t, out, "another version")
 		b, err := os.ReadFile(n.Inputs)
 		require.NoError(t, err)
 		require.NotContains(t, string(b), "secret")
@@ -150,24 +151,6 @@ func TestAKillAndAPartitionAreTracedAndReplayed(t *testing.T) {
 			require.Greater(t, p.Comparison().Images, uint64(1), "before the kill, and after")
 		}
 	}
-}
-
-// The file is of a leader that was killed, restarted, and saw a partition.
-func TestKeptInputsReplayAndAnotherDecisionIsNamed(t *testing.T) {
-	const kept = "testdata/version3.inputs"
-	out, log, code := run(t, "replay", kept)
-	require.Zero(t, code, out+log)
-	require.Contains(t, out, "each as recorded")
-
-	b, err := os.ReadFile(kept)
-	require.NoError(t, err)
-	const drain = "\x17\x08\x00\x00\x00"
-	b[bytes.LastIndex(b, []byte(drain))+len(drain)]++
-	changed := filepath.Join(t.TempDir(), "changed")
-	require.NoError(t, os.WriteFile(changed, b, 0o600))
-	out, _, code = run(t, "replay", changed)
-	require.Equal(t, 1, code)
-	require.Contains(t, out, " 1 NOT as recorded, the first at event ")
 }
 
 func TestTraceSaysWhatIsWrongWithItsArguments(t *testing.T) {

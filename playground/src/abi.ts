@@ -51,6 +51,8 @@ export interface Describe {
   skipped?: number;
   /** Of a flight recorder's inputs: how the decisions in this tab compare with the node's. */
   replayed?: { decisions: number; different: number; first: number; thinned: boolean };
+  /** Present if another version made the recording: see paxos.Foreign. */
+  foreign?: { program: string; different: number; abandoned: number };
 }
 
 /** What a turn of a feed brought: its events are streamed before. */

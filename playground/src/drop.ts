@@ -8,6 +8,8 @@ const MOST_BYTES = 256 << 20;
 const BEGINNING = 4096;
 /** The event with which a recording begins in the middle of a run. It holds a whole replica. */
 const RESUME = 19;
+/** The event that names the version that made a recording. */
+const ORIGIN = 25;
 
 /** Opens files that are dropped anywhere on the page. */
 export function listenDrops(app: App): void {
@@ -54,12 +56,13 @@ export async function openFile(app: App, file: File): Promise<void> {
 }
 
 /**
- * Whether a file is a recording of a node's inputs: its first event opens a replica, in one of
- * three versions, and is longer than its fixed fields and shorter than any other file.
+ * Whether a file is a recording of a node's inputs. Its first event either names the version that
+ * made it, or opens a replica, and has a length that suits its kind.
  */
 export function isRecording(bytes: Uint8Array): boolean {
-  if (bytes.length < 80 || ![1, 18, RESUME].includes(bytes[0] ?? 0)) return false;
+  if (bytes.length < 80 || ![1, 18, RESUME, ORIGIN].includes(bytes[0] ?? 0)) return false;
   const size = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1, true);
+  if (bytes[0] === ORIGIN) return size >= 8 && size < 512;
   return size > 60 && size < (bytes[0] === RESUME ? bytes.length : 1 << 16);
 }
 

@@ -42,22 +42,35 @@ function file(app: App): TemplateResult {
     ${several(trace.count, "event")} of ${several(nodes.length, "node")} in ${span}.
     ${skipped ? `Left out: ${several(skipped, "line")} that could not be read.` : nothing}
   </p>
-  ${comparison(app)}`;
+  ${otherVersion(app)} ${comparison(app)}`;
+}
+
+function otherVersion(app: App): TemplateResult | typeof nothing {
+  const foreign = app.run.state.describe?.foreign;
+  if (!foreign) return nothing;
+  const { program, abandoned } = foreign;
+  return html`<p class="about foreign">
+    <b>Recorded by another version of Synod (${program || "an older one"}).</b>
+    This version may decide differently even if the node worked correctly, so the picture may not
+    show what the node did.
+    ${abandoned ? `It cannot follow the recording at input ${abandoned}.` : nothing}
+  </p>`;
 }
 
 function comparison(app: App): TemplateResult | typeof nothing {
-  const replayed = app.run.state.describe?.replayed;
+  const { replayed, foreign } = app.run.state.describe ?? {};
   if (!replayed) return nothing;
   const { decisions, different, first, thinned } = replayed;
   const all = several(decisions, "decision");
-  if (different)
+  const result = different ? `${different} not as recorded` : "each as recorded";
+  const summary = html`<b>Replayed in this tab: ${all}, ${result}.</b>
+    ${different ? `The first is input ${first}.` : nothing}`;
+  if (different > (foreign?.different ?? 0))
     return html`<p class="alarm replayed" role="alert">
-      <b>Replayed in this tab: ${all}, ${different} not as recorded.</b>
-      The first is input ${first}.
-      The node ran another version, or computed wrongly, or the file is damaged.
+      ${summary} The node ran another version, or computed wrongly, or the file is damaged.
     </p>`;
   return html`<p class="about replayed">
-    <b>Replayed in this tab: ${all}, each as recorded.</b>
+    ${summary}
     ${thinned ? "Of batches and busy seconds only the first commands are drawn." : nothing}
   </p>`;
 }

@@ -42,23 +42,36 @@ func (p *tab) opensTheFlightOf(killed, other *realNode) {
 	for _, n := range report.Nodes {
 		drop(n.Inputs)
 		p.shows(".replayed", "each as recorded")
+		p.wait(`!document.querySelector(".foreign")`)
 	}
+	b, err := os.ReadFile(report.Nodes[0].Inputs)
+	require.NoError(p.t, err)
+	p.dropBytes("changed.inputs", withAnotherDecision(b))
+	p.shows(".alarm.replayed", " 1 not as recorded")
+	p.shows(".legend, #legend", "alarm") // the picture marks where
+	require.Empty(p.t, p.axe())
 	p.do(fmt.Sprintf("location.hash = %q", report.Link))
 	p.wait(`!document.querySelector(".replayed") && document.querySelector("#tables th.down")`)
 }
 
-// The file is of a leader that was killed, restarted, and saw a partition.
-func TestTheTabSaysWhetherItDecidesAsTheNodeDid(t *testing.T) {
-	b, err := os.ReadFile("../../native/synod/testdata/version3.inputs")
-	require.NoError(t, err)
-	p := open(t, desk, "")
-	p.dropBytes("same.inputs", b)
-	p.shows(".replayed", "each as recorded")
-
+// withAnotherDecision changes the digest of a decision near the end of an excerpt.
+func withAnotherDecision(b []byte) []byte {
 	const drain = "\x17\x08\x00\x00\x00"
-	b[bytes.LastIndex(b[:len(b)-500], []byte(drain))+len(drain)]++
-	p.dropBytes("other.inputs", b)
-	p.shows(".replayed", " 1 not as recorded")
-	p.shows(".legend, #legend", "alarm") // the picture marks where
+	b[bytes.LastIndex(b[:len(b)-100], []byte(drain))+len(drain)]++
+	return b
+}
+
+func TestTheTabNamesAnotherVersionAndDoesNotBlameTheNode(t *testing.T) {
+	read := func(name string) []byte {
+		b, err := os.ReadFile("../../native/synod/testdata/" + name)
+		require.NoError(t, err)
+		return b
+	}
+	p := open(t, desk, "")
+	p.dropBytes("recording", read("77c13e5/recording"))
+	p.shows(".foreign", "another version")
+	p.dropBytes("old.inputs", withAnotherDecision(read("version3.inputs")))
+	p.shows(".foreign", "another version")
+	p.shows(".about.replayed", " not as recorded")
 	require.Empty(t, p.axe())
 }

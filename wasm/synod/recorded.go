@@ -117,7 +117,7 @@ func (r *recorded) advance(at paxos.Time) int64 {
 	}
 	session.feed.Whole = true
 	now := c.Epoch + int64(at)/1000
-	if c.Different > 0 && !r.differs {
+	if c.Different > r.player.Foreign().Different && !r.differs {
 		r.differs = true
 		line := strconv.AppendInt([]byte(`{"at":`), r.now, 10)
 		session.feed.Take(append(line, `,"node":"`+r.self+`","kind":"note","note":"`+trace.Alarm+
@@ -148,8 +148,17 @@ func (r *recorded) draws(i int) bool {
 	return true
 }
 
-// appendComparison appends the field `replayed` of a feed's description, if it is of an excerpt.
+// appendComparison appends two fields of a feed's description: `foreign` if another version made
+// the recording, and `replayed` if it is an excerpt.
 func (r *recorded) appendComparison(dst []byte) []byte {
+	if r.player == nil {
+		return dst
+	}
+	if f := r.player.Foreign(); f.Parts > 0 {
+		dst = trace.AppendString(append(dst, `,"foreign":{"program":`...), f.Program)
+		dst = strconv.AppendUint(append(dst, `,"different":`...), f.Different, 10)
+		dst = append(strconv.AppendUint(append(dst, `,"abandoned":`...), f.Abandoned, 10), '}')
+	}
 	if r.epoch == 0 {
 		return dst
 	}

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/version"
 )
 
 // State is what may be asked of a replica. No answer changes it, so none is recorded.
@@ -66,6 +67,7 @@ func (r *Replica) Close() error { return r.file.close() }
 // epoch is that of [paxos.Excerpt.Resume].
 func (r *Replica) BeginExcerpt(x *paxos.Excerpt, epoch int64) {
 	r.excerpt = x
+	x.Origin(version.Get().Version)
 	x.Resume(r.replica, epoch)
 }
 
@@ -82,6 +84,7 @@ func (r *Replica) Open(c *paxos.Config) error {
 		return err
 	}
 	if r.file.on() {
+		r.file.transcript.Origin(version.Get().Version)
 		r.file.transcript.Open(c)
 	}
 	r.replica, r.State = opened, opened
