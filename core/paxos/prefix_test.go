@@ -144,3 +144,14 @@ func TestAGapInTheLogLeavesThePrefixWhereItWas(t *testing.T) {
 	require.ErrorIs(t, l.restart(nil), ErrSnapshotNeeded)
 	require.Zero(t, l.r.Prefix())
 }
+
+func TestALogMayBeginWithAHeaderMadeRightAfterAnInstall(t *testing.T) {
+	snapshot := snapshotOf(t, value(9, 1, "a"))
+	l := newLogged(t)
+	require.NoError(t, l.r.Installed(&snapshot))
+	var header Record
+	l.r.Header(&header)
+	l.log = []Record{header}
+	l.sync()
+	require.NoError(t, l.restart(&snapshot))
+}

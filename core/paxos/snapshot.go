@@ -8,10 +8,10 @@ import "errors"
 
 // Header makes out the Format record that begins a segment of the log: who this disk is, its life,
 // and the promise, which would else be lost with the record that made it (B-05 of
-// library/pitfalls). Its LSN is that of the last record before it. Replay takes it first, if older
-// segments are gone. rec's entries are lent until the next call.
+// library/pitfalls). Its LSN is that of the last record that Drain handed out. Replay takes it
+// first, if older segments are gone. rec's entries are lent until the next call.
 func (r *Replica) Header(rec *Record) {
-	*rec = Record{Kind: Format, LSN: r.journal.lsn, Ballot: r.acceptor.promised,
+	*rec = Record{Kind: Format, LSN: r.journal.sealed, Ballot: r.acceptor.promised,
 		Entries: r.journal.formatEntries()}
 }
 
