@@ -88,9 +88,8 @@ func (x *examination) run(verify bool) error {
 		newest = max(newest, slot)
 	}
 	for _, base := range x.bases(verify, newest) {
-		x.files.chosen, x.files.only = true, base
-		err := x.replay()
-		if known := new(disk.CorruptError); errors.As(err, &known) {
+		err := x.replay(base)
+		if errors.As(err, new(*disk.CorruptError)) && !errors.Is(err, paxos.ErrSnapshotNeeded) {
 			return x.fault(err) // no snapshot can help
 		}
 		if err == nil && x.State != nil && x.State.Chosen >= newest {
@@ -98,8 +97,7 @@ func (x *examination) run(verify bool) error {
 		}
 		// A snapshot of a peer took the place of slots that never were in this log.
 	}
-	x.files.chosen = false
-	return x.fault(x.replay())
+	return x.fault(x.replay(paxos.Forever))
 }
 
 // bases are the states before the newest snapshot that the log may go back to, the oldest first; 0
@@ -214,8 +212,9 @@ func (x *examination) checkSideFiles() {
 	}
 }
 
-// replay reads the log as a start does, and notes what the node would know then.
-func (x *examination) replay() error {
+// replay reads the log as a start does, but from no snapshot above slot most, and notes what the
+// node would know then.
+func (x *examination) replay(most paxos.Slot) error {
 	l, err := openStopped(x.Path, x.files, nil)
 	if err != nil {
 		return err
@@ -228,7 +227,7 @@ func (x *examination) replay() error {
 				"its store has the hash %016x, and the log comes to %016x", held, hash)})
 		}
 	}
-	err = l.replayLog()
+	err = l.replayLog(most)
 	status := l.journal.log.Status()
 	if cut := status.Cut; cut.File != "" {
 		x.Cut = &DirectoryFault{cut.File, cut.Offset, "the last write is not whole"}
@@ -315,28 +314,16 @@ func corruptions(err error) (all []*disk.CorruptError) {
 	return all
 }
 
-// shownFS is the directory as an examination sees it: with one of the snapshots or all, and with
-// the lock that the examination holds already. It counts what is read.
+// shownFS is the directory as an examination sees it: with the lock that the examination holds
+// already. It counts what is read.
 type shownFS struct {
 	disk.FS
-	chosen      bool // only one snapshot is there
-	only        paxos.Slot
 	read, total int64
 	percent     int64
 	progress    func(float64)
 }
 
 func (f *shownFS) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
-
-func (f *shownFS) List() ([]string, error) {
-	names, err := f.FS.List()
-	if !f.chosen {
-		return names, err
-	}
-	return slices.DeleteFunc(names, func(name string) bool {
-		return strings.HasPrefix(name, "snap-") && name != disk.SnapshotName(uint64(f.only))
-	}), err
-}
 
 func (f *shownFS) Open(name string) (disk.File, error) {
 	file, err := f.FS.Open(name)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -31,6 +32,32 @@ type writers struct {
 	Version int      `json:"version"`
 	Writers []writer `json:"writers"` // the last ones, the oldest first
 	Sum     uint32   `json:"sum"`     // of them
+}
+
+// logHistory is the whole file.
+type logHistory struct {
+	writers
+	// MarkedFrom is the record from which on the log marks every installed snapshot; 0 is none.
+	// Versions that write no marks drop this field when they start.
+	MarkedFrom uint64 `json:"marked_from,omitempty"`
+}
+
+// readHistory reads the file. If it is missing or there is an error, the history is empty.
+func readHistory(log *disk.Log) (h logHistory, err error) {
+	b, err := log.ReadFile(writersFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return h, nil
+	}
+	if err == nil {
+		_, err = parseWriters(b)
+	}
+	if err == nil {
+		err = json.Unmarshal(b, &h)
+	}
+	if err != nil {
+		return logHistory{}, err
+	}
+	return h, nil
 }
 
 // writer is a wire.Writer.
@@ -74,23 +101,19 @@ func parseWriters(b []byte) ([]writer, error) {
 // make a sound disk look like an old copy.
 func beginWriting(c *Config, log *disk.Log, process, end uint64) (
 	told [wire.MaxWriters]wire.Writer) {
-	b, err := log.ReadFile(writersFile)
-	var known []writer
-	if !errors.Is(err, fs.ErrNotExist) {
-		if err == nil {
-			known, err = parseWriters(b)
-		}
-		if err != nil {
-			c.Logger.Warn("the file of who wrote the log cannot be used and will be written anew",
-				"file", filepath.Join(c.Dir, writersFile), "err", err)
-		}
+	old, err := readHistory(log)
+	if err != nil {
+		c.Logger.Warn("the file of who wrote the log cannot be used and will be written anew",
+			"file", filepath.Join(c.Dir, writersFile), "err", err)
 	}
+	known, marked := old.Writers, min(cmp.Or(old.MarkedFrom, end+1), end+1)
 	for len(known) > 0 && known[len(known)-1].After > end {
 		known = known[:len(known)-1] // nothing of what it wrote is left
 	}
 	known = append(known, writer{process, end})
 	known = known[max(0, len(known)-wire.MaxWriters):]
-	if b, err = json.Marshal(&writers{writersVersion, known, sumOf(known)}); err == nil {
+	b, err := json.Marshal(&logHistory{writers{writersVersion, known, sumOf(known)}, marked})
+	if err == nil {
 		err = log.WriteFile(writersFile, append(b, '\n'))
 	}
 	if err != nil {

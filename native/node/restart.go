@@ -16,7 +16,7 @@ func (l *loop) restart() error {
 	if err := l.replica.RecordTo(l.cfg.Record); err != nil {
 		return err
 	}
-	if err := l.replayLog(); err != nil {
+	if err := l.replayLog(paxos.Forever); err != nil {
 		return l.cfg.withDir(err)
 	}
 	log, founded := l.journal.log, l.replica.IsOpen()
@@ -75,18 +75,22 @@ func (l *loop) start() {
 
 // replayLog reads the newest sound snapshot and the log: first who this disk is, from the log's
 // first record or, if that is gone, from the header of its first segment; then the snapshot; then
-// the other records.
-func (l *loop) replayLog() error {
+// the other records. It uses no snapshot above slot most. Everything that reads the state of a data
+// directory goes through here.
+func (l *loop) replayLog(most paxos.Slot) error {
 	log := l.journal.log
 	first := log.Segments()[0]
 	h, err := parseHeader(first.Head)
 	if err != nil {
 		return err
 	}
-	state, err := l.snapshots.files.Recover(h.top)
+	files := l.snapshots.files
+	state, err := files.RecoverUpTo(h.top, most)
 	if err != nil {
 		return err
 	}
+	installs := &installCheck{replica: l.replica, base: files.Newest(), skipped: files.Skipped()}
+	installs.history, _ = readHistory(log) // without the file, no record counts as marked
 	l.journal.slots.top = h.top
 	if first.First > 1 {
 		if err := l.replayHeader(paxos.LSN(first.First-1), h.record); err != nil {
@@ -98,7 +102,7 @@ func (l *loop) replayLog() error {
 		state = nil
 	}
 	err = log.Replay(nil, func(lsn uint64, b []byte) error {
-		if err := l.replay(lsn, b); err != nil {
+		if err := l.replay(lsn, b, installs); err != nil {
 			return err
 		}
 		// The replica takes the snapshot after the first record, which says who this disk is.
@@ -107,7 +111,7 @@ func (l *loop) replayLog() error {
 		return l.replaySnapshot(s)
 	})
 	if err != nil {
-		return errors.Join(l.snapshots.files.Damage(), err) // an older snapshot was not enough
+		return errors.Join(files.Damage(), err) // an older snapshot was not enough
 	}
 	return nil
 }
@@ -145,7 +149,7 @@ func (l *loop) replayRecord(rec *paxos.Record) error {
 }
 
 // replay takes back one record.
-func (l *loop) replay(lsn uint64, b []byte) error {
+func (l *loop) replay(lsn uint64, b []byte, installs *installCheck) error {
 	var rec paxos.Record
 	if !l.replica.IsOpen() {
 		if err := l.replayGenesis(b); err != nil {
@@ -163,7 +167,13 @@ func (l *loop) replay(lsn uint64, b []byte) error {
 	if rec.Span.Hi > l.snapshots.files.Newest()+1 {
 		l.journal.sinceSnapshot += int64(len(b))
 	}
-	return l.replayRecord(&rec)
+	if err := installs.check(&rec); err != nil {
+		return err
+	}
+	if err = l.replayRecord(&rec); errors.Is(err, paxos.ErrSnapshotNeeded) {
+		return installs.missing(&rec)
+	}
+	return err
 }
 
 // replayGenesis opens the replica with what the first record says, and sees that the configuration

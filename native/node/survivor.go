@@ -81,10 +81,12 @@ func openStopped(dir string, files disk.FS, logger *slog.Logger) (*loop, error) 
 // stands before the damage is better than nothing.
 func (l *loop) survivor() (*Survivor, error) {
 	r, damage := l.replica, (*disk.CorruptError)(nil)
-	err := l.replayLog()
+	err := l.replayLog(paxos.Forever)
 	if err != nil && !(errors.As(err, &damage) && r.IsOpen()) {
 		return nil, l.cfg.withDir(err)
 	}
+	// The votes after the prefix lie below a lost snapshot then, and may have been overruled.
+	overruled := errors.Is(err, paxos.ErrSnapshotNeeded)
 	if !r.IsOpen() {
 		return nil, &MismatchError{l.cfg.Dir, "this node has never belonged to a cluster"}
 	}
@@ -95,6 +97,11 @@ func (l *loop) survivor() (*Survivor, error) {
 	s := &Survivor{Node: l.cfg.Node, Name: l.cfg.Cluster, Cluster: r.Cluster(),
 		Members: r.Members(), Limits: l.cfg.Limits, Chosen: r.Prefix(), Partial: err == nil,
 		Store: l.machine.store}
+	// The log may end before a damaged snapshot, whose writes are then lost too.
+	if files := l.snapshots.files; damage == nil && len(files.Skipped()) > 0 &&
+		files.Skipped()[0] > s.Chosen {
+		errors.As(files.Damage(), &damage)
+	}
 	if damage != nil {
 		s.Damage = damage.Finding()
 	}
@@ -103,7 +110,7 @@ func (l *loop) survivor() (*Survivor, error) {
 		if r.Accepted(s.Chosen+1+paxos.Slot(i), &e) == 0 {
 			continue
 		}
-		if i > s.Accepted {
+		if i > s.Accepted || overruled {
 			s.Skipped++
 			continue
 		}

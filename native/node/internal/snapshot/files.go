@@ -13,8 +13,8 @@ import (
 	"github.com/synodlab/synod/native/disk"
 )
 
-// Kept is how many snapshots are kept. The log is kept from the oldest of them on, so that a
-// damaged one costs nothing but time.
+// Kept is how many snapshots are kept. The log is kept from the oldest of them on, so that it can
+// stand in for a damaged newer one, unless that one came from a peer.
 const Kept = 2
 
 // Files knows which snapshots of a data directory are sound. Its methods may be called from many
@@ -31,6 +31,8 @@ type Files struct {
 	scarce func() bool
 
 	answers atomic.Int64 // bytes of the last one that hold answers, and who got them
+
+	skipped []paxos.Slot // by Recover
 
 	changing sync.Mutex // held while files come and go
 
@@ -184,6 +186,14 @@ func (f *Files) Damage() error { return f.damage }
 // one is passed over if one before it will do; if none does, the error names the damage. It returns
 // nil if there is none and none is needed.
 func (f *Files) Recover(least paxos.Slot) (*State, error) {
+	return f.RecoverUpTo(least, paxos.Forever)
+}
+
+// Skipped returns the slots of the snapshots that Recover passed over, newest first.
+func (f *Files) Skipped() []paxos.Slot { return f.skipped }
+
+// RecoverUpTo is like Recover, but also passes over the snapshots above slot most.
+func (f *Files) RecoverUpTo(least, most paxos.Slot) (*State, error) {
 	all, err := f.files.List()
 	if err != nil {
 		return nil, err
@@ -192,6 +202,10 @@ func (f *Files) Recover(least paxos.Slot) (*State, error) {
 		if paxos.Slot(number) < least {
 			break
 		}
+		if paxos.Slot(number) > most {
+			f.skipped = append(f.skipped, paxos.Slot(number))
+			continue
+		}
 		s, err := f.read(number)
 		if old := (tooNew{}); errors.As(err, &old) {
 			return nil, old.error // an older snapshot would only lead to the same level
@@ -199,6 +213,7 @@ func (f *Files) Recover(least paxos.Slot) (*State, error) {
 		if err != nil {
 			f.logDamage(err)
 			f.damage = errors.Join(f.damage, err)
+			f.skipped = append(f.skipped, paxos.Slot(number))
 			continue
 		}
 		f.mu.Lock()
