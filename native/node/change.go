@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/node/internal/frame"
 	"github.com/synodlab/synod/native/node/internal/member"
@@ -61,9 +62,10 @@ func (e *ChangeError) Error() string { return e.Why }
 func (e *ChangeError) Lags() bool { return member.Lags(e.Why) }
 
 // Change changes the members, wherever the leader is, and returns the newest configuration when it
-// governs and its voters know all that was chosen before: a node that it does not name may then be
-// switched off. If that takes longer than c.Wait, it returns once the change is decided. Besides a
-// *ChangeError the errors are those of Do: after ErrUnknownOutcome, Status tells what came of it.
+// governs and a quorum of its voters has written that to disk. The change then survives a power cut
+// of all nodes, and a node that it does not name may be switched off for good. Besides a
+// *ChangeError the errors are those of Do. After ErrUnknownOutcome, Status reports whether the
+// change was decided; keep a removed node running until a later write has succeeded.
 func (n *Node) Change(ctx context.Context, c Change) (paxos.Governed, error) {
 	p := &change{Change: member.Change{Op: member.Op(c.Op), Node: c.Node, Base: c.Base,
 		Prepare: c.Prepare, Accept: c.Accept, Wait: min(max(c.Wait, 0), maxChangeWait)}}
@@ -87,7 +89,20 @@ func (n *Node) Change(ctx context.Context, c Change) (paxos.Governed, error) {
 	if err != nil {
 		return paxos.Governed{}, err
 	}
+	if r.err == nil && c.Op != Lead {
+		n.flushOlderVoters(ctx)
+	}
 	return r.governed, r.err
+}
+
+// flushOlderVoters has a command without effect chosen. Voters that run an earlier version write
+// their chosen prefix only together with a vote, so this makes a change durable there too.
+func (n *Node) flushOlderVoters(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, changeGrace)
+	defer cancel()
+	// The change is made whether this succeeds or not.
+	_, _ = n.do(ctx, kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
+		Range: kv.Range{Key: []byte{0}, CountOnly: true}}))
 }
 
 // change is a change on its way.
@@ -220,13 +235,20 @@ func (k *changes) work(now paxos.Time) {
 			k.propose(now, c)
 		case c.state == changeTransferring:
 			k.checkTransfer(c)
-		case c.state == changeDecided && k.peers.known.Governs(k.replica, &c.governed):
+		case c.state == changeDecided && k.durable(&c.governed):
 			k.end(c, changeResult{governed: c.governed})
 		}
 		if now >= c.deadline {
 			k.expire(now, c)
 		}
 	}
+}
+
+// durable reports whether a configuration would govern after a power cut. A node executes the last
+// slot before it, and reports that slot in heartbeats, only when its log says durably that the slot
+// is chosen (see hold).
+func (k *changes) durable(g *paxos.Governed) bool {
+	return k.replica.AppliedTo()+1 >= g.From && k.peers.known.Governs(k.replica, g)
 }
 
 // expire ends a change whose time is up.
@@ -236,8 +258,12 @@ func (k *changes) expire(now paxos.Time, c *change) {
 		k.refuse(c, fmt.Sprintf("not done within %v: %s", c.Wait, c.waits))
 	case changeTransferring:
 		k.refuse(c, fmt.Sprintf("node %d does not lead after %v", c.Node, c.Wait))
-	case changeDecided: // it will govern, whether somebody waits for that or not
-		k.end(c, changeResult{governed: c.governed})
+	case changeDecided:
+		// It will govern, but success would tell the operator that a removed node may go.
+		if now >= c.deadline+paxos.Time(changeGrace) {
+			k.end(c, changeResult{err: fmt.Errorf("%w: the change is decided, but too few voters "+
+				"have written it to disk; keep all nodes running", ErrUnknownOutcome)})
+		}
 	default:
 		// It may have been made already. The leader has the same deadline, and its answer takes a
 		// while to come: that is worth more than an outcome that is not known.

@@ -77,9 +77,11 @@
 //	... and its answers count                                   witness.go      dialWitness
 //	records become durable                                      journal.go      sync
 //	chosen commands are executed                                loop.go         apply
+//	... unless a restart must not undo them                     hold.go         take
 //	a snapshot is written, and the log released                 snapshots.go    checkpoint
 //	a peer gets what left the replica's memory                  supply.go       run
 //	a snapshot of a peer takes the place of the store           loop.go         install
+//	... and a start without it is refused                       installs.go     check
 //	a cluster begins with a state                               restore.go      Restore
 //	the one disk that is left is read                           survivor.go     ReadSurvivor
 //	a data directory is looked into, and checked                examine.go      Examine
@@ -148,7 +150,7 @@
 // new or wiped (whenever that happened: B-11), learns what is chosen and says so; it can neither
 // promise nor accept. [Node.Change] has it vote when it has caught up; it is a command like any
 // other, judged against the era that was the newest (B-44), and it is answered when the new
-// configuration governs and can do without the members of the old one. Of one node number only one
+// configuration governs and a quorum of its voters has that on disk. Of one node number only one
 // disk is connected at a time; the one that votes goes first.
 //
 // A node is dialed where the configuration file of the dialer says and where the node itself says,
@@ -187,7 +189,9 @@
 // which the header of the segment behind them says. A node starts from the newest sound snapshot
 // that the log reaches back to, and refuses to start if there is none. A peer that lacks what was
 // released is offered the newest snapshot, and asks for its file piece by piece; it takes it over
-// when all of it is durable and was read back.
+// when all of it is durable and was read back. Its own log may hold votes for those slots that were
+// never chosen, so the log marks the install and cannot be replayed past that mark without the
+// snapshot or a later one.
 //
 // # New clusters of old data
 //

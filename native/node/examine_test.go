@@ -104,8 +104,7 @@ func TestAnyChangedByteOfADirectoryIsToldOrHarmless(t *testing.T) {
 	dir := c.dir(1)
 	sound := examine(t, dir, true)
 	require.Empty(t, sound.Damage)
-	// That a slot is chosen is written with the next one.
-	require.GreaterOrEqual(t, sound.State.Revision+int64(sound.State.Accepted), want)
+	require.Equal(t, want, sound.State.Revision)
 
 	rng, told := rand.New(rand.NewPCG(1, 2)), 0
 	for range 32 {

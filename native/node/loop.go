@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -36,6 +37,7 @@ type loop struct {
 
 	// Where the output of the replica goes.
 	journal   *journal
+	hold      hold
 	snapshots *snapshots
 	supplier  *supplier
 	fetcher   *snapshot.Fetcher
@@ -78,6 +80,7 @@ func newLoop(n *Node) (*loop, error) {
 		metrics: n.metrics, forwarded: &n.forwarded, readiness: n.ready, events: newEvents(cfg),
 		spare: new(batch), arena: make([]paxos.Entry, 1), wakeAt: paxos.Never, reading: &n.reading}
 	l.sent = uint32(random()) // a trace tells its messages from those of the process before
+	l.hold.replica = r
 	l.journal = newJournal(cfg, r, n.inbox, n.metrics)
 	if err := l.journal.open(); err != nil {
 		return nil, err
@@ -115,7 +118,7 @@ func (l *loop) openSnapshots(n *Node, log *disk.Log) {
 		n.inbox.put(func(b *batch) { b.written, b.unwritten = true, err })
 	})
 	l.snapshots = &snapshots{cfg: l.cfg, clock: l.clock, replica: l.replica, machine: l.machine,
-		journal: l.journal, files: files, writer: writer}
+		journal: l.journal, hold: &l.hold, files: files, writer: writer}
 	l.room = &diskRoom{cfg: l.cfg, journal: l.journal, machine: l.machine,
 		snapshots: l.snapshots}
 	l.snapshots.room, l.reporter.room = l.room, l.room
@@ -254,7 +257,7 @@ func (l *loop) drainAll(now paxos.Time) error {
 // drain does all that the replica asks for.
 func (l *loop) drain() error {
 	for {
-		o := l.replica.Drain()
+		o, held := l.hold.drain()
 		// The replica holds back what must not be said before a record is durable. What is in Send
 		// may leave before the disk is written, and so travels while it is.
 		for i := range o.Send {
@@ -264,8 +267,12 @@ func (l *loop) drain() error {
 		if err := l.write(o); err != nil {
 			return err
 		}
-		// A command is answered by its execution, so that comes before its fate.
-		if err := l.apply(o); err != nil {
+		if !held {
+			if err := l.apply(o.First, o.Chosen); err != nil {
+				return err
+			}
+		}
+		if err := l.applyHeld(l.replica.Durable()); err != nil {
 			return err
 		}
 		l.proposals.onFates(o.Fates)
@@ -277,7 +284,7 @@ func (l *loop) drain() error {
 			l.supplier.supply(&o.Supply[i], &l.journal.slots, l.peers.tag)
 		}
 		l.wakeAt = o.WakeAt
-		if !o.More {
+		if !o.More && !held {
 			l.events.role(l.replica)
 			return nil
 		}
@@ -286,6 +293,7 @@ func (l *loop) drain() error {
 
 // send queues a message. Beats and elections go in the lane that never waits for data (B-54).
 func (l *loop) send(m *paxos.Message) {
+	l.hold.limitHeartbeat(m)
 	l.sent++
 	number := messageNumber(l.cfg.Node, l.sent)
 	// Before it leaves, or it may seem to arrive earlier, as if two clocks were apart.
@@ -325,20 +333,20 @@ func (l *loop) write(o *paxos.Output) error {
 
 // apply executes what was chosen, and answers the commands of this node. It ends at a command after
 // which this program is too old.
-func (l *loop) apply(o *paxos.Output) error {
-	if len(o.Chosen) == 0 {
+func (l *loop) apply(first paxos.Slot, chosen []paxos.Entry) error {
+	if len(chosen) == 0 {
 		return nil
 	}
 	m := l.machine
 	m.mu.Lock()
-	for i := range o.Chosen {
-		e := &o.Chosen[i]
-		l.events.chosen(o.First+paxos.Slot(i), e)
+	for i := range chosen {
+		e := &chosen[i]
+		l.events.chosen(first+paxos.Slot(i), e)
 		l.snapshots.highest = max(l.snapshots.highest, e.Client)
 		if response := m.apply(e); response != nil {
 			l.proposals.onExecuted(frame.ID{Client: e.Client, Seq: e.Seq}, response)
 		}
-		l.copies.executed(o.First+paxos.Slot(i), m.store.Hash())
+		l.copies.executed(first+paxos.Slot(i), m.store.Hash())
 		if level := m.store.Level(); level != l.level.used {
 			if err := l.level.follow(level, "the log"); err != nil {
 				m.mu.Unlock()
@@ -348,23 +356,34 @@ func (l *loop) apply(o *paxos.Output) error {
 	}
 	m.tell()
 	m.mu.Unlock()
-	l.replica.Applied(o.First + paxos.Slot(len(o.Chosen)) - 1)
+	l.replica.Applied(first + paxos.Slot(len(chosen)) - 1)
 	l.snapshots.checkpoint()
+	return nil
+}
+
+// applyHeld executes the held entries that waited for records up to lsn.
+func (l *loop) applyHeld(lsn paxos.LSN) error {
+	for _, run := range l.hold.release(lsn) {
+		if err := l.apply(run.first, run.entries); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
 // install takes over the state that came from a peer, which is durable here by now. Slots that were
 // executed meanwhile are not taken back (B-37).
 func (l *loop) install(s *snapshot.State) error {
-	if s.Slot() <= l.replica.AppliedTo() {
-		return nil
-	}
 	// The replica takes a snapshot right after a drain only. What is drained may be newer than it.
 	if err := l.drain(); err != nil {
 		return err
 	}
-	if s.Slot() <= l.replica.AppliedTo() {
+	if s.Slot() <= l.replica.Prefix() {
 		return nil
+	}
+	// The snapshot makes all held entries durable, and their clients still wait for answers.
+	if err := l.applyHeld(l.replica.Written()); err != nil {
+		return err
 	}
 	if err := l.replica.Installed(&s.Record); err != nil {
 		l.cfg.Logger.Error("a snapshot of a peer does not fit", "err", err)
@@ -422,6 +441,23 @@ func (l *loop) report() {
 	l.addresses.keep(l.reporter.report(all, logBytes))
 	l.events.health(l.replica, all, l.reporter.last.Troubles)
 	l.metrics.copy(l.replica, len(l.proposals.queue), len(l.proposals.own))
+}
+
+// writePrefix makes the chosen prefix durable when the node stops, so that it starts with all that
+// it has executed.
+func (l *loop) writePrefix() error {
+	if !l.replica.IsOpen() {
+		return nil
+	}
+	l.replica.WritePrefix()
+	if err := l.write(l.replica.Drain()); err != nil {
+		return err
+	}
+	// A full disk is no failure here: entries that must survive a restart were held until then.
+	if _, err := l.journal.log.Sync(); !errors.Is(err, disk.ErrNoRoom) {
+		return err
+	}
+	return nil
 }
 
 // stop answers all requests when the node stops, those too that came since the last turn.

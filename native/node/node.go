@@ -118,6 +118,9 @@ func (n *Node) run(l *loop) {
 		n.cfg.Logger.Error("the node stops", "err", err)
 	}
 	n.inbox.close() // so that no request comes behind those that are answered now
+	if err == nil {
+		err = l.writePrefix()
+	}
 	l.stop()
 	l.events.stopped(err)
 	n.flight.close()

@@ -386,7 +386,7 @@ func (k *proposals) end(p *proposal, data []byte, err error) {
 }
 
 // onFates hears how the commands ended that the replica took. A command that was chosen is answered
-// by its execution, which comes before its fate.
+// by its execution, not by its fate.
 func (k *proposals) onFates(fates []paxos.Fate) {
 	for i := range fates {
 		f := &fates[i]

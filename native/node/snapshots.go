@@ -20,6 +20,7 @@ type snapshots struct {
 	replica *recording.Replica
 	machine *stateMachine
 	journal *journal
+	hold    *hold
 	files   *snapshot.Files
 	writer  *snapshot.Writer
 
@@ -131,7 +132,7 @@ func (s *snapshots) checkpoint() {
 // write has a snapshot written, and reports false if there is no newer state for one.
 func (s *snapshots) write() bool {
 	var rec paxos.Record
-	if !s.replica.Checkpoint(&rec) || rec.Chosen <= s.files.Newest() {
+	if !s.hold.checkpoint(&rec) || rec.Chosen <= s.files.Newest() {
 		return false
 	}
 	// The replica lends the record's entry until the next call; the writer needs it for longer.

@@ -20,6 +20,7 @@ type State interface {
 	Cluster() paxos.ClusterID
 	Members() paxos.Members
 	Era() paxos.Governed
+	Governing(dst []paxos.Governed) []paxos.Governed
 	Voter(n paxos.NodeID, disk paxos.DiskID) paxos.Member
 	Votes() bool
 	Role() paxos.Role
@@ -230,6 +231,17 @@ func (r *Replica) Snapshotted(to paxos.Slot) {
 		r.excerpt.Snapshotted(to)
 	}
 	r.replica.Snapshotted(to)
+}
+
+// WritePrefix calls [paxos.Replica.WritePrefix].
+func (r *Replica) WritePrefix() paxos.LSN {
+	if r.file.on() {
+		r.file.transcript.WritePrefix()
+	}
+	if r.excerpt != nil {
+		r.excerpt.WritePrefix()
+	}
+	return r.replica.WritePrefix()
 }
 
 // Installed is that of paxos.Replica.

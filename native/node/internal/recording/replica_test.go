@@ -64,6 +64,8 @@ func inputs(t *testing.T, r *Replica) map[string]bool {
 	r.Persisted(r.Written())
 	drain()
 	require.NotZero(t, r.AppliedTo())
+	call("WritePrefix", func() { r.WritePrefix() })
+	drain()
 	beat := paxos.Message{Kind: paxos.Beat, From: 2, To: 1, Life: 1}
 	call("Step", func() { r.Step(30001, &beat) })
 	call("Carries", func() { r.Carries(2, 1000, 10) })
