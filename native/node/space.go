@@ -56,6 +56,7 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 		if on != (kv.Alarms{}) {
 			return kv.AppendResponse(nil, &refusal), nil
 		}
+		s = n.usage() // the read has caught up with whatever freed the space
 	}
 	if n.cfg.exceeds(s.Bytes + added) {
 		n.tellFull(ctx, s.Bytes)
