@@ -41,8 +41,9 @@ play: build
 	bin/synod play
 
 ## quick: run `make lint` and the short tests of the central packages (about a minute)
+# The tests of nodes mostly wait for timers, so more of them run at once than there are cores.
 quick: lint
-	go test -short ./core $(addprefix ./core/,paxos kv sim check trace diagram) \
+	go test -short -parallel 8 ./core $(addprefix ./core/,paxos kv sim check trace diagram) \
 	  $(addprefix ./native/,disk wire node/... etcd)
 
 ## test: install missing tools, run everything that CI checks, and list any skipped tests
