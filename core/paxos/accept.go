@@ -11,6 +11,8 @@ const (
 	outbid                  // a higher ballot is promised
 	alreadyAnswered         // its promise may not be given again
 	malformed               // it contradicts itself or the limits
+	overtaken               // another value is chosen in one of its slots
+	contradictory           // another value was accepted at the same ballot
 )
 
 // judgeAccept judges an Accept message (2a) by the promise, and then by its form: a leader that was
@@ -31,8 +33,8 @@ func (a *Acceptor) judgeAccept(m *Message) verdict {
 // higher promise or for another value at the same ballot, malformed, or outside the window; nothing
 // changed. m is borrowed until Accept returns.
 func (a *Acceptor) Accept(m, out *Message) bool {
-	// In this order: contradicts finds entries by the span, which only a sound message fills.
-	if a.judgeAccept(m) != sound || a.contradicts(m) {
+	// In this order: judgeValues finds entries by the span, which only a sound message fills.
+	if a.judgeAccept(m) != sound || a.judgeValues(m) != sound {
 		return false
 	}
 	if to, _ := a.accept(m); to == m.Span.Lo {
@@ -85,18 +87,20 @@ func (a *Acceptor) skipAccepted(s Slot, b Ballot) bool {
 	return true
 }
 
-// contradicts reports whether a slot of m holds another entry that was accepted at m's ballot, or
-// is chosen. One ballot proposes one value, so a disk forgot something: to acknowledge it would let
-// two values be chosen.
-func (a *Acceptor) contradicts(m *Message) bool {
+// judgeValues compares the entries of m with those that are held here.
+func (a *Acceptor) judgeValues(m *Message) verdict {
 	for s := m.Span.Lo; s < m.Span.Hi && s <= a.log.high; s++ {
 		c := a.log.cell(s)
-		if c != nil && (c.ballot == m.Ballot || c.ballot == Certain || s <= a.log.prefix) &&
-			!a.log.same(s, &m.Entries[s-m.Span.Lo]) {
-			return true
+		final := c != nil && (c.ballot == m.Ballot || c.ballot == Certain || s <= a.log.prefix)
+		switch {
+		case !final || a.log.same(s, &m.Entries[s-m.Span.Lo]):
+		case c.ballot == m.Ballot:
+			return contradictory
+		default:
+			return overtaken
 		}
 	}
-	return false
+	return sound
 }
 
 // vote accepts e in slot s at ballot b, which is at least the promise, and has the journal record
@@ -197,10 +201,7 @@ func (r *Replica) onAccept(m *Message) {
 		r.certify(m)
 		return
 	}
-	if m.Span.Lo <= r.log.high && r.acceptor.contradicts(m) {
-		// One ballot has one value: a disk has lost what was durable. A second vote could have two
-		// values chosen, so there is none.
-		r.counts[Contradictions]++
+	if m.Span.Lo <= r.log.high && r.refusesValues(m) {
 		return
 	}
 	was := r.acceptor.run.Hi
@@ -213,6 +214,22 @@ func (r *Replica) onAccept(m *Message) {
 	}
 	r.scheduleAck(m)
 	r.certify(m)
+}
+
+// refusesValues reports whether m conflicts with what is held here, and counts the reason.
+func (r *Replica) refusesValues(m *Message) bool {
+	switch r.acceptor.judgeValues(m) {
+	case contradictory:
+		// One ballot has one value, so a disk has lost what was durable. A second vote could get
+		// two values chosen.
+		r.counts[Contradictions]++
+	case overtaken:
+		// This is a late message of a leader whose proposal lost. No disk is at fault.
+		r.counts[DropStale]++
+	default:
+		return false
+	}
+	return true
 }
 
 // mayVoteOn reports whether one configuration, the one that m states, governs all of m's slots that

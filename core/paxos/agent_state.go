@@ -15,6 +15,9 @@ func (p *Proposer) AppendState(dst []byte) []byte {
 	dst = appendWords(dst, uint64(p.ballot), flag(p.ready), uint64(p.phase1From), uint64(p.prefix),
 		uint64(p.behind), uint64(p.promised), uint64(p.reported), uint64(p.next), uint64(p.chosen),
 		uint64(p.limit))
+	if p.horizon != Forever {
+		dst = appendWords(dst, uint64(p.horizon))
+	}
 	for i := range p.covered {
 		if p.eras.voters(0).Has(NodeID(i)) {
 			dst = appendWords(dst, uint64(p.incarnations[i]), uint64(p.covered[i]),

@@ -28,9 +28,12 @@ func (r *Replica) campaign() {
 	round := max(e.round, r.acceptor.promised.Round(), r.proposer.ballot.Round()) + 1
 	// First, because reads that wait were asked of the ballot that ends here.
 	r.stepDown()
+	e.transferTo = NoNode // a hand-over that was not sent yet would name the new ballot
 	b := NewBallot(round, r.incarnation, r.config.Node)
-	// Nothing is promised that cannot be written (B-02): the next election timeout tries again.
-	if round > MaxRound || r.journal.full() || !r.proposer.Begin(b, r.log.prefix) {
+	// Nothing is promised that cannot be written (B-02), and a candidate whose own promise cannot
+	// wait in the outbox would never send a Prepare. The next election timeout tries again.
+	busy := r.journal.full() || r.outbox.Len() == outboxMessages
+	if round > MaxRound || busy || !r.proposer.Begin(b, r.log.prefix) {
 		r.counts[DropBusy]++
 		return
 	}
@@ -113,7 +116,7 @@ func (r *Replica) onPromise(m *Message) {
 	if ready && r.role == Candidate {
 		r.lead()
 	} else if r.role == Leader {
-		r.refillLate()
+		r.refillTo = max(r.refillTo, r.proposer.reported)
 	}
 	if m.Chosen > r.log.prefix {
 		r.scheduleFetch(m.From, m.Chosen, 0)
@@ -164,29 +167,22 @@ func (r *Replica) lead() {
 	e.matchAtBeat, e.nextAtBeat, e.retries = r.proposer.match, 0, [MaxNodes]retry{}
 	r.updateBudget()
 	r.announced = 0
-	r.refillFrom, r.next = r.log.prefix+1, r.log.prefix+1
 	r.refillTo = r.proposer.reported
 	r.refill()
 }
 
+// refilling reports whether a leader must still fill slots before it may take commands.
+func (r *Replica) refilling() bool { return r.proposer.next <= r.refillTo }
+
 // refill proposes what phase 1 found, as far as there is room now and phase 1 is complete.
 func (r *Replica) refill() {
-	r.refillFrom = max(r.refillFrom, r.log.prefix+1)
-	for ; r.refillFrom <= r.refillTo && r.refillFrom < r.proposer.limit; r.refillFrom++ {
+	p := &r.proposer
+	for r.refilling() && p.next < min(p.limit, p.horizon) {
 		var entry Entry
-		r.proposer.Adopted(r.refillFrom, &entry)
-		if !r.acceptor.vote(r.proposer.ballot, r.refillFrom, &entry) {
+		p.Adopted(p.next, &entry)
+		if !r.acceptor.vote(p.ballot, p.next, &entry) {
 			break
 		}
+		p.next++
 	}
-	r.next = max(r.next, r.refillFrom)
-	r.proposer.proposed(r.next) // before another promise comes, which may report something else
-}
-
-// refillLate lets a sitting leader propose again what a late promise reported above its proposals.
-func (r *Replica) refillLate() {
-	if r.refillFrom > r.refillTo {
-		r.refillFrom = r.next
-	}
-	r.refillTo = max(r.refillTo, r.proposer.reported)
 }

@@ -306,23 +306,17 @@ func (r *Replica) fetchMore(m *Message, was Slot) {
 
 // storeChosen stores e as chosen in slot s, the one after the prefix.
 func (r *Replica) storeChosen(s Slot, e *Entry) bool {
-	if c := r.log.cell(s); c != nil && c.ballot == r.proposer.ballot && !r.log.same(s, e) {
-		r.stopCertifying()
-	}
+	proposed := r.role == Leader && r.acceptor.heldAt(s, r.proposer.ballot) && r.log.same(s, e)
 	lsn := r.journal.recordFor(Chosen, 0, s, len(e.Data))
 	if lsn == 0 || !r.log.open(s) || !r.log.put(s, Certain, lsn, e) {
 		return false
 	}
 	r.journal.put(Chosen, 0, s, len(e.Data), lsn)
+	if proposed {
+		// A new leader often hears from a peer that a slot which it is proposing again was already
+		// chosen. That is as good as a quorum of votes, and no reason for another election.
+		r.proposer.chosen = s + 1
+	}
 	r.advancePrefix(s)
 	return true
-}
-
-// stopCertifying ends a leadership whose prefix is to pass a slot in which its own proposal may
-// have lost. Told with its ballot, that prefix would certify the proposal to its followers (B-28).
-func (r *Replica) stopCertifying() {
-	r.elector.transferTo = NoNode // the word to a successor names the ballot, too
-	if r.role == Leader {
-		r.stepDown()
-	}
 }

@@ -34,8 +34,8 @@ const (
 	DropLeased  // a Prepare while another node holds a lease of this acceptor
 	Abdications // leaderships given up for want of a quorum, of progress, or to a successor
 	Superseding // configurations that were chosen too late to take effect
-	// Contradictions are accepts of another value than was accepted at that ballot, or chosen, in
-	// a slot: a disk forgot what it had made durable, as an old copy that was put back did.
+	// Contradictions are accepts of a second value in one slot at one ballot. They prove that a
+	// disk lost what it had made durable, for example because an old copy of it was put back.
 	Contradictions
 	counters
 )

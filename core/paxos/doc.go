@@ -113,6 +113,7 @@
 //	the promise rises, for whatever reason                      acceptor.go     promise
 //	a vote is given, or refused                                 accept.go       onAccept
 //	what was accepted at lower ballots is collected             proposer.go     adopt
+//	... in pieces, if it does not fit into memory               proposer.go     keep
 //	... and proposed again                                      campaign.go     refill
 //	a command gets a slot, or is refused                        proposal.go     judgeCommand
 //	a slot is chosen                                            proposer.go     advanceChosen
@@ -122,6 +123,7 @@
 //	a disk that was replaced is told from the one before        eras.go         mayFollow
 //	a node stands                                               elector.go      campaignIfDue
 //	a leader gives up                                           elector.go      checkLeadership
+//	... or learns that it was deposed                           replica.go      advancePrefix
 //	a node that was away learns what it missed                  catchup.go      scheduleFetch
 //	... from the votes of a witness                             catchup.go      onVotes
 //	a witness is asked                                          standby.go      needsWitnesses

@@ -26,12 +26,12 @@ type elector struct {
 	promiseDurable  bool           // the own promise at following is durable
 	beatPending     bool           // the next Drain sends heartbeats
 	transferTo      NodeID         // the successor to be told to stand; NoNode if none
-	resignedBallot  Ballot         // the ballot that was given up for it
 	prepareTo       NodeSet        // peers to which the next Drain sends a Prepare
 	resendFrom      NodeSet        // those in prepareTo that must send a lost part again
 	incomplete      NodeSet        // peers whose last part arrived while one before it is missing
 	coveredAtAsk    [MaxNodes]Slot // up to where each promise counted when asked for more
 	silent          NodeSet        // peers to which the next Drain sends unacknowledged accepts
+	crowded         NodeSet        // peers that have room for the first open slot only
 	matchAtBeat     [MaxNodes]Slot // what each peer had acknowledged at the last beat
 	retries         [MaxNodes]retry
 	nextAtBeat      Slot // first slot without a proposal at the last beat
@@ -76,7 +76,7 @@ func (r *Replica) stepDown() {
 	r.role = Follower
 	r.elector.leader = NoNode
 	r.elector.prepareTo = 0
-	r.elector.silent = 0
+	r.elector.silent, r.elector.crowded = 0, 0
 	r.workPending = true
 	r.awaitLeader()
 }
@@ -107,7 +107,7 @@ func (r *Replica) abdicate(to NodeID) {
 	e := &r.elector
 	r.counts[Abdications]++
 	r.stepDown()
-	e.transferTo, e.resignedBallot = to, r.proposer.ballot
+	e.transferTo = to
 	e.beatPending = true
 	// It must not take back at once what it gave up.
 	e.electionTimeout += r.config.Election
@@ -186,6 +186,12 @@ func (r *Replica) checkLeadership() {
 	r.findSilent()
 	if r.now-e.reachedAt > timeout || r.now-max(e.movedAt, e.progressAt) > choiceTimeout {
 		r.abdicate(NoNode)
+		return
+	}
+	if r.log.prefix+1 >= p.horizon {
+		// This piece of phase 1 is finished. An acceptor that has voted at a ballot no longer
+		// answers a Prepare at that ballot (B-18), so the next piece needs a higher one.
+		r.campaign()
 		return
 	}
 	r.renewLease()

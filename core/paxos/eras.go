@@ -127,8 +127,8 @@ func (e *eras) voters(s Slot) (all NodeSet) {
 }
 
 // mayFollow reports whether m may follow the newest configuration: every voter has a disk, and
-// either it is the last that its node had, in that life, or another, in a life above. So each disk
-// has one life for ever, and a disk that was wiped is taken for no other (B-11, B-47).
+// either it is the last that its node had, in that life, or another, in a life above. So each life
+// has one disk for ever, and a disk that was wiped is taken for no other (B-11, B-47).
 func (e *eras) mayFollow(m *Members) bool {
 	base := e.newest()
 	for n := m.voters.Next(0); n != NoNode; n = m.voters.Next(n + 1) {

@@ -149,10 +149,10 @@ func (w *network) describe() string {
 		}
 		s += fmt.Sprintf("\n  life %d abdications %d", r.incarnation, r.Counter(Abdications))
 		s += fmt.Sprintf("\n  node %d %v ballot %x promised %x prefix %d executed %d "+
-			"next %d refill %d-%d match %v "+
+			"next %d refill %d match %v "+
 			"catchup %d..%d unanswered %d lsn %d/%d",
-			nd.id, r.Role(), r.Ballot(), r.Promised(), r.Prefix(), nd.executed, r.next,
-			r.refillFrom, r.refillTo, r.proposer.match[:len(w.nodes)], r.catchup.from,
+			nd.id, r.Role(), r.Ballot(), r.Promised(), r.Prefix(), nd.executed, r.proposer.next,
+			r.refillTo, r.proposer.match[:len(w.nodes)], r.catchup.from,
 			r.catchup.to, r.catchup.unansweredFetches, r.Durable(), r.Written())
 	}
 	return s

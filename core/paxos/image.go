@@ -24,6 +24,13 @@ func (m *image) word(n uint64) uint64 {
 	return n
 }
 
+// unused walks words that the format has and the replica does not need.
+func (m *image) unused(words ...uint64) {
+	for _, n := range words {
+		m.word(n)
+	}
+}
+
 func (m *image) expect(holds bool) { m.bad = m.bad || !holds }
 
 // count walks a length or an index, which is at most most.
@@ -53,7 +60,8 @@ func (m *image) replica(r *Replica) {
 	walk(m, &r.role)
 	walk(m, &r.incarnation, &a.incarnation)
 	walk(m, &r.ackTo, &r.peers, &r.sendingPromise, &r.congested, &c.requesters, &c.hints)
-	walk(m, &r.next, &r.refillFrom, &r.refillTo, &r.announced, &r.delivered, &r.applied,
+	m.unused(uint64(r.proposer.next), uint64(r.proposer.next))
+	walk(m, &r.refillTo, &r.announced, &r.delivered, &r.applied,
 		&a.firstSupplied, &a.run.Lo, &a.run.Hi, &a.durable, &c.to, &c.snapshotSlot)
 	walk(m, &r.bottleneck, &c.from)
 	walk(m, &r.budget, &c.unansweredFetches)
@@ -71,11 +79,12 @@ func (m *image) replica(r *Replica) {
 	m.outbox(&r.outbox)
 	m.fates(&r.fates)
 	m.standby(&r.standby, &r.eras)
+	m.fullWindows(r)
 
 	// The replica loops over the slots between these, and trusts that they lie in its window.
 	g, p := &r.log, &r.proposer
 	m.expect(g.base <= g.prefix && g.prefix < g.top() && r.delivered == g.base &&
-		max(r.applied, r.next, a.run.Hi, a.durable, p.next, p.chosen, p.prefix) <= g.top())
+		max(r.applied, a.run.Hi, a.durable, p.next, p.chosen, p.prefix) <= g.top())
 }
 
 // peer walks what the parts of a replica know of one node.
@@ -136,7 +145,8 @@ func (m *image) proposer(p *Proposer) {
 func (m *image) elector(e *elector) {
 	m.flags(&e.promiseDurable, &e.beatPending)
 	walk(m, &e.leader, &e.transferTo)
-	walk(m, &e.following, &e.resignedBallot)
+	walk(m, &e.following)
+	m.unused(0)
 	walk(m, &e.round, (*uint64)(&e.random), (*uint64)(&e.nextAtBeat))
 	walk(m, &e.heard, &e.lastContact, &e.electionTimeout, &e.beatAt, &e.repeatAt, &e.reachedAt,
 		&e.movedAt, &e.choiceTime, &e.begunAt, &e.writeTime, &e.progressAt, &e.askedAt)
@@ -169,6 +179,16 @@ func (m *image) standby(s *standby, all *eras) {
 			walk(m, &s.mark)
 			return
 		}
+	}
+}
+
+// fullWindows ends an image only while a leader recovers more bytes than a window holds. Older
+// images never have it.
+func (m *image) fullWindows(r *Replica) {
+	horizon, crowded := &r.proposer.horizon, &r.elector.crowded
+	if m.player == nil && (*horizon != Forever || *crowded != 0) || m.player != nil && len(m.b) > 0 {
+		walk(m, horizon)
+		walk(m, crowded)
 	}
 }
 

@@ -177,6 +177,11 @@ func (r *Replica) Replay(rec *Record) error {
 	j.lsn = max(j.lsn, rec.LSN)
 	j.sealed, j.durable, r.log.sealed = j.lsn, j.lsn, j.lsn
 	r.outbox.Persisted(j.lsn)
+	if rec.Kind == Chosen && len(rec.Entries) > 0 {
+		// Only the last record of a Drain states the new prefix, and a crash may have lost it.
+		// These entries would then stay above the prefix, where the node can no longer vote on them.
+		return r.replayPrefix(max(rec.Chosen, rec.Span.Hi-1))
+	}
 	return r.replayPrefix(rec.Chosen)
 }
 

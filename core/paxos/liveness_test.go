@@ -179,8 +179,8 @@ func TestALeaderTakesWhatItsLinksCarry(t *testing.T) {
 	}
 	choose := func() {
 		s.persist()
-		s.step(s.accepted(1, 1, s.r.next))
-		s.step(s.accepted(2, 1, s.r.next))
+		s.step(s.accepted(1, 1, s.r.proposer.next))
+		s.step(s.accepted(2, 1, s.r.proposer.next))
 		s.drain()
 		s.execute()
 	}

@@ -78,7 +78,7 @@ type Entry struct {
 //	Prepare   asked                slots asked for                      1: a part was lost
 //	Promise   asked     of Entries slots covered         a leading run  first slot it can supply
 //	Accept    leader's             slots of Entries      all of Span
-//	Accepted  of Span              run held at Ballot    values, or none
+//	Accepted  of Span              run held at Ballot    all, or none   1: no room for more
 //	Nack      refused   promised
 //	Chosen    leader's             slots of Entries      all, or none
 //	Fetch                          slots wanted

@@ -52,7 +52,7 @@ func TestTheReplicaAndTheSearchAskOneAcceptor(t *testing.T) {
 	for judge, by := range map[string][]string{
 		"judgePrepare": {"Prepare", "onPrepare"},
 		"judgeAccept":  {"Accept", "onAccept"},
-		"contradicts":  {"Accept", "onAccept"},
+		"judgeValues":  {"Accept", "refusesValues"},
 		"accept":       {"Accept", "onAccept"},
 	} {
 		for _, who := range by {

@@ -68,7 +68,7 @@ func (r *Replica) Drain() *Output {
 	if r.workPending {
 		r.sendRest()
 	}
-	if r.role == Leader && r.announced < r.log.prefix && r.log.prefix+1 == r.next {
+	if r.role == Leader && r.announced < r.log.prefix && r.log.prefix+1 == r.proposer.next {
 		r.sendChosen()
 	}
 	if r.ackTo != 0 && (r.ackPending || r.workPending) {
@@ -99,9 +99,10 @@ func (r *Replica) Drain() *Output {
 // resume goes on with what waited for the disk, or for room.
 func (r *Replica) resume() {
 	r.releaseAnswers()
-	if r.role == Leader && r.refillFrom <= r.refillTo {
+	if r.role == Leader && r.refilling() {
 		r.refill()
-		r.out.More = r.refillFrom <= r.refillTo && len(r.journal.waiting) > 0
+		// This Drain makes room by handing out records and chosen slots.
+		r.out.More = r.refilling() && (len(r.journal.waiting) > 0 || r.delivered < r.log.prefix)
 	}
 }
 
@@ -111,7 +112,7 @@ func (r *Replica) hasWork() bool {
 	e, c, d := &r.elector, &r.catchup, &r.reader
 	switch {
 	case !r.started, r.role == Candidate, r.out.More, r.outbox.n > 0:
-	case r.role == Leader && r.refillFrom <= r.refillTo:
+	case r.role == Leader && r.refilling():
 	case r.sendingPromise|e.prepareTo|e.silent|c.hints|c.requesters != 0, c.from != NoNode:
 	case e.beatPending, d.readsWaiting, d.askPending, d.n > 0, d.ended > 0:
 	default:
@@ -149,7 +150,6 @@ func (r *Replica) writeRecords() {
 
 // proposeTo sends an accept, of slots that era governs, to each of the nodes.
 func (r *Replica) proposeTo(nodes NodeSet, era Era, lo Slot, entries []Entry) {
-	r.proposer.proposed(lo + Slot(len(entries)))
 	if m := r.out.message(); r.proposer.Accept(NoNode, lo, entries, m) {
 		m.Era = era
 		r.broadcast(nodes, m)
@@ -167,6 +167,10 @@ func (r *Replica) sendRest() {
 		r.resendAccepts()
 		if d.readsWaiting {
 			r.beginRound()
+		}
+		if e.beatPending {
+			// A round can be complete without a further answer, once the members have changed.
+			r.confirm()
 		}
 		if d.askPending || d.n > 0 && e.beatPending {
 			r.sendReadRound()
@@ -269,12 +273,16 @@ func (r *Replica) resendAccepts() {
 		}
 		i := r.eras.index(lo)
 		end := min(r.proposer.next, r.eras.end(i))
+		if e.crowded.Has(n) {
+			end = lo + 1
+		}
 		if entries := r.lendRecent(Span{lo, end}); entries != nil {
 			r.counts[Resent]++
 			r.proposeTo(NodeSet(0).With(n), r.eras.list[i].Era, lo, entries)
 			e.retries[n].schedule(r, n, dataBytes(entries))
 		}
 	}
+	e.crowded &^= e.silent // a peer that is still crowded says so in its answer
 	e.silent = 0
 }
 
@@ -306,6 +314,9 @@ func (r *Replica) sendAccepted() {
 			*m = Message{}
 			m.Kind, m.To, m.Echo, m.Ballot = Accepted, n, ack.echo, ack.ballot
 			m.Era, m.Span, m.Chosen = r.eras.newest().Era, held, r.log.prefix
+			if !waits && max(held.Hi, r.log.prefix+1) <= r.log.high && r.log.nearlyFull() {
+				m.Round = noRoom
+			}
 			r.stamp(m)
 			r.queue()
 		}

@@ -21,7 +21,7 @@ func (r *Replica) Propose(e *Entry) (Slot, Refusal) {
 // they get the slots from first on. It returns how many it took, and why not the next one; Taken if
 // that was all. It is for a driver that has many: they are judged and kept together.
 func (r *Replica) ProposeAll(entries []Entry) (first Slot, taken int, ref Refusal) {
-	first = r.next
+	first = r.proposer.next
 	for taken < len(entries) && ref == Taken {
 		var n int
 		n, ref = r.assignSlots(entries[taken:])
@@ -33,17 +33,16 @@ func (r *Replica) ProposeAll(entries []Entry) (first Slot, taken int, ref Refusa
 // assignSlots gives the entries at the front, of which there is at least one, the next free slots,
 // as many as one record holds. If not even the first entry got a slot, it returns why.
 func (r *Replica) assignSlots(entries []Entry) (took int, ref Refusal) {
-	s := r.next
+	s := r.proposer.next
 	began, ref, why := r.reserve(entries)
 	if began > 0 {
 		took = r.acceptor.acceptAll(r.proposer.ballot, s, entries[:began])
 		ref, why = Full, RefusedFull
 	}
-	for at := s + Slot(took); at < r.next; at++ {
+	for at := s + Slot(took); at < r.proposer.next; at++ {
 		r.fates.cancel(at)
 	}
-	r.next = s + Slot(took)
-	r.proposer.proposed(r.next)
+	r.proposer.next = s + Slot(took)
 	if took > 0 {
 		return took, Taken
 	}
@@ -58,7 +57,7 @@ func (r *Replica) reserve(entries []Entry) (n int, ref Refusal, why Counter) {
 	// A slot is free for use when the one α before is executed here: then this node knows who votes
 	// in it. An accept names one configuration, so a batch ends where the next one begins.
 	top := r.applied + r.log.mask + 2
-	end := min(top, r.eras.end(r.eras.index(r.next)))
+	end := min(top, r.eras.end(r.eras.index(r.proposer.next)))
 	bytes := 0
 	for n < len(entries) {
 		e := &entries[n]
@@ -67,12 +66,12 @@ func (r *Replica) reserve(entries []Entry) (n int, ref Refusal, why Counter) {
 		}
 		bytes += len(e.Data)
 		// What was taken here is not among the open bytes yet.
-		if r.next >= end || !r.fates.free(r.next) ||
+		if r.proposer.next >= end || !r.fates.free(r.proposer.next) ||
 			r.budget != 0 && n > 0 && bytes > r.budget || r.exceedsBudget(bytes) {
 			return n, Full, RefusedFull
 		}
-		r.fates.begin(r.next, e)
-		r.next++
+		r.fates.begin(r.proposer.next, e)
+		r.proposer.next++
 		n++
 	}
 	return n, ref, why
@@ -80,14 +79,13 @@ func (r *Replica) reserve(entries []Entry) (n int, ref Refusal, why Counter) {
 
 // assignSlot proposes e, which is valid, in the next free slot.
 func (r *Replica) assignSlot(e *Entry) (Slot, Refusal) {
-	s := r.next
+	s := r.proposer.next
 	if s > r.applied+r.log.mask+1 || r.exceedsBudget(len(e.Data)) || !r.fates.free(s) ||
 		!r.acceptor.vote(r.proposer.ballot, s, e) {
 		r.counts[RefusedFull]++
 		return 0, Full
 	}
-	r.next = s + 1
-	r.proposer.proposed(r.next)
+	r.proposer.next = s + 1
 	r.fates.begin(s, e)
 	return s, Taken
 }
@@ -111,7 +109,7 @@ func (r *Replica) judgeCommand(e *Entry) (Refusal, Counter) {
 // value that may be chosen (P2c). Otherwise it returns the refusal and its counter.
 func (r *Replica) mayPropose() (Refusal, Counter) {
 	switch {
-	case r.role == Leader && r.refillFrom > r.refillTo && r.next < r.proposer.limit:
+	case r.role == Leader && !r.refilling() && r.proposer.next < r.proposer.limit:
 		return Taken, 0
 	case r.role == Follower && r.elector.leader != NoNode:
 		return NotLeader, RefusedNotLeader
@@ -130,12 +128,36 @@ func (r *Replica) onAccepted(m *Message) {
 		r.counts[DropMalformed]++
 		return
 	}
+	if m.Round == noRoom {
+		r.onNoRoom(m) // first, so that a prefix which this answer moves also serves the peer
+	}
 	if chosen := r.proposer.count(m.From, m.Life, m.Span); chosen.Hi > chosen.Lo {
 		r.advancePrefix(chosen.Hi - 1)
 	}
 	if m.Chosen > r.log.prefix {
 		r.scheduleFetch(m.From, m.Chosen, 0)
 	}
+}
+
+// noRoom is what Message.Round says in an Accepted: votes in later slots fill the sender's window,
+// so it can only count on having room for the first open slot.
+const noRoom = 1
+
+// onNoRoom serves a peer one slot at a time, at the pace of its answers. Otherwise each slot would
+// wait for a heartbeat, and a new leader could take minutes to get through one window.
+func (r *Replica) onNoRoom(m *Message) {
+	e := &r.elector
+	e.crowded = e.crowded.With(m.From)
+	// Only now is the peer sure to accept. Sending earlier would start an endless exchange.
+	if m.Chosen == r.log.prefix && r.proposer.match[m.From] <= r.log.prefix+1 {
+		r.resendToCrowded(NodeSet(0).With(m.From))
+	}
+}
+
+// resendToCrowded makes the next Drain send each of these peers the first slot that it lacks.
+func (r *Replica) resendToCrowded(peers NodeSet) {
+	r.elector.silent |= peers
+	r.workPending = true
 }
 
 // Persisted tells that every record up to LSN to is durable. Answers that waited for them leave at

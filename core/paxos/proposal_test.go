@@ -53,7 +53,7 @@ func TestCommandsThatAreProposedTogetherAreProposedEach(t *testing.T) {
 				}
 			}
 			all := commandsAt(rng, &seq)
-			first := together.r.next
+			first := together.r.proposer.next
 			slot, n, ref := together.r.ProposeAll(all)
 			taken, why := proposeEach(each.r, all)
 			require.Equal(t, taken, n, "seed %d", seed)

@@ -8,6 +8,10 @@ package paxos
 // slot; those must be proposed again at its own ballot, even if they were probably chosen (P2c,
 // B-25), and slots below the highest reported one for which nothing was reported get a Noop (B-26).
 //
+// Its memory for reports is bounded, and the reports of a quorum may together exceed it. It then
+// keeps those of the lowest slots and proposes in no others. Once these are chosen, its owner
+// begins a higher ballot for the rest (B-59).
+//
 // It need not be an acceptor itself. Its owner must not let it begin a ballot twice, across
 // restarts too: begin above every ballot that was ever promised here or seen.
 type Proposer struct {
@@ -25,6 +29,7 @@ type Proposer struct {
 	covered      [MaxNodes]Slot // end of the slots that each node's promise covers
 	promised     NodeSet
 	reported     Slot // highest slot that any promise reported
+	horizon      Slot // reports from this slot on were dropped for lack of room; else Forever
 	adopted      *ring
 
 	next        Slot // first slot without a proposal
@@ -62,12 +67,12 @@ func (p *Proposer) Renew(node NodeID, life Life, members Members, limits Limits)
 
 // init makes p a proposer without a ballot.
 func (p *Proposer) init(node NodeID, life Life, all *eras, limits *Limits) {
-	*p = Proposer{node: node, incarnation: life, eras: all,
+	*p = Proposer{node: node, incarnation: life, eras: all, horizon: Forever,
 		adopted: reuseRing(p.adopted, adoptedLimits(limits))}
 }
 
-// adoptedLimits gives the reports of several acceptors more room than one acceptor has: whatever
-// fills one acceptor, this node's own among them, always fits.
+// adoptedLimits gives the reports of several acceptors more room than one acceptor has, so that
+// phase 1 rarely needs more than one piece.
 func adoptedLimits(l *Limits) *Limits {
 	wide := *l
 	wide.WindowBytes += max(wide.WindowBytes/2, wide.largest())
@@ -82,7 +87,7 @@ func (p *Proposer) Begin(b Ballot, prefix Slot) bool {
 	}
 	p.ballot, p.ready, p.limit = b, false, 0
 	p.phase1From, p.prefix, p.behind = prefix+1, prefix, 0
-	p.promised, p.reported = 0, 0
+	p.promised, p.reported, p.horizon = 0, 0, Forever
 	p.next, p.chosen = 0, 0
 	for i := range p.covered {
 		p.covered[i] = p.phase1From
@@ -103,6 +108,10 @@ func (p *Proposer) Promises() NodeSet { return p.promised }
 
 // Reported returns the highest slot that any promise reported, 0 if none did.
 func (p *Proposer) Reported() Slot { return p.reported }
+
+// Horizon returns the first slot whose reports did not fit into memory, or Forever if all did.
+// Nothing can be proposed from that slot on at this ballot.
+func (p *Proposer) Horizon() Slot { return p.horizon }
 
 // Behind returns a chosen prefix above this proposer's own that a promise showed, 0 if none did.
 // That acceptor's promise does not count before Learned tells that this prefix was reached.
@@ -155,9 +164,10 @@ func (p *Proposer) Promise(m *Message) (ready bool) {
 		p.behind = max(p.behind, m.Chosen)
 		return false
 	}
-	if !p.validPart(m) || !p.adopt(m) {
+	if !p.validPart(m) {
 		return false
 	}
+	p.adopt(m)
 	if m.Span.Lo <= max(p.covered[m.From], p.prefix+1) {
 		p.covered[m.From] = max(p.covered[m.From], m.Span.Hi)
 	}
@@ -235,27 +245,33 @@ func (p *Proposer) validPart(m *Message) bool {
 	return m.Span.Lo+n <= p.adopted.top() && p.adopted.limits.batch(m.Entries)
 }
 
-// adopt keeps the reported entries of the highest ballot. It reports false if one does not fit:
-// then the part must not count, because nothing reported may be dropped.
-func (p *Proposer) adopt(m *Message) bool {
+// adopt keeps the reported entries of the highest ballot, in the slots below the horizon.
+func (p *Proposer) adopt(m *Message) {
 	for i := range m.Entries {
 		s := m.Span.Lo + Slot(i)
 		if s <= p.prefix || p.ready && s < p.next { // proposed already, and bound by enough reports
 			continue
 		}
-		if c := p.adopted.cell(s); c == nil || c.ballot < m.VBallot {
-			if !p.adopted.put(s, m.VBallot, 0, &m.Entries[i]) {
-				return false
-			}
-		}
 		p.reported = max(p.reported, s)
+		if c := p.adopted.cell(s); c == nil || c.ballot < m.VBallot {
+			p.keep(s, m.VBallot, &m.Entries[i])
+		}
 	}
-	return true
+}
+
+// keep stores a report for slot s. While there is no room, it lowers the horizon and drops the
+// highest slot. The first open slot always fits, so each ballot can get something chosen.
+func (p *Proposer) keep(s Slot, b Ballot, e *Entry) {
+	for s < p.horizon && !p.adopted.put(s, b, 0, e) {
+		p.horizon = min(p.horizon-1, p.reported)
+		p.adopted.remove(p.horizon)
+	}
 }
 
 // Adopted returns the highest ballot reported for slot s and makes e the entry that must be
 // proposed there, whose Data is borrowed until the next Promise or Begin. It returns 0 if nothing
-// was reported: e is then a Noop, and the proposer is free to propose in s what it wants.
+// was reported: e is then a Noop, and the proposer is free to propose in s what it wants,
+// provided that s is below the [Proposer.Horizon].
 func (p *Proposer) Adopted(s Slot, e *Entry) Ballot {
 	c := p.adopted.cell(s)
 	if c == nil || s <= p.prefix {
@@ -267,12 +283,12 @@ func (p *Proposer) Adopted(s Slot, e *Entry) Ballot {
 }
 
 // Accept makes out the 2a for node to: entries for the slots from lo on. It reports false before
-// phase 1 is complete, unless lo is at most the first slot without a proposal, and if an entry is
-// not the adopted one of a slot that was reported (P2c). Entries of slots that were proposed before
-// must be the same again. out borrows entries.
+// phase 1 is complete for these slots, if lo is above the first slot without a proposal, and if an
+// entry is not the adopted one of a slot that was reported (P2c). Entries of slots that were
+// proposed before must be the same again. out borrows entries.
 func (p *Proposer) Accept(to NodeID, lo Slot, entries []Entry, out *Message) bool {
 	if !p.ready || lo == 0 || lo > p.next || len(entries) == 0 ||
-		lo+Slot(len(entries)) > p.limit {
+		lo+Slot(len(entries)) > min(p.limit, p.horizon) {
 		return false
 	}
 	for i := range entries {
@@ -285,15 +301,12 @@ func (p *Proposer) Accept(to NodeID, lo Slot, entries []Entry, out *Message) boo
 		}
 	}
 	hi := lo + Slot(len(entries))
-	p.proposed(hi)
+	p.next = max(p.next, hi)
 	*out = Message{}
 	out.Kind, out.From, out.To, out.Life = Accept, p.node, to, p.incarnation
 	out.Ballot, out.Span, out.Chosen, out.Entries = p.ballot, Span{lo, hi}, p.prefix, entries
 	return true
 }
-
-// proposed tells that every slot below hi has a proposal at this ballot.
-func (p *Proposer) proposed(hi Slot) { p.next = max(p.next, hi) }
 
 // Accepted takes in a 2b and returns the slots that became chosen with it, an empty span if none
 // did: those of which an accept quorum has all below. What an acceptor states beyond a gap, or of

@@ -154,7 +154,9 @@ func (r *Replica) onBeat(m *Message) {
 	r.certify(m)
 	if says&takeOver != 0 && r.voter {
 		r.releaseLease(m.Ballot)
-		r.campaign()
+		// A third node may hold this acceptor's lease: the sender may have been elected by older
+		// members, none of whom had granted it (B-43).
+		r.Campaign()
 	}
 }
 
@@ -188,7 +190,10 @@ func (r *Replica) sendBeats() {
 		r.send()
 	}
 	if e.transferTo != NoNode {
-		m.To, m.Ballot, m.Round = e.transferTo, e.resignedBallot, m.Round|uint64(takeOver)
+		// The replica's prefix may have moved since it resigned. The proposer's has not, and it is
+		// the only prefix that the old ballot may certify (B-56).
+		m.Ballot, m.Chosen = r.proposer.ballot, r.proposer.prefix
+		m.To, m.Round = e.transferTo, m.Round|uint64(takeOver)
 		*r.out.message() = m
 		r.send()
 		e.transferTo = NoNode

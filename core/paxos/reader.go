@@ -163,11 +163,15 @@ func (r *Replica) confirm() {
 	for i := range list {
 		to = list[i].Members.highestReached(&d.answered, &d.incarnations, 0, to)
 	}
-	r.endRounds(to)
+	// These quorums prove that no higher ballot chose anything in the slots that they govern. They
+	// prove nothing about the slots of a configuration that ended while the round waited, nor about
+	// slots that a later promise reported, so the index must include those (B-58).
+	r.endRounds(to, max(list[0].From-1, r.proposer.reported))
 }
 
-// endRounds confirms the rounds up to to. The index of the last is as good for those before.
-func (r *Replica) endRounds(to Slot) {
+// endRounds confirms the rounds up to to, with an index of at least floor. The index of the last
+// round also serves the rounds before it.
+func (r *Replica) endRounds(to, floor Slot) {
 	d := &r.reader
 	var last Confirmed
 	for d.n > 0 && Slot(d.waiting[d.first].Round) <= to && d.ended < maxEnded {
@@ -177,6 +181,7 @@ func (r *Replica) endRounds(to Slot) {
 		d.n--
 	}
 	if last.Round != 0 {
+		last.Index = max(last.Index, floor)
 		d.finish(last)
 	}
 }

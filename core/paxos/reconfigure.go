@@ -22,7 +22,7 @@ func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 		ref, why = Malformed, RefusedMalformed
 	case !m.suitsWitness():
 		ref, why = Malformed, RefusedMalformed
-	case r.eras.full(r.next):
+	case r.eras.full(r.proposer.next):
 		// Chosen there it would have no effect: too many wait to govern.
 		ref, why = Full, RefusedFull
 	}
@@ -31,7 +31,7 @@ func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 		return 0, ref
 	}
 	r.configBuffer = m.AppendTo(order.AppendUint32(r.configBuffer[:0], uint32(base)))
-	e := Entry{Kind: Configure, Client: uint64(r.proposer.ballot), Seq: uint64(r.next),
+	e := Entry{Kind: Configure, Client: uint64(r.proposer.ballot), Seq: uint64(r.proposer.next),
 		Data: r.configBuffer}
 	return r.assignSlot(&e)
 }
@@ -133,8 +133,8 @@ func (r *Replica) prepareNextEra() {
 		}
 		e.prepareTo = r.peers
 	}
-	if last := r.eras.newest().From; last > r.next && r.refillFrom > r.refillTo {
-		r.refillFrom, r.refillTo = r.next, last-1
+	if last := r.eras.newest().From; last > p.next && !r.refilling() {
+		r.refillTo = last - 1
 	}
 }
 

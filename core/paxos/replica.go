@@ -46,9 +46,7 @@ type Replica struct {
 	incarnation Life    // of this node's disk; a configuration may give it one
 	ackTo       NodeSet // nodes that wait for an Accepted
 	peers       NodeSet // the voters of the open slots but this node
-	next        Slot    // first free slot, while leading
-	refillFrom  Slot    // first slot that a new leader must still propose again
-	refillTo    Slot    // last such slot; below refillFrom if there is none
+	refillTo    Slot    // a leader fills the slots up to here before it takes commands
 	announced   Slot    // the chosen prefix that a leader last sent to its peers
 	delivered   Slot    // handed out in Output.Chosen
 	applied     Slot
@@ -249,13 +247,28 @@ func (r *Replica) stepRest(m *Message) {
 // a leader proposes a slot only when the one α before is chosen and applied here.
 func (r *Replica) Applied(to Slot) { r.applied = max(r.applied, min(to, r.delivered)) }
 
-// advancePrefix moves the chosen prefix to p: every slot up to it is chosen, and in the log.
+// advancePrefix moves the chosen prefix to p: every slot up to it is chosen, and is in the log or
+// in a snapshot. Every way of learning what is chosen ends here, so this is the one place that
+// enforces the rule of leadership:
+//
+//	A leader's prefix passes only slots in which its own proposal was chosen. If it passes any
+//	other slot, the leadership ends first.
+//
+// Everything that a leader knows depends on that rule. Its ballot, sent with its prefix, tells
+// followers that their votes at that ballot are chosen (B-28, B-56). Its phase 1 covers only the
+// configurations that it saw take effect (B-57), and its next free slot must lie above the prefix.
 func (r *Replica) advancePrefix(p Slot) {
+	if r.role == Leader && p >= r.proposer.chosen {
+		r.stepDown()
+	}
 	configured := (r.fates.count > 0 || r.log.lastConfig > r.log.prefix) && r.settleSlots(p)
 	r.log.prefix = max(r.log.prefix, p)
 	if r.role != Follower {
 		r.proposer.Learned(p)
 		r.elector.noteChosen(r.now)
+	}
+	if r.elector.crowded != 0 {
+		r.resendToCrowded(r.elector.crowded) // they have room for the slot after the new prefix
 	}
 	if configured {
 		r.lease.until = 0

@@ -98,6 +98,9 @@ func (g *ring) top() Slot { return g.base + g.mask + 2 }
 // left to the first of them.
 func (g *ring) payloadLimit() int { return g.limits.WindowBytes - g.limits.EntryBytes }
 
+// nearlyFull reports whether an entry may fail to fit into a slot other than the first open one.
+func (g *ring) nearlyFull() bool { return g.openBytes+g.limits.largest() > g.payloadLimit() }
+
 // fits reports whether an entry of size bytes may be put into slot s, whose cell is c. Room for one
 // largest entry is left to slot base+1 alone: so the slot that everything waits for always fits,
 // whatever came early.
@@ -247,6 +250,14 @@ func (g *ring) release(s Slot) {
 func (g *ring) releaseEntries(s Slot, entries []Entry) {
 	g.base = s
 	g.openBytes -= dataBytes(entries)
+}
+
+// remove forgets slot s, which is open, if the ring holds it.
+func (g *ring) remove(s Slot) {
+	if c := g.cell(s); c != nil {
+		g.openBytes -= g.size(s)
+		*c = cell{}
+	}
 }
 
 // forgetUpTo forgets every slot up to s, and keeps those above (B-34).

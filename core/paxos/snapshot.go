@@ -61,9 +61,6 @@ func (r *Replica) Installed(rec *Record) error {
 	if len(r.journal.waiting) > 0 {
 		return errDrain
 	}
-	if r.proposer.next > r.log.prefix+1 {
-		r.stopCertifying()
-	}
 	r.fates.endUnknown(at)
 	r.eras = next
 	r.log.forgetUpTo(at)
@@ -72,13 +69,7 @@ func (r *Replica) Installed(rec *Record) error {
 	r.acceptor.firstSupplied = max(r.acceptor.firstSupplied, at+1)
 	r.catchup.snapshotSlot = at
 	r.writeInstall()
-	if r.role != Follower {
-		r.proposer.Learned(at)
-		r.next = max(r.next, at+1)
-	}
 	r.updateMembership()
-	if r.role == Candidate && r.proposer.ready {
-		r.lead()
-	}
+	r.advancePrefix(at)
 	return nil
 }

@@ -14,7 +14,7 @@ type standby struct {
 func (r *Replica) wakeWitnesses() {
 	s, e := &r.standby, &r.elector
 	if r.role != Leader || r.machinesReached(s.mark) {
-		s.mark, s.markedAt = r.next, r.now
+		s.mark, s.markedAt = r.proposer.next, r.now
 	}
 	asleep := r.now >= s.until
 	if asleep {

@@ -51,15 +51,15 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	e, c, j := &r.elector, &r.catchup, &r.journal
 	dst = append(dst, byte(r.config.Node), byte(r.role), byte(e.leader), byte(c.from))
 	dst = appendBool(appendBool(appendBool(dst, r.started), r.workPending), r.ackPending)
-	dst = appendWords(dst, uint64(r.now), uint64(r.next), uint64(r.refillFrom), uint64(r.refillTo),
-		uint64(r.announced), uint64(r.delivered), uint64(r.applied))
+	dst = appendWords(dst, uint64(r.now), uint64(r.refillTo), uint64(r.announced),
+		uint64(r.delivered), uint64(r.applied))
 	dst = r.acceptor.AppendState(dst)
 	dst = r.proposer.AppendState(dst)
 	dst = append(order.AppendUint16(dst, uint16(r.incarnation)), byte(e.transferTo))
 	dst = r.eras.appendTo(dst, r.delivered)
 	dst = appendWords(dst, uint64(e.following), e.round, uint64(e.heard), uint64(e.lastContact),
 		uint64(e.electionTimeout), uint64(e.beatAt), uint64(e.repeatAt), uint64(e.reachedAt),
-		uint64(e.movedAt), uint64(e.askedAt), uint64(e.resignedBallot), uint64(e.prepareTo),
+		uint64(e.movedAt), uint64(e.askedAt), uint64(e.crowded), uint64(e.prepareTo),
 		uint64(e.incomplete), uint64(e.silent), uint64(e.nextAtBeat), uint64(e.random),
 		uint64(r.acceptor.promiseLSN), uint64(r.acceptor.firstSupplied))
 	dst = appendBool(appendBool(dst, e.promiseDurable), e.beatPending)

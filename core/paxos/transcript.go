@@ -67,7 +67,7 @@ const (
 // behaviour identifies how this version of the replica responds to its inputs. It lets a program
 // that does not know its own version, such as the one in the browser, recognize a recording of
 // another. Keep it equal to the hash in TestARunHasThisHashOnEveryMachine.
-const behaviour uint64 = 0xfa3f573c30f3d142
+const behaviour uint64 = 0xec6c790da1af4076
 
 const eventHeaderBytes = 5
 

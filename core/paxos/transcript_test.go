@@ -103,5 +103,5 @@ func TestARunHasThisHashOnEveryMachine(t *testing.T) {
 		all.buf = appendWords(all.buf, nd.hash.Hash())
 	}
 	all.sum()
-	require.Equal(t, uint64(0xfa3f573c30f3d142), all.Hash())
+	require.Equal(t, behaviour, all.Hash(), "the replica behaves differently: update the constant")
 }

@@ -1,0 +1,207 @@
+package paxos
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Each of these tests needs one rare order of events among several real replicas.
+
+func TestAHandOverWaitsForTheLeaseOfAThirdNode(t *testing.T) {
+	const A, B, C, X = 0, 1, 2, 3
+	l := smallLimits()
+	l.Window, l.BatchEntries = 1, 1
+	w := newStage(t, 3, 4, l, func(c *Config) {
+		c.Lease, c.Drift, c.Delay = 80*millisecond, millisecond, anHour
+	})
+	a, b, x := w.n[A], w.n[B], w.n[X]
+	w.run(100)
+	w.elect(A)
+	w.run(20)
+	// {A,B,C} -> {A,B,X}. B and C vote for it, and do not hear that it is chosen.
+	w.allow = func(m *Message) bool {
+		return m.Kind == Accept || m.Kind == Accepted || between(m, A, X) || between(m, B, C)
+	}
+	w.reconf(A, A, B, X)
+	w.flush()
+	w.allow = func(m *Message) bool { return between(m, A, X) || between(m, B, C) }
+	w.run(200)
+	require.Equal(t, Leader, a.r.Role())
+	require.True(t, a.r.holdsLease())
+	for b.r.Role() != Leader || b.r.Ballot() < a.r.Ballot() { // in era 1, with C
+		require.Equal(t, Taken, b.r.Campaign())
+		w.drain(b)
+		w.flush()
+		if b.r.Ballot() < a.r.Ballot() {
+			w.t.Fatal("ballot too low")
+		}
+	}
+	w.allow = func(m *Message) bool { return between(m, B, X) || between(m, B, C) }
+	w.run(21)
+	require.Equal(t, Taken, b.r.Transfer(X))
+	w.drain(b)
+	w.flush()
+	w.put(X, 1)
+	w.flush()
+	executed := x.exec
+	a.reads = nil
+	_, ref := a.r.Read(w.now)
+	require.Equal(t, Taken, ref)
+	w.drain(a)
+	require.NotEmpty(t, a.reads, "it still holds the lease")
+	require.GreaterOrEqual(t, a.reads[0].Index, executed)
+}
+
+func TestFetchedEntriesJoinThePrefixThoughACrashLostTheLastRecord(t *testing.T) {
+	const A, B, C = 0, 1, 2
+	w := newStage(t, 3, 3, smallLimits(), func(c *Config) {
+		if c.Node == B {
+			c.Delay = 1000 * millisecond
+		}
+	})
+	a, b := w.n[A], w.n[B]
+	w.elect(C)
+	w.allow = func(m *Message) bool { return between(m, A, C) && m.Kind != Chosen }
+	for i := range 8 {
+		e := Entry{Kind: Value, Client: 9, Seq: uint64(i + 1)}
+		w.n[C].r.Propose(&e)
+	}
+	w.drain(w.n[C])
+	w.flush()
+	var held []Message
+	w.allow = func(m *Message) bool {
+		if m.To == B && len(m.Entries) > 0 && m.Kind == Chosen {
+			held = append(held, *m)
+			return false
+		}
+		return between(m, B, C) && m.Kind != Accept
+	}
+	for len(held) == 0 {
+		w.run(1)
+	}
+	keep := len(b.log)
+	b.stall = true
+	for i := range held {
+		b.r.Step(w.now, &held[i])
+	}
+	w.drain(b)
+	require.Len(t, b.log, keep+2)
+	b.log, b.stall, w.q = b.log[:keep+1], false, nil // crash between the two records
+	w.n[C].down, w.allow = true, nil
+	w.start(b)
+	for i := range 600 {
+		w.run(100)
+		w.put(A, uint64(100+i))
+		w.put(B, uint64(100+i))
+	}
+	require.Greater(t, a.r.Prefix(), Slot(8))
+}
+
+func readAcrossShrinking(t *testing.T, rounds int) {
+	w := newStage(t, 2, 2, smallLimits(), nil)
+	a := w.n[0]
+	w.elect(0)
+	w.reconf(0, 0)
+	w.flush()
+	w.allow = func(m *Message) bool { return m.Kind != ReadOK }
+	for range rounds {
+		_, ref := a.r.Read(w.now)
+		require.Equal(t, Taken, ref)
+		w.drain(a)
+	}
+	w.run(15)
+	require.EqualValues(t, 0, a.r.peers)
+	w.allow = nil
+	w.run(5000)
+	if rounds == maxRounds {
+		_, ref := a.r.Read(w.now)
+		require.Equal(t, Taken, ref)
+		w.run(5000)
+	}
+	require.Equal(t, Leader, a.r.Role())
+	require.NotEmpty(t, a.reads, "no round ended")
+}
+
+func TestReadsEndThoughNoPeerIsLeftToAnswer(t *testing.T) {
+	readAcrossShrinking(t, 1)
+	readAcrossShrinking(t, maxRounds)
+}
+
+func standWithFullOutbox(t *testing.T, reads int) {
+	l := smallLimits()
+	w := newStage(t, 3, 2, l, func(c *Config) { c.Genesis.Founders[2] = WitnessDisk(7) })
+	w.witID = 2
+	w.wit, _ = OpenWitness(l, 1<<20, stageRows{})
+	a, b := w.n[0], w.n[1]
+	b.stall = true // its promise to A takes long
+	a.r.Campaign()
+	w.drain(a)
+	w.run(200)
+	require.Equal(t, Leader, a.r.Role())
+	for range reads {
+		a.r.Read(w.now)
+		w.drain(a)
+		w.run(1)
+	}
+	a.down = true
+	w.run(2000)
+	b.stall = false
+	w.drain(b)
+	w.run(60_000)
+	require.Equal(t, Leader, b.r.Role())
+}
+
+func TestANodeWithAFullOutboxLeadsOnceItsDiskRecovers(t *testing.T) {
+	standWithFullOutbox(t, 5)
+	standWithFullOutbox(t, 100)
+}
+
+// Each follower holds a full window of bytes, in other slots than the other one.
+func TestFullWindowsAreRecoveredInPiecesAndAtThePaceOfTheNetwork(t *testing.T) {
+	const each = 60
+	l := Limits{Window: 128, EntryBytes: 1000, WindowBytes: 61_000, BatchEntries: 8, BatchBytes: 8000}
+	w := newStage(t, 3, 3, l, nil)
+	w.elect(0)
+	for follower := range NodeID(2) {
+		w.allow = func(m *Message) bool { return between(m, 0, follower+1) && m.Kind != Chosen }
+		for i := range each {
+			_, ref := w.n[0].r.Propose(&Entry{Kind: Value, Client: uint64(follower) + 1,
+				Seq: uint64(i), Data: make([]byte, l.EntryBytes)})
+			require.Equal(t, Taken, ref)
+		}
+		w.drain(w.n[0])
+		w.flush()
+	}
+	w.n[0].down, w.allow = true, nil
+	w.elect(1)
+	require.NotEqual(t, Forever, w.n[1].r.proposer.Horizon())
+	w.run(100) // ten heartbeats
+	require.Equal(t, Slot(2*each), w.n[1].exec)
+	require.Equal(t, Taken, w.put(1, 1))
+}
+
+func TestALateAcceptOfADeposedLeaderRaisesNoAlarm(t *testing.T) {
+	s := newSolo(t, 5, 1)
+	s.chosen(3, value(2, 1, "chosen"))
+	s.drain()
+	s.step(s.accept(0, NewBallot(1, 1, 0), 1, 0, "lost"))
+	require.Empty(t, s.drain().Write)
+	require.Zero(t, s.r.Counter(Contradictions))
+}
+
+func TestALeaderLeadsOnOnlyIfItFetchesItsOwnProposal(t *testing.T) {
+	own := value(1, 1, "own")
+	for role, fetched := range map[Role][]Entry{
+		Leader:   {own},
+		Follower: {own, value(2, 1, "beyond its proposals")},
+	} {
+		s := newSolo(t, 3, 0)
+		s.elect(1)
+		s.r.Propose(&own)
+		s.drain()
+		s.chosen(2, fetched...)
+		require.Equal(t, Slot(len(fetched)), s.r.Prefix())
+		require.Equal(t, role, s.r.Role())
+	}
+}
