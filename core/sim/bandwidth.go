@@ -45,6 +45,10 @@ func (w *World) put(l *link, m *Message) Micros {
 	// Rounded up: a message that took no time would let a fast link carry any number at once.
 	takes := Micros((int64(w.size(m))*8_000_000 + l.bits - 1) / l.bits)
 	c := w.connection(l, m.Kind)
+	if l.busy[forData] <= w.Now {
+		l.burst = 0
+	}
+	l.burst += w.size(m)
 	l.busy[c] = max(l.busy[c], w.Now) + takes
 	// Signs overtake data on the same link: without this line they would take no time from it.
 	if c == forSigns {
@@ -58,7 +62,9 @@ func (w *World) Queued(from, to Node) int { return w.queued(w.link(from, to)) }
 
 // queued returns how many bytes wait to be put on l.
 func (w *World) queued(l *link) int {
-	return int(int64(max(l.busy[forData]-w.Now, 0)) * l.bits / 8_000_000)
+	// Each message takes at least a microsecond. On a fast link that is the time for kilobytes, so
+	// going by time alone, a few small messages would fill the queue.
+	return min(int(int64(max(l.busy[forData]-w.Now, 0))*l.bits/8_000_000), l.burst)
 }
 
 // full reports whether l has no room for m: its sender keeps only so much.
