@@ -52,13 +52,14 @@ var embedded = []string{"embed", "io/fs"}
 // Packages of the same room may import each other.
 var rooms = []room{
 	{dir: "core/paxos", library: []string{"encoding/binary", "errors", "math/bits"}},
+	{dir: "core/invariant", ours: []string{"core/paxos"}},
 	{dir: "core/trace"},
 	{dir: "core/kv", ours: []string{"core/paxos"}, foreign: []string{"github.com/tidwall/btree"}},
 	{dir: "core/sim", ours: []string{"core/trace"}},
 	{dir: "core/check", ours: []string{"core/trace"}},
 	{dir: "core/diagram", ours: []string{"core/trace"}},
 	{dir: "core/protocols", ours: []string{"core/paxos", "core/kv", "core/sim", "core/check",
-		"core/trace"}},
+		"core/trace", "core/invariant"}},
 	{dir: "core/explore", ours: []string{"core/sim", "core/check", "core/trace"}},
 	{dir: "core/scenario", ours: []string{"core"}},
 	{dir: "core/scenario/internal/syntax", ours: []string{"core/sim", "core/trace"}},

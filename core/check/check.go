@@ -72,6 +72,7 @@ const (
 	onePrimary
 	atomic
 	linearizable
+	invariants
 	decides
 	noProgress
 	livelock
@@ -79,12 +80,13 @@ const (
 	allExecute
 	properties
 
-	lastSafety = linearizable
+	lastSafety = invariants
 )
 
 var names = [properties]string{"agree", "chosen-once", "valid", "learn", "stable", "promise",
 	"unique", "safe-proposal", "order", "prefix", "once", "reply-durable", "lock", "one-primary",
-	"atomic", "linearizable", "decides", "no-progress", "livelock", "blocked", "all-execute"}
+	"atomic", "linearizable", "invariants", "decides", "no-progress", "livelock", "blocked",
+	"all-execute"}
 
 // Names returns the names of all properties, in a fixed order, the safety properties first. The
 // caller may keep it.

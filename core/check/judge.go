@@ -8,6 +8,10 @@ type Config struct {
 
 	Servers, Proposers, Acceptors, Learners, Clients Set
 
+	// Witnesses are acceptors that know no configuration. One whose disk was wiped still answers,
+	// but nobody counts its answers until a configuration names it again.
+	Witnesses Set
+
 	// Quorum is how many of Acceptors must accept a value under one number to make it chosen; a
 	// Configure record with a slot changes both from that slot on. 0: the protocol has no accept
 	// events, and what is chosen cannot be judged.
@@ -159,6 +163,10 @@ func (j *Judge) Event(i int) {
 // accept that made its value chosen in its slot: true once for each slot and value.
 func (j *Judge) Observe(i int, r *trace.Record) (chosen bool) {
 	j.now, j.last = max(j.now, r.At), i
+	if (r.Kind == trace.Promise || r.Kind == trace.Accept) &&
+		(j.cfg.Witnesses & j.votes.wiped).Has(r.Node) {
+		return false
+	}
 	switch r.Kind {
 	case trace.Send:
 		j.onSend(i, r)
@@ -199,6 +207,7 @@ func (j *Judge) onSend(i int, r *trace.Record) {
 func (j *Judge) onAccept(i int, r *trace.Record) (chosen bool) {
 	j.checkValid(i, r)
 	j.checkPromise(i, r)
+	j.applies(invariants)
 	if j.cfg.Quorum == 0 {
 		return false
 	}
@@ -322,10 +331,11 @@ func (j *Judge) Result(name string) Result {
 	return j.verdicts[p].result(name)
 }
 
-// Results appends the verdicts on the safety properties that are judged in this run to dst.
+// Results appends the verdicts on the safety properties that are judged in this run to dst. It
+// lists the invariants only if one is broken: they are about the code, not about the scenario.
 func (j *Judge) Results(dst []Result) []Result {
 	for p := range lastSafety + 1 {
-		if j.isJudged(p) {
+		if j.isJudged(p) && (p != invariants || j.verdicts[p].broken > 0) {
 			dst = append(dst, j.verdicts[p].result(names[p]))
 		}
 	}

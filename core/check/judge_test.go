@@ -79,10 +79,10 @@ func TestEachViolationIsToldOnce(t *testing.T) {
 
 func TestEveryNameIsKnownAndSafetyComesFirst(t *testing.T) {
 	all := Names()
-	require.Len(t, all, 21)
+	require.Len(t, all, 22)
 	for i, name := range all {
 		require.True(t, Known(name), name)
-		require.Equal(t, i < 16, Safety(name), name)
+		require.Equal(t, i < 17, Safety(name), name)
 	}
 	require.False(t, Known("consistency"))
 	require.False(t, Safety("consistency"))

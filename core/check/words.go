@@ -31,6 +31,8 @@ func (j *Judge) onNote(i int, r *trace.Record) {
 		j.checkAtomic(i, r, true)
 	case trace.Aborts:
 		j.checkAtomic(i, r, false)
+	case trace.Violates:
+		j.checkInvariants(i, r)
 	case trace.Hopeless:
 		j.waits.hopeless = true
 	case trace.Cuts:

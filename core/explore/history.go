@@ -91,6 +91,7 @@ var needs = [...]need{
 	{"one-primary", 1 << trace.Lead, downtimes | 1<<trace.StepDown, nil},
 	{"atomic", 0, 0, []string{trace.Commits, trace.Aborts}},
 	{"linearizable", 1 << trace.Reply, 0, proposes},
+	{"invariants", 0, 0, []string{trace.Violates}},
 }
 
 func newHistories(s *Scene, log *trace.Log) *histories {

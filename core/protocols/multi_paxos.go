@@ -1,8 +1,7 @@
 package protocols
 
 import (
-	"strconv"
-
+	"github.com/synodlab/synod/core/invariant"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/core/sim"
 )
@@ -14,46 +13,33 @@ import (
 // Taught by Meling (A-M15; M-55). What breaks it: nothing here should. The scenarios of
 // library/pitfalls run it beside each mistake that they show.
 var multiPaxos = Protocol{
-	Name:  "multi-paxos",
-	Title: "Multi-Paxos, the replica that ships",
-	Seeds: []string{"A-M15"},
-	Options: []Option{
-		{Name: "window", Values: []string{"N"},
-			Doc: "how many slots may be open, and after how many a change of the members takes " +
-				"effect: a power of two; 64 by default"},
-		{Name: "snapshot", Values: []string{"never", "N"},
-			Doc: "after how many slots a server writes a snapshot and drops its log"},
-		{Name: "apply", Values: []string{"at-once", "TIME"},
-			Doc: "how long a slow server takes to execute a slot"},
-		{Name: "slow", Values: []string{"every-server", "WORD"}, List: true,
-			Doc: "the servers to which apply applies"},
-		{Name: "batch", Values: []string{"at-once", "TIME"},
-			Doc: "how long a server may collect messages before it handles them together"},
-		{Name: "witness", Values: []string{"none", "WORD"},
-			Doc: "the last of three servers, if it only votes, and only while another is away"},
-		{Name: "keep", Values: []string{"N"},
-			Doc: "how many bytes of votes the witness keeps; four full windows by default"},
-	},
+	Name:    "multi-paxos",
+	Title:   "Multi-Paxos, the replica that ships",
+	Seeds:   []string{"A-M15"},
+	Options: multiPaxosOptions,
 	Kinds: []Kind{requestKind, replyKind,
 		{Name: "beat", Words: Words{"beat"}, Fields: []string{"n"}, Beat: true},
 		prepareKind, promiseKind, acceptKind, acceptedKind, nackKind, chosenKind,
 		{Name: "fetch", Words: Words{"fetch"}, Fields: []string{"seq"}}, forwardKind,
 		{Name: "snapshot", Words: Words{"snapshot"}, Fields: []string{"seq"}},
-		{Name: "reconfigure", Words: Words{"reconfigure"}, Fields: []string{"v"}}},
+		{Name: "reconfigure", Words: Words{"reconfigure"}, Fields: []string{"v"}},
+		{Name: "read", Words: Words{"read"}, Fields: []string{"n"}, Beat: true},
+		{Name: "readok", Words: Words{"readok"}, Fields: []string{"n"}, Beat: true},
+		{Name: "index", Words: Words{"index"}, Fields: []string{"v", "seq"}}},
 	Rows:   []Row{rowPromised, rowBallot, rowLeader, rowLog, rowExec, rowState, rowAnswer},
 	Timers: []string{"retry", "election", "beat", "apply", "batch"},
 	Fields: []string{"snapshot"},
 	Checks: []string{"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
 		"safe-proposal", "order", "prefix", "once", "reply-durable", "lock", "linearizable",
-		"all-execute", "decides", "no-progress", "livelock"},
+		"invariants", "all-execute", "decides", "no-progress", "livelock"},
 	Acts:     Executes | Learns | Accepts | Promises | Leads | Rounds,
 	To:       "the first server",
 	MaxNodes: paxos.MaxNodes,
 	Client:   true,
 	Judged: func(p *sim.Place, o Options) Judged {
 		servers := p.With(sim.Server)
-		j := Judged{Acceptors: servers, Quorum: len(servers)/2 + 1, Accept: kindLogAccept + 1,
-			AcceptPromises: true}
+		j := Judged{Acceptors: servers, Accept: kindLogAccept + 1, AcceptPromises: true,
+			Quorum: numberOr(o, "accept-quorum", len(servers)/2+1)}
 		if o.Word("witness") != "none" && len(servers) == 3 {
 			j.Witnesses = servers[2:]
 		}
@@ -75,6 +61,9 @@ const (
 	kindLogForward
 	kindLogSnapshot
 	kindLogReconfigure
+	kindLogRead
+	kindLogReadOK
+	kindLogIndex
 )
 
 const (
@@ -95,30 +84,19 @@ const (
 	rowLogMachine
 )
 
-// logLimits returns the limits of a cluster in a scenario: small enough for a browser tab with many
-// of them. The window has room for sixteen of the largest commands.
-func logLimits(window, largest int) paxos.Limits {
-	entry := max(maxValueBytes, largest)
-	return paxos.Limits{Window: window, EntryBytes: entry, WindowBytes: 16 * entry,
-		BatchEntries: min(batchEntries, window), BatchBytes: max(16*maxValueBytes, 4*largest)}
-}
-
-// batchEntries is how many entries a message or a record holds at most.
-const batchEntries = 16
-
-const (
-	defaultWindow = 64
-	maxLogWindow  = 1 << 12
-)
-
 // multiPaxosRun is what all servers of one run share.
 type multiPaxosRun struct {
 	servers         []sim.Node
 	possibleMembers paxos.NodeSet // servers and spares
 	numbers         *numbering
 	genesis         paxos.Genesis
-	snapshotEvery   paxos.Slot // slots from one snapshot to the next; 0: no snapshots
-	applyTime       sim.Micros // how long a slow server takes to execute a slot
+	election, beat  paxos.Time
+	lease           paxos.Time // 0: there are no leases
+	readsByIndex    bool
+	acceptQuorum    int                // 0: a majority
+	invariants      *invariant.Checker // no part of any server's state
+	snapshotEvery   paxos.Slot         // slots from one snapshot to the next; 0: no snapshots
+	applyTime       sim.Micros         // how long a slow server takes to execute a slot
 	slow            paxos.NodeSet
 	witnesses       paxos.NodeSet
 	keepBytes       int                  // of a witness
@@ -131,13 +109,14 @@ func openMultiPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 	if len(e.servers) == 0 {
 		return nil, Error("multi-paxos needs servers: servers S1 S2 S3")
 	}
-	window := defaultWindow
-	if text := o.Word("window"); text != "N" {
-		window = int(number(text))
+	limits, err := logLimits(p, o)
+	if err != nil {
+		return nil, err
 	}
-	if window < 1 || window > maxLogWindow || window&(window-1) != 0 {
-		return nil, Error("window must be a power of two, 1 to " + strconv.Itoa(maxLogWindow))
+	if err := e.readTiming(p, o); err != nil {
+		return nil, err
 	}
+	e.readsByIndex = o.Word("reads") == "index" && p.Machine.Name == "kv"
 	if text := o.Word("snapshot"); text != "never" {
 		e.snapshotEvery = paxos.Slot(max(number(text), 1))
 	}
@@ -150,7 +129,6 @@ func openMultiPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 	if p.Largest > 0 {
 		e.largeData = map[sim.Value][]byte{}
 	}
-	var err error
 	if e.numbers, err = newNumbering(p, "modular"); err != nil {
 		return nil, err
 	}
@@ -162,12 +140,20 @@ func openMultiPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 	for _, n := range e.numbers.proposers {
 		e.possibleMembers = e.possibleMembers.With(paxos.NodeID(n))
 	}
-	e.genesis = paxos.Genesis{Name: "scenario", Limits: logLimits(window, p.Largest)}
+	e.genesis = paxos.Genesis{Name: "scenario", Limits: limits}
 	for _, n := range e.servers {
 		e.genesis.Founders[n] = diskOf(n, 0)
 	}
 	if err := e.readWitness(p, o); err != nil {
 		return nil, err
+	}
+	if err := e.readQuorums(o); err != nil {
+		return nil, err
+	}
+	e.invariants = invariant.New(&e.genesis)
+	if p.Forgets {
+		// No replica can keep the invariants on a disk that loses durable records.
+		e.invariants = &invariant.Checker{}
 	}
 	return func(n sim.Node) sim.Process {
 		if e.witnesses.Has(paxos.NodeID(n)) {
@@ -206,12 +192,14 @@ type replicaServer struct {
 	unsynced     []streamRecord               // of these, the ones that are not durable
 	newest       storedSnapshot
 
-	clientCommands  []sim.Value      // requests of clients that are not executed here
-	waitingCommands []sim.Value      // of these, the ones that are not under way
+	clientCommands  []sim.Value // requests of clients that are not executed here
+	waitingCommands []sim.Value // of these, the ones that are not under way
+	reads           []pendingRead
 	unreported      []unreportedVote // promises and votes that are not durable
 	chosenEntries   []paxos.Entry    // of the slots above snapshotSlot, for peers that lack them
 	backlog         []delayedSlot    // slots that a slow server has not executed
 	arena           [batchEntries]paxos.Entry
+	proposals       [batchEntries]paxos.Entry
 	buffer          []byte
 	logCache        logCache
 	links           [paxos.MaxNodes]linkLoad // to other servers, if they have a bandwidth
@@ -228,7 +216,7 @@ func (m *replicaServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	case sim.Boot:
 		m.boot(in.Disk, now, out)
 	case sim.Deliver:
-		m.deliver(in.Message, now, out)
+		m.deliver(in, now, out)
 	case sim.Fired:
 		switch in.Timer {
 		case timerApply:
@@ -247,8 +235,18 @@ func (m *replicaServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 		if in.N != sim.NoNumber {
 			return "a replica numbers its ballots by itself"
 		}
-		if m.replica.Campaign() != paxos.Taken {
+		switch m.replica.Campaign() {
+		case paxos.NotLeader:
 			return "it is no voter"
+		case paxos.Electing:
+			return "it must wait for a lease to end"
+		}
+	case sim.Transfer:
+		switch m.replica.Transfer(paxos.NodeID(in.Peers[0])) {
+		case paxos.NotLeader, paxos.Electing:
+			return "it does not lead"
+		case paxos.Malformed:
+			return "the successor must be a voter that it has heard recently, and no witness"
 		}
 	case sim.Join, sim.Leave, sim.Members:
 		if refusal := m.onChange(in); refusal != "" {
@@ -267,11 +265,17 @@ func (m *replicaServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	return ""
 }
 
+// multiPaxosIdles reports whether an idle cluster keeps sending this kind of message. A leader
+// renews its lease by a round of reads.
+func multiPaxosIdles(kind uint8) bool {
+	return kind == kindLogBeat || kind == kindLogRead || kind == kindLogReadOK
+}
+
 // scheduleDrain lets messages wait for others that arrive soon. The driver of a real node also
 // handles all that are there before it drains.
 func (m *replicaServer) scheduleDrain(in *sim.Input, out *sim.Out) {
 	// Heartbeats, and the timers that they reset, go on for ever: a run is quiet although they do.
-	idle := in.Kind == sim.Deliver && in.Message.Kind == kindLogBeat ||
+	idle := in.Kind == sim.Deliver && multiPaxosIdles(in.Message.Kind) ||
 		in.Kind == sim.Fired && in.Timer != timerApply && len(m.clientCommands) == 0
 	switch {
 	case !m.drainPending && idle:

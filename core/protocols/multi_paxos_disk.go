@@ -46,6 +46,7 @@ func (m *replicaServer) persisted(to sim.LSN, out *sim.Out) {
 	}
 	if n > 0 {
 		lsn := m.unsynced[n-1].lsn
+		m.invariants.Persisted(m.disks[m.self], lsn)
 		m.replica.Persisted(lsn)
 		m.traceDurable(lsn, out)
 		m.unsynced = append(m.unsynced[:0], m.unsynced[n:]...)

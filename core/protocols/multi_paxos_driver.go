@@ -12,17 +12,16 @@ import (
 func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 	config := paxos.Config{Genesis: m.genesis, Node: paxos.NodeID(m.self),
 		Disk: diskOf(m.self, d.Wipes()), Seed: sim.Own(m.place.Seed, m.self, 1, uint64(d.Last())),
-		Election: paxos.Time(m.place.Timeout.Lo) * 1000, Beat: paxos.Time(m.place.Timeout.Lo) * 250,
+		Election: m.election, Beat: m.beat, Lease: m.lease, Drift: m.drift(),
 		Contacts: m.possibleMembers &^ m.witnesses}
 	if m.genesis.Founders[m.self] == config.Disk {
 		// Any other disk must wait until a configuration names it (B-11).
 		config.Life = firstIncarnation
 	}
 	if m.replica == nil {
-		m.replica = &paxos.Replica{}
-	}
-	if err := m.replica.Reopen(&config); err != nil {
-		panic("protocols: the replica refuses what was checked before: " + err.Error())
+		m.replica = must(paxos.Open(&config))
+	} else {
+		mustSucceed(m.replica.Reopen(&config))
 	}
 	m.disks[m.self] = config.Disk
 	if n := m.witnesses.Next(0); n != paxos.NoNode {
@@ -32,7 +31,8 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 		if err := m.replica.Replay(rec); err != nil {
 			panic("protocols: the replica refuses its own record: " + err.Error())
 		}
-		m.output = m.replica.Drain()
+		m.invariants.Replayed(config.Disk, rec)
+		m.takeOutput()
 		m.executeChosen(out)
 	}
 	from := m.loadSnapshot(d.Field(fieldSnapshot), replay, out)
@@ -48,6 +48,7 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 		return true
 	})
 	m.replica.Start(now)
+	m.invariants.Started(config.Disk, m.replica)
 	m.started, m.era = true, m.replica.Era().Era
 }
 
@@ -66,12 +67,25 @@ func (m *replicaServer) Inherit(old sim.Process) {
 }
 
 // deliver takes in one message.
-func (m *replicaServer) deliver(s *sim.Message, now paxos.Time, out *sim.Out) {
-	switch s.Kind {
+func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
+	if in.Conveyed {
+		m.invariants.Isolate()
+	}
+	switch s := in.Message; s.Kind {
 	case kindRequest:
-		m.onRequest(s.V, out)
+		if m.isRead(s.V) {
+			m.beginRead(s.V, m.self, now, out)
+		} else {
+			m.onRequest(s.V, out)
+		}
 	case kindLogForward:
-		m.onForward(s.V)
+		if m.isRead(s.V) {
+			m.beginRead(s.V, s.From, now, out)
+		} else {
+			m.onForward(s.V)
+		}
+	case kindLogIndex:
+		m.onIndex(s)
 	case kindLogSnapshot:
 		m.onSnapshot(s.Body, out)
 	case kindLogReconfigure:
@@ -88,8 +102,22 @@ func (m *replicaServer) deliver(s *sim.Message, now paxos.Time, out *sim.Out) {
 					return
 				}
 			}
-			m.replica.Step(now, &msg)
+			if in.Conveyed || m.witnesses.Has(msg.From) {
+				m.invariants.Believe(m.disks[msg.From], &msg)
+			}
+			m.step(now, &msg, out)
 		}
+	}
+}
+
+// step hands a message to the replica. Inside a batch the window may be full of slots that are
+// chosen and wait for the Drain. A native node then drains early and offers the message again.
+func (m *replicaServer) step(now paxos.Time, msg *paxos.Message, out *sim.Out) {
+	dropped := m.replica.Counter(paxos.DropWindow)
+	m.replica.Step(now, msg)
+	if m.batchTime > 0 && m.replica.Counter(paxos.DropWindow) > dropped {
+		m.drain(now, out)
+		m.replica.Step(now, msg)
 	}
 }
 
@@ -120,10 +148,37 @@ func (m *replicaServer) propose(v sim.Value) bool {
 	if m.hasExecuted(v) {
 		return true
 	}
-	client, seq := m.place.Command(v)
-	_, r := m.replica.Propose(&paxos.Entry{Kind: paxos.Value, Client: uint64(client) + 1,
-		Seq: uint64(seq), Data: m.data(v)})
+	e := m.entry(v)
+	_, r := m.replica.Propose(&e)
+	m.invariants.Proposed(m.replica, r)
 	return r == paxos.Taken || r == paxos.Duplicate
+}
+
+// proposeTogether hands the replica the first waiting commands in one call, as a native node does.
+// It returns how many of them are under way or executed.
+func (m *replicaServer) proposeTogether() int {
+	entries := m.proposals[:0]
+	for _, v := range m.waitingCommands {
+		if len(entries) == m.genesis.Limits.BatchEntries || m.hasExecuted(v) {
+			break
+		}
+		entries = append(entries, m.entry(v))
+	}
+	if len(entries) == 0 {
+		return 1
+	}
+	_, taken, r := m.replica.ProposeAll(entries)
+	m.invariants.Proposed(m.replica, r)
+	if r == paxos.Duplicate {
+		taken++
+	}
+	return taken
+}
+
+func (m *replicaServer) entry(v sim.Value) paxos.Entry {
+	client, seq := m.place.Command(v)
+	return paxos.Entry{Kind: paxos.Value, Client: uint64(client) + 1, Seq: uint64(seq),
+		Data: m.data(v)}
 }
 
 // proposeWaiting proposes the waiting commands in order, or forwards them to the leader, each once.
@@ -131,7 +186,7 @@ func (m *replicaServer) propose(v sim.Value) bool {
 //
 func (m *replicaServer) proposeWaiting(out *sim.Out) {
 	for len(m.waitingCommands) > 0 {
-		v, leader := m.waitingCommands[0], m.replica.Leader()
+		v, leader, done := m.waitingCommands[0], m.replica.Leader(), 1
 		switch {
 		case leader == paxos.NoNode:
 			return
@@ -139,10 +194,12 @@ func (m *replicaServer) proposeWaiting(out *sim.Out) {
 			if !m.forward(v, sim.Node(leader), out) {
 				return
 			}
-		case !m.propose(v):
-			return
+		default:
+			if done = m.proposeTogether(); done == 0 {
+				return
+			}
 		}
-		m.waitingCommands = append(m.waitingCommands[:0], m.waitingCommands[1:]...)
+		m.waitingCommands = append(m.waitingCommands[:0], m.waitingCommands[done:]...)
 	}
 }
 
@@ -151,7 +208,7 @@ func (m *replicaServer) drain(now paxos.Time, out *sim.Out) {
 	for {
 		m.proposeWaiting(out)
 		m.pursueChange(now, out)
-		m.output = m.replica.Drain()
+		m.takeOutput()
 		m.traceRole(out)
 		for i := range m.output.Send {
 			m.send(out, &m.output.Send[i])
@@ -162,6 +219,9 @@ func (m *replicaServer) drain(now paxos.Time, out *sim.Out) {
 		for i := range m.output.Fates {
 			m.onFate(&m.output.Fates[i])
 		}
+		for i := range m.output.Reads {
+			m.onConfirmed(&m.output.Reads[i], now, out)
+		}
 		m.supply(out)
 		chosen := len(m.output.Chosen)
 		m.executeChosen(out)
@@ -171,7 +231,17 @@ func (m *replicaServer) drain(now paxos.Time, out *sim.Out) {
 			break
 		}
 	}
+	m.answerReads(out)
 	m.setTimers(now, out)
+	if text := m.invariants.Violation(); text != "" {
+		out.Note(sim.Violates, m.place.Log.Names.Of(text))
+	}
+}
+
+// takeOutput drains the replica, and checks the output before anything is done with it.
+func (m *replicaServer) takeOutput() {
+	m.output = m.replica.Drain()
+	m.invariants.Drained(m.disks[m.self], m.replica, m.output)
 }
 
 // executeChosen executes the slots that the replica hands out. On a slow server they wait.
@@ -232,6 +302,7 @@ func (m *replicaServer) supply(out *sim.Out) {
 			continue
 		}
 		if m.replica.Supplied(&s, m.chosenIn(s.Span), &answer) {
+			m.invariants.Sent(m.disks[m.self], &answer)
 			m.send(out, &answer)
 		}
 	}
@@ -268,7 +339,11 @@ func (m *replicaServer) traceRole(out *sim.Out) {
 	if g := m.replica.Era(); g.Era != m.era {
 		m.era = g.Era
 		names := m.nodeNames(g.Members.Voters())
-		out.Configure(int64(g.From), int64(g.Era), m.place.Log.Names.Of(names))
+		quorum := sim.NoNumber
+		if m.acceptQuorum != 0 {
+			quorum = int64(g.Members.Accept())
+		}
+		out.ConfigureQuorum(int64(g.From), int64(g.Era), m.place.Log.Names.Of(names), quorum)
 	}
 }
 
@@ -322,7 +397,8 @@ func (m *replicaServer) send(out *sim.Out, msg *paxos.Message) {
 
 var logKind = [...]uint8{paxos.Beat: kindLogBeat, paxos.Prepare: kindLogPrepare,
 	paxos.Promise: kindLogPromise, paxos.Accept: kindLogAccept, paxos.Accepted: kindLogAccepted,
-	paxos.Nack: kindLogNack, paxos.Chosen: kindLogChosen, paxos.Fetch: kindLogFetch}
+	paxos.Nack: kindLogNack, paxos.Chosen: kindLogChosen, paxos.Fetch: kindLogFetch,
+	paxos.Read: kindLogRead, paxos.ReadOK: kindLogReadOK}
 
 // value returns the value of an entry: a command, or the no-op that fills a gap (B-26).
 func (m *replicaServer) value(e *paxos.Entry) sim.Value {
@@ -339,7 +415,7 @@ func (m *replicaServer) AppendState(dst []byte) []byte {
 	if m.drainPending {
 		dst = append(dst, '+')
 	}
-	dst = m.service.appendState(dst)
+	dst = m.appendReads(m.service.appendState(dst))
 	for _, v := range m.clientCommands {
 		dst = append(append(dst, m.place.Log.Names.Bytes(v)...), '?')
 	}

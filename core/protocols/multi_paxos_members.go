@@ -137,7 +137,8 @@ func (m *replicaServer) reconfigure(set paxos.NodeSet) {
 		}
 		voters = append(voters, m.replica.Voter(n, disk))
 	}
-	if members, err := paxos.Majority(voters...); err == nil {
+	prepare, accept := m.quorums(len(voters))
+	if members, err := paxos.NewMembers(prepare, accept, voters...); err == nil {
 		m.replica.Reconfigure(m.replica.Era().Era, &members)
 	}
 }

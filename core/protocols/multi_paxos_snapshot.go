@@ -38,6 +38,7 @@ func (m *replicaServer) checkpoint(out *sim.Out) {
 	}
 	m.store(out, m.newest.bytes, keep)
 	m.replica.Snapshotted(at)
+	m.replica.Trim()
 	m.chosenEntries = append(m.chosenEntries[:0], m.chosenEntries[at-m.snapshotSlot:]...)
 	m.snapshotSlot = at
 }
@@ -128,12 +129,14 @@ func (m *replicaServer) installIncoming(to sim.LSN, now paxos.Time, out *sim.Out
 	n := must(paxos.DecodeRecord(b, &rec, m.arena[:1]))
 	m.newest.incoming = nil
 	m.newest.upTo, m.newest.bytes = rec.Chosen, b
-	// The log got ahead of it while it was being written. Installing it would go back (B-37).
-	if rec.Chosen <= m.replica.Prefix() {
-		return
-	}
+	outdated := rec.Chosen <= m.replica.Prefix()
 	if err := m.replica.Installed(&rec); err != nil {
 		panic("protocols: the replica refuses a snapshot of this run: " + err.Error())
+	}
+	// The log got ahead of the snapshot while it was being written. The replica has ignored it, and
+	// so must the state machine, which would otherwise go back (B-37).
+	if outdated {
+		return
 	}
 	m.chosenEntries, m.snapshotSlot = m.chosenEntries[:0], rec.Chosen
 	// The snapshot contains the slots of the backlog.

@@ -99,7 +99,7 @@ func (w *witnessServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 			panic("protocols: the witness refuses its own rows: " + err.Error())
 		}
 	case sim.Deliver:
-		if k := in.Message.Kind; k >= kindLogBeat && k <= kindLogFetch {
+		if k := in.Message.Kind; k >= kindLogBeat && k <= kindLogFetch || k == kindLogRead {
 			w.deliver(in, out)
 		}
 	case sim.Durable:

@@ -48,17 +48,27 @@ func (a *paxosNode) createAgents() {
 		old = &paxosNode{}
 	}
 	if role&sim.Acceptor != 0 {
-		a.acceptor = orNew(old.acceptor)
-		mustSucceed(a.acceptor.Renew(self, firstIncarnation, limits))
+		if a.acceptor = old.acceptor; a.acceptor == nil {
+			a.acceptor = must(paxos.NewAcceptor(self, firstIncarnation, limits))
+		} else {
+			mustSucceed(a.acceptor.Renew(self, firstIncarnation, limits))
+		}
 	}
 	if role&sim.Proposer != 0 {
-		a.proposer = orNew(old.proposer)
-		mustSucceed(a.proposer.Renew(self, firstIncarnation, a.members, limits))
+		if a.proposer = old.proposer; a.proposer == nil {
+			a.proposer = must(paxos.NewProposer(self, firstIncarnation, a.members, limits))
+		} else {
+			mustSucceed(a.proposer.Renew(self, firstIncarnation, a.members, limits))
+		}
 	}
-	a.learner, a.outbox = orNew(old.learner), orNew(old.outbox)
+	messages := 4 * len(a.place.Nodes)
+	if a.learner, a.outbox, a.buffer = old.learner, old.outbox, old.buffer; a.learner == nil {
+		a.learner = must(paxos.NewLearner(a.members, limits))
+		a.outbox = must(paxos.NewOutbox(messages, 1, maxValueBytes))
+		return
+	}
 	mustSucceed(a.learner.Renew(a.members, limits))
-	mustSucceed(a.outbox.Renew(4*len(a.place.Nodes), 1, maxValueBytes))
-	a.buffer = old.buffer
+	mustSucceed(a.outbox.Renew(messages, 1, maxValueBytes))
 }
 
 // Inherit implements sim.Heir: the agents will reuse the memory of old. If old never made its own,
@@ -69,14 +79,6 @@ func (a *paxosNode) Inherit(old sim.Process) {
 			a.previous = x.previous
 		}
 	}
-}
-
-// orNew returns old, or a new value if there is none.
-func orNew[T any](old *T) *T {
-	if old == nil {
-		return new(T)
-	}
-	return old
 }
 
 // must returns the result of a call that cannot fail: its arguments were checked before.

@@ -92,6 +92,18 @@ func (s *service) reply(out *sim.Out, v sim.Value) {
 	out.Send(client, m)
 }
 
+// replyRead answers a read from the state of this server.
+func (s *service) replyRead(v sim.Value, out *sim.Out) {
+	client, _ := s.place.Command(v)
+	if client == sim.NoNode {
+		return // a forged message brought it
+	}
+	m := sim.NewMessage(kindReply)
+	m.V, m.H = v, s.history
+	m.VA = s.place.Log.Names.Of(s.runCommand(s.place.Word(v), s.nodeName(client)))
+	out.Send(client, m)
+}
+
 // appendState appends the executed commands and the state of the machine.
 func (s *service) appendState(dst []byte) []byte {
 	dst = appendHistory(dst, s.place.Log, s.history)

@@ -142,15 +142,6 @@ func (s *logServer) answerReads(out *sim.Out) {
 	s.waiting = kept
 }
 
-// replyRead answers a read from the state of this server.
-func (s *logServer) replyRead(v sim.Value, out *sim.Out) {
-	client, _ := s.logRun.place.Command(v)
-	m := sim.NewMessage(kindReply)
-	m.V, m.H = v, s.history
-	m.VA = s.logRun.place.Log.Names.Of(s.runCommand(s.logRun.place.Word(v), s.nodeName(client)))
-	out.Send(client, m)
-}
-
 // executedCommand is a command that was executed, and when.
 type executedCommand struct {
 	value sim.Value

@@ -15,6 +15,10 @@ import (
 func (r *Run) act(s *Step) {
 	r.World.Line = uint32(s.Pos.Line)
 	defer func() { r.World.Line = 0 }()
+	if s.NamesLeader && !r.findLeader() {
+		r.attempted(s, "no node leads")
+		return
+	}
 	switch a := s.Action.(type) {
 	case *Send:
 		r.send(s, a)
@@ -25,6 +29,10 @@ func (r *Run) act(s *Step) {
 	case *Lead:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
 			return r.input(n, sim.Input{Kind: sim.Lead, N: forced(a.HasNumber, a.Number)})
+		})
+	case *Transfer:
+		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
+			return r.input(n, sim.Input{Kind: sim.Transfer, Peers: []sim.Node{r.node(a.To)}})
 		})
 	case *Fire:
 		r.fire(s, a)
@@ -106,6 +114,20 @@ func (r *Run) input(n sim.Node, in sim.Input) string {
 		in.N = sim.NoNumber
 	}
 	return r.World.Do(n, in)
+}
+
+// findLeader decides which node the word `leader` stands for, and reports whether any node leads.
+// Of several that believe they lead, it takes the one that began last.
+func (r *Run) findLeader() bool {
+	leaders := r.Judge.Leaders()
+	for i := len(r.Log.Records) - 1; i >= 0 && leaders != 0; i-- {
+		r.cost += costOfGlance
+		if rec := &r.Log.Records[i]; rec.Kind == trace.Lead && leaders.Has(rec.Node) {
+			r.leader = rec.Node
+			return true
+		}
+	}
+	return false
 }
 
 // forced returns the number that a step forces on a round, if it names one.

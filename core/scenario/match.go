@@ -66,9 +66,6 @@ func (r *Run) kinds(word string) uint64 {
 		if strings.EqualFold(k.Name, word) {
 			named |= 1 << i
 		}
-		if k.Words.Is(word) || SameKind(k.Name, word) {
-			meant |= 1 << i
-		}
 	}
 	if strings.EqualFold(word, sim.Ping) && r.Scenario.Header.Detector.Kind == DetectorPings {
 		// The failure detector's pings count too: if all of a node's are lost, others suspect it.
@@ -76,6 +73,11 @@ func (r *Run) kinds(word string) uint64 {
 	}
 	if named != 0 {
 		return named
+	}
+	for i, k := range r.Protocol.Kinds {
+		if k.Words.Is(word) || SameKind(k.Name, word) {
+			meant |= 1 << i
+		}
 	}
 	return meant
 }

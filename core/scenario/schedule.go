@@ -98,6 +98,35 @@ func (r *Run) stepByHand() {
 	r.end()
 }
 
+// Do carries out one more step in a run that is scheduled by hand, as if it were the next line of
+// the text. It lets a program choose each step after looking at the run. The step has no prefix but
+// `try`, and is not `step` or `rest`; of the forms of `run`, only `run TIME` is allowed.
+//
+// The sizes of commands, and whether a disk is ever wiped, are taken from the text that began the
+// run. A caller that does not Advance can put lines there for that purpose alone.
+func (r *Run) Do(s *Step) error {
+	if a, ok := s.Action.(*Proceed); ok {
+		r.runFor(sim.Micros(a.For))
+		return r.Err()
+	}
+	r.act(s)
+	r.afterEvent()
+	r.advanceTo(r.World.Now + sim.Micros(Millisecond))
+	return r.Err()
+}
+
+// runFor hands a run that is scheduled by hand over to the clock for a while.
+func (r *Run) runFor(length sim.Micros) {
+	end := r.World.Now + length
+	r.World.Arm()
+	for next, any := r.World.Due(); any && next <= end && !r.full(); next, any = r.World.Due() {
+		r.nextEvent(next)
+	}
+	r.advanceTo(end)
+	r.World.Rest()
+	r.afterEvent()
+}
+
 // continueByHand lets the next event of a `run` or `step` happen, or ends it.
 func (r *Run) continueByHand(g *handover) {
 	next, any := r.World.Due()

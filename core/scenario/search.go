@@ -235,6 +235,7 @@ func (r *Run) replayer(at, until int, log *trace.Log) func(*sim.World) (*Run, er
 			byValue: map[sim.Value]int{}, byWord: map[string]sim.Value{}, body: steps,
 			common: common, ownFrom: own, options: r.options}
 		log.Records, log.Changes = log.Records[:0], log.Changes[:0]
+		sub.place.Forgets = r.place.Forgets // its body lacks the search, which may lose records too
 		sub.suspectsNote = log.Names.Of(trace.Suspects)
 		return sub, sub.replaySteps(until)
 	}

@@ -114,6 +114,7 @@ type (
 	Join      = syntax.Join      // `join S4`
 	Leave     = syntax.Leave     // `leave S1`
 	Members   = syntax.Members   // `members S2 S3 S4`
+	Transfer  = syntax.Transfer  // `transfer S1 to S2`
 )
 
 // Which messages, and what is done to them.

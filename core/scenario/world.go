@@ -119,6 +119,7 @@ func (r *Run) placeNodes(h *Header, at Pos) error {
 				strconv.Itoa(len(h.Nodes)), "")
 	}
 	r.place = sim.Place{Nodes: h.Nodes, Log: r.Log, Seed: h.Seed,
+		Forgets: r.place.Forgets || slices.ContainsFunc(r.body, forgets),
 		Timeout: span(h.Timeout), Command: r.command, Word: r.word}
 	r.place.Roles = make([]sim.Role, len(h.Nodes))
 	r.numbers = make([]int64, len(h.Nodes))
@@ -155,6 +156,21 @@ func (r *Run) reborn() bool {
 		}
 	}
 	return wiped && taken
+}
+
+// forgets reports whether a statement makes a disk lose durable records and stay in use.
+func forgets(s Statement) bool {
+	switch x := s.(type) {
+	case *Explore:
+		return len(x.Losing) > 0
+	case *Step:
+		if a, ok := x.Action.(*Restart); ok {
+			return a.Backup || a.Last > 0 || len(a.Losing) > 0
+		}
+		a, ok := x.Action.(*Wear)
+		return ok && a.Does == DiskLies
+	}
+	return false
 }
 
 // machine sets up the state machine.
@@ -245,7 +261,12 @@ func (r *Run) setLink(h *Header, l *Link, from, to sim.Node) {
 }
 
 // node returns the index of a node. Parse has checked that the header names it.
-func (r *Run) node(name string) sim.Node { return sim.Node(slices.Index(r.place.Nodes, name)) }
+func (r *Run) node(name string) sim.Node {
+	if name == syntax.Leader {
+		return r.leader
+	}
+	return sim.Node(slices.Index(r.place.Nodes, name))
+}
 
 func (r *Run) nodes(names []string) []sim.Node {
 	nodes := make([]sim.Node, len(names))
@@ -264,7 +285,8 @@ func (r *Run) judging(options protocols.Options) check.Config {
 	if r.Protocol.Judged != nil {
 		j := r.Protocol.Judged(&r.place, options)
 		c.Acceptors = check.SetOf(j.Acceptors...)
-		c.Servers &^= check.SetOf(j.Witnesses...)
+		c.Witnesses = check.SetOf(j.Witnesses...)
+		c.Servers &^= c.Witnesses
 		c.Quorum, c.AcceptKind, c.AcceptPromises = j.Quorum, j.Accept, j.AcceptPromises
 	}
 	return c

@@ -166,6 +166,9 @@ func (w *World) Sync(n Node) (refusal string) {
 // Writing reports whether n has a write that is not durable.
 func (w *World) Writing(n Node) bool { return len(w.nodes[n].disk.pending) > 0 }
 
+// Running reports whether timer t of n is set.
+func (w *World) Running(n Node, t int) bool { return w.nodes[n].timers[t].runs }
+
 // Do hands n an event that a person or a scenario makes: see InputKind.
 func (w *World) Do(n Node, in Input) (refusal string) {
 	nd := &w.nodes[n]
@@ -288,4 +291,7 @@ func (w *World) Forge(m Message) { w.transmit(&m, nil) }
 
 // Convey sends a message that its sender sent in another world, body and all: a search brings it to
 // where only its receiver lives.
-func (w *World) Convey(m Message) { w.transmit(&m, m.Body) }
+func (w *World) Convey(m Message) {
+	w.conveyed = true
+	w.transmit(&m, m.Body)
+}

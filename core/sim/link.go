@@ -14,6 +14,8 @@ type link struct {
 	bits    int64  // that it carries in a second; 0: any number
 	// busy is when all that was given to each connection is on the link.
 	busy [connections]Micros
+	// burst is how many bytes were given to the link since it was last idle.
+	burst int
 	// tail is the youngest message in flight of each connection that no step touched; -1: none.
 	tail [connections]int32
 }

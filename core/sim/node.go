@@ -154,7 +154,7 @@ func (w *World) step(n Node, in Input) (refusal string) {
 	}
 	w.out.reset(nd.disk.last)
 	w.input = in
-	w.input.Now = nd.clock.at(w.Now)
+	w.input.Now, w.input.Conveyed = nd.clock.at(w.Now), w.conveyed
 	if refusal = nd.proc.Step(&w.input, &w.out); refusal != "" {
 		return refusal
 	}

@@ -92,21 +92,22 @@ type InputKind uint8
 // The events that a Process may be given. All but Boot, Deliver, Fired and Durable are a person's
 // or a scenario's doing, and a protocol that knows no such thing refuses them.
 const (
-	Boot    InputKind = iota // the node starts; Input.Disk is what its disk holds, nothing at first
-	Deliver                  // Input.Message arrives
-	Fired                    // timer Input.Timer fires
-	Durable                  // everything written up to Input.LSN is durable
-	Request                  // a client is to issue command Input.Value, to Input.Peers if any
-	Resend                   // a client sends Input.Value again (0: the oldest unanswered)
-	Propose                  // start a round with Input.Value (0: the last), Input.N if forced
-	Lead                     // start to lead now, with number Input.N if forced
-	Suspect                  // the detector suspects Input.Peers
-	Trust                    // the detector trusts Input.Peers again
-	Refuse                   // vote no from now on
-	Agree                    // vote yes from now on
-	Join                     // reconfigure: this node joins
-	Leave                    // reconfigure: this node leaves
-	Members                  // reconfigure: Input.Peers are the members
+	Boot     InputKind = iota // the node starts; Input.Disk is what its disk holds, nothing at first
+	Deliver                   // Input.Message arrives
+	Fired                     // timer Input.Timer fires
+	Durable                   // everything written up to Input.LSN is durable
+	Request                   // a client is to issue command Input.Value, to Input.Peers if any
+	Resend                    // a client sends Input.Value again (0: the oldest unanswered)
+	Propose                   // start a round with Input.Value (0: the last), Input.N if forced
+	Lead                      // start to lead now, with number Input.N if forced
+	Suspect                   // the detector suspects Input.Peers
+	Trust                     // the detector trusts Input.Peers again
+	Refuse                    // vote no from now on
+	Agree                     // vote yes from now on
+	Join                      // reconfigure: this node joins
+	Leave                     // reconfigure: this node leaves
+	Members                   // reconfigure: Input.Peers are the members
+	Transfer                  // hand the leadership over to Input.Peers[0]
 )
 
 // Input is one event at one node.
@@ -120,6 +121,9 @@ type Input struct {
 	N       int64 // forced number, or NoNumber
 	Peers   []Node
 	Disk    *Disk
+	// Conveyed says that this world has received messages from other worlds (see World.Convey), so
+	// its other nodes no longer show what their senders did.
+	Conveyed bool
 }
 
 // LSN is a position in one node's stream of writes, from 1. It is never used twice.
@@ -163,6 +167,7 @@ type Place struct {
 	Machine Machine
 	Seed    uint64
 	Reborn  bool // a node may lose its disk and come back: its ballots are of another life
+	Forgets bool // a disk may lose records that it called durable, and stay in use
 	Largest int  // bytes of the largest command, if one is larger than its text
 	// Command tells who issued command v and as which of its commands, from 1. Values that are no
 	// commands have client NoNode.

@@ -13,6 +13,7 @@ const (
 	Commits  = trace.Commits
 	Aborts   = trace.Aborts
 	Alarm    = trace.Alarm
+	Violates = trace.Violates
 )
 
 func (o *Out) emit(r Record) {
@@ -88,8 +89,13 @@ func (o *Out) Refuse(owner Node, n, higher int64) {
 
 // Configure tells that members, named with blanks between, govern from slot on, or in view n.
 func (o *Out) Configure(slot, n int64, members Value) {
+	o.ConfigureQuorum(slot, n, members, NoNumber)
+}
+
+// ConfigureQuorum is Configure with the size of the accept quorum; NoNumber means a majority.
+func (o *Out) ConfigureQuorum(slot, n int64, members Value, quorum int64) {
 	r := trace.New(trace.Configure, NoNode)
-	r.Slot, r.Ballot, r.Value = slot, n, members
+	r.Slot, r.Ballot, r.Value, r.VBallot = slot, n, members, quorum
 	o.emit(r)
 }
 

@@ -42,6 +42,9 @@ func (w *World) AppendState(dst []byte) []byte {
 			for _, to := range l.busy {
 				x.number(int64(max(to-w.Now, 0)))
 			}
+			if l.busy[forData] > w.Now {
+				x.number(int64(l.burst))
+			}
 		}
 	}
 	w.writeFlights(&x)

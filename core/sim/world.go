@@ -85,6 +85,7 @@ type World struct {
 	bodies   []byte    // of those
 	cause    uint32
 	resting  bool
+	conveyed bool   // Convey was called
 	beats    uint64 // set of kinds
 	signs    uint64 // set of kinds that do not wait for data
 	narrow   bool   // a link has a bandwidth

@@ -14,6 +14,7 @@ const (
 	Commits  = "commits"  // Node commits transaction Value
 	Aborts   = "aborts"   // Node aborts transaction Value
 	Alarm    = "alarm"    // Node saw two claims that cannot both be right
+	Violates = "violates" // Node breaks an invariant of the replica; Value says how
 	Pauses   = "pauses"   // Node stops taking in anything, for a time
 	Resumes  = "resumes"  // Node goes on
 	Wiped    = "wiped"    // Node's disk is empty from now on

@@ -68,6 +68,8 @@ export enum Note {
   Aborts = "aborts",
   /** Node saw two claims that cannot both be right */
   Alarm = "alarm",
+  /** Node breaks an invariant of the replica; Value says how */
+  Violates = "violates",
   /** Node stops taking in anything, for a time */
   Pauses = "pauses",
   /** Node goes on */

@@ -33,7 +33,8 @@ var (
 	checkWords = []string{
 		"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique", "safe-proposal",
 		"order", "prefix", "once", "reply-durable", "lock", "one-primary", "atomic",
-		"linearizable", "decides", "no-progress", "livelock", "blocked", "all-execute",
+		"linearizable", "invariants", "decides", "no-progress", "livelock", "blocked",
+		"all-execute",
 	}
 	// countedChecks may be followed by a number.
 	countedChecks = []string{"decides", "no-progress", "livelock", "blocked", "all-execute"}
@@ -75,7 +76,7 @@ var (
 	wearWords  = []string{"sync", "lies", "behaves", "corrupts", "backup"}
 	clockWords = []string{"rate", "jumps"}
 	crashWords = []string{"keeping", "while"}
-	faultWords = []string{"disk", "clock", "topology", "calm", "rest"}
+	faultWords = []string{"disk", "clock", "topology", "calm", "rest", "transfer"}
 	// recordWords are the kinds of records that the shipping core keeps in the stream of a disk.
 	recordWords = []string{"format", "promised", "accepted", "chosen", "snapshot"}
 	stateWords  = []string{"is", "alarmed"}
@@ -107,10 +108,16 @@ const (
 var reserved = setOf(headerWords, actionWords, nodeVerbs, whenWords, partWords, checkWords,
 	figureWords, searchCounts, claimWords, nodeClaims, linkWords, networkWords)
 
+// freeCheck is the check whose name is not reserved, because older texts may name a node so.
+const freeCheck = "invariants"
+
+// Leader stands in a step for the node that leads when the step is done.
+const Leader = "leader"
+
 func setOf(lists ...[]string) map[string]bool {
 	set := map[string]bool{}
 	for _, w := range slices.Concat(lists...) {
-		set[w] = true
+		set[w] = w != freeCheck
 	}
 	return set
 }

@@ -65,7 +65,7 @@ func (p *lineParser) claim() Claim {
 		return p.conditions(true)
 	case p.take("breaks"):
 		return p.check(true)
-	case fold(checkWords, p.word()) != "":
+	case fold(checkWords, p.word()) != "" && !p.isNode(p.word()):
 		return p.check(false)
 	case p.take("nothing"):
 		p.need("chosen")

@@ -13,6 +13,7 @@ var conditionVerbs = []string{
 // condition takes a condition; what follows it is the caller's.
 func (p *lineParser) condition() Condition {
 	c := Condition{Pos: p.pos()}
+	p.acting = nil // a condition outlasts its step, and with it the meaning of `leader`
 	switch {
 	case p.take("quiet"):
 		c.Kind = Quiet

@@ -28,6 +28,12 @@ func (p *lineParser) faultVerb() Action {
 	case p.isFreeWord("rest"):
 		p.take("rest")
 		return &Rest{}
+	case p.isFreeWord("transfer"):
+		p.take("transfer")
+		a := &Transfer{Nodes: p.someNodes()}
+		p.need("to")
+		a.To = p.node()
+		return a
 	}
 	return nil
 }

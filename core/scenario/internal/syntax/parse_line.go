@@ -39,6 +39,7 @@ type lineParser struct {
 	warn      func(*Error)
 	listWords int      // how many words its lists stand for
 	listStops []string // words at which a list of nodes ends, beside the reserved ones
+	acting    *Step    // whose action is being taken; only there may `leader` stand for a node
 	err       *Error
 
 	// How many words were taken when the last word of the language was, and when the last value
@@ -251,6 +252,10 @@ func (p *lineParser) small(what string) int {
 // nodes takes the names and ranges of nodes that follow; none is no error.
 func (p *lineParser) nodes() []string {
 	var nodes []string
+	if p.acting != nil && p.take(Leader) {
+		p.acting.NamesLeader = true
+		return []string{Leader}
+	}
 	for p.err == nil && isListWord(p.word()) && !isReserved(p.word()) && !p.bandwidthAhead() &&
 		!p.listEnds() {
 		pos := p.pos()

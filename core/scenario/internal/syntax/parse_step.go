@@ -13,7 +13,9 @@ func (p *lineParser) step() *Step {
 		p.rejectPrefix()
 	}
 	if p.err == nil {
+		p.acting = s
 		s.Action = p.action()
+		p.acting = nil
 	}
 	p.end("the end of the line")
 	return s

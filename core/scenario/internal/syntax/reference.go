@@ -107,6 +107,8 @@ var sections = []section{
 		{"S1 proposes red with 3", "starts a round; `with` forces its number"},
 		{"S2 leads with 11", "starts to lead now"},
 		{"S1 votes no", "how it will vote; or `yes`"},
+		{"transfer S1 to S2", "S1 stops leading, and tells S2 to start"},
+		{"pause leader", "in a step, `leader` is whichever node leads then"},
 		{"timeout S2 retransmit", "this timer fires now; without a name, the next one"},
 		{"S2 suspects S1", "so its detector says, right or wrong; or `trusts`"},
 		{"join S4", "it asks to become a member"},
@@ -195,6 +197,7 @@ var sections = []section{
 		{"expect one-primary", "no view ever has two primaries"},
 		{"expect atomic", "no site commits what another one aborts"},
 		{"expect linearizable", "clients see what one server alone could show"},
+		{"expect invariants", "multi-paxos sends and writes only what the disks justify"},
 		{"expect decides 3", "something is chosen within three rounds"},
 		{"expect no-progress 100", "nothing was done for 100 ticks of 10ms"},
 		{"expect livelock 50", "50 rounds on end are pre-empted; nothing is chosen"},
@@ -403,6 +406,6 @@ func fold100(b *strings.Builder, head string, words []string) {
 
 // freeWords returns the words of the language that a node may have as its name.
 func freeWords() []string {
-	all := slices.Concat(faultWords, crashWords, wearWords, clockWords)
+	all := slices.Concat(faultWords, crashWords, wearWords, clockWords, []string{freeCheck})
 	return slices.DeleteFunc(all, isReserved)
 }

@@ -6,6 +6,8 @@ type Step struct {
 	When   When
 	Try    bool // no error if it cannot be done
 	Action Action
+	// NamesLeader says that a list of nodes in the action is the word `leader`.
+	NamesLeader bool
 }
 
 // WhenKind says what a step waits for.
@@ -160,6 +162,11 @@ type (
 	Leave struct{ Nodes []string }
 	// Members is `members S2 S3 S4`.
 	Members struct{ Nodes []string }
+	// Transfer is `transfer S1 to S2`.
+	Transfer struct {
+		Nodes []string
+		To    string
+	}
 )
 
 // SendingKind says at which message a crash cuts.
@@ -237,3 +244,4 @@ func (*Open) action()      {}
 func (*Join) action()      {}
 func (*Leave) action()     {}
 func (*Members) action()   {}
+func (*Transfer) action()  {}

@@ -1,0 +1,216 @@
+package invariant
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math/bits"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// history is everything that was ever proposed or durable, and what is chosen as a result.
+type history struct {
+	window  paxos.Slot
+	disks   []*disk
+	ballots map[paxos.Ballot]*ballot
+	slots   [][]proposal // by slot, from 1
+	chosen  []proposal   // the chosen prefix
+	eras    []era
+}
+
+// A diskSet has one bit for each disk.
+type diskSet uint64
+
+// maxDisks is how many disks fit into a diskSet. A Checker stops when a run has used more.
+const maxDisks = 64
+
+func count(s diskSet) int { return bits.OnesCount64(uint64(s)) }
+
+type disk struct {
+	id       paxos.DiskID
+	bit      diskSet
+	promised paxos.Ballot // the highest ballot in a durable record
+	writes   []write      // records that are not durable yet
+	reads    []read       // reads that wait for their round
+}
+
+// A write is a record without its entries.
+type write struct {
+	kind   paxos.Kind
+	lsn    paxos.LSN
+	ballot paxos.Ballot
+	span   paxos.Span
+}
+
+type read struct {
+	round uint64
+	floor paxos.Slot // the highest slot that was executed when the read began
+}
+
+type ballot struct {
+	promised  diskSet    // disks with a durable record at exactly this ballot
+	unchecked paxos.Slot // the first proposal that was not certified yet; 0 if there is none
+}
+
+type proposal struct {
+	ballot paxos.Ballot
+	entry  paxos.Entry // it has Data only if it is a configuration
+	digest uint64
+	voters diskSet // disks on which the vote is durable
+}
+
+func newProposal(b paxos.Ballot, e *paxos.Entry) proposal {
+	p := proposal{ballot: b, entry: *e, digest: e.Digest()}
+	if p.entry.Data = nil; e.Kind == paxos.Configure {
+		p.entry.Data = bytes.Clone(e.Data)
+	}
+	return p
+}
+
+// is reports whether p proposes the command that f is about.
+func (p *proposal) is(f *paxos.Fate) bool {
+	return p.entry.Kind == f.Kind && p.entry.Client == f.Client && p.entry.Seq == f.Seq
+}
+
+// An era is a configuration. Its number is its position in history.eras, counted from 1.
+type era struct {
+	from    paxos.Slot
+	members paxos.Members
+	voters  diskSet
+}
+
+func (h *history) init(g *paxos.Genesis) {
+	h.window, h.ballots = paxos.Slot(g.Limits.Window), map[paxos.Ballot]*ballot{}
+	founders, _ := g.Members()
+	h.addEra(1, &founders)
+}
+
+func (h *history) prefix() paxos.Slot { return paxos.Slot(len(h.chosen)) }
+
+func (h *history) findDisk(id paxos.DiskID) *disk {
+	for _, d := range h.disks {
+		if d.id == id {
+			return d
+		}
+	}
+	h.disks = append(h.disks, &disk{id: id, bit: 1 << len(h.disks)})
+	return h.disks[len(h.disks)-1]
+}
+
+func (h *history) ballot(b paxos.Ballot) *ballot {
+	known := h.ballots[b]
+	if known == nil {
+		known = &ballot{}
+		h.ballots[b] = known
+	}
+	return known
+}
+
+// proposal returns what was proposed in slot s at ballot b, or nil.
+func (h *history) proposal(s paxos.Slot, b paxos.Ballot) *proposal {
+	if s == 0 || s > paxos.Slot(len(h.slots)) {
+		return nil
+	}
+	for i := range h.slots[s-1] {
+		if p := &h.slots[s-1][i]; p.ballot == b {
+			return p
+		}
+	}
+	return nil
+}
+
+func (h *history) addEra(from paxos.Slot, m *paxos.Members) {
+	e := era{from: from, members: *m}
+	for n := m.Voters().Next(0); n != paxos.NoNode; n = m.Voters().Next(n + 1) {
+		e.voters |= h.findDisk(m.Disk(n)).bit
+	}
+	h.eras = append(h.eras, e)
+}
+
+// eraOf returns the configuration of slot s, which is at most a window above the chosen prefix.
+func (h *history) eraOf(s paxos.Slot) *era {
+	i := len(h.eras) - 1
+	for i > 0 && h.eras[i].from > s {
+		i--
+	}
+	return &h.eras[i]
+}
+
+// maxPending is the protocol's limit on configurations that are chosen and do not govern yet.
+const maxPending = 6
+
+// choose appends p to the chosen prefix. A configuration takes effect one window later, if it
+// follows the newest one and not too many are pending.
+func (h *history) choose(p proposal) {
+	h.chosen = append(h.chosen, p)
+	data, s, n := p.entry.Data, h.prefix(), len(h.eras)
+	if len(data) < 4 || int(binary.LittleEndian.Uint32(data)) != n ||
+		n > maxPending && h.eras[n-maxPending].from > s {
+		return
+	}
+	if m, err := paxos.DecodeMembers(data[4:]); err == nil {
+		h.addEra(s+h.window, &m)
+	}
+}
+
+func (h *history) hasQuorum(s paxos.Slot, p *proposal) bool {
+	e := h.eraOf(s)
+	return count(p.voters&e.voters) >= e.members.Accept()
+}
+
+// noteProposals notes the entries that ballot b has in the slots from first on.
+func (c *Checker) noteProposals(b paxos.Ballot, first paxos.Slot, entries []paxos.Entry) {
+	if known := c.ballot(b); known.unchecked == 0 || first < known.unchecked {
+		known.unchecked = first
+	}
+	for i := range entries {
+		s, digest := first+paxos.Slot(i), entries[i].Digest()
+		if p := c.proposal(s, b); p != nil {
+			if p.digest != digest {
+				c.fail("proposal", s, "has a second value at one ballot")
+			}
+			continue
+		}
+		if s <= c.prefix() && c.chosen[s-1].ballot < b && c.chosen[s-1].digest != digest {
+			c.fail("proposal", s, "proposes another value than the chosen one")
+		}
+		for paxos.Slot(len(c.slots)) < s {
+			c.slots = append(c.slots, nil)
+		}
+		c.slots[s-1] = append(c.slots[s-1], newProposal(b, &entries[i]))
+	}
+}
+
+// makeDurable notes that d holds a record, and extends the chosen prefix if the votes allow it.
+func (c *Checker) makeDurable(d *disk, w *write) {
+	if w.ballot == 0 {
+		return
+	}
+	d.promised = max(d.promised, w.ballot)
+	c.ballot(w.ballot).promised |= d.bit
+	if w.kind != paxos.Accepted {
+		return
+	}
+	for s := w.span.Lo; s < w.span.Hi; s++ {
+		if p := c.proposal(s, w.ballot); p != nil {
+			p.voters |= d.bit
+			c.checkQuorums(s)
+		}
+	}
+	for s := c.prefix() + 1; s == c.prefix()+1 && s <= paxos.Slot(len(c.slots)); s++ {
+		c.checkQuorums(s)
+	}
+}
+
+// checkQuorums looks for quorums in slot s, unless its configuration is still unknown.
+func (c *Checker) checkQuorums(s paxos.Slot) {
+	for i := range c.slots[s-1] {
+		switch p := &c.slots[s-1][i]; {
+		case c.partial || s > c.prefix()+1 || !c.hasQuorum(s, p):
+		case s > c.prefix():
+			c.choose(*p)
+		case p.digest != c.chosen[s-1].digest:
+			c.fail("chosen", s, "completes a quorum for a second value")
+		}
+	}
+}

@@ -1,0 +1,237 @@
+// Package invariant checks everything that a [paxos.Replica] sends, writes and hands out, at the
+// moment it leaves the replica.
+//
+// Checks of outcomes see a bug only when the faulty message arrives at a node that is in just the
+// state to be harmed by it, which may take millions of runs. A [Checker] sees the faulty message
+// itself. It works out what is chosen from the durable votes on all disks, and never relies on what
+// a replica believes.
+//
+// The invariants, by the name under which a violation is reported:
+//
+//	certificate  A ballot that is sent with a chosen prefix marks only chosen values as chosen.
+//	prepared     An Accept has a prepare quorum of its slot's configuration behind it.
+//	read         A read's index covers everything that was executed before the read began.
+//	full         A leader that has nothing open does not refuse a command as Full.
+//	chosen       Only chosen values are executed, recorded or sent as chosen.
+//	members      A replica knows the configuration that the chosen values lead to.
+//	proposal     A ballot has one value per slot, and it is the value chosen at any lower ballot.
+//	durable      A node says nothing that its disk does not hold, and keeps its promises.
+//	report       A promise reports the sender's latest vote in each slot that it covers.
+//	outcome      A command is reported as lost if and only if its slot holds another entry.
+//	alarm        No replica claims that a disk has lost data.
+//
+// They hold as long as disks keep what they called durable and, with leases, clocks keep within
+// their drift. Entries are compared by [paxos.Entry.Digest], which ignores a command's payload.
+// A Checker remembers every slot and ballot, so it is for simulations and tests.
+package invariant
+
+import (
+	"strconv"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// A Checker watches all replicas of one cluster. Their driver reports each event to it, and names
+// a replica by its disk. The zero value checks nothing.
+type Checker struct {
+	history
+	on        bool
+	partial   bool       // see Isolate
+	executed  paxos.Slot // the highest slot that any replica handed out
+	violation string
+}
+
+// New returns a Checker for a cluster that has not started. g must be valid.
+func New(g *paxos.Genesis) *Checker {
+	c := &Checker{on: true}
+	c.history.init(g)
+	return c
+}
+
+// Violation describes the first violation, once. It returns "" before that, and afterwards: the
+// Checker stops at the first one, since its own history is unreliable from then on.
+func (c *Checker) Violation() string {
+	text := c.violation
+	c.violation = ""
+	return text
+}
+
+// fail records a violation of the named invariant, in one slot if s is not 0.
+func (c *Checker) fail(name string, s paxos.Slot, problem string) {
+	if !c.on {
+		return
+	}
+	if s != 0 {
+		problem += " in slot " + strconv.FormatUint(uint64(s), 10)
+	}
+	c.on, c.violation = false, problem+` (invariant "`+name+`")`
+}
+
+// disk returns what is known of a disk, or nil if the Checker has stopped.
+func (c *Checker) disk(id paxos.DiskID) *disk {
+	if !c.on {
+		return nil
+	}
+	d := c.findDisk(id)
+	c.on = len(c.disks) <= maxDisks
+	return d
+}
+
+// Replayed reports a record that a restarting replica found on its disk.
+func (c *Checker) Replayed(id paxos.DiskID, rec *paxos.Record) {
+	c.on = c.on && !c.partial
+	if d := c.disk(id); d != nil {
+		c.noteVotes(rec)
+		c.makeDurable(d, &write{rec.Kind, rec.LSN, rec.Ballot, rec.Span})
+	}
+}
+
+// Started reports that r has replayed its log and started.
+func (c *Checker) Started(id paxos.DiskID, r *paxos.Replica) {
+	c.on = c.on && !c.partial
+	d := c.disk(id)
+	if d == nil {
+		return
+	}
+	d.writes, d.reads = d.writes[:0], d.reads[:0]
+	if r.Promised() < d.promised {
+		c.fail("durable", 0, "has forgotten a promise after a restart")
+	}
+}
+
+// Persisted reports that the records up to lsn are durable.
+func (c *Checker) Persisted(id paxos.DiskID, lsn paxos.LSN) {
+	d, n := c.disk(id), 0
+	if d == nil {
+		return
+	}
+	for ; n < len(d.writes) && d.writes[n].lsn <= lsn; n++ {
+		c.makeDurable(d, &d.writes[n])
+	}
+	d.writes = append(d.writes[:0], d.writes[n:]...)
+}
+
+// Believe takes an answer as evidence of what its sender's disk holds. It is for senders that the
+// Checker does not watch, such as witnesses. Call it before the receiver gets the message.
+func (c *Checker) Believe(id paxos.DiskID, m *paxos.Message) {
+	if d := c.disk(id); d != nil && (m.Kind == paxos.Promise || m.Kind == paxos.Accepted) {
+		c.makeDurable(d, &write{kind: m.Kind, ballot: m.Ballot, span: m.Span})
+	}
+}
+
+// Isolate says that the Checker sees only one replica from now on, as in a search that runs each
+// node apart from the others. A search reaches one state of a node by many paths, so the Checker
+// then relies only on facts that this state implies: it takes whatever the replica hands out for
+// chosen, checks the rest against that, and stops when the replica restarts.
+func (c *Checker) Isolate() { c.partial = true }
+
+// Read reports that Replica.Read took a read, and the round that it returned.
+func (c *Checker) Read(id paxos.DiskID, round uint64) {
+	if d := c.disk(id); d != nil {
+		d.reads = append(d.reads, read{round, c.executed})
+	}
+}
+
+// Proposed reports how r answered Propose, or the first command of ProposeAll.
+func (c *Checker) Proposed(r *paxos.Replica, refusal paxos.Refusal) {
+	var e paxos.Entry
+	// Slots that wait to be executed and records that wait for the disk also take up room.
+	if refusal == paxos.Full && r.AppliedTo() == r.Prefix() && r.Durable() == r.Written() &&
+		r.Accepted(r.Prefix()+1, &e) == 0 {
+		c.fail("full", 0, "leads with nothing open, and refuses a command for lack of room")
+	}
+}
+
+// Drained checks the output of r.Drain.
+func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
+	d := c.disk(id)
+	if d == nil {
+		return
+	}
+	c.checkExecuted(o.First, o.Chosen)
+	if len(o.Chosen) > 0 && c.on {
+		c.checkMembers(r)
+	}
+	for i := range o.Write {
+		c.checkRecord(d, &o.Write[i])
+	}
+	for i := range o.Send {
+		c.Sent(id, &o.Send[i])
+	}
+	for i := range o.Fates {
+		c.checkOutcome(&o.Fates[i])
+	}
+	for i := range o.Reads {
+		c.checkReads(d, &o.Reads[i])
+	}
+	if r.Counter(paxos.Contradictions) > 0 {
+		c.fail("alarm", 0, "claims that a disk has lost data, though none has")
+	}
+}
+
+func (c *Checker) checkExecuted(first paxos.Slot, entries []paxos.Entry) {
+	if c.partial {
+		// A snapshot skipped slots that this Checker has never seen, and their configurations.
+		c.on = c.on && first <= c.prefix()+1
+		for s := c.prefix() + 1; c.on && s < first+paxos.Slot(len(entries)); s++ {
+			c.choose(newProposal(paxos.Certain, &entries[s-first]))
+		}
+	}
+	c.checkChosen(first, entries, "executes a value that is not chosen")
+	c.executed = max(c.executed, first+paxos.Slot(len(entries))-1)
+}
+
+// checkMembers checks the configuration that r has worked out for its first open slot.
+func (c *Checker) checkMembers(r *paxos.Replica) {
+	if s := r.Prefix() + 1; r.Members() != c.eraOf(s).members {
+		c.fail("members", s, "has the wrong configuration")
+	}
+}
+
+// checkChosen checks that entries are the chosen ones of the slots from first on.
+func (c *Checker) checkChosen(first paxos.Slot, entries []paxos.Entry, problem string) {
+	for i := range entries {
+		if s := first + paxos.Slot(i); s > c.prefix() || c.chosen[s-1].digest != entries[i].Digest() {
+			c.fail("chosen", s, problem)
+		}
+	}
+}
+
+func (c *Checker) checkRecord(d *disk, rec *paxos.Record) {
+	switch {
+	case rec.Chosen > c.prefix():
+		c.fail("chosen", c.prefix()+1, "records a chosen prefix, though nothing is chosen")
+	case rec.Kind == paxos.Chosen:
+		c.checkChosen(rec.Span.Lo, rec.Entries, "records as chosen a value that is not")
+	case rec.Kind != paxos.Format && rec.Ballot < d.promised:
+		c.fail("durable", rec.Span.Lo, "goes back on a promise")
+	}
+	c.noteVotes(rec)
+	d.writes = append(d.writes, write{rec.Kind, rec.LSN, rec.Ballot, rec.Span})
+}
+
+// noteVotes notes the values that a record votes for.
+func (c *Checker) noteVotes(rec *paxos.Record) {
+	if rec.Kind == paxos.Accepted {
+		c.noteProposals(rec.Ballot, rec.Span.Lo, rec.Entries)
+	}
+}
+
+func (c *Checker) checkOutcome(f *paxos.Fate) {
+	if f.Outcome == paxos.Unknown {
+		return
+	}
+	if f.Slot > c.prefix() || c.chosen[f.Slot-1].is(f) == (f.Outcome == paxos.Lost) {
+		c.fail("outcome", f.Slot, "reports the wrong outcome of the command")
+	}
+}
+
+func (c *Checker) checkReads(d *disk, done *paxos.Confirmed) {
+	n := 0
+	for ; n < len(d.reads) && d.reads[n].round <= done.Round; n++ {
+		if done.Refusal == paxos.Taken && done.Index < d.reads[n].floor {
+			c.fail("read", done.Index+1, "confirms a read that misses what was executed earlier")
+		}
+	}
+	d.reads = append(d.reads[:0], d.reads[n:]...)
+}

@@ -1,0 +1,121 @@
+package protocols
+
+import (
+	"strconv"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/sim"
+)
+
+var multiPaxosOptions = []Option{
+	{Name: "window", Values: []string{"N"},
+		Doc: "how many slots may be open, and after how many a change of the members takes " +
+			"effect: a power of two; 64 by default"},
+	{Name: "snapshot", Values: []string{"never", "N"},
+		Doc: "after how many slots a server writes a snapshot and drops its log"},
+	{Name: "apply", Values: []string{"at-once", "TIME"},
+		Doc: "how long a slow server takes to execute a slot"},
+	{Name: "slow", Values: []string{"every-server", "WORD"}, List: true,
+		Doc: "the servers to which apply applies"},
+	{Name: "batch", Values: []string{"at-once", "TIME"},
+		Doc: "how long a server may collect messages before it handles them together; a leader " +
+			"proposes the commands among them in one call"},
+	{Name: "witness", Values: []string{"none", "WORD"},
+		Doc: "the last of three servers, if it only votes, and only while another is away"},
+	{Name: "keep", Values: []string{"N"},
+		Doc: "how many bytes of votes the witness keeps; four full windows by default"},
+	{Name: "reads", Values: []string{"log", "index"},
+		Doc: "whether a get takes a slot of the log, or only asks the leader for a read index"},
+	{Name: "lease", Values: []string{"none", "TIME"},
+		Doc: "how long a leader may give out read indexes without asking a quorum; clocks may " +
+			"drift apart by an eighth of it"},
+	{Name: "accept-quorum", Values: []string{"majority", "N"},
+		Doc: "how many votes choose a value; phase 1 then needs enough promises to meet them"},
+	{Name: "beat", Values: []string{"TIME"},
+		Doc: "the leader's heartbeat interval; a quarter of the shortest timeout by default"},
+	{Name: "capacity", Values: []string{"N"},
+		Doc: "how many of the largest commands the window has room for: 2 to 16; 16 by default"},
+	{Name: "entries", Values: []string{"N"},
+		Doc: "how many entries one message or record holds: 1 to 16; 16 by default"},
+}
+
+const (
+	defaultWindow = 64
+	maxLogWindow  = 1 << 12
+	maxCapacity   = 16 // commands of the largest size in a window
+	batchEntries  = 16 // entries in a message or a record
+)
+
+// numberOr returns the value of a numeric option, or def if the scenario does not give a number.
+func numberOr(o Options, name string, def int) int {
+	if text := o.Word(name); text[0] >= '0' && text[0] <= '9' {
+		return int(number(text))
+	}
+	return def
+}
+
+// logLimits returns the limits of a cluster in a scenario. They are small enough for a browser tab
+// that runs many clusters.
+func logLimits(p *sim.Place, o Options) (l paxos.Limits, err error) {
+	window := numberOr(o, "window", defaultWindow)
+	capacity, entries := numberOr(o, "capacity", maxCapacity), numberOr(o, "entries", batchEntries)
+	switch {
+	case window < 1 || window > maxLogWindow || window&(window-1) != 0:
+		return l, Error("window must be a power of two, 1 to " + strconv.Itoa(maxLogWindow))
+	case capacity < 2 || capacity > maxCapacity:
+		return l, Error("capacity must be 2 to " + strconv.Itoa(maxCapacity))
+	case entries < 1 || entries > batchEntries:
+		return l, Error("entries must be 1 to " + strconv.Itoa(batchEntries))
+	}
+	entry := max(maxValueBytes, p.Largest)
+	batchBytes := max(maxCapacity*maxValueBytes, 4*p.Largest) * capacity / maxCapacity
+	return paxos.Limits{Window: window, EntryBytes: entry, WindowBytes: capacity * entry,
+		BatchEntries: min(entries, window), BatchBytes: max(entry, batchBytes)}, nil
+}
+
+// readTiming reads the heartbeat interval and the lease.
+func (e *multiPaxosRun) readTiming(p *sim.Place, o Options) error {
+	e.election = paxos.Time(p.Timeout.Lo) * 1000
+	e.beat = e.election / 4
+	if text := o.Word("beat"); text != "TIME" {
+		if e.beat = paxos.Time(parseMicros(text)) * 1000; e.beat <= 0 || e.beat >= e.election {
+			return Error("beat must be positive, and shorter than the shortest timeout")
+		}
+	}
+	if text := o.Word("lease"); text != "none" {
+		e.lease = paxos.Time(parseMicros(text)) * 1000
+		if e.lease-e.drift() <= 2*e.beat || e.lease > 3600e9 {
+			return Error("seven eighths of the lease must be longer than two beats, " +
+				"and the lease at most an hour")
+		}
+	}
+	return nil
+}
+
+// drift returns how far two clocks may come apart during a lease.
+func (e *multiPaxosRun) drift() paxos.Time { return e.lease / 8 }
+
+// readQuorums reads the size of the accept quorum.
+func (e *multiPaxosRun) readQuorums(o Options) error {
+	if o.Word("accept-quorum") == "majority" {
+		return nil
+	}
+	e.acceptQuorum = numberOr(o, "accept-quorum", 0)
+	switch {
+	case e.witnesses != 0:
+		return Error("a cluster with a witness has quorums of two; leave out accept-quorum")
+	case e.acceptQuorum < 1 || e.acceptQuorum > len(e.servers):
+		return Error("accept-quorum must be 1 to the number of servers")
+	}
+	e.genesis.Prepare, e.genesis.Accept = e.quorums(len(e.servers))
+	return nil
+}
+
+// quorums returns the sizes of the quorums in a configuration of so many voters.
+func (e *multiPaxosRun) quorums(voters int) (prepare, accept int) {
+	if e.acceptQuorum == 0 {
+		return voters/2 + 1, voters/2 + 1
+	}
+	accept = min(e.acceptQuorum, voters)
+	return voters + 1 - accept, accept
+}

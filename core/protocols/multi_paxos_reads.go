@@ -1,0 +1,87 @@
+package protocols
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/sim"
+)
+
+// With reads=index a get takes no slot, as on a native node. The leader confirms that it still
+// leads and names an index. The server that the client asked answers from its own state once it
+// has executed that index. A read that fails is dropped, and its client asks again.
+
+// pendingRead is a read that waits for its round at the leader, or for its index to be executed.
+type pendingRead struct {
+	value sim.Value
+	asker sim.Node // the server that answers the client
+	round uint64   // 0 once the index is known
+	index paxos.Slot
+}
+
+// isRead reports whether command v is answered without a slot.
+func (m *replicaServer) isRead(v sim.Value) bool {
+	return m.readsByIndex && strings.HasPrefix(m.place.Word(v), "get(")
+}
+
+// beginRead has the leader confirm a read for the server asker.
+func (m *replicaServer) beginRead(v sim.Value, asker sim.Node, now paxos.Time, out *sim.Out) {
+	repeats := func(r pendingRead) bool { return r.value == v && r.asker == asker }
+	if slices.ContainsFunc(m.reads, repeats) {
+		return
+	}
+	round, refusal := m.replica.Read(now)
+	switch leader := m.replica.Leader(); {
+	case refusal == paxos.Taken:
+		m.invariants.Read(m.disks[m.self], round)
+		m.reads = append(m.reads, pendingRead{value: v, asker: asker, round: round})
+	case refusal == paxos.NotLeader && asker == m.self:
+		m.forward(v, sim.Node(leader), out)
+	}
+}
+
+// onConfirmed ends the reads of a round, and of the rounds before it.
+func (m *replicaServer) onConfirmed(c *paxos.Confirmed, now paxos.Time, out *sim.Out) {
+	kept := m.reads[:0]
+	for _, r := range m.reads {
+		switch {
+		case r.round == 0 || r.round > c.Round:
+			kept = append(kept, r)
+		case c.Refusal != paxos.Taken || now >= c.Until:
+		case r.asker == m.self:
+			kept = append(kept, pendingRead{value: r.value, asker: m.self, index: c.Index})
+		default:
+			s := sim.NewMessage(kindLogIndex)
+			s.V, s.Seq = r.value, int64(c.Index)
+			out.Send(r.asker, s)
+		}
+	}
+	m.reads = kept
+}
+
+// onIndex takes in the leader's answer to a read that this server forwarded.
+func (m *replicaServer) onIndex(s *sim.Message) {
+	if m.isRead(s.V) && s.Seq >= 0 {
+		m.reads = append(m.reads, pendingRead{value: s.V, asker: m.self, index: paxos.Slot(s.Seq)})
+	}
+}
+
+// answerReads answers the reads whose index is executed here.
+func (m *replicaServer) answerReads(out *sim.Out) {
+	m.reads = slices.DeleteFunc(m.reads, func(r pendingRead) bool {
+		ready := r.round == 0 && r.index <= m.replica.AppliedTo()
+		if ready {
+			m.replyRead(r.value, out)
+		}
+		return ready
+	})
+}
+
+func (m *replicaServer) appendReads(dst []byte) []byte {
+	for _, r := range m.reads {
+		dst = appendUint64(appendUint64(append(dst, '<', byte(r.asker)), r.round), uint64(r.index))
+		dst = append(dst, m.place.Log.Names.Bytes(r.value)...)
+	}
+	return dst
+}
