@@ -9,7 +9,7 @@
 // Read the systems in the order of [All]: each repairs a failure of the one before. The comment
 // that opens a file says what the system is, which document teaches it, and what breaks it. An id
 // such as M-05 is a scenario that shows the failure: run it with "synod run M-05". Beside a branch
-// it names the run that goes wrong without that branch. B-01 to B-55 are the mistakes of
+// it names the run that goes wrong without that branch. B-01 to B-59 are the mistakes of
 // implementers; core/scenario/library/pitfalls lists them.
 //
 // Four files are common to all: service.go has what every server does, client.go what every client

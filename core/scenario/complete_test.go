@@ -54,7 +54,7 @@ func TestNothingIsOfferedWhereAnyWordFits(t *testing.T) {
 func TestNamesAreThoseOfTheCase(t *testing.T) {
 	const begun = "protocol paxos\ncase a\nservers A1\ncase b\nservers B1\ncrash "
 	got := scenario.Complete(begun, "\nclients B2\ncase c\nservers X1\n", scenario.Known())
-	require.Equal(t, []string{"B1", "B2"}, got)
+	require.Equal(t, []string{"B1", "B2", "leader"}, got)
 	require.Contains(t, scenario.Complete("", "", scenario.Known()), "protocol")
 	require.Contains(t, scenario.Complete("wor", "", scenario.Known()), "words")
 	require.Equal(t, []string{"crash"}, scenario.Complete("at 10ms cra", "", scenario.Known()))

@@ -13,8 +13,9 @@ import (
 
 const pitfallsPage = `# What implementers of Paxos got wrong
 
-Each line is a scenario that breaks a rule and shows what happens; most run the same steps once more
-with the rule kept. The code cites them where it keeps the rule: B-14 is ` + "`synod run B-14`" + `.
+Each line is a scenario about one rule. Most break the rule, show what happens, and run the same
+steps once more with the rule kept. B-56 to B-59 replay schedules that once broke Synod itself.
+The code cites them where it keeps the rule: B-14 is ` + "`synod run B-14`" + `.
 
     go run ./native/synod run B-14              # the steps, and what each claims
     go run ./native/synod run --trace B-14      # its events

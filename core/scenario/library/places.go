@@ -116,6 +116,7 @@ var documents = []document{
 		{38, 43, "Reads and leases"},
 		{44, 49, "Reconfiguration"},
 		{50, 55, "Quorums and half-broken networks"},
+		{56, 59, "Changes of leader"},
 	}},
 }
 
