@@ -1,6 +1,7 @@
 package fuzz
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/synodlab/synod/core/trace"
@@ -11,13 +12,19 @@ import (
 // and when. So the answers of a plain map that executes that chain one by one are the only right
 // ones, and no other order need be searched for.
 type answers struct {
-	store map[string]string // by key
-	tip   trace.History     // the chain so far
-	right map[trace.History]string
+	writes map[string][]write // by key, oldest first
+	tip    trace.History      // the chain so far
+	right  map[trace.History]string
+}
+
+// write is the value that a key has once so many commands are executed.
+type write struct {
+	commands int
+	value    string
 }
 
 func (a *answers) begin() {
-	a.store, a.right = map[string]string{}, map[trace.History]string{}
+	a.writes, a.right = map[string][]write{}, map[trace.History]string{}
 	a.tip = 0
 }
 
@@ -28,12 +35,16 @@ func (a *answers) wrong(log *trace.Log, r *trace.Record) string {
 		return ""
 	}
 	right, known := a.right[r.State]
+	last, before := log.Histories.Last(r.State)
+	commands := int(log.Histories.Len(r.State))
+	if known && last != r.Value { // a read that took no slot: it is not in the state that it shows
+		right = a.execute(log.Names.Text(r.Value), commands)
+	}
 	if !known {
-		last, before := log.Histories.Last(r.State)
 		if before != a.tip {
 			return "" // not of the chain: the checks of order say so
 		}
-		right = a.execute(log.Names.Text(last))
+		right = a.execute(log.Names.Text(last), commands)
 		a.right[r.State], a.tip = right, r.State
 	}
 	if given := log.Names.Bytes(r.VValue); string(given) != right {
@@ -44,8 +55,8 @@ func (a *answers) wrong(log *trace.Log, r *trace.Record) string {
 }
 
 // execute executes one command, as the trace names it: with the client before it and a number
-// behind, which make it unique.
-func (a *answers) execute(value string) string {
+// behind, which make it unique. commands is its position in the chain.
+func (a *answers) execute(value string, commands int) string {
 	if _, word, found := strings.Cut(value, ":"); found {
 		value = word
 	}
@@ -54,12 +65,14 @@ func (a *answers) execute(value string) string {
 	key, arg, _ := strings.Cut(strings.TrimSuffix(rest, ")"), ",")
 	switch name {
 	case "put":
-		a.store[key] = arg
+		a.writes[key] = append(a.writes[key], write{commands, arg})
 	case "delete":
-		delete(a.store, key)
+		a.writes[key] = append(a.writes[key], write{commands, "nothing"})
 	case "get":
-		if v, ok := a.store[key]; ok {
-			return v
+		for _, w := range slices.Backward(a.writes[key]) {
+			if w.commands <= commands {
+				return w.value
+			}
 		}
 		return "nothing"
 	}

@@ -141,7 +141,7 @@ func (c *Campaign) work(ctx context.Context, r *Report) {
 		if seed > c.last.Load() {
 			return
 		}
-		o := runner.Run(Draw(seed, c.config.Shape), c.config.Whole)
+		o := runner.runSeed(seed, c.config.Shape, c.config.Whole)
 		r.Last = max(r.Last, seed)
 		r.Faults.Add(&o.Faults)
 		r.Fingerprint += mix(o.Fingerprint ^ mix(seed))

@@ -21,6 +21,13 @@
 // and for those that wait there, something must be decided within 10 election timeouts and 3 R of
 // the last fault; and within 3 timeouts and R in nine of ten runs, which [Report.Slow] judges.
 //
+// # The adversary
+//
+// The swarm draws its faults before the run and uses real timers, so a deposed leader soon finds
+// out. With [Shape.Adversary] a scheduler chooses each step after looking at the run. It hides new
+// ballots from old leaders, holds messages back, moves each clock separately and decides when a
+// node drains. Its moves are lines of a scenario too, so its failures shrink in the same way.
+//
 // # What is not
 //
 // A run that breaks nothing proves nothing about the runs that were not made. [Matrix] counts which

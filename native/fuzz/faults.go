@@ -83,7 +83,7 @@ func (w *generator) mayStayDown(n int) bool {
 		}
 	}
 	return !w.asksOneServer && !w.changesMembers && !w.forgetful && n <= w.plan.Servers &&
-		others < (w.plan.Servers-1)/2
+		others < w.plan.mayLose()
 }
 
 // crashAt crashes a server at a moment that may come late, when all else has healed, or never.

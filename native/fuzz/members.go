@@ -30,7 +30,7 @@ func (w *generator) addWitness() {
 	if w.forgetful = w.oneIn(2); w.forgetful {
 		w.plan.Protocol += " keep=" + pick(&w.random, "1", "300", "2000")
 	} else {
-		w.plan.Protocol += " keep=1000000"
+		w.plan.Protocol += " keep=" + keepsAll
 	}
 	if w.changesMembers {
 		w.plan.Spares = 1

@@ -25,8 +25,12 @@ type Plan struct {
 	Rest     Millis   // a run that recovers ends so long after it is at rest; 0: at Until
 	Patience Millis   // how long a cluster may take to recover
 	Claims   []string // expectations, in the language
-	Title    string
-	About    []string
+	// ByHand says that the plan is the adversary's: its steps have no times, and nothing happens
+	// but what they say. A run of it ends with a recovery, whose lines it leaves in ending.
+	ByHand bool
+	ending []string
+	Title  string
+	About  []string
 }
 
 // Option is a header line, and what it may be in a simpler world.
@@ -53,7 +57,7 @@ func (p *Plan) Text() string { return p.text(false) }
 func (p *Plan) Shown() string { return p.text(true) }
 
 func (p *Plan) text(shown bool) string {
-	w := &writer{shown: shown}
+	w := &writer{shown: shown, byHand: p.ByHand}
 	w.header(p)
 	for i := range p.Steps {
 		w.step(&p.Steps[i])
@@ -67,9 +71,10 @@ func (p *Plan) text(shown bool) string {
 
 // writer writes a plan as a scenario.
 type writer struct {
-	b     strings.Builder
-	now   Millis
-	shown bool
+	b      strings.Builder
+	now    Millis
+	shown  bool
+	byHand bool
 }
 
 func (w *writer) line(parts ...string) {
@@ -96,6 +101,10 @@ func (w *writer) header(p *Plan) {
 	}
 	w.line("machine kv")
 	w.line("seed ", strconv.FormatUint(p.Seed, 10))
+	if p.ByHand {
+		w.line("schedule by-hand")
+		w.line("timeout ", adversaryTimeout.String(), "..", (2 * adversaryTimeout).String())
+	}
 	for _, o := range p.World {
 		if o.Line != "" {
 			w.line(o.Line)
@@ -109,6 +118,7 @@ func (w *writer) header(p *Plan) {
 
 func (w *writer) step(s *Step) {
 	switch {
+	case w.byHand:
 	case w.shown:
 		w.b.WriteString("at " + s.At.String() + " ")
 	case s.At > w.now:
@@ -124,6 +134,12 @@ func (w *writer) step(s *Step) {
 // ending writes how the run ends: at a time; or a while after it has come to rest, when followers
 // have had the time to hear of the last command.
 func (w *writer) ending(p *Plan) {
+	if p.ByHand {
+		for _, line := range p.ending {
+			w.line(line)
+		}
+		return
+	}
 	if p.Recovers && p.Rest > 0 {
 		w.line("run")
 		w.line("after ", p.Rest.String(), " note \"", restText, "\"")
@@ -148,6 +164,21 @@ func names(letter string, numbers []int) string {
 
 // all returns how many servers and spares there are.
 func (p *Plan) all() int { return p.Servers + p.Spares }
+
+// option returns the value of an option of the protocol, or "" if the plan does not set it.
+func (p *Plan) option(name string) string {
+	_, value, _ := strings.Cut(p.Protocol, " "+name+"=")
+	value, _, _ = strings.Cut(value, " ")
+	return value
+}
+
+// mayLose returns how many of the first members may be down while the others have both quorums.
+func (p *Plan) mayLose() int {
+	if accept, err := strconv.Atoi(p.option("accept-quorum")); err == nil {
+		return min(p.Servers-accept, accept-1)
+	}
+	return (p.Servers - 1) / 2
+}
 
 // sort puts the steps in the order of their times; those of one time keep theirs.
 func (p *Plan) sort() {

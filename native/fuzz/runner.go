@@ -16,6 +16,7 @@ type Runner struct {
 	known  *scenario.Vocabulary
 	spare  *scenario.Run // the run before, whose memory the next one takes
 	judge  judge
+	parsed map[string]*scenario.Step // the adversary's moves, by their text
 }
 
 // Outcome is the result of one run.
@@ -32,7 +33,9 @@ type Outcome struct {
 }
 
 // NewRunner returns a runner that has run nothing.
-func NewRunner() *Runner { return &Runner{known: scenario.Known()} }
+func NewRunner() *Runner {
+	return &Runner{known: scenario.Known(), parsed: map[string]*scenario.Step{}}
+}
 
 // slice is how many steps a run goes on before what it did is looked at.
 const stepsAtOnce = 1 << 10
@@ -40,6 +43,9 @@ const stepsAtOnce = 1 << 10
 // Run runs a plan until it fails or nothing is left to judge, which may be before its end. Whole
 // runs it to the end whatever happens, and takes the hash of its trace: what `synod run` does.
 func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
+	if p.ByHand {
+		return r.runByHand(p, whole, (*adversary).replay)
+	}
 	o = &Outcome{}
 	run, err := r.begin(p.Text())
 	if err != nil {
@@ -66,18 +72,31 @@ func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 	return o
 }
 
-func (r *Runner) begin(text string) (*scenario.Run, error) {
-	file, err := scenario.Parse("plan", text, r.known)
-	if err != nil {
-		return nil, err
+// runSeed runs the plan of a seed.
+func (r *Runner) runSeed(seed uint64, shape Shape, whole bool) *Outcome {
+	if shape.Adversary {
+		_, o := r.play(seed, shape, whole)
+		return o
 	}
-	s, err := file.Expand(0, 0)
+	return r.Run(Draw(seed, shape), whole)
+}
+
+func (r *Runner) begin(text string) (*scenario.Run, error) {
+	s, err := expand(text, r.known)
 	if err != nil {
 		return nil, err
 	}
 	spare := r.spare
 	r.spare = nil
 	return scenario.Begin(s, scenario.Setup{File: "plan", Spare: spare})
+}
+
+func expand(text string, known *scenario.Vocabulary) (*scenario.Scenario, error) {
+	file, err := scenario.Parse("plan", text, known)
+	if err != nil {
+		return nil, err
+	}
+	return file.Expand(0, 0)
 }
 
 func (r *Runner) finish(run *scenario.Run, o *Outcome, hash bool) {

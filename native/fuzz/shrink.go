@@ -34,6 +34,9 @@ func Shrink(p *Plan, f *Failure, b Budget) *Shrunk {
 	if b.For > 0 {
 		s.deadline = time.Now().Add(b.For)
 	}
+	if p.ByHand {
+		return s.shrinkMoves()
+	}
 	s.endAtFailure()
 	for s.progress(s.round) {
 	}
@@ -82,7 +85,7 @@ func (p *Plan) mayRecover() bool {
 			hit = append(hit, m[2])
 		}
 	}
-	return !p.Recovers || len(hit) <= (p.Servers-1)/2
+	return !p.Recovers || len(hit) <= p.mayLose()
 }
 
 // budgetSpent reports whether no run is left.
@@ -100,6 +103,9 @@ func (s *shrinker) alterWith(seeds int, change func(p *Plan)) bool {
 	change(p)
 	if s.try(p) {
 		return true
+	}
+	if p.ByHand {
+		return false // nothing in it is left to chance
 	}
 	for i := range seeds {
 		p.Seed = uint64(i + 1)
@@ -262,7 +268,8 @@ func (x *Step) needed(steps []Step) bool {
 		if !slices.Contains(endedBy[x.kind()], steps[i].kind()) {
 			continue
 		}
-		if link || mentions(steps[i].Text, nodeName.FindString(x.Text)) {
+		if link || mentions(steps[i].Text, "leader") ||
+			mentions(steps[i].Text, nodeName.FindString(x.Text)) {
 			return true
 		}
 	}
@@ -336,7 +343,9 @@ func (x *Step) without(name string) bool {
 		return strings.Contains(rest, " ")
 	case "topology":
 		return len(strings.Fields(rest)) > 3
-	case "cut", "mend":
+	case "clock":
+		return nodeName.MatchString(rest)
+	case "cut", "mend", "deliver":
 		from, to, _ := strings.Cut(rest, "->")
 		return nodeName.MatchString(from) && nodeName.MatchString(to)
 	}

@@ -14,7 +14,7 @@ func (w *generator) slowWorld() {
 	if own.oneIn(2) && strings.HasPrefix(p.Protocol, Shipping) {
 		p.Protocol += " batch=" + Millis(own.within(1, max(1, int(w.timeout)/10))).String()
 	}
-	if own.oneIn(2) {
+	if own.oneIn(2) && !w.needsFastLinks {
 		w.slowNetwork(own)
 	}
 	if own.oneIn(3) {

@@ -1,12 +1,17 @@
 package fuzz
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // Shape is what the user decides, and not the seed.
 type Shape struct {
 	Servers  int    // how many; 0: the seed decides, from 3 to 7
 	Protocol string // name and options; "": the replica that ships
 	Witness  bool   // there are three servers, and the last is a witness
+	// Adversary lets a scheduler that looks at the state choose each step. Protocol is ignored.
+	Adversary bool
 }
 
 // Shipping is the protocol that is fuzzed if none is named.
@@ -27,6 +32,9 @@ type generator struct {
 	changesMembers bool   // members change
 	oneHasLeft     bool   // a server has left, or will
 	hasWitness     bool
+	readsByIndex   bool   // a get takes no slot
+	hasLease       bool   // clocks must keep in step
+	needsFastLinks bool   // its heartbeats or commands alone would saturate a slow link
 	forgetful      bool   // the witness keeps so little that both machines must come back
 	maxBurst       int    // most commands at once
 	maxCommands    int    // commands in all
@@ -39,6 +47,10 @@ type generator struct {
 
 // Draw returns the plan of a seed: always the same one.
 func Draw(seed uint64, shape Shape) *Plan {
+	if shape.Adversary {
+		p, _ := NewRunner().play(seed, shape, false)
+		return p
+	}
 	w := &generator{random: random{state: seed}, plan: &Plan{Seed: seed, Protocol: shape.Protocol}}
 	p := w.plan
 	if p.Protocol == "" {
@@ -57,12 +69,14 @@ func Draw(seed uint64, shape Shape) *Plan {
 	if shape.Witness {
 		w.addWitness()
 	}
+	w.productionOptions()
 	w.down, w.mayBeDown = make([]bool, p.all()+1), make([]bool, p.all()+1)
 	w.impaired = make([]bool, p.all()+1)
 	w.lastVictim = w.server()
 	w.world()
 	w.commands()
 	w.faults()
+	w.productionPaths()
 	w.heal()
 	w.slowWorld()
 	w.askAll(p.healed())
@@ -194,7 +208,11 @@ func (w *generator) heal() {
 // askAll sends a command to every server, so that the leader has something to decide, whichever it
 // is.
 func (w *generator) askAll(at Millis) {
-	text := client(w.plan.Clients[0]) + " sends " + w.command() + " to"
+	command := w.command()
+	for w.readsByIndex && strings.HasPrefix(command, "get(") { // such a read decides nothing
+		command = w.command()
+	}
+	text := client(w.plan.Clients[0]) + " sends " + command + " to"
 	for n := 1; n <= w.plan.all(); n++ {
 		text += " " + server(n)
 	}

@@ -65,6 +65,11 @@ func (w *generator) damagesDisk(at Millis) {
 // changesClock makes the clock of a server run fast or slow for a while, or jump.
 func (w *generator) changesClock(at Millis) {
 	n := w.victim()
+	if w.hasLease { // a lease is only as safe as the clocks are
+		w.impaired[n] = true
+		w.try(at, "clock "+server(n)+" rate "+pick(&w.random, "95%", "105%"))
+		return
+	}
 	if w.oneIn(3) {
 		back := pick(&w.random, "", "back ")
 		w.try(at, "clock "+server(n)+" jumps "+back+

@@ -27,6 +27,7 @@ type fuzzFlags struct {
 	nodes, workers  int
 	json, keepGoing bool
 	show, witness   bool
+	adversary       bool
 	budget          fuzz.Budget // to make a failure smaller
 	publicURL       string
 	one             bool   // --seed was given
@@ -49,6 +50,12 @@ fault, and in nine of ten runs within 3 election timeouts + R. R is the time tha
 need: 4 writes, 4 delays, and the time in which the slowest link carries the commands that are
 accepted and not known to be chosen, and those that wait for it.
 
+With --adversary nothing happens by chance or by the clock. A scheduler looks at the state of 3
+to 7 nodes and chooses each step: it hides a new ballot from the deposed leader, holds messages
+back, moves each node's clock separately, and gives a node several inputs before it may answer.
+Then the faults end, and a command must be answered within 40 election timeouts, even if only a
+bare quorum is left. Use it for bugs that need a rare order of events.
+
 A seed is the same run on every machine. Without --seeds, --for or --events the seeds are 1 to
 200; with --for alone they begin at a number that the clock gives. The report ends with the
 faults that happened, and with a table of what happened to the messages of each kind, by the role
@@ -59,6 +66,7 @@ the command that repeats its seed. The exit code is 0 if nothing failed, 1 if so
 2 for bad input.`,
 		Example: `  synod fuzz --seeds 1000
   synod fuzz --for 10m --nodes 5
+  synod fuzz --adversary --for 10m
   synod fuzz --seed 43
   synod fuzz --seed 43 --show > 43.synod`,
 		Args: none,
@@ -75,6 +83,8 @@ the command that repeats its seed. The exit code is 0 if nothing failed, 1 if so
 	flags.IntVar(&f.nodes, "nodes", 0,
 		"`NUMBER` of servers in each cluster; without it the seed decides")
 	flags.BoolVar(&f.witness, "witness", false, "run clusters of two machines and a witness")
+	flags.BoolVar(&f.adversary, "adversary", false,
+		"let a scheduler that looks at the state of the cluster choose each step")
 	flags.IntVar(&f.workers, "workers", 0,
 		"`NUMBER` of runs at a time; without it one for each core")
 	flags.BoolVar(&f.json, "json", false, "print the report as one JSON object")
@@ -88,7 +98,8 @@ the command that repeats its seed. The exit code is 0 if nothing failed, 1 if so
 }
 
 func (f *fuzzFlags) shape() fuzz.Shape {
-	return fuzz.Shape{Servers: f.nodes, Protocol: f.protocol, Witness: f.witness}
+	return fuzz.Shape{Servers: f.nodes, Protocol: f.protocol, Witness: f.witness,
+		Adversary: f.adversary}
 }
 
 // mostFuzzed is how many servers a cluster may have: the clients need names too.
@@ -104,6 +115,9 @@ func (f *fuzzFlags) config() (c fuzz.Config, err error) {
 	switch {
 	case f.nodes < 0 || f.nodes > maxFuzzed:
 		return c, fmt.Errorf("--nodes %d: from 1 to %d is expected", f.nodes, maxFuzzed)
+	case f.adversary && f.nodes != 0 && (f.nodes < 3 || f.nodes > fuzz.MaxAdversaryNodes):
+		return c, fmt.Errorf("--nodes %d: with --adversary, use 3 to %d nodes", f.nodes,
+			fuzz.MaxAdversaryNodes)
 	case f.length < 0 || f.events < 0 || f.workers < 0 || f.budget.For < 0:
 		return c, errors.New("--for, --events, --workers and --shrink cannot be negative")
 	case f.show && !f.one:
@@ -188,6 +202,9 @@ func (f *fuzzFlags) shrunk(ctx context.Context, r *fuzz.Report, log io.Writer) [
 // again returns the command that repeats a seed.
 func (f *fuzzFlags) repeatCommand(seed uint64) string {
 	text := "synod fuzz --seed " + strconv.FormatUint(seed, 10)
+	if f.adversary {
+		text += " --adversary"
+	}
 	if f.witness {
 		text += " --witness"
 	}

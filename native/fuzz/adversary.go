@@ -1,0 +1,262 @@
+package fuzz
+
+import (
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/sim"
+	"github.com/synodlab/synod/core/trace"
+)
+
+// MaxAdversaryNodes is the largest number of servers and spares in a cluster of the adversary.
+const MaxAdversaryNodes = 7
+
+// adversaryTimeout is the election timeout. Each line of a scenario takes a millisecond, so it is
+// long enough that time passes almost only where the adversary moves a clock.
+const adversaryTimeout Millis = 1000
+
+// An adversary drives a run by hand. It acts only through lines of the scenario language, so the
+// lines that it has chosen are a scenario which repeats the run.
+type adversary struct {
+	runner  *Runner
+	plan    *Plan
+	run     *scenario.Run
+	failure *Failure
+	bytes   int // of the lines so far
+	style
+}
+
+// play lets the adversary of a seed choose its moves, and returns them as a plan.
+func (r *Runner) play(seed uint64, shape Shape, whole bool) (*Plan, *Outcome) {
+	p, s := drawCluster(seed, shape)
+	return p, r.runByHand(p, whole, func(a *adversary) {
+		a.style = s
+		a.attack()
+	})
+}
+
+// runByHand runs the moves, and then lets the cluster recover.
+func (r *Runner) runByHand(p *Plan, whole bool, moves func(*adversary)) (o *Outcome) {
+	o, p.ending = &Outcome{}, nil
+	var header writer
+	header.header(p)
+	// These lines are never run. They tell the world which kinds of steps may come.
+	header.line("C1 sends get(k) of 1KiB\nwipe S1\njoin S1")
+	run, err := r.begin(header.b.String())
+	if err != nil {
+		o.Failure = &Failure{Name: Script, Detail: err.Error(), Event: -1}
+		return o
+	}
+	r.judge.begin(run, p, r.Matrix)
+	a := &adversary{runner: r, plan: p, run: run}
+	defer func() {
+		o.Failure = a.failure
+		if p := recover(); p != nil {
+			o.Failure = r.judge.failure(Panic, fmt.Sprintf("%v\n%s", p, debug.Stack()))
+		}
+		r.finish(run, o, false)
+		if whole {
+			o.TraceHash = traceHash(p)
+		}
+	}()
+	moves(a)
+	a.recoverCluster()
+	return o
+}
+
+// traceHash returns the hash that `synod run` prints for the plan.
+func traceHash(p *Plan) uint64 {
+	if file, err := scenario.Parse("plan", p.Text(), scenario.Known()); err == nil {
+		if v, err := run(file); err == nil {
+			return v.First.TraceHash
+		}
+	}
+	return 0
+}
+
+// replay repeats the moves of the plan.
+func (a *adversary) replay() {
+	for _, s := range a.plan.Steps {
+		a.execute(s.Text)
+	}
+}
+
+// move carries out a line, and adds it to the plan.
+func (a *adversary) move(words ...string) {
+	if a.failure == nil {
+		line := strings.Join(words, " ")
+		a.plan.Steps = append(a.plan.Steps, Step{Text: line, Try: true})
+		a.bytes += len("try \n") + len(line)
+		a.execute(line)
+	}
+}
+
+// execute carries out a line if that is possible, and checks what happened.
+func (a *adversary) execute(line string) {
+	if a.failure != nil {
+		return
+	}
+	step, err := a.runner.parse(line)
+	if err == nil {
+		err = a.run.Do(step)
+	}
+	if a.failure = a.runner.judge.observe(); err != nil {
+		a.failure = a.runner.judge.failure(Script, err.Error())
+	}
+}
+
+// parse returns the step that tries a line. The adversary uses the same few thousand lines in all
+// its runs.
+func (r *Runner) parse(line string) (*scenario.Step, error) {
+	if step := r.parsed[line]; step != nil {
+		return step, nil
+	}
+	header := "protocol " + Shipping + "\nservers S1..S" + strconv.Itoa(MaxAdversaryNodes)
+	s, err := expand(header+"\nclients C1\ntry "+line, nil)
+	if err != nil {
+		return nil, err
+	}
+	if len(r.parsed) >= 1<<16 {
+		clear(r.parsed)
+	}
+	r.parsed[line] = s.Body[0].(*scenario.Step)
+	return r.parsed[line], nil
+}
+
+// A cluster must answer lastCommand within recoveryTimeouts election timeouts.
+const (
+	lastCommand      = "put(k,last)"
+	recoveryTimeouts = 40
+)
+
+// recoverCluster ends all faults but those that the cluster must tolerate, and expects it to answer
+// a command. It decides by the plan alone, so that it also suits a plan that has been shrunk.
+func (a *adversary) recoverCluster() {
+	p := a.plan
+	down, possible := p.downForGood()
+	if !possible {
+		return
+	}
+	end := func(line string) {
+		if a.failure == nil {
+			p.ending = append(p.ending, "try "+line)
+			a.execute(line)
+		}
+	}
+	// Messages that are still in flight could repair what the adversary has arranged.
+	if p.Seed%2 == 0 {
+		for _, kind := range []string{"accept", "chosen", "beat"} {
+			end("lose all " + kind)
+		}
+	}
+	for n := range p.all() {
+		switch up := a.run.World.Up(sim.Node(n)); {
+		case up && down.has(n):
+			end("crash " + server(n+1))
+		case !up && !down.has(n):
+			end("restart " + server(n+1))
+		case a.run.World.Paused(sim.Node(n)):
+			end("resume " + server(n+1))
+		}
+	}
+	to := " to " + a.everyone().String()
+	end("C1 sends " + lastCommand + to)
+	v := a.run.Log.Names.Of(lastCommand)
+	for range recoveryTimeouts / 2 {
+		end("run " + (2 * adversaryTimeout).String())
+		if a.failure != nil || a.runner.judge.command(v).answered {
+			return
+		}
+		end("C1 resends " + lastCommand + to)
+	}
+	if a.failure == nil {
+		a.failure = a.runner.judge.failure(Unanswered, fmt.Sprintf("a quorum is up and connected, "+
+			"and does not answer a command within %d election timeouts", recoveryTimeouts))
+		a.failure.Claim = "not C1 has heard " + lastCommand
+	}
+}
+
+// downForGood returns the servers that stay down during the recovery. It reports false if the
+// cluster cannot be expected to recover.
+func (p *Plan) downForGood() (down nodeSet, possible bool) {
+	changes := false
+	for _, s := range p.Steps {
+		switch verb, name, _ := strings.Cut(s.Text, " "); verb {
+		case "members":
+			changes = true
+		case "wipe":
+			n, _ := strconv.Atoi(name[1:])
+			down = down.with(n - 1)
+		}
+	}
+	switch {
+	case !strings.HasPrefix(p.Protocol, Shipping):
+		return 0, false // it has no client
+	case changes && p.option("witness") != "" && p.option("keep") != keepsAll:
+		return 0, false // a witness that forgets needs a second machine, which may have left
+	case changes || p.option("witness") != "" && (down != 0 || p.option("keep") != keepsAll):
+		// Any server may be needed, for a quorum or for the votes that a witness has forgotten.
+		return 0, down == 0
+	}
+	// Only a bare quorum is left. The servers that led last are the first to go, since they know
+	// most.
+	for _, s := range slices.Backward(p.Steps) {
+		if name, ok := strings.CutSuffix(s.Text, " leads"); ok && down.len() < p.mayLose() {
+			n, _ := strconv.Atoi(name[1:])
+			down = down.with(n - 1)
+		}
+	}
+	return down, down.len() <= p.mayLose()
+}
+
+// node returns what the trace has shown of server n, counted from 0.
+func (a *adversary) node(n int) *nodeState { return &a.runner.judge.nodes[trace.Node(n)] }
+
+func (a *adversary) everyone() nodeSet { return 1<<a.plan.all() - 1 }
+
+// shrinkMoves shrinks a plan of the adversary.
+func (s *shrinker) shrinkMoves() *Shrunk {
+	for s.progress(func() {
+		s.fewerKinds()
+		s.fewerSteps()
+		s.fewerNodes()
+		s.simplerWorld()
+		s.fewerCommands()
+		s.fewerNames()
+	}) {
+	}
+	s.best.dropNeedlessTries()
+	return s.result()
+}
+
+// fewerNames leaves single nodes out of the lists in steps.
+func (s *shrinker) fewerNames() {
+	for i := range s.best.Steps {
+		for _, name := range nodeName.FindAllString(s.best.Steps[i].Text, -1) {
+			// With a lease, the clocks must move together.
+			if x := s.best.Steps[i]; x.without(name) && x.kind() != "clock jumps" {
+				s.alter(func(p *Plan) { p.Steps[i].Text = without(x.Text, name) })
+			}
+		}
+	}
+}
+
+// dropNeedlessTries keeps `try` only on the steps that the scenario fails without.
+func (p *Plan) dropNeedlessTries() {
+	runs := func() bool {
+		file, err := scenario.Parse("plan", p.Text(), scenario.Known())
+		if err == nil {
+			_, err = run(file)
+		}
+		return err == nil
+	}
+	const few = 200 // a longer plan is no pleasure to read either way
+	for i := 0; i < len(p.Steps) && len(p.Steps) <= few; i++ {
+		p.Steps[i].Try = false
+		p.Steps[i].Try = !runs()
+	}
+}

@@ -1,0 +1,378 @@
+package fuzz
+
+import (
+	"strconv"
+
+	"github.com/synodlab/synod/core/sim"
+)
+
+// A tactic is a few moves that belong together. Each seed gives it one of its weights, so most
+// seeds leave out some tactics and press others hard.
+type tactic struct {
+	use         func(*adversary)
+	weights     []int
+	anyProtocol bool // it also suits the agents for a single value
+}
+
+// The positions in tactics of those that need a certain kind of cluster.
+const (
+	changeMembers = iota
+	fillWindows
+)
+
+var tactics = []tactic{
+	{(*adversary).reconfigure, []int{0, 0, 3, 8}, false},
+	{(*adversary).scatter, []int{0, 0, 0, 0, 6}, false},
+	{(*adversary).deliverOne, []int{5, 10, 40}, true},
+	{(*adversary).loseOne, []int{0, 2, 5}, true},
+	{(*adversary).exchange, []int{5, 15}, true},
+	{(*adversary).reshape, []int{2, 5}, true},
+	{(*adversary).syncOne, []int{2, 8}, true},
+	{(*adversary).campaign, []int{1, 4}, true},
+	{(*adversary).crash, []int{0, 0, 1, 4}, true},
+	{(*adversary).tickOne, []int{2, 10}, false},
+	{(*adversary).gossip, []int{3, 10}, false},
+	{(*adversary).overthrow, []int{1, 4}, false},
+	{(*adversary).bypass, []int{0, 2, 8, 100}, false},
+	{(*adversary).write, []int{5, 15}, false},
+	{(*adversary).read, []int{0, 4, 10}, false},
+	{(*adversary).handOver, []int{0, 1, 3}, false},
+	{(*adversary).flood, []int{0, 0, 0, 0, 1}, false},
+	{(*adversary).wipe, []int{0, 0, 0, 1}, false},
+}
+
+// maxMoveBytes keeps a plan, with its header and its recovery, within the size of a scenario.
+const maxMoveBytes = 48 << 10
+
+// attack chooses and carries out the moves of a run.
+func (a *adversary) attack() {
+	if !a.oneDecree {
+		a.move("deliver every request")
+		a.move("deliver every reply")
+		a.pass(a.everyone(), adversaryTimeout) // a node that starts waits for any lease to end
+		a.chat(a.everyone(), 1)
+		a.overthrow()
+	}
+	sum := 0
+	for _, w := range a.weights {
+		sum += w
+	}
+	for turn := 0; turn < a.turns && a.bytes < maxMoveBytes && a.failure == nil; turn++ {
+		t := 0
+		for x := a.below(sum); x >= a.weights[t]; t++ {
+			x -= a.weights[t]
+		}
+		tactics[t].use(a)
+		if turn%8 == 0 {
+			a.loseBacklog()
+		}
+		if down := a.everyone() &^ a.up(); down != 0 && a.oneIn(6) {
+			a.move("restart", name(a.member(down)))
+		}
+	}
+}
+
+func (a *adversary) anyone() int { return a.below(a.plan.all()) }
+
+// leaders returns the servers that believe they lead, and the one with the highest ballot, which is
+// any server if none leads.
+func (a *adversary) leaders() (all nodeSet, newest int) {
+	newest = a.anyone()
+	for n := range a.plan.all() {
+		if x := a.node(n); x.role == Leader && !x.down {
+			if all == 0 || x.ballot > a.node(newest).ballot {
+				newest = n
+			}
+			all = all.with(n)
+		}
+	}
+	return all, newest
+}
+
+// target returns a server for a request. A deposed leader is as likely as its successor.
+func (a *adversary) target() int {
+	if all, _ := a.leaders(); all != 0 && !a.oneIn(10) {
+		return a.member(all)
+	}
+	return a.anyone()
+}
+
+func (a *adversary) exchange() { a.settle(a.everyone(), a.within(1, 4)) }
+
+func (a *adversary) syncOne() {
+	if n := a.anyone(); a.run.World.Writing(sim.Node(n)) {
+		a.move("sync", name(n))
+		a.touch(n)
+	}
+}
+
+func (a *adversary) campaign() {
+	n := a.anyone()
+	if a.oneDecree {
+		a.move(name(n), "proposes", pick(&a.random, "red", "green", "blue"))
+		return
+	}
+	a.move(name(n), "leads")
+	a.touch(n)
+}
+
+// overthrow elects a leader behind the back of the present one.
+func (a *adversary) overthrow() { a.elect(pick(&a.random, 2, 2, 3, 4, 6)) }
+
+// elect cuts the leader off with a minority, and lets the rest of the servers hold an election, so
+// many hops deep. It returns those servers.
+func (a *adversary) elect(hops int) nodeSet {
+	leaders, old := a.leaders()
+	side := a.everyone()
+	if leaders != 0 {
+		side &^= 1 << old
+	}
+	n := a.member(side)
+	if founders := side & (1<<a.plan.Servers - 1); founders != 0 && !a.oneIn(4) {
+		n = a.member(founders) // a spare may have no vote
+	}
+	for range a.below(a.plan.Servers / 2) {
+		side &^= 1 << a.anyone()
+	}
+	side = side.with(n)
+	a.split(side)
+	a.hides = true
+	if a.lease {
+		a.pass(side, Millis(a.within(12, 17))*50) // about when the old lease ends
+	}
+	a.move(name(n), "leads")
+	a.settle(side, hops)
+	return side
+}
+
+// bypass lets the cluster move on without its leader, which then catches up through its peers and
+// serves clients, still unaware that it was deposed.
+func (a *adversary) bypass() {
+	_, old := a.leaders()
+	changes := a.weights[changeMembers] > 0
+	if a.oneIn(2) { // it has proposals in flight
+		if changes && !a.oneIn(4) {
+			a.move("members", a.someMembers(1<<old).String())
+		}
+		a.send(old, a.within(1, 3), "")
+		a.finish(old)
+		a.move("deliver all accept", name(old), "->", pick(&a.random, "*", "*", name(a.anyone())))
+	}
+	side := a.elect(6)
+	for range a.below(3) {
+		_, successor := a.leaders()
+		a.send(successor, a.within(1, 3), "")
+		a.chat(side, 6)
+		if changes && !a.oneIn(4) {
+			a.move("pause", name(old)) // so that the request goes to its successor
+			a.move("members", a.someMembers(1<<old).String())
+			a.move("resume", name(old))
+			a.settle(side, 4)
+			a.chat(side, 4)
+		}
+	}
+	if a.oneIn(2) {
+		a.get(old)
+	}
+	clear(a.held[:])
+	serve := pick(&a.random, a.get, func(n int) { a.send(n, 1, "") })
+	from := a.below(4) // clients come before, while or after it catches up
+	for round := range 4 {
+		if round >= from {
+			serve(old)
+		}
+		a.chat(nodeSet(0).with(old).with(a.anyone())|nodeSet(a.next())&a.everyone(), 4)
+	}
+}
+
+// pass moves the clocks of the servers in set. A lease needs all clocks to move together, but for
+// the drift that it allows.
+func (a *adversary) pass(set nodeSet, d Millis) {
+	if !a.lease {
+		a.move("clock", set.String(), "jumps", d.String())
+		return
+	}
+	a.move("clock", a.everyone().String(), "jumps", d.String())
+	if n := a.member(set); !a.drifted.has(n) && a.oneIn(3) {
+		a.drifted = a.drifted.with(n)
+		a.move("clock", name(n), "jumps 100ms")
+	}
+}
+
+// tick lets server n notice the time.
+func (a *adversary) tick(n int) {
+	_ = a.fire(n, "beat") || a.fire(n, "election")
+	a.touch(n)
+}
+
+func (a *adversary) tickOne() {
+	n := a.anyone()
+	a.pass(1<<n, pick(&a.random, adversaryTimeout/10, adversaryTimeout/4, adversaryTimeout))
+	a.tick(n)
+}
+
+// gossip lets a few servers exchange heartbeats and catch up with each other, across any partition.
+// So a leader learns what its successor chose without hearing the successor itself.
+func (a *adversary) gossip() {
+	_, newest := a.leaders()
+	set := nodeSet(0).with(a.anyone()).with(a.anyone()).with(pick(&a.random, newest, a.target()))
+	if a.oneIn(4) {
+		set = a.everyone()
+	} else {
+		defer func(held [MaxAdversaryNodes]nodeSet) { a.held = held }(a.held)
+		clear(a.held[:])
+	}
+	for range a.within(1, 3) {
+		a.chat(set, a.within(1, 4))
+	}
+}
+
+// chat lets a heartbeat interval pass at the servers in set, and settles their messages.
+func (a *adversary) chat(set nodeSet, hops int) {
+	a.pass(set, adversaryTimeout/4)
+	for n := range a.plan.all() {
+		if set.has(n) {
+			a.tick(n)
+		}
+	}
+	a.settle(set, hops)
+}
+
+// send has the client send so many puts of one size to server n.
+func (a *adversary) send(n, count int, size string) {
+	text := "C1 sends"
+	for range count {
+		a.commands++
+		text += " put(k,v" + strconv.Itoa(a.commands%10) + ")"
+	}
+	a.move(text+size, "to", name(n))
+	a.touch(n)
+}
+
+func (a *adversary) write() {
+	n := a.target()
+	if a.oneIn(16) {
+		a.move("C1 resends to", name(n))
+		a.touch(n)
+		return
+	}
+	a.send(n, pick(&a.random, 1, 1, 1, 2, 3, 6), pick(&a.random, "", "", " of 400B", " of 1KiB"))
+	if a.oneIn(2) {
+		a.exchange()
+	}
+}
+
+// scatter fills the leader's window with large commands that reach only some of its peers. These do
+// not hear that anything was chosen, so each ends up with a full window in slots of its own.
+func (a *adversary) scatter() {
+	_, n := a.leaders()
+	capacity, _ := strconv.Atoi(a.plan.option("capacity"))
+	clear(a.held[:])
+	a.chat(a.everyone(), 4)
+	first := nodeSet(a.next()) & a.everyone()
+	for _, some := range []nodeSet{first, a.everyone() &^ first} {
+		if some &^= 1 << n; some == 0 {
+			continue
+		}
+		a.send(n, min(capacity, 6), " of 1KiB")
+		a.finish(n)
+		a.move("deliver all accept", name(n), "->", some.String())
+		a.move("lose all accept", name(n), "->", "*")
+		a.settle(some, 0)
+		a.move("deliver all accepted", "*", "->", name(n))
+		a.finish(n)
+		a.move("lose all chosen", name(n), "->", "*")
+	}
+	if a.oneIn(2) {
+		a.turns = 0 // the recovery must cope with exactly this
+	} else {
+		a.overthrow()
+	}
+}
+
+func (a *adversary) read() {
+	n := a.target()
+	for range pick(&a.random, 1, 1, 1, 1, 1, 1, 1, 2, 2, 20) {
+		a.get(n)
+	}
+}
+
+func (a *adversary) get(n int) {
+	a.move("C1 sends get(k) to", name(n))
+	a.touch(n)
+}
+
+// handOver has a leader resign, and take in what waits for it before it can tell its successor.
+func (a *adversary) handOver() {
+	n := a.target()
+	a.move("transfer", name(n), "to", name(a.anyone()))
+	a.deliverAllTo(n)
+}
+
+// deliverAllTo gives server n most of what is held back from it, all in one batch.
+func (a *adversary) deliverAllTo(n int) {
+	for _, f := range a.flows() {
+		if a.patience > 0 && f.to.has(n) && !a.oneIn(4) {
+			a.move("deliver all", f.kind, name(f.from), "->", name(n))
+		}
+	}
+	a.touch(n)
+}
+
+// someMembers returns about the first members, or any set, and mostly includes those in keep.
+func (a *adversary) someMembers(keep nodeSet) nodeSet {
+	members := nodeSet(a.next()) & a.everyone()
+	switch a.below(4) {
+	case 2:
+		members = keep
+	case 0:
+		members = nodeSet(1<<a.plan.Servers-1).with(a.anyone()) &^ (1 << a.anyone())
+	case 1:
+		// Spares have taken no part in the ballots so far.
+		members &^= 1<<a.plan.Servers - 1
+	}
+	if members == 0 || !a.oneIn(4) {
+		members |= keep
+	}
+	return members
+}
+
+func (a *adversary) reconfigure() {
+	a.move("members", a.someMembers(1<<a.anyone()).String())
+	a.exchange()
+}
+
+// flood gives one server more to write, or to answer, than its queues hold.
+func (a *adversary) flood() {
+	n := a.anyone()
+	if a.oneIn(2) {
+		for range 40 {
+			a.move(name(n), "leads")
+		}
+		a.overthrow()
+	} else if all := a.flows(); len(all) > 0 {
+		f := pick(&a.random, all...)
+		n = a.member(f.to)
+		for range 7 {
+			a.move("duplicate all", f.kind, name(f.from), "->", name(n))
+		}
+	}
+	a.deliverAllTo(n)
+}
+
+// crash stops a server. Any number of its unfinished writes may reach the disk.
+func (a *adversary) crash() {
+	n := pick(&a.random, a.anyone(), a.target())
+	a.move("crash", name(n)+pick(&a.random, "", "", " keeping 1 record", " keeping all"))
+	if a.oneIn(2) {
+		a.move("restart", name(n))
+	}
+}
+
+// wipe replaces the disk of one server in a run.
+func (a *adversary) wipe() {
+	if !a.wiped {
+		a.wiped = true
+		a.move("wipe", name(a.anyone()))
+	}
+}

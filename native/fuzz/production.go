@@ -1,0 +1,113 @@
+package fuzz
+
+import (
+	"strconv"
+	"strings"
+)
+
+// These draws make the swarm use what a native node uses: read indexes, leases, hand-overs, and
+// windows that fill up with bytes. They have random numbers of their own, so that the rest of a
+// plan does not depend on them.
+
+// productionOptions draws options of the protocol.
+func (w *generator) productionOptions() {
+	p, own := w.plan, &random{state: mix(^w.plan.Seed)}
+	if !strings.HasPrefix(p.Protocol, Shipping) {
+		return
+	}
+	if w.readsByIndex = own.oneIn(2); w.readsByIndex {
+		p.Protocol += " reads=index"
+		w.hasLease = own.oneIn(3)
+	}
+	if !w.hasWitness && own.oneIn(6) {
+		p.Protocol += " accept-quorum=" + strconv.Itoa(own.within(1, p.Servers))
+	}
+}
+
+// productionPaths draws the options that depend on the timeout, and the steps that go with them.
+func (w *generator) productionPaths() {
+	p := w.plan
+	if !strings.HasPrefix(p.Protocol, Shipping) {
+		return
+	}
+	defer func(shared random) { w.random = shared }(w.random)
+	w.random = random{state: mix(p.Seed + 1<<63)}
+	if w.hasLease {
+		p.Protocol += " lease=" + (w.timeout * 3 / 4).String()
+	}
+	if w.oneIn(4) {
+		p.Protocol += " beat=" + (w.timeout / 10).String() // as on a native node
+		w.needsFastLinks = true
+	}
+	if w.oneIn(4) {
+		w.fillWindows()
+	}
+	if w.oneIn(2) {
+		for range w.within(1, 6) {
+			w.troubleLeader(Millis(w.below(int(w.end))))
+		}
+	}
+	if w.oneIn(4) {
+		w.restartWhenIdle()
+	}
+}
+
+// fillWindows makes the window small in bytes, and sends bursts of commands that fill it.
+func (w *generator) fillWindows() {
+	capacity := pick(&w.random, 2, 4, 8)
+	w.plan.Protocol += " capacity=" + strconv.Itoa(capacity)
+	w.needsFastLinks = true
+	size := "1KiB"
+	if capacity == 4 && w.oneIn(4) {
+		size = "300KiB" // a replica takes the memory for such a window in pieces
+	}
+	for range w.within(1, 4) {
+		text := client(w.plan.Clients[0]) + " sends"
+		for range w.within(capacity, 2*capacity) {
+			text += " " + w.command()
+		}
+		w.step(Millis(w.below(int(w.end))), text+" of "+size+" to leader")
+		w.plan.Steps[len(w.plan.Steps)-1].Try = true
+	}
+}
+
+// troubleLeader aims a fault at whichever server leads at that time.
+func (w *generator) troubleLeader(at Millis) {
+	all, back := w.others(0), min(at+w.faultTime(), w.end)
+	switch w.below(6) {
+	case 0, 1:
+		w.try(at, "transfer leader to "+server(w.server()))
+	case 2:
+		w.try(at, "restart leader")
+	case 3:
+		// It wakes up deposed, and far enough behind to need a snapshot.
+		w.try(at, "pause leader")
+		w.try(back, "resume "+all)
+	case 4:
+		w.try(at, "cut leader "+pick(&w.random, "->", "<->")+" "+all)
+		w.step(back, "heal")
+	default:
+		// It still leads when it learns from its peers what its successor has chosen.
+		w.try(at, "hold every nack * -> leader until "+back.String())
+		w.try(at, "hold every prepare * -> leader until "+back.String())
+		w.try(at, server(w.server())+" leads")
+	}
+}
+
+// restartWhenIdle adds a last operation, lets the cluster go idle, and restarts some of the servers.
+// What they knew only in memory is gone then.
+func (w *generator) restartWhenIdle() {
+	last := w.end + w.timeout
+	w.step(w.end, "heal")
+	if w.changesMembers && w.oneIn(2) {
+		w.changes(last)
+	} else {
+		w.ask(last, 1, 1)
+	}
+	w.end = last + w.timeout*Millis(w.within(1, 8))
+	for n := 1; n <= w.plan.all(); n++ {
+		if w.oneIn(2) {
+			w.step(w.end, "restart "+server(n))
+		}
+	}
+}
