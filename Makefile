@@ -8,6 +8,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .PHONY: build play test site page page-check picture package bench bench-explore bench-links profile
 .PHONY: bench-edge bench-node bench-page bench-watches systems windows npm bench-npm clockless
 .PHONY: quick lint
+.PHONY: mutants-sim
 .PHONY: mutants soak clean help check unit race simulation wasm-tests wasm-core wasm-hosts page-tests
 
 # Builds and tests share one set of compiled packages: without C, without paths, and without the
@@ -150,6 +151,10 @@ bench-edge: wasm/edge/build/app.wasm
 mutants:
 	go run ./.ci/mutants
 
+## mutants-sim: the same, but only the swarm, the adversary and the search may notice
+mutants-sim:
+	go run ./.ci/mutants -simulators
+
 ## soak: run the mutants, the long tests (which need 4 GB), the suites of Kubernetes, etcd and a
 ## Node client against synod, and then new seeds and every fuzz target for SOAK (1m) each
 SOAK ?= 1m
@@ -165,6 +170,7 @@ soak: build mutants systems
 	go -C .ci/robustness test -trimpath=false -mod=mod -timeout 30m .
 	bin/synod fuzz --for $(SOAK)
 	bin/synod fuzz --witness --for $(SOAK)
+	bin/synod fuzz --adversary --for $(SOAK)
 	for package in $$(go list ./core/... ./native/... ./wasm/...); do \
 	  for target in $$(go test -list '^Fuzz' "$$package" | grep '^Fuzz' || true); do \
 	    go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(SOAK) "$$package"; \
@@ -240,7 +246,7 @@ check: lint
 	npm --prefix wasm/edge run check
 	GOOS=wasip1 GOARCH=wasm go vet -tags npm ./wasm/synod ./wasm/witness
 	go -C native/bench vet ./...
-	go vet ./.ci/mutants ./.ci/package ./.ci/testenv
+	go vet ./.ci/coverage ./.ci/mutants ./.ci/package ./.ci/simulate ./.ci/testenv
 	go test ./.ci/package ./.ci/testenv
 	cd wasm/witness && PATH="$(CURDIR)/playground/node_modules/.bin:$$PATH" && \
 	  tsc && biome check --error-on-warnings
@@ -279,10 +285,10 @@ race:
 	CGO_ENABLED=1 go test -race -timeout 10m -run 'WhileLeadersAreKilled$$' ./native/synod
 	go test -timeout 10m ./native/synod
 
-## simulation: simulate clusters under faults, with fixed seeds; a slow machine runs fewer
-simulation: bin/synod
+## simulation: run fixed seeds of the swarm and the adversary, which must reach 97% of core/paxos
+simulation:
 	go test -timeout 10m ./native/fuzz
-	bin/synod fuzz --seeds 1000 --for 45s
+	go run ./.ci/coverage
 
 ## wasm-tests: run `make wasm-core` and `make wasm-hosts`
 wasm-tests: wasm-core wasm-hosts

@@ -1,6 +1,6 @@
 // Command mutants breaks the core one rule at a time and sees that the tests notice.
 //
-//	go run ./.ci/mutants [-run NAME] [-check]
+//	go run ./.ci/mutants [-run NAME] [-check] [-simulators]
 //
 // The table beside it holds the mutants. Each replaces lines of one file, which must be there
 // exactly once, by others; the tests of its package are then built with the broken file through
@@ -10,11 +10,13 @@
 //
 // Some break a rule that the exhaustive search must find broken by itself: their entry names the
 // scenario of the library whose searches do, and these run as well, with no other test.
+//
+// With -simulators no test runs. The swarm, the adversary and the search must find the mutants of
+// core/paxos unaided: see simulators.go.
 package main
 
 import (
 	_ "embed"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -36,19 +38,21 @@ type mutant struct {
 	old, new   string
 	equivalent string // why no test can notice; empty: one must
 	search     string // scenario whose searches alone must notice; empty: none need
+	simulators string // what is expected of the simulators alone: see simulators.go
 }
 
 func main() {
 	only := flag.String("run", "", "only the mutants whose names match this expression")
 	check := flag.Bool("check", false, "judge the table, run nothing")
+	simulators := flag.Bool("simulators", false, "use only the swarm, the adversary and the search")
 	flag.Parse()
-	if err := run(*only, *check); err != nil {
+	if err := run(*only, *check, *simulators); err != nil {
 		fmt.Fprintln(os.Stderr, "mutants:", err)
 		os.Exit(1)
 	}
 }
 
-func run(only string, check bool) error {
+func run(only string, check, simulators bool) error {
 	wanted, err := regexp.Compile(only)
 	if err != nil {
 		return err
@@ -56,6 +60,9 @@ func run(only string, check bool) error {
 	all, err := parse(table)
 	if err != nil {
 		return err
+	}
+	if simulators {
+		return simulateAll(all, wanted)
 	}
 	begin, killed, lived, survived := time.Now(), 0, 0, 0
 	var faults []error
@@ -91,7 +98,8 @@ func run(only string, check bool) error {
 var errSurvived = errors.New("a mutant survived: it needs a test, or an argument in the table")
 
 // parse reads the table: entries begin with a line `== name`, then `file: `, perhaps
-// `equivalent: ` or `search: `, lines behind `- ` that are replaced, and lines behind `+ ` that replace them.
+// `equivalent: `, `search: ` or `simulators: `, lines behind `- ` that are replaced, and lines
+// behind `+ ` that replace them.
 func parse(text string) ([]mutant, error) {
 	var all []mutant
 	seen := map[string]bool{}
@@ -108,7 +116,8 @@ func parse(text string) ([]mutant, error) {
 			continue
 		}
 		if len(all) == 0 || !all[len(all)-1].take(line) {
-			return nil, fmt.Errorf("table.txt:%d: expected ==, file:, equivalent:, search:, - or +", number+1)
+			return nil, fmt.Errorf("table.txt:%d: expected ==, file:, equivalent:, search:, "+
+				"simulators:, - or +", number+1)
 		}
 	}
 	return all, nil
@@ -122,6 +131,10 @@ func (m *mutant) take(line string) bool {
 		m.equivalent = line[len("equivalent: "):]
 	case strings.HasPrefix(line, "search: "):
 		m.search = line[len("search: "):]
+	case strings.HasPrefix(line, "simulators: "):
+		m.simulators = line[len("simulators: "):]
+		class, _, _ := strings.Cut(m.simulators, " ")
+		return class == required || class == harmless || class == missed
 	case line[0] == '-':
 		m.old += strings.TrimPrefix(line[1:], " ") + "\n"
 	case line[0] == '+':
@@ -164,7 +177,7 @@ func (m *mutant) test(broken string) (lives bool, err error) {
 		return false, err
 	}
 	defer os.RemoveAll(dir)
-	overlay, err := m.overlay(dir, broken)
+	overlay, err := writeOverlay(dir, map[string]string{m.file: broken})
 	if err != nil {
 		return false, err
 	}
@@ -255,22 +268,4 @@ func (m *mutant) killer(tests, which string, limit time.Duration) (string, error
 		return string(name[1]) + " did not end", nil
 	}
 	return "a panic", nil
-}
-
-// overlay writes the files that -overlay wants, and returns the name of its map.
-func (m *mutant) overlay(dir, broken string) (string, error) {
-	file, err := filepath.Abs(m.file)
-	if err != nil {
-		return "", err
-	}
-	replaced := filepath.Join(dir, filepath.Base(m.file))
-	if err := os.WriteFile(replaced, []byte(broken), 0o600); err != nil {
-		return "", err
-	}
-	b, err := json.Marshal(map[string]map[string]string{"Replace": {file: replaced}})
-	if err != nil {
-		return "", err
-	}
-	name := filepath.Join(dir, "overlay.json")
-	return name, os.WriteFile(name, b, 0o600)
 }

@@ -1,0 +1,182 @@
+// Command coverage fails unless fixed seeds of the swarm and the adversary reach nearly all the
+// statements of core/paxos. A statement that no simulation reaches is one in which no simulation
+// can find a bug.
+//
+//	go run ./.ci/coverage [-v]
+//
+// It runs .ci/simulate, so it also fails if the simulators find anything. The file exempt.txt names
+// the code that is left out of the count. With -v it lists the statements that were not reached.
+package main
+
+import (
+	_ "embed"
+	"errors"
+	"flag"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// leastShare is the percentage of the statements that must be reached.
+const leastShare = 97
+
+const measured = "core/paxos"
+
+//go:embed exempt.txt
+var exemptions string
+
+func main() {
+	verbose := flag.Bool("v", false, "list the statements that were not reached")
+	flag.Parse()
+	if err := run(*verbose); err != nil {
+		fmt.Fprintln(os.Stderr, "coverage:", err)
+		os.Exit(1)
+	}
+}
+
+func run(verbose bool) error {
+	blocks, err := simulate()
+	if err != nil {
+		return err
+	}
+	all, reached, exempt := 0, 0, 0
+	var missed []string
+	for _, b := range blocks {
+		switch {
+		case b.isExempt():
+			exempt += b.statements
+			continue
+		case b.reached:
+			reached += b.statements
+		default:
+			missed = append(missed, fmt.Sprintf("%s/%s:%d: %s", measured, b.file, b.line, b.function))
+		}
+		all += b.statements
+	}
+	enough := all > 0 && reached*100 >= all*leastShare
+	if verbose || !enough {
+		fmt.Println(strings.Join(missed, "\n"))
+	}
+	fmt.Printf("the simulators reach %d of %d statements in %s (%.1f%%); %d more are exempt\n",
+		reached, all, measured, 100*float64(reached)/float64(all), exempt)
+	if !enough {
+		return fmt.Errorf("at least %d%% must be reached: teach native/fuzz to reach the lines above",
+			leastShare)
+	}
+	return nil
+}
+
+// A block is a run of statements without a branch, as Go's coverage tool counts them.
+type block struct {
+	file, function string
+	line           int
+	text           string // its lines, beginning with the condition that leads to it
+	statements     int
+	reached        bool
+}
+
+// isExempt reports whether a line of exempt.txt names the block.
+func (b *block) isExempt() bool {
+	for line := range strings.Lines(exemptions) {
+		switch kind, name, _ := strings.Cut(strings.TrimSpace(line), " "); kind {
+		case "file":
+			if b.file == name {
+				return true
+			}
+		case "func":
+			if b.function == name {
+				return true
+			}
+		case "branch":
+			// Only a short branch is a refusal and nothing else.
+			if b.statements <= 2 && regexp.MustCompile(name).MatchString(b.text) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// simulate runs the simulators, and returns the blocks of the measured package.
+func simulate() ([]block, error) {
+	dir, err := os.MkdirTemp("", "coverage")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	profile := filepath.Join(dir, "profile")
+	for _, args := range [][]string{
+		// The main package must be instrumented too, or the program writes no counters.
+		{"run", "-cover", "-coverpkg=./" + measured + ",./.ci/simulate", "./.ci/simulate"},
+		{"tool", "covdata", "textfmt", "-i", dir, "-o", profile},
+	} {
+		cmd := exec.Command("go", args...)
+		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "GOCOVERDIR="+dir), os.Stdout, os.Stderr
+		if err := cmd.Run(); err != nil {
+			return nil, fmt.Errorf("go %s: %w", args[0], err)
+		}
+	}
+	text, err := os.ReadFile(profile)
+	if err != nil {
+		return nil, err
+	}
+	return parseProfile(string(text))
+}
+
+func parseProfile(text string) (blocks []block, err error) {
+	sources := map[string]*source{}
+	for line := range strings.Lines(text) {
+		name, numbers, _ := strings.Cut(line, ":")
+		if !strings.HasSuffix(path.Dir(name), measured) {
+			continue
+		}
+		b := block{file: path.Base(name)}
+		var column, last, count int
+		_, err := fmt.Sscanf(numbers, "%d.%d,%d.%d %d %d", &b.line, &column, &last, &column,
+			&b.statements, &count)
+		if err != nil {
+			return nil, fmt.Errorf("the profile has the line %q: %w", line, err)
+		}
+		if sources[b.file] == nil {
+			if sources[b.file], err = readSource(b.file); err != nil {
+				return nil, err
+			}
+		}
+		s := sources[b.file]
+		b.function, b.reached = s.functionAt(b.line), count > 0
+		b.text = strings.Join(s.lines[b.line-1:last], "\n")
+		blocks = append(blocks, b)
+	}
+	return blocks, nil
+}
+
+type source struct {
+	lines     []string
+	file      *ast.File
+	positions *token.FileSet
+}
+
+func readSource(name string) (*source, error) {
+	text, unread := os.ReadFile(filepath.Join(measured, name))
+	s := &source{lines: strings.Split(string(text), "\n"), positions: token.NewFileSet()}
+	var err error
+	s.file, err = parser.ParseFile(s.positions, name, text, 0)
+	return s, errors.Join(unread, err)
+}
+
+// functionAt returns the name of the function that contains a line, without its receiver.
+func (s *source) functionAt(line int) (name string) {
+	for _, decl := range s.file.Decls {
+		if f, ok := decl.(*ast.FuncDecl); ok && s.positions.Position(f.Pos()).Line <= line {
+			name = f.Name.Name
+		}
+	}
+	return name
+}

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// Building the simulators takes longer than killing most mutants, so they are built only once, with
+// all the mutants in them. Each broken function is a copy beside the original, which calls it when
+// the environment variable selector has the mutant's number.
+const selector = "SYNOD_MUTANT"
+
+const selectorFile = `package paxos
+
+import ("os"; "strconv")
+
+var selectedMutant, _ = strconv.Atoi(os.Getenv("` + selector + `"))
+`
+
+// bundle builds .ci/simulate in dir with the mutants, which are numbered from 1.
+func bundle(dir string, mutants []mutant) (program string, err error) {
+	files := map[string]string{"core/paxos/mutant.go": selectorFile}
+	for i, m := range mutants {
+		if files[m.file] == "" {
+			original, err := os.ReadFile(m.file)
+			if err != nil {
+				return "", err
+			}
+			files[m.file] = string(original)
+		}
+		header, call, broken, err := m.brokenFunction(fmt.Sprint("Mutant", i+1))
+		if err != nil {
+			return "", fmt.Errorf("%s: %w", m.name, err)
+		}
+		branch := fmt.Sprintf("\nif selectedMutant == %d { %s }\n", i+1, call)
+		files[m.file] = strings.Replace(files[m.file], header, header+branch, 1) + "\n" + broken
+	}
+	overlay, err := writeOverlay(dir, files)
+	if err != nil {
+		return "", err
+	}
+	program = filepath.Join(dir, "simulate")
+	build := exec.Command("go", "build", "-overlay", overlay, "-o", program, "./.ci/simulate")
+	if out, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("the mutants do not compile:\n%s", out)
+	}
+	return program, nil
+}
+
+// brokenFunction finds the function that m changes. It returns its text up to the opening brace, a
+// broken copy whose name has the suffix, and the statements that call the copy in its place.
+func (m *mutant) brokenFunction(suffix string) (header, call, broken string, err error) {
+	original, err := os.ReadFile(m.file)
+	if err != nil {
+		return "", "", "", err
+	}
+	text, err := m.apply()
+	if err != nil {
+		return "", "", "", err
+	}
+	file, err := parser.ParseFile(token.NewFileSet(), m.file, text, 0)
+	if err != nil {
+		return "", "", "", err
+	}
+	source := func(from, to token.Pos) string { return text[from-file.FileStart : to-file.FileStart] }
+	for _, decl := range file.Decls {
+		f, ok := decl.(*ast.FuncDecl)
+		if !ok || strings.Contains(string(original), source(f.Pos(), f.End())) {
+			continue
+		}
+		return source(f.Pos(), f.Body.Lbrace+1), callOf(f, suffix),
+			source(f.Pos(), f.Name.End()) + suffix + source(f.Name.End(), f.End()), nil
+	}
+	return "", "", "", fmt.Errorf("it changes no function of %s", m.file)
+}
+
+// callOf returns statements that pass the arguments of f on to its copy, and return.
+func callOf(f *ast.FuncDecl, suffix string) string {
+	var args []string
+	for _, field := range f.Type.Params.List {
+		for _, name := range field.Names {
+			args = append(args, name.Name)
+		}
+		if _, variadic := field.Type.(*ast.Ellipsis); variadic {
+			args[len(args)-1] += "..."
+		}
+	}
+	call := f.Name.Name + suffix + "(" + strings.Join(args, ", ") + ")"
+	if f.Recv != nil {
+		call = f.Recv.List[0].Names[0].Name + "." + call
+	}
+	if f.Type.Results == nil {
+		return call + "; return"
+	}
+	return "return " + call
+}
+
+// writeOverlay writes the files into dir, and returns the name of the map that go's -overlay wants.
+func writeOverlay(dir string, files map[string]string) (string, error) {
+	replace := map[string]string{}
+	for name, text := range files {
+		path, err := filepath.Abs(name)
+		if err != nil {
+			return "", err
+		}
+		replace[path] = filepath.Join(dir, filepath.Base(name))
+		if err := os.WriteFile(replace[path], []byte(text), 0o600); err != nil {
+			return "", err
+		}
+	}
+	b, err := json.Marshal(map[string]map[string]string{"Replace": replace})
+	if err != nil {
+		return "", err
+	}
+	name := filepath.Join(dir, "overlay.json")
+	return name, os.WriteFile(name, b, 0o600)
+}

@@ -1,0 +1,78 @@
+// Command simulate runs fixed seeds of the adversary and the swarm, and then the library's searches
+// of the replica. It stops at the first failure, prints it in one line, and exits with 1.
+//
+//	go run ./.ci/simulate [-adversary N] [-swarm N] [-search]
+//
+// It contains no regression test, so it shows what the simulators can do unaided. The coverage gate
+// and `make mutants-sim` are built on it.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"strings"
+
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/native/fuzz"
+)
+
+func main() {
+	adversary := flag.Uint64("adversary", 3000, "number of seeds for the adversary")
+	swarm := flag.Uint64("swarm", 400, "number of seeds for the swarm; a quarter more have a witness")
+	search := flag.Bool("search", false, "also run the searches of X-19 and X-20")
+	flag.Parse()
+	debug.SetGCPercent(400)
+	campaign("--adversary", *adversary, fuzz.Shape{Adversary: true})
+	campaign("", *swarm, fuzz.Shape{})
+	campaign("--witness", *swarm/4, fuzz.Shape{Witness: true})
+	if *search {
+		searchFile("core/scenario/library/cross/X-19.synod")
+		searchFile("core/scenario/library/cross/X-20.synod")
+	}
+}
+
+func fail(format string, args ...any) {
+	line, _, _ := strings.Cut(fmt.Sprintf(format, args...), "\n")
+	fmt.Println(line)
+	os.Exit(1)
+}
+
+func campaign(flags string, seeds uint64, shape fuzz.Shape) {
+	if seeds == 0 {
+		return
+	}
+	command := strings.TrimSpace("synod fuzz " + flags)
+	r := fuzz.NewCampaign(fuzz.Config{First: 1, Count: seeds, Shape: shape}).Run(context.Background())
+	if len(r.Found) > 0 {
+		fail("%s --seed %d: %s", command, r.Found[0].Seed, r.Found[0].Failure.Detail)
+	}
+	if r.Slow() {
+		fail("%s --seeds %d: only %d of %d runs recover quickly", command, seeds, r.Soon, r.Measured)
+	}
+}
+
+// searchFile runs a scenario. Only what its searches find counts, not what it expects.
+func searchFile(name string) {
+	text, err := os.ReadFile(name)
+	if err != nil {
+		panic(err)
+	}
+	file, err := scenario.Parse(name, string(text), scenario.Known())
+	if err != nil {
+		panic(err)
+	}
+	verdict, err := scenario.RunFile(file, scenario.Choice{})
+	if err != nil {
+		return // a broken replica may be unable to take the steps before a search
+	}
+	for _, c := range verdict.Cases {
+		for _, s := range c.Searches {
+			if len(s.Breaks) > 0 {
+				fail("synod run %s: the search of case %s finds a violation", name, c.Name)
+			}
+		}
+	}
+}
