@@ -191,7 +191,8 @@ func (c *Checker) checkMembers(r *paxos.Replica) {
 // checkChosen checks that entries are the chosen ones of the slots from first on.
 func (c *Checker) checkChosen(first paxos.Slot, entries []paxos.Entry, problem string) {
 	for i := range entries {
-		if s := first + paxos.Slot(i); s > c.prefix() || c.chosen[s-1].digest != entries[i].Digest() {
+		s := first + paxos.Slot(i)
+		if s > c.prefix() || c.chosen[s-1].digest != entries[i].Digest() {
 			c.fail("chosen", s, problem)
 		}
 	}

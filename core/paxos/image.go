@@ -186,7 +186,8 @@ func (m *image) standby(s *standby, all *eras) {
 // images never have it.
 func (m *image) fullWindows(r *Replica) {
 	horizon, crowded := &r.proposer.horizon, &r.elector.crowded
-	if m.player == nil && (*horizon != Forever || *crowded != 0) || m.player != nil && len(m.b) > 0 {
+	if m.player == nil && (*horizon != Forever || *crowded != 0) ||
+		m.player != nil && len(m.b) > 0 {
 		walk(m, horizon)
 		walk(m, crowded)
 	}

@@ -179,7 +179,7 @@ func (r *Replica) Replay(rec *Record) error {
 	r.outbox.Persisted(j.lsn)
 	if rec.Kind == Chosen && len(rec.Entries) > 0 {
 		// Only the last record of a Drain states the new prefix, and a crash may have lost it.
-		// These entries would then stay above the prefix, where the node can no longer vote on them.
+		// These entries would then stay above the prefix, where the node cannot vote on them.
 		return r.replayPrefix(max(rec.Chosen, rec.Span.Hi-1))
 	}
 	return r.replayPrefix(rec.Chosen)

@@ -160,7 +160,8 @@ func TestANodeWithAFullOutboxLeadsOnceItsDiskRecovers(t *testing.T) {
 // Each follower holds a full window of bytes, in other slots than the other one.
 func TestFullWindowsAreRecoveredInPiecesAndAtThePaceOfTheNetwork(t *testing.T) {
 	const each = 60
-	l := Limits{Window: 128, EntryBytes: 1000, WindowBytes: 61_000, BatchEntries: 8, BatchBytes: 8000}
+	l := Limits{Window: 128, EntryBytes: 1000, WindowBytes: 61_000, BatchEntries: 8,
+		BatchBytes: 8000}
 	w := newStage(t, 3, 3, l, nil)
 	w.elect(0)
 	for follower := range NodeID(2) {

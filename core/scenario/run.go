@@ -70,7 +70,7 @@ type Run struct {
 	states       []sim.History        // what each node has executed
 	cells        []sim.Cell           // of one node; memory for one question
 	suspectsNote sim.Value            // the name of the note by which a node suspects another
-	leader       sim.Node             // for which the word `leader` stands in the step that is being done
+	leader       sim.Node             // the node that the word `leader` means in the current step
 	early        bool                 // an expectation is judged before its deadline
 }
 

@@ -92,7 +92,7 @@ type InputKind uint8
 // The events that a Process may be given. All but Boot, Deliver, Fired and Durable are a person's
 // or a scenario's doing, and a protocol that knows no such thing refuses them.
 const (
-	Boot     InputKind = iota // the node starts; Input.Disk is what its disk holds, nothing at first
+	Boot     InputKind = iota // the node starts; Input.Disk is what its disk holds, if anything
 	Deliver                   // Input.Message arrives
 	Fired                     // timer Input.Timer fires
 	Durable                   // everything written up to Input.LSN is durable

@@ -93,7 +93,8 @@ func (a *adversary) deliverOne() {
 func (a *adversary) loseOne() {
 	if all := a.flows(); len(all) > 0 {
 		f := pick(&a.random, all...)
-		a.move(pick(&a.random, "lose", "lose all"), f.kind, name(f.from), "->", name(a.member(f.to)))
+		verb := pick(&a.random, "lose", "lose all")
+		a.move(verb, f.kind, name(f.from), "->", name(a.member(f.to)))
 	}
 }
 
@@ -165,7 +166,9 @@ func (a *adversary) reshape() {
 		case 1:
 			a.held[n] = 0
 		case 2:
-			a.held[n] &^= nodeSet(a.next() & a.next()) // a partition that leaks
+			// The partition leaks: about a quarter of its links open.
+			half := a.next()
+			a.held[n] &^= nodeSet(half & a.next())
 		}
 	}
 }

@@ -94,7 +94,7 @@ func (w *generator) troubleLeader(at Millis) {
 	}
 }
 
-// restartWhenIdle adds a last operation, lets the cluster go idle, and restarts some of the servers.
+// restartWhenIdle adds a last operation, lets the cluster go idle, and restarts some servers.
 // What they knew only in memory is gone then.
 func (w *generator) restartWhenIdle() {
 	last := w.end + w.timeout

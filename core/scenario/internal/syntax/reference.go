@@ -197,7 +197,7 @@ var sections = []section{
 		{"expect one-primary", "no view ever has two primaries"},
 		{"expect atomic", "no site commits what another one aborts"},
 		{"expect linearizable", "clients see what one server alone could show"},
-		{"expect invariants", "multi-paxos sends and writes only what the disks justify"},
+		{"expect invariants", "multi-paxos sends only what the disks justify"},
 		{"expect decides 3", "something is chosen within three rounds"},
 		{"expect no-progress 100", "nothing was done for 100 ticks of 10ms"},
 		{"expect livelock 50", "50 rounds on end are pre-empted; nothing is chosen"},
