@@ -31,10 +31,10 @@ func TestStepsTellTheStoryWithoutHeartbeats(t *testing.T) {
 }
 
 func TestALinkHoldsWhatIsShownOfTheRun(t *testing.T) {
-	p := open(t, desk, "#M-55&at=200") // a heartbeat
+	p := open(t, desk, "#M-55&at=202") // a heartbeat
 	p.shows(".happening", "beat")
 	inside := p.position()
-	require.Equal(t, 201, inside)
+	require.Equal(t, 203, inside)
 	p.key("ArrowRight")
 	require.Greater(t, p.position(), inside+1, "the next step is behind the silence")
 
