@@ -28,7 +28,7 @@ var (
 
 // Start is Do without a goroutine that waits. The node borrows command until it answers, and begins
 // with it at the next [Node.Work] at the latest. Start reports false, and does nothing, if
-// something stands in the way: Do waits for that, or tells what it is. It also reports false for a
+// the command cannot start now; Do would wait or return the reason. It also reports false for a
 // lease grant without an id, which may take more than one command.
 func (n *Node) Start(command []byte, w Waiter) bool {
 	size, stored := len(command), n.usage()
