@@ -193,7 +193,7 @@ type replicaServer struct {
 	newest       storedSnapshot
 
 	clientCommands  []sim.Value // requests of clients that are not executed here
-	waitingCommands []sim.Value // of these, the ones that are not under way
+	waitingCommands []sim.Value // the client commands that are not yet proposed
 	reads           []pendingRead
 	unreported      []unreportedVote // promises and votes that are not durable
 	chosenEntries   []paxos.Entry    // of the slots above snapshotSlot, for peers that lack them

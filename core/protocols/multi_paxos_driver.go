@@ -155,7 +155,7 @@ func (m *replicaServer) propose(v sim.Value) bool {
 }
 
 // proposeTogether hands the replica the first waiting commands in one call, as a native node does.
-// It returns how many of them are under way or executed.
+// It returns how many of them are now proposed or already executed.
 func (m *replicaServer) proposeTogether() int {
 	entries := m.proposals[:0]
 	for _, v := range m.waitingCommands {

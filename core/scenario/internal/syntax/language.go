@@ -111,7 +111,7 @@ var reserved = setOf(headerWords, actionWords, nodeVerbs, whenWords, partWords, 
 // freeCheck is the check whose name is not reserved, because older texts may name a node so.
 const freeCheck = "invariants"
 
-// Leader stands in a step for the node that leads when the step is done.
+// Leader is the word by which a step refers to whichever node leads when the step runs.
 const Leader = "leader"
 
 func setOf(lists ...[]string) map[string]bool {
