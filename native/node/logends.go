@@ -103,7 +103,7 @@ func beginWriting(c *Config, log *disk.Log, process, end uint64) (
 	told [wire.MaxWriters]wire.Writer) {
 	old, err := readHistory(log)
 	if err != nil {
-		c.Logger.Warn("the list of the log's writers is unreadable and will be rewritten",
+		c.Logger.Warn("the list of the log's writers is unreadable and will be written anew",
 			"file", filepath.Join(c.Dir, writersFile), "err", err)
 	}
 	known, marked := old.Writers, min(cmp.Or(old.MarkedFrom, end+1), end+1)
