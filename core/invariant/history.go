@@ -32,6 +32,11 @@ type disk struct {
 	promised paxos.Ballot // the highest ballot in a durable record
 	writes   []write      // records that are not durable yet
 	reads    []read       // reads that wait for their round
+
+	replaying bool
+	handedOut paxos.Slot // the last chosen slot that its replica handed out since it started
+	skipped   paxos.Slot // the last slot that its replica skipped by installing a snapshot
+	marked    paxos.Slot // the last snapshot that a record has marked as installed
 }
 
 // A write is a record without its entries.
@@ -43,13 +48,18 @@ type write struct {
 }
 
 type read struct {
-	round uint64
-	floor paxos.Slot // the highest slot that was executed when the read began
+	ballot paxos.Ballot
+	round  uint64
+	floor  paxos.Slot // the highest slot that was executed when the read began
 }
 
 type ballot struct {
 	promised  diskSet    // disks with a durable record at exactly this ballot
 	unchecked paxos.Slot // the first proposal that was not certified yet; 0 if there is none
+
+	// The answers that have reached the ballot's owner.
+	parts  []promisePart
+	rounds map[diskSet]uint64 // by disk: the highest round of reads
 }
 
 type proposal struct {
@@ -65,11 +75,6 @@ func newProposal(b paxos.Ballot, e *paxos.Entry) proposal {
 		p.entry.Data = bytes.Clone(e.Data)
 	}
 	return p
-}
-
-// is reports whether p proposes the command that f is about.
-func (p *proposal) is(f *paxos.Fate) bool {
-	return p.entry.Kind == f.Kind && p.entry.Client == f.Client && p.entry.Seq == f.Seq
 }
 
 // An era is a configuration. Its number is its position in history.eras, counted from 1.

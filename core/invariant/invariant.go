@@ -9,15 +9,19 @@
 // The invariants, by the name under which a violation is reported:
 //
 //	certificate  A ballot that is sent with a chosen prefix marks only chosen values as chosen.
-//	prepared     An Accept has a prepare quorum of its slot's configuration behind it.
-//	read         A read's index covers everything that was executed before the read began.
+//	prepared     A proposal has a prepare quorum of its slot's configuration behind it, and respects
+//	             the votes that this quorum has reported.
+//	read         A read is confirmed by quorums that have promised nothing higher, and its index
+//	             covers everything that was executed before the read began.
 //	full         A leader that has nothing open does not refuse a command as Full.
-//	chosen       Only chosen values are executed, recorded or sent as chosen.
-//	members      A replica knows the configuration that the chosen values lead to.
+//	chosen       Only chosen values are executed, recorded or sent as chosen, and none is executed
+//	             twice.
+//	members      A replica knows the configuration of each slot, and votes only as a member of it.
+//	snapshot     The log is never taken as the source of slots that came with a snapshot.
 //	proposal     A ballot has one value per slot, and it is the value chosen at any lower ballot.
 //	durable      A node says nothing that its disk does not hold, and keeps its promises.
 //	report       A promise reports the sender's latest vote in each slot that it covers.
-//	outcome      A command is reported as lost if and only if its slot holds another entry.
+//	outcome      A command's reported outcome is what happened to it in its slot.
 //	alarm        No replica claims that a disk has lost data.
 //
 // They hold as long as disks keep what they called durable and, with leases, clocks keep within
@@ -81,6 +85,8 @@ func (c *Checker) disk(id paxos.DiskID) *disk {
 func (c *Checker) Replayed(id paxos.DiskID, rec *paxos.Record) {
 	c.on = c.on && !c.partial
 	if d := c.disk(id); d != nil {
+		// A restart hands out the chosen slots again, from its own snapshot on.
+		d.replaying = true
 		c.noteVotes(rec)
 		c.makeDurable(d, &write{rec.Kind, rec.LSN, rec.Ballot, rec.Span})
 	}
@@ -93,7 +99,8 @@ func (c *Checker) Started(id paxos.DiskID, r *paxos.Replica) {
 	if d == nil {
 		return
 	}
-	d.writes, d.reads = d.writes[:0], d.reads[:0]
+	d.writes, d.reads, d.replaying = d.writes[:0], d.reads[:0], false
+	d.handedOut, d.skipped = r.Prefix(), 0
 	if r.Promised() < d.promised {
 		c.fail("durable", 0, "has forgotten a promise after a restart")
 	}
@@ -125,10 +132,10 @@ func (c *Checker) Believe(id paxos.DiskID, m *paxos.Message) {
 // chosen, checks the rest against that, and stops when the replica restarts.
 func (c *Checker) Isolate() { c.partial = true }
 
-// Read reports that Replica.Read took a read, and the round that it returned.
-func (c *Checker) Read(id paxos.DiskID, round uint64) {
+// Read reports that r.Read took a read, and the round that it returned.
+func (c *Checker) Read(id paxos.DiskID, r *paxos.Replica, round uint64) {
 	if d := c.disk(id); d != nil {
-		d.reads = append(d.reads, read{round, c.executed})
+		d.reads = append(d.reads, read{r.Ballot(), round, c.executed})
 	}
 }
 
@@ -152,8 +159,17 @@ func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
 	if len(o.Chosen) > 0 && c.on {
 		c.checkMembers(r)
 	}
+	if !d.replaying {
+		c.checkHandedOut(d, o)
+	}
 	for i := range o.Write {
 		c.checkRecord(d, &o.Write[i])
+		c.checkVotes(d, r, &o.Write[i])
+	}
+	for _, s := range o.Supply {
+		if !s.Snapshot && s.Span.Lo <= d.skipped {
+			c.fail("snapshot", s.Span.Lo, "asks its log for an entry that came with a snapshot")
+		}
 	}
 	for i := range o.Send {
 		c.Sent(id, &o.Send[i])
@@ -181,6 +197,17 @@ func (c *Checker) checkExecuted(first paxos.Slot, entries []paxos.Entry) {
 	c.executed = max(c.executed, first+paxos.Slot(len(entries))-1)
 }
 
+// checkHandedOut checks that chosen slots are handed out once, and notes any that were skipped.
+func (c *Checker) checkHandedOut(d *disk, o *paxos.Output) {
+	switch {
+	case o.First <= d.handedOut:
+		c.fail("chosen", o.First, "goes back to execute a command again")
+	case o.First > d.handedOut+1:
+		d.skipped = o.First - 1
+	}
+	d.handedOut = o.First + paxos.Slot(len(o.Chosen)) - 1
+}
+
 // checkMembers checks the configuration that r has worked out for its first open slot.
 func (c *Checker) checkMembers(r *paxos.Replica) {
 	if s := r.Prefix() + 1; r.Members() != c.eraOf(s).members {
@@ -199,7 +226,12 @@ func (c *Checker) checkChosen(first paxos.Slot, entries []paxos.Entry, problem s
 }
 
 func (c *Checker) checkRecord(d *disk, rec *paxos.Record) {
+	if snapshot, ok := rec.Mark(); ok {
+		d.marked = max(d.marked, snapshot)
+	}
 	switch {
+	case rec.Chosen >= d.skipped && d.marked < d.skipped:
+		c.fail("snapshot", d.skipped, "records a chosen prefix, but not the snapshot that ends")
 	case rec.Chosen > c.prefix():
 		c.fail("chosen", c.prefix()+1, "records a chosen prefix, though nothing is chosen")
 	case rec.Kind == paxos.Chosen:
@@ -209,6 +241,22 @@ func (c *Checker) checkRecord(d *disk, rec *paxos.Record) {
 	}
 	c.noteVotes(rec)
 	d.writes = append(d.writes, write{rec.Kind, rec.LSN, rec.Ballot, rec.Span})
+}
+
+// checkVotes checks that r has the right to make the promise or the votes in rec.
+func (c *Checker) checkVotes(d *disk, r *paxos.Replica, rec *paxos.Record) {
+	own := rec.Ballot.Node() == r.Node()
+	if own && rec.Kind == paxos.Promised {
+		c.ballot(rec.Ballot).hear(d, paxos.Span{Lo: 1, Hi: paxos.Forever})
+	}
+	for s := rec.Span.Lo; rec.Kind == paxos.Accepted && s < rec.Span.Hi; s++ {
+		// A leader records each proposal as its own vote, even in slots where that does not count.
+		if own {
+			c.checkPrepared(s, c.proposal(s, rec.Ballot))
+		} else if c.eraOf(s).voters&d.bit == 0 {
+			c.fail("members", s, "votes without being a member")
+		}
+	}
 }
 
 // noteVotes notes the values that a record votes for.
@@ -222,17 +270,32 @@ func (c *Checker) checkOutcome(f *paxos.Fate) {
 	if f.Outcome == paxos.Unknown {
 		return
 	}
-	if f.Slot > c.prefix() || c.chosen[f.Slot-1].is(f) == (f.Outcome == paxos.Lost) {
+	if f.Slot > c.prefix() || f.Outcome != c.outcome(f) {
 		c.fail("outcome", f.Slot, "reports the wrong outcome of the command")
 	}
+}
+
+// outcome returns what happened to the command that f is about, in a slot that is chosen.
+func (c *Checker) outcome(f *paxos.Fate) paxos.Outcome {
+	switch e, from := &c.chosen[f.Slot-1].entry, f.Slot+c.window; {
+	case e.Kind != f.Kind || e.Client != f.Client || e.Seq != f.Seq:
+		return paxos.Lost
+	case e.Kind == paxos.Configure && c.eraOf(from).from != from:
+		return paxos.Superseded
+	}
+	return paxos.Decided
 }
 
 func (c *Checker) checkReads(d *disk, done *paxos.Confirmed) {
 	n := 0
 	for ; n < len(d.reads) && d.reads[n].round <= done.Round; n++ {
-		if done.Refusal == paxos.Taken && done.Index < d.reads[n].floor {
+		if done.Refusal != paxos.Taken {
+			continue
+		}
+		if done.Index < d.reads[n].floor {
 			c.fail("read", done.Index+1, "confirms a read that misses what was executed earlier")
 		}
+		c.checkConfirmed(d, &d.reads[n], done.Index, done.Until != paxos.Never)
 	}
 	d.reads = append(d.reads[:0], d.reads[n:]...)
 }

@@ -14,16 +14,18 @@ func (c *Checker) Sent(id paxos.DiskID, m *paxos.Message) {
 		return
 	}
 	switch m.Kind {
-	case paxos.Prepare, paxos.ReadOK:
+	case paxos.Prepare:
 		c.checkPromised(d, m)
+	case paxos.ReadOK:
+		c.checkPromised(d, m)
+		c.checkReadOK(m)
 	case paxos.Promise:
 		c.checkPromised(d, m)
 		c.checkReport(d, m)
 	case paxos.Accepted:
 		c.checkVoted(d, m)
 	case paxos.Accept:
-		c.noteProposals(m.Ballot, m.Span.Lo, m.Entries)
-		c.checkPrepared(m)
+		c.checkAccept(m)
 		c.checkCertificate(m)
 	case paxos.Chosen:
 		c.checkChosen(m.Span.Lo, m.Entries, "sends as chosen a value that is not")
@@ -48,14 +50,33 @@ func (c *Checker) checkCertificate(m *paxos.Message) {
 	}
 }
 
-func (c *Checker) checkPrepared(m *paxos.Message) {
-	promised := c.ballot(m.Ballot).promised
+// checkAccept checks that an Accept repeats what its sender has voted for, and names the one
+// configuration that governs all of its slots.
+func (c *Checker) checkAccept(m *paxos.Message) {
 	for s := m.Span.Lo; s < m.Span.Hi; s++ {
-		// More than a window above the chosen prefix, nobody can know the configuration yet.
-		e := c.eraOf(s)
-		if s > c.prefix()+c.window || count(promised&e.voters) < e.members.Prepare() {
-			c.fail("prepared", s, "proposes without the promises of a quorum")
+		if c.proposal(s, m.Ballot) == nil {
+			c.fail("proposal", s, "asks for votes on a value that it has not recorded")
+		} else if int(m.Era) > len(c.eras) || m.Era == 0 || c.eraOf(s) != &c.eras[m.Era-1] {
+			c.fail("members", s, "asks for votes under the wrong configuration")
 		}
+	}
+	c.noteProposals(m.Ballot, m.Span.Lo, m.Entries)
+}
+
+// SentByWitness checks the answer of a witness against the votes that it has acknowledged before.
+func (c *Checker) SentByWitness(id paxos.DiskID, m *paxos.Message) {
+	switch d := c.disk(id); {
+	case d == nil || c.partial:
+	case m.Kind == paxos.Promise:
+		c.checkReport(d, m)
+	case m.Kind == paxos.ReadOK:
+		c.checkReadOK(m)
+	}
+}
+
+func (c *Checker) checkReadOK(m *paxos.Message) {
+	if m.VBallot != m.Ballot {
+		c.fail("read", 0, "confirms a leader although it has promised a higher ballot")
 	}
 }
 

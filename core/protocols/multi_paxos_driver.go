@@ -105,6 +105,7 @@ func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
 			if in.Conveyed || m.witnesses.Has(msg.From) {
 				m.invariants.Believe(m.disks[msg.From], &msg)
 			}
+			m.invariants.Received(m.disks[msg.From], &msg)
 			m.step(now, &msg, out)
 		}
 	}
@@ -233,6 +234,11 @@ func (m *replicaServer) drain(now paxos.Time, out *sim.Out) {
 	}
 	m.answerReads(out)
 	m.setTimers(now, out)
+	m.reportViolation(out)
+}
+
+// reportViolation tells the trace of an invariant that this server has just broken.
+func (m *replicaServer) reportViolation(out *sim.Out) {
 	if text := m.invariants.Violation(); text != "" {
 		out.Note(sim.Violates, m.place.Log.Names.Of(text))
 	}

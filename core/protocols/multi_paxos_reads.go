@@ -34,7 +34,7 @@ func (m *replicaServer) beginRead(v sim.Value, asker sim.Node, now paxos.Time, o
 	round, refusal := m.replica.Read(now)
 	switch leader := m.replica.Leader(); {
 	case refusal == paxos.Taken:
-		m.invariants.Read(m.disks[m.self], round)
+		m.invariants.Read(m.disks[m.self], m.replica, round)
 		m.reads = append(m.reads, pendingRead{value: v, asker: asker, round: round})
 	case refusal == paxos.NotLeader && asker == m.self:
 		m.forward(v, sim.Node(leader), out)

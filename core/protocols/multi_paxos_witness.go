@@ -115,6 +115,9 @@ func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
 	if _, err := paxos.DecodeMessage(in.Message.Body, &msg, m.arena[:]); err != nil {
 		return
 	}
+	if in.Conveyed {
+		m.invariants.Isolate()
+	}
 	var answers []byte
 	w.witness.Step(paxos.Time(in.Now)*1000, paxos.Time(m.place.Timeout.Lo)*1000, &msg,
 		func(answer *paxos.Message) { answers = paxos.AppendMessage(answers, answer) })
@@ -133,9 +136,11 @@ func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
 		if err != nil {
 			panic("protocols: an answer of the witness does not decode: " + err.Error())
 		}
+		m.invariants.SentByWitness(m.disks[m.self], &msg)
 		m.send(out, &msg)
 		answers = answers[n:]
 	}
+	m.reportViolation(out)
 }
 
 // Rows implements sim.Process.

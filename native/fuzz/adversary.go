@@ -19,6 +19,12 @@ const MaxAdversaryNodes = 7
 // long enough that time passes almost only where the adversary moves a clock.
 const adversaryTimeout Millis = 1000
 
+// The length of a read lease, and the clock drift that the replica's driver allows for.
+const (
+	adversaryLease Millis = 800
+	adversaryDrift        = adversaryLease / 8
+)
+
 // An adversary drives a run by hand. It acts only through lines of the scenario language, so the
 // lines that it has chosen are a scenario which repeats the run.
 type adversary struct {
@@ -217,6 +223,15 @@ func (p *Plan) downForGood() (down nodeSet, possible bool) {
 func (a *adversary) node(n int) *nodeState { return &a.runner.judge.nodes[trace.Node(n)] }
 
 func (a *adversary) everyone() nodeSet { return 1<<a.plan.all() - 1 }
+
+func (a *adversary) founders() nodeSet { return 1<<a.plan.Servers - 1 }
+
+func (a *adversary) witnesses() nodeSet {
+	if a.plan.option("witness") == "" {
+		return 0
+	}
+	return 1 << 2
+}
 
 // shrinkMoves shrinks a plan of the adversary.
 func (s *shrinker) shrinkMoves() *Shrunk {

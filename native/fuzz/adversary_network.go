@@ -136,7 +136,7 @@ func (a *adversary) touch(n int) {
 func (a *adversary) finish(n int) {
 	for range 4 {
 		a.fire(n, "batch")
-		if a.run.World.Writing(sim.Node(n)) {
+		if a.run.World.Writing(sim.Node(n)) && !a.stalled.has(n) {
 			a.move("sync", name(n))
 		} else if !a.fire(n, "apply") {
 			return

@@ -16,6 +16,7 @@ type style struct {
 	held      [MaxAdversaryNodes]nodeSet // by sender: the receivers whose messages wait
 	hides     bool                       // a leader hears nothing that would depose it
 	drifted   nodeSet                    // clocks that have used up their drift
+	stalled   nodeSet                    // disks that finish no write for now
 	wiped     bool
 	inFlight  []flow // memory for flows
 	oneDecree bool   // the nodes run the agents for a single value, not the replica
@@ -29,9 +30,6 @@ func drawCluster(seed uint64, shape Shape) (*Plan, style) {
 	p := &Plan{Seed: seed, ByHand: true, Protocol: Shipping, Clients: []int{1},
 		Servers: pick(r, 3, 3, 3, 4, 5, 5, 5, 7)}
 	s.turns = pick(r, 3, 3, 10, 40, 100, 200) // a short run finds the cluster still in good order
-	if r.oneIn(2) {
-		p.World = append(p.World, Option{Line: "disk sync 1ms", Simpler: []string{""}})
-	}
 	witness := shape.Witness || shape.Servers == 0 && r.oneIn(8)
 	if witness {
 		p.Servers = 3
@@ -45,6 +43,9 @@ func drawCluster(seed uint64, shape Shape) (*Plan, style) {
 			weight = 0
 		}
 		s.weights = append(s.weights, weight)
+	}
+	if r.oneIn(2) || s.weights[raceSnapshots] > 0 {
+		p.World = append(p.World, Option{Line: "disk sync 1ms", Simpler: []string{""}})
 	}
 	if s.oneDecree {
 		p.Protocol = "paxos refuse=" + pick(r, "silent", "nack") + " learn=" +
@@ -74,12 +75,12 @@ func (s *style) drawOptions(p *Plan, witness bool) {
 	if r.oneIn(2) {
 		option("entries", r.within(1, 4))
 	}
-	if r.oneIn(2) {
+	if r.oneIn(2) || s.weights[raceSnapshots] > 0 {
 		option("snapshot", pick(r, 1, 1, 2, 5))
 	}
 	p.Protocol += " reads=index"
-	if s.lease = r.oneIn(6); s.lease {
-		p.Protocol += " lease=800ms"
+	if s.lease = r.oneIn(10) || s.weights[outlastLease] > 0; s.lease {
+		p.Protocol += " lease=" + adversaryLease.String()
 	}
 	if s.patience = pick(r, 0, 30, 80); s.patience > 0 {
 		p.Protocol += " batch=1ms"

@@ -18,11 +18,20 @@ type tactic struct {
 const (
 	changeMembers = iota
 	fillWindows
+	outlastLease
+	raceSnapshots
 )
 
 var tactics = []tactic{
 	{(*adversary).reconfigure, []int{0, 0, 3, 8}, false},
 	{(*adversary).scatter, []int{0, 0, 0, 0, 6}, false},
+	{(*adversary).outlast, []int{0, 0, 0, 0, 0, 0, 30}, false},
+	{(*adversary).raceSnapshot, []int{0, 0, 0, 0, 0, 0, 0, 20}, false},
+	{(*adversary).wipeAny, []int{0, 0, 0, 1}, false},
+	{(*adversary).replaceDisk, []int{0, 0, 0, 0, 0, 0, 0, 20}, false},
+	{(*adversary).hurry, []int{0, 0, 0, 2, 20}, false},
+	{(*adversary).echo, []int{0, 0, 0, 6}, true},
+	{(*adversary).strand, []int{0, 0, 0, 0, 0, 20}, false},
 	{(*adversary).deliverOne, []int{5, 10, 40}, true},
 	{(*adversary).loseOne, []int{0, 2, 5}, true},
 	{(*adversary).exchange, []int{5, 15}, true},
@@ -38,7 +47,6 @@ var tactics = []tactic{
 	{(*adversary).read, []int{0, 4, 10}, false},
 	{(*adversary).handOver, []int{0, 1, 3}, false},
 	{(*adversary).flood, []int{0, 0, 0, 0, 1}, false},
-	{(*adversary).wipe, []int{0, 0, 0, 1}, false},
 }
 
 // maxMoveBytes keeps a plan, with its header and its recovery, within the size of a scenario.
@@ -122,13 +130,27 @@ func (a *adversary) overthrow() { a.elect(pick(&a.random, 2, 2, 3, 4, 6)) }
 // elect cuts the leader off with a minority, and lets the rest of the servers hold an election, so
 // many hops deep. It returns those servers.
 func (a *adversary) elect(hops int) nodeSet {
+	side, n := a.isolateLeader()
+	a.awaitLease(n)
+	a.move(name(n), "leads")
+	a.settle(side, 1)
+	if a.oneIn(8) {
+		a.move("lose promise", "*", "->", name(n)) // it may be the first of several parts
+	}
+	a.settle(side, hops-1)
+	return side
+}
+
+// isolateLeader cuts the leader off with a minority. It returns the other servers, and a candidate
+// among them.
+func (a *adversary) isolateLeader() (side nodeSet, n int) {
 	leaders, old := a.leaders()
-	side := a.everyone()
+	side = a.everyone()
 	if leaders != 0 {
 		side &^= 1 << old
 	}
-	n := a.member(side)
-	if founders := side & (1<<a.plan.Servers - 1); founders != 0 && !a.oneIn(4) {
+	n = a.member(side)
+	if founders := side & a.founders() &^ a.witnesses(); founders != 0 && !a.oneIn(4) {
 		n = a.member(founders) // a spare may have no vote
 	}
 	for range a.below(a.plan.Servers / 2) {
@@ -137,12 +159,15 @@ func (a *adversary) elect(hops int) nodeSet {
 	side = side.with(n)
 	a.split(side)
 	a.hides = true
+	return side, n
+}
+
+// awaitLease lets any lease run out, and lets server n notice that.
+func (a *adversary) awaitLease(n int) {
 	if a.lease {
-		a.pass(side, Millis(a.within(12, 17))*50) // about when the old lease ends
+		a.pass(a.everyone(), adversaryLease)
+		a.tick(n)
 	}
-	a.move(name(n), "leads")
-	a.settle(side, hops)
-	return side
 }
 
 // bypass lets the cluster move on without its leader, which then catches up through its peers and
@@ -185,17 +210,20 @@ func (a *adversary) bypass() {
 	}
 }
 
-// pass moves the clocks of the servers in set. A lease needs all clocks to move together, but for
-// the drift that it allows.
+// pass moves the clocks of the servers in set. With a lease, all clocks must move together.
 func (a *adversary) pass(set nodeSet, d Millis) {
-	if !a.lease {
-		a.move("clock", set.String(), "jumps", d.String())
-		return
+	if a.lease {
+		set = a.everyone()
 	}
-	a.move("clock", a.everyone().String(), "jumps", d.String())
-	if n := a.member(set); !a.drifted.has(n) && a.oneIn(3) {
-		a.drifted = a.drifted.with(n)
-		a.move("clock", name(n), "jumps 100ms")
+	a.move("clock", set.String(), "jumps", d.String())
+}
+
+// drift moves the clocks in set ahead by as much as a lease allows. Each clock drifts only once in
+// a run, so that the plan stays within that limit when shrinking removes the time between moves.
+func (a *adversary) drift(set nodeSet) {
+	if set &^= a.drifted; set != 0 {
+		a.drifted |= set
+		a.move("clock", set.String(), "jumps", adversaryDrift.String())
 	}
 }
 
@@ -326,10 +354,10 @@ func (a *adversary) someMembers(keep nodeSet) nodeSet {
 	case 2:
 		members = keep
 	case 0:
-		members = nodeSet(1<<a.plan.Servers-1).with(a.anyone()) &^ (1 << a.anyone())
+		members = a.founders().with(a.anyone()) &^ (1 << a.anyone())
 	case 1:
 		// Spares have taken no part in the ballots so far.
-		members &^= 1<<a.plan.Servers - 1
+		members &^= a.founders()
 	}
 	if members == 0 || !a.oneIn(4) {
 		members |= keep
@@ -369,10 +397,13 @@ func (a *adversary) crash() {
 	}
 }
 
-// wipe replaces the disk of one server in a run.
-func (a *adversary) wipe() {
+func (a *adversary) wipeAny() { a.wipe(a.anyone()) }
+
+// wipe gives server n an empty disk. A run may lose only one disk.
+func (a *adversary) wipe(n int) {
 	if !a.wiped {
 		a.wiped = true
-		a.move("wipe", name(a.anyone()))
+		a.move("wipe", name(n))
+		a.move("restart", name(n))
 	}
 }

@@ -1,0 +1,102 @@
+package invariant
+
+import (
+	"slices"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// A leader may act only on answers that have reached it. This file notes those answers, and checks
+// that each proposal and each confirmed read has a quorum of them behind it.
+
+// A promisePart says that the owner of a ballot has heard from a disk about the slots in span.
+type promisePart struct {
+	from diskSet
+	span paxos.Span
+}
+
+// Received reports a message from the disk from. Call it before the replica gets the message.
+func (c *Checker) Received(from paxos.DiskID, m *paxos.Message) {
+	if m.Kind != paxos.Promise && m.Kind != paxos.ReadOK {
+		return
+	}
+	switch d := c.disk(from); {
+	case d == nil:
+	case m.Kind == paxos.Promise:
+		c.ballot(m.Ballot).hear(d, m.Span)
+	default:
+		b := c.ballot(m.Ballot)
+		if b.rounds == nil {
+			b.rounds = map[diskSet]uint64{}
+		}
+		b.rounds[d.bit] = max(b.rounds[d.bit], m.Round)
+	}
+}
+
+func (b *ballot) hear(d *disk, span paxos.Span) {
+	if part := (promisePart{d.bit, span}); !slices.Contains(b.parts, part) {
+		b.parts = append(b.parts, part)
+	}
+}
+
+// heardAbout returns the disks whose promises for slot s are durable and have reached the owner.
+func (b *ballot) heardAbout(s paxos.Slot) (from diskSet) {
+	for _, part := range b.parts {
+		if part.span.Has(s) {
+			from |= part.from
+		}
+	}
+	return from & b.promised
+}
+
+// checkPrepared checks a leader's proposal p for slot s against Lamport's rule P2c: a quorum has
+// promised, and none of its members has voted for another value since p's value was last proposed.
+func (c *Checker) checkPrepared(s paxos.Slot, p *proposal) {
+	e := c.eraOf(s)
+	quorum := c.ballot(p.ballot).heardAbout(s) & e.voters
+	// More than a window above the chosen prefix, nobody can know the configuration yet.
+	if s > c.prefix()+c.window || count(quorum) < e.members.Prepare() {
+		c.fail("prepared", s, "proposes without the promises of a quorum")
+	}
+	if c.partial {
+		return // the proposals of other nodes are unknown
+	}
+	var last paxos.Ballot
+	for _, q := range c.slots[s-1] {
+		if q.ballot < p.ballot && q.digest == p.digest {
+			last = max(last, q.ballot)
+		}
+	}
+	for _, q := range c.slots[s-1] {
+		if last < q.ballot && q.ballot < p.ballot {
+			quorum &^= q.voters
+		}
+	}
+	if count(quorum) < e.members.Prepare() {
+		c.fail("prepared", s, "ignores a vote that was reported")
+	}
+}
+
+// checkConfirmed checks that d may answer a read at index. In each configuration that is decided by
+// then and governs later slots, d needs the promises of a prepare quorum and the answers of an
+// accept quorum. Without a lease, those must answer a round that began after the read.
+func (c *Checker) checkConfirmed(d *disk, r *read, index paxos.Slot, leased bool) {
+	b, answered := c.ballot(r.ballot), d.bit
+	for from, round := range b.rounds {
+		if leased || round >= r.round {
+			answered |= from
+		}
+	}
+	for i := range c.eras {
+		e := &c.eras[i]
+		if e.from > index+c.window || e.from <= index && e != c.eraOf(index+1) {
+			continue
+		}
+		if count(b.heardAbout(max(e.from, index+1))&e.voters) < e.members.Prepare() {
+			c.fail("read", 0, "confirms a read before phase 1 is complete")
+		}
+		if count(answered&e.voters) < e.members.Accept() {
+			c.fail("read", 0, "confirms a read without the answers of a quorum")
+		}
+	}
+}
