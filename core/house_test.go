@@ -107,6 +107,11 @@ func built(name string) bool {
 // files lists the house's written files with one of these endings.
 func files(t *testing.T, endings ...string) []string {
 	t.Helper()
+	return filesIn(t, house, endings...)
+}
+
+func filesIn(t *testing.T, checkout string, endings ...string) []string {
+	t.Helper()
 	var found []string
 	walk := func(p string, d fs.DirEntry, err error) error {
 		require.NoError(t, err)
@@ -114,13 +119,13 @@ func files(t *testing.T, endings ...string) []string {
 			return filepath.SkipDir
 		}
 		if !d.IsDir() && slices.Contains(endings, filepath.Ext(p)) {
-			rel, err := filepath.Rel(house, p)
+			rel, err := filepath.Rel(checkout, p)
 			require.NoError(t, err)
 			found = append(found, filepath.ToSlash(rel))
 		}
 		return nil
 	}
-	require.NoError(t, filepath.WalkDir(house, walk))
+	require.NoError(t, filepath.WalkDir(checkout, walk))
 	require.NotEmpty(t, found)
 	return found
 }
