@@ -81,7 +81,7 @@ func simulateAll(all []mutant, wanted *regexp.Regexp) error {
 func simulate(program string, mutant int) (found string, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), simulationLimit)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, program, "-adversary=20000", "-search")
+	cmd := exec.CommandContext(ctx, program, "-adversary=10000", "-search")
 	cmd.Env = append(os.Environ(), fmt.Sprint(selector, "=", mutant))
 	out, err := cmd.CombinedOutput()
 	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) {

@@ -9,8 +9,8 @@
 // The invariants, by the name under which a violation is reported:
 //
 //	certificate  A ballot that is sent with a chosen prefix marks only chosen values as chosen.
-//	prepared     A proposal has a prepare quorum of its slot's configuration behind it, and respects
-//	             the votes that this quorum has reported.
+//	prepared     A proposal has a prepare quorum of its slot's configuration behind it, and
+//	             respects the votes that this quorum has reported.
 //	read         A read is confirmed by quorums that have promised nothing higher, and its index
 //	             covers everything that was executed before the read began.
 //	full         A leader that has nothing open does not refuse a command as Full.

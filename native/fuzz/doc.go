@@ -26,9 +26,11 @@
 // The swarm draws its faults before the run and uses real timers, so a deposed leader soon finds
 // out. With [Shape.Adversary] a scheduler chooses each step after looking at the run. It hides new
 // ballots from old leaders, holds messages back, moves each clock separately and decides when a
-// node drains. Its moves are lines of a scenario too, so its failures shrink in the same way.
+// node drains. It also sets traps: longer sequences that aim at one rule, such as electing a leader
+// just before a lease ends. Its moves are lines of a scenario too, so its failures shrink in the
+// same way.
 //
-// # What is not
+// # Limits
 //
 // A run that breaks nothing proves nothing about the runs that were not made. [Matrix] counts which
 // messages the faults hit: an empty cell is a case that no seed has brought about. Disks that lie,

@@ -14,17 +14,17 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// A disk that forgot what it had made durable, or an old copy of a data directory that was put
-// back, would vote against its own promises (B-11). So nodes remember of each disk that votes up to
-// which record it said that its log is durable, and refuse it when that record is gone. The number
-// of the record is not enough: the log may have grown past it since. A log therefore knows which
-// processes wrote it, from which record on, and handshakes tell.
+// A disk that lost durable records, or an old copy of a data directory that was put back, would
+// vote against its own promises (B-11). So each node remembers the last record that every voting
+// disk reported as durable, and refuses the disk if that record is gone. The record's number is not
+// enough, because the log may have grown past it since. A log therefore also lists the processes
+// that wrote it, each with its first record, and nodes exchange these lists in the handshake.
 
-// writersFile is where a disk keeps who wrote its log. If it is lost, the others know no more what
-// the disk had, and admit it.
+// writersFile lists the processes that wrote a disk's log. If it is lost, the other nodes can no
+// longer check what the disk held, and admit it.
 const writersFile = "WRITERS"
 
-// writersVersion counts formats that mean something else. A field more is no new version.
+// writersVersion is the version of the file's format. Adding a field does not change it.
 const writersVersion = 1
 
 // writers are what the file holds, as JSON.

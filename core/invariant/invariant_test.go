@@ -1,0 +1,135 @@
+package invariant_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/invariant"
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// A cluster plays three disks by hand, so that a test can make one of them break a rule.
+type cluster struct {
+	*invariant.Checker
+	replicas [3]*paxos.Replica // they only tell the Checker which node is speaking
+	lsn      paxos.LSN
+}
+
+var (
+	first, second = paxos.NewBallot(1, 1, 0), paxos.NewBallot(2, 1, 1)
+	slotOne       = paxos.Span{Lo: 1, Hi: 2}
+	everySlot     = paxos.Span{Lo: 1, Hi: paxos.Forever}
+	red           = []paxos.Entry{{Kind: paxos.Value, Client: 1, Seq: 1}}
+	blue          = []paxos.Entry{{Kind: paxos.Value, Client: 2, Seq: 1}}
+)
+
+func disk(n paxos.NodeID) paxos.DiskID { return paxos.DiskID{byte(n) + 1} }
+
+func newCluster(t *testing.T) *cluster {
+	g := paxos.Genesis{Name: "test", Limits: paxos.OneSlot(64)}
+	g.Founders[0], g.Founders[1], g.Founders[2] = disk(0), disk(1), disk(2)
+	c := &cluster{Checker: invariant.New(&g)}
+	for n := range paxos.NodeID(3) {
+		var err error
+		c.replicas[n], err = paxos.Open(&paxos.Config{Genesis: g, Node: n, Life: 1, Disk: disk(n)})
+		require.NoError(t, err)
+	}
+	return c
+}
+
+func (c *cluster) drain(n paxos.NodeID, o paxos.Output) {
+	o.First = max(o.First, 1)
+	c.Drained(disk(n), c.replicas[n], &o)
+}
+
+func (c *cluster) write(n paxos.NodeID, rec paxos.Record) {
+	c.lsn++
+	rec.LSN = c.lsn
+	c.drain(n, paxos.Output{Write: []paxos.Record{rec}})
+	c.Persisted(disk(n), c.lsn)
+}
+
+// prepare has the owner of b and node 2 promise it. The promise of node 2 covers span.
+func (c *cluster) prepare(b paxos.Ballot, span paxos.Span) {
+	c.write(b.Node(), paxos.Record{Kind: paxos.Promised, Ballot: b})
+	c.write(2, paxos.Record{Kind: paxos.Promised, Ballot: b})
+	c.Received(disk(2), &paxos.Message{Kind: paxos.Promise, Ballot: b, Span: span})
+}
+
+func (c *cluster) vote(n paxos.NodeID, b paxos.Ballot, value []paxos.Entry) {
+	c.write(n, paxos.Record{Kind: paxos.Accepted, Ballot: b, Span: slotOne, Entries: value})
+}
+
+// propose has the first leader vote for red, which is not chosen yet.
+func (c *cluster) propose() {
+	c.prepare(first, everySlot)
+	c.vote(0, first, red)
+}
+
+func TestACorrectChangeOfLeaderBreaksNoInvariant(t *testing.T) {
+	c := newCluster(t)
+	c.propose()
+	c.vote(2, first, red)
+	c.prepare(second, everySlot)
+	c.vote(1, second, red)
+	c.drain(1, paxos.Output{Chosen: red})
+	require.Empty(t, c.Violation())
+}
+
+func TestEachFaultyStepIsReportedUnderItsInvariant(t *testing.T) {
+	send := func(c *cluster, n paxos.NodeID, m paxos.Message) { c.Sent(disk(n), &m) }
+	for name, test := range map[string]struct {
+		invariant string
+		steps     func(*cluster)
+	}{
+		"a promise with a gap": {"prepared", func(c *cluster) {
+			c.prepare(first, paxos.Span{Lo: 2, Hi: paxos.Forever})
+			c.vote(0, first, red)
+		}},
+		"two values at one ballot": {"proposal", func(c *cluster) {
+			c.propose()
+			c.vote(2, first, blue)
+		}},
+		"executing what only one disk holds": {"chosen", func(c *cluster) {
+			c.propose()
+			c.drain(0, paxos.Output{Chosen: red})
+		}},
+		"executing a slot twice": {"chosen", func(c *cluster) {
+			c.propose()
+			c.vote(2, first, red)
+			c.drain(0, paxos.Output{Chosen: red})
+			c.drain(0, paxos.Output{Chosen: red})
+		}},
+		"certifying a proposal that lost": {"certificate", func(c *cluster) {
+			c.propose()
+			c.prepare(second, everySlot)
+			c.vote(1, second, blue)
+			c.vote(2, second, blue)
+			send(c, 0, paxos.Message{Kind: paxos.Chosen, Life: 1, Ballot: first, Chosen: 1})
+		}},
+		"acknowledging before the write": {"durable", func(c *cluster) {
+			c.propose()
+			send(c, 2, paxos.Message{Kind: paxos.Accepted, Ballot: first, Span: slotOne})
+		}},
+		"hiding a vote": {"report", func(c *cluster) {
+			c.propose()
+			c.write(0, paxos.Record{Kind: paxos.Promised, Ballot: second})
+			send(c, 0, paxos.Message{Kind: paxos.Promise, Ballot: second, Span: everySlot})
+		}},
+		"confirming a deposed leader": {"read", func(c *cluster) {
+			c.prepare(second, everySlot)
+			send(c, 2, paxos.Message{Kind: paxos.ReadOK, Ballot: first, VBallot: second})
+		}},
+		"supplying from below a snapshot": {"snapshot", func(c *cluster) {
+			c.drain(1, paxos.Output{First: 2, Supply: []paxos.Supply{{Span: slotOne}}})
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			test.steps(c)
+			require.Contains(t, c.Violation(), `(invariant "`+test.invariant+`")`)
+			require.Empty(t, c.Violation(), "a violation is reported once")
+		})
+	}
+}
