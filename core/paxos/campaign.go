@@ -163,7 +163,7 @@ func (r *Replica) lead() {
 	e.prepareTo, e.beatPending = 0, true
 	e.beatAt = r.now + r.config.Beat
 	e.reachedAt, e.movedAt, e.askedAt = r.now, r.now, r.now
-	e.choiceTime = r.now - e.begunAt // phase 2 goes the same way
+	e.choiceTime = max(e.choiceTime, r.now-e.begunAt) // phase 2 takes as long as phase 1
 	e.matchAtBeat, e.nextAtBeat, e.retries = r.proposer.match, 0, [MaxNodes]retry{}
 	r.updateBudget()
 	r.announced = 0

@@ -96,11 +96,36 @@ func (r *Replica) sendFetch() {
 	if r.now < c.at {
 		return
 	}
+	if c.unansweredFetches >= patientFetches {
+		r.rotateSource()
+	}
 	c.at = r.now + r.config.Beat + r.links[c.from].transferTime(r.links[c.from].queued)
 	c.unansweredFetches++
 	r.counts[Fetches]++
 	*r.out.message() = Message{Kind: Fetch, To: c.from, Span: Span{r.log.prefix + 1, c.to + 1}}
 	r.send()
+}
+
+// patientFetches is how many fetches may bring nothing before the peers are asked in turn.
+const patientFetches = 4
+
+// rotateSource picks the next of the reachable peers that are ahead. Normally the peer that was
+// heard last is asked, but that may always be one that cannot help: a peer that does not hear this
+// node, or a witness whose votes do not show a new member what was chosen.
+func (r *Replica) rotateSource() {
+	var ahead NodeSet
+	for all := r.heardNodes(); all != 0; all = all.rest() {
+		if n := all.first(); r.elector.peers[n].prefix > r.log.prefix {
+			ahead = ahead.With(n)
+		}
+	}
+	if ahead == 0 {
+		return
+	}
+	for range r.catchup.unansweredFetches % ahead.Len() {
+		ahead = ahead.rest()
+	}
+	r.catchup.from = ahead.first()
 }
 
 // onFetch notes what a peer wants.

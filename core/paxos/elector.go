@@ -181,10 +181,17 @@ func (r *Replica) checkLeadership() {
 	timeout := r.config.Election
 	choiceTimeout := timeout + r.expectedChoiceTime()
 	if r.journal.durable < r.journal.sealed || r.anyPeerSays(diskBusy) {
-		choiceTimeout = diskTimeouts * timeout
+		choiceTimeout = max(choiceTimeout, diskTimeouts*timeout)
 	}
 	r.findSilent()
-	if r.now-e.reachedAt > timeout || r.now-max(e.movedAt, e.progressAt) > choiceTimeout {
+	if r.now-e.reachedAt > timeout {
+		r.abdicate(NoNode)
+		return
+	}
+	if waited := r.now - max(e.movedAt, e.progressAt); waited > choiceTimeout {
+		// The votes may be queued behind the accepts of earlier leaders, and each new leader would
+		// add its own. So this node waits longer if it leads again before anything is chosen.
+		e.choiceTime = min(waited, diskTimeouts/2*timeout)
 		r.abdicate(NoNode)
 		return
 	}

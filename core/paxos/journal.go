@@ -261,7 +261,7 @@ func (r *Replica) replayEntries(rec *Record) error {
 func (r *Replica) replayPrefix(to Slot) error {
 	for s := r.log.prefix + 1; s <= to; s++ {
 		if r.log.cell(s) == nil {
-			return errGap
+			return ErrSnapshotNeeded
 		}
 	}
 	// Only now does the prefix move: a gap means that a snapshot covered these slots, so the votes

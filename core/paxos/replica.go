@@ -88,7 +88,6 @@ var (
 		"cluster or limits")
 	errDrain = errors.New("paxos: Replay: no room for the record; " +
 		"Drain and Applied come after each")
-	errGap = ErrSnapshotNeeded
 )
 
 // Open returns a replica that knows nothing, or says what is wrong with c. It allocates all that
@@ -266,6 +265,8 @@ func (r *Replica) advancePrefix(p Slot) {
 	if r.role != Follower {
 		r.proposer.Learned(p)
 		r.elector.noteChosen(r.now)
+	} else {
+		r.elector.choiceTime = 0 // the cluster works, so earlier delays say nothing about the future
 	}
 	if r.elector.crowded != 0 {
 		r.resendToCrowded(r.elector.crowded) // they have room for the slot after the new prefix

@@ -435,7 +435,7 @@ func TestALogOfAnotherDiskIsRefused(t *testing.T) {
 	require.NoError(t, r.Replay(&log[0]))
 	require.ErrorIs(t, r.Replay(&Record{Kind: Promised, LSN: 1, Ballot: 1 << 24}), errLSN)
 	gap := Record{Kind: Promised, LSN: 2, Ballot: 1 << 24, Chosen: 5}
-	require.ErrorIs(t, r.Replay(&gap), errGap)
+	require.ErrorIs(t, r.Replay(&gap), ErrSnapshotNeeded)
 	r.Start(0)
 	require.ErrorIs(t, r.Replay(&log[1]), errStarted)
 }

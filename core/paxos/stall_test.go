@@ -1,0 +1,69 @@
+package paxos
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// beatingPeers drives node 0 of three. Its peers send heartbeats and never answer anything.
+type beatingPeers struct {
+	*Replica
+	clock  Time
+	prefix Slot    // that the peers announce
+	asked  NodeSet // peers that were sent a Fetch
+}
+
+// newBeatingPeers gives the cluster a prepare quorum of one, so that node 0 can lead by itself.
+func newBeatingPeers(t *testing.T) *beatingPeers {
+	g := Genesis{Name: "test", Prepare: 1, Accept: 3, Limits: OneSlot(64)}
+	g.Founders[0], g.Founders[1], g.Founders[2] = DiskID{1}, DiskID{2}, DiskID{3}
+	r, err := Open(&Config{Genesis: g, Life: 1, Disk: DiskID{1}})
+	require.NoError(t, err)
+	r.Start(0)
+	return &beatingPeers{Replica: r}
+}
+
+// beat lets one heartbeat interval pass. Node 2 is always heard last.
+func (p *beatingPeers) beat() {
+	p.clock += p.config.Beat
+	for n := NodeID(1); n <= 2; n++ {
+		p.Step(p.clock, &Message{Kind: Beat, From: n, Life: 1, Chosen: p.prefix,
+			Round: 1 << hearsShift})
+	}
+	p.Tick(p.clock)
+	for _, m := range p.Drain().Send {
+		if m.Kind == Fetch {
+			p.asked = p.asked.With(m.To)
+		}
+	}
+	p.Persisted(p.Written())
+}
+
+func TestANodeThatIsBehindDoesNotAskOneUnhelpfulPeerForEver(t *testing.T) {
+	p := newBeatingPeers(t)
+	p.prefix = 5
+	for range 10 {
+		p.beat()
+	}
+	require.True(t, p.asked.Has(1) && p.asked.Has(2), "it asked only %b", p.asked)
+}
+
+func TestALeaderWaitsLongerForVotesAfterItGaveUpOnThem(t *testing.T) {
+	p := newBeatingPeers(t)
+	term := func() (beats int) {
+		for p.Role() != Leader {
+			p.beat()
+		}
+		p.Propose(&Entry{Kind: Value, Client: 1, Seq: 1}) // later terms propose it again
+		for ; p.Role() == Leader; beats++ {
+			p.beat()
+		}
+		return beats
+	}
+	first := term()
+	require.Greater(t, term(), 2*first)
+	for range 10 {
+		require.LessOrEqual(t, term(), 2*diskTimeouts*first, "its patience has a limit")
+	}
+}
