@@ -90,6 +90,8 @@ func simulate(program string, mutant int) (found string, err error) {
 	if ctx.Err() != nil {
 		return "the simulation does not end", nil
 	}
-	found, _, _ = strings.Cut(string(out), "\n")
+	if found, _, _ = strings.Cut(string(out), "\n"); found == "" {
+		return "", fmt.Errorf("the simulation of mutant %d ended without a word: %w", mutant, err)
+	}
 	return found, nil
 }

@@ -36,6 +36,9 @@ func (m *replicaServer) beginRead(v sim.Value, asker sim.Node, now paxos.Time, o
 	case refusal == paxos.Taken:
 		m.invariants.Read(m.disks[m.self], m.replica, round)
 		m.reads = append(m.reads, pendingRead{value: v, asker: asker, round: round})
+	case refusal == paxos.NotLeader && leader == paxos.NodeID(m.self):
+		// Forwarding the read to itself would never end.
+		panic("protocols: a follower names itself as the leader")
 	case refusal == paxos.NotLeader && asker == m.self:
 		m.forward(v, sim.Node(leader), out)
 	}
