@@ -10,8 +10,8 @@ import (
 func TestThePageKnowsTheNumbersOfThisCore(t *testing.T) {
 	want, err := generate("../..")
 	require.NoError(t, err)
-	have, err := os.ReadFile("../src/core.gen.ts")
+	have, err := os.ReadFile("../src/engine/core.gen.ts")
 	require.NoError(t, err)
 	require.Equal(t, string(want), string(have),
-		"playground/src/core.gen.ts is stale; renew it: go generate ./playground/bindings")
+		"playground/src/engine/core.gen.ts is stale; renew it: go generate ./playground/bindings")
 }

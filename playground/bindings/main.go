@@ -1,5 +1,5 @@
-// Bindings writes playground/src/core.gen.ts: every number and name that the page shares with the
-// core, taken from the Go declarations themselves as the compiler of the tab's program sees them.
+// Bindings writes playground/src/engine/core.gen.ts, which holds every number and name that the
+// page shares with the core. It reads them from the Go declarations, as compiled for WebAssembly.
 //
 //	go generate ./playground/bindings
 //
@@ -8,7 +8,7 @@
 // for each field, which knows the field's place and type.
 package main
 
-//go:generate go run . -root ../.. -out ../src/core.gen.ts
+//go:generate go run . -root ../.. -out ../src/engine/core.gen.ts
 
 import (
 	"flag"
@@ -18,7 +18,7 @@ import (
 
 func main() {
 	root := flag.String("root", ".", "the repository's top")
-	out := flag.String("out", "playground/src/core.gen.ts", "the file to write")
+	out := flag.String("out", "playground/src/engine/core.gen.ts", "the file to write")
 	flag.Parse()
 	text, err := generate(*root)
 	if err == nil {

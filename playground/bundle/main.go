@@ -129,7 +129,7 @@ func build(source, wasm, library, out string) error {
 }
 
 // sheets are the parts of the one style sheet that is served, in the order of its cascade.
-var sheets = []string{"style.css", "panels.css", "src/stage.css"}
+var sheets = []string{"style.css", "panels.css", "src/shell/stage.css"}
 
 // joinSheets writes the style sheets of a directory one behind the other, without what only people
 // read.
@@ -167,7 +167,7 @@ func bundle(source, out string) ([]string, error) {
 	page.Format, page.Splitting = api.FormatESModule, true
 	page.ChunkNames = "chunk-[name]-[hash]"
 	page.Plugins = []api.Plugin{{Name: "unindent", Setup: unindent}}
-	workers := options(source, out, "worker.ts", "offline.ts")
+	workers := options(source, out, "engine/worker.ts", "offline.ts")
 	workers.Format = api.FormatIIFE
 	metafiles, err := run(page, workers)
 	if err != nil {
@@ -181,7 +181,7 @@ var indent = regexp.MustCompile(`\n[ \t]+`)
 // unindent takes the indentation out of the page's sources, and so out of its templates, where no
 // white space at the beginning of a line shows.
 func unindent(b api.PluginBuild) {
-	ours := api.OnLoadOptions{Filter: `[/\\]src[/\\][\w.]+\.ts$`}
+	ours := api.OnLoadOptions{Filter: `[/\\]src[/\\]([\w-]+[/\\])?[\w.-]+\.ts$`}
 	b.OnLoad(ours, func(file api.OnLoadArgs) (api.OnLoadResult, error) {
 		text, err := os.ReadFile(file.Path)
 		short := indent.ReplaceAllString(string(text), "\n")
@@ -228,6 +228,7 @@ func options(source, out string, scripts ...string) api.BuildOptions {
 	}
 	return api.BuildOptions{
 		EntryPoints:       entries,
+		EntryNames:        "[name]",
 		Outdir:            out,
 		Bundle:            true,
 		Write:             true,

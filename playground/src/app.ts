@@ -1,63 +1,65 @@
-// What every panel is given: the state to show, and the few things that a person can do.
+// The interface that every view receives: the state to show, and the actions that it can take.
+// A feature that keeps state of its own extends App with it; shell/deferred.ts joins them all.
 
-import type { Address } from "./address";
-import type { Cluster } from "./cluster";
-import type { Comparison } from "./compare";
-import type { Core } from "./core";
-import type { Doubt } from "./doubt";
-import type { Game } from "./game";
-import type { Lessons } from "./lessons";
-import type { Player } from "./player";
-import type { Run } from "./run";
-import type { TextEditor } from "./scenario";
-import type { Session } from "./session";
-import type { View } from "./share";
-import type { Entry, Store, Tab } from "./store";
-import type { Template } from "./templates";
+import type { nothing, TemplateResult } from "lit-html";
+import type { Hit } from "./diagram/scene";
+import type { Core } from "./engine/core";
+import type { View } from "./engine/link";
+import type { Lessons } from "./state/lessons";
+import type { Player } from "./state/player";
+import type { Run } from "./state/run";
+import type { Session } from "./state/session";
+import type { Entry, Store, Tab } from "./state/store";
+import type { Address } from "./state/url-state";
 
-/** What comes with late.ts, and has a state of its own. */
-export interface Parts {
-  /** What the nodes do that serve this page. */
-  cluster: Cluster;
-  comparison: Comparison;
-  doubt: Doubt;
-  editor: TextEditor;
-  game: Game;
+/** The actions and views that the first picture can do without. They arrive in a later chunk. */
+export interface Deferred {
+  openMenu(hit: Hit, x: number, y: number): void;
+  /** Opens a menu of the messages in flight, for keyboard users. */
+  openArrows(): void;
+  openHelp(): void;
+  /** The heading of a run that comes from a live cluster or from a file. */
+  traceHeader(): TemplateResult;
+  /** The game's panel, if the run is one of its levels. */
+  game(): TemplateResult | undefined;
+  /** The buttons that search, compare and partition the run. */
+  runTools(): TemplateResult;
+  whyButton(event: number): TemplateResult | typeof nothing;
+  /** Names the library scenario that the text was edited from, if there is one. */
+  origin(): TemplateResult | undefined;
 }
 
-/** Only what late.ts holds may use the parts without asking whether they are there. */
-export interface App extends Parts {
-  late: typeof import("./late") | undefined;
+export interface App {
+  /** Undefined until the deferred chunk has loaded. */
+  deferred: Deferred | undefined;
   store: Store;
   /** The run that the panels show. */
   run: Run;
-  /** What a person can do to that run. */
+  /** Edits and reruns the scenario. */
   session: Session;
   player: Player;
   lessons: Lessons;
+  /** The core that holds the run shown. */
+  core: Core;
+  address: Address;
   /** Goes to a position, and stops there. */
   go(position: number): void;
   /** Shows a tab of the panel beside the diagram. */
   show(tab: Tab): void;
   openEntry(entry: Entry): void;
-  /** Opens a text that the core made, as a page to come back from. */
+  /** Opens a scenario as a new entry in the browser's history. */
   openText(text: string, view?: View): void;
-  /** Shows events that are in a text, one a line, or in the recording of a node. */
+  /** Shows a trace, given as JSON lines or as the recording of a node. */
   openTrace(events: string | Uint8Array, name: string): Promise<void>;
-  /** Keeps the last minute of the live cluster as a file and a link. */
+  /** Saves the last minute of the live cluster as a file and a link. */
   keep(): void;
   copyLink(): void;
-  /** The link to a text, "" until it is made. */
+  /** The link to a text, or "" while it is being made. */
   linkTo(text: string, view: View): string;
   copyText(text: string): void;
   saveSVG(): void;
-  /** The core that holds the run shown. */
-  core: Core;
-  address: Address;
   toggleTheme(): void;
   startEditing(): void;
-  /** Begins a scenario from a template, and edits it. */
-  begin(template: Template): void;
-  /** Shows the library where it lies over the page, and hides it where it stands beside it. */
+  /** Opens or closes the library. */
   openDrawer(open: boolean): void;
 }

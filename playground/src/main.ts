@@ -1,45 +1,51 @@
 // The page: one state, drawn as panels around one diagram.
 
 import { html, nothing, render, type TemplateResult } from "lit-html";
-import { Address } from "./address";
-import type { App, Parts } from "./app";
-import { board, isTextAlone } from "./board";
-import { copy, copyLink } from "./clipboard";
-import { Cores, startWorker } from "./cores";
-import { detailChoice } from "./detail";
-import { Diagram } from "./diagram";
-import { isByHand } from "./draft";
-import { focusDrawer, overlaid } from "./drawer";
-import type { Feed } from "./feed";
-import { keepFocus } from "./focus";
-import { header } from "./header";
-import { Lessons, loadLessons } from "./lessons";
-import { Player } from "./player";
-import type { Run } from "./run";
-import { save } from "./save";
-import type { Hit } from "./scene";
-import { isSearchAlone } from "./search";
-import { Session } from "./session";
-import { encodeTrace } from "./share";
-import { loadLibrary, loadTexts, textOf } from "./shelf";
-import { keepSite, onNewerVersion } from "./site";
-import { framed, listenStage, sentence, stageKeys } from "./stage";
-import { type Entry, Store, type Tab } from "./store";
-import { story } from "./story";
-import { Strip } from "./strip";
-import { tables } from "./tables";
-import { applyTheme, otherTheme, savedTheme } from "./theme";
-import { transport } from "./transport";
+import type { App } from "./app";
+import { Diagram } from "./diagram/diagram";
+import { isByHand } from "./diagram/draft";
+import { Strip } from "./diagram/overview";
+import type { Hit } from "./diagram/scene";
+import { applyTheme, otherTheme, savedTheme } from "./diagram/theme";
+import { Cores, startWorker } from "./engine/cores";
+import { encodeTrace } from "./engine/link";
+import { keepSite, onNewerVersion } from "./engine/site";
+import { detailChoice } from "./panels/detail-choice";
+import { board, isTextAlone } from "./panels/placeholder";
+import { isSearchAlone } from "./panels/search-results";
+import { tables } from "./panels/state-tables";
+import type { LoadedApp } from "./shell/deferred";
+import { header } from "./shell/header";
+import { transport } from "./shell/playback";
+import { listenStage, sentence, stageKeys } from "./shell/stage";
+import { story } from "./shell/summary";
+import { loadLibrary, loadTexts, textOf } from "./state/catalog";
+import type { ExternalRun } from "./state/external-run";
+import { Lessons, loadLessons } from "./state/lessons";
+import { Player } from "./state/player";
+import type { Run } from "./state/run";
+import { Session } from "./state/session";
+import { type Entry, Store, type Tab } from "./state/store";
+import { Address, framed } from "./state/url-state";
+import { copy, copyLink } from "./ui/clipboard";
+import { save } from "./ui/download";
+import { focusDrawer, overlaid } from "./ui/drawer";
+import { keepFocus } from "./ui/focus";
+
+/** The deferred chunk: its views, and the app with its features added. */
+interface Loaded {
+  views: typeof import("./shell/deferred");
+  app: LoadedApp;
+}
 
 const store = new Store();
 const cores = new Cores(startWorker());
 const session = new Session(store, store.run, cores, tabStorage());
 const player = new Player(store);
 const lessons = new Lessons(store, session, player, leave);
-/** What late.ts adds, once it is there. */
-let parts: Partial<Parts> = {};
+let loaded: Loaded | undefined;
 /** The events of the file, or of the link, that was opened last. */
-let file: Feed | undefined;
+let file: ExternalRun | undefined;
 const address = new Address(store, session, lessons, show, async ({ text, at }) => {
   await openTrace(text, "Events of a link");
   if (at !== undefined) app.go(at + 1);
@@ -48,8 +54,8 @@ const element = (id: string): HTMLElement => document.getElementById(id)!;
 const canvas = element("diagram") as HTMLCanvasElement;
 const tip = element("tip");
 
-const app = {
-  late: undefined,
+const app: App = {
+  deferred: undefined,
   store,
   get run() {
     return store.run;
@@ -83,7 +89,7 @@ const app = {
   copyLink: () => void copyLink(store, session, address),
   linkTo: (text, view) => address.linkTo(text, view),
   copyText: (text) => void copyText(text),
-  saveSVG: () => void import("./exports").then(({ saveSVG }) => saveSVG(app)),
+  saveSVG: () => void import("./export/exports").then(({ saveSVG }) => saveSVG(app)),
   toggleTheme() {
     const theme = otherTheme(store.state.theme);
     applyTheme(theme);
@@ -91,17 +97,11 @@ const app = {
     recolour();
   },
   startEditing: () => store.set({ editing: true }),
-  begin(template) {
-    if (overlaid()) app.openDrawer(false);
-    app.openText(template.text);
-    app.editor.select(template);
-    store.set({ tab: "text", editing: true });
-  },
   openDrawer(drawer) {
     store.set({ drawer });
     focusDrawer(drawer);
   },
-} as Omit<App, keyof Parts> as App;
+};
 
 const diagram = new Diagram(
   canvas,
@@ -111,32 +111,28 @@ const diagram = new Diagram(
 const none = store.newRun();
 const second = new Diagram(
   element("second") as HTMLCanvasElement,
-  () => parts.comparison?.run ?? none,
-  (height, vertical) => parts.comparison?.reshape(height, vertical),
+  () => loaded?.app.comparison.run ?? none,
+  (height, vertical) => loaded?.app.comparison.reshape(height, vertical),
 );
 diagram.walling = () => store.state.walling;
 diagram.judged = () => lessons.judged;
 diagram.staged = () => store.state.staged;
 for (const d of [diagram, second])
-  d.common = () => (store.state.staged ? undefined : parts.comparison?.common);
+  d.common = () => (store.state.staged ? undefined : loaded?.app.comparison.common);
 
 const strip = new Strip();
 
-type Late = NonNullable<App["late"]>;
-let coming: Promise<Late> | undefined;
+let loading: Promise<Loaded> | undefined;
 
-/** Fetches what nobody sees before the first picture, and draws again with it. */
-function bringLate(): Promise<Late> {
-  coming ??= import("./late").then((late) => {
-    parts = late.parts(store, session, cores);
-    Object.assign(app, parts, { late });
-    late.listenKeys(app);
-    late.listenDrops(app);
-    listenPictures(late);
+/** Fetches the deferred chunk, and redraws the page with its panels. */
+function loadDeferred(): Promise<Loaded> {
+  loading ??= import("./shell/deferred").then((views) => {
+    loaded = { views, app: views.load(app, cores) };
+    listenPictures(loaded);
     store.changed();
-    return late;
+    return loaded;
   });
-  return coming;
+  return loading;
 }
 
 /** Whether there is something to see, or it is a level of the game, which is no picture alone. */
@@ -147,26 +143,26 @@ function hasBegun(): boolean {
 
 /** Shows a tab. The live cluster and the scenario are two runs; the other tabs show either. */
 function show(tab: Tab): void {
-  if (tab === "cluster" && parts.cluster?.present) look(parts.cluster.run);
+  if (tab === "cluster" && loaded?.app.cluster.present) look(loaded.app.cluster.run);
   if (tab === "text") look(session.run);
   store.set({ tab });
 }
 
 /** Makes another run the one that the page is about. */
 function look(run: Run): void {
-  if (run !== store.run && parts.comparison?.open) parts.comparison.close();
+  if (run !== store.run && loaded?.app.comparison.open) loaded.app.comparison.close();
   store.run = run;
 }
 
 /** Who has the run that is shown. */
-function sourceOfRun(): Session | Feed | undefined {
-  return [session, parts.cluster?.feed, file].find((source) => source?.run === store.run);
+function sourceOfRun(): Session | ExternalRun | undefined {
+  return [session, loaded?.app.cluster.feed, file].find((source) => source?.run === store.run);
 }
 
 /** Shows events that are in a text, one a line, or in the recording of a node. */
 async function openTrace(events: string | Uint8Array, name: string): Promise<void> {
-  const { Feed } = await bringLate();
-  const next = new Feed(store.newRun(), cores, "file", name);
+  const { ExternalRun } = (await loadDeferred()).views;
+  const next = new ExternalRun(store.newRun(), cores, "file", name);
   await next.begin([], 0);
   if (typeof events === "string") await next.core.feed(new TextEncoder().encode(events));
   else {
@@ -186,7 +182,7 @@ async function openTrace(events: string | Uint8Array, name: string): Promise<voi
 
 /** Saves the last minute of the cluster as a file, and copies its link if it has one. */
 async function keep(): Promise<void> {
-  const lines = await app.cluster.lastMinute();
+  const lines = await (await loadDeferred()).app.cluster.lastMinute();
   const name = `synod-${new Date().toISOString().slice(0, 19).replaceAll(":", "-")}.jsonl`;
   save(new Blob([lines], { type: "application/x-ndjson" }), name);
   const link = await encodeTrace(lines, -1);
@@ -222,7 +218,7 @@ async function copyText(text: string): Promise<void> {
 
 function side(): TemplateResult {
   const wanted = store.state.tab;
-  const clustered = parts.cluster?.present;
+  const clustered = loaded?.app.cluster.present;
   const tab = wanted === "cluster" && !clustered ? "inspect" : wanted;
   const tabs: [Tab, string][] = [
     ["inspect", "Inspect"],
@@ -268,16 +264,17 @@ function walkTabs(e: KeyboardEvent): void {
 }
 
 function panel(tab: Tab): TemplateResult | undefined {
-  const { late } = app;
+  if (!loaded) return undefined;
+  const { views, app } = loaded;
   switch (tab) {
     case "inspect":
-      return late?.inspector(app);
+      return views.inspector(app);
     case "text":
-      return late?.scenario(app);
+      return views.scenario(app);
     case "events":
-      return late?.events(app);
+      return views.events(app);
     case "cluster":
-      return parts.cluster?.panel(app);
+      return app.cluster.panel(app);
   }
 }
 
@@ -290,44 +287,49 @@ function draw(): void {
   document.body.classList.toggle("staged", staged);
   document.title = describe?.title ? `${describe.title} · Synod` : "Synod";
   keepFocus(panels);
-  parts.comparison?.follow();
+  loaded?.app.comparison.follow();
   diagram.resize();
   strip.draw(element("strip") as HTMLCanvasElement, store.run, diagram.inks);
-  if (parts.comparison?.open && !staged) second.resize();
+  if (loaded?.app.comparison.open && !staged) second.resize();
   lessons.follow();
-  void parts.editor?.follow();
-  app.late?.revealLine();
+  void loaded?.app.editor.follow();
+  loaded?.views.revealLine();
   if (!playing) address.follow();
-  if (!coming && hasBegun())
-    bringLate().catch(() => session.toast("A part of the page did not load. Reload it.", 10_000));
+  if (!loading && hasBegun())
+    loadDeferred().catch(() =>
+      session.toast("A part of the page did not load. Reload it.", 10_000),
+    );
 }
 
 function panels(): void {
   // What index.html says is there until the first panel is.
   if (!element("top").hasChildNodes()) element("story").replaceChildren();
-  const { late } = app;
-  const compared = parts.comparison?.open ?? false;
+  const compared = loaded?.app.comparison.open ?? false;
   const { describe, parsed } = app.run.state;
   const picture = element("picture");
   picture.classList.toggle("boarded", isSearchAlone(app) || isTextAlone(app));
   picture.classList.toggle("past", describe !== undefined && parsed?.ok === false);
   beneath(store.state.drawer && overlaid());
   render(header(app), element("top"));
-  render(late?.library(app), element("library"));
+  render(loaded?.views.library(loaded.app), element("library"));
   render(store.state.staged ? sentence(app) : story(app), element("story"));
   render(detailChoice(app), element("detail"));
   render(board(app), element("board"));
   element("compare").hidden = !compared;
   document.body.classList.toggle("comparing", compared);
-  render(late?.comparison(app), element("compared"));
-  render(late?.legend(app), element("legend"));
+  render(loaded?.views.comparison(loaded.app), element("compared"));
+  render(loaded?.views.legend(app), element("legend"));
   // The table of a lesson stands above the picture, which must not move.
   const table = lessons.calm && describe ? tables(app) : nothing;
-  render(late ? late.stateViews(app) : table, element("tables"));
+  render(loaded ? loaded.views.stateViews(app) : table, element("tables"));
   render(side(), element("side"));
   render(store.state.staged ? stageKeys(app) : transport(app), element("transport"));
   render(toast(), element("toast"));
-  const sheets = late && [late.menu(app), late.helpSheet(app), late.newSheet(app)];
+  const sheets = loaded && [
+    loaded.views.menu(app),
+    loaded.views.helpSheet(app),
+    loaded.views.newSheet(loaded.app),
+  ];
   render(html`${sheets}${veil()}`, element("over"));
 }
 
@@ -355,14 +357,14 @@ function pick(hit: Hit | undefined, x: number, y: number): void {
   if (!hit) return store.run.set({ selection: undefined });
   const { trace } = store.run.state;
   if (hit.is === "event") app.go(hit.event + 1);
-  if (hit.is === "arrow" && parts.game?.deliver(trace.message(hit.send))) return;
+  if (hit.is === "arrow" && loaded?.app.game.deliver(trace.message(hit.send))) return;
   if (hit.is === "arrow")
     store.run.set({ selection: { is: "message", message: trace.message(hit.send) } });
   if (hit.is === "node") store.run.set({ selection: { is: "node", node: hit.node } });
   if (hit.is === "axis") return;
   // Where no panel stands beside the picture, what can be done is offered at the finger.
   if (document.body.classList.contains("calm") && hit.is !== "event")
-    app.late?.openMenu(app, hit, x, y);
+    app.deferred?.openMenu(hit, x, y);
   else show("inspect");
 }
 
@@ -392,15 +394,15 @@ function recolour(): void {
 }
 
 /** Lets a person touch the pictures. */
-function listenPictures({ listen }: Late): void {
-  listen(diagram, {
+function listenPictures({ views, app }: Loaded): void {
+  views.listen(diagram, {
     pick,
     hover,
     scrub: (p) => app.go(p),
-    menu: (hit, x, y) => app.late?.openMenu(app, hit, x, y),
-    drawn: (draft) => app.late?.carryOut(app, draft),
+    menu: (hit, x, y) => app.deferred?.openMenu(hit, x, y),
+    drawn: (draft) => views.carryOut(app, draft),
   });
-  listen(second, {
+  views.listen(second, {
     pick: (hit) => hit?.is === "event" && app.go(app.comparison.positionAt(hit.event)),
     hover: (hit, x, y) => hover(hit, x, y, app.comparison.run),
     scrub: (p) => app.go(app.comparison.positionAt(p - 1)),
@@ -427,11 +429,8 @@ async function start(): Promise<void> {
   const asked = location.hash.length > 1;
   const library = loadLibrary().then((all) => store.set({ library: all }));
   const nodes = await servedBy();
-  if (nodes.length) {
-    await bringLate();
-    await app.cluster.join(nodes);
-  }
-  const clustered = parts.cluster?.present ?? false;
+  if (nodes.length) await (await loadDeferred()).app.cluster.join(nodes);
+  const clustered = loaded?.app.cluster.present ?? false;
   // A page of a path needs no library, and need not wait for it.
   if (!address.opensLesson(clustered)) await library;
   await address.open();
@@ -453,7 +452,8 @@ async function servedBy(): Promise<unknown[]> {
 function fetchAhead(): void {
   void loadTexts(store).catch(() => undefined);
   setTimeout(() => {
-    for (const later of [import("./editor"), import("./exports")]) later.catch(() => undefined);
+    for (const later of [import("./editor/editor"), import("./export/exports")])
+      later.catch(() => undefined);
     void keepSite().catch(() => undefined); // a private window may forbid it
   }, 3000);
 }

@@ -5,7 +5,7 @@
 // A node's page is always that of its binary: there this script holds no list of files, and removes
 // what a static site at the same address has left behind.
 
-import { fetchSmall, KEPT } from "./load";
+import { fetchSmall, KEPT } from "./engine/load";
 
 /** A version of the site: of each file the SHA-256, and whether it also lies there packed. */
 interface Site {

@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Branches, grow, none, ordered, path, RecentRuns, root } from "../../src/branches";
+import {
+  type Branches,
+  grow,
+  none,
+  ordered,
+  path,
+  RecentRuns,
+  root,
+} from "../../src/state/branches";
 
 /** A storage as a browser has it. */
 function storage(full = false) {

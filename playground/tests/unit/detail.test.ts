@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Detail, readReading, writeReading } from "../../src/detail";
+import { type Detail, readReading, writeReading } from "../../src/state/detail";
 
 test("a link names the detail only where it is not the story", () => {
   assert.equal(writeReading("", "story"), "");

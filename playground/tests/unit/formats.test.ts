@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { frame, goTest, mermaid } from "../../src/formats";
-import { Instance } from "../../src/instance";
-import { Layout, readLayout } from "../../src/layout";
+import { Instance } from "../../src/engine/instance";
+import { Layout, readLayout } from "../../src/engine/layout";
+import { frame, goTest, mermaid } from "../../src/export/formats";
 
 const core = new Instance(
   new WebAssembly.Module(readFileSync(process.env.SYNOD_WASM ?? "../bin/synod.wasm")),

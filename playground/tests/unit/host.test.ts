@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
-import type { Answer, Describe, Shape, Stream, Verdict } from "../../src/abi";
-import { Host } from "../../src/host";
-import { Broken, Instance } from "../../src/instance";
-import { words } from "../../src/layout";
+import type { Answer, Describe, Shape, Stream, Verdict } from "../../src/engine/abi";
+import { Host } from "../../src/engine/host";
+import { Broken, Instance } from "../../src/engine/instance";
+import { words } from "../../src/engine/layout";
 
 // The core as it is built beside the page; SYNOD_WASM names another.
 const wasm = process.env.SYNOD_WASM ?? "../bin/synod.wasm";

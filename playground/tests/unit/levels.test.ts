@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { allowed, isFair, levels, played } from "../../src/levels";
+import { allowed, isFair, levels, played } from "../../src/learn/levels";
 
 const titled = (title: string) => levels.find((l) => l.title === title)!;
 

@@ -1,7 +1,7 @@
 // Traces made by hand, in the bytes in which the core hands them over.
 
-import { Changes, type Kind, NO_NODE, NO_NUMBER, Records } from "../../src/core.gen";
-import { Trace } from "../../src/trace";
+import { Changes, type Kind, NO_NODE, NO_NUMBER, Records } from "../../src/engine/core.gen";
+import { Trace } from "../../src/model/trace";
 
 export interface Event {
   at?: number;

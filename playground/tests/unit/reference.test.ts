@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { fitted } from "../../src/reference";
+import { fitted } from "../../src/editor/reference";
 
 const node = (name: string, ...roles: string[]) => ({ name, roles, leads: false });
 

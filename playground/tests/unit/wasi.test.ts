@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { wasi } from "../../src/wasi";
+import { wasi } from "../../src/engine/wasi";
 
 type Functions = Record<string, (...args: unknown[]) => number>;
 

@@ -1,5 +1,5 @@
 import type * as api from "@synodlab/synod";
-import type { Instance } from "../../../playground/src/instance";
+import type { Instance } from "../../../playground/src/engine/instance";
 
 export class SynodError extends Error implements api.SynodError {
   override name = "SynodError";

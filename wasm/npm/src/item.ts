@@ -1,6 +1,6 @@
 // Reads what a call of a replica leaves; wasm/synod/npm_item.go draws the format.
 
-import type { Instance } from "../../../playground/src/instance";
+import type { Instance } from "../../../playground/src/engine/instance";
 
 const KINDS = ["answer", "send", "write", "chosen", "fate", "read", "supply", "wake"] as const;
 const HEADER_BYTES = 48;

@@ -1,7 +1,7 @@
 // Draws one run.
 
 import type * as api from "@synodlab/synod";
-import type { Describe } from "../../../playground/src/abi";
+import type { Describe } from "../../../playground/src/engine/abi";
 import { BOOLEAN, check, checkOptions, integer, oneOf, STRING } from "./argument";
 import { must } from "./error";
 import { withCore } from "./program";

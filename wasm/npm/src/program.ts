@@ -1,7 +1,7 @@
 // Loads synod.wasm, and keeps the instance that short calls share.
 
 import type * as api from "@synodlab/synod";
-import { Broken, Instance } from "../../../playground/src/instance";
+import { Broken, Instance } from "../../../playground/src/engine/instance";
 import { BYTES, check } from "./argument";
 import { reason } from "./error";
 

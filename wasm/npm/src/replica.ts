@@ -1,8 +1,8 @@
 // A replica of core/paxos in an instance of its own, so that nothing else can take it down.
 
 import type * as api from "@synodlab/synod";
-import { MAX_INPUT } from "../../../playground/src/core.gen";
-import type { Instance } from "../../../playground/src/instance";
+import { MAX_INPUT } from "../../../playground/src/engine/core.gen";
+import type { Instance } from "../../../playground/src/engine/instance";
 import { BYTES, check, checkOptions, FUNCTION, integer, OBJECT, type Rule } from "./argument";
 import { DISK, decodeDisks, encodeDisk, encodeDisks, MAX_NODES, NODE } from "./disks";
 import { failure, refusal } from "./error";

@@ -1,8 +1,14 @@
 // From a text, a link or an id to a scenario, and from a scenario to its link.
 
 import type * as api from "@synodlab/synod";
-import type { Parsed } from "../../../playground/src/abi";
-import { encode, readNamed, readView, seal, type View } from "../../../playground/src/share";
+import type { Parsed } from "../../../playground/src/engine/abi";
+import {
+  encode,
+  readNamed,
+  readView,
+  seal,
+  type View,
+} from "../../../playground/src/engine/link";
 import { check, checkOptions, integer, PUBLIC_URL, type Rule, STRING } from "./argument";
 import { must, reason, refusal } from "./error";
 import { withCore } from "./program";

@@ -1,8 +1,8 @@
 // Runs all of a scenario: at once, or in slices.
 
 import type * as api from "@synodlab/synod";
-import { Progress } from "../../../playground/src/core.gen";
-import type { Instance } from "../../../playground/src/instance";
+import { Progress } from "../../../playground/src/engine/core.gen";
+import type { Instance } from "../../../playground/src/engine/instance";
 import { BOOLEAN, checkOptions, FUNCTION, integer, PUBLIC_URL, STRING } from "./argument";
 import { failure, must } from "./error";
 import { start, withCore } from "./program";

@@ -1,0 +1,349 @@
+// The diagram on its canvas: sizes, panning and zooming, what lies under the pointer. It is drawn
+// on demand only, at most once a frame, from the run and these few things of its own.
+
+import { WHOLE } from "../engine/core.gen";
+import type { Arrow } from "../engine/layout";
+import type { Trace } from "../model/trace";
+import type { Run } from "../state/run";
+import { type Draft, isByHand, sides, written } from "./draft";
+import { paint } from "./paint";
+import {
+  AXIS,
+  extent,
+  follow,
+  type Hit,
+  hit,
+  type Inks,
+  LANE,
+  point,
+  type Scene,
+  timeAt,
+  type Viewport,
+} from "./scene";
+import { inks } from "./theme";
+
+const MAX_HEIGHT = 520;
+/** How far apart rows stand at most, and in two diagrams that are compared. */
+const ROW = 68;
+const HALF_ROW = 42;
+/** Room beside the columns of a phone. */
+const SIDES = 58 + 40;
+/** On a stage: how much of time is seen, how close and how far apart rows stand. */
+const STAGE_WIDTH = 640;
+const STAGE_ROWS = [20, 96] as const;
+/** Room at the bottom of the screen, where the keys of the stage appear. */
+const KEYS = 50;
+export const PHONE = 700;
+
+export class Diagram {
+  private scheduled = false;
+  private zoom = 1;
+  /** How far a person has panned away from the view that follows the playhead. */
+  private shift = 0;
+  private hover: Hit | undefined;
+  private colours: Inks;
+  private shownAt = -1;
+  private shown: Trace | undefined;
+  /** What is being drawn into the picture by hand. */
+  private draft: Draft | undefined;
+  /** Whether the next stroke is a partition. */
+  walling: () => boolean = () => false;
+  /** Whether the picture fills the screen. */
+  staged: () => boolean = () => false;
+  /** How many events this run has in common with another one; undefined: there is none. */
+  common: () => number | undefined = () => undefined;
+  /** The properties of which a violation is drawn; undefined: all. */
+  judged: () => string[] | undefined = () => undefined;
+  /** Counts the paintings, for tests that wait for one. */
+  painted = 0;
+
+  constructor(
+    readonly canvas: HTMLCanvasElement,
+    private run: () => Run,
+    private onShape: (rowHeight: number, vertical: boolean) => void,
+  ) {
+    this.colours = inks();
+    new ResizeObserver(() => this.resize()).observe(canvas.parentElement!);
+  }
+
+  get inks(): Inks {
+    return this.colours;
+  }
+
+  get vertical(): boolean {
+    return innerWidth <= PHONE && !(this.staged() && innerWidth > innerHeight);
+  }
+
+  /** How much larger everything is on a stage, so that it is read from the last row of seats. */
+  get scale(): number {
+    if (!this.staged()) return 1;
+    const { clientWidth: width, clientHeight } = this.canvas.parentElement!;
+    const gaps = this.gaps();
+    if (this.vertical) return Math.max(1, Math.min(2, width / (SIDES + gaps * 50)));
+    const most = (clientHeight - KEYS) / (this.header() + gaps * STAGE_ROWS[0]);
+    return Math.max(0.2, Math.min(Math.max(1, width / STAGE_WIDTH), most));
+  }
+
+  /** How many gaps there are between the nodes. */
+  private gaps(): number {
+    return Math.max(1, (this.run().state.describe?.nodes.length ?? 3) - 1);
+  }
+
+  /** Room above the first row. */
+  private header(): number {
+    return AXIS + 30 + (this.run().state.layout?.lanes ?? 1) * LANE;
+  }
+
+  /** Reads the page's colours again, after a change of the theme. */
+  recolour(): void {
+    this.colours = inks();
+    this.draw();
+  }
+
+  resize(): void {
+    this.onShape(this.rowHeight(), this.vertical);
+    this.draw();
+  }
+
+  draw(): void {
+    if (this.scheduled) return;
+    this.scheduled = true;
+    requestAnimationFrame(() => {
+      this.scheduled = false;
+      this.drawNow();
+    });
+  }
+
+  private drawNow(): void {
+    const scene = this.scene();
+    if (!scene) return;
+    const { canvas } = this;
+    const { width, height } = scene.view;
+    const { scale } = this;
+    const ratio = (devicePixelRatio || 1) * scale;
+    if (
+      canvas.width !== Math.round(width * ratio) ||
+      canvas.height !== Math.round(height * ratio)
+    ) {
+      canvas.width = Math.round(width * ratio);
+      canvas.height = Math.round(height * ratio);
+      canvas.style.height = `${height * scale}px`;
+    }
+    const context = canvas.getContext("2d")!;
+    context.setTransform(ratio, 0, 0, ratio, 0, 0);
+    paint(context, scene);
+    canvas.dataset.first ??= String(Math.round(performance.now()));
+    canvas.dataset.painted = String(++this.painted);
+    canvas.dataset.position = String(scene.position);
+  }
+
+  scene(): Scene | undefined {
+    const { layout, position, cursor, describe, selection, pair, trace } = this.run().state;
+    if (!layout || !describe) return undefined;
+    const playhead = cursor ?? layout.playhead(position);
+    if (this.shownAt !== position || this.shown !== trace)
+      [this.shift, this.shownAt, this.shown] = [0, position, trace];
+    const view = this.viewport(layout.width, playhead);
+    const lit = new Set(pair);
+    if (position > 0) lit.add(position - 1);
+    const message = selection?.is === "message" ? selection.message : 0;
+    if (message) for (const e of eventsOf(trace, message)) lit.add(e);
+    const nodes = describe.nodes.map((n) => n.name);
+    const common = this.common();
+    const parts =
+      common !== undefined && common < trace.count ? layout.parting(common) : undefined;
+    return {
+      layout,
+      nodes,
+      position,
+      playhead,
+      hover: this.hover,
+      lit,
+      judged: this.judged(),
+      message,
+      parts,
+      focus: this.run().state.focus?.events,
+      draft: this.draft,
+      view,
+      inks: this.colours,
+    };
+  }
+
+  private viewport(length: number, playhead: number): Viewport {
+    const box = this.canvas.parentElement!;
+    const { vertical, scale } = this;
+    const width = box.clientWidth / scale;
+    const rowHeight = this.rowHeight();
+    const nodes = this.run().state.describe?.nodes.length ?? 1;
+    let margin = vertical ? 58 : this.header();
+    const rows = margin + (nodes - 1) * rowHeight;
+    let height = rows + 30;
+    if (this.staged()) {
+      height = box.clientHeight / scale;
+      if (!vertical) margin += Math.max(0, (height - KEYS / scale - rows) / 2);
+    } else if (vertical) height = box.clientHeight;
+    const gutter = vertical ? 26 : this.gutter();
+    const view = { width, height, gutter, margin, rowHeight, zoom: this.zoom, pan: 0, vertical };
+    view.zoom *= fill(extent(view), length);
+    const limit = Math.max(0, length * view.zoom - extent(view) + 60);
+    const pan = follow(view, length, playhead) + this.shift;
+    return { ...view, pan: Math.max(0, Math.min(pan, limit)) };
+  }
+
+  private gutter(): number {
+    const names = this.run().state.describe?.nodes ?? [];
+    const longest = Math.max(1, ...names.map((n) => n.name.length));
+    return Math.min(140, 26 + longest * 9);
+  }
+
+  private rowHeight(): number {
+    const gaps = this.gaps();
+    const { scale } = this;
+    if (this.vertical) return Math.floor((innerWidth / scale - SIDES) / gaps);
+    if (this.staged()) {
+      const room = (this.canvas.parentElement!.clientHeight - KEYS) / scale - this.header();
+      return Math.max(STAGE_ROWS[0], Math.min(STAGE_ROWS[1], Math.floor(room / gaps)));
+    }
+    const fit = Math.floor((MAX_HEIGHT - 100) / gaps);
+    return Math.max(30, Math.min(this.common() === undefined ? ROW : HALF_ROW, fit));
+  }
+
+  /** What lies at a place of the canvas; a finger reaches further than a mouse. */
+  at(x: number, y: number, reach = 9): Hit | undefined {
+    const scene = this.scene();
+    return scene && hit(scene.layout, scene.view, x, y, reach);
+  }
+
+  /** The position at a place along time. */
+  positionAt(x: number, y: number): number {
+    const scene = this.scene();
+    if (!scene) return 0;
+    return scene.layout.positionAt(timeAt(scene.view, this.vertical ? y : x));
+  }
+
+  /** The arrow whose head is at a place: it can be taken and moved along the receiver's line. */
+  headAt(px: number, py: number, reach: number): { send: number; arrow: Arrow } | undefined {
+    const scene = this.scene();
+    const { source, text } = this.run().state;
+    if (!scene || source !== "text" || isByHand(text)) return undefined;
+    const { layout, view } = scene;
+    const x = timeAt(view, this.vertical ? py : px);
+    let found: { send: number; arrow: Arrow } | undefined;
+    let nearest = reach;
+    layout.arrowsWithin(x - reach, x + reach, (i) => {
+      const arrow = layout.arrow(i);
+      if (arrow.end < 0 || arrow.reach < WHOLE) return;
+      const [ax, ay] = point(view, arrow.x2, arrow.to);
+      const away = Math.hypot(px - ax, py - ay);
+      if (away < nearest) [nearest, found] = [away, { send: arrow.send, arrow }];
+    });
+    return found;
+  }
+
+  /** Whether the message that an event sent is selected. */
+  isSelected(send: number): boolean {
+    const { selection, trace } = this.run().state;
+    return selection?.is === "message" && selection.message === trace.message(send);
+  }
+
+  /** Draws that the message of an arrow arrives at a place along time. */
+  draftDelay(send: number, arrow: Arrow, place: number): void {
+    const scene = this.scene();
+    if (!scene) return;
+    const { trace } = this.run().state;
+    const x = Math.max(arrow.x1, timeAt(scene.view, place));
+    const by = Math.round(this.microsAt(x) - trace.at(arrow.end));
+    const text = by > 0 ? `${written(by)} later` : "not earlier";
+    this.draft = { is: "delay", send, arrow, x, by, text };
+    this.draw();
+  }
+
+  /** Draws a wall between the two lifelines at a place, from there to another place. */
+  draftWall(from: [number, number], to: [number, number]): void {
+    const scene = this.scene();
+    if (!scene) return;
+    const { view, nodes, layout } = scene;
+    const [time, side] = this.vertical ? [1, 0] : [0, 1];
+    const row = Math.floor((from[side]! - view.margin) / view.rowHeight);
+    const between = Math.max(0, Math.min(nodes.length - 2, row));
+    const x = timeAt(view, from[time]!);
+    this.draft = {
+      is: "wall",
+      row: between,
+      position: layout.positionAt(x),
+      from: x,
+      to: Math.max(x + 24, timeAt(view, to[time]!)),
+      text: sides(nodes, between),
+    };
+    this.draw();
+  }
+
+  /** Ends the drawing, and returns what it was. */
+  takeDraft(): Draft | undefined {
+    const { draft } = this;
+    this.draft = undefined;
+    this.draw();
+    return draft;
+  }
+
+  /** The virtual time at x, between the events beside it. */
+  private microsAt(x: number): number {
+    const { layout, trace } = this.run().state;
+    if (!layout?.count) return 0;
+    const next = layout.positionAt(x);
+    const [x0, t0] = next > 0 ? [layout.head[next - 1]!, trace.at(next - 1)] : [0, 0];
+    const last = layout.count - 1;
+    // Behind the last event time goes on as fast as it went on average.
+    const pace = trace.at(last) / Math.max(1, layout.head[last]!);
+    if (next > last) return t0 + (x - x0) * pace;
+    const [x1, t1] = [layout.head[next]!, trace.at(next)];
+    return t0 + ((x - x0) / Math.max(1, x1 - x0)) * (t1 - t0);
+  }
+
+  /** Pans up to the end of the picture, and returns the distance that was left over. */
+  pan(by: number): number {
+    const scene = this.scene();
+    if (!scene) return by;
+    const before = scene.view.pan;
+    const base = follow(scene.view, scene.layout.width, scene.playhead);
+    this.shift = before - base + by;
+    const { pan } = this.scene()!.view;
+    this.shift = pan - base;
+    this.draw();
+    return by - (pan - before);
+  }
+
+  /** Zooms around a place along time. */
+  zoomBy(factor: number, place: number): void {
+    const before = this.scene();
+    if (!before) return;
+    const x = timeAt(before.view, place);
+    this.zoom = Math.max(0.05, Math.min(4, this.zoom * factor));
+    const after = this.scene()!;
+    this.pan((x - timeAt(after.view, place)) * after.view.zoom);
+  }
+
+  /** Lights what is under the pointer; `taken` tells that a message can be taken there. */
+  hoverOver(over: Hit | undefined, taken = false): void {
+    const along = this.vertical ? "ns-resize" : "ew-resize";
+    const cursor = !over ? "" : over.is === "axis" ? along : "pointer";
+    this.canvas.style.cursor = this.walling() ? "crosshair" : taken ? "grab" : cursor;
+    if (JSON.stringify(over) === JSON.stringify(this.hover)) return;
+    this.hover = over;
+    this.draw();
+  }
+}
+
+/** How much a short run is stretched, so that it fills the room it has. */
+function fill(room: number, length: number): number {
+  return Math.max(1, Math.min(2.6, (room - 60) / Math.max(1, length)));
+}
+
+function eventsOf(
+  trace: { count: number; message(i: number): number },
+  message: number,
+): number[] {
+  const events: number[] = [];
+  for (let i = 0; i < trace.count; i++) if (trace.message(i) === message) events.push(i);
+  return events;
+}

@@ -1,0 +1,88 @@
+// The whole run at a glance, over the slider: how much each node sends, and where somebody began to
+// lead, or crashed. It is drawn anew only when the run grows.
+
+import { Kind, NO_NODE } from "../engine/core.gen";
+import type { Run } from "../state/run";
+import type { Inks } from "./scene";
+
+const HEIGHT = 26;
+/** A run with fewer events is seen whole in the picture. */
+const FEW = 60;
+
+/** Glyphs of what stands out, over the traffic. */
+const marked = new Map<Kind, (c: CanvasRenderingContext2D, x: number, inks: Inks) => void>([
+  [Kind.Lead, (c, x, inks) => stroke(c, x, inks.accent, 1.5, 0.5)],
+  [Kind.Crash, (c, x, inks) => stroke(c, x, inks.bad, 1.5, 0.7)],
+]);
+
+export class Strip {
+  private drawn: unknown[] = [];
+
+  /** Draws a run, if it is another one than was drawn last, or a longer one. */
+  draw(canvas: HTMLCanvasElement, run: Run, inks: Inks): void {
+    const { trace, describe, layout } = run.state;
+    const width = canvas.clientWidth;
+    const now = [canvas, trace, trace.count, layout, width, inks, devicePixelRatio];
+    if (now.every((x, i) => x === this.drawn[i])) return;
+    this.drawn = now;
+    const ratio = devicePixelRatio || 1;
+    canvas.width = Math.round(width * ratio);
+    canvas.height = Math.round(HEIGHT * ratio);
+    const c = canvas.getContext("2d")!;
+    c.scale(ratio, ratio);
+    const nodes = describe?.nodes.length ?? 0;
+    if (!nodes || !trace.count || !width) return;
+    const events = told(run);
+    if (events.length > FEW) this.traffic(c, run, events, width, nodes, inks);
+    events.forEach((event, i) => {
+      marked.get(trace.kind(event))?.(c, ((i + 1) / events.length) * width, inks);
+    });
+  }
+
+  /** One row a node: the darker, the more messages it sends there. */
+  private traffic(
+    c: CanvasRenderingContext2D,
+    run: Run,
+    events: Uint32Array,
+    width: number,
+    nodes: number,
+    inks: Inks,
+  ): void {
+    const { trace } = run.state;
+    const columns = Math.min(events.length, Math.ceil(width / 3));
+    const sent = new Uint32Array(columns * nodes);
+    events.forEach((event, i) => {
+      const node = trace.from(event);
+      if (trace.kind(event) !== Kind.Send || node === NO_NODE || node >= nodes) return;
+      sent[Math.floor((i / events.length) * columns) * nodes + node]!++;
+    });
+    const most = sent.reduce((a, b) => Math.max(a, b), 1);
+    const [w, h] = [width / columns, HEIGHT / nodes];
+    c.fillStyle = inks.ink;
+    sent.forEach((n, at) => {
+      if (!n) return;
+      c.globalAlpha = 0.15 + 0.55 * (n / most);
+      c.fillRect(Math.floor(at / nodes) * w, (at % nodes) * h + 0.5, w, Math.max(1, h - 1));
+    });
+    c.globalAlpha = 1;
+  }
+}
+
+/** The events that the slider counts. */
+function told(run: Run): Uint32Array {
+  const { steps } = run;
+  return Uint32Array.from({ length: steps.count }, (_, i) => steps.position(i + 1) - 1);
+}
+
+function stroke(
+  c: CanvasRenderingContext2D,
+  x: number,
+  ink: string,
+  width: number,
+  alpha: number,
+): void {
+  c.globalAlpha = alpha;
+  c.fillStyle = ink;
+  c.fillRect(x - width / 2, 0, width, HEIGHT);
+  c.globalAlpha = 1;
+}

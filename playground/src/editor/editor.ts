@@ -1,0 +1,291 @@
+// The editor of scenario texts, a chunk of its own. It lives in a shadow root, where its styles are
+// adopted sheets, so that the page's policy can forbid inline styles.
+
+import {
+  acceptCompletion,
+  autocompletion,
+  type CompletionContext,
+  type CompletionResult,
+  completionKeymap,
+} from "@codemirror/autocomplete";
+import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
+import {
+  HighlightStyle,
+  StreamLanguage,
+  type StringStream,
+  syntaxHighlighting,
+} from "@codemirror/language";
+import { type Diagnostic, lintGutter, setDiagnostics } from "@codemirror/lint";
+import { EditorState, StateEffect, StateField, type Text } from "@codemirror/state";
+import {
+  Decoration,
+  type DecorationSet,
+  drawSelection,
+  EditorView,
+  highlightActiveLine,
+  keymap,
+  lineNumbers,
+} from "@codemirror/view";
+import { tags } from "@lezer/highlight";
+import type { Fault, Offers } from "../engine/abi";
+import { type Token, tokens } from "./highlight";
+
+export type { EditorView } from "@codemirror/view";
+
+/** What the page does for its editor. */
+interface Page {
+  /** Hears every text that a person makes. */
+  changed(text: string): void;
+  /** The words that may stand between what is typed and the rest of the text. */
+  offered(typed: string, rest: string): Promise<Offers>;
+  /** Hears between which texts the cursor rests: behind a word, if it was within one. */
+  moved(typed: string, rest: string): void;
+}
+
+/** Opens an editor in `parent`. */
+export function edit(parent: HTMLElement, text: string, page: Page): EditorView {
+  const root = parent.shadowRoot ?? parent.attachShadow({ mode: "open" });
+  let resting: ReturnType<typeof setTimeout>;
+  const heard = EditorView.updateListener.of((update) => {
+    const ours = update.transactions.some((t) => t.effects.some((e) => e.is(replaced)));
+    if (update.docChanged && !ours) page.changed(update.state.doc.toString());
+    if (!update.docChanged && !update.selectionSet) return;
+    clearTimeout(resting);
+    resting = setTimeout(() => {
+      const { doc, selection } = update.view.state;
+      const { head } = selection.main;
+      const end = head + /^\S*/.exec(doc.sliceString(head, doc.lineAt(head).to))![0].length;
+      page.moved(doc.sliceString(0, end), doc.sliceString(end));
+    }, RESTS_MS);
+  });
+  const state = EditorState.create({
+    doc: text,
+    extensions: [
+      lineNumbers(),
+      history(),
+      drawSelection(),
+      highlightActiveLine(),
+      lintGutter(),
+      runningLine,
+      EditorView.lineWrapping,
+      EditorView.scrollMargins.of(covered),
+      syntaxHighlighting(style),
+      language,
+      look,
+      heard,
+      autocompletion({
+        override: [(c) => complete(c, page)],
+        icons: false,
+        activateOnCompletion: () => true,
+      }),
+      keymap.of([
+        { key: "Tab", run: acceptCompletion },
+        ...completionKeymap,
+        ...defaultKeymap,
+        ...historyKeymap,
+      ]),
+      EditorView.contentAttributes.of({ "aria-label": "Scenario text", spellcheck: "false" }),
+    ],
+  });
+  return new EditorView({ state, parent: root, root });
+}
+
+/** What the bars of a small screen cover of the page, and so of the editor. */
+function covered(): { top: number; bottom: number } | null {
+  return innerWidth > 700 ? null : { top: 150, bottom: 130 };
+}
+
+/** Shows another text (kept as it is if it is the same), its mistakes, and the line that runs. */
+export function show(view: EditorView, text: string, faults: Fault[], line: number): void {
+  if (view.state.doc.toString() !== text) {
+    view.dispatch({
+      changes: { from: 0, to: view.state.doc.length, insert: text },
+      effects: replaced.of(null),
+    });
+  }
+  view.dispatch({ effects: running.of(line) });
+  view.dispatch(
+    setDiagnostics(
+      view.state,
+      faults.map((f) => diagnostic(view.state.doc, f)),
+    ),
+  );
+}
+
+/** Selects a part of the text, where one is to type. */
+export function choose(view: EditorView, from: number, length: number): void {
+  const effects = EditorView.scrollIntoView(from, { y: "center" });
+  view.dispatch({ selection: { anchor: from, head: from + length }, effects });
+  view.focus();
+}
+
+/** Writes a line below that of the cursor, or into it if it is blank. */
+export function insert(view: EditorView, line: string): void {
+  const { doc, selection } = view.state;
+  const at = doc.lineAt(selection.main.head);
+  const blank = !at.text.trim();
+  const text = blank ? line : `\n${line}`;
+  const from = blank ? at.from : at.to;
+  view.dispatch({
+    changes: { from, to: at.to, insert: text },
+    selection: { anchor: from + text.length },
+    scrollIntoView: true,
+    userEvent: "input",
+  });
+  view.focus();
+}
+
+function diagnostic(doc: Text, fault: Fault): Diagnostic {
+  const line = doc.line(Math.max(1, Math.min(fault.line, doc.lines)));
+  const from = Math.min(line.from + Math.max(0, fault.col - 1), line.to);
+  const word = /^\S+/.exec(doc.sliceString(from, line.to));
+  return { from, to: from + (word?.[0].length ?? 0), severity: "error", message: fault.text };
+}
+
+/** How long the cursor rests before the page is told where. */
+const RESTS_MS = 150;
+
+const replaced = StateEffect.define<null>();
+const running = StateEffect.define<number>();
+
+const runningLine = StateField.define<DecorationSet>({
+  create: () => Decoration.none,
+  update(shown, transaction) {
+    for (const effect of transaction.effects)
+      if (effect.is(running)) return lit(transaction.state.doc, effect.value);
+    return shown.map(transaction.changes);
+  },
+  provide: (field) => EditorView.decorations.from(field),
+});
+
+function lit(doc: Text, line: number): DecorationSet {
+  if (line < 1 || line > doc.lines) return Decoration.none;
+  return Decoration.set([Decoration.line({ class: "cm-running" }).range(doc.line(line).from)]);
+}
+
+/** The tokens of the plain text again, as a language that the editor understands. */
+const names: Record<Token, string | null> = {
+  comment: "comment",
+  text: "string",
+  number: "number",
+  head: "keyword",
+  verb: "operatorKeyword",
+  sign: "operator",
+  plain: null,
+};
+
+const language = StreamLanguage.define<{ left: [Token, string][] }>({
+  startState: () => ({ left: [] }),
+  token(stream: StringStream, state) {
+    if (stream.sol()) state.left = tokens(stream.string);
+    const next = state.left.shift();
+    if (!next) {
+      stream.skipToEnd();
+      return null;
+    }
+    stream.pos += next[1].length;
+    return names[next[0]];
+  },
+});
+
+const style = HighlightStyle.define([
+  { tag: tags.comment, color: "var(--muted)", fontStyle: "italic" },
+  { tag: tags.string, color: "var(--good)" },
+  { tag: tags.number, color: "var(--number)" },
+  { tag: tags.keyword, color: "var(--accent)", fontWeight: "600" },
+  { tag: tags.operatorKeyword, color: "var(--accent)" },
+  { tag: tags.operator, color: "var(--muted)" },
+]);
+
+const look = EditorView.theme({
+  "&": { color: "var(--ink)", backgroundColor: "transparent", fontSize: "12.5px" },
+  "&.cm-focused": { outline: "none" },
+  ".cm-scroller": { fontFamily: "var(--mono)", lineHeight: "1.6" },
+  ".cm-content": { caretColor: "var(--ink)" },
+  ".cm-cursor": { borderLeftColor: "var(--ink)" },
+  ".cm-gutters": { backgroundColor: "transparent", color: "var(--muted)", border: "none" },
+  ".cm-activeLine": { backgroundColor: "color-mix(in srgb, var(--ink) 4%, transparent)" },
+  ".cm-activeLineGutter": { backgroundColor: "transparent" },
+  ".cm-running": { backgroundColor: "var(--lit)", boxShadow: "inset 2px 0 var(--accent)" },
+  "&.cm-focused > .cm-scroller > .cm-selectionLayer .cm-selectionBackground": {
+    background: "color-mix(in srgb, var(--accent) 25%, transparent)",
+  },
+  ".cm-tooltip": {
+    backgroundColor: "var(--card)",
+    border: "1px solid var(--line)",
+    color: "var(--ink)",
+  },
+  ".cm-tooltip.cm-tooltip-autocomplete > ul": {
+    fontFamily: "var(--mono)",
+    maxWidth: "min(560px, 92vw)",
+    maxHeight: "17em",
+  },
+  ".cm-tooltip.cm-tooltip-autocomplete > ul > li": {
+    display: "flex",
+    alignItems: "baseline",
+    gap: "12px",
+    minHeight: "24px",
+    padding: "3px 8px",
+  },
+  "@media (pointer: coarse)": {
+    ".cm-tooltip.cm-tooltip-autocomplete > ul > li": { minHeight: "36px", alignItems: "center" },
+  },
+  ".cm-completionDetail": {
+    marginLeft: "auto",
+    fontFamily: "var(--sans)",
+    fontStyle: "normal",
+    color: "var(--muted)",
+    overflow: "hidden",
+    textOverflow: "ellipsis",
+  },
+  ".cm-tooltip-autocomplete ul li[aria-selected]": {
+    backgroundColor: "var(--accent)",
+    color: "var(--card)",
+  },
+  "li[aria-selected] .cm-completionDetail": { color: "inherit" },
+});
+
+/** The words that are left while one goes on typing; null where the core must be asked again. */
+function narrow(
+  current: CompletionResult,
+  begun: string,
+  typed: string,
+): CompletionResult | null {
+  const starts = typed.toLowerCase();
+  if (!typed.startsWith(begun) || !/^[\w-]+$/.test(typed)) return null;
+  const options = current.options.filter((o) => o.label.toLowerCase().startsWith(starts));
+  if (!options.length || options.some((o) => o.label === typed)) return null;
+  return { ...current, options };
+}
+
+/**
+ * What the core offers there. A word that is whole is not completed, and nothing is offered unasked
+ * where the line may end: Enter then ends it.
+ */
+async function complete(
+  context: CompletionContext,
+  page: Page,
+): Promise<CompletionResult | null> {
+  const { doc } = context.state;
+  const line = doc.lineAt(context.pos);
+  const word = context.matchBefore(/\S+/);
+  if (!context.explicit && !line.text.trim()) return null;
+  const said = await page.offered(doc.sliceString(0, context.pos), doc.sliceString(context.pos));
+  const whole = word ? said.offers.some((o) => o.word === word.text) : said.ends;
+  if (!context.explicit && whole) return null;
+  // At the end of a line a blank follows, so that the next word is offered at once.
+  const behind = context.pos === line.to ? " " : "";
+  const options = said.offers.map((o) => ({
+    label: o.word,
+    detail: o.means,
+    apply: o.word + behind,
+  }));
+  const begun = word?.text ?? "";
+  return {
+    from: word?.from ?? context.pos,
+    options,
+    filter: false,
+    update: (current, from, _to, { state, pos }) =>
+      narrow(current, begun, state.sliceDoc(from, pos)),
+  };
+}

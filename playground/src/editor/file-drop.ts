@@ -1,0 +1,90 @@
+// Files that are dropped on the page or chosen by a person: scenarios, and files of events.
+
+import type { App } from "../app";
+
+/** A larger file would not fit into the memory of a tab. */
+const MOST_BYTES = 256 << 20;
+/** What is looked at to tell what a file is. */
+const BEGINNING = 4096;
+/** The event with which a recording begins in the middle of a run. It holds a whole replica. */
+const RESUME = 19;
+/** The event that names the version that made a recording. */
+const ORIGIN = 25;
+
+/** Opens files that are dropped anywhere on the page. */
+export function listenDrops(app: App): void {
+  const over = (e: DragEvent, is: boolean): void => {
+    if (!e.dataTransfer?.types.includes("Files")) return;
+    e.preventDefault();
+    document.body.classList.toggle("dropping", is);
+  };
+  document.addEventListener("dragover", (e) => over(e, true));
+  document.addEventListener("dragleave", (e) => e.relatedTarget ?? over(e, false));
+  document.addEventListener("drop", (e) => {
+    over(e, false);
+    const file = e.dataTransfer?.files[0];
+    if (file) void openFile(app, file);
+  });
+}
+
+/** Lets a person choose a file. */
+export function chooseFile(app: App): void {
+  const input = document.createElement("input");
+  input.type = "file";
+  input.onchange = () => input.files?.[0] && void openFile(app, input.files[0]);
+  input.click();
+}
+
+export async function openFile(app: App, file: File): Promise<void> {
+  try {
+    if (file.size > MOST_BYTES) throw new Error("it is larger than 256 MB");
+    const bytes = new Uint8Array(await file.arrayBuffer());
+    if (isRecording(bytes)) return await app.openTrace(bytes, file.name);
+    const text = textOf(bytes);
+    if (text === undefined)
+      throw new Error("it holds no text: a scenario or events are expected");
+    if (isTrace(text)) return await app.openTrace(text, file.name);
+    if (!isScenario(text))
+      throw new Error(
+        "it is no scenario, because no line of it names a protocol, and it holds no events",
+      );
+    app.openText(text);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    app.session.toast(`${file.name} cannot be opened: ${reason}.`, 10_000);
+  }
+}
+
+/**
+ * Whether a file is a recording of a node's inputs. Its first event either names the version that
+ * made it, or opens a replica, and has a length that suits its kind.
+ */
+export function isRecording(bytes: Uint8Array): boolean {
+  if (bytes.length < 80 || ![1, 18, RESUME, ORIGIN].includes(bytes[0] ?? 0)) return false;
+  const size = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1, true);
+  if (bytes[0] === ORIGIN) return size >= 8 && size < 512;
+  return size > 60 && size < (bytes[0] === RESUME ? bytes.length : 1 << 16);
+}
+
+/** The text of a file as editors write it, in UTF-8 or UTF-16; undefined: it is none. */
+export function textOf(bytes: Uint8Array): string | undefined {
+  const [a, b] = bytes;
+  const wide = a === 0xff && b === 0xfe ? "utf-16le" : a === 0xfe && b === 0xff ? "utf-16be" : "";
+  const unmarked = !wide && bytes.length > 1 && b === 0 && a !== 0 ? "utf-16le" : "";
+  try {
+    const text = new TextDecoder(wide || unmarked || "utf-8", { fatal: true }).decode(bytes);
+    return text.slice(0, BEGINNING).includes("\0") ? undefined : text.replace(/\r\n?/g, "\n");
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether a text holds events: objects of JSON, one a line. */
+export function isTrace(text: string): boolean {
+  return /^\s*\{/.test(text) && /"(kind|status)"\s*:/.test(text.slice(0, BEGINNING));
+}
+
+/** Whether a text is meant as a scenario. One with mistakes opens, too, and says what they are. */
+export function isScenario(text: string): boolean {
+  return /^\s*protocol\b/m.test(text) || /#?\bs=1\./.test(text);
+}

@@ -1,0 +1,43 @@
+// The scenario language as the page colours it. What a line means, and which word may come next, is
+// judged by the core alone.
+
+import { FIRST_WORDS, INNER_WORDS } from "../engine/core.gen";
+
+export type Token = "comment" | "text" | "number" | "head" | "verb" | "sign" | "plain";
+
+/** Blanks, comments, quoted texts, signs, words, numbers, and anything else. */
+const PARTS = [
+  /\s+/,
+  /#(?!\d).*|^\s*#.*/,
+  /"[^"]*"?/,
+  /->|<->|\||=|!=|<=|>=|<|>/,
+  /[A-Za-z][\w'$-]*|\$\w+/,
+  /-?\d[\w.]*%?/,
+  /./,
+];
+
+/** Splits one line into tokens; together they are the line. A title or about is all text. */
+export function tokens(line: string): [Token, string][] {
+  const found: [Token, string][] = [];
+  const pattern = new RegExp(PARTS.map((part) => `(${part.source})`).join("|"), "g");
+  let first = true;
+  let prose = false;
+  for (const m of line.matchAll(pattern)) {
+    const [all, space, comment, quoted, sign, word, number] = m;
+    if (space !== undefined) found.push(["plain", all]);
+    else if (comment !== undefined) found.push(["comment", all]);
+    else if (prose) found.push(["text", all]);
+    else if (quoted !== undefined) found.push(["text", all]);
+    else if (sign !== undefined) found.push(["sign", all]);
+    else if (number !== undefined) found.push(["number", all]);
+    else if (word !== undefined) {
+      found.push([
+        first && FIRST_WORDS.has(word) ? "head" : INNER_WORDS.has(word) ? "verb" : "plain",
+        all,
+      ]);
+      if (first && (word === "title" || word === "about")) prose = true;
+    } else found.push(["plain", all]);
+    if (space === undefined) first = false;
+  }
+  return found;
+}

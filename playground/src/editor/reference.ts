@@ -1,0 +1,109 @@
+// The reference of the language beside the text: what the line at the cursor says, and every other
+// statement. The core has it, so it is that of the version that runs.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import type { Chapter, Describe } from "../engine/abi";
+import { FIRST_WORDS, INNER_WORDS } from "../engine/core.gen";
+import { quoting } from "../panels/placeholder";
+import type { Entry } from "../state/store";
+import type { EditorApp } from "./scenario-panel";
+
+type Node = Describe["nodes"][number];
+
+export function reference(app: EditorApp): TemplateResult | typeof nothing {
+  const { chapters, at, sought } = app.editor;
+  if (!chapters.length) return nothing;
+  const wanted = sought.toLowerCase().split(/\s+/).filter(Boolean);
+  const all = chapters.flatMap((c) => c.examples);
+  const found = all.filter((x) =>
+    wanted.every((w) => x.some((said) => said.toLowerCase().includes(w))),
+  );
+  const here = all[at];
+  return html`<section class="reference" aria-label="The language">
+    ${here ? html`<div class="here">${statement(app, here, true)}</div>` : nothing}
+    <input
+      type="search"
+      placeholder="Find a statement"
+      aria-label="Find a statement"
+      .value=${sought}
+      @input=${(e: Event) => app.editor.seek((e.target as HTMLInputElement).value)}
+    />
+    ${
+      wanted.length
+        ? html`<p class="quiet" role="status">
+              ${found.length ? `${found.length} found` : "No statement matches."}
+            </p>
+            <ul>
+              ${found.map((x) => html`<li>${statement(app, x, false)}</li>`)}
+            </ul>`
+        : chapters.map((c) => chapter(app, c))
+    }
+  </section>`;
+}
+
+function chapter(app: EditorApp, { title, examples, lists }: Chapter): TemplateResult {
+  return html`<details>
+    <summary>${title}</summary>
+    <ul>
+      ${examples.map((x) => html`<li>${statement(app, x, false)}</li>`)}
+    </ul>
+    ${lists.map(([what, ...words]) => html`<p><b>${what}</b> ${words.join(" ")}</p>`)}
+  </details>`;
+}
+
+/** A line of the language: a press writes it into the text. */
+function statement(
+  app: EditorApp,
+  [line, means]: [string, string],
+  here: boolean,
+): TemplateResult {
+  const run = here ? runOf(app.store.state.library, line) : undefined;
+  return html`<button
+      class="insert"
+      title="Write this line into the text"
+      @click=${() => app.editor.insert(fitted(line, app.run.state.describe?.nodes ?? []))}
+    >
+      <code>${line}</code><small>${quoting(means)}</small></button
+    >${
+      run
+        ? html`<button class="jump" title=${run.title} @click=${() => app.openEntry(run)}>
+            See it in ${run.id}
+          </button>`
+        : nothing
+    }`;
+}
+
+/**
+ * The example with nodes of this text where it names others: clients for C1 and C2, others for the
+ * rest.
+ */
+export function fitted(line: string, nodes: Node[]): string {
+  const given = new Map<string, string>();
+  const named: string[] = line.match(/\b[A-Z]\d\b/g) ?? [];
+  const free = nodes.filter((n) => !named.includes(n.name));
+  return line.replace(/\b[A-Z]\d\b/g, (name) => {
+    if (given.has(name)) return given.get(name)!;
+    const fits = (n: Node): boolean => n.roles.join().includes("client") === (name[0] === "C");
+    const at = nodes.some((n) => n.name === name) ? -1 : free.findIndex(fits);
+    given.set(name, at < 0 ? name : free.splice(at, 1)[0]!.name);
+    return given.get(name)!;
+  });
+}
+
+const runs = new Map<string, Entry | undefined>();
+
+/** The first scenario of the library with a line that has the same words of the language. */
+function runOf(library: Entry[], line: string): Entry | undefined {
+  if (!runs.has(line)) {
+    const words = line.split(/\s+/).filter((w) => FIRST_WORDS.has(w) || INNER_WORDS.has(w));
+    const same = (other: string): boolean => {
+      const said = other.split(/\s+/);
+      return said[0] === line.split(" ")[0] || !FIRST_WORDS.has(line.split(" ")[0]!)
+        ? words.every((w) => said.includes(w))
+        : false;
+    };
+    const has = (e: Entry): boolean => e.text.split("\n").some(same);
+    runs.set(line, words.length ? library.find(has) : undefined);
+  }
+  return runs.get(line);
+}

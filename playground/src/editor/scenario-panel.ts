@@ -1,0 +1,221 @@
+// The scenario's text beside the diagram: the line that led to the event shown is lit. It is plain
+// until it is touched; then the editor is fetched and takes its place.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import { ref } from "lit-html/directives/ref.js";
+import type { App } from "../app";
+import type { Chapter } from "../engine/abi";
+import { lineAt } from "../model/navigation";
+import { isTextAlone, quoting } from "../panels/placeholder";
+import type { Session } from "../state/session";
+import type { Store } from "../state/store";
+import { download } from "../ui/download";
+import type { EditorView } from "./editor";
+import { chooseFile } from "./file-drop";
+import { tokens } from "./highlight";
+import { reference } from "./reference";
+import { newButton, type Template } from "./templates";
+
+/** The app, with the scenario editor. */
+export interface EditorApp extends App {
+  editor: TextEditor;
+}
+
+export function scenario(app: EditorApp): TemplateResult {
+  const { text, errors, parsed } = app.run.state;
+  const { editing } = app.store.state;
+  return html`<div class="textbar">
+      <span class="grow"
+        >${
+          errors.length
+            ? html`<b class="bad">${count(errors.length)}</b>`
+            : html`${text.trimEnd().split("\n").length} lines`
+        }</span
+      >
+      ${
+        editing
+          ? nothing
+          : html`<button class="act" @click=${() => app.startEditing()}>Edit</button>`
+      }
+      ${newButton(app)}
+      <button
+        class="act"
+        title="Open a file: a scenario, or events"
+        @click=${() => chooseFile(app)}
+      >
+        Open
+      </button>
+      <button class="act" @click=${() => void app.session.format()}>Format</button>
+      <button
+        class="act"
+        @click=${() => download(app.session.text, parsed?.title)}
+      >
+        Download
+      </button>
+    </div>
+    ${faults(app)}${warnings(app)}
+    ${
+      editing
+        ? html`<div class="editor" ${ref((e) => e && app.editor.mount(e as HTMLElement))}></div>
+            ${reference(app)}`
+        : plain(app)
+    }`;
+}
+
+function count(errors: number): string {
+  return errors === 1 ? "1 mistake" : `${errors} mistakes`;
+}
+
+function faults(app: EditorApp): TemplateResult | typeof nothing {
+  const { errors } = app.run.state;
+  const { editing } = app.store.state;
+  if (!errors.length || (isTextAlone(app) && !editing)) return nothing;
+  return html`<div role="alert">
+    <ul class="faults">
+      ${errors.slice(0, 5).map((e) => html`<li><b>Line ${e.line}</b> ${quoting(e.text)}</li>`)}
+    </ul>
+  </div>`;
+}
+
+/** Lines that run but may not say what their author meant. */
+function warnings(app: EditorApp): TemplateResult | typeof nothing {
+  const { errors, parsed, verdict } = app.run.state;
+  const told = [...(parsed?.warnings ?? []), ...(verdict?.warnings ?? [])];
+  if (errors.length || !told.length) return nothing;
+  return html`<ul class="faults warnings" role="status">
+    ${told.slice(0, 5).map((w) => html`<li><b>Line ${w.line}</b> ${quoting(w.text)}</li>`)}
+  </ul>`;
+}
+
+function plain(app: EditorApp): TemplateResult {
+  const { text, trace, position, errors } = app.run.state;
+  const now = lineAt(trace, position);
+  const wrong = new Set(errors.map((e) => e.line));
+  const lines = text.replace(/\n$/, "").split("\n");
+  return html`<div
+    class="listing"
+    role="textbox"
+    aria-readonly="true"
+    aria-multiline="true"
+    tabindex="0"
+    aria-label="Scenario text; press Enter to edit"
+    @dblclick=${() => app.startEditing()}
+    @keydown=${(e: KeyboardEvent) => e.key === "Enter" && app.startEditing()}
+  >
+    ${lines.map(
+      (line, i) =>
+        html`<div class="line ${i + 1 === now ? "now" : ""} ${wrong.has(i + 1) ? "wrong" : ""}">
+          <i>${i + 1}</i
+          ><code
+            >${tokens(line).map(([is, s]) =>
+              is === "plain" ? s : html`<span class=${is}>${s}</span>`,
+            )}</code
+          >
+        </div>`,
+    )}
+  </div>`;
+}
+
+/** The editor of the text, in the place that the panel has for it. It is fetched the first time. */
+export class TextEditor {
+  private view: EditorView | undefined;
+  private place: HTMLElement | undefined;
+  private loading = false;
+  private wanted: Template | undefined;
+  /** The reference of the language; empty until the editor was opened. */
+  chapters: Chapter[] = [];
+  /** The example in it that says most of the line at the cursor; -1: none does. */
+  at = -1;
+  /** What is looked for in it. */
+  sought = "";
+
+  constructor(
+    private store: Store,
+    private session: Session,
+  ) {}
+
+  /** Puts an editor into a place, if it is not there or on its way. */
+  mount(place: HTMLElement): void {
+    if (this.place === place && (this.view || this.loading)) return;
+    this.place = place;
+    this.loading = true;
+    this.view?.destroy();
+    this.view = undefined;
+    void this.open(place);
+  }
+
+  private async open(place: HTMLElement): Promise<void> {
+    const { session } = this;
+    try {
+      const { edit } = await import("./editor");
+      this.loading = false;
+      if (!place.isConnected || this.place !== place) return;
+      this.view = edit(place, session.text, {
+        changed: (text) => session.onTyped(text),
+        offered: (typed, rest) => session.core.offers(typed, rest),
+        moved: (typed, rest) => void this.tell(typed, rest),
+      });
+      this.view.focus();
+      if (!this.chapters.length) this.chapters = await session.core.reference();
+      this.store.changed();
+    } catch (error) {
+      this.loading = false;
+      session.toast(`The editor did not load: ${String(error)}`);
+      this.store.set({ editing: false });
+    }
+  }
+
+  /** Shows what the reference says of the line at the cursor. */
+  private async tell(typed: string, rest: string): Promise<void> {
+    const { core } = this.session;
+    let { at, offers } = await core.offers(typed, rest);
+    // Of a word that is only begun, what it will probably be tells more.
+    const begun = /\S*$/.exec(typed)![0];
+    const word = offers[0]?.word;
+    if (begun && word && word !== begun)
+      ({ at, offers } = await core.offers(typed.slice(0, -begun.length) + word, rest));
+    if (at < 0 || at === this.at) return;
+    this.at = at;
+    this.store.changed();
+  }
+
+  /** Looks for statements in the reference. */
+  seek(sought: string): void {
+    this.sought = sought;
+    this.store.changed();
+  }
+
+  /** Writes a line below that of the cursor. */
+  insert(line: string): void {
+    if (this.view) void import("./editor").then(({ insert }) => insert(this.view!, line));
+  }
+
+  /** Selects what one would change first, once the template is in the editor. */
+  select(template: Template): void {
+    this.wanted = template;
+  }
+
+  /** Brings the editor up to the store: another text, mistakes, and the line of the event shown. */
+  async follow(): Promise<void> {
+    const { run } = this.session;
+    if (!this.store.state.editing || !this.view || !this.place?.isConnected) return;
+    const { choose, show } = await import("./editor");
+    const line = lineAt(run.state.trace, run.state.position);
+    if (!this.view) return;
+    show(this.view, this.session.text, run.state.errors, line);
+    if (this.wanted?.text !== this.session.text) return;
+    choose(this.view, this.wanted.text.indexOf(this.wanted.first), this.wanted.first.length);
+    this.wanted = undefined;
+  }
+}
+
+/** Keeps the lit line of the plain text in sight. */
+export function revealLine(): void {
+  const line = document.querySelector<HTMLElement>(".listing .line.now");
+  const box = line?.closest<HTMLElement>(".panel");
+  if (!line || !box) return;
+  const top = line.offsetTop - box.offsetTop;
+  if (top < box.scrollTop + 40 || top > box.scrollTop + box.clientHeight - 60) {
+    box.scrollTop = top - box.clientHeight / 2;
+  }
+}

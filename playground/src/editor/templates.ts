@@ -1,0 +1,174 @@
+// What a new scenario can begin with. Each text runs as it is, and has one place that one would
+// change first.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import { ref } from "lit-html/directives/ref.js";
+import { overlaid } from "../ui/drawer";
+import { icon } from "../ui/icons";
+import type { EditorApp } from "./scenario-panel";
+
+export interface Template {
+  name: string;
+  says: string;
+  text: string;
+  /** The words that are selected when it opens. */
+  first: string;
+}
+
+const template = (name: string, says: string, first: string, ...lines: string[]): Template => ({
+  name,
+  says,
+  first,
+  text: `${lines.join("\n")}\n`,
+});
+
+export const templates: Template[] = [
+  template(
+    "Almost empty",
+    "one server proposes one value",
+    "red",
+    "protocol paxos",
+    "servers S1 S2 S3",
+    "S1 proposes red",
+  ),
+  template(
+    "Two proposers",
+    "they want different values, and only one is chosen",
+    "15ms",
+    "title Two proposers want different values",
+    "protocol paxos",
+    "proposers P1 P2",
+    "acceptors A1 A2 A3",
+    "P1 proposes red",
+    "after 15ms P2 proposes blue",
+    "expect chosen-once",
+  ),
+  template(
+    "A leader that crashes",
+    "a log of commands, and who goes on with it",
+    "crash S1",
+    "title The leader crashes",
+    "protocol multi-paxos",
+    "servers S1 S2 S3",
+    "clients C1",
+    "retry 200ms next",
+    "S1 leads",
+    "after 50ms C1 sends m1 m2",
+    "when chosen m2 crash S1",
+    "after 300ms C1 sends m3",
+    "until 2s",
+    "expect C1 has heard m3",
+    "expect order",
+  ),
+  template(
+    "A partition",
+    "one side goes on, the other waits until it heals",
+    "S1 S2 C1 | S3 S4 S5 C2",
+    "title A partition",
+    "protocol multi-paxos",
+    "servers S1 S2 S3 S4 S5",
+    "clients C1 C2",
+    "retry 200ms next",
+    "S1 leads",
+    "after 50ms partition S1 S2 C1 | S3 S4 S5 C2",
+    "C1 sends m1",
+    "C2 sends m2",
+    "at 1s heal",
+    "until 3s",
+    "expect C1 has heard m1",
+    "expect C2 has heard m2",
+    "expect agree",
+  ),
+  template(
+    "Message by message",
+    "nothing moves unless a line moves it",
+    "A1 A2",
+    "title Message by message",
+    "protocol paxos",
+    "proposers P1",
+    "acceptors A1 A2 A3",
+    "schedule by-hand",
+    "P1 proposes red",
+    "deliver prepare P1 -> A1 A2",
+    "deliver promise A1 A2 -> P1",
+    "deliver accept P1 -> A1 A2",
+    "expect chosen red",
+  ),
+  template(
+    "A search",
+    "every order of events, within bounds",
+    "0..1",
+    "title Can two values be chosen?",
+    "protocol paxos",
+    "proposers P1 P2",
+    "acceptors A1 A2 A3",
+    "explore numbers 0..1 values red blue",
+    "expect safe chosen-once",
+  ),
+  template(
+    "A hundred runs",
+    "the same steps, with other delays and losses in each",
+    "10%",
+    "title Does it decide if messages are lost?",
+    "protocol paxos",
+    "proposers P1 P2",
+    "acceptors A1 A2 A3",
+    "network delay 1ms..20ms loss 10%",
+    "each seed in 1..100",
+    "P1 proposes red",
+    "after 5ms P2 proposes blue",
+    "until 5s",
+    "expect in at least 90 runs decides 10",
+    "measure rounds",
+  ),
+];
+
+/** The button that lets one begin a scenario. */
+export function newButton(app: EditorApp): TemplateResult {
+  return html`<button class="act" @click=${() => app.store.set({ beginning: true })}>New</button>`;
+}
+
+/** Opens a template in the editor. */
+function begin(app: EditorApp, template: Template): void {
+  if (overlaid()) app.openDrawer(false);
+  app.openText(template.text);
+  app.editor.select(template);
+  app.store.set({ tab: "text", editing: true });
+}
+
+/** The sheet of templates. The browser keeps the focus in it, and gives it back. */
+export function newSheet(app: EditorApp): TemplateResult | typeof nothing {
+  if (!app.store.state.beginning) return nothing;
+  const close = (): void => app.store.set({ beginning: false });
+  return html`<dialog
+    class="begin"
+    aria-labelledby="begin-title"
+    ${ref((e) => {
+      if (e instanceof HTMLDialogElement && !e.open) queueMicrotask(() => e.showModal());
+    })}
+    @close=${close}
+    @keydown=${(e: KeyboardEvent) => e.stopPropagation()}
+    @click=${(e: MouseEvent) => e.target === e.currentTarget && close()}
+  >
+    <h2 id="begin-title">
+      New scenario<button class="ghost square right" aria-label="Close" @click=${close}>
+        ${icon("close")}
+      </button>
+    </h2>
+    <ul>
+      ${templates.map(
+        (t) =>
+          html`<li>
+            <button
+              @click=${() => {
+                close();
+                begin(app, t);
+              }}
+            >
+              <b>${t.name}</b><small>${t.says}</small>
+            </button>
+          </li>`,
+      )}
+    </ul>
+  </dialog>`;
+}

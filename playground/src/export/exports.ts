@@ -1,0 +1,188 @@
+// The ways out of the page, besides its link: fetched when a person wants one.
+
+import { html, render, svg } from "lit-html";
+import encodeQR from "qr";
+import type { App } from "../app";
+import { crc32 } from "../engine/link";
+import { copy, reach } from "../ui/clipboard";
+import { download, nameOf, save } from "../ui/download";
+import { icon } from "../ui/icons";
+import { frame, goTest, mermaid } from "./formats";
+
+/** Browsers refuse a canvas that is larger; a long run is drawn smaller. */
+const MOST_SIDE = 16_000;
+const MOST_PIXELS = 64_000_000;
+/** A code that holds more is too fine for the camera of a phone. */
+const MOST_IN_QR = 1200;
+
+/** Opens the menu of all that the shown run can become, below a button. */
+export function openShare(app: App, button: HTMLElement): void {
+  const { source } = app.run.state;
+  const { left, bottom } = button.getBoundingClientRect();
+  const items: [string, () => void][] = [
+    ["Save as SVG", () => saveSVG(app)],
+    ["Save as PNG", () => attempt(app, savePNG)],
+    ["Copy as Mermaid", () => attempt(app, copyMermaid)],
+  ];
+  if (source !== "cluster")
+    items.unshift(
+      ["Copy link", () => app.copyLink()],
+      ["Copy for a web page", () => attempt(app, copyFrame)],
+      ["Show a QR code", () => void showQR(app)],
+    );
+  if (source === "text")
+    items.push(
+      ["Save as a Go test", () => attempt(app, saveGoTest)],
+      ["Save the scenario", () => download(app.session.text, titleOf(app))],
+    );
+  const menu = { title: () => "Share this run", items, from: button };
+  app.store.set({ menu: { x: left, y: bottom + 4, ...menu } });
+}
+
+/** Does what may fail, and says why it did. */
+function attempt(app: App, act: (app: App) => Promise<void>): void {
+  act(app).catch((error: unknown) => {
+    const reason = error instanceof Error ? error.message : String(error);
+    app.session.toast(`This cannot be done: ${reason}.`, 8000);
+  });
+}
+
+function titleOf(app: App): string {
+  return app.run.state.describe?.title ?? "";
+}
+
+/** The shortest link to what is shown. Events may have none, or be of a cluster, which has none. */
+async function linkOf(app: App): Promise<string> {
+  const { source } = app.run.state;
+  if (source === "cluster") return "";
+  if (source === "text") {
+    await app.session.runTyped();
+    await app.address.write();
+  }
+  return app.address.base + (app.store.state.short || app.address.fragment);
+}
+
+/** The same for a picture, which does without one. */
+function linkInPicture(app: App): Promise<string> {
+  return linkOf(app).catch(() => "");
+}
+
+async function give(app: App, text: string, said: string): Promise<void> {
+  if (await copy(text)) app.session.toast(said, 8000);
+  else prompt("The browser lets no page copy. Here is the text:", text);
+}
+
+async function copyFrame(app: App): Promise<void> {
+  const said = `Copied: put it into the HTML of your page. ${reach(app.address.base)}`;
+  await give(app, frame(await linkOf(app), titleOf(app) || "A run of Synod"), said.trimEnd());
+}
+
+async function copyMermaid(app: App): Promise<void> {
+  const { layout, describe } = app.run.state;
+  const { speech } = app.run;
+  if (!layout || !describe || !speech) throw new Error("there is no run");
+  const names = describe.nodes.map((n) => n.name);
+  const text = mermaid(layout, names, titleOf(app), (i) => speech.sentence(i));
+  const long =
+    text.length > 50_000 ? " It is longer than Mermaid draws unless it is told to." : "";
+  await give(app, text, `Copied: a sequence diagram for Mermaid.${long}`);
+}
+
+async function saveGoTest(app: App): Promise<void> {
+  const link = await linkOf(app);
+  const title = titleOf(app);
+  const { text, errors } = app.run.state;
+  if (errors[0]) throw new Error(`line ${errors[0].line} has a mistake`);
+  const file = new Blob([goTest(text, title, link)], { type: "text/x-go" });
+  save(file, `${nameOf(title).replaceAll("-", "_")}_test.go`);
+}
+
+export function saveSVG(app: App): void {
+  attempt(app, async () => {
+    const drawn = await app.core.svg(await linkInPicture(app));
+    save(new Blob([drawn], { type: "image/svg+xml" }), `${nameOf(titleOf(app))}.svg`);
+  });
+}
+
+async function savePNG(app: App): Promise<void> {
+  const link = await linkInPicture(app);
+  const dark = getComputedStyle(document.documentElement).colorScheme === "dark";
+  // The colours of a picture of pixels are fixed: it gets those of the page.
+  const drawn = (await app.core.svg(link)).replace(
+    "(prefers-color-scheme:dark)",
+    dark ? "all" : "not all",
+  );
+  const png = await pixels(new Blob([drawn], { type: "image/svg+xml" }));
+  const bytes = withText(new Uint8Array(await png.arrayBuffer()), "Source", link);
+  save(new Blob([bytes], { type: "image/png" }), `${nameOf(titleOf(app))}.png`);
+}
+
+/** A picture at twice its size, for a slide. */
+async function pixels(drawn: Blob): Promise<Blob> {
+  const image = new Image();
+  image.src = URL.createObjectURL(drawn);
+  await image.decode();
+  const { naturalWidth: width, naturalHeight: height } = image;
+  const most = Math.sqrt(MOST_PIXELS / (width * height));
+  const scale = Math.min(2, MOST_SIDE / Math.max(width, height), most);
+  const canvas = document.createElement("canvas");
+  canvas.width = Math.floor(width * scale);
+  canvas.height = Math.floor(height * scale);
+  canvas.getContext("2d")!.drawImage(image, 0, 0, canvas.width, canvas.height);
+  URL.revokeObjectURL(image.src);
+  const png = await new Promise<Blob | null>((done) => canvas.toBlob(done));
+  if (!png) throw new Error("the picture is too large for this browser; SVG has no such limit");
+  return png;
+}
+
+/** Where the first chunk of a PNG ends, behind which texts may stand. */
+const HEAD = 33;
+
+/** A PNG with a text in it, under a name. */
+function withText(png: Uint8Array, name: string, text: string): Uint8Array<ArrayBuffer> {
+  if (!text) return new Uint8Array(png);
+  const chunk = new TextEncoder().encode(`tEXt${name}\0${text}`);
+  const all = new Uint8Array(png.length + chunk.length + 8);
+  const view = new DataView(all.buffer);
+  all.set(png.subarray(0, HEAD));
+  view.setUint32(HEAD, chunk.length - 4);
+  all.set(chunk, HEAD + 4);
+  view.setUint32(HEAD + 4 + chunk.length, Number.parseInt(crc32(chunk), 16));
+  all.set(png.subarray(HEAD), HEAD + 8 + chunk.length);
+  return all;
+}
+
+/** Shows the link as a code, as large as a room full of phones needs it. */
+export async function showQR(app: App): Promise<void> {
+  const link = await linkOf(app).catch(() => "");
+  if (!link || link.length > MOST_IN_QR) {
+    const size = link ? `${link.length.toLocaleString("en")} characters are` : "This run is";
+    return app.session.toast(`${size} too much for a QR code. Copy the link instead.`, 8000);
+  }
+  const rows = encodeQR(link, "raw", { ecc: "low", border: 4 });
+  const dots = rows.flatMap((row, y) => row.map((on, x) => (on ? `M${x} ${y}h1v1h-1z` : "")));
+  const place = document.createElement("div");
+  document.body.append(place);
+  const sheet = html`<dialog
+    class="begin code"
+    aria-labelledby="code-title"
+    @close=${() => place.remove()}
+    @keydown=${(e: KeyboardEvent) => e.stopPropagation()}
+    @click=${(e: MouseEvent) => e.target === e.currentTarget && place.remove()}
+  >
+    <form method="dialog">
+      <h2 id="code-title">
+        ${titleOf(app) || "This run"}<button class="ghost square right" aria-label="Close">
+          ${icon("close")}
+        </button>
+      </h2>
+    </form>
+    <svg viewBox="0 0 ${rows.length} ${rows.length}" role="img" aria-label="QR code of the link">
+      ${svg`<path d=${dots.join("")}></path>`}
+    </svg>
+    <p><a href=${link} target="_blank" rel="noopener">${link}</a></p>
+    <p class="quiet">${reach(app.address.base)}</p>
+  </dialog>`;
+  render(sheet, place);
+  place.querySelector("dialog")!.showModal();
+}

@@ -1,0 +1,119 @@
+// A run as other programs want it: a frame of a web page, a diagram of Mermaid, a test in Go.
+// Titles, names and values are texts of a person, and stay text in each of them.
+
+import { Dash, Flag, Mark, NO_ROW } from "../engine/core.gen";
+import type { Layout } from "../engine/layout";
+
+/** The marks that Mermaid shows as a note, besides those over all nodes. */
+const NOTED = new Set([
+  Mark.Chosen,
+  Mark.Lead,
+  Mark.StepDown,
+  Mark.Crash,
+  Mark.Restart,
+  Mark.Note,
+  Mark.Violation,
+  Mark.Alarm,
+]);
+
+/** The frame that shows a link in another page. */
+export function frame(link: string, title: string): string {
+  return (
+    `<iframe src="${inHTML(link)}" title="${inHTML(title)}" width="960" height="540" ` +
+    `style="border:0;max-width:100%" allow="fullscreen" loading="lazy"></iframe>`
+  );
+}
+
+function inHTML(text: string): string {
+  return text.replace(/[&"<>]/g, (c) => `&#${c.charCodeAt(0)};`);
+}
+
+/**
+ * A sequence diagram of Mermaid. It knows no time: an arrow stands where the message arrives, or is
+ * lost. `sentence` tells an event in words.
+ */
+export function mermaid(
+  layout: Layout,
+  nodes: string[],
+  title: string,
+  sentence: (event: number) => string,
+): string {
+  const lines: { event: number; text: string }[] = [];
+  for (let i = 0; i < layout.arrowCount; i++) {
+    const a = layout.arrow(i);
+    const line = a.dash === Dash.Solid ? "-" : "--";
+    const arrives = a.end >= 0 && !(a.flags & Flag.Lost);
+    const head = arrives ? ">>" : a.flags & Flag.Lost ? "x" : ")";
+    const event = a.end >= 0 ? a.end : a.flags & Flag.Lost ? a.send : layout.count;
+    const label = inMermaid(a.label || layout.labelOf(a.send) || "message");
+    lines.push({ event, text: `n${a.from}${line}${head}n${a.to}: ${label}` });
+  }
+  const all = nodes.length > 1 ? `n0,n${nodes.length - 1}` : "n0";
+  for (let i = 0; i < layout.markCount; i++) {
+    const { event, kind, row } = layout.mark(i);
+    if (!NOTED.has(kind)) continue;
+    const over = row === NO_ROW || kind === Mark.Violation ? all : `n${row}`;
+    lines.push({ event, text: `Note over ${over}: ${inMermaid(sentence(event))}` });
+  }
+  lines.sort((a, b) => a.event - b.event);
+  const head = nodes.map((name, i) => `participant n${i} as ${inMermaid(name)}`);
+  if (title) head.unshift(`title ${inMermaid(title)}`);
+  return [
+    "sequenceDiagram",
+    ...[...head, ...lines.map((l) => l.text)].map((l) => `  ${l}`),
+    "",
+  ].join("\n");
+}
+
+/** A text without anything that Mermaid or a browser would read as more than text. */
+function inMermaid(text: string): string {
+  const plain = text.replace(/\s+/g, " ").trim();
+  return plain.replace(/[^\p{L}\p{M}\p{N} ,.()=+/!?'_-]/gu, (c) => `#${c.codePointAt(0)};`);
+}
+
+/** A file for `go test` that runs a text, and fails if the text's expectations are not met. */
+export function goTest(text: string, title: string, link: string): string {
+  return `package synod
+
+import (
+	"testing"
+
+	"github.com/synodlab/synod/core/scenario"
+)
+
+// It can be seen at ${link.replace(/\s/g, "")}
+func Test${goName(title)}(t *testing.T) {
+	f, err := scenario.Parse("run.synod", text${goName(title)}, scenario.Known())
+	if err != nil {
+		t.Fatal(err)
+	}
+	verdict, err := scenario.RunFile(f, scenario.Choice{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !verdict.Passed {
+		t.Errorf("%s", verdict.AppendJSON(nil))
+	}
+}
+
+const text${goName(title)} = ${goText(text)}
+`;
+}
+
+/** What a title leaves for a name: its words of ASCII letters and digits. */
+function goName(title: string): string {
+  const words = title.match(/[a-z0-9]+/gi) ?? [];
+  const name = words.map((w) => w[0]!.toUpperCase() + w.slice(1)).join("");
+  return name.slice(0, 60) || "Scenario";
+}
+
+/** A text as Go writes it: between backquotes, if nothing in it would be lost or end them. */
+function goText(text: string): string {
+  if (!/[`\r\0\uFEFF]/.test(text)) return `\`${text}\``;
+  const lines = text.match(/[^\n]*\n|[^\n]+$/g) ?? [""];
+  return lines
+    .map((line) =>
+      JSON.stringify(line.replace(/\p{Surrogate}/gu, "\uFFFD")).replaceAll("\uFEFF", "\\uFEFF"),
+    )
+    .join(" +\n\t");
+}

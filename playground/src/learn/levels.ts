@@ -1,0 +1,109 @@
+// The levels of the game: scenarios with one wrong rule, and what their search says of them.
+
+import noOrder from "../../levels/01-no-order.synod";
+import overtaken from "../../levels/02-overtaken.synod";
+import everybodyAgrees from "../../levels/03-everybody-agrees.synod";
+import answeredAndDied from "../../levels/04-answered-and-died.synod";
+import oneVote from "../../levels/05-one-vote.synod";
+import impatience from "../../levels/06-impatience.synod";
+import onePromise from "../../levels/07-one-promise.synod";
+import nobodyListens from "../../levels/08-nobody-listens.synod";
+import brokenPromises from "../../levels/09-broken-promises.synod";
+import countedTwice from "../../levels/10-counted-twice.synod";
+import noDisk from "../../levels/11-no-disk.synod";
+import onASlide from "../../levels/12-on-a-slide.synod";
+import paxos from "../../levels/13-paxos.synod";
+
+export interface Level {
+  title: string;
+  about: string;
+  /** The scenario as it is begun; what is played are further lines of it. */
+  start: string;
+  /** The property to break; empty: none can be broken. */
+  goal: string;
+  /** The fewest steps that break it. */
+  par: number;
+  /** How often a fault may be played, by the name of its bound. */
+  faults: Record<string, number>;
+}
+
+export const levels: Level[] = [
+  noOrder,
+  overtaken,
+  everybodyAgrees,
+  answeredAndDied,
+  oneVote,
+  impatience,
+  onePromise,
+  nobodyListens,
+  brokenPromises,
+  countedTwice,
+  noDisk,
+  onASlide,
+  paxos,
+].map(read);
+
+function read(text: string): Level {
+  const find = (line: RegExp) => text.match(line)?.[1] ?? "";
+  const faults = find(/^explore (.*)$/m).matchAll(/(\w+) (\d+)/g);
+  return {
+    title: find(/^title (.*)$/m),
+    about: find(/^about (.*)$/m),
+    start: text.slice(0, text.indexOf("explore ")),
+    goal: find(/^expect violation (.*)$/m),
+    par: Number(find(/^expect shortest (.*)$/m)),
+    faults: Object.fromEntries([...faults].map(([, name, n]) => [name, Number(n)])),
+  };
+}
+
+/** The level of which a text is a beginning, and the steps that were played in it. */
+export function played(text: string): { level: Level; steps: string[] } | undefined {
+  const level = levels.find((l) => text.startsWith(l.start));
+  if (!level) return undefined;
+  return { level, steps: text.slice(level.start.length).split("\n").filter(Boolean) };
+}
+
+/** The steps there are: each lets one thing happen. */
+const step = new RegExp(
+  `^(${[
+    "(deliver|duplicate) \\S+( #\\d+)? \\w+ -> \\w+",
+    "timeout \\w+ \\w+",
+    "(crash|restart) \\w+",
+    "\\w+ suspects \\w+",
+  ].join("|")})$`,
+);
+
+const bounds: Record<string, string> = {
+  duplicate: "duplicates",
+  timeout: "timeouts",
+  crash: "crashes",
+  restart: "crashes",
+};
+
+/** Those of all that may happen next that the level allows after these steps. */
+export function allowed(level: Level, steps: string[], choices: string[]): string[] {
+  const left = new Map(Object.entries(level.faults));
+  const down = new Set<string>();
+  const boundOf = (step: string): string | undefined => {
+    const [verb = "", node = ""] = step.split(" ");
+    if (node === "suspects") return "suspicions";
+    // Who is down comes back for nothing; one that is up crashes first.
+    return verb === "restart" && down.has(node) ? undefined : bounds[verb];
+  };
+  for (const s of steps) {
+    const bound = boundOf(s);
+    if (bound) left.set(bound, (left.get(bound) ?? 0) - 1);
+    const [verb, node = ""] = s.split(" ");
+    if (verb === "crash") down.add(node);
+    if (verb === "restart") down.delete(node);
+  }
+  return choices.filter((c) => {
+    const bound = boundOf(c);
+    return step.test(c) && (!bound || (left.get(bound) ?? 0) > 0);
+  });
+}
+
+/** Whether each step is one that the level allows: a text can be changed by other means too. */
+export function isFair(level: Level, steps: string[]): boolean {
+  return steps.every((s, i) => allowed(level, steps.slice(0, i), [s]).length === 1);
+}

@@ -1,0 +1,122 @@
+// What somebody changed in a scenario of the library, in a few words.
+
+import { html, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import type { Entry } from "../state/store";
+import { entryButton } from "./related";
+
+/** A scenario of the library, and what another text has in place of it. */
+export interface Changed {
+  from: Entry;
+  /** Words, and between them lines of a text. */
+  said: (string | { line: string })[];
+}
+
+/** How many lines are told one by one. */
+const TOLD = 3;
+/** A text that shares less of its lines with a scenario is one of its own. */
+const ALIKE = 0.6;
+
+let known: { text: string; library: Entry[]; changed: Changed | undefined } | undefined;
+
+/** The scenario that a text was made from, and how it differs; undefined if it is none's. */
+export function changedFrom(library: Entry[], text: string): Changed | undefined {
+  if (known?.text !== text || known.library !== library) {
+    const lines = linesOf(text);
+    const from = originOf(library, lines);
+    known = { text, library, changed: from && { from, said: differ(linesOf(from.text), lines) } };
+  }
+  return known.changed;
+}
+
+/** The lines that mean something, however they are indented. */
+function linesOf(text: string): string[] {
+  return text
+    .split("\n")
+    .map((line) => line.trim().replace(/\s+/g, " "))
+    .filter((line) => line);
+}
+
+/** The scenario with the same title, or else the one that shares most of its lines. */
+function originOf(library: Entry[], lines: string[]): Entry | undefined {
+  const title = lines.find((line) => line.startsWith("title "))?.slice("title ".length);
+  const all = library.filter((e) => e.text);
+  const same = all.find((e) => e.title === title);
+  if (same) return same;
+  const own = new Set(lines);
+  let best: Entry | undefined;
+  let most = ALIKE;
+  for (const e of all) {
+    const theirs = new Set(linesOf(e.text));
+    const shared = [...theirs].filter((line) => own.has(line)).length;
+    const share = shared / Math.max(own.size, theirs.size);
+    if (share > most) [best, most] = [e, share];
+  }
+  return best;
+}
+
+function differ(before: string[], after: string[]): Changed["said"] {
+  const { added, removed } = compare(before, after);
+  if (!added.length && !removed.length) return [", written in another way"];
+  if (added.length === removed.length && added.length === 1)
+    return [", with ", { line: added[0]! }, " in place of ", { line: removed[0]! }];
+  const more = added.length ? [`, and ${count(added)} more`, ...told(added)] : [];
+  const less = removed.length ? [`, without ${count(removed)}`, ...told(removed)] : [];
+  return [...more, ...less];
+}
+
+function count(lines: string[]): string {
+  return lines.length === 1 ? "one line" : `${lines.length} lines`;
+}
+
+function told(lines: string[]): Changed["said"] {
+  if (lines.length > TOLD) return [];
+  return lines.flatMap((line, i) => [i ? ", " : ": ", { line }]);
+}
+
+/** The lines that only one of two texts has, by their longest common part. */
+function compare(before: string[], after: string[]): { added: string[]; removed: string[] } {
+  let start = 0;
+  while (start < before.length && before[start] === after[start]) start++;
+  let end = 0;
+  while (
+    end < Math.min(before.length, after.length) - start &&
+    before[before.length - 1 - end] === after[after.length - 1 - end]
+  )
+    end++;
+  const old = before.slice(start, before.length - end);
+  const now = after.slice(start, after.length - end);
+  // longest[i][j] is the length of the common part of what follows old line i and new line j.
+  const longest = old.map(() => new Uint32Array(now.length + 1));
+  longest.push(new Uint32Array(now.length + 1));
+  for (let i = old.length - 1; i >= 0; i--)
+    for (let j = now.length - 1; j >= 0; j--)
+      longest[i]![j] =
+        old[i] === now[j]
+          ? longest[i + 1]![j + 1]! + 1
+          : Math.max(longest[i + 1]![j]!, longest[i]![j + 1]!);
+  const added: string[] = [];
+  const removed: string[] = [];
+  let i = 0;
+  let j = 0;
+  while (i < old.length || j < now.length) {
+    if (i < old.length && old[i] === now[j]) [i, j] = [i + 1, j + 1];
+    else if (j < now.length && (i === old.length || longest[i]![j + 1]! >= longest[i + 1]![j]!))
+      added.push(now[j++]!);
+    else removed.push(old[i++]!);
+  }
+  return { added, removed };
+}
+
+/** Says which library scenario the open text was edited from, and what changed. */
+export function origin(app: App): TemplateResult | undefined {
+  const changed = changedFrom(app.store.state.library, app.run.state.text);
+  if (!changed) return undefined;
+  // No space may come between the id and the comma after it.
+  return html`<span
+    >This is
+    ${entryButton(app, changed.from)}${changed.said.map((part) =>
+      typeof part === "string" ? part : html`<code>${part.line}</code>`,
+    )}.</span
+  >`;
+}

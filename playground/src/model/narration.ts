@@ -1,0 +1,158 @@
+// Events in words. The words are the core's: the names of messages, as on their arrows, and a
+// sentence for each kind of event, which is filled in here.
+
+import type { Describe } from "../engine/abi";
+import {
+  Kind,
+  NO_NODE,
+  NO_NUMBER,
+  NOTE_SENTENCES,
+  PARTS_FROM,
+  SENTENCES,
+} from "../engine/core.gen";
+import type { Layout } from "../engine/layout";
+import type { Trace } from "./trace";
+
+export class Speech {
+  constructor(
+    readonly trace: Trace,
+    readonly describe: Describe,
+    private layout: Layout | undefined,
+    /** The vocabulary. */
+    private words: string,
+    private stateText: (history: number) => string,
+  ) {}
+
+  /** The name of a node within a sentence, where a bare number needs a noun. */
+  node(n: number): string {
+    const name = this.describe.nodes[n]?.name ?? "";
+    return /^\d/.test(name) ? `node ${name}` : name;
+  }
+
+  /** The same where a sentence or a title begins. */
+  title(n: number): string {
+    return capitalNode(this.node(n));
+  }
+
+  /** The name of a row of the table of state. */
+  row(row: number): string {
+    const r = this.describe.rows[row];
+    return r ? (r.words?.[this.words] ?? r.name) : "";
+  }
+
+  /** What stands for nothing in a row: -1, nil, ⊥. */
+  nothing(row: number): string {
+    return this.describe.rows[row]?.none?.[this.words] ?? "–";
+  }
+
+  /** The name of the message that event i is about, as on its arrow, if it has one: Q1(11). */
+  label(i: number): string {
+    const { layout } = this;
+    const kind = this.describe.kinds?.[this.trace.type(i)];
+    const plain = kind?.words?.[this.words] || kind?.name || "a message";
+    return layout?.labelOf(i) || layout?.labelOf(this.trace.cause(i)) || plain;
+  }
+
+  /** Whether the run ends with event i, and the diagram leaves it out. */
+  ends(i: number): boolean {
+    const { layout, trace } = this;
+    const whole = layout?.count === trace.count && i === trace.count - 1;
+    return whole && layout!.endsInSilence;
+  }
+
+  /** The commands behind a reply or in a machine, in order. */
+  state(i: number): string {
+    return this.history(this.trace.state(i));
+  }
+
+  /** The commands of a history, by its number; 0 is the empty one. */
+  history(h: number): string {
+    return h === 0 ? "" : this.stateText(h);
+  }
+
+  /** One sentence, without a full stop, of what happens in event i. */
+  sentence(i: number): string {
+    if (this.ends(i)) return "The run ends";
+    const whole = template(this.trace, i)
+      .replace(/\[([^\]]*)\]/g, (_, part: string) =>
+        names(part).some((name) => !this.field(i, name)) ? "" : part,
+      )
+      .replace(NAME, (_, name: string, none = "") => this.field(i, name) || none);
+    return capitalNode(whole);
+  }
+
+  /** What stands in a sentence for a name in braces; "" if event i has nothing there. */
+  private field(i: number, name: string): string {
+    const t = this.trace;
+    switch (name) {
+      case "node":
+        return this.node(t.node(i));
+      case "from":
+        return this.node(t.from(i));
+      case "to":
+        return this.node(t.to(i));
+      case "message":
+        return this.label(i);
+      case "ballot":
+        return number(t.ballot(i));
+      case "vBallot":
+        return number(t.vBallot(i));
+      case "slot":
+        return number(t.slot(i));
+      case "value":
+        return t.value(i);
+      case "state":
+        return t.vValue(i) || this.state(i);
+      case "note":
+        return t.note(i);
+      default: // the words of a note behind its first
+        return t.note(i).replace(/^\S+ /, "");
+    }
+  }
+}
+
+/** A name in braces, and what stands there if there is nothing. */
+const NAME = /\{([*\w]+)(?:\|([^}]*))?\}/g;
+
+function names(part: string): string[] {
+  return [...part.matchAll(NAME)].map((m) => m[1]!);
+}
+
+/** The sentence of event i before it is filled in. */
+function template(trace: Trace, i: number): string {
+  const kind = trace.kind(i);
+  const note = trace.note(i);
+  const seen = (kind === Kind.Crash || kind === Kind.Restart) && NOTE_SENTENCES[note];
+  if (kind !== Kind.Note) return seen || (SENTENCES[kind] ?? "");
+  if (trace.node(i) === NO_NODE) return "{note}";
+  const [first] = note.split(" ");
+  return NOTE_SENTENCES[note] ?? NOTE_SENTENCES[`${first} *`] ?? NOTE_SENTENCES["*"] ?? "";
+}
+
+/** Names keep their letters as they are; only the noun before a number becomes "Node". */
+function capitalNode(text: string): string {
+  return text.replace(/^node /, "Node ");
+}
+
+export function number(n: number): string {
+  if (n === NO_NUMBER) return "";
+  if (n > PARTS_FROM) return String(n);
+  // The ballot of a node that ships: its round, the life of its disk, and the node.
+  return `${Math.floor(-n / 2 ** 24)}.${Math.floor(-n / 2 ** 8) % 2 ** 16}.${-n % 2 ** 8}`;
+}
+
+/** Virtual time, in the unit in which it reads best. */
+export function time(us: number): string {
+  if (us < 1000) return `${us} µs`;
+  if (us < 1_000_000) return `${trim(us / 1000)} ms`;
+  return `${trim(us / 1_000_000)} s`;
+}
+
+function trim(n: number): string {
+  return n.toFixed(3).replace(/\.?0+$/, "");
+}
+
+/** A sentence with a full stop, unless it ends in a mark already: notes of a person may. */
+export function withFullStop(sentence: string): string {
+  return /[.!?…]$/.test(sentence) ? sentence : `${sentence}.`;
+}

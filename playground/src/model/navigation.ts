@@ -1,0 +1,112 @@
+// Where a step leads: from one position in a trace to another. A position is how many events have
+// happened, 0 … count; the event that is shown is the one before it.
+
+import { Kind, Note } from "../engine/core.gen";
+import { Steps } from "./steps";
+import type { Trace } from "./trace";
+
+export type Unit = "event" | "message" | "node" | "line";
+
+/**
+ * The position one unit on or back, among the steps of the run. For the unit "node", only events of
+ * `node` count.
+ */
+export function move(
+  trace: Trace,
+  position: number,
+  by: 1 | -1,
+  unit: Unit,
+  node = -1,
+  steps = new Steps(undefined, trace.count),
+): number {
+  const seek = (wanted: (i: number) => boolean): number => {
+    let i = by > 0 ? position : position - 2;
+    for (; i >= 0 && i < trace.count; i += by) if (wanted(i) && steps.tells(i)) return i + 1;
+    return by > 0 ? trace.count : 0;
+  };
+  switch (unit) {
+    case "event":
+      return seek(() => true);
+    case "message":
+      return seek((i) => arrives(trace, i));
+    case "node":
+      return seek((i) => node < 0 || trace.node(i) === node);
+    case "line":
+      return by > 0 ? nextLine(trace, position, steps) : previousLine(trace, position, steps);
+  }
+}
+
+function arrives(trace: Trace, i: number): boolean {
+  const kind = trace.kind(i);
+  return kind === Kind.Deliver || kind === Kind.Lose;
+}
+
+/** The step before the next event that a line of the text begins. */
+function nextLine(trace: Trace, position: number, steps: Steps): number {
+  for (let i = position + 1; i < trace.count; i++)
+    if (begins(trace, i) && steps.settle(i) > position) return steps.settle(i);
+  return trace.count;
+}
+
+function previousLine(trace: Trace, position: number, steps: Steps): number {
+  for (let i = position - 1; i > 0; i--)
+    if (begins(trace, i) && steps.settle(i) < position) return steps.settle(i);
+  return 0;
+}
+
+function begins(trace: Trace, i: number): boolean {
+  const line = trace.line(i);
+  return line !== 0 && (i === 0 || trace.line(i - 1) !== line);
+}
+
+/** The line of the text that led to the event shown, or 0. */
+export function lineAt(trace: Trace, position: number): number {
+  for (let i = position - 1; i >= 0; i--) if (trace.line(i) !== 0) return trace.line(i);
+  return 0;
+}
+
+/**
+ * The events of one message: its sending, and where each of its copies arrived or was lost.
+ * `ended` is the last of these, -1 while a copy is on its way.
+ */
+export function messageEvents(
+  trace: Trace,
+  message: number,
+): { sent: number; ends: number[]; ended: number } {
+  let sent = -1;
+  let copies = 1;
+  const ends: number[] = [];
+  for (let i = 0; i < trace.count; i++) {
+    if (trace.message(i) !== message) continue;
+    const kind = trace.kind(i);
+    if (sent < 0 && kind === Kind.Send) sent = i;
+    else if (kind === Kind.Duplicate) copies++;
+    else if (kind === Kind.Deliver || kind === Kind.Lose) ends.push(i);
+  }
+  return { sent, ends, ended: ends.length < copies ? -1 : ends.at(-1)! };
+}
+
+/**
+ * The event after which an action on a message happens: the shown event while the message is on
+ * its way, else the event that sent it, because a message exists only between these two.
+ */
+export function whenToTouch(sent: number, ended: number, position: number): number {
+  return sent < position && (ended < 0 || ended >= position) ? position - 1 : sent;
+}
+
+/** Whether a node is up and running after `position` events. */
+export function condition(
+  trace: Trace,
+  position: number,
+  node: number,
+): "up" | "down" | "paused" {
+  for (let i = Math.min(position, trace.count) - 1; i >= 0; i--) {
+    if (trace.node(i) !== node) continue;
+    const kind = trace.kind(i);
+    if (kind === Kind.Crash) return "down";
+    if (kind === Kind.Restart) return "up";
+    if (kind === Kind.Note && trace.note(i) === Note.Pauses) return "paused";
+    if (kind === Kind.Note && trace.note(i) === Note.Resumes) return "up";
+  }
+  return "up";
+}

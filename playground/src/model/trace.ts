@@ -1,0 +1,144 @@
+// The trace of a run: copies of the core's records, appended as they stream in.
+
+import { ABSENT, Changes, EMPTY, HISTORY_BIT, type Kind, Records } from "../engine/core.gen";
+
+/** What stands in one cell of a table of state; a state is a history, whose text the core knows. */
+export type Cell =
+  | { is: "empty" }
+  | { is: "absent" }
+  | { is: "number"; text: string }
+  | { is: "text"; text: string }
+  | { is: "state"; history: number };
+
+/** Bytes that grow by doubling. */
+class Bytes {
+  length = 0;
+  private bytes = new Uint8Array(1 << 14);
+
+  /** Appends bytes, and returns the memory of all if it is another than before. */
+  append(more: ArrayBuffer): DataView | undefined {
+    const grown = this.length + more.byteLength > this.bytes.length;
+    if (grown) this.grow(this.length + more.byteLength);
+    this.bytes.set(new Uint8Array(more), this.length);
+    this.length += more.byteLength;
+    return grown ? this.view : undefined;
+  }
+
+  get view(): DataView {
+    return new DataView(this.bytes.buffer);
+  }
+
+  private grow(to: number): void {
+    let size = this.bytes.length;
+    while (size < to) size *= 2;
+    const bigger = new Uint8Array(size);
+    bigger.set(this.bytes.subarray(0, this.length));
+    this.bytes = bigger;
+  }
+}
+
+export class Trace {
+  private recordBytes = new Bytes();
+  private changeBytes = new Bytes();
+  private records = new Records(this.recordBytes.view);
+  private changed = new Changes(this.changeBytes.view);
+  private texts: string[] = [""];
+
+  /** `initial` is how many changes come before the first event. */
+  constructor(private initial = 0) {}
+
+  get count(): number {
+    return this.recordBytes.length / Records.bytes;
+  }
+  get changes(): number {
+    return this.changeBytes.length / Changes.bytes;
+  }
+
+  append(records: ArrayBuffer, changes: ArrayBuffer, names: string[]): void {
+    const moved = this.recordBytes.append(records);
+    if (moved) this.records = new Records(moved);
+    const movedChanges = this.changeBytes.append(changes);
+    if (movedChanges) this.changed = new Changes(movedChanges);
+    for (const name of names) this.texts.push(name);
+  }
+
+  /** Virtual time in microseconds. */
+  at(i: number): number {
+    return this.records.at(i);
+  }
+  ballot(i: number): number {
+    return this.records.ballot(i);
+  }
+  vBallot(i: number): number {
+    return this.records.vBallot(i);
+  }
+  slot(i: number): number {
+    return this.records.slot(i);
+  }
+  message(i: number): number {
+    return this.records.message(i);
+  }
+  value(i: number): string {
+    return this.text(this.records.value(i));
+  }
+  vValue(i: number): string {
+    return this.text(this.records.vValue(i));
+  }
+  /** The number of a history; its text is asked of the core. */
+  state(i: number): number {
+    return this.records.state(i);
+  }
+  note(i: number): string {
+    return this.text(this.records.note(i));
+  }
+  /** The line of the text that made it happen, from 1; 0: the protocol itself. */
+  line(i: number): number {
+    return this.records.line(i);
+  }
+  /** The event that this one follows from, or -1. */
+  cause(i: number): number {
+    return this.records.cause(i) - 1;
+  }
+  node(i: number): number {
+    return this.records.node(i);
+  }
+  from(i: number): number {
+    return this.records.from(i);
+  }
+  to(i: number): number {
+    return this.records.to(i);
+  }
+  /** The kind of the message, from 0; -1: it is about none. */
+  type(i: number): number {
+    return this.records.type(i) - 1;
+  }
+  kind(i: number): Kind {
+    return this.records.kind(i);
+  }
+
+  text(name: number): string {
+    return this.texts[name] ?? "";
+  }
+
+  /** The event that made change c; -1: it stood there from the beginning. */
+  changeEvent(c: number): number {
+    return c < this.initial ? -1 : this.changed.event(c);
+  }
+  changeRow(c: number): number {
+    return this.changed.row(c);
+  }
+  changeNode(c: number): number {
+    return this.changed.node(c);
+  }
+
+  /** What change c puts into its cell: odd is a text or a state, even twice a number. */
+  changeCell(c: number): Cell {
+    const cell = this.changed.cell(c);
+    if (cell === EMPTY) return { is: "empty" };
+    if (cell === ABSENT) return { is: "absent" };
+    const held = cell >> 1n;
+    if ((cell & 1n) === 0n) return { is: "number", text: String(held) };
+    if (held & HISTORY_BIT) return { is: "state", history: Number(held - HISTORY_BIT) };
+    return { is: "text", text: this.text(Number(held)) };
+  }
+}

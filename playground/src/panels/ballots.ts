@@ -1,0 +1,143 @@
+// The ballot board: a row a ballot, a column a node that votes. It says who promised, who accepted
+// what, and what a promise told of earlier ballots: why a chosen value stays can be read off it.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import { Kind, NO_NUMBER } from "../engine/core.gen";
+import type { Trace } from "../model/trace";
+
+/** What one node did in one ballot; events by their numbers. */
+interface Vote {
+  promised: number;
+  /** What its promise told: the value that it had accepted last, and the ballot of that. */
+  told: string;
+  accepted: number;
+  value: string;
+}
+
+interface Ballot {
+  number: number;
+  votes: Map<number, Vote>;
+  /** What its leader asks to accept; "" as long as it asks nothing. */
+  proposes: string;
+  /** The value that a quorum has accepted; "" if none has. */
+  chosen: string;
+}
+
+/** How many ballots are shown: the last ones. */
+const MOST = 24;
+
+const NO_VOTE: Vote = { promised: -1, told: "", accepted: -1, value: "" };
+
+/** The slots in which something was accepted; [0] where there is no log. */
+export function slotsOf(trace: Trace, position: number): number[] {
+  const slots = new Set<number>();
+  for (let i = 0; i < position; i++)
+    if (trace.kind(i) === Kind.Accept) slots.add(slotAt(trace, i));
+  return slots.size ? [...slots].sort((a, b) => a - b) : [0];
+}
+
+/** The slot of event i; 0 where there is no log. */
+export function slotAt(trace: Trace, i: number): number {
+  const slot = trace.slot(i);
+  return slot === NO_NUMBER ? 0 : slot;
+}
+
+/** The ballots of one slot after so many events. A promise is for all slots. */
+export function ballotsOf(trace: Trace, position: number, slot: number): Ballot[] {
+  const ballots = new Map<number, Ballot>();
+  const row = (number: number): Ballot => {
+    const known = ballots.get(number);
+    if (known) return known;
+    const made = { number, votes: new Map<number, Vote>(), proposes: "", chosen: "" };
+    ballots.set(number, made);
+    return made;
+  };
+  const vote = (i: number, patch: Partial<Vote>): void => {
+    const { votes } = row(trace.ballot(i));
+    votes.set(trace.node(i), { ...(votes.get(trace.node(i)) ?? NO_VOTE), ...patch });
+  };
+  for (let i = 0; i < position; i++) {
+    if (trace.ballot(i) === NO_NUMBER) continue;
+    const here = slotAt(trace, i) === slot;
+    const kind = trace.kind(i);
+    if (kind === Kind.Promise) vote(i, { promised: i });
+    else if (kind === Kind.Accept && here) {
+      vote(i, { accepted: i, value: trace.value(i) });
+      const b = row(trace.ballot(i));
+      b.proposes = trace.value(i);
+      if (trace.note(i) === "chosen") b.chosen = trace.value(i);
+    } else if (kind === Kind.Send && here && trace.vBallot(i) !== NO_NUMBER) {
+      const promised = ballots.get(trace.ballot(i))?.votes.get(trace.node(i))?.promised ?? -1;
+      if (promised >= 0) vote(i, { told: `${trace.vBallot(i)}: ${trace.vValue(i)}` });
+    }
+  }
+  return [...ballots.values()].sort((a, b) => a.number - b.number);
+}
+
+export function ballotBoard(app: App): TemplateResult {
+  const { trace, position, describe } = app.run.state;
+  const slots = slotsOf(trace, position);
+  const wanted = app.store.state.slot;
+  const slot = slots.includes(wanted) ? wanted : slots.at(-1)!;
+  const all = ballotsOf(trace, position, slot);
+  const ballots = all.slice(-MOST);
+  const voters = [...new Set(ballots.flatMap((b) => [...b.votes.keys()]))].sort((a, b) => a - b);
+  if (!ballots.length) return html`<p class="quiet">No ballot has begun yet.</p>`;
+  const names = describe!.nodes;
+  return html`${slots.length > 1 ? picker(app, slots, slot) : nothing}
+    ${
+      all.length > MOST
+        ? html`<p class="quiet">The last ${MOST} of ${all.length} ballots.</p>`
+        : nothing
+    }
+    <div class="scroll" tabindex="0" role="region" aria-label="Ballots">
+      <table class="state ballots">
+        <thead>
+          <tr>
+            <th scope="col">ballot</th>
+            ${voters.map((n) => html`<th scope="col">${names[n]!.name}</th>`)}
+            <th scope="col">proposed</th>
+          </tr>
+        </thead>
+        <tbody>
+          ${ballots.map(
+            (b) =>
+              html`<tr class=${b.chosen ? "chosen" : ""}>
+                <th scope="row">${b.number}</th>
+                ${voters.map((n) => cell(app, b.votes.get(n) ?? NO_VOTE, b.chosen))}
+                <td>
+                  ${b.proposes}${b.chosen ? html` <small>chosen by a quorum</small>` : nothing}
+                </td>
+              </tr>`,
+          )}
+        </tbody>
+      </table>
+    </div>`;
+}
+
+function cell(app: App, vote: Vote, chosen: string): TemplateResult {
+  const { position } = app.run.state;
+  const { accepted, promised, value, told } = vote;
+  const event = accepted >= 0 ? accepted : promised;
+  if (event < 0) return html`<td></td>`;
+  const fresh = event === position - 1 ? " fresh" : "";
+  const kind = accepted < 0 ? "promised" : value === chosen ? "accepted quorum" : "accepted";
+  return html`<td class="${kind}${fresh}">
+    <button class="jump" @click=${() => app.go(event + 1)}>
+      ${accepted < 0 ? "promised" : value}
+    </button>
+    ${told ? html`<small>told ${told}</small>` : nothing}
+  </td>`;
+}
+
+function picker(app: App, slots: number[], slot: number): TemplateResult {
+  const choose = (e: Event): void =>
+    app.store.set({ slot: Number((e.target as HTMLSelectElement).value) });
+  return html`<label class="picker"
+    ><span>Slot</span
+    ><select aria-label="Slot" .value=${String(slot)} @change=${choose}>
+      ${slots.map((s) => html`<option value=${s} ?selected=${s === slot}>${s}</option>`)}
+    </select></label
+  >`;
+}

@@ -1,0 +1,207 @@
+// Two runs, one above the other: a branch and what it was made of, or the same steps under other
+// rules. One playhead moves both, and the first difference is marked in each.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import type { Cores } from "../engine/cores";
+import type { View } from "../engine/link";
+import { withFullStop } from "../model/narration";
+import type { Trace } from "../model/trace";
+import { textOf } from "../state/catalog";
+import type { Run } from "../state/run";
+import { Session } from "../state/session";
+import type { Menu, Store } from "../state/store";
+import { icon } from "../ui/icons";
+
+/** The app, with the second run. */
+export interface CompareApp extends App {
+  comparison: Comparison;
+}
+
+/** What a run can be compared with: its name, and how to open it. */
+interface Other {
+  said: string;
+  open(): Promise<void>;
+}
+
+export class Comparison {
+  run: Run;
+  /** What the second run is; empty: there is none. */
+  said = "";
+  private session: Session | undefined;
+  private traces: [Trace, Trace] | undefined;
+  private same = 0;
+
+  constructor(
+    private store: Store,
+    private cores: Cores,
+  ) {
+    this.run = store.newRun();
+  }
+
+  get open(): boolean {
+    return this.said !== "";
+  }
+
+  async begin(said: string, text: string, view: View): Promise<void> {
+    this.close();
+    this.said = said;
+    this.session = new Session(this.store, this.run, this.cores);
+    const { words, position } = this.store.run.state;
+    await this.session.begin(text, { ...view, at: position - 1 }, undefined, words);
+  }
+
+  close(): void {
+    this.said = "";
+    this.session?.core.close();
+    this.session = undefined;
+    this.run = this.store.newRun();
+    this.store.changed();
+  }
+
+  reshape(rowHeight: number, vertical: boolean): void {
+    this.session?.reshape(rowHeight, vertical);
+  }
+
+  /** How many events both runs have in common; undefined as long as one is not there. */
+  get common(): number | undefined {
+    const { trace, pending } = this.store.run.state;
+    const other = this.run.state.trace;
+    if (!this.open || pending || !trace.count || !other.count) return undefined;
+    if (this.traces?.[0] !== trace || this.traces[1] !== other)
+      [this.traces, this.same] = [[trace, other], 0];
+    const most = Math.min(trace.count, other.count);
+    while (this.same < most && alike(trace, other, this.same)) this.same++;
+    return this.same;
+  }
+
+  /** Brings the second run to the moment of the first. */
+  follow(): void {
+    const { common } = this;
+    if (common === undefined) return;
+    const { trace, position } = this.store.run.state;
+    const there = counterpart(trace, position, this.run.state.trace, common);
+    if (there !== this.run.state.position)
+      this.run.set({ position: there, moved: true, cursor: undefined });
+  }
+
+  /** The position of the first run at an event of the second. */
+  positionAt(event: number): number {
+    const { trace } = this.store.run.state;
+    return counterpart(this.run.state.trace, event + 1, trace, this.common ?? 0);
+  }
+}
+
+/** Where another run is when this one is at a position: at the same event, or the same time. */
+function counterpart(trace: Trace, position: number, other: Trace, common: number): number {
+  if (position <= common) return position;
+  if (position >= trace.count) return other.count;
+  const now = trace.at(position - 1);
+  let there = common;
+  while (there < other.count && other.at(there) <= now) there++;
+  return there;
+}
+
+/** Whether event i is the same in both runs, wherever in the text it comes from. */
+function alike(a: Trace, b: Trace, i: number): boolean {
+  return (
+    a.kind(i) === b.kind(i) &&
+    a.at(i) === b.at(i) &&
+    a.node(i) === b.node(i) &&
+    a.from(i) === b.from(i) &&
+    a.to(i) === b.to(i) &&
+    a.ballot(i) === b.ballot(i) &&
+    a.slot(i) === b.slot(i) &&
+    a.value(i) === b.value(i) &&
+    a.note(i) === b.note(i)
+  );
+}
+
+/** What the shown run can be compared with: the texts around it, other rules, what repairs it. */
+function others(app: CompareApp): Other[] {
+  const { branches, branch, text, parsed, case: chosen, run, control, open } = app.run.state;
+  const { comparison, store } = app;
+  const same = { case: chosen, run };
+  const with_ = (said: string, other: string, view: View): Other => ({
+    said,
+    open: () => comparison.begin(said, other, view),
+  });
+  const parent = branches[branch]?.parent ?? -1;
+  const texts = branches
+    .filter((b) => b.id !== branch)
+    .sort((a, b) => Number(b.id === parent) - Number(a.id === parent))
+    .map((b) => with_(b.id === 0 ? "the original" : `the branch “${b.said}”`, b.text, same));
+  const controls = parsed?.cases?.[chosen]?.controls ?? [];
+  const rules = ["the rules as written", ...controls.map(ruled)]
+    .map((said, i): [string, number] => [said, i - 1])
+    .filter(([, i]) => i !== control)
+    .map(([said, i]) => with_(said, text, { ...same, control: i }));
+  const here = store.state.library.find((e) => e.id === open);
+  const related = store.state.library
+    .filter((e) => here?.next.includes(e.id) || here?.previous.includes(e.id))
+    .map((e) => ({
+      said: `${e.id}, ${e.title}`,
+      open: async () => comparison.begin(`${e.id}, ${e.title}`, await textOf(store, e), {}),
+    }));
+  return [...texts, ...rules, ...related].slice(0, 9);
+}
+
+/** The same steps under the rules that a line of the text names. */
+function ruled(control: string): string {
+  return `the same steps with ${control.replace(/^control /, "")}`;
+}
+
+/** The button that opens the menu of these. */
+export function compareButton(app: CompareApp): TemplateResult | typeof nothing {
+  const all = app.run.state.source === "text" ? others(app) : [];
+  if (!all.length || app.comparison.open) return nothing;
+  const open = (e: Event): void => {
+    const button = e.currentTarget as HTMLElement;
+    const box = button.getBoundingClientRect();
+    const items = all.map((o): Menu["items"][0] => [o.said, () => void o.open()]);
+    const title = (): string => "Show beneath this run";
+    app.store.set({ menu: { x: box.left, y: box.bottom + 4, title, items, from: button } });
+  };
+  return html`<button class="act" title="Show another run beneath this one" @click=${open}>
+    Compare
+  </button>`;
+}
+
+/** What stands over the second run: what it is, and where the two part. */
+export function comparison(app: CompareApp): TemplateResult | typeof nothing {
+  const { comparison: c } = app;
+  if (!c.open) return nothing;
+  const { common, run } = c;
+  const { errors, describe, running } = run.state;
+  const first = app.run.state.trace;
+  const ends = common !== undefined && common >= Math.max(first.count, run.state.trace.count);
+  const parts = common !== undefined && !ends && !(running && common >= run.state.trace.count);
+  const sentence = (of: Run): string => {
+    if (common! >= of.state.trace.count) return "It ends here.";
+    return withFullStop(of.speech?.sentence(common!) ?? "");
+  };
+  return html`<div class="beneath">
+    <p>
+      <span>Beneath: <b>${c.said}</b></span>
+      <button
+        class="ghost square right"
+        aria-label="Close the comparison"
+        @click=${() => c.close()}
+      >
+        ${icon("close")}
+      </button>
+    </p>
+    ${errors.length && !describe ? html`<p class="alarm">${errors[0]!.text}</p>` : nothing}
+    ${ends ? html`<p class="quiet">Both runs are the same.</p>` : nothing}
+    ${
+      parts
+        ? html`<p class="parting" role="status">
+            <button class="jump" @click=${() => app.go(common! + 1)}>
+              They part at event ${common! + 1}</button
+            ><span><b>Above:</b> ${sentence(app.run)}</span>
+            <span><b>Beneath:</b> ${sentence(run)}</span>
+          </p>`
+        : nothing
+    }
+  </div>`;
+}

@@ -1,0 +1,95 @@
+// The legend: every colour, line and glyph of the shown run, with what it means. The glyphs are
+// those of the picture.
+
+import { html, nothing, type SVGTemplateResult, svg, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import { fateParts, headParts, markParts, type Shown } from "../diagram/glyphs";
+import { DASHES } from "../diagram/paint";
+import { type Dash, type Head, Mark } from "../engine/core.gen";
+import type { Layout } from "../engine/layout";
+import { isSearchAlone } from "./search-results";
+
+/** What a layout shows, read once for each. */
+interface Used {
+  marks: Mark[];
+  arrows: { dash: Dash; head: Head; names: string[] }[];
+  owners: { node: number; hue: number }[];
+  lost: boolean;
+}
+const known = new WeakMap<Layout, Used>();
+
+/** How many names of messages one kind of arrow is explained by. */
+const NAMES = 3;
+
+function usedBy(layout: Layout): Used {
+  const found = known.get(layout);
+  if (found) return found;
+  const arrows = new Map<string, Used["arrows"][0]>();
+  const owners = new Map<number, number>();
+  let lost = false;
+  for (let i = 0; i < layout.arrowCount; i++) {
+    const a = layout.arrow(i);
+    const key = `${a.dash} ${a.head}`;
+    const like = arrows.get(key) ?? { dash: a.dash, head: a.head, names: [] };
+    arrows.set(key, like);
+    const name = a.label.replace(/\(.*/, "");
+    if (name && like.names.length < NAMES && !like.names.includes(name)) like.names.push(name);
+    if (a.hue) owners.set(a.owner, a.hue);
+    lost ||= a.end >= 0 && a.lost;
+  }
+  const marks = new Set<Mark>();
+  for (let i = 0; i < layout.markCount; i++) marks.add(layout.mark(i).kind);
+  marks.delete(Mark.NoMark);
+  marks.delete(Mark.Note); // its text stands beside it
+  const used: Used = {
+    marks: [...marks].sort((a, b) => a - b),
+    arrows: [...arrows.values()].filter((a) => a.names.length),
+    owners: [...owners].map(([node, hue]) => ({ node, hue })).sort((a, b) => a.node - b.node),
+    lost,
+  };
+  known.set(layout, used);
+  return used;
+}
+
+export function legend(app: App): TemplateResult | typeof nothing {
+  const { layout, describe } = app.run.state;
+  if (!layout?.count || !describe || isSearchAlone(app)) return nothing;
+  const { marks, arrows, owners, lost } = usedBy(layout);
+  const ownerName = (node: number): string => describe.nodes[node]?.name ?? "";
+  return html`<ul class="key" tabindex="0" aria-label="Legend">
+      ${owners.map(
+        ({ node, hue }) => html`<li><i class="hue${hue}"></i>by ${ownerName(node)}</li>`,
+      )}
+      ${arrows.map((a) => html`<li>${line(a.dash, a.head)}${a.names.join(", ")}</li>`)}
+      ${lost ? html`<li>${glyph(fateParts("lost"))}lost</li>` : nothing}
+      ${marks.map((m) => html`<li>${glyph(markParts(m))}${nameOf(m)}</li>`)}
+  </ul>`;
+}
+
+/** The name of a mark in words: StepDown is "step down". */
+function nameOf(mark: Mark): string {
+  return Mark[mark]!.replace(/(?<=[a-z])(?=[A-Z])/g, " ").toLowerCase();
+}
+
+function glyph(parts: Shown[]): TemplateResult {
+  return html`<svg viewBox="-10 -10 20 20" width="18" height="18" aria-hidden="true">
+    ${drawn(parts)}
+  </svg>`;
+}
+
+function line(dash: Dash, head: Head): TemplateResult {
+  return html`<svg viewBox="0 -8 36 16" width="36" height="16" aria-hidden="true">
+    <path
+      d="M0 0H26"
+      fill="none"
+      stroke="currentColor"
+      stroke-width="1.4"
+      stroke-dasharray=${DASHES[dash].join(" ") || nothing}
+    />
+    <g transform="translate(34 0)">${drawn(headParts(head))}</g>
+  </svg>`;
+}
+
+function drawn(parts: Shown[]): SVGTemplateResult[] {
+  return parts.map(([part, path]) => svg`<path class=${`part ${part}`} d=${path}></path>`);
+}

@@ -1,0 +1,133 @@
+// The properties of the run as chips: each holds, is violated, or is violated later in the run.
+// A click on a chip goes to the event that violates the property.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import type { Check, Expectation } from "../engine/abi";
+import { withFullStop } from "../model/narration";
+import { type Icon, icon } from "../ui/icons";
+import { ask } from "./causes";
+import { capital, isSearchAlone } from "./search-results";
+
+type Standing = "holds" | "violated" | "later" | "idle";
+
+const icons: Record<Standing, Icon> = {
+  holds: "holds",
+  violated: "broken",
+  later: "later",
+  idle: "unknown",
+};
+
+export function standing(check: Check, position: number): Standing {
+  if (check.status === "holds") return "holds";
+  if (check.status !== "breaks") return "idle";
+  return check.event < position ? "violated" : "later";
+}
+
+export function chips(app: App): TemplateResult | typeof nothing {
+  const { verdict, running, pending, searching } = app.run.state;
+  if (searching)
+    return html`<p class="quiet">The properties are checked when the search is over.</p>`;
+  if (isSearchAlone(app))
+    return html`<p class="quiet">This run has no events: it is a search.</p>`;
+  if ((running || pending) && !verdict)
+    return html`<p class="quiet soon">Checking while the run goes on…</p>`;
+  if (!verdict)
+    return html`<p class="quiet">Not checked, because the run did not reach its end.</p>`;
+  const order = { violated: 0, later: 1, holds: 2, idle: 3 };
+  const { position } = app.run.state;
+  const sorted = verdict.checks
+    .slice()
+    .sort((a, b) => order[standing(a, position)] - order[standing(b, position)]);
+  return html`<div class="chips" role="group" aria-label="Properties">
+      ${sorted.map((c) => chip(app, c, position))}
+    </div>
+    ${meaning(app)}`;
+}
+
+function chip(app: App, check: Check, position: number): TemplateResult {
+  const how = standing(check, position);
+  const says = {
+    holds: "holds",
+    violated: `violated at event ${check.event + 1}`,
+    later: `holds so far, violated at event ${check.event + 1}`,
+    idle: "nothing to check",
+  }[how];
+  const content = html`${icon(icons[how])}<span>${check.name}</span>${
+    how === "violated" || how === "later" ? html`<small>@${check.event + 1}</small>` : nothing
+  }`;
+  const title = `${check.name}: ${says}${check.detail ? `. ${check.detail}` : ""}`;
+  const said = html`${content}<span class="hidden">${says}</span>`;
+  const open = app.run.state.property === check.name;
+  return html`<button
+    class="chip ${how}"
+    title=${title}
+    aria-expanded=${open}
+    @click=${() => (open ? app.run.set({ property: "" }) : visit(app, check))}
+  >
+    ${said}
+  </button>`;
+}
+
+/** What the chosen property means, how it stands, and the way to why. */
+function meaning(app: App): TemplateResult | typeof nothing {
+  const { verdict, property } = app.run.state;
+  const check = verdict?.checks.find((c) => c.name === property);
+  if (!check) return nothing;
+  const broken = check.status === "breaks" && check.event >= 0;
+  const pair = check.other === undefined ? [check.event] : [check.event, check.other];
+  const why = (): void => ask(app, `Why ${check.name} is violated`, pair);
+  return html`<div class="meaning" role="status">
+    <p><b>${check.name}</b>: ${app.store.state.meanings[check.name] ?? "…"}.</p>
+    ${check.detail ? html`<p>${capital(withFullStop(check.detail))}</p>` : nothing}
+    ${broken ? html`<button class="act" @click=${why}>Why?</button>` : nothing}
+  </div>`;
+}
+
+function visit(app: App, check: Check): void {
+  app.run.set({ property: check.name });
+  void app.session.explain();
+  if (check.status !== "breaks") return;
+  if (check.event < 0) return app.go(app.run.state.trace.count);
+  app.go(check.event + 1);
+  const other = check.other ?? -1;
+  app.run.set({ pair: other >= 0 ? [check.event, other] : [check.event] });
+}
+
+/** What the scenario expects, met or not, each leading to its line. */
+export function expectations(app: App): TemplateResult | typeof nothing {
+  const all = app.run.state.verdict?.expectations ?? [];
+  if (!all.length) return nothing;
+  const list = all.filter((e) => !ofMany(e));
+  const many = all.filter(ofMany);
+  const met = list.filter((e) => e.met).length;
+  return html`<details class="expectations" ?open=${met < list.length}>
+    <summary>${met} of ${list.length} expectations met</summary>
+    <ol>
+      ${list.map(expectation)} ${many.map(expectationOfMany)}
+    </ol>
+  </details>`;
+}
+
+/** Whether an expectation is about all runs of a family; one run alone cannot decide it. */
+function ofMany(e: Expectation): boolean {
+  return /^(expect )?in (some run|no run|at least \d+ runs|\d+ runs?) /.test(e.text);
+}
+
+function expectationOfMany(e: Expectation): TemplateResult {
+  return html`<li class="idle">
+    ${icon("unknown")}
+    <span><code>${e.text}</code><small>about all runs together, so not checked in one</small></span>
+  </li>`;
+}
+
+function expectation(e: Expectation): TemplateResult {
+  return html`<li class=${e.met ? "holds" : "violated"}>
+    ${icon(e.met ? "holds" : "broken")}
+    <span
+      ><code>${e.text}</code
+      >${e.detail && !e.met ? html`<small>${e.detail}</small>` : nothing}</span
+    >
+    <span class="hidden">${e.met ? "met" : "not met"}</span>
+  </li>`;
+}

@@ -1,0 +1,176 @@
+// The searches of the run: their progress, their results, and the shortest run to a violation.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import type { Exploration } from "../engine/abi";
+import { type Icon, icon } from "../ui/icons";
+
+/** The section of the inspector. It is empty if the run has no search, or consists of one. */
+export function searches(app: App): TemplateResult | typeof nothing {
+  const all = explorations(app);
+  if (!all.length || isSearchAlone(app)) return nothing;
+  const at = runningOne(all);
+  return html`<section class="searches">
+    <h2>Search</h2>
+    ${all.map(
+      (x) =>
+        html`<p class="searched"><code>${x.text}</code></p>
+          ${headline(x, x === at)}
+          <dl>
+            ${figures(app, x).map(
+              ([name, n, more]) =>
+                html`<dt>${name}</dt>
+                  <dd>${grouped(n)}${more ? html` <small>${more}</small>` : nothing}</dd>`,
+            )}
+          </dl>
+          ${progressOf(x)}
+          <div class="actions">${controls(app, x, x === at)}</div>`,
+    )}
+  </section>`;
+}
+
+/** The same in one line above the diagram, since the panel may show something else. */
+export function searchLine(app: App): TemplateResult | typeof nothing {
+  const all = explorations(app);
+  if (isSearchAlone(app)) return nothing;
+  const at = runningOne(all);
+  if (at) {
+    const does = at.judging
+      ? `Checking ${at.judging}: ${grouped(at.asked!)} of ${grouped(at.toAsk!)}`
+      : `Trying every order of events: ${grouped(at.states)} states`;
+    return html`<p class="searching going">
+      ${icon("later")}<span>${does}</span>${controls(app, at, true)}
+    </p>`;
+  }
+  const broken = all.find((x) => x.counterexample);
+  const shown = broken ?? all.find((x) => !x.complete) ?? all[0];
+  if (!shown) return nothing;
+  return html`<p class="searching">
+    <span class="outcome ${standing(shown)}"
+      >${icon(icons[standing(shown)])}<span>The search: ${shown.outcome}.</span></span
+    >
+    ${controls(app, shown, false)}
+  </p>`;
+}
+
+export function hasSearch(app: App): boolean {
+  return explorations(app).length > 0;
+}
+
+/** Whether the run consists of a search and has no events. */
+export function isSearchAlone(app: App): boolean {
+  const { describe, trace } = app.run.state;
+  return describe !== undefined && trace.count === 0 && hasSearch(app);
+}
+
+export function explorations(app: App): Exploration[] {
+  const { verdict, searching } = app.run.state;
+  return verdict?.explorations ?? searching?.explorations ?? [];
+}
+
+/** The search that runs now; those after it wait. */
+export function runningOne(all: Exploration[]): Exploration | undefined {
+  return all.find((x) => !x.over);
+}
+
+/** The result of a search, or what it does now. */
+export function headline(x: Exploration, goesOn: boolean): TemplateResult {
+  if (x.over)
+    return html`<p class="outcome ${standing(x)}" role="status">
+      ${icon(icons[standing(x)])}<span>${x.outcome}.</span>
+    </p>
+      ${x.judged ? html`<p class="quiet">${capital(x.judged)}.</p>` : nothing}`;
+  if (!goesOn) return html`<p class="outcome quiet">This search starts after the one above.</p>`;
+  const does = x.judging
+    ? `All states are found. Now the search checks ${x.judging}.`
+    : "The search tries every order of events.";
+  return html`<p class="outcome">${icon("later")}<span>${does}</span></p>`;
+}
+
+/** How many states are checked, once all are found. */
+export function progressOf(x: Exploration): TemplateResult | typeof nothing {
+  if (!x.judging) return nothing;
+  return html`<p class="judging">
+    <progress max=${x.toAsk!} value=${x.asked!} aria-label="Checking ${x.judging}"></progress>
+    <span>${grouped(x.asked!)} of ${grouped(x.toAsk!)}</span>
+  </p>`;
+}
+
+/** The figures of a search: name, number, and a remark. */
+export function figures(app: App, x: Exploration): [string, number, string][] {
+  const rate = app.run.state.searching?.rate ?? 0;
+  const pace = rate ? `${grouped(rounded(rate))} a second` : "so far";
+  const all: [string, number, string][] = [
+    ["states", x.states, x.over || x.judging ? "" : pace],
+    ["generated", x.generated, ""],
+    ["depth", x.depth, ""],
+  ];
+  if (x.over ? x.frontier : !x.judging)
+    all.push(["frontier", x.frontier, x.over ? "not explored" : "not explored yet"]);
+  if (x.complete) all.push(["ends", x.ends, "states in which nothing more can happen"]);
+  if (x.settled && x.stuck)
+    all.push(["stuck", x.stuck, "states from which no decision can be reached"]);
+  return all;
+}
+
+/** The buttons of a search: stop it, start it again, or open a run that it found. */
+export function controls(
+  app: App,
+  x: Exploration,
+  goesOn: boolean,
+): TemplateResult | typeof nothing {
+  if (goesOn)
+    return button("Stop", "End the search and keep its results", () => app.session.core.stop());
+  const ways = [
+    ...named("Open the shortest counterexample", x.violations, (v) => [
+      v.check,
+      v.counterexample,
+    ]),
+    ...named("Open the shortest way", x.reached, (r) => [r.text, r.way]),
+  ];
+  if (ways.length)
+    return html`${ways.map(([label, text]) =>
+      button(label, "Opens as a run of its own; the Back button returns here", () =>
+        app.openText(text),
+      ),
+    )}`;
+  if (!x.stopped) return nothing;
+  return button("Search again", "Starts from the beginning and drops the earlier results", () =>
+    app.session.again(),
+  );
+}
+
+/** The runs that a search found, by label. If there are several, the label says which is which. */
+function named<T>(label: string, all: T[], of: (x: T) => [string, string]): [string, string][] {
+  return all.map((x) => {
+    const [what, text] = of(x);
+    return [all.length > 1 ? `${label} to ${what}` : label, text];
+  });
+}
+
+function button(text: string, title: string, press: () => unknown): TemplateResult {
+  return html`<button class="act" title=${title} @click=${press}>${text}</button>`;
+}
+
+type Standing = "holds" | "violated" | "idle";
+
+function standing(x: Exploration): Standing {
+  if (x.violation) return "violated";
+  const answered = x.reached.length > 0 && !x.bounded && !x.stopped;
+  return x.complete || answered ? "holds" : "idle";
+}
+
+const icons: Record<Standing, Icon> = { holds: "holds", violated: "broken", idle: "unknown" };
+
+export function capital(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+export function grouped(n: number): string {
+  return n.toLocaleString("en");
+}
+
+/** Rounds a rate to two digits, since it is no more exact. */
+function rounded(n: number): number {
+  return Number(n.toPrecision(2));
+}

@@ -1,0 +1,58 @@
+// The state of all nodes in one of three views: the tables of the lectures, the ballots, the log.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import { Kind, NO_NUMBER } from "../engine/core.gen";
+import type { Trace } from "../model/trace";
+import type { StateView } from "../state/store";
+import { ballotBoard, slotAt } from "./ballots";
+import { logGrid } from "./log-grid";
+import { isSearchAlone } from "./search-results";
+import { tables } from "./state-tables";
+
+/** What a trace has, as far as it was read. */
+interface Seen {
+  events: number;
+  ballots: boolean;
+  log: boolean;
+}
+const known = new WeakMap<Trace, Seen>();
+
+/** Whether a run has ballots and a log. Each event is looked at once, however often one asks. */
+function seen(trace: Trace): Seen {
+  const so = known.get(trace) ?? { events: 0, ballots: false, log: false };
+  known.set(trace, so);
+  for (; so.events < trace.count && !(so.ballots && so.log); so.events++) {
+    const kind = trace.kind(so.events);
+    if (kind === Kind.Promise && trace.ballot(so.events) !== NO_NUMBER) so.ballots = true;
+    if (kind === Kind.Accept && slotAt(trace, so.events)) so.log = true;
+  }
+  return so;
+}
+
+export function stateViews(app: App): TemplateResult | typeof nothing {
+  const { trace, describe } = app.run.state;
+  if (!describe || isSearchAlone(app)) return nothing;
+  // A lesson shows the rows that its goal speaks of, whatever was looked at before.
+  if (app.lessons.calm) return tables(app);
+  const { ballots, log } = seen(trace);
+  const views: [StateView, string][] = [["table", "State"]];
+  if (ballots) views.push(["ballots", "Ballots"]);
+  if (log) views.push(["log", "Log"]);
+  const wanted = app.store.state.stateView;
+  const chosen = views.some(([v]) => v === wanted) ? wanted : "table";
+  const content = { table: tables, ballots: ballotBoard, log: logGrid }[chosen](app);
+  if (views.length === 1) return html`${content}`;
+  return html`<div class="views" role="group" aria-label="View of the state">
+      ${views.map(
+        ([view, name]) =>
+          html`<button
+            aria-pressed=${view === chosen}
+            @click=${() => app.store.set({ stateView: view })}
+          >
+            ${name}
+          </button>`,
+      )}
+    </div>
+    ${content}`;
+}

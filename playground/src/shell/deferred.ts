@@ -1,0 +1,60 @@
+// Everything that the first picture can do without: the panels around it, and all interaction.
+// It is a separate chunk, fetched as soon as that picture is drawn.
+
+import { html } from "lit-html";
+import type { App } from "../app";
+import { listenDrops } from "../editor/file-drop";
+import { type EditorApp, TextEditor } from "../editor/scenario-panel";
+import type { Cores } from "../engine/cores";
+import { Game, type GameApp, game } from "../learn/game";
+import { origin } from "../learn/scenario-diff";
+import { Cluster } from "../live/cluster";
+import { type ClusterApp, outside } from "../live/trace-header";
+import { whyButton } from "../panels/causes";
+import { type CompareApp, Comparison, compareButton } from "../panels/compare";
+import { Doubt, doubt } from "../panels/explore";
+import { partitionButton } from "../panels/faults";
+import { listenKeys, openHelp } from "./keyboard";
+import { openArrows, openMenu } from "./menu";
+
+export { listen } from "../diagram/pointer";
+export { revealLine, scenario } from "../editor/scenario-panel";
+export { newSheet } from "../editor/templates";
+export { comparison } from "../panels/compare";
+export { events } from "../panels/event-list";
+export { carryOut } from "../panels/faults";
+export { legend } from "../panels/legend";
+export { stateViews } from "../panels/state-views";
+export { ExternalRun } from "../state/external-run";
+export { inspector } from "./inspector";
+export { helpSheet } from "./keyboard";
+export { library } from "./library";
+export { menu } from "./menu";
+
+/** The app with the state of every feature in this chunk. */
+export interface LoadedApp extends ClusterApp, CompareApp, EditorApp, GameApp {}
+
+/** Adds the features of this chunk to the app. */
+export function load(base: App, cores: Cores): LoadedApp {
+  const { store, session } = base;
+  const app: LoadedApp = Object.assign(base, {
+    cluster: new Cluster(store, cores),
+    comparison: new Comparison(store, cores),
+    doubt: new Doubt(store, session, cores),
+    editor: new TextEditor(store, session),
+    game: new Game(store, session),
+  });
+  app.deferred = {
+    openMenu: (hit, x, y) => openMenu(app, hit, x, y),
+    openArrows: () => openArrows(app),
+    openHelp: () => openHelp(app),
+    traceHeader: () => outside(app),
+    game: () => game(app),
+    runTools: () => html`${doubt(app)} ${compareButton(app)} ${partitionButton(app)}`,
+    whyButton: (event) => whyButton(app, event),
+    origin: () => origin(app),
+  };
+  listenKeys(app);
+  listenDrops(app);
+  return app;
+}

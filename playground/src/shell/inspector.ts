@@ -1,0 +1,252 @@
+// The inspector: the event shown, its message, its node, and what can be done to them here.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import { Deed, KIND_NAMES, Kind, NO_NODE } from "../engine/core.gen";
+import { number, type Speech, time, withFullStop } from "../model/narration";
+import { condition, messageEvents, whenToTouch } from "../model/navigation";
+import type { Trace } from "../model/trace";
+import { focused, follow, following } from "../panels/causes";
+import { faults, linkItems, placeItems } from "../panels/faults";
+import { chips, expectations } from "../panels/properties";
+import { hasSearch, searches } from "../panels/search-results";
+
+export function inspector(app: App): TemplateResult {
+  const speech = app.run.speech;
+  return html` ${properties(app)}${searches(app)}${focused(app)}
+    ${speech ? html`${selected(app, speech)}${shown(app, speech)}` : nothing} ${hashes(app)}`;
+}
+
+function properties(app: App): TemplateResult | typeof nothing {
+  if (app.run.state.source !== "text") return nothing;
+  return html`<section>
+    <h2>Properties</h2>
+    ${chips(app)}${expectations(app)}
+  </section>`;
+}
+
+/** The hashes of the run. Equal runs have equal hashes, in a tab, a terminal or at the edge. */
+function hashes(app: App): TemplateResult | typeof nothing {
+  const { verdict } = app.run.state;
+  if (!verdict) return nothing;
+  return html`<section>
+    <h2>Fingerprint</h2>
+    <dl>
+      <dt>trace</dt>
+      <dd><code id="trace-hash">${verdict.trace_hash}</code></dd>
+      ${
+        app.run.state.source === "text"
+          ? html`<dt>state</dt>
+              <dd><code>${verdict.state_hash}</code></dd>`
+          : nothing
+      }
+    </dl>
+  </section>`;
+}
+
+function selected(app: App, speech: Speech): TemplateResult | typeof nothing {
+  const { selection } = app.run.state;
+  if (!selection) return nothing;
+  return selection.is === "node"
+    ? node(app, speech, selection.node, true)
+    : message(app, speech, selection.message, true);
+}
+
+/** The event before the position: its fields, then its message and its node. */
+function shown(app: App, speech: Speech): TemplateResult | typeof nothing {
+  const { trace, position, selection } = app.run.state;
+  if (trace.count === 0 && hasSearch(app)) return nothing;
+  if (position === 0)
+    return html`<section>
+      <h2>Beginning</h2>
+      <p class="quiet">Nothing has happened yet.</p>
+    </section>`;
+  const i = position - 1;
+  if (speech.ends(i))
+    return html`<section>
+      <h2>End<small>${time(trace.at(i))}</small></h2>
+      <p>The run ends.</p>
+    </section>`;
+  const m = trace.message(i);
+  const n = nodeAt(trace, i);
+  const same = selection?.is === "message" && selection.message === m;
+  return html`<section>
+      <h2>Event ${position}<small>${KIND_NAMES[trace.kind(i)]} · ${time(trace.at(i))}</small></h2>
+      <p>${withFullStop(speech.sentence(i))}</p>
+      ${fields(app, speech, i)}
+    </section>
+    ${m && !same ? message(app, speech, m, false) : nothing}
+    ${n !== NO_NODE && selection?.is !== "node" ? node(app, speech, n, false) : nothing}`;
+}
+
+/** The node that event i is about; of a note about the whole run, that of the event before it. */
+function nodeAt(trace: Trace, i: number): number {
+  while (i > 0 && trace.node(i) === NO_NODE) i--;
+  return trace.node(i);
+}
+
+function fields(app: App, speech: Speech, i: number): TemplateResult {
+  const { trace } = app.run.state;
+  const rows: [string, unknown][] = [
+    ["number", number(trace.ballot(i))],
+    ["accepted number", number(trace.vBallot(i))],
+    ["slot", number(trace.slot(i))],
+    ["value", value(app, trace.value(i))],
+    ["accepted value", value(app, trace.vValue(i))],
+    ["state", speech.state(i)],
+    ["note", trace.note(i)],
+    ["caused by", cause(app, trace.cause(i))],
+    ["line", trace.line(i) ? String(trace.line(i)) : ""],
+  ];
+  return html`<dl>
+    ${rows.map(([name, value]) =>
+      value === ""
+        ? nothing
+        : html`<dt>${name}</dt>
+            <dd>${value}</dd>`,
+    )}
+  </dl>`;
+}
+
+/** A value, with the way to follow it through the whole run. */
+function value(app: App, said: string): TemplateResult | string {
+  if (!said || following(app.run.state.trace, said).size < 2) return said;
+  return html`${said}
+    <button class="jump" @click=${() => follow(app, said)}>Follow it</button>`;
+}
+
+function cause(app: App, event: number): TemplateResult | string {
+  return event < 0 ? "" : jump(app, event, `event ${event + 1}`);
+}
+
+function jump(app: App, event: number, text: string): TemplateResult {
+  return html`<button class="jump" @click=${() => app.go(event + 1)}>${text}</button>`;
+}
+
+function message(app: App, speech: Speech, m: number, chosen: boolean): TemplateResult {
+  const { trace } = app.run.state;
+  const { sent, ends, ended } = messageEvents(trace, m);
+  if (sent < 0) return html``;
+  return html`<section class=${chosen ? "chosen" : ""}>
+    <h2>Message ${m}${close(app, chosen)}</h2>
+    <p>
+      <code>${speech.label(sent)}</code> ${speech.node(trace.from(sent))} →
+      ${speech.node(trace.to(sent))}
+    </p>
+    <dl>
+      <dt>sent</dt>
+      <dd>${jump(app, sent, `event ${sent + 1}, ${time(trace.at(sent))}`)}</dd>
+      ${ends.map(
+        (end) =>
+          html`<dt>${trace.kind(end) === Kind.Lose ? "lost" : "arrives"}</dt>
+            <dd>${jump(app, end, `event ${end + 1}, ${time(trace.at(end))}`)}</dd>`,
+      )}
+      ${
+        ended < 0
+          ? html`<dt>status</dt>
+              <dd>on its way</dd>`
+          : nothing
+      }
+    </dl>
+    ${app.run.state.source === "text" ? messageActions(app, sent, ended, m) : nothing}
+  </section>`;
+}
+
+function messageActions(app: App, sent: number, ended: number, m: number): TemplateResult {
+  const { position } = app.run.state;
+  const when = whenToTouch(sent, ended, position);
+  const act = (deed: Deed) => void app.session.act(deed, when, m);
+  return html`${
+    when === position - 1
+      ? nothing
+      : html`<p class="quiet">Actions on this message happen after event ${when + 1}.</p>`
+  }
+    <div class="actions">
+      ${action("Drop", "Lose this message", () => act(Deed.Lose))}
+      ${action("Duplicate", "Send a second copy of this message", () => act(Deed.Duplicate))}
+      ${action("Hold", "Hold this message until it is released", () => act(Deed.Hold))}
+      ${action("Deliver now", "Deliver this message at once", () => act(Deed.Deliver))}
+      ${linkItems(app, sent, when).map(([text, click]) => action(text, "", click))}
+    </div>`;
+}
+
+function node(app: App, speech: Speech, n: number, chosen: boolean): TemplateResult {
+  const { trace, position, describe } = app.run.state;
+  const how = condition(trace, position, n);
+  const roles = describe!.nodes[n]?.roles.join(", ") ?? "";
+  const about = [roles, how === "up" ? "" : how].filter(Boolean).join(" · ");
+  return html`<section class=${chosen ? "chosen" : ""}>
+    <h2 class="named">
+      ${speech.title(n)}<small> ${about}</small>${close(app, chosen)}
+    </h2>
+    ${app.run.state.source === "text" ? nodeActions(app, n, how) : nothing}
+  </section>`;
+}
+
+function nodeActions(app: App, n: number, how: string): TemplateResult {
+  const { position, describe } = app.run.state;
+  const act = (deed: Deed) => void app.session.act(deed, position - 1, n);
+  return html`<div class="actions">
+      ${
+        how === "down"
+          ? action("Restart", "Restart this node from its disk", () => act(Deed.Restart))
+          : html`${action("Crash", "Stop this node; only its disk survives", () => act(Deed.Crash))}
+            ${action("Wipe", "Crash this node and erase its disk", () => act(Deed.Wipe))}
+            ${
+              how === "paused"
+                ? action("Resume", "Let this node continue", () => act(Deed.Resume))
+                : action("Pause", "This node receives nothing until it is resumed", () =>
+                    act(Deed.Pause),
+                  )
+            }
+            ${
+              describe!.nodes[n]!.leads
+                ? action("Lead", "Make this node try to lead now", () => act(Deed.Lead))
+                : nothing
+            }`
+      }
+      ${placeItems(app, n).map(([text, click]) => action(text, "", click))}
+    </div>
+    ${command(app, n)}
+    <details class="more">
+      <summary>Disk and clock</summary>
+      <div class="actions">
+        ${faults.map(([text, title, deed]) => action(text, title, () => act(deed)))}
+      </div>
+    </details>`;
+}
+
+/** The field in which one types what a client sends, or what a proposer proposes. */
+function command(app: App, n: number): TemplateResult | typeof nothing {
+  const { describe, position } = app.run.state;
+  const { name, roles } = describe!.nodes[n]!;
+  const verb = roles.includes("client") ? "sends" : roles.includes("proposer") ? "proposes" : "";
+  if (!verb) return nothing;
+  const send = (e: SubmitEvent): void => {
+    e.preventDefault();
+    const field = (e.currentTarget as HTMLFormElement).elements[0] as HTMLInputElement;
+    const what = field.value.trim();
+    if (what) void app.session.write(`${name} ${verb} ${what}`, Math.max(0, position - 1));
+  };
+  return html`<form class="command" @submit=${send}>
+    <input
+      aria-label="What ${name} ${verb}"
+      placeholder=${verb === "sends" ? "a command, as m9" : "a value, as blue"}
+      autocomplete="off"
+      autocapitalize="off"
+      spellcheck="false"
+    />
+    <button class="act">${verb === "sends" ? "Send" : "Propose"}</button>
+  </form>`;
+}
+
+function action(text: string, title: string, click: () => void): TemplateResult {
+  return html`<button class="act" title=${title || nothing} @click=${click}>${text}</button>`;
+}
+
+function close(app: App, chosen: boolean): TemplateResult | typeof nothing {
+  if (!chosen) return nothing;
+  return html`<button class="jump right" @click=${() => app.run.set({ selection: undefined })}>
+    Close
+  </button>`;
+}

@@ -1,0 +1,161 @@
+// The keys of the page, and the sheet that lists them.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import { ref } from "lit-html/directives/ref.js";
+import type { App } from "../app";
+import { turn } from "../learn/lesson-page";
+import { move, type Unit } from "../model/navigation";
+import { icon } from "../ui/icons";
+import { closeMenu, openArrows } from "./menu";
+import { enterStage, leaveStage, pressOnStage } from "./stage";
+
+const list: [string[], string][] = [
+  [["Space"], "play or pause"],
+  [["←", "→"], "previous or next event"],
+  [[",", "."], "previous or next arrival of a message"],
+  [["[", "]"], "previous or next line of the scenario"],
+  [["Shift", "←", "→"], "previous or next event of the selected node"],
+  [["Home", "End"], "first or last event"],
+  [["+", "−"], "faster or slower"],
+  [["Ctrl Z", "Ctrl Y"], "undo the last action, or do it again"],
+  [["N", "B"], "next or previous page of a path, or scenario of a document"],
+  [["P"], "present: the picture and one sentence fill the screen; Esc leaves"],
+  [["Page ↑", "Page ↓"], "while presenting: step, as the keys of a clicker do"],
+  [["Ctrl wheel", "pinch"], "zoom"],
+  [["drag an arrow's head"], "delay a message; a finger selects it first"],
+  [["right click", "long press"], "open the menu of a message, an event or a node"],
+  [["M"], "choose a message that has not arrived yet, and open its menu"],
+  [["?"], "show this list"],
+];
+
+export function listenKeys(app: App): void {
+  document.addEventListener("keydown", (e) => {
+    if (e.defaultPrevented || e.altKey) return;
+    if (e.ctrlKey || e.metaKey) {
+      if (!typing(e) && undoes(app, e)) e.preventDefault();
+      return;
+    }
+    if (pressOnStage(app, e)) return e.preventDefault();
+    if (e.key === "Escape" && leave(app)) return e.preventDefault();
+    if (typing(e)) return;
+    if (press(app, e)) e.preventDefault();
+  });
+}
+
+/** Whether a key goes into a field, or works the control that has the focus. */
+function typing(e: KeyboardEvent): boolean {
+  const target = e.composedPath()[0];
+  if (!(target instanceof HTMLElement)) return false;
+  if (target.isContentEditable || target.matches("textarea, select")) return true;
+  if (target.matches("input[type=range]")) return e.key === "PageUp" || e.key === "PageDown";
+  if (target.matches("input")) return true;
+  const presses = target.matches("button, a, summary, [role=button]");
+  return presses && (e.key === " " || e.key === "Enter");
+}
+
+/** Ctrl+Z undoes a deed or an edit; Ctrl+Shift+Z and Ctrl+Y do it again. */
+function undoes(app: App, e: KeyboardEvent): boolean {
+  const key = e.key.toLowerCase();
+  if (key !== "z" && key !== "y") return false;
+  void (key === "y" || e.shiftKey ? app.session.redo() : app.session.undo());
+  return true;
+}
+
+function press(app: App, e: KeyboardEvent): boolean {
+  const { trace, position, selection } = app.run.state;
+  const node =
+    selection?.is === "node" ? selection.node : position > 0 ? trace.node(position - 1) : -1;
+  const by = (way: 1 | -1, unit: Unit) =>
+    app.go(move(trace, position, way, unit, node, app.run.steps));
+  const keys: Record<string, () => void> = {
+    " ": () => app.player.toggle(),
+    ArrowRight: () => by(1, e.shiftKey ? "node" : "event"),
+    ArrowLeft: () => by(-1, e.shiftKey ? "node" : "event"),
+    ".": () => by(1, "message"),
+    ",": () => by(-1, "message"),
+    "]": () => by(1, "line"),
+    "[": () => by(-1, "line"),
+    Home: () => app.go(0),
+    End: () => app.go(trace.count),
+    "+": () => app.player.faster(1),
+    "=": () => app.player.faster(1),
+    "-": () => app.player.faster(-1),
+    n: () => turn(app, 1),
+    b: () => turn(app, -1),
+    m: () => openArrows(app),
+    "?": () => openHelp(app),
+    p: () => enterStage(app),
+    P: () => enterStage(app),
+  };
+  const act = keys[e.key];
+  act?.();
+  return act !== undefined;
+}
+
+function leave(app: App): boolean {
+  const { selection } = app.run.state;
+  const { help, drawer } = app.store.state;
+  if (closeMenu(app)) return true;
+  if (app.store.state.walling) {
+    app.store.set({ walling: false });
+    return true;
+  }
+  if (help) closeHelp(app);
+  else if (leaveStage(app)) return true;
+  else if (!drawer && !selection) return false;
+  else if (drawer) app.openDrawer(false);
+  else app.run.set({ selection: undefined });
+  return true;
+}
+
+export function openHelp(app: App): void {
+  app.store.set({ help: { from: document.activeElement } });
+}
+
+function closeHelp(app: App): void {
+  const from = app.store.state.help?.from;
+  app.store.set({ help: undefined });
+  if (from instanceof HTMLElement) from.focus();
+}
+
+/** Moves the focus into a new sheet, to its one control. */
+function enter(sheet: HTMLElement): void {
+  queueMicrotask(() => {
+    if (!sheet.contains(document.activeElement)) sheet.querySelector("button")?.focus();
+  });
+}
+
+export function helpSheet(app: App): TemplateResult | typeof nothing {
+  if (!app.store.state.help) return nothing;
+  const close = (): void => closeHelp(app);
+  return html`<div class="veil dim" @click=${close}></div>
+    <div
+      class="sheet"
+      role="dialog"
+      aria-modal="true"
+      aria-label="Keys and gestures"
+      ${ref((e) => e && enter(e as HTMLElement))}
+      @keydown=${(e: KeyboardEvent) => e.key === "Tab" && e.preventDefault()}
+    >
+      <h2>
+        Keys and gestures<button
+          class="ghost square right"
+          aria-label="Close"
+          @click=${close}
+        >
+          ${icon("close")}
+        </button>
+      </h2>
+      <dl>
+        ${list.map(
+          ([key, does]) =>
+            html`<dt>${key.map((k) => html`<kbd>${k}</kbd> `)}</dt>
+              <dd>${does}</dd>`,
+        )}
+      </dl>
+      <p class="quiet">
+        Solid marks show events that have happened; faint marks show events still to come. When
+        you act on a message or a node, the scenario gets one more line, and the link contains it.
+      </p>
+    </div>`;
+}

@@ -1,0 +1,158 @@
+// The menu of a message, an event or a node: what can be done to it, as in the inspector.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import { ref } from "lit-html/directives/ref.js";
+import type { App } from "../app";
+import type { Hit } from "../diagram/scene";
+import { Deed } from "../engine/core.gen";
+import { condition, messageEvents, whenToTouch } from "../model/navigation";
+import { linkItems, placeItems } from "../panels/faults";
+import type { Menu } from "../state/store";
+
+type Offer = Pick<Menu, "title" | "items">;
+
+export function openMenu(app: App, hit: Hit, x: number, y: number): void {
+  const offer = offerFor(app, hit);
+  if (offer) app.store.set({ menu: { x, y, ...offer, from: document.activeElement } });
+}
+
+/** How many arrows their menu lists. Stepping on brings later ones into it. */
+const LISTED = 12;
+
+/**
+ * For who has no pointer: lists the arrows that have not arrived yet. To choose one is to touch it.
+ */
+export function openArrows(app: App): void {
+  const { layout, position } = app.run.state;
+  const { speech } = app.run;
+  if (!layout || !speech) return;
+  const box = document.querySelector("#diagram")!.getBoundingClientRect();
+  const [x, y] = [box.left + 16, box.top + 16];
+  const items: Menu["items"] = [];
+  for (let i = 0; i < layout.arrowCount && items.length < LISTED; i++) {
+    const { send, end, from, to } = layout.arrow(i);
+    if (end >= 0 && end < position) continue;
+    const name = `${speech.node(from)} → ${speech.node(to)}: ${speech.label(send)}`;
+    items.push([name, () => openMenu(app, { is: "arrow", send, end }, x, y)]);
+  }
+  if (!items.length) return app.session.toast("No message is on its way, or still to be sent.");
+  const title = (): string => "Which message?";
+  app.store.set({ menu: { x, y, title, items, from: document.activeElement } });
+}
+
+export function closeMenu(app: App): boolean {
+  const { menu } = app.store.state;
+  if (!menu) return false;
+  app.store.set({ menu: undefined });
+  if (menu.from instanceof HTMLElement && menu.from !== document.body) menu.from.focus();
+  else (document.activeElement as HTMLElement | null)?.blur();
+  return true;
+}
+
+function offerFor(app: App, hit: Hit): Offer | undefined {
+  const { trace } = app.run.state;
+  const speech = app.run.speech;
+  if (!speech) return undefined;
+  if (hit.is === "node")
+    return app.run.state.source === "text" ? nodeItems(app, hit.node) : undefined;
+  if (hit.is === "axis") return undefined;
+  const event = hit.is === "event" ? hit.event : hit.send;
+  const here: [string, () => void] = ["Go to this event", () => app.go(event + 1)];
+  if (app.run.state.source !== "text")
+    return { title: () => speech.sentence(event), items: [here] };
+  const message = trace.message(event);
+  if (!message)
+    return {
+      title: () => speech.sentence(event),
+      items: [here, ...(nodeItems(app, trace.node(event))?.items ?? [])],
+    };
+  const { sent, ended } = messageEvents(trace, message);
+  const when = whenToTouch(sent, ended, app.run.state.position);
+  const act = (deed: Deed) => () => void app.session.act(deed, when, message);
+  return {
+    title: () => speech.label(event),
+    items: [
+      here,
+      ["Drop", act(Deed.Lose)],
+      ["Duplicate", act(Deed.Duplicate)],
+      ["Hold", act(Deed.Hold)],
+      ["Deliver now", act(Deed.Deliver)],
+      ...linkItems(app, sent, when),
+    ],
+  };
+}
+
+function nodeItems(app: App, node: number): Offer | undefined {
+  const { trace, position, describe } = app.run.state;
+  const speech = app.run.speech;
+  if (!speech || !describe?.nodes[node]) return undefined;
+  const act = (deed: Deed) => () => void app.session.act(deed, position - 1, node);
+  const how = condition(trace, position, node);
+  const lead: [string, () => void][] = describe.nodes[node].leads
+    ? [["Make this node lead", act(Deed.Lead)]]
+    : [];
+  const items: [string, () => void][] =
+    how === "down"
+      ? [["Restart", act(Deed.Restart)]]
+      : [
+          ["Crash", act(Deed.Crash)],
+          ["Crash and wipe the disk", act(Deed.Wipe)],
+          how === "paused" ? ["Resume", act(Deed.Resume)] : ["Pause", act(Deed.Pause)],
+          ...lead,
+        ];
+  items.push(...placeItems(app, node));
+  return { title: () => speech.title(node), items };
+}
+
+export function menu(app: App): TemplateResult | typeof nothing {
+  const { menu: open } = app.store.state;
+  if (!open) return nothing;
+  const title = open.title();
+  return html`<div
+      class="veil"
+      @pointerdown=${() => closeMenu(app)}
+      @contextmenu=${(e: Event) => e.preventDefault()}
+    ></div>
+    <div
+      class="menu"
+      role="menu"
+      aria-label=${title}
+      ${ref((e) => e && place(e as HTMLElement, open))}
+      @keydown=${(e: KeyboardEvent) => walk(app, e)}
+    >
+      <p>${title}</p>
+      ${open.items.map(
+        ([text, act]) =>
+          html`<button
+            role="menuitem"
+            @click=${() => {
+              closeMenu(app);
+              act();
+            }}
+          >
+            ${text}
+          </button>`,
+      )}
+    </div>`;
+}
+
+/** Puts the menu at the pointer, inside the window, and moves the focus into it. */
+function place(element: HTMLElement, open: Menu): void {
+  queueMicrotask(() => {
+    const { offsetWidth: w, offsetHeight: h } = element;
+    element.style.left = `${Math.max(8, Math.min(open.x, innerWidth - w - 8))}px`;
+    element.style.top = `${Math.max(8, Math.min(open.y, innerHeight - h - 8))}px`;
+    if (!element.contains(document.activeElement)) element.querySelector("button")?.focus();
+  });
+}
+
+function walk(app: App, e: KeyboardEvent): void {
+  const items = [...(e.currentTarget as HTMLElement).querySelectorAll("button")];
+  const at = items.indexOf(document.activeElement as HTMLButtonElement);
+  const by = e.key === "ArrowDown" ? 1 : e.key === "ArrowUp" ? -1 : 0;
+  if (e.key === "Escape" || e.key === "Tab") closeMenu(app);
+  else if (by) items[(at + by + items.length) % items.length]?.focus();
+  else return;
+  e.preventDefault();
+  e.stopPropagation();
+}

@@ -1,0 +1,147 @@
+// The stage: the picture and one sentence fill the screen of a lecture room, or a frame in another
+// page. It is the same run, with the same keys; a clicker steps through it.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import { time, withFullStop } from "../model/narration";
+import { move } from "../model/navigation";
+import { framed } from "../state/url-state";
+import { icon } from "../ui/icons";
+import { button, slider } from "./playback";
+
+/** How long the keys stay in sight after the pointer has moved. */
+const AWAKE_MS = 2500;
+
+/** The control that the keyboard was at before, and gets back to. */
+let from: Element | null = null;
+
+export function enterStage(app: App): void {
+  from = document.querySelector(":focus-visible");
+  app.openDrawer(false);
+  app.store.set({ staged: true });
+  fillScreen();
+  wake();
+}
+
+let asleep: ReturnType<typeof setTimeout> | undefined;
+
+/** Shows the keys of the stage for a while. */
+function wake(): void {
+  clearTimeout(asleep);
+  document.body.classList.add("awake");
+  asleep = setTimeout(() => document.body.classList.remove("awake"), AWAKE_MS);
+}
+
+/** Asks for the whole screen, which browsers give only to who has just pressed something. */
+function fillScreen(): void {
+  if (!document.fullscreenEnabled || !navigator.userActivation?.isActive) return;
+  document.documentElement.requestFullscreen().catch(() => undefined); // a window will do
+}
+
+/** Shows the whole page again; false if it is shown already, or always on the stage. */
+export function leaveStage(app: App): boolean {
+  if (framed || !app.store.state.staged) return false;
+  app.store.set({ staged: false });
+  if (document.fullscreenElement) void document.exitFullscreen().catch(() => undefined);
+  requestAnimationFrame(() => from instanceof HTMLElement && from.focus());
+  return true;
+}
+
+/** Steps as a clicker asks for it, wherever the focus is. */
+export function pressOnStage(app: App, e: KeyboardEvent): boolean {
+  const { staged, help, menu } = app.store.state;
+  if (!staged || help || menu) return false;
+  const by = { PageDown: 1, ArrowDown: 1, PageUp: -1, ArrowUp: -1 }[e.key];
+  if (by) step(app, by as 1 | -1);
+  else if (e.key.toLowerCase() === "p") leaveStage(app);
+  // A clicker's key for a black screen sends this; it must not open another run.
+  else if (e.key !== "b") return false;
+  return true;
+}
+
+function step(app: App, by: 1 | -1): void {
+  const { trace, position } = app.run.state;
+  app.go(move(trace, position, by, "event"));
+}
+
+/** Shows the keys of the stage while the pointer moves; who leaves the full screen leaves both. */
+export function listenStage(app: App): void {
+  for (const moved of ["pointermove", "pointerdown"])
+    document.addEventListener(moved, () => app.store.state.staged && wake());
+  document.addEventListener(
+    "fullscreenchange",
+    () => document.fullscreenElement ?? leaveStage(app),
+  );
+}
+
+/** What happens now; before the first event, what this is about. */
+export function sentence(app: App): TemplateResult {
+  const { describe, parsed, trace, position, playing, broken, errors } = app.run.state;
+  const { speech } = app.run;
+  const i = position - 1;
+  const happens = speech !== undefined && i >= 0 && i < trace.count;
+  const wrong = broken || errors[0]?.text;
+  return html`<h1 class=${happens || wrong ? "hidden" : ""}>
+      ${describe?.title || parsed?.title || "Synod"}
+    </h1>
+    ${
+      wrong
+        ? html`<p class="bad" role="alert">${withFullStop(wrong)}</p>`
+        : happens
+          ? html`<p aria-live=${playing ? "off" : "polite"}>
+              <span class="when">${time(trace.at(i))}</span
+              ><span>${withFullStop(speech.sentence(i))}</span>
+            </p>`
+          : nothing
+    }
+    ${framed ? outward(app) : nothing}`;
+}
+
+/** From a frame to the whole page, in a tab of its own. */
+function outward(app: App): TemplateResult {
+  const { short, link } = app.store.state;
+  return html`<a class="outward" href=${short || link || "./"} target="_blank" rel="noopener"
+    >Open in Synod</a
+  >`;
+}
+
+/** Shows the link to a room full of phones. */
+async function showQR(app: App): Promise<void> {
+  const { showQR } = await import("../export/exports");
+  await showQR(app);
+}
+
+export function stageKeys(app: App): TemplateResult {
+  const { trace, position, playing } = app.run.state;
+  const none = trace.count === 0;
+  return html`<div class="keys" role="group" aria-label="Playback">
+      ${button(none, "back", "Step back (Page ↑)", () => step(app, -1), "")}
+      ${button(
+        none,
+        playing ? "pause" : "play",
+        playing ? "Pause (Space)" : "Play (Space)",
+        () => app.player.toggle(),
+        "primary",
+      )}
+      ${button(none, "next", "Step forward (Page ↓)", () => step(app, 1), "")}
+    </div>
+    ${slider(app)}
+    <output class="count" aria-live="off">${position}<span> / ${trace.count}</span></output>
+    ${framed ? nothing : button(none, "code", "QR code", () => void showQR(app), "")}
+    ${
+      document.fullscreenEnabled && !document.fullscreenElement
+        ? button(false, "full", "Full screen", fillScreen, "")
+        : nothing
+    }
+    ${
+      framed
+        ? nothing
+        : html`<button
+            class="solid"
+            title="Show the whole page (Esc)"
+            @click=${() => leaveStage(app)}
+          >
+            ${icon("close")}<span>Leave</span>
+          </button>`
+    }`;
+}

@@ -1,0 +1,76 @@
+// What this run is about, and what happens now, in one sentence.
+
+import { html, noChange, nothing, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import { Kind } from "../engine/core.gen";
+import { inOrder, lessonPage } from "../learn/lesson-page";
+import { repairs } from "../learn/related";
+import { time, withFullStop } from "../model/narration";
+import { isTextAlone, quoting } from "../panels/placeholder";
+import { hasSearch, searchLine } from "../panels/search-results";
+
+/** The same as in index.html, so that nothing moves before the first run is there. */
+const welcome = html`<div class="welcome">
+  <h1>Synod</h1>
+  <p class="about">Paxos that you can see, share and run.</p>
+</div>`;
+
+export function story(app: App): TemplateResult {
+  const { describe, parsed, broken, errors, pending } = app.run.state;
+  const { tab } = app.store.state;
+  if (app.run.state.source !== "text") return html`${app.deferred?.traceHeader()}${now(app)}`;
+  if (!describe && !broken && !errors.length) return welcome;
+  const title = isTextAlone(app)
+    ? "This text cannot run"
+    : describe?.title || parsed?.title || (describe ? "Untitled run" : "");
+  const about = (describe?.about ?? parsed?.about ?? []).join(" ");
+  const lesson = app.lessons.here;
+  const level = lesson ? undefined : app.deferred?.game();
+  const tools = app.deferred?.runTools();
+  return html`${
+    lesson
+      ? lessonPage(app, lesson)
+      : (level ??
+        html`<h1>${title}</h1>
+          ${about ? html`<p class="about">${about}</p>` : nothing}
+          ${pending ? noChange : html`${inOrder(app)}${repairs(app)}`}`)
+  }
+    ${level ? nothing : searchLine(app)}
+    ${app.lessons.calm || level ? nothing : html`<div class="asks">${tools}</div>`}
+    ${
+      broken
+        ? html`<p class="alarm" role="alert">
+            <b>The simulation stopped with an error.</b> ${broken} The events shown so far stay
+            here, and the link in the address bar opens this run again.
+          </p>`
+        : nothing
+    }
+    ${
+      errors.length && tab !== "text" && !isTextAlone(app)
+        ? html`<p class="alarm" role="alert">
+            <b>Line ${errors[0]!.line}.</b> ${quoting(errors[0]!.text)}
+            <button class="jump" @click=${() => app.show("text")}>Show the text</button>
+          </p>`
+        : nothing
+    }
+    ${now(app)}`;
+}
+
+function now(app: App): TemplateResult | typeof nothing {
+  const { trace, position, playing } = app.run.state;
+  const speech = app.run.speech;
+  if (!speech || (trace.count === 0 && hasSearch(app))) return nothing;
+  let i = position - 1;
+  // A lesson tells what happens, and its goal what is wrong with it.
+  while (app.lessons.calm && i >= 0 && trace.kind(i) === Kind.Violation) i--;
+  const idle = app.run.state.source === "cluster" && trace.count === 0;
+  const hint = idle ? " Writes and elections will appear here." : "";
+  return html`<p class="happening" aria-live=${playing ? "off" : "polite"}>
+    ${
+      i < 0
+        ? html`<span class="when">${time(0)}</span> Nothing has happened yet.${hint}`
+        : html`<span class="when">${time(trace.at(i))}</span> ${withFullStop(speech.sentence(i))}
+          ${app.deferred?.whyButton(i)}`
+    }
+  </p>`;
+}

@@ -1,0 +1,34 @@
+// How much of a run is shown: its story, all messages, or all events.
+
+import { LayoutFlag } from "../engine/core.gen";
+
+export type Detail = "story" | "messages" | "events";
+
+export const details: Record<Detail, { name: string; title: string; flag: number }> = {
+  story: {
+    name: "Story",
+    title: "Without heartbeats, idle timers and writes to disks",
+    flag: LayoutFlag.Story,
+  },
+  messages: {
+    name: "Messages",
+    title: "All messages, without idle timers and writes to disks",
+    flag: LayoutFlag.Messages,
+  },
+  events: { name: "All", title: "All events", flag: 0 },
+};
+
+export const detailFlag = (detail: Detail): number => details[detail].flag;
+
+/**
+ * The second part of a link's `view`: the vocabulary, if it is not the run's own, and behind it the
+ * detail, if it is not the story.
+ */
+export function writeReading(words: string, detail: Detail): string {
+  return words + (detail === "story" ? "" : detail);
+}
+
+export function readReading(part: string): { words: string | undefined; detail: Detail } {
+  const [, words, detail] = part.match(/^(.*?)(messages|events)?$/)!;
+  return { words: words || undefined, detail: (detail as Detail | undefined) ?? "story" };
+}

@@ -1,0 +1,105 @@
+// A feed is a run whose events come from outside: from the nodes of a cluster, or from a file. It
+// has no text, so nothing can be done to it but to look.
+
+import type { Describe, Stream } from "../engine/abi";
+import type { Core } from "../engine/core";
+import { LayoutFlag } from "../engine/core.gen";
+import type { Cores } from "../engine/cores";
+import { Layout, words as wordFlag } from "../engine/layout";
+import { Trace } from "../model/trace";
+import { type Detail, detailFlag } from "./detail";
+import type { Run, Source } from "./run";
+
+export class ExternalRun {
+  readonly core: Core;
+  private shape = { width: 64, flags: 0 };
+  private incoming: { describe: Describe; trace: Trace; dropped: number } | undefined;
+
+  constructor(
+    readonly run: Run,
+    cores: Cores,
+    source: Source,
+    private title: string,
+  ) {
+    this.core = cores.create((s) => this.receive(s));
+    run.onMissingState = (h) =>
+      void this.core.stateText(h).then((text) => run.learnState(h, text));
+    run.set({ source });
+  }
+
+  /** Begins without events. The nodes have lifelines in this order. */
+  begin(nodes: string[], most: number): Promise<void> {
+    return this.core.openFeed(nodes, most, this.shape);
+  }
+
+  /** Streams what came in; see the host for `lag` and `keep`. */
+  async turn(lag: number, keep: number): Promise<void> {
+    const { describe } = await this.core.turnFeed(lag, keep);
+    if (describe) this.run.set({ describe: this.titled(describe) });
+  }
+
+  /** Shows a whole file, from its beginning to its end. */
+  async end(): Promise<void> {
+    const { describe, verdict } = await this.core.endFeed();
+    if (describe) this.run.set({ describe: this.titled(describe), verdict });
+  }
+
+  /** Lays the diagram out anew. Of a cluster the page asks for heartbeats, or gets none. */
+  reshape(rowHeight: number, vertical: boolean, detail: Detail): void {
+    const { describe, words } = this.run.state;
+    const vocabulary = describe?.vocabularies.indexOf(words) ?? -1;
+    const flags =
+      (vertical ? LayoutFlag.Vertical : 0) |
+      (this.run.state.source === "cluster" ? 0 : detailFlag(detail)) |
+      (vocabulary >= 0 ? wordFlag(vocabulary) : 0);
+    if (this.shape.width === rowHeight && this.shape.flags === flags) return;
+    this.shape = { width: rowHeight, flags };
+    if (describe) void this.core.layout(this.shape);
+  }
+
+  private titled(describe: Describe): Describe {
+    return { ...describe, title: this.title };
+  }
+
+  private receive(s: Stream): void {
+    const { run } = this;
+    switch (s.stream) {
+      case "opened": {
+        const { describe, initial, dropped = 0 } = s;
+        this.incoming = { describe: this.titled(describe), trace: new Trace(initial), dropped };
+        return;
+      }
+      case "chunk":
+        (this.incoming?.trace ?? run.state.trace).append(s.records, s.changes, s.names);
+        return;
+      case "layout":
+        return this.show(new Layout(s.arrays, s.figures, s.shape));
+      case "broken":
+        return run.set({ broken: s.said });
+      case "searching":
+      case "ended":
+      case "failed":
+        return; // of runs alone
+    }
+  }
+
+  /** Follows the end, unless a person has gone elsewhere. */
+  private show(layout: Layout): void {
+    const next = this.incoming;
+    this.incoming = undefined;
+    const { moved, position, words, selection } = this.run.state;
+    if (next) {
+      const { describe, trace, dropped } = next;
+      this.run.set({
+        describe,
+        trace,
+        position: Math.max(0, position - dropped),
+        words: words || describe.words,
+        // Messages keep their numbers, but one that was dropped is no longer there.
+        selection: dropped && selection?.is === "message" ? undefined : selection,
+      });
+    }
+    const { trace } = this.run.state;
+    this.run.set({ layout, ...(moved ? {} : { position: trace.count, cursor: undefined }) });
+  }
+}

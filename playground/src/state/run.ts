@@ -1,0 +1,150 @@
+// A run is what the page knows of one execution: its text, its events, where they stand in the
+// picture, and the position that is looked at. Several runs can be there at once.
+
+import type { Describe, Fault, Parsed, Searching, Verdict } from "../engine/abi";
+import type { Layout } from "../engine/layout";
+import { Speech } from "../model/narration";
+import { Steps } from "../model/steps";
+import { TableState } from "../model/table-state";
+import { Trace } from "../model/trace";
+import type { Branch } from "./branches";
+
+/** The events that are looked at; all others fade. */
+export interface Focus {
+  title: string;
+  events: ReadonlySet<number>;
+}
+
+/** What is selected besides the event shown: a message by its number, or a node by its index. */
+export type Selection =
+  { is: "message"; message: number } | { is: "node"; node: number } | undefined;
+
+/** Where the events of a run come from: a scenario, the nodes of a cluster, or a file of events. */
+export type Source = "text" | "cluster" | "file";
+
+export interface RunState {
+  source: Source;
+  text: string;
+  parsed: Parsed | undefined;
+  errors: Fault[];
+  case: number;
+  run: number;
+  control: number;
+  trace: Trace;
+  describe: Describe | undefined;
+  verdict: Verdict | undefined;
+  /** Whether another run was requested and is not there yet. */
+  pending: boolean;
+  /** Whether the shown run has not reached its end. */
+  running: boolean;
+  /** The progress of its searches, once all events are there. */
+  searching: Searching | undefined;
+  /** The error with which the core failed; empty: it did not. */
+  broken: string;
+  layout: Layout | undefined;
+  position: number;
+  /** Whether a person has changed the position of this run. */
+  moved: boolean;
+  /** The playhead between two events while it moves; undefined: it stands at the position. */
+  cursor: number | undefined;
+  playing: 0 | 1 | -1;
+  selection: Selection;
+  /** What the picture is reduced to; undefined: it shows everything. */
+  focus: Focus | undefined;
+  /** The name of the property that is explained; empty: none is. */
+  property: string;
+  /** Two events that together break a property, lit in the diagram. */
+  pair: number[];
+  words: string;
+  /** The texts made of this one, by their ids; empty as long as there is one only. */
+  branches: Branch[];
+  branch: number;
+  /** The id of the scenario of the library that the text is; empty: it is none. */
+  open: string;
+}
+
+const initial = (): RunState => ({
+  source: "text",
+  text: "",
+  parsed: undefined,
+  errors: [],
+  case: 0,
+  run: 0,
+  control: -1,
+  trace: new Trace(),
+  describe: undefined,
+  verdict: undefined,
+  pending: false,
+  running: false,
+  searching: undefined,
+  broken: "",
+  layout: undefined,
+  position: 0,
+  moved: false,
+  cursor: undefined,
+  playing: 0,
+  selection: undefined,
+  focus: undefined,
+  property: "",
+  pair: [],
+  words: "",
+  branches: [],
+  branch: 0,
+  open: "",
+});
+
+export class Run {
+  readonly state: RunState = initial();
+  private texts = new Map<number, string>();
+  private tableOf: TableState | undefined;
+
+  /** Asks for the text of a history that is not known yet; set by whoever owns the core. */
+  onMissingState: (history: number) => void = () => undefined;
+
+  /** `changed` is called after each change, so that the page is drawn again. */
+  constructor(private changed: () => void) {}
+
+  set(patch: Partial<RunState>): void {
+    Object.assign(this.state, patch);
+    if ("describe" in patch || "trace" in patch) this.tableOf = undefined;
+    if ("trace" in patch) {
+      this.texts.clear();
+      this.state.focus = undefined;
+    }
+    this.changed();
+  }
+
+  /** The table of state at the position. */
+  get table(): TableState {
+    const { trace, describe } = this.state;
+    const rows = describe?.rows.length ?? 0;
+    const nodes = describe?.nodes.length ?? 0;
+    this.tableOf ??= new TableState(trace, rows, nodes);
+    return this.tableOf;
+  }
+
+  /** Where it can be looked at. */
+  get steps(): Steps {
+    return new Steps(this.state.layout, this.state.trace.count);
+  }
+
+  /** Events in words, or undefined while nothing is open. */
+  get speech(): Speech | undefined {
+    const { trace, describe, layout, words } = this.state;
+    if (!describe) return undefined;
+    return new Speech(trace, describe, layout, words, (h) => this.stateText(h));
+  }
+
+  private stateText(history: number): string {
+    const known = this.texts.get(history);
+    if (known !== undefined) return known;
+    this.texts.set(history, "…");
+    this.onMissingState(history);
+    return "…";
+  }
+
+  learnState(history: number, text: string): void {
+    this.texts.set(history, text);
+    this.changed();
+  }
+}

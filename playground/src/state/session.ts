@@ -1,0 +1,543 @@
+// A session ties text, core and run together: it opens a text, takes in what streams, and turns
+// what a person does into one line more of the text, run again.
+
+import type { Describe, Fault, Parsed, Shape, Stream } from "../engine/abi";
+import type { Core } from "../engine/core";
+import { type Deed, Kind, LayoutFlag } from "../engine/core.gen";
+import type { Cores } from "../engine/cores";
+import { ALL_WORDS, Layout, words as wordFlag } from "../engine/layout";
+import type { View } from "../engine/link";
+import { Trace } from "../model/trace";
+import { type Branch, grow, RecentRuns, root } from "./branches";
+import { entryOf } from "./catalog";
+import { detailFlag } from "./detail";
+import type { Run } from "./run";
+import type { Entry, Offer, Store } from "./store";
+
+/**
+ * What to do with the position once the run is there: an event, where the run says, or what a line
+ * of the text makes happen, after that many events.
+ */
+type Landing =
+  | { at: number }
+  | { at: "open" }
+  | { at: "end"; from: number }
+  | { at: "line"; line: string; after: number };
+
+/** A typed text runs after a pause of this length. */
+const TYPING_MS = 300;
+/** How long an action offers to be undone where it is told. */
+const UNDO_MS = 7000;
+
+/** What the state says of a run that has ended. */
+const ended = { running: false, searching: undefined };
+
+export class Session {
+  readonly core: Core;
+  /** Where the position is to go in the run that streams in; undefined: it is there. */
+  private landing: Landing | undefined;
+  private shape: Shape = { width: 0, flags: 0 };
+  /** The number of the last request for another run; answers to earlier ones are dropped. */
+  private lastRequest = 0;
+  /** The request that began the page, as a link or the library opens it. */
+  private pageRequest = 0;
+  /** The last request that was answered: by a run, or by the reason why there is none. */
+  private lastAnswered = 0;
+  /** The run that streams in, as long as nothing of it is shown. */
+  private incoming: { describe: Describe; trace: Trace } | undefined;
+  /** The branch whose run is shown. */
+  private shownBranch = 0;
+  /** Whether the core has another run open than the page shows. */
+  private otherOpen = false;
+  /** Whether the next run is shown in its own vocabulary, and not in that of the run before. */
+  private ownWords = true;
+  /** The vocabulary that the link being opened names. */
+  private linkWords: string | undefined;
+  /** Text that a person has typed and that has not run yet. */
+  private typed: string | undefined;
+  private typing: ReturnType<typeof setTimeout> | undefined;
+  private recent: RecentRuns;
+
+  constructor(
+    private store: Store,
+    readonly run: Run,
+    cores: Cores,
+    storage?: Storage,
+  ) {
+    this.recent = new RecentRuns(storage);
+    this.core = cores.create((s) => this.receive(s));
+    run.onMissingState = (h) => void this.askState(h);
+  }
+
+  /** The text as a person sees it, up to the last key. */
+  get text(): string {
+    return this.typed ?? this.run.state.text;
+  }
+
+  /**
+   * Opens a text as a new beginning: the position is where the run or the link says, the branches
+   * are those that the text had when it was left.
+   */
+  async begin(text: string, view: View = {}, entry?: Entry, words?: string): Promise<void> {
+    // What could be undone was done to the run before.
+    if (this.store.state.offers.length) this.store.set({ toast: "", offers: [] });
+    this.run.set({
+      ...this.recent.exchange(this.currentBranches(), text),
+      open: entry?.id ?? "",
+      case: view.case ?? 0,
+      run: view.run ?? 0,
+      control: view.control ?? -1,
+      selection: undefined,
+    });
+    [this.ownWords, this.linkWords] = [true, words];
+    const landing: Landing = view.at === undefined ? { at: "open" } : { at: view.at + 1 };
+    this.pageRequest = this.lastRequest + 1;
+    await this.rerun(text, landing, true);
+  }
+
+  /** Runs another text in place of the shown one, without a branch, and looks at its end. */
+  async replace(text: string): Promise<void> {
+    this.run.set({ branches: [], branch: 0, open: "" });
+    await this.rerun(text, { at: "end", from: this.run.state.trace.count }, true);
+  }
+
+  /** Notes a text that is being typed: it runs after a pause, or before the next action. */
+  onTyped(text: string): void {
+    this.typed = text;
+    clearTimeout(this.typing);
+    this.typing = setTimeout(() => void this.runTyped(), TYPING_MS);
+  }
+
+  /** Whether a typed text has not run yet. */
+  get isTyping(): boolean {
+    return this.typed !== undefined;
+  }
+
+  /** Runs the typed text, if it has not run yet. */
+  async runTyped(): Promise<void> {
+    if (this.typed !== undefined) await this.edit(this.typed);
+  }
+
+  /** Runs an edited text, and stays at the position if it can. */
+  private async edit(text: string): Promise<void> {
+    this.replaceText(text);
+    await this.rerun(text, this.currentLanding());
+  }
+
+  /** Makes an edited text the one that is shown. */
+  private replaceText(text: string): void {
+    this.typed = undefined;
+    const { branches, branch, position } = this.run.state;
+    // The original stays as it is: an edit of it becomes a branch of its own.
+    if (branches.length && branch === 0) this.branchOff(text, "edited", position);
+    this.run.set({ text, open: this.entryOf(text) });
+  }
+
+  /** The id of the scenario of the library that a text is, "" if it is none. */
+  private entryOf(text: string): string {
+    return entryOf(this.store.state.library, text)?.id ?? "";
+  }
+
+  /**
+   * Keeps a typed text or an action that has not run yet, without running it: another run begins
+   * now, and the address of this one must hold all of it.
+   */
+  leave(): void {
+    if (this.typed !== undefined) this.replaceText(this.typed);
+    else if (!this.run.state.pending || this.lastRequest === this.pageRequest) return;
+    this.run.set({ parsed: undefined, pending: false });
+  }
+
+  /** Opens another case, run or control of the same text. */
+  async choose(which: { case?: number; run?: number; control?: number }): Promise<void> {
+    void this.runTyped();
+    const { state } = this.run;
+    const fresh = which.case !== undefined && which.case !== state.case;
+    this.run.set({ control: -1, ...(fresh ? { run: 0 } : {}), ...which });
+    await this.rerun(state.text, { at: "open" });
+  }
+
+  /** Runs the same text once more, and searches what was searched before. */
+  async again(): Promise<void> {
+    void this.runTyped();
+    await this.rerun(this.run.state.text, this.currentLanding(), false, true);
+  }
+
+  /**
+   * Does a deed after event `event`: the text grows by its statement, and runs again. `more` is
+   * what the statement has behind its subject.
+   */
+  async act(deed: Deed, event: number, subject: number, more = ""): Promise<void> {
+    await this.runTyped();
+    // Before the first event nothing can be done: to be after none means to be at the end.
+    const after = Math.max(event, 0);
+    const statement = await this.request(this.core.statement(deed, after, subject));
+    if (statement) await this.write(statement + more, after);
+    else if (statement === "")
+      this.refuse("This action is not possible at this point of the run.");
+  }
+
+  /** Writes one statement into the text, to be done after event `event`. */
+  async write(statement: string, event: number): Promise<void> {
+    const { text, case: chosen } = this.run.state;
+    const answer = await this.request(this.core.record(text, statement, chosen, event));
+    if (!answer) return;
+    if (this.typed !== undefined)
+      return this.refuse("The text has changed in the meantime. Please repeat the action.");
+    if (answer.text === undefined)
+      return this.refuse(
+        answer.errors?.[0]?.text ?? "This action cannot be written into the scenario.",
+      );
+    this.branchOff(answer.text, statement, event + 1);
+    this.toast(`Written into the scenario: ${statement}`, UNDO_MS, [
+      ["Undo", () => void this.undo()],
+    ]);
+    // What was done is its own answer: the run is looked at where the new line happens.
+    const line = `at event ${event} ${statement}`;
+    await this.rerun(answer.text, { at: "line", line, after: event + 1 }, true);
+  }
+
+  /** Begins a branch with a text, or goes to the branch that has it; the first is the original. */
+  private branchOff(text: string, said: string, position: number): void {
+    const { text: old, position: from, branch } = this.run.state;
+    const kept = this.currentBranches();
+    const tree = kept.length ? { branches: kept, branch } : root(old, from);
+    this.run.set({ ...grow(tree, text, said, position), open: this.entryOf(text) });
+  }
+
+  /** The branches, the shown one with its current text and position. */
+  private currentBranches(): Branch[] {
+    const { branches, branch, text, position, parsed } = this.run.state;
+    return branches.map((b) => {
+      if (b.id !== branch) return b;
+      // As long as its run is not there, the position is that of the run before.
+      if (this.shownBranch !== branch) return { ...b, text };
+      return { ...b, text, position, canonical: parsed?.ok ? parsed.canonical : "" };
+    });
+  }
+
+  /** Shows another branch. */
+  async visit(id: number): Promise<void> {
+    void this.runTyped();
+    const { branches, branch } = this.run.state;
+    const target = branches[id];
+    if (!target || id === branch) return;
+    const open = this.entryOf(target.text);
+    this.run.set({ branches: this.currentBranches(), branch: id, open });
+    await this.rerun(target.text, { at: target.position });
+  }
+
+  /** Whether there is a deed or an edit to undo, or one that was undone. */
+  get canUndo(): boolean {
+    const { branches, branch } = this.run.state;
+    return (branches[branch]?.parent ?? -1) >= 0;
+  }
+  get canRedo(): boolean {
+    const { branches, branch } = this.run.state;
+    return (branches[branch]?.next ?? -1) >= 0;
+  }
+
+  /** Goes back to the text before the last deed or edit; its branch stays. */
+  async undo(): Promise<void> {
+    await this.runTyped();
+    if (!this.canUndo) return this.toast("There is nothing to undo.");
+    const { branches, branch } = this.run.state;
+    const { parent, said } = branches[branch]!;
+    const marked = branches.map((b) => (b.id === parent ? { ...b, next: branch } : b));
+    this.run.set({ branches: marked });
+    this.toast(`Undone: ${said}`);
+    await this.visit(parent);
+  }
+
+  async redo(): Promise<void> {
+    await this.runTyped();
+    const { branches, branch } = this.run.state;
+    if (this.canRedo) await this.visit(branches[branch]!.next);
+  }
+
+  /** Keeps the branches for the page after a reload. */
+  save(): void {
+    if (this.typed !== undefined) this.replaceText(this.typed);
+    this.recent.save(this.currentBranches());
+  }
+
+  /** Learns what the properties mean: the same words as in the editor. */
+  async explain(): Promise<void> {
+    if (Object.keys(this.store.state.meanings).length) return;
+    const { offers } = await this.core.offers(`${this.run.state.text.trimEnd()}\nexpect `, "");
+    this.store.set({ meanings: Object.fromEntries(offers.map((o) => [o.word, o.means])) });
+  }
+
+  async format(): Promise<void> {
+    void this.runTyped();
+    const text = await this.request(this.core.format(this.run.state.text));
+    if (text !== undefined) await this.edit(text);
+  }
+
+  /** Lays the diagram out anew, for another width, direction, vocabulary or detail. */
+  reshape(rowHeight: number, vertical: boolean): void {
+    const { describe, words } = this.run.state;
+    const own = this.ownWords || !describe || words === describe.words;
+    const vocabulary = own ? -1 : describe.vocabularies.indexOf(words);
+    const flags =
+      (vertical ? LayoutFlag.Vertical : 0) |
+      detailFlag(this.store.state.detail) |
+      (vocabulary >= 0 ? wordFlag(vocabulary) : 0);
+    if (this.shape.width === rowHeight && this.shape.flags === flags) return;
+    this.shape = { width: rowHeight, flags };
+    if (describe) void this.core.layout(this.shape);
+  }
+
+  /** Begins a request for another run and returns its number. */
+  private startRequest(): number {
+    this.run.set({ pending: true });
+    return ++this.lastRequest;
+  }
+
+  /**
+   * Asks the core for a part of the next run. The answer is undefined if another request began in
+   * the meantime, or if the core failed; then a message says so.
+   */
+  private async request<T>(question: Promise<T>): Promise<T | undefined> {
+    const request = this.startRequest();
+    try {
+      const answer = await question;
+      return request === this.lastRequest ? answer : undefined;
+    } catch (error) {
+      if (request === this.lastRequest) this.refuse(reason(error));
+      return undefined;
+    }
+  }
+
+  /** Keeps the run that is shown or already streams in: the requested one will not come. */
+  private keepRun(): void {
+    this.lastAnswered = this.lastRequest;
+    this.run.set({ pending: this.incoming !== undefined });
+  }
+
+  private refuse(why: string): void {
+    this.keepRun();
+    this.toast(why);
+  }
+
+  /** Where the position goes when nearly the same run opens: where it is, or is about to go. */
+  private currentLanding(): Landing {
+    const { moved, position } = this.run.state;
+    return moved || !this.landing ? { at: position } : this.landing;
+  }
+
+  /**
+   * Runs a text. Events name its lines, and a link is made of the canonical text: where nobody is
+   * typing, the text becomes that before it runs.
+   */
+  private async rerun(
+    text: string,
+    landing: Landing,
+    canonical = false,
+    anew = false,
+  ): Promise<void> {
+    const request = this.startRequest();
+    clearTimeout(this.typing);
+    this.typed = undefined;
+    this.run.set({ text, playing: 0, cursor: undefined, pair: [], broken: "" });
+    try {
+      const parsed = await this.core.parse(text);
+      if (request !== this.lastRequest) return;
+      this.run.set({ parsed, errors: parsed.errors });
+      if (!parsed.ok && canonical) this.clear();
+      if (!parsed.ok) return this.keepRun();
+      this.clampChoice(parsed);
+      const runs = canonical ? parsed.canonical : text;
+      this.run.set({ text: runs });
+      await this.open(runs, landing, anew);
+    } catch (error) {
+      if (request !== this.lastRequest) return;
+      this.lastAnswered = request;
+      this.showBroken(reason(error));
+    }
+  }
+
+  /** Shows nothing of the run before, where another was begun that cannot run. */
+  private clear(): void {
+    this.core.leave();
+    this.incoming = undefined;
+    this.run.set({
+      ...ended,
+      trace: new Trace(),
+      describe: undefined,
+      layout: undefined,
+      verdict: undefined,
+      position: 0,
+    });
+  }
+
+  /** Opens a run of a text that parses. What the run before still streams is taken in no longer. */
+  private async open(text: string, landing: Landing, anew: boolean): Promise<void> {
+    const { case: chosen, run, control } = this.run.state;
+    const request = this.lastRequest;
+    this.lastAnswered = request;
+    [this.landing, this.incoming] = [landing, undefined];
+    const which = { text, case: chosen, run, control };
+    if (this.ownWords)
+      this.shape = { ...this.shape, flags: this.shape.flags & ~wordFlag(ALL_WORDS) };
+    this.otherOpen = true;
+    const { errors } = await this.core.open(which, this.shape, anew);
+    if (request === this.lastAnswered && errors?.length) this.showErrors(errors);
+  }
+
+  /** Chooses the first case and run if the text does not have the chosen ones. */
+  private clampChoice(parsed: Parsed): void {
+    const { case: chosen, run, control } = this.run.state;
+    const found = parsed.cases[chosen];
+    const runs = found?.runs ?? parsed.runs;
+    const controls = found?.controls.length ?? 0;
+    if (found && run >= 0 && run < runs && control < controls) return;
+    this.run.set({ case: found ? chosen : 0, run: 0, control: -1 });
+    this.toast("The text has no such case or run, so the first one is shown.", 8000);
+  }
+
+  /** Asks for the text of a state. The core knows only those of the run that it has open. */
+  private async askState(history: number): Promise<void> {
+    const { trace } = this.run.state;
+    if (this.otherOpen) return;
+    const text = await this.core.stateText(history);
+    if (trace === this.run.state.trace) this.run.learnState(history, text);
+  }
+
+  private get pending(): boolean {
+    return this.lastAnswered !== this.lastRequest;
+  }
+
+  private showErrors(errors: Fault[]): void {
+    this.run.set({ ...ended, errors, pending: this.pending });
+  }
+
+  private showBroken(said: string): void {
+    this.incoming = undefined;
+    this.run.set({ ...ended, pending: this.pending, broken: said });
+  }
+
+  /** Takes in a stream. The run before stays on screen until the next has its first layout. */
+  private receive(s: Stream): void {
+    const { run } = this;
+    switch (s.stream) {
+      case "opened":
+        this.incoming = { describe: s.describe, trace: new Trace(s.initial) };
+        return;
+      case "chunk":
+        (this.incoming?.trace ?? run.state.trace).append(s.records, s.changes, s.names);
+        if (!this.incoming) this.land(false);
+        return;
+      case "layout":
+        this.show(new Layout(s.arrays, s.figures, s.shape));
+        return;
+      case "searching":
+        run.set({ searching: s.searching });
+        if (s.describe) run.set({ describe: s.describe });
+        return this.land(false);
+      case "ended":
+        run.set({ ...ended, verdict: s.verdict, describe: s.describe });
+        return this.land(true);
+      case "failed":
+        this.showErrors(s.errors);
+        return this.land(true);
+      case "broken":
+        return this.showBroken(s.said);
+    }
+  }
+
+  private show(layout: Layout): void {
+    const next = this.incoming;
+    this.incoming = undefined;
+    this.run.set({ layout });
+    if (!next) return;
+    this.shownBranch = this.run.state.branch;
+    const { words: read, describe } = this.run.state;
+    const { words: own, vocabularies } = next.describe;
+    // Whoever reads a run in its own words reads the next one in its own.
+    const chosen = this.ownWords ? this.linkWords : read === describe?.words ? undefined : read;
+    const words = chosen && vocabularies.includes(chosen) ? chosen : own;
+    this.ownWords = this.otherOpen = false;
+    this.run.set({
+      ...next,
+      words,
+      verdict: undefined,
+      // What is the same as before stays in sight until the end is there.
+      position: this.landing?.at === "end" ? Math.min(this.landing.from, next.trace.count) : 0,
+      moved: false,
+      selection: undefined,
+      running: true,
+      searching: undefined,
+      pending: this.pending,
+    });
+    this.land(false);
+  }
+
+  /**
+   * Goes to where the run is to be looked at, as soon as that event is there, unless a person has
+   * gone elsewhere while the run still came in.
+   */
+  private land(ended: boolean): void {
+    const { trace, moved } = this.run.state;
+    const at = this.landingPosition(ended);
+    if (moved || at < 0 || (trace.count < at && !ended)) return this.run.set({});
+    this.landing = undefined;
+    this.run.set({ position: Math.min(at, trace.count) });
+  }
+
+  /** The position to go to, or -1 as long as it is not known. */
+  private landingPosition(ended: boolean): number {
+    const { landing } = this;
+    if (!landing) return -1;
+    if (landing.at === "open") return this.openingPosition(ended);
+    if (landing.at === "end") return ended ? this.run.state.trace.count : -1;
+    if (landing.at !== "line") return landing.at;
+    const { trace, text } = this.run.state;
+    const line = text.split("\n").lastIndexOf(landing.line) + 1;
+    for (let i = landing.after; i < trace.count; i++) if (trace.line(i) === line) return i + 1;
+    return ended ? landing.after : -1;
+  }
+
+  /** The position at which the run opens by itself, or -1 as long as that is not known. */
+  get opening(): number {
+    return this.openingPosition(this.run.state.verdict !== undefined);
+  }
+
+  /** The position at which the run says that it opens, or -1 as long as that is not known. */
+  private openingPosition(ended: boolean): number {
+    const { trace, describe, searching } = this.run.state;
+    const opens = describe?.openAt ?? -1;
+    if (!ended && !searching) return -1;
+    const event = opens >= 0 ? opens : this.firstBreak();
+    return event >= 0 ? event + 1 : trace.count;
+  }
+
+  /** The first event at which a property breaks, or -1. */
+  private firstBreak(): number {
+    const { verdict, trace } = this.run.state;
+    if (!verdict) {
+      let i = 0;
+      while (i < trace.count && trace.kind(i) !== Kind.Violation) i++;
+      return i < trace.count ? trace.cause(i) : -1;
+    }
+    const checks = verdict.checks;
+    const events = checks
+      .filter((c) => c.status === "breaks" && c.event >= 0)
+      .map((c) => c.event);
+    return events.length ? Math.min(...events) : -1;
+  }
+
+  private toasts = 0;
+  /** Says something for a while, with what can be done about it. */
+  toast(said: string, ms = 4000, offers: Offer[] = []): void {
+    const number = ++this.toasts;
+    this.store.set({ toast: said, offers });
+    const over = () => number === this.toasts && this.store.set({ toast: "", offers: [] });
+    // Its time begins when it is in sight: a page behind others, or under load, draws late.
+    requestAnimationFrame(() => setTimeout(over, ms));
+  }
+}
+
+function reason(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

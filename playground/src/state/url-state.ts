@@ -1,0 +1,369 @@
+// The address is the state: the fragment always holds the run and how it is looked at, so that
+// reloading, bookmarking and sending it to somebody are the same thing.
+
+import {
+  decode,
+  encode,
+  isWhole,
+  type Link,
+  readNamed,
+  readView,
+  seal,
+  type View,
+} from "../engine/link";
+import { entryOf, textOf } from "./catalog";
+import { readReading, writeReading } from "./detail";
+import type { Lessons, Place } from "./lessons";
+import { saveUnwritten, takeUnwritten } from "./pending-text";
+import type { Session } from "./session";
+import type { Entry, Store, Tab } from "./store";
+
+/** A link names the stage in place of a tab. Older pages ignore the name and show the run. */
+const STAGE = "stage";
+/** Whether the page is inside a frame, where it always shows the stage. */
+export const framed = window.parent !== window;
+
+const QUIET_MS = 200;
+/**
+ * Safari refuses more than 100 changes of the address in 30 seconds, and with them this one. So
+ * they come one by one, and what was refused is tried again.
+ */
+const APART_MS = 350;
+const AGAIN_MS = 3000;
+/** How long a reason stays in sight that nobody has asked for. */
+const REASON_MS = 15_000;
+const FIRST = "K-15";
+/** How much of a trace's hash a link holds. */
+const DIGITS = 8;
+
+const WELCOME = `title Two proposers: the later one adopts what was chosen
+protocol paxos
+proposers P1 P2
+acceptors A1 A2 A3
+learners L1
+P1 proposes red with 10
+when chosen red P2 proposes blue with 11
+until 1s
+expect chosen red
+`;
+
+export class Address {
+  /** The links that were made to texts, by where each is looked at. */
+  private links = new Map<string, string>();
+  private timer: ReturnType<typeof setTimeout> | undefined;
+  private written = "";
+  /** The text that this page has put into the address, and the last fragment of the one before. */
+  private held: { text: string; before: string } | undefined;
+  private writtenAt = -Infinity;
+  /** The state that the address was last written for: a redraw of the same delays no write. */
+  private lastState: unknown[] = [];
+  /** Whether the next write makes an entry of its own in the browser's history. */
+  private pushNext = false;
+  private packedText: { text: string; link: string } = { text: "", link: "" };
+  /** The link that was opened, until its run is there and its trace can be compared. */
+  private openedLink: Link | undefined;
+  /** Counts the visits of pages: an earlier visit neither opens nor writes anything any more. */
+  private visits = 0;
+  /** The last write: writes keep their order, though packing a text takes a while. */
+  private writing: Promise<void> = Promise.resolve();
+  private besideCluster = false;
+
+  constructor(
+    private store: Store,
+    private session: Session,
+    private lessons: Lessons,
+    private show: (tab: Tab) => void,
+    private onTrace: (link: Link) => Promise<void>,
+  ) {
+    window.addEventListener(
+      "hashchange",
+      () => location.hash !== this.written && this.onHashChange(),
+    );
+  }
+
+  /** Opens the address to which a person went; the browser has its entry already. */
+  private onHashChange(): void {
+    this.written = location.hash;
+    this.held = undefined;
+    this.pushNext = false;
+    clearTimeout(this.timer);
+    document.body.dataset.address = "behind";
+    void this.open();
+  }
+
+  /** Opens what the address holds: a run, the id of one in the library, or the first lesson. */
+  async open(): Promise<void> {
+    const visit = ++this.visits;
+    const asked = location.hash;
+    const unwritten = takeUnwritten(asked);
+    if (asked.startsWith("#t=")) return await this.openTrace(asked);
+    this.store.run = this.session.run;
+    const lesson = this.lesson(asked);
+    if (lesson && !unwritten) return await this.session.begin(lesson.page.run);
+    if (asked.length > 1) {
+      try {
+        const link = unwritten ?? (await this.read(asked));
+        if (visit !== this.visits) return;
+        const [tab = "", reading = ""] = (link.view ?? "").split("-");
+        this.store.set({ staged: framed || tab === STAGE });
+        if (isTab(tab)) this.show(tab);
+        const { words, detail } = readReading(reading);
+        this.store.set({ detail });
+        this.openedLink = link;
+        const known = entryOf(this.store.state.library, link.text);
+        return await this.session.begin(link.text, link, known, words);
+      } catch (error) {
+        if (visit !== this.visits) return;
+        const reason = error instanceof Error ? error.message : String(error);
+        this.session.toast(
+          `This link cannot be opened: ${reason}. ` +
+            `The first scenario of the library is shown instead.`,
+          REASON_MS,
+        );
+      }
+    }
+    const { library } = this.store.state;
+    const entry: Entry | undefined = library.find((e) => e.id === FIRST) ?? library[0];
+    const text = entry && (await textOf(this.store, entry).catch(() => undefined));
+    if (visit !== this.visits) return;
+    await this.session.begin(text ?? WELCOME, {}, text ? entry : undefined);
+  }
+
+  /** Opens a link that holds events, and not a text. */
+  private async openTrace(asked: string): Promise<void> {
+    const visit = this.visits;
+    try {
+      const link = await decode(await this.repaired(asked.replace("#t=", "#s=")));
+      if (visit !== this.visits) return;
+      await this.onTrace(link);
+      this.written = location.hash;
+      this.store.set({ link: this.written, short: "" });
+      document.body.dataset.address = "current";
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error);
+      this.session.toast(`This link cannot be opened: ${reason}.`, REASON_MS);
+    }
+  }
+
+  /** Puts the link of events into the address, as an entry of its own. */
+  put(fragment: string): void {
+    this.leave();
+    this.writing = this.writing.then(() => {
+      this.store.set({ link: fragment, short: "" });
+      this.putFragment(fragment || "#");
+    });
+  }
+
+  /** What a fragment says: it names a scenario of the library, or holds a text. */
+  private async read(fragment: string): Promise<Link> {
+    const named = readNamed(fragment);
+    if (!named) return decode(await this.repaired(fragment));
+    const { library } = this.store.state;
+    const entry = library.find((e) => plainId(e.id) === plainId(named.id));
+    if (!entry) throw new Error(`this library has no scenario ${named.id}`);
+    return { text: await textOf(this.store, entry), ...named.view };
+  }
+
+  /** The page of a path that an address opens. The plain one does, unless a cluster is shown. */
+  private lesson(fragment: string): Place | undefined {
+    if (fragment.length > 1) return this.lessons.named(fragment);
+    return this.besideCluster ? undefined : this.lessons.first;
+  }
+
+  /** Whether the address opens a page of a path, on a page that shows a cluster or not. */
+  opensLesson(besideCluster: boolean): boolean {
+    this.besideCluster = besideCluster;
+    return this.lesson(location.hash) !== undefined;
+  }
+
+  /** A link as it was made: the core knows what mail and chat do to one. */
+  private async repaired(fragment: string): Promise<string> {
+    if (isWhole(fragment)) return fragment;
+    const { link, errors } = await this.session.core.address(fragment);
+    if (link === undefined) throw new Error(errors?.[0]?.text ?? "it contains no run");
+    return link;
+  }
+
+  /** Keeps the shown run in the browser's history: the next run gets an entry of its own. */
+  leave(): void {
+    this.visits++;
+    this.writing = this.write().finally(() => (this.pushNext = true));
+  }
+
+  /** Keeps the text for the page after a reload, which may come before the address has it. */
+  save(): void {
+    if (!this.held || this.store.run !== this.session.run) return;
+    const { text, position, pending, branches, branch } = this.session.run.state;
+    // A reload asks for the address at which it began, even if a write has come in between.
+    const outdated = text === this.held.text ? this.held.before : this.written;
+    if (!outdated) return;
+    // While a run is pending, the position is that of the run before.
+    const at = (pending ? (branches[branch]?.position ?? position) : position) - 1;
+    const choices = readView(this.choices(this.store.state.staged ? STAGE : undefined));
+    saveUnwritten(outdated, { text, at, ...choices });
+  }
+
+  /** Warns if the run differs from the one that the link was made from, by a change of the core. */
+  private compareTrace(): void {
+    const { verdict, pending, text, case: chosen, run, control } = this.session.run.state;
+    if (pending || !verdict || !this.openedLink) return;
+    const link = this.openedLink;
+    this.openedLink = undefined;
+    const same = link.text === text && (link.case ?? 0) === chosen && (link.run ?? 0) === run;
+    if (!link.h || !same || (link.control ?? -1) !== control) return;
+    const hash = verdict.trace_hash.slice(0, DIGITS);
+    if (hash === link.h) return;
+    const event = link.at === undefined || link.at < 0 ? "" : `, and event ${link.at} in it,`;
+    const said =
+      `This text ran differently where the link was made (trace ${link.h}, here ${hash}). ` +
+      `The run shown here${event} may differ from what was shared.`;
+    // The core also knows how older links hashed a trace.
+    void this.session.core
+      .isOf(link.h)
+      .then((same) => same || this.session.toast(said, REASON_MS));
+  }
+
+  /** Brings the address up to the state, a moment after the last change. */
+  follow(): void {
+    if (this.store.run.state.source === "file") return;
+    this.compareTrace();
+    const { parsed, text, position, describe, pending } = this.session.run.state;
+    const { staged } = this.store.state;
+    const now = [parsed, text, describe, pending, this.view(position), staged];
+    if (this.lastState.length && now.every((x, i) => x === this.lastState[i])) return;
+    this.lastState = now;
+    clearTimeout(this.timer);
+    document.body.dataset.address = "behind";
+    const apart = this.writtenAt + APART_MS - performance.now();
+    this.timer = setTimeout(
+      () => void this.write(),
+      this.written ? Math.max(QUIET_MS, apart) : 0,
+    );
+  }
+
+  /** Whether the link is that of what is shown now. */
+  get isCurrent(): boolean {
+    return document.body.dataset.address === "current";
+  }
+
+  /** The link to exactly what is shown, with the whole text in it. */
+  async link(): Promise<string> {
+    await this.write();
+    return this.base + this.fragment;
+  }
+
+  /** What follows there. */
+  get fragment(): string {
+    const { link } = this.store.state;
+    if (this.store.run.state.source === "file" && !link.startsWith("#t="))
+      throw new Error("these events are too many for one; send the file");
+    return link;
+  }
+
+  /** What stands before the fragment of every link. */
+  get base(): string {
+    const meta = document.querySelector<HTMLMetaElement>("meta[name=public-url]")?.content;
+    return (meta || location.href).replace(/#.*$/, "");
+  }
+
+  /** The link that names an unchanged scenario of the library; "" for any other run. */
+  private short(): string {
+    const { open, position } = this.session.run.state;
+    if (!open) return "";
+    const at = position === this.session.opening ? "" : `&at=${position - 1}`;
+    return `#${open}${at}${this.choices()}`;
+  }
+
+  /**
+   * The link to a text, and to where it is looked at; "" until it is made. Some browsers let a page
+   * copy only at once, so it must be there before anybody asks to copy it.
+   */
+  linkTo(text: string, view: View): string {
+    const name = `${view.at} ${text}`;
+    const known = this.links.get(name);
+    if (known === undefined) {
+      this.links.set(name, "");
+      void encode(text, view).then((link) => {
+        this.links.set(name, seal(link));
+        this.store.changed();
+      });
+    }
+    return known ? this.base + known : "";
+  }
+
+  /** Writes the shown state into the address, after the writes before it. */
+  write(): Promise<void> {
+    if (this.store.run.state.source === "file") return this.writing;
+    const { parsed, text, position, describe, errors, pending } = this.session.run.state;
+    // While a run is pending, the text and the picture belong to different runs.
+    if (!text || pending || (!describe && !errors.length)) return this.writing;
+    const canonical = parsed?.ok && parsed.canonical ? parsed.canonical : text;
+    const view = this.view(position);
+    const lesson = this.lessons.addressOf(canonical);
+    const short = lesson ?? this.short();
+    const { lastState, visits } = this;
+    const { staged } = this.store.state;
+    this.writing = this.writing
+      .catch(() => undefined) // the next is tried all the same
+      .then(() => this.pack(canonical))
+      .then((link) => {
+        if (visits !== this.visits) return;
+        const whole = seal(link + view);
+        const { state } = this.store;
+        if (whole !== state.link || short !== state.short) this.store.set({ link: whole, short });
+        if (text !== this.held?.text) this.held = { text, before: this.held ? this.written : "" };
+        // The stage survives a reload; who gets the link sees the whole page.
+        this.putFragment(staged ? seal(link + this.view(position, STAGE)) : (lesson ?? whole));
+        if (lastState === this.lastState) document.body.dataset.address = "current";
+      });
+    return this.writing;
+  }
+
+  private async pack(text: string): Promise<string> {
+    if (this.packedText.text !== text) this.packedText = { text, link: await encode(text) };
+    return this.packedText.link;
+  }
+
+  private putFragment(fragment: string): void {
+    try {
+      if (fragment !== this.written) {
+        if (this.pushNext) history.pushState(null, "", fragment);
+        else history.replaceState(null, "", fragment);
+        this.written = fragment;
+        this.writtenAt = performance.now();
+      }
+      this.pushNext = false;
+    } catch {
+      clearTimeout(this.timer);
+      this.timer = setTimeout(() => void this.write(), AGAIN_MS);
+    }
+  }
+
+  private view(position: number, tab?: string): string {
+    const { verdict, parsed } = this.session.run.state;
+    const hash = verdict && parsed?.ok ? `&h=${verdict.trace_hash.slice(0, DIGITS)}` : "";
+    return `&at=${position - 1}${this.choices(tab)}${hash}`;
+  }
+
+  /** What a person has chosen besides the position. */
+  private choices(tab: string = this.store.state.tab): string {
+    const { run, case: chosen, control, words, describe } = this.session.run.state;
+    const { detail } = this.store.state;
+    let view = "";
+    if (run) view += `&run=${run}`;
+    if (chosen) view += `&case=${chosen}`;
+    if (control >= 0) view += `&control=${control}`;
+    const read = writeReading(describe && words !== describe.words ? words : "", detail);
+    if (tab !== "inspect" || read) view += `&view=${tab}${read && `-${read}`}`;
+    return view;
+  }
+}
+
+/** An id as it is compared: K-15 is also written k15. */
+function plainId(id: string): string {
+  return id.replace("-", "").toUpperCase();
+}
+
+function isTab(name: string): name is Tab {
+  return name === "inspect" || name === "text" || name === "events" || name === "cluster";
+}

@@ -1,0 +1,90 @@
+// Copying a link, wherever the page is, and telling who can open it.
+
+import type { Session } from "../state/session";
+import type { Offer, Store } from "../state/store";
+import type { Address } from "../state/url-state";
+import { download } from "./download";
+
+/** Some chats cut a link that is longer than this. */
+export const LONG_LINK = 8000;
+
+/** How long a message with its offers stays. */
+const TOLD_MS = 8000;
+
+/**
+ * Copies the link to what is shown. Of a scenario of the library that nobody changed it is the
+ * short one, which names it; the long one holds the whole text, and is in the page's address.
+ */
+export async function copyLink(store: Store, session: Session, address: Address): Promise<void> {
+  // Some browsers let a page copy only at once: so nothing is waited for that is there.
+  const { run } = store;
+  try {
+    if (run.state.source === "text" && (session.isTyping || !address.isCurrent)) {
+      await session.runTyped();
+      await address.write();
+    }
+    await give(store.state.short || address.fragment);
+  } catch (error) {
+    session.toast(`No link could be made: ${error instanceof Error ? error.message : error}.`);
+  }
+
+  async function give(fragment: string): Promise<void> {
+    const { base } = address;
+    const { link, short } = store.state;
+    const { open, source } = run.state;
+    if (!(await copy(base + fragment)))
+      return void prompt("The browser lets no page copy. Here is the link:", base + fragment);
+    const offers: Offer[] = [];
+    if (fragment !== link) offers.push(["Copy the long link", () => void give(link)]);
+    if (source === "text" && (fragment.length > LONG_LINK || isLoopback(base)))
+      offers.push(["Save the text", () => download(session.text, run.state.describe?.title)]);
+    const said = [fragment === short ? opens(open) : holds(fragment.length), reach(base)];
+    session.toast(said.join(" ").trimEnd(), TOLD_MS, offers);
+  }
+}
+
+function opens(id: string): string {
+  return `Link copied: it opens ${id ? `${id} of this library` : "this page of the path"}.`;
+}
+
+function holds(length: number): string {
+  const said = `Link copied: ${length.toLocaleString("en")} characters hold the whole run.`;
+  if (length <= LONG_LINK) return said;
+  return `${said} Some chats cut a link this long, so send the file instead.`;
+}
+
+/** Who can open a link that begins there, if not everybody can, or if the page is elsewhere. */
+export function reach(base: string): string {
+  if (isLoopback(base))
+    return "Others cannot open it: this computer serves the page to itself alone.";
+  return isLoopback(location.href) ? `Others can open it, at ${base}` : "";
+}
+
+function isLoopback(address: string): boolean {
+  return /^(localhost|.*\.localhost|127\.[\d.]+|\[::1\])$/.test(new URL(address).hostname);
+}
+
+/** Copies a text, and reports whether the browser let it. */
+export async function copy(text: string): Promise<boolean> {
+  // Pages served over plain http have no clipboard interface.
+  if (!navigator.clipboard) return copyMarked(text);
+  try {
+    await navigator.clipboard.writeText(text);
+    return true;
+  } catch {
+    return copyMarked(text);
+  }
+}
+
+function copyMarked(text: string): boolean {
+  const before = document.activeElement;
+  const field = document.createElement("textarea");
+  field.value = text;
+  field.className = "hidden";
+  document.body.append(field);
+  field.select();
+  const copied = document.execCommand("copy");
+  field.remove();
+  if (before instanceof HTMLElement) before.focus();
+  return copied;
+}

@@ -1,0 +1,105 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { deflateRawSync } from "node:zlib";
+import {
+  DECODED_BYTES,
+  decode,
+  encode,
+  encodeTrace,
+  isWhole,
+  readNamed,
+  seal,
+} from "../../src/engine/link";
+
+const link = (bytes: Uint8Array) => `#s=1.${Buffer.from(bytes).toString("base64url")}`;
+
+test("a link gives back the text and the view that it was made of", async () => {
+  const text = "title Grüße ⊥ 投票\nservers S1..S3\n";
+  const view = { at: -1, run: 12, case: 3, view: "text", h: "0123abcd" };
+  const made = await encode(text, view);
+  assert.match(made, /^#s=1\.[A-Za-z0-9_-]+&at=-1&run=12&case=3&view=text&h=0123abcd$/);
+  assert.deepEqual(await decode(made), { text, ...view });
+});
+
+test("a whole address is a link, and the empty text is a text", async () => {
+  const made = await encode("");
+  assert.equal((await decode(`https://example.test/p/${made}`)).text, "");
+  assert.equal(isWhole(seal(made)), true);
+  assert.equal(isWhole(seal(`${made}&view=text-lin`)), true);
+  const whole = seal(`${made}&at=-1&run=23&h=0123abcd`);
+  assert.equal(isWhole(whole), true);
+  assert.deepEqual(await decode(whole), { text: "", at: -1, run: 23, h: "0123abcd" });
+  for (const odd of [
+    "#about",
+    `${whole}.`,
+    seal(`${made}&run=2x`),
+    whole.replace("=", "%3D"),
+    "",
+  ])
+    assert.equal(isWhole(odd), false, odd);
+  for (let i = 0; i < whole.length; i++) {
+    assert.equal(isWhole(whole.slice(0, i)), false);
+    assert.equal(isWhole(`${whole.slice(0, i)}2${whole.slice(i + 1)}`), whole[i] === "2");
+  }
+});
+
+test("a short link names a scenario of the library, and may be written by hand", () => {
+  assert.deepEqual(readNamed("#L-08"), { id: "L-08", view: {} });
+  assert.deepEqual(readNamed("#l08)."), { id: "l08", view: {} });
+  const view = { at: 12, control: 0, view: "inspect-lin" };
+  assert.deepEqual(readNamed("#L-08&at=12&control=0&view=inspect-lin"), { id: "L-08", view });
+  assert.deepEqual(readNamed("#L-08%26at%3D12"), { id: "L-08", view: { at: 12 } });
+  for (const other of ["#s=1.AAAA", "#about", "#", "#paxos/3"])
+    assert.equal(readNamed(other), undefined);
+  assert.throws(() => readNamed("#L-08&at=1x"), /cannot be read/);
+});
+
+test("the checksum is that of the core, whose tests read the same table", () => {
+  const table = readFileSync("../core/scenario/link/testdata/sealed.txt", "utf8");
+  const links = table.trim().split("\n");
+  assert.ok(links.length > 1);
+  for (const link of links) assert.equal(seal(link.replace(/&c=.*/, "")), link);
+});
+
+test("a link of events is that of a text under another letter, or none", async () => {
+  const lines = '{"event":0,"at":1,"node":"1","kind":"chosen","value":"x"}\n'.repeat(1000);
+  const link = await encodeTrace(lines, 7);
+  assert.match(link, /^#t=1\./);
+  const plain = link.replace("#t=", "#s=");
+  assert.ok(isWhole(plain));
+  assert.deepEqual(await decode(plain), { text: lines, at: 7 });
+  assert.equal(await encodeTrace(lines.repeat(10), 7), "");
+});
+
+test("what another encoder deflated is understood", async () => {
+  assert.equal((await decode(link(deflateRawSync("run\n", { level: 1 })))).text, "run\n");
+});
+
+test("a link that unpacks to more than 256 KiB is refused", async () => {
+  const fits = deflateRawSync(Buffer.alloc(DECODED_BYTES, 97));
+  assert.equal((await decode(link(fits))).text.length, DECODED_BYTES);
+  const bomb = deflateRawSync(Buffer.alloc(64 << 20));
+  await assert.rejects(decode(link(bomb)), /more than 256 KiB/);
+  await assert.rejects(decode(`#s=1.${"A".repeat(1 << 20)}`), /more than 256 KiB/);
+});
+
+test("a damaged link says what is wrong with it", async () => {
+  const whole = await encode("title a damaged link\nservers S1 S2\n");
+  await assert.rejects(decode("#at=3"), /contains no run/);
+  await assert.rejects(decode("#s=2.AAAA"), /version/);
+  await assert.rejects(decode("#s=1.<script>"), /base64url/);
+  await assert.rejects(decode(whole.replace("s=1.", "s=1.____")), /damaged/);
+  await assert.rejects(decode(link(deflateRawSync(Buffer.from([0xff, 0xfe])))));
+});
+
+test("numbers and names of the view that are none are passed over", async () => {
+  const odd = "&at=1e9&run=-&view=<b>&case=99999999999&h=0123ABCD&other=1";
+  assert.deepEqual(await decode((await encode("run\n")) + odd), { text: "run\n" });
+});
+
+test("a text that cannot be compressed gets its link", async () => {
+  const signs = Array.from({ length: 80_000 }, (_, i) => 200 + ((i * i) % 30011));
+  const text = signs.map((sign) => String.fromCharCode(sign)).join("");
+  assert.equal((await decode(await encode(text))).text, text);
+});

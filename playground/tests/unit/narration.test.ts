@@ -1,0 +1,81 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import type { Describe } from "../../src/engine/abi";
+import { Instance } from "../../src/engine/instance";
+import { Layout, readLayout, words } from "../../src/engine/layout";
+import { Speech } from "../../src/model/narration";
+import { Trace } from "../../src/model/trace";
+import type { Entry } from "../../src/state/store";
+
+const built = (name: string, variable: string) =>
+  readFileSync(process.env[variable] ?? `../bin/${name}`);
+const core = new Instance(new WebAssembly.Module(built("synod.wasm", "SYNOD_WASM")));
+const library = JSON.parse(built("library.json", "SYNOD_LIBRARY").toString()) as Entry[];
+
+/** The run of a text, as far as so many events, and its events in words. */
+function told(text: string, events = 400, vocabulary = -1) {
+  assert.equal(core.call("open", core.input(text), 0, 0), 1, core.out());
+  while (core.call("recordcount") < events && core.call("advance", 100) === 0);
+  core.call("describe");
+  const describe = core.json() as Describe;
+  const trace = new Trace();
+  trace.append(core.records(0), core.changes(0), core.names(0));
+  const state = (history: number) => {
+    core.call("statetext", history);
+    return core.out();
+  };
+  const read = vocabulary < 0 ? describe.words : describe.vocabularies[vocabulary]!;
+  const shape = { width: 60, flags: vocabulary < 0 ? 0 : words(vocabulary) };
+  const { arrays, figures } = readLayout(core, shape);
+  const layout = new Layout(arrays, figures, shape);
+  const speech = new Speech(trace, describe, layout, read, state);
+  const sentences = Array.from({ length: trace.count }, (_, i) => speech.sentence(i));
+  return { sentences, layout };
+}
+
+test("an arrow bears the name that its message has in the sentence", () => {
+  let compared = 0;
+  for (const [i, entry] of library.entries()) {
+    if (/^explore /m.test(entry.text)) continue;
+    const { sentences, layout } = told(entry.text, 400, i % 7 === 6 ? -1 : i % 7);
+    for (let a = 0; a < layout.arrowCount; a++) {
+      const { label, send, end } = layout.arrow(a);
+      for (const event of end < 0 ? [send] : [send, end]) {
+        assert.ok(label && sentences[event]!.includes(label), `${entry.id}: ${sentences[event]}`);
+        compared++;
+      }
+    }
+  }
+  assert.ok(compared > 2000, `${compared}`);
+});
+
+test("what a message does not carry is not said, but that nothing was accepted is", () => {
+  const log = "protocol multi-paxos\nservers S1 S2 S3\nclients C1\nwords meling\nC1 sends m1\n";
+  const { sentences } = told(`${log}until 500ms\n`);
+  assert.ok(sentences.some((s) => /sends Commit/.test(s)));
+  assert.deepEqual(
+    sentences.filter((s) => /nil|–|⊥/.test(s) && !s.includes(" Prom(")),
+    [],
+  );
+  const paxos = "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nwords karp\nP1 proposes red\n";
+  assert.ok(told(paxos).sentences.some((s) => /sends R1\(-1, nil\)/.test(s)));
+});
+
+test("an acceptor that refuses says what it has promised, higher or the same", () => {
+  const race =
+    "protocol paxos\nproposers P1 P2\nacceptors A1\nschedule by-hand\n" +
+    "P1 proposes red with 2\ndeliver prepare P1 -> A1\n" +
+    "P2 proposes blue with 1\ndeliver prepare P2 -> A1\n";
+  const { sentences } = told(race);
+  assert.ok(sentences.includes("A1 refuses 1 of P2: it has promised 2"), sentences.join("\n"));
+});
+
+test("a disk reports what it is asked for, and says no more than it knows", () => {
+  const slow =
+    "protocol multi-paxos\nservers S1 S2 S3\nclients C1\ndisk sync 5ms\nC1 sends m1..m3\n" +
+    "at 300ms disk S1 lies\nuntil 400ms\n";
+  const { sentences } = told(slow, 4000);
+  assert.ok(sentences.includes("The disk of S1 reports a write as durable"));
+  assert.ok(sentences.includes("The disk of S1 lies"));
+});

@@ -1,0 +1,48 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { changedFrom } from "../../src/learn/scenario-diff";
+import type { Entry } from "../../src/state/store";
+
+const duel = "title A duel\nprotocol paxos\nproposers P1 P2\nacceptors A1 A2 A3\nuntil 1s\n";
+const wall = "title A wall\nprotocol two-servers\nservers S1 S2\npartition S1 | S2\n";
+const library = [
+  { id: "L-08", title: "A duel", text: duel },
+  { id: "M-01", title: "A wall", text: wall },
+] as Entry[];
+
+/** What was changed, as a person reads it. */
+function said(text: string): string {
+  const changed = changedFrom(library, text);
+  if (!changed) return "";
+  const parts = changed.said.map((part) =>
+    typeof part === "string" ? part : `\`${part.line}\``,
+  );
+  return changed.from.id + parts.join("");
+}
+
+test("an edited scenario says what was changed", () => {
+  const cases: [string, string][] = [
+    [`${duel}at event 8 crash A1\n`, "L-08, and one line more: `at event 8 crash A1`"],
+    [`${duel}crash A1\nrestart A1\n`, "L-08, and 2 lines more: `crash A1`, `restart A1`"],
+    [`${duel}${"crash A1\n".repeat(4)}`, "L-08, and 4 lines more"],
+    [duel.replace("until 1s\n", ""), "L-08, without one line: `until 1s`"],
+    [duel.replace("1s", "2s"), "L-08, with `until 2s` in place of `until 1s`"],
+    [duel.replace("A duel", "Mine"), "L-08, with `title Mine` in place of `title A duel`"],
+    [duel.replace("until 1s", "  until   1s\n"), "L-08, written in another way"],
+    [
+      `${duel.replace("until 1s\n", "")}a\nb\n`,
+      "L-08, and 2 lines more: `a`, `b`, without one line: `until 1s`",
+    ],
+  ];
+  for (const [text, what] of cases) assert.equal(said(text), what);
+});
+
+test("a text of somebody's own comes from no scenario", () => {
+  assert.equal(said("title Mine\nprotocol paxos\nservers S1 S2\nrun\n"), "");
+  assert.equal(said(""), "");
+});
+
+test("a long text is compared in little time", () => {
+  const lines = Array.from({ length: 3000 }, (_, i) => `note "${i}"`).join("\n");
+  assert.match(said(`${duel}${lines}`), /^L-08, and 3000 lines more$/);
+});
