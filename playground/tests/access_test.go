@@ -22,6 +22,7 @@ func (p *tab) axe() []string {
 }
 
 func TestAxeFindsNothingWrongWithASearch(t *testing.T) {
+	t.Parallel()
 	for _, v := range []view{desk, {390, 844, true}} {
 		t.Run(fmt.Sprint(v.width, v.dark), func(t *testing.T) {
 			p := navigate(t, v, address, linkOf(t, []byte(endless)))

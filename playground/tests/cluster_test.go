@@ -45,6 +45,7 @@ func cluster(t *testing.T, visits *atomic.Int32) string {
 }
 
 func TestALiveClusterIsShownAndReconnectedTo(t *testing.T) {
+	t.Parallel()
 	var visits atomic.Int32
 	origin := cluster(t, &visits)
 	p := openAt(t, desk, origin, "")
@@ -62,6 +63,7 @@ func TestALiveClusterIsShownAndReconnectedTo(t *testing.T) {
 }
 
 func TestThePastOfANodeThatAnswersLateIsDrawnInItsPlace(t *testing.T) {
+	t.Parallel()
 	mux := http.NewServeMux()
 	mux.Handle("/", playground.New(site, playground.Options{}))
 	serve := func(node string, delay time.Duration, slots ...int) {
@@ -91,6 +93,7 @@ func TestThePastOfANodeThatAnswersLateIsDrawnInItsPlace(t *testing.T) {
 }
 
 func TestFilesOpenByWhatTheyHold(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.drop("mine.synod", `"\ufeff" + `+"`"+strings.ReplaceAll(half, "\n", "\r\n")+"`")
 	p.shows("#story", "Half of four")
@@ -109,6 +112,7 @@ func TestFilesOpenByWhatTheyHold(t *testing.T) {
 }
 
 func TestAStaticSiteShowsNoCluster(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.wait(`performance.getEntriesByName(new URL("cluster.json", location.href).href).length === 1`)
 	// What is asked for now is answered after what the page asked for.

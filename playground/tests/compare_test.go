@@ -12,6 +12,7 @@ import (
 const beneath = `document.querySelector("#second").dataset.position`
 
 func TestTwoRunsAreComparedAndOnePlayheadMovesBoth(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "#M-20")
 	p.press("#story", "Compare")
 	p.press(".menu", "the same steps with wait-for-learn")

@@ -11,6 +11,7 @@ import (
 const pressed = `document.querySelector("#detail [aria-pressed=true]").textContent.trim()`
 
 func TestStepsTellTheStoryWithoutHeartbeats(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "#M-55")
 	require.Equal(t, "Story", eval[string](p, pressed))
 	steps := eval[int](p, `Number(document.querySelector(".scrub input").max)`)
@@ -31,6 +32,7 @@ func TestStepsTellTheStoryWithoutHeartbeats(t *testing.T) {
 }
 
 func TestALinkHoldsWhatIsShownOfTheRun(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "#M-55&at=202") // a heartbeat
 	p.shows(".happening", "beat")
 	inside := p.position()

@@ -14,6 +14,7 @@ const lines = `document.querySelectorAll(".listing .line").length`
 const fingerprint = `^[0-9a-f]{16,}$`
 
 func TestADroppedMessageIsOneLineMoreAndItsLinkReopensTheRun(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")
 	p.wait(lines)
@@ -49,6 +50,7 @@ func TestADroppedMessageIsOneLineMoreAndItsLinkReopensTheRun(t *testing.T) {
 }
 
 func TestADeedAnswersAndIsUndoneAndOutlivesAReload(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.goTo(2)
 	p.do(`const crash = [...document.querySelectorAll("#panel button")]
@@ -85,6 +87,7 @@ func TestADeedAnswersAndIsUndoneAndOutlivesAReload(t *testing.T) {
 }
 
 func TestARedoOutlivesAReloadThatComesAtOnce(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.goTo(2)
 	p.press("#panel", "Crash")
@@ -104,6 +107,7 @@ func TestARedoOutlivesAReloadThatComesAtOnce(t *testing.T) {
 }
 
 func TestWhatWasTypedIsThereWhereverOneWentMeanwhile(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.goTo(2)
 	p.press("#panel", "Crash")
@@ -132,6 +136,7 @@ func TestWhatWasTypedIsThereWhereverOneWentMeanwhile(t *testing.T) {
 }
 
 func TestWhatWasTypedIsKeptWhileItStillRuns(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")
 	p.press(".textbar", "Edit")
@@ -152,6 +157,7 @@ func TestWhatWasTypedIsKeptWhileItStillRuns(t *testing.T) {
 }
 
 func TestABranchKeepsTheRunThatItLeft(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.wait(textOf("#trace-hash"))
 	whole := p.text("#trace-hash")
@@ -168,6 +174,7 @@ func TestABranchKeepsTheRunThatItLeft(t *testing.T) {
 }
 
 func TestAnEditRunsAgainAndAMistakeIsShownAtItsLine(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")
 	p.press(".textbar", "Edit")
@@ -187,6 +194,7 @@ const mistaken = "title broken\nprotocol two-servers\nservers S1 S2\nclients C1\
 	"C1 sendz m1\nS9 crash\n"
 
 func TestATextThatCannotRunIsShownWithItsMistakesAndHasALink(t *testing.T) {
+	t.Parallel()
 	for _, v := range []view{desk, phone} {
 		p := navigate(t, v, address, linkOf(t, []byte(mistaken)))
 		p.shows("#board", "2 mistakes")
@@ -209,6 +217,7 @@ func TestATextThatCannotRunIsShownWithItsMistakesAndHasALink(t *testing.T) {
 }
 
 func TestFormattingMakesTheTextCanonical(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")
 	p.press(".textbar", "Edit")
@@ -235,6 +244,7 @@ const (
 )
 
 func TestTheMenuOfANodeOffersWhatCanBeDone(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.do(`const c = document.querySelector("#diagram"), b = c.getBoundingClientRect();
 		for (let y = 40; y < b.height && !document.querySelector(".menu"); y += 6)

@@ -39,6 +39,8 @@ func (p *tab) saves(entry string) (name, text string) {
 }
 
 func TestARunLeavesInManyFormats(t *testing.T) {
+	t.Parallel()
+	useClipboard(t)
 	const value = "\"red; #1 `x`\""
 	text := "title Say \"red\"; <b>#1</b>\nprotocol paxos\nproposers P1\nacceptors A1 A2 A3\n" +
 		"P1 proposes " + value + " with 1\nuntil 1s\nexpect agree\n"

@@ -62,6 +62,7 @@ func withAnotherDecision(b []byte) []byte {
 }
 
 func TestTheTabNamesAnotherVersionAndDoesNotBlameTheNode(t *testing.T) {
+	t.Parallel()
 	read := func(name string) []byte {
 		b, err := os.ReadFile("../../native/synod/testdata/" + name)
 		require.NoError(t, err)

@@ -28,6 +28,7 @@ func (p *tab) focuses(text string) {
 }
 
 func TestWhatTakesThePlaceOfAButtonHasItsFocus(t *testing.T) {
+	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
 	p.pressFocused(".searches button", "Stop")
 	p.focuses("Search again")
@@ -56,6 +57,7 @@ func TestWhatTakesThePlaceOfAButtonHasItsFocus(t *testing.T) {
 }
 
 func TestSkippingToThePanelsLeavesTheRunWhereItIs(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	title := p.openEntry("M-05")
 	link := eval[string](p, `location.hash`)
@@ -67,12 +69,14 @@ func TestSkippingToThePanelsLeavesTheRunWhereItIs(t *testing.T) {
 }
 
 func TestTheWayFromAMistakeToItsTextKeepsTheFocus(t *testing.T) {
+	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(mistaken)))
 	p.pressFocused(".board button", "Show the text")
 	p.focuses("Scenario")
 }
 
 func TestTheLibraryTakesTheFocusWhereItLiesOverThePage(t *testing.T) {
+	t.Parallel()
 	p := open(t, phone, "")
 	p.pressFocused("#top button", "")
 	p.focuses("Close the library")
@@ -90,6 +94,7 @@ func TestTheLibraryTakesTheFocusWhereItLiesOverThePage(t *testing.T) {
 }
 
 func TestTheKeyboardReachesTheNodesOfALesson(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "#paxos.2")
 	p.calmly()
 	p.pressFocused("#tables thead button", "Oslo")
@@ -99,6 +104,7 @@ func TestTheKeyboardReachesTheNodesOfALesson(t *testing.T) {
 }
 
 func TestTheKeyboardReachesTheArrowsOfALesson(t *testing.T) {
+	t.Parallel()
 	for _, byKey := range []bool{true, false} {
 		p := open(t, desk, "#paxos.1")
 		p.calmly()
@@ -135,6 +141,7 @@ func (p *tab) walkTo(item string) {
 }
 
 func TestEnterOpensTheBestMatchOfTheFinder(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.do(`document.querySelector(".find input").focus()`)
 	p.keys("M-05")

@@ -24,6 +24,7 @@ const sound = "title Sound\nprotocol paxos\nproposers P1 P2\nacceptors A1 A2 A3\
 	"schedule by-hand\nP1 proposes red\ndeliver prepare P1 -> A1 A2\nopen here\nrun\n"
 
 func TestAnyRunCanBeAskedWhetherItCanGoWrong(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(literal)))
 	at, asked := p.position(), eval[string](p, `location.hash`)
 	p.click("#story", "Can this go wrong?")
@@ -51,6 +52,8 @@ func TestAnyRunCanBeAskedWhetherItCanGoWrong(t *testing.T) {
 }
 
 func TestALevelIsBrokenByHandAndItsLinkReplaysIt(t *testing.T) {
+	t.Parallel()
+	useClipboard(t)
 	p := open(t, desk, "#M-05") // its run breaks what the first level is about
 	p.click("#library", "Break itA game: twelve wrong rules, and Paxos")
 	p.shows(".game h1", "Two servers, no order")

@@ -23,6 +23,7 @@ func (p *tab) openEntry(id string) string {
 }
 
 func TestBackLeadsToTheRunBefore(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	first := p.text("h1")
 	p.goTo(12)
@@ -36,6 +37,7 @@ func TestBackLeadsToTheRunBefore(t *testing.T) {
 }
 
 func TestAnotherRunIsShownFromItsTop(t *testing.T) {
+	t.Parallel()
 	p := open(t, phone, "")
 	p.do(`scrollTo(0, 500)`)
 	require.Positive(t, eval[float64](p, `scrollY`))
@@ -44,6 +46,7 @@ func TestAnotherRunIsShownFromItsTop(t *testing.T) {
 }
 
 func TestBackAndForwardAtOnceLeadsNowhere(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	title := p.openEntry("M-05")
 	link := eval[string](p, `location.hash`)
@@ -57,6 +60,7 @@ func TestBackAndForwardAtOnceLeadsNowhere(t *testing.T) {
 }
 
 func TestACaseThatTheTextLacksIsSaidAndTheFirstIsShown(t *testing.T) {
+	t.Parallel()
 	text := "title whole\nprotocol two-servers\nservers S1 S2\nclients C1\nC1 sends m1\n"
 	for _, view := range []string{"&case=7", "&run=9", "&control=3"} {
 		p := open(t, desk, linkOf(t, []byte(text))+view)
@@ -67,6 +71,7 @@ func TestACaseThatTheTextLacksIsSaidAndTheFirstIsShown(t *testing.T) {
 }
 
 func TestWhatIsExpectedOfAllRunsIsNotJudgedByOne(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.openEntry("L-09")
 	require.Equal(t, "3 of 3 expectations met", p.text(".expectations summary"))
@@ -77,6 +82,7 @@ func TestWhatIsExpectedOfAllRunsIsNotJudgedByOne(t *testing.T) {
 }
 
 func TestTheHelpKeepsTheFocusAndGivesItBack(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.do(`document.querySelector(".solid").focus()`)
 	p.key("?")
@@ -88,6 +94,7 @@ func TestTheHelpKeepsTheFocusAndGivesItBack(t *testing.T) {
 }
 
 func TestALinkOfARunThatIsAnotherHereSaysSo(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.wait(textOf("#trace-hash"))
 	p.settle()

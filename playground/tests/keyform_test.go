@@ -10,6 +10,7 @@ import (
 )
 
 func TestThePageReadsAndWritesKeysOfItsCluster(t *testing.T) {
+	t.Parallel()
 	nodes, origin := realNodes(t, 1)
 	long := "<b>grün</b>" + strings.Repeat("x", 200)
 	put(t, nodes[0], "colour", long)
@@ -30,6 +31,7 @@ func TestThePageReadsAndWritesKeysOfItsCluster(t *testing.T) {
 }
 
 func TestTheFormAsksForAUserWhereTheClusterWantsOne(t *testing.T) {
+	t.Parallel()
 	nodes, origin := realNodes(t, 1)
 	put(t, nodes[0], "colour", "green")
 	client, err := clientv3.New(clientv3.Config{

@@ -60,6 +60,7 @@ func (p *tab) begin(name string) {
 }
 
 func TestAScenarioFromNothingByItsCompletionAlone(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")
 	p.begin("Almost empty")
@@ -97,6 +98,7 @@ func TestAScenarioFromNothingByItsCompletionAlone(t *testing.T) {
 }
 
 func TestEachTemplateRunsAndIsCanonical(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")
 	p.press(".textbar", "New")
@@ -118,6 +120,7 @@ func TestEachTemplateRunsAndIsCanonical(t *testing.T) {
 }
 
 func TestTheReferenceFindsStatementsAndWritesThem(t *testing.T) {
+	t.Parallel()
 	p := open(t, phone, "")
 	p.press(".tabs", "Scenario")
 	p.begin("Two proposers")

@@ -51,8 +51,10 @@ func button(text string) string {
 }
 
 func TestAFirstVisitEndsInAnInsight(t *testing.T) {
+	t.Parallel()
 	for _, v := range []view{desk, phone} {
 		t.Run(fmt.Sprint(v.width), func(t *testing.T) {
+			t.Parallel()
 			p := open(t, v, plainAddress)
 			require.Equal(t, "Two servers, one account: who is right?", p.text("h1"))
 			require.Equal(t, "#paxos.1", eval[string](p, "location.hash"))
@@ -97,6 +99,7 @@ func (p *tab) calmly() {
 
 // The other paths are tried without a browser, in playground/lessons.
 func TestEachGoalOfTheFirstPathCanBeMetInThePage(t *testing.T) {
+	t.Parallel()
 	paths, err := lessons.All()
 	require.NoError(t, err)
 	first := paths[0]

@@ -124,6 +124,8 @@ const leads = `[...document.querySelectorAll("#tables tbody tr")]
 	.findIndex((c) => c.textContent.trim() === "leads") + 1`
 
 func TestWhatRealNodesDoIsDrawnAndKept(t *testing.T) {
+	t.Parallel()
+	useClipboard(t)
 	nodes, origin := realNodes(t, 3)
 	p := openAt(t, desk, origin, "")
 	p.shows("#story", "All 3 nodes answer, and node")

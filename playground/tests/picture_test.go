@@ -11,6 +11,7 @@ import (
 // TestThePageShowsWhatTheReadmeDoes goes where the README's picture was taken, and takes it anew if
 // a file is named for it.
 func TestThePageShowsWhatTheReadmeDoes(t *testing.T) {
+	t.Parallel()
 	p := open(t, view{width: 1280, height: 760}, "#M-20")
 	p.wait(`document.querySelector(".chip.later")`)
 	p.do(`[...document.querySelectorAll(".chip")]

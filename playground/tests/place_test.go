@@ -28,6 +28,7 @@ func linkOf(t testing.TB, text []byte) string {
 }
 
 func TestADamagedLinkIsRefusedWithItsReason(t *testing.T) {
+	t.Parallel()
 	whole := linkOf(t, []byte("title whole\nservers S1 S2\n"))
 	for name, link := range map[string]string{
 		"bomb": linkOf(t, make([]byte, 64<<20)),
@@ -44,6 +45,7 @@ func TestADamagedLinkIsRefusedWithItsReason(t *testing.T) {
 }
 
 func TestALinkOpensAsMailLeavesIt(t *testing.T) {
+	t.Parallel()
 	whole := linkOf(t, []byte("title Sent by mail\nprotocol paxos\nservers S1 S2-S3\nS1 leads\n"))
 	for name, link := range map[string]string{
 		"sentence": whole + "&at=0.",
@@ -63,6 +65,7 @@ var preloaded = regexp.MustCompile(`"modulepreload" href="([^"]+)"`)
 
 // What comes behind the first picture does not count; what main.js begins with does.
 func TestThePageIsSmallBeforeTheEditor(t *testing.T) {
+	t.Parallel()
 	var size int64
 	names := []string{"index.html", "main.js", "style.css", "worker.js"}
 	for i := 0; i < len(names); i++ {
@@ -88,6 +91,7 @@ func TestThePageIsSmallBeforeTheEditor(t *testing.T) {
 }
 
 func TestAHostileTextIsTextAndNothingElse(t *testing.T) {
+	t.Parallel()
 	evil := "title <img src=x onerror=alert(1)><script>document.title='owned'</script>\n" +
 		"about <svg onload=alert(1)> ${alert(1)} javascript:alert(1)\n" +
 		"protocol two-servers\nservers S1 S2\nclients C1\nC1 sends m1 to S1 S2\n" +

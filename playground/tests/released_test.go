@@ -11,6 +11,7 @@ import (
 
 // What `go install` gives may be older than these sources: only what always holds is asked of it.
 func TestThePageThatEveryCommandHoldsRunsAScenario(t *testing.T) {
+	t.Parallel()
 	server := httptest.NewServer(playground.Handler(playground.Options{}))
 	t.Cleanup(server.Close)
 	p := openAt(t, desk, server.URL, "")

@@ -20,6 +20,7 @@ func same(value string, n int) []string {
 }
 
 func TestThePageOpensOnTheFirstLessonPausedAtItsMoment(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	require.Contains(t, p.text("h1"), "One leader, no failures")
 	require.Greater(t, p.position(), 0)
@@ -28,6 +29,7 @@ func TestThePageOpensOnTheFirstLessonPausedAtItsMoment(t *testing.T) {
 }
 
 func TestTheLastTablesAreThoseOfTheLecture(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.key("Home")
 	p.wait(`document.querySelector("#diagram").dataset.position === "0"`)
@@ -44,6 +46,7 @@ func TestTheLastTablesAreThoseOfTheLecture(t *testing.T) {
 }
 
 func TestAFrameDependsOnNothingButThePosition(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.do(`document.activeElement.blur()`)
 	frames := map[int]string{}
@@ -65,6 +68,7 @@ func TestAFrameDependsOnNothingButThePosition(t *testing.T) {
 }
 
 func TestAPersonWhoMovesWhileARunComesInIsLeftWhereHeIs(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	// As soon as the first of the run is there, before the rest is, the key Home is pressed.
 	p.do(`const post = Worker.prototype.postMessage;
@@ -87,6 +91,7 @@ func TestAPersonWhoMovesWhileARunComesInIsLeftWhereHeIs(t *testing.T) {
 }
 
 func TestWhatAnEventChangedIsLit(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.goTo(p.count())
 	for p.position() > 1 && len(eval[[]string](p, lit)) == 0 {
@@ -98,6 +103,7 @@ func TestWhatAnEventChangedIsLit(t *testing.T) {
 const lit = `[...document.querySelectorAll("#tables .fresh")].map((c) => c.textContent)`
 
 func TestPlayingReachesTheEndAndStops(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.do(`const s = document.querySelector(".speed select"); s.value = "64";
 		s.dispatchEvent(new Event("change"))`)
@@ -108,6 +114,7 @@ func TestPlayingReachesTheEndAndStops(t *testing.T) {
 }
 
 func TestTheWordsOfAnotherLectureAreShownAtOnce(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.goTo(p.count())
 	p.do(`const s = [...document.querySelectorAll(".picker select")]
@@ -118,6 +125,7 @@ func TestTheWordsOfAnotherLectureAreShownAtOnce(t *testing.T) {
 }
 
 func TestTheSliderSaysWhereItIsInASentence(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.goTo(3)
 	said := eval[string](p, sentence)
@@ -125,6 +133,7 @@ func TestTheSliderSaysWhereItIsInASentence(t *testing.T) {
 }
 
 func TestEveryEventStandsInTheTable(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.press("#detail", "All")
 	p.press(".tabs", "Events")
@@ -138,6 +147,7 @@ func TestEveryEventStandsInTheTable(t *testing.T) {
 }
 
 func TestTheStateOfAServerIsWhatItHasExecuted(t *testing.T) {
+	t.Parallel()
 	text := "protocol two-servers\nservers S1 S2\nclients C1\nschedule by-hand\n" +
 		"C1 sends m1\nC1 sends m2\nrun\n"
 	p := open(t, desk, linkOf(t, []byte(text)))

@@ -58,6 +58,7 @@ func (p *tab) labels() string {
 }
 
 func TestArrowsBearTheNamesOfTheRulesThatAreShown(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.openEntry("L-02")
 	p.choose("Rules", "0")
@@ -70,6 +71,7 @@ func TestArrowsBearTheNamesOfTheRulesThatAreShown(t *testing.T) {
 }
 
 func TestTheTableShowsTheContradictionThatAChipLeadsTo(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.openEntry("M-05")
 	p.do(`[...document.querySelectorAll("button.chip")].find((c) =>
@@ -80,6 +82,7 @@ func TestTheTableShowsTheContradictionThatAChipLeadsTo(t *testing.T) {
 }
 
 func TestTheWordsOfALinkAreThoseInWhichItWasRead(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	own := eval[string](p, `location.hash`)
 	require.NotContains(t, own, "view=")
@@ -98,6 +101,7 @@ func TestTheWordsOfALinkAreThoseInWhichItWasRead(t *testing.T) {
 }
 
 func TestOnlyWhatFitsIsOfferedToWhoTypes(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")
 	p.press(".textbar", "Edit")
@@ -117,6 +121,7 @@ func TestOnlyWhatFitsIsOfferedToWhoTypes(t *testing.T) {
 }
 
 func TestAScenarioIsFoundByWhatPeopleCallIt(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.do(`const s = document.querySelector(".find input"); s.value = "two proposers livelock";
 		s.dispatchEvent(new Event("input"))`)
@@ -125,6 +130,7 @@ func TestAScenarioIsFoundByWhatPeopleCallIt(t *testing.T) {
 }
 
 func TestNoTimeStandsOnAnother(t *testing.T) {
+	t.Parallel()
 	for _, v := range []view{desk, phone} {
 		p := open(t, v, "")
 		p.openEntry("M-55")
@@ -149,6 +155,7 @@ func TestNoTimeStandsOnAnother(t *testing.T) {
 }
 
 func TestASwipeOverAPictureThatEndsScrollsThePage(t *testing.T) {
+	t.Parallel()
 	p := open(t, phone, "")
 	p.key("End")
 	p.wait(atEnd)
@@ -163,6 +170,7 @@ func TestASwipeOverAPictureThatEndsScrollsThePage(t *testing.T) {
 }
 
 func TestAMenuIsHeadedByWhatItIsAbout(t *testing.T) {
+	t.Parallel()
 	text := "protocol two-servers\nservers S1 S2\nclients C1\nC1 sends m1\n"
 	p := open(t, desk, linkOf(t, []byte(text)))
 	p.key("End")
@@ -180,6 +188,7 @@ func TestAMenuIsHeadedByWhatItIsAbout(t *testing.T) {
 
 // One of the nodes does not answer: its name says so, and all that is known of the others is seen.
 func TestANodeThatIsDownLeavesTheTableWhole(t *testing.T) {
+	t.Parallel()
 	var visits atomic.Int32
 	origin := cluster(t, &visits)
 	for _, v := range []view{desk, phone} {

@@ -22,6 +22,7 @@ const half = "title Half of four\nprotocol textbook quorum=2\nacceptors A1..A4\n
 const searchSection = ".searches"
 
 func TestASearchSaysHowFarItIsAndStopEndsIt(t *testing.T) {
+	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
 	p.shows(searchSection, "a second")
 	for _, said := range []string{"explore numbers 0..2 values red blue", "states", "depth",
@@ -45,6 +46,7 @@ const statesFound = `Number([...document.querySelectorAll(".searches dt")]
 	.match(/[\d,]+/)[0].replaceAll(",", ""))`
 
 func TestAnotherRunEndsASearch(t *testing.T) {
+	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
 	p.shows(searchSection, "frontier")
 	p.openEntry("M-05")
@@ -53,6 +55,7 @@ func TestAnotherRunEndsASearch(t *testing.T) {
 }
 
 func TestWhatASearchFoundIsSaidWithItsBounds(t *testing.T) {
+	t.Parallel()
 	text := "protocol paxos\n" + three + "explore numbers 0..1 values red blue\nexpect safe\n"
 	p := open(t, desk, linkOf(t, []byte(text)))
 	for _, said := range []string{"safe within numbers 0..1 values red blue", "no other fault",
@@ -64,6 +67,7 @@ func TestWhatASearchFoundIsSaidWithItsBounds(t *testing.T) {
 }
 
 func TestTheShortestCounterexampleIsARunThatBackLeadsBackFrom(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(half)))
 	p.shows(searchSection, "chosen-once is violated after 12 actions, and no sooner")
 	searched := eval[string](p, `location.hash`)
@@ -89,6 +93,7 @@ func TestTheShortestCounterexampleIsARunThatBackLeadsBackFrom(t *testing.T) {
 
 // A state that was asked for opens as a violation does: as the shortest run that leads there.
 func TestTheShortestWayToAStateIsARunOfItsOwn(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte("protocol paxos\n"+three+
 		"explore numbers 0..1 values red blue\n"+
 		"expect reachable A1.v_a = red and A2.v_a = blue\n"+
@@ -107,6 +112,7 @@ const manyEnds = "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 propose
 	"expect some end S2.value = red\n"
 
 func TestJudgingTheEndsOfASearchSaysHowFarItIsAndStopEndsIt(t *testing.T) {
+	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(manyEnds)))
 	const asked = `document.querySelector(".judging progress")?.value`
 	p.shows(searchSection, "Now the search checks what holds at the ends")
@@ -121,6 +127,7 @@ func TestJudgingTheEndsOfASearchSaysHowFarItIsAndStopEndsIt(t *testing.T) {
 }
 
 func TestASearchAloneStandsInThePlaceOfTheDiagram(t *testing.T) {
+	t.Parallel()
 	for _, v := range []view{desk, phone} {
 		p := open(t, v, linkOf(t, []byte(half)))
 		for _, said := range []string{"explore numbers 0..1 values red blue", "numbers", "0 to 1",
@@ -147,6 +154,7 @@ func TestASearchAloneStandsInThePlaceOfTheDiagram(t *testing.T) {
 }
 
 func TestASearchAfterARunLeavesTheDiagramWhereItIs(t *testing.T) {
+	t.Parallel()
 	text := "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\nrun\n" +
 		"explore messages once\nexpect safe\n"
 	p := open(t, desk, linkOf(t, []byte(text)))
@@ -156,6 +164,7 @@ func TestASearchAfterARunLeavesTheDiagramWhereItIs(t *testing.T) {
 }
 
 func TestBackToASearchShowsAtOnceWhatItFound(t *testing.T) {
+	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
 	p.shows(searchSection, "a second")
 	p.press(searchSection, "Stop")
@@ -175,6 +184,7 @@ func TestBackToASearchShowsAtOnceWhatItFound(t *testing.T) {
 }
 
 func TestAFailureOffersItsRepair(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.openEntry("M-05")
 	p.shows("#story", "Repaired by")

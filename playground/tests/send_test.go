@@ -4,6 +4,7 @@ import (
 	"net/http/httptest"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/chromedp/cdproto/input"
@@ -12,6 +13,15 @@ import (
 
 	"github.com/synodlab/synod/playground"
 )
+
+// clipboard is held by the test that copies or pastes, because all tabs share one clipboard.
+var clipboard sync.Mutex
+
+// useClipboard reserves the clipboard until the test ends.
+func useClipboard(t *testing.T) {
+	clipboard.Lock()
+	t.Cleanup(clipboard.Unlock)
+}
 
 // pasted is what a person gets who pastes into the page's search.
 func (p *tab) pasted() string {
@@ -44,6 +54,8 @@ func offer(name string) string {
 const copyButton = `document.querySelector("#top .solid")`
 
 func TestALinkIsCopiedAndSaysWhoCanOpenIt(t *testing.T) {
+	t.Parallel()
+	useClipboard(t)
 	p := open(t, desk, "#L-08")
 	p.clickOn(copyButton)
 	p.said("it opens L-08 of this library. Others cannot open it")
@@ -77,6 +89,8 @@ func TestALinkIsCopiedAndSaysWhoCanOpenIt(t *testing.T) {
 }
 
 func TestALinkBeginsWhereOthersCanOpenIt(t *testing.T) {
+	t.Parallel()
+	useClipboard(t)
 	server := httptest.NewServer(playground.New(site,
 		playground.Options{PublicURL: "https://example.test/synod/"}))
 	t.Cleanup(server.Close)
@@ -88,6 +102,7 @@ func TestALinkBeginsWhereOthersCanOpenIt(t *testing.T) {
 
 // Safari allows 100 changes of the address in 30 seconds, and throws at the next.
 func TestAnAddressThatTheBrowserRefusesIsWrittenLater(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "#L-08")
 	p.do(`window.changes = 0; window.refuses = false;
 		const replace = history.replaceState;

@@ -38,6 +38,7 @@ func (p *tab) hit(key string) {
 }
 
 func TestStageFillsTheScreen(t *testing.T) {
+	t.Parallel()
 	p := open(t, view{width: 1280, height: 720}, linkOf(t, []byte(twoProposers))+"&at=9")
 	eval[bool](p, spied+"(window)")
 	p.hit("p")
@@ -70,6 +71,7 @@ func TestStageFillsTheScreen(t *testing.T) {
 }
 
 func TestFrameIsAStage(t *testing.T) {
+	t.Parallel()
 	p := open(t, view{width: 1280, height: 720}, "")
 	p.do(`const f = document.createElement("iframe"); f.title = "A run";
 		f.src = "./?framed` + linkOf(t, []byte(twoProposers)) + `&at=9";

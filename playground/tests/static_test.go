@@ -143,6 +143,7 @@ const pictured = `new Promise((seen) => {
 // What a page weighs until its first picture tells how long that takes on any line; a time that is
 // measured beside other tests tells nothing. `make bench-page` measures it.
 func TestThePictureNeedsFewBytesFromAnyServer(t *testing.T) {
+	t.Parallel()
 	server := servePlain(t, makeSite(t), line{})
 	p := navigate(t, desk, server.URL, "")
 	eval[float64](p, pictured)
@@ -162,6 +163,7 @@ func (p *tab) reload() {
 const shown = `document.querySelector("script[src]").src.split("?v=")[1]`
 
 func TestAStaticSiteIsKeptAsAWhole(t *testing.T) {
+	t.Parallel()
 	first, second := makeSite(t), makeSite(t, "-public-url", "https://example.test/")
 	server := servePlain(t, first, line{})
 	p := openAt(t, desk, server.URL, "#K-15")

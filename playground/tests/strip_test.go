@@ -7,6 +7,7 @@ import (
 )
 
 func TestTheWholeRunIsSeenOverTheSlider(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "#M-55")
 	ink := `(() => { const c = document.querySelector("#strip"); const d = c.getContext("2d")
 		.getImageData(0, 0, c.width, c.height).data; return d.some((x) => x > 0); })()`

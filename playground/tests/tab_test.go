@@ -88,6 +88,12 @@ func (p *tab) window(v view) chromedp.Action[chromedp.Void] {
 		if err != nil {
 			return err
 		}
+		// Tests run side by side, and each tab must behave as if it had the focus.
+		_, err = cdp.Call(ctx, t, emulation.SetFocusEmulationEnabled,
+			emulation.SetFocusEmulationEnabledParams{Enabled: true})
+		if err != nil {
+			return err
+		}
 		if _, err = cdp.Call(ctx, t, network.Enable, network.EnableParams{}); err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 )
 
 func TestAPropertyExplainsItselfAndSaysWhy(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "#M-20")
 	p.wait(`document.querySelector(".chip.later")`)
 	p.do(`[...document.querySelectorAll(".chip")]
@@ -24,6 +25,7 @@ func TestAPropertyExplainsItselfAndSaysWhy(t *testing.T) {
 }
 
 func TestBallotsAndLogAreReadOffABoard(t *testing.T) {
+	t.Parallel()
 	for _, v := range []view{desk, {390, 844, true}} {
 		p := open(t, v, "#K-26")
 		p.key("End")

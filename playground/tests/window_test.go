@@ -14,11 +14,13 @@ import (
 
 // TestThePageStandsInEveryWindow looks at one page in each window, since to open it is what costs.
 func TestThePageStandsInEveryWindow(t *testing.T) {
+	t.Parallel()
 	for _, v := range []view{desk, phone, {1440, 900, true}, {390, 844, true},
 		{width: 1024, height: 768}, {width: 768, height: 1024}} {
 		name := fmt.Sprintf("%d-dark-%t", v.width, v.dark)
 		between := v.width != desk.width && v.width != phone.width
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			p := open(t, v, "")
 			require.Less(t, eval[float64](p, moved), 0.1)
 			p.looksLikeSomething(name + ".png")

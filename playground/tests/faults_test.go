@@ -49,6 +49,7 @@ func (p *tab) find(cursor string) (x, y float64) {
 }
 
 func TestHandsOnTheNetworkAreStatements(t *testing.T) {
+	t.Parallel()
 	text := "protocol paxos\nproposers P1 P2\nacceptors A1 A2 A3\nlearners L1\n" +
 		"P1 proposes red with 1\nuntil 100ms\n"
 	p := open(t, desk, linkOf(t, []byte(text))+"&at=0")
