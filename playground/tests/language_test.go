@@ -11,12 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The list of words under the cursor: the one that Enter takes, and all of it.
+// The list of words under the cursor: the one that Enter takes, and all of it. While the core works
+// on the latest key, the list for an earlier one stays open but is disabled, and Enter takes none.
 const (
 	list = `document.querySelector(".editor")?.shadowRoot
 		?.querySelector(".cm-tooltip-autocomplete")`
-	chosen = `(` + list + `?.querySelector("li[aria-selected] .cm-completionLabel")
-		?.textContent ?? "")`
+	chosen = `(` + list + `?.querySelector(":not(.cm-tooltip-autocomplete-disabled) > ul > " +
+		"li[aria-selected] .cm-completionLabel")?.textContent ?? "")`
 )
 
 // keys presses keys where the focus is.
