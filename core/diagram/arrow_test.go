@@ -211,6 +211,12 @@ func TestLabelsSpeakTheWordsOfTheReader(t *testing.T) {
 	require.False(t, ok)
 }
 
+func TestTheLabelOfABatchSaysThatThereIsMoreThanItsFirstValue(t *testing.T) {
+	s := newStory("S1", "S2")
+	batch := s.send(0, 1, accept, s.value("e725"), s.noting("5 slots"))
+	require.Equal(t, "accept(e725 and 4 more)", string(AppendLabel(nil, s.Log, nil, batch)))
+}
+
 func TestALongLabelIsCutBetweenCharacters(t *testing.T) {
 	s := newStory("S1", "S2")
 	for _, v := range []string{strings.Repeat("ä", 200), strings.Repeat("\xff", 200)} {

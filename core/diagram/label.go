@@ -1,6 +1,7 @@
 package diagram
 
 import (
+	"bytes"
 	"strconv"
 	"unicode/utf8"
 
@@ -134,13 +135,24 @@ func separate(dst []byte, n int) []byte {
 	return append(dst, ", "...)
 }
 
+// appendValue appends the value of r. A message of a real node may carry a batch: its record has
+// the first value, and a note such as "5 slots". The label must not pass that off as the only one.
+func appendValue(dst []byte, log *trace.Log, r *trace.Record) []byte {
+	dst = append(dst, log.Names.Bytes(r.Value)...)
+	count, batch := bytes.CutSuffix(log.Names.Bytes(r.Note), []byte(" slots"))
+	if n, _ := strconv.Atoi(string(count)); batch && n > 1 && r.Value != 0 {
+		dst = append(strconv.AppendInt(append(dst, " and "...), int64(n-1), 10), " more"...)
+	}
+	return dst
+}
+
 // appendField appends field f of r, nothing if it is absent.
 func appendField(dst []byte, log *trace.Log, r *trace.Record, f Field) []byte {
 	switch f {
 	case Number:
 		return trace.AppendBallot(dst, r.Ballot)
 	case Value:
-		return append(dst, log.Names.Bytes(r.Value)...)
+		return appendValue(dst, log, r)
 	case AcceptedNumber, Max:
 		return trace.AppendBallot(dst, r.VBallot)
 	case AcceptedValue:

@@ -58,8 +58,8 @@ const (
 	digestLetters = 4
 )
 
-// Tell takes in an event of a node as if it had come in a line of its own. The record has no texts
-// and no nodes: those are named beside it.
+// Tell takes in an event of a node as if it had come in a line of its own. Its nodes and texts are
+// passed beside the record, except for its note, which is a name in r.Log.
 func (r *Reader) Tell(x Record, node, from, to, message, value string) {
 	r.begun, r.clocked = true, true
 	n := r.node([]byte(node))
@@ -69,7 +69,7 @@ func (r *Reader) Tell(x Record, node, from, to, message, value string) {
 	r.hear(&line{number: r.queues[n].number + 1, at: x.At, kind: x.Kind, node: []byte(node),
 		from: []byte(from), to: []byte(to), message: []byte(message), value: []byte(value),
 		id: int64(x.Message), ballot: x.Ballot, vballot: x.VBallot, slot: x.Slot,
-		round: NoNumber, slots: 1})
+		note: r.Log.Names.Bytes(x.Note), round: NoNumber, slots: 1})
 }
 
 // hear takes in an event that a node tells of itself.

@@ -185,6 +185,9 @@ func (r *recorded) message(m *paxos.Message, sent, arrived int64) {
 	}
 	x := event(trace.Send, sent, m.Ballot, m.Span.Lo)
 	x.Message = r.sent
+	if n := len(m.Entries); n > 1 {
+		x.Note = session.feed.Log.Names.Of(strconv.Itoa(n) + " slots")
+	}
 	from, to := name(m.From), name(m.To)
 	session.feed.Tell(x, from, from, to, m.Kind.String(), value)
 	x.Kind, x.At = trace.Deliver, arrived
