@@ -14,11 +14,15 @@ import (
 
 // record adds a statement to the text: the input is the statement, a newline, and the text of the
 // scenario. c is the case that is shown; event the event after which it was done, -1: the end.
+// An action near the end of the run also makes the run longer.
 //
 //go:wasmexport record
 func record(n uint32, c, event int32) uint32 {
 	line, rest, _ := strings.Cut(text(n), "\n")
 	longer, err := scenario.Record(rest, int(c), line, int(event))
+	if err == nil {
+		longer, err = extend(longer, int(c), int(event))
+	}
 	if err != nil {
 		return fail(err)
 	}

@@ -1,0 +1,77 @@
+//go:build wasip1
+
+package main
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/synodlab/synod/core/scenario"
+)
+
+// reactions is how many reaction times a run lasts after an action that extended it. A leader's
+// crash needs one to be noticed, and an election that collides with another needs one more.
+const reactions = 3
+
+// extend moves the end of case c of text, if an action after the given event of the open run would
+// come too late for its consequences to be seen. It returns the text unchanged otherwise.
+func extend(text string, c, event int) (string, error) {
+	r := session.run
+	if r == nil || r.Scenario.Header.ByHand || event < 0 || event >= len(r.Log.Records) {
+		return text, nil
+	}
+	header, events := &r.Scenario.Header, r.Log.Records
+	end := scenario.Micros(header.Until)
+	if end == 0 {
+		// Such a run goes on until it is quiet, which leaves time for everything but idle timers.
+		// Those matter, because followers notice with them that their leader is gone.
+		if _, idleTimers := r.World.Due(); !idleTimers || !r.Ended() {
+			return text, nil
+		}
+		end = scenario.Micros(events[len(events)-1].At)
+	}
+	now, reaction := scenario.Micros(events[event].At), reactionTime(header)
+	if end-now >= reaction {
+		return text, nil
+	}
+	return setUntil(text, c, roundedUp(now+reactions*reaction))
+}
+
+// reactionTime estimates how long the nodes take to react to a fault: their timers expire, and two
+// round trips with a write to disk follow.
+func reactionTime(h *scenario.Header) scenario.Micros {
+	delay := h.Network.Delay.Hi
+	for _, link := range h.Links {
+		if link.Delay != nil {
+			delay = max(delay, link.Delay.Hi)
+		}
+	}
+	return max(h.Timeout.Hi+h.Detector.Time, h.Retry.Time) + 2*(2*delay+h.DiskSync)
+}
+
+// roundedUp writes a time in the scenario language, rounded up to 100 ms.
+func roundedUp(t scenario.Micros) string {
+	tenths := (int64(t) + 99_999) / 100_000
+	if tenths%10 == 0 {
+		return strconv.FormatInt(tenths/10, 10) + "s"
+	}
+	return strconv.FormatInt(tenths*100, 10) + "ms"
+}
+
+// setUntil makes case c of text end at the given time. The other cases keep their ends.
+func setUntil(text string, c int, until string) (string, error) {
+	f, err := scenario.Parse("", text, nil)
+	if err != nil {
+		return "", err
+	}
+	part := &f.Common
+	if len(f.Cases) > 0 {
+		part = &f.Cases[c].Part
+	}
+	if part.Until == nil {
+		return scenario.Record(text, c, "until "+until, -1)
+	}
+	lines, i := strings.Split(text, "\n"), part.Until.Pos.Line-1
+	lines[i] = strings.Replace(lines[i], part.Until.Words[1].Text, until, 1)
+	return strings.Join(lines, "\n"), nil
+}
