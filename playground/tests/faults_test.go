@@ -75,3 +75,36 @@ func TestHandsOnTheNetworkAreStatements(t *testing.T) {
 	p.settle()
 	p.states(`^at event \d+ P1 proposes blue$`)
 }
+
+func TestALeaderThatCrashesAtTheEndIsReplaced(t *testing.T) {
+	t.Parallel()
+	text := "protocol multi-paxos\nservers S1 S2 S3\nclients C1\nS1 leads\nuntil 1s\n"
+	p := open(t, desk, linkOf(t, []byte(text)))
+	require.Equal(t, p.count(), p.position())
+	p.press("#tables", "S1")
+	p.press("#panel", "Crash")
+	p.shows(".happening", "S1 crashes")
+	p.settle()
+	p.key("End")
+	p.wait(atEnd)
+	require.Regexp(t, `^S[23]$`, p.row("leader")[1])
+}
+
+func TestAnActionThatChangesNothingIsNotWritten(t *testing.T) {
+	t.Parallel()
+	p := open(t, desk, linkOf(t, []byte(twoProposers))+"&at=3")
+	const actions = `document.querySelectorAll(".branch").length`
+	for _, action := range []string{"Cut it off from all others", "Disk lies"} {
+		p.press("#tables", "A1")
+		p.press("#panel", action)
+		p.said("Written")
+		p.settle()
+		before := eval[int](p, actions)
+		p.press("#tables", "A1")
+		p.press("#panel", action)
+		p.said("already the case")
+		p.settle()
+		require.Equal(t, before, eval[int](p, actions), action)
+		p.do(`window.said = ""`)
+	}
+}

@@ -11,6 +11,7 @@ import {
   SENTENCES,
 } from "../engine/core.gen";
 import type { Layout } from "../engine/layout";
+import { changesLink, endOfChange, Links } from "./links";
 import type { Trace } from "./trace";
 
 export class Speech {
@@ -78,7 +79,32 @@ export class Speech {
         names(part).some((name) => !this.field(i, name)) ? "" : part,
       )
       .replace(NAME, (_, name: string, none = "") => this.field(i, name) || none);
-    return capitalNode(whole);
+    const network = this.networkChange(i);
+    if (!network) return capitalNode(whole);
+    // Every link has its own event. All but the last also name theirs, so that no two read alike.
+    return i === endOfChange(this.trace, i)
+      ? network
+      : `${network} (${whole.replace(/^T/, "t")})`;
+  }
+
+  /** What becomes of the whole network, if event i is one of several links that change at once. */
+  private networkChange(i: number): string | undefined {
+    const { trace } = this;
+    if (!changesLink(trace, i)) return undefined;
+    const last = endOfChange(trace, i);
+    if (last === i && endOfChange(trace, i - 1) !== i) return undefined;
+    const links = new Links(trace, i);
+    if (links.allWork) return "The network is healed";
+    const sides = links.sides();
+    if (!sides) return undefined;
+    const names = this.describe.nodes.map((n) => n.name);
+    const parted = sides.flat();
+    if (parted.length === 2 && names.length > 2)
+      return `${this.title(parted[0]!)} and ${this.node(parted[1]!)} cannot reach each other`;
+    const listed = sides.map((side) => side.map((n) => names[n]).join(" ")).join(" | ");
+    const rest = names.filter((_, n) => !parted.includes(n));
+    const exempt = rest.length ? `, but everyone can reach ${rest.join(", ")}` : "";
+    return `The network is partitioned into ${listed}${exempt}`;
   }
 
   /** What stands in a sentence for a name in braces; "" if event i has nothing there. */

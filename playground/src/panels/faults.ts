@@ -5,6 +5,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import { type Draft, isByHand, sides, written } from "../diagram/draft";
 import { Deed } from "../engine/core.gen";
+import { Links } from "../model/links";
 import { messageEvents, whenToTouch } from "../model/navigation";
 
 type Items = [string, () => void][];
@@ -30,13 +31,10 @@ function namesOf(app: App): string[] {
   return app.run.state.describe?.nodes.map((n) => n.name) ?? [];
 }
 
-/** Whether the text cuts links, so that there may be something to heal. */
-function isCut(app: App): boolean {
-  return /\b(partition|cut|topology) /.test(app.run.state.text);
-}
-
 const heal = (app: App, after: number): Items =>
-  isCut(app) ? [["Heal the network", () => void app.session.write("heal", after)]] : [];
+  new Links(app.run.state.trace, after).allWork
+    ? []
+    : [["Heal the network", () => void app.session.write("heal", after)]];
 
 /** The partitions that part the rows of the picture, for who does not draw them. */
 export function partitions(app: App): Items {
@@ -81,11 +79,12 @@ export function linkItems(app: App, send: number, when: number): Items {
   const later = (): void => void app.session.act(Deed.Delay, when, message, " by 10ms");
   const items: Items = isByHand(app.run.state.text) ? [] : [["Delay by 10 ms", later]];
   if (from === to) return items;
-  return [
-    ...items,
-    [`Cut ${from} → ${to}`, write(`cut ${from} -> ${to}`)],
-    [`Cut ${from} ↔ ${to}`, write(`cut ${from} <-> ${to}`)],
-  ];
+  const links = new Links(trace, when);
+  // Cutting a direction that is already cut is an error in a scenario.
+  if (links.isCut(trace.from(send), trace.to(send))) return items;
+  items.push([`Cut ${from} → ${to}`, write(`cut ${from} -> ${to}`)]);
+  if (links.isCut(trace.to(send), trace.from(send))) return items;
+  return [...items, [`Cut ${from} ↔ ${to}`, write(`cut ${from} <-> ${to}`)]];
 }
 
 /** What can be done to a node's place in the network. */

@@ -7,10 +7,12 @@ import { type Deed, Kind, LayoutFlag } from "../engine/core.gen";
 import type { Cores } from "../engine/cores";
 import { ALL_WORDS, Layout, words as wordFlag } from "../engine/layout";
 import type { View } from "../engine/link";
+import { endOfChange } from "../model/links";
 import { Trace } from "../model/trace";
 import { type Branch, grow, RecentRuns, root } from "./branches";
 import { entryOf } from "./catalog";
 import { detailFlag } from "./detail";
+import { isRedundant } from "./redundant";
 import type { Run } from "./run";
 import type { Entry, Offer, Store } from "./store";
 
@@ -180,6 +182,8 @@ export class Session {
   /** Writes one statement into the text, to be done after event `event`. */
   async write(statement: string, event: number): Promise<void> {
     const { text, case: chosen } = this.run.state;
+    if (isRedundant(this.run.state, statement, event))
+      return this.refuse("That is already the case, so the scenario is unchanged.");
     const answer = await this.request(this.core.record(text, statement, chosen, event));
     if (!answer) return;
     if (this.typed !== undefined)
@@ -494,7 +498,8 @@ export class Session {
     if (landing.at !== "line") return landing.at;
     const { trace, text } = this.run.state;
     const line = text.split("\n").lastIndexOf(landing.line) + 1;
-    for (let i = landing.after; i < trace.count; i++) if (trace.line(i) === line) return i + 1;
+    for (let i = landing.after; i < trace.count; i++)
+      if (trace.line(i) === line) return endOfChange(trace, i) + 1;
     return ended ? landing.after : -1;
   }
 

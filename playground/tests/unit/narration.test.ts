@@ -79,3 +79,18 @@ test("a disk reports what it is asked for, and says no more than it knows", () =
   assert.ok(sentences.includes("The disk of S1 reports a write as durable"));
   assert.ok(sentences.includes("The disk of S1 lies"));
 });
+
+test("a change of many links is told as what it does to the network", () => {
+  const lastOf = (steps: string) =>
+    told(`protocol paxos\nservers S1 S2 S3 S4\n${steps}\n`).sentences.at(-1);
+  const split = "partition S1 S3 | S2 S4";
+  assert.equal(lastOf(split), "The network is partitioned into S1 S3 | S2 S4");
+  assert.equal(
+    lastOf(`${split}\npartition S1 | S2 S3`),
+    "The network is partitioned into S1 | S2 S3, but everyone can reach S4",
+  );
+  assert.equal(lastOf(`${split}\nheal`), "The network is healed");
+  assert.equal(lastOf("cut S1 <-> S2"), "S1 and S2 cannot reach each other");
+  assert.equal(lastOf("cut S1 -> S2"), "The link from S1 to S2 is cut");
+  assert.equal(lastOf("cut S1 -> S2 S3"), "The link from S1 to S3 is cut");
+});
