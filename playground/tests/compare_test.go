@@ -44,3 +44,22 @@ func TestTwoRunsAreComparedAndOnePlayheadMovesBoth(t *testing.T) {
 	p.press(".menu", "the original")
 	p.shows(".parting", "crashes")
 }
+
+func TestTheSecondRunFollowsTheFirst(t *testing.T) {
+	t.Parallel()
+	p := open(t, desk, "#M-20")
+	p.press("#story", "Compare")
+	p.press(".menu", "the same steps with wait-for-learn")
+	p.wait(`document.querySelector(".parting")`)
+	p.goTo(1)
+	p.press("#tables", "S2")
+	p.press("#panel", "Pause")
+	p.settle()
+	// If the second run lacked the action, the two would part right at it.
+	p.wait(`Number(document.querySelector(".parting .jump")?.textContent.match(/\d+/)) > 2`)
+	require.NotContains(t, p.text(".parting"), "pauses")
+	require.Contains(t, p.text("#compared"), "the same steps with wait-for-learn")
+
+	p.do(`location.hash = "#K-15"`)
+	p.wait(`document.querySelector("#compare").hidden`)
+}

@@ -7,10 +7,10 @@ import type { Cores } from "../engine/cores";
 import type { View } from "../engine/link";
 import { withFullStop } from "../model/narration";
 import type { Trace } from "../model/trace";
-import { textOf } from "../state/catalog";
+import { entryOf, textOf } from "../state/catalog";
 import type { Run } from "../state/run";
 import { Session } from "../state/session";
-import type { Menu, Store } from "../state/store";
+import type { Entry, Menu, Store } from "../state/store";
 import { icon } from "../ui/icons";
 
 /** The app, with the second run. */
@@ -18,17 +18,27 @@ export interface CompareApp extends App {
   comparison: Comparison;
 }
 
-/** What a run can be compared with: its name, and how to open it. */
+/** How many runs the menu offers. */
+const LISTED = 9;
+
+/** A run that the shown one can be compared with. */
 interface Other {
+  /** Identifies it while the shown run changes. */
+  id: string;
   said: string;
-  open(): Promise<void>;
+  /** Its text, or the library entry that has it. */
+  source: string | Entry;
+  view: View;
 }
 
 export class Comparison {
   run: Run;
   /** What the second run is; empty: there is none. */
   said = "";
+  private id = "";
   private session: Session | undefined;
+  /** The inputs that the second run was opened with, as JSON. */
+  private opened = "";
   private traces: [Trace, Trace] | undefined;
   private same = 0;
 
@@ -43,16 +53,33 @@ export class Comparison {
     return this.said !== "";
   }
 
-  async begin(said: string, text: string, view: View): Promise<void> {
+  begin({ id, said }: Other): void {
     this.close();
-    this.said = said;
+    [this.id, this.said] = [id, said];
     this.session = new Session(this.store, this.run, this.cores);
-    const { words, position } = this.store.run.state;
-    await this.session.begin(text, { ...view, at: position - 1 }, undefined, words);
+  }
+
+  /**
+   * Keeps the second run true to its name. An action or an edit changes what "the same steps" are,
+   * and another scenario has none of the runs that the one before could be compared with.
+   */
+  private async update(session: Session): Promise<void> {
+    const { pending, parsed, words, position } = this.store.run.state;
+    // While the text is changing or has a mistake, the first diagram still shows the run before.
+    if (pending || !parsed?.ok) return;
+    const other = others(this.store).find((o) => o.id === this.id);
+    if (!other) return this.close();
+    const { source, view } = other;
+    const inputs = JSON.stringify([typeof source === "string" ? source : source.id, view, words]);
+    if (inputs === this.opened) return;
+    this.opened = inputs;
+    const text = typeof source === "string" ? source : await textOf(this.store, source);
+    if (session === this.session)
+      await session.begin(text, { ...view, at: position - 1 }, undefined, words);
   }
 
   close(): void {
-    this.said = "";
+    this.said = this.opened = "";
     this.session?.core.close();
     this.session = undefined;
     this.run = this.store.newRun();
@@ -67,7 +94,8 @@ export class Comparison {
   get common(): number | undefined {
     const { trace, pending } = this.store.run.state;
     const other = this.run.state.trace;
-    if (!this.open || pending || !trace.count || !other.count) return undefined;
+    if (!this.open || pending || this.run.state.pending || !trace.count || !other.count)
+      return undefined;
     if (this.traces?.[0] !== trace || this.traces[1] !== other)
       [this.traces, this.same] = [[trace, other], 0];
     const most = Math.min(trace.count, other.count);
@@ -75,8 +103,9 @@ export class Comparison {
     return this.same;
   }
 
-  /** Brings the second run to the moment of the first. */
+  /** Brings the second run up to date, and to the moment of the first. */
   follow(): void {
+    if (this.session) void this.update(this.session);
     const { common } = this;
     if (common === undefined) return;
     const { trace, position } = this.store.run.state;
@@ -118,32 +147,29 @@ function alike(a: Trace, b: Trace, i: number): boolean {
 }
 
 /** What the shown run can be compared with: the texts around it, other rules, what repairs it. */
-function others(app: CompareApp): Other[] {
-  const { branches, branch, text, parsed, case: chosen, run, control, open } = app.run.state;
-  const { comparison, store } = app;
+function others(store: Store): Other[] {
+  const { branches, branch, text, parsed, case: chosen, run, control } = store.run.state;
+  const { library } = store.state;
   const same = { case: chosen, run };
-  const with_ = (said: string, other: string, view: View): Other => ({
-    said,
-    open: () => comparison.begin(said, other, view),
-  });
   const parent = branches[branch]?.parent ?? -1;
   const texts = branches
     .filter((b) => b.id !== branch)
     .sort((a, b) => Number(b.id === parent) - Number(a.id === parent))
-    .map((b) => with_(b.id === 0 ? "the original" : `the branch “${b.said}”`, b.text, same));
+    .map((b) => ({
+      id: `branch ${b.id}`,
+      said: b.id === 0 ? "the original" : `the branch “${b.said}”`,
+      source: b.text,
+      view: same,
+    }));
   const controls = parsed?.cases?.[chosen]?.controls ?? [];
   const rules = ["the rules as written", ...controls.map(ruled)]
-    .map((said, i): [string, number] => [said, i - 1])
-    .filter(([, i]) => i !== control)
-    .map(([said, i]) => with_(said, text, { ...same, control: i }));
-  const here = store.state.library.find((e) => e.id === open);
-  const related = store.state.library
+    .map((said, i) => ({ id: said, said, source: text, view: { ...same, control: i - 1 } }))
+    .filter(({ view }) => view.control !== control);
+  const here = entryOf(library, branches[0]?.text ?? text);
+  const related = library
     .filter((e) => here?.next.includes(e.id) || here?.previous.includes(e.id))
-    .map((e) => ({
-      said: `${e.id}, ${e.title}`,
-      open: async () => comparison.begin(`${e.id}, ${e.title}`, await textOf(store, e), {}),
-    }));
-  return [...texts, ...rules, ...related].slice(0, 9);
+    .map((e) => ({ id: e.id, said: `${e.id}, ${e.title}`, source: e, view: {} }));
+  return [...texts, ...rules, ...related];
 }
 
 /** The same steps under the rules that a line of the text names. */
@@ -153,12 +179,12 @@ function ruled(control: string): string {
 
 /** The button that opens the menu of these. */
 export function compareButton(app: CompareApp): TemplateResult | typeof nothing {
-  const all = app.run.state.source === "text" ? others(app) : [];
+  const all = app.run.state.source === "text" ? others(app.store).slice(0, LISTED) : [];
   if (!all.length || app.comparison.open) return nothing;
   const open = (e: Event): void => {
     const button = e.currentTarget as HTMLElement;
     const box = button.getBoundingClientRect();
-    const items = all.map((o): Menu["items"][0] => [o.said, () => void o.open()]);
+    const items = all.map((o): Menu["items"][0] => [o.said, () => app.comparison.begin(o)]);
     const title = (): string => "Show beneath this run";
     app.store.set({ menu: { x: box.left, y: box.bottom + 4, title, items, from: button } });
   };
@@ -172,7 +198,7 @@ export function comparison(app: CompareApp): TemplateResult | typeof nothing {
   const { comparison: c } = app;
   if (!c.open) return nothing;
   const { common, run } = c;
-  const { errors, describe, running } = run.state;
+  const { errors, running } = run.state;
   const first = app.run.state.trace;
   const ends = common !== undefined && common >= Math.max(first.count, run.state.trace.count);
   const parts = common !== undefined && !ends && !(running && common >= run.state.trace.count);
@@ -191,7 +217,7 @@ export function comparison(app: CompareApp): TemplateResult | typeof nothing {
         ${icon("close")}
       </button>
     </p>
-    ${errors.length && !describe ? html`<p class="alarm">${errors[0]!.text}</p>` : nothing}
+    ${errors.length ? html`<p class="alarm">${errors[0]!.text}</p>` : nothing}
     ${ends ? html`<p class="quiet">Both runs are the same.</p>` : nothing}
     ${
       parts
