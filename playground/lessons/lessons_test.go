@@ -80,6 +80,13 @@ func TestEachPageIsReadInAMoment(t *testing.T) {
 	})
 }
 
+// A note stays in the picture whatever the learner does next, so it must not predict anything.
+func TestNoNotePredictsTheFuture(t *testing.T) {
+	eachPage(t, func(t *testing.T, page Page) {
+		require.NotRegexp(t, `(?m)^note .*\b(will|next)\b`, page.Run)
+	})
+}
+
 func TestAPageWithoutItsRunIsRefused(t *testing.T) {
 	_, err := parse("1-x.md", "# X\n\n## A page\n\nText.\n\n```run\nprotocol paxos\n```\n")
 	require.EqualError(t, err,

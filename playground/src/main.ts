@@ -6,7 +6,7 @@ import { Diagram } from "./diagram/diagram";
 import { isByHand } from "./diagram/draft";
 import { Strip } from "./diagram/overview";
 import type { Hit } from "./diagram/scene";
-import { applyTheme, otherTheme, savedTheme } from "./diagram/theme";
+import { applyTheme, inks, otherTheme, savedTheme } from "./diagram/theme";
 import { Cores, startWorker } from "./engine/cores";
 import { encodeTrace } from "./engine/link";
 import { keepSite, onNewerVersion } from "./engine/site";
@@ -31,6 +31,7 @@ import { copy, copyLink } from "./ui/clipboard";
 import { save } from "./ui/download";
 import { focusDrawer, overlaid } from "./ui/drawer";
 import { keepFocus } from "./ui/focus";
+import { allowTranslation } from "./ui/translation";
 
 /** The deferred chunk: its views, and the app with its features added. */
 interface Loaded {
@@ -94,7 +95,6 @@ const app: App = {
     const theme = otherTheme(store.state.theme);
     applyTheme(theme);
     store.set({ theme });
-    recolour();
   },
   startEditing: () => store.set({ editing: true }),
   openDrawer(drawer) {
@@ -201,7 +201,7 @@ function leave(): void {
   session.leave();
   address.leave();
   scrollTo(0, 0);
-  for (const part of ["stage", "panel"]) element(part).scrollTop = 0;
+  for (const part of ["stage", "story", "panel"]) element(part).scrollTop = 0;
 }
 
 async function openEntry(entry: Entry): Promise<void> {
@@ -289,7 +289,7 @@ function draw(): void {
   keepFocus(panels);
   loaded?.app.comparison.follow();
   diagram.resize();
-  strip.draw(element("strip") as HTMLCanvasElement, store.run, diagram.inks);
+  strip.draw(element("strip") as HTMLCanvasElement, store.run, inks());
   if (loaded?.app.comparison.open && !staged) second.resize();
   lessons.follow();
   void loaded?.app.editor.follow();
@@ -387,12 +387,6 @@ function tabStorage(): Storage | undefined {
   }
 }
 
-function recolour(): void {
-  diagram.recolour();
-  second.recolour();
-  store.changed();
-}
-
 /** Lets a person touch the pictures. */
 function listenPictures({ views, app }: Loaded): void {
   views.listen(diagram, {
@@ -413,6 +407,7 @@ function listenPictures({ views, app }: Loaded): void {
 async function start(): Promise<void> {
   const theme = savedTheme();
   applyTheme(theme);
+  allowTranslation();
   store.onFrame(draw);
   addEventListener("pagehide", () => {
     session.save(); // first: it takes in what is being typed
@@ -423,7 +418,7 @@ async function start(): Promise<void> {
     e.preventDefault(); // the address holds the run
     document.querySelector<HTMLElement>("#side [aria-selected=true]")?.focus();
   });
-  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", recolour);
+  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => store.changed());
   onNewerVersion(() => session.toast("A newer version is ready: it opens at the next visit."));
   store.set({ theme, staged: framed, paths: await loadLessons() });
   const asked = location.hash.length > 1;

@@ -3,6 +3,7 @@ package tests
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/cdproto/cdp"
@@ -27,19 +28,6 @@ func (p *tab) touch(v view, place []float64) {
 	require.NoError(p.t, chromedp.Do(p.ctx, act))
 }
 
-// arrow is a place where the arrow of a message is seen, by what the page says of it there.
-func arrow(label string) string {
-	return `(() => {
-		const c = document.querySelector("#diagram"), b = c.getBoundingClientRect();
-		for (let y = b.top + 30; y < Math.min(b.bottom, innerHeight - 120); y += 6)
-			for (let x = b.left + 70; x < b.right; x += 12) {
-				c.dispatchEvent(new PointerEvent("pointermove", {clientX: x, clientY: y}));
-				const tip = document.querySelector("#tip");
-				if (!tip.hidden && tip.textContent === "` + label + `") return [x, y];
-			}
-	})()`
-}
-
 // button is the middle of the button in sight that has a text.
 func button(text string) string {
 	return `(() => {
@@ -52,7 +40,7 @@ func button(text string) string {
 
 func TestAFirstVisitEndsInAnInsight(t *testing.T) {
 	t.Parallel()
-	for _, v := range []view{desk, phone} {
+	for _, v := range []view{desk, shortPhone} {
 		t.Run(fmt.Sprint(v.width), func(t *testing.T) {
 			t.Parallel()
 			p := open(t, v, plainAddress)
@@ -66,12 +54,14 @@ func TestAFirstVisitEndsInAnInsight(t *testing.T) {
 				"the balances that the goal speaks of are in sight")
 			require.Empty(t, p.axe())
 
-			p.touch(v, eval[[]float64](p, arrow("request(mul(2))")))
+			p.touch(v, eval[[]float64](p, highlighted))
 			p.wait(`document.querySelector(".menu")`)
 			p.touch(v, eval[[]float64](p, button("Deliver now")))
 			p.wait(`document.querySelector(".lesson.met")`)
 			require.NotEqual(t, p.row("balance")[0], p.row("balance")[1])
 			p.settle()
+			require.Greater(t, eval[int](p, "("+pixelsOf("--bad")+").length"), 50,
+				"the moment of the violation is still in the picture")
 			require.Empty(t, p.axe())
 
 			p.reload()
@@ -97,24 +87,59 @@ func (p *tab) calmly() {
 		})))
 }
 
-// The other paths are tried without a browser, in playground/lessons.
-func TestEachGoalOfTheFirstPathCanBeMetInThePage(t *testing.T) {
+// highlighted is a point in the middle of what the picture highlights, if nothing covers it.
+var highlighted = `((all) => {
+	const middle = all[all.length >> 1];
+	return middle && document.elementFromPoint(...middle)?.id === "diagram" ? middle : null;
+})(` + pixelsOf("--marker") + `)`
+
+// follow does what a page of a lesson says: it clicks the highlighted pixels, and then the entry of
+// the menu that the instruction names between stars.
+func (p *tab) follow(v view, page lessons.Page) {
+	p.t.Helper()
+	p.wait(highlighted)
+	p.touch(v, eval[[]float64](p, highlighted))
+	p.wait(`document.querySelector(".menu")?.style.top`)
+	p.touch(v, eval[[]float64](p, button(strings.Split(page.Do, "*")[1])))
+	p.wait(`document.querySelector(".lesson.met")`)
+}
+
+// walk follows every page of a path, and goes from one to the next by its button.
+func walk(t *testing.T, v view, path lessons.Path) *tab {
+	t.Helper()
+	p := open(t, v, "#"+path.Name+".1")
+	p.calmly()
+	for i, page := range path.Pages {
+		t.Log(page.Title)
+		p.wait(fmt.Sprintf(`document.querySelector("h1").textContent === %q`, page.Title))
+		p.settle()
+		p.wait(inSight("h1") + "&&" + inSight(".do"))
+		if v == shortPhone {
+			require.GreaterOrEqual(t, eval[float64](p, pictureInSight), 0.4)
+		}
+		p.follow(v, page)
+		p.wait(inSight(".so") + "&&" + inSight(".turns .on"))
+		if i < len(path.Pages)-1 {
+			p.touch(v, eval[[]float64](p, button("Next")))
+		}
+	}
+	return p
+}
+
+func TestEveryLessonPageWorksByClickingWhatItHighlights(t *testing.T) {
 	t.Parallel()
 	paths, err := lessons.All()
 	require.NoError(t, err)
-	first := paths[0]
-	p := open(t, desk, "#"+first.Name+".1")
-	p.calmly()
-	for i, page := range first.Pages {
-		p.wait(fmt.Sprintf(`document.querySelector("h1").textContent === %q`, page.Title))
-		p.settle()
-		p.press(".aids", "Show me")
-		p.wait(`document.querySelector(".lesson.met")`)
-		p.settle()
-		if i < len(first.Pages)-1 {
-			p.press(".turns", "Next")
-		}
+	for _, path := range paths {
+		t.Run(path.Name, func(t *testing.T) {
+			t.Parallel()
+			p := walk(t, desk, path)
+			p.do(`document.querySelector("#top button").click()`)
+			p.shows(".paths", fmt.Sprintf("%[1]d/%[1]d", len(path.Pages)))
+		})
 	}
-	p.do(`document.querySelector("#top button").click()`)
-	p.shows(".paths", fmt.Sprintf("%d/%d", len(first.Pages), len(first.Pages)))
+	t.Run("on a phone", func(t *testing.T) {
+		t.Parallel()
+		walk(t, shortPhone, paths[0])
+	})
 }

@@ -29,6 +29,8 @@ type view struct {
 var (
 	desk  = view{width: 1440, height: 900}
 	phone = view{width: 390, height: 844}
+	// shortPhone is the same phone while its browser shows its bars.
+	shortPhone = view{width: 390, height: 664}
 )
 
 // tab is one page in a browser context of its own: nothing is shared with another tab but what a

@@ -3,23 +3,23 @@
 
 import { WHOLE } from "../engine/core.gen";
 import type { Arrow } from "../engine/layout";
+import { messageEvents } from "../model/navigation";
 import type { Trace } from "../model/trace";
 import type { Run } from "../state/run";
 import { type Draft, isByHand, sides, written } from "./draft";
 import { paint } from "./paint";
 import {
   AXIS,
+  arrowPath,
   extent,
   follow,
   type Hit,
-  hit,
-  type Inks,
   LANE,
-  point,
   type Scene,
   timeAt,
   type Viewport,
 } from "./scene";
+import { nearest, type Target } from "./targets";
 import { inks } from "./theme";
 
 const MAX_HEIGHT = 520;
@@ -41,7 +41,8 @@ export class Diagram {
   /** How far a person has panned away from the view that follows the playhead. */
   private shift = 0;
   private hover: Hit | undefined;
-  private colours: Inks;
+  /** The picture on the canvas: its run, its viewport, and its clickable shapes. */
+  private onCanvas: { trace: Trace; view: Viewport; targets: Target[] } | undefined;
   private shownAt = -1;
   private shown: Trace | undefined;
   /** What is being drawn into the picture by hand. */
@@ -62,12 +63,7 @@ export class Diagram {
     private run: () => Run,
     private onShape: (rowHeight: number, vertical: boolean) => void,
   ) {
-    this.colours = inks();
     new ResizeObserver(() => this.resize()).observe(canvas.parentElement!);
-  }
-
-  get inks(): Inks {
-    return this.colours;
   }
 
   get vertical(): boolean {
@@ -92,12 +88,6 @@ export class Diagram {
   /** Room above the first row. */
   private header(): number {
     return AXIS + 30 + (this.run().state.layout?.lanes ?? 1) * LANE;
-  }
-
-  /** Reads the page's colours again, after a change of the theme. */
-  recolour(): void {
-    this.colours = inks();
-    this.draw();
   }
 
   resize(): void {
@@ -131,7 +121,11 @@ export class Diagram {
     }
     const context = canvas.getContext("2d")!;
     context.setTransform(ratio, 0, 0, ratio, 0, 0);
-    paint(context, scene);
+    this.onCanvas = {
+      trace: this.run().state.trace,
+      view: scene.view,
+      targets: paint(context, scene),
+    };
     canvas.dataset.first ??= String(Math.round(performance.now()));
     canvas.dataset.painted = String(++this.painted);
     canvas.dataset.position = String(scene.position);
@@ -146,8 +140,7 @@ export class Diagram {
     const view = this.viewport(layout.width, playhead);
     const lit = new Set(pair);
     if (position > 0) lit.add(position - 1);
-    const message = selection?.is === "message" ? selection.message : 0;
-    if (message) for (const e of eventsOf(trace, message)) lit.add(e);
+    const sent = selection?.is === "message" ? messageEvents(trace, selection.message).sent : -1;
     const nodes = describe.nodes.map((n) => n.name);
     const common = this.common();
     const parts =
@@ -160,12 +153,13 @@ export class Diagram {
       hover: this.hover,
       lit,
       judged: this.judged(),
-      message,
+      selectedSend: sent,
+      selectedNode: selection?.is === "node" ? selection.node : -1,
       parts,
       focus: this.run().state.focus?.events,
       draft: this.draft,
       view,
-      inks: this.colours,
+      inks: inks(),
     };
   }
 
@@ -186,8 +180,22 @@ export class Diagram {
     const view = { width, height, gutter, margin, rowHeight, zoom: this.zoom, pan: 0, vertical };
     view.zoom *= fill(extent(view), length);
     const limit = Math.max(0, length * view.zoom - extent(view) + 60);
-    const pan = follow(view, length, playhead) + this.shift;
+    const pan = this.following(view, length, playhead) + this.shift;
     return { ...view, pan: Math.max(0, Math.min(pan, limit)) };
+  }
+
+  /**
+   * The pan that follows the playhead. When a lesson plays to its end, the picture stops before the
+   * violation that the lesson is about would scroll out of sight.
+   */
+  private following(view: Viewport, length: number, playhead: number): number {
+    const { layout, verdict, playing, position, trace } = this.run().state;
+    const pan = follow(view, length, playhead);
+    if (!playing && position < trace.count) return pan;
+    const judged = this.judged() ?? [];
+    const broken = verdict?.checks.find((c) => c.status === "breaks" && judged.includes(c.name));
+    const x = broken && layout?.x[broken.event];
+    return x === undefined ? pan : Math.min(pan, Math.max(0, x * view.zoom - extent(view) / 3));
   }
 
   private gutter(): number {
@@ -210,8 +218,16 @@ export class Diagram {
 
   /** What lies at a place of the canvas; a finger reaches further than a mouse. */
   at(x: number, y: number, reach = 9): Hit | undefined {
-    const scene = this.scene();
-    return scene && hit(scene.layout, scene.view, x, y, reach);
+    // The events of a picture that is about to be replaced may not exist in the next run.
+    if (!this.onCanvas || this.onCanvas.trace !== this.run().state.trace) return undefined;
+    const { view, targets } = this.onCanvas;
+    const [time, side] = view.vertical ? [y, x] : [x, y];
+    // The names cover whatever has scrolled under them.
+    const onNames = time < view.gutter;
+    const uncovered = targets.filter(({ hit }) => (hit.is === "node") === onNames);
+    const hit = nearest(uncovered, [x, y], onNames ? 2 * reach : reach);
+    if (hit || onNames || side >= view.margin - view.rowHeight * 0.3) return hit;
+    return { is: "axis", x: timeAt(view, time) };
   }
 
   /** The position at a place along time. */
@@ -229,13 +245,13 @@ export class Diagram {
     const { layout, view } = scene;
     const x = timeAt(view, this.vertical ? py : px);
     let found: { send: number; arrow: Arrow } | undefined;
-    let nearest = reach;
+    let least = reach;
     layout.arrowsWithin(x - reach, x + reach, (i) => {
       const arrow = layout.arrow(i);
       if (arrow.end < 0 || arrow.reach < WHOLE) return;
-      const [ax, ay] = point(view, arrow.x2, arrow.to);
+      const [ax, ay] = arrowPath(scene, arrow).at(-1)!;
       const away = Math.hypot(px - ax, py - ay);
-      if (away < nearest) [nearest, found] = [away, { send: arrow.send, arrow }];
+      if (away < least) [least, found] = [away, { send: arrow.send, arrow }];
     });
     return found;
   }
@@ -305,7 +321,7 @@ export class Diagram {
     const scene = this.scene();
     if (!scene) return by;
     const before = scene.view.pan;
-    const base = follow(scene.view, scene.layout.width, scene.playhead);
+    const base = this.following(scene.view, scene.layout.width, scene.playhead);
     this.shift = before - base + by;
     const { pan } = this.scene()!.view;
     this.shift = pan - base;
@@ -337,13 +353,4 @@ export class Diagram {
 /** How much a short run is stretched, so that it fills the room it has. */
 function fill(room: number, length: number): number {
   return Math.max(1, Math.min(2.6, (room - 60) / Math.max(1, length)));
-}
-
-function eventsOf(
-  trace: { count: number; message(i: number): number },
-  message: number,
-): number[] {
-  const events: number[] = [];
-  for (let i = 0; i < trace.count; i++) if (trace.message(i) === message) events.push(i);
-  return events;
 }

@@ -1,7 +1,7 @@
 // The space-time diagram, painted: a pure function of the scene. Future events are faint; a message
 // on its way ends at the playhead.
 
-import { Dash, Flag, GapKind, Lane, LOOP_DEPTH, Mark, NO_ROW, WHOLE } from "../engine/core.gen";
+import { Dash, Flag, GapKind, Lane, Mark, NO_ROW } from "../engine/core.gen";
 import type { Arrow, MarkItem } from "../engine/layout";
 import { time } from "../model/narration";
 import { drawDraft } from "./draft";
@@ -10,13 +10,18 @@ import {
   AXIS,
   across,
   along,
+  arrowEnd,
+  arrowPath,
   extent,
+  type Hit,
   inHeader,
   laneAt,
+  type Point,
   point,
   type Scene,
   timeAt,
 } from "./scene";
+import type { Target } from "./targets";
 
 export const DASHES: Record<Dash, number[]> = {
   [Dash.Solid]: [],
@@ -26,8 +31,11 @@ export const DASHES: Record<Dash, number[]> = {
 };
 const GHOST = 0.24;
 const FADED = 0.13;
-/** A line longer than this many pixels, in dashes, takes seconds to draw. */
-const LONG = 8000;
+/** Half the width of the highlighter, a mark, the core of a label, and the name of a node. */
+const HIGHLIGHT_RADIUS = 5;
+const MARK_RADIUS = 6;
+const TEXT_RADIUS = 3;
+const NAME_RADIUS = 11;
 const LABEL = "11px ui-sans-serif, system-ui, sans-serif";
 /** From CROWD visible messages on, each is a thin line; from DENSE on only their density shows. */
 const CROWD = 1500;
@@ -39,7 +47,8 @@ type Context = CanvasRenderingContext2D;
 interface Sheet extends Scene {
   texts: Text[];
   /** Where the marks of what has happened are. */
-  marked: [number, number][];
+  marked: Point[];
+  targets: Target[];
 }
 
 /** A text, and where it stands: over all lifelines, right of its own, or anywhere else. */
@@ -51,11 +60,13 @@ interface Text {
   font: string;
   alpha: number;
   place: Place;
+  hit: Hit;
 }
 type Place = "over" | "right" | "";
 
-export function paint(c: Context, scene: Scene): void {
-  const s: Sheet = { ...scene, texts: [], marked: [] };
+/** Paints a scene, and returns the painted shapes that respond to the pointer. */
+export function paint(c: Context, scene: Scene): Target[] {
+  const s: Sheet = { ...scene, texts: [], marked: [], targets: [] };
   const { view: v, inks } = s;
   c.globalAlpha = 1;
   c.fillStyle = inks.paper;
@@ -65,9 +76,12 @@ export function paint(c: Context, scene: Scene): void {
   c.textBaseline = "alphabetic";
   c.save();
   clipTime(c, s);
+  const visible: number[] = [];
+  s.layout.arrowsWithin(...span(s), (i) => void visible.push(i));
+  highlightMessage(c, s, visible);
   axis(c, s);
   lifelines(c, s);
-  arrows(c, s);
+  arrows(c, s, visible);
   marks(c, s);
   parting(c, s);
   playhead(c, s);
@@ -75,6 +89,7 @@ export function paint(c: Context, scene: Scene): void {
   drawTexts(c, s);
   c.restore();
   names(c, s);
+  return s.targets;
 }
 
 function clipTime(c: Context, { view: v }: Sheet): void {
@@ -233,16 +248,29 @@ function wall(c: Context, s: Sheet, x1: number, x2: number, row: number): void {
   c.setLineDash([]);
 }
 
-function arrows(c: Context, s: Sheet): void {
-  const [from, to] = span(s);
-  const visible: number[] = [];
-  s.layout.arrowsWithin(from, to, (i) => void visible.push(i));
+function arrows(c: Context, s: Sheet, visible: number[]): void {
   if (visible.length > DENSE) return density(c, s, visible);
   const crowd = visible.length >= CROWD;
   for (const i of visible) arrow(c, s, s.layout.arrow(i), crowd);
   c.setLineDash([]);
   c.globalAlpha = 1;
 }
+
+/** Draws a highlighter stroke under the selected message. */
+function highlightMessage(c: Context, s: Sheet, visible: number[]): void {
+  if (s.selectedSend < 0 || visible.length > DENSE) return;
+  for (const i of visible) {
+    const a = s.layout.arrow(i);
+    if (a.send !== s.selectedSend) continue;
+    const path = arrowPath(s, a);
+    c.strokeStyle = s.inks.marker;
+    c.lineWidth = 2 * HIGHLIGHT_RADIUS;
+    visiblePath(c, s, path);
+    s.targets.push({ hit: hitOf(a), path, radius: HIGHLIGHT_RADIUS });
+  }
+}
+
+const hitOf = ({ send, end }: Arrow): Hit => ({ is: "arrow", send, end });
 
 /** Too many to tell apart: for each lifeline, how many messages leave it where. */
 function density(c: Context, s: Sheet, visible: number[]): void {
@@ -260,116 +288,91 @@ function density(c: Context, s: Sheet, visible: number[]): void {
 /** One message; in a crowd it is a thin line without dashes, head or label. */
 function arrow(c: Context, s: Sheet, a: Arrow, crowd: boolean): void {
   const { position, playhead: now, inks } = s;
-  if (s.focus && !s.focus.has(a.send) && !s.focus.has(a.end)) return fadedArrow(c, s, a);
+  const path = arrowPath(s, a);
+  s.targets.push({ hit: hitOf(a), path, radius: 0 });
+  if (s.focus && !s.focus.has(a.send) && !s.focus.has(a.end)) return fadedArrow(c, s, path);
   const sent = a.send < position;
   const over = a.end >= 0 && a.end < position;
-  const lit =
-    s.hover?.is === "arrow"
-      ? s.hover.send === a.send && s.hover.end === a.end
-      : s.lit.has(a.send) || (a.end >= 0 && s.lit.has(a.end));
+  const lit = isLit(s, a);
   c.globalAlpha = 1;
   if (s.view.zoom >= 0.8 && a.labelX >= 0 && (lit || (sent && !crowd))) label(c, s, a);
   const hue = s.inks.hues[a.hue] ?? inks.ink;
-  const end = a.end < 0 ? Math.max(a.x2, Math.min(now, s.layout.width)) : a.x2;
-  const way = a.end < 0 ? 0.5 : a.reach / WHOLE;
-  const at = (f: number): [number, number] =>
-    point(s.view, a.x1 + (end - a.x1) * f, a.from + (a.to - a.from) * way * f);
   c.strokeStyle = c.fillStyle = hue;
   c.lineWidth = lit ? 2.6 : crowd ? 0.7 : 1.4;
   c.setLineDash(crowd ? [] : DASHES[a.dash]);
-  if (a.flags & Flag.Self) return loop(c, s, a, sent);
-  const part = over
-    ? 1
-    : sent
-      ? Math.max(0.04, Math.min(0.96, (now - a.x1) / (end - a.x1 || 1)))
-      : 0;
-  c.globalAlpha = 1;
-  if (part > 0) visibleLine(c, s, at(0), at(part));
+  if (a.flags & Flag.Self) {
+    c.globalAlpha = sent ? 0.9 : GHOST;
+    return visiblePath(c, s, path);
+  }
+  const [from, to] = path as [Point, Point];
+  const travelled = (now - a.x1) / (arrowEnd(s, a) - a.x1 || 1);
+  const part = over ? 1 : sent ? Math.max(0.04, Math.min(0.96, travelled)) : 0;
+  const tip = between(from, to, part);
+  if (part > 0) visibleLine(c, s, from, tip);
   c.globalAlpha = GHOST;
-  if (part < 1) visibleLine(c, s, at(part), at(1));
+  if (part < 1) visibleLine(c, s, tip, to);
   c.setLineDash([]);
   if (crowd && !lit) return;
   c.globalAlpha = over ? 1 : GHOST;
-  arrowEnd(c, s, a, at(0), at(1), hue);
+  endGlyph(c, s, a, from, to, hue);
   c.globalAlpha = 1;
-  if (sent && !over) drawFate(c, a.flags & Flag.Held ? "held" : "flying", ...at(part), hue, inks);
+  if (sent && !over) drawFate(c, a.flags & Flag.Held ? "held" : "flying", ...tip, hue, inks);
+}
+
+/** Only one message is lit at a time: the hovered one, else the selected one, else the current. */
+function isLit(s: Sheet, a: Arrow): boolean {
+  if (s.hover?.is === "arrow") return s.hover.send === a.send && s.hover.end === a.end;
+  if (s.selectedSend >= 0) return a.send === s.selectedSend;
+  return s.lit.has(a.send) || s.lit.has(a.end);
 }
 
 /** An arrow that has nothing to do with what is looked at. */
-function fadedArrow(c: Context, s: Sheet, a: Arrow): void {
+function fadedArrow(c: Context, s: Sheet, path: Point[]): void {
   c.globalAlpha = FADED;
   c.lineWidth = 1;
   c.strokeStyle = s.inks.muted;
   c.setLineDash([]);
-  const to = a.from + ((a.to - a.from) * a.reach) / WHOLE;
-  visibleLine(c, s, point(s.view, a.x1, a.from), point(s.view, a.x2, to));
+  visiblePath(c, s, path);
 }
 
 /** How it ends: lost, damaged, or with the head that tells its kind. */
-function arrowEnd(
-  c: Context,
-  s: Sheet,
-  a: Arrow,
-  from: number[],
-  to: number[],
-  hue: string,
-): void {
-  const [x1, y1] = from as [number, number];
-  const [x2, y2] = to as [number, number];
+function endGlyph(c: Context, s: Sheet, a: Arrow, from: Point, to: Point, hue: string): void {
+  const [[x1, y1], [x2, y2]] = [from, to];
   if (a.flags & Flag.Lost) return drawFate(c, "lost", x2, y2, hue, s.inks);
   if (a.flags & Flag.Corrupt) return drawFate(c, "corrupt", x2, y2, hue, s.inks);
   if (a.end >= 0) drawHead(c, a.head, x2, y2, Math.atan2(y2 - y1, x2 - x1), hue, s.inks);
 }
 
-/** A message to oneself: a small loop, on the side of the lifeline where its label is not. */
-function loop(c: Context, s: Sheet, a: Arrow, sent: boolean): void {
-  const [x, y] = point(s.view, a.x1, a.from);
-  const [x2, y2] = point(s.view, a.x2, a.from);
-  c.globalAlpha = sent ? 0.9 : GHOST;
-  if (Math.hypot(x2 - x, y2 - y) > LONG) c.setLineDash([]);
-  c.beginPath();
-  c.moveTo(x, y);
-  const edge = s.view.vertical && a.from === s.nodes.length - 1;
-  const bulge = a.flags & Flag.Below || edge ? -LOOP_DEPTH : LOOP_DEPTH;
-  if (s.view.vertical) c.bezierCurveTo(x + bulge, y, x2 + bulge, y2, x2, y2);
-  else c.bezierCurveTo(x, y + bulge, x2, y2 + bulge, x2, y2);
-  c.stroke();
-  c.globalAlpha = 1;
-}
-
 function label(c: Context, s: Sheet, a: Arrow): void {
   const below = (a.flags & Flag.Below) !== 0;
-  const [x, y] = point(s.view, a.labelX, a.from);
-  if (s.view.vertical) textBeside(c, s, a.label, x, y + 4);
-  else if (x >= s.view.gutter) queueText(c, s, a.label, x, y + (below ? 15 : -8), s.inks.ink);
+  caption(c, s, a.label, point(s.view, a.labelX, a.from), below ? 15 : -8, hitOf(a));
 }
 
-/** Keeps a text for the end, when no line can cross it any more. */
-function queueText(
+/** A text that belongs to a point on a lifeline. If time runs right, it is `rise` pixels lower. */
+function caption(
   c: Context,
   s: Sheet,
   text: string,
-  x: number,
-  y: number,
-  ink: string,
-  place: Place = "",
+  [x, y]: Point,
+  rise: number,
+  hit: Hit,
 ): void {
-  s.texts.push({ text, x, y, ink, font: c.font, alpha: c.globalAlpha, place });
+  const { view: v } = s;
+  const { ink } = s.inks;
+  if (!v.vertical) {
+    if (x >= v.gutter) queueText(c, s, { text, x, y: y + rise, ink, place: "", hit });
+    return;
+  }
+  // Columns are narrow: it stands right of its lifeline, or left where it would be cut off.
+  const { width } = c.measureText(text);
+  const right = x + 8 + width < v.width - 2;
+  const start = right ? x + 8 : Math.max(2, x - 8 - width);
+  queueText(c, s, { text, x: start, y: y + 4, ink, place: right ? "right" : "", hit });
 }
 
-/** A label where columns are narrow: right of its lifeline at x, or left where it would be cut. */
-function textBeside(c: Context, s: Sheet, text: string, x: number, y: number): void {
-  const width = c.measureText(text).width;
-  const right = x + 8 + width < s.view.width - 2;
-  queueText(
-    c,
-    s,
-    text,
-    right ? x + 8 : Math.max(2, x - 8 - width),
-    y,
-    s.inks.ink,
-    right ? "right" : "",
-  );
+/** Keeps a text for the end, when no line can cross it any more. */
+function queueText(c: Context, s: Sheet, text: Omit<Text, "font" | "alpha">): void {
+  s.texts.push({ ...text, font: c.font, alpha: c.globalAlpha });
 }
 
 /** As much of a label right of its lifeline as covers no mark of a neighbour. */
@@ -403,6 +406,8 @@ function drawTexts(c: Context, s: Sheet): void {
     c.strokeText(t.text, t.x, t.y);
     c.fillStyle = t.ink;
     c.fillText(t.text, t.x, t.y);
+    const path = [t.x, t.x + c.measureText(t.text).width].map((x): Point => [x, t.y - 4]);
+    s.targets.push({ hit: t.hit, path, radius: TEXT_RADIUS });
   }
   c.globalAlpha = 1;
 }
@@ -426,9 +431,11 @@ function mark(c: Context, s: Sheet, m: MarkItem): void {
   const hue = inks.hues[m.hue] ?? inks.ink;
   const over = s.hover?.is === "event" && s.hover.event === m.event;
   c.globalAlpha = done ? 1 : GHOST;
-  if (inHeader(m.lane)) return headline(c, s, m);
+  const hit: Hit = { is: "event", event: m.event };
+  if (inHeader(m.lane)) return headline(c, s, m, hit);
   if (m.row === NO_ROW) return;
   const [x, y] = point(s.view, m.x, m.row);
+  s.targets.push({ hit, path: [[x, y]], radius: MARK_RADIUS });
   if (s.focus && !s.focus.has(m.event)) {
     c.globalAlpha = FADED;
     return drawMark(c, m.kind, x, y, hue, inks);
@@ -437,14 +444,11 @@ function mark(c: Context, s: Sheet, m: MarkItem): void {
   drawMark(c, m.kind, x, y, hue, inks);
   if (done) s.marked.push([x, y]);
   if (m.labelX < 0 || s.view.zoom < 0.8 || !m.label || !done) return;
-  const [lx, ly] = point(s.view, m.labelX, m.row);
-  if (s.view.vertical) textBeside(c, s, m.label, lx, ly + 4);
-  else if (lx >= s.view.gutter)
-    queueText(c, s, m.label, lx, ly + (m.lane === Lane.After ? 16 : -8), inks.ink);
+  caption(c, s, m.label, point(s.view, m.labelX, m.row), m.lane === Lane.After ? 16 : -8, hit);
 }
 
 /** A text about the whole run, over the lifelines, with a thin line that leads down from it. */
-function headline(c: Context, s: Sheet, m: MarkItem): void {
+function headline(c: Context, s: Sheet, m: MarkItem, hit: Hit): void {
   const { view: v, inks } = s;
   const bad = m.kind === Mark.Violation || m.kind === Mark.Alarm;
   const [x, y] = laneAt(v, m.x, m.lane);
@@ -455,7 +459,12 @@ function headline(c: Context, s: Sheet, m: MarkItem): void {
   const [ex, ey] = point(v, m.x, end);
   line(c, v.vertical ? [0, y, ex, ey] : [x, y - 4, ex, ey]);
   c.setLineDash([]);
-  if (bad) drawMark(c, m.kind, ...point(v, m.x, m.row === NO_ROW ? 0 : m.row), inks.bad, inks);
+  s.targets.push({ hit, path: [[x, y]], radius: 0 });
+  if (bad) {
+    const at = point(v, m.x, m.row === NO_ROW ? 0 : m.row);
+    drawMark(c, m.kind, ...at, inks.bad, inks);
+    s.targets.push({ hit, path: [at], radius: MARK_RADIUS });
+  }
   if (m.labelX < 0 || !m.label) return;
   const ink = bad ? inks.bad : inks.ink;
   if (!bad) c.font = `italic ${LABEL}`;
@@ -463,8 +472,9 @@ function headline(c: Context, s: Sheet, m: MarkItem): void {
   const room = v.width - start - 8;
   // Across narrow columns what is still to come would cover what is there.
   const shown = v.vertical ? m.event < s.position : start > v.gutter && room > 60;
+  const text = truncated(c, m.label, room);
   if (shown)
-    queueText(c, s, truncated(c, m.label, room), start, v.vertical ? y - 4 : y + 4, ink, "over");
+    queueText(c, s, { text, x: start, y: y + (v.vertical ? -4 : 4), ink, place: "over", hit });
   c.font = LABEL;
 }
 
@@ -508,35 +518,56 @@ function names(c: Context, s: Sheet): void {
   else c.fillRect(0, 0, v.gutter, v.height);
   c.font = "600 13px ui-sans-serif, system-ui, sans-serif";
   s.nodes.forEach((name, row) => {
-    const lit = s.hover?.is === "node" && s.hover.node === row;
-    c.fillStyle = lit ? inks.accent : inks.ink;
-    const a = across(v, row);
-    c.textAlign = v.vertical ? "center" : "right";
     const shown = truncated(c, name, v.vertical ? v.rowHeight - 4 : v.gutter - 18);
-    if (v.vertical) c.fillText(shown, a, v.gutter - 9);
-    else c.fillText(shown, v.gutter - 12, a + 4.5);
+    const { width } = c.measureText(shown);
+    const a = across(v, row);
+    const [x, y] = v.vertical ? [a - width / 2, v.gutter - 13.5] : [v.gutter - 12 - width, a];
+    const path = [x + 3, x + width - 3].map((end): Point => [end, y]);
+    s.targets.push({ hit: { is: "node", node: row }, path, radius: NAME_RADIUS });
+    if (row === s.selectedNode) {
+      c.strokeStyle = inks.marker;
+      c.lineWidth = 2 * NAME_RADIUS;
+      line(c, path.flat());
+    }
+    c.fillStyle = s.hover?.is === "node" && s.hover.node === row ? inks.accent : inks.ink;
+    c.fillText(shown, x, y + 4.5);
   });
-  c.textAlign = "left";
   c.strokeStyle = inks.line;
   c.lineWidth = 1;
   if (v.vertical) line(c, [0, v.gutter - 0.5, v.width, v.gutter - 0.5]);
 }
 
 /** The visible part of a straight line: dashes off the screen would cost as much time. */
-function visibleLine(c: Context, { view: v }: Sheet, from: number[], to: number[]): void {
-  const [x1, y1, x2, y2] = [from[0]!, from[1]!, to[0]!, to[1]!];
-  const [start, way] = v.vertical ? [y1, y2 - y1] : [x1, x2 - x1];
+function visibleLine(c: Context, { view: v }: Sheet, from: Point, to: Point, before = 0): void {
+  const time = v.vertical ? 1 : 0;
+  const [start, way] = [from[time], to[time] - from[time]];
   const end = v.vertical ? v.height : v.width;
-  if (way === 0) return line(c, [x1, y1, x2, y2]);
+  if (way === 0) return line(c, [...from, ...to]);
   const a = (-20 - start) / way;
   const b = (end + 20 - start) / way;
   const first = Math.max(0, Math.min(a, b));
   const last = Math.min(1, Math.max(a, b));
   if (first >= last) return;
-  const at = (f: number) => [x1 + (x2 - x1) * f, y1 + (y2 - y1) * f];
-  c.lineDashOffset = first * Math.hypot(x2 - x1, y2 - y1);
-  line(c, [...at(first), ...at(last)]);
+  c.lineDashOffset = before + first * length(from, to);
+  line(c, [...between(from, to, first), ...between(from, to, last)]);
   c.lineDashOffset = 0;
+}
+
+/** The same for a line of several segments, whose dashes continue from one to the next. */
+function visiblePath(c: Context, s: Sheet, path: Point[]): void {
+  let before = 0;
+  for (let i = 1; i < path.length; i++) {
+    visibleLine(c, s, path[i - 1]!, path[i]!, before);
+    before += length(path[i - 1]!, path[i]!);
+  }
+}
+
+function length([x1, y1]: Point, [x2, y2]: Point): number {
+  return Math.hypot(x2 - x1, y2 - y1);
+}
+
+function between([x1, y1]: Point, [x2, y2]: Point, fraction: number): Point {
+  return [x1 + (x2 - x1) * fraction, y1 + (y2 - y1) * fraction];
 }
 
 function line(c: Context, p: number[]): void {

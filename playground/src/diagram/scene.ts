@@ -1,8 +1,8 @@
 // The geometry of the diagram on screen. Time runs right and nodes are rows, or, on a phone, time
 // runs down and nodes are columns: everything is drawn in (time, across) and turned here.
 
-import { Lane, WHOLE } from "../engine/core.gen";
-import type { Layout } from "../engine/layout";
+import { Flag, Lane, LOOP_DEPTH, WHOLE } from "../engine/core.gen";
+import type { Arrow, Layout } from "../engine/layout";
 import type { Draft } from "./draft";
 
 /** The inks of a theme, read from the page's own colours. */
@@ -14,6 +14,8 @@ export interface Inks {
   accent: string;
   bad: string;
   good: string;
+  /** The highlighter under the selected message or node. */
+  marker: string;
   hues: string[];
 }
 
@@ -24,12 +26,15 @@ export interface Scene {
   position: number;
   /** Where the playhead stands, in pixels along time. */
   playhead: number;
-  /** Events or messages that are lit: hovered, selected, or a pair that breaks a property. */
   hover: Hit | undefined;
+  /** The event shown, and a pair of events that breaks a property. */
   lit: ReadonlySet<number>;
   /** The properties of which a violation is drawn; undefined: all. */
   judged: string[] | undefined;
-  message: number;
+  /** The event that sent the selected message, or -1. */
+  selectedSend: number;
+  /** The selected node, or -1. */
+  selectedNode: number;
   /** Where along time this run parts from another one; undefined: it does not. */
   parts: number | undefined;
   /** The events that are looked at: all others are faint. Undefined: all are. */
@@ -39,6 +44,8 @@ export interface Scene {
   view: Viewport;
   inks: Inks;
 }
+
+export type Point = [x: number, y: number];
 
 /** What lies under a pointer. */
 export type Hit =
@@ -79,7 +86,7 @@ export function timeAt(v: Viewport, place: number): number {
 }
 
 /** A point of the diagram on screen. */
-export function point(v: Viewport, x: number, row: number): [number, number] {
+export function point(v: Viewport, x: number, row: number): Point {
   const t = along(v, x);
   const a = across(v, row);
   return v.vertical ? [a, t] : [t, a];
@@ -98,95 +105,45 @@ export function follow(v: Viewport, width: number, playhead: number): number {
   return Math.max(0, Math.min(playhead * v.zoom - room * 0.6, whole - room));
 }
 
-/** What lies at a place on screen: a mark before an arrow, an arrow before the axis. */
-export function hit(
-  layout: Layout,
-  v: Viewport,
-  px: number,
-  py: number,
-  reach: number,
-): Hit | undefined {
-  const [time, side] = v.vertical ? [py, px] : [px, py];
-  if (time < v.gutter) return hitNode(layout, v, side);
-  const x = timeAt(v, time);
-  const mark = hitMark(layout, v, px, py, x, reach);
-  if (mark) return mark;
-  const arrow = hitArrow(layout, v, px, py, x, reach);
-  if (arrow) return arrow;
-  return side < v.margin - v.rowHeight * 0.3 ? { is: "axis", x } : undefined;
-}
-
-function hitNode(_layout: Layout, v: Viewport, side: number): Hit | undefined {
-  const row = Math.round((side - v.margin) / v.rowHeight);
-  if (row < 0 || Math.abs(side - across(v, row)) > Math.min(v.rowHeight / 2, 22))
-    return undefined;
-  return { is: "node", node: row };
-}
-
-function hitMark(
-  layout: Layout,
-  v: Viewport,
-  px: number,
-  py: number,
-  x: number,
-  reach: number,
-): Hit | undefined {
-  let best: Hit | undefined;
-  let nearest = reach;
-  const span = reach / v.zoom + 1;
-  layout.marksWithin(x - span, x + span, (i) => {
-    const mark = layout.mark(i);
-    const lane = inHeader(mark.lane);
-    const [mx, my] = lane ? laneAt(v, mark.x, mark.lane) : point(v, mark.x, mark.row);
-    const away = Math.hypot(px - mx, py - my);
-    if (away <= nearest) [nearest, best] = [away, { is: "event", event: mark.event }];
-  });
-  return best;
-}
-
 /** Whether a text stands over all lifelines, and not beside its own. */
 export function inHeader(lane: Lane): boolean {
   return lane >= Lane.FirstHeader && lane !== Lane.NoLane;
 }
 
 /** Where a header lane (notes, violations) is at x. The first is next to the nodes. */
-export function laneAt(v: Viewport, x: number, lane: number): [number, number] {
+export function laneAt(v: Viewport, x: number, lane: number): Point {
   const t = along(v, x);
   if (v.vertical) return [44, t];
   return [t, v.margin - 34 - Math.max(0, lane - Lane.FirstHeader) * LANE];
 }
 
-function hitArrow(
-  layout: Layout,
-  v: Viewport,
-  px: number,
-  py: number,
-  x: number,
-  reach: number,
-): Hit | undefined {
-  let best: Hit | undefined;
-  let nearest = reach;
-  layout.arrowsWithin(x - reach, x + reach, (i) => {
-    const a = layout.arrow(i);
-    const [x1, y1] = point(v, a.x1, a.from);
-    const [x2, y2] = point(v, a.x2, a.from + ((a.to - a.from) * a.reach) / WHOLE);
-    const away = distance(px, py, x1, y1, x2, y2);
-    if (away < nearest) [nearest, best] = [away, { is: "arrow", send: a.send, end: a.end }];
-  });
-  return best;
+/** How many rows short of its receiver a message ends that never arrives. */
+const SHORT_OF_RECEIVER = 0.3;
+const LOOP_SEGMENTS = 12;
+
+/** Where along time an arrow ends. One that never arrives keeps up with the playhead. */
+export function arrowEnd(s: Scene, a: Arrow): number {
+  return a.end < 0 ? Math.max(a.x2, Math.min(s.playhead, s.layout.width)) : a.x2;
 }
 
-function distance(
-  px: number,
-  py: number,
-  x1: number,
-  y1: number,
-  x2: number,
-  y2: number,
-): number {
-  const dx = x2 - x1;
-  const dy = y2 - y1;
-  const length = dx * dx + dy * dy;
-  const t = length ? Math.max(0, Math.min(1, ((px - x1) * dx + (py - y1) * dy) / length)) : 0;
-  return Math.hypot(px - x1 - t * dx, py - y1 - t * dy);
+/** The line of a message on screen: two points, or a loop if a node sends it to itself. */
+export function arrowPath(s: Scene, a: Arrow): Point[] {
+  const { view: v } = s;
+  if (a.flags & Flag.Self) return loopPath(s, a);
+  const rows = a.to - a.from;
+  // Stopping halfway could end on the lifeline of a third node, and seem to be meant for it.
+  const row =
+    a.end < 0 ? a.to - Math.sign(rows) * SHORT_OF_RECEIVER : a.from + (rows * a.reach) / WHOLE;
+  return [point(v, a.x1, a.from), point(v, arrowEnd(s, a), row)];
+}
+
+/** A small curve on the side of the lifeline that the label leaves free. */
+function loopPath({ view: v, nodes }: Scene, a: Arrow): Point[] {
+  const atEdge = v.vertical && a.from === nodes.length - 1;
+  const depth = (a.flags & Flag.Below || atEdge ? -LOOP_DEPTH : LOOP_DEPTH) / v.rowHeight;
+  return Array.from({ length: LOOP_SEGMENTS + 1 }, (_, i) => {
+    // The same cubic Bézier curve as in the exported SVG.
+    const t = i / LOOP_SEGMENTS;
+    return point(v, a.x1 + (a.x2 - a.x1) * t * t * (3 - 2 * t), a.from + 3 * t * (1 - t) * depth);
+  });
 }

@@ -4,6 +4,7 @@ import type { Theme } from "../state/store";
 import type { Inks } from "./scene";
 
 const KEY = "synod-theme";
+const prefersDark = matchMedia("(prefers-color-scheme: dark)");
 
 export function savedTheme(): Theme {
   try {
@@ -27,12 +28,20 @@ export function applyTheme(theme: Theme): void {
 
 /** The theme that is not shown now. */
 export function otherTheme(theme: Theme): Theme {
-  const dark =
-    theme === "dark" || (theme === "auto" && matchMedia("(prefers-color-scheme: dark)").matches);
+  const dark = theme === "dark" || (theme === "auto" && prefersDark.matches);
   return dark ? "light" : "dark";
 }
 
+let cached: { theme: string; inks: Inks } | undefined;
+
+/** The colours of the theme that is shown now. Ask for them in every frame; do not keep them. */
 export function inks(): Inks {
+  const theme = `${document.documentElement.dataset.theme} ${prefersDark.matches}`;
+  if (cached?.theme !== theme) cached = { theme, inks: readInks() };
+  return cached.inks;
+}
+
+function readInks(): Inks {
   const style = getComputedStyle(document.documentElement);
   const colour = (name: string) => style.getPropertyValue(`--${name}`).trim();
   return {
@@ -43,6 +52,7 @@ export function inks(): Inks {
     accent: colour("accent"),
     bad: colour("bad"),
     good: colour("good"),
+    marker: colour("marker"),
     hues: [0, 1, 2, 3, 4, 5, 6, 7].map((i) => colour(`hue${i}`)),
   };
 }

@@ -70,7 +70,7 @@ function faults(app: EditorApp): TemplateResult | typeof nothing {
   const { errors } = app.run.state;
   const { editing } = app.store.state;
   if (!errors.length || (isTextAlone(app) && !editing)) return nothing;
-  return html`<div role="alert">
+  return html`<div class="messages" role="alert">
     <ul class="faults">
       ${errors.slice(0, 5).map((e) => html`<li><b>Line ${e.line}</b> ${quoting(e.text)}</li>`)}
     </ul>
@@ -82,9 +82,11 @@ function warnings(app: EditorApp): TemplateResult | typeof nothing {
   const { errors, parsed, verdict } = app.run.state;
   const told = [...(parsed?.warnings ?? []), ...(verdict?.warnings ?? [])];
   if (errors.length || !told.length) return nothing;
-  return html`<ul class="faults warnings" role="status">
-    ${told.slice(0, 5).map((w) => html`<li><b>Line ${w.line}</b> ${quoting(w.text)}</li>`)}
-  </ul>`;
+  return html`<div class="messages" role="status">
+    <ul class="faults warnings">
+      ${told.slice(0, 5).map((w) => html`<li><b>Line ${w.line}</b> ${quoting(w.text)}</li>`)}
+    </ul>
+  </div>`;
 }
 
 function plain(app: EditorApp): TemplateResult {
@@ -94,6 +96,7 @@ function plain(app: EditorApp): TemplateResult {
   const lines = text.replace(/\n$/, "").split("\n");
   return html`<div
     class="listing"
+    translate="no"
     role="textbox"
     aria-readonly="true"
     aria-multiline="true"

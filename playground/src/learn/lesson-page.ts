@@ -2,6 +2,7 @@
 // the library stand all paths, with how far one has come.
 
 import { html, nothing, type TemplateResult } from "lit-html";
+import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
 import type { Path, Place } from "../state/lessons";
 import type { Entry } from "../state/store";
@@ -37,7 +38,7 @@ function turns(app: App, here: Place, met: boolean): TemplateResult {
   const { path, number } = here;
   const last = number === path.pages.length - 1;
   const following = lessons.paths[lessons.paths.indexOf(path) + 1];
-  return html`<div class="turns">
+  return html`<div class="turns" ${ref(met && lessons.changed ? reveal : undefined)}>
     <button class="act" ?disabled=${number === 0} @click=${() => lessons.turn(-1)}>Back</button>
     ${
       last && following
@@ -71,6 +72,11 @@ function turns(app: App, here: Place, met: boolean): TemplateResult {
       </button>
     </span>
   </div>`;
+}
+
+/** On a phone the text scrolls. Once the goal is met, the way to the next page comes into sight. */
+function reveal(element: Element | undefined): void {
+  queueMicrotask(() => element?.scrollIntoView({ block: "nearest" }));
 }
 
 function dots(app: App, here: Place): TemplateResult {

@@ -23,7 +23,7 @@ export function tables(app: App): TemplateResult | typeof nothing {
   const { calm } = app.lessons;
   const fit = (e?: Element) => e && room(e as HTMLElement, columns.length, names, calm);
   return html`<div class="scroll" tabindex="0" role="region" aria-label="State of every node">
-      <table class="state" ${ref(fit)}>
+      <table class="state" translate="no" ${ref(fit)}>
         <caption class="hidden">
           State after event ${position} of ${trace.count}
         </caption>

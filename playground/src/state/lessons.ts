@@ -6,6 +6,7 @@ import type { Verdict } from "../engine/abi";
 import { Kind } from "../engine/core.gen";
 import { fetchSmall } from "../engine/load";
 import { fileOf, isPlain } from "../engine/site";
+import { messageEvents } from "../model/navigation";
 import type { Player } from "./player";
 import type { Selection } from "./run";
 import type { Session } from "./session";
@@ -184,23 +185,29 @@ export class Lessons {
     else this.player.playOut(PLAYED_SECONDS);
   }
 
-  /** The message or the node that the page asks to touch, so that it is lit. */
+  /** The message or the node that the page asks for, so that it is highlighted. */
   private target(page: Page): Selection {
     const { trace, describe, position } = this.store.run.state;
     const node = (name = "") => describe!.nodes.findIndex((n) => n.name === name);
-    const [, kind = "", count, from, to] =
+    const [, kind, count, from, to] =
       /^\w+ ([\w-]+)(?: #(\d+))? (\S+) -> (\S+)$/.exec(page.deed) ?? [];
     if (!kind) {
-      const n = node(page.deed.split(" ").pop());
-      return n < 0 ? undefined : { is: "node", node: n };
+      const named = page.deed.split(" ").map(node);
+      const first = named.find((n) => n >= 0);
+      return first === undefined ? undefined : { is: "node", node: first };
     }
-    const speech = this.store.run.speech!;
     const sent: number[] = [];
     for (let i = 0; i < position; i++) {
-      if (trace.kind(i) !== Kind.Send || !speech.label(i).startsWith(kind)) continue;
+      if (trace.kind(i) !== Kind.Send || describe!.kinds?.[trace.type(i)]?.name !== kind)
+        continue;
       if (trace.from(i) === node(from) && trace.to(i) === node(to)) sent.push(trace.message(i));
     }
-    const message = count ? sent[Number(count) - 1] : sent.pop();
+    const inFlight = (m: number): boolean => {
+      const { ended } = messageEvents(trace, m);
+      return ended < 0 || ended >= position;
+    };
+    // As in the scenario language, a message without a number is the oldest one in flight.
+    const message = count ? sent[Number(count) - 1] : sent.find(inFlight);
     return message === undefined ? undefined : { is: "message", message };
   }
 }

@@ -1,0 +1,135 @@
+package tests
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// These tests look at what is on the screen, and not at the text in the document.
+
+// pixelsOf lists the points of the window at which the picture has a colour of the style sheet.
+func pixelsOf(colour string) string {
+	return `(() => {
+		const c = document.querySelector("#diagram"), box = c.getBoundingClientRect();
+		const [r, g, b] = getComputedStyle(c).getPropertyValue("` + colour + `")
+			.match(/\w\w/g).map((hex) => parseInt(hex, 16));
+		const {data} = c.getContext("2d").getImageData(0, 0, c.width, c.height);
+		const all = [], scale = box.width / c.width;
+		for (let i = 0; i < c.width * c.height; i++)
+			if (data[4 * i] === r && data[4 * i + 1] === g && data[4 * i + 2] === b)
+				all.push([box.x + i % c.width * scale, box.y + Math.floor(i / c.width) * scale]);
+		return all;
+	})()`
+}
+
+// pictureInSight is the share of the window's height in which the picture can be seen.
+const pictureInSight = `(() => {
+	const c = document.querySelector("#diagram");
+	let rows = 0;
+	for (let y = 0; y < innerHeight; y += 2)
+		if (document.elementFromPoint(innerWidth / 2, y) === c) rows += 2;
+	return rows / innerHeight;
+})()`
+
+// inSight is the condition that no part of an element is cut off, covered, or out of the window.
+func inSight(selector string) string {
+	return `((e) => {
+		const b = e?.getBoundingClientRect();
+		return b?.height && [b.top + 2, b.bottom - 2].every((y) =>
+			e.contains(document.elementFromPoint(b.left + b.width / 2, y)));
+	})(document.querySelector("` + selector + `"))`
+}
+
+// unanswered hovers over a sample of the picture's coloured pixels, which belong to arrows and
+// marks. It returns how many it tried, and at how many of them the page showed no tip.
+const unanswered = `(() => {
+	const c = document.querySelector("#diagram"), box = c.getBoundingClientRect();
+	const {data} = c.getContext("2d").getImageData(0, 0, c.width, c.height);
+	let tried = 0, silent = 0;
+	for (let y = 40; y < c.height; y += 3) for (let x = 0; x < c.width; x++) {
+		const [r, g, b] = data.subarray(4 * (y * c.width + x));
+		// Orange or green. Blue is also the colour of the playhead.
+		if (Math.max(r, g) - b < 40 || Math.min(r, g) > 170) continue;
+		c.dispatchEvent(new PointerEvent("pointermove", {clientX: box.x + x, clientY: box.y + y}));
+		tried++;
+		if (document.querySelector("#tip").hidden) silent++;
+	}
+	return [tried, silent];
+})()`
+
+func TestEveryArrowAnswersThePointerWhereItIsDrawn(t *testing.T) {
+	t.Parallel()
+	// Messages that never arrive, that are lost, and that a node sends to itself.
+	text := "protocol paxos\nservers S1 S2 S3\nnetwork delay 10ms self\n" +
+		"hold every prepare S2 -> S1 S3\nlose prepare S3 -> S1\n" +
+		"S2 proposes red\nS3 proposes blue\nuntil 25ms\n"
+	for _, v := range []view{desk, phone} {
+		p := open(t, v, linkOf(t, []byte(text)))
+		counts := eval[[]int](p, unanswered)
+		require.Greater(t, counts[0], 100)
+		require.Zero(t, counts[1], "at a width of %d", v.width)
+	}
+}
+
+func TestAPhoneShowsThePictureWithoutScrolling(t *testing.T) {
+	t.Parallel()
+	for _, id := range []string{"#K-15", "#M-55"} {
+		require.GreaterOrEqual(t, eval[float64](open(t, shortPhone, id), pictureInSight), 0.4, id)
+	}
+}
+
+// pictureIsDark is the condition that the background of the diagram is dark.
+const pictureIsDark = `document.querySelector("#diagram").getContext("2d")
+	.getImageData(1, 1, 1, 1).data[0] < 128`
+
+func TestThePictureHasTheChosenThemeAtTheNextVisit(t *testing.T) {
+	t.Parallel()
+	p := open(t, desk, "")
+	require.False(t, eval[bool](p, pictureIsDark))
+	p.clickOn(`document.querySelector("#top [aria-label*='light and dark']")`)
+	p.wait(pictureIsDark)
+	p.reload()
+	require.True(t, eval[bool](p, pictureIsDark))
+}
+
+func TestAMistakeInTheEditorIsShownWhole(t *testing.T) {
+	t.Parallel()
+	for _, v := range []view{desk, shortPhone} {
+		t.Run(fmt.Sprint(v.width), func(t *testing.T) {
+			p := open(t, v, "")
+			p.press(".tabs", "Scenario")
+			p.begin("Two proposers")
+			p.wait(`document.querySelector(".editor").shadowRoot.activeElement`)
+			p.settle()
+			p.keys("soon")
+			p.shows(".faults", "soon")
+			p.wait(inSight(".faults li"))
+		})
+	}
+}
+
+// translate does to the page what a browser's translator does: each text becomes a <font> element.
+const translate = `const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+	const texts = [];
+	while (walker.nextNode()) texts.push(walker.currentNode);
+	for (const text of texts.filter((t) => t.data.trim() && t.parentElement.translate)) {
+		const font = document.createElement("font");
+		font.textContent = text.data;
+		text.replaceWith(font);
+	}`
+
+func TestATranslatedPageKeepsChanging(t *testing.T) {
+	t.Parallel()
+	p := open(t, desk, "#paxos.2")
+	second := p.text(".lesson")
+	p.press(".turns", "Back")
+	p.wait(`location.hash === "#paxos.1"`)
+	p.settle()
+	p.do(translate)
+	p.press(".turns", "Next")
+	p.wait(`location.hash === "#paxos.2"`)
+	p.settle()
+	require.Equal(t, second, p.text(".lesson"))
+}
