@@ -52,6 +52,7 @@ func TestADroppedMessageIsOneLineMoreAndItsLinkReopensTheRun(t *testing.T) {
 func TestADeedAnswersAndIsUndoneAndOutlivesAReload(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
+	p.keepToasts()
 	p.goTo(2)
 	p.do(`const crash = [...document.querySelectorAll("#panel button")]
 		.find((b) => b.textContent.trim() === "Crash");

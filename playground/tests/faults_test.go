@@ -53,6 +53,7 @@ func TestHandsOnTheNetworkAreStatements(t *testing.T) {
 	text := "protocol paxos\nproposers P1 P2\nacceptors A1 A2 A3\nlearners L1\n" +
 		"P1 proposes red with 1\nuntil 100ms\n"
 	p := open(t, desk, linkOf(t, []byte(text))+"&at=0")
+	p.keepToasts()
 	x, y := p.find("grab")
 	p.drag(x, y, x+120, y)
 	p.states(`^at event \d+ delay \S+ #\d+ \w+ -> \w+ by \d+(us|ms)$`)

@@ -77,7 +77,7 @@ func TestALevelIsBrokenByHandAndItsLinkReplaysIt(t *testing.T) {
 	require.Equal(t, "1", p.text(".levels .par"))
 
 	p.click(".game", "Copy my way")
-	p.shows("#toast", "Copied")
+	p.said("Copied")
 	said, link, _ := strings.Cut(p.pasted(), "#")
 	require.Contains(t, said, "I broke “Two servers, no order” in 2 steps. Par is 2.")
 	other := open(t, view{390, 844, true}, "#"+link)

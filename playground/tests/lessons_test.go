@@ -54,10 +54,12 @@ func TestAFirstVisitEndsInAnInsight(t *testing.T) {
 				"the balances that the goal speaks of are in sight")
 			require.Empty(t, p.axe())
 
-			p.touch(v, eval[[]float64](p, highlighted))
-			p.wait(`document.querySelector(".menu")`)
-			p.touch(v, eval[[]float64](p, button("Deliver now")))
-			p.wait(`document.querySelector(".lesson.met")`)
+			p.do(`window.clicks = 0; addEventListener("click", () => window.clicks++, true)`)
+			p.follow(v, "Deliver now")
+			if v == shortPhone {
+				require.Equal(t, 1, eval[int](p, "window.clicks"),
+					"a tap on the picture must not also click on the menu that it opens")
+			}
 			require.NotEqual(t, p.row("balance")[0], p.row("balance")[1])
 			p.settle()
 			require.Greater(t, eval[int](p, "("+pixelsOf("--bad")+").length"), 50,
@@ -93,14 +95,13 @@ var highlighted = `((all) => {
 	return middle && document.elementFromPoint(...middle)?.id === "diagram" ? middle : null;
 })(` + pixelsOf("--marker") + `)`
 
-// follow does what a page of a lesson says: it clicks the highlighted pixels, and then the entry of
-// the menu that the instruction names between stars.
-func (p *tab) follow(v view, page lessons.Page) {
+// follow meets the goal of a lesson: it clicks the highlighted pixels, and then a menu entry.
+func (p *tab) follow(v view, entry string) {
 	p.t.Helper()
 	p.wait(highlighted)
 	p.touch(v, eval[[]float64](p, highlighted))
 	p.wait(`document.querySelector(".menu")?.style.top`)
-	p.touch(v, eval[[]float64](p, button(strings.Split(page.Do, "*")[1])))
+	p.touch(v, eval[[]float64](p, button(entry)))
 	p.wait(`document.querySelector(".lesson.met")`)
 }
 
@@ -117,7 +118,7 @@ func walk(t *testing.T, v view, path lessons.Path) *tab {
 		if v == shortPhone {
 			require.GreaterOrEqual(t, eval[float64](p, pictureInSight), 0.4)
 		}
-		p.follow(v, page)
+		p.follow(v, strings.Split(page.Do, "*")[1])
 		p.wait(inSight(".so") + "&&" + inSight(".turns .on"))
 		if i < len(path.Pages)-1 {
 			p.touch(v, eval[[]float64](p, button("Next")))

@@ -175,13 +175,16 @@ func TestAMenuIsHeadedByWhatItIsAbout(t *testing.T) {
 	p := open(t, desk, linkOf(t, []byte(text)))
 	p.key("End")
 	p.wait(atEnd)
-	// Over each place of the picture, until one is a reply.
+	// Move over the picture until the tip names a reply, and open the menu there.
 	p.do(`const c = document.querySelector("#diagram"), b = c.getBoundingClientRect();
-		const title = () => document.querySelector(".menu")?.textContent ?? "";
-		for (let y = 30; y < b.height && !title().includes("reply"); y += 5)
-			for (let x = 80; x < b.width && !title().includes("reply"); x += 9)
-				c.dispatchEvent(new MouseEvent("contextmenu", {clientX: b.left + x,
-					clientY: b.top + y, bubbles: true, cancelable: true}))`)
+		const tip = document.querySelector("#tip");
+		for (let y = 30; y < b.height; y += 5)
+			for (let x = 80; x < b.width; x += 9) {
+				const at = {clientX: b.left + x, clientY: b.top + y, cancelable: true};
+				c.dispatchEvent(new PointerEvent("pointermove", at));
+				if (!tip.hidden && tip.textContent.includes("reply("))
+					return c.dispatchEvent(new MouseEvent("contextmenu", at));
+			}`)
 	p.wait(textOf(".menu") + `.includes("reply(")`)
 	p.wait("!" + textOf(".menu") + `.includes("…")`)
 }

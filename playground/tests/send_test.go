@@ -57,6 +57,7 @@ func TestALinkIsCopiedAndSaysWhoCanOpenIt(t *testing.T) {
 	t.Parallel()
 	useClipboard(t)
 	p := open(t, desk, "#L-08")
+	p.keepToasts()
 	p.clickOn(copyButton)
 	p.said("it opens L-08 of this library. Others cannot open it")
 	require.Equal(t, address+"/#L-08", p.pasted())

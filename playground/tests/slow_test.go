@@ -20,6 +20,14 @@ const listening = `addEventListener("DOMContentLoaded", () => {
 		.observe(toast, {childList: true, characterData: true, subtree: true});
 });`
 
+// keepToasts makes each toast stay until the next, so that a slow test can still press its buttons.
+// It drops the timers of four seconds or more, which is the shortest life of a toast.
+func (p *tab) keepToasts() {
+	p.t.Helper()
+	p.do(`const set = window.setTimeout;
+		window.setTimeout = (f, ms) => ms >= 4000 ? 0 : set(f, ms)`)
+}
+
 // late makes a page as late as it is on a machine that is very busy: each frame, and each message
 // between page and core, comes by SYNOD_LATE milliseconds late. What a test reads too early is
 // then wrong each time, and not once in a hundred.

@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// patience is how long anything on the page may take on a machine that is shared.
-const patience = time.Minute
+// patience is how long anything on the page may take, with other tabs open on a shared machine.
+const patience = 3 * time.Minute
 
 // view is the window of a tab.
 type view struct {

@@ -48,6 +48,8 @@ class Pointer {
     canvas.addEventListener("pointercancel", (e) => this.cancel(e));
     canvas.addEventListener("pointerleave", () => this.leave());
     canvas.addEventListener("contextmenu", (e) => this.contextMenu(e));
+    // A tap is followed by a click, which would land on the menu that the tap has just opened.
+    canvas.addEventListener("touchend", (e) => e.cancelable && e.preventDefault());
     canvas.addEventListener("wheel", (e) => this.wheel(e), { passive: false });
   }
 

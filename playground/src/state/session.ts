@@ -182,8 +182,12 @@ export class Session {
   /** Writes one statement into the text, to be done after event `event`. */
   async write(statement: string, event: number): Promise<void> {
     const { text, case: chosen } = this.run.state;
-    if (isRedundant(this.run.state, statement, event))
-      return this.refuse("That is already the case, so the scenario is unchanged.");
+    if (isRedundant(this.run.state, statement, event)) {
+      this.toast("That is already the case, so the scenario is unchanged.");
+      // The second of two quick clicks has cancelled the run that the first one requested.
+      if (this.pending) await this.rerun(text, this.currentLanding(), true);
+      return;
+    }
     const answer = await this.request(this.core.record(text, statement, chosen, event));
     if (!answer) return;
     if (this.typed !== undefined)
