@@ -11,12 +11,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The list of words under the cursor: the one that Enter takes, and all of it.
+// The list of words under the cursor: the one that Enter takes, and all of it. While the core works
+// on the latest key, the list for an earlier one stays open but is disabled, and Enter takes none.
 const (
 	list = `document.querySelector(".editor")?.shadowRoot
 		?.querySelector(".cm-tooltip-autocomplete")`
-	chosen = `(` + list + `?.querySelector("li[aria-selected] .cm-completionLabel")
-		?.textContent ?? "")`
+	chosen = `(` + list + `?.querySelector(":not(.cm-tooltip-autocomplete-disabled) > ul > " +
+		"li[aria-selected] .cm-completionLabel")?.textContent ?? "")`
 )
 
 // keys presses keys where the focus is.
@@ -60,6 +61,7 @@ func (p *tab) begin(name string) {
 }
 
 func TestAScenarioFromNothingByItsCompletionAlone(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")
 	p.begin("Almost empty")
@@ -97,6 +99,7 @@ func TestAScenarioFromNothingByItsCompletionAlone(t *testing.T) {
 }
 
 func TestEachTemplateRunsAndIsCanonical(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")
 	p.press(".textbar", "New")
@@ -118,6 +121,7 @@ func TestEachTemplateRunsAndIsCanonical(t *testing.T) {
 }
 
 func TestTheReferenceFindsStatementsAndWritesThem(t *testing.T) {
+	t.Parallel()
 	p := open(t, phone, "")
 	p.press(".tabs", "Scenario")
 	p.begin("Two proposers")

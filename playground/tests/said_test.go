@@ -58,6 +58,7 @@ func (p *tab) labels() string {
 }
 
 func TestArrowsBearTheNamesOfTheRulesThatAreShown(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.openEntry("L-02")
 	p.choose("Rules", "0")
@@ -70,6 +71,7 @@ func TestArrowsBearTheNamesOfTheRulesThatAreShown(t *testing.T) {
 }
 
 func TestTheTableShowsTheContradictionThatAChipLeadsTo(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.openEntry("M-05")
 	p.do(`[...document.querySelectorAll("button.chip")].find((c) =>
@@ -80,6 +82,7 @@ func TestTheTableShowsTheContradictionThatAChipLeadsTo(t *testing.T) {
 }
 
 func TestTheWordsOfALinkAreThoseInWhichItWasRead(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	own := eval[string](p, `location.hash`)
 	require.NotContains(t, own, "view=")
@@ -98,6 +101,7 @@ func TestTheWordsOfALinkAreThoseInWhichItWasRead(t *testing.T) {
 }
 
 func TestOnlyWhatFitsIsOfferedToWhoTypes(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")
 	p.press(".textbar", "Edit")
@@ -117,6 +121,7 @@ func TestOnlyWhatFitsIsOfferedToWhoTypes(t *testing.T) {
 }
 
 func TestAScenarioIsFoundByWhatPeopleCallIt(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "")
 	p.do(`const s = document.querySelector(".find input"); s.value = "two proposers livelock";
 		s.dispatchEvent(new Event("input"))`)
@@ -125,6 +130,7 @@ func TestAScenarioIsFoundByWhatPeopleCallIt(t *testing.T) {
 }
 
 func TestNoTimeStandsOnAnother(t *testing.T) {
+	t.Parallel()
 	for _, v := range []view{desk, phone} {
 		p := open(t, v, "")
 		p.openEntry("M-55")
@@ -149,6 +155,7 @@ func TestNoTimeStandsOnAnother(t *testing.T) {
 }
 
 func TestASwipeOverAPictureThatEndsScrollsThePage(t *testing.T) {
+	t.Parallel()
 	p := open(t, phone, "")
 	p.key("End")
 	p.wait(atEnd)
@@ -163,23 +170,28 @@ func TestASwipeOverAPictureThatEndsScrollsThePage(t *testing.T) {
 }
 
 func TestAMenuIsHeadedByWhatItIsAbout(t *testing.T) {
+	t.Parallel()
 	text := "protocol two-servers\nservers S1 S2\nclients C1\nC1 sends m1\n"
 	p := open(t, desk, linkOf(t, []byte(text)))
 	p.key("End")
 	p.wait(atEnd)
-	// Over each place of the picture, until one is a reply.
+	// Move over the picture until the tip names a reply, and open the menu there.
 	p.do(`const c = document.querySelector("#diagram"), b = c.getBoundingClientRect();
-		const title = () => document.querySelector(".menu")?.textContent ?? "";
-		for (let y = 30; y < b.height && !title().includes("reply"); y += 5)
-			for (let x = 80; x < b.width && !title().includes("reply"); x += 9)
-				c.dispatchEvent(new MouseEvent("contextmenu", {clientX: b.left + x,
-					clientY: b.top + y, bubbles: true, cancelable: true}))`)
+		const tip = document.querySelector("#tip");
+		for (let y = 30; y < b.height; y += 5)
+			for (let x = 80; x < b.width; x += 9) {
+				const at = {clientX: b.left + x, clientY: b.top + y, cancelable: true};
+				c.dispatchEvent(new PointerEvent("pointermove", at));
+				if (!tip.hidden && tip.textContent.includes("reply("))
+					return c.dispatchEvent(new MouseEvent("contextmenu", at));
+			}`)
 	p.wait(textOf(".menu") + `.includes("reply(")`)
 	p.wait("!" + textOf(".menu") + `.includes("…")`)
 }
 
 // One of the nodes does not answer: its name says so, and all that is known of the others is seen.
 func TestANodeThatIsDownLeavesTheTableWhole(t *testing.T) {
+	t.Parallel()
 	var visits atomic.Int32
 	origin := cluster(t, &visits)
 	for _, v := range []view{desk, phone} {

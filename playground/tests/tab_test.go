@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// patience is how long anything on the page may take on a machine that is shared.
-const patience = time.Minute
+// patience is how long anything on the page may take, with other tabs open on a shared machine.
+const patience = 3 * time.Minute
 
 // view is the window of a tab.
 type view struct {
@@ -29,6 +29,8 @@ type view struct {
 var (
 	desk  = view{width: 1440, height: 900}
 	phone = view{width: 390, height: 844}
+	// shortPhone is the same phone while its browser shows its bars.
+	shortPhone = view{width: 390, height: 664}
 )
 
 // tab is one page in a browser context of its own: nothing is shared with another tab but what a
@@ -85,6 +87,12 @@ func (p *tab) window(v view) chromedp.Action[chromedp.Void] {
 	colours := chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
 		_, err := cdp.Call(ctx, t, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 			Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
+		if err != nil {
+			return err
+		}
+		// Tests run side by side, and each tab must behave as if it had the focus.
+		_, err = cdp.Call(ctx, t, emulation.SetFocusEmulationEnabled,
+			emulation.SetFocusEmulationEnabledParams{Enabled: true})
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,584 @@
+// The space-time diagram, painted: a pure function of the scene. Future events are faint; a message
+// on its way ends at the playhead.
+
+import { Dash, Flag, GapKind, Lane, Mark, NO_ROW } from "../engine/core.gen";
+import type { Arrow, MarkItem } from "../engine/layout";
+import { time } from "../model/narration";
+import { drawDraft } from "./draft";
+import { drawFate, drawHead, drawMark } from "./glyphs";
+import {
+  AXIS,
+  across,
+  along,
+  arrowEnd,
+  arrowPath,
+  extent,
+  type Hit,
+  inHeader,
+  laneAt,
+  type Point,
+  point,
+  type Scene,
+  timeAt,
+} from "./scene";
+import type { Target } from "./targets";
+
+export const DASHES: Record<Dash, number[]> = {
+  [Dash.Solid]: [],
+  [Dash.LongDash]: [7, 3],
+  [Dash.Dots]: [1.5, 3],
+  [Dash.DashDot]: [8, 3, 1.5, 3],
+};
+const GHOST = 0.24;
+const FADED = 0.13;
+/** Half the width of the highlighter, a mark, the core of a label, and the name of a node. */
+const HIGHLIGHT_RADIUS = 5;
+const MARK_RADIUS = 6;
+const TEXT_RADIUS = 3;
+const NAME_RADIUS = 11;
+const LABEL = "11px ui-sans-serif, system-ui, sans-serif";
+/** From CROWD visible messages on, each is a thin line; from DENSE on only their density shows. */
+const CROWD = 1500;
+const DENSE = 6000;
+
+type Context = CanvasRenderingContext2D;
+
+/** A scene that is being painted: its texts are written last, when no line can cross them. */
+interface Sheet extends Scene {
+  texts: Text[];
+  /** Where the marks of what has happened are. */
+  marked: Point[];
+  targets: Target[];
+}
+
+/** A text, and where it stands: over all lifelines, right of its own, or anywhere else. */
+interface Text {
+  text: string;
+  x: number;
+  y: number;
+  ink: string;
+  font: string;
+  alpha: number;
+  place: Place;
+  hit: Hit;
+}
+type Place = "over" | "right" | "";
+
+/** Paints a scene, and returns the painted shapes that respond to the pointer. */
+export function paint(c: Context, scene: Scene): Target[] {
+  const s: Sheet = { ...scene, texts: [], marked: [], targets: [] };
+  const { view: v, inks } = s;
+  c.globalAlpha = 1;
+  c.fillStyle = inks.paper;
+  c.fillRect(0, 0, v.width, v.height);
+  c.lineCap = c.lineJoin = "round";
+  c.font = LABEL;
+  c.textBaseline = "alphabetic";
+  c.save();
+  clipTime(c, s);
+  const visible: number[] = [];
+  s.layout.arrowsWithin(...span(s), (i) => void visible.push(i));
+  highlightMessage(c, s, visible);
+  axis(c, s);
+  lifelines(c, s);
+  arrows(c, s, visible);
+  marks(c, s);
+  parting(c, s);
+  playhead(c, s);
+  if (s.draft) drawDraft(c, s, s.draft);
+  drawTexts(c, s);
+  c.restore();
+  names(c, s);
+  return s.targets;
+}
+
+function clipTime(c: Context, { view: v }: Sheet): void {
+  c.beginPath();
+  if (v.vertical) c.rect(0, v.gutter, v.width, v.height - v.gutter);
+  else c.rect(v.gutter, 0, v.width - v.gutter, v.height);
+  c.clip();
+}
+
+/** The stretch of time on screen, with room for what reaches in from outside. */
+function span(s: Sheet): [number, number] {
+  const v = s.view;
+  return [timeAt(v, v.gutter) - 90, timeAt(v, v.gutter + extent(v)) + 30];
+}
+
+/** The room of a time beside the first lifeline, where time runs down. */
+const TIME_WIDTH = 49;
+
+function axis(c: Context, s: Sheet): void {
+  const { view: v, inks, layout } = s;
+  const [from, to] = span(s);
+  const now = along(v, s.playhead);
+  let last = "";
+  let free = -Infinity; // behind the text before
+  c.lineWidth = 1;
+  c.fillStyle = inks.muted;
+  for (const tick of layout.ticks) {
+    if (tick.x < from || tick.x > to) continue;
+    const t = Math.round(along(v, tick.x)) + 0.5;
+    const text = time(tick.us);
+    c.strokeStyle = inks.line;
+    line(c, v.vertical ? [30, t, v.width, t] : [t, AXIS - 4, t, v.height]);
+    const [start, end] = v.vertical ? [t - 14, t] : [t + 4, t + 4 + c.measureText(text).width];
+    const cut = !v.vertical && (start < v.gutter || end > v.width);
+    const covered = cut || start < free || (now > start - 6 && now < end + 6);
+    const [x, y] = v.vertical ? [2, t - 4] : [t + 4, AXIS - 8];
+    if (text !== last && !covered) {
+      c.fillText(text, x, y, v.vertical ? TIME_WIDTH : undefined);
+      free = end + 6;
+    }
+    last = text;
+  }
+  for (const fold of layout.folds) {
+    if (fold.x < from || fold.x > to) continue;
+    foldMark(c, s, along(v, fold.x), fold.beats);
+  }
+}
+
+/** What two runs have in common is pale; a line stands where they part. */
+function parting(c: Context, { view: v, inks, parts }: Sheet): void {
+  if (parts === undefined) return;
+  const t = Math.round(along(v, parts)) + 0.5;
+  c.globalAlpha = 0.55;
+  c.fillStyle = inks.paper;
+  if (v.vertical) c.fillRect(0, v.gutter, v.width, Math.max(0, t - v.gutter));
+  else c.fillRect(v.gutter, AXIS, Math.max(0, t - v.gutter), v.height);
+  c.globalAlpha = 1;
+  c.strokeStyle = inks.accent;
+  c.lineWidth = 1.5;
+  c.setLineDash([6, 4]);
+  line(c, v.vertical ? [30, t, v.width, t] : [t, AXIS - 4, t, v.height]);
+  c.setLineDash([]);
+}
+
+/** Where time was folded away: two waves across all lifelines, and how many heartbeats it took. */
+function foldMark(c: Context, { view: v, inks }: Sheet, t: number, beats: number): void {
+  const end = (v.vertical ? v.width : v.height) - (beats && !v.vertical ? 14 : 0);
+  if (beats) {
+    c.fillStyle = inks.muted;
+    c.textAlign = v.vertical ? "left" : "center";
+    const text = beats === 1 ? "1 beat" : `${beats} beats`;
+    c.fillText(text, v.vertical ? 2 : t, v.vertical ? t - 7 : v.height - 8);
+    c.textAlign = "left";
+  }
+  c.strokeStyle = inks.muted;
+  c.globalAlpha = 0.55;
+  for (const shift of [-2, 2]) {
+    c.beginPath();
+    for (let a = v.margin - 14; a <= end - 8; a += 4) {
+      const wave = t + shift + 1.6 * ((a / 4) % 2 < 1 ? 1 : -1);
+      if (v.vertical) c.lineTo(a, wave);
+      else c.lineTo(wave, a);
+    }
+    c.stroke();
+  }
+  c.globalAlpha = 1;
+}
+
+function lifelines(c: Context, s: Sheet): void {
+  const { layout } = s;
+  const start = -8;
+  const end = layout.width + 24;
+  s.nodes.forEach((_, row) => {
+    let x = start;
+    for (const gap of layout.gaps) {
+      if (gap.row !== row || gap.kind === GapKind.Cut) continue;
+      lifeline(c, s, row, x, gap.x1, []);
+      const dash = gap.kind === GapKind.Paused ? [5, 4] : [1, 6];
+      lifeline(c, s, row, gap.x1, Math.min(gap.x2, end), dash);
+      x = gap.x2;
+    }
+    if (x < end) lifeline(c, s, row, x, end, []);
+  });
+  c.setLineDash([]);
+  for (const gap of layout.gaps)
+    if (gap.kind === GapKind.Cut) {
+      cutMark(c, s, gap.x1, gap.row, gap.to);
+      if (gap.to === gap.row + 1) wall(c, s, gap.x1, Math.min(gap.x2, end), gap.row);
+    }
+  c.globalAlpha = 1;
+}
+
+function lifeline(
+  c: Context,
+  s: Sheet,
+  row: number,
+  x1: number,
+  x2: number,
+  dash: number[],
+): void {
+  const { inks, playhead: now } = s;
+  c.setLineDash(dash);
+  c.lineWidth = 1.25;
+  c.strokeStyle = inks.muted;
+  c.globalAlpha = 0.75;
+  if (x1 < now) visibleLine(c, s, point(s.view, x1, row), point(s.view, Math.min(x2, now), row));
+  c.globalAlpha = GHOST + 0.12;
+  if (x2 > now) visibleLine(c, s, point(s.view, Math.max(x1, now), row), point(s.view, x2, row));
+  c.globalAlpha = 1;
+}
+
+/** A link that was cut: two short strokes on the lifeline, pointing to the other end. */
+function cutMark(c: Context, s: Sheet, x: number, row: number, to: number): void {
+  const [px, py] = point(s.view, x, row);
+  const way = Math.sign(to - row) * 7;
+  c.strokeStyle = s.inks.bad;
+  c.lineWidth = 1.5;
+  c.globalAlpha = x <= s.playhead ? 1 : GHOST;
+  if (s.view.vertical) line(c, [px + way, py - 3, px + way, py + 3]);
+  else line(c, [px - 3, py + way, px + 3, py + way]);
+}
+
+/** Between neighbours in the picture a cut link is a wall, for as long as it is cut. */
+function wall(c: Context, s: Sheet, x1: number, x2: number, row: number): void {
+  const { inks, playhead: now } = s;
+  c.strokeStyle = inks.bad;
+  c.lineWidth = 2;
+  c.setLineDash([2, 6]);
+  const stretch = (from: number, to: number, alpha: number): void => {
+    c.globalAlpha = alpha;
+    if (from < to)
+      visibleLine(c, s, point(s.view, from, row + 0.5), point(s.view, to, row + 0.5));
+  };
+  stretch(x1, Math.min(x2, now), 0.8);
+  stretch(Math.max(x1, now), x2, GHOST);
+  c.setLineDash([]);
+}
+
+function arrows(c: Context, s: Sheet, visible: number[]): void {
+  if (visible.length > DENSE) return density(c, s, visible);
+  const crowd = visible.length >= CROWD;
+  for (const i of visible) arrow(c, s, s.layout.arrow(i), crowd);
+  c.setLineDash([]);
+  c.globalAlpha = 1;
+}
+
+/** Draws a highlighter stroke under the selected message. */
+function highlightMessage(c: Context, s: Sheet, visible: number[]): void {
+  if (s.selectedSend < 0 || visible.length > DENSE) return;
+  for (const i of visible) {
+    const a = s.layout.arrow(i);
+    if (a.send !== s.selectedSend) continue;
+    const path = arrowPath(s, a);
+    c.strokeStyle = s.inks.marker;
+    c.lineWidth = 2 * HIGHLIGHT_RADIUS;
+    visiblePath(c, s, path);
+    s.targets.push({ hit: hitOf(a), path, radius: HIGHLIGHT_RADIUS });
+  }
+}
+
+const hitOf = ({ send, end }: Arrow): Hit => ({ is: "arrow", send, end });
+
+/** Too many to tell apart: for each lifeline, how many messages leave it where. */
+function density(c: Context, s: Sheet, visible: number[]): void {
+  const { view: v, layout } = s;
+  c.globalAlpha = 0.05;
+  c.fillStyle = s.inks.accent;
+  for (const i of visible) {
+    const a = layout.arrow(i);
+    const [x, y] = point(v, a.x1, a.from);
+    c.fillRect(x - 1, y - 8, 2, 16);
+  }
+  c.globalAlpha = 1;
+}
+
+/** One message; in a crowd it is a thin line without dashes, head or label. */
+function arrow(c: Context, s: Sheet, a: Arrow, crowd: boolean): void {
+  const { position, playhead: now, inks } = s;
+  const path = arrowPath(s, a);
+  s.targets.push({ hit: hitOf(a), path, radius: 0 });
+  if (s.focus && !s.focus.has(a.send) && !s.focus.has(a.end)) return fadedArrow(c, s, path);
+  const sent = a.send < position;
+  const over = a.end >= 0 && a.end < position;
+  const lit = isLit(s, a);
+  c.globalAlpha = 1;
+  if (s.view.zoom >= 0.8 && a.labelX >= 0 && (lit || (sent && !crowd))) label(c, s, a);
+  const hue = s.inks.hues[a.hue] ?? inks.ink;
+  c.strokeStyle = c.fillStyle = hue;
+  c.lineWidth = lit ? 2.6 : crowd ? 0.7 : 1.4;
+  c.setLineDash(crowd ? [] : DASHES[a.dash]);
+  if (a.flags & Flag.Self) {
+    c.globalAlpha = sent ? 0.9 : GHOST;
+    return visiblePath(c, s, path);
+  }
+  const [from, to] = path as [Point, Point];
+  const travelled = (now - a.x1) / (arrowEnd(s, a) - a.x1 || 1);
+  const part = over ? 1 : sent ? Math.max(0.04, Math.min(0.96, travelled)) : 0;
+  const tip = between(from, to, part);
+  if (part > 0) visibleLine(c, s, from, tip);
+  c.globalAlpha = GHOST;
+  if (part < 1) visibleLine(c, s, tip, to);
+  c.setLineDash([]);
+  if (crowd && !lit) return;
+  c.globalAlpha = over ? 1 : GHOST;
+  endGlyph(c, s, a, from, to, hue);
+  c.globalAlpha = 1;
+  if (sent && !over) drawFate(c, a.flags & Flag.Held ? "held" : "flying", ...tip, hue, inks);
+}
+
+/** Only one message is lit at a time: the hovered one, else the selected one, else the current. */
+function isLit(s: Sheet, a: Arrow): boolean {
+  if (s.hover?.is === "arrow") return s.hover.send === a.send && s.hover.end === a.end;
+  if (s.selectedSend >= 0) return a.send === s.selectedSend;
+  return s.lit.has(a.send) || s.lit.has(a.end);
+}
+
+/** An arrow that has nothing to do with what is looked at. */
+function fadedArrow(c: Context, s: Sheet, path: Point[]): void {
+  c.globalAlpha = FADED;
+  c.lineWidth = 1;
+  c.strokeStyle = s.inks.muted;
+  c.setLineDash([]);
+  visiblePath(c, s, path);
+}
+
+/** How it ends: lost, damaged, or with the head that tells its kind. */
+function endGlyph(c: Context, s: Sheet, a: Arrow, from: Point, to: Point, hue: string): void {
+  const [[x1, y1], [x2, y2]] = [from, to];
+  if (a.flags & Flag.Lost) return drawFate(c, "lost", x2, y2, hue, s.inks);
+  if (a.flags & Flag.Corrupt) return drawFate(c, "corrupt", x2, y2, hue, s.inks);
+  if (a.end >= 0) drawHead(c, a.head, x2, y2, Math.atan2(y2 - y1, x2 - x1), hue, s.inks);
+}
+
+function label(c: Context, s: Sheet, a: Arrow): void {
+  const below = (a.flags & Flag.Below) !== 0;
+  caption(c, s, a.label, point(s.view, a.labelX, a.from), below ? 15 : -8, hitOf(a));
+}
+
+/** A text that belongs to a point on a lifeline. If time runs right, it is `rise` pixels lower. */
+function caption(
+  c: Context,
+  s: Sheet,
+  text: string,
+  [x, y]: Point,
+  rise: number,
+  hit: Hit,
+): void {
+  const { view: v } = s;
+  const { ink } = s.inks;
+  if (!v.vertical) {
+    if (x >= v.gutter) queueText(c, s, { text, x, y: y + rise, ink, place: "", hit });
+    return;
+  }
+  // Columns are narrow: it stands right of its lifeline, or left where it would be cut off.
+  const { width } = c.measureText(text);
+  const right = x + 8 + width < v.width - 2;
+  const start = right ? x + 8 : Math.max(2, x - 8 - width);
+  queueText(c, s, { text, x: start, y: y + 4, ink, place: right ? "right" : "", hit });
+}
+
+/** Keeps a text for the end, when no line can cross it any more. */
+function queueText(c: Context, s: Sheet, text: Omit<Text, "font" | "alpha">): void {
+  s.texts.push({ ...text, font: c.font, alpha: c.globalAlpha });
+}
+
+/** As much of a label right of its lifeline as covers no mark of a neighbour. */
+function fitBetweenMarks(c: Context, s: Sheet, { text, x, y }: Text): string {
+  const end = x + c.measureText(text).width;
+  const covered = s.marked.filter(([a, b]) => Math.abs(y - 4 - b) < 11 && a > x && a - 7 < end);
+  return truncated(c, text, Math.min(...covered.map(([a]) => a - 10 - x), end - x));
+}
+
+/**
+ * Writes the texts, legible over lines: an edge of paper, then ink. Where columns are narrow, one
+ * that would cover another is left out.
+ */
+function drawTexts(c: Context, s: Sheet): void {
+  const written: [number, number, number][] = [];
+  c.setLineDash([]);
+  c.strokeStyle = s.inks.paper;
+  c.lineWidth = 3.5;
+  const over = s.texts.filter((t) => t.place === "over");
+  for (const t of [...over, ...s.texts.filter((t) => t.place !== "over")]) {
+    c.font = t.font;
+    if (s.view.vertical) {
+      if (t.place === "right") t.text = fitBetweenMarks(c, s, t);
+      const { x, y } = t;
+      const width = c.measureText(t.text).width;
+      if (written.some(([a, b, w]) => Math.abs(y - b) < 11 && x < a + w && a < x + width))
+        continue;
+      written.push([x, y, width]);
+    }
+    c.globalAlpha = t.alpha;
+    c.strokeText(t.text, t.x, t.y);
+    c.fillStyle = t.ink;
+    c.fillText(t.text, t.x, t.y);
+    const path = [t.x, t.x + c.measureText(t.text).width].map((x): Point => [x, t.y - 4]);
+    s.targets.push({ hit: t.hit, path, radius: TEXT_RADIUS });
+  }
+  c.globalAlpha = 1;
+}
+
+function marks(c: Context, s: Sheet): void {
+  const [from, to] = span(s);
+  const visible: number[] = [];
+  s.layout.marksWithin(from, to, (i) => void visible.push(i));
+  if (visible.length > DENSE) return;
+  for (const i of visible) {
+    const m = s.layout.mark(i);
+    if (m.kind !== Mark.Violation || !s.judged || s.judged.some((name) => m.label.endsWith(name)))
+      mark(c, s, m);
+  }
+  c.globalAlpha = 1;
+}
+
+function mark(c: Context, s: Sheet, m: MarkItem): void {
+  const { inks } = s;
+  const done = m.event < s.position;
+  const hue = inks.hues[m.hue] ?? inks.ink;
+  const over = s.hover?.is === "event" && s.hover.event === m.event;
+  c.globalAlpha = done ? 1 : GHOST;
+  const hit: Hit = { is: "event", event: m.event };
+  if (inHeader(m.lane)) return headline(c, s, m, hit);
+  if (m.row === NO_ROW) return;
+  const [x, y] = point(s.view, m.x, m.row);
+  s.targets.push({ hit, path: [[x, y]], radius: MARK_RADIUS });
+  if (s.focus && !s.focus.has(m.event)) {
+    c.globalAlpha = FADED;
+    return drawMark(c, m.kind, x, y, hue, inks);
+  }
+  if (over || (done && s.lit.has(m.event))) halo(c, s, x, y);
+  drawMark(c, m.kind, x, y, hue, inks);
+  if (done) s.marked.push([x, y]);
+  if (m.labelX < 0 || s.view.zoom < 0.8 || !m.label || !done) return;
+  caption(c, s, m.label, point(s.view, m.labelX, m.row), m.lane === Lane.After ? 16 : -8, hit);
+}
+
+/** A text about the whole run, over the lifelines, with a thin line that leads down from it. */
+function headline(c: Context, s: Sheet, m: MarkItem, hit: Hit): void {
+  const { view: v, inks } = s;
+  const bad = m.kind === Mark.Violation || m.kind === Mark.Alarm;
+  const [x, y] = laneAt(v, m.x, m.lane);
+  c.strokeStyle = bad ? inks.bad : inks.muted;
+  c.setLineDash(bad ? [] : [2, 2]);
+  c.lineWidth = bad ? 1.25 : 0.75;
+  const end = m.row === NO_ROW || bad ? s.nodes.length - 1 : m.row;
+  const [ex, ey] = point(v, m.x, end);
+  line(c, v.vertical ? [0, y, ex, ey] : [x, y - 4, ex, ey]);
+  c.setLineDash([]);
+  s.targets.push({ hit, path: [[x, y]], radius: 0 });
+  if (bad) {
+    const at = point(v, m.x, m.row === NO_ROW ? 0 : m.row);
+    drawMark(c, m.kind, ...at, inks.bad, inks);
+    s.targets.push({ hit, path: [at], radius: MARK_RADIUS });
+  }
+  if (m.labelX < 0 || !m.label) return;
+  const ink = bad ? inks.bad : inks.ink;
+  if (!bad) c.font = `italic ${LABEL}`;
+  const start = v.vertical ? 44 : along(v, m.labelX) + 5;
+  const room = v.width - start - 8;
+  // Across narrow columns what is still to come would cover what is there.
+  const shown = v.vertical ? m.event < s.position : start > v.gutter && room > 60;
+  const text = truncated(c, m.label, room);
+  if (shown)
+    queueText(c, s, { text, x: start, y: y + (v.vertical ? -4 : 4), ink, place: "over", hit });
+  c.font = LABEL;
+}
+
+/** As much of a text as there is room for. */
+function truncated(c: Context, text: string, room: number): string {
+  if (c.measureText(text).width <= room) return text;
+  let end = text.length - 1;
+  while (end > 0 && c.measureText(`${text.slice(0, end)}…`).width > room) end--;
+  return `${text.slice(0, end)}…`;
+}
+
+function halo(c: Context, s: Sheet, x: number, y: number): void {
+  c.beginPath();
+  c.arc(x, y, 11, 0, 7);
+  c.fillStyle = s.inks.accent;
+  c.globalAlpha = 0.22;
+  c.fill();
+  c.globalAlpha = 1;
+}
+
+function playhead(c: Context, s: Sheet): void {
+  const { view: v, inks } = s;
+  const t = Math.round(along(v, s.playhead)) + 0.5;
+  c.strokeStyle = c.fillStyle = inks.accent;
+  c.globalAlpha = 0.85;
+  c.lineWidth = 1.25;
+  c.setLineDash([]);
+  line(c, v.vertical ? [0, t, v.width, t] : [t, AXIS - 6, t, v.height]);
+  c.globalAlpha = 1;
+  c.beginPath();
+  if (v.vertical) polygon(c, [0, t - 5, 9, t, 0, t + 5]);
+  else polygon(c, [t - 5.5, AXIS - 12, t + 5.5, AXIS - 12, t, AXIS - 3]);
+  c.fill();
+}
+
+/** The nodes' names stand still while time scrolls under them. */
+function names(c: Context, s: Sheet): void {
+  const { view: v, inks } = s;
+  c.fillStyle = inks.paper;
+  if (v.vertical) c.fillRect(0, 0, v.width, v.gutter);
+  else c.fillRect(0, 0, v.gutter, v.height);
+  c.font = "600 13px ui-sans-serif, system-ui, sans-serif";
+  s.nodes.forEach((name, row) => {
+    const shown = truncated(c, name, v.vertical ? v.rowHeight - 4 : v.gutter - 18);
+    const { width } = c.measureText(shown);
+    const a = across(v, row);
+    const [x, y] = v.vertical ? [a - width / 2, v.gutter - 13.5] : [v.gutter - 12 - width, a];
+    const path = [x + 3, x + width - 3].map((end): Point => [end, y]);
+    s.targets.push({ hit: { is: "node", node: row }, path, radius: NAME_RADIUS });
+    if (row === s.selectedNode) {
+      c.strokeStyle = inks.marker;
+      c.lineWidth = 2 * NAME_RADIUS;
+      line(c, path.flat());
+    }
+    c.fillStyle = s.hover?.is === "node" && s.hover.node === row ? inks.accent : inks.ink;
+    c.fillText(shown, x, y + 4.5);
+  });
+  c.strokeStyle = inks.line;
+  c.lineWidth = 1;
+  if (v.vertical) line(c, [0, v.gutter - 0.5, v.width, v.gutter - 0.5]);
+}
+
+/** The visible part of a straight line: dashes off the screen would cost as much time. */
+function visibleLine(c: Context, { view: v }: Sheet, from: Point, to: Point, before = 0): void {
+  const time = v.vertical ? 1 : 0;
+  const [start, way] = [from[time], to[time] - from[time]];
+  const end = v.vertical ? v.height : v.width;
+  if (way === 0) return line(c, [...from, ...to]);
+  const a = (-20 - start) / way;
+  const b = (end + 20 - start) / way;
+  const first = Math.max(0, Math.min(a, b));
+  const last = Math.min(1, Math.max(a, b));
+  if (first >= last) return;
+  c.lineDashOffset = before + first * length(from, to);
+  line(c, [...between(from, to, first), ...between(from, to, last)]);
+  c.lineDashOffset = 0;
+}
+
+/** The same for a line of several segments, whose dashes continue from one to the next. */
+function visiblePath(c: Context, s: Sheet, path: Point[]): void {
+  let before = 0;
+  for (let i = 1; i < path.length; i++) {
+    visibleLine(c, s, path[i - 1]!, path[i]!, before);
+    before += length(path[i - 1]!, path[i]!);
+  }
+}
+
+function length([x1, y1]: Point, [x2, y2]: Point): number {
+  return Math.hypot(x2 - x1, y2 - y1);
+}
+
+function between([x1, y1]: Point, [x2, y2]: Point, fraction: number): Point {
+  return [x1 + (x2 - x1) * fraction, y1 + (y2 - y1) * fraction];
+}
+
+function line(c: Context, p: number[]): void {
+  c.beginPath();
+  c.moveTo(p[0]!, p[1]!);
+  c.lineTo(p[2]!, p[3]!);
+  c.stroke();
+}
+
+function polygon(c: Context, p: number[]): void {
+  c.moveTo(p[0]!, p[1]!);
+  for (let i = 2; i < p.length; i += 2) c.lineTo(p[i]!, p[i + 1]!);
+  c.closePath();
+}
