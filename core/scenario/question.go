@@ -6,95 +6,190 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/scenario/internal/syntax"
+	"github.com/synodlab/synod/core/sim"
 	"github.com/synodlab/synod/core/trace"
 )
 
-// Efforts is how many questions there are at a moment of a run. Each allows more to happen than the
-// one before, and takes longer.
+// Efforts is the number of searches that Question offers for one moment of a run. They allow
+// different faults; the first allows the fewest and the last the most.
 const Efforts = 4
 
-// effort is what a question allows beside the messages that are on their way, as the bounds of a
-// search and in a sentence.
-type effort struct{ bounds, words string }
+// effort describes one of those searches.
+type effort struct {
+	bounds    string // for its explore line
+	allows    string // the same in English, as clauses separated by semicolons
+	omits     string // the nearest faults that it does not allow
+	restarts  bool   // whether a node that is down may restart
+	proposals int    // how many it adds to those of the scenario
+}
 
-// How long a message takes is open in every search. Where messages are kept, a delivery leaves a
-// copy: so they may arrive twice, and as late as never.
-const whenever = "messages may be late, lost or doubled"
+// Without `messages once`, a delivered message stays in the network. It may therefore arrive any
+// number of times, or never.
+const (
+	unreliable = "messages may be late, lost or duplicated"
+	oneCrash   = unreliable + "; one node may crash and restart"
+)
 
-// efforts are those for commands of clients, and those for proposals of a single value. There the
-// later ones also start a further number.
-var efforts = [2][Efforts]effort{{
-	{"messages once", "messages may take any time"},
-	{"messages once losses 1 timeouts 1 suspicions 1",
-		"messages may take any time, one may be lost, and one timeout or suspicion be wrong"},
-	{"crashes 1 timeouts 1 suspicions 1",
-		whenever + ", one node may crash, and one timeout and one suspicion be wrong"},
-	{"crashes 1 timeouts 2 suspicions 2",
-		whenever + ", one node may crash, and two timeouts and two suspicions be wrong"},
-}, {
-	{"", whenever},
-	{"", whenever + ", and one more proposal may be made"},
-	{"crashes 1", whenever + ", and one node may crash"},
-	{"crashes 1", whenever + ", one node may crash, and one more proposal may be made"},
-}}
+// commandEfforts are the searches for protocols that serve commands of clients.
+var commandEfforts = [Efforts]effort{
+	{bounds: "messages once", allows: "messages may take any time",
+		omits: "crashes, timeouts, suspected failures, duplicated messages"},
+	{bounds: "messages once losses 1 timeouts 1 suspicions 1",
+		allows: "messages may take any time; one may be lost; one timer may fire; " +
+			"one server may be suspected",
+		omits: "crashes, more timeouts or suspicions, duplicated messages"},
+	{bounds: "crashes 1 timeouts 1 suspicions 1", restarts: true,
+		allows: oneCrash + "; one timer may fire; one server may be suspected",
+		omits:  "more crashes, timeouts or suspicions"},
+	{bounds: "crashes 1 timeouts 2 suspicions 2", restarts: true,
+		allows: oneCrash + "; two timers may fire; two servers may be suspected",
+		omits:  "more crashes, timeouts or suspicions"},
+}
 
-// Question returns a scenario that asks whether anything can go wrong after an event of the run;
-// for -1, from its beginning. It does what the run did until then, and searches what may follow.
-// What clients and proposers begin later in the run begins at once, since messages may take any
-// time. The words say what the search allows. The error says why there is no question.
+// decreeEfforts are the searches for protocols that choose a single value.
+var decreeEfforts = [Efforts]effort{
+	{allows: unreliable, omits: "crashes, timeouts"},
+	{allows: unreliable, omits: "crashes, timeouts", proposals: 1},
+	{bounds: "crashes 1", restarts: true, allows: oneCrash, omits: "more crashes, timeouts"},
+	{bounds: "crashes 1", restarts: true, allows: oneCrash, omits: "more crashes, timeouts",
+		proposals: 1},
+}
+
+var proposalsText = [...]string{"", "; one more proposal may be made",
+	"; two proposals may be made", "; three proposals may be made"}
+
+// Question returns a scenario that searches for a safety violation after the given event of the
+// run, or from its beginning if event is -1. The scenario repeats the run up to that event. Then it
+// issues the run's later commands and proposals at once, since messages may take any time. The
+// words say what the search allows and, in a second sentence, what it leaves out. It is an error if
+// the run has already violated a property.
+//
+// The search does not repeat the run's other later steps, so it may find nothing although the run
+// itself goes wrong. Look for a violation in the run's trace before you trust an empty result.
 func (r *Run) Question(event, effort int) (text, words string, err error) {
-	sub, err := r.replayer(len(r.body), event, &trace.Log{})(nil)
+	past, err := r.replayer(len(r.body), event, &trace.Log{})(nil)
 	if err != nil {
 		return "", "", err
 	}
-	number := int64(0)
-	for i := range sub.Log.Records {
-		x := &sub.Log.Records[i]
-		if x.Kind == trace.Violation {
+	for i := range past.Log.Records {
+		if x := &past.Log.Records[i]; x.Kind == trace.Violation {
 			return "", "", r.fault(Pos{Line: 1, Col: 1}, "it has gone wrong already: `"+
-				string(sub.Log.Names.Bytes(x.Note))+"` is violated", "")
+				past.Log.Names.Text(x.Note)+"` is violated", "")
 		}
-		number = max(number, x.Ballot)
 	}
 	lines := (&Search{run: r}).header(!r.Scenario.Header.ByHand)
 	if title := r.Scenario.Header.Title; title != "" {
 		lines = append(lines, "title "+title)
 	}
-	done, later := sub.doneSteps()
+	done, later := past.doneSteps()
 	if event >= 0 {
 		lines = append(append(lines, done...), "at event "+strconv.Itoa(event)+" rest")
 	}
-	further := effort % 2
-	x := &efforts[0][effort]
+	x := commandEfforts[effort]
 	if r.Protocol.Decree != nil {
-		x = &efforts[1][effort]
-		// From the beginning the search itself makes the proposals, in every order.
+		x = decreeEfforts[effort]
+		// From the beginning, the search makes all proposals itself, in every order.
 		if event < 0 {
-			later, further = nil, further+2
+			later, x.proposals = nil, x.proposals+2
 		}
-	} else {
-		further = 0
 	}
-	search := strings.TrimSpace("explore " + x.bounds)
-	if further > 0 {
-		search += " numbers " + strconv.FormatInt(number+1, 10) + ".." +
-			strconv.FormatInt(number+int64(further), 10) +
-			" values " + strings.Join(r.proposals(), " ")
+	text = strings.Join(append(lines, later...), "\n") + "\n"
+	if x.proposals > 0 {
+		numbers, err := r.freeNumbers(text, x.proposals)
+		if err != nil {
+			return "", "", err
+		}
+		if x.proposals = len(numbers); x.proposals > 0 {
+			x.bounds += " numbers " + number(numbers[0]) + ".." + number(numbers[len(numbers)-1]) +
+				" values " + strings.Join(r.proposals(), " ")
+		}
 	}
-	return strings.Join(append(append(lines, later...), search), "\n") + "\n", x.words, nil
+	text += strings.TrimSpace("explore "+strings.TrimSpace(x.bounds)) + "\n"
+	words = x.allows + proposalsText[x.proposals]
+	if last := strings.LastIndex(words, ";"); last >= 0 {
+		words = strings.ReplaceAll(words[:last], ";", ",") + ", and" + words[last+1:]
+	}
+	return text, words + ". Left out: " + r.leftOut(&x, past), nil
 }
 
-// doneSteps returns the steps that had their turn, as lines without cases, and the commands and
-// transactions that did not.
+// leftOut lists what a search does not try. past is the run up to the moment of the question.
+func (r *Run) leftOut(x *effort, past *Run) string {
+	w := past.World
+	var down, paused, cut, held bool
+	for a := range sim.Node(len(r.place.Nodes)) {
+		down, paused = down || !w.Up(a), paused || w.Paused(a)
+		for b := range sim.Node(len(r.place.Nodes)) {
+			cut = cut || a != b && !w.Linked(a, b)
+		}
+	}
+	w.Flights(func(_ int, f *sim.Flight) bool {
+		held = f.Held()
+		return !held
+	})
+	list := x.omits
+	add := func(applies bool, what string) {
+		if applies {
+			list += ", " + what
+		}
+	}
+	add(r.Protocol.Decree != nil, "further proposals")
+	add(r.Protocol.Decree == nil, "further commands")
+	// Without learners, the search judges the acceptors' votes and does not deliver their replies.
+	add(r.Protocol.Decree != nil && r.having(sim.Learner) == 0, "learning the chosen value")
+	add(down && !x.restarts, "restarting the nodes that are down")
+	add(paused, "resuming paused nodes")
+	add(cut, "healing cut links")
+	add(held, "releasing held messages")
+	add(len(r.searches) > 0, "the scenario's own searches")
+	return list + ", disk faults, and whether the protocol makes progress"
+}
+
+// freeNumbers runs a scenario and returns up to n unused ballot numbers that its proposers can
+// start afterwards. A number that nobody can start would add nothing to a search.
+func (r *Run) freeNumbers(text string, n int) (numbers []int64, err error) {
+	f, err := Parse(r.file, text+"rest\n", Known())
+	if err != nil {
+		return nil, err
+	}
+	s, err := f.Expand(0, 0)
+	if err != nil {
+		return nil, err
+	}
+	start, err := Begin(s, Setup{File: r.file})
+	if err != nil {
+		return nil, err
+	}
+	if err := start.Finish(); err != nil {
+		return nil, err
+	}
+	highest := int64(0)
+	for i := range start.Log.Records {
+		highest = max(highest, start.Log.Records[i].Ballot)
+	}
+	w, value := start.World, start.Log.Names.Of(r.proposals()[0])
+	for next := highest + 1; next < highest+maxTimes && len(numbers) < n; next++ {
+		// The protocol decides which proposer owns a number, so each one is asked.
+		if slices.ContainsFunc(start.place.With(sim.Proposer), func(p sim.Node) bool {
+			in := sim.Input{Kind: sim.Propose, N: next, Value: value}
+			return w.Up(p) && !w.Paused(p) && w.Do(p, in) == ""
+		}) {
+			numbers = append(numbers, next)
+		}
+	}
+	return numbers, nil
+}
+
+// doneSteps returns, as scenario lines, the steps that have been executed, and the commands and
+// proposals that are still to come.
 func (r *Run) doneSteps() (done, later []string) {
-	turn := map[Statement]bool{}
+	executed := map[Statement]bool{}
 	for _, c := range r.script.chains {
 		n := c.next
 		if c.repeats && c.triggered {
 			n = len(c.items)
 		}
 		for _, s := range c.items[:n] {
-			turn[s] = true
+			executed[s] = true
 		}
 	}
 	byHand := r.Scenario.Header.ByHand
@@ -103,12 +198,12 @@ func (r *Run) doneSteps() (done, later []string) {
 		_, opens := x.Action.(*Open)
 		switch {
 		case opens && x.When.Kind == Next, idle(x.Action):
-		case !turn[s]:
+		case !executed[s]:
 			if text := laterText(x.Action); text != "" && text[0] != ' ' {
 				later = append(later, "try "+text)
 			}
 		case !byHand && x.When.Kind == Next && i > 0 && (i == r.common || i == r.ownFrom):
-			// A case begins at the start, and not behind the steps that it shares with others.
+			// A case begins at the start, not after the steps that it shares with other cases.
 			done = append(done, "at 0ms "+x.Text)
 		default:
 			done = append(done, x.Text)
@@ -118,7 +213,8 @@ func (r *Run) doneSteps() (done, later []string) {
 	return done, later
 }
 
-// idle reports whether a step is on an empty list. It does nothing, and its text is no line.
+// idle reports whether a step applies to an empty list of nodes. Such a step does nothing, and its
+// text is not a valid line.
 func idle(a Action) bool {
 	switch a := a.(type) {
 	case *Crash:
@@ -135,7 +231,8 @@ func idle(a Action) bool {
 	return false
 }
 
-// laterText returns the step that sends commands or begins a round, without its moment.
+// laterText returns the text of a step that sends commands or begins a round, without its timing.
+// For any other step it returns "".
 func laterText(a Action) string {
 	with := func(has bool, n uint64) string {
 		if !has {
@@ -161,7 +258,7 @@ func laterText(a Action) string {
 	return ""
 }
 
-// proposals returns two values: those that the run proposes, if it has as many.
+// proposals returns two values for a search to propose, preferring those that the run proposes.
 func (r *Run) proposals() (values []string) {
 	add := func(v string) {
 		if v != "" && len(values) < 2 && !slices.Contains(values, v) {

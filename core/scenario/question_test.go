@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-// opened begins the first run of a text, and lets it go on while more is false.
+// opened begins the first run of a text, and advances it until over returns true.
 func opened(t *testing.T, text string, over func(*scenario.Run) bool) *scenario.Run {
 	t.Helper()
 	f, err := scenario.Parse("", text, scenario.Known())
@@ -25,8 +25,8 @@ func opened(t *testing.T, text string, over func(*scenario.Run) bool) *scenario.
 	return r
 }
 
-// A question at any moment of any scenario begins in the state in which the run was then. Where
-// none can be asked, a sentence says why.
+// At any moment of any scenario, the search starts from the state that the run had then, unless
+// the run has already gone wrong.
 func TestAQuestionBeginsWhereTheRunIs(t *testing.T) {
 	asked, wrong := 0, 0
 	for i, e := range library.All() {
@@ -38,7 +38,8 @@ func TestAQuestionBeginsWhereTheRunIs(t *testing.T) {
 			wrong++
 			continue
 		}
-		require.Contains(t, words, "messages may")
+		require.Regexp(t, `^messages may .*\. Left out: .*crashes.*further (proposals|commands)`,
+			words)
 		begun := opened(t, text, func(*scenario.Run) bool { return true })
 		require.Len(t, begun.Searches(), 1, text)
 		was := opened(t, e.Text, func(r *scenario.Run) bool { return len(r.Log.Records) > event })
@@ -50,7 +51,7 @@ func TestAQuestionBeginsWhereTheRunIs(t *testing.T) {
 	require.Greater(t, wrong, 5)
 }
 
-// stateWithout returns the state in which a question begins, but for what begins later.
+// stateWithout returns the state in which a question begins, without the later commands.
 func stateWithout(t *testing.T, text string) uint64 {
 	head, _, found := strings.Cut(text, " rest\n")
 	require.True(t, found, text)
@@ -58,7 +59,7 @@ func stateWithout(t *testing.T, text string) uint64 {
 	return r.World.StateHash()
 }
 
-// M-20 and M-27: no crash and no message breaks these, but what a detector says of them.
+// In M-20 and M-27, crashes and late messages alone break nothing. It takes a suspicion.
 func TestASearchMaySuspect(t *testing.T) {
 	const answered = "protocol retrans-accept\nservers S1 S2\nclients C1 C2\nschedule by-hand\n" +
 		"C1 sends m1\ndeliver request C1 -> S1\ncrash S1\nC2 sends m2 to S2\n"
@@ -68,4 +69,55 @@ func TestASearchMaySuspect(t *testing.T) {
 	require.Len(t, found, 1)
 	require.Contains(t, found[0].Path, "S2 suspects S1")
 	require.True(t, opened(t, found[0].Counterexample(), ended).Verdict().Passed)
+}
+
+// asked runs the search of a question with a limit on its states, in slices of the given size.
+func asked(t *testing.T, text string, states, slice int) *scenario.Search {
+	t.Helper()
+	f, err := scenario.Parse("", text, scenario.Known())
+	require.NoError(t, err, text)
+	s, err := f.Expand(0, 0)
+	require.NoError(t, err, text)
+	r, err := scenario.Begin(s, scenario.Setup{Search: scenario.Bounds{States: states}})
+	require.NoError(t, err, text)
+	for !r.Advance(slice) {
+	}
+	require.NoError(t, r.Err(), text)
+	return r.Searches()[0]
+}
+
+// The page sizes its slices by the clock, so they must not influence the answer. And a search that
+// claims to allow a proposal must be able to make it.
+func TestAQuestionHasOneAnswerAndTriesWhatItClaims(t *testing.T) {
+	for i, e := range library.All() {
+		if i%5 != 1 {
+			continue
+		}
+		r := opened(t, e.Text, func(r *scenario.Run) bool { return len(r.Log.Records) > 200 })
+		event := len(r.Log.Records)*(i%3)/3 - 1
+		text, _, err := r.Question(event, 1+i%2*2)
+		if err != nil {
+			require.ErrorContains(t, err, "gone wrong already", e.ID)
+			continue
+		}
+		s := asked(t, text, 100, 1)
+		require.Equal(t, s.Text(), asked(t, text, 100, 1000).Text(), e.ID)
+		if event >= 0 {
+			require.NotContains(t, s.Bounds(), "nobody may start", text)
+		}
+	}
+}
+
+func TestAQuestionNamesTheRepairsThatItLeavesOut(t *testing.T) {
+	r := opened(t, "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nschedule by-hand\n"+
+		"P1 proposes red\nhold prepare P1 -> A1\npause A2\ncut P1 -> A3\ncrash P1\n",
+		(*scenario.Run).Ended)
+	text, words, err := r.Question(len(r.Log.Records)-1, 1)
+	require.NoError(t, err)
+	allowed, omitted, _ := strings.Cut(words, "Left out")
+	require.NotContains(t, allowed, "proposal", "the only proposer is down")
+	require.NotContains(t, text, "numbers")
+	for _, repair := range []string{"restarting", "resuming", "healing", "releasing"} {
+		require.Contains(t, omitted, repair)
+	}
 }

@@ -77,9 +77,12 @@ scenario expects of them is compared with the numbers of the whole graph. The se
 the names make no difference, and ends with an error if they do. The steps of a violation have
 their real names.
 
-A moment of a run. --from asks what can go wrong after an event of the run, whatever its explore
-lines say. The number is that of 'at event', and -1 stands for the beginning. Several searches
-follow, each of which allows more than the one before; the first violation ends them.
+A moment of a run. --from asks whether anything can go wrong after an event of the run, and ignores
+its explore lines. The event is numbered as in 'at event'; -1 is the beginning. Up to four searches
+follow. Each says what it allows and what it leaves out, and the first violation ends them. The
+last line is the answer: "Yes" if a search or the run itself breaks a property, "Unknown" if a
+search did not finish, and otherwise "Not within these limits". Only this last answer has exit
+code 0. With --json, each search prints one object, and the answer goes to standard error.
 
 JSON. With --json each run has explorations[]: line, text, states, generated, depth, ends (states
 in which nothing more can happen), stuck (states from which nothing can be decided any more, if
@@ -113,7 +116,7 @@ for bad input.`,
 	flags.BoolVar(&f.symmetry, "symmetry", false,
 		"count states as one that differ only in the names of acceptors and values")
 	flags.StringVar(&f.caseName, "case", "", "search only the case called `NAME`")
-	flags.IntVar(&f.from, "from", 0, "search what may follow `EVENT` of the run")
+	flags.IntVar(&f.from, "from", 0, "ask whether anything can go wrong after `EVENT` of the run")
 	return c
 }
 
@@ -146,54 +149,10 @@ func (f *exploreFlags) run(ctx context.Context, out, log io.Writer, arg string) 
 		cut = cut || graph.Result().Bounded == explore.BoundedMemory
 		return err == nil
 	}
-	files := []*scenario.File{file}
 	if f.asks {
-		if files, err = f.questions(out, file); err != nil {
-			return bad(err)
-		}
-		f.caseName = ""
+		return f.ask(ctx, out, log, file)
 	}
-	for _, file := range files {
-		if err := f.search(out, log, file, &cut); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// questions returns the scenarios that ask what can go wrong after an event of the run, and says
-// what each allows.
-func (f *exploreFlags) questions(out io.Writer, file *scenario.File) ([]*scenario.File, error) {
-	at := 0
-	if f.caseName != "" {
-		if at = file.CaseIndex(f.caseName); at < 0 {
-			return nil, fmt.Errorf("%s has no case %q", file.Name, f.caseName)
-		}
-	}
-	s, err := file.Expand(at, 0)
-	if err != nil {
-		return nil, err
-	}
-	r, err := scenario.Begin(s, scenario.Setup{File: file.Name})
-	if err != nil {
-		return nil, err
-	}
-	var files []*scenario.File
-	for effort := range scenario.Efforts {
-		text, words, err := r.Question(f.from, effort)
-		if err != nil {
-			return nil, err
-		}
-		if !f.json {
-			fmt.Fprintf(out, "%d. %s\n", effort+1, words)
-		}
-		asked, err := scenario.Parse(file.Name, text, scenario.Known())
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, asked)
-	}
-	return files, nil
+	return f.search(out, log, file, &cut)
 }
 
 // search runs a file and its searches. cut is set by them if memory ends one.

@@ -2,9 +2,14 @@ package main
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/scenario/library"
 )
 
 func TestExploreTellsAViolationAsAScenarioThatRuns(t *testing.T) {
@@ -128,4 +133,51 @@ func TestExploreAsksWhatCanGoWrongFromAMoment(t *testing.T) {
 	_, log, code = run(t, "explore", "--from", "20", "M-20")
 	require.Equal(t, exitBad, code)
 	require.Contains(t, log, "it has gone wrong already")
+}
+
+// The searches are too small to find anything here, so only the run itself can justify the answer.
+func TestExploreAnswersYesBeforeEveryViolationInTheLibrary(t *testing.T) {
+	t.Parallel()
+	broken := 0
+	for _, e := range library.All() {
+		file, err := parse(e.ID)
+		require.NoError(t, err)
+		f := exploreFlags{bounds: scenario.Bounds{States: 1}}
+		r, err := f.runSteps(file)
+		require.NoError(t, err, e.ID)
+		at := -1
+		for _, c := range r.Judge.Results(nil) {
+			if c.Status == check.Breaks && (at < 0 || c.Event < at) {
+				at = c.Event
+			}
+		}
+		if at < 0 {
+			continue
+		}
+		broken++
+		for _, f.from = range []int{-1, at / 2, at - 1} {
+			var out strings.Builder
+			err := f.ask(t.Context(), &out, &out, file)
+			require.Equal(t, &exit{code: exitUnmet}, err, "%s from %d", e.ID, f.from)
+			require.Regexp(t, `\nYes: .*\n$`, out.String(), "%s from %d", e.ID, f.from)
+		}
+	}
+	require.Greater(t, broken, 60)
+}
+
+func TestExploreSucceedsOnlyIfEverySearchFromAMomentFinishes(t *testing.T) {
+	t.Parallel()
+	out, log, code := run(t, "explore", "--from", "-1", "K-02")
+	require.Zero(t, code, log)
+	require.Contains(t, out, "Left out: more crashes")
+	require.Contains(t, out, "\nNot within these limits")
+
+	out, log, code = run(t, "explore", "--from", "-1", "--states", "100", "--json", "K-02")
+	require.Equal(t, exitUnmet, code, log)
+	require.Contains(t, log, "Unknown: only 2 of 4 searches finished")
+	require.Equal(t, 4, strings.Count(out, "\n"), "one object for each search")
+
+	_, log, code = run(t, "explore", "--from", "9999", "K-02")
+	require.Equal(t, exitBad, code)
+	require.Contains(t, log, "--from is 9999")
 }

@@ -97,14 +97,16 @@ func format(n uint32) uint32 {
 // open begins a run of case c of a scenario: the first of a family is run 0.
 //
 //go:wasmexport open
-func open(n uint32, c, run int32) uint32 { return begin(n, c, run, 0) }
+func open(n uint32, c, run int32) uint32 { return begin(n, c, run, 0, 0) }
 
 // openControl begins the same run with one of the case's controls, counted from 0.
 //
 //go:wasmexport openControl
-func openControl(n uint32, c, run, control int32) uint32 { return begin(n, c, run, control+1) }
+func openControl(n uint32, c, run, control int32) uint32 {
+	return begin(n, c, run, control+1, 0)
+}
 
-func begin(n uint32, c, run, control int32) uint32 {
+func begin(n uint32, c, run, control, states int32) uint32 {
 	spare := session.run // the new run takes over its memory, and the new diagram that of the old
 	session.diagram.Reset()
 	session.shown = shown{diagram: session.diagram}
@@ -126,7 +128,8 @@ func begin(n uint32, c, run, control int32) uint32 {
 	if err != nil {
 		return fail(err)
 	}
-	setup := scenario.Setup{Control: int(control), Rows: true, Finals: finals, Spare: spare}
+	setup := scenario.Setup{Control: int(control), Rows: true, Finals: finals, Spare: spare,
+		Search: scenario.Bounds{States: int(states)}}
 	if session.run, err = scenario.Begin(s, setup); err != nil {
 		return fail(err)
 	}

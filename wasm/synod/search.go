@@ -39,9 +39,14 @@ func stopsearches() {
 	}
 }
 
-// question gives a scenario that asks what can go wrong after an event of the run that is open, in
-// words what it allows to happen, and whether there is a further question that allows more: the one
-// of the next effort.
+// openQuestion begins the run of a scenario that question returned. Its search ends after the given
+// number of states.
+//
+//go:wasmexport openQuestion
+func openQuestion(n uint32, states int32) uint32 { return begin(n, 0, 0, 0, states) }
+
+// question returns a scenario that searches for a violation after an event of the open run, a
+// description of what it allows and leaves out, and whether there is a search with a higher effort.
 //
 //go:wasmexport question
 func question(event int32, effort uint32) uint32 {
