@@ -15,6 +15,7 @@ func TestAPropertyExplainsItselfAndSaysWhy(t *testing.T) {
 	p.shows(".meaning", "all servers execute in the same order")
 	p.press(".meaning", "Why?")
 	p.shows(".focus", "S2 executes m2")
+	p.shows(".focus", "S1 crashes")
 	require.NotContains(t, p.text(".focus"), "reply")
 	require.Empty(t, p.axe())
 	p.press(".focus", "Show everything")
@@ -22,6 +23,26 @@ func TestAPropertyExplainsItselfAndSaysWhy(t *testing.T) {
 	p.press("#panel", "Follow it")
 	p.shows(".focus", "Following m2")
 	require.NotContains(t, p.text(".focus"), "m1 ")
+}
+
+func TestWhyListsAnEarlierStateAndTheWholeQuorum(t *testing.T) {
+	p := open(t, desk, "#B-14")
+	p.clickOn(`[...document.querySelectorAll(".chip")]
+		.find((c) => c.textContent.includes("chosen-once"))`)
+	p.click(".meaning", "Why?")
+	for _, step := range []string{"a3 accepts v0", "a2 accepts v1", "a3 accepts v1"} {
+		p.shows(".focus", step)
+	}
+}
+
+func TestWhyListsALongPastInPages(t *testing.T) {
+	p := open(t, desk, "#B-08")
+	p.key("End")
+	p.key("ArrowLeft")
+	p.click("#story", "Why?")
+	p.wait(`document.querySelectorAll(".focus li").length === 40`)
+	p.clickOn(`document.querySelector(".focus > button")`)
+	p.wait(`document.querySelectorAll(".focus li").length > 40`)
 }
 
 func TestBallotsAndLogAreReadOffABoard(t *testing.T) {

@@ -1,34 +1,20 @@
-// Why something is as it is: what led to an event stays, the rest of the picture fades, and the way
-// there is told in sentences. A command is followed in the same manner.
+// "Why?" and "Follow it": the diagram dims everything but the causal past of an event, or the
+// events of one command, and the inspector lists them.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import type { Check } from "../engine/abi";
+import { Kind } from "../engine/core.gen";
+import { causalPast, evidenceOfEvent, evidenceOfViolation } from "../model/causal-past";
 import { time, withFullStop } from "../model/narration";
 import type { Trace } from "../model/trace";
+import { grouped } from "./search-results";
 
-/** How many sentences tell the way to an event. */
-const TOLD = 12;
+/** How many steps the list shows at first, and how many more each click adds. */
+const PAGE = 40;
 
-/**
- * What events follow from: the event that each names as its cause, and what became of a message
- * before it arrived.
- */
-export function past(trace: Trace, from: number[]): Set<number> {
-  const found = new Set<number>();
-  const sent = new Map<number, number>();
-  const last = Math.max(-1, ...from);
-  for (let i = 0; i <= last && i < trace.count; i++) {
-    const message = trace.message(i);
-    if (message && !sent.has(message)) sent.set(message, i);
-  }
-  const left = [...from];
-  for (let i = left.pop(); i !== undefined; i = left.pop()) {
-    if (i < 0 || found.has(i)) continue;
-    found.add(i);
-    left.push(trace.cause(i), sent.get(trace.message(i)) ?? -1);
-  }
-  return found;
-}
+/** Kinds of events that are highlighted in the diagram, but would swamp the list. */
+const ROUTINE = new Set([Kind.Send, Kind.Deliver, Kind.Timer, Kind.Write, Kind.Sync]);
 
 /** The events in which a value is proposed, carried, accepted, chosen or executed. */
 export function following(trace: Trace, value: string): Set<number> {
@@ -38,50 +24,73 @@ export function following(trace: Trace, value: string): Set<number> {
   return found;
 }
 
-/** Asks why some events happened. */
-export function ask(app: App, title: string, events: number[]): void {
-  app.run.set({ focus: { title, events: past(app.run.state.trace, events) } });
+export function follow(app: App, value: string): void {
+  const events = following(app.run.state.trace, value);
+  app.run.set({
+    focus: { title: `Following ${value}`, events, steps: [...events], shown: PAGE },
+  });
+}
+
+/** Focuses on the causal past of a violated property. */
+export function explainViolation(app: App, check: Check): void {
+  explain(app, `Why ${check.name} is violated`, evidenceOfViolation(app.run.state.trace, check));
+}
+
+function explain(app: App, title: string, evidence: number[]): void {
+  const { trace } = app.run.state;
+  const events = causalPast(trace, evidence);
+  // Routine events are listed only if they are evidence or triggered the decisive event.
+  const direct = new Set(evidence);
+  for (let i = evidence[0]!; i >= 0; i = trace.cause(i) < i ? trace.cause(i) : -1) direct.add(i);
+  const steps = [...events]
+    .filter((i) => direct.has(i) || !ROUTINE.has(trace.kind(i)))
+    .sort((a, b) => a - b);
+  app.run.set({ focus: { title, events, steps, shown: PAGE } });
   app.show("inspect");
 }
 
-export function follow(app: App, value: string): void {
-  const events = following(app.run.state.trace, value);
-  app.run.set({ focus: { title: `Following ${value}`, events } });
-}
-
-/** Asks why the event shown happened, where something led to it. */
+/** The button that focuses on the causal past of an event. */
 export function whyButton(app: App, event: number): TemplateResult | typeof nothing {
-  const { trace, focus } = app.run.state;
-  if (focus || trace.cause(event) < 0) return nothing;
-  const press = (): void => ask(app, `Why event ${event + 1}?`, [event]);
+  if (app.run.state.focus || event === 0) return nothing;
+  const press = (): void => {
+    const { trace, verdict } = app.run.state;
+    explain(app, `Why event ${event + 1}?`, evidenceOfEvent(trace, event, verdict?.checks ?? []));
+  };
   return html`<button class="jump why" title="Show only what led to this" @click=${press}>
     Why?
   </button>`;
 }
 
-/** What the picture is reduced to, told in sentences. */
+/** The inspector's section that lists the steps in focus. */
 export function focused(app: App): TemplateResult | typeof nothing {
   const { focus, trace, position } = app.run.state;
   const { speech } = app.run;
   if (!focus || !speech) return nothing;
-  const events = [...focus.events].sort((a, b) => a - b);
-  const told = events.slice(-TOLD);
+  const { title, events, steps, shown } = focus;
+  const showEarlier = (): void => app.run.set({ focus: { ...focus, shown: shown + PAGE } });
   return html`<section class="chosen focus">
     <h2>
-      ${focus.title}<button
-        class="jump right"
-        @click=${() => app.run.set({ focus: undefined })}
-      >
+      ${title}<button class="jump right" @click=${() => app.run.set({ focus: undefined })}>
         Show everything
       </button>
     </h2>
     ${
-      told.length < events.length
-        ? html`<p class="quiet">The last ${told.length} of ${events.length} events:</p>`
+      steps.length < events.size
+        ? html`<p class="quiet">
+            The diagram highlights all ${grouped(events.size)} events that led to this. These are
+            the main steps.
+          </p>`
+        : nothing
+    }
+    ${
+      shown < steps.length
+        ? html`<button class="jump" @click=${showEarlier}>
+            Show earlier steps (${grouped(steps.length - shown)} more)
+          </button>`
         : nothing
     }
     <ol class="path">
-      ${told.map(
+      ${steps.slice(-shown).map(
         (i) =>
           html`<li aria-current=${i === position - 1 ? "step" : nothing}>
             <button class="jump" @click=${() => app.go(i + 1)}>${time(trace.at(i))}</button>

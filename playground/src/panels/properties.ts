@@ -6,7 +6,7 @@ import type { App } from "../app";
 import type { Check, Expectation } from "../engine/abi";
 import { withFullStop } from "../model/narration";
 import { type Icon, icon } from "../ui/icons";
-import { ask } from "./causes";
+import { explainViolation } from "./causes";
 import { capital, isSearchAlone } from "./search-results";
 
 type Standing = "holds" | "violated" | "later" | "idle";
@@ -75,8 +75,7 @@ function meaning(app: App): TemplateResult | typeof nothing {
   const check = verdict?.checks.find((c) => c.name === property);
   if (!check) return nothing;
   const broken = check.status === "breaks" && check.event >= 0;
-  const pair = check.other === undefined ? [check.event] : [check.event, check.other];
-  const why = (): void => ask(app, `Why ${check.name} is violated`, pair);
+  const why = (): void => explainViolation(app, check);
   return html`<div class="meaning" role="status">
     <p><b>${check.name}</b>: ${app.store.state.meanings[check.name] ?? "…"}.</p>
     ${check.detail ? html`<p>${capital(withFullStop(check.detail))}</p>` : nothing}

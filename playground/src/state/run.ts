@@ -9,10 +9,13 @@ import { TableState } from "../model/table-state";
 import { Trace } from "../model/trace";
 import type { Branch } from "./branches";
 
-/** The events that are looked at; all others fade. */
+/** The events that the diagram highlights; it dims all others. */
 export interface Focus {
   title: string;
   events: ReadonlySet<number>;
+  /** The events to list in the inspector, in order, and how many of the last ones are shown. */
+  steps: number[];
+  shown: number;
 }
 
 /** What is selected besides the event shown: a message by its number, or a node by its index. */

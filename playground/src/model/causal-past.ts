@@ -1,0 +1,141 @@
+// The causal past of events: everything that could have influenced them. It is Lamport's
+// happened-before relation, plus the faults that explain why something did not happen.
+
+import type { Check } from "../engine/abi";
+import { Kind, NO_NODE } from "../engine/core.gen";
+import type { Trace } from "./trace";
+
+/**
+ * Returns the given events and their causal past, in one pass over the trace.
+ *
+ * An event depends on its trigger and on the earlier events of its node, which built the node's
+ * state. Sending a message changes no state, so a send counts only if its arrival does.
+ *
+ * A message that was lost or held influenced nobody, but its absence did. It is included if it was
+ * to or from a node in the past, and so is the crash, pause or cut link behind a loss or a
+ * suspicion. The past of such a fault is not included.
+ */
+export function causalPast(trace: Trace, of: number[]): Set<number> {
+  const past = new Set(of);
+  const faults: number[] = [];
+  const nodes = new Set<number>();
+  const unheard = new Silences(trace);
+  for (let i = of.reduce((a, b) => Math.max(a, b), -1); i >= 0; i--) {
+    const kind = trace.kind(i);
+    const local = isLocal(trace, i);
+    const fault = kind === Kind.Lose || (kind === Kind.Note && trace.message(i) !== 0);
+    if (unheard.isExplainedBy(i)) faults.push(i);
+    if (past.has(i) || (local && kind !== Kind.Send && nodes.has(trace.node(i)))) {
+      past.add(i);
+      if (trace.cause(i) >= 0) past.add(trace.cause(i));
+      if (local) nodes.add(trace.node(i));
+      unheard.note(i);
+    } else if (fault && (nodes.has(trace.from(i)) || nodes.has(trace.to(i)))) {
+      faults.push(i, trace.cause(i));
+      unheard.note(i);
+    }
+  }
+  for (const i of faults) if (i >= 0) past.add(i);
+  return past;
+}
+
+/** Whether an event happens inside its node, rather than in the network or in the checks. */
+function isLocal(trace: Trace, i: number): boolean {
+  const kind = trace.kind(i);
+  if (trace.node(i) === NO_NODE) return false;
+  if (kind !== Kind.Note)
+    return kind !== Kind.Lose && kind !== Kind.Duplicate && kind !== Kind.Violation;
+  return trace.message(i) === 0 && trace.note(i) !== "cuts" && trace.note(i) !== "mends";
+}
+
+/** The nodes and links that failed to carry a message, collected while walking back in time. */
+class Silences {
+  private nodes = new Set<number>();
+  private links = new Set<number>();
+
+  constructor(private trace: Trace) {}
+
+  /** Remembers the node and the link in question if event i is a loss or a suspicion. */
+  note(i: number): void {
+    const t = this.trace;
+    if (t.kind(i) === Kind.Lose) this.links.add(link(t.from(i), t.to(i)));
+    else if (t.note(i) === "suspects") this.links.add(link(t.to(i), t.node(i)));
+    else return;
+    this.nodes.add(t.to(i));
+  }
+
+  /** Whether event i took one of them out of service. A repair means that it was working. */
+  isExplainedBy(i: number): boolean {
+    const t = this.trace;
+    const [kind, note] = [t.kind(i), t.note(i)];
+    if (kind === Kind.Crash || note === "pauses") return this.nodes.delete(t.node(i));
+    if (note === "cuts") return this.links.delete(link(t.from(i), t.to(i)));
+    if (kind === Kind.Restart || note === "resumes") this.nodes.delete(t.node(i));
+    if (note === "mends") this.links.delete(link(t.from(i), t.to(i)));
+    return false;
+  }
+}
+
+function link(from: number, to: number): number {
+  return from * (NO_NODE + 1) + to;
+}
+
+/**
+ * Returns the events that together make up event i, starting with i. A violation, or a value that
+ * becomes chosen, is a fact about several nodes that need not have heard from each other.
+ */
+export function evidenceOfEvent(trace: Trace, i: number, checks: Check[]): number[] {
+  if (trace.kind(i) === Kind.Accept && trace.note(i) === "chosen") return quorum(trace, i);
+  const event = trace.cause(i);
+  if (trace.kind(i) !== Kind.Violation || event < 0) return [i];
+  const check = checks.find((c) => c.name === trace.note(i) && c.event === event);
+  if (check) return evidenceOfViolation(trace, check);
+  // The verdict describes only the first violation of a property. A later one may contradict any
+  // earlier event of its kind.
+  return [i, ...andEarlier(event, (j) => trace.kind(j) === trace.kind(event))];
+}
+
+/** Returns the event that reports a violated property, and the events that together violate it. */
+export function evidenceOfViolation(trace: Trace, check: Check): number[] {
+  const events = contradiction(trace, check);
+  for (let i = check.event; i < trace.count; i++)
+    if (trace.kind(i) === Kind.Violation && trace.note(i) === check.name) return [i, ...events];
+  return events;
+}
+
+function contradiction(trace: Trace, check: Check): number[] {
+  const events = [check.event, check.other ?? -1].filter((i) => i >= 0);
+  switch (check.name) {
+    // These are about chosen values, and name only the accept that completed each quorum.
+    case "chosen-once":
+    case "safe-proposal":
+      return events.flatMap((i) => (trace.kind(i) === Kind.Accept ? quorum(trace, i) : [i]));
+    // The accepts that exist show that they do not add up to a quorum.
+    case "learn":
+      return andEarlier(check.event, (j) => acceptsSameValue(trace, j, check.event));
+    default:
+      return events;
+  }
+}
+
+/** Returns accept i and the earlier accepts of its value under the same ballot. */
+function quorum(trace: Trace, i: number): number[] {
+  return andEarlier(
+    i,
+    (j) => acceptsSameValue(trace, j, i) && trace.ballot(j) === trace.ballot(i),
+  );
+}
+
+function acceptsSameValue(trace: Trace, j: number, i: number): boolean {
+  return (
+    trace.kind(j) === Kind.Accept &&
+    trace.slot(j) === trace.slot(i) &&
+    trace.value(j) === trace.value(i)
+  );
+}
+
+function andEarlier(i: number, matches: (j: number) => boolean): number[] {
+  const found = [i];
+  for (let j = i - 1; j >= 0; j--) if (matches(j)) found.push(j);
+  return found;
+}

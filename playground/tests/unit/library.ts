@@ -1,0 +1,28 @@
+// Runs the library's scenarios on the core that is built beside the page.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import type { Verdict } from "../../src/engine/abi";
+import { Instance } from "../../src/engine/instance";
+import { Trace } from "../../src/model/trace";
+import type { Entry } from "../../src/state/store";
+
+const built = (name: string, variable: string) =>
+  readFileSync(process.env[variable] ?? `../bin/${name}`);
+const core = new Instance(new WebAssembly.Module(built("synod.wasm", "SYNOD_WASM")));
+
+export const library = JSON.parse(built("library.json", "SYNOD_LIBRARY").toString()) as Entry[];
+
+/** Runs the library's scenario with this id. */
+export function run(id: string): { trace: Trace; verdict: Verdict } {
+  return runText(library.find((e) => e.id === id)!.text);
+}
+
+export function runText(text: string): { trace: Trace; verdict: Verdict } {
+  assert.equal(core.call("open", core.input(text), 0, 0), 1, core.out());
+  while (core.call("advance", 1000) === 0) if (core.call("searching")) core.call("stopsearches");
+  const trace = new Trace();
+  trace.append(core.records(0), core.changes(0), core.names(0));
+  core.call("verdict");
+  return { trace, verdict: core.json() as Verdict };
+}
