@@ -20,8 +20,8 @@ const literal = "title Literal\nprotocol textbook accept=literal\nproposers P0 P
 	"deliver promise a1 a2 -> P0\nP1 proposes v1 with 1\ndeliver prepare P1 -> a1 a2\n" +
 	"deliver promise a1 a2 -> P1\ndeliver accept P1 -> a2 a3\nopen here\nP2 proposes v2 with 2\n"
 
-const sound = "title Sound\nprotocol paxos\nproposers P1 P2\nacceptors A1 A2 A3\n" +
-	"schedule by-hand\nP1 proposes red\ndeliver prepare P1 -> A1 A2\nopen here\nrun\n"
+const sound = "title Sound\nprotocol paxos\nproposers P1 P2\nacceptors A1\n" +
+	"schedule by-hand\nP1 proposes red\ndeliver prepare P1 -> A1\nopen here\nrun\n"
 
 func TestAnyRunCanBeAskedWhetherItCanGoWrong(t *testing.T) {
 	t.Parallel()
@@ -44,9 +44,7 @@ func TestAnyRunCanBeAskedWhetherItCanGoWrong(t *testing.T) {
 
 	p = open(t, phone, linkOf(t, []byte(sound)))
 	p.click("#story", "Can this go wrong?")
-	p.shows(".doubt", "No: in none of ")
-	require.Regexp(t, `No: in none of [1-9][\d,]* states, where messages may be late`,
-		p.text(".doubt"))
+	p.shows(".doubt", "Left out: ")
 	p.key("ArrowRight")
 	p.shows(".doubt", "Can this go wrong?") // it was an answer for that moment alone
 }

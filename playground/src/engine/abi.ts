@@ -175,6 +175,8 @@ export interface Which {
   case: number;
   run: number;
   control: number;
+  /** For the text of a question: the most states that its search may visit. */
+  states?: number;
 }
 
 /** How the diagram is laid out; flags as core/diagram defines them. */

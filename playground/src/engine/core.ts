@@ -11,12 +11,12 @@ export interface Recorded {
   errors?: Fault[];
 }
 
-/** A text that asks what can go wrong, or why there is no such question. */
+/** A scenario that searches for a violation, or the reason why there is none. */
 export interface Question {
   text?: string;
-  /** What may happen in it. */
+  /** What the search allows, and what it leaves out. */
   words?: string;
-  /** Whether the next question allows more. */
+  /** Whether there is a search with a higher effort. */
   more?: boolean;
   errors?: Fault[];
 }
@@ -117,7 +117,7 @@ export class Core {
     return this.ask("record", text, statement, chosen, event);
   }
 
-  /** What can go wrong after an event of the open run; the further questions allow more. */
+  /** Returns a search for violations after an event of the open run. Efforts count from 0. */
   question(event: number, effort: number): Promise<Question> {
     return this.ask("question", event, effort);
   }

@@ -392,6 +392,7 @@ function replay(core: Instance, o: Open): void {
 
 function begin(core: Instance, which: Which): boolean {
   const size = core.input(which.text);
+  if (which.states) return core.call("openQuestion", size, which.states) === 1;
   const ok =
     which.control < 0
       ? core.call("open", size, which.case, which.run)

@@ -6,7 +6,7 @@ import { repeat } from "lit-html/directives/repeat.js";
 import { Deed } from "../engine/core.gen";
 import type { Trace } from "../model/trace";
 import type { ExploreApp } from "../panels/explore";
-import { doubt } from "../panels/explore";
+import { questionLine } from "../panels/explore";
 import type { Session } from "../state/session";
 import type { Store } from "../state/store";
 import { icon } from "../ui/icons";
@@ -119,8 +119,10 @@ export function game(app: GameApp): TemplateResult | undefined {
   // While a run is pending, the verdict is that of the run before.
   const judged = pending ? undefined : verdict;
   const broken = judged?.checks.some((c) => c.name === level.goal && c.status === "breaks");
-  const { about } = app.doubt;
-  const proved = !level.goal && about?.trace === app.run.state.trace && app.doubt.safe;
+  const { about, searches } = app.question;
+  // The first search tries every move that a level allows; the others add crashes and proposals.
+  const asked = !level.goal && about?.trace === app.run.state.trace;
+  const proved = asked && searches[0]?.result.complete;
   const fair = isFair(level, steps);
   if (broken && fair) app.game.record(level, steps.length);
   if (proved) app.game.record(level, 0);
@@ -143,8 +145,8 @@ export function game(app: GameApp): TemplateResult | undefined {
           ? result(app, level, steps.length)
           : moves(app, level, steps)
     }
-    ${level.goal ? nothing : doubt(app)}
-    ${proved ? html`<p>That is Paxos: there is nothing to find, and now you know it.</p>` : nothing}
+    ${level.goal ? nothing : questionLine(app)}
+    ${proved ? html`<p>No order of the remaining deliveries breaks Paxos.</p>` : nothing}
   </div>`;
 }
 

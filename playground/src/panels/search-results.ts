@@ -5,7 +5,7 @@ import type { App } from "../app";
 import type { Exploration } from "../engine/abi";
 import { type Icon, icon } from "../ui/icons";
 
-/** The section of the inspector. It is empty if the run has no search, or consists of one. */
+/** The inspector's section. It is empty if the run has no search, or has nothing but a search. */
 export function searches(app: App): TemplateResult | typeof nothing {
   const all = explorations(app);
   if (!all.length || isSearchAlone(app)) return nothing;
@@ -29,17 +29,17 @@ export function searches(app: App): TemplateResult | typeof nothing {
   </section>`;
 }
 
-/** The same in one line above the diagram, since the panel may show something else. */
+/** A one-line summary above the diagram, since the inspector may be showing something else. */
 export function searchLine(app: App): TemplateResult | typeof nothing {
   const all = explorations(app);
   if (isSearchAlone(app)) return nothing;
   const at = runningOne(all);
   if (at) {
-    const does = at.judging
+    const activity = at.judging
       ? `Checking ${at.judging}: ${grouped(at.asked!)} of ${grouped(at.toAsk!)}`
       : `Trying every order of events: ${grouped(at.states)} states`;
     return html`<p class="searching going">
-      ${icon("later")}<span>${does}</span>${controls(app, at, true)}
+      ${icon("later")}<span>${activity}</span>${controls(app, at, true)}
     </p>`;
   }
   const broken = all.find((x) => x.counterexample);
@@ -68,26 +68,27 @@ export function explorations(app: App): Exploration[] {
   return verdict?.explorations ?? searching?.explorations ?? [];
 }
 
-/** The search that runs now; those after it wait. */
+/** The search that is running now. The searches after it wait for their turn. */
 export function runningOne(all: Exploration[]): Exploration | undefined {
   return all.find((x) => !x.over);
 }
 
-/** The result of a search, or what it does now. */
-export function headline(x: Exploration, goesOn: boolean): TemplateResult {
+/** The result of a search, or what it is doing now. */
+export function headline(x: Exploration, isRunning: boolean): TemplateResult {
   if (x.over)
     return html`<p class="outcome ${standing(x)}" role="status">
       ${icon(icons[standing(x)])}<span>${x.outcome}.</span>
     </p>
       ${x.judged ? html`<p class="quiet">${capital(x.judged)}.</p>` : nothing}`;
-  if (!goesOn) return html`<p class="outcome quiet">This search starts after the one above.</p>`;
-  const does = x.judging
-    ? `All states are found. Now the search checks ${x.judging}.`
-    : "The search tries every order of events.";
-  return html`<p class="outcome">${icon("later")}<span>${does}</span></p>`;
+  if (!isRunning)
+    return html`<p class="outcome quiet">This search starts after the one above.</p>`;
+  const activity = x.judging
+    ? `The search has found all states and is checking ${x.judging}.`
+    : "The search is trying every order of events.";
+  return html`<p class="outcome">${icon("later")}<span>${activity}</span></p>`;
 }
 
-/** How many states are checked, once all are found. */
+/** The progress of the checks that follow once all states have been found. */
 export function progressOf(x: Exploration): TemplateResult | typeof nothing {
   if (!x.judging) return nothing;
   return html`<p class="judging">
@@ -117,25 +118,25 @@ export function figures(app: App, x: Exploration): [string, number, string][] {
 export function controls(
   app: App,
   x: Exploration,
-  goesOn: boolean,
+  isRunning: boolean,
 ): TemplateResult | typeof nothing {
-  if (goesOn)
+  if (isRunning)
     return button("Stop", "End the search and keep its results", () => app.session.core.stop());
-  const ways = [
+  const runs = [
     ...named("Open the shortest counterexample", x.violations, (v) => [
       v.check,
       v.counterexample,
     ]),
     ...named("Open the shortest way", x.reached, (r) => [r.text, r.way]),
   ];
-  if (ways.length)
-    return html`${ways.map(([label, text]) =>
-      button(label, "Opens as a run of its own; the Back button returns here", () =>
+  if (runs.length)
+    return html`${runs.map(([label, text]) =>
+      button(label, "Open it as a separate run; the Back button returns here", () =>
         app.openText(text),
       ),
     )}`;
   if (!x.stopped) return nothing;
-  return button("Search again", "Starts from the beginning and drops the earlier results", () =>
+  return button("Search again", "Start from the beginning and discard the earlier results", () =>
     app.session.again(),
   );
 }
@@ -148,7 +149,7 @@ function named<T>(label: string, all: T[], of: (x: T) => [string, string]): [str
   });
 }
 
-function button(text: string, title: string, press: () => unknown): TemplateResult {
+export function button(text: string, title: string, press: () => unknown): TemplateResult {
   return html`<button class="act" title=${title} @click=${press}>${text}</button>`;
 }
 
@@ -170,7 +171,7 @@ export function grouped(n: number): string {
   return n.toLocaleString("en");
 }
 
-/** Rounds a rate to two digits, since it is no more exact. */
+/** Rounds a rate to two significant digits, which is as precise as the measurement is. */
 function rounded(n: number): number {
   return Number(n.toPrecision(2));
 }

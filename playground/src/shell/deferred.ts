@@ -12,8 +12,9 @@ import { Cluster } from "../live/cluster";
 import { type ClusterApp, outside } from "../live/trace-header";
 import { whyButton } from "../panels/causes";
 import { type CompareApp, Comparison, compareButton } from "../panels/compare";
-import { Doubt, doubt } from "../panels/explore";
+import { questionLine } from "../panels/explore";
 import { partitionButton } from "../panels/faults";
+import { Question } from "../state/question";
 import { listenKeys, openHelp } from "./keyboard";
 import { openArrows, openMenu } from "./menu";
 
@@ -40,7 +41,7 @@ export function load(base: App, cores: Cores): LoadedApp {
   const app: LoadedApp = Object.assign(base, {
     cluster: new Cluster(store, cores),
     comparison: new Comparison(store, cores),
-    doubt: new Doubt(store, session, cores),
+    question: new Question(store, session, cores),
     editor: new TextEditor(store, session),
     game: new Game(store, session),
   });
@@ -50,7 +51,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     openHelp: () => openHelp(app),
     traceHeader: () => outside(app),
     game: () => game(app),
-    runTools: () => html`${doubt(app)} ${compareButton(app)} ${partitionButton(app)}`,
+    runTools: () => html`${questionLine(app)} ${compareButton(app)} ${partitionButton(app)}`,
     whyButton: (event) => whyButton(app, event),
     origin: () => origin(app),
   };

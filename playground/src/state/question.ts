@@ -1,0 +1,148 @@
+// "Can this go wrong?": searches for a safety violation after the current moment of the run, on a
+// separate core. Only counts bound the searches, so a question always gets the same answer.
+
+import type { Exploration, Shape } from "../engine/abi";
+import type { Core } from "../engine/core";
+import { Kind } from "../engine/core.gen";
+import type { Cores } from "../engine/cores";
+import type { Trace } from "../model/trace";
+import type { Session } from "./session";
+import type { Store } from "./store";
+
+/**
+ * The most states that each search may visit: at first, and after each "Search further". The first
+ * limit is enough for two proposals to three acceptors, which is the last level of the game.
+ */
+const LIMITS = [100_000, 1_000_000, 5_000_000];
+
+/** The search's run is never drawn, so any shape will do. */
+const UNSEEN: Shape = { width: 40, flags: 0 };
+
+/** The result of one search. `words` say what it allowed and what it left out. */
+export interface Searched {
+  result: Exploration;
+  words: string;
+}
+
+export type Answer =
+  /** The run itself violates a property. */
+  | { is: "witnessed"; check: string; event: number }
+  | { is: "found"; result: Exploration }
+  /** Every search finished without a violation. */
+  | { is: "none" }
+  /** A search reached a limit, or the user stopped it. */
+  | { is: "unfinished"; stopped: boolean }
+  | { is: "failed"; reason: string };
+
+export class Question {
+  /** The run and the position that the question is about. */
+  about: { trace: Trace; position: number } | undefined;
+  /** Undefined until the searches have ended. */
+  answer: Answer | undefined;
+  /** The searches so far, from the one that allows the least to the one that allows the most. */
+  searches: Searched[] = [];
+  /** The progress of the current search, if one is running. */
+  running: { search: number; states: number } | undefined;
+  private round = 0;
+  private core: Core | undefined;
+
+  constructor(
+    private store: Store,
+    private session: Session,
+    private cores: Cores,
+  ) {}
+
+  get limit(): number {
+    return LIMITS[this.round]!;
+  }
+
+  /** Whether searching further can change the answer. */
+  get canGoFurther(): boolean {
+    if (this.answer?.is !== "unfinished") return false;
+    const cut = this.searches.some((s) => s.result.bounded === "states");
+    return this.answer.stopped || (cut && this.round + 1 < LIMITS.length);
+  }
+
+  /** Asks about the current position of the run, which must have ended. */
+  ask(): void {
+    const { trace, position } = this.session.run.state;
+    this.about = { trace, position };
+    this.searches = [];
+    this.round = 0;
+    // The searches allow only a few faults, so they could miss what the run itself shows.
+    const witnessed = firstViolation(trace);
+    if (witnessed) this.end(witnessed);
+    else void this.search();
+  }
+
+  /** Repeats the unfinished searches, with a higher limit unless they were stopped. */
+  goFurther(): void {
+    if (this.answer?.is === "unfinished" && !this.answer.stopped) this.round++;
+    void this.search();
+  }
+
+  stop(): void {
+    this.end({ is: "unfinished", stopped: true });
+  }
+
+  private async search(): Promise<void> {
+    this.end(undefined);
+    const { trace, position } = this.about!;
+    const running = { search: 0, states: 0 };
+    this.running = running;
+    for (let effort = 0, more = true; more; effort++) {
+      // The session's core knows only the run that is open now.
+      if (trace !== this.session.run.state.trace) return this.stop();
+      const asked = await this.session.core.question(position - 1, effort);
+      if (running !== this.running) return;
+      if (asked.text === undefined)
+        return this.end({ is: "failed", reason: asked.errors?.[0]?.text ?? "" });
+      more = asked.more === true;
+      if (this.searches[effort]?.result.complete) continue;
+      Object.assign(running, { search: effort + 1, states: 0 });
+      const result = await this.explore(asked.text, running);
+      if (running !== this.running) return;
+      if (typeof result === "string") return this.end({ is: "failed", reason: result });
+      if (result.violation) return this.end({ is: "found", result });
+      // Go on even if this search hit its limit: with more faults, a violation may be close by.
+      this.searches[effort] = { result, words: asked.words ?? "" };
+    }
+    const finished = this.searches.every((s) => s.result.complete);
+    this.end(finished ? { is: "none" } : { is: "unfinished", stopped: false });
+  }
+
+  /** Runs one search, and returns its result or an error message. */
+  private explore(text: string, progress: { states: number }): Promise<Exploration | string> {
+    this.core?.close();
+    return new Promise((resolve) => {
+      this.core = this.cores.create((s) => {
+        if (s.stream === "ended") resolve(s.verdict.explorations[0]!);
+        else if (s.stream === "failed") resolve(s.errors[0]?.text ?? "");
+        else if (s.stream === "broken") resolve(s.said);
+        else if (s.stream === "searching") {
+          progress.states = s.searching.explorations[0]?.states ?? 0;
+          this.store.changed();
+        }
+      });
+      const which = { text, case: 0, run: 0, control: -1, states: this.limit };
+      void this.core.open(which, UNSEEN, false).then(({ errors }) => {
+        if (errors.length) resolve(errors[0]!.text);
+      });
+    });
+  }
+
+  /** Ends the search, frees its core and sets the answer. */
+  private end(answer: Answer | undefined): void {
+    this.core?.close();
+    this.core = this.running = undefined;
+    this.answer = answer;
+    this.store.changed();
+  }
+}
+
+function firstViolation(trace: Trace): Answer | undefined {
+  for (let i = 0; i < trace.count; i++)
+    if (trace.kind(i) === Kind.Violation)
+      return { is: "witnessed", check: trace.note(i), event: trace.cause(i) };
+  return undefined;
+}

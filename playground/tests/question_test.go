@@ -1,0 +1,50 @@
+package tests
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const answerLine = ".doubt"
+
+func TestARunThatGoesWrongIsItsOwnAnswer(t *testing.T) {
+	p := open(t, desk, "#B-02&at=0") // it takes a crash, which the smaller searches leave out
+	p.click("#story", "Can this go wrong?")
+	p.shows(answerLine, "Yes: this run breaks promise at event 37")
+	p.click(answerLine, "Go there")
+	p.click("#story", "Can this go wrong?")
+	p.shows(answerLine, "Yes: this run has already broken promise")
+}
+
+func TestOnlyAFinishedSearchGetsACheckMark(t *testing.T) {
+	p := open(t, desk, "#K-02&at=0")
+	p.click("#story", "Can this go wrong?")
+	p.shows(answerLine+" .holds", "Not within these limits")
+	p.shows(answerLine, "Left out: more crashes")
+
+	p = open(t, desk, "#E-16&at=0")
+	p.click("#story", "Can this go wrong?")
+	p.shows(answerLine+" .idle", "of 4 searches reached the limit of 100,000 states")
+	p.shows(answerLine, "The largest finished search found no violation")
+	require.Empty(t, p.axe())
+
+	// Search further, and stop in the next frame, before the search can end.
+	p.do(`(async () => {
+		const press = () => document.querySelector(".doubt button").click();
+		press();
+		while (!document.querySelector(".doubt.going"))
+			await new Promise(requestAnimationFrame);
+		press();
+	})()`)
+	p.shows(answerLine+" .idle", "Unknown: you stopped the search")
+}
+
+func TestAViolationInTheScenariosOwnSearchIsNotIgnored(t *testing.T) {
+	p := open(t, desk, linkOf(t, []byte("protocol paxos\nproposers P1\nacceptors A1\n"+
+		"schedule by-hand\nP1 proposes red with 1\nP1 proposes red with 2\n"+
+		"explore messages once restarts 1 losing n_h\nexpect violation promise\n")))
+	p.shows("#story", "promise is violated")
+	p.click("#story", "Can this go wrong?")
+	p.shows(answerLine+" .idle", "Possibly: the scenario's own search breaks promise")
+}
