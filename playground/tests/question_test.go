@@ -9,6 +9,7 @@ import (
 const answerLine = ".doubt"
 
 func TestARunThatGoesWrongIsItsOwnAnswer(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "#B-02&at=0") // it takes a crash, which the smaller searches leave out
 	p.click("#story", "Can this go wrong?")
 	p.shows(answerLine, "Yes: this run breaks promise at event 37")
@@ -18,6 +19,7 @@ func TestARunThatGoesWrongIsItsOwnAnswer(t *testing.T) {
 }
 
 func TestOnlyAFinishedSearchGetsACheckMark(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "#K-02&at=0")
 	p.click("#story", "Can this go wrong?")
 	p.shows(answerLine+" .holds", "Not within these limits")
@@ -41,6 +43,7 @@ func TestOnlyAFinishedSearchGetsACheckMark(t *testing.T) {
 }
 
 func TestAViolationInTheScenariosOwnSearchIsNotIgnored(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte("protocol paxos\nproposers P1\nacceptors A1\n"+
 		"schedule by-hand\nP1 proposes red with 1\nP1 proposes red with 2\n"+
 		"explore messages once restarts 1 losing n_h\nexpect violation promise\n")))

@@ -26,6 +26,7 @@ func TestAPropertyExplainsItselfAndSaysWhy(t *testing.T) {
 }
 
 func TestWhyListsAnEarlierStateAndTheWholeQuorum(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "#B-14")
 	p.clickOn(`[...document.querySelectorAll(".chip")]
 		.find((c) => c.textContent.includes("chosen-once"))`)
@@ -36,6 +37,7 @@ func TestWhyListsAnEarlierStateAndTheWholeQuorum(t *testing.T) {
 }
 
 func TestWhyListsALongPastInPages(t *testing.T) {
+	t.Parallel()
 	p := open(t, desk, "#B-08")
 	p.key("End")
 	p.key("ArrowLeft")
