@@ -266,7 +266,7 @@ func (r *Replica) advancePrefix(p Slot) {
 		r.proposer.Learned(p)
 		r.elector.noteChosen(r.now)
 	} else {
-		r.elector.choiceTime = 0 // the cluster works, so earlier delays say nothing about the future
+		r.elector.choiceTime = 0 // the cluster works, so earlier delays no longer matter
 	}
 	if r.elector.crowded != 0 {
 		r.resendToCrowded(r.elector.crowded) // they have room for the slot after the new prefix

@@ -15,11 +15,10 @@
 // a search for another order. Then everything heals, and the cluster must recover: every command is
 // answered, every node that is up has executed the same, and no message is under way.
 //
-// How long that may take depends on the network, whose links may carry little, and on the disks,
-// which may take longer for a write than an election timeout. With R for 4 writes, 4 delays, and
-// the time that the slowest link needs for the bytes that are accepted and not known to be chosen,
-// and for those that wait there, something must be decided within 10 election timeouts and 3 R of
-// the last fault; and within 3 timeouts and R in nine of ten runs, which [Report.Slow] judges.
+// How long that may take depends on the world. Let R be the time for 4 writes and 4 delays, for the
+// slowest link to carry the open and the queued bytes, and for a slow state machine to work off its
+// backlog. Something must be decided within 10 election timeouts and 3 R of the last fault, and
+// within 3 timeouts and R in nine of ten runs, which [Report.Slow] checks.
 //
 // # The adversary
 //

@@ -3,6 +3,8 @@ package fuzz
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/sim"
@@ -13,7 +15,8 @@ import (
 // How long it may take depends on R, the delay of the world: 4 writes of a disk, 4 delays of a
 // link, and the time that the slowest link needs for what is accepted and not known to be chosen,
 // and for what waits there already. A new leader must get all that in promises, and send it on in
-// accepts.
+// accepts. R also includes the time that a slow state machine needs for what is chosen, because a
+// leader proposes only within a window of what it has executed.
 type recoveryTime struct {
 	run        *scenario.Run
 	state      measuring
@@ -23,6 +26,20 @@ type recoveryTime struct {
 	slot       int64           // the highest that is decided
 	undecided  [trace.MaxNodes][]vote
 	limit      limits
+	slow       slowMachine
+}
+
+// slowMachine follows the server whose state machine takes time for each slot, if there is one.
+type slowMachine struct {
+	name      string
+	perSlot   scenario.Micros
+	slot      int64           // the highest that it knows to be chosen
+	busyUntil scenario.Micros // when it will have executed that
+}
+
+// backlog returns how long it needs from now on to execute the slots up to slot.
+func (s *slowMachine) backlog(now scenario.Micros, slot int64) scenario.Micros {
+	return max(s.busyUntil-now, 0) + scenario.Micros(slot-s.slot)*s.perSlot
 }
 
 type measuring uint8
@@ -62,6 +79,8 @@ func (m *recoveryTime) begin(run *scenario.Run, p *Plan) {
 	if p.Recovers && p.Measured {
 		m.state, m.since = faulty, scenario.Micros(p.healed())*scenario.Millisecond
 		m.limit = limitsOf(&run.Scenario.Header)
+		ms, _ := strconv.Atoi(strings.TrimSuffix(p.option("apply"), "ms"))
+		m.slow.name, m.slow.perSlot = p.option("slow"), scenario.Micros(ms)*scenario.Millisecond
 	}
 }
 
@@ -104,11 +123,15 @@ func (m *recoveryTime) observe(r *trace.Record) {
 			m.state, m.took = decided, at-m.since
 		}
 		m.slot = max(m.slot, r.Slot)
+		if s := &m.slow; r.Slot > s.slot && m.run.Log.Nodes[r.Node] == s.name {
+			s.busyUntil, s.slot = at+s.backlog(at, r.Slot), r.Slot
+		}
 	case trace.Crash: // a crash at a message or a record may come later than its step
 		m.state, m.since = faulty, max(m.since, at)
 	case trace.Deliver:
 		if m.state == faulty && at >= m.since && r.Type == requests {
 			m.state, m.since, m.worldDelay = recovering, at, m.currentWorldDelay()
+			m.worldDelay += m.slow.backlog(at, m.slot)
 		}
 	}
 }
@@ -126,7 +149,7 @@ func (m *recoveryTime) onAccept(r *trace.Record) {
 	}
 }
 
-// currentWorldDelay returns R as it is now.
+// currentWorldDelay returns the part of R that disks and links need now.
 func (m *recoveryTime) currentWorldDelay() scenario.Micros {
 	if m.limit.bits == 0 {
 		return m.limit.fixed

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/scenario"
 )
 
 func TestWhatIsDecidedTooLateIsAFailure(t *testing.T) {
@@ -41,6 +43,17 @@ func TestTheMeasureKnowsWhatLinksMustCarry(t *testing.T) {
 	require.True(t, o.Measured)
 	// 100 ms for the entry, which is open, and what is left of 100 ms for the accept.
 	require.InDelta(t, 48+100+88, int(r.judge.recovery.worldDelay/1000), 20)
+}
+
+func TestTheMeasureAllowsForTheBacklogOfASlowLeader(t *testing.T) {
+	p := byHand(Step{At: 0, Text: "S1 leads"},
+		Step{At: 100, Text: "C1 sends" + strings.Repeat(" put(a,1)", 30)},
+		Step{At: 300, Text: "S2 leads"}, Step{At: 400, Text: "C1 sends put(a,2) to S2"})
+	p.Protocol += " window=8 apply=100ms slow=S2"
+	p.Recovers, p.Measured, p.Rest = true, true, 10_000
+	r := NewRunner()
+	require.Nil(t, r.Run(p, false).Failure)
+	require.Greater(t, r.judge.recovery.took, 1144*scenario.Millisecond, "the limit without it")
 }
 
 func TestNineOfTenRunsDecideSoon(t *testing.T) {

@@ -48,7 +48,8 @@ During each run every safety check of the protocol is judged. Then all faults en
 cluster must recover: it must decide something within 10 election timeouts + 3 R of the last
 fault, and in nine of ten runs within 3 election timeouts + R. R is the time that disks and links
 need: 4 writes, 4 delays, and the time in which the slowest link carries the commands that are
-accepted and not known to be chosen, and those that wait for it.
+accepted and not known to be chosen, and those that wait for it. If a server executes slowly, R
+includes the time for its backlog.
 
 With --adversary nothing happens by chance or by the clock. A scheduler looks at the state of 3
 to 7 nodes and chooses each step: it hides a new ballot from the deposed leader, holds messages
