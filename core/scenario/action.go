@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,11 @@ import (
 func (r *Run) act(s *Step) {
 	r.World.Line = uint32(s.Pos.Line)
 	defer func() { r.World.Line = 0 }()
+	// A series looks for the leader before each command, so it can begin while there is none.
+	if a, ok := s.Action.(*Send); ok && a.Every > 0 {
+		r.beginSeries(s, a)
+		return
+	}
 	if s.NamesLeader && !r.findLeader() {
 		r.attempted(s, "no node leads")
 		return
@@ -120,6 +126,11 @@ func (r *Run) input(n sim.Node, in sim.Input) string {
 // Of several that believe they lead, it takes the one that began last.
 func (r *Run) findLeader() bool {
 	leaders := r.Judge.Leaders()
+	// A single leader may have begun hours ago, so the trace is searched only to break a tie.
+	if leaders.Len() == 1 {
+		r.leader = sim.Node(bits.TrailingZeros64(uint64(leaders)))
+		return true
+	}
 	for i := len(r.Log.Records) - 1; i >= 0 && leaders != 0; i-- {
 		r.cost += costOfGlance
 		if rec := &r.Log.Records[i]; rec.Kind == trace.Lead && leaders.Has(rec.Node) {

@@ -27,4 +27,5 @@ func (r *Run) overBudget() bool {
 func (r *Run) chargeWaiting() {
 	waiting := len(r.script.chains) + len(r.rules) + len(r.deadlines) + len(r.sampled)
 	r.cost += costOfGlance * waiting
+	r.glances++
 }

@@ -25,7 +25,8 @@
 // # What to read first
 //
 //   - run.go: Run, Begin and Advance, the loop that all else hangs on; world.go: what Begin makes.
-//   - script.go and schedule.go: when each statement has its turn, timed or by hand.
+//   - script.go and schedule.go: when each statement has its turn, timed or by hand; live.go: how
+//     a run takes more steps while a person watches it.
 //   - action.go, then fault.go and rule.go: what a step does, at once or to messages yet to come.
 //   - condition.go and match.go: what a `when` waits for, and which messages a step means.
 //   - outcome.go and claim.go: expectations; runs.go and verdict.go: all runs of a file.

@@ -59,6 +59,8 @@ type Run struct {
 	searchBounds  Bounds // of each search
 	cost          int    // what it has cost beside its events: see cost.go
 	bytes         int    // of the commands whose size is said
+	glances       int    // how often it has looked at everything that waits
+	reached       Micros // the latest time given to AdvanceTo
 
 	own          map[*Step]bool       // steps of a control's own; looked up only
 	missed       []Outcome            // steps whose turn never came
@@ -237,6 +239,8 @@ func (r *Run) runChecks() {
 	for ; r.checked < len(r.Log.Records); r.checked++ {
 		if rec := &r.Log.Records[r.checked]; r.Protocol.Acts.Executed(rec) {
 			r.executed(rec)
+		} else if rec.Kind == trace.Reply {
+			r.continueSeries(rec.Value)
 		}
 		r.Judge.Event(r.checked)
 	}

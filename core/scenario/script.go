@@ -31,6 +31,7 @@ type chain struct {
 	repeats       bool // it begins with `whenever`
 	triggered     bool // its condition came true, once at least
 	itemsPassed   int  // its first items have counted as barriers already
+	series        *series
 }
 
 // handover is a `run` or `step` that goes on: the clock drives the run until it ends.
@@ -217,6 +218,10 @@ func (r *Run) nextDue() (at sim.Micros, found bool) {
 
 // execute gives the next statement of c its turn.
 func (r *Run) execute(c *chain) {
+	if c.series != nil {
+		r.sendNext(c)
+		return
+	}
 	s := c.items[c.next]
 	c.next++
 	switch x := s.(type) {

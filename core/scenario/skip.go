@@ -141,7 +141,8 @@ func (s *script) missRemaining(r *Run) {
 
 // missNext notes that the turn of the next statement of a chain did not come.
 func (s *script) missNext(r *Run, c *chain) {
-	if x, ok := c.items[c.next].(*Step); ok {
+	// A series has no last command, so the end of the run always interrupts it.
+	if x, ok := c.items[c.next].(*Step); ok && c.series == nil {
 		why := "the run ended before"
 		if c.waits {
 			why = "what it waits for did not happen"

@@ -42,6 +42,12 @@ func (w *World) Flights(yield func(flight int, f *Flight) bool) {
 // Held reports whether the flight waits for Release.
 func (f *Flight) Held() bool { return f.held }
 
+// Arrival returns when a flight is due at its receiver, and false if only a driver can move it.
+func (w *World) Arrival(flight int) (Micros, bool) {
+	due := w.flights[flight].due
+	return due, due != never
+}
+
 // transmit sends m from a node: numbers it, loses it, or puts it on its way. m is borrowed.
 func (w *World) transmit(m *Message, body []byte) {
 	m.Body = body

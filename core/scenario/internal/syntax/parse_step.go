@@ -113,6 +113,12 @@ func (p *lineParser) nodeVerb(nodes []string, verb string) Action {
 		}
 		a.Commands, a.Bytes = p.size(a.Commands)
 		a.To, a.HasTo = p.to()
+		// Before `to`, the word `every` is a command like any other.
+		if a.HasTo && p.take("every") {
+			if a.Every = p.time(); p.err == nil && a.Every == 0 {
+				p.failAt(p.lastPos(), "the pause must be positive", "a time like `5s`")
+			}
+		}
 		return a
 	case "resends":
 		a := &Resend{Clients: nodes, Commands: p.commands("to")}

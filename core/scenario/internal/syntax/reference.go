@@ -98,6 +98,7 @@ var sections = []section{
 		{"at event 57 try heal", "after that event; `try`: no error if it cannot be done"},
 		{"C1 sends m1 m2 to S1 S2",
 			"a client's commands; without `to` the protocol decides"},
+		{"C1 sends m1 m2 to S1 every 5s", "in turn and without end, each 5s after the last answer"},
 		{"C1 sends m1..m9 of 4KiB", "each has this size, on disks and links: B, KiB, MiB"},
 		{"C1 sends " + registerCommands, "what a register can be told"},
 		{"C1 sends " + lockCommands, "a lock"},

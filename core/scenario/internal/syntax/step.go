@@ -51,6 +51,9 @@ type (
 		HasTo    bool
 		To       []string
 		Bytes    int // that each command is large: `of 4KiB`; 0: as its text
+		// Every is the pause of `to S1 every 5s`. If it is not 0, the client sends the commands in
+		// turn and without end, each that long after the answer to the previous one.
+		Every Micros
 	}
 	// Resend is `C1 resends m1 to S2`; Commands is empty for the oldest unanswered.
 	Resend struct {

@@ -1,0 +1,81 @@
+package scenario
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const busy = `protocol multi-paxos
+servers S1 S2 S3
+clients C1 C2
+machine kv
+retry 300ms next
+until 5s
+C1 sends put(x,1) put(y,2) to leader every 100ms
+`
+
+func TestASeriesSendsItsCommandsInTurnOnceThereIsALeader(t *testing.T) {
+	r := finished(t, busy)
+	require.True(t, r.Verdict().Passed)
+	require.Greater(t, len(r.commands), 20)
+	for i, c := range r.commands {
+		require.Equal(t, []string{"put(x,1)", "put(y,2)"}[i%2], c.word)
+	}
+}
+
+func TestASeriesWaitsForItsAnswer(t *testing.T) {
+	text := strings.Replace(busy, "leader", "S1", 1) + "crash S2 S3\n"
+	require.Len(t, finished(t, text).commands, 1)
+	require.Greater(t, len(finished(t, text+"at 3s restart S2\n").commands), 3)
+}
+
+func TestASeriesNeedsAClockAndAPause(t *testing.T) {
+	byHand := "protocol multi-paxos\nservers S1\nclients C1\nschedule by-hand\n"
+	require.Contains(t, refusedWith(t, byHand+"C1 sends m1 to S1 every 1s\n"), "needs the clock")
+	_, err := Parse("", strings.Replace(busy, "100ms", "0ms", 1), Known())
+	require.ErrorContains(t, err, "must be positive")
+}
+
+func TestEveryIsStillACommandBeforeTo(t *testing.T) {
+	r := finished(t, "protocol single-server\nservers S1\nclients C1\nC1 sends m1 every 5s\n")
+	require.Len(t, r.commands, 3)
+}
+
+// lastStep returns the last statement of a text.
+func lastStep(t *testing.T, text string) *Step {
+	body := begun(t, text).Scenario.Body
+	return body[len(body)-1].(*Step)
+}
+
+func TestALiveRunIsTheRunOfItsText(t *testing.T) {
+	// The second step is due together with the first command of the series.
+	text := busy + "S1 leads\n"
+	live := begun(t, text)
+	for _, line := range []string{
+		"at 100ms C2 sends put(z,3) to S1",
+		"at 700ms crash leader",
+		"at 700ms C2 sends get(z) to S2",
+		"at 1500ms restart S1",
+		"at 2001ms hold every accept until 2500ms",
+		"at 3s cut S1 <-> S2 S3",
+	} {
+		text += line + "\n"
+		step := lastStep(t, text)
+		require.False(t, live.AdvanceTo(step.When.Time-33*Millisecond))
+		require.False(t, live.AdvanceTo(step.When.Time))
+		require.NoError(t, live.Append(step))
+	}
+	require.NoError(t, live.Finish())
+	whole := finished(t, text)
+	require.Equal(t, whole.Log.Hash(), live.Log.Hash())
+	require.Equal(t, whole.cost, live.cost)
+}
+
+func TestALiveRunRefusesAStepInItsPast(t *testing.T) {
+	live := begun(t, busy)
+	live.AdvanceTo(Second)
+	require.Error(t, live.Append(lastStep(t, busy+"at 999ms crash S1\n")))
+	require.Error(t, live.Append(lastStep(t, busy+"crash S1\n")))
+}

@@ -1,0 +1,71 @@
+package scenario
+
+import (
+	"slices"
+
+	"github.com/synodlab/synod/core/sim"
+)
+
+// series is the state of one client of `C1 sends m1 m2 to S1 every 5s`. The client waits for each
+// answer before it pauses, so commands do not pile up while the cluster cannot choose any.
+//
+// A series has a chain of its own, whose only statement sends one command. The chain is over while
+// the client waits, and the answer rewinds it.
+type series struct {
+	commands []Command
+	pause    sim.Micros
+	sent     int       // how many commands were sent so far
+	awaited  sim.Value // the last of them
+}
+
+// beginSeries starts a series for each client of a step.
+func (r *Run) beginSeries(s *Step, a *Send) {
+	if r.manual() {
+		r.attempted(s, "`every` needs the clock, and this run is scheduled by hand")
+		return
+	}
+	if len(a.Commands) == 0 {
+		return
+	}
+	for i := range a.Clients {
+		step, send := *s, *a
+		send.Clients, send.Every, step.Action = a.Clients[i:i+1], 0, &send
+		c := &chain{items: []Statement{&step}, armed: true, due: r.World.Now,
+			series: &series{commands: a.Commands, pause: sim.Micros(a.Every)}}
+		// Chains that are due together take turns in their order. At the front, a series has the
+		// same turn whether the other steps were in the text or came later, by Append.
+		r.script.chains = slices.Insert(r.script.chains, 0, c)
+	}
+}
+
+// sendNext sends the next command of a series. If it cannot be sent yet, because no node leads or
+// the client is down, the series tries again after a pause.
+func (r *Run) sendNext(c *chain) {
+	x, step := c.series, c.items[0].(*Step)
+	send := step.Action.(*Send)
+	c.due = r.World.Now + x.pause
+	if step.NamesLeader && !r.findLeader() || !r.World.Up(r.node(send.Clients[0])) {
+		return
+	}
+	send.Commands = x.commands[x.sent%len(x.commands):][:1]
+	before := len(r.commands)
+	r.act(step)
+	x.sent++
+	c.next = 1
+	if len(r.commands) > before {
+		x.awaited = r.commands[before].value
+	}
+	r.afterEvent()
+}
+
+// continueSeries starts the pause of the series that waited for the answer to command v, if any.
+func (r *Run) continueSeries(v sim.Value) {
+	for _, c := range r.script.chains {
+		if c.series == nil || r.manual() {
+			return // all series are at the front
+		}
+		if c.over() && c.series.awaited == v {
+			c.next, c.due = 0, r.World.Now+c.series.pause
+		}
+	}
+}
