@@ -17,6 +17,7 @@ import (
 	"github.com/synodlab/synod/core/diagram"
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/wasm/synod/internal/scene"
 )
 
 func main() {}
@@ -33,6 +34,7 @@ type shown struct {
 	run      *scenario.Run
 	feed     *trace.Reader
 	recorded recorded
+	timeline *scene.Timeline // of a live run
 	diagram  diagram.Diagram
 	options  diagram.Options
 	words    uint32 // the vocabulary of the labels plus 1; 0: the scenario's

@@ -1,0 +1,118 @@
+package scene
+
+import (
+	"sort"
+
+	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/trace"
+)
+
+// history lists the records that the space-time diagram under the cluster draws.
+type history struct {
+	rows   check.Set // the nodes that were in the picture at any time
+	arrows []arrow   // in the order of sending; heartbeats have none
+	marks  []int32   // the records of crashes, restarts, new leaders and choices
+}
+
+// arrow is a message by its records.
+type arrow struct {
+	sent  int32
+	ended int32 // its Deliver or Lose record, or none
+}
+
+// longestArrow bounds how far before the visible time an arrow can begin and still be drawn.
+const longestArrow = 15_000_000
+
+// remember adds the next record of state s to the history, if it belongs there.
+func (t *Timeline) remember(s *state, r *trace.Record) {
+	h := &t.history
+	switch r.Kind {
+	case trace.Send:
+		if !t.isHeartbeat(r) && t.isDrawn(s, r) {
+			h.arrows = append(h.arrows, arrow{int32(s.next), none})
+			h.rows = h.rows.With(r.From).With(r.To)
+		}
+	case trace.Deliver, trace.Lose:
+		sent := int32(r.Cause) - 1
+		i := sort.Search(len(h.arrows), func(i int) bool { return h.arrows[i].sent >= sent })
+		if i < len(h.arrows) && h.arrows[i].sent == sent {
+			h.arrows[i].ended = int32(s.next)
+		}
+	case trace.Crash, trace.Restart, trace.Lead:
+		h.marks = append(h.marks, int32(s.next))
+	case trace.Chosen:
+		if slotOf(r) >= s.chosen {
+			h.marks = append(h.marks, int32(s.next))
+		}
+	}
+}
+
+// appendHistory writes the diagram between two times.
+func (t *Timeline) appendHistory(w *writer, from, to int64) {
+	h, records := &t.history, t.log.Records
+	w.open("history", '{')
+	w.time("from", from)
+	w.time("to", to)
+	w.open("rows", '[')
+	for n := range t.log.Nodes {
+		if (h.rows | t.Members | t.Clients).Has(trace.Node(n)) {
+			w.number("", int64(n))
+		}
+	}
+	w.close(']')
+
+	w.open("arrows", '[')
+	first := sort.Search(len(h.arrows), func(i int) bool {
+		return records[h.arrows[i].sent].At >= from-longestArrow
+	})
+	for _, a := range h.arrows[first:] {
+		if records[a.sent].At >= to {
+			break
+		}
+		t.appendArrow(w, a)
+	}
+	w.close(']')
+
+	w.open("marks", '[')
+	for _, i := range h.marks {
+		// A crash long ago still decides how its lifeline looks.
+		r := &records[i]
+		if r.At < to && (r.At >= from || r.Kind == trace.Crash || r.Kind == trace.Restart) {
+			t.appendMark(w, r)
+		}
+	}
+	w.close(']')
+	w.close('}')
+}
+
+func (t *Timeline) appendArrow(w *writer, a arrow) {
+	r := &t.log.Records[a.sent]
+	w.open("", '{')
+	t.appendEnds(w, r)
+	w.time("sent", r.At)
+	ends, position := r.At+t.travelOf(r.Message), int64(whole)
+	if a.ended != none {
+		end := &t.log.Records[a.ended]
+		if end.Kind == trace.Lose {
+			w.flag("lost", true)
+			position = min(max(whole*(end.At-r.At)/t.travelOf(r.Message), cutAt), whole)
+		}
+		ends = max(end.At, r.At+t.travelOf(r.Message)*position/whole)
+	} else if now := t.log.Records[len(t.log.Records)-1].At; now > ends {
+		ends = now + t.Travel // it was held, and is still on its way
+	}
+	w.time("ends", ends)
+	w.number("position", position)
+	w.close('}')
+}
+
+func (t *Timeline) appendMark(w *writer, r *trace.Record) {
+	w.open("", '{')
+	w.text("kind", r.Kind.String())
+	w.number("node", int64(r.Node))
+	w.time("at", r.At)
+	if r.Kind == trace.Chosen && !t.isNoOp(r.Value) {
+		w.text("label", t.shortValue(r.Value))
+	}
+	w.close('}')
+}

@@ -1,0 +1,59 @@
+package scene
+
+import (
+	"strconv"
+
+	"github.com/synodlab/synod/core/trace"
+)
+
+// writer appends JSON, because the tab cannot afford encoding/json. Each method takes the name of a
+// member of an object, or "" for an element of an array.
+type writer struct {
+	dst   []byte
+	comma bool // the next value follows another one
+}
+
+func (w *writer) name(name string) {
+	if w.comma {
+		w.dst = append(w.dst, ',')
+	}
+	if name != "" {
+		w.dst = append(trace.AppendString(w.dst, name), ':')
+	}
+	w.comma = true
+}
+
+func (w *writer) open(name string, bracket byte) {
+	w.name(name)
+	w.dst, w.comma = append(w.dst, bracket), false
+}
+
+func (w *writer) close(bracket byte) { w.dst, w.comma = append(w.dst, bracket), true }
+
+func (w *writer) text(name, text string) {
+	w.name(name)
+	w.dst = trace.AppendString(w.dst, text)
+}
+
+func (w *writer) number(name string, n int64) {
+	w.name(name)
+	w.dst = strconv.AppendInt(w.dst, n, 10)
+}
+
+// time writes microseconds as whole milliseconds.
+func (w *writer) time(name string, micros int64) { w.number(name, micros/1000) }
+
+// flag writes a member only if it is true.
+func (w *writer) flag(name string, on bool) {
+	if on {
+		w.name(name)
+		w.dst = append(w.dst, "true"...)
+	}
+}
+
+// node writes a member only if it is a node.
+func (w *writer) node(name string, n trace.Node) {
+	if n != trace.NoNode {
+		w.number(name, int64(n))
+	}
+}

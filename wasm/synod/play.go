@@ -1,0 +1,120 @@
+//go:build wasip1
+
+package main
+
+import (
+	"runtime"
+
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/wasm/synod/internal/scene"
+)
+
+// These calls drive a live run, which advances with the page's clock and takes a visitor's actions
+// as they come. All times are in milliseconds.
+
+// liveRecords is the capacity of a live run's log. The last step may overshoot the limit on events.
+const liveRecords = scenario.MaxEvents + scenario.MaxEvents/16
+
+// collectEvery is the number of frames between two garbage collections.
+const collectEvery = 2000
+
+var framesDrawn int
+
+// openlive begins a live run of a scenario.
+//
+//go:wasmexport openlive
+func openlive(n uint32) uint32 {
+	spare := session.run
+	session.shown = shown{}
+	s, err := firstScenario(n)
+	if err != nil {
+		return fail(err)
+	}
+	if session.run, err = scenario.Begin(s, scenario.Setup{Spare: spare}); err != nil {
+		return fail(err)
+	}
+	// The memory of an instance never shrinks, so a log that doubled would leave all its earlier
+	// copies behind. Reserved memory costs nothing until it is written.
+	if l := session.run.Log; cap(l.Records) < liveRecords {
+		l.Records = append(make([]trace.Record, 0, liveRecords), l.Records...)
+	}
+	session.timeline = scene.OfRun(session.run)
+	runtime.GC()
+	return 1
+}
+
+// firstScenario parses the input, and returns its first run.
+func firstScenario(n uint32) (*scenario.Scenario, error) {
+	f, err := scenario.Parse("", text(n), scenario.Known())
+	if err != nil {
+		return nil, err
+	}
+	return f.Expand(0, 0)
+}
+
+// appendlive adds steps to the live run. The input is its whole text, of which the last count
+// statements are new.
+//
+//go:wasmexport appendlive
+func appendlive(n, count uint32) uint32 {
+	s, err := firstScenario(n)
+	if err != nil {
+		return fail(err)
+	}
+	if session.timeline == nil || int(count) > len(s.Body) {
+		return fail(missing("no live run is open"))
+	}
+	for _, statement := range s.Body[len(s.Body)-int(count):] {
+		step, ok := statement.(*scenario.Step)
+		if !ok {
+			return fail(missing("only steps can be added to a live run"))
+		}
+		if err := session.run.Append(step); err != nil {
+			return fail(err)
+		}
+	}
+	return 1
+}
+
+// advancelive lets everything happen that is due before a time, and returns the run's progress.
+//
+//go:wasmexport advancelive
+func advancelive(to uint32) uint32 {
+	if session.timeline == nil {
+		fail(missing("no live run is open"))
+		return uint32(failed)
+	}
+	if session.run.AdvanceTo(scenario.Micros(to) * scenario.Millisecond) {
+		return uint32(ended)
+	}
+	return uint32(running)
+}
+
+// eventtime returns the first time at which a frame includes an event.
+//
+//go:wasmexport eventtime
+func eventtime(event uint32) uint32 {
+	records := log().Records
+	if len(records) == 0 {
+		return 0
+	}
+	return uint32(records[min(event, uint32(len(records)-1))].At/1000) + 1
+}
+
+// frame gives the cluster at one time and its history between two others, as JSON.
+//
+//go:wasmexport frame
+func frame(at, from, to uint32) uint32 {
+	if session.timeline == nil {
+		return fail(missing("no live run is open"))
+	}
+	session.out = session.timeline.AppendFrame(session.out[:0], int64(at)*1000, int64(from)*1000,
+		int64(to)*1000)
+	// The collector counts the reserved log as live memory. Left to itself, it would let as much
+	// garbage pile up before it ran.
+	if framesDrawn++; framesDrawn%collectEvery == 0 {
+		runtime.GC()
+	}
+	return 1
+}
