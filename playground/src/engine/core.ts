@@ -4,6 +4,7 @@
 import type { Chapter, Fault, Offers, Parsed, Shape, Stream, Turn, Verdict, Which } from "./abi";
 import type { Deed } from "./core.gen";
 import type { Cores } from "./cores";
+import type { LiveArguments, LiveOperations } from "./live";
 
 /** A longer text, or why the statement cannot be written into it. */
 export interface Recorded {
@@ -153,6 +154,14 @@ export class Core {
   }
   svg(link: string): Promise<string> {
     return this.ask("svg", link);
+  }
+
+  /** Asks for one of the operations on a live run. */
+  live<Name extends keyof LiveOperations>(
+    op: Name,
+    ...args: LiveArguments<Name>
+  ): Promise<ReturnType<LiveOperations[Name]>> {
+    return this.ask(op, ...args);
   }
 
   private ask<T>(op: string, ...args: unknown[]): Promise<T> {

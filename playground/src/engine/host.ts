@@ -16,6 +16,7 @@ import type {
 import { type Deed, MAX_INPUT, Progress } from "./core.gen";
 import { Broken, Instance } from "./instance";
 import { readLayout } from "./layout";
+import { liveOperations } from "./live";
 
 const SLICE_MS = 5;
 const SEARCH_SLICE_MS = 20;
@@ -285,6 +286,7 @@ export class Host {
   }
 
   private operations: Record<string, Operation> = {
+    ...liveOperations,
     parse(core, text: string) {
       const ok = core.call("parse", core.input(text)) === 1;
       return { errors: [], ...(core.json() as object), ok };

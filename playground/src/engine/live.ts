@@ -1,0 +1,41 @@
+// The worker's operations on a live run: one that advances with the page's clock, and takes steps
+// while it goes on. Times are in milliseconds.
+
+import type { Fault } from "./abi";
+import { Progress } from "./core.gen";
+import type { Frame } from "./frame";
+import type { Instance } from "./instance";
+
+/** Throws the core's reason if a call did not succeed. */
+function check(core: Instance, result: number): void {
+  if (result !== 1) throw new Error((core.json() as { errors: Fault[] }).errors[0]?.text);
+}
+
+export const liveOperations = {
+  openLive(core: Instance, text: string): void {
+    check(core, core.call("openlive", core.input(text)));
+  },
+
+  /** Adds the last `count` statements of the run's whole text. */
+  appendLive(core: Instance, text: string, count: number): void {
+    check(core, core.call("appendlive", core.input(text), count));
+  },
+
+  /** Advances the run to a time if it is not there yet, and describes that moment. */
+  frame(core: Instance, at: number, from: number, to: number): { frame: Frame; over: boolean } {
+    const over = core.call("advancelive", at) !== Progress.Running;
+    check(core, core.call("frame", at, from, to));
+    return { frame: core.json() as Frame, over };
+  },
+
+  /** The first time at which a frame includes an event. */
+  eventTime(core: Instance, event: number): number {
+    return core.call("eventtime", event);
+  },
+};
+
+export type LiveOperations = typeof liveOperations;
+
+/** The arguments of an operation that the page supplies. */
+export type LiveArguments<Name extends keyof LiveOperations> =
+  Parameters<LiveOperations[Name]> extends [Instance, ...infer Rest] ? Rest : never;
