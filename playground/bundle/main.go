@@ -129,7 +129,8 @@ func build(source, wasm, library, out string) error {
 }
 
 // sheets are the parts of the one style sheet that is served, in the order of its cascade.
-var sheets = []string{"style.css", "panels.css", "src/shell/stage.css"}
+var sheets = []string{"style.css", "panels.css", "src/shell/stage.css",
+	"src/cluster/cluster.css", "src/play/play.css"}
 
 // joinSheets writes the style sheets of a directory one behind the other, without what only people
 // read.

@@ -24,6 +24,7 @@ import type { ExternalRun } from "./state/external-run";
 import { Lessons, loadLessons } from "./state/lessons";
 import { Player } from "./state/player";
 import type { Run } from "./state/run";
+import { opensPlay } from "./state/screens";
 import { Session } from "./state/session";
 import { type Entry, Store, type Tab } from "./state/store";
 import { Address, framed } from "./state/url-state";
@@ -408,6 +409,15 @@ async function start(): Promise<void> {
   const theme = savedTheme();
   applyTheme(theme);
   allowTranslation();
+  store.set({ theme });
+  const paths = loadLessons();
+  const nodes = await servedBy();
+  if (opensPlay(framed || nodes.length > 0)) {
+    const { startPlay } = await import("./play/screen");
+    await startPlay(session.core, app.toggleTheme);
+    setTimeout(() => void keepSite().catch(() => undefined), 3000);
+    return;
+  }
   store.onFrame(draw);
   addEventListener("pagehide", () => {
     session.save(); // first: it takes in what is being typed
@@ -420,10 +430,9 @@ async function start(): Promise<void> {
   });
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => store.changed());
   onNewerVersion(() => session.toast("A newer version is ready: it opens at the next visit."));
-  store.set({ theme, staged: framed, paths: await loadLessons() });
+  store.set({ staged: framed, paths: await paths });
   const asked = location.hash.length > 1;
   const library = loadLibrary().then((all) => store.set({ library: all }));
-  const nodes = await servedBy();
   if (nodes.length) await (await loadDeferred()).app.cluster.join(nodes);
   const clustered = loaded?.app.cluster.present ?? false;
   // A page of a path needs no library, and need not wait for it.

@@ -60,6 +60,7 @@ func BenchmarkPage(b *testing.B) {
 	f.add("first picture, 9 Mbit/s, a server that packs nothing", seconds(ms), "5 s")
 	require.Eventually(b, func() bool { return server.first.Load() > 0 }, patience, time.Second/10)
 	f.add("bytes until then", fmt.Sprintf("%.1f MB", float64(server.first.Load())/1e6), "2 MB")
+	benchCluster(b, &f)
 	benchLarge(b, &f)
 	benchPlay(b, &f, play)
 	fmt.Println("\n" + strings.Join(f.lines, "\n"))
@@ -114,27 +115,29 @@ func benchPlay(b *testing.B, f *figures, play time.Duration) {
 	others := renderers(b)
 	p := open(b, desk, "#M-55")
 	p.do(`setInterval(() => document.querySelector("[aria-label^='Play (']")?.click(), 100)`)
-	memory := func() (bytes int) {
-		_, err := chromedp.Call(p.ctx, heapprofiler.CollectGarbage, cdp.Empty{})
-		require.NoError(b, err)
-		for process, size := range renderers(b) {
-			if others[process] == 0 {
-				bytes += size
-			}
-		}
-		return bytes
-	}
 	time.Sleep(min(play/10, 30*time.Second)) // until all code has run that plays
-	first := memory()
+	first := p.memory(others)
 	time.Sleep(play)
 	// A page that has stopped playing would not grow either.
 	p.wait(fmt.Sprintf(`parseInt(%s) !== %d`, textOf(".count"), p.position()))
 	f.add(fmt.Sprintf("memory of the tab, before and after %v of play", play),
-		fmt.Sprintf("%d MB, %d MB", first>>20, memory()>>20), "no growth")
+		fmt.Sprintf("%d MB, %d MB", first>>20, p.memory(others)>>20), "no growth")
+}
+
+// memory returns the bytes that a tab takes, given the renderers that were there before it.
+func (p *tab) memory(others map[int64]int) (bytes int) {
+	_, err := chromedp.Call(p.ctx, heapprofiler.CollectGarbage, cdp.Empty{})
+	require.NoError(p.t, err)
+	for process, size := range renderers(p.t) {
+		if others[process] == 0 {
+			bytes += size
+		}
+	}
+	return bytes
 }
 
 // renderers are the processes that draw tabs, with the memory that each takes.
-func renderers(b *testing.B) map[int64]int {
+func renderers(b testing.TB) map[int64]int {
 	b.Helper()
 	all, err := chromedp.CallBrowser(browser, systeminfo.GetProcessInfo, cdp.Empty{})
 	require.NoError(b, err)

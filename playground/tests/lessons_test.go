@@ -14,9 +14,6 @@ import (
 	"github.com/synodlab/synod/playground/lessons"
 )
 
-// plainAddress is what a person types.
-const plainAddress = "./"
-
 // touch clicks or taps a place of the window, as a hand does.
 func (p *tab) touch(v view, place []float64) {
 	p.t.Helper()
@@ -43,7 +40,7 @@ func TestAFirstVisitEndsInAnInsight(t *testing.T) {
 	for _, v := range []view{desk, shortPhone} {
 		t.Run(fmt.Sprint(v.width), func(t *testing.T) {
 			t.Parallel()
-			p := open(t, v, plainAddress)
+			p := open(t, v, "#learn")
 			require.Equal(t, "Two servers, one account: who is right?", p.text("h1"))
 			require.Equal(t, "#paxos.1", eval[string](p, "location.hash"))
 			require.Equal(t, []string{"100", "100"}, p.row("balance")[:2])

@@ -12,13 +12,12 @@ import (
 // a file is named for it.
 func TestThePageShowsWhatTheReadmeDoes(t *testing.T) {
 	t.Parallel()
-	p := open(t, view{width: 1280, height: 760}, "#M-20")
-	p.wait(`document.querySelector(".chip.later")`)
-	p.do(`[...document.querySelectorAll(".chip")]
-		.find((c) => c.textContent.includes("order")).click()`)
-	p.shows(".meaning", "all servers execute in the same order")
-	p.shows(".happening", "S2 executes m2")
+	text := playText(t, "at 20500ms crash S1\n", 33_000)
+	p := openPlay(t, view{width: 1360, height: 860}, playLink(t, text))
+	p.hasRole("S1", "stopped")
+	p.shows(".says", "asks the others to accept")
 	if file := os.Getenv("SYNOD_PICTURE"); file != "" {
+		p.wait(`!document.querySelector("#toast").hasChildNodes()`)
 		picture, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(file, picture, 0o644))

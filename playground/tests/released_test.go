@@ -14,6 +14,6 @@ func TestThePageThatEveryCommandHoldsRunsAScenario(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(playground.Handler(playground.Options{}))
 	t.Cleanup(server.Close)
-	p := openAt(t, desk, server.URL, "")
+	p := openAt(t, desk, server.URL, "#K-15")
 	require.Positive(t, p.count())
 }

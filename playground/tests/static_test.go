@@ -45,7 +45,8 @@ func servePlain(t testing.TB, dir string, l line) *plainServer {
 	s.Server = httptest.NewUnstartedServer(http.HandlerFunc(
 		func(w http.ResponseWriter, r *http.Request) {
 			time.Sleep(l.latency)
-			if strings.HasPrefix(r.URL.Path, "/chunk-editor") {
+			// The page asks for these only some time after its first picture.
+			if strings.HasPrefix(r.URL.Path, "/chunk-editor") || r.URL.Path == "/offline.js" {
 				s.first.CompareAndSwap(0, s.sent.Load())
 			}
 			s.now.Load().(http.HandlerFunc)(w, r)
@@ -135,8 +136,8 @@ func makeSite(t testing.TB, more ...string) string {
 
 // pictured is when the first picture was there, in milliseconds since the navigation.
 const pictured = `new Promise((seen) => {
-	const look = () => document.querySelector("#diagram")?.dataset.position === undefined
-		? requestAnimationFrame(look) : seen(performance.now());
+	const look = () => document.querySelector("#diagram[data-position], .cluster-view")
+		? seen(performance.now()) : requestAnimationFrame(look);
 	look();
 })`
 
@@ -144,11 +145,14 @@ const pictured = `new Promise((seen) => {
 // measured beside other tests tells nothing. `make bench-page` measures it.
 func TestThePictureNeedsFewBytesFromAnyServer(t *testing.T) {
 	t.Parallel()
-	server := servePlain(t, makeSite(t), line{})
-	p := navigate(t, desk, server.URL, "")
-	eval[float64](p, pictured)
-	require.Eventually(t, func() bool { return server.first.Load() > 0 }, patience, time.Second/10)
-	require.Less(t, server.first.Load(), int64(2<<20))
+	dir := makeSite(t)
+	for _, fragment := range []string{"", "#learn"} {
+		server := servePlain(t, dir, line{})
+		eval[float64](navigate(t, desk, server.URL, fragment), pictured)
+		counted := func() bool { return server.first.Load() > 0 }
+		require.Eventually(t, counted, patience, time.Second/10)
+		require.Less(t, server.first.Load(), int64(2<<20))
+	}
 }
 
 // reload opens the page again, as a person does with the key for it.

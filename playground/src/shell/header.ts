@@ -6,6 +6,7 @@ import type { State } from "../state/store";
 import { LONG_LINK } from "../ui/clipboard";
 import { overlaid } from "../ui/drawer";
 import { icon } from "../ui/icons";
+import { logo, screenLinks } from "../ui/navigation";
 import { enterStage } from "./stage";
 
 export function header(app: App): TemplateResult {
@@ -19,7 +20,7 @@ export function header(app: App): TemplateResult {
     >
       ${icon("menu")}
     </button>
-    <a class="mark" href="./" aria-label="Synod, start page">${mark()}<span>Synod</span></a>
+    ${logo()} ${screenLinks(app.lessons.here ? "learn" : "workbench")}
     <div class="pickers">${app.run.state.pending ? noChange : pickers(app)}</div>
     <div class="grow"></div>
     ${link(app, state)}
@@ -77,16 +78,6 @@ function share(app: App, button: HTMLElement): void {
 /** The choices of the run that is shown. They change when the next run is there. */
 function pickers(app: App): TemplateResult {
   return html`${cases(app)}${runs(app)}${controls(app)}${words(app)}`;
-}
-
-/** The logo: three votes and one decision. */
-function mark(): TemplateResult {
-  return html`<svg class="logo" viewBox="0 0 20 20" aria-hidden="true" focusable="false">
-    <path d="M4 4l6 6M16 4l-6 6M10 10v6" fill="none" stroke="currentColor" stroke-width="1.6" />
-    <circle cx="4" cy="4" r="2.4" class="one" />
-    <circle cx="16" cy="4" r="2.4" class="two" />
-    <circle cx="10" cy="16.4" r="2.6" class="three" />
-  </svg>`;
 }
 
 function link(app: App, state: State): TemplateResult | typeof nothing {

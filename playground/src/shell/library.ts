@@ -8,6 +8,7 @@ import { find } from "../learn/library-search";
 import type { Entry } from "../state/store";
 import { overlaid } from "../ui/drawer";
 import { icon } from "../ui/icons";
+import { screenLinks } from "../ui/navigation";
 import type { LoadedApp } from "./deferred";
 
 /** Who gave the lecture that a folder of the library is from. */
@@ -25,7 +26,10 @@ export function library(app: LoadedApp): TemplateResult {
   const { open } = app.run.state;
   const { library: all, sought } = app.store.state;
   const answers = sought.trim() ? find(all, sought) : undefined;
-  return html`<div class="find">
+  return html`<div @click=${() => app.openDrawer(false)}>
+      ${screenLinks(app.lessons.here ? "learn" : "workbench")}
+    </div>
+    <div class="find">
       <input
         type="search"
         placeholder="Find a scenario"

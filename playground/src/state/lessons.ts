@@ -97,7 +97,7 @@ export class Lessons {
     return number === undefined ? this.next(path) : place(path, Number(number) - 1);
   }
 
-  /** The page that the plain address opens: the last one that was open, else the very first. */
+  /** The page that Learn opens: the last one that was open, else the very first. */
   get first(): Place | undefined {
     return this.named(recall(LAST)) ?? (this.paths[0] && place(this.paths[0], 0));
   }

@@ -15,6 +15,7 @@ import { entryOf, textOf } from "./catalog";
 import { readReading, writeReading } from "./detail";
 import type { Lessons, Place } from "./lessons";
 import { saveUnwritten, takeUnwritten } from "./pending-text";
+import { followPlay, publicBase } from "./screens";
 import type { Session } from "./session";
 import type { Entry, Store, Tab } from "./store";
 
@@ -88,7 +89,9 @@ export class Address {
     this.pushNext = false;
     clearTimeout(this.timer);
     document.body.dataset.address = "behind";
-    void this.open();
+    if (followPlay())
+      this.visits++; // a write that is under way must not undo the new address
+    else void this.open();
   }
 
   /** Opens what the address holds: a run, the id of one in the library, or the first lesson. */
@@ -100,7 +103,7 @@ export class Address {
     this.store.run = this.session.run;
     const lesson = this.lesson(asked);
     if (lesson && !unwritten) return await this.session.begin(lesson.page.run);
-    if (asked.length > 1) {
+    if (asked.length > 1 && asked !== "#workbench") {
       try {
         const link = unwritten ?? (await this.read(asked));
         if (visit !== this.visits) return;
@@ -164,8 +167,9 @@ export class Address {
     return { text: await textOf(this.store, entry), ...named.view };
   }
 
-  /** The page of a path that an address opens. The plain one does, unless a cluster is shown. */
+  /** The lesson page that an address opens. The plain address gets here only in a frame. */
   private lesson(fragment: string): Place | undefined {
+    if (fragment === "#learn") return this.lessons.first;
     if (fragment.length > 1) return this.lessons.named(fragment);
     return this.besideCluster ? undefined : this.lessons.first;
   }
@@ -262,8 +266,7 @@ export class Address {
 
   /** What stands before the fragment of every link. */
   get base(): string {
-    const meta = document.querySelector<HTMLMetaElement>("meta[name=public-url]")?.content;
-    return (meta || location.href).replace(/#.*$/, "");
+    return publicBase();
   }
 
   /** The link that names an unchanged scenario of the library; "" for any other run. */

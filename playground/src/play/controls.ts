@@ -1,0 +1,61 @@
+// The history under the cluster, and the controls of time.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import { live } from "lit-html/directives/live.js";
+import type { Size } from "../cluster/geometry";
+import { historyView, timeAt } from "../cluster/history";
+import type { Frame } from "../engine/frame";
+import { type Icon, icon } from "../ui/icons";
+import { type Controller, SPEEDS } from "./controller";
+
+/** A time as a clock shows it: 1:05, or 1:02:05. */
+function clock(ms: number): string {
+  return new Date(ms)
+    .toISOString()
+    .slice(11, 19)
+    .replace(/^00:0?|^0/, "");
+}
+
+/** The history, in which a press or a drag moves the playhead. */
+export function rewindableHistory(play: Controller, frame: Frame, size: Size): TemplateResult {
+  const drag = (event: PointerEvent) => {
+    const box = event.currentTarget as HTMLElement;
+    if (event.type === "pointerdown") box.setPointerCapture(event.pointerId);
+    if (!box.hasPointerCapture(event.pointerId)) return;
+    // A finger that comes down here may be about to scroll the page.
+    if (event.type === "pointerdown" && event.pointerType === "touch") return;
+    play.rewind(timeAt(frame.history, event.clientX - box.getBoundingClientRect().left));
+  };
+  const back = html`<button class="button" @click=${() => play.returnToPresent()}>
+    Back to now
+  </button>`;
+  return html`<div @pointerdown=${drag} @pointermove=${drag} @pointerup=${drag}>
+    ${historyView(frame, size, play.run.end)}
+  </div>
+  ${play.run.rewound ? back : nothing}`;
+}
+
+export function controls(play: Controller): TemplateResult {
+  const { at, end } = play.run;
+  const step = (label: string, shape: Icon, direction: 1 | -1) =>
+    html`<button class="ghost square" aria-label=${label} title=${label}
+      @click=${() => play.step(direction)}>${icon(shape)}</button>`;
+  const value = (event: Event) => Number((event.target as HTMLInputElement).value);
+  return html`<button class="button filled toggle" aria-keyshortcuts="Space"
+      @click=${() => play.togglePlaying()}>
+      ${icon(play.playing ? "pause" : "play")}
+      <span .textContent=${play.playing ? "Pause" : "Play"}></span>
+    </button>
+    ${step("Step back", "back", -1)} ${step("Step forward", "next", 1)}
+    <input type="range" aria-label="Time" min="0" max=${Math.ceil(end / 1000)}
+      aria-valuetext="${clock(at)} of ${clock(end)}" .value=${live(String(Math.ceil(at / 1000)))}
+      @input=${(event: Event) => play.rewind(value(event) * 1000)} />
+    <span class="clock" .textContent=${clock(at)}></span>
+    <select aria-label="Speed" @change=${(event: Event) => play.setSpeed(value(event))}>
+      ${SPEEDS.map((s) => html`<option value=${s} ?selected=${s === play.speed}>${s}×</option>`)}
+    </select>
+    <div class="elsewhere">
+      <button class="button" @click=${() => play.newCluster()}>New cluster</button>
+      <button class="button" @click=${() => play.openInWorkbench()}>Open in the workbench</button>
+    </div>`;
+}

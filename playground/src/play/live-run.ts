@@ -1,0 +1,123 @@
+// A run without an end, and the playhead in it.
+//
+// The core simulates only as far as the playhead has ever been, so an action at that point simply
+// extends the run. Rewinding asks the core for an earlier frame, and simulates nothing. Only an
+// action in the past runs the scenario again, up to that moment.
+
+import type { Core } from "../engine/core";
+import { Deed } from "../engine/core.gen";
+import type { Frame } from "../engine/frame";
+import { Script } from "./script";
+
+/** Where a new cluster opens: it has a leader and a log, and a write is about to begin. */
+const OPENING_MS = 17_900;
+
+/** The room between the playhead and the edges of the history, as a share of its width. */
+const MARGIN = 0.04;
+
+export class LiveRun {
+  script = Script.fresh();
+  /** The playhead, in milliseconds. */
+  at = 0;
+  /** How far the run has been simulated. */
+  end = 0;
+  /** The cluster at the playhead. */
+  frame: Frame | undefined;
+  /** Whether the run has reached a limit of the core, and cannot go on past `end`. */
+  over = false;
+  /** How many milliseconds the history shows. */
+  span = 30_000;
+
+  private historyEnd = 0;
+  private queue: Promise<unknown> = Promise.resolve();
+  private pending = 0;
+
+  constructor(private core: Core) {}
+
+  /** Whether the core is still working on an earlier request. */
+  get busy(): boolean {
+    return this.pending > 0;
+  }
+
+  get rewound(): boolean {
+    return this.at < this.end;
+  }
+
+  /** Opens a script at time `end`, or at an earlier event. Without arguments, a new cluster. */
+  open(script = Script.fresh(), end = OPENING_MS, event?: number): Promise<void> {
+    return this.enqueue(async () => {
+      await this.replay(script, end);
+      if (event !== undefined)
+        await this.show(Math.min(await this.core.live("eventTime", event), end));
+    });
+  }
+
+  /** Moves the playhead. Past the end, this lets the run go on. */
+  seek(at: number): Promise<void> {
+    return this.enqueue(() => this.show(at));
+  }
+
+  /**
+   * Does the steps that `choose` returns for the frame at the playhead, and reports whether there
+   * were any. An action in the past discards everything after it.
+   */
+  act(choose: (frame: Frame) => string[] | Promise<string[]>): Promise<boolean> {
+    return this.enqueue(async () => {
+      const steps = this.frame ? await choose(this.frame) : [];
+      if (!steps.length || (this.over && !this.rewound)) return false;
+      const script = this.script.before(this.at).with(this.at, steps);
+      if (script.overflows) {
+        this.over = true;
+        return false;
+      }
+      if (this.rewound) await this.replay(script, this.at + 1);
+      else {
+        await this.core.live("appendLive", script.text(), steps.length);
+        this.script = script;
+        await this.show(this.at + 1);
+      }
+      return true;
+    });
+  }
+
+  /** The words by which a step selects a message, or "" if it is not in flight. */
+  async selector(frame: Frame, message: number): Promise<string> {
+    const step = await this.core.statement(Deed.Lose, frame.events - 1, message);
+    return step.replace(/^lose /, "");
+  }
+
+  private async replay(script: Script, end: number): Promise<void> {
+    await this.core.live("openLive", script.text());
+    this.script = script;
+    this.end = 0;
+    this.over = false;
+    await this.show(end);
+  }
+
+  private async show(time: number): Promise<void> {
+    const at = Math.max(1, Math.round(this.over ? Math.min(time, this.end) : time));
+    // The history scrolls only when the playhead would leave it.
+    const margin = Math.round(this.span * MARGIN);
+    const latest = Math.min(at + this.span - margin, Math.max(at, this.end) + margin);
+    this.historyEnd = Math.max(Math.min(this.historyEnd, latest), at + margin, this.span);
+    const { historyEnd } = this;
+    const { frame, over } = await this.core.live("frame", at, historyEnd - this.span, historyEnd);
+    if (over && !this.over) {
+      // The run has stopped short of the time that was asked for.
+      this.over = true;
+      this.end = await this.core.live("eventTime", frame.events);
+      return await this.show(at);
+    }
+    this.frame = frame;
+    this.at = at;
+    this.end = Math.max(this.end, at);
+  }
+
+  /** Runs the requests one at a time, so that the playhead cannot move in the middle of one. */
+  private enqueue<T>(request: () => Promise<T>): Promise<T> {
+    this.pending++;
+    const result = this.queue.then(request).finally(() => this.pending--);
+    this.queue = result.catch(() => undefined);
+    return result;
+  }
+}

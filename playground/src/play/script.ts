@@ -1,0 +1,51 @@
+// The scenario behind Play: a fixed beginning, and one line for each action of the visitor.
+
+import beginning from "./cluster.synod";
+
+/** The name of the client that sends the visitor's requests. */
+export const VISITOR = "You";
+
+/** The longest time that the language accepts, in milliseconds. */
+const FOREVER = 1e9;
+
+/** The language accepts 64 KiB. */
+const MAX_LENGTH = 65_000;
+
+const UNTIL = /^until (\d+)(m?s)$/;
+
+export class Script {
+  private constructor(private lines: string[]) {}
+
+  static fresh(): Script {
+    return new Script(beginning.split("\n").filter((line) => /^\w/.test(line)));
+  }
+
+  /** Reads the text of a link, and the time in milliseconds at which it ends. */
+  static read(text: string): { script: Script; end: number } {
+    const lines = text.trimEnd().split("\n");
+    const [, amount = 1, unit] = lines.map((line) => UNTIL.exec(line)).find(Boolean) ?? [];
+    const end = Math.min(Number(amount) * (unit === "s" ? 1000 : 1), FOREVER);
+    return { script: new Script(lines.filter((line) => !UNTIL.test(line))), end };
+  }
+
+  /** Whether the text is too long for a scenario. */
+  get overflows(): boolean {
+    return this.text().length > MAX_LENGTH;
+  }
+
+  /** The scenario, for a run that ends at a time in milliseconds. */
+  text(end = FOREVER): string {
+    return `${this.lines.join("\n")}\nuntil ${end}ms\n`;
+  }
+
+  /** The script without the actions at and after a time. */
+  before(time: number): Script {
+    const timeOf = (line: string) => Number(/^at (\d+)ms /.exec(line)?.[1] ?? -1);
+    return new Script(this.lines.filter((line) => timeOf(line) < time));
+  }
+
+  /** The script with more steps. `try` keeps a step that has no effect from failing the run. */
+  with(time: number, steps: string[]): Script {
+    return new Script([...this.lines, ...steps.map((step) => `at ${time}ms try ${step}`)]);
+  }
+}

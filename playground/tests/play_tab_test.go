@@ -1,0 +1,174 @@
+package tests
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	windows "github.com/chromedp/cdproto/browser"
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/scenario"
+	fragment "github.com/synodlab/synod/core/scenario/address"
+	"github.com/synodlab/synod/core/scenario/link"
+)
+
+// smallPhone is a phone with its browser's bars showing.
+var smallPhone = view{width: 390, height: 664}
+
+// playTab is a tab that shows Play.
+type playTab struct {
+	*tab
+	view view
+}
+
+func openPlay(t testing.TB, v view, hash string) playTab {
+	t.Helper()
+	p := playTab{navigate(t, v, address, hash), v}
+	p.wait(`document.querySelector(".cluster-view")`)
+	return p
+}
+
+// playText is the scenario of Play with some actions, until a time in milliseconds.
+func playText(t testing.TB, actions string, until int) string {
+	t.Helper()
+	beginning, err := os.ReadFile("../src/play/cluster.synod")
+	require.NoError(t, err)
+	return fmt.Sprintf("%s%suntil %dms\n", beginning, actions, until)
+}
+
+// playLink opens Play paused at the end of a text.
+func playLink(t testing.TB, text string) string {
+	return fragment.Seal(linkOf(t, []byte(text)) + "&view=play")
+}
+
+// midWrite is a time at which the leader's four accepts are half way to the followers.
+const midWrite = 18_800
+
+// pausedPlay opens Play paused at midWrite.
+func pausedPlay(t testing.TB, v view) playTab {
+	return openPlay(t, v, playLink(t, playText(t, "", midWrite)))
+}
+
+// busyHour returns 100 actions of all kinds, spread over an hour that begins at a given second.
+func busyHour(begin int) string {
+	var lines strings.Builder
+	for i := range 100 {
+		a, b := i/10%5+1, (i/10+1)%5+1
+		action := [10]string{
+			fmt.Sprintf("crash S%d", a),
+			fmt.Sprintf("You sends put(k%d,%d) to S%d", i, i*i, b),
+			fmt.Sprintf("restart S%d", a),
+			fmt.Sprintf("cut S%d <-> S%d", a, b),
+			fmt.Sprintf("You sends get(k%d) to S%d", i-3, a),
+			"cut S1 S2 <-> S3 S4 S5 S6 S7",
+			"heal",
+			"restart S6",
+			[2]string{"join S6", "leave S6"}[i/10%2],
+			fmt.Sprintf("lose accepted S%d -> *", b),
+		}[i%10]
+		fmt.Fprintf(&lines, "at %dms try %s\n", begin*1000+20_000+i*35_000+i*i%997, action)
+	}
+	return lines.String()
+}
+
+// runText runs a scenario as `synod run` does, and requires that no check fails.
+func runText(t testing.TB, text string) *scenario.Run {
+	t.Helper()
+	f, err := scenario.Parse("", text, scenario.Known())
+	require.NoError(t, err)
+	r, err := scenario.First(f, scenario.Choice{})
+	require.NoError(t, err)
+	for _, result := range r.Judge.Results(nil) {
+		require.NotEqual(t, check.Breaks, result.Status, "%+v", result)
+	}
+	return r
+}
+
+// server and labelled are expressions for a server's shape, and for any control by its label.
+func server(name string) string {
+	return `[...document.querySelectorAll(".server")].find((s) =>
+		s.querySelector(".name").textContent === "` + name + `")`
+}
+
+func labelled(label string) string {
+	return `[...document.querySelectorAll("#play :is(a, button, [role=button])")].find((e) =>
+		(e.ariaLabel ?? e.textContent.trim()) === "` + label + `")`
+}
+
+// tap clicks or taps the middle of an element, whatever is drawn there.
+func (p playTab) tap(element string) {
+	p.t.Helper()
+	p.wait(element)
+	p.touch(p.view, eval[[]float64](p.tab, `(() => { const e = `+element+`;
+		e.scrollIntoView({block: "nearest"});
+		const r = e.getBoundingClientRect(); return [r.x + r.width / 2, r.y + r.height / 2] })()`))
+}
+
+const playButton = `document.querySelector(".controls .toggle")`
+
+// playFast lets a paused cluster run at its highest speed.
+func (p playTab) playFast() {
+	p.t.Helper()
+	p.do(`const s = document.querySelector("[aria-label=Speed]"); s.value = "4";
+		s.dispatchEvent(new Event("change"))`)
+	p.tap(playButton)
+}
+
+// hasRole waits until a server has a role.
+func (p playTab) hasRole(name, role string) {
+	p.t.Helper()
+	p.wait(server(name) + `?.classList.contains("` + role + `")`)
+}
+
+// ticks waits until a thing to try is ticked.
+func (p playTab) ticks(title string) {
+	p.t.Helper()
+	p.wait(`[...document.querySelectorAll(".challenges .done")].some((c) =>
+		c.textContent.includes("` + title + `"))`)
+}
+
+// playhead is an expression for the time that Play shows, in milliseconds.
+const playhead = `Number(document.querySelector("#play main").dataset.at)`
+
+// picture is everything that the cluster view draws.
+func (p playTab) picture() string {
+	p.t.Helper()
+	return eval[string](p.tab,
+		`document.querySelector(".cluster-view").innerHTML.replace(/<!--.*?-->/g, "")`)
+}
+
+// savedText waits until the address holds a scenario with these words, and returns the scenario.
+func (p playTab) savedText(words string) string {
+	p.t.Helper()
+	for {
+		hash := eval[string](p.tab, "location.hash")
+		if text, err := link.Decode(hash); err == nil && strings.Contains(text, words) {
+			return text
+		}
+		p.wait(`location.hash !== "` + hash + `"`)
+	}
+}
+
+// setHidden minimizes the window, or restores it.
+func (p playTab) setHidden(hidden bool) {
+	p.t.Helper()
+	_, err := chromedp.Call(p.ctx, emulation.SetFocusEmulationEnabled,
+		emulation.SetFocusEmulationEnabledParams{Enabled: !hidden})
+	require.NoError(p.t, err)
+	window, err := chromedp.Call(p.ctx, windows.GetWindowForTarget,
+		windows.GetWindowForTargetParams{})
+	require.NoError(p.t, err)
+	bounds := &windows.Bounds{WindowState: "normal"}
+	if hidden {
+		bounds.WindowState = "minimized"
+	}
+	_, err = chromedp.Call(p.ctx, windows.SetWindowBounds,
+		windows.SetWindowBoundsParams{WindowID: window.WindowID, Bounds: bounds})
+	require.NoError(p.t, err)
+	p.wait(fmt.Sprint("document.hidden === ", hidden))
+}
