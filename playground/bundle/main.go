@@ -106,6 +106,9 @@ func build(source, wasm, library, out string) error {
 	if err := joinSheets(filepath.Join(out, "style.css"), source, sheets); err != nil {
 		return err
 	}
+	if err := joinSheets(filepath.Join(out, "play.css"), source, playSheets); err != nil {
+		return err
+	}
 	if err := writeLessons(out); err != nil {
 		return err
 	}
@@ -128,9 +131,11 @@ func build(source, wasm, library, out string) error {
 	return err
 }
 
-// sheets are the parts of the one style sheet that is served, in the order of its cascade.
-var sheets = []string{"style.css", "panels.css", "src/shell/stage.css",
-	"src/cluster/cluster.css", "src/play/play.css"}
+// sheets are the parts of the style sheet that every screen uses, in the order of its cascade.
+var sheets = []string{"style.css", "panels.css", "src/shell/stage.css", "src/ui/navigation.css"}
+
+// playSheets are the parts of the style sheet that only Play fetches.
+var playSheets = []string{"src/cluster/cluster.css", "src/play/play.css"}
 
 // joinSheets writes the style sheets of a directory one behind the other, without what only people
 // read.

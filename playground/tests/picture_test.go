@@ -12,7 +12,7 @@ import (
 // a file is named for it.
 func TestThePageShowsWhatTheReadmeDoes(t *testing.T) {
 	t.Parallel()
-	text := playText(t, "at 20500ms crash S1\n", 33_000)
+	text := playText(t, "at 20500ms crash S1\n", 34_890)
 	p := openPlay(t, view{width: 1360, height: 860}, playLink(t, text))
 	p.hasRole("S1", "stopped")
 	p.shows(".says", "asks the others to accept")

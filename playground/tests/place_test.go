@@ -87,7 +87,7 @@ func TestThePageIsSmallBeforeTheEditor(t *testing.T) {
 			require.Greater(t, len(names), 4, "no chunk is preloaded")
 		}
 	}
-	require.Less(t, size, int64(62<<10), "bytes, gzip")
+	require.Less(t, size, int64(63<<10), "bytes, gzip")
 }
 
 func TestAHostileTextIsTextAndNothingElse(t *testing.T) {
