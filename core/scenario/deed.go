@@ -105,25 +105,28 @@ func (r *Run) Choices() (lines []string) {
 // selector returns words that select the message id, and no other, if it is in flight after an
 // event.
 func (r *Run) selector(event int, id uint32) string {
-	n, sent := 0, (*trace.Record)(nil)
-	for i := range r.Log.Records {
-		rec := &r.Log.Records[i]
-		if rec.Kind == trace.Send && rec.Message == id {
-			sent = rec
-		}
+	// The message is usually recent, and the trace of a live run is long.
+	records := r.Log.Records
+	first := len(records) - 1
+	for first >= 0 && (records[first].Kind != trace.Send || records[first].Message != id) {
+		first--
 	}
-	if sent == nil {
+	if first < 0 {
 		return ""
 	}
+	sent := &records[first]
 	name := r.kind(sent.Type - 1).Name
 	alike := matcher{kinds: r.kinds(name), from: 1 << sent.From, to: 1 << sent.To}
-	away := 0 // copies in flight
-	for i := range r.Log.Records {
-		rec := &r.Log.Records[i]
-		if rec.Message <= id && r.counts(&alike, trace.Send, rec) {
+	n := 0
+	for i := range records[:first+1] {
+		if rec := &records[i]; alike.hasKind(rec) && r.counts(&alike, trace.Send, rec) {
 			n++
 		}
-		if i > event || rec.Message != id {
+	}
+	away := 0 // copies in flight
+	for i := first; i <= event && i < len(records); i++ {
+		rec := &records[i]
+		if rec.Message != id {
 			continue
 		}
 		switch rec.Kind {

@@ -196,6 +196,10 @@ func (r *Run) counts(s *matcher, kind trace.Kind, rec *trace.Record) bool {
 	return r.matches(s, &m)
 }
 
+// hasKind reports whether rec is about a kind of message that s selects. It is small enough to be
+// inlined, so a scan of the whole trace asks it before it calls counts.
+func (s *matcher) hasKind(rec *trace.Record) bool { return s.kinds>>(rec.Type-1)&1 == 1 }
+
 // toSelf reports whether s selects the messages of one node to itself, and no others.
 func (s *matcher) toSelf() bool { return s.from == s.to && bits.OnesCount64(s.from) == 1 }
 
@@ -209,7 +213,7 @@ type counter struct {
 func (r *Run) count(c *counter, s *matcher) uint64 {
 	r.cost += costOfAsking * (len(r.Log.Records) - c.cursor)
 	for ; c.cursor < len(r.Log.Records); c.cursor++ {
-		if rec := &r.Log.Records[c.cursor]; r.counts(s, trace.Send, rec) {
+		if rec := &r.Log.Records[c.cursor]; s.hasKind(rec) && r.counts(s, trace.Send, rec) {
 			if c.n++; c.n == s.n {
 				c.id = rec.Message
 			}
@@ -223,7 +227,7 @@ func (r *Run) identity(s *matcher) uint32 {
 	var n uint64
 	r.cost += costOfGlance * len(r.Log.Records)
 	for i := range r.Log.Records {
-		if rec := &r.Log.Records[i]; r.counts(s, trace.Send, rec) {
+		if rec := &r.Log.Records[i]; s.hasKind(rec) && r.counts(s, trace.Send, rec) {
 			if n++; n == s.n {
 				return rec.Message
 			}
