@@ -13,7 +13,7 @@ import (
 func TestThePageShowsWhatTheReadmeDoes(t *testing.T) {
 	t.Parallel()
 	text := playText(t, "at 20500ms crash S1\n", 34_890)
-	p := openPlay(t, view{width: 1360, height: 860}, playLink(t, text))
+	p := openPlay(t, desk, playLink(t, text))
 	p.hasRole("S1", "stopped")
 	p.shows(".says", "asks the others to accept")
 	if file := os.Getenv("SYNOD_PICTURE"); file != "" {
