@@ -104,7 +104,8 @@ function link(
   const wire = cut ? line(point(0), point(0.42)) + line(point(0.58), point(1)) : whole;
   const verb = cut ? "Repair" : "Cut";
   return svg`<g class="link ${cut ? "cut" : ""} ${idle || apart ? "idle" : ""}"
-    role="button" tabindex="0" aria-label="${verb} the link between ${first.name} and ${second.name}"
+    role="button" tabindex="0"
+    aria-label="${verb} the link between ${first.name} and ${second.name}"
     @click=${() => options.onLink(a, b)} @keydown=${pressOnKey}>
     <path class="target" d=${whole} />
     <path class="wire" d=${wire} />
