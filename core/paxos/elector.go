@@ -153,15 +153,17 @@ func (r *Replica) campaignIfDue() {
 	if r.role == Candidate {
 		return
 	}
-	if r.anyPeerSays(followsLeader) {
+	// The timeout starts only when this node's promise has arrived. Otherwise it would stand at
+	// the very moment when the candidate wins, before it can hear so, and the two would take turns.
+	if r.anyPeerSays(followsLeader) || r.promiseUnderWay() {
 		e.lastContact = r.now
 	}
 	// Silence alone is no reason to stand. A peer may hear a leader, or a candidate that will lead;
-	// a promise that is on its way would be void; without its quorums this node cannot win; and the
-	// lease that it granted to another leader forbids its own promise.
+	// without its quorums this node cannot win; and the lease that it granted to another leader
+	// forbids its own promise.
 	own := NewBallot(0, r.incarnation, r.config.Node)
 	if r.now-e.lastContact >= e.electionTimeout && !r.anyPeerSays(leaderExpected) &&
-		!r.promiseUnderWay() && r.reachesQuorums() && !r.leasedToOther(own) {
+		r.reachesQuorums() && !r.leasedToOther(own) {
 		r.campaign()
 	}
 }

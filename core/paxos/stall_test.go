@@ -67,3 +67,21 @@ func TestALeaderWaitsLongerForVotesAfterItGaveUpOnThem(t *testing.T) {
 		require.LessOrEqual(t, term(), 2*diskTimeouts*first, "its patience has a limit")
 	}
 }
+
+func TestANodeWaitsATimeoutAfterItsSlowPromiseHasArrived(t *testing.T) {
+	p := newBeatingPeers(t)
+	p.Step(0, &Message{Kind: Prepare, From: 1, Life: 1, Ballot: NewBallot(1, 1, 1),
+		Span: Span{1, Forever}})
+	p.Carries(1, 0, 1) // the link to the candidate stays busy, at an unknown rate
+	for p.clock < 5*p.config.Election {
+		p.beat()
+	}
+	require.Equal(t, Follower, p.Role())
+	p.Carries(1, 0, 0)
+	p.beat()
+	require.Zero(t, p.Counter(Campaigns), "the candidate has had no time to say that it won")
+	for p.clock < 7*p.config.Election {
+		p.beat()
+	}
+	require.NotZero(t, p.Counter(Campaigns))
+}
