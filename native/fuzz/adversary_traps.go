@@ -133,7 +133,8 @@ func (a *adversary) replaceDisk() {
 	}
 	a.move("members", a.founders().String())
 	a.relay(n, a.everyone(), "accept", "accepted")
-	few := nodeSet(a.next()&a.next())&a.everyone() | 1<<n | 1<<x
+	half := a.next()
+	few := nodeSet(half&a.next())&a.everyone() | 1<<n | 1<<x
 	for range 3 {
 		a.send(n, a.within(1, 3), "")
 		a.chat(few, 4)
