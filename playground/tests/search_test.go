@@ -111,8 +111,9 @@ const manyEnds = "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 propose
 	"S2 proposes blue\nexplore messages once losses 3\nexpect safe\n" +
 	"expect some end S2.value = red\n"
 
+// This test runs alone. It must see a phase that ends by itself, and a tab that competes with
+// others for the processor can miss that phase.
 func TestJudgingTheEndsOfASearchSaysHowFarItIsAndStopEndsIt(t *testing.T) {
-	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(manyEnds)))
 	const asked = `document.querySelector(".judging progress")?.value`
 	p.shows(searchSection, "Now the search checks what holds at the ends")
