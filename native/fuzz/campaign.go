@@ -116,8 +116,8 @@ func (c *Campaign) Run(ctx context.Context) *Report {
 const minMeasured = 100
 
 // Slow reports whether clusters took too long to decide something again after their last fault: in
-// nine of ten runs it must come within 3 election timeouts and R. The package comment defines R. A run
-// that takes more than 10 timeouts and 3 R fails by itself.
+// nine of ten runs it must come within 3 election timeouts and R. The package comment defines R.
+// A run that takes more than 10 timeouts and 3 R fails by itself.
 func (r *Report) Slow() bool { return r.Measured >= minMeasured && r.Soon*10 < r.Measured*9 }
 
 func (r *Report) add(part *Report) {
