@@ -132,10 +132,11 @@ func build(source, wasm, library, out string) error {
 }
 
 // sheets are the parts of the style sheet that every screen uses, in the order of its cascade.
-var sheets = []string{"style.css", "panels.css", "src/shell/stage.css", "src/ui/navigation.css"}
+var sheets = []string{"style.css", "panels.css", "src/shell/stage.css", "src/ui/navigation.css",
+	"src/cluster/cluster.css"}
 
 // playSheets are the parts of the style sheet that only Play fetches.
-var playSheets = []string{"src/cluster/cluster.css", "src/play/play.css"}
+var playSheets = []string{"src/play/play.css"}
 
 // joinSheets writes the style sheets of a directory one behind the other, without what only people
 // read.

@@ -9,7 +9,7 @@ import type { Lessons } from "./state/lessons";
 import type { Player } from "./state/player";
 import type { Run } from "./state/run";
 import type { Session } from "./state/session";
-import type { Entry, Store, Tab } from "./state/store";
+import type { Entry, Picture, Store, Tab } from "./state/store";
 import type { Address } from "./state/url-state";
 
 /** The actions and views that the first picture can do without. They arrive in a later chunk. */
@@ -22,6 +22,10 @@ export interface Deferred {
   traceHeader(): TemplateResult;
   /** The game's panel, if the run is one of its levels. */
   game(): TemplateResult | undefined;
+  /** Whether the run is a level of the game. */
+  isGame(): boolean;
+  /** The buttons that switch between the pictures. */
+  pictureChoice(): TemplateResult;
   /** The buttons that search, compare and partition the run. */
   runTools(): TemplateResult;
   whyButton(event: number): TemplateResult | typeof nothing;
@@ -35,6 +39,8 @@ export interface App {
   store: Store;
   /** The run that the panels show. */
   run: Run;
+  /** The picture in which that run is shown. */
+  picture: Picture;
   /** Edits and reruns the scenario. */
   session: Session;
   player: Player;

@@ -62,6 +62,13 @@ const app: App = {
   get run() {
     return store.run;
   },
+  get picture() {
+    // Comparing, partitioning and "Why?" all draw into the diagram.
+    const { focus, source } = store.run.state;
+    if (loaded?.app.comparison.open || store.state.walling || focus) return "diagram";
+    const suitsCluster = lessons.here || source === "cluster" || app.deferred?.isGame();
+    return store.state.picture ?? (suitsCluster ? "cluster" : "diagram");
+  },
   session,
   get core() {
     return sourceOfRun()?.core ?? session.core;
@@ -286,10 +293,12 @@ function draw(): void {
   document.body.classList.toggle("drawer", drawer);
   document.body.classList.toggle("calm", lessons.calm);
   document.body.classList.toggle("staged", staged);
+  document.body.classList.toggle("nodes", app.picture === "cluster");
   document.title = describe?.title ? `${describe.title} · Synod` : "Synod";
   keepFocus(panels);
   loaded?.app.comparison.follow();
   diagram.resize();
+  drawCluster();
   strip.draw(element("strip") as HTMLCanvasElement, store.run, inks());
   if (loaded?.app.comparison.open && !staged) second.resize();
   lessons.follow();
@@ -300,6 +309,15 @@ function draw(): void {
     loadDeferred().catch(() =>
       session.toast("A part of the page did not load. Reload it.", 10_000),
     );
+}
+
+/** Draws the cluster view. It comes after the panels, which decide how much room it has. */
+function drawCluster(): void {
+  const nodes = element("nodes");
+  const box = { width: nodes.clientWidth, height: nodes.clientHeight };
+  keepFocus(() =>
+    render(box.width ? loaded?.views.clusterPicture(app, box, pick) : nothing, nodes),
+  );
 }
 
 function panels(): void {
@@ -314,7 +332,8 @@ function panels(): void {
   render(header(app), element("top"));
   render(loaded?.views.library(loaded.app), element("library"));
   render(store.state.staged ? sentence(app) : story(app), element("story"));
-  render(detailChoice(app), element("detail"));
+  const pictures = describe && !isSearchAlone(app) ? app.deferred?.pictureChoice() : undefined;
+  render(html`${detailChoice(app)}${pictures}`, element("detail"));
   render(board(app), element("board"));
   element("compare").hidden = !compared;
   document.body.classList.toggle("comparing", compared);
@@ -363,9 +382,9 @@ function pick(hit: Hit | undefined, x: number, y: number): void {
     store.run.set({ selection: { is: "message", message: trace.message(hit.send) } });
   if (hit.is === "node") store.run.set({ selection: { is: "node", node: hit.node } });
   if (hit.is === "axis") return;
-  // Where no panel stands beside the picture, what can be done is offered at the finger.
-  if (document.body.classList.contains("calm") && hit.is !== "event")
-    app.deferred?.openMenu(hit, x, y);
+  // Without a panel beside the picture, the actions are offered in a menu.
+  const bare = lessons.calm || (store.state.staged && app.picture === "cluster");
+  if (bare && hit.is !== "event") app.deferred?.openMenu(hit, x, y);
   else show("inspect");
 }
 
@@ -423,6 +442,7 @@ async function start(): Promise<void> {
     session.save(); // first: it takes in what is being typed
     address.save();
   });
+  new ResizeObserver(drawCluster).observe(element("picture"));
   listenStage(app);
   document.querySelector(".skip")!.addEventListener("click", (e) => {
     e.preventDefault(); // the address holds the run

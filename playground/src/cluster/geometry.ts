@@ -1,6 +1,6 @@
 // Where the parts of a cluster stand in a box of a given size, in CSS pixels.
 
-import { type Frame, type FrameMessage, WHOLE } from "../engine/frame";
+import { type Cluster, type FrameMessage, type FrameNode, WHOLE } from "../engine/frame";
 
 export interface Size {
   width: number;
@@ -12,15 +12,19 @@ export interface Point {
   y: number;
 }
 
-/** A node's centre, and the side of it on which its status and its log stand. */
+/** A node's centre, and the side of it on which its status, its state and its log stand. */
 export interface Place extends Point {
   side: "left" | "right" | "above" | "below";
+  /** The width that is available for these details. */
+  room: number;
 }
 
 export interface Geometry extends Size {
   /** Whether the box is too narrow for logs beside the nodes. */
   compact: boolean;
   radius: number;
+  /** The height of a line of state, and the average width of a character in it. */
+  text: Size;
   cell: Size;
   /** How many slots of each log are shown. */
   cells: number;
@@ -28,46 +32,99 @@ export interface Geometry extends Size {
   places: (Place | undefined)[];
 }
 
+type Measures = Omit<Geometry, "places">;
+
 export const clamp = (n: number, low: number, high: number): number =>
   Math.max(low, Math.min(n, high));
 
-/** Puts the servers on a ring, and the clients in its upper corners. */
-export function arrange(frame: Frame, { width, height }: Size): Geometry {
+/**
+ * Puts three or more equal servers on a ring. Any other cluster gets two rows: the nodes that ask
+ * stand above the nodes that answer.
+ */
+export function arrange(cluster: Cluster, { width, height }: Size): Geometry {
+  const shown = cluster.nodes.filter((node) => !node.hidden);
+  const upper = shown.filter((node) => node.upper || node.role === "client");
+  const lower = shown.filter((node) => !upper.includes(node));
+  const inRing = lower.length > 2 && upper.every((node) => node.role === "client");
   const compact = width < 680;
-  const radius = clamp(Math.min(width, height) * 0.072, 22, 48);
-  const cell = compact ? { width: 31, height: 18 } : { width: 44, height: 26 };
-  const cells = width < 900 ? 3 : 4;
-  const logWidth = cells * cell.width;
-  // Each server needs room outside the ring for its status and its log.
-  const margin = compact
-    ? { x: logWidth / 2 + 2, y: radius + 46 }
-    : { x: radius + logWidth + 40, y: radius + 26 };
+  const widest = inRing ? lower.length / 2 : Math.max(upper.length, lower.length);
+  const radius = Math.min(
+    clamp(Math.min(width, height) * 0.072, 22, 48),
+    (0.36 * width) / widest,
+  );
+  const text = compact ? { width: 5.9, height: 13 } : { width: 7.4, height: 19 };
+  const label = cluster.longestCell ?? 0;
+  const cell = compact
+    ? { width: Math.max(31, label * 6.1 + 7), height: 18 }
+    : { width: Math.max(44, label * 7.3 + 9), height: 26 };
+  const logRoom = compact ? 112 : width < 900 ? 150 : 200;
+  const cells = cluster.longestCell === 0 ? 0 : clamp(Math.floor(logRoom / cell.width), 1, 4);
+  const m = { width, height, compact, radius, text, cell, cells };
+  const places = (inRing ? ring : rows)(m, upper, lower, cluster.rows ?? 0);
+  return { ...m, places: cluster.nodes.map((node) => places.get(node)) };
+}
 
-  const servers = frame.nodes.filter((node) => !node.hidden && node.role !== "client");
+/** The height of a node's status, lines of state and log. */
+export function detailsHeight(m: Measures, lines: number): number {
+  return (lines + 1) * m.text.height + (m.cells ? m.cell.height + (m.compact ? 2 : 16) : 0);
+}
+
+function ring(
+  m: Measures,
+  clients: FrameNode[],
+  servers: FrameNode[],
+  lines: number,
+): Map<FrameNode, Place> {
+  const { width, height, compact, radius } = m;
+  const room = Math.max(m.cells * m.cell.width, lines ? 21 * m.text.width : 0, 90);
+  const details = detailsHeight(m, lines);
+  // Each server needs room outside the ring for its details.
+  const margin = compact
+    ? { x: room / 2 + 2, y: radius + details + 13 }
+    : { x: radius + room + 40, y: Math.max(radius + 26, details / 2 + 8) };
   const angle = (index: number) => (2 * Math.PI * index) / servers.length;
   // A ring with an odd number of servers has none at the bottom, so it can be taller.
   const lowest = Math.max(0.5, ...servers.map((_, i) => -Math.cos(angle(i))));
   const ry = Math.max(height - 2 * margin.y, 0) / (1 + lowest);
-  const rx = Math.min(width / 2 - margin.x, ry * 1.35);
+  const rx = Math.min(width / 2 - margin.x, Math.max(ry * 1.35, radius * 6));
 
-  let clients = 0;
-  const places = frame.nodes.map((node): Place | undefined => {
-    if (node.hidden) return undefined;
-    if (node.role === "client") {
-      const inset = compact ? 44 : 84;
-      const [row, right] = [clients >> 1, clients++ % 2 === 1];
-      return {
-        x: right ? width - inset : inset,
-        y: (compact ? 22 : 48) + 64 * row,
-        side: "below",
-      };
-    }
-    const a = angle(servers.indexOf(node));
-    const [dx, dy] = [Math.sin(a), -Math.cos(a)];
+  const places = new Map<FrameNode, Place>();
+  servers.forEach((node, i) => {
+    const [dx, dy] = [Math.sin(angle(i)), -Math.cos(angle(i))];
     const side = compact ? (dy < 0.01 ? "above" : "below") : dx < -0.01 ? "left" : "right";
-    return { x: width / 2 + rx * dx, y: margin.y + ry * (1 + dy), side };
+    places.set(node, { x: width / 2 + rx * dx, y: margin.y + ry * (1 + dy), side, room });
   });
-  return { width, height, compact, radius, cell, cells, places };
+  const inset = compact ? 44 : 84;
+  clients.forEach((node, i) => {
+    const [x, y] = [i % 2 ? width - inset : inset, (compact ? 22 : 48) + 64 * (i >> 1)];
+    places.set(node, { x, y, side: "below", room: 2 * inset });
+  });
+  return places;
+}
+
+function rows(
+  m: Measures,
+  upper: FrameNode[],
+  lower: FrameNode[],
+  lines: number,
+): Map<FrameNode, Place> {
+  const { width, height, radius, text } = m;
+  const places = new Map<FrameNode, Place>();
+  const put = (row: FrameNode[], y: number, side: Place["side"]): void => {
+    const room = Math.min(width / row.length, 420);
+    row.forEach((node, i) => {
+      const x = width / 2 + (i - (row.length - 1) / 2) * room;
+      places.set(node, { x, y, side, room: side === "right" ? room / 2 + 20 : room - 4 });
+    });
+  };
+  const beside = width / upper.length >= 2 * radius + 240;
+  // In a narrow column, a line of state wraps.
+  const wraps = width / lower.length < 30 * text.width ? 1 : 0;
+  const top = radius + (beside ? 22 : 3 * text.height + 12);
+  const bottom = height - radius - detailsHeight(m, lines + wraps) - 14;
+  put(upper, top, beside ? "right" : "above");
+  put(lower, upper.length ? bottom : (bottom + radius) / 2, "below");
+  return places;
 }
 
 /** The point at a fraction of the way from the rim of one node to the rim of another. */
@@ -83,4 +140,44 @@ export function along(g: Geometry, from: number, to: number, fraction: number): 
 export function messagePoint(g: Geometry, message: FrameMessage, still: boolean): Point {
   const standing = message.doomed ? 0.42 : 0.6;
   return along(g, message.from, message.to, still ? standing : message.position / WHOLE);
+}
+
+export function pillSize(g: Geometry, label: string): Size {
+  return g.compact
+    ? { width: label.length * 6.1 + 12, height: 18 }
+    : { width: label.length * 7.6 + 20, height: 26 };
+}
+
+/** The fractions of a link at which a resting message may stand. */
+const STOPS = Array.from({ length: 19 }, (_, i) => 0.05 + i * 0.05);
+
+/**
+ * Places messages that are at rest so that each can be read and clicked. A message moves along its
+ * link to the point that overlaps least with the nodes and with the messages before it.
+ */
+export function spread(g: Geometry, messages: FrameMessage[]): Map<FrameMessage, Point> {
+  const disc = { width: 1.7 * g.radius, height: 1.7 * g.radius };
+  const taken: (Point & Size)[] = g.places.flatMap((p) => (p ? [{ ...p, ...disc }] : []));
+  const points = new Map<FrameMessage, Point>();
+  for (const message of messages) {
+    const size = pillSize(g, message.label);
+    const wanted = clamp(message.position / WHOLE, 0.3, 0.7);
+    const candidates = STOPS.map((fraction) => {
+      const { x, y } = along(g, message.from, message.to, fraction);
+      const box = { x: clamp(x, size.width / 2, g.width - size.width / 2), y, ...size };
+      const covered = taken.reduce((sum, other) => sum + overlap(box, other), 0);
+      return { box, cost: covered + Math.abs(fraction - wanted) };
+    });
+    const { box } = candidates.reduce((best, next) => (next.cost < best.cost ? next : best));
+    taken.push(box);
+    points.set(message, box);
+  }
+  return points;
+}
+
+/** The area that two boxes share, with a small gap around them. Their points are their centres. */
+function overlap(a: Point & Size, b: Point & Size): number {
+  const across = (a.width + b.width) / 2 + 2 - Math.abs(a.x - b.x);
+  const down = (a.height + b.height) / 2 + 2 - Math.abs(a.y - b.y);
+  return Math.max(0, across) * Math.max(0, down);
 }

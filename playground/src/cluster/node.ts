@@ -1,11 +1,12 @@
-// One node of the cluster view: its role, its election timer, its status and its log.
+// One node of the cluster view: its role, its election timer, its status, its state and its log.
 
 import { nothing, type SVGTemplateResult, svg } from "lit-html";
 import { type FrameNode, WHOLE } from "../engine/frame";
 import { colourOf } from "./colour";
-import { clamp, type Geometry, type Place } from "./geometry";
+import { clamp, detailsHeight, type Geometry, type Place, type Size } from "./geometry";
 
 const CROWN = "M-10 6 L-12 -6 L-5.5 -1 L0 -9 L5.5 -1 L12 -6 L10 6 Z";
+const PAUSE = "M-3.5 -6 V5 M3.5 -6 V5";
 const POWER = "M0 -8 V-1 M-4.6 -5 A6.8 6.8 0 1 0 4.6 -5";
 
 /** Shortens a text to so many characters. */
@@ -16,6 +17,7 @@ export function shorten(text: string, length: number): string {
 /** The disc of a server, drawn around the origin. */
 export function serverDisc(node: FrameNode, g: Geometry, still: boolean): SVGTemplateResult {
   const r = g.radius;
+  const name = shorten(node.name, 10);
   const badge = `translate(0 ${-r * 0.52}) scale(${r / 48})`;
   return svg`
     <circle class="halo" r=${r + (g.compact ? 7 : 12)} />
@@ -23,7 +25,9 @@ export function serverDisc(node: FrameNode, g: Geometry, still: boolean): SVGTem
     ${timer(node, r + (g.compact ? 4 : 6), still)}
     ${node.role === "leader" ? svg`<path class="crown" d=${CROWN} transform=${badge} />` : nothing}
     ${node.role === "stopped" ? svg`<path class="power" d=${POWER} transform=${badge} />` : nothing}
-    <text class="name" y=${r * 0.04} font-size=${r * 0.54} .textContent=${node.name}></text>
+    ${node.role === "paused" ? svg`<path class="power" d=${PAUSE} transform=${badge} />` : nothing}
+    <text class="name" y=${r * 0.04} font-size=${r * Math.min(0.54, 2.7 / name.length)}
+      .textContent=${name}></text>
     ${node.votes ? votes(node.votes, r) : nothing}`;
 }
 
@@ -50,50 +54,77 @@ function votes({ have, need }: { have: number; need: number }, r: number): SVGTe
   )}`;
 }
 
-/** The status and the newest slots of a server, beside its disc. */
-export function serverDetails(node: FrameNode, g: Geometry, place: Place): SVGTemplateResult {
+/** The status, the state and the newest slots of a node, beside its disc. */
+export function details(node: FrameNode, g: Geometry, place: Place): SVGTemplateResult {
   const { width, height } = g.cell;
-  const log = node.log.slice(-g.cells);
+  const log = g.cells ? node.log.slice(-g.cells) : [];
   const logWidth = log.length * width;
-  const gap = g.radius + 18;
-  const half = (g.cells * width) / 2 + 4;
-  const centre = clamp(place.x, half, g.width - half);
-  const { x, y, anchor, logX } = {
-    left: { x: place.x - gap, y: place.y - 12, anchor: "end", logX: -logWidth },
-    right: { x: place.x + gap, y: place.y - 12, anchor: "start", logX: 0 },
-    above: { x: centre, y: place.y - gap - 11, anchor: "middle", logX: -logWidth / 2 },
-    below: { x: centre, y: place.y + gap + 2, anchor: "middle", logX: -logWidth / 2 },
-  }[place.side];
+  const fits = Math.floor(place.room / g.text.width);
   // A narrow view has room for only one part of "follower · timed out".
   const status =
-    g.compact && node.status.length > 18 ? node.status.split(" · ").at(-1) : node.status;
-  return svg`<g class="details ${node.role} ${colourOf(node.owner)}"
+    node.status.length > 18 && g.compact ? node.status.split(" · ").at(-1)! : node.status;
+  const lines = [
+    ...(status ? [{ text: status, kind: "status" }] : []),
+    ...(node.rows ?? []).flatMap((row) =>
+      wrap(row.text, fits).map((text) => ({ text, kind: row.fresh ? "row fresh" : "row" })),
+    ),
+  ];
+  const isClient = node.role === "client";
+  const tall = detailsHeight(isClient || node.upper ? { ...g, cells: 0 } : g, lines.length - 1);
+  const box = clientSize(g);
+  const gapX = (isClient ? box.width / 2 : g.radius + 8) + 10;
+  const gapY = (isClient ? box.height / 2 : g.radius + 6) + (g.compact ? 2 : 6);
+  const half = Math.min(place.room, Math.max(g.cells * width, 80)) / 2 + 4;
+  const centre = clamp(place.x, half, g.width - half);
+  const { x, y, anchor, logX } = {
+    left: { x: place.x - gapX, y: place.y - tall / 2, anchor: "end", logX: -logWidth },
+    right: { x: place.x + gapX, y: place.y - tall / 2, anchor: "start", logX: 0 },
+    above: { x: centre, y: place.y - gapY - tall, anchor: "middle", logX: -logWidth / 2 },
+    below: { x: centre, y: place.y + gapY, anchor: "middle", logX: -logWidth / 2 },
+  }[place.side];
+  const logY = lines.length * g.text.height + height / 2 + (g.compact ? 1 : 3);
+  return svg`<g class="details ${node.role} ${colourOf(node.owner)}" data-node=${node.name}
     transform="translate(${x} ${y})">
-    <text class="status" y=${g.compact ? -6 : -12} text-anchor=${anchor}
-      .textContent=${status}></text>
+    ${lines.map(
+      ({ text, kind }, i) => svg`<text class=${kind} y=${(i + 0.5) * g.text.height}
+        text-anchor=${anchor} .textContent=${isClient ? shorten(text, fits) : text}></text>`,
+    )}
     ${log.map(
       (cell, i) => svg`<g class="cell ${cell.chosen ? "chosen" : ""} ${colourOf(cell.owner)}"
-        transform="translate(${logX + (i + 0.5) * width} ${height / 2 + 1})">
+        transform="translate(${logX + (i + 0.5) * width} ${logY})">
         <rect x=${1.5 - width / 2} y=${-height / 2} width=${width - 3} height=${height} rx="5" />
-        <text .textContent=${shorten(cell.label, g.compact ? 4 : 5)}></text>
+        <text .textContent=${shorten(cell.label, Math.floor((width - 6) / (g.compact ? 6 : 7.2)))}></text>
         <text class="slot" y=${height / 2 + 10} .textContent=${g.compact ? "" : cell.slot}></text>
       </g>`,
     )}
   </g>`;
 }
 
-/** A client and its last request, drawn around the origin. */
-export function client(node: FrameNode, g: Geometry): SVGTemplateResult {
-  const [width, height] = g.compact ? [50, 26] : [76, 40];
-  return svg`
-    <rect x=${-width / 2} y=${-height / 2} width=${width} height=${height} rx="8" />
-    <text class="name" .textContent=${node.name}></text>
-    <text class="status" y=${height / 2 + (g.compact ? 10 : 15)} text-anchor="middle"
-      .textContent=${shorten(node.status, g.compact ? 13 : 20)}></text>`;
+/** Breaks a text into at most two lines of so many characters. */
+function wrap(text: string, length: number): string[] {
+  const space = text.lastIndexOf(" ", length);
+  if (text.length <= length || space < 0) return [shorten(text, length)];
+  return [text.slice(0, space), shorten(text.slice(space + 1), length)];
 }
 
-/** What a screen reader says of a server. */
-export function describeServer(node: FrameNode): string {
+function clientSize(g: Geometry): Size {
+  return g.compact ? { width: 50, height: 26 } : { width: 76, height: 40 };
+}
+
+/** The box of a client, drawn around the origin. */
+export function clientBox(node: FrameNode, g: Geometry): SVGTemplateResult {
+  const { width, height } = clientSize(g);
+  return svg`
+    <rect class="box" x=${-width / 2} y=${-height / 2} width=${width} height=${height} rx="8" />
+    <text class="name" .textContent=${shorten(node.name, 8)}></text>`;
+}
+
+/** What a screen reader says of a node. */
+export function describeNode(node: FrameNode, g: Geometry): string {
+  const facts = [node.role === "server" && node.status ? node.status : node.role];
+  facts.push(...(node.rows ?? []).map((row) => row.text));
   const log = node.log.slice(-3).map((c) => (c.chosen ? c.label : `${c.label} not yet chosen`));
-  return `${node.role}; ${log.length ? `its log ends with ${log.join(", ")}` : "its log is empty"}`;
+  if (g.cells && node.role !== "client")
+    facts.push(log.length ? `its log ends with ${log.join(", ")}` : "its log is empty");
+  return facts.join("; ");
 }

@@ -1,61 +1,107 @@
-// The cluster view: servers on a ring, the links between them, and the messages in flight. It is a
-// pure function of one frame, and knows no protocol. The caller decides what a click means.
+// The cluster view: nodes, the links between them, and the messages in flight. It is a pure
+// function of one moment, and knows no protocol. The caller decides what a click means.
 
 import { html, nothing, type SVGTemplateResult, svg, type TemplateResult } from "lit-html";
 import { repeat } from "lit-html/directives/repeat.js";
-import type { Frame, FrameMessage, FrameNode } from "../engine/frame";
+import type { Cluster, FrameMessage, FrameNode } from "../engine/frame";
 import { colourOf } from "./colour";
-import { along, type Geometry, messagePoint, type Point } from "./geometry";
-import { client, describeServer, serverDetails, serverDisc } from "./node";
+import { along, type Geometry, messagePoint, type Point, pillSize, spread } from "./geometry";
+import { clientBox, describeNode, details, serverDisc, shorten } from "./node";
 
 export interface ClusterOptions {
   /** Whether the view steps from state to state, for people who prefer reduced motion. */
   still: boolean;
-  /** The id of a highlighted message. */
+  /** Whether time stands still. Messages then make room for each other. */
+  resting?: boolean;
+  /** The id of a highlighted message, and the index of a highlighted node. */
   selected: number | undefined;
-  onServer(node: number): void;
-  onLink(a: number, b: number): void;
-  onMessage(id: number): void;
+  selectedNode?: number | undefined;
+  /** What a click on a node does, such as "Stop". Undefined if the node cannot be clicked. */
+  verb(node: FrameNode): string | undefined;
+  onNode(node: number, event: Event): void;
+  onMessage(id: number, event: Event): void;
+  /** Without it, links cannot be clicked. */
+  onLink?(a: number, b: number): void;
 }
 
 const at = ({ x, y }: Point) => `translate(${x.toFixed(1)} ${y.toFixed(1)})`;
 const line = (a: Point, b: Point) => `M${a.x} ${a.y}L${b.x} ${b.y}`;
 
-export function clusterView(frame: Frame, g: Geometry, options: ClusterOptions): TemplateResult {
-  const shown = [...frame.nodes.keys()].filter((n) => g.places[n]);
-  const servers = shown.filter((n) => frame.nodes[n]!.role !== "client");
-  const links = servers.flatMap((a) => servers.filter((b) => a < b).map((b) => [a, b] as const));
-  const sides = sidesOf(frame, servers);
+export function clusterView(
+  cluster: Cluster,
+  g: Geometry,
+  options: ClusterOptions,
+): TemplateResult {
+  const { nodes } = cluster;
+  const shown = [...nodes.keys()].filter((n) => g.places[n]);
+  const servers = shown.filter((n) => nodes[n]!.role !== "client");
+  const sides = sidesOf(cluster, servers);
   const apart = (a: number, b: number) => !sides.some((s) => s.includes(a) && s.includes(b));
-  const messages = frame.messages.filter((m) => g.places[m.from] && g.places[m.to]);
-  const labelled = messages.filter((m) => !m.heartbeat);
+  const messages = cluster.messages
+    .filter((m) => g.places[m.from] && g.places[m.to])
+    .map((m) => (m.held ? { ...m, label: `${m.label} · delayed` } : m));
+  // The highlighted message comes last, so that no other covers it.
+  const labelled = messages
+    .filter((m) => !m.heartbeat)
+    .sort((a, b) => Number(a.id === options.selected) - Number(b.id === options.selected));
+  const rests = options.resting
+    ? spread(g, labelled.filter((m) => !m.lost).reverse())
+    : undefined;
+  const point = (m: FrameMessage) => rests?.get(m) ?? messagePoint(g, m, options.still);
+  const moves = !options.still || options.resting;
   // Nodes are drawn last, so that a passing message cannot take a click from one. The mouse gives
   // no shape the focus, or the space bar would repeat the last click.
   return html`<svg
-    class="cluster-view ${g.compact ? "compact" : ""}"
-    width=${g.width}
-    height=${g.height}
+    class="cluster-view ${g.compact ? "compact" : ""} ${options.resting ? "resting" : ""}"
+    viewBox="0 0 ${g.width} ${g.height}"
     role="group"
     aria-label="The cluster"
     translate="no"
     @mousedown=${(event: Event) => event.preventDefault()}
   >
     ${sides.length > 1 ? sides.map((side) => island(g, side)) : nothing}
-    ${repeat(links, String, ([a, b]) => link(frame, g, [a, b], apart(a, b), options))}
+    ${repeat(linksOf(nodes, servers), String, ([a, b]) => link(cluster, g, [a, b], apart(a, b), options))}
+    ${cluster.chosen?.length ? verdict(g, cluster.chosen) : nothing}
     <g class="inert" aria-hidden="true">
-      ${options.still ? nothing : labelled.map((m) => trail(g, m))}
+      ${moves ? labelled.map((m) => trail(g, m, point(m))) : nothing}
       ${options.still ? nothing : messages.filter((m) => m.heartbeat).map((m) => pulse(g, m))}
-      ${servers.map((n) => serverDetails(frame.nodes[n]!, g, g.places[n]!))}
+      ${shown.map((n) => details(nodes[n]!, g, g.places[n]!))}
     </g>
     <g aria-hidden="true">
       ${repeat(
         labelled,
         (m) => m.id,
-        (m) => message(g, m, options),
+        (m) => message(g, m, point(m), options),
       )}
     </g>
-    ${repeat(shown, String, (n) => nodeView(frame.nodes[n]!, n, g, options))}
+    ${repeat(shown, String, (n) => nodeView(nodes[n]!, n, g, options))}
   </svg>`;
+}
+
+/** Names the chosen value, at the left edge. Two chosen values are an error. */
+function verdict(g: Geometry, chosen: string[]): SVGTemplateResult {
+  const lines = ["chosen", ...chosen.slice(0, 3).map((value) => shorten(value, 12))];
+  const width = Math.max(...lines.map((text) => text.length)) * g.text.width * 1.1 + 16;
+  const height = lines.length * g.text.height + 8;
+  const corner = at({ x: g.compact ? 4 : 14, y: g.height * 0.4 - height / 2 });
+  return svg`<g class="decision inert ${chosen.length > 1 ? "broken" : ""}" transform=${corner}>
+    <rect width=${width} height=${height} rx="8" />
+    ${lines.map(
+      (text, i) =>
+        svg`<text x=${width / 2} y=${4 + (i + 0.5) * g.text.height} .textContent=${text}></text>`,
+    )}
+  </g>`;
+}
+
+/** The pairs of nodes that talk to each other: across the two rows if there are two, else all. */
+function linksOf(nodes: FrameNode[], servers: number[]): (readonly [number, number])[] {
+  const upper = (n: number) => Boolean(nodes[n]!.upper);
+  const inRows = servers.some(upper);
+  return servers.flatMap((a) =>
+    servers
+      .filter((b) => a < b && (!inRows || upper(a) !== upper(b)))
+      .map((b) => [a, b] as const),
+  );
 }
 
 /** Makes a shape respond to Enter and Space, as a button does. */
@@ -66,15 +112,20 @@ function pressOnKey(event: KeyboardEvent): void {
 }
 
 /** Whether the link between two nodes is cut in either direction. */
-export function isCut(frame: Frame, a: number, b: number): boolean {
-  return frame.nodes[a]!.cut.includes(b) || frame.nodes[b]!.cut.includes(a);
+export function isCut({ nodes }: Cluster, a: number, b: number): boolean {
+  return nodes[a]!.cut.includes(b) || nodes[b]!.cut.includes(a);
+}
+
+/** Whether the link between two nodes is cut in both directions. */
+function isSevered({ nodes }: Cluster, a: number, b: number): boolean {
+  return nodes[a]!.cut.includes(b) && nodes[b]!.cut.includes(a);
 }
 
 /** The groups of servers that can reach each other, directly or through others. */
-function sidesOf(frame: Frame, servers: number[]): number[][] {
+function sidesOf(cluster: Cluster, servers: number[]): number[][] {
   let sides: number[][] = [];
   for (const n of servers) {
-    const joined = sides.filter((side) => side.some((other) => !isCut(frame, n, other)));
+    const joined = sides.filter((side) => side.some((other) => !isSevered(cluster, n, other)));
     const merged = [...joined.flat(), n].sort((a, b) => a - b);
     sides = [...sides.filter((side) => !joined.includes(side)), merged];
   }
@@ -90,31 +141,41 @@ function island(g: Geometry, side: number[]): SVGTemplateResult {
 
 /** A link. Between the sides of a split network all are cut, and a cross on each would be noise. */
 function link(
-  frame: Frame,
+  cluster: Cluster,
   g: Geometry,
   [a, b]: readonly [number, number],
   apart: boolean,
-  options: ClusterOptions,
+  { onLink }: ClusterOptions,
 ): SVGTemplateResult {
-  const cut = isCut(frame, a, b);
-  const [first, second] = [frame.nodes[a]!, frame.nodes[b]!];
+  const cut = isCut(cluster, a, b);
+  const [first, second] = [cluster.nodes[a]!, cluster.nodes[b]!];
   const idle = first.role === "stopped" || second.role === "stopped";
   const point = (fraction: number) => along(g, a, b, fraction);
   const whole = line(point(0), point(1));
   const wire = cut ? line(point(0), point(0.42)) + line(point(0.58), point(1)) : whole;
+  const oneWay = cut && !isSevered(cluster, a, b);
+  const [from, to] = first.cut.includes(b) ? [point(1), point(0)] : [point(0), point(1)];
+  const turn = (Math.atan2(to.y - from.y, to.x - from.x) * 180) / Math.PI;
+  // A link that works in one direction has an arrow in place of the cross.
+  const sign = oneWay
+    ? svg`<path class="break" d="M-9 0H9M3 -6L9 0L3 6" transform="rotate(${turn})" />`
+    : svg`<path class="break" d="M-5 -5L5 5M5 -5L-5 5" />`;
+  const classes = `link ${cut ? "cut" : ""} ${idle || apart ? "idle" : ""}`;
+  const drawn = svg`<path class="wire" d=${wire} />
+    <g transform=${at(point(0.5))}>${cut && !apart ? sign : nothing}</g>`;
+  if (!onLink) return svg`<g class="${classes} inert">${drawn}</g>`;
   const verb = cut ? "Repair" : "Cut";
-  return svg`<g class="link ${cut ? "cut" : ""} ${idle || apart ? "idle" : ""}"
-    role="button" tabindex="0"
+  return svg`<g class=${classes} role="button" tabindex="0"
     aria-label="${verb} the link between ${first.name} and ${second.name}"
-    @click=${() => options.onLink(a, b)} @keydown=${pressOnKey}>
-    <path class="target" d=${whole} />
-    <path class="wire" d=${wire} />
-    <g transform=${at(point(0.5))}>
-      ${cut && !apart ? svg`<path class="break" d="M-5 -5L5 5M5 -5L-5 5" />` : nothing}
-      <g class="hint">
-        <rect x="-30" y="-12" width="60" height="24" rx="12" /><text .textContent=${verb}></text>
-      </g>
-    </g>
+    @click=${() => onLink(a, b)} @keydown=${pressOnKey}>
+    <path class="target" d=${whole} />${drawn}${hint(verb, point(0.5))}
+  </g>`;
+}
+
+/** The word that says what a click does. It appears under the pointer and with the focus. */
+function hint(verb: string, point: Point): SVGTemplateResult {
+  return svg`<g class="hint" transform=${at(point)}>
+    <rect x="-34" y="-12" width="68" height="24" rx="12" /><text .textContent=${verb}></text>
   </g>`;
 }
 
@@ -125,25 +186,33 @@ function nodeView(
   options: ClusterOptions,
 ): SVGTemplateResult {
   const transform = at(g.places[index]!);
-  if (node.role === "client")
-    return svg`<g class="client ${node.waiting ? "waiting" : ""}" transform=${transform}>
-      ${client(node, g)}
-    </g>`;
-  const verb = node.role === "stopped" ? "Restart" : "Stop";
-  return svg`<g class="server ${node.role} ${colourOf(node.owner)}" transform=${transform}
-    role="button" tabindex="0" aria-label="${verb} ${node.name} (${describeServer(node)})"
-    @click=${() => options.onServer(index)} @keydown=${pressOnKey}>
-    ${serverDisc(node, g, options.still)}
-    <g class="hint" transform="translate(0 ${g.radius + 2})">
-      <rect x="-34" y="-12" width="68" height="24" rx="12" /><text .textContent=${verb}></text>
-    </g>
+  const isClient = node.role === "client";
+  const shape = isClient ? clientBox(node, g) : serverDisc(node, g, options.still);
+  const classes = [
+    isClient ? "client" : `server ${node.role} ${colourOf(node.owner)}`,
+    node.upper ? "upper" : "",
+    node.waiting ? "waiting" : "",
+    node.inQuorum ? "quorum" : "",
+    index === options.selectedNode ? "selected" : "",
+  ].join(" ");
+  const verb = options.verb(node);
+  if (!verb) return svg`<g class=${classes} transform=${transform}>${shape}</g>`;
+  return svg`<g class=${classes} transform=${transform} role="button" tabindex="0"
+    aria-label="${verb} ${node.name} (${describeNode(node, g)})"
+    @click=${(event: Event) => options.onNode(index, event)} @keydown=${pressOnKey}>
+    ${shape}${hint(verb, { x: 0, y: g.radius + 2 })}
   </g>`;
 }
 
 /** The route of a message. It shows the direction, and the way to a client, which has no link. */
-function trail(g: Geometry, m: FrameMessage): SVGTemplateResult {
-  const route = line(along(g, m.from, m.to, 0), messagePoint(g, m, false));
-  return svg`<path class="trail ${colourOf(m.owner)}" d=${m.lost ? "" : route} />`;
+function trail(g: Geometry, m: FrameMessage, point: Point): SVGTemplateResult {
+  const [start, end] = [along(g, m.from, m.to, 0), along(g, m.from, m.to, 1)];
+  const turn = (Math.atan2(end.y - start.y, end.x - start.x) * 180) / Math.PI;
+  return svg`<g class=${colourOf(m.owner)} visibility=${m.lost ? "hidden" : nothing}>
+    <path class="trail" d=${line(start, point)} />
+    <path class="ahead" d=${line(point, end)} />
+    <path class="tip" d="M-8 -4.5L0 0L-8 4.5" transform="${at(end)} rotate(${turn})" />
+  </g>`;
 }
 
 function pulse(g: Geometry, m: FrameMessage): SVGTemplateResult {
@@ -151,21 +220,27 @@ function pulse(g: Geometry, m: FrameMessage): SVGTemplateResult {
     transform=${at(messagePoint(g, m, false))} />`;
 }
 
-function message(g: Geometry, m: FrameMessage, options: ClusterOptions): SVGTemplateResult {
-  const transform = at(messagePoint(g, m, options.still));
+function message(
+  g: Geometry,
+  m: FrameMessage,
+  point: Point,
+  options: ClusterOptions,
+): SVGTemplateResult {
+  const transform = at(point);
   if (m.lost) return svg`<path class="loss" transform=${transform} d="M-6 -6L6 6M6 -6L-6 6" />`;
-  const label = m.held ? `${m.label} · delayed` : m.label;
-  const [width, height] = g.compact
-    ? [label.length * 6.1 + 12, 18]
-    : [label.length * 7.6 + 20, 26];
+  const { width, height } = pillSize(g, m.label);
   const kinds = (["answer", "held", "doomed"] as const).filter((kind) => m[kind]).join(" ");
   const selected = m.id === options.selected ? "selected" : "";
-  // The message would move away between the press and the release of a click.
-  return svg`<g class="message ${kinds} ${selected} ${colourOf(m.owner)}"
-    transform=${transform} @pointerdown=${() => options.onMessage(m.id)}>
-    <rect class="target" x=${-width / 2 - 6} y="-20" width=${width + 12} height="40" />
+  const choose = (event: Event) => options.onMessage(m.id, event);
+  // A moving message would be gone between the press and the release of a click. Resting messages
+  // stand close together, so their targets are no larger than they are.
+  const reach = options.resting ? 2 : 20 - height / 2;
+  return svg`<g class="message ${kinds} ${selected} ${colourOf(m.owner)}" transform=${transform}
+    @pointerdown=${options.resting ? nothing : choose} @click=${options.resting ? choose : nothing}>
+    <rect class="target" x=${-width / 2 - 4} y=${-height / 2 - reach} width=${width + 8}
+      height=${height + 2 * reach} />
     <rect class="pill" x=${-width / 2} y=${-height / 2} width=${width} height=${height}
       rx=${height / 2} />
-    <text .textContent=${label}></text>
+    <text .textContent=${m.label}></text>
   </g>`;
 }

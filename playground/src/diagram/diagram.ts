@@ -108,6 +108,9 @@ export class Diagram {
     const scene = this.scene();
     if (!scene) return;
     const { canvas } = this;
+    canvas.dataset.first ??= String(Math.round(performance.now()));
+    canvas.dataset.position = String(scene.position);
+    if (!canvas.offsetParent) return; // another picture is shown in its place
     const { width, height } = scene.view;
     const { scale } = this;
     const ratio = (devicePixelRatio || 1) * scale;
@@ -126,9 +129,7 @@ export class Diagram {
       view: scene.view,
       targets: paint(context, scene),
     };
-    canvas.dataset.first ??= String(Math.round(performance.now()));
     canvas.dataset.painted = String(++this.painted);
-    canvas.dataset.position = String(scene.position);
   }
 
   scene(): Scene | undefined {

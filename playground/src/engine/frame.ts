@@ -1,9 +1,22 @@
-// One moment of a cluster, as wasm/synod/internal/scene describes it. Times are in milliseconds,
-// nodes are indexes into `nodes`, and fractions are in thousandths.
+// One moment of a cluster. For Play, wasm/synod/internal/scene describes it; for a recorded run,
+// model/run-cluster.ts does. Times are in milliseconds, nodes are indexes into `nodes`, and
+// fractions are in thousandths.
 
 export const WHOLE = 1000;
 
-export interface Frame {
+/** What the cluster view draws. */
+export interface Cluster {
+  nodes: FrameNode[];
+  messages: FrameMessage[];
+  /** The values that are chosen, in a protocol without a log. */
+  chosen?: string[];
+  /** The most lines of state that a node has in the whole run. */
+  rows?: number;
+  /** The length of the longest label in any log, or 0 if the run has no logs. */
+  longestCell?: number;
+}
+
+export interface Frame extends Cluster {
   at: number;
   /** How many events have happened. */
   events: number;
@@ -16,22 +29,34 @@ export interface Frame {
   detail: string;
   /** The names of the checks that have failed. */
   broken: string[];
-  nodes: FrameNode[];
-  messages: FrameMessage[];
   history: History;
 }
 
 export interface FrameNode {
   name: string;
-  role: "leader" | "candidate" | "follower" | "learner" | "stopped" | "client";
+  role:
+    | "leader"
+    | "candidate"
+    | "follower"
+    | "learner"
+    | "server"
+    | "stopped"
+    | "paused"
+    | "client";
   status: string;
+  /** Whether it stands above the other nodes, as a proposer does above its acceptors. */
+  upper?: boolean;
+  /** Lines of its state; a fresh one has just changed. */
+  rows?: { text: string; fresh: boolean }[];
+  /** Whether it is part of a quorum that has chosen a value. */
+  inQuorum?: boolean;
   /** Whether it is a spare server that has not been started. */
   hidden?: boolean;
   member?: boolean;
   /** Whether it is a client with an unanswered request. */
   waiting?: boolean;
   /** The node whose ballot it takes part in. */
-  owner?: number;
+  owner?: number | undefined;
   /** How much of its election timeout is left. */
   timer?: number;
   /** The quorum that it is collecting. */
@@ -39,7 +64,7 @@ export interface FrameNode {
   /** The nodes that its messages cannot reach. */
   cut: number[];
   /** Its newest slots. */
-  log: { slot: number; label: string; owner?: number; chosen?: boolean }[];
+  log: { slot: number; label: string; owner?: number | undefined; chosen?: boolean }[];
 }
 
 /** What a message in flight and its arrow in the history have in common. */
@@ -47,7 +72,7 @@ interface Route {
   from: number;
   to: number;
   /** The node whose ballot it carries. */
-  owner?: number;
+  owner?: number | undefined;
   answer?: boolean;
   lost?: boolean;
   /** How far along its link it has come. */

@@ -153,7 +153,9 @@ class Screen {
     const view = clusterView(frame, geometry, {
       still: this.reducedMotion.matches,
       selected: selected?.id,
-      onServer: (node) => void play.act((now) => toggleServer(now, node)),
+      verb: ({ role }) =>
+        role === "client" ? undefined : role === "stopped" ? "Restart" : "Stop",
+      onNode: (node) => void play.act((now) => toggleServer(now, node)),
       onLink: (a, b) => void play.act((now) => toggleLink(now, a, b)),
       onMessage: (id) => play.select(id),
     });

@@ -7,6 +7,7 @@ import { listenDrops } from "../editor/file-drop";
 import { type EditorApp, TextEditor } from "../editor/scenario-panel";
 import type { Cores } from "../engine/cores";
 import { Game, type GameApp, game } from "../learn/game";
+import { played } from "../learn/levels";
 import { origin } from "../learn/scenario-diff";
 import { Cluster } from "../live/cluster";
 import { type ClusterApp, outside } from "../live/trace-header";
@@ -15,6 +16,7 @@ import { type CompareApp, Comparison, compareButton } from "../panels/compare";
 import { questionLine } from "../panels/explore";
 import { partitionButton } from "../panels/faults";
 import { Question } from "../state/question";
+import { pictureChoice } from "./cluster-picture";
 import { listenKeys, openHelp } from "./keyboard";
 import { openArrows, openMenu } from "./menu";
 
@@ -27,6 +29,7 @@ export { carryOut } from "../panels/faults";
 export { legend } from "../panels/legend";
 export { stateViews } from "../panels/state-views";
 export { ExternalRun } from "../state/external-run";
+export { clusterPicture } from "./cluster-picture";
 export { inspector } from "./inspector";
 export { helpSheet } from "./keyboard";
 export { library } from "./library";
@@ -51,6 +54,8 @@ export function load(base: App, cores: Cores): LoadedApp {
     openHelp: () => openHelp(app),
     traceHeader: () => outside(app),
     game: () => game(app),
+    isGame: () => played(app.run.state.text) !== undefined,
+    pictureChoice: () => pictureChoice(app),
     runTools: () => html`${questionLine(app)} ${compareButton(app)} ${partitionButton(app)}`,
     whyButton: (event) => whyButton(app, event),
     origin: () => origin(app),

@@ -127,6 +127,7 @@ export function stageKeys(app: App): TemplateResult {
     </div>
     ${slider(app)}
     <output class="count" aria-live="off">${position}<span> / ${trace.count}</span></output>
+    ${app.deferred?.pictureChoice()}
     ${framed ? nothing : button(none, "code", "QR code", () => void showQR(app), "")}
     ${
       document.fullscreenEnabled && !document.fullscreenElement

@@ -45,12 +45,15 @@ export interface Listing {
 
 export type StateView = "table" | "ballots" | "log";
 export type Tab = "inspect" | "text" | "events" | "cluster";
+export type Picture = "cluster" | "diagram";
 export type Theme = "auto" | "light" | "dark";
 
 export interface State {
   speed: number;
   tab: Tab;
   detail: Detail;
+  /** The picture that the reader has chosen; undefined: the one that suits the run. */
+  picture: Picture | undefined;
   theme: Theme;
   library: Entry[];
   /** The paths that teach. */
@@ -90,6 +93,7 @@ const initial = (): State => ({
   speed: 1,
   tab: "inspect",
   detail: "story",
+  picture: undefined,
   theme: "auto",
   library: [],
   paths: [],

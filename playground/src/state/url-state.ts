@@ -21,6 +21,8 @@ import type { Entry, Store, Tab } from "./store";
 
 /** A link names the stage in place of a tab. Older pages ignore the name and show the run. */
 const STAGE = "stage";
+/** This follows the name of the tab if the run is shown in the cluster view. */
+const NODES = "nodes";
 /** Whether the page is inside a frame, where it always shows the stage. */
 export const framed = window.parent !== window;
 
@@ -107,8 +109,10 @@ export class Address {
       try {
         const link = unwritten ?? (await this.read(asked));
         if (visit !== this.visits) return;
-        const [tab = "", reading = ""] = (link.view ?? "").split("-");
-        this.store.set({ staged: framed || tab === STAGE });
+        const [place = "", reading = ""] = (link.view ?? "").split("-");
+        const tab = place.replace(NODES, "");
+        const picture = tab === place ? undefined : "cluster";
+        this.store.set({ staged: framed || tab === STAGE, picture });
         if (isTab(tab)) this.show(tab);
         const { words, detail } = readReading(reading);
         this.store.set({ detail });
@@ -351,13 +355,14 @@ export class Address {
   /** What a person has chosen besides the position. */
   private choices(tab: string = this.store.state.tab): string {
     const { run, case: chosen, control, words, describe } = this.session.run.state;
-    const { detail } = this.store.state;
+    const { detail, picture } = this.store.state;
     let view = "";
     if (run) view += `&run=${run}`;
     if (chosen) view += `&case=${chosen}`;
     if (control >= 0) view += `&control=${control}`;
     const read = writeReading(describe && words !== describe.words ? words : "", detail);
-    if (tab !== "inspect" || read) view += `&view=${tab}${read && `-${read}`}`;
+    const place = picture === "cluster" ? tab + NODES : tab;
+    if (place !== "inspect" || read) view += `&view=${place}${read && `-${read}`}`;
     return view;
   }
 }

@@ -1,0 +1,94 @@
+// The cluster view of the open run. It takes the place of the diagram in lessons and in the game,
+// and wherever the reader chooses it.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import { arrange, type Size } from "../cluster/geometry";
+import { clusterView } from "../cluster/view";
+import type { Hit } from "../diagram/scene";
+import type { Cluster } from "../engine/frame";
+import { clusterAt } from "../model/run-cluster";
+
+/** Without a choice of rows, a node shows at most this many. */
+const MOST_ROWS = 3;
+
+const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
+
+export function clusterPicture(
+  app: App,
+  box: Size,
+  pick: (hit: Hit, x: number, y: number) => void,
+): TemplateResult | typeof nothing {
+  const { layout, position, cursor, playing, selection, trace } = app.run.state;
+  const { speech } = app.run;
+  if (!speech || !layout) return nothing;
+  const cluster = clusterAt({
+    speech,
+    layout,
+    position,
+    playhead: cursor ?? layout.playhead(position),
+    cells: app.run.table.at(position),
+    rows: rowsShown(app),
+  });
+  const selected = cluster.messages.find(
+    (m) =>
+      selection?.is === "message" && selection.message === trace.message(layout.arrow(m.id).send),
+  );
+  const act = (hit: Hit, event: Event): void => {
+    const { left, top, width, height } = (event.currentTarget as Element).getBoundingClientRect();
+    app.player.stop();
+    pick(hit, left + width / 2, top + height);
+  };
+  return clusterView(cluster, arrange(cluster, scaled(app, cluster, box)), {
+    still: reducedMotion.matches,
+    resting: !playing,
+    selected: selected?.id,
+    selectedNode: selection?.is === "node" ? selection.node : undefined,
+    verb: () => "Select",
+    onNode: (node, event) => act({ is: "node", node }, event),
+    onMessage(id, event) {
+      const { send, end } = layout.arrow(id);
+      act({ is: "arrow", send, end }, event);
+    },
+  });
+}
+
+/** The lesson's rows, or else the first rows of the table that are not drawn in another way. */
+function rowsShown(app: App): string[] {
+  const { describe, words } = app.run.state;
+  const chosen = app.lessons.here?.page.rows;
+  if (chosen) return chosen;
+  const all = describe!.rows.map((row) => row.name);
+  const preferred = describe!.tables?.[words]?.filter((name) => all.includes(name));
+  const drawn = ["log", "leader", "role"];
+  const rows = (preferred?.length ? preferred : all).filter((name) => !drawn.includes(name));
+  // Each kind of node gets its own share: the acceptors' rows must not displace the proposers'.
+  const counts = describe!.nodes.map(() => 0);
+  return rows.filter((name) => {
+    const nodes = describe!.rows.find((row) => row.name === name)?.nodes ?? [...counts.keys()];
+    const fits = nodes.every((n) => counts[n]! < MOST_ROWS);
+    if (fits) for (const n of nodes) counts[n]!++;
+    return fits;
+  });
+}
+
+/** The size to lay the cluster out in. The picture is then scaled to fill its box. */
+function scaled(app: App, cluster: Cluster, { width, height }: Size): Size {
+  const narrow = width < 680;
+  const needed = (narrow ? 220 : 300) + (cluster.rows ?? 0) * (narrow ? 22 : 20);
+  // On a stage, everything is larger so that it can be read from the back of the room.
+  const wanted = app.store.state.staged ? Math.max(1, width / 1000) : 1;
+  const scale = Math.max(0.1, Math.min(wanted, height / needed));
+  return { width: width / scale, height: height / scale };
+}
+
+/** The buttons that switch between the cluster view and the diagram. */
+export function pictureChoice(app: App): TemplateResult {
+  const choice = (picture: "cluster" | "diagram", name: string, title: string) =>
+    html`<button title=${title} aria-pressed=${picture === app.picture}
+      @click=${() => app.store.set({ picture })}>${name}</button>`;
+  return html`<div class="choice pictures" role="group" aria-label="Picture">
+    ${choice("cluster", "Cluster", "The nodes and the messages in flight")}
+    ${choice("diagram", "Diagram", "The whole run over time")}
+  </div>`;
+}
