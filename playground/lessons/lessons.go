@@ -1,44 +1,84 @@
-// Package lessons holds the paths of the page: each a row of pages, and each page one idea, a run
-// that shows it, and one thing to do to that run. README.md tells how to write one.
+// Package lessons holds the course that the playground shows under Learn. The course consists of
+// paths, and each page of a path explains one idea with a run that the learner takes part in.
+// README.md describes how to write a path.
 package lessons
 
 import (
 	"embed"
-	"fmt"
 	"io/fs"
-	"regexp"
-	"strings"
-
-	"github.com/synodlab/synod/core/scenario"
+	"slices"
+	"strconv"
 )
 
 //go:embed *-*.md
 var files embed.FS
 
-// Path is a row of pages, to be read in order.
+// Path is a sequence of pages, to be read in order.
 type Path struct {
-	// Name is what the address calls it: that of its file, without the number and the ending.
+	// Name identifies the path in an address. It is the file's name without number and extension.
 	Name  string `json:"name"`
 	Title string `json:"title"`
 	About string `json:"about"`
 	Pages []Page `json:"pages"`
 }
 
-// Page is one idea: a run, what to do to it, and what is to come of it.
+// Page explains one idea. It has a question, a move for the learner to make, or both.
 type Page struct {
-	Title string `json:"title"`
-	// Say is what it tells before the deed, So what it tells once the goal is met.
+	// Name identifies the page in an address, as in #paxos.ballots.
+	Name string `json:"name"`
+	// Numbers are further addresses of the page, as in #paxos.3.
+	Numbers []int  `json:"numbers"`
+	Title   string `json:"title"`
+	// Say introduces the page, and So explains the run once the goal is met. In both, an empty line
+	// separates paragraphs.
 	Say string `json:"say"`
 	So  string `json:"so"`
-	// Do asks for the deed, Goal says what comes of it.
+	// Question is asked before the run is played. It may be nil.
+	Question *Question `json:"question,omitempty"`
+	// Do asks for the move, if the page has one. Goal says what has happened when the goal is met.
 	Do   string `json:"do"`
 	Goal string `json:"goal"`
-	// Rows of the table of state are shown: the others would only distract.
+	// Rows are the lines of state beside each node: the name of a row of the protocol's table, or a
+	// text with such names in braces.
 	Rows []string `json:"rows"`
-	// Run is a scenario. Not all that it expects is so until the deed is done: that is the goal.
+	// Show names the panels below the picture: "ballots" and "algorithm".
+	Show []string `json:"show,omitempty"`
+	// Hidden names the nodes whose state is concealed until the question is answered.
+	Hidden []string `json:"hidden,omitempty"`
+	// Rules are the lines that this page adds to the algorithm card of its path.
+	Rules []Rule `json:"rules,omitempty"`
+	// Run is a scenario. The goal is that all its expectations are met.
 	Run string `json:"run"`
-	// Deed is a statement that meets the goal, if it is done at the event at which the run opens.
+	// Deed is the move: a statement that meets the goal if it is made where the run opens. It is
+	// empty if the page has no move.
 	Deed string `json:"deed"`
+}
+
+// Question asks the learner to predict the run, or to decide what a node does next.
+type Question struct {
+	Text string `json:"text"`
+	// Prediction is true if the run follows any answer, and only then shows which one was right.
+	// Otherwise each answer is explained at once, and only the right one plays the run.
+	Prediction bool     `json:"prediction"`
+	Answers    []Answer `json:"answers"`
+}
+
+// Answer is one possible answer to a question.
+type Answer struct {
+	Text    string `json:"text"`
+	Right   bool   `json:"right"`
+	Because string `json:"because"`
+	// Run is a scenario in which a wrong answer does harm. It may be empty.
+	Run string `json:"run,omitempty"`
+}
+
+// Rule is one line of the algorithm card.
+type Rule struct {
+	Number int    `json:"number"`
+	Text   string `json:"text"`
+	// Events highlight the line. Each is a kind of event, such as "promise", which may be followed
+	// by a kind of message or a note, as in "send prepare".
+	Events []string `json:"events"`
 }
 
 // All returns every path, in the order of the files.
@@ -60,65 +100,13 @@ func All() ([]Path, error) {
 	return paths, nil
 }
 
-var fileName = regexp.MustCompile(`^[0-9]+-([a-z]+)\.md$`)
-
-// parse reads a path: a heading, what it is about, and a heading for each page.
-func parse(file, text string) (Path, error) {
-	name := fileName.FindStringSubmatch(file)
-	if name == nil {
-		return Path{}, fmt.Errorf("%s: a path is called like 1-paxos.md", file)
-	}
-	parts := strings.Split("\n"+text, "\n## ")
-	title, about, _ := strings.Cut(strings.TrimSpace(parts[0]), "\n")
-	p := Path{Name: name[1], Title: strings.TrimPrefix(title, "# "), About: joined(about)}
-	for _, part := range parts[1:] {
-		page, err := parsePage(part)
-		if err != nil {
-			return p, fmt.Errorf("%s: page %q: %w", file, page.Title, err)
+// Find returns the page that has a name or a number. The empty string names the first page.
+func (p Path) Find(address string) (Page, bool) {
+	number, _ := strconv.Atoi(address)
+	for _, page := range p.Pages {
+		if address == "" || page.Name == address || slices.Contains(page.Numbers, number) {
+			return page, true
 		}
-		p.Pages = append(p.Pages, page)
 	}
-	return p, nil
+	return Page{}, false
 }
-
-// parsePage reads a page. Its paragraphs may stand in any order.
-func parsePage(text string) (p Page, err error) {
-	var rest string
-	p.Title, rest, _ = strings.Cut(text, "\n")
-	for i, to := range []*string{&p.Run, &p.Deed} {
-		kind := [...]string{"run", "deed"}[i]
-		before, after, _ := strings.Cut(rest, "\n```"+kind+"\n")
-		inside, behind, closed := strings.Cut(after, "\n```\n")
-		if !closed {
-			return p, fmt.Errorf("it has no block that begins with ```%s and ends with ```", kind)
-		}
-		*to, rest = inside, before+"\n"+behind
-	}
-	for _, paragraph := range strings.Split(rest, "\n\n") {
-		paragraph = joined(paragraph)
-		word, said, _ := strings.Cut(paragraph, ": ")
-		switch word {
-		case "Do":
-			p.Do = said
-		case "Goal":
-			p.Goal = said
-		case "So":
-			p.So = said
-		case "Rows":
-			p.Rows = strings.Split(strings.TrimSuffix(said, "."), ", ")
-		default:
-			p.Say = joined(p.Say + " " + paragraph)
-		}
-	}
-	// A link to the run, or a picture of it, says the same as the page.
-	told := "title " + p.Title + "\nabout " + p.Say + "\n" + p.Run
-	run, err := scenario.Parse("run", told, scenario.Known())
-	if err != nil {
-		return p, err
-	}
-	p.Run = scenario.Format(run)
-	return p, nil
-}
-
-// joined returns a paragraph as one line.
-func joined(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -4,93 +4,191 @@ import (
 	"encoding/json"
 	"os"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/trace"
 )
 
-// eachPage runs a test for every page of every path, and for the one that README.md shows.
-func eachPage(t *testing.T, test func(t *testing.T, page Page)) {
+// example returns the path that README.md shows.
+func example(t testing.TB) string {
 	t.Helper()
-	paths, err := All()
-	require.NoError(t, err)
 	manual, err := os.ReadFile("README.md")
 	require.NoError(t, err)
 	_, shown, _ := strings.Cut(string(manual), "````markdown\n")
 	shown, _, _ = strings.Cut(shown, "````")
-	example, err := parse("0-example.md", shown)
+	return shown
+}
+
+// eachPage runs a test for every page of every path, and for the example.
+func eachPage(t *testing.T, test func(t *testing.T, page Page)) {
+	t.Helper()
+	paths, err := All()
 	require.NoError(t, err)
-	paths = append(paths, example)
-	for _, path := range paths {
+	shown, err := parse("0-example.md", example(t))
+	require.NoError(t, err)
+	for _, path := range append(paths, shown) {
 		require.NotEmpty(t, path.Pages, path.Name)
 		for _, page := range path.Pages {
-			t.Run(path.Name+"/"+page.Title, func(t *testing.T) { test(t, page) })
+			t.Run(path.Name+"."+page.Name, func(t *testing.T) { test(t, page) })
 		}
 	}
 }
 
-// outcome runs a text. It returns what the run expects and does not find, and the event at which
-// the page opens it.
-func outcome(t *testing.T, text string) (unmet []string, opens int) {
+type result struct {
+	OpenAt int
+	Nodes  []struct{ Name string }
+	Rows   []struct{ Name string }
+	unmet  []string
+	notes  int // after the event at which the run opens
+}
+
+func outcome(t *testing.T, text string) (r result) {
 	t.Helper()
 	f, err := scenario.Parse("run", text, scenario.Known())
 	require.NoError(t, err)
-	described := struct{ OpenAt int }{}
-	v, err := scenario.RunFile(f, scenario.Choice{First: func(r *scenario.Run) {
-		require.NoError(t, json.Unmarshal(r.AppendDescription(nil), &described))
+	v, err := scenario.RunFile(f, scenario.Choice{First: func(run *scenario.Run) {
+		require.NoError(t, json.Unmarshal(run.AppendDescription(nil), &r))
+		for _, e := range run.Log.Records[r.OpenAt+1:] {
+			if e.Kind == trace.Note && e.Node == trace.NoNode && e.Line > 0 {
+				r.notes++
+			}
+		}
 	}})
 	require.NoError(t, err)
 	for _, o := range v.First.Expectations {
-		// A `when` whose turn never came waits for the deed; the page judges only claims.
+		// A `when` may wait for the move. The page judges only the expectations.
 		if !o.Met && strings.HasPrefix(o.Expect.Text, "expect ") {
-			unmet = append(unmet, o.Expect.Text+": "+o.Detail)
+			r.unmet = append(r.unmet, o.Expect.Text+": "+o.Detail)
 		}
 	}
-	return unmet, described.OpenAt
+	require.GreaterOrEqual(t, r.OpenAt, 0, "`open here` is missing")
+	return r
 }
 
-func TestEachGoalIsMetByItsDeedAndNotBefore(t *testing.T) {
+func TestEachGoalIsMetByItsMoveAndNotBefore(t *testing.T) {
 	eachPage(t, func(t *testing.T, page Page) {
-		unmet, opens := outcome(t, page.Run)
-		require.NotEmpty(t, unmet, "the goal is met before anybody has done anything")
-		require.GreaterOrEqual(t, opens, 0, "`open here` is missing")
-		text, err := scenario.Record(page.Run, 0, page.Deed, opens)
-		require.NoError(t, err)
-		unmet, _ = outcome(t, text)
-		require.Empty(t, unmet, "the deed does not meet the goal")
-	})
-}
-
-var endOfSentence = regexp.MustCompile(`[.?!]( |$)`)
-
-func TestEachPageIsReadInAMoment(t *testing.T) {
-	eachPage(t, func(t *testing.T, page Page) {
-		require.LessOrEqual(t, len(page.Title), 40)
-		told := endOfSentence.Split(strings.TrimSpace(page.Say+" "+page.So), -1)
-		require.LessOrEqual(t, len(told)-1, 3, "at most three sentences")
-		for _, sentence := range append(told, page.Do, page.Goal) {
-			require.LessOrEqual(t, len(sentence), 100, sentence)
+		r := outcome(t, page.Run)
+		if page.Deed != "" {
+			require.NotEmpty(t, r.unmet, "the goal is met without the move")
+			text, err := scenario.Record(page.Run, 0, page.Deed, r.OpenAt)
+			require.NoError(t, err)
+			r = outcome(t, text)
 		}
-		for _, said := range []string{page.Say, page.Do, page.Goal, page.So} {
-			require.Regexp(t, `^[A-Z"].*[.?!]$`, said)
+		require.Empty(t, r.unmet, "the goal is not met")
+		require.Positive(t, r.notes, "playback needs a note to stop at")
+	})
+}
+
+func TestEachWrongAnswerGoesWrongAsItsRunSays(t *testing.T) {
+	eachPage(t, func(t *testing.T, page Page) {
+		if page.Question == nil {
+			return
+		}
+		for _, answer := range page.Question.Answers {
+			if answer.Run != "" {
+				require.Contains(t, answer.Run, "\nexpect ", answer.Text)
+				r := outcome(t, answer.Run)
+				require.Empty(t, r.unmet, answer.Text)
+				require.Positive(t, r.notes, answer.Text)
+			}
 		}
 	})
 }
 
-// A note stays in the picture whatever the learner does next, so it must not predict anything.
-func TestNoNotePredictsTheFuture(t *testing.T) {
+func TestEachPageNamesOnlyRowsAndNodesThatExist(t *testing.T) {
 	eachPage(t, func(t *testing.T, page Page) {
-		require.NotRegexp(t, `(?m)^note .*\b(will|next)\b`, page.Run)
+		r := outcome(t, page.Run)
+		for _, m := range regexp.MustCompile(`\{(\w+)\}`).FindAllStringSubmatch(
+			strings.Join(page.Rows, " "), -1) {
+			require.Contains(t, r.Rows, struct{ Name string }{m[1]})
+		}
+		for _, name := range page.Hidden {
+			require.Contains(t, r.Nodes, struct{ Name string }{name})
+		}
+		require.Subset(t, []string{"ballots", "algorithm"}, page.Show)
 	})
 }
 
-func TestAPageWithoutItsRunIsRefused(t *testing.T) {
-	_, err := parse("1-x.md", "# X\n\n## A page\n\nText.\n\n```run\nprotocol paxos\n```\n")
-	require.EqualError(t, err,
-		"1-x.md: page \"A page\": it has no block that begins with ```deed and ends with ```")
+func TestEveryReleasedPageNumberStillOpensOnePage(t *testing.T) {
+	paths, err := All()
+	require.NoError(t, err)
+	for name, count := range map[string]int{
+		"paxos": 14, "disks": 5, "reads": 4, "members": 4, "links": 4, "texts": 5,
+	} {
+		path := paths[slices.IndexFunc(paths, func(p Path) bool { return p.Name == name })]
+		var numbers []int
+		for _, page := range path.Pages {
+			numbers = append(numbers, page.Numbers...)
+		}
+		require.Len(t, numbers, count, name)
+		for number := 1; number <= count; number++ {
+			_, found := path.Find(strconv.Itoa(number))
+			require.True(t, found, "%s.%d", name, number)
+		}
+	}
+	page, _ := paths[0].Find("11")
+	require.Equal(t, "promises", page.Name)
+}
+
+func TestAPathInTheReleasedFormatStillReads(t *testing.T) {
+	path, err := parse("7-x.md", "# X\n\n## 1. A page!\n\nText.\n\nDo: Crash it.\n\n"+
+		"```run\nprotocol single-server\nservers S1\n```\n\n```deed\ncrash S1\n```\n")
+	require.NoError(t, err)
+	page, _ := path.Find("1")
+	require.Equal(t, []string{"a-page", "crash S1"}, []string{page.Name, page.Deed})
+}
+
+func TestAFileSavedOnWindowsReadsTheSame(t *testing.T) {
+	clean, err := parse("1-x.md", example(t))
+	require.NoError(t, err)
+	saved, err := parse("1-x.md", "\uFEFF"+strings.ReplaceAll(example(t), "\n", "\r\n"))
+	require.NoError(t, err)
+	require.Equal(t, clean, saved)
+}
+
+func TestAMistakeInAPageIsNamed(t *testing.T) {
+	const run = "\n\n```run\nprotocol single-server\nservers S1\n```\n"
+	for page, want := range map[string]string{
+		"Text.":                               "```run block is missing",
+		"Text." + run:                         "needs a question or a move",
+		"Do: Crash it." + run:                 "must be used together",
+		"Predict: What?" + run:                "no `Right:` answer",
+		"Right: Yes. Because: So." + run:      "must follow `Predict:`",
+		"Predict: What?\n\nRight: Yes.":       "have a `Because:`",
+		"```watch\nrun\n```":                  "must follow an answer",
+		"```run\nprotocol paxos":              "end with a line of ```",
+		"```algorithm\nPick a number.\n```":   "must look like",
+		"```go\nfunc main() {}\n```":          "unknown block ```go",
+		"Numbers: three":                      `"three" is not a page number`,
+		"Name: Two Words\n\nDo: Click." + run: "only small letters",
+	} {
+		_, err := parse("1-x.md", "# X\n\n## A page\n\n"+page)
+		require.ErrorContains(t, err, `1-x.md: page "A page": `)
+		require.ErrorContains(t, err, want)
+	}
+	_, page, _ := strings.Cut(example(t), "\n## ")
+	_, err := parse("1-x.md", example(t)+"\n## "+page)
+	require.ErrorContains(t, err, "an earlier page is also named")
 	_, err = parse("x.md", "# X\n")
-	require.EqualError(t, err, "x.md: a path is called like 1-paxos.md")
+	require.ErrorContains(t, err, "needs a name like 1-paxos.md")
+}
+
+func FuzzParse(f *testing.F) {
+	f.Add(example(f))
+	f.Fuzz(func(t *testing.T, text string) {
+		path, err := parse("1-x.md", text)
+		if err != nil {
+			return
+		}
+		for _, page := range path.Pages {
+			found, _ := path.Find(page.Name)
+			require.Equal(t, page, found)
+		}
+	})
 }

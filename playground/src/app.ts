@@ -5,11 +5,12 @@ import type { nothing, TemplateResult } from "lit-html";
 import type { Hit } from "./diagram/scene";
 import type { Core } from "./engine/core";
 import type { View } from "./engine/link";
+import type { Place } from "./state/course";
 import type { Lessons } from "./state/lessons";
 import type { Player } from "./state/player";
 import type { Run } from "./state/run";
 import type { Session } from "./state/session";
-import type { Entry, Picture, Store, Tab } from "./state/store";
+import type { Entry, Offer, Picture, Store, Tab } from "./state/store";
 import type { Address } from "./state/url-state";
 
 /** The actions and views that the first picture can do without. They arrive in a later chunk. */
@@ -22,6 +23,9 @@ export interface Deferred {
   traceHeader(): TemplateResult;
   /** The game's panel, if the run is one of its levels. */
   game(): TemplateResult | undefined;
+  lessonPage(here: Place): TemplateResult;
+  /** The moves of a node, if the run is a level of the game. */
+  nodeMoves(name: string): Offer[] | undefined;
   /** Whether the run is a level of the game. */
   isGame(): boolean;
   /** The buttons that switch between the pictures. */
@@ -39,6 +43,8 @@ export interface App {
   store: Store;
   /** The run that the panels show. */
   run: Run;
+  /** Whether a lesson or the game is shown alone, without the workbench's panels. */
+  calm: boolean;
   /** The picture in which that run is shown. */
   picture: Picture;
   /** Edits and reruns the scenario. */

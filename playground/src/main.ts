@@ -13,15 +13,15 @@ import { keepSite, onNewerVersion } from "./engine/site";
 import { detailChoice } from "./panels/detail-choice";
 import { board, isTextAlone } from "./panels/placeholder";
 import { isSearchAlone } from "./panels/search-results";
-import { tables } from "./panels/state-tables";
 import type { LoadedApp } from "./shell/deferred";
 import { header } from "./shell/header";
 import { transport } from "./shell/playback";
 import { listenStage, sentence, stageKeys } from "./shell/stage";
-import { story } from "./shell/summary";
+import { now, story } from "./shell/summary";
 import { loadLibrary, loadTexts, textOf } from "./state/catalog";
+import { loadLessons } from "./state/course";
 import type { ExternalRun } from "./state/external-run";
-import { Lessons, loadLessons } from "./state/lessons";
+import { Lessons } from "./state/lessons";
 import { Player } from "./state/player";
 import type { Run } from "./state/run";
 import { opensPlay } from "./state/screens";
@@ -61,6 +61,11 @@ const app: App = {
   store,
   get run() {
     return store.run;
+  },
+  get calm() {
+    return (
+      (lessons.here !== undefined || app.deferred?.isGame() === true) && !store.state.unfolded
+    );
   },
   get picture() {
     // Comparing, partitioning and "Why?" all draw into the diagram.
@@ -291,7 +296,7 @@ function draw(): void {
   const { drawer, staged } = store.state;
   const { describe, playing } = store.run.state;
   document.body.classList.toggle("drawer", drawer);
-  document.body.classList.toggle("calm", lessons.calm);
+  document.body.classList.toggle("calm", app.calm);
   document.body.classList.toggle("staged", staged);
   document.body.classList.toggle("nodes", app.picture === "cluster");
   document.title = describe?.title ? `${describe.title} · Synod` : "Synod";
@@ -339,9 +344,10 @@ function panels(): void {
   document.body.classList.toggle("comparing", compared);
   render(loaded?.views.comparison(loaded.app), element("compared"));
   render(loaded?.views.legend(app), element("legend"));
-  // The table of a lesson stands above the picture, which must not move.
-  const table = lessons.calm && describe ? tables(app) : nothing;
-  render(loaded ? loaded.views.stateViews(app) : table, element("tables"));
+  const lesson = app.calm ? lessons.here : undefined;
+  render(app.calm && !store.state.staged ? now(app) : nothing, element("narration"));
+  const below = lesson ? loaded?.views.lessonPanels(app, lesson) : loaded?.views.stateViews(app);
+  render(below, element("tables"));
   render(side(), element("side"));
   render(store.state.staged ? stageKeys(app) : transport(app), element("transport"));
   render(toast(), element("toast"));
@@ -383,7 +389,7 @@ function pick(hit: Hit | undefined, x: number, y: number): void {
   if (hit.is === "node") store.run.set({ selection: { is: "node", node: hit.node } });
   if (hit.is === "axis") return;
   // Without a panel beside the picture, the actions are offered in a menu.
-  const bare = lessons.calm || (store.state.staged && app.picture === "cluster");
+  const bare = app.calm || (store.state.staged && app.picture === "cluster");
   if (bare && hit.is !== "event") app.deferred?.openMenu(hit, x, y);
   else show("inspect");
 }
@@ -455,8 +461,9 @@ async function start(): Promise<void> {
   const library = loadLibrary().then((all) => store.set({ library: all }));
   if (nodes.length) await (await loadDeferred()).app.cluster.join(nodes);
   const clustered = loaded?.app.cluster.present ?? false;
-  // A page of a path needs no library, and need not wait for it.
-  if (!address.opensLesson(clustered)) await library;
+  // A lesson does not need the library, but its views are in the deferred chunk.
+  if (address.opensLesson(clustered)) void loadDeferred().catch(() => undefined);
+  else await library;
   await address.open();
   if (clustered && (!asked || store.state.tab === "cluster")) show("cluster");
   fetchAhead();

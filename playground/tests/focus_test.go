@@ -97,7 +97,8 @@ func TestTheKeyboardReachesTheNodesOfALesson(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#paxos.2")
 	p.calmly()
-	p.pressFocused("#tables thead button", "Oslo")
+	p.do(`document.querySelector("#nodes [aria-label*=Oslo]").focus()`)
+	p.enter()
 	p.wait(`document.activeElement.closest(".menu")`)
 	p.press(".menu", "Crash")
 	p.wait(`document.querySelector(".lesson.met")`)
@@ -108,10 +109,11 @@ func TestTheKeyboardReachesTheArrowsOfALesson(t *testing.T) {
 	for _, byKey := range []bool{true, false} {
 		p := open(t, desk, "#paxos.1")
 		p.calmly()
+		p.pressFocused(".option", "different balances")
 		if byKey {
 			p.keys("m")
 		} else {
-			for tabs := 0; eval[string](p, focused) != "Choose an arrow"; tabs++ {
+			for tabs := 0; eval[string](p, focused) != "Choose a message"; tabs++ {
 				require.Less(t, tabs, 20, "Tab does not reach the button")
 				p.keys("\t")
 			}

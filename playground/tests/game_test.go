@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -49,6 +50,27 @@ func TestAnyRunCanBeAskedWhetherItCanGoWrong(t *testing.T) {
 	p.shows(".doubt", "Can this go wrong?") // it was an answer for that moment alone
 }
 
+func TestALevelIsPlayedInThePicture(t *testing.T) {
+	t.Parallel()
+	level, err := os.ReadFile("../levels/04-answered-and-died.synod")
+	require.NoError(t, err)
+	start, _, _ := strings.Cut(string(level), "explore ")
+	p := open(t, shortPhone, linkOf(t, []byte(start)))
+	ready := func(score string) {
+		p.shows(".score", score)
+		p.wait(`!document.querySelector(".moves[aria-busy=true], .scrub.running")`)
+	}
+	ready("0 steps")
+	require.True(t, eval[bool](p, wholeCluster+"&&"+inSight(".prompt")))
+	p.tap(shortPhone, `document.querySelector("#nodes .pill")`)
+	ready("1 step")
+	p.tap(shortPhone, `document.querySelector("#nodes [aria-label*=' S1 '] .disc")`)
+	p.tap(shortPhone, menuEntry("Crash S1"))
+	ready("2 steps")
+	require.NotContains(t, p.text(".game"), "does not allow")
+	require.Contains(t, p.text(detailsOf("S1")), "stopped")
+}
+
 func TestALevelIsBrokenByHandAndItsLinkReplaysIt(t *testing.T) {
 	t.Parallel()
 	useClipboard(t)
@@ -57,7 +79,9 @@ func TestALevelIsBrokenByHandAndItsLinkReplaysIt(t *testing.T) {
 	p.shows(".game h1", "Two servers, no order")
 	p.settle()
 	require.Empty(t, p.text(".levels .par, .levels .done"))
-	// What can be pressed moves when a step is done.
+	p.click(".game", "Open in the workbench")
+	p.clickOn(`document.querySelector(".moves summary")`)
+	// The buttons move after each step.
 	play := func(step, score string) {
 		p.click(".game", step)
 		p.shows(".score", score)
@@ -69,12 +93,12 @@ func TestALevelIsBrokenByHandAndItsLinkReplaysIt(t *testing.T) {
 	play("Undo", "1 step")
 	require.Empty(t, p.axe())
 	play("request Ben → S2", "2 steps")
-	p.shows(".game", "Broken in 2 steps. The search has tried everything")
+	p.shows(".game", "Broken in 2 steps. An exhaustive search")
 	p.settle()
 	require.Empty(t, p.axe())
 	require.Equal(t, "1", p.text(".levels .par"))
 
-	p.click(".game", "Copy my way")
+	p.click(".game", "Copy my solution")
 	p.said("Copied")
 	said, link, _ := strings.Cut(p.pasted(), "#")
 	require.Contains(t, said, "I broke “Two servers, no order” in 2 steps. Par is 2.")

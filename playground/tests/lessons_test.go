@@ -3,6 +3,7 @@ package tests
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,7 +15,7 @@ import (
 	"github.com/synodlab/synod/playground/lessons"
 )
 
-// touch clicks or taps a place of the window, as a hand does.
+// touch clicks or taps a point of the window.
 func (p *tab) touch(v view, place []float64) {
 	p.t.Helper()
 	require.Len(p.t, place, 2)
@@ -25,56 +26,100 @@ func (p *tab) touch(v view, place []float64) {
 	require.NoError(p.t, chromedp.Do(p.ctx, act))
 }
 
-// button is the middle of the button in sight that has a text.
-func button(text string) string {
-	return `(() => {
-		const b = [...document.querySelectorAll("button")]
-			.find((b) => b.offsetWidth && b.textContent.trim() === "` + text + `")
-			.getBoundingClientRect();
-		return [b.left + b.width / 2, b.top + b.height / 2];
-	})()`
-}
+// detailsOf is the text beside a node of the cluster view.
+func detailsOf(node string) string { return `#nodes .details[data-node=` + node + `]` }
 
 func TestAFirstVisitEndsInAnInsight(t *testing.T) {
 	t.Parallel()
-	for _, v := range []view{desk, shortPhone} {
+	for _, v := range []view{desk, {shortPhone.width, shortPhone.height, true}} {
 		t.Run(fmt.Sprint(v.width), func(t *testing.T) {
 			t.Parallel()
 			p := open(t, v, "#learn")
-			require.Equal(t, "Two servers, one account: who is right?", p.text("h1"))
-			require.Equal(t, "#paxos.1", eval[string](p, "location.hash"))
-			require.Equal(t, []string{"100", "100"}, p.row("balance")[:2])
-			require.False(t, eval[bool](p, `!!document.querySelector(".lesson.met")`))
-			require.True(t, eval[bool](p, `["#tables td", "#transport"].reduce((above, below) =>
-				document.querySelector(above).getBoundingClientRect().bottom <
-				document.querySelector(below).getBoundingClientRect().top)`),
-				"the balances that the goal speaks of are in sight")
+			require.Equal(t, "Two copies of one account", p.text("h1"))
+			require.Equal(t, "#paxos.order", eval[string](p, "location.hash"))
+			require.Equal(t, "balance 100", p.text(detailsOf("Rome")))
+			require.Empty(t, p.text(".do"), "the move comes after the prediction")
 			require.Empty(t, p.axe())
 
+			p.tap(v, answer(0))
+			require.NotContains(t, p.text(".answers"), "No.", "only the run judges a prediction")
 			p.do(`window.clicks = 0; addEventListener("click", () => window.clicks++, true)`)
-			p.follow(v, "Deliver now")
-			if v == shortPhone {
-				require.Equal(t, 1, eval[int](p, "window.clicks"),
-					"a tap on the picture must not also click on the menu that it opens")
-			}
-			require.NotEqual(t, p.row("balance")[0], p.row("balance")[1])
+			p.move(v, "Deliver now")
+			require.Equal(t, 2, eval[int](p, "window.clicks"),
+				"a tap on the picture must not also click on the menu that it opens")
+			p.shows(".answer-wrong", "No.")
+			require.Equal(t, "balance 300", p.text(detailsOf("Oslo")))
+			require.Equal(t, "balance 250", p.text(detailsOf("Rome")))
 			p.settle()
-			require.Greater(t, eval[int](p, "("+pixelsOf("--bad")+").length"), 50,
-				"the moment of the violation is still in the picture")
 			require.Empty(t, p.axe())
 
 			p.reload()
-			p.shows(".lesson.met .so", "two truths")
-			p.touch(v, eval[[]float64](p, button("Next")))
+			p.shows(".lesson.met .so", "consensus")
+			p.tap(v, `document.querySelector(".turns .on")`)
 			p.shows("h1", "One server")
 			p.settle()
 			require.NoError(t, chromedp.Do(p.ctx, chromedp.NavigateBack()))
-			p.shows("h1", "Two servers")
+			p.shows("h1", "Two copies")
 		})
 	}
 }
 
-// calmly has the page show what follows at once, as those want it who are made ill by motion.
+func TestPlaybackStopsAtTheDecisiveEvent(t *testing.T) {
+	t.Parallel()
+	p := open(t, desk, "#paxos.chosen")
+	require.Equal(t, "…", p.text(".algorithm li:last-child"), "the rule would give the answer away")
+	p.tap(desk, answer(1))
+	p.move(desk, "Deliver now")
+	p.settle()
+	require.Contains(t, p.text("#narration"), "the decision is final")
+	require.Less(t, p.position(), p.count())
+	require.Contains(t, p.text(".algorithm [aria-current]"), "is chosen once a majority")
+	require.Equal(t, "chosenbonus", strings.Join(strings.Fields(p.text("#nodes .decision")), ""))
+}
+
+func TestAProposerSeesOnlyItsRepliesAndCanWatchAWrongChoiceGoWrong(t *testing.T) {
+	t.Parallel()
+	p := open(t, desk, "#paxos.highest-ballot")
+	p.calmly()
+	require.Equal(t, "?", p.text(detailsOf("Cairo")))
+	require.NotContains(t, p.text(".ballots"), "Cairo")
+	require.Empty(t, p.text("#nodes .decision"))
+
+	p.tap(desk, answer(1))
+	p.tap(desk, `document.querySelector(".answer-wrong .jump")`)
+	p.shows("#nodes .decision.broken", "deposit")
+	require.Contains(t, p.text(detailsOf("Cairo")), "accepted bonus")
+	require.Empty(t, p.text(".so"), "a wrong answer does not finish the page")
+	require.Empty(t, p.axe())
+
+	p.tap(desk, answer(2))
+	p.shows(".so", "You propose the bonus")
+	require.Empty(t, p.text("#nodes .decision.broken"))
+}
+
+func TestAnotherMoveCanBeTakenBack(t *testing.T) {
+	t.Parallel()
+	p := open(t, desk, "#paxos.voting-again")
+	p.calmly()
+	p.tap(desk, answer(0))
+	p.tap(desk, highlighted)
+	p.tap(desk, menuEntry("Drop"))
+	p.shows(".do", "a different run")
+	p.tap(desk, `document.querySelector(".do .jump")`)
+	p.wait(`location.hash === "#paxos.voting-again" && document.querySelector(".question.prompt")`)
+}
+
+func TestReleasedAddressesAndProgressStillCount(t *testing.T) {
+	t.Parallel()
+	p := open(t, desk, "#paxos.12")
+	require.Equal(t, "#paxos.discovery", eval[string](p, "location.hash"))
+	p.do(`localStorage.setItem("synod-met", "#paxos.1 #paxos.2"); location.hash = "#workbench"`)
+	p.reload()
+	p.do(`location.hash = "#paxos"`)
+	p.wait(`location.hash === "#paxos.leader"`)
+}
+
+// calmly asks for reduced motion, with which a lesson jumps to its decisive event.
 func (p *tab) calmly() {
 	p.t.Helper()
 	require.NoError(p.t, chromedp.Do(p.ctx, chromedp.Func(
@@ -86,39 +131,71 @@ func (p *tab) calmly() {
 		})))
 }
 
-// highlighted is a point in the middle of what the picture highlights, if nothing covers it.
-var highlighted = `((all) => {
-	const middle = all[all.length >> 1];
-	return middle && document.elementFromPoint(...middle)?.id === "diagram" ? middle : null;
-})(` + pixelsOf("--marker") + `)`
+// highlighted is the node or message that the picture highlights.
+const highlighted = `document.querySelector("#nodes .selected :is(.disc, .pill)")`
 
-// follow meets the goal of a lesson: it clicks the highlighted pixels, and then a menu entry.
-func (p *tab) follow(v view, entry string) {
+func answer(i int) string { return fmt.Sprintf(`document.querySelectorAll(".option")[%d]`, i) }
+
+func menuEntry(text string) string {
+	return `[...document.querySelectorAll(".menu[style] button")]
+		.find((b) => b.textContent.trim() === "` + text + `")`
+}
+
+// tap scrolls to an element, and clicks or taps the pixel in its middle once nothing covers it.
+func (p *tab) tap(v view, element string) {
 	p.t.Helper()
-	p.wait(highlighted)
-	p.touch(v, eval[[]float64](p, highlighted))
-	p.wait(`document.querySelector(".menu")?.style.top`)
-	p.touch(v, eval[[]float64](p, button(entry)))
+	middle := `((e) => {
+		if (!e) return null;
+		if (e instanceof HTMLElement) e.scrollIntoView({ block: "nearest" });
+		const b = e.getBoundingClientRect(), at = [b.left + b.width / 2, b.top + b.height / 2];
+		const whole = e.closest("g") ?? e;
+		return whole.contains(document.elementFromPoint(...at)) ? at : null;
+	})(` + element + `)`
+	p.wait(middle)
+	p.touch(v, eval[[]float64](p, middle))
+	p.do("")
+}
+
+// move meets the goal of a lesson: it clicks the highlighted shape, and then a menu entry.
+func (p *tab) move(v view, entry string) {
+	p.t.Helper()
+	p.tap(v, highlighted)
+	p.tap(v, menuEntry(entry))
 	p.wait(`document.querySelector(".lesson.met")`)
 }
 
-// walk follows every page of a path, and goes from one to the next by its button.
+// wholeCluster is the condition that every node and its details are inside the picture, and that
+// the picture is inside the window.
+const wholeCluster = `((box) => box.top >= 0 && box.bottom <= innerHeight &&
+	[...document.querySelectorAll("#nodes :is(.disc, .box, .details text)")]
+		.filter((e) => e.textContent || e.tagName !== "text")
+		.map((e) => e.getBoundingClientRect())
+		.every((b) => b.left > box.left - 5 && b.right < box.right + 5 &&
+			b.top > box.top - 5 && b.bottom < box.bottom + 5))
+	(document.querySelector("#picture").getBoundingClientRect())`
+
+// walk does every page of a path as its text says, and turns the pages with their button.
 func walk(t *testing.T, v view, path lessons.Path) *tab {
 	t.Helper()
 	p := open(t, v, "#"+path.Name+".1")
 	p.calmly()
 	for i, page := range path.Pages {
-		t.Log(page.Title)
-		p.wait(fmt.Sprintf(`document.querySelector("h1").textContent === %q`, page.Title))
-		p.settle()
-		p.wait(inSight("h1") + "&&" + inSight(".do"))
-		if v == shortPhone {
-			require.GreaterOrEqual(t, eval[float64](p, pictureInSight), 0.4)
+		t.Log(page.Name)
+		p.wait(fmt.Sprintf(`document.querySelector("h1").textContent === %q &&
+			!document.querySelector(".scrub.running")`, page.Title))
+		p.wait(inSight("h1") + "&&" + inSight(".prompt"))
+		require.True(t, eval[bool](p, wholeCluster))
+		if q := page.Question; q != nil {
+			p.tap(v, answer(slices.IndexFunc(q.Answers, func(a lessons.Answer) bool { return a.Right })))
 		}
-		p.follow(v, strings.Split(page.Do, "*")[1])
-		p.wait(inSight(".so") + "&&" + inSight(".turns .on"))
+		if page.Do != "" {
+			p.wait(inSight(".do"))
+			p.move(v, strings.Split(page.Do, "*")[1])
+		}
+		p.wait(inSight(".goal") + "&&" + inSight(".turns .on"))
+		require.True(t, eval[bool](p, wholeCluster))
 		if i < len(path.Pages)-1 {
-			p.touch(v, eval[[]float64](p, button("Next")))
+			p.tap(v, `document.querySelector(".turns .on")`)
 		}
 	}
 	return p

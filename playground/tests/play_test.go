@@ -271,7 +271,7 @@ func TestTheHeaderLeadsBetweenPlayLearnAndWorkbench(t *testing.T) {
 	p.tap(server("S2"))
 	p.hasRole("S2", "stopped")
 	p.leaveBy(labelled("Learn"))
-	p.wait(`location.hash === "#paxos.1"`)
+	p.wait(`location.hash === "#paxos.order"`)
 	p.shows("#top [aria-current]", "Learn")
 	p.tap(`document.querySelector("#top [href='#workbench']")`)
 	p.shows("#top [aria-current]", "Workbench")

@@ -86,3 +86,18 @@ func TestFrameIsAStage(t *testing.T) {
 	require.NotContains(t, eval[string](p, `frames[0].document.querySelector(".outward").href`),
 		"view=", "the whole page opens there")
 }
+
+func TestTheStageShowsTheClusterAndItsLinkKeepsIt(t *testing.T) {
+	t.Parallel()
+	v := view{width: 1280, height: 720}
+	p := open(t, v, linkOf(t, []byte(twoProposers))+"&at=19")
+	p.tap(v, `document.querySelector("#detail .pictures button")`)
+	p.shows(detailsOf("A1"), "promised = ")
+	p.hit("p")
+	p.wait(`document.body.matches(".staged") && location.hash.includes("view=stagenodes")`)
+	p.reload()
+	p.shows(detailsOf("A1"), "promised = ")
+	require.True(t, eval[bool](p, wholeCluster))
+	p.do(`document.body.classList.add("awake")`)
+	require.Empty(t, p.axe())
+}

@@ -125,11 +125,11 @@ func TestATranslatedPageKeepsChanging(t *testing.T) {
 	p := open(t, desk, "#paxos.2")
 	second := p.text(".lesson")
 	p.press(".turns", "Back")
-	p.wait(`location.hash === "#paxos.1"`)
+	p.wait(`location.hash === "#paxos.order"`)
 	p.settle()
 	p.do(translate)
 	p.press(".turns", "Next")
-	p.wait(`location.hash === "#paxos.2"`)
+	p.wait(`location.hash === "#paxos.one-server"`)
 	p.settle()
 	require.Equal(t, second, p.text(".lesson"))
 }

@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/synodlab/synod/core/scenario/address"
@@ -15,11 +15,11 @@ import (
 
 var (
 	errNoLink = errors.New("link: expected what stands behind the `#` in a link of the " +
-		"playground, without the `#`: `s=1.…`, `t=1.…`, `L-08&at=12` or `paxos.3`")
+		"playground, without the `#`: `s=1.…`, `t=1.…`, `L-08&at=12` or `paxos.ballots`")
 	errUnknown = errors.New("link: this release has no")
 
 	libraryID  = regexp.MustCompile(`^([A-Za-z]{1,2})-?([0-9]{1,4})(&.*)?$`)
-	lessonPage = regexp.MustCompile(`^([a-z]+)(?:\.([0-9]{1,3}))?$`)
+	lessonPage = regexp.MustCompile(`^([a-z]+)(?:\.([a-z0-9-]{1,80}))?$`)
 )
 
 // holdsEvents reports whether the text of a link is a trace, and not a scenario.
@@ -50,19 +50,15 @@ func fromLibrary(id, fields string) (link.Link, error) {
 	return link.Link{Text: entry.Text, View: a.View}, err
 }
 
-func fromLesson(name, number string) (link.Link, error) {
+func fromLesson(name, which string) (link.Link, error) {
 	paths, err := lessons.All()
 	if err != nil {
 		return link.Link{}, err
 	}
-	page := 1 // where the path opens for a newcomer
-	if number != "" {
-		page, _ = strconv.Atoi(number) // at most three digits
-	}
 	for _, path := range paths {
-		if path.Name == name && 1 <= page && page <= len(path.Pages) {
-			return link.Link{Text: path.Pages[page-1].Run}, nil
+		if page, found := path.Find(which); found && path.Name == name {
+			return link.Link{Text: page.Run}, nil
 		}
 	}
-	return link.Link{}, fmt.Errorf("%w lesson %s.%d", errUnknown, name, page)
+	return link.Link{}, fmt.Errorf("%w lesson %s.%s", errUnknown, name, cmp.Or(which, "1"))
 }

@@ -114,10 +114,13 @@ function rows(
     const room = Math.min(width / row.length, 420);
     row.forEach((node, i) => {
       const x = width / 2 + (i - (row.length - 1) / 2) * room;
-      places.set(node, { x, y, side, room: side === "right" ? room / 2 + 20 : room - 4 });
+      // Details on the right need more than half of a narrow column.
+      const shift = Math.max(0, radius + 160 - room / 2);
+      const place = side === "right" ? { x: x - shift, room: 140 } : { x, room: room - 4 };
+      places.set(node, { ...place, y, side });
     });
   };
-  const beside = width / upper.length >= 2 * radius + 240;
+  const beside = width / upper.length >= 2 * radius + 200;
   // In a narrow column, a line of state wraps.
   const wraps = width / lower.length < 30 * text.width ? 1 : 0;
   const top = radius + (beside ? 22 : 3 * text.height + 12);
@@ -162,11 +165,15 @@ export function spread(g: Geometry, messages: FrameMessage[]): Map<FrameMessage,
   for (const message of messages) {
     const size = pillSize(g, message.label);
     const wanted = clamp(message.position / WHOLE, 0.3, 0.7);
-    const candidates = STOPS.map((fraction) => {
+    const candidates = STOPS.flatMap((fraction) => {
       const { x, y } = along(g, message.from, message.to, fraction);
-      const box = { x: clamp(x, size.width / 2, g.width - size.width / 2), y, ...size };
-      const covered = taken.reduce((sum, other) => sum + overlap(box, other), 0);
-      return { box, cost: covered + Math.abs(fraction - wanted) };
+      const inside = clamp(x, size.width / 2, g.width - size.width / 2);
+      // A message leaves its link only if it would otherwise cover something.
+      return [0, -1, 1].map((lane) => {
+        const box = { x: inside, y: y + lane * (size.height + 2), ...size };
+        const covered = taken.reduce((sum, other) => sum + overlap(box, other), 0);
+        return { box, cost: covered + 60 * Math.abs(lane) + Math.abs(fraction - wanted) };
+      });
     });
     const { box } = candidates.reduce((best, next) => (next.cost < best.cost ? next : best));
     taken.push(box);

@@ -1,5 +1,5 @@
-// "Break it": a protocol with one wrong rule, in which nothing moves but by hand. Each step is a
-// line of the run's text, which says so which level is played and how far; its link replays it.
+// "Break it": a protocol with one wrong rule, in which the player delivers every message. Each move
+// is a line of the scenario, so the text holds the whole game and its link replays it.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import { repeat } from "lit-html/directives/repeat.js";
@@ -7,9 +7,11 @@ import { Deed } from "../engine/core.gen";
 import type { Trace } from "../model/trace";
 import type { ExploreApp } from "../panels/explore";
 import { questionLine } from "../panels/explore";
+import { capital } from "../panels/search-results";
 import type { Session } from "../state/session";
-import type { Store } from "../state/store";
+import type { Offer, Store } from "../state/store";
 import { icon } from "../ui/icons";
+import { workbenchButton } from "./lesson-page";
 import { allowed, isFair, type Level, levels, played } from "./levels";
 
 /** The app, with the state of the game. */
@@ -20,15 +22,15 @@ export interface GameApp extends ExploreApp {
 const KEY = "synod-levels";
 
 export class Game {
-  /** All that may happen next, and in which run; the list of the run before until its own comes. */
+  /** The possible next steps of a run. The previous run's list stays until the new one arrives. */
   private choices: { trace: Trace | undefined; list: string[]; known: boolean } = {
     trace: undefined,
     list: [],
     known: false,
   };
-  /** A step that was chosen while the one before it still ran. */
+  /** A step that was chosen while the previous one was still running. */
   private hasty = "";
-  /** The fewest steps in which each level was broken, by its title. */
+  /** The fewest steps in which each level was broken, by its key. */
   private best: Record<string, number> = saved();
 
   constructor(
@@ -66,7 +68,7 @@ export class Game {
     else void this.session.replace(`${text}${step}\n`);
   }
 
-  /** Delivers a message that was touched in the picture, if a level is played. */
+  /** Delivers a message that was clicked in the picture, if a level is being played. */
   deliver(message: number): boolean {
     const { text, trace, pending } = this.session.run.state;
     if (!played(text) || pending) return false;
@@ -81,14 +83,14 @@ export class Game {
   }
 
   /** The fewest steps in which a person has broken a level so far, these included. */
-  record({ title }: Level, steps = Infinity): number {
-    const best = Math.min(this.best[title] ?? Infinity, steps);
-    if (best !== (this.best[title] ?? Infinity)) {
-      this.best[title] = best;
+  record({ key }: Level, steps = Infinity): number {
+    const best = Math.min(this.best[key] ?? Infinity, steps);
+    if (best !== (this.best[key] ?? Infinity)) {
+      this.best[key] = best;
       try {
         localStorage.setItem(KEY, JSON.stringify(this.best));
       } catch {
-        // A page without storage forgets it.
+        // Without storage, the score lasts until the tab is closed.
       }
     }
     return best;
@@ -110,7 +112,7 @@ export function openLevel(app: GameApp, level?: Level): void {
   app.openText(next.start);
 }
 
-/** The level that is played, in place of the story; undefined: the run is none. */
+/** The game's panel, or undefined if the run is not a level. */
 export function game(app: GameApp): TemplateResult | undefined {
   const { text, verdict, pending } = app.run.state;
   const now = played(text);
@@ -146,6 +148,7 @@ export function game(app: GameApp): TemplateResult | undefined {
           : moves(app, level, steps)
     }
     ${level.goal ? nothing : questionLine(app)}
+    <p class="aids">${workbenchButton(app)}</p>
     ${proved ? html`<p>No order of the remaining deliveries breaks Paxos.</p>` : nothing}
   </div>`;
 }
@@ -177,14 +180,14 @@ function result(app: GameApp, level: Level, steps: number): TemplateResult {
   const mine = `I broke “${level.title}” in ${took}. Par is ${level.par}.`;
   const verdict =
     steps <= level.par
-      ? "The search has tried everything: nobody can do it in fewer."
-      : `Par is ${level.par}: the search knows a shorter way.`;
+      ? "An exhaustive search shows that no shorter solution exists."
+      : `The shortest solution has ${level.par} steps.`;
   return html`<p class="outcome violated" role="status">
       ${icon("broken")}<span><b>Broken in ${took}.</b> ${verdict}</span>
     </p>
     <p class="actions">
       ${next ? press("Next level", () => openLevel(app, next)) : nothing}
-      ${share(app, "Copy my way", mine, text)}
+      ${share(app, "Copy my solution", mine, text)}
       ${share(
         app,
         "Copy the challenge",
@@ -194,14 +197,13 @@ function result(app: GameApp, level: Level, steps: number): TemplateResult {
     </p>`;
 }
 
-/** Copies a sentence and a link: to what was played, from its beginning, or to the bare level. */
+/** Copies a sentence with a link to a solution, or to the unsolved level. */
 function share(app: GameApp, name: string, said: string, text: string): TemplateResult {
   const link = app.linkTo(text, played(text)?.steps.length ? { at: -1 } : {});
   return press(name, () => app.copyText(`${said} ${link}`), !link);
 }
 
-const verbs: [RegExp, string][] = [
-  [/^deliver /, "Deliver"],
+const faults: [RegExp, string][] = [
   [/^duplicate /, "Duplicate"],
   [/^timeout /, "Time out"],
   [/^crash /, "Crash"],
@@ -209,26 +211,39 @@ const verbs: [RegExp, string][] = [
   [/ suspects /, "Suspect"],
 ];
 
-/** What can be played, by what it does. */
+/** The moves that a node can make or suffer, as entries of its menu. */
+export function nodeMoves(app: GameApp, name: string): Offer[] | undefined {
+  const now = played(app.run.state.text);
+  if (!now) return undefined;
+  const subject = (move: string) => move.split(" ")[move.includes(" suspects ") ? 0 : 1];
+  return app.game
+    .moves(now.level, now.steps)
+    .filter((move) => !move.includes("->") && subject(move) === name)
+    .map((move) => [capital(move), () => app.game.play(move)]);
+}
+
+/** The possible moves, by kind. Deliveries are folded away, because the picture offers them. */
 function moves(app: GameApp, level: Level, steps: string[]): TemplateResult {
   const all = app.game.moves(level, steps);
-  return html`<dl class="moves" aria-busy=${app.game.busy}>
-    ${verbs.map(([verb, name]) => {
-      const some = all.filter((c) => verb.test(c));
-      if (!some.length) return nothing;
-      return html`<dt>${name}</dt>
-        <dd>
-          ${repeat(
-            some,
-            (c) => c,
-            (c) =>
-              html`<button class="act" aria-label=${c} @click=${() => app.game.play(c)}>
-                ${c.replace(verb, verb.source.startsWith("^") ? "" : " → ").replace("->", "→")}
-              </button>`,
-          )}
-        </dd>`;
-    })}
-  </dl>`;
+  const buttons = (verb: RegExp) =>
+    repeat(
+      all.filter((move) => verb.test(move)),
+      (move) => move,
+      (move) => html`<button class="act" aria-label=${move} @click=${() => app.game.play(move)}>
+        ${move.replace(verb, verb.source.startsWith("^") ? "" : " → ").replace("->", "→")}
+      </button>`,
+    );
+  const deliveries = /^deliver /;
+  const hint = all.some((move) => deliveries.test(move))
+    ? "Click a message to deliver it."
+    : "No message can be delivered.";
+  return html`<p class="do prompt">${icon("hand")}<span>${hint}</span></p>
+    <div class="moves" aria-busy=${app.game.busy}>
+      ${faults
+        .filter(([verb]) => all.some((move) => verb.test(move)))
+        .map(([verb, name]) => html`<p><span>${name}</span>${buttons(verb)}</p>`)}
+      <details><summary>Deliver from a list</summary><p>${buttons(deliveries)}</p></details>
+    </div>`;
 }
 
 function press(text: string, click: () => void, still = false): TemplateResult {

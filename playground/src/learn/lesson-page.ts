@@ -1,91 +1,135 @@
-// A page of a path, as a person sees it: what it tells, what to do, the goal, and the way on. In
-// the library stand all paths, with how far one has come.
+// The text of a lesson page: the problem, a question, a move, what the run showed, and the way on.
 
 import { html, nothing, type TemplateResult } from "lit-html";
+import { keyed } from "lit-html/directives/keyed.js";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
-import type { Path, Place } from "../state/lessons";
-import type { Entry } from "../state/store";
+import type { Answer, Page, Place } from "../state/course";
 import { icon } from "../ui/icons";
+import { marked, paragraphs } from "./markup";
 
 export function lessonPage(app: App, here: Place): TemplateResult {
   const { lessons } = app;
   const { path, page, number } = here;
-  const met = lessons.wasMet(here);
-  // What was learnt takes the place of what was to be done, and the picture stays where it is.
-  return html`<div class="lesson ${met ? "met" : ""} ${met && lessons.changed ? "done" : ""}">
-    <p class="trail">
-      ${path.title}<span> · ${number + 1} of ${path.pages.length}</span>
-    </p>
-    <h1>${page.title}</h1>
-    <p class="about">${page.say}</p>
-    <p class="do">${icon("hand")}<span>${marked(page.do)}</span></p>
-    <button class="skip" @click=${() => app.deferred?.openArrows()}>Choose an arrow</button>
-    <p class="goal" role="status">
-      <span class="tick">${icon("holds")}</span>
-      <span
-        ><span class="hidden">${met ? "Goal met:" : "Goal:"}</span> ${page.goal}
-        ${met ? html`<b class="so">${page.so}</b>` : nothing}
-        ${!met && lessons.missed ? html`<b class="so">Not yet.</b>` : nothing}</span
-      >
-    </p>
-    ${turns(app, here, met)}
-  </div>`;
+  return html`${keyed(
+    page,
+    html`<article class="lesson ${lessons.done ? "met" : ""}" ${ref(scrollToTop)}>
+      <p class="trail">${path.title}<span> · ${number + 1} of ${path.pages.length}</span></p>
+      <h1>${page.title}</h1>
+      <div class="prose">${paragraphs(page.say)}</div>
+      ${question(app, page)} ${move(app, page)}
+      <div role="status">${lessons.done ? conclusion(page) : nothing}</div>
+      ${turns(app, here)}
+    </article>`,
+  )}`;
 }
 
-function turns(app: App, here: Place, met: boolean): TemplateResult {
+function question(app: App, page: Page): TemplateResult | typeof nothing {
+  const { question } = page;
+  if (!question) return nothing;
+  return html`<p id="question" class="question ${app.lessons.asking ? "prompt" : ""}"
+      @click=${(e: Event) => reveal((e.currentTarget as Element).nextElementSibling!)}>
+      <i>${question.prediction ? "Predict" : "Your move"}</i> ${marked(question.text)}
+    </p>
+    <ul class="answers" aria-labelledby="question">
+      ${question.answers.map((a) => answer(app, a, question.prediction))}
+    </ul>`;
+}
+
+function answer(app: App, a: Answer, prediction: boolean): TemplateResult {
   const { lessons } = app;
-  const { path, number } = here;
-  const last = number === path.pages.length - 1;
-  const following = lessons.paths[lessons.paths.indexOf(path) + 1];
-  return html`<div class="turns" ${ref(met && lessons.changed ? reveal : undefined)}>
-    <button class="act" ?disabled=${number === 0} @click=${() => lessons.turn(-1)}>Back</button>
-    ${
-      last && following
-        ? html`<button class="act on" @click=${() => lessons.open(lessons.next(following))}>
-            ${following.title}
-          </button>`
-        : html`<button class="act on" ?disabled=${last} @click=${() => lessons.turn(1)}>
-            Next
-          </button>`
-    }
-    ${dots(app, here)}
-    <span class="aids">
-      ${
-        lessons.changed
-          ? html`<button class="jump" @click=${() => void app.session.begin(here.page.run)}>
-              Start over
-            </button>`
-          : nothing
-      }
-      ${
-        met && lessons.changed
-          ? nothing
-          : html`<button class="jump" @click=${() => void lessons.show()}>Show me</button>`
-      }
-      <button
-        class="jump"
-        aria-expanded=${app.store.state.unfolded}
-        @click=${() => app.store.set({ unfolded: !app.store.state.unfolded })}
-      >
-        ${app.store.state.unfolded ? "Only the lesson" : "Look inside"}
-      </button>
-    </span>
+  const picked = lessons.picked.includes(a);
+  // A prediction is judged only after the run. From then on, any answer can be asked about.
+  const judged = lessons.done ? picked || a.right : picked && !prediction;
+  const locked = prediction && !lessons.asking && !lessons.done;
+  const how = judged ? (a.right ? "right" : "wrong") : picked ? "picked" : "";
+  const watch = html`<button class="jump" @click=${() => lessons.play(a.run!)}>
+    Watch that happen
+  </button>`;
+  return html`<li class="answer-${how || "open"}">
+    <button class="option" aria-pressed=${picked} aria-disabled=${locked}
+      @click=${() => locked || lessons.answer(a)}>${marked(a.text)}</button>
+    <div aria-live="polite">${
+      judged
+        ? html`<p ${ref(lessons.done ? undefined : reveal)}>
+            <b>${a.right ? "Right." : "No."}</b> ${marked(a.because)} ${a.run ? watch : nothing}
+          </p>`
+        : nothing
+    }</div>
+  </li>`;
+}
+
+function move(app: App, page: Page): TemplateResult | typeof nothing {
+  const { lessons } = app;
+  if (!page.do || lessons.asking || lessons.done) return nothing;
+  if (lessons.missed)
+    return html`<p class="do prompt" role="status">
+      <span>That move leads to a different run. Explore it if you like, and then
+        <button class="jump" @click=${() => lessons.restart()}>try again</button>.</span>
+    </p>`;
+  return html`<p class="do prompt" role="status">
+      ${icon("hand")}<span>${marked(page.do)}</span>
+    </p>
+    <button class="skip" @click=${() => app.deferred?.openArrows()}>Choose a message</button>`;
+}
+
+function conclusion(page: Page): TemplateResult {
+  return html`<div class="so prose" ${ref(reveal)}>
+    <p class="goal"><span class="tick">${icon("holds")}</span><span>${marked(page.goal)}</span></p>
+    ${paragraphs(page.so)}
   </div>`;
 }
 
-/** On a phone the text scrolls. Once the goal is met, the way to the next page comes into sight. */
+/** A new page begins at its top, however it was reached. */
+function scrollToTop(page: Element | undefined): void {
+  queueMicrotask(() => {
+    for (let box = page?.parentElement; box; box = box.parentElement) box.scrollTop = 0;
+  });
+}
+
+/** The text scrolls, so what has just appeared in it is brought into view. */
 function reveal(element: Element | undefined): void {
   queueMicrotask(() => element?.scrollIntoView({ block: "nearest" }));
 }
 
+function turns(app: App, here: Place): TemplateResult {
+  const { lessons } = app;
+  const { path, page, number } = here;
+  const last = number === path.pages.length - 1;
+  const following = lessons.paths[lessons.paths.indexOf(path) + 1];
+  const next = () => (last ? lessons.open(lessons.progress.next(following!)) : lessons.turn(1));
+  const aid = (text: string, click: () => void) =>
+    html`<button class="jump" @click=${click}>${text}</button>`;
+  const begun = lessons.changed || lessons.watching || lessons.picked.length > 0;
+  return html`<div class="turns">
+      <button class="act" ?disabled=${number === 0} @click=${() => lessons.turn(-1)}>Back</button>
+      <button class="act on" ?disabled=${last && !following} @click=${next}>
+        ${last && following ? `Next path: ${following.title}` : "Next"}
+      </button>
+    </div>
+    <p class="aids">
+      ${begun ? aid("Start over", () => lessons.restart()) : nothing}
+      ${page.deed && !lessons.done ? aid("Show me", () => void lessons.show()) : nothing}
+      ${workbenchButton(app)}
+    </p>
+    ${dots(app, here)}`;
+}
+
+/** Shows or hides the workbench's panels around a lesson or a level of the game. */
+export function workbenchButton(app: App): TemplateResult {
+  const { unfolded } = app.store.state;
+  return html`<button class="jump" @click=${() => app.store.set({ unfolded: !unfolded })}>
+    ${unfolded ? "Hide the workbench" : "Open in the workbench"}
+  </button>`;
+}
+
 function dots(app: App, here: Place): TemplateResult {
   const { lessons } = app;
-  return html`<span class="dots" role="group" aria-label="Pages">
+  return html`<div class="dots" role="group" aria-label="Pages">
     ${here.path.pages.map((page, number) => {
       const there = { ...here, page, number };
-      const met = lessons.wasMet(there);
-      const name = `${number + 1}: ${page.title}${met ? ", goal met" : ""}`;
+      const met = lessons.progress.has(there);
+      const name = `${number + 1}: ${page.title}${met ? ", finished" : ""}`;
       return html`<button
         class=${met ? "met" : ""}
         title=${page.title}
@@ -94,70 +138,5 @@ function dots(app: App, here: Place): TemplateResult {
         @click=${() => lessons.open(there)}
       ></button>`;
     })}
-  </span>`;
-}
-
-/** A text in which *stars* mark what is written on a button. */
-function marked(text: string): (string | TemplateResult)[] {
-  return text.split("*").map((part, i) => (i % 2 ? html`<b>${part}</b>` : part));
-}
-
-/**
- * Where the open scenario stands in its document, and the way on: each document is a path, too, in
- * its own order.
- */
-export function inOrder(app: App): TemplateResult | typeof nothing {
-  const { list, at } = shelfOf(app);
-  if (at < 0) return nothing;
-  const step = (by: 1 | -1, said: string) =>
-    list[at + by]
-      ? html`<button class="jump" title=${list[at + by]!.title} @click=${() => turn(app, by)}>
-          ${said}
-        </button>`
-      : nothing;
-  return html`<p class="rungs">
-    <span>${at + 1} of ${list.length} in this document</span>
-    <span>${step(-1, "Back")} ${step(1, "Next")}</span>
-  </p>`;
-}
-
-/** The document of the open scenario, and its place there; -1: no scenario is open. */
-function shelfOf(app: App): { list: Entry[]; at: number } {
-  const { library } = app.store.state;
-  const here = library.find((e) => e.id === app.run.state.open);
-  const list = library.filter((e) => e.document === here?.document);
-  return { list, at: here ? list.indexOf(here) : -1 };
-}
-
-/** Opens the next or the previous page of the path, or scenario of the document. */
-export function turn(app: App, by: 1 | -1): void {
-  if (app.lessons.here) return app.lessons.turn(by);
-  const { list, at } = shelfOf(app);
-  const next = at < 0 ? undefined : list[at + by];
-  if (next) app.openEntry(next);
-}
-
-/** All paths, for the top of the library. */
-export function pathList(app: App): TemplateResult | typeof nothing {
-  const { lessons } = app;
-  if (!lessons.paths.length) return nothing;
-  return html`<ul class="paths" aria-label="Paths">
-    <li><h2>Learn step by step</h2></li>
-    ${lessons.paths.map((path) => pathItem(app, path))}
-  </ul>`;
-}
-
-function pathItem(app: App, path: Path): TemplateResult {
-  const { lessons } = app;
-  const current = lessons.here?.path === path;
-  return html`<li>
-    <button
-      class="entry"
-      title=${path.about}
-      aria-current=${current ? "page" : nothing}
-      @click=${() => lessons.open(lessons.next(path))}
-    >
-      <b>${lessons.count(path)}/${path.pages.length}</b><span>${path.title}</span>
-    </button>
-  </li>`;
+  </div>`;
 }

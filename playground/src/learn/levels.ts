@@ -1,4 +1,4 @@
-// The levels of the game: scenarios with one wrong rule, and what their search says of them.
+// The levels of the game: scenarios with one wrong rule, and the shortest way to break each.
 
 import noOrder from "../../levels/01-no-order.synod";
 import overtaken from "../../levels/02-overtaken.synod";
@@ -16,8 +16,10 @@ import paxos from "../../levels/13-paxos.synod";
 
 export interface Level {
   title: string;
+  /** The name under which its best score is stored. */
+  key: string;
   about: string;
-  /** The scenario as it is begun; what is played are further lines of it. */
+  /** The scenario at the start. Each move adds a line to it. */
   start: string;
   /** The property to break; empty: none can be broken. */
   goal: string;
@@ -26,6 +28,15 @@ export interface Level {
   /** How often a fault may be played, by the name of its bound. */
   faults: Record<string, number>;
 }
+
+/** Scores are stored under the titles that the levels had in the first release. */
+const FIRST_TITLES: Record<string, string> = {
+  "A leader without sequence numbers": "A leader, and messages that overtake each other",
+  "Replying before replicating": "Answered, and died",
+  "Committing on a timeout": "Commit, after a while",
+  "Ignoring reported votes": "Nobody listens",
+  "Accepting without promising": "The rule as it stood on a slide",
+};
 
 export const levels: Level[] = [
   noOrder,
@@ -46,8 +57,10 @@ export const levels: Level[] = [
 function read(text: string): Level {
   const find = (line: RegExp) => text.match(line)?.[1] ?? "";
   const faults = find(/^explore (.*)$/m).matchAll(/(\w+) (\d+)/g);
+  const title = find(/^title (.*)$/m);
   return {
-    title: find(/^title (.*)$/m),
+    title,
+    key: FIRST_TITLES[title] ?? title,
     about: find(/^about (.*)$/m),
     start: text.slice(0, text.indexOf("explore ")),
     goal: find(/^expect violation (.*)$/m),
@@ -56,14 +69,18 @@ function read(text: string): Level {
   };
 }
 
-/** The level of which a text is a beginning, and the steps that were played in it. */
+/** The level that a text begins with, and the moves after that. Old links have other wording. */
 export function played(text: string): { level: Level; steps: string[] } | undefined {
-  const level = levels.find((l) => text.startsWith(l.start));
+  const body = (scenario: string) => /^title .*\nabout .*\n([\s\S]*)/.exec(scenario)?.[1];
+  const [rest, title] = [body(text), /^title (.*)/.exec(text)?.[1]];
+  const level = levels.find(
+    (l) => (title === l.title || title === l.key) && rest?.startsWith(body(l.start)!),
+  );
   if (!level) return undefined;
-  return { level, steps: text.slice(level.start.length).split("\n").filter(Boolean) };
+  return { level, steps: rest!.slice(body(level.start)!.length).split("\n").filter(Boolean) };
 }
 
-/** The steps there are: each lets one thing happen. */
+/** The possible moves. Each lets exactly one thing happen. */
 const step = new RegExp(
   `^(${[
     "(deliver|duplicate) \\S+( #\\d+)? \\w+ -> \\w+",
@@ -80,14 +97,14 @@ const bounds: Record<string, string> = {
   restart: "crashes",
 };
 
-/** Those of all that may happen next that the level allows after these steps. */
+/** The choices that the level still allows after these steps. */
 export function allowed(level: Level, steps: string[], choices: string[]): string[] {
   const left = new Map(Object.entries(level.faults));
   const down = new Set<string>();
   const boundOf = (step: string): string | undefined => {
     const [verb = "", node = ""] = step.split(" ");
     if (node === "suspects") return "suspicions";
-    // Who is down comes back for nothing; one that is up crashes first.
+    // Restarting a stopped node is free, but a running node must crash first.
     return verb === "restart" && down.has(node) ? undefined : bounds[verb];
   };
   for (const s of steps) {

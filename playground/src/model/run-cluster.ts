@@ -27,7 +27,7 @@ const LINGER = 60;
 /** Above these, the picture could not be read anyway. */
 const MOST_MESSAGES = 60;
 const LONGEST_LABEL = 26;
-const LONGEST_CELL = 9;
+const LONGEST_CELL = 10;
 
 /** The roles that stand in the upper row. */
 const ASKING = ["proposer", "coordinator", "learner"];
@@ -86,11 +86,18 @@ export function clusterAt(moment: Moment): Cluster {
     const working = client ? "client" : state.leads && !asks ? "leader" : "server";
     const role = state.condition === "up" ? working : state.condition;
     const waiting = client && state.waiting.size > 0;
+    const reached = describe.nodes.filter(
+      (o, i) => !o.roles.includes("client") && !state.cut.has(i),
+    );
+    const reach =
+      client && state.cut.size
+        ? `reaches ${reached.map((o) => o.name).join(", ") || "nobody"}`
+        : "";
     const job = roles.filter((r) => !["server", "client", "spare"].includes(r)).join(", ");
     return {
       name,
       role,
-      status: role === "server" ? job : role === "client" ? (waiting ? "waiting" : "") : role,
+      status: role === "server" ? job : role === "client" ? (waiting ? "waiting" : reach) : role,
       upper: client || asks,
       waiting,
       inQuorum: quorums.includes(n),
@@ -160,6 +167,9 @@ function messagesAt(
     const a = layout.arrow(id);
     const ended = a.end >= 0 && a.end < position;
     if (a.send >= position || a.flags & Flag.Self || (ended && !a.lost)) return;
+    // The losses that only set up the opening scene would distract from it.
+    const { openAt } = speech.describe;
+    if (ended && a.end < openAt && openAt < position) return;
     const label = speech.label(a.send);
     messages.push({
       id,

@@ -67,7 +67,7 @@ export function ballotsOf(trace: Trace, position: number, slot: number): Ballot[
       const b = row(trace.ballot(i));
       b.proposes = trace.value(i);
       if (trace.note(i) === "chosen") b.chosen = trace.value(i);
-    } else if (kind === Kind.Send && here && trace.vBallot(i) !== NO_NUMBER) {
+    } else if (kind === Kind.Send && here && trace.vBallot(i) !== NO_NUMBER && trace.vValue(i)) {
       const promised = ballots.get(trace.ballot(i))?.votes.get(trace.node(i))?.promised ?? -1;
       if (promised >= 0) vote(i, { told: `${trace.vBallot(i)}: ${trace.vValue(i)}` });
     }
@@ -80,7 +80,7 @@ export function ballotBoard(app: App): TemplateResult {
   const slots = slotsOf(trace, position);
   const wanted = app.store.state.slot;
   const slot = slots.includes(wanted) ? wanted : slots.at(-1)!;
-  const all = ballotsOf(trace, position, slot);
+  const all = visible(app, ballotsOf(trace, position, slot));
   const ballots = all.slice(-MOST);
   const voters = [...new Set(ballots.flatMap((b) => [...b.votes.keys()]))].sort((a, b) => a - b);
   if (!ballots.length) return html`<p class="quiet">No ballot has begun yet.</p>`;
@@ -114,6 +114,18 @@ export function ballotBoard(app: App): TemplateResult {
         </tbody>
       </table>
     </div>`;
+}
+
+/** Leaves out the votes of the nodes that a lesson conceals, and all that would betray them. */
+function visible(app: App, ballots: Ballot[]): Ballot[] {
+  const { hidden } = app.lessons;
+  if (!hidden.length) return ballots;
+  const { nodes } = app.run.state.describe!;
+  return ballots.flatMap(({ number, votes: all }) => {
+    const votes = new Map([...all].filter(([n]) => !hidden.includes(nodes[n]!.name)));
+    const proposes = [...votes.values()].find((vote) => vote.value)?.value ?? "";
+    return votes.size ? [{ number, votes, proposes, chosen: "" }] : [];
+  });
 }
 
 function cell(app: App, vote: Vote, chosen: string): TemplateResult {

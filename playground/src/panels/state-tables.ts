@@ -20,8 +20,7 @@ export function tables(app: App): TemplateResult | typeof nothing {
     .map((_, n) => n)
     .filter((n) => rows.some((r) => has(describe.rows[r]!.nodes, n)));
   const names = rows.map((r) => speech.row(r));
-  const { calm } = app.lessons;
-  const fit = (e?: Element) => e && room(e as HTMLElement, columns.length, names, calm);
+  const fit = (e?: Element) => e && room(e as HTMLElement, columns.length, names);
   return html`<div class="scroll" tabindex="0" role="region" aria-label="State of every node">
       <table class="state" translate="no" ${ref(fit)}>
         <caption class="hidden">
@@ -56,8 +55,8 @@ function rowsShown(app: App): number[] {
   const { describe, words } = app.run.state;
   const { allRows } = app.store.state;
   const all = describe!.rows.map((_, r) => r);
-  const drawn = app.lessons.calm ? app.lessons.here!.page.rows : describe!.tables?.[words];
-  if (!drawn || (allRows && !app.lessons.calm)) return all;
+  const drawn = describe!.tables?.[words];
+  if (!drawn || allRows) return all;
   const named = drawn.map((name) => describe!.rows.findIndex((r) => r.name === name));
   const there = named.filter((r) => r >= 0);
   return there.length ? there : all;
@@ -67,7 +66,6 @@ function more(app: App, shown: number): TemplateResult | typeof nothing {
   const { describe, words } = app.run.state;
   const { allRows } = app.store.state;
   const all = describe!.rows.length;
-  if (app.lessons.calm) return nothing;
   if (!describe!.tables?.[words] || (shown === all && !allRows)) return nothing;
   return html`<button class="jump" @click=${() => app.store.set({ allRows: !allRows })}>
     ${allRows ? "Only the rows of the lecture" : `All ${all} rows`}
@@ -75,12 +73,11 @@ function more(app: App, shown: number): TemplateResult | typeof nothing {
 }
 
 /** Gives the table a least width at which all columns are readable; below that it scrolls. */
-function room(table: HTMLElement, columns: number, names: string[], beside: boolean): void {
-  const small = beside || innerWidth <= PHONE;
+function room(table: HTMLElement, columns: number, names: string[]): void {
+  const small = innerWidth <= PHONE;
   const longest = Math.max(...names.map((name) => printed(name).length));
   const first = Math.min(small ? 84 : 164, 16 + longest * (small ? 7 : 7.6));
-  // In a lesson all nodes are to be in sight.
-  table.style.minWidth = beside ? "" : `${first + columns * (small ? 54 : 76)}px`;
+  table.style.minWidth = `${first + columns * (small ? 54 : 76)}px`;
   table.querySelector("col")!.style.width = `${first}px`;
 }
 
@@ -107,12 +104,9 @@ function head(app: App, n: number): TemplateResult {
     <button
       aria-pressed=${chosen}
       title="Inspect ${name}"
-      @click=${(e: Event) => {
+      @click=${() => {
         app.run.set({ selection: { is: "node", node: n } });
-        if (!app.lessons.calm) return app.show("inspect");
-        // A lesson has no panel, and the keyboard no other way to a node.
-        const { left, bottom } = (e.currentTarget as HTMLElement).getBoundingClientRect();
-        app.deferred?.openMenu({ is: "node", node: n }, left, bottom);
+        app.show("inspect");
       }}
     >
       ${name}${how === "up" ? nothing : html`<small> ${how}</small>`}

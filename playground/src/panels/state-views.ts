@@ -33,8 +33,6 @@ function seen(trace: Trace): Seen {
 export function stateViews(app: App): TemplateResult | typeof nothing {
   const { trace, describe } = app.run.state;
   if (!describe || isSearchAlone(app)) return nothing;
-  // A lesson shows the rows that its goal speaks of, whatever was looked at before.
-  if (app.lessons.calm) return tables(app);
   const { ballots, log } = seen(trace);
   const views: [StateView, string][] = [["table", "State"]];
   if (ballots) views.push(["ballots", "Ballots"]);

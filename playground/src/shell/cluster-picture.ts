@@ -6,7 +6,7 @@ import type { App } from "../app";
 import { arrange, type Size } from "../cluster/geometry";
 import { clusterView } from "../cluster/view";
 import type { Hit } from "../diagram/scene";
-import type { Cluster } from "../engine/frame";
+import type { Cluster, FrameNode } from "../engine/frame";
 import { clusterAt } from "../model/run-cluster";
 
 /** Without a choice of rows, a node shows at most this many. */
@@ -22,7 +22,7 @@ export function clusterPicture(
   const { layout, position, cursor, playing, selection, trace } = app.run.state;
   const { speech } = app.run;
   if (!speech || !layout) return nothing;
-  const cluster = clusterAt({
+  const whole = clusterAt({
     speech,
     layout,
     position,
@@ -30,6 +30,7 @@ export function clusterPicture(
     cells: app.run.table.at(position),
     rows: rowsShown(app),
   });
+  const cluster = conceal(whole, app.lessons.hidden);
   const selected = cluster.messages.find(
     (m) =>
       selection?.is === "message" && selection.message === trace.message(layout.arrow(m.id).send),
@@ -39,7 +40,7 @@ export function clusterPicture(
     app.player.stop();
     pick(hit, left + width / 2, top + height);
   };
-  return clusterView(cluster, arrange(cluster, scaled(app, cluster, box)), {
+  return clusterView(cluster, arrange(cluster, scaled(cluster, box)), {
     still: reducedMotion.matches,
     resting: !playing,
     selected: selected?.id,
@@ -51,6 +52,20 @@ export function clusterPicture(
       act({ is: "arrow", send, end }, event);
     },
   });
+}
+
+/** Shows a question mark for the named nodes, and nothing that would betray their state. */
+function conceal(cluster: Cluster, names: string[]): Cluster {
+  if (!names.length) return cluster;
+  const concealed = (n: number) => names.includes(cluster.nodes[n]!.name);
+  const nodes = cluster.nodes.map((node, n): FrameNode => {
+    const plain = { ...node, inQuorum: false };
+    if (!concealed(n)) return plain;
+    const rows = [{ text: "?", fresh: false }];
+    return { ...plain, role: "server", status: "", owner: undefined, rows, log: [] };
+  });
+  const messages = cluster.messages.filter((m) => !m.lost && !concealed(m.from));
+  return { ...cluster, nodes, messages, chosen: [] };
 }
 
 /** The lesson's rows, or else the first rows of the table that are not drawn in another way. */
@@ -73,11 +88,11 @@ function rowsShown(app: App): string[] {
 }
 
 /** The size to lay the cluster out in. The picture is then scaled to fill its box. */
-function scaled(app: App, cluster: Cluster, { width, height }: Size): Size {
+function scaled(cluster: Cluster, { width, height }: Size): Size {
   const narrow = width < 680;
   const needed = (narrow ? 220 : 300) + (cluster.rows ?? 0) * (narrow ? 22 : 20);
-  // On a stage, everything is larger so that it can be read from the back of the room.
-  const wanted = app.store.state.staged ? Math.max(1, width / 1000) : 1;
+  // A large box magnifies the picture, so that a stage can be read from the back of the room.
+  const wanted = Math.max(1, Math.min(width / 900, height / 540));
   const scale = Math.max(0.1, Math.min(wanted, height / needed));
   return { width: width / scale, height: height / scale };
 }

@@ -6,7 +6,8 @@ import type { App } from "../app";
 import { listenDrops } from "../editor/file-drop";
 import { type EditorApp, TextEditor } from "../editor/scenario-panel";
 import type { Cores } from "../engine/cores";
-import { Game, type GameApp, game } from "../learn/game";
+import { Game, type GameApp, game, nodeMoves } from "../learn/game";
+import { lessonPage } from "../learn/lesson-page";
 import { played } from "../learn/levels";
 import { origin } from "../learn/scenario-diff";
 import { Cluster } from "../live/cluster";
@@ -23,6 +24,7 @@ import { openArrows, openMenu } from "./menu";
 export { listen } from "../diagram/pointer";
 export { revealLine, scenario } from "../editor/scenario-panel";
 export { newSheet } from "../editor/templates";
+export { lessonPanels } from "../learn/lesson-panels";
 export { comparison } from "../panels/compare";
 export { events } from "../panels/event-list";
 export { carryOut } from "../panels/faults";
@@ -54,6 +56,8 @@ export function load(base: App, cores: Cores): LoadedApp {
     openHelp: () => openHelp(app),
     traceHeader: () => outside(app),
     game: () => game(app),
+    lessonPage: (here) => lessonPage(app, here),
+    nodeMoves: (name) => nodeMoves(app, name),
     isGame: () => played(app.run.state.text) !== undefined,
     pictureChoice: () => pictureChoice(app),
     runTools: () => html`${questionLine(app)} ${compareButton(app)} ${partitionButton(app)}`,

@@ -3,7 +3,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
-import { turn } from "../learn/lesson-page";
+import { turn } from "../learn/paths";
 import { move, type Unit } from "../model/navigation";
 import { icon } from "../ui/icons";
 import { closeMenu, openArrows } from "./menu";

@@ -3,8 +3,8 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import { newButton } from "../editor/templates";
 import { openLevel } from "../learn/game";
-import { pathList } from "../learn/lesson-page";
 import { find } from "../learn/library-search";
+import { pathList } from "../learn/paths";
 import type { Entry } from "../state/store";
 import { overlaid } from "../ui/drawer";
 import { icon } from "../ui/icons";

@@ -16,26 +16,25 @@ export function openMenu(app: App, hit: Hit, x: number, y: number): void {
   if (offer) app.store.set({ menu: { x, y, ...offer, from: document.activeElement } });
 }
 
-/** How many arrows their menu lists. Stepping on brings later ones into it. */
+/** How many messages their menu lists. Stepping forward brings later ones into it. */
 const LISTED = 12;
 
-/**
- * For who has no pointer: lists the arrows that have not arrived yet. To choose one is to touch it.
- */
+/** Lists the messages that have not arrived yet, for keyboard users. Choosing one clicks it. */
 export function openArrows(app: App): void {
   const { layout, position } = app.run.state;
   const { speech } = app.run;
   if (!layout || !speech) return;
-  const box = document.querySelector("#diagram")!.getBoundingClientRect();
+  const box = document.querySelector("#picture")!.getBoundingClientRect();
   const [x, y] = [box.left + 16, box.top + 16];
   const items: Menu["items"] = [];
   for (let i = 0; i < layout.arrowCount && items.length < LISTED; i++) {
     const { send, end, from, to } = layout.arrow(i);
     if (end >= 0 && end < position) continue;
+    if (send >= position && app.picture === "cluster") continue; // it is not in the picture yet
     const name = `${speech.node(from)} → ${speech.node(to)}: ${speech.label(send)}`;
     items.push([name, () => openMenu(app, { is: "arrow", send, end }, x, y)]);
   }
-  if (!items.length) return app.session.toast("No message is on its way, or still to be sent.");
+  if (!items.length) return app.session.toast("There is no message to choose at this point.");
   const title = (): string => "Which message?";
   app.store.set({ menu: { x, y, title, items, from: document.activeElement } });
 }
@@ -44,7 +43,7 @@ export function closeMenu(app: App): boolean {
   const { menu } = app.store.state;
   if (!menu) return false;
   app.store.set({ menu: undefined });
-  if (menu.from instanceof HTMLElement && menu.from !== document.body) menu.from.focus();
+  if (menu.from !== document.body && menu.from?.isConnected) (menu.from as HTMLElement).focus();
   else (document.activeElement as HTMLElement | null)?.blur();
   return true;
 }
@@ -72,12 +71,12 @@ function offerFor(app: App, hit: Hit): Offer | undefined {
   return {
     title: () => speech.label(event),
     items: [
-      here,
+      ...(app.picture === "diagram" ? [here] : []),
       ["Drop", act(Deed.Lose)],
       ["Duplicate", act(Deed.Duplicate)],
       ["Hold", act(Deed.Hold)],
       ["Deliver now", act(Deed.Deliver)],
-      ...linkItems(app, sent, when),
+      ...(app.calm ? [] : linkItems(app, sent, when)),
     ],
   };
 }
@@ -86,6 +85,8 @@ function nodeItems(app: App, node: number): Offer | undefined {
   const { trace, position, describe } = app.run.state;
   const speech = app.run.speech;
   if (!speech || !describe?.nodes[node]) return undefined;
+  const moves = app.deferred?.nodeMoves(describe.nodes[node].name);
+  if (moves) return moves.length ? { title: () => speech.title(node), items: moves } : undefined;
   const act = (deed: Deed) => () => void app.session.act(deed, position - 1, node);
   const how = condition(trace, position, node);
   const lead: [string, () => void][] = describe.nodes[node].leads

@@ -3,7 +3,7 @@
 import { html, noChange, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import { Kind } from "../engine/core.gen";
-import { inOrder, lessonPage } from "../learn/lesson-page";
+import { inOrder } from "../learn/paths";
 import { repairs } from "../learn/related";
 import { time, withFullStop } from "../model/narration";
 import { isTextAlone, quoting } from "../panels/placeholder";
@@ -20,6 +20,7 @@ export function story(app: App): TemplateResult {
   const { tab } = app.store.state;
   if (app.run.state.source !== "text") return html`${app.deferred?.traceHeader()}${now(app)}`;
   if (!describe && !broken && !errors.length) return welcome;
+  if (app.lessons.here && !app.deferred) return welcome;
   const title = isTextAlone(app)
     ? "This text cannot run"
     : describe?.title || parsed?.title || (describe ? "Untitled run" : "");
@@ -29,14 +30,14 @@ export function story(app: App): TemplateResult {
   const tools = app.deferred?.runTools();
   return html`${
     lesson
-      ? lessonPage(app, lesson)
+      ? app.deferred?.lessonPage(lesson)
       : (level ??
         html`<h1>${title}</h1>
           ${about ? html`<p class="about">${about}</p>` : nothing}
           ${pending ? noChange : html`${inOrder(app)}${repairs(app)}`}`)
   }
     ${level ? nothing : searchLine(app)}
-    ${app.lessons.calm || level ? nothing : html`<div class="asks">${tools}</div>`}
+    ${app.calm || level ? nothing : html`<div class="asks">${tools}</div>`}
     ${
       broken
         ? html`<p class="alarm" role="alert">
@@ -53,16 +54,17 @@ export function story(app: App): TemplateResult {
           </p>`
         : nothing
     }
-    ${now(app)}`;
+    ${app.calm ? nothing : now(app)}`;
 }
 
-function now(app: App): TemplateResult | typeof nothing {
+/** The sentence about the current event. A lesson shows it below the picture. */
+export function now(app: App): TemplateResult | typeof nothing {
   const { trace, position, playing } = app.run.state;
   const speech = app.run.speech;
   if (!speech || (trace.count === 0 && hasSearch(app))) return nothing;
   let i = position - 1;
-  // A lesson tells what happens, and its goal what is wrong with it.
-  while (app.lessons.calm && i >= 0 && trace.kind(i) === Kind.Violation) i--;
+  // In a lesson, the text explains a violation, so the sentence describes its cause.
+  while (app.calm && i >= 0 && trace.kind(i) === Kind.Violation) i--;
   const idle = app.run.state.source === "cluster" && trace.count === 0;
   const hint = idle ? " Writes and elections will appear here." : "";
   return html`<p class="happening" aria-live=${playing ? "off" : "polite"}>
@@ -70,7 +72,7 @@ function now(app: App): TemplateResult | typeof nothing {
       i < 0
         ? html`<span class="when">${time(0)}</span> Nothing has happened yet.${hint}`
         : html`<span class="when">${time(trace.at(i))}</span> ${withFullStop(speech.sentence(i))}
-          ${app.deferred?.whyButton(i)}`
+          ${app.calm ? nothing : app.deferred?.whyButton(i)}`
     }
   </p>`;
 }

@@ -1,60 +1,48 @@
-// The paths that teach: rows of pages, each a run and one thing to do to it. Which page is open is
-// told by the title of the run, so that a link, a reload and the way back lead to it, too. Its goal
-// is met when the run has all that its text expects: there is no other judge than that of any run.
+// The lesson page that is open, and how far the learner has come on it. The page is recognized by
+// the text of the run, so a link, a reload and the Back button all lead to it.
 
 import type { Verdict } from "../engine/abi";
-import { Kind } from "../engine/core.gen";
-import { fetchSmall } from "../engine/load";
-import { fileOf, isPlain } from "../engine/site";
+import { Kind, NO_NODE } from "../engine/core.gen";
 import { messageEvents } from "../model/navigation";
+import {
+  type Answer,
+  address,
+  type Page,
+  type Path,
+  type Place,
+  Progress,
+  place,
+  placeOf,
+} from "./course";
 import type { Player } from "./player";
 import type { Selection } from "./run";
 import type { Session } from "./session";
 import type { Store } from "./store";
 
-/** A page as playground/lessons has it; `deed` is the statement that meets the goal. */
-export interface Page {
-  title: string;
-  say: string;
-  so: string;
-  do: string;
-  goal: string;
-  rows: string[];
-  run: string;
-  deed: string;
-}
+/** The run reaches its decisive event within this time. */
+const PLAYED_SECONDS = 10;
 
-export interface Path {
-  name: string;
-  title: string;
-  about: string;
-  pages: Page[];
+/** What the learner has done on the open page. */
+interface Visit {
+  page: Page | undefined;
+  /** The answers that were picked, in order. */
+  picked: Answer[];
+  done: boolean;
 }
-
-/** A page, and where it stands: its number counts from 0. */
-export interface Place {
-  path: Path;
-  number: number;
-  page: Page;
-}
-
-/** What follows from a deed is played within this time. */
-const PLAYED_SECONDS = 5;
-const MET = "synod-met";
-const LAST = "synod-page";
 
 export class Lessons {
-  /** What a person has done: the names of the pages whose goal was met. */
-  private met = new Set(recall(MET).split(" ").filter(Boolean));
-  private still = matchMedia("(prefers-reduced-motion: reduce)");
-  /** The text that was followed last, and its page. */
-  private seen = { text: "", title: "" };
+  readonly progress = new Progress();
+  private visit: Visit = { page: undefined, picked: [], done: false };
+  /** The text of the last run that has arrived. */
+  private seen = "";
+  /** Whether to play the next run as soon as it arrives. */
+  private autoplay = false;
 
   constructor(
     private store: Store,
     private session: Session,
     private player: Player,
-    /** Makes the shown run a page of the browser's history. */
+    /** Makes the shown run an entry of the browser's history. */
     private leave: () => void,
   ) {}
 
@@ -62,132 +50,175 @@ export class Lessons {
     return this.store.state.paths;
   }
 
-  /** The page that is open, if the shown run is one of a path. */
+  /** The page that is open, if the shown run belongs to one. */
   get here(): Place | undefined {
-    return this.withTitle(this.store.run.state.text);
+    return placeOf(this.paths, this.store.run.state.text);
   }
 
-  /** Whether only the lesson is shown, and nothing beside it. */
-  get calm(): boolean {
-    return this.here !== undefined && !this.store.state.unfolded;
-  }
-
-  /** The properties whose violation is the goal: others would only distract. */
+  /** The properties whose violation the run is about. Others would only distract. */
   get judged(): string[] | undefined {
-    const { here } = this;
-    if (!here || !this.calm) return undefined;
-    return [...here.page.run.matchAll(/^expect breaks (\S+)$/gm)].map((m) => m[1]!);
+    if (!this.here || this.store.state.unfolded) return undefined;
+    return [...this.store.run.state.text.matchAll(/^expect breaks (\S+)$/gm)].map((m) => m[1]!);
   }
 
-  private withTitle(text: string): Place | undefined {
-    const title = /^title (.*)$/m.exec(text)?.[1];
-    if (title === undefined) return undefined;
-    for (const path of this.paths) {
-      const number = path.pages.findIndex((p) => p.title === title);
-      if (number >= 0) return place(path, number);
-    }
-    return undefined;
-  }
-
-  /** The page that an address names: `#paxos.3`, or `#paxos` where a person left that path. */
+  /** The page at `#paxos.ballots` or `#paxos.3`. `#paxos` is the first unfinished page. */
   named(fragment: string): Place | undefined {
-    const [, name, number] = /^#([a-z]+)(?:\.(\d{1,3}))?$/.exec(fragment) ?? [];
+    const [, name, part] = /^#([a-z]+)(?:\.([a-z0-9-]+))?$/.exec(fragment) ?? [];
     const path = this.paths.find((p) => p.name === name);
     if (!path) return undefined;
-    return number === undefined ? this.next(path) : place(path, Number(number) - 1);
+    if (part === undefined) return this.progress.next(path);
+    const isIt = (page: Page) => page.name === part || page.numbers?.includes(Number(part));
+    return place(path, path.pages.findIndex(isIt));
   }
 
-  /** The page that Learn opens: the last one that was open, else the very first. */
+  /** The page that Learn opens: the one that was open last, or else the very first. */
   get first(): Place | undefined {
-    return this.named(recall(LAST)) ?? (this.paths[0] && place(this.paths[0], 0));
+    return this.named(this.progress.last) ?? (this.paths[0] && place(this.paths[0], 0));
   }
 
-  /** Where to go on in a path: the first page whose goal was not met. */
-  next(path: Path): Place | undefined {
-    const open = path.pages.findIndex((_, i) => !this.wasMet(place(path, i)!));
-    return place(path, Math.max(0, open));
-  }
-
-  /** The short address of a text, if it is a page as it stands in its path. */
+  /** The short address of a text, if it is the unchanged run of a page. */
   addressOf(text: string): string | undefined {
-    const here = this.withTitle(text);
+    const here = placeOf(this.paths, text);
     return here?.page.run === text ? address(here) : undefined;
   }
 
   open(to: Place | undefined): void {
     if (!to) return;
     this.leave();
+    this.visit.page = undefined;
     void this.session.begin(to.page.run);
   }
 
-  /** Opens the page so many pages on. */
+  /** Opens the next or the previous page. */
   turn(by: 1 | -1): void {
     const { here } = this;
     this.open(here && place(here.path, here.number + by));
   }
 
-  wasMet(at: Place): boolean {
-    return this.met.has(address(at));
+  private get current(): Visit {
+    const page = this.here?.page;
+    if (this.visit.page !== page) {
+      this.visit = { page, picked: [], done: false };
+      [this.seen, this.autoplay] = ["", false];
+    }
+    return this.visit;
   }
 
-  /** How many goals of a path were met. */
-  count(path: Path): number {
-    return path.pages.filter((_, i) => this.wasMet(place(path, i)!)).length;
+  get picked(): Answer[] {
+    return this.current.picked;
   }
 
-  /** Whether the run was changed since it was opened. */
+  /** Whether the goal was met during this visit of the page. */
+  get done(): boolean {
+    return this.current.done;
+  }
+
+  /** The wrong answer whose run is shown. */
+  get watching(): Answer | undefined {
+    const { text } = this.store.run.state;
+    return this.here?.page.question?.answers.find((answer) => answer.run === text);
+  }
+
+  /** Whether the learner has changed the run. */
   get changed(): boolean {
     const { here } = this;
-    return here !== undefined && here.page.run !== this.store.run.state.text;
+    return here !== undefined && here.page.run !== this.store.run.state.text && !this.watching;
   }
 
-  /** Whether all that was done has been seen to its end, and the goal is not met. */
+  /** Whether the page's question still waits for an answer. Making the move skips it. */
+  get asking(): boolean {
+    const question = this.here?.page.question;
+    if (!question || this.changed || this.done) return false;
+    return !this.picked.some((answer) => question.prediction || answer.right);
+  }
+
+  /** The names of the nodes whose state the learner cannot know yet. */
+  get hidden(): string[] {
+    const { position, describe } = this.store.run.state;
+    const before = position <= (describe?.openAt ?? 0) + 1;
+    return (this.asking && before && !this.watching && this.here?.page.hidden) || [];
+  }
+
+  /** Whether the learner's move has been played, and has not met the goal. */
   get missed(): boolean {
-    const { verdict, position, trace, pending } = this.store.run.state;
-    const { here } = this;
-    if (!here || !verdict || pending || !this.changed) return false;
-    return position === trace.count && !meets(here.page, verdict);
+    const { verdict, pending, playing } = this.store.run.state;
+    if (!verdict || pending || playing || !this.changed) return false;
+    return !meets(this.here!.page, verdict);
   }
 
-  /** Does what the page asks for. */
+  /** Picks an answer. If that settles the question and there is no move, the run plays. */
+  answer(answer: Answer): void {
+    const { page } = this.here!;
+    if (!this.picked.includes(answer)) this.picked.push(answer);
+    if (!this.asking && !page.deed && !this.done) this.play(page.run);
+    // The run of a wrong answer must not stay in the picture of the next answer.
+    else if (this.watching) void this.session.begin(page.run);
+    this.highlight();
+  }
+
+  /** Plays a run of the page from where it opens. */
+  play(text: string): void {
+    [this.seen, this.autoplay] = ["", true];
+    void this.session.begin(text);
+  }
+
+  /** Returns to the beginning of the page, and forgets the answers. */
+  restart(): void {
+    this.visit.page = undefined;
+    void this.session.begin(this.here!.page.run);
+  }
+
+  /** Makes the page's move. */
   async show(): Promise<void> {
-    const { here } = this;
-    if (!here) return;
-    if (this.changed) await this.session.begin(here.page.run);
-    const { describe } = this.store.run.state;
-    if (describe) await this.session.write(here.page.deed, describe.openAt);
+    const { page } = this.here!;
+    const { text, describe } = this.store.run.state;
+    if (text !== page.run) await this.session.begin(page.run);
+    if (describe) await this.session.write(page.deed, describe.openAt);
   }
 
-  /** Follows the run: plays what a deed leads to, and keeps the goals that were met. */
+  /** Follows the run: plays the consequences of a move, and records when the goal is met. */
   follow(): void {
-    const { text, verdict, pending, running, trace, position } = this.store.run.state;
-    const { here } = this;
+    const { text, verdict, pending, running, position, playing } = this.store.run.state;
+    const { here, current } = this;
     if (!here || !verdict || pending || running) return;
-    remember(LAST, address(here));
-    const { seen } = this;
-    if (seen.text !== text) {
-      this.seen = { text, title: here.page.title };
-      const done = seen.title === here.page.title && deeds(text) > deeds(seen.text);
-      if (done) return this.playOut();
-      if (!this.changed) return this.store.run.set({ selection: this.target(here.page) });
+    this.progress.visit(here);
+    if (this.seen !== text) {
+      const moved = this.seen !== "" && moves(text) > moves(this.seen);
+      const plays = moved || this.autoplay;
+      [this.seen, this.autoplay] = [text, false];
+      if (!plays) this.highlight();
+      else {
+        // The run itself answers a move better than the toast about the new line does.
+        this.store.set({ toast: "", offers: [] });
+        return this.player.playTo(this.stop(), PLAYED_SECONDS);
+      }
     }
-    if (position < trace.count || !meets(here.page, verdict) || this.wasMet(here)) return;
-    this.met.add(address(here));
-    remember(MET, [...this.met].join(" "));
+    if (current.done || playing || this.asking || this.watching) return;
+    if (position < this.stop() || !meets(here.page, verdict)) return;
+    current.done = true;
+    this.progress.add(here);
     this.store.changed();
   }
 
-  private playOut(): void {
-    const { run } = this.store;
-    // What follows answers the deed better than the line that it wrote, and would lie beneath it.
-    this.store.set({ toast: "", offers: [] });
-    if (this.still.matches) run.set({ position: run.state.trace.count, moved: true });
-    else this.player.playOut(PLAYED_SECONDS);
+  /** The position of the decisive event: the first note after the opening, or else the end. */
+  private stop(): number {
+    const { trace, describe } = this.store.run.state;
+    for (let i = describe!.openAt + 1; i < trace.count; i++)
+      if (trace.kind(i) === Kind.Note && trace.node(i) === NO_NODE && trace.line(i)) return i + 1;
+    return trace.count;
   }
 
-  /** The message or the node that the page asks for, so that it is highlighted. */
+  /** Highlights the target of the move, while the move is what the page asks for. */
+  private highlight(): void {
+    const { page } = this.here!;
+    const due = page.deed && !this.asking && this.store.run.state.text === page.run;
+    this.store.run.set({ selection: due ? this.target(page) : undefined });
+  }
+
+  /** The message or the node that the page's move is about. */
   private target(page: Page): Selection {
-    const { trace, describe, position } = this.store.run.state;
+    const { trace, describe } = this.store.run.state;
+    const position = describe!.openAt + 1;
     const node = (name = "") => describe!.nodes.findIndex((n) => n.name === name);
     const [, kind, count, from, to] =
       /^\w+ ([\w-]+)(?: #(\d+))? (\S+) -> (\S+)$/.exec(page.deed) ?? [];
@@ -212,17 +243,8 @@ export class Lessons {
   }
 }
 
-function place(path: Path, number: number): Place | undefined {
-  const page = path.pages[number];
-  return page && { path, number, page };
-}
-
-export function address({ path, number }: Place): string {
-  return `#${path.name}.${number + 1}`;
-}
-
-/** Whether a run has all that its page expects, whatever else a person has written into it. */
-export function meets(page: Page, verdict: Verdict): boolean {
+/** Whether a run meets all expectations of its page, whatever else the learner has added. */
+function meets(page: Page, verdict: Verdict): boolean {
   const met = new Set(verdict.expectations.filter((e) => e.met).map((e) => e.text));
   return page.run
     .split("\n")
@@ -230,34 +252,7 @@ export function meets(page: Page, verdict: Verdict): boolean {
     .every((line) => met.has(line));
 }
 
-/** How many things were done to a run by hand. */
-function deeds(text: string): number {
+/** How many moves the learner has added to a run. */
+function moves(text: string): number {
   return text.split("\n").filter((line) => line.startsWith("at event ")).length;
-}
-
-function recall(key: string): string {
-  try {
-    return localStorage.getItem(key) ?? "";
-  } catch {
-    return "";
-  }
-}
-
-function remember(key: string, what: string): void {
-  try {
-    if (localStorage.getItem(key) !== what) localStorage.setItem(key, what);
-  } catch {
-    // A page without storage keeps it for as long as it is open.
-  }
-}
-
-/** The paths of this site; none where none are served. */
-export async function loadLessons(): Promise<Path[]> {
-  try {
-    const answer = await fetchSmall(fileOf("lessons.json"), fetch, isPlain());
-    const list: unknown = await answer.json();
-    return Array.isArray(list) ? (list as Path[]) : [];
-  } catch {
-    return [];
-  }
 }

@@ -13,6 +13,8 @@ export class Player {
   private rest = 0;
   /** How much faster than usual it goes, so that a long way takes no longer. */
   private haste = 1;
+  /** The position at which playing forward stops. */
+  private goal = Infinity;
 
   constructor(private store: Store) {}
 
@@ -30,19 +32,21 @@ export class Player {
     const { trace, position } = this.store.run.state;
     const atEnd = direction > 0 ? position >= trace.count : position <= 0;
     if (trace.count === 0) return;
-    this.haste = 1;
+    [this.haste, this.goal] = [1, Infinity];
     if (atEnd) this.store.run.set({ position: direction > 0 ? 0 : trace.count });
     this.store.run.set({ playing: direction, cursor: undefined, moved: true });
     this.last = performance.now();
     requestAnimationFrame((now) => this.tick(now));
   }
 
-  /** Plays to the end, in at most so many seconds. */
-  playOut(seconds: number): void {
-    const { layout, position, trace } = this.store.run.state;
-    if (!layout || position >= trace.count) return;
+  /** Plays to a position in at most so many seconds. With reduced motion, it jumps there. */
+  playTo(goal: number, seconds: number): void {
+    const { layout, position } = this.store.run.state;
+    if (!layout || position >= goal) return this.store.changed();
+    if (this.calm.matches) return this.store.run.set({ position: goal, moved: true });
     this.play(1);
-    const way = layout.playhead(trace.count) - layout.playhead(position);
+    this.goal = goal;
+    const way = layout.playhead(goal) - layout.playhead(position);
     this.haste = Math.max(1, way / (PIXELS_A_SECOND * seconds));
   }
 
@@ -72,8 +76,9 @@ export class Player {
   private glide(pixels: number): void {
     const { layout, cursor, position, trace, playing } = this.store.run.state;
     const next = (cursor ?? layout!.playhead(position)) + pixels;
-    const reached = this.store.run.steps.settle(layout!.positionAt(next));
-    const over = playing > 0 ? reached >= trace.count : reached <= 0;
+    const passed = layout!.positionAt(next);
+    const reached = passed >= this.goal ? this.goal : this.store.run.steps.settle(passed);
+    const over = playing > 0 ? reached >= Math.min(this.goal, trace.count) : reached <= 0;
     this.store.run.set(
       over
         ? { position: reached, cursor: undefined, playing: 0 }

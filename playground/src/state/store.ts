@@ -1,8 +1,8 @@
 // What the page shows is this state and that of its runs, and every change of it is one `set`.
 // Views are drawn at most once a frame, from the state alone.
 
+import type { Path } from "./course";
 import type { Detail } from "./detail";
-import type { Path } from "./lessons";
 import { Run } from "./run";
 
 /** A scenario of the library, by its card in titles.json. */

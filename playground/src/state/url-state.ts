@@ -12,8 +12,9 @@ import {
   type View,
 } from "../engine/link";
 import { entryOf, textOf } from "./catalog";
+import type { Place } from "./course";
 import { readReading, writeReading } from "./detail";
-import type { Lessons, Place } from "./lessons";
+import type { Lessons } from "./lessons";
 import { saveUnwritten, takeUnwritten } from "./pending-text";
 import { followPlay, publicBase } from "./screens";
 import type { Session } from "./session";

@@ -14,6 +14,14 @@ test("a text tells its level and its steps", () => {
   assert.ok(levels.slice(0, -1).every((l) => l.goal && l.par > 0 && l.about));
 });
 
+test("a link with a level's first wording still opens that level", () => {
+  const level = titled("Ignoring reported votes");
+  const old = level.start.replace(/.*\n.*\n/, "title Nobody listens\nabout Other words.\n");
+  const steps = ["deliver prepare P1 -> A1"];
+  assert.deepEqual(played(`${old}${steps[0]}\n`), { level, steps });
+  assert.equal(level.key, "Nobody listens");
+});
+
 test("a fault can be played as often as the level says", () => {
   const level = titled("An acceptor without a disk");
   const choices = ["deliver prepare #2 P1 -> A1", "lose prepare P1 -> A1", "crash A1", "wipe A2"];
@@ -24,7 +32,7 @@ test("a fault can be played as often as the level says", () => {
 });
 
 test("a step that does more than one thing, or what no button offers, is not fair", () => {
-  const level = titled("Nobody listens");
+  const level = titled("Ignoring reported votes");
   assert.ok(isFair(level, ["deliver prepare P1 -> A1", "deliver promise A1 -> P1"]));
   for (const step of [
     "deliver prepare P1 -> A1 A2",

@@ -1,0 +1,63 @@
+// The ways through the material: the paths of the course, and each document in its own order.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import type { Path } from "../state/course";
+import type { Entry } from "../state/store";
+
+/** The position of the open scenario in its document, with links to its neighbours. */
+export function inOrder(app: App): TemplateResult | typeof nothing {
+  const { list, at } = shelfOf(app);
+  if (at < 0) return nothing;
+  const step = (by: 1 | -1, said: string) =>
+    list[at + by]
+      ? html`<button class="jump" title=${list[at + by]!.title} @click=${() => turn(app, by)}>
+          ${said}
+        </button>`
+      : nothing;
+  return html`<p class="rungs">
+    <span>${at + 1} of ${list.length} in this document</span>
+    <span>${step(-1, "Back")} ${step(1, "Next")}</span>
+  </p>`;
+}
+
+/** The scenarios of the open scenario's document, and its index among them or -1. */
+function shelfOf(app: App): { list: Entry[]; at: number } {
+  const { library } = app.store.state;
+  const here = library.find((e) => e.id === app.run.state.open);
+  const list = library.filter((e) => e.document === here?.document);
+  return { list, at: here ? list.indexOf(here) : -1 };
+}
+
+/** Opens the next or the previous page of the path, or scenario of the document. */
+export function turn(app: App, by: 1 | -1): void {
+  if (app.lessons.here) return app.lessons.turn(by);
+  const { list, at } = shelfOf(app);
+  const next = at < 0 ? undefined : list[at + by];
+  if (next) app.openEntry(next);
+}
+
+/** All paths, for the top of the library. */
+export function pathList(app: App): TemplateResult | typeof nothing {
+  const { lessons } = app;
+  if (!lessons.paths.length) return nothing;
+  return html`<ul class="paths" aria-label="Paths">
+    <li><h2>Learn step by step</h2></li>
+    ${lessons.paths.map((path) => pathItem(app, path))}
+  </ul>`;
+}
+
+function pathItem(app: App, path: Path): TemplateResult {
+  const { lessons } = app;
+  const current = lessons.here?.path === path;
+  return html`<li>
+    <button
+      class="entry"
+      title=${path.about}
+      aria-current=${current ? "page" : nothing}
+      @click=${() => lessons.open(lessons.progress.next(path))}
+    >
+      <b>${lessons.progress.count(path)}/${path.pages.length}</b><span>${path.title}</span>
+    </button>
+  </li>`;
+}

@@ -1,0 +1,140 @@
+// The course as playground/lessons declares it, the addresses of its pages, and the learner's
+// progress through it.
+
+import { fetchSmall } from "../engine/load";
+import { fileOf, isPlain } from "../engine/site";
+
+export interface Answer {
+  text: string;
+  right: boolean;
+  because: string;
+  /** A scenario in which this wrong answer does harm. */
+  run?: string;
+}
+
+/** A line of the algorithm card, and the events that highlight it. */
+export interface Rule {
+  number: number;
+  text: string;
+  events: string[];
+}
+
+/** See lessons.Page for the meaning of each field. */
+export interface Page {
+  name: string;
+  numbers: number[] | null;
+  title: string;
+  say: string;
+  so: string;
+  question?: { text: string; prediction: boolean; answers: Answer[] };
+  do: string;
+  goal: string;
+  rows: string[] | null;
+  show?: string[];
+  hidden?: string[];
+  rules?: Rule[];
+  run: string;
+  deed: string;
+}
+
+export interface Path {
+  name: string;
+  title: string;
+  about: string;
+  pages: Page[];
+}
+
+/** A page and its position in its path, counted from 0. */
+export interface Place {
+  path: Path;
+  number: number;
+  page: Page;
+}
+
+export function place(path: Path, number: number): Place | undefined {
+  const page = path.pages[number];
+  return page && { path, number, page };
+}
+
+export function address({ path, page }: Place): string {
+  return `#${path.name}.${page.name}`;
+}
+
+/** The page that a scenario belongs to. All its runs begin with the same title and description. */
+export function placeOf(paths: Path[], text: string): Place | undefined {
+  const head = /^title .*\nabout .*\n/.exec(text)?.[0];
+  for (const path of head ? paths : []) {
+    const found = place(
+      path,
+      path.pages.findIndex((page) => page.run.startsWith(head!)),
+    );
+    if (found) return found;
+  }
+  return undefined;
+}
+
+const MET = "synod-met";
+const LAST = "synod-page";
+
+/** The pages that the learner has finished, and the one that was open last. */
+export class Progress {
+  private met = new Set(recall(MET).split(" ").filter(Boolean));
+
+  get last(): string {
+    return recall(LAST);
+  }
+
+  visit(at: Place): void {
+    remember(LAST, address(at));
+  }
+
+  /** Earlier releases stored a page under its number. */
+  has(at: Place): boolean {
+    const numbered = (at.page.numbers ?? []).map((n) => `#${at.path.name}.${n}`);
+    return [address(at), ...numbered].some((name) => this.met.has(name));
+  }
+
+  add(at: Place): void {
+    // Another tab may have added pages since this one was opened.
+    this.met = new Set([...this.met, ...recall(MET).split(" ").filter(Boolean), address(at)]);
+    remember(MET, [...this.met].join(" "));
+  }
+
+  /** How many pages of a path are finished. */
+  count(path: Path): number {
+    return path.pages.filter((_, i) => this.has(place(path, i)!)).length;
+  }
+
+  /** The first unfinished page of a path, or its first page if all are finished. */
+  next(path: Path): Place | undefined {
+    const open = path.pages.findIndex((_, i) => !this.has(place(path, i)!));
+    return place(path, Math.max(0, open));
+  }
+}
+
+function recall(key: string): string {
+  try {
+    return localStorage.getItem(key) ?? "";
+  } catch {
+    return "";
+  }
+}
+
+function remember(key: string, what: string): void {
+  try {
+    if (localStorage.getItem(key) !== what) localStorage.setItem(key, what);
+  } catch {
+    // Without storage, progress lasts until the tab is closed.
+  }
+}
+
+/** Fetches the paths of this site. A site may have none. */
+export async function loadLessons(): Promise<Path[]> {
+  try {
+    const answer = await fetchSmall(fileOf("lessons.json"), fetch, isPlain());
+    const list: unknown = await answer.json();
+    return Array.isArray(list) ? (list as Path[]) : [];
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,109 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { arrange, spread } from "../../src/cluster/geometry";
+import type { Describe } from "../../src/engine/abi";
+import { Instance } from "../../src/engine/instance";
+import { Layout, readLayout } from "../../src/engine/layout";
+import { Speech } from "../../src/model/narration";
+import { condition } from "../../src/model/navigation";
+import { clusterAt } from "../../src/model/run-cluster";
+import { TableState } from "../../src/model/table-state";
+import { Trace } from "../../src/model/trace";
+import { library } from "./library";
+
+const wasm = readFileSync(process.env.SYNOD_WASM ?? "../bin/synod.wasm");
+const core = new Instance(new WebAssembly.Module(wasm));
+
+/** Runs the beginning of a scenario, and returns the cluster as a function of the position. */
+function film(text: string, rows?: string[]) {
+  assert.equal(core.call("open", core.input(text), 0, 0), 1, core.out());
+  const trace = new Trace(core.call("changecount"));
+  while (core.call("recordcount") < 300 && core.call("advance", 100) === 0);
+  core.call("describe");
+  const describe = core.json() as Describe;
+  trace.append(core.records(0), core.changes(0), core.names(0));
+  const shape = { width: 60, flags: 0 };
+  const { arrays, figures } = readLayout(core, shape);
+  const layout = new Layout(arrays, figures, shape);
+  const speech = new Speech(trace, describe, layout, describe.words, () => "a state");
+  const table = new TableState(trace, describe.rows.length, describe.nodes.length);
+  const at = (position: number) =>
+    clusterAt({
+      speech,
+      layout,
+      position,
+      playhead: layout.playhead(position),
+      cells: table.at(position),
+      rows: rows ?? describe.rows.slice(0, 3).map((row) => row.name),
+    });
+  return { at, trace, layout };
+}
+
+const oneForEachProtocol = new Map(
+  library
+    .filter(({ text }) => !/^explore /m.test(text))
+    .map((entry) => [/^protocol (\S+)/m.exec(entry.text)?.[1], entry]),
+);
+
+test("every protocol shows each message in flight, and the same cluster after a rewind", () => {
+  assert.ok(oneForEachProtocol.size >= 21, `${oneForEachProtocol.size} protocols`);
+  for (const { id, text } of oneForEachProtocol.values()) {
+    const { at, trace, layout } = film(text);
+    const arrows = Array.from({ length: layout.arrowCount }, (_, i) => layout.arrow(i));
+    const seen = Array.from({ length: trace.count + 1 }, (_, position) => at(position));
+    for (let position = trace.count; position >= 0; position -= 3) {
+      const { nodes, messages } = at(position);
+      assert.deepEqual(nodes, seen[position]!.nodes, id);
+      const flying = arrows.filter(
+        (a) => a.from !== a.to && a.send < position && (a.end < 0 || a.end >= position),
+      );
+      if (flying.length < 40)
+        assert.equal(
+          messages.filter((m) => !m.lost).length,
+          flying.length,
+          `${id} at ${position}`,
+        );
+      for (const [n, node] of nodes.entries())
+        assert.equal(node.role === "stopped", condition(trace, position, n) === "down", id);
+    }
+  }
+});
+
+test("the nodes of every protocol stand apart and inside the picture", () => {
+  for (const { id, text } of oneForEachProtocol.values()) {
+    const { at, trace } = film(text);
+    const cluster = at(trace.count >> 1);
+    for (const size of [
+      { width: 390, height: 300 },
+      { width: 900, height: 480 },
+    ]) {
+      const g = arrange(cluster, size);
+      for (const { x, y } of [...g.places, ...spread(g, cluster.messages).values()].map(
+        (p) => p!,
+      ))
+        assert.ok(x > 0 && x < size.width && y > 0 && y < size.height, id);
+      for (const a of g.places)
+        for (const b of g.places.filter((other) => other !== a))
+          assert.ok(
+            Math.hypot(a!.x - b!.x, a!.y - b!.y) > 2 * g.radius,
+            `${id} at ${size.width}`,
+          );
+    }
+  }
+});
+
+test("a chosen value names its quorum, and a line of state waits for its rows", () => {
+  const { at, trace } = film(
+    "protocol paxos\nproposers P\nacceptors A B C\ncrash C\nP proposes red with 7\n",
+    ["{accepted_value} in {accepted}"],
+  );
+  assert.deepEqual(at(2).nodes[1]!.rows, []);
+  const { nodes, chosen } = at(trace.count);
+  assert.deepEqual(chosen, ["red"]);
+  assert.deepEqual(
+    nodes.map((node) => node.inQuorum),
+    [false, true, true, false],
+  );
+  assert.equal(nodes[1]!.rows![0]!.text, "red in 7");
+});
