@@ -71,7 +71,7 @@ const app: App = {
     // Comparing, partitioning and "Why?" all draw into the diagram.
     const { focus, source } = store.run.state;
     if (loaded?.app.comparison.open || store.state.walling || focus) return "diagram";
-    const suitsCluster = lessons.here || source === "cluster" || app.deferred?.isGame();
+    const suitsCluster = app.calm || source === "cluster";
     return store.state.picture ?? (suitsCluster ? "cluster" : "diagram");
   },
   session,

@@ -18,10 +18,12 @@ export function lessonPanels(app: App, here: Place): TemplateResult | typeof not
   </div>`;
 }
 
-function algorithm(app: App, { path, number }: Place): TemplateResult {
+function algorithm(app: App, { path, page, number }: Place): TemplateResult {
   const rulesOf = (pages: number) => path.pages.slice(0, pages).flatMap((p) => p.rules ?? []);
   // The page's own rules would give away the answer to its question.
-  const known = rulesOf(app.lessons.asking ? number : number + 1);
+  const { asking, done } = app.lessons;
+  const open = asking || (page.question?.prediction && !done);
+  const known = rulesOf(open ? number : number + 1);
   const all = rulesOf(path.pages.length).sort((a, b) => a.number - b.number);
   const active = activeRule(app, all);
   return html`<section class="algorithm">

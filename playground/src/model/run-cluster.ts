@@ -24,6 +24,8 @@ export interface Moment {
 const GLIDE = 70;
 /** How far it moves before the cross of a lost message disappears. */
 const LINGER = 60;
+/** Events at the same instant can lie this far from the playhead, because labels need room. */
+const SLACK = 2000;
 /** Above these, the picture could not be read anyway. */
 const MOST_MESSAGES = 60;
 const LONGEST_LABEL = 26;
@@ -163,10 +165,15 @@ function messagesAt(
   states: NodeStates,
 ): FrameMessage[] {
   const messages: FrameMessage[] = [];
-  layout.arrowsWithin(playhead - LINGER, playhead + GLIDE, (id) => {
+  layout.arrowsWithin(playhead - SLACK, playhead + SLACK, (id) => {
     const a = layout.arrow(id);
     const ended = a.end >= 0 && a.end < position;
-    if (a.send >= position || a.flags & Flag.Self || (ended && !a.lost)) return;
+    if (
+      a.send >= position ||
+      a.flags & Flag.Self ||
+      (ended && (!a.lost || a.x2 < playhead - LINGER))
+    )
+      return;
     // The losses that only set up the opening scene would distract from it.
     const { openAt } = speech.describe;
     if (ended && a.end < openAt && openAt < position) return;

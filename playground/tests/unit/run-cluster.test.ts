@@ -40,8 +40,10 @@ function film(text: string, rows?: string[]) {
   return { at, trace, layout };
 }
 
+const THREE_PHASES =
+  "protocol three-phase-commit\ncoordinator K\nparticipants A B\nK proposes t\n";
 const oneForEachProtocol = new Map(
-  library
+  [...library, { id: "three phases", text: THREE_PHASES }]
     .filter(({ text }) => !/^explore /m.test(text))
     .map((entry) => [/^protocol (\S+)/m.exec(entry.text)?.[1], entry]),
 );
