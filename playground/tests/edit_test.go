@@ -151,7 +151,7 @@ func TestWhatWasTypedIsKeptWhileItStillRuns(t *testing.T) {
 	p.do(`[...document.querySelectorAll(".entry")].find((e) =>
 			e.querySelector("b").textContent === "M-05").click();
 		Worker.prototype.postMessage = post; held.forEach((send) => send())`)
-	p.shows("h1", "Whoops")
+	p.shows("h1", "Two replicas diverge")
 	p.settle()
 	p.do(`history.back()`)
 	p.shows(".about", "Typed just now.")

@@ -87,8 +87,8 @@ func TestTheLibraryTakesTheFocusWhereItLiesOverThePage(t *testing.T) {
 	p.pressFocused("#top button", "")
 	p.focuses("Close the library")
 	p.do(`document.querySelector("nav details").open = true`)
-	p.pressFocused(".entry", "One server decides")
-	p.shows("h1", "One server")
+	p.pressFocused(".entry", "A single server executes")
+	p.shows("h1", "A single server")
 	p.settle()
 	p.focuses("Library")
 }

@@ -22,7 +22,7 @@ func same(value string, n int) []string {
 func TestThePageOpensOnTheFirstLessonPausedAtItsMoment(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
-	require.Contains(t, p.text("h1"), "One leader, no failures")
+	require.Contains(t, p.text("h1"), "Paxos step by step")
 	require.Greater(t, p.position(), 0)
 	require.Less(t, p.position(), p.count())
 	p.shows(".happening", "Everybody has promised 11, and nobody has accepted anything yet.")

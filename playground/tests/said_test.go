@@ -126,7 +126,7 @@ func TestAScenarioIsFoundByWhatPeopleCallIt(t *testing.T) {
 	p.do(`const s = document.querySelector(".find input"); s.value = "two proposers livelock";
 		s.dispatchEvent(new Event("input"))`)
 	p.wait(`document.querySelector(".found .entry")`)
-	require.Contains(t, p.text(".found"), "overtake each other for ever")
+	require.Contains(t, p.text(".found"), "preempt each other forever")
 }
 
 func TestNoTimeStandsOnAnother(t *testing.T) {

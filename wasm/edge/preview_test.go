@@ -87,7 +87,7 @@ func tagsOf(t *testing.T, page string) map[string]string {
 func TestEachKindOfLinkHasItsPicture(t *testing.T) {
 	at := link.Link{Text: small, View: link.View{HasAt: true, At: 4}}
 	for fragment, want := range map[string]string{
-		"L-08":                        "Two proposers that overtake each other",
+		"L-08":                        "Livelock: two proposers preempt",
 		"l08&at=12":                   "Events 0 to 12 of",
 		"%23L-08%26at%3D12":           "Events 0 to 12 of",
 		"L-08&at=-1":                  "And now blue does.",
@@ -155,8 +155,8 @@ func TestALinkWithoutAPictureIsRefusedWithTheReason(t *testing.T) {
 
 func TestAPageNamesItsPictureAndLeadsToThePlayground(t *testing.T) {
 	tags := tagsOf(t, get("https://edge.example/r/L-08&at=12.").Body.String())
-	require.Equal(t, "Two proposers that overtake each other for ever", tags["og:title"])
-	require.Contains(t, tags["og:description"], "Each asks for promises")
+	require.Equal(t, "Livelock: two proposers preempt each other forever", tags["og:title"])
+	require.Contains(t, tags["og:description"], "Each proposer completes phase 1")
 	require.Equal(t, "https://edge.example/r/L-08&at=12", tags["og:url"])
 	require.Equal(t, "https://edge.example/d/L-08&at=12.png", tags["og:image"])
 	require.Equal(t, "/d/L-08&at=12.svg", tags["img"])

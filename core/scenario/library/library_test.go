@@ -15,7 +15,7 @@ import (
 )
 
 // linkMax is how long a link may be that people paste into a chat, before its view and checksum.
-const linkMax = 1000
+const linkMax = 1200
 
 // each runs a test for every scenario of the library.
 func each(t *testing.T, test func(t *testing.T, e library.Entry, f *scenario.File)) {
@@ -111,10 +111,9 @@ func TestEveryScenarioSaysWhatItIs(t *testing.T) {
 		require.NotEmpty(t, h.Title)
 		require.LessOrEqual(t, len(h.Title), 72)
 		require.NotEmpty(t, h.About)
-		require.LessOrEqual(t, len(h.About), 2)
-		for _, about := range h.About {
-			require.LessOrEqual(t, len(about), 120)
-		}
+		// The preview of a link cuts off a longer description.
+		require.LessOrEqual(t, len(strings.Join(h.About, " ")), 300)
+		require.NotRegexp(t, `(?m)^case \S+$`, e.Text, "every case needs a description")
 		require.Equal(t, e.ID, h.Cites[0])
 		for _, cited := range h.Cites {
 			require.Regexp(t, id, cited)
@@ -179,7 +178,7 @@ func TestAnEntryIsFoundByItsIdInAnyCase(t *testing.T) {
 	require.False(t, ok)
 }
 
-func TestBothClientsOfWhoopsAreReported(t *testing.T) { // M-05
+func TestBothClientsOfDivergedServersAreReported(t *testing.T) { // M-05
 	e, ok := library.Find("M-05")
 	require.True(t, ok)
 	log := firstRuns(t, parse(t, e.ID, e.Text))[0].Log

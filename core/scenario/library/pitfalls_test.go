@@ -11,30 +11,30 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const pitfallsPage = `# What implementers of Paxos got wrong
+const pitfallsPage = `# Common mistakes in Paxos implementations
 
-Each line is a scenario about one rule. Most break the rule, show what happens, and run the same
-steps once more with the rule kept. B-56 to B-59 replay schedules that once broke Synod itself.
-The code cites them where it keeps the rule: B-14 is ` + "`synod run B-14`" + `.
+Each row is a scenario about one rule. Most of them break the rule, show what happens, and then run
+the same steps with the rule in place. B-56 to B-59 replay schedules that once broke Synod itself.
+The code cites a scenario where it enforces the rule. To look at one:
 
-    go run ./native/synod run B-14              # the steps, and what each claims
-    go run ./native/synod run --trace B-14      # its events
-    go run ./native/synod link B-14             # its link, for the page
+    go run ./native/synod run B-14              # run it and check its expectations
+    go run ./native/synod run --trace B-14      # print its events
+    go run ./native/synod link B-14             # print its link for the playground
 
 *Breaks* names the [properties](../../../check) that are violated. Where it is empty, nothing unsafe
 happens: the scenario shows a cluster that stops, or a client that is misled.
 
-| | what goes wrong | why, and the rule | breaks |
+| Id | Scenario | What happens | Breaks |
 |---|---|---|---|
 `
 
-// B-09 is no scenario: the language has no files.
-const notAScenario = "| B-09 | A log loses files in the wrong order | A crash in the middle " +
-	"of removing several files leaves a gap, and what follows it counts as durable. The list of " +
-	"files is replaced first, in one step. " +
-	"[crash_test.go](../../../../native/disk/crash_test.go) stops at every step. | |\n"
+// B-09 is not a scenario, because the language has no files.
+const notAScenario = "| B-09 | Log files are deleted in the wrong order | A crash while " +
+	"several files are being deleted leaves a gap, and the records after it still count as " +
+	"durable. The list of files must be replaced first, atomically. " +
+	"[crash_test.go](../../../../native/disk/crash_test.go) crashes at every step. | |\n"
 
-// The page of the pitfalls is made from their texts. SYNOD_PAGES=1 makes it anew.
+// The page of the pitfalls is generated from their texts. SYNOD_PAGES=1 regenerates it.
 func TestThePageOfThePitfallsSaysWhatTheScenariosSay(t *testing.T) {
 	var page strings.Builder
 	page.WriteString(pitfallsPage)
@@ -61,7 +61,7 @@ func TestThePageOfThePitfallsSaysWhatTheScenariosSay(t *testing.T) {
 	kept, err := os.ReadFile("pitfalls/README.md")
 	require.NoError(t, err)
 	require.Equal(t, page.String(), string(kept),
-		"SYNOD_PAGES=1 go test ./core/scenario/library -run Page writes it anew")
+		"SYNOD_PAGES=1 go test ./core/scenario/library -run Page regenerates it")
 }
 
 // cell escapes what a table of Markdown would take for its own.

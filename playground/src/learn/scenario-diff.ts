@@ -55,9 +55,19 @@ function originOf(library: Entry[], lines: string[]): Entry | undefined {
   return best;
 }
 
+/**
+ * Drops the title and the descriptions, which do not affect the run. A link from an earlier release
+ * may word them differently, and should not look as if someone had changed its steps.
+ */
+function withoutProse(lines: string[]): string[] {
+  return lines
+    .filter((line) => !/^(title|about) /.test(line))
+    .map((line) => line.replace(/^(case \S+) .*/, "$1"));
+}
+
 function differ(before: string[], after: string[]): Changed["said"] {
-  const { added, removed } = compare(before, after);
-  if (!added.length && !removed.length) return [", written in another way"];
+  const { added, removed } = compare(withoutProse(before), withoutProse(after));
+  if (!added.length && !removed.length) return [", with different wording or layout"];
   if (added.length === removed.length && added.length === 1)
     return [", with ", { line: added[0]! }, " in place of ", { line: removed[0]! }];
   const more = added.length ? [`, and ${count(added)} more`, ...told(added)] : [];

@@ -27,14 +27,23 @@ test("an edited scenario says what was changed", () => {
     [`${duel}${"crash A1\n".repeat(4)}`, "L-08, and 4 lines more"],
     [duel.replace("until 1s\n", ""), "L-08, without one line: `until 1s`"],
     [duel.replace("1s", "2s"), "L-08, with `until 2s` in place of `until 1s`"],
-    [duel.replace("A duel", "Mine"), "L-08, with `title Mine` in place of `title A duel`"],
-    [duel.replace("until 1s", "  until   1s\n"), "L-08, written in another way"],
+    [duel.replace("A duel", "Mine"), "L-08, with different wording or layout"],
+    [duel.replace("until 1s", "  until   1s\n"), "L-08, with different wording or layout"],
     [
       `${duel.replace("until 1s\n", "")}a\nb\n`,
       "L-08, and 2 lines more: `a`, `b`, without one line: `until 1s`",
     ],
   ];
   for (const [text, what] of cases) assert.equal(said(text), what);
+});
+
+test("a link from a release that worded the scenario differently shows no changed steps", () => {
+  const steps = `${duel}crash A1\nrestart A1\ncrash A2\nrestart A2\n`;
+  const now = [{ id: "L-08", title: "A duel", text: `${steps}about New.\ncase one new\n` }];
+  const old = `${steps.replace("A duel", "Old")}about Old.\ncase one old\n`;
+  assert.deepEqual(changedFrom(now as Entry[], old)?.said, [
+    ", with different wording or layout",
+  ]);
 });
 
 test("a text of somebody's own comes from no scenario", () => {
