@@ -10,8 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodlab/synod/core/protocols"
-	"github.com/synodlab/synod/core/scenario/library"
-	"github.com/synodlab/synod/core/scenario/link"
 )
 
 func none(c *cobra.Command, args []string) error {
@@ -154,80 +152,4 @@ func encode(w io.Writer, v any) error {
 	e.SetEscapeHTML(false)
 	e.SetIndent("", "  ")
 	return e.Encode(v)
-}
-
-func libraryCommand() *cobra.Command {
-	var asJSON bool
-	c := &cobra.Command{
-		Use:   "library",
-		Short: "List the scenarios that come with Synod",
-		Long: `List the scenarios that come with Synod.
-
-'synod run ID' runs one of them, and 'synod show ID' prints its text. With --json each entry also
-has its place in its document (place), the checks that it is about (checks), what it shows
-(outcome: breaks, stops or holds), the scenario that repairs its failure (next), and the
-scenario whose failure it repairs (previous).`,
-		Args: none,
-		RunE: func(c *cobra.Command, _ []string) error {
-			entries, err := catalogue()
-			if err != nil {
-				return err
-			}
-			if asJSON {
-				return encode(c.OutOrStdout(), entries)
-			}
-			tw := tabwriter.NewWriter(c.OutOrStdout(), 0, 0, 2, ' ', 0)
-			for _, e := range entries {
-				fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%s\n", e.ID, e.Document, e.Protocol, e.Outcome,
-					e.Title)
-			}
-			return tw.Flush()
-		},
-	}
-	c.Flags().BoolVar(&asJSON, "json", false,
-		"print the list as JSON, with the texts of the scenarios")
-	return c
-}
-
-// entryJSON is a scenario of the library as the page and other tools list it.
-type entryJSON struct {
-	ID       string   `json:"id"`
-	Title    string   `json:"title"`
-	About    []string `json:"about"`
-	Document string   `json:"document"`
-	Place    string   `json:"place"`
-	Protocol string   `json:"protocol"`
-	Checks   []string `json:"checks"`
-	Breaks   []string `json:"breaks"`
-	Outcome  string   `json:"outcome"`
-	Control  bool     `json:"control"`
-	Previous []string `json:"previous"`
-	Next     []string `json:"next"`
-	Cites    []string `json:"cites"`
-	Link     string   `json:"link"`
-	Text     string   `json:"text"`
-}
-
-func catalogue() ([]entryJSON, error) {
-	cards, err := library.Index()
-	if err != nil {
-		return nil, err
-	}
-	entries := make([]entryJSON, len(cards))
-	for i, c := range cards {
-		entries[i] = entryJSON{ID: c.ID, Title: c.Title, About: c.About, Document: c.Document,
-			Place: c.Place, Protocol: c.Protocol, Checks: some(c.Checks), Breaks: some(c.Breaks),
-			Outcome: string(c.Outcome), Control: c.Control, Previous: some(c.Previous),
-			Next: some(c.Next), Cites: c.Cites, Link: link.Link{Text: c.Canonical}.String(),
-			Text: c.Text}
-	}
-	return entries, nil
-}
-
-// some returns list, or an empty one for nil, which JSON would write as null.
-func some(list []string) []string {
-	if list == nil {
-		return []string{}
-	}
-	return list
 }

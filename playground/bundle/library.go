@@ -12,7 +12,10 @@ import (
 type card struct {
 	ID       string   `json:"id"`
 	Title    string   `json:"title"`
+	Topic    string   `json:"topic"`
+	Rank     int      `json:"rank"`
 	Document string   `json:"document"`
+	Source   string   `json:"source"`
 	Place    string   `json:"place"`
 	Next     []string `json:"next"`
 	Previous []string `json:"previous"`

@@ -57,11 +57,13 @@ func TestThePageGetsTitlesApartFromTexts(t *testing.T) {
 	library := filepath.Join(dir, "library.json")
 	require.NoError(t, os.WriteFile(library, []byte(`[{"id": "L-08", "title": "A duel",
 		"document": "lin", "place": "Livelock", "next": ["L-09"], "previous": [],
+		"topic": "Liveness", "rank": 7, "source": "An article",
 		"link": "#s=1.AA", "text": "123456789"}]`), 0o644))
 	require.NoError(t, splitLibrary(library, dir))
 	titles, err := os.ReadFile(filepath.Join(dir, "titles.json"))
 	require.NoError(t, err)
 	require.JSONEq(t, `[{"id": "L-08", "title": "A duel", "document": "lin", "place": "Livelock",
+		"topic": "Liveness", "rank": 7, "source": "An article",
 		"next": ["L-09"], "previous": [], "sum": "cbf43926"}]`, string(titles))
 	texts, err := os.ReadFile(filepath.Join(dir, "texts.json"))
 	require.NoError(t, err)

@@ -188,7 +188,7 @@ func TestAFailureOffersItsRepair(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	p.openEntry("M-05")
-	p.shows("#story", "Repaired by")
+	p.shows("#story", "Fixed in")
 	p.press(".rungs", "M-06")
 	p.shows(".entry[aria-current]", "M-06")
 	p.settle()

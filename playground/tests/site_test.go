@@ -124,7 +124,10 @@ func entries() []byte {
 	type entry struct {
 		ID       string   `json:"id"`
 		Title    string   `json:"title"`
+		Topic    string   `json:"topic"`
+		Rank     int      `json:"rank"`
 		Document string   `json:"document"`
+		Source   string   `json:"source"`
 		Place    string   `json:"place"`
 		Text     string   `json:"text"`
 		Next     []string `json:"next"`
@@ -132,7 +135,7 @@ func entries() []byte {
 	}
 	all := make([]entry, len(cards))
 	for i, c := range cards {
-		all[i] = entry{c.ID, c.Title, c.Document, c.Place, c.Text,
+		all[i] = entry{c.ID, c.Title, c.Topic, c.Rank, c.Document, c.Source, c.Place, c.Text,
 			append([]string{}, c.Next...), append([]string{}, c.Previous...)}
 	}
 	data, err := json.Marshal(all)

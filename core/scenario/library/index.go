@@ -6,40 +6,43 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// Card is what the index says of one scenario.
+// Card is the index entry of one scenario.
 type Card struct {
 	Entry
 	Title    string
 	About    []string
 	Protocol string
 	Cites    []string
-	Place    string   // heading of the part of the document that it belongs to
-	Checks   []string // that it makes claims about, each once, in the order of the text
-	Breaks   []string // those of them that it shows violated, in some case
-	Next     []string // ids of what repairs its failure
-	Previous []string // ids of the failures that it repairs
-	// Control says that a control repairs it: the same steps, on the next protocol.
+	Topic    string   // the title of its topic
+	Rank     int      // its position in teaching order, from 1; sorting by Rank groups the topics
+	Source   string   // a description of its document
+	Place    string   // the heading of its section in the document
+	Checks   []string // the checks that it makes claims about, in order of first mention
+	Breaks   []string // the checks that at least one of its cases violates
+	Next     []string // the ids of the scenarios that fix its failure
+	Previous []string // the ids of the failures that it fixes
+	// Control reports whether it has a control, which runs the same steps on another protocol.
 	Control bool
 	Outcome Outcome
-	// Canonical is its text as a link holds it.
+	// Canonical is its text in the form that links use.
 	Canonical string
 }
 
 // Outcome is what a scenario shows.
 type Outcome string
 
-// The outcomes: a check is violated; nothing goes on any more, or nothing is ever decided; all that
-// is claimed holds. A scenario whose cases differ has the first of these that one of them has.
+// The outcomes are that a check is violated, that progress stops, or that every check holds. If the
+// cases of a scenario differ, the earliest outcome in this list wins.
 const (
 	Breaks Outcome = "breaks"
 	Stops  Outcome = "stops"
 	Holds  Outcome = "holds"
 )
 
-// stops are the checks that say, where they hold, that something does not go on.
+// stops lists the checks that hold when a run makes no progress.
 var stops = []string{"no-progress", "livelock", "blocked"}
 
-// Index returns the card of every scenario, in the order of All. The error is one of a text.
+// Index returns the card of every scenario, in the order of All. It fails if a text is invalid.
 func Index() ([]Card, error) {
 	entries := All()
 	cards := make([]Card, len(entries))
@@ -56,7 +59,9 @@ func Index() ([]Card, error) {
 }
 
 func card(e Entry, f *scenario.File) (Card, error) {
-	c := Card{Entry: e, Place: placeOf(e.ID), Canonical: scenario.Format(f), Outcome: Holds}
+	c := Card{Entry: e, Canonical: scenario.Format(f), Outcome: Holds}
+	c.Topic, c.Rank = topicOf(e.ID)
+	c.Source, c.Place = placeOf(e.ID)
 	c.Next, c.Previous = Repairs(e.ID)
 	for i := range f.CaseCount() {
 		s, err := f.Expand(i, 0)
@@ -72,7 +77,7 @@ func card(e Entry, f *scenario.File) (Card, error) {
 	return c, nil
 }
 
-// claims takes in what the expectations among some statements are about.
+// claims records the checks that the expectations in body refer to.
 func (c *Card) claims(body []scenario.Statement) {
 	for _, s := range body {
 		x, ok := s.(*scenario.Expect)

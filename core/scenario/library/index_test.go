@@ -20,6 +20,7 @@ func index(t *testing.T) []library.Card {
 func TestTheIndexSaysOfEachScenarioWhatItShows(t *testing.T) {
 	for _, c := range index(t) {
 		require.NotEmpty(t, c.Title, c.ID)
+		require.NotEmpty(t, c.Source, c.ID)
 		require.NotEmpty(t, c.Place, c.ID)
 		require.NotEmpty(t, c.Protocol, c.ID)
 		require.Equal(t, c.Outcome == library.Breaks, len(c.Breaks) > 0, c.ID)
@@ -27,18 +28,27 @@ func TestTheIndexSaysOfEachScenarioWhatItShows(t *testing.T) {
 	}
 }
 
-func TestTheIndexKnowsWhoopsAndItsRepair(t *testing.T) {
+func TestTheIndexLinksAFailureToItsFix(t *testing.T) {
 	cards := index(t)
 	at := func(id string) library.Card {
 		return cards[slices.IndexFunc(cards, func(c library.Card) bool { return c.ID == id })]
 	}
-	whoops := at("M-05")
-	require.Equal(t, library.Breaks, whoops.Outcome)
-	require.Equal(t, []string{"order", "prefix"}, whoops.Breaks)
-	require.Equal(t, []string{"M-06"}, whoops.Next)
-	require.Equal(t, "Whoops", whoops.Place)
+	diverges := at("M-05")
+	require.Equal(t, library.Breaks, diverges.Outcome)
+	require.Equal(t, []string{"order", "prefix"}, diverges.Breaks)
+	require.Equal(t, []string{"M-06"}, diverges.Next)
+	require.Equal(t, "Two servers diverge", diverges.Place)
+	require.Equal(t, "State machine replication", diverges.Topic)
 	require.Equal(t, library.Stops, at("M-02").Outcome)
 	require.Equal(t, library.Holds, at("K-15").Outcome)
+}
+
+func TestNoTitleIsUsedTwice(t *testing.T) {
+	used := map[string]string{}
+	for _, c := range index(t) {
+		require.Empty(t, used[c.Title], "%s has the same title", c.ID)
+		used[c.Title] = c.ID
+	}
 }
 
 func TestEveryFolderIsADocument(t *testing.T) {

@@ -1,7 +1,7 @@
 package library
 
-// A rung is a failure and the scenario that repairs it with a minimal change: the way in which the
-// documents teach.
+// A rung pairs a failure with the scenario that fixes it by a minimal change. The documents teach
+// Paxos as a series of such steps.
 type rung struct{ failure, repair string }
 
 // ladder holds the rungs in the order of the documents.
@@ -23,8 +23,8 @@ var ladder = []rung{
 	{"X-05", "X-16"}, {"X-07", "L-18"},
 }
 
-// Repairs returns the ids of the scenarios that repair what fails in id, and of those whose
-// failure id repairs.
+// Repairs returns the ids of the scenarios that fix the failure shown in id, and the ids of the
+// failures that id fixes.
 func Repairs(id string) (next, previous []string) {
 	for _, r := range ladder {
 		switch id {

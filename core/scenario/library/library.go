@@ -1,6 +1,6 @@
-// Package library holds the scenario files that come with Synod: one folder for each document;
-// cross, what all of the documents rest on; and pitfalls, what implementers of Paxos got wrong,
-// each beside the rule that repairs it.
+// Package library holds the scenario files that come with Synod. Five folders each follow one
+// introduction to Paxos. The folder cross covers the ideas that all five share, and pitfalls shows
+// mistakes that implementers have made, each with its fix. Index assigns each scenario a topic.
 package library
 
 import (
@@ -16,22 +16,22 @@ var files embed.FS
 
 // Entry is one scenario of the library.
 type Entry struct {
-	ID       string // K-15: the name of its file, up to the words that may follow
-	Document string // karp: the name of its folder
+	ID       string // the start of its file name, such as K-15
+	Document string // the name of its folder, such as karp
 	Text     string
 }
 
-// All returns every scenario, by document, in the order in which to read them, and by id.
+// All returns every scenario, ordered by document and then by id.
 func All() []Entry {
 	var entries []Entry
 	for _, d := range documents {
-		entries = append(entries, shelf(d.name)...)
+		entries = append(entries, entriesOf(d.name)...)
 	}
 	return entries
 }
 
-// shelf returns the scenarios of one document.
-func shelf(document string) []Entry {
+// entriesOf returns the scenarios of one document.
+func entriesOf(document string) []Entry {
 	names, err := fs.Glob(files, document+"/*.synod")
 	if err != nil {
 		panic("library: the pattern is wrong: " + err.Error())

@@ -2,46 +2,47 @@ package library
 
 import "strconv"
 
-// A place is a stretch of a document: the numbers of the ids that it covers, under its heading.
+// A place is a section of a document: a range of id numbers and their heading.
 type place struct {
 	first, last int
 	heading     string
 }
 
-// A document is one folder of the library, in the order in which its text goes.
+// A document is one folder of the library. Its ids are numbered in the order of its text.
 type document struct {
 	name   string
-	letter byte // of its ids
+	letter byte   // the first letter of its ids
+	source string // describes the document to someone who has not read it
 	places []place
 }
 
-// documents are the five that Synod is made from, what they have in common, and what implementers
-// got wrong. Each id that one of them covers has a scenario.
+// documents lists the five introductions to Paxos that the library follows, and two collections:
+// the ideas that they share, and the mistakes of implementers.
 var documents = []document{
-	{"meling", 'M', []place{
+	{"meling", 'M', "Meling's slides: from one server to Multi-Paxos", []place{
 		{1, 2, "One server"},
 		{3, 4, "Two servers"},
-		{5, 5, "Whoops"},
-		{6, 7, "A leader puts in order"},
+		{5, 5, "Two servers diverge"},
+		{6, 7, "A leader orders the commands"},
 		{8, 11, "Sequence numbers"},
-		{12, 15, "Retransmission until a learn"},
+		{12, 15, "Retransmission and acknowledgments"},
 		{16, 21, "A server takes over"},
-		{22, 25, "The leader waits for a learn"},
-		{26, 26, "False detection"},
+		{22, 25, "Waiting for an acknowledgment"},
+		{26, 26, "False suspicion"},
 		{27, 28, "Partitions"},
 		{29, 33, "A third server"},
 		{34, 36, "Crash and partition"},
-		{37, 39, "Explicit change of leader"},
+		{37, 39, "Explicit leader changes"},
 		{40, 42, "Rounds, prepare and promise"},
 		{43, 44, "What did the third server do?"},
-		{45, 49, "Promises that tell"},
-		{50, 50, "Two f plus one"},
+		{45, 49, "Promises report accepted values"},
+		{50, 50, "Tolerating f crashes"},
 		{51, 54, "Five servers"},
-		{55, 57, "Multi-Paxos, Paxos and its agents"},
-		{58, 58, "What Paxos is"},
-		{59, 59, "Step by step"},
+		{55, 57, "Multi-Paxos, Paxos and its roles"},
+		{58, 58, "Paxos is always safe"},
+		{59, 59, "Summary"},
 	}},
-	{"karp", 'K', []place{
+	{"karp", 'K', "Karp's UCL lecture: Paxos for replicated state machines", []place{
 		{1, 1, "Centralisation"},
 		{2, 3, "Replication and two-phase commit"},
 		{4, 5, "Primary and backups"},
@@ -52,12 +53,12 @@ var documents = []document{
 		{17, 21, "The phases"},
 		{22, 24, "How many leaders"},
 		{25, 26, "More than one leader"},
-		{27, 31, "Leaders fail"},
-		{32, 35, "Nodes fail"},
-		{36, 38, "What Paxos promises"},
-		{39, 40, "Views end to end"},
+		{27, 31, "Leader failures"},
+		{32, 35, "Acceptor failures"},
+		{36, 38, "What Paxos guarantees"},
+		{39, 40, "Complete view changes"},
 	}},
-	{"lin", 'L', []place{
+	{"lin", 'L', "Lin's article: Paxos consensus for beginners", []place{
 		{1, 1, "Why consensus is hard"},
 		{2, 2, "Example 1"},
 		{3, 3, "Example 2"},
@@ -69,20 +70,20 @@ var documents = []document{
 		{11, 14, "Roles and majorities"},
 		{15, 15, "A majority of replies"},
 		{16, 16, "The network"},
-		{17, 20, "Disks and refusals"},
-		{21, 21, "Who tells the learners"},
+		{17, 20, "Disks and rejections"},
+		{21, 21, "Notifying the learners"},
 		{22, 24, "Properties"},
 	}},
-	{"marshall", 'T', []place{
+	{"marshall", 'T', "Marshall's slides on Paxos Made Simple", []place{
 		{1, 2, "Two- and three-phase commit"},
-		{3, 4, "Leader election, and the agents"},
+		{3, 4, "Leader election and the three roles"},
 		{5, 5, "Safety"},
 		{6, 7, "The algorithm"},
 		{8, 9, "Paxos examples"},
 		{10, 11, "Progress"},
 		{12, 12, "The algorithm, taken literally"},
 	}},
-	{"eth", 'E', []place{
+	{"eth", 'E', "ETH Zurich lecture notes: Fault-Tolerance & Paxos", []place{
 		{1, 1, "Model 1.2"},
 		{2, 2, "Algorithm 1.3"},
 		{3, 4, "Model 1.4"},
@@ -98,42 +99,43 @@ var documents = []document{
 		{33, 33, "Lemma 1.14"},
 		{34, 34, "Theorem 1.15"},
 		{35, 40, "Remarks"},
-		{41, 41, "Algorithm 1.13, restarted"},
-		{42, 42, "The numbered items"},
+		{41, 41, "Algorithm 1.13 after a restart"},
+		{42, 42, "Summary"},
 	}},
-	{"cross", 'X', []place{
-		{1, 5, "The world"},
-		{6, 11, "The ways to choose"},
-		{12, 13, "Many instances, many failures"},
-		{14, 18, "What can be seen and run"},
-		{19, 20, "What ships, searched"},
+	{"cross", 'X', "Ideas shared by all five documents", []place{
+		{1, 5, "The system model"},
+		{6, 11, "Design choices"},
+		{12, 13, "Logs and fault tolerance"},
+		{14, 18, "Comparisons"},
+		{19, 20, "Exhaustive search of Synod's replica"},
 	}},
-	{"pitfalls", 'B', []place{
+	{"pitfalls", 'B', "Common implementation mistakes", []place{
 		{1, 13, "Durability"},
 		{14, 23, "Ballots and late messages"},
-		{24, 32, "Many slots"},
+		{24, 32, "Replicated logs"},
 		{33, 37, "Snapshots and sessions"},
 		{38, 43, "Reads and leases"},
-		{44, 49, "Reconfiguration"},
-		{50, 55, "Quorums and half-broken networks"},
-		{56, 59, "Changes of leader"},
+		{44, 49, "Membership changes"},
+		{50, 55, "Quorums and partial network failures"},
+		{56, 59, "Leader changes"},
 	}},
 }
 
-// placeOf returns where in its document an id stands.
-func placeOf(id string) string {
+// placeOf returns the description of the document that an id belongs to, and the heading of its
+// section there.
+func placeOf(id string) (source, heading string) {
 	number, _ := strconv.Atoi(id[2:])
 	for _, d := range documents {
 		for _, p := range d.places {
 			if d.letter == id[0] && p.first <= number && number <= p.last {
-				return p.heading
+				return d.source, p.heading
 			}
 		}
 	}
-	return ""
+	return "", ""
 }
 
-// IDs returns every id of every document, in their order: each has a scenario.
+// IDs returns the ids of all documents, in order. Each id except B-09 has a scenario.
 func IDs() []string {
 	var ids []string
 	for _, d := range documents {

@@ -1,10 +1,10 @@
-// Finds scenarios by the words that people use for what happens in them, the best first.
+// Searches the library by keywords and their synonyms, and ranks the results.
 
 import type { Entry } from "../state/store";
 
 /** Synonyms: a search for one of them finds scenarios that use another. */
 const SENSES = [
-  ["livelock", "duel", "overtake", "dueling proposers", "starvation", "no progress"],
+  ["livelock", "duel", "preempt", "dueling proposers", "starvation", "no progress"],
   ["split brain", "two leaders", "two primaries", "two masters"],
   ["partition", "wall", "netsplit", "split", "cut off", "unreachable", "isolated"],
   ["leader", "primary", "master", "coordinator"],
@@ -16,20 +16,20 @@ const SENSES = [
   ["remove server", "remove node", "remove member", "leaves group", "reconfiguration"],
   ["majority", "quorum", "more than half"],
   ["failover", "new leader", "next leader", "election", "elect", "leader election"],
-  ["stale read", "old leader still answers reads", "lease", "read"],
-  ["linearizability", "linearizable", "stale read", "old leader still answers reads"],
-  ["amnesia", "forget", "lost disk", "disk lost", "new disk"],
-  ["compaction", "snapshot", "cut its log", "truncate"],
-  ["exactly once", "executed twice", "done once", "idempotent"],
+  ["stale read", "lease", "read"],
+  ["linearizability", "linearizable", "stale read"],
+  ["amnesia", "forget", "lost disk", "disk lost", "new disk", "wiped disk"],
+  ["compaction", "snapshot", "truncate"],
+  ["exactly once", "executed twice", "executed only once", "idempotent"],
   ["duplicate", "twice", "repetition", "repeat"],
   ["out of order", "overtake", "reorder"],
   ["2pc", "two phase commit"],
   ["3pc", "three phase commit"],
-  ["block", "stuck", "wait for ever", "hang", "deadlock"],
+  ["block", "stuck", "wait forever", "hang", "deadlock"],
   ["clock", "timeout", "time"],
   ["heartbeat", "ping", "keepalive", "failure detector"],
   ["byzantine", "lie", "liar", "malicious"],
-  ["flp", "impossible", "impossibility", "for ever", "no progress"],
+  ["flp", "impossible", "impossibility", "forever", "no progress"],
   ["raft", "multi paxos", "replicated log"],
   ["hole", "gap"],
   ["ballot", "round number", "proposal number", "ticket", "round"],
@@ -39,8 +39,8 @@ const SENSES = [
   ["server", "node", "replica"],
 ];
 
-/** Words that say nothing of what is looked for. */
-const EMPTY = new Set(
+/** Common words that a search ignores. */
+const STOP_WORDS = new Set(
   (
     "a an and any are at be been but by can could did do does for from gets get had happen " +
     "happens has have how i if in is it its me my need of on or our should show so than that " +
@@ -49,24 +49,24 @@ const EMPTY = new Set(
   ).split(" "),
 );
 
-/** The weight of a match in the title, in the description, and in the text. */
-const WEIGHTS = [8, 3, 1];
-/** What a synonym is worth, beside the word itself. */
+/** The weight of a match in the title, the topic, the description and the rest of the text. */
+const WEIGHTS = [8, 5, 3, 1];
+/** The weight of a synonym, relative to the word itself. */
 const SYNONYM = 0.7;
 
-/** What is worth less than this part of the best match is left out. */
-const FAR = 0.3;
+/** Results that score less than this fraction of the best score are left out. */
+const CUTOFF = 0.3;
 
 /** Endings that are removed in this order, so that all forms of a word are equal. */
 const ENDINGS = [/(?<=..[^s])s$/, /(?<=.{3})(ing|ed)$/, /(?<=.{4})e$/, /(?<=(.))\1$/];
 
-/** A text as the stems of its words, with a blank around each. */
+/** Reduces a text to the stems of its words, with a space on both sides of each. */
 function stems(text: string): string {
   const words = text
     .toLowerCase()
     .replace(/['’]s\b/g, "")
     .split(/[^\p{L}\p{N}]+/u)
-    .filter((word) => word && !EMPTY.has(word));
+    .filter((word) => word && !STOP_WORDS.has(word));
   return ` ${words.map((w) => ENDINGS.reduce((left, e) => left.replace(e, ""), w)).join(" ")} `;
 }
 
@@ -77,17 +77,19 @@ const fields = new WeakMap<Entry, string[]>();
 function fieldsOf(e: Entry): string[] {
   let known = fields.get(e);
   if (!known) {
-    const about = e.text.match(/^(about|note) .*$/gm) ?? [];
-    known = [e.title, `${e.document} ${e.place} ${about.join(" ")}`, e.text].map(stems);
+    // The keywords are left out, so that a phrase can match across the end of a line.
+    const prose = e.text.match(/(?<=^(about|note) ).*$/gm) ?? [];
+    const description = `${e.document} ${e.place} ${prose.join(" ")}`;
+    known = [e.title, e.topic, description, e.text].map(stems);
     fields.set(e, known);
   }
   return known;
 }
 
-/** One term of a search: what was said, then its synonyms. */
+/** One term of a search: the words that were typed, followed by their synonyms. */
 type Term = string[];
 
-/** The terms of a question. What is one thing in two words, like split brain, is one term. */
+/** Splits a question into terms. A known phrase, such as "split brain", is one term. */
 function terms(question: string): Term[] {
   let left = stems(question);
   const found: Term[] = [];
@@ -105,7 +107,7 @@ function terms(question: string): Term[] {
   return found;
 }
 
-/** How well a scenario matches one term, of 1: a longer word may begin with a word that is long. */
+/** Scores one term against the fields of a scenario, from 0 to 1. Long words match as prefixes. */
 function match(all: string[], ways: Term): number {
   let best = 0;
   ways.forEach((way, i) => {
@@ -116,17 +118,23 @@ function match(all: string[], ways: Term): number {
   return best;
 }
 
-/**
- * The scenarios that answer a question, the best first. Where none has all that was asked for,
- * `whole` is false, and they are those that have most of it.
- */
-export function find(all: Entry[], question: string): { found: Entry[]; whole: boolean } {
+export interface Results {
+  /** The matching scenarios, best first. */
+  found: Entry[];
+  /** Whether any scenario matches every term of the question. */
+  whole: boolean;
+}
+
+/** Finds the scenarios that match a question, an id or the title of a topic. */
+export function find(all: Entry[], question: string): Results {
   const id = question.trim().replace("-", "").toUpperCase();
   const named = all.filter((e) => e.id.replace("-", "") === id);
   if (named.length) return { found: named, whole: true };
+  const topic = all.filter((e) => e.topic.toLowerCase() === question.trim().toLowerCase());
+  if (topic.length) return { found: topic.sort((a, b) => a.rank - b.rank), whole: true };
   const asked = terms(question);
   const judged = all.map((entry) => ({ entry, by: asked.map((t) => match(fieldsOf(entry), t)) }));
-  // A word that few scenarios have tells more of what is looked for.
+  // A rare term says more about what the user wants, so it counts for more.
   const worth = asked.map((_, i) =>
     Math.log(1 + all.length / judged.filter((j) => j.by[i]).length),
   );
@@ -138,7 +146,7 @@ export function find(all: Entry[], question: string): { found: Entry[]; whole: b
   const most = Math.max(...scored.map((s) => s.has), 0);
   const best = Math.max(...scored.map((s) => s.score), 0);
   const found = scored
-    .filter((s) => s.score > 0 && s.score >= FAR * best)
+    .filter((s) => s.score > 0 && s.score >= CUTOFF * best)
     .sort((a, b) => b.score - a.score);
   return { found: found.map((s) => s.entry), whole: found.length > 0 && most === asked.length };
 }

@@ -1,12 +1,12 @@
-// Where a scenario stands among those of the library: what repairs it, and what was changed in it.
+// Links from the open scenario to related scenarios of the library.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Entry } from "../state/store";
 
 /**
- * The scenarios that repair the failure of the open one, and those that it repairs. An edited text
- * may no longer do what its title says, so it names the scenario that it comes from.
+ * Links to the scenarios that fix the failure of the open one, and to those that it fixes. An
+ * edited text may no longer do what its title says, so it links to its original instead.
  */
 export function repairs(app: App): TemplateResult | typeof nothing {
   const { open } = app.run.state;
@@ -16,7 +16,7 @@ export function repairs(app: App): TemplateResult | typeof nothing {
   if (changed) return html`<p class="rungs">${changed}</p>`;
   if (!here || here.next.length + here.previous.length === 0) return nothing;
   return html`<p class="rungs">
-    ${repairLinks(app, "Repaired by", here.next)} ${repairLinks(app, "Repairs", here.previous)}
+    ${repairLinks(app, "Fixed in", here.next)} ${repairLinks(app, "Fixes", here.previous)}
   </p>`;
 }
 
@@ -25,11 +25,11 @@ export function entryButton(app: App, e: Entry): TemplateResult {
   return html`<button class="jump" title=${e.title} @click=${open}>${e.id}</button>`;
 }
 
-function repairLinks(app: App, said: string, ids: string[]): TemplateResult | typeof nothing {
+function repairLinks(app: App, label: string, ids: string[]): TemplateResult | typeof nothing {
   const entries = app.store.state.library.filter((e) => ids.includes(e.id));
   if (!entries.length) return nothing;
   return html`<span
-    >${said}
+    >${label}
     ${entries.map((e) => entryButton(app, e))}</span
   >`;
 }

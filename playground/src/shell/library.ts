@@ -1,9 +1,9 @@
-// The library: all scenarios by their document, or those that match a search.
+// The library drawer: all scenarios by topic, those of one document, or the results of a search.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import { newButton } from "../editor/templates";
 import { openLevel } from "../learn/game";
-import { find } from "../learn/library-search";
+import { find, type Results } from "../learn/library-search";
 import { pathList } from "../learn/paths";
 import type { Entry } from "../state/store";
 import { overlaid } from "../ui/drawer";
@@ -11,21 +11,9 @@ import { icon } from "../ui/icons";
 import { screenLinks } from "../ui/navigation";
 import type { LoadedApp } from "./deferred";
 
-/** Who gave the lecture that a folder of the library is from. */
-const documents: Record<string, string> = {
-  meling: "Meling",
-  karp: "Karp",
-  lin: "Lin",
-  marshall: "Marshall",
-  eth: "ETH",
-  cross: "All five lectures",
-  pitfalls: "What others got wrong",
-};
-
 export function library(app: LoadedApp): TemplateResult {
-  const { open } = app.run.state;
-  const { library: all, sought } = app.store.state;
-  const answers = sought.trim() ? find(all, sought) : undefined;
+  const { sought } = app.store.state;
+  const answers = search(app);
   return html`<div @click=${() => app.openDrawer(false)}>
       ${screenLinks(app.lessons.here ? "learn" : "workbench")}
     </div>
@@ -55,22 +43,23 @@ export function library(app: LoadedApp): TemplateResult {
             <b>Break it</b><span>A game: twelve wrong rules, and Paxos</span>
           </button>`
     }
-    <nav aria-label="Scenarios">
-      ${all.length ? nothing : html`<p class="quiet">This site has no library of scenarios.</p>`}
-      ${answers ? html`<p class="quiet" role="status">${answer(answers)}</p>` : nothing}
-      ${
-        answers
-          ? html`<ul class="found">
-              ${answers.found.map((e) => item(app, e, e.id === open))}
-            </ul>`
-          : groups(all, (e) => e.document).map((shelved) => shelf(app, ...shelved))
-      }
-    </nav>`;
+    <nav aria-label="Scenarios">${documentFilter(app)}${scenarios(app, answers)}</nav>`;
+}
+
+/** The scenarios that pass the document filter, in the order of the documents. */
+function filtered(app: LoadedApp): Entry[] {
+  const { library: all, libraryDocument } = app.store.state;
+  return libraryDocument ? all.filter((e) => e.document === libraryDocument) : all;
+}
+
+/** The results for the search field, or undefined if it is empty. */
+function search(app: LoadedApp): Results | undefined {
+  const { sought } = app.store.state;
+  return sought.trim() ? find(filtered(app), sought) : undefined;
 }
 
 function openBest(app: LoadedApp): void {
-  const { library: all, sought } = app.store.state;
-  const best = sought.trim() && find(all, sought).found[0];
+  const best = search(app)?.found[0];
   if (best) app.openEntry(best);
 }
 
@@ -79,37 +68,72 @@ function openGame(app: LoadedApp): void {
   openLevel(app);
 }
 
-function answer({ found, whole }: ReturnType<typeof find>): string {
-  if (!found.length) return "No scenario matches.";
-  return whole
-    ? `${found.length} found, the best match first.`
-    : "No scenario matches every word. The closest:";
+function documentFilter(app: LoadedApp): TemplateResult | typeof nothing {
+  const { library: all, libraryDocument } = app.store.state;
+  if (!all.length) return nothing;
+  const choices = new Map([["", "All sources, by topic"]]);
+  for (const e of all) choices.set(e.document, e.source);
+  const choose = (e: Event) =>
+    app.store.set({ libraryDocument: (e.target as HTMLSelectElement).value });
+  return html`<label class="source">
+    <span>Scenarios from</span>
+    <select title=${choices.get(libraryDocument)!} @change=${choose}>
+      ${[...choices].map(
+        ([name, label]) =>
+          html`<option value=${name} ?selected=${name === libraryDocument}>${label}</option>`,
+      )}
+    </select>
+  </label>`;
 }
 
-/** One document: its entries under the headings of its parts. */
-function shelf(app: LoadedApp, document: string, entries: Entry[]): TemplateResult {
-  const { open } = app.run.state;
-  const isOpen = entries.some((e) => e.id === open);
-  return html`<details ?open=${isOpen}>
+function scenarios(app: LoadedApp, results: Results | undefined): unknown {
+  const entries = filtered(app);
+  const { libraryDocument } = app.store.state;
+  if (!entries.length) return html`<p class="quiet">This site has no library of scenarios.</p>`;
+  if (results)
+    return html`<p class="quiet" role="status">${status(results, libraryDocument)}</p>
+      <ul class="found">
+        ${results.found.map((e) => item(app, e))}
+      </ul>`;
+  // A lecturer follows a document from start to end, so it keeps its own order and sections.
+  if (libraryDocument) return groups(entries, (e) => e.place).map((g) => section(app, ...g));
+  const ranked = [...entries].sort((a, b) => a.rank - b.rank);
+  return groups(ranked, (e) => e.topic).map((g) => topic(app, ...g));
+}
+
+function status({ found, whole }: Results, document: string): string {
+  const where = document ? " in this source" : "";
+  if (!found.length) return `No scenario${where} matches.`;
+  return whole
+    ? `${found.length} found${where}, best match first.`
+    : `No scenario${where} matches every word. These come closest:`;
+}
+
+/** A topic, which is expanded while it contains the open scenario. */
+function topic(app: LoadedApp, title: string, entries: Entry[]): TemplateResult {
+  return html`<details ?open=${entries.some((e) => e.id === app.run.state.open)}>
     <summary>
-      <h2>${documents[document] ?? document}</h2>
+      <h2>${title}</h2>
       <small>${entries.length}</small>
     </summary>
-    ${groups(entries, (e) => e.place).map(
-      ([place, list]) =>
-        html`<h3>${place}</h3>
-          <ul>
-            ${list.map((e) => item(app, e, e.id === open))}
-          </ul>`,
-    )}
+    <ul>
+      ${entries.map((e) => item(app, e))}
+    </ul>
   </details>`;
 }
 
-function item(app: LoadedApp, e: Entry, current: boolean): TemplateResult {
+function section(app: LoadedApp, heading: string, entries: Entry[]): TemplateResult {
+  return html`<h2>${heading}</h2>
+    <ul>
+      ${entries.map((e) => item(app, e))}
+    </ul>`;
+}
+
+function item(app: LoadedApp, e: Entry): TemplateResult {
   return html`<li>
     <button
       class="entry"
-      aria-current=${current ? "page" : nothing}
+      aria-current=${e.id === app.run.state.open ? "page" : nothing}
       @click=${() => app.openEntry(e)}
     >
       <b>${e.id}</b><span>${e.title}</span>
@@ -117,7 +141,7 @@ function item(app: LoadedApp, e: Entry, current: boolean): TemplateResult {
   </li>`;
 }
 
-/** The entries by a key, in the order in which each key comes first. */
+/** Groups the entries by a key. The groups are in order of first appearance. */
 function groups(entries: Entry[], key: (e: Entry) => string): [string, Entry[]][] {
   const byKey = new Map<string, Entry[]>();
   for (const e of entries) {

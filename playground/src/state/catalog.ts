@@ -1,12 +1,12 @@
-// The scenarios of this site: their titles, which the page begins with, and their texts, which come
-// when one is needed or nothing else is to do.
+// Loads the library's scenarios. The page fetches their titles at startup, and their texts when it
+// needs one or is idle.
 
 import { crc32 } from "../engine/link";
 import { fetchSmall } from "../engine/load";
 import { fileOf, isPlain } from "../engine/site";
 import type { Entry, Store } from "./store";
 
-/** The library of this site; empty where none is served. Every entry is checked for its shape. */
+/** Fetches the titles, skipping malformed entries. The list is empty if the site has no library. */
 export async function loadLibrary(): Promise<Entry[]> {
   try {
     const list: unknown = await fetched("titles.json");
@@ -24,26 +24,28 @@ function isCard(e: unknown): e is Entry {
   const entry = e as Record<string, unknown> | null;
   const words = (list: unknown): boolean =>
     Array.isArray(list) && list.every((x) => typeof x === "string");
+  const strings = ["id", "title", "topic", "document", "source", "place", "sum"];
   return (
-    ["id", "title", "document", "place", "sum"].every((k) => typeof entry?.[k] === "string") &&
+    strings.every((k) => typeof entry?.[k] === "string") &&
+    typeof entry?.rank === "number" &&
     words(entry?.next) &&
     words(entry?.previous)
   );
 }
 
-let coming: Promise<void> | undefined;
+let loading: Promise<void> | undefined;
 
-/** Brings the texts into the library, once. */
+/** Adds the texts to the library. They are fetched only once, unless the fetch fails. */
 export function loadTexts(store: Store): Promise<void> {
-  coming ??= fetched("texts.json").then((texts) => {
+  loading ??= fetched("texts.json").then((texts) => {
     const library = store.state.library.map((e) => {
       const text = (texts as Record<string, unknown>)[e.id];
       return { ...e, text: typeof text === "string" ? text : "" };
     });
     store.set({ library });
   });
-  coming.catch(() => (coming = undefined));
-  return coming;
+  loading.catch(() => (loading = undefined));
+  return loading;
 }
 
 /** The text of a scenario of the library. */
@@ -55,7 +57,7 @@ export async function textOf(store: Store, entry: Entry): Promise<string> {
   return text;
 }
 
-/** The scenario of the library that a text is, known without the texts of the library. */
+/** Finds the scenario with exactly this text. It compares checksums, so it needs no texts. */
 export function entryOf(library: Entry[], text: string): Entry | undefined {
   const sum = crc32(text);
   return library.find((e) => e.sum === sum);

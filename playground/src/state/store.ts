@@ -9,7 +9,12 @@ import { Run } from "./run";
 export interface Entry {
   id: string;
   title: string;
+  topic: string;
+  /** Its position in teaching order, across all topics. */
+  rank: number;
   document: string;
+  /** A description of the document. */
+  source: string;
   /** The part of the document that it belongs to. */
   place: string;
   /** Empty until the texts are there: see catalog.ts. */
@@ -74,6 +79,8 @@ export interface State {
   menu: Menu | undefined;
   /** The words of the search in the library. */
   sought: string;
+  /** The document that the library is filtered by, or "" for all of them. */
+  libraryDocument: string;
   listing: Listing;
   /** What each property means, by its name, once somebody asked. */
   meanings: Record<string, string>;
@@ -107,6 +114,7 @@ const initial = (): State => ({
   beginning: false,
   menu: undefined,
   sought: "",
+  libraryDocument: "",
   listing: { top: 0, height: 400, position: -1 },
   meanings: {},
   stateView: "table",

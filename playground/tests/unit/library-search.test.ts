@@ -10,37 +10,38 @@ const library = JSON.parse(
 
 test("a scenario is among the first three by the words that people use", () => {
   const asked: [string, RegExp][] = [
-    ["split brain", /two primaries|Two leaders/],
-    ["two proposers livelock", /overtake each other for ever/],
-    ["what if the leader dies", /the leader dies/],
+    ["split brain", /[Ss]plit brain/],
+    ["two proposers livelock", /preempt each other forever/],
+    ["what if the leader dies", /leader crash/],
     ["What happens when the leader crashes?", /The leader crashes/],
     ["dueling", /[Dd]uel/],
-    ["partition: two leaders", /makes two primaries/],
-    ["L-08", /overtake each other for ever/],
-    ["l08", /overtake each other for ever/],
+    ["partition: two leaders", /partition produces two primaries/],
+    ["L-08", /preempt each other forever/],
+    ["l08", /preempt each other forever/],
     ["network partition", /partition/],
     ["snapshot", /snapshot/i],
-    ["log compaction", /cut its log|snapshot/],
+    ["log compaction", /Log compaction/],
     ["two-phase commit", /Two-phase commit/],
     ["2pc", /Two-phase commit/],
-    ["membership change", /change of the members/],
-    ["adding a server", /who join/],
-    ["reboot", /restart|comes back/],
-    ["quorum", /majority/],
-    ["how many may be down", /How many may be down/],
-    ["how many failures can it survive", /How many may be down/],
+    ["membership change", /membership change/],
+    ["adding a server", /servers join/],
+    ["reboot", /restart/],
+    ["quorum", /Quorums/],
+    ["how many may be down", /How many failures/],
+    ["how many failures can it survive", /How many failures/],
     ["a lost message", /lost message/],
-    ["what if a message arrives twice", /twice/],
-    ["stale reads", /still answers reads/],
-    ["heartbeat", /ping/],
+    ["what if a message arrives twice", /twice|duplicate/],
+    ["stale reads", /stale read/],
+    ["heartbeat", /Heartbeats/],
     ["byzantine", /lies/],
-    ["deadlock", /stuck/],
+    ["deadlock", /deadlock/],
     ["raft", /Multi-Paxos/],
-    ["the disk is lost", /new disk|forgets everything/],
+    ["the disk is lost", /wiped disk|without a disk/],
     ["can two values be chosen?", /two values are chosen/],
     ["old leader comes back", /^The old leader comes back/],
     ["out of order messages", /out of order/],
-    ["catch up", /Catching up/],
+    ["catch up", /catches up/],
+    ["fsync", /fsync/],
   ];
   for (const [words, title] of asked) {
     const first = find(library, words).found.slice(0, 3);
@@ -51,6 +52,19 @@ test("a scenario is among the first three by the words that people use", () => {
   }
 });
 
+test("the title of a topic finds exactly its scenarios, in teaching order", () => {
+  for (const topic of new Set(library.map((e) => e.topic))) {
+    const wanted = library.filter((e) => e.topic === topic).sort((a, b) => a.rank - b.rank);
+    assert.deepEqual(find(library, topic.toLowerCase()).found, wanted, topic);
+  }
+});
+
+test("one word of a topic finds scenarios that do not use the word themselves", () => {
+  const duel = library.find((e) => e.id === "T-10")!;
+  assert.doesNotMatch(duel.text, /liveness/i);
+  assert.ok(find(library, "liveness").found.includes(duel));
+});
+
 test("punctuation, case and order do not matter", () => {
   assert.deepEqual(
     find(library, "Livelock, two PROPOSERS!"),
@@ -58,7 +72,7 @@ test("punctuation, case and order do not matter", () => {
   );
 });
 
-test("where nothing has all that was asked for, that is said", () => {
+test("the result says when no scenario matches every word", () => {
   assert.deepEqual(find(library, "zebra"), { found: [], whole: false });
   const { found, whole } = find(library, "duel zebra");
   assert.equal(whole, false);

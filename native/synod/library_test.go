@@ -1,0 +1,58 @@
+package main
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/scenario/library"
+)
+
+// listedIDs returns the first word of each line that `synod library` prints into a pipe.
+func listedIDs(t *testing.T, flags ...string) (ids []string) {
+	t.Helper()
+	for line := range strings.Lines(outputOf(t, "", append([]string{"library"}, flags...)...)) {
+		id, _, _ := strings.Cut(line, " ")
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+func TestAPipeGetsOneScenarioPerLineInDocumentOrder(t *testing.T) {
+	var all, karp []string
+	for _, e := range library.All() {
+		if all = append(all, e.ID); e.Document == "karp" {
+			karp = append(karp, e.ID)
+		}
+	}
+	require.Equal(t, all, listedIDs(t))
+	require.Equal(t, karp, listedIDs(t, "--document", "Karp"))
+}
+
+func TestEveryScenarioIsListedUnderItsTopic(t *testing.T) {
+	var entries []entryJSON
+	printed := outputOf(t, "", "library", "--topics", "--json")
+	require.NoError(t, json.Unmarshal([]byte(printed), &entries))
+	rank, seen := 0, map[string]bool{}
+	for block := range strings.SplitSeq(outputOf(t, "", "library", "--topics"), "\n\n") {
+		topic, rows, _ := strings.Cut(block, "\n")
+		require.False(t, seen[topic], topic)
+		seen[topic] = true
+		for row := range strings.Lines(rows) {
+			e := entries[rank]
+			rank++
+			require.Equal(t, []any{e.ID, e.Topic, e.Rank}, []any{row[:len(e.ID)], topic, rank})
+		}
+	}
+	require.Len(t, library.All(), rank)
+}
+
+func TestAnUnknownDocumentIsRefusedWithTheListOfDocuments(t *testing.T) {
+	said, err := synod(t.Context(), "library", "--document", "raft").CombinedOutput()
+	require.Error(t, err)
+	for _, name := range []string{"raft", "meling", "pitfalls"} {
+		require.Equal(t, 1, strings.Count(string(said), name), name)
+	}
+}

@@ -1,0 +1,50 @@
+package tests
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/scenario/library"
+)
+
+// listed returns the ids of the scenarios in the library drawer, from top to bottom.
+func (p *tab) listed() []string {
+	return eval[[]string](p, `[...document.querySelectorAll("[aria-label=Scenarios] .entry b")]
+		.map((b) => b.textContent)`)
+}
+
+func TestTheLibraryIsGroupedByTopicAndFilteredByDocument(t *testing.T) {
+	t.Parallel()
+	cards, err := library.Index()
+	require.NoError(t, err)
+	var byTopic, lin []string
+	for _, c := range cards {
+		if c.Document == "lin" {
+			lin = append(lin, c.ID)
+		}
+	}
+	slices.SortFunc(cards, func(a, b library.Card) int { return a.Rank - b.Rank })
+	for _, c := range cards {
+		byTopic = append(byTopic, c.ID)
+	}
+
+	p := open(t, desk, "#M-05")
+	require.Equal(t, byTopic, p.listed())
+	p.shows("#library details[open] summary", "State machine replication")
+
+	// A native list of options is not part of the page, so the test chooses by typing.
+	p.do(`document.querySelector(".source select").focus()`)
+	p.keys("L")
+	p.wait(`!document.querySelector("[aria-label=Scenarios] details")`)
+	require.Equal(t, lin, p.listed())
+	p.clickOn(`document.querySelector("[aria-label=Scenarios] .entry")`)
+	p.shows(".entry[aria-current]", "L-01")
+
+	p.do(`document.querySelector(".find input").focus()`)
+	p.keys("livelock")
+	p.wait(`document.querySelector(".find input").value === "livelock" &&
+		document.querySelector(".found .entry b")?.textContent === "L-08"`)
+	require.Subset(t, lin, p.listed())
+}
