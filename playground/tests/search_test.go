@@ -192,6 +192,6 @@ func TestAFailureOffersItsRepair(t *testing.T) {
 	p.press(".rungs", "M-06")
 	p.shows(".entry[aria-current]", "M-06")
 	p.settle()
-	p.shows("#story", "Repairs")
+	p.shows("#story", "Fixes")
 	p.shows("#story", "M-05")
 }
