@@ -77,7 +77,7 @@ function documentFilter(app: LoadedApp): TemplateResult | typeof nothing {
     app.store.set({ libraryDocument: (e.target as HTMLSelectElement).value });
   return html`<label class="source">
     <span>Scenarios from</span>
-    <select title=${choices.get(libraryDocument)!} @change=${choose}>
+    <select aria-label="Scenarios from" title=${choices.get(libraryDocument)!} @change=${choose}>
       ${[...choices].map(
         ([name, label]) =>
           html`<option value=${name} ?selected=${name === libraryDocument}>${label}</option>`,
