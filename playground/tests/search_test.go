@@ -106,21 +106,15 @@ func TestTheShortestWayToAStateIsARunOfItsOwn(t *testing.T) {
 	require.Equal(t, "2 of 2 expectations met", p.text(".expectations summary"))
 }
 
-// manyEnds has some thousand ends, of which a run is made each.
-const manyEnds = "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\n" +
-	"S2 proposes blue\nexplore messages once losses 3\nexpect safe\n" +
-	"expect some end S2.value = red\n"
-
-// This test runs alone. It must see a phase that ends by itself, and a tab that competes with
-// others for the processor can miss that phase.
 func TestJudgingTheEndsOfASearchSaysHowFarItIsAndStopEndsIt(t *testing.T) {
-	p := navigate(t, desk, address, linkOf(t, []byte(manyEnds)))
-	const asked = `document.querySelector(".judging progress")?.value`
-	p.shows(searchSection, "Now the search checks what holds at the ends")
-	p.wait(asked + " > 0")
-	before := eval[int](p, asked)
-	p.wait(fmt.Sprint(asked, " > ", before))
-	require.Contains(t, p.text(".judging"), " of ")
+	t.Parallel()
+	p := openHeldSearch(t, desk)
+	const checked = `document.querySelector(".judging progress").value`
+	require.Contains(t, p.text(searchSection), "is checking what holds at the ends")
+	require.Equal(t, 1, eval[int](p, checked))
+	p.checkNextEnd()
+	p.shows(".judging", "2 of 6")
+	require.Equal(t, 2, eval[int](p, checked))
 	p.press(searchSection, "Stop")
 	p.shows(searchSection, "stopped before it was judged what holds at the ends")
 	p.settle()

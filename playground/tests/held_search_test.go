@@ -1,0 +1,64 @@
+package tests
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/synodlab/synod/playground"
+)
+
+// fewEnds is a search with 22 states, six of which are ends.
+const fewEnds = "protocol paxos\nservers S1 S2\nschedule by-hand\nS1 proposes red\n" +
+	"S2 proposes blue\nexplore messages once losses 3\nexpect safe\n" +
+	"expect some end S2.value = red\n"
+
+// holdAtEachEnd runs in the worker, before the worker's own script. Its clock jumps a second at
+// every reading, so the worker takes the smallest steps and reports each of them, however fast the
+// machine is. The worker starts each step with a message to itself. After it has checked an end,
+// that message is held until the page asks to stop, or the test calls checkNextEnd.
+const holdAtEachEnd = `{
+	let now = 0, holding = false, held;
+	performance.now = () => now += 1000;
+	const report = self.postMessage, schedule = MessagePort.prototype.postMessage;
+	self.postMessage = (message, moved) => {
+		const search = message.searching?.explorations[0];
+		holding = search?.judging === "what holds at the ends" && search.asked > 0;
+		report(message, moved);
+	};
+	MessagePort.prototype.postMessage = function (...what) {
+		held = () => schedule.apply(this, what);
+		if (!holding) release();
+	};
+	const release = () => { held?.(); held = undefined };
+	addEventListener("message", (event) => event.data.op === "stop" && setTimeout(release));
+	self.test = new BroadcastChannel("next end");
+	self.test.onmessage = release;
+}
+`
+
+// openHeldSearch opens fewEnds, and waits until its search is held after the first end.
+func openHeldSearch(t *testing.T, v view) *tab {
+	t.Helper()
+	page, files := playground.New(site, playground.Options{}), http.NewServeMux()
+	files.Handle("/", page)
+	files.HandleFunc("/worker.js", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/javascript")
+		worker := assert.HTTPBody(page.ServeHTTP, http.MethodGet, "/worker.js", nil)
+		_, _ = io.WriteString(w, holdAtEachEnd+worker)
+	})
+	server := httptest.NewServer(files)
+	t.Cleanup(server.Close)
+	p := navigate(t, v, server.URL, linkOf(t, []byte(fewEnds)))
+	p.shows(".judging", "1 of 6")
+	return p
+}
+
+// checkNextEnd lets a held search check one more end.
+func (p *tab) checkNextEnd() {
+	p.t.Helper()
+	p.do(`new BroadcastChannel("next end").postMessage("")`)
+}
