@@ -66,8 +66,7 @@ func TestTheTabDownloadsAtMostItsBudget(t *testing.T) {
 	}
 	require.LessOrEqual(t, size, brotliMax)
 	if soak { // to pack it once more takes as long as all else here
-		byRelease := "dormant,lines,fields,entries" // a release that pack does not know has none
-		size, _ = packed(t, "-without", byRelease)
+		size, _ = packed(t, "-without", "lines") // as with a release that pack does not know
 		require.LessOrEqual(t, size, brotliMaxUnknown)
 	}
 }

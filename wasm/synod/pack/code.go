@@ -4,28 +4,27 @@ import "encoding/binary"
 
 // Operations of WebAssembly that are told apart here.
 const (
-	opUnreachable = 0x00
-	opBlock       = 0x02
-	opLoop        = 0x03
-	opIf          = 0x04
-	opEnd         = 0x0b
-	opBranch      = 0x0c
-	opBranchIf    = 0x0d
-	opTable       = 0x0e
-	opCall        = 0x10
-	opIndirect    = 0x11
-	opGet         = 0x20
-	opSet         = 0x21
-	opGlobal      = 0x24 // the last with the number of a variable
-	opLoads       = 0x28
-	opStores      = 0x3e // the last that loads or stores
-	opGrow        = 0x40
-	opConst32     = 0x41
-	opConst64     = 0x42
-	opFloat32     = 0x43
-	opFloat64     = 0x44
-	opExtends     = 0xc4 // the last without anything behind it
-	opBulk        = 0xfc
+	opBlock    = 0x02
+	opLoop     = 0x03
+	opIf       = 0x04
+	opEnd      = 0x0b
+	opBranch   = 0x0c
+	opBranchIf = 0x0d
+	opTable    = 0x0e
+	opCall     = 0x10
+	opIndirect = 0x11
+	opGet      = 0x20
+	opSet      = 0x21
+	opGlobal   = 0x24 // the last with the number of a variable
+	opLoads    = 0x28
+	opStores   = 0x3e // the last that loads or stores
+	opGrow     = 0x40
+	opConst32  = 0x41
+	opConst64  = 0x42
+	opFloat32  = 0x43
+	opFloat64  = 0x44
+	opExtends  = 0xc4 // the last without anything behind it
+	opBulk     = 0xfc
 )
 
 // instruction is one operation with all that belongs to it.

@@ -1,5 +1,5 @@
-// Pack builds the tab's program, small: everyone who needs synod.wasm calls it, so that there is
-// one way to build it.
+// Pack builds synod.wasm, the program that runs in the browser, and makes it small. The page and
+// the npm package both build it with this command.
 //
 //	go run ./wasm/synod/pack -o bin/synod.wasm
 //
@@ -8,18 +8,15 @@
 //	pass      saves by brotli   100,000 events take
 //	calls      88 kB            a quarter longer
 //	jumps      55 kB            a tenth less
-//	dormant    22 kB            as long
 //	lines     173 kB            as long
-//	fields     18 kB            as long
-//	entries    27 kB            as long
 //	segment    87 kB            as long
 //
 // `node wasm/synod/pack/measure.mjs` measures this: it builds the program without each pass,
 // compresses it with brotli, and lets a cluster under faults run for 100,000 events.
 //
-// Calls, jumps and segment rely on WebAssembly alone. The others know how some Go releases lay out
-// their function table and their types. With any other release pack says so and leaves them out:
-// the file is larger until someone has compared the layouts and added the release to knownReleases.
+// Calls, jumps and segment rely on WebAssembly alone. Lines depends on the layout of Go's function
+// table, so it runs only for knownReleases. With any other release pack skips it and says so. The
+// file is then larger, until you compare the layouts and add the release to that list.
 package main
 
 import (
@@ -40,14 +37,13 @@ var passes = []struct {
 	name string
 	do   func(*module) error
 }{
-	{"jumps", jumps}, {"dormant", sleep}, {"lines", lines}, {"fields", fields},
-	{"entries", entries}, {"segment", segment},
+	{"jumps", jumps}, {"lines", lines}, {"segment", segment},
 }
 
 func main() {
 	out := flag.String("o", "bin/synod.wasm", "file to write")
 	without := flag.String("without", "", "passes to leave out, separated by commas:\n"+
-		"calls, jumps, dormant, lines, fields, entries, segment")
+		"calls, jumps, lines, segment")
 	tags := flag.String("tags", "", "build tags; npm adds the exports of the npm package")
 	flag.Parse()
 	if err := build(*out, *tags, strings.Split(*without, ",")); err != nil {
@@ -83,29 +79,25 @@ func build(out, tags string, without []string) error {
 	return os.WriteFile(out, program, 0o644)
 }
 
-// pack applies the passes to a program that this Go release built. It tells the user of a pass that
-// does not know the release.
+// pack applies the passes to a program that this Go release built. It warns the user if a pass does
+// not know the release.
 func pack(program []byte, release string, without []string, user io.Writer) ([]byte, error) {
 	m, err := read(program)
 	if err != nil {
 		return nil, err
 	}
 	m.release = strings.TrimSpace(release)
-	var unknown []string
 	for _, pass := range passes {
 		if slices.Contains(without, pass.name) {
 			continue
 		}
 		switch err := pass.do(m); {
 		case errors.Is(err, errUnknown):
-			unknown = append(unknown, pass.name)
+			fmt.Fprintf(user, "pack: the program is larger than it could be: "+
+				"the pass %q does not support %s yet\n", pass.name, m.release)
 		case err != nil:
 			return nil, fmt.Errorf("%s: %w", pass.name, err)
 		}
-	}
-	if unknown != nil {
-		fmt.Fprintf(user, "pack: the program is larger than it could be: %s do not know %s yet\n",
-			strings.Join(unknown, ", "), m.release)
 	}
 	return m.bytes(), nil
 }

@@ -56,8 +56,7 @@ func TestAPackedProgramDoesTheSameWithoutAnyPass(t *testing.T) {
 	program := built(t, crooked)
 	want, fell, err := call(t, program, "work", 200)
 	require.NoError(t, err, fell)
-	passes := []string{"", "jumps", "dormant", "lines", "fields", "entries", "segment"}
-	for _, without := range passes {
+	for _, without := range []string{"", "jumps", "lines", "segment"} {
 		packed, err := pack(program, runtime.Version(), []string{without}, io.Discard)
 		require.NoError(t, err)
 		got, fell, err := call(t, packed, "work", 200)
@@ -84,9 +83,6 @@ func TestAPackedProgramCollectsAndItsPanicNamesFunctions(t *testing.T) {
 	require.NotContains(t, stack, "runtime.?")
 }
 
-// byRelease are the passes that know how a Go release lays out its tables.
-var byRelease = []string{"dormant", "lines", "fields", "entries"}
-
 // TestAnUnknownReleaseGivesALargerProgramAndASentence packs a program as if a Go had built it that
 // comes later, and one whose function table begins otherwise.
 func TestAnUnknownReleaseGivesALargerProgramAndASentence(t *testing.T) {
@@ -100,8 +96,8 @@ func TestAnUnknownReleaseGivesALargerProgramAndASentence(t *testing.T) {
 		packed, err := pack(c.program, c.release, nil, &said)
 		require.NoError(t, err)
 		require.Equal(t, "pack: the program is larger than it could be: "+
-			"dormant, lines, fields, entries do not know "+c.release+" yet\n", said.String())
-		want, err := pack(c.program, c.release, byRelease, &said)
+			`the pass "lines" does not support `+c.release+" yet\n", said.String())
+		want, err := pack(c.program, c.release, []string{"lines"}, &said)
 		require.NoError(t, err)
 		require.Equal(t, want, packed)
 	}

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { brotliCompressSync, constants } from "node:zlib";
 
 const EVENTS = 100_000;
-const ALL = ["calls", "jumps", "dormant", "lines", "fields", "entries", "segment"];
+const ALL = ["calls", "jumps", "lines", "segment"];
 const PASSES = ["nothing", ...ALL, ALL.join()];
 const median = (a) => a.sort((x, y) => x - y)[a.length >> 1];
 

@@ -30,7 +30,6 @@ type module struct {
 	memory   []byte                  // what it holds at the start, from address 0
 	gap      int                     // so many zeros end a data segment
 	release  string                  // of Go, that built it
-
 }
 
 // read reads a module: magic and version (8 bytes), then sections: id, size, content.

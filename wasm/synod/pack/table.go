@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// knownReleases lay out the function table and the types alike: see runtime.pclntab in
-// cmd/link/internal/ld, funcData and Type in internal/abi, and _func in runtime.
+// knownReleases all have the same layout of the function table: see runtime.pclntab in
+// cmd/link/internal/ld, funcData in internal/abi, and _func in runtime.
 var knownReleases = []string{"go1.26", "go1.27"}
 
 var errUnknown = errors.New("this Go release is not known")
@@ -38,8 +38,7 @@ var magic = []byte{0xf1, 0xff, 0xff, 0xff, 0, 0, 1, 8}
 
 // table is the function table of a program.
 type table struct {
-	at    int    // where it is in memory
-	b     []byte // from there on
+	b     []byte // the memory from the start of the table
 	count int    // of functions
 }
 
@@ -50,7 +49,7 @@ func (m *module) table() (table, error) {
 	if !slices.Contains(knownReleases, version.Lang(release)) || at < 0 {
 		return table{}, errUnknown
 	}
-	t := table{at: at, b: m.memory[at:]}
+	t := table{b: m.memory[at:]}
 	if t.count = t.begin(1); t.count != len(m.bodies) {
 		return t, errUnknown
 	}
