@@ -3,7 +3,6 @@
 
 import type { Fault } from "./abi";
 import { Progress } from "./core.gen";
-import type { Frame } from "./frame";
 import type { Instance } from "./instance";
 
 /** Throws the core's reason if a call did not succeed. */
@@ -21,11 +20,14 @@ export const liveOperations = {
     check(core, core.call("appendlive", core.input(text), count));
   },
 
-  /** Advances the run to a time if it is not there yet, and describes that moment. */
-  frame(core: Instance, at: number, from: number, to: number): { frame: Frame; over: boolean } {
+  /**
+   * Advances the run to a time if it is not there yet, and returns the Frame of that moment as
+   * JSON. A string reaches the page faster than hundreds of small objects would.
+   */
+  frame(core: Instance, at: number, from: number, to: number): { json: string; over: boolean } {
     const over = core.call("advancelive", at) !== Progress.Running;
     check(core, core.call("frame", at, from, to));
-    return { frame: core.json() as Frame, over };
+    return { json: core.out(), over };
   },
 
   /** The first time at which a frame includes an event. */

@@ -101,7 +101,8 @@ export class LiveRun {
     const latest = Math.min(at + this.span - margin, Math.max(at, this.end) + margin);
     this.historyEnd = Math.max(Math.min(this.historyEnd, latest), at + margin, this.span);
     const { historyEnd } = this;
-    const { frame, over } = await this.core.live("frame", at, historyEnd - this.span, historyEnd);
+    const { json, over } = await this.core.live("frame", at, historyEnd - this.span, historyEnd);
+    const frame = JSON.parse(json) as Frame;
     if (over && !this.over) {
       // The run has stopped short of the time that was asked for.
       this.over = true;
