@@ -111,26 +111,49 @@ func (p playTab) tap(element string) {
 
 const playButton = `document.querySelector(".controls .toggle")`
 
-// playFast lets a paused cluster run at its highest speed.
-func (p playTab) playFast() {
+// playUntil plays a paused cluster at its highest speed, and pauses it in the first frame in which
+// a condition holds. Each frame lasts a quarter of a second by the page's clock, so the run takes
+// few frames, and ends at the same moment on every machine.
+func (p playTab) playUntil(condition string) {
 	p.t.Helper()
-	p.do(`const s = document.querySelector("[aria-label=Speed]"); s.value = "4";
-		s.dispatchEvent(new Event("change"))`)
+	p.do(`const speed = document.querySelector("[aria-label=Speed]");
+		speed.value = "4";
+		speed.dispatchEvent(new Event("change"));
+		const realFrame = window.requestAnimationFrame;
+		let now = 0;
+		window.arrived = false;
+		window.requestAnimationFrame = (f) => realFrame(() => {
+			const pause = ` + labelled("Pause") + `;
+			if (pause && (` + condition + `)) {
+				window.requestAnimationFrame = realFrame;
+				window.arrived = true;
+				pause.click();
+			}
+			f(now += 250);
+		})`)
 	p.tap(playButton)
+	p.wait("window.arrived && (" + condition + ")")
+}
+
+// roleIs is the condition that a server has a role.
+func roleIs(name, role string) string {
+	return server(name) + `?.classList.contains("` + role + `")`
 }
 
 // hasRole waits until a server has a role.
 func (p playTab) hasRole(name, role string) {
 	p.t.Helper()
-	p.wait(server(name) + `?.classList.contains("` + role + `")`)
+	p.wait(roleIs(name, role))
 }
 
-// ticks waits until a thing to try is ticked.
-func (p playTab) ticks(title string) {
-	p.t.Helper()
-	p.wait(`[...document.querySelectorAll(".challenges .done")].some((c) =>
-		c.textContent.includes("` + title + `"))`)
+// ticked is the condition that one of the things to try is ticked.
+func ticked(title string) string {
+	return `[...document.querySelectorAll(".challenges .done")].some((c) =>
+		c.textContent.includes("` + title + `"))`
 }
+
+// answered is the condition that the key form shows an answer.
+func answered(text string) string { return textOf("output") + `.includes("` + text + `")` }
 
 // playhead is an expression for the time that Play shows, in milliseconds.
 const playhead = `Number(document.querySelector("#play main").dataset.at)`

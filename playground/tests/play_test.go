@@ -20,7 +20,8 @@ func TestThePlainAddressOpensARunningClusterWhoseLeaderStopsAtOneClick(t *testin
 	p.wait(`document.querySelector(".message")`)
 	p.tap(`document.querySelector(".server.leader")`)
 	p.hasRole("S1", "stopped")
-	p.ticks("Stop the leader")
+	p.tap(labelled("Pause"))
+	p.playUntil(ticked("Stop the leader"))
 	p.tap(server("S1"))
 	p.hasRole("S1", "follower")
 	require.Regexp(t, `at \d+ms try crash S1\nat \d+ms try restart S1\n`, p.savedText("restart S1"))
@@ -37,13 +38,12 @@ func TestANewLeaderTakesOverWithinTenSecondsWheneverTheFirstOneStops(t *testing.
 func TestAPhoneCanWriteAndReadAKey(t *testing.T) {
 	t.Parallel()
 	p := pausedPlay(t, smallPhone)
-	p.playFast()
 	p.tap(labelled("Read"))
-	p.shows("output", "a is not set")
+	p.playUntil(answered("a is not set"))
 	p.tap(labelled("Write"))
-	p.ticks("Write a key")
+	p.playUntil(ticked("Write a key"))
 	p.tap(labelled("Read"))
-	p.shows("output", "a is 42")
+	p.playUntil(answered("a is 42"))
 }
 
 func TestAKeyThatIsNoWordIsRefusedByTheForm(t *testing.T) {
@@ -66,10 +66,9 @@ func TestAWriteWaitsForAMajorityAndThePageSaysWhy(t *testing.T) {
 	}
 	p.shows(".says", "Only 2 of 5 servers are up. A write needs 3.")
 	p.tap(labelled("Write"))
-	p.ticks("Stop a majority")
-	p.playFast()
+	p.wait(ticked("Stop a majority"))
 	p.tap(server("S4"))
-	p.shows("output", "wrote a=42")
+	p.playUntil(answered("wrote a=42"))
 }
 
 func TestALinkCanBeCutAndTheNetworkSplitAndHealed(t *testing.T) {
@@ -80,11 +79,9 @@ func TestALinkCanBeCutAndTheNetworkSplitAndHealed(t *testing.T) {
 	p.tap(labelled("Repair the link between S3 and S4"))
 	p.tap(labelled("Split the network"))
 	p.shows(".says", "S1 and S2 cut off")
-	p.playFast()
-	p.ticks("Split the network")
-	p.hasRole("S1", "follower")
+	p.playUntil(ticked("Split the network") + " && " + roleIs("S1", "follower"))
 	p.tap(labelled("Heal the network"))
-	p.wait(`!document.querySelector(".link.cut, .island, .track.expired")`)
+	p.playUntil(`!document.querySelector(".link.cut, .island, .track.expired")`)
 }
 
 func TestAMessageCanBeDelayedAndDropped(t *testing.T) {
@@ -97,7 +94,7 @@ func TestAMessageCanBeDelayedAndDropped(t *testing.T) {
 		p.shows(".message.held", "accept x=4")
 		p.tap(`document.querySelectorAll(".message")[2]`)
 		p.tap(labelled("Drop"))
-		p.ticks("Drop a message")
+		p.wait(ticked("Drop a message"))
 		r := runText(t, p.savedText("lose accept"))
 		last := r.Log.Records[len(r.Log.Records)-1]
 		require.Equal(t, trace.Lose, last.Kind)
@@ -110,18 +107,17 @@ func TestAServerCanBeAddedAndRemoved(t *testing.T) {
 	p := pausedPlay(t, desk)
 	p.tap(labelled("Add a server"))
 	p.hasRole("S6", "learner")
-	p.playFast()
-	p.ticks("Add a sixth server")
+	p.playUntil(ticked("Add a sixth server"))
 	p.tap(labelled("Remove a server"))
-	p.hasRole("S6", "learner")
+	p.playUntil(roleIs("S6", "learner"))
 
 	// A stopped server goes first, and can come back although it never learnt of its removal.
 	p.tap(server("S3"))
 	p.hasRole("S3", "stopped")
 	p.tap(labelled("Remove a server"))
-	p.wait("!" + server("S3"))
+	p.playUntil("!" + server("S3"))
 	p.tap(labelled("Add a server"))
-	p.hasRole("S3", "follower")
+	p.playUntil(roleIs("S3", "follower"))
 }
 
 func TestActingInThePastStartsABranchAndBackReturnsToTheOldOne(t *testing.T) {
@@ -141,12 +137,12 @@ func TestActingInThePastStartsABranchAndBackReturnsToTheOldOne(t *testing.T) {
 func TestASharedLinkOpensTheSameRunAtTheSameMoment(t *testing.T) {
 	t.Parallel()
 	p := openPlay(t, desk, playLink(t, playText(t, busyHour(0), 3_600_000)))
-	p.playFast()
+	p.tap(playButton) // so that the next action happens while time runs
 	p.tap(server("S2"))
 	p.hasRole("S2", "stopped")
-	p.tap(labelled("Write"))
-	p.shows("output", "wrote a=42")
 	p.tap(labelled("Pause"))
+	p.tap(labelled("Write"))
+	p.playUntil(answered("wrote a=42"))
 	p.tap(server("S2"))
 	p.hasRole("S2", "follower")
 	p.do(`navigator.clipboard.writeText = async (text) => { window.copied = text }`)
@@ -183,15 +179,17 @@ func TestAtALimitThePageSaysSoAndOffersANewCluster(t *testing.T) {
 	t.Parallel()
 	text := playText(t, "", midWrite)
 	full := text + "about " + strings.Repeat("x", 64_980-len(text)) + "\n"
-	for _, text := range []string{playText(t, "", 10*3_600_000), full} {
-		p := openPlay(t, desk, playLink(t, text))
-		p.tap(server("S2"))
-		p.shows(".limit", "has reached the limit")
-		p.hasRole("S2", "follower")
-		p.tap(labelled("Start a new cluster"))
-		p.wait(`!document.querySelector(".limit") && location.hash === "#play"`)
-		p.tap(server("S2"))
-		p.hasRole("S2", "stopped")
+	for limit, text := range map[string]string{"events": playText(t, "", 36e6), "text": full} {
+		t.Run(limit, func(t *testing.T) {
+			p := openPlay(t, desk, playLink(t, text))
+			p.tap(server("S2"))
+			p.shows(".limit", "has reached the limit")
+			p.hasRole("S2", "follower")
+			p.tap(labelled("Start a new cluster"))
+			p.wait(`!document.querySelector(".limit") && location.hash === "#play"`)
+			p.tap(server("S2"))
+			p.hasRole("S2", "stopped")
+		})
 	}
 }
 
@@ -199,7 +197,7 @@ func TestTimeStandsStillInAHiddenTab(t *testing.T) {
 	t.Parallel()
 	p := openPlay(t, desk, "")
 	p.setHidden(true)
-	// One request to the core may have been under way. A running cluster would send many.
+	// One request to the core may have been in flight. A running cluster would send many.
 	require.LessOrEqual(t, eval[int](p.tab, `new Promise((done) => {
 		let asked = 0;
 		const post = Worker.prototype.postMessage;
@@ -214,10 +212,14 @@ func TestTimeStandsStillInAHiddenTab(t *testing.T) {
 func TestADamagedPlayLinkSaysSoAndStartsANewCluster(t *testing.T) {
 	t.Parallel()
 	link := playLink(t, playText(t, "", midWrite))
-	for _, bad := range []string{link[:40] + link[50:], playLink(t, "protocol nonsense\n")} {
-		p := openPlay(t, desk, bad)
-		p.said("This link cannot be opened")
-		p.hasRole("S1", "leader")
+	for damage, bad := range map[string]string{
+		"cut": link[:40] + link[50:], "nonsense": playLink(t, "protocol nonsense\n"),
+	} {
+		t.Run(damage, func(t *testing.T) {
+			p := openPlay(t, desk, bad)
+			p.said("This link cannot be opened")
+			p.hasRole("S1", "leader")
+		})
 	}
 }
 
@@ -238,7 +240,7 @@ func TestPlayWorksByKeyboardAndWithReducedMotion(t *testing.T) {
 	p.keys("m")
 	p.wait(`document.activeElement === ` + labelled("Drop"))
 	p.keys(kb.Enter)
-	p.ticks("Drop a message")
+	p.wait(ticked("Drop a message"))
 	p.do(labelled("Cut the link between S1 and S2") + ".focus()")
 	p.keys(kb.Tab + kb.Enter)
 	p.savedText("cut S1 <-> S3")
@@ -246,7 +248,7 @@ func TestPlayWorksByKeyboardAndWithReducedMotion(t *testing.T) {
 
 func TestPlayFitsItsWindowAndPassesAxe(t *testing.T) {
 	t.Parallel()
-	for _, v := range []view{desk, {1440, 900, true}, smallPhone, {390, 664, true}} {
+	for _, v := range []view{desk, smallPhone} {
 		p := pausedPlay(t, v)
 		if v.width == desk.width {
 			require.Greater(t, eval[float64](p.tab, `[".cluster-view", ".history-view"]
@@ -261,6 +263,12 @@ func TestPlayFitsItsWindowAndPassesAxe(t *testing.T) {
 		require.Equal(t, v.width, eval[int64](p.tab, "document.documentElement.scrollWidth"))
 		p.tap(`document.querySelectorAll(".message")[1]`)
 		p.wait(labelled("Drop"))
+		require.Empty(t, p.axe(), "%v", v)
+		ink := eval[string](p.tab, `getComputedStyle(document.body).color`)
+		v.dark = true
+		require.NoError(t, chromedp.Do(p.ctx, p.window(v)))
+		p.wait(`getComputedStyle(document.body).color !== "` + ink + `" &&
+			!document.getAnimations().length`)
 		require.Empty(t, p.axe(), "%v", v)
 	}
 }
