@@ -8,7 +8,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .PHONY: build play test site page page-check picture package bench bench-explore bench-links profile
 .PHONY: bench-edge bench-node bench-page bench-watches systems windows npm bench-npm clockless
 .PHONY: quick lint
-.PHONY: mutants-sim
+.PHONY: mutants-sim firefox
 .PHONY: mutants soak clean help check unit race simulation wasm-tests wasm-core wasm-hosts page-tests
 
 # Builds and tests share one set of compiled packages: without C, without paths, and without the
@@ -155,10 +155,15 @@ mutants:
 mutants-sim:
 	go run ./.ci/mutants -simulators
 
-## soak: run the mutants, the long tests (which need 4 GB), the suites of Kubernetes, etcd and a
-## Node client against synod, and then new seeds and every fuzz target for SOAK (1m) each
+## firefox: run the page's smoke test in Firefox, which it installs
+firefox: bin/page.zip
+	.ci/setup firefox
+	SYNOD_SOAK=1 $(built) go test -count=1 -run InFirefox ./playground/tests
+
+## soak: run the mutants, the long tests (which need 4 GB), the page in Firefox, the suites of
+## Kubernetes, etcd and a Node client, and then new seeds and every fuzz target for SOAK (1m) each
 SOAK ?= 1m
-soak: build mutants systems
+soak: build firefox mutants systems
 	SYNOD_SOAK=1 go test -timeout 30m ./core ./core/explore/... ./native/fuzz
 	SYNOD_SOAK=1 CGO_ENABLED=1 go test -race -timeout 30m ./native/synod
 	SYNOD_SOAK=1 $(built) go test -timeout 30m ./wasm/edge

@@ -1,0 +1,43 @@
+package tests
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/scenario/library"
+)
+
+func TestPlayTheWorkbenchAndLearnWorkInFirefox(t *testing.T) {
+	if os.Getenv("SYNOD_SOAK") == "" {
+		t.Skip("needs Firefox; `make soak` installs it and runs this test")
+	}
+	f := startFirefox(t)
+
+	f.open("")
+	// The same message must be seen in two places.
+	f.wait(`[...document.querySelectorAll(".message")].some((m) => {
+		const place = m.getAttribute("transform");
+		return (m.firstPlace ??= place) !== place;
+	})`)
+	f.wait(roleIs("S1", "leader"))
+	f.click(server("S1"))
+	f.wait(roleIs("S1", "stopped") + ` && document.querySelector(".server.leader")`)
+
+	entry, found := library.Find("L-08")
+	require.True(t, found)
+	f.open("#" + entry.ID)
+	require.Equal(t, fmt.Sprintf("%016x", runText(t, entry.Text).Hash()),
+		f.wait(textOf("#trace-hash"))["value"])
+
+	f.open("#learn")
+	f.wait(`[...document.querySelectorAll(".cluster-view, #diagram[data-position]")]
+		.some((picture) => picture.getBoundingClientRect().height > 100)`)
+	// The heading "Synod" is there before any script has run.
+	f.wait(`[...document.querySelectorAll("h1")]
+		.some((h) => h.offsetHeight && !["", "Synod"].includes(h.textContent.trim()))`)
+
+	require.Empty(t, f.faults)
+}
