@@ -111,7 +111,7 @@ func TestAServerCanBeAddedAndRemoved(t *testing.T) {
 	p.tap(labelled("Remove a server"))
 	p.playUntil(roleIs("S6", "learner"))
 
-	// A stopped server goes first, and can come back although it never learnt of its removal.
+	// A stopped server goes first, and can come back although it never learned of its removal.
 	p.tap(server("S3"))
 	p.hasRole("S3", "stopped")
 	p.tap(labelled("Remove a server"))

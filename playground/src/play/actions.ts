@@ -1,5 +1,5 @@
-// What a visitor can do to the cluster. Each function returns the steps of the scenario that do it
-// in the state that a frame shows, or none if it cannot be done there.
+// What a visitor can do to the cluster. Each function returns the scenario steps that carry out
+// an action in the state that a frame shows, or no steps if the action is impossible there.
 
 import { isCut } from "../cluster/view";
 import type { Frame, FrameNode } from "../engine/frame";
@@ -57,7 +57,7 @@ export function addServer(frame: Frame): string[] {
   return [...start, `members ${names([...members(frame), node])}`];
 }
 
-/** Removes a stopped member, or else the last follower. Three stay, so that one can still fail. */
+/** Removes a stopped member, or else the last follower. It keeps three, to tolerate one failure. */
 export function removeServer(frame: Frame): string[] {
   const all = members(frame);
   if (all.length <= 3 || frame.leader === undefined) return [];

@@ -50,7 +50,7 @@ export const challenges: Challenge[] = [
   },
   {
     title: "Add a sixth server",
-    how: "Press Add a server. It catches up with the log before it may vote.",
+    how: "Press Add a server. It catches up with the log before it can vote.",
     isMet: (frame) => members(frame).length >= 6,
   },
 ];

@@ -32,7 +32,7 @@ export class Controller {
   pointing = false;
   /** Whether time runs only until a message can be selected. */
   catching = false;
-  /** Why the core cannot go on, if it has failed. */
+  /** The reason why the core has failed, or "". */
   failure = "";
 
   private selectedId: number | undefined;
@@ -56,12 +56,12 @@ export class Controller {
     return this.run.frame?.messages.find((m) => m.id === this.selectedId && !m.doomed);
   }
 
-  /** Whether the playhead has reached a limit, and cannot go on. */
+  /** Whether the playhead has reached a limit and cannot advance. */
   get exhausted(): boolean {
     return this.failure !== "" || (this.run.over && !this.run.rewound);
   }
 
-  /** Opens what the address holds: a shared run, paused at its moment, or else a new cluster. */
+  /** Opens the run in the address, paused at its moment, or a new cluster if there is none. */
   async openAddress(): Promise<void> {
     this.selectedId = undefined;
     this.failure = "";
@@ -72,7 +72,7 @@ export class Controller {
       const link = await decode(await this.repaired(location.hash));
       const { script, end } = Script.read(link.text);
       await this.run.open(script, end, link.at === undefined ? undefined : Math.max(link.at, 0));
-      this.tell("This run is paused where its link was made. Press Play to continue.");
+      this.tell("This run is paused at the moment when it was shared. Press Play to continue.");
       this.changed();
     } catch (error) {
       this.tell(`This link cannot be opened: ${reason(error)}. Here is a new cluster instead.`);
@@ -109,7 +109,7 @@ export class Controller {
     this.pauseAt(Math.min(at, this.run.end));
   }
 
-  /** Leaves the past, and plays on from the newest moment. */
+  /** Returns to the end of the run, and resumes playing. */
   returnToPresent(): void {
     this.playing = true;
     void this.settle(this.run.seek(this.run.end));
@@ -196,7 +196,7 @@ export class Controller {
     return seal(await encode(script.text(end), view ? { ...at, view } : at));
   }
 
-  /** Undoes what mail and chat programs do to a link. */
+  /** Repairs a link that a mail or chat program has changed. */
   private async repaired(fragment: string): Promise<string> {
     if (isWhole(fragment)) return fragment;
     const { link, errors } = await this.core.address(fragment);
@@ -222,7 +222,7 @@ export class Controller {
     this.changed();
   }
 
-  /** Waits for a request to the core, and shows what came of it. */
+  /** Waits for a request to the core, and shows its result. */
   private async settle<T>(request: Promise<T>): Promise<T | undefined> {
     try {
       return await request;

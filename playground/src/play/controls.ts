@@ -1,4 +1,4 @@
-// The history under the cluster, and the controls of time.
+// The history under the cluster, and the playback controls.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import { live } from "lit-html/directives/live.js";
@@ -8,7 +8,7 @@ import type { Frame } from "../engine/frame";
 import { type Icon, icon } from "../ui/icons";
 import { type Controller, SPEEDS } from "./controller";
 
-/** A time as a clock shows it: 1:05, or 1:02:05. */
+/** Formats a time like a clock: 1:05, or 1:02:05. */
 function clock(ms: number): string {
   return new Date(ms)
     .toISOString()
@@ -22,7 +22,7 @@ export function rewindableHistory(play: Controller, frame: Frame, size: Size): T
     const box = event.currentTarget as HTMLElement;
     if (event.type === "pointerdown") box.setPointerCapture(event.pointerId);
     if (!box.hasPointerCapture(event.pointerId)) return;
-    // A finger that comes down here may be about to scroll the page.
+    // A touch here may be the start of a scroll, so wait until it moves or ends.
     if (event.type === "pointerdown" && event.pointerType === "touch") return;
     play.rewind(timeAt(frame.history, event.clientX - box.getBoundingClientRect().left));
   };

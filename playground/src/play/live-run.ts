@@ -12,7 +12,7 @@ import { Script } from "./script";
 /** Where a new cluster opens: it has a leader and a log, and a write is about to begin. */
 const OPENING_MS = 17_900;
 
-/** The room between the playhead and the edges of the history, as a share of its width. */
+/** The space between the playhead and the edges of the history, as a share of its width. */
 const MARGIN = 0.04;
 
 export class LiveRun {
@@ -23,7 +23,7 @@ export class LiveRun {
   end = 0;
   /** The cluster at the playhead. */
   frame: Frame | undefined;
-  /** Whether the run has reached a limit of the core, and cannot go on past `end`. */
+  /** Whether the run has reached a limit of the core, and cannot advance past `end`. */
   over = false;
   /** How many milliseconds the history shows. */
   span = 30_000;
@@ -52,13 +52,13 @@ export class LiveRun {
     });
   }
 
-  /** Moves the playhead. Past the end, this lets the run go on. */
+  /** Moves the playhead. Past the end, this extends the run. */
   seek(at: number): Promise<void> {
     return this.enqueue(() => this.show(at));
   }
 
   /**
-   * Does the steps that `choose` returns for the frame at the playhead, and reports whether there
+   * Runs the steps that `choose` returns for the frame at the playhead, and reports whether there
    * were any. An action in the past discards everything after it.
    */
   act(choose: (frame: Frame) => string[] | Promise<string[]>): Promise<boolean> {
@@ -80,7 +80,7 @@ export class LiveRun {
     });
   }
 
-  /** The words by which a step selects a message, or "" if it is not in flight. */
+  /** Returns the selector of a message for use in a step, or "" if it is not in flight. */
   async selector(frame: Frame, message: number): Promise<string> {
     const step = await this.core.statement(Deed.Lose, frame.events - 1, message);
     return step.replace(/^lose /, "");
@@ -104,7 +104,7 @@ export class LiveRun {
     const { json, over } = await this.core.live("frame", at, historyEnd - this.span, historyEnd);
     const frame = JSON.parse(json) as Frame;
     if (over && !this.over) {
-      // The run has stopped short of the time that was asked for.
+      // The run has stopped short of the requested time.
       this.over = true;
       this.end = await this.core.live("eventTime", frame.events);
       return await this.show(at);

@@ -7,7 +7,7 @@ import { addServer, hasCuts, heal, removeServer, request, split } from "./action
 import { type Challenge, challenges, visitorOf } from "./challenges";
 import type { Controller } from "./controller";
 
-/** The guarantees that the panel lists, by the checks of the core that judge each. */
+/** The guarantees that the panel lists, each with the core's checks that verify it. */
 const GUARANTEES: [string, string[]][] = [
   ["All servers agree on every slot", ["agree", "chosen-once", "order"]],
   ["No confirmed write is lost", ["reply-durable", "prefix"]],

@@ -102,7 +102,7 @@ class Screen {
       this.part(".message-menu button").focus({ preventScroll: true });
     } else if (!this.play.selected && menuHadFocus)
       (this.beforeMenu as HTMLElement | null)?.focus({ preventScroll: true });
-    // Messages also move under a mouse that is at rest, which causes no event.
+    // Messages also move under a mouse that is not moving, which fires no event.
     const under = this.mouse && document.elementFromPoint(this.mouse.x, this.mouse.y);
     this.play.pointing = Boolean(under?.closest(".message:not(.held)"));
     if (!this.play.pointing) this.mouse = undefined;
@@ -167,7 +167,7 @@ class Screen {
     const { x, y } = messagePoint(g, message, this.reducedMotion.matches);
     const [from, to] = [frame.nodes[message.from]!.name, frame.nodes[message.to]!.name];
     const top = y + 110 > g.height ? y - 100 : y + 24;
-    // The backdrop takes the press that closes the menu, which would otherwise stop a server.
+    // The backdrop catches the click that closes the menu, which would otherwise stop a server.
     return html`<div class="backdrop" @pointerdown=${() => (this.pressedBackdrop = true)}
         @click=${() => this.dismiss()}></div>
       <div class="message-menu" role="group" aria-labelledby="caught"
@@ -181,7 +181,7 @@ class Screen {
       </div>`;
   }
 
-  /** Says why time does not move, where that is not obvious. */
+  /** Explains why time has stopped, after a failure or at a limit. */
   private notice(): TemplateResult | typeof nothing {
     const { play } = this;
     if (!play.exhausted) return nothing;

@@ -33,18 +33,18 @@ export class Script {
     return this.text().length > MAX_LENGTH;
   }
 
-  /** The scenario, for a run that ends at a time in milliseconds. */
+  /** Returns the scenario of a run that ends at a time in milliseconds. */
   text(end = FOREVER): string {
     return `${this.lines.join("\n")}\nuntil ${end}ms\n`;
   }
 
-  /** The script without the actions at and after a time. */
+  /** Returns the script without the actions at and after a time. */
   before(time: number): Script {
     const timeOf = (line: string) => Number(/^at (\d+)ms /.exec(line)?.[1] ?? -1);
     return new Script(this.lines.filter((line) => timeOf(line) < time));
   }
 
-  /** The script with more steps. `try` keeps a step that has no effect from failing the run. */
+  /** Returns the script with more steps. With `try`, a step that has no effect is no error. */
   with(time: number, steps: string[]): Script {
     return new Script([...this.lines, ...steps.map((step) => `at ${time}ms try ${step}`)]);
   }

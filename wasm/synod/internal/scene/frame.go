@@ -100,7 +100,7 @@ func (n *node) open() *cell {
 	return nil
 }
 
-// roleOf returns the role of a node, as the page names it.
+// roleOf returns the role of a node, by the name that the page uses.
 func (t *Timeline) roleOf(s *state, id trace.Node, at int64) string {
 	switch n := &s.nodes[id]; {
 	case n.down:
@@ -111,7 +111,7 @@ func (t *Timeline) roleOf(s *state, id trace.Node, at int64) string {
 		return "leader"
 	case !s.members.Has(id):
 		return "learner"
-	// A candidate that gives up says nothing in the trace. It only stops asking for promises.
+	// The trace does not record that a candidate has given up, so infer it from its silence.
 	case n.role == candidate && (t.Timeout == 0 || at-n.heard < t.Timeout):
 		return "candidate"
 	}
@@ -124,7 +124,7 @@ func (t *Timeline) statusOf(n *node, role string, at int64) string {
 	switch {
 	case role == "follower" && t.Timeout > 0 && silence >= t.Timeout:
 		return "follower · timed out"
-	// Between two heartbeats the timer always runs down a little, which is not worth a word.
+	// Between two heartbeats the timer always runs down a little, so mention it only after that.
 	case role == "follower" && t.Timeout > 0 && silence >= t.Timeout*2/5:
 		return "follower · timeout in " + strconv.FormatInt((t.Timeout-silence)/1e6+1, 10) + " s"
 	case role == "learner":
@@ -146,7 +146,7 @@ func (t *Timeline) statusOf(n *node, role string, at int64) string {
 }
 
 func (t *Timeline) appendFlight(w *writer, f *flight, at int64) {
-	if f.lost != none && at > f.lost+lingers {
+	if f.lost != none && at > f.lost+lossDuration {
 		return
 	}
 	r := &t.log.Records[f.sent]
@@ -162,7 +162,7 @@ func (t *Timeline) appendFlight(w *writer, f *flight, at int64) {
 	w.close('}')
 }
 
-// appendEnds writes what a message in flight and its arrow in the history have in common.
+// appendEnds writes the fields that a message in flight shares with its arrow in the history.
 func (t *Timeline) appendEnds(w *writer, r *trace.Record) {
 	owner := t.owner(r.Ballot)
 	w.number("from", int64(r.From))

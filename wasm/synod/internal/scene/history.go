@@ -11,20 +11,20 @@ import (
 type history struct {
 	rows   check.Set // the nodes that were in the picture at any time
 	arrows []arrow   // in the order of sending; heartbeats have none
-	marks  []int32   // the records of crashes, restarts, new leaders and choices
+	marks  []int32   // the records of crashes, restarts, new leaders and chosen values
 }
 
-// arrow is a message by its records.
+// arrow is a message in the history, given as the indexes of its records.
 type arrow struct {
-	sent  int32
+	sent  int32 // its Send record
 	ended int32 // its Deliver or Lose record, or none
 }
 
 // longestArrow bounds how far before the visible time an arrow can begin and still be drawn.
 const longestArrow = 15_000_000
 
-// remember adds the next record of state s to the history, if it belongs there.
-func (t *Timeline) remember(s *state, r *trace.Record) {
+// addToHistory adds the next record of state s to the history, if it belongs there.
+func (t *Timeline) addToHistory(s *state, r *trace.Record) {
 	h := &t.history
 	switch r.Kind {
 	case trace.Send:
@@ -75,7 +75,7 @@ func (t *Timeline) appendHistory(w *writer, from, to int64) {
 
 	w.open("marks", '[')
 	for _, i := range h.marks {
-		// A crash long ago still decides how its lifeline looks.
+		// A crash before the visible time still determines how the lifeline is drawn.
 		r := &records[i]
 		if r.At < to && (r.At >= from || r.Kind == trace.Crash || r.Kind == trace.Restart) {
 			t.appendMark(w, r)
@@ -99,7 +99,7 @@ func (t *Timeline) appendArrow(w *writer, a arrow) {
 		}
 		ends = max(end.At, r.At+t.travelOf(r.Message)*position/whole)
 	} else if now := t.log.Records[len(t.log.Records)-1].At; now > ends {
-		ends = now + t.Travel // it was held, and is still on its way
+		ends = now + t.Travel // it was held, and is still in flight
 	}
 	w.time("ends", ends)
 	w.number("position", position)

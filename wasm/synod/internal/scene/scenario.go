@@ -7,8 +7,8 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// OfRun returns the timeline of a run. Call it before the run is advanced: from then on the run
-// tells the timeline when each message is going to arrive.
+// OfRun returns the timeline of a run. Call it before the run is advanced: it installs a hook that
+// reports the arrival time of each message to the timeline.
 func OfRun(r *scenario.Run) *Timeline {
 	h := &r.Scenario.Header
 	c := Config{Timeout: int64(h.Timeout.Lo), Travel: int64(h.Network.Delay.Hi)}

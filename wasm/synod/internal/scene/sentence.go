@@ -7,11 +7,11 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// newsLasts is how many microseconds the sentence about an event stays, so that it can be read.
-const newsLasts = 2_500_000
+// newsDuration is how long the sentence about an event stays on the screen, in microseconds.
+const newsDuration = 2_500_000
 
 // describe returns the sentence that says what is happening, and a second one with the detail. The
-// first changes seldom enough to be read aloud. The cases are in order of importance.
+// first changes rarely enough for a screen reader. The cases are in order of importance.
 func (t *Timeline) describe(s *state, at int64) (sentence, detail string) {
 	if len(s.broken) > 0 {
 		r := &t.log.Records[s.broken[0]]
@@ -20,11 +20,11 @@ func (t *Timeline) describe(s *state, at int64) (sentence, detail string) {
 	if !s.hasQuorum() {
 		return t.describeStall(s)
 	}
-	if s.news != none && at-t.log.Records[s.news].At < newsLasts {
+	if s.news != none && at-t.log.Records[s.news].At < newsDuration {
 		return t.describeNews(s, &t.log.Records[s.news])
 	}
-	if standing := t.having(s, "candidate", at); standing != 0 {
-		return t.describeElection(s, standing)
+	if candidates := t.withRole(s, "candidate", at); candidates != 0 {
+		return t.describeElection(s, candidates)
 	}
 	id := s.leader()
 	if id == trace.NoNode {
@@ -33,13 +33,13 @@ func (t *Timeline) describe(s *state, at int64) (sentence, detail string) {
 	}
 	if s.reach(id).Len() < s.quorum() {
 		return t.name(id) + " still acts as the leader, but it cannot reach a majority.",
-			"It cannot get anything chosen, and will soon step down."
+			"It cannot complete any writes, and will soon step down."
 	}
 	if c := s.nodes[id].open(); c != nil {
 		return t.name(id) + " asks the others to accept " + t.entryText(c.value, c.slot) + ".",
 			progress(c.votes&s.members, s.quorum(), "votes")
 	}
-	return t.describeCalm(s, id)
+	return t.describeIdle(s, id)
 }
 
 func (t *Timeline) describeStall(s *state) (sentence, detail string) {
@@ -71,7 +71,7 @@ func (t *Timeline) describeNews(s *state, r *trace.Record) (sentence, detail str
 			return name + " has started.", "It must catch up with the log before it can join."
 		}
 		return name + " restarts with the log on its disk.",
-			"It will fetch what it missed from the other servers."
+			"It will fetch the entries it missed from the other servers."
 	case trace.Lead:
 		return name + " has promises from a majority, so it is now the leader.",
 			"Its heartbeats keep the others from starting an election."
@@ -86,10 +86,10 @@ func (t *Timeline) describeNews(s *state, r *trace.Record) (sentence, detail str
 		return "The read has returned: " + t.answerText(r) + ".",
 			"A read sees every write that was confirmed before it began."
 	case trace.Lose:
-		return t.messageText(r) + " is lost.", "Paxos tolerates this: what matters is sent again."
+		return t.messageText(r) + " is lost.", "Paxos tolerates this, and retries if it has to."
 	}
 	if t.isNote(r, trace.Holds) {
-		return t.messageText(r) + " is delayed.", "A late message cannot undo what was chosen."
+		return t.messageText(r) + " is delayed.", "A late message cannot change a chosen value."
 	}
 	return t.describeLinks(s, r)
 }
@@ -111,32 +111,32 @@ func (t *Timeline) describeLinks(s *state, r *trace.Record) (sentence, detail st
 			near, far = far, near
 		}
 		return "The network is split, with " + t.names(near) + " cut off from the rest.",
-			"Only a side with " + strconv.Itoa(s.quorum()) + " servers can choose anything."
+			"Only a side with " + strconv.Itoa(s.quorum()) + " servers can accept new writes."
 	case t.isNote(r, trace.Mends):
 		return link + " works again.", ""
 	}
 	return link + " is cut.", "Messages between them are lost."
 }
 
-func (t *Timeline) describeElection(s *state, standing check.Set) (sentence, detail string) {
+func (t *Timeline) describeElection(s *state, candidates check.Set) (sentence, detail string) {
 	best := trace.NoNode
 	for id := range s.nodes {
-		if n := trace.Node(id); standing.Has(n) &&
+		if n := trace.Node(id); candidates.Has(n) &&
 			(best == trace.NoNode || s.nodes[n].ballot > s.nodes[best].ballot) {
 			best = n
 		}
 	}
 	n := &s.nodes[best]
-	if standing.Len() > 1 {
-		return t.names(standing) + " each try to become the leader.", "The highest ballot wins: " +
-			t.name(best) + " has ballot " + ballotText(n.ballot) + "."
+	if candidates.Len() > 1 {
+		return t.names(candidates) + " are competing to become the leader.",
+			"The highest ballot wins: " + t.name(best) + " has ballot " + ballotText(n.ballot) + "."
 	}
 	return t.name(best) + " has not heard from a leader, so it starts ballot " +
 		ballotText(n.ballot) + ".", progress(n.promises&s.members, s.quorum(), "promises")
 }
 
-// describeCalm describes a cluster whose leader has nothing to propose.
-func (t *Timeline) describeCalm(s *state, id trace.Node) (sentence, detail string) {
+// describeIdle describes a cluster whose leader has nothing to propose.
+func (t *Timeline) describeIdle(s *state, id trace.Node) (sentence, detail string) {
 	detail = t.name(id) + " leads, and sends heartbeats while it waits for the next write."
 	if apart := s.running() &^ s.reach(id); apart != 0 {
 		detail = t.names(apart) + " cannot hear the leader, but a majority can."
@@ -159,7 +159,7 @@ func (t *Timeline) majorityText(s *state) string {
 func (t *Timeline) entryText(v trace.Value, slot int64) string {
 	text := t.shortValue(v)
 	if t.isNoOp(v) {
-		text = "an entry without a write"
+		text = "an empty entry"
 	}
 	return text + " in slot " + strconv.FormatInt(slot, 10)
 }
@@ -192,8 +192,8 @@ func (t *Timeline) names(set check.Set) (text string) {
 	return text
 }
 
-// having returns the nodes that have a role.
-func (t *Timeline) having(s *state, role string, at int64) (set check.Set) {
+// withRole returns the nodes that have a role.
+func (t *Timeline) withRole(s *state, role string, at int64) (set check.Set) {
 	for id := range s.nodes {
 		if t.roleOf(s, trace.Node(id), at) == role {
 			set = set.With(trace.Node(id))

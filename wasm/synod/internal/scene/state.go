@@ -20,11 +20,11 @@ type state struct {
 	nodes   []node
 	flights []flight
 	members check.Set
-	era     int64 // of the configuration that named the members
+	era     int64 // the number of the configuration that defined the members
 	chosen  int64 // the highest slot that any node knows to be chosen, plus 1
-	choice  int   // the record that told of it
-	news    int   // the last record that deserves a sentence of its own
-	broken  []int // the records of violations
+	choice  int   // the first Chosen record of that slot
+	news    int   // the last record that gets a sentence of its own
+	broken  []int // the Violation records
 }
 
 type role uint8
@@ -38,24 +38,24 @@ const (
 type node struct {
 	down     bool
 	role     role
-	ballot   int64     // the highest that it has promised, accepted or started
-	promises check.Set // of a candidate
+	ballot   int64     // the highest ballot that it has promised, accepted or started
+	promises check.Set // for a candidate, the nodes that have promised its ballot
 	heard    int64     // when its election timer last started
 	cut      check.Set // the nodes that its messages cannot reach
 	cells    [keptSlots]cell
 	top      int64 // the highest slot in cells, plus 1
-	request  int   // of a client: the record of its last command
-	reply    int   // of a client: the record of its last answer
-	waiting  int   // of a client: how many commands have no answer yet
+	request  int   // for a client, the record of its last command
+	reply    int   // for a client, the record of the last reply
+	waiting  int   // for a client, the number of commands without a reply
 }
 
 // cell is a slot of a node's log.
 type cell struct {
 	slot   int64
-	value  trace.Value // 0: the cell is empty
-	owner  trace.Node  // of the ballot in which the node accepted the value
+	value  trace.Value // 0 if the cell is empty
+	owner  trace.Node  // the proposer of the ballot in which the node accepted the value
 	chosen bool
-	votes  check.Set // at the proposer: the nodes that are known to have accepted the value
+	votes  check.Set // on the proposer, the nodes that are known to have accepted the value
 }
 
 // flight is a message between two nodes.
@@ -65,12 +65,12 @@ type flight struct {
 	from       int64 // in thousandths of its link
 	lost       int64 // when it was lost, or none
 	held       bool
-	fromLeader bool  // its sender was leading when it left
-	accepted   int64 // its sender's top when it left
+	fromLeader bool  // whether its sender was the leader when it was sent
+	accepted   int64 // its sender's node.top when it was sent
 }
 
-// A lost message stays in the picture for this many microseconds.
-const lingers = 700_000
+// lossDuration is how long a lost message stays in the picture, in microseconds.
+const lossDuration = 700_000
 
 func newState(nodes int, members check.Set) state {
 	s := state{nodes: make([]node, nodes), members: members, choice: none, news: none}
@@ -115,7 +115,7 @@ func (t *Timeline) apply(s *state) {
 		t.note(s, i, r)
 	case trace.Crash, trace.Restart:
 		n.down, n.role, n.heard = r.Kind == trace.Crash, follower, r.At
-		if r.At > 0 { // at time 0 it is part of the setup
+		if r.At > 0 { // a crash at time 0 is part of the setup, not news
 			s.news = i
 		}
 	case trace.Promise:
@@ -141,7 +141,7 @@ func (t *Timeline) apply(s *state) {
 	case trace.Lead:
 		n.role, n.ballot, s.news = leader, r.Ballot, i
 	case trace.StepDown:
-		// A leader that starts a higher ballot has become a candidate already.
+		// A leader that starts a higher ballot has already become a candidate.
 		if n.role == leader {
 			n.role, n.heard, s.news = follower, r.At, i
 		}
@@ -155,8 +155,8 @@ func (t *Timeline) apply(s *state) {
 	}
 }
 
-// follow notes that a node takes part in a ballot. A higher one ends its own candidacy, which the
-// trace does not report.
+// follow records that a node takes part in a ballot. A higher ballot ends the node's own candidacy,
+// although the trace does not report that.
 func (n *node) follow(ballot, at int64) {
 	if ballot > n.ballot && n.role == candidate {
 		n.role = follower
@@ -177,7 +177,7 @@ func (n *node) cell(slot int64) *cell {
 	return c
 }
 
-// choose notes that a node knows a value to be chosen.
+// choose records that a node knows a value to be chosen.
 func (t *Timeline) choose(n *node, slot int64, v trace.Value) {
 	c := n.cell(slot)
 	if c == nil {
@@ -237,7 +237,7 @@ func (t *Timeline) send(s *state, i int, r *trace.Record) {
 		return
 	}
 	s.flights = slices.DeleteFunc(s.flights, func(f flight) bool {
-		return f.lost != none && f.lost+lingers < r.At
+		return f.lost != none && f.lost+lossDuration < r.At
 	})
 	s.flights = append(s.flights, flight{sent: i, since: r.At, lost: none,
 		fromLeader: from.role == leader, accepted: from.top})
@@ -275,8 +275,7 @@ func (t *Timeline) deliver(s *state, r *trace.Record) {
 	s.flights = slices.DeleteFunc(s.flights, func(f flight) bool { return f.sent == sent })
 }
 
-// count takes in an answer to the node's own ballot, from a node that had accepted the slots below
-// top.
+// count records an answer to the node's own ballot. The sender had accepted the slots below top.
 func (n *node) count(kind string, r *trace.Record, top int64) {
 	switch kind {
 	case "promise":
@@ -299,7 +298,8 @@ func (t *Timeline) lose(s *state, i int, r *trace.Record) {
 	switch {
 	case f == nil:
 	case s.nodes[r.From].cut.Has(r.To) && r.At == t.log.Records[f.sent].At:
-		// The trace loses it as it leaves. The picture lets it travel to the cut, to show why.
+		// In the trace, the message is lost as soon as it is sent. The picture lets it travel as
+		// far as the cut, to show why it was lost.
 		f.lost = r.At + t.travelOf(r.Message)*cutAt/whole
 	default:
 		f.lost = r.At

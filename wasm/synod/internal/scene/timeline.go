@@ -33,10 +33,10 @@ type Timeline struct {
 	cursor      state   // at the time of the last frame
 
 	// These facts never change once they are known, so all states share them.
-	travel    []int32                 // by message: its travel time, if nobody interferes
-	owners    map[int64]trace.Node    // by ballot
+	travel    []int32                 // by message: its travel time, unless it is held or lost
+	owners    map[int64]trace.Node    // by ballot: the node that started it
 	proposers map[proposal]trace.Node // the owner of the first ballot that carried a value
-	decided   map[int64]trace.Value   // by slot: the first value that a node learnt
+	decided   map[int64]trace.Value   // by slot: the first value that a node learned
 	history   history
 }
 
@@ -56,8 +56,8 @@ func New(log *trace.Log, c Config) *Timeline {
 	return t
 }
 
-// Expect announces how long a message will travel, in microseconds. The trace alone says so only
-// when the message arrives, which is too late for a view of the newest moment.
+// Expect records how long a message will travel, in microseconds. The trace shows this only when
+// the message arrives, which is too late to draw it in flight at the end of a live run.
 func (t *Timeline) Expect(message uint32, travel int64) {
 	for int(message) >= len(t.travel) {
 		t.travel = append(t.travel, 0)
@@ -67,7 +67,7 @@ func (t *Timeline) Expect(message uint32, travel int64) {
 	}
 }
 
-// travelOf returns how long a message takes if nobody interferes with it.
+// travelOf returns how long a message takes, unless it is held or lost.
 func (t *Timeline) travelOf(message uint32) int64 {
 	if int(message) < len(t.travel) && t.travel[message] > 0 {
 		return int64(t.travel[message])
@@ -75,12 +75,12 @@ func (t *Timeline) travelOf(message uint32) int64 {
 	return max(t.Travel, 1)
 }
 
-// read takes in the records that were added to the log since the last call.
+// read applies the records that were added to the log since the last call.
 func (t *Timeline) read() {
 	for s := &t.newest; s.next < len(t.log.Records); {
 		r := &t.log.Records[s.next]
 		t.learn(r)
-		t.remember(s, r)
+		t.addToHistory(s, r)
 		t.apply(s)
 		if s.next%checkpointEvery == 0 {
 			t.checkpoints = append(t.checkpoints, s.clone())
@@ -88,7 +88,7 @@ func (t *Timeline) read() {
 	}
 }
 
-// learn takes the shared facts from a record.
+// learn updates the facts that all states share.
 func (t *Timeline) learn(r *trace.Record) {
 	if _, known := t.owners[r.Ballot]; !known && r.Ballot != trace.NoNumber &&
 		r.Kind != trace.Configure {
@@ -142,7 +142,7 @@ func (t *Timeline) kindOf(r *trace.Record) string {
 	return t.log.Kinds[r.Type-1]
 }
 
-// isHeartbeat reports whether a record is about a message that only shows its sender to be alive.
+// isHeartbeat reports whether a record is about a heartbeat.
 func (t *Timeline) isHeartbeat(r *trace.Record) bool {
 	kind := t.kindOf(r)
 	return kind == "beat" || kind == "ping"

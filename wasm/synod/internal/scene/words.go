@@ -28,7 +28,7 @@ func (t *Timeline) arguments(v trace.Value, name string) (string, bool) {
 // readKey returns the key that a command reads, if it is a read.
 func (t *Timeline) readKey(v trace.Value) (string, bool) { return t.arguments(v, "get") }
 
-// shortValue returns a value in few characters: x=1 for put(x,1).
+// shortValue returns the short form of a value, such as x=1 for put(x,1).
 func (t *Timeline) shortValue(v trace.Value) string {
 	if args, ok := t.arguments(v, "put"); ok {
 		return strings.Replace(args, ",", "=", 1)

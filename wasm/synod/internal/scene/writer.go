@@ -6,11 +6,11 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// writer appends JSON, because the tab cannot afford encoding/json. Each method takes the name of a
-// member of an object, or "" for an element of an array.
+// writer appends JSON, because encoding/json would make synod.wasm too large. Each method takes the
+// name of an object's member, or "" for an element of an array.
 type writer struct {
 	dst   []byte
-	comma bool // the next value follows another one
+	comma bool // whether the next value needs a comma before it
 }
 
 func (w *writer) name(name string) {
@@ -51,7 +51,7 @@ func (w *writer) flag(name string, on bool) {
 	}
 }
 
-// node writes a member only if it is a node.
+// node writes a member unless it is NoNode.
 func (w *writer) node(name string, n trace.Node) {
 	if n != trace.NoNode {
 		w.number(name, int64(n))
