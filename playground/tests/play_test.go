@@ -307,6 +307,7 @@ func TestPlayStartsWithoutANetworkOnceItWasVisited(t *testing.T) {
 	t.Parallel()
 	host := servePlain(t, makeSite(t), line{})
 	p := playTab{navigate(t, desk, host.URL, ""), desk}
+	p.tap(labelled("Pause")) // a running cluster would only use CPU time during the wait
 	p.wait(`navigator.serviceWorker.controller`)
 	host.put(gone)
 	p.leaveBy(labelled("Synod, start page"))
