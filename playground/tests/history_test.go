@@ -112,3 +112,16 @@ func TestALinkOfARunThatIsAnotherHereSaysSo(t *testing.T) {
 	other.settle()
 	require.Contains(t, eval[string](other, `location.hash`), named, "its own link is this run's")
 }
+
+// The browser changes the address at once, but reports the change later. Here the page gets to
+// save its position in between.
+func TestSavingThePositionDoesNotUndoAClickOnALink(t *testing.T) {
+	t.Parallel()
+	p := open(t, desk, "")
+	p.do(`history.pushState(null, "", "#M-05")`) // unlike a link, this fires no event
+	p.key("ArrowRight")
+	p.settle()
+	require.Equal(t, "#M-05", eval[string](p, "location.hash"))
+	p.do(`dispatchEvent(new HashChangeEvent("hashchange"))`)
+	p.shows(".entry[aria-current]", "M-05")
+}

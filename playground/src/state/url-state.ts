@@ -59,6 +59,8 @@ export class Address {
   /** The text that this page has put into the address, and the last fragment of the one before. */
   private held: { text: string; before: string } | undefined;
   private writtenAt = -Infinity;
+  /** The fragment after the last write or `hashchange` event. */
+  private seen = location.hash;
   /** The state that the address was last written for: a redraw of the same delays no write. */
   private lastState: unknown[] = [];
   /** Whether the next write makes an entry of its own in the browser's history. */
@@ -79,10 +81,10 @@ export class Address {
     private show: (tab: Tab) => void,
     private onTrace: (link: Link) => Promise<void>,
   ) {
-    window.addEventListener(
-      "hashchange",
-      () => location.hash !== this.written && this.onHashChange(),
-    );
+    window.addEventListener("hashchange", () => {
+      this.seen = location.hash;
+      if (location.hash !== this.written) this.onHashChange();
+    });
   }
 
   /** Opens the address to which a person went; the browser has its entry already. */
@@ -333,11 +335,14 @@ export class Address {
   }
 
   private putFragment(fragment: string): void {
+    // The visitor has followed a link, and its `hashchange` event has not arrived yet.
+    if (location.hash !== this.seen) return;
     try {
       if (fragment !== this.written) {
         if (this.pushNext) history.pushState(null, "", fragment);
         else history.replaceState(null, "", fragment);
         this.written = fragment;
+        this.seen = location.hash;
         this.writtenAt = performance.now();
       }
       this.pushNext = false;
