@@ -117,7 +117,7 @@ func (p *Page) readParagraph(paragraph string) error {
 	case "Right", "Wrong":
 		answer, because, explained := strings.Cut(text, " Because: ")
 		if p.Question == nil || !explained {
-			return errors.New("an answer must follow `Predict:` or `Choose:`, and have a `Because:`")
+			return errors.New("an answer must follow `Predict:` or `Choose:` and have a `Because:`")
 		}
 		p.Question.Answers = append(p.Question.Answers,
 			Answer{Text: answer, Right: label == "Right", Because: because})

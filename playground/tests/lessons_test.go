@@ -186,7 +186,8 @@ func walk(t *testing.T, v view, path lessons.Path) *tab {
 		p.wait(inSight("h1") + "&&" + inSight(".prompt"))
 		require.True(t, eval[bool](p, wholeCluster))
 		if q := page.Question; q != nil {
-			p.tap(v, answer(slices.IndexFunc(q.Answers, func(a lessons.Answer) bool { return a.Right })))
+			right := slices.IndexFunc(q.Answers, func(a lessons.Answer) bool { return a.Right })
+			p.tap(v, answer(right))
 		}
 		if page.Do != "" {
 			p.wait(inSight(".do"))

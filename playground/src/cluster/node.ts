@@ -59,6 +59,7 @@ export function details(node: FrameNode, g: Geometry, place: Place): SVGTemplate
   const { width, height } = g.cell;
   const log = g.cells ? node.log.slice(-g.cells) : [];
   const logWidth = log.length * width;
+  const letters = Math.floor((width - 6) / (g.compact ? 6 : 7.2));
   const fits = Math.floor(place.room / g.text.width);
   // A narrow view has room for only one part of "follower · timed out".
   const status =
@@ -93,7 +94,7 @@ export function details(node: FrameNode, g: Geometry, place: Place): SVGTemplate
       (cell, i) => svg`<g class="cell ${cell.chosen ? "chosen" : ""} ${colourOf(cell.owner)}"
         transform="translate(${logX + (i + 0.5) * width} ${logY})">
         <rect x=${1.5 - width / 2} y=${-height / 2} width=${width - 3} height=${height} rx="5" />
-        <text .textContent=${shorten(cell.label, Math.floor((width - 6) / (g.compact ? 6 : 7.2)))}></text>
+        <text .textContent=${shorten(cell.label, letters)}></text>
         <text class="slot" y=${height / 2 + 10} .textContent=${g.compact ? "" : cell.slot}></text>
       </g>`,
     )}

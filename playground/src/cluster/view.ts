@@ -35,6 +35,7 @@ export function clusterView(
   const { nodes } = cluster;
   const shown = [...nodes.keys()].filter((n) => g.places[n]);
   const servers = shown.filter((n) => nodes[n]!.role !== "client");
+  const links = linksOf(nodes, servers);
   const sides = sidesOf(cluster, servers);
   const apart = (a: number, b: number) => !sides.some((s) => s.includes(a) && s.includes(b));
   const messages = cluster.messages
@@ -60,7 +61,7 @@ export function clusterView(
     @mousedown=${(event: Event) => event.preventDefault()}
   >
     ${sides.length > 1 ? sides.map((side) => island(g, side)) : nothing}
-    ${repeat(linksOf(nodes, servers), String, ([a, b]) => link(cluster, g, [a, b], apart(a, b), options))}
+    ${repeat(links, String, ([a, b]) => link(cluster, g, [a, b], apart(a, b), options))}
     ${cluster.chosen?.length ? verdict(g, cluster.chosen) : nothing}
     <g class="inert" aria-hidden="true">
       ${moves ? labelled.map((m) => trail(g, m, point(m))) : nothing}
