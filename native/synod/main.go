@@ -54,7 +54,7 @@ the nodes of a cluster. Begin with
 
   synod library            the scenarios that come with it
   synod run K-15           run one of them: its expectations, and its table of state
-  synod play               three nodes on this machine, and the page that shows them`,
+  synod play               run a real cluster on this machine, with a page to watch it`,
 		Version:       version.Get().String(),
 		SilenceUsage:  true,
 		SilenceErrors: true,

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/signal"
@@ -21,7 +22,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// played is a run of synod play that has said where it is.
+// playProcess is a run of `synod play` that has printed its addresses.
 type playProcess struct {
 	*process
 	page, clients, data string
@@ -30,7 +31,7 @@ type playProcess struct {
 func startPlay(t *testing.T, args ...string) *playProcess {
 	t.Helper()
 	p := &playProcess{process: &process{log: new(buffer), ended: make(chan error, 1)}}
-	p.cmd = synod(context.Background(), append([]string{"play"}, args...)...)
+	p.cmd = synod(context.Background(), append([]string{"play", "--base-port=0"}, args...)...)
 	p.cmd.Env = append(p.cmd.Env, "TMPDIR="+t.TempDir())
 	p.cmd.Stderr = p.log
 	out, err := p.cmd.StdoutPipe()
@@ -55,6 +56,22 @@ func startPlay(t *testing.T, args ...string) *playProcess {
 	p.page, p.clients = find(`page +(http://\S+/)`), find(`--endpoints (\S+) `)
 	p.data = find(`data +(\S+)`)
 	return p
+}
+
+func (p *playProcess) nodes(t *testing.T) []listedNode {
+	t.Helper()
+	var list struct{ Nodes []listedNode }
+	require.NoError(t, json.Unmarshal([]byte(fetch(t, p.page+"cluster.json")), &list))
+	return list.Nodes
+}
+
+func (p *playProcess) client(t *testing.T) *clientv3.Client {
+	t.Helper()
+	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(p.clients, ","),
+		Logger: zap.NewNop()})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = client.Close() })
+	return client
 }
 
 func (p *playProcess) end(t *testing.T) error {
@@ -87,34 +104,28 @@ func TestPlayRunsThreeNodesUntilAnInterruptAndLeavesNothing(t *testing.T) {
 	t.Parallel()
 	p := startPlay(t)
 	require.Contains(t, fetch(t, p.page), "<html")
-	var view struct {
-		Nodes []struct{ Name, Trace string }
-	}
-	require.NoError(t, json.Unmarshal([]byte(fetch(t, p.page+"cluster.json")), &view))
-	require.Len(t, view.Nodes, playNodes, "the page is attached to all nodes")
+	nodes := p.nodes(t)
+	require.Len(t, nodes, playNodes, "the page is attached to all nodes")
 	own, foreign := strings.TrimSuffix(p.page, "/"), "http://evil.example"
-	for _, node := range view.Nodes[1:] {
-		require.Equal(t, http.StatusSwitchingProtocols, upgrade(t, node.Trace, own))
-		require.Equal(t, http.StatusForbidden, upgrade(t, node.Trace, foreign))
+	for _, node := range nodes {
+		require.Equal(t, http.StatusSwitchingProtocols, upgrade(t, p.page+node.Trace, own))
+		require.Equal(t, http.StatusForbidden, upgrade(t, p.page+node.Trace, foreign))
+		require.Equal(t, http.StatusForbidden, upgrade(t, p.page+node.KV, foreign))
 	}
 
-	client, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(p.clients, ","),
-		Logger: zap.NewNop()})
-	require.NoError(t, err)
-	defer client.Close()
-	put(t, client, "greeting", "hello")
+	put(t, p.client(t), "greeting", "hello")
 
 	require.DirExists(t, p.data)
 	require.NoError(t, p.cmd.Process.Signal(os.Interrupt))
 	require.NoError(t, p.end(t))
 	require.NoDirExists(t, p.data)
-	_, err = http.Get(p.page) //nolint:noctx // nobody is there to wait for
+	_, err := http.Get(p.page) //nolint:noctx // the connection is refused at once
 	require.Error(t, err)
 }
 
 func TestPlayEndsWithItsTerminal(t *testing.T) {
 	t.Parallel()
-	hangups := make(chan os.Signal, 1) // under nohup, who is started would ignore them
+	hangups := make(chan os.Signal, 1) // under nohup, the child would ignore them
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
 	p := startPlay(t)
@@ -132,7 +143,8 @@ func TestWhatIsInheritedMustBeSockets(t *testing.T) {
 
 func TestPlayRefusesAWrongFlagBeforeItStartsAnything(t *testing.T) {
 	t.Parallel()
-	for _, args := range []string{"--log-level loud", "--for -1s", "extra"} {
+	for _, args := range []string{"--log-level loud", "--for -1s", "extra", "--nodes 0",
+		"--nodes 8", "--nodes many", "--base-port -1", "--base-port 65400"} {
 		_, log, code := run(t, append([]string{"play"}, strings.Fields(args)...)...)
 		require.Equal(t, exitBad, code, log)
 		require.NotContains(t, log, "node ")
@@ -142,8 +154,7 @@ func TestPlayRefusesAWrongFlagBeforeItStartsAnything(t *testing.T) {
 // upgrade asks for a WebSocket as a page of that origin does.
 func upgrade(t *testing.T, url, origin string) int {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet,
-		"http"+strings.TrimPrefix(url, "ws"), nil)
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
 	require.NoError(t, err)
 	for key, value := range map[string]string{"Origin": origin, "Connection": "Upgrade",
 		"Upgrade": "websocket", "Sec-WebSocket-Version": "13",
@@ -166,22 +177,80 @@ func TestPlayEndsByItselfAndKeepsTheDirectoryThatItWasGiven(t *testing.T) {
 	}
 }
 
+func TestADataDirectoryKeepsItsNumberOfNodes(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "mine")
+	p := startPlay(t, "--data-dir", dir, "--nodes", "2")
+	put(t, p.client(t), "greeting", "hello")
+	require.NoError(t, p.cmd.Process.Signal(os.Interrupt))
+	require.NoError(t, p.end(t))
+
+	_, log, code := run(t, "play", "--data-dir", dir, "--nodes", "3")
+	require.Equal(t, exitBad, code)
+	require.Contains(t, log, "created with --nodes 2")
+	require.NoDirExists(t, nodeDir(dir, 3))
+
+	p = startPlay(t, "--data-dir", dir)
+	require.Len(t, p.nodes(t), 2)
+	p.holds(t, "greeting", "hello")
+	require.NoError(t, p.cmd.Process.Signal(os.Interrupt))
+	require.NoError(t, p.end(t))
+}
+
+// holds waits until a read returns a value.
+func (p *playProcess) holds(t *testing.T, key, value string) {
+	t.Helper()
+	client := p.client(t)
+	require.Eventually(t, func() bool {
+		answer, err := client.Get(t.Context(), key)
+		return err == nil && len(answer.Kvs) == 1 && string(answer.Kvs[0].Value) == value
+	}, patience, 50*time.Millisecond)
+}
+
+func TestADataDirectoryOfAnEarlierReleaseHasThreeNodes(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	require.NoError(t, os.Mkdir(nodeDir(dir, 2), 0o700))
+	_, log, code := run(t, "play", "--data-dir", dir, "--nodes", "5")
+	require.Equal(t, exitBad, code)
+	require.Contains(t, log, "created with --nodes 3")
+}
+
+func TestPlayReportsABusyPortThatYouAskedFor(t *testing.T) {
+	t.Parallel()
+	busy, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer busy.Close()
+	port := busy.Addr().(*net.TCPAddr).Port
+	dir := filepath.Join(t.TempDir(), "mine")
+	_, log, code := run(t, "play", "--nodes", "1", "--data-dir", dir,
+		"--base-port", fmt.Sprint(port))
+	require.Equal(t, exitUnmet, code)
+	require.Contains(t, log, busy.Addr().String())
+	require.NoDirExists(t, dir)
+
+	// Without the flag, a busy port is replaced by a free one.
+	l, err := (&playFlags{basePort: port}).listen(0)
+	require.NoError(t, err)
+	require.NoError(t, l.Close())
+}
+
 func TestPlaySaysWhenANodeEndsAndNoNodeOutlivesIt(t *testing.T) {
 	t.Parallel()
 	p := startPlay(t)
 	victim := nodePID(t, p.data, 2)
 	require.NoError(t, syscall.Kill(victim, syscall.SIGKILL))
 	require.Eventually(t, func() bool {
-		return strings.Contains(p.log.String(), "node 2 has ended: signal: killed")
+		return strings.Contains(p.log.String(), "node 2 has stopped: signal: killed")
 	}, patience, 20*time.Millisecond, p.log.String())
 	survivor := nodePID(t, p.data, 1)
 	require.NoError(t, p.cmd.Process.Kill())
 	require.Error(t, p.end(t))
 	require.Eventually(t, func() bool { return syscall.Kill(survivor, 0) != nil }, patience,
-		20*time.Millisecond, "a node outlives what started it")
+		20*time.Millisecond, "a node outlives its parent")
 }
 
-// nodePID reads who holds the directory of a node.
+// nodePID returns the process that has locked the directory of a node.
 func nodePID(t *testing.T, dir string, number int) (pid int) {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(dir, fmt.Sprintf("node%d", number), "LOCK"))

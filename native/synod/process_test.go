@@ -75,7 +75,7 @@ func given(t *testing.T, input string, args ...string) (out, log string, code in
 type processes struct {
 	t      *testing.T
 	dir    string
-	places [playNodes]nodeSockets
+	places [playNodes]nodeAddresses
 	extra  []string
 	tls    *tls.Config // of this test as a client; nil: the nodes speak no TLS
 	// programs are what the nodes run from their next start on; "" is the command under test.
