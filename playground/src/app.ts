@@ -9,6 +9,7 @@ import type { Place } from "./state/course";
 import type { Lessons } from "./state/lessons";
 import type { Player } from "./state/player";
 import type { Run } from "./state/run";
+import type { Screen } from "./state/screens";
 import type { Session } from "./state/session";
 import type { Entry, Offer, Picture, Store, Tab } from "./state/store";
 import type { Address } from "./state/url-state";
@@ -45,6 +46,8 @@ export interface App {
   run: Run;
   /** Whether a lesson or the game is shown alone, without the workbench's panels. */
   calm: boolean;
+  /** The screen that the navigation marks as the current one. */
+  screen: Screen;
   /** The picture in which that run is shown. */
   picture: Picture;
   /** Edits and reruns the scenario. */

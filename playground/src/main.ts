@@ -25,6 +25,7 @@ import { Lessons } from "./state/lessons";
 import { Player } from "./state/player";
 import type { Run } from "./state/run";
 import { opensPlay } from "./state/screens";
+import { listedNodes } from "./state/served-by";
 import { Session } from "./state/session";
 import { type Entry, Store, type Tab } from "./state/store";
 import { Address, framed } from "./state/url-state";
@@ -66,6 +67,10 @@ const app: App = {
     return (
       (lessons.here !== undefined || app.deferred?.isGame() === true) && !store.state.unfolded
     );
+  },
+  get screen() {
+    if (store.run.state.source === "cluster") return "cluster";
+    return lessons.here ? "learn" : "workbench";
   },
   get picture() {
     // Comparing, partitioning and "Why?" all draw into the diagram.
@@ -287,7 +292,7 @@ function panel(tab: Tab): TemplateResult | undefined {
     case "events":
       return views.events(app);
     case "cluster":
-      return app.cluster.panel(app);
+      return views.clusterPanel(app);
   }
 }
 
@@ -299,6 +304,7 @@ function draw(): void {
   document.body.classList.toggle("calm", app.calm);
   document.body.classList.toggle("staged", staged);
   document.body.classList.toggle("nodes", app.picture === "cluster");
+  document.body.classList.toggle("real", store.run.state.source === "cluster");
   document.title = describe?.title ? `${describe.title} · Synod` : "Synod";
   keepFocus(panels);
   loaded?.app.comparison.follow();
@@ -316,13 +322,19 @@ function draw(): void {
     );
 }
 
+let nextClusterFrame = 0;
+
 /** Draws the cluster view. It comes after the panels, which decide how much room it has. */
 function drawCluster(): void {
   const nodes = element("nodes");
   const box = { width: nodes.clientWidth, height: nodes.clientHeight };
-  keepFocus(() =>
-    render(box.width ? loaded?.views.clusterPicture(app, box, pick) : nothing, nodes),
-  );
+  cancelAnimationFrame(nextClusterFrame);
+  if (!box.width || !loaded) return void render(nothing, nodes);
+  const { source, moved } = store.run.state;
+  const picture = source === "cluster" ? loaded.views.livePicture : loaded.views.clusterPicture;
+  keepFocus(() => render(picture(loaded!.app, box, pick), nodes));
+  // The live cluster moves with the clock, even while the state stays the same.
+  if (source === "cluster" && !moved) nextClusterFrame = requestAnimationFrame(drawCluster);
 }
 
 function panels(): void {
@@ -436,8 +448,8 @@ async function start(): Promise<void> {
   allowTranslation();
   store.set({ theme });
   const paths = loadLessons();
-  const nodes = await servedBy();
-  if (opensPlay(framed || nodes.length > 0)) {
+  const nodes = await listedNodes();
+  if (opensPlay(framed, nodes.length > 0)) {
     const { startPlay } = await import("./play/screen");
     await startPlay(session.core, app.toggleTheme);
     setTimeout(() => void keepSite().catch(() => undefined), 3000);
@@ -467,16 +479,6 @@ async function start(): Promise<void> {
   await address.open();
   if (clustered && (!asked || store.state.tab === "cluster")) show("cluster");
   fetchAhead();
-}
-
-/** The nodes that serve this page; static sites answer with none. */
-async function servedBy(): Promise<unknown[]> {
-  try {
-    const { nodes } = (await (await fetch("cluster.json")).json()) as { nodes?: unknown };
-    return Array.isArray(nodes) ? nodes : [];
-  } catch {
-    return [];
-  }
 }
 
 /** Fetches in a quiet moment what is wanted later, perhaps without a network. */

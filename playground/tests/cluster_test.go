@@ -48,16 +48,22 @@ func TestALiveClusterIsShownAndReconnectedTo(t *testing.T) {
 	t.Parallel()
 	var visits atomic.Int32
 	origin := cluster(t, &visits)
-	p := openAt(t, desk, origin, "")
+	p := playTab{openAt(t, desk, origin, ""), desk}
 	p.shows(".tabs [aria-selected=true]", "Cluster")
 	p.shows(".cluster", "42")
 	p.shows(".cluster", "leader")
 	p.shows(".cluster", "1.1.1")
 	require.GreaterOrEqual(t, visits.Load(), int32(2))
 	p.shows(".log", "n1 learns that 5 bytes a1b2 is chosen in slot 2")
+	p.hasRole("n1", "leader") // no event says so, only its status
+	p.hasRole("n2", "stopped")
+	p.shows(".narration", "This page can reach 1 of 2 nodes.")
 	require.Empty(t, p.axe())
-	require.Equal(t, 2, eval[int](p, `document.querySelectorAll(".cluster tbody tr").length`))
-	p = openAt(t, desk, origin, linkOf(t, []byte(half)))
+	p.tap(server("n1"))
+	p.shows(".tabs [aria-selected=true]", "Inspect")
+	p.press(".tabs", "Cluster")
+	require.Equal(t, 2, eval[int](p.tab, `document.querySelectorAll(".cluster tbody tr").length`))
+	p.tab = openAt(t, desk, origin, linkOf(t, []byte(half)))
 	p.wait(textOf(".tabs") + `.includes("Cluster")`)
 	p.shows(".tabs [aria-selected=true]", "Inspect")
 }

@@ -41,13 +41,13 @@ func (p *tab) opensTheFlightOf(killed, other *realNode) {
 	require.Len(p.t, report.Nodes, 3)
 	for _, n := range report.Nodes {
 		drop(n.Inputs)
-		p.shows(".replayed", "each as recorded")
+		p.shows(".replayed", "all matching the recording")
 		p.wait(`!document.querySelector(".foreign")`)
 	}
 	b, err := os.ReadFile(report.Nodes[0].Inputs)
 	require.NoError(p.t, err)
 	p.dropBytes("changed.inputs", withAnotherDecision(b))
-	p.shows(".alarm.replayed", " 1 not as recorded")
+	p.shows(".alarm.replayed", " 1 different from the recording")
 	p.shows(".legend, #legend", "alarm") // the picture marks where
 	require.Empty(p.t, p.axe())
 	p.do(fmt.Sprintf("location.hash = %q", report.Link))
@@ -73,6 +73,6 @@ func TestTheTabNamesAnotherVersionAndDoesNotBlameTheNode(t *testing.T) {
 	p.shows(".foreign", "another version")
 	p.dropBytes("old.inputs", withAnotherDecision(read("version3.inputs")))
 	p.shows(".foreign", "another version")
-	p.shows(".about.replayed", " not as recorded")
+	p.shows(".about.replayed", " different from the recording")
 	require.Empty(t, p.axe())
 }

@@ -35,16 +35,23 @@ type realNode struct {
 	page    string
 }
 
+// synodCommand returns the path of the command, which it builds if make has not.
+func synodCommand(t *testing.T) string {
+	t.Helper()
+	if program := os.Getenv("SYNOD_COMMAND"); program != "" {
+		return program
+	}
+	program := t.TempDir() + "/synod"
+	output, err := exec.CommandContext(t.Context(), "go", "build", "-o", program,
+		"../../native/synod").CombinedOutput()
+	require.NoError(t, err, string(output))
+	return program
+}
+
 // realNodes starts a cluster, and serves the page that is tested as its nodes would.
 func realNodes(t *testing.T, count int) (nodes []*realNode, origin string) {
 	t.Helper()
-	program := os.Getenv("SYNOD_COMMAND")
-	if program == "" {
-		program = t.TempDir() + "/synod"
-		said, err := exec.CommandContext(t.Context(), "go", "build", "-o", program,
-			"../../native/synod").CombinedOutput()
-		require.NoError(t, err, string(said))
-	}
+	program := synodCommand(t)
 	var sockets [][]*os.File
 	var peers []string
 	for i := range count {
@@ -128,7 +135,8 @@ func TestWhatRealNodesDoIsDrawnAndKept(t *testing.T) {
 	useClipboard(t)
 	nodes, origin := realNodes(t, 3)
 	p := openAt(t, desk, origin, "")
-	p.shows("#story", "All 3 nodes answer, and node")
+	p.shows("#story", "3 of 3 nodes can be reached, and node")
+	p.press(".pictures", "Diagram")
 	p.wait(leads)
 	leader := eval[int](p, leads)
 
@@ -144,11 +152,11 @@ func TestWhatRealNodesDoIsDrawnAndKept(t *testing.T) {
 
 	// What is looked at stays, and what is kept opens again with the same events.
 	p.press(".live", "Pause")
-	p.press(".live", "Follow")
+	p.press(".live", "Back to now")
 	p.press(".live", "Pause")
 	p.do(`const make = URL.createObjectURL;
 		URL.createObjectURL = (blob) => ((window.kept = blob), make(blob))`)
-	p.press(".live", "Keep the last minute")
+	p.press(".live", "Save the last minute")
 	p.wait(`window.kept`)
 	p.said("The last minute is saved as synod-")
 	lines := eval[int](p, `window.kept.text().then((text) => text.trim().split("\n").length)`)

@@ -197,7 +197,7 @@ func TestANodeThatIsDownLeavesTheTableWhole(t *testing.T) {
 	for _, v := range []view{desk, phone} {
 		p := openAt(t, v, origin, "#K-15")
 		p.press(".tabs", "Cluster")
-		p.shows(".cluster", "no answer")
+		p.shows(".cluster", "unreachable")
 		p.shows(".cluster", "leader")
 		require.True(t, eval[bool](p, `(() => { const t = document.querySelector(".cluster");
 			return t.scrollWidth <= t.parentElement.clientWidth; })()`))

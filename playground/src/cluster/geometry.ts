@@ -28,6 +28,8 @@ export interface Geometry extends Size {
   cell: Size;
   /** How many slots of each log are shown. */
   cells: number;
+  /** Whether the slots stand below each other, because their labels are long. */
+  stacked: boolean;
   /** By node; a hidden node has none. */
   places: (Place | undefined)[];
 }
@@ -58,15 +60,20 @@ export function arrange(cluster: Cluster, { width, height }: Size): Geometry {
     ? { width: Math.max(31, label * 6.1 + 7), height: 18 }
     : { width: Math.max(44, label * 7.3 + 9), height: 26 };
   const logRoom = compact ? 112 : width < 900 ? 150 : 200;
-  const cells = cluster.longestCell === 0 ? 0 : clamp(Math.floor(logRoom / cell.width), 1, 4);
-  const m = { width, height, compact, radius, text, cell, cells };
+  const stacked = !compact && label > 12;
+  const fitting = stacked
+    ? height / (inRing ? lower.length + 1 : 4) / cell.height
+    : logRoom / cell.width;
+  const cells = cluster.longestCell === 0 ? 0 : clamp(Math.floor(fitting), 1, 4);
+  const m = { width, height, compact, radius, text, cell, cells, stacked };
   const places = (inRing ? ring : rows)(m, upper, lower, cluster.rows ?? 0);
   return { ...m, places: cluster.nodes.map((node) => places.get(node)) };
 }
 
 /** The height of a node's status, lines of state and log. */
 export function detailsHeight(m: Measures, lines: number): number {
-  return (lines + 1) * m.text.height + (m.cells ? m.cell.height + (m.compact ? 2 : 16) : 0);
+  const log = m.stacked ? m.cells * m.cell.height : m.cell.height + (m.compact ? 2 : 16);
+  return (lines + 1) * m.text.height + (m.cells ? log : 0);
 }
 
 function ring(
@@ -76,7 +83,11 @@ function ring(
   lines: number,
 ): Map<FrameNode, Place> {
   const { width, height, compact, radius } = m;
-  const room = Math.max(m.cells * m.cell.width, lines ? 21 * m.text.width : 0, 90);
+  const room = Math.max(
+    m.stacked ? m.cell.width + 30 : m.cells * m.cell.width,
+    lines ? 21 * m.text.width : 0,
+    90,
+  );
   const details = detailsHeight(m, lines);
   // Each server needs room outside the ring for its details.
   const margin = compact

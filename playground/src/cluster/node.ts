@@ -58,7 +58,7 @@ function votes({ have, need }: { have: number; need: number }, r: number): SVGTe
 export function details(node: FrameNode, g: Geometry, place: Place): SVGTemplateResult {
   const { width, height } = g.cell;
   const log = g.cells ? node.log.slice(-g.cells) : [];
-  const logWidth = log.length * width;
+  const logWidth = g.stacked ? width : log.length * width;
   const letters = Math.floor((width - 6) / (g.compact ? 6 : 7.2));
   const fits = Math.floor(place.room / g.text.width);
   // A narrow view has room for only one part of "follower · timed out".
@@ -75,7 +75,7 @@ export function details(node: FrameNode, g: Geometry, place: Place): SVGTemplate
   const box = clientSize(g);
   const gapX = (isClient ? box.width / 2 : g.radius + 8) + 10;
   const gapY = (isClient ? box.height / 2 : g.radius + 6) + (g.compact ? 2 : 6);
-  const half = Math.min(place.room, Math.max(g.cells * width, 80)) / 2 + 4;
+  const half = Math.min(place.room, Math.max(g.stacked ? width : g.cells * width, 80)) / 2 + 4;
   const centre = clamp(place.x, half, g.width - half);
   const { x, y, anchor, logX } = {
     left: { x: place.x - gapX, y: place.y - tall / 2, anchor: "end", logX: -logWidth },
@@ -84,18 +84,36 @@ export function details(node: FrameNode, g: Geometry, place: Place): SVGTemplate
     below: { x: centre, y: place.y + gapY, anchor: "middle", logX: -logWidth / 2 },
   }[place.side];
   const logY = lines.length * g.text.height + height / 2 + (g.compact ? 1 : 3);
+  const cellAt = (i: number) =>
+    g.stacked
+      ? `${logX + width / 2} ${logY + i * height}`
+      : `${logX + (i + 0.5) * width} ${logY}`;
+  // The number of a slot stands below its cell, or in a stack on the side away from the node.
+  const outward = place.side === "left" ? -1 : 1;
+  const number = g.stacked
+    ? { x: outward * (width / 2 + 4), y: 0, class: outward < 0 ? "slot before" : "slot after" }
+    : { x: 0, y: height / 2 + 10, class: "slot" };
+  const gap = g.stacked ? 3 : 0;
+  const outline = svg`<rect x=${1.5 - width / 2} y=${(gap - height) / 2} width=${width - 3}
+    height=${height - gap} rx="5" />`;
   return svg`<g class="details ${node.role} ${colourOf(node.owner)}" data-node=${node.name}
     transform="translate(${x} ${y})">
     ${lines.map(
       ({ text, kind }, i) => svg`<text class=${kind} y=${(i + 0.5) * g.text.height}
         text-anchor=${anchor} .textContent=${isClient ? shorten(text, fits) : text}></text>`,
     )}
+    ${Array.from(
+      { length: g.stacked ? g.cells - log.length : 0 },
+      (_, i) =>
+        svg`<g class="vacant" transform="translate(${cellAt(log.length + i)})">${outline}</g>`,
+    )}
     ${log.map(
       (cell, i) => svg`<g class="cell ${cell.chosen ? "chosen" : ""} ${colourOf(cell.owner)}"
-        transform="translate(${logX + (i + 0.5) * width} ${logY})">
-        <rect x=${1.5 - width / 2} y=${-height / 2} width=${width - 3} height=${height} rx="5" />
+        transform="translate(${cellAt(i)})">
+        ${outline}
         <text .textContent=${shorten(cell.label, letters)}></text>
-        <text class="slot" y=${height / 2 + 10} .textContent=${g.compact ? "" : cell.slot}></text>
+        <text class=${number.class} x=${number.x} y=${number.y}
+          .textContent=${g.compact ? "" : cell.slot}></text>
       </g>`,
     )}
   </g>`;

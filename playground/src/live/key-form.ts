@@ -1,41 +1,47 @@
-// The form that reads and writes a key of the live cluster, so that there is something to see.
+// The form that writes, reads and deletes a key of the live cluster.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { Store } from "../state/store";
 import { KV } from "./kv-client";
 
-/** How much of a value is shown. */
-const SHOWN = 500;
-/** What etcd says to a request that names nobody. */
+/** How many characters of a value are shown. */
+const MAX_SHOWN = 500;
+/** etcd's error for a request without a user. */
 const NO_USER = "user name is empty";
-/** etcd's errors that a user and a password may mend. */
-const WANTS_USER = new RegExp(`${NO_USER}|auth token|auth store|permission denied`);
+/** etcd's errors that logging in may fix. */
+const NEEDS_LOGIN = new RegExp(`${NO_USER}|auth token|auth store|permission denied`);
 
 export class KeyForm {
   private kv: KV;
-  private said = "";
-  private asksWho = false;
+  private result = "";
+  private showsLogin = false;
+  /** Counts the requests, so that a late answer cannot replace a newer one. */
+  private requests = 0;
 
   constructor(
-    address: URL,
+    server: () => URL | undefined,
     private store: Store,
   ) {
-    this.kv = new KV(address);
+    this.kv = new KV(server);
   }
 
-  view(): TemplateResult {
-    const who = html`<div class="command">${field("user")}${field("password")}</div>`;
+  /** With `example`, the fields are filled in. That would be risky for a production cluster. */
+  view(example: boolean): TemplateResult {
+    const login = html`<div class="command">${field("user")}${field("password")}</div>`;
     return html`<section>
-      <h2>Keys<small>of this very cluster</small></h2>
+      <h2>Use the store</h2>
       <form class="keyform" @submit=${(e: SubmitEvent) => void this.submit(e)}>
-        <div class="command">${field("key")}${field("value")}</div>
-        ${this.asksWho ? who : nothing}
+        <div class="command">
+          ${field("key", example ? "greeting" : "")}<span aria-hidden="true">=</span>
+          ${field("value", example ? "hello" : "")}
+        </div>
+        ${this.showsLogin ? login : nothing}
         <div class="actions">
-          <button class="act" value="get">Get</button>
-          <button class="act" value="put">Put</button>
+          <button class="act" value="read">Read</button>
+          <button class="act filled" value="write">Write</button>
           <button class="act" value="delete">Delete</button>
         </div>
-        <output>${this.said}</output>
+        <output .textContent=${this.result}></output>
       </form>
     </section>`;
   }
@@ -44,38 +50,45 @@ export class KeyForm {
     e.preventDefault();
     const form = new FormData(e.currentTarget as HTMLFormElement);
     const typed = (name: string): string => String(form.get(name) ?? "");
-    const deed = (e.submitter as HTMLButtonElement).value;
-    this.say("Waiting for the cluster…");
+    const operation = (e.submitter as HTMLButtonElement).value;
+    const request = ++this.requests;
+    const show = (result: string): void => {
+      if (request === this.requests) this.result = result;
+      this.store.changed();
+    };
+    show("Waiting for the cluster…");
     try {
       if (typed("user")) await this.kv.authenticate(typed("user"), typed("password"));
-      this.asksWho = false;
-      this.say(await this.ask(deed, typed("key"), typed("value")));
+      this.showsLogin = false;
+      show(await this.perform(operation, typed("key"), typed("value")));
     } catch (error) {
-      const why = (error as Error).message;
-      this.asksWho ||= WANTS_USER.test(why);
-      this.say(why.endsWith(NO_USER) ? "This cluster asks for a user and a password." : why);
+      const { message } = error as Error;
+      this.showsLogin ||= NEEDS_LOGIN.test(message);
+      show(message.endsWith(NO_USER) ? "This cluster requires a user and a password." : message);
     }
   }
 
-  private async ask(deed: string, key: string, value: string): Promise<string> {
-    const none = `There is no key “${key}”.`;
-    if (deed === "put") return `“${key}” is written: revision ${await this.kv.put(key, value)}.`;
-    if (deed === "delete") return (await this.kv.delete(key)) ? `“${key}” is deleted.` : none;
+  private async perform(operation: string, key: string, value: string): Promise<string> {
+    const missing = `There is no key “${key}”.`;
+    if (operation === "write") {
+      const began = performance.now();
+      const revision = await this.kv.put(key, value);
+      const took = Math.ceil(performance.now() - began);
+      return `Wrote “${key}” in ${took} ms (revision ${revision}).`;
+    }
+    if (operation === "delete")
+      return (await this.kv.delete(key)) ? `Deleted “${key}”.` : missing;
     const pair = await this.kv.get(key);
-    if (!pair) return none;
-    const shown = pair.value.length > SHOWN ? `${pair.value.slice(0, SHOWN)}…` : pair.value;
-    return `“${key}” is “${shown}” since revision ${pair.revision}.`;
-  }
-
-  private say(text: string): void {
-    this.said = text;
-    this.store.changed();
+    if (!pair) return missing;
+    const cut = pair.value.length > MAX_SHOWN ? "…" : "";
+    return `“${key}” is “${pair.value.slice(0, MAX_SHOWN)}${cut}” (revision ${pair.revision}).`;
   }
 }
 
-function field(name: string): TemplateResult {
+function field(name: string, value = ""): TemplateResult {
   return html`<input
     name=${name}
+    value=${value}
     aria-label=${name}
     placeholder=${name}
     type=${name === "password" ? name : "text"}
@@ -83,13 +96,13 @@ function field(name: string): TemplateResult {
     autocomplete="off"
     autocapitalize="off"
     spellcheck="false"
-    @keydown=${name === "value" ? putOnEnter : nothing}
+    @keydown=${name === "value" ? writeOnEnter : nothing}
   />`;
 }
 
-/** Enter behind a value writes it. In the other fields it presses the first button, which reads. */
-function putOnEnter(e: KeyboardEvent): void {
+/** Enter in the value field writes. Elsewhere it presses the first button, which reads. */
+function writeOnEnter(e: KeyboardEvent): void {
   if (e.key !== "Enter" || e.isComposing) return;
   e.preventDefault();
-  (e.target as HTMLInputElement).form?.querySelector<HTMLElement>("[value=put]")?.click();
+  (e.target as HTMLInputElement).form?.querySelector<HTMLElement>("[value=write]")?.click();
 }

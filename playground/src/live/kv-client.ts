@@ -1,55 +1,61 @@
-// A client of a node's /kv: etcd's requests in protobuf, over one WebSocket.
-// native/pipeline/record.go has the format.
+// A client for a node's /kv endpoint, which takes etcd's protobuf requests over a WebSocket.
+// native/pipeline/record.go describes the format.
 
 const RANGE = 1;
 const PUT = 2;
 const DELETE = 3;
 const AUTHENTICATE = 6;
 const HEADER_BYTES = 9;
-/** Longer than a node lets a request wait. */
-const PATIENCE_MS = 15_000;
+const UNREACHABLE = "No node can be reached.";
+/** This is longer than a node's own timeout for a request. */
+const TIMEOUT_MS = 15_000;
 
-/** A message's fields by their numbers; of a repeated one the last. */
+/** The fields of a message, by number. A repeated field keeps its last value. */
 type Fields = Map<number, number | Uint8Array>;
 
 interface Waiting {
   resolve(answer: Fields): void;
-  reject(why: Error): void;
+  reject(error: Error): void;
 }
 
 export class KV {
   private socket: Promise<WebSocket> | undefined;
   private waiting = new Map<number, Waiting>();
-  private last = 0;
+  private lastID = 0;
 
-  constructor(private address: URL) {}
+  /** `server` chooses the node for each new connection. */
+  constructor(private server: () => URL | undefined) {}
 
   /** Returns the revision of the write. */
   async put(key: string, value: string): Promise<number> {
-    const header = decode((await this.ask(PUT, key, value)).get(1));
+    const header = decode((await this.request(PUT, key, value)).get(1));
     return Number(header.get(3));
   }
 
   async get(key: string): Promise<{ value: string; revision: number } | undefined> {
-    const pair = decode((await this.ask(RANGE, key)).get(2));
+    const pair = decode((await this.request(RANGE, key)).get(2));
     return pair.size ? { value: text(pair.get(5)), revision: Number(pair.get(3)) } : undefined;
   }
 
   /** Returns whether there was such a key. */
   async delete(key: string): Promise<boolean> {
-    return (await this.ask(DELETE, key)).has(2);
+    return (await this.request(DELETE, key)).has(2);
   }
 
-  /** Names the user of this connection. */
+  /** Logs in for the rest of this connection. */
   async authenticate(name: string, password: string): Promise<void> {
-    await this.ask(AUTHENTICATE, name, password);
+    await this.request(AUTHENTICATE, name, password);
   }
 
-  /** Sends a request whose fields 1, 2 and so on are these texts. */
-  private async ask(method: number, ...fields: string[]): Promise<Fields> {
-    this.socket ??= this.connect();
+  /** Sends a request with these strings as its fields 1, 2 and so on. */
+  private async request(method: number, ...fields: string[]): Promise<Fields> {
+    if (!this.socket) {
+      const address = this.server();
+      if (!address) throw new Error(UNREACHABLE);
+      this.socket = this.connect(address);
+    }
     const socket = await this.socket;
-    const [id, body] = [++this.last, encode(fields)];
+    const [id, body] = [++this.lastID, encode(fields)];
     const record = new Uint8Array(HEADER_BYTES + body.length);
     const view = new DataView(record.buffer);
     view.setUint32(0, id, true);
@@ -57,24 +63,26 @@ export class KV {
     view.setUint32(5, body.length, true);
     record.set(body, HEADER_BYTES);
     socket.send(record);
-    setTimeout(() => this.giveUp(id), PATIENCE_MS);
+    setTimeout(() => this.giveUp(id), TIMEOUT_MS);
     return new Promise((resolve, reject) => this.waiting.set(id, { resolve, reject }));
   }
 
   private giveUp(id: number): void {
-    this.waiting.get(id)?.reject(new Error("No answer came. A write may still take effect."));
+    this.waiting
+      .get(id)
+      ?.reject(new Error("There was no answer. A write may still take effect."));
     this.waiting.delete(id);
   }
 
-  private connect(): Promise<WebSocket> {
+  private connect(address: URL): Promise<WebSocket> {
     return new Promise((resolve, reject) => {
-      const socket = new WebSocket(this.address, "synod.kv.1");
+      const socket = new WebSocket(address, "synod.kv.1");
       socket.binaryType = "arraybuffer";
       socket.onopen = () => resolve(socket);
       socket.onmessage = (e: MessageEvent<ArrayBuffer>) => this.receive(e.data);
       socket.onclose = () => {
         this.socket = undefined;
-        reject(new Error("The node of this page cannot be reached."));
+        reject(new Error(UNREACHABLE));
         for (const id of this.waiting.keys()) this.giveUp(id);
       };
     });
@@ -97,7 +105,7 @@ function text(field: number | Uint8Array | undefined): string {
   return field instanceof Uint8Array ? new TextDecoder().decode(field) : "";
 }
 
-/** Protobuf's type of a field that has a length. etcd's answers have these and varints. */
+/** Protobuf's wire type for length-delimited fields. etcd's other fields are varints. */
 const BYTES = 2;
 
 function encode(fields: string[]): number[] {

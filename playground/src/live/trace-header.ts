@@ -1,43 +1,48 @@
-// What stands above the picture of events that came from outside: the live cluster, or a file.
+// The heading above a run that does not come from a scenario: the live cluster, or a file.
 
 import { html, nothing, type TemplateResult } from "lit-html";
-import type { App } from "../app";
 import { time } from "../model/narration";
 import { icon } from "../ui/icons";
-import type { Cluster } from "./cluster";
+import type { Cluster, ClusterApp } from "./cluster";
 
-/** The app, with the live cluster that serves the page. */
-export interface ClusterApp extends App {
-  cluster: Cluster;
-}
-
-export function outside(app: ClusterApp): TemplateResult {
+export function traceHeader(app: ClusterApp): TemplateResult {
   const { source, describe, broken } = app.run.state;
-  return html`<h1>${describe?.title || "Live cluster"}</h1>
-    ${source === "cluster" ? cluster(app) : file(app)}
+  return html`${source === "cluster" ? cluster(app) : html`<h1>${describe?.title}</h1>${file(app)}`}
     ${
       broken
         ? html`<p class="alarm" role="alert">
-            <b>The picture stopped with an error.</b> ${broken} Reload the page to begin anew.
+            <b>The picture stopped with an error.</b> ${broken} Reload the page to start again.
           </p>`
         : nothing
     }`;
 }
 
 function cluster(app: ClusterApp): TemplateResult {
-  const { moved, trace } = app.run.state;
-  const { standing, sampling } = app.cluster;
-  return html`<p class="about">
-      ${standing} ${sampling ? html`<b class="sampling">${sampling}</b>` : nothing}
-    </p>
+  const { moved, trace, describe } = app.run.state;
+  const { controlled, members } = app.cluster;
+  const part = describe?.part ?? 1;
+  const processes = members.length === 1 ? "1 real process" : `${members.length} real processes`;
+  const title = controlled ? `${processes}, one log. Try to break it.` : "Your cluster";
+  const about = controlled ? "The nodes run on your machine." : summary(app.cluster);
+  const slowed = app.picture === "cluster" ? "Messages are shown in slow motion." : "";
+  const sampled = part > 1 ? `The cluster is busy, so 1 in ${part} commands is drawn.` : "";
+  return html`<h1 .textContent=${title}></h1>
+    <p class="about" .textContent=${`${about} ${sampled || slowed}`}></p>
     <div class="actions live">
-      <button class="act" aria-pressed=${!moved} @click=${() => app.player.toggle()}>
-        ${icon(moved ? "play" : "pause")} ${moved ? "Follow" : "Pause"}
+      <button class="act ${moved ? "paused" : ""}" @click=${() => app.player.toggle()}>
+        ${icon(moved ? "play" : "pause")} ${moved ? "Back to now" : "Pause"}
       </button>
       <button class="act" ?disabled=${!trace.count} @click=${() => app.keep()}>
-        Keep the last minute
+        Save the last minute
       </button>
     </div>`;
+}
+
+function summary({ members, leader }: Cluster): string {
+  const up = members.filter((m) => !m.down).length;
+  const reachable = `${up} of ${several(members.length, "node")} can be reached`;
+  const leads = leader ? `node ${leader.name} is the leader` : "no leader is known";
+  return `${reachable}, and ${leads}.`;
 }
 
 function file(app: ClusterApp): TemplateResult {
@@ -45,8 +50,8 @@ function file(app: ClusterApp): TemplateResult {
   const { skipped = 0, nodes = [] } = describe ?? {};
   const span = trace.count ? time(trace.at(trace.count - 1) - trace.at(0)) : "";
   return html`<p class="about">
-    ${several(trace.count, "event")} of ${several(nodes.length, "node")} in ${span}.
-    ${skipped ? `Left out: ${several(skipped, "line")} that could not be read.` : nothing}
+    ${several(trace.count, "event")} from ${several(nodes.length, "node")} over ${span}.
+    ${skipped ? `${several(skipped, "line")} could not be read.` : nothing}
   </p>
   ${otherVersion(app)} ${comparison(app)}`;
 }
@@ -68,19 +73,22 @@ function comparison(app: ClusterApp): TemplateResult | typeof nothing {
   if (!replayed) return nothing;
   const { decisions, different, first, thinned } = replayed;
   const all = several(decisions, "decision");
-  const result = different ? `${different} not as recorded` : "each as recorded";
+  const result = different
+    ? `${different} different from the recording`
+    : "all matching the recording";
   const summary = html`<b>Replayed in this tab: ${all}, ${result}.</b>
-    ${different ? `The first is input ${first}.` : nothing}`;
+    ${different ? `The first difference is at input ${first}.` : nothing}`;
   if (different > (foreign?.different ?? 0))
     return html`<p class="alarm replayed" role="alert">
-      ${summary} The node ran another version, or computed wrongly, or the file is damaged.
+      ${summary} Either the node ran another version, its hardware is faulty, or the file is
+      damaged.
     </p>`;
   return html`<p class="about replayed">
     ${summary}
-    ${thinned ? "Of batches and busy seconds only the first commands are drawn." : nothing}
+    ${thinned ? "Only the first commands of each batch and each busy second are drawn." : nothing}
   </p>`;
 }
 
-function several(n: number, what: string): string {
-  return `${n.toLocaleString("en")} ${what}${n === 1 ? "" : "s"}`;
+function several(n: number, noun: string): string {
+  return `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;
 }

@@ -10,8 +10,8 @@ import { Game, type GameApp, game, nodeMoves } from "../learn/game";
 import { lessonPage } from "../learn/lesson-page";
 import { played } from "../learn/levels";
 import { origin } from "../learn/scenario-diff";
-import { Cluster } from "../live/cluster";
-import { type ClusterApp, outside } from "../live/trace-header";
+import { Cluster, type ClusterApp } from "../live/cluster";
+import { traceHeader } from "../live/trace-header";
 import { whyButton } from "../panels/causes";
 import { type CompareApp, Comparison, compareButton } from "../panels/compare";
 import { questionLine } from "../panels/explore";
@@ -25,6 +25,8 @@ export { listen } from "../diagram/pointer";
 export { revealLine, scenario } from "../editor/scenario-panel";
 export { newSheet } from "../editor/templates";
 export { lessonPanels } from "../learn/lesson-panels";
+export { clusterPanel } from "../live/panel";
+export { livePicture } from "../live/picture";
 export { comparison } from "../panels/compare";
 export { events } from "../panels/event-list";
 export { carryOut } from "../panels/faults";
@@ -54,7 +56,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     openMenu: (hit, x, y) => openMenu(app, hit, x, y),
     openArrows: () => openArrows(app),
     openHelp: () => openHelp(app),
-    traceHeader: () => outside(app),
+    traceHeader: () => traceHeader(app),
     game: () => game(app),
     lessonPage: (here) => lessonPage(app, here),
     nodeMoves: (name) => nodeMoves(app, name),

@@ -20,7 +20,7 @@ export function header(app: App): TemplateResult {
     >
       ${icon("menu")}
     </button>
-    ${logo()} ${screenLinks(app.lessons.here ? "learn" : "workbench")}
+    ${logo()} ${screenLinks(app.screen)}
     <div class="pickers">${app.run.state.pending ? noChange : pickers(app)}</div>
     <div class="grow"></div>
     ${link(app, state)}

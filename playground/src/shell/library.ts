@@ -15,7 +15,7 @@ export function library(app: LoadedApp): TemplateResult {
   const { sought } = app.store.state;
   const answers = search(app);
   return html`<div @click=${() => app.openDrawer(false)}>
-      ${screenLinks(app.lessons.here ? "learn" : "workbench")}
+      ${screenLinks(app.screen)}
     </div>
     <div class="find">
       <input

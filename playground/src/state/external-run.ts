@@ -1,5 +1,5 @@
-// A feed is a run whose events come from outside: from the nodes of a cluster, or from a file. It
-// has no text, so nothing can be done to it but to look.
+// A run whose events come from the nodes of a cluster or from a file. It has no scenario, so you
+// can look at it but not change it.
 
 import type { Describe, Stream } from "../engine/abi";
 import type { Core } from "../engine/core";
@@ -27,12 +27,12 @@ export class ExternalRun {
     run.set({ source });
   }
 
-  /** Begins without events. The nodes have lifelines in this order. */
+  /** Starts an empty run. The nodes get their lifelines in this order. */
   begin(nodes: string[], most: number): Promise<void> {
     return this.core.openFeed(nodes, most, this.shape);
   }
 
-  /** Streams what came in; see the host for `lag` and `keep`. */
+  /** Shows the events that have arrived; `Host.turnFeed` explains `lag` and `keep`. */
   async turn(lag: number, keep: number): Promise<void> {
     const { describe } = await this.core.turnFeed(lag, keep);
     if (describe) this.run.set({ describe: this.titled(describe) });
@@ -44,7 +44,7 @@ export class ExternalRun {
     if (describe) this.run.set({ describe: this.titled(describe), verdict });
   }
 
-  /** Lays the diagram out anew. Of a cluster the page asks for heartbeats, or gets none. */
+  /** Lays out the diagram again. A live cluster ignores `detail`: its panel selects heartbeats. */
   reshape(rowHeight: number, vertical: boolean, detail: Detail): void {
     const { describe, words } = this.run.state;
     const vocabulary = describe?.vocabularies.indexOf(words) ?? -1;
@@ -79,11 +79,11 @@ export class ExternalRun {
       case "searching":
       case "ended":
       case "failed":
-        return; // of runs alone
+        return; // only scenarios send these
     }
   }
 
-  /** Follows the end, unless a person has gone elsewhere. */
+  /** Shows a new layout, and follows the end of the run unless the reader has moved away. */
   private show(layout: Layout): void {
     const next = this.incoming;
     this.incoming = undefined;
@@ -95,7 +95,7 @@ export class ExternalRun {
         trace,
         position: Math.max(0, position - dropped),
         words: words || describe.words,
-        // Messages keep their numbers, but one that was dropped is no longer there.
+        // Messages keep their numbers, but the selected one may have been dropped.
         selection: dropped && selection?.is === "message" ? undefined : selection,
       });
     }

@@ -1,21 +1,28 @@
 // The page has three screens, and the address decides which one it shows. Learn and Workbench share
 // their state. Play shares none with them, so the page reloads when it enters or leaves Play.
 
-export type Screen = "play" | "learn" | "workbench";
+export type Screen = "play" | "learn" | "workbench" | "cluster";
 
 export const PLAY = "play";
 
 let playIsFrontPage = false;
 let showsPlay = false;
+let servedByCluster = false;
 
 /**
  * Decides whether this visit shows Play. The plain address does, unless it has always opened
  * something else here: a lesson in a frame, or the real cluster that serves the page.
  */
-export function opensPlay(hasOtherFrontPage: boolean): boolean {
-  playIsFrontPage = !hasOtherFrontPage;
+export function opensPlay(framed: boolean, hasCluster: boolean): boolean {
+  servedByCluster = hasCluster;
+  playIsFrontPage = !framed && !hasCluster;
   showsPlay = isPlayAddress(location.hash);
   return showsPlay;
+}
+
+/** Whether real nodes serve the page. They add a fourth screen, which shows them. */
+export function hasClusterScreen(): boolean {
+  return servedByCluster;
 }
 
 /** Whether a fragment opens Play: its name, or a link that was shared from it. */

@@ -27,6 +27,7 @@ const NODES = "nodes";
 /** Whether the page is inside a frame, where it always shows the stage. */
 export const framed = window.parent !== window;
 
+const CLUSTER = "#cluster";
 const QUIET_MS = 200;
 /**
  * Safari refuses more than 100 changes of the address in 30 seconds, and with them this one. So
@@ -105,10 +106,14 @@ export class Address {
     const asked = location.hash;
     const unwritten = takeUnwritten(asked);
     if (asked.startsWith("#t=")) return await this.openTrace(asked);
-    this.store.run = this.session.run;
+    // The scenario behind the live cluster stays as it is, unless there is none yet.
+    if (asked === CLUSTER) this.show("cluster");
+    if (asked === CLUSTER && this.session.run.state.text) return;
+    if (asked !== CLUSTER) this.store.run = this.session.run;
+    if (asked !== CLUSTER && this.store.state.tab === "cluster") this.show("inspect");
     const lesson = this.lesson(asked);
     if (lesson && !unwritten) return await this.session.begin(lesson.page.run);
-    if (asked.length > 1 && asked !== "#workbench") {
+    if (asked.length > 1 && asked !== "#workbench" && asked !== CLUSTER) {
       try {
         const link = unwritten ?? (await this.read(asked));
         if (visit !== this.visits) return;

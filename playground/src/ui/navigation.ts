@@ -1,9 +1,10 @@
 // The left end of the header, which is the same on every screen.
 
 import { html, nothing, type TemplateResult } from "lit-html";
-import type { Screen } from "../state/screens";
+import { hasClusterScreen, type Screen } from "../state/screens";
 
 const SCREENS: [Screen, string][] = [
+  ["cluster", "Your cluster"],
   ["play", "Play"],
   ["learn", "Learn"],
   ["workbench", "Workbench"],
@@ -11,7 +12,7 @@ const SCREENS: [Screen, string][] = [
 
 export function screenLinks(current: Screen): TemplateResult {
   return html`<nav class="screens" aria-label="Screens">
-    ${SCREENS.map(
+    ${SCREENS.filter(([screen]) => screen !== "cluster" || hasClusterScreen()).map(
       ([screen, title]) =>
         html`<a href="#${screen}" aria-current=${screen === current ? "page" : nothing}
           >${title}</a>`,

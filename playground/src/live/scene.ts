@@ -1,0 +1,194 @@
+// What the cluster view shows of the live cluster: the present in slow motion, or a paused moment.
+
+import { shorten } from "../cluster/node";
+import { Kind, NO_NUMBER } from "../engine/core.gen";
+import { type FrameMessage, type FrameNode, WHOLE } from "../engine/frame";
+import type { Speech } from "../model/narration";
+import { NodeStates } from "../model/node-states";
+import type { Trace } from "../model/trace";
+import type { Cluster } from "./cluster";
+import { messageKind, type Roles, rolesAt, rolesOf } from "./roles";
+import { commandText, describe, type Sentences } from "./sentence";
+import { SlowMotion, TRAVEL_MS } from "./slow-motion";
+
+/** How long the sentence about an event stays after the last event. */
+const NEWS_MS = 3500;
+/** A status overtakes the events that explain it, so a new role must last this long to count. */
+const SETTLE_MS = 2000;
+/** The leader sends far more heartbeats than this, but they would fill the picture. */
+const PULSE_MS = 1800;
+/** How long it may take until the trace reports that a node has stopped. */
+const STOP_MS = 700;
+const LOG_SLOTS = 4;
+const LONGEST_LABEL = 26;
+
+export interface Moment {
+  nodes: FrameNode[];
+  sentences: Sentences;
+}
+
+export class Scene {
+  readonly replay: SlowMotion;
+  private states: NodeStates;
+  /**
+   * The trace begins shortly before the page was opened, so it may name no leader and no slot.
+   * The nodes' status supplies them: for the start of the trace, and whenever the replay is idle.
+   */
+  private first: Roles;
+  private roles: Roles;
+  private chosen: number[];
+
+  constructor(
+    private cluster: Cluster,
+    readonly trace: Trace,
+  ) {
+    this.replay = new SlowMotion(trace);
+    this.states = new NodeStates(trace);
+    this.roles = rolesOf(trace.count, this.reportedLeader());
+    this.chosen = this.reportedChosen();
+    let elected = false;
+    for (let i = 0; i < trace.count; i++) elected ||= trace.kind(i) === Kind.Lead;
+    this.first = rolesOf(0, elected ? undefined : this.roles.leader);
+  }
+
+  /** Advances the replay to a time of `performance.now()`, and describes that moment. */
+  present(speech: Speech, now: number): Moment & { messages: FrameMessage[] } {
+    const { replay, cluster } = this;
+    const { members } = cluster;
+    // Events reach the trace a moment before their labels do.
+    const end = cluster.run.state.layout?.count ?? 0;
+    // A node stops in the picture at once, and must not go on sending in the replay.
+    const justStopped = members.findIndex((m) => m.down && now - m.downSince < STOP_MS);
+    if (justStopped >= 0) replay.skip(now, end);
+    replay.advance(now, end);
+    this.roles = rolesAt(speech, this.roles, replay.position);
+    const calm = replay.idle && now - replay.lastEventAt > NEWS_MS;
+    if (calm && members.every((m) => now - m.roleSince > SETTLE_MS)) {
+      this.roles = rolesOf(replay.position, this.reportedLeader());
+      this.chosen = this.reportedChosen();
+    }
+    const stopped = [...members.keys()].filter((n) => members[n]!.down);
+    const moment = this.moment(speech, this.roles, stopped, true, justStopped);
+    const messages = [...replay.flights].map(([send, since]) =>
+      this.message(speech, send, (now - since) / TRAVEL_MS, stopped),
+    );
+    return { ...moment, messages: replay.idle ? heartbeats(moment.nodes, now) : messages };
+  }
+
+  /** Describes the nodes at a position that the reader has paused at. */
+  past(speech: Speech, position: number): Moment {
+    this.replay.skip(-Infinity, this.trace.count);
+    const states = this.states.at(position);
+    const nodes = [...this.cluster.members.keys()];
+    const stopped = nodes.filter((n) => states.of(n).condition === "stopped");
+    return this.moment(speech, rolesAt(speech, this.first, position), stopped, false);
+  }
+
+  private reportedLeader(): number | undefined {
+    const { leader, members } = this.cluster;
+    return leader && members.indexOf(leader);
+  }
+
+  private reportedChosen(): number[] {
+    return this.cluster.members.map((m) => m.status?.chosen ?? 0);
+  }
+
+  private moment(
+    speech: Speech,
+    roles: Roles,
+    stopped: number[],
+    live: boolean,
+    justStopped = -1,
+  ): Moment {
+    const { members, controlled } = this.cluster;
+    const leader = stopped.includes(roles.leader ?? -1) ? undefined : roles.leader;
+    this.states.at(roles.position);
+    const nodes = members.map(({ name, listing }, n): FrameNode => {
+      const follower = roles.candidates.has(n) ? "candidate" : "follower";
+      const role = stopped.includes(n) ? "stopped" : n === leader ? "leader" : follower;
+      const title = role === "stopped" && !controlled ? "unreachable" : role;
+      const process = live && role !== "stopped" && listing.pid;
+      return {
+        name,
+        role,
+        status: process ? `process ${process} · ${title}` : title,
+        owner: role === "candidate" ? n : leader,
+        cut: [],
+        log: this.log(n, live ? this.chosen[n]! : 0),
+      };
+    });
+    if (live && members.some((m) => m.orphaned))
+      return {
+        nodes,
+        sentences: ["synod play has ended.", "Run it again to get a new cluster."],
+      };
+    const clickable = live && controlled;
+    const logIsEmpty = nodes.every((node) => node.log.length === 0);
+    const facts = { controlled, clickable, stopped, justStopped, leader, logIsEmpty };
+    return { nodes, sentences: describe({ speech, news: roles.news, ...facts }) };
+  }
+
+  /** The newest slots of a node that is known to have all slots up to `chosen`. */
+  private log(node: number, chosen: number): FrameNode["log"] {
+    const own = this.states.of(node).log;
+    const last = Math.max(chosen, ...own.keys());
+    const cells: FrameNode["log"] = [];
+    for (let slot = Math.max(1, last - LOG_SLOTS + 1); slot <= last; slot++) {
+      const cell = own.get(slot);
+      if (!cell && slot > chosen) continue;
+      // A chosen value is the same everywhere, so another node's events can supply what is missing.
+      const copies = this.states.nodes.flatMap(({ log }) => log.get(slot) ?? []);
+      const value = cell?.value ?? copies.find((c) => c.chosen)?.value;
+      const accepted = [cell, ...copies].find(
+        (c) => c?.value === value && c?.ballot !== NO_NUMBER,
+      );
+      cells.push({
+        slot,
+        label: value === undefined ? "earlier entry" : commandText(value),
+        owner: this.ownerOf(accepted?.ballot ?? NO_NUMBER),
+        chosen: cell?.chosen || slot <= chosen,
+      });
+    }
+    return cells;
+  }
+
+  /** The last byte of a real ballot is the number of the node that started it. */
+  private ownerOf(ballot: number): number | undefined {
+    const owner = this.cluster.members.findIndex((m) => m.name === String(-ballot % 256));
+    return owner < 0 ? undefined : owner;
+  }
+
+  /** A message that has come a fraction of its way. Its id is the index of its Send event. */
+  private message(speech: Speech, send: number, part: number, stopped: number[]): FrameMessage {
+    const { trace } = this;
+    const [to, owner] = [trace.to(send), this.ownerOf(trace.ballot(send))];
+    const lostAt = stopped.includes(to) ? 0.7 : 1;
+    return {
+      id: send,
+      from: trace.from(send),
+      to,
+      label: messageLabel(speech, send),
+      owner,
+      answer: owner === to,
+      heartbeat: messageKind(speech, send) === "beat",
+      lost: part > lostAt,
+      position: Math.round(WHOLE * Math.min(part, lostAt)),
+    };
+  }
+}
+
+export function messageLabel(speech: Speech, send: number): string {
+  const label = `${messageKind(speech, send)} ${commandText(speech.trace.value(send))}`;
+  return shorten(label.trim(), LONGEST_LABEL);
+}
+
+function heartbeats(nodes: FrameNode[], now: number): FrameMessage[] {
+  const from = nodes.findIndex((node) => node.role === "leader");
+  const position = Math.round((WHOLE * (now % PULSE_MS)) / TRAVEL_MS);
+  if (from < 0 || position > WHOLE) return [];
+  return nodes.flatMap(({ role }, to) =>
+    role === "follower"
+      ? { id: -1, from, to, label: "heartbeat", owner: from, heartbeat: true, position }
+      : [],
+  );
+}

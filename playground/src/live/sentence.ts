@@ -1,0 +1,119 @@
+// The sentence under the picture of the live cluster, and a second one with the detail.
+
+import { shorten } from "../cluster/node";
+import { Kind } from "../engine/core.gen";
+import type { Speech } from "../model/narration";
+import { messageKind } from "./roles";
+
+export interface Situation {
+  speech: Speech;
+  /** Whether the page controls the processes. If not, it only knows whether it can reach them. */
+  controlled: boolean;
+  /** Whether a click on a node stops or restarts it now. */
+  clickable: boolean;
+  stopped: number[];
+  /** A node that has stopped so recently that no event says so yet, or -1. */
+  justStopped: number;
+  leader: number | undefined;
+  logIsEmpty: boolean;
+  /** The event to report, if any. */
+  news: number | undefined;
+}
+
+export type Sentences = [sentence: string, detail: string];
+
+/** A command as its author would write it: k=v for "put k=v". */
+export function commandText(value: string): string {
+  // Keys and values can hold any bytes, including some that would reorder the text around them.
+  return value
+    .replace(/^noop$/, "no-op")
+    .replace(/^put /, "")
+    .replace(/[\p{Cc}\p{Bidi_Control}]/gu, "\ufffd");
+}
+
+export function describe(situation: Situation): Sentences {
+  const { speech, controlled, clickable, stopped, leader, news } = situation;
+  const all = speech.describe.nodes.length;
+  const [up, majority] = [all - stopped.length, (all >> 1) + 1];
+  const click = (advice: string) => (clickable ? advice : "");
+  if (up < majority && !controlled)
+    return [`This page can reach ${up} of ${all} nodes.`, "It keeps trying to connect."];
+  if (up === 0)
+    return [
+      all === 1 ? "The only node is stopped." : "All nodes are stopped.",
+      `The log is safe on disk. ${click("Click a node to restart it.")}`,
+    ];
+  if (up < majority)
+    return [
+      `Only ${up} of ${all} nodes ${up === 1 ? "is" : "are"} running. A write needs ${majority}.`,
+      `The cluster waits rather than risk two different logs. ${click("Restart a node.")}`,
+    ];
+  if (situation.justStopped >= 0) return describeStop(situation, situation.justStopped);
+  // The replay may be behind, and an event that the picture contradicts is no longer news.
+  const isCurrent = (event: number) =>
+    stopped.includes(speech.trace.node(event)) === (speech.trace.kind(event) === Kind.Crash);
+  if (news !== undefined && isCurrent(news)) return describeEvent(situation, news);
+  if (leader === undefined)
+    return ["There is no leader yet.", "After a timeout, a node will start an election."];
+  const sentence = `${speech.title(leader)} is the leader.`;
+  if (clickable && stopped.length)
+    return [sentence, `Click ${speech.node(stopped[0]!)} to restart it, and watch it catch up.`];
+  if (clickable && situation.logIsEmpty)
+    return [sentence, "The logs are still empty. Write a key, or click a node to kill it."];
+  if (clickable && all > 2)
+    return [sentence, "Click it to kill its process, and watch the others elect a new leader."];
+  return [sentence, "It is waiting for the next write."];
+}
+
+function describeStop({ speech, controlled, leader }: Situation, node: number): Sentences {
+  const gone = `${speech.title(node)} ${controlled ? "has stopped" : "no longer answers"}`;
+  return leader === undefined
+    ? [`${gone}, and there is no leader.`, "Without heartbeats, the others will time out."]
+    : [`${gone}.`, "The others are still a majority, so the cluster keeps working."];
+}
+
+function describeEvent(situation: Situation, event: number): Sentences {
+  const { speech, controlled } = situation;
+  const { trace } = speech;
+  const name = speech.title(trace.node(event));
+  const entry = `${shorten(commandText(trace.value(event)), 26)} in slot ${trace.slot(event)}`;
+  switch (trace.kind(event)) {
+    case Kind.Crash:
+      return describeStop(situation, trace.node(event));
+    case Kind.Restart:
+      return controlled
+        ? [`${name} has restarted with the log on its disk.`, "It will fetch whatever it missed."]
+        : [`${name} answers again.`, ""];
+    case Kind.Lead:
+      return [
+        `${name} has promises from a majority, so it is now the leader.`,
+        "Its heartbeats keep the others from starting an election.",
+      ];
+    case Kind.StepDown:
+      return [
+        `${name} is no longer the leader.`,
+        "It lost its majority, or saw a higher ballot.",
+      ];
+    case Kind.Chosen:
+      return [
+        `A majority has accepted ${entry}, so it is chosen.`,
+        "It is now on a majority of the disks, and will survive any crash.",
+      ];
+  }
+  const sentences: Record<string, Sentences> = {
+    prepare: [
+      `${name} starts an election.`,
+      "It asks the others to promise to follow its ballot.",
+    ],
+    accept: [
+      `${name} asks the others to accept ${entry}.`,
+      "Each node writes it to disk before it answers.",
+    ],
+    fetch: [`${name} fetches the entries that it missed.`, ""],
+    read: [
+      `${name} checks that it is still the leader before it answers a read.`,
+      "This way, a read never returns stale data.",
+    ],
+  };
+  return sentences[messageKind(speech, event)]!;
+}

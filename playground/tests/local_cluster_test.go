@@ -1,0 +1,149 @@
+package tests
+
+import (
+	"bufio"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/playground"
+)
+
+// openLocalCluster runs `synod play`, and opens the page under test in front of it.
+func openLocalCluster(t *testing.T, v view, args ...string) playTab {
+	t.Helper()
+	play := exec.Command(synodCommand(t), append([]string{"play", "--base-port=0"}, args...)...)
+	out, err := play.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, play.Start())
+	t.Cleanup(func() {
+		require.NoError(t, play.Process.Signal(os.Interrupt))
+		require.NoError(t, play.Wait())
+	})
+	var page *url.URL
+	for lines := bufio.NewScanner(out); page == nil; {
+		require.True(t, lines.Scan(), "synod play printed no address")
+		if words := strings.Fields(lines.Text()); len(words) == 2 && words[0] == "page" {
+			page, err = url.Parse(words[1])
+			require.NoError(t, err)
+		}
+	}
+
+	// The command may embed an older page, so only the requests about nodes are passed on to it.
+	mux, proxy := http.NewServeMux(), httputil.NewSingleHostReverseProxy(page)
+	mux.Handle("/", playground.New(site, playground.Options{}))
+	mux.Handle("/cluster.json", proxy)
+	mux.Handle("/nodes/", proxy)
+	server := httptest.NewServer(mux)
+	t.Cleanup(server.Close)
+	p := playTab{navigate(t, v, server.URL, ""), v}
+	// The console reports a WebSocket that was still opening when its node was killed.
+	t.Cleanup(func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.faults = slices.DeleteFunc(p.faults, func(fault string) bool {
+			return strings.Contains(fault, "WebSocket connection to")
+		})
+	})
+	p.leaderName()
+	return p
+}
+
+// leaderName waits until a node wears the crown, and returns its name.
+func (p playTab) leaderName() string {
+	p.t.Helper()
+	p.wait(`window.leader = ` + textOf(".server.leader .name"))
+	return eval[string](p.tab, "window.leader")
+}
+
+func element(selector string) string { return "document.querySelector(`" + selector + "`)" }
+
+// pidOf is an expression for the process id that the picture shows beside a node.
+func pidOf(name string) string {
+	status := textOf(`[data-node="` + name + `"] .status`)
+	return `Number(` + status + `.match(/process (\d+)/)?.[1] ?? 0)`
+}
+
+// hasChosen waits until a node's log shows a command as chosen.
+func (p playTab) hasChosen(name, command string) {
+	p.t.Helper()
+	p.wait(fmt.Sprintf(`[...document.querySelectorAll('[data-node="%s"] .cell.chosen text')]
+		.some((text) => text.textContent === %q)`, name, command))
+}
+
+// write clicks Write until the cluster confirms. On a busy machine, leaders change by themselves.
+func (p playTab) write() {
+	p.t.Helper()
+	for confirmed := false; !confirmed; {
+		p.tap(element(".keyform [value=write]"))
+		p.do("")
+		p.wait(textOf(".keyform output") + `.match(/\.$|etcdserver/)`)
+		confirmed = strings.HasPrefix(p.text(".keyform output"), "Wrote")
+	}
+}
+
+func TestAClickKillsTheRealLeaderAndAnotherRestartsIt(t *testing.T) {
+	t.Parallel()
+	p := openLocalCluster(t, desk)
+	old := p.leaderName()
+	pid := eval[int](p.tab, pidOf(old))
+	require.NoError(t, syscall.Kill(pid, 0), "the picture names a running process")
+
+	p.tap(server(old))
+	p.hasRole(old, "stopped")
+	heir := p.leaderName()
+	require.ErrorIs(t, syscall.Kill(pid, 0), syscall.ESRCH)
+	require.NotEqual(t, old, heir)
+
+	p.do(`document.querySelector(".keyform [name=value]").value = "<b>hi</b>";
+		window.pills = new Set();
+		new MutationObserver(() => {
+			for (const m of document.querySelectorAll(".message text")) pills.add(m.textContent);
+		}).observe(document.querySelector("#nodes"), {childList: true, subtree: true})`)
+	p.write()
+	p.hasChosen(heir, "greeting=<b>hi</b>")
+	require.True(t, eval[bool](p.tab, `pills.has("accept greeting=<b>hi</b>")`))
+	require.Empty(t, p.axe())
+
+	p.tap(server(old))
+	p.hasChosen(old, "greeting=<b>hi</b>")
+	require.NoError(t, syscall.Kill(eval[int](p.tab, pidOf(old)), 0))
+
+	// In the past, a click only selects.
+	p.press(".live", "Pause")
+	p.tap(server(old))
+	p.wait(server(old) + `.classList.contains("selected")`)
+}
+
+func TestThePageOfSynodPlayOutlivesAllNodesAndLinksToTheOtherScreens(t *testing.T) {
+	t.Parallel()
+	p := openLocalCluster(t, smallPhone, "--nodes=1")
+	p.write()
+	p.tap(server("1"))
+	p.shows(".narration", "The only node is stopped.")
+
+	follow := func(screen string) { p.leaveBy(element(`header a[href="#` + screen + `"]`)) }
+	follow("play")
+	p.wait(element("#play .server"))
+	follow("cluster")
+	p.hasRole("1", "stopped")
+	p.tap(server("1"))
+	p.hasRole("1", "leader")
+	p.hasChosen("1", "greeting=hello")
+
+	for _, screen := range []string{"workbench", "cluster", "learn", "cluster"} {
+		p.do(element(`#top a[href="#`+screen+`"]`) + ".click()")
+		p.wait(element(`#top a[href="#` + screen + `"][aria-current]`))
+	}
+	p.hasChosen("1", "greeting=hello")
+}
