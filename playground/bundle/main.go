@@ -133,10 +133,10 @@ func build(source, wasm, library, out string) error {
 
 // sheets are the parts of the style sheet that every screen uses, in the order of its cascade.
 var sheets = []string{"style.css", "panels.css", "src/shell/stage.css", "src/ui/navigation.css",
-	"src/cluster/cluster.css", "src/learn/lesson.css", "src/live/live.css"}
+	"src/cluster/cluster.css", "src/learn/lesson.css"}
 
-// playSheets are the parts of the style sheet that only Play fetches.
-var playSheets = []string{"src/play/play.css"}
+// playSheets are the parts of the style sheet that only Play and a live cluster fetch.
+var playSheets = []string{"src/play/play.css", "src/live/live.css"}
 
 // joinSheets writes the style sheets of a directory one behind the other, without what only people
 // read.

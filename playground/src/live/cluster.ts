@@ -6,6 +6,7 @@ import { ExternalRun } from "../state/external-run";
 import type { Run } from "../state/run";
 import type { Listing } from "../state/served-by";
 import type { Store } from "../state/store";
+import { loadStyles } from "../ui/styles";
 import { KeyForm } from "./key-form";
 import { Member, webSocketURL } from "./member";
 
@@ -71,9 +72,10 @@ export class Cluster {
     return this.members.find((m) => !m.down && m.status?.role === "leader");
   }
 
-  /** Connects to the nodes. If the core cannot be loaded, the cluster stays absent. */
+  /** Connects to the nodes. If the page cannot load its parts, the cluster stays absent. */
   async join(nodes: Listing[]): Promise<void> {
     try {
+      await loadStyles();
       await this.feed.begin(
         nodes.map((node) => node.name),
         MAX_EVENT_RATE,

@@ -6,10 +6,10 @@ import { historySpan } from "../cluster/history";
 import { clusterView } from "../cluster/view";
 import type { Core } from "../engine/core";
 import type { Frame, FrameMessage } from "../engine/frame";
-import { fileOf } from "../engine/site";
 import { isPlayAddress } from "../state/screens";
 import { icon } from "../ui/icons";
 import { logo, screenLinks } from "../ui/navigation";
+import { loadStyles } from "../ui/styles";
 import { toggleLink, toggleServer } from "./actions";
 import { Controller, DELAY_SECONDS } from "./controller";
 import { controls, rewindableHistory } from "./controls";
@@ -21,18 +21,6 @@ const TOAST_MS = 6000;
 export async function startPlay(core: Core, toggleTheme: () => void): Promise<void> {
   await loadStyles();
   await new Screen(core, toggleTheme).start();
-}
-
-/** Fetches Play's own style sheet. The picture cannot be measured without it. */
-function loadStyles(): Promise<unknown> {
-  const sheet = document.createElement("link");
-  sheet.rel = "stylesheet";
-  sheet.href = fileOf("play.css");
-  document.head.append(sheet);
-  return new Promise((loaded, failed) => {
-    sheet.onload = loaded;
-    sheet.onerror = failed;
-  });
 }
 
 class Screen {
