@@ -72,7 +72,6 @@ export interface App {
   /** The link to a text, or "" while it is being made. */
   linkTo(text: string, view: View): string;
   copyText(text: string): void;
-  saveSVG(): void;
   toggleTheme(): void;
   startEditing(): void;
   /** Opens or closes the library. */

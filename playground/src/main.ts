@@ -108,7 +108,6 @@ const app: App = {
   copyLink: () => void copyLink(store, session, address),
   linkTo: (text, view) => address.linkTo(text, view),
   copyText: (text) => void copyText(text),
-  saveSVG: () => void import("./export/exports").then(({ saveSVG }) => saveSVG(app)),
   toggleTheme() {
     const theme = otherTheme(store.state.theme);
     applyTheme(theme);
@@ -134,6 +133,8 @@ const second = new Diagram(
 );
 diagram.walling = () => store.state.walling;
 diagram.judged = () => lessons.judged;
+diagram.compact = () => app.calm;
+second.compact = () => true;
 diagram.staged = () => store.state.staged;
 for (const d of [diagram, second])
   d.common = () => (store.state.staged ? undefined : loaded?.app.comparison.common);
@@ -302,6 +303,7 @@ function draw(): void {
   const { describe, playing } = store.run.state;
   document.body.classList.toggle("drawer", drawer);
   document.body.classList.toggle("calm", app.calm);
+  document.body.classList.toggle("docked", store.state.docked);
   document.body.classList.toggle("staged", staged);
   document.body.classList.toggle("nodes", app.picture === "cluster");
   document.body.classList.toggle("real", store.run.state.source === "cluster");

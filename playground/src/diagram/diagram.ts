@@ -22,10 +22,20 @@ import {
 import { nearest, type Target } from "./targets";
 import { inks } from "./theme";
 
-const MAX_HEIGHT = 520;
-/** How far apart rows stand at most, and in two diagrams that are compared. */
+/** The most height that the rows of a compact diagram share. */
+const COMPACT_ROWS = 420;
+/** The least distance between two rows. */
+const MIN_ROW = 30;
+/** The greatest: in a compact diagram, in two that are compared, and in the workbench. */
 const ROW = 68;
 const HALF_ROW = 42;
+const WIDE_ROW = 116;
+/** The height of the window that the workbench needs above and below the diagram. */
+const WORKBENCH_CHROME = 290;
+/** How much the workbench enlarges a diagram that has room to spare. */
+const WORKBENCH_SCALE = 1.2;
+/** Room below the last row. */
+const FOOTER = 30;
 /** Room beside the columns of a phone. */
 const SIDES = 58 + 40;
 /** On a stage: how much of time is seen, how close and how far apart rows stand. */
@@ -49,6 +59,8 @@ export class Diagram {
   private draft: Draft | undefined;
   /** Whether the next stroke is a partition. */
   walling: () => boolean = () => false;
+  /** Whether the diagram shares the window with a lesson's text. */
+  compact: () => boolean = () => false;
   /** Whether the picture fills the screen. */
   staged: () => boolean = () => false;
   /** How many events this run has in common with another one; undefined: there is none. */
@@ -64,14 +76,26 @@ export class Diagram {
     private onShape: (rowHeight: number, vertical: boolean) => void,
   ) {
     new ResizeObserver(() => this.resize()).observe(canvas.parentElement!);
+    // A change of the window's height alone does not resize the box.
+    addEventListener("resize", () => this.resize());
   }
 
   get vertical(): boolean {
     return innerWidth <= PHONE && !(this.staged() && innerWidth > innerHeight);
   }
 
-  /** How much larger everything is on a stage, so that it is read from the last row of seats. */
+  /** Whether the diagram takes all the height that the workbench can give it. */
+  private get fillsWorkbench(): boolean {
+    return !this.staged() && !this.vertical && !this.compact() && this.common() === undefined;
+  }
+
+  /** How much everything is enlarged. A stage must be legible from the last row of seats. */
   get scale(): number {
+    if (this.fillsWorkbench) {
+      const needed = this.header() + this.gaps() * ROW + FOOTER;
+      const roomy = innerHeight - WORKBENCH_CHROME >= needed * WORKBENCH_SCALE;
+      return roomy && innerWidth > innerHeight ? WORKBENCH_SCALE : 1;
+    }
     if (!this.staged()) return 1;
     const { clientWidth: width, clientHeight } = this.canvas.parentElement!;
     const gaps = this.gaps();
@@ -153,6 +177,7 @@ export class Diagram {
       playhead,
       hover: this.hover,
       lit,
+      captioned: this.run().state.playing || this.compact() ? -1 : position - 1,
       judged: this.judged(),
       selectedSend: sent,
       selectedNode: selection?.is === "node" ? selection.node : -1,
@@ -172,7 +197,7 @@ export class Diagram {
     const nodes = this.run().state.describe?.nodes.length ?? 1;
     let margin = vertical ? 58 : this.header();
     const rows = margin + (nodes - 1) * rowHeight;
-    let height = rows + 30;
+    let height = rows + FOOTER;
     if (this.staged()) {
       height = box.clientHeight / scale;
       if (!vertical) margin += Math.max(0, (height - KEYS / scale - rows) / 2);
@@ -213,8 +238,10 @@ export class Diagram {
       const room = (this.canvas.parentElement!.clientHeight - KEYS) / scale - this.header();
       return Math.max(STAGE_ROWS[0], Math.min(STAGE_ROWS[1], Math.floor(room / gaps)));
     }
-    const fit = Math.floor((MAX_HEIGHT - 100) / gaps);
-    return Math.max(30, Math.min(this.common() === undefined ? ROW : HALF_ROW, fit));
+    const [room, most] = this.fillsWorkbench
+      ? [(innerHeight - WORKBENCH_CHROME) / scale - this.header() - FOOTER, WIDE_ROW]
+      : [COMPACT_ROWS, this.common() === undefined ? ROW : HALF_ROW];
+    return Math.max(MIN_ROW, Math.min(most, Math.floor(room / gaps)));
   }
 
   /** What lies at a place of the canvas; a finger reaches further than a mouse. */

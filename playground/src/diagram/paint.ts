@@ -465,7 +465,9 @@ function headline(c: Context, s: Sheet, m: MarkItem, hit: Hit): void {
     drawMark(c, m.kind, ...at, inks.bad, inks);
     s.targets.push({ hit, path: [at], radius: MARK_RADIUS });
   }
-  if (m.labelX < 0 || !m.label) return;
+  // A scenario's own note is a sentence, and the current one is already above the diagram.
+  const repeated = m.event === s.captioned && m.kind === Mark.Note && m.row === NO_ROW;
+  if (m.labelX < 0 || !m.label || repeated) return;
   const ink = bad ? inks.bad : inks.ink;
   if (!bad) c.font = `italic ${LABEL}`;
   const start = v.vertical ? 44 : along(v, m.labelX) + 5;

@@ -29,6 +29,8 @@ export interface Scene {
   hover: Hit | undefined;
   /** The event shown, and a pair of events that breaks a property. */
   lit: ReadonlySet<number>;
+  /** The event whose sentence the page shows above the diagram, or -1. */
+  captioned: number;
   /** The properties of which a violation is drawn; undefined: all. */
   judged: string[] | undefined;
   /** The event that sent the selected message, or -1. */

@@ -97,7 +97,7 @@ async function saveGoTest(app: App): Promise<void> {
   save(file, `${nameOf(title).replaceAll("-", "_")}_test.go`);
 }
 
-export function saveSVG(app: App): void {
+function saveSVG(app: App): void {
   attempt(app, async () => {
     const drawn = await app.core.svg(await linkInPicture(app));
     save(new Blob([drawn], { type: "image/svg+xml" }), `${nameOf(titleOf(app))}.svg`);

@@ -36,13 +36,25 @@ export function chips(app: App): TemplateResult | typeof nothing {
     return html`<p class="quiet">Not checked, because the run did not reach its end.</p>`;
   const order = { violated: 0, later: 1, holds: 2, idle: 3 };
   const { position } = app.run.state;
-  const sorted = verdict.checks
-    .slice()
-    .sort((a, b) => order[standing(a, position)] - order[standing(b, position)]);
-  return html`<div class="chips" role="group" aria-label="Properties">
-      ${sorted.map((c) => chip(app, c, position))}
-    </div>
-    ${meaning(app)}`;
+  const sorted = verdict.checks.toSorted(
+    (a, b) => order[standing(a, position)] - order[standing(b, position)],
+  );
+  const idle = sorted.filter((c) => standing(c, position) === "idle");
+  const checked = sorted.filter((c) => !idle.includes(c));
+  if (!idle.length) return group(app, checked);
+  return html`${group(app, checked)}
+    <details class="idle-properties">
+      <summary>${idle.length} with nothing to check</summary>
+      ${group(app, idle)}
+    </details>`;
+}
+
+/** A row of chips, followed by the explanation of the one that is open. */
+function group(app: App, checks: Check[]): TemplateResult {
+  const { position, property } = app.run.state;
+  const open = checks.find((c) => c.name === property);
+  return html`<div class="chips">${checks.map((c) => chip(app, c, position))}</div>
+    ${open ? meaning(app, open) : nothing}`;
 }
 
 function chip(app: App, check: Check, position: number): TemplateResult {
@@ -69,11 +81,8 @@ function chip(app: App, check: Check, position: number): TemplateResult {
   </button>`;
 }
 
-/** What the chosen property means, how it stands, and the way to why. */
-function meaning(app: App): TemplateResult | typeof nothing {
-  const { verdict, property } = app.run.state;
-  const check = verdict?.checks.find((c) => c.name === property);
-  if (!check) return nothing;
+/** Explains a property and its result. */
+function meaning(app: App, check: Check): TemplateResult {
   const broken = check.status === "breaks" && check.event >= 0;
   const why = (): void => explainViolation(app, check);
   return html`<div class="meaning" role="status">

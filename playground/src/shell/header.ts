@@ -2,28 +2,17 @@
 
 import { html, noChange, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
-import type { State } from "../state/store";
-import { LONG_LINK } from "../ui/clipboard";
 import { overlaid } from "../ui/drawer";
 import { icon } from "../ui/icons";
 import { logo, screenLinks } from "../ui/navigation";
 import { enterStage } from "./stage";
 
 export function header(app: App): TemplateResult {
-  const { state } = app.store;
-  return html` <button
-      class="ghost square"
-      aria-label="Library"
-      aria-expanded=${state.drawer === overlaid()}
-      title="Library of scenarios"
-      @click=${() => app.openDrawer(!state.drawer)}
-    >
-      ${icon("menu")}
-    </button>
+  return html`${libraryButton(app)}
     ${logo()} ${screenLinks(app.screen)}
     <div class="pickers">${app.run.state.pending ? noChange : pickers(app)}</div>
     <div class="grow"></div>
-    ${link(app, state)}
+    ${link(app)}
     <button
       class="ghost square share"
       title="Share: web page, QR code, picture, Mermaid, Go test, file"
@@ -32,14 +21,6 @@ export function header(app: App): TemplateResult {
       @click=${(e: Event) => share(app, e.currentTarget as HTMLElement)}
     >
       ${icon("down")}
-    </button>
-    <button
-      class="ghost square wide-only"
-      title="Save the diagram as SVG"
-      aria-label="Save the diagram as SVG"
-      @click=${() => app.saveSVG()}
-    >
-      ${icon("picture")}
     </button>
     <button
       class="ghost square"
@@ -67,7 +48,22 @@ export function header(app: App): TemplateResult {
     </button>`;
 }
 
-/** Opens the menu of exports, which is fetched when it is wanted. */
+function libraryButton(app: App): TemplateResult {
+  const { drawer, docked } = app.store.state;
+  const toggle = (): void =>
+    overlaid() ? app.openDrawer(!drawer) : app.store.set({ docked: !docked });
+  return html`<button
+    class="ghost library-button"
+    aria-label="Library"
+    aria-expanded=${overlaid() ? drawer : docked}
+    title="Scenarios, lessons and your own runs"
+    @click=${toggle}
+  >
+    ${icon("menu")}<span class="wide-only">Library</span>
+  </button>`;
+}
+
+/** Opens the menu of exports. Its code is fetched on first use. */
 function share(app: App, button: HTMLElement): void {
   import("../export/exports").then(
     ({ openShare }) => openShare(app, button),
@@ -80,17 +76,16 @@ function pickers(app: App): TemplateResult {
   return html`${cases(app)}${runs(app)}${controls(app)}${words(app)}`;
 }
 
-function link(app: App, state: State): TemplateResult | typeof nothing {
-  if (app.run.state.source === "cluster") return nothing; // its last minute has a link
-  const size = state.link.length;
-  if (!size && app.run.state.source === "file") return nothing; // too many events for a link
-  const long = size > LONG_LINK;
-  const title = state.short
-    ? `Copies ${state.short}, which opens this here`
-    : `Copies the whole run in ${size} characters${long ? ": some chats cut them" : ""}`;
-  return html`<button class="solid" title=${title} @click=${() => app.copyLink()}>
-    ${icon("link")}<span>Copy link</span
-    >${state.short ? nothing : html`<small class="wide-only ${long ? "bad" : ""}">${size}</small>`}
+function link(app: App): TemplateResult | typeof nothing {
+  const { source } = app.run.state;
+  // A live cluster offers a link to its last minute instead, and a file may be too large for one.
+  if (source === "cluster" || (source === "file" && !app.store.state.link)) return nothing;
+  return html`<button
+    class="solid"
+    title="Copy a link that opens this run at this moment"
+    @click=${() => app.copyLink()}
+  >
+    ${icon("link")}<span>Copy link</span>
   </button>`;
 }
 

@@ -3,13 +3,13 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import { Deed, KIND_NAMES, Kind, NO_NODE } from "../engine/core.gen";
-import { number, type Speech, time, withFullStop } from "../model/narration";
+import { number, type Speech, time } from "../model/narration";
 import { condition, messageEvents, whenToTouch } from "../model/navigation";
 import type { Trace } from "../model/trace";
 import { focused, follow, following } from "../panels/causes";
 import { faults, linkItems, placeItems } from "../panels/faults";
 import { chips, expectations } from "../panels/properties";
-import { hasSearch, searches } from "../panels/search-results";
+import { searches } from "../panels/search-results";
 
 export function inspector(app: App): TemplateResult {
   const speech = app.run.speech;
@@ -27,20 +27,23 @@ function properties(app: App): TemplateResult | typeof nothing {
 
 /** The hashes of the run. Equal runs have equal hashes, in a tab, a terminal or at the edge. */
 function hashes(app: App): TemplateResult | typeof nothing {
-  const { verdict } = app.run.state;
+  const { verdict, source } = app.run.state;
   if (!verdict) return nothing;
   return html`<section>
-    <h2>Fingerprint</h2>
-    <dl>
-      <dt>trace</dt>
-      <dd><code id="trace-hash">${verdict.trace_hash}</code></dd>
-      ${
-        app.run.state.source === "text"
-          ? html`<dt>state</dt>
-              <dd><code>${verdict.state_hash}</code></dd>`
-          : nothing
-      }
-    </dl>
+    <details>
+      <summary>Hashes</summary>
+      <p class="quiet">Identical runs have identical hashes, on any machine.</p>
+      <dl>
+        <dt>trace</dt>
+        <dd><code id="trace-hash">${verdict.trace_hash}</code></dd>
+        ${
+          source === "text"
+            ? html`<dt>state</dt>
+                <dd><code>${verdict.state_hash}</code></dd>`
+            : nothing
+        }
+      </dl>
+    </details>
   </section>`;
 }
 
@@ -52,27 +55,19 @@ function selected(app: App, speech: Speech): TemplateResult | typeof nothing {
     : message(app, speech, selection.message, true);
 }
 
-/** The event before the position: its fields, then its message and its node. */
+/**
+ * The current event: its fields, then its message and its node. The sentence that describes it is
+ * above the diagram, and is not repeated here.
+ */
 function shown(app: App, speech: Speech): TemplateResult | typeof nothing {
   const { trace, position, selection } = app.run.state;
-  if (trace.count === 0 && hasSearch(app)) return nothing;
-  if (position === 0)
-    return html`<section>
-      <h2>Beginning</h2>
-      <p class="quiet">Nothing has happened yet.</p>
-    </section>`;
   const i = position - 1;
-  if (speech.ends(i))
-    return html`<section>
-      <h2>End<small>${time(trace.at(i))}</small></h2>
-      <p>The run ends.</p>
-    </section>`;
+  if (i < 0 || speech.ends(i)) return nothing;
   const m = trace.message(i);
   const n = nodeAt(trace, i);
   const same = selection?.is === "message" && selection.message === m;
   return html`<section>
-      <h2>Event ${position}<small>${KIND_NAMES[trace.kind(i)]} · ${time(trace.at(i))}</small></h2>
-      <p>${withFullStop(speech.sentence(i))}</p>
+      <h2>Event ${position}<small>${KIND_NAMES[trace.kind(i)]}</small></h2>
       ${fields(app, speech, i)}
     </section>
     ${m && !same ? message(app, speech, m, false) : nothing}
@@ -87,6 +82,7 @@ function nodeAt(trace: Trace, i: number): number {
 
 function fields(app: App, speech: Speech, i: number): TemplateResult {
   const { trace } = app.run.state;
+  const note = trace.note(i);
   const rows: [string, unknown][] = [
     ["number", number(trace.ballot(i))],
     ["accepted number", number(trace.vBallot(i))],
@@ -94,7 +90,7 @@ function fields(app: App, speech: Speech, i: number): TemplateResult {
     ["value", value(app, trace.value(i))],
     ["accepted value", value(app, trace.vValue(i))],
     ["state", speech.state(i)],
-    ["note", trace.note(i)],
+    ["note", speech.sentence(i).includes(note) ? "" : note],
     ["caused by", cause(app, trace.cause(i))],
     ["line", trace.line(i) ? String(trace.line(i)) : ""],
   ];
@@ -191,7 +187,6 @@ function nodeActions(app: App, n: number, how: string): TemplateResult {
         how === "down"
           ? action("Restart", "Restart this node from its disk", () => act(Deed.Restart))
           : html`${action("Crash", "Stop this node; only its disk survives", () => act(Deed.Crash))}
-            ${action("Wipe", "Crash this node and erase its disk", () => act(Deed.Wipe))}
             ${
               how === "paused"
                 ? action("Resume", "Let this node continue", () => act(Deed.Resume))
@@ -205,12 +200,17 @@ function nodeActions(app: App, n: number, how: string): TemplateResult {
                 : nothing
             }`
       }
-      ${placeItems(app, n).map(([text, click]) => action(text, "", click))}
     </div>
     ${command(app, n)}
     <details class="more">
-      <summary>Disk and clock</summary>
+      <summary>Network, disk and clock faults</summary>
       <div class="actions">
+        ${placeItems(app, n).map(([text, click]) => action(text, "", click))}
+        ${
+          how === "down"
+            ? nothing
+            : action("Wipe", "Crash this node and erase its disk", () => act(Deed.Wipe))
+        }
         ${faults.map(([text, title, deed]) => action(text, title, () => act(deed)))}
       </div>
     </details>`;

@@ -71,7 +71,10 @@ export interface State {
   toast: string;
   /** What can be done about what the toast tells. */
   offers: Offer[];
+  /** Whether the library is open over the page, as it is in a narrow window and in a lesson. */
   drawer: boolean;
+  /** Whether the library is open beside the diagram, as it is in a wide window. */
+  docked: boolean;
   /** Whether the templates of a new scenario are shown. */
   beginning: boolean;
   /** The open help sheet, with the element that had the focus before it. */
@@ -110,6 +113,7 @@ const initial = (): State => ({
   toast: "",
   offers: [],
   drawer: false,
+  docked: false,
   help: undefined,
   beginning: false,
   menu: undefined,

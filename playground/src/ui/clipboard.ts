@@ -6,7 +6,7 @@ import type { Address } from "../state/url-state";
 import { download } from "./download";
 
 /** Some chats cut a link that is longer than this. */
-export const LONG_LINK = 8000;
+const LONG_LINK = 8000;
 
 /** How long a message with its offers stays. */
 const TOLD_MS = 8000;

@@ -22,8 +22,6 @@ const shapes = {
   help: svg`<circle cx="8" cy="8" r="6"/>
     <path d="M6.3 6.3a1.8 1.8 0 1 1 2.6 1.8c-.6.3-.9.6-.9 1.3M8 11.4v.1"/>`,
   close: svg`<path d="M4 4l8 8M12 4l-8 8"/>`,
-  picture: svg`<rect x="2.5" y="3" width="11" height="10" rx="1.5"/>
-    <path d="M2.8 11l3.2-3.4 2.6 2.6 1.8-1.8 2.8 2.6"/>`,
   down: svg`<path d="M4 6.2L8 10l4-3.8"/>`,
   code: svg`<path d="M2.5 2.5h4v4h-4zM9.5 2.5h4v4h-4zM2.5 9.5h4v4h-4z"/>
     <path d="M9.5 9.5H11V11M13.5 10v3.5H10"/>`,
