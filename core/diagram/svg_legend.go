@@ -84,7 +84,7 @@ func (p *picture) keys() (keys []key) {
 		keys = append(keys, key{keyEnd, 0, 0, "lost"})
 	}
 	if u.underWay {
-		keys = append(keys, key{keyArrow, onItsWay << 4, 0, "on its way"})
+		keys = append(keys, key{keyArrow, onItsWay << 4, 0, "in flight"})
 	}
 	for kind, there := range u.marks {
 		if there && MarkKind(kind) != Note {

@@ -105,8 +105,8 @@ func TestWhatHappenedInAnotherOrderIsTheSameState(t *testing.T) {
 
 // refusals are steps that a system of the chapter does not know, and a word of why.
 var refusals = []struct{ protocol, step, why string }{
-	{"client-server", "A leads", "do nothing but execute"},
-	{"client-server", "U leads", "a client only sends commands"},
+	{"client-server", "A leads", "only execute"},
+	{"client-server", "U leads", "a client can only send commands"},
 	{"serializer", "B leads", "serializer forwards"},
 	{"locks", "U sends m1 to A", "every server"},
 	{"locks", "U proposes m1", "by itself"},

@@ -62,7 +62,7 @@ func (c *client) Step(in *sim.Input, out *sim.Out) string {
 			c.onReply(in.Message, out)
 		}
 	default:
-		return "a client only sends commands"
+		return "a client can only send commands"
 	}
 	return ""
 }
@@ -123,7 +123,7 @@ func (c *client) send(out *sim.Out, x *command) {
 func (c *client) onResend(in *sim.Input, out *sim.Out) string {
 	x := c.find(in.Value)
 	if x == nil {
-		return "it has no such unanswered command"
+		return "the client has no such unanswered command"
 	}
 	if len(in.Peers) > 0 {
 		x.targets = slices.Clone(in.Peers)

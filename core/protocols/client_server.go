@@ -19,9 +19,9 @@ var clientServer = Protocol{
 	Seeds: []string{"A-E1", "A-E2"},
 	Options: []Option{
 		{Name: "ack", Values: []string{"yes", "no"},
-			Doc: "whether servers acknowledge; if not, clients neither wait nor repeat"},
+			Doc: "whether servers acknowledge commands; if not, clients neither wait nor retry"},
 		{Name: "seqno", Values: []string{"yes", "no"},
-			Doc: "whether commands are numbered, so that servers recognize a repeated one"},
+			Doc: "whether commands are numbered, so that servers can detect duplicates"},
 	},
 	Kinds: []Kind{
 		{Name: "request", Words: Words{4: "command", 0: "request"}, Fields: []string{"v", "seq"}},
@@ -70,7 +70,7 @@ type ackServer struct {
 
 // Step implements sim.Process.
 func (s *ackServer) Step(in *sim.Input, out *sim.Out) string {
-	return stepOnMessages(in, out, s.deliver, "its servers do nothing but execute commands")
+	return stepOnMessages(in, out, s.deliver, "servers in this protocol only execute commands")
 }
 
 func (s *ackServer) deliver(m *sim.Message, out *sim.Out) {

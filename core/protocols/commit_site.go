@@ -40,7 +40,7 @@ func (s *site) Step(in *sim.Input, out *sim.Out) string {
 		s.onDetector(in, out)
 	case sim.Durable:
 	default:
-		return "the sites of a commit protocol propose and vote"
+		return "nodes in a commit protocol can only propose and vote"
 	}
 	return ""
 }
@@ -134,9 +134,9 @@ func (s *site) onPropose(v sim.Value, out *sim.Out) string {
 	case v == 0:
 		return "a transaction needs a name: `TC proposes t1`"
 	case t != nil:
-		return "it has not decided " + s.place.Log.Names.Text(t.value) + " yet"
+		return "the coordinator has not yet decided " + s.place.Log.Names.Text(t.value) + " yet"
 	case s.find(v) != nil:
-		return s.place.Log.Names.Text(v) + " is decided already"
+		return s.place.Log.Names.Text(v) + " is already decided"
 	}
 	out.Note(sim.Proposes, v)
 	s.pending = s.others()

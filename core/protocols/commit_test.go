@@ -106,9 +106,9 @@ func TestWhatACommitProtocolCannotDoIsRefusedInWords(t *testing.T) {
 		"P proposes t1":                     "only the coordinator starts a transaction",
 		"X proposes":                        "a transaction needs a name",
 		"X votes no":                        "only participants vote",
-		"X leads":                           "the sites of a commit protocol propose and vote",
-		"X proposes t1\nX proposes t2":      "it has not decided t1 yet",
-		"X proposes t1\nrun\nX proposes t1": "t1 is decided already",
+		"X leads":                           "nodes in a commit protocol can only propose and vote",
+		"X proposes t1\nX proposes t2":      "the coordinator has not yet decided t1 yet",
+		"X proposes t1\nrun\nX proposes t1": "t1 is already decided",
 	} {
 		f := parsed(t, step, "protocol two-phase-commit\ncoordinator X\nparticipants P\n"+
 			"schedule by-hand\n"+step+"\n")
@@ -116,10 +116,10 @@ func TestWhatACommitProtocolCannotDoIsRefusedInWords(t *testing.T) {
 		require.ErrorContains(t, err, why, step)
 	}
 	for roles, why := range map[string]string{
-		"coordinator X":                   "one coordinator, and participants",
-		"coordinator X Y\nparticipants P": "one coordinator, and participants",
-		"coordinator X\nparticipants X P": "one coordinator, and participants",
-		"servers S1 S2 S3":                "one coordinator, and participants",
+		"coordinator X":                   "one coordinator and at least one other participant",
+		"coordinator X Y\nparticipants P": "one coordinator and at least one other participant",
+		"coordinator X\nparticipants X P": "one coordinator and at least one other participant",
+		"servers S1 S2 S3":                "one coordinator and at least one other participant",
 	} {
 		f := parsed(t, roles, "protocol three-phase-commit\n"+roles+"\nrun\n")
 		_, err := scenario.RunFile(f, scenario.Choice{})

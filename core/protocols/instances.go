@@ -12,7 +12,7 @@ import "github.com/synodlab/synod/core/sim"
 // keeps its promises for all instances is the step to Multi-Paxos.
 var instances = Protocol{
 	Name:  "instances",
-	Title: "Paxos, instance after instance",
+	Title: "Paxos with one instance per command",
 	Seeds: []string{"A-E8"},
 	Kinds: []Kind{
 		{Name: "catch-up", Words: Words{"catch-up"}, Fields: []string{"seq"}},

@@ -48,7 +48,7 @@ func (c *instanceClient) Step(in *sim.Input, out *sim.Out) string {
 		c.sendExecute(c.queue[0], out)
 		out.Set(timerAttempt, c.place.Timeout)
 	default:
-		return "a client of instances proposes commands"
+		return "a client in this protocol can only propose commands"
 	}
 	return ""
 }
@@ -58,13 +58,13 @@ func (c *instanceClient) Step(in *sim.Input, out *sim.Out) string {
 func (c *instanceClient) onPropose(in *sim.Input, out *sim.Out) string {
 	switch {
 	case c.diskLost:
-		return "it lost its disk, and cannot tell which tickets it has used (E-41)"
+		return "the client lost its disk, so it does not know which tickets it has used (E-41)"
 	case in.N != sim.NoNumber:
-		return "it counts its tickets in every instance"
+		return "the client numbers its own tickets in every instance"
 	case len(in.Peers) > 0:
-		return "a client of instances asks every server: say no `to`"
+		return "a client in this protocol always asks every server; remove `to`"
 	case in.Value == 0 && len(c.queue) == 0:
-		return "it has no command under way"
+		return "the client has no command in progress"
 	}
 	if in.Value != 0 {
 		out.Note(sim.Proposes, in.Value)

@@ -38,7 +38,7 @@ func (s *instanceServer) Step(in *sim.Input, out *sim.Out) string {
 		s.fetchedTo = 0
 		s.fetchMissing(out)
 	default:
-		return "its servers answer clients, and clients propose"
+		return "servers in this protocol only answer clients; let a client propose"
 	}
 	return ""
 }

@@ -15,10 +15,10 @@ var leaderAccept = Protocol{
 	Seeds: []string{"A-M3", "A-M4"},
 	Options: []Option{
 		{Name: "order", Values: []string{"none", "discard", "buffer"},
-			Doc: "accepts carry no sequence number; or they do, and a server discards one that " +
-				"comes early (M-08), or buffers it (M-09)"},
+			Doc: "whether accepts carry a sequence number and, if so, whether a server discards " +
+				"(M-08) or buffers (M-09) one that arrives early"},
 		{Name: "retransmit", Values: []string{"never", "TIME"},
-			Doc: "how often the leader repeats all its accepts, without end (M-10)"},
+			Doc: "the interval at which the leader resends all its accepts, forever (M-10)"},
 	},
 	Kinds:  []Kind{requestKind, replyKind, plainAcceptKind},
 	Rows:   []Row{rowLeader, rowLog, rowState, rowAnswer},
@@ -30,7 +30,7 @@ var leaderAccept = Protocol{
 	Open: func(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 		servers := p.With(sim.Server)
 		if len(servers) < 2 {
-			return nil, Error("leader-accept needs two servers or more: servers S1 S2")
+			return nil, Error("leader-accept needs at least two servers: servers S1 S2")
 		}
 		again := parseDelay(o.Word("retransmit"))
 		return func(n sim.Node) sim.Process {
@@ -88,7 +88,7 @@ func (s *acceptServer) Step(in *sim.Input, out *sim.Out) string {
 		}
 		out.Set(timerRetransmit, s.retransmitAfter.span)
 	default:
-		return "its leader is the first server, and stays it"
+		return "the first server is always the leader in this protocol"
 	}
 	return ""
 }

@@ -14,7 +14,7 @@ import (
 // leadership its own number.
 var leaderIDs = Protocol{
 	Name:  "leader-ids",
-	Title: "Accepts and learns name their leader",
+	Title: "Accepts and learns identify their leader",
 	Seeds: []string{"A-M9"},
 	Kinds: []Kind{requestKind, replyKind, acceptKind, acceptedKind,
 		{Name: "claim", Words: Words{"claim"}, Fields: []string{"n"}}},
@@ -26,7 +26,7 @@ var leaderIDs = Protocol{
 	Client: true,
 	Open: func(p *sim.Place, _ Options) (func(sim.Node) sim.Process, error) {
 		if len(p.With(sim.Server)) != 3 {
-			return nil, Error("leader-ids has exactly three servers: servers S1 S2 S3")
+			return nil, Error("leader-ids needs exactly three servers: servers S1 S2 S3")
 		}
 		return openLeaderServers(&leaderRun{namesLeader: true, takeover: true,
 			retransmitAfter: parseDelay(retransAccept.Options[0].Values[0]).span}, p), nil
@@ -40,9 +40,9 @@ func (s *leaderServer) serverID(n sim.Node) int64 { return int64(slices.Index(s.
 func (s *leaderServer) onLead(in *sim.Input, out *sim.Out) string {
 	switch {
 	case len(s.servers) == 2:
-		return "its servers take over when they suspect each other: S2 suspects S1"
+		return "a server in this protocol takes over when it suspects the leader: S2 suspects S1"
 	case in.N != sim.NoNumber:
-		return "a leader has no number but its own place"
+		return "leaders in this protocol are identified by their position, not by a number"
 	}
 	s.takeOver(out)
 	return ""

@@ -75,7 +75,7 @@ func (s *leaderServer) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Fired:
 		s.retransmit(out)
 	default:
-		return "its servers execute what clients send"
+		return "servers in this protocol only execute commands from clients"
 	}
 	return ""
 }

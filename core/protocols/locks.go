@@ -17,9 +17,9 @@ var locks = Protocol{
 		{Name: "locks", Values: []string{"all", "majority"},
 			Doc: "how many servers' locks a client needs before it sends its command"},
 		{Name: "failed", Values: []string{"release", "keep"},
-			Doc: "what a client does with its locks while it waits for a new attempt"},
+			Doc: "what a client does with its locks while it waits to retry"},
 		{Name: "wait", Values: []string{"50ms", "RANGE"},
-			Doc: "how long a client waits before a new attempt"},
+			Doc: "how long a client waits before it retries"},
 	},
 	Kinds: []Kind{
 		{Name: "command", Words: Words{"command"}, Fields: []string{"v"}},
@@ -59,7 +59,7 @@ const (
 func openLocks(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 	servers := p.With(sim.Server)
 	if len(servers) == 0 {
-		return nil, Error("locks needs servers that have one each: servers s1 s2 s3")
+		return nil, Error("locks needs servers, each of which has one lock: servers s1 s2 s3")
 	}
 	needed := len(servers)
 	if o.Word("locks") == "majority" {
@@ -85,7 +85,7 @@ type lockServer struct {
 // Step implements sim.Process.
 func (s *lockServer) Step(in *sim.Input, out *sim.Out) string {
 	return stepOnMessages(in, out, s.deliver,
-		"its servers give their lock, take it back and execute commands")
+		"servers in this protocol only grant locks and execute commands")
 }
 
 func (s *lockServer) deliver(m *sim.Message, out *sim.Out) {

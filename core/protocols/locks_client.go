@@ -36,7 +36,7 @@ func (c *lockClient) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Boot, sim.Durable, sim.Suspect, sim.Trust:
 	case sim.Request:
 		if len(in.Peers) > 0 {
-			return "a client of locks sends its command to every server: say no `to`"
+			return "a client in this protocol always sends to every server; remove `to`"
 		}
 		out.Note(sim.Proposes, in.Value)
 		c.queue = append(c.queue, in.Value)
@@ -48,7 +48,7 @@ func (c *lockClient) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Fired:
 		c.onTimer(in.Timer, out)
 	default:
-		return "a client of locks asks for them by itself"
+		return "a client in this protocol requests locks automatically"
 	}
 	return ""
 }

@@ -113,23 +113,23 @@ func CheckCommand(m *sim.Machine, command string) string {
 		if n == 1 && (name == "add" || name == "mul" || name == "set") && isNumber(args[0]) {
 			return ""
 		}
-		return "a register knows add(1), mul(2) and set(5)"
+		return "a register accepts add(1), mul(2) and set(5)"
 	case "lock":
 		if n <= 1 && (name == "acquire" || name == "release") {
 			return ""
 		}
-		return "a lock knows acquire and release"
+		return "a lock accepts acquire and release"
 	case "bank":
 		if name == "deposit" && n == 2 && isNumber(args[1]) ||
 			name == "transfer" && n == 3 && isNumber(args[2]) {
 			return ""
 		}
-		return "a bank knows deposit(A,5) and transfer(A,B,5)"
+		return "a bank accepts deposit(A,5) and transfer(A,B,5)"
 	case "kv":
 		if name == "put" && n == 2 || (name == "get" || name == "delete") && n == 1 {
 			return ""
 		}
-		return "kv knows put(k,v), get(k) and delete(k)"
+		return "kv accepts put(k,v), get(k) and delete(k)"
 	}
 	return ""
 }

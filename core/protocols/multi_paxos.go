@@ -14,7 +14,7 @@ import (
 // library/pitfalls run it beside each mistake that they show.
 var multiPaxos = Protocol{
 	Name:    "multi-paxos",
-	Title:   "Multi-Paxos, the replica that ships",
+	Title:   "Multi-Paxos, the production replica",
 	Seeds:   []string{"A-M15"},
 	Options: multiPaxosOptions,
 	Kinds: []Kind{requestKind, replyKind,
@@ -233,29 +233,30 @@ func (m *replicaServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 		m.installIncoming(in.LSN, now, out)
 	case sim.Lead:
 		if in.N != sim.NoNumber {
-			return "a replica numbers its ballots by itself"
+			return "a replica chooses its own ballot numbers"
 		}
 		switch m.replica.Campaign() {
 		case paxos.NotLeader:
-			return "it is no voter"
+			return "the node is not a voter"
 		case paxos.Electing:
-			return "it must wait for a lease to end"
+			return "the node must wait for a lease to expire"
 		}
 	case sim.Transfer:
 		switch m.replica.Transfer(paxos.NodeID(in.Peers[0])) {
 		case paxos.NotLeader, paxos.Electing:
-			return "it does not lead"
+			return "the node is not the leader"
 		case paxos.Malformed:
-			return "the successor must be a voter that it has heard recently, and no witness"
+			return "the successor must be a voter that the leader has heard from recently, and " +
+				"not a witness"
 		}
 	case sim.Join, sim.Leave, sim.Members:
 		if refusal := m.onChange(in); refusal != "" {
 			return refusal
 		}
 	case sim.Suspect, sim.Trust:
-		return "its replicas find out by heartbeats which server leads"
+		return "replicas in this protocol detect the leader by its heartbeats"
 	default:
-		return "its servers replicate what clients send"
+		return "servers in this protocol only replicate commands from clients"
 	}
 	if m.batchTime > 0 && in.Kind != sim.Boot {
 		m.scheduleDrain(in, out)

@@ -28,13 +28,13 @@ func (m *replicaServer) onChange(in *sim.Input) (refusal string) {
 	self := paxos.NodeID(m.self)
 	switch member := now.Disk(self) == m.disks[self]; {
 	case in.Kind == sim.Join && member:
-		return "it is a member"
+		return "the node is already a member"
 	case in.Kind == sim.Leave && !member:
-		return "it is no member"
+		return "the node is not a member"
 	case in.Kind == sim.Leave && now.Voters().Len() == 1:
-		return "a cluster needs a member"
+		return "a cluster needs at least one member"
 	case in.Kind == sim.Members && m.replica.Role() != paxos.Leader:
-		return "it does not lead"
+		return "the node is not the leader"
 	}
 	for _, n := range in.Peers {
 		if !m.possibleMembers.Has(paxos.NodeID(n)) {
@@ -43,7 +43,7 @@ func (m *replicaServer) onChange(in *sim.Input) (refusal string) {
 		w.members = w.members.With(paxos.NodeID(n))
 	}
 	if in.Kind == sim.Members && w.members == 0 {
-		return "a cluster needs a member"
+		return "a cluster needs at least one member"
 	}
 	m.change = w
 	return ""

@@ -9,32 +9,34 @@ import (
 
 var multiPaxosOptions = []Option{
 	{Name: "window", Values: []string{"N"},
-		Doc: "how many slots may be open, and after how many a change of the members takes " +
-			"effect: a power of two; 64 by default"},
+		Doc: "how many slots may be in flight, which is also how many slots a membership change " +
+			"takes to apply: a power of two; 64 by default"},
 	{Name: "snapshot", Values: []string{"never", "N"},
-		Doc: "after how many slots a server writes a snapshot and drops its log"},
+		Doc: "the number of slots after which a server writes a snapshot and truncates its log"},
 	{Name: "apply", Values: []string{"at-once", "TIME"},
 		Doc: "how long a slow server takes to execute a slot"},
 	{Name: "slow", Values: []string{"every-server", "WORD"}, List: true,
-		Doc: "the servers to which apply applies"},
+		Doc: "the servers that are slowed down by the apply option"},
 	{Name: "batch", Values: []string{"at-once", "TIME"},
-		Doc: "how long a server may collect messages before it handles them together; a leader " +
-			"proposes the commands among them in one call"},
+		Doc: "how long a server may batch messages before it handles them; a leader proposes all " +
+			"commands of a batch in one call"},
 	{Name: "witness", Values: []string{"none", "WORD"},
-		Doc: "the last of three servers, if it only votes, and only while another is away"},
+		Doc: "makes the last of three servers a witness, which only votes, and only while " +
+			"another server is unavailable"},
 	{Name: "keep", Values: []string{"N"},
 		Doc: "how many bytes of votes the witness keeps; four full windows by default"},
 	{Name: "reads", Values: []string{"log", "index"},
-		Doc: "whether a get takes a slot of the log, or only asks the leader for a read index"},
+		Doc: "whether a get takes a slot in the log, or only asks the leader for a read index"},
 	{Name: "lease", Values: []string{"none", "TIME"},
-		Doc: "how long a leader may give out read indexes without asking a quorum; clocks may " +
-			"drift apart by an eighth of it"},
+		Doc: "how long a leader may issue read indexes without asking a quorum; clocks may drift " +
+			"by an eighth of this time"},
 	{Name: "accept-quorum", Values: []string{"majority", "N"},
-		Doc: "how many votes choose a value; phase 1 then needs enough promises to meet them"},
+		Doc: "how many votes choose a value; phase 1 then needs enough promises to overlap every " +
+			"such quorum"},
 	{Name: "beat", Values: []string{"TIME"},
 		Doc: "the leader's heartbeat interval; a quarter of the shortest timeout by default"},
 	{Name: "capacity", Values: []string{"N"},
-		Doc: "how many of the largest commands the window has room for: 2 to 16; 16 by default"},
+		Doc: "how many commands of the maximum size fit in the window: 2 to 16; 16 by default"},
 	{Name: "entries", Values: []string{"N"},
 		Doc: "how many entries one message or record holds: 1 to 16; 16 by default"},
 }
@@ -85,8 +87,8 @@ func (e *multiPaxosRun) readTiming(p *sim.Place, o Options) error {
 	if text := o.Word("lease"); text != "none" {
 		e.lease = paxos.Time(parseMicros(text)) * 1000
 		if e.lease-e.drift() <= 2*e.beat || e.lease > 3600e9 {
-			return Error("seven eighths of the lease must be longer than two beats, " +
-				"and the lease at most an hour")
+			return Error("seven eighths of the lease must be longer than two heartbeat " +
+				"intervals, and the lease at most an hour")
 		}
 	}
 	return nil
@@ -105,7 +107,7 @@ func (e *multiPaxosRun) readQuorums(o Options) error {
 	case e.witnesses != 0:
 		return Error("a cluster with a witness has quorums of two; leave out accept-quorum")
 	case e.acceptQuorum < 1 || e.acceptQuorum > len(e.servers):
-		return Error("accept-quorum must be 1 to the number of servers")
+		return Error("accept-quorum must be between 1 and the number of servers")
 	}
 	e.genesis.Prepare, e.genesis.Accept = e.quorums(len(e.servers))
 	return nil

@@ -30,7 +30,7 @@ func (e *multiPaxosRun) readSlow(p *sim.Place, o Options) error {
 		}
 	}
 	if e.slow == 0 {
-		return Error("slow names no server of this run")
+		return Error("slow must name a server of this run")
 	}
 	return nil
 }

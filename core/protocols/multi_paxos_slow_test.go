@@ -48,5 +48,5 @@ func TestWhatASlowServerHadNotExecutedIsExecutedAfterACrash(t *testing.T) {
 func TestSlowNamesServersOfTheRun(t *testing.T) {
 	_, err := scenario.RunFile(parsed(t, "", "protocol multi-paxos apply=5ms slow=S9\n"+slowly),
 		scenario.Choice{})
-	require.ErrorContains(t, err, "slow names no server")
+	require.ErrorContains(t, err, "slow must name a server")
 }

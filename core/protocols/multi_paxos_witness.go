@@ -104,7 +104,7 @@ func (w *witnessServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 		}
 	case sim.Durable:
 	default:
-		return "a witness only answers"
+		return "a witness only answers requests"
 	}
 	return ""
 }

@@ -147,7 +147,7 @@ func (s *numbering) refusal(n int64, node sim.Node) string {
 	case s.scheme == "modular" && (n < 1 || (n-1)%int64(len(s.proposers)) != int64(s.index(node))):
 		return text + " is not one of the numbers of " + s.place.Nodes[node] + ": " +
 			strconv.FormatInt(int64(s.index(node))+1, 10) + " and every " +
-			strconv.Itoa(len(s.proposers)) + "th after it"
+			strconv.Itoa(len(s.proposers)) + "th number after it"
 	case s.scheme == "plain":
 		return s.claim(n, node)
 	}
@@ -161,8 +161,8 @@ func (s *numbering) claim(n int64, node sim.Node) string {
 	if !ok {
 		s.owners[n] = node
 	} else if first != node {
-		return "the number " + strconv.FormatInt(n, 10) + " is already that of " +
-			s.place.Nodes[first] + ": numbers are unique"
+		return "the number " + strconv.FormatInt(n, 10) + " is already used by " +
+			s.place.Nodes[first] + ": numbers must be unique"
 	}
 	return ""
 }

@@ -39,14 +39,14 @@ func TestTheNumbersOfTheDocuments(t *testing.T) {
 	plain := scheme(t, "plain", 2)
 	require.Empty(t, plain.refusal(10, 0))
 	require.Empty(t, plain.refusal(10, 0))
-	require.Contains(t, plain.refusal(10, 1), "numbers are unique")
+	require.Contains(t, plain.refusal(10, 1), "numbers must be unique")
 }
 
 func TestANumberOfAnotherProposerIsSkipped(t *testing.T) {
 	s := scheme(t, "plain", 2)
 	require.Empty(t, s.refusal(2, 0), "A is told to use 2, which would be B's first")
 	require.Equal(t, int64(4), s.next(0, 1))
-	require.Contains(t, s.refusal(4, 0), "already that of B", "what it took by itself is taken too")
+	require.Contains(t, s.refusal(4, 0), "already used by B", "what it took by itself is taken too")
 	require.Equal(t, sim.Node(0), s.owner(2, 1))
 }
 

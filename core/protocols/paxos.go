@@ -17,7 +17,7 @@ import (
 // that.
 var paxosProtocol = Protocol{
 	Name:  "paxos",
-	Title: "Paxos, one value",
+	Title: "Paxos for a single value",
 	Seeds: []string{"A-M16", "A-K3", "A-L4", "A-L5", "A-L6", "A-T2", "A-E6", "A-E7", "A-E9"},
 	Options: []Option{
 		{Name: "numbers", Values: []string{"plain", "karp", "modular"},
@@ -27,18 +27,18 @@ var paxosProtocol = Protocol{
 		{Name: "accept-to", Values: []string{"all", "responders"},
 			Doc: "which acceptors a proposer asks to accept"},
 		{Name: "learn", Values: []string{"leader", "acceptors", "all"},
-			Doc: "who announces the choice: the leader, acceptors to learners, or acceptors to " +
-				"all nodes"},
+			Doc: "who announces the chosen value: the leader, acceptors to learners, or " +
+				"acceptors to all nodes"},
 		{Name: "value", Values: []string{"given", "view"},
-			Doc: "what a proposer proposes if it is free: the value that it was given, or the " +
-				"next view"},
-		{Name: "leader", Values: []string{"anyone", "elected"}, Doc: "who may propose"},
+			Doc: "what a proposer proposes if no promise reports a value: the value that it was " +
+				"given, or the next view"},
+		{Name: "leader", Values: []string{"anyone", "elected"}, Doc: "which nodes may propose"},
 		{Name: "backoff", Values: []string{"never", "RANGE"},
-			Doc: "how long a refused proposer waits before it tries again"},
+			Doc: "how long a rejected proposer waits before it retries"},
 		{Name: "restart", Values: []string{"never", "timeout"},
-			Doc: "whether a round that takes too long begins anew"},
+			Doc: "whether a round that times out is restarted"},
 		{Name: "start-delay", Values: []string{"never", "RANGE", "id*RANGE"},
-			Doc: "how long a node waits after a suspicion before it leads"},
+			Doc: "how long a node waits after it suspects the leader before it tries to lead"},
 	},
 	Kinds: []Kind{requestKind, replyKind, prepareKind, promiseKind, acceptKind, acceptedKind,
 		chosenKind, nackKind, forwardKind},

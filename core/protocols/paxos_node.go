@@ -113,7 +113,7 @@ func (a *paxosNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	case sim.Suspect, sim.Trust:
 		a.onDetector(in, out)
 	default:
-		return "the nodes of paxos propose, accept and learn"
+		return "nodes in this protocol can only propose, accept and learn"
 	}
 	a.releaseMessages(out)
 	return refusal

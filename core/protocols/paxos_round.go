@@ -16,11 +16,12 @@ import (
 // onLead starts a round because the scenario says so.
 func (a *paxosNode) onLead(in *sim.Input, out *sim.Out) string {
 	if a.proposer == nil {
-		return "it is no proposer"
+		return "the node is not a proposer"
 	}
 	if in.N != sim.NoNumber {
 		if in.N >= 0 && in.N <= maxNumber && a.numbers.ballot(in.N, a.self) <= a.highestUsed {
-			return "it has used a number as high before: every attempt takes a higher one"
+			return "the node has already used a number at least this high; every attempt needs a " +
+				"higher one"
 		}
 		if why := a.numbers.refusal(in.N, a.self); why != "" {
 			return why

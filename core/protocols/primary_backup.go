@@ -16,7 +16,7 @@ var primaryBackup = Protocol{
 	Title: "Primary and backups",
 	Seeds: []string{"A-K1", "A-K2"},
 	Options: []Option{{Name: "majority", Values: []string{"no", "yes"},
-		Doc: "whether a majority must agree to who is primary"}},
+		Doc: "whether a majority must agree on the primary"}},
 	Kinds: []Kind{requestKind, replyKind,
 		{Name: "forward", Words: Words{"forward"}, Fields: []string{"v", "seq"}},
 		bareKind("ping"), bareKind("pong"), bareKind("claim"), bareKind("yes"), bareKind("no")},
@@ -90,7 +90,7 @@ func (b *backupServer) Step(in *sim.Input, out *sim.Out) string {
 		b.deliver(in.Message, out)
 	case sim.Durable:
 	default:
-		return "its servers execute what clients send"
+		return "servers in this protocol only execute commands from clients"
 	}
 	return ""
 }

@@ -10,14 +10,14 @@ import "github.com/synodlab/synod/core/sim"
 // got through, and the command is lost with it (M-20). Two clients then hold one lock (M-21).
 var retransAccept = Protocol{
 	Name:  "retrans-accept",
-	Title: "Accepts are sent again until they are learnt",
+	Title: "Accepts are resent until they are acknowledged",
 	Seeds: []string{"A-M5", "A-M6"},
 	Options: []Option{
 		{Name: "retransmit", Values: []string{"50ms", "TIME"},
-			Doc: "how long the leader waits for a learn before it repeats the accept"},
+			Doc: "how long the leader waits for a learn before it resends the accept"},
 		{Name: "takeover", Values: []string{"single-server", "none"},
-			Doc: "what a server does when it suspects the other: it goes on as if it were the " +
-				"only one (M-16), or nothing"},
+			Doc: "what a server does when it suspects the other: continue alone (M-16), or " +
+				"nothing"},
 	},
 	Kinds:  []Kind{requestKind, replyKind, plainAcceptKind, plainLearnKind},
 	Rows:   leaderAccept.Rows,
@@ -28,7 +28,7 @@ var retransAccept = Protocol{
 	Client: true,
 	Open: func(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 		if len(p.With(sim.Server)) != 2 {
-			return nil, Error("retrans-accept has exactly two servers: servers S1 S2")
+			return nil, Error("retrans-accept needs exactly two servers: servers S1 S2")
 		}
 		return openLeaderServers(&leaderRun{executesFirst: true,
 			retransmitAfter: parseDelay(o.Word("retransmit")).span,

@@ -20,12 +20,12 @@ var roundsProtocol = Protocol{
 	Seeds: []string{"A-M10", "A-M11", "A-M12", "A-M13", "A-M14"},
 	Options: []Option{
 		{Name: "promise", Values: []string{"values", "bare", "others"},
-			Doc: "what a promise reports: all that was accepted; nothing (M-44); or what was " +
-				"accepted from others, and not what the server itself proposed (M-48)"},
+			Doc: "what a promise reports: everything accepted, nothing (M-44), or only values " +
+				"accepted from other servers (M-48)"},
 		{Name: "learn", Values: []string{"on-accept", "all-to-all", "commit"},
-			Doc: "when a server that does not lead executes: when it accepts, which is too early " +
-				"with five servers (M-51); when a majority has told it that it accepted (M-52); " +
-				"or when the leader says so (M-53)"},
+			Doc: "when a follower executes a command: when it accepts it, which is too early " +
+				"with five servers (M-51); when a majority reports accepting it (M-52); or when " +
+				"the leader says so (M-53)"},
 	},
 	Kinds: []Kind{requestKind, replyKind, prepareKind, promiseKind, acceptKind, acceptedKind,
 		{Name: "chosen", Words: chosenKind.Words, Fields: []string{"n", "v", "seq"}}},
@@ -81,7 +81,7 @@ func openRounds(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 		learnRule:       o.Word("learn"),
 		retransmitAfter: parseDelay(retransAccept.Options[0].Values[0]).span}
 	if len(r.servers) < 2 || len(p.With(sim.Proposer)) != len(r.servers) {
-		return nil, Error("rounds needs servers, two or more: servers S1 S2 S3")
+		return nil, Error("rounds needs at least two servers: servers S1 S2 S3")
 	}
 	var err error
 	if r.numbers, err = newNumbering(p, "modular"); err != nil {
@@ -151,7 +151,7 @@ func (s *roundsServer) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Fired:
 		s.retransmit(out)
 	default:
-		return "its servers lead when they are told to: S2 leads"
+		return "a server in this protocol leads only when the scenario says so: S2 leads"
 	}
 	return ""
 }

@@ -36,7 +36,8 @@ func (s *roundsServer) onLead(n int64, out *sim.Out) string {
 	} else if again := n == s.number && s.isLeader() && len(s.proposals) == 0; !again &&
 		n <= max(s.promised, s.number) {
 		// The others may have seen that one, too, and would not promise.
-		return "it has seen a round as high: every leader takes a higher one"
+		return "the node has already seen a round at least this high; a new leader needs a " +
+			"higher one"
 	}
 	s.beginRound(n, out)
 	return ""

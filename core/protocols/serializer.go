@@ -55,7 +55,8 @@ type serialServer struct {
 // Step implements sim.Process.
 func (s *serialServer) Step(in *sim.Input, out *sim.Out) string {
 	return stepOnMessages(in, out, s.deliver,
-		"its serializer forwards what clients send, and the others execute it")
+		"in this protocol the serializer only forwards commands, and the other servers execute "+
+			"them")
 }
 
 func (s *serialServer) deliver(m *sim.Message, out *sim.Out) {

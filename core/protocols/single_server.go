@@ -20,7 +20,7 @@ var singleServer = Protocol{
 	Open: func(p *sim.Place, _ Options) (func(sim.Node) sim.Process, error) {
 		servers := p.With(sim.Server)
 		if len(servers) != 1 {
-			return nil, Error("single-server has exactly one server: servers S1")
+			return nil, Error("single-server needs exactly one server: servers S1")
 		}
 		return executeOnArrival(p, servers), nil
 	},
@@ -52,7 +52,7 @@ type arrivalServer struct{ *service }
 
 // Step implements sim.Process.
 func (s *arrivalServer) Step(in *sim.Input, out *sim.Out) string {
-	return stepOnMessages(in, out, s.deliver, "its servers do nothing but execute requests")
+	return stepOnMessages(in, out, s.deliver, "the server in this protocol only executes requests")
 }
 
 func (s *arrivalServer) deliver(m *sim.Message, out *sim.Out) {

@@ -16,7 +16,7 @@ import (
 // Each one's text names the scenario that shows how.
 var textbookProtocol = Protocol{
 	Name:     "textbook",
-	Title:    "Paxos by the book, with rules to break",
+	Title:    "Textbook Paxos, with options that break its rules",
 	Seeds:    []string{"A-T1"},
 	Options:  slices.Concat(textbookHabits(), textbookRules),
 	Kinds:    paxosProtocol.Kinds,
@@ -65,7 +65,7 @@ func openTextbook(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 	n := len(b.acceptors)
 	b.rules = parseRules(o, n)
 	if min(b.prepareQuorum, b.acceptQuorum) < 1 || max(b.prepareQuorum, b.acceptQuorum) > n {
-		return nil, Error("a quorum is between 1 and the " + strconv.Itoa(n) + " acceptors")
+		return nil, Error("a quorum must be between 1 and the " + strconv.Itoa(n) + " acceptors")
 	}
 	return b.constructor(func(n sim.Node) sim.Process {
 		return &textbookNode{textbookRun: &b, self: n}

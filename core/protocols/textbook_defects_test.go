@@ -138,6 +138,6 @@ func TestAQuorumIsOneOfTheAcceptors(t *testing.T) {
 	for _, option := range []string{"quorum=0", "quorum=4", "prepare-quorum=4"} {
 		_, err := scenario.RunFile(parsed(t, "", "protocol textbook "+option+"\n"+three+
 			"P0 proposes red\n"), scenario.Choice{})
-		require.ErrorContains(t, err, "a quorum is between 1 and the 3 acceptors")
+		require.ErrorContains(t, err, "a quorum must be between 1 and the 3 acceptors")
 	}
 }

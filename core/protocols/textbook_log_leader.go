@@ -34,7 +34,7 @@ func (s *logServer) campaign(n int64, out *sim.Out) string {
 	} else if why := s.numbers.refusal(n, s.self); why != "" {
 		return why
 	} else if n <= s.highestSeen {
-		return "it has seen a number as high"
+		return "the node has already seen a number at least this high"
 	}
 	s.stepDown(out)
 	s.logLead = logLead{number: n, partsReceived: make([][]int64, len(s.logRun.place.Nodes))}

@@ -16,12 +16,12 @@ const configWord = "members "
 // onMembers proposes that nodes are the members from the next slot on.
 func (s *logServer) onMembers(nodes []sim.Node, out *sim.Out) string {
 	if !s.leading {
-		return "it does not lead"
+		return "the node is not the leader"
 	}
 	text := configWord
 	for i, n := range nodes {
 		if s.logRun.place.Roles[n]&(sim.Server|sim.Spare) == 0 {
-			return s.logRun.place.Nodes[n] + " is no server and no spare"
+			return s.logRun.place.Nodes[n] + " is neither a server nor a spare"
 		}
 		if i > 0 {
 			text += " "

@@ -69,9 +69,9 @@ func (s *logServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 		return s.onMembers(in.Peers, out)
 	case sim.Durable:
 	case sim.Suspect, sim.Trust:
-		return "its servers lead when they are told to: S1 leads"
+		return "a server in this protocol leads only when the scenario says so: S1 leads"
 	default:
-		return "its servers replicate what clients send"
+		return "servers in this protocol only replicate commands from clients"
 	}
 	return ""
 }

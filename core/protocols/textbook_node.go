@@ -66,7 +66,7 @@ func (t *textbookNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	case sim.Suspect, sim.Trust:
 		t.onDetector(in, out)
 	default:
-		return "the nodes of textbook propose, accept and learn"
+		return "nodes in this protocol can only propose, accept and learn"
 	}
 	t.releaseMessages(out)
 	return refusal

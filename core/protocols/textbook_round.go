@@ -8,11 +8,12 @@ import "github.com/synodlab/synod/core/sim"
 // onLead starts a round because the scenario says so.
 func (t *textbookNode) onLead(in *sim.Input, out *sim.Out) string {
 	if !t.isProposer {
-		return "it is no proposer"
+		return "the node is not a proposer"
 	}
 	if in.N != sim.NoNumber {
 		if in.N >= 0 && in.N <= maxNumber && in.N <= t.highestUsed {
-			return "it has used a number as high before: every attempt takes a higher one"
+			return "the node has already used a number at least this high; every attempt needs a " +
+				"higher one"
 		}
 		if why := t.refusal(in.N); why != "" {
 			return why
@@ -33,7 +34,7 @@ func (t *textbookNode) onLead(in *sim.Input, out *sim.Out) string {
 // refusal returns why this node may not use number n, "" if it may.
 func (t *textbookNode) refusal(n int64) string {
 	if t.countsTickets && n == 0 {
-		return "tickets are counted from 1"
+		return "ticket numbers start at 1"
 	}
 	return t.numbers.refusal(n, t.self)
 }

@@ -16,10 +16,11 @@ var tickets = Protocol{
 	Seeds: []string{"A-E5"},
 	Options: []Option{
 		{Name: "tell", Values: []string{"nothing", "command", "number"},
-			Doc: "what a ticket comes with: the stored command, and the ticket it was stored with"},
+			Doc: "what a server sends with a ticket: the stored command, and the ticket that it " +
+				"was stored with"},
 		{Name: "support", Values: []string{"own", "first", "largest"},
-			Doc: "which command a client stores: its own, the first that is reported, or the " +
-				"reported one with the largest ticket"},
+			Doc: "which command a client stores: its own, the first one reported, or the one " +
+				"reported with the largest ticket"},
 	},
 	Kinds: []Kind{
 		{Name: "ask", Words: Words{"ask"}, Fields: []string{}},
@@ -75,11 +76,12 @@ func openTickets(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 	servers, tell, support := p.With(sim.Server), o.Word("tell"), o.Word("support")
 	switch {
 	case len(servers) == 0:
-		return nil, Error("tickets needs servers that issue them: servers s1 s2 s3")
+		return nil, Error("tickets needs servers: servers s1 s2 s3")
 	case support != "own" && tell == "nothing":
-		return nil, Error("a client supports only what it is told of: tell=command")
+		return nil, Error("a client can adopt a command only if servers report it: tell=command")
 	case support == "largest" && tell != "number":
-		return nil, Error("the largest ticket is known only if it is told: tell=number")
+		return nil,
+			Error("a client knows the largest ticket only if servers report it: tell=number")
 	}
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server != 0 {
@@ -102,7 +104,8 @@ type ticketServer struct {
 
 // Step implements sim.Process.
 func (s *ticketServer) Step(in *sim.Input, out *sim.Out) string {
-	return stepOnMessages(in, out, s.deliver, "its servers issue tickets and store commands")
+	return stepOnMessages(in, out, s.deliver,
+		"servers in this protocol only issue tickets and store commands")
 }
 
 func (s *ticketServer) deliver(m *sim.Message, out *sim.Out) {

@@ -31,7 +31,7 @@ func (c *ticketClient) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Fired:
 		c.beginAttempt(out)
 	default:
-		return "a client of tickets proposes a command"
+		return "a client in this protocol can only propose a command"
 	}
 	return ""
 }
@@ -39,11 +39,11 @@ func (c *ticketClient) Step(in *sim.Input, out *sim.Out) string {
 func (c *ticketClient) onPropose(in *sim.Input, out *sim.Out) string {
 	switch {
 	case in.N != sim.NoNumber:
-		return "the servers count the tickets"
+		return "ticket numbers are chosen by the servers"
 	case len(in.Peers) > 0:
-		return "a client of tickets asks every server: say no `to`"
+		return "a client in this protocol always asks every server; remove `to`"
 	case in.Value == 0 && c.ownCommand == 0:
-		return "it has no command yet"
+		return "the client has no command yet"
 	}
 	if in.Value != 0 {
 		c.ownCommand = in.Value

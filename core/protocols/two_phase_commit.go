@@ -24,7 +24,7 @@ var twoPhaseCommit = Protocol{
 }
 
 var commitOptions = []Option{{Name: "retransmit", Values: []string{"never", "TIME"},
-	Doc: "how often the coordinator repeats what is not answered"}}
+	Doc: "the interval at which the coordinator resends unanswered messages"}}
 
 var commitKinds = []Kind{
 	transactionKind("canCommit"),
@@ -78,8 +78,8 @@ func openCommit(p *sim.Place, o Options, three bool) (func(sim.Node) sim.Process
 	coordinators := p.With(sim.Coordinator)
 	if len(coordinators) != 1 || len(p.With(sim.Participant)) != len(c.sites)-1 ||
 		len(c.sites) < 2 {
-		return nil, Error("a commit protocol has one coordinator, and participants beside it: " +
-			"coordinator TC, participants A B")
+		return nil, Error("a commit protocol needs one coordinator and at least one other " +
+			"participant: coordinator TC, participants A B")
 	}
 	c.coordinator = coordinators[0]
 	return func(n sim.Node) sim.Process { return &site{commitRun: c, self: n} }, nil

@@ -9,7 +9,7 @@ import "github.com/synodlab/synod/core/sim"
 // different orders, and the servers end in different states (M-05; Theorem 1.7, E-10).
 var twoServers = Protocol{
 	Name:   "two-servers",
-	Title:  "Two servers, no order",
+	Title:  "Two servers without ordering",
 	Seeds:  []string{"A-M2"},
 	Kinds:  []Kind{requestKind, replyKind},
 	Rows:   []Row{rowState, rowAnswer},
@@ -21,7 +21,7 @@ var twoServers = Protocol{
 	Open: func(p *sim.Place, _ Options) (func(sim.Node) sim.Process, error) {
 		servers := p.With(sim.Server)
 		if len(servers) != 2 {
-			return nil, Error("two-servers has exactly two servers: servers S1 S2")
+			return nil, Error("two-servers needs exactly two servers: servers S1 S2")
 		}
 		return executeOnArrival(p, servers), nil
 	},

@@ -80,7 +80,7 @@ func (s *viewServer) write(field uint8, n int64, v sim.Value, out *sim.Out) {
 // onLead leads because the scenario says so.
 func (s *viewServer) onLead(in *sim.Input, out *sim.Out) string {
 	if in.Value != 0 {
-		return "what is proposed is the next view: `0 leads`"
+		return "the proposed value is always the next view: `0 leads`"
 	}
 	s.openNextView()
 	if in.N != sim.NoNumber {
@@ -88,7 +88,8 @@ func (s *viewServer) onLead(in *sim.Input, out *sim.Out) string {
 			return why
 		}
 		if in.N <= s.highestUsed {
-			return "it has used a number as high before: every attempt takes a higher one"
+			return "the node has already used a number at least this high; every attempt needs a " +
+				"higher one"
 		}
 	}
 	s.beginRound(in.N, out)

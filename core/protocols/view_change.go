@@ -17,16 +17,16 @@ import (
 // partition have a majority (K-38).
 var viewChange = Protocol{
 	Name:  "view-change",
-	Title: "Views, each agreed on by Paxos",
+	Title: "View changes decided by Paxos",
 	Seeds: []string{"A-K3"},
 	Options: []Option{
 		{Name: "agree", Values: []string{"paxos", "local"},
 			Doc: "how the next view is decided: by a majority, or by each server alone (K-14)"},
 		{Name: "majority", Values: []string{"configured", "view", "reachable"},
-			Doc: "the servers of which a majority must agree: all, those of the present view, or " +
+			Doc: "which servers a majority is counted among: all, those in the current view, or " +
 				"those that the leader does not suspect (K-38)"},
 		{Name: "start-delay", Values: []string{"id*30ms", "never", "RANGE", "id*RANGE"},
-			Doc: "how long a server waits after a suspicion before it leads"},
+			Doc: "how long a server waits after it suspects the leader before it tries to lead"},
 	},
 	Kinds: []Kind{requestKind, replyKind, inView(prepareKind, "n"),
 		inView(promiseKind, "n_a", "v_a"), inView(acceptKind, "n", "v"), acceptedKind, chosenKind,
@@ -149,7 +149,7 @@ func (s *viewServer) Step(in *sim.Input, out *sim.Out) string {
 		s.deliver(in.Message, out)
 	case sim.Durable:
 	default:
-		return "its servers lead, agree on views and execute"
+		return "servers in this protocol only lead, agree on views and execute commands"
 	}
 	return ""
 }

@@ -184,10 +184,11 @@ expect *.value = {2,{0,3,4}} _ _ {2,{0,3,4}} {2,{0,3,4}}
 
 func TestWhatViewChangeCannotDoIsRefusedInWords(t *testing.T) {
 	for step, why := range map[string]string{
-		"0 proposes v":             "what is proposed is the next view",
+		"0 proposes v":             "the proposed value is always the next view",
 		"0 leads with 11":          "11 does not end in the digit of node 0",
 		"0 leads\n0 leads with 10": "every attempt takes a higher one",
-		"0 votes no":               "its servers lead, agree on views and execute",
+		"0 votes no": "servers in this protocol only lead, agree on views and " +
+			"execute commands",
 	} {
 		f := parsed(t, step, "protocol view-change\nservers 0..2\nschedule by-hand\n"+step+"\n")
 		_, err := scenario.RunFile(f, scenario.Choice{})

@@ -14,11 +14,11 @@ import (
 // that it was asked: that is the promise.
 var voteProtocol = Protocol{
 	Name:  "vote",
-	Title: "A majority votes, and nobody promises",
+	Title: "Majority voting without promises",
 	Seeds: []string{"A-L1", "A-L2", "A-L3"},
 	Options: []Option{{Name: "mode", Values: []string{"stick", "many", "adopt"},
-		Doc: "an acceptor votes once; for every proposal; or once, and a proposer first asks " +
-			"a majority for its votes and adopts the one with the largest number"}},
+		Doc: "how an acceptor votes: once; for every proposal; or once, after the proposer has " +
+			"asked a majority for its votes and adopted the one with the highest number"}},
 	Kinds: []Kind{prepareKind, promiseKind, acceptKind, acceptedKind},
 	Rows:  []Row{rowAccepted, rowAcceptedValue, rowNumber, rowProposed, rowValue},
 	Tables: [6][]string{

@@ -38,7 +38,7 @@ func (t *voteNode) Step(in *sim.Input, out *sim.Out) string {
 		return t.onLead(in, out)
 	case sim.Durable, sim.Suspect, sim.Trust:
 	default:
-		return "the nodes of vote propose and vote"
+		return "nodes in this protocol can only propose and vote"
 	}
 	return ""
 }
@@ -62,16 +62,17 @@ func (t *voteNode) boot(d *sim.Disk) {
 // onLead begins an attempt because the scenario says so.
 func (t *voteNode) onLead(in *sim.Input, out *sim.Out) string {
 	if t.place.Roles[t.self]&sim.Proposer == 0 {
-		return "it is no proposer"
+		return "the node is not a proposer"
 	}
 	if in.Value == 0 && t.own.value == 0 {
-		return "it has no value to propose"
+		return "the node has no value to propose"
 	}
 	n := in.N
 	if n == sim.NoNumber {
 		n = t.numbers.nextAbove(max(t.highestSeen, t.own.n), t.self)
 	} else if n <= t.own.n {
-		return "it has used a number as high before: every attempt takes a higher one"
+		return "the node has already used a number at least this high; every attempt needs a " +
+			"higher one"
 	} else if why := t.numbers.refusal(n, t.self); why != "" {
 		return why
 	}

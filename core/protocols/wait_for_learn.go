@@ -23,7 +23,7 @@ var waitForLearn = Protocol{
 	Client:  true,
 	Open: func(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 		if n := len(p.With(sim.Server)); n != 2 && n != 3 {
-			return nil, Error("wait-for-learn has two or three servers: servers S1 S2 S3")
+			return nil, Error("wait-for-learn needs two or three servers: servers S1 S2 S3")
 		}
 		return openLeaderServers(&leaderRun{takeover: true,
 			retransmitAfter: parseDelay(o.Word("retransmit")).span}, p), nil

@@ -22,7 +22,7 @@ func (r *Run) act(s *Step) {
 		return
 	}
 	if s.NamesLeader && !r.findLeader() {
-		r.attempted(s, "no node leads")
+		r.attempted(s, "there is no leader")
 		return
 	}
 	switch a := s.Action.(type) {
@@ -193,7 +193,7 @@ func (r *Run) attempted(s *Step, refusal string) {
 	case r.maySkip(s):
 		r.skip(s, refusal)
 	default:
-		r.err = r.fault(s.Pos, "this cannot be done: "+refusal, "")
+		r.err = r.fault(s.Pos, "this step is not possible: "+refusal, "")
 	}
 }
 
@@ -211,7 +211,8 @@ func (r *Run) send(s *Step, a *Send) {
 			}
 			text := a.Commands[i].Text
 			if wrong := protocols.CheckCommand(&r.place.Machine, text); wrong != "" {
-				r.attempted(s, "`"+text+"` is not a command of machine "+r.place.Machine.Name+
+				r.attempted(s, "`"+text+"` is not a command of the state machine "+
+					r.place.Machine.Name+
 					": "+wrong)
 				continue
 			}
@@ -316,7 +317,7 @@ func (r *Run) sync(s *Step, a *Sync) {
 
 // members hands the new members to the first node that takes them: the leader.
 func (r *Run) members(a *Members) string {
-	reason := "no node is up"
+	reason := "no node is running"
 	for i := range r.place.Nodes {
 		in := sim.Input{Kind: sim.Members, Peers: r.nodes(a.Nodes)}
 		if reason = r.input(sim.Node(i), in); reason == "" {

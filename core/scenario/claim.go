@@ -39,9 +39,9 @@ func (r *Run) describeActual(w *watch) string {
 	case c.Kind == Chosen && w.first < 0, c.Kind == NothingChosen:
 		return r.chosenText()
 	case isNow(c):
-		return "it is not so"
+		return "it is false"
 	case w.first >= 0:
-		return "it happened, at event " + strconv.Itoa(w.first)
+		return "it happened at event " + strconv.Itoa(w.first)
 	case c.Kind == Executed:
 		return c.Node + " executed " + r.stateText(r.states[w.node])
 	case c.Kind == Heard:
@@ -53,10 +53,10 @@ func (r *Run) describeActual(w *watch) string {
 // chosenText says what is chosen.
 func (r *Run) chosenText() string {
 	if r.Protocol.Judged == nil {
-		return "nobody executed it"
+		return "no node executed it"
 	}
 	if text := r.chosen(); text != "" {
-		return "chosen is " + text
+		return "chosen: " + text
 	}
 	return "nothing is chosen"
 }
@@ -215,7 +215,7 @@ func (r *Run) leadersAre(c *LeadersAre) (met bool, detail string) {
 	}
 	detail = "leaders: " + strings.Join(names, " ")
 	if len(names) == 0 {
-		detail = "nobody leads"
+		detail = "there is no leader"
 	}
 	return lead == check.SetOf(r.nodes(c.Nodes)...), detail
 }

@@ -165,7 +165,7 @@ func (r *Run) largest() int {
 // sized keeps the size of a command, and returns why it cannot be that large.
 func (r *Run) sized(v sim.Value, bytes int) (refusal string) {
 	if r.bytes += bytes; r.bytes > maxSaidBytes {
-		return "the commands are more than " + strconv.Itoa(maxSaidBytes>>20) + "MiB together"
+		return "the commands exceed " + strconv.Itoa(maxSaidBytes>>20) + "MiB in total"
 	}
 	r.find(v).bytes = bytes
 	return ""

@@ -11,5 +11,5 @@ func TestWhatTheCommandsOfARunMayHoldIsLimited(t *testing.T) {
 		"C1 sends a1..a64 of 1MiB\ntry C1 sends b of 1B\nC1 sends b of 1B\n", nil)
 	require.NoError(t, err)
 	_, err = RunFile(f, Choice{})
-	require.ErrorContains(t, err, "6:1: this cannot be done: the commands are more than 64MiB")
+	require.ErrorContains(t, err, "6:1: this step is not possible: the commands exceed 64MiB")
 }

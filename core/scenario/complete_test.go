@@ -69,10 +69,11 @@ func BenchmarkComplete(b *testing.B) {
 func TestAnOfferSaysWhatItsWordMeans(t *testing.T) {
 	const head = "protocol paxos\nproposers P1 P2\nacceptors A1..A3\nP1 proposes red\n"
 	for line, want := range map[string]scenario.Offer{
-		"protocol multi": {Word: "multi-paxos", Means: "Multi-Paxos, the replica that ships"},
+		"protocol multi": {Word: "multi-paxos", Means: "Multi-Paxos, the production replica"},
 		"protocol paxos ref": {Word: "refuse=silent",
 			Means: "how an acceptor answers a number that is too low"},
-		"cra":         {Word: "crash", Means: "memory, timers and unsynced writes are gone"},
+		"cra": {Word: "crash",
+			Means: "the nodes lose their memory, timers and unsynced writes"},
 		"crash P":     {Word: "P1", Means: "one of the proposers"},
 		"deliver acc": {Word: "accept", Means: "a message"},
 		"deliver q":   {Word: "Q1", Means: "the same message as prepare"},

@@ -17,8 +17,9 @@ const (
 // overBudget reports whether the run has cost more than a run may, which ends it.
 func (r *Run) overBudget() bool {
 	if r.cost > maxCost && r.err == nil {
-		r.err = r.fault(Pos{Line: 1, Col: 1}, "the waiting lines of this run cost too much",
-			"fewer waiting lines, or fewer events")
+		r.err = r.fault(Pos{Line: 1, Col: 1},
+			"this run has too many pending steps to check after every event",
+			"fewer pending steps, or fewer events")
 	}
 	return r.cost > maxCost
 }

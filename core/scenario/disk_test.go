@@ -20,10 +20,10 @@ func TestWhatADiskHasNotCannotBeSelected(t *testing.T) {
 		"crash A1 keeping 1 record":                        "its disk has no such record",
 		"crash A1 losing accepted":                         "its disk has no such record",
 		"disk A1 corrupts promised":                        "its disk has no such record",
-		"restart A1 from backup":                           "there is no backup of its disk",
-		"restart A1 losing 1 record":                       "its disk holds no stream of records",
-		"disk A1 lies\ndisk A1 lies":                       "its disk lies already",
-		"disk A1 sync never\ntry heal\ndisk A1 sync never": "its disk stalls already",
+		"restart A1 from backup":                           "the disk has no backup",
+		"restart A1 losing 1 record":                       "the disk holds no record stream",
+		"disk A1 lies\ndisk A1 lies":                       "the disk is already lying",
+		"disk A1 sync never\ntry heal\ndisk A1 sync never": "the disk is already stalled",
 		"crash A1 losing promisd":                          "has no record `promisd`",
 	} {
 		require.Contains(t, refusedWith(t, decree+line+"\n"), why, line)

@@ -110,7 +110,7 @@ func (s *Search) endsAre(claim *Ends) (met bool, detail string) {
 	if c.refused != "" {
 		return false, c.refused
 	}
-	detail = "so at " + strconv.Itoa(c.holding) + " of "
+	detail = "true at " + strconv.Itoa(c.holding) + " of "
 	if !s.ends.over {
 		return false, detail + strconv.Itoa(s.ends.judged) + " ends; " + s.Text()
 	}
@@ -148,7 +148,8 @@ func (s *Search) terminal(state int) bool {
 func (s *Search) endIs(state int, c *Ends) (bool, *Error) {
 	_, end := s.writePath(state)
 	if end == nil {
-		return false, s.run.fault(c.Condition.Pos, "no run reaches an end that was found", "")
+		return false, s.run.fault(c.Condition.Pos,
+			"no run reaches one of the end states that were found", "")
 	}
 	w, err := end.watch(&c.Condition)
 	if err != nil || end.holds(w) == c.Not {

@@ -45,10 +45,10 @@ expect agre
 `, nil)
 	fmt.Println(strings.ReplaceAll(err.Error(), "; ", ";\n  "))
 	// Output:
-	// bad.synod:3:1: `crahs` begins no statement;
-	//   expected a step, an expectation or a header line;
+	// bad.synod:3:1: unknown command `crahs`;
+	//   expected a step, an expectation or a setup line;
 	//   did you mean `crash`?
-	// bad.synod:4:8: `agre` does not belong here;
-	//   expected a check, a condition, a row, a figure or another claim;
+	// bad.synod:4:8: `agre` is not valid here;
+	//   expected a property, a condition, a state variable, a metric or another expectation;
 	//   did you mean `agree`?
 }

@@ -169,7 +169,7 @@ func (r *Run) restart(s *Step, a *Restart) {
 	for _, name := range a.Losing {
 		f := r.field(name)
 		if f < 0 {
-			r.attempted(s, "`"+r.Protocol.Name+"` keeps no `"+name+"` on its disks")
+			r.attempted(s, "`"+r.Protocol.Name+"` does not store `"+name+"` on disk")
 			return
 		}
 		lost = append(lost, uint8(f))

@@ -101,5 +101,6 @@ func (r *Run) sameChosen(c *SameChosen) (met bool, detail string, err *Error) {
 		return false, "", err
 	}
 	now := r.chosen()
-	return now == old.chosen, "chosen is [" + now + "]; there it was [" + old.chosen + "]", nil
+	return now == old.chosen, "chosen here: [" + now + "]; in the other case: [" + old.chosen + "]",
+		nil
 }

@@ -68,7 +68,7 @@ func (r *Run) goals(at int) (g goals, err *Error) {
 func (r *Run) name(g *goals, x *Expect, checks ...string) *Error {
 	for _, name := range checks {
 		if !check.Safety(name) {
-			return r.fault(x.Pos, "a search does not judge `"+name+"`", "a safety check")
+			return r.fault(x.Pos, "a search cannot check `"+name+"`", "a safety property")
 		}
 		if !slices.Contains(g.checks, name) {
 			g.checks, g.named = append(g.checks, name), true

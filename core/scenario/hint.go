@@ -84,7 +84,7 @@ func (r *Run) warnOfWildcard(s *Step, a *Move, m *matcher) {
 	if fit < 2 {
 		return
 	}
-	w := r.fault(s.Pos, "`*` is any node, and not each: this is done to one of "+
+	w := r.fault(s.Pos, "`*` matches any one node, not every node: this step affects one of "+
 		strconv.Itoa(fit)+" messages", "")
 	verb := a.Verb.String() + " "
 	w.Suggest = strings.Replace(s.Text, verb, verb+"all ", 1)
@@ -98,7 +98,7 @@ func (r *Run) whyMissed(x *rule) string {
 		before = r.counts(&x.match, trace.Send, &r.Log.Records[i])
 	}
 	if before {
-		return "such a message was sent before this line had its turn, and none after it"
+		return "a matching message was sent before this step was reached, but none after"
 	}
 	return "no such message was sent"
 }

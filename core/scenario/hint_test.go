@@ -23,8 +23,8 @@ func warnings(t *testing.T, text string) []string {
 func TestOneMessageForAStarIsWarnedOf(t *testing.T) {
 	const script = "protocol paxos\nproposers P1\nacceptors A1..A3\nschedule by-hand\n" +
 		"P1 proposes red with 1\n"
-	require.Equal(t, []string{"6:1: `*` is any node, and not each: this is done to one of " +
-		"3 messages; did you mean `deliver all prepare P1 -> *`?"},
+	require.Equal(t, []string{"6:1: `*` matches any one node, not every node: this step affects " +
+		"one of 3 messages; did you mean `deliver all prepare P1 -> *`?"},
 		warnings(t, script+"deliver prepare P1 -> *\n"))
 	for _, line := range []string{"deliver all prepare P1 -> *", "deliver prepare P1 -> A1",
 		"deliver prepare", "deliver prepare #2 P1 -> *"} {

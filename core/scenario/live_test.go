@@ -33,7 +33,8 @@ func TestASeriesWaitsForItsAnswer(t *testing.T) {
 
 func TestASeriesNeedsAClockAndAPause(t *testing.T) {
 	byHand := "protocol multi-paxos\nservers S1\nclients C1\nschedule by-hand\n"
-	require.Contains(t, refusedWith(t, byHand+"C1 sends m1 to S1 every 1s\n"), "needs the clock")
+	require.Contains(t, refusedWith(t, byHand+"C1 sends m1 to S1 every 1s\n"),
+		"needs a timed schedule")
 	_, err := Parse("", strings.Replace(busy, "100ms", "0ms", 1), Known())
 	require.ErrorContains(t, err, "must be positive")
 }

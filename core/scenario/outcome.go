@@ -84,7 +84,7 @@ func (r *Run) closeDeadlines(next sim.Micros) {
 		r.Judge.End(int64(o.Expect.By), r.World.Quiet())
 		r.runChecks()
 		if r.judge(o); !o.Met && o.Detail != "" {
-			o.Detail = "not by then; " + o.Detail
+			o.Detail = "not by the deadline; " + o.Detail
 		}
 	}
 }
@@ -151,7 +151,7 @@ func (r *Run) checkIs(c *CheckIs) (met, moot bool, detail string) {
 		detail += ": " + res.Detail
 	}
 	if res.Status == check.NotApplicable && res.Detail == "" {
-		detail += ": there was nothing to judge"
+		detail += ": there was nothing to check"
 	}
 	return res.Status == wanted, res.Status == check.NotApplicable, detail
 }

@@ -73,7 +73,7 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 	}
 	for i := range past.Log.Records {
 		if x := &past.Log.Records[i]; x.Kind == trace.Violation {
-			return "", "", r.fault(Pos{Line: 1, Col: 1}, "it has gone wrong already: `"+
+			return "", "", r.fault(Pos{Line: 1, Col: 1}, "the run has already gone wrong: `"+
 				past.Log.Names.Text(x.Note)+"` is violated", "")
 		}
 	}

@@ -34,7 +34,7 @@ func TestAQuestionBeginsWhereTheRunIs(t *testing.T) {
 		event := len(r.Log.Records) * (i % 4) / 4
 		text, words, err := r.Question(event, i%scenario.Efforts)
 		if err != nil {
-			require.ErrorContains(t, err, "gone wrong already", e.ID)
+			require.ErrorContains(t, err, "already gone wrong", e.ID)
 			wrong++
 			continue
 		}
@@ -97,7 +97,7 @@ func TestAQuestionHasOneAnswerAndTriesWhatItClaims(t *testing.T) {
 		event := len(r.Log.Records)*(i%3)/3 - 1
 		text, _, err := r.Question(event, 1+i%2*2)
 		if err != nil {
-			require.ErrorContains(t, err, "gone wrong already", e.ID)
+			require.ErrorContains(t, err, "already gone wrong", e.ID)
 			continue
 		}
 		s := asked(t, text, 100, 1)

@@ -45,7 +45,7 @@ func (s *Search) seek(claims []*Expect) error {
 		}
 		s.sought, s.scene.Conditions = append(s.sought, c), append(s.scene.Conditions, all)
 		if parts += len(all); parts > explore.MaxParts || len(s.sought) > explore.MaxConditions {
-			return s.run.fault(x.Pos, "the claims ask one search for too many states",
+			return s.run.fault(x.Pos, "the expectations ask one search for too many states",
 				"another `explore` line")
 		}
 	}
@@ -94,8 +94,8 @@ func (r *Run) partOf(x *Asked) (p explore.Part, err *Error) {
 		p.Fact = func(rec *trace.Record) bool { return r.counts(&w.match, kind, rec) }
 	}
 	if err == nil && (p.Local == nil && p.Fact == nil && p.Judged == nil || c.Message.N > 0) {
-		err = r.fault(c.Pos, "a search cannot tell in which states `"+x.Text+"`",
-			"a row, like `S1.n = 2`, what is chosen, or what a node did")
+		err = r.fault(c.Pos, "a search cannot determine in which states `"+x.Text+"`",
+			"a state variable, like `S1.n = 2`, a chosen value, or something that a node did")
 	}
 	return p, err
 }
@@ -138,7 +138,7 @@ func (s *Search) reaches(c *Reachable) (met bool, detail string) {
 	}
 	// A search that was cut short does not know: neither claim is met.
 	if !s.Complete() {
-		return false, "not known: " + s.remainder() + "; " + s.figures(&s.Result) + " so far"
+		return false, "unknown: " + s.remainder() + "; " + s.figures(&s.Result) + " so far"
 	}
 	return c.Not, "no, within " + s.Bounds() + s.unjudgedText() + ": " + s.figures(&s.Result) +
 		", complete"
@@ -154,7 +154,7 @@ func (s *Search) unreached() string {
 		}
 	}
 	if len(texts) == 0 {
-		return "all looked at"
+		return "all states visited"
 	}
 	return "in no state " + strings.Join(texts, ", nor ") + ","
 }

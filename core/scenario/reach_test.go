@@ -56,7 +56,7 @@ func TestWhatASearchDidNotReachIsNotUnreachable(t *testing.T) {
 	v, err := scenario.RunFile(f, scenario.Choice{Search: scenario.Bounds{States: 100}})
 	require.NoError(t, err)
 	require.Equal(t, []bool{false, false}, metIn(v))
-	require.Contains(t, details(v), "not known: not complete")
+	require.Contains(t, details(v), "unknown: not complete")
 }
 
 // What leads to a state, and what is judged of all, are asked of one line.
@@ -73,8 +73,8 @@ func TestWhatNoStateTellsCannotBeAskedFor(t *testing.T) {
 	for claim, problem := range map[string]string{
 		"A1.n = 1":                "`A1` has no row `n`",
 		"chosen red and P1.x = 1": "`paxos` has no row `x`",
-		"quiet":                   "a search cannot tell in which states `quiet`",
-		"P1 sent accept #2":       "a search cannot tell in which states `P1 sent accept #2`",
+		"quiet":                   "a search cannot determine in which states `quiet`",
+		"P1 sent accept #2":       "a search cannot determine in which states `P1 sent accept #2`",
 	} {
 		f, err := scenario.Parse("", text+claim+"\n", scenario.Known())
 		if err == nil {

@@ -14,24 +14,24 @@ import (
 func TestAStepThatCannotBeDoneIsBadInputWithItsPlace(t *testing.T) {
 	for name, c := range map[string]struct{ text, wants string }{
 		"no such message": {one + "schedule by-hand\n" +
-			"deliver request", "test:5:1: this cannot be done: no such message is in flight"},
-		"no such timer": {one + "timeout C1", "C1: no such timer runs there"},
+			"deliver request", "test:5:1: this step is not possible: no such message is in flight"},
+		"no such timer": {one + "timeout C1", "C1: the node has no such timer running"},
 		"node down": {one + "crash S1\n" +
-			"crash S1", "test:5:1: this cannot be done: S1: it is down already"},
-		"node up": {one + "resume S1", "S1: it is not paused"},
+			"crash S1", "test:5:1: this step is not possible: S1: the node is already down"},
+		"node up": {one + "resume S1", "S1: the node is not paused"},
 		"link cut": {one + "schedule by-hand\nC1 sends m1\ncut C1 -> S1\n" +
-			"deliver request", "test:7:1: this cannot be done: the link is cut"},
+			"deliver request", "test:7:1: this step is not possible: the link is cut"},
 		"receiver down": {one + "schedule by-hand\nC1 sends m1\ncrash S1\n" +
 			"deliver request", "S1 is down"},
-		"cut twice": {one + "cut C1 -> S1\ncut C1 -> S1", "that link is cut already"},
-		"not cut":   {one + "mend C1 -> S1", "that link is not cut"},
+		"cut twice": {one + "cut C1 -> S1\ncut C1 -> S1", "the link is already cut"},
+		"not cut":   {one + "mend C1 -> S1", "the link is not cut"},
 		"no command": {one + "machine register\n" +
-			"C1 sends jump", "`jump` is not a command of machine register"},
+			"C1 sends jump", "`jump` is not a command of the state machine register"},
 		"not held": {one + "C1 sends m1\nrelease request", "no such message is in flight"},
 		"to oneself": {"protocol paxos\nservers S1 S2\nnetwork self\nschedule by-hand\n" +
-			"S1 proposes v\nlose prepare S1 -> S1", "never lost"},
+			"S1 proposes v\nlose prepare S1 -> S1", "cannot be lost"},
 		"number of others": {decree + "P1 proposes v with 1\n" +
-			"P2 proposes w with 1", "already that of P1: numbers are unique"},
+			"P2 proposes w with 1", "already used by P1: numbers must be unique"},
 		"number too low": {decree + "P1 proposes v with 3\n" +
 			"P1 proposes w with 3", "every attempt takes a higher one"},
 		"number too high": {decree + "P1 proposes v with 99999999999999", "is not between"},
@@ -40,13 +40,13 @@ func TestAStepThatCannotBeDoneIsBadInputWithItsPlace(t *testing.T) {
 		"no such field": {decree + "forge prepare(n_a=3) P1 -> A1",
 			"`prepare` has no field `n_a`"},
 		"no field at all": {decree + "lose prepare(nn=3)",
-			"test:5:6: `paxos` has no field of a message `nn`; expected one of"},
-		"no proposer": {decree + "A1 proposes v", "A1: it is no proposer"},
+			"test:5:6: `paxos` has no message field `nn`; expected one of"},
+		"no proposer": {decree + "A1 proposes v", "A1: the node is not a proposer"},
 		"gone for good": {one + "C1 sends m1\nrun\n" +
 			"lose request #1", "no such message is in flight"},
 		"waiting delivery": {one + "deliver reply S1 -> C1\nC1 sends m1\ncrash C1", "C1 is down"},
-		"no protocol":      {"servers S1", "the scenario names no protocol"},
-		"no node":          {"protocol single-server", "there is no node"},
+		"no protocol":      {"servers S1", "the scenario declares no protocol"},
+		"no node":          {"protocol single-server", "the scenario declares no nodes"},
 		"wrong seats":      {"protocol single-server\nservers S1 S2", "exactly one server"},
 	} {
 		require.Contains(t, refusedWith(t, c.text), c.wants, name)
@@ -84,7 +84,7 @@ func TestATurnThatNeverComesFailsTheRun(t *testing.T) {
 			if !o.Met {
 				unmet++
 				require.Equal(t, c.line, o.Expect.Pos.Line, name)
-				require.Contains(t, o.Detail, "the turn of this step never came", name)
+				require.Contains(t, o.Detail, "this step never ran", name)
 			}
 		}
 		require.Equal(t, 1, unmet, name)
@@ -119,7 +119,7 @@ func TestUnmetExpectationsSayWhatWasFoundInstead(t *testing.T) {
 		"expect not S1 executed add(1)":                 "it happened, at event",
 		"expect C1 heard mul(2)":                        "C1 heard add(1)",
 		"expect C2 heard add(1)":                        "C2 heard nothing",
-		"expect leader S1":                              "nobody leads",
+		"expect leader S1":                              "there is no leader",
 		"expect sent request = 7":                       "it is 1",
 		"expect latency mul(2) = 3ms":                   "it was not answered",
 		"expect C1 heard add(1) before C1 heard add(1)": "they happened at events",
@@ -133,7 +133,7 @@ func TestUnmetExpectationsSayWhatWasFoundInstead(t *testing.T) {
 	v = verdictOf(t, decree+"P1 proposes red\nexpect nothing chosen")
 	require.Equal(t, "chosen is red", v.Cases[0].Expectations[0].Detail)
 	v = verdictOf(t, decree+"P1 proposes red\nexpect by 5ms chosen red")
-	require.Equal(t, "not by then; nothing is chosen", v.Cases[0].Expectations[0].Detail)
+	require.Equal(t, "not by the deadline; nothing is chosen", v.Cases[0].Expectations[0].Detail)
 }
 
 func TestAControlSkipsWhatCannotBeDoneThereMessageByMessage(t *testing.T) {
@@ -169,7 +169,7 @@ func TestOfAStepThatWasDoneInPartItIsSaidWhichPartWasNot(t *testing.T) {
 
 func TestAControlsOwnStepsAreNotSkipped(t *testing.T) {
 	text := two + "schedule by-hand\nC1 sends m1\ncontrol paxos\ndeliver reply\nexpect agree\n"
-	require.Contains(t, refusedWith(t, text), "test:7:1: this cannot be done")
+	require.Contains(t, refusedWith(t, text), "test:7:1: this step is not possible")
 }
 
 func TestAControlGoesOnWithoutAStepThatHoldsBackInVain(t *testing.T) {
@@ -203,8 +203,7 @@ func TestOneCaseRunsAloneEvenIfItComparesItselfWithAnother(t *testing.T) {
 
 func TestACaseThatIsNotThereIsRefused(t *testing.T) {
 	for text, want := range map[string]string{
-		one + "heal": "there is no case `ab`; expected no name: the text has " +
-			"no cases",
+		one + "heal":                   "unknown case `ab`; expected no case name, because the scenario has no cases",
 		one + "case fab\nheal\ncase x": "expected one of `fab` `x`; did you mean `fab`?",
 	} {
 		f, err := Parse("test", text, Known())
@@ -234,7 +233,8 @@ func TestLinesThatWaitAreBounded(t *testing.T) {
 		"crash C1 after sending reply", "expect S1.state = m1 before S1.state = m2",
 	} {
 		require.ErrorContains(t, nearlyWeary(t, busy+strings.Repeat(line+"\n", 1500)),
-			"the waiting lines of this run cost too much; expected fewer waiting lines", line)
+			"this run has too many pending steps to check after every event; expected fewer "+
+				"pending steps", line)
 	}
 }
 
@@ -256,7 +256,7 @@ func TestLinesThatWaitInManyRunsAreBounded(t *testing.T) {
 	s, err := f.Expand(0, 0)
 	require.NoError(t, err)
 	_, err = (&runner{file: f, cost: maxFileCost - 1}).runToEnd(s, Setup{})
-	require.ErrorContains(t, err, "these runs cost too much; expected fewer such lines")
+	require.ErrorContains(t, err, "these runs have too many pending steps")
 }
 
 func TestFiftyLinesMayWaitThroughALongRun(t *testing.T) {
@@ -311,7 +311,7 @@ func TestPastAMillionEventsThereIsARefusal(t *testing.T) {
 			"whenever C1 sent request C1 sends x",
 		"protocol two-servers\nservers S1 S2\nclients C1..C60\nC1..C60 sends a1..a9999",
 	} {
-		require.Contains(t, refusedWith(t, text), "1,000,000 events; expected an `until` before")
+		require.Contains(t, refusedWith(t, text), "1,000,000 events; expected an earlier `until`")
 	}
 }
 

@@ -58,7 +58,7 @@ func (r *Run) startRest() bool {
 // had its turn fails the run. A `whenever` does not: it had its turn each time.
 func (r *Run) rest(c *chain) {
 	if g := r.script.handover; g != nil && g.cond != nil {
-		r.miss(g.step, "its condition never came true")
+		r.miss(g.step, "its condition never became true")
 	}
 	r.script.handover = nil
 	for _, x := range r.script.chains {

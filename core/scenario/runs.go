@@ -218,8 +218,9 @@ func (a *runner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 		}
 	}
 	if a.cost += int64(r.cost); a.cost > maxFileCost {
-		return nil, r.fault(Pos{Line: 1, Col: 1}, "the waiting lines of these runs cost too much",
-			"fewer such lines, or fewer runs")
+		return nil, r.fault(Pos{Line: 1, Col: 1},
+			"these runs have too many pending steps to check after every event",
+			"fewer pending steps, or fewer runs")
 	}
 	return r, nil
 }
@@ -386,10 +387,10 @@ func First(f *File, c Choice) (*Run, error) {
 }
 
 func noCase(f *File, name string) error {
-	names, wanted := caseNames(f), "no name: the text has no cases"
+	names, wanted := caseNames(f), "no case name, because the scenario has no cases"
 	if len(f.Cases) > 0 {
 		wanted = syntax.QuoteAll(names)
 	}
-	return &Error{File: f.Name, Pos: Pos{Line: 1, Col: 1}, Problem: "there is no case `" + name +
+	return &Error{File: f.Name, Pos: Pos{Line: 1, Col: 1}, Problem: "unknown case `" + name +
 		"`", Wanted: wanted, Suggest: syntax.Nearest(name, names)}
 }

@@ -136,7 +136,7 @@ func (r *Run) continueByHand(g *handover) {
 	case g.cond != nil && (!any || next > g.until || r.World.Quiet()):
 		// Nothing is left that could make the condition true.
 		if g.step.Try || r.maySkip(g.step) {
-			r.miss(g.step, "its condition never came true")
+			r.miss(g.step, "its condition never became true")
 			r.endHandover(g)
 			return
 		}

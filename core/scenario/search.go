@@ -153,11 +153,11 @@ func (s *Search) bound(log *trace.Log) *Error {
 		}
 	}
 	if (b.Attempts > 0 || b.Numbers != nil) && len(x.Values) == 0 {
-		return s.run.fault(x.Pos, "the search makes proposals, and has nothing to propose",
-			"`values` and words, like `values red blue`")
+		return s.run.fault(x.Pos, "the search has no values to propose",
+			"a list of values, like `values red blue`")
 	}
 	if (b.Attempts > 0 || b.Numbers != nil) && len(s.run.place.With(sim.Proposer)) == 0 {
-		return s.run.fault(x.Pos, "the search makes proposals, but there is no proposer",
+		return s.run.fault(x.Pos, "the search needs a proposer",
 			"a line like `proposers P1 P2`")
 	}
 	for _, v := range x.Values {
@@ -165,14 +165,14 @@ func (s *Search) bound(log *trace.Log) *Error {
 	}
 	if b.Attempts > 0 || b.Numbers != nil {
 		if refusal := s.whyNoProposal(b.Values[0]); refusal != "" {
-			what := "the search makes proposals, and none can be made: " + refusal
+			what := "the search cannot make any proposal: " + refusal
 			return s.run.fault(x.Pos, what, "")
 		}
 	}
 	for _, name := range x.Losing {
 		field := s.run.field(name)
 		if field < 0 {
-			return s.run.fault(x.Pos, "`"+s.run.Protocol.Name+"` keeps no `"+name+"` on disk",
+			return s.run.fault(x.Pos, "`"+s.run.Protocol.Name+"` does not store `"+name+"` on disk",
 				syntax.QuoteAll(s.run.Protocol.Fields))
 		}
 		b.Losing = append(b.Losing, uint8(field))
@@ -391,13 +391,13 @@ func (s *Search) fold(fold func(*explore.Soup) Folded) {
 	soup, pure := s.real.(*explore.Soup)
 	switch {
 	case !pure:
-		s.Differs = "each node is searched as it is"
+		s.Differs = "nodes are not treated as interchangeable"
 	case s.claimsEnds():
-		s.Differs = "what is claimed of its ends tells names apart"
+		s.Differs = "an expectation about end states names specific nodes or values"
 	default:
 		folded := fold(soup)
 		if s.Alike = folded.Names(); s.Alike == "" {
-			s.Differs = "nothing in it could be renamed"
+			s.Differs = "no nodes or values are interchangeable"
 		}
 		s.real = folded
 	}
@@ -447,12 +447,13 @@ func (s *Search) Judging() (what string, asked, all int) {
 	switch {
 	case s.graph == nil || s.Over:
 	case s.explored && e.looked < s.Result.Distinct:
-		return "which of them are ends", e.looked, s.Result.Distinct
+		return "which states are end states", e.looked, s.Result.Distinct
 	case s.explored:
-		return "what holds at the ends", e.judged, len(e.states)
+		return "the expectations about end states", e.judged, len(e.states)
 	default:
 		if left, settling := s.graph.Settling(); settling {
-			return "what can still be decided", s.Result.Distinct - left, s.Result.Distinct
+			return "whether a decision can still be reached", s.Result.Distinct - left,
+				s.Result.Distinct
 		}
 	}
 	return "", 0, 0

@@ -116,7 +116,7 @@ func TestASearchSaysWhichNumbersNobodyMayStart(t *testing.T) {
 			"explore numbers 0..1 values red blue\nexpect safe\n")
 		require.True(t, v.Passed, details(v))
 		text := v.First.Searches[0].Text()
-		require.Contains(t, text, "numbers from 2 on are not covered; nobody may start 0)")
+		require.Contains(t, text, "numbers from 2 on are not covered; no proposer may use 0)")
 		v = searchedFile(t, "protocol paxos "+options+"\n"+nodes+
 			"explore numbers 1..1 values red blue\nexpect safe\n")
 		require.NotContains(t, v.First.Searches[0].Text(), "nobody may start")
@@ -142,7 +142,7 @@ func TestEveryEndOfARoundWithoutFailuresDecides(t *testing.T) {
 	v = searchedFile(t, "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\n"+
 		"explore messages once losses 2\nexpect every end chosen red\n")
 	require.False(t, v.Passed)
-	require.Contains(t, details(v), "so at ")
+	require.Contains(t, details(v), "true at ")
 }
 
 // Two servers, two clients, no order: of the ways in which the four requests may arrive, some end
@@ -204,22 +204,22 @@ func TestWhatASearchDidNotLookAtCountsAgainstAClaim(t *testing.T) {
 	require.False(t, v.Passed)
 	v = searchedFile(t, strings.Replace(claim, "0..2", "0..1", 1)+"expect safe lock\n")
 	require.Equal(t, []bool{true, false}, metIn(v))
-	require.Contains(t, details(v), "there is nothing to judge for lock")
+	require.Contains(t, details(v), "there is nothing to check for lock")
 }
 
 func TestASearchSaysWhatIsJudged(t *testing.T) {
 	const common = "protocol paxos\n" + three + "explore numbers 0..1 values red blue\n"
 	v := searchedFile(t, common+"expect safe\n")
 	require.Contains(t, v.First.Searches[0].Text(),
-		"; judged: all that paxos must keep: agree, chosen-once, valid")
+		"; checked every property that paxos must satisfy: agree, chosen-once, valid")
 	v = searchedFile(t, common+"expect safe chosen-once\n")
 	require.True(t, v.Passed, details(v))
 	require.Contains(t, v.First.Searches[0].Text(), "chosen-once holds within numbers 0..1")
-	require.Contains(t, v.First.Searches[0].Text(), "; no other check is judged")
+	require.Contains(t, v.First.Searches[0].Text(), "; no other property is checked")
 	f, err := scenario.Parse("", common+"expect violation livelock\n", scenario.Known())
 	require.NoError(t, err)
 	_, err = scenario.RunFile(f, scenario.Choice{})
-	require.ErrorContains(t, err, "a search does not judge `livelock`")
+	require.ErrorContains(t, err, "a search cannot check `livelock`")
 }
 
 // The verdict on what a server executes depends on whether it crashed before or after.
@@ -271,21 +271,21 @@ func TestABoundIsSaidToBeOne(t *testing.T) {
 	v := searchedFile(t, "protocol paxos\n"+three+
 		"explore numbers 0..2 values red blue depth 9\nexpect safe\n")
 	require.True(t, v.Passed, details(v))
-	require.Contains(t, v.First.Searches[0].Text(), "what lies deeper is not covered")
+	require.Contains(t, v.First.Searches[0].Text(), "deeper states are not covered")
 	f, err := scenario.Parse("", "protocol paxos\n"+three+
 		"explore numbers 0..2 values red blue\nexpect safe\n", scenario.Known())
 	require.NoError(t, err)
 	v, err = scenario.RunFile(f, scenario.Choice{Search: scenario.Bounds{States: 1000}})
 	require.NoError(t, err)
 	require.False(t, v.Passed)
-	require.Contains(t, details(v), "not complete: cut at its limit of states; 1,000 states")
+	require.Contains(t, details(v), "not complete: reached its limit of states; 1,000 states")
 	require.Contains(t, string(v.AppendJSON(nil)),
 		`"complete":false,"stopped":false,"settled":false,"bounded":"states"`)
 }
 
 func TestASearchThatCannotBeIsRefusedWithItsLine(t *testing.T) {
 	for text, wanted := range map[string]string{
-		"protocol paxos\n" + three + "explore numbers 0..1": "nothing to propose",
+		"protocol paxos\n" + three + "explore numbers 0..1": "no values to propose",
 		"protocol paxos\n" + three +
 			"explore numbers 0..1 values red restarts 1 losing colour": "colour",
 		"protocol two-servers\nservers S1 S2\nclients C1\n" +
@@ -319,7 +319,7 @@ func TestASearchThatIsStoppedSaysWhatItFoundByThen(t *testing.T) {
 	require.False(t, r.Searching())
 	v := r.Verdict()
 	require.False(t, v.Passed)
-	require.Contains(t, v.Expectations[0].Detail, "stopped before its end; ")
+	require.Contains(t, v.Expectations[0].Detail, "stopped before it finished; ")
 	require.Greater(t, v.Searches[0].Result.Distinct, 5000)
 	require.Contains(t, string(r.AppendSearches(nil)),
 		`"over":true,"complete":false,"stopped":true`)
@@ -371,14 +371,15 @@ func TestWhatFollowsFromTheStatesIsJudgedInSlices(t *testing.T) {
 	for !r.Advance(1) {
 		what, asked, all := r.Searches()[0].Judging()
 		require.LessOrEqual(t, asked, all)
-		if what == last && what != "what can still be decided" { // which begins again
+		if what == last && what != "whether a decision can still be reached" { // which begins again
 			require.GreaterOrEqual(t, asked, lastAsked, what)
 		}
 		slices[what]++
 		last, lastAsked = what, asked
 	}
 	require.NoError(t, r.Err())
-	for _, what := range []string{"which of them are ends", "what holds at the ends"} {
+	for _, what := range []string{"which states are end states",
+		"the expectations about end states"} {
 		require.Greater(t, slices[what], 10, what)
 	}
 	require.True(t, r.Verdict().Passed)
@@ -388,18 +389,19 @@ func TestWhatFollowsFromTheStatesIsJudgedInSlices(t *testing.T) {
 		"explore numbers 0..2 values red blue\nexpect safe\n")
 	for n := 0; !r.Advance(10); n++ {
 		if what, _, _ := r.Searches()[0].Judging(); what != "" {
-			require.Equal(t, "what can still be decided", what)
+			require.Equal(t, "whether a decision can still be reached", what)
 			slices[what]++
 		}
 	}
-	require.Greater(t, slices["what can still be decided"], 10)
+	require.Greater(t, slices["whether a decision can still be reached"], 10)
 }
 
 func TestASearchThatIsStoppedWhileItsEndsAreJudgedIsComplete(t *testing.T) {
 	for what, said := range map[string]string{
-		"what can still be decided": "safe within messages once losses 2",
-		"which of them are ends":    "so at 0 of 0 ends",
-		"what holds at the ends":    "stopped before it was judged what holds at the ends",
+		"whether a decision can still be reached": "safe within messages once losses 2",
+		"which states are end states":             "true at 0 of 0 ends",
+		"the expectations about end states": "stopped before it was judged the expectations " +
+			"about end states",
 	} {
 		r := beginSearch(t, ends)
 		for now := ""; now != what; now, _, _ = r.Searches()[0].Judging() {

@@ -14,7 +14,7 @@ import (
 func (r *Run) searched(x *Expect) (met bool, detail string) {
 	s := r.above(x)
 	if s == nil {
-		return false, "the search above it was not made"
+		return false, "the search above it did not run"
 	}
 	switch c := x.Claim.(type) {
 	case *Safe:
@@ -141,7 +141,7 @@ func (s *Search) Said() (parts []string) {
 	case s.Complete():
 		parts = append(parts, s.remainder()+": "+s.figures(&s.Result)+", complete")
 		if n := s.Result.Stuck; s.Result.Settled && n > 0 && len(s.sought) == 0 {
-			parts = append(parts, "from "+grouped(n)+" states nothing can be decided any more")
+			parts = append(parts, "from "+grouped(n)+" states no decision can be reached")
 		}
 	default:
 		parts = append(parts, s.remainder(), s.figures(&s.Result)+" so far")
@@ -189,21 +189,21 @@ func (s *Search) Outcome() string {
 func (s *Search) remainder() string {
 	switch {
 	case s.Full == stopped:
-		return "stopped before its end"
+		return "stopped before it finished"
 	case s.Full == explore.Uneven:
-		return "not complete: " + s.Full + ", so that there is no symmetry"
+		return "not complete: " + s.Full + ", so symmetry does not apply"
 	case s.Full != "":
 		return "not complete: there are too many " + s.Full
 	case s.Complete() && len(s.sought) > 0:
 		return s.unreached() + " within " + s.Bounds() + s.unjudgedText()
 	case s.Complete() && len(s.scene.Goals) == 0:
-		return "all looked at, no check judged, within " + s.Bounds() + s.unjudgedText()
+		return "all states visited, no property checked, within " + s.Bounds() + s.unjudgedText()
 	case s.Complete() && s.Named:
 		return s.holdText() + " within " + s.Bounds() + s.unjudgedText()
 	case s.Complete():
 		return "safe within " + s.Bounds() + s.unjudgedText()
 	case s.Over:
-		return "not complete: cut at its limit of " + s.Result.Bounded
+		return "not complete: reached its limit of " + s.Result.Bounded
 	}
 	return "not complete"
 }
@@ -223,7 +223,7 @@ func (s *Search) holdText() (text string) {
 		if text != "" {
 			text += ", and "
 		}
-		text += "there is nothing to judge for " + strings.Join(moot, ", ")
+		text += "there is nothing to check for " + strings.Join(moot, ", ")
 	}
 	return text
 }
@@ -242,12 +242,12 @@ func (s *Search) Judged() string {
 	case !s.Complete() || len(s.scene.Goals) == 0:
 		return ""
 	case s.Named:
-		return "no other check is judged"
+		return "no other property is checked"
 	}
-	text := "judged: all that " + s.run.Protocol.Name + " must keep: " +
+	text := "checked every property that " + s.run.Protocol.Name + " must satisfy: " +
 		strings.Join(s.scene.Goals, ", ")
 	if moot := s.notApplicable(); len(moot) > 0 {
-		text += "; there was nothing to judge for " + strings.Join(moot, ", ")
+		text += "; there was nothing to check for " + strings.Join(moot, ", ")
 	}
 	return text
 }
@@ -257,7 +257,7 @@ func (s *Search) unjudgedText() string {
 	if s.unjudged == "" {
 		return ""
 	}
-	return "; stopped before it was judged " + s.unjudged
+	return "; stopped before checking " + s.unjudged
 }
 
 // unowned names the numbers that no proposer may start.
@@ -267,7 +267,7 @@ func (s *Search) unowned() (text string) {
 	}
 	for i, n := range s.real.Unowned() {
 		if i == 0 {
-			text = "; nobody may start"
+			text = "; no proposer may use"
 		}
 		text += " " + strconv.FormatInt(n, 10)
 	}
@@ -279,18 +279,18 @@ func (s *Search) Bounds() string {
 	x := s.Explore
 	text := strings.TrimPrefix(x.Text, "explore")
 	if text = strings.TrimSpace(text); text == "" {
-		text = "what the steps above began"
+		text = "the work started by the steps above"
 	}
 	text += " (no other fault"
 	if n := x.Numbers; n != nil {
 		text += "; numbers from " + strconv.Itoa(n.Hi+1) + " on are not covered"
 	}
 	if !s.Actors && x.Attempts > 0 {
-		text += "; each proposer keeps to one value, and asks nobody who promises late"
+		text += "; each proposer has one value, and ignores late promises"
 	}
 	text += s.unowned()
 	if s.Result.Bounded == explore.BoundedDepth {
-		text += "; what lies deeper is not covered"
+		text += "; deeper states are not covered"
 	}
 	return text + ")"
 }

@@ -21,7 +21,7 @@ type series struct {
 // beginSeries starts a series for each client of a step.
 func (r *Run) beginSeries(s *Step, a *Send) {
 	if r.manual() {
-		r.attempted(s, "`every` needs the clock, and this run is scheduled by hand")
+		r.attempted(s, "`every` needs a timed schedule, but this run is scheduled by hand")
 		return
 	}
 	if len(a.Commands) == 0 {

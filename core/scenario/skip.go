@@ -9,7 +9,7 @@ import "math/bits"
 // true, and the steps below would be lost with it.
 func (r *Run) skipBarrier() bool {
 	if g := r.script.handover; g != nil && !r.required(g.step) && r.anyUnarmed() {
-		r.miss(g.step, "its condition never came true")
+		r.miss(g.step, "its condition never became true")
 		r.endHandover(g)
 		return true
 	}
@@ -19,7 +19,7 @@ func (r *Run) skipBarrier() bool {
 		}
 		if x, ok := c.items[c.next].(*Step); ok && !r.required(x) {
 			before := r.script.barriersPassed
-			r.miss(x, "its turn never came")
+			r.miss(x, "it was never reached")
 			r.abandon(c)
 			if r.script.barriersPassed > before {
 				r.arm()
@@ -106,7 +106,7 @@ func (r *Run) miss(s *Step, why string) {
 		r.skip(s, why)
 	default:
 		r.missed = append(r.missed, Outcome{Expect: &Expect{Origin: s.Origin}, Judged: true,
-			Detail: "the turn of this step never came: " + why})
+			Detail: "this step never ran: " + why})
 	}
 }
 
@@ -118,14 +118,14 @@ func (c *chain) skipUntriggered(r *Run) {
 	}
 	if x, ok := c.items[1].(*Step); ok {
 		r.skipped = append(r.skipped, Skip{Line: x.Pos.Line, Text: x.Text,
-			Reason: "it follows a `whenever` that never came true"})
+			Reason: "it follows a `whenever` that never became true"})
 	}
 }
 
 // missRemaining fails the run at the first step of each chain whose turn never came.
 func (s *script) missRemaining(r *Run) {
 	if g := s.handover; g != nil && g.cond != nil {
-		r.miss(g.step, "its condition never came true")
+		r.miss(g.step, "its condition never became true")
 	}
 	for _, c := range s.chains {
 		c.skipUntriggered(r)
@@ -143,9 +143,9 @@ func (s *script) missRemaining(r *Run) {
 func (s *script) missNext(r *Run, c *chain) {
 	// A series has no last command, so the end of the run always interrupts it.
 	if x, ok := c.items[c.next].(*Step); ok && c.series == nil {
-		why := "the run ended before"
+		why := "the run ended first"
 		if c.waits {
-			why = "what it waits for did not happen"
+			why = "the event that it waits for did not happen"
 		}
 		r.miss(x, why)
 	}

@@ -23,7 +23,7 @@ func (r *Run) vacuous(c Claim) *Error {
 	case *HeardIs:
 		return r.vacuousCondition(&Condition{Kind: Heard, Node: c.Node})
 	case *LeadersAre:
-		return r.requireAct(Pos{}, protocols.Leads, "nobody leads")
+		return r.requireAct(Pos{}, protocols.Leads, "no node ever leads")
 	case *FigureIs:
 		if c.Figure.Name == "rounds" || c.Figure.Name == "preempted" {
 			return r.requireAct(Pos{}, protocols.Rounds, "there are no rounds")
@@ -59,18 +59,18 @@ func (r *Run) vacuousCondition(c *Condition) *Error {
 		}
 	case Heard:
 		if !r.Protocol.Client {
-			return r.neverHappens(c.Pos, "no client is answered")
+			return r.neverHappens(c.Pos, "no client gets a reply")
 		}
 		if r.place.Roles[r.node(c.Node)]&sim.Client == 0 {
-			return r.fault(c.Pos, "`"+c.Node+"` is no client, and so hears no answer",
+			return r.fault(c.Pos, "`"+c.Node+"` is not a client, so it gets no replies",
 				"a client, or `"+c.Node+" executed …`")
 		}
 	case Accepted:
-		return r.requireAct(c.Pos, protocols.Accepts, "nobody accepts by a number")
+		return r.requireAct(c.Pos, protocols.Accepts, "no node accepts numbered proposals")
 	case Promised:
-		return r.requireAct(c.Pos, protocols.Promises, "nobody promises")
+		return r.requireAct(c.Pos, protocols.Promises, "no node makes promises")
 	case Leads:
-		return r.requireAct(c.Pos, protocols.Leads, "nobody leads")
+		return r.requireAct(c.Pos, protocols.Leads, "no node ever leads")
 	}
 	return nil
 }
@@ -90,6 +90,6 @@ func (r *Run) neverHappens(at Pos, why string) *Error {
 	for i := range names {
 		names[i] = r.rows[i].Name
 	}
-	return r.fault(at, "the claim proves nothing: in `"+r.Protocol.Name+"` "+why,
-		"a row of its table, "+syntax.QuoteAll(names))
+	return r.fault(at, "this expectation proves nothing: in `"+r.Protocol.Name+"` "+why,
+		"one of its state variables, "+syntax.QuoteAll(names))
 }

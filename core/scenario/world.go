@@ -15,7 +15,7 @@ import (
 func (r *Run) buildWorld(use *Protocol, rows bool) error {
 	h := &r.Scenario.Header
 	if use.Name == "" {
-		e := r.fault(Pos{Line: 1, Col: 1}, "the scenario names no protocol",
+		e := r.fault(Pos{Line: 1, Col: 1}, "the scenario declares no protocol",
 			"a line like `protocol paxos`")
 		e.Topic = "protocols"
 		return e
@@ -111,7 +111,7 @@ func merge(list []string, words ...string) []string {
 // placeNodes gives every node its roles, and tells the world what else the header says of them.
 func (r *Run) placeNodes(h *Header, at Pos) error {
 	if len(h.Nodes) == 0 {
-		return r.fault(at, "there is no node", "a line like `servers S1 S2 S3`")
+		return r.fault(at, "the scenario declares no nodes", "a line like `servers S1 S2 S3`")
 	}
 	if m := r.Protocol.MaxNodes; m > 0 && len(h.Nodes) > m {
 		return r.fault(at,

@@ -38,7 +38,7 @@ func (c *clock) when(shows, now Micros) Micros {
 // SetRate lets the clock of n run at so many percent of the world's from now on.
 func (w *World) SetRate(n Node, percent int) (refusal string) {
 	if percent < MinRate || percent > MaxRate {
-		return "no clock runs so"
+		return "the clock rate is out of range"
 	}
 	c := &w.nodes[n].clock
 	// The new rate counts from now: applied to the past as well, it would let the clock jump.

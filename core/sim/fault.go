@@ -27,7 +27,7 @@ func (w *World) Paused(n Node) bool { return w.nodes[n].paused }
 // sent stay on their way.
 func (w *World) Crash(n Node) (refusal string) {
 	if !w.nodes[n].up {
-		return "it is down already"
+		return "the node is already down"
 	}
 	w.crash(n)
 	w.happened()
@@ -108,9 +108,9 @@ func (w *World) Pause(n Node) (refusal string) {
 	nd := &w.nodes[n]
 	switch {
 	case !nd.up:
-		return "it is down"
+		return "the node is down"
 	case nd.paused:
-		return "it is paused already"
+		return "the node is already paused"
 	}
 	nd.paused = true
 	w.recordNote(notePauses, n)
@@ -122,7 +122,7 @@ func (w *World) Pause(n Node) (refusal string) {
 func (w *World) Resume(n Node) (refusal string) {
 	nd := &w.nodes[n]
 	if !nd.paused {
-		return "it is not paused"
+		return "the node is not paused"
 	}
 	nd.paused = false
 	w.recordNote(noteResumes, n)
@@ -157,7 +157,7 @@ func (w *World) resume(n Node, x *waiting) {
 func (w *World) Sync(n Node) (refusal string) {
 	nd := &w.nodes[n]
 	if len(nd.disk.pending) == 0 {
-		return "it has no write that is not durable"
+		return "the node has no unsynced writes"
 	}
 	w.synced(n, nd.disk.last)
 	return ""
@@ -174,9 +174,9 @@ func (w *World) Do(n Node, in Input) (refusal string) {
 	nd := &w.nodes[n]
 	switch {
 	case !nd.up:
-		return "it is down"
+		return "the node is down"
 	case nd.paused:
-		return "it is paused"
+		return "the node is paused"
 	}
 	in.Now = w.Now
 	if in.Kind == Suspect || in.Kind == Trust {
@@ -189,7 +189,7 @@ func (w *World) Do(n Node, in Input) (refusal string) {
 func (w *World) Fire(n Node, t int) (refusal string) {
 	nd := &w.nodes[n]
 	if !nd.up {
-		return "it is down"
+		return "the node is down"
 	}
 	if t < 0 {
 		for i := range nd.timers {
@@ -199,7 +199,7 @@ func (w *World) Fire(n Node, t int) (refusal string) {
 		}
 	}
 	if t < 0 || !nd.timers[t].runs {
-		return "no such timer runs there"
+		return "the node has no such timer running"
 	}
 	w.fire(n, uint8(t))
 	return ""
@@ -223,7 +223,7 @@ func (w *World) Deliver(flight int) (refusal string) {
 func (w *World) Lose(flight int) (refusal string) {
 	f := &w.flights[flight]
 	if f.Message.From == f.Message.To {
-		return "a message to oneself is never lost"
+		return "a message from a node to itself cannot be lost"
 	}
 	w.touch(flight)
 	w.land(flight)
@@ -244,7 +244,7 @@ func (w *World) Copy(flight int) int {
 func (w *World) Hold(flight int) (refusal string) {
 	f := &w.flights[flight]
 	if f.held {
-		return "it is held already"
+		return "the message is already held"
 	}
 	w.touch(flight)
 	// Before held is set, since moves does not count what is held; in Release after it.
@@ -258,7 +258,7 @@ func (w *World) Hold(flight int) (refusal string) {
 func (w *World) Release(flight int) (refusal string) {
 	f := &w.flights[flight]
 	if !f.held {
-		return "it is not held"
+		return "the message is not held"
 	}
 	f.held = false
 	w.moves(f, 1)

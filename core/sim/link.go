@@ -54,7 +54,7 @@ func (w *World) Cut(from, to Node) (refusal string) {
 		return "a node has no link to itself"
 	}
 	if w.link(from, to).cut {
-		return "that link is cut already"
+		return "the link is already cut"
 	}
 	w.link(from, to).cut = true
 	w.noteLink(noteCuts, from, to)
@@ -64,7 +64,7 @@ func (w *World) Cut(from, to Node) (refusal string) {
 // Mend ends a Cut, not a partition.
 func (w *World) Mend(from, to Node) (refusal string) {
 	if from == to || !w.link(from, to).cut {
-		return "that link is not cut"
+		return "the link is not cut"
 	}
 	w.link(from, to).cut = false
 	w.noteLink(noteMends, from, to)

@@ -142,7 +142,7 @@ func (w *World) Stored(dst []string, n Node) []string {
 func (w *World) CrashKeeping(n Node, kept []bool) (refusal string) {
 	nd := &w.nodes[n]
 	if !nd.up {
-		return "it is down already"
+		return "the node is already down"
 	}
 	count := 0
 	for _, k := range kept {
@@ -186,7 +186,7 @@ func (w *World) Damage(n Node, which []bool) (refusal string) {
 		return true
 	})
 	if count == 0 {
-		return "no such record is on its disk"
+		return "the disk has no such record"
 	}
 	w.noteText("disk corrupts "+strconv.Itoa(count)+" of "+strconv.Itoa(i)+" records", n)
 	w.happened()
@@ -215,7 +215,7 @@ func (w *World) Truncate(n Node, count int) (refusal string) {
 		w.crash(n)
 	}
 	if len(nd.disk.stream) == 0 {
-		return "its disk holds no stream of records"
+		return "the disk holds no record stream"
 	}
 	nd.disk.truncate(count)
 	w.noteText("disk forgets "+strconv.Itoa(count)+" records", n)
@@ -233,7 +233,7 @@ func (w *World) SetSync(n Node, sync Micros) (refusal string) {
 // Stall lets no write of n end any more, but by Sync, until SetSync or Behave.
 func (w *World) Stall(n Node) (refusal string) {
 	if w.nodes[n].stalled {
-		return "its disk stalls already"
+		return "the disk is already stalled"
 	}
 	w.noteText("disk stalls", n)
 	w.pace(n, w.nodes[n].sync, true)
@@ -260,7 +260,7 @@ func (w *World) pace(n Node, sync Micros, stalled bool) {
 func (w *World) Lie(n Node) (refusal string) {
 	d := &w.nodes[n].disk
 	if d.truth != nil {
-		return "its disk lies already"
+		return "the disk is already lying"
 	}
 	truth := d.image.copy()
 	d.truth = &truth
@@ -298,7 +298,7 @@ func (w *World) Backup(n Node) (refusal string) {
 func (w *World) Restore(n Node) (refusal string) {
 	nd := &w.nodes[n]
 	if nd.disk.backup == nil {
-		return "there is no backup of its disk"
+		return "the disk has no backup"
 	}
 	if nd.up {
 		w.crash(n)

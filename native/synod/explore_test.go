@@ -60,10 +60,10 @@ expect safe
 	require.Contains(t, out, "34,225 states")
 	out, log, code = run(t, "explore", "--states", "100", safe)
 	require.Equal(t, exitUnmet, code, out+log)
-	require.Contains(t, out, "not complete: cut at its limit of states")
+	require.Contains(t, out, "not complete: reached its limit of states")
 	out, log, code = run(t, "explore", "--bytes", "2048", safe)
 	require.Equal(t, exitUnmet, code, out+log)
-	require.Contains(t, out, "not complete: cut at its limit of memory")
+	require.Contains(t, out, "not complete: reached its limit of memory")
 	require.Contains(t, out, "The limit of memory was 2.0 KiB; --bytes sets another one.")
 	out, log, _ = run(t, "explore", "--json", "--bytes", "2048", safe)
 	require.Contains(t, out, `"bounded":"memory"`)
@@ -97,10 +97,12 @@ expect depth 17
 
 	out, _, code = run(t, "explore", "--symmetry", "--actors", file(t, bare))
 	require.Zero(t, code, out)
-	require.Contains(t, out, "34,225 states without symmetry (each node is searched as it is)")
+	require.Contains(t, out,
+		"34,225 states without symmetry (nodes are not treated as interchangeable)")
 	out, _, code = run(t, "explore", "--symmetry", file(t, safe+"expect some end chosen red\n"))
 	require.Zero(t, code, out)
-	require.Contains(t, out, "without symmetry (what is claimed of its ends tells names apart)")
+	require.Contains(t, out,
+		"without symmetry (an expectation about end states names specific nodes or values)")
 }
 
 func TestExploreSaysThatThereIsNoSymmetry(t *testing.T) {
@@ -132,7 +134,7 @@ func TestExploreAsksWhatCanGoWrongFromAMoment(t *testing.T) {
 	require.NotContains(t, out, "timeouts 2", "the first violation ends it")
 	_, log, code = run(t, "explore", "--from", "20", "M-20")
 	require.Equal(t, exitBad, code)
-	require.Contains(t, log, "it has gone wrong already")
+	require.Contains(t, log, "it has already gone wrong")
 }
 
 // The searches are too small to find anything here, so only the run itself can justify the answer.

@@ -274,7 +274,7 @@ func (c *processes) leader() int {
 			}
 		}
 	}
-	c.t.Fatal("nobody leads")
+	c.t.Fatal("no node ever leads")
 	return 0
 }
 

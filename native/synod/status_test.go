@@ -30,7 +30,7 @@ func TestStatusSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		"healthy": {func(*clusterStatus) {}, "healthy: node 2 leads\n", "3.0 MiB", true},
 		"down": {func(s *clusterStatus) { s.Nodes[2].Up = false }, "node 3: down",
 			"synod member replace 3", false},
-		"nobody leads": {func(s *clusterStatus) { s.Leader, s.Nodes[0].Up = 0, false },
+		"no node ever leads": {func(s *clusterStatus) { s.Leader, s.Nodes[0].Up = 0, false },
 			"no leader is known", "2 of 3 voters are up", false},
 		"not founded": {func(s *clusterStatus) {
 			s.Era, s.Leader, s.Nodes[1].Up = 0, 0, false

@@ -18,7 +18,8 @@ func TestTwoRunsAreComparedAndOnePlayheadMovesBoth(t *testing.T) {
 	p.press(".menu", "the same steps with wait-for-learn")
 	p.wait(`document.querySelector(".parting")`)
 	p.settle()
-	parts, err := strconv.Atoi(strings.TrimPrefix(p.text(".parting .jump"), "They part at event "))
+	parts, err := strconv.Atoi(strings.TrimPrefix(p.text(".parting .jump"),
+		"The runs diverge at event "))
 	require.NoError(t, err)
 	require.Greater(t, parts, 1)
 	p.do(`document.querySelector(".parting .jump").click()`)

@@ -198,7 +198,7 @@ func TestATextThatCannotRunIsShownWithItsMistakesAndHasALink(t *testing.T) {
 	t.Parallel()
 	for _, v := range []view{desk, phone} {
 		p := navigate(t, v, address, linkOf(t, []byte(mistaken)))
-		p.shows("#board", "2 mistakes")
+		p.shows("#board", "2 errors")
 		p.shows("#board", "C1 sendz m1")
 		p.shows("#board", "did you mean")
 		p.shows("h1", "cannot run")
@@ -207,12 +207,12 @@ func TestATextThatCannotRunIsShownWithItsMistakesAndHasALink(t *testing.T) {
 		p.wait(`document.body.dataset.address === "current"`)
 		again := navigate(t, v, address, eval[string](p, `location.hash`))
 		again.shows("#board", "C1 sendz m1")
-		p.press(".board", "Show the text")
+		p.press(".board", "Show the scenario")
 		p.shows(".listing", "C1 sendz m1")
 		p.openEntry("M-05")
 		require.Empty(t, p.text("#board"))
 		p.do(`history.back()`)
-		p.shows("#board", "2 mistakes")
+		p.shows("#board", "2 errors")
 		require.Zero(t, p.count(), "nothing is left of the run before")
 	}
 }

@@ -47,7 +47,7 @@ func TestARunLeavesInManyFormats(t *testing.T) {
 	p := open(t, desk, linkOf(t, []byte(text))+"&at=3")
 	p.do(caught)
 
-	p.share("Copy for a web page")
+	p.share("Copy embed code")
 	p.said("put it into the HTML of your page")
 	require.Regexp(t, `^<iframe src="`+address+`/#s=[^"<>]*&#38;at=3[^"<>]*" `+
 		`title="Say &#34;red&#34;; &#60;b&#62;#1&#60;/b&#62;" [^<>]*></iframe>$`, p.pasted())

@@ -61,7 +61,7 @@ func TestHandsOnTheNetworkAreStatements(t *testing.T) {
 	p.settle()
 
 	p.press("#story", "Partition")
-	p.press(".menu", "Draw it between two lifelines")
+	p.press(".menu", "Draw a line in the diagram")
 	height := eval[float64](p, `document.querySelector("#diagram").clientHeight`)
 	p.drag(300, height-5, 500, height-5)
 	p.states(`^at event \d+ partition P1 P2 A1 A2 A3 \| L1$`)
@@ -95,10 +95,10 @@ func TestAnActionThatChangesNothingIsNotWritten(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(twoProposers))+"&at=3")
 	const actions = `document.querySelectorAll(".branch").length`
-	for _, action := range []string{"Cut it off from all others", "Disk lies"} {
+	for _, action := range []string{"Isolate this node", "Make disk lie"} {
 		p.press("#tables", "A1")
 		p.press("#panel", action)
-		p.said("Written")
+		p.said("Added to")
 		p.settle()
 		before := eval[int](p, actions)
 		p.press("#tables", "A1")

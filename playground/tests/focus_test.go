@@ -45,7 +45,7 @@ func TestWhatTakesThePlaceOfAButtonHasItsFocus(t *testing.T) {
 
 	p = open(t, desk, "")
 	p.pressFocused("#panel .act", "Crash")
-	p.said("Written into the scenario")
+	p.said("Added to the scenario")
 	p.settle()
 	p.focuses("Restart") // it is shown where it happens
 	p.pressFocused("#tables thead button", "2")
@@ -71,7 +71,7 @@ func TestSkippingToThePanelsLeavesTheRunWhereItIs(t *testing.T) {
 func TestTheWayFromAMistakeToItsTextKeepsTheFocus(t *testing.T) {
 	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(mistaken)))
-	p.pressFocused(".board button", "Show the text")
+	p.pressFocused(".board button", "Show the scenario")
 	p.focuses("Scenario")
 }
 

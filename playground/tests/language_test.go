@@ -64,7 +64,7 @@ func TestAScenarioFromNothingByItsCompletionAlone(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")
-	p.begin("Almost empty")
+	p.begin("Minimal")
 	p.wait(`document.querySelector(".editor").shadowRoot.getSelection?.().toString() === "red" ||
 		getSelection().toString() === "red"`)
 	p.shows(".reference .here", "starts a round")
@@ -74,7 +74,7 @@ func TestAScenarioFromNothingByItsCompletionAlone(t *testing.T) {
 	p.wait(list)
 	p.keys("mul")
 	p.wait(chosen + ` === "multi-paxos"`)
-	require.Contains(t, eval[string](p, list+`.textContent`), "Multi-Paxos, the replica that ships")
+	require.Contains(t, eval[string](p, list+`.textContent`), "Multi-Paxos, the production replica")
 	p.keys("\b\b\b")
 	p.take("pax", "paxos")
 	p.enter()

@@ -13,7 +13,7 @@ func TestARunThatGoesWrongIsItsOwnAnswer(t *testing.T) {
 	p := open(t, desk, "#B-02&at=0") // it takes a crash, which the smaller searches leave out
 	p.click("#story", "Can this go wrong?")
 	p.shows(answerLine, "Yes: this run breaks promise at event 37")
-	p.click(answerLine, "Go there")
+	p.click(answerLine, "Show")
 	p.click("#story", "Can this go wrong?")
 	p.shows(answerLine, "Yes: this run has already broken promise")
 }

@@ -61,7 +61,7 @@ func TestArrowsBearTheNamesOfTheRulesThatAreShown(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	p.openEntry("L-02")
-	p.choose("Rules", "0")
+	p.choose("Protocol variant", "0")
 	p.goTo(p.count())
 	changed := p.labels()
 	p.wait(fmt.Sprintf("location.hash.includes('&at=%d&')", p.count()-1))
@@ -86,18 +86,18 @@ func TestTheWordsOfALinkAreThoseInWhichItWasRead(t *testing.T) {
 	p := open(t, desk, "")
 	own := eval[string](p, `location.hash`)
 	require.NotContains(t, own, "view=")
-	p.choose("Words", "lin")
+	p.choose("Notation", "lin")
 	p.wait(`location.hash.includes("&view=inspect-lin")`)
 	p.press(".tabs", "Events")
 	p.wait(`location.hash.includes("&view=events-lin")`)
 	again := open(t, desk, eval[string](p, `location.hash`))
 	require.Equal(t, "lin",
-		eval[string](again, `document.querySelector("[aria-label=Words]").value`))
+		eval[string](again, `document.querySelector("[aria-label=Notation]").value`))
 	again.shows(".tabs [aria-selected=true]", "Events")
 	require.Equal(t, p.labels(), again.labels())
 	again.openEntry("M-05")
 	require.Equal(t, "meling",
-		eval[string](again, `document.querySelector("[aria-label=Words]").value`))
+		eval[string](again, `document.querySelector("[aria-label=Notation]").value`))
 }
 
 func TestOnlyWhatFitsIsOfferedToWhoTypes(t *testing.T) {

@@ -20,7 +20,7 @@ func TestAPropertyExplainsItselfAndSaysWhy(t *testing.T) {
 	require.Empty(t, p.axe())
 	p.press(".focus", "Show everything")
 
-	p.press("#panel", "Follow it")
+	p.press("#panel", "Follow this value")
 	p.shows(".focus", "Following m2")
 	require.NotContains(t, p.text(".focus"), "m1 ")
 }
@@ -54,7 +54,7 @@ func TestBallotsAndLogAreReadOffABoard(t *testing.T) {
 		p.key("End")
 		p.press(".views", "Ballots")
 		p.shows(".ballots .chosen", "chosen by a quorum")
-		p.shows(".ballots", "told 10: a")
+		p.shows(".ballots", "reported 10: a")
 		require.Empty(t, p.axe())
 	}
 	p := open(t, desk, "#B-26")

@@ -215,7 +215,7 @@ func (in isolate) replacesItsProgram(t *testing.T) {
 
 func (in isolate) staysWithinMemory(t *testing.T) {
 	got := in.runAtOnce(t, largeSearch, largeSearch, endless, small)
-	require.Contains(t, got[0].body, "not complete: cut at its limit of memory")
+	require.Contains(t, got[0].body, "not complete: reached its limit of memory")
 	require.Equal(t, got[0], got[1])
 	require.Equal(t, http.StatusUnprocessableEntity, got[2].status, got[2].body)
 	require.Contains(t, got[2].body, "more memory than a worker has")

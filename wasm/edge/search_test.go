@@ -17,7 +17,7 @@ func TestASearchAtTheEdgeIsCutAndSaysSo(t *testing.T) {
 	} {
 		out, ran := judge(text)
 		require.True(t, ran)
-		require.Contains(t, string(out), "not complete: cut at its limit of "+limit)
+		require.Contains(t, string(out), "not complete: reached its limit of "+limit)
 		require.Contains(t, string(out), `"passed":false`)
 	}
 }

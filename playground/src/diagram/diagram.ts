@@ -297,7 +297,7 @@ export class Diagram {
     const { trace } = this.run().state;
     const x = Math.max(arrow.x1, timeAt(scene.view, place));
     const by = Math.round(this.microsAt(x) - trace.at(arrow.end));
-    const text = by > 0 ? `${written(by)} later` : "not earlier";
+    const text = by > 0 ? `${written(by)} later` : "drag forward to delay";
     this.draft = { is: "delay", send, arrow, x, by, text };
     this.draw();
   }

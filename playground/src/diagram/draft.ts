@@ -53,7 +53,7 @@ function write(c: CanvasRenderingContext2D, s: Scene, text: string, x: number, y
   c.fillText(text, left, top);
 }
 
-/** A time as the language writes it, with no more digits than a hand is exact. */
+/** A time as the language writes it, with no more digits than a drag can express. */
 export function written(us: number): string {
   const rounded = us >= 10_000 ? 1000 : us >= 1000 ? 100 : 1;
   const whole = Math.max(1, Math.round(us / rounded) * rounded);

@@ -42,12 +42,10 @@ export async function openFile(app: App, file: File): Promise<void> {
     if (isRecording(bytes)) return await app.openTrace(bytes, file.name);
     const text = textOf(bytes);
     if (text === undefined)
-      throw new Error("it holds no text: a scenario or events are expected");
+      throw new Error("it is not a text file; choose a scenario or a trace");
     if (isTrace(text)) return await app.openTrace(text, file.name);
     if (!isScenario(text))
-      throw new Error(
-        "it is no scenario, because no line of it names a protocol, and it holds no events",
-      );
+      throw new Error("it has neither a protocol line nor trace events");
     app.openText(text);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);

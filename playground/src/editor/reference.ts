@@ -19,19 +19,19 @@ export function reference(app: EditorApp): TemplateResult | typeof nothing {
     wanted.every((w) => x.some((said) => said.toLowerCase().includes(w))),
   );
   const here = all[at];
-  return html`<section class="reference" aria-label="The language">
+  return html`<section class="reference" aria-label="Language reference">
     ${here ? html`<div class="here">${statement(app, here, true)}</div>` : nothing}
     <input
       type="search"
-      placeholder="Find a statement"
-      aria-label="Find a statement"
+      placeholder="Search the reference"
+      aria-label="Search the reference"
       .value=${sought}
       @input=${(e: Event) => app.editor.seek((e.target as HTMLInputElement).value)}
     />
     ${
       wanted.length
         ? html`<p class="quiet" role="status">
-              ${found.length ? `${found.length} found` : "No statement matches."}
+              ${found.length ? `${found.length} found` : "Nothing matches."}
             </p>
             <ul>
               ${found.map((x) => html`<li>${statement(app, x, false)}</li>`)}
@@ -60,14 +60,14 @@ function statement(
   const run = here ? runOf(app.store.state.library, line) : undefined;
   return html`<button
       class="insert"
-      title="Write this line into the text"
+      title="Insert this line into the scenario"
       @click=${() => app.editor.insert(fitted(line, app.run.state.describe?.nodes ?? []))}
     >
       <code>${line}</code><small>${quoting(means)}</small></button
     >${
       run
         ? html`<button class="jump" title=${run.title} @click=${() => app.openEntry(run)}>
-            See it in ${run.id}
+            See an example in ${run.id}
           </button>`
         : nothing
     }`;

@@ -4,9 +4,10 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
-import type { Chapter } from "../engine/abi";
+import type { Chapter, Fault } from "../engine/abi";
 import { lineAt } from "../model/navigation";
 import { isTextAlone, quoting } from "../panels/placeholder";
+import { capital } from "../panels/search-results";
 import type { Session } from "../state/session";
 import type { Store } from "../state/store";
 import { download } from "../ui/download";
@@ -40,7 +41,7 @@ export function scenario(app: EditorApp): TemplateResult {
       ${newButton(app)}
       <button
         class="act"
-        title="Open a file: a scenario, or events"
+        title="Open a scenario or a trace file"
         @click=${() => chooseFile(app)}
       >
         Open
@@ -63,7 +64,11 @@ export function scenario(app: EditorApp): TemplateResult {
 }
 
 function count(errors: number): string {
-  return errors === 1 ? "1 mistake" : `${errors} mistakes`;
+  return errors === 1 ? "1 error" : `${errors} errors`;
+}
+
+function message({ line, text }: Fault): TemplateResult {
+  return html`<li><b>Line ${line}</b> ${quoting(capital(text))}</li>`;
 }
 
 function faults(app: EditorApp): TemplateResult | typeof nothing {
@@ -72,7 +77,7 @@ function faults(app: EditorApp): TemplateResult | typeof nothing {
   if (!errors.length || (isTextAlone(app) && !editing)) return nothing;
   return html`<div class="messages" role="alert">
     <ul class="faults">
-      ${errors.slice(0, 5).map((e) => html`<li><b>Line ${e.line}</b> ${quoting(e.text)}</li>`)}
+      ${errors.slice(0, 5).map(message)}
     </ul>
   </div>`;
 }
@@ -84,7 +89,7 @@ function warnings(app: EditorApp): TemplateResult | typeof nothing {
   if (errors.length || !told.length) return nothing;
   return html`<div class="messages" role="status">
     <ul class="faults warnings">
-      ${told.slice(0, 5).map((w) => html`<li><b>Line ${w.line}</b> ${quoting(w.text)}</li>`)}
+      ${told.slice(0, 5).map(message)}
     </ul>
   </div>`;
 }

@@ -24,8 +24,8 @@ const template = (name: string, says: string, first: string, ...lines: string[])
 
 export const templates: Template[] = [
   template(
-    "Almost empty",
-    "one server proposes one value",
+    "Minimal",
+    "One server proposes one value.",
     "red",
     "protocol paxos",
     "servers S1 S2 S3",
@@ -33,7 +33,7 @@ export const templates: Template[] = [
   ),
   template(
     "Two proposers",
-    "they want different values, and only one is chosen",
+    "They propose different values, and only one is chosen.",
     "15ms",
     "title Two proposers want different values",
     "protocol paxos",
@@ -45,7 +45,7 @@ export const templates: Template[] = [
   ),
   template(
     "A leader that crashes",
-    "a log of commands, and who goes on with it",
+    "A new leader takes over a replicated log.",
     "crash S1",
     "title The leader crashes",
     "protocol multi-paxos",
@@ -62,7 +62,7 @@ export const templates: Template[] = [
   ),
   template(
     "A partition",
-    "one side goes on, the other waits until it heals",
+    "The majority continues, and the minority waits for the network to heal.",
     "S1 S2 C1 | S3 S4 S5 C2",
     "title A partition",
     "protocol multi-paxos",
@@ -81,7 +81,7 @@ export const templates: Template[] = [
   ),
   template(
     "Message by message",
-    "nothing moves unless a line moves it",
+    "You deliver every message yourself, one line at a time.",
     "A1 A2",
     "title Message by message",
     "protocol paxos",
@@ -96,7 +96,7 @@ export const templates: Template[] = [
   ),
   template(
     "A search",
-    "every order of events, within bounds",
+    "Try every order of events, within bounds.",
     "0..1",
     "title Can two values be chosen?",
     "protocol paxos",
@@ -107,9 +107,9 @@ export const templates: Template[] = [
   ),
   template(
     "A hundred runs",
-    "the same steps, with other delays and losses in each",
+    "Repeat the same steps with different delays and losses.",
     "10%",
-    "title Does it decide if messages are lost?",
+    "title Is a value chosen when messages are lost?",
     "protocol paxos",
     "proposers P1 P2",
     "acceptors A1 A2 A3",

@@ -62,7 +62,7 @@ export function readNamed(fragment: string): { id: string; view: View } | undefi
   const [, id, fields = ""] = plain.replace(/[.,;:!?)>\]]+$/, "").match(NAMED) ?? [];
   if (!id) return undefined;
   if (!new RegExp(`^${VIEW}$`).test(fields))
-    throw new Error(`what stands behind ${id} cannot be read`);
+    throw new Error(`the options after ${id} are not valid`);
   return { id, view: readView(fields) };
 }
 
@@ -91,9 +91,9 @@ export async function decode(link: string): Promise<Link> {
   const fragment = link.slice(link.indexOf("#") + 1);
   const fields = new Map(fragment.split("&").map((f) => splitOnce(f)));
   const packed = fields.get("s");
-  if (packed === undefined) throw new Error("the link contains no run: its part s= is missing");
+  if (packed === undefined) throw new Error("the link contains no run: its s= parameter is missing");
   if (!packed.startsWith(VERSION))
-    throw new Error("the link was made by a version that this page does not know");
+    throw new Error("the link was made by an unknown version of this page");
   const bytes = await unpack(fromBase64url(packed.slice(VERSION.length)));
   return { text: textOf(bytes), ...viewOf(fields) };
 }

@@ -27,7 +27,7 @@ export function openShare(app: App, button: HTMLElement): void {
   if (source !== "cluster")
     items.unshift(
       ["Copy link", () => app.copyLink()],
-      ["Copy for a web page", () => attempt(app, copyFrame)],
+      ["Copy embed code", () => attempt(app, copyFrame)],
       ["Show a QR code", () => void showQR(app)],
     );
   if (source === "text")
@@ -43,7 +43,7 @@ export function openShare(app: App, button: HTMLElement): void {
 function attempt(app: App, act: (app: App) => Promise<void>): void {
   act(app).catch((error: unknown) => {
     const reason = error instanceof Error ? error.message : String(error);
-    app.session.toast(`This cannot be done: ${reason}.`, 8000);
+    app.session.toast(`The export failed: ${reason}.`, 8000);
   });
 }
 
@@ -69,12 +69,12 @@ function linkInPicture(app: App): Promise<string> {
 
 async function give(app: App, text: string, said: string): Promise<void> {
   if (await copy(text)) app.session.toast(said, 8000);
-  else prompt("The browser lets no page copy. Here is the text:", text);
+  else prompt("Your browser blocked the clipboard. Copy the text from here:", text);
 }
 
 async function copyFrame(app: App): Promise<void> {
-  const said = `Copied: put it into the HTML of your page. ${reach(app.address.base)}`;
-  await give(app, frame(await linkOf(app), titleOf(app) || "A run of Synod"), said.trimEnd());
+  const said = `Embed code copied. Paste it into your HTML. ${reach(app.address.base)}`;
+  await give(app, frame(await linkOf(app), titleOf(app) || "A Synod run"), said.trimEnd());
 }
 
 async function copyMermaid(app: App): Promise<void> {
@@ -84,15 +84,15 @@ async function copyMermaid(app: App): Promise<void> {
   const names = describe.nodes.map((n) => n.name);
   const text = mermaid(layout, names, titleOf(app), (i) => speech.sentence(i));
   const long =
-    text.length > 50_000 ? " It is longer than Mermaid draws unless it is told to." : "";
-  await give(app, text, `Copied: a sequence diagram for Mermaid.${long}`);
+    text.length > 50_000 ? " It exceeds Mermaid's default size limit." : "";
+  await give(app, text, `Mermaid sequence diagram copied.${long}`);
 }
 
 async function saveGoTest(app: App): Promise<void> {
   const link = await linkOf(app);
   const title = titleOf(app);
   const { text, errors } = app.run.state;
-  if (errors[0]) throw new Error(`line ${errors[0].line} has a mistake`);
+  if (errors[0]) throw new Error(`line ${errors[0].line} has an error`);
   const file = new Blob([goTest(text, title, link)], { type: "text/x-go" });
   save(file, `${nameOf(title).replaceAll("-", "_")}_test.go`);
 }
@@ -131,7 +131,7 @@ async function pixels(drawn: Blob): Promise<Blob> {
   canvas.getContext("2d")!.drawImage(image, 0, 0, canvas.width, canvas.height);
   URL.revokeObjectURL(image.src);
   const png = await new Promise<Blob | null>((done) => canvas.toBlob(done));
-  if (!png) throw new Error("the picture is too large for this browser; SVG has no such limit");
+  if (!png) throw new Error("the image is too large for this browser; save it as SVG instead");
   return png;
 }
 
@@ -156,8 +156,7 @@ function withText(png: Uint8Array, name: string, text: string): Uint8Array<Array
 export async function showQR(app: App): Promise<void> {
   const link = await linkOf(app).catch(() => "");
   if (!link || link.length > MOST_IN_QR) {
-    const size = link ? `${link.length.toLocaleString("en")} characters are` : "This run is";
-    return app.session.toast(`${size} too much for a QR code. Copy the link instead.`, 8000);
+    return app.session.toast("This run is too large for a QR code. Copy the link instead.", 8000);
   }
   const rows = encodeQR(link, "raw", { ecc: "low", border: 4 });
   const dots = rows.flatMap((row, y) => row.map((on, x) => (on ? `M${x} ${y}h1v1h-1z` : "")));

@@ -81,7 +81,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// It can be seen at ${link.replace(/\s/g, "")}
+// View this run at ${link.replace(/\s/g, "")}
 func Test${goName(title)}(t *testing.T) {
 	f, err := scenario.Parse("run.synod", text${goName(title)}, scenario.Known())
 	if err != nil {

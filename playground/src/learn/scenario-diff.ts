@@ -69,9 +69,9 @@ function differ(before: string[], after: string[]): Changed["said"] {
   const { added, removed } = compare(withoutProse(before), withoutProse(after));
   if (!added.length && !removed.length) return [", with different wording or layout"];
   if (added.length === removed.length && added.length === 1)
-    return [", with ", { line: added[0]! }, " in place of ", { line: removed[0]! }];
-  const more = added.length ? [`, and ${count(added)} more`, ...told(added)] : [];
-  const less = removed.length ? [`, without ${count(removed)}`, ...told(removed)] : [];
+    return [", with ", { line: added[0]! }, " instead of ", { line: removed[0]! }];
+  const more = added.length ? [`, with ${count(added)} added`, ...told(added)] : [];
+  const less = removed.length ? [`, with ${count(removed)} removed`, ...told(removed)] : [];
   return [...more, ...less];
 }
 
@@ -124,7 +124,7 @@ export function origin(app: App): TemplateResult | undefined {
   if (!changed) return undefined;
   // No space may come between the id and the comma after it.
   return html`<span
-    >This is
+    >Based on
     ${entryButton(app, changed.from)}${changed.said.map((part) =>
       typeof part === "string" ? part : html`<code>${part.line}</code>`,
     )}.</span

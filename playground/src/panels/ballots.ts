@@ -83,12 +83,12 @@ export function ballotBoard(app: App): TemplateResult {
   const all = visible(app, ballotsOf(trace, position, slot));
   const ballots = all.slice(-MOST);
   const voters = [...new Set(ballots.flatMap((b) => [...b.votes.keys()]))].sort((a, b) => a - b);
-  if (!ballots.length) return html`<p class="quiet">No ballot has begun yet.</p>`;
+  if (!ballots.length) return html`<p class="quiet">No ballot has started yet.</p>`;
   const names = describe!.nodes;
   return html`${slots.length > 1 ? picker(app, slots, slot) : nothing}
     ${
       all.length > MOST
-        ? html`<p class="quiet">The last ${MOST} of ${all.length} ballots.</p>`
+        ? html`<p class="quiet">Showing the last ${MOST} of ${all.length} ballots.</p>`
         : nothing
     }
     <div class="scroll" tabindex="0" role="region" aria-label="Ballots">
@@ -139,7 +139,7 @@ function cell(app: App, vote: Vote, chosen: string): TemplateResult {
     <button class="jump" @click=${() => app.go(event + 1)}>
       ${accepted < 0 ? "promised" : value}
     </button>
-    ${told ? html`<small>told ${told}</small>` : nothing}
+    ${told ? html`<small>reported ${told}</small>` : nothing}
   </td>`;
 }
 

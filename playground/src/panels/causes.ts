@@ -1,4 +1,4 @@
-// "Why?" and "Follow it": the diagram dims everything but the causal past of an event, or the
+// "Why?" and "Follow this value": the diagram dims everything but the causal past of an event, or the
 // events of one command, and the inspector lists them.
 
 import { html, nothing, type TemplateResult } from "lit-html";
@@ -54,9 +54,9 @@ export function whyButton(app: App, event: number): TemplateResult | typeof noth
   if (app.run.state.focus || event === 0) return nothing;
   const press = (): void => {
     const { trace, verdict } = app.run.state;
-    explain(app, `Why event ${event + 1}?`, evidenceOfEvent(trace, event, verdict?.checks ?? []));
+    explain(app, `Causes of event ${event + 1}`, evidenceOfEvent(trace, event, verdict?.checks ?? []));
   };
-  return html`<button class="jump why" title="Show only what led to this" @click=${press}>
+  return html`<button class="jump why" title="Highlight the events that led to this one" @click=${press}>
     Why?
   </button>`;
 }

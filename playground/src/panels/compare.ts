@@ -162,7 +162,7 @@ function others(store: Store): Other[] {
       view: same,
     }));
   const controls = parsed?.cases?.[chosen]?.controls ?? [];
-  const rules = ["the rules as written", ...controls.map(ruled)]
+  const rules = ["the original protocol", ...controls.map(ruled)]
     .map((said, i) => ({ id: said, said, source: text, view: { ...same, control: i - 1 } }))
     .filter(({ view }) => view.control !== control);
   const here = entryOf(library, branches[0]?.text ?? text);
@@ -185,10 +185,10 @@ export function compareButton(app: CompareApp): TemplateResult | typeof nothing 
     const button = e.currentTarget as HTMLElement;
     const box = button.getBoundingClientRect();
     const items = all.map((o): Menu["items"][0] => [o.said, () => app.comparison.begin(o)]);
-    const title = (): string => "Show beneath this run";
+    const title = (): string => "Compare this run with";
     app.store.set({ menu: { x: box.left, y: box.bottom + 4, title, items, from: button } });
   };
-  return html`<button class="act" title="Show another run beneath this one" @click=${open}>
+  return html`<button class="act" title="Show another run below this one" @click=${open}>
     Compare
   </button>`;
 }
@@ -203,12 +203,12 @@ export function comparison(app: CompareApp): TemplateResult | typeof nothing {
   const ends = common !== undefined && common >= Math.max(first.count, run.state.trace.count);
   const parts = common !== undefined && !ends && !(running && common >= run.state.trace.count);
   const sentence = (of: Run): string => {
-    if (common! >= of.state.trace.count) return "It ends here.";
+    if (common! >= of.state.trace.count) return "The run ends here.";
     return withFullStop(of.speech?.sentence(common!) ?? "");
   };
   return html`<div class="beneath">
     <p>
-      <span>Beneath: <b>${c.said}</b></span>
+      <span>Compared with <b>${c.said}</b></span>
       <button
         class="ghost square right"
         aria-label="Close the comparison"
@@ -218,14 +218,14 @@ export function comparison(app: CompareApp): TemplateResult | typeof nothing {
       </button>
     </p>
     ${errors.length ? html`<p class="alarm">${errors[0]!.text}</p>` : nothing}
-    ${ends ? html`<p class="quiet">Both runs are the same.</p>` : nothing}
+    ${ends ? html`<p class="quiet">The two runs are identical.</p>` : nothing}
     ${
       parts
         ? html`<p class="parting" role="status">
             <button class="jump" @click=${() => app.go(common! + 1)}>
-              They part at event ${common! + 1}</button
+              The runs diverge at event ${common! + 1}</button
             ><span><b>Above:</b> ${sentence(app.run)}</span>
-            <span><b>Beneath:</b> ${sentence(run)}</span>
+            <span><b>Below:</b> ${sentence(run)}</span>
           </p>`
         : nothing
     }

@@ -9,7 +9,7 @@ export function detailChoice(app: App): TemplateResult | typeof nothing {
   const { detail } = app.store.state;
   const { describe, source } = app.run.state;
   if (!describe || source === "cluster" || isSearchAlone(app)) return nothing;
-  return html`<div class="choice" role="group" aria-label="What is shown of the run">
+  return html`<div class="choice" role="group" aria-label="Level of detail">
     ${Object.entries(details).map(
       ([value, { name, title }]) =>
         html`<button

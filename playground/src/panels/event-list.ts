@@ -45,7 +45,7 @@ export function events(app: App): TemplateResult {
         <tr>
           <th>Event</th>
           <th>Time</th>
-          <th>What happens</th>
+          <th>Description</th>
         </tr>
       </thead>
       <tbody>

@@ -47,16 +47,17 @@ function answer(app: ExploreApp, a: Answer): TemplateResult {
   const { position } = q.about!;
   switch (a.is) {
     case "witnessed": {
-      const breaks = a.event < position ? "has already broken" : "breaks";
+      const breaks = a.event < position ? "has already violated" : "violates";
       return html`${outcome(
         "violated",
         html`<b>Yes</b>: this run ${breaks} <code>${a.check}</code> at event ${a.event + 1}.`,
-      )}${button("Go there", "Go to that event", () => app.go(a.event + 1))}`;
+      )}${button("Show", "Go to that event", () => app.go(a.event + 1))}`;
     }
     case "found": {
       const { shortest, violation, counterexample } = a.result;
       const when = shortest > 0 ? `, in ${shortest} ${shortest === 1 ? "step" : "steps"}` : "";
-      return html`${outcome("violated", html`<b>Yes</b>${when}: <code>${violation}</code> breaks.`)}
+      const verdict = html`<b>Yes</b>${when}: <code>${violation}</code> is violated.`;
+      return html`${outcome("violated", verdict)}
       ${button("Watch", "Open that run at this moment; the Back button returns here", () =>
         app.openText(counterexample, { at: position - 1 }),
       )}`;
@@ -67,7 +68,7 @@ function answer(app: ExploreApp, a: Answer): TemplateResult {
       if (!own) return outcome("holds", html`<b>Not within these limits.</b> ${coverage(q)}`);
       return outcome(
         "idle",
-        html`<b>Possibly</b>: the scenario's own search breaks <code>${own.violation}</code>.
+        html`<b>Possibly</b>: the scenario's own search violates <code>${own.violation}</code>.
           ${coverage(q)}`,
       );
     }

@@ -1,5 +1,5 @@
-// Hands on the network: what a person draws into the picture, or chooses in a menu, becomes a
-// statement about the network, a client, a disk or a clock.
+// Network, disk and clock faults. A gesture in the diagram or a choice in a menu becomes a step of
+// the scenario.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
@@ -24,7 +24,7 @@ export function carryOut(app: App, draft: Draft): void {
   const when = whenToTouch(sent, ended, position);
   if (draft.by > 0)
     return void session.act(Deed.Delay, when, message, ` by ${written(draft.by)}`);
-  session.toast("A message can be made later here. To have it earlier, choose “Deliver now”.");
+  session.toast("Dragging can only delay a message. To speed it up, choose “Deliver now”.");
 }
 
 function namesOf(app: App): string[] {
@@ -41,7 +41,7 @@ export function partitions(app: App): Items {
   const names = namesOf(app);
   const after = Math.max(0, app.run.state.position - 1);
   const draw: Items[0] = [
-    "Draw it between two lifelines",
+    "Draw a line in the diagram",
     () => app.store.set({ walling: true }),
   ];
   const parted = names.slice(1, 13).map((_, row): Items[0] => {
@@ -60,12 +60,12 @@ export function partitionButton(app: App): TemplateResult | typeof nothing {
     if (walling) return app.store.set({ walling: false });
     const button = e.currentTarget as HTMLElement;
     const box = button.getBoundingClientRect();
-    const title = (): string => "Part the network from this moment on";
+    const title = (): string => "Partition the network from this moment on";
     const items = partitions(app);
     app.store.set({ menu: { x: box.left, y: box.bottom + 4, title, items, from: button } });
   };
   return html`<button class="act" aria-pressed=${walling} @click=${open}>
-    ${walling ? "Draw a line between two lifelines" : "Partition"}
+    ${walling ? "Drag between two nodes, or click to cancel" : "Partition"}
   </button>`;
 }
 
@@ -95,20 +95,20 @@ export function placeItems(app: App, node: number): Items {
   if (!rest.length) return [];
   const alone = `partition ${names[node]} | ${rest.join(" ")}`;
   return [
-    ["Cut it off from all others", () => void app.session.write(alone, after)],
+    ["Isolate this node", () => void app.session.write(alone, after)],
     ...heal(app, after),
   ];
 }
 
 /** Faults of a node's disk and clock. */
 export const faults: [string, string, Deed][] = [
-  ["Kill", "Crash this node; what its system was to write is written", Deed.Kill],
-  ["Disk stalls", "Its disk ends no write until it behaves again", Deed.Stall],
-  ["Disk lies", "Its disk calls writes durable that the next crash takes", Deed.Lie],
-  ["Disk behaves", "Its disk is neither slow nor lying any more", Deed.Behave],
-  ["Corrupt disk", "What it has written is damaged: it will refuse to start", Deed.Corrupt],
-  ["Back up disk", "Copies what is durable now", Deed.Backup],
-  ["Restore backup", "Restarts this node with its disk as it was copied", Deed.Restore],
-  ["Clock fast", "Its clock runs 10 % fast from now on", Deed.Hasten],
-  ["Clock jumps", "Its clock jumps ahead by 50 ms", Deed.Jump],
+  ["Kill process", "Crash this node, but keep its unsynced writes", Deed.Kill],
+  ["Stall disk", "No write completes until you repair the disk", Deed.Stall],
+  ["Make disk lie", "The disk reports writes as durable, but loses them in a crash", Deed.Lie],
+  ["Repair disk", "The disk is no longer slow or lying", Deed.Behave],
+  ["Corrupt disk", "Damage its records, so that the node refuses to start", Deed.Corrupt],
+  ["Back up disk", "Copy the data that is durable now", Deed.Backup],
+  ["Restore backup", "Restart this node from its last backup", Deed.Restore],
+  ["Speed up clock", "The clock runs 10% fast from now on", Deed.Hasten],
+  ["Advance clock", "The clock jumps ahead by 50 ms", Deed.Jump],
 ];

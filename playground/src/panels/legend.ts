@@ -5,7 +5,7 @@ import { html, nothing, type SVGTemplateResult, svg, type TemplateResult } from 
 import type { App } from "../app";
 import { fateParts, headParts, markParts, type Shown } from "../diagram/glyphs";
 import { DASHES } from "../diagram/paint";
-import { type Dash, type Head, Mark } from "../engine/core.gen";
+import { type Dash, Flag, type Head, Mark } from "../engine/core.gen";
 import type { Layout } from "../engine/layout";
 import { isSearchAlone } from "./search-results";
 
@@ -15,11 +15,40 @@ interface Used {
   arrows: { dash: Dash; head: Head; names: string[] }[];
   owners: { node: number; hue: number }[];
   lost: boolean;
+  held: boolean;
 }
 const known = new WeakMap<Layout, Used>();
 
 /** How many names of messages one kind of arrow is explained by. */
 const NAMES = 3;
+
+/** What a node does at each mark. Verbs keep the marks apart from messages of the same name. */
+const MARK_NAMES: Record<Mark, string> = {
+  [Mark.NoMark]: "",
+  [Mark.Note]: "",
+  [Mark.Promise]: "promises",
+  [Mark.Accept]: "accepts",
+  [Mark.Chosen]: "learns the value",
+  [Mark.Execute]: "executes",
+  [Mark.Reply]: "gets its result",
+  [Mark.Lead]: "leads",
+  [Mark.StepDown]: "steps down",
+  [Mark.Timer]: "timer fires",
+  [Mark.Write]: "writes to disk",
+  [Mark.Sync]: "write is durable",
+  [Mark.Crash]: "crashes",
+  [Mark.Restart]: "restarts",
+  [Mark.Configure]: "membership changes",
+  [Mark.Violation]: "violation",
+  [Mark.Proposes]: "proposes",
+  [Mark.Refuses]: "rejects",
+  [Mark.Suspects]: "suspects",
+  [Mark.Trusts]: "trusts",
+  [Mark.Waits]: "waits",
+  [Mark.Commits]: "commits",
+  [Mark.Aborts]: "aborts",
+  [Mark.Alarm]: "raises an alarm",
+};
 
 function usedBy(layout: Layout): Used {
   const found = known.get(layout);
@@ -27,6 +56,7 @@ function usedBy(layout: Layout): Used {
   const arrows = new Map<string, Used["arrows"][0]>();
   const owners = new Map<number, number>();
   let lost = false;
+  let held = false;
   for (let i = 0; i < layout.arrowCount; i++) {
     const a = layout.arrow(i);
     const key = `${a.dash} ${a.head}`;
@@ -36,6 +66,7 @@ function usedBy(layout: Layout): Used {
     if (name && like.names.length < NAMES && !like.names.includes(name)) like.names.push(name);
     if (a.hue) owners.set(a.owner, a.hue);
     lost ||= a.end >= 0 && a.lost;
+    held ||= (a.flags & Flag.Held) !== 0;
   }
   const marks = new Set<Mark>();
   for (let i = 0; i < layout.markCount; i++) marks.add(layout.mark(i).kind);
@@ -46,6 +77,7 @@ function usedBy(layout: Layout): Used {
     arrows: [...arrows.values()].filter((a) => a.names.length),
     owners: [...owners].map(([node, hue]) => ({ node, hue })).sort((a, b) => a.node - b.node),
     lost,
+    held,
   };
   known.set(layout, used);
   return used;
@@ -54,21 +86,18 @@ function usedBy(layout: Layout): Used {
 export function legend(app: App): TemplateResult | typeof nothing {
   const { layout, describe } = app.run.state;
   if (!layout?.count || !describe || isSearchAlone(app)) return nothing;
-  const { marks, arrows, owners, lost } = usedBy(layout);
+  const { marks, arrows, owners, lost, held } = usedBy(layout);
   const ownerName = (node: number): string => describe.nodes[node]?.name ?? "";
   return html`<ul class="key" tabindex="0" aria-label="Legend">
       ${owners.map(
-        ({ node, hue }) => html`<li><i class="hue${hue}"></i>by ${ownerName(node)}</li>`,
+        ({ node, hue }) => html`<li><i class="hue${hue}"></i>started by ${ownerName(node)}</li>`,
       )}
       ${arrows.map((a) => html`<li>${line(a.dash, a.head)}${a.names.join(", ")}</li>`)}
+      ${arrows.length ? html`<li>${glyph(fateParts("flying"))}in flight</li>` : nothing}
+      ${held ? html`<li>${glyph(fateParts("held"))}held</li>` : nothing}
       ${lost ? html`<li>${glyph(fateParts("lost"))}lost</li>` : nothing}
-      ${marks.map((m) => html`<li>${glyph(markParts(m))}${nameOf(m)}</li>`)}
+      ${marks.map((m) => html`<li>${glyph(markParts(m))}${MARK_NAMES[m]}</li>`)}
   </ul>`;
-}
-
-/** The name of a mark in words: StepDown is "step down". */
-function nameOf(mark: Mark): string {
-  return Mark[mark]!.replace(/(?<=[a-z])(?=[A-Z])/g, " ").toLowerCase();
 }
 
 function glyph(parts: Shown[]): TemplateResult {

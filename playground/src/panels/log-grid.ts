@@ -44,7 +44,8 @@ export function logGrid(app: App): TemplateResult {
   if (!last) return html`<p class="quiet">All logs are empty.</p>`;
   const first = Math.max(1, last - MOST + 1);
   const slots = Array.from({ length: last - first + 1 }, (_, i) => first + i);
-  return html`${first > 1 ? html`<p class="quiet">The last ${MOST} of ${last} slots.</p>` : nothing}
+  const excerpt = html`<p class="quiet">Showing the last ${MOST} of ${last} slots.</p>`;
+  return html`${first > 1 ? excerpt : nothing}
     <div class="scroll" tabindex="0" role="region" aria-label="Logs">
       <table class="state grid">
         <thead>
@@ -68,12 +69,12 @@ export function logGrid(app: App): TemplateResult {
     </div>
     <p class="quiet grid legend">
       <span class="accepted">accepted</span> <span class="learnt">known to be chosen</span>
-      <span class="executed">executed</span> <span class="hole">a hole</span>
+      <span class="executed">executed</span> <span class="hole">gap</span>
     </p>`;
 }
 
 function cell(app: App, entry: Entry | undefined): TemplateResult {
-  if (!entry) return html`<td class="hole"><span class="hidden">nothing</span></td>`;
+  if (!entry) return html`<td class="hole"><span class="hidden">empty</span></td>`;
   const fresh = entry.event === app.run.state.position - 1 ? " fresh" : "";
   return html`<td class="${entry.step}${fresh}" title="${entry.value}, ${entry.step}">
     <button class="jump" @click=${() => app.go(entry.event + 1)}>${entry.value}</button>

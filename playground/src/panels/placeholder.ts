@@ -6,6 +6,7 @@ import type { App } from "../app";
 import type { Describe, Expectation, Exploration } from "../engine/abi";
 import { icon } from "../ui/icons";
 import {
+  capital,
   controls,
   explorations,
   figures,
@@ -111,13 +112,13 @@ function mistakes(app: App): TemplateResult {
   const { tab } = app.store.state;
   const lines = text.split("\n");
   return html`<section class="board mistakes" role="alert">
-    <h2>${errors.length === 1 ? "1 mistake" : `${errors.length} mistakes`}</h2>
+    <h2>${errors.length === 1 ? "1 error" : `${errors.length} errors`}</h2>
     <ol>
       ${errors.slice(0, 8).map(
         (e) =>
           html`<li>
             <p><b>Line ${e.line}</b> <code>${lines[e.line - 1] ?? ""}</code></p>
-            <p>${quoting(e.text)}</p>
+            <p>${quoting(capital(e.text))}</p>
           </li>`,
       )}
     </ol>
@@ -125,7 +126,7 @@ function mistakes(app: App): TemplateResult {
       tab === "text"
         ? nothing
         : html`<div class="actions">
-            <button class="act" @click=${() => app.show("text")}>Show the text</button>
+            <button class="act" @click=${() => app.show("text")}>Show the scenario</button>
           </div>`
     }
   </section>`;

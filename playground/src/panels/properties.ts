@@ -27,13 +27,13 @@ export function standing(check: Check, position: number): Standing {
 export function chips(app: App): TemplateResult | typeof nothing {
   const { verdict, running, pending, searching } = app.run.state;
   if (searching)
-    return html`<p class="quiet">The properties are checked when the search is over.</p>`;
+    return html`<p class="quiet">The properties are checked when the search finishes.</p>`;
   if (isSearchAlone(app))
-    return html`<p class="quiet">This run has no events: it is a search.</p>`;
+    return html`<p class="quiet">This scenario only runs a search, so it has no events.</p>`;
   if ((running || pending) && !verdict)
-    return html`<p class="quiet soon">Checking while the run goes on…</p>`;
+    return html`<p class="quiet soon">Checking…</p>`;
   if (!verdict)
-    return html`<p class="quiet">Not checked, because the run did not reach its end.</p>`;
+    return html`<p class="quiet">Not checked, because the run did not finish.</p>`;
   const order = { violated: 0, later: 1, holds: 2, idle: 3 };
   const { position } = app.run.state;
   const sorted = verdict.checks.toSorted(
@@ -125,7 +125,7 @@ function ofMany(e: Expectation): boolean {
 function expectationOfMany(e: Expectation): TemplateResult {
   return html`<li class="idle">
     ${icon("unknown")}
-    <span><code>${e.text}</code><small>about all runs together, so not checked in one</small></span>
+    <span><code>${e.text}</code><small>applies to all runs together, so it is not checked here</small></span>
   </li>`;
 }
 

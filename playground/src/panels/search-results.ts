@@ -47,7 +47,7 @@ export function searchLine(app: App): TemplateResult | typeof nothing {
   if (!shown) return nothing;
   return html`<p class="searching">
     <span class="outcome ${standing(shown)}"
-      >${icon(icons[standing(shown)])}<span>The search: ${shown.outcome}.</span></span
+      >${icon(icons[standing(shown)])}<span>Search result: ${shown.outcome}.</span></span
     >
     ${controls(app, shown, false)}
   </p>`;
@@ -100,7 +100,7 @@ export function progressOf(x: Exploration): TemplateResult | typeof nothing {
 /** The figures of a search: name, number, and a remark. */
 export function figures(app: App, x: Exploration): [string, number, string][] {
   const rate = app.run.state.searching?.rate ?? 0;
-  const pace = rate ? `${grouped(rounded(rate))} a second` : "so far";
+  const pace = rate ? `${grouped(rounded(rate))} per second` : "so far";
   const all: [string, number, string][] = [
     ["states", x.states, x.over || x.judging ? "" : pace],
     ["generated", x.generated, ""],
@@ -108,7 +108,7 @@ export function figures(app: App, x: Exploration): [string, number, string][] {
   ];
   if (x.over ? x.frontier : !x.judging)
     all.push(["frontier", x.frontier, x.over ? "not explored" : "not explored yet"]);
-  if (x.complete) all.push(["ends", x.ends, "states in which nothing more can happen"]);
+  if (x.complete) all.push(["end states", x.ends, "states in which nothing more can happen"]);
   if (x.settled && x.stuck)
     all.push(["stuck", x.stuck, "states from which no decision can be reached"]);
   return all;
@@ -127,7 +127,7 @@ export function controls(
       v.check,
       v.counterexample,
     ]),
-    ...named("Open the shortest way", x.reached, (r) => [r.text, r.way]),
+    ...named("Open the shortest run", x.reached, (r) => [r.text, r.way]),
   ];
   if (runs.length)
     return html`${runs.map(([label, text]) =>

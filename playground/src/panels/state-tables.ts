@@ -68,7 +68,7 @@ function more(app: App, shown: number): TemplateResult | typeof nothing {
   const all = describe!.rows.length;
   if (!describe!.tables?.[words] || (shown === all && !allRows)) return nothing;
   return html`<button class="jump" @click=${() => app.store.set({ allRows: !allRows })}>
-    ${allRows ? "Only the rows of the lecture" : `All ${all} rows`}
+    ${allRows ? "Show fewer variables" : `Show all ${all} variables`}
   </button>`;
 }
 

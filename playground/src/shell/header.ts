@@ -1,4 +1,4 @@
-// The bar at the top: the choice of case, run, rules and vocabulary, and the link to the run.
+// The bar at the top: the choice of case, run, protocol variant and notation, and the link to the run.
 
 import { html, noChange, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
@@ -15,7 +15,7 @@ export function header(app: App): TemplateResult {
     ${link(app)}
     <button
       class="ghost square share"
-      title="Share: web page, QR code, picture, Mermaid, Go test, file"
+      title="Embed, show a QR code, or export as an image, Mermaid, a Go test or a file"
       aria-label="More ways to share"
       aria-haspopup="menu"
       @click=${(e: Event) => share(app, e.currentTarget as HTMLElement)}
@@ -24,7 +24,7 @@ export function header(app: App): TemplateResult {
     </button>
     <button
       class="ghost square"
-      title="Present: the picture fills the screen (P)"
+      title="Present in full screen (P)"
       aria-label="Present"
       @click=${() => enterStage(app)}
     >
@@ -40,8 +40,8 @@ export function header(app: App): TemplateResult {
     </button>
     <button
       class="ghost square wide-only"
-      title="Keys and gestures (?)"
-      aria-label="Keys and gestures"
+      title="Keyboard and mouse (?)"
+      aria-label="Keyboard and mouse"
       @click=${() => app.deferred?.openHelp()}
     >
       ${icon("help")}
@@ -67,7 +67,7 @@ function libraryButton(app: App): TemplateResult {
 function share(app: App, button: HTMLElement): void {
   import("../export/exports").then(
     ({ openShare }) => openShare(app, button),
-    () => app.session.toast("This part of the page cannot be fetched without its server."),
+    () => app.session.toast("The share menu could not be loaded. Check your connection."),
   );
 }
 
@@ -126,9 +126,9 @@ function controls(app: App): TemplateResult | typeof nothing {
   if (!all?.length) return nothing;
   const choices = all.map((c, i): [string, string] => [String(i), c]);
   return select(
-    "Rules",
+    "Protocol variant",
     String(control),
-    [["-1", "as written"], ...choices],
+    [["-1", "original"], ...choices],
     (value) => void app.session.choose({ control: Number(value) }),
   );
 }
@@ -137,7 +137,7 @@ function words(app: App): TemplateResult | typeof nothing {
   const { describe, words: chosen } = app.run.state;
   if (!describe || describe.vocabularies.length < 2) return nothing;
   const choices = describe.vocabularies.map((v): [string, string] => [v, nameOf(v)]);
-  return select("Words", chosen, choices, (value) => app.run.set({ words: value }));
+  return select("Notation", chosen, choices, (value) => app.run.set({ words: value }));
 }
 
 function nameOf(vocabulary: string): string {

@@ -92,7 +92,7 @@ function fields(app: App, speech: Speech, i: number): TemplateResult {
     ["state", speech.state(i)],
     ["note", speech.sentence(i).includes(note) ? "" : note],
     ["caused by", cause(app, trace.cause(i))],
-    ["line", trace.line(i) ? String(trace.line(i)) : ""],
+    ["scenario line", trace.line(i) ? String(trace.line(i)) : ""],
   ];
   return html`<dl>
     ${rows.map(([name, value]) =>
@@ -108,7 +108,7 @@ function fields(app: App, speech: Speech, i: number): TemplateResult {
 function value(app: App, said: string): TemplateResult | string {
   if (!said || following(app.run.state.trace, said).size < 2) return said;
   return html`${said}
-    <button class="jump" @click=${() => follow(app, said)}>Follow it</button>`;
+    <button class="jump" @click=${() => follow(app, said)}>Follow this value</button>`;
 }
 
 function cause(app: App, event: number): TemplateResult | string {
@@ -134,13 +134,13 @@ function message(app: App, speech: Speech, m: number, chosen: boolean): Template
       <dd>${jump(app, sent, `event ${sent + 1}, ${time(trace.at(sent))}`)}</dd>
       ${ends.map(
         (end) =>
-          html`<dt>${trace.kind(end) === Kind.Lose ? "lost" : "arrives"}</dt>
+          html`<dt>${trace.kind(end) === Kind.Lose ? "lost" : "delivered"}</dt>
             <dd>${jump(app, end, `event ${end + 1}, ${time(trace.at(end))}`)}</dd>`,
       )}
       ${
         ended < 0
           ? html`<dt>status</dt>
-              <dd>on its way</dd>`
+              <dd>in flight</dd>`
           : nothing
       }
     </dl>
@@ -155,13 +155,13 @@ function messageActions(app: App, sent: number, ended: number, m: number): Templ
   return html`${
     when === position - 1
       ? nothing
-      : html`<p class="quiet">Actions on this message happen after event ${when + 1}.</p>`
+      : html`<p class="quiet">These actions take effect after event ${when + 1}.</p>`
   }
     <div class="actions">
-      ${action("Drop", "Lose this message", () => act(Deed.Lose))}
+      ${action("Drop", "Drop this message", () => act(Deed.Lose))}
       ${action("Duplicate", "Send a second copy of this message", () => act(Deed.Duplicate))}
       ${action("Hold", "Hold this message until it is released", () => act(Deed.Hold))}
-      ${action("Deliver now", "Deliver this message at once", () => act(Deed.Deliver))}
+      ${action("Deliver now", "Deliver this message immediately", () => act(Deed.Deliver))}
       ${linkItems(app, sent, when).map(([text, click]) => action(text, "", click))}
     </div>`;
 }
@@ -196,7 +196,7 @@ function nodeActions(app: App, n: number, how: string): TemplateResult {
             }
             ${
               describe!.nodes[n]!.leads
-                ? action("Lead", "Make this node try to lead now", () => act(Deed.Lead))
+                ? action("Lead", "Make this node try to become the leader", () => act(Deed.Lead))
                 : nothing
             }`
       }
@@ -230,8 +230,8 @@ function command(app: App, n: number): TemplateResult | typeof nothing {
   };
   return html`<form class="command" @submit=${send}>
     <input
-      aria-label="What ${name} ${verb}"
-      placeholder=${verb === "sends" ? "a command, as m9" : "a value, as blue"}
+      aria-label="${verb === "sends" ? "Command" : "Value"} that ${name} ${verb}"
+      placeholder=${verb === "sends" ? "Command, such as m9" : "Value, such as blue"}
       autocomplete="off"
       autocapitalize="off"
       spellcheck="false"

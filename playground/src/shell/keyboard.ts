@@ -10,22 +10,22 @@ import { closeMenu, openArrows } from "./menu";
 import { enterStage, leaveStage, pressOnStage } from "./stage";
 
 const list: [string[], string][] = [
-  [["Space"], "play or pause"],
-  [["←", "→"], "previous or next event"],
-  [[",", "."], "previous or next arrival of a message"],
-  [["[", "]"], "previous or next line of the scenario"],
-  [["Shift", "←", "→"], "previous or next event of the selected node"],
-  [["Home", "End"], "first or last event"],
-  [["+", "−"], "faster or slower"],
-  [["Ctrl Z", "Ctrl Y"], "undo the last action, or do it again"],
-  [["N", "B"], "next or previous page of a path, or scenario of a document"],
-  [["P"], "present: the picture and one sentence fill the screen; Esc leaves"],
-  [["Page ↑", "Page ↓"], "while presenting: step, as the keys of a clicker do"],
-  [["Ctrl wheel", "pinch"], "zoom"],
-  [["drag an arrow's head"], "delay a message; a finger selects it first"],
-  [["right click", "long press"], "open the menu of a message, an event or a node"],
-  [["M"], "choose a message that has not arrived yet, and open its menu"],
-  [["?"], "show this list"],
+  [["Space"], "Play or pause"],
+  [["←", "→"], "Previous or next event"],
+  [[",", "."], "Previous or next message delivery"],
+  [["[", "]"], "Previous or next line of the scenario"],
+  [["Shift", "←", "→"], "Previous or next event at the selected node"],
+  [["Home", "End"], "First or last event"],
+  [["+", "−"], "Faster or slower"],
+  [["Ctrl Z", "Ctrl Y"], "Undo or redo"],
+  [["N", "B"], "Next or previous lesson page or library scenario"],
+  [["P"], "Present in full screen; Esc exits"],
+  [["Page ↑", "Page ↓"], "Step while presenting; a clicker sends these keys"],
+  [["Ctrl wheel", "pinch"], "Zoom"],
+  [["drag an arrowhead"], "Delay the message; on a touch screen, tap it first"],
+  [["right click", "long press"], "Open the menu of a message, event or node"],
+  [["M"], "Choose a message that has not arrived yet"],
+  [["?"], "Show this list"],
 ];
 
 export function listenKeys(app: App): void {
@@ -53,7 +53,7 @@ function typing(e: KeyboardEvent): boolean {
   return presses && (e.key === " " || e.key === "Enter");
 }
 
-/** Ctrl+Z undoes a deed or an edit; Ctrl+Shift+Z and Ctrl+Y do it again. */
+/** Ctrl+Z undoes an action or an edit; Ctrl+Shift+Z and Ctrl+Y redo it. */
 function undoes(app: App, e: KeyboardEvent): boolean {
   const key = e.key.toLowerCase();
   if (key !== "z" && key !== "y") return false;
@@ -133,12 +133,12 @@ export function helpSheet(app: App): TemplateResult | typeof nothing {
       class="sheet"
       role="dialog"
       aria-modal="true"
-      aria-label="Keys and gestures"
+      aria-label="Keyboard and mouse"
       ${ref((e) => e && enter(e as HTMLElement))}
       @keydown=${(e: KeyboardEvent) => e.key === "Tab" && e.preventDefault()}
     >
       <h2>
-        Keys and gestures<button
+        Keyboard and mouse<button
           class="ghost square right"
           aria-label="Close"
           @click=${close}
@@ -155,7 +155,7 @@ export function helpSheet(app: App): TemplateResult | typeof nothing {
       </dl>
       <p class="quiet">
         Solid marks show events that have happened; faint marks show events still to come. When
-        you act on a message or a node, the scenario gets one more line, and the link contains it.
+        you act on a message or a node, your action is added to the scenario and to its link.
       </p>
     </div>`;
 }

@@ -18,7 +18,7 @@ export function transport(app: App): TemplateResult {
     button(trace.count === 0, name, title, click, more);
   return html` ${branches(app)}
     <div class="keys" role="group" aria-label="Playback">
-      ${key("first", "To the beginning (Home)", () => app.go(0), "wide-only")}
+      ${key("first", "Go to the start (Home)", () => app.go(0), "wide-only")}
       ${key(
         "reverse",
         playing < 0 ? "Pause" : "Play backwards",
@@ -33,7 +33,7 @@ export function transport(app: App): TemplateResult {
         "primary",
       )}
       ${key("next", "Step forward (→)", () => step(1))}
-      ${key("last", "To the end (End)", () => app.go(trace.count), "wide-only")}
+      ${key("last", "Go to the end (End)", () => app.go(trace.count), "wide-only")}
     </div>
     ${slider(app)}
     <output class="count" aria-live="off">${position}<span> / ${trace.count}</span></output>
@@ -138,7 +138,7 @@ function branches(app: App): TemplateResult | typeof nothing {
     button(!can, name, title, click, "");
   return html`<div class="branches" role="group" aria-label="Branches of this run">
     ${step(session.canUndo, "undo", "Undo (Ctrl+Z)", () => void session.undo())}
-    ${step(session.canRedo, "redo", "Do it again (Ctrl+Y)", () => void session.redo())}
+    ${step(session.canRedo, "redo", "Redo (Ctrl+Y)", () => void session.redo())}
     ${ordered(all).map((b, i, order) => {
       const forks = i > 0 && b.parent !== order[i - 1]!.id;
       const from = b.parent > 0 ? `after ${all[b.parent]!.said}` : "";

@@ -6,16 +6,16 @@ export type Detail = "story" | "messages" | "events";
 
 export const details: Record<Detail, { name: string; title: string; flag: number }> = {
   story: {
-    name: "Story",
-    title: "Without heartbeats, idle timers and writes to disks",
+    name: "Key events",
+    title: "Hide heartbeats, idle timers and disk writes",
     flag: LayoutFlag.Story,
   },
   messages: {
     name: "Messages",
-    title: "All messages, without idle timers and writes to disks",
+    title: "Show all messages, but no idle timers or disk writes",
     flag: LayoutFlag.Messages,
   },
-  events: { name: "All", title: "All events", flag: 0 },
+  events: { name: "All", title: "Show all events", flag: 0 },
 };
 
 export const detailFlag = (detail: Detail): number => details[detail].flag;

@@ -191,13 +191,13 @@ export class Session {
     const answer = await this.request(this.core.record(text, statement, chosen, event));
     if (!answer) return;
     if (this.typed !== undefined)
-      return this.refuse("The text has changed in the meantime. Please repeat the action.");
+      return this.refuse("The scenario changed in the meantime. Please repeat the action.");
     if (answer.text === undefined)
       return this.refuse(
-        answer.errors?.[0]?.text ?? "This action cannot be written into the scenario.",
+        answer.errors?.[0]?.text ?? "This action cannot be added to the scenario.",
       );
     this.branchOff(answer.text, statement, event + 1);
-    this.toast(`Written into the scenario: ${statement}`, UNDO_MS, [
+    this.toast(`Added to the scenario: ${statement}`, UNDO_MS, [
       ["Undo", () => void this.undo()],
     ]);
     // What was done is its own answer: the run is looked at where the new line happens.
@@ -401,7 +401,7 @@ export class Session {
     const controls = found?.controls.length ?? 0;
     if (found && run >= 0 && run < runs && control < controls) return;
     this.run.set({ case: found ? chosen : 0, run: 0, control: -1 });
-    this.toast("The text has no such case or run, so the first one is shown.", 8000);
+    this.toast("The scenario has no such case or run, so the first one is shown.", 8000);
   }
 
   /** Asks for the text of a state. The core knows only those of the run that it has open. */

@@ -132,7 +132,7 @@ export class Address {
         const reason = error instanceof Error ? error.message : String(error);
         this.session.toast(
           `This link cannot be opened: ${reason}. ` +
-            `The first scenario of the library is shown instead.`,
+            `An example from the library is shown instead.`,
           REASON_MS,
         );
       }
@@ -231,7 +231,7 @@ export class Address {
     if (hash === link.h) return;
     const event = link.at === undefined || link.at < 0 ? "" : `, and event ${link.at} in it,`;
     const said =
-      `This text ran differently where the link was made (trace ${link.h}, here ${hash}). ` +
+      `This scenario ran differently when the link was made (trace ${link.h}, now ${hash}). ` +
       `The run shown here${event} may differ from what was shared.`;
     // The core also knows how older links hashed a trace.
     void this.session.core
@@ -272,7 +272,7 @@ export class Address {
   get fragment(): string {
     const { link } = this.store.state;
     if (this.store.run.state.source === "file" && !link.startsWith("#t="))
-      throw new Error("these events are too many for one; send the file");
+      throw new Error("the trace is too large; send the file instead");
     return link;
   }
 

@@ -25,7 +25,7 @@ export async function copyLink(store: Store, session: Session, address: Address)
     }
     await give(store.state.short || address.fragment);
   } catch (error) {
-    session.toast(`No link could be made: ${error instanceof Error ? error.message : error}.`);
+    session.toast(`Cannot create a link: ${error instanceof Error ? error.message : error}.`);
   }
 
   async function give(fragment: string): Promise<void> {
@@ -33,31 +33,31 @@ export async function copyLink(store: Store, session: Session, address: Address)
     const { link, short } = store.state;
     const { open, source } = run.state;
     if (!(await copy(base + fragment)))
-      return void prompt("The browser lets no page copy. Here is the link:", base + fragment);
+      return void prompt("Your browser blocked the clipboard. Copy this link:", base + fragment);
     const offers: Offer[] = [];
-    if (fragment !== link) offers.push(["Copy the long link", () => void give(link)]);
+    if (fragment !== link) offers.push(["Copy the full link", () => void give(link)]);
     if (source === "text" && (fragment.length > LONG_LINK || isLoopback(base)))
-      offers.push(["Save the text", () => download(session.text, run.state.describe?.title)]);
+      offers.push(["Save the scenario", () => download(session.text, run.state.describe?.title)]);
     const said = [fragment === short ? opens(open) : holds(fragment.length), reach(base)];
     session.toast(said.join(" ").trimEnd(), TOLD_MS, offers);
   }
 }
 
 function opens(id: string): string {
-  return `Link copied: it opens ${id ? `${id} of this library` : "this page of the path"}.`;
+  return `Link copied. It opens ${id ? `${id} from the library` : "this lesson page"}.`;
 }
 
 function holds(length: number): string {
-  const said = `Link copied: ${length.toLocaleString("en")} characters hold the whole run.`;
+  const said = `Link copied. It holds the whole run in ${length.toLocaleString("en")} characters.`;
   if (length <= LONG_LINK) return said;
-  return `${said} Some chats cut a link this long, so send the file instead.`;
+  return `${said} Some chat apps truncate links this long, so send the file instead.`;
 }
 
 /** Who can open a link that begins there, if not everybody can, or if the page is elsewhere. */
 export function reach(base: string): string {
   if (isLoopback(base))
-    return "Others cannot open it: this computer serves the page to itself alone.";
-  return isLoopback(location.href) ? `Others can open it, at ${base}` : "";
+    return "Others cannot open it, because this page is served only to your computer.";
+  return isLoopback(location.href) ? `Others can open it at ${base}` : "";
 }
 
 function isLoopback(address: string): boolean {

@@ -308,7 +308,7 @@ func (c *completer) names() {
 			continue
 		}
 		means, rank := [...]string{useKind: "a message", useTimer: "a timer", useCase: "a case",
-			useRow:  "a row of its state",
+			useRow:  "a state variable",
 			useDisk: "a record on disk", useRecord: "a record on disk"}[c.sort], 2
 		if c.sort == useKind {
 			same := func(kind string) bool { return SameKind(kind, w) }

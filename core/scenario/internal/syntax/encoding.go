@@ -101,7 +101,7 @@ func fromUTF16(text string, order byte) (string, *Error) {
 
 func halfRead(before []byte) *Error {
 	return &Error{Pos: placeBehind(string(before)),
-		Problem: "the text is UTF-16, and only half of a character is here", Wanted: "UTF-8"}
+		Problem: "the text is UTF-16, and ends in the middle of a character", Wanted: "UTF-8"}
 }
 
 func tooLong(bytes int) *Error {
@@ -121,15 +121,16 @@ func misread(text string) *Error {
 		at += size
 	}
 	if strings.IndexByte(text, 0) >= 0 {
-		return &Error{Pos: placeBehind(text[:at]), Problem: "this is no text: it holds zero bytes",
-			Wanted: "a scenario", Topic: "recordings"}
+		return &Error{Pos: placeBehind(text[:at]),
+			Problem: "this is not text: it contains zero bytes",
+			Wanted:  "a scenario", Topic: "recordings"}
 	}
 	const hex = "0123456789ABCDEF"
 	b := text[at]
 	return &Error{Pos: placeBehind(text[:at]),
 		Problem: "the text is not UTF-8: the byte 0x" + string([]byte{hex[b>>4], hex[b&15]}) +
-			" here is of an older code page, like Windows-1252",
-		Wanted: "the file saved anew as UTF-8"}
+			" comes from an older encoding, such as Windows-1252",
+		Wanted: "a file saved as UTF-8"}
 }
 
 // placeBehind returns the place right behind a text.

@@ -29,7 +29,7 @@ func TestAnErrorRepeatsLittleOfALongWord(t *testing.T) {
 		why := refused(t, head+"S1 proposes red with "+word+"\n")
 		require.Contains(t, why, "4:22: `")
 		require.Contains(t, why, "…")
-		require.Contains(t, why, "` does not belong here; expected the number of a proposal")
+		require.Contains(t, why, "` is not valid here; expected a proposal number")
 		require.Less(t, len(why), 250)
 		require.True(t, utf8.ValidString(why))
 	}
@@ -39,12 +39,12 @@ func TestTheRestOfATextIsJudgedBesideAnError(t *testing.T) {
 	_, err := Parse("", head+"hael\nexpect agre\nnote \"\nS9 leads\n", nil)
 	lines := strings.Split(err.Error(), "\n")
 	require.Len(t, lines, 3, "the nodes are not judged beside a line that is lost")
-	require.Contains(t, lines[2], "6:6: the quoted text does not end")
+	require.Contains(t, lines[2], "6:6: the quoted text is not closed")
 }
 
 func TestANodeIsJudgedByTheRolesOfItsCase(t *testing.T) {
 	text := "protocol paxos\nP1 proposes red\ncase a\nproposers P1\ncase b\nproposers P2\n"
-	require.Equal(t, "2:1: no role line names the node `P1`; expected `P2`; did you mean `P2`?",
+	require.Equal(t, "2:1: unknown node `P1`; expected `P2`; did you mean `P2`?",
 		refused(t, text))
 }
 
@@ -52,7 +52,7 @@ func TestAProtocolIsNeededOnceThereIsSomethingToDo(t *testing.T) {
 	_, err := Parse("", "title Nothing yet\nservers S1\n", nil)
 	require.NoError(t, err)
 	require.Equal(t,
-		"2:1: no line above names the protocol; expected a header line `protocol NAME`",
+		"2:1: no protocol is declared above this line; expected a line like `protocol paxos`",
 		refused(t, "servers S1\ncrash S1\n"))
 }
 
@@ -71,17 +71,17 @@ func TestACaseComparesWithAnEarlierOneOnly(t *testing.T) {
 	text := head + "heal\ncase a\nexpect same-chosen with case b\n" +
 		"case b\nexpect same-chosen with case a\n"
 	require.Contains(t, refused(t, text), "6:30: no earlier case is named `b`")
-	require.Contains(t, refused(t, head+"case a\ncase a\n"), "5:6: there is a case `a` already")
+	require.Contains(t, refused(t, head+"case a\ncase a\n"), "5:6: case `a` is already defined")
 }
 
 func TestALateRunOfAFamilyIsJudgedToo(t *testing.T) {
 	text := head + "each n in 1..9\ncrash S$n\n"
-	require.Contains(t, refused(t, text), "no role line names the node `S9`")
+	require.Contains(t, refused(t, text), "unknown node `S9`")
 	text = head + "each n in 1 9 2\ncrash S$n\n"
 	f, err := Parse("x", text, nil)
 	require.NoError(t, err)
 	_, err = f.Expand(0, 1)
-	require.ErrorContains(t, err, "x:5:7: no role line names the node `S9`")
+	require.ErrorContains(t, err, "x:5:7: unknown node `S9`")
 }
 
 // Each line of testdata/vocabulary.txt is what stands below head, and a part of what is said of it.

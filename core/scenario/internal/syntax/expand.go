@@ -63,8 +63,9 @@ func (e *expander) scenario(c, run int) *Scenario {
 		}
 	}
 	if e.header.Protocol.Name == "" && len(s.Body) > 0 && !e.broken {
-		e.add(&Error{Pos: s.Body[0].Source().Pos, Problem: "no line above names the protocol",
-			Wanted: "a header line `protocol NAME`"})
+		e.add(&Error{Pos: s.Body[0].Source().Pos,
+			Problem: "no protocol is declared above this line",
+			Wanted:  "a line like `protocol paxos`"})
 	}
 	s.Header = e.header
 	return s
@@ -138,7 +139,7 @@ func (e *expander) eachSeed() {
 		text := strings.Join(v.Words, " ")
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			e.add(&Error{Pos: e.placeOfSeed(), Problem: "`" + text + "` is not a seed",
+			e.add(&Error{Pos: e.placeOfSeed(), Problem: "`" + text + "` is not a valid seed",
 				Wanted: "a whole number below 2^64"})
 		}
 		e.header.Seed = seed
@@ -242,7 +243,7 @@ func (e *expander) spend(l *Line, uses []use, cost int) []use {
 	e.listWords += cost
 	if e.listWords > maxListTotal || e.file.listWords > maxListTotal {
 		e.over = true
-		e.add(&Error{Pos: l.Pos, Problem: "the lists grow too long here",
+		e.add(&Error{Pos: l.Pos, Problem: "the lists are too long",
 			Wanted: "at most " + strconv.Itoa(maxListTotal) + " words in the lists of all lines"})
 	}
 	return uses

@@ -54,13 +54,13 @@ type familyMaker struct {
 func (m *familyMaker) make(lines []*Line) [][]Binding {
 	m.lines, m.made = lines, nil
 	if len(lines) > maxEach {
-		m.err = &Error{Pos: lines[maxEach].Pos, Problem: "too many `each` lines above one run",
+		m.err = &Error{Pos: lines[maxEach].Pos, Problem: "too many `each` lines apply to one run",
 			Wanted: "at most " + strconv.Itoa(maxEach)}
 		return nil
 	}
 	m.multiply(0, nil)
 	if m.err == nil && len(m.made) == 0 {
-		m.err = &Error{Pos: lines[len(lines)-1].Pos, Problem: "the family has no run",
+		m.err = &Error{Pos: lines[len(lines)-1].Pos, Problem: "this `each` line produces no runs",
 			Wanted: "at least one value"}
 	}
 	m.runs += len(m.made)
@@ -125,7 +125,7 @@ func (p *lineParser) each(bound []Binding, budget int) [][]Binding {
 		return p.tuples(names)
 	}
 	if len(names) > 1 {
-		p.fail("sets, splits and orders have one name", "one variable before `in`")
+		p.fail("sets, splits and orders take a single variable", "one variable before `in`")
 		return nil
 	}
 	switch p.needOne([]string{"sets", "splits", "orders"}) {
@@ -168,13 +168,13 @@ func (p *lineParser) variables(bound []Binding) []string {
 		case !isVariable(w):
 			p.unexpected("the name of a variable, or `in`", nil)
 		case slices.Contains(names, w) || slices.ContainsFunc(bound, same):
-			p.fail("`$"+w+"` has a value already", "another name")
+			p.fail("`$"+w+"` is already defined", "another name")
 		}
 		names = append(names, w)
 		p.i++
 	}
 	if p.err == nil && len(names) == 0 {
-		p.failAt(p.lastPos(), "the line names no variable", "`each NAME in VALUES`")
+		p.failAt(p.lastPos(), "the variable name is missing", "`each NAME in VALUES`")
 	}
 	return names
 }
@@ -194,8 +194,8 @@ func (p *lineParser) tuples(names []string) [][]Binding {
 		w := p.next("")
 		parts := splitTuple(w)
 		if len(parts) != len(names) || slices.Contains(parts, "") {
-			p.failAt(p.lastPos(), "`"+w+"` does not fit the names",
-				strconv.Itoa(len(names))+" values with `/` between them")
+			p.failAt(p.lastPos(), "`"+w+"` does not match the variables",
+				strconv.Itoa(len(names))+" values separated by `/`")
 			return nil
 		}
 		value := make([]Binding, len(names))

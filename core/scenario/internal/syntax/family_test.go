@@ -75,7 +75,7 @@ func TestAValueOfSeveralWordsIsAList(t *testing.T) {
 func TestEachSeedSetsTheSeed(t *testing.T) {
 	s := expanded(t, head+"seed 3\neach seed in 10..13\nheal\n", 0, 2)
 	require.Equal(t, uint64(12), s.Header.Seed)
-	require.Contains(t, refused(t, head+"each seed in 1 x\nheal\n"), "4:1: `x` is not a seed")
+	require.Contains(t, refused(t, head+"each seed in 1 x\nheal\n"), "4:1: `x` is not a valid seed")
 }
 
 func TestTheFamiliesOfACaseAndOfTheCommonPartMultiply(t *testing.T) {

@@ -23,11 +23,11 @@ func (f *File) Omitted() error {
 	switch {
 	case f.outside > 0:
 		return &Error{File: f.Name, Pos: Pos{f.outside, 1},
-			Problem: "the line stands outside of the scenario, and would be lost",
-			Wanted:  "the scenario alone"}
+			Problem: "this line is outside the scenario, and would be lost",
+			Wanted:  "only the scenario"}
 	case f.replaced.Line > 0:
 		return &Error{File: f.Name, Pos: f.replaced,
-			Problem: "a later line replaces this one, which would be lost",
+			Problem: "this line is overridden by a later one, and would be lost",
 			Wanted:  "one of the two"}
 	}
 	return nil

@@ -37,10 +37,10 @@ func TestATextHasLimits(t *testing.T) {
 	require.Contains(t, refused(t, "servers S1..S65\n"),
 		"1:9: the line names too many nodes; expected at most 64")
 	require.Contains(t, refused(t, "servers S1..S64\nclients C1\n"),
-		"names 65 nodes; expected at most 64")
+		"declares 65 nodes; expected at most 64")
 	require.Contains(t, refused(t, "title \xff"), "not UTF-8")
 	require.Contains(t, refused(t, "title a\u202eb"),
-		"1:8: the line holds a character that cannot be seen")
+		"1:8: the line contains an invisible character")
 }
 
 func TestTheRunsOfAllCasesCount(t *testing.T) {

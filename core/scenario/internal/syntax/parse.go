@@ -115,14 +115,14 @@ func (r *reader) read(text string) {
 func (r *reader) lines(e *enclosure) {
 	if e.secondBlock >= 0 {
 		r.broken = true
-		r.add(&Error{Pos: Pos{e.secondBlock + 1, 1}, Problem: "another block begins here",
-			Wanted: "one scenario in a text"})
+		r.add(&Error{Pos: Pos{e.secondBlock + 1, 1}, Problem: "a second code block starts here",
+			Wanted: "only one scenario"})
 		return
 	}
 	if i := e.outside(); i >= 0 {
 		r.file.outside = i + 1
 		r.warn(&Error{Pos: Pos{i + 1, 1}, Wanted: "nothing else in the text",
-			Problem: "what stands outside of the scenario is not read"})
+			Problem: "text outside the scenario is ignored"})
 	}
 	for i := e.from; i < e.to; i++ {
 		r.quoteWidth = 0
@@ -138,7 +138,7 @@ func (r *reader) line(n int, text string) {
 	if at := forbidden(text); at >= 0 {
 		r.broken = true
 		r.add(&Error{Pos: Pos{n, r.quoteWidth + runeLen(text[:at]) + 1},
-			Problem: "the line holds a character that cannot be seen", Wanted: "words and blanks"})
+			Problem: "the line contains an invisible character", Wanted: "words and spaces"})
 		return
 	}
 	words, comment, commented, err := split(normalize(text, r.keepSigns))
@@ -197,7 +197,7 @@ func (r *reader) place(l Line) {
 	switch l.kind {
 	case lineHeader:
 		if strings.EqualFold(l.Words[0].Text, "synod") && r.seen {
-			r.add(&Error{Pos: l.Pos, Problem: "the version comes too late",
+			r.add(&Error{Pos: l.Pos, Problem: "the version must come first",
 				Wanted: "`synod 1` as the first line"})
 		}
 		if replaced := part.set(l); replaced.Line > 0 && r.file.replaced.Line == 0 {
@@ -314,10 +314,11 @@ func (r *reader) openCase(l Line) {
 		r.add(&Error{Pos: l.Pos, Problem: "the case has no name", Wanted: "`case NAME [title]`"})
 	case !isLabel(c.Name):
 		r.add(&Error{Pos: Pos{l.Pos.Line, l.Words[1].Col},
-			Problem: "`" + c.Name + "` cannot name a case", Wanted: "letters, digits, `_ - '`"})
+			Problem: "`" + c.Name + "` is not a valid case name",
+			Wanted:  "letters, digits, `_ - '`"})
 	case r.file.CaseIndex(c.Name) >= 0:
 		r.add(&Error{Pos: Pos{l.Pos.Line, l.Words[1].Col},
-			Problem: "there is a case `" + c.Name + "` already", Wanted: "another name"})
+			Problem: "case `" + c.Name + "` is already defined", Wanted: "another name"})
 	}
 	r.file.Cases = append(r.file.Cases, c)
 }

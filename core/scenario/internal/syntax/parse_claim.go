@@ -39,9 +39,9 @@ func (p *lineParser) runs() Runs {
 		r.Kind = NoRun
 	case p.take("at"):
 		p.need("least")
-		r = Runs{AtLeastRuns, p.small("how many runs")}
+		r = Runs{AtLeastRuns, p.small("a number of runs")}
 	default:
-		r = Runs{ExactRuns, p.small("how many runs, `at least N runs`, `some run` or `no run`")}
+		r = Runs{ExactRuns, p.small("a number of runs, `at least N runs`, `some run` or `no run`")}
 	}
 	if p.oneOf([]string{"runs", "run"}) == "" {
 		p.unexpected("`runs`", []string{"runs"})
@@ -111,7 +111,7 @@ func (p *lineParser) wideClaim() Claim {
 	if isName(p.word()) && !isReserved(p.word()) && p.peek(1) != "" {
 		return p.nodeClaim()
 	}
-	p.unexpected("a check, a condition, a row, a figure or another claim",
+	p.unexpected("a property, a condition, a state variable, a metric or another expectation",
 		slices.Concat(checkWords, claimWords, figureWords, searchCounts, reachWords))
 	return nil
 }
@@ -129,7 +129,7 @@ func (p *lineParser) contains(word string) bool {
 // conditions takes `CONDITION`, or `CONDITION before CONDITION`.
 func (p *lineParser) conditions(not bool) Claim {
 	if not && (p.is("breaks") || fold(checkWords, p.word()) != "" && p.peek(1) == "") {
-		p.fail("`not` goes with a condition, not with a check", "`breaks CHECK`, or `in no run …`")
+		p.fail("`not` applies to conditions, not to properties", "`breaks CHECK`, or `in no run …`")
 		return nil
 	}
 	first := p.claimedCondition()
@@ -179,7 +179,7 @@ func (p *lineParser) nodeClaim() Claim {
 		begins := slices.Concat(checkWords, claimWords, figureWords, searchCounts, reachWords)
 		known := p.isNode(p.word()) || Nearest(p.peek(1), claims) != ""
 		if !known && Nearest(p.word(), begins) != "" {
-			p.unexpected("a claim", begins)
+			p.unexpected("an expectation", begins)
 			return nil
 		}
 		p.i++
@@ -213,8 +213,9 @@ func (p *lineParser) heard() Claim {
 		words, ok := expandList(word)
 		p.listWords += len(words)
 		if !ok || word == "" || p.listWords > maxListWords {
-			p.failAt(p.lastPos(), "the state cannot be read",
-				"commands, a comma between states, at most "+strconv.Itoa(maxListWords)+" words")
+			p.failAt(p.lastPos(), "invalid state",
+				"commands, with commas between states, at most "+strconv.Itoa(maxListWords)+
+					" words")
 		}
 		state = append(state, words...)
 		if ends || p.done() {
@@ -305,7 +306,7 @@ func (p *lineParser) figure() Figure {
 	f := Figure{Name: p.needOne(figureWords)}
 	switch {
 	case f.Name == "latency":
-		f.Command = p.value("the command whose latency is meant")
+		f.Command = p.value("the command whose latency to measure")
 	case slices.Contains(messageFigures, f.Name) && !p.done() && !isMark(p.word()):
 		f.HasMessage, f.Message = true, p.selector()
 	}

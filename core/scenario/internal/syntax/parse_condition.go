@@ -106,9 +106,9 @@ func (p *lineParser) row(every bool) (node, row string) {
 	case found && strings.Contains(row, "."):
 		p.fail("`"+w+"` names more than one node", "`NODE.ROW`, or `*.ROW` for all nodes")
 	case !found || !isName(row) || node != "*" && !isName(node):
-		p.fail("`"+w+"` is not a row", "`NODE.ROW`, like `S1.n_h`")
+		p.fail("`"+w+"` is not a state variable", "`NODE.ROW`, like `S1.n_h`")
 	case node == "*" && !every:
-		p.fail("a condition is about one node", "`NODE.ROW`, like `S1.n_h`")
+		p.fail("a condition applies to a single node", "`NODE.ROW`, like `S1.n_h`")
 	}
 	if p.err != nil {
 		return "", ""

@@ -61,7 +61,7 @@ func (p *lineParser) listEnds() bool {
 	if near == "" || p.header == nil || Nearest(w, p.header.Nodes) != "" {
 		return false
 	}
-	p.fail("`"+w+"` does not belong here", "a node, or "+QuoteAll(p.listStops))
+	p.fail("`"+w+"` is not valid here", "a node, or "+QuoteAll(p.listStops))
 	p.err.Suggest = near
 	return true
 }
@@ -100,7 +100,8 @@ func (p *lineParser) clock() Action {
 	}
 	back := p.take("back")
 	if a.By = p.time(); p.err == nil && a.By == 0 {
-		p.failAt(p.lastPos(), "the clock would not jump", "a time above 0")
+		p.failAt(p.lastPos(), "the clock must jump by a positive duration",
+			"a duration like `50ms`")
 	}
 	if back {
 		a.By = -a.By
@@ -155,9 +156,9 @@ func (p *lineParser) records() Records {
 
 // counted takes `2 records`.
 func (p *lineParser) counted() int {
-	n := p.small("how many records")
+	n := p.small("a number of records")
 	if p.err == nil && n == 0 {
-		p.failAt(p.lastPos(), "`0 records` selects none", "a number above 0")
+		p.failAt(p.lastPos(), "`0 records` selects nothing", "a positive number")
 	}
 	if p.oneOf([]string{"records", "record"}) == "" {
 		p.unexpected("`records`", []string{"records"})

@@ -11,7 +11,7 @@ func (p *lineParser) headerLine(h *Header) {
 	switch word := p.oneOf(headerWords); word {
 	case "synod":
 		if v := p.small("the version of the language"); p.err == nil && v != 1 {
-			p.failAt(p.lastPos(), "the version is not known here", "`synod 1`")
+			p.failAt(p.lastPos(), "unknown language version", "`synod 1`")
 		}
 	case "title":
 		h.Title = p.next("a title")
@@ -26,7 +26,7 @@ func (p *lineParser) headerLine(h *Header) {
 	case "until":
 		h.Until = p.time()
 		if p.err == nil && h.Until == 0 {
-			p.failAt(p.lastPos(), "the run would have no time", "a time above 0")
+			p.failAt(p.lastPos(), "the run must have a positive duration", "a duration like `2s`")
 		}
 	case "timeout":
 		h.Timeout = p.span()
@@ -69,7 +69,7 @@ func (p *lineParser) cites(h *Header) {
 		w := p.next("an id")
 		letters, digits, found := strings.Cut(w, "-")
 		if !found || !isName(letters) || isDigits(letters) || !isDigits(digits) {
-			p.failAt(p.lastPos(), "`"+w+"` is not an id", "a form like `M-34`")
+			p.failAt(p.lastPos(), "`"+w+"` is not a valid id", "a form like `M-34`")
 		}
 		h.Cites = append(h.Cites, w)
 	}
@@ -139,10 +139,10 @@ func (p *lineParser) role(h *Header, name string) {
 		words, ok := expandList(w)
 		switch {
 		case isReserved(w):
-			p.fail("`"+w+"` is a word of the language", "another name for the node")
+			p.fail("`"+w+"` is a reserved word", "another name for the node")
 		case !isListWord(w):
 			meant := p.nameIn(w)
-			p.fail("`"+w+"` cannot name a node",
+			p.fail("`"+w+"` is not a valid node name",
 				"a letter, then letters, digits, `_ - '`; or digits")
 			p.err.Suggest = meant
 		case !ok || len(words) > MaxNodes:
@@ -150,8 +150,8 @@ func (p *lineParser) role(h *Header, name string) {
 		}
 		p.warnOfRange(pos, w, "node")
 		if p.warn != nil && fold([]string{"and", "or"}, w) != "" {
-			p.warn(&Error{Pos: pos, Problem: "`" + w + "` is the name of one node",
-				Wanted: "names with blanks between them"})
+			p.warn(&Error{Pos: pos, Problem: "`" + w + "` is read as a single node name",
+				Wanted: "names separated by spaces"})
 		}
 		for _, n := range words {
 			if slices.Contains(r.Nodes, n) {
@@ -193,7 +193,8 @@ func (p *lineParser) nameIn(w string) string {
 // warnOfRange warns that a word like `A1-A3` is one name: its writer may mean three.
 func (p *lineParser) warnOfRange(at Pos, w, what string) {
 	if meant := rangeOf(w); p.err == nil && meant != "" && p.warn != nil {
-		p.warn(&Error{Pos: at, Problem: "`" + w + "` is the name of one " + what, Suggest: meant})
+		p.warn(&Error{Pos: at, Problem: "`" + w + "` is read as a single " + what + " name",
+			Suggest: meant})
 	}
 }
 
@@ -252,7 +253,7 @@ func (p *lineParser) detector() Detector {
 	case "pings":
 		every := p.time()
 		if p.err == nil && every == 0 {
-			p.failAt(p.lastPos(), "the pings would never end", "a time above 0")
+			p.failAt(p.lastPos(), "the ping interval must be positive", "a duration like `2s`")
 		}
 		return Detector{DetectorPings, every}
 	}
@@ -265,7 +266,8 @@ func (p *lineParser) retry() Retry {
 	}
 	r := Retry{Kind: RetrySame, Time: p.time()}
 	if p.err == nil && r.Time == 0 {
-		p.failAt(p.lastPos(), "the clients would never stop", "a time above 0, or `never`")
+		p.failAt(p.lastPos(), "the retry interval must be positive",
+			"a duration like `50ms`, or `never`")
 	}
 	if !p.done() {
 		r.Kind = RetryKind(slices.Index(retryWords, p.needOne(retryWords))) + RetrySame

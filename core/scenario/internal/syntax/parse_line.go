@@ -85,7 +85,7 @@ func (p *lineParser) pos() Pos {
 // next takes a word, whatever it is. A line that ends here is an error.
 func (p *lineParser) next(wanted string) string {
 	if p.done() {
-		p.fail("the line ends too early", wanted)
+		p.fail("the line is incomplete", wanted)
 		return ""
 	}
 	p.i++
@@ -144,7 +144,7 @@ func (p *lineParser) unexpected(wanted string, list []string) {
 	switch {
 	case p.err != nil:
 	case p.done():
-		p.fail("the line ends too early", wanted)
+		p.fail("the line is incomplete", wanted)
 	default:
 		near := Nearest(p.word(), list)
 		if strings.EqualFold(near, p.word()) { // spelt well, but in the wrong place
@@ -157,7 +157,7 @@ func (p *lineParser) unexpected(wanted string, list []string) {
 		if near == "" && node != p.word() && p.isNode(node) {
 			near = node
 		}
-		p.fail("`"+p.word()+"` does not belong here", wanted)
+		p.fail("`"+p.word()+"` is not valid here", wanted)
 		p.err.Suggest = near
 	}
 }
@@ -220,7 +220,7 @@ func (p *lineParser) failTime(wanted string) {
 func (p *lineParser) share() int {
 	n, ok := parseShare(p.word())
 	if !ok {
-		p.unexpected("a share like `2%`, 0% to 100%", nil)
+		p.unexpected("a percentage like `2%`, from 0% to 100%", nil)
 		return 0
 	}
 	p.i++

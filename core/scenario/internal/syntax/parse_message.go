@@ -24,7 +24,7 @@ func (p *lineParser) kind() Selector {
 	w := p.word()
 	name, args, hasArgs := strings.Cut(w, "(")
 	if !isKind(name) {
-		p.unexpected("a kind of message, like `accept` or `accept(m1)`", nil)
+		p.unexpected("a message type, like `accept` or `accept(m1)`", nil)
 		return Selector{}
 	}
 	p.i++
@@ -55,7 +55,7 @@ func isKind(w string) bool {
 func (p *lineParser) fields(pos Pos, args string) []Field {
 	inner, found := strings.CutSuffix(args, ")")
 	if !found || inner == "" {
-		p.failAt(pos, "the fields of the message cannot be read",
+		p.failAt(pos, "invalid message fields",
 			"a form like `accept(m1)` or `promise(n=2)`")
 		return nil
 	}

@@ -7,7 +7,7 @@ func (p *lineParser) step() *Step {
 	s := &Step{When: p.when()}
 	s.Try = p.take("try")
 	if p.is("expect") {
-		p.fail("an expectation takes no such prefix", "`at TIME expect …`, or `expect` alone")
+		p.fail("an expectation cannot have this prefix", "`at TIME expect …`, or `expect` alone")
 	}
 	if p.i > 0 {
 		p.rejectPrefix()
@@ -26,7 +26,7 @@ func (p *lineParser) rejectPrefix() {
 	steps := slices.Concat(actionWords, faultWords)
 	w := fold(slices.Concat(partWords, headerWords), p.word())
 	if w != "" && fold(steps, w) == "" {
-		p.fail("`"+w+"` is not a step, so it takes no prefix",
+		p.fail("`"+w+"` is not a step, so it cannot have a prefix",
 			"a line that begins with `"+w+"`, or a step")
 	}
 }
@@ -36,7 +36,7 @@ func (p *lineParser) when() When {
 	switch {
 	case p.take("at"):
 		if p.take("event") {
-			return When{Kind: AtEvent, Event: p.count("the number of an event")}
+			return When{Kind: AtEvent, Event: p.count("an event number")}
 		}
 		return When{Kind: At, Time: p.time()}
 	case p.take("after"):
@@ -79,20 +79,20 @@ func (p *lineParser) failUnknown(start int) {
 	first, second := p.word(), p.peek(1)
 	switch near := Nearest(first, verbs); {
 	case first == "":
-		p.fail("the line ends too early", "a step")
+		p.fail("the line is incomplete", "a step")
 	case isReserved(first) && fold(nodeVerbs, second) != "":
-		p.fail("`"+first+"` is a word of the language", "the name of a node")
+		p.fail("`"+first+"` is a reserved word", "the name of a node")
 	case p.isNode(first): // before the next case: a node may resemble a word of the language
 		p.i = start + 1
-		p.unexpected("what `"+first+"` does: "+QuoteAll(nodeVerbs), nodeVerbs)
+		p.unexpected("an action of `"+first+"`: "+QuoteAll(nodeVerbs), nodeVerbs)
 		if verb := Nearest(second, actionWords); p.err.Suggest == "" && verb != "" {
 			p.err.Suggest = verb + " " + first
 		}
 	case near != "" && Nearest(after, nodeVerbs) == "":
-		p.fail("`"+first+"` begins no statement", "a step, an expectation or a header line")
+		p.fail("unknown command `"+first+"`", "a step, an expectation or a setup line")
 		p.err.Suggest = near
 	default:
-		p.fail("`"+first+"` begins no statement", "a step, an expectation or a header line")
+		p.fail("unknown command `"+first+"`", "a step, an expectation or a setup line")
 	}
 }
 
@@ -147,7 +147,7 @@ func (p *lineParser) with() (number uint64, has bool) {
 	if !p.take("with") {
 		return 0, false
 	}
-	return p.count("the number of a proposal"), true
+	return p.count("a proposal number"), true
 }
 
 func (p *lineParser) propose(nodes []string) Action {
@@ -205,7 +205,7 @@ func (p *lineParser) worldVerb(verb string) Action {
 	case "run":
 		return p.proceed()
 	case "step":
-		return &Advance{Events: p.small("how many events, like `step 3`")}
+		return &Advance{Events: p.small("a number of events, like `step 3`")}
 	case "note":
 		return p.annotation()
 	case "open":
@@ -280,7 +280,7 @@ func (p *lineParser) losing(until ...string) []string {
 
 func (p *lineParser) fire() Action {
 	if _, isTime := parseSpan(p.word()); isTime {
-		p.fail("the header line `timeout TIME` takes no prefix", "the name of a node")
+		p.fail("the setup line `timeout TIME` cannot have a prefix", "the name of a node")
 	}
 	a := &Fire{}
 	if isName(p.word()) {
@@ -302,7 +302,8 @@ func (p *lineParser) partition() Action {
 		for _, other := range a.Groups {
 			i := slices.IndexFunc(side, func(n string) bool { return slices.Contains(other, n) })
 			if i >= 0 {
-				p.failAt(pos, "`"+side[i]+"` is on two sides", "each node on one side at most")
+				p.failAt(pos, "`"+side[i]+"` is on two sides of the partition",
+					"each node on one side at most")
 			}
 		}
 		a.Groups = append(a.Groups, side)
@@ -327,7 +328,8 @@ func (p *lineParser) direction() (from, to []string, both bool) {
 func (p *lineParser) forge() Action {
 	m := p.selector()
 	if p.err == nil && (!m.Ends || m.AnyFrom || m.AnyTo || m.N != 0) {
-		p.fail("a forged message needs both its ends", "a form like `forge promise(n=2) A1 -> P1`")
+		p.fail("a forged message needs a sender and a receiver",
+			"a form like `forge promise(n=2) A1 -> P1`")
 	}
 	return &Forge{Message: m}
 }

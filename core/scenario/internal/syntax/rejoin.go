@@ -36,7 +36,7 @@ func rejoin(errs Errors, name, text string, v *Vocabulary) (*File, Errors) {
 		}
 		if last := w.joinFrom(line); last > 0 {
 			joints = append(joints, &Error{File: name, Pos: Pos{line + 1, 1},
-				Problem: "a line was broken in two here, and is read as one",
+				Problem: "this line looks wrapped, so both parts are read as one line",
 				Wanted:  "both parts on one line"})
 			line = last
 		}
@@ -110,13 +110,13 @@ func (w *rejoiner) explain() {
 		}
 		if n > 1 && !w.hasError(n-1) && e.Suggest == "" && runeLen(w.lines[n-2]) >= wrapAt {
 			if w.join(n-1, n) != nil {
-				e.Wanted += "; or the line above was broken in two"
+				e.Wanted += "; or the line above was wrapped"
 				continue
 			}
 		}
 		if n < len(w.lines) && !w.hasError(n+1) && !w.endsInFreeText(n) {
 			if w.join(n, n+1) != nil {
-				e.Wanted += "; or the line was broken in two, and goes on below"
+				e.Wanted += "; or this line was wrapped, and continues below"
 			}
 		}
 	}

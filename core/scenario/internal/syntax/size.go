@@ -38,7 +38,7 @@ func parseBytes(w string) (int, bool) {
 func (p *lineParser) bandwidth() Bits {
 	b, ok := parseBits(p.word())
 	if !ok {
-		p.unexpected("what a link carries in a second, like `40mbit`: kbit, mbit or gbit", nil)
+		p.unexpected("a bandwidth per second in kbit, mbit or gbit, like `40mbit`", nil)
 		return 0
 	}
 	p.i++
@@ -65,7 +65,7 @@ func (p *lineParser) size(commands []Command) ([]Command, int) {
 	case ok:
 		return commands[:n], bytes
 	case '0' <= w[0] && w[0] <= '9' && w[len(w)-1] == 'B':
-		p.failAt(p.lastPos(), "`"+w+"` is not a size for a command",
+		p.failAt(p.lastPos(), "`"+w+"` is not a valid command size",
 			"a whole number of B, KiB or MiB, at most 1MiB")
 	}
 	return commands, 0

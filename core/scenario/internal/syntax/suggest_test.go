@@ -44,21 +44,22 @@ func TestNoErrorProposesTheVeryWordThatItBlames(t *testing.T) {
 func TestADeclaredNodeIsANodeWhateverItResembles(t *testing.T) {
 	for _, node := range []string{"B", "A", "node", "server", "proposer", "master", "holt"} {
 		why := refused(t, "protocol paxos\nservers "+node+" q r\n"+node+" crashes\n")
-		require.Contains(t, why, "`crashes` does not belong here; expected what `"+node+"` does")
+		require.Contains(t, why, "`crashes` is not valid here; expected what `"+node+"` does")
 		require.Contains(t, why, "did you mean `crash "+node+"`?")
 	}
 }
 
 func TestANameThatLooksLikeARangeIsWarnedOf(t *testing.T) {
 	const acceptors = "protocol paxos\nproposers P1\nacceptors A1-A3\n"
-	require.Equal(t, []string{"3:11: `A1-A3` is the name of one node; did you mean `A1..A3`?"},
+	require.Equal(t,
+		[]string{"3:11: `A1-A3` is read as a single node name; did you mean `A1..A3`?"},
 		warnings(t, acceptors+"P1 proposes red\nexpect chosen red\n"))
-	require.Equal(t, "4:7: no role line names the node `A2`: `A1-A3` is the name of one node; "+
-		"expected `A1..A3` there", refused(t, acceptors+"crash A2\n"))
+	require.Equal(t, "4:7: unknown node `A2`: `A1-A3` is read as a single node name; expected "+
+		"`A1..A3` there", refused(t, acceptors+"crash A2\n"))
 	require.Empty(t, warnings(t, "protocol paxos\nproposers P1\nacceptors A-1 A3-A1 a-b\n"))
 	require.Contains(t, warnings(t, "protocol paxos\nservers A1-3\n")[0], "did you mean `A1..A3`?")
 	require.Contains(t, warnings(t, "protocol paxos\nservers A1, A2 and A3\n")[0],
-		"2:16: `and` is the name of one node")
+		"2:16: `and` is read as a single node name")
 }
 
 func TestAWordThatCannotBeANameSaysWhichNamesAreInIt(t *testing.T) {
@@ -86,7 +87,7 @@ func TestALineBrokenInTwoIsReadAsOne(t *testing.T) {
 		f, err := Parse("", broken, vocabulary)
 		require.NoError(t, err, broken)
 		require.Equal(t, Format(clean), Format(f))
-		require.Contains(t, f.Warnings[0].Error(), "a line was broken in two here")
+		require.Contains(t, f.Warnings[0].Error(), "this line looks wrapped")
 	}
 	// Both lines can be read: nobody knows what was meant.
 	why := refused(t, strings.Replace(whole, "red P2", "red\nP2", 1))
@@ -100,10 +101,10 @@ func TestWhatStandsAroundAScenarioIsToldApart(t *testing.T) {
 	const text = "protocol paxos\nservers S1..S3\nS1 proposes red\n"
 	f, err := Parse("", "Look:\n```\n"+text+"```\n", nil)
 	require.NoError(t, err)
-	require.Contains(t, f.Warnings[0].Error(), "1:1: what stands outside of the scenario")
+	require.Contains(t, f.Warnings[0].Error(), "1:1: text outside the scenario")
 	require.Contains(t, f.Omitted().Error(), "1:1: the line stands outside of the scenario")
 	require.Contains(t, refused(t, "```\n"+text+"```\nor\n```\n"+text+"```\n"),
-		"another block begins here")
-	require.Equal(t, "4:5: no role line names the node `S4`; expected one of `S1` `S2` `S3`; "+
-		"did you mean `S1`?", refused(t, "> "+strings.ReplaceAll(text, "\n", "\n> ")+"  S4 leads"))
+		"a second code block starts here")
+	require.Equal(t, "4:5: unknown node `S4`; expected one of `S1` `S2` `S3`; did you mean `S1`?",
+		refused(t, "> "+strings.ReplaceAll(text, "\n", "\n> ")+"  S4 leads"))
 }

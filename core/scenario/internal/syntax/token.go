@@ -84,7 +84,7 @@ func (s *scanner) word() string {
 		case '(', '{':
 			s.bracketed()
 		case ')', '}':
-			s.fail(s.at, "`"+string(c)+"` closes nothing", "an opening bracket before it")
+			s.fail(s.at, "`"+string(c)+"` has no opening bracket", "an opening bracket before it")
 		case ',':
 			s.at++
 			if !strings.Contains(s.text[start:s.at], "=") { // not a list of an option
@@ -132,7 +132,7 @@ func (s *scanner) mark(i int) int {
 func (s *scanner) quoted() {
 	end := strings.IndexByte(s.text[s.at+1:], '"')
 	if end < 0 {
-		s.fail(s.at, "the quoted text does not end", "a closing `\"` on this line")
+		s.fail(s.at, "the quoted text is not closed", "a closing `\"` on this line")
 		return
 	}
 	s.at += end + 2
@@ -154,7 +154,8 @@ func (s *scanner) bracketed() {
 		case ')', '}':
 			last := len(closers) - 1
 			if closers[last] != c {
-				s.fail(s.at, "`"+string(c)+"` closes nothing", "`"+string(closers[last])+"`")
+				s.fail(s.at, "`"+string(c)+"` has no opening bracket", "`"+string(closers[last])+
+					"`")
 				return
 			}
 			closers = closers[:last]

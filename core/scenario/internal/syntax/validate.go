@@ -27,7 +27,7 @@ func (e *expander) validateNodeCount(p *Protocol) {
 		most = words.MaxNodes
 	}
 	if n := len(e.header.Nodes); n > most && !e.broken {
-		e.add(&Error{Pos: p.place(), Problem: "the header names " + strconv.Itoa(n) + " nodes",
+		e.add(&Error{Pos: p.place(), Problem: "the scenario declares " + strconv.Itoa(n) + " nodes",
 			Wanted: "at most " + strconv.Itoa(most)})
 	}
 }
@@ -62,10 +62,10 @@ func (e *expander) validateUse(u use, words *ProtocolWords) {
 		}
 		same := func(k string) bool { return SameKind(k, u.text) }
 		if !slices.ContainsFunc(words.Kinds, same) {
-			e.validateWord(u, words, words.Kinds, "kind of message")
+			e.validateWord(u, words, words.Kinds, "message type")
 		}
 	case useField:
-		e.validateWord(u, words, words.Fields, "field of a message")
+		e.validateWord(u, words, words.Fields, "message field")
 	case useTimer:
 		e.validateWord(u, words, words.Timers, "timer")
 	case useRow:
@@ -83,8 +83,8 @@ func (e *expander) validateUse(u use, words *ProtocolWords) {
 // send it.
 func (e *expander) validatePing(u use, words *ProtocolWords) {
 	if e.header.Detector.Kind != DetectorPings {
-		e.add(&Error{Pos: u.pos, Problem: "nobody sends a `ping` in `" + words.Name + "`",
-			Wanted: "a detector that does: `detector pings 10ms`"})
+		e.add(&Error{Pos: u.pos, Problem: "no node sends a `ping` in `" + words.Name + "`",
+			Wanted: "a detector that sends pings: `detector pings 10ms`"})
 	}
 }
 
@@ -121,14 +121,15 @@ func (e *expander) validateNode(u use) {
 	if len(e.header.Nodes) > 0 {
 		wanted = QuoteAll(e.header.Nodes)
 	}
-	problem := "no role line names the node `" + u.text + "`"
+	problem := "unknown node `" + u.text + "`"
 	// `acceptors A1-A3` names one node. The line that uses A2 is right, and that one is the
 	// mistake.
 	for _, n := range e.header.Nodes {
 		meant := rangeOf(n)
 		if words, _ := expandList(meant); meant != "" && slices.Contains(words, u.text) {
-			e.add(&Error{Pos: u.pos, Problem: problem + ": `" + n + "` is the name of one node",
-				Wanted: "`" + meant + "` there"})
+			e.add(&Error{Pos: u.pos, Problem: problem + ": `" + n +
+				"` is read as a single node name",
+				Wanted: "`" + meant + "` instead"})
 			return
 		}
 	}
@@ -162,7 +163,7 @@ func (e *expander) validateStatement(s Statement, search *bool) {
 	case *Expect:
 		if Searches(s.Claim) && !*search {
 			e.add(&Error{Pos: s.Pos, Wanted: "an `explore` line above it",
-				Problem: "the claim is about a search, and there is none above it"})
+				Problem: "this expectation needs a search above it"})
 		}
 		if s.HasAt && e.manual {
 			e.byHand(s.Pos, "at")

@@ -76,7 +76,8 @@ func (r *replacer) line(l *Line) ([]concreteWord, *Error) {
 			}
 		}
 		if err == nil && (bytes > maxLineBytes || len(words) > maxListWords) {
-			err = &Error{Problem: "the line becomes too long here", Wanted: "shorter values"}
+			err = &Error{Problem: "the line is too long once its variables are replaced",
+				Wanted: "shorter values"}
 		}
 		if err != nil {
 			err.Pos = Pos{l.Pos.Line, w.Col}
@@ -84,8 +85,9 @@ func (r *replacer) line(l *Line) ([]concreteWord, *Error) {
 		}
 	}
 	if r.bytes += bytes; r.bytes > maxRunBytes {
-		return nil, &Error{Pos: l.Pos, Problem: "the run becomes too long here",
-			Wanted: "at most 1 MiB of text, variables replaced"}
+		return nil, &Error{Pos: l.Pos,
+			Problem: "the scenario is too long once its variables are replaced",
+			Wanted:  "at most 1 MiB of text"}
 	}
 	return words, nil
 }
@@ -125,13 +127,14 @@ func (r *replacer) word(w string, free bool) ([]string, *Error) {
 			return nil, err
 		case len(values) != 1 && !text:
 			// `S$down` with two nodes in `$down` would be neither of them.
-			return nil, &Error{Problem: "`" + w[at:at+size] + "` stands for several words here",
-				Wanted: "a variable of one word within a word"}
+			return nil, &Error{Problem: "`" + w[at:at+size] + "` expands to several words here",
+				Wanted: "a single-word variable inside a word"}
 		default:
 			b.WriteString(strings.Join(values, " "))
 		}
 		if w = w[at+size:]; b.Len() > maxLineBytes {
-			return nil, &Error{Problem: "the word becomes too long", Wanted: "shorter values"}
+			return nil, &Error{Problem: "the word is too long once its variables are replaced",
+				Wanted: "shorter values"}
 		}
 	}
 }
@@ -145,11 +148,11 @@ func (r *replacer) find(name string) ([]string, *Error) {
 		}
 		names[i] = "$" + v.Name
 	}
-	wanted := "an `each` line above that names it"
+	wanted := "an `each` line above that defines it"
 	if len(names) > 0 {
 		wanted = QuoteAll(names)
 	}
-	return nil, &Error{Problem: "`$" + name + "` has no value here", Wanted: wanted,
+	return nil, &Error{Problem: "`$" + name + "` is not defined here", Wanted: wanted,
 		Suggest: Nearest("$"+name, names)}
 }
 

@@ -57,7 +57,7 @@ func ValidateProtocol(v *Vocabulary, r *Protocol) *Error {
 		for i := range names {
 			names[i] = v.Protocols[i].Name
 		}
-		return &Error{Pos: r.Pos, Problem: "there is no protocol `" + r.Name + "`",
+		return &Error{Pos: r.Pos, Problem: "unknown protocol `" + r.Name + "`",
 			Wanted: QuoteAll(names), Suggest: Nearest(r.Name, names)}
 	}
 	for i := range r.Options {
@@ -88,7 +88,7 @@ func (w *ProtocolWords) validateOption(o *Option) *Error {
 		}
 		return nil
 	}
-	wanted := "no option"
+	wanted := "no options"
 	if len(names) > 0 {
 		wanted = QuoteAll(names)
 	}
@@ -103,7 +103,7 @@ func (o *OptionWords) refuse(value string) *Error {
 	if !o.List {
 		return err
 	}
-	err.Wanted += ", or several with commas between them"
+	err.Wanted += ", or several separated by commas"
 	between := func(r rune) bool { return strings.ContainsRune("+|;/&", r) }
 	odd := func(part string) bool { return !o.allows(part) }
 	// `disk=n_h+n_a` has the right words, and lacks commas.
