@@ -44,8 +44,7 @@ export async function openFile(app: App, file: File): Promise<void> {
     if (text === undefined)
       throw new Error("it is not a text file; choose a scenario or a trace");
     if (isTrace(text)) return await app.openTrace(text, file.name);
-    if (!isScenario(text))
-      throw new Error("it has neither a protocol line nor trace events");
+    if (!isScenario(text)) throw new Error("it has neither a protocol line nor trace events");
     app.openText(text);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);

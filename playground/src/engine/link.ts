@@ -91,7 +91,8 @@ export async function decode(link: string): Promise<Link> {
   const fragment = link.slice(link.indexOf("#") + 1);
   const fields = new Map(fragment.split("&").map((f) => splitOnce(f)));
   const packed = fields.get("s");
-  if (packed === undefined) throw new Error("the link contains no run: its s= parameter is missing");
+  if (packed === undefined)
+    throw new Error("the link contains no run: its s= parameter is missing");
   if (!packed.startsWith(VERSION))
     throw new Error("the link was made by an unknown version of this page");
   const bytes = await unpack(fromBase64url(packed.slice(VERSION.length)));

@@ -83,8 +83,7 @@ async function copyMermaid(app: App): Promise<void> {
   if (!layout || !describe || !speech) throw new Error("there is no run");
   const names = describe.nodes.map((n) => n.name);
   const text = mermaid(layout, names, titleOf(app), (i) => speech.sentence(i));
-  const long =
-    text.length > 50_000 ? " It exceeds Mermaid's default size limit." : "";
+  const long = text.length > 50_000 ? " It exceeds Mermaid's default size limit." : "";
   await give(app, text, `Mermaid sequence diagram copied.${long}`);
 }
 

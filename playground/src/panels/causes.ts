@@ -54,7 +54,11 @@ export function whyButton(app: App, event: number): TemplateResult | typeof noth
   if (app.run.state.focus || event === 0) return nothing;
   const press = (): void => {
     const { trace, verdict } = app.run.state;
-    explain(app, `Causes of event ${event + 1}`, evidenceOfEvent(trace, event, verdict?.checks ?? []));
+    explain(
+      app,
+      `Causes of event ${event + 1}`,
+      evidenceOfEvent(trace, event, verdict?.checks ?? []),
+    );
   };
   return html`<button class="jump why" title="Highlight the events that led to this one" @click=${press}>
     Why?

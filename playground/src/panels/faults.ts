@@ -40,10 +40,7 @@ const heal = (app: App, after: number): Items =>
 export function partitions(app: App): Items {
   const names = namesOf(app);
   const after = Math.max(0, app.run.state.position - 1);
-  const draw: Items[0] = [
-    "Draw a line in the diagram",
-    () => app.store.set({ walling: true }),
-  ];
+  const draw: Items[0] = ["Draw a line in the diagram", () => app.store.set({ walling: true })];
   const parted = names.slice(1, 13).map((_, row): Items[0] => {
     const statement = sides(names, row);
     return [statement, () => void app.session.write(`partition ${statement}`, after)];
@@ -94,10 +91,7 @@ export function placeItems(app: App, node: number): Items {
   const rest = names.filter((_, n) => n !== node);
   if (!rest.length) return [];
   const alone = `partition ${names[node]} | ${rest.join(" ")}`;
-  return [
-    ["Isolate this node", () => void app.session.write(alone, after)],
-    ...heal(app, after),
-  ];
+  return [["Isolate this node", () => void app.session.write(alone, after)], ...heal(app, after)];
 }
 
 /** Faults of a node's disk and clock. */

@@ -30,10 +30,8 @@ export function chips(app: App): TemplateResult | typeof nothing {
     return html`<p class="quiet">The properties are checked when the search finishes.</p>`;
   if (isSearchAlone(app))
     return html`<p class="quiet">This scenario only runs a search, so it has no events.</p>`;
-  if ((running || pending) && !verdict)
-    return html`<p class="quiet soon">Checking…</p>`;
-  if (!verdict)
-    return html`<p class="quiet">Not checked, because the run did not finish.</p>`;
+  if ((running || pending) && !verdict) return html`<p class="quiet soon">Checking…</p>`;
+  if (!verdict) return html`<p class="quiet">Not checked, because the run did not finish.</p>`;
   const order = { violated: 0, later: 1, holds: 2, idle: 3 };
   const { position } = app.run.state;
   const sorted = verdict.checks.toSorted(

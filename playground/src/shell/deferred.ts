@@ -16,10 +16,12 @@ import { whyButton } from "../panels/causes";
 import { type CompareApp, Comparison, compareButton } from "../panels/compare";
 import { questionLine } from "../panels/explore";
 import { partitionButton } from "../panels/faults";
+import { MyRuns } from "../state/my-runs";
 import { Question } from "../state/question";
 import { pictureChoice } from "./cluster-picture";
 import { listenKeys, openHelp } from "./keyboard";
 import { openArrows, openMenu } from "./menu";
+import type { MyRunsApp } from "./my-runs";
 
 export { listen } from "../diagram/pointer";
 export { revealLine, scenario } from "../editor/scenario-panel";
@@ -40,7 +42,7 @@ export { library } from "./library";
 export { menu } from "./menu";
 
 /** The app with the state of every feature in this chunk. */
-export interface LoadedApp extends ClusterApp, CompareApp, EditorApp, GameApp {}
+export interface LoadedApp extends ClusterApp, CompareApp, EditorApp, GameApp, MyRunsApp {}
 
 /** Adds the features of this chunk to the app. */
 export function load(base: App, cores: Cores): LoadedApp {
@@ -51,6 +53,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     question: new Question(store, session, cores),
     editor: new TextEditor(store, session),
     game: new Game(store, session),
+    myRuns: new MyRuns(store, session, base.lessons),
   });
   app.deferred = {
     openMenu: (hit, x, y) => openMenu(app, hit, x, y),

@@ -10,6 +10,7 @@ import { overlaid } from "../ui/drawer";
 import { icon } from "../ui/icons";
 import { screenLinks } from "../ui/navigation";
 import type { LoadedApp } from "./deferred";
+import { myRuns } from "./my-runs";
 
 export function library(app: LoadedApp): TemplateResult {
   const { sought } = app.store.state;
@@ -35,6 +36,7 @@ export function library(app: LoadedApp): TemplateResult {
         ${icon("close")}
       </button>
     </div>
+    ${answers ? nothing : myRuns(app)}
     ${answers ? nothing : pathList(app)}
     ${
       answers

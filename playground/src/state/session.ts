@@ -59,6 +59,12 @@ export class Session {
   private typed: string | undefined;
   private typing: ReturnType<typeof setTimeout> | undefined;
   private recent: RecentRuns;
+  /** The scenario as it was opened. Every `begin` makes a new object, even for the same text. */
+  opened = { text: "" };
+  /** Called when the user changes the text, before it runs. */
+  onEdit: (text: string) => void = () => undefined;
+  /** Called when a text turns out to be valid. */
+  onParsed: (text: string, canonical: string) => void = () => undefined;
 
   constructor(
     private store: Store,
@@ -83,6 +89,7 @@ export class Session {
   async begin(text: string, view: View = {}, entry?: Entry, words?: string): Promise<void> {
     // What could be undone was done to the run before.
     if (this.store.state.offers.length) this.store.set({ toast: "", offers: [] });
+    this.opened = { text };
     this.run.set({
       ...this.recent.exchange(this.currentBranches(), text),
       open: entry?.id ?? "",
@@ -129,9 +136,10 @@ export class Session {
   /** Makes an edited text the one that is shown. */
   private replaceText(text: string): void {
     this.typed = undefined;
-    const { branches, branch, position } = this.run.state;
+    const { branches, branch, position, text: old } = this.run.state;
     // The original stays as it is: an edit of it becomes a branch of its own.
     if (branches.length && branch === 0) this.branchOff(text, "edited", position);
+    else if (text !== old) this.onEdit(text);
     this.run.set({ text, open: this.entryOf(text) });
   }
 
@@ -211,6 +219,7 @@ export class Session {
     const kept = this.currentBranches();
     const tree = kept.length ? { branches: kept, branch } : root(old, from);
     this.run.set({ ...grow(tree, text, said, position), open: this.entryOf(text) });
+    this.onEdit(text);
   }
 
   /** The branches, the shown one with its current text and position. */
@@ -232,10 +241,12 @@ export class Session {
     if (!target || id === branch) return;
     const open = this.entryOf(target.text);
     this.run.set({ branches: this.currentBranches(), branch: id, open });
+    // The original may be a template or somebody else's link, so looking at it is not an edit.
+    if (id !== 0) this.onEdit(target.text);
     await this.rerun(target.text, { at: target.position });
   }
 
-  /** Whether there is a deed or an edit to undo, or one that was undone. */
+  /** Whether there is an action or an edit to undo, or one that was undone. */
   get canUndo(): boolean {
     const { branches, branch } = this.run.state;
     return (branches[branch]?.parent ?? -1) >= 0;
@@ -245,7 +256,7 @@ export class Session {
     return (branches[branch]?.next ?? -1) >= 0;
   }
 
-  /** Goes back to the text before the last deed or edit; its branch stays. */
+  /** Goes back to the text before the last action or edit; its branch stays. */
   async undo(): Promise<void> {
     await this.runTyped();
     if (!this.canUndo) return this.toast("There is nothing to undo.");
@@ -354,6 +365,7 @@ export class Session {
       this.run.set({ parsed, errors: parsed.errors });
       if (!parsed.ok && canonical) this.clear();
       if (!parsed.ok) return this.keepRun();
+      this.onParsed(text, parsed.canonical);
       this.clampChoice(parsed);
       const runs = canonical ? parsed.canonical : text;
       this.run.set({ text: runs });
