@@ -29,6 +29,7 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 		schedule = "by-hand"
 	}
 	dst = trace.AppendString(append(dst, `,"schedule":`...), schedule)
+	dst = strconv.AppendBool(append(dst, `,"servesClients":`...), r.Protocol.Client)
 	dst = append(dst, `,"nodes":[`...)
 	for i, name := range r.place.Nodes {
 		if i > 0 {

@@ -400,8 +400,7 @@ func TestASearchThatIsStoppedWhileItsEndsAreJudgedIsComplete(t *testing.T) {
 	for what, said := range map[string]string{
 		"whether a decision can still be reached": "safe within messages once losses 2",
 		"which states are end states":             "true at 0 of 0 ends",
-		"the expectations about end states": "stopped before it was judged the expectations " +
-			"about end states",
+		"the expectations about end states": "stopped before checking the expectations",
 	} {
 		r := beginSearch(t, ends)
 		for now := ""; now != what; now, _, _ = r.Searches()[0].Judging() {

@@ -75,6 +75,7 @@ func TestALevelIsBrokenByHandAndItsLinkReplaysIt(t *testing.T) {
 	t.Parallel()
 	useClipboard(t)
 	p := open(t, desk, "#M-05") // its run breaks what the first level is about
+	p.openLibrary()
 	p.click("#library", "Break itA game: twelve wrong rules, and Paxos")
 	p.shows(".game h1", "Two servers without ordering")
 	p.settle()

@@ -55,6 +55,16 @@ func TestMyRunsKeepsAnEditedRunAcrossVisits(t *testing.T) {
 	require.Empty(t, p.axe())
 }
 
+func TestMyRunsKeepsABranchThatWasLeft(t *testing.T) {
+	t.Parallel()
+	p := open(t, desk, linkOf(t, []byte(twoProposers))+"&at=3")
+	p.crash("A1")
+	p.click(".branches", "original")
+	p.settle()
+	p.crash("A2")
+	require.Equal(t, 2, eval[int](p, savedRuns))
+}
+
 func TestMyRunsSaysWhenItCannotSave(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(twoProposers))+"&at=3")

@@ -27,7 +27,8 @@ const written = `(async () => {
 	const painted = canvas.dataset.painted;
 	let found = [];
 	brush.fillRect = function (x, y, width, height) {
-		if (width >= canvas.clientWidth - 1 && height >= canvas.clientHeight - 1) found = [];
+		const scale = this.getTransform().a;
+		if (width * scale >= canvas.width - 1 && height * scale >= canvas.height - 1) found = [];
 		return fillRect.call(this, x, y, width, height);
 	};
 	brush.fillText = function (text, x, y) {

@@ -21,6 +21,7 @@ import {
 } from "./scene";
 import { nearest, type Target } from "./targets";
 import { inks } from "./theme";
+import { onlyNodes } from "./visible";
 
 /** The most height that the rows of a compact diagram share. */
 const COMPACT_ROWS = 420;
@@ -106,7 +107,7 @@ export class Diagram {
 
   /** How many gaps there are between the nodes. */
   private gaps(): number {
-    return Math.max(1, (this.run().state.describe?.nodes.length ?? 3) - 1);
+    return Math.max(1, (this.run().visible.length || 3) - 1);
   }
 
   /** Room above the first row. */
@@ -166,12 +167,13 @@ export class Diagram {
     const lit = new Set(pair);
     if (position > 0) lit.add(position - 1);
     const sent = selection?.is === "message" ? messageEvents(trace, selection.message).sent : -1;
-    const nodes = describe.nodes.map((n) => n.name);
+    const { visible } = this.run();
+    const nodes = visible.map((index) => ({ name: describe.nodes[index]!.name, index }));
     const common = this.common();
     const parts =
       common !== undefined && common < trace.count ? layout.parting(common) : undefined;
     return {
-      layout,
+      layout: visible.length < describe.nodes.length ? onlyNodes(layout, visible) : layout,
       nodes,
       position,
       playhead,
@@ -194,7 +196,7 @@ export class Diagram {
     const { vertical, scale } = this;
     const width = box.clientWidth / scale;
     const rowHeight = this.rowHeight();
-    const nodes = this.run().state.describe?.nodes.length ?? 1;
+    const nodes = this.run().visible.length;
     let margin = vertical ? 58 : this.header();
     const rows = margin + (nodes - 1) * rowHeight;
     let height = rows + FOOTER;
@@ -311,13 +313,15 @@ export class Diagram {
     const row = Math.floor((from[side]! - view.margin) / view.rowHeight);
     const between = Math.max(0, Math.min(nodes.length - 2, row));
     const x = timeAt(view, from[time]!);
+    // A partition must name the hidden nodes too, or they would keep all their links.
+    const names = this.run().state.describe!.nodes.map((n) => n.name);
     this.draft = {
       is: "wall",
       row: between,
       position: layout.positionAt(x),
       from: x,
       to: Math.max(x + 24, timeAt(view, to[time]!)),
-      text: sides(nodes, between),
+      text: sides(names, nodes[between]!.index),
     };
     this.draw();
   }

@@ -160,7 +160,8 @@ function foldMark(c: Context, { view: v, inks }: Sheet, t: number, beats: number
   if (beats) {
     c.fillStyle = inks.muted;
     c.textAlign = v.vertical ? "left" : "center";
-    const text = beats === 1 ? "1 beat" : `${beats} beats`;
+    // Beside the columns of a phone there is room only for the short word.
+    const text = `${beats} ${v.vertical ? "beat" : "heartbeat"}${beats === 1 ? "" : "s"}`;
     c.fillText(text, v.vertical ? 2 : t, v.vertical ? t - 7 : v.height - 8);
     c.textAlign = "left";
   }
@@ -519,19 +520,19 @@ function names(c: Context, s: Sheet): void {
   if (v.vertical) c.fillRect(0, 0, v.width, v.gutter);
   else c.fillRect(0, 0, v.gutter, v.height);
   c.font = "600 13px ui-sans-serif, system-ui, sans-serif";
-  s.nodes.forEach((name, row) => {
+  s.nodes.forEach(({ name, index }, row) => {
     const shown = truncated(c, name, v.vertical ? v.rowHeight - 4 : v.gutter - 18);
     const { width } = c.measureText(shown);
     const a = across(v, row);
     const [x, y] = v.vertical ? [a - width / 2, v.gutter - 13.5] : [v.gutter - 12 - width, a];
     const path = [x + 3, x + width - 3].map((end): Point => [end, y]);
-    s.targets.push({ hit: { is: "node", node: row }, path, radius: NAME_RADIUS });
-    if (row === s.selectedNode) {
+    s.targets.push({ hit: { is: "node", node: index }, path, radius: NAME_RADIUS });
+    if (index === s.selectedNode) {
       c.strokeStyle = inks.marker;
       c.lineWidth = 2 * NAME_RADIUS;
       line(c, path.flat());
     }
-    c.fillStyle = s.hover?.is === "node" && s.hover.node === row ? inks.accent : inks.ink;
+    c.fillStyle = s.hover?.is === "node" && s.hover.node === index ? inks.accent : inks.ink;
     c.fillText(shown, x, y + 4.5);
   });
   c.strokeStyle = inks.line;

@@ -2,8 +2,9 @@
 // runs down and nodes are columns: everything is drawn in (time, across) and turned here.
 
 import { Flag, Lane, LOOP_DEPTH, WHOLE } from "../engine/core.gen";
-import type { Arrow, Layout } from "../engine/layout";
+import type { Arrow } from "../engine/layout";
 import type { Draft } from "./draft";
+import type { Drawing } from "./visible";
 
 /** The inks of a theme, read from the page's own colours. */
 export interface Inks {
@@ -20,8 +21,9 @@ export interface Inks {
 }
 
 export interface Scene {
-  layout: Layout;
-  nodes: string[];
+  layout: Drawing;
+  /** The visible nodes, row by row. */
+  nodes: { name: string; index: number }[];
   /** Events that have happened. */
   position: number;
   /** Where the playhead stands, in pixels along time. */

@@ -40,6 +40,8 @@ export interface Describe {
   openAt: number;
   /** `leads` tells whether a node has a role in which it could lead. */
   nodes: { name: string; roles: string[]; leads: boolean }[];
+  /** Whether the protocol takes commands from clients. */
+  servesClients?: boolean;
   vocabularies: string[];
   /** The kinds of messages, as records number them; events from outside bring none. */
   kinds?: { name: string; words?: Words }[];

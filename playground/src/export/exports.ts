@@ -17,7 +17,7 @@ const MOST_IN_QR = 1200;
 
 /** Opens the menu of all that the shown run can become, below a button. */
 export function openShare(app: App, button: HTMLElement): void {
-  const { source } = app.run.state;
+  const { source, hidden } = app.run.state;
   const { left, bottom } = button.getBoundingClientRect();
   const items: [string, () => void][] = [
     ["Save as SVG", () => saveSVG(app)],
@@ -35,7 +35,8 @@ export function openShare(app: App, button: HTMLElement): void {
       ["Save as a Go test", () => attempt(app, saveGoTest)],
       ["Save the scenario", () => download(app.session.text, titleOf(app))],
     );
-  const menu = { title: () => "Share this run", items, from: button };
+  const title = hidden.length ? "Share this run, including its hidden nodes" : "Share this run";
+  const menu = { title: () => title, items, from: button };
   app.store.set({ menu: { x: left, y: bottom + 4, ...menu } });
 }
 

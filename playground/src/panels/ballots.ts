@@ -82,7 +82,7 @@ export function ballotBoard(app: App): TemplateResult {
   const slot = slots.includes(wanted) ? wanted : slots.at(-1)!;
   const all = visible(app, ballotsOf(trace, position, slot));
   const ballots = all.slice(-MOST);
-  const voters = [...new Set(ballots.flatMap((b) => [...b.votes.keys()]))].sort((a, b) => a - b);
+  const voters = app.run.visible.filter((n) => ballots.some((b) => b.votes.has(n)));
   if (!ballots.length) return html`<p class="quiet">No ballot has started yet.</p>`;
   const names = describe!.nodes;
   return html`${slots.length > 1 ? picker(app, slots, slot) : nothing}

@@ -106,6 +106,7 @@ export class Comparison {
   /** Brings the second run up to date, and to the moment of the first. */
   follow(): void {
     if (this.session) void this.update(this.session);
+    this.run.hide(this.store.run.hiddenNames);
     const { common } = this;
     if (common === undefined) return;
     const { trace, position } = this.store.run.state;

@@ -15,8 +15,7 @@ export function carryOut(app: App, draft: Draft): void {
   const { session } = app;
   if (draft.is === "wall") {
     app.store.set({ walling: false });
-    const statement = `partition ${sides(namesOf(app), draft.row)}`;
-    return void session.write(statement, Math.max(0, draft.position - 1));
+    return void session.write(`partition ${draft.text}`, Math.max(0, draft.position - 1));
   }
   const { trace, position } = app.run.state;
   const message = trace.message(draft.send);

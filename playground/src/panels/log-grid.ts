@@ -55,8 +55,8 @@ export function logGrid(app: App): TemplateResult {
           </tr>
         </thead>
         <tbody>
-          ${[...logs.keys()]
-            .sort((a, b) => a - b)
+          ${app.run.visible
+            .filter((n) => logs.has(n))
             .map(
               (n) =>
                 html`<tr>

@@ -1,10 +1,11 @@
 // The board takes the place of the diagram if there is none: it shows a search and its results, or
-// the mistakes of a text that cannot run.
+// the errors of a text that cannot run. Over a diagram, it only names the hidden nodes.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Describe, Expectation, Exploration } from "../engine/abi";
 import { icon } from "../ui/icons";
+import { hiddenNotice } from "./hidden-nodes";
 import {
   capital,
   controls,
@@ -19,7 +20,7 @@ import {
 
 export function board(app: App): TemplateResult | typeof nothing {
   if (isTextAlone(app)) return mistakes(app);
-  if (!isSearchAlone(app)) return nothing;
+  if (!isSearchAlone(app)) return hiddenNotice(app);
   const all = explorations(app);
   const at = runningOne(all);
   return html`${all.map((x) => search(app, x, x === at))}`;

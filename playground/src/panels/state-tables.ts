@@ -16,9 +16,9 @@ export function tables(app: App): TemplateResult | typeof nothing {
   if (!describe || !speech || !describe.rows.length || isSearchAlone(app)) return nothing;
   const cells = app.run.table.at(position);
   const rows = rowsShown(app);
-  const columns = describe.nodes
-    .map((_, n) => n)
-    .filter((n) => rows.some((r) => has(describe.rows[r]!.nodes, n)));
+  const columns = app.run.visible.filter((n) =>
+    rows.some((r) => has(describe.rows[r]!.nodes, n)),
+  );
   const names = rows.map((r) => speech.row(r));
   const fit = (e?: Element) => e && room(e as HTMLElement, columns.length, names);
   return html`<div class="scroll" tabindex="0" role="region" aria-label="State of every node">

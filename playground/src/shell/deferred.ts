@@ -16,6 +16,7 @@ import { whyButton } from "../panels/causes";
 import { type CompareApp, Comparison, compareButton } from "../panels/compare";
 import { questionLine } from "../panels/explore";
 import { partitionButton } from "../panels/faults";
+import { nodesButton } from "../panels/nodes";
 import { MyRuns } from "../state/my-runs";
 import { Question } from "../state/question";
 import { pictureChoice } from "./cluster-picture";
@@ -65,7 +66,9 @@ export function load(base: App, cores: Cores): LoadedApp {
     nodeMoves: (name) => nodeMoves(app, name),
     isGame: () => played(app.run.state.text) !== undefined,
     pictureChoice: () => pictureChoice(app),
-    runTools: () => html`${questionLine(app)} ${compareButton(app)} ${partitionButton(app)}`,
+    runTools: () =>
+      html`${questionLine(app)} ${compareButton(app)} ${partitionButton(app)}
+      ${nodesButton(app, cores)}`,
     whyButton: (event) => whyButton(app, event),
     origin: () => origin(app),
   };

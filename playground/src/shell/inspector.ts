@@ -173,10 +173,22 @@ function node(app: App, speech: Speech, n: number, chosen: boolean): TemplateRes
   const about = [roles, how === "up" ? "" : how].filter(Boolean).join(" · ");
   return html`<section class=${chosen ? "chosen" : ""}>
     <h2 class="named">
-      ${speech.title(n)}<small> ${about}</small>${close(app, chosen)}
+      ${speech.title(n)}<small> ${about}</small>${hideButton(app, n)}${close(app, chosen)}
     </h2>
     ${app.run.state.source === "text" ? nodeActions(app, n, how) : nothing}
   </section>`;
+}
+
+function hideButton(app: App, n: number): TemplateResult | typeof nothing {
+  const isHidden = app.run.state.hidden.includes(n);
+  if (!isHidden && app.run.visible.length < 2) return nothing;
+  return html`<button
+    class="jump"
+    title="Hiding a node affects only the diagram and the tables, not the run"
+    @click=${() => app.run.toggleHidden(n)}
+  >
+    ${isHidden ? "Show" : "Hide"}
+  </button>`;
 }
 
 function nodeActions(app: App, n: number, how: string): TemplateResult {

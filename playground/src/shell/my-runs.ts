@@ -32,7 +32,7 @@ export function myRuns(app: MyRunsApp): TemplateResult | typeof nothing {
         (run) => html`<li>${row(app, run)}</li>`,
       )}
     </ul>
-    <p class="quiet">Saved in this browser: ${runs.length} of at most ${MAX_RUNS}.</p>
+    <p class="quiet">This browser keeps up to ${MAX_RUNS} runs.</p>
   </details>`;
 }
 

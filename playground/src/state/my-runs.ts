@@ -1,5 +1,5 @@
-// "My runs" saves a scenario as soon as the user changes it, and keeps that entry up to date until
-// another scenario is opened.
+// "My runs" saves a scenario as soon as the user changes it. A change to a saved text updates its
+// entry; a change to any other text, such as an earlier branch, starts a new entry.
 
 import { entryOf } from "./catalog";
 import type { Lessons } from "./lessons";
@@ -20,10 +20,10 @@ export class MyRuns {
   renaming = "";
 
   private saved = new SavedRuns(() => localStorage);
-  /** The scenario that is being edited, its entry, and whether a failure was already reported. */
-  private work: { opened: Session["opened"]; entry?: SavedRun; warned?: boolean } | undefined;
-  /** The text that could not be saved. Deleting a run makes space for it. */
-  private unsaved = "";
+  /** The last text saved, as the user wrote it. Its entry may hold the canonical form. */
+  private last: { text: string; entry: SavedRun } | undefined;
+  /** The change that could not be saved. Deleting a run makes space for it. */
+  private unsaved: [before: string, after: string] | undefined;
 
   constructor(
     private store: Store,
@@ -32,31 +32,29 @@ export class MyRuns {
   ) {
     this.refresh();
     addEventListener("storage", () => this.refresh());
-    session.onEdit = (text) => this.save(text);
+    session.onEdit = (before, after) => this.save(before, after);
     session.onParsed = (text, canonical) => {
       // A reload opens the canonical text, which must lead back to the same entry.
-      const saved = this.work?.opened === session.opened && this.work.entry?.text === text;
-      if (saved && canonical !== text) this.save(canonical);
+      if (this.last?.entry.text !== text || canonical === text) return;
+      this.save(text, canonical);
+      this.last.text = text;
     };
   }
 
-  private save(text: string): void {
-    const { opened } = this.session;
-    if (this.work?.opened !== opened) this.work = { opened, entry: this.saved.find(opened.text) };
-    const { work } = this;
-    this.unsaved = "";
+  private save(before: string, after: string): void {
     // Following a lesson, or undoing every change, does not produce anything of the user's own.
-    if (this.lessons.calm || !text.trim() || entryOf(this.store.state.library, text)) return;
-    if (this.saved.find(text)) return;
+    if (this.lessons.calm || !after.trim() || entryOf(this.store.state.library, after)) return;
+    if (this.saved.find(after)) return;
+    const previous = this.last?.text === before ? this.last.entry : this.saved.find(before);
     this.attempt("Your latest changes are not saved", () => {
-      work.entry = this.saved.save(text, work.entry, Date.now());
+      this.last = { text: after, entry: this.saved.save(after, previous, Date.now()) };
     });
-    if (!this.failure) return;
-    this.unsaved = text;
-    if (work.warned) return;
-    work.warned = true;
-    // The action that made this change is about to show its own toast, and this one must win.
+    const warned = this.unsaved?.[1] === before;
+    this.unsaved = this.failure ? [before, after] : undefined;
+    // Warn once per scenario, not after every key.
+    if (!this.failure || warned) return;
     const warning = `${this.failure} Use “Copy link” to keep this run.`;
+    // The action that made this change is about to show its own toast, and this one must win.
     setTimeout(() => this.session.toast(warning, WARNING_MS));
   }
 
@@ -70,7 +68,7 @@ export class MyRuns {
       const run = this.saved.delete(key);
       if (run) this.deleted.push(run);
     });
-    if (this.unsaved && this.work?.opened === this.session.opened) this.save(this.unsaved);
+    if (this.unsaved) this.save(...this.unsaved);
   }
 
   restore(run: SavedRun): void {

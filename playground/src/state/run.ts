@@ -52,6 +52,8 @@ export interface RunState {
   cursor: number | undefined;
   playing: 0 | 1 | -1;
   selection: Selection;
+  /** The indexes of the nodes that the views leave out, in rising order. Never all of them. */
+  hidden: number[];
   /** What the picture is reduced to; undefined: it shows everything. */
   focus: Focus | undefined;
   /** The name of the property that is explained; empty: none is. */
@@ -87,6 +89,7 @@ const initial = (): RunState => ({
   cursor: undefined,
   playing: 0,
   selection: undefined,
+  hidden: [],
   focus: undefined,
   property: "",
   pair: [],
@@ -108,13 +111,44 @@ export class Run {
   constructor(private changed: () => void) {}
 
   set(patch: Partial<RunState>): void {
+    const hidden = this.hiddenNames;
     Object.assign(this.state, patch);
+    // An edit can renumber the nodes, so a hidden node is recognized by its name.
+    if ("describe" in patch) this.state.hidden = this.indexesToHide(hidden);
     if ("describe" in patch || "trace" in patch) this.tableOf = undefined;
     if ("trace" in patch) {
       this.texts.clear();
       this.state.focus = undefined;
     }
     this.changed();
+  }
+
+  /** The indexes of the nodes that are not hidden. */
+  get visible(): number[] {
+    const { describe, hidden } = this.state;
+    return describe?.nodes.map((_, n) => n).filter((n) => !hidden.includes(n)) ?? [];
+  }
+
+  get hiddenNames(): string[] {
+    return this.state.hidden.map((n) => this.state.describe!.nodes[n]!.name);
+  }
+
+  /** Hides exactly the nodes with these names. */
+  hide(names: string[]): void {
+    const hidden = this.indexesToHide(names);
+    if (hidden.join() !== this.state.hidden.join()) this.set({ hidden });
+  }
+
+  toggleHidden(node: number): void {
+    const { name } = this.state.describe!.nodes[node]!;
+    const others = this.hiddenNames.filter((n) => n !== name);
+    this.hide(this.state.hidden.includes(node) ? others : [...others, name]);
+  }
+
+  private indexesToHide(names: string[]): number[] {
+    const nodes = this.state.describe?.nodes ?? [];
+    const hidden = nodes.flatMap(({ name }, n) => (names.includes(name) ? [n] : []));
+    return hidden.length < nodes.length ? hidden : [];
   }
 
   /** The table of state at the position. */

@@ -59,10 +59,8 @@ export class Session {
   private typed: string | undefined;
   private typing: ReturnType<typeof setTimeout> | undefined;
   private recent: RecentRuns;
-  /** The scenario as it was opened. Every `begin` makes a new object, even for the same text. */
-  opened = { text: "" };
   /** Called when the user changes the text, before it runs. */
-  onEdit: (text: string) => void = () => undefined;
+  onEdit: (before: string, after: string) => void = () => undefined;
   /** Called when a text turns out to be valid. */
   onParsed: (text: string, canonical: string) => void = () => undefined;
 
@@ -89,13 +87,13 @@ export class Session {
   async begin(text: string, view: View = {}, entry?: Entry, words?: string): Promise<void> {
     // What could be undone was done to the run before.
     if (this.store.state.offers.length) this.store.set({ toast: "", offers: [] });
-    this.opened = { text };
     this.run.set({
       ...this.recent.exchange(this.currentBranches(), text),
       open: entry?.id ?? "",
       case: view.case ?? 0,
       run: view.run ?? 0,
       control: view.control ?? -1,
+      hidden: [],
       selection: undefined,
     });
     [this.ownWords, this.linkWords] = [true, words];
@@ -139,7 +137,7 @@ export class Session {
     const { branches, branch, position, text: old } = this.run.state;
     // The original stays as it is: an edit of it becomes a branch of its own.
     if (branches.length && branch === 0) this.branchOff(text, "edited", position);
-    else if (text !== old) this.onEdit(text);
+    else if (text !== old) this.onEdit(old, text);
     this.run.set({ text, open: this.entryOf(text) });
   }
 
@@ -205,12 +203,21 @@ export class Session {
         answer.errors?.[0]?.text ?? "This action cannot be added to the scenario.",
       );
     this.branchOff(answer.text, statement, event + 1);
-    this.toast(`Added to the scenario: ${statement}`, UNDO_MS, [
-      ["Undo", () => void this.undo()],
-    ]);
+    this.offerUndo(`Added to the scenario: ${statement}`);
     // What was done is its own answer: the run is looked at where the new line happens.
     const line = `at event ${event} ${statement}`;
     await this.rerun(answer.text, { at: "line", line, after: event + 1 }, true);
+  }
+
+  /** Runs a changed text as a branch called `name`, and announces the change with `message`. */
+  async rewrite(text: string, name: string, message: string): Promise<void> {
+    this.branchOff(text, name, this.run.state.position);
+    this.offerUndo(message);
+    await this.rerun(text, { at: "open" }, true);
+  }
+
+  private offerUndo(message: string): void {
+    this.toast(message, UNDO_MS, [["Undo", () => void this.undo()]]);
   }
 
   /** Begins a branch with a text, or goes to the branch that has it; the first is the original. */
@@ -219,7 +226,7 @@ export class Session {
     const kept = this.currentBranches();
     const tree = kept.length ? { branches: kept, branch } : root(old, from);
     this.run.set({ ...grow(tree, text, said, position), open: this.entryOf(text) });
-    this.onEdit(text);
+    this.onEdit(old, text);
   }
 
   /** The branches, the shown one with its current text and position. */
@@ -241,8 +248,6 @@ export class Session {
     if (!target || id === branch) return;
     const open = this.entryOf(target.text);
     this.run.set({ branches: this.currentBranches(), branch: id, open });
-    // The original may be a template or somebody else's link, so looking at it is not an edit.
-    if (id !== 0) this.onEdit(target.text);
     await this.rerun(target.text, { at: target.position });
   }
 
@@ -265,13 +270,20 @@ export class Session {
     const marked = branches.map((b) => (b.id === parent ? { ...b, next: branch } : b));
     this.run.set({ branches: marked });
     this.toast(`Undone: ${said}`);
-    await this.visit(parent);
+    await this.revertTo(parent);
   }
 
   async redo(): Promise<void> {
     await this.runTyped();
     const { branches, branch } = this.run.state;
-    if (this.canRedo) await this.visit(branches[branch]!.next);
+    if (this.canRedo) await this.revertTo(branches[branch]!.next);
+  }
+
+  /** Undo and redo count as edits, whereas visiting a branch only looks at it. */
+  private async revertTo(id: number): Promise<void> {
+    const { text, branches } = this.run.state;
+    this.onEdit(text, branches[id]!.text);
+    await this.visit(id);
   }
 
   /** Keeps the branches for the page after a reload. */

@@ -1,0 +1,69 @@
+// Adding a node to the text of a scenario.
+
+import type { Describe } from "../engine/abi";
+
+/** The roles that can be added, and the letter with which a made-up name for each begins. */
+const INITIALS: Record<string, string> = {
+  server: "S",
+  proposer: "P",
+  acceptor: "A",
+  learner: "L",
+  participant: "R",
+  spare: "S",
+  client: "C",
+};
+
+/** The roles that the run already has, and clients if its protocol serves them. */
+export function addableRoles({ nodes, servesClients }: Describe): string[] {
+  return Object.keys(INITIALS).filter(
+    (role) => nodes.some((n) => n.roles.includes(role)) || (role === "client" && servesClients),
+  );
+}
+
+/**
+ * Returns a canonical scenario with one more node, and the name of that node. `chosen` is the index
+ * of the case that is shown. If the node cannot be added, it throws an Error that says why.
+ */
+export function addNode(
+  text: string,
+  chosen: number,
+  role: string,
+  nodes: Describe["nodes"],
+): { text: string; name: string } {
+  const lines = text.split("\n");
+  const at = lastLine(lines, chosen, `${role}s`);
+  const [, declared = "", comment = ""] = /^(.*?)(\s+#.*)?$/.exec(lines[at] ?? "")!;
+  if (declared.includes("$"))
+    throw new Error(`the ${role}s depend on a variable; edit the scenario's "each" line instead`);
+  const last = nodes.findLast((n) => n.roles.includes(role))?.name;
+  const words = new Set([...text.split(/[^\p{L}\p{N}_'-]+/u), ...nodes.map((n) => n.name)]);
+  let name = successor(last ?? "", role);
+  while (words.has(name)) name = successor(name, role);
+  if (at >= 0) lines[at] = `${declared} ${name}${comment}`;
+  else {
+    // Nodes are numbered in the order of their lines, so a new role goes after the others.
+    const roles = [...Object.keys(INITIALS).map((r) => `${r}s`), "coordinator"];
+    const after = Math.max(...roles.map((r) => lastLine(lines, chosen, r)));
+    lines.splice(after + 1, 0, `${role}s ${name}`);
+  }
+  return { text: lines.join("\n"), name };
+}
+
+/** The line with a keyword that applies to a case: its own, or else the shared one; -1: none. */
+function lastLine(lines: string[], chosen: number, keyword: string): number {
+  let section = -1;
+  let found = -1;
+  lines.forEach((line, i) => {
+    const first = line.trim().split(" ")[0];
+    if (first === "case") section++;
+    if (first === keyword && (section < 0 || section === chosen)) found = i;
+  });
+  return found;
+}
+
+/** The name that continues a series: A3 is followed by A4, and B by C. */
+function successor(name: string, role: string): string {
+  if (/\d$/.test(name)) return name.replace(/\d+$/, (n) => String(BigInt(n) + 1n));
+  if (/^[A-Ya-y]$/.test(name)) return String.fromCharCode(name.charCodeAt(0) + 1);
+  return `${INITIALS[role]}1`;
+}
