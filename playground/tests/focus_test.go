@@ -145,6 +145,7 @@ func (p *tab) walkTo(item string) {
 func TestEnterOpensTheBestMatchOfTheFinder(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
+	p.openLibrary()
 	p.do(`document.querySelector(".find input").focus()`)
 	p.keys("M-05")
 	p.enter()

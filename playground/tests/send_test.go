@@ -23,16 +23,16 @@ func useClipboard(t *testing.T) {
 	t.Cleanup(clipboard.Unlock)
 }
 
-// pasted is what a person gets who pastes into the page's search.
+// pasted is what a person gets who pastes into a field.
 func (p *tab) pasted() string {
 	p.t.Helper()
-	const field = `document.querySelector("#library input")`
-	p.do(field + `.focus(); ` + field + `.select()`)
+	p.do(`window.field = document.createElement("input"); field.className = "hidden";
+		document.body.append(field); field.focus()`)
 	_, err := chromedp.Call(p.ctx, input.DispatchKeyEvent, input.DispatchKeyEventParams{
 		Type: "keyDown", Commands: []string{"paste"}})
 	require.NoError(p.t, err)
-	text := eval[string](p, field+`.value`)
-	p.do(field + `.value = ""; ` + field + `.dispatchEvent(new Event("input"))`)
+	text := eval[string](p, `field.value`)
+	p.do(`field.remove()`)
 	return text
 }
 

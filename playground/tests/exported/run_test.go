@@ -6,7 +6,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// It can be seen at https://example.org/#K-15
+// View this run at https://example.org/#K-15
 func TestQuotesTicks1BEnd(t *testing.T) {
 	f, err := scenario.Parse("run.synod", textQuotesTicks1BEnd, scenario.Known())
 	if err != nil {

@@ -52,7 +52,7 @@ test("a short link names a scenario of the library, and may be written by hand",
   assert.deepEqual(readNamed("#L-08%26at%3D12"), { id: "L-08", view: { at: 12 } });
   for (const other of ["#s=1.AAAA", "#about", "#", "#paxos/3"])
     assert.equal(readNamed(other), undefined);
-  assert.throws(() => readNamed("#L-08&at=1x"), /cannot be read/);
+  assert.throws(() => readNamed("#L-08&at=1x"), /are not valid/);
 });
 
 test("the checksum is that of the core, whose tests read the same table", () => {

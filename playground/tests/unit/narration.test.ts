@@ -68,7 +68,10 @@ test("an acceptor that refuses says what it has promised, higher or the same", (
     "P1 proposes red with 2\ndeliver prepare P1 -> A1\n" +
     "P2 proposes blue with 1\ndeliver prepare P2 -> A1\n";
   const { sentences } = told(race);
-  assert.ok(sentences.includes("A1 refuses 1 of P2: it has promised 2"), sentences.join("\n"));
+  assert.ok(
+    sentences.includes("A1 rejects number 1 from P2, because it has promised 2"),
+    sentences.join("\n"),
+  );
 });
 
 test("a disk reports what it is asked for, and says no more than it knows", () => {

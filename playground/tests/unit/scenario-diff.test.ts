@@ -22,16 +22,16 @@ function said(text: string): string {
 
 test("an edited scenario says what was changed", () => {
   const cases: [string, string][] = [
-    [`${duel}at event 8 crash A1\n`, "L-08, and one line more: `at event 8 crash A1`"],
-    [`${duel}crash A1\nrestart A1\n`, "L-08, and 2 lines more: `crash A1`, `restart A1`"],
-    [`${duel}${"crash A1\n".repeat(4)}`, "L-08, and 4 lines more"],
-    [duel.replace("until 1s\n", ""), "L-08, without one line: `until 1s`"],
-    [duel.replace("1s", "2s"), "L-08, with `until 2s` in place of `until 1s`"],
+    [`${duel}at event 8 crash A1\n`, "L-08, with one line added: `at event 8 crash A1`"],
+    [`${duel}crash A1\nrestart A1\n`, "L-08, with 2 lines added: `crash A1`, `restart A1`"],
+    [`${duel}${"crash A1\n".repeat(4)}`, "L-08, with 4 lines added"],
+    [duel.replace("until 1s\n", ""), "L-08, with one line removed: `until 1s`"],
+    [duel.replace("1s", "2s"), "L-08, with `until 2s` instead of `until 1s`"],
     [duel.replace("A duel", "Mine"), "L-08, with different wording or layout"],
     [duel.replace("until 1s", "  until   1s\n"), "L-08, with different wording or layout"],
     [
       `${duel.replace("until 1s\n", "")}a\nb\n`,
-      "L-08, and 2 lines more: `a`, `b`, without one line: `until 1s`",
+      "L-08, with 2 lines added: `a`, `b`, with one line removed: `until 1s`",
     ],
   ];
   for (const [text, what] of cases) assert.equal(said(text), what);
@@ -53,5 +53,5 @@ test("a text of somebody's own comes from no scenario", () => {
 
 test("a long text is compared in little time", () => {
   const lines = Array.from({ length: 3000 }, (_, i) => `note "${i}"`).join("\n");
-  assert.match(said(`${duel}${lines}`), /^L-08, and 3000 lines more$/);
+  assert.match(said(`${duel}${lines}`), /^L-08, with 3000 lines added$/);
 });
