@@ -186,7 +186,7 @@ func TestWhatViewChangeCannotDoIsRefusedInWords(t *testing.T) {
 	for step, why := range map[string]string{
 		"0 proposes v":             "the proposed value is always the next view",
 		"0 leads with 11":          "11 does not end in the digit of node 0",
-		"0 leads\n0 leads with 10": "every attempt takes a higher one",
+		"0 leads\n0 leads with 10": "every attempt needs a higher one",
 		"0 votes no": "servers in this protocol only lead, agree on views and " +
 			"execute commands",
 	} {

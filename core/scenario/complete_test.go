@@ -80,10 +80,12 @@ func TestAnOfferSaysWhatItsWordMeans(t *testing.T) {
 		"when chos":   {Word: "chosen", Means: "a quorum has accepted it (in that slot)"},
 		"expect chosen-": {Word: "chosen-once",
 			Means: "at most one value is ever chosen in a slot"},
-		"expect P1 lea": {Word: "leads", Means: "this and those below are about now, not the past"},
-		"P2 proposes ":  {Word: "red", Example: true},
-		"at 4":          {Word: "40ms", Means: "at that time", Example: true},
-		"machine l":     {Word: "log", Means: "the servers keep the order of commands; default"},
+		"expect P1 lea": {Word: "leads",
+			Means: "this condition and the following ones describe the present"},
+		"P2 proposes ": {Word: "red", Example: true},
+		"at 4":         {Word: "40ms", Means: "at that time", Example: true},
+		"machine l": {Word: "log",
+			Means: "the state machine is a list of commands (the default)"},
 	} {
 		offers := scenario.Offers(head+line, "\n", scenario.Known())
 		require.NotEmpty(t, offers, line)

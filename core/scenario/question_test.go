@@ -103,7 +103,7 @@ func TestAQuestionHasOneAnswerAndTriesWhatItClaims(t *testing.T) {
 		s := asked(t, text, 100, 1)
 		require.Equal(t, s.Text(), asked(t, text, 100, 1000).Text(), e.ID)
 		if event >= 0 {
-			require.NotContains(t, s.Bounds(), "nobody may start", text)
+			require.NotContains(t, s.Bounds(), "no proposer may use", text)
 		}
 	}
 }

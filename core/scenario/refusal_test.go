@@ -33,7 +33,7 @@ func TestAStepThatCannotBeDoneIsBadInputWithItsPlace(t *testing.T) {
 		"number of others": {decree + "P1 proposes v with 1\n" +
 			"P2 proposes w with 1", "already used by P1: numbers must be unique"},
 		"number too low": {decree + "P1 proposes v with 3\n" +
-			"P1 proposes w with 3", "every attempt takes a higher one"},
+			"P1 proposes w with 3", "every attempt needs a higher one"},
 		"number too high": {decree + "P1 proposes v with 99999999999999", "is not between"},
 		"not its digit": {"protocol paxos numbers=karp\nservers 0..4\n" +
 			"1 leads with 12", "does not end in the digit of node 1"},
@@ -116,7 +116,7 @@ func TestUnmetExpectationsSayWhatWasFoundInstead(t *testing.T) {
 		"expect *.x = 5":                                "x is 2",
 		"expect S1 executed mul(2)":                     "S1 executed add(1)",
 		"expect S1 has executed mul(2)":                 "S1 executed add(1)",
-		"expect not S1 executed add(1)":                 "it happened, at event",
+		"expect not S1 executed add(1)":                 "it happened at event",
 		"expect C1 heard mul(2)":                        "C1 heard add(1)",
 		"expect C2 heard add(1)":                        "C2 heard nothing",
 		"expect leader S1":                              "there is no leader",

@@ -119,7 +119,7 @@ func TestASearchSaysWhichNumbersNobodyMayStart(t *testing.T) {
 		require.Contains(t, text, "numbers from 2 on are not covered; no proposer may use 0)")
 		v = searchedFile(t, "protocol paxos "+options+"\n"+nodes+
 			"explore numbers 1..1 values red blue\nexpect safe\n")
-		require.NotContains(t, v.First.Searches[0].Text(), "nobody may start")
+		require.NotContains(t, v.First.Searches[0].Text(), "no proposer may use")
 	}
 }
 
@@ -291,7 +291,7 @@ func TestASearchThatCannotBeIsRefusedWithItsLine(t *testing.T) {
 		"protocol two-servers\nservers S1 S2\nclients C1\n" +
 			"explore attempts 99 values red": "too high",
 		"protocol two-servers\nservers S1 S2\nclients C1\n" +
-			"explore numbers 0..1 values red": "none can be made: S2: ",
+			"explore numbers 0..1 values red": "cannot make any proposal: S2: ",
 	} {
 		f, err := scenario.Parse("", text, scenario.Known())
 		if err == nil {
@@ -400,7 +400,7 @@ func TestASearchThatIsStoppedWhileItsEndsAreJudgedIsComplete(t *testing.T) {
 	for what, said := range map[string]string{
 		"whether a decision can still be reached": "safe within messages once losses 2",
 		"which states are end states":             "true at 0 of 0 ends",
-		"the expectations about end states": "stopped before checking the expectations",
+		"the expectations about end states":       "stopped before checking the expectations",
 	} {
 		r := beginSearch(t, ends)
 		for now := ""; now != what; now, _, _ = r.Searches()[0].Judging() {

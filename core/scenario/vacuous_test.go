@@ -21,7 +21,7 @@ func TestAClaimAboutWhatNeverHappensIsRefused(t *testing.T) {
 		{"log", "C1 executed nothing", "`C1` is a client, which executes nothing"},
 		{"log", "S1 heard nothing", "`S1` is not a client"},
 		{"vote", "S1 heard nothing", "no client gets a reply"},
-		{"log", "not S1 accepted m1", "nobody accepts"},
+		{"log", "not S1 accepted m1", "no node accepts"},
 		{"vote", "not S1 promised 1", "no node makes promises"},
 		{"vote", "leader nobody", "no node ever leads"},
 		{"log", "not S1 leads before S1 executed m1", "no node ever leads"},

@@ -116,7 +116,8 @@ explore numbers 0..1 values red blue
 expect safe
 `))
 	require.Equal(t, exitUnmet, code, out)
-	require.Contains(t, out, "its acceptors or its values are not alike, so that there is no symm")
+	require.Contains(t, out,
+		"its acceptors or its values are not alike, so symmetry does not apply")
 }
 
 func TestASearchLeavesMemoryToOthers(t *testing.T) {

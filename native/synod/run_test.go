@@ -147,7 +147,7 @@ expect safe
 	out, log, code := run(t, "run", "--protocol", "primary-backup", votes)
 	require.Zero(t, code, "what is expected of paxos is not asked for: "+log)
 	require.Regexp(t, "case a\n.*line 4 skipped: S1 proposes red", out)
-	require.Regexp(t, "case b\n.*line 8 skipped: explore .* none can be made", out)
+	require.Regexp(t, "case b\n.*line 8 skipped: explore .* cannot make any proposal", out)
 }
 
 func TestTheProtocolsAreListedWithArraysEvenOfNothing(t *testing.T) {

@@ -104,9 +104,9 @@ func TestFmtWritesBackAllThatItRead(t *testing.T) {
 		require.Equal(t, clean, string(written))
 	}
 	for text, wants := range map[string]string{
-		"Look at this:\n```\n" + whoops + "```\n": ":1:1: the line stands outside of the scenario",
-		"seed 4\nseed 5\n" + whoops:               ":1:1: a later line replaces this one",
-		"title a\n\x00\n":                         "cannot be seen",
+		"Look at this:\n```\n" + whoops + "```\n": ":1:1: this line is outside the scenario",
+		"seed 4\nseed 5\n" + whoops:               ":1:1: this line is overridden by a later one",
+		"title a\n\x00\n":                         "invisible character",
 	} {
 		name := file(t, text)
 		_, log, code := run(t, "fmt", "-w", name)

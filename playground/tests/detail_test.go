@@ -13,7 +13,7 @@ const pressed = `document.querySelector("#detail [aria-pressed=true]").textConte
 func TestStepsTellTheStoryWithoutHeartbeats(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#M-55")
-	require.Equal(t, "Story", eval[string](p, pressed))
+	require.Equal(t, "Key events", eval[string](p, pressed))
 	steps := eval[int](p, `Number(document.querySelector(".scrub input").max)`)
 	require.Less(t, steps, p.count()/5)
 
@@ -41,7 +41,8 @@ func TestALinkHoldsWhatIsShownOfTheRun(t *testing.T) {
 	require.Greater(t, p.position(), inside+1, "the next step is behind the silence")
 
 	for _, c := range []struct{ name, view string }{
-		{"All", "&view=inspect-events"}, {"Messages", "&view=inspect-messages"}, {"Story", ""}} {
+		{"All", "&view=inspect-events"}, {"Messages", "&view=inspect-messages"}, {"Key events",
+			""}} {
 		p.press("#detail", c.name)
 		p.settle()
 		p.wait(fmt.Sprintf(`location.hash.includes("&view=") === %t &&

@@ -48,11 +48,11 @@ func TestARunLeavesInManyFormats(t *testing.T) {
 	p.do(caught)
 
 	p.share("Copy embed code")
-	p.said("put it into the HTML of your page")
+	p.said("Paste it into your HTML")
 	require.Regexp(t, `^<iframe src="`+address+`/#s=[^"<>]*&#38;at=3[^"<>]*" `+
 		`title="Say &#34;red&#34;; &#60;b&#62;#1&#60;/b&#62;" [^<>]*></iframe>$`, p.pasted())
 	p.share("Copy as Mermaid")
-	p.said("a sequence diagram for Mermaid")
+	p.said("Mermaid sequence diagram copied")
 	require.Regexp(t, `^sequenceDiagram\s.*n0->>n1: accept\(1, #34;red#59; #35;1 #96;x#96;#34;\)`,
 		p.pasted())
 

@@ -108,7 +108,7 @@ func TestALinkOfARunThatIsAnotherHereSaysSo(t *testing.T) {
 	require.NotContains(t, eval[string](same, `String(window.said)`), "ran differently")
 	link, _, _ = strings.Cut(link, named)
 	other := open(t, desk, fragment.Seal(link+"&h=0123abcd"))
-	other.said("ran differently where the link was made (trace 0123abcd, here " + named[3:])
+	other.said("ran differently when the link was made (trace 0123abcd, now " + named[3:])
 	other.settle()
 	require.Contains(t, eval[string](other, `location.hash`), named, "its own link is this run's")
 }

@@ -56,7 +56,7 @@ func TestALinkOpensAsMailLeavesIt(t *testing.T) {
 			p := open(t, desk, link)
 			require.Contains(t, p.text("h1"), "Sent by mail")
 			p.press(".tabs", "Scenario")
-			require.Contains(t, p.text(".warnings"), "S2-S3 is the name of one node")
+			require.Contains(t, p.text(".warnings"), "S2-S3 is read as a single node name")
 		})
 	}
 }

@@ -49,5 +49,5 @@ func TestAViolationInTheScenariosOwnSearchIsNotIgnored(t *testing.T) {
 		"explore messages once restarts 1 losing n_h\nexpect violation promise\n")))
 	p.shows("#story", "promise is violated")
 	p.click("#story", "Can this go wrong?")
-	p.shows(answerLine+" .idle", "Possibly: the scenario's own search breaks promise")
+	p.shows(answerLine+" .idle", "Possibly: the scenario's own search violates promise")
 }

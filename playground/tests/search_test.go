@@ -31,7 +31,7 @@ func TestASearchSaysHowFarItIsAndStopEndsIt(t *testing.T) {
 	}
 	before := eval[int](p, statesFound)
 	p.wait(statesFound + " > " + "2 * " + fmt.Sprint(before))
-	require.Contains(t, p.text("#side .chips, #side .quiet"), "search is over")
+	require.Contains(t, p.text("#side .chips, #side .quiet"), "search finishes")
 	p.press(searchSection, "Stop")
 	p.shows(searchSection, "stopped before it finished")
 	p.settle()
@@ -116,7 +116,7 @@ func TestJudgingTheEndsOfASearchSaysHowFarItIsAndStopEndsIt(t *testing.T) {
 	p.shows(".judging", "2 of 6")
 	require.Equal(t, 2, eval[int](p, checked))
 	p.press(searchSection, "Stop")
-	p.shows(searchSection, "stopped before it was judged the expectations about end states")
+	p.shows(searchSection, "stopped before checking the expectations about end states")
 	p.settle()
 	require.Equal(t, "1 of 2 expectations met", p.text(".expectations summary"))
 }

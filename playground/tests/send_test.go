@@ -62,7 +62,7 @@ func TestALinkIsCopiedAndSaysWhoCanOpenIt(t *testing.T) {
 	p.said("It opens L-08 from the library. Others cannot open it")
 	require.Equal(t, address+"/#L-08", p.pasted())
 	p.clickOn(offer("Copy the full link"))
-	p.said("characters hold the whole run")
+	p.said("It holds the whole run in")
 	whole := p.pasted()
 	require.Equal(t, address+"/"+eval[string](p, `location.hash`), whole)
 
@@ -82,7 +82,7 @@ func TestALinkIsCopiedAndSaysWhoCanOpenIt(t *testing.T) {
 	p.shows(".rungs", "L-08, and one line more: at event ")
 	p.settle()
 	p.clickOn(copyButton)
-	p.said("characters hold the whole run")
+	p.said("It holds the whole run in")
 	link := p.pasted()
 	require.Contains(t, link, there+"/#s=1.")
 	p = openAt(t, desk, there, strings.TrimPrefix(link, there+"/"))
@@ -97,7 +97,7 @@ func TestALinkBeginsWhereOthersCanOpenIt(t *testing.T) {
 	t.Cleanup(server.Close)
 	p := openAt(t, desk, server.URL, "#L-08")
 	p.clickOn(copyButton)
-	p.said("Others can open it, at https://example.test/synod/")
+	p.said("Others can open it at https://example.test/synod/")
 	require.Equal(t, "https://example.test/synod/#L-08", p.pasted())
 }
 

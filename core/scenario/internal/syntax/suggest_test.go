@@ -91,10 +91,10 @@ func TestALineBrokenInTwoIsReadAsOne(t *testing.T) {
 	}
 	// Both lines can be read: nobody knows what was meant.
 	why := refused(t, strings.Replace(whole, "red P2", "red\nP2", 1))
-	require.Contains(t, why, "or the line was broken in two, and goes on below")
+	require.Contains(t, why, "or this line was wrapped, and continues below")
 	why = refused(t, whole+
 		"about a long sentence on what happens in the run, and\nblue never wins\n")
-	require.Contains(t, why, "or the line above was broken in two")
+	require.Contains(t, why, "or the line above was wrapped")
 }
 
 func TestWhatStandsAroundAScenarioIsToldApart(t *testing.T) {
@@ -102,7 +102,7 @@ func TestWhatStandsAroundAScenarioIsToldApart(t *testing.T) {
 	f, err := Parse("", "Look:\n```\n"+text+"```\n", nil)
 	require.NoError(t, err)
 	require.Contains(t, f.Warnings[0].Error(), "1:1: text outside the scenario")
-	require.Contains(t, f.Omitted().Error(), "1:1: the line stands outside of the scenario")
+	require.Contains(t, f.Omitted().Error(), "1:1: this line is outside the scenario")
 	require.Contains(t, refused(t, "```\n"+text+"```\nor\n```\n"+text+"```\n"),
 		"a second code block starts here")
 	require.Equal(t, "4:5: unknown node `S4`; expected one of `S1` `S2` `S3`; did you mean `S1`?",
