@@ -54,7 +54,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     question: new Question(store, session, cores),
     editor: new TextEditor(store, session),
     game: new Game(store, session),
-    myRuns: new MyRuns(store, session, base.lessons),
+    myRuns: new MyRuns(store, session, () => base.calm),
   });
   app.deferred = {
     openMenu: (hit, x, y) => openMenu(app, hit, x, y),

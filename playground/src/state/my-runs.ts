@@ -2,7 +2,6 @@
 // entry; a change to any other text, such as an earlier branch, starts a new entry.
 
 import { entryOf } from "./catalog";
-import type { Lessons } from "./lessons";
 import { type SavedRun, SavedRuns } from "./saved-runs";
 import type { Session } from "./session";
 import type { Store } from "./store";
@@ -28,7 +27,8 @@ export class MyRuns {
   constructor(
     private store: Store,
     private session: Session,
-    private lessons: Lessons,
+    /** Whether a lesson or the game is shown instead of the workbench. */
+    private isGuided: () => boolean,
   ) {
     this.refresh();
     addEventListener("storage", () => this.refresh());
@@ -43,7 +43,7 @@ export class MyRuns {
 
   private save(before: string, after: string): void {
     // Following a lesson, or undoing every change, does not produce anything of the user's own.
-    if (this.lessons.calm || !after.trim() || entryOf(this.store.state.library, after)) return;
+    if (this.isGuided() || !after.trim() || entryOf(this.store.state.library, after)) return;
     if (this.saved.find(after)) return;
     const previous = this.last?.text === before ? this.last.entry : this.saved.find(before);
     this.attempt("Your latest changes are not saved", () => {
