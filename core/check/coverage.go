@@ -51,7 +51,8 @@ func (j *Judge) allExecute() Result {
 				continue
 			}
 			r.Status, r.Event = Breaks, int(c.event)
-			r.Detail = j.sentence(c.by.first(), " executed ", trace.Value(v), ", but ", n, " did not")
+			r.Detail = j.sentence(c.by.first(), " executed ", trace.Value(v),
+				", but ", n, " did not")
 			return r
 		}
 	}

@@ -43,7 +43,7 @@ func TestForgedMessagesNeverStopTheChapter(t *testing.T) {
 // kinds have.
 type forgeries map[string]bool
 
-var noField = regexp.MustCompile("has no field (?:of a message )?`([^`]+)`")
+var noField = regexp.MustCompile("has no (?:message )?field `([^`]+)`")
 
 // run runs a text without those of the fields that a message of its kind does not have. It may be
 // refused for another reason.
@@ -109,7 +109,7 @@ var refusals = []struct{ protocol, step, why string }{
 	{"client-server", "U leads", "a client can only send commands"},
 	{"serializer", "B leads", "serializer only forwards"},
 	{"locks", "U sends m1 to A", "every server"},
-	{"locks", "U proposes m1", "by itself"},
+	{"locks", "U proposes m1", "automatically"},
 	{"locks", "A leads", "only grant locks"},
 	{"tickets", "U proposes m1 with 3", "chosen by the servers"},
 	{"tickets", "U proposes", "no command yet"},

@@ -134,7 +134,7 @@ func (s *site) onPropose(v sim.Value, out *sim.Out) string {
 	case v == 0:
 		return "a transaction needs a name: `TC proposes t1`"
 	case t != nil:
-		return "the coordinator has not yet decided " + s.place.Log.Names.Text(t.value) + " yet"
+		return "the coordinator has not decided " + s.place.Log.Names.Text(t.value) + " yet"
 	case s.find(v) != nil:
 		return s.place.Log.Names.Text(v) + " is already decided"
 	}

@@ -107,7 +107,7 @@ func TestWhatACommitProtocolCannotDoIsRefusedInWords(t *testing.T) {
 		"X proposes":                        "a transaction needs a name",
 		"X votes no":                        "only participants vote",
 		"X leads":                           "nodes in a commit protocol can only propose and vote",
-		"X proposes t1\nX proposes t2":      "the coordinator has not yet decided t1 yet",
+		"X proposes t1\nX proposes t2":      "the coordinator has not decided t1 yet",
 		"X proposes t1\nrun\nX proposes t1": "t1 is already decided",
 	} {
 		f := parsed(t, step, "protocol two-phase-commit\ncoordinator X\nparticipants P\n"+

@@ -77,7 +77,7 @@ func TestAnOfferSaysWhatItsWordMeans(t *testing.T) {
 		"crash P":     {Word: "P1", Means: "one of the proposers"},
 		"deliver acc": {Word: "accept", Means: "a message"},
 		"deliver q":   {Word: "Q1", Means: "the same message as prepare"},
-		"when chos":   {Word: "chosen", Means: "a quorum has accepted it (in that slot)"},
+		"when chos":   {Word: "chosen", Means: "a quorum has accepted the value (in that slot)"},
 		"expect chosen-": {Word: "chosen-once",
 			Means: "at most one value is ever chosen in a slot"},
 		"expect P1 lea": {Word: "leads",

@@ -129,9 +129,9 @@ func TestUnmetExpectationsSayWhatWasFoundInstead(t *testing.T) {
 		require.Contains(t, v.Cases[0].Expectations[0].Detail, wants, claim)
 	}
 	v := verdictOf(t, decree+"P1 proposes red\nexpect chosen blue")
-	require.Equal(t, "chosen is red", v.Cases[0].Expectations[0].Detail)
+	require.Equal(t, "chosen: red", v.Cases[0].Expectations[0].Detail)
 	v = verdictOf(t, decree+"P1 proposes red\nexpect nothing chosen")
-	require.Equal(t, "chosen is red", v.Cases[0].Expectations[0].Detail)
+	require.Equal(t, "chosen: red", v.Cases[0].Expectations[0].Detail)
 	v = verdictOf(t, decree+"P1 proposes red\nexpect by 5ms chosen red")
 	require.Equal(t, "not by the deadline; nothing is chosen", v.Cases[0].Expectations[0].Detail)
 }
@@ -203,7 +203,7 @@ func TestOneCaseRunsAloneEvenIfItComparesItselfWithAnother(t *testing.T) {
 
 func TestACaseThatIsNotThereIsRefused(t *testing.T) {
 	for text, want := range map[string]string{
-		one + "heal":                   "unknown case `ab`; expected no case name, because the scenario has no cases",
+		one + "heal":                   "unknown case `ab`; expected no case name",
 		one + "case fab\nheal\ncase x": "expected one of `fab` `x`; did you mean `fab`?",
 	} {
 		f, err := Parse("test", text, Known())

@@ -1,5 +1,5 @@
-// "Why?" and "Follow this value": the diagram dims everything but the causal past of an event, or the
-// events of one command, and the inspector lists them.
+// "Why?" and "Follow this value": the diagram dims everything but the causal past of an event, or
+// the events of one command, and the inspector lists them.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
@@ -60,7 +60,7 @@ export function whyButton(app: App, event: number): TemplateResult | typeof noth
       evidenceOfEvent(trace, event, verdict?.checks ?? []),
     );
   };
-  return html`<button class="jump why" title="Highlight the events that led to this one" @click=${press}>
+  return html`<button class="jump why" title="Highlight the causes of this event" @click=${press}>
     Why?
   </button>`;
 }

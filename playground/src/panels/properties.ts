@@ -123,7 +123,7 @@ function ofMany(e: Expectation): boolean {
 function expectationOfMany(e: Expectation): TemplateResult {
   return html`<li class="idle">
     ${icon("unknown")}
-    <span><code>${e.text}</code><small>applies to all runs together, so it is not checked here</small></span>
+    <span><code>${e.text}</code><small>applies to all runs, so not checked here</small></span>
   </li>`;
 }
 

@@ -1,4 +1,4 @@
-// The bar at the top: the choice of case, run, protocol variant and notation, and the link to the run.
+// The bar at the top: the library, the choice of case, run, variant and notation, and sharing.
 
 import { html, noChange, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";

@@ -55,7 +55,7 @@ func TestANameThatLooksLikeARangeIsWarnedOf(t *testing.T) {
 		[]string{"3:11: `A1-A3` is read as a single node name; did you mean `A1..A3`?"},
 		warnings(t, acceptors+"P1 proposes red\nexpect chosen red\n"))
 	require.Equal(t, "4:7: unknown node `A2`: `A1-A3` is read as a single node name; expected "+
-		"`A1..A3` there", refused(t, acceptors+"crash A2\n"))
+		"`A1..A3` instead", refused(t, acceptors+"crash A2\n"))
 	require.Empty(t, warnings(t, "protocol paxos\nproposers P1\nacceptors A-1 A3-A1 a-b\n"))
 	require.Contains(t, warnings(t, "protocol paxos\nservers A1-3\n")[0], "did you mean `A1..A3`?")
 	require.Contains(t, warnings(t, "protocol paxos\nservers A1, A2 and A3\n")[0],
