@@ -27,8 +27,8 @@ func (j *Judge) checkAgree(i int, r *trace.Record, key int64) {
 	if key == viewKey {
 		word = " for view "
 	}
-	j.breaks(agree, i, int(in.learntAt)-1, in.learntBy, " has ", in.learnt, ", but ", r.Node,
-		" has ", r.Value, numbered(word, number))
+	j.breaks(agree, i, int(in.learntAt)-1, in.learntBy, " has ", in.learnt, ", ", r.Node, " has ",
+		r.Value, numbered(word, number))
 }
 
 // checkAgreeByPosition judges agree for executions without slots: the k-th command that one server
@@ -40,6 +40,5 @@ func (j *Judge) checkAgreeByPosition(i int, r *trace.Record, straight bool, stat
 	}
 	event, by := j.executed.divergence(&j.log.Histories, state)
 	place, was, is := j.firstDifference(j.executed.tip(), state)
-	j.breaks(agree, i, event,
-		"command ", place, " is ", was, " at ", by, ", but ", is, " at ", r.Node)
+	j.breaks(agree, i, event, "command ", place, " of ", by, " is ", was, ", of ", r.Node, " ", is)
 }

@@ -51,8 +51,7 @@ func (j *Judge) allExecute() Result {
 				continue
 			}
 			r.Status, r.Event = Breaks, int(c.event)
-			r.Detail = j.sentence(c.by.first(), " executed ", trace.Value(v),
-				", but ", n, " did not")
+			r.Detail = j.sentence(c.by.first(), " executed ", trace.Value(v), ", ", n, " did not")
 			return r
 		}
 	}

@@ -25,5 +25,5 @@ func Example() {
 	execute(1, "m2", "m1")
 	order := judge.Result("order")
 	fmt.Printf("%s at events %d and %d: %s\n", order.Status, order.Other, order.Event, order.Detail)
-	// Output: breaks at events 0 and 1: command 1 is m1 at S1, but m2 at S2
+	// Output: breaks at events 0 and 1: command 1 of S1 is m1, of S2 m2
 }

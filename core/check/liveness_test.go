@@ -124,7 +124,7 @@ func TestHopelessCountsAsAQuietEndForBlocked(t *testing.T) {
 func TestAServerThatMissesACommandBreaksAllExecute(t *testing.T) {
 	r := newRun(t).without().executes(s1, "m2").executes(s1, "m2", "m1").executes(s2, "m2").
 		executes(s3, "m2").executes(s3, "m2", "m1").end(true)
-	require.Equal(t, "S1 executed m1, but S2 did not", r.breaks("all-execute", 1, -1).Detail)
+	require.Equal(t, "S1 executed m1, S2 did not", r.breaks("all-execute", 1, -1).Detail)
 	r.executes(s2, "m2", "m1").is(Holds, "all-execute")
 }
 

@@ -28,7 +28,7 @@ func (j *Judge) checkOrder(i int, r *trace.Record, straight bool, state trace.Hi
 		}
 		place, was, is := j.firstDifference(theirs, state)
 		j.breaks(order, i, since,
-			"command ", place, " is ", was, " at ", n, ", but ", is, " at ", r.Node)
+			"command ", place, " of ", n, " is ", was, ", of ", r.Node, " ", is)
 		return
 	}
 }

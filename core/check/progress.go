@@ -50,10 +50,10 @@ func (j *Judge) Decides(n int) Result {
 	case j.progress.decided == 0:
 		r.Detail = j.sentence("nothing is chosen after ", int64(len(j.rounds.list)), " rounds")
 	case n > 0 && rounds > int64(n):
-		r.Detail = j.sentence("a value is not chosen until round ", rounds)
+		r.Detail = j.sentence("something is chosen only in round ", rounds)
 	default:
 		r.Status = Holds
-		r.Detail = j.sentence("a value is chosen in round ", rounds)
+		r.Detail = j.sentence("something is chosen in round ", rounds)
 	}
 	return r
 }
@@ -72,18 +72,18 @@ func (j *Judge) NoProgress(ticks int, nodes Set) Result {
 	r.Status = Breaks
 	waiting := j.unanswered(nodes)
 	if waiting == nil {
-		r.Detail = "every request has been answered"
+		r.Detail = "everything is answered"
 		return r
 	}
 	since := max(j.lastMove(nodes), waiting.issuedAt)
 	r.Event = int(waiting.issued)
 	switch {
 	case j.quiet:
-		r.Status, r.Detail = Holds, "a request is unanswered, and nothing more can happen"
+		r.Status, r.Detail = Holds, "nothing can happen any more, and something is unanswered"
 	case j.now-since >= int64(ticks)*tick:
-		r.Status, r.Detail = Holds, j.sentence("no progress for ", (j.now-since)/tick, " ticks")
+		r.Status, r.Detail = Holds, j.sentence("nothing moves for ", (j.now-since)/tick, " ticks")
 	default:
-		r.Detail = j.sentence("the last progress was ", (j.now-since)/tick, " ticks ago")
+		r.Detail = j.sentence("something moved ", (j.now-since)/tick, " ticks ago")
 	}
 	return r
 }

@@ -104,10 +104,10 @@ func (j *Judge) Livelock(n int) Result {
 		longest = max(longest, length)
 		if length >= n {
 			r.Status, r.Event, r.Other = Holds, int(k.event), int(j.rounds.list[first].event)
-			r.Detail = j.sentence(int64(length), " consecutive rounds were pre-empted")
+			r.Detail = j.sentence(int64(length), " rounds on end were pre-empted")
 			return r
 		}
 	}
-	r.Detail = j.sentence("at most ", int64(longest), " consecutive rounds were pre-empted")
+	r.Detail = j.sentence("at most ", int64(longest), " rounds on end were pre-empted")
 	return r
 }

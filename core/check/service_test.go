@@ -14,7 +14,7 @@ func TestServersThatExecuteInDifferentOrdersBreakOrderAndPrefix(t *testing.T) {
 		executes(s1, "m1", "m2").executes(s2, "m2", "m1").
 		hears(c1, "m1", "m1").hears(c2, "m2", "m2").
 		hears(c2, "m2", "m1", "m2").hears(c1, "m1", "m2", "m1")
-	require.Equal(t, "command 1 is m1 at S1, but m2 at S2", r.breaks("order", 3, 2).Detail)
+	require.Equal(t, "command 1 of S1 is m1, of S2 m2", r.breaks("order", 3, 2).Detail)
 	r.breaks("agree", 3, 2)
 	r.breaks("prefix", 7, 6)
 	pairs := [][2]int{}

@@ -37,7 +37,7 @@ func TestNothingIsJudgedWhereNothingHappened(t *testing.T) {
 
 func TestTwoNodesThatLearnDifferentValuesBreakAgree(t *testing.T) {
 	r := newRun(t).learns(s1, single, "v").learns(s2, single, "v").learns(s3, single, "w")
-	require.Equal(t, "S1 has v, but S3 has w", r.breaks("agree", 2, 0).Detail)
+	require.Equal(t, "S1 has v, S3 has w", r.breaks("agree", 2, 0).Detail)
 }
 
 func TestValuesOfDifferentSlotsAgree(t *testing.T) {

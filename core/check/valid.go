@@ -10,5 +10,5 @@ func (j *Judge) checkValid(i int, r *trace.Record) {
 	if !j.applies(valid) || j.commands.of(r.Value) != nil || j.isNoOp(r.Value) {
 		return
 	}
-	j.breaks(valid, i, -1, "nobody proposed ", r.Value, ", but ", r.Node, " has it")
+	j.breaks(valid, i, -1, "nobody proposed ", r.Value, ", and ", r.Node, " has it")
 }

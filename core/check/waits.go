@@ -62,7 +62,7 @@ func (j *Judge) Blocked(timeouts int) Result {
 	if !j.waits.any {
 		return r
 	}
-	r.Status, r.Detail = Breaks, "no node is waiting"
+	r.Status, r.Detail = Breaks, "nobody waits"
 	if len(j.waits.list) == 0 {
 		return r
 	}

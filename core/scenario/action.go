@@ -212,8 +212,7 @@ func (r *Run) send(s *Step, a *Send) {
 			text := a.Commands[i].Text
 			if wrong := protocols.CheckCommand(&r.place.Machine, text); wrong != "" {
 				r.attempted(s, "`"+text+"` is not a command of the state machine "+
-					r.place.Machine.Name+
-					": "+wrong)
+					r.place.Machine.Name+": "+wrong)
 				continue
 			}
 			if !r.Protocol.Client {

@@ -83,7 +83,7 @@ func TestAnOfferSaysWhatItsWordMeans(t *testing.T) {
 		"expect P1 lea": {Word: "leads",
 			Means: "this condition and the following ones describe the present"},
 		"P2 proposes ": {Word: "red", Example: true},
-		"at 4":         {Word: "40ms", Means: "at that time", Example: true},
+		"at 4":         {Word: "40ms", Means: "runs the step at that time", Example: true},
 		"machine l": {Word: "log",
 			Means: "the state machine is a list of commands (the default)"},
 	} {

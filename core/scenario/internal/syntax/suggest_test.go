@@ -44,7 +44,7 @@ func TestNoErrorProposesTheVeryWordThatItBlames(t *testing.T) {
 func TestADeclaredNodeIsANodeWhateverItResembles(t *testing.T) {
 	for _, node := range []string{"B", "A", "node", "server", "proposer", "master", "holt"} {
 		why := refused(t, "protocol paxos\nservers "+node+" q r\n"+node+" crashes\n")
-		require.Contains(t, why, "`crashes` is not valid here; expected what `"+node+"` does")
+		require.Contains(t, why, "`crashes` is not valid here; expected an action of `"+node+"`")
 		require.Contains(t, why, "did you mean `crash "+node+"`?")
 	}
 }
