@@ -135,7 +135,7 @@ func TestExploreAsksWhatCanGoWrongFromAMoment(t *testing.T) {
 	require.NotContains(t, out, "timeouts 2", "the first violation ends it")
 	_, log, code = run(t, "explore", "--from", "20", "M-20")
 	require.Equal(t, exitBad, code)
-	require.Contains(t, log, "it has already gone wrong")
+	require.Contains(t, log, "the run has already gone wrong")
 }
 
 // The searches are too small to find anything here, so only the run itself can justify the answer.

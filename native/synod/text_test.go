@@ -75,7 +75,7 @@ func TestWhatIsNoScenarioIsToldAsWhatItIs(t *testing.T) {
 	recording := file(t, "\x12\x75\x01\x00\x80\x78\x0d\xf3\x00\x00")
 	for _, c := range []struct{ args, wants string }{
 		{"run " + recording, "this is not text: it contains zero bytes; expected a scenario; `syn"},
-		{"run " + file(t, "title Caf\xe9\n"), ":1:10: the text is not UTF-8: the byte 0xE9 here"},
+		{"run " + file(t, "title Caf\xe9\n"), ":1:10: the text is not UTF-8: the byte 0xE9 comes"},
 		{"run https://example.org/synod/", "the link cannot be read: link: no scenario in it"},
 		{"run #s=2.AAAA", "link: unknown version"},
 		{"run –json K-15", "`–json` begins with a long dash; did you mean `--json`?"},

@@ -26,7 +26,7 @@ const holdAtEachEnd = `{
 	const report = self.postMessage, schedule = MessagePort.prototype.postMessage;
 	self.postMessage = (message, moved) => {
 		const search = message.searching?.explorations[0];
-		holding = search?.judging === "what holds at the ends" && search.asked > 0;
+		holding = search?.judging === "the expectations about end states" && search.asked > 0;
 		report(message, moved);
 	};
 	MessagePort.prototype.postMessage = function (...what) {
