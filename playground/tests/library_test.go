@@ -31,6 +31,7 @@ func TestTheLibraryIsGroupedByTopicAndFilteredByDocument(t *testing.T) {
 	}
 
 	p := open(t, desk, "#M-05")
+	p.openLibrary()
 	require.Equal(t, byTopic, p.listed())
 	p.shows("#library details[open] summary", "State machine replication")
 
