@@ -77,7 +77,7 @@ func TestALevelIsBrokenByHandAndItsLinkReplaysIt(t *testing.T) {
 	p := open(t, desk, "#M-05") // its run breaks what the first level is about
 	p.openLibrary()
 	p.click("#library", "Break itA game: twelve wrong rules, and Paxos")
-	p.shows(".game h1", "Two servers without ordering")
+	p.shows(".game h1", "Two servers, no order")
 	p.settle()
 	require.Empty(t, p.text(".levels .par, .levels .done"))
 	p.click(".game", "Open in the workbench")
@@ -102,7 +102,7 @@ func TestALevelIsBrokenByHandAndItsLinkReplaysIt(t *testing.T) {
 	p.click(".game", "Copy my solution")
 	p.said("Copied")
 	said, link, _ := strings.Cut(p.pasted(), "#")
-	require.Contains(t, said, "I broke “Two servers without ordering” in 2 steps. Par is 2.")
+	require.Contains(t, said, "I broke “Two servers, no order” in 2 steps. Par is 2.")
 	other := open(t, view{390, 844, true}, "#"+link)
 	require.Zero(t, other.position(), "it is there to be played")
 	other.shows(".game", "Broken in 2 steps")

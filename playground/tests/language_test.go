@@ -126,7 +126,7 @@ func TestTheReferenceFindsStatementsAndWritesThem(t *testing.T) {
 	p.press(".tabs", "Scenario")
 	p.begin("Two proposers")
 	p.wait(`document.querySelector(".reference")`)
-	p.do(`const s = document.querySelector(".reference input"); s.value = "unsynced";
+	p.do(`const s = document.querySelector(".reference input"); s.value = "memory";
 		s.dispatchEvent(new Event("input"))`)
 	p.shows(".reference [role=status]", "1 found")
 	p.do(`document.querySelector(".reference li .insert").click()`)

@@ -12,10 +12,10 @@ func TestARunThatGoesWrongIsItsOwnAnswer(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#B-02&at=0") // it takes a crash, which the smaller searches leave out
 	p.click("#story", "Can this go wrong?")
-	p.shows(answerLine, "Yes: this run breaks promise at event 37")
+	p.shows(answerLine, "Yes: this run violates promise at event 37")
 	p.click(answerLine, "Show")
 	p.click("#story", "Can this go wrong?")
-	p.shows(answerLine, "Yes: this run has already broken promise")
+	p.shows(answerLine, "Yes: this run has already violated promise")
 }
 
 func TestOnlyAFinishedSearchGetsACheckMark(t *testing.T) {

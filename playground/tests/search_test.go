@@ -24,7 +24,7 @@ const searchSection = ".searches"
 func TestASearchSaysHowFarItIsAndStopEndsIt(t *testing.T) {
 	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
-	p.shows(searchSection, "a second")
+	p.shows(searchSection, "per second")
 	for _, said := range []string{"explore numbers 0..2 values red blue", "states", "depth",
 		"frontier"} {
 		require.Contains(t, p.text(searchSection), said)
@@ -161,7 +161,7 @@ func TestASearchAfterARunLeavesTheDiagramWhereItIs(t *testing.T) {
 func TestBackToASearchShowsAtOnceWhatItFound(t *testing.T) {
 	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
-	p.shows(searchSection, "a second")
+	p.shows(searchSection, "per second")
 	p.press(searchSection, "Stop")
 	p.shows(searchSection, "stopped before it finished")
 	p.settle()
@@ -172,7 +172,7 @@ func TestBackToASearchShowsAtOnceWhatItFound(t *testing.T) {
 	p.settle()
 	require.Equal(t, found, eval[int](p, statesFound))
 	p.press(searchSection, "Search again")
-	p.shows(searchSection, "a second")
+	p.shows(searchSection, "per second")
 	p.press(searchSection, "Stop")
 	p.shows(searchSection, "stopped before it finished")
 	p.settle()

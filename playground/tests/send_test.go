@@ -73,20 +73,20 @@ func TestALinkIsCopiedAndSaysWhoCanOpenIt(t *testing.T) {
 	require.False(t, eval[bool](p, `isSecureContext`))
 	require.Equal(t, 12, p.position())
 	p.clickOn(copyButton)
-	p.said("Link copied: It opens L-08 from the library.")
+	p.said("Link copied. It opens L-08 from the library.")
 	require.NotContains(t, eval[string](p, `window.said`), "Others")
 	require.Equal(t, there+"/#L-08&at=11", p.pasted())
 
 	// What was changed is told, and is in the link.
 	p.press("#panel", "Crash")
-	p.shows(".rungs", "L-08, and one line more: at event ")
+	p.shows(".rungs", "L-08, with one line added: at event ")
 	p.settle()
 	p.clickOn(copyButton)
 	p.said("It holds the whole run in")
 	link := p.pasted()
 	require.Contains(t, link, there+"/#s=1.")
 	p = openAt(t, desk, there, strings.TrimPrefix(link, there+"/"))
-	p.shows(".rungs", "L-08, and one line more: at event ")
+	p.shows(".rungs", "L-08, with one line added: at event ")
 }
 
 func TestALinkBeginsWhereOthersCanOpenIt(t *testing.T) {
