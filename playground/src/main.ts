@@ -4,14 +4,13 @@ import { html, nothing, render, type TemplateResult } from "lit-html";
 import type { App } from "./app";
 import { Diagram } from "./diagram/diagram";
 import { isByHand } from "./diagram/draft";
-import { Strip } from "./diagram/overview";
 import type { Hit } from "./diagram/scene";
 import { applyTheme, inks, otherTheme, savedTheme } from "./diagram/theme";
 import { Cores, startWorker } from "./engine/cores";
 import { encodeTrace } from "./engine/link";
 import { keepSite, onNewerVersion } from "./engine/site";
 import { detailChoice } from "./panels/detail-choice";
-import { board, isTextAlone } from "./panels/placeholder";
+import { errorBoard, isTextAlone } from "./panels/placeholder";
 import { isSearchAlone } from "./panels/search-results";
 import type { LoadedApp } from "./shell/deferred";
 import { header } from "./shell/header";
@@ -138,8 +137,6 @@ second.compact = () => true;
 diagram.staged = () => store.state.staged;
 for (const d of [diagram, second])
   d.common = () => (store.state.staged ? undefined : loaded?.app.comparison.common);
-
-const strip = new Strip();
 
 let loading: Promise<Loaded> | undefined;
 
@@ -312,7 +309,7 @@ function draw(): void {
   loaded?.app.comparison.follow();
   diagram.resize();
   drawCluster();
-  strip.draw(element("strip") as HTMLCanvasElement, store.run, inks());
+  loaded?.views.strip.draw(element("strip") as HTMLCanvasElement, store.run, inks());
   if (loaded?.app.comparison.open && !staged) second.resize();
   lessons.follow();
   void loaded?.app.editor.follow();
@@ -353,7 +350,7 @@ function panels(): void {
   render(store.state.staged ? sentence(app) : story(app), element("story"));
   const pictures = describe && !isSearchAlone(app) ? app.deferred?.pictureChoice() : undefined;
   render(html`${detailChoice(app)}${pictures}`, element("detail"));
-  render(board(app), element("board"));
+  render(isTextAlone(app) ? errorBoard(app) : loaded?.views.board(app), element("board"));
   element("compare").hidden = !compared;
   document.body.classList.toggle("comparing", compared);
   render(loaded?.views.comparison(loaded.app), element("compared"));

@@ -93,8 +93,8 @@ export function legend(app: App): TemplateResult | typeof nothing {
         ({ node, hue }) => html`<li><i class="hue${hue}"></i>started by ${ownerName(node)}</li>`,
       )}
       ${arrows.map((a) => html`<li>${line(a.dash, a.head)}${a.names.join(", ")}</li>`)}
-      ${arrows.length ? html`<li>${glyph(fateParts("flying"))}in flight</li>` : nothing}
-      ${held ? html`<li>${glyph(fateParts("held"))}held</li>` : nothing}
+      ${arrows.length ? html`<li>${onArrow(fateParts("flying"))}in flight</li>` : nothing}
+      ${held ? html`<li>${onArrow(fateParts("held"))}held</li>` : nothing}
       ${lost ? html`<li>${glyph(fateParts("lost"))}lost</li>` : nothing}
       ${marks.map((m) => html`<li>${glyph(markParts(m))}${MARK_NAMES[m]}</li>`)}
   </ul>`;
@@ -103,6 +103,13 @@ export function legend(app: App): TemplateResult | typeof nothing {
 function glyph(parts: Shown[]): TemplateResult {
   return html`<svg viewBox="-10 -10 20 20" width="18" height="18" aria-hidden="true">
     ${drawn(parts)}
+  </svg>`;
+}
+
+/** A glyph at the tip of a message, which tells it apart from a similar mark on a lifeline. */
+function onArrow(parts: Shown[]): TemplateResult {
+  return html`<svg viewBox="-20 -10 28 20" width="26" height="18" aria-hidden="true">
+    <path class="part" d="M-20 0H0" />${drawn(parts)}
   </svg>`;
 }
 

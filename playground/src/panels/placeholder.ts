@@ -1,30 +1,8 @@
-// The board takes the place of the diagram if there is none: it shows a search and its results, or
-// the errors of a text that cannot run. Over a diagram, it only names the hidden nodes.
+// The list of errors that replaces the diagram when a scenario cannot run.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
-import type { Describe, Expectation, Exploration } from "../engine/abi";
-import { icon } from "../ui/icons";
-import { hiddenNotice } from "./hidden-nodes";
-import {
-  capital,
-  controls,
-  explorations,
-  figures,
-  grouped,
-  headline,
-  isSearchAlone,
-  progressOf,
-  runningOne,
-} from "./search-results";
-
-export function board(app: App): TemplateResult | typeof nothing {
-  if (isTextAlone(app)) return mistakes(app);
-  if (!isSearchAlone(app)) return hiddenNotice(app);
-  const all = explorations(app);
-  const at = runningOne(all);
-  return html`${all.map((x) => search(app, x, x === at))}`;
-}
+import { capital } from "./search-results";
 
 /** Whether there is no run to show, but only a text that cannot run. */
 export function isTextAlone(app: App): boolean {
@@ -32,83 +10,12 @@ export function isTextAlone(app: App): boolean {
   return !describe && errors.length > 0;
 }
 
-function search(app: App, x: Exploration, goesOn: boolean): TemplateResult {
-  const { describe, verdict } = app.run.state;
-  return html`<section class="board searches">
-    <h2>Search<code>${x.text}</code></h2>
-    ${headline(x, goesOn)}
-    <dl class="figures">
-      ${figures(app, x).map(
-        ([name, n, more]) =>
-          html`<div>
-            <dt>${name}</dt>
-            <dd>${grouped(n)}${more ? html` <small>${more}</small>` : nothing}</dd>
-          </div>`,
-      )}
-    </dl>
-    ${progressOf(x)}
-    <div class="actions">${controls(app, x, goesOn)}</div>
-    <div class="terms">
-      <div>
-        <h3>Bounds</h3>
-        ${pairs(x.bounds)}
-      </div>
-      <div>
-        <h3>Nodes</h3>
-        ${pairs(roles(describe!))}
-      </div>
-      <div>
-        <h3>Expectations</h3>
-        ${claims(x, verdict?.expectations ?? [])}
-      </div>
-    </div>
-  </section>`;
-}
-
-function pairs(list: [string, string][]): TemplateResult {
-  return html`<dl>
-    ${list.map(
-      ([name, value]) =>
-        html`<dt>${name}</dt>
-          <dd>${value}</dd>`,
-    )}
-  </dl>`;
-}
-
-/** The nodes by what they are. */
-function roles(describe: Describe): [string, string][] {
-  const by = new Map<string, string[]>();
-  for (const { name, roles } of describe.nodes) {
-    const role = roles.join(", ");
-    by.set(role, [...(by.get(role) ?? []), name]);
-  }
-  return [...by].map(([role, names]) => [role, names.join(" ")]);
-}
-
-function claims(x: Exploration, judged: Expectation[]): TemplateResult {
-  if (!x.claims.length) return html`<p class="quiet">None.</p>`;
-  return html`<ul class="claims">
-    ${x.claims.map((c) => {
-      const e = judged.find((e) => e.line === c.line && e.text === c.text);
-      const how = !e ? "idle" : e.met ? "holds" : "violated";
-      return html`<li class=${how}>
-        ${icon(!e ? "later" : e.met ? "holds" : "broken")}
-        <span
-          ><code>${c.text}</code
-          ><span class="hidden"> ${!e ? "not checked yet" : e.met ? "met" : "not met"}</span></span
-        >
-      </li>`;
-    })}
-  </ul>`;
-}
-
 /** A sentence of the core, in which words of the language stand between backquotes. */
 export function quoting(sentence: string): (string | TemplateResult)[] {
   return sentence.split("`").map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
 }
 
-/** The mistakes of a text that cannot run. */
-function mistakes(app: App): TemplateResult {
+export function errorBoard(app: App): TemplateResult {
   const { errors, text } = app.run.state;
   const { tab } = app.store.state;
   const lines = text.split("\n");

@@ -1,8 +1,9 @@
 // Everything that the first picture can do without: the panels around it, and all interaction.
 // It is a separate chunk, fetched as soon as that picture is drawn.
 
-import { html } from "lit-html";
+import { html, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import { Strip } from "../diagram/overview";
 import { listenDrops } from "../editor/file-drop";
 import { type EditorApp, TextEditor } from "../editor/scenario-panel";
 import type { Cores } from "../engine/cores";
@@ -16,7 +17,9 @@ import { whyButton } from "../panels/causes";
 import { type CompareApp, Comparison, compareButton } from "../panels/compare";
 import { questionLine } from "../panels/explore";
 import { partitionButton } from "../panels/faults";
+import { hiddenNotice } from "../panels/hidden-nodes";
 import { nodesButton } from "../panels/nodes";
+import { searchBoard } from "../panels/search-board";
 import { MyRuns } from "../state/my-runs";
 import { Question } from "../state/question";
 import { pictureChoice } from "./cluster-picture";
@@ -42,8 +45,15 @@ export { helpSheet } from "./keyboard";
 export { library } from "./library";
 export { menu } from "./menu";
 
+export const strip = new Strip();
+
 /** The app with the state of every feature in this chunk. */
 export interface LoadedApp extends ClusterApp, CompareApp, EditorApp, GameApp, MyRunsApp {}
+
+/** The results of a search in place of the diagram, or the notice of hidden nodes on top of it. */
+export function board(app: App): TemplateResult {
+  return html`${searchBoard(app)}${hiddenNotice(app)}`;
+}
 
 /** Adds the features of this chunk to the app. */
 export function load(base: App, cores: Cores): LoadedApp {

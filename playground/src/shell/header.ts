@@ -59,7 +59,7 @@ function libraryButton(app: App): TemplateResult {
     title="Scenarios, lessons and your own runs"
     @click=${toggle}
   >
-    ${icon("menu")}<span class="wide-only">Library</span>
+    ${icon("menu")}<span>Library</span>
   </button>`;
 }
 
