@@ -3,6 +3,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import { live } from "lit-html/directives/live.js";
 import type { App } from "../app";
+import { PHONE } from "../diagram/diagram";
 import type { Cores } from "../engine/cores";
 import { addableRoles, addNode } from "../model/add-node";
 import { isSearchAlone } from "./search-results";
@@ -33,7 +34,7 @@ export function nodesButton(app: App, cores: Cores): TemplateResult | typeof not
       <div class="actions">
         ${addableRoles(describe).map(
           (role) =>
-            html`<button class="act" @click=${() => void add(app, cores, role)}>
+            html`<button class="act" @click=${(e: Event) => add(app, cores, role, e)}>
               Add ${role}
             </button>`,
         )}
@@ -57,14 +58,16 @@ function place(e: ToggleEvent): void {
 /** Additions wait for each other, so that two quick clicks add two nodes. */
 let adding = Promise.resolve();
 
-function add(app: App, cores: Cores, role: string): Promise<void> {
+function add(app: App, cores: Cores, role: string, click: Event): void {
+  // On a phone the popover would cover the toast that reports the result.
+  if (innerWidth <= PHONE)
+    (click.target as Element).closest<HTMLElement>("[popover]")?.hidePopover();
   adding = adding
     .then(() => tryToAdd(app, cores, role))
     .catch((error: Error) => {
       const reason = error.message.replaceAll("`", "");
       app.session.toast(`Cannot add another ${role}: ${reason}.`, REFUSAL_MS);
     });
-  return adding;
 }
 
 async function tryToAdd(app: App, cores: Cores, role: string): Promise<void> {
