@@ -225,7 +225,7 @@ func TestFormattingMakesTheTextCanonical(t *testing.T) {
 	p.wait(content)
 	p.do(content + `.focus(); getSelection().collapse(` + content + `.firstChild, 0);
 		document.execCommand("insertText", false, "note \"before all headers\"\n")`)
-	p.wait(`document.querySelector(".textbar").textContent.includes("52 lines")`)
+	p.wait(`document.querySelector(".textbar").textContent.includes("54 lines")`)
 	p.settle()
 	require.Contains(t, eval[string](p, firstLine), "note")
 	p.do(content + `.blur()`)

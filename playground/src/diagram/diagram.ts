@@ -85,9 +85,10 @@ export class Diagram {
     return innerWidth <= PHONE && !(this.staged() && innerWidth > innerHeight);
   }
 
-  /** Whether the diagram takes all the height that the workbench can give it. */
+  /** Whether the diagram takes all the height it can get. A portrait window has room to share. */
   private get fillsWorkbench(): boolean {
-    return !this.staged() && !this.vertical && !this.compact() && this.common() === undefined;
+    const landscape = !this.vertical && innerWidth > innerHeight;
+    return landscape && !this.staged() && !this.compact() && this.common() === undefined;
   }
 
   /** How much everything is enlarged. A stage must be legible from the last row of seats. */
@@ -95,7 +96,7 @@ export class Diagram {
     if (this.fillsWorkbench) {
       const needed = this.header() + this.gaps() * ROW + FOOTER;
       const roomy = innerHeight - WORKBENCH_CHROME >= needed * WORKBENCH_SCALE;
-      return roomy && innerWidth > innerHeight ? WORKBENCH_SCALE : 1;
+      return roomy ? WORKBENCH_SCALE : 1;
     }
     if (!this.staged()) return 1;
     const { clientWidth: width, clientHeight } = this.canvas.parentElement!;
