@@ -24,6 +24,9 @@ export interface ClusterOptions {
   onLink?(a: number, b: number): void;
 }
 
+/** The verb of a click that changes nothing, and so needs no hint. */
+export const SELECT = "Select";
+
 const at = ({ x, y }: Point) => `translate(${x.toFixed(1)} ${y.toFixed(1)})`;
 const line = (a: Point, b: Point) => `M${a.x} ${a.y}L${b.x} ${b.y}`;
 
@@ -169,13 +172,13 @@ function link(
   return svg`<g class=${classes} role="button" tabindex="0"
     aria-label="${verb} the link between ${first.name} and ${second.name}"
     @click=${() => onLink(a, b)} @keydown=${pressOnKey}>
-    <path class="target" d=${whole} />${drawn}${hint(verb, point(0.5))}
-  </g>`;
+    <path class="target" d=${whole} />${drawn}
+  </g>${hint(verb, point(0.5))}`;
 }
 
-/** The word that says what a click does. It appears under the pointer and with the focus. */
+/** The word that says what a click on the shape before it does. Hovering or focus reveals it. */
 function hint(verb: string, point: Point): SVGTemplateResult {
-  return svg`<g class="hint" transform=${at(point)}>
+  return svg`<g class="hint" aria-hidden="true" transform=${at(point)}>
     <rect x="-34" y="-12" width="68" height="24" rx="12" /><text .textContent=${verb}></text>
   </g>`;
 }
@@ -186,7 +189,8 @@ function nodeView(
   g: Geometry,
   options: ClusterOptions,
 ): SVGTemplateResult {
-  const transform = at(g.places[index]!);
+  const { x, y } = g.places[index]!;
+  const transform = at({ x, y });
   const isClient = node.role === "client";
   const shape = isClient ? clientBox(node, g) : serverDisc(node, g, options.still);
   const classes = [
@@ -201,8 +205,8 @@ function nodeView(
   return svg`<g class=${classes} transform=${transform} role="button" tabindex="0"
     aria-label="${verb} ${node.name} (${describeNode(node, g)})"
     @click=${(event: Event) => options.onNode(index, event)} @keydown=${pressOnKey}>
-    ${shape}${hint(verb, { x: 0, y: g.radius + 2 })}
-  </g>`;
+    ${shape}
+  </g>${verb === SELECT ? nothing : hint(verb, { x, y: y + g.radius + 2 })}`;
 }
 
 /** The route of a message. It shows the direction, and the way to a client, which has no link. */

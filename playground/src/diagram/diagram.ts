@@ -209,22 +209,8 @@ export class Diagram {
     const view = { width, height, gutter, margin, rowHeight, zoom: this.zoom, pan: 0, vertical };
     view.zoom *= fill(extent(view), length);
     const limit = Math.max(0, length * view.zoom - extent(view) + 60);
-    const pan = this.following(view, length, playhead) + this.shift;
+    const pan = follow(view, length, playhead) + this.shift;
     return { ...view, pan: Math.max(0, Math.min(pan, limit)) };
-  }
-
-  /**
-   * The pan that follows the playhead. When a lesson plays to its end, the picture stops before the
-   * violation that the lesson is about would scroll out of sight.
-   */
-  private following(view: Viewport, length: number, playhead: number): number {
-    const { layout, verdict, playing, position, trace } = this.run().state;
-    const pan = follow(view, length, playhead);
-    if (!playing && position < trace.count) return pan;
-    const judged = this.judged() ?? [];
-    const broken = verdict?.checks.find((c) => c.status === "breaks" && judged.includes(c.name));
-    const x = broken && layout?.x[broken.event];
-    return x === undefined ? pan : Math.min(pan, Math.max(0, x * view.zoom - extent(view) / 3));
   }
 
   private gutter(): number {
@@ -354,7 +340,7 @@ export class Diagram {
     const scene = this.scene();
     if (!scene) return by;
     const before = scene.view.pan;
-    const base = this.following(scene.view, scene.layout.width, scene.playhead);
+    const base = follow(scene.view, scene.layout.width, scene.playhead);
     this.shift = before - base + by;
     const { pan } = this.scene()!.view;
     this.shift = pan - base;

@@ -2,7 +2,7 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import { arrange, type Size } from "../cluster/geometry";
-import { clusterView } from "../cluster/view";
+import { clusterView, SELECT } from "../cluster/view";
 import type { Hit } from "../diagram/scene";
 import { clusterAt } from "../model/run-cluster";
 import type { ClusterApp } from "./cluster";
@@ -66,7 +66,7 @@ export function livePicture(
         selection?.is === "message" && selection.message === trace.message(Math.max(m.id, 0)),
     )?.id,
     selectedNode: selection?.is === "node" ? selection.node : undefined,
-    verb: (node) => actionOf(nodes.indexOf(node)) ?? "Select",
+    verb: (node) => actionOf(nodes.indexOf(node)) ?? SELECT,
     onNode(node, event) {
       if (!actionOf(node)) return select({ is: "node", node }, event);
       toggleProcess(app, cluster.members[node]!);

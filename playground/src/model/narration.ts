@@ -80,7 +80,7 @@ export class Speech {
       )
       .replace(NAME, (_, name: string, none = "") => this.field(i, name) || none);
     const network = this.networkChange(i);
-    if (!network) return capitalNode(whole);
+    if (!network) return secondPerson(capitalNode(whole));
     // Every link has its own event. All but the last also name theirs, so that no two read alike.
     return i === endOfChange(this.trace, i)
       ? network
@@ -153,6 +153,13 @@ function template(trace: Trace, i: number): string {
   if (trace.node(i) === NO_NODE) return "{note}";
   const [first] = note.split(" ");
   return NOTE_SENTENCES[note] ?? NOTE_SENTENCES[`${first} *`] ?? NOTE_SENTENCES["*"] ?? "";
+}
+
+/** Corrects the grammar around a node that is named You, as the learner's node in a lesson is. */
+function secondPerson(sentence: string): string {
+  return sentence
+    .replace(/^You (\w+?)(?:(?<=sh)e)?s\b/, "You $1")
+    .replace(/\b(to|from|of) You\b/g, "$1 you");
 }
 
 /** Names keep their letters as they are; only the noun before a number becomes "Node". */

@@ -67,7 +67,10 @@ export function ballotsOf(trace: Trace, position: number, slot: number): Ballot[
       const b = row(trace.ballot(i));
       b.proposes = trace.value(i);
       if (trace.note(i) === "chosen") b.chosen = trace.value(i);
-    } else if (kind === Kind.Send && here && trace.vBallot(i) !== NO_NUMBER && trace.vValue(i)) {
+    } else if (kind === Kind.Send && here && trace.vBallot(i) === NO_NUMBER) {
+      const asked = ballots.get(trace.ballot(i));
+      if (asked) asked.proposes ||= trace.value(i);
+    } else if (kind === Kind.Send && here && trace.vValue(i)) {
       const promised = ballots.get(trace.ballot(i))?.votes.get(trace.node(i))?.promised ?? -1;
       if (promised >= 0) vote(i, { told: `${trace.vBallot(i)}: ${trace.vValue(i)}` });
     }

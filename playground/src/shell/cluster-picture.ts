@@ -4,10 +4,11 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import { arrange, type Size } from "../cluster/geometry";
-import { clusterView } from "../cluster/view";
+import { clusterView, SELECT } from "../cluster/view";
 import type { Hit } from "../diagram/scene";
 import type { Cluster, FrameNode } from "../engine/frame";
 import { clusterAt } from "../model/run-cluster";
+import type { Picture } from "../state/store";
 
 /** Without a choice of rows, a node shows at most this many. */
 const MOST_ROWS = 3;
@@ -19,7 +20,7 @@ export function clusterPicture(
   box: Size,
   pick: (hit: Hit, x: number, y: number) => void,
 ): TemplateResult | typeof nothing {
-  const { layout, position, cursor, playing, selection, trace } = app.run.state;
+  const { layout, position, cursor, playing, selection, trace, hidden } = app.run.state;
   const { speech } = app.run;
   if (!speech || !layout) return nothing;
   const whole = clusterAt({
@@ -30,6 +31,7 @@ export function clusterPicture(
     cells: app.run.table.at(position),
     rows: rowsShown(app),
   });
+  for (const n of hidden) whole.nodes[n]!.hidden = true;
   const cluster = conceal(whole, app.lessons.hidden);
   const selected = cluster.messages.find(
     (m) =>
@@ -45,7 +47,7 @@ export function clusterPicture(
     resting: !playing,
     selected: selected?.id,
     selectedNode: selection?.is === "node" ? selection.node : undefined,
-    verb: () => "Select",
+    verb: () => SELECT,
     onNode: (node, event) => act({ is: "node", node }, event),
     onMessage(id, event) {
       const { send, end } = layout.arrow(id);
@@ -99,9 +101,14 @@ function scaled(cluster: Cluster, { width, height }: Size): Size {
 
 /** The buttons that switch between the cluster view and the diagram. */
 export function pictureChoice(app: App): TemplateResult {
-  const choice = (picture: "cluster" | "diagram", name: string, title: string) =>
+  const choose = (picture: Picture): void => {
+    // "Why?" and a partition that is being drawn would keep the diagram in place.
+    if (picture === "cluster") app.run.set({ focus: undefined });
+    app.store.set({ picture, walling: false });
+  };
+  const choice = (picture: Picture, name: string, title: string) =>
     html`<button title=${title} aria-pressed=${picture === app.picture}
-      @click=${() => app.store.set({ picture })}>${name}</button>`;
+      @click=${() => choose(picture)}>${name}</button>`;
   return html`<div class="choice pictures" role="group" aria-label="Picture">
     ${choice("cluster", "Cluster", "The nodes and the messages in flight")}
     ${choice("diagram", "Diagram", "The whole run over time")}

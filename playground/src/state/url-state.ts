@@ -112,7 +112,11 @@ export class Address {
     if (asked !== CLUSTER) this.store.run = this.session.run;
     if (asked !== CLUSTER && this.store.state.tab === "cluster") this.show("inspect");
     const lesson = this.lesson(asked);
-    if (lesson && !unwritten) return await this.session.begin(lesson.page.run);
+    if (lesson && !unwritten) {
+      // A lesson's text refers to the cluster view, whatever the workbench showed before.
+      this.store.set({ picture: undefined });
+      return await this.session.begin(lesson.page.run);
+    }
     if (asked.length > 1 && asked !== "#workbench" && asked !== CLUSTER) {
       try {
         const link = unwritten ?? (await this.read(asked));

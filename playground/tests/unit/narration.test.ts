@@ -97,3 +97,11 @@ test("a change of many links is told as what it does to the network", () => {
   assert.equal(lastOf("cut S1 -> S2"), "The link from S1 to S2 is cut");
   assert.equal(lastOf("cut S1 -> S2 S3"), "The link from S1 to S3 is cut");
 });
+
+test("a node that is named You is addressed in the second person", () => {
+  const text = "protocol paxos\nproposers You\nacceptors A\nYou proposes x\nat 1s crash You\n";
+  const said = told(text).sentences.join("\n");
+  for (const sentence of [/^You send prepare/m, /^You crash$/m, /^A sends promise.* to you$/m])
+    assert.match(said, sentence);
+  assert.doesNotMatch(said, /^You \w+s\b/m);
+});
