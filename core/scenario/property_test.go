@@ -39,7 +39,8 @@ func cut(text string, rng *rand.Rand) place {
 	for {
 		n := rng.IntN(len(lines))
 		words := strings.Fields(lines[n])
-		if len(words) == 0 || strings.ContainsAny(lines[n], "#\"$") ||
+		// Comments, strings, variables and sets are free text, for which nothing is offered.
+		if len(words) == 0 || strings.ContainsAny(lines[n], "#\"${") ||
 			slices.Contains([]string{"title", "about", "case"}, words[0]) {
 			continue
 		}
@@ -75,7 +76,10 @@ func TestOfferedIsWhatTheParserTakes(t *testing.T) {
 		typed := p.before[strings.LastIndex(p.before, " ")+1:]
 		col -= len([]rune(typed))
 		offers := scenario.Offers(p.above+p.before, p.below, v)
-		stands := func(o scenario.Offer) bool { return o.Word == typed+p.word }
+		// A message may be written with a synonym that only another notation offers.
+		stands := func(o scenario.Offer) bool {
+			return o.Word == typed+p.word || scenario.SameKind(o.Word, p.word)
+		}
 		anyWord := wrongUpTo(p.above+p.before+"n0b0dy"+p.below, p.line, col) == nil
 		if !anyWord && !form.MatchString(p.word) {
 			closed++
@@ -91,9 +95,19 @@ func TestOfferedIsWhatTheParserTakes(t *testing.T) {
 		if next := scenario.Offers(p.above+line+" ", p.below, v); len(next) > 0 {
 			line += " " + next[rng.IntN(len(next))].Word
 		}
+		// Without a value, the parser blames the whole `each` line instead of its end.
+		if strings.HasPrefix(line, "each ") && strings.HasSuffix(line, " in") {
+			line += " 1"
+		}
 		if err := wrongUpTo(p.above+line+p.below, p.line, col); err != nil {
 			t.Errorf("%s: %s: %v", e.ID, line, err)
 		}
 	}
 	require.Greater(t, closed, 30)
+}
+
+func TestAVariableThatStartsEmptyIsOfferedOnlyWhereANodeFits(t *testing.T) {
+	const above = "protocol paxos\nservers A B\neach down in sets of 0..1 from A B\n"
+	require.Contains(t, scenario.Complete(above+"crash ", "\n", scenario.Known()), "$down")
+	require.NotContains(t, scenario.Complete(above+"open ", "\n", scenario.Known()), "$down")
 }

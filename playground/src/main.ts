@@ -49,7 +49,7 @@ let loaded: Loaded | undefined;
 /** The events of the file, or of the link, that was opened last. */
 let file: ExternalRun | undefined;
 const address = new Address(store, session, lessons, show, async ({ text, at }) => {
-  await openTrace(text, "Events of a link");
+  await openTrace(text, "Shared trace");
   if (at !== undefined) app.go(at + 1);
 });
 const element = (id: string): HTMLElement => document.getElementById(id)!;
@@ -151,7 +151,7 @@ function loadDeferred(): Promise<Loaded> {
   return loading;
 }
 
-/** Whether there is something to see, or it is a level of the game, which is no picture alone. */
+/** Whether there is a run or an error to show, or a text that may be a level of the game. */
 function hasBegun(): boolean {
   const { describe, errors, broken, text } = store.run.state;
   return describe !== undefined || errors.length > 0 || broken !== "" || isByHand(text);
@@ -164,18 +164,18 @@ function show(tab: Tab): void {
   store.set({ tab });
 }
 
-/** Makes another run the one that the page is about. */
+/** Makes another run the one that the page shows. */
 function look(run: Run): void {
   if (run !== store.run && loaded?.app.comparison.open) loaded.app.comparison.close();
   store.run = run;
 }
 
-/** Who has the run that is shown. */
+/** The owner of the run that is shown. */
 function sourceOfRun(): Session | ExternalRun | undefined {
   return [session, loaded?.app.cluster.feed, file].find((source) => source?.run === store.run);
 }
 
-/** Shows events that are in a text, one a line, or in the recording of a node. */
+/** Shows a trace, given as JSON lines or as a node's recording. */
 async function openTrace(events: string | Uint8Array, name: string): Promise<void> {
   const { ExternalRun } = (await loadDeferred()).views;
   const next = new ExternalRun(store.newRun(), cores, "file", name);
@@ -188,7 +188,7 @@ async function openTrace(events: string | Uint8Array, name: string): Promise<voi
   await next.end();
   if (!next.run.state.trace.count) {
     next.core.close();
-    throw new Error("it holds no events");
+    throw new Error("it contains no events");
   }
   file?.core.close();
   file = next;
@@ -202,11 +202,11 @@ async function keep(): Promise<void> {
   const name = `synod-${new Date().toISOString().slice(0, 19).replaceAll(":", "-")}.jsonl`;
   save(new Blob([lines], { type: "application/x-ndjson" }), name);
   const link = await encodeTrace(lines, -1);
-  const saved = `The last minute is saved as ${name}; drop it on this page to open it.`;
+  const saved = `Saved the last minute as ${name}. Drop the file on this page to open it.`;
   const copied = link && (await copy(address.base + link));
   const more = copied
-    ? `A link to it is copied, too: ${link.length.toLocaleString("en")} characters.`
-    : `With ${Math.ceil(lines.length / 1024)} KB it is too long for a link.`;
+    ? `A link to it was copied too (${link.length.toLocaleString("en")} characters).`
+    : `At ${Math.ceil(lines.length / 1024)} KB, it is too long for a link.`;
   session.toast(`${saved} ${more}`, 10_000);
 }
 
@@ -222,14 +222,14 @@ function leave(): void {
 
 async function openEntry(entry: Entry): Promise<void> {
   const text = await textOf(store, entry).catch(() => undefined);
-  if (!text) return session.toast("This scenario cannot be fetched without its server.");
+  if (!text) return session.toast("This scenario could not be loaded. Check your connection.");
   leave();
   await session.begin(text, {}, entry);
 }
 
 async function copyText(text: string): Promise<void> {
-  if (await copy(text)) session.toast("Copied, with its link.");
-  else prompt("The browser lets no page copy. Here is the text:", text);
+  if (await copy(text)) session.toast("Copied the text and its link.");
+  else prompt("Your browser has blocked the clipboard. Copy the text from here:", text);
 }
 
 function side(): TemplateResult {
@@ -317,7 +317,7 @@ function draw(): void {
   if (!playing) address.follow();
   if (!loading && hasBegun())
     loadDeferred().catch(() =>
-      session.toast("A part of the page did not load. Reload it.", 10_000),
+      session.toast("Part of the page did not load. Please reload it.", 10_000),
     );
 }
 
@@ -337,7 +337,7 @@ function drawCluster(): void {
 }
 
 function panels(): void {
-  // What index.html says is there until the first panel is.
+  // The placeholder from index.html stays until the first panel is drawn.
   if (!element("top").hasChildNodes()) element("story").replaceChildren();
   const compared = loaded?.app.comparison.open ?? false;
   const { describe, parsed } = app.run.state;
@@ -370,7 +370,7 @@ function panels(): void {
   render(html`${sheets}${veil()}`, element("over"));
 }
 
-/** What was said last, and what can be done about it. */
+/** The latest notification, with its buttons. */
 function toast(): TemplateResult | typeof nothing {
   const { toast: said, offers } = store.state;
   if (!said) return nothing;
@@ -379,7 +379,7 @@ function toast(): TemplateResult | typeof nothing {
   )}`;
 }
 
-/** Takes what the library covers out of reach of the keyboard, too. */
+/** Makes the parts that the library covers unreachable by keyboard too. */
 function beneath(covered: boolean): void {
   for (const part of ["top", "stage", "side", "transport"]) element(part).inert = covered;
 }
@@ -424,7 +424,7 @@ function tabStorage(): Storage | undefined {
   }
 }
 
-/** Lets a person touch the pictures. */
+/** Handles the pointer in both diagrams. */
 function listenPictures({ views, app }: Loaded): void {
   views.listen(diagram, {
     pick,
@@ -466,7 +466,7 @@ async function start(): Promise<void> {
     document.querySelector<HTMLElement>("#side [aria-selected=true]")?.focus();
   });
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => store.changed());
-  onNewerVersion(() => session.toast("A newer version is ready: it opens at the next visit."));
+  onNewerVersion(() => session.toast("A newer version is ready for your next visit."));
   store.set({ staged: framed, paths: await paths });
   const asked = location.hash.length > 1;
   const library = loadLibrary().then((all) => store.set({ library: all }));
@@ -480,7 +480,7 @@ async function start(): Promise<void> {
   fetchAhead();
 }
 
-/** Fetches in a quiet moment what is wanted later, perhaps without a network. */
+/** Prefetches the rest of the page, so that it also works offline. */
 function fetchAhead(): void {
   void loadTexts(store).catch(() => undefined);
   setTimeout(() => {

@@ -158,7 +158,7 @@ func TestWhatRealNodesDoIsDrawnAndKept(t *testing.T) {
 		URL.createObjectURL = (blob) => ((window.kept = blob), make(blob))`)
 	p.press(".live", "Save the last minute")
 	p.wait(`window.kept`)
-	p.said("The last minute is saved as synod-")
+	p.said("Saved the last minute as synod-")
 	lines := eval[int](p, `window.kept.text().then((text) => text.trim().split("\n").length)`)
 	require.Greater(t, lines, 20)
 	p.drop("kept.jsonl", "window.kept")

@@ -87,9 +87,12 @@ function scrollToTop(page: Element | undefined): void {
   });
 }
 
-/** The text scrolls, so what has just appeared in it is brought into view. */
+/** Scrolls to something that has just appeared. If it does not fit, its beginning is shown. */
 function reveal(element: Element | undefined): void {
-  queueMicrotask(() => element?.scrollIntoView({ block: "nearest" }));
+  queueMicrotask(() => {
+    for (const part of [element, element?.firstElementChild])
+      part?.scrollIntoView({ block: "nearest" });
+  });
 }
 
 function turns(app: App, here: Place): TemplateResult {

@@ -320,7 +320,13 @@ func (c *completer) names() {
 		c.offer(w, means, rank<<10)
 	}
 	for _, v := range c.run.values.values {
-		if w := "$" + v.Name; c.continues(w) && c.open == unfit && c.takes(w) != unfit {
+		w := "$" + v.Name
+		// An empty set expands to nothing, which would fit anywhere. It belongs where a node does.
+		probe := w
+		if nodes := c.run.header.Nodes; len(v.Words) == 0 && len(nodes) > 0 {
+			probe = nodes[0]
+		}
+		if c.continues(w) && c.open == unfit && c.takes(probe) != unfit {
 			c.offer(w, "here "+strings.Join(v.Words, " "), 5<<10)
 		}
 	}
