@@ -446,6 +446,8 @@ async function start(): Promise<void> {
   applyTheme(theme);
   allowTranslation();
   store.set({ theme });
+  // The event comes only once, so the listener must be there before anything is awaited.
+  onNewerVersion(() => session.toast("A newer version is ready for your next visit."));
   const paths = loadLessons();
   const nodes = await listedNodes();
   if (opensPlay(framed, nodes.length > 0)) {
@@ -466,7 +468,6 @@ async function start(): Promise<void> {
     document.querySelector<HTMLElement>("#side [aria-selected=true]")?.focus();
   });
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => store.changed());
-  onNewerVersion(() => session.toast("A newer version is ready for your next visit."));
   store.set({ staged: framed, paths: await paths });
   const asked = location.hash.length > 1;
   const library = loadLibrary().then((all) => store.set({ library: all }));

@@ -26,7 +26,7 @@ func TestAxeFindsNothingWrongWithASearch(t *testing.T) {
 	for _, v := range []view{desk, {390, 844, true}} {
 		t.Run(fmt.Sprint(v.width, v.dark), func(t *testing.T) {
 			p := navigate(t, v, address, linkOf(t, []byte(endless)))
-			p.shows(searchSection, "a second")
+			p.shows(searchSection, "per second")
 			require.Empty(t, p.axe(), "while it goes on")
 			p.press(searchSection, "Stop")
 			p.shows(searchSection, "stopped")

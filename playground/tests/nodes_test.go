@@ -148,7 +148,7 @@ func TestWhatRealNodesDoIsDrawnAndKept(t *testing.T) {
 	require.NoError(t, nodes[leader-1].process.Process.Kill())
 	p.wait(fmt.Sprintf(`document.querySelector("#tables th:nth-child(%d).down")`, leader+1))
 	p.wait(fmt.Sprintf(`(%s) > 0 && (%s) !== %d`, leads, leads, leader))
-	require.Contains(t, p.text(".log"), fmt.Sprintf("Node %d gives no answer any more", leader))
+	require.Contains(t, p.text(".log"), fmt.Sprintf("Node %d stops responding", leader))
 
 	// What is looked at stays, and what is kept opens again with the same events.
 	p.press(".live", "Pause")

@@ -201,9 +201,15 @@ func TestAStaticSiteIsKeptAsAWhole(t *testing.T) {
 	p.reload()
 	require.Equal(t, version, eval[string](p, shown))
 
+	// The browser checks for an update at some point after each visit. A reload here could come
+	// after that check, and open the new version at once. So the open page asks until it succeeds.
 	server.put(plain(second))
-	p.reload()
-	p.said("A newer version is ready")
+	for asked := 0; !eval[bool](p, `window.said.includes("A newer version is ready")`); asked++ {
+		require.Less(t, time.Duration(asked)*time.Second/4, patience)
+		eval[bool](p, `navigator.serviceWorker.getRegistration().then((r) => r.update())
+			.then(() => true, () => false)`)
+		time.Sleep(time.Second / 4)
+	}
 	require.Equal(t, version, eval[string](p, shown))
 	p.reload()
 	require.NotEqual(t, version, eval[string](p, shown))
