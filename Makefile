@@ -165,7 +165,7 @@ firefox: bin/page.zip
 SOAK ?= 1m
 soak: build firefox mutants systems
 	SYNOD_SOAK=1 go test -timeout 30m ./core ./core/explore/... ./native/fuzz
-	SYNOD_SOAK=1 CGO_ENABLED=1 go test -race -timeout 30m ./native/synod
+	SYNOD_SOAK=1 CGO_ENABLED=1 go test -race -timeout 30m ./native/synod/...
 	SYNOD_SOAK=1 $(built) go test -timeout 30m ./wasm/edge
 	.ci/kubernetes/run
 	.ci/setup npm wasm/npm/deno
@@ -280,7 +280,7 @@ unit: build
 ## race: run the tests of native, most of them with the race detector
 # Goroutines live in native alone. The command starts whole nodes, each a process that the detector
 # makes many times slower, so one of its tests stands for all; `make soak` runs the rest.
-race: detected = $(filter-out %/fuzz %/synod,$(shell go list ./native/...))
+race: detected = $(shell go list ./native/... | grep -v -e '/fuzz$$' -e /native/synod)
 # These tests only go through the bytes of files, for which the detector takes minutes.
 race: bytewise = TornAtAnyByte|AnyChangedByte|AmongFalseFrames|ReleasedNodesLeft|OfAReleasedNode
 race:
@@ -288,7 +288,7 @@ race:
 	go test -timeout 10m -run '$(bytewise)' ./native/disk ./native/node
 	CGO_ENABLED=1 go test -race -timeout 10m -run 'Workers|Campaign' ./native/fuzz
 	CGO_ENABLED=1 go test -race -timeout 10m -run 'WhileLeadersAreKilled$$' ./native/synod
-	go test -timeout 10m ./native/synod
+	go test -timeout 10m ./native/synod/...
 
 ## simulation: run fixed seeds of the swarm and the adversary, which must reach 97% of core/paxos
 simulation:

@@ -308,3 +308,23 @@ func TestTheTableOfRoomsRefuses(t *testing.T) {
 	require.True(t, underAny("os/exec", notInCore))
 	require.False(t, underAny("osmosis", notInCore))
 }
+
+// The groups of subcommands share only cli and adminapi, so each can be read by itself.
+func TestTheCommandsOfSynodDoNotImportEachOther(t *testing.T) {
+	const internal = "native/synod/internal/"
+	seen := 0
+	for _, s := range sources(t) {
+		from, isCommand := strings.CutPrefix(s.dir, internal)
+		if !isCommand || s.test() {
+			continue
+		}
+		seen++
+		for _, imported := range s.imports {
+			to, ok := strings.CutPrefix(imported, module+internal)
+			if ok && to != "cli" && (to != "adminapi" || from != "admin" && from != "serve") {
+				t.Errorf("%s imports %s", s.path(), imported)
+			}
+		}
+	}
+	require.Positive(t, seen)
+}

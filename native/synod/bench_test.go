@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/synodlab/synod/native/synod/internal/admin"
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 func TestBenchCountsWhatTheClusterDidAndLeavesNoKeys(t *testing.T) {
@@ -20,7 +22,7 @@ func TestBenchCountsWhatTheClusterDidAndLeavesNoKeys(t *testing.T) {
 	c.leader()
 	out, log, code := run(t, "bench", "--endpoint", c.places[1].client, "--total", "3000", "--json")
 	require.Zero(t, code, log)
-	var r benchResult
+	var r admin.BenchResult
 	require.NoError(t, json.Unmarshal([]byte(out), &r))
 	require.Equal(t, 3000, r.Requests)
 	left, err := c.client(3).Get(t.Context(), "", clientv3.WithPrefix())
@@ -33,12 +35,12 @@ func TestBenchCountsWhatTheClusterDidAndLeavesNoKeys(t *testing.T) {
 	require.Zero(t, code, log)
 	require.Regexp(t, `(?s)^\d+ gets a second.*█{40}.*p99 `, out)
 	_, log, code = run(t, "bench", "--endpoint", c.places[1].http)
-	require.Equal(t, exitUnmet, code)
+	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "--http-kv", "a page behind a proxy serves no keys unasked")
 
 	for _, wrong := range []string{"set", "--outstanding 0", "--keys 0", "--value-bytes -1"} {
 		_, log, code = run(t, strings.Fields("bench "+wrong)...)
-		require.Equal(t, exitBad, code)
+		require.Equal(t, cli.ExitBad, code)
 		require.Contains(t, log, wrong)
 	}
 }
@@ -66,17 +68,4 @@ func TestPipelinedPutsTakeEffectOnceThoughTheLeaderIsKilled(t *testing.T) {
 	r := stored()
 	require.EqualValues(t, 30000, r.Count)
 	require.EqualValues(t, 1+1+30000, r.Header.Revision)
-}
-
-func TestLatenciesAreRoundedUpToThreeDigits(t *testing.T) {
-	var l latencies
-	for ms := range time.Duration(999) {
-		l.add((ms + 1) * time.Millisecond)
-	}
-	l.add(12_301 * time.Millisecond)
-	r := l.result(2 * time.Second)
-	require.EqualValues(t, 500, r.PerSecond)
-	require.Equal(t, benchLatency{1, 500, 900, 990, 999, 12_400}, r.Latency)
-	require.Equal(t, []benchRow{{1, 1}, {1.5, 0}, {2, 1}, {3, 1}, {5, 2}}, r.Histogram[:5])
-	require.Equal(t, benchRow{15_000, 1}, r.Histogram[len(r.Histogram)-1])
 }

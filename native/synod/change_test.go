@@ -16,11 +16,11 @@ import (
 func TestNothingAcknowledgedIsLostWhileMembersComeAndGo(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, "--election", "400ms")
-	changes := soaked(playNodes)
+	changes := soaked(clusterSize)
 	judge(t, c, func(*history) {
 		for round := range changes {
-			victim := round%playNodes + 1
-			by := victim%playNodes + 1
+			victim := round%clusterSize + 1
+			by := victim%clusterSize + 1
 			if round%2 == 0 {
 				c.kill(victim)
 				require.NoError(t, os.RemoveAll(c.data(victim)))

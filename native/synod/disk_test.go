@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/node"
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 func TestADirectoryIsInspectedAndVerified(t *testing.T) {
@@ -49,7 +50,7 @@ func TestADirectoryIsInspectedAndVerified(t *testing.T) {
 	require.Contains(t, out, "It is in use")
 	require.Contains(t, out, `node 3 of cluster "moved"`)
 	_, log, code = run(t, "disk", "verify", dir)
-	require.Equal(t, exitBad, code)
+	require.Equal(t, cli.ExitBad, code)
 	require.Contains(t, log, "stop the node first")
 	require.NoError(t, lock.Close())
 
@@ -57,7 +58,7 @@ func TestADirectoryIsInspectedAndVerified(t *testing.T) {
 	require.NoError(t, os.Truncate(snapshot, 100))
 	for _, name := range []string{"inspect", "verify"} {
 		out, _, code = run(t, "disk", name, dir)
-		require.Equal(t, exitUnmet, code)
+		require.Equal(t, cli.ExitUnmet, code)
 		require.Contains(t, out, "DAMAGED: "+filepath.Base(snapshot)+", byte 100: the file ends")
 		require.Contains(t, out, "synod member replace 3\n")
 	}
@@ -70,10 +71,10 @@ func TestADirectoryIsInspectedAndVerified(t *testing.T) {
 	} {
 		root := rootCommand()
 		root.SetArgs(append([]string{"disk"}, args...))
-		ended := (*exit)(nil)
+		ended := (*cli.Exit)(nil)
 		err := root.Execute()
 		require.ErrorContains(t, err, want)
 		require.ErrorAs(t, err, &ended)
-		require.Equal(t, exitBad, ended.code)
+		require.Equal(t, cli.ExitBad, ended.Code)
 	}
 }

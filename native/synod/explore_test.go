@@ -7,9 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodlab/synod/core/check"
-	"github.com/synodlab/synod/core/scenario"
-	"github.com/synodlab/synod/core/scenario/library"
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 func TestExploreTellsAViolationAsAScenarioThatRuns(t *testing.T) {
@@ -59,10 +57,10 @@ expect safe
 	require.Zero(t, code, out+log)
 	require.Contains(t, out, "34,225 states")
 	out, log, code = run(t, "explore", "--states", "100", safe)
-	require.Equal(t, exitUnmet, code, out+log)
+	require.Equal(t, cli.ExitUnmet, code, out+log)
 	require.Contains(t, out, "not complete: reached its limit of states")
 	out, log, code = run(t, "explore", "--bytes", "2048", safe)
-	require.Equal(t, exitUnmet, code, out+log)
+	require.Equal(t, cli.ExitUnmet, code, out+log)
 	require.Contains(t, out, "not complete: reached its limit of memory")
 	require.Contains(t, out, "The limit of memory was 2.0 KiB; --bytes sets another one.")
 	out, log, _ = run(t, "explore", "--json", "--bytes", "2048", safe)
@@ -70,7 +68,7 @@ expect safe
 	require.Contains(t, log, "--bytes sets another one")
 	for _, workers := range []string{"0", "1025"} {
 		_, _, code = run(t, "explore", "--workers", workers, safe)
-		require.Equal(t, exitBad, code)
+		require.Equal(t, cli.ExitBad, code)
 	}
 }
 
@@ -115,57 +113,21 @@ cut P1 <-> A1
 explore numbers 0..1 values red blue
 expect safe
 `))
-	require.Equal(t, exitUnmet, code, out)
+	require.Equal(t, cli.ExitUnmet, code, out)
 	require.Contains(t, out,
 		"its acceptors or its values are not alike, so symmetry does not apply")
-}
-
-func TestASearchLeavesMemoryToOthers(t *testing.T) {
-	require.Equal(t, 12<<30, searchBytes(16<<30, true))
-	require.Equal(t, 64<<20, searchBytes(0, true))
-	require.Equal(t, 8<<30, searchBytes(0, false))
 }
 
 func TestExploreAsksWhatCanGoWrongFromAMoment(t *testing.T) {
 	t.Parallel()
 	out, log, code := run(t, "explore", "--from", "11", "M-20")
-	require.Equal(t, exitUnmet, code, log)
+	require.Equal(t, cli.ExitUnmet, code, log)
 	require.Contains(t, out, "safe within messages once")
 	require.Contains(t, out, "S2 suspects S1")
 	require.NotContains(t, out, "timeouts 2", "the first violation ends it")
 	_, log, code = run(t, "explore", "--from", "20", "M-20")
-	require.Equal(t, exitBad, code)
+	require.Equal(t, cli.ExitBad, code)
 	require.Contains(t, log, "the run has already gone wrong")
-}
-
-// The searches are too small to find anything here, so only the run itself can justify the answer.
-func TestExploreAnswersYesBeforeEveryViolationInTheLibrary(t *testing.T) {
-	t.Parallel()
-	broken := 0
-	for _, e := range library.All() {
-		file, err := parse(e.ID)
-		require.NoError(t, err)
-		f := exploreFlags{bounds: scenario.Bounds{States: 1}}
-		r, err := f.runSteps(file)
-		require.NoError(t, err, e.ID)
-		at := -1
-		for _, c := range r.Judge.Results(nil) {
-			if c.Status == check.Breaks && (at < 0 || c.Event < at) {
-				at = c.Event
-			}
-		}
-		if at < 0 {
-			continue
-		}
-		broken++
-		for _, f.from = range []int{-1, at / 2, at - 1} {
-			var out strings.Builder
-			err := f.ask(t.Context(), &out, &out, file)
-			require.Equal(t, &exit{code: exitUnmet}, err, "%s from %d", e.ID, f.from)
-			require.Regexp(t, `\nYes: .*\n$`, out.String(), "%s from %d", e.ID, f.from)
-		}
-	}
-	require.Greater(t, broken, 60)
 }
 
 func TestExploreSucceedsOnlyIfEverySearchFromAMomentFinishes(t *testing.T) {
@@ -176,11 +138,11 @@ func TestExploreSucceedsOnlyIfEverySearchFromAMomentFinishes(t *testing.T) {
 	require.Contains(t, out, "\nNot within these limits")
 
 	out, log, code = run(t, "explore", "--from", "-1", "--states", "100", "--json", "K-02")
-	require.Equal(t, exitUnmet, code, log)
+	require.Equal(t, cli.ExitUnmet, code, log)
 	require.Contains(t, log, "Unknown: only 2 of 4 searches finished")
 	require.Equal(t, 4, strings.Count(out, "\n"), "one object for each search")
 
 	_, log, code = run(t, "explore", "--from", "9999", "K-02")
-	require.Equal(t, exitBad, code)
+	require.Equal(t, cli.ExitBad, code)
 	require.Contains(t, log, "--from is 9999")
 }

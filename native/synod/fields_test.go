@@ -20,6 +20,8 @@ import (
 
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 // releasedFields are the files that list the JSON fields with their types, the metrics and the
@@ -93,12 +95,12 @@ func outputOf(t *testing.T, program string, args ...string) string {
 	c := synod(t.Context(), args...)
 	if program != "" {
 		c = exec.CommandContext(t.Context(), program, args...)
-		c.Env = withoutSettings(os.Environ())
+		c.Env = cli.WithoutSettings(os.Environ())
 	}
 	c.Stdin = strings.NewReader(searched)
 	out, err := c.Output()
 	if err != nil {
-		require.Equal(t, exitUnmet, c.ProcessState.ExitCode(), args)
+		require.Equal(t, cli.ExitUnmet, c.ProcessState.ExitCode(), args)
 	}
 	return string(out)
 }
@@ -137,7 +139,7 @@ var metric = regexp.MustCompile(`(?m)^# TYPE ((?:synod|etcd|grpc)_.*)$`)
 func (f fields) ofNodes(t *testing.T, program string, wanted fields) {
 	t.Helper()
 	c := newProcesses(t)
-	c.programs = [playNodes]string{program, program, program}
+	c.programs = [clusterSize]string{program, program, program}
 	c.startAll()
 	client := c.client()
 	put(t, client, "a", "1")

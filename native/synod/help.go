@@ -1,12 +1,12 @@
 package main
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 // helpCommand is cobra's, except that it refuses a command that does not exist.
@@ -17,8 +17,8 @@ func helpCommand() *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			about, rest, err := c.Root().Find(args)
 			if err != nil || len(rest) > 0 {
-				return bad(fmt.Errorf("there is no command or topic %q; `synod --help` lists them",
-					strings.Join(args, " ")))
+				return cli.BadInputf("there is no command or topic %q; `synod --help` lists them",
+					strings.Join(args, " "))
 			}
 			about.InitDefaultHelpFlag()
 			return about.Help()

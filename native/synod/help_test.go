@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 func TestTheHelpTopicPrintsTheLanguage(t *testing.T) {
@@ -31,7 +32,7 @@ func TestHelpAboutWhatThereIsNotIsRefused(t *testing.T) {
 		"nope":                `unknown command "nope"`,
 	} {
 		out, log, code := run(t, strings.Fields(args)...)
-		require.Equal(t, exitBad, code, args)
+		require.Equal(t, cli.ExitBad, code, args)
 		require.Contains(t, log, expected)
 		require.Empty(t, out)
 	}
@@ -46,7 +47,7 @@ func TestAPublicURLThatIsNoneIsRefused(t *testing.T) {
 	t.Parallel()
 	for _, args := range []string{"run K-15", "link K-15", "fuzz --seeds 1"} {
 		_, log, code := run(t, append(strings.Fields(args), "--public-url", "there")...)
-		require.Equal(t, exitBad, code, args)
+		require.Equal(t, cli.ExitBad, code, args)
 		require.Contains(t, log, `--public-url "there"`, args)
 	}
 }
@@ -64,7 +65,7 @@ func TestOutputThatDoesNotArriveIsNoSuccess(t *testing.T) {
 		log := new(bytes.Buffer)
 		c.Stdout, c.Stderr = full, log
 		require.Error(t, c.Run(), args)
-		require.Equal(t, exitBad, c.ProcessState.ExitCode(), args)
+		require.Equal(t, cli.ExitBad, c.ProcessState.ExitCode(), args)
 		require.Contains(t, log.String(), "no space left", args)
 	}
 }

@@ -216,13 +216,13 @@ func TestNothingAcknowledgedIsLostWhileTheLeadMovesAndLogsEndInSnapshots(t *test
 	t.Parallel()
 	c := newProcesses(t, "--election", "400ms", "--snapshot-mib", "1")
 	judge(t, c, func(*history) {
-		for round := range soaked(playNodes) {
-			victim := round%playNodes + 1
+		for round := range soaked(clusterSize) {
+			victim := round%clusterSize + 1
 			c.kill(victim)
-			c.ballast(c.client(victim%playNodes+1), 80)
+			c.ballast(c.client(victim%clusterSize+1), 80)
 			c.start(victim)
 			leader := c.leader()
-			heir := leader%playNodes + 1
+			heir := leader%clusterSize + 1
 			_, log, code := run(t, "member", "lead", fmt.Sprint(heir), "--wait", "1s",
 				"--endpoint", c.places[leader-1].client)
 			if code != 0 {
@@ -301,8 +301,8 @@ func judge(t *testing.T, c *processes, disturb func(*history)) {
 	for i := range callers {
 		// Most callers know one node only, the others all of them.
 		client := c.client()
-		if i < 2*playNodes {
-			client = c.client(i%playNodes + 1)
+		if i < 2*clusterSize {
+			client = c.client(i%clusterSize + 1)
 		}
 		all.Go(func() { h.caller(ctx, client, i) })
 	}

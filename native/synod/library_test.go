@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/scenario/library"
+	"github.com/synodlab/synod/native/synod/internal/lab"
 )
 
 // listedIDs returns the first word of each line that `synod library` prints into a pipe.
@@ -32,7 +33,7 @@ func TestAPipeGetsOneScenarioPerLineInDocumentOrder(t *testing.T) {
 }
 
 func TestEveryScenarioIsListedUnderItsTopic(t *testing.T) {
-	var entries []entryJSON
+	var entries []lab.EntryJSON
 	printed := outputOf(t, "", "library", "--topics", "--json")
 	require.NoError(t, json.Unmarshal([]byte(printed), &entries))
 	rank, seen := 0, map[string]bool{}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/playground"
 )
 
@@ -19,7 +20,7 @@ func licensesCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "licenses",
 		Short: "Print the licenses of Synod and of everything that this command holds",
-		Args:  none,
+		Args:  cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			page, err := playground.Licenses()
 			if err != nil {

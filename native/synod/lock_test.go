@@ -31,7 +31,7 @@ type holders struct {
 	held     []holding
 	counted  int // increments that were acknowledged
 	doubtful int // increments that may have been made
-	doing    [2 * playNodes]string
+	doing    [2 * clusterSize]string
 }
 
 // does notes what a caller does, for a run that stands still.
@@ -124,9 +124,9 @@ func TestNoLockIsHeldTwice(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var all sync.WaitGroup
-	for i := range 2 * playNodes {
+	for i := range 2 * clusterSize {
 		client := c.client() // half of the callers know one node only
-		if i < playNodes {
+		if i < clusterSize {
 			client = c.client(i + 1)
 		}
 		all.Go(func() { h.caller(ctx, client, i) })
@@ -145,7 +145,7 @@ func TestNoLockIsHeldTwice(t *testing.T) {
 		goesOn()
 		leader := c.leader()
 		c.kill(leader)
-		c.ballast(c.client(leader%playNodes+1), 40)
+		c.ballast(c.client(leader%clusterSize+1), 40)
 		goesOn()
 		c.start(leader)
 

@@ -12,36 +12,13 @@ import (
 
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/native/internal/version"
+	"github.com/synodlab/synod/native/synod/internal/admin"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/native/synod/internal/datadir"
+	"github.com/synodlab/synod/native/synod/internal/lab"
+	"github.com/synodlab/synod/native/synod/internal/play"
+	"github.com/synodlab/synod/native/synod/internal/serve"
 )
-
-// Exit codes: everything holds, something does not, the input is bad or the output did not arrive.
-const (
-	exitUnmet = 1
-	exitBad   = 2
-)
-
-// exit is an exit code, with the error to be printed; nil if the output says it all.
-type exit struct {
-	code int
-	err  error
-}
-
-func (e *exit) Error() string {
-	if e.err == nil {
-		return ""
-	}
-	return e.err.Error()
-}
-
-func (e *exit) Unwrap() error { return e.err }
-
-// bad gives err the exit code of bad input.
-func bad(err error) error {
-	if err == nil {
-		return nil
-	}
-	return &exit{exitBad, err}
-}
 
 func rootCommand() *cobra.Command {
 	root := &cobra.Command{
@@ -63,23 +40,23 @@ the nodes of a cluster. Begin with
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetHelpCommand(helpCommand())
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		return bad(fmt.Errorf("%w%s; `%s --help` lists the flags", wrongValue(err),
-			meantFlag(c, err), c.CommandPath()))
+		return cli.BadInputf("%w%s; `%s --help` lists the flags", cli.ExplainValue(err),
+			cli.SuggestFlag(c, err), c.CommandPath())
 	})
-	root.AddCommand(runCommand(), fmtCommand(), linkCommand(), showCommand(), exploreCommand(),
-		protocolsCommand(), libraryCommand(), replayCommand(), fuzzCommand(), certCommand(),
-		diskCommand(),
+	root.AddCommand(lab.RunCommand(), lab.FmtCommand(), lab.LinkCommand(), lab.ShowCommand(),
+		lab.ExploreCommand(), lab.ProtocolsCommand(), lab.LibraryCommand(), lab.ReplayCommand(),
+		lab.FuzzCommand(), datadir.CertCommand(), datadir.DiskCommand(),
 		versionCommand(), licensesCommand(), manCommand(), scenarioHelp())
-	for _, c := range [...]*cobra.Command{ // that run nodes, or ask them
-		runsNodes(serveCommand()),
-		runsNodes(playCommand()),
-		statusCommand(),
-		traceCommand(),
-		memberCommand(),
-		restoreCommand(),
-		benchCommand(),
+	for _, c := range [...]*cobra.Command{ // these also read a file and the environment
+		cli.RunsNodes(serve.Command()),
+		cli.RunsNodes(play.Command()),
+		admin.StatusCommand(),
+		admin.TraceCommand(),
+		admin.MemberCommand(),
+		datadir.RestoreCommand(),
+		admin.BenchCommand(),
 	} {
-		root.AddCommand(configurable(c))
+		root.AddCommand(cli.Configurable(c))
 	}
 	return root
 }
@@ -117,20 +94,20 @@ func longDash(args []string) error {
 func main() {
 	root, out := rootCommand(), &output{w: os.Stdout}
 	root.SetOut(out)
-	err := bad(longDash(os.Args[1:]))
+	err := cli.BadInput(longDash(os.Args[1:]))
 	if err == nil {
 		err = root.Execute()
 	}
 	if err == nil {
-		err = bad(out.err)
+		err = cli.BadInput(out.err)
 	}
 	if err == nil {
 		return
 	}
-	code := exitBad
-	var e *exit
+	code := cli.ExitBad
+	var e *cli.Exit
 	if errors.As(err, &e) {
-		code = e.code
+		code = e.Code
 	}
 	if text := err.Error(); text != "" {
 		fmt.Fprintln(os.Stderr, "synod: "+text+hint(err))

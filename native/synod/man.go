@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra/doc"
 
 	"github.com/synodlab/synod/native/internal/version"
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 // manCommand is hidden: packages bring the pages along. Who installed by `go install` can have them
@@ -18,7 +19,7 @@ func manCommand() *cobra.Command {
 		Use:    "man DIR",
 		Short:  "Write a manual page of each command to a directory",
 		Hidden: true,
-		Args:   one("a directory for the pages"),
+		Args:   cli.OneArg("a directory for the pages"),
 		RunE: func(c *cobra.Command, args []string) error {
 			header := &doc.GenManHeader{Source: "Synod", Manual: "Synod"}
 			if made := version.Get().Time; !made.IsZero() {
@@ -27,7 +28,7 @@ func manCommand() *cobra.Command {
 			root := c.Root()
 			root.DisableAutoGenTag = true
 			asMarkdown(root)
-			return bad(errors.Join(os.MkdirAll(args[0], 0o755),
+			return cli.BadInput(errors.Join(os.MkdirAll(args[0], 0o755),
 				doc.GenManTree(root, header, args[0])))
 		},
 	}

@@ -8,7 +8,6 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -61,52 +60,4 @@ func TestAnIdleNodeTakesLittleMemory(t *testing.T) {
 	}
 	require.NoError(t, c.Wait())
 	require.Less(t, resident, 80)
-}
-
-func TestMemoryIsGivenBackOnceAfterMuchWork(t *testing.T) {
-	given, trimmed, now := 0, 0, time.Unix(0, 0)
-	m := memory{trim: func() { trimmed++ }, give: func() { given++ }}
-	u := usage{}
-	look := func(times int, allocated, loose uint64) {
-		for range times {
-			now = now.Add(memoryLooks)
-			u.allocated += allocated
-			u.loose = loose
-			m.look(now, u)
-		}
-	}
-	look(100, 1<<20, 1<<20)
-	require.Zero(t, given, "there was no work")
-	look(100, 100<<20, 1<<30)
-	require.Zero(t, given, "there still is")
-	look(quietLooks-1, 0, 1<<30)
-	require.Zero(t, given, "it may be a pause")
-	look(100, 1<<20, 1<<20)
-	require.Equal(t, 1, given)
-	look(2*quietLooks, 1<<20, 2*idleGarbage)
-	require.Equal(t, 3, given, "garbage that comes together slowly")
-	require.Equal(t, given, trimmed)
-	m.notBefore = now.Add(time.Minute)
-	look(50, 0, 2*idleGarbage)
-	require.Equal(t, 3, given, "to give it back took long")
-	look(20, 0, 2*idleGarbage)
-	require.Greater(t, given, 3)
-}
-
-func TestASmallStoreIsCollectedNoMoreOftenThanALargeOne(t *testing.T) {
-	for live, percent := range map[uint64]int{
-		0: 1600, 1 << 20: 1600, 16 << 20: 400, 100 << 20: 60, 4 << 30: 40,
-	} {
-		require.Equal(t, percent, garbagePercent(live), live)
-	}
-}
-
-func TestAStoreThatGrowsIsCollectedAsSeldomAsItsGarbageAllows(t *testing.T) {
-	const mib = 1 << 20
-	for kept, percent := range map[uint64]int{0: 40, 50: 80, 100: 128} {
-		require.Equal(t, percent, growthPercent(usage{live: (200 - kept) * mib},
-			usage{live: 200 * mib, allocated: 100 * mib}), kept)
-	}
-	require.Equal(t, 100, growthPercent(usage{live: 1000 * mib},
-		usage{live: 2000 * mib, allocated: 1000 * mib}))
 }

@@ -66,7 +66,7 @@ func TestNothingAcknowledgedIsLostWhileReleasedNodesAreUpgraded(t *testing.T) {
 
 func upgradeUnderLoad(t *testing.T, old string) {
 	c := newProcesses(t, "--election", "400ms", "--snapshot-mib", "1")
-	c.programs = [playNodes]string{old, old, ""}
+	c.programs = [clusterSize]string{old, old, ""}
 	judge(t, c, func(h *history) {
 		becomes := func(number int, program string) {
 			require.NoError(t, c.stop(number))

@@ -20,6 +20,9 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/native/synod/internal/play"
 )
 
 // playProcess is a run of `synod play` that has printed its addresses.
@@ -58,9 +61,9 @@ func startPlay(t *testing.T, args ...string) *playProcess {
 	return p
 }
 
-func (p *playProcess) nodes(t *testing.T) []listedNode {
+func (p *playProcess) nodes(t *testing.T) []play.ListedNode {
 	t.Helper()
-	var list struct{ Nodes []listedNode }
+	var list struct{ Nodes []play.ListedNode }
 	require.NoError(t, json.Unmarshal([]byte(fetch(t, p.page+"cluster.json")), &list))
 	return list.Nodes
 }
@@ -105,7 +108,7 @@ func TestPlayRunsThreeNodesUntilAnInterruptAndLeavesNothing(t *testing.T) {
 	p := startPlay(t)
 	require.Contains(t, fetch(t, p.page), "<html")
 	nodes := p.nodes(t)
-	require.Len(t, nodes, playNodes, "the page is attached to all nodes")
+	require.Len(t, nodes, clusterSize, "the page is attached to all nodes")
 	own, foreign := strings.TrimSuffix(p.page, "/"), "http://evil.example"
 	for _, node := range nodes {
 		require.Equal(t, http.StatusSwitchingProtocols, upgrade(t, p.page+node.Trace, own))
@@ -137,7 +140,7 @@ func TestPlayEndsWithItsTerminal(t *testing.T) {
 func TestWhatIsInheritedMustBeSockets(t *testing.T) {
 	t.Parallel()
 	_, log, code := run(t, "serve", "--inherit", "--data-dir", t.TempDir())
-	require.Equal(t, exitUnmet, code)
+	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "--inherit: file 3 is no open socket")
 }
 
@@ -146,7 +149,7 @@ func TestPlayRefusesAWrongFlagBeforeItStartsAnything(t *testing.T) {
 	for _, args := range []string{"--log-level loud", "--for -1s", "extra", "--nodes 0",
 		"--nodes 8", "--nodes many", "--base-port -1", "--base-port 65400"} {
 		_, log, code := run(t, append([]string{"play"}, strings.Fields(args)...)...)
-		require.Equal(t, exitBad, code, log)
+		require.Equal(t, cli.ExitBad, code, log)
 		require.NotContains(t, log, "node ")
 	}
 }
@@ -186,9 +189,9 @@ func TestADataDirectoryKeepsItsNumberOfNodes(t *testing.T) {
 	require.NoError(t, p.end(t))
 
 	_, log, code := run(t, "play", "--data-dir", dir, "--nodes", "3")
-	require.Equal(t, exitBad, code)
+	require.Equal(t, cli.ExitBad, code)
 	require.Contains(t, log, "created with --nodes 2")
-	require.NoDirExists(t, nodeDir(dir, 3))
+	require.NoDirExists(t, filepath.Join(dir, "node3"))
 
 	p = startPlay(t, "--data-dir", dir)
 	require.Len(t, p.nodes(t), 2)
@@ -210,9 +213,9 @@ func (p *playProcess) holds(t *testing.T, key, value string) {
 func TestADataDirectoryOfAnEarlierReleaseHasThreeNodes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	require.NoError(t, os.Mkdir(nodeDir(dir, 2), 0o700))
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "node2"), 0o700))
 	_, log, code := run(t, "play", "--data-dir", dir, "--nodes", "5")
-	require.Equal(t, exitBad, code)
+	require.Equal(t, cli.ExitBad, code)
 	require.Contains(t, log, "created with --nodes 3")
 }
 
@@ -225,14 +228,9 @@ func TestPlayReportsABusyPortThatYouAskedFor(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "mine")
 	_, log, code := run(t, "play", "--nodes", "1", "--data-dir", dir,
 		"--base-port", fmt.Sprint(port))
-	require.Equal(t, exitUnmet, code)
+	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, busy.Addr().String())
 	require.NoDirExists(t, dir)
-
-	// Without the flag, a busy port is replaced by a free one.
-	l, err := (&playFlags{basePort: port}).listen(0)
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
 }
 
 func TestPlaySaysWhenANodeEndsAndNoNodeOutlivesIt(t *testing.T) {

@@ -23,6 +23,8 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 // asCommand, set in its environment, makes the test binary the command itself: what is tested are
@@ -45,7 +47,7 @@ const patience = time.Minute
 // synod makes a process of the command.
 func synod(ctx context.Context, args ...string) *exec.Cmd {
 	c := exec.CommandContext(ctx, os.Args[0], args...)
-	c.Env = append(withoutSettings(os.Environ()), asCommand+"=1")
+	c.Env = append(cli.WithoutSettings(os.Environ()), asCommand+"=1")
 	return c
 }
 
@@ -75,13 +77,13 @@ func given(t *testing.T, input string, args ...string) (out, log string, code in
 type processes struct {
 	t      *testing.T
 	dir    string
-	places [playNodes]nodeAddresses
+	places [clusterSize]listenAddresses
 	extra  []string
 	tls    *tls.Config // of this test as a client; nil: the nodes speak no TLS
 	// programs are what the nodes run from their next start on; "" is the command under test.
-	programs [playNodes]string
+	programs [clusterSize]string
 	mu       sync.Mutex
-	nodes    [playNodes]*process
+	nodes    [clusterSize]*process
 }
 
 // process is one start of one node.
@@ -171,7 +173,7 @@ func (c *processes) start(number int, more ...string) {
 	args := append(c.arguments(number), more...)
 	if p.cmd = synod(context.Background(), args...); c.programs[number-1] != "" {
 		p.cmd = exec.Command(c.programs[number-1], args...)
-		p.cmd.Env = withoutSettings(os.Environ())
+		p.cmd.Env = cli.WithoutSettings(os.Environ())
 	}
 	p.cmd.Stderr = p.log
 	out, err := p.cmd.StdoutPipe()
@@ -329,3 +331,12 @@ func (c *processes) eventually(what string, is func() bool) {
 	}
 	c.t.Fatalf("waited in vain for %s", what)
 }
+
+const (
+	// clusterSize is the number of nodes that most tests run, and that `synod play` starts.
+	clusterSize = 3
+	// grpcPreface is how every gRPC connection begins.
+	grpcPreface = "PRI "
+)
+
+type listenAddresses struct{ client, peer, http string }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 // releasedFiles holds files that release 77c13e5 wrote. Its README describes them.
@@ -29,12 +30,12 @@ func releasedCluster(t *testing.T) *processes {
 func TestReleasedDataDirectoriesVerifyAndServeTheirData(t *testing.T) {
 	t.Parallel()
 	c := releasedCluster(t)
-	for n := 1; n <= playNodes; n++ {
+	for n := 1; n <= clusterSize; n++ {
 		out, log, code := run(t, "disk", "verify", c.data(n))
 		require.Zero(t, code, out+log)
 	}
 	c.startAll()
-	for n := 1; n <= playNodes; n++ {
+	for n := 1; n <= clusterSize; n++ {
 		client := c.client(n)
 		var got *clientv3.GetResponse
 		again(t, func(ctx context.Context) (err error) {
@@ -64,7 +65,7 @@ func TestReleasedDataDirectoriesVerifyAndServeTheirData(t *testing.T) {
 func replayOld(t *testing.T, file string) (out string) {
 	t.Helper()
 	out, log, code := run(t, "replay", file)
-	require.Contains(t, []int{0, exitUnmet}, code, out+log)
+	require.Contains(t, []int{0, cli.ExitUnmet}, code, out+log)
 	require.Regexp(t, `^[0-9a-f]{16}  \d+ events`, out)
 	require.Contains(t, out, "recorded by another version")
 	require.NotContains(t, out, "wrongly")
@@ -77,7 +78,7 @@ func TestReleasedFlightFilesAreMergedAndReplayed(t *testing.T) {
 	r, lines := traced(t, 0, c.data(1), c.data(2), c.data(3))
 	require.Zero(t, r.Skipped)
 	require.Contains(t, lines, `"kind":"lead"`)
-	require.Len(t, r.Nodes, playNodes)
+	require.Len(t, r.Nodes, clusterSize)
 	for _, n := range r.Nodes {
 		replayOld(t, n.Inputs)
 	}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/version"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/native/synod/internal/lab"
 )
 
 // enough is a prefix of the log that a recording of some use has come to.
@@ -27,7 +29,7 @@ func recorded(name string) paxos.Slot {
 		return 0
 	}
 	defer f.Close()
-	p, err := playBack(f)
+	p, err := lab.PlayBack(f)
 	if err != nil || p.Replica() == nil {
 		return 0
 	}
@@ -42,7 +44,7 @@ func recordings(t *testing.T) (files []string) {
 		c.start(i+1, "--record", files[i])
 	}
 	leader := c.leader()
-	client := c.client(leader%playNodes + 1)
+	client := c.client(leader%clusterSize + 1)
 	puts := func(count int) {
 		for i := range count {
 			put(t, client, fmt.Sprint("k", i), strings.Repeat("v", 100*i))
@@ -146,20 +148,21 @@ func TestAReplayNamesAnotherVersionAndBlamesOnlyItsOwn(t *testing.T) {
 		code  int
 		words []string
 	}{
-		"own":                {excerpt(t, own, false), 0, nil},
-		"own, diverging":     {excerpt(t, own, true), exitUnmet, []string{blame}},
-		"own, refused":       {refusing(excerpt(t, own, false)), exitBad, nil},
-		"named":              {excerpt(t, "v9.9.9", false), 0, []string{other, "v9.9.9"}},
-		"named, diverging":   {excerpt(t, "v9.9.9", true), exitUnmet, []string{other, "v9.9.9"}},
+		"own":            {excerpt(t, own, false), 0, nil},
+		"own, diverging": {excerpt(t, own, true), cli.ExitUnmet, []string{blame}},
+		"own, refused":   {refusing(excerpt(t, own, false)), cli.ExitBad, nil},
+		"named":          {excerpt(t, "v9.9.9", false), 0, []string{other, "v9.9.9"}},
+		"named, diverging": {excerpt(t, "v9.9.9", true), cli.ExitUnmet,
+			[]string{other, "v9.9.9"}},
 		"unnamed":            {excerpt(t, "", false), 0, []string{other, "older"}},
-		"unnamed, diverging": {excerpt(t, "", true), exitUnmet, []string{other, "older"}},
+		"unnamed, diverging": {excerpt(t, "", true), cli.ExitUnmet, []string{other, "older"}},
 		"another behaviour":  {otherBehaviour, 0, []string{other}},
-		"upgraded": {join(excerpt(t, "", false), excerpt(t, own, true)), exitUnmet,
+		"upgraded": {join(excerpt(t, "", false), excerpt(t, own, true)), cli.ExitUnmet,
 			[]string{"Part", other, "older", blame}},
-		"downgraded": {join(excerpt(t, own, false), excerpt(t, "", true)), exitUnmet,
+		"downgraded": {join(excerpt(t, own, false), excerpt(t, "", true)), cli.ExitUnmet,
 			[]string{"Part", other, "older"}},
 		"refused, then upgraded": {join(refusing(excerpt(t, "", false)), excerpt(t, own, true)),
-			exitUnmet, []string{"cannot follow", "Part", other, "older", blame}},
+			cli.ExitUnmet, []string{"cannot follow", "Part", other, "older", blame}},
 	} {
 		file := filepath.Join(t.TempDir(), "inputs")
 		require.NoError(t, os.WriteFile(file, c.file.Transcript, 0o600))
@@ -180,7 +183,7 @@ func TestWhatIsNoRecordingIsRefused(t *testing.T) {
 	require.NoError(t, os.WriteFile(garbage, bytes.Repeat([]byte{7, 0, 0, 0, 0}, 100), 0o600))
 	for _, file := range []string{empty, garbage, filepath.Join(dir, "missing"), dir} {
 		_, log, code := run(t, "replay", file)
-		require.Equal(t, exitBad, code)
+		require.Equal(t, cli.ExitBad, code)
 		require.NotEmpty(t, log)
 	}
 }

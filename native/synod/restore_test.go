@@ -13,6 +13,8 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/node"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/native/synod/internal/datadir"
 )
 
 // etcdFile is a snapshot that an etcd saved: revision 12, compacted at 6, five keys.
@@ -58,19 +60,19 @@ func TestAClusterIsMadeOfASnapshotAndThenOfItsOnlyDisk(t *testing.T) {
 	require.Equal(t, "4", string(got.KVs[0].Value))
 
 	_, log, code = run(t, "restore", file, "--data-dir", dir)
-	require.Equal(t, exitBad, code)
+	require.Equal(t, cli.ExitBad, code)
 	require.Contains(t, log, "is not empty")
 
 	// The disk of that node makes another cluster, but only if that is confirmed.
 	next := t.TempDir()
 	survivor := []string{"restore", "--survivor", dir, "--data-dir", next}
 	out, log, code = run(t, survivor...)
-	require.Equal(t, exitBad, code)
+	require.Equal(t, cli.ExitBad, code)
 	require.Contains(t, out, `disk of node 3 of cluster "moved"`)
 	require.Contains(t, out, "CAN LACK ACKNOWLEDGED WRITES")
 	require.Contains(t, log, "nothing was done yet; --accept-loss 12 ")
 	_, log, code = run(t, append(survivor, "--accept-loss", "11")...)
-	require.Equal(t, exitBad, code)
+	require.Equal(t, cli.ExitBad, code)
 	require.Contains(t, log, "this disk holds revision 12")
 	files, err := os.ReadDir(next)
 	require.NoError(t, err)
@@ -79,7 +81,7 @@ func TestAClusterIsMadeOfASnapshotAndThenOfItsOnlyDisk(t *testing.T) {
 	require.Zero(t, code, log)
 	again := holds(t, next, "again", 3, "a")
 	require.Equal(t, got.KVs, again.KVs)
-	require.EqualValues(t, 12+survivorBump, again.Revision, "no client sees one twice")
+	require.EqualValues(t, 12+datadir.SurvivorBump, again.Revision, "no client sees one twice")
 }
 
 func TestWhatCannotBeRestoredIsRefusedWithItsReason(t *testing.T) {
@@ -111,9 +113,9 @@ func TestWhatCannotBeRestoredIsRefusedWithItsReason(t *testing.T) {
 		root.SetArgs(append([]string{"restore"}, args...))
 		err := root.Execute()
 		require.ErrorContains(t, err, want)
-		ended := (*exit)(nil)
+		ended := (*cli.Exit)(nil)
 		require.ErrorAs(t, err, &ended)
-		require.Equal(t, exitBad, ended.code, want)
+		require.Equal(t, cli.ExitBad, ended.Code, want)
 		require.NoDirExists(t, dir)
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 // whoops is a run in which the order breaks, and says so.
@@ -46,15 +48,15 @@ func TestTheExitCodeSaysWhetherAllIsMet(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]int{
 		whoops:                                    0,
-		whoops + "expect S1 executed m2":          exitUnmet,
-		whoops + "expect S3 executed m2":          exitBad,
-		whoops + "deliver request C1 -> S1":       exitBad,
-		strings.Replace(whoops, "breaks ", "", 1): exitUnmet,
+		whoops + "expect S1 executed m2":          cli.ExitUnmet,
+		whoops + "expect S3 executed m2":          cli.ExitBad,
+		whoops + "deliver request C1 -> S1":       cli.ExitBad,
+		strings.Replace(whoops, "breaks ", "", 1): cli.ExitUnmet,
 	} {
 		out, log, code := run(t, "run", file(t, text))
 		require.Equal(t, want, code, "%s\n%s%s", text, out, log)
-		require.Equal(t, want == exitBad, out == "", "a refusal is told on the other stream")
-		require.Equal(t, want == exitBad, strings.HasPrefix(log, "synod: "), log)
+		require.Equal(t, want == cli.ExitBad, out == "", "a refusal is told on the other stream")
+		require.Equal(t, want == cli.ExitBad, strings.HasPrefix(log, "synod: "), log)
 	}
 }
 

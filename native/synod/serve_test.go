@@ -15,6 +15,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/node"
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 func TestAWrongFlagIsRefusedWithWhatWasExpected(t *testing.T) {
@@ -81,7 +82,7 @@ func TestAWrongFlagIsRefusedWithWhatWasExpected(t *testing.T) {
 	} {
 		args := strings.Fields(strings.ReplaceAll(c.args, "--data-dir D", "--data-dir "+dir))
 		_, log, code := run(t, append([]string{"serve"}, args...)...)
-		require.Equal(t, exitBad, code, "%s: %s", c.args, log)
+		require.Equal(t, cli.ExitBad, code, "%s: %s", c.args, log)
 		require.Contains(t, log, c.expected, c.args)
 		require.NoDirExists(t, dir, c.args)
 	}
@@ -94,7 +95,7 @@ func TestASecondStartOnADirectoryIsRefusedAndNamesTheHolder(t *testing.T) {
 	_, log, code := run(t, "serve", "--data-dir", c.data(1), "--cluster", "test",
 		"--client-listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0",
 		"--http-listen", "127.0.0.1:0")
-	require.Equal(t, exitUnmet, code)
+	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "process")
 }
 
@@ -106,7 +107,7 @@ func TestAnAddressThatIsTakenIsTold(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	_, log, code := run(t, "serve", "--data-dir", dir, "--client-listen", l.Addr().String(),
 		"--peer-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0")
-	require.Equal(t, exitUnmet, code)
+	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "address already in use")
 	require.NoDirExists(t, dir)
 }
@@ -161,7 +162,7 @@ func TestNodesRestartWithoutPeersAndSayWhomTheyLookFor(t *testing.T) {
 	put(t, c.client(1), "k", "v")
 	c.eventually("the addresses to be kept", func() bool {
 		for i := range c.places {
-			if kept, _ := node.KeptPeers(c.data(i + 1)); len(kept) != playNodes {
+			if kept, _ := node.KeptPeers(c.data(i + 1)); len(kept) != clusterSize {
 				return false
 			}
 		}
@@ -176,7 +177,7 @@ func TestNodesRestartWithoutPeersAndSayWhomTheyLookFor(t *testing.T) {
 		c.eventually("the node to say where it looks for the others", func() bool {
 			log := c.nodes[i].log.String()
 			return strings.Contains(log, "the last known addresses") &&
-				strings.Contains(log, c.places[(i+1)%playNodes].peer)
+				strings.Contains(log, c.places[(i+1)%clusterSize].peer)
 		})
 	}
 	put(t, c.client(1), "k", "v2")
@@ -216,7 +217,7 @@ func TestWhoConnectsAndSaysNothingDoesNotHoldUpAStop(t *testing.T) {
 	c.eventually("the cluster to be healthy", func() bool {
 		out, _, code := run(t, "status", "--endpoint", c.places[1].client)
 		return code == 0 && strings.HasPrefix(out, "healthy: node ") &&
-			strings.Count(out, "yes") == playNodes && strings.Count(out, "2.0 GiB") == playNodes
+			strings.Count(out, "yes") == clusterSize && strings.Count(out, "2.0 GiB") == clusterSize
 	})
 	terms := map[uint64]bool{}
 	for i := range c.places {
@@ -232,7 +233,7 @@ func TestWhoConnectsAndSaysNothingDoesNotHoldUpAStop(t *testing.T) {
 		"etcd_server_leader_changes_seen_total ", "etcd_debugging_mvcc_keys_total 1\n"} {
 		require.Contains(t, counts, line)
 	}
-	for _, begun := range []string{"", "PRI * HTTP/2.0\r\n", http2Preface, "G", "GET /health"} {
+	for _, begun := range []string{"", "PRI * HTTP/2.0\r\n", grpcPreface, "G", "GET /health"} {
 		conn, err := net.DialTimeout("tcp", c.places[0].client, patience)
 		require.NoError(t, err)
 		defer conn.Close()
@@ -270,7 +271,7 @@ func TestARecordingThatCannotBeWrittenIsToldAtTheStart(t *testing.T) {
 	_, log, code := run(t, "serve", "--data-dir", t.TempDir(), "--client-listen", "127.0.0.1:0",
 		"--peer-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0",
 		"--record", filepath.Join(t.TempDir(), "missing", "file"))
-	require.Equal(t, exitUnmet, code)
+	require.Equal(t, cli.ExitUnmet, code)
 	build, log, _ := strings.Cut(log, "\n") // each log begins with it
 	require.Contains(t, build, "version=")
 	require.Contains(t, log, "recording: open")
@@ -285,10 +286,10 @@ func TestADirectoryOfAnotherClusterIsRefused(t *testing.T) {
 	require.NoError(t, c.stop(1))
 	args := c.arguments(1)
 	_, log, code := run(t, append(args, "--cluster", "other")...)
-	require.Equal(t, exitUnmet, code)
+	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, `belongs to node 1 of cluster "test"`)
 	_, log, code = run(t, append(args, "--window", "512")...)
-	require.Equal(t, exitUnmet, code)
+	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "founded with a window of 1024 slots, expected 512")
 }
 
@@ -310,7 +311,7 @@ func TestADamagedLogIsRefusedWithFileAndOffset(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
 	_, log, code := run(t, c.arguments(2)...)
-	require.Equal(t, exitUnmet, code)
+	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, filepath.Base(segments[0]))
 	require.Contains(t, log, c.data(2))
 	require.Regexp(t, `at (byte )?\d+|offset \d+|:\d+`, log)
@@ -401,16 +402,16 @@ func TestMembersAreChangedFromTheCommandLine(t *testing.T) {
 	require.Contains(t, out, "era 2")
 	require.Contains(t, out, "quorums of 1 to prepare, 2 to accept")
 	_, log, code := run(t, "member", "add", "3", "--era", "1", "--endpoint", c.places[0].client)
-	require.Equal(t, exitUnmet, code)
+	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "era 2, not of era 1")
 	_, log, code = run(t, "member", "add", "3", "--endpoint", c.places[0].client)
-	require.Equal(t, exitUnmet, code)
+	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "not majorities")
 	require.Contains(t, c.member(3, "list"), "learner")
 	c.member(1, "add", "3", "--quorums", "2/2", "--wait", "30s")
 	for range 2 {
 		leader := c.leader()
-		heir := leader%playNodes + 1
+		heir := leader%clusterSize + 1
 		c.member(6-leader-heir, "lead", strconv.Itoa(heir), "--wait", "30s")
 		c.eventually("the heir to lead", func() bool { return c.leader() == heir })
 	}
@@ -452,10 +453,10 @@ func TestAWrongMemberCommandIsRefusedWithWhatWasExpected(t *testing.T) {
 		"list --endpoint x":      "HOST:PORT is expected",
 	} {
 		_, log, code := run(t, append([]string{"member"}, strings.Fields(args)...)...)
-		require.Equal(t, exitBad, code, args)
+		require.Equal(t, cli.ExitBad, code, args)
 		require.Contains(t, log, expected, args)
 	}
 	_, log, code := run(t, "member", "list", "--endpoint", "http://127.0.0.1:1") // as listed
-	require.Equal(t, exitUnmet, code)
+	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "connection refused")
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 // settled parses a command line of `synod serve`, without running it, and returns the flags.
@@ -93,8 +95,8 @@ func TestAFileThatIsWrongIsRefusedWithTheLineAndWhatWasMeant(t *testing.T) {
 		"peers: {1: a}":          "a value as on the command line",
 		"node: 1\n---\nnode: 2":  "one document",
 		"data-dir: \"/d":         "unexpected end", "x": "line",
-		"node: 1\ndata-dir: /\xe9":         ".yaml:2: a byte that is no text in UTF-8",
-		strings.Repeat("#", maxSettings+1): "at most 1 MiB",
+		"node: 1\ndata-dir: /\xe9":             ".yaml:2: a byte that is no text in UTF-8",
+		strings.Repeat("#", cli.MaxSettings+1): "at most 1 MiB",
 	} {
 		_, _, err := settled(t, "--config", config(t, text))
 		require.ErrorContains(t, err, expected, "%.40q", text)
@@ -116,36 +118,4 @@ func TestAVariableThatNamesNoFlagIsTold(t *testing.T) {
 	require.ErrorContains(t, err, "SYNOD_NODE: ")
 	_, _, err = settled(t, "--datadir", "x")
 	require.ErrorContains(t, err, "did you mean --data-dir?")
-}
-
-func TestANodeIsNumberedLikeItsHost(t *testing.T) {
-	for host, number := range map[string]int{"synod-2": 2, "synod-12.synod.default.svc": 12,
-		"db3": 3, "7": 7, "synod-0": 0, "synod": 0, "node1a": 0, "synod-2x.n3": 0} {
-		var n nodeNumber
-		err := n.fromHost(host)
-		require.Equal(t, number == 0, err != nil, host)
-		require.EqualValues(t, number, n, host)
-	}
-}
-
-func FuzzReadSettings(f *testing.F) {
-	for _, seed := range []string{"data-dir: /d\nnode: 3\n", "\ufeffa: [b, c]\r\n",
-		"a: &x b\nc: *x", "<<: {a: b}", "---\n--- \n", "a:\n\t- b", "? [a]\n: b",
-		"!!binary a: b", "\xff\xfea\x00:\x00"} {
-		f.Add([]byte(seed))
-	}
-	f.Fuzz(func(t *testing.T, text []byte) {
-		name := filepath.Join(t.TempDir(), "f")
-		require.NoError(t, os.WriteFile(name, text, 0o600))
-		all, err := readSettings(name)
-		if err != nil {
-			require.Contains(t, err.Error(), name, "whose fault it is")
-			require.Empty(t, all)
-		}
-		for i, s := range all {
-			for _, other := range all[:i] {
-				require.NotEqual(t, other.name, s.name)
-			}
-		}
-	})
 }

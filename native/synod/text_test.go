@@ -7,6 +7,8 @@ import (
 	"unicode/utf16"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 func TestALinkOpensTheSameTextByArgumentFileAndInput(t *testing.T) {
@@ -81,7 +83,7 @@ func TestWhatIsNoScenarioIsToldAsWhatItIs(t *testing.T) {
 		{"run –json K-15", "`–json` begins with a long dash; did you mean `--json`?"},
 	} {
 		_, log, code := run(t, strings.Split(c.args, " ")...)
-		require.Equal(t, exitBad, code, c.args)
+		require.Equal(t, cli.ExitBad, code, c.args)
 		require.Contains(t, log, c.wants, c.args)
 	}
 }
@@ -110,7 +112,7 @@ func TestFmtWritesBackAllThatItRead(t *testing.T) {
 	} {
 		name := file(t, text)
 		_, log, code := run(t, "fmt", "-w", name)
-		require.Equal(t, exitBad, code, text)
+		require.Equal(t, cli.ExitBad, code, text)
 		require.Contains(t, log, wants)
 		left, err := os.ReadFile(name)
 		require.NoError(t, err)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 // certified is a cluster whose nodes and clients have certificates.
@@ -32,8 +33,8 @@ func newCertified(t *testing.T) *certified {
 	made := [][]string{{"ca"}, {"client", "client"}}
 	for i := range c.places {
 		p := &c.places[i]
-		made = append(made, []string{"node", strconv.Itoa(i + 1), hostOf(p.client), hostOf(p.peer),
-			hostOf(p.http)})
+		made = append(made, []string{"node", strconv.Itoa(i + 1), cli.HostOf(p.client),
+			cli.HostOf(p.peer), cli.HostOf(p.http)})
 	}
 	for _, args := range made {
 		_, log, code := run(t, append([]string{"cert", "--cluster", "test", "--dir", c.dir},
@@ -87,7 +88,7 @@ func (c *certified) try(cfg *tls.Config) error {
 	}
 	defer conn.Close()
 	require.NoError(c.t, conn.SetDeadline(time.Now().Add(patience)))
-	_, err = conn.Write([]byte(http2Preface + "\x00\x00\x00\x04\x00\x00\x00\x00\x00"))
+	_, err = conn.Write([]byte(grpcPreface + "\x00\x00\x00\x04\x00\x00\x00\x00\x00"))
 	require.NoError(c.t, err)
 	_, err = conn.Read(make([]byte, 1))
 	return err
@@ -97,7 +98,7 @@ func TestNodesAndClientsAreWhomTheirCertificatesName(t *testing.T) {
 	t.Parallel()
 	c := newCertified(t)
 	_, log, code := run(t, append(c.arguments(3), c.with("node-2")...)...)
-	require.Equal(t, exitBad, code)
+	require.Equal(t, cli.ExitBad, code)
 	require.Contains(t, log, "the certificate belongs to synod:test/node/2")
 
 	// Node 3 comes with a certificate of the right authority that is good for another host.
@@ -158,7 +159,7 @@ func TestNodesAndClientsAreWhomTheirCertificatesName(t *testing.T) {
 	} {
 		in[3] = wrong.endpoint
 		_, log, code = run(t, append(in[:4:4], wrong.flags...)...)
-		require.Equal(t, exitUnmet, code)
+		require.Equal(t, cli.ExitUnmet, code)
 		require.Contains(t, log, wrong.log)
 	}
 
@@ -208,7 +209,7 @@ func (c *certified) renewUnderLoad() {
 	var done atomic.Bool
 	var work sync.WaitGroup
 	var writes atomic.Int64
-	failed := make(chan error, 2*playNodes)
+	failed := make(chan error, 2*clusterSize)
 	for i := range c.places {
 		client := c.client(i + 1)
 		work.Go(func() {

@@ -15,6 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/native/synod/internal/admin"
+	"github.com/synodlab/synod/native/synod/internal/lab"
 )
 
 // gate passes bytes on while it is open, and fails otherwise.
@@ -57,7 +59,7 @@ func relay(t *testing.T, to string, open func() bool) string {
 // address, which it tells the others, leads nowhere.
 func (c *processes) relayedPeers(from int, apart *atomic.Int32) string {
 	var peers []string
-	for to := 1; to <= playNodes; to++ {
+	for to := 1; to <= clusterSize; to++ {
 		peers = append(peers, fmt.Sprint(to, "=", relay(c.t, c.places[to-1].peer, func() bool {
 			n := int(apart.Load())
 			return from != to && n != from && n != to
@@ -67,7 +69,7 @@ func (c *processes) relayedPeers(from int, apart *atomic.Int32) string {
 }
 
 // traced runs synod trace, and returns its report and its file.
-func traced(t *testing.T, wantCode int, args ...string) (r traceReport, lines string) {
+func traced(t *testing.T, wantCode int, args ...string) (r admin.TraceReport, lines string) {
 	t.Helper()
 	file := filepath.Join(t.ArtifactDir(), "incident.jsonl")
 	out, log, code := run(t, append([]string{"trace", "--json", "--out", file}, args...)...)
@@ -82,7 +84,7 @@ func TestAKillAndAPartitionAreTracedAndReplayed(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	var apart atomic.Int32
-	for n := 1; n <= playNodes; n++ {
+	for n := 1; n <= clusterSize; n++ {
 		c.start(n, c.relayedPeers(n, &apart))
 	}
 	puts := func(by int) {
@@ -96,12 +98,12 @@ func TestAKillAndAPartitionAreTracedAndReplayed(t *testing.T) {
 	}
 	awaitOnDisk := func(n int, text string) {
 		c.eventually(text, func() bool {
-			r, err := readFlightDir(c.data(n))
+			r, err := admin.ReadFlightDir(c.data(n))
 			return err == nil && bytes.Contains(r.Events, []byte(text))
 		})
 	}
 	killed := c.leader()
-	other := killed%playNodes + 1
+	other := killed%clusterSize + 1
 	endpoint := "--endpoint=" + c.places[other-1].client
 	puts(killed)
 	awaitOnDisk(killed, event(killed, "execute"))
@@ -111,7 +113,7 @@ func TestAKillAndAPartitionAreTracedAndReplayed(t *testing.T) {
 	r, _ := traced(t, 1, endpoint)
 	require.Len(t, r.Nodes, 2)
 	var said strings.Builder
-	r.print(&said)
+	r.Print(&said)
 	require.Contains(t, said.String(), fmt.Sprintf("node %d is missing: ", killed))
 	r, lines := traced(t, 0, endpoint, c.data(killed))
 	require.Len(t, r.Nodes, 3)
@@ -121,7 +123,7 @@ func TestAKillAndAPartitionAreTracedAndReplayed(t *testing.T) {
 	puts(killed)
 	cut := c.leader()
 	apart.Store(int32(cut))
-	puts(cut%playNodes + 1)
+	puts(cut%clusterSize + 1)
 	awaitOnDisk(cut, event(cut, "step-down"))
 	apart.Store(0)
 	puts(cut)
@@ -146,7 +148,7 @@ func TestAKillAndAPartitionAreTracedAndReplayed(t *testing.T) {
 		require.NoError(t, err)
 		require.NotContains(t, string(b), "secret")
 		if int(n.Node) == killed {
-			p, err := playBack(bytes.NewReader(b))
+			p, err := lab.PlayBack(bytes.NewReader(b))
 			require.NoError(t, err)
 			require.Greater(t, p.Comparison().Images, uint64(1), "before the kill, and after")
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodlab/synod/native/internal/version"
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 func versionCommand() *cobra.Command {
@@ -13,10 +14,10 @@ func versionCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "version",
 		Short: "Tell version, commit and Go of this command",
-		Args:  none,
+		Args:  cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if asJSON {
-				return encode(c.OutOrStdout(), version.Get())
+				return cli.PrintJSON(c.OutOrStdout(), version.Get())
 			}
 			_, err := fmt.Fprintln(c.OutOrStdout(), "synod", version.Get())
 			return err

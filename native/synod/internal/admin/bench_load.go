@@ -1,0 +1,127 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/synodlab/synod/native/pipeline"
+)
+
+// benchSilence is how long no answer may come: longer than a node lets a request wait.
+const benchSilence = 15 * time.Second
+
+// load makes the requests of `synod bench`.
+type load struct {
+	*benchFlags
+	client *pipeline.Client
+	prefix string
+	key    []byte // that the next request names
+}
+
+func newLoad(f *benchFlags, client *pipeline.Client) *load {
+	prefix := "synod-bench/" + rand.Text()[:6] + "/"
+	return &load{f, client, prefix, []byte(prefix + "00000000")}
+}
+
+// measure prepares the keys, measures, and deletes them. After an error the result is of the
+// requests that succeeded.
+func (l *load) measure(ctx context.Context, operation string) (BenchResult, error) {
+	if name, password := l.account(); name != "" {
+		login := &pb.AuthenticateRequest{Name: name, Password: password}
+		_, err := l.repeat(ctx, 1, pipeline.Authenticate, login)
+		if err != nil && !errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) {
+			return BenchResult{}, err
+		}
+	}
+	put := &pb.PutRequest{Key: l.key, Value: make([]byte, l.valueBytes)}
+	rand.Read(put.Value)
+	method, request, prepared := pipeline.Put, pipeline.Message(put), 1
+	total := cmp.Or(l.total, math.MaxInt)
+	if operation == "get" {
+		method, prepared = pipeline.Range, min(l.keys, total)
+		request = &pb.RangeRequest{Key: l.key, Serializable: l.serializable}
+	}
+	// At least one put comes before the clock starts: a new cluster may still be electing.
+	_, err := l.repeat(ctx, prepared, pipeline.Put, put)
+	var result BenchResult
+	if err == nil {
+		if l.lasts > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, l.lasts)
+			defer cancel()
+		}
+		var seen *latencies
+		began := time.Now()
+		seen, err = l.repeat(ctx, total, method, request)
+		result = seen.result(time.Since(began))
+		result.Operation, result.Outstanding = operation, l.outstanding
+		result.ValueBytes = l.valueBytes
+	}
+	if !l.keep {
+		_, left := l.repeat(context.Background(), 1, pipeline.DeleteRange, &pb.DeleteRangeRequest{
+			Key: []byte(l.prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(l.prefix))})
+		err = cmp.Or(err, left)
+	}
+	return result, err
+}
+
+// repeat makes a request so many times, for one key after the other. It begins no more when ctx is
+// done or one has failed, and waits for those under way.
+func (l *load) repeat(ctx context.Context, times int, method pipeline.Method,
+	request pipeline.Message) (seen *latencies, refused error) {
+	silence := time.AfterFunc(benchSilence, l.client.Close)
+	defer silence.Stop()
+	seen = new(latencies)
+	began, heard := time.Now(), time.Duration(0)
+	sentAt, sent := make([]time.Duration, min(l.outstanding, times)), 0 // by id
+	send := func(id uint32, now time.Duration) error {
+		l.chooseKey(sent % l.keys)
+		sentAt[id], sent = now, sent+1
+		return l.client.Send(id, method, request)
+	}
+	var err error
+	for id := 0; id < len(sentAt) && err == nil; id++ {
+		err = send(uint32(id), time.Since(began))
+	}
+	for answered := 0; answered < sent && err == nil; answered++ {
+		var answer pipeline.Record
+		if answer, err = l.client.Receive(); err != nil {
+			break
+		}
+		now := time.Since(began)
+		if now-heard > time.Second {
+			heard = now
+			silence.Reset(benchSilence)
+		}
+		if answer.ID >= uint32(len(sentAt)) {
+			return seen, fmt.Errorf("an answer to request %d, which was not made", answer.ID)
+		}
+		if answer.Kind != 0 {
+			refused = cmp.Or(refused, answer.Err())
+			continue
+		}
+		seen.add(now - sentAt[answer.ID])
+		if sent < times && refused == nil && ctx.Err() == nil {
+			err = send(answer.ID, now)
+		}
+	}
+	if !silence.Stop() {
+		err = fmt.Errorf("no answer within %v", benchSilence)
+	}
+	return seen, cmp.Or(refused, err)
+}
+
+func (l *load) chooseKey(n int) {
+	for i := len(l.key) - 1; i >= len(l.prefix); i, n = i-1, n/10 {
+		l.key[i] = '0' + byte(n%10)
+	}
+}

@@ -1,0 +1,116 @@
+package admin
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"strings"
+	"time"
+)
+
+// steps is how many numbers have three digits.
+const steps = 900
+
+// latencies counts times in microseconds, rounded up to three digits, up to 1000 seconds.
+type latencies struct {
+	counts [1000 + 6*steps + 1]int
+	all    int
+}
+
+func (l *latencies) add(d time.Duration) {
+	us, decade := int((d+time.Microsecond-1)/time.Microsecond), 0
+	for ; us >= 1000; decade++ {
+		us = (us + 9) / 10
+	}
+	l.counts[min(us+decade*steps, len(l.counts)-1)]++
+	l.all++
+}
+
+// milliseconds is the time that is counted at an index.
+func milliseconds(index int) float64 {
+	decade := max(index-100, 0) / steps
+	return float64(index-decade*steps) * math.Pow10(decade) / 1000
+}
+
+// quantile is the time within which so many of a thousand were answered.
+func (l *latencies) quantile(perMille int) float64 {
+	left := max((l.all*perMille+999)/1000, 1)
+	for i, n := range l.counts[:] {
+		if left -= n; left <= 0 {
+			return milliseconds(i)
+		}
+	}
+	return 0
+}
+
+// histogram has six rows for each power of ten, from the first that counts something to the last.
+func (l *latencies) histogram() (rows []benchRow) {
+	for i, left, scale := 0, l.all, 1.0; left > 0; scale *= 10 {
+		for _, us := range [...]float64{10, 15, 20, 30, 50, 70} {
+			row := benchRow{UpToMS: us * scale / 1000}
+			for ; i < len(l.counts) && milliseconds(i) <= row.UpToMS; i++ {
+				row.Count += l.counts[i]
+			}
+			if left > 0 && len(rows)+row.Count > 0 {
+				rows = append(rows, row)
+			}
+			left -= row.Count
+		}
+	}
+	return rows
+}
+
+func (l *latencies) result(took time.Duration) BenchResult {
+	return BenchResult{Requests: l.all, Seconds: took.Seconds(),
+		PerSecond: math.Round(float64(l.all) / took.Seconds()), Histogram: l.histogram(),
+		Latency: benchLatency{l.quantile(0), l.quantile(500), l.quantile(900), l.quantile(990),
+			l.quantile(999), l.quantile(1000)}}
+}
+
+// BenchResult is what `synod bench` finds out. Its fields in JSON are for scripts.
+type BenchResult struct {
+	Operation   string       `json:"operation"`
+	Outstanding int          `json:"outstanding"`
+	ValueBytes  int          `json:"value_bytes"`
+	Requests    int          `json:"requests"` // that succeeded
+	Seconds     float64      `json:"seconds"`
+	PerSecond   float64      `json:"per_second"`
+	Latency     benchLatency `json:"latency_ms"`
+	Histogram   []benchRow   `json:"histogram"`
+}
+
+type benchLatency struct {
+	Min  float64 `json:"min"`
+	P50  float64 `json:"p50"`
+	P90  float64 `json:"p90"`
+	P99  float64 `json:"p99"`
+	P999 float64 `json:"p999"`
+	Max  float64 `json:"max"`
+}
+
+// benchRow counts the requests that took longer than those of the row before.
+type benchRow struct {
+	UpToMS float64 `json:"up_to_ms"`
+	Count  int     `json:"count"`
+}
+
+func (r *BenchResult) print(out io.Writer) {
+	fmt.Fprintf(out, "%.0f %ss a second: %d in %.2f s, %d outstanding, values of %d bytes\n\n",
+		r.PerSecond, r.Operation, r.Requests, r.Seconds, r.Outstanding, r.ValueBytes)
+	const width = 40
+	most := 0
+	for _, row := range r.Histogram {
+		most = max(most, row.Count)
+	}
+	for _, row := range r.Histogram {
+		bar := strings.Repeat("█", row.Count*width/most)
+		if bar == "" && row.Count > 0 {
+			bar = "▏"
+		}
+		fmt.Fprintf(out, "  up to %5g ms  %-*s %9d %5.1f %%\n", row.UpToMS, width, bar, row.Count,
+			100*float64(row.Count)/float64(r.Requests))
+	}
+	l := &r.Latency
+	fmt.Fprintf(out, "\nlatency in ms: min %g, p50 %g, p90 %g, p99 %g, p99.9 %g, max %g\n", l.Min,
+		l.P50, l.P90, l.P99, l.P999, l.Max)
+}

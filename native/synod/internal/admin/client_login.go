@@ -1,0 +1,75 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/synodlab/synod/native/etcd"
+)
+
+// account returns the name and the password that the flags give. As with etcdctl a name may hold a
+// colon if the password has its own flag.
+func (c *clientTLS) account() (name, password string) {
+	if c.password != "" {
+		return c.user, c.password
+	}
+	name, password, _ = strings.Cut(c.user, ":")
+	return name, password
+}
+
+// token logs in, and returns a token that is good at that node alone: it needs no leader. It is ""
+// where authentication is off.
+func (c *clientTLS) token(ctx context.Context, conn *grpc.ClientConn) (string, error) {
+	name, password := c.account()
+	ctx = metadata.AppendToOutgoingContext(ctx, etcd.LocalLogin, "true")
+	answer, err := pb.NewAuthClient(conn).Authenticate(ctx,
+		&pb.AuthenticateRequest{Name: name, Password: password})
+	if errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) {
+		return "", nil
+	}
+	return answer.GetToken(), err
+}
+
+// login has all calls of one connection show a token, which it gets before the first.
+type login struct {
+	flags *clientTLS
+	mu    sync.Mutex
+	done  bool
+	token string
+}
+
+func (l *login) context(ctx context.Context, conn *grpc.ClientConn) (_ context.Context, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.done {
+		l.token, err = l.flags.token(ctx, conn)
+		l.done = err == nil
+	}
+	return metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, l.token), err
+}
+
+func (l *login) unary(ctx context.Context, method string, request, answer any,
+	conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) (err error) {
+	if _, logsIn := request.(*pb.AuthenticateRequest); !logsIn {
+		if ctx, err = l.context(ctx, conn); err != nil {
+			return err
+		}
+	}
+	return invoke(ctx, method, request, answer, conn, opts...)
+}
+
+func (l *login) stream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn,
+	method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	ctx, err := l.context(ctx, conn)
+	if err != nil {
+		return nil, err
+	}
+	return open(ctx, desc, conn, method, opts...)
+}

@@ -1,0 +1,80 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/synodlab/synod/native/synod/internal/adminapi"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+const (
+	// progressPause is how often a person is told how far a node is, and progressWait how long a
+	// change may take before that begins: most are done at once.
+	progressPause, progressWait = 500 * time.Millisecond, time.Second
+	progressWidth               = 24
+)
+
+// catchingUp shows on a terminal how far a node is that has to catch up before it votes.
+type catchingUp struct {
+	node  uint8
+	began time.Time
+	most  int64 // slots that it was behind
+}
+
+// line writes how far it is, by what a node of the cluster answered last; nil if none did.
+func (c *catchingUp) line(a *adminapi.MemberAnswer, now time.Time) string {
+	waited := now.Sub(c.began).Round(time.Second)
+	if a != nil {
+		for _, m := range a.Members {
+			switch {
+			case m.Node != c.node || !m.Up:
+			case m.Behind == nil:
+				return fmt.Sprintf("node %d begins, %v", c.node, waited)
+			default:
+				c.most = max(c.most, *m.Behind, 1)
+				full := int((c.most - *m.Behind) * progressWidth / c.most)
+				return fmt.Sprintf("[%s%s] node %d is %d slots behind, %v",
+					strings.Repeat("█", full), strings.Repeat("·", progressWidth-full), c.node,
+					*m.Behind, waited)
+			}
+		}
+	}
+	return fmt.Sprintf("node %d is not there, %v: start it, and see whom it reaches", c.node,
+		waited)
+}
+
+// showCatchingUp does that until end is called, which clears the line.
+func (f *memberFlags) showCatchingUp(ctx context.Context, w io.Writer, node uint8) (end func()) {
+	if !cli.IsTerminal(w) || node == 0 {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var work sync.WaitGroup
+	work.Go(func() {
+		c := catchingUp{node: node, began: time.Now()}
+		for wait := progressWait; ; wait = progressPause {
+			select {
+			case <-ctx.Done():
+				fmt.Fprint(w, "\r\x1b[K")
+				return
+			case <-time.After(wait):
+			}
+			a, err := askNode(ctx, &f.tls, f.endpoint, &adminapi.MemberRequest{Op: "list"})
+			if err != nil {
+				a = nil
+			}
+			if ctx.Err() == nil {
+				fmt.Fprint(w, "\r\x1b[K"+c.line(a, time.Now()))
+			}
+		}
+	})
+	return func() {
+		cancel()
+		work.Wait()
+	}
+}

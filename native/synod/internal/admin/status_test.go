@@ -1,0 +1,70 @@
+package admin
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/synod/internal/adminapi"
+)
+
+// healthyStatus is that of three nodes, of which node 2 leads.
+func healthyStatus() *clusterStatus {
+	s := &clusterStatus{Leader: 2, Era: 1}
+	for i := range uint8(3) {
+		behind := int64(i)
+		s.Nodes = append(s.Nodes, nodeStatus{
+			MemberLine: adminapi.MemberLine{Node: i + 1, Role: "voter", Life: 1, Up: true,
+				Behind: &behind},
+			Self: &adminapi.NodeState{Node: i + 1, Version: "v1", Ready: true, Bytes: 3 << 20,
+				Quota: 1 << 30, Revision: 7},
+		})
+	}
+	return s
+}
+
+func TestStatusSaysWhatIsWrongAndWhatToDo(t *testing.T) {
+	for name, c := range map[string]struct {
+		change   func(*clusterStatus)
+		says, do string
+		healthy  bool
+	}{
+		"healthy": {func(*clusterStatus) {}, "healthy: node 2 leads\n", "3.0 MiB", true},
+		"down": {func(s *clusterStatus) { s.Nodes[2].Up = false }, "node 3: down",
+			"synod member replace 3", false},
+		"no node ever leads": {func(s *clusterStatus) { s.Leader, s.Nodes[0].Up = 0, false },
+			"no leader is known", "2 of 3 voters are up", false},
+		"not founded": {func(s *clusterStatus) {
+			s.Era, s.Leader, s.Nodes[1].Up = 0, 0, false
+			s.Nodes[0].Self.Troubles = []string{"the cluster is not founded yet"}
+		}, "node 1: the cluster is not founded yet", "port 2380", false},
+		"full": {func(s *clusterStatus) { s.Nodes[1].Self.Bytes = 900 << 20 },
+			"node 2: the store takes 87 % of its quota", "compact", false},
+		"alarm": {func(s *clusterStatus) {
+			for i := range s.Nodes {
+				s.Nodes[i].Self.Alarms = []string{"NOSPACE"}
+			}
+		}, "alarm NOSPACE: writes are refused", "etcdctl alarm disarm", false},
+		"behind": {func(s *clusterStatus) { *s.Nodes[0].Behind = 1e6 },
+			"node 1: 1000000 slots behind", "its disk", false},
+		"not reached from here": {func(s *clusterStatus) {
+			s.Nodes[0].Self, s.Nodes[0].Error = nil, "timeout"
+		}, "node 1: up, but it did not answer here: timeout", "--advertise-client", true},
+		"an upgrade under way": {func(s *clusterStatus) { s.Nodes[0].Self.Version = "v2" },
+			"several versions", "finish the upgrade", true},
+		"an older node": {func(s *clusterStatus) { s.Nodes[0].Self = nil }, "an older version",
+			"healthy", true},
+	} {
+		s := healthyStatus()
+		c.change(s)
+		s.judge()
+		require.Equal(t, c.healthy, s.Healthy, name)
+		var out bytes.Buffer
+		s.print(&out)
+		require.Contains(t, out.String(), c.says, name)
+		require.Contains(t, out.String(), c.do, name)
+		require.Equal(t, 1, bytes.Count(out.Bytes(), []byte(c.says)), "%s: once", name)
+		require.Equal(t, c.healthy, bytes.HasPrefix(out.Bytes(), []byte("healthy")), name)
+	}
+}

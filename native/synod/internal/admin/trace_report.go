@@ -1,0 +1,126 @@
+package admin
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/native/internal/flight"
+)
+
+// traceLinkBytes bounds the link of a trace, so that a terminal shows it and a chat takes it.
+const traceLinkBytes = 8000
+
+// TraceReport is what `synod trace` has written. Its fields in JSON are for scripts.
+type TraceReport struct {
+	File       string       `json:"file"`
+	Events     int          `json:"events"`
+	Began      time.Time    `json:"began"`   // time 0 of the trace
+	Skipped    int          `json:"skipped"` // lines that are damaged, or too many
+	Nodes      []tracedNode `json:"nodes"`
+	Missing    []finding    `json:"missing"`
+	Link       string       `json:"link"` // "" if there are no events
+	LinkEvents int          `json:"link_events"`
+	LinkLacks  int          `json:"link_lacks"` // events of elections and faults
+}
+
+type tracedNode struct {
+	Node    uint8     `json:"node"`
+	Source  string    `json:"source"` // an address or a directory
+	Events  int       `json:"events"`
+	From    time.Time `json:"from"`
+	To      time.Time `json:"to"`
+	Every   int       `json:"every"`            // at its busiest, one command in so many is there
+	AheadUS int64     `json:"clock_ahead_us"`   // of the first node's, if messages show it
+	Inputs  string    `json:"inputs,omitempty"` // the file
+}
+
+// write merges recordings, writes the files, and fills in the report.
+func (r *TraceReport) write(found []*origin, last time.Duration, publicURL string) error {
+	const owner = 0o600 // with --trace-values there are keys and values
+	var recordings []*flight.Recording
+	for _, o := range found {
+		recordings = append(recordings, o.recording)
+	}
+	t := flight.Merge(recordings, last)
+	r.Events, r.Began, r.Skipped = len(t.Log.Records), t.Began.UTC(), t.Skipped
+	if err := os.WriteFile(r.File, t.Lines(), owner); err != nil {
+		return err
+	}
+	for i, s := range t.Nodes {
+		n := tracedNode{Node: recordings[i].Node(), Source: found[i].place, Events: s.Events,
+			From: s.From.UTC(), To: s.To.UTC(), Every: s.Every, AheadUS: s.Ahead.Microseconds()}
+		if inputs := recordings[i].Inputs; len(inputs) > 0 {
+			n.Inputs = fmt.Sprintf("%s.node%d.inputs", strings.TrimSuffix(r.File, ".jsonl"), n.Node)
+			if err := os.WriteFile(n.Inputs, inputs, owner); err != nil {
+				return err
+			}
+		}
+		r.Nodes = append(r.Nodes, n)
+	}
+	lines, lacks := t.Abridge(func(lines []byte) bool {
+		return len(lines) <= link.MaxTextBytes && len(traceLink(lines)) <= traceLinkBytes
+	})
+	if r.LinkEvents, r.LinkLacks = bytes.Count(lines, []byte("\n")), lacks; r.LinkEvents > 0 {
+		r.Link = publicURL + traceLink(lines)
+	}
+	return nil
+}
+
+// traceLink makes the link of events as the page does: that of a text, under another letter.
+func traceLink(lines []byte) string {
+	return strings.Replace(link.Link{Text: string(lines)}.String(), "#s=", "#t=", 1)
+}
+
+// Print writes the report for people.
+func (r *TraceReport) Print(out io.Writer) {
+	if r.Events == 0 {
+		fmt.Fprintf(out, "%s: no events but heartbeats; --last 0 looks further back\n\n", r.File)
+	} else {
+		fmt.Fprintf(out, "%s: %d events; its time 0 is %s UTC\n\n", r.File, r.Events,
+			r.Began.Format(time.DateTime+".000"))
+	}
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "node\tsource\tfrom\tto\tevents\tcommands\tinputs")
+	for _, n := range r.Nodes {
+		commands := "all"
+		if n.Every > 1 {
+			commands = fmt.Sprintf("down to 1 of %d", n.Every)
+		}
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t%s\t%s\n", n.Node, n.Source,
+			n.From.Format(time.TimeOnly), n.To.Format(time.TimeOnly), n.Events, commands, n.Inputs)
+	}
+	_ = w.Flush() // the command checks its output as a whole
+	for _, n := range r.Nodes {
+		if ahead := time.Duration(n.AheadUS) * time.Microsecond; ahead.Abs() >= time.Millisecond {
+			fmt.Fprintf(out, "\nnode %d: its clock is off by %v; its times are corrected\n", n.Node,
+				ahead.Round(time.Millisecond))
+		}
+		if n.Events == 0 && r.Events > 0 {
+			fmt.Fprintf(out, "\nnode %d has no events in this time; --last 0 looks further back\n",
+				n.Node)
+		}
+	}
+	for _, m := range r.Missing {
+		fmt.Fprintf(out, "\nnode %d is missing: %s\n  -> %s\n", m.Node, m.What, m.Do)
+	}
+	if r.Skipped > 0 {
+		fmt.Fprintf(out, "\n%d lines are left out: damaged, or too many\n", r.Skipped)
+	}
+	holds := "all of it"
+	switch {
+	case r.Link == "":
+		return
+	case r.LinkLacks > 0:
+		holds = fmt.Sprintf("%d events, of the newest elections and faults", r.LinkEvents)
+	case r.LinkEvents < r.Events:
+		holds = fmt.Sprintf("%d events: elections, faults, and what is next to them or to the end",
+			r.LinkEvents)
+	}
+	fmt.Fprintf(out, "\nDrop any of the files on the page. The link holds %s:\n%s\n", holds, r.Link)
+}

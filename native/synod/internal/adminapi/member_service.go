@@ -1,0 +1,193 @@
+package adminapi
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/version"
+	"github.com/synodlab/synod/native/node"
+)
+
+// MemberMethod is the call behind `synod member`. It shares the client port with etcd's Cluster
+// service, which knows nothing of eras, quorums or disks. Its request and answer are JSON, so that
+// other versions can ignore the fields that they do not know.
+const MemberMethod = "/synod.Members/Ask"
+
+// MemberService describes the service of MemberMethod, for registration with a server.
+var MemberService = grpc.ServiceDesc{
+	ServiceName: "synod.Members",
+	HandlerType: (*any)(nil),
+	Methods:     []grpc.MethodDesc{{MethodName: "Ask", Handler: askMembers}},
+}
+
+// MemberRequest asks for the members, or for a change of them.
+type MemberRequest struct {
+	Op      string `json:"op"`
+	Node    uint8  `json:"node,omitempty"`
+	Era     uint32 `json:"era,omitempty"`
+	Prepare uint8  `json:"prepare,omitempty"`
+	Accept  uint8  `json:"accept,omitempty"`
+	WaitMS  int64  `json:"wait_ms,omitempty"`
+	Witness string `json:"witness,omitempty"`
+}
+
+// MemberAnswer is the newest configuration, and the nodes that are connected.
+type MemberAnswer struct {
+	Era     uint32       `json:"era"`
+	From    uint64       `json:"from"` // first slot that it governs
+	Prepare int          `json:"prepare"`
+	Accept  int          `json:"accept"`
+	Leader  uint8        `json:"leader,omitempty"`
+	Members []MemberLine `json:"members"`
+	Self    *NodeState   `json:"self,omitempty"` // older versions have none
+}
+
+// NodeState is what a node says of itself.
+type NodeState struct {
+	Node      uint8    `json:"node"`
+	Version   string   `json:"version"`
+	Ready     bool     `json:"ready"`
+	Chosen    uint64   `json:"chosen"`
+	Applied   uint64   `json:"applied"`
+	Revision  int64    `json:"revision"`
+	Compacted int64    `json:"compacted"` // -1: never
+	Keys      int64    `json:"keys"`
+	Bytes     int64    `json:"bytes"` // that the store takes
+	Quota     int64    `json:"quota"` // that it may take; below 0: no bound
+	Alarms    []string `json:"alarms,omitempty"`
+	Troubles  []string `json:"troubles,omitempty"`
+}
+
+func stateOf(s *node.Status) *NodeState {
+	n := &NodeState{Node: uint8(s.Node), Version: version.Get().Version, Ready: s.Ready,
+		Chosen: uint64(s.Chosen), Applied: uint64(s.Applied), Revision: s.Store.Revision,
+		Compacted: s.Store.CompactRevision, Keys: s.Store.Keys, Bytes: s.Store.Bytes,
+		Quota: s.Quota, Troubles: s.Troubles}
+	if s.Store.Alarms.NoSpace != 0 {
+		n.Alarms = append(n.Alarms, "NOSPACE")
+	}
+	if s.Store.Alarms.Corrupt != 0 {
+		n.Alarms = append(n.Alarms, "CORRUPT")
+	}
+	return n
+}
+
+// MemberLine describes one member in a MemberAnswer.
+type MemberLine struct {
+	Node    uint8    `json:"node"`
+	Role    string   `json:"role"` // voter or learner
+	Life    uint16   `json:"life,omitempty"`
+	Disk    string   `json:"disk"`
+	Up      bool     `json:"up"`
+	Peer    string   `json:"peer,omitempty"`
+	Clients []string `json:"clients,omitempty"`
+	Behind  *int64   `json:"behind,omitempty"` // slots, as the node that was asked knows
+	Witness bool     `json:"witness,omitempty"`
+	Note    string   `json:"note,omitempty"` // why the witness is of no use to that node
+}
+
+// ShownRole returns the role as a table shows it.
+func (m *MemberLine) ShownRole() string {
+	if m.Witness && m.Life != 0 {
+		return "witness"
+	}
+	return m.Role
+}
+
+func askMembers(server any, ctx context.Context, decode func(any) error,
+	intercept grpc.UnaryServerInterceptor) (any, error) {
+	in := new(wrapperspb.BytesValue)
+	if err := decode(in); err != nil {
+		return nil, err
+	}
+	answer := func(ctx context.Context, _ any) (any, error) {
+		return answerMembers(ctx, server.(*node.Node), in.Value)
+	}
+	// Package etcd sets one for all requests on this listener. gRPC leaves it to the handler to
+	// call it: what refuses a client there would otherwise let it change the members.
+	info := &grpc.UnaryServerInfo{Server: server, FullMethod: MemberMethod}
+	return intercept(ctx, in, info, answer)
+}
+
+func answerMembers(ctx context.Context, n *node.Node, request []byte) (any, error) {
+	var r MemberRequest
+	if err := json.Unmarshal(request, &r); err != nil {
+		return nil, status.Error(codes.InvalidArgument, err.Error())
+	}
+	answer, err := r.do(ctx, n)
+	if err != nil {
+		return nil, err
+	}
+	b, err := json.Marshal(answer)
+	return &wrapperspb.BytesValue{Value: b}, err
+}
+
+var memberOps = map[string]node.Op{"add": node.Add, "promote": node.Promote,
+	"replace": node.Replace, "remove": node.Remove, "lead": node.Lead, "add witness": node.Add}
+
+// do changes the members, unless they are only to be listed, and lists them.
+func (r *MemberRequest) do(ctx context.Context, n *node.Node) (*MemberAnswer, error) {
+	if r.Op == "list" {
+		return list(n, nil), nil
+	}
+	op, known := memberOps[r.Op]
+	if !known {
+		return nil, status.Error(codes.InvalidArgument, fmt.Sprintf("%q: no such change", r.Op))
+	}
+	governed, err := n.Change(ctx, node.Change{Op: op, Node: paxos.NodeID(r.Node),
+		Base: paxos.Era(r.Era), Prepare: int(r.Prepare), Accept: int(r.Accept),
+		Wait: time.Duration(r.WaitMS) * time.Millisecond, Witness: r.Witness})
+	if refused := (*node.ChangeError)(nil); errors.As(err, &refused) {
+		return nil, status.Error(codes.FailedPrecondition, refused.Why)
+	}
+	if err != nil {
+		return nil, status.Error(codes.Unavailable, err.Error())
+	}
+	return list(n, &governed), nil
+}
+
+// list returns the members that a node knows. After a change, changed is the configuration that the
+// leader made: this node may not have executed it yet.
+func list(n *node.Node, changed *paxos.Governed) *MemberAnswer {
+	s := n.Status()
+	a := &MemberAnswer{Era: uint32(s.Era), From: uint64(s.From), Prepare: s.Prepare,
+		Accept: s.Accept, Self: stateOf(&s)}
+	if s.Leader != paxos.NoNode {
+		a.Leader = uint8(s.Leader)
+	}
+	if changed != nil {
+		a.Era, a.From = uint32(changed.Era), uint64(changed.From)
+		a.Prepare, a.Accept = changed.Members.Prepare(), changed.Members.Accept()
+	}
+	for _, m := range s.Members {
+		life := m.Life
+		if changed != nil {
+			life = 0
+			// Another disk that goes by the number of a voter is a learner.
+			if changed.Members.Disk(m.Node) == paxos.DiskID(m.Disk) {
+				life = changed.Members.Life(m.Node)
+			}
+		}
+		role := "voter"
+		if life == 0 {
+			role = "learner"
+		}
+		line := MemberLine{Node: uint8(m.Node), Role: role, Life: uint16(life),
+			Disk: m.Disk.String()[:8], Up: m.Up, Peer: m.PeerAddress, Clients: m.ClientURLs,
+			Witness: m.Witness, Note: m.Note}
+		if m.Up && m.Behind >= 0 {
+			line.Behind = &m.Behind
+		}
+		a.Members = append(a.Members, line)
+	}
+	return a
+}

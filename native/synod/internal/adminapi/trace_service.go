@@ -1,0 +1,65 @@
+package adminapi
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/synodlab/synod/native/node"
+)
+
+// The service behind `synod trace`. Its one method answers the name of a file of the flight
+// recorder with that file, and no name with all names, one a line. So a node never holds its whole
+// recording for a reader.
+const FlightMethod = "/synod.Flight/Read"
+
+const (
+	// FilePatience is how long a node may take to send one file.
+	FilePatience = 30 * time.Second
+	// MaxFlightFile is more than the largest file of the largest recorder.
+	MaxFlightFile = node.MaxFlightBytes / 4
+)
+
+// FlightService describes the service of FlightMethod, for registration with a server.
+var FlightService = grpc.ServiceDesc{
+	ServiceName: "synod.Flight",
+	HandlerType: (*any)(nil),
+	Methods:     []grpc.MethodDesc{{MethodName: "Read", Handler: readFlight}},
+}
+
+func readFlight(server any, ctx context.Context, decode func(any) error,
+	intercept grpc.UnaryServerInterceptor) (any, error) {
+	in := new(wrapperspb.BytesValue)
+	if err := decode(in); err != nil {
+		return nil, err
+	}
+	// The interceptor judges who asks, as for askMembers.
+	info := &grpc.UnaryServerInfo{Server: server, FullMethod: FlightMethod}
+	return intercept(ctx, in, info, func(context.Context, any) (any, error) {
+		switch b, err := flightFile(server.(*node.Node), string(in.Value)); {
+		case errors.Is(err, node.ErrNoFlight):
+			return nil, status.Error(codes.FailedPrecondition, "its flight recorder is off")
+		case errors.Is(err, fs.ErrNotExist):
+			return nil, status.Error(codes.NotFound, "the flight recorder has no such file")
+		case err != nil:
+			return nil, status.Error(codes.Internal, err.Error())
+		default:
+			return &wrapperspb.BytesValue{Value: b}, nil
+		}
+	})
+}
+
+func flightFile(n *node.Node, name string) ([]byte, error) {
+	if name != "" {
+		return n.ReadFlightFile(name)
+	}
+	names, err := n.FlightFiles()
+	return []byte(strings.Join(names, "\n")), err
+}

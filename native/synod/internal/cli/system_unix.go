@@ -1,0 +1,18 @@
+//go:build unix
+
+package cli
+
+import (
+	"os"
+
+	"github.com/spf13/cobra"
+)
+
+// RunsNodes marks a command that not every system has.
+func RunsNodes(c *cobra.Command) *cobra.Command { return c }
+
+// takesEscapes reports whether f is a terminal, on which a line can be written anew.
+func takesEscapes(f *os.File) bool {
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}

@@ -1,0 +1,3 @@
+// Package datadir implements the commands that prepare or inspect a node's files: disk, restore and
+// cert.
+package datadir

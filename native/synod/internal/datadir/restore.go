@@ -1,0 +1,272 @@
+package datadir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/node"
+	"github.com/synodlab/synod/native/snapfile"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// restoreFlags are the flags of `synod restore`.
+type restoreFlags struct {
+	dir, cluster string
+	node, window int
+	peers        string
+	nodes        map[paxos.NodeID]string // of peers
+	read         snapfile.Options
+	survivor     string
+	acceptLoss   int64
+}
+
+// RestoreCommand returns `synod restore`.
+func RestoreCommand() *cobra.Command {
+	var f restoreFlags
+	c := &cobra.Command{
+		Use:   "restore FILE | --survivor DIR",
+		Short: "Make a new cluster of a snapshot, or of the one disk that is left",
+		Long: `Make the data directory of a new cluster, which begins with the keys of a snapshot
+file: one that 'etcdctl snapshot save' got from a node, or from an etcd of version 3.4 to 3.6.
+Keys, their history, revisions, leases, users and roles are as they were; each lease begins anew.
+
+Restore on one machine only, also if you know 'etcdutl snapshot restore' with --initial-cluster
+on each: every restore makes a cluster of its own, with one node that votes, and nodes of different
+clusters refuse each other, whatever their names are. The others are started with empty data
+directories, learn from the first, and get their votes by 'synod member add'.
+
+With --survivor the state is that of a node that does not run, for a cluster that has lost a
+majority of its disks and cannot go on. Acknowledged writes that only the lost disks had are gone
+then. Without --accept-loss it tells what the disk holds, and does nothing.
+
+The exit code is 0 if the directory was made, 1 if it could not be written, and 2 if a flag or the
+input is wrong.`,
+		Example: `  etcdctl --endpoints 127.0.0.1:2379 snapshot save backup.db
+  synod restore backup.db --data-dir data
+  synod restore --survivor /var/lib/synod --data-dir data`,
+		Args: func(_ *cobra.Command, args []string) error {
+			switch {
+			case f.survivor != "" && len(args) > 0:
+				return cli.BadInputf("either a snapshot file or --survivor is expected, not both")
+			case f.survivor == "" && len(args) != 1:
+				return cli.BadInput(errors.New("a snapshot file is expected, or --survivor"))
+			}
+			return nil
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := f.check(c); err != nil {
+				return cli.BadInput(err)
+			}
+			if f.survivor != "" {
+				return f.fromSurvivor(c)
+			}
+			return f.fromFile(c, args[0])
+		},
+	}
+	f.define(c)
+	return c
+}
+
+func (f *restoreFlags) define(c *cobra.Command) {
+	flags := c.Flags()
+	flags.SortFlags = false
+	flags.StringVar(&f.dir, "data-dir", "", "`DIR` to make; it must be empty or not exist")
+	flags.IntVar(&f.node, "node", 1, "`NUMBER` of the node that will run there, from 1 to 15")
+	flags.StringVar(&f.cluster, "cluster", "synod", "`NAME` of the new cluster")
+	flags.StringVar(&f.peers, "peers", "",
+		"where the nodes will be, this one included, as `1=HOST:PORT,2=...`: then 'synod serve' "+
+			"needs no --peers; it gives nobody a vote")
+	flags.IntVar(&f.window, "window", node.DefaultLimits().Window,
+		"the --window of 'synod serve' in the new cluster")
+	flags.Int64Var(&f.read.BumpRevision, "bump-revision", 0,
+		"add `NUMBER` to the revision: more than were written since the snapshot, so that "+
+			"clients never see a revision again; needs --mark-compacted; with --survivor 10^9 "+
+			"unless it is given")
+	flags.BoolVar(&f.read.MarkCompacted, "mark-compacted", false,
+		"compact the history at the new revision, so that clients that watch begin anew")
+	flags.BoolVar(&f.read.SkipHashCheck, "skip-hash-check", false,
+		"read a file without its sum, as member/snap/db of a stopped etcd")
+	flags.StringVar(&f.survivor, "survivor", "",
+		"data `DIR` of a node that does not run, to be read in place of a snapshot; it stays as "+
+			"it is")
+	flags.Int64Var(&f.acceptLoss, "accept-loss", 0,
+		"confirm --survivor by the `REVISION` that it told")
+}
+
+// SurvivorBump is by how much the revision of a survivor is raised unless told: clients have seen
+// later ones, and nobody knows how many. So many are not written between two looks at a cluster.
+const SurvivorBump = 1_000_000_000
+
+func (f *restoreFlags) check(c *cobra.Command) error {
+	if flags := c.Flags(); f.survivor != "" && !flags.Changed("bump-revision") &&
+		!flags.Changed("mark-compacted") {
+		f.read.BumpRevision, f.read.MarkCompacted = SurvivorBump, true
+	}
+	switch {
+	case f.read.BumpRevision < 0 || f.read.BumpRevision > 1<<40:
+		return fmt.Errorf("--bump-revision %d: from 1 to %d is expected", f.read.BumpRevision,
+			int64(1)<<40)
+	case (f.read.BumpRevision > 0) != f.read.MarkCompacted:
+		return errors.New("--bump-revision and --mark-compacted are expected together: a client " +
+			"must not see a history with a hole")
+	case f.survivor != "" && f.read.SkipHashCheck:
+		return errors.New("--skip-hash-check is for a snapshot file, not for --survivor")
+	case f.survivor == "" && c.Flags().Changed("accept-loss"):
+		return errors.New("--accept-loss is for --survivor")
+	}
+	err := cli.CheckDirectory(f.dir, f.node, f.cluster, f.window)
+	if err != nil {
+		return err
+	}
+	if f.nodes, err = cli.ParseAddresses("--peers", f.peers); err != nil {
+		return err
+	}
+	return vacant(f.dir)
+}
+
+// lostAndFound is in each file system of its own, also in an empty one.
+const lostAndFound = "lost+found"
+
+// vacant returns why a directory cannot become that of a new cluster.
+func vacant(dir string) error {
+	files, err := os.ReadDir(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	for _, f := range files {
+		if f.Name() != lostAndFound {
+			return fmt.Errorf("--data-dir %s is not empty: a new directory is expected", dir)
+		}
+	}
+	return err
+}
+
+// fromFile restores a snapshot file.
+func (f *restoreFlags) fromFile(c *cobra.Command, name string) error {
+	file, err := os.Open(name)
+	if err != nil {
+		return cli.BadInput(err)
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err == nil && !info.Mode().IsRegular() {
+		err = fmt.Errorf("%s: a file is expected", name)
+	}
+	if err != nil {
+		return cli.BadInput(err)
+	}
+	bar := cli.NewBar(c.ErrOrStderr(), "reading "+name)
+	f.read.Progress = bar.Show
+	s, held, err := snapfile.Read(file, info.Size(), f.read, node.NewBuilder())
+	bar.End()
+	if errors.Is(err, snapfile.ErrNoSum) {
+		err = fmt.Errorf("%w; --skip-hash-check reads it all the same", err)
+	}
+	if err != nil {
+		return cli.BadInputf("%s: %w", name, err)
+	}
+	config, err := f.config(node.DefaultLimits())
+	if err != nil {
+		return cli.BadInput(err)
+	}
+	err = f.make(c, func(ctx context.Context) error { return node.Restore(ctx, config, s) })
+	if err != nil {
+		return err
+	}
+	out := c.OutOrStdout()
+	fmt.Fprintf(out, "%s holds %s\n", f.dir, contents(s))
+	for _, what := range held.LeftOut {
+		fmt.Fprintln(out, "not taken over:", what)
+	}
+	f.sayNext(out)
+	return nil
+}
+
+// contents says what a store holds.
+func contents(s *kv.Store) string {
+	t := s.Stats()
+	text := fmt.Sprintf("revision %d: keys %d, versions %d, leases %d", t.Revision, t.Keys,
+		t.Versions, t.Leases)
+	if t.CompactRevision > 0 {
+		text += fmt.Sprintf(", compacted at %d", t.CompactRevision)
+	}
+	if a := s.Auth().Accounts(); len(a.Users)+len(a.Roles) > 0 {
+		text += fmt.Sprintf(", users %d, roles %d", len(a.Users), len(a.Roles))
+	}
+	if s.Auth().Enabled() {
+		text += ", authentication enabled"
+	}
+	return text
+}
+
+func (f *restoreFlags) config(limits paxos.Limits) (node.Config, error) {
+	limits.Window = f.window
+	limits.BatchEntries = min(limits.BatchEntries, f.window)
+	c := node.Config{Dir: f.dir, Cluster: f.cluster, Node: paxos.NodeID(f.node), Limits: limits,
+		Peers: f.nodes}
+	if _, found := f.nodes[c.Node]; len(f.nodes) > 0 && !found {
+		return c, fmt.Errorf("--peers does not name this node, %d; all nodes are expected", f.node)
+	}
+	return c, nil
+}
+
+// make has the directory written. If that fails, nothing is left of it.
+func (f *restoreFlags) make(c *cobra.Command, write func(context.Context) error) error {
+	_, before := os.Stat(f.dir)
+	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	bar := cli.NewBar(c.ErrOrStderr(), "writing "+f.dir)
+	err := write(ctx)
+	bar.End()
+	if err == nil {
+		return nil
+	}
+	if errors.Is(before, os.ErrNotExist) {
+		return cli.Failed(errors.Join(err, os.RemoveAll(f.dir)))
+	}
+	files, _ := os.ReadDir(f.dir) // it was empty, so all of it is ours
+	for _, file := range files {
+		if file.Name() != lostAndFound {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(f.dir, file.Name())))
+		}
+	}
+	return cli.Failed(err)
+}
+
+// sayNext says how the cluster begins.
+func (f *restoreFlags) sayNext(out io.Writer) {
+	serve := fmt.Sprintf("synod serve --data-dir %s --node %d --cluster %s", f.dir, f.node,
+		f.cluster)
+	if f.window != node.DefaultLimits().Window {
+		serve += fmt.Sprintf(" --window %d", f.window)
+	}
+	also := "--peers, listeners and certificates"
+	if len(f.nodes) > 0 {
+		also = "listeners and certificates"
+	}
+	fmt.Fprintf(out, "\nStart the first node, with %s as ever:\n\n    %s\n\n"+
+		"Then start the others with empty data directories, not restored ones, and give each a "+
+		"vote:\n\n", also, serve)
+	others := 0
+	for _, id := range slices.Sorted(maps.Keys(f.nodes)) {
+		if int(id) != f.node {
+			fmt.Fprintf(out, "    synod member add %d\n", id)
+			others++
+		}
+	}
+	if others == 0 {
+		fmt.Fprintln(out, "    synod member add NODE")
+	}
+}

@@ -1,0 +1,115 @@
+package lab
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// ask implements `synod explore --from`: it answers whether anything can go wrong after an event.
+func (f *exploreFlags) ask(ctx context.Context, out, log io.Writer, file *scenario.File) error {
+	r, err := f.runSteps(file)
+	if err != nil {
+		return cli.BadInput(err)
+	}
+	if last := len(r.Log.Records) - 1; f.from < -1 || f.from > last {
+		return cli.BadInputf("--from is %d, but must be between -1 and the run's last event, %d",
+			f.from, last)
+	}
+	prose := out
+	if f.json {
+		prose = log
+	}
+	yes := ""
+	check, brokenAt := firstViolation(r.Log)
+	if check != "" && brokenAt > f.from {
+		yes = fmt.Sprintf("Yes: this run itself breaks %s at event %d.", check, brokenAt)
+		// The searches can take minutes, and the answer is already known.
+		fmt.Fprintln(prose, yes, "Searching for the shortest way to a violation.")
+	}
+	finished := 0
+	for effort := 0; effort < scenario.Efforts && ctx.Err() == nil; effort++ {
+		text, words, err := r.Question(f.from, effort)
+		// The step in progress at that event leads to the violation, so nothing is left to search.
+		if err != nil && yes != "" {
+			break
+		}
+		if err != nil {
+			return cli.BadInput(err)
+		}
+		fmt.Fprintf(prose, "Search %d of %d: %s.\n", effort+1, scenario.Efforts, words)
+		v, err := f.runQuestion(file.Name, text)
+		if err != nil {
+			return cli.BadInput(err)
+		}
+		s := v.First.Searches[0]
+		if f.json {
+			v.Passed = v.Passed && s.Complete() && yes == ""
+			fmt.Fprintln(out, string(v.AppendJSON(nil)))
+		} else {
+			reportSearches(out, "  ", v.First.Searches)
+		}
+		if len(s.Breaks) > 0 {
+			yes = "Yes: " + s.Breaks[0].Outcome() + "."
+			break
+		}
+		if s.Complete() {
+			finished++
+		}
+	}
+	switch {
+	case yes != "":
+		fmt.Fprintln(prose, yes)
+	case finished < scenario.Efforts:
+		fmt.Fprintf(prose, "Unknown: only %d of %d searches finished. "+
+			"--states and --bytes set their limits.\n", finished, scenario.Efforts)
+	default:
+		fmt.Fprintln(prose, "Not within these limits: every search finished without a violation.")
+		return nil
+	}
+	return &cli.Exit{Code: cli.ExitUnmet}
+}
+
+// runSteps runs the chosen case to its end, without its searches.
+func (f *exploreFlags) runSteps(file *scenario.File) (*scenario.Run, error) {
+	at := 0
+	if f.caseName != "" {
+		if at = file.CaseIndex(f.caseName); at < 0 {
+			return nil, fmt.Errorf("%s has no case %q", file.Name, f.caseName)
+		}
+	}
+	s, err := file.Expand(at, 0)
+	if err != nil {
+		return nil, err
+	}
+	r, err := scenario.Begin(s, scenario.Setup{File: file.Name})
+	if err != nil {
+		return nil, err
+	}
+	for !r.Searching() && !r.Advance(1<<16) {
+	}
+	return r, r.Err()
+}
+
+// runQuestion runs a scenario that Question returned.
+func (f *exploreFlags) runQuestion(name, text string) (*scenario.Verdict, error) {
+	file, err := scenario.Parse(name, text, scenario.Known())
+	if err != nil {
+		return nil, err
+	}
+	return scenario.RunFile(file, scenario.Choice{Search: f.bounds})
+}
+
+// firstViolation returns the first property that a run breaks, or "", and the event that breaks it.
+func firstViolation(log *trace.Log) (check string, event int) {
+	for i := range log.Records {
+		if x := &log.Records[i]; x.Kind == trace.Violation {
+			return log.Names.Text(x.Note), int(x.Cause) - 1
+		}
+	}
+	return "", -1
+}

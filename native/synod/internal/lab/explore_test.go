@@ -1,0 +1,49 @@
+package lab
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/scenario/library"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+func TestASearchLeavesMemoryToOthers(t *testing.T) {
+	require.Equal(t, 12<<30, searchBytes(16<<30, true))
+	require.Equal(t, 64<<20, searchBytes(0, true))
+	require.Equal(t, 8<<30, searchBytes(0, false))
+}
+
+// The searches are too small to find anything here, so only the run itself can justify the answer.
+func TestExploreAnswersYesBeforeEveryViolationInTheLibrary(t *testing.T) {
+	t.Parallel()
+	broken := 0
+	for _, e := range library.All() {
+		file, err := parse(e.ID)
+		require.NoError(t, err)
+		f := exploreFlags{bounds: scenario.Bounds{States: 1}}
+		r, err := f.runSteps(file)
+		require.NoError(t, err, e.ID)
+		at := -1
+		for _, c := range r.Judge.Results(nil) {
+			if c.Status == check.Breaks && (at < 0 || c.Event < at) {
+				at = c.Event
+			}
+		}
+		if at < 0 {
+			continue
+		}
+		broken++
+		for _, f.from = range []int{-1, at / 2, at - 1} {
+			var out strings.Builder
+			err := f.ask(t.Context(), &out, &out, file)
+			require.Equal(t, &cli.Exit{Code: cli.ExitUnmet}, err, "%s from %d", e.ID, f.from)
+			require.Regexp(t, `\nYes: .*\n$`, out.String(), "%s from %d", e.ID, f.from)
+		}
+	}
+	require.Greater(t, broken, 60)
+}

@@ -1,0 +1,218 @@
+package lab
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"runtime/debug"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodlab/synod/native/fuzz"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// fuzzFlags are the flags of `synod fuzz`.
+type fuzzFlags struct {
+	seed            uint64
+	seeds           string
+	length          time.Duration
+	events          int64
+	nodes, workers  int
+	json, keepGoing bool
+	show, witness   bool
+	adversary       bool
+	budget          fuzz.Budget // to make a failure smaller
+	publicURL       string
+	one             bool   // --seed was given
+	protocol        string // only tests set it
+}
+
+// FuzzCommand returns `synod fuzz`.
+func FuzzCommand() *cobra.Command {
+	var f fuzzFlags
+	c := &cobra.Command{
+		Use:   "fuzz",
+		Short: "Run whole clusters under random faults, and check that they stay correct",
+		Long: `Run whole clusters with clients, in virtual time, and make things fail: messages are
+lost, copied, delayed and damaged; links are cut; nodes crash between any two steps, or stop for
+a while; disks are slow or damaged, or lose the last writes; clocks drift; several nodes try to
+lead. The seed decides all of it. The replica and the store are those of 'synod serve'.
+
+During each run every safety check of the protocol is judged. Then all faults end, and the
+cluster must recover: it must decide something within 10 election timeouts + 3 R of the last
+fault, and in nine of ten runs within 3 election timeouts + R. R is the time that disks and links
+need: 4 writes, 4 delays, and the time in which the slowest link carries the commands that are
+accepted and not known to be chosen, and those that wait for it. If a server executes slowly, R
+includes the time for its backlog.
+
+With --adversary nothing happens by chance or by the clock. A scheduler looks at the state of 3
+to 7 nodes and chooses each step: it hides a new ballot from the deposed leader, holds messages
+back, moves each node's clock separately, and gives a node several inputs before it may answer.
+Then the faults end, and a command must be answered within 40 election timeouts, even if only a
+bare quorum is left. Use it for bugs that need a rare order of events.
+
+A seed is the same run on every machine. Without --seeds, --for or --events the seeds are 1 to
+200; with --for alone they begin at a number that the clock gives. The report ends with the
+faults that happened, and with a table of what happened to the messages of each kind, by the role
+of the receiver: a dot is a case that no run had.
+
+A failure is shrunk, and printed as a scenario and as a link, for 'synod run' and the page, with
+the command that repeats its seed. The exit code is 0 if nothing failed, 1 if something did, and
+2 for bad input.`,
+		Example: `  synod fuzz --seeds 1000
+  synod fuzz --for 10m --nodes 5
+  synod fuzz --adversary --for 10m
+  synod fuzz --seed 43
+  synod fuzz --seed 43 --show > 43.synod`,
+		Args: cli.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			f.one = c.Flags().Changed("seed")
+			return f.run(c.Context(), c.OutOrStdout(), c.ErrOrStderr())
+		},
+	}
+	flags := c.Flags()
+	flags.Uint64Var(&f.seed, "seed", 0, "run `SEED` alone, to its end, and print its trace hash")
+	flags.StringVar(&f.seeds, "seeds", "", "run the seeds `A..B`; a single number N means 1..N")
+	flags.DurationVar(&f.length, "for", 0, "stop after this `DURATION`, like 10m")
+	flags.Int64Var(&f.events, "events", 0, "stop after about `N` events")
+	flags.IntVar(&f.nodes, "nodes", 0,
+		"`NUMBER` of servers in each cluster; without it the seed decides")
+	flags.BoolVar(&f.witness, "witness", false, "run clusters of two machines and a witness")
+	flags.BoolVar(&f.adversary, "adversary", false,
+		"let a scheduler that looks at the state of the cluster choose each step")
+	flags.IntVar(&f.workers, "workers", 0,
+		"`NUMBER` of runs at a time; without it one for each core")
+	flags.BoolVar(&f.json, "json", false, "print the report as one JSON object")
+	flags.BoolVar(&f.keepGoing, "keep-going", false, "go on after the first failure")
+	flags.BoolVar(&f.show, "show", false, "print the scenario of --seed, and do not run it")
+	flags.DurationVar(&f.budget.For, "shrink", time.Minute, "how long to shrink a failure")
+	flags.StringVar(&f.publicURL, "public-url", "", "`URL` of a playground, put before the links")
+	c.MarkFlagsMutuallyExclusive("seed", "seeds")
+	c.MarkFlagsMutuallyExclusive("nodes", "witness")
+	return c
+}
+
+func (f *fuzzFlags) shape() fuzz.Shape {
+	return fuzz.Shape{Servers: f.nodes, Protocol: f.protocol, Witness: f.witness,
+		Adversary: f.adversary}
+}
+
+// mostFuzzed is how many servers a cluster may have: the clients need names too.
+const maxFuzzed = 12
+
+// config judges the flags.
+func (f *fuzzFlags) config() (c fuzz.Config, err error) {
+	c = fuzz.Config{First: 1, For: f.length, Events: f.events, Workers: f.workers,
+		KeepGoing: f.keepGoing, Shape: f.shape()}
+	if err := cli.CheckURL("--public-url", f.publicURL); err != nil {
+		return c, err
+	}
+	switch {
+	case f.nodes < 0 || f.nodes > maxFuzzed:
+		return c, fmt.Errorf("--nodes %d: from 1 to %d is expected", f.nodes, maxFuzzed)
+	case f.adversary && f.nodes != 0 && (f.nodes < 3 || f.nodes > fuzz.MaxAdversaryNodes):
+		return c, fmt.Errorf("--nodes %d: with --adversary, use 3 to %d nodes", f.nodes,
+			fuzz.MaxAdversaryNodes)
+	case f.length < 0 || f.events < 0 || f.workers < 0 || f.budget.For < 0:
+		return c, errors.New("--for, --events, --workers and --shrink cannot be negative")
+	case f.show && !f.one:
+		return c, errors.New("--show prints the scenario of one seed: --seed is expected")
+	case f.one:
+		c.First, c.Count, c.Whole = f.seed, 1, true
+	case f.seeds != "":
+		c.First, c.Count, err = seedRange(f.seeds)
+	case f.length > 0:
+		c.First = uint64(time.Now().Unix()) * 1_000_000
+	case f.events == 0:
+		c.Count = 200
+	}
+	return c, err
+}
+
+// seedRange reads `200`, which is 1..200, or `A..B`.
+func seedRange(text string) (first, count uint64, err error) {
+	refused := fmt.Errorf("--seeds %q is neither a number of seeds nor a range; "+
+		"expected a form like 1000 or 500..999", text)
+	lo, hi, isRange := strings.Cut(text, "..")
+	if !isRange {
+		lo, hi = "1", text
+	}
+	if first, err = strconv.ParseUint(lo, 10, 64); err != nil {
+		return 0, 0, refused
+	}
+	last, err := strconv.ParseUint(hi, 10, 64)
+	if err != nil || last < first || last-first == ^uint64(0) {
+		return 0, 0, refused
+	}
+	return first, last - first + 1, nil
+}
+
+func (f *fuzzFlags) run(ctx context.Context, out, log io.Writer) error {
+	config, err := f.config()
+	if err != nil {
+		return cli.BadInput(err)
+	}
+	if f.show {
+		fmt.Fprint(out, fuzz.Draw(f.seed, config.Shape).Text())
+		return nil
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // little memory, much garbage
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	campaign := fuzz.NewCampaign(config)
+	bar := newProgress(log, campaign, &config)
+	report := campaign.Run(ctx)
+	bar.end()
+	failures := f.shrunk(ctx, report, log)
+	if f.json {
+		if err := f.printJSON(out, report, failures); err != nil {
+			return err
+		}
+	} else {
+		f.print(out, report, failures)
+	}
+	if len(failures) > 0 || report.Slow() {
+		return &cli.Exit{Code: cli.ExitUnmet}
+	}
+	return nil
+}
+
+// shrunk shrinks the first few failures: each takes up to --shrink.
+func (f *fuzzFlags) shrunk(ctx context.Context, r *fuzz.Report, log io.Writer) []fuzzFailure {
+	const few = 3
+	var all []fuzzFailure
+	for i := range r.Found {
+		x := fuzzFailure{Found: r.Found[i], command: f.repeatCommand(r.Found[i].Seed)}
+		if i < few && ctx.Err() == nil && x.Failure.Name != fuzz.Script {
+			if cli.IsTerminal(log) {
+				fmt.Fprintf(log, "shrinking seed %d, for at most %v …\n", x.Seed, f.budget.For)
+			}
+			x.shrunk = fuzz.Shrink(fuzz.Draw(x.Seed, f.shape()), x.Failure, f.budget)
+		}
+		all = append(all, x)
+	}
+	return all
+}
+
+// again returns the command that repeats a seed.
+func (f *fuzzFlags) repeatCommand(seed uint64) string {
+	text := "synod fuzz --seed " + strconv.FormatUint(seed, 10)
+	if f.adversary {
+		text += " --adversary"
+	}
+	if f.witness {
+		text += " --witness"
+	}
+	if f.nodes > 0 {
+		text += " --nodes " + strconv.Itoa(f.nodes)
+	}
+	return text
+}

@@ -1,0 +1,147 @@
+package lab
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodlab/synod/core/scenario/library"
+	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// LibraryCommand returns `synod library`.
+func LibraryCommand() *cobra.Command {
+	var asJSON, byTopic bool
+	var document string
+	c := &cobra.Command{
+		Use:   "library",
+		Short: "List the scenarios that come with Synod",
+		Long: `List the scenarios that come with Synod. 'synod run ID' runs one of them, and
+'synod show ID' prints its text.
+
+In a terminal, or with --topics, the scenarios are grouped by topic, in teaching order. In a pipe
+or a file, there is one line per scenario and no headings. --document lists the scenarios of one
+source document, in that document's order.
+
+With --json each entry also has its topic (topic), its position in teaching order (rank), a
+description of its document (source), its section there (place), the checks that it is about
+(checks), what it shows (outcome: breaks, stops or holds), the scenarios that fix its failure
+(next), and the scenarios whose failure it fixes (previous).`,
+		Args: cli.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			entries, err := catalogue()
+			if err != nil {
+				return err
+			}
+			if document != "" {
+				if entries, err = fromDocument(entries, document); err != nil {
+					return cli.BadInput(err)
+				}
+			}
+			// Scripts read one scenario per line, so only a terminal gets headings by default.
+			if !c.Flags().Changed("topics") {
+				byTopic = document == "" && !asJSON && cli.IsTerminal(c.OutOrStdout())
+			}
+			if byTopic {
+				slices.SortFunc(entries, func(a, b EntryJSON) int { return a.Rank - b.Rank })
+			}
+			if asJSON {
+				return cli.PrintJSON(c.OutOrStdout(), entries)
+			}
+			return listScenarios(c.OutOrStdout(), entries, byTopic)
+		},
+	}
+	c.Flags().BoolVar(&asJSON, "json", false,
+		"print the list as JSON, with the texts of the scenarios")
+	c.Flags().BoolVar(&byTopic, "topics", false,
+		"group the scenarios by topic (the default in a terminal)")
+	c.Flags().StringVar(&document, "document", "",
+		"list only the scenarios of the document with this `name`, such as karp")
+	return c
+}
+
+// fromDocument returns the entries of one document. The error lists the documents that exist.
+func fromDocument(entries []EntryJSON, name string) ([]EntryJSON, error) {
+	var found []EntryJSON
+	var known []string
+	for _, e := range entries {
+		if strings.EqualFold(e.Document, name) {
+			found = append(found, e)
+		}
+		known = append(known, fmt.Sprintf("\n  %-9s %s", e.Document, e.Source))
+	}
+	if found == nil {
+		return nil, fmt.Errorf("the library has no document %q; choose one of:%s", name,
+			strings.Join(slices.Compact(known), ""))
+	}
+	return found, nil
+}
+
+// listScenarios prints one row per scenario, and optionally a heading wherever the topic changes.
+func listScenarios(w io.Writer, entries []EntryJSON, headings bool) error {
+	// A tabwriter would align each topic separately.
+	var document, protocol int
+	for _, e := range entries {
+		document, protocol = max(document, len(e.Document)), max(protocol, len(e.Protocol))
+	}
+	var list strings.Builder
+	for i, e := range entries {
+		if headings && (i == 0 || e.Topic != entries[i-1].Topic) {
+			fmt.Fprintf(&list, "\n%s\n", e.Topic)
+		}
+		fmt.Fprintf(&list, "%s  %-*s  %-*s  %-6s  %s\n", e.ID, document, e.Document, protocol,
+			e.Protocol, e.Outcome, e.Title)
+	}
+	_, err := io.WriteString(w, strings.TrimPrefix(list.String(), "\n"))
+	return err
+}
+
+// EntryJSON is a scenario of the library as the page and other tools list it.
+type EntryJSON struct {
+	ID       string   `json:"id"`
+	Title    string   `json:"title"`
+	About    []string `json:"about"`
+	Topic    string   `json:"topic"`
+	Rank     int      `json:"rank"`
+	Document string   `json:"document"`
+	Source   string   `json:"source"`
+	Place    string   `json:"place"`
+	Protocol string   `json:"protocol"`
+	Checks   []string `json:"checks"`
+	Breaks   []string `json:"breaks"`
+	Outcome  string   `json:"outcome"`
+	Control  bool     `json:"control"`
+	Previous []string `json:"previous"`
+	Next     []string `json:"next"`
+	Cites    []string `json:"cites"`
+	Link     string   `json:"link"`
+	Text     string   `json:"text"`
+}
+
+func catalogue() ([]EntryJSON, error) {
+	cards, err := library.Index()
+	if err != nil {
+		return nil, err
+	}
+	entries := make([]EntryJSON, len(cards))
+	for i, c := range cards {
+		entries[i] = EntryJSON{ID: c.ID, Title: c.Title, About: c.About, Document: c.Document,
+			Place: c.Place, Protocol: c.Protocol, Checks: some(c.Checks), Breaks: some(c.Breaks),
+			Outcome: string(c.Outcome), Control: c.Control, Previous: some(c.Previous),
+			Next: some(c.Next), Cites: c.Cites, Link: link.Link{Text: c.Canonical}.String(),
+			Text: c.Text, Topic: c.Topic, Rank: c.Rank, Source: c.Source}
+	}
+	return entries, nil
+}
+
+// some returns list, or an empty one for nil, which JSON would write as null.
+func some(list []string) []string {
+	if list == nil {
+		return []string{}
+	}
+	return list
+}

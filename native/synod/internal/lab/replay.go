@@ -1,0 +1,129 @@
+package lab
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/version"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// replayBytes bounds the memory of a replica that a recording opens.
+const replayBytes = 1 << 30
+
+// ReplayCommand returns `synod replay`.
+func ReplayCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "replay FILE",
+		Short: "Replay the recording of a node, and print the hash of its output",
+		Long: `Replay a recording that 'synod serve --record' made, and print the hash of all that
+the replica put out: every message, record and result, byte for byte. The same recording has
+the same hash on every machine, and in the browser.
+
+Each start of a node has a recording of its own: FILE, then FILE.2, FILE.3 and so on. If a
+recording ends in the middle of an event, as after a crash, that event is left out.
+
+The inputs that 'synod trace' writes begin in the middle of a run, and hold a digest of each
+decision of the node. The exit code is 1 if the replica decides otherwise here.
+
+If another version of synod made the recording, the output says so. This version may then
+decide differently although the node worked correctly. To check the node, replay the recording
+with the version that made it.`,
+		Example: `  synod serve --data-dir d --record run.transcript
+  synod replay run.transcript
+  synod replay incident.node1.inputs`,
+		Args: cli.OneArg("a recording"),
+		RunE: func(c *cobra.Command, args []string) error {
+			f, err := os.Open(args[0])
+			if err != nil {
+				return cli.BadInput(err)
+			}
+			defer f.Close()
+			p, err := PlayBack(f)
+			if err != nil {
+				return cli.BadInputf("%s: %w", args[0], err)
+			}
+			fmt.Fprintf(c.OutOrStdout(), "%016x  %d events, %d drains\n", p.Hash(), p.Events(),
+				p.Drains())
+			return printComparison(c.OutOrStdout(), p.Comparison(), p.Foreign())
+		},
+	}
+}
+
+// printComparison reports whether the replay matched the recording, and whether another version
+// made the recording. Its error is the exit code.
+func printComparison(out io.Writer, c paxos.Comparison, f paxos.Foreign) error {
+	switch {
+	case c.Different > 0:
+		fmt.Fprintf(out, "%d decisions, %d NOT as recorded, the first at event %d\n", c.Decisions,
+			c.Different, c.First)
+	case c.Images > 0 && f.Abandoned == 0:
+		fmt.Fprintf(out, "%d decisions, each as recorded\n", c.Decisions)
+	}
+	if f.Abandoned > 0 {
+		fmt.Fprintf(out, "This version cannot follow the recording at event %d, and skipped the "+
+			"rest of that run.\n", f.Abandoned)
+	}
+	if f.Parts > 0 {
+		subject := "This file"
+		if uint64(f.Parts) < c.Images {
+			subject = "Part of this file"
+		}
+		fmt.Fprintf(out, "%s was %s.\nThis is synod %s, which may decide differently even if the "+
+			"node worked correctly.\nFor an exact replay, use the version that made the file.\n",
+			subject, recordedBy(f), version.Get().Version)
+	}
+	if own := c.Different - f.Different; own > 0 {
+		fmt.Fprintf(out, "This version recorded %d of the decisions that differ: the node "+
+			"computed wrongly, or the file is damaged.\n", own)
+	}
+	if c.Different > 0 || f.Abandoned > 0 {
+		return &cli.Exit{Code: cli.ExitUnmet, Err: nil}
+	}
+	return nil
+}
+
+func recordedBy(f paxos.Foreign) string {
+	if f.Program == "" {
+		return "recorded by another version of synod, an older one that did not record its name"
+	}
+	return fmt.Sprintf("recorded by another version of synod, %q", f.Program)
+}
+
+// PlayBack plays a transcript, a piece at a time.
+func PlayBack(r io.Reader) (*paxos.Player, error) {
+	const piece = 1 << 20
+	p := paxos.NewPlayer(replayBytes)
+	p.Program = version.Get().Version
+	var b []byte
+	for at := 0; ; {
+		if len(b)+piece > cap(b) {
+			b = append(make([]byte, 0, 2*len(b)+2*piece), b...)
+		}
+		n, err := r.Read(b[len(b) : len(b)+piece])
+		b = b[:len(b)+n]
+		if err != nil && !errors.Is(err, io.EOF) {
+			return nil, err
+		}
+		played, bad := p.Play(b)
+		if at += played; bad != nil {
+			if f := p.Foreign(); f.Parts > 0 {
+				bad = fmt.Errorf("%w; the file was %s", bad, recordedBy(f))
+			}
+			return nil, fmt.Errorf("at byte %d: %w", at, bad)
+		}
+		b = b[:copy(b, b[played:])]
+		if err != nil {
+			break
+		}
+	}
+	if p.Replica() == nil {
+		return nil, errors.New("it holds no event: a recording of a node is expected")
+	}
+	return p, nil
+}

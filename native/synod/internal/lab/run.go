@@ -1,0 +1,129 @@
+package lab
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodlab/synod/core/diagram"
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// runFlags are the flags of `synod run`.
+type runFlags struct {
+	json, svg, trace   bool
+	protocol, caseName string
+	publicURL          string
+}
+
+// RunCommand returns `synod run`.
+func RunCommand() *cobra.Command {
+	var f runFlags
+	c := &cobra.Command{
+		Use:   "run FILE|LINK|ID|-",
+		Short: "Run a scenario and judge its expectations",
+		Long: `Run a scenario: every case, every run of each family, and every control.
+
+It prints for each expectation whether it is met and, if the scenario has one run only, the
+table of state at the end. The exit code is 0 if all expectations are met and no safety check
+fails unexpectedly, 1 if not, and 2 for bad input.
+
+With --svg or --trace only the first run takes place and is printed. Nothing is checked, and the
+exit code is 0 or 2. With --protocol the result of each check is printed in place of the
+expectations, which were written for another protocol.`,
+		Example: `  synod run K-15
+  synod run --svg K-15 > picture.svg
+  synod run --trace K-15 | jq .kind
+  synod run --protocol paxos my.synod`,
+		Args: cli.OneArg("a file, a link, an id of the library, or -"),
+		RunE: func(c *cobra.Command, args []string) error {
+			return f.run(c.OutOrStdout(), args[0])
+		},
+	}
+	flags := c.Flags()
+	flags.BoolVar(&f.json, "json", false, "print the verdict as one JSON object")
+	flags.BoolVar(&f.svg, "svg", false, "print the first run as a space-time diagram, in SVG")
+	flags.BoolVar(&f.trace, "trace", false,
+		"print the events of the first run, one JSON object a line")
+	flags.StringVar(&f.protocol, "protocol", "",
+		"run the same steps on protocol `NAME`; its options may follow the name")
+	flags.StringVar(&f.caseName, "case", "", "run only the case called `NAME`")
+	flags.StringVar(&f.publicURL, "public-url", "", "`URL` of a playground, put before the link")
+	c.MarkFlagsMutuallyExclusive("json", "svg", "trace")
+	return c
+}
+
+func (f *runFlags) run(w io.Writer, arg string) error {
+	if err := cli.CheckURL("--public-url", f.publicURL); err != nil {
+		return cli.BadInput(err)
+	}
+	s, err := read(arg)
+	if err != nil {
+		return cli.BadInput(err)
+	}
+	file, err := s.parse()
+	if err != nil {
+		return err
+	}
+	choice := scenario.Choice{Case: f.caseName}
+	if f.caseName == "" && f.protocol == "" {
+		choice.First = s.compare
+	}
+	if f.protocol != "" {
+		if choice.Protocol, err = scenario.ParseProtocol(f.protocol, scenario.Known()); err != nil {
+			var errs scenario.Errors
+			if errors.As(err, &errs) {
+				for _, e := range errs {
+					e.File = "--protocol"
+				}
+			}
+			return cli.BadInput(err)
+		}
+	}
+	if f.svg || f.trace {
+		return f.first(w, file, &choice)
+	}
+	v, err := scenario.RunFile(file, choice)
+	if err != nil {
+		return cli.BadInput(err)
+	}
+	warn(v.Warnings[len(file.Warnings):])
+	v.Link = f.publicURL + link.Link{Text: scenario.Format(file)}.String()
+	if f.json {
+		fmt.Fprintln(w, string(v.AppendJSON(nil)))
+	} else {
+		report(w, file.Name, v, choice.Protocol != nil)
+	}
+	if !v.Passed {
+		return &cli.Exit{Code: cli.ExitUnmet}
+	}
+	return nil
+}
+
+// first prints the first run of the file, or of the case that was chosen.
+func (f *runFlags) first(w io.Writer, file *scenario.File, choice *scenario.Choice) error {
+	r, err := scenario.First(file, *choice)
+	if err != nil {
+		return cli.BadInput(err)
+	}
+	out := bufio.NewWriter(w)
+	defer out.Flush()
+	if f.trace {
+		var line []byte
+		for i := range r.Log.Records {
+			line = r.Log.AppendJSON(line[:0], i)
+			out.Write(line)
+		}
+		return nil
+	}
+	var d diagram.Diagram
+	options := diagram.Options{Words: r.Words("")}
+	picture := r.Picture(f.publicURL + link.Link{Text: scenario.Format(file)}.String())
+	out.Write(diagram.AppendSVG(nil, &d, r.Log, &options, picture))
+	return nil
+}

@@ -1,0 +1,299 @@
+package play
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+const (
+	// playSegmentMiB is small because each node reserves a log segment on disk when it starts.
+	playSegmentMiB = "8"
+	// leaderTimeout is how long a new cluster may take to elect a leader.
+	leaderTimeout = time.Minute
+	// shutdownTimeout is how long a node may take to shut down before it is killed.
+	shutdownTimeout = 10 * time.Second
+)
+
+// localCluster runs the nodes of `synod play` as child processes.
+type localCluster struct {
+	flags *playFlags
+	dir   string
+	log   *lines
+	nodes []*localNode
+
+	ctx      context.Context // cancelling it shuts down all processes
+	shutDown context.CancelFunc
+	running  sync.WaitGroup
+	mu       sync.Mutex // guards the sockets and the process of each node
+}
+
+// localNode is one node, whether it is running or not. Its addresses never change.
+type localNode struct {
+	number int
+	nodeAddresses
+	// sockets are opened here and inherited by the next process, so that a busy port is reported
+	// to the user instead of in that process's log.
+	sockets []*os.File
+	process *os.Process   // nil while the node is stopped
+	exited  chan struct{} // closed when the process has exited
+}
+
+// nodeAddresses are the three addresses at which a node listens.
+type nodeAddresses struct{ client, peer, http string }
+
+func newLocalCluster(f *playFlags, dir string, log io.Writer) *localCluster {
+	c := &localCluster{flags: f, dir: dir, log: &lines{w: log}}
+	c.ctx, c.shutDown = context.WithCancel(context.Background())
+	for i := range f.nodes {
+		c.nodes = append(c.nodes, &localNode{number: i + 1})
+	}
+	return c
+}
+
+// openPorts chooses the addresses of all nodes, and opens their sockets.
+func (c *localCluster) openPorts() error {
+	for _, n := range c.nodes {
+		for i, address := range [...]*string{&n.client, &n.peer, &n.http} {
+			l, err := c.flags.listen(nodePortOffset(n.number, i))
+			if err != nil {
+				return err
+			}
+			*address = l.Addr().String()
+			if err := n.keepSocket(l); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// reopenPorts opens the sockets of a stopped node again. They are closed while it is stopped, so
+// that peers and clients are refused just as they would be after a real crash.
+func (n *localNode) reopenPorts() error {
+	for _, address := range [...]string{n.client, n.peer, n.http} {
+		l, err := net.Listen("tcp", address)
+		if err != nil {
+			return err
+		}
+		if err := n.keepSocket(l); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keepSocket turns a listener into a file that a process can inherit.
+func (n *localNode) keepSocket(l net.Listener) error {
+	defer l.Close()
+	socket, err := l.(*net.TCPListener).File()
+	if err == nil {
+		n.sockets = append(n.sockets, socket)
+	}
+	return err
+}
+
+func (n *localNode) closeSockets() {
+	for _, socket := range n.sockets {
+		_ = socket.Close()
+	}
+	n.sockets = nil
+}
+
+// startAll starts the nodes, and waits until each follows a leader or ctx is cancelled.
+func (c *localCluster) startAll(ctx context.Context) error {
+	for _, n := range c.nodes {
+		if err := c.start(n); err != nil {
+			return err
+		}
+	}
+	ctx, stop := context.WithTimeout(ctx, leaderTimeout)
+	defer stop()
+	for _, n := range c.nodes {
+		for !healthy(ctx, n.http) {
+			select {
+			case <-ctx.Done():
+				if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+					return fmt.Errorf("the nodes have no leader after %v", leaderTimeout)
+				}
+				return nil
+			case <-time.After(50 * time.Millisecond):
+			}
+			for _, other := range c.nodes {
+				if c.pid(other) == 0 {
+					return fmt.Errorf("node %d could not start", other.number)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// start runs a node's process, unless it is running already. The process stops when the pipe to its
+// standard input closes, which happens even if this process is killed.
+func (c *localCluster) start(n *localNode) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if n.process != nil {
+		return nil
+	}
+	defer n.closeSockets() // the process has its own copies
+	restart := n.sockets == nil
+	if restart {
+		if err := n.reopenPorts(); err != nil {
+			return err
+		}
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(c.ctx, self, c.arguments(n)...)
+	cmd.Env = cli.WithoutSettings(os.Environ())
+	cmd.Stderr = &prefixed{lines: c.log, prefix: fmt.Sprintf("node %d: ", n.number)}
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.WaitDelay = shutdownTimeout
+	cmd.ExtraFiles = n.sockets
+	if _, err := cmd.StdinPipe(); err != nil { // cmd holds it open until Wait returns
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	n.process, n.exited = cmd.Process, make(chan struct{})
+	if restart {
+		c.log.line(fmt.Sprintf("node %d has restarted as process %d", n.number, cmd.Process.Pid))
+	}
+	c.running.Go(func() { c.reap(n, cmd) })
+	return nil
+}
+
+// reap waits until a node's process exits, and marks the node as stopped.
+func (c *localCluster) reap(n *localNode, cmd *exec.Cmd) {
+	err := cmd.Wait()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	// A clean exit is not reported, because Ctrl-C in a terminal may reach the nodes first.
+	if err != nil && c.ctx.Err() == nil {
+		c.log.line(fmt.Sprintf("node %d has stopped: %v", n.number, err))
+	}
+	n.process = nil
+	close(n.exited)
+}
+
+// kill crashes a node, and waits until its process is gone. A clean shutdown would hand over the
+// leadership first, and there would be no failure to watch.
+func (c *localCluster) kill(n *localNode) error {
+	c.mu.Lock()
+	process, exited := n.process, n.exited
+	c.mu.Unlock()
+	if process == nil {
+		return nil
+	}
+	if err := process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
+		return err
+	}
+	<-exited
+	return nil
+}
+
+// pid returns the id of a node's process, or 0 if the node is stopped.
+func (c *localCluster) pid(n *localNode) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if n.process == nil {
+		return 0
+	}
+	return n.process.Pid
+}
+
+// close shuts down all nodes and waits for them. No node can start afterwards.
+func (c *localCluster) close() {
+	c.mu.Lock()
+	c.shutDown()
+	for _, n := range c.nodes {
+		n.closeSockets()
+	}
+	c.mu.Unlock()
+	c.running.Wait()
+}
+
+func (c *localCluster) arguments(n *localNode) []string {
+	var peers, pages []string
+	for _, other := range c.nodes {
+		peers = append(peers, strconv.Itoa(other.number)+"="+other.peer)
+		pages = append(pages, strconv.Itoa(other.number)+"="+other.http)
+	}
+	number := strconv.Itoa(n.number)
+	args := []string{"serve", "--until-stdin-ends", "--inherit", "--node", number,
+		"--cluster", "play", "--data-dir", nodeDir(c.dir, n.number),
+		"--peers", strings.Join(peers, ","), "--http-peers", strings.Join(pages, ","),
+		"--client-listen", n.client, "--peer-listen", n.peer, "--http-listen", n.http,
+		"--log-level", c.flags.level, "--segment-mib", playSegmentMiB}
+	if c.flags.record != "" {
+		args = append(args, "--record", filepath.Join(c.flags.record, "node"+number+".transcript"))
+	}
+	if c.flags.values {
+		args = append(args, "--trace-values")
+	}
+	return args
+}
+
+func healthy(ctx context.Context, address string) bool {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/healthz", nil)
+	if err != nil {
+		return false
+	}
+	answer, err := http.DefaultClient.Do(r)
+	if err != nil {
+		return false
+	}
+	defer answer.Body.Close()
+	return answer.StatusCode == http.StatusOK
+}
+
+// lines lets several goroutines write whole lines.
+type lines struct {
+	mu sync.Mutex
+	w  io.Writer
+}
+
+func (l *lines) line(text string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	fmt.Fprintln(l.w, text)
+}
+
+// prefixed puts a prefix before each line that is written to it.
+type prefixed struct {
+	lines  *lines
+	prefix string
+	rest   []byte
+}
+
+// Write implements io.Writer. It holds back an incomplete line.
+func (p *prefixed) Write(b []byte) (int, error) {
+	p.rest = append(p.rest, b...)
+	for {
+		n, line, err := bufio.ScanLines(p.rest, false)
+		if err != nil || n == 0 {
+			return len(b), nil
+		}
+		p.lines.line(p.prefix + string(line))
+		p.rest = p.rest[n:]
+	}
+}

@@ -1,0 +1,107 @@
+package play
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"strconv"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/playground"
+)
+
+// playHandler serves the page of `synod play`. It runs in the parent process, so the page keeps
+// working whichever nodes are stopped, and `synod serve` has no way to stop or start a process.
+func playHandler(c *localCluster) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/", playground.Handler(playground.Options{}))
+	mux.HandleFunc("GET /cluster.json", c.serveList)
+	for _, n := range c.nodes {
+		prefix := "/" + n.path()
+		proxy := http.StripPrefix(prefix, proxyTo(n))
+		mux.Handle("GET "+prefix+"/trace", proxy)
+		mux.Handle("GET "+prefix+"/kv", proxy)
+		mux.Handle("POST "+prefix+"/stop", control(func() error { return c.kill(n) }))
+		mux.Handle("POST "+prefix+"/restart", control(func() error { return c.start(n) }))
+	}
+	return localOnly(mux)
+}
+
+// path is where the page finds a node, relative to itself.
+func (n *localNode) path() string { return "nodes/" + strconv.Itoa(n.number) }
+
+// ListedNode is a node in cluster.json. The first three fields are those of `synod serve`.
+type ListedNode struct {
+	Name    string `json:"name"`
+	Trace   string `json:"trace"`
+	KV      string `json:"kv"`
+	Client  string `json:"client"`        // the address of its etcd API
+	Control string `json:"control"`       // the path below which stop and restart are
+	PID     int    `json:"pid,omitempty"` // absent while it is stopped
+}
+
+func (c *localCluster) serveList(w http.ResponseWriter, _ *http.Request) {
+	var nodes []ListedNode
+	for _, n := range c.nodes {
+		nodes = append(nodes, ListedNode{Name: strconv.Itoa(n.number), Trace: n.path() + "/trace",
+			KV: n.path() + "/kv", Client: n.client, Control: n.path(), PID: c.pid(n)})
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Cache-Control", "no-store")
+	_ = json.NewEncoder(w).Encode(map[string]any{"nodes": nodes}) // only if the client has gone
+}
+
+// proxyTo forwards a WebSocket to a node. Host and Origin pass unchanged, so the node itself
+// refuses pages of other origins.
+func proxyTo(n *localNode) http.Handler {
+	return &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Scheme, r.Out.URL.Host = "http", n.http
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
+			http.Error(w, fmt.Sprintf("node %d does not answer: %v", n.number, err),
+				http.StatusBadGateway)
+		},
+	}
+}
+
+// control serves an action on a process to the page itself, and to no other site.
+func control(action func() error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		// A browser sets both headers, and scripts cannot change them. Only old browsers leave out
+		// the second. A page on another port of this machine is another site too.
+		site := r.Header.Get("Sec-Fetch-Site")
+		if r.Header.Get("Origin") != "http://"+r.Host || site != "" && site != "same-origin" {
+			http.Error(w, "only the page of `synod play` may stop and restart nodes",
+				http.StatusForbidden)
+			return
+		}
+		if err := action(); err != nil {
+			http.Error(w, err.Error(), http.StatusConflict)
+			return
+		}
+		w.WriteHeader(http.StatusNoContent)
+	}
+}
+
+// localOnly refuses requests from other machines, and requests under a name that someone else could
+// point at this machine (DNS rebinding). The port is not checked, so that an SSH tunnel works.
+func localOnly(next http.Handler) http.HandlerFunc {
+	isLocal := func(address string) bool {
+		return cli.IsLoopback((&url.URL{Host: address}).Hostname())
+	}
+	return func(w http.ResponseWriter, r *http.Request) {
+		if !isLocal(r.RemoteAddr) || !isLocal(r.Host) {
+			http.Error(w, "`synod play` answers only on this machine, as localhost or 127.0.0.1",
+				http.StatusForbidden)
+			return
+		}
+		// A site that framed the page could trick you into clicking a node.
+		w.Header().Set("X-Frame-Options", "SAMEORIGIN")
+		w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
+		w.Header().Set("X-Content-Type-Options", "nosniff")
+		next.ServeHTTP(w, r)
+	}
+}

@@ -1,0 +1,247 @@
+package play
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+const (
+	// playNodes is the default size of the cluster.
+	playNodes = 3
+	// maxPlayNodes is the number of nodes that the page can tell apart by colour.
+	maxPlayNodes = 7
+	// playBasePort gives node 1 the same ports as `synod serve`.
+	playBasePort = 2378
+	// portsPerNode is the distance between the ports of two nodes.
+	portsPerNode = 100
+	// lastListener is the position of the highest of a node's three ports.
+	lastListener = 2
+	// sizeFile records how many nodes a data directory was created for.
+	sizeFile = "NODES"
+)
+
+// playFlags are the flags of `synod play`.
+type playFlags struct {
+	dir, record, level    string
+	length                time.Duration
+	values                bool
+	nodes, basePort       int
+	nodesGiven, portGiven bool
+}
+
+// Command returns `synod play`.
+func Command() *cobra.Command {
+	var f playFlags
+	c := &cobra.Command{
+		Use:   "play",
+		Short: "Run a cluster on this machine, with a page to watch and control it",
+		Long: `Run a cluster on this machine, with a page that shows what it does. Each node is a
+separate 'synod serve' process, as in production. In the page you can write and read keys, and
+click a node to kill or restart its process. A restarted node keeps its data.
+
+Everything listens on 127.0.0.1 only. The page uses the base port, and node 1 uses the next three
+ports for clients, peers and HTTP. Each further node adds 100 to these. If a port is busy and you
+did not set --base-port, a free port is used instead. The command prints the addresses.
+
+Ctrl-C stops all nodes. Their data is then deleted, unless you set --data-dir.`,
+		Example: "  synod play\n  synod play --nodes 5 --base-port 8000\n" +
+			"  synod play --data-dir mine --for 10s",
+		Args: cli.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+			if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
+				signals = append(signals, syscall.SIGHUP)
+			}
+			ctx, stop := signal.NotifyContext(c.Context(), signals...)
+			defer stop()
+			f.nodesGiven, f.portGiven = c.Flags().Changed("nodes"), c.Flags().Changed("base-port")
+			if err := f.check(); err != nil {
+				return cli.BadInput(err)
+			}
+			return cli.Failed(f.run(ctx, c.OutOrStdout(), c.ErrOrStderr()))
+		},
+	}
+	flags := c.Flags()
+	flags.IntVar(&f.nodes, "nodes", playNodes,
+		"`NUMBER` of nodes, from 1 to 7; an existing --data-dir keeps the number it has")
+	flags.IntVar(&f.basePort, "base-port", playBasePort,
+		"`PORT` of the page; the ports of the nodes follow it. 0 picks free ports")
+	flags.StringVar(&f.dir, "data-dir", "",
+		"keep the data of the nodes in `DIR` instead of a temporary directory")
+	flags.DurationVar(&f.length, "for", 0,
+		"stop after this `DURATION`, such as 10m; 0 runs until you interrupt it")
+	flags.StringVar(&f.record, "record", "",
+		"record the inputs of each node in `DIR`, which must exist, for 'synod replay'")
+	flags.BoolVar(&f.values, "trace-values", true,
+		"show keys and values in the page and in traces; =false shows digests instead")
+	flags.StringVar(&f.level, "log-level", "error",
+		"lowest `LEVEL` that the nodes log: debug, info, warn or error")
+	return c
+}
+
+// check validates the flags, and takes the number of nodes from an existing data directory.
+func (f *playFlags) check() error {
+	if f.length < 0 {
+		return fmt.Errorf("--for %v: the duration must not be negative", f.length)
+	}
+	if _, err := cli.ParseLogLevel(f.level); err != nil {
+		return err
+	}
+	if f.nodes < 1 || f.nodes > maxPlayNodes {
+		return fmt.Errorf("--nodes %d: the number must be from 1 to %d", f.nodes, maxPlayNodes)
+	}
+	switch stored, err := storedSize(f.dir); {
+	case err != nil:
+		return err
+	case stored == 0:
+	case !f.nodesGiven:
+		f.nodes = stored
+	case stored != f.nodes:
+		return fmt.Errorf("--nodes %d: %s was created with --nodes %d; leave out --nodes to start "+
+			"that cluster, or choose another --data-dir", f.nodes, f.dir, stored)
+	}
+	if highest := 65535 - nodePortOffset(f.nodes, lastListener); f.basePort < 0 ||
+		f.basePort > highest {
+		return fmt.Errorf("--base-port %d: the port must be from 0 to %d, to leave room for the "+
+			"ports of the nodes", f.basePort, highest)
+	}
+	return nil
+}
+
+// storedSize returns how many nodes a data directory was created for, or 0 if it is new.
+func storedSize(dir string) (int, error) {
+	if dir == "" {
+		return 0, nil
+	}
+	name := filepath.Join(dir, sizeFile)
+	text, err := os.ReadFile(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		// Earlier releases wrote no such file, and always ran three nodes.
+		for number := 1; number <= playNodes; number++ {
+			if _, err := os.Stat(nodeDir(dir, number)); err == nil {
+				return playNodes, nil
+			}
+		}
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	size, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	if err != nil || size < 1 || size > maxPlayNodes {
+		return 0, fmt.Errorf("%s is damaged: write the number of nodes into it, from 1 to %d", name,
+			maxPlayNodes)
+	}
+	return size, nil
+}
+
+// storeSize creates a data directory for so many nodes, unless it is one already.
+func storeSize(dir string, size int) error {
+	if stored, err := storedSize(dir); stored != 0 || err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, sizeFile), fmt.Appendln(nil, size), 0o600)
+}
+
+func nodeDir(dir string, number int) string {
+	return filepath.Join(dir, "node"+strconv.Itoa(number))
+}
+
+// nodePortOffset returns the distance from the base port to one of the three ports of a node.
+func nodePortOffset(number, listener int) int { return 1 + (number-1)*portsPerNode + listener }
+
+// listen opens the port at an offset from the base port.
+func (f *playFlags) listen(offset int) (net.Listener, error) {
+	const anyPort = "127.0.0.1:0"
+	if f.basePort == 0 {
+		return net.Listen("tcp", anyPort)
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(f.basePort+offset))
+	switch {
+	case err == nil:
+		return l, nil
+	case !f.portGiven:
+		return net.Listen("tcp", anyPort)
+	}
+	return nil, fmt.Errorf("--base-port %d: %w; choose another base port, or 0 for free ports",
+		f.basePort, err)
+}
+
+// run starts the cluster and its page, prints their addresses, and waits for the end.
+func (f *playFlags) run(ctx context.Context, out, log io.Writer) (err error) {
+	page, err := f.listen(0)
+	if err != nil {
+		return err
+	}
+	defer page.Close()
+	dir := f.dir
+	if dir == "" {
+		if dir, err = os.MkdirTemp("", "synod-play-"); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	}
+	cluster := newLocalCluster(f, dir, log)
+	defer cluster.close()
+	// The ports come first, so that a busy one leaves no data directory behind.
+	if err := cluster.openPorts(); err != nil {
+		return err
+	}
+	if err := storeSize(dir, f.nodes); err != nil {
+		return err
+	}
+	if err := cluster.startAll(ctx); err != nil || ctx.Err() != nil {
+		return err
+	}
+
+	server := &http.Server{Handler: playHandler(cluster), ReadHeaderTimeout: 10 * time.Second}
+	defer server.Close()
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(page) }()
+	fmt.Fprint(out, playGreeting(cluster, page.Addr()))
+	var timeUp <-chan time.Time
+	if f.length > 0 {
+		timeUp = time.After(f.length)
+	}
+	select {
+	case <-ctx.Done():
+	case <-timeUp:
+	case err = <-served:
+	}
+	return err
+}
+
+func playGreeting(cluster *localCluster, page net.Addr) string {
+	var clients, pids []string
+	for _, n := range cluster.nodes {
+		clients, pids = append(clients, n.client), append(pids, strconv.Itoa(cluster.pid(n)))
+	}
+	return fmt.Sprintf(`The cluster is running and has a leader. Open the page in your browser.
+
+  page       http://%s/
+  clients    etcdctl --endpoints %s put greeting hello
+  processes  %s
+  data       %s
+
+Press Ctrl-C to stop it.
+`, page, strings.Join(clients, ","), strings.Join(pids, ", "), cluster.dir)
+}

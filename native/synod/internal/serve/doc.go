@@ -1,0 +1,3 @@
+// Package serve implements `synod serve`, which runs one node with its client, peer and HTTP
+// ports.
+package serve

@@ -1,0 +1,135 @@
+package serve
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/synod/internal/admin"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/native/synod/internal/datadir"
+)
+
+// manifest is what the tests read of an object of Kubernetes.
+type manifest struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Spec     struct {
+		ServiceName string `yaml:"serviceName"`
+		Replicas    int
+		Ordinals    struct{ Start int }
+		Template    struct {
+			Spec struct {
+				Containers []struct {
+					Args []string
+					Env  []struct{ Name, Value string }
+				}
+				Volumes []struct {
+					Secret struct{ Items []struct{ Key, Path string } }
+				}
+			}
+		}
+	}
+}
+
+// statefulSet reads the StatefulSet, and checks that its pods get names by which they are found.
+func statefulSet(t *testing.T) *manifest {
+	t.Helper()
+	file, err := os.ReadFile("../../../kubernetes/synod.yaml")
+	require.NoError(t, err)
+	services, set := map[string]bool{}, (*manifest)(nil)
+	for d := yaml.NewDecoder(bytes.NewReader(file)); ; {
+		m := new(manifest)
+		if err := d.Decode(m); err == io.EOF {
+			break
+		}
+		require.NoError(t, err)
+		switch m.Kind {
+		case "Service":
+			services[m.Metadata.Name] = true
+		case "StatefulSet":
+			set = m
+		}
+	}
+	require.NotNil(t, set)
+	require.True(t, services[set.Spec.ServiceName])
+	return set
+}
+
+// mounted makes the certificates of five nodes as the manual says, and returns the folder in which
+// the pods see them.
+func mounted(t *testing.T, set *manifest) string {
+	t.Helper()
+	certs, folder := t.TempDir(), t.TempDir()
+	for _, args := range []string{
+		"cluster --peers 1=synod-1.synod:2380,2=synod-2.synod:2380,3=synod-3.synod:2380",
+		"node 4 synod-4.synod", "node 5 synod-5.synod",
+	} {
+		root := &cobra.Command{}
+		root.AddCommand(datadir.CertCommand())
+		root.SetOut(io.Discard)
+		root.SetArgs(append([]string{"cert", "--cluster", "demo", "--dir", certs},
+			strings.Fields(args)...))
+		require.NoError(t, root.Execute(), args)
+	}
+	for _, item := range set.Spec.Template.Spec.Volumes[0].Secret.Items {
+		require.NoError(t,
+			os.Link(filepath.Join(certs, item.Key), filepath.Join(folder, item.Path)))
+	}
+	return folder
+}
+
+func TestEachPodOfTheStatefulSetIsANodeThatTheOthersFind(t *testing.T) {
+	set := statefulSet(t)
+	container, certs := set.Spec.Template.Spec.Containers[0], mounted(t, set)
+	root := &cobra.Command{}
+	root.AddCommand(cli.Configurable(Command()), cli.Configurable(admin.StatusCommand()))
+	known := cli.Settings(root)
+	require.Equal(t, []string{"serve"}, container.Args)
+	for number := set.Spec.Ordinals.Start; number < set.Spec.Ordinals.Start+5; number++ {
+		pod := fmt.Sprintf("%s-%d", set.Metadata.Name, number)
+		var n cli.NodeNumber
+		require.NoError(t, n.FromHost(pod))
+		require.EqualValues(t, number, n)
+		var f serveFlags
+		c := cli.Configurable(Command())
+		c.ResetFlags()
+		f.define(c)
+		for _, v := range container.Env {
+			flag := cli.FlagName(v.Name)
+			if v.Name == "POD_NAME" {
+				continue
+			}
+			require.Contains(t, known, flag)
+			if c.Flags().Lookup(flag) == nil {
+				continue // for the commands that ask a node
+			}
+			value := strings.NewReplacer("$(POD_NAME)", pod, "/tls/", certs+"/").Replace(v.Value)
+			if flag == "node" {
+				require.Equal(t, "hostname", value)
+				value = fmt.Sprint(number)
+			}
+			require.NoError(t, c.Flags().Set(flag, value), v.Name)
+		}
+		f.dir = t.TempDir() + "/data"
+		var log bytes.Buffer
+		p, err := f.serverConfig(&log)
+		require.NoError(t, err, pod)
+		founds := number < set.Spec.Ordinals.Start+set.Spec.Replicas
+		require.Equal(t, !founds, p.node.Join, "%s: those that are added later join", pod)
+		require.Equal(t, pod+"."+set.Spec.ServiceName+":2380", p.node.Peers[paxos.NodeID(number)])
+		log.Reset()
+		warnOfReach(p.log, &p.node, f.peer, f.advertise)
+		require.Empty(t, log.String())
+	}
+}

@@ -1,0 +1,27 @@
+package serve
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/node"
+)
+
+func TestHistoryIsKeptByTimeOrByRevisions(t *testing.T) {
+	for _, c := range []struct {
+		mode, retention string
+		want            node.Config
+	}{
+		{"periodic", "0", node.Config{}},
+		{"periodic", "72", node.Config{KeepFor: 72 * time.Hour}},
+		{"periodic", "10m", node.Config{KeepFor: 10 * time.Minute}},
+		{"revision", "1000", node.Config{KeepRevisions: 1000}},
+		{"revision", "0", node.Config{}},
+	} {
+		f, got := spaceFlags{mode: c.mode, retention: c.retention}, node.Config{}
+		require.NoError(t, f.fill(&got))
+		require.Equal(t, c.want, got)
+	}
+}
