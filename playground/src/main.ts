@@ -326,9 +326,11 @@ let nextClusterFrame = 0;
 /** Draws the cluster view. It comes after the panels, which decide how much room it has. */
 function drawCluster(): void {
   const nodes = element("nodes");
-  const box = { width: nodes.clientWidth, height: nodes.clientHeight };
   cancelAnimationFrame(nextClusterFrame);
-  if (!box.width || !loaded) return void render(nothing, nodes);
+  // Measuring forces a layout, so it comes last.
+  if (!loaded || app.picture !== "cluster" || !nodes.clientWidth)
+    return void render(nothing, nodes);
+  const box = { width: nodes.clientWidth, height: nodes.clientHeight };
   const { source, moved } = store.run.state;
   const picture = source === "cluster" ? loaded.views.livePicture : loaded.views.clusterPicture;
   keepFocus(() => render(picture(loaded!.app, box, pick), nodes));

@@ -54,7 +54,7 @@ export function arrange(cluster: Cluster, { width, height }: Size): Geometry {
     clamp(Math.min(width, height) * 0.072, 22, 48),
     (0.36 * width) / widest,
   );
-  const text = compact ? { width: 5.9, height: 13 } : { width: 7.4, height: 19 };
+  const text = compact ? { width: 6.2, height: 13 } : { width: 7.4, height: 19 };
   const label = cluster.longestCell ?? 0;
   const cell = compact
     ? { width: Math.max(31, label * 6.1 + 7), height: 18 }

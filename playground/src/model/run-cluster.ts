@@ -71,6 +71,7 @@ function learn(trace: Trace, layout: Layout): Known {
 /** A command in few characters: x=1 for C1:put(x,1)#7. */
 function cellLabel(value: string): string {
   if (value === "no-op") return "–";
+  if (value.startsWith("members ")) return "members";
   return value.replace(/^\w+:|#\d+$/g, "").replace(/^put\(([^,]*),(.*)\)$/, "$1=$2");
 }
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ballotsOf, slotsOf } from "../../src/panels/ballots";
 import { following } from "../../src/panels/causes";
 import { logsOf } from "../../src/panels/log-grid";
-import { run } from "./library";
+import { run, runText } from "./library";
 
 test("a later ballot is bound to the value that its promises tell", () => {
   const { trace } = run("K-26");
@@ -31,4 +31,24 @@ test("to follow a command shows none of the others", () => {
   const events = [...following(trace, "m2")];
   assert.ok(events.length > 5);
   assert.ok(events.every((i) => trace.value(i) === "m2" || trace.vValue(i) === "m2"));
+});
+
+test("a ballot shows its proposal once it is sent, and a refusal reports no vote", () => {
+  const { trace } = runText(`protocol paxos refuse=nack
+proposers P Q
+acceptors A
+schedule by-hand
+P proposes red with 1
+deliver all prepare
+deliver all promise
+Q proposes blue with 2
+deliver all prepare
+deliver all accept
+`);
+  const [first, second] = ballotsOf(trace, trace.count, 0);
+  assert.deepEqual([first!.proposes, second!.proposes], ["red", ""]);
+  assert.deepEqual(
+    [...first!.votes.values()].map((v) => [v.value, v.told]),
+    [["", ""]],
+  );
 });
