@@ -85,6 +85,7 @@ export class Lessons {
   open(to: Place | undefined): void {
     if (!to) return;
     this.leave();
+    this.store.set({ unfolded: false });
     this.visit.page = undefined;
     void this.session.begin(to.page.run);
   }

@@ -114,7 +114,7 @@ export class Address {
     const lesson = this.lesson(asked);
     if (lesson && !unwritten) {
       // A lesson's text refers to the cluster view, whatever the workbench showed before.
-      this.store.set({ picture: undefined });
+      this.store.set({ picture: undefined, unfolded: false });
       return await this.session.begin(lesson.page.run);
     }
     if (asked.length > 1 && asked !== "#workbench" && asked !== CLUSTER) {
