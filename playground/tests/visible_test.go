@@ -9,21 +9,6 @@ import (
 
 // These tests look at what is on the screen, and not at the text in the document.
 
-// pixelsOf lists the points of the window at which the picture has a colour of the style sheet.
-func pixelsOf(colour string) string {
-	return `(() => {
-		const c = document.querySelector("#diagram"), box = c.getBoundingClientRect();
-		const [r, g, b] = getComputedStyle(c).getPropertyValue("` + colour + `")
-			.match(/\w\w/g).map((hex) => parseInt(hex, 16));
-		const {data} = c.getContext("2d").getImageData(0, 0, c.width, c.height);
-		const all = [], scale = box.width / c.width;
-		for (let i = 0; i < c.width * c.height; i++)
-			if (data[4 * i] === r && data[4 * i + 1] === g && data[4 * i + 2] === b)
-				all.push([box.x + i % c.width * scale, box.y + Math.floor(i / c.width) * scale]);
-		return all;
-	})()`
-}
-
 // pictureInSight is the share of the window's height in which the picture can be seen.
 const pictureInSight = `(() => {
 	const c = document.querySelector("#diagram");
