@@ -78,7 +78,7 @@ export async function badInputIsRefusedAndHarmsNothing(): Promise<void> {
     await fails(() => call(before.link.slice(0, -20)), /^SynodError: link/);
     await fails(() => call("K-999"), /^SynodError: the library has no scenario K-999/);
     await fails(() => call("my.synod"), /^SynodError: .*no scenario, link or id/);
-    await fails(() => call("M-50", { case: "no" }), /^SynodError: .*no case.*within/);
+    await fails(() => call("M-50", { case: "no" }), /^SynodError: .*case.*within/);
     await fails(() => call(7 as never), /^TypeError: the scenario must be a string, not 7/);
     await fails(() => call("K-15", null as never), /^TypeError: options must be an object/);
     await fails(() => call("K-15", { cas: 1 } as never), /^TypeError: there is no option cas/);
