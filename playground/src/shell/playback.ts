@@ -18,7 +18,7 @@ export function transport(app: App): TemplateResult {
     button(trace.count === 0, name, title, click, more);
   return html` ${branches(app)}
     <div class="keys" role="group" aria-label="Playback">
-      ${key("first", "Go to the start (Home)", () => app.go(0), "wide-only")}
+      ${key("first", "To the beginning (Home)", () => app.go(0), "wide-only")}
       ${key(
         "reverse",
         playing < 0 ? "Pause" : "Play backwards",
@@ -33,7 +33,7 @@ export function transport(app: App): TemplateResult {
         "primary",
       )}
       ${key("next", "Step forward (→)", () => step(1))}
-      ${key("last", "Go to the end (End)", () => app.go(trace.count), "wide-only")}
+      ${key("last", "To the end (End)", () => app.go(trace.count), "wide-only")}
     </div>
     ${slider(app)}
     <output class="count" aria-live="off">${position}<span> / ${trace.count}</span></output>
