@@ -11,7 +11,7 @@ import (
 // RunsNodes marks a command that not every system has.
 func RunsNodes(c *cobra.Command) *cobra.Command { return c }
 
-// takesEscapes reports whether f is a terminal, on which a line can be written anew.
+// takesEscapes reports whether f is a terminal, on which a line can be redrawn.
 func takesEscapes(f *os.File) bool {
 	info, err := f.Stat()
 	return err == nil && info.Mode()&os.ModeCharDevice != 0

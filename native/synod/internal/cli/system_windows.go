@@ -20,7 +20,7 @@ func RunsNodes(c *cobra.Command) *cobra.Command {
 	return c
 }
 
-// takesEscapes reports whether f is a console on which a line can be written anew. A console prints
+// takesEscapes reports whether f is a console on which a line can be redrawn. A console prints
 // escape sequences as they are until it is told otherwise, so this tells it.
 func takesEscapes(f *os.File) bool {
 	const escapes = windows.ENABLE_PROCESSED_OUTPUT | windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING
