@@ -117,6 +117,13 @@ func TestPlayRunsThreeNodesUntilAnInterruptAndLeavesNothing(t *testing.T) {
 	}
 
 	put(t, p.client(t), "greeting", "hello")
+	for path, want := range map[string]string{
+		"healthz": "ok: ", "health": `"health":"true"`, "readyz": "ok", "metrics": "# TYPE",
+	} {
+		require.Contains(t, fetch(t, p.page+path), want)
+	}
+	require.Equal(t, http.StatusSwitchingProtocols, upgrade(t, p.page+"trace", own))
+	require.Equal(t, http.StatusForbidden, upgrade(t, p.page+"trace", foreign))
 
 	require.DirExists(t, p.data)
 	require.NoError(t, p.cmd.Process.Signal(os.Interrupt))

@@ -26,6 +26,11 @@ func playHandler(c *localCluster) http.Handler {
 		mux.Handle("POST "+prefix+"/stop", control(func() error { return c.kill(n) }))
 		mux.Handle("POST "+prefix+"/restart", control(func() error { return c.start(n) }))
 	}
+	// Programs find a node's endpoints below the printed address, so node 1 answers them here too.
+	for _, path := range [...]string{"/healthz", "/health", "/livez", "/livez/", "/readyz",
+		"/readyz/", "/version", "/metrics", "/trace", "/trace/", "/kv"} {
+		mux.Handle("GET "+path, proxyTo(c.nodes[0]))
+	}
 	return localOnly(mux)
 }
 
@@ -53,7 +58,7 @@ func (c *localCluster) serveList(w http.ResponseWriter, _ *http.Request) {
 	_ = json.NewEncoder(w).Encode(map[string]any{"nodes": nodes}) // only if the client has gone
 }
 
-// proxyTo forwards a WebSocket to a node. Host and Origin pass unchanged, so the node itself
+// proxyTo forwards a request to a node. Host and Origin pass unchanged, so the node itself
 // refuses pages of other origins.
 func proxyTo(n *localNode) http.Handler {
 	return &httputil.ReverseProxy{
