@@ -10,9 +10,9 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/frame"
-	"github.com/synodlab/synod/native/node/internal/member"
-	"github.com/synodlab/synod/native/node/internal/recording"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/member"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/wire"
 )
 

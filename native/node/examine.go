@@ -13,7 +13,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
-	"github.com/synodlab/synod/native/node/internal/snapshot"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
 // Examine reads the data directory of a node that does not run, and leaves it as it is. Damage is

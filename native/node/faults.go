@@ -6,7 +6,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/core/trace"
-	"github.com/synodlab/synod/native/node/internal/recording"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodlab/synod/native/node/internal/snapshot"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
 func TestASnapshotThatCannotBeStoredIsFetchedAgainAfterAPauseThatGrows(t *testing.T) {

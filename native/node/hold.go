@@ -6,7 +6,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/recording"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
 // hold delays the execution of the few chosen entries that a restart must not undo, until the log

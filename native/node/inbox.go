@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/snapshot"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 	"github.com/synodlab/synod/native/wire"
 )
 

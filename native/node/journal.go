@@ -10,7 +10,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
-	"github.com/synodlab/synod/native/node/internal/recording"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
 // journal writes the replica's records to the log. The loop appends, a goroutine of its own syncs:

@@ -9,7 +9,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/snapshot"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
 // TestAClusterUsesALevelWhenItNeedsItAndAllKnowIt has programs of two feature levels. One that is

@@ -12,7 +12,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
-	"github.com/synodlab/synod/native/node/internal/recording"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
 // Why the loop dropped what a peer sent, or could not send a frame. None of it harms: all that

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/member"
+	"github.com/synodlab/synod/native/internal/rsm/member"
 )
 
 // planner carries out the plans while this node leads. It keeps nothing that a new leader would

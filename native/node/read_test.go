@@ -11,7 +11,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/frame"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
 // read asks for a confirmed read.

@@ -2,7 +2,7 @@ package node
 
 import (
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/frame"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
 // receive takes in what peers sent. A peer is judged by what its handshake said: it speaks for no

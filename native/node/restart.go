@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/frame"
-	"github.com/synodlab/synod/native/node/internal/snapshot"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
 // restart reads the log: the replica remembers what it promised and accepted, the store executes

@@ -7,8 +7,8 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/recording"
-	"github.com/synodlab/synod/native/node/internal/snapshot"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
 // stateSlot is the slot after which the cluster of Restore has the state that it was given. Its log

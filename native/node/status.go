@@ -13,8 +13,8 @@ import (
 	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/notice"
-	"github.com/synodlab/synod/native/node/internal/frame"
-	"github.com/synodlab/synod/native/node/internal/recording"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/wire"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
-	"github.com/synodlab/synod/native/node/internal/frame"
-	"github.com/synodlab/synod/native/node/internal/snapshot"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
 // supplyQueue bounds the requests that wait for the supplier. Beyond it they are dropped: a node

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/recording"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
 // transfer is the request of a node that is about to stop, to have another one lead first.

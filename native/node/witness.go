@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/frame"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
 	"github.com/synodlab/synod/native/wire"
 )
 

@@ -37,7 +37,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/member"
+	"github.com/synodlab/synod/native/internal/rsm/member"
 )
 
 // A Kind is what a frame is about.

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/member"
+	"github.com/synodlab/synod/native/internal/rsm/member"
 )
 
 func someFrames() [][]byte {

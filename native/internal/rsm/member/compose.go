@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/recording"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
 // Cluster is what a change is judged by: how the leader sees the cluster.

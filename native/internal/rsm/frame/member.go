@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/member"
+	"github.com/synodlab/synod/native/internal/rsm/member"
 )
 
 // The frames by which nodes come to know each other and change who votes.

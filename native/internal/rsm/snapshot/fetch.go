@@ -8,7 +8,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
-	"github.com/synodlab/synod/native/node/internal/frame"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
 const (

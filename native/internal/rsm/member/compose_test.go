@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/node/internal/recording"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
 // replica is what a leader, node 1, says of three voters and their log.

@@ -3,7 +3,7 @@ package snapshot
 import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
-	"github.com/synodlab/synod/native/node/internal/frame"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
 // Supplier offers snapshots to peers, and sends the pieces that they ask for. It belongs to one
