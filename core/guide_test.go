@@ -9,10 +9,10 @@ import (
 )
 
 // guideLine is a line of a table in a package document: what, the file, the function.
-var guideLine = regexp.MustCompile(`^//\t.*\S {2,}(\w+\.go) +(\w+)$`)
+var guideLine = regexp.MustCompile(`^//\t.*\S {2,}([\w./]+\.go) +(\w+)$`)
 
 func TestThePackageDocumentsNameFunctionsThatAreThere(t *testing.T) {
-	for _, dir := range []string{"core/paxos", "native/node"} {
+	for _, dir := range []string{"core/paxos", "native/node", "native/internal/rsm/engine"} {
 		found := 0
 		for _, line := range lines(t, dir+"/doc.go") {
 			m := guideLine.FindStringSubmatch(line)

@@ -63,17 +63,14 @@ var rooms = []room{
 	{dir: "core/explore", ours: []string{"core/sim", "core/check", "core/trace"}},
 	{dir: "core/scenario", ours: []string{"core"}},
 	{dir: "core/scenario/internal/syntax", ours: []string{"core/sim", "core/trace"}},
-	{dir: "native/node", ours: []string{"core/paxos", "core/kv", "core/trace", "native/disk",
-		"native/wire", "native/internal/certs", "native/internal/notice",
-		"native/internal/flight", "native/internal/rsm"}, foreign: []string{"*"}},
-	{dir: "native/internal/rsm/recording", ours: []string{"core/paxos",
-		"native/internal/version"}},
-	{dir: "native/internal/rsm/member", ours: []string{"core/paxos",
-		"native/internal/rsm/recording"}},
-	{dir: "native/internal/rsm/frame", ours: []string{"core/paxos",
-		"native/internal/rsm/member"}},
-	{dir: "native/internal/rsm/snapshot", ours: []string{"core/paxos", "core/kv", "native/disk",
-		"native/internal/rsm/frame"}},
+	{dir: "native/node", ours: []string{"core/paxos", "core/kv", "native/disk", "native/wire",
+		"native/internal/notice", "native/internal/rsm"}, foreign: []string{"*"}},
+	{dir: "native/rsm", ours: []string{"core/paxos", "native/disk", "native/wire",
+		"native/internal/certs", "native/internal/rsm", "native/internal/version"},
+		foreign: []string{"*"}},
+	{dir: "native/internal/rsm", ours: []string{"core/paxos", "core/trace", "native/disk",
+		"native/wire", "native/internal/certs", "native/internal/flight", "native/internal/notice",
+		"native/internal/version"}, foreign: []string{"*"}},
 	{dir: "native/etcd", ours: []string{"core/paxos", "core/kv", "native/node", "native/snapfile",
 		"native/internal/rpc", "native/internal/socket", "native/pipeline", "native/wire"},
 		foreign: []string{"*"}},
@@ -327,4 +324,25 @@ func TestTheCommandsOfSynodDoNotImportEachOther(t *testing.T) {
 		}
 	}
 	require.Positive(t, seen)
+}
+
+// rsmParts are the packages of native/internal/rsm. Each may import only those before it.
+var rsmParts = []string{"recording", "member", "frame", "base", "snapshot", "apply", "storage",
+	"peer", "request", "status", "engine", "admin", "sim"}
+
+func TestThePartsOfTheEngineImportEachOtherInOneOrder(t *testing.T) {
+	const parts = "native/internal/rsm/"
+	for _, s := range sources(t) {
+		from, isPart := strings.CutPrefix(s.dir, parts)
+		if !isPart || s.test() {
+			continue
+		}
+		require.Contains(t, rsmParts, from)
+		for _, imported := range s.imports {
+			to, ok := strings.CutPrefix(imported, module+parts)
+			if ok && slices.Index(rsmParts, to) > slices.Index(rsmParts, from) {
+				t.Errorf("%s imports %s, which is above it", s.path(), to)
+			}
+		}
+	}
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
 )
 
 // serving has each node tell where it serves clients.
@@ -19,7 +21,7 @@ func serving(c *Config) { c.ClientURLs = []string{clientURL(c.Node)} }
 func clientURL(id paxos.NodeID) string { return fmt.Sprintf("http://node%d:2379", id) }
 
 func (c *cluster) addressesFile(id paxos.NodeID) string {
-	return filepath.Join(c.dir(id), addressesFile)
+	return filepath.Join(c.dir(id), peer.AddressesFile)
 }
 
 // remembered waits until a node has written down the client URLs of exactly these members.
@@ -30,8 +32,13 @@ func (c *cluster) remembered(by paxos.NodeID, ids ...paxos.NodeID) {
 		if err != nil {
 			return false
 		}
-		a, err := parseAddresses(b)
-		require.NoError(c.t, err)
+		var a struct {
+			Nodes []struct {
+				Node    paxos.NodeID
+				Clients []string
+			}
+		}
+		require.NoError(c.t, json.Unmarshal(b, &a))
 		for i := range a.Nodes {
 			if len(a.Nodes) != len(ids) || a.Nodes[i].Node != ids[i] ||
 				len(a.Nodes[i].Clients) == 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/member"
+	"github.com/synodlab/synod/native/internal/rsm/status"
 )
 
 // join starts a node that is no founder; it knows the founders and itself.
@@ -64,7 +65,7 @@ func (c *cluster) reaches(id, other paxos.NodeID) bool {
 	return false
 }
 
-func (c *cluster) voters(g paxos.Governed) string { return votersText(&g.Members) }
+func (c *cluster) voters(g paxos.Governed) string { return status.VotersText(&g.Members) }
 
 func TestANodeThatJoinsLearnsAndSaysSoUntilItIsAdded(t *testing.T) {
 	t.Parallel()

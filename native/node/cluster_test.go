@@ -11,15 +11,19 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -231,4 +235,55 @@ func response(t *testing.T, b []byte) kv.Response {
 	require.NoError(t, kv.DecodeResponse(b, &r))
 	require.Equal(t, kv.OK, r.Code)
 	return r
+}
+
+// helloOf returns the handshake of a node before its cluster is founded.
+func helloOf(t testing.TB, c Config, disk byte) wire.Hello {
+	cfg, err := c.filled()
+	require.NoError(t, err)
+	return peer.NewRoster(cfg, [16]byte{disk}, rand.Uint64()).OwnHello()
+}
+
+func (n *Node) level() uint16 { return n.engine.Status().Level }
+
+func (n *Node) pending() (commands int64) {
+	commands, _ = n.engine.Pending()
+	return commands
+}
+
+func (n *Node) reading() (reads int64) {
+	_, reads = n.engine.Pending()
+	return reads
+}
+
+// metric returns the value of a counter or gauge whose labels include the given values.
+func metric(t testing.TB, n *Node, name string, labels ...string) float64 {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(n)
+	families, err := registry.Gather()
+	require.NoError(t, err)
+	for _, family := range families {
+		for _, m := range family.Metric {
+			matches := 0
+			for _, label := range m.Label {
+				if slices.Contains(labels, label.GetValue()) {
+					matches++
+				}
+			}
+			if family.GetName() == name && matches == len(labels) {
+				return m.GetCounter().GetValue() + m.GetGauge().GetValue()
+			}
+		}
+	}
+	return 0
+}
+
+// newStore returns a machine without a node, and a function that executes a command in it.
+func newStore() (*stateMachine, func(command []byte) []byte) {
+	m, seq := newStateMachine(new(base.Config)), uint64(0)
+	return m, func(command []byte) []byte {
+		seq++
+		e := paxos.Entry{Kind: paxos.Value, Client: 1, Seq: seq, Data: command}
+		return m.Apply(paxos.Slot(seq), &e, true).Response
+	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 const (
@@ -30,58 +30,33 @@ const (
 // writes. Both take commands, since every replica must free the same at the same place of the log,
 // and the leader proposes them. Every node notes the revisions, so that a new leader goes on.
 type compaction struct {
-	replica   *recording.Replica
-	machine   *stateMachine
-	proposals *proposals
-	auto      schedule
+	auto schedule
 
-	sweeps   []*proposal // that sweep, and have no answer yet
-	sweptAt  paxos.Time  // when they were proposed
-	sweepAt  paxos.Time  // when the next ones are, at the earliest
-	versions int64       // in the store when it began to sweep; 0 if it does not
-	wakeAt   paxos.Time  // when there is something to do
+	sweeping bool       // commands that sweep were proposed, and may not have ended
+	sweptAt  paxos.Time // when they were proposed
+	sweepAt  paxos.Time // the earliest time for the next ones
+	versions int64      // in the store when it began to sweep; 0 if it is not sweeping
 }
 
-func newCompaction(l *loop) *compaction {
-	return &compaction{replica: l.replica, machine: l.machine, proposals: l.proposals,
-		auto: newSchedule(l.cfg, l.clock.now()), wakeAt: paxos.Never}
-}
-
-// work does what is due.
-func (k *compaction) work(now paxos.Time) {
-	k.machine.mu.Lock()
-	stats, sweeping := k.machine.store.Stats(), k.machine.store.Sweeping()
-	k.machine.mu.Unlock()
-	k.measure(stats.Versions, sweeping)
-
-	leads := k.replica.Role() == paxos.Leader
-	if rev := k.auto.due(now, stats.Revision, leads); rev > max(stats.CompactRevision, 0) {
-		k.proposals.addOwn(compactAt(rev)) // if it is lost, the next one does the same
-		k.wakeAt = now
-		return
+// tend returns the commands that are due, and when to call it again.
+func (k *compaction) tend(v *base.View, state *published) (commands [][]byte, next paxos.Time) {
+	now, stats := v.Now, &state.stats
+	k.measure(stats.Versions, state.sweeping)
+	if rev := k.auto.due(now, stats.Revision, v.Leads); rev > max(stats.CompactRevision, 0) {
+		return [][]byte{compactAt(rev)}, k.auto.next // if it is lost, the next one does the same
 	}
-	k.wakeAt = k.auto.next
-	if len(k.sweeps) > 0 {
-		k.sweeps = slices.DeleteFunc(k.sweeps, func(p *proposal) bool { return len(p.answer) > 0 })
-		k.sweepAt = now + (now - k.sweptAt)
+	if k.sweeping && v.Idle {
+		k.sweeping, k.sweepAt = false, now+(now-k.sweptAt)
 	}
-	if !leads || !sweeping || len(k.sweeps) > 0 {
-		return
+	if !v.Leads || !v.Idle || !state.sweeping {
+		return nil, k.auto.next
 	}
 	if now < k.sweepAt {
-		k.wakeAt = min(k.wakeAt, k.sweepAt)
-		return
+		return nil, min(k.auto.next, k.sweepAt)
 	}
-	k.sweptAt = now
-	for range sweepsAtATime {
-		// Any command sweeps. This one is refused, since that was compacted.
-		if p := k.proposals.addOwn(compactAt(stats.CompactRevision)); p != nil {
-			k.sweeps = append(k.sweeps, p)
-		}
-	}
-	if len(k.sweeps) > 0 {
-		k.wakeAt = now // to have them proposed
-	}
+	k.sweeping, k.sweptAt = true, now
+	// Any command sweeps. This one is refused, because that revision is already compacted.
+	return slices.Repeat([][]byte{compactAt(stats.CompactRevision)}, sweepsAtATime), k.auto.next
 }
 
 func compactAt(rev int64) []byte {

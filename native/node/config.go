@@ -3,17 +3,11 @@ package node
 import (
 	"crypto/tls"
 	"errors"
-	"fmt"
-	"hash/fnv"
 	"log/slog"
-	"maps"
-	"net"
 	"time"
 
-	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/disk"
-	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -102,171 +96,66 @@ type Config struct {
 	// Logger is told what an operator should know; nil is silence.
 	Logger *slog.Logger
 
-	// files is the directory for ReadSurvivor, which learns the limits from there, too; else nil.
-	files disk.FS
 	// WitnessSecretFile holds the secret that the cluster's witness asks for. It is read whenever
 	// that is dialed.
 	WitnessSecretFile string
 
-	// level is the highest feature level that this program knows. It is kv.Level, unless a test
-	// plays a later program.
-	level uint16
+	// adjust, if it is not nil, changes the engine's settings. Tests and the simulator set it.
+	adjust func(*base.Config)
+}
+
+func init() {
+	base.AdjustNode = func(config any, adjust func(*base.Config)) {
+		config.(*Config).adjust = adjust
+	}
 }
 
 const (
-	// pendingCommands bounds the commands of one node that have no answer yet: one more is refused
-	// with ErrBusy. It is in the limits of the store, so other numbers are another cluster's.
-	pendingCommands = 4096
 	// DefaultSnapshotBytes is how much the log grows between two snapshots, if Config leaves it
 	// open.
-	DefaultSnapshotBytes = 64 << 20
+	DefaultSnapshotBytes = base.DefaultSnapshotBytes
 	// MaxFlightBytes bounds a flight recorder, so that the page can open what it holds.
-	MaxFlightBytes = 256 << 20
+	MaxFlightBytes = base.MaxFlightBytes
 	// MaxNameBytes bounds the name of a cluster: it stands in each handshake and segment.
-	MaxNameBytes = 64
+	MaxNameBytes = base.MaxNameBytes
 )
-
-// storeLimits are those of the key-value store: the same on every node, so they are in the digest
-// of the limits that handshakes compare. Its window holds every command that one node may have
-// pending.
-var storeLimits = kv.Limits{Sessions: 64, Window: 2 * pendingCommands, ReplyBytes: 512}
 
 // DefaultLimits are the limits of a cluster that sets none: commands as large as etcd's, a window
 // of 1,024 slots.
-func DefaultLimits() paxos.Limits {
-	return paxos.Limits{
-		Window: 1024, EntryBytes: kv.MaxCommandBytes, WindowBytes: 16 << 20,
-		BatchEntries: 256, BatchBytes: 2 << 20,
-	}
-}
+func DefaultLimits() paxos.Limits { return base.DefaultLimits() }
 
-var errRoom = errors.New("node: the limits make messages or records that are too large: " +
-	"lower BatchBytes or BatchEntries, or raise SegmentBytes")
-
-// Check judges a configuration without opening anything.
+// Check checks a configuration without opening anything.
 func (c *Config) Check() error {
-	copied := *c
-	return copied.fill()
+	_, err := c.filled()
+	return err
 }
 
-// fill sets what was left open and judges the rest.
-func (c *Config) fill() error {
-	c.Peers = maps.Clone(c.Peers)
-	if c.Limits == (paxos.Limits{}) {
-		c.Limits = DefaultLimits()
-	}
-	if c.SegmentBytes == 0 {
-		c.SegmentBytes = disk.DefaultSegmentBytes
-	}
-	if c.FlightBytes == 0 {
-		c.FlightBytes = min(max(c.SegmentBytes/2, 1<<20), 32<<20)
-	}
-	if c.SnapshotBytes == 0 {
-		c.SnapshotBytes = DefaultSnapshotBytes
-	}
-	if c.QuotaBytes == 0 {
-		c.QuotaBytes = DefaultQuotaBytes
-	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	if c.Election == 0 {
-		c.Election = time.Second
-	}
-	c.level = max(c.level, kv.Level)
-	if _, err := c.witnessSecret(); err != nil && c.WitnessSecretFile != "" {
-		return err
-	}
-	if c.Beat == 0 {
-		c.Beat = c.Election / 10
-	}
+// filled checks the configuration, and returns the engine's part of it with its defaults.
+func (c *Config) filled() (*base.Config, error) {
 	switch {
-	case c.Dir == "":
-		return errors.New("node: no data directory is given")
-	case c.Cluster == "" || len(c.Cluster) > MaxNameBytes:
-		return fmt.Errorf("node: cluster name %q: 1 to %d bytes expected", c.Cluster, MaxNameBytes)
-	// A message that no connection carries, or a record that no segment holds, would stop the
-	// cluster when the first command of that size comes, and the limits cannot be changed then.
-	case c.Limits.MessageBytes()+frame.MessageHead > wire.DefaultMaxMessageBytes:
-		return errRoom
 	case c.KeepFor != 0 && c.KeepFor < time.Second || c.KeepRevisions < 0:
-		return errors.New("node: the history to keep is less than a second, or revisions below 0")
-	case c.FlightBytes > 0 && c.FlightBytes < 1<<20 || c.FlightBytes > MaxFlightBytes:
-		return errors.New("node: the flight recorder takes from 1 to 256 MiB")
+		return nil, errors.New("node: the history to keep is less than a second, or revisions " +
+			"below 0")
 	case c.KeepFor != 0 && c.KeepRevisions != 0:
-		return errors.New("node: history is kept for a time or for a number of revisions, not both")
-	case int64(c.Limits.RecordBytes()) > min(disk.DefaultBatchBytes, c.SegmentBytes/2)-1024:
-		return errRoom
+		return nil, errors.New("node: history is kept for a time or for a number of revisions, " +
+			"not both")
 	}
-	if err := c.checkPeers(); err != nil {
-		return err
-	}
-	return c.rehearsal().Check()
+	cfg := c.settings()
+	return &cfg, cfg.Fill()
 }
 
-func (c *Config) checkPeers() error {
-	if _, found := c.Peers[c.Node]; !found {
-		return fmt.Errorf("node: node %d is not among the peers", c.Node)
+// settings returns the engine's part of the configuration.
+func (c *Config) settings() base.Config {
+	cfg := base.Config{
+		Dir: c.Dir, Cluster: c.Cluster, Node: c.Node, Peers: c.Peers, Join: c.Join,
+		PeerTLS: c.PeerTLS, PlainPeers: c.PlainPeers, WitnessSecretFile: c.WitnessSecretFile,
+		Election: c.Election, Beat: c.Beat, Limits: c.Limits, Buffered: c.Buffered,
+		SegmentBytes: c.SegmentBytes, SnapshotBytes: c.SnapshotBytes, ClientURLs: c.ClientURLs,
+		HTTPAddress: c.HTTPAddress, Feed: c.Feed, TraceValues: c.TraceValues,
+		FlightBytes: c.FlightBytes, Record: c.Record, Logger: c.Logger, Dialect: dialect(),
 	}
-	if c.Join && len(c.Peers) == 1 {
-		return errors.New("node: there is nobody to join: the peers are this node alone")
+	if c.adjust != nil {
+		c.adjust(&cfg)
 	}
-	for id, address := range c.Peers {
-		if id == 0 || id >= paxos.MaxNodes {
-			return fmt.Errorf("node: peer %d: numbers from 1 to %d expected", id, paxos.MaxNodes-1)
-		}
-		if _, _, err := net.SplitHostPort(address); err != nil {
-			return fmt.Errorf("node: address of peer %d: %w", id, err)
-		}
-	}
-	return nil
-}
-
-// rehearsal is a configuration of the core with made-up disks, by which it judges limits and times
-// before anything is written.
-func (c *Config) rehearsal() *paxos.Config {
-	g := c.genesis()
-	for id := range c.Peers {
-		if id != c.Node || !c.Join {
-			g.Founders[id] = paxos.DiskID{byte(id)}
-		}
-	}
-	return c.core(g, paxos.DiskID{byte(c.Node)}, 0)
-}
-
-// genesis is the genesis without the disks of the founders.
-func (c *Config) genesis() paxos.Genesis {
-	return paxos.Genesis{Name: c.Cluster, Limits: c.Limits}
-}
-
-func (c *Config) core(g paxos.Genesis, disk paxos.DiskID, seed uint64) *paxos.Config {
-	core := &paxos.Config{
-		Genesis: g, Node: c.Node, Disk: disk, Seed: seed,
-		Election: paxos.Time(c.Election), Beat: paxos.Time(c.Beat),
-	}
-	if g.Founders[c.Node] == disk {
-		core.Life = firstLife
-	}
-	for id := range c.Peers {
-		core.Contacts = core.Contacts.With(id)
-	}
-	return core
-}
-
-// firstLife is the life of every founder's disk. Another disk has none, until a configuration names
-// it.
-const firstLife paxos.Life = 1
-
-// digest is what handshakes compare: everything that all nodes must share and the cluster id of a
-// young cluster does not hold yet. Two nodes whose texts differ refuse each other, so the words in
-// it stay as they are whatever the fields are called. A limit that is new stands behind the others,
-// and only where it is not what it was for all before.
-func (c *Config) digest() uint64 {
-	h := fnv.New64a()
-	l, s := &c.Limits, &storeLimits
-	fmt.Fprintf(h, "{Window:%d EntryBytes:%d WindowBytes:%d BatchEntries:%d BatchBytes:%d} ",
-		l.Window, l.EntryBytes, l.WindowBytes, l.BatchEntries, l.BatchBytes)
-	fmt.Fprintf(h, "{Sessions:%d Window:%d ReplyBytes:%d Leases:%d Bytes:%d} %d",
-		s.Sessions, s.Window, s.ReplyBytes, s.Leases, s.Bytes, wire.DefaultMaxMessageBytes)
-	return h.Sum64()
+	return cfg
 }

@@ -19,7 +19,7 @@ func TestDefragmentReturnsWhenHistoryAndOldFilesAreGone(t *testing.T) {
 		do(t, n, put("a", strings.Repeat("v", 3000)))
 	}
 	revision := do(t, n, put("a", "last")).Revision
-	require.Greater(t, n.log.Status().Files, 2)
+	require.Greater(t, n.engine.LogStatus().Files, 2)
 	do(t, n, compactAt(revision))
 	var callers sync.WaitGroup
 	for range 3 {
@@ -27,7 +27,7 @@ func TestDefragmentReturnsWhenHistoryAndOldFilesAreGone(t *testing.T) {
 	}
 	callers.Wait()
 	require.LessOrEqual(t, n.Stats().Versions, int64(2))
-	require.LessOrEqual(t, n.log.Status().Files, 2)
+	require.LessOrEqual(t, n.engine.LogStatus().Files, 2)
 	require.Len(t, c.snapshots(1), 1)
 	file, err := os.Stat(c.snapshots(1)[0])
 	require.NoError(t, err)

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
 // A Directory is what the data directory of a node holds, as Examine finds it.
@@ -75,17 +77,17 @@ type DirectoryState struct {
 
 // purposes are the files of a data directory but for those with numbers.
 var purposes = map[string]string{
-	"DISK":          "which disk this is, and which files the log has",
-	"LOCK":          "held by the process that uses the directory",
-	"next":          "the next file of the log, being made",
-	"spare":         "room for the next file of the log",
-	"ballast":       "room for small files when the disk is full",
-	"snapshot.new":  "a snapshot that was being written",
-	"snapshot.part": "a snapshot that was coming from another node",
-	"probe":         "left by a test of the disk; not needed",
-	addressesFile:   "where the nodes of the cluster are",
-	writersFile:     "which processes wrote the log",
-	incompleteFile:  "says that the disk has not held all keys yet",
+	"DISK":                 "which disk this is, and which files the log has",
+	"LOCK":                 "held by the process that uses the directory",
+	"next":                 "the next file of the log, being made",
+	"spare":                "room for the next file of the log",
+	"ballast":              "room for small files when the disk is full",
+	"snapshot.new":         "a snapshot that was being written",
+	"snapshot.part":        "a snapshot that was coming from another node",
+	"probe":                "left by a test of the disk; not needed",
+	peer.AddressesFile:     "where the nodes of the cluster are",
+	storage.WritersFile:    "which processes wrote the log",
+	storage.IncompleteFile: "says that the disk has not held all keys yet",
 }
 
 // list finds the files.

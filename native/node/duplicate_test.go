@@ -22,7 +22,7 @@ func TestOfTwoProcessesWithOneDiskOneTakesNoPart(t *testing.T) {
 	require.NoError(t, os.CopyFS(copied, os.DirFS(c.dir(2))))
 	c.start(2)
 	c.eventually("node 2 to be back", func() bool {
-		peers := c.nodes[1].peers.Status()
+		peers := c.nodes[1].engine.Network().Status()
 		return peers[0].Up && c.nodes[2].Status().Leader != paxos.NoNode
 	})
 

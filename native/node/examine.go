@@ -13,7 +13,11 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
+	"github.com/synodlab/synod/native/internal/rsm/status"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
 // Examine reads the data directory of a node that does not run, and leaves it as it is. Damage is
@@ -87,8 +91,8 @@ func (x *examination) run(verify bool) error {
 	for slot := range x.hashes {
 		newest = max(newest, slot)
 	}
-	for _, base := range x.bases(verify, newest) {
-		err := x.replay(base)
+	for _, from := range x.bases(verify, newest) {
+		err := x.replay(from)
 		if errors.As(err, new(*disk.CorruptError)) && !errors.Is(err, paxos.ErrSnapshotNeeded) {
 			return x.fault(err) // no snapshot can help
 		}
@@ -133,8 +137,8 @@ func (x *examination) identify() error {
 		Header: func(b []byte) []byte { return b }})
 	if err != nil {
 		if id, head := disk.HeaderIn(x.files); head != nil {
-			if h, wrong := parseHeader(head); wrong == nil {
-				x.Disk, x.Node, x.Cluster = id.String(), h.node, h.name
+			if h, wrong := storage.ParseHeader(head, dialect().Magic); wrong == nil {
+				x.Disk, x.Node, x.Cluster = id.String(), h.Node, h.Name
 			}
 		}
 		return err
@@ -143,17 +147,17 @@ func (x *examination) identify() error {
 	x.Disk = log.ID().String()
 	var last *DirectoryFile
 	for i, s := range log.Segments() {
-		h, err := parseHeader(s.Head)
+		h, err := storage.ParseHeader(s.Head, dialect().Magic)
 		if err != nil {
 			return err
 		}
 		if i == 0 {
-			x.Node, x.Cluster, x.top = h.node, h.name, h.top
+			x.Node, x.Cluster, x.top = h.Node, h.Name, h.Top
 		}
-		last.end(s.First-1, h.top)
+		last.end(s.First-1, h.Top)
 		if last = x.file(s.Name); last != nil {
 			last.Holds = "the log"
-			last.FirstRecord, last.FirstSlot = s.First, h.top+1
+			last.FirstRecord, last.FirstSlot = s.First, h.Top+1
 		}
 	}
 	x.opened = true
@@ -175,9 +179,8 @@ func (f *DirectoryFile) end(record uint64, slot paxos.Slot) {
 
 // loadSnapshots reads every snapshot to its end.
 func (x *examination) loadSnapshots() error {
-	c := Config{Dir: x.Path, level: kv.Level}
-	files := snapshot.NewFiles(disk.SnapshotsIn(x.files), x.Path, storeLimits,
-		slog.New(slog.DiscardHandler), c.checkLevel)
+	c := base.Config{Dir: x.Path, Dialect: dialect(), Logger: slog.New(slog.DiscardHandler)}
+	files := snapshot.NewFiles(&c, disk.SnapshotsIn(x.files))
 	for i := range x.Files {
 		f := &x.Files[i]
 		if f.Slot == 0 {
@@ -188,8 +191,9 @@ func (x *examination) loadSnapshots() error {
 			return err
 		}
 		if err == nil {
-			x.hashes[f.Slot] = s.Store.Hash()
-			t := s.Store.Stats()
+			store := s.Image.State.(*loadedStore).store
+			x.hashes[f.Slot] = store.Hash()
+			t := store.Stats()
 			f.Revision, f.Keys = t.Revision, t.Keys
 		}
 	}
@@ -199,8 +203,8 @@ func (x *examination) loadSnapshots() error {
 // checkSideFiles reads what a node can start without.
 func (x *examination) checkSideFiles() {
 	for name, parse := range map[string]func([]byte) error{
-		addressesFile: func(b []byte) error { _, err := parseAddresses(b); return err },
-		writersFile:   func(b []byte) error { _, err := parseWriters(b); return err },
+		peer.AddressesFile:  peer.CheckAddresses,
+		storage.WritersFile: storage.CheckWriters,
 	} {
 		b, err := x.files.ReadFile(name)
 		if err == nil {
@@ -215,57 +219,57 @@ func (x *examination) checkSideFiles() {
 // replay reads the log as a start does, but from no snapshot above slot most, and notes what the
 // node would know then.
 func (x *examination) replay(most paxos.Slot) error {
-	l, err := openStopped(x.Path, x.files, nil)
+	d, err := openStopped(x.Path, x.files, nil)
 	if err != nil {
 		return err
 	}
-	defer l.journal.log.Close()
-	l.copies.checked = func(s paxos.Slot, hash uint64) {
+	defer d.Log.Close()
+	d.OnHash = func(s paxos.Slot, hash uint64) {
 		if held, known := x.hashes[s]; known && held != hash {
 			x.Differs = true
 			x.damaged(DirectoryFault{File: disk.SnapshotName(uint64(s)), What: fmt.Sprintf(
 				"its store has the hash %016x, and the log comes to %016x", held, hash)})
 		}
 	}
-	err = l.replayLog(most)
-	status := l.journal.log.Status()
-	if cut := status.Cut; cut.File != "" {
+	err = d.Replay(most)
+	log := d.Log.Status()
+	if cut := log.Cut; cut.File != "" {
 		x.Cut = &DirectoryFault{cut.File, cut.Offset, "the last write is not whole"}
 	}
 	if x.Starts = err == nil; x.Starts {
-		x.file(l.journal.log.Segments()[status.Files-1].Name).end(status.Durable,
-			l.journal.slots.top)
+		x.file(d.Log.Segments()[log.Files-1].Name).end(log.Durable,
+			d.Journal.Top())
 	}
-	if l.replica.IsOpen() {
-		x.State = l.examined()
+	if d.Replica.IsOpen() {
+		x.State = d.examined()
 	}
 	return err
 }
 
 // examined is what the node knows by the log.
-func (l *loop) examined() *DirectoryState {
-	r, id := l.replica, l.replica.Cluster()
-	_, err := l.journal.log.ReadFile(incompleteFile)
-	t := l.machine.store.Stats()
+func (d stopped) examined() *DirectoryState {
+	r, id := d.Replica, d.Replica.Cluster()
+	_, err := d.Log.ReadFile(storage.IncompleteFile)
+	t := d.machine.store.Stats()
 	s := &DirectoryState{
 		ClusterID: hex.EncodeToString(id[:]), Partial: err == nil,
-		Promised: ballotText(r.Promised()), Chosen: r.Prefix(), Level: l.machine.store.Level(),
-		Revision: t.Revision, Compacted: t.CompactRevision, Keys: t.Keys, Versions: t.Versions,
-		Leases: t.Leases,
+		Promised: status.BallotText(r.Promised()), Chosen: r.Prefix(),
+		Level: d.machine.store.Level(), Revision: t.Revision, Compacted: t.CompactRevision,
+		Keys: t.Keys, Versions: t.Versions, Leases: t.Leases,
 	}
 	members := r.Members()
 	for v := members.Voters().Next(0); v != paxos.NoNode; v = members.Voters().Next(v + 1) {
 		s.Voters = append(s.Voters, int(v))
 	}
-	s.Votes = members.Disk(l.cfg.Node) == paxos.DiskID(l.journal.log.ID())
+	s.Votes = members.Disk(d.Config.Node) == paxos.DiskID(d.Log.ID())
 	var e paxos.Entry
-	for i := range l.cfg.Limits.Window {
+	for i := range d.Config.Limits.Window {
 		if r.Accepted(s.Chosen+1+paxos.Slot(i), &e) != 0 {
 			s.Accepted++
 		}
 	}
 	var hash kv.Response
-	answer := l.machine.store.Read(kv.AppendRequest(nil, &kv.Request{Op: kv.OpHash}), nil)
+	answer := d.machine.store.Read(kv.AppendRequest(nil, &kv.Request{Op: kv.OpHash}), nil)
 	if kv.DecodeResponse(answer, &hash) == nil {
 		s.Hash = uint32(hash.Hash) ^ uint32(hash.Hash>>32)
 	}
@@ -279,7 +283,7 @@ func (x *examination) fault(err error) error {
 		return nil
 	}
 	if errors.As(err, new(*disk.VersionError)) || errors.As(err, new(*LevelError)) ||
-		errors.Is(err, fs.ErrPermission) {
+		errors.Is(err, fs.ErrPermission) || errors.Is(err, storage.ErrOtherMachine) {
 		return err
 	}
 	places := corruptions(err)

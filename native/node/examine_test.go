@@ -162,11 +162,14 @@ func TestWhatIsMissingOrAnotherStoreIsDamage(t *testing.T) {
 	log, err := disk.Open(dir, disk.Options{Header: func(b []byte) []byte { return b }})
 	require.NoError(t, err)
 	cfg := c.config(1)
-	require.NoError(t, cfg.fill())
-	all := snapshot.NewFiles(log.Snapshots(), dir, storeLimits, cfg.Logger, cfg.checkLevel)
-	state, err := all.Recover(0)
+	filled, err := cfg.filled()
 	require.NoError(t, err)
-	state.Store.ApplyOnce(99, 1, put("0", "wrong"), nil)
+	all := snapshot.NewFiles(filled, log.Snapshots())
+	state, err := all.Recover(0, paxos.Forever)
+	require.NoError(t, err)
+	store := state.Image.State.(*loadedStore).store
+	store.ApplyOnce(99, 1, put("0", "wrong"), nil)
+	state.Frozen = frozenStore{store, func(int64) {}}
 	require.NoError(t, all.Write(state, nil))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, snaps[0]), []byte(files[snaps[0]]), 0o600))
 	require.NoError(t, log.Close())

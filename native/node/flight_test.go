@@ -4,32 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/flight"
 )
-
-func TestNoBudgetKeepsAnElectionOut(t *testing.T) {
-	v := newEvents(&Config{})
-	v.flight = new(flightRecorder)
-	v.budget, v.part, v.filled = 0, maxPart, time.Now().Add(time.Hour)
-	v.held = make([]heldEvent, maxHeld)
-	for i := range v.held {
-		v.held[i].slot = maxPart
-	}
-	for _, kind := range []paxos.Kind{paxos.Beat, paxos.Prepare, paxos.Promise, paxos.Nack} {
-		v.message(sendEvent, 1, &paxos.Message{Kind: kind})
-	}
-	v.write(&paxos.Record{Kind: paxos.Promised, LSN: 1})
-	v.durable(1)
-	v.configured(new(paxos.Governed))
-	v.installed()
-	require.Regexp(t, `^.*prepare.*\n.*promise.*\n.*nack.*\n.*promise.*\n.*configure.*\n.*installs`,
-		string(v.flight.lines))
-}
 
 func TestEachFileOfInputsReplaysByItself(t *testing.T) {
 	size := int64(1 << 20)

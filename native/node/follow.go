@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -69,7 +70,7 @@ func (n *Node) Follow(ctx context.Context, tell func(*kv.Store)) error {
 	}()
 	for {
 		// Each time: the store may have turned out to be wrong.
-		if err := n.ready.obstacle(); err != nil {
+		if err := n.engine.Obstacle(); err != nil {
 			return err
 		}
 		m.mu.Lock()
@@ -79,12 +80,9 @@ func (n *Node) Follow(ctx context.Context, tell func(*kv.Store)) error {
 		for _, store := range stores {
 			tell(store)
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-n.stopped.Done():
-			return ErrStopped
+		// A busy store has always changed, and Wait would then never report ctx.
+		if err := cmp.Or(ctx.Err(), n.engine.Wait(ctx, changed, 0)); err != nil {
+			return err
 		}
 	}
 }
@@ -92,16 +90,12 @@ func (n *Node) Follow(ctx context.Context, tell func(*kv.Store)) error {
 // awaitCatchUp returns nil once the node has caught up since it was opened. Its errors are those of
 // Follow.
 func (n *Node) awaitCatchUp(ctx context.Context) error {
-	if err := n.ready.obstacle(); err != nil || n.CaughtUp() {
+	if err := n.engine.Obstacle(); err != nil || n.CaughtUp() {
 		return err
 	}
-	_, err := n.Read(ctx, nil) // only the confirmation matters, not the response
+	err := n.engine.Read(ctx, nil)
 	if err == nil || ctx.Err() != nil || errors.Is(err, ErrAstray) || errors.Is(err, ErrStopped) {
 		return err
 	}
 	return ErrNotReady
 }
-
-// Stats counts what this node's store holds. It is never older than an answer that the node has
-// given, as Status may be.
-func (n *Node) Stats() kv.Stats { return n.machine.stats() }

@@ -76,8 +76,7 @@ func TestAFounderWipedBeforeGenesisFoundsWithItsNewDisk(t *testing.T) {
 // impostor speaks for a node in handshakes, and says nothing else. It dials some of the nodes.
 func (c *cluster) impostor(id paxos.NodeID, disk byte, dials ...paxos.NodeID) (stop func()) {
 	cfg := c.config(id)
-	require.NoError(c.t, cfg.fill())
-	hello := newRoster(&cfg, [16]byte{disk}).ownHello()
+	hello := helloOf(c.t, cfg, disk)
 	p, err := wire.NewPeers(wire.Config{
 		Hello:   func() wire.Hello { return hello },
 		Receive: func(uint8, uint16, []byte) {},

@@ -29,7 +29,7 @@ func (n *Node) grant(ctx context.Context, r *kv.Request, draw func() uint64) ([]
 		if r.Lease.ID = int64(draw() >> 1); r.Lease.ID == 0 {
 			continue // zero would leave the choice to the store
 		}
-		answer, err := n.do(ctx, kv.AppendRequest(nil, r))
+		answer, err := n.engine.Do(ctx, kv.AppendRequest(nil, r))
 		// The store answers a resent command as it answered the first copy, so LeaseExists always
 		// refers to another lease, and trying again cannot grant two.
 		var response kv.Response

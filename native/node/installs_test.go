@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
 // requireRefused checks that a start, a verification and a restore all stop at a lost snapshot.
@@ -83,15 +84,15 @@ func vote(b paxos.Ballot, s, chosen paxos.Slot) paxos.Record {
 // records is given the chosen prefix and the promise of that log.
 func appendRecords(t *testing.T, dir string,
 	records func(paxos.Slot, paxos.Ballot) []paxos.Record) uint64 {
-	l, err := openStopped(dir, nil, nil)
+	d, err := openStopped(dir, nil, nil)
 	require.NoError(t, err)
-	l.cfg.Limits = testLimits()
-	require.NoError(t, l.replayLog(paxos.Forever))
-	log := l.journal.log
+	require.NoError(t, d.Replay(paxos.Forever))
+	log := d.Log
 	first := log.Status().Durable + 1
-	for i, rec := range records(l.replica.Prefix(), l.replica.Promised()) {
+	for i, rec := range records(d.Replica.Prefix(), d.Replica.Promised()) {
 		rec.LSN = paxos.LSN(first) + paxos.LSN(i)
-		require.NoError(t, l.journal.append(&rec))
+		_, err := log.Append(paxos.AppendRecord(nil, &rec))
+		require.NoError(t, err)
 	}
 	_, err = log.Sync()
 	require.NoError(t, err)
@@ -137,13 +138,19 @@ func TestInstallsAreInferredInALogWithoutMarks(t *testing.T) {
 					vote(tc.next, p+3, p+2)}
 			})
 			if !tc.marked {
+				type writer struct {
+					Process uint64 `json:"process"`
+					After   uint64 `json:"after"`
+				}
 				all := []writer{{Process: 1}}
 				if tc.restarted {
 					all = append(all, writer{Process: 2, After: first + 1})
 				}
-				b, err := json.Marshal(&writers{writersVersion, all, sumOf(all)})
+				b, err := json.Marshal(map[string]any{"version": 1, "writers": all,
+					"sum": storage.SumOf(all)})
 				require.NoError(t, err)
-				require.NoError(t, os.WriteFile(filepath.Join(cfg.Dir, writersFile), b, 0o600))
+				name := filepath.Join(cfg.Dir, storage.WritersFile)
+				require.NoError(t, os.WriteFile(name, b, 0o600))
 			}
 			if tc.damaged != 0 {
 				name := filepath.Join(cfg.Dir, disk.SnapshotName(uint64(prefix+tc.damaged)))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 const (
@@ -37,10 +38,8 @@ type renewal struct {
 // ErrBusy: to renew twice does no harm, so it is tried again.
 func (n *Node) KeepAlive(ctx context.Context, ids []int64) ([]kv.Lease, error) {
 	r, first := n.joinRenewal(ids)
-	select {
-	case <-r.done:
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := n.cfg.Env.Wait(ctx, r.done, nil, 0); err != nil {
+		return nil, err
 	}
 	if r.err != nil {
 		return nil, r.err
@@ -56,7 +55,7 @@ func (n *Node) joinRenewal(ids []int64) (r *renewal, first int) {
 	if r = g.next; r == nil {
 		r = &renewal{done: make(chan struct{})}
 		g.next = r
-		go n.renew(r)
+		n.cfg.Env.Go(func() { n.renew(r) })
 	}
 	first = len(r.leases)
 	for _, id := range ids {
@@ -68,7 +67,7 @@ func (n *Node) joinRenewal(ids []int64) (r *renewal, first int) {
 // renew waits for others to join, and renews them all.
 func (n *Node) renew(r *renewal) {
 	defer close(r.done)
-	time.Sleep(renewalPause)
+	n.pauseRenewal()
 	n.renewals.mu.Lock()
 	n.renewals.next = nil
 	n.renewals.mu.Unlock()
@@ -80,24 +79,28 @@ func (n *Node) renew(r *renewal) {
 	}
 }
 
+func (n *Node) pauseRenewal() {
+	_ = n.cfg.Env.Wait(context.Background(), nil, nil, renewalPause) // it always times out
+}
+
 // renewSome renews leases with one command, and writes into them what they are then. It does not
 // try for long: another node may reach the leader, and a client that hears so in time asks there.
 func (n *Node) renewSome(leases []kv.Lease) error {
-	ctx, cancel := context.WithTimeout(n.stopped, leaderWait)
+	ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), base.LeaderWait)
 	defer cancel()
 	command := kv.AppendRequest(nil, &kv.Request{Op: kv.OpLeaseKeepAlive, Leases: leases})
 	for {
-		answer, err := n.do(ctx, command)
+		answer, err := n.engine.Do(ctx, command)
 		switch {
 		case err == nil:
-		case n.stopped.Err() != nil:
+		case n.engine.Context().Err() != nil:
 			return ErrStopped
 		case ctx.Err() != nil:
-			return fmt.Errorf("%w: no lease was renewed within %v", ErrNoLeader, leaderWait)
+			return fmt.Errorf("%w: no lease was renewed within %v", ErrNoLeader, base.LeaderWait)
 		case errors.Is(err, ErrUnknownOutcome):
 			continue
 		case errors.Is(err, ErrBusy):
-			time.Sleep(renewalPause)
+			n.pauseRenewal()
 			continue
 		default:
 			return err

@@ -1,14 +1,13 @@
 package node
 
 import (
-	"slices"
 	"sort"
 	"sync"
 	"time"
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 const (
@@ -24,9 +23,9 @@ const (
 	clientPause = 500 * paxos.Time(time.Millisecond)
 	// newChance bounds what a lease gets when clients may have been unable to renew it for a while.
 	newChance = paxos.Time(time.Minute)
-	// standstill is the time between two turns of the loop, which has one with each report, from
-	// which on this process was frozen or without a processor.
-	standstill = 2 * statusPeriod
+	// standstill is a time between two calls of tend that means that the process was frozen, or the
+	// store was busy with one batch for long.
+	standstill = 2 * base.StatusPeriod
 )
 
 // MinLeaseTTL returns the seconds that a lease should have to live at least: clients must be able
@@ -40,8 +39,8 @@ func (n *Node) MinLeaseTTL() int64 {
 // it. l is as a response or a copy of the store has it. 0 means that it may end at any moment, or
 // has ended.
 func (n *Node) LeaseTimeLeft(l kv.Lease) time.Duration {
-	now := n.clock.now()
-	left := n.terms.end(now, &l) - now
+	now := n.cfg.Now()
+	left := n.machine.terms.end(now, &l) - now
 	// The times of renewals are rounded up, so a little more than a term may be left.
 	return time.Duration(min(max(left, 0), term(&l)))
 }
@@ -54,7 +53,7 @@ func term(l *kv.Lease) paxos.Time { return paxos.Time(l.TTL) * paxos.Time(time.S
 // Nothing is kept of each lease. Renewals are numbered in the order of the log, so a few marks tell
 // when each of them was executed here.
 type terms struct {
-	mu      sync.Mutex // clients ask while the loop writes
+	mu      sync.Mutex // clients ask while the apply job writes
 	marks   []mark     // in the order of their numbers, and of their times
 	renewed uint64     // the highest number that was seen
 	// chance is when all leases got a new chance to be renewed: none ends within newChance or its
@@ -127,8 +126,8 @@ func (t *terms) end(now paxos.Time, l *kv.Lease) paxos.Time {
 	return t.endFrom(now, l, i)
 }
 
-// endFrom is end for a lease whose renewal belongs to mark i. The loop has not seen one without a
-// mark yet: it was renewed just now.
+// endFrom is end for a lease whose renewal belongs to mark i. A lease without a mark
+// was renewed just now.
 func (t *terms) endFrom(now paxos.Time, l *kv.Lease, i int) paxos.Time {
 	renewed := now
 	if i < len(t.marks) {
@@ -171,50 +170,36 @@ func (t *terms) due(now paxos.Time, store *kv.Store, most int) (due []kv.Lease, 
 // since nobody led or the leader was frozen, all leases get a new chance. A leader that does not
 // reach the others resigns, so that is as if nobody led.
 type leases struct {
-	replica   *recording.Replica
-	peers     *peers
-	machine   *stateMachine
-	proposals *proposals
-	terms     *terms
-
+	terms  *terms
 	ballot paxos.Ballot // of the leader that was followed last
-	worked paxos.Time   // when work was called last
-	ending []*proposal  // have no answer yet
-	lookAt paxos.Time   // before which no lease ends
-	wakeAt paxos.Time   // when there is something to do
+	tended paxos.Time   // when tend was called last
+	lookAt paxos.Time   // no lease ends before this time
 }
 
-func newLeases(l *loop, t *terms) *leases {
-	return &leases{replica: l.replica, peers: l.peers, machine: l.machine, proposals: l.proposals,
-		terms: t, wakeAt: paxos.Never}
-}
-
-// work does what is due. Without leases it does nothing.
-func (k *leases) work(now paxos.Time) {
-	frozen := now-k.worked >= standstill
-	k.worked, k.wakeAt = now, paxos.Never
-	m := k.machine
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.store.Stats().Leases == 0 {
-		return
+// tend returns the commands that end leases, and when to call it again. clock is read for the times
+// of renewals, which may have been executed after the view was made.
+func (k *leases) tend(v *base.View, store *kv.Store,
+	clock func() paxos.Time) (commands [][]byte, next paxos.Time) {
+	frozen := v.Now-k.tended >= standstill
+	k.tended = v.Now
+	stats := store.Stats()
+	if stats.Leases == 0 {
+		return nil, paxos.Never
 	}
-	k.lookAt = min(k.lookAt, k.terms.learn(now, m.store))
-	if k.mayHaveMissed(k.peers.leader(), k.replica.Ballot(), frozen) {
+	now := clock()
+	k.lookAt = min(k.lookAt, k.terms.learn(now, store))
+	if k.mayHaveMissed(v.Leader, v.Ballot, frozen) {
 		k.terms.renewChance(now)
 	}
 	// While the alarm CORRUPT is on, the end of a lease would be refused, again and again.
-	if k.replica.Role() != paxos.Leader || m.store.Stats().Alarms.Corrupt != 0 {
-		return
+	if !v.Leads || !v.Idle || stats.Alarms.Corrupt != 0 {
+		return nil, paxos.Never
 	}
-	k.ending = slices.DeleteFunc(k.ending, func(p *proposal) bool { return len(p.answer) > 0 })
-	if len(k.ending) > 0 {
-		return // the loop looks after them
+	// The view's time decides, because the process may have been frozen since it was made.
+	if v.Now >= k.lookAt {
+		commands = k.end(v.Now, store)
 	}
-	if now >= k.lookAt {
-		k.end(now, m.store)
-	}
-	k.wakeAt = k.lookAt
+	return commands, k.lookAt
 }
 
 // mayHaveMissed reports whether clients may have been unable to renew since it was called last:
@@ -228,18 +213,14 @@ func (k *leases) mayHaveMissed(leader paxos.NodeID, ballot paxos.Ballot, frozen 
 	return true
 }
 
-// end proposes the end of leases. Each is a command of its own: then its pairs go in a revision of
-// their own, as in etcd, and other commands find their way between.
-func (k *leases) end(now paxos.Time, store *kv.Store) {
+// end returns the commands that end leases. Each lease has a command of its own, so that its keys
+// are deleted in a revision of their own, as in etcd, and other commands can come in between.
+func (k *leases) end(now paxos.Time, store *kv.Store) (commands [][]byte) {
 	var due []kv.Lease
 	due, k.lookAt = k.terms.due(now, store, endingLeases)
 	for i := range due {
 		r := kv.Request{Op: kv.OpLeaseExpire, Leases: due[i : i+1]}
-		p := k.proposals.addOwn(kv.AppendRequest(nil, &r))
-		if p == nil { // clients have asked for all that this node can do
-			k.lookAt = now + endPause
-			break
-		}
-		k.ending = append(k.ending, p)
+		commands = append(commands, kv.AppendRequest(nil, &r))
 	}
+	return commands
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 func grant(id, ttl int64) []byte {
@@ -162,11 +163,14 @@ func TestALeaseOutlivesAFrozenLeader(t *testing.T) {
 	c.startAll()
 	n := c.nodes[1]
 	do(t, n, grant(1, 2))
-	n.machine.mu.Lock() // the loop cannot go on without it
+	n.machine.mu.Lock() // nothing can be executed without it
 	time.Sleep(2500 * time.Millisecond)
 	n.machine.mu.Unlock()
-	n.pending.count.Add(pendingCommands) // and the node is busy at first
-	time.AfterFunc(5*renewalPause, func() { n.pending.count.Add(-pendingCommands) })
+	results := make(chan commandResult, base.PendingCommands)
+	for started := 0; started < cap(results) && n.Start(put("k", "v"), &heard{to: results}); {
+		started++ // so that the node is busy at first
+	}
+	time.AfterFunc(5*renewalPause, n.Work)
 	renewed, err := n.KeepAlive(t.Context(), []int64{1})
 	require.NoError(t, err)
 	require.EqualValues(t, 2, renewed[0].TTL)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
@@ -19,18 +20,19 @@ func TestAClusterUsesALevelWhenItNeedsItAndAllKnowIt(t *testing.T) {
 	const next = kv.Level + 1
 	knows := map[paxos.NodeID]uint16{1: next, 2: next, 3: kv.Level, 4: kv.Level}
 	c := newCluster(t, 3, func(c *Config) {
-		c.level, c.SnapshotBytes, c.Join = knows[c.Node], 16<<10, c.Node == 4
+		c.SnapshotBytes, c.Join = 16<<10, c.Node == 4
+		c.adjust = func(c *base.Config) { c.Dialect.Level = knows[c.Node] }
 	})
 	c.startAll()
 	leader := c.leader()
 	follower := leader%3 + 1
 	do(t, c.nodes[1], put("k", "v"))
-	require.Zero(t, c.nodes[1].machine.level(), "nothing needs one")
+	require.Zero(t, c.nodes[1].level(), "nothing needs one")
 	_, err := c.nodes[1].Do(t.Context(), encode(kv.Request{Op: kv.OpLevel, Level: 1}))
 	require.ErrorIs(t, err, ErrReserved)
 	hindered := func(why string) {
 		c.eventually("it to be said that "+why, func() bool {
-			err := c.nodes[1].useLevel(t.Context(), next)
+			err := c.nodes[1].engine.UseLevel(t.Context(), next)
 			require.ErrorIs(t, err, ErrOlderNode)
 			return strings.Contains(err.Error(), why)
 		})
@@ -41,11 +43,11 @@ func TestAClusterUsesALevelWhenItNeedsItAndAllKnowIt(t *testing.T) {
 	knows[3] = next
 	c.start(3)
 	c.eventually("all to know the next level", func() bool {
-		return c.nodes[follower].useLevel(t.Context(), next) == nil
+		return c.nodes[follower].engine.UseLevel(t.Context(), next) == nil
 	})
 	c.eventually("all to use it", func() bool {
-		return c.nodes[1].machine.level() == next && c.nodes[2].machine.level() == next &&
-			c.nodes[3].machine.level() == next
+		return c.nodes[1].level() == next && c.nodes[2].level() == next &&
+			c.nodes[3].level() == next
 	})
 
 	c.peers[4] = freeAddress(t)

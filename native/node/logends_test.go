@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/wire"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
 // lostRecords is what is said of a disk that went back.
@@ -49,12 +49,11 @@ func (c *cluster) goOn(by paxos.NodeID) {
 	c.sameState()
 	written := map[paxos.NodeID]uint64{}
 	for id, n := range c.nodes {
-		written[id] = n.log.Status().Next - 1 // what was executed may not be durable here yet
+		written[id] = n.engine.LogStatus().Next - 1 // what was executed may not be durable here yet
 	}
 	c.eventually("the logs' ends to be known", func() bool {
 		for id := range c.nodes {
-			ends := c.nodes[by].roster.logEnds()
-			if id != by && ends[id].record < written[id] {
+			if id != by && c.nodes[by].engine.Roster().LastRecord(id) < written[id] {
 				return false
 			}
 		}
@@ -135,40 +134,6 @@ func TestWhoeverIsLeftNoticesThatAMajorityWentBack(t *testing.T) {
 	})
 }
 
-func TestARecordIsMissedOnlyIfItIsGoneForSure(t *testing.T) {
-	hello := func(writers ...wire.Writer) *wire.Hello {
-		h := &wire.Hello{Disk: [16]byte{1}}
-		copy(h.Writers[:], writers)
-		return h
-	}
-	now := hello(wire.Writer{Incarnation: 5, After: 10}, wire.Writer{Incarnation: 6, After: 20})
-	require.Zero(t, endOf(now, 10), "it was written by a process that nobody knows")
-	require.Equal(t, logEnd{paxos.DiskID{1}, 5, 20}, endOf(now, 20))
-	end := endOf(now, 25)
-	require.Equal(t, logEnd{paxos.DiskID{1}, 6, 25}, end)
-	other := hello(wire.Writer{Incarnation: 6, After: 20}, wire.Writer{Incarnation: 7, After: 24})
-	other.Disk = [16]byte{2}
-	for what, c := range map[string]struct {
-		hello *wire.Hello
-		is    bool
-	}{
-		"the same process":             {now, true},
-		"another disk":                 {other, true},
-		"a program that tells nothing": {hello(), true},
-		"started again": {hello(wire.Writer{Incarnation: 6, After: 20},
-			wire.Writer{Incarnation: 7, After: 25}), true},
-		"started so often that its writer is told no more": {hello(
-			wire.Writer{Incarnation: 8, After: 25}), true},
-		"its writer's last record is gone": {hello(wire.Writer{Incarnation: 6, After: 20},
-			wire.Writer{Incarnation: 7, After: 24}), false},
-		"its writer is gone, and the log has grown since": {hello(
-			wire.Writer{Incarnation: 5, After: 10}, wire.Writer{Incarnation: 7, After: 20},
-			wire.Writer{Incarnation: 8, After: 99}), false},
-	} {
-		require.Equal(t, c.is, end.isIn(c.hello), what)
-	}
-}
-
 func TestADamagedFileOfWritersAccusesNobody(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
@@ -178,7 +143,7 @@ func TestADamagedFileOfWritersAccusesNobody(t *testing.T) {
 		`{"version":1,"writers":[{"process":1,"after":9},{"process":2,"after":3}]}`} {
 		c.goOn(1)
 		c.stop(2)
-		name := filepath.Join(c.dir(2), writersFile)
+		name := filepath.Join(c.dir(2), storage.WritersFile)
 		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 		c.start(2)
 		c.leader()

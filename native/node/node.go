@@ -1,172 +1,87 @@
 package node
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
-	"strings"
-	"sync"
 	"sync/atomic"
-	"time"
 
-	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/disk"
-	"github.com/synodlab/synod/native/wire"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/engine"
 )
 
-// Node is one member of a cluster, running. Its methods may be called from many goroutines.
+// Node is one running member of a cluster. Its methods may be called from many goroutines.
 type Node struct {
-	cfg      Config
-	clock    clock
-	log      *disk.Log
-	peers    *wire.Peers
-	inbox    *inbox
-	machine  *stateMachine
-	reporter *reporter
-	roster   *roster
-	metrics  *metrics
-	ready    *readiness
-	terms    *terms
-	room     *diskRoom
-	flight   *flightRecorder
+	cfg     *base.Config
+	quota   int64 // in bytes; negative for no bound
+	engine  *engine.Node
+	machine *stateMachine
+	metrics etcdMetrics
 
-	renewals  renewals     // leases that clients keep alive together
-	pending   pending      // commands without an answer
-	reading   atomic.Int64 // reads without an answer
-	forwarded atomic.Int64 // commands of peers whose fate is open
-	raising   atomic.Bool  // raiseAlarmSoon is at work
-	toldFull  lastWarning  // that there is no room, and no alarm
-	toldAlarm lastWarning  // that another alarm could not be raised
-
-	stop    context.CancelFunc
-	stopped context.Context // done when the loop is to end
-	work    sync.WaitGroup  // all goroutines but the loop
-	done    chan struct{}   // closed when everything has ended
-	err     error           // why, if not by Close; read after done
+	renewals  renewals    // leases that clients keep alive together
+	raising   atomic.Bool // raiseAlarmSoon is at work
+	toldFull  lastWarning // that the quota is used up and no alarm could be raised
+	toldAlarm lastWarning // that another alarm could not be raised
 }
 
 // Open starts a node: it reads its log, and begins to dial its peers; [Node.Peers] must be served
 // where they dial it. The error is of c itself, of the disk (*disk.LockedError, *disk.CorruptError,
 // the system's), a *MismatchError or a *LevelError.
 func Open(c Config) (*Node, error) {
-	if err := checkSystem(); err != nil {
-		return nil, err
-	}
-	if err := c.fill(); err != nil {
-		return nil, err
-	}
-	n := &Node{cfg: c, clock: clock{time.Now()}, inbox: newInbox(), machine: newStateMachine(),
-		metrics: newMetrics(), ready: newReadiness(), terms: new(terms), done: make(chan struct{})}
-	n.stopped, n.stop = context.WithCancel(context.Background())
-	l, err := newLoop(n)
+	cfg, err := c.filled()
 	if err != nil {
 		return nil, err
 	}
-	n.log, n.reporter, n.roster = l.journal.log, l.reporter, l.founding.roster
-	n.room = l.room
-	if err := errors.Join(l.restart(), n.openPeers()); err != nil {
-		return nil, errors.Join(err, l.replica.Close(), n.log.Close())
+	n := &Node{cfg: cfg, quota: cmp.Or(c.QuotaBytes, DefaultQuotaBytes),
+		machine: newStateMachine(cfg), metrics: newEtcdMetrics()}
+	n.machine.compaction.auto = newSchedule(&c, 0)
+	cfg.OnSync, cfg.OnPing = n.metrics.onSync, n.metrics.onRoundTrip
+	cfg.Dialect.RefuseForSpace, cfg.Dialect.Alarm = n.refuseQueued, n.onAlarm
+	if n.engine, err = engine.Open(cfg, n.machine); err != nil {
+		return nil, err
 	}
-	l.peers.wire, l.peers.shakeHands = n.peers, func() { n.work.Go(n.peers.Refresh) }
-	l.addresses.load()
-	l.reporter.refresh(n.machine.stats(), n.ready.is())
-	if lost := l.peers.unlocated(); len(lost) > 0 {
-		c.Logger.Warn("no address is known of some members, so this node waits for them to come: "+
-			"--peers says where they are", "nodes", strings.Trim(fmt.Sprint(lost), "[]"))
-	}
-	l.beginFlight(n)
-	n.work.Go(l.journal.sync)
-	n.work.Go(l.supplier.run)
-	n.work.Go(l.snapshots.writer.Run)
-	n.work.Go(l.fetcher.Run)
-	n.work.Go(l.sideFiles.run)
-	go n.run(l)
-	for id, address := range c.Peers {
-		if id != c.Node {
-			_ = n.peers.Connect(uint8(id), c.peerURL(address)) // not closed: no error
-		}
-	}
+	n.engine.Run()
 	return n, nil
-}
-
-func (n *Node) openPeers() (err error) {
-	r := n.roster
-	n.peers, err = wire.NewPeers(wire.Config{
-		Hello:   r.ownHello,
-		Judge:   r.judge,
-		Admit:   r.admit,
-		Prefers: r.prefers,
-		OnPing:  n.metrics.onRoundTrip,
-		OnHello: func(h wire.Hello) {
-			n.inbox.put(func(b *batch) { b.hellos = append(b.hellos, h) })
-		},
-		Receive: n.inbox.receive, OnFrame: n.inbox.onFrame,
-		TLS: n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers,
-		Logger: n.cfg.Logger,
-		OnDuplicate: func(why string) {
-			n.inbox.put(func(b *batch) { b.duplicate = why })
-		},
-	})
-	return err
-}
-
-// run is the loop and its end.
-func (n *Node) run(l *loop) {
-	err := l.run(n.stopped.Done())
-	if err != nil {
-		n.cfg.Logger.Error("the node stops", "err", err)
-	}
-	n.inbox.close() // so that no request comes behind those that are answered now
-	if err == nil {
-		err = l.writePrefix()
-	}
-	l.stop()
-	l.events.stopped(err)
-	n.flight.close()
-	n.stop()
-	l.journal.close()
-	l.supplier.close()
-	l.snapshots.writer.Close()
-	l.fetcher.Close()
-	l.sideFiles.close()
-	n.work.Wait() // the log is in use until then
-	n.peers.Close()
-	n.err = errors.Join(err, l.replica.Close(), n.log.Close())
-	close(n.done)
-}
-
-// background runs work until it is cancelled, or the node stops.
-func (n *Node) background(work func(context.Context)) context.CancelFunc {
-	ctx, cancel := context.WithCancel(n.stopped)
-	n.work.Go(func() { work(ctx) })
-	return cancel
 }
 
 // Close stops the node and returns when it has stopped: commands that wait are answered with
 // ErrStopped, those under way with ErrUnknownOutcome, and the log is closed. It returns the error
 // that had stopped the node before, if one had.
-func (n *Node) Close() error {
-	n.stop()
-	<-n.done
-	return n.err
-}
+func (n *Node) Close() error { return n.engine.Close() }
 
 // Done is closed when the node has stopped; Err then tells why.
-func (n *Node) Done() <-chan struct{} { return n.done }
+func (n *Node) Done() <-chan struct{} { return n.engine.Done() }
 
 // Err is why the node has stopped: nil after Close, or if it still runs.
-func (n *Node) Err() error {
-	select {
-	case <-n.done:
-		return n.err
-	default:
-		return nil
-	}
-}
+func (n *Node) Err() error { return n.engine.Err() }
 
 // Peers is the handler of the peer listener, to be served at wire.PeerPath without HTTP/2.
-func (n *Node) Peers() http.Handler { return n.peers }
+func (n *Node) Peers() http.Handler { return n.engine.Network().(http.Handler) }
 
-// send gives a frame of a snapshot to a peer. What is lost is asked for again.
-func (n *Node) send(to paxos.NodeID, frame []byte) { _ = n.peers.Send(uint8(to), wire.Bulk, frame) }
+// CaughtUp reports whether this node has caught up with its cluster at least once since it was
+// opened. Until then its store is as old as its disk, and may lack any number of acknowledged
+// writes, including changes to users and permissions. A node can still fall behind afterwards:
+// only Read and Confirm guarantee a current state.
+func (n *Node) CaughtUp() bool { return n.engine.CaughtUp() }
+
+// HandOver has the voter that knows most lead in place of this node, so that clients do not wait
+// for an election when it stops. It returns when another node leads and all had time to hear of it,
+// when ctx is done, and at once if this node does not lead or reaches no other voter. The node goes
+// on as a follower.
+func (n *Node) HandOver(ctx context.Context) { n.engine.HandOver(ctx) }
+
+// Settle returns when all requests of this node's clients, and all commands that peers sent here,
+// have their answers, or when ctx is done.
+func (n *Node) Settle(ctx context.Context) { n.engine.Settle(ctx) }
+
+// Trim releases the memory that many or large commands needed, for the garbage collector to take.
+// It is worth calling when the node is idle, and costs little when it is busy.
+func (n *Node) Trim() { n.engine.Trim() }
+
+// FlightFiles names the files of the flight recorder, which hold everything up to now. The only
+// error is ErrNoFlight.
+func (n *Node) FlightFiles() ([]string, error) { return n.engine.FlightFiles() }
+
+// ReadFlightFile returns a file that FlightFiles has named. If a newer file has replaced it since,
+// the error wraps fs.ErrNotExist.
+func (n *Node) ReadFlightFile(name string) ([]byte, error) { return n.engine.ReadFlightFile(name) }

@@ -117,9 +117,7 @@ func TestANodeThatMissedMoreThanTheWindowIsSuppliedFromTheLog(t *testing.T) {
 	c.sameState()
 	c.eventually("the count of what was supplied", func() bool {
 		for _, n := range c.nodes {
-			n.metrics.mu.Lock()
-			defer n.metrics.mu.Unlock()
-			if len(n.metrics.counters) > 0 && n.metrics.counters[paxos.Supplies] > 0 {
+			if metric(t, n, "synod_replica_total", paxos.Supplies.String()) > 0 {
 				return true
 			}
 		}
@@ -196,7 +194,7 @@ func TestClosingAnswersWhatWaits(t *testing.T) {
 		_, err := c.nodes[1].Do(context.Background(), put("a", "1"))
 		result <- err
 	}()
-	c.eventually("the command to wait", func() bool { return c.nodes[1].pending.count.Load() == 1 })
+	c.eventually("the command to wait", func() bool { return c.nodes[1].pending() == 1 })
 	n := c.nodes[1]
 	c.stop(1)
 	require.ErrorIs(t, <-result, ErrStopped)

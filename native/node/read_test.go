@@ -11,7 +11,6 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
 // read asks for a confirmed read.
@@ -123,62 +122,9 @@ func TestAReadEndsWithItsCallerAndWithTheNode(t *testing.T) {
 		_, err := n.Read(context.Background(), get("a"))
 		result <- err
 	}()
-	c.eventually("the read to wait", func() bool { return n.reading.Load() == 1 })
+	c.eventually("the read to wait", func() bool { return n.reading() == 1 })
 	c.stop(1)
 	require.ErrorIs(t, <-result, ErrStopped)
 	_, err = n.Read(t.Context(), get("a"))
 	require.ErrorIs(t, err, ErrStopped)
-}
-
-// awayReads is a node's reads of which one waits for the answer to question 3.
-func awayReads() (*reads, *readRequest) {
-	k := newReads(noPeers())
-	k.number = 3
-	r := newRead(paxos.Never)
-	r.number = 3
-	k.asked = []*readRequest{r}
-	return k, r
-}
-
-// confirmed is a leader's answer that a read must wait for slot 5.
-func confirmed(process, number uint64) *frame.Frame {
-	return &frame.Frame{ID: frame.ID{Client: process, Seq: number}, Index: 5, Taken: true}
-}
-
-func TestOnlyTheAnswerToItsOwnOrALaterQuestionConfirmsARead(t *testing.T) {
-	k, r := awayReads()
-	k.onReadIndexResult(1, confirmed(k.process+1, 3))
-	k.onReadIndexResult(1, confirmed(k.process, 2))
-	k.onReadIndexResult(1, confirmed(k.process, 4))
-	require.Len(t, k.asked, 1, "of another process, to an earlier question, to none (B-40)")
-	k.onReadIndexResult(1, confirmed(k.process, 3))
-	require.Equal(t, []*readRequest{r}, k.confirmed)
-	k.onExecuted(4)
-	require.Empty(t, r.answer)
-	k.onExecuted(5)
-	require.NoError(t, <-r.answer)
-	require.False(t, k.busy())
-}
-
-func TestAReadThatWasRefusedOrLostIsAskedAgain(t *testing.T) {
-	k, r := awayReads()
-	k.onReadIndexResult(1, &frame.Frame{ID: frame.ID{Client: k.process, Seq: 3}})
-	require.Equal(t, []*readRequest{r}, k.waiting)
-	k, r = awayReads()
-	k.checkTimeouts(paxos.Time(resendAfter))
-	require.Equal(t, []*readRequest{r}, k.waiting)
-}
-
-func TestReadsOfARoundThatFailedAreAskedAgainAndLaterOnesWait(t *testing.T) {
-	k, _ := awayReads()
-	k.asked = nil
-	first, second := newRead(paxos.Never), newRead(paxos.Never)
-	first.number, second.number = 1, 2
-	k.confirming = []*readRequest{first, second}
-	k.onRounds([]paxos.Confirmed{{Round: 1, Refusal: paxos.NotLeader}})
-	require.Equal(t, []*readRequest{first}, k.waiting)
-	require.Equal(t, []*readRequest{second}, k.confirming)
-	k.onRounds([]paxos.Confirmed{{Round: 2, Index: 7}})
-	require.Equal(t, []*readRequest{second}, k.confirmed)
-	require.EqualValues(t, 7, second.index)
 }

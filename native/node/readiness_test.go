@@ -10,10 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
 func (c *cluster) incomplete(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, incompleteFile))
+	_, err := os.Stat(filepath.Join(dir, storage.IncompleteFile))
 	return err == nil
 }
 

@@ -128,13 +128,12 @@ func TestWhatReleasedNodesSayIsUnderstood(t *testing.T) {
 	t.Parallel()
 	cfg := Config{Dir: "unused", Cluster: "golden", Node: 5,
 		Peers: map[paxos.NodeID]string{5: "127.0.0.1:1"}}
-	require.NoError(t, cfg.fill())
-	own := newRoster(&cfg, [16]byte{5}).ownHello()
+	own := helloOf(t, cfg, 5)
 	all, err := io.ReadAll(unzip(t, "frames.gz"))
 	require.NoError(t, err)
 	hellos, kinds := 0, map[frame.Kind]int{}
 	messages := map[paxos.Kind]int{}
-	arena := make([]paxos.Entry, cfg.Limits.Window)
+	arena := make([]paxos.Entry, DefaultLimits().Window)
 	for len(all) > 0 {
 		n := binary.LittleEndian.Uint32(all)
 		b := all[4 : 4+n]

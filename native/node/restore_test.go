@@ -14,6 +14,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
 // elsewhere is a state with a history that began in another cluster.
@@ -83,7 +84,7 @@ func TestSurvivorsHaveEveryWriteThatTheirDisksHave(t *testing.T) {
 
 	do(t, c.nodes[leader], put("first", "write"))
 	c.eventually("all disks to be marked as complete", func() bool {
-		files, err := filepath.Glob(filepath.Join(c.root, "*", incompleteFile))
+		files, err := filepath.Glob(filepath.Join(c.root, "*", storage.IncompleteFile))
 		require.NoError(t, err)
 		return len(files) == 0
 	})

@@ -11,13 +11,19 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/internal/memfs"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
+// onDisk puts the data directory of a node on a disk in memory.
+func onDisk(c *Config, d *memfs.Disk) { c.adjust = func(c *base.Config) { c.Files = d.Mount() } }
+
 // onDisks gives each node a disk of so many bytes.
-func onDisks(disks map[paxos.NodeID]*memDisk) func(*Config) {
+func onDisks(disks map[paxos.NodeID]*memfs.Disk) func(*Config) {
 	return func(c *Config) {
-		c.files, c.SnapshotBytes = disks[c.Node], 64<<10
+		onDisk(c, disks[c.Node])
+		c.SnapshotBytes = 64 << 10
 	}
 }
 
@@ -67,7 +73,7 @@ func (c *cluster) makeRoom(id paxos.NodeID) {
 	c.answer(id, compactAt(deleted.Revision))
 	c.eventually("room on all disks", func() bool {
 		for _, n := range c.nodes {
-			if n.room.metric() != 0 {
+			if n.engine.Space().Metric() != 0 {
 				return false
 			}
 		}
@@ -92,8 +98,8 @@ func TestACommandAddsIfAnyOfItsBranchesMay(t *testing.T) {
 
 func TestAFullDiskRefusesWritesAndDeletionsMakeRoomAgain(t *testing.T) {
 	t.Parallel()
-	disk := newMemDisk(2 << 20)
-	c := newCluster(t, 1, onDisks(map[paxos.NodeID]*memDisk{1: disk}))
+	disk := memfs.New(2 << 20)
+	c := newCluster(t, 1, onDisks(map[paxos.NodeID]*memfs.Disk{1: disk}))
 	c.start(1)
 	for round := range 3 {
 		keys := c.fillUp(1)
@@ -103,7 +109,7 @@ func TestAFullDiskRefusesWritesAndDeletionsMakeRoomAgain(t *testing.T) {
 			c.start(1)
 		}
 		if round == 2 { // others take what is left: the log goes on up to the end of its file
-			disk.resize(disk.used())
+			disk.Resize(disk.Used())
 		}
 		b, err := c.nodes[1].Read(t.Context(), countFill())
 		require.NoError(t, err)
@@ -112,7 +118,7 @@ func TestAFullDiskRefusesWritesAndDeletionsMakeRoomAgain(t *testing.T) {
 			return c.nodes[1].Status().Store.Alarms.NoSpace != 0
 		})
 		if round == 2 {
-			disk.resize(2 << 20)
+			disk.Resize(2 << 20)
 		}
 		c.makeRoom(1)
 	}
@@ -123,7 +129,7 @@ func TestAFullDiskRefusesWritesAndDeletionsMakeRoomAgain(t *testing.T) {
 func TestDeletionsWithoutEndDoNotTakeTheRoomOfASnapshot(t *testing.T) {
 	t.Parallel()
 	const size = 3 << 20
-	c := newCluster(t, 1, onDisks(map[paxos.NodeID]*memDisk{1: newMemDisk(size)}))
+	c := newCluster(t, 1, onDisks(map[paxos.NodeID]*memfs.Disk{1: memfs.New(size)}))
 	c.start(1)
 	keys := c.fillUp(1)
 	absent := encode(kv.Request{Op: kv.OpDelete, Delete: kv.Delete{Key: make([]byte, 4000)}})
@@ -137,27 +143,27 @@ func TestDeletionsWithoutEndDoNotTakeTheRoomOfASnapshot(t *testing.T) {
 func TestANodeWithoutAnyRoomWaitsWhileTheOthersGoOn(t *testing.T) {
 	t.Parallel()
 	const large = 64 << 20
-	disks := map[paxos.NodeID]*memDisk{}
+	disks := map[paxos.NodeID]*memfs.Disk{}
 	for id := range paxos.NodeID(3) {
-		disks[id+1] = newMemDisk(large)
+		disks[id+1] = memfs.New(large)
 	}
 	c := newCluster(t, 3, onDisks(disks))
 	c.startAll()
 	full := c.leader()
 	other := full%3 + 1
 	do(t, c.nodes[full], put("old", "v"))
-	disks[full].resize(disks[full].used())
+	disks[full].Resize(disks[full].Used())
 	absent := encode(kv.Request{Op: kv.OpDelete, Delete: kv.Delete{Key: make([]byte, 4000)}})
 	c.eventually("the log to have no room", func() bool {
 		c.answer(other, absent)
-		return c.nodes[full].room.metric() == 2
+		return c.nodes[full].engine.Space().Metric() == 2
 	})
 	c.eventually("another leader", func() bool {
 		c.answer(other, absent)
 		s := c.nodes[other].Status()
 		return s.Leader != full && s.Leader != paxos.NoNode
 	})
-	require.Contains(t, c.nodes[full].Status().Troubles, waitText)
+	require.Contains(t, c.nodes[full].Status().Troubles, storage.FullText)
 	require.Equal(t, kv.NoSpace, c.answer(full, put("k", "v")).Code)
 	b, err := c.nodes[full].ReadLocal(get("old"))
 	require.NoError(t, err)
@@ -166,11 +172,11 @@ func TestANodeWithoutAnyRoomWaitsWhileTheOthersGoOn(t *testing.T) {
 	for range 100 { // more than it keeps in memory
 		c.answer(other, absent)
 	}
-	require.Equal(t, 1, strings.Count(c.logs[full].String(), waitText))
+	require.Equal(t, 1, strings.Count(c.logs[full].String(), storage.FullText))
 	c.stop(full)
 	c.start(full)
-	disks[full].resize(large)
-	c.eventually("room", func() bool { return c.nodes[full].room.metric() == 0 })
+	disks[full].Resize(large)
+	c.eventually("room", func() bool { return c.nodes[full].engine.Space().Metric() == 0 })
 	c.sameState()
 	c.makeRoom(full)
 }
@@ -179,15 +185,15 @@ func TestANodeWithoutAnyRoomWaitsWhileTheOthersGoOn(t *testing.T) {
 // alarm of the smallest disk until that has no room for anything.
 func TestAFollowerWhoseDiskWasOverrunCatchesUpWhenTheOthersMadeRoom(t *testing.T) {
 	t.Parallel()
-	disks := map[paxos.NodeID]*memDisk{}
+	disks := map[paxos.NodeID]*memfs.Disk{}
 	for id := range paxos.NodeID(3) {
-		disks[id+1] = newMemDisk(64 << 20)
+		disks[id+1] = memfs.New(64 << 20)
 	}
 	c := newCluster(t, 3, onDisks(disks))
 	c.startAll()
 	leader := c.leader()
 	small := leader%3 + 1
-	disks[small].resize(2 << 20)
+	disks[small].Resize(2 << 20)
 	clear := encode(kv.Request{Op: kv.OpAlarm, Clear: kv.Alarms{NoSpace: 1 << small}})
 	for i := range 1500 {
 		more := put(fmt.Sprintf("fill/%04d", i), strings.Repeat("x", 4000))
@@ -196,40 +202,8 @@ func TestAFollowerWhoseDiskWasOverrunCatchesUpWhenTheOthersMadeRoom(t *testing.T
 		}
 	}
 	c.eventually("the smallest disk to be full", func() bool {
-		return c.nodes[small].room.metric() != 0
+		return c.nodes[small].engine.Space().Metric() != 0
 	})
 	c.makeRoom(leader)
 	c.sameState()
-}
-
-func TestARecordThatHasNoRoomIsWrittenInItsTurn(t *testing.T) {
-	disk := newMemDisk(1 << 20)
-	c := newCluster(t, 1, onDisks(map[paxos.NodeID]*memDisk{1: disk}))
-	cfg := c.config(1)
-	require.NoError(t, cfg.fill())
-	j := newJournal(&cfg, recording.New(cfg.Logger), newInbox(), newMetrics())
-	require.NoError(t, j.open())
-	defer j.log.Close()
-	require.NoError(t, j.log.Replay(nil, nil))
-	disk.resize(disk.used())
-	rec := &paxos.Record{Kind: paxos.Accepted, Ballot: 1, Entries: []paxos.Entry{{
-		Kind: paxos.Value, Client: 1, Seq: 1, Data: make([]byte, 4000)}}}
-	for !j.waits() {
-		rec.LSN++
-		rec.Span = paxos.Span{Lo: paxos.Slot(rec.LSN), Hi: paxos.Slot(rec.LSN) + 1}
-		require.NoError(t, j.write(rec))
-	}
-	first := rec.LSN
-	for !j.overdrawn() {
-		rec.LSN++
-		require.NoError(t, j.write(rec))
-	}
-	require.NoError(t, j.retry())
-	require.True(t, j.waits())
-	require.EqualValues(t, first, j.log.Status().Next)
-	disk.resize(1 << 20)
-	require.NoError(t, j.retry())
-	require.False(t, j.waits())
-	require.False(t, j.overdrawn())
-	require.EqualValues(t, rec.LSN+1, j.log.Status().Next)
 }

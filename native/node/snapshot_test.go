@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -29,7 +28,9 @@ func (c *cluster) fill(id paxos.NodeID, from, count int) {
 }
 
 // firstRecord is the number of the oldest record in a node's log.
-func (c *cluster) firstRecord(id paxos.NodeID) uint64 { return c.nodes[id].log.First() }
+func (c *cluster) firstRecord(id paxos.NodeID) uint64 {
+	return c.nodes[id].engine.LogStatus().First
+}
 
 func (c *cluster) snapshots(id paxos.NodeID) []string {
 	files, err := filepath.Glob(filepath.Join(c.dir(id), "snap-*"))
@@ -60,12 +61,10 @@ func TestALogEndsInSnapshotsAndANodeStartsFromThem(t *testing.T) {
 		c.sameState()
 		for id := range c.peers {
 			require.LessOrEqual(t, len(c.snapshots(id)), snapshot.Kept+1)
-			newest := map[*prometheus.Desc]float64{}
-			c.nodes[id].collectSnapshot(func(d *prometheus.Desc, v float64, _ ...string) {
-				newest[d] = v
-			})
-			require.Greater(t, newest[snapshotBytesDesc], 1000.0)
-			require.InDelta(t, time.Now().Unix(), newest[snapshotTimeDesc], 3600)
+			n := c.nodes[id]
+			require.Greater(t, metric(t, n, "synod_snapshot_bytes"), 1000.0)
+			require.InDelta(t, time.Now().Unix(), metric(t, n, "synod_snapshot_timestamp_seconds"),
+				3600)
 			require.EqualValues(t, 200*(round+1), c.nodes[id].Status().Store.Keys)
 		}
 	}
@@ -198,7 +197,7 @@ func TestAWholeSnapshotIsTornAtNoByteWithoutBeingNoticed(t *testing.T) {
 			return err
 		}
 		defer r.Close()
-		_, err = snapshot.Read(r)
+		_, err = snapshot.Read(r, loadStore)
 		return err
 	}
 	require.NoError(t, read())

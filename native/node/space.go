@@ -2,12 +2,15 @@ package node
 
 import (
 	"context"
+	"log/slog"
 	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/notice"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 const (
@@ -25,7 +28,7 @@ const (
 // disk. Nodes may have different quotas, so what they find is no rule for others before it is an
 // alarm in the log.
 func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, error) {
-	s := n.usage()
+	s := n.Stats()
 	if n.hasSpace(&s, len(command)) {
 		return nil, nil
 	}
@@ -41,7 +44,7 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 		return nil, nil
 	}
 	refusal := kv.Response{Code: kv.NoSpace, Revision: s.Revision}
-	if n.room.refuses.Load() { // the loop raises the alarm
+	if n.engine.Space().Refuses() { // the loop raises the alarm
 		return kv.AppendResponse(nil, &refusal), nil
 	}
 	if s.Alarms.NoSpace != 0 {
@@ -56,40 +59,46 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 		if on != (kv.Alarms{}) {
 			return kv.AppendResponse(nil, &refusal), nil
 		}
-		s = n.usage() // the read has caught up with whatever freed the space
+		s = n.Stats() // the read has caught up with whatever freed the space
 	}
-	if n.cfg.exceeds(s.Bytes + added) {
+	if n.exceeds(s.Bytes + added) {
 		n.tellFull(ctx, s.Bytes)
 		return kv.AppendResponse(nil, &refusal), nil
 	}
 	if s.Bytes+added > n.machine.limit {
 		// If an older node is in the way, the store says that there is no room.
-		_ = n.useLevel(ctx, levelOfAlarms)
+		_ = n.engine.UseLevel(ctx, levelOfAlarms)
 	}
 	return nil, nil
 }
 
-// usage returns the store's statistics for a check of free space. The reporter's copy is refreshed
-// only at the end of a turn, so its size may not yet include a write that was already acknowledged.
-func (n *Node) usage() kv.Stats {
-	s := n.reporter.stored()
-	s.Bytes = n.machine.usedBytes.Load()
-	return s
+// refuseQueued is base.Dialect.RefuseForSpace. A peer's command is left alone while the alarm is
+// on, because then the store has the answer.
+func (n *Node) refuseQueued(command []byte, fromPeer bool) []byte {
+	stats := n.Stats()
+	if !adds(command) || fromPeer && stats.Alarms.NoSpace != 0 {
+		return nil
+	}
+	return kv.AppendResponse(nil, &kv.Response{Code: kv.NoSpace, Revision: stats.Revision})
+}
+
+// adds reports whether a command may add to the store. As in etcd, a transaction does if any of its
+// branches may.
+func adds(command []byte) bool {
+	var r kv.Request
+	return kv.DecodeRequest(command, &r) == nil && (r.Op == kv.OpLeaseGrant || r.PutBytes() > 0)
 }
 
 // hasSpace reports whether there is room for any command of that size.
 func (n *Node) hasSpace(s *kv.Stats, commandBytes int) bool {
 	// What is added cannot be longer than the command.
 	most := s.Bytes + int64(commandBytes) + leaseBytes
-	return s.Alarms.NoSpace == 0 && !n.cfg.exceeds(most) && most <= n.machine.limit &&
-		!n.room.refuses.Load()
+	return s.Alarms.NoSpace == 0 && !n.exceeds(most) && most <= n.machine.limit &&
+		!n.engine.Space().Refuses()
 }
 
-// levelOfAlarms is the feature level that brings alarms, and stores without a limit of their own.
-const levelOfAlarms = 1
-
 // exceeds reports whether so many bytes are more than this node's quota allows.
-func (c *Config) exceeds(bytes int64) bool { return c.QuotaBytes >= 0 && bytes >= c.QuotaBytes }
+func (n *Node) exceeds(bytes int64) bool { return n.quota >= 0 && bytes >= n.quota }
 
 // tellFull has all nodes refuse what this one has no room for.
 func (n *Node) tellFull(ctx context.Context, bytes int64) {
@@ -97,9 +106,9 @@ func (n *Node) tellFull(ctx context.Context, bytes int64) {
 	if err == nil {
 		return
 	}
-	if n.toldFull.isDue(n.clock.now()) {
+	if n.toldFull.isDue(n.cfg.Now()) {
 		n.cfg.Logger.Warn("the quota is used up: this node refuses writes; the others do not, "+
-			"since the alarm could not be raised", "bytes", bytes, "quota", n.cfg.QuotaBytes,
+			"since the alarm could not be raised", "bytes", bytes, "quota", n.quota,
 			"err", err)
 	}
 }
@@ -132,22 +141,37 @@ func (n *Node) raiseAlarm(ctx context.Context, on kv.Alarms) error {
 	return err
 }
 
+// onAlarm is base.Dialect.Alarm.
+func (n *Node) onAlarm(noSpace, corrupt paxos.NodeSet) {
+	n.raiseAlarmSoon(kv.Alarms{NoSpace: uint64(noSpace), Corrupt: uint64(corrupt)})
+}
+
 // raiseAlarmSoon is raiseAlarm for the loop, which must not wait. It tries once, and not while
 // another try is under way: who finds something wrong says so for as long as it is.
 func (n *Node) raiseAlarmSoon(on kv.Alarms) {
-	was := n.reporter.stored().Alarms
+	was := n.Stats().Alarms
 	if on.NoSpace&^was.NoSpace == 0 && on.Corrupt&^was.Corrupt == 0 ||
 		!n.raising.CompareAndSwap(false, true) {
 		return
 	}
-	n.work.Go(func() {
+	n.cfg.Env.Go(func() {
 		defer n.raising.Store(false)
-		ctx, cancel := context.WithTimeout(n.stopped, leaderWait)
+		ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), base.LeaderWait)
 		defer cancel()
-		if err := n.raiseAlarm(ctx, on); err != nil && n.toldAlarm.isDue(n.clock.now()) {
+		if err := n.raiseAlarm(ctx, on); err != nil && n.toldAlarm.isDue(n.cfg.Now()) {
 			n.cfg.Logger.Warn("an alarm could not be raised", "alarm", alarmText(on), "err", err)
 		}
 	})
+}
+
+// logAlarms logs which alarms are on.
+func logAlarms(log *slog.Logger, on kv.Alarms) {
+	if on == (kv.Alarms{}) {
+		notice.Log(log, "no alarm is on any more")
+		return
+	}
+	log.Warn("an alarm is on: all nodes refuse writes until `etcdctl alarm disarm`",
+		"alarm", alarmText(on))
 }
 
 // alarmText names alarms as an operator reads them: NOSPACE of node 1, CORRUPT of node 3.

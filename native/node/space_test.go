@@ -37,7 +37,7 @@ func TestAQuotaThatIsUsedUpEndsWritesEverywhere(t *testing.T) {
 	for i := range 9 {
 		require.Equal(t, kv.OK, ask(t, c.nodes[1], putOf(fmt.Sprint(i), 1000)).Code)
 	}
-	require.Zero(t, c.nodes[1].machine.level())
+	require.Zero(t, c.nodes[1].level())
 	on := kv.Alarms{NoSpace: 1 << 1}
 	c.eventually("the alarm, which waits for all nodes to have met", func() bool {
 		require.Equal(t, kv.NoSpace, ask(t, c.nodes[1], putOf("more", 1000)).Code)
@@ -107,9 +107,9 @@ func TestALargerQuotaThanTheStoresOwnNeedsALevel(t *testing.T) {
 	n := c.nodes[1]
 	n.machine.limit = 2000
 	require.Equal(t, kv.OK, ask(t, n, putOf("a", 1000)).Code)
-	require.Zero(t, n.machine.level())
+	require.Zero(t, n.level())
 	require.Equal(t, kv.OK, ask(t, n, putOf("b", 1000)).Code)
-	require.EqualValues(t, 1, n.machine.level())
+	require.EqualValues(t, 1, n.level())
 }
 
 func TestTheTraceNamesAlarms(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/kv"
-	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 func TestWhoeverHoldsAStateLearnsThatTheNodeWentOn(t *testing.T) {
@@ -69,27 +69,22 @@ func TestWhoFollowsANodeSeesWhatIsCompactedAtOnce(t *testing.T) {
 }
 
 func TestAFollowerSeesWhatWasExecutedBeforeASnapshotWasTakenOver(t *testing.T) {
-	m := newStateMachine()
+	m, _ := newStore()
 	late := &follower{revision: m.store.Stats().Revision}
 	current := &follower{}
 	m.followers = []*follower{late, current}
 	m.store.Apply(put("k", "1"), nil)
 	current.revision = m.store.Stats().Revision
-	m.replace(kv.New(kv.Limits{}))
+	require.NoError(t, m.Adopt(9, &base.Image{State: &loadedStore{store: kv.New(kv.Limits{})}}))
 	require.Len(t, late.kept, 1)
 	require.EqualValues(t, 2, late.kept[0].Stats().Revision)
 	require.Empty(t, current.kept, "it has seen all that there was")
 }
 
 func TestOnlyACompactionThatEndsNewHistoryCostsACopy(t *testing.T) {
-	m := newStateMachine()
+	m, execute := newStore()
 	f := &follower{revision: m.store.Stats().Revision}
 	m.followers = []*follower{f}
-	seq := uint64(0)
-	execute := func(command []byte) {
-		seq++
-		m.apply(&paxos.Entry{Kind: paxos.Value, Client: 1, Seq: seq, Data: command})
-	}
 	for range 2 * keptStores { // as the leader does to have memory freed, while clients write
 		execute(put("k", "v"))
 		execute(compactAt(f.revision))

@@ -1,98 +1,98 @@
 package node
 
 import (
+	"bytes"
+	"io"
 	"math"
 	"sync"
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// stateMachine is the store. The loop applies; readers get a copy, which costs a few words.
+// stateMachine is the key-value store as a base.Machine. The apply job changes the store; readers
+// get a copy, which costs a few words.
 type stateMachine struct {
-	mu    sync.Mutex
-	store *kv.Store
-	buf   []byte // of the last response
-	limit int64  // bytes that the store holds at feature level 0
+	cfg   *base.Config
+	limit int64 // the bytes that the store holds at feature level 0
 
+	mu        sync.Mutex
+	store     *kv.Store
 	changed   chan struct{} // closed when the store changes next; nil if nobody waits for that
 	followers []*follower
 
-	usedBytes atomic.Int64            // of the store
-	usedLevel atomic.Uint32           // of the store
-	auth      atomic.Pointer[kv.Auth] // of the store
+	published atomic.Pointer[published]
+	replies   atomic.Pointer[measuredReplies]
+	terms     terms
+
+	// The rest belongs to the apply job.
+	buf        []byte // of the last response
+	applied    paxos.Slot
+	leases     leases
+	compaction compaction
 }
 
-func newStateMachine() *stateMachine {
+// published is what requests need to know about the store without waiting for its lock.
+type published struct {
+	stats    kv.Stats
+	level    uint16
+	auth     *kv.Auth
+	sweeping bool
+}
+
+func newStateMachine(cfg *base.Config) *stateMachine {
 	s := kv.New(storeLimits)
-	return &stateMachine{store: s, limit: s.Limits().Bytes}
+	m := &stateMachine{cfg: cfg, store: s, limit: s.Limits().Bytes}
+	m.leases.terms = &m.terms
+	m.compaction.auto.next = paxos.Never
+	m.replies.Store(new(measuredReplies))
+	m.published.Store(&published{stats: s.Stats(), auth: s.Auth()})
+	return m
 }
 
-// apply executes one chosen entry and returns the response, borrowed until the next call, or for
-// ever if it is larger than keptBytes; nil for an entry that holds no command. The caller holds mu.
-func (m *stateMachine) apply(e *paxos.Entry) []byte {
-	if e.Kind != paxos.Value {
-		return nil
-	}
-	if len(m.followers) > 0 {
-		m.keep(compactedBy(e.Data))
-	}
-	response := m.store.ApplyOnce(e.Client, e.Seq, e.Data, m.buf[:0])
-	m.publish()
-	if cap(response) <= keptBytes {
-		m.buf = response
-	}
-	return response
-}
+// BeginBatch implements base.Machine.
+func (m *stateMachine) BeginBatch() { m.mu.Lock() }
 
-// keptBytes is how large a response may be whose memory is used for the next.
-const keptBytes = 1 << 20
-
-func (m *stateMachine) clone() *kv.Store {
-	m.mu.Lock()
+// EndBatch implements base.Machine. It publishes the new state, and wakes those who wait for it.
+func (m *stateMachine) EndBatch() {
 	defer m.mu.Unlock()
-	return m.store.Clone()
-}
-
-func (m *stateMachine) replace(store *kv.Store) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.keep(math.MaxInt64)
-	m.store = store
-	m.publish()
-	m.tell()
-}
-
-// tell wakes those who wait for a change. The caller holds mu.
-func (m *stateMachine) tell() {
+	s := m.store
+	now := &published{s.Stats(), s.Level(), s.Auth(), s.Sweeping()}
+	if was := m.published.Swap(now); was.stats.Alarms != now.stats.Alarms {
+		logAlarms(m.cfg.Logger, now.stats.Alarms)
+	}
 	if m.changed != nil {
 		close(m.changed)
 		m.changed = nil
 	}
 }
 
-// change returns a channel that is closed by the next change. The caller holds mu.
-func (m *stateMachine) change() <-chan struct{} {
-	if m.changed == nil {
-		m.changed = make(chan struct{})
+// keptBytes is the size of the largest response whose memory is used for the next one.
+const keptBytes = 1 << 20
+
+// Apply implements base.Machine.
+func (m *stateMachine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Result) {
+	m.applied = slot
+	if e.Kind == paxos.Value {
+		if len(m.followers) > 0 {
+			m.keep(compactedBy(e.Data))
+		}
+		response := m.store.ApplyOnce(e.Client, e.Seq, e.Data, m.buf[:0])
+		reused := cap(response) <= keptBytes
+		if reused {
+			m.buf = response
+		}
+		if wanted {
+			// A large response is handed over, because a copy would double its memory.
+			if r.Response, r.Forgotten = response, expired(response); reused {
+				r.Response = bytes.Clone(response)
+			}
+		}
 	}
-	return m.changed
-}
-
-func (m *stateMachine) level() uint16 { return uint16(m.usedLevel.Load()) }
-
-func (m *stateMachine) stats() kv.Stats {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.store.Stats()
-}
-
-// sweeps reports whether a compaction has left something to free.
-func (m *stateMachine) sweeps() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.store.Sweeping()
+	r.Hash, r.Level = m.store.Hash(), m.store.Level()
+	return r
 }
 
 // expired reports whether a response says that the store has forgotten the client.
@@ -103,26 +103,64 @@ func expired(response []byte) bool {
 		r.Code == kv.SessionExpired
 }
 
-// ReadLocal answers a read-only command from this node's state, however old, without talking to
-// anyone. The caller owns the response, command is borrowed. A large read delays nobody. The error
-// is ErrNotReady, as long as this disk has never held the state of the cluster, or ErrAstray.
-func (n *Node) ReadLocal(command []byte) ([]byte, error) {
-	if err := n.ready.obstacle(); err != nil {
-		return nil, err
-	}
-	return n.machine.clone().Read(command, nil), nil
+// Freeze implements base.Machine.
+func (m *stateMachine) Freeze(slot paxos.Slot) io.WriterTo {
+	return frozenStore{m.clone(), func(replies int64) {
+		m.replies.Store(&measuredReplies{replies, slot})
+	}}
 }
 
-// State returns a copy of this node's store, however old, and a channel that is closed when the
-// node has executed more, or has stopped being behind by taking over a snapshot. The copy is the
-// caller's, and costs a few words; but each copy has later writes copy the parts of the trees that
-// they pass, so one that many share is better than many. The error is that of ReadLocal.
-func (n *Node) State() (store *kv.Store, changed <-chan struct{}, err error) {
-	if err := n.ready.obstacle(); err != nil {
-		return nil, nil, err
-	}
-	m := n.machine
+// Adopt implements base.Machine.
+func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
+	loaded := image.State.(*loadedStore)
+	m.BeginBatch()
+	defer m.EndBatch()
+	m.keep(math.MaxInt64)
+	m.store, m.applied = loaded.store, slot
+	m.replies.Store(&measuredReplies{loaded.replies, slot})
+	return nil
+}
+
+// Tend implements base.Machine. It ends leases and compacts the store.
+func (m *stateMachine) Tend(v base.View) (commands [][]byte, next paxos.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.store.Clone(), m.change(), nil
+	ends, endAt := m.leases.tend(&v, m.store, m.cfg.Now)
+	// Both wait until their earlier commands have ended, and leases go first.
+	v.Idle = v.Idle && len(ends) == 0
+	compactions, compactAt := m.compaction.tend(&v, m.published.Load())
+	return append(ends, compactions...), min(endAt, compactAt)
+}
+
+// usualKey is the assumed length of keys when the cost of deleting all of them is estimated.
+const usualKey = 128
+
+// Summary implements base.Machine.
+func (m *stateMachine) Summary() base.Summary {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	state := m.published.Load()
+	t := &state.stats
+	return base.Summary{
+		Hash: m.store.Hash(), Level: state.level, Memo: m.store.Memo(), Revision: t.Revision,
+		Bytes: t.Bytes, SnapshotBytes: m.snapshotBytes(t), Shrinking: state.sweeping,
+		DeletionBytes: min(t.Bytes, usualKey*t.Keys) + versionBytes*t.Keys,
+	}
+}
+
+// Trim implements base.Machine.
+func (m *stateMachine) Trim() { m.buf = nil }
+
+func (m *stateMachine) clone() *kv.Store {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.store.Clone()
+}
+
+// change returns a channel that is closed by the next change. The caller holds mu.
+func (m *stateMachine) change() <-chan struct{} {
+	if m.changed == nil {
+		m.changed = make(chan struct{})
+	}
+	return m.changed
 }

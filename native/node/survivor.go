@@ -1,15 +1,15 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"log/slog"
-	"time"
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
 // A Survivor is what the data directory of one node still holds of a cluster that has lost so many
@@ -44,61 +44,52 @@ func ReadSurvivor(dir string, logger *slog.Logger) (*Survivor, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := openStopped(dir, files, logger)
+	d, err := openStopped(dir, files, logger)
 	if err != nil {
 		return nil, err
 	}
-	s, err := l.survivor()
-	return s, errors.Join(err, l.journal.log.Close())
+	s, err := d.survivor()
+	return s, errors.Join(err, d.Close())
 }
 
-// openStopped makes the loop of a node that does not run, to read its log. The directory tells what
-// the configuration of the node would.
-func openStopped(dir string, files disk.FS, logger *slog.Logger) (*loop, error) {
-	c := Config{Dir: dir, Logger: logger, files: files}
-	log, err := disk.Open(dir, disk.Options{FS: files, Header: func(b []byte) []byte { return b }})
-	if err != nil {
-		return nil, c.withDir(err)
-	}
-	h, err := parseHeader(log.Header())
-	if err = errors.Join(err, log.Close()); err != nil {
-		return nil, c.withDir(err)
-	}
-	c.Node, c.Cluster = h.node, h.name
-	c.Peers = map[paxos.NodeID]string{c.Node: "127.0.0.1:0"} // it talks to nobody
-	if err := c.fill(); err != nil {
-		return nil, err
-	}
-	n := &Node{cfg: c, clock: clock{time.Now()}, inbox: newInbox(), machine: newStateMachine(),
-		metrics: newMetrics(), ready: newReadiness()}
-	n.stopped, n.stop = context.WithCancel(context.Background())
-	n.stop()
-	return newLoop(n)
+// stopped is the data directory of a node that does not run, and the store that it is read into.
+type stopped struct {
+	*storage.Stopped
+	machine *stateMachine
+}
+
+func openStopped(dir string, files disk.FS, logger *slog.Logger) (d stopped, err error) {
+	// The alarms of the past are no news, so the machine logs nothing.
+	d.machine = newStateMachine(&base.Config{Logger: slog.New(slog.DiscardHandler)})
+	d.Stopped, err = storage.OpenStopped(base.Config{Dir: dir, Files: files, Logger: logger,
+		Dialect: dialect()}, d.machine)
+	return d, err
 }
 
 // survivor reads the log as a start does, and executes what was accepted. A node with a damaged log
 // must not start, since it may have forgotten a vote. Here nobody is left to vote with, and what
 // stands before the damage is better than nothing.
-func (l *loop) survivor() (*Survivor, error) {
-	r, damage := l.replica, (*disk.CorruptError)(nil)
-	err := l.replayLog(paxos.Forever)
+func (d stopped) survivor() (*Survivor, error) {
+	r, damage := d.Replica, (*disk.CorruptError)(nil)
+	err := d.Replay(paxos.Forever)
 	if err != nil && !(errors.As(err, &damage) && r.IsOpen()) {
-		return nil, l.cfg.withDir(err)
+		return nil, d.Config.WithDir(err)
 	}
 	// The votes after the prefix lie below a lost snapshot then, and may have been overruled.
 	overruled := errors.Is(err, paxos.ErrSnapshotNeeded)
 	if !r.IsOpen() {
-		return nil, &MismatchError{l.cfg.Dir, "this node has never belonged to a cluster"}
+		return nil, &MismatchError{Dir: d.Config.Dir,
+			What: "this node has never belonged to a cluster"}
 	}
-	_, err = l.journal.log.ReadFile(incompleteFile)
+	_, err = d.Log.ReadFile(storage.IncompleteFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	s := &Survivor{Node: l.cfg.Node, Name: l.cfg.Cluster, Cluster: r.Cluster(),
-		Members: r.Members(), Limits: l.cfg.Limits, Chosen: r.Prefix(), Partial: err == nil,
-		Store: l.machine.store}
+	s := &Survivor{Node: d.Config.Node, Name: d.Config.Cluster, Cluster: r.Cluster(),
+		Members: r.Members(), Limits: d.Config.Limits, Chosen: r.Prefix(), Partial: err == nil,
+		Store: d.machine.store}
 	// The log may end before a damaged snapshot, whose writes are then lost too.
-	if files := l.snapshots.files; damage == nil && len(files.Skipped()) > 0 &&
+	if files := d.Files; damage == nil && len(files.Skipped()) > 0 &&
 		files.Skipped()[0] > s.Chosen {
 		errors.As(files.Damage(), &damage)
 	}
@@ -106,7 +97,7 @@ func (l *loop) survivor() (*Survivor, error) {
 		s.Damage = damage.Finding()
 	}
 	var e paxos.Entry
-	for i := range l.cfg.Limits.Window {
+	for i := range d.Config.Limits.Window {
 		if r.Accepted(s.Chosen+1+paxos.Slot(i), &e) == 0 {
 			continue
 		}
@@ -115,9 +106,9 @@ func (l *loop) survivor() (*Survivor, error) {
 			continue
 		}
 		s.Accepted++
-		l.machine.apply(&e)
+		d.machine.Apply(s.Chosen+paxos.Slot(s.Accepted), &e, false)
 	}
-	if err := l.cfg.checkLevel(s.Store.Level(), "the log"); err != nil {
+	if err := d.Config.CheckLevel(s.Store.Level(), "the log"); err != nil {
 		return nil, err
 	}
 	return s, nil

@@ -7,9 +7,6 @@ import (
 	"syscall"
 )
 
-// checkSystem says why no node may run on this operating system.
-func checkSystem() error { return nil }
-
 // occupiedBytes is what a file takes on the disk.
 func occupiedBytes(info fs.FileInfo) int64 {
 	if stat, ok := info.Sys().(*syscall.Stat_t); ok {

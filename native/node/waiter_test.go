@@ -8,7 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
+
+type commandResult struct {
+	response []byte
+	err      error
+}
 
 // heard is a Waiter that passes its answer on when it is flushed.
 type heard struct {
@@ -52,9 +58,9 @@ func TestStartedCommandsThatFillTheWindowAreExecutedOnceAndNotSentAgain(t *testi
 	require.NoError(t, err)
 	require.Equal(t, last, response(t, b).Revision)
 
-	c.stop(leader)
+	time.Sleep(2 * time.Duration(base.StatusPeriod)) // the metrics follow that much later
 	// A disk that stalls has a few sent again; followers that drop what does not fit, hundreds.
-	require.Less(t, n.reporter.replica.Counter(paxos.Resent), uint64(windows))
+	require.Less(t, metric(t, n, "synod_replica_total", paxos.Resent.String()), float64(windows))
 }
 
 func TestAWaiterIsAnsweredWhenItIsGoneAndWhenTheNodeStops(t *testing.T) {
@@ -78,33 +84,5 @@ func TestAWaiterIsAnsweredWhenItIsGoneAndWhenTheNodeStops(t *testing.T) {
 	require.Error(t, (<-results).err)
 	require.Error(t, (<-results).err)
 	require.False(t, n.Start(put("k", "v"), &heard{}) || n.Confirm(&heard{}))
-	require.Zero(t, n.pending.count.Load()+n.reading.Load())
-}
-
-func TestRequestsWaitOnlyBehindABatchAndNotForLong(t *testing.T) {
-	g := gather{sentAt: 100}
-	require.True(t, g.holds(101, 1, true))
-	require.False(t, g.holds(g.dueAt(), 1, true))
-	require.False(t, g.holds(101, 1, false))
-	require.False(t, g.holds(101, gatherCount, true))
-	require.Equal(t, paxos.Never, g.dueAt())
-}
-
-func TestOnlyABusyLeaderDelaysAndOnlyWhatNobodyWaitsFor(t *testing.T) {
-	var k thrift
-	now := thriftTime
-	delays := func(kind paxos.Kind, to paxos.NodeID) bool {
-		return k.delays(now, &paxos.Message{Kind: kind, To: to})
-	}
-	k.noteAnswer(2, true)
-	k.noteAnswer(2, false)
-	k.noteAnswer(3, false)
-	require.False(t, delays(paxos.Accept, 2) || delays(paxos.Accept, 3) || delays(paxos.Chosen, 2))
-	now++
-	require.False(t, delays(paxos.Accept, 2) || delays(paxos.Beat, 3) || delays(paxos.Prepare, 3))
-	require.True(t, delays(paxos.Accept, 3) && delays(paxos.Read, 3) && delays(paxos.Chosen, 2))
-	k.noteAnswer(3, true)
-	require.False(t, delays(paxos.Accept, 3), "the other one fell silent")
-	k.serving = k.serving.With(2)
-	require.False(t, delays(paxos.Chosen, 2))
+	require.Zero(t, n.pending()+n.reading())
 }

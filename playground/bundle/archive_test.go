@@ -44,7 +44,7 @@ func TestTheHashIsOfAllThatThePageIsMadeOf(t *testing.T) {
 		require.NotEqual(t, same, hash(name, []byte("changed")), name)
 	}
 	for _, name := range []string{"core/main_test.go", "core/testdata/a.synod", "core/README.md",
-		"native/node/loop.go", "playground/tests/tab.ts"} {
+		"native/node/store.go", "playground/tests/tab.ts"} {
 		require.Equal(t, same, hash(name, []byte("changed")), name)
 	}
 }

@@ -17,21 +17,16 @@ const (
 	maxFiles = 64
 )
 
-// A Store holds the files of one node, within a bound. Whoever appends never waits for the disk.
-// While the disk lacks room all files are in memory instead: the log needs it more, and a full disk
-// is an incident worth having.
+// A Store holds the files of one node, within a bound. While the disk lacks space, all files are in
+// memory instead: the log needs the space more, and a full disk is an incident worth recording.
+// Any goroutine may call its methods, and most of them wait for the disk.
 type Store struct {
 	dir        string
 	trackBytes int
 	hasRoom    func() bool
 	logger     *slog.Logger
-	wake       chan struct{} // holds one token while something waits
 
-	mu      sync.Mutex
-	waiting backlog
-
-	io     sync.Mutex // held while files are read or written; taken before mu
-	spare  backlog
+	io     sync.Mutex // held while files are read or written
 	tracks [2][]*file // the oldest first
 	number uint64     // of the newest file
 	warned bool       // of a write that failed
@@ -45,11 +40,6 @@ type Part struct {
 	Notable bool // its file outlasts newer ones
 }
 
-type backlog struct {
-	parts []Part
-	bytes []byte // of the parts
-}
-
 type file struct {
 	name    string
 	size    int
@@ -61,10 +51,13 @@ type file struct {
 }
 
 // Open takes over the files in dir. All files together take up to so many bytes; hasRoom says
-// whether the disk can spare these.
+// whether the disk can spare these. If dir is "", the files are only ever in memory.
 func Open(dir string, bytes int, hasRoom func() bool, logger *slog.Logger) *Store {
-	s := &Store{dir: dir, trackBytes: bytes / 2, hasRoom: hasRoom, logger: logger,
-		wake: make(chan struct{}, 1)}
+	s := &Store{dir: dir, trackBytes: bytes / 2, hasRoom: hasRoom, logger: logger}
+	if dir == "" {
+		s.hasRoom = func() bool { return false }
+		return s
+	}
 	names, _ := List(dir) // the first write tells what is wrong with the directory
 	for _, name := range names {
 		t, number, _ := parseName(name)
@@ -84,34 +77,11 @@ func Open(dir string, bytes int, hasRoom func() bool, logger *slog.Logger) *Stor
 // FileBytes is the size at which a new file should begin.
 func (s *Store) FileBytes() int { return s.trackBytes / filesPerTrack }
 
-// Append copies a part, to be written soon. It reports false, and takes nothing, if too much waits
-// for a slow disk.
-func (s *Store) Append(p Part) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	w := &s.waiting
-	at := len(w.bytes)
-	if at+len(p.Bytes) > s.trackBytes/2 {
-		return false
-	}
-	w.bytes = append(w.bytes, p.Bytes...)
-	p.Bytes = w.bytes[at:]
-	w.parts = append(w.parts, p)
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-	return true
-}
+// MaxWriteBytes is how much the parts of one Write may hold.
+func (s *Store) MaxWriteBytes() int { return s.trackBytes / 2 }
 
-// Close ends Run. Nothing may be appended afterwards.
-func (s *Store) Close() { close(s.wake) }
-
-// Run writes what is appended, until Close.
-func (s *Store) Run() {
-	for range s.wake {
-		s.write()
-	}
+// Close closes the files. They can still be read.
+func (s *Store) Close() {
 	s.io.Lock()
 	defer s.io.Unlock()
 	for _, f := range s.all() {
@@ -123,9 +93,8 @@ func (s *Store) all() []*file { return slices.Concat(s.tracks[:]...) }
 
 func (s *Store) path(f *file) string { return filepath.Join(s.dir, f.name) }
 
-// Names returns the files with all that was appended, of each track the oldest first.
+// Names returns the names of the files, of each track the oldest first.
 func (s *Store) Names() (names []string) {
-	s.write()
 	s.io.Lock()
 	defer s.io.Unlock()
 	for _, f := range s.all() {
@@ -150,23 +119,17 @@ func (s *Store) Read(name string) ([]byte, error) {
 	return nil, fs.ErrNotExist
 }
 
-// write writes what waits.
-func (s *Store) write() {
+// Write appends parts to their tracks. It borrows them.
+func (s *Store) Write(parts ...Part) {
 	s.io.Lock()
 	defer s.io.Unlock()
-	s.mu.Lock()
-	s.waiting, s.spare = backlog{s.spare.parts[:0], s.spare.bytes[:0]}, s.waiting
-	s.mu.Unlock()
-	if len(s.spare.parts) == 0 {
-		return
-	}
 	room := s.hasRoom()
 	if !room {
 		for _, f := range s.all() {
 			s.hold(f)
 		}
 	}
-	for _, p := range s.spare.parts {
+	for _, p := range parts {
 		if p.Begins {
 			s.number++
 			s.tracks[p.Track] = append(s.tracks[p.Track],
@@ -257,6 +220,9 @@ func (s *Store) release(f *file) {
 
 func (s *Store) remove(f *file) {
 	f.close()
+	if s.dir == "" {
+		return
+	}
 	if err := os.Remove(s.path(f)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.warn(err)
 	}

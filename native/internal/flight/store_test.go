@@ -14,10 +14,7 @@ const testBytes = 32 << 10
 
 func open(t *testing.T, dir string, room *bool) *Store {
 	s := Open(dir, testBytes, func() bool { return *room }, slog.New(slog.DiscardHandler))
-	t.Cleanup(func() {
-		s.Close()
-		s.Run()
-	})
+	t.Cleanup(s.Close)
 	return s
 }
 
@@ -25,7 +22,7 @@ func open(t *testing.T, dir string, room *bool) *Store {
 func fill(t *testing.T, s *Store, files int, notable bool) string {
 	var names []string
 	for range files {
-		require.True(t, s.Append(Part{Inputs, make([]byte, s.FileBytes()), true, notable}))
+		s.Write(Part{Inputs, make([]byte, s.FileBytes()), true, notable})
 		names = s.Names()
 	}
 	return names[len(names)-1]
@@ -54,7 +51,7 @@ func TestADiskWithoutRoomGetsAllBackAndNothingIsLost(t *testing.T) {
 	dir, room, want := t.TempDir(), true, ""
 	s := open(t, dir, &room)
 	for _, room = range []bool{true, false, false, true, true} {
-		s.Append(Part{Bytes: []byte("line\n"), Begins: want == ""})
+		s.Write(Part{Bytes: []byte("line\n"), Begins: want == ""})
 		want += "line\n"
 		b, err := s.Read(s.Names()[0])
 		require.NoError(t, err)
@@ -72,12 +69,6 @@ func TestWhatCannotBeWrittenIsKeptUntilItCan(t *testing.T) {
 	require.NoError(t, os.Mkdir(dir, 0o700))
 	fill(t, s, 1, false)
 	require.FileExists(t, filepath.Join(dir, name))
-}
-
-func TestNoMoreWaitsForASlowDiskThanAQuarter(t *testing.T) {
-	s := open(t, t.TempDir(), new(true))
-	require.True(t, s.Append(Part{Bytes: make([]byte, testBytes/4), Begins: true}))
-	require.False(t, s.Append(Part{Bytes: []byte{1}}))
 }
 
 func TestTornEndsAreCutOff(t *testing.T) {

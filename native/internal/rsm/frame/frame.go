@@ -114,6 +114,9 @@ func appendID(dst []byte, id ID) []byte {
 
 func decodeID(b []byte) ID { return ID{le.Uint64(b), le.Uint64(b[8:])} }
 
+// MessageNumber returns the number of a node's nth message. No other node uses the same numbers.
+func MessageNumber(from paxos.NodeID, n uint32) uint32 { return uint32(from)<<28 | n&(1<<28-1) }
+
 // AppendMessage appends a message of the core and its number.
 func AppendMessage(dst []byte, t Tag, number uint32, m *paxos.Message) []byte {
 	dst = le.AppendUint32(begin(dst, Message, t), number)

@@ -14,7 +14,9 @@ const (
 	// waitingBytes is how much of a recording waits in memory at most.
 	waitingBytes = 1 << 20
 	// flushPeriod is how long it waits at most.
-	flushPeriod = time.Second
+	flushPeriod = paxos.Time(time.Second)
+	// maxWaitingBytes is the backlog at which a recording ends because its disk is too slow.
+	maxWaitingBytes = 256 << 20
 )
 
 // file is where a transcript goes. The zero value takes none.
@@ -23,7 +25,8 @@ type file struct {
 	file       *os.File // nil if nothing is recorded
 	logger     *slog.Logger
 	err        error // of the first write that failed
-	flushed    time.Time
+	flushedAt  paxos.Time
+	spare      []byte // the buffer that was written last
 }
 
 // begin records to a file of this name, or to the next one that is free; "" records nothing.
@@ -39,7 +42,7 @@ func (f *file) begin(name string) error {
 		f.logger.Warn("this start has a recording of its own, since the file holds one",
 			"file", name, "recording", file.Name())
 	}
-	f.file, f.flushed = file, time.Now()
+	f.file = file
 	return nil
 }
 
@@ -63,18 +66,22 @@ func unwritten(name string) (*os.File, error) {
 	}
 }
 
-func (f *file) on() bool { return f.file != nil }
+func (f *file) on() bool { return f.file != nil && f.err == nil }
 
-// flush writes what was recorded since.
+// flush writes what was recorded since, on the caller's goroutine.
 func (f *file) flush() {
-	if f.err == nil && f.file != nil {
-		_, f.err = f.file.Write(f.transcript)
-		f.transcript, f.flushed = f.transcript[:0], time.Now()
+	if f.on() {
+		_, err := f.file.Write(f.transcript)
+		f.transcript = f.transcript[:0]
+		f.end(err)
 	}
-	if f.err != nil && f.file != nil {
-		f.logger.Error("the recording has ended", "err", f.err)
-		f.err = errors.Join(f.err, f.file.Close())
-		f.file = nil
+}
+
+// end ends the recording if err is not nil.
+func (f *file) end(err error) {
+	if err != nil && f.err == nil {
+		f.logger.Error("the recording has ended", "err", err)
+		f.err, f.transcript = err, nil
 	}
 }
 
@@ -84,16 +91,31 @@ func (f *file) flushIfLarge() {
 	}
 }
 
-func (f *file) flushIfDue() {
-	if f.on() && (len(f.transcript) >= waitingBytes || time.Since(f.flushed) >= flushPeriod) {
-		f.flush()
+// NextWrite returns a function that writes what was recorded, or nil if no write is due. Another
+// goroutine may call that function. Pass its result to Wrote, and set busy in all calls until then.
+func (r *Replica) NextWrite(now paxos.Time, busy bool) (write func() error) {
+	f := &r.file
+	if len(f.transcript) > maxWaitingBytes {
+		f.end(errors.New("its disk is too slow"))
+	}
+	if busy || !f.on() || len(f.transcript) < waitingBytes && now < f.flushedAt+flushPeriod {
+		return nil
+	}
+	file, b := f.file, []byte(f.transcript)
+	f.transcript, f.spare, f.flushedAt = f.spare[:0], b, now
+	return func() error {
+		_, err := file.Write(b)
+		return err
 	}
 }
+
+// Wrote takes the result of a write. After an error the recording ends, and the replica goes on.
+func (r *Replica) Wrote(err error) { r.file.end(err) }
 
 func (f *file) close() error {
 	f.flush()
 	if f.file != nil {
-		f.err = f.file.Close()
+		f.err = errors.Join(f.err, f.file.Close())
 		f.file = nil
 	}
 	if f.err != nil {

@@ -48,6 +48,22 @@ type Replica struct {
 	replica *paxos.Replica // nil before Open
 	file    file
 	excerpt *paxos.Excerpt // of the flight recorder; nil is none
+
+	// Observer may be set before Open.
+	Observer Observer
+}
+
+// An Observer checks a replica from outside, as package invariant does in the simulator.
+type Observer interface {
+	Opened(*paxos.Config, *paxos.Replica)
+	Replayed(*paxos.Record)
+	Started()
+	Received(*paxos.Message)
+	Persisted(paxos.LSN)
+	Proposed(paxos.Refusal)
+	Read(round uint64)
+	Supplied(*paxos.Message)
+	Drained(*paxos.Output)
 }
 
 // New returns a replica that is not open yet and records nothing.
@@ -56,10 +72,6 @@ func New(logger *slog.Logger) *Replica { return &Replica{file: file{logger: logg
 // RecordTo has everything recorded from Open on, to a file of this name, or to the next one that is
 // free: name.2, name.3 and so on. An empty name records nothing.
 func (r *Replica) RecordTo(name string) error { return r.file.begin(name) }
-
-// Flush writes what was recorded, if that is much or waited for long. It is to be called now and
-// then. A recording that cannot be written ends, and the replica goes on.
-func (r *Replica) Flush() { r.file.flushIfDue() }
 
 // Close ends the recording, and returns the error that ended it before, if one did.
 func (r *Replica) Close() error { return r.file.close() }
@@ -89,6 +101,9 @@ func (r *Replica) Open(c *paxos.Config) error {
 		r.file.transcript.Open(c)
 	}
 	r.replica, r.State = opened, opened
+	if r.Observer != nil {
+		r.Observer.Opened(c, opened)
+	}
 	return nil
 }
 
@@ -97,6 +112,9 @@ func (r *Replica) Replay(rec *paxos.Record) error {
 	if r.file.on() {
 		r.file.transcript.Replay(rec)
 		r.file.flushIfLarge() // a log is longer than what should wait in memory
+	}
+	if r.Observer != nil {
+		r.Observer.Replayed(rec)
 	}
 	return r.replica.Replay(rec)
 }
@@ -107,6 +125,9 @@ func (r *Replica) Start(now paxos.Time) {
 		r.file.transcript.Start(now)
 	}
 	r.replica.Start(now)
+	if r.Observer != nil {
+		r.Observer.Started()
+	}
 }
 
 // Tick is that of paxos.Replica.
@@ -128,6 +149,9 @@ func (r *Replica) Step(now paxos.Time, m *paxos.Message) {
 	if r.excerpt != nil {
 		r.excerpt.Step(now, m)
 	}
+	if r.Observer != nil {
+		r.Observer.Received(m)
+	}
 	r.replica.Step(now, m)
 }
 
@@ -138,6 +162,9 @@ func (r *Replica) Persisted(to paxos.LSN) {
 	}
 	if r.excerpt != nil {
 		r.excerpt.Persisted(to)
+	}
+	if r.Observer != nil {
+		r.Observer.Persisted(to)
 	}
 	r.replica.Persisted(to)
 }
@@ -150,7 +177,11 @@ func (r *Replica) Propose(e *paxos.Entry) (paxos.Slot, paxos.Refusal) {
 	if r.excerpt != nil {
 		r.excerpt.Propose(e)
 	}
-	return r.replica.Propose(e)
+	slot, refusal := r.replica.Propose(e)
+	if r.Observer != nil {
+		r.Observer.Proposed(refusal)
+	}
+	return slot, refusal
 }
 
 // Applied is that of paxos.Replica.
@@ -175,6 +206,9 @@ func (r *Replica) Supplied(s *paxos.Supply, entries []paxos.Entry, out *paxos.Me
 	if r.excerpt != nil {
 		r.excerpt.Supplied(s, entries, out)
 	}
+	if r.Observer != nil && out != nil {
+		r.Observer.Supplied(out)
+	}
 	return out != nil
 }
 
@@ -186,7 +220,11 @@ func (r *Replica) Read(now paxos.Time) (round uint64, refusal paxos.Refusal) {
 	if r.excerpt != nil {
 		r.excerpt.Read(now)
 	}
-	return r.replica.Read(now)
+	round, refusal = r.replica.Read(now)
+	if r.Observer != nil && refusal == paxos.Taken {
+		r.Observer.Read(round)
+	}
+	return round, refusal
 }
 
 // Transfer is that of paxos.Replica.
@@ -263,6 +301,9 @@ func (r *Replica) Drain() *paxos.Output {
 	o := r.replica.Drain()
 	if r.excerpt != nil {
 		r.excerpt.Drain(o)
+	}
+	if r.Observer != nil {
+		r.Observer.Drained(o)
 	}
 	return o
 }

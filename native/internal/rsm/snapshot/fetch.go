@@ -3,11 +3,11 @@ package snapshot
 import (
 	"bytes"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
@@ -17,10 +17,10 @@ const (
 	// piecesAhead is how many pieces are asked for before the first of them came.
 	piecesAhead = 4
 	// resendAfter is the silence after which a piece is asked for again.
-	resendAfter = time.Second
+	resendAfter = paxos.Time(time.Second)
 	// giveUpAfter is the silence after which the snapshot is given up: the peer that is asked next
 	// may have a newer one.
-	giveUpAfter = 10 * time.Second
+	giveUpAfter = 10 * paxos.Time(time.Second)
 	// RetryPause is how long no other snapshot is fetched after one that failed, for want of
 	// room perhaps. It doubles with each that follows, up to maxRetryPause.
 	RetryPause    = time.Second
@@ -39,80 +39,100 @@ type piece struct {
 	data   []byte // nil for an offer
 }
 
-// Fetcher fetches snapshots of peers, in a goroutine of its own. The receiver asks for each piece,
-// so that neither the sender nor what lies between ever holds more than a few of them. Nothing that
-// came counts before all of it is durable and was read back.
+// Fetcher fetches snapshots of peers. The receiver asks for each piece, so neither the sender nor
+// the network ever holds more than a few of them. A snapshot counts only when all of it is durable
+// and has been read back.
 type Fetcher struct {
 	files   *Files
+	turn    *base.Turn
 	send    Send
-	applied func() paxos.Slot
-	fetched func(*State)
-	in      chan piece
-	once    sync.Once
+	fetched func(*State) error
+
+	job     base.Job
+	queue   []piece    // pieces that arrived since the job was started
+	checkAt paxos.Time // when the job must look for timeouts
+
+	// The rest belongs to the job while it runs.
+	pieces  []piece
+	now     paxos.Time
+	applied paxos.Slot // a snapshot up to this slot is of no use
+	state   *State     // the result
 
 	part       *disk.SnapshotPart // nil if nothing is being fetched
-	offer      piece              // that it began with
-	received   int64              // up to here all has come
-	asked      int64              // up to here all was asked for
-	receivedAt time.Time
-	askedAt    time.Time
+	offer      piece              // the offer that began the transfer
+	received   int64              // everything up to this offset has arrived
+	asked      int64              // everything up to this offset was asked for
+	receivedAt paxos.Time
+	askedAt    paxos.Time
 
-	pause time.Duration // after the last failure; 0 if a snapshot came since
-	until time.Time     // when the pause ends
+	pause time.Duration // after the last failure; 0 if a snapshot arrived since
+	until paxos.Time    // when the pause ends
 }
 
-// Send gives a frame to a peer. It may be lost on the way.
+// Send gives a frame to a peer, from any goroutine. The frame may be lost on the way.
 type Send func(to paxos.NodeID, frame []byte)
 
-// NewFetcher returns a fetcher. applied tells which slot was executed here last: an older snapshot
-// is of no use. fetched gets each state that came, when its file is durable.
-func NewFetcher(files *Files, send Send, applied func() paxos.Slot, fetched func(*State)) *Fetcher {
-	return &Fetcher{files: files, send: send, applied: applied, fetched: fetched,
-		in: make(chan piece, fetchQueue)}
+// NewFetcher returns a fetcher. The loop calls fetched with each state whose file is durable.
+func NewFetcher(files *Files, turn *base.Turn, send Send, fetched func(*State) error) *Fetcher {
+	f := &Fetcher{files: files, turn: turn, send: send, fetched: fetched, checkAt: paxos.Never}
+	f.job = base.Job{Kind: base.DiskJob, Work: f.work, Done: f.done}
+	return f
 }
 
-// Take takes in a frame of kind SnapshotPiece, or loses it if too many wait.
+// Take takes in a frame of kind SnapshotPiece, or drops it if too many are waiting.
 func (f *Fetcher) Take(from paxos.NodeID, in *frame.Frame) {
+	if len(f.queue) == fetchQueue {
+		return
+	}
 	p := piece{from: from, tag: in.Tag, slot: in.Snapshot, size: in.Size, offset: in.Offset}
 	if len(in.Body) > 0 {
 		p.data = bytes.Clone(in.Body)
 	}
-	select {
-	case f.in <- p:
-	default:
+	f.queue = append(f.queue, p)
+}
+
+// Work starts the job if there is something to do. It ignores offers up to slot applied.
+func (f *Fetcher) Work(applied paxos.Slot) {
+	if !f.job.Running() && (len(f.queue) > 0 || f.turn.Now >= f.checkAt) {
+		f.pieces, f.queue = f.queue, nil
+		f.now, f.applied = f.turn.Now, applied
+		f.turn.Start(&f.job)
 	}
 }
 
-// Close ends Run.
-func (f *Fetcher) Close() { f.once.Do(func() { close(f.in) }) }
-
-// Run fetches until Close.
-func (f *Fetcher) Run() {
-	tick := time.NewTicker(resendAfter / 4)
-	defer tick.Stop()
-	for {
-		select {
-		case p, open := <-f.in:
-			if !open {
-				f.drop()
-				return
-			}
-			if p.data == nil {
-				f.onOffer(p)
-			} else {
-				f.onPiece(p)
-			}
-		case <-tick.C:
-			f.checkTimeouts()
+func (f *Fetcher) work() {
+	for _, p := range f.pieces {
+		switch {
+		case f.state != nil: // another transfer could remove the file before it is installed
+		case p.data == nil:
+			f.onOffer(p)
+		default:
+			f.onPiece(p)
 		}
 	}
+	f.checkTimeouts()
 }
+
+func (f *Fetcher) done() error {
+	s := f.state
+	f.pieces, f.state, f.checkAt = nil, nil, paxos.Never
+	if f.part != nil {
+		f.checkAt = f.turn.Now + resendAfter/4
+	}
+	if s == nil {
+		return nil
+	}
+	return f.fetched(s)
+}
+
+// Close abandons the transfer. The job must not be running.
+func (f *Fetcher) Close() { f.drop() }
 
 // onOffer begins to fetch what is offered, unless something is being fetched. A node that is behind
 // is offered a snapshot several times a second.
 func (f *Fetcher) onOffer(p piece) {
-	if f.part != nil || p.size <= 0 || p.slot <= f.files.Newest() || f.applied() >= p.slot ||
-		time.Now().Before(f.until) {
+	if f.part != nil || p.size <= 0 || p.slot <= max(f.files.Inventory().Newest, f.applied) ||
+		f.now < f.until {
 		return
 	}
 	var part *disk.SnapshotPart
@@ -126,13 +146,13 @@ func (f *Fetcher) onOffer(p piece) {
 		return
 	}
 	f.part, f.offer, f.received, f.asked = part, p, 0, 0
-	f.receivedAt = time.Now()
+	f.receivedAt = f.now
 	f.ask()
 }
 
 // ask asks for the pieces that may be under way.
 func (f *Fetcher) ask() {
-	f.askedAt = time.Now()
+	f.askedAt = f.now
 	end := min(f.offer.size, f.received+piecesAhead*pieceBytes)
 	for ; f.asked < end; f.asked += pieceBytes {
 		f.send(f.offer.from, frame.AppendFetchSnapshot(nil, f.offer.tag, f.offer.slot, f.asked))
@@ -150,7 +170,7 @@ func (f *Fetcher) onPiece(p piece) {
 		return
 	}
 	f.received += int64(len(p.data))
-	f.receivedAt = time.Now()
+	f.receivedAt = f.now
 	if f.received < f.offer.size {
 		f.ask()
 		return
@@ -168,8 +188,8 @@ func (f *Fetcher) fail(what string, from paxos.NodeID, err error) {
 	// Peers go on offering several times a second: without a pause a full disk would be filled and
 	// emptied all the time.
 	f.pause = min(max(2*f.pause, RetryPause), maxRetryPause)
-	f.until = time.Now().Add(f.pause)
-	f.files.logger.Error(what, "from", from, "err", err, "again in", f.pause)
+	f.until = f.now + paxos.Time(f.pause)
+	f.files.cfg.Logger.Error(what, "from", from, "err", err, "again in", f.pause)
 }
 
 var errSilent = errors.New("nothing came for too long")
@@ -178,9 +198,9 @@ var errSilent = errors.New("nothing came for too long")
 func (f *Fetcher) checkTimeouts() {
 	switch {
 	case f.part == nil:
-	case time.Since(f.receivedAt) > giveUpAfter:
+	case f.now-f.receivedAt > giveUpAfter:
 		f.fail("a snapshot of a peer did not come", f.offer.from, errSilent)
-	case time.Since(f.receivedAt) > resendAfter && time.Since(f.askedAt) > resendAfter:
+	case f.now-f.receivedAt > resendAfter && f.now-f.askedAt > resendAfter:
 		f.asked = f.received // what was under way is lost, or will be passed over as a repetition
 		f.ask()
 	}
@@ -200,7 +220,7 @@ func (f *Fetcher) finish() error {
 	if err != nil {
 		return err
 	}
-	f.fetched(s)
+	f.state = s
 	return nil
 }
 

@@ -1,94 +1,89 @@
 package snapshot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 
-	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 // Kept is how many snapshots are kept. The log is kept from the oldest of them on, so that it can
 // stand in for a damaged newer one, unless that one came from a peer.
 const Kept = 2
 
-// Files knows which snapshots of a data directory are sound. Its methods may be called from many
-// goroutines, but for Recover, which comes first.
+// Files knows which snapshots of a data directory are sound. Recover comes first. After that, jobs
+// may call its methods at the same time, and the loop may call Inventory.
 type Files struct {
-	files  *disk.Snapshots
-	dir    string
-	limits kv.Limits
-	logger *slog.Logger
-	// checkLevel refuses a feature level that this program does not know.
-	checkLevel func(level uint16, file string) error
-	// scarce tells whether room is short. Then one snapshot is kept, when it was read back; nil is
-	// no.
-	scarce func() bool
+	cfg   *base.Config
+	files *disk.Snapshots
 
-	answers atomic.Int64 // bytes of the last one that hold answers, and who got them
+	skipped []paxos.Slot // the snapshots that Recover passed over
+	damage  error        // what was wrong with them
 
-	skipped []paxos.Slot // by Recover
-
-	changing sync.Mutex // held while files come and go
-
-	mu     sync.Mutex
-	sound  []paxos.Slot // newest first
-	size   int64        // of the newest, in bytes
-	all    int64        // of all of them
-	alone  paxos.Slot   // of the last one that was read back because it was to be the only one
-	damage error        // of the files that Recover passed over
+	changing  sync.Mutex // held by a job while it adds or removes files
+	inventory atomic.Pointer[Inventory]
 }
 
-// NewFiles returns the snapshots of data directory dir, whose stores all have these limits.
-// checkLevel refuses a file whose feature level this program does not know.
-func NewFiles(files *disk.Snapshots, dir string, limits kv.Limits, logger *slog.Logger,
-	checkLevel func(level uint16, file string) error) *Files {
-	return &Files{files: files, dir: dir, limits: limits, logger: logger, checkLevel: checkLevel}
+// An Inventory lists the sound snapshots. It never changes; Files replaces it.
+type Inventory struct {
+	Newest paxos.Slot // 0 if there is none
+	Size   int64      // of the newest, in bytes
+	All    int64      // the size of all of them
+
+	older paxos.Slot // 0 if there is none
+	alone paxos.Slot // the last snapshot that was verified so that it could be the only one
 }
 
-// Spare has one snapshot kept instead of two while scarce says that room is short.
-func (f *Files) Spare(scarce func() bool) { f.scarce = scarce }
+// Alone reports whether the newest snapshot is the only one that is kept, or there is none.
+func (v *Inventory) Alone() bool { return v.alone == v.Newest || v.Newest == 0 }
+
+// Covered returns the slot up to which the log is not needed. That is the slot of the older
+// snapshot. It is 0 while there is no second one to fall back on, unless there is no space for two.
+func (v *Inventory) Covered() paxos.Slot { return cmp.Or(v.older, v.alone) }
+
+// NewFiles returns the snapshots of a data directory.
+func NewFiles(cfg *base.Config, files *disk.Snapshots) *Files {
+	f := &Files{cfg: cfg, files: files}
+	f.inventory.Store(new(Inventory))
+	return f
+}
+
+// Inventory returns the present list of snapshots. It never waits.
+func (f *Files) Inventory() *Inventory { return f.inventory.Load() }
 
 // tooNew is the error of a whole file that this program is too old for.
 type tooNew struct{ error }
 
 func (e tooNew) Unwrap() error { return e.error }
 
-// Write makes a state durable, unless stopped is closed before.
+// Write makes a state durable, unless stopped is closed first.
 func (f *Files) Write(s *State, stopped <-chan struct{}) error {
 	w, err := f.files.Create(uint64(s.Slot()))
 	if err != nil {
 		return err
 	}
-	answers, err := s.writeTo(w, stopped)
-	if err != nil {
+	if err := s.Encode(w, stopped); err != nil {
 		return errors.Join(err, w.Abort())
 	}
-	if err := f.commit(s.Slot(), w.Commit); err != nil {
-		return err
-	}
-	f.answers.Store(answers)
-	if f.scarce != nil && f.scarce() {
-		f.thin()
-	}
-	return nil
+	return f.commit(s.Slot(), w.Commit)
 }
 
-// thin reads the newest snapshot back. If it is sound, all others are removed, and the log is not
-// needed up to there.
-func (f *Files) thin() {
+// Thin verifies the newest snapshot. If it is sound, Thin removes all others, and the log is no
+// longer needed up to there.
+func (f *Files) Thin() {
 	f.changing.Lock()
 	defer f.changing.Unlock()
-	newest := f.Newest()
-	if newest == 0 || f.Alone() {
+	v := f.Inventory()
+	if v.Alone() {
 		return
 	}
-	r, err := f.files.Open(uint64(newest))
+	r, err := f.files.Open(uint64(v.Newest))
 	if err == nil {
 		_, err = io.Copy(io.Discard, r)
 		err = errors.Join(err, r.Close())
@@ -97,103 +92,46 @@ func (f *Files) thin() {
 		f.logDamage(err)
 		return
 	}
-	f.mu.Lock()
-	f.sound, f.alone, f.all = []paxos.Slot{newest}, newest, f.size
-	f.mu.Unlock()
-	f.logger.Info("to make room, only the newest snapshot is kept", "dir", f.dir, "slot", newest)
-	if err := f.files.Keep(uint64(newest)); err != nil {
-		f.logger.Warn("an old snapshot cannot be removed", "dir", f.dir, "err", err)
+	f.inventory.Store(&Inventory{Newest: v.Newest, Size: v.Size, All: v.Size, alone: v.Newest})
+	f.cfg.Logger.Info("to make room, only the newest snapshot is kept", "dir", f.cfg.Dir,
+		"slot", v.Newest)
+	if err := f.files.Keep(uint64(v.Newest)); err != nil {
+		f.cfg.Logger.Warn("an old snapshot cannot be removed", "dir", f.cfg.Dir, "err", err)
 	}
 }
 
-// Alone reports whether the newest snapshot is the only one that is kept, or there is none.
-func (f *Files) Alone() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return len(f.sound) == 0 || f.alone == f.sound[0]
-}
-
-// All returns how many bytes the snapshots take that are kept.
-func (f *Files) All() int64 {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.all
-}
-
-// Written returns how much there is of the snapshot that is being written, in bytes.
+// Written returns the present size of the snapshot that is being written.
 func (f *Files) Written() int64 { return f.files.Begun() }
 
-// Answers returns how many bytes of the last snapshot do not depend on what the store has: the
-// answers to commands, which it remembers.
-func (f *Files) Answers() int64 { return f.answers.Load() }
-
-// commit makes a snapshot durable, and removes those that are not needed any more.
+// commit makes a snapshot durable, and removes those that are no longer needed.
 func (f *Files) commit(slot paxos.Slot, durable func() error) error {
 	f.changing.Lock()
 	defer f.changing.Unlock()
 	if err := durable(); err != nil {
 		return err
 	}
-	size := f.files.Size(uint64(slot)) // before the lock, for which the node's loop may wait
-	f.mu.Lock()
 	// The writer may finish an older state after a newer one came from a peer.
-	if len(f.sound) == 0 || slot > f.sound[0] {
-		f.sound = append([]paxos.Slot{slot}, f.sound...)
-		f.all, f.size = f.size+size, size
+	v := f.Inventory()
+	if slot > v.Newest {
+		size := f.files.Size(uint64(slot))
+		v = &Inventory{Newest: slot, Size: size, All: v.Size + size, older: v.Newest,
+			alone: v.alone}
+		f.inventory.Store(v)
 	}
-	f.sound = f.sound[:min(len(f.sound), Kept)]
-	var kept []uint64
-	for _, s := range f.sound {
-		kept = append(kept, uint64(s))
-	}
-	f.mu.Unlock()
-	return f.files.Keep(kept...)
-}
-
-// Newest returns the slot of the newest snapshot, 0 if there is none.
-func (f *Files) Newest() paxos.Slot {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if len(f.sound) == 0 {
-		return 0
-	}
-	return f.sound[0]
-}
-
-// Size returns how long the newest snapshot is, in bytes.
-func (f *Files) Size() int64 {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.size
-}
-
-// Covered returns the slot up to which the log is not needed: that of the oldest snapshot, 0 as
-// long as there is no second one to fall back on, unless there is no room for two.
-func (f *Files) Covered() paxos.Slot {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if len(f.sound) < Kept {
-		return f.alone
-	}
-	return f.sound[len(f.sound)-1]
+	return f.files.Keep(uint64(v.Newest), uint64(v.older))
 }
 
 // Damage returns what was wrong with the snapshots that Recover passed over, nil if it passed over
 // none.
 func (f *Files) Damage() error { return f.damage }
 
-// Recover reads the newest sound snapshot, for a log that lacks the slots up to least. A damaged
-// one is passed over if one before it will do; if none does, the error names the damage. It returns
-// nil if there is none and none is needed.
-func (f *Files) Recover(least paxos.Slot) (*State, error) {
-	return f.RecoverUpTo(least, paxos.Forever)
-}
-
 // Skipped returns the slots of the snapshots that Recover passed over, newest first.
 func (f *Files) Skipped() []paxos.Slot { return f.skipped }
 
-// RecoverUpTo is like Recover, but also passes over the snapshots above slot most.
-func (f *Files) RecoverUpTo(least, most paxos.Slot) (*State, error) {
+// Recover reads the newest sound snapshot up to slot most, for a log that lacks the slots up to
+// least. It passes over a damaged one if an older one will do; otherwise the error names the
+// damage. It returns nil if there is no snapshot and none is needed.
+func (f *Files) Recover(least, most paxos.Slot) (*State, error) {
 	all, err := f.files.List()
 	if err != nil {
 		return nil, err
@@ -206,7 +144,7 @@ func (f *Files) RecoverUpTo(least, most paxos.Slot) (*State, error) {
 			f.skipped = append(f.skipped, paxos.Slot(number))
 			continue
 		}
-		s, err := f.read(number)
+		s, err := f.Load(paxos.Slot(number))
 		if old := (tooNew{}); errors.As(err, &old) {
 			return nil, old.error // an older snapshot would only lead to the same level
 		}
@@ -216,14 +154,8 @@ func (f *Files) RecoverUpTo(least, most paxos.Slot) (*State, error) {
 			f.skipped = append(f.skipped, paxos.Slot(number))
 			continue
 		}
-		f.mu.Lock()
-		f.sound = append(f.sound, paxos.Slot(number))
-		f.size = f.files.Size(number)
-		f.all = f.size
-		f.mu.Unlock()
-		stats := s.Store.Stats()
-		const leastOfVersion = 12 // besides key and value
-		f.answers.Store(max(f.size-stats.Bytes-leastOfVersion*stats.Versions, 0))
+		size := f.files.Size(number)
+		f.inventory.Store(&Inventory{Newest: s.Slot(), Size: size, All: size})
 		return s, nil
 	}
 	switch {
@@ -243,33 +175,34 @@ func (f *Files) logDamage(err error) {
 	if damage := (*disk.CorruptError)(nil); errors.As(err, &damage) {
 		why = damage.Finding()
 	}
-	f.logger.Error("a snapshot is damaged", "dir", f.dir, "err", why)
+	f.cfg.Logger.Error("a snapshot is damaged", "dir", f.cfg.Dir, "err", why)
 }
 
-func (f *Files) read(number uint64) (*State, error) {
-	r, err := f.files.Open(number)
+// Load reads one snapshot to its end.
+func (f *Files) Load(slot paxos.Slot) (*State, error) {
+	r, err := f.files.Open(uint64(slot))
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	return f.check(r, number)
+	return f.check(r, uint64(slot))
 }
 
 // check reads a snapshot whose name says this number. One that cannot be read, or is another than
 // its name says, is reported as a CorruptError; one that this program is too old for is whole.
 func (f *Files) check(r io.Reader, number uint64) (*State, error) {
-	s, err := Read(r)
+	s, err := Read(r, f.cfg.Dialect.Load)
 	known := (*disk.CorruptError)(nil)
 	if s != nil && !errors.As(err, &known) {
-		if old := f.checkLevel(s.level, disk.SnapshotName(number)); old != nil {
+		if old := f.cfg.CheckLevel(s.Image.Level, disk.SnapshotName(number)); old != nil {
 			return nil, tooNew{old}
 		}
 	}
 	if err == nil && uint64(s.Slot()) != number {
 		err = fmt.Errorf("it is that of slot %d", s.Slot())
 	}
-	if err == nil && s.Store.Limits() != kv.New(f.limits).Limits() {
-		err = errors.New("its store has other limits")
+	if err == nil {
+		s.Image.Open = func() (io.ReadCloser, error) { return f.reopen(number) }
 	}
 	if err != nil && !errors.As(err, &known) {
 		err = &disk.CorruptError{File: disk.SnapshotName(number), What: err.Error()}
@@ -277,55 +210,14 @@ func (f *Files) check(r io.Reader, number uint64) (*State, error) {
 	return s, err
 }
 
-// Writer writes snapshots in a goroutine of its own, one after the other.
-type Writer struct {
-	files   *Files
-	stopped <-chan struct{}
-	written func(error)
-	states  chan *State
-	once    sync.Once
-}
-
-// NewWriter returns a writer that gives up when stopped is closed. It calls written whenever it is
-// done with a state, with an error if that is not on the disk.
-func NewWriter(files *Files, stopped <-chan struct{}, written func(error)) *Writer {
-	return &Writer{files: files, stopped: stopped, written: written, states: make(chan *State, 1)}
-}
-
-// Write has a state written. The next may be handed over when written was called.
-func (w *Writer) Write(s *State) { w.states <- s }
-
-// Thin has all snapshots but the newest removed, if that is sound. It counts as a Write.
-func (w *Writer) Thin() { w.states <- nil }
-
-// Close ends Run.
-func (w *Writer) Close() { w.once.Do(func() { close(w.states) }) }
-
-// Run writes until Close. A snapshot that cannot be written is given up: the log stays.
-func (w *Writer) Run() {
-	full := false
-	for s := range w.states {
-		if s == nil {
-			w.files.thin()
-			w.written(nil)
-			continue
-		}
-		err := w.files.Write(s, w.stopped)
-		known := full && disk.Full(err) // it is tried again and again
-		full = disk.Full(err)
-		if err != nil && !w.stops() && !known {
-			w.files.logger.Error("a snapshot could not be written", "slot", s.Slot(), "err", err)
-		}
-		w.written(err)
+// reopen opens a snapshot at the beginning of the machine's state.
+func (f *Files) reopen(number uint64) (io.ReadCloser, error) {
+	r, err := f.files.Open(number)
+	if err != nil {
+		return nil, err
 	}
-}
-
-// stops reports whether the node stops: then a file that cannot be written is no news.
-func (w *Writer) stops() bool {
-	select {
-	case <-w.stopped:
-		return true
-	default:
-		return false
+	if _, err := readHead(r); err != nil {
+		return nil, errors.Join(err, r.Close())
 	}
+	return r, nil
 }

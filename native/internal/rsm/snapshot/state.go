@@ -1,9 +1,10 @@
-// Package snapshot keeps the state of the store in files beside the log, so that the log can end
-// somewhere: it writes them, reads the newest sound one at a start, fetches one from a peer, and
-// supplies peers with them.
+// Package snapshot keeps the machine's state in files beside the log, so that the log can be cut.
+// It writes snapshots, reads the newest sound one at a start, fetches one from a peer, and supplies
+// peers with them.
 //
-// Assumed: package disk tells a torn or damaged file from a whole one. Two snapshots are kept, and
-// the log from the older one on, so a damaged one costs nothing but time.
+// It assumes that package disk tells a torn or damaged file from a whole one. Two snapshots are
+// kept, and the log from the older one on, so the log can replace a damaged newer snapshot unless
+// that one came from a peer.
 package snapshot
 
 import (
@@ -12,60 +13,66 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 var le = binary.LittleEndian
 
-// State is a snapshot in memory: the state of the store after a slot, and what belongs to it. A
-// file holds the length of the record (4), the record, the highest client id (8), and the store.
+// State is a snapshot in memory. Its file holds the length of the record (4 bytes), the record,
+// the highest client id (8 bytes), and then the machine's state.
 type State struct {
 	Record  paxos.Record // of kind Snapshot; owned
-	Highest uint64       // client id in the log up to there
-	Store   *kv.Store
-	level   uint16 // feature level that was read, whether the rest could be or not
+	Highest uint64       // the highest client id in the log up to here
+
+	Frozen io.WriterTo // the state that is to be written
+	Image  base.Image  // the state that was read
 }
 
 // Slot is the last slot whose command was executed in the state.
 func (s *State) Slot() paxos.Slot { return s.Record.Chosen }
 
-var errStopped = errors.New("node: the node stops")
-
-// writeTo writes a state a chunk at a time, until stopped is closed. answers is how many bytes
-// hold answers to commands.
-func (s *State) writeTo(w io.Writer, stopped <-chan struct{}) (answers int64, err error) {
+// Encode writes the file's content, unless stopped is closed meanwhile.
+func (s *State) Encode(w io.Writer, stopped <-chan struct{}) error {
 	rec := paxos.AppendRecord(nil, &s.Record)
 	b := append(le.AppendUint32(nil, uint32(len(rec))), rec...)
-	b = le.AppendUint64(b, s.Highest)
-	p := s.Store.Snapshot()
-	for more := true; more; {
-		if _, err := w.Write(b); err != nil {
-			return 0, err
-		}
-		if b[0] == answersChunk {
-			answers += int64(len(b))
-		}
-		select { // a large store takes seconds to write: a node that stops must not wait for it
-		case <-stopped:
-			return 0, errStopped
-		default:
-		}
-		b, more = p.Append(b[:0])
+	if _, err := w.Write(le.AppendUint64(b, s.Highest)); err != nil {
+		return err
 	}
-	_, err = w.Write(b)
-	return answers, err
+	_, err := s.Frozen.WriteTo(stoppable{w, stopped})
+	return err
 }
 
-// answersChunk is how package kv begins a chunk of answers; the first chunk begins otherwise.
-const answersChunk = 5
+// stoppable fails once stopped is closed. A large state takes seconds to write, and a node that
+// stops must not wait for it.
+type stoppable struct {
+	io.Writer
+	stopped <-chan struct{}
+}
+
+func (w stoppable) Write(b []byte) (int, error) {
+	if base.Closed(w.stopped) {
+		return 0, base.ErrStopped
+	}
+	return w.Writer.Write(b)
+}
 
 // maxRecordBytes bounds the record: members and quorums take a few kilobytes at most.
 const maxRecordBytes = 1 << 20
 
-// Read reads the content of a snapshot file, to its end. With an error it may return a state that
-// holds no more than the level.
-func Read(r io.Reader) (*State, error) {
+// Read reads the content of a snapshot file to its end. With an error it may return a state that
+// holds only the feature level.
+func Read(r io.Reader, load func(io.Reader) (base.Image, error)) (*State, error) {
+	s, err := readHead(r)
+	if err != nil {
+		return nil, err
+	}
+	s.Image, err = load(r)
+	return s, err
+}
+
+// readHead reads what comes before the machine's state.
+func readHead(r io.Reader) (*State, error) {
 	var size [4]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {
 		return nil, err
@@ -86,11 +93,5 @@ func Read(r io.Reader) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := kv.NewLoader()
-	_, err = io.Copy(l, r)
-	if s.level = l.Level(); err != nil {
-		return s, err
-	}
-	s.Store, err = l.Store()
-	return s, err
+	return s, nil
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // Supplier offers snapshots to peers, and sends the pieces that they ask for. It belongs to one
-// goroutine.
+// job.
 type Supplier struct {
 	files *Files
 	send  Send
@@ -39,7 +39,7 @@ func (s *Supplier) Piece(to paxos.NodeID, t frame.Tag, slot paxos.Slot, offset i
 
 // Offer tells a peer of the newest snapshot, if there is one.
 func (s *Supplier) Offer(to paxos.NodeID, t frame.Tag) {
-	slot := s.files.Newest()
+	slot := s.files.Inventory().Newest
 	if slot == 0 {
 		return
 	}

@@ -1,0 +1,335 @@
+// Package memfs is a data directory in memory that can fail as a real disk does: it fills up,
+// stalls, flips bits, and loses or tears whatever was not synced when the power is cut.
+package memfs
+
+import (
+	"io"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"syscall"
+
+	"github.com/synodlab/synod/native/disk"
+)
+
+// Disk is one directory on a disk of its own. Any goroutine may use it.
+type Disk struct {
+	stall sync.RWMutex // changes hold it for reading
+
+	mu       sync.Mutex
+	capacity int64
+	files    directory
+	// history holds the directory before each change that is not durable yet, the oldest first.
+	history []directory
+}
+
+type directory map[string]*inode
+
+type inode struct {
+	data []byte
+	// unsynced holds what each write since the last sync has replaced, the oldest first.
+	unsynced []overwritten
+}
+
+type overwritten struct {
+	at      int64
+	old     []byte // zeros where the file has grown
+	oldSize int
+}
+
+// New returns an empty disk of so many bytes.
+func New(capacity int64) *Disk { return &Disk{capacity: capacity, files: directory{}} }
+
+// Resize changes the capacity, as if another program took or freed space.
+func (d *Disk) Resize(capacity int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.capacity = capacity
+}
+
+// Used returns the size of all files.
+func (d *Disk) Used() int64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.used()
+}
+
+func (d *Disk) used() (bytes int64) {
+	for _, f := range d.files {
+		bytes += int64(len(f.data))
+	}
+	return bytes
+}
+
+// Stall makes every change block until resume is called. Calling resume again does nothing.
+func (d *Disk) Stall() (resume func()) {
+	d.stall.Lock()
+	return sync.OnceFunc(d.stall.Unlock)
+}
+
+// Copy returns a disk with the same contents, including what is not durable yet.
+func (d *Disk) Copy() *Disk {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	copies := map[*inode]*inode{}
+	copyOf := func(from directory) directory {
+		to := directory{}
+		for name, f := range from {
+			if copies[f] == nil {
+				copies[f] = &inode{slices.Clone(f.data), slices.Clone(f.unsynced)}
+			}
+			to[name] = copies[f]
+		}
+		return to
+	}
+	c := &Disk{capacity: d.capacity, files: copyOf(d.files)}
+	for _, earlier := range d.history {
+		c.history = append(c.history, copyOf(earlier))
+	}
+	return c
+}
+
+// CutPower undoes a random part of what is not durable. Changes of the directory are lost from the
+// newest back. Each write is kept, lost, or torn at any byte. No FS may be in use.
+func (d *Disk) CutPower(random *rand.Rand) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if n := random.IntN(len(d.history) + 1); n < len(d.history) {
+		d.files = d.history[n]
+	}
+	d.history = nil
+	for _, name := range slices.Sorted(maps.Keys(d.files)) {
+		f := d.files[name]
+		for _, w := range slices.Backward(f.unsynced) {
+			f.undo(w, random)
+		}
+		f.unsynced = nil
+	}
+}
+
+func (f *inode) undo(w overwritten, random *rand.Rand) {
+	if w.at >= int64(len(f.data)) {
+		return // a later write that was lost has taken this one with it
+	}
+	written := f.data[w.at:min(int(w.at)+len(w.old), len(f.data))]
+	// Most of a write to the log is padding, so a tear is placed among the bytes that have changed.
+	lo, hi := 0, len(written)
+	for lo < hi && written[lo] == w.old[lo] {
+		lo++
+	}
+	for lo < hi && written[hi-1] == w.old[hi-1] {
+		hi--
+	}
+	switch random.IntN(4) {
+	case 0: // all of it has reached the disk
+	case 1: // none of it has
+		copy(written, w.old)
+		f.data = f.data[:min(w.oldSize, len(f.data))]
+	case 2: // only its beginning has
+		from := lo + random.IntN(hi-lo+1)
+		copy(written[from:], w.old[from:])
+	default: // there is a hole in it
+		from := lo + random.IntN(hi-lo+1)
+		to := from + random.IntN(hi-from+1)
+		copy(written[from:to], w.old[from:to])
+	}
+}
+
+// Names returns the names of all files in order.
+func (d *Disk) Names() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Sorted(maps.Keys(d.files))
+}
+
+// Edit lets change damage the contents of a file, if it exists.
+func (d *Disk) Edit(name string, change func(contents []byte)) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if f := d.files[name]; f != nil {
+		change(f.data)
+	}
+}
+
+// FS is the disk as one process sees it. It implements disk.FS.
+type FS struct {
+	disk *Disk
+
+	// These are guarded by the disk's lock.
+	dead   bool
+	fuse   int // the process dies at this many changes from now; 0 for never
+	onFuse func()
+}
+
+// Mount returns the disk for a new process.
+func (d *Disk) Mount() *FS { return &FS{disk: d} }
+
+// Kill makes every later change fail without effect, as if the process had died.
+func (p *FS) Kill() {
+	p.disk.mu.Lock()
+	defer p.disk.mu.Unlock()
+	p.dead = true
+}
+
+// KillAt calls Kill just before the nth change from now, and then died, which must not use the
+// disk. So a process can die in the middle of a job.
+func (p *FS) KillAt(n int, died func()) {
+	p.disk.mu.Lock()
+	defer p.disk.mu.Unlock()
+	p.fuse, p.onFuse = n, died
+}
+
+// change runs f with the disk locked, unless the process is dead.
+func (p *FS) change(f func(*Disk) error) error {
+	d := p.disk
+	d.stall.RLock()
+	defer d.stall.RUnlock()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if p.fuse--; p.fuse == 0 && !p.dead {
+		p.dead = true
+		p.onFuse()
+	}
+	if p.dead {
+		return syscall.EIO
+	}
+	return f(d)
+}
+
+// remember notes the directory before a change of it.
+func (d *Disk) remember() { d.history = append(d.history, maps.Clone(d.files)) }
+
+// Free returns how many bytes the disk can still take.
+func (p *FS) Free() (int64, error) {
+	p.disk.mu.Lock()
+	defer p.disk.mu.Unlock()
+	return max(p.disk.capacity-p.disk.used(), 0), nil
+}
+
+// List implements disk.FS.
+func (p *FS) List() ([]string, error) { return p.disk.Names(), nil }
+
+// ReadFile implements disk.FS.
+func (p *FS) ReadFile(name string) (b []byte, err error) {
+	err = fs.ErrNotExist
+	p.disk.Edit(name, func(contents []byte) { b, err = slices.Clone(contents), nil })
+	return b, err
+}
+
+// Open implements disk.FS.
+func (p *FS) Open(name string) (disk.File, error) {
+	p.disk.mu.Lock()
+	defer p.disk.mu.Unlock()
+	if f := p.disk.files[name]; f != nil {
+		return file{p, f}, nil
+	}
+	return nil, fs.ErrNotExist
+}
+
+// OpenBuffered implements disk.FS.
+func (p *FS) OpenBuffered(name string) (disk.File, error) { return p.Open(name) }
+
+// Create implements disk.FS.
+func (p *FS) Create(name string, bytes int64) (disk.File, error) {
+	f := new(inode)
+	err := p.change(func(d *Disk) error {
+		d.remember()
+		if delete(d.files, name); bytes > 0 && d.used()+bytes > d.capacity {
+			return syscall.ENOSPC
+		}
+		f.data, d.files[name] = make([]byte, bytes), f
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return file{p, f}, nil
+}
+
+// Rename implements disk.FS.
+func (p *FS) Rename(old, new string) error {
+	return p.change(func(d *Disk) error {
+		f := d.files[old]
+		if f == nil {
+			return fs.ErrNotExist
+		}
+		d.remember()
+		delete(d.files, old)
+		d.files[new] = f
+		return nil
+	})
+}
+
+// Remove implements disk.FS.
+func (p *FS) Remove(name string) error {
+	return p.change(func(d *Disk) error {
+		if d.files[name] == nil {
+			return fs.ErrNotExist
+		}
+		d.remember()
+		delete(d.files, name)
+		return nil
+	})
+}
+
+// SyncDir implements disk.FS.
+func (p *FS) SyncDir() error {
+	return p.change(func(d *Disk) error {
+		d.history = nil
+		return nil
+	})
+}
+
+// Lock implements disk.FS. It always succeeds.
+func (p *FS) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
+
+// file implements disk.File.
+type file struct {
+	process *FS
+	*inode
+}
+
+func (f file) ReadAt(b []byte, at int64) (int, error) {
+	f.process.disk.mu.Lock()
+	defer f.process.disk.mu.Unlock()
+	n := copy(b, f.data[min(at, int64(len(f.data))):])
+	if n < len(b) {
+		return n, io.EOF
+	}
+	return n, nil
+}
+
+func (f file) WriteAt(b []byte, at int64) (n int, err error) {
+	err = f.process.change(func(d *Disk) error {
+		size, end := len(f.data), int(at)+len(b)
+		if end > size {
+			if d.used()+int64(end-size) > d.capacity {
+				return syscall.ENOSPC
+			}
+			f.data = append(f.data, make([]byte, end-size)...)
+		}
+		f.unsynced = append(f.unsynced, overwritten{at, slices.Clone(f.data[at:end]), size})
+		n = copy(f.data[at:], b)
+		return nil
+	})
+	return n, err
+}
+
+func (f file) Size() (int64, error) {
+	f.process.disk.mu.Lock()
+	defer f.process.disk.mu.Unlock()
+	return int64(len(f.data)), nil
+}
+
+func (f file) Sync() error {
+	return f.process.change(func(*Disk) error {
+		f.unsynced = nil
+		return nil
+	})
+}
+
+func (file) Durable() bool { return false }
+
+func (file) Close() error { return nil }

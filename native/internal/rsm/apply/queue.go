@@ -1,0 +1,313 @@
+// Package apply executes chosen entries outside the loop. A Queue holds everything that the state
+// machine has yet to do, in order: entries, snapshots to freeze or adopt, and read callbacks. One
+// job at a time works through it, so the machine needs no lock and the loop never waits for it.
+//
+// The replica is told that an entry is applied as soon as the queue has copied it. The replica
+// needs that only for flow control, which the queue does itself: see Full and Overdrawn.
+package apply
+
+import (
+	"io"
+	"slices"
+	"sync/atomic"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
+)
+
+const (
+	// entryOverhead is what a queued entry costs in addition to its command.
+	entryOverhead = 128
+	// maxFreeSteps and maxFreeBytes bound the steps, and the buffer of each, that are reused.
+	maxFreeSteps, maxFreeBytes = 8, 1 << 20
+)
+
+// Queue belongs to the loop.
+type Queue struct {
+	// OnExecuted gets the results of entries, and borrows both slices. OnAdopted gets the slot of a
+	// snapshot that has replaced the state. Both must be set.
+	OnExecuted func(first paxos.Slot, entries []paxos.Entry, results []base.Result)
+	OnAdopted  func(slot paxos.Slot, summary *base.Summary)
+	// OnCommands gets the commands that the machine wants proposed at a ballot. It must be set
+	// before Tend is called.
+	OnCommands func(ballot paxos.Ballot, commands [][]byte)
+
+	// Applied is the last slot that the machine has executed, and Summary its state after the last
+	// job.
+	Applied paxos.Slot
+	Summary base.Summary
+	// Highest is the highest client id in any chosen entry.
+	Highest uint64
+
+	cfg     *base.Config
+	turn    *base.Turn
+	replica *recording.Replica
+	machine base.Machine
+
+	hold     hold
+	ready    []*step // for the next job
+	free     []*step
+	entries  int // in all steps that are not finished
+	bytes    int
+	adopting int
+
+	view   base.View // that the machine was last tended with
+	tendAt paxos.Time
+
+	job     base.Job
+	stopped atomic.Bool
+	// The rest belongs to the job while it runs.
+	running  []*step
+	tending  bool
+	commands [][]byte
+	next     paxos.Time
+	summary  base.Summary
+	err      error
+}
+
+// A step is either the chosen entries of one drain, or a function.
+type step struct {
+	first   paxos.Slot
+	entries []paxos.Entry
+	data    []byte // of the entries
+	results []base.Result
+	lsn     paxos.LSN // of the record that must be durable first
+
+	work     func() error // runs in the job
+	done     func()       // runs in the loop afterwards, if work has succeeded
+	finished bool
+	quick    bool
+}
+
+// NewQueue returns an empty queue for a machine in its initial state.
+func NewQueue(cfg *base.Config, turn *base.Turn, r *recording.Replica, m base.Machine) *Queue {
+	q := &Queue{cfg: cfg, turn: turn, replica: r, machine: m, Summary: m.Summary(),
+		hold: hold{replica: r, held: cfg.Dialect.Held}}
+	q.job = base.Job{Kind: base.MachineJob, Work: q.work, Done: q.done}
+	return q
+}
+
+// Drain drains the replica and queues the entries that are chosen. The caller handles the rest of
+// the output, and must drain again if more is true.
+func (q *Queue) Drain() (o *paxos.Output, more bool) {
+	q.hold.beforeDrain()
+	o = q.replica.Drain()
+	held := false
+	if len(o.Chosen) > 0 {
+		s := q.copyEntries(o.First, o.Chosen)
+		// The record that a held step waits for comes with the next drain.
+		if held = q.hold.take(s); !held {
+			q.ready = append(q.ready, s)
+		}
+		q.replica.Applied(o.First + paxos.Slot(len(o.Chosen)) - 1)
+	}
+	q.ready = q.hold.release(q.ready, q.replica.Durable())
+	return o, o.More || held
+}
+
+// copyEntries makes a step of entries that the replica has lent.
+func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *step {
+	var s *step
+	if n := len(q.free); n > 0 {
+		s, q.free = q.free[n-1], q.free[:n-1]
+	} else {
+		s = new(step)
+	}
+	size := 0
+	for i := range entries {
+		size += len(entries[i].Data)
+	}
+	quick := q.cfg.Dialect.Quick
+	*s = step{first: first, entries: append(s.entries[:0], entries...),
+		data: slices.Grow(s.data[:0], size), results: s.results[:0], quick: quick != nil}
+	for i := range s.entries {
+		e, at := &s.entries[i], len(s.data)
+		s.data = append(s.data, e.Data...)
+		e.Data = s.data[at:len(s.data):len(s.data)]
+		s.quick = s.quick && (e.Kind != paxos.Value || quick(e.Data))
+		q.Highest = max(q.Highest, e.Client)
+	}
+	q.entries, q.bytes = q.entries+len(entries), q.bytes+size
+	return s
+}
+
+// Full reports whether the machine is a whole window behind. A leader then proposes nothing more.
+func (q *Queue) Full() bool {
+	return q.entries >= q.cfg.Limits.Window || q.bytes >= q.cfg.Limits.WindowBytes
+}
+
+// Overdrawn reports whether so much is queued that the node must not accept more entries. Peers
+// send them again. The bound is generous, because a follower that stops voting may cause an
+// election.
+func (q *Queue) Overdrawn() bool {
+	l := &q.cfg.Limits
+	return q.bytes+entryOverhead*q.entries > 4*(l.WindowBytes+entryOverhead*l.Window)
+}
+
+// LimitHeartbeat keeps a heartbeat from reporting held slots as chosen.
+func (q *Queue) LimitHeartbeat(m *paxos.Message) { q.hold.limitHeartbeat(m) }
+
+// Call queues a function that uses the machine. After it has run, the loop calls done. Neither is
+// called if the node stops first. Quick is as in base.Job.
+func (q *Queue) Call(work func(), quick bool, done func()) {
+	q.ready = append(q.ready, &step{quick: quick, done: done,
+		work: func() error { work(); return nil }})
+}
+
+// Freeze queues the creation of a snapshot, and gives it to frozen. It reports false, and does
+// nothing, if the snapshot would not be newer than slot after.
+func (q *Queue) Freeze(after paxos.Slot, frozen func(*snapshot.State)) bool {
+	s := &snapshot.State{Highest: q.Highest}
+	if !q.hold.checkpoint(&s.Record) || s.Slot() <= after {
+		return false
+	}
+	// The replica lends the record's entry only until the next call.
+	entry := s.Record.Entries[0]
+	entry.Data = slices.Clone(entry.Data)
+	s.Record.Entries = []paxos.Entry{entry}
+	var state io.WriterTo
+	q.Call(func() { state = q.machine.Freeze(s.Slot()) }, false, func() {
+		s.Frozen = state
+		frozen(s)
+	})
+	return true
+}
+
+// Adopt queues the replacement of the state by a durable snapshot, which the replica has taken.
+func (q *Queue) Adopt(s *snapshot.State) {
+	// The snapshot makes all held entries durable, and their clients still wait for answers.
+	q.ready = q.hold.release(q.ready, q.replica.Written())
+	q.Highest = max(q.Highest, s.Highest)
+	q.adopting++
+	var summary base.Summary
+	q.ready = append(q.ready, &step{
+		work: func() error {
+			err := q.machine.Adopt(s.Slot(), &s.Image)
+			summary = q.machine.Summary()
+			return err
+		},
+		done: func() {
+			q.adopting--
+			q.Applied = s.Slot()
+			q.OnAdopted(s.Slot(), &summary)
+		},
+	})
+}
+
+// Adopting reports whether the machine may still have to read a snapshot's file.
+func (q *Queue) Adopting() bool { return q.adopting > 0 }
+
+// Trim releases the buffers of the queue and of the machine.
+func (q *Queue) Trim() {
+	q.free = nil
+	q.Call(q.machine.Trim, false, func() {})
+}
+
+// Stop makes a running job end after its present entry. No other job may be started.
+func (q *Queue) Stop() { q.stopped.Store(true) }
+
+// DueAt returns when Tend must be called next.
+func (q *Queue) DueAt() paxos.Time {
+	if q.job.Running() {
+		return paxos.Never
+	}
+	return q.tendAt
+}
+
+// Tend starts the job if there are steps, or if it is time to tend the machine.
+func (q *Queue) Tend(view base.View) {
+	last := q.view
+	last.Now = view.Now
+	if !q.job.Running() && (len(q.ready) > 0 || view.Now >= q.tendAt || view != last) {
+		q.view = view
+		q.start(true)
+	}
+}
+
+// Flush executes all steps on the caller's goroutine, before the loop runs.
+func (q *Queue) Flush() error {
+	if len(q.ready) > 0 {
+		q.start(false)
+	}
+	return q.turn.RunStarted()
+}
+
+func (q *Queue) start(tending bool) {
+	q.running, q.ready, q.tending = q.ready, q.running[:0], tending
+	q.job.Quick = q.cfg.Dialect.Quick != nil &&
+		!slices.ContainsFunc(q.running, func(s *step) bool { return !s.quick })
+	q.turn.Start(&q.job)
+}
+
+// work is the job.
+func (q *Queue) work() {
+	for _, s := range q.running {
+		if q.stopped.Load() {
+			return
+		}
+		if s.work != nil {
+			q.err = s.work()
+		} else {
+			q.err = q.execute(s)
+		}
+		if q.err != nil {
+			return
+		}
+		s.finished = true
+	}
+	if q.tending {
+		q.commands, q.next = q.machine.Tend(q.view)
+	}
+	q.summary = q.machine.Summary()
+}
+
+// execute applies the entries of a step. It ends at an entry after which this program is too old.
+func (q *Queue) execute(s *step) error {
+	q.machine.BeginBatch()
+	defer q.machine.EndBatch()
+	for i := 0; i < len(s.entries) && !q.stopped.Load(); i++ {
+		e := &s.entries[i]
+		// The lowest bits of a client id are the node that answers its commands.
+		r := q.machine.Apply(s.first+paxos.Slot(i), e, paxos.NodeID(e.Client&15) == q.cfg.Node)
+		if err := q.cfg.CheckLevel(r.Level, "the log"); err != nil {
+			return err
+		}
+		s.results = append(s.results, r)
+	}
+	return nil
+}
+
+// done takes in the results of the job.
+func (q *Queue) done() error {
+	for _, s := range q.running {
+		if s.work == nil {
+			q.executed(s)
+		} else if s.finished {
+			s.done()
+		}
+	}
+	clear(q.running)
+	if q.err != nil || q.stopped.Load() {
+		return q.err
+	}
+	q.Summary = q.summary
+	if q.tending {
+		q.tendAt = min(q.next, q.view.Now+base.StatusPeriod)
+		q.OnCommands(q.view.Ballot, q.commands)
+	}
+	return nil
+}
+
+func (q *Queue) executed(s *step) {
+	if n := len(s.results); n > 0 {
+		q.Applied = s.first + paxos.Slot(n) - 1
+		q.OnExecuted(s.first, s.entries[:n], s.results)
+	}
+	q.entries, q.bytes = q.entries-len(s.entries), q.bytes-len(s.data)
+	if len(q.free) < maxFreeSteps && cap(s.data) <= maxFreeBytes {
+		clear(s.results)
+		q.free = append(q.free, s)
+	}
+}

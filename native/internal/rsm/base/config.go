@@ -1,0 +1,262 @@
+package base
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"log/slog"
+	"maps"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/wire"
+)
+
+// Config is the configuration of one node. The fields up to Logger are documented in the Config of
+// package node, which exports all of them.
+type Config struct {
+	Dir               string
+	Cluster           string
+	Node              paxos.NodeID
+	Peers             map[paxos.NodeID]string
+	Join              bool
+	PeerTLS           *tls.Config
+	PlainPeers        bool
+	WitnessSecretFile string
+	Election, Beat    time.Duration
+	Limits            paxos.Limits
+	Buffered          bool
+	SegmentBytes      int64
+	SnapshotBytes     int64
+	ClientURLs        []string
+	HTTPAddress       string
+	Feed              *wire.Feed
+	TraceValues       bool
+	FlightBytes       int64
+	Record            string
+	Logger            *slog.Logger
+
+	// Dialect describes the commands and files of the state machine.
+	Dialect Dialect
+	// OnSync and OnPing, if they are not nil, get the duration of each sync of the log and of each
+	// ping. Any goroutine may call them.
+	OnSync func(took time.Duration)
+	OnPing func(node uint8, took time.Duration)
+
+	// Env replaces the operating system's clock, randomness, goroutines and network.
+	Env Env
+	// Files replaces the data directory. The flight recorder then stays in memory.
+	Files disk.FS
+	// Observer, if it is not nil, sees the inputs and outputs of the replica.
+	Observer recording.Observer
+	// AdoptLimits takes Limits from the log, for tools that read the directory of a stopped node.
+	AdoptLimits bool
+
+	// Epoch is the time at which the node's clock reads zero. Fill sets it.
+	Epoch time.Time
+}
+
+// AdjustNode makes a node.Config pass its settings through adjust before it uses them. Package node
+// sets this variable, so that the simulator can replace a node's environment without an exported
+// field.
+var AdjustNode func(config any, adjust func(*Config))
+
+const (
+	// PendingCommands is the number of unanswered commands above which a node returns ErrBusy.
+	// Session tables are sized by it, so all nodes of a cluster must agree on it.
+	PendingCommands = 4096
+	// DefaultSnapshotBytes is the default growth of the log between two snapshots.
+	DefaultSnapshotBytes = 64 << 20
+	// MaxFlightBytes bounds a flight recorder, so that the page can open its contents.
+	MaxFlightBytes = 256 << 20
+	// MaxNameBytes bounds the name of a cluster, which is in every handshake and segment.
+	MaxNameBytes = 64
+	// MaxMemoBytes bounds the memo in which a machine keeps the plans for members.
+	MaxMemoBytes = 32 << 10
+	// FirstLife is the life of every founder's disk. Any other disk has none until a configuration
+	// names it.
+	FirstLife paxos.Life = 1
+
+	// LeaderWait is how long a request waits for a leader. It is less than the 5 s after which
+	// etcd's tools give up, so that they can show the reason.
+	LeaderWait = 4 * time.Second
+	// ResendAfter is how long a request waits for an answer before it is sent again.
+	ResendAfter = time.Second
+	// TimeoutPeriod is how often the deadlines of waiting requests are checked.
+	TimeoutPeriod = 20 * paxos.Time(time.Millisecond)
+	// StatusPeriod is how often a node reports its state to its peers and to the feed.
+	StatusPeriod = 500 * paxos.Time(time.Millisecond)
+)
+
+// DefaultLimits returns the limits of a cluster that sets none: commands as large as etcd's
+// requests, and a window of 1,024 slots.
+func DefaultLimits() paxos.Limits {
+	return paxos.Limits{
+		Window: 1024, EntryBytes: 1536 << 10, WindowBytes: 16 << 20,
+		BatchEntries: 256, BatchBytes: 2 << 20,
+	}
+}
+
+var errTooLargeLimits = errors.New("node: the limits make messages or records that are too " +
+	"large: lower BatchBytes or BatchEntries, or raise SegmentBytes")
+
+// Fill sets the defaults and checks the result.
+func (c *Config) Fill() error {
+	c.Peers = maps.Clone(c.Peers)
+	if c.Limits == (paxos.Limits{}) {
+		c.Limits = DefaultLimits()
+	}
+	if c.SegmentBytes == 0 {
+		c.SegmentBytes = disk.DefaultSegmentBytes
+	}
+	if c.FlightBytes == 0 {
+		c.FlightBytes = min(max(c.SegmentBytes/2, 1<<20), 32<<20)
+	}
+	if c.SnapshotBytes == 0 {
+		c.SnapshotBytes = DefaultSnapshotBytes
+	}
+	if c.Logger == nil {
+		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.Election == 0 {
+		c.Election = time.Second
+	}
+	if c.Beat == 0 {
+		c.Beat = c.Election / 10
+	}
+	if c.Env == nil {
+		c.Env = newSystem()
+	}
+	c.Epoch = c.Env.Now()
+	return c.check()
+}
+
+func (c *Config) check() error {
+	if _, err := c.WitnessSecret(); err != nil && c.WitnessSecretFile != "" {
+		return err
+	}
+	switch {
+	case c.Dir == "":
+		return errors.New("node: no data directory is given")
+	case c.Cluster == "" || len(c.Cluster) > MaxNameBytes:
+		return fmt.Errorf("node: cluster name %q: 1 to %d bytes expected", c.Cluster, MaxNameBytes)
+	// A message that no connection carries, or a record that no segment holds, would stop the
+	// cluster when the first command of that size comes, and the limits cannot be changed then.
+	case c.Limits.MessageBytes()+frame.MessageHead > wire.DefaultMaxMessageBytes,
+		int64(c.Limits.RecordBytes()) > min(disk.DefaultBatchBytes, c.SegmentBytes/2)-1024:
+		return errTooLargeLimits
+	case c.FlightBytes > 0 && c.FlightBytes < 1<<20 || c.FlightBytes > MaxFlightBytes:
+		return errors.New("node: the flight recorder takes from 1 to 256 MiB")
+	}
+	if err := c.checkPeers(); err != nil {
+		return err
+	}
+	// The core checks limits and times itself. Made-up disks let it do so before anything is
+	// written.
+	g := c.Genesis()
+	for id := range c.Peers {
+		if id != c.Node || !c.Join {
+			g.Founders[id] = paxos.DiskID{byte(id)}
+		}
+	}
+	return c.Core(g, paxos.DiskID{byte(c.Node)}, 0).Check()
+}
+
+func (c *Config) checkPeers() error {
+	if _, found := c.Peers[c.Node]; !found {
+		return fmt.Errorf("node: node %d is not among the peers", c.Node)
+	}
+	if c.Join && len(c.Peers) == 1 {
+		return errors.New("node: there is nobody to join: the peers are this node alone")
+	}
+	for id, address := range c.Peers {
+		if id == 0 || id >= paxos.MaxNodes {
+			return fmt.Errorf("node: peer %d: numbers from 1 to %d expected", id, paxos.MaxNodes-1)
+		}
+		if _, _, err := net.SplitHostPort(address); err != nil {
+			return fmt.Errorf("node: address of peer %d: %w", id, err)
+		}
+	}
+	return nil
+}
+
+// Now reads the node's monotonic clock. Clients and jobs call it; the loop uses Turn.Now.
+func (c *Config) Now() paxos.Time { return paxos.Time(c.Env.Now().Sub(c.Epoch)) }
+
+// Genesis returns the genesis without the disks of the founders.
+func (c *Config) Genesis() paxos.Genesis {
+	return paxos.Genesis{Name: c.Cluster, Limits: c.Limits}
+}
+
+// Core returns the configuration of the replica on a disk.
+func (c *Config) Core(g paxos.Genesis, disk paxos.DiskID, seed uint64) *paxos.Config {
+	core := &paxos.Config{
+		Genesis: g, Node: c.Node, Disk: disk, Seed: seed,
+		Election: paxos.Time(c.Election), Beat: paxos.Time(c.Beat),
+	}
+	if g.Founders[c.Node] == disk {
+		core.Life = FirstLife
+	}
+	for id := range c.Peers {
+		core.Contacts = core.Contacts.With(id)
+	}
+	return core
+}
+
+// Digest is the number that handshakes compare. It covers everything that all nodes must share and
+// that the cluster id of a new cluster does not cover yet. Nodes whose texts differ refuse each
+// other, so the words stay as they are even if fields are renamed. Append a new limit only when its
+// value differs from the one that all earlier versions used.
+func (c *Config) Digest() uint64 {
+	h, l := fnv.New64a(), &c.Limits
+	fmt.Fprintf(h, "{Window:%d EntryBytes:%d WindowBytes:%d BatchEntries:%d BatchBytes:%d} %s %d",
+		l.Window, l.EntryBytes, l.WindowBytes, l.BatchEntries, l.BatchBytes, c.Dialect.Digest,
+		wire.DefaultMaxMessageBytes)
+	return h.Sum64()
+}
+
+// CheckLevel returns a *LevelError if this program does not know a feature level. The argument
+// where names the place in which the level was found.
+func (c *Config) CheckLevel(level uint16, where string) error {
+	if level > c.Dialect.Level {
+		return &LevelError{Dir: c.Dir, Level: level, Knows: c.Dialect.Level, Reason: where}
+	}
+	return nil
+}
+
+// WithDir adds the data directory to an error that reports damage or another version, because
+// several nodes on one machine may report such errors at once.
+func (c *Config) WithDir(err error) error {
+	if errors.As(err, new(*disk.CorruptError)) || errors.As(err, new(*disk.VersionError)) {
+		return fmt.Errorf("data directory %s: %w", c.Dir, err)
+	}
+	return err
+}
+
+// minSecretBytes is the length of the shortest secret that the witness accepts.
+const minSecretBytes = 16
+
+// WitnessSecret reads the witness's secret. Its errors never contain any part of it.
+func (c *Config) WitnessSecret() (string, error) {
+	if c.WitnessSecretFile == "" {
+		return "", fmt.Errorf("node %d was started without --witness-secret-file", c.Node)
+	}
+	b, err := os.ReadFile(c.WitnessSecretFile)
+	if err != nil {
+		return "", fmt.Errorf("--witness-secret-file cannot be read: %w", errors.Unwrap(err))
+	}
+	secret := strings.TrimSpace(string(b))
+	if len(secret) < minSecretBytes ||
+		strings.ContainsFunc(secret, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return "", fmt.Errorf("--witness-secret-file: one word of at least %d ASCII characters "+
+			"is expected in it", minSecretBytes)
+	}
+	return secret, nil
+}

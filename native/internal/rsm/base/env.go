@@ -1,0 +1,95 @@
+package base
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/synodlab/synod/native/wire"
+)
+
+// An Env is everything nondeterministic that a node uses, apart from its files. Production uses the
+// operating system. The simulator runs the same code in one thread on virtual time, so no other
+// code may start a goroutine, block on a channel, read a clock or draw a random number.
+type Env interface {
+	Now() time.Time
+	Random() uint64
+
+	// Run runs f on another goroutine. f may wait for the disk, but must not call Wait.
+	Run(kind JobKind, f func())
+	// Inline reports whether a goroutine may skip Run, and do a job itself.
+	Inline() bool
+	// AfterFunc runs f like Run when the time has passed.
+	AfterFunc(d time.Duration, f func()) Timer
+
+	// Go starts a task, which may call Wait as a client of the node does.
+	Go(task func())
+	// Wait blocks until ready is closed, and returns nil. It returns earlier with ErrStopped when
+	// stopped is closed, with ErrTimeout after limit unless that is 0, and with the error of ctx.
+	// Either channel may be nil. If ready is closed, the result is always nil.
+	Wait(ctx context.Context, ready, stopped <-chan struct{}, limit time.Duration) error
+	// WithTimeout is context.WithTimeout on this clock.
+	WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc)
+
+	NewNetwork(wire.Config) (Network, error)
+	// NewWitness returns a link that is not dialed before Probe or Connect.
+	NewWitness(wire.WitnessConfig) WitnessLink
+
+	// Close releases idle goroutines. All other methods keep working.
+	Close()
+}
+
+// ErrTimeout is returned by Env.Wait when its limit has passed.
+var ErrTimeout = errors.New("timeout")
+
+// A Timer is the result of Env.AfterFunc. Its methods are those of time.Timer.
+type Timer interface {
+	Reset(time.Duration) bool
+	Stop() bool
+}
+
+// A Network connects a node to its peers. Its methods are those of wire.Peers, and only Refresh and
+// Close may block.
+type Network interface {
+	Connect(node uint8, url string) error
+	Offer(node uint8, url string) error
+	Disconnect(node uint8)
+	Send(to uint8, lane wire.Lane, msg []byte) error
+	Queue(to uint8, msg []byte) error
+	Flush(to uint8)
+	Backlog(to uint8) wire.Backlog
+	Status() []wire.PeerStatus
+	Stats() wire.Stats
+	Refresh()
+	Close()
+}
+
+// A WitnessLink connects a node to a witness. Only Probe may block.
+type WitnessLink interface {
+	Probe(context.Context) (disk [16]byte, err error)
+	// Connect keeps the connection open in the background until stop is called.
+	Connect() (stop func())
+	Send(msg []byte)
+	Status() (disk [16]byte, err error)
+}
+
+// Closed reports whether a channel is closed. Nothing may be sent on the channel.
+func Closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// RandomReader reads random bytes from an Env.
+type RandomReader struct{ Env Env }
+
+// Read implements io.Reader.
+func (r RandomReader) Read(b []byte) (int, error) {
+	for i := range b {
+		b[i] = byte(r.Env.Random())
+	}
+	return len(b), nil
+}

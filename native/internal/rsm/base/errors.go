@@ -1,0 +1,51 @@
+package base
+
+import (
+	"errors"
+	"fmt"
+)
+
+// The errors of requests. Packages rsm and node export and document them. All but
+// ErrUnknownOutcome mean that the command was not executed and never will be.
+var (
+	ErrUnknownOutcome       = errors.New("unknown outcome: the command may or may not take effect")
+	ErrNoLeader             = errors.New("no leader")
+	ErrNotReady       error = unavailable("not ready: this node has not caught up with its " +
+		"cluster yet")
+	ErrAstray error = unavailable("this node's store differs from that of most others: ask " +
+		"another node")
+	ErrTooLarge  = errors.New("command is too large")
+	ErrBusy      = errors.New("too many commands wait")
+	ErrBehind    = errors.New("this node is behind")
+	ErrStopped   = errors.New("the node has stopped")
+	ErrOlderNode = errors.New("all nodes must run a version that knows this")
+)
+
+// unavailable wraps ErrNoLeader for programs that know only that error. Its text does not mention
+// the leader, because there may well be one.
+type unavailable string
+
+func (e unavailable) Error() string { return string(e) }
+
+func (unavailable) Unwrap() error { return ErrNoLeader }
+
+// A MismatchError reports that a data directory and the configuration do not belong together.
+type MismatchError struct {
+	Dir  string
+	What string // what was found and what was expected
+}
+
+func (e *MismatchError) Error() string { return "data directory " + e.Dir + ": " + e.What }
+
+// A LevelError reports that this program is too old for its cluster or its data directory.
+type LevelError struct {
+	Dir    string
+	Level  uint16 // the feature level that the cluster uses
+	Knows  uint16 // the highest level that this program knows
+	Reason string // where Level was found
+}
+
+func (e *LevelError) Error() string {
+	return fmt.Sprintf("data directory %s: %s uses feature level %d, and this program knows only "+
+		"levels up to %d: start a newer one", e.Dir, e.Reason, e.Level, e.Knows)
+}

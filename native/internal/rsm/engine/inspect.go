@@ -1,0 +1,74 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
+	"github.com/synodlab/synod/native/internal/rsm/request"
+	"github.com/synodlab/synod/native/internal/rsm/status"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
+)
+
+// Status returns a copy of the status. It is never older than an answer that the node has given.
+func (n *Node) Status() status.Status { return n.loop.reporter.Status() }
+
+// CaughtUp reports whether this node has caught up with its cluster at least once since Open.
+func (n *Node) CaughtUp() bool { return n.loop.readiness.CaughtUp() }
+
+// Network returns the node's end of its connections.
+func (n *Node) Network() base.Network { return n.loop.peers.Network }
+
+// Space returns the state of the disk. Only its methods for any goroutine may be called.
+func (n *Node) Space() *storage.Space { return n.loop.storage.Space }
+
+// LogStatus describes the log.
+func (n *Node) LogStatus() disk.Status { return n.loop.storage.Log.Status() }
+
+// Roster returns what the node knows about the disks of its peers.
+func (n *Node) Roster() *peer.Roster { return n.loop.roster }
+
+// Counters returns the node's counters.
+func (n *Node) Counters() *base.Counters { return &n.counters }
+
+// Pending returns the numbers of commands and of reads that have no answer yet.
+func (n *Node) Pending() (commands, reads int64) {
+	return n.loop.clients.Commands.Load(), n.loop.clients.Reads.Load()
+}
+
+// Leaders returns how often this node has begun to follow a leader.
+func (n *Node) Leaders() uint64 { return n.loop.reporter.Leaders() }
+
+// Collect reports the metrics that do not depend on the machine.
+func (n *Node) Collect(out status.Sink) { n.loop.metrics.Collect(out) }
+
+// ErrNoFlight reports that a node was opened without a flight recorder.
+var ErrNoFlight = errors.New("node: the flight recorder is off")
+
+// flightPatience is how long a reader waits for the newest events to be written.
+const flightPatience = time.Second
+
+// FlightFiles returns the names of the flight recorder's files, which hold everything up to now.
+func (n *Node) FlightFiles() ([]string, error) {
+	f := n.loop.flight
+	if f == nil {
+		return nil, ErrNoFlight
+	}
+	ctx, cancel := n.cfg.Env.WithTimeout(context.Background(), flightPatience)
+	defer cancel()
+	// A node that hangs has the most to tell, so the older files are better than an error.
+	_ = n.ask(ctx, func(c *request.Call) { f.Flush(func() { c.Answer(nil, nil) }) })
+	return f.Store.Names(), nil
+}
+
+// ReadFlightFile returns a file that FlightFiles has named. If a newer file has replaced it since,
+// the error wraps fs.ErrNotExist.
+func (n *Node) ReadFlightFile(name string) ([]byte, error) {
+	if n.loop.flight == nil {
+		return nil, ErrNoFlight
+	}
+	return n.loop.flight.Store.Read(name)
+}

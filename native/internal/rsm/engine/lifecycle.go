@@ -1,0 +1,261 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/apply"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/internal/rsm/request"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
+	"github.com/synodlab/synod/native/internal/rsm/status"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
+	"github.com/synodlab/synod/native/wire"
+)
+
+// Node is one running member of a cluster. Any goroutine may call its methods.
+type Node struct {
+	cfg      *base.Config
+	loop     *loop // other goroutines may use only those of its parts that say so
+	inbox    *inbox
+	counters base.Counters
+	logs     *logQueue
+
+	stop    context.CancelFunc
+	stopped context.Context // done when the node begins to stop
+	done    chan struct{}   // closed when everything has ended
+	err     error           // why, unless by Close; read after done
+}
+
+// Open opens a node with a machine in its initial state, and reads the log into the machine. The
+// node keeps cfg, which must be filled. Run must be called next.
+func Open(cfg *base.Config, m base.Machine) (*Node, error) {
+	if runtime.GOOS == "windows" && cfg.Files == nil {
+		return nil, errors.New("node: none runs on Windows: its directory is not synced there, " +
+			"so a power cut could make it forget a vote")
+	}
+	n := &Node{cfg: cfg, inbox: newInbox(cfg.Env), done: make(chan struct{})}
+	n.logs = queueLogs(cfg)
+	n.stopped, n.stop = context.WithCancel(context.Background())
+	l, err := newLoop(n, m)
+	if err != nil {
+		return nil, err
+	}
+	n.loop = l
+	if err = l.restart(); err == nil {
+		l.peers.Network, err = cfg.Env.NewNetwork(n.networkConfig())
+	}
+	if err != nil {
+		return nil, errors.Join(err, l.storage.Close())
+	}
+	l.addresses.Load()
+	l.reporter.Refresh(l.machine, base.Closed(l.readiness.Reached()))
+	if lost := l.peers.Unlocated(); len(lost) > 0 {
+		cfg.Logger.Warn("no address is known of some members, so this node waits for them to "+
+			"come: --peers says where they are", "nodes", strings.Trim(fmt.Sprint(lost), "[]"))
+	}
+	l.flight = l.events.BeginFlight(l.replica, l.storage)
+	return n, nil
+}
+
+// Run starts the loop, and begins to dial the peers. It returns at once.
+func (n *Node) Run() {
+	l := n.loop
+	l.timer = n.cfg.Env.AfterFunc(0, n.inbox.onTimer)
+	n.logs.setDeferred(true)
+	l.peers.Connect()
+	n.inbox.open(l.takeTurn)
+}
+
+// newLoop opens the data directory, and makes the parts of the loop.
+func newLoop(n *Node, m base.Machine) (l *loop, err error) {
+	cfg := n.cfg
+	l = &loop{cfg: cfg, turn: base.NewTurn(cfg), inbox: n.inbox, replica: recording.New(cfg.Logger),
+		spare: new(batch), wakeAt: paxos.Never,
+		arena: make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
+	l.cancel = n.stop
+	l.finish = func(err error) { cfg.Env.Go(func() { n.finish(err) }) }
+	l.replica.Observer = cfg.Observer
+	l.sent = l.turn.Random.Uint32() // a trace tells its messages from those of the last process
+	l.machine = apply.NewQueue(cfg, l.turn, l.replica, m)
+	l.storage, err = storage.Open(cfg, l.turn, l.replica, l.machine, n.stopped.Done())
+	if err != nil {
+		return nil, err
+	}
+	id, incarnation := l.storage.Log.ID(), l.turn.Random.Uint64()
+	l.peers = peer.NewPeers(cfg, l.turn, l.replica, &n.counters, paxos.DiskID(id))
+	l.roster = peer.NewRoster(cfg, id, incarnation)
+	l.founding = peer.NewFounding(l.peers, l.roster)
+	l.level = peer.NewFeatureLevel(l.peers, l.roster)
+	l.copies = peer.NewCopies(l.peers, incarnation)
+	l.addresses = peer.NewAddressBook(l.peers, l.roster, l.storage)
+
+	// A piece of a snapshot that is lost is asked for again.
+	send := func(to paxos.NodeID, f []byte) { _ = l.peers.Network.Send(uint8(to), wire.Bulk, f) }
+	l.supplier = l.storage.NewSupplier(send, l.onSupplied)
+	l.fetcher = snapshot.NewFetcher(l.storage.Files, l.turn, send, l.install)
+
+	l.reads = request.NewReads(l.peers, &l.clients, l.machine)
+	l.proposals = request.NewProposals(l.reads, l.machine, l.storage)
+	l.changes = request.NewChanges(l.proposals)
+	l.transfers = request.NewTransfers(l.peers, &l.clients)
+	l.readiness = request.NewReadiness(l.reads, l.storage)
+
+	l.reporter = status.NewReporter(l.peers, l.copies, l.roster, l.storage)
+	l.events = status.NewEvents(cfg, l.turn)
+	l.metrics = status.NewMetrics(l.reporter, &l.clients)
+	l.storage.Journal.OnSync = l.metrics.Synced
+	l.machine.OnExecuted, l.machine.OnAdopted = l.onExecuted, l.onAdopted
+	l.machine.OnCommands = l.proposals.AddTended
+	return l, nil
+}
+
+func (n *Node) networkConfig() wire.Config {
+	l, in := n.loop, n.inbox
+	return wire.Config{
+		Hello: l.roster.OwnHello, Judge: l.roster.Judge, Admit: l.roster.Admit,
+		Prefers: l.roster.Prefers, OnPing: n.cfg.OnPing,
+		OnHello: in.onHello, Receive: in.receive, OnFrame: in.onFrame,
+		TLS: n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers, Logger: n.cfg.Logger,
+		OnDuplicate: func(why string) {
+			in.call(func() { l.peers.Duplicate, l.statusAt = why, 0 })
+		},
+	}
+}
+
+// restart reads the log. The replica remembers what it promised and accepted, and the machine
+// executes again what was chosen. A node whose log is empty begins to look for its cluster.
+func (l *loop) restart() error {
+	if err := l.replica.RecordTo(l.cfg.Record); err != nil {
+		return err
+	}
+	if err := l.storage.Replay(paxos.Forever); err != nil {
+		return l.cfg.WithDir(err)
+	}
+	l.turn.Begin(l.cfg.Env.Now()) // the replay may have taken long
+	l.roster.SetWriters(l.storage.BeginWriting(l.roster.OwnHello().Incarnation))
+	founded := l.replica.IsOpen()
+	if !founded {
+		if err := peer.CheckFounders(l.cfg, l.storage.Log); err != nil {
+			return err
+		}
+	}
+	if err := l.readiness.Recall(!founded); err != nil {
+		return err
+	}
+	if founded {
+		l.founding.Begin(l.storage.Genesis)
+		l.founding.Recall()
+		l.start()
+		return nil
+	}
+	own := l.roster.OwnHello()
+	return l.begin(l.founding.OnHello(&own))
+}
+
+// ending is the state of a loop that stops. It keeps taking turns until its last job has finished.
+type ending struct {
+	stopping bool
+	err      error // why, unless by Close
+	answered bool  // all requests have been answered
+	finished bool
+
+	cancel func()
+	finish func(error) // is called once, when no job is left
+}
+
+// fail stops the node if err is not nil.
+func (l *loop) fail(err error) {
+	if err != nil && l.err == nil {
+		l.cfg.Logger.Error("the node stops", "err", err)
+		l.stopping, l.err = true, err
+	}
+}
+
+// windDown is the turn of a node that stops.
+func (l *loop) windDown() {
+	if !l.answered {
+		l.answered = true
+		l.answerAll()
+	}
+	// A full disk is no failure here, because the entries that must survive a restart were held.
+	if l.err == nil {
+		l.storage.Journal.Work()
+	}
+	l.storage.SideFiles.Work()
+	l.flight.Work()
+	if l.turn.Idle() && !l.finished {
+		l.finished = true
+		l.finish(l.err)
+	}
+}
+
+// answerAll ends all requests, including those that arrived during this turn.
+func (l *loop) answerAll() {
+	l.inbox.close()
+	l.cancel()
+	l.timer.Stop()
+	l.machine.Stop()
+	last := l.inbox.take(new(batch))
+	l.takeRequests(last)
+	for _, j := range last.finished {
+		l.fail(l.turn.Finish(j))
+	}
+	l.changes.Stop()
+	l.reads.Stop()
+	l.proposals.Stop()
+	l.peers.Flush(paxos.Never)
+	l.peers.CloseWitness()
+	l.addresses.KeepLast()
+	// With the chosen prefix in the log, the next start executes everything that this process did.
+	if l.err == nil && l.replica.IsOpen() {
+		l.replica.WritePrefix()
+		l.write(l.replica.Drain())
+		l.storage.Journal.Retry()
+	}
+	l.events.Stopped(l.err)
+}
+
+// finish closes what the loop has used.
+func (n *Node) finish(err error) {
+	l := n.loop
+	l.fetcher.Close()
+	if l.flight != nil {
+		l.flight.Store.Close()
+	}
+	l.peers.Network.Close()
+	n.err = errors.Join(err, l.storage.Close())
+	n.logs.setDeferred(false)
+	n.cfg.Env.Close()
+	close(n.done)
+}
+
+// Close stops the node and returns when it has stopped. It returns the error that had stopped the
+// node before, if there was one.
+func (n *Node) Close() error {
+	n.inbox.call(func() { n.loop.stopping = true })
+	if err := n.cfg.Env.Wait(context.Background(), n.done, nil, 0); err != nil {
+		return err
+	}
+	return n.err
+}
+
+// Done returns a channel that is closed when the node has stopped.
+func (n *Node) Done() <-chan struct{} { return n.done }
+
+// Err returns why the node has stopped. It is nil after Close, and while the node runs.
+func (n *Node) Err() error {
+	if base.Closed(n.done) {
+		return n.err
+	}
+	return nil
+}
+
+// Context returns a context that is done as soon as the node begins to stop.
+func (n *Node) Context() context.Context { return n.stopped }

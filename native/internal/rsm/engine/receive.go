@@ -1,0 +1,109 @@
+package engine
+
+import (
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+)
+
+// receive takes in what peers sent. A peer is judged by what its handshake said: it speaks for no
+// other node, in no other life, and of no other cluster (B-21). What does not fit is dropped and
+// counted. An error stops the node.
+func (l *loop) receive(now paxos.Time, b *batch) error {
+	for i := range b.packets {
+		p := &b.packets[i]
+		f, err := frame.Decode(b.data[p.lo:p.hi:p.hi])
+		switch {
+		case err != nil || p.from >= paxos.MaxNodes:
+			l.peers.Counters.Drop(base.DropGarbage)
+		// These two mean something before this node knows its cluster, and so its tag.
+		case f.Kind == frame.About:
+			l.peers.NoteAbout(p.from, f.HTTPAddress, f.ClientURLs)
+		case f.Kind == frame.Genesis:
+			if err := l.begin(l.founding.OnGenesis(&f)); err != nil {
+				return err
+			}
+		case !l.replica.IsOpen():
+			l.peers.Counters.Drop(base.DropEarly)
+		case f.Kind == frame.AskGenesis: // the node that asks knows no cluster, so it has no tag
+			l.founding.OnAskGenesis(p.from)
+		case f.Tag != l.peers.Tag:
+			l.peers.Counters.Drop(base.DropCluster)
+		case f.Kind == frame.Message:
+			l.step(now, p, &f)
+		default:
+			l.dispatch(now, p, &f)
+		}
+	}
+	return nil
+}
+
+// dispatch hands a frame of this cluster to the part that it is for.
+func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
+	switch f.Kind {
+	case frame.Forward:
+		l.thrift.NoteServing(p.from)
+		l.proposals.OnForward(p.from, f)
+	case frame.ForwardResult:
+		l.proposals.OnForwardResult(now, p.from, f)
+	case frame.ReadIndex:
+		l.reads.OnReadIndex(now, p.from, f)
+	case frame.ReadIndexResult:
+		l.reads.OnReadIndexResult(now, f)
+	case frame.Change:
+		l.changes.OnChange(now, p.from, f)
+	case frame.ChangeResult:
+		l.changes.OnChangeResult(f)
+	case frame.FetchSnapshot:
+		l.supplier.OnFetchSnapshot(p.from, f)
+	case frame.SnapshotPiece:
+		// Another snapshot could replace the file that the machine has yet to read.
+		if !l.machine.Adopting() {
+			l.fetcher.Take(p.from, f)
+		}
+	case frame.Addresses:
+		l.peers.DialUnknown(f.Body)
+	case frame.Holding:
+		l.roster.NoteRecord(p.from, f.Holds.Process, f.Holds.Record)
+		l.copies.OnHolds(p.from, &f.Holds)
+	case frame.AboutAbsent:
+		l.peers.NoteAboutAbsent(f)
+	}
+}
+
+// step hands the replica a message.
+func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
+	var m paxos.Message
+	n, err := paxos.DecodeMessage(f.Body, &m, l.arena)
+	switch {
+	case err != nil || n != len(f.Body):
+		l.peers.Counters.Drop(base.DropGarbage)
+		return
+	case m.From != p.from || m.Life != p.life: // it would vote for another disk (B-11)
+		l.peers.Counters.Drop(base.DropSender)
+		return
+	}
+	if len(m.Entries) > 0 && (l.storage.Journal.Overdrawn() || l.machine.Overdrawn()) {
+		return // the disk or the machine is too far behind; the entries are sent again
+	}
+	switch m.Kind {
+	case paxos.Beat:
+		l.peers.Known.Heard(m.From, m.Chosen, now)
+	case paxos.Accepted:
+		l.thrift.NoteAnswer(m.From, m.Span.Hi > l.replica.Prefix()+1)
+	case paxos.ReadOK:
+		l.thrift.NoteAnswer(m.From, l.reads.WaitsFor(m.Round))
+	}
+	l.events.Message(trace.Deliver, f.Number, &m)
+	dropped := l.replica.Counter(paxos.DropWindow)
+	l.replica.Step(now, &m)
+	if l.replica.Counter(paxos.DropWindow) == dropped || m.Span.Lo > l.replica.Prefix()+1+
+		paxos.Slot(l.cfg.Limits.Window) {
+		return
+	}
+	// The window may be full of what is chosen by now, perhaps by this very message. A drain makes
+	// room, and any message may arrive twice. The leader would send it again only after a beat.
+	l.drain()
+	l.replica.Step(now, &m)
+}

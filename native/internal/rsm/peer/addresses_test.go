@@ -1,0 +1,49 @@
+package peer
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// keptAddresses is a file of addresses that includes the end of node 2's log.
+func keptAddresses() []byte {
+	a := addresses{Version: addressesVersion, Nodes: []nodeAddresses{{Node: 2, Peer: "a.example:1",
+		Log: keepLogEnd(&logEnd{paxos.DiskID{1, 2}, 71, 140})}}}
+	return a.write()
+}
+
+func TestADamagedEndOfALogNeverHasASoundDiskRefused(t *testing.T) {
+	file := keptAddresses()
+	for i := bytes.Index(file, []byte(`"log"`)); i < len(file); i++ {
+		if file[i] < '0' || file[i] > '9' {
+			continue
+		}
+		changed := bytes.Clone(file)
+		changed[i] = '0' + (file[i]-'0'+1)%10
+		a, err := parseAddresses(changed)
+		require.NoError(t, err)
+		require.Zero(t, a.Nodes[0].Log.parse(), "%s", changed)
+	}
+}
+
+func FuzzAddressesThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
+	f.Add(keptAddresses())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		a, err := parseAddresses(b)
+		if err != nil {
+			return
+		}
+		again, err := parseAddresses(a.write())
+		require.NoError(t, err)
+		require.Equal(t, a.write(), again.write())
+		for i := range a.Nodes {
+			if kept := a.Nodes[i].Log; kept != nil {
+				kept.parse()
+			}
+		}
+	})
+}

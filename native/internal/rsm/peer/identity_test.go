@@ -1,0 +1,46 @@
+package peer
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net/url"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/wire"
+)
+
+func TestANodeIsWhomItsCertificateNames(t *testing.T) {
+	t.Parallel()
+	named := &x509.Certificate{URIs: []*url.URL{{Scheme: "synod", Opaque: "test/node/2"}}}
+	hosted := &x509.Certificate{DNSNames: []string{"node3"}}
+	c := base.Config{Cluster: "test", Peers: map[paxos.NodeID]string{3: "node3:2380"}}
+	for _, s := range []struct {
+		tls, plain bool
+		node       uint8
+		cert       *x509.Certificate
+		refused    string
+	}{
+		{false, false, 2, nil, ""},
+		{true, true, 2, nil, ""},
+		{true, false, 2, nil, "comes without a certificate"},
+		{true, false, 2, named, ""},
+		{true, true, 3, named, "belongs to synod:test/node/2"},
+		{true, false, 3, hosted, ""},
+		{true, false, 2, hosted, "--peers does not say where node 2 is"},
+	} {
+		if c.PeerTLS, c.PlainPeers = nil, s.plain; s.tls {
+			c.PeerTLS = &tls.Config{}
+		}
+		// What the node says of its address counts for nothing.
+		err := identify(&c, &wire.Hello{Node: s.node, Address: "node3:2380", Certificate: s.cert})
+		if s.refused == "" {
+			require.NoError(t, err, s)
+		} else {
+			require.ErrorContains(t, err, s.refused, s)
+		}
+	}
+}

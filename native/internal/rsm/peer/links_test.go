@@ -1,0 +1,41 @@
+package peer
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+func TestALinkIsCrowdedByWhatTakesHalfAnElectionTimeout(t *testing.T) {
+	p := noPeers()
+	l := &p.links[2]
+	*l = linkLoad{rate: 5 << 20, queued: 2 << 20}
+	require.False(t, p.Crowded(2))
+	l.forwarded = 1 << 20 // forwarded in this turn
+	require.True(t, p.Crowded(2))
+	l.rate = 0
+	require.False(t, p.Crowded(2), "its rate is not known")
+}
+
+func TestWhatIsLargeForALinkIsNotSentAgainSoon(t *testing.T) {
+	p := noPeers()
+	require.Equal(t, paxos.Time(base.ResendAfter), p.Patience(2, 1<<20), "no limit is known")
+	p.links[2] = linkLoad{rate: 1 << 20}
+	require.Equal(t, paxos.Time(base.ResendAfter), p.Patience(2, 0))
+	require.Greater(t, p.Patience(2, 1<<20), 2*paxos.Time(base.LeaderWait),
+		"its command is answered by then")
+	p.links[2].queued = 1 << 20
+	require.Greater(t, p.Patience(2, 0), paxos.Time(2*time.Second), "it has not left")
+}
+
+func TestTheRateOfALinkIsToldInThreeDigits(t *testing.T) {
+	for n, told := range map[uint64]uint64{
+		0: 0, 7: 7, 8: 8, 9: 8, 1000: 896, 1023: 896, 1024: 1024,
+	} {
+		require.Equal(t, told, digits(n), n)
+	}
+}

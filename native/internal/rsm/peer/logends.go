@@ -1,0 +1,108 @@
+package peer
+
+import (
+	"fmt"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/wire"
+)
+
+// A disk that lost durable records, or an old copy of a data directory that was put back, would
+// vote against its own promises (B-11). So each node remembers the last record that every voting
+// disk reported as durable, and refuses the disk if that record is gone. The record's number is not
+// enough, because the log may have grown past it since. A log therefore also lists the processes
+// that wrote it, each with its first record, and nodes exchange these lists in the handshake.
+
+// logEnd is the last record that a disk was known to have.
+type logEnd struct {
+	disk   paxos.DiskID
+	writer uint64 // the process that wrote it
+	record uint64 // 0: nothing is known
+}
+
+// endOf returns the end of a log that is durable up to record. There is none if nobody knows who
+// wrote the record.
+func endOf(h *wire.Hello, record uint64) (end logEnd) {
+	for _, w := range h.Writers {
+		if w.Incarnation != 0 && w.After < record {
+			end = logEnd{paxos.DiskID(h.Disk), w.Incarnation, record}
+		}
+	}
+	return end
+}
+
+// isIn reports whether the record is still in the log of a disk, as far as can be told.
+func (e *logEnd) isIn(h *wire.Hello) bool {
+	if e.record == 0 || e.disk != paxos.DiskID(h.Disk) || h.Writers[0].Incarnation == 0 {
+		return true
+	}
+	for i, w := range h.Writers {
+		if w.Incarnation != e.writer {
+			continue
+		}
+		last := i+1 == len(h.Writers) || h.Writers[i+1].Incarnation == 0
+		return last || e.record <= h.Writers[i+1].After
+	}
+	return e.record <= h.Writers[0].After // its writer may have been before those that are told
+}
+
+// Admit refuses a disk that has lost records.
+func (r *Roster) Admit(h wire.Hello) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	id := paxos.NodeID(h.Node)
+	if r.ends[id].isIn(&h) {
+		r.lost = r.lost.Without(id)
+		return nil
+	}
+	r.lost = r.lost.With(id)
+	// The other end hears 123 bytes of it.
+	return fmt.Errorf("node %d has lost records of its log: an old copy, or a bad disk. Empty its "+
+		"directory, then `synod member replace %d`", h.Node, h.Node)
+}
+
+// LacksMajority reports whether so many voters have lost records that the others are no majority.
+func (r *Roster) LacksMajority() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	voters := r.members.Voters()
+	return voters&r.lost != 0 && 2*(voters&^r.lost).Len() <= voters.Len()
+}
+
+// Meet notes the handshake of a disk that was admitted.
+func (r *Roster) Meet(h *wire.Hello) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.met[h.Node] = *h
+}
+
+// NoteRecord notes up to which record the log of a peer is durable. Of disks that do not vote
+// nothing is remembered: they cannot break a promise.
+func (r *Roster) NoteRecord(from paxos.NodeID, process, record uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h := &r.met[from]
+	if h.Incarnation != process || r.members.Disk(from) != paxos.DiskID(h.Disk) {
+		return
+	}
+	if end := endOf(h, record); end.record != 0 {
+		r.ends[from] = end
+	}
+}
+
+// LastRecord returns the last record that a node's disk is known to have had.
+func (r *Roster) LastRecord(id paxos.NodeID) uint64 { return r.logEnds()[id].record }
+
+// logEnds returns what is known of all logs.
+func (r *Roster) logEnds() [paxos.MaxNodes]logEnd {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.ends
+}
+
+// recallEnd takes back what was known of a log before the start.
+func (r *Roster) recallEnd(id paxos.NodeID, end logEnd) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ends[id] = end
+}

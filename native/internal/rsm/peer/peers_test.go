@@ -1,0 +1,73 @@
+package peer
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/wire"
+)
+
+// noPeers returns the peers of node 1 before its cluster is founded.
+func noPeers() *Peers {
+	cfg := &base.Config{Node: 1, Election: time.Second, Logger: slog.New(slog.DiscardHandler)}
+	return NewPeers(cfg, new(base.Turn), recording.New(nil), new(base.Counters), paxos.DiskID{1})
+}
+
+func TestOnlyABusyLeaderDelaysAndOnlyWhatNobodyWaitsFor(t *testing.T) {
+	var k Thrift
+	now := thriftTime
+	delays := func(kind paxos.Kind, to paxos.NodeID) bool {
+		return k.Delays(now, &paxos.Message{Kind: kind, To: to})
+	}
+	k.NoteAnswer(2, true)
+	k.NoteAnswer(2, false)
+	k.NoteAnswer(3, false)
+	require.False(t, delays(paxos.Accept, 2) || delays(paxos.Accept, 3) || delays(paxos.Chosen, 2))
+	now++
+	require.False(t, delays(paxos.Accept, 2) || delays(paxos.Beat, 3) || delays(paxos.Prepare, 3))
+	require.True(t, delays(paxos.Accept, 3) && delays(paxos.Read, 3) && delays(paxos.Chosen, 2))
+	k.NoteAnswer(3, true)
+	require.False(t, delays(paxos.Accept, 3), "the other one fell silent")
+	k.serving = k.serving.With(2)
+	require.False(t, delays(paxos.Chosen, 2))
+}
+
+func TestARecordIsMissedOnlyIfItIsGoneForSure(t *testing.T) {
+	hello := func(writers ...wire.Writer) *wire.Hello {
+		h := &wire.Hello{Disk: [16]byte{1}}
+		copy(h.Writers[:], writers)
+		return h
+	}
+	now := hello(wire.Writer{Incarnation: 5, After: 10}, wire.Writer{Incarnation: 6, After: 20})
+	require.Zero(t, endOf(now, 10), "it was written by a process that nobody knows")
+	require.Equal(t, logEnd{paxos.DiskID{1}, 5, 20}, endOf(now, 20))
+	end := endOf(now, 25)
+	require.Equal(t, logEnd{paxos.DiskID{1}, 6, 25}, end)
+	other := hello(wire.Writer{Incarnation: 6, After: 20}, wire.Writer{Incarnation: 7, After: 24})
+	other.Disk = [16]byte{2}
+	for what, c := range map[string]struct {
+		hello *wire.Hello
+		is    bool
+	}{
+		"the same process":             {now, true},
+		"another disk":                 {other, true},
+		"a program that tells nothing": {hello(), true},
+		"started again": {hello(wire.Writer{Incarnation: 6, After: 20},
+			wire.Writer{Incarnation: 7, After: 25}), true},
+		"started so often that its writer is told no more": {hello(
+			wire.Writer{Incarnation: 8, After: 25}), true},
+		"its writer's last record is gone": {hello(wire.Writer{Incarnation: 6, After: 20},
+			wire.Writer{Incarnation: 7, After: 24}), false},
+		"its writer is gone, and the log has grown since": {hello(
+			wire.Writer{Incarnation: 5, After: 10}, wire.Writer{Incarnation: 7, After: 20},
+			wire.Writer{Incarnation: 8, After: 99}), false},
+	} {
+		require.Equal(t, c.is, end.isIn(c.hello), what)
+	}
+}

@@ -1,0 +1,162 @@
+package peer
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/member"
+	"github.com/synodlab/synod/native/wire"
+)
+
+// witness is this node's way to the witness that the plans name. The replica decides when to use
+// it.
+type witness struct {
+	node    paxos.NodeID // 0: there is none
+	url     string
+	link    base.WitnessLink
+	stop    func()
+	disk    paxos.DiskID // that is connected; zero if none is
+	trouble string
+
+	// The connection shares these with the loop.
+	voter     atomic.Pointer[paxos.Member] // as the configuration names it
+	firstKept atomic.Uint64                // the witness has forgotten votes below this slot
+}
+
+// WitnessConfig returns how the witness at url is reached.
+func WitnessConfig(c *base.Config, url string, g *paxos.Genesis) wire.WitnessConfig {
+	head := g.AppendTo(binary.LittleEndian.AppendUint64(nil, uint64(c.Election)))
+	return wire.WitnessConfig{URL: url, Secret: c.WitnessSecret, Head: head}
+}
+
+// WitnessVoter returns node id as a witness that votes or soon will; its life is 0 if it is none.
+func (p *Peers) WitnessVoter(id paxos.NodeID) paxos.Member {
+	for _, m := range [...]paxos.Members{p.Replica.Era().Members, p.Replica.Members()} {
+		if m.Witnesses().Has(id) {
+			return m.Member(id)
+		}
+	}
+	return paxos.Member{}
+}
+
+// A Receiver hands a frame to the loop as if a peer had sent it. Any goroutine may call it.
+type Receiver func(from paxos.NodeID, life paxos.Life, frame []byte)
+
+// Witness returns the number and the address of the witness that is dialed, or 0 and "".
+func (p *Peers) Witness() (paxos.NodeID, string) { return p.witness.node, p.witness.url }
+
+// WitnessTrouble returns why the witness is of no use, or "".
+func (p *Peers) WitnessTrouble() string { return p.witness.trouble }
+
+// CloseWitness ends the connection to the witness, if there is one.
+func (p *Peers) CloseWitness() {
+	if p.witness.node != 0 {
+		p.witness.stop()
+	}
+}
+
+// UpdateWitness dials the witness that the plans in a memo name, and notes its state.
+func (p *Peers) UpdateWitness(memo string, g *paxos.Genesis, receive Receiver) {
+	all := member.ParsePlans(memo)
+	id, url := all.Witness()
+	if p.Duplicate != "" {
+		id, url = 0, "" // with the witness, a copy of a data directory would have a quorum
+	}
+	w := p.witness
+	if id != w.node || url != w.url {
+		p.CloseWitness()
+		w = &witness{node: id, url: url}
+		p.witness = w
+	}
+	if id == 0 {
+		return
+	}
+	voter := p.WitnessVoter(id)
+	w.voter.Store(&voter)
+	if w.link == nil {
+		p.dialWitness(w, g, receive)
+	}
+	disk, err := w.link.Status()
+	if w.disk = disk; w.disk.IsWitness() {
+		p.Known.Met(id, disk, p.Turn.Now)
+	}
+	was := w.trouble
+	if w.trouble = p.witnessTrouble(w, err); w.trouble != "" && was == "" {
+		p.Config.Logger.Warn(w.trouble)
+	}
+}
+
+func (p *Peers) witnessTrouble(w *witness, err error) string {
+	voter, lacks := w.voter.Load(), uint64(p.Replica.Prefix())+1
+	switch kept := w.firstKept.Load(); {
+	case err != nil:
+		return fmt.Sprintf("witness %d is not reached: %v", w.node, err)
+	case voter.Life != 0 && w.disk.IsWitness() && w.disk != voter.Disk:
+		return fmt.Sprintf("witness %d has lost its storage, and with it its vote: remove it, "+
+			"and add it again", w.node)
+	case lacks < kept:
+		return fmt.Sprintf("node %d waits for the other machine: it lacks slots %d to %d, and "+
+			"witness %d keeps only later ones", p.Config.Node, lacks, kept-1, w.node)
+	}
+	return ""
+}
+
+func (p *Peers) dialWitness(w *witness, g *paxos.Genesis, receive Receiver) {
+	cfg, tag := WitnessConfig(p.Config, w.url, g), p.Tag
+	arena := make([]paxos.Entry, max(g.Limits.BatchEntries, 1))
+	received := p.Turn.Random.Uint32() // a trace tells messages apart by their numbers
+	cfg.Receive = func(disk [16]byte, b []byte) {
+		voter := w.voter.Load()
+		if voter.Life == 0 || voter.Disk != disk {
+			return // storage that was wiped would promise again what it has forgotten (B-11)
+		}
+		for len(b) > 0 {
+			var m paxos.Message
+			n, err := paxos.DecodeMessage(b, &m, arena)
+			if err != nil {
+				return
+			}
+			if b, m.Life = b[n:], voter.Life; m.Kind == paxos.Beat {
+				w.firstKept.Store(uint64(m.Span.Lo))
+			}
+			received++
+			number := frame.MessageNumber(w.node, received)
+			receive(w.node, m.Life, frame.AppendMessage(nil, tag, number, &m))
+		}
+	}
+	w.link = p.Config.Env.NewWitness(cfg)
+	w.stop = w.link.Connect()
+}
+
+// SendWitness gives a message to the witness.
+func (p *Peers) SendWitness(m *paxos.Message) {
+	if m.Kind == paxos.Chosen {
+		return // the next message tells it as well, and each costs a write there
+	}
+	p.Buf = paxos.AppendMessage(p.Buf[:0], m)
+	p.witness.link.Send(p.Buf)
+}
+
+// describe fills in what is known of the witness as a member.
+func (w *witness) describe(m *Member) {
+	m.Witness, m.PeerAddress, m.Note = true, w.url, w.trouble
+	m.HTTPAddress, m.ClientURLs = "", nil // of a machine that had its number
+	m.Up, m.Behind = w.disk.IsWitness() && w.disk == paxos.DiskID(m.Disk), -1
+}
+
+// Compose is member.Cluster.Compose for the cluster as this node sees it.
+func (p *Peers) Compose(now paxos.Time, c *member.Change) (paxos.Members, string, error) {
+	cluster := member.Cluster{Replica: p.Replica, Peers: p.Known, Connected: p.Connected(),
+		Election: paxos.Time(p.Config.Election), Window: paxos.Slot(p.Config.Limits.Window)}
+	if w := p.witness; w.disk.IsWitness() {
+		cluster.Connected = cluster.Connected.With(w.node)
+	} else if c.Node == w.node && c.Op != member.Remove {
+		return paxos.Members{}, cmp.Or(w.trouble, "the witness is being dialed"), nil
+	}
+	return cluster.Compose(now, c)
+}

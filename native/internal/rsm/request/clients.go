@@ -1,0 +1,138 @@
+package request
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+const (
+	// pendingBytes bounds the size of a node's unanswered commands. A single command is admitted
+	// whatever its size.
+	pendingBytes = 256 << 20
+	// pendingReads bounds the number of a node's unanswered reads.
+	pendingReads = 4096
+)
+
+// A Waiter is told the outcome of a request. Package node documents its methods.
+type Waiter interface {
+	Answer(response []byte, err error)
+	Flush()
+	Gone() bool
+}
+
+// A Call is the Waiter of a goroutine that blocks until it has the answer.
+type Call struct {
+	done     chan struct{}
+	response []byte
+	err      error
+	gone     atomic.Bool
+}
+
+// NewCall returns a call without an answer.
+func NewCall() *Call { return &Call{done: make(chan struct{})} }
+
+// Answer implements Waiter.
+func (c *Call) Answer(response []byte, err error) {
+	c.response, c.err = response, err
+	close(c.done)
+}
+
+// Flush implements Waiter.
+func (c *Call) Flush() {}
+
+// Gone implements Waiter.
+func (c *Call) Gone() bool { return c.gone.Load() }
+
+// Wait returns the answer, or the error with which ctx or stopped ended the wait before there was
+// one. stopped may be nil for requests that the loop answers when it stops.
+func (c *Call) Wait(ctx context.Context, env base.Env, stopped <-chan struct{}) ([]byte, error) {
+	if err := env.Wait(ctx, c.done, stopped, 0); err != nil {
+		c.gone.Store(true)
+		return nil, err
+	}
+	return c.response, c.err
+}
+
+// Clients bounds the requests of a node's clients, and collects their answers. Any goroutine may
+// use the counts; the answers belong to the loop.
+type Clients struct {
+	// Commands and Reads count the requests that have no answer yet.
+	Commands, Reads atomic.Int64
+
+	bytes   atomic.Int64 // of the commands
+	answers *Answers
+}
+
+// Admit counts a command, unless too many or too large ones have no answer yet.
+func (c *Clients) Admit(bytes int) bool {
+	count, total := c.Commands.Add(1), c.bytes.Add(int64(bytes))
+	if count <= base.PendingCommands && (total <= pendingBytes || count == 1) {
+		return true
+	}
+	c.Dismiss(bytes)
+	return false
+}
+
+// Dismiss undoes Admit.
+func (c *Clients) Dismiss(bytes int) {
+	c.Commands.Add(-1)
+	c.bytes.Add(-int64(bytes))
+}
+
+// AdmitRead counts a read, unless too many have no answer yet.
+func (c *Clients) AdmitRead() bool {
+	if c.Reads.Add(1) <= pendingReads {
+		return true
+	}
+	c.DismissRead()
+	return false
+}
+
+// DismissRead undoes AdmitRead.
+func (c *Clients) DismissRead() { c.Reads.Add(-1) }
+
+// answer keeps an answer until the turn is over. By then the node's status includes its effects,
+// and a waiter that takes long cannot delay the loop.
+func (c *Clients) answer(to Waiter, response []byte, err error) {
+	if c.answers == nil {
+		c.answers = idleAnswers.Get().(*Answers)
+	}
+	c.answers.list = append(c.answers.list, answer{to, response, err})
+}
+
+// TakeAnswers returns the answers of this turn, or nil if there are none.
+func (c *Clients) TakeAnswers() *Answers {
+	all := c.answers
+	c.answers = nil
+	return all
+}
+
+// Answers are the answers of one turn. They belong to the goroutine that took them.
+type Answers struct{ list []answer }
+
+type answer struct {
+	to       Waiter
+	response []byte
+	err      error
+}
+
+var idleAnswers = sync.Pool{New: func() any { return new(Answers) }}
+
+// Len returns the number of answers.
+func (all *Answers) Len() int { return len(all.list) }
+
+// Give tells the waiters. The answers must not be used afterwards.
+func (all *Answers) Give() {
+	for _, a := range all.list {
+		a.to.Answer(a.response, a.err)
+	}
+	for _, a := range all.list {
+		a.to.Flush()
+	}
+	clear(all.list)
+	all.list = all.list[:0]
+	idleAnswers.Put(all)
+}

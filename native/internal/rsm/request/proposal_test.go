@@ -1,0 +1,189 @@
+package request
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/apply"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+)
+
+// noReads returns the reads of a node whose cluster is not founded yet.
+func noReads() *Reads {
+	turn := &base.Turn{Wall: time.Now(), Random: rand.New(rand.NewPCG(1, 1))}
+	p := peer.NewPeers(&base.Config{Node: 3, Election: time.Second}, turn, recording.New(nil),
+		new(base.Counters), paxos.DiskID{3})
+	return NewReads(p, new(Clients), new(apply.Queue))
+}
+
+// answerOf returns the call of a request after the turn has ended, or nil if it has no answer.
+func answerOf(clients *Clients, r *request) *Call {
+	if all := clients.TakeAnswers(); all != nil {
+		all.Give()
+	}
+	if call := r.waiter.(*Call); base.Closed(call.done) {
+		return call
+	}
+	return nil
+}
+
+// oneForwarded returns proposals of which one was sent to node 2.
+func oneForwarded() (*Proposals, *Proposal) {
+	reads := noReads()
+	k := NewProposals(reads, reads.machine, nil)
+	p := &Proposal{state: forwarded, ballot: paxos.NewBallot(1, 1, 2)}
+	p.id, p.leader, p.waiter = frame.ID{Client: 7, Seq: 1}, 2, NewCall()
+	k.client, k.last = 7, p
+	k.own[p.id] = p
+	return k, p
+}
+
+func execute(k *Proposals, p *Proposal, r base.Result) {
+	k.OnExecuted(&paxos.Entry{Client: p.id.Client, Seq: p.id.Seq}, &r)
+}
+
+func TestACommandThatDidNotEndWellAtItsLeaderIsGivenToAnother(t *testing.T) {
+	for fate, doubtful := range map[frame.Fate]bool{
+		frame.Refused: false, frame.Lost: false, frame.Unknown: true,
+	} {
+		k, p := oneForwarded()
+		k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Fate: fate})
+		require.Equal(t, waiting, p.state)
+		require.Equal(t, []*Proposal{p}, k.queue)
+		require.Equal(t, doubtful, p.doubtful)
+	}
+}
+
+func TestOnlyACommandThatHasNoEffectForSureIsSaidToHaveNone(t *testing.T) { // B-22
+	for doubtful, want := range map[bool]error{
+		false: base.ErrNoLeader, true: base.ErrUnknownOutcome,
+	} {
+		k, p := oneForwarded()
+		p.doubtful = doubtful
+		k.requeue(p, 0)
+		k.Give(p.deadline + 2*paxos.Time(base.LeaderWait))
+		err := answerOf(k.clients, &p.request).err
+		require.ErrorIs(t, err, want)
+		require.Equal(t, !doubtful, errors.Is(err, base.ErrNoLeader))
+
+		k, p = oneForwarded()
+		p.doubtful = doubtful
+		k.requeue(p, 0)
+		k.Stop()
+		err = answerOf(k.clients, &p.request).err
+		require.Equal(t, doubtful, errors.Is(err, base.ErrUnknownOutcome))
+	}
+}
+
+func TestWhatNobodyWaitsForIsNotSentAgain(t *testing.T) {
+	k, p := oneForwarded()
+	p.deadline = paxos.Never
+	p.waiter.(*Call).gone.Store(true)
+	k.CheckTimeouts(1)
+	require.Empty(t, k.own)
+}
+
+func TestACommandThatTheStoreRefusesForItsIdentityGetsAnother(t *testing.T) {
+	refusal := []byte("expired")
+
+	k, p := oneForwarded()
+	execute(k, p, base.Result{Response: refusal, Forgotten: true})
+	require.Equal(t, []*Proposal{p}, k.queue)
+	require.Empty(t, k.own)
+	k.identify(p)
+	require.Greater(t, p.id.Client, uint64(7))
+
+	// An earlier copy may have been executed before the store forgot it.
+	k, p = oneForwarded()
+	p.doubtful = true
+	execute(k, p, base.Result{Response: refusal, Forgotten: true})
+	require.Equal(t, refusal, answerOf(k.clients, &p.request).response)
+	require.Empty(t, k.queue)
+}
+
+func TestWhatAnotherThanTheLeaderSaysOfACommandCountsForNothing(t *testing.T) {
+	for _, f := range []frame.Fate{frame.Refused, frame.Lost, frame.Unknown} {
+		k, p := oneForwarded()
+		k.OnForwardResult(1, 3, &frame.Frame{ID: p.id, Fate: f})
+		require.Equal(t, forwarded, p.state)
+		require.Nil(t, answerOf(k.clients, &p.request))
+	}
+}
+
+func TestACommandThatWasGivenUpAsLostIsStillAnsweredByItsExecution(t *testing.T) {
+	k, p := oneForwarded()
+	k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Fate: frame.Lost})
+	execute(k, p, base.Result{Response: []byte("response")})
+	require.Equal(t, "response", string(answerOf(k.clients, &p.request).response))
+	k.Give(2)
+	require.Empty(t, k.queue, "it is not given out a second time")
+}
+
+func TestWhatWaitsIsBoundedInNumberAndInBytes(t *testing.T) {
+	var n Clients
+	require.True(t, n.Admit(2*pendingBytes), "one is let in whatever its size")
+	require.False(t, n.Admit(1))
+	n.Dismiss(2 * pendingBytes)
+	for range base.PendingCommands {
+		require.True(t, n.Admit(pendingBytes/base.PendingCommands))
+	}
+	require.False(t, n.Admit(0))
+	n.Dismiss(pendingBytes / base.PendingCommands)
+	require.False(t, n.Admit(pendingBytes/base.PendingCommands+1))
+	require.True(t, n.Admit(pendingBytes/base.PendingCommands))
+}
+
+func TestAClientIDIsAboveAllThatCameBefore(t *testing.T) {
+	turn := noReads().peers.Turn
+	for _, highest := range []uint64{0, mint(turn, 0, 3), 1 << 63} {
+		id := mint(turn, highest, 3)
+		require.Greater(t, id, highest)
+		require.EqualValues(t, 3, id&15, "two nodes never draw the same")
+	}
+}
+
+func TestRequestsWaitOnlyBehindABatchAndNotForLong(t *testing.T) {
+	g := gather{sentAt: 100}
+	require.True(t, g.holds(101, 1, true))
+	require.False(t, g.holds(g.dueAt(), 1, true))
+	require.False(t, g.holds(101, 1, false))
+	require.False(t, g.holds(101, MaxBatch, true))
+	require.Equal(t, paxos.Never, g.dueAt())
+}
+
+func TestADecidedChangeThatIsNotDurableInTimeIsNoSuccess(t *testing.T) {
+	c := &Change{state: changeDecided}
+	c.waiter = NewCall()
+	k := &Changes{open: []*Change{c}, clients: new(Clients)}
+	k.expire(paxos.Time(time.Hour), c)
+	require.ErrorIs(t, answerOf(k.clients, &c.request).err, base.ErrUnknownOutcome)
+}
+
+func TestAnAnswerThatIsThereCountsMoreThanAClientThatGaveUp(t *testing.T) {
+	var c base.Config
+	require.Error(t, c.Fill()) // it has no directory, but gets the system's Env
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 64 { // both are ready, and select chooses by chance
+		call := NewCall()
+		call.Answer([]byte("7"), nil)
+		answer, err := call.Wait(ctx, c.Env, nil)
+		require.NoError(t, err)
+		require.Equal(t, "7", string(answer))
+	}
+	call := NewCall()
+	r := &request{waiter: call, deadline: 10}
+	require.False(t, r.overdue(9))
+	_, err := call.Wait(ctx, c.Env, nil)
+	require.ErrorIs(t, err, context.Canceled)
+	require.True(t, r.overdue(9), "nobody waits for it")
+}

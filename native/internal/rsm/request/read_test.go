@@ -1,0 +1,67 @@
+package request
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+)
+
+// awayReads is a node's reads of which one waits for the answer to question 3.
+func awayReads() (*Reads, *Read) {
+	k := noReads()
+	k.number = 3
+	r := newRead(paxos.Never)
+	r.number = 3
+	k.asked = []*Read{r}
+	return k, r
+}
+
+// confirmed is a leader's answer that a read must wait for slot 5.
+func confirmed(process, number uint64) *frame.Frame {
+	return &frame.Frame{ID: frame.ID{Client: process, Seq: number}, Index: 5, Taken: true}
+}
+
+func TestOnlyTheAnswerToItsOwnOrALaterQuestionConfirmsARead(t *testing.T) {
+	k, r := awayReads()
+	k.OnReadIndexResult(1, confirmed(k.process+1, 3))
+	k.OnReadIndexResult(1, confirmed(k.process, 2))
+	k.OnReadIndexResult(1, confirmed(k.process, 4))
+	require.Len(t, k.asked, 1, "of another process, to an earlier question, to none (B-40)")
+	k.OnReadIndexResult(1, confirmed(k.process, 3))
+	require.Equal(t, []*Read{r}, k.confirmed)
+	k.OnExecuted(4)
+	require.False(t, r.ended)
+	k.OnExecuted(5)
+	require.True(t, r.ended)
+	require.NoError(t, r.err)
+	require.False(t, k.Busy())
+}
+
+func TestAReadThatWasRefusedOrLostIsAskedAgain(t *testing.T) {
+	k, r := awayReads()
+	k.OnReadIndexResult(1, &frame.Frame{ID: frame.ID{Client: k.process, Seq: 3}})
+	require.Equal(t, []*Read{r}, k.waiting)
+	k, r = awayReads()
+	k.CheckTimeouts(paxos.Time(base.ResendAfter))
+	require.Equal(t, []*Read{r}, k.waiting)
+}
+
+func TestReadsOfARoundThatFailedAreAskedAgainAndLaterOnesWait(t *testing.T) {
+	k, _ := awayReads()
+	k.asked = nil
+	first, second := newRead(paxos.Never), newRead(paxos.Never)
+	first.number, second.number = 1, 2
+	k.confirming = []*Read{first, second}
+	k.OnRounds([]paxos.Confirmed{{Round: 1, Refusal: paxos.NotLeader}})
+	require.Equal(t, []*Read{first}, k.waiting)
+	require.Equal(t, []*Read{second}, k.confirming)
+	k.OnRounds([]paxos.Confirmed{{Round: 2, Index: 7}})
+	require.Equal(t, []*Read{second}, k.confirmed)
+	require.EqualValues(t, 7, second.index)
+}
+
+func newRead(deadline paxos.Time) *Read { return &Read{request: request{deadline: deadline}} }

@@ -1,0 +1,66 @@
+package status
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/wire"
+)
+
+// Nodes that show different parts still agree on the commands that all of them show.
+func TestABusyNodeShowsWholeCommandsAndAllAgain(t *testing.T) {
+	v := NewEvents(&base.Config{Feed: wire.NewFeed(wire.FeedOptions{})}, new(base.Turn))
+	v.choosePart(eventsPerRefill * 7)
+	require.EqualValues(t, 8, v.part)
+	v.budget = 1 << 20
+	shown := 0
+	for s := uint64(1); s <= 80; s++ {
+		if v.shows(s, 1) {
+			require.Zero(t, s%8)
+			shown++
+		}
+	}
+	require.Equal(t, 10, shown)
+	require.True(t, v.shows(14, 3))
+	require.False(t, v.shows(17, 7))
+	for range 3 * calmPeriods {
+		v.choosePart(eventsPerRefill / 2)
+	}
+	require.EqualValues(t, 1, v.part)
+	accepted := paxos.Message{Kind: paxos.Accepted, From: 1, To: 2, Span: paxos.Span{Lo: 1, Hi: 9}}
+	for _, want := range [][3]uint64{{9, 0, 9}, {13, 9, 4}, {13, 13, 1}} {
+		accepted.Span.Hi = paxos.Slot(want[0])
+		first, n := v.slotsOf(trace.Send, &accepted)
+		require.Equal(t, want, [3]uint64{want[0], first, n})
+	}
+}
+
+func TestNoBudgetKeepsAnElectionOut(t *testing.T) {
+	v := NewEvents(new(base.Config), new(base.Turn))
+	v.flight = new(Flight)
+	v.budget, v.part = 0, maxPart
+	v.held = make([]heldEvent, maxHeld)
+	for i := range v.held {
+		v.held[i].slot = maxPart
+	}
+	for _, kind := range []paxos.Kind{paxos.Beat, paxos.Prepare, paxos.Promise, paxos.Nack} {
+		v.Message(trace.Send, 1, &paxos.Message{Kind: kind})
+	}
+	v.Write(&paxos.Record{Kind: paxos.Promised, LSN: 1})
+	v.Durable(1)
+	v.Configured(new(paxos.Governed))
+	v.Note("installs a snapshot")
+	require.Regexp(t, `^.*prepare.*\n.*promise.*\n.*nack.*\n.*promise.*\n.*configure.*\n.*installs`,
+		string(v.flight.lines))
+}
+
+func TestOnlySoMuchOfARecordingWaitsForASlowDisk(t *testing.T) {
+	f := Flight{Store: flight.Open("", 32<<10, nil, nil)}
+	require.True(t, f.queue(flight.Part{Bytes: make([]byte, 8<<10), Begins: true}))
+	require.False(t, f.queue(flight.Part{Bytes: []byte{1}}))
+}

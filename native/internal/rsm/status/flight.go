@@ -1,0 +1,170 @@
+package status
+
+import (
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
+)
+
+const (
+	// flightPeriod is how long what was recorded waits in memory: that much a kill takes with it.
+	flightPeriod = 250 * paxos.Time(time.Millisecond)
+	// flightBatchBytes is how much of the inputs waits at most.
+	flightBatchBytes = 256 << 10
+)
+
+// Flight is the flight recorder. It gathers the events of a node and the inputs of its replica, and
+// a job writes them to a store now and then. A nil *Flight records nothing.
+type Flight struct {
+	// Store may be used by any goroutine but the loop.
+	Store *flight.Store
+
+	cfg     *base.Config
+	turn    *base.Turn
+	replica *recording.Replica
+
+	lines     []byte
+	inputs    paxos.Excerpt
+	notable   bool       // an election or a fault is among them
+	dueAt     paxos.Time // when they are handed over
+	lineRoom  int        // what the present file of events still takes
+	inputRoom int        // the same for the file of inputs
+	tooLarge  bool       // the replica does not fit into the store
+
+	job              base.Job
+	waiting, writing backlog // writing belongs to the job while it runs
+}
+
+// backlog is what one job writes, and the readers that wait for that.
+type backlog struct {
+	parts   []flight.Part
+	bytes   []byte // of the parts
+	readers []func()
+}
+
+// BeginFlight records the node from now on, and returns nil if the recorder is off. It is called
+// after the replay, which would only repeat the past, and before the loop runs.
+func (v *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight {
+	c, dir := v.cfg, v.cfg.Dir
+	if c.Files != nil {
+		dir = ""
+	}
+	if c.FlightBytes < 0 {
+		if dir != "" {
+			flight.Remove(dir) // otherwise their space would never be freed
+		}
+		return nil
+	}
+	f := &Flight{cfg: c, turn: v.turn, replica: r,
+		Store: flight.Open(dir, int(c.FlightBytes), flightSpace(c, s), c.Logger)}
+	f.job = base.Job{Kind: base.DiskJob, Done: f.written,
+		Work: func() { f.Store.Write(f.writing.parts...) }}
+	v.flight = f
+	v.started(s.Log.Status().Durable > 0)
+	return f
+}
+
+// flightSpace returns a function that reports whether the disk can spare the recorder's files.
+func flightSpace(c *base.Config, s *storage.Storage) func() bool {
+	spares, measureAt := true, paxos.Time(0)
+	return func() bool {
+		if now := c.Now(); now >= measureAt {
+			least := 2 * c.SegmentBytes
+			if !spares {
+				least += c.FlightBytes // the space that the recorder gave up is no reason to return
+			}
+			free, known := s.Log.Free()
+			spares, measureAt = !known || free >= least, now+2*paxos.Time(time.Second)
+		}
+		// The loop measures more often, and knows what the next snapshot needs.
+		spares = spares && !s.Space.Tight()
+		return spares
+	}
+}
+
+// Flush has everything up to now written, and then calls done.
+func (f *Flight) Flush(done func()) {
+	f.waiting.readers, f.dueAt = append(f.waiting.readers, done), 0
+}
+
+// Work ends a turn.
+func (f *Flight) Work() {
+	if f == nil {
+		return
+	}
+	if f.notable || f.turn.Now >= f.dueAt ||
+		len(f.inputs.Transcript) > min(flightBatchBytes, f.inputRoom) {
+		f.dueAt = f.turn.Now + flightPeriod
+		f.handOver()
+	}
+	if w := &f.waiting; !f.job.Running() && len(w.parts)+len(w.readers) > 0 {
+		*w, f.writing = backlog{parts: f.writing.parts[:0], bytes: f.writing.bytes[:0]}, *w
+		f.turn.Start(&f.job)
+	}
+}
+
+func (f *Flight) written() error {
+	for _, done := range f.writing.readers {
+		done()
+	}
+	return nil
+}
+
+// queue copies a part for the next job. It reports false, and takes nothing, if too much already
+// waits for a slow disk.
+func (f *Flight) queue(p flight.Part) bool {
+	w, at := &f.waiting, len(f.waiting.bytes)
+	if at+len(p.Bytes) > f.Store.MaxWriteBytes() {
+		return false
+	}
+	w.bytes = append(w.bytes, p.Bytes...)
+	p.Bytes = w.bytes[at:]
+	w.parts = append(w.parts, p)
+	return true
+}
+
+func (f *Flight) handOver() {
+	f.handOverLines()
+	if b := f.inputs.Take(); len(b) > 0 {
+		f.inputRoom = max(f.inputRoom-len(b), 0)
+		if !f.queue(flight.Part{Track: flight.Inputs, Bytes: b, Notable: f.notable}) {
+			f.inputRoom = 0 // after a gap, inputs are worthless without a new image
+		}
+	}
+	if f.notable = false; f.inputRoom == 0 && f.replica.IsOpen() && !f.tooLarge {
+		f.beginInputs()
+	}
+}
+
+func (f *Flight) handOverLines() {
+	p := flight.Part{Track: flight.Events, Bytes: f.lines, Begins: f.lineRoom <= 0}
+	switch {
+	case len(f.lines) == 0:
+	case f.queue(p):
+		if p.Begins {
+			f.lineRoom = f.Store.FileBytes()
+		}
+		f.lineRoom -= len(f.lines)
+	case len(f.lines) < f.Store.FileBytes():
+		return // they wait for a slow disk a while longer: it may be why there is an election
+	}
+	f.lines = f.lines[:0]
+}
+
+// beginInputs begins a file of inputs, with an image of the replica.
+func (f *Flight) beginInputs() {
+	f.replica.BeginExcerpt(&f.inputs, f.cfg.Epoch.UnixMicro())
+	image := f.inputs.Take()
+	if f.tooLarge = len(image) > 2*f.Store.FileBytes(); f.tooLarge {
+		f.cfg.Logger.Warn("the flight recorder keeps events, but no inputs: a window of so many "+
+			"slots needs a larger --flight-mib", "window", f.cfg.Limits.Window)
+	} else if f.queue(flight.Part{Track: flight.Inputs, Bytes: image, Begins: true}) {
+		f.inputRoom = f.Store.FileBytes()
+		return
+	}
+	f.replica.EndExcerpt()
+}

@@ -1,0 +1,209 @@
+package status
+
+import (
+	"encoding/hex"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/apply"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
+	"github.com/synodlab/synod/native/wire"
+)
+
+// Status is what a node knows about itself and its cluster. The Status of package node documents
+// the fields that it shares with this one.
+type Status struct {
+	Node                     paxos.NodeID
+	Cluster                  paxos.ClusterID
+	Disk                     disk.ID
+	Role                     paxos.Role
+	Leader                   paxos.NodeID
+	Ballot, Promised         paxos.Ballot
+	Chosen, Applied          paxos.Slot
+	LogBytes                 int64
+	Life                     paxos.Life
+	Votes, Ready             bool
+	Era                      paxos.Era
+	From                     paxos.Slot
+	Prepare, Accept          int
+	Members                  []peer.Member
+	OtherStores, WrongStores paxos.NodeSet
+	Troubles                 []string
+
+	// These are from the machine's Summary.
+	Level    uint16
+	Memo     string
+	Revision int64
+}
+
+// Founded reports whether the node belongs to a cluster yet.
+func (s *Status) Founded() bool { return s.Cluster != (paxos.ClusterID{}) }
+
+// Reporter keeps the Status, and reports it to the log, the feed and the other nodes. It belongs to
+// the loop, but any goroutine may call Status and Leaders.
+type Reporter struct {
+	cfg     *base.Config
+	replica *recording.Replica
+	peers   *peer.Peers
+	copies  *peer.Copies
+	roster  *peer.Roster
+	storage *storage.Storage
+
+	leaders atomic.Uint64
+
+	mu   sync.Mutex // held only while last is copied or changed
+	last Status
+
+	standing string // of this node in the cluster, as it was logged last
+	lead     lead   // as it was logged last
+}
+
+// NewReporter returns the reporter of a node.
+func NewReporter(p *peer.Peers, copies *peer.Copies, roster *peer.Roster,
+	s *storage.Storage) *Reporter {
+	return &Reporter{cfg: p.Config, replica: p.Replica, peers: p, copies: copies, roster: roster,
+		storage: s, last: Status{Node: p.Config.Node, Disk: disk.ID(p.Disk), Leader: paxos.NoNode}}
+}
+
+// Status returns a copy of the status.
+func (r *Reporter) Status() Status {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.last
+}
+
+// Leaders returns how often this node has begun to follow a leader.
+func (r *Reporter) Leaders() uint64 { return r.leaders.Load() }
+
+// Configure notes the newest configuration.
+func (r *Reporter) Configure(era *paxos.Governed) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := &r.last
+	s.Era, s.From = era.Era, era.From
+	s.Prepare, s.Accept = era.Members.Prepare(), era.Members.Accept()
+}
+
+// Refresh brings the numbers up to date, once a turn.
+func (r *Reporter) Refresh(machine *apply.Queue, ready bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s, state := &r.last, &machine.Summary
+	s.Level, s.Memo, s.Revision, s.Ready = state.Level, state.Memo, state.Revision, ready
+	if p := r.replica; p.IsOpen() {
+		s.Cluster = p.Cluster()
+		leader := r.peers.Leader()
+		if leader != s.Leader && leader != paxos.NoNode {
+			r.leaders.Add(1)
+		}
+		s.Role, s.Leader = p.Role(), leader
+		s.Ballot, s.Promised = p.Ballot(), p.Promised()
+		s.Chosen, s.Applied = p.Prefix(), machine.Applied
+		s.Life, s.Votes = p.Life(), p.Votes()
+	}
+}
+
+// Report tells the log, the feed and the peers how this node is, and returns that.
+func (r *Reporter) Report(all []wire.PeerStatus) *Status {
+	if r.replica.IsOpen() {
+		r.lead.note(r.cfg.Logger, r.peers.Turn.Now, r.peers.Leader(),
+			r.replica.Promised().Round())
+	}
+	members, troubles := r.peers.Members(all), r.troubles(all)
+	if slices.Contains(troubles, contradicted) && !slices.Contains(r.last.Troubles, contradicted) {
+		r.cfg.Logger.Error(contradicted)
+	}
+	r.mu.Lock()
+	r.last.Members, r.last.Troubles, r.last.LogBytes = members, troubles, r.storage.Journal.Bytes()
+	r.last.OtherStores, r.last.WrongStores = r.copies.Other(), r.copies.Wrong()
+	s := r.last
+	r.mu.Unlock()
+	r.peers.Announce(all, members)
+	if r.cfg.Feed != nil {
+		_ = r.cfg.Feed.Publish(s.appendLine(nil)) // never empty, and far below the bound
+	}
+	return &s
+}
+
+// contradicted is what an operator must know of paxos.Contradictions.
+const contradicted = "a leader proposed another value for a slot than it had before at the same " +
+	"ballot: a disk has lost what was durable, perhaps an old copy of a data directory was put " +
+	"back; replace that node with `synod member replace`"
+
+// troubles lists what an operator should know.
+func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
+	if text := r.whyNoVote(); text != "" {
+		out = append(out, text)
+	}
+	if text := r.storage.Space.Trouble(); text != "" {
+		out = append(out, text)
+	}
+	if text := r.peers.WitnessTrouble(); text != "" {
+		out = append(out, text)
+	}
+	for _, id := range r.peers.Unlocated() {
+		out = append(out, "node "+strconv.Itoa(int(id))+": no address is known; --peers says it")
+	}
+	if r.replica.IsOpen() && r.replica.Counter(paxos.Contradictions) > 0 {
+		out = append(out, contradicted)
+	}
+	if r.roster.LacksMajority() {
+		// The nodes that are refused may lead a cluster of their own.
+		out = append(out, "most voters have lost records that this node has: stop all nodes "+
+			"before any directory is emptied, and begin anew from this one: `synod restore "+
+			"--survivor`")
+	}
+	out = append(out, r.copies.Troubles()...)
+	for i := range all {
+		// A refused handshake needs an operator. A refused connection does not: the node is down.
+		if p := &all[i]; p.Refused {
+			out = append(out, "node "+strconv.Itoa(int(p.Node))+": "+p.Why)
+		}
+	}
+	return out
+}
+
+// appendLine appends the status as one line of the feed, without its end.
+func (s *Status) appendLine(dst []byte) []byte {
+	dst = append(dst, `{"status":{"node":`...)
+	dst = strconv.AppendUint(dst, uint64(s.Node), 10)
+	dst = trace.AppendString(append(dst, `,"role":`...), s.Role.String())
+	if s.Leader != paxos.NoNode {
+		dst = strconv.AppendUint(append(dst, `,"leader":`...), uint64(s.Leader), 10)
+	}
+	dst = trace.AppendString(append(dst, `,"ballot":`...), BallotText(s.Ballot))
+	dst = strconv.AppendUint(append(dst, `,"chosen":`...), uint64(s.Chosen), 10)
+	dst = strconv.AppendUint(append(dst, `,"applied":`...), uint64(s.Applied), 10)
+	dst = strconv.AppendInt(append(dst, `,"revision":`...), s.Revision, 10)
+	if !s.Ready {
+		dst = append(dst, `,"ready":false`...)
+	}
+	if s.Founded() {
+		dst = trace.AppendString(append(dst, `,"cluster":`...), hex.EncodeToString(s.Cluster[:]))
+	}
+	return append(dst, "}}"...)
+}
+
+// AppendJSON appends the status as it stands in a line of the feed, as an object of its own.
+func (s *Status) AppendJSON(dst []byte) []byte {
+	line := s.appendLine(nil)
+	const before = len(`{"status":`)
+	return append(dst, line[before:len(line)-1]...)
+}
+
+// BallotText is a ballot for people: round.life.node.
+func BallotText(b paxos.Ballot) string {
+	if b == 0 {
+		return "0"
+	}
+	return strconv.FormatUint(b.Round(), 10) + "." + strconv.Itoa(int(b.Life())) + "." +
+		strconv.Itoa(int(b.Node()))
+}

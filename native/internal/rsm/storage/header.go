@@ -1,0 +1,75 @@
+package storage
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// A Header begins each segment of the log. It names the owner, which must be known before the first
+// record, and repeats what must outlive the segments before it (B-05).
+//
+//	offset  bytes
+//	0       8      "synodnd2" for the key-value store, "synodsm1" for a machine of package rsm
+//	8       1      node
+//	9       8      highest slot that a record before this segment names
+//	17      1      length n of the cluster's name
+//	18      n      name of the cluster
+//	18+n    …      Format record of the replica; nothing before genesis
+type Header struct {
+	Node   paxos.NodeID
+	Top    paxos.Slot
+	Name   string
+	record []byte
+}
+
+const headerFixed = 18
+
+// ErrOtherMachine reports that a data directory holds another kind of state machine.
+var ErrOtherMachine = errors.New("it holds another kind of state machine: the directories of " +
+	"`synod serve` and those of programs built on package rsm cannot be exchanged")
+
+func appendHeader(dst []byte, c *base.Config, top paxos.Slot, format []byte) []byte {
+	dst = append(append(dst, c.Dialect.Magic...), byte(c.Node))
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(top))
+	dst = append(append(dst, byte(len(c.Cluster))), c.Cluster...)
+	return append(dst, format...)
+}
+
+// ParseHeader decodes a header that must begin with magic.
+func ParseHeader(b []byte, magic string) (h Header, err error) {
+	if err := disk.CheckVersion("the log's header", string(b), magic); err != nil {
+		return h, err
+	}
+	if text := string(b); strings.HasPrefix(text, "synod") && !strings.HasPrefix(text, magic[:7]) {
+		return h, ErrOtherMachine
+	}
+	if len(b) < headerFixed || string(b[:8]) != magic || len(b) < headerFixed+int(b[17]) {
+		return h, errors.New("node: the header of a segment is not that of a node of this version")
+	}
+	n := headerFixed + int(b[17])
+	return Header{Node: paxos.NodeID(b[8]), Top: paxos.Slot(binary.LittleEndian.Uint64(b[9:])),
+		Name: string(b[headerFixed:n]), record: b[n:]}, nil
+}
+
+// checkHeader checks that a data directory belongs to the configuration.
+func checkHeader(c *base.Config, b []byte) error {
+	h, err := ParseHeader(b, c.Dialect.Magic)
+	if err != nil {
+		return mismatch(c, "%v", err)
+	}
+	if h.Node != c.Node || h.Name != c.Cluster {
+		return mismatch(c, "it belongs to node %d of cluster %q, expected node %d of cluster %q",
+			h.Node, h.Name, c.Node, c.Cluster)
+	}
+	return nil
+}
+
+func mismatch(c *base.Config, format string, args ...any) error {
+	return &base.MismatchError{Dir: c.Dir, What: fmt.Sprintf(format, args...)}
+}

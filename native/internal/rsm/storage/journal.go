@@ -1,0 +1,258 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+)
+
+const (
+	// retryEvery is the pause before a write that failed on a full disk is tried again.
+	retryEvery = paxos.Time(time.Second)
+	// maxKeptBytes is the size of the largest buffer of records that is reused.
+	maxKeptBytes = 8 << 20
+)
+
+// Journal writes the replica's records to the log. The loop encodes them into one buffer while a
+// job appends and syncs the other, so everything that arrives during a sync shares the next one.
+type Journal struct {
+	// Durable is the last record that is durable.
+	Durable paxos.LSN
+	// OnSync, if it is not nil, gets the duration of each sync. The job calls it.
+	OnSync func(time.Duration)
+
+	cfg     *base.Config
+	turn    *base.Turn
+	replica *recording.Replica
+	log     *disk.Log
+
+	filling       records
+	slots         slots
+	status        disk.Status // after the last job
+	unwritten     int         // bytes of records that are not in the log yet
+	sinceSnapshot int64       // bytes of records since a snapshot was ordered
+	appended      int64       // bytes of all records
+
+	full      bool       // the last job found no space
+	retryAt   paxos.Time // when it is tried again
+	startedAt paxos.Time // of the running job
+
+	obsolete      paxos.Slot // the log is not needed up to here
+	released      paxos.Slot // and has been cut up to here
+	releaseFailed bool       // for lack of space
+	releaseAt     paxos.Time // when that is tried again
+
+	job base.Job
+	// The rest belongs to the job while it runs.
+	writing   records
+	format    []byte     // the Format record for the header of a new segment
+	top       paxos.Slot // the highest slot that the log names
+	releasing paxos.Slot // 0 if this job releases nothing
+	result    journalResult
+}
+
+type journalResult struct {
+	durable         uint64
+	status          disk.Status
+	err, releaseErr error
+}
+
+// records is a series of encoded records.
+type records struct {
+	data []byte
+	list []pendingRecord
+	next int // the first one that is not appended to the log
+}
+
+type pendingRecord struct {
+	lo, hi int // in data
+	lsn    paxos.LSN
+	top    paxos.Slot // the highest slot that this record or an earlier one names
+}
+
+// left returns the size of the records that are not appended to the log.
+func (r *records) left() int {
+	if r.next == len(r.list) {
+		return 0
+	}
+	return len(r.data) - r.list[r.next].lo
+}
+
+func newJournal(cfg *base.Config, turn *base.Turn, r *recording.Replica) *Journal {
+	j := &Journal{cfg: cfg, turn: turn, replica: r}
+	j.job = base.Job{Kind: base.DiskJob, Work: j.work, Done: j.done}
+	return j
+}
+
+// open opens the data directory and checks that it is this node's.
+func (j *Journal) open() error {
+	c := j.cfg
+	l, err := disk.Open(c.Dir, disk.Options{
+		Header: func(dst []byte) []byte { return appendHeader(dst, c, j.top, j.format) },
+		Logger: c.Logger, Buffered: c.Buffered, FS: c.Files, Rand: base.RandomReader{Env: c.Env},
+		SegmentBytes: c.SegmentBytes, BatchBytes: int(min(disk.DefaultBatchBytes, c.SegmentBytes)),
+	})
+	if err != nil {
+		return c.WithDir(err)
+	}
+	if err := checkHeader(c, l.Header()); err != nil {
+		return errors.Join(err, l.Close())
+	}
+	j.log, j.status = l, l.Status()
+	return nil
+}
+
+// Add queues a record for the next job.
+func (j *Journal) Add(rec *paxos.Record) {
+	f, lo := &j.filling, len(j.filling.data)
+	f.data = paxos.AppendRecord(f.data, rec)
+	j.slots.note(rec)
+	f.list = append(f.list, pendingRecord{lo, len(f.data), rec.LSN, j.slots.top})
+	size := len(f.data) - lo
+	j.unwritten += size
+	j.sinceSnapshot += int64(size)
+	j.appended += int64(size)
+}
+
+// Top returns the highest slot that a record names.
+func (j *Journal) Top() paxos.Slot { return j.slots.top }
+
+// Bytes returns the size of the log's files.
+func (j *Journal) Bytes() int64 { return int64(j.status.Files) * j.cfg.SegmentBytes }
+
+// Overdrawn reports whether so many records wait for the disk that the node must not take more
+// entries. Peers send them again.
+func (j *Journal) Overdrawn() bool { return j.unwritten > 2*j.cfg.Limits.WindowBytes }
+
+// Busy returns how long the running job has taken so far, or 0 if none is running.
+func (j *Journal) Busy() time.Duration {
+	if !j.job.Running() {
+		return 0
+	}
+	return time.Duration(j.turn.Now - j.startedAt)
+}
+
+// Retry makes the next call of Work try a full disk again without a pause.
+func (j *Journal) Retry() { j.retryAt, j.releaseAt = 0, 0 }
+
+// Trim releases the buffers that are not in use.
+func (j *Journal) Trim() {
+	if j.unwritten == 0 && !j.job.Running() {
+		j.filling, j.writing = records{}, records{}
+	}
+}
+
+// Work starts the job if there is something to write or to release.
+func (j *Journal) Work() {
+	if j.job.Running() {
+		return
+	}
+	now := j.turn.Now
+	j.releasing = 0
+	if j.obsolete > j.released && now >= j.releaseAt {
+		j.releasing = j.obsolete
+	}
+	writes := j.unwritten > 0 && !j.full || j.full && now >= j.retryAt
+	if !writes && j.releasing == 0 {
+		return
+	}
+	// Records that found no space are written before any later ones.
+	if j.writing.left() == 0 {
+		empty := records{data: j.writing.data[:0], list: j.writing.list[:0]}
+		if cap(empty.data) > maxKeptBytes {
+			empty = records{}
+		}
+		j.writing, j.filling = j.filling, empty
+	}
+	// The promise and the life in this record may come from a record that is not durable yet. That
+	// is safe: a node that remembers a promise too early only refuses more, and a life is given by
+	// a configuration that is chosen.
+	var rec paxos.Record
+	j.replica.Header(&rec)
+	j.format = paxos.AppendRecord(j.format[:0], &rec)
+	j.startedAt = now
+	j.turn.Start(&j.job)
+}
+
+// work is the job. It releases first, because that may make space for the records.
+func (j *Journal) work() {
+	r := journalResult{}
+	if j.releasing != 0 {
+		r.releaseErr = j.release(j.releasing)
+	}
+	appendErr := j.append()
+	begin := j.cfg.Env.Now()
+	r.durable, r.err = j.log.Sync()
+	if j.OnSync != nil {
+		j.OnSync(j.cfg.Env.Now().Sub(begin))
+	}
+	if r.err == nil {
+		r.err = appendErr
+	}
+	r.status = j.log.Status()
+	j.result = r
+}
+
+// append appends records until an error occurs. After disk.ErrNoRoom it may be called again.
+func (j *Journal) append() error {
+	for w := &j.writing; w.next < len(w.list); w.next++ {
+		rec := &w.list[w.next]
+		lsn, err := j.log.Append(w.data[rec.lo:rec.hi])
+		if err != nil {
+			return err
+		}
+		// The replica is told how far the log is durable in the log's numbers, so they must agree.
+		if lsn != uint64(rec.lsn) {
+			return fmt.Errorf("node: record %d became record %d of the log", rec.lsn, lsn)
+		}
+		j.top = rec.top
+	}
+	return nil
+}
+
+// release removes the segments whose records name no slot above to. The header of the first
+// segment that stays was durable before its first record (B-05).
+func (j *Journal) release(to paxos.Slot) error {
+	segments := j.log.Segments()
+	// The newest segment whose header allows it frees the most.
+	for i := len(segments) - 1; i > 0; i-- {
+		h, err := ParseHeader(segments[i].Head, j.cfg.Dialect.Magic)
+		if err != nil {
+			return err
+		}
+		if h.Top <= to {
+			return j.log.Release(segments[i].First)
+		}
+	}
+	return nil
+}
+
+// done takes in the result of the job. A full disk is tried again. Any other error stops the node,
+// because only the next start can tell what is on the disk (B-08).
+func (j *Journal) done() error {
+	r, now := &j.result, j.turn.Now
+	j.Durable, j.status = max(j.Durable, paxos.LSN(r.durable)), r.status
+	j.unwritten = j.writing.left() + j.filling.left()
+	if j.releasing != 0 {
+		j.releaseFailed = errors.Is(r.releaseErr, disk.ErrNoRoom)
+		switch {
+		case j.releaseFailed:
+			j.releaseAt = now + retryEvery
+		case r.releaseErr != nil:
+			return r.releaseErr
+		default:
+			j.released = j.releasing
+			j.slots.release(j.released)
+		}
+	}
+	if j.full = errors.Is(r.err, disk.ErrNoRoom); j.full {
+		j.retryAt = now + retryEvery
+		return nil
+	}
+	return r.err
+}

@@ -1,0 +1,161 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
+)
+
+// Replay reads the newest sound snapshot and the log: first who this disk is, from the log's
+// first record or, if that is gone, from the header of its first segment; then the snapshot; then
+// the other records. It uses no snapshot above slot most. Everything that reads the state of a data
+// directory goes through here.
+func (s *Storage) Replay(most paxos.Slot) error {
+	log := s.Log
+	first := log.Segments()[0]
+	h, err := ParseHeader(first.Head, s.cfg.Dialect.Magic)
+	if err != nil {
+		return err
+	}
+	files := s.Files
+	state, err := files.Recover(h.Top, most)
+	if err != nil {
+		return err
+	}
+	installs := &installCheck{replica: s.replica, base: files.Inventory().Newest,
+		skipped: files.Skipped()}
+	installs.history, _ = readHistory(log) // without the file, no record counts as marked
+	s.Journal.slots.top = h.Top
+	if first.First > 1 {
+		if err := s.replayHeader(paxos.LSN(first.First-1), h.record); err != nil {
+			return err
+		}
+		if err := s.replaySnapshot(state); err != nil {
+			return err
+		}
+		state = nil
+	}
+	err = log.Replay(nil, func(lsn uint64, b []byte) error {
+		if err := s.replay(lsn, b, installs); err != nil {
+			return err
+		}
+		// The replica takes the snapshot after the first record, which says who this disk is.
+		pending := state
+		state = nil
+		return s.replaySnapshot(pending)
+	})
+	if err != nil {
+		return errors.Join(files.Damage(), err) // an older snapshot was not enough
+	}
+	s.Journal.top, s.Journal.status = s.Journal.slots.top, log.Status()
+	return nil
+}
+
+// replayHeader takes back what the header of the first segment says of all that was before it.
+func (s *Storage) replayHeader(lsn paxos.LSN, b []byte) error {
+	if err := s.replayGenesis(b); err != nil {
+		return err
+	}
+	var rec paxos.Record
+	if _, err := paxos.DecodeRecord(b, &rec, s.arena); err != nil {
+		return err
+	}
+	rec.LSN = lsn // it may have been made out some records ahead
+	return s.replayRecord(&rec)
+}
+
+// replaySnapshot goes on from a snapshot; nil is none.
+func (s *Storage) replaySnapshot(state *snapshot.State) error {
+	if state == nil {
+		return nil
+	}
+	s.queue.Adopt(state)
+	return s.replayRecord(&state.Record)
+}
+
+func (s *Storage) replayRecord(rec *paxos.Record) error {
+	if err := s.replica.Replay(rec); err != nil {
+		return fmt.Errorf("node: %v record %d of %s: %w", rec.Kind, rec.LSN, s.cfg.Dir, err)
+	}
+	s.Journal.slots.note(rec)
+	for more := true; more; {
+		_, more = s.queue.Drain()
+	}
+	return s.queue.Flush()
+}
+
+// replay takes back one record.
+func (s *Storage) replay(lsn uint64, b []byte, installs *installCheck) error {
+	var rec paxos.Record
+	if !s.replica.IsOpen() {
+		if err := s.replayGenesis(b); err != nil {
+			return err
+		}
+	}
+	n, err := paxos.DecodeRecord(b, &rec, s.arena)
+	if err == nil && (n != len(b) || uint64(rec.LSN) != lsn) {
+		err = errors.New("it is not the record that was written in this place")
+	}
+	if err != nil {
+		return fmt.Errorf("node: record %d of %s: %w", lsn, s.cfg.Dir, err)
+	}
+	// A node that is restarted often would otherwise write no snapshot, and start ever more slowly.
+	if rec.Span.Hi > s.Files.Inventory().Newest+1 {
+		s.Journal.sinceSnapshot += int64(len(b))
+	}
+	if err := installs.check(&rec); err != nil {
+		return err
+	}
+	if err = s.replayRecord(&rec); errors.Is(err, paxos.ErrSnapshotNeeded) {
+		return installs.missing(&rec)
+	}
+	return err
+}
+
+// replayGenesis opens the replica with what the first record says, and sees that the configuration
+// says the same.
+func (s *Storage) replayGenesis(b []byte) error {
+	c := s.cfg
+	var rec paxos.Record
+	_, err := paxos.DecodeRecord(b, &rec, s.arena)
+	if err != nil || rec.Kind != paxos.Format || len(rec.Entries) != 1 {
+		return mismatch(c, "its log does not begin with a genesis")
+	}
+	// A Format record's data is the node, its life and disk, then the genesis.
+	const before = 1 + 2 + 16
+	var g paxos.Genesis
+	data := rec.Entries[0].Data
+	if len(data) < before {
+		return mismatch(c, "its genesis is cut short")
+	}
+	if _, err := paxos.DecodeGenesis(data[before:], &g); err != nil {
+		return mismatch(c, "%v", err)
+	}
+	if paxos.DiskID(data[3:before]) != paxos.DiskID(s.Log.ID()) {
+		return mismatch(c, "its log was written on another disk")
+	}
+	if err := checkLimits(c, &g); err != nil {
+		return err
+	}
+	return s.OpenReplica(&g)
+}
+
+// checkLimits checks that the limits are those that the cluster was founded with. Its members may
+// have changed since: the log knows them.
+func checkLimits(c *base.Config, g *paxos.Genesis) error {
+	if c.AdoptLimits {
+		c.Limits = g.Limits
+	}
+	if g.Limits.Window != c.Limits.Window {
+		return mismatch(c, "the cluster was founded with a window of %d slots, expected %d",
+			g.Limits.Window, c.Limits.Window)
+	}
+	if g.Limits != c.Limits {
+		return mismatch(c, "the cluster was founded with the limits %+v, expected %+v", g.Limits,
+			c.Limits)
+	}
+	return nil
+}

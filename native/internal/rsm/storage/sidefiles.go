@@ -1,0 +1,101 @@
+package storage
+
+import (
+	"bytes"
+
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// SideFiles keeps small files beside the log. None of them is needed for safety, so a write that
+// fails is logged, and tried again at the next call of Keep.
+type SideFiles struct {
+	cfg   *base.Config
+	turn  *base.Turn
+	log   *disk.Log
+	files []*sideFile
+
+	job     base.Job
+	writing []sideWrite // belongs to the job while it runs
+}
+
+// sideFile is what one file holds and what it should hold. Nil means that there is no file.
+type sideFile struct {
+	name            string
+	written, wanted []byte
+	due             bool // Keep was called since the last write began
+	failed          bool // the last write failed, and that was logged
+}
+
+type sideWrite struct {
+	file    *sideFile
+	content []byte
+	err     error
+}
+
+func newSideFiles(cfg *base.Config, turn *base.Turn, log *disk.Log) *SideFiles {
+	k := &SideFiles{cfg: cfg, turn: turn, log: log}
+	k.job = base.Job{Kind: base.DiskJob, Work: k.work, Done: k.done}
+	return k
+}
+
+func (k *SideFiles) file(name string) *sideFile {
+	for _, f := range k.files {
+		if f.name == name {
+			return f
+		}
+	}
+	f := &sideFile{name: name}
+	k.files = append(k.files, f)
+	return f
+}
+
+// Found notes what a file held at the start.
+func (k *SideFiles) Found(name string, b []byte) { k.file(name).written = append([]byte{}, b...) }
+
+// Keep says what a file should hold from now on; nil removes it. The caller must not change b.
+func (k *SideFiles) Keep(name string, b []byte) {
+	f := k.file(name)
+	f.wanted, f.due = b, true
+}
+
+// Work starts the job if a file does not hold what it should.
+func (k *SideFiles) Work() {
+	if k.job.Running() {
+		return
+	}
+	for _, f := range k.files {
+		if f.due && (!bytes.Equal(f.written, f.wanted) || (f.written == nil) != (f.wanted == nil)) {
+			k.writing = append(k.writing, sideWrite{file: f, content: f.wanted})
+		}
+		f.due = false
+	}
+	if len(k.writing) > 0 {
+		k.turn.Start(&k.job)
+	}
+}
+
+func (k *SideFiles) work() {
+	for i := range k.writing {
+		if w := &k.writing[i]; w.content == nil {
+			w.err = k.log.RemoveFile(w.file.name)
+		} else {
+			w.err = k.log.WriteFile(w.file.name, w.content)
+		}
+	}
+}
+
+func (k *SideFiles) done() error {
+	for _, w := range k.writing {
+		f := w.file
+		if w.err == nil {
+			f.written = w.content
+		} else if !f.failed {
+			k.cfg.Logger.Warn("a file of the data directory cannot be written", "file", f.name,
+				"err", w.err)
+		}
+		f.failed = w.err != nil
+	}
+	k.writing = nil
+	return nil
+}

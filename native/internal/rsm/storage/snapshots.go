@@ -1,0 +1,215 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
+)
+
+// thinEvery is the time between two attempts to keep only the same snapshot. An attempt fails if
+// that snapshot is damaged.
+const thinEvery = paxos.Time(time.Minute)
+
+// Snapshots decides when the state is written, so that the log can be released.
+type Snapshots struct {
+	s       *Storage
+	stopped <-chan struct{}
+
+	writing  bool       // a snapshot is being frozen, written or verified
+	failure  error      // of the one that has just ended
+	wasFull  bool       // the last one found no space
+	pause    paxos.Time // none is written before this time
+	needed   int64      // the expected size of the next one
+	fits     bool       // it fits on the disk if it is a little smaller than expected
+	surely   bool       // it fits in any case
+	lastFor  paxos.Slot // the newest snapshot when the log was allowed one last file
+	lastFile uint64     // the number of that file, counted from the start of the process
+	thinned  paxos.Slot // the last snapshot that was to be the only one
+	thinAt   paxos.Time // when that is tried again
+	rewrites []*rewrite
+
+	job base.Job
+	// The rest belongs to the job while it runs.
+	state *snapshot.State // nil if the job only removes the older snapshot
+	err   error
+}
+
+func newSnapshots(s *Storage, stopped <-chan struct{}) *Snapshots {
+	k := &Snapshots{s: s, stopped: stopped}
+	k.job = base.Job{Kind: base.DiskJob, Work: k.writeFile, Done: k.written}
+	return k
+}
+
+// reserve returns how much of the free space the log must leave for the next snapshot, which takes
+// needs bytes. free includes the part of a snapshot that is being written.
+func (k *Snapshots) reserve(free, needs int64) int64 {
+	// The estimate is generous, and an attempt costs little.
+	k.needed, k.fits, k.surely = needs, free >= needs-needs/4, free >= needs
+	kept := k.s.Files.Inventory()
+	if k.fits || !kept.Alone() || !k.s.Space.full.Load() {
+		return needs
+	}
+	// Others took the space. The log may have one more file, so that deletions can arrive; what is
+	// left then is for the small snapshot that follows them.
+	begun := k.s.Journal.status.Stats.Segments
+	if kept.Newest != k.lastFor || k.lastFile == 0 {
+		k.lastFor, k.lastFile = kept.Newest, begun+1
+	}
+	if begun < k.lastFile {
+		return k.s.cfg.SegmentBytes / 4
+	}
+	return needs
+}
+
+// work releases the log that the older snapshot covers, and begins a snapshot if one is due.
+func (k *Snapshots) work() {
+	s := k.s
+	if to := s.Files.Inventory().Covered(); to > s.Journal.obsolete {
+		// The replica comes first, because it tells peers which entries this node can supply.
+		s.replica.Snapshotted(to)
+		s.Journal.obsolete = to
+	}
+	k.advanceRewrites()
+	if !k.due() || !k.write() {
+		k.thinIfTight()
+	}
+}
+
+// due reports whether it is time for a snapshot. The log must have grown by Config.SnapshotBytes,
+// and by half the size of the last snapshot or of the data. So each byte of the log causes about
+// two more to be written, even while the state grows. Waiting for the whole size would save one of
+// them, but then the directory would take five times the data instead of four while the third
+// snapshot is written, and a start would have twice as much log to read.
+func (k *Snapshots) due() bool {
+	s := k.s
+	if k.writing || s.turn.Now < k.pause {
+		return false
+	}
+	kept, state, segment := s.Files.Inventory(), &s.queue.Summary, s.cfg.SegmentBytes
+	if !s.Space.Tight() {
+		// After much data was deleted, the last snapshot wastes space here and on any node that
+		// fetches it.
+		return s.Journal.sinceSnapshot >= max(s.cfg.SnapshotBytes, kept.Size/2, state.Bytes/2) ||
+			kept.Size >= 2*k.needed+segment && k.needed > 0 && !state.Shrinking
+	}
+	if !k.fits || !k.surely && !kept.Alone() { // removing the older one first frees more
+		return false
+	}
+	// A snapshot now frees space, since only the new one and the present file of the log stay. A
+	// log that waits may then use the space that was reserved for the snapshot.
+	gain := kept.All + s.Journal.Bytes() - segment - k.needed
+	return s.Journal.full || gain >= max(segment/4, k.needed/8) && !state.Shrinking
+}
+
+// write begins a snapshot. It reports false if there is no newer state.
+func (k *Snapshots) write() bool {
+	k.writing = k.s.queue.Freeze(k.s.Files.Inventory().Newest, k.start)
+	if k.writing {
+		k.s.Journal.sinceSnapshot = 0
+	}
+	return k.writing
+}
+
+func (k *Snapshots) start(state *snapshot.State) {
+	k.writing, k.state = true, state
+	k.s.turn.Start(&k.job)
+}
+
+// thinIfTight removes the older snapshot, and with it the older log, if space is short.
+func (k *Snapshots) thinIfTight() {
+	kept, now := k.s.Files.Inventory(), k.s.turn.Now
+	if k.s.Space.Tight() && !k.writing && !kept.Alone() &&
+		(kept.Newest != k.thinned || now >= k.thinAt) {
+		k.thinned, k.thinAt = kept.Newest, now+thinEvery
+		k.start(nil)
+	}
+}
+
+// writeFile is the job.
+func (k *Snapshots) writeFile() {
+	k.err = nil
+	if k.state != nil {
+		k.err = k.s.Files.Write(k.state, k.stopped)
+	}
+	if k.state == nil || k.err == nil && k.s.Space.Tight() {
+		k.s.Files.Thin()
+	}
+}
+
+// written takes in the result of the job. If a snapshot cannot be written, the log simply stays.
+func (k *Snapshots) written() error {
+	full := disk.Full(k.err)
+	// A full disk is tried again and again, and is reported only once.
+	if k.err != nil && !base.Closed(k.stopped) && !(full && k.wasFull) {
+		k.s.cfg.Logger.Error("a snapshot could not be written", "slot", k.state.Slot(),
+			"err", k.err)
+	}
+	if full {
+		k.pause = k.s.turn.Now + retryEvery
+	}
+	k.writing, k.state, k.failure, k.wasFull = false, nil, k.err, full
+	k.s.Journal.Retry()
+	return nil
+}
+
+// A rewrite asks that the disk keep nothing older than the present state.
+type rewrite struct {
+	slot    paxos.Slot // of that state
+	thinned bool       // the removal of older snapshots was tried
+	done    func(error)
+}
+
+// Rewrite replaces all snapshots and all closed files of the log by one snapshot, and then calls
+// done.
+func (k *Snapshots) Rewrite(done func(error)) {
+	r := &rewrite{slot: k.s.Files.Inventory().Newest, done: done}
+	// On a disk that is nearly full, a new snapshot would take the last space.
+	if !k.s.Space.Tight() || k.fits {
+		r.slot = max(r.slot, k.s.queue.Applied)
+	}
+	k.rewrites = append(k.rewrites, r)
+}
+
+func (k *Snapshots) advanceRewrites() {
+	failure := k.failure
+	k.failure = nil
+	if len(k.rewrites) == 0 || k.writing {
+		return
+	}
+	k.rewrites = slices.DeleteFunc(k.rewrites, func(r *rewrite) bool {
+		over, err := k.advance(r, failure)
+		if over {
+			r.done(err)
+		}
+		return over
+	})
+}
+
+// advance begins the next step of a rewrite. failure is why a snapshot has just failed.
+func (k *Snapshots) advance(r *rewrite, failure error) (over bool, err error) {
+	j := k.s.Journal
+	switch {
+	case j.released >= r.slot:
+		return true, nil
+	case failure != nil:
+		return true, fmt.Errorf("the snapshot could not be written: %w", failure)
+	case k.writing: // for another rewrite
+	case k.s.Files.Inventory().Newest < r.slot:
+		k.write()
+	case j.releaseFailed:
+		return true, fmt.Errorf("the log could not be released: %w", disk.ErrNoRoom)
+	case j.obsolete >= r.slot: // the journal is releasing it
+	case r.thinned:
+		return true, errors.New("the newest snapshot is damaged, so the older files stay")
+	default:
+		r.thinned = true
+		k.start(nil)
+	}
+	return false, nil
+}

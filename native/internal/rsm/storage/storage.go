@@ -1,0 +1,77 @@
+// Package storage keeps a node's data directory: the journal of records, the snapshots, the small
+// files beside them, and the free space that they need. It also supplies peers with old entries.
+//
+// Everything here belongs to the loop. Each part starts a job of its own for the system calls, so a
+// slow or stalled disk delays only the requests that need it. Open, Replay and Close wait for the
+// disk, and are called while the loop does not run.
+package storage
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/apply"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
+)
+
+// Storage is an open data directory.
+type Storage struct {
+	Log       *disk.Log
+	Files     *snapshot.Files
+	Journal   *Journal
+	Snapshots *Snapshots
+	Space     *Space
+	SideFiles *SideFiles
+	// Genesis is nil until the replica is open.
+	Genesis *paxos.Genesis
+
+	cfg     *base.Config
+	turn    *base.Turn
+	replica *recording.Replica
+	queue   *apply.Queue
+	arena   []paxos.Entry // for decoding records
+}
+
+// Open opens the data directory and checks that it is this node's. Snapshots that are being written
+// end early when stopped is closed.
+func Open(cfg *base.Config, turn *base.Turn, r *recording.Replica, q *apply.Queue,
+	stopped <-chan struct{}) (*Storage, error) {
+	j := newJournal(cfg, turn, r)
+	if err := j.open(); err != nil {
+		return nil, err
+	}
+	s := &Storage{Log: j.log, Journal: j, Files: snapshot.NewFiles(cfg, j.log.Snapshots()),
+		SideFiles: newSideFiles(cfg, turn, j.log), cfg: cfg, turn: turn, replica: r, queue: q,
+		arena: make([]paxos.Entry, 1)}
+	s.Space = newSpace(s)
+	s.Snapshots = newSnapshots(s, stopped)
+	return s, nil
+}
+
+// OpenReplica opens the replica in the cluster of a genesis.
+func (s *Storage) OpenReplica(g *paxos.Genesis) error {
+	c := s.cfg.Core(*g, paxos.DiskID(s.Log.ID()), s.turn.Random.Uint64())
+	if err := s.replica.Open(c); err != nil {
+		return fmt.Errorf("node: opening the replica: %w", err)
+	}
+	s.Genesis, s.arena = g, make([]paxos.Entry, max(g.Limits.BatchEntries, 1))
+	return nil
+}
+
+// Work starts the jobs that are due. The loop calls it at the end of each turn, after the last
+// drain.
+func (s *Storage) Work() {
+	if s.replica.IsOpen() {
+		s.Space.work()
+		s.Snapshots.work()
+	}
+	s.Journal.Work()
+	s.SideFiles.Work()
+}
+
+// Close closes the directory. No job may be running.
+func (s *Storage) Close() error { return errors.Join(s.replica.Close(), s.Log.Close()) }

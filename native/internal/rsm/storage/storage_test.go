@@ -1,0 +1,113 @@
+package storage
+
+import (
+	"bytes"
+	"encoding/json"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/memfs"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+)
+
+const magic = "synodnd2"
+
+// keptWriters is a file that lists the writers of a log.
+func keptWriters(t testing.TB) []byte {
+	all := []writer{{Process: 71, After: 0}, {Process: 72, After: 150}}
+	b, err := json.Marshal(&writers{writersVersion, all, SumOf(all)})
+	require.NoError(t, err)
+	return b
+}
+
+func TestADamagedListOfWritersNeverHasASoundDiskRefused(t *testing.T) {
+	file := keptWriters(t)
+	known, err := parseWriters(file)
+	require.NoError(t, err)
+	require.Len(t, known, 2)
+	for i, c := range file {
+		if '0' <= c && c <= '9' {
+			changed := bytes.Clone(file)
+			changed[i] = '0' + (c-'0'+1)%10
+			require.Error(t, CheckWriters(changed), "%s", changed)
+		}
+	}
+}
+
+func FuzzWritersAndHeadersThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
+	f.Add(keptWriters(f))
+	f.Add([]byte(magic + "\x01\x00\x00\x00\x00\x00\x00\x00\x00\x04test"))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if known, err := parseWriters(b); err == nil {
+			again, err := json.Marshal(&writers{writersVersion, known, SumOf(known)})
+			require.NoError(t, err)
+			read, err := parseWriters(again)
+			require.NoError(t, err)
+			require.Equal(t, known, read)
+		}
+		if h, err := ParseHeader(b, magic); err == nil {
+			c := base.Config{Node: h.Node, Cluster: h.Name, Dialect: base.Dialect{Magic: magic}}
+			require.Equal(t, b, appendHeader(nil, &c, h.Top, h.record))
+		}
+	})
+}
+
+func TestADirectoryOfAnotherVersionOrMachineSaysSo(t *testing.T) {
+	c := base.Config{Dir: "data/1", Node: 1, Cluster: "a", Dialect: base.Dialect{Magic: magic}}
+	for header, says := range map[string]string{
+		"synodnd1\x01": "data directory data/1: the log's header has format 1, and this program " +
+			"reads format 2: an older version wrote it",
+		"synodnd3\x01": "a newer version wrote it; start that version, or a later one",
+		"synodsm1\x01": ErrOtherMachine.Error(),
+	} {
+		err := checkHeader(&c, []byte(header))
+		require.ErrorAs(t, err, new(*base.MismatchError))
+		require.ErrorContains(t, err, says)
+	}
+}
+
+func TestRecordsThatFindNoSpaceAreWrittenLaterInTheirOrder(t *testing.T) {
+	small := memfs.New(1 << 20)
+	c := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Files: small.Mount(),
+		Peers: map[paxos.NodeID]string{1: nowhere}, Dialect: base.Dialect{Magic: magic},
+		SegmentBytes: 256 << 10, Limits: paxos.Limits{Window: 64, EntryBytes: 4096,
+			WindowBytes: 64 << 10, BatchEntries: 16, BatchBytes: 8 << 10}}
+	require.NoError(t, c.Fill())
+	g, turn, r := c.Genesis(), base.NewTurn(c), recording.New(c.Logger)
+	g.Founders[1] = paxos.DiskID{1}
+	require.NoError(t, r.Open(c.Core(g, g.Founders[1], 0)))
+	j := newJournal(c, turn, r)
+	require.NoError(t, j.open())
+	defer j.log.Close()
+	require.NoError(t, j.log.Replay(nil, nil))
+	work := func() {
+		j.Work()
+		require.NoError(t, turn.RunStarted())
+	}
+
+	small.Resize(small.Used())
+	rec := &paxos.Record{Kind: paxos.Accepted, Ballot: 1, Entries: []paxos.Entry{{
+		Kind: paxos.Value, Client: 1, Seq: 1, Data: make([]byte, 4000)}}}
+	for !j.Overdrawn() {
+		rec.LSN++
+		rec.Span = paxos.Span{Lo: paxos.Slot(rec.LSN), Hi: paxos.Slot(rec.LSN) + 1}
+		j.Add(rec)
+		work()
+	}
+	require.True(t, j.full)
+	durable := j.Durable
+	j.Retry()
+	work()
+	require.True(t, j.full)
+	require.Equal(t, durable, j.Durable)
+
+	small.Resize(1 << 20)
+	j.Retry()
+	work()
+	work()
+	require.False(t, j.full || j.Overdrawn())
+	require.Equal(t, rec.LSN, j.Durable)
+}

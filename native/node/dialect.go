@@ -1,0 +1,128 @@
+package node
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// storeLimits are the limits of the key-value store. They are the same on every node, so they are
+// in the digest that handshakes compare. The window holds every command that one node may have
+// pending.
+var storeLimits = kv.Limits{Sessions: 64, Window: 2 * base.PendingCommands, ReplyBytes: 512}
+
+// The feature levels that the node itself raises. Package kv lists what each level brings.
+const (
+	levelOfAlarms    = 1 // also removes the store's own limit on its size
+	levelOfPlans     = 2
+	levelOfWitnesses = 3
+)
+
+// dialect describes the store's commands and files to the engine.
+func dialect() base.Dialect {
+	s := &storeLimits
+	return base.Dialect{
+		Magic: "synodnd2",
+		// Released nodes compare this very text, so it must not change.
+		Digest: fmt.Sprintf("{Sessions:%d Window:%d ReplyBytes:%d Leases:%d Bytes:%d}",
+			s.Sessions, s.Window, s.ReplyBytes, s.Leases, s.Bytes),
+		Level: kv.Level, PlanLevel: levelOfPlans, WitnessLevel: levelOfWitnesses,
+		Load: loadStore,
+		RaiseLevel: func(level uint16) []byte {
+			return kv.AppendRequest(nil, &kv.Request{Op: kv.OpLevel, Level: level})
+		},
+		SetMemo: func(old, new []byte) []byte {
+			return kv.AppendRequest(nil, &kv.Request{Op: kv.OpMemo,
+				Memo: &kv.MemoChange{Old: old, New: new}})
+		},
+		MemoWasSet: memoWasSet,
+		Held:       changesRules,
+		Describe:   describe,
+		// A range, a deletion or a transaction may touch any number of keys.
+		Quick: func(command []byte) bool { return kv.OpOf(command) == kv.OpPut },
+		Noop: kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
+			Range: kv.Range{Key: []byte{0}, CountOnly: true}}),
+	}
+}
+
+func memoWasSet(response []byte) (bool, error) {
+	var r kv.Response
+	if err := kv.DecodeResponse(response, &r); err != nil {
+		return false, err
+	}
+	if r.Code != kv.OK {
+		return false, fmt.Errorf("the plan was answered with: %v", r.Code)
+	}
+	return r.Succeeded, nil
+}
+
+// changesRules reports whether a command may change users, roles or the plans for members.
+func changesRules(command []byte) bool {
+	switch kv.OpOf(command) {
+	case kv.OpMemo:
+		return true
+	case kv.OpAuth:
+		// Logins are frequent, and a node that forgets a token only refuses more.
+		var r kv.Request
+		return kv.DecodeRequest(command, &r) == nil &&
+			r.Auth.Action != kv.AddToken && r.Auth.Action != kv.RenewToken
+	}
+	return false
+}
+
+// shownValueBytes is how much of a key or a value a trace shows.
+const shownValueBytes = 64
+
+// describe puts a command of the store into a few words.
+func describe(command []byte) string {
+	var r kv.Request
+	if kv.DecodeRequest(command, &r) != nil {
+		return "malformed"
+	}
+	switch r.Op {
+	case kv.OpPut:
+		return "put " + cut(r.Put.Key) + "=" + cut(r.Put.Value)
+	case kv.OpRange:
+		return "get " + cut(r.Range.Key)
+	case kv.OpDelete:
+		return "delete " + cut(r.Delete.Key)
+	case kv.OpTxn:
+		return "txn of " + strconv.Itoa(len(r.Txn.Compare)) + " compares"
+	case kv.OpCompact:
+		return "compact " + strconv.FormatInt(r.Revision, 10)
+	case kv.OpLeaseGrant:
+		return "grant a lease of " + strconv.FormatInt(r.Lease.TTL, 10) + " s"
+	case kv.OpLeaseRevoke:
+		return "revoke lease " + leaseText(r.Lease.ID)
+	case kv.OpLeaseKeepAlive:
+		return "renew " + leasesText(r.Leases)
+	case kv.OpLeaseExpire:
+		return "end " + leasesText(r.Leases)
+	case kv.OpAuth: // anybody may see a trace: it tells no names
+		return "change users, roles or tokens"
+	case kv.OpMemo:
+		return "change the planned members"
+	case kv.OpLevel:
+		return "raise the feature level to " + strconv.Itoa(int(r.Level))
+	case kv.OpAlarm:
+		if r.Clear != (kv.Alarms{}) {
+			return "clear " + alarmText(r.Clear)
+		}
+		return "raise " + alarmText(r.Raise)
+	}
+	return "hash"
+}
+
+// leaseText is the id as etcd's tools print it.
+func leaseText(id int64) string { return strconv.FormatUint(uint64(id), 16) }
+
+func leasesText(all []kv.Lease) string {
+	if len(all) == 1 {
+		return "lease " + leaseText(all[0].ID)
+	}
+	return strconv.Itoa(len(all)) + " leases"
+}
+
+func cut(b []byte) string { return string(b[:min(len(b), shownValueBytes)]) }

@@ -1,0 +1,87 @@
+package node
+
+import (
+	"errors"
+	"io"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+const (
+	// versionBytes and replyBytes are what a snapshot holds for a version, apart from its key and
+	// value, and for a reply that the store remembers.
+	versionBytes = 32
+	replyBytes   = 48
+	// leastVersionBytes is a lower bound for versionBytes.
+	leastVersionBytes = 12
+	// repliesChunk is the byte with which package kv begins a chunk of replies.
+	repliesChunk = 5
+)
+
+// measuredReplies is the space that remembered replies took in the snapshot of a slot. The store's
+// statistics do not include them.
+type measuredReplies struct {
+	bytes int64
+	slot  paxos.Slot
+}
+
+// snapshotBytes estimates the size of a snapshot of the present store.
+func (m *stateMachine) snapshotBytes(t *kv.Stats) int64 {
+	last := m.replies.Load()
+	executed := int64(m.applied - min(last.slot, m.applied))
+	most := replyBytes * int64(storeLimits.Window) * int64(t.Sessions)
+	replies := max(last.bytes, min(last.bytes+replyBytes*executed, most))
+	return t.Bytes + versionBytes*t.Versions + leaseBytes*int64(t.Leases) + replies
+}
+
+// frozenStore writes a copy of the store to a snapshot, and tells written the size of its replies.
+type frozenStore struct {
+	store   *kv.Store
+	written func(replies int64)
+}
+
+// WriteTo implements io.WriterTo.
+func (f frozenStore) WriteTo(w io.Writer) (size int64, err error) {
+	var chunk []byte
+	chunks, replies := f.store.Snapshot(), int64(0)
+	for more := true; more; {
+		chunk, more = chunks.Append(chunk[:0])
+		n, err := w.Write(chunk)
+		if size += int64(n); err != nil {
+			return size, err
+		}
+		if n > 0 && chunk[0] == repliesChunk {
+			replies += int64(n)
+		}
+	}
+	f.written(replies)
+	return size, nil
+}
+
+// loadedStore is the State of a base.Image.
+type loadedStore struct {
+	store   *kv.Store
+	replies int64 // an upper bound for their size in the snapshot
+}
+
+// loadStore reads the store in a snapshot.
+func loadStore(r io.Reader) (base.Image, error) {
+	l := kv.NewLoader()
+	size, err := io.Copy(l, r)
+	image := base.Image{Level: l.Level()}
+	if err != nil {
+		return image, err
+	}
+	store, err := l.Store()
+	if err != nil {
+		return image, err
+	}
+	if store.Limits() != kv.New(storeLimits).Limits() {
+		return image, errors.New("its store has other limits")
+	}
+	t := store.Stats()
+	image.State = &loadedStore{store, max(size-t.Bytes-leastVersionBytes*t.Versions, 0)}
+	return image, nil
+}
