@@ -92,9 +92,18 @@ func certifiedName(ctx context.Context) string {
 // behind the one that made a token or granted a role, so it catches up before it refuses.
 func (e endpoint) judge(ctx context.Context, rule func(*kv.Auth, kv.Caller) kv.Code) (
 	kv.Caller, error) {
+	return e.judgeCall(ctx, headersOf(ctx), rule, endpoint.confirm)
+}
+
+// A catchUpFunc brings the node up to date with its cluster, or says why it does not.
+type catchUpFunc func(endpoint, context.Context) error
+
+// judgeCall is judge for a call with these headers.
+func (e endpoint) judgeCall(ctx context.Context, header func(string) string,
+	rule func(*kv.Auth, kv.Caller) kv.Code, catchUp catchUpFunc) (kv.Caller, error) {
 	for caughtUp := false; ; caughtUp = true {
 		a := e.auth()
-		c, code := e.callerOf(ctx, a, headersOf(ctx))
+		c, code := e.callerOf(ctx, a, header)
 		if code == kv.OK && rule != nil && a.Enabled() {
 			code = rule(a, c)
 		}
@@ -105,7 +114,7 @@ func (e endpoint) judge(ctx context.Context, rule func(*kv.Auth, kv.Caller) kv.C
 		if caughtUp || code != kv.InvalidToken && briefStatus(e.node).LeaderID == 0 {
 			return nobody, refusal(code)
 		}
-		if err := e.confirm(ctx); err != nil {
+		if err := catchUp(e, ctx); err != nil {
 			return nobody, err
 		}
 	}
@@ -133,10 +142,27 @@ func (e endpoint) permitKeepAlive(ctx context.Context, id int64) error {
 	return e.permit(ctx, &kv.Request{Op: kv.OpLeaseKeepAlive, Leases: []kv.Lease{{ID: id}}})
 }
 
-// asCaller writes who asks into r, and calls run.
-func (e endpoint) asCaller(ctx context.Context, r *kv.Request, run func() error) (err error) {
+// admit decides whether a client's request may go to the node, and writes its caller into r. Every
+// request of the KV service passes here, on the fast path too. local says that the client accepts
+// an answer from an old state.
+func (e endpoint) admit(ctx context.Context, header func(string) string, r *kv.Request, local bool,
+	catchUp catchUpFunc) (err error) {
+	// The store checks the user, but only this node checks the token, which may have been revoked
+	// while the node was down.
+	if !local && e.auth().Enabled() && !e.caughtUp() {
+		if err := catchUp(e, ctx); err != nil {
+			return err
+		}
+	}
+	r.Caller, err = e.judgeCall(ctx, header, nil, catchUp)
+	return err
+}
+
+// asCaller admits r, and calls run.
+func (e endpoint) asCaller(ctx context.Context, r *kv.Request, local bool,
+	run func() error) (err error) {
 	for range 2 {
-		if r.Caller, err = e.judge(ctx, nil); err != nil {
+		if err = e.admit(ctx, headersOf(ctx), r, local, endpoint.confirm); err != nil {
 			return err
 		}
 		if err = run(); !e.enabledMeanwhile(r.Caller != nobody, err) {

@@ -22,7 +22,7 @@
 // packages are the same values, and what the node's status says is told in etcd's terms here and
 // nowhere else. A server takes further options of gRPC, credentials for TLS and interceptors for
 // authentication among them. [NewFrontend] takes none, and serves the same for less: writes and
-// reads of one key need no goroutine there (start.go). It has the handler of /kv, too.
+// reads of one key need no goroutine there (fastpath.go). It has the handler of /kv, too.
 //
 // # What is assumed
 //

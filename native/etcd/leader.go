@@ -6,7 +6,6 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
 )
 
 const (
@@ -18,17 +17,20 @@ const (
 
 // requiresLeader reports whether a client wants an error from a member without a leader, rather
 // than an old answer or silence: clientv3.WithRequireLeader.
-func requiresLeader(ctx context.Context) bool {
-	md, _ := metadata.FromIncomingContext(ctx)
-	values := md.Get(rpctypes.MetadataRequireLeaderKey)
-	return len(values) > 0 && values[0] == rpctypes.MetadataHasLeader
+func requiresLeader(header func(string) string) bool {
+	return header(rpctypes.MetadataRequireLeaderKey) == rpctypes.MetadataHasLeader
+}
+
+// lacksLeader reports whether a call requires a leader, and none is known.
+func lacksLeader(node Node, header func(string) string) bool {
+	return requiresLeader(header) && briefStatus(node).LeaderID == 0
 }
 
 // unaryWithLeader refuses requests that require a leader while none is known.
 func unaryWithLeader(node Node) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any,
 		error) {
-		if requiresLeader(ctx) && node.Status().LeaderID == 0 {
+		if lacksLeader(node, headersOf(ctx)) {
 			return nil, rpctypes.ErrGRPCNoLeader
 		}
 		return next(ctx, r)
@@ -42,7 +44,7 @@ func unaryWithLeader(node Node) grpc.UnaryServerInterceptor {
 func streamWithLeader(node Node) grpc.StreamServerInterceptor {
 	return func(service any, s grpc.ServerStream, _ *grpc.StreamServerInfo,
 		next grpc.StreamHandler) error {
-		if !requiresLeader(s.Context()) {
+		if !requiresLeader(headersOf(s.Context())) {
 			return next(service, s)
 		}
 		if err := awaitLeader(s.Context(), node); err != nil {

@@ -35,7 +35,7 @@ func (s *kvServer) storeFor(ctx context.Context, node stateNode, request *kv.Req
 		}
 	}
 	var store *kv.Store
-	err := s.asCaller(ctx, request, func() (err error) {
+	err := s.asCaller(ctx, request, local, func() (err error) {
 		if store, _, err = node.State(); err != nil {
 			return nodeError(err)
 		}

@@ -143,14 +143,7 @@ func statusHeader(status *Status, revision int64) *pb.ResponseHeader {
 // do is run in the name of who asks.
 func (e endpoint) do(ctx context.Context, r *kv.Request, local bool) (response *kv.Response,
 	err error) {
-	// The store checks the user, but only this node checks the token, which may have been revoked
-	// while the node was down.
-	if !local && e.auth().Enabled() {
-		if err := e.confirmAfterStart(ctx); err != nil {
-			return nil, err
-		}
-	}
-	err = e.asCaller(ctx, r, func() error {
+	err = e.asCaller(ctx, r, local, func() error {
 		response, err = e.run(ctx, r, local)
 		return err
 	})

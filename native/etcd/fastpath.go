@@ -6,7 +6,6 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/node"
@@ -76,24 +75,18 @@ func (w *started) decode(message []byte, r *kv.Request) (local, ok bool) {
 	return local, ok
 }
 
+// cannotWait is the catchUpFunc of the fast path. It leaves the call to the method's handler.
+func cannotWait(endpoint, context.Context) error { return ErrBehind }
+
 // start is an rpc.Starter.
 func (s *starter) start(c caller, message []byte) bool {
 	var r kv.Request
 	w := idleCalls.Get().(*started)
 	w.starter, w.call, w.began = s, c, time.Now()
 	local, ok := w.decode(message, &r)
-	if !ok || c.Header(rpctypes.MetadataRequireLeaderKey) != "" &&
-		briefStatus(s.node).LeaderID == 0 {
+	if !ok || lacksLeader(s.node, c.Header) ||
+		s.admit(c.Connection(), c.Header, &r, local, cannotWait) != nil {
 		return false
-	}
-	if a := s.auth(); a.Enabled() {
-		var code kv.Code
-		if r.Caller, code = s.callerOf(c.Connection(), a, c.Header); code != kv.OK {
-			return false
-		}
-		if !local && !s.replica.CaughtUp() { // the handler catches up before it trusts a token
-			return false
-		}
 	}
 	command, err := encodeCommand(w.command[:0], &r)
 	if err != nil {
