@@ -64,13 +64,16 @@ var rooms = []room{
 	{dir: "core/scenario", ours: []string{"core"}},
 	{dir: "core/scenario/internal/syntax", ours: []string{"core/sim", "core/trace"}},
 	{dir: "native/node", ours: []string{"core/paxos", "core/kv", "native/disk", "native/wire",
-		"native/internal/notice", "native/internal/rsm"}, foreign: []string{"*"}},
+		"native/internal/notice", "native/internal/rsm", "native/rsm"}, foreign: []string{"*"}},
 	{dir: "native/rsm", ours: []string{"core/paxos", "native/disk", "native/wire",
 		"native/internal/certs", "native/internal/rsm", "native/internal/version"},
 		foreign: []string{"*"}},
 	{dir: "native/internal/rsm", ours: []string{"core/paxos", "core/trace", "native/disk",
 		"native/wire", "native/internal/certs", "native/internal/flight", "native/internal/notice",
 		"native/internal/version"}, foreign: []string{"*"}},
+	{dir: "native/internal/rsm/sim", ours: []string{"core/paxos", "core/trace", "core/invariant",
+		"native/disk", "native/wire", "native/internal/flight", "native/internal/memfs",
+		"native/internal/rsm"}, foreign: []string{"*"}},
 	{dir: "native/etcd", ours: []string{"core/paxos", "core/kv", "native/node", "native/snapfile",
 		"native/internal/rpc", "native/internal/socket", "native/pipeline", "native/wire"},
 		foreign: []string{"*"}},
@@ -306,19 +309,18 @@ func TestTheTableOfRoomsRefuses(t *testing.T) {
 	require.False(t, underAny("osmosis", notInCore))
 }
 
-// The groups of subcommands share only cli and adminapi, so each can be read by itself.
+// The groups of subcommands share only cli, so each can be read by itself.
 func TestTheCommandsOfSynodDoNotImportEachOther(t *testing.T) {
 	const internal = "native/synod/internal/"
 	seen := 0
 	for _, s := range sources(t) {
-		from, isCommand := strings.CutPrefix(s.dir, internal)
-		if !isCommand || s.test() {
+		if !strings.HasPrefix(s.dir, internal) || s.test() {
 			continue
 		}
 		seen++
 		for _, imported := range s.imports {
 			to, ok := strings.CutPrefix(imported, module+internal)
-			if ok && to != "cli" && (to != "adminapi" || from != "admin" && from != "serve") {
+			if ok && to != "cli" {
 				t.Errorf("%s imports %s", s.path(), imported)
 			}
 		}
@@ -328,7 +330,7 @@ func TestTheCommandsOfSynodDoNotImportEachOther(t *testing.T) {
 
 // rsmParts are the packages of native/internal/rsm. Each may import only those before it.
 var rsmParts = []string{"recording", "member", "frame", "base", "snapshot", "apply", "storage",
-	"peer", "request", "status", "engine", "admin", "sim"}
+	"peer", "request", "status", "engine", "adminapi", "sim"}
 
 func TestThePartsOfTheEngineImportEachOtherInOneOrder(t *testing.T) {
 	const parts = "native/internal/rsm/"

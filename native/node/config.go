@@ -104,12 +104,6 @@ type Config struct {
 	adjust func(*base.Config)
 }
 
-func init() {
-	base.AdjustNode = func(config any, adjust func(*base.Config)) {
-		config.(*Config).adjust = adjust
-	}
-}
-
 const (
 	// DefaultSnapshotBytes is how much the log grows between two snapshots, if Config leaves it
 	// open.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/engine"
+	"github.com/synodlab/synod/native/rsm"
 )
 
 // The errors of Do and Read. All but ErrUnknownOutcome, and those of the caller's context, say that
@@ -12,9 +13,9 @@ import (
 var (
 	// ErrUnknownOutcome: the command was proposed, and no answer came in time, or before the node
 	// stopped; whether it is or will be chosen is not known.
-	ErrUnknownOutcome = base.ErrUnknownOutcome
+	ErrUnknownOutcome = rsm.ErrUnknownOutcome
 	// ErrNoLeader: nobody led for as long as the command could wait; it was not proposed.
-	ErrNoLeader = base.ErrNoLeader
+	ErrNoLeader = rsm.ErrNoLeader
 	// ErrNotReady: this node's disk is new and has not caught up with the cluster yet, or has met
 	// none; the command was not proposed. It is an ErrNoLeader, too.
 	ErrNotReady = base.ErrNotReady
@@ -22,13 +23,13 @@ var (
 	// wrong; the command was not proposed. It is an ErrNoLeader, too.
 	ErrAstray = base.ErrAstray
 	// ErrTooLarge: the command exceeds the limits of the cluster.
-	ErrTooLarge = base.ErrTooLarge
+	ErrTooLarge = rsm.ErrTooLarge
 	// ErrBusy: as many commands wait as may; this one was not proposed.
-	ErrBusy = base.ErrBusy
+	ErrBusy = rsm.ErrBusy
 	// ErrBehind: this node has not yet executed a write that the read must see.
 	ErrBehind = base.ErrBehind
 	// ErrStopped: the node stops or has stopped; the command was not proposed.
-	ErrStopped = base.ErrStopped
+	ErrStopped = rsm.ErrStopped
 	// ErrOlderNode: the command needs a newer version on all nodes; the text says which node is in
 	// the way. It was not proposed.
 	ErrOlderNode = base.ErrOlderNode

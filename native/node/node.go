@@ -44,6 +44,18 @@ func Open(c Config) (*Node, error) {
 	return n, nil
 }
 
+func init() {
+	engine.OpenStore = func(config any, adjust func(*base.Config)) (any, *engine.Node, error) {
+		c := config.(Config)
+		c.adjust = adjust
+		n, err := Open(c)
+		if err != nil {
+			return nil, nil, err
+		}
+		return n, n.engine, nil
+	}
+}
+
 // Close stops the node and returns when it has stopped: commands that wait are answered with
 // ErrStopped, those under way with ErrUnknownOutcome, and the log is closed. It returns the error
 // that had stopped the node before, if one had.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/etcd"
+	"github.com/synodlab/synod/native/internal/rsm/status"
 	"github.com/synodlab/synod/native/internal/version"
 	"github.com/synodlab/synod/native/node"
 )
@@ -49,28 +49,12 @@ func (o *Options) probes(mux *http.ServeMux) {
 	mux.Handle("GET /metrics", o.metrics())
 }
 
-// healthz reports whether this node can serve clients: it follows a leader, and has caught up once.
-// What an operator should know comes behind that.
+// healthz reports whether this node can serve clients.
 func (o *Options) healthz(w http.ResponseWriter, _ *http.Request) {
 	s := o.Node.Status()
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	w.Header().Set("Cache-Control", "no-store")
-	if s.Leader != paxos.NoNode && s.Ready && !s.WrongStores.Has(s.Node) {
-		lines := append([]string{"ok: node " + strconv.Itoa(int(s.Leader)) + " leads"},
-			s.Troubles...)
-		_, _ = w.Write([]byte(strings.Join(lines, "\n") + "\n"))
-		return
-	}
-	w.WriteHeader(http.StatusServiceUnavailable)
-	var lines []string
-	if s.Leader == paxos.NoNode {
-		lines = append(lines, "no leader is known")
-	}
-	if !s.Ready {
-		lines = append(lines, "not ready: this node has not caught up with its cluster yet")
-	}
-	lines = append(lines, s.Troubles...)
-	_, _ = w.Write([]byte(strings.Join(lines, "\n") + "\n"))
+	health := status.Status{Node: s.Node, Leader: s.Leader, Ready: s.Ready,
+		WrongStores: s.WrongStores, Troubles: s.Troubles}
+	health.WriteHealth(w)
 }
 
 // health is etcd's: whether no alarm is on, but for those of ?exclude=, and a read succeeds, from

@@ -56,17 +56,14 @@ type Config struct {
 	Files disk.FS
 	// Observer, if it is not nil, sees the inputs and outputs of the replica.
 	Observer recording.Observer
+	// OnEvent, if it is not nil, borrows each line that the flight recorder gets.
+	OnEvent func(line []byte)
 	// AdoptLimits takes Limits from the log, for tools that read the directory of a stopped node.
 	AdoptLimits bool
 
 	// Epoch is the time at which the node's clock reads zero. Fill sets it.
 	Epoch time.Time
 }
-
-// AdjustNode makes a node.Config pass its settings through adjust before it uses them. Package node
-// sets this variable, so that the simulator can replace a node's environment without an exported
-// field.
-var AdjustNode func(config any, adjust func(*Config))
 
 const (
 	// PendingCommands is the number of unanswered commands above which a node returns ErrBusy.

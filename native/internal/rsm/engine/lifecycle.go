@@ -73,6 +73,11 @@ func (n *Node) Run() {
 	n.inbox.open(l.takeTurn)
 }
 
+// OpenStore is node.Open for the simulator, which must replace the node's environment and see its
+// engine. It takes a node.Config and returns a *node.Node. Package node sets this variable, so that
+// it need not export anything for the purpose.
+var OpenStore func(config any, adjust func(*base.Config)) (store any, n *Node, err error)
+
 // newLoop opens the data directory, and makes the parts of the loop.
 func newLoop(n *Node, m base.Machine) (l *loop, err error) {
 	cfg := n.cfg

@@ -207,6 +207,9 @@ func (v *Events) record() {
 	if f := v.flight; f != nil {
 		f.lines = append(append(f.lines, v.line...), '\n')
 	}
+	if v.cfg.OnEvent != nil {
+		v.cfg.OnEvent(v.line)
+	}
 }
 
 // Message shows that a message leaves or arrives; of its entries the first stands for all.

@@ -39,6 +39,7 @@ type Status struct {
 	Troubles                 []string
 
 	// These are from the machine's Summary.
+	Hash     uint64
 	Level    uint16
 	Memo     string
 	Revision int64
@@ -97,7 +98,8 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s, state := &r.last, &machine.Summary
-	s.Level, s.Memo, s.Revision, s.Ready = state.Level, state.Memo, state.Revision, ready
+	s.Hash, s.Level, s.Memo, s.Revision = state.Hash, state.Level, state.Memo, state.Revision
+	s.Ready = ready
 	if p := r.replica; p.IsOpen() {
 		s.Cluster = p.Cluster()
 		leader := r.peers.Leader()

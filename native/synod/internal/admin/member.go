@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 	"github.com/synodlab/synod/native/node"
-	"github.com/synodlab/synod/native/synod/internal/adminapi"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 

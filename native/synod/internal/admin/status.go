@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/synodlab/synod/native/synod/internal/adminapi"
+	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -312,8 +312,10 @@ func (s *clusterStatus) print(out io.Writer) {
 		}
 		revision, store, quota, version := "-", "-", "-", "-"
 		if n.Self != nil {
-			revision, store = fmt.Sprint(n.Self.Revision), cli.FormatBytes(n.Self.Bytes)
 			version = n.Self.Version
+		}
+		if n.Self != nil && !n.Self.NoStore {
+			revision, store = fmt.Sprint(n.Self.Revision), cli.FormatBytes(n.Self.Bytes)
 			if n.Self.Quota > 0 {
 				quota = cli.FormatBytes(n.Self.Quota)
 			}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodlab/synod/native/synod/internal/adminapi"
+	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 )
 
 // healthyStatus is that of three nodes, of which node 2 leads.

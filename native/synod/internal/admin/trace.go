@@ -16,16 +16,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/spf13/cobra"
-
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/flight"
-	"github.com/synodlab/synod/native/synod/internal/adminapi"
+	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 

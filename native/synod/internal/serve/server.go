@@ -16,8 +16,8 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/etcd"
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 	"github.com/synodlab/synod/native/node"
-	"github.com/synodlab/synod/native/synod/internal/adminapi"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/native/web"
 	"github.com/synodlab/synod/native/wire"
@@ -183,8 +183,7 @@ func (s *server) serve(p *serverConfig) {
 	s.grpc = etcd.NewFrontend(etcd.FromNode(s.node), counts, etcd.WatchProgress(p.watchProgress),
 		p.logins)
 	s.clients = newClientPort(s.listeners[clientListener], s.grpc.ServeConn)
-	s.grpc.RegisterService(&adminapi.MemberService, s.node)
-	s.grpc.RegisterService(&adminapi.FlightService, s.node)
+	adminapi.Register(s.grpc, adminBackend{s.node})
 	mux := http.NewServeMux()
 	mux.Handle(wire.PeerPath, s.node.Peers())
 	const patience, headerBytes = 10 * time.Second, 16 << 10

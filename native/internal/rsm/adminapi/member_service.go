@@ -13,17 +13,17 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/member"
+	"github.com/synodlab/synod/native/internal/rsm/request"
 	"github.com/synodlab/synod/native/internal/version"
-	"github.com/synodlab/synod/native/node"
 )
 
-// MemberMethod is the call behind `synod member`. It shares the client port with etcd's Cluster
-// service, which knows nothing of eras, quorums or disks. Its request and answer are JSON, so that
-// other versions can ignore the fields that they do not know.
+// MemberMethod is the call behind `synod member` and `synod status`. etcd's Cluster service would
+// not do, because it knows nothing of eras, quorums or disks. The request and the answer are JSON,
+// so that other versions can ignore the fields that they do not know.
 const MemberMethod = "/synod.Members/Ask"
 
-// MemberService describes the service of MemberMethod, for registration with a server.
-var MemberService = grpc.ServiceDesc{
+var memberService = grpc.ServiceDesc{
 	ServiceName: "synod.Members",
 	HandlerType: (*any)(nil),
 	Methods:     []grpc.MethodDesc{{MethodName: "Ask", Handler: askMembers}},
@@ -65,20 +65,8 @@ type NodeState struct {
 	Quota     int64    `json:"quota"` // that it may take; below 0: no bound
 	Alarms    []string `json:"alarms,omitempty"`
 	Troubles  []string `json:"troubles,omitempty"`
-}
-
-func stateOf(s *node.Status) *NodeState {
-	n := &NodeState{Node: uint8(s.Node), Version: version.Get().Version, Ready: s.Ready,
-		Chosen: uint64(s.Chosen), Applied: uint64(s.Applied), Revision: s.Store.Revision,
-		Compacted: s.Store.CompactRevision, Keys: s.Store.Keys, Bytes: s.Store.Bytes,
-		Quota: s.Quota, Troubles: s.Troubles}
-	if s.Store.Alarms.NoSpace != 0 {
-		n.Alarms = append(n.Alarms, "NOSPACE")
-	}
-	if s.Store.Alarms.Corrupt != 0 {
-		n.Alarms = append(n.Alarms, "CORRUPT")
-	}
-	return n
+	// NoStore says that the node runs a machine of package rsm, so it has no revision or keys.
+	NoStore bool `json:"no_store,omitempty"`
 }
 
 // MemberLine describes one member in a MemberAnswer.
@@ -110,17 +98,16 @@ func askMembers(server any, ctx context.Context, decode func(any) error,
 		return nil, err
 	}
 	answer := func(ctx context.Context, _ any) (any, error) {
-		return answerMembers(ctx, server.(*node.Node), in.Value)
+		return answerMembers(ctx, server.(Backend), in.Value)
 	}
-	// Package etcd sets one for all requests on this listener. gRPC leaves it to the handler to
-	// call it: what refuses a client there would otherwise let it change the members.
+	// The server's interceptor decides who may ask, and gRPC leaves it to the handler to call it.
 	info := &grpc.UnaryServerInfo{Server: server, FullMethod: MemberMethod}
 	return intercept(ctx, in, info, answer)
 }
 
-func answerMembers(ctx context.Context, n *node.Node, request []byte) (any, error) {
+func answerMembers(ctx context.Context, n Backend, body []byte) (any, error) {
 	var r MemberRequest
-	if err := json.Unmarshal(request, &r); err != nil {
+	if err := json.Unmarshal(body, &r); err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	answer, err := r.do(ctx, n)
@@ -131,11 +118,12 @@ func answerMembers(ctx context.Context, n *node.Node, request []byte) (any, erro
 	return &wrapperspb.BytesValue{Value: b}, err
 }
 
-var memberOps = map[string]node.Op{"add": node.Add, "promote": node.Promote,
-	"replace": node.Replace, "remove": node.Remove, "lead": node.Lead, "add witness": node.Add}
+var memberOps = map[string]member.Op{"add": member.Add, "promote": member.Promote,
+	"replace": member.Replace, "remove": member.Remove, "lead": member.Lead,
+	"add witness": member.Add}
 
 // do changes the members, unless they are only to be listed, and lists them.
-func (r *MemberRequest) do(ctx context.Context, n *node.Node) (*MemberAnswer, error) {
+func (r *MemberRequest) do(ctx context.Context, n Backend) (*MemberAnswer, error) {
 	if r.Op == "list" {
 		return list(n, nil), nil
 	}
@@ -143,10 +131,10 @@ func (r *MemberRequest) do(ctx context.Context, n *node.Node) (*MemberAnswer, er
 	if !known {
 		return nil, status.Error(codes.InvalidArgument, fmt.Sprintf("%q: no such change", r.Op))
 	}
-	governed, err := n.Change(ctx, node.Change{Op: op, Node: paxos.NodeID(r.Node),
+	governed, err := n.Change(ctx, member.Change{Op: op, Node: paxos.NodeID(r.Node),
 		Base: paxos.Era(r.Era), Prepare: int(r.Prepare), Accept: int(r.Accept),
-		Wait: time.Duration(r.WaitMS) * time.Millisecond, Witness: r.Witness})
-	if refused := (*node.ChangeError)(nil); errors.As(err, &refused) {
+		Wait: time.Duration(r.WaitMS) * time.Millisecond}, r.Witness)
+	if refused := (*request.ChangeError)(nil); errors.As(err, &refused) {
 		return nil, status.Error(codes.FailedPrecondition, refused.Why)
 	}
 	if err != nil {
@@ -157,10 +145,11 @@ func (r *MemberRequest) do(ctx context.Context, n *node.Node) (*MemberAnswer, er
 
 // list returns the members that a node knows. After a change, changed is the configuration that the
 // leader made: this node may not have executed it yet.
-func list(n *node.Node, changed *paxos.Governed) *MemberAnswer {
-	s := n.Status()
+func list(n Backend, changed *paxos.Governed) *MemberAnswer {
+	s := n.View()
+	s.Self.Version = version.Get().Version
 	a := &MemberAnswer{Era: uint32(s.Era), From: uint64(s.From), Prepare: s.Prepare,
-		Accept: s.Accept, Self: stateOf(&s)}
+		Accept: s.Accept, Self: &s.Self}
 	if s.Leader != paxos.NoNode {
 		a.Leader = uint8(s.Leader)
 	}

@@ -12,7 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/synodlab/synod/native/node"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/engine"
 )
 
 // The service behind `synod trace`. Its one method answers the name of a file of the flight
@@ -24,11 +25,10 @@ const (
 	// FilePatience is how long a node may take to send one file.
 	FilePatience = 30 * time.Second
 	// MaxFlightFile is more than the largest file of the largest recorder.
-	MaxFlightFile = node.MaxFlightBytes / 4
+	MaxFlightFile = base.MaxFlightBytes / 4
 )
 
-// FlightService describes the service of FlightMethod, for registration with a server.
-var FlightService = grpc.ServiceDesc{
+var flightService = grpc.ServiceDesc{
 	ServiceName: "synod.Flight",
 	HandlerType: (*any)(nil),
 	Methods:     []grpc.MethodDesc{{MethodName: "Read", Handler: readFlight}},
@@ -43,8 +43,8 @@ func readFlight(server any, ctx context.Context, decode func(any) error,
 	// The interceptor judges who asks, as for askMembers.
 	info := &grpc.UnaryServerInfo{Server: server, FullMethod: FlightMethod}
 	return intercept(ctx, in, info, func(context.Context, any) (any, error) {
-		switch b, err := flightFile(server.(*node.Node), string(in.Value)); {
-		case errors.Is(err, node.ErrNoFlight):
+		switch b, err := flightFile(server.(Backend), string(in.Value)); {
+		case errors.Is(err, engine.ErrNoFlight):
 			return nil, status.Error(codes.FailedPrecondition, "its flight recorder is off")
 		case errors.Is(err, fs.ErrNotExist):
 			return nil, status.Error(codes.NotFound, "the flight recorder has no such file")
@@ -56,7 +56,7 @@ func readFlight(server any, ctx context.Context, decode func(any) error,
 	})
 }
 
-func flightFile(n *node.Node, name string) ([]byte, error) {
+func flightFile(n Backend, name string) ([]byte, error) {
 	if name != "" {
 		return n.ReadFlightFile(name)
 	}

@@ -1,0 +1,60 @@
+// Locks is a replicated lock service, built on package rsm. Its README shows how to run it.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"log"
+	"log/slog"
+	"net/http"
+	"strings"
+
+	"github.com/synodlab/synod/native/rsm"
+)
+
+func main() {
+	config := rsm.Config{Peers: map[int]string{}, Logger: slog.Default()}
+	flag.IntVar(&config.Node, "node", 1, "the number of this node")
+	flag.StringVar(&config.Dir, "dir", "data", "the data directory")
+	flag.Int64Var(&config.SnapshotBytes, "snapshot-bytes", 0, "the log's growth between snapshots")
+	peers := flag.String("peers", "", "the addresses of nodes 1, 2, 3 and so on, with commas")
+	address := flag.String("http", "127.0.0.1:8001", "the address for clients")
+	flag.Parse()
+	for i, peer := range strings.FieldsFunc(*peers, func(r rune) bool { return r == ',' }) {
+		config.Peers[i+1] = peer
+	}
+
+	table := newLocks()
+	group, err := rsm.Open(config, table)
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	http.HandleFunc("POST /{verb}/{name}/{owner}", func(w http.ResponseWriter, r *http.Request) {
+		verb, name, owner := r.PathValue("verb"), r.PathValue("name"), r.PathValue("owner")
+		if verb != "lock" && verb != "unlock" {
+			http.NotFound(w, r)
+			return
+		}
+		state, err := group.Do(r.Context(), fmt.Appendf(nil, "%s %q %q", verb, name, owner))
+		reply(w, string(state), err)
+	})
+	http.HandleFunc("GET /lock/{name}", func(w http.ResponseWriter, r *http.Request) {
+		var state string
+		err := group.Read(r.Context(), func() { state = table.describe(r.PathValue("name")) })
+		reply(w, state, err)
+	})
+	go func() { log.Fatal(http.ListenAndServe(*address, nil)) }()
+
+	<-group.Done() // a node stops by itself only if its disk fails
+	log.Fatal(group.Close())
+}
+
+func reply(w http.ResponseWriter, state string, err error) {
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	fmt.Fprintln(w, state)
+}

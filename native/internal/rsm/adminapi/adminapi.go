@@ -1,0 +1,39 @@
+// Package adminapi defines the gRPC services through which `synod status`, `member` and `trace`
+// talk to a node, and implements the node's side of them for any state machine.
+package adminapi
+
+import (
+	"context"
+
+	"google.golang.org/grpc"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/member"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
+)
+
+// A Backend is a node as the services see it.
+type Backend interface {
+	// View returns the newest configuration, the members and the node's own state.
+	View() View
+	// These are the methods of engine.Node.
+	Change(ctx context.Context, c member.Change, witness string) (paxos.Governed, error)
+	FlightFiles() ([]string, error)
+	ReadFlightFile(name string) ([]byte, error)
+}
+
+// A View is what a node reports about its cluster.
+type View struct {
+	Era             paxos.Era
+	From            paxos.Slot
+	Prepare, Accept int
+	Leader          paxos.NodeID
+	Members         []peer.Member
+	Self            NodeState // its Version is filled in later
+}
+
+// Register adds the services to a server.
+func Register(s grpc.ServiceRegistrar, b Backend) {
+	s.RegisterService(&memberService, b)
+	s.RegisterService(&flightService, b)
+}

@@ -1,0 +1,115 @@
+package rsm
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
+	"github.com/synodlab/synod/native/rsm/internal/plain"
+)
+
+// Config describes one node of a group. Only Dir is required.
+type Config struct {
+	// Dir is the data directory. It is created if necessary, and belongs to one process at a time.
+	Dir string
+	// Node is this node's number, from 1 to 15. It may be 0 if there are no Peers.
+	Node int
+	// Peers maps node numbers to addresses (host:port), and includes this node. The node listens at
+	// its own address, for its peers and for `synod status`, `member` and `trace`.
+	//
+	// In a new directory, these nodes found a group as soon as all of them have met. After that the
+	// log decides who votes, and Peers only says where to look. Without Peers, the node is a group
+	// by itself.
+	Peers map[int]string
+	// Join makes a new directory join the group that Peers belong to instead of founding one. The
+	// node learns everything, and votes after [Group.Add] or [Group.Replace].
+	Join bool
+	// Listen is the address to listen at, if it differs from the one in Peers, as in a container.
+	Listen string
+	// Cluster names the group, in up to 64 bytes. Nodes with another name are refused. The default
+	// is "synod", as for `synod cert`.
+	Cluster string
+
+	// CertFile, KeyFile and CAFile turn on mutual TLS. They are PEM files such as `synod cert`
+	// makes, and are read again when they change. Anyone with a certificate from the CA may change
+	// the members.
+	CertFile, KeyFile, CAFile string
+	// Insecure allows listening without TLS at an address other than loopback. Anyone who can reach
+	// that address can then read and change all data. With certificates, it allows plaintext
+	// connections beside TLS, so that a running group can switch over.
+	Insecure bool
+	// WitnessSecretFile holds the secret for [Group.AddWitness]. Every node needs it.
+	WitnessSecretFile string
+
+	// ElectionTimeout is how long the leader may be silent before another node takes over. The
+	// default is one second.
+	ElectionTimeout time.Duration
+	// SnapshotBytes is how much the log grows, at least, between two snapshots. The default is
+	// 64 MiB.
+	SnapshotBytes int64
+	// Logger gets what an operator should know. Nil discards it.
+	Logger *slog.Logger
+}
+
+// settings checks the configuration and converts it for the engine, except for TLS.
+func (c *Config) settings() (*base.Config, error) {
+	cfg := &base.Config{Dir: c.Dir, Cluster: cmp.Or(c.Cluster, "synod"), Join: c.Join,
+		Peers: map[paxos.NodeID]string{}, WitnessSecretFile: c.WitnessSecretFile,
+		Election: c.ElectionTimeout, SnapshotBytes: c.SnapshotBytes, Logger: c.Logger,
+		SegmentBytes: disk.SegmentBytesFor(c.Dir), Dialect: plain.Dialect()}
+	number := c.Node
+	if len(c.Peers) == 0 {
+		number = cmp.Or(number, 1)
+	}
+	var err error
+	if cfg.Node, err = nodeID(number); err != nil {
+		return nil, err
+	}
+	for number, address := range c.Peers {
+		id, err := nodeID(number)
+		if err != nil {
+			return nil, err
+		}
+		if !peer.Dialable(address) {
+			return nil, fmt.Errorf("rsm: the address of node %d is %q: use host:port, with a "+
+				"port other than 0", number, address)
+		}
+		cfg.Peers[id] = address
+	}
+	switch files := c.CertFile + c.KeyFile + c.CAFile; {
+	case c.SnapshotBytes < 0 || c.ElectionTimeout < 0:
+		return nil, errors.New("rsm: SnapshotBytes and ElectionTimeout must not be negative")
+	case files != "" && (c.CertFile == "" || c.KeyFile == "" || c.CAFile == ""):
+		return nil, errors.New("rsm: TLS needs all of CertFile, KeyFile and CAFile")
+	case len(c.Peers) == 0 && c.Listen != "":
+		return nil, errors.New("rsm: Listen needs Peers, with the address at which others reach it")
+	case len(c.Peers) == 0:
+		cfg.Peers[cfg.Node] = "127.0.0.1:0" // nobody dials it
+	case c.Peers[c.Node] != "" && files == "" && !c.Insecure && !isLoopback(c.address()):
+		return nil, fmt.Errorf("rsm: other machines could reach %s without TLS: set CertFile, "+
+			"KeyFile and CAFile, or Insecure", c.address())
+	}
+	return cfg, cfg.Fill()
+}
+
+// address returns the address to listen at, or "" if the node opens no port.
+func (c *Config) address() string { return cmp.Or(c.Listen, c.Peers[c.Node]) }
+
+func isLoopback(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}
+
+func nodeID(number int) (paxos.NodeID, error) {
+	if number < 1 || number >= paxos.MaxNodes {
+		return 0, fmt.Errorf("rsm: %d is not a node number: use 1 to %d", number, paxos.MaxNodes-1)
+	}
+	return paxos.NodeID(number), nil
+}

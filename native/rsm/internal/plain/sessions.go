@@ -1,0 +1,86 @@
+package plain
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+const (
+	// maxSessions is how many client ids are remembered. Each process of each node has one.
+	maxSessions = 64
+	// window is how many sequence numbers of a client are remembered. It is more than one node may
+	// have in flight.
+	window = 2 * base.PendingCommands
+)
+
+// sessions remembers which commands were executed, so that none is executed twice (B-31). It keeps
+// no results: only the node that took a command from its client needs the result, and that node
+// executes the first copy itself.
+type sessions struct {
+	list  []*session
+	floor uint64 // the highest client id that was evicted
+	uses  uint64 // counts the commands
+}
+
+type session struct {
+	client   uint64
+	high     uint64 // the highest sequence number that was executed
+	lastUse  uint64
+	executed [window / 8]byte // bit seq % window
+}
+
+// A verdict says whether a command may be executed.
+type verdict int
+
+const (
+	fresh     verdict = iota // it was never executed, and is now marked as executed
+	repeated                 // it was executed before
+	forgotten                // it may have been executed, so it never will be
+)
+
+// use looks up a command, and marks it as executed.
+func (t *sessions) use(client, seq uint64) verdict {
+	var s *session
+	if i := slices.IndexFunc(t.list, func(s *session) bool { return s.client == client }); i >= 0 {
+		s = t.list[i]
+	} else if client <= t.floor {
+		return forgotten // it may be a late copy from an evicted client (B-36)
+	} else {
+		s = t.add(client)
+	}
+	if s.high >= window && seq <= s.high-window {
+		return forgotten
+	}
+	t.uses++
+	s.lastUse = t.uses
+	// The bits of the numbers that enter the window still belong to those that leave it.
+	for n := range min(seq-min(seq, s.high), window) {
+		at, bit := place(seq - n)
+		s.executed[at] &^= bit
+	}
+	s.high = max(s.high, seq)
+	at, bit := place(seq)
+	if s.executed[at]&bit != 0 {
+		return repeated
+	}
+	s.executed[at] |= bit
+	return fresh
+}
+
+func place(seq uint64) (at uint64, bit byte) { return seq % window / 8, 1 << (seq % 8) }
+
+// add adds a session. If the table is full, it evicts the one that was used least recently.
+func (t *sessions) add(client uint64) *session {
+	if len(t.list) == maxSessions {
+		oldest := slices.MinFunc(t.list, func(a, b *session) int {
+			return cmp.Compare(a.lastUse, b.lastUse)
+		})
+		t.floor = max(t.floor, oldest.client)
+		t.list = slices.DeleteFunc(t.list, func(s *session) bool { return s == oldest })
+	}
+	// The newest process is the likeliest to be busy, so it is found first.
+	t.list = slices.Insert(t.list, 0, &session{client: client})
+	return t.list[0]
+}

@@ -1,0 +1,180 @@
+package rsm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/engine"
+	"github.com/synodlab/synod/native/internal/rsm/member"
+	"github.com/synodlab/synod/native/rsm/internal/plain"
+)
+
+// A Machine is the state that a group replicates. Every node has its own, and applies the same
+// commands to it in the same order.
+//
+// The group calls these methods, and the functions given to [Group.Read], one at a time, so a
+// machine needs no lock. None of them may call the group and wait for it.
+type Machine interface {
+	// Apply executes a command and returns its result. It may keep command. Slots increase with
+	// each call, though not always by one, so they can serve as version numbers or fencing tokens.
+	//
+	// Apply must be deterministic: it must not depend on the clock, on random numbers or on the
+	// order of a map. It must also accept any bytes, because a panic would stop every node.
+	Apply(slot uint64, command []byte) (result []byte)
+	// Snapshot returns a view of the present state that later commands do not change. The view is
+	// written in the background while Apply goes on.
+	Snapshot() io.WriterTo
+	// Restore replaces the whole state with one that a Snapshot has written, on any node. An error
+	// stops this node.
+	Restore(io.Reader) error
+}
+
+// The errors of a group wrap these values, or the error of the caller's context.
+var (
+	// ErrUnknownOutcome means that a command may have taken effect, or may still do so. After any
+	// other error it has not, and never will.
+	ErrUnknownOutcome = base.ErrUnknownOutcome
+	// ErrNoLeader means that this node found no leader within four seconds, or that it is new and
+	// has not caught up yet. Try again, here or at another node.
+	ErrNoLeader = base.ErrNoLeader
+	// ErrBusy means that 4,096 requests, or 256 MiB of commands, are already waiting at this node,
+	// or that a command waited for eight seconds behind others.
+	ErrBusy = base.ErrBusy
+	// ErrTooLarge means that a command has 1.5 MiB or more.
+	ErrTooLarge = base.ErrTooLarge
+	// ErrStopped means that this node has stopped.
+	ErrStopped = base.ErrStopped
+)
+
+// A Group is this process's node of a replicated state machine. Any goroutine may call its methods.
+type Group struct {
+	cfg    *base.Config
+	engine *engine.Node
+	server *server // nil if the node opens no port
+	close  func() error
+}
+
+// Open starts a node. The machine must be in its initial state: Open restores it from the data
+// directory before it returns. Open does not wait for the other nodes, but Do and Read do.
+func Open(c Config, m Machine) (*Group, error) {
+	if m == nil {
+		return nil, errors.New("rsm: the machine is nil")
+	}
+	cfg, err := c.settings()
+	if err != nil {
+		return nil, err
+	}
+	// Listening comes first, so that an address that is taken leaves no data directory behind.
+	g := &Group{cfg: cfg}
+	if len(c.Peers) > 0 {
+		if g.server, err = listen(&c, cfg); err != nil {
+			return nil, err
+		}
+	}
+	if g.engine, err = engine.Open(cfg, plain.New(m)); err != nil {
+		return nil, errors.Join(err, g.server.close())
+	}
+	g.close = sync.OnceValue(g.stop)
+	g.engine.Run()
+	g.server.serve(g.engine)
+	return g, nil
+}
+
+// Do has a command applied by every node, and returns the result from this node's machine. It does
+// not keep command. If ctx ends first, the error wraps both ErrUnknownOutcome and that of ctx.
+func (g *Group) Do(ctx context.Context, command []byte) (result []byte, err error) {
+	return plain.Do(ctx, g.engine, g.cfg.Limits.EntryBytes, command)
+}
+
+// Read calls read when this node's machine has applied every command that returned, on any node,
+// before Read was called. It writes nothing to the log. read may look at the machine but must not
+// change it, and commands wait until it returns. After an error, read has not been called.
+func (g *Group) Read(ctx context.Context, read func()) error {
+	return plain.Read(ctx, g.engine, read)
+}
+
+// Add makes a node a voter. That node must be running with Config.Join, and has ten seconds to
+// catch up. Like the other changes, Add may be called at any node, and returns when the change
+// would survive a power cut.
+func (g *Group) Add(ctx context.Context, node int) error {
+	return g.change(ctx, member.Add, node, "")
+}
+
+// Replace gives a voter's vote to its new disk. Call it after you have started that node with an
+// empty directory. A new disk never votes before that, because it has forgotten the old one's
+// promises.
+func (g *Group) Replace(ctx context.Context, node int) error {
+	return g.change(ctx, member.Replace, node, "")
+}
+
+// Remove takes away a node's vote. Switch the node off only after Remove has succeeded.
+func (g *Group) Remove(ctx context.Context, node int) error {
+	return g.change(ctx, member.Remove, node, "")
+}
+
+// AddWitness gives a group of two machines a third vote, under an unused node number. The witness
+// at url (wss://HOST/NAME) stores recent commands but runs no machine.
+func (g *Group) AddWitness(ctx context.Context, node int, url string) error {
+	if err := member.CheckWitnessURL(url); err != nil {
+		return fmt.Errorf("rsm: the address of the witness: %w", err)
+	}
+	return g.change(ctx, member.Add, node, url)
+}
+
+func (g *Group) change(ctx context.Context, op member.Op, node int, witness string) error {
+	id, err := nodeID(node)
+	if err == nil {
+		_, err = g.engine.Change(ctx, member.Change{Op: op, Node: id}, witness)
+	}
+	if err != nil && err == ctx.Err() {
+		return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
+	}
+	return err
+}
+
+// Status is what one node knows about its group.
+type Status struct {
+	Leader   int      // 0 if none is known
+	Voters   []int    // of the newest configuration, as of the last half second
+	Applied  uint64   // the last slot that this node has applied
+	Troubles []string // what an operator should know, one sentence each
+}
+
+// Status reports the state of this node. It never waits.
+func (g *Group) Status() Status {
+	s := g.engine.Status()
+	out := Status{Applied: uint64(s.Applied), Troubles: slices.Clone(s.Troubles)}
+	if s.Leader != paxos.NoNode {
+		out.Leader = int(s.Leader)
+	}
+	for _, m := range s.Members {
+		if m.Life != 0 {
+			out.Voters = append(out.Voters, int(m.Node))
+		}
+	}
+	return out
+}
+
+// Done returns a channel that is closed when the node has stopped, whether by Close or by itself,
+// as after a disk error. Close returns the reason.
+func (g *Group) Done() <-chan struct{} { return g.engine.Done() }
+
+// Close stops this node. A leader first hands over to another node, and requests in flight get a
+// moment to finish. When Close returns, the machine is no longer in use.
+func (g *Group) Close() error { return g.close() }
+
+func (g *Group) stop() error {
+	for _, wait := range [...]func(context.Context){g.engine.HandOver, g.engine.Settle} {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		wait(ctx)
+		cancel()
+	}
+	return errors.Join(g.engine.Close(), g.server.close())
+}

@@ -1,0 +1,142 @@
+package rsm
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	grpcpeer "google.golang.org/grpc/peer"
+	grpcstatus "google.golang.org/grpc/status"
+
+	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/internal/rsm/adminapi"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/engine"
+	"github.com/synodlab/synod/native/internal/version"
+	"github.com/synodlab/synod/native/wire"
+)
+
+// server is a node's only port. It serves peers, the services behind `synod status`, `member` and
+// `trace`, and /healthz and /metrics. A nil *server is a node without a port.
+type server struct {
+	listener net.Listener
+	http     *http.Server
+	demand   bool // a certificate is required, except by monitoring
+}
+
+// listen opens the port, and completes cfg with TLS and the port's URL.
+func listen(c *Config, cfg *base.Config) (*server, error) {
+	var files *certs.Keeper
+	scheme := "http://"
+	if c.CertFile != "" {
+		// Every peer would refuse the certificate of another node.
+		isOwn := func(cert *x509.Certificate) error {
+			if !certs.NamesNodes(cert) {
+				return nil
+			}
+			return certs.Belongs(cert, cfg.Cluster, uint8(cfg.Node), "")
+		}
+		var err error
+		names := certs.Files{Cert: c.CertFile, Key: c.KeyFile, CA: c.CAFile}
+		if files, err = certs.Open(names, cfg.Logger, isOwn); err != nil {
+			return nil, fmt.Errorf("rsm: %w", err)
+		}
+		if cfg.PeerTLS, cfg.PlainPeers = files.Peer(), c.Insecure; !c.Insecure {
+			scheme = "https://"
+		}
+	}
+	cfg.ClientURLs = []string{scheme + c.Peers[c.Node]}
+	l, err := net.Listen("tcp", c.address())
+	if err != nil {
+		return nil, fmt.Errorf("rsm: %w", err)
+	}
+	if files != nil {
+		// Peers offer only HTTP/1.1, and gRPC only HTTP/2.
+		l = certs.Listen(l, certs.ListenOptions{Plain: c.Insecure, Name: "peers", Logger: cfg.Logger,
+			TLS: files.Server(tls.VerifyClientCertIfGiven, "http/1.1", "h2")})
+	}
+	s := &server{listener: l, demand: files != nil && !c.Insecure, http: &http.Server{
+		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
+		ErrorLog:  slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelInfo),
+		Protocols: new(http.Protocols),
+	}}
+	s.http.Protocols.SetHTTP1(true)
+	s.http.Protocols.SetHTTP2(true)
+	s.http.Protocols.SetUnencryptedHTTP2(true)
+	return s, nil
+}
+
+func (s *server) serve(n *engine.Node) {
+	if s == nil {
+		return
+	}
+	admin := grpc.NewServer(grpc.UnaryInterceptor(
+		func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, h grpc.UnaryHandler) (any, error) {
+			if s.demand && !hasCertificate(ctx) {
+				return nil, grpcstatus.Error(codes.Unauthenticated, "certificate required")
+			}
+			return h(ctx, r)
+		}))
+	adminapi.Register(admin, backend{n})
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(backend{n}, version.Get().Collector(), collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+
+	mux := http.NewServeMux()
+	mux.Handle("GET "+wire.PeerPath, n.Network().(http.Handler)) // it checks certificates itself
+	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		s := n.Status()
+		s.WriteHealth(w)
+	})
+	mux.Handle("POST /", admin)
+	s.http.Handler = mux
+	go func() { _ = s.http.Serve(s.listener) }() // it returns when the listener is closed
+}
+
+// hasCertificate reports whether TLS has verified the certificate of a gRPC client.
+func hasCertificate(ctx context.Context) bool {
+	client, ok := grpcpeer.FromContext(ctx)
+	if !ok {
+		return false
+	}
+	info, ok := client.AuthInfo.(credentials.TLSInfo)
+	return ok && len(info.State.VerifiedChains) > 0
+}
+
+func (s *server) close() error {
+	if s == nil {
+		return nil
+	}
+	err := s.http.Close()
+	_ = s.listener.Close() // in case Serve has not taken it yet
+	return err
+}
+
+// backend is a node as an adminapi.Backend and as a prometheus.Collector.
+type backend struct{ *engine.Node }
+
+func (b backend) View() adminapi.View {
+	s := b.Status()
+	return adminapi.View{Era: s.Era, From: s.From, Prepare: s.Prepare, Accept: s.Accept,
+		Leader: s.Leader, Members: s.Members, Self: adminapi.NodeState{
+			Node: uint8(s.Node), Ready: s.Ready, Chosen: uint64(s.Chosen),
+			Applied: uint64(s.Applied), Compacted: -1, Quota: -1, Troubles: s.Troubles,
+			NoStore: true}}
+}
+
+// Describe sends nothing, because the set of metrics changes with the peers.
+func (b backend) Describe(chan<- *prometheus.Desc) {}
+
+func (b backend) Collect(out chan<- prometheus.Metric) { b.Node.Collect(out) }
