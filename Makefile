@@ -7,7 +7,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DEFAULT_GOAL := build
 .PHONY: build play test site page page-check picture package bench bench-explore bench-links profile
 .PHONY: bench-edge bench-node bench-page bench-watches systems windows npm bench-npm clockless
-.PHONY: quick lint
+.PHONY: bench-rsm quick lint
 .PHONY: mutants-sim firefox
 .PHONY: mutants soak clean help check unit race simulation wasm-tests wasm-core wasm-hosts page-tests
 
@@ -131,6 +131,10 @@ bench-links:
 ## bench-watches: compare the cost of 10,000 watchers with etcd
 bench-watches:
 	go -C native/bench run -pgo=auto ./watches
+
+## bench-rsm: compare native/rsm with hashicorp/raft and dragonboat (takes two minutes)
+bench-rsm:
+	go -C native/bench run ./rsm
 
 ## bench-explore: compare the exhaustive search with Spin, which it installs
 bench-explore:

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"io"
+	"sync"
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// A machine is the state machine that every library replicates. It counts the commands and keeps a
+// checksum that depends on their contents and their order. Commands have no result.
+type machine struct {
+	mu    sync.Mutex // The benchmark reads the state while the library applies commands.
+	state state
+}
+
+type state struct {
+	applied  uint64
+	checksum uint32
+}
+
+func (m *machine) apply(command []byte) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.state.applied++
+	m.state.checksum = crc32.Update(m.state.checksum, castagnoli, command)
+}
+
+func (m *machine) current() state {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.state
+}
+
+// snapshot encodes the current state for restore.
+func (m *machine) snapshot() []byte {
+	s := m.current()
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, s.applied), s.checksum)
+}
+
+func (m *machine) restore(r io.Reader) error {
+	var b [12]byte
+	if _, err := io.ReadFull(r, b[:]); err != nil {
+		return err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.state = state{binary.BigEndian.Uint64(b[:8]), binary.BigEndian.Uint32(b[8:])}
+	return nil
+}

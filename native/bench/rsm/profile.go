@@ -1,0 +1,49 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime/pprof"
+)
+
+// A profiler records a CPU profile of the measurements alone. Go cannot pause a profile, so the
+// profiler writes one for each measurement and merges them at the end.
+type profiler struct {
+	output string // the merged profile; if it is empty, the profiler does nothing
+	dir    string // a temporary directory for the parts
+	parts  []string
+}
+
+// start begins the profile of one measurement.
+func (p *profiler) start() (stop func() error, err error) {
+	if p.output == "" {
+		return func() error { return nil }, nil
+	}
+	f, err := os.CreateTemp(p.dir, "*.pprof")
+	if err != nil {
+		return nil, err
+	}
+	if err := pprof.StartCPUProfile(f); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	p.parts = append(p.parts, f.Name())
+	return func() error {
+		pprof.StopCPUProfile()
+		return f.Close()
+	}, nil
+}
+
+// merge writes the sum of the parts to the output file.
+func (p *profiler) merge(ctx context.Context) error {
+	if p.output == "" {
+		return nil
+	}
+	args := append([]string{"tool", "pprof", "-proto", "-output", p.output}, p.parts...)
+	if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("merging the profiles into %s: %w\n%s", p.output, err, out)
+	}
+	return nil
+}
