@@ -16,6 +16,7 @@
 package main
 
 import (
+	"cmp"
 	_ "embed"
 	"errors"
 	"flag"
@@ -38,6 +39,7 @@ type mutant struct {
 	old, new   string
 	equivalent string // why no test can notice; empty: one must
 	search     string // scenario whose searches alone must notice; empty: none need
+	tests      string // package whose tests alone must notice; empty: that of the file
 	simulators string // what is expected of the simulators alone: see simulators.go
 }
 
@@ -98,8 +100,8 @@ func run(only string, check, simulators bool) error {
 var errSurvived = errors.New("a mutant survived: it needs a test, or an argument in the table")
 
 // parse reads the table: entries begin with a line `== name`, then `file: `, perhaps
-// `equivalent: `, `search: ` or `simulators: `, lines behind `- ` that are replaced, and lines
-// behind `+ ` that replace them.
+// `equivalent: `, `search: `, `tests: ` or `simulators: `, lines behind `- ` that are replaced, and
+// lines behind `+ ` that replace them.
 func parse(text string) ([]mutant, error) {
 	var all []mutant
 	seen := map[string]bool{}
@@ -117,7 +119,7 @@ func parse(text string) ([]mutant, error) {
 		}
 		if len(all) == 0 || !all[len(all)-1].take(line) {
 			return nil, fmt.Errorf("table.txt:%d: expected ==, file:, equivalent:, search:, "+
-				"simulators:, - or +", number+1)
+				"tests:, simulators:, - or +", number+1)
 		}
 	}
 	return all, nil
@@ -129,6 +131,8 @@ func (m *mutant) take(line string) bool {
 		m.file = line[len("file: "):]
 	case strings.HasPrefix(line, "equivalent: "):
 		m.equivalent = line[len("equivalent: "):]
+	case strings.HasPrefix(line, "tests: "):
+		m.tests = line[len("tests: "):]
 	case strings.HasPrefix(line, "search: "):
 		m.search = line[len("search: "):]
 	case strings.HasPrefix(line, "simulators: "):
@@ -184,7 +188,7 @@ func (m *mutant) test(broken string) (lives bool, err error) {
 	if err := m.searched(dir, overlay); err != nil {
 		return false, err
 	}
-	tests, err := m.build(dir, overlay, "./"+filepath.Dir(m.file))
+	tests, err := m.build(dir, overlay, "./"+m.testedIn())
 	if err != nil {
 		return false, err
 	}
@@ -209,6 +213,8 @@ func (m *mutant) test(broken string) (lives bool, err error) {
 	}
 	return by == "", nil
 }
+
+func (m *mutant) testedIn() string { return cmp.Or(m.tests, filepath.Dir(m.file)) }
 
 // library is the package whose tests run the scenarios.
 const library = "./core/scenario/library"
@@ -252,7 +258,7 @@ var (
 // killer runs some of the tests and returns the first that fails; "" if none does.
 func (m *mutant) killer(tests, which string, limit time.Duration) (string, error) {
 	cmd := exec.Command(tests, which, "-test.failfast", "-test.timeout", limit.String())
-	cmd.Dir = filepath.Dir(m.file)
+	cmd.Dir = m.testedIn()
 	out, err := cmd.CombinedOutput()
 	exit := (*exec.ExitError)(nil)
 	if err == nil {

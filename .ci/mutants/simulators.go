@@ -32,7 +32,7 @@ const simulationLimit = 10 * time.Minute
 func simulateAll(all []mutant, wanted *regexp.Regexp) error {
 	all = slices.DeleteFunc(all, func(m mutant) bool {
 		return filepath.Dir(m.file) != "core/paxos" || strings.HasPrefix(m.simulators, harmless) ||
-			!wanted.MatchString(m.name)
+			m.tests != "" || !wanted.MatchString(m.name)
 	})
 	dir, err := os.MkdirTemp("", "mutant")
 	if err != nil {

@@ -71,10 +71,14 @@ func Open(c Config, m Machine) (*Group, error) {
 	if err != nil {
 		return nil, err
 	}
+	return open(&c, cfg, m)
+}
+
+func open(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 	// Listening comes first, so that an address that is taken leaves no data directory behind.
 	g := &Group{cfg: cfg}
 	if len(c.Peers) > 0 {
-		if g.server, err = listen(&c, cfg); err != nil {
+		if g.server, err = listen(c, cfg); err != nil {
 			return nil, err
 		}
 	}

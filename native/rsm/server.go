@@ -63,8 +63,9 @@ func listen(c *Config, cfg *base.Config) (*server, error) {
 	}
 	if files != nil {
 		// Peers offer only HTTP/1.1, and gRPC only HTTP/2.
-		l = certs.Listen(l, certs.ListenOptions{Plain: c.Insecure, Name: "peers", Logger: cfg.Logger,
-			TLS: files.Server(tls.VerifyClientCertIfGiven, "http/1.1", "h2")})
+		l = certs.Listen(l, certs.ListenOptions{Plain: c.Insecure, Name: "peers",
+			Logger: cfg.Logger,
+			TLS:    files.Server(tls.VerifyClientCertIfGiven, "http/1.1", "h2")})
 	}
 	s := &server{listener: l, demand: files != nil && !c.Insecure, http: &http.Server{
 		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
@@ -81,16 +82,10 @@ func (s *server) serve(n *engine.Node) {
 	if s == nil {
 		return
 	}
-	admin := grpc.NewServer(grpc.UnaryInterceptor(
-		func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, h grpc.UnaryHandler) (any, error) {
-			if s.demand && !hasCertificate(ctx) {
-				return nil, grpcstatus.Error(codes.Unauthenticated, "certificate required")
-			}
-			return h(ctx, r)
-		}))
-	adminapi.Register(admin, backend{n})
+	admin := grpc.NewServer(grpc.UnaryInterceptor(s.admit))
+	adminapi.Register(admin, adminapi.Engine{Node: n})
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(backend{n}, version.Get().Collector(), collectors.NewGoCollector(),
+	registry.MustRegister(collector{n}, version.Get().Collector(), collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 
 	mux := http.NewServeMux()
@@ -103,6 +98,14 @@ func (s *server) serve(n *engine.Node) {
 	mux.Handle("POST /", admin)
 	s.http.Handler = mux
 	go func() { _ = s.http.Serve(s.listener) }() // it returns when the listener is closed
+}
+
+func (s *server) admit(ctx context.Context, request any, _ *grpc.UnaryServerInfo,
+	handle grpc.UnaryHandler) (any, error) {
+	if s.demand && !hasCertificate(ctx) {
+		return nil, grpcstatus.Error(codes.Unauthenticated, "certificate required")
+	}
+	return handle(ctx, request)
 }
 
 // hasCertificate reports whether TLS has verified the certificate of a gRPC client.
@@ -124,19 +127,10 @@ func (s *server) close() error {
 	return err
 }
 
-// backend is a node as an adminapi.Backend and as a prometheus.Collector.
-type backend struct{ *engine.Node }
-
-func (b backend) View() adminapi.View {
-	s := b.Status()
-	return adminapi.View{Era: s.Era, From: s.From, Prepare: s.Prepare, Accept: s.Accept,
-		Leader: s.Leader, Members: s.Members, Self: adminapi.NodeState{
-			Node: uint8(s.Node), Ready: s.Ready, Chosen: uint64(s.Chosen),
-			Applied: uint64(s.Applied), Compacted: -1, Quota: -1, Troubles: s.Troubles,
-			NoStore: true}}
-}
+// collector is a node as a prometheus.Collector.
+type collector struct{ *engine.Node }
 
 // Describe sends nothing, because the set of metrics changes with the peers.
-func (b backend) Describe(chan<- *prometheus.Desc) {}
+func (c collector) Describe(chan<- *prometheus.Desc) {}
 
-func (b backend) Collect(out chan<- prometheus.Metric) { b.Node.Collect(out) }
+func (c collector) Collect(out chan<- prometheus.Metric) { c.Node.Collect(out) }

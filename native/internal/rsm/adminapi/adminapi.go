@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/engine"
 	"github.com/synodlab/synod/native/internal/rsm/member"
 	"github.com/synodlab/synod/native/internal/rsm/peer"
 )
@@ -36,4 +37,16 @@ type View struct {
 func Register(s grpc.ServiceRegistrar, b Backend) {
 	s.RegisterService(&memberService, b)
 	s.RegisterService(&flightService, b)
+}
+
+// Engine is the Backend of a node that has no key-value store to report on.
+type Engine struct{ *engine.Node }
+
+// View implements Backend.
+func (n Engine) View() View {
+	s := n.Status()
+	return View{Era: s.Era, From: s.From, Prepare: s.Prepare, Accept: s.Accept, Leader: s.Leader,
+		Members: s.Members, Self: NodeState{Node: uint8(s.Node), Ready: s.Ready,
+			Chosen: uint64(s.Chosen), Applied: uint64(s.Applied), Compacted: -1, Quota: -1,
+			Troubles: s.Troubles, NoStore: true}}
 }

@@ -1,0 +1,54 @@
+package memfs
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/disk"
+)
+
+func TestAPowerCutKeepsWhatWasSyncedAndMayLoseOrTearTheRest(t *testing.T) {
+	d := New(1 << 20)
+	files := d.Mount()
+	f, err := files.Create("log", 0)
+	require.NoError(t, err)
+	_, err = f.WriteAt([]byte("synced"), 0)
+	require.NoError(t, err)
+	require.NoError(t, f.Sync())
+	require.NoError(t, files.SyncDir())
+	_, err = f.WriteAt([]byte("abc"), 6)
+	require.NoError(t, err)
+	require.NoError(t, files.Rename("log", "renamed"))
+
+	names, tails := map[string]bool{}, map[string]bool{}
+	for seed := range uint64(200) {
+		after := d.Copy()
+		after.CutPower(rand.New(rand.NewPCG(seed, 0)))
+		require.Len(t, after.Names(), 1)
+		b, err := after.Mount().ReadFile(after.Names()[0])
+		require.NoError(t, err)
+		require.Equal(t, "synced", string(b[:6]))
+		names[after.Names()[0]], tails[string(b[6:])] = true, true
+	}
+	require.Len(t, names, 2)
+	for _, tail := range []string{"", "abc", "a\x00\x00", "a\x00c"} {
+		require.True(t, tails[tail], "%q", tail)
+	}
+}
+
+func TestADiskFillsUpAndAKilledProcessChangesNothing(t *testing.T) {
+	d := New(8 << 10)
+	files := d.Mount()
+	_, err := files.Create("large", 16<<10)
+	require.True(t, disk.Full(err))
+
+	died := false
+	files.KillAt(2, func() { died = true })
+	_, err = files.Create("small", 4<<10)
+	require.NoError(t, err)
+	require.Error(t, files.Remove("small"))
+	require.True(t, died)
+	require.Contains(t, d.Names(), "small")
+}

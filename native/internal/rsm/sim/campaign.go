@@ -1,0 +1,103 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A Campaign runs consecutive seeds on several cores. It ends when its context is done, at a bound,
+// or after a failure.
+type Campaign struct {
+	First     uint64
+	Count     uint64 // of seeds; 0 for no bound
+	Events    int64  // 0 for no bound
+	Workers   int    // 0 for one on each core
+	KeepGoing bool   // after a failure
+
+	mu     sync.Mutex
+	begun  uint64
+	report Report
+}
+
+// A Report sums up the runs of a campaign.
+type Report struct {
+	Runs, Events, Answers int64
+	Virtual               time.Duration
+	// Fingerprint combines the hashes of the runs, in whichever order they have ended.
+	Fingerprint uint64
+	Faults      map[string]int64
+	Expected    map[string][]uint64 // the seeds that show each expected failure, in order
+	Failed      []*Result           // in the order of their seeds
+}
+
+// Run runs the campaign. Without KeepGoing, it reports only the lowest seed that fails.
+func (c *Campaign) Run(ctx context.Context, run func(seed uint64) *Result) *Report {
+	r := &c.report
+	r.Faults, r.Expected = map[string]int64{}, map[string][]uint64{}
+	var workers sync.WaitGroup
+	for range cmp.Or(c.Workers, runtime.GOMAXPROCS(0)) {
+		workers.Go(func() {
+			for ctx.Err() == nil {
+				seed, ok := c.nextSeed()
+				if !ok {
+					return
+				}
+				c.add(run(seed))
+			}
+		})
+	}
+	workers.Wait()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, seeds := range r.Expected {
+		slices.Sort(seeds)
+	}
+	slices.SortFunc(r.Failed, func(a, b *Result) int { return cmp.Compare(a.Seed, b.Seed) })
+	if !c.KeepGoing && len(r.Failed) > 1 {
+		r.Failed = r.Failed[:1]
+	}
+	return r
+}
+
+func (c *Campaign) nextSeed() (seed uint64, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.Count != 0 && c.begun == c.Count || c.Events != 0 && c.report.Events >= c.Events ||
+		!c.KeepGoing && len(c.report.Failed) > 0 {
+		return 0, false
+	}
+	c.begun++
+	return c.First + c.begun - 1, true
+}
+
+func (c *Campaign) add(x *Result) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r := &c.report
+	r.Runs++
+	r.Events += x.Events
+	r.Answers += x.Answers
+	r.Virtual += x.Virtual
+	r.Fingerprint += x.Hash
+	for name, count := range x.Faults {
+		r.Faults[name] += int64(count)
+	}
+	for _, name := range x.Expected {
+		r.Expected[name] = append(r.Expected[name], x.Seed)
+	}
+	if x.Failure != nil {
+		r.Failed = append(r.Failed, x)
+	}
+}
+
+// Progress may be called while the campaign runs.
+func (c *Campaign) Progress() (runs, failed, events int64, virtual time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.report.Runs, int64(len(c.report.Failed)), c.report.Events, c.report.Virtual
+}

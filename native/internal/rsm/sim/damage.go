@@ -1,0 +1,226 @@
+package sim
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/member"
+)
+
+// victim returns a process that may be damaged at will, or nil. The victims of a run are a fixed
+// minority of the voters, and are left alone until the cluster has been founded.
+func (w *World) victim() *Process {
+	if !w.operator.founded {
+		return nil
+	}
+	first := int(w.result.Seed % uint64(w.Plan.Nodes))
+	i := first + w.Random.IntN((w.Plan.Nodes-1)/2)
+	if p := w.running(paxos.NodeID(i%w.Plan.Nodes + 1)); p != nil && !p.stopping {
+		return p
+	}
+	return nil
+}
+
+func (w *World) loseDisk(_ *Process, down time.Duration) {
+	if p := w.victim(); p != nil {
+		w.crash(p, down)
+		w.wipe(p.machine)
+	}
+}
+
+// flipAnyBit flips a bit in any file of a victim, and often restarts it, which reads its files.
+func (w *World) flipAnyBit(_ *Process, down time.Duration) {
+	p := w.victim()
+	if p == nil {
+		return
+	}
+	names := p.machine.disk.Names()
+	name := Pick(w.Random, names...)
+	p.machine.disk.Edit(name, func(b []byte) {
+		// Most of a segment is unused, so half of the flips are aimed at the rest.
+		size := len(b)
+		if used := len(bytes.TrimRight(b, "\x00")); w.Chance(2) {
+			size = used
+		}
+		if size == 0 {
+			return
+		}
+		if at := w.Random.IntN(size); name != lastSegment(names) || !inLastBatch(b, at) {
+			w.flip(p.machine, name, b, at)
+		}
+	})
+	if w.Chance(2) {
+		w.crash(p, down)
+	}
+}
+
+// flip flips a bit of a file's contents, and notes how to undo that.
+func (w *World) flip(m *Machine, name string, b []byte, at int) {
+	w.note(m.ID, fmt.Sprintf("has a flipped bit in %s, byte %d", name, at))
+	w.disturb(w.Plan.Duration)
+	bit := byte(1) << w.Random.IntN(8)
+	b[at] ^= bit
+	around := b[max(at-16, 0) : at+1]
+	damaged := bytes.Clone(around)
+	m.damage = append(m.damage, func() {
+		if bytes.Equal(around, damaged) { // otherwise the place has been written again
+			b[at] ^= bit
+		}
+	})
+}
+
+// flipRecord damages a record on each of several nodes, but never the same slot twice.
+func (w *World) flipRecord(p *Process, down time.Duration) {
+	names := p.machine.disk.Names()
+	segments := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return !strings.HasPrefix(name, "log-")
+	})
+	name := Pick(w.Random, segments...)
+	p.machine.disk.Edit(name, func(b []byte) {
+		all := recordsOf(b)
+		if len(all) == 0 || !w.operator.founded {
+			return
+		}
+		r := Pick(w.Random, all...)
+		var rec paxos.Record
+		arena := make([]paxos.Entry, w.Plan.Limits.BatchEntries)
+		if _, err := paxos.DecodeRecord(b[r.lo+frameBytes:r.hi], &rec, arena); err != nil ||
+			rec.Kind != paxos.Accepted || name == lastSegment(names) && inLastBatch(b, r.lo) ||
+			slices.ContainsFunc(w.operator.damagedSlots, func(s paxos.Span) bool {
+				return s.Lo < rec.Span.Hi && rec.Span.Lo < s.Hi
+			}) {
+			return
+		}
+		w.operator.damagedSlots = append(w.operator.damagedSlots, rec.Span)
+		w.flip(p.machine, name, b, r.lo+w.Random.IntN(r.hi-r.lo))
+	})
+	if w.Chance(2) {
+		w.crash(p, down)
+	}
+}
+
+// damageInstall sets a trap that chance would rarely spring. A victim holds votes that were never
+// chosen, for every slot of a snapshot that overrules them. It installs that snapshot, and loses
+// it.
+func (w *World) damageInstall(_ *Process, _ time.Duration) {
+	const handOver, apart, catchUp = time.Second, 4 * time.Second, 3 * time.Second
+	p := w.victim()
+	if p == nil || w.now+handOver+apart+catchUp > w.Plan.Duration {
+		return
+	}
+	w.quietUntil = w.now + handOver + apart + catchUp
+	p.Go(func() {
+		ctx, cancel := p.WithTimeout(context.Background(), handOver)
+		defer cancel()
+		_, _ = p.Engine.Change(ctx, member.Change{Op: member.Lead, Node: p.ID()}, "")
+		w.note(p.ID(), "is cut off, and gets a window of commands")
+		for _, other := range w.active() {
+			w.cut(p.ID(), other.ID, apart)
+			w.cut(other.ID, p.ID(), apart)
+		}
+		w.service.Overload(p, w.Plan.Limits.Window, time.Second)
+		w.After(apart*5/8, func() {
+			for _, other := range w.processes() {
+				if other != p && other.Serves() {
+					other.Go(func() { w.service.Overload(other, 1, time.Second) })
+				}
+			}
+		})
+		w.After(apart*3/4, func() { w.releaseLogs(p.machine) })
+		w.After(apart, func() { w.damageNextSnapshot(p, newestSnapshot(p.machine)) })
+	})
+}
+
+// releaseLogs leaves all other nodes with nothing but a snapshot to catch a node up with.
+func (w *World) releaseLogs(except *Machine) {
+	for _, p := range w.processes() {
+		if p.machine != except && p.Serves() && !w.healed {
+			p.Call(func() {
+				ctx, cancel := p.WithTimeout(context.Background(), time.Second)
+				defer cancel()
+				_ = p.Engine.Rewrite(ctx) // a failure only makes this run less interesting
+			}, func() {
+				if !p.dead && !w.healed {
+					w.crash(p, 0) // or it would supply the entries from memory
+				}
+			})
+		}
+	}
+}
+
+// damageNextSnapshot waits for a process to get a newer snapshot, damages it, and kills the
+// process.
+func (w *World) damageNextSnapshot(p *Process, old string) {
+	w.After(10*w.Plan.DiskTime+10*time.Millisecond, func() {
+		switch name := newestSnapshot(p.machine); {
+		case p.dead || w.now >= w.quietUntil:
+		case name <= old:
+			w.damageNextSnapshot(p, old)
+		default:
+			w.After(w.Between(0, w.quietUntil-w.now)/8, func() {
+				p.machine.disk.Edit(name, func(b []byte) { w.flip(p.machine, name, b, len(b)/2) })
+				w.crash(p, 0)
+			})
+		}
+	})
+}
+
+func newestSnapshot(m *Machine) (newest string) {
+	for _, name := range m.disk.Names() {
+		if strings.HasPrefix(name, "snap-") {
+			newest = name
+		}
+	}
+	return newest
+}
+
+// The rest reads segments by the table in the documentation of package disk.
+
+const frameBytes = 20
+
+// record is the place of a record with its frame, and its index in its batch.
+type record struct{ lo, hi, index int }
+
+func lastSegment(names []string) (last string) {
+	for _, name := range names {
+		if strings.HasPrefix(name, "log-") {
+			last = name
+		}
+	}
+	return last
+}
+
+// recordsOf returns the records of a segment, up to the first that is damaged.
+func recordsOf(b []byte) (all []record) {
+	const block, fixedHeader = 4096, 56
+	le, castagnoli := binary.LittleEndian, crc32.MakeTable(crc32.Castagnoli)
+	at := (fixedHeader + int(le.Uint32(b[52:])) + 4 + block - 1) &^ (block - 1)
+	for at+frameBytes <= len(b) {
+		end := at + frameBytes + int(le.Uint32(b[at+4:]))
+		if end > len(b) || le.Uint32(b[at:]) != crc32.Update(le.Uint32(b[48:]), castagnoli,
+			b[at+4:end]) {
+			break
+		}
+		all, at = append(all, record{at, end, int(le.Uint32(b[at+16:]))}), end
+	}
+	return all
+}
+
+// inLastBatch reports whether a byte of the newest segment belongs to its last batch. This is the
+// one place that the fault model excludes. A segment that is already damaged is read only up to the
+// damage; the node cannot start with it whatever else happens to it.
+func inLastBatch(b []byte, at int) bool {
+	all := recordsOf(b)
+	if len(all) == 0 {
+		return false
+	}
+	last := all[len(all)-1]
+	return all[len(all)-1-last.index].lo <= at && at < last.hi
+}

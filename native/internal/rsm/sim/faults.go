@@ -1,0 +1,260 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/adminapi"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// A fault is one kind of trouble. It gets a running process, and how long it should last.
+type fault struct {
+	name   string
+	group  string // a run has the faults of one group at most; "" goes with any
+	inject func(w *World, p *Process, lasts time.Duration)
+}
+
+// The groups of faults.
+const (
+	changesMembers  = "members"
+	damagesMinority = "minority"
+	damagesRecords  = "records"
+)
+
+const (
+	crashInJob = "crash in a job"
+	overload   = "overload"
+)
+
+var faults = []fault{
+	{"crash", "", (*World).crash},
+	{"power cut", "", (*World).cutPower},
+	{"power cut everywhere", "", (*World).cutAllPower},
+	{crashInJob, "", func(w *World, p *Process, _ time.Duration) { w.armFuse(p) }},
+	{"clean restart", "", (*World).restart},
+	{"pause", "", (*World).pause},
+	{"stalled disk", "", (*World).stallDisk},
+	{"full disk", "", (*World).fillDisk},
+	{"slow machine", "", (*World).slowMachine},
+	{"partition", "", (*World).partition},
+	{"slow link", "", (*World).slowLink},
+	{overload, "", (*World).overload},
+	{"maintenance", "", (*World).maintain},
+	{"membership change", changesMembers, (*World).changeMembers},
+	{"flipped bit", damagesMinority, (*World).flipAnyBit},
+	{"lost disk", damagesMinority, (*World).loseDisk},
+	{"damaged snapshot after an install", damagesMinority, (*World).damageInstall},
+	{"damaged record", damagesRecords, (*World).flipRecord},
+}
+
+func faultNamed(name string) fault {
+	return faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == name })]
+}
+
+func (w *World) has(fault string) bool { return slices.Contains(w.Plan.Faults, fault) }
+
+// scheduleFault injects one fault after another, until the faults end.
+func (w *World) scheduleFault() {
+	if len(w.Plan.Faults) == 0 {
+		return
+	}
+	w.After(w.Between(0, w.Plan.FaultPause), func() {
+		if w.healed {
+			return
+		}
+		// The faults of a group come last in the plan. They are picked more often than the others.
+		name := Pick(w.Random, w.Plan.Faults...)
+		last := w.Plan.Faults[len(w.Plan.Faults)-1]
+		if faultNamed(last).group != "" && w.Chance(3) {
+			name = last
+		}
+		// A third of the faults hit the leader, where they do the most harm.
+		if p := cmp.Or(w.leaderSometimes(), w.AnyProcess()); p != nil && w.now >= w.quietUntil {
+			longest := Pick(w.Random, 200*time.Millisecond, 2*time.Second, 8*time.Second)
+			w.result.Faults[name]++
+			faultNamed(name).inject(w, p, min(w.Between(0, longest), w.Plan.Duration-w.now))
+		}
+		w.scheduleFault()
+	})
+}
+
+func (w *World) leaderSometimes() *Process {
+	if !w.Chance(3) {
+		return nil
+	}
+	return w.leader()
+}
+
+// leader returns a process that believes it leads, or nil.
+func (w *World) leader() *Process {
+	for _, p := range w.processes() {
+		if p.Serves() && p.Engine.Status().Role == paxos.Leader {
+			return p
+		}
+	}
+	return nil
+}
+
+func (w *World) crash(p *Process, down time.Duration) {
+	w.note(p.ID(), "is killed")
+	w.kill(p, down)
+}
+
+func (w *World) cutPower(p *Process, down time.Duration) {
+	w.note(p.ID(), "loses power")
+	w.kill(p, down)
+	p.machine.disk.CutPower(w.Random)
+}
+
+func (w *World) cutAllPower(_ *Process, down time.Duration) {
+	for _, m := range w.active() {
+		if m.process != nil {
+			w.cutPower(m.process, w.Between(down/2, down))
+		} else {
+			m.disk.CutPower(w.Random)
+		}
+	}
+}
+
+// armFuse makes a process die at one of its next changes to the disk, with or without the power.
+func (w *World) armFuse(p *Process) {
+	end := Pick(w.Random, w.crash, w.cutPower, w.cutPower)
+	p.files.KillAt(1+w.Random.IntN(Pick(w.Random, 4, 40)), func() {
+		p.dead = true
+		w.After(0, func() { end(p, w.Between(0, time.Second)) })
+	})
+}
+
+// restart stops a process as a service manager would.
+func (w *World) restart(p *Process, down time.Duration) {
+	w.note(p.ID(), "is told to stop")
+	w.disturb(down + 5*time.Second)
+	p.stopping = true
+	p.Call(func() {
+		for _, wait := range [...]func(context.Context){p.Engine.HandOver, p.Engine.Settle} {
+			ctx, cancel := p.WithTimeout(context.Background(), time.Second)
+			wait(ctx)
+			cancel()
+		}
+		if err := p.Engine.Close(); err != nil {
+			w.Fail("stopped", "node %d does not stop cleanly: %v", p.ID(), err)
+		}
+	}, func() { w.kill(p, down) })
+}
+
+func (w *World) pause(p *Process, lasts time.Duration) {
+	if p.paused {
+		return
+	}
+	w.note(p.ID(), fmt.Sprint("is paused for ", lasts.Round(time.Millisecond)))
+	w.disturb(lasts)
+	p.paused = true
+	p.network.timeOut(func(paxos.NodeID) bool { return p.paused })
+	w.After(lasts, func() {
+		for _, f := range p.frozen {
+			w.schedule(p, 0, f)
+		}
+		p.paused, p.frozen = false, nil
+	})
+}
+
+func (w *World) stallDisk(p *Process, lasts time.Duration) {
+	w.note(p.ID(), fmt.Sprint("has a stalled disk for ", lasts.Round(time.Millisecond)))
+	w.disturb(lasts)
+	p.machine.stalledUntil = w.now + lasts
+}
+
+func (w *World) slowMachine(p *Process, lasts time.Duration) {
+	w.note(p.ID(), fmt.Sprint("takes ", lasts.Round(time.Millisecond), " to apply a command"))
+	w.disturb(lasts)
+	p.machine.slowUntil = w.now + lasts
+}
+
+// fillDisk has another program take all or nearly all of the free space.
+func (w *World) fillDisk(p *Process, lasts time.Duration) {
+	w.note(p.ID(), fmt.Sprint("has a full disk for ", lasts.Round(time.Millisecond)))
+	w.disturb(lasts + 2*time.Second) // the log tries again only after a pause
+	d := p.machine.disk
+	d.Resize(d.Used() + Pick[int64](w.Random, 0, 0, 8<<10, 64<<10))
+	w.After(lasts, func() { d.Resize(diskBytes) })
+}
+
+// partition cuts a process off from all others or from some, in one direction or in both.
+func (w *World) partition(p *Process, lasts time.Duration) {
+	all, directions := w.Chance(2), Pick(w.Random, "to and from", "to and from", "to", "from")
+	for other := range paxos.NodeID(paxos.MaxNodes) {
+		exists := w.machines[other] != nil || w.witness != nil && other == witnessID
+		if !exists || other == p.ID() || !all && w.Chance(2) {
+			continue
+		}
+		w.note(p.ID(), fmt.Sprintf("loses its link %s node %d for %v", directions, other,
+			lasts.Round(time.Millisecond)))
+		if directions != "from" {
+			w.cut(p.ID(), other, lasts)
+		}
+		if directions != "to" {
+			w.cut(other, p.ID(), lasts)
+		}
+	}
+}
+
+func (w *World) cut(from, to paxos.NodeID, lasts time.Duration) {
+	w.disturb(lasts + 2*time.Second) // a connection that broke is dialed again after a pause
+	w.links[from][to].cut = true
+	w.After(lasts, func() { w.links[from][to].cut = false })
+	for _, id := range [...]paxos.NodeID{from, to} {
+		if p := w.running(id); p != nil {
+			p.network.timeOut(func(dialer paxos.NodeID) bool { return w.apart(dialer, id) })
+		}
+	}
+}
+
+func (w *World) slowLink(p *Process, lasts time.Duration) {
+	delay := w.Between(0, w.Plan.Election)
+	w.note(p.ID(), fmt.Sprint("sends with a delay of ", delay.Round(time.Millisecond)))
+	w.disturb(lasts + delay)
+	for to := range w.links[p.ID()] {
+		l := &w.links[p.ID()][to]
+		l.delay = delay
+		w.After(lasts, func() { l.delay = 0 })
+	}
+}
+
+func (w *World) overload(p *Process, lasts time.Duration) {
+	commands := Pick(w.Random, 100, 100, 300, 300, 1000, base.PendingCommands+100)
+	w.note(p.ID(), fmt.Sprint("gets ", commands, " commands at once"))
+	w.overloadAt = w.now
+	p.Go(func() { w.service.Overload(p, commands, lasts) })
+}
+
+// maintain does what an operator does to a healthy node. None of it should do any harm.
+func (w *World) maintain(p *Process, _ time.Duration) {
+	p.Go(func() {
+		ctx, cancel := p.WithTimeout(context.Background(), 5*time.Second)
+		defer cancel()
+		n := p.Engine
+		n.Trim()
+		// A rewrite may find a full disk or a damaged snapshot. A list cannot fail.
+		_ = n.Rewrite(ctx)
+		_ = p.member(ctx, adminapi.MemberRequest{Op: "list"})
+		n.Collect(make(chan prometheus.Metric, 1024))
+		if err := p.readFlight(ctx); err != nil {
+			w.Fail("flight recorder", "node %d: %v", p.ID(), err)
+		}
+	})
+}
+
+// FaultNames returns the name of each kind of fault.
+func FaultNames() (names []string) {
+	for _, f := range faults {
+		names = append(names, f.name)
+	}
+	return names
+}

@@ -1,0 +1,254 @@
+package sim
+
+import (
+	"bytes"
+	"errors"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/wire"
+)
+
+// laneBytes is the backlog at which the lane for data drops messages.
+const laneBytes = 1 << 20
+
+// A link is the path from one machine to another.
+type link struct {
+	cut       bool
+	delay     time.Duration // in addition to that of the plan
+	busyUntil time.Duration // it is sending data until then
+}
+
+// network implements base.Network by the contract of package wire. Each process dials each peer and
+// sends on its own connection. A message may be lost, and order holds within a lane.
+type network struct {
+	p      *Process
+	cfg    wire.Config
+	peers  [paxos.MaxNodes]*connection
+	closed bool
+	// inbound is the newest connection from each node. Messages on older ones are dropped.
+	inbound [paxos.MaxNodes]*session
+}
+
+// A connection is a peer that is dialed.
+type connection struct {
+	to      paxos.NodeID
+	session *session // nil while the peer is down
+	pause   time.Duration
+	refusal string
+	queued  [][]byte
+	arrival [2]time.Duration // of the last message in each lane
+}
+
+// A session lasts from a handshake until either end closes it.
+type session struct {
+	from, to     *network
+	mine, theirs wire.Hello
+}
+
+// NewNetwork implements base.Env.
+func (p *Process) NewNetwork(c wire.Config) (base.Network, error) {
+	p.network = &network{p: p, cfg: c}
+	return p.network, nil
+}
+
+// Connect ignores the address, because a machine keeps the same one.
+func (n *network) Connect(node uint8, _ string) error {
+	if n.peers[node] == nil {
+		c := &connection{to: paxos.NodeID(node)}
+		n.peers[node] = c
+		n.redial(c)
+	}
+	return nil
+}
+
+func (n *network) Offer(node uint8, url string) error { return n.Connect(node, url) }
+
+func (n *network) Disconnect(node uint8) { n.peers[node] = nil }
+
+// redial dials after a pause that grows as that of package wire does.
+func (n *network) redial(c *connection) {
+	w := n.p.w
+	pause := w.Between(c.pause/2, c.pause) + 3*w.delay(n.p.ID(), c.to)
+	c.session, c.queued = nil, nil
+	c.pause = min(max(2*c.pause, 50*time.Millisecond), 2*time.Second)
+	w.schedule(n.p, pause, func() {
+		if n.peers[c.to] == c && !n.closed && !n.shakeHands(c) {
+			n.redial(c)
+		}
+	})
+}
+
+func (n *network) shakeHands(c *connection) bool {
+	w, from := n.p.w, n.p.ID()
+	other := w.running(c.to)
+	if other == nil || other.paused || other.network.closed || w.apart(from, c.to) {
+		c.refusal = ""
+		return false
+	}
+	s := &session{from: n, to: other.network, mine: n.hello(), theirs: other.network.hello()}
+	if err := s.to.admit(&s.theirs, &s.mine); err != nil {
+		c.refusal = err.Error()
+		return false
+	}
+	s.to.cfg.OnHello(s.mine)
+	if err := n.admit(&s.mine, &s.theirs); err != nil {
+		c.refusal = err.Error()
+		return false
+	}
+	n.cfg.OnHello(s.theirs)
+	c.session, c.pause, c.refusal, s.to.inbound[from] = s, 0, "", s
+	w.history.met(&s.mine)
+	return true
+}
+
+func (n *network) hello() wire.Hello {
+	h := n.cfg.Hello()
+	h.Version = wire.Version
+	return h
+}
+
+func (n *network) admit(mine, theirs *wire.Hello) error {
+	if err := errors.Join(mine.Check(theirs), n.cfg.Judge(*theirs)); err != nil {
+		return err
+	}
+	// No fault in the model makes a disk forget a record that it has reported.
+	if err := n.cfg.Admit(*theirs); err != nil {
+		n.p.w.Fail("refused", "node %d refuses a disk that has lost nothing: %v", n.p.ID(), err)
+		return err
+	}
+	return nil
+}
+
+func (n *network) Send(to uint8, lane wire.Lane, msg []byte) error {
+	if lane == wire.Bulk {
+		defer n.Flush(to)
+		return n.Queue(to, msg)
+	}
+	if n.peers[to] == nil {
+		return wire.ErrNoPeer
+	}
+	n.transmit(n.peers[to], lane, [][]byte{bytes.Clone(msg)})
+	return nil
+}
+
+func (n *network) Queue(to uint8, msg []byte) error {
+	c := n.peers[to]
+	if c == nil {
+		return wire.ErrNoPeer
+	}
+	c.queued = append(c.queued, bytes.Clone(msg))
+	return nil
+}
+
+func (n *network) Flush(to uint8) {
+	if c := n.peers[to]; c != nil && len(c.queued) > 0 {
+		n.transmit(c, wire.Bulk, c.queued)
+		c.queued = nil
+	}
+}
+
+// transmit sends messages as one frame.
+func (n *network) transmit(c *connection, lane wire.Lane, messages [][]byte) {
+	w, from, s, size := n.p.w, n.p.ID(), c.session, 0
+	l := &w.links[from][c.to]
+	if s == nil || n.p.dead || l.cut || !w.healed && w.Plan.Loss > 0 && w.Chance(w.Plan.Loss) {
+		return
+	}
+	for _, m := range messages {
+		size += len(m)
+		w.mixBytes(m)
+	}
+	leaves, purpose := w.now, wire.ForUrgent
+	if lane == wire.Bulk {
+		if purpose = wire.ForBulk; n.Backlog(uint8(c.to)).Bytes > laneBytes {
+			return
+		}
+		if rate := w.Plan.Bandwidth; rate > 0 {
+			takes := time.Duration(size) * time.Second / time.Duration(rate)
+			l.busyUntil = max(l.busyUntil, w.now) + takes
+			leaves = l.busyUntil
+		}
+	}
+	c.arrival[lane] = max(c.arrival[lane], leaves+w.delay(from, c.to))
+	w.schedule(s.to.p, c.arrival[lane]-w.now, func() {
+		if s.to.inbound[from] != s || s.to.closed {
+			return
+		}
+		for _, m := range messages {
+			s.to.cfg.Receive(uint8(from), s.mine.Life, m)
+		}
+		s.to.cfg.OnFrame(purpose)
+	})
+}
+
+func (n *network) Backlog(to uint8) wire.Backlog {
+	w := n.p.w
+	rate, busy := w.Plan.Bandwidth, w.links[n.p.ID()][to].busyUntil-w.now
+	if rate == 0 || n.peers[to] == nil {
+		return wire.Backlog{}
+	}
+	return wire.Backlog{Bytes: int(max(busy, 0) * time.Duration(rate) / time.Second),
+		PerSecond: float64(rate)}
+}
+
+func (n *network) Status() (all []wire.PeerStatus) {
+	for id, c := range n.peers {
+		if c == nil {
+			continue
+		}
+		s := wire.PeerStatus{Node: uint8(id), Refused: c.refusal != "", Why: c.refusal}
+		if c.session != nil {
+			s.Up, s.Data, s.Hello = true, true, c.session.theirs
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+func (n *network) Stats() wire.Stats { return wire.Stats{} }
+
+// Refresh ends all sessions of this process, whichever end has dialed.
+func (n *network) Refresh() {
+	for id, c := range n.peers {
+		if c != nil && c.session != nil {
+			n.redial(c)
+		}
+		if s := n.inbound[id]; s != nil {
+			s.breakAfter(n.p.w.delay(n.p.ID(), paxos.NodeID(id)), func() bool { return true })
+		}
+	}
+}
+
+func (n *network) Close() {
+	n.closed = true
+	n.Refresh()
+}
+
+// breakAfter makes the dialer give a session up after a delay, if broken is true by then.
+func (s *session) breakAfter(d time.Duration, broken func() bool) {
+	n := s.from
+	n.p.w.schedule(n.p, d, func() {
+		if c := n.peers[s.to.p.ID()]; c != nil && c.session == s && broken() {
+			n.redial(c)
+		}
+	})
+}
+
+// timeOut breaks the sessions to a process if it is still silent when their pings time out.
+func (n *network) timeOut(silent func(dialer paxos.NodeID) bool) {
+	for id, s := range n.inbound {
+		if s != nil {
+			s.breakAfter(wire.DefaultTimeout, func() bool { return silent(paxos.NodeID(id)) })
+		}
+	}
+}
+
+// delay draws the time that a message takes.
+func (w *World) delay(from, to paxos.NodeID) time.Duration {
+	return w.Between(w.Plan.LinkTime/2, w.Plan.LinkTime) + w.links[from][to].delay
+}
+
+// apart reports whether the link is cut in either direction, so that no connection can be made.
+func (w *World) apart(a, b paxos.NodeID) bool { return w.links[a][b].cut || w.links[b][a].cut }

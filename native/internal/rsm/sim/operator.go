@@ -1,0 +1,249 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/memfs"
+	"github.com/synodlab/synod/native/internal/rsm/adminapi"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+const (
+	// supervisePeriod is how often the operator looks at the cluster.
+	supervisePeriod = 100 * time.Millisecond
+	// recoveryLimit is how long after the last fault every node must serve again. It allows for the
+	// longest pause before a snapshot is fetched again, which is a minute.
+	recoveryLimit = 90 * time.Second
+)
+
+// operator is the state of the service manager and the person who look after the cluster.
+type operator struct {
+	founded      bool // every founder has been ready
+	changing     bool // a change of the members is in progress
+	hasWitness   bool
+	damagedSlots []paxos.Span
+
+	probing bool
+	served  paxos.NodeSet // since the faults ended
+	why     error         // the last probe has failed
+}
+
+// supervise starts machines that are down, checks those that are up, and finishes repairs.
+func (w *World) supervise() {
+	w.After(supervisePeriod, w.supervise)
+	o, ready := &w.operator, 0
+	for _, m := range w.active() {
+		switch p := m.process; {
+		case p == nil && w.now >= m.startAt:
+			w.start(m)
+		case p == nil || !p.Serves():
+		case base.Closed(p.Engine.Done()):
+			w.Fail("stopped", "node %d has stopped by itself: %v", m.ID, p.Engine.Err())
+		default:
+			if w.Chance(20) {
+				p.checkHealth()
+			}
+			if w.checkState(p); p.Engine.Status().Ready {
+				ready++
+			}
+		}
+	}
+	o.founded = o.founded || ready == w.Plan.Nodes
+	if i := slices.IndexFunc(w.active(), func(m *Machine) bool { return m.wiped }); i >= 0 {
+		w.replace(w.active()[i])
+	} else if w.witness != nil && !o.hasWitness {
+		w.addWitness()
+	} else if w.healed {
+		w.probe()
+	}
+	if w.now > w.Plan.Duration+recoveryLimit {
+		w.Fail("recovery", "%v after the last fault, not all nodes serve: %v%s", recoveryLimit,
+			o.why, w.describeNodes())
+	}
+}
+
+func (w *World) describeNodes() (text string) {
+	for _, p := range w.processes() {
+		if !p.dead {
+			s := p.Engine.Status()
+			text += fmt.Sprintf("\nnode %d: %v, chosen %d, applied %d, troubles %q", s.Node, s.Role,
+				s.Chosen, s.Applied, s.Troubles)
+		}
+	}
+	return text
+}
+
+// onFailedStart does what the manual says about a node that does not start.
+func (w *World) onFailedStart(m *Machine, err error) {
+	w.note(m.ID, "does not start")
+	w.logf("%v", err)
+	m.startAt = w.now + time.Second
+	switch {
+	case disk.Full(err): // it waits for space
+	case len(m.damage) == 0 || !errors.As(err, new(*disk.CorruptError)):
+		w.Fail("start", "node %d does not start: %v", m.ID, err)
+	case !w.has("damaged record"):
+		w.Expect(DamagedStart)
+		w.wipe(m)
+	case w.healed:
+		// Emptying a directory is safe only on a minority, so the files are restored instead.
+		down := len(w.active()) - len(w.processes())
+		if w.Expect(DamagedStart); 2*down >= w.Plan.Nodes {
+			w.Expect(ScatteredDamage)
+		}
+		for _, undo := range slices.Backward(m.damage) {
+			undo()
+		}
+		m.damage = nil
+	}
+}
+
+func (w *World) wipe(m *Machine) {
+	w.note(m.ID, "gets an empty disk")
+	m.disk, m.damage, m.wiped = memfs.New(diskBytes), nil, true
+}
+
+// change runs a change of the members at a random node, unless one is in progress.
+func (w *World) change(run func(context.Context, *Process)) {
+	p := w.AnyProcess()
+	if p == nil || w.operator.changing {
+		return
+	}
+	w.operator.changing = true
+	p.Call(func() {
+		ctx, cancel := p.WithTimeout(context.Background(), 20*time.Second)
+		defer cancel()
+		run(ctx, p)
+	}, func() { w.operator.changing = false })
+}
+
+// replace gives the vote of a wiped machine to its new disk.
+func (w *World) replace(m *Machine) {
+	if p := w.running(m.ID); p == nil {
+		return
+	} else if p.Engine.Status().Votes {
+		m.wiped = false
+		return
+	}
+	w.change(func(ctx context.Context, p *Process) {
+		w.operator.why = p.member(ctx, adminapi.MemberRequest{Op: "replace", Node: uint8(m.ID),
+			WaitMS: 2000})
+	})
+}
+
+func (w *World) addWitness() {
+	w.change(func(ctx context.Context, p *Process) {
+		w.operator.why = p.member(ctx, adminapi.MemberRequest{Op: "add witness",
+			Node: uint8(witnessID), Witness: witnessURL, WaitMS: 2000})
+		w.operator.hasWitness = p.Engine.Status().Era > 1
+	})
+}
+
+// changeMembers adds a node, removes one, or moves the leadership.
+func (w *World) changeMembers(target *Process, down time.Duration) {
+	if !w.operator.founded {
+		return
+	}
+	w.disturb(20 * time.Second)
+	w.change(func(ctx context.Context, p *Process) {
+		// With an era, a change whose outcome is unknown cannot take effect after a later one.
+		r := adminapi.MemberRequest{Op: Pick(w.Random, "add", "remove", "remove", "lead"),
+			Node: uint8(target.ID()), Era: uint32(p.Engine.Status().Era), WaitMS: 3000}
+		switch {
+		case r.Era == 0: // this node has not met the cluster yet
+		case r.Op == "add":
+			w.addNode(ctx, p, r)
+		case r.Op == "lead":
+			_ = p.member(ctx, r) // any outcome will do
+		default:
+			w.note(target.ID(), "is to be removed")
+			if p.member(ctx, r) == nil {
+				w.After(0, func() { w.retire(target.machine, down) })
+			}
+		}
+	})
+}
+
+// addNode starts a new machine, and gives it a vote in one of the ways that the manual describes.
+func (w *World) addNode(ctx context.Context, p *Process, r adminapi.MemberRequest) {
+	id := paxos.NodeID(1 + slices.Index(w.machines[1:], nil))
+	if id == 0 || len(w.active()) == MaxNodes {
+		return
+	}
+	w.addMachine(id, true)
+	w.note(id, "is to be added")
+	// Whatever fails here leaves a learner behind, which must serve like any other node.
+	addresses := []string{w.machines[id].address()}
+	switch w.Random.IntN(3) {
+	case 0:
+		p.Sleep(time.Second) // until it is connected, so that the plan gets its number
+		_, _ = p.Engine.PlanMember(ctx, addresses, false)
+	case 1:
+		p.Sleep(time.Second)
+		_ = p.Engine.PlanAddress(ctx, id, addresses)
+		fallthrough
+	default:
+		r.Node = uint8(id)
+		_ = p.member(ctx, r)
+	}
+}
+
+// retire switches a removed machine off for good. Often the power then fails everywhere, since the
+// removal is promised to survive that.
+func (w *World) retire(m *Machine, down time.Duration) {
+	w.note(m.ID, "is switched off for good")
+	if m.retired = true; m.process != nil {
+		w.kill(m.process, 0)
+	}
+	if !w.healed && w.Chance(2) {
+		w.cutAllPower(nil, down)
+	}
+}
+
+// heal ends the faults. Those that last have been timed to end by now.
+func (w *World) heal() {
+	w.note(0, "the faults end")
+	w.healed = true
+	for _, m := range w.active() {
+		if m.startAt = min(m.startAt, w.now); m.process != nil {
+			m.process.files.KillAt(0, nil)
+		}
+	}
+}
+
+// probe asks one node after another to serve, and ends the run when all have.
+func (w *World) probe() {
+	o := &w.operator
+	if o.probing || o.changing {
+		return
+	}
+	i := slices.IndexFunc(w.active(), func(m *Machine) bool { return !o.served.Has(m.ID) })
+	if i < 0 {
+		for _, p := range w.processes() {
+			w.checkState(p)
+			w.service.Finish(p)
+		}
+		w.over = true
+		return
+	}
+	p := w.running(w.active()[i].ID)
+	if p == nil || p.stopping {
+		return
+	}
+	o.probing = true
+	p.Call(func() {
+		ctx, cancel := p.WithTimeout(context.Background(), 5*time.Second)
+		defer cancel()
+		if err := w.service.Probe(ctx, p); err != nil {
+			o.why = fmt.Errorf("node %d: %w", p.ID(), err)
+		} else {
+			o.served = o.served.With(p.ID())
+		}
+	}, func() { o.probing = false })
+}

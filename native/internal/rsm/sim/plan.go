@@ -1,0 +1,107 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// A Plan is the cluster, the load and the kinds of faults of one run. Each run uses only some kinds
+// of faults, because with all of them at once the cluster would rarely get far.
+type Plan struct {
+	Nodes   int
+	Witness bool // two nodes add a witness
+
+	Limits        paxos.Limits
+	SnapshotBytes int64
+	Election      time.Duration
+
+	DiskTime  time.Duration // the longest that a job takes on a healthy disk
+	LinkTime  time.Duration // the longest that a message takes on a healthy link
+	Bandwidth int           // of each link, in bytes per second; 0 for no limit
+	Loss      int           // one frame in so many is lost; 0 for none
+
+	Clients    int
+	ThinkTime  time.Duration // the longest pause of a client
+	ValueBytes int           // the largest value
+
+	Duration   time.Duration // of the faults
+	FaultPause time.Duration // the longest time between two
+	Faults     []string
+}
+
+func newRandom(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x53594e4f44)) }
+
+// Draw returns the plan of a seed without running it.
+func Draw(seed uint64, o Options) Plan { return draw(newRandom(seed), &o) }
+
+func draw(r *rand.Rand, o *Options) Plan {
+	const ms = time.Millisecond
+	p := Plan{
+		Nodes: Pick(r, 1, 2, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5),
+		Limits: paxos.Limits{Window: Pick(r, 8, 32, 64), EntryBytes: 4096,
+			WindowBytes: Pick(r, 16<<10, 64<<10), BatchEntries: 8, BatchBytes: 8 << 10},
+		SnapshotBytes: Pick[int64](r, 1, 1<<10, 8<<10, 64<<10, 1<<20),
+		Election:      Pick(r, 300*ms, 500*ms, 1000*ms),
+		DiskTime:      Pick(r, ms/5, ms, ms, 10*ms, 40*ms),
+		LinkTime:      Pick(r, ms/5, ms/5, 2*ms, 20*ms, 60*ms),
+		Bandwidth:     Pick(r, 0, 0, 0, 2<<20, 200<<10),
+		Loss:          Pick(r, 0, 0, 0, 500, 30),
+		Clients:       Pick(r, 1, 3, 8),
+		ThinkTime:     Pick(r, 30*ms, 200*ms, 600*ms),
+		ValueBytes:    Pick(r, 16, 300, 3000),
+		Duration:      Pick(r, 10*time.Second, 25*time.Second),
+		FaultPause:    Pick(r, 1000*ms, 3000*ms, 8000*ms),
+	}
+	p.Witness = p.Nodes == 2 && r.IntN(2) == 0
+	if o.Nodes != 0 || o.Witness {
+		p.Nodes, p.Witness = cmp.Or(o.Nodes, 2), o.Witness
+	}
+	// Damage is counted against a fixed set of voters, and a witness belongs to exactly two.
+	exclusive := Pick(r, "", changesMembers, damagesMinority, damagesMinority, damagesRecords)
+	if p.Witness || exclusive != changesMembers && p.Nodes < 3 {
+		exclusive = ""
+	}
+	// In a cluster of two every vote is needed, so a forgotten change cannot go unnoticed.
+	if exclusive == changesMembers && o.Nodes == 0 {
+		p.Nodes = Pick(r, p.Nodes, 2)
+	}
+	for _, f := range faults {
+		if f.group == "" && r.IntN(3) == 0 || f.group != "" && f.group == exclusive {
+			p.Faults = append(p.Faults, f.name)
+		}
+	}
+	// Any other fault would excuse what an overload does, so some runs have nothing else.
+	if r.IntN(16) == 0 {
+		p.Faults, p.Bandwidth, p.ValueBytes, p.Loss = []string{overload}, 200<<10, 3000, 0
+	}
+	if o.Calm {
+		p = Plan{Nodes: 3, Limits: p.Limits, SnapshotBytes: 64 << 10, Election: time.Second,
+			DiskTime: ms, LinkTime: ms, Clients: 3, ThinkTime: 600 * ms, ValueBytes: 300,
+			Duration: time.Minute}
+	}
+	return p
+}
+
+// String describes the plan in a few lines.
+func (p Plan) String() string {
+	nodes, links := fmt.Sprint(p.Nodes), "at most "+p.LinkTime.String()
+	if p.Witness {
+		nodes += " and a witness"
+	}
+	if p.Bandwidth > 0 {
+		links += fmt.Sprintf(", %d KiB/s", p.Bandwidth>>10)
+	}
+	if p.Loss > 0 {
+		links += fmt.Sprintf(", one frame in %d is lost", p.Loss)
+	}
+	return fmt.Sprintf("nodes:   %s; election timeout %v, window %d, a snapshot every %d bytes\n"+
+		"disks:   at most %v\nlinks:   %s\n"+
+		"clients: %d, with pauses of up to %v and values of up to %d bytes\nfaults:  for %v: %s\n",
+		nodes, p.Election, p.Limits.Window, p.SnapshotBytes, p.DiskTime, links, p.Clients,
+		p.ThinkTime, p.ValueBytes, p.Duration, cmp.Or(strings.Join(p.Faults, ", "), "none"))
+}

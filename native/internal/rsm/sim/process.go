@@ -1,0 +1,254 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/memfs"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/engine"
+)
+
+// A Machine is a node's number and disk. It outlives the processes that run on it.
+type Machine struct {
+	ID paxos.NodeID
+
+	disk    *memfs.Disk
+	process *Process // nil while the machine is down
+	startAt time.Duration
+	join    bool // a new directory joins instead of founding
+	retired bool // it was removed, and is switched off for good
+	wiped   bool // its disk is new, and needs the old one's vote
+
+	stalledUntil, slowUntil time.Duration
+	damage                  []func() // each undoes a flipped bit
+	events                  []byte   // for the trace
+}
+
+func (m *Machine) address() string { return fmt.Sprintf("node%d.test:2380", m.ID) }
+
+// A Process is one run of a node. It implements base.Env.
+type Process struct {
+	// Node is what the Service has opened, and Engine is the engine inside it.
+	Node   any
+	Engine *engine.Node
+
+	w       *World
+	machine *Machine
+	files   *memfs.FS
+	network *network
+
+	dead, paused bool
+	stopping     bool     // it is being stopped cleanly
+	frozen       []func() // the events that were due while it was paused
+	tasks        []*task  // that are waiting
+	current      *task
+}
+
+// ID returns the node's number.
+func (p *Process) ID() paxos.NodeID { return p.machine.ID }
+
+// Serves reports whether the process takes requests. It may be paused.
+func (p *Process) Serves() bool { return !p.dead && !p.stopping }
+
+// Now implements base.Env.
+func (p *Process) Now() time.Time { return epoch.Add(p.w.now) }
+
+// Random implements base.Env.
+func (p *Process) Random() uint64 { return p.w.Random.Uint64() }
+
+// Inline implements base.Env. Every job is an event of its own, so that others can overtake it.
+func (p *Process) Inline() bool { return false }
+
+// Close implements base.Env.
+func (p *Process) Close() {}
+
+// Run implements base.Env.
+func (p *Process) Run(kind base.JobKind, f func()) {
+	w, m := p.w, p.machine
+	delay := w.Between(2*time.Microsecond, 60*time.Microsecond)
+	switch kind {
+	case base.DiskJob:
+		delay = max(m.stalledUntil-w.now, 0) + w.Between(w.Plan.DiskTime/4, w.Plan.DiskTime)
+	case base.MachineJob:
+		delay += max(m.slowUntil-w.now, 0)
+	}
+	if w.Chance(200) { // the scheduler may keep any goroutine waiting
+		delay += w.Between(0, 20*time.Millisecond)
+	}
+	w.schedule(p, delay, f)
+}
+
+// AfterFunc implements base.Env.
+func (p *Process) AfterFunc(d time.Duration, f func()) base.Timer {
+	t := &timer{p: p, f: f}
+	t.Reset(d)
+	return t
+}
+
+// timer implements base.Timer. The loop resets its timer in most turns, so an event that is already
+// scheduled is reused where it can be.
+type timer struct {
+	p       *Process
+	f       func()
+	set     bool
+	at      time.Duration // when it is due
+	eventAt time.Duration // of its earliest event; 0 for none
+}
+
+func (t *timer) Reset(d time.Duration) bool {
+	w, wasSet := t.p.w, t.set
+	t.set, t.at = true, w.now+max(d, time.Microsecond)
+	if at := t.at; t.eventAt == 0 || at < t.eventAt {
+		t.eventAt = at
+		w.schedule(t.p, at-w.now, func() { t.onEvent(at) })
+	}
+	return wasSet
+}
+
+func (t *timer) onEvent(at time.Duration) {
+	if at != t.eventAt {
+		return
+	}
+	t.eventAt = 0
+	if left := t.at - t.p.w.now; t.set && left > 0 {
+		t.Reset(left)
+	} else if t.Stop() {
+		t.f()
+	}
+}
+
+func (t *timer) Stop() (wasSet bool) {
+	wasSet, t.set = t.set, false
+	return wasSet
+}
+
+// WithTimeout implements base.Env.
+func (p *Process) WithTimeout(ctx context.Context, d time.Duration) (context.Context,
+	context.CancelFunc) {
+	inner, cancel := context.WithCancelCause(ctx)
+	p.w.schedule(p, d, func() { cancel(context.DeadlineExceeded) })
+	return timeoutContext{inner}, func() { cancel(nil) }
+}
+
+// timeoutContext reports its cause as its error, so that it can end with DeadlineExceeded.
+type timeoutContext struct{ context.Context }
+
+func (c timeoutContext) Err() error {
+	if c.Context.Err() == nil {
+		return nil
+	}
+	return context.Cause(c.Context)
+}
+
+// A task is a coroutine that runs code which blocks.
+type task struct {
+	resume func() (struct{}, bool)
+	cancel func()
+	yield  func(struct{}) bool
+
+	ready, stopped, done <-chan struct{}
+	until                time.Duration // 0 for no limit
+}
+
+// killed is the panic that unwinds a task whose process has died.
+type killed struct{}
+
+// Go implements base.Env. If the process dies, the task's deferred calls run.
+func (p *Process) Go(f func()) {
+	t := new(task)
+	t.resume, t.cancel = iter.Pull(func(yield func(struct{}) bool) {
+		defer func() {
+			if r := recover(); r != nil && r != (killed{}) {
+				p.w.Fail("panic", "%v\n%s", r, debug.Stack())
+			}
+		}()
+		t.yield = yield
+		f()
+	})
+	t.until = p.w.now + time.Microsecond
+	p.tasks = append(p.tasks, t)
+	p.w.schedule(p, time.Microsecond, func() {})
+}
+
+// Wait implements base.Env.
+func (p *Process) Wait(ctx context.Context, ready, stopped <-chan struct{},
+	limit time.Duration) error {
+	t := p.current
+	if t == nil {
+		panic("sim: code outside a task waits; the loop and its jobs must not")
+	}
+	t.ready, t.stopped, t.done, t.until = ready, stopped, ctx.Done(), 0
+	if limit != 0 {
+		t.until = p.w.now + limit
+		p.w.schedule(p, limit, func() {})
+	}
+	if !t.canResume(p.w.now) && !t.yield(struct{}{}) {
+		panic(killed{})
+	}
+	switch {
+	case base.Closed(ready):
+		return nil
+	case base.Closed(stopped):
+		return base.ErrStopped
+	case ctx.Err() != nil:
+		return ctx.Err()
+	}
+	return base.ErrTimeout
+}
+
+// Sleep makes a task wait.
+func (p *Process) Sleep(d time.Duration) { _ = p.Wait(context.Background(), nil, nil, d) }
+
+func (t *task) canResume(now time.Duration) bool {
+	return base.Closed(t.ready) || base.Closed(t.stopped) || base.Closed(t.done) ||
+		t.until != 0 && now >= t.until
+}
+
+// resumeTasks runs the tasks that can go on, until none can.
+func (p *Process) resumeTasks() {
+	for i := 0; i < len(p.tasks) && !p.dead && !p.w.over; i++ {
+		t := p.tasks[i]
+		if !t.canResume(p.w.now) {
+			continue
+		}
+		p.current = t
+		if _, waits := t.resume(); !waits {
+			p.tasks = slices.DeleteFunc(p.tasks, func(other *task) bool { return other == t })
+		}
+		p.current, i = nil, -1 // it may have released an earlier task
+	}
+}
+
+// unwind ends all tasks.
+func (p *Process) unwind() {
+	for len(p.tasks) > 0 {
+		t := p.tasks[0]
+		p.tasks = p.tasks[1:]
+		t.cancel()
+	}
+}
+
+// Call runs f as a task, and then calls done in the world, even if the process has died before f
+// could start or finish.
+func (p *Process) Call(f func(), done func()) {
+	p.Go(f)
+	t := p.tasks[len(p.tasks)-1]
+	resume, cancel := t.resume, t.cancel
+	t.resume = func() (struct{}, bool) {
+		_, waits := resume()
+		if !waits {
+			p.w.After(0, done)
+		}
+		return struct{}{}, waits
+	}
+	t.cancel = func() {
+		cancel()
+		p.w.After(0, done)
+	}
+}

@@ -1,0 +1,241 @@
+package sim
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/memfs"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// A Service is the state machine under test, together with its clients. The methods that get a
+// Process run as tasks of that process, except for Open, so they may call the node and wait.
+type Service interface {
+	// Open opens a node with the settings of cfg, passes its engine's configuration through adjust,
+	// and sets p.Node and p.Engine.
+	Open(p *Process, cfg *base.Config, adjust func(*base.Config)) error
+	// Chosen is called once for each slot, in order. It returns the hash that the state should have
+	// afterwards, if it knows.
+	Chosen(slot paxos.Slot, e *paxos.Entry) (hash uint64, known bool)
+	// Operate does one random operation of a client, and checks its outcome.
+	Operate(ctx context.Context, p *Process)
+	// Overload starts so many commands at once, whose clients leave after the given time.
+	Overload(p *Process, commands int, patience time.Duration)
+	// Probe writes and reads once, and returns why that has failed.
+	Probe(ctx context.Context, p *Process) error
+	// Finish makes the last checks, when every node has served again.
+	Finish(p *Process)
+}
+
+// Options narrow what a seed may draw.
+type Options struct {
+	Nodes   int  // 0 leaves it to the seed
+	Witness bool // two nodes and a witness
+	Calm    bool // three nodes, a light load and no faults
+	// Trace keeps the events and the log. It does not change the run.
+	Trace bool
+}
+
+// MaxNodes is the size of the largest cluster that a run may begin with.
+const MaxNodes = 7
+
+// A Result is the outcome of one run.
+type Result struct {
+	Seed    uint64
+	Plan    Plan
+	Hash    uint64 // of the time of every event and the bytes of every message
+	Virtual time.Duration
+	Events  int64
+	Answers int64          // operations of clients that succeeded and were checked
+	Faults  map[string]int // how often each was injected
+
+	Failure  *Failure // nil if all checks have passed
+	Expected []string // the ExpectedFailures that occurred
+
+	// These are set only with Options.Trace.
+	Trace *flight.Trace
+	Log   []string
+}
+
+// A Failure is the first check that failed.
+type Failure struct {
+	Name   string
+	At     time.Duration
+	Detail string
+}
+
+// The known failures.
+const (
+	FullDisk        = "one-full-disk-stops-all-writes"
+	DamagedStart    = "damage-keeps-a-node-from-starting"
+	ScatteredDamage = "damage-on-most-nodes-stops-the-cluster"
+	LateRenewal     = "renewal-waits-behind-writes"
+)
+
+// ExpectedFailures describes each known failure.
+var ExpectedFailures = map[string]string{
+	FullDisk: "a full disk raises an alarm that stops all writes until an operator clears it",
+	DamagedStart: "a node with a damaged file does not repair it from its peers, and its disk " +
+		"must be replaced",
+	ScatteredDamage: "with different records damaged on most nodes, too few can start, although " +
+		"every entry still exists somewhere",
+	LateRenewal: "under overload, a lease ends although its client kept trying to renew it",
+}
+
+// Run runs one seed.
+func Run(seed uint64, o Options, newService func(*World) Service) *Result {
+	w := &World{Random: newRandom(seed), options: o,
+		result:  &Result{Seed: seed, Faults: map[string]int{}},
+		history: history{disks: map[life]paxos.DiskID{}, hashes: map[paxos.Slot]uint64{}}}
+	w.Plan = draw(w.Random, &o)
+	w.service = newService(w)
+	if w.Plan.Witness {
+		w.witness = &witness{disk: paxos.WitnessDisk(seed), rows: map[paxos.Slot][]byte{}}
+	}
+	for id := range w.Plan.Nodes {
+		w.addMachine(paxos.NodeID(id+1), false)
+	}
+	w.supervise()
+	for range w.Plan.Clients {
+		w.runClient()
+	}
+	w.scheduleFault()
+	w.After(w.Plan.Duration, w.heal)
+	w.runEvents()
+
+	w.over = true
+	for _, p := range w.processes() {
+		p.unwind()
+	}
+	w.result.Plan, w.result.Virtual = w.Plan, w.now
+	if o.Trace {
+		w.result.Trace, w.result.Log = w.trace(), w.log
+	}
+	return w.result
+}
+
+// diskBytes is the capacity of a disk that is not full.
+const diskBytes = 256 << 20
+
+func (w *World) addMachine(id paxos.NodeID, join bool) {
+	w.machines[id] = &Machine{ID: id, disk: memfs.New(diskBytes), join: join,
+		startAt: w.now + w.Between(0, 300*time.Millisecond)}
+}
+
+// active returns the machines that are not retired.
+func (w *World) active() (all []*Machine) {
+	for _, m := range w.machines {
+		if m != nil && !m.retired {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// running returns the process of a node, or nil.
+func (w *World) running(id paxos.NodeID) *Process {
+	if m := w.machines[id]; m != nil && m.process != nil && !m.process.dead {
+		return m.process
+	}
+	return nil
+}
+
+func (w *World) processes() (all []*Process) {
+	for _, m := range w.machines {
+		if m != nil && m.process != nil {
+			all = append(all, m.process)
+		}
+	}
+	return all
+}
+
+// AnyProcess returns a random process that is running, or nil. It may be paused.
+func (w *World) AnyProcess() *Process {
+	all := slices.DeleteFunc(w.processes(), func(p *Process) bool { return !p.Serves() })
+	if len(all) == 0 {
+		return nil
+	}
+	return Pick(w.Random, all...)
+}
+
+// runClient runs one operation after another, each at a random node, until the faults end.
+func (w *World) runClient() {
+	w.After(w.Between(0, w.Plan.ThinkTime), func() {
+		p := w.AnyProcess()
+		switch {
+		case w.healed:
+		case p == nil || w.now < w.quietUntil:
+			w.runClient()
+		default:
+			p.Call(func() {
+				patience := Pick(w.Random, 50*time.Millisecond, time.Second, 15*time.Second)
+				ctx, cancel := p.WithTimeout(context.Background(), patience)
+				defer cancel()
+				w.service.Operate(ctx, p)
+			}, w.runClient)
+		}
+	})
+}
+
+// start starts a process on a machine.
+func (w *World) start(m *Machine) {
+	if w.Chance(4) {
+		w.inspect(m)
+	}
+	p := &Process{w: w, machine: m, files: m.disk.Mount()}
+	m.process = p
+	if w.has(crashInJob) && !w.healed && w.Chance(8) {
+		w.armFuse(p)
+	}
+	cfg := base.Config{Dir: "node" + strconv.Itoa(int(m.ID)), Cluster: "sim", Node: m.ID,
+		Peers: map[paxos.NodeID]string{}, Join: m.join, Election: w.Plan.Election,
+		Limits: w.Plan.Limits, SegmentBytes: 32 << 10, SnapshotBytes: w.Plan.SnapshotBytes,
+		ClientURLs: []string{"http://" + m.address()}, TraceValues: w.result.Seed%2 == 0,
+		Logger: slog.New(logHandler{w, m.ID})}
+	for _, other := range w.active() {
+		cfg.Peers[other.ID] = other.address()
+	}
+	cfg.Join = cfg.Join && len(cfg.Peers) > 1
+	err := w.service.Open(p, &cfg, func(c *base.Config) {
+		c.Env, c.Files, c.Observer, w.dialect = p, p.files, &observer{p: p}, c.Dialect
+		// The noop after a change of members is for older voters. It would hide a change that
+		// this version reports before it is durable.
+		if w.result.Seed%4 != 0 {
+			c.Dialect.Noop = nil
+		}
+		if w.options.Trace {
+			c.OnEvent = func(line []byte) { m.events = append(append(m.events, line...), '\n') }
+		}
+	})
+	switch {
+	case p.dead: // the fuse has blown, and ends the process
+	case err != nil:
+		p.dead, m.process = true, nil
+		w.onFailedStart(m, err)
+	default:
+		w.checkState(p)
+	}
+}
+
+// kill ends a process at once. Its machine starts another after the given time.
+func (w *World) kill(p *Process, down time.Duration) {
+	m := p.machine
+	if m.process != p {
+		return
+	}
+	p.dead, m.process, m.startAt = true, nil, w.now+down
+	w.disturb(down)
+	p.files.Kill()
+	p.unwind()
+	if p.network != nil {
+		p.network.Close()
+	}
+}
+
+// disturb notes that a fault lasts for so long.
+func (w *World) disturb(d time.Duration) { w.disturbedAt = max(w.disturbedAt, w.now+d) }

@@ -1,0 +1,60 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strconv"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/flight"
+)
+
+// note records what happens to a node, as a verb phrase. Node 0 stands for the whole cluster.
+func (w *World) note(id paxos.NodeID, text string) {
+	if !w.options.Trace {
+		return
+	}
+	m := w.machines[id]
+	if id == 0 {
+		w.logf("*** %s", text)
+		m, text = w.active()[0], "sees that "+text
+	} else {
+		w.logf("*** node %d %s", id, text)
+	}
+	m.events = fmt.Appendf(m.events, `{"event":0,"at":%d,"node":"%d","kind":"note","note":%s}`+"\n",
+		epoch.Add(w.now).UnixMicro(), m.ID, strconv.Quote(text))
+}
+
+// trace merges the events of all nodes, as `synod trace` does for a real cluster.
+func (w *World) trace() *flight.Trace {
+	var all []*flight.Recording
+	for _, m := range w.machines {
+		if m != nil && len(m.events) > 0 {
+			all = append(all, &flight.Recording{Events: m.events, Dead: m.process == nil})
+		}
+	}
+	return flight.Merge(all, 0)
+}
+
+// logHandler adds the log of a node to that of the run. It accepts records whether or not the run
+// keeps them, because each is a job, and Options.Trace must not change the run.
+type logHandler struct {
+	w  *World
+	id paxos.NodeID
+}
+
+func (h logHandler) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelInfo }
+func (h logHandler) WithAttrs([]slog.Attr) slog.Handler           { return h }
+func (h logHandler) WithGroup(string) slog.Handler                { return h }
+
+func (h logHandler) Handle(_ context.Context, r slog.Record) error {
+	if h.w.options.Trace {
+		text := r.Message
+		for a := range r.Attrs {
+			text += " " + a.String()
+		}
+		h.w.logf("node %d: %s", h.id, text)
+	}
+	return nil
+}

@@ -1,0 +1,107 @@
+package sim
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/wire"
+)
+
+const (
+	witnessID  paxos.NodeID = 3
+	witnessURL              = "wss://witness.test/one"
+)
+
+// witness is a paxos.Witness whose storage is in memory and never fails.
+type witness struct {
+	core  *paxos.Witness // nil before the first request
+	disk  paxos.DiskID
+	slots []paxos.Slot // of the rows, in order
+	rows  map[paxos.Slot][]byte
+}
+
+func (x *witness) Next(s paxos.Slot) (paxos.Slot, []byte) {
+	if i, _ := slices.BinarySearch(x.slots, s); i < len(x.slots) {
+		return x.slots[i], x.rows[x.slots[i]]
+	}
+	return 0, nil
+}
+
+func (x *witness) Put(s paxos.Slot, row []byte) {
+	i, found := slices.BinarySearch(x.slots, s)
+	switch x.rows[s] = bytes.Clone(row); {
+	case row != nil && !found:
+		x.slots = slices.Insert(x.slots, i, s)
+	case row == nil && found:
+		x.slots = slices.Delete(x.slots, i, i+1)
+	}
+}
+
+// witnessLink implements base.WitnessLink.
+type witnessLink struct {
+	p         *Process
+	cfg       wire.WitnessConfig
+	connected bool
+	arrival   [2]time.Duration // of the last request, and of the last answer
+}
+
+// NewWitness implements base.Env.
+func (p *Process) NewWitness(c wire.WitnessConfig) base.WitnessLink {
+	return &witnessLink{p: p, cfg: c}
+}
+
+func (l *witnessLink) Probe(context.Context) ([16]byte, error) { return l.Status() }
+
+func (l *witnessLink) Connect() (stop func()) {
+	l.connected = true
+	return func() { l.connected = false }
+}
+
+func (l *witnessLink) Status() ([16]byte, error) {
+	if w := l.p.w; !w.apart(l.p.ID(), witnessID) {
+		return w.witness.disk, nil
+	}
+	return [16]byte{}, errors.New("the link is cut")
+}
+
+// travel returns how long the next request (0) or answer (1) takes. Both keep their order.
+func (l *witnessLink) travel(direction int) time.Duration {
+	w := l.p.w
+	l.arrival[direction] = max(l.arrival[direction], w.now+w.delay(l.p.ID(), witnessID))
+	return l.arrival[direction] - w.now
+}
+
+func (l *witnessLink) Send(msg []byte) {
+	w, x := l.p.w, l.p.w.witness
+	if !l.connected || w.apart(l.p.ID(), witnessID) {
+		return
+	}
+	msg = bytes.Clone(msg)
+	w.After(l.travel(0), func() {
+		limits := w.Plan.Limits
+		var m paxos.Message
+		_, err := paxos.DecodeMessage(msg, &m, make([]paxos.Entry, limits.BatchEntries))
+		if x.core == nil && err == nil {
+			x.core, err = paxos.OpenWitness(limits, 64*limits.WindowBytes, x)
+		}
+		if err != nil {
+			w.Fail("witness", "%v", err)
+			return
+		}
+		election := paxos.Time(binary.LittleEndian.Uint64(l.cfg.Head))
+		x.core.Step(paxos.Time(w.now), election, &m, func(answer *paxos.Message) {
+			b := paxos.AppendMessage(nil, answer)
+			w.schedule(l.p, l.travel(1), func() {
+				if l.connected {
+					l.cfg.Receive(x.disk, b)
+				}
+			})
+		})
+	})
+}

@@ -1,0 +1,160 @@
+package sim
+
+import (
+	"container/heap"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// epoch is the wall clock at the beginning of every run.
+var epoch = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
+
+// A World is one run.
+type World struct {
+	// Random is the source of every choice. A Service must use no other.
+	Random *rand.Rand
+	Plan   Plan
+
+	now     time.Duration
+	events  eventQueue
+	seq     uint64
+	result  *Result
+	options Options
+	service Service
+	dialect base.Dialect // of the service
+
+	machines [paxos.MaxNodes]*Machine // nil for numbers that are not in use
+	links    [paxos.MaxNodes][paxos.MaxNodes]link
+	witness  *witness
+	history  history
+	operator operator
+
+	healed      bool          // the faults have ended
+	over        bool          // the run has ended
+	disturbedAt time.Duration // until when some fault other than overload lasts
+	quietUntil  time.Duration // clients and faults pause until then, while a trap is set
+	overloadAt  time.Duration // when the last overload began; 0 for never
+	log         []string      // the last lines that nodes and faults have logged
+}
+
+// An event is something that happens at a virtual time, in a process or in the world itself.
+type event struct {
+	at      time.Duration
+	seq     uint64
+	process *Process // nil for the world
+	run     func()
+}
+
+type eventQueue []event
+
+func (q eventQueue) Len() int      { return len(q) }
+func (q eventQueue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
+func (q eventQueue) Less(i, j int) bool {
+	return q[i].at < q[j].at || q[i].at == q[j].at && q[i].seq < q[j].seq
+}
+
+// Push and Pop move no values, so that no event has to be boxed. The callers do that.
+func (q *eventQueue) Push(any) {}
+func (q *eventQueue) Pop() any {
+	*q = (*q)[:len(*q)-1]
+	return nil
+}
+
+// Now returns the virtual time since the beginning of the run.
+func (w *World) Now() time.Duration { return w.now }
+
+// After runs f in the world after a delay.
+func (w *World) After(d time.Duration, f func()) { w.schedule(nil, d, f) }
+
+func (w *World) schedule(p *Process, d time.Duration, f func()) {
+	w.seq++
+	w.events = append(w.events, event{w.now + max(d, 0), w.seq, p, f})
+	heap.Push(&w.events, nil)
+}
+
+// Between returns a random duration from lo to hi.
+func (w *World) Between(lo, hi time.Duration) time.Duration {
+	return lo + time.Duration(w.Random.Int64N(int64(hi-lo)+1))
+}
+
+// Chance returns true once in n calls, on average.
+func (w *World) Chance(n int) bool { return w.Random.IntN(n) == 0 }
+
+// Pick returns a random one of the choices.
+func Pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+// runEvents runs until the run is over or has failed.
+func (w *World) runEvents() {
+	defer func() {
+		if p := recover(); p != nil {
+			w.Fail("panic", "%v\n%s", p, debug.Stack())
+		}
+	}()
+	for !w.over && len(w.events) > 0 {
+		e := w.events[0]
+		heap.Pop(&w.events)
+		w.now = e.at
+		w.result.Events++
+		w.mix(uint64(e.at), e.seq)
+		switch p := e.process; {
+		case p == nil:
+			e.run()
+		case p.dead:
+		case p.paused:
+			p.frozen = append(p.frozen, e.run)
+		default:
+			e.run()
+			p.resumeTasks()
+		}
+	}
+}
+
+// mix adds numbers to the hash of the run.
+func (w *World) mix(numbers ...uint64) {
+	for _, n := range numbers {
+		w.result.Hash = (w.result.Hash ^ n) * 0x100000001b3
+	}
+}
+
+func (w *World) mixBytes(b []byte) { w.mix(uint64(crc32.ChecksumIEEE(b))) }
+
+// Fail ends the run with a failure, unless it has already failed.
+func (w *World) Fail(name, format string, args ...any) {
+	if !w.over {
+		w.over = true
+		w.result.Failure = &Failure{Name: name, At: w.now, Detail: fmt.Sprintf(format, args...)}
+		w.note(0, "the check \""+name+"\" fails")
+	}
+}
+
+// Expect reports a known failure. The run goes on.
+func (w *World) Expect(name string) {
+	if _, known := ExpectedFailures[name]; !known {
+		panic("sim: " + name + " is not an expected failure")
+	}
+	if !slices.Contains(w.result.Expected, name) {
+		w.result.Expected = append(w.result.Expected, name)
+	}
+	w.logf("expected failure: %s", name)
+}
+
+// CalmSince reports whether no fault, apart from overload, was active at any time since then.
+func (w *World) CalmSince(since time.Duration) bool { return w.disturbedAt < since }
+
+// Overloaded reports whether clients have overloaded a node at any time in this run.
+func (w *World) Overloaded() bool { return w.overloadAt != 0 }
+
+// logf adds a line to the log, if the run keeps one.
+func (w *World) logf(format string, args ...any) {
+	if w.options.Trace {
+		at := fmt.Sprintf("%10.6f ", w.now.Seconds())
+		w.log = append(w.log, at+fmt.Sprintf(format, args...))
+	}
+}

@@ -1,0 +1,95 @@
+package storesim
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rsm/sim"
+)
+
+// lease is what the holder of a lease knows, and when the lease really ended.
+type lease struct {
+	id  int64
+	ttl time.Duration
+	// renewedAt is when the last request was sent that granted or renewed it. The holder may rely
+	// on the lease for its TTL from then on.
+	renewedAt time.Duration
+	renewals  int           // how many more times the holder wants to renew it
+	endedAt   time.Duration // when its end was chosen; 0 while it lives
+}
+
+func (s *service) lease(id int64) *lease {
+	if s.leases[id] == nil {
+		s.leases[id] = &lease{id: id}
+	}
+	return s.leases[id]
+}
+
+// grant grants a lease, attaches a key to it, and has it kept alive for a while.
+func (s *service) grant(ctx context.Context, p *sim.Process) {
+	ttl, sentAt := 2+s.w.Random.Int64N(3), s.w.Now()
+	b, err := nodeOf(p).Do(ctx, encode(kv.Request{Op: kv.OpLeaseGrant, Lease: kv.Lease{TTL: ttl}}))
+	if err != nil || decode(b).Code != kv.OK {
+		return
+	}
+	l := s.lease(decode(b).Leases[0].ID)
+	l.ttl, l.renewals = time.Duration(ttl)*time.Second, s.w.Random.IntN(12)
+	s.renewed(l, sentAt)
+	s.keepAlive(l, p, l.ttl/3)
+	_ = s.put(ctx, p, l.id) // any outcome will do
+}
+
+// keepAlive renews a lease after a pause. Like a real client, the holder stays with a node until a
+// request fails there.
+func (s *service) keepAlive(l *lease, p *sim.Process, pause time.Duration) {
+	s.w.After(pause, func() {
+		if p == nil || !p.Serves() {
+			p = s.w.AnyProcess()
+		}
+		var nextNode *sim.Process
+		next := 100 * time.Millisecond
+		if l.renewals == 0 || l.endedAt != 0 {
+			return
+		} else if p == nil {
+			s.keepAlive(l, nil, next)
+			return
+		}
+		p.Call(func() {
+			sentAt := s.w.Now()
+			leases, err := nodeOf(p).KeepAlive(context.Background(), []int64{l.id})
+			if err == nil && leases[0].TTL > 0 {
+				l.renewals, nextNode, next = l.renewals-1, p, l.ttl/3
+				s.renewed(l, sentAt)
+			}
+		}, func() { s.keepAlive(l, nextNode, next) })
+	})
+}
+
+func (s *service) renewed(l *lease, sentAt time.Duration) {
+	l.renewedAt = sentAt
+	s.checkEnd(l)
+}
+
+// noteExpiry notes the leases that a command of the log has ended.
+func (s *service) noteExpiry(r kv.Response) {
+	if r.Code != kv.OK || r.Op != kv.OpLeaseExpire {
+		return
+	}
+	for _, ended := range r.Leases {
+		l := s.lease(ended.ID)
+		l.endedAt = cmp.Or(l.endedAt, s.w.Now())
+		s.checkEnd(l)
+		if l.renewals > 0 && s.w.Overloaded() && s.w.CalmSince(l.renewedAt) {
+			s.w.Expect(sim.LateRenewal)
+		}
+	}
+}
+
+func (s *service) checkEnd(l *lease) {
+	if promised := l.renewedAt + l.ttl; l.endedAt != 0 && l.endedAt < promised {
+		s.w.Fail("lease", "lease %x ends %v before its holder expects it to", l.id,
+			promised-l.endedAt)
+	}
+}

@@ -1,0 +1,55 @@
+package storesim
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/rsm/sim"
+)
+
+// Each seed runs twice, because iteration over a map or a goroutine in the wrong place shows only
+// as a difference between two runs. Some of the second runs keep a trace, which must change
+// nothing.
+func TestFixedSeedsPassEveryCheckAndRepeatExactly(t *testing.T) {
+	c := sim.Campaign{First: 1, Count: 200}
+	r := c.Run(t.Context(), func(seed uint64) *sim.Result {
+		first, second := Run(seed, sim.Options{}), Run(seed, sim.Options{Trace: seed%10 == 0})
+		assert.Equal(t, first.Hash, second.Hash, "two runs of seed %d differ", seed)
+		return first
+	})
+	for _, x := range r.Failed {
+		t.Fatalf("synod fuzz --whole-node --seed %d: %s: %s", x.Seed, x.Failure.Name,
+			x.Failure.Detail)
+	}
+	assert.Greater(t, r.Answers, 100*r.Runs, "the clients hardly get an answer")
+	assert.ElementsMatch(t, sim.FaultNames(), slices.Collect(maps.Keys(r.Faults)))
+	// A failure that has been fixed must leave the list, so that it counts if it comes back.
+	assert.ElementsMatch(t, slices.Collect(maps.Keys(sim.ExpectedFailures)),
+		slices.Collect(maps.Keys(r.Expected)))
+}
+
+func TestATraceHasTheFaultsAndTheMessagesOfItsRun(t *testing.T) {
+	r := Run(1, sim.Options{Nodes: 3, Trace: true})
+	lines := string(r.Trace.Lines())
+	require.Zero(t, r.Trace.Skipped)
+	assert.Contains(t, lines, "the faults end")
+	assert.Contains(t, lines, `"kind":"send"`)
+	assert.Len(t, r.Trace.Nodes, 3)
+	assert.Contains(t, strings.Join(r.Log, "\n"), "node 2: ")
+}
+
+// BenchmarkCalmCluster reports how fast three lightly loaded nodes run. Use -cpu 1, so that the
+// garbage collector's time counts too.
+func BenchmarkCalmCluster(b *testing.B) {
+	var virtual time.Duration
+	for seed := uint64(1); b.Loop(); seed++ {
+		virtual += Run(seed, sim.Options{Calm: true}).Virtual
+	}
+	b.ReportMetric(virtual.Seconds()/b.Elapsed().Seconds(), "virtual-s/s")
+}
