@@ -180,6 +180,7 @@ soak: build firefox mutants systems
 	bin/synod fuzz --for $(SOAK)
 	bin/synod fuzz --witness --for $(SOAK)
 	bin/synod fuzz --adversary --for $(SOAK)
+	cd bin && ./synod fuzz --whole-node --for $(SOAK)
 	for package in $$(go list ./core/... ./native/... ./wasm/...); do \
 	  for target in $$(go test -list '^Fuzz' "$$package" | grep '^Fuzz' || true); do \
 	    go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(SOAK) "$$package"; \
@@ -241,6 +242,10 @@ built := SYNOD_COMMAND='$(CURDIR)/bin/synod' SYNOD_EDGE='$(CURDIR)/wasm/edge/bui
 
 # The parts of `make test`.
 
+# The tests of these packages run simulations in one thread, where the race detector finds nothing.
+simulated := $(addprefix github.com/synodlab/synod/native/, \
+	fuzz internal/storesim rsm/rsmtest examples/locks)
+
 ## lint: check the formatting, and run go vet, staticcheck and the page's linters
 lint: playground/node_modules/.package-lock.json
 	@unformatted=$$(gofmt -l $(call go_files,core native wasm playground .ci)); \
@@ -284,7 +289,7 @@ unit: build
 ## race: run the tests of native, most of them with the race detector
 # Goroutines live in native alone. The command starts whole nodes, each a process that the detector
 # makes many times slower, so one of its tests stands for all; `make soak` runs the rest.
-race: detected = $(shell go list ./native/... | grep -v -e '/fuzz$$' -e /native/synod)
+race: detected = $(filter-out $(simulated),$(shell go list ./native/... | grep -v /native/synod))
 # These tests only go through the bytes of files, for which the detector takes minutes.
 race: bytewise = TornAtAnyByte|AnyChangedByte|AmongFalseFrames|ReleasedNodesLeft|OfAReleasedNode
 race:
@@ -294,10 +299,14 @@ race:
 	CGO_ENABLED=1 go test -race -timeout 10m -run 'WhileLeadersAreKilled$$' ./native/synod
 	go test -timeout 10m ./native/synod/...
 
-## simulation: run fixed seeds of the swarm and the adversary, which must reach 97% of core/paxos
+## simulation: run fixed seeds of the simulators, and check how much of the code they reach
 simulation:
-	go test -timeout 10m ./native/fuzz
+	go test -timeout 10m $(filter-out %/storesim,$(simulated))
 	go run ./.ci/coverage
+	go test -timeout 10m ./native/internal/storesim \
+	  -coverpkg="$$(go list ./native/internal/rsm/... | grep -v '/sim$$' | paste -sd, -)" | \
+	  awk '{ sub(/ in github.*/, " in native/internal/rsm"); print } \
+	    sub(/.*coverage: /, "") && $$1 + 0 < 85 { print "at least 85% must be reached"; exit 1 }'
 
 ## wasm-tests: run `make wasm-core` and `make wasm-hosts`
 wasm-tests: wasm-core wasm-hosts

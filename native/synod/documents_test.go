@@ -176,7 +176,8 @@ func TestTheManualNamesEveryEndpoint(t *testing.T) {
 // What a node says is looked up in the manual word by word.
 func TestTheManualQuotesWhatANodeSays(t *testing.T) {
 	var source strings.Builder
-	for _, dir := range []string{"../node", "../web", "../disk", "../wire", "../internal/certs"} {
+	for _, dir := range []string{"../node", "../web", "../disk", "../wire", "../internal/certs",
+		"../internal/rsm/*"} {
 		names, err := filepath.Glob(dir + "/*.go")
 		require.NoError(t, err)
 		for _, name := range names {

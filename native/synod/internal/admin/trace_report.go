@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"os"
@@ -9,12 +8,9 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
-
-// traceLinkBytes bounds the link of a trace, so that a terminal shows it and a chat takes it.
-const traceLinkBytes = 8000
 
 // TraceReport is what `synod trace` has written. Its fields in JSON are for scripts.
 type TraceReport struct {
@@ -63,18 +59,8 @@ func (r *TraceReport) write(found []*origin, last time.Duration, publicURL strin
 		}
 		r.Nodes = append(r.Nodes, n)
 	}
-	lines, lacks := t.Abridge(func(lines []byte) bool {
-		return len(lines) <= link.MaxTextBytes && len(traceLink(lines)) <= traceLinkBytes
-	})
-	if r.LinkEvents, r.LinkLacks = bytes.Count(lines, []byte("\n")), lacks; r.LinkEvents > 0 {
-		r.Link = publicURL + traceLink(lines)
-	}
+	r.Link, r.LinkEvents, r.LinkLacks = cli.TraceLink(t, publicURL)
 	return nil
-}
-
-// traceLink makes the link of events as the page does: that of a text, under another letter.
-func traceLink(lines []byte) string {
-	return strings.Replace(link.Link{Text: string(lines)}.String(), "#s=", "#t=", 1)
 }
 
 // Print writes the report for people.

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodlab/synod/native/fuzz"
+	"github.com/synodlab/synod/native/internal/rsm/sim"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -29,6 +30,7 @@ type fuzzFlags struct {
 	json, keepGoing bool
 	show, witness   bool
 	adversary       bool
+	wholeNode       bool
 	budget          fuzz.Budget // to make a failure smaller
 	publicURL       string
 	one             bool   // --seed was given
@@ -59,6 +61,12 @@ back, moves each node's clock separately, and gives a node several inputs before
 Then the faults end, and a command must be answered within 40 election timeouts, even if only a
 bare quorum is left. Use it for bugs that need a rare order of events.
 
+With --whole-node the cluster consists of complete nodes: the loop, the log and snapshot files on
+a disk in memory, and the store with its leases and watches. Power fails, bits flip, disks stall
+and fill up, clients overload a node, and members change. A failure is written as a trace and a
+log, in the current directory, with a link that opens it in the page. Known failures are listed by
+name, and do not fail the run.
+
 A seed is the same run on every machine. Without --seeds, --for or --events the seeds are 1 to
 200; with --for alone they begin at a number that the clock gives. The report ends with the
 faults that happened, and with a table of what happened to the messages of each kind, by the role
@@ -70,6 +78,7 @@ the command that repeats its seed. The exit code is 0 if nothing failed, 1 if so
 		Example: `  synod fuzz --seeds 1000
   synod fuzz --for 10m --nodes 5
   synod fuzz --adversary --for 10m
+  synod fuzz --whole-node --for 10m
   synod fuzz --seed 43
   synod fuzz --seed 43 --show > 43.synod`,
 		Args: cli.NoArgs,
@@ -88,6 +97,8 @@ the command that repeats its seed. The exit code is 0 if nothing failed, 1 if so
 	flags.BoolVar(&f.witness, "witness", false, "run clusters of two machines and a witness")
 	flags.BoolVar(&f.adversary, "adversary", false,
 		"let a scheduler that looks at the state of the cluster choose each step")
+	flags.BoolVar(&f.wholeNode, "whole-node", false,
+		"simulate complete nodes, with their files, leases and watches")
 	flags.IntVar(&f.workers, "workers", 0,
 		"`NUMBER` of runs at a time; without it one for each core")
 	flags.BoolVar(&f.json, "json", false, "print the report as one JSON object")
@@ -97,6 +108,8 @@ the command that repeats its seed. The exit code is 0 if nothing failed, 1 if so
 	flags.StringVar(&f.publicURL, "public-url", "", "`URL` of a playground, put before the links")
 	c.MarkFlagsMutuallyExclusive("seed", "seeds")
 	c.MarkFlagsMutuallyExclusive("nodes", "witness")
+	c.MarkFlagsMutuallyExclusive("whole-node", "adversary")
+	c.MarkFlagsMutuallyExclusive("whole-node", "shrink")
 	return c
 }
 
@@ -105,7 +118,7 @@ func (f *fuzzFlags) shape() fuzz.Shape {
 		Adversary: f.adversary}
 }
 
-// mostFuzzed is how many servers a cluster may have: the clients need names too.
+// maxFuzzed is how many servers a cluster may have: the clients need names too.
 const maxFuzzed = 12
 
 // config judges the flags.
@@ -116,6 +129,9 @@ func (f *fuzzFlags) config() (c fuzz.Config, err error) {
 		return c, err
 	}
 	switch {
+	case f.wholeNode && (f.nodes < 0 || f.nodes > sim.MaxNodes):
+		return c, fmt.Errorf("--nodes %d: with --whole-node, use 1 to %d nodes", f.nodes,
+			sim.MaxNodes)
 	case f.nodes < 0 || f.nodes > maxFuzzed:
 		return c, fmt.Errorf("--nodes %d: from 1 to %d is expected", f.nodes, maxFuzzed)
 	case f.adversary && f.nodes != 0 && (f.nodes < 3 || f.nodes > fuzz.MaxAdversaryNodes):
@@ -160,15 +176,22 @@ func (f *fuzzFlags) run(ctx context.Context, out, log io.Writer) error {
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	if f.show {
+	switch {
+	case f.show && f.wholeNode:
+		fmt.Fprint(out, sim.Draw(f.seed, f.nodeOptions()))
+		return nil
+	case f.show:
 		fmt.Fprint(out, fuzz.Draw(f.seed, config.Shape).Text())
 		return nil
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // little memory, much garbage
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	if f.wholeNode {
+		return f.runWholeNodes(ctx, &config, out, log)
+	}
 	campaign := fuzz.NewCampaign(config)
-	bar := newProgress(log, campaign, &config)
+	bar := newProgress(log, campaign.Totals, &config)
 	report := campaign.Run(ctx)
 	bar.end()
 	failures := f.shrunk(ctx, report, log)
@@ -202,11 +225,14 @@ func (f *fuzzFlags) shrunk(ctx context.Context, r *fuzz.Report, log io.Writer) [
 	return all
 }
 
-// again returns the command that repeats a seed.
+// repeatCommand returns the command that repeats a seed.
 func (f *fuzzFlags) repeatCommand(seed uint64) string {
 	text := "synod fuzz --seed " + strconv.FormatUint(seed, 10)
 	if f.adversary {
 		text += " --adversary"
+	}
+	if f.wholeNode {
+		text += " --whole-node"
 	}
 	if f.witness {
 		text += " --witness"

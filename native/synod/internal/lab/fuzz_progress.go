@@ -17,7 +17,7 @@ type progress struct {
 	done sync.WaitGroup
 }
 
-func newProgress(w io.Writer, c *fuzz.Campaign, config *fuzz.Config) *progress {
+func newProgress(w io.Writer, totals func() fuzz.Totals, config *fuzz.Config) *progress {
 	p := &progress{stop: make(chan struct{})}
 	if !cli.IsTerminal(w) {
 		return p
@@ -32,7 +32,7 @@ func newProgress(w io.Writer, c *fuzz.Campaign, config *fuzz.Config) *progress {
 				fmt.Fprint(w, "\r\x1b[K")
 				return
 			case <-tick.C:
-				fmt.Fprint(w, "\r\x1b[K"+progressLine(c.Totals(), config, time.Since(start)))
+				fmt.Fprint(w, "\r\x1b[K"+progressLine(totals(), config, time.Since(start)))
 			}
 		}
 	})

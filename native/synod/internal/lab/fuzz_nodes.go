@@ -1,0 +1,149 @@
+package lab
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/native/fuzz"
+	"github.com/synodlab/synod/native/internal/rsm/sim"
+	"github.com/synodlab/synod/native/internal/storesim"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// nodesReport is the result of `synod fuzz --whole-node`.
+type nodesReport struct {
+	First       uint64              `json:"first"`
+	Last        uint64              `json:"last"`
+	Runs        int64               `json:"runs"`
+	Events      int64               `json:"events"`
+	Answers     int64               `json:"answers"`
+	Virtual     int64               `json:"virtual_us"`
+	Elapsed     int64               `json:"elapsed_us"`
+	Fingerprint string              `json:"fingerprint"`
+	Faults      map[string]int64    `json:"faults"`
+	Expected    map[string][]uint64 `json:"expected_failures"` // the seeds that show each
+	Failures    []nodesFailure      `json:"failures"`
+	Passed      bool                `json:"passed"`
+}
+
+type nodesFailure struct {
+	Seed     uint64 `json:"seed"`
+	Name     string `json:"name"`
+	Detail   string `json:"detail"`
+	AtMillis int64  `json:"at_ms"`
+	Command  string `json:"command"`
+	Trace    string `json:"trace,omitempty"` // a file
+	Log      string `json:"log,omitempty"`   // a file
+	Link     string `json:"link,omitempty"`
+}
+
+// runNodes runs one seed. Only tests replace it.
+var runNodes = storesim.Run
+
+func (f *fuzzFlags) nodeOptions() sim.Options {
+	return sim.Options{Nodes: f.nodes, Witness: f.witness}
+}
+
+func (f *fuzzFlags) runWholeNodes(ctx context.Context, c *fuzz.Config, out, log io.Writer) error {
+	if c.For > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.For)
+		defer cancel()
+	}
+	campaign := sim.Campaign{First: c.First, Count: c.Count, Events: c.Events, Workers: c.Workers,
+		KeepGoing: c.KeepGoing}
+	totals := func() fuzz.Totals {
+		runs, failed, events, virtual := campaign.Progress()
+		return fuzz.Totals{Runs: runs, Failed: failed, Events: events,
+			Virtual: scenario.Micros(virtual.Microseconds())}
+	}
+	start, bar := time.Now(), newProgress(log, totals, c)
+	found := campaign.Run(ctx, func(seed uint64) *sim.Result {
+		return runNodes(seed, f.nodeOptions())
+	})
+	elapsed := time.Since(start)
+	bar.end()
+
+	r := nodesReport{First: c.First, Last: c.First + uint64(max(found.Runs, 1)) - 1,
+		Runs: found.Runs, Events: found.Events, Answers: found.Answers,
+		Virtual: found.Virtual.Microseconds(), Elapsed: elapsed.Microseconds(),
+		Fingerprint: fmt.Sprintf("%016x", found.Fingerprint), Faults: found.Faults,
+		Expected: found.Expected, Failures: []nodesFailure{}, Passed: len(found.Failed) == 0}
+	for i, x := range found.Failed {
+		failure := nodesFailure{Seed: x.Seed, Name: x.Failure.Name, Detail: x.Failure.Detail,
+			AtMillis: x.Failure.At.Milliseconds(), Command: f.repeatCommand(x.Seed)}
+		// Each trace takes megabytes, and a later failure is usually the same bug again.
+		if i < 3 {
+			if err := f.writeTrace(&failure); err != nil {
+				fmt.Fprintf(log, "synod: the trace of seed %d was not written: %v\n", x.Seed, err)
+			}
+		}
+		r.Failures = append(r.Failures, failure)
+	}
+	if !f.json {
+		r.print(out, rate(totals(), elapsed))
+	} else if err := json.NewEncoder(out).Encode(&r); err != nil {
+		return err
+	}
+	if !r.Passed {
+		return &cli.Exit{Code: cli.ExitUnmet}
+	}
+	return nil
+}
+
+// writeTrace runs a failed seed again, and keeps its events and its log.
+func (f *fuzzFlags) writeTrace(x *nodesFailure) error {
+	o := f.nodeOptions()
+	o.Trace = true
+	r := runNodes(x.Seed, o)
+	x.Link, _, _ = cli.TraceLink(r.Trace, f.publicURL)
+	name := fmt.Sprintf("whole-node-%d", x.Seed)
+	log := r.Plan.String() + strings.Join(r.Log, "\n") + "\n"
+	err := errors.Join(os.WriteFile(name+".jsonl", r.Trace.Lines(), 0o644),
+		os.WriteFile(name+".log", []byte(log), 0o644))
+	if err == nil {
+		x.Trace, x.Log = name+".jsonl", name+".log"
+	}
+	return err
+}
+
+func (r *nodesReport) print(w io.Writer, speed string) {
+	var faults []string
+	for _, name := range sim.FaultNames() {
+		faults = append(faults, fmt.Sprint(r.Faults[name], " ", name))
+	}
+	fmt.Fprintf(w, "faults: %s\n", strings.Join(faults, ", "))
+	fmt.Fprintf(w, "seeds %d..%d: %d runs, %d answers checked, %s, in %v\nfingerprint %s\n",
+		r.First,
+		r.Last, r.Runs, r.Answers, speed, time.Duration(r.Elapsed/1000)*time.Millisecond,
+		r.Fingerprint)
+	for _, name := range slices.Sorted(maps.Keys(r.Expected)) {
+		seeds := r.Expected[name]
+		fmt.Fprintf(w, "expected failure %s (%d of the runs, first seed %d):\n  %s\n", name,
+			len(seeds), seeds[0], sim.ExpectedFailures[name])
+	}
+	for _, x := range r.Failures {
+		fmt.Fprintf(w, "\nFAILED seed %d at %v: %s: %s\n", x.Seed,
+			time.Duration(x.AtMillis)*time.Millisecond, x.Name, strings.TrimSpace(x.Detail))
+		if x.Trace != "" {
+			fmt.Fprintf(w, "The nodes' log is in %s. Drop %s on the page to see the run.\n", x.Log,
+				x.Trace)
+		}
+		if x.Link != "" {
+			fmt.Fprintf(w, "This link has its elections and faults:\n%s\n", x.Link)
+		}
+		fmt.Fprintf(w, "repeat: %s\n", x.Command)
+	}
+	if r.Passed {
+		fmt.Fprintln(w, "nothing failed unexpectedly")
+	}
+}
