@@ -199,6 +199,10 @@ func TestAFollowerWhoseDiskWasOverrunCatchesUpWhenTheOthersMadeRoom(t *testing.T
 		more := put(fmt.Sprintf("fill/%04d", i), strings.Repeat("x", 4000))
 		for c.answer(leader, more).Code == kv.NoSpace {
 			c.answer(leader, clear)
+			// A leader whose own disk is nearly full refuses the writes of all nodes.
+			if c.leader() == small {
+				_, _ = c.nodes[small].Change(t.Context(), Change{Op: Lead, Node: leader})
+			}
 		}
 	}
 	c.eventually("the smallest disk to be full", func() bool {

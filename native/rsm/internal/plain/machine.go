@@ -63,7 +63,8 @@ func Dialect() base.Dialect {
 			return le.AppendUint16([]byte{raiseLevel}, level)
 		},
 		SetMemo: func(old, new []byte) []byte {
-			return append(append(le.AppendUint32([]byte{setMemo}, uint32(len(old))), old...), new...)
+			return append(append(le.AppendUint32([]byte{setMemo}, uint32(len(old))), old...),
+				new...)
 		},
 		MemoWasSet: func(response []byte) (bool, error) { return len(response) > 0, nil },
 		Held:       func(entry []byte) bool { return len(entry) > 0 && entry[0] == setMemo },

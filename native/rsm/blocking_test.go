@@ -1,0 +1,108 @@
+package rsm
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/memfs"
+)
+
+// In these tests a job stays blocked until the test has seen its requests end. A loop that waited
+// for the job would make the test hang, so nothing depends on the speed of the machine.
+
+func (c *cluster) commandEndsAtItsDeadline(node int) {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 100*time.Millisecond)
+	defer cancel()
+	_, err := c.groups[node].Do(ctx, []byte("late"))
+	require.ErrorIs(c.t, err, context.DeadlineExceeded)
+	require.ErrorIs(c.t, err, ErrUnknownOutcome)
+}
+
+func TestASlowApplyBlocksNeitherHealthNorDeadlinesAndCausesNoElection(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	var inside sync.WaitGroup
+	inside.Add(3)
+	release, unblock := context.WithCancel(t.Context())
+	defer unblock()
+	c.adjust = func(c *Config) { c.ElectionTimeout = 2 * time.Second }
+	c.before = func(command string) {
+		if command == "slow" {
+			inside.Done()
+			<-release.Done()
+		}
+	}
+	c.start(1, 2, 3)
+	c.do(1, "first")
+	leader := c.leader()
+	elections := c.groups[leader].engine.Leaders()
+
+	slow := make(chan error, 1)
+	go func() {
+		_, err := c.groups[leader].Do(t.Context(), []byte("slow"))
+		slow <- err
+	}()
+	inside.Wait()
+	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); {
+		for node, g := range c.groups {
+			status, body := c.health(node)
+			require.Equal(t, http.StatusOK, status, body)
+			c.commandEndsAtItsDeadline(node)
+
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			err := g.Read(ctx, func() { t.Error("a read runs beside Apply, or too late") })
+			cancel()
+			require.ErrorIs(t, err, context.DeadlineExceeded)
+		}
+	}
+	unblock()
+	require.NoError(t, <-slow)
+	require.Equal(t, leader, c.leader())
+	require.Equal(t, elections, c.groups[leader].engine.Leaders())
+}
+
+func TestALeaderWithAStalledDiskSaysSoAndHandsOver(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	c.disks = map[int]*memfs.Disk{1: memfs.New(1 << 30), 2: memfs.New(1 << 30),
+		3: memfs.New(1 << 30)}
+	c.start(1, 2, 3)
+	c.do(1, "first")
+	leader := c.leader()
+	other := leader%3 + 1
+	resume := c.disks[leader].Stall()
+	defer resume()
+
+	c.eventually(func() bool {
+		c.do(other, "more") // the other two disks are a quorum
+		_, body := c.health(leader)
+		return strings.Contains(body, "the disk has stalled") &&
+			c.groups[other].Status().Leader != leader
+	})
+	resume()
+	c.eventually(func() bool { return len(c.groups[leader].Status().Troubles) == 0 })
+	require.Equal(t, c.read(other), c.read(leader))
+}
+
+func TestRequestsEndAtTheirDeadlinesWhileAllDisksAreStalled(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.disks = map[int]*memfs.Disk{1: memfs.New(1 << 30)}
+	c.start(1)
+	c.do(1, "first")
+	resume := c.disks[1].Stall()
+	defer resume()
+	c.eventually(func() bool {
+		c.commandEndsAtItsDeadline(1)
+		_, body := c.health(1)
+		return strings.Contains(body, "the disk has stalled")
+	})
+	resume()
+	c.do(1, "last")
+}

@@ -1,0 +1,164 @@
+package rsm
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/memfs"
+)
+
+// patience is how long a test waits for something that must happen, on a machine that may be busy.
+const patience = time.Minute
+
+// list is a machine that appends each command, and returns their number.
+type list struct {
+	lines  []string
+	before func(command string) // nil, or called before a command is applied
+}
+
+func (l *list) Apply(_ uint64, command []byte) []byte {
+	if l.before != nil {
+		l.before(string(command))
+	}
+	l.lines = append(l.lines, string(command))
+	return fmt.Append(nil, len(l.lines))
+}
+
+func (l *list) Snapshot() io.WriterTo { return strings.NewReader(strings.Join(l.lines, "\n")) }
+
+func (l *list) Restore(r io.Reader) error {
+	b, err := io.ReadAll(r)
+	l.lines = strings.Fields(string(b))
+	return err
+}
+
+// cluster is a few nodes in this process.
+type cluster struct {
+	t      *testing.T
+	dir    string
+	peers  map[int]string
+	groups map[int]*Group
+	lists  map[int]*list
+
+	adjust func(*Config)
+	before func(command string)
+	disks  map[int]*memfs.Disk // in place of directories
+}
+
+func newCluster(t *testing.T, size int) *cluster {
+	c := &cluster{t: t, dir: t.TempDir(), peers: map[int]string{}, groups: map[int]*Group{},
+		lists: map[int]*list{}, adjust: func(*Config) {}}
+	for node := range size {
+		c.peers[node+1] = freeAddress(t)
+	}
+	t.Cleanup(func() {
+		for node := range c.groups {
+			c.stop(node)
+		}
+	})
+	return c
+}
+
+// freeAddress uses a loopback address of its own where the system has several, because another
+// test may take a port of 127.0.0.1 while a node is down.
+func freeAddress(t *testing.T) string {
+	l, err := net.Listen("tcp", fmt.Sprintf("127.%d.%d.1:0", 1+rand.IntN(254), rand.IntN(256)))
+	if err != nil {
+		l, err = net.Listen("tcp", "127.0.0.1:0")
+	}
+	require.NoError(t, err)
+	defer l.Close()
+	return l.Addr().String()
+}
+
+func (c *cluster) start(nodes ...int) {
+	for _, node := range nodes {
+		config := Config{Dir: filepath.Join(c.dir, fmt.Sprint(node)), Node: node,
+			Peers: maps.Clone(c.peers), ElectionTimeout: 500 * time.Millisecond,
+			SnapshotBytes: 2000}
+		c.adjust(&config)
+		cfg, err := config.settings()
+		require.NoError(c.t, err)
+		if cfg.SegmentBytes = 8 << 20; c.disks[node] != nil {
+			cfg.Files = c.disks[node].Mount()
+		}
+		c.lists[node] = &list{before: c.before}
+		c.groups[node], err = open(&config, cfg, c.lists[node])
+		require.NoError(c.t, err)
+	}
+}
+
+func (c *cluster) stop(node int) {
+	require.NoError(c.t, c.groups[node].Close())
+	delete(c.groups, node)
+}
+
+// do repeats a command for as long as the node says that it has had no effect.
+func (c *cluster) do(node int, command string) string {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+	defer cancel()
+	for {
+		result, err := c.groups[node].Do(ctx, []byte(command))
+		if !errors.Is(err, ErrNoLeader) {
+			require.NoError(c.t, err)
+			return string(result)
+		}
+	}
+}
+
+func (c *cluster) read(node int) (lines []string) {
+	c.t.Helper()
+	c.eventually(func() bool {
+		return c.groups[node].Read(c.t.Context(), func() {
+			lines = append(lines, c.lists[node].lines...)
+		}) == nil
+	})
+	return lines
+}
+
+func (c *cluster) eventually(condition func() bool) {
+	c.t.Helper()
+	require.Eventually(c.t, condition, patience, 10*time.Millisecond)
+}
+
+// leader waits until all nodes follow the same one.
+func (c *cluster) leader() (leader int) {
+	c.eventually(func() bool {
+		seen := map[int]bool{}
+		for _, g := range c.groups {
+			leader = g.Status().Leader
+			seen[leader] = true
+		}
+		return len(seen) == 1 && c.groups[leader] != nil
+	})
+	return leader
+}
+
+func get(t *testing.T, client *http.Client, url string) (status int, body string) {
+	t.Helper()
+	answer, err := client.Get(url)
+	require.NoError(t, err)
+	defer answer.Body.Close()
+	var b bytes.Buffer
+	_, err = b.ReadFrom(answer.Body)
+	require.NoError(t, err)
+	return answer.StatusCode, b.String()
+}
+
+func (c *cluster) health(node int) (status int, body string) {
+	return get(c.t, &http.Client{Timeout: patience}, "http://"+c.peers[node]+"/healthz")
+}

@@ -1,0 +1,59 @@
+package rsm_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/synodlab/synod/native/rsm"
+)
+
+type counter struct{ total int }
+
+func (c *counter) Apply(slot uint64, command []byte) []byte {
+	n, _ := strconv.Atoi(string(command)) // anything but a number adds nothing
+	c.total += n
+	return []byte(strconv.Itoa(c.total))
+}
+
+func (c *counter) Snapshot() io.WriterTo { return strings.NewReader(strconv.Itoa(c.total)) }
+
+func (c *counter) Restore(r io.Reader) error {
+	_, err := fmt.Fscan(r, &c.total)
+	return err
+}
+
+func addFive(ctx context.Context, dir string) error {
+	c := new(counter)
+	group, err := rsm.Open(rsm.Config{Dir: dir}, c)
+	if err != nil {
+		return err
+	}
+	defer group.Close()
+
+	if _, err := group.Do(ctx, []byte("5")); err != nil {
+		return err
+	}
+	return group.Read(ctx, func() { fmt.Println(c.total) })
+}
+
+// A group of one node keeps its state across restarts.
+func Example() {
+	dir, err := os.MkdirTemp("", "counter")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	for range 2 {
+		if err := addFive(context.Background(), dir); err != nil {
+			log.Fatal(err)
+		}
+	}
+	// Output:
+	// 5
+	// 10
+}

@@ -1,0 +1,125 @@
+package plain
+
+import (
+	"bytes"
+	"io"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// text is a machine that concatenates its commands.
+type text struct{ all string }
+
+func (m *text) Apply(_ uint64, command []byte) []byte {
+	m.all += string(command)
+	return command
+}
+
+func (m *text) Snapshot() io.WriterTo { return strings.NewReader(m.all) }
+
+func (m *text) Restore(r io.Reader) error {
+	b, err := io.ReadAll(r)
+	m.all = string(b)
+	return err
+}
+
+func apply(m *Machine, client, seq uint64, entry []byte) base.Result {
+	return m.Apply(1, &paxos.Entry{Kind: paxos.Value, Client: client, Seq: seq, Data: entry}, true)
+}
+
+func snapshotOf(t *testing.T, m *Machine) []byte {
+	var b bytes.Buffer
+	_, err := m.Freeze(1).WriteTo(&b)
+	require.NoError(t, err)
+	return b.Bytes()
+}
+
+func restore(snapshot []byte) (*Machine, error) {
+	image, err := load(bytes.NewReader(snapshot))
+	if err != nil {
+		return nil, err
+	}
+	image.Open = func() (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(snapshot)), nil
+	}
+	m := New(new(text))
+	return m, m.Adopt(1, &image)
+}
+
+func TestNoCommandIsFreshTwiceAndOnlyOldOnesAreForgotten(t *testing.T) {
+	for seed := range uint64(10) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		clients := uint64(maxSessions - 5 + seed) // some seeds overflow the table
+		var table sessions
+		executed, high := map[[2]uint64]bool{}, map[uint64]uint64{}
+		for range 30_000 {
+			client := 1 + r.Uint64N(1+r.Uint64N(clients))
+			reach := []uint64{3, 3, 3, 100, 2 * window}[r.IntN(5)]
+			seq := high[client] + r.Uint64N(reach)
+			seq -= min(seq, r.Uint64N(reach))
+			switch id := [2]uint64{client, seq}; table.use(client, seq) {
+			case fresh:
+				require.False(t, executed[id])
+				executed[id], high[client] = true, max(high[client], seq)
+			case repeated:
+				require.True(t, executed[id])
+			case forgotten:
+				require.True(t, client <= table.floor || seq+window <= high[client])
+			}
+		}
+		require.Equal(t, clients > maxSessions, table.floor > 0)
+	}
+}
+
+// The file was written by the first version of the format, after the same three commands.
+func TestASnapshotOfFormat1HasTheSessionsTheMemoAndTheState(t *testing.T) {
+	m, d := New(new(text)), Dialect()
+	apply(m, 7, 1, []byte("\x00hello"))
+	apply(m, 7, 3, d.SetMemo(nil, []byte("plans")))
+	apply(m, 9, 1, d.RaiseLevel(1))
+	stored, err := os.ReadFile("testdata/snapshot-1")
+	require.NoError(t, err)
+	require.Equal(t, stored, snapshotOf(t, m))
+
+	restored, err := restore(stored)
+	require.NoError(t, err)
+	require.Equal(t, m.state, restored.state)
+	require.ErrorIs(t, apply(restored, 7, 1, []byte("\x00hello")).Err, base.ErrUnknownOutcome)
+	require.NoError(t, apply(restored, 7, 2, []byte("\x00 world")).Err)
+	require.Equal(t, "hello world", restored.user.(*text).all)
+	require.Empty(t, apply(restored, 7, 4, d.SetMemo([]byte("other"), nil)).Response)
+	require.Equal(t, "plans", restored.Summary().Memo)
+}
+
+func FuzzAnyEntryLeavesAStateThatASnapshotRestores(f *testing.F) {
+	f.Add([]byte("\x00hello"))
+	f.Add(Dialect().SetMemo(nil, []byte("plans")))
+	f.Add(Dialect().RaiseLevel(1))
+	f.Fuzz(func(t *testing.T, entry []byte) {
+		m := New(new(text))
+		apply(m, 1, 1, entry)
+		restored, err := restore(snapshotOf(t, m))
+		require.NoError(t, err)
+		require.Equal(t, m.state, restored.state)
+		require.Equal(t, m.user, restored.user)
+	})
+}
+
+func FuzzASnapshotIsRefusedOrWrittenBackUnchanged(f *testing.F) {
+	stored, err := os.ReadFile("testdata/snapshot-1")
+	require.NoError(f, err)
+	f.Add(stored)
+	f.Add(stored[:headBytes+2])
+	f.Fuzz(func(t *testing.T, snapshot []byte) {
+		if m, err := restore(snapshot); err == nil {
+			require.Equal(t, snapshot, snapshotOf(t, m))
+		}
+	})
+}

@@ -1,0 +1,158 @@
+package rsmtest_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"regexp"
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/rsm/rsmtest"
+)
+
+// tally counts how often each word was added since it was last dropped. It can have one bug.
+type tally struct {
+	Counts map[string]int
+	Total  int
+	Stamp  int64
+
+	bug      string
+	mu       sync.Mutex
+	onChange func()
+	lookups  int // not part of the state
+}
+
+func (m *tally) Apply(_ uint64, command []byte) []byte {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	defer m.onChange()
+	word := string(command[1:])
+	if m.Total++; command[0] == '-' {
+		delete(m.Counts, word)
+	} else {
+		m.Counts[word]++
+	}
+	switch m.bug {
+	case "clock in the state":
+		m.Stamp = time.Now().UnixNano()
+	case "map order in the result":
+		for first := range m.Counts {
+			return []byte(first)
+		}
+	case "panic":
+		_ = command[m.Total]
+	case "cache":
+		m.lookups++
+	}
+	return fmt.Append(nil, m.Counts[word])
+}
+
+type writerFunc func(io.Writer) (int64, error)
+
+func (f writerFunc) WriteTo(w io.Writer) (int64, error) { return f(w) }
+
+func (m *tally) Snapshot() io.WriterTo {
+	encode := func() *bytes.Reader {
+		b, _ := json.Marshal(m)
+		return bytes.NewReader(b)
+	}
+	if m.bug == "view is not frozen" {
+		return writerFunc(func(w io.Writer) (int64, error) { return encode().WriteTo(w) })
+	}
+	return encode()
+}
+
+func (m *tally) Restore(r io.Reader) error {
+	if m.bug != "old state is kept" {
+		m.Counts = map[string]int{}
+	}
+	err := json.NewDecoder(r).Decode(m)
+	switch m.bug {
+	case "field is forgotten":
+		m.Total = 0
+	case "Restore fails":
+		err = errors.New("unexpected token")
+	}
+	return err
+}
+
+func tallyWith(bug string) func() *tally {
+	return func() *tally { return &tally{Counts: map[string]int{}, bug: bug, onChange: func() {}} }
+}
+
+func words(r *rand.Rand) []byte { return fmt.Appendf(nil, "%cw%d", "++-"[r.IntN(3)], r.IntN(20)) }
+
+// fatal catches the message with which a test fails.
+type fatal struct {
+	testing.TB
+	message string
+}
+
+func (f *fatal) Fatalf(format string, args ...any) {
+	f.message = fmt.Sprintf(format, args...)
+	runtime.Goexit()
+}
+
+func failureOf(t *testing.T, bug string) string {
+	f := &fatal{TB: t}
+	var wg sync.WaitGroup
+	wg.Go(func() { rsmtest.Run(f, tallyWith(bug), words) })
+	wg.Wait()
+	return f.message
+}
+
+func TestACorrectMachinePasses(t *testing.T) {
+	t.Parallel()
+	rsmtest.Run(t, tallyWith(""), words)
+}
+
+func TestCommandsMayBeLargerThanASimulatedEntry(t *testing.T) {
+	t.Setenv("RSMTEST_SEEDS", "2")
+	rsmtest.Run(t, tallyWith(""), func(r *rand.Rand) []byte {
+		return append(words(r), bytes.Repeat([]byte("x"), 10_000)...)
+	})
+}
+
+func TestEachKindOfBugIsNamed(t *testing.T) {
+	t.Parallel()
+	for bug, want := range map[string]string{
+		"clock in the state":      `(?s)not deterministic.*Stamp`,
+		"map order in the result": `not deterministic`,
+		"field is forgotten":      `(?s)does not bring the state back.*Total`,
+		"old state is kept":       `does not bring the state back`,
+		"view is not frozen":      `does not bring the state back`,
+		"Restore fails":           `does not bring the state back.*unexpected token`,
+		"panic":                   `(?s)panic.*index out of range.*\(\*tally\).Apply`,
+	} {
+		require.Regexp(t, want, failureOf(t, bug), bug)
+	}
+}
+
+func TestTheSeedInTheMessageRepeatsTheFailure(t *testing.T) {
+	message := failureOf(t, "old state is kept")
+	seed := regexp.MustCompile(`RSMTEST_SEED=(\d+)`).FindStringSubmatch(message)[1]
+	t.Setenv("RSMTEST_SEED", seed)
+	require.Equal(t, message, failureOf(t, "old state is kept"))
+}
+
+func TestViewsLeaveOutFieldsThatMayDiffer(t *testing.T) {
+	t.Setenv("RSMTEST_SEEDS", "8")
+	require.Contains(t, failureOf(t, "cache"), "lookups")
+	rsmtest.Run(t, tallyWith("cache"), words, func(m *tally) any { return m.Counts },
+		func(m *tally) any { return m.Total })
+}
+
+func TestABadNumberOfSeedsIsReported(t *testing.T) {
+	for _, name := range []string{"RSMTEST_SEEDS", "RSMTEST_SEED"} {
+		t.Setenv(name, "many")
+		require.Contains(t, failureOf(t, ""), name+` is "many"`)
+	}
+}
