@@ -32,9 +32,10 @@ func documents(t *testing.T) map[string]string {
 
 // guides are the sections that steps_test.go follows from an empty folder, by their documents.
 var guides = map[string]string{
-	"core/README.md":   "A log of your own",
-	"native/README.md": "Inside your own program",
-	"wasm/README.md":   "Your own Worker",
+	"native/examples/list/README.md":  "Try it",
+	"native/examples/locks/README.md": "Try it",
+	"native/README.md":                "Inside your own program",
+	"wasm/README.md":                  "Your own Worker",
 }
 
 func guide(t *testing.T, name string) string {

@@ -23,8 +23,12 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-func TestTheStepsLeadToAReplicatedLog(t *testing.T) {
-	follow(t, "", guide(t, "core/README.md"))
+func TestTheStepsLeadToAReplicatedList(t *testing.T) {
+	follow(t, "SYNOD=$HOUSE\n", guide(t, "native/examples/list/README.md"))
+}
+
+func TestTheLockServiceSurvivesKillsASnapshotAndAReplacedDisk(t *testing.T) {
+	follow(t, "SYNOD=$HOUSE\n", guide(t, "native/examples/locks/README.md"))
 }
 
 func TestTheStepsLeadToTheEtcdAPIInAnotherModule(t *testing.T) {

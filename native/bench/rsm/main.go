@@ -34,6 +34,7 @@ import (
 
 // libraries lists the libraries to compare, in the order of the table's rows.
 var libraries = []library{
+	{subject, openSynod},
 	{"hashicorp", openHashicorp},
 	{"dragonboat", openDragonboat},
 }
