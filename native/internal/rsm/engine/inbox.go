@@ -147,6 +147,16 @@ func (in *inbox) onHello(h wire.Hello) {
 	in.wake()
 }
 
+// onAwake releases the commands that have waited for the callers of the last batch to come back.
+func (in *inbox) onAwake() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.gathering.commands || in.turning { // a turn in progress may be about to hold some back
+		in.due = true
+		in.signal()
+	}
+}
+
 func (in *inbox) onTimer() {
 	in.add(func(*batch) bool { return true })
 	in.work(true)

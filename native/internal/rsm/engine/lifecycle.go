@@ -47,6 +47,7 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	l.clients.OnAwake = n.inbox.onAwake
 	n.loop = l
 	if err = l.restart(); err == nil {
 		l.peers.Network, err = cfg.Env.NewNetwork(n.networkConfig())

@@ -29,7 +29,12 @@ type Call struct {
 	response []byte
 	err      error
 	gone     atomic.Bool
+	// awaited is the Clients that counts this caller as waking, or nobody once Wait has returned.
+	awaited atomic.Pointer[Clients]
 }
+
+// nobody marks a Call whose caller has left, so that the loop does not wait for it to resume.
+var nobody = new(Clients)
 
 // NewCall returns a call without an answer.
 func NewCall() *Call { return &Call{done: make(chan struct{})} }
@@ -49,7 +54,11 @@ func (c *Call) Gone() bool { return c.gone.Load() }
 // Wait returns the answer, or the error with which ctx or stopped ended the wait before there was
 // one. stopped may be nil for requests that the loop answers when it stops.
 func (c *Call) Wait(ctx context.Context, env base.Env, stopped <-chan struct{}) ([]byte, error) {
-	if err := env.Wait(ctx, c.done, stopped, 0); err != nil {
+	err := env.Wait(ctx, c.done, stopped, 0)
+	if all := c.awaited.Swap(nobody); all != nil && all != nobody && all.waking.Add(-1) == 0 {
+		all.OnAwake()
+	}
+	if err != nil {
 		c.gone.Store(true)
 		return nil, err
 	}
@@ -62,6 +71,10 @@ type Clients struct {
 	// Commands and Reads count the requests that have no answer yet.
 	Commands, Reads atomic.Int64
 
+	// OnAwake is called on any goroutine when all callers that were answered have resumed.
+	OnAwake func()
+
+	waking  atomic.Int64 // callers that have an answer to a command, and have not resumed yet
 	bytes   atomic.Int64 // of the commands
 	answers *Answers
 }
@@ -93,6 +106,13 @@ func (c *Clients) AdmitRead() bool {
 
 // DismissRead undoes AdmitRead.
 func (c *Clients) DismissRead() { c.Reads.Add(-1) }
+
+// expect notes that a caller is about to be answered, and will probably send another command.
+func (c *Clients) expect(call *Call) {
+	if c.waking.Add(1); !call.awaited.CompareAndSwap(nil, c) {
+		c.waking.Add(-1)
+	}
+}
 
 // answer keeps an answer until the turn is over. By then the node's status includes its effects,
 // and a waiter that takes long cannot delay the loop.

@@ -208,14 +208,17 @@ func (k *Proposals) Give(now paxos.Time) {
 	k.queue = kept
 }
 
-// underWay reports whether the last command that a leader was given is not chosen yet.
+// underWay reports whether the last batch is still under way. For callers that block, that lasts
+// until they have resumed. They usually send their next commands at once, and would otherwise stay
+// split into two batches, each of which waits for the other's sync.
 func (k *Proposals) underWay() bool {
 	p := k.last
 	if p == nil || p.state == answered {
 		k.last = nil // it may be large
-		return false
+		return k.clients.waking.Load() > 0
 	}
-	return p.state == forwarded || p.state == proposed && p.slot > k.replica.Prefix()
+	_, blocks := p.waiter.(*Call)
+	return p.state == forwarded || p.state == proposed && (blocks || p.slot > k.replica.Prefix())
 }
 
 // expire ends a command that waited for a leader for too long, or that nobody waits for, and
@@ -364,7 +367,9 @@ func (k *Proposals) end(p *Proposal, data []byte, err error) {
 		return
 	}
 	// A caller that blocks counts its own failures, including those before the command got here.
-	if _, blocks := p.waiter.(*Call); err != nil && !blocks {
+	if call, blocks := p.waiter.(*Call); blocks {
+		k.clients.expect(call)
+	} else if err != nil {
 		k.peers.Counters.Failed.Add(1)
 	}
 	k.clients.answer(p.waiter, data, err)
