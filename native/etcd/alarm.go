@@ -52,6 +52,12 @@ func (s *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (
 	if r.Action == pb.AlarmRequest_DEACTIVATE {
 		change.Raise, change.Clear = kv.Alarms{}, named
 	}
+	// Until a compaction has freed its space, the next write would raise the alarm again.
+	if on && change.Clear.NoSpace != 0 {
+		if err := s.awaitCompaction(ctx); err != nil {
+			return nil, err
+		}
+	}
 	// A command that changes nothing would cost the way back to versions that know no alarms.
 	if on == (r.Action == pb.AlarmRequest_DEACTIVATE) {
 		if response, err = s.do(ctx, &change, false); err != nil {

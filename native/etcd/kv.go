@@ -62,7 +62,24 @@ func (s *kvServer) Compact(ctx context.Context, r *pb.CompactionRequest) (
 	if err != nil {
 		return nil, err
 	}
+	if r.Physical {
+		if err := s.awaitCompaction(ctx); err != nil {
+			return nil, err
+		}
+	}
 	return &pb.CompactionResponse{Header: s.header(response.Revision)}, nil
+}
+
+// awaitCompaction returns when this member has freed what was compacted. Its errors are gRPC's.
+func (e endpoint) awaitCompaction(ctx context.Context) error {
+	node, ok := e.node.(interface{ AwaitCompaction(context.Context) error })
+	if !ok {
+		return nil
+	}
+	if err := node.AwaitCompaction(ctx); err != nil {
+		return callError(err, ctx.Err(), true)
+	}
+	return nil
 }
 
 // serializable says whether every operation is a read that its client accepts from any state.

@@ -18,7 +18,7 @@ func (n *Node) Defragment(ctx context.Context) error {
 	if err := n.engine.Obstacle(); err != nil {
 		return err
 	}
-	if err := n.awaitSweep(ctx); err != nil {
+	if err := n.AwaitCompaction(ctx); err != nil {
 		return err
 	}
 	n.Trim()
@@ -29,8 +29,9 @@ func (n *Node) Defragment(ctx context.Context) error {
 	return nil
 }
 
-// awaitSweep returns when compactions have left nothing to free.
-func (n *Node) awaitSweep(ctx context.Context) error {
+// AwaitCompaction returns when this node's store has freed everything that was compacted. The
+// leader drives that work, and ErrNoLeader says that it has made no progress for a while.
+func (n *Node) AwaitCompaction(ctx context.Context) error {
 	for m := n.machine; ; {
 		m.mu.Lock()
 		sweeping, changed := m.store.Sweeping(), m.change()
