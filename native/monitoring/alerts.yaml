@@ -41,7 +41,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the disk is full"
           description: >-
-            Make room on it, or delete keys and compact. Then: etcdctl alarm disarm.
+            Free space on it, or delete keys and compact. Writes continue while a quorum has space.
       - alert: SynodStoresDiffer
         expr: max by (job) (synod_other_stores) > 0
         labels: {severity: critical}

@@ -19,7 +19,7 @@ type Node struct {
 	metrics etcdMetrics
 
 	renewals  renewals    // leases that clients keep alive together
-	raising   atomic.Bool // raiseAlarmSoon is at work
+	raising   atomic.Bool // onDiverged is raising the alarm
 	toldFull  lastWarning // that the quota is used up and no alarm could be raised
 	toldAlarm lastWarning // that another alarm could not be raised
 }
@@ -36,7 +36,7 @@ func Open(c Config) (*Node, error) {
 		machine: newStateMachine(cfg), metrics: newEtcdMetrics()}
 	n.machine.compaction.auto = newSchedule(&c, 0)
 	cfg.OnSync, cfg.OnPing = n.metrics.onSync, n.metrics.onRoundTrip
-	cfg.Dialect.RefuseForSpace, cfg.Dialect.Alarm = n.refuseQueued, n.onAlarm
+	cfg.Dialect.RefuseForSpace, cfg.Dialect.Diverged = n.refuseQueued, n.onDiverged
 	if n.engine, err = engine.Open(cfg, n.machine); err != nil {
 		return nil, err
 	}

@@ -80,8 +80,6 @@ func (c *cluster) makeRoom(id paxos.NodeID) {
 		return true
 	})
 	c.eventually("room for writes", func() bool {
-		all := kv.Alarms{NoSpace: 1<<paxos.MaxNodes - 1}
-		c.answer(id, encode(kv.Request{Op: kv.OpAlarm, Clear: all}))
 		return c.answer(id, put("k", "v")).Code == kv.OK
 	})
 }
@@ -114,9 +112,7 @@ func TestAFullDiskRefusesWritesAndDeletionsMakeRoomAgain(t *testing.T) {
 		b, err := c.nodes[1].Read(t.Context(), countFill())
 		require.NoError(t, err)
 		require.EqualValues(t, keys, response(t, b).Count)
-		c.eventually("the alarm", func() bool {
-			return c.nodes[1].Status().Store.Alarms.NoSpace != 0
-		})
+		require.Zero(t, c.nodes[1].Status().Store.Alarms)
 		if round == 2 {
 			disk.Resize(2 << 20)
 		}
@@ -164,7 +160,9 @@ func TestANodeWithoutAnyRoomWaitsWhileTheOthersGoOn(t *testing.T) {
 		return s.Leader != full && s.Leader != paxos.NoNode
 	})
 	require.Contains(t, c.nodes[full].Status().Troubles, storage.FullText)
-	require.Equal(t, kv.NoSpace, c.answer(full, put("k", "v")).Code)
+	require.Equal(t, kv.OK, c.answer(other, put("k", "v")).Code)
+	_, err := c.nodes[full].Do(t.Context(), put("k", "v"))
+	require.ErrorIs(t, err, base.ErrDiskFull)
 	b, err := c.nodes[full].ReadLocal(get("old"))
 	require.NoError(t, err)
 	require.Len(t, response(t, b).KVs, 1)
@@ -181,8 +179,6 @@ func TestANodeWithoutAnyRoomWaitsWhileTheOthersGoOn(t *testing.T) {
 	c.makeRoom(full)
 }
 
-// TestAFollowerWhoseDiskWasOverrunCatchesUpWhenTheOthersMadeRoom has an operator who clears the
-// alarm of the smallest disk until that has no room for anything.
 func TestAFollowerWhoseDiskWasOverrunCatchesUpWhenTheOthersMadeRoom(t *testing.T) {
 	t.Parallel()
 	disks := map[paxos.NodeID]*memfs.Disk{}
@@ -194,20 +190,43 @@ func TestAFollowerWhoseDiskWasOverrunCatchesUpWhenTheOthersMadeRoom(t *testing.T
 	leader := c.leader()
 	small := leader%3 + 1
 	disks[small].Resize(2 << 20)
-	clear := encode(kv.Request{Op: kv.OpAlarm, Clear: kv.Alarms{NoSpace: 1 << small}})
 	for i := range 1500 {
 		more := put(fmt.Sprintf("fill/%04d", i), strings.Repeat("x", 4000))
-		for c.answer(leader, more).Code == kv.NoSpace {
-			c.answer(leader, clear)
-			// A leader whose own disk is nearly full refuses the writes of all nodes.
-			if c.leader() == small {
-				_, _ = c.nodes[small].Change(t.Context(), Change{Op: Lead, Node: leader})
-			}
-		}
+		require.Equal(t, kv.OK, c.answer(leader, more).Code)
 	}
 	c.eventually("the smallest disk to be full", func() bool {
 		return c.nodes[small].engine.Space().Metric() != 0
 	})
 	c.makeRoom(leader)
 	c.sameState()
+}
+
+func TestWritesAreRefusedOnlyWhileAQuorumLacksSpace(t *testing.T) {
+	t.Parallel()
+	const large = 64 << 20
+	disks := map[paxos.NodeID]*memfs.Disk{1: memfs.New(large), 2: memfs.New(large),
+		3: memfs.New(large)}
+	c := newCluster(t, 3, onDisks(disks))
+	c.startAll()
+	answersWith := func(code kv.Code) {
+		t.Helper()
+		c.eventually(code.String(), func() bool { return c.answer(3, put("k", "v")).Code == code })
+	}
+	answersWith(kv.OK)
+	disks[1].Resize(disks[1].Used())
+	c.eventually("node 1 to lack space", c.nodes[1].engine.Space().Lacks)
+	c.eventually("another leader", func() bool { return c.leader() != 1 })
+	require.Equal(t, kv.OK, c.answer(3, put("k", "v")).Code)
+
+	c.stop(2) // node 1's vote is needed now
+	answersWith(kv.NoSpace)
+	require.Equal(t, kv.OK, c.answer(3, deleteFill()).Code)
+	c.start(2)
+	answersWith(kv.OK)
+
+	disks[2].Resize(disks[2].Used())
+	answersWith(kv.NoSpace)
+	disks[1].Resize(large)
+	answersWith(kv.OK)
+	require.Zero(t, c.nodes[3].Stats().Alarms)
 }

@@ -44,7 +44,7 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 		return nil, nil
 	}
 	refusal := kv.Response{Code: kv.NoSpace, Revision: s.Revision}
-	if n.engine.Space().Refuses() { // the loop raises the alarm
+	if n.engine.Space().Refuses() { // this needs no alarm, and ends when space returns
 		return kv.AppendResponse(nil, &refusal), nil
 	}
 	if s.Alarms.NoSpace != 0 {
@@ -72,14 +72,12 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 	return nil, nil
 }
 
-// refuseQueued is base.Dialect.RefuseForSpace. A peer's command is left alone while the alarm is
-// on, because then the store has the answer.
-func (n *Node) refuseQueued(command []byte, fromPeer bool) []byte {
-	stats := n.Stats()
-	if !adds(command) || fromPeer && stats.Alarms.NoSpace != 0 {
+// refuseQueued is base.Dialect.RefuseForSpace.
+func (n *Node) refuseQueued(command []byte) []byte {
+	if !adds(command) {
 		return nil
 	}
-	return kv.AppendResponse(nil, &kv.Response{Code: kv.NoSpace, Revision: stats.Revision})
+	return kv.AppendResponse(nil, &kv.Response{Code: kv.NoSpace, Revision: n.Stats().Revision})
 }
 
 // adds reports whether a command may add to the store. As in etcd, a transaction does if any of its
@@ -141,17 +139,11 @@ func (n *Node) raiseAlarm(ctx context.Context, on kv.Alarms) error {
 	return err
 }
 
-// onAlarm is base.Dialect.Alarm.
-func (n *Node) onAlarm(noSpace, corrupt paxos.NodeSet) {
-	n.raiseAlarmSoon(kv.Alarms{NoSpace: uint64(noSpace), Corrupt: uint64(corrupt)})
-}
-
-// raiseAlarmSoon is raiseAlarm for the loop, which must not wait. It tries once, and not while
-// another try is under way: who finds something wrong says so for as long as it is.
-func (n *Node) raiseAlarmSoon(on kv.Alarms) {
-	was := n.Stats().Alarms
-	if on.NoSpace&^was.NoSpace == 0 && on.Corrupt&^was.Corrupt == 0 ||
-		!n.raising.CompareAndSwap(false, true) {
+// onDiverged is base.Dialect.Diverged. It raises the alarm CORRUPT without making the loop wait. It
+// tries only once, because the loop calls it again for as long as the stores differ.
+func (n *Node) onDiverged(nodes paxos.NodeSet) {
+	on := kv.Alarms{Corrupt: uint64(nodes)}
+	if on.Corrupt&^n.Stats().Alarms.Corrupt == 0 || !n.raising.CompareAndSwap(false, true) {
 		return
 	}
 	n.cfg.Env.Go(func() {

@@ -81,10 +81,10 @@ func TestAnAlarmOfTheLoopIsRaisedOnce(t *testing.T) {
 	n := c.nodes[1]
 	do(t, n, grant(1, 2))
 	on := kv.Alarms{Corrupt: 1 << 1}
-	n.raiseAlarmSoon(on)
+	n.onDiverged(1 << 1)
 	c.eventually("the alarm", func() bool { return n.Status().Store.Alarms == on })
 	applied := n.Status().Applied
-	n.raiseAlarmSoon(on)
+	n.onDiverged(1 << 1)
 	require.Equal(t, kv.Corrupt, ask(t, n, putOf("k", 1)).Code)
 	c.eventually("the status to follow", func() bool { return n.Status().Applied > applied })
 	require.Equal(t, applied+1, n.Status().Applied)

@@ -22,7 +22,7 @@ func TestAHelloIsReadAsItWasWritten(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
-	h.Version = Version
+	h.Version, h.Messages = Version, 1
 	later := append(appendField(h.AppendTo(nil), 99, 3), "new"...)
 	got, err := DecodeHello(later)
 	require.NoError(t, err, "a field of a later version is passed over")

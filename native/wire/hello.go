@@ -66,6 +66,9 @@ type Hello struct {
 	Incarnation uint64 // drawn at each start of the node
 	Level       uint16 // what the node can do: the cluster uses what all can
 	Purpose     Purpose
+	// Messages is the revision of the messages that the node understands, which is its caller's
+	// business. It is 0 for nodes that do not send this field.
+	Messages uint8
 	// Writers are the last processes that wrote the log of this disk, the oldest first, this one
 	// included. Those behind them are zero, and all are if it does not know.
 	Writers [MaxWriters]Writer
@@ -90,6 +93,7 @@ const (
 	fieldLevel       = 2 // 2 bytes
 	fieldPurpose     = 3 // 1 byte
 	fieldWriters     = 4 // 16 bytes each
+	fieldMessages    = 5 // 1 byte
 
 	fieldHead   = 4
 	writerBytes = 16
@@ -118,6 +122,9 @@ func (h *Hello) AppendTo(dst []byte) []byte {
 	dst = le.AppendUint64(appendField(dst, fieldIncarnation, 8), h.Incarnation)
 	dst = le.AppendUint16(appendField(dst, fieldLevel, 2), h.Level)
 	dst = append(appendField(dst, fieldPurpose, 1), byte(h.Purpose))
+	if h.Messages != 0 {
+		dst = append(appendField(dst, fieldMessages, 1), h.Messages)
+	}
 	count := 0
 	for count < MaxWriters && h.Writers[count].Incarnation != 0 {
 		count++
@@ -187,7 +194,9 @@ func (h *Hello) decodeFields(b []byte) bool {
 		case key == fieldPurpose && len(value) == 1 && Purpose(value[0]) <= ForBulk:
 			h.Purpose = Purpose(value[0])
 		case key == fieldWriters && h.decodeWriters(value):
-		case key <= fieldWriters:
+		case key == fieldMessages && len(value) == 1:
+			h.Messages = value[0]
+		case key <= fieldMessages:
 			return false
 		}
 		b = b[fieldHead+len(value):]

@@ -125,9 +125,6 @@ func (s *service) put(ctx context.Context, p *sim.Process, lease int64) error {
 	return s.checkWrite(tag, b, err)
 }
 
-// errNoSpace is the error of a put that was answered with kv.NoSpace.
-var errNoSpace = errors.New("no space")
-
 // checkWrite checks the outcome of a put, or of a transaction that puts if it succeeds.
 func (s *service) checkWrite(tag int, b []byte, err error) error {
 	if err != nil {
@@ -137,9 +134,9 @@ func (s *service) checkWrite(tag int, b []byte, err error) error {
 	switch r := decode(b); {
 	case r.Code == kv.SessionExpired || r.Code == kv.ReplyGone: // the outcome is open
 		return errors.New(r.Code.String())
-	case r.Code == kv.NoSpace:
-		s.ledger.Failed(tag, nil)
-		return errNoSpace
+	case r.Code == kv.NoSpace && s.w.QuorumHasSpace():
+		s.w.Fail("full disk", "a write is refused although a quorum of the disks has had space")
+		return nil
 	case r.Code != kv.OK || r.Op == kv.OpTxn && !r.Succeeded:
 		s.ledger.Failed(tag, nil)
 		return errors.New(r.Code.String())
@@ -231,12 +228,7 @@ func (c *impatient) Flush()                     {}
 func (c *impatient) Gone() bool                 { return c.s.w.Now() >= c.leaves }
 
 func (s *service) Probe(ctx context.Context, p *sim.Process) error {
-	err := s.put(ctx, p, 0)
-	if n := nodeOf(p); err == errNoSpace && n.Stats().Alarms.NoSpace != 0 {
-		s.w.Expect(sim.FullDisk)
-		_, _ = n.Do(ctx, encode(kv.Request{Op: kv.OpAlarm, Clear: n.Stats().Alarms}))
-	}
-	if err != nil {
+	if err := s.put(ctx, p, 0); err != nil {
 		return err
 	}
 	if err := s.get(ctx, p); err != nil {

@@ -3,6 +3,9 @@ package base
 import (
 	"errors"
 	"fmt"
+	"strconv"
+
+	"github.com/synodlab/synod/core/paxos"
 )
 
 // The errors of requests. Packages rsm and node export and document them. All but
@@ -14,11 +17,12 @@ var (
 		"cluster yet")
 	ErrAstray error = unavailable("this node's store differs from that of most others: ask " +
 		"another node")
-	ErrTooLarge  = errors.New("command is too large")
-	ErrBusy      = errors.New("too many commands wait")
-	ErrBehind    = errors.New("this node is behind")
-	ErrStopped   = errors.New("the node has stopped")
-	ErrOlderNode = errors.New("all nodes must run a version that knows this")
+	ErrDiskFull  error = unavailable("this node's disk is full: ask another node")
+	ErrTooLarge        = errors.New("command is too large")
+	ErrBusy            = errors.New("too many commands wait")
+	ErrBehind          = errors.New("this node is behind")
+	ErrStopped         = errors.New("the node has stopped")
+	ErrOlderNode       = errors.New("all nodes must run a version that knows this")
 )
 
 // unavailable wraps ErrNoLeader for programs that know only that error. Its text does not mention
@@ -48,4 +52,16 @@ type LevelError struct {
 func (e *LevelError) Error() string {
 	return fmt.Sprintf("data directory %s: %s uses feature level %d, and this program knows only "+
 		"levels up to %d: start a newer one", e.Dir, e.Reason, e.Level, e.Knows)
+}
+
+// NodesText lists nodes, as in 1, 2.
+func NodesText(set paxos.NodeSet) string {
+	var b []byte
+	for id := set.Next(0); id != paxos.NoNode; id = set.Next(id + 1) {
+		if len(b) > 0 {
+			b = append(b, ", "...)
+		}
+		b = strconv.AppendUint(b, uint64(id), 10)
+	}
+	return string(b)
 }

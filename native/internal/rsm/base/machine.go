@@ -109,9 +109,9 @@ type Dialect struct {
 	Quick func(command []byte) bool
 	// Noop is a command without effect. It is needed only if released versions may be voters.
 	Noop []byte
-	// RefuseForSpace returns the response to a command that must not be proposed while the disk is
-	// nearly full, or nil if it may be. A peer's command gets no response, only a refusal.
-	RefuseForSpace func(command []byte, fromPeer bool) []byte
-	// Alarm reports nodes whose disks are nearly full, or whose states differ with no majority.
-	Alarm func(noSpace, corrupt paxos.NodeSet)
+	// RefuseForSpace returns the response to a command that must not be proposed while too few
+	// voters have disk space, or nil if it may be. A peer's command gets only a refusal.
+	RefuseForSpace func(command []byte) []byte
+	// Diverged reports nodes whose states differ, when no majority shows which state is right.
+	Diverged func(paxos.NodeSet)
 }

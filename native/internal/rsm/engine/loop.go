@@ -63,6 +63,7 @@ type loop struct {
 	era       paxos.Era    // the newest that was seen
 	spare     *batch       // to be filled next
 	arena     []paxos.Entry
+	lacking   paxos.NodeSet // the peers that last said that their disks lack space
 
 	ending
 }
@@ -365,7 +366,7 @@ func (l *loop) report() {
 	l.peers.Update(all)
 	l.copies.Tell(all)
 	if l.replica.IsOpen() {
-		l.checkDisk()
+		l.shareCondition(all)
 		l.peers.UpdateWitness(l.machine.Summary.Memo, l.storage.Genesis, l.receiveFromWitness)
 	}
 	s := l.reporter.Report(all)
@@ -380,18 +381,4 @@ func (l *loop) report() {
 func (l *loop) receiveFromWitness(from paxos.NodeID, life paxos.Life, f []byte) {
 	l.inbox.receive(uint8(from), uint16(life), f)
 	l.inbox.wake()
-}
-
-// checkDisk hands the leadership over if the others go on while this node's log is stuck.
-func (l *loop) checkDisk() {
-	space := l.storage.Space
-	space.CheckAlarm()
-	if l.replica.Role() != paxos.Leader || !space.ShouldNotLead() {
-		return
-	}
-	if next := l.transfers.Successor(l.peers.Connected()); next != paxos.NoNode {
-		l.cfg.Logger.Warn("the log cannot be written: this node leaves the lead to another",
-			"successor", next)
-		l.replica.Transfer(next)
-	}
 }

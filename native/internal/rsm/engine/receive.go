@@ -67,6 +67,8 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 	case frame.Holding:
 		l.roster.NoteRecord(p.from, f.Holds.Process, f.Holds.Record)
 		l.copies.OnHolds(p.from, &f.Holds)
+	case frame.Condition:
+		l.onCondition(p.from, f.Flags)
 	case frame.AboutAbsent:
 		l.peers.NoteAboutAbsent(f)
 	}

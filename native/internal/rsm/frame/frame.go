@@ -29,11 +29,19 @@
 //	15 holding            process (8), last durable record (8), slot (8), hash of the store after
 //	                      that (8), nodes whose stores are the same (2), and another (2); not
 //	                      known to nodes that speak version 2 of the handshake
+//
+// These are sent only to nodes whose handshake names revision 1 or later:
+//
+//	16 condition          flags (1): 1 its disk lacks space, 2 it wants the machine's note
+//	17 note               what the sender's machine tells that of the receiver
+//	18 timed forward      milliseconds that the client will still wait (4), then as in "forward";
+//	                      0 withdraws the command
 package frame
 
 import (
 	"encoding/binary"
 	"errors"
+	"time"
 	"unicode/utf8"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -60,8 +68,14 @@ const (
 	SnapshotPiece
 	AboutAbsent
 	Holding
+	Condition
+	Note
+	TimedForward
 	kinds
 )
+
+// Revision is the newest revision of the frames.
+const Revision = 1
 
 const (
 	head = 1 + 8
@@ -129,6 +143,33 @@ func AppendForward(dst []byte, t Tag, b paxos.Ballot, id ID, command []byte) []b
 	return append(appendID(dst, id), command...)
 }
 
+// AppendTimedForward is AppendForward for a command that is to be dropped if it has not been
+// proposed within the given time.
+func AppendTimedForward(dst []byte, t Tag, left time.Duration, b paxos.Ballot, id ID,
+	command []byte) []byte {
+	dst = le.AppendUint32(begin(dst, TimedForward, t), uint32(left.Milliseconds()))
+	return append(appendID(le.AppendUint64(dst, uint64(b)), id), command...)
+}
+
+// Flags are the condition of a node. A receiver ignores those that it does not know.
+type Flags uint8
+
+// The flags.
+const (
+	LacksSpace Flags = 1 << iota
+	WantsNote
+)
+
+// AppendCondition appends the condition of the sender.
+func AppendCondition(dst []byte, t Tag, f Flags) []byte {
+	return append(begin(dst, Condition, t), byte(f))
+}
+
+// AppendNote appends the note of the sender's machine.
+func AppendNote(dst []byte, t Tag, note []byte) []byte {
+	return append(begin(dst, Note, t), note...)
+}
+
 // AppendForwardResult appends the fate of a command that was forwarded.
 func AppendForwardResult(dst []byte, t Tag, id ID, f Fate) []byte {
 	return append(appendID(begin(dst, ForwardResult, t), id), byte(f))
@@ -173,7 +214,7 @@ type Frame struct {
 	Kind         Kind
 	Tag          Tag
 	Number       uint32 // of a message
-	Body         []byte // an encoded message, a command, a genesis, addresses, or a piece
+	Body         []byte // an encoded message, a command, a genesis, addresses, a note or a piece
 	Ballot       paxos.Ballot
 	ID           ID
 	Fate         Fate
@@ -188,6 +229,8 @@ type Frame struct {
 	ClientURLs   []string
 	Absent       paxos.NodeID // the node that they belong to, if not to the sender
 	Holds        Holds
+	Flags        Flags
+	TimeLeft     time.Duration // of a timed forward
 }
 
 // Decode judges what came from a peer. Only what the functions above append is accepted; the
@@ -203,6 +246,12 @@ func Decode(b []byte) (f Frame, err error) {
 	case f.Kind == Forward && len(b) >= forwardHead:
 		f.Ballot = paxos.Ballot(le.Uint64(b[head:]))
 		f.ID, f.Body = decodeID(b[head+8:]), b[forwardHead:]
+	case f.Kind == TimedForward && len(b) >= forwardHead+4:
+		f.TimeLeft = time.Duration(le.Uint32(b[head:])) * time.Millisecond
+		f.Ballot = paxos.Ballot(le.Uint64(b[head+4:]))
+		f.ID, f.Body = decodeID(b[head+12:]), b[forwardHead+4:]
+	case f.Kind == Condition && len(b) == head+1:
+		f.Flags = Flags(b[head])
 	case f.Kind == ForwardResult && len(b) == forwardResultSize:
 		f.ID, f.Fate = decodeID(b[head:]), Fate(b[forwardResultSize-1])
 		if f.Fate < Refused || f.Fate > Unknown {
@@ -216,7 +265,7 @@ func Decode(b []byte) (f Frame, err error) {
 	case f.Kind == AskGenesis && len(b) == head:
 	case f.Kind == Holding && len(b) == holdsSize:
 		f.Holds = decodeHolds(b[head:])
-	case f.Kind == Genesis || f.Kind == Addresses:
+	case f.Kind == Genesis || f.Kind == Addresses || f.Kind == Note:
 		f.Body = b[head:]
 	case f.Kind == FetchSnapshot && len(b) == fetchSize,
 		f.Kind == SnapshotPiece && len(b) >= pieceHead:

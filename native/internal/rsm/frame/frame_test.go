@@ -35,6 +35,9 @@ func someFrames() [][]byte {
 		AppendAddress(BeginAddresses(nil, t), 3, "127.0.0.1:2380"),
 		AppendAboutAbsent(nil, t, 3, []string{"127.0.0.1:2381", "http://127.0.0.1:2379"}),
 		AppendHolds(nil, t, &someHolds),
+		AppendCondition(nil, t, LacksSpace|WantsNote),
+		AppendNote(nil, t, []byte("note")),
+		AppendTimedForward(nil, t, time.Second, m.Ballot, ID{5, 6}, []byte("command")),
 	}
 }
 
@@ -114,7 +117,7 @@ func TestAFrameThatIsCutShortIsRefused(t *testing.T) {
 		for n := range whole {
 			if f, err := Decode(whole[:n]); err == nil {
 				open := f.Kind < ForwardResult || f.Kind == Addresses ||
-					f.Kind == ChangeResult || f.Kind == SnapshotPiece
+					f.Kind == ChangeResult || f.Kind == SnapshotPiece || f.Kind >= Note
 				require.True(t, open, "frame %d cut to %d", i, n)
 			}
 		}
@@ -136,6 +139,12 @@ func FuzzFramesAreJudgedAndNeverPanic(f *testing.F) {
 		switch got.Kind {
 		case Forward:
 			again = AppendForward(nil, got.Tag, got.Ballot, got.ID, got.Body)
+		case TimedForward:
+			again = AppendTimedForward(nil, got.Tag, got.TimeLeft, got.Ballot, got.ID, got.Body)
+		case Condition:
+			again = AppendCondition(nil, got.Tag, got.Flags)
+		case Note:
+			again = AppendNote(nil, got.Tag, got.Body)
 		case ForwardResult:
 			again = AppendForwardResult(nil, got.Tag, got.ID, got.Fate)
 		case About:

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"fmt"
-	"strconv"
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -209,8 +208,8 @@ func (k *Copies) judge() {
 		k.undecided = 0
 		return
 	}
-	if k.undecided++; k.undecided > maxUndecided && k.cfg.Dialect.Alarm != nil {
-		k.cfg.Dialect.Alarm(0, k.other.With(k.cfg.Node))
+	if k.undecided++; k.undecided > maxUndecided && k.cfg.Dialect.Diverged != nil {
+		k.cfg.Dialect.Diverged(k.other.With(k.cfg.Node))
 	}
 }
 
@@ -221,24 +220,12 @@ func (k *Copies) Troubles() (out []string) {
 		return []string{fmt.Sprintf("the store of node %d differs from that of node %s, and "+
 			"no majority tells which is right: compare them with `etcdctl get --consistency=s`, "+
 			"empty the directory of the wrong one, start it, and `synod member replace NODE`",
-			k.cfg.Node, nodesText(k.other))}
+			k.cfg.Node, base.NodesText(k.other))}
 	}
 	for id := wrong.Next(0); id != paxos.NoNode; id = wrong.Next(id + 1) {
 		out = append(out, fmt.Sprintf("node %d: its store differs from that of nodes %s, which "+
 			"agree: it answers no client; empty its data directory, start it, and `synod member "+
-			"replace %d`", id, nodesText(k.majority()), id))
+			"replace %d`", id, base.NodesText(k.majority()), id))
 	}
 	return out
-}
-
-// nodesText lists nodes, as in 1, 2.
-func nodesText(set paxos.NodeSet) string {
-	var b []byte
-	for id := set.Next(0); id != paxos.NoNode; id = set.Next(id + 1) {
-		if len(b) > 0 {
-			b = append(b, ", "...)
-		}
-		b = strconv.AppendUint(b, uint64(id), 10)
-	}
-	return string(b)
 }

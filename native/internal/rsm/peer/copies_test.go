@@ -63,7 +63,7 @@ func TestStoresThatWereNotComparedWithEachOtherRaiseNoAlarm(t *testing.T) {
 	p := noPeers()
 	var raised paxos.NodeSet
 	k := &Copies{cfg: p.Config, peers: p, voters: paxos.NodeSet(0).With(1).With(2).With(3)}
-	p.Config.Dialect.Alarm = func(_, corrupt paxos.NodeSet) { raised = corrupt }
+	p.Config.Dialect.Diverged = func(corrupt paxos.NodeSet) { raised = corrupt }
 	judge := func() {
 		for range 2 * maxUndecided {
 			k.judge()

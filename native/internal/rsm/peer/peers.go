@@ -35,6 +35,9 @@ type Peers struct {
 	// Duplicate says why this process takes no part: another one has its disk. It is "" otherwise.
 	Duplicate string
 
+	// Current are the nodes that understand all frames of this version.
+	Current paxos.NodeSet
+
 	dialed  paxos.NodeSet // the nodes whose addresses are known
 	abouts  [paxos.MaxNodes]about
 	links   links
@@ -166,6 +169,9 @@ func (p *Peers) Connected() (up paxos.NodeSet) {
 func (p *Peers) NoteHello(h *wire.Hello) {
 	id := paxos.NodeID(h.Node)
 	p.Known.Met(id, paxos.DiskID(h.Disk), p.Turn.Now)
+	if p.Current = p.Current.Without(id); h.Messages >= frame.Revision {
+		p.Current = p.Current.With(id)
+	}
 	if Dialable(h.Address) {
 		p.Known.Nodes[id].Address = h.Address
 		p.dial(id, h.Address)

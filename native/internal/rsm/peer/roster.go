@@ -9,6 +9,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -32,7 +33,7 @@ func NewRoster(c *base.Config, disk disk.ID, incarnation uint64) *Roster {
 	return &Roster{cfg: c, expect: c.Peers, hello: wire.Hello{
 		Cluster: c.Cluster, Node: uint8(c.Node), Disk: disk, Address: c.Peers[c.Node],
 		Alpha: uint32(c.Limits.Window), Limits: c.Digest(), Incarnation: incarnation,
-		Level: c.Dialect.Level,
+		Level: c.Dialect.Level, Messages: frame.Revision,
 	}}
 }
 

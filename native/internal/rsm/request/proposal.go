@@ -247,14 +247,21 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 	return true
 }
 
-// refuseForSpace ends a queued command if the disk has no space for it any more, and reports
-// whether it did. A command that a leader may have is left alone, because it may take effect.
+// refuseForSpace ends a queued command for lack of disk space, and reports whether it did. A
+// command that a leader may have is left alone, because it may take effect.
 func (k *Proposals) refuseForSpace(p *Proposal) bool {
-	refuse := k.cfg.Dialect.RefuseForSpace
-	if refuse == nil || p.doubtful || !k.storage.Space.Refuses() {
+	refuse, space := k.cfg.Dialect.RefuseForSpace, k.storage.Space
+	switch {
+	case p.doubtful:
+		return false
+	case space.Full() && !space.Refuses() && k.replica.Role() != paxos.Leader:
+		// The others would choose it, but this node could not follow them to its result.
+		k.fail(p, base.ErrDiskFull)
+		return true
+	case refuse == nil || !space.Refuses():
 		return false
 	}
-	response := refuse(p.command, p.fromPeer())
+	response := refuse(p.command)
 	if response != nil {
 		k.end(p, response, nil)
 	}

@@ -79,6 +79,7 @@ func (w *World) scheduleFault() {
 		if p := cmp.Or(w.leaderSometimes(), w.AnyProcess()); p != nil && w.now >= w.quietUntil {
 			longest := Pick(w.Random, 200*time.Millisecond, 2*time.Second, 8*time.Second)
 			w.result.Faults[name]++
+			w.lonelyFull = 0
 			faultNamed(name).inject(w, p, min(w.Between(0, longest), w.Plan.Duration-w.now))
 		}
 		w.scheduleFault()
@@ -180,10 +181,22 @@ func (w *World) slowMachine(p *Process, lasts time.Duration) {
 // fillDisk has another program take all or nearly all of the free space.
 func (w *World) fillDisk(p *Process, lasts time.Duration) {
 	w.note(p.ID(), fmt.Sprint("has a full disk for ", lasts.Round(time.Millisecond)))
-	w.disturb(lasts + 2*time.Second) // the log tries again only after a pause
+	// Others may think a disk full for a moment longer, because the log tries again after a pause.
+	until := w.now + lasts + 3*time.Second
+	if w.disturbedAt < w.now-time.Second {
+		w.lonelyFull = until
+	}
+	w.disturbedAt = max(w.disturbedAt, until)
 	d := p.machine.disk
 	d.Resize(d.Used() + Pick[int64](w.Random, 0, 0, 8<<10, 64<<10))
 	w.After(lasts, func() { d.Resize(diskBytes) })
+}
+
+// QuorumHasSpace reports whether it is certain that a quorum is up and has space: a full disk is
+// the only fault that is active, and the other nodes are enough.
+func (w *World) QuorumHasSpace() bool {
+	return w.now < w.lonelyFull && w.operator.founded && len(w.processes()) >= 3 &&
+		!w.has("membership change") && !w.has("lost disk") && !w.has(crashInJob)
 }
 
 // partition cuts a process off from all others or from some, in one direction or in both.

@@ -71,7 +71,6 @@ type Failure struct {
 
 // The known failures.
 const (
-	FullDisk        = "one-full-disk-stops-all-writes"
 	DamagedStart    = "damage-keeps-a-node-from-starting"
 	ScatteredDamage = "damage-on-most-nodes-stops-the-cluster"
 	LateRenewal     = "renewal-waits-behind-writes"
@@ -79,7 +78,6 @@ const (
 
 // ExpectedFailures describes each known failure.
 var ExpectedFailures = map[string]string{
-	FullDisk: "a full disk raises an alarm that stops all writes until an operator clears it",
 	DamagedStart: "a node with a damaged file does not repair it from its peers, and its disk " +
 		"must be replaced",
 	ScatteredDamage: "with different records damaged on most nodes, too few can start, although " +

@@ -39,6 +39,7 @@ type World struct {
 	healed      bool          // the faults have ended
 	over        bool          // the run has ended
 	disturbedAt time.Duration // until when some fault other than overload lasts
+	lonelyFull  time.Duration // until then, one full disk is the only fault
 	quietUntil  time.Duration // clients and faults pause until then, while a trap is set
 	overloadAt  time.Duration // when the last overload began; 0 for never
 	log         []string      // the last lines that nodes and faults have logged

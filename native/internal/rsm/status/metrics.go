@@ -106,7 +106,7 @@ var (
 	otherDesc = Describe("other_stores",
 		"Nodes whose stores were found to differ from this one's. It must be 0.")
 	fullDesc = Describe("disk_full",
-		"1 if the disk has too little room for writes, 2 if the log waits for room.")
+		"1 if the disk is nearly full, 2 if the log waits for space.")
 	behindDesc = Describe("peer_behind_slots",
 		"Slots that this node knows to be chosen, and a connected peer did not at its last "+
 			"heartbeat. Ask the leader.", "peer")

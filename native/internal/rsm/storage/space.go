@@ -15,12 +15,13 @@ const measureEvery = 100 * paxos.Time(time.Millisecond)
 
 // FullText is the trouble of a node whose log waits for space.
 const FullText = "the disk is full: what this node has to write waits in memory, and so does its " +
-	"vote; make room, or delete keys and compact"
+	"vote; free some space, and it goes on by itself"
 
 // Space makes sure that the disk can always take a snapshot of the present state and another file
 // of the log. Without a snapshot neither the log nor deleted data can be removed, and then no
-// client could free space again. So writes are refused while both still fit, and the log takes no
-// space that a snapshot needs.
+// client could free space again. So a node says that it lacks space while both still fit, and the
+// log takes no space that a snapshot needs. The other nodes go on without it if they are a quorum.
+// Otherwise all refuse the commands that add data, and the reserve is left for deletions.
 //
 // The disk may fill up anyway, because others use it too. The log then acts like a slow one:
 // records wait in memory, and nothing that depends on them is acknowledged.
@@ -31,23 +32,23 @@ type Space struct {
 
 	measureAt paxos.Time
 	appended  int64 // Journal.appended at the last measurement
-	alarm     bool  // the next measurement may raise the alarm
 	lacked    bool  // the last measurement found too little space
-	lacks     int64 // the number of bytes that are missing
+	missing   int64 // the number of bytes that are missing
 	changed   bool  // the trouble has changed since the last call of Changed
 
 	fullSince paxos.Time // since when the log waits for space; 0 if it does not
 	stalled   bool
-	prefix    paxos.Slot // what was chosen when the log last made progress
+	lacking   paxos.NodeSet // the voters without space, if commands are refused
+	prefix    paxos.Slot    // what was chosen when the log last made progress
 
-	refuses atomic.Bool // commands that add data are refused
+	lacks   atomic.Bool // this disk has less space than its reserve needs
+	refuses atomic.Bool // too few voters have space, so commands that add data are refused
 	full    atomic.Bool // the log has waited for so long that an operator should know
 	tight   atomic.Bool // the files that a snapshot replaces must be removed soon
 
 	job base.Job
 	// The rest belongs to the job while it runs.
 	needs, least int64 // bytes for the next snapshot, and for everything
-	alarming     bool
 	found        measurement
 }
 
@@ -66,18 +67,27 @@ func newSpace(s *Storage) *Space {
 }
 
 // Refuses reports whether commands that add data should be refused. Any goroutine may call it, and
-// also Tight and Metric.
+// also Lacks, Full, Tight and Metric.
 func (k *Space) Refuses() bool { return k.refuses.Load() }
+
+// Lacks reports whether this disk has less space than its reserve needs.
+func (k *Space) Lacks() bool { return k.lacks.Load() }
+
+// Full reports whether the log has been waiting for space.
+func (k *Space) Full() bool { return k.full.Load() }
+
+// Stalled reports whether a write of the log has been taking too long.
+func (k *Space) Stalled() bool { return k.stalled }
 
 // Tight reports whether the disk has no space to spare.
 func (k *Space) Tight() bool { return k.tight.Load() }
 
-// Metric returns 1 if writes are refused, 2 if the log waits for space, and otherwise 0.
+// Metric returns 1 if the disk lacks space, 2 if the log waits for space, and otherwise 0.
 func (k *Space) Metric() float64 {
 	switch {
 	case k.full.Load():
 		return 2
-	case k.refuses.Load():
+	case k.lacks.Load():
 		return 1
 	}
 	return 0
@@ -96,15 +106,27 @@ func (k *Space) Trouble() string {
 		return k.stallText()
 	case k.full.Load():
 		return FullText
-	case k.refuses.Load():
+	case k.refuses.Load() && k.s.cfg.Dialect.RefuseForSpace != nil:
 		return k.refusal()
+	case k.lacks.Load():
+		return k.lackText()
 	}
 	return ""
 }
 
-// CheckAlarm has the alarm raised if a new measurement finds too little space. An older one must
-// not bring back an alarm that an operator has cleared since.
-func (k *Space) CheckAlarm() { k.measureAt, k.alarm = 0, true }
+// Refuse sets whether commands that add data are refused: they are if lacking names any voters.
+func (k *Space) Refuse(lacking paxos.NodeSet) {
+	k.lacking = lacking
+	if refuses := lacking != 0; k.refuses.Swap(refuses) == refuses ||
+		k.s.cfg.Dialect.RefuseForSpace == nil {
+		return
+	}
+	if lacking != 0 {
+		k.s.cfg.Logger.Warn(k.refusal())
+	} else {
+		k.s.cfg.Logger.Warn("enough voters have disk space again, so writes are accepted")
+	}
+}
 
 // ShouldNotLead reports whether the log is stuck while the other voters go on choosing. They would
 // be better off with another leader.
@@ -124,7 +146,6 @@ func (k *Space) work() {
 		return
 	}
 	k.measureAt, k.appended = now+measureEvery, j.appended
-	k.alarming, k.alarm = k.alarm, false
 	// The disk must hold the last snapshot and the next one, the present file of the log, the next
 	// file, and one that no snapshot covers yet. On top of that come the commands that are in
 	// flight when writes begin to be refused, and the space that it takes to delete everything.
@@ -154,27 +175,23 @@ func (k *Space) measure() {
 func (k *Space) judge() error {
 	m, s := &k.found, k.s
 	if !m.valid {
-		k.measureAt, k.alarm = 0, k.alarm || k.alarming
+		k.measureAt = 0
 		return nil
 	}
-	k.lacks = max(k.least-m.free-m.taken, 0)
+	k.missing = max(k.least-m.free-m.taken, 0)
 	// A file that was just removed may count as neither free nor taken, so one measurement is not
-	// enough to refuse writes.
+	// enough.
 	lacked := k.lacked
-	k.lacked = k.lacks > 0
-	k.refuse(lacked && k.lacked || k.full.Load())
+	k.lacked = k.missing > 0
+	k.noteLack(lacked && k.lacked || k.full.Load())
 
 	free, segment := m.free+m.begun, s.cfg.SegmentBytes
 	next := free
 	if m.hasSpare {
 		next += segment
 	}
-	k.tight.Store(s.Journal.full || k.refuses.Load() || next < k.needs+segment)
+	k.tight.Store(s.Journal.full || k.lacks.Load() || next < k.needs+segment)
 	s.Log.KeepFree(s.Snapshots.reserve(free, k.needs))
-	if alarm := s.cfg.Dialect.Alarm; alarm != nil && k.alarming && k.refuses.Load() &&
-		!s.queue.Summary.Shrinking {
-		alarm(paxos.NodeSet(0).With(s.cfg.Node), 0)
-	}
 	return nil
 }
 
@@ -227,24 +244,24 @@ func (k *Space) noteStall() {
 	}
 }
 
-// refuse sets whether writes are refused.
-func (k *Space) refuse(refuses bool) {
-	if k.refuses.Swap(refuses) == refuses {
+func (k *Space) noteLack(lacks bool) {
+	if k.lacks.Swap(lacks) == lacks {
 		return
 	}
 	k.changed = true
-	if c := k.s.cfg; refuses {
-		c.Logger.Warn(k.refusal(), "dir", c.Dir)
+	if c := k.s.cfg; lacks {
+		c.Logger.Warn(k.lackText(), "dir", c.Dir)
 	} else {
 		c.Logger.Warn("the disk has room for writes again", "dir", c.Dir)
 	}
 }
 
+func (k *Space) lackText() string {
+	return fmt.Sprintf("the disk is nearly full: free %d MiB, or this node will soon be unable "+
+		"to vote", k.missing>>20+1)
+}
+
 func (k *Space) refusal() string {
-	if k.s.cfg.Dialect.RefuseForSpace == nil {
-		return fmt.Sprintf("the disk is nearly full: free %d MiB, or the log will have to wait",
-			k.lacks>>20+1)
-	}
-	return fmt.Sprintf("the disk is nearly full: writes are refused; make room for %d MiB, or "+
-		"delete keys and compact, then `etcdctl alarm disarm`", k.lacks>>20+1)
+	return "too few voters have disk space, so writes that add data are refused: free space on " +
+		"node " + base.NodesText(k.lacking) + ", or delete keys and compact"
 }
