@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -98,4 +99,38 @@ func TestAMemberWhoseStoreIsWrongIsListedWhileTheOthersGoOn(t *testing.T) {
 	_, err = client.Put(t.Context(), "a", "1")
 	require.NoError(t, err)
 	require.ErrorContains(t, nodeError(ErrAstray), "ask another node")
+}
+
+func TestCompactedSpaceIsFreeWhenAPhysicalCompactionOrADisarmReturns(t *testing.T) {
+	t.Parallel()
+	n := newReplica(t, nil)
+	client := serve(t, n)
+	for _, physical := range []bool{true, false} {
+		for i := range 100 {
+			var puts []clientv3.Op
+			for k := range 128 {
+				puts = append(puts, clientv3.OpPut(fmt.Sprint("old/", i, "/", k), "v"))
+			}
+			_, err := client.Txn(t.Context()).Then(puts...).Commit()
+			require.NoError(t, err)
+		}
+		maintenance := pb.NewMaintenanceClient(client.ActiveConnection())
+		_, err := maintenance.Alarm(t.Context(), &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE,
+			MemberID: 1, Alarm: pb.AlarmType_NOSPACE})
+		require.NoError(t, err)
+		deleted, err := client.Delete(t.Context(), "old/", clientv3.WithPrefix())
+		require.NoError(t, err)
+		_, err = pb.NewKVClient(client.ActiveConnection()).Compact(t.Context(),
+			&pb.CompactionRequest{Revision: deleted.Header.Revision, Physical: physical})
+		require.NoError(t, err)
+		sweeping := func() bool {
+			store, _, err := n.(replica).State()
+			require.NoError(t, err)
+			return store.Sweeping()
+		}
+		require.False(t, physical && sweeping())
+		_, err = client.AlarmDisarm(t.Context(), &clientv3.AlarmMember{})
+		require.NoError(t, err)
+		require.False(t, sweeping())
+	}
 }

@@ -42,6 +42,20 @@ groups:
           summary: "{{ $labels.instance }}: the disk is full"
           description: >-
             Free space on it, or delete keys and compact. Writes continue while a quorum has space.
+      - alert: SynodDiskStalled
+        expr: synod_disk_stalled > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: a write to the log does not finish, so the node cannot vote"
+          description: Check the disk. The node resumes by itself when the write ends.
+      - alert: SynodNodeCatchesUp
+        expr: synod_catching_up > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has been catching up for ten minutes"
+          description: Do not stop another node. Check this one's disk and its link to the leader.
       - alert: SynodStoresDiffer
         expr: max by (job) (synod_other_stores) > 0
         labels: {severity: critical}

@@ -36,6 +36,11 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 	if kv.DecodeRequest(command, &r) != nil {
 		return nil, nil // the store has the word for it
 	}
+	// Below this level a compaction keeps what its own revision has deleted, and no write could
+	// follow to make a later revision. If an older node is in the way, that has to do.
+	if r.Op == kv.OpCompact && n.engine.Space().Refuses() {
+		_ = n.engine.UseLevel(ctx, levelOfAlarms)
+	}
 	added := r.PutBytes()
 	if r.Op == kv.OpLeaseGrant {
 		added = leaseBytes

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"time"
+
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
@@ -37,6 +39,14 @@ type Status struct {
 	WrongStores paxos.NodeSet
 	Troubles    []string // what an operator should know, one line each; shared, and never changed
 	PeerTLS     bool     // nodes are dialed with TLS
+
+	// Behind says that the node has not caught up since it started, or is seconds behind a peer.
+	Behind bool
+	// Stalled says that a write of the log is taking far too long, and Full that the log has no
+	// space while the other nodes go on.
+	Stalled, Full bool
+	// Updated is when the node last refreshed this status, which it does twice a second at least.
+	Updated time.Time
 }
 
 // Founded reports whether the node belongs to a cluster yet.
@@ -68,6 +78,7 @@ func (n *Node) Status() Status {
 		Ready: s.Ready, Era: s.Era, From: s.From, Prepare: s.Prepare, Accept: s.Accept,
 		Members: s.Members, OtherStores: s.OtherStores, WrongStores: s.WrongStores,
 		Troubles: s.Troubles, PeerTLS: n.cfg.PeerTLS != nil,
+		Behind: s.Behind, Stalled: s.Stalled, Full: s.Full, Updated: s.Updated,
 	}
 }
 

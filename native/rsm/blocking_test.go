@@ -100,8 +100,9 @@ func TestRequestsEndAtTheirDeadlinesWhileAllDisksAreStalled(t *testing.T) {
 	defer resume()
 	c.eventually(func() bool {
 		c.commandEndsAtItsDeadline(1)
-		_, body := c.health(1)
-		return strings.Contains(body, "the disk has stalled")
+		status, body := c.health(1)
+		return status == http.StatusServiceUnavailable && strings.Contains(body,
+			"the disk has stalled")
 	})
 	resume()
 	c.do(1, "last")

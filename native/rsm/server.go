@@ -93,7 +93,7 @@ func (s *server) serve(n *engine.Node) {
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		s := n.Status()
-		s.WriteHealth(w)
+		s.WriteHealth(w, time.Now())
 	})
 	mux.Handle("POST /", admin)
 	s.http.Handler = mux

@@ -51,10 +51,14 @@ func (o *Options) probes(mux *http.ServeMux) {
 
 // healthz reports whether this node can serve clients.
 func (o *Options) healthz(w http.ResponseWriter, _ *http.Request) {
+	o.status().WriteHealth(w, time.Now())
+}
+
+func (o *Options) status() *status.Status {
 	s := o.Node.Status()
-	health := status.Status{Node: s.Node, Leader: s.Leader, Ready: s.Ready,
-		WrongStores: s.WrongStores, Troubles: s.Troubles}
-	health.WriteHealth(w)
+	return &status.Status{Node: s.Node, Leader: s.Leader, Ready: s.Ready, Behind: s.Behind,
+		Stalled: s.Stalled, Full: s.Full, Updated: s.Updated, WrongStores: s.WrongStores,
+		Troubles: s.Troubles}
 }
 
 // health is etcd's: whether no alarm is on, but for those of ?exclude=, and a read succeeds, from
@@ -120,14 +124,14 @@ func (o *Options) read(ctx context.Context, local bool) error {
 	return err
 }
 
-// check is one of the checks behind /livez and /readyz, with the name that it has in etcd.
+// check is one of the checks behind /livez and /readyz. Those that etcd has keep its names.
 type check struct {
 	name string
 	run  func(context.Context) error
 }
 
-// alive are the checks whose failure a restart may mend. A node that has not caught up yet, or has
-// a wrong store, is alive: a restart would only have it begin anew.
+// alive are the checks whose failure a restart may fix. A node that is catching up, whose disk is
+// full or whose store is wrong is alive, because a restart would only make it start over.
 func (o *Options) alive() []check {
 	return []check{{"serializable_read", func(ctx context.Context) error {
 		err := o.read(ctx, true)
@@ -135,7 +139,17 @@ func (o *Options) alive() []check {
 			return nil
 		}
 		return err
-	}}}
+	}}, {"not_stalled", o.checkNotStalled}}
+}
+
+func (o *Options) checkNotStalled(context.Context) error {
+	switch s := o.status(); {
+	case s.Stalled:
+		return errors.New("the disk has stalled")
+	case s.LoopStalled(time.Now()):
+		return errors.New("this node has stopped working")
+	}
+	return nil
 }
 
 // ready are the checks of a node that clients may be sent to.
@@ -155,6 +169,16 @@ func (o *Options) ready() []check {
 		{"non_learner", func(context.Context) error {
 			if s := o.Node.Status(); !s.Votes {
 				return errors.New("this node does not vote")
+			}
+			return nil
+		}},
+		{"not_stalled", o.checkNotStalled},
+		{"caught_up", func(context.Context) error {
+			switch s := o.status(); {
+			case s.Full:
+				return errors.New("the disk is full")
+			case s.Behind:
+				return errors.New("this node is catching up")
 			}
 			return nil
 		}},

@@ -216,9 +216,10 @@ func TestProbesForEtcdGetEtcdsAnswers(t *testing.T) {
 		"/health":                   `{"health":"true","reason":""}`,
 		"/health?serializable=true": `{"health":"true","reason":""}`,
 		"/livez":                    "ok",
-		"/livez?verbose":            "[+]serializable_read ok\nok",
+		"/livez?verbose":            "[+]serializable_read ok\n[+]not_stalled ok\nok",
 		"/readyz?verbose&exclude=non_learner": "[+]data_corruption ok\n" +
-			"[+]serializable_read ok\n[+]linearizable_read ok\nok",
+			"[+]serializable_read ok\n[+]linearizable_read ok\n[+]not_stalled ok\n" +
+			"[+]caught_up ok\nok",
 		"/readyz/linearizable_read": "ok",
 	} {
 		code, _, body := ask(t, address, address, path)

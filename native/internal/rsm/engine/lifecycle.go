@@ -56,7 +56,7 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 		return nil, errors.Join(err, l.storage.Close())
 	}
 	l.addresses.Load()
-	l.reporter.Refresh(l.machine, base.Closed(l.readiness.Reached()))
+	l.reporter.Refresh(l.machine, base.Closed(l.readiness.Reached()), false)
 	if lost := l.peers.Unlocated(); len(lost) > 0 {
 		cfg.Logger.Warn("no address is known of some members, so this node waits for them to "+
 			"come: --peers says where they are", "nodes", strings.Trim(fmt.Sprint(lost), "[]"))

@@ -127,7 +127,7 @@ func (l *loop) advance(b *batch) error {
 		l.proposals.Give(now) // they may have waited too long for a genesis
 	}
 	l.startJobs()
-	l.reporter.Refresh(l.machine, base.Closed(l.readiness.Reached()))
+	l.reporter.Refresh(l.machine, base.Closed(l.readiness.Reached()), l.readiness.CaughtUp())
 	if now >= l.statusAt {
 		l.statusAt = now + base.StatusPeriod
 		l.report()

@@ -44,6 +44,14 @@ func (p *Peers) Heard(id paxos.NodeID, prefix paxos.Slot, now paxos.Time) {
 	peer.Prefix, peer.HeardAt = max(peer.Prefix, prefix), now
 }
 
+// LongestPrefix returns the longest chosen prefix that any peer has reported.
+func (p *Peers) LongestPrefix() (longest paxos.Slot) {
+	for i := range p.Nodes {
+		longest = max(longest, p.Nodes[i].Prefix)
+	}
+	return longest
+}
+
 // NotePrefix notes the own chosen prefix. It is called every half second.
 func (p *Peers) NotePrefix(prefix paxos.Slot) {
 	copy(p.prefixes[1:], p.prefixes[:])

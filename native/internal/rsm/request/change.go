@@ -40,9 +40,11 @@ type Change struct {
 	member.Change
 	state    changeState
 	slot     paxos.Slot     // that its command was given
-	ballot   paxos.Ballot   // at which
+	ballot   paxos.Ballot   // at which it was proposed or forwarded
 	waits    string         // what for
 	governed paxos.Governed // once it is decided
+	before   paxos.Governed // the newest configuration when it was forwarded
+	resent   bool           // it was forwarded more than once
 	planned  bool           // the node to remove had a plan, which is withdrawn first
 }
 
@@ -173,7 +175,10 @@ func (k *Changes) Work(now paxos.Time) {
 			k.end(c, changeResult{err: context.Canceled})
 		case c.state == changeWaiting:
 			k.attempt(now, c)
+		case c.state == changeForwarded && k.outlivedLeader(c):
+			c.state, c.governed = changeDecided, k.replica.Era()
 		case c.state == changeForwarded && c.silent(now, paxos.Time(base.ResendAfter)):
+			c.resent = true
 			k.forward(now, c)
 		case c.state == changeWithdrawing && k.replica.Role() == paxos.Leader:
 			k.propose(now, c)
@@ -228,14 +233,28 @@ func (k *Changes) attempt(now paxos.Time, c *Change) {
 	case r.Role() == paxos.Leader:
 		k.propose(now, c)
 	case c.fromPeer(): // it is for the peer to find the leader: a change goes one step and no more
-		k.refuse(c, fmt.Sprintf("node %d does not lead any more", k.cfg.Node))
+		k.refuse(c, notLeading(k.cfg.Node))
 	case k.peers.Leader() == paxos.NoNode:
 		c.waits = "no leader is known"
 	default:
 		c.state = changeForwarded
-		c.leader = k.peers.Leader()
+		c.leader, c.ballot, c.before = k.peers.Leader(), r.Ballot(), r.Era()
 		k.forward(now, c)
 	}
+}
+
+// notLeading is a refusal that nodes of all versions word alike.
+func notLeading(id paxos.NodeID) string { return fmt.Sprintf("node %d does not lead any more", id) }
+
+// outlivedLeader reports whether a forwarded change has taken effect under a leader that is gone,
+// and so will never say so.
+func (k *Changes) outlivedLeader(c *Change) bool {
+	if k.replica.Ballot() == c.ballot || c.Op == member.Lead {
+		return false
+	}
+	era := k.replica.Era()
+	life := era.Members.Life(c.Node)
+	return life != c.before.Members.Life(c.Node) && (life == 0) == (c.Op == member.Remove)
 }
 
 // forward sends a change to the node that led when it was sent first, and to no other: two leaders
@@ -355,10 +374,16 @@ func (k *Changes) onFate(c *Change, o paxos.Outcome) {
 // OnChangeResult takes in the leader's answer.
 func (k *Changes) OnChangeResult(f *frame.Frame) {
 	for _, c := range k.open {
-		if c.id == f.ID && c.state == changeForwarded {
-			k.end(c, resultOf(&f.ChangeResult))
-			return
+		if c.id != f.ID || c.state != changeForwarded {
+			continue
 		}
+		// A leader that has restarted does not remember the first copy, and may have made the
+		// change before it died. Its refusal proves nothing, so the log has to show the outcome.
+		if why := f.ChangeResult.Refused; why == "" || !c.resent || c.Op == member.Lead ||
+			why != notLeading(c.leader) && k.replica.Ballot() == c.ballot {
+			k.end(c, resultOf(&f.ChangeResult))
+		}
+		return
 	}
 }
 

@@ -124,7 +124,7 @@ func TestACommandThatWasGivenUpAsLostIsStillAnsweredByItsExecution(t *testing.T)
 	k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Fate: frame.Lost})
 	execute(k, p, base.Result{Response: []byte("response")})
 	require.Equal(t, "response", string(answerOf(k.clients, &p.request).response))
-	k.Give(2)
+	k.Give(gatherTime)
 	require.Empty(t, k.queue, "it is not given out a second time")
 }
 

@@ -87,7 +87,10 @@ func (p *Process) readFlight(ctx context.Context) error {
 // checkHealth fails the run if /healthz praises a node that refuses its clients.
 func (p *Process) checkHealth() {
 	s, answer := p.Engine.Status(), httptest.NewRecorder()
-	if s.WriteHealth(answer); answer.Code == http.StatusOK && p.Engine.Obstacle() != nil {
+	if s.WriteHealth(answer, p.Now()); answer.Code != http.StatusOK {
+		return
+	}
+	if p.Engine.Obstacle() != nil {
 		p.w.Fail("health", "node %d says %q, but refuses its clients: %v", p.ID(), answer.Body,
 			p.Engine.Obstacle())
 	}

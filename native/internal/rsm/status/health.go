@@ -2,31 +2,42 @@ package status
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// WriteHealth answers a request for /healthz. A node is healthy if it follows a leader, has caught
-// up once, and has the same state as the majority. Its troubles follow in either case.
-func (s *Status) WriteHealth(w http.ResponseWriter) {
+// loopLimit is how long the loop may take no turn. It takes at least two each second.
+const loopLimit = 10 * time.Second
+
+// LoopStalled reports whether the status is so old that the loop must be stuck.
+func (s *Status) LoopStalled(now time.Time) bool { return now.Sub(s.Updated) > loopLimit }
+
+// WriteHealth answers a request for /healthz. A node is healthy if it follows a leader, keeps up
+// with it, can write its log, and has the same state as the majority. Its troubles follow in either
+// case.
+func (s *Status) WriteHealth(w http.ResponseWriter, now time.Time) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
-	if s.Leader != paxos.NoNode && s.Ready && !s.WrongStores.Has(s.Node) {
-		lines := append([]string{"ok: node " + strconv.Itoa(int(s.Leader)) + " leads"},
-			s.Troubles...)
-		_, _ = w.Write([]byte(strings.Join(lines, "\n") + "\n"))
-		return
-	}
-	w.WriteHeader(http.StatusServiceUnavailable)
 	var lines []string
 	if s.Leader == paxos.NoNode {
 		lines = append(lines, "no leader is known")
 	}
 	if !s.Ready {
 		lines = append(lines, "not ready: this node has not caught up with its cluster yet")
+	} else if s.Behind && s.Leader != paxos.NoNode && !slices.Contains(s.Troubles, behindText) {
+		lines = append(lines, behindText)
 	}
-	lines = append(lines, s.Troubles...)
-	_, _ = w.Write([]byte(strings.Join(lines, "\n") + "\n"))
+	if s.LoopStalled(now) {
+		lines = append(lines, "this node has stopped working: restart it")
+	}
+	if len(lines) > 0 || s.Behind || s.Stalled || s.Full || s.WrongStores.Has(s.Node) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	} else {
+		lines = append(lines, "ok: node "+strconv.Itoa(int(s.Leader))+" leads")
+	}
+	_, _ = w.Write([]byte(strings.Join(append(lines, s.Troubles...), "\n") + "\n"))
 }

@@ -107,6 +107,9 @@ var (
 		"Nodes whose stores were found to differ from this one's. It must be 0.")
 	fullDesc = Describe("disk_full",
 		"1 if the disk is nearly full, 2 if the log waits for space.")
+	stalledDesc    = Describe("disk_stalled", "1 while a write of the log is taking far too long.")
+	catchingUpDesc = Describe("catching_up",
+		"1 from the start until the node has caught up, and while it is seconds behind a peer.")
 	behindDesc = Describe("peer_behind_slots",
 		"Slots that this node knows to be chosen, and a connected peer did not at its last "+
 			"heartbeat. Ask the leader.", "peer")
@@ -155,6 +158,8 @@ func (m *Metrics) collectReplica(out Sink) {
 	}
 	out.Gauge(eraDesc, float64(s.Era))
 	out.Flag(votesDesc, s.Votes)
+	out.Flag(stalledDesc, s.Stalled)
+	out.Flag(catchingUpDesc, s.Behind)
 	out.Gauge(chosenDesc, float64(s.Chosen))
 	out.Gauge(appliedDesc, float64(s.Applied))
 	out.Flag(leaderDesc, s.Role == paxos.Leader)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/core/trace"
@@ -37,6 +38,8 @@ type Status struct {
 	Members                  []peer.Member
 	OtherStores, WrongStores paxos.NodeSet
 	Troubles                 []string
+	Behind, Stalled, Full    bool
+	Updated                  time.Time
 
 	// These are from the machine's Summary.
 	Hash     uint64
@@ -64,14 +67,16 @@ type Reporter struct {
 	last Status
 
 	standing string // of this node in the cluster, as it was logged last
-	lead     lead   // as it was logged last
+	lag      lag
+	lead     lead // as it was logged last
 }
 
 // NewReporter returns the reporter of a node.
 func NewReporter(p *peer.Peers, copies *peer.Copies, roster *peer.Roster,
 	s *storage.Storage) *Reporter {
 	return &Reporter{cfg: p.Config, replica: p.Replica, peers: p, copies: copies, roster: roster,
-		storage: s, last: Status{Node: p.Config.Node, Disk: disk.ID(p.Disk), Leader: paxos.NoNode}}
+		storage: s, last: Status{Node: p.Config.Node, Behind: true, Updated: p.Turn.Wall,
+			Disk: disk.ID(p.Disk), Leader: paxos.NoNode}}
 }
 
 // Status returns a copy of the status.
@@ -94,12 +99,15 @@ func (r *Reporter) Configure(era *paxos.Governed) {
 }
 
 // Refresh brings the numbers up to date, once a turn.
-func (r *Reporter) Refresh(machine *apply.Queue, ready bool) {
+func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s, state := &r.last, &machine.Summary
 	s.Hash, s.Level, s.Memo, s.Revision = state.Hash, state.Level, state.Memo, state.Revision
-	s.Ready = ready
+	space := r.storage.Space
+	s.Ready, s.Updated = ready, r.peers.Turn.Wall
+	// When all disks are full, clients must still reach some node to delete keys.
+	s.Stalled, s.Full = space.Stalled(), space.Full() && !space.Refuses()
 	if p := r.replica; p.IsOpen() {
 		s.Cluster = p.Cluster()
 		leader := r.peers.Leader()
@@ -110,7 +118,9 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready bool) {
 		s.Ballot, s.Promised = p.Ballot(), p.Promised()
 		s.Chosen, s.Applied = p.Prefix(), machine.Applied
 		s.Life, s.Votes = p.Life(), p.Votes()
+		r.lag.note(r.peers.Turn.Now, p.Prefix(), r.peers.Known.LongestPrefix(), caughtUp)
 	}
+	s.Behind = !r.lag.current
 }
 
 // Report tells the log, the feed and the peers how this node is, and returns that.
@@ -147,6 +157,10 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 	}
 	if text := r.storage.Space.Trouble(); text != "" {
 		out = append(out, text)
+	}
+	// Every start is behind for a moment, which is not worth a line in the trace.
+	if r.peers.Leader() != paxos.NoNode && r.peers.Turn.Now-r.lag.okAt > farBehind {
+		out = append(out, behindText)
 	}
 	if text := r.peers.WitnessTrouble(); text != "" {
 		out = append(out, text)

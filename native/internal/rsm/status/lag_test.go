@@ -1,0 +1,33 @@
+package status
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+func TestANodeIsBehindUntilItKeepsUpAndAgainWhenItFallsBack(t *testing.T) {
+	var g lag
+	for i, step := range []struct {
+		ms                 int
+		own, longest       paxos.Slot
+		confirmed, current bool
+	}{
+		{0, 10, 0, false, false},         // it has heard nobody yet
+		{100, 10, 9000, false, false},    // and now knows how far the others are
+		{5000, 9000, 20000, true, false}, // they have gone on meanwhile
+		{7000, 20000, 21000, true, false},
+		{7200, 21000, 21100, true, true},
+		{9000, 21050, 30000, true, true}, // a short delay is normal
+		{10300, 21060, 40000, true, false},
+		{11000, 40000, 40000, true, false},
+		{11001, 40000, 40000, true, true},
+	} {
+		g.note(paxos.Time(step.ms)*paxos.Time(time.Millisecond), step.own, step.longest,
+			step.confirmed)
+		require.Equal(t, step.current, g.current, "step %d", i)
+	}
+}
