@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/node"
 )
 
@@ -132,6 +133,17 @@ var _ node.Waiter = (*started)(nil)
 
 // Gone is node.Waiter's.
 func (w *started) Gone() bool { return w.call.Err() != nil || time.Since(w.began) > requestTimeout }
+
+// Deadline tells the node when to drop the command, wherever it waits by then.
+func (w *started) Deadline() (time.Time, bool) {
+	latest := w.began.Add(requestTimeout)
+	if call, ok := w.call.(*rpc.Call); ok {
+		if at, known := call.Deadline(); known && at.Before(latest) {
+			return at, true
+		}
+	}
+	return latest, true
+}
 
 // Flush is node.Waiter's, and the last that the node does with it.
 func (w *started) Flush() {

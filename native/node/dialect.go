@@ -42,6 +42,8 @@ func dialect() base.Dialect {
 		Describe:   describe,
 		// A range, a deletion or a transaction may touch any number of keys.
 		Quick: func(command []byte) bool { return kv.OpOf(command) == kv.OpPut },
+		// A lease must not end because its renewal waits behind writes.
+		Urgent: func(command []byte) bool { return kv.OpOf(command) == kv.OpLeaseKeepAlive },
 		Noop: kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
 			Range: kv.Range{Key: []byte{0}, CountOnly: true}}),
 	}

@@ -31,13 +31,13 @@
 // A lease ends by a command that names its last renewal, and the log decides whether that really
 // was the last (B-36). Every node notes by its own monotonic clock when it executed which renewals.
 // So each can tell how long a lease has to live, and a new leader goes on measuring where the last
-// one stopped. Only the leader proposes an end, and only at its own ballot. When a new leader takes
-// over, or the leader's process or store stood still, clients may have been unable to renew. Then
-// no lease ends before its whole term has passed again, or a minute if that is shorter. So a lease
-// ends late, but never early (B-43). After a restart a node knows of no renewal, and begins all
-// terms again.
+// one stopped. Only the leader proposes an end, and only at its own ballot. When nobody led, or the
+// process or the store stood still, clients may have been unable to renew. Every lease is then
+// extended by that time, and gets a short grace. So a lease ends late, but never early (B-43).
+// After a restart a node asks its peers how long ago the renewals were.
 //
-// Leases that clients of one node keep alive at the same time are renewed by one command.
+// Leases that clients of one node keep alive at the same time are renewed by one command, which
+// goes before all waiting writes.
 //
 // # Space
 //

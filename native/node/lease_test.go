@@ -34,7 +34,6 @@ func renew(ids ...int64) []byte {
 // with what a list of all renewals says.
 func TestALeaseEndsLateButNeverEarly(t *testing.T) { // B-36, B-43
 	t.Parallel()
-	const second = paxos.Time(time.Second)
 	draw := rand.New(rand.NewPCG(1, 1))
 	store, all := kv.New(kv.Limits{}), new(terms)
 	renewed := map[int64]paxos.Time{}
@@ -76,33 +75,85 @@ func TestALeaseEndsLateButNeverEarly(t *testing.T) { // B-36, B-43
 	require.Equal(t, now, next, "there are more")
 }
 
-func TestAfterATimeWithoutALeaderLeasesGetANewChance(t *testing.T) {
-	t.Parallel()
-	const second = paxos.Time(time.Second)
-	store, all := kv.New(kv.Limits{}), new(terms)
-	for id, ttl := range []int64{1: 2, 2: 100, 3: 7200, 4: kv.MaxLeaseTTL} {
-		store.Apply(grant(int64(id), ttl), nil)
+const second = paxos.Time(time.Second)
+
+// leasesOf returns a store with leases of these terms, whose ids count from 1.
+func leasesOf(ttls ...int64) *kv.Store {
+	store := kv.New(kv.Limits{})
+	for i, ttl := range ttls {
+		store.Apply(grant(int64(i+1), ttl), nil)
 	}
-	all.learn(0, store)
-	end := func(id int64) paxos.Time {
-		l, _ := store.Lease(id)
-		return (all.end(0, &l) - markStep) / second
-	}
-	require.EqualValues(t, 2, end(1))
-	require.EqualValues(t, kv.MaxLeaseTTL, end(4))
-	all.renewChance(90*second + markStep)
-	require.EqualValues(t, 92, end(1), "a short one has its whole term again")
-	require.EqualValues(t, 150, end(2), "a longer one has a minute")
-	require.EqualValues(t, 7200, end(3), "one that lives on for long is as it was")
+	return store
 }
 
-func TestANodeThatWasFrozenBeforeItLeadsGivesLeasesASecondChance(t *testing.T) {
+func endOf(all *terms, store *kv.Store, id int64) paxos.Time {
+	l, _ := store.Lease(id)
+	return all.end(0, &l) / second
+}
+
+func TestAnOutageExtendsLeasesByItsLengthAndLeavesAGrace(t *testing.T) {
+	store, all := leasesOf(2, 81, 100, kv.MaxLeaseTTL), new(terms)
+	all.learn(0, store)
+	all.excuse(90*second, 10*second)
+	require.EqualValues(t, 92, endOf(all, store, 1), "the grace is no longer than the term")
+	require.EqualValues(t, 93, endOf(all, store, 2))
+	require.EqualValues(t, 110, endOf(all, store, 3))
+	require.EqualValues(t, kv.MaxLeaseTTL+10, endOf(all, store, 4))
+}
+
+func TestAFrozenProcessCountsAsOneOutage(t *testing.T) {
 	k := &leases{}
-	require.True(t, k.mayHaveMissed(1, 7, false))
-	require.False(t, k.mayHaveMissed(1, 7, false))
-	require.True(t, k.mayHaveMissed(paxos.NoNode, 8, true), "it tries to lead")
-	require.True(t, k.mayHaveMissed(2, 8, false), "only now can anybody renew")
-	require.False(t, k.mayHaveMissed(2, 8, false))
+	require.Zero(t, k.outage(&base.View{Now: second / 2}))
+	require.Equal(t, 5*second, k.outage(&base.View{Now: 5*second + second/2, Unserved: 5 * second}))
+	require.Equal(t, 2*second, k.outage(&base.View{Now: 6 * second, Unserved: 7 * second}))
+	require.Equal(t, 3*second, k.outage(&base.View{Now: 9 * second, Unserved: 7 * second}))
+}
+
+func TestARestartedNodeLearnsTheAgesOfRenewalsFromAPeer(t *testing.T) {
+	store, peer, restarted := leasesOf(300, 300), new(terms), new(terms)
+	peer.learn(1000*second, store)
+	store.Apply(renew(2), nil)
+	peer.learn(1100*second, store)
+	peer.share(1200*second, 0)
+	require.Nil(t, peer.note(1200*second, second), "it has not taken the last outage in")
+
+	store.Apply(grant(3, 300), nil) // which the peer has not seen yet
+	restarted.learn(5*second, store)
+	restarted.hear(6*second, peer.note(1200*second, 0))
+	require.EqualValues(t, 106, endOf(restarted, store, 1))
+	require.EqualValues(t, 206, endOf(restarted, store, 2))
+	require.EqualValues(t, 305, endOf(restarted, store, 3))
+}
+
+func FuzzANoteLeavesTheMarksInOrder(f *testing.F) {
+	f.Add([]byte{1, 200, 1, 1, 5})
+	f.Fuzz(func(t *testing.T, note []byte) {
+		store, all := leasesOf(10, 10, 10), new(terms)
+		all.learn(second, store)
+		all.hear(second, note)
+		all.endsMoved()
+		require.Equal(t, all.renewed, all.marks[len(all.marks)-1].renewal)
+		for i, m := range all.marks[1:] {
+			require.Greater(t, m.renewal, all.marks[i].renewal)
+			require.Greater(t, m.at, all.marks[i].at)
+		}
+	})
+}
+
+func TestARestartedNodeKnowsHowLongALeaseHasLeft(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, nil)
+	c.startAll()
+	leader := c.leader()
+	follower := leader%3 + 1
+	do(t, c.nodes[follower], grant(1, 300))
+	l := do(t, c.nodes[leader], renew(1)).Leases[0]
+	c.stop(follower)
+	time.Sleep(3 * time.Second)
+	c.start(follower)
+	c.eventually("the nodes to agree", func() bool {
+		return c.nodes[follower].LeaseTimeLeft(l)-c.nodes[leader].LeaseTimeLeft(l) < time.Second
+	})
 }
 
 // TestLeasesAcrossFaults has a cluster of three lose its leader, and then its majority.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"sync/atomic"
 
+	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/engine"
 )
@@ -37,6 +38,9 @@ func Open(c Config) (*Node, error) {
 	n.machine.compaction.auto = newSchedule(&c, 0)
 	cfg.OnSync, cfg.OnPing = n.metrics.onSync, n.metrics.onRoundTrip
 	cfg.Dialect.RefuseForSpace, cfg.Dialect.Diverged = n.refuseQueued, n.onDiverged
+	terms := &n.machine.terms
+	cfg.Dialect.Note = func(unserved paxos.Time) []byte { return terms.note(cfg.Now(), unserved) }
+	cfg.Dialect.OnNote = func(note []byte) { terms.hear(cfg.Now(), note) }
 	if n.engine, err = engine.Open(cfg, n.machine); err != nil {
 		return nil, err
 	}

@@ -62,6 +62,9 @@ func (call *Call) Header(name string) string {
 // Connection returns a context for peer.FromContext, which never ends.
 func (call *Call) Connection() context.Context { return call.conn.ctx }
 
+// Deadline returns when the client stops waiting, if it has said so.
+func (call *Call) Deadline() (time.Time, bool) { return call.deadline, !call.deadline.IsZero() }
+
 // Err returns why the client waits no more, as a context does; nil while it waits.
 func (call *Call) Err() error {
 	switch {

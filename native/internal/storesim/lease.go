@@ -82,7 +82,8 @@ func (s *service) noteExpiry(r kv.Response) {
 		l.endedAt = cmp.Or(l.endedAt, s.w.Now())
 		s.checkEnd(l)
 		if l.renewals > 0 && s.w.Overloaded() && s.w.CalmSince(l.renewedAt) {
-			s.w.Expect(sim.LateRenewal)
+			s.w.Fail("lease", "lease %x ends under overload, although its client kept renewing it",
+				l.id)
 		}
 	}
 }

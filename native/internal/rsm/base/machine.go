@@ -65,7 +65,10 @@ type View struct {
 	Leader paxos.NodeID // paxos.NoNode if none is known
 	Ballot paxos.Ballot
 	Leads  bool // this node is the leader
-	Idle   bool // all commands that Tend returned earlier have ended
+	// Unserved is the sum of all periods in which this node knew of no working leader. It grows
+	// when such a period ends.
+	Unserved paxos.Time
+	Idle     bool // all commands that Tend returned earlier have ended
 }
 
 // An Image is a snapshot that Dialect.Load has read and checked.
@@ -107,6 +110,12 @@ type Dialect struct {
 
 	// Quick reports whether a command is known to take only microseconds.
 	Quick func(command []byte) bool
+	// Urgent reports whether a command is a small one that must not wait behind others.
+	Urgent func(command []byte) bool
+	// Note returns what the machine can tell a peer that has restarted or was cut off, or nil if it
+	// has not yet taken in a View with this value of Unserved. OnNote gets a peer's note.
+	Note   func(unserved paxos.Time) []byte
+	OnNote func(note []byte)
 	// Noop is a command without effect. It is needed only if released versions may be voters.
 	Noop []byte
 	// RefuseForSpace returns the response to a command that must not be proposed while too few
@@ -115,3 +124,6 @@ type Dialect struct {
 	// Diverged reports nodes whose states differ, when no majority shows which state is right.
 	Diverged func(paxos.NodeSet)
 }
+
+// IsUrgent calls Urgent if there is one.
+func (d *Dialect) IsUrgent(command []byte) bool { return d.Urgent != nil && d.Urgent(command) }

@@ -9,11 +9,23 @@ import (
 // Nodes tell each other about their disks, so that one node's trouble stays on that node for as
 // long as the others are a quorum.
 
+// condition is what the loop knows about that.
+type condition struct {
+	lacking paxos.NodeSet // the peers that last said that their disks lack space
+
+	servedAt paxos.Time // when a leader was last known to work
+	unserved paxos.Time // as in base.View
+	hasNote  bool       // a peer's machine has said what this one has missed
+}
+
 // shareCondition tells the peers how this node is, and acts on what is known about all of them.
 func (l *loop) shareCondition(all []wire.PeerStatus) {
 	var flags frame.Flags
 	if l.storage.Space.Lacks() {
 		flags |= frame.LacksSpace
+	}
+	if !l.hasNote && l.cfg.Dialect.OnNote != nil {
+		flags |= frame.WantsNote
 	}
 	up := l.peers.Connected()
 	for id := range paxos.NodeID(paxos.MaxNodes) {
@@ -32,6 +44,45 @@ func (l *loop) onCondition(from paxos.NodeID, flags frame.Flags) {
 		l.lacking ^= paxos.NodeSet(0).With(from)
 		l.statusAt = 0
 	}
+	// A node that is without a leader itself does not know yet how long that will last.
+	if note := l.cfg.Dialect.Note; flags&frame.WantsNote != 0 && note != nil && l.served() {
+		if b := note(l.unserved); b != nil {
+			l.peers.Send(from, wire.Bulk, frame.AppendNote(l.peers.Buf[:0], l.peers.Tag, b))
+		}
+	}
+}
+
+// onNote passes a peer's note on. A node that is still catching up will need another one.
+func (l *loop) onNote(note []byte) {
+	if l.cfg.Dialect.OnNote != nil {
+		l.cfg.Dialect.OnNote(note)
+		l.hasNote = !l.reporter.Status().Behind
+	}
+}
+
+// silentBeats is how many heartbeats of a leader must be missing before that counts as an outage.
+const silentBeats = 4
+
+func (l *loop) served() bool {
+	return l.turn.Now-l.servedAt <= silentBeats*paxos.Time(l.cfg.Beat)
+}
+
+// noteService adds up the time in which this node knew of no working leader. That includes the time
+// before a leader is missed, and any time in which this process was frozen.
+func (l *loop) noteService() {
+	at := l.turn.Now
+	switch leader := l.peers.Leader(); leader {
+	case paxos.NoNode:
+		return
+	case l.cfg.Node:
+	default:
+		at = l.peers.Known.Nodes[leader].HeardAt
+	}
+	if gap := at - l.servedAt; gap > silentBeats*paxos.Time(l.cfg.Beat) {
+		l.unserved += gap
+		l.hasNote, l.statusAt = false, 0 // the others may have been served all the time
+	}
+	l.servedAt = max(l.servedAt, at)
 }
 
 // checkSpace has writes refused if they would need the vote of a node that lacks space. A voter

@@ -63,7 +63,7 @@ type loop struct {
 	era       paxos.Era    // the newest that was seen
 	spare     *batch       // to be filled next
 	arena     []paxos.Entry
-	lacking   paxos.NodeSet // the peers that last said that their disks lack space
+	condition
 
 	ending
 }
@@ -177,8 +177,9 @@ func (l *loop) startJobs() {
 	}
 	if r.IsOpen() {
 		l.fetcher.Work(r.Prefix())
+		l.noteService()
 		l.machine.Tend(base.View{Now: l.turn.Now, Leader: l.peers.Leader(), Ballot: r.Ballot(),
-			Leads: r.Role() == paxos.Leader, Idle: l.proposals.TendedIdle()})
+			Leads: r.Role() == paxos.Leader, Idle: l.proposals.TendedIdle(), Unserved: l.unserved})
 	}
 }
 
@@ -307,6 +308,7 @@ func (l *loop) install(s *snapshot.State) error {
 		return nil
 	}
 	l.machine.Adopt(s)
+	l.hasNote = false
 	l.cfg.Logger.Info("a snapshot was installed", "slot", s.Slot())
 	l.events.Note("installs a snapshot")
 	l.drain()
@@ -332,7 +334,7 @@ func (l *loop) start() {
 	l.founding.Begin(l.storage.Genesis)
 	l.replica.Start(l.turn.Now)
 	l.proposals.NewClient()
-	l.wakeAt = l.turn.Now
+	l.wakeAt, l.servedAt = l.turn.Now, l.turn.Now
 	l.checkConfiguration()
 }
 

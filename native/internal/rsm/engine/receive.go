@@ -42,7 +42,7 @@ func (l *loop) receive(now paxos.Time, b *batch) error {
 // dispatch hands a frame of this cluster to the part that it is for.
 func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 	switch f.Kind {
-	case frame.Forward:
+	case frame.Forward, frame.TimedForward:
 		l.thrift.NoteServing(p.from)
 		l.proposals.OnForward(p.from, f)
 	case frame.ForwardResult:
@@ -67,6 +67,8 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 	case frame.Holding:
 		l.roster.NoteRecord(p.from, f.Holds.Process, f.Holds.Record)
 		l.copies.OnHolds(p.from, &f.Holds)
+	case frame.Note:
+		l.onNote(f.Body)
 	case frame.Condition:
 		l.onCondition(p.from, f.Flags)
 	case frame.AboutAbsent:

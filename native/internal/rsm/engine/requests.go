@@ -18,10 +18,10 @@ func (n *Node) Do(ctx context.Context, command []byte) ([]byte, error) {
 	if limit := n.cfg.Limits.EntryBytes; size > limit {
 		return nil, fmt.Errorf("%w: %d bytes, at most %d expected", base.ErrTooLarge, size, limit)
 	}
-	if !clients.Admit(size) {
+	if !clients.Admit(size) && !(n.cfg.Dialect.IsUrgent(command) && clients.AdmitUrgent(size)) {
 		return nil, base.ErrBusy
 	}
-	call, err := request.NewCall(), n.awaitReady(ctx)
+	call, err := request.NewCallUntil(ctx), n.awaitReady(ctx)
 	if err == nil && !n.inbox.addProposal(request.NewProposal(command, call)) {
 		err = base.ErrStopped
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
@@ -14,6 +15,8 @@ const (
 	pendingBytes = 256 << 20
 	// pendingReads bounds the number of a node's unanswered reads.
 	pendingReads = 4096
+	// urgentReserve is how many more commands are admitted if they are urgent.
+	urgentReserve = 64
 )
 
 // A Waiter is told the outcome of a request. Package node documents its methods.
@@ -23,12 +26,18 @@ type Waiter interface {
 	Gone() bool
 }
 
+// An Impatient is a Waiter that knows when it will stop waiting.
+type Impatient interface {
+	Deadline() (at time.Time, known bool)
+}
+
 // A Call is the Waiter of a goroutine that blocks until it has the answer.
 type Call struct {
 	done     chan struct{}
 	response []byte
 	err      error
 	gone     atomic.Bool
+	deadline time.Time
 	// awaited is the Clients that counts this caller as waking, or nobody once Wait has returned.
 	awaited atomic.Pointer[Clients]
 }
@@ -38,6 +47,16 @@ var nobody = new(Clients)
 
 // NewCall returns a call without an answer.
 func NewCall() *Call { return &Call{done: make(chan struct{})} }
+
+// NewCallUntil returns a call whose caller stops waiting at the deadline of ctx.
+func NewCallUntil(ctx context.Context) *Call {
+	c := NewCall()
+	c.deadline, _ = ctx.Deadline()
+	return c
+}
+
+// Deadline implements Impatient.
+func (c *Call) Deadline() (time.Time, bool) { return c.deadline, !c.deadline.IsZero() }
 
 // Answer implements Waiter.
 func (c *Call) Answer(response []byte, err error) {
@@ -89,7 +108,17 @@ func (c *Clients) Admit(bytes int) bool {
 	return false
 }
 
-// Dismiss undoes Admit.
+// AdmitUrgent is Admit for a small command that must get through an overload.
+func (c *Clients) AdmitUrgent(bytes int) bool {
+	c.bytes.Add(int64(bytes))
+	if c.Commands.Add(1) <= base.PendingCommands+urgentReserve {
+		return true
+	}
+	c.Dismiss(bytes)
+	return false
+}
+
+// Dismiss undoes Admit or AdmitUrgent.
 func (c *Clients) Dismiss(bytes int) {
 	c.Commands.Add(-1)
 	c.bytes.Add(-int64(bytes))

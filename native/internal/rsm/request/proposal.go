@@ -15,12 +15,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/internal/rsm/storage"
-	"github.com/synodlab/synod/native/wire"
 )
-
-// maxForwardedQueued bounds the commands of peers that wait for space in the window. Two nodes may
-// send all the commands that they have.
-const maxForwardedQueued = 2 * base.PendingCommands
 
 // Proposal is a command on its way to be chosen.
 type Proposal struct {
@@ -30,6 +25,7 @@ type Proposal struct {
 	state     proposalState
 	ballot    paxos.Ballot // at which it was proposed or forwarded
 	bound     bool         // it may be proposed by this node at that ballot, and in no other way
+	urgent    bool         // it goes before all commands that are not
 	slot      paxos.Slot   // if it was proposed here
 	notBefore paxos.Time   // when it may be given to a leader again
 	// doubtful says that a leader was given a copy of it, besides the one that is under way now,
@@ -79,8 +75,8 @@ type Proposals struct {
 	queue     []*Proposal            // to be given to the leader, in order
 	own       map[frame.ID]*Proposal // of clients, that were given to a leader once
 	forwarded map[frame.ID]*Proposal // of peers
-	// forwardedQueued is how many of forwarded are in queue.
-	forwardedQueued int
+	// forwardedQueued is how many of forwarded are in queue, and forwardedBytes is their size.
+	forwardedQueued, forwardedBytes int
 
 	tended []*Proposal // that the machine asked for, and that have not ended
 	tendAt paxos.Time  // the machine's commands were refused, and it should wait until then
@@ -133,8 +129,20 @@ func (k *Proposals) Gathering() (bool, paxos.Time) { return k.gather.waits, k.ga
 func (k *Proposals) Add(all []*Proposal) {
 	for _, p := range all {
 		p.deadline = k.turn.Now + paxos.Time(base.LeaderWait)
+		p.urgent = k.cfg.Dialect.IsUrgent(p.command)
+		k.enqueue(p)
 	}
-	k.queue = append(k.queue, all...)
+}
+
+// enqueue puts a command behind all others, or an urgent one behind the other urgent ones.
+func (k *Proposals) enqueue(p *Proposal) {
+	at := len(k.queue)
+	if p.urgent {
+		for at = 0; at < len(k.queue) && k.queue[at].urgent; {
+			at++
+		}
+	}
+	k.queue = slices.Insert(k.queue, at, p)
 }
 
 // tendPause is how long the machine waits after its commands were refused because of overload.
@@ -225,8 +233,8 @@ func (k *Proposals) underWay() bool {
 // reports whether it did.
 func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 	if p.bound {
-		// If a peer sent it, the peer looks after the time.
-		if k.replica.Role() == paxos.Leader && k.replica.Ballot() == p.ballot {
+		if k.replica.Role() == paxos.Leader && k.replica.Ballot() == p.ballot &&
+			(!p.fromPeer() || now < p.deadline) {
 			return false
 		}
 		k.fail(p, base.ErrNoLeader)
@@ -279,7 +287,7 @@ func (k *Proposals) giveOne(now paxos.Time, p *Proposal, full *bool) bool {
 	case leader == paxos.NoNode || leader == k.replica.Node():
 		*full = true // what holds for this command holds for all behind it
 		return false
-	case len(p.command) > peer.SmallFrame && k.peers.Crowded(leader):
+	case len(p.command) > peer.SmallFrame && !p.urgent && k.peers.Crowded(leader):
 		return false // a small one behind it may still go
 	}
 	k.identify(p)
@@ -298,7 +306,7 @@ func (k *Proposals) propose(now paxos.Time, p *Proposal, full *bool) bool {
 		p.state, p.slot, p.ballot, p.sentAt = proposed, slot, k.replica.Ballot(), now
 		p.deadline = now + 2*paxos.Time(base.LeaderWait)
 		if p.fromPeer() {
-			k.forwardedQueued--
+			k.dequeued(p)
 		}
 		return true
 	case paxos.TooLarge, paxos.Malformed:
@@ -310,14 +318,6 @@ func (k *Proposals) propose(now paxos.Time, p *Proposal, full *bool) bool {
 	}
 	*full = true // no room, or no leader: there is none for the commands behind it either
 	return false
-}
-
-// forward sends a command to the node that leads at the command's ballot, and to no other.
-func (k *Proposals) forward(now paxos.Time, p *Proposal) {
-	p.sent(now)
-	f := frame.AppendForward(k.peers.Buf[:0], k.peers.Tag, p.ballot, p.id, p.command)
-	k.peers.Send(p.leader, wire.Bulk, f)
-	k.peers.NoteForwarded(p.leader, len(f))
 }
 
 // OnExecuted answers a command that was executed here, if it is one of this node's and has no
@@ -411,7 +411,7 @@ func (k *Proposals) OnFates(fates []paxos.Fate) {
 func (k *Proposals) requeue(p *Proposal, notBefore paxos.Time) {
 	p.state, p.notBefore = waiting, notBefore
 	p.deadline = k.turn.Now + paxos.Time(base.LeaderWait)
-	k.queue = append(k.queue, p)
+	k.enqueue(p)
 }
 
 // CheckTimeouts looks after commands that may never hear of their end: another leader leads than
@@ -434,6 +434,7 @@ func (k *Proposals) CheckTimeouts(now paxos.Time) {
 	for _, p := range silent {
 		// A waiter can only change from present to gone, so asking again is safe.
 		if k.tooLate(now, p) {
+			k.withdraw(p)
 			k.end(p, nil, fmt.Errorf("%w: no answer in time", base.ErrUnknownOutcome))
 		} else {
 			p.doubtful = true
@@ -476,7 +477,9 @@ func (k *Proposals) checkInherited() {
 		p.doubtful = true
 		k.requeue(p, 0)
 	}
-	k.queue = append(k.queue, others...) // they are younger
+	for _, p := range others { // they are younger
+		k.enqueue(p)
+	}
 }
 
 // Stop answers all commands when the node stops.

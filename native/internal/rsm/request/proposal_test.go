@@ -187,3 +187,29 @@ func TestAnAnswerThatIsThereCountsMoreThanAClientThatGaveUp(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 	require.True(t, r.overdue(9), "nobody waits for it")
 }
+
+func TestUrgentCommandsGoFirstAndKeepTheirOrder(t *testing.T) {
+	k, _ := oneForwarded()
+	k.cfg.Dialect.Urgent = func(command []byte) bool { return command[0] == '!' }
+	for _, command := range []string{"a", "!1", "b", "!2"} {
+		k.Add([]*Proposal{NewProposal([]byte(command), NewCall())})
+	}
+	var order []string
+	for _, p := range k.queue {
+		order = append(order, string(p.command))
+	}
+	require.Equal(t, []string{"!1", "!2", "a", "b"}, order)
+}
+
+func TestAForwardedCommandCarriesTheTimeThatItsClientHasLeft(t *testing.T) {
+	k, p := oneForwarded()
+	p.deadline = 8 * paxos.Time(time.Second)
+	require.Equal(t, 8*time.Second, k.timeLeft(p))
+	for left, want := range map[time.Duration]time.Duration{time.Second: time.Second,
+		time.Minute: 8 * time.Second, -time.Second: time.Millisecond} {
+		ctx, cancel := context.WithDeadline(t.Context(), k.turn.Wall.Add(left))
+		p.waiter = NewCallUntil(ctx)
+		require.Equal(t, want, k.timeLeft(p))
+		cancel()
+	}
+}

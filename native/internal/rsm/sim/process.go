@@ -133,11 +133,16 @@ func (p *Process) WithTimeout(ctx context.Context, d time.Duration) (context.Con
 	context.CancelFunc) {
 	inner, cancel := context.WithCancelCause(ctx)
 	p.w.schedule(p, d, func() { cancel(context.DeadlineExceeded) })
-	return timeoutContext{inner}, func() { cancel(nil) }
+	return timeoutContext{inner, p.Now().Add(d)}, func() { cancel(nil) }
 }
 
 // timeoutContext reports its cause as its error, so that it can end with DeadlineExceeded.
-type timeoutContext struct{ context.Context }
+type timeoutContext struct {
+	context.Context
+	deadline time.Time
+}
+
+func (c timeoutContext) Deadline() (time.Time, bool) { return c.deadline, true }
 
 func (c timeoutContext) Err() error {
 	if c.Context.Err() == nil {

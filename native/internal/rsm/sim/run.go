@@ -73,7 +73,6 @@ type Failure struct {
 const (
 	DamagedStart    = "damage-keeps-a-node-from-starting"
 	ScatteredDamage = "damage-on-most-nodes-stops-the-cluster"
-	LateRenewal     = "renewal-waits-behind-writes"
 )
 
 // ExpectedFailures describes each known failure.
@@ -82,7 +81,6 @@ var ExpectedFailures = map[string]string{
 		"must be replaced",
 	ScatteredDamage: "with different records damaged on most nodes, too few can start, although " +
 		"every entry still exists somewhere",
-	LateRenewal: "under overload, a lease ends although its client kept trying to renew it",
 }
 
 // Run runs one seed.

@@ -1,0 +1,105 @@
+package node
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// A node that has restarted, or was cut off, executes old renewals late and would take them for
+// new. So it asks its peers how long ago they were. Only ages are sent, never times, and the
+// journey only makes a renewal seem later than it was.
+//
+// A note is a series of marks, oldest first. Each is two uvarints: the difference from the number
+// of the previous mark, and its age in milliseconds plus noteAhead.
+
+// noteAhead keeps ages positive, since marks are rounded up into the future.
+const noteAhead = markStep
+
+const millisecond = paxos.Time(time.Millisecond)
+
+// sharedMarks are a copy of the marks that never changes.
+type sharedMarks struct {
+	marks    []mark
+	unserved paxos.Time
+}
+
+// share refreshes the copy for peers from time to time. unserved is that of the last view.
+func (t *terms) share(now, unserved paxos.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if now >= t.sharedAt {
+		t.sharedAt = now + base.StatusPeriod
+		t.shared.Store(&sharedMarks{slices.Clone(t.marks), unserved})
+	}
+}
+
+// note is base.Dialect.Note.
+func (t *terms) note(now, unserved paxos.Time) []byte {
+	s := t.shared.Load()
+	if s == nil || s.unserved != unserved {
+		return nil
+	}
+	b, last := []byte{}, uint64(0)
+	for _, m := range s.marks {
+		age := max(now+noteAhead-m.at, 0) / millisecond
+		b, last = binary.AppendUvarint(binary.AppendUvarint(b, m.renewal-last), uint64(age)),
+			m.renewal
+	}
+	return b
+}
+
+// hear is base.Dialect.OnNote. It ignores a note that it cannot read.
+func (t *terms) hear(now paxos.Time, note []byte) {
+	const maxAge = 1 << 42 // milliseconds, which is over a century and fits a Time
+	var marks []mark
+	for last := uint64(0); len(note) > 0; {
+		step, n := binary.Uvarint(note)
+		age, m := binary.Uvarint(note[max(n, 0):])
+		if n <= 0 || m <= 0 || age > maxAge || last+step < last || len(marks) > 2*maxMarks {
+			return
+		}
+		last, note = last+step, note[n+m:]
+		marks = append(marks, mark{last, now + noteAhead - paxos.Time(age)*millisecond})
+	}
+	t.heard.Store(&marks)
+}
+
+// adopt merges the marks that were heard with the own ones. Each says that all renewals up to its
+// number had happened by its time, so for any renewal the earliest time is true. The caller holds
+// mu.
+func (t *terms) adopt() {
+	heard := t.heard.Swap(nil)
+	if heard == nil {
+		return
+	}
+	all := t.marks
+	for _, m := range *heard {
+		all = append(all, mark{min(m.renewal, t.renewed), m.at})
+	}
+	// From the highest number down, a mark says something only if it is earlier than all before it.
+	slices.SortFunc(all, func(a, b mark) int {
+		return cmp.Or(cmp.Compare(b.renewal, a.renewal), cmp.Compare(a.at, b.at))
+	})
+	kept := all[:0]
+	for _, m := range all {
+		if len(kept) == 0 || m.at < kept[len(kept)-1].at {
+			kept = append(kept, m)
+		}
+	}
+	slices.Reverse(kept)
+	t.marks, t.adopted, t.sharedAt = kept, true, 0
+}
+
+// endsMoved reports whether any lease may end sooner than at the last call.
+func (t *terms) endsMoved() (moved bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.adopt()
+	moved, t.adopted = t.adopted, false
+	return moved
+}
