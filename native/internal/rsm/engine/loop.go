@@ -63,6 +63,7 @@ type loop struct {
 	era       paxos.Era    // the newest that was seen
 	spare     *batch       // to be filled next
 	arena     []paxos.Entry
+	backlog   backlog
 	condition
 
 	ending
@@ -145,6 +146,7 @@ func (l *loop) workReplica(now paxos.Time) {
 		l.replica.Persisted(durable)
 		l.events.Durable(durable)
 	}
+	l.feedBacklog(now)
 	if now >= l.wakeAt {
 		l.replica.Tick(now)
 	}
@@ -230,7 +232,9 @@ func (l *loop) drain() {
 		l.reads.OnRounds(o.Reads)
 		l.reads.OnExecuted(l.machine.Applied)
 		for i := range o.Supply {
-			l.supplier.Supply(&o.Supply[i], l.peers.Tag)
+			to := o.Supply[i].To
+			l.supplier.Supply(&o.Supply[i], l.peers.Tag,
+				storage.Link{Streams: l.peers.Current.Has(to), Patience: l.peers.Patience(to, 0)})
 		}
 		l.wakeAt = o.WakeAt
 	}
@@ -240,6 +244,9 @@ func (l *loop) drain() {
 // send queues a message. Heartbeats and elections use the lane that never waits for data (B-54).
 func (l *loop) send(m *paxos.Message) {
 	l.machine.LimitHeartbeat(m)
+	if m.Kind == paxos.Fetch {
+		m.To = l.fetchFrom(m.To)
+	}
 	l.sent++
 	number := frame.MessageNumber(l.cfg.Node, l.sent)
 	l.events.Message(trace.Send, number, m)

@@ -60,7 +60,7 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 	case frame.SnapshotPiece:
 		// Another snapshot could replace the file that the machine has yet to read.
 		if !l.machine.Adopting() {
-			l.fetcher.Take(p.from, f)
+			l.fetcher.Take(p.from, f, l.peers.Current.Has(p.from))
 		}
 	case frame.Addresses:
 		l.peers.DialUnknown(f.Body)
@@ -88,8 +88,14 @@ func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
 		l.peers.Counters.Drop(base.DropSender)
 		return
 	}
-	if len(m.Entries) > 0 && (l.storage.Journal.Overdrawn() || l.machine.Overdrawn()) {
-		return // the disk or the machine is too far behind; the entries are sent again
+	if m.Kind == paxos.Chosen && len(m.Entries) > 0 && l.peers.Current.Has(m.From) {
+		l.events.Message(trace.Deliver, f.Number, &m)
+		l.hold(&m, f.Body)
+		l.feedBacklog(now)
+		return
+	}
+	if len(m.Entries) > 0 && l.overdrawn() {
+		return // the entries are sent again
 	}
 	switch m.Kind {
 	case paxos.Beat:

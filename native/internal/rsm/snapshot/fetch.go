@@ -14,29 +14,31 @@ import (
 const (
 	// pieceBytes is how much of a snapshot one frame brings: little enough not to delay others.
 	pieceBytes = 128 << 10
-	// piecesAhead is how many pieces are asked for before the first of them came.
-	piecesAhead = 4
+	// MaxPiecesAhead is how many pieces may be asked for before the first of them has come.
+	MaxPiecesAhead = base.MaxInFlight / pieceBytes
 	// resendAfter is the silence after which a piece is asked for again.
 	resendAfter = paxos.Time(time.Second)
-	// giveUpAfter is the silence after which the snapshot is given up: the peer that is asked next
-	// may have a newer one.
-	giveUpAfter = 10 * paxos.Time(time.Second)
+	// suspendAfter is the silence after which any other offer is accepted. If the same snapshot is
+	// offered again, its transfer resumes, and after giveUpAfter its file is removed.
+	suspendAfter = 10 * paxos.Time(time.Second)
+	giveUpAfter  = 2 * paxos.Time(time.Minute)
 	// RetryPause is how long no other snapshot is fetched after one that failed, for want of
 	// room perhaps. It doubles with each that follows, up to maxRetryPause.
 	RetryPause    = time.Second
 	maxRetryPause = time.Minute
 	// fetchQueue bounds the frames that wait for the fetcher; what is lost is asked for again.
-	fetchQueue = 16
+	fetchQueue = 2 * MaxPiecesAhead
 )
 
 // piece is a frame that offers a snapshot, or brings a piece of it.
 type piece struct {
-	from   paxos.NodeID
-	tag    frame.Tag
-	slot   paxos.Slot
-	size   int64
-	offset int64
-	data   []byte // nil for an offer
+	from    paxos.NodeID
+	tag     frame.Tag
+	slot    paxos.Slot
+	size    int64
+	offset  int64
+	data    []byte // nil for an offer
+	streams bool   // the sender queues as many requests as a Pace allows
 }
 
 // Fetcher fetches snapshots of peers. The receiver asks for each piece, so neither the sender nor
@@ -64,6 +66,8 @@ type Fetcher struct {
 	asked      int64              // everything up to this offset was asked for
 	receivedAt paxos.Time
 	askedAt    paxos.Time
+	pace       base.Pace
+	lacksRoom  bool // the last offer was too large for the disk
 
 	pause time.Duration // after the last failure; 0 if a snapshot arrived since
 	until paxos.Time    // when the pause ends
@@ -79,12 +83,14 @@ func NewFetcher(files *Files, turn *base.Turn, send Send, fetched func(*State) e
 	return f
 }
 
-// Take takes in a frame of kind SnapshotPiece, or drops it if too many are waiting.
-func (f *Fetcher) Take(from paxos.NodeID, in *frame.Frame) {
+// Take takes in a frame of kind SnapshotPiece, or drops it if too many are waiting. streams
+// says that its sender has this version or a later one.
+func (f *Fetcher) Take(from paxos.NodeID, in *frame.Frame, streams bool) {
 	if len(f.queue) == fetchQueue {
 		return
 	}
-	p := piece{from: from, tag: in.Tag, slot: in.Snapshot, size: in.Size, offset: in.Offset}
+	p := piece{from: from, tag: in.Tag, slot: in.Snapshot, size: in.Size, offset: in.Offset,
+		streams: streams}
 	if len(in.Body) > 0 {
 		p.data = bytes.Clone(in.Body)
 	}
@@ -131,17 +137,30 @@ func (f *Fetcher) Close() { f.drop() }
 // onOffer begins to fetch what is offered, unless something is being fetched. A node that is behind
 // is offered a snapshot several times a second.
 func (f *Fetcher) onOffer(p piece) {
-	if f.part != nil || p.size <= 0 || p.slot <= max(f.files.Inventory().Newest, f.applied) ||
-		f.now < f.until {
+	switch o := &f.offer; {
+	case p.size <= 0 || p.slot <= max(f.files.Inventory().Newest, f.applied) || f.now < f.until:
+		return
+	case f.part == nil:
+	case f.now-f.receivedAt <= suspendAfter:
+		return
+	case p.from == o.from && p.slot == o.slot && p.size == o.size:
+		f.receivedAt = f.now // the peer is back, and checkTimeouts keeps asking it
+		return
+	default:
+		f.drop()
+	}
+	// To find this out by filling the disk would harm others. Looking costs little, so the pause
+	// does not grow, and the node rejoins soon after there is space.
+	if free, known := f.files.files.Free(); known && free <= p.size {
+		if !f.lacksRoom {
+			f.files.cfg.Logger.Error("a snapshot of a peer cannot be stored", "from", p.from,
+				"err", disk.ErrNoRoom, "bytes", p.size)
+		}
+		f.lacksRoom, f.until = true, f.now+paxos.Time(RetryPause)
 		return
 	}
-	var part *disk.SnapshotPart
-	err := error(disk.ErrNoRoom)
-	// To find that out by filling the disk would harm others.
-	if free, known := f.files.files.Free(); !known || free > p.size {
-		part, err = f.files.files.Receive(uint64(p.slot))
-	}
-	if err != nil {
+	part, err := f.files.files.Receive(uint64(p.slot))
+	if f.lacksRoom = false; err != nil {
 		f.fail("a snapshot of a peer cannot be stored", p.from, err)
 		return
 	}
@@ -153,7 +172,11 @@ func (f *Fetcher) onOffer(p piece) {
 // ask asks for the pieces that may be under way.
 func (f *Fetcher) ask() {
 	f.askedAt = f.now
-	end := min(f.offer.size, f.received+piecesAhead*pieceBytes)
+	ahead := base.MinInFlight
+	if f.offer.streams {
+		ahead = f.pace.InFlight()
+	}
+	end := min(f.offer.size, f.received+int64(ahead))
 	for ; f.asked < end; f.asked += pieceBytes {
 		f.send(f.offer.from, frame.AppendFetchSnapshot(nil, f.offer.tag, f.offer.slot, f.asked))
 	}
@@ -171,6 +194,7 @@ func (f *Fetcher) onPiece(p piece) {
 	}
 	f.received += int64(len(p.data))
 	f.receivedAt = f.now
+	f.pace.Arrived(f.now, len(p.data))
 	if f.received < f.offer.size {
 		f.ask()
 		return
@@ -198,9 +222,12 @@ var errSilent = errors.New("nothing came for too long")
 func (f *Fetcher) checkTimeouts() {
 	switch {
 	case f.part == nil:
+	case f.offer.slot <= f.applied:
+		f.drop() // the node has caught up in another way
 	case f.now-f.receivedAt > giveUpAfter:
 		f.fail("a snapshot of a peer did not come", f.offer.from, errSilent)
 	case f.now-f.receivedAt > resendAfter && f.now-f.askedAt > resendAfter:
+		f.pace = base.Pace{}
 		f.asked = f.received // what was under way is lost, or will be passed over as a repetition
 		f.ask()
 	}

@@ -28,6 +28,7 @@ type Files struct {
 
 	changing  sync.Mutex // held by a job while it adds or removes files
 	inventory atomic.Pointer[Inventory]
+	pinned    atomic.Pointer[[paxos.MaxNodes]paxos.Slot]
 }
 
 // An Inventory lists the sound snapshots. It never changes; Files replaces it.
@@ -51,11 +52,19 @@ func (v *Inventory) Covered() paxos.Slot { return cmp.Or(v.older, v.alone) }
 func NewFiles(cfg *base.Config, files *disk.Snapshots) *Files {
 	f := &Files{cfg: cfg, files: files}
 	f.inventory.Store(new(Inventory))
+	f.pinned.Store(new([paxos.MaxNodes]paxos.Slot))
 	return f
 }
 
 // Inventory returns the present list of snapshots. It never waits.
 func (f *Files) Inventory() *Inventory { return f.inventory.Load() }
+
+// Pin names older snapshots that must not be removed when a new one is added. It never waits.
+func (f *Files) Pin(slots [paxos.MaxNodes]paxos.Slot) {
+	if *f.pinned.Load() != slots {
+		f.pinned.Store(new(slots))
+	}
+}
 
 // tooNew is the error of a whole file that this program is too old for.
 type tooNew struct{ error }
@@ -118,7 +127,11 @@ func (f *Files) commit(slot paxos.Slot, durable func() error) error {
 			alone: v.alone}
 		f.inventory.Store(v)
 	}
-	return f.files.Keep(uint64(v.Newest), uint64(v.older))
+	keep := []uint64{uint64(v.Newest), uint64(v.older)}
+	for _, slot := range f.pinned.Load() {
+		keep = append(keep, uint64(slot))
+	}
+	return f.files.Keep(keep...)
 }
 
 // Damage returns what was wrong with the snapshots that Recover passed over, nil if it passed over

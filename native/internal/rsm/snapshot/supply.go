@@ -26,7 +26,7 @@ func (s *Supplier) Piece(to paxos.NodeID, t frame.Tag, slot paxos.Slot, offset i
 	}
 	n, size, err := s.files.files.Piece(uint64(slot), offset, s.buf)
 	if disk.Missing(err) {
-		s.Offer(to, t)
+		s.Offer(to, t, 0, 1)
 		return nil
 	}
 	if err != nil || n == 0 {
@@ -37,9 +37,13 @@ func (s *Supplier) Piece(to paxos.NodeID, t frame.Tag, slot paxos.Slot, offset i
 	return nil
 }
 
-// Offer tells a peer of the newest snapshot, if there is one.
-func (s *Supplier) Offer(to paxos.NodeID, t frame.Tag) {
-	slot := s.files.Inventory().Newest
+// Offer tells a peer of a snapshot that holds the slot that it lacks. That is the one that it has
+// begun to fetch, if that will do, and otherwise the newest.
+func (s *Supplier) Offer(to paxos.NodeID, t frame.Tag, begun, lacks paxos.Slot) {
+	slot := begun
+	if begun < lacks || s.files.files.Size(uint64(begun)) == 0 {
+		slot = s.files.Inventory().Newest
+	}
 	if slot == 0 {
 		return
 	}

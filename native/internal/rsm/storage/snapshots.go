@@ -33,6 +33,7 @@ type Snapshots struct {
 	thinned  paxos.Slot // the last snapshot that was to be the only one
 	thinAt   paxos.Time // when that is tried again
 	rewrites []*rewrite
+	pins     pins
 
 	job base.Job
 	// The rest belongs to the job while it runs.
@@ -70,7 +71,7 @@ func (k *Snapshots) reserve(free, needs int64) int64 {
 // work releases the log that the older snapshot covers, and begins a snapshot if one is due.
 func (k *Snapshots) work() {
 	s := k.s
-	if to := s.Files.Inventory().Covered(); to > s.Journal.obsolete {
+	if to := min(s.Files.Inventory().Covered(), k.keepForPeers()); to > s.Journal.obsolete {
 		// The replica comes first, because it tells peers which entries this node can supply.
 		s.replica.Snapshotted(to)
 		s.Journal.obsolete = to
@@ -79,6 +80,23 @@ func (k *Snapshots) work() {
 	if !k.due() || !k.write() {
 		k.thinIfTight()
 	}
+}
+
+// minHeldBytes is how much log may be kept for a peer even if the state is small.
+const minHeldBytes = 1 << 30
+
+// keepForPeers keeps the snapshots that peers are fetching, and returns the slot after which they
+// need the log. The own disk comes first, and a peer that is slower than the writes gets no more
+// than a few times the size of a snapshot.
+func (k *Snapshots) keepForPeers() paxos.Slot {
+	s := k.s
+	if s.Space.Tight() || len(k.rewrites) > 0 ||
+		s.Journal.Bytes() > max(4*s.Files.Inventory().Size, 4*s.cfg.SnapshotBytes, minHeldBytes) {
+		k.pins = pins{}
+	}
+	snapshots, after := k.pins.held(s.turn.Now)
+	s.Files.Pin(snapshots)
+	return after
 }
 
 // due reports whether it is time for a snapshot. The log must have grown by Config.SnapshotBytes,

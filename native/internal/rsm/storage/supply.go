@@ -12,17 +12,30 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
-// supplyQueue bounds the requests that wait for the supplier. Beyond it they are dropped: a node
-// that is behind asks again.
-const supplyQueue = 16
+const (
+	// supplyQueue bounds the requests for pieces of snapshots that wait. Beyond it they are
+	// dropped, and the peer asks again.
+	supplyQueue = 4 * snapshot.MaxPiecesAhead
+	// streamedBytes is the size of one message of a stream. Small messages are confirmed evenly.
+	streamedBytes = 128 << 10
+	// streamedBatches is how many full batches of entries one job reads for a peer at most.
+	streamedBatches = 32
+)
+
+// A Link is what the supplier needs to know about the way to a peer.
+type Link struct {
+	// Streams says that the peer keeps entries that arrive before it has room for them.
+	Streams bool
+	// Patience is how long it may take to confirm what was sent.
+	Patience paxos.Time
+}
 
 // Supplier reads chosen entries that have left memory from the log, for peers that lack them. If
 // the log no longer holds them, it offers a snapshot.
 type Supplier struct {
-	cfg      *base.Config
-	turn     *base.Turn
-	index    *slots
+	s        *Storage
 	supplied func(*paxos.Supply, []paxos.Entry)
+	streams  [paxos.MaxNodes]stream
 	queue    []supplyRequest
 
 	job base.Job
@@ -40,134 +53,175 @@ type Supplier struct {
 type supplyRequest struct {
 	supply paxos.Supply
 	lsns   []paxos.LSN // of the records that name the slots, from the first on
+	budget int         // the bytes of entries after which reading stops
 	tag    frame.Tag
-	slot   paxos.Slot // of the snapshot; 0: entries are wanted
+	slot   paxos.Slot // of the snapshot that is sent, or that is offered if the log cannot help
+	piece  bool       // a piece of that snapshot is wanted, and no entries
 	offset int64      // of the piece in its file
 
 	entries []paxos.Entry // the result
+	damage  error
 }
 
 // NewSupplier returns a supplier that sends snapshots by send. The loop gives the entries that were
 // read to supplied.
 func (s *Storage) NewSupplier(send snapshot.Send,
 	supplied func(*paxos.Supply, []paxos.Entry)) *Supplier {
-	k := &Supplier{cfg: s.cfg, turn: s.turn, index: &s.Journal.slots, supplied: supplied,
-		log: s.Log.NewReader(), snapshots: snapshot.NewSupplier(s.Files, send),
-		arena: make([]paxos.Entry, s.cfg.Limits.BatchEntries)}
+	k := &Supplier{s: s, supplied: supplied, log: s.Log.NewReader(),
+		snapshots: snapshot.NewSupplier(s.Files, send),
+		arena:     make([]paxos.Entry, s.cfg.Limits.BatchEntries)}
 	k.job = base.Job{Kind: base.DiskJob, Work: k.work, Done: k.done}
 	return k
 }
 
-// Supply queues a request for entries that a peer lacks. Slots that came with a snapshot can be
-// supplied only as a snapshot.
-func (s *Supplier) Supply(want *paxos.Supply, t frame.Tag) {
-	w := supplyRequest{supply: *want, tag: t}
-	if !want.Snapshot {
-		count := min(want.Span.Len(), uint64(s.cfg.Limits.BatchEntries))
-		for i := range paxos.Slot(count) {
-			w.lsns = append(w.lsns, s.index.of(want.Span.Lo+i))
-		}
-	}
-	s.add(w)
+// Supply takes in a peer's request for entries, which also confirms all entries before them. Slots
+// that came with a snapshot can be supplied only as a snapshot.
+func (k *Supplier) Supply(want *paxos.Supply, t frame.Tag, link Link) {
+	k.streams[want.To].onFetch(k.s.turn.Now, want, t, link)
+	k.s.Snapshots.pins.noteEntries(k.s.turn.Now, want)
 }
 
 // OnFetchSnapshot takes in a peer's request for a piece of a snapshot.
-func (s *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
-	s.add(supplyRequest{supply: paxos.Supply{To: from}, tag: f.Tag, slot: f.Snapshot,
-		offset: f.Offset})
-}
-
-func (s *Supplier) add(w supplyRequest) {
-	if len(s.queue) < supplyQueue {
-		s.queue = append(s.queue, w)
+func (k *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
+	k.s.Snapshots.pins.noteSnapshot(k.s.turn.Now, from, f.Snapshot)
+	if len(k.queue) < supplyQueue {
+		k.queue = append(k.queue, supplyRequest{supply: paxos.Supply{To: from}, tag: f.Tag,
+			slot: f.Snapshot, piece: true, offset: f.Offset})
 	}
 }
 
-// Work starts the job if requests are waiting.
-func (s *Supplier) Work() {
-	if len(s.queue) > 0 && !s.job.Running() {
-		s.requests, s.queue = s.queue, nil
-		s.turn.Start(&s.job)
+// Work starts the job if there is anything to send.
+func (k *Supplier) Work() {
+	if k.job.Running() {
+		return
+	}
+	for i := range k.streams {
+		if s := &k.streams[i]; s.due {
+			k.queue = append(k.queue, k.nextRequest(s))
+		}
+	}
+	if len(k.queue) > 0 {
+		k.requests, k.queue = k.queue, nil
+		k.s.turn.Start(&k.job)
 	}
 }
 
-func (s *Supplier) work() {
-	for i := range s.requests {
-		w := &s.requests[i]
-		if w.slot != 0 {
-			if err := s.snapshots.Piece(w.supply.To, w.tag, w.slot, w.offset); err != nil {
-				s.logFailure("a snapshot cannot be read", w.supply.To, err)
+func (k *Supplier) nextRequest(s *stream) supplyRequest {
+	limits := &k.s.cfg.Limits
+	w := supplyRequest{supply: s.want, tag: s.tag, budget: s.room(),
+		slot: k.s.Snapshots.pins[s.want.To].snapshot}
+	w.supply.Span.Lo, s.due = s.next, false
+	count := streamedBatches * limits.BatchEntries
+	if !s.link.Streams {
+		w.budget, count = limits.BatchBytes, limits.BatchEntries
+	}
+	if !s.want.Snapshot {
+		for i := range paxos.Slot(min(w.supply.Span.Len(), uint64(count))) {
+			w.lsns = append(w.lsns, k.s.Journal.slots.of(s.next+i))
+		}
+	}
+	return w
+}
+
+func (k *Supplier) work() {
+	for i := range k.requests {
+		w := &k.requests[i]
+		if w.piece {
+			if err := k.snapshots.Piece(w.supply.To, w.tag, w.slot, w.offset); err != nil {
+				k.logFailure("a snapshot cannot be read", w.supply.To, err)
 			}
 			continue
 		}
 		var err error
-		switch w.entries, err = s.read(w); {
+		switch w.entries, err = k.read(w); {
 		case err == nil:
 		case !errors.Is(err, disk.ErrReleased):
-			s.logFailure("the log cannot supply a peer", w.supply.To, err)
+			w.damage = err
+			k.logFailure("the log cannot supply a peer", w.supply.To, err)
 		case len(w.entries) == 0:
-			s.snapshots.Offer(w.supply.To, w.tag)
+			k.snapshots.Offer(w.supply.To, w.tag, w.slot, w.supply.Span.Lo)
 		}
 	}
 }
 
-func (s *Supplier) done() error {
-	for i := range s.requests {
-		if w := &s.requests[i]; len(w.entries) > 0 {
-			s.supplied(&w.supply, w.entries)
+func (k *Supplier) done() error {
+	for i := range k.requests {
+		if w := &k.requests[i]; len(w.entries) > 0 {
+			k.send(w)
 		}
 	}
-	s.requests = nil
+	k.requests = nil
 	return nil
+}
+
+// send sends the entries that were read, in as many messages as they need.
+func (k *Supplier) send(w *supplyRequest) {
+	s, limits := &k.streams[w.supply.To], &k.s.cfg.Limits
+	if s.next != w.supply.Span.Lo {
+		return // the peer has asked for something else meanwhile
+	}
+	most := limits.BatchBytes
+	if s.link.Streams {
+		most = min(most, streamedBytes)
+	}
+	for entries := w.entries; len(entries) > 0 && (s.link.Streams || len(s.sent) == 0); {
+		n, size := 1, len(entries[0].Data)
+		for ; n < min(len(entries), limits.BatchEntries) && size+len(entries[n].Data) <= most; n++ {
+			size += len(entries[n].Data)
+		}
+		w.supply.Span.Lo = s.next
+		k.supplied(&w.supply, entries[:n])
+		s.noteSent(n, size+n*entryOverhead)
+		entries = entries[n:]
+	}
 }
 
 // logFailure logs what went wrong, the same once a minute: a peer that gets no answer asks again
 // soon.
-func (s *Supplier) logFailure(what string, to paxos.NodeID, err error) {
-	text, now := what+err.Error(), s.cfg.Now()
-	if text != s.failure || now-s.failedAt >= paxos.Time(time.Minute) {
-		s.failure, s.failedAt = text, now
-		s.cfg.Logger.Error(what, "to", to, "err", err)
+func (k *Supplier) logFailure(what string, to paxos.NodeID, err error) {
+	text, now := what+err.Error(), k.s.cfg.Now()
+	if text != k.failure || now-k.failedAt >= paxos.Time(time.Minute) {
+		k.failure, k.failedAt = text, now
+		k.s.cfg.Logger.Error(what, "to", to, "err", err)
 	}
 }
 
-// read copies as many of the entries as one message may hold. A record that is not durable yet ends
-// them without an error; one that was released, or that never named the slot, with ErrReleased.
-func (s *Supplier) read(w *supplyRequest) (entries []paxos.Entry, err error) {
+// entryOverhead is about what an entry takes in a message besides its command.
+const entryOverhead = 24
+
+// read copies entries until their budget is used up. A record that is not durable yet ends them
+// without an error; one that was released, or that never named the slot, with ErrReleased.
+func (k *Supplier) read(w *supplyRequest) (entries []paxos.Entry, err error) {
 	if w.supply.Snapshot {
 		return nil, disk.ErrReleased
 	}
-	room := s.cfg.Limits.BatchBytes
-	s.rec = paxos.Record{}
-	for i, lsn := range w.lsns {
-		if lsn == 0 {
+	k.rec = paxos.Record{}
+	for i, budget := 0, w.budget; i < len(w.lsns) && budget > 0; i++ {
+		if w.lsns[i] == 0 {
 			return entries, disk.ErrReleased
 		}
-		if err := s.load(lsn); err != nil {
+		if err := k.load(w.lsns[i]); err != nil {
 			if errors.Is(err, disk.ErrNotDurable) || errors.Is(err, disk.ErrClosed) {
 				err = nil // the peer asks again
 			}
 			return entries, err
 		}
-		e := s.rec.Entries[w.supply.Span.Lo+paxos.Slot(i)-s.rec.Span.Lo]
-		if room -= len(e.Data); room < 0 {
-			return entries, nil
-		}
+		e := k.rec.Entries[w.supply.Span.Lo+paxos.Slot(i)-k.rec.Span.Lo]
 		e.Data = bytes.Clone(e.Data)
-		entries = append(entries, e)
+		entries, budget = append(entries, e), budget-len(e.Data)-entryOverhead
 	}
 	return entries, nil
 }
 
 // load reads a record, unless it is the one that was read last.
-func (s *Supplier) load(lsn paxos.LSN) error {
-	if s.rec.LSN == lsn {
+func (k *Supplier) load(lsn paxos.LSN) error {
+	if k.rec.LSN == lsn {
 		return nil
 	}
-	b, err := s.log.Read(uint64(lsn))
+	b, err := k.log.Read(uint64(lsn))
 	if err != nil {
 		return err
 	}
-	_, err = paxos.DecodeRecord(b, &s.rec, s.arena)
+	_, err = paxos.DecodeRecord(b, &k.rec, k.arena)
 	return err
 }

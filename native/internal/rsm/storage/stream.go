@@ -1,0 +1,58 @@
+package storage
+
+import (
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+)
+
+// A stream is the transfer of old entries to one peer. The peer asks for the first slot that it
+// lacks whenever it has made progress. That confirms what is before it, and the stream sends ahead
+// as far as its pace allows, so the rate depends on the link and not on the round trip.
+type stream struct {
+	want paxos.Supply // the peer's last request
+	tag  frame.Tag
+	link Link
+
+	next       paxos.Slot // the first slot that was not sent
+	sent       []sentBatch
+	inFlight   int // their bytes
+	pace       base.Pace
+	progressAt paxos.Time
+	due        bool // the log should be read
+}
+
+type sentBatch struct {
+	end   paxos.Slot // the slot after its last
+	bytes int
+}
+
+func (s *stream) onFetch(now paxos.Time, want *paxos.Supply, t frame.Tag, link Link) {
+	lacks, had := want.Span.Lo, s.want.Span.Lo
+	for len(s.sent) > 0 && s.sent[0].end <= lacks {
+		s.pace.Arrived(now, s.sent[0].bytes)
+		s.inFlight, s.sent = s.inFlight-s.sent[0].bytes, s.sent[1:]
+	}
+	if lacks != had {
+		s.progressAt = now
+	}
+	// It starts over if nothing is in flight, if the peer has restarted, or if a message was lost.
+	// Older nodes keep nothing for later, so each of their requests is answered by itself.
+	if len(s.sent) == 0 || lacks < had || want.Life != s.want.Life || !link.Streams ||
+		now-s.progressAt > link.Patience {
+		s.next, s.sent, s.inFlight, s.progressAt = lacks, nil, 0, now
+	}
+	s.want, s.tag, s.link = *want, t, link
+	s.due = s.hasMore()
+}
+
+// room returns how many more bytes may be sent now.
+func (s *stream) room() int { return s.pace.InFlight() - s.inFlight }
+
+func (s *stream) hasMore() bool { return s.next < s.want.Span.Hi && s.room() > 0 }
+
+func (s *stream) noteSent(entries, bytes int) {
+	s.next += paxos.Slot(entries)
+	s.sent, s.inFlight = append(s.sent, sentBatch{s.next, bytes}), s.inFlight+bytes
+	s.due = s.link.Streams && s.hasMore()
+}
