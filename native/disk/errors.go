@@ -43,8 +43,9 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
-	return "disk: " + e.Finding() + "; this disk must not vote: restore the file as it was (an " +
-		"empty directory is no way out: a new disk does not get this one's vote)"
+	return "disk: " + e.Finding() + "; this disk must not vote: if a majority of the other " +
+		"nodes is up, move the directory away, start the node with an empty one, and run " +
+		"`synod member replace NODE`"
 }
 
 // Finding is the damage alone, for a node that can do without the file.

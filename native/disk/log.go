@@ -41,6 +41,10 @@ type Options struct {
 	FS FS
 	// Rand is the source of disk ids and salts; nil is crypto/rand.
 	Rand io.Reader
+	// SkipDamagedHeads lets Open succeed if a segment other than the last is missing or has a
+	// damaged header. The log then begins after that segment, and [Log.Skipped] says why. The
+	// caller must refuse the log unless a snapshot covers what is gone.
+	SkipDamagedHeads bool
 }
 
 // Log is the log of one directory. One goroutine may append and release, another may sync; readers
@@ -53,6 +57,7 @@ type Log struct {
 	mode    string // how writes become durable, for people
 	created bool
 	maxHead int64
+	skipped error // the damage that Open or Replay has passed over
 
 	// io is held while a file is written and while the set of segments changes. It is taken
 	// before files, files before mu.

@@ -13,6 +13,22 @@ import (
 // A torn tail is cut; damage is a *CorruptError, which names file and offset. An error of a
 // callback ends Replay and is returned. Replay is called once.
 func (l *Log) Replay(header func([]byte) error, record func(lsn uint64, rec []byte) error) error {
+	return l.replay(replay{header: header, record: record})
+}
+
+// ReplayCovered is Replay for a caller that has a snapshot of everything below an LSN. Damage in a
+// segment that holds only such records is no error. Replay then calls resume with the next segment,
+// whose header holds all that must be known of the lost records, and goes on there.
+func (l *Log) ReplayCovered(below uint64, resume func(Segment) error,
+	record func(lsn uint64, rec []byte) error) error {
+	return l.replay(replay{covered: below, resume: resume, record: record})
+}
+
+// Skipped returns the damage that Open or ReplayCovered has passed over, or nil. It stays on the
+// disk until its segments are released.
+func (l *Log) Skipped() error { return l.skipped }
+
+func (l *Log) replay(r replay) error {
 	l.io.Lock()
 	defer l.io.Unlock()
 	if l.dead != nil {
@@ -21,7 +37,7 @@ func (l *Log) Replay(header func([]byte) error, record func(lsn uint64, rec []by
 	if l.replayed {
 		return errors.New("disk: Replay was called twice")
 	}
-	r := replay{log: l, header: header, record: record, want: l.segs[0].first}
+	r.log, r.want = l, l.segs[0].first
 	for i := range l.segs {
 		if err := r.segment(i); err != nil {
 			return err
@@ -39,13 +55,15 @@ func (l *Log) Replay(header func([]byte) error, record func(lsn uint64, rec []by
 
 // replay is one reading of the whole log.
 type replay struct {
-	log    *Log
-	header func([]byte) error
-	record func(uint64, []byte) error
-	w      window
-	want   uint64 // LSN of the next record
-	off    int64  // where it stands in the segment
-	batch  int64  // where the batch of the record before began
+	log     *Log
+	header  func([]byte) error
+	record  func(uint64, []byte) error
+	resume  func(Segment) error
+	covered uint64
+	w       window
+	want    uint64 // LSN of the next record
+	off     int64  // where it stands in the segment
+	batch   int64  // where the batch of the record before began
 }
 
 // segment reads the records of the i-th segment.
@@ -86,11 +104,17 @@ func (r *replay) segment(i int) error {
 func (r *replay) endOfChain(i int) error {
 	s := r.log.segs[i]
 	if i+1 < len(r.log.segs) {
-		if next := r.log.segs[i+1]; next.first != r.want {
-			return corrupt(s.name, r.off, "record %d cannot be read, but %s begins with record %d",
-				r.want, next.name, next.first)
+		next := r.log.segs[i+1]
+		if next.first == r.want {
+			return nil
 		}
-		return nil
+		err := corrupt(s.name, r.off, "record %d cannot be read, but %s begins with record %d",
+			r.want, next.name, next.first)
+		if next.first < r.want || next.first > r.covered {
+			return err
+		}
+		r.log.skipped, r.want = errors.Join(r.log.skipped, err), next.first
+		return r.resume(Segment{First: next.first, Head: next.head, Name: next.name})
 	}
 	b, err := r.w.at(r.off, frameBytes)
 	if err != nil {

@@ -33,13 +33,21 @@ func (l *Log) openFiles() error {
 		l.disk.newest++
 	}
 	for seq := l.disk.oldest; seq <= l.disk.newest; seq++ {
-		if !slices.Contains(present, seq) {
-			return corrupt(segmentName(seq), 0, "missing; segments %d to %d are expected",
-				l.disk.oldest, l.disk.newest)
+		err := corrupt(segmentName(seq), 0, "missing; segments %d to %d are expected",
+			l.disk.oldest, l.disk.newest)
+		if slices.Contains(present, seq) {
+			err = l.openSegment(seq)
 		}
-		if err := l.openSegment(seq); err != nil {
+		if err == nil {
+			continue
+		}
+		if !l.opt.SkipDamagedHeads || seq == l.disk.newest || !errors.As(err, new(*CorruptError)) {
 			return err
 		}
+		for _, s := range l.segs {
+			_ = s.file.Close() // nothing was written to it
+		}
+		l.segs, l.skipped = nil, errors.Join(l.skipped, err)
 	}
 	if err := l.removeReleased(present); err != nil {
 		return err
@@ -318,7 +326,14 @@ func (l *Log) Release(below uint64) error {
 	} else if err != nil {
 		return l.die(err)
 	}
-	return l.die(l.drop(n))
+	if err := l.drop(n); err != nil || l.skipped == nil {
+		return l.die(err)
+	}
+	present, err := l.segmentNumbers() // those that Open has passed over are in no list
+	if err == nil {
+		err = l.removeReleased(present)
+	}
+	return l.die(err)
 }
 
 // drop takes the first n segments from the list and from the directory. The caller holds io.

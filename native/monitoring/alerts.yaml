@@ -49,6 +49,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: a write to the log does not finish, so the node cannot vote"
           description: Check the disk. The node resumes by itself when the write ends.
+      - alert: SynodFileDamaged
+        expr: increase(synod_damage_found_total[1h]) > 0 or synod_repairing > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found a damaged file"
+          description: The node replaces it by itself; its log says when that is done. Check the disk.
       - alert: SynodNodeCatchesUp
         expr: synod_catching_up > 0
         for: 10m

@@ -94,7 +94,8 @@ func (x *examination) run(verify bool) error {
 	for _, from := range x.bases(verify, newest) {
 		err := x.replay(from)
 		if errors.As(err, new(*disk.CorruptError)) && !errors.Is(err, paxos.ErrSnapshotNeeded) {
-			return x.fault(err) // no snapshot can help
+			_ = x.fault(err) // it is damage, though a start may not need the file
+			break
 		}
 		if err == nil && x.State != nil && x.State.Chosen >= newest {
 			return nil
@@ -133,7 +134,7 @@ func (x *examination) identify() error {
 			f.Slot = paxos.Slot(n)
 		}
 	}
-	log, err := disk.Open(x.Path, disk.Options{FS: x.files,
+	log, err := disk.Open(x.Path, disk.Options{FS: x.files, SkipDamagedHeads: true,
 		Header: func(b []byte) []byte { return b }})
 	if err != nil {
 		if id, head := disk.HeaderIn(x.files); head != nil {
@@ -232,6 +233,7 @@ func (x *examination) replay(most paxos.Slot) error {
 		}
 	}
 	err = d.Replay(most)
+	_ = x.fault(d.Log.Skipped()) // it is always damage
 	log := d.Log.Status()
 	if cut := log.Cut; cut.File != "" {
 		x.Cut = &DirectoryFault{cut.File, cut.Offset, "the last write is not whole"}

@@ -1,6 +1,7 @@
 package base
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -58,6 +59,8 @@ type Config struct {
 	Observer recording.Observer
 	// OnEvent, if it is not nil, borrows each line that the flight recorder gets.
 	OnEvent func(line []byte)
+	// ScrubPause is the time between two passes over all files. The default is a minute.
+	ScrubPause time.Duration
 	// AdoptLimits takes Limits from the log, for tools that read the directory of a stopped node.
 	AdoptLimits bool
 
@@ -106,7 +109,7 @@ var errTooLargeLimits = errors.New("node: the limits make messages or records th
 
 // Fill sets the defaults and checks the result.
 func (c *Config) Fill() error {
-	c.Peers = maps.Clone(c.Peers)
+	c.Peers, c.ScrubPause = maps.Clone(c.Peers), cmp.Or(c.ScrubPause, time.Minute)
 	if c.Limits == (paxos.Limits{}) {
 		c.Limits = DefaultLimits()
 	}

@@ -25,6 +25,9 @@ func (n *Node) Network() base.Network { return n.loop.peers.Network }
 // Space returns the state of the disk. Only its methods for any goroutine may be called.
 func (n *Node) Space() *storage.Space { return n.loop.storage.Space }
 
+// Repairing reports whether a damaged file is being replaced.
+func (n *Node) Repairing() bool { return n.loop.storage.Repair.Active.Load() }
+
 // LogStatus describes the log.
 func (n *Node) LogStatus() disk.Status { return n.loop.storage.Log.Status() }
 

@@ -145,6 +145,9 @@ func (l *loop) restart() error {
 		return l.cfg.WithDir(err)
 	}
 	l.turn.Begin(l.cfg.Env.Now()) // the replay may have taken long
+	if damage := l.storage.Damage(); damage != nil {
+		l.storage.Repair.Begin(damage)
+	}
 	l.roster.SetWriters(l.storage.BeginWriting(l.roster.OwnHello().Incarnation))
 	founded := l.replica.IsOpen()
 	if !founded {

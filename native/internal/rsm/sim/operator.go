@@ -242,6 +242,8 @@ func (w *World) probe() {
 		defer cancel()
 		if err := w.service.Probe(ctx, p); err != nil {
 			o.why = fmt.Errorf("node %d: %w", p.ID(), err)
+		} else if p.Engine.Repairing() {
+			o.why = fmt.Errorf("node %d is still repairing its files", p.ID())
 		} else {
 			o.served = o.served.With(p.ID())
 		}

@@ -19,6 +19,7 @@ type Plan struct {
 	Limits        paxos.Limits
 	SnapshotBytes int64
 	Election      time.Duration
+	ScrubPause    time.Duration // 0 for the default, which is longer than most runs
 
 	DiskTime  time.Duration // the longest that a job takes on a healthy disk
 	LinkTime  time.Duration // the longest that a message takes on a healthy link
@@ -47,6 +48,7 @@ func draw(r *rand.Rand, o *Options) Plan {
 			WindowBytes: Pick(r, 16<<10, 64<<10), BatchEntries: 8, BatchBytes: 8 << 10},
 		SnapshotBytes: Pick[int64](r, 1, 1<<10, 8<<10, 64<<10, 1<<20),
 		Election:      Pick(r, 300*ms, 500*ms, 1000*ms),
+		ScrubPause:    Pick(r, 0, time.Second),
 		DiskTime:      Pick(r, ms/5, ms, ms, 10*ms, 40*ms),
 		LinkTime:      Pick(r, ms/5, ms/5, 2*ms, 20*ms, 60*ms),
 		Bandwidth:     Pick(r, 0, 0, 0, 2<<20, 200<<10),

@@ -77,8 +77,8 @@ const (
 
 // ExpectedFailures describes each known failure.
 var ExpectedFailures = map[string]string{
-	DamagedStart: "a node with a damaged file does not repair it from its peers, and its disk " +
-		"must be replaced",
+	DamagedStart: "a node that stops before it has repaired a file that it needs does not fetch " +
+		"it from its peers, and its disk must be replaced",
 	ScatteredDamage: "with different records damaged on most nodes, too few can start, although " +
 		"every entry still exists somewhere",
 }
@@ -199,6 +199,7 @@ func (w *World) start(m *Machine) {
 	cfg.Join = cfg.Join && len(cfg.Peers) > 1
 	err := w.service.Open(p, &cfg, func(c *base.Config) {
 		c.Env, c.Files, c.Observer, w.dialect = p, p.files, &observer{p: p}, c.Dialect
+		c.ScrubPause = w.Plan.ScrubPause
 		// The noop after a change of members is for older voters. It would hide a change that
 		// this version reports before it is durable.
 		if w.result.Seed%4 != 0 {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -43,6 +44,15 @@ type Inventory struct {
 
 // Alone reports whether the newest snapshot is the only one that is kept, or there is none.
 func (v *Inventory) Alone() bool { return v.alone == v.Newest || v.Newest == 0 }
+
+// Has reports whether the snapshot of a slot is kept.
+func (v *Inventory) Has(slot paxos.Slot) bool { return slot == v.Newest || slot == v.older }
+
+// Slots returns the slots of the snapshots that are kept, newest first.
+func (v *Inventory) Slots() []paxos.Slot {
+	all := []paxos.Slot{v.Newest, v.older}
+	return slices.DeleteFunc(all, func(s paxos.Slot) bool { return s == 0 })
+}
 
 // Covered returns the slot up to which the log is not needed. That is the slot of the older
 // snapshot. It is 0 while there is no second one to fall back on, unless there is no space for two.

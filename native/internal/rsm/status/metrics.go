@@ -110,6 +110,8 @@ var (
 	stalledDesc    = Describe("disk_stalled", "1 while a write of the log is taking far too long.")
 	catchingUpDesc = Describe("catching_up",
 		"1 from the start until the node has caught up, and while it is seconds behind a peer.")
+	damageDesc = Describe("damage_found_total", "Times that a damaged file was found.")
+	repairDesc = Describe("repairing", "1 while a damaged file is being replaced.")
 	behindDesc = Describe("peer_behind_slots",
 		"Slots that this node knows to be chosen, and a connected peer did not at its last "+
 			"heartbeat. Ask the leader.", "peer")
@@ -220,6 +222,8 @@ func (m *Metrics) collectDisk(out Sink) {
 	out.Count(logRecsDesc, stats.Records)
 	out.Count(logSyncsDesc, stats.Writes)
 	out.Gauge(fullDesc, s.Space.Metric())
+	out.Count(damageDesc, s.Repair.Found.Load())
+	out.Flag(repairDesc, s.Repair.Active.Load())
 	m.fsync.Collect(out)
 	kept := s.Files.Inventory()
 	if kept.Newest == 0 || c.Files != nil {

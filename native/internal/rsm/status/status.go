@@ -158,6 +158,9 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 	if text := r.storage.Space.Trouble(); text != "" {
 		out = append(out, text)
 	}
+	if text := r.storage.Repair.Trouble(); text != "" {
+		out = append(out, text)
+	}
 	// Every start is behind for a moment, which is not worth a line in the trace.
 	if r.peers.Leader() != paxos.NoNode && r.peers.Turn.Now-r.lag.okAt > farBehind {
 		out = append(out, behindText)

@@ -47,17 +47,29 @@ type Journal struct {
 	releaseFailed bool       // for lack of space
 	releaseAt     paxos.Time // when that is tried again
 
+	rollDue bool   // a new segment is wanted, so that a damaged one can be released
+	first   uint64 // the oldest record that is kept
+	rolled  rolled
+
 	job base.Job
 	// The rest belongs to the job while it runs.
 	writing   records
 	format    []byte     // the Format record for the header of a new segment
 	top       paxos.Slot // the highest slot that the log names
 	releasing paxos.Slot // 0 if this job releases nothing
+	rolling   bool
 	result    journalResult
 }
 
+// rolled is where a segment that was asked for begins.
+type rolled struct {
+	first uint64
+	top   paxos.Slot // the highest slot that the segments before it name
+}
+
 type journalResult struct {
-	durable         uint64
+	durable, first  uint64
+	rolled          rolled
 	status          disk.Status
 	err, releaseErr error
 }
@@ -94,7 +106,8 @@ func (j *Journal) open() error {
 	c := j.cfg
 	l, err := disk.Open(c.Dir, disk.Options{
 		Header: func(dst []byte) []byte { return appendHeader(dst, c, j.top, j.format) },
-		Logger: c.Logger, Buffered: c.Buffered, FS: c.Files, Rand: base.RandomReader{Env: c.Env},
+		Logger: c.Logger, Buffered: c.Buffered, SkipDamagedHeads: true,
+		FS: c.Files, Rand: base.RandomReader{Env: c.Env},
 		SegmentBytes: c.SegmentBytes, BatchBytes: int(min(disk.DefaultBatchBytes, c.SegmentBytes)),
 	})
 	if err != nil {
@@ -157,7 +170,8 @@ func (j *Journal) Work() {
 	if j.obsolete > j.released && now >= j.releaseAt {
 		j.releasing = j.obsolete
 	}
-	writes := j.unwritten > 0 && !j.full || j.full && now >= j.retryAt
+	j.rolling = j.rollDue && !j.full && now >= j.retryAt
+	writes := j.rolling || j.unwritten > 0 && !j.full || j.full && now >= j.retryAt
 	if !writes && j.releasing == 0 {
 		return
 	}
@@ -194,7 +208,13 @@ func (j *Journal) work() {
 	if r.err == nil {
 		r.err = appendErr
 	}
-	r.status = j.log.Status()
+	if j.rolling && r.err == nil {
+		// A full disk only delays the repair. The next append finds out whether it has space.
+		if first, err := j.log.Roll(); !errors.Is(err, disk.ErrNoRoom) {
+			r.rolled, r.err = rolled{first, j.top}, err
+		}
+	}
+	r.status, r.first = j.log.Status(), j.log.First()
 	j.result = r
 }
 
@@ -237,7 +257,7 @@ func (j *Journal) release(to paxos.Slot) error {
 func (j *Journal) done() error {
 	r, now := &j.result, j.turn.Now
 	j.Durable, j.status = max(j.Durable, paxos.LSN(r.durable)), r.status
-	j.unwritten = j.writing.left() + j.filling.left()
+	j.unwritten, j.first = j.writing.left()+j.filling.left(), r.first
 	if j.releasing != 0 {
 		j.releaseFailed = errors.Is(r.releaseErr, disk.ErrNoRoom)
 		switch {
@@ -249,6 +269,12 @@ func (j *Journal) done() error {
 			j.released = j.releasing
 			j.slots.release(j.released)
 		}
+	}
+	if r.rolled.first != 0 {
+		// The release is repeated, because it can free the segment that has just been closed.
+		j.rollDue, j.rolled, j.released = false, r.rolled, 0
+	} else if j.rolling {
+		j.retryAt = now + retryEvery
 	}
 	if j.full = errors.Is(r.err, disk.ErrNoRoom); j.full {
 		j.retryAt = now + retryEvery

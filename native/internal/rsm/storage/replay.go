@@ -1,10 +1,12 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
@@ -23,22 +25,34 @@ func (s *Storage) Replay(most paxos.Slot) error {
 	files := s.Files
 	state, err := files.Recover(h.Top, most)
 	if err != nil {
+		return cmp.Or(log.Skipped(), err) // no snapshot covers the segments that Open left out
+	}
+	covered, err := s.coveredBy(state)
+	if err != nil {
 		return err
 	}
 	installs := &installCheck{replica: s.replica, base: files.Inventory().Newest,
 		skipped: files.Skipped()}
 	installs.history, _ = readHistory(log) // without the file, no record counts as marked
-	s.Journal.slots.top = h.Top
-	if first.First > 1 {
-		if err := s.replayHeader(paxos.LSN(first.First-1), h.record); err != nil {
+	// resume goes on at a segment without the records before it, which the snapshot covers.
+	resume := func(at disk.Segment) error {
+		h, err := ParseHeader(at.Head, s.cfg.Dialect.Magic)
+		if err == nil {
+			s.Journal.slots.top = max(s.Journal.slots.top, h.Top)
+			err = s.replayHeader(paxos.LSN(at.First-1), h.record)
+		}
+		pending := state
+		if state = nil; err != nil {
 			return err
 		}
-		if err := s.replaySnapshot(state); err != nil {
-			return err
-		}
-		state = nil
+		return s.replaySnapshot(pending)
 	}
-	err = log.Replay(nil, func(lsn uint64, b []byte) error {
+	if first.First > 1 {
+		if err := resume(first); err != nil {
+			return err
+		}
+	}
+	err = log.ReplayCovered(covered, resume, func(lsn uint64, b []byte) error {
 		if err := s.replay(lsn, b, installs); err != nil {
 			return err
 		}
@@ -54,10 +68,29 @@ func (s *Storage) Replay(most paxos.Slot) error {
 	return nil
 }
 
-// replayHeader takes back what the header of the first segment says of all that was before it.
+// coveredBy returns the LSN below which a snapshot makes all segments unnecessary.
+func (s *Storage) coveredBy(state *snapshot.State) (below uint64, err error) {
+	for _, segment := range s.Log.Segments() {
+		h, err := ParseHeader(segment.Head, s.cfg.Dialect.Magic)
+		if err != nil {
+			return 0, err
+		}
+		if state != nil && h.Top <= state.Slot() {
+			below = segment.First
+		}
+	}
+	return below, nil
+}
+
+// Damage returns the damage that Replay could do without, or nil.
+func (s *Storage) Damage() error { return errors.Join(s.Log.Skipped(), s.Files.Damage()) }
+
+// replayHeader takes back what the header of a segment says of all that was before it.
 func (s *Storage) replayHeader(lsn paxos.LSN, b []byte) error {
-	if err := s.replayGenesis(b); err != nil {
-		return err
+	if !s.replica.IsOpen() {
+		if err := s.replayGenesis(b); err != nil {
+			return err
+		}
 	}
 	var rec paxos.Record
 	if _, err := paxos.DecodeRecord(b, &rec, s.arena); err != nil {

@@ -36,7 +36,7 @@ type Stopped struct {
 // OpenStopped opens a directory for a machine in its initial state. Of the configuration it needs
 // only Dir, Files, Logger and Dialect, because the directory holds the rest.
 func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
-	log, err := disk.Open(c.Dir, disk.Options{FS: c.Files,
+	log, err := disk.Open(c.Dir, disk.Options{FS: c.Files, SkipDamagedHeads: true,
 		Header: func(b []byte) []byte { return b }})
 	if err != nil {
 		return nil, c.WithDir(err)

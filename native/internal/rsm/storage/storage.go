@@ -26,14 +26,16 @@ type Storage struct {
 	Snapshots *Snapshots
 	Space     *Space
 	SideFiles *SideFiles
+	Repair    *Repair
 	// Genesis is nil until the replica is open.
 	Genesis *paxos.Genesis
 
-	cfg     *base.Config
-	turn    *base.Turn
-	replica *recording.Replica
-	queue   *apply.Queue
-	arena   []paxos.Entry // for decoding records
+	cfg      *base.Config
+	turn     *base.Turn
+	replica  *recording.Replica
+	queue    *apply.Queue
+	scrubber *scrubber
+	arena    []paxos.Entry // for decoding records
 }
 
 // Open opens the data directory and checks that it is this node's. Snapshots that are being written
@@ -49,6 +51,7 @@ func Open(cfg *base.Config, turn *base.Turn, r *recording.Replica, q *apply.Queu
 		arena: make([]paxos.Entry, 1)}
 	s.Space = newSpace(s)
 	s.Snapshots = newSnapshots(s, stopped)
+	s.Repair, s.scrubber = &Repair{s: s}, newScrubber(s)
 	return s, nil
 }
 
@@ -67,11 +70,16 @@ func (s *Storage) OpenReplica(g *paxos.Genesis) error {
 func (s *Storage) Work() {
 	if s.replica.IsOpen() {
 		s.Space.work()
+		s.Repair.work()
 		s.Snapshots.work()
+		s.scrubber.work()
 	}
 	s.Journal.Work()
 	s.SideFiles.Work()
 }
 
 // Close closes the directory. No job may be running.
-func (s *Storage) Close() error { return errors.Join(s.replica.Close(), s.Log.Close()) }
+func (s *Storage) Close() error {
+	s.scrubber.endPass()
+	return errors.Join(s.replica.Close(), s.Log.Close())
+}

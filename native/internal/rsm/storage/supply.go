@@ -128,17 +128,15 @@ func (k *Supplier) work() {
 		w := &k.requests[i]
 		if w.piece {
 			if err := k.snapshots.Piece(w.supply.To, w.tag, w.slot, w.offset); err != nil {
-				k.logFailure("a snapshot cannot be read", w.supply.To, err)
+				k.logFailure(w.supply.To, err)
 			}
 			continue
 		}
 		var err error
-		switch w.entries, err = k.read(w); {
-		case err == nil:
-		case !errors.Is(err, disk.ErrReleased):
+		if w.entries, err = k.read(w); err != nil && !errors.Is(err, disk.ErrReleased) {
 			w.damage = err
-			k.logFailure("the log cannot supply a peer", w.supply.To, err)
-		case len(w.entries) == 0:
+		}
+		if err != nil && len(w.entries) == 0 {
 			k.snapshots.Offer(w.supply.To, w.tag, w.slot, w.supply.Span.Lo)
 		}
 	}
@@ -146,8 +144,13 @@ func (k *Supplier) work() {
 
 func (k *Supplier) done() error {
 	for i := range k.requests {
-		if w := &k.requests[i]; len(w.entries) > 0 {
+		w := &k.requests[i]
+		if len(w.entries) > 0 {
 			k.send(w)
+		}
+		// The snapshot that the repair writes will serve the peer.
+		if w.damage != nil {
+			k.s.Repair.Begin(w.damage)
 		}
 	}
 	k.requests = nil
@@ -178,11 +181,11 @@ func (k *Supplier) send(w *supplyRequest) {
 
 // logFailure logs what went wrong, the same once a minute: a peer that gets no answer asks again
 // soon.
-func (k *Supplier) logFailure(what string, to paxos.NodeID, err error) {
-	text, now := what+err.Error(), k.s.cfg.Now()
+func (k *Supplier) logFailure(to paxos.NodeID, err error) {
+	text, now := err.Error(), k.s.cfg.Now()
 	if text != k.failure || now-k.failedAt >= paxos.Time(time.Minute) {
 		k.failure, k.failedAt = text, now
-		k.s.cfg.Logger.Error(what, "to", to, "err", err)
+		k.s.cfg.Logger.Error("a snapshot cannot be read", "to", to, "err", err)
 	}
 }
 

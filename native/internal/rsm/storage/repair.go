@@ -1,0 +1,69 @@
+package storage
+
+import (
+	"errors"
+	"sync/atomic"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+)
+
+// repairText is the trouble of a node that has found damage.
+const repairText = "a file is damaged, and is being replaced from memory: do not restart this " +
+	"node until that is done"
+
+// Repair replaces the files of a running node, one of which is damaged. Nothing has to be fetched,
+// because memory holds everything that the files say: the state, the promise and the open votes.
+//
+// It writes a new snapshot and begins a new segment, whose header repeats the promise. When the
+// slots that the old segments name are all in a verified snapshot, every older file is removed.
+type Repair struct {
+	// Found counts the findings of damage. Any goroutine may read it, and also Active.
+	Found  atomic.Uint64
+	Active atomic.Bool
+
+	s       *Storage
+	written bool       // the new snapshot has been ordered
+	nextAt  paxos.Time // the next step waits until then
+}
+
+// Begin begins a repair, unless one is in progress.
+func (k *Repair) Begin(damage error) {
+	if k.Active.Swap(true) {
+		return
+	}
+	why := damage.Error()
+	if known := (*disk.CorruptError)(nil); errors.As(damage, &known) {
+		why = known.Finding()
+	}
+	k.s.cfg.Logger.Error(repairText, "dir", k.s.cfg.Dir, "err", why)
+	k.Found.Add(1)
+	k.written, k.nextAt, k.s.Journal.rollDue = false, 0, true
+}
+
+// Trouble returns what an operator should know, or "".
+func (k *Repair) Trouble() string {
+	if k.Active.Load() {
+		return repairText
+	}
+	return ""
+}
+
+func (k *Repair) work() {
+	s, j, snapshots := k.s, k.s.Journal, k.s.Snapshots
+	switch {
+	case !k.Active.Load() || snapshots.writing || len(snapshots.rewrites) > 0:
+	case s.turn.Now < max(k.nextAt, snapshots.pause):
+	case !k.written || snapshots.wasFull:
+		// Even the same slot is written again, since the newest snapshot may be the damaged file.
+		snapshots.writing = s.queue.Freeze(0, snapshots.start)
+		k.written, k.nextAt = true, s.turn.Now+retryEvery/10
+	case j.rollDue:
+	case j.first >= j.rolled.first && s.Files.Inventory().Alone():
+		k.Active.Store(false)
+		s.cfg.Logger.Warn("the damaged file has been replaced", "dir", s.cfg.Dir)
+	case s.queue.Applied >= j.rolled.top: // until then the old segments hold votes that count
+		k.nextAt = s.turn.Now + retryEvery
+		snapshots.Rewrite(func(err error) { k.written = err == nil })
+	}
+}

@@ -1,0 +1,124 @@
+package storage
+
+import (
+	"errors"
+	"io"
+	"syscall"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// A scrub reads scrubBytes, and then pauses for scrubStep. The loop takes a turn at least that
+// often.
+const (
+	scrubBytes = 2 << 20
+	scrubStep  = base.StatusPeriod
+)
+
+// scrubber reads all files again and again, so that damage is found while the node still has
+// everything in memory and before a peer needs the file.
+type scrubber struct {
+	s   *Storage
+	at  paxos.Time // of the next step
+	job base.Job
+
+	// The rest belongs to the job while it runs.
+	log       *disk.Reader // nil between two passes
+	lsn, last uint64       // the next record of this pass, and its last
+	snapshots []paxos.Slot // that are left in this pass
+	snapshot  *disk.SnapshotReader
+	damage    error
+}
+
+func newScrubber(s *Storage) *scrubber {
+	// A start has just read most of the files.
+	k := &scrubber{s: s, at: paxos.Time(min(s.cfg.ScrubPause, 10*time.Second))}
+	k.job = base.Job{Kind: base.DiskJob, Work: k.step, Done: k.done}
+	return k
+}
+
+func (k *scrubber) work() {
+	if !k.job.Running() && k.s.turn.Now >= k.at && !k.s.Repair.Active.Load() {
+		k.s.turn.Start(&k.job)
+	}
+}
+
+func (k *scrubber) step() {
+	s := k.s
+	if k.log == nil {
+		k.log, k.snapshots = s.Log.NewReader(), s.Files.Inventory().Slots()
+		k.lsn, k.last, k.damage = s.Log.First(), s.Log.Status().Durable, s.Log.CheckHeads()
+	}
+	for left := scrubBytes; left > 0 && k.damage == nil; {
+		var n int
+		switch {
+		case len(k.snapshots) > 0:
+			n, k.damage = k.readSnapshot(left)
+		case k.lsn <= k.last:
+			n, k.damage = k.readRecord()
+		default:
+			k.endPass()
+			return
+		}
+		left -= n
+	}
+	if k.damage != nil {
+		k.endPass()
+	}
+}
+
+func (k *scrubber) readSnapshot(most int) (n int, err error) {
+	slot := k.snapshots[0]
+	if k.snapshot == nil {
+		k.snapshot, err = k.s.Log.Snapshots().Open(uint64(slot))
+	}
+	if err == nil {
+		var read int64
+		if read, err = io.CopyN(io.Discard, k.snapshot, int64(most)); err == nil {
+			return most, nil
+		}
+		n = int(read)
+	}
+	k.closeSnapshot()
+	k.snapshots = k.snapshots[1:]
+	// A snapshot that is removed while it is read looks damaged.
+	if err == io.EOF || !k.s.Files.Inventory().Has(slot) {
+		return n, nil
+	}
+	return n, err
+}
+
+func (k *scrubber) readRecord() (n int, err error) {
+	b, err := k.log.Read(k.lsn)
+	if k.lsn++; errors.Is(err, disk.ErrReleased) {
+		k.lsn, err = k.s.Log.First(), nil
+	}
+	return len(b) + entryOverhead, err
+}
+
+func (k *scrubber) closeSnapshot() {
+	if k.snapshot != nil {
+		_ = k.snapshot.Close() // it was only read
+		k.snapshot = nil
+	}
+}
+
+func (k *scrubber) endPass() {
+	k.closeSnapshot()
+	k.log = nil
+}
+
+func (k *scrubber) done() error {
+	// Running out of file descriptors, for example, says nothing about the files.
+	if errors.As(k.damage, new(*disk.CorruptError)) || disk.Missing(k.damage) ||
+		errors.Is(k.damage, syscall.EIO) {
+		k.s.Repair.Begin(k.damage)
+	}
+	if k.at, k.damage = k.s.turn.Now+scrubStep, nil; k.log == nil {
+		k.at = k.s.turn.Now + paxos.Time(k.s.cfg.ScrubPause)
+	}
+	return nil
+}
