@@ -81,8 +81,9 @@ type Proposals struct {
 	tended []*Proposal // that the machine asked for, and that have not ended
 	tendAt paxos.Time  // the machine's commands were refused, and it should wait until then
 
-	gather gather
-	last   *Proposal // that was given to a leader, until it is answered
+	gather    gather
+	slowStart slowStart
+	last      *Proposal // that was given to a leader, until it is answered
 
 	// inherited is a read that ends when everything is executed here that the leader at heir found
 	// of those before it; nil if no command waits for that.
@@ -196,6 +197,11 @@ func (k *Proposals) Give(now paxos.Time) {
 	if k.gather.holds(now, len(k.queue), k.underWay()) {
 		return
 	}
+	if k.replica.IsOpen() && k.replica.Role() == paxos.Leader {
+		k.slowStart.noteChosen(now, k.replica.Prefix())
+	} else {
+		k.slowStart = slowStart{}
+	}
 	kept := k.queue[:0]
 	// A node whose machine or disk is far behind takes no more work, which bounds its queues.
 	full := !k.replica.IsOpen() ||
@@ -299,10 +305,15 @@ func (k *Proposals) giveOne(now paxos.Time, p *Proposal, full *bool) bool {
 }
 
 func (k *Proposals) propose(now paxos.Time, p *Proposal, full *bool) bool {
+	if !p.urgent && !k.slowStart.admits(len(p.command)) {
+		*full = true
+		return false
+	}
 	e := paxos.Entry{Kind: paxos.Value, Client: p.id.Client, Seq: p.id.Seq, Data: p.command}
 	slot, refusal := k.replica.Propose(&e)
 	switch refusal {
 	case paxos.Taken:
+		k.slowStart.noteProposed(now, slot, len(p.command))
 		p.state, p.slot, p.ballot, p.sentAt = proposed, slot, k.replica.Ballot(), now
 		p.deadline = now + 2*paxos.Time(base.LeaderWait)
 		if p.fromPeer() {

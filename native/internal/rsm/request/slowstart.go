@@ -1,0 +1,47 @@
+package request
+
+import (
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// slowStart bounds the bytes that a leader has proposed and that are not chosen yet. The replica
+// does that too, but only once it knows the rate of its links. Before that, one burst could fill
+// the window with many seconds of data, and a renewal would have to wait behind all of it.
+type slowStart struct {
+	pace  base.Pace
+	open  []openBytes // in the order of their slots
+	bytes int
+}
+
+// openBytes are the bytes of the commands that were proposed together, up to a slot.
+type openBytes struct {
+	slot  paxos.Slot
+	bytes int
+	at    paxos.Time
+}
+
+// admits reports whether a command may be proposed. The first one always may.
+func (s *slowStart) admits(bytes int) bool {
+	// Twice the pace keeps growing even if a sync takes longer than half a second.
+	return s.bytes == 0 || s.bytes+bytes <= 2*s.pace.InFlight()
+}
+
+func (s *slowStart) noteProposed(now paxos.Time, slot paxos.Slot, bytes int) {
+	s.bytes += bytes
+	if n := len(s.open); n > 0 && s.open[n-1].at == now {
+		s.open[n-1] = openBytes{slot, s.open[n-1].bytes + bytes, now}
+	} else {
+		s.open = append(s.open, openBytes{slot, bytes, now})
+	}
+}
+
+func (s *slowStart) noteChosen(now paxos.Time, prefix paxos.Slot) {
+	n := 0
+	for ; n < len(s.open) && s.open[n].slot <= prefix; n++ {
+		s.pace.Arrived(now, s.open[n].bytes)
+		s.bytes -= s.open[n].bytes
+	}
+	s.pace.Arrived(now, 0) // so that an idle leader starts slowly again
+	s.open = s.open[:copy(s.open, s.open[n:])]
+}
