@@ -36,9 +36,9 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 	if kv.DecodeRequest(command, &r) != nil {
 		return nil, nil // the store has the word for it
 	}
-	// Below this level a compaction keeps what its own revision has deleted, and no write could
+	// Below this level a compaction keeps what its own revision has deleted, and no write may
 	// follow to make a later revision. If an older node is in the way, that has to do.
-	if r.Op == kv.OpCompact && n.engine.Space().Refuses() {
+	if r.Op == kv.OpCompact && r.Revision == s.Revision && n.engine.Space().Wanted() {
 		_ = n.engine.UseLevel(ctx, levelOfAlarms)
 	}
 	added := r.PutBytes()
@@ -97,7 +97,7 @@ func (n *Node) hasSpace(s *kv.Stats, commandBytes int) bool {
 	// What is added cannot be longer than the command.
 	most := s.Bytes + int64(commandBytes) + leaseBytes
 	return s.Alarms.NoSpace == 0 && !n.exceeds(most) && most <= n.machine.limit &&
-		!n.engine.Space().Refuses()
+		!n.engine.Space().Wanted()
 }
 
 // exceeds reports whether so many bytes are more than this node's quota allows.

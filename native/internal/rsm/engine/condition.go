@@ -99,10 +99,8 @@ func (l *loop) checkSpace(all []wire.PeerStatus) {
 			able++
 		}
 	}
-	if era := l.replica.Era(); able >= era.Members.Accept() {
-		lacking = 0
-	}
-	l.storage.Space.Refuse(lacking)
+	era := l.replica.Era()
+	l.storage.Space.NoteCluster(lacking, lacking != 0 && able < era.Members.Accept())
 }
 
 // leaveLeadership hands the leadership over if the others would be better off without this disk.

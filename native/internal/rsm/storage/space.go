@@ -38,10 +38,11 @@ type Space struct {
 
 	fullSince paxos.Time // since when the log waits for space; 0 if it does not
 	stalled   bool
-	lacking   paxos.NodeSet // the voters without space, if commands are refused
+	lacking   paxos.NodeSet // the voters without space
 	prefix    paxos.Slot    // what was chosen when the log last made progress
 
 	lacks   atomic.Bool // this disk has less space than its reserve needs
+	wanted  atomic.Bool // some voter lacks space
 	refuses atomic.Bool // too few voters have space, so commands that add data are refused
 	full    atomic.Bool // the log has waited for so long that an operator should know
 	tight   atomic.Bool // the files that a snapshot replaces must be removed soon
@@ -67,8 +68,11 @@ func newSpace(s *Storage) *Space {
 }
 
 // Refuses reports whether commands that add data should be refused. Any goroutine may call it, and
-// also Lacks, Full, Tight and Metric.
+// also Wanted, Lacks, Full, Tight and Metric.
 func (k *Space) Refuses() bool { return k.refuses.Load() }
+
+// Wanted reports whether any voter lacks space.
+func (k *Space) Wanted() bool { return k.wanted.Load() }
 
 // Lacks reports whether this disk has less space than its reserve needs.
 func (k *Space) Lacks() bool { return k.lacks.Load() }
@@ -114,14 +118,14 @@ func (k *Space) Trouble() string {
 	return ""
 }
 
-// Refuse sets whether commands that add data are refused: they are if lacking names any voters.
-func (k *Space) Refuse(lacking paxos.NodeSet) {
+// NoteCluster notes which voters lack space, and whether the others are too few.
+func (k *Space) NoteCluster(lacking paxos.NodeSet, refuses bool) {
 	k.lacking = lacking
-	if refuses := lacking != 0; k.refuses.Swap(refuses) == refuses ||
-		k.s.cfg.Dialect.RefuseForSpace == nil {
+	k.wanted.Store(lacking != 0)
+	if k.refuses.Swap(refuses) == refuses || k.s.cfg.Dialect.RefuseForSpace == nil {
 		return
 	}
-	if lacking != 0 {
+	if refuses {
 		k.s.cfg.Logger.Warn(k.refusal())
 	} else {
 		k.s.cfg.Logger.Warn("enough voters have disk space again, so writes are accepted")
