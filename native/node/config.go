@@ -63,10 +63,14 @@ type Config struct {
 	// on.
 	SnapshotBytes int64
 
-	// QuotaBytes is how many bytes the keys and values of all versions may take before this node
-	// refuses puts, and has an alarm raised by which all nodes do; 0 is DefaultQuotaBytes, a
-	// negative number no bound. Nodes may have different ones.
+	// QuotaBytes is how many bytes the store may take before this node refuses puts, and raises an
+	// alarm that makes all nodes do so. It counts the keys and values of all versions, 80 bytes
+	// more for each version and 70 for each key. 0 is DefaultQuotaBytes, and a negative number is
+	// no bound. Nodes may have different ones.
 	QuotaBytes int64
+	// MemoryBytes is the most memory that the process may use, or 0 if that is not known. The quota
+	// is lowered so that the store fits.
+	MemoryBytes int64
 	// KeepFor has this node, while it leads, compact the store now and then: what the store was
 	// during that time can still be read, and watched. KeepRevisions keeps a number of revisions
 	// instead. At 0 neither happens.

@@ -18,6 +18,10 @@ var (
 	bytesDesc    = status.Describe("store_bytes", "Keys and values of all versions that are kept.")
 	versionsDesc = status.Describe("store_versions",
 		"Versions of keys that are kept; compaction makes them fewer.")
+	quotaUsedDesc = status.Describe("quota_used_bytes",
+		"What the store counts for against the quota: keys and values, and their overhead.")
+	oldQuotaDesc = status.Describe("quota_old_accounting",
+		"1 while the store exceeds its quota, and only keys and values are counted as before.")
 	leasesDesc = status.Describe("store_leases", "Leases that have not ended.")
 	alarmDesc  = status.Describe("alarms",
 		"Members for which an alarm is on, by alarm; writes are refused until it is cleared.",
@@ -34,6 +38,8 @@ func (n *Node) Collect(ch chan<- prometheus.Metric) {
 	out.Gauge(revisionDesc, float64(s.Store.Revision))
 	out.Gauge(keysDesc, float64(s.Store.Keys))
 	out.Gauge(bytesDesc, float64(s.Store.Bytes))
+	out.Gauge(quotaUsedDesc, float64(weight(&s.Store)))
+	out.Flag(oldQuotaDesc, n.quota.countsAsBefore(&s.Store))
 	out.Gauge(versionsDesc, float64(s.Store.Versions))
 	out.Gauge(leasesDesc, float64(s.Store.Leases))
 	out.Gauge(alarmDesc, float64(bits.OnesCount64(s.Store.Alarms.NoSpace)), "NOSPACE")

@@ -14,7 +14,7 @@ import (
 // Node is one running member of a cluster. Its methods may be called from many goroutines.
 type Node struct {
 	cfg     *base.Config
-	quota   int64 // in bytes; negative for no bound
+	quota   quota
 	engine  *engine.Node
 	machine *stateMachine
 	metrics etcdMetrics
@@ -33,8 +33,8 @@ func Open(c Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, quota: cmp.Or(c.QuotaBytes, DefaultQuotaBytes),
-		machine: newStateMachine(cfg), metrics: newEtcdMetrics()}
+	n := &Node{cfg: cfg, machine: newStateMachine(cfg), metrics: newEtcdMetrics()}
+	n.quota.set(cmp.Or(c.QuotaBytes, DefaultQuotaBytes), c.MemoryBytes)
 	n.machine.compaction.auto = newSchedule(&c, 0)
 	cfg.OnSync, cfg.OnPing = n.metrics.onSync, n.metrics.onRoundTrip
 	cfg.Dialect.RefuseForSpace, cfg.Dialect.Diverged = n.refuseQueued, n.onDiverged
@@ -44,6 +44,7 @@ func Open(c Config) (*Node, error) {
 	if n.engine, err = engine.Open(cfg, n.machine); err != nil {
 		return nil, err
 	}
+	n.quota.countsOverhead.Store(n.engine.RecallFile(quotaFile))
 	n.engine.Run()
 	return n, nil
 }

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// DefaultQuotaBytes is how many bytes the keys and values may take, if Config leaves it open.
+	// DefaultQuotaBytes is how many bytes the store may take, if Config leaves it open.
 	DefaultQuotaBytes = 2 << 30
 	// leaseBytes is what a lease counts for, as in etcd.
 	leaseBytes = 64
@@ -66,8 +66,8 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 		}
 		s = n.Stats() // the read has caught up with whatever freed the space
 	}
-	if n.exceeds(s.Bytes + added) {
-		n.tellFull(ctx, s.Bytes)
+	if !n.hasRoom(&s, added) {
+		n.tellFull(ctx, weight(&s))
 		return kv.AppendResponse(nil, &refusal), nil
 	}
 	if s.Bytes+added > n.machine.limit {
@@ -95,13 +95,10 @@ func adds(command []byte) bool {
 // hasSpace reports whether there is room for any command of that size.
 func (n *Node) hasSpace(s *kv.Stats, commandBytes int) bool {
 	// What is added cannot be longer than the command.
-	most := s.Bytes + int64(commandBytes) + leaseBytes
-	return s.Alarms.NoSpace == 0 && !n.exceeds(most) && most <= n.machine.limit &&
+	most := int64(commandBytes) + leaseBytes
+	return s.Alarms.NoSpace == 0 && n.hasRoom(s, most) && s.Bytes+most <= n.machine.limit &&
 		!n.engine.Space().Wanted()
 }
-
-// exceeds reports whether so many bytes are more than this node's quota allows.
-func (n *Node) exceeds(bytes int64) bool { return n.quota >= 0 && bytes >= n.quota }
 
 // tellFull has all nodes refuse what this one has no room for.
 func (n *Node) tellFull(ctx context.Context, bytes int64) {
@@ -111,7 +108,7 @@ func (n *Node) tellFull(ctx context.Context, bytes int64) {
 	}
 	if n.toldFull.isDue(n.cfg.Now()) {
 		n.cfg.Logger.Warn("the quota is used up: this node refuses writes; the others do not, "+
-			"since the alarm could not be raised", "bytes", bytes, "quota", n.quota,
+			"since the alarm could not be raised", "bytes", bytes, "quota", n.quota.bytes,
 			"err", err)
 	}
 }

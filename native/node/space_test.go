@@ -30,7 +30,7 @@ func putOf(key string, size int) kv.Request {
 // the alarm that all obey, until it is cleared.
 func TestAQuotaThatIsUsedUpEndsWritesEverywhere(t *testing.T) {
 	t.Parallel()
-	quota := map[paxos.NodeID]int64{1: 10_000, 2: 0, 3: -1}
+	quota := map[paxos.NodeID]int64{1: 11_000, 2: 0, 3: -1}
 	c := newCluster(t, 3, func(c *Config) { c.QuotaBytes = quota[c.Node] })
 	c.startAll()
 	c.leader()

@@ -22,7 +22,7 @@ type Status struct {
 	Chosen   paxos.Slot // chosen prefix
 	Applied  paxos.Slot
 	Store    kv.Stats
-	Quota    int64      // bytes that the store may take by this node's flags; negative for no bound
+	Quota    int64      // bytes that the store may take on this node; negative for no bound
 	LogBytes int64      // on disk
 	Life     paxos.Life // of this disk, 0 if it was given none
 	Votes    bool       // a configuration that governs names this disk
@@ -74,7 +74,7 @@ func (n *Node) Status() Status {
 	return Status{
 		Node: s.Node, Cluster: s.Cluster, Disk: s.Disk, Role: s.Role, Leader: s.Leader,
 		Ballot: s.Ballot, Promised: s.Promised, Chosen: s.Chosen, Applied: s.Applied,
-		Store: n.Stats(), Quota: n.quota, LogBytes: s.LogBytes, Life: s.Life, Votes: s.Votes,
+		Store: n.Stats(), Quota: n.quota.bytes, LogBytes: s.LogBytes, Life: s.Life, Votes: s.Votes,
 		Ready: s.Ready, Era: s.Era, From: s.From, Prepare: s.Prepare, Accept: s.Accept,
 		Members: s.Members, OtherStores: s.OtherStores, WrongStores: s.WrongStores,
 		Troubles: s.Troubles, PeerTLS: n.cfg.PeerTLS != nil,

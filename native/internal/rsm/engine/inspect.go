@@ -75,3 +75,23 @@ func (n *Node) ReadFlightFile(name string) ([]byte, error) {
 	}
 	return n.loop.flight.Store.Read(name)
 }
+
+// RecallFile reports whether a small file that KeepFile wrote is still there, and no version that
+// knows nothing of it has run since. It must be called before Run.
+func (n *Node) RecallFile(name string) bool {
+	s := n.loop.storage
+	b, err := s.Log.ReadFile(name)
+	if err != nil {
+		return false
+	}
+	s.SideFiles.Found(name, b)
+	if s.Upgraded {
+		s.SideFiles.Keep(name, nil)
+	}
+	return !s.Upgraded
+}
+
+// KeepFile has a small file written beside the log, and does not wait for that.
+func (n *Node) KeepFile(name string, b []byte) {
+	n.inbox.call(func() { n.loop.storage.SideFiles.Keep(name, b) })
+}

@@ -29,6 +29,8 @@ type Storage struct {
 	Repair    *Repair
 	// Genesis is nil until the replica is open.
 	Genesis *paxos.Genesis
+	// Upgraded says that the process before this one may have been of an earlier release.
+	Upgraded bool
 
 	cfg      *base.Config
 	turn     *base.Turn

@@ -99,6 +99,7 @@ func (s *Storage) BeginWriting(process uint64) (told [wire.MaxWriters]wire.Write
 		c.Logger.Warn("the list of the log's writers is unreadable and will be written anew",
 			"file", filepath.Join(c.Dir, WritersFile), "err", err)
 	}
+	s.Upgraded = old.MarkedFrom == 0
 	known, marked := old.Writers, min(cmp.Or(old.MarkedFrom, end+1), end+1)
 	for len(known) > 0 && known[len(known)-1].After > end {
 		known = known[:len(known)-1] // nothing of what it wrote is left

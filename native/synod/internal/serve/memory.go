@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/synodlab/synod/native/internal/sysmem"
 )
 
 const (
@@ -41,6 +43,14 @@ type usage struct {
 	allocated uint64 // since the process began
 	live      uint64 // in use at the last collection
 	loose     uint64 // garbage, and what is free and not returned
+}
+
+// respectLimit has the collector work harder near the memory limit of a container, unless whoever
+// starts the process has set a limit for it.
+func respectLimit() {
+	if limit := sysmem.Limit(); limit > 0 && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(limit - limit/10)
+	}
 }
 
 // keepMemory looks after the memory of the process until ctx ends.

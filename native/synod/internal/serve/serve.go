@@ -187,6 +187,7 @@ func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) 
 	if err != nil {
 		return cli.BadInput(err)
 	}
+	respectLimit() // before the store is loaded
 	s, err := plan.start(ctx)
 	if err != nil {
 		return cli.Failed(err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/synodlab/synod/native/internal/sysmem"
 	"github.com/synodlab/synod/native/node"
 )
 
@@ -19,8 +20,8 @@ type spaceFlags struct {
 
 func (f *spaceFlags) define(flags *pflag.FlagSet) {
 	flags.Int64Var(&f.quota, "quota-backend-bytes", 0,
-		"how many `BYTES` of keys and values, history included, this node takes before it has "+
-			"the cluster refuse writes; 0: 2 GiB; below 0: no bound")
+		"how many `BYTES` the store may take, with its history and overhead, before the cluster "+
+			"refuses writes; 0: 2 GiB; below 0: no bound. A container's memory limit lowers it")
 	flags.StringVar(&f.mode, "auto-compaction-mode", "periodic",
 		"what --auto-compaction-retention counts: `periodic` is time, revision is revisions")
 	flags.StringVar(&f.retention, "auto-compaction-retention", "0",
@@ -30,7 +31,7 @@ func (f *spaceFlags) define(flags *pflag.FlagSet) {
 
 // fill sets what the flags say.
 func (f *spaceFlags) fill(c *node.Config) error {
-	c.QuotaBytes = f.quota
+	c.QuotaBytes, c.MemoryBytes = f.quota, sysmem.Limit()
 	count, err := strconv.ParseInt(f.retention, 10, 64)
 	kept, notTime := time.ParseDuration(f.retention)
 	switch f.mode {

@@ -1,4 +1,4 @@
-package search
+package sysmem
 
 import (
 	"runtime"
@@ -62,7 +62,25 @@ func TestFreeMemoryIsWhatMachineAndContainerLeave(t *testing.T) {
 		require.Equal(t, c.files != nil, known, name)
 	}
 	if runtime.GOOS == "linux" {
-		_, known := FreeMemory()
+		_, known := Free()
 		require.True(t, known)
+	}
+}
+
+func TestTheLimitIsTheLowestOfAllGroupsAroundTheProcess(t *testing.T) {
+	root := fstest.MapFS{}
+	require.Zero(t, limit(root))
+	for _, step := range []struct {
+		file, text string
+		limit      int64
+	}{
+		{"proc/self/cgroup", "4:memory:/docker/x\n0::/a/b\n", 0},
+		{"sys/fs/cgroup/a/b/memory.max", "max\n", 0},
+		{"sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n", 0},
+		{"sys/fs/cgroup/a/memory.max", "2000\n", 2000},
+		{"sys/fs/cgroup/memory/memory.limit_in_bytes", "1000\n", 1000},
+	} {
+		root[step.file] = &fstest.MapFile{Data: []byte(step.text)}
+		require.Equal(t, step.limit, limit(root), step.file)
 	}
 }

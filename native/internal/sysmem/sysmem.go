@@ -1,0 +1,102 @@
+// Package sysmem reads how much memory Linux and the control groups of this process allow.
+package sysmem
+
+import (
+	"io/fs"
+	"iter"
+	"math"
+	"os"
+	"path"
+	"strconv"
+	"strings"
+)
+
+// Free returns how many bytes this process could take now: what the system has available, and no
+// more than its control groups leave, as in a container.
+func Free() (bytes int, known bool) { return freeMemory(os.DirFS("/")) }
+
+// Limit returns the lowest memory limit of this process's control groups, or 0 if there is none.
+func Limit() int64 { return limit(os.DirFS("/")) }
+
+func limit(root fs.FS) (lowest int64) {
+	const none = 1 << 60 // version 1 writes a number near the largest for no limit
+	lowest = none
+	for v, dir := range groups(root) {
+		if limit := number(root, dir+"/"+v.limit, ""); limit > 0 {
+			lowest = min(lowest, limit)
+		}
+	}
+	return lowest % none
+}
+
+// freeMemory reads what the system tells below root.
+func freeMemory(root fs.FS) (bytes int, known bool) {
+	free := number(root, "proc/meminfo", "MemAvailable:")
+	if free < 0 {
+		return 0, false
+	}
+	free <<= 10 // it is told in KiB
+	for v, dir := range groups(root) {
+		limit, used := number(root, dir+"/"+v.limit, ""), number(root, dir+"/"+v.used, "")
+		if limit >= 0 && used >= 0 {
+			// Cached pages that nobody uses make way.
+			used -= max(number(root, dir+"/memory.stat", v.cache), 0)
+			free = min(free, limit-max(used, 0))
+		}
+	}
+	return int(max(min(free, math.MaxInt), 0)), true
+}
+
+// version is one of the two kinds of control groups.
+type version struct{ controller, mount, limit, used, cache string }
+
+var versions = [...]version{
+	{"", "sys/fs/cgroup", "memory.max", "memory.current", "inactive_file"},
+	{"memory", "sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes",
+		"total_inactive_file"},
+}
+
+// groups yields the folders of this process's control groups and of those around them. Inside a
+// container a group's own folder may be missing, and then the mount itself is the group.
+func groups(root fs.FS) iter.Seq2[version, string] {
+	return func(yield func(version, string) bool) {
+		text, _ := fs.ReadFile(root, "proc/self/cgroup")
+		for line := range strings.Lines(string(text)) {
+			// A line is number:controllers:path. Version 2 has neither number nor controllers.
+			parts := strings.SplitN(strings.TrimSpace(line), ":", 3)
+			for _, v := range versions {
+				if len(parts) < 3 || !strings.Contains(","+parts[1]+",", ","+v.controller+",") {
+					continue
+				}
+				for group, last := path.Clean("/"+parts[2]), ""; group != last; {
+					if !yield(v, path.Join(v.mount, group)) {
+						return
+					}
+					group, last = path.Dir(group), group
+				}
+			}
+		}
+	}
+}
+
+// number reads the number behind a name at the beginning of a line; -1 if there is none.
+func number(root fs.FS, file, name string) int64 {
+	text, err := fs.ReadFile(root, file)
+	if err != nil {
+		return -1
+	}
+	for line := range strings.Lines(string(text)) {
+		words := strings.Fields(line)
+		if name != "" && len(words) > 0 && words[0] == name {
+			words = words[1:]
+		} else if name != "" {
+			continue
+		}
+		if len(words) > 0 {
+			if n, err := strconv.ParseInt(words[0], 10, 64); err == nil {
+				return n
+			}
+		}
+	}
+	return -1
+}

@@ -1,0 +1,63 @@
+package node
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
+)
+
+func TestAMemoryLimitLowersTheQuota(t *testing.T) {
+	for _, c := range []struct{ configured, memory, want int64 }{
+		{2 << 30, 0, 2 << 30}, {-1, 0, -1}, {2 << 30, 16 << 30, 2 << 30},
+		{2 << 30, 1408 << 20, 512 << 20}, {-1, 1408 << 20, 512 << 20}, {2 << 30, 100 << 20,
+			10 << 20},
+	} {
+		var q quota
+		q.set(c.configured, c.memory)
+		require.Equal(t, c.want, q.bytes, c)
+	}
+}
+
+func TestSmallVersionsCountWithTheirOverheadUnlessAnEarlierVersionWroteThem(t *testing.T) {
+	t.Parallel()
+	const quota = 20_000
+	limit := int64(quota)
+	c := newCluster(t, 1, func(c *Config) { c.QuotaBytes = limit })
+	restart := func(bytes int64) *Node {
+		c.stop(1)
+		limit = bytes
+		c.start(1)
+		c.eventually("the node to catch up", c.nodes[1].engine.CaughtUp)
+		return c.nodes[1]
+	}
+	fill := func() (versions int) {
+		for versions < 1000 && c.answer(1, put("k", fmt.Sprint(versions%10))).Code == kv.OK {
+			versions++
+		}
+		c.answer(1, encode(kv.Request{Op: kv.OpAlarm, Clear: kv.Alarms{NoSpace: 1 << 1}}))
+		return versions
+	}
+	c.start(1)
+	c.eventually("the node to catch up", c.nodes[1].engine.CaughtUp)
+	require.InDelta(t, quota/versionOverhead, fill(), 15)
+	restart(quota / 2)
+	require.Zero(t, fill(), "a restart does not bring the old accounting back")
+
+	// An earlier version leaves a file that lacks the marks of this one.
+	require.NoError(t, os.Remove(filepath.Join(c.dir(1), storage.WritersFile)))
+	n := restart(quota / 2)
+	require.Equal(t, 1000, fill())
+	stats := n.Stats()
+	require.True(t, n.quota.countsAsBefore(&stats))
+	c.logged(1, "only keys and values are counted")
+
+	c.answer(1, compactAt(stats.Revision))
+	require.NoError(t, n.AwaitCompaction(t.Context()))
+	require.InDelta(t, quota/2/versionOverhead, fill(), 15)
+}
