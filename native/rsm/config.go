@@ -39,7 +39,7 @@ type Config struct {
 
 	// CertFile, KeyFile and CAFile turn on mutual TLS. They are PEM files such as `synod cert`
 	// makes, and are read again when they change. Anyone with a certificate from the CA may change
-	// the members.
+	// the members. /healthz and /metrics need none.
 	CertFile, KeyFile, CAFile string
 	// Insecure allows listening without TLS at an address other than loopback. Anyone who can reach
 	// that address can then read and change all data. With certificates, it allows plaintext
@@ -69,17 +69,24 @@ func (c *Config) settings() (*base.Config, error) {
 		number = cmp.Or(number, 1)
 	}
 	var err error
-	if cfg.Node, err = nodeID(number); err != nil {
+	if cfg.Node, err = nodeID("Config.Node", number); err != nil {
 		return nil, err
 	}
 	for number, address := range c.Peers {
-		id, err := nodeID(number)
+		id, err := nodeID("a key of Config.Peers", number)
 		if err != nil {
 			return nil, err
 		}
 		if !peer.Dialable(address) {
 			return nil, fmt.Errorf("rsm: the address of node %d is %q: use host:port, with a "+
 				"port other than 0", number, address)
+		}
+		for other, taken := range cfg.Peers {
+			if taken == address {
+				return nil, fmt.Errorf("rsm: nodes %d and %d have the same address, %s", min(id,
+					other),
+					max(id, other), address)
+			}
 		}
 		cfg.Peers[id] = address
 	}
@@ -107,9 +114,10 @@ func isLoopback(address string) bool {
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
-func nodeID(number int) (paxos.NodeID, error) {
+func nodeID(what string, number int) (paxos.NodeID, error) {
 	if number < 1 || number >= paxos.MaxNodes {
-		return 0, fmt.Errorf("rsm: %d is not a node number: use 1 to %d", number, paxos.MaxNodes-1)
+		return 0, fmt.Errorf("rsm: %s is %d, which is not a node number: use 1 to %d", what, number,
+			paxos.MaxNodes-1)
 	}
 	return paxos.NodeID(number), nil
 }

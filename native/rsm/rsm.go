@@ -88,11 +88,17 @@ func open(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 	g.close = sync.OnceValue(g.stop)
 	g.engine.Run()
 	g.server.serve(g.engine)
+	if s := g.engine.Status(); g.server == nil && max(s.Prepare, s.Accept) > 1 {
+		return nil, errors.Join(fmt.Errorf("rsm: %s belongs to a group of several nodes, so "+
+			"Config.Peers must name at least this one", c.Dir), g.Close())
+	}
 	return g, nil
 }
 
 // Do has a command applied by every node, and returns the result from this node's machine. It does
-// not keep command. If ctx ends first, the error wraps both ErrUnknownOutcome and that of ctx.
+// not keep command. If ctx ends first, the error wraps both ErrUnknownOutcome and that of ctx. Do
+// also gives up by itself, with ErrUnknownOutcome, if a leader has had the command for eight
+// seconds.
 func (g *Group) Do(ctx context.Context, command []byte) (result []byte, err error) {
 	return plain.Do(ctx, g.engine, g.cfg.Limits.EntryBytes, command)
 }
@@ -133,7 +139,7 @@ func (g *Group) AddWitness(ctx context.Context, node int, url string) error {
 }
 
 func (g *Group) change(ctx context.Context, op member.Op, node int, witness string) error {
-	id, err := nodeID(node)
+	id, err := nodeID("the node", node)
 	if err == nil {
 		_, err = g.engine.Change(ctx, member.Change{Op: op, Node: id}, witness)
 	}

@@ -136,15 +136,17 @@ func TestABadConfigurationIsNamedAndLeavesNoDirectory(t *testing.T) {
 	require.NoError(t, err)
 	defer taken.Close()
 	for want, c := range map[string]Config{
-		"0 is not a node number":  {Peers: map[int]string{1: "127.0.0.1:1"}},
-		"16 is not a node number": {Node: 1, Peers: map[int]string{16: "127.0.0.1:1"}},
-		"use host:port":           {Node: 1, Peers: map[int]string{1: "localhost"}},
-		"node 2":                  {Node: 2, Peers: map[int]string{1: "127.0.0.1:1"}},
-		"without TLS":             {Node: 1, Peers: map[int]string{1: "192.0.2.1:7000"}},
-		"all of CertFile":         {CertFile: "node.crt"},
-		"Listen needs Peers":      {Listen: "127.0.0.1:1"},
-		"must not be negative":    {SnapshotBytes: -1},
-		"address already in use":  {Node: 1, Peers: map[int]string{1: taken.Addr().String()}},
+		"Config.Node is 0": {Peers: map[int]string{1: "127.0.0.1:1"}},
+		"the same address": {Node: 1, Peers: map[int]string{1: "localhost:1",
+			2: "localhost:1"}},
+		"Config.Peers is 16":     {Node: 1, Peers: map[int]string{16: "127.0.0.1:1"}},
+		"use host:port":          {Node: 1, Peers: map[int]string{1: "localhost"}},
+		"node 2":                 {Node: 2, Peers: map[int]string{1: "127.0.0.1:1"}},
+		"without TLS":            {Node: 1, Peers: map[int]string{1: "192.0.2.1:7000"}},
+		"all of CertFile":        {CertFile: "node.crt"},
+		"Listen needs Peers":     {Listen: "127.0.0.1:1"},
+		"must not be negative":   {SnapshotBytes: -1},
+		"address already in use": {Node: 1, Peers: map[int]string{1: taken.Addr().String()}},
 	} {
 		c.Dir = filepath.Join(t.TempDir(), "data")
 		_, err := Open(c, new(list))
@@ -153,6 +155,32 @@ func TestABadConfigurationIsNamedAndLeavesNoDirectory(t *testing.T) {
 	}
 	_, err = Open(Config{}, new(list))
 	require.ErrorContains(t, err, "directory")
+}
+
+func TestAMembersDirectoryIsNotOpenedWithoutPeers(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	c.start(1, 2)
+	c.do(1, "first")
+	c.stop(1)
+	_, err := Open(Config{Dir: filepath.Join(c.dir, "1")}, new(list))
+	require.ErrorContains(t, err, "Config.Peers")
+	c.start(1)
+	require.Len(t, c.read(1), 1)
+}
+
+func TestAGroupOfOneGrowsIntoACluster(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	c.adjust = func(c *Config) { c.Peers = nil }
+	c.start(1)
+	c.do(1, "first")
+	c.stop(1)
+	c.adjust = func(c *Config) { c.Join = c.Node != 1 }
+	c.start(1, 2)
+	require.Len(t, c.read(2), 1)
+	require.NoError(t, c.groups[1].Add(t.Context(), 2))
+	require.Equal(t, "2", c.do(2, "second"))
 }
 
 func TestAnErrorSaysWhetherTheCommandMayTakeEffect(t *testing.T) {

@@ -45,7 +45,10 @@ func listen(c *Config, cfg *base.Config) (*server, error) {
 			if !certs.NamesNodes(cert) {
 				return nil
 			}
-			return certs.Belongs(cert, cfg.Cluster, uint8(cfg.Node), "")
+			if err := certs.Belongs(cert, cfg.Cluster, uint8(cfg.Node), ""); err != nil {
+				return fmt.Errorf("%w, as Config.Cluster and Config.Node say", err)
+			}
+			return nil
 		}
 		var err error
 		names := certs.Files{Cert: c.CertFile, Key: c.KeyFile, CA: c.CAFile}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -18,6 +19,9 @@ const (
 	notDeterministic = "the machine is not deterministic"
 	losesState       = "a snapshot does not bring the state back"
 )
+
+const beDeterministic = "Apply must not depend on the clock, on random numbers, on the order " +
+	"of a map, or on anything outside the machine."
 
 // checked wraps the user's machine on one node, and compares it with the reference.
 type checked struct {
@@ -33,6 +37,7 @@ func (m *checked) Apply(slot uint64, entry []byte) []byte {
 		s.ledger.Executed(tag, m.applied)
 		result := s.reference.Apply(slot, bytes.Clone(s.commands[tag]))
 		s.history = append(s.history, applied{slot, tag, string(result)})
+		s.appliedAt = time.Now()
 	}
 	want := s.history[m.applied-1]
 	if want.slot != slot || want.tag != tag {
@@ -96,9 +101,11 @@ func (m *checked) checkState() {
 
 // fail reports a difference, and finds out whether a snapshot is needed to cause one.
 func (m *checked) fail(difference string) {
-	if !m.restored || !m.s.replaysAgree(m.applied) {
-		m.s.w.Fail(notDeterministic, "%s\nApply must not depend on the clock, on random numbers, "+
-			"on the order of a map, or on anything outside the machine.", difference)
+	if m.s.w.Over() {
+		return // only the first failure counts, and finding its cause takes a second
+	}
+	if !m.restored || !m.s.replaysAgree(m.applied) || m.s.replayLater() != "" {
+		m.s.w.Fail(notDeterministic, "%s\n%s", difference, beDeterministic)
 		return
 	}
 	m.s.w.Fail(losesState, "%s\nThe first has applied every command, and the second was restored. "+
@@ -127,6 +134,20 @@ func (s *service) replaysAgree(n uint64) bool {
 		}
 	}
 	return true
+}
+
+// replayLater applies all commands to a new machine in another second of the real clock, and
+// returns how it differs from the reference, or "".
+func (s *service) replayLater() (difference string) {
+	time.Sleep(time.Until(s.appliedAt.Add(time.Second)))
+	m, sameResults := s.replay(uint64(len(s.history)))
+	if !sameResults {
+		return "the same commands return other results a second later"
+	}
+	if diff := s.diff(s.reference, m); diff != "" {
+		return fmt.Sprintf("the same commands lead to another state a second later:\n%.4000s", diff)
+	}
+	return ""
 }
 
 var stateOptions = cmp.Options{

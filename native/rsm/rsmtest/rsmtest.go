@@ -8,7 +8,8 @@
 //
 // Real nodes run on virtual time in one thread, while processes crash, disks fail and fill up,
 // links break and members change. Nodes therefore restore snapshots far more often than in
-// production. A seed decides everything, so a failure can be repeated.
+// production. A seed decides the commands and the faults. The machine itself still sees the real
+// clock, and Run applies some commands again a second later to find out whether it looks at it.
 //
 // The environment variable RSMTEST_SEEDS sets the number of seeds, which is 30 by default.
 // RSMTEST_SEED runs a single seed.
@@ -57,10 +58,22 @@ func Run[M rsm.Machine](t testing.TB, newMachine func() M, workload func(*rand.R
 	// The seeds run one after another, in case the caller's functions share some variable.
 	for i := range count {
 		if f := sim.Run(first+i, sim.Options{}, s.newService).Failure; f != nil {
-			t.Fatalf("rsmtest: seed %d: %s: %s\nTo repeat it, set RSMTEST_SEED=%[1]d.", first+i,
-				f.Name, f.Detail)
+			t.Fatalf("%s", report(first+i, f.Name, f.Detail))
 		}
 	}
+	if difference := s.first.replayLater(); difference != "" {
+		t.Fatalf("%s", report(first, notDeterministic, difference+"\n"+beDeterministic))
+	}
+}
+
+func report(seed uint64, name, detail string) string {
+	text := fmt.Sprintf("rsmtest: seed %d: %s: %s\nTo repeat it, set RSMTEST_SEED=%[1]d.", seed,
+		name,
+		detail)
+	if name == notDeterministic {
+		text += " The seed repeats the commands and faults, but not the machine's randomness."
+	}
+	return text
 }
 
 func seeds() (first, count uint64, err error) {

@@ -43,6 +43,8 @@ func (m *tally) Apply(_ uint64, command []byte) []byte {
 	switch m.bug {
 	case "clock in the state":
 		m.Stamp = time.Now().UnixNano()
+	case "seconds in the state":
+		m.Stamp = time.Now().Unix()
 	case "map order in the result":
 		for first := range m.Counts {
 			return []byte(first)
@@ -125,6 +127,7 @@ func TestEachKindOfBugIsNamed(t *testing.T) {
 	t.Parallel()
 	for bug, want := range map[string]string{
 		"clock in the state":      `(?s)not deterministic.*Stamp`,
+		"seconds in the state":    `not deterministic`,
 		"map order in the result": `not deterministic`,
 		"field is forgotten":      `(?s)does not bring the state back.*Total`,
 		"old state is kept":       `does not bring the state back`,
@@ -132,7 +135,10 @@ func TestEachKindOfBugIsNamed(t *testing.T) {
 		"Restore fails":           `does not bring the state back.*unexpected token`,
 		"panic":                   `(?s)panic.*index out of range.*\(\*tally\).Apply`,
 	} {
-		require.Regexp(t, want, failureOf(t, bug), bug)
+		t.Run(bug, func(t *testing.T) {
+			t.Parallel()
+			require.Regexp(t, want, failureOf(t, bug))
+		})
 	}
 }
 

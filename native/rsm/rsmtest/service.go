@@ -1,6 +1,7 @@
 package rsmtest
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"math/rand/v2"
@@ -19,6 +20,7 @@ type subject struct {
 	newMachine func() rsm.Machine
 	workload   func(*rand.Rand) []byte
 	view       func(rsm.Machine) any
+	first      *service // of the first run
 }
 
 // service implements sim.Service. The log holds only a tag for each command, with some padding, so
@@ -31,6 +33,7 @@ type service struct {
 
 	reference rsm.Machine // it applies each command once, and never takes a snapshot
 	history   []applied
+	appliedAt time.Time // when it applied the last one, by the real clock
 }
 
 // applied is a command that has taken effect, and the reference machine's result.
@@ -41,7 +44,9 @@ type applied struct {
 }
 
 func (s *subject) newService(w *sim.World) sim.Service {
-	return &service{subject: s, w: w, ledger: sim.NewLedger(w), reference: s.newMachine()}
+	run := &service{subject: s, w: w, ledger: sim.NewLedger(w), reference: s.newMachine()}
+	s.first = cmp.Or(s.first, run)
+	return run
 }
 
 func (s *service) Open(p *sim.Process, cfg *base.Config, adjust func(*base.Config)) (err error) {

@@ -250,7 +250,8 @@ func (c *Config) WitnessSecret() (string, error) {
 	}
 	b, err := os.ReadFile(c.WitnessSecretFile)
 	if err != nil {
-		return "", fmt.Errorf("--witness-secret-file cannot be read: %w", errors.Unwrap(err))
+		return "", fmt.Errorf("the file with the witness's secret cannot be read: %w",
+			errors.Unwrap(err))
 	}
 	secret := strings.TrimSpace(string(b))
 	if len(secret) < minSecretBytes ||

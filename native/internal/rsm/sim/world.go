@@ -135,6 +135,9 @@ func (w *World) Fail(name, format string, args ...any) {
 	}
 }
 
+// Over reports whether the run has ended or failed.
+func (w *World) Over() bool { return w.over }
+
 // Expect reports a known failure. The run goes on.
 func (w *World) Expect(name string) {
 	if _, known := ExpectedFailures[name]; !known {

@@ -46,7 +46,7 @@ func (r *Reporter) LogStanding() {
 	}
 	r.standing = text
 	if text == "" {
-		text = "voter"
+		text = "this node is a voter now"
 	}
 	r.cfg.Logger.Warn(text)
 }

@@ -261,7 +261,7 @@ func (s *clusterStatus) judgeNode(n *nodeStatus) {
 	for _, text := range self.Troubles { // they say what to do, once there is a cluster
 		do := ""
 		if s.Era == 0 {
-			do = "start all nodes of --peers; each must reach the others' port 2380"
+			do = "start all founding nodes; each must reach the others' peer addresses"
 		}
 		s.problem(n.Node, text, do)
 	}

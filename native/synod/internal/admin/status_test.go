@@ -38,7 +38,7 @@ func TestStatusSaysWhatIsWrongAndWhatToDo(t *testing.T) {
 		"not founded": {func(s *clusterStatus) {
 			s.Era, s.Leader, s.Nodes[1].Up = 0, 0, false
 			s.Nodes[0].Self.Troubles = []string{"the cluster is not founded yet"}
-		}, "node 1: the cluster is not founded yet", "port 2380", false},
+		}, "node 1: the cluster is not founded yet", "peer addresses", false},
 		"full": {func(s *clusterStatus) { s.Nodes[1].Self.Bytes = 900 << 20 },
 			"node 2: the store takes 87 % of its quota", "compact", false},
 		"alarm": {func(s *clusterStatus) {

@@ -63,9 +63,11 @@ bare quorum is left. Use it for bugs that need a rare order of events.
 
 With --whole-node the cluster consists of complete nodes: the loop, the log and snapshot files on
 a disk in memory, and the store with its leases and watches. Power fails, bits flip, disks stall
-and fill up, clients overload a node, and members change. A failure is written as a trace and a
-log, in the current directory, with a link that opens it in the page. Known failures are listed by
-name, and do not fail the run.
+and fill up, clients overload a node, and members change. These runs are not scenarios, so a
+failure is not shrunk: it is written as a trace and a log, in the current directory, with a link
+that opens it in the page. The report has no table of messages, and --show describes a seed's
+cluster and faults in words. Expected failures are known limits that need an operator; they are
+listed by name, and do not fail the run.
 
 A seed is the same run on every machine. Without --seeds, --for or --events the seeds are 1 to
 200; with --for alone they begin at a number that the clock gives. The report ends with the
@@ -84,6 +86,10 @@ the command that repeats its seed. The exit code is 0 if nothing failed, 1 if so
 		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			f.one = c.Flags().Changed("seed")
+			if f.wholeNode && (f.adversary || c.Flags().Changed("shrink")) {
+				return cli.BadInput(errors.New("--adversary and --shrink work on scenarios, " +
+					"so they cannot be used with --whole-node"))
+			}
 			return f.run(c.Context(), c.OutOrStdout(), c.ErrOrStderr())
 		},
 	}
@@ -108,8 +114,6 @@ the command that repeats its seed. The exit code is 0 if nothing failed, 1 if so
 	flags.StringVar(&f.publicURL, "public-url", "", "`URL` of a playground, put before the links")
 	c.MarkFlagsMutuallyExclusive("seed", "seeds")
 	c.MarkFlagsMutuallyExclusive("nodes", "witness")
-	c.MarkFlagsMutuallyExclusive("whole-node", "adversary")
-	c.MarkFlagsMutuallyExclusive("whole-node", "shrink")
 	return c
 }
 
@@ -139,6 +143,8 @@ func (f *fuzzFlags) config() (c fuzz.Config, err error) {
 			fuzz.MaxAdversaryNodes)
 	case f.length < 0 || f.events < 0 || f.workers < 0 || f.budget.For < 0:
 		return c, errors.New("--for, --events, --workers and --shrink cannot be negative")
+	case f.show && f.json && f.wholeNode:
+		return c, errors.New("--show prints text: leave --json out")
 	case f.show && !f.one:
 		return c, errors.New("--show prints the scenario of one seed: --seed is expected")
 	case f.one:

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -119,9 +120,11 @@ func (f *fuzzFlags) writeTrace(x *nodesFailure) error {
 func (r *nodesReport) print(w io.Writer, speed string) {
 	var faults []string
 	for _, name := range sim.FaultNames() {
-		faults = append(faults, fmt.Sprint(r.Faults[name], " ", name))
+		if count := r.Faults[name]; count > 0 {
+			faults = append(faults, fmt.Sprint(count, " ", name))
+		}
 	}
-	fmt.Fprintf(w, "faults: %s\n", strings.Join(faults, ", "))
+	fmt.Fprintf(w, "faults: %s\n", cmp.Or(strings.Join(faults, ", "), "none"))
 	fmt.Fprintf(w, "seeds %d..%d: %d runs, %d answers checked, %s, in %v\nfingerprint %s\n",
 		r.First,
 		r.Last, r.Runs, r.Answers, speed, time.Duration(r.Elapsed/1000)*time.Millisecond,
