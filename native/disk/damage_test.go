@@ -47,7 +47,7 @@ func TestADamagedMiddleIsRefusedWithFileAndOffset(t *testing.T) {
 		require.Equal(t, name, damage.File)
 		require.Equal(t, offset-50, damage.Offset)
 		require.ErrorContains(t, err, "must not vote")
-		require.ErrorContains(t, err, "restore the file")
+		require.ErrorContains(t, err, "synod member replace")
 	}
 }
 

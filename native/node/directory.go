@@ -88,6 +88,7 @@ var purposes = map[string]string{
 	peer.AddressesFile:     "where the nodes of the cluster are",
 	storage.WritersFile:    "which processes wrote the log",
 	storage.IncompleteFile: "says that the disk has not held all keys yet",
+	quotaFile:              "says that the quota counts overhead",
 }
 
 // list finds the files.
