@@ -2,14 +2,13 @@ package engine
 
 import (
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 	"github.com/synodlab/synod/native/wire"
 )
 
-// Nodes tell each other about their disks, so that one node's trouble stays on that node for as
-// long as the others are a quorum.
-
-// condition is what the loop knows about that.
+// condition is what nodes tell each other twice a second, so that one node's trouble stays on that
+// node: whose disk lacks space, and whose machine has missed something while it was away.
 type condition struct {
 	lacking paxos.NodeSet // the peers that last said that their disks lack space
 
@@ -45,7 +44,8 @@ func (l *loop) onCondition(from paxos.NodeID, flags frame.Flags) {
 		l.statusAt = 0
 	}
 	// A node that is without a leader itself does not know yet how long that will last.
-	if note := l.cfg.Dialect.Note; flags&frame.WantsNote != 0 && note != nil && l.served() {
+	if note := l.cfg.Dialect.Note; flags&frame.WantsNote != 0 && note != nil &&
+		l.turn.Now-l.servedAt <= l.minOutage() {
 		if b := note(l.unserved); b != nil {
 			l.peers.Send(from, wire.Bulk, frame.AppendNote(l.peers.Buf[:0], l.peers.Tag, b))
 		}
@@ -60,11 +60,11 @@ func (l *loop) onNote(note []byte) {
 	}
 }
 
-// silentBeats is how many heartbeats of a leader must be missing before that counts as an outage.
-const silentBeats = 4
-
-func (l *loop) served() bool {
-	return l.turn.Now-l.servedAt <= silentBeats*paxos.Time(l.cfg.Beat)
+// minOutage is the shortest silence of a leader that counts as an outage. Each outage keeps all
+// leases alive for a while, so a few late heartbeats must not count, nor the time between two turns
+// of an idle node.
+func (l *loop) minOutage() paxos.Time {
+	return max(4*paxos.Time(l.cfg.Beat), base.StatusPeriod*3/2)
 }
 
 // noteService adds up the time in which this node knew of no working leader. That includes the time
@@ -78,7 +78,7 @@ func (l *loop) noteService() {
 	default:
 		at = l.peers.Known.Nodes[leader].HeardAt
 	}
-	if gap := at - l.servedAt; gap > silentBeats*paxos.Time(l.cfg.Beat) {
+	if gap := at - l.servedAt; gap > l.minOutage() {
 		l.unserved += gap
 		l.hasNote, l.statusAt = false, 0 // the others may have been served all the time
 	}

@@ -22,7 +22,7 @@
 //	status     status, troubles, metrics, trace events, the flight recorder
 //	request    commands, reads and changes that wait: batching, forwarding, retries, deadlines
 //	peer       addresses, admission, bootstrap, link measurement, the witness, state comparison
-//	storage    the journal, when to write snapshots, free space, old entries for peers, replay
+//	storage    the journal, when to write snapshots, free space, entries for peers, repair, replay
 //	apply      the queue in front of the state machine
 //	snapshot   snapshot files, and their transfer
 //	base       configuration, errors, jobs, and the interfaces Machine and Env
@@ -70,7 +70,12 @@
 //	... unless a restart must not undo them                ../apply/hold.go        take
 //	a snapshot is written, and the log is released         ../storage/snapshots.go  work
 //	there is always space for a snapshot                   ../storage/space.go     judge
+//	writes are refused if too few voters have space        condition.go            checkSpace
 //	a peer gets entries that have left memory              ../storage/supply.go    work
+//	... as fast as its link carries them                   ../storage/stream.go    onFetch
+//	... and keeps them until its replica has room          backlog.go              feedBacklog
+//	damage is found                                        ../storage/scrub.go     step
+//	... and the files are replaced from memory             ../storage/repair.go    work
 //	a peer's snapshot replaces the state                   loop.go                 install
 //	... and a start without it is refused                  ../storage/installs.go  check
 //	a disk may connect, or not                             ../peer/roster.go       Judge
@@ -95,6 +100,9 @@
 // ends up in two slots, and only the first is executed. From the second copy on a command is
 // doubtful: its client may no longer be told that it had no effect, only the machine's response or
 // that the outcome is unknown. A command that no client waits for is not sent again.
+//
+// A forwarded command carries the time that its client has left, and the leader drops it after
+// that. Urgent commands go before all others in each queue.
 //
 // Commands that are in flight together may be executed in any order, even if one client sent them
 // (B-27). A client that needs an order waits for each answer.
@@ -175,5 +183,6 @@
 // execute waits for the cluster's feature level. The first command that needs a higher level has it
 // raised, if all voters and all connected learners said in their handshakes that they know it.
 // Otherwise the error is ErrOlderNode. From then on a program that does not know the level is
-// refused, by its peers and by its own directory.
+// refused, by its peers and by its own directory. New frames need no level: they are sent only to
+// nodes whose handshakes name a revision that has them.
 package engine

@@ -197,10 +197,8 @@ func (k *Proposals) Give(now paxos.Time) {
 	if k.gather.holds(now, len(k.queue), k.underWay()) {
 		return
 	}
-	if k.replica.IsOpen() && k.replica.Role() == paxos.Leader {
-		k.slowStart.noteChosen(now, k.replica.Prefix())
-	} else {
-		k.slowStart = slowStart{}
+	if k.replica.IsOpen() {
+		k.slowStart.noteChosen(now, k.replica.Ballot(), k.replica.Prefix())
 	}
 	kept := k.queue[:0]
 	// A node whose machine or disk is far behind takes no more work, which bounds its queues.

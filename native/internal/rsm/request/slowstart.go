@@ -9,9 +9,10 @@ import (
 // does that too, but only once it knows the rate of its links. Before that, one burst could fill
 // the window with many seconds of data, and a renewal would have to wait behind all of it.
 type slowStart struct {
-	pace  base.Pace
-	open  []openBytes // in the order of their slots
-	bytes int
+	ballot paxos.Ballot // slots of an earlier one may never be chosen
+	pace   base.Pace
+	open   []openBytes // in the order of their slots
+	bytes  int
 }
 
 // openBytes are the bytes of the commands that were proposed together, up to a slot.
@@ -36,7 +37,10 @@ func (s *slowStart) noteProposed(now paxos.Time, slot paxos.Slot, bytes int) {
 	}
 }
 
-func (s *slowStart) noteChosen(now paxos.Time, prefix paxos.Slot) {
+func (s *slowStart) noteChosen(now paxos.Time, ballot paxos.Ballot, prefix paxos.Slot) {
+	if ballot != s.ballot {
+		*s = slowStart{ballot: ballot}
+	}
 	n := 0
 	for ; n < len(s.open) && s.open[n].slot <= prefix; n++ {
 		s.pace.Arrived(now, s.open[n].bytes)

@@ -105,7 +105,9 @@ func (n *network) shakeHands(c *connection) bool {
 
 func (n *network) hello() wire.Hello {
 	h := n.cfg.Hello()
-	h.Version = wire.Version
+	if h.Version = wire.Version; n.p.w.Plan.Older && h.Node == 1 {
+		h.Messages = 0
+	}
 	return h
 }
 

@@ -20,6 +20,8 @@ const (
 	// recoveryLimit is how long after the last fault every node must serve again. It allows for the
 	// longest pause before a snapshot is fetched again, which is a minute.
 	recoveryLimit = 90 * time.Second
+	// overloadLimit is the same for runs that have no other fault than overload.
+	overloadLimit = 30 * time.Second
 )
 
 // operator is the state of the service manager and the person who look after the cluster.
@@ -62,8 +64,12 @@ func (w *World) supervise() {
 	} else if w.healed {
 		w.probe()
 	}
-	if w.now > w.Plan.Duration+recoveryLimit {
-		w.Fail("recovery", "%v after the last fault, not all nodes serve: %v%s", recoveryLimit,
+	limit := recoveryLimit
+	if len(w.Plan.Faults) == 1 && w.has(overload) && w.Plan.Loss == 0 {
+		limit = overloadLimit
+	}
+	if w.now > w.Plan.Duration+limit {
+		w.Fail("recovery", "%v after the last fault, not all nodes serve: %v%s", limit,
 			o.why, w.describeNodes())
 	}
 }

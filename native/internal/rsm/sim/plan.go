@@ -15,6 +15,7 @@ import (
 type Plan struct {
 	Nodes   int
 	Witness bool // two nodes add a witness
+	Older   bool // node 1 is taken for one that understands only the frames of 77c13e5
 
 	Limits        paxos.Limits
 	SnapshotBytes int64
@@ -77,6 +78,7 @@ func draw(r *rand.Rand, o *Options) Plan {
 			p.Faults = append(p.Faults, f.name)
 		}
 	}
+	p.Older = r.IntN(8) == 0
 	// Any other fault would excuse what an overload does, so some runs have nothing else.
 	if r.IntN(16) == 0 {
 		p.Faults, p.Bandwidth, p.ValueBytes, p.Loss = []string{overload}, 200<<10, 3000, 0
@@ -94,6 +96,9 @@ func (p Plan) String() string {
 	nodes, links := fmt.Sprint(p.Nodes), "at most "+p.LinkTime.String()
 	if p.Witness {
 		nodes += " and a witness"
+	}
+	if p.Older {
+		nodes += ", of which node 1 gets only the older frames"
 	}
 	if p.Bandwidth > 0 {
 		links += fmt.Sprintf(", %d KiB/s", p.Bandwidth>>10)

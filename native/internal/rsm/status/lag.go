@@ -28,7 +28,8 @@ func (g *lag) note(now paxos.Time, own, longest paxos.Slot, confirmed bool) {
 	switch took := now - g.since; {
 	case own >= g.target:
 		// It has to be closer to recover than to stay healthy, so that it does not flap.
-		g.current = g.current || confirmed && g.sampled && took <= base.StatusPeriod
+		g.current = g.current || confirmed && (own >= longest || g.sampled &&
+			took <= base.StatusPeriod)
 		g.target, g.since, g.sampled = longest, now, confirmed
 	case took > farBehind:
 		g.current = false

@@ -23,8 +23,7 @@ func TestANodeIsBehindUntilItKeepsUpAndAgainWhenItFallsBack(t *testing.T) {
 		{7200, 21000, 21100, true, true},
 		{9000, 21050, 30000, true, true}, // a short delay is normal
 		{10300, 21060, 40000, true, false},
-		{11000, 40000, 40000, true, false},
-		{11001, 40000, 40000, true, true},
+		{11000, 40000, 40000, true, true}, // it has everything, however long that took
 	} {
 		g.note(paxos.Time(step.ms)*paxos.Time(time.Millisecond), step.own, step.longest,
 			step.confirmed)

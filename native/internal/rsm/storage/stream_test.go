@@ -1,0 +1,70 @@
+package storage
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+)
+
+const ms = paxos.Time(time.Millisecond)
+
+// fetch has a peer ask from a slot on, sends what the stream allows, and returns how many batches
+// of ten slots that were.
+func (s *stream) fetch(now paxos.Time, lacks paxos.Slot, streams bool) (batches int) {
+	s.onFetch(now, &paxos.Supply{Life: 1, Span: paxos.Span{Lo: lacks, Hi: 1 << 20}}, frame.Tag{},
+		Link{Streams: streams, Patience: 1000 * ms})
+	for ; s.due; batches++ {
+		s.noteSent(10, streamedBytes)
+	}
+	return batches
+}
+
+func TestAStreamDoublesInEachRoundTripUpToItsBound(t *testing.T) {
+	var s stream
+	var sent []int
+	for trip := range paxos.Time(8) {
+		sent = append(sent, s.fetch(trip*60*ms, max(s.next, 1), true))
+	}
+	require.Equal(t, []int{4, 4, 8, 16, 32, 64, 64, 64}, sent)
+	require.Equal(t, base.MaxInFlight, s.inFlight)
+}
+
+func TestAStreamSendsAgainOnlyWhenThePeerMakesNoProgress(t *testing.T) {
+	var s stream
+	require.Equal(t, 4, s.fetch(0, 1, true))
+	require.Zero(t, s.fetch(100*ms, 1, true))
+	require.Equal(t, 1, s.fetch(900*ms, 11, true))
+	require.Zero(t, s.fetch(1800*ms, 11, true))
+	require.Equal(t, 4, s.fetch(2000*ms, 11, true))
+	require.EqualValues(t, 51, s.next)
+}
+
+func TestAnOlderPeerGetsOneBatchForEachRequest(t *testing.T) {
+	var s stream
+	for _, lacks := range []paxos.Slot{1, 1, 11} {
+		require.Equal(t, 1, s.fetch(0, lacks, false))
+		require.Equal(t, lacks+10, s.next)
+	}
+}
+
+func TestASnapshotAndTheLogAfterItAreKeptWhileAPeerFetchesThem(t *testing.T) {
+	var all pins
+	held := func(now paxos.Time) [2]paxos.Slot {
+		snapshots, after := all.held(now)
+		return [2]paxos.Slot{snapshots[2], after}
+	}
+	lacks := func(slot paxos.Slot) *paxos.Supply {
+		return &paxos.Supply{To: 2, Span: paxos.Span{Lo: slot, Hi: 1000}}
+	}
+	all.noteSnapshot(0, 2, 500)
+	all.noteEntries(ms, lacks(7)) // it has not installed the snapshot yet
+	require.Equal(t, [2]paxos.Slot{500, 500}, held(ms))
+	all.noteEntries(2*ms, lacks(601))
+	require.Equal(t, [2]paxos.Slot{0, 600}, held(pinTime))
+	require.Equal(t, [2]paxos.Slot{0, paxos.Forever}, held(pinTime+2*ms))
+}
