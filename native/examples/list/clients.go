@@ -24,7 +24,7 @@ func appendLine(w http.ResponseWriter, r *http.Request) {
 	e := paxos.Entry{Kind: paxos.Value, Data: data}
 	fmt.Sscanf(r.URL.Path, "/append/%d/%d", &e.Client, &e.Seq)
 	if err != nil || e.Seq == 0 {
-		http.Error(w, "expected /append/CLIENT/SEQ, both from 1, and a line", 400)
+		http.Error(w, "expected /append/CLIENT/SEQ, both from 1, and a line", http.StatusBadRequest)
 		return
 	}
 	mu.Lock()
@@ -45,17 +45,18 @@ func appendLine(w http.ResponseWriter, r *http.Request) {
 		}
 	case <-time.After(3 * time.Second):
 	}
-	http.Error(w, "not known to be chosen", 503)
+	http.Error(w, "not known to be chosen", http.StatusServiceUnavailable)
 }
 
 func refuse(w http.ResponseWriter, r *http.Request, why paxos.Refusal) {
 	switch {
 	case why == paxos.NotLeader && replica.Led():
-		http.Redirect(w, r, "http://"+addresses[replica.Leader()]+r.URL.Path, 307)
+		http.Redirect(w, r, "http://"+addresses[replica.Leader()]+r.URL.Path,
+			http.StatusTemporaryRedirect)
 	case why == paxos.TooLarge || why == paxos.Malformed:
-		http.Error(w, why.String(), 400)
+		http.Error(w, why.String(), http.StatusBadRequest)
 	default:
-		http.Error(w, why.String(), 503)
+		http.Error(w, why.String(), http.StatusServiceUnavailable)
 	}
 }
 
@@ -66,9 +67,9 @@ func firstLines(w http.ResponseWriter, r *http.Request) {
 	mu.Unlock()
 	switch count, err := strconv.Atoi(r.PathValue("count")); {
 	case err != nil || count < 0:
-		http.Error(w, "expected a number", 400)
+		http.Error(w, "expected a number", http.StatusBadRequest)
 	case count > len(lines):
-		http.Error(w, "not here yet", 503)
+		http.Error(w, "not here yet", http.StatusServiceUnavailable)
 	default:
 		fmt.Fprintf(w, "%s\n", bytes.Join(lines[:count], []byte(" ")))
 	}

@@ -27,12 +27,12 @@ func setVoters(w http.ResponseWriter, r *http.Request) {
 	}
 	wanted, err := paxos.Majority(voters...)
 	if err = errors.Join(unread, unclear, err); err != nil {
-		http.Error(w, err.Error(), 400)
+		http.Error(w, err.Error(), http.StatusBadRequest)
 	} else if newest := replica.Era(); newest.Members != wanted {
 		_, refusal := replica.Reconfigure(newest.Era, &wanted)
 		drain()
 		refuse(w, r, refusal) // also if it was taken: it may still be lost
 	} else if replica.Members() != wanted {
-		http.Error(w, "chosen, and does not govern yet", 503)
+		http.Error(w, "chosen, and does not govern yet", http.StatusServiceUnavailable)
 	}
 }

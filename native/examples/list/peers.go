@@ -42,7 +42,7 @@ func receive(what string, take func([]byte) error) {
 		// A message does not say which cluster it is of.
 		ours := r.URL.RawQuery == fmt.Sprintf("%x", replica.Cluster())
 		if err != nil || !ours || take(body) != nil {
-			http.Error(w, "no "+what+" of this cluster", 400)
+			http.Error(w, "no "+what+" of this cluster", http.StatusBadRequest)
 		}
 	})
 }
