@@ -7,7 +7,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DEFAULT_GOAL := build
 .PHONY: build play test site page page-check picture package bench bench-explore bench-links profile
 .PHONY: bench-edge bench-node bench-page bench-watches systems windows npm bench-npm clockless
-.PHONY: bench-rsm quick lint
+.PHONY: bench-rsm bench-recovery quick lint
 .PHONY: mutants-sim firefox
 .PHONY: mutants soak clean help check unit race simulation wasm-tests wasm-core wasm-hosts page-tests
 
@@ -127,6 +127,10 @@ bench-node: bin/synod
 ## bench-links: compare failover time on slow links with etcd
 bench-links:
 	go -C native/bench run -pgo=auto ./links
+
+## bench-recovery: compare catch-up, restarts and overload with etcd 3.7 (takes five minutes)
+bench-recovery: bin/synod
+	go -C native/bench run ./recovery
 
 ## bench-watches: compare the cost of 10,000 watchers with etcd
 bench-watches:

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"strconv"
 	"sync"
 	"time"
 
+	"github.com/synodlab/synod/native/bench/internal/forward"
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
@@ -95,9 +97,16 @@ func served(ctx context.Context, x *servers.Cluster, work *sync.WaitGroup, dead 
 func start(ctx context.Context, c *servers.Contender, s *shape, port int, dir string) (
 	*servers.Cluster, error) {
 	x := &servers.Cluster{Contender: *c, Dir: dir, Port: port + servers.Nodes}
+	// Each connection has a rate of its own, because the programs differ in which node dials.
+	route := func(net.Conn) (in, out *forward.Wire) {
+		in, out = new(forward.Wire), new(forward.Wire)
+		in.Set(s.mbit, s.delay)
+		out.Set(s.mbit, s.delay)
+		return in, out
+	}
 	for i := range servers.Nodes {
 		x.Links = append(x.Links, servers.Address(port+i))
-		if err := forward(ctx, x.Links[i], x.Peer(i), s); err != nil {
+		if err := forward.Listen(ctx, x.Links[i], x.Peer(i), route); err != nil {
 			return x, err
 		}
 	}

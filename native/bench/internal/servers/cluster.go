@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -25,16 +26,20 @@ type Contender struct {
 	Program string
 }
 
-// A Cluster is three processes of a contender, with its default settings.
+// A Cluster is three processes of a contender, with its default settings unless Flags is set.
 type Cluster struct {
 	Contender
 	Dir  string // of data and logs
 	Port int    // the first of nine
 	// Links are where the nodes look for each other; none: where they listen.
 	Links []string
+	// Flags are added to the command line of every node.
+	Flags []string
 
 	Processes [Nodes]*exec.Cmd
 	Clients   [Nodes]*clientv3.Client
+
+	starting sync.Mutex // guards Processes between StartNode and Dialer
 }
 
 // Address is a port of this machine.
@@ -45,6 +50,9 @@ func (x *Cluster) Peer(i int) string { return Address(x.Port + i) }
 
 // Endpoint is where it listens for clients.
 func (x *Cluster) Endpoint(i int) string { return Address(x.Port + Nodes + i) }
+
+// HTTP is where a node of synod serves its page and /healthz.
+func (x *Cluster) HTTP(i int) string { return Address(x.Port + 2*Nodes + i) }
 
 func (x *Cluster) arguments(i int, dir string) []string {
 	link, number := x.Peer, strconv.Itoa(i+1)
@@ -61,7 +69,7 @@ func (x *Cluster) arguments(i int, dir string) []string {
 	if x.Name == "synod" {
 		return []string{"serve", "--data-dir", dir, "--node", number, "--peers", peers(""),
 			"--peer-listen", x.Peer(i), "--client-listen", x.Endpoint(i),
-			"--http-listen", Address(x.Port + 2*Nodes + i), "--log-level", "info"}
+			"--http-listen", x.HTTP(i), "--log-level", "info"}
 	}
 	// Below "error", etcd spends its time on a line for each request that takes 100 ms.
 	return []string{"--data-dir", dir, "--name", number, "--initial-cluster", peers("http://"),
@@ -103,8 +111,10 @@ func (x *Cluster) StartNode(ctx context.Context, i int) error {
 		return err
 	}
 	defer log.Close()
-	p := exec.CommandContext(ctx, x.Program, x.arguments(i, data)...)
+	p := exec.CommandContext(ctx, x.Program, append(x.arguments(i, data), x.Flags...)...)
 	p.Stdout, p.Stderr = log, log
+	x.starting.Lock()
+	defer x.starting.Unlock()
 	if err = p.Start(); err == nil {
 		x.Processes[i] = p
 	}

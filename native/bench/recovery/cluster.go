@@ -1,0 +1,159 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/synodlab/synod/native/bench/internal/forward"
+	"github.com/synodlab/synod/native/bench/internal/servers"
+)
+
+// patience bounds the wait for a node to stop, start or answer.
+const patience = 90 * time.Second
+
+// A cluster is three nodes whose links can be slowed down while they run.
+type cluster struct {
+	servers.Cluster
+	into [servers.Nodes]forward.Wire // carries all peer traffic into a node
+	// conns reconnect quickly and never retry a request, so that the client adds no pauses.
+	conns [servers.Nodes]*grpc.ClientConn
+}
+
+// start starts the nodes on unlimited links. Call stop afterwards, even if start fails.
+func (x *cluster) start(ctx context.Context) error {
+	const retry = 20 * time.Millisecond
+	reconnect := grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: patience,
+		Backoff: backoff.Config{BaseDelay: retry, Multiplier: 1, MaxDelay: retry}})
+	for i := range servers.Nodes {
+		// Both programs can send data over a connection that the receiver opened, so the replies
+		// count against the rate into the node that dialed.
+		route := func(c net.Conn) (in, out *forward.Wire) {
+			if dialer, ok := x.Dialer(c); ok {
+				return &x.into[i], &x.into[dialer]
+			}
+			return nil, nil
+		}
+		x.Links = append(x.Links, servers.Address(x.Port+3*servers.Nodes+i))
+		err := forward.Listen(ctx, x.Links[i], x.Peer(i), route)
+		if err != nil {
+			return err
+		}
+		x.conns[i], err = grpc.NewClient(x.Endpoint(i), reconnect,
+			grpc.WithTransportCredentials(insecure.NewCredentials()))
+		if err != nil {
+			return err
+		}
+	}
+	if err := x.Start(ctx); err != nil {
+		return err
+	}
+	for i := range servers.Nodes {
+		if err := x.awaitHealthy(ctx, i); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (x *cluster) stop() {
+	for _, c := range x.conns {
+		if c != nil {
+			c.Close()
+		}
+	}
+	x.Stop()
+}
+
+// setLinks sets the rate into each node, in Mbit/s or 0 for no limit, and the round-trip time.
+func (x *cluster) setLinks(mbit int, roundTrip time.Duration) {
+	for i := range x.into {
+		x.into[i].Set(mbit, roundTrip/2)
+	}
+}
+
+// followers returns the indexes of the two nodes other than the leader.
+func followers(leader int) [2]int {
+	return [2]int{(leader + 1) % servers.Nodes, (leader + 2) % servers.Nodes}
+}
+
+// terminate sends SIGTERM to a node and waits until it has exited.
+func (x *cluster) terminate(i int) error {
+	p := x.Processes[i]
+	if err := p.Process.Signal(syscall.SIGTERM); err != nil {
+		return err
+	}
+	kill := time.AfterFunc(patience, func() { _ = p.Process.Kill() })
+	_ = p.Wait() // etcd exits by raising the signal again, which Wait reports as an error.
+	if !kill.Stop() {
+		return fmt.Errorf("node %d did not exit within %v of SIGTERM", i+1, patience)
+	}
+	return nil
+}
+
+func (x *cluster) awaitHealthy(ctx context.Context, i int) error {
+	address, path := x.HTTP(i), "/healthz"
+	if x.Name == "etcd" {
+		address, path = x.Endpoint(i), "/health"
+	}
+	return await(ctx, fmt.Sprintf("node %d to become healthy", i+1), func() bool {
+		status, _ := get(ctx, address, path)
+		return status == http.StatusOK
+	})
+}
+
+func (x *cluster) logFile(i int) string { return filepath.Join(x.Dir, fmt.Sprintf("%d.log", i+1)) }
+
+// saveLogs copies the log of each node to a file whose name begins with prefix.
+func (x *cluster) saveLogs(prefix string) {
+	_ = os.MkdirAll(filepath.Dir(prefix), 0o755) // WriteFile reports a missing directory.
+	for i := range servers.Nodes {
+		log, err := os.ReadFile(x.logFile(i))
+		if err == nil {
+			err = os.WriteFile(fmt.Sprintf("%s-%d.log", prefix, i+1), log, 0o644)
+		}
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "recovery: saving a log:", err)
+		}
+	}
+}
+
+// get returns the status and the body of an HTTP response. The status is 0 if there was none.
+func get(ctx context.Context, address, path string) (int, string) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
+	if err != nil {
+		return 0, ""
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return 0, ""
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body)
+	return response.StatusCode, string(body)
+}
+
+// await polls until done reports true.
+func await(ctx context.Context, event string, done func() bool) error {
+	for begin := time.Now(); !done(); time.Sleep(20 * time.Millisecond) {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if time.Since(begin) > patience {
+			return fmt.Errorf("waited %v for %s; use -logs to keep the logs", patience, event)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+)
+
+// A ledger records the writes that a cluster has acknowledged.
+type ledger struct {
+	mu    sync.Mutex
+	keys  []string
+	times []time.Time // in ascending order
+}
+
+// put writes key number n through one node, and records it if the write succeeds. The value is
+// random, so that it cannot be compressed.
+func (l *ledger) put(ctx context.Context, x *cluster, node, n, size int, timeout time.Duration,
+) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	request := &pb.PutRequest{Key: fmt.Appendf(nil, "key/%06d", n), Value: make([]byte, size)}
+	rand.Read(request.Value)
+	if _, err := pb.NewKVClient(x.conns[node]).Put(ctx, request); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.keys, l.times = append(l.keys, string(request.Key)), append(l.times, time.Now())
+	return nil
+}
+
+// verify checks that every acknowledged key is in a node's own copy of the data. The node must
+// have caught up, or else the read must be linearizable.
+func (l *ledger) verify(ctx context.Context, x *cluster, node int, linearizable bool) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	response, err := pb.NewKVClient(x.conns[node]).Range(ctx, &pb.RangeRequest{
+		Key: []byte("key/"), RangeEnd: []byte("key0"), KeysOnly: true, Serializable: !linearizable})
+	if err != nil {
+		return fmt.Errorf("listing the keys of node %d: %w", node+1, err)
+	}
+	present := make(map[string]bool)
+	for _, kv := range response.Kvs {
+		present[string(kv.Key)] = true
+	}
+	for _, key := range l.keys {
+		if !present[key] {
+			return fmt.Errorf("node %d lacks the acknowledged key %s", node+1, key)
+		}
+	}
+	return nil
+}
+
+// offer calls request at a fixed interval until ctx is done, without waiting for earlier calls.
+// The calls are added to requests.
+func offer(ctx context.Context, requests *sync.WaitGroup, interval time.Duration,
+	request func(n int),
+) {
+	begin := time.Now()
+	for n := 0; ctx.Err() == nil; n++ {
+		requests.Go(func() { request(n) })
+		time.Sleep(time.Until(begin.Add(time.Duration(n+1) * interval)))
+	}
+}

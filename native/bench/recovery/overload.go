@@ -1,0 +1,101 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	overloadMbit      = 20
+	overloadRoundTrip = 40 * time.Millisecond
+	overloadFactor    = 10
+	overloadBytes     = 64 << 10 // of each value
+	overloadTime      = 10 * time.Second
+	overloadDeadline  = 2 * time.Second
+	recoveryCap       = 30 * time.Second
+	// streak is how many consecutive puts must be fast for the cluster to count as recovered.
+	streak = 6
+)
+
+func overload() measurement {
+	return measurement{name: "overload", measure: measureOverload, title: fmt.Sprintf(
+		"Overload, %d times %d Mbit/s, round trip %v", overloadFactor, overloadMbit,
+		overloadRoundTrip)}
+}
+
+// measureOverload offers the followers more than the links carry, and then waits for small puts
+// to be fast again. The load ends when its last request is sent.
+func measureOverload(ctx context.Context, x *cluster) ([]figure, error) {
+	leader, err := x.Leader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	x.setLinks(overloadMbit, overloadRoundTrip)
+	nodes := followers(leader)
+	// The probes alternate between the followers, and do not share a connection with the load.
+	probe := func(n int, timeout time.Duration) error {
+		return x.Write(ctx, nodes[n%2], "probe", "small", timeout)
+	}
+	idle, err := idleLatency(probe)
+	if err != nil {
+		return nil, fmt.Errorf("measuring the idle latency: %w", err)
+	}
+	var written ledger
+	var requests sync.WaitGroup
+	load, stop := context.WithTimeout(ctx, overloadTime)
+	defer stop()
+	const interval = 8 * overloadBytes * time.Microsecond / (overloadFactor * overloadMbit)
+	offer(load, &requests, interval, func(n int) {
+		// Most of these writes are expected to fail.
+		_ = written.put(ctx, x, nodes[n%2], n, overloadBytes, overloadDeadline)
+	})
+	recovery := recoveryTime(ctx, probe, 2*idle)
+	requests.Wait()
+	// A cluster that is still overloaded might not answer a linearizable read.
+	if recovery.bound == exact {
+		err = written.verify(ctx, x, nodes[0], true)
+	}
+	if ctx.Err() != nil {
+		err = ctx.Err()
+	}
+	return []figure{recovery,
+		{name: "idle latency of a small put, ms", value: 1000 * idle.Seconds()},
+		{name: "large writes acknowledged in time", value: float64(len(written.keys))},
+	}, err
+}
+
+// idleLatency returns the median latency of a few probes.
+func idleLatency(probe func(int, time.Duration) error) (time.Duration, error) {
+	latencies := make([]time.Duration, 11)
+	for n := range latencies {
+		begin := time.Now()
+		if err := probe(n, patience); err != nil {
+			return 0, err
+		}
+		latencies[n] = time.Since(begin)
+	}
+	slices.Sort(latencies)
+	return latencies[len(latencies)/2], nil
+}
+
+// recoveryTime returns the time until the start of a streak of probes that finish within limit.
+func recoveryTime(ctx context.Context, probe func(int, time.Duration) error, limit time.Duration,
+) figure {
+	const name = "seconds until a small put is fast again"
+	begin := time.Now()
+	var lastFailure time.Duration
+	for n, fast := 0, 0; fast < streak; n++ {
+		fast++
+		if probe(n, limit) != nil {
+			time.Sleep(20 * time.Millisecond)
+			fast, lastFailure = 0, time.Since(begin)
+		}
+		if lastFailure > recoveryCap || ctx.Err() != nil {
+			return figure{name: name, value: recoveryCap.Seconds(), bound: above}
+		}
+	}
+	return figure{name: name, value: lastFailure.Seconds(), digits: 1}
+}

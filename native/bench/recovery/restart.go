@@ -1,0 +1,86 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/synodlab/synod/native/bench/internal/servers"
+)
+
+const (
+	restartRoundTrip = 80 * time.Millisecond
+	writeInterval    = 10 * time.Millisecond
+	// settle is how long the load runs before the first restart and after the last one.
+	settle = 2 * time.Second
+)
+
+func rollingRestart() measurement {
+	return measurement{name: "restart", measure: measureRestart,
+		title: fmt.Sprintf("Rolling restart, round trip %v", restartRoundTrip)}
+}
+
+// measureRestart restarts each node while small writes go to all three nodes in turn. A pause is
+// the time between two consecutive acknowledgements, from any nodes.
+func measureRestart(ctx context.Context, x *cluster) ([]figure, error) {
+	leader, err := x.Leader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	x.setLinks(0, restartRoundTrip)
+	var written ledger
+	var requests sync.WaitGroup
+	load, stop := context.WithCancel(ctx)
+	requests.Go(func() {
+		offer(load, &requests, writeInterval, func(n int) {
+			// Writes to a stopped node are expected to fail.
+			_ = written.put(ctx, x, n%servers.Nodes, n, 64, 2*time.Second)
+		})
+	})
+	time.Sleep(settle)
+	begin := time.Now()
+	err = restartAll(ctx, x, leader)
+	took := time.Since(begin)
+	time.Sleep(settle)
+	end := time.Now()
+	stop()
+	requests.Wait()
+	if err != nil {
+		return nil, err
+	}
+	for i := range servers.Nodes {
+		if err := written.verify(ctx, x, i, true); err != nil {
+			return nil, err
+		}
+	}
+	var pause time.Duration
+	last := begin
+	for _, t := range append(written.times, end) {
+		if t.After(last) {
+			pause, last = max(pause, t.Sub(last)), t
+		}
+	}
+	return []figure{
+		{name: "longest pause of writes, seconds", value: pause.Seconds(), digits: 2},
+		{name: "seconds to restart all nodes", value: took.Seconds(), digits: 2},
+	}, nil
+}
+
+// restartAll restarts the followers and then the leader, so that both programs have to change
+// their leader once.
+func restartAll(ctx context.Context, x *cluster, leader int) error {
+	others := followers(leader)
+	for _, i := range []int{others[0], others[1], leader} {
+		if err := x.terminate(i); err != nil {
+			return err
+		}
+		if err := x.StartNode(ctx, i); err != nil {
+			return err
+		}
+		if err := x.awaitHealthy(ctx, i); err != nil {
+			return err
+		}
+	}
+	return nil
+}
