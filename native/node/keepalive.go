@@ -83,12 +83,22 @@ func (n *Node) pauseRenewal() {
 	_ = n.cfg.Env.Wait(context.Background(), nil, nil, renewalPause) // it always times out
 }
 
+// repeatRenewal sends a renewal again and again until ctx ends. A node that is behind hears late
+// that its renewal was executed, and the client sends no other meanwhile.
+func (n *Node) repeatRenewal(ctx context.Context, command []byte) {
+	for n.cfg.Env.Wait(ctx, nil, nil, base.ResendAfter) == base.ErrTimeout {
+		// Only the answer to the first one counts.
+		n.cfg.Env.Go(func() { _, _ = n.engine.Do(ctx, command) })
+	}
+}
+
 // renewSome renews leases with one command, and writes into them what they are then. It does not
 // try for long: another node may reach the leader, and a client that hears so in time asks there.
 func (n *Node) renewSome(leases []kv.Lease) error {
 	ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), base.LeaderWait)
 	defer cancel()
 	command := kv.AppendRequest(nil, &kv.Request{Op: kv.OpLeaseKeepAlive, Leases: leases})
+	n.cfg.Env.Go(func() { n.repeatRenewal(ctx, command) })
 	for {
 		answer, err := n.engine.Do(ctx, command)
 		switch {

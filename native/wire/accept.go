@@ -92,6 +92,9 @@ func (t *Peers) handshake(c *Conn, remote string) (Hello, bool) {
 		return Hello{}, false
 	}
 	t.count.accepted.Add(1)
+	if p := t.peers[hello.Node].Load(); p != nil {
+		p.noteCall()
+	}
 	if t.cfg.OnHello != nil && hello.Purpose != ForBulk {
 		t.cfg.OnHello(hello)
 	}

@@ -38,8 +38,16 @@ func (l *link) run(wanted func() bool) {
 		if !connected && !l.data {
 			p.failed()
 		}
+		// After a connection that was made, the pause has another purpose, and is not cut short.
+		var called <-chan struct{}
+		if !connected && l.data {
+			called = p.called[1]
+		} else if !connected {
+			called = p.called[0]
+		}
 		select {
 		case <-p.ctx.Done():
+		case <-called:
 		case <-time.After(wait/2 + rand.N(wait/2)):
 		}
 		wait = min(2*wait, backoffMost)

@@ -19,6 +19,9 @@ type peer struct {
 	throughput throughput    // of the connection that carries data
 	sending    atomic.Int64  // bytes of data that were taken from the queue and are being written
 	dataWanted chan struct{} // holds a token when the peer was found to take a connection for data
+	// called holds a token for the first link, and one for that for data, when the peer has
+	// connected to this node. It is evidently up then, so a link need not sit out its pause.
+	called [2]chan struct{}
 
 	writer atomic.Pointer[writer] // of the connection for data, if there is one of its own
 
@@ -36,10 +39,20 @@ type peer struct {
 
 func newPeer(t *Peers, node uint8, url string) *peer {
 	p := &peer{peers: t, node: node, urls: []string{url}, why: "not dialed yet",
-		dataWanted: make(chan struct{}, 1)}
+		dataWanted: make(chan struct{}, 1),
+		called:     [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}}
 	p.ctx, p.stop = context.WithCancel(t.ctx)
 	p.queue = newQueue(t.cfg.UrgentBytes, t.cfg.BulkBytes, &p.stats)
 	return p
+}
+
+func (p *peer) noteCall() {
+	for _, c := range p.called {
+		select {
+		case c <- struct{}{}:
+		default:
+		}
+	}
 }
 
 func (p *peer) status() PeerStatus {

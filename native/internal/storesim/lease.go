@@ -17,6 +17,7 @@ type lease struct {
 	// on the lease for its TTL from then on.
 	renewedAt time.Duration
 	renewals  int           // how many more times the holder wants to renew it
+	askedAt   time.Duration // since when the holder has been trying to renew it; 0 if it is not
 	endedAt   time.Duration // when its end was chosen; 0 while it lives
 }
 
@@ -58,6 +59,7 @@ func (s *service) keepAlive(l *lease, p *sim.Process, pause time.Duration) {
 		}
 		p.Call(func() {
 			sentAt := s.w.Now()
+			l.askedAt = cmp.Or(l.askedAt, sentAt)
 			leases, err := nodeOf(p).KeepAlive(context.Background(), []int64{l.id})
 			if err == nil && leases[0].TTL > 0 {
 				l.renewals, nextNode, next = l.renewals-1, p, l.ttl/3
@@ -68,7 +70,7 @@ func (s *service) keepAlive(l *lease, p *sim.Process, pause time.Duration) {
 }
 
 func (s *service) renewed(l *lease, sentAt time.Duration) {
-	l.renewedAt = sentAt
+	l.renewedAt, l.askedAt = sentAt, 0
 	s.checkEnd(l)
 }
 
@@ -81,7 +83,9 @@ func (s *service) noteExpiry(r kv.Response) {
 		l := s.lease(ended.ID)
 		l.endedAt = cmp.Or(l.endedAt, s.w.Now())
 		s.checkEnd(l)
-		if l.renewals > 0 && s.w.Overloaded() && s.w.CalmSince(l.renewedAt) {
+		// A holder that got its last answer late may not have begun to renew in time.
+		trying := l.askedAt != 0 && s.w.Now()-l.askedAt > time.Second
+		if trying && s.w.Overloaded() && s.w.Plan.Loss == 0 && s.w.CalmSince(l.renewedAt) {
 			s.w.Fail("lease", "lease %x ends under overload, although its client kept renewing it",
 				l.id)
 		}

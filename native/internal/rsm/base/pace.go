@@ -15,9 +15,10 @@ const (
 	pacePeriod = 500 * paxos.Time(time.Millisecond)
 )
 
-// Pace decides how much of a transfer may be in flight: as much as has arrived in the last half
-// second. That doubles with each round trip until the link is full, and then other traffic waits
-// behind the transfer for less than half a second. The zero value is ready to use.
+// Pace decides how much of a transfer may be in flight: the minimum, and as much again as has
+// arrived in the last half second. That doubles with each round trip until the link is full, and
+// then other traffic waits behind the transfer for about half a second. The zero value is ready to
+// use.
 type Pace struct {
 	since         paxos.Time
 	current, last int // the bytes that have arrived in this period, and in the one before
@@ -35,4 +36,4 @@ func (p *Pace) Arrived(now paxos.Time, bytes int) {
 }
 
 // InFlight returns how many bytes may be on their way.
-func (p *Pace) InFlight() int { return min(max(p.current, p.last, MinInFlight), MaxInFlight) }
+func (p *Pace) InFlight() int { return min(MinInFlight+max(p.current, p.last), MaxInFlight) }

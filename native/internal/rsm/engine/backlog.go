@@ -14,7 +14,7 @@ type backlog struct {
 	bytes    int
 	triedAt  progress // when the first one was last given to the replica
 
-	source   paxos.NodeID // the peer whose entries arrived last
+	source   paxos.NodeID // the peer that is streaming entries here
 	sourceTo paxos.Slot   // its chosen prefix
 	sourceAt paxos.Time
 }
@@ -43,6 +43,10 @@ func (l *loop) hold(m *paxos.Message, encoded []byte) {
 	if n := len(b.messages); n > 0 {
 		next = max(next, b.messages[n-1].end)
 	}
+	// The source changes only when it has nothing more to give, or its stream would be sent twice.
+	if m.From == l.fetchFrom(m.From) {
+		b.source, b.sourceTo, b.sourceAt = m.From, m.Chosen, l.turn.Now
+	}
 	follows := m.Span.Has(next) && b.bytes <= 2*base.MaxInFlight
 	// A duplicate means that the peer has seen no progress, so it is worth trying again.
 	if len(b.messages) == 0 || !follows {
@@ -53,7 +57,6 @@ func (l *loop) hold(m *paxos.Message, encoded []byte) {
 	}
 	b.messages, b.bytes = append(b.messages, heldMessage{bytes.Clone(encoded), m.Span.Hi}),
 		b.bytes+len(encoded)
-	b.source, b.sourceTo, b.sourceAt = m.From, m.Chosen, l.turn.Now
 }
 
 // feedBacklog gives the replica as many of the held entries as it has room for.

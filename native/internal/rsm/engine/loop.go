@@ -222,7 +222,12 @@ func (l *loop) drain() {
 		// The replica holds back whatever must not be said before a record is durable. The messages
 		// in Send may leave at once, and travel while the disk writes.
 		for i := range o.Send {
-			l.send(&o.Send[i])
+			// Near its end, a stream reaches entries that are still in memory. The replica would
+			// send all of them again for each confirmation.
+			if m := &o.Send[i]; m.Kind != paxos.Chosen || len(m.Entries) == 0 ||
+				!l.supplier.Streams(m.To) {
+				l.send(m)
+			}
 		}
 		l.peers.Flush(0)
 		l.write(o)

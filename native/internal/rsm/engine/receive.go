@@ -100,6 +100,8 @@ func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
 	switch m.Kind {
 	case paxos.Beat:
 		l.peers.Known.Heard(m.From, m.Chosen, now)
+	case paxos.Fetch:
+		l.supplier.Confirm(m.From, m.Span.Lo)
 	case paxos.Accepted:
 		l.thrift.NoteAnswer(m.From, m.Span.Hi > l.replica.Prefix()+1)
 	case paxos.ReadOK:

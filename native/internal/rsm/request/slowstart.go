@@ -24,8 +24,9 @@ type openBytes struct {
 
 // admits reports whether a command may be proposed. The first one always may.
 func (s *slowStart) admits(bytes int) bool {
-	// Twice the pace keeps growing even if a sync takes longer than half a second.
-	return s.bytes == 0 || s.bytes+bytes <= 2*s.pace.InFlight()
+	// At the largest pace the links are fast, and only the replica's window is a limit.
+	most := s.pace.InFlight()
+	return s.bytes == 0 || s.bytes+bytes <= most+base.MinInFlight || most == base.MaxInFlight
 }
 
 func (s *slowStart) noteProposed(now paxos.Time, slot paxos.Slot, bytes int) {

@@ -15,6 +15,7 @@ type history struct {
 	checker *invariant.Checker // nil until the cluster is founded
 	disks   map[life]paxos.DiskID
 	entries []uint64              // a digest of each slot's entry, with its command
+	bytes   int                   // of all their commands
 	hashes  map[paxos.Slot]uint64 // of the state after a slot
 }
 
@@ -100,7 +101,7 @@ func (w *World) chosen(p *Process, slot paxos.Slot, e *paxos.Entry) {
 	switch known := paxos.Slot(len(h.entries)); {
 	case w.over:
 	case slot == known+1:
-		h.entries = append(h.entries, digest)
+		h.entries, h.bytes = append(h.entries, digest), h.bytes+len(e.Data)
 		if hash, ok := w.service.Chosen(slot, e); ok {
 			h.hashes[slot] = hash
 		}

@@ -68,6 +68,11 @@ func (w *World) supervise() {
 	if len(w.Plan.Faults) == 1 && w.has(overload) && w.Plan.Loss == 0 {
 		limit = overloadLimit
 	}
+	// A quorum may have left a node far behind, and a narrow link needs its time to make up for
+	// that.
+	if rate := w.Plan.Bandwidth; rate > 0 {
+		limit += time.Duration(w.history.bytes/rate) * time.Second
+	}
 	if w.now > w.Plan.Duration+limit {
 		w.Fail("recovery", "%v after the last fault, not all nodes serve: %v%s", limit,
 			o.why, w.describeNodes())

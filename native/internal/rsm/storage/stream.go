@@ -29,13 +29,7 @@ type sentBatch struct {
 
 func (s *stream) onFetch(now paxos.Time, want *paxos.Supply, t frame.Tag, link Link) {
 	lacks, had := want.Span.Lo, s.want.Span.Lo
-	for len(s.sent) > 0 && s.sent[0].end <= lacks {
-		s.pace.Arrived(now, s.sent[0].bytes)
-		s.inFlight, s.sent = s.inFlight-s.sent[0].bytes, s.sent[1:]
-	}
-	if lacks != had {
-		s.progressAt = now
-	}
+	s.confirm(now, lacks)
 	// It starts over if nothing is in flight, if the peer has restarted, or if a message was lost.
 	// Older nodes keep nothing for later, so each of their requests is answered by itself.
 	if len(s.sent) == 0 || lacks < had || want.Life != s.want.Life || !link.Streams ||
@@ -44,6 +38,20 @@ func (s *stream) onFetch(now paxos.Time, want *paxos.Supply, t frame.Tag, link L
 	}
 	s.want, s.tag, s.link = *want, t, link
 	s.due = s.hasMore()
+}
+
+// confirm notes that the peer has all entries before a slot.
+func (s *stream) confirm(now paxos.Time, lacks paxos.Slot) {
+	for len(s.sent) > 0 && s.sent[0].end <= lacks {
+		s.pace.Arrived(now, s.sent[0].bytes)
+		s.inFlight, s.sent, s.progressAt = s.inFlight-s.sent[0].bytes, s.sent[1:], now
+		s.due = s.link.Streams && s.hasMore()
+	}
+}
+
+// flows reports whether entries are on their way and keep arriving.
+func (s *stream) flows(now paxos.Time) bool {
+	return s.link.Streams && (len(s.sent) > 0 || s.due) && now-s.progressAt <= s.link.Patience
 }
 
 // room returns how many more bytes may be sent now.

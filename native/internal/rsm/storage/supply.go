@@ -81,6 +81,15 @@ func (k *Supplier) Supply(want *paxos.Supply, t frame.Tag, link Link) {
 	k.s.Snapshots.pins.noteEntries(k.s.turn.Now, want)
 }
 
+// Confirm takes in the first slot that a peer asks for, whether or not the replica passes that
+// request on to Supply.
+func (k *Supplier) Confirm(from paxos.NodeID, lacks paxos.Slot) {
+	k.streams[from].confirm(k.s.turn.Now, lacks)
+}
+
+// Streams reports whether a peer is getting a stream of entries.
+func (k *Supplier) Streams(to paxos.NodeID) bool { return k.streams[to].flows(k.s.turn.Now) }
+
 // OnFetchSnapshot takes in a peer's request for a piece of a snapshot.
 func (k *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
 	k.s.Snapshots.pins.noteSnapshot(k.s.turn.Now, from, f.Snapshot)
