@@ -142,7 +142,13 @@ func TestWhatIsMissingOrAnotherStoreIsDamage(t *testing.T) {
 	}
 	logs, snaps := only("log-"), only("snap-")
 	require.Len(t, snaps, 2)
-	for name, starts := range map[string]bool{"DISK": false, logs[0]: false,
+	// The first file of the log is not needed if the newest snapshot holds all of its slots.
+	whole := map[string]DirectoryFile{}
+	for _, f := range examine(t, dir, false).Files {
+		whole[f.Name] = f
+	}
+	covered := len(logs) > 1 && whole[logs[0]].LastSlot <= whole[snaps[1]].Slot
+	for name, starts := range map[string]bool{"DISK": false, logs[0]: covered,
 		logs[len(logs)-1]: false, snaps[0]: true, snaps[1]: true} {
 		path := filepath.Join(dir, name)
 		for _, size := range []int{0, len(files[name]) / 2} {

@@ -63,8 +63,8 @@
 //	72+n+a  …      from version 3 on, fields: key (2), length (2), value. An unknown key is passed
 //	               over. 1 incarnation (8); 2 level, what the node can do (2); 3 purpose (1): 0
 //	               for all, 1 for the urgent lane, 2 for the other; 4 who wrote the disk's log,
-//	               up to 16 times: incarnation (8), record after which it began (8); 5 the revision
-//	               of the messages that the node understands (1)
+//	               up to 16 times: incarnation (8), record after which it began (8); 5 the
+//	               revision of the messages that the node understands (1)
 //
 //	offset  bytes  frame
 //	0       4      "SYN1"

@@ -33,7 +33,7 @@ func (l *loop) shareCondition(all []wire.PeerStatus) {
 				flags))
 		}
 	}
-	l.lacking &= up & l.peers.Current
+	l.lacking &= l.peers.Current
 	l.checkSpace(all)
 	l.leaveLeadership(up)
 }
@@ -91,8 +91,10 @@ func (l *loop) checkSpace(all []wire.PeerStatus) {
 	var lacking paxos.NodeSet
 	able := 0
 	for _, m := range l.peers.Members(all) {
+		// Connections are made anew now and then, which must not refuse any writes.
+		seenAt := l.peers.Known.Nodes[m.Node].SeenAt
 		switch {
-		case m.Life == 0 || !m.Up:
+		case m.Life == 0 || !m.Up && (seenAt == 0 || l.turn.Now-seenAt > 4*base.StatusPeriod):
 		case l.lacking.Has(m.Node) || m.Node == l.cfg.Node && l.storage.Space.Lacks():
 			lacking = lacking.With(m.Node)
 		default:

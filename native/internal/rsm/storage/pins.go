@@ -6,8 +6,8 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// pinTime is how long files are kept for a peer after its last request, so that a transfer can
-// resume after an interruption.
+// pinTime is how long files are kept for a peer after it has last made progress, so that a transfer
+// can resume after an interruption.
 const pinTime = paxos.Time(time.Minute)
 
 // A pin is what a peer is fetching. Under many writes, its snapshot and the log after it would
@@ -15,7 +15,7 @@ const pinTime = paxos.Time(time.Minute)
 type pin struct {
 	snapshot paxos.Slot // 0 if it fetches none
 	has      paxos.Slot // it needs the log after this slot
-	until    paxos.Time // 0 if it fetches nothing
+	until    paxos.Time
 }
 
 type pins [paxos.MaxNodes]pin
@@ -26,17 +26,21 @@ func (all *pins) noteSnapshot(now paxos.Time, from paxos.NodeID, slot paxos.Slot
 
 func (all *pins) noteEntries(now paxos.Time, want *paxos.Supply) {
 	// Until a peer has installed a snapshot, it also keeps asking for the entries before it.
-	if p := &all[want.To]; !want.Snapshot && want.Span.Lo > p.snapshot {
+	// A peer that asks for the same entries again may be unable to store them.
+	if p := &all[want.To]; !want.Snapshot && want.Span.Lo > p.snapshot &&
+		(want.Span.Lo-1 != p.has || p.until == 0) {
 		*p = pin{has: want.Span.Lo - 1, until: now + pinTime}
 	}
 }
 
-// held returns the snapshots that must stay, and the slot after which the log must.
-func (all *pins) held(now paxos.Time) (snapshots [paxos.MaxNodes]paxos.Slot, after paxos.Slot) {
+// held returns the snapshots that must stay, and the slot after which the log must. Nothing
+// stays for a peer that lacks space, because a new and smaller snapshot may be its only way out.
+func (all *pins) held(now paxos.Time, lacking paxos.NodeSet) (snapshots [paxos.MaxNodes]paxos.Slot,
+	after paxos.Slot) {
 	after = paxos.Forever
 	for i := range all {
-		if p := &all[i]; now >= p.until {
-			*p = pin{}
+		if p := &all[i]; now >= p.until || lacking.Has(paxos.NodeID(i)) {
+			p.snapshot = 0
 		} else {
 			snapshots[i], after = p.snapshot, min(after, p.has)
 		}

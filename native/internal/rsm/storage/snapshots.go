@@ -94,7 +94,7 @@ func (k *Snapshots) keepForPeers() paxos.Slot {
 		s.Journal.Bytes() > max(4*s.Files.Inventory().Size, 4*s.cfg.SnapshotBytes, minHeldBytes) {
 		k.pins = pins{}
 	}
-	snapshots, after := k.pins.held(s.turn.Now)
+	snapshots, after := k.pins.held(s.turn.Now, s.Space.lacking)
 	s.Files.Pin(snapshots)
 	return after
 }

@@ -55,7 +55,7 @@ func TestAnOlderPeerGetsOneBatchForEachRequest(t *testing.T) {
 func TestASnapshotAndTheLogAfterItAreKeptWhileAPeerFetchesThem(t *testing.T) {
 	var all pins
 	held := func(now paxos.Time) [2]paxos.Slot {
-		snapshots, after := all.held(now)
+		snapshots, after := all.held(now, 0)
 		return [2]paxos.Slot{snapshots[2], after}
 	}
 	lacks := func(slot paxos.Slot) *paxos.Supply {
@@ -66,5 +66,10 @@ func TestASnapshotAndTheLogAfterItAreKeptWhileAPeerFetchesThem(t *testing.T) {
 	require.Equal(t, [2]paxos.Slot{500, 500}, held(ms))
 	all.noteEntries(2*ms, lacks(601))
 	require.Equal(t, [2]paxos.Slot{0, 600}, held(pinTime))
-	require.Equal(t, [2]paxos.Slot{0, paxos.Forever}, held(pinTime+2*ms))
+	_, after := all.held(pinTime, paxos.NodeSet(0).With(2))
+	require.Equal(t, paxos.Forever, after, "it lacks space")
+	for _, now := range []paxos.Time{pinTime + 2*ms, pinTime + 3*ms} {
+		all.noteEntries(now-ms, lacks(601)) // it makes no progress
+		require.Equal(t, [2]paxos.Slot{0, paxos.Forever}, held(now))
+	}
 }
