@@ -175,6 +175,8 @@ func commit(dir FS, file File, name string, number uint64, err error) error {
 		err = file.Sync()
 	}
 	if err = errors.Join(err, file.Close()); err != nil {
+		// On a full disk, the unfinished file would take the space that a smaller snapshot needs.
+		_ = dir.Remove(name) // the next start removes it otherwise
 		return err
 	}
 	if err := dir.Rename(name, SnapshotName(number)); err != nil {

@@ -52,3 +52,15 @@ func TestADiskFillsUpAndAKilledProcessChangesNothing(t *testing.T) {
 	require.True(t, died)
 	require.Contains(t, d.Names(), "small")
 }
+
+func TestASnapshotThatFindsNoSpaceAtItsEndLeavesNoFile(t *testing.T) {
+	d := New(1 << 20)
+	snapshots := disk.SnapshotsIn(d.Mount())
+	w, err := snapshots.Create(1)
+	require.NoError(t, err)
+	d.Resize(d.Used())
+	_, err = w.Write(make([]byte, 10_000)) // which stays in the writer's buffer
+	require.NoError(t, err)
+	require.True(t, disk.Full(w.Commit()))
+	require.Empty(t, d.Names())
+}
