@@ -71,7 +71,7 @@ func (w *World) supervise() {
 	// A quorum may have left a node far behind, and a narrow link needs its time to make up for
 	// that.
 	if rate := w.Plan.Bandwidth; rate > 0 {
-		limit += time.Duration(w.history.bytes/rate) * time.Second
+		limit += time.Duration(2*w.history.bytes/rate) * time.Second // with framing and repetitions
 	}
 	if w.now > w.Plan.Duration+limit {
 		w.Fail("recovery", "%v after the last fault, not all nodes serve: %v%s", limit,
