@@ -7,8 +7,8 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// condition is what nodes tell each other twice a second, so that one node's trouble stays on that
-// node: whose disk lacks space, and whose machine has missed something while it was away.
+// condition tracks which peers lack disk space, and how long this node has been without a leader.
+// Nodes exchange their conditions twice a second.
 type condition struct {
 	lacking paxos.NodeSet // the peers that last said that their disks lack space
 

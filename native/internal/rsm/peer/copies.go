@@ -62,8 +62,8 @@ func (k *Copies) Executed(s paxos.Slot, hash uint64) {
 	k.hashes[s%hashedSlots] = hash
 }
 
-// Tell tells the peers what this node has, and compares what they told of slots that are executed
-// here by now.
+// Tell sends this node's state hash to its peers, and checks the hashes that they have sent for
+// slots that this node has now executed.
 func (k *Copies) Tell(all []wire.PeerStatus) {
 	p := k.peers
 	if !p.Replica.IsOpen() {

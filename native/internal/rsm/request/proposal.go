@@ -342,7 +342,7 @@ func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 		if id.Client == k.client {
 			k.NewClient()
 		}
-		// If this was the only copy, nothing was executed, and it can begin anew.
+		// If this was the only copy, nothing was executed, and it can start over.
 		if !p.doubtful && p.state != waiting {
 			delete(k.own, id)
 			p.id = frame.ID{}

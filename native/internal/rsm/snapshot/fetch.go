@@ -169,7 +169,7 @@ func (f *Fetcher) onOffer(p piece) {
 	f.ask()
 }
 
-// ask asks for the pieces that may be under way.
+// ask requests as many pieces as may be in flight.
 func (f *Fetcher) ask() {
 	f.askedAt = f.now
 	ahead := base.MinInFlight
@@ -228,7 +228,7 @@ func (f *Fetcher) checkTimeouts() {
 		f.fail("a snapshot of a peer did not come", f.offer.from, errSilent)
 	case f.now-f.receivedAt > resendAfter && f.now-f.askedAt > resendAfter:
 		f.pace = base.Pace{}
-		f.asked = f.received // what was under way is lost, or will be passed over as a repetition
+		f.asked = f.received // pieces in flight are lost, or will be ignored as duplicates
 		f.ask()
 	}
 }
