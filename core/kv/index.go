@@ -92,6 +92,18 @@ func (x *index) delete(o owner, key []byte) {
 	}
 }
 
+// dropBefore removes the leaves that hold only keys below key. Afterwards the index may only be
+// read.
+func (x *index) dropBefore(o owner, key []byte) {
+	for place := &x.root; *place != nil && (*place).children != nil; {
+		n := own(o, place)
+		for i, _ := n.search(key); i > 0; i-- {
+			n.cut(0)
+		}
+		place = &n.children[0]
+	}
+}
+
 // ascend calls visit for the chains from a key on, until visit returns false.
 func (x *index) ascend(from []byte, visit func(*chain) bool) {
 	if x.root != nil {

@@ -20,6 +20,7 @@ type Loader struct {
 	full     bool   // the last chunk was full: another of its kind may follow
 	auth     []byte // the bodies of kindAuth
 	ended    bool
+	discards bool // it keeps no versions
 	err      error
 
 	// The last element read of each kind.
@@ -33,6 +34,10 @@ type Loader struct {
 
 // NewLoader returns a Loader that waits for the first byte.
 func NewLoader() *Loader { return &Loader{} }
+
+// NewVerifier returns a Loader that checks a snapshot against its hash without keeping its
+// versions, so it needs little memory. Only the Level, Limits and Stats of its Store may be used.
+func NewVerifier() *Loader { return &Loader{discards: true} }
 
 // Restore returns the store that AppendState encoded. It copies state. The error is a *FormatError.
 func Restore(state []byte) (*Store, error) {
@@ -293,7 +298,9 @@ func (l *Loader) addVersion(c *cursor, v *version, sameKey bool) {
 		if v.mod <= l.chain.head.mod {
 			c.fail("a revision above the one before")
 		}
-		l.chain.push(v)
+		if l.chain.push(v); l.discards {
+			l.chain = chain{head: v}
+		}
 	} else {
 		l.finishKey(c)
 		l.chain = chain{head: v}
@@ -304,7 +311,7 @@ func (l *Loader) addVersion(c *cursor, v *version, sameKey bool) {
 		c.fail("a revision up to now")
 	case swept && v.mod >= l.s.compacted:
 		c.fail("a change that was compacted, or is listed as not swept")
-	case !swept:
+	case !swept && (!l.discards || v.position() == l.first):
 		if len(l.changes) == cap(l.changes) { // append would leave four times as much garbage
 			l.changes = append(make([]change, 0, 2*len(l.changes)+8), l.changes...)
 		}
@@ -319,7 +326,9 @@ func (l *Loader) finishKey(c *cursor) {
 	if v.keyBytes == 0 {
 		return
 	}
-	l.s.keys.insert(l.s.owner, l.chain)
+	if !l.discards {
+		l.s.keys.insert(l.s.owner, l.chain)
+	}
 	if v.dead {
 		return
 	}
@@ -328,7 +337,9 @@ func (l *Loader) finishKey(c *cursor) {
 		if l.s.lease(v.lease) == nil {
 			c.fail("a lease that is there")
 		}
-		l.s.attached.Set(v)
+		if !l.discards {
+			l.s.attached.Set(v)
+		}
 	}
 }
 

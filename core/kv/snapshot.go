@@ -47,6 +47,10 @@ type Snapshot struct {
 	body []byte // of the chunk being made
 	auth []byte // what is left to write of users and roles
 
+	consumes bool // the store lets go of the versions that are written
+	hash     uint64
+	head     [13]uint64
+
 	ahead   []*version // to be written next, in room
 	room    [128]*version
 	fetched byte // keeps the compiler from dropping the reads of readAhead
@@ -64,8 +68,16 @@ type commandID struct{ client, seq uint64 }
 // Snapshot returns a writer of the state.
 func (s *Store) Snapshot() *Snapshot {
 	return &Snapshot{
-		s: s, lease: &Lease{ID: math.MinInt64}, version: &version{},
+		s: s, lease: &Lease{ID: math.MinInt64}, version: &version{}, hash: s.Hash(), head: s.head(),
 	}
+}
+
+// IntoSnapshot is Snapshot for a Clone that is of no further use. The clone lets go of each version
+// once it is written, so it keeps less alive that the original has compacted meanwhile.
+func (s *Store) IntoSnapshot() *Snapshot {
+	p := s.Snapshot()
+	p.consumes, s.changes, s.attached = true, nil, nil
+	return p
 }
 
 // AppendState appends the encoding of the whole state to dst, the sessions with their replies and
@@ -108,7 +120,7 @@ func (p *Snapshot) Append(dst []byte) (chunk []byte, more bool) {
 func (p *Snapshot) fill() (last bool) {
 	switch p.kind {
 	case kindHead:
-		for _, n := range p.s.head() {
+		for _, n := range p.head {
 			p.body = binary.AppendUvarint(p.body, n)
 		}
 		if p.s.level != 0 {
@@ -128,7 +140,7 @@ func (p *Snapshot) fill() (last bool) {
 	case kindReply:
 		return p.appendReplies()
 	case kindEnd:
-		p.body = binary.AppendUvarint(p.body, p.s.Hash())
+		p.body = binary.AppendUvarint(p.body, p.hash)
 	}
 	return true
 }
@@ -191,6 +203,9 @@ func (p *Snapshot) appendVersions() (last bool) {
 // readAhead finds the versions that follow the last one written.
 func (p *Snapshot) readAhead() {
 	written, ahead := p.version, p.room[:0]
+	if p.consumes {
+		p.s.keys.dropBefore(p.s.owner, written.key())
+	}
 	p.s.keys.ascend(written.key(), func(c *chain) bool {
 		i := 0
 		if len(ahead) == 0 && bytes.Equal(c.head.key(), written.key()) {

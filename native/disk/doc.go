@@ -70,7 +70,7 @@
 // refused with file and offset. Without such a proof it is the torn tail of the last batch: it is
 // cut, and what remains of that batch behind the tear is overwritten with zeros, durably, before
 // anything is appended (`synod run B-07`). In a segment that has a successor every break is damage,
-// which [Log.ReplayCovered] passes over if a snapshot covers that segment.
+// and [Log.ReplayWithGaps] lets the caller decide whether it can do without the lost records.
 //
 // A batch begins in the block in which the last one ended, and rewrites it: the bytes that were
 // durable before are written again unchanged, so tearing that write cannot harm them.

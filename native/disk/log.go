@@ -43,7 +43,8 @@ type Options struct {
 	Rand io.Reader
 	// SkipDamagedHeads lets Open succeed if a segment other than the last is missing or has a
 	// damaged header. The log then begins after that segment, and [Log.Skipped] says why. The
-	// caller must refuse the log unless a snapshot covers what is gone.
+	// caller must refuse the log unless a snapshot covers what is gone. If DISK is damaged, Open
+	// goes by the segments that it finds.
 	SkipDamagedHeads bool
 }
 
@@ -57,7 +58,8 @@ type Log struct {
 	mode    string // how writes become durable, for people
 	created bool
 	maxHead int64
-	skipped error // the damage that Open or Replay has passed over
+	skipped error // the damage that Open has passed over
+	gaps    error // and that which the last replay has
 
 	// io is held while a file is written and while the set of segments changes. It is taken
 	// before files, files before mu.

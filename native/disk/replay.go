@@ -13,20 +13,32 @@ import (
 // A torn tail is cut; damage is a *CorruptError, which names file and offset. An error of a
 // callback ends Replay and is returned. Replay is called once.
 func (l *Log) Replay(header func([]byte) error, record func(lsn uint64, rec []byte) error) error {
-	return l.replay(replay{header: header, record: record})
+	r := replay{record: record}
+	if header != nil {
+		r.header = func(s Segment) error { return header(s.Head) }
+	}
+	return l.replay(r)
 }
 
-// ReplayCovered is Replay for a caller that has a snapshot of everything below an LSN. Damage in a
-// segment that holds only such records is no error. Replay then calls resume with the next segment,
-// whose header holds all that must be known of the lost records, and goes on there.
-func (l *Log) ReplayCovered(below uint64, resume func(Segment) error,
+// A Gap is a run of acknowledged records that cannot be read.
+type Gap struct {
+	First, Next uint64 // the first record that is lost, and the first after those
+	// Bytes is the total size of the lost records. It is -1 if they were the last of their segment.
+	Bytes int64
+	Err   error // a *CorruptError that names the place
+}
+
+// ReplayWithGaps is Replay for a caller that may be able to do without some records. It reports
+// each gap, and continues behind it if gap returns nil. It may be called again until the first
+// Append.
+func (l *Log) ReplayWithGaps(header func(Segment) error, gap func(Gap) error,
 	record func(lsn uint64, rec []byte) error) error {
-	return l.replay(replay{covered: below, resume: resume, record: record})
+	return l.replay(replay{header: header, gap: gap, record: record})
 }
 
-// Skipped returns the damage that Open or ReplayCovered has passed over, or nil. It stays on the
+// Skipped returns the damage that Open or ReplayWithGaps has passed over, or nil. It stays on the
 // disk until its segments are released.
-func (l *Log) Skipped() error { return l.skipped }
+func (l *Log) Skipped() error { return errors.Join(l.skipped, l.gaps) }
 
 func (l *Log) replay(r replay) error {
 	l.io.Lock()
@@ -34,10 +46,10 @@ func (l *Log) replay(r replay) error {
 	if l.dead != nil {
 		return l.dead
 	}
-	if l.replayed {
+	if l.replayed && (r.gap == nil || l.stats.Records > 0) {
 		return errors.New("disk: Replay was called twice")
 	}
-	r.log, r.want = l, l.segs[0].first
+	r.log, r.want, l.gaps = l, l.segs[0].first, nil
 	for i := range l.segs {
 		if err := r.segment(i); err != nil {
 			return err
@@ -55,15 +67,16 @@ func (l *Log) replay(r replay) error {
 
 // replay is one reading of the whole log.
 type replay struct {
-	log     *Log
-	header  func([]byte) error
-	record  func(uint64, []byte) error
-	resume  func(Segment) error
-	covered uint64
-	w       window
-	want    uint64 // LSN of the next record
-	off     int64  // where it stands in the segment
-	batch   int64  // where the batch of the record before began
+	log      *Log
+	header   func(Segment) error
+	record   func(uint64, []byte) error
+	gap      func(Gap) error // nil if no gap is tolerated
+	w        window
+	want     uint64     // LSN of the next record
+	off      int64      // where it stands in the segment
+	batch    int64      // where the batch of the record before began
+	behind   []leftover // the whole records after the first break in the segment
+	searched bool       // behind is known
 }
 
 // segment reads the records of the i-th segment.
@@ -73,19 +86,22 @@ func (r *replay) segment(i int) error {
 		return corrupt(s.name, 32, "begins with record %d, expected is %d", s.first, r.want)
 	}
 	if r.header != nil {
-		if err := r.header(s.head); err != nil {
+		if err := r.header(Segment{First: s.first, Head: s.head, Name: s.name}); err != nil {
 			return err
 		}
 	}
 	r.w.open(s.file, s.size)
-	r.off, r.batch = s.data, s.data
+	r.off, r.batch, r.searched, s.marks = s.data, s.data, false, s.marks[:0]
 	for {
 		f, b, ok, err := r.w.record(s, r.off, r.want)
 		if err != nil {
 			return fmt.Errorf("disk: reading %s at %d: %w", s.name, r.off, err)
 		}
 		if !ok {
-			return r.endOfChain(i)
+			if resumed, err := r.endOfChain(i); err != nil || !resumed {
+				return err
+			}
+			continue
 		}
 		if f.index == 0 {
 			r.batch = r.off
@@ -99,59 +115,89 @@ func (r *replay) segment(i int) error {
 	}
 }
 
-// endOfChain judges why the chain of records in the i-th segment ends: it is whole, torn or
-// damaged.
-func (r *replay) endOfChain(i int) error {
+// endOfChain decides why the chain of records in the i-th segment ends: it is whole, torn or
+// damaged. It reports whether the chain resumes behind a gap.
+func (r *replay) endOfChain(i int) (resumed bool, err error) {
 	s := r.log.segs[i]
-	if i+1 < len(r.log.segs) {
-		next := r.log.segs[i+1]
-		if next.first == r.want {
-			return nil
-		}
-		err := corrupt(s.name, r.off, "record %d cannot be read, but %s begins with record %d",
-			r.want, next.name, next.first)
-		if next.first < r.want || next.first > r.covered {
-			return err
-		}
-		r.log.skipped, r.want = errors.Join(r.log.skipped, err), next.first
-		return r.resume(Segment{First: next.first, Head: next.head, Name: next.name})
+	if i+1 == len(r.log.segs) {
+		return r.endOfLog(s)
 	}
+	next := r.log.segs[i+1]
+	if next.first == r.want {
+		return false, nil
+	}
+	damage := corrupt(s.name, r.off, "record %d cannot be read, but %s begins with record %d",
+		r.want, next.name, next.first)
+	if next.first < r.want || r.gap == nil {
+		return false, damage
+	}
+	if err := r.searchBehind(s); err != nil {
+		return false, err
+	}
+	if len(r.behind) > 0 {
+		return true, r.resumeBehind(s, damage)
+	}
+	return false, r.skip(Gap{First: r.want, Next: next.first, Bytes: -1, Err: damage})
+}
+
+// endOfLog is endOfChain for the last segment.
+func (r *replay) endOfLog(s *segment) (resumed bool, err error) {
 	b, err := r.w.at(r.off, frameBytes)
 	if err != nil {
-		return err
+		return false, err
 	}
 	// Behind the last record there are zeros, or what an earlier use of the file left.
 	torn := len(b) == frameBytes && getFrame(b).lsn == r.want
-	rest, err := r.recordsBehind(s)
-	if err != nil || rest == 0 && !torn {
-		return err
+	if err := r.searchBehind(s); err != nil {
+		return false, err
 	}
-	r.log.cut = Cut{File: s.name, Offset: r.off, Bytes: max(rest-r.off, 0)}
-	r.log.opt.Logger.Warn("a torn tail was cut", "dir", r.log.dir, "file", s.name,
-		"offset", r.off, "next", r.want)
-	return r.log.die(r.erase(s, rest))
-}
-
-// recordsBehind looks behind the end of the chain for whole records of the same segment. It returns
-// where the last of them ends, 0 if there is none, or a *CorruptError if one of them proves that
-// the missing record was durable.
-func (r *replay) recordsBehind(s *segment) (end int64, err error) {
-	found, err := r.leftovers(s)
-	if err != nil {
-		return 0, fmt.Errorf("disk: reading %s behind %d: %w", s.name, r.off, err)
-	}
-	for _, f := range found {
-		if f.off < end { // bytes of the record before
-			continue
-		}
+	var end int64
+	for _, f := range r.behind {
 		// A batch is written when all before it is durable, so the missing record was, too.
 		if f.firstOfBatch() > r.want {
-			return 0, corrupt(s.name, r.off, "record %d cannot be read, but record %d at byte %d "+
-				"was written after it was acknowledged", r.want, f.lsn, f.off)
+			return true, r.resumeBehind(s, corrupt(s.name, r.off, "record %d cannot be read, but "+
+				"record %d at byte %d was written after it was acknowledged", r.want, f.lsn, f.off))
 		}
-		end = f.end()
+		end = max(end, f.end())
 	}
-	return end, nil
+	if end == 0 && !torn {
+		return false, nil
+	}
+	r.log.cut = Cut{File: s.name, Offset: r.off, Bytes: max(end-r.off, 0)}
+	r.log.opt.Logger.Warn("a torn tail was cut", "dir", r.log.dir, "file", s.name,
+		"offset", r.off, "next", r.want)
+	return false, r.log.die(r.erase(s, end))
+}
+
+// searchBehind finds the whole records behind the end of the chain. It reads the rest of a segment
+// only once, however many gaps there are.
+func (r *replay) searchBehind(s *segment) (err error) {
+	if !r.searched {
+		if r.behind, err = r.leftovers(s); err != nil {
+			return fmt.Errorf("disk: reading %s behind %d: %w", s.name, r.off, err)
+		}
+		r.searched = true
+	}
+	for len(r.behind) > 0 && r.behind[0].off < r.off {
+		r.behind = r.behind[1:]
+	}
+	return nil
+}
+
+// resumeBehind continues at the first whole record behind the damage.
+func (r *replay) resumeBehind(s *segment, damage error) error {
+	f := r.behind[0]
+	if r.gap == nil || f.lsn == r.want {
+		return damage
+	}
+	size := f.off - r.off - int64(f.lsn-r.want)*frameBytes
+	r.off, r.batch, s.marks = f.off, f.off, append(s.marks, mark{f.lsn, f.off})
+	return r.skip(Gap{First: r.want, Next: f.lsn, Bytes: size, Err: damage})
+}
+
+func (r *replay) skip(g Gap) error {
+	r.log.gaps, r.want = errors.Join(r.log.gaps, g.Err), g.Next
+	return r.gap(g)
 }
 
 // erase overwrites what a torn batch left behind its tear, so that none of it can follow a record

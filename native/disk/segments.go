@@ -21,7 +21,14 @@ func (l *Log) openFiles() error {
 		return err
 	}
 	var found bool
-	if l.disk, found, err = readManifest(l.fs); err != nil {
+	l.disk, found, err = readManifest(l.fs)
+	if l.opt.SkipDamagedHeads && errors.As(err, new(*CorruptError)) && len(present) > 0 {
+		// Every header repeats the id. Only the loss of the newest segment at the same time would
+		// go unnoticed here, and the node's peers check for that.
+		id, _ := HeaderIn(l.fs)
+		l.disk, l.skipped, err = manifest{id, present[0], present[len(present)-1]}, err, nil
+	}
+	if err != nil {
 		return err
 	}
 	if !found {

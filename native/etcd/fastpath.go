@@ -157,7 +157,16 @@ func (w *started) Flush() {
 // Answer is node.Waiter's.
 func (w *started) Answer(answer []byte, err error) {
 	if err == nil && w.op == kv.OpRange {
-		answer, err = w.replica.Peek(w.command)
+		var read bool
+		if answer, read = w.replica.TryPeek(w.command); !read {
+			// A slow command may hold the store, and other calls need this goroutine.
+			w.handedOn = true
+			go func() {
+				w.finish(w.replica.Peek(w.command))
+				w.Flush()
+			}()
+			return
+		}
 	}
 	if len(answer) < largeAnswer {
 		w.finish(answer, err)

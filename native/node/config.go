@@ -104,6 +104,7 @@ type Config struct {
 	// that is dialed.
 	WitnessSecretFile string
 
+	largeBytes int64 // replaces largeStoreBytes in tests
 	// adjust, if it is not nil, changes the engine's settings. Tests and the simulator set it.
 	adjust func(*base.Config)
 }

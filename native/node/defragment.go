@@ -34,7 +34,7 @@ func (n *Node) Defragment(ctx context.Context) error {
 func (n *Node) AwaitCompaction(ctx context.Context) error {
 	for m := n.machine; ; {
 		m.mu.Lock()
-		sweeping, changed := m.store.Sweeping(), m.change()
+		sweeping, changed := m.store.Sweeping() || m.dropped, m.change()
 		m.mu.Unlock()
 		if !sweeping {
 			return nil

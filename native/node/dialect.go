@@ -46,6 +46,7 @@ func dialect() base.Dialect {
 		Urgent: func(command []byte) bool { return kv.OpOf(command) == kv.OpLeaseKeepAlive },
 		Noop: kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
 			Range: kv.Range{Key: []byte{0}, CountOnly: true}}),
+		Released: true,
 	}
 }
 

@@ -148,7 +148,7 @@ func TestWhatIsMissingOrAnotherStoreIsDamage(t *testing.T) {
 		whole[f.Name] = f
 	}
 	covered := len(logs) > 1 && whole[logs[0]].LastSlot <= whole[snaps[1]].Slot
-	for name, starts := range map[string]bool{"DISK": false, logs[0]: covered,
+	for name, starts := range map[string]bool{"DISK": true, logs[0]: covered,
 		logs[len(logs)-1]: false, snaps[0]: true, snaps[1]: true} {
 		path := filepath.Join(dir, name)
 		for _, size := range []int{0, len(files[name]) / 2} {

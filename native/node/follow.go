@@ -70,10 +70,9 @@ func (n *Node) Follow(ctx context.Context, tell func(*kv.Store)) error {
 	}()
 	for {
 		// Each time: the store may have turned out to be wrong.
-		if err := n.engine.Obstacle(); err != nil {
+		if err := n.lockStore(); err != nil {
 			return err
 		}
-		m.mu.Lock()
 		stores, changed := append(f.kept, m.store.Clone()), m.change()
 		f.kept, f.revision = nil, m.store.Stats().Revision
 		m.mu.Unlock()

@@ -27,9 +27,8 @@ func requireRefused(t *testing.T, cfg Config, keys int64) {
 	require.NotEmpty(t, s.Damage)
 	require.Equal(t, keys, s.Store.Stats().Keys)
 
-	_, err = Open(cfg)
-	require.ErrorIs(t, err, paxos.ErrSnapshotNeeded)
-	require.ErrorAs(t, err, new(*disk.CorruptError))
+	cfg.Peers = map[paxos.NodeID]string{1: cfg.Peers[1], 9: freeAddress(t)} // nobody helps it
+	requireSalvaging(t, cfg)
 }
 
 func TestVotesThatASnapshotOverruledAreNeverExecuted(t *testing.T) {
@@ -71,6 +70,9 @@ func TestVotesThatASnapshotOverruledAreNeverExecuted(t *testing.T) {
 	requireRefused(t, c.config(1), 1)
 	require.NoError(t, os.Remove(installed))
 	requireRefused(t, c.config(1), 1)
+	c.start(1)
+	c.logged(1, "the damaged file has been replaced")
+	c.sameState()
 }
 
 // vote is the record of a put that was accepted in slot s.

@@ -34,8 +34,10 @@ func Open(c Config) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{cfg: cfg, machine: newStateMachine(cfg), metrics: newEtcdMetrics()}
+	n.machine.largeBytes = cmp.Or(c.largeBytes, largeStoreBytes)
 	n.quota.set(cmp.Or(c.QuotaBytes, DefaultQuotaBytes), c.MemoryBytes)
 	n.machine.compaction.auto = newSchedule(&c, 0)
+	cfg.Dialect.Load = n.machine.load
 	cfg.OnSync, cfg.OnPing = n.metrics.onSync, n.metrics.onRoundTrip
 	cfg.Dialect.RefuseForSpace, cfg.Dialect.Diverged = n.refuseQueued, n.onDiverged
 	terms := &n.machine.terms

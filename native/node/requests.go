@@ -63,12 +63,27 @@ func (n *Node) Read(ctx context.Context, command []byte) ([]byte, error) {
 
 // ReadLocal answers a read-only command from this node's state, however old, without talking to
 // anyone. The caller owns the response, command is borrowed. A large read delays nobody. The error
-// is ErrNotReady, as long as this disk has never held the state of the cluster, or ErrAstray.
+// is ErrAstray, or ErrNotReady while this disk has never held the state of the cluster or a large
+// store is being replaced by a snapshot.
 func (n *Node) ReadLocal(command []byte) ([]byte, error) {
-	if err := n.engine.Obstacle(); err != nil {
+	if err := n.lockStore(); err != nil {
 		return nil, err
 	}
-	return n.machine.clone().Read(command, nil), nil
+	store := n.machine.store.Clone()
+	n.machine.mu.Unlock()
+	return store.Read(command, nil), nil
+}
+
+// lockStore locks the store, unless clients must not be answered from it.
+func (n *Node) lockStore() error {
+	if err := n.engine.Obstacle(); err != nil {
+		return err
+	}
+	if n.machine.mu.Lock(); n.machine.dropped {
+		n.machine.mu.Unlock()
+		return ErrNotReady
+	}
+	return nil
 }
 
 // State returns a copy of this node's store, however old, and a channel that is closed when the
@@ -76,11 +91,10 @@ func (n *Node) ReadLocal(command []byte) ([]byte, error) {
 // caller's, and costs a few words; but each copy has later writes copy the parts of the trees that
 // they pass, so one that many share is better than many. The error is that of ReadLocal.
 func (n *Node) State() (store *kv.Store, changed <-chan struct{}, err error) {
-	if err := n.engine.Obstacle(); err != nil {
+	if err := n.lockStore(); err != nil {
 		return nil, nil, err
 	}
 	m := n.machine
-	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.store.Clone(), m.change(), nil
 }
@@ -95,7 +109,13 @@ func (n *Node) Auth() *kv.Auth { return n.machine.published.Load().auth }
 
 // Permits is kv.Store.Permits of this node's store, however old.
 func (n *Node) Permits(r *kv.Request) kv.Code {
-	n.machine.mu.Lock()
-	defer n.machine.mu.Unlock()
-	return n.machine.store.Permits(r)
+	m := n.machine
+	m.reloading.Lock() // the placeholder would permit everything
+	defer m.reloading.Unlock()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.dropped { // the node is stopping, because the snapshot could not be loaded
+		return kv.PermissionDenied
+	}
+	return m.store.Permits(r)
 }

@@ -2,7 +2,10 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"io"
+	"math"
+	"runtime"
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
@@ -36,7 +39,8 @@ func (m *stateMachine) snapshotBytes(t *kv.Stats) int64 {
 	return t.Bytes + versionBytes*t.Versions + leaseBytes*int64(t.Leases) + replies
 }
 
-// frozenStore writes a copy of the store to a snapshot, and tells written the size of its replies.
+// frozenStore writes a copy of the store to a snapshot once, and tells written the size of its
+// replies.
 type frozenStore struct {
 	store   *kv.Store
 	written func(replies int64)
@@ -45,7 +49,7 @@ type frozenStore struct {
 // WriteTo implements io.WriterTo.
 func (f frozenStore) WriteTo(w io.Writer) (size int64, err error) {
 	var chunk []byte
-	chunks, replies := f.store.Snapshot(), int64(0)
+	chunks, replies := f.store.IntoSnapshot(), int64(0)
 	for more := true; more; {
 		chunk, more = chunks.Append(chunk[:0])
 		n, err := w.Write(chunk)
@@ -62,13 +66,68 @@ func (f frozenStore) WriteTo(w io.Writer) (size int64, err error) {
 
 // loadedStore is the State of a base.Image.
 type loadedStore struct {
-	store   *kv.Store
-	replies int64 // an upper bound for their size in the snapshot
+	store   *kv.Store // nil if the snapshot was only verified
+	replies int64     // an upper bound for their size in the snapshot
 }
 
 // loadStore reads the store in a snapshot.
-func loadStore(r io.Reader) (base.Image, error) {
-	l := kv.NewLoader()
+func loadStore(r io.Reader) (base.Image, error) { return readStore(r, kv.NewLoader()) }
+
+// largeStoreBytes is the size from which a node does not hold two stores at once.
+const largeStoreBytes = 128 << 20
+
+// load is base.Dialect.Load for a running node. If its store is large, it only verifies the
+// snapshot, and Adopt reads it again when the old store is gone.
+func (m *stateMachine) load(r io.Reader) (base.Image, error) {
+	if weight(&m.published.Load().stats) < m.largeBytes {
+		return loadStore(r)
+	}
+	image, err := readStore(r, kv.NewVerifier())
+	if err == nil {
+		image.State.(*loadedStore).store = nil
+	}
+	return image, err
+}
+
+// Adopt implements base.Machine.
+func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
+	if image.State.(*loadedStore).store == nil {
+		m.reloading.Lock()
+		defer m.reloading.Unlock()
+		m.dropStore()
+		r, err := image.Open()
+		if err != nil {
+			return err
+		}
+		*image, err = loadStore(r)
+		if err = errors.Join(err, r.Close()); err != nil {
+			return fmt.Errorf("node: loading the snapshot of slot %d: %w", slot, err)
+		}
+	}
+	loaded := image.State.(*loadedStore)
+	m.BeginBatch()
+	defer m.EndBatch()
+	if !m.dropped {
+		m.keep(math.MaxInt64)
+	}
+	m.store, m.applied, m.dropped = loaded.store, slot, false
+	m.replies.Store(&measuredReplies{loaded.replies, slot})
+	return nil
+}
+
+// dropStore frees the store. Readers get ErrNotReady until there is another, and watches end,
+// because they hold copies.
+func (m *stateMachine) dropStore() {
+	m.mu.Lock()
+	m.store, m.dropped = kv.New(storeLimits), true
+	m.wake()
+	m.mu.Unlock()
+	// The first collection gives the watches time to end.
+	runtime.GC()
+	runtime.GC()
+}
+
+func readStore(r io.Reader, l *kv.Loader) (base.Image, error) {
 	size, err := io.Copy(l, r)
 	image := base.Image{Level: l.Level()}
 	if err != nil {

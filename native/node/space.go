@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"log/slog"
+	"math"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -70,7 +71,7 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 		n.tellFull(ctx, weight(&s))
 		return kv.AppendResponse(nil, &refusal), nil
 	}
-	if s.Bytes+added > n.machine.limit {
+	if s.Bytes+added > n.raiseAt() {
 		// If an older node is in the way, the store says that there is no room.
 		_ = n.engine.UseLevel(ctx, levelOfAlarms)
 	}
@@ -96,8 +97,21 @@ func adds(command []byte) bool {
 func (n *Node) hasSpace(s *kv.Stats, commandBytes int) bool {
 	// What is added cannot be longer than the command.
 	most := int64(commandBytes) + leaseBytes
-	return s.Alarms.NoSpace == 0 && n.hasRoom(s, most) && s.Bytes+most <= n.machine.limit &&
+	return s.Alarms.NoSpace == 0 && n.hasRoom(s, most) && s.Bytes+most <= n.raiseAt() &&
 		!n.engine.Space().Wanted()
+}
+
+// raiseAt returns the size of the store from which its own limit must be lifted by a feature level.
+// If the quota is larger, that happens early, because commands in flight are not counted yet.
+func (n *Node) raiseAt() int64 {
+	limit := n.machine.limit
+	switch q := n.quota.configured; {
+	case n.machine.published.Load().level >= levelOfAlarms:
+		return math.MaxInt64
+	case q < 0 || q > limit:
+		return limit - limit/8
+	}
+	return limit
 }
 
 // tellFull has all nodes refuse what this one has no room for.

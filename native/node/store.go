@@ -3,7 +3,6 @@ package node
 import (
 	"bytes"
 	"io"
-	"math"
 	"sync"
 	"sync/atomic"
 
@@ -22,6 +21,10 @@ type stateMachine struct {
 	store     *kv.Store
 	changed   chan struct{} // closed when the store changes next; nil if nobody waits for that
 	followers []*follower
+	dropped   bool // store is a placeholder, while a large snapshot is loaded
+
+	reloading  sync.Mutex // is held during that time
+	largeBytes int64
 
 	published atomic.Pointer[published]
 	replies   atomic.Pointer[measuredReplies]
@@ -63,6 +66,11 @@ func (m *stateMachine) EndBatch() {
 	if was := m.published.Swap(now); was.stats.Alarms != now.stats.Alarms {
 		logAlarms(m.cfg.Logger, now.stats.Alarms)
 	}
+	m.wake()
+}
+
+// wake releases those who wait for a change. The caller holds mu.
+func (m *stateMachine) wake() {
 	if m.changed != nil {
 		close(m.changed)
 		m.changed = nil
@@ -108,17 +116,6 @@ func (m *stateMachine) Freeze(slot paxos.Slot) io.WriterTo {
 	return frozenStore{m.clone(), func(replies int64) {
 		m.replies.Store(&measuredReplies{replies, slot})
 	}}
-}
-
-// Adopt implements base.Machine.
-func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
-	loaded := image.State.(*loadedStore)
-	m.BeginBatch()
-	defer m.EndBatch()
-	m.keep(math.MaxInt64)
-	m.store, m.applied = loaded.store, slot
-	m.replies.Store(&measuredReplies{loaded.replies, slot})
-	return nil
 }
 
 // Tend implements base.Machine. It ends leases and compacts the store.

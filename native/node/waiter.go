@@ -32,12 +32,29 @@ func (n *Node) Work() { n.engine.Work() }
 // Peek is ReadLocal for a command that takes no time, as the read of one key. It makes no copy of
 // the store, so writes wait for it.
 func (n *Node) Peek(command []byte) ([]byte, error) {
-	if err := n.engine.Obstacle(); err != nil {
+	if err := n.lockStore(); err != nil {
 		return nil, err
 	}
-	const usual = 512 // bytes that hold most answers
-	dst := make([]byte, 0, usual)
-	n.machine.mu.Lock()
+	return n.peekLocked(command), nil
+}
+
+// TryPeek is Peek for a caller that must not wait for a command that is being executed. It reports
+// false if Peek might wait, or would return an error.
+func (n *Node) TryPeek(command []byte) (response []byte, ok bool) {
+	m := n.machine
+	if n.engine.Obstacle() != nil || !m.mu.TryLock() {
+		return nil, false
+	}
+	if m.dropped {
+		m.mu.Unlock()
+		return nil, false
+	}
+	return n.peekLocked(command), true
+}
+
+// peekLocked reads, and unlocks the store.
+func (n *Node) peekLocked(command []byte) []byte {
 	defer n.machine.mu.Unlock()
-	return n.machine.store.Read(command, dst), nil
+	const usual = 512 // bytes that hold most answers
+	return n.machine.store.Read(command, make([]byte, 0, usual))
 }

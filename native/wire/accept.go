@@ -27,6 +27,11 @@ func (t *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer t.untrack(c)
+	for i := range t.peers {
+		if p := t.peers[i].Load(); p != nil && versionOf(c.protocol()) > firstVersion {
+			p.expect()
+		}
+	}
 	hello, ok := t.handshake(c, r.RemoteAddr)
 	if !ok {
 		return

@@ -25,16 +25,18 @@ type peer struct {
 
 	writer atomic.Pointer[writer] // of the connection for data, if there is one of its own
 
-	mu      sync.Mutex
-	urls    []string // the first is dialed now or next
-	up      bool
-	data    bool // the connection for data is up, if there is one of its own
-	hello   Hello
-	rtt     time.Duration
-	why     string
-	whyData string
-	refused bool      // why is the reason of a refusal
-	stats   PeerStats // guarded by queue.mu
+	mu         sync.Mutex
+	urls       []string // the first is dialed now or next
+	up         bool
+	data       bool // the connection for data is up, if there is one of its own
+	hello      Hello
+	rtt        time.Duration
+	why        string
+	whyData    string
+	expectedAt time.Time // when expect last had the peer dialed
+	expected   bool      // the connection for data need not wait for the first one
+	refused    bool      // why is the reason of a refusal
+	stats      PeerStats // guarded by queue.mu
 }
 
 func newPeer(t *Peers, node uint8, url string) *peer {
@@ -52,6 +54,29 @@ func (p *peer) noteCall() {
 		case c <- struct{}{}:
 		default:
 		}
+	}
+}
+
+// expect has both connections dialed at once, because an unknown node is connecting and may be this
+// peer. That saves a node that returns three round trips. Two nodes that refuse each other would
+// call each other back for ever, so this happens only once in the longest pause.
+func (p *peer) expect() {
+	p.mu.Lock()
+	due := !p.up && !p.refused && time.Since(p.expectedAt) > backoffMost
+	if due {
+		p.expected, p.expectedAt = true, time.Now()
+	}
+	p.mu.Unlock()
+	if due {
+		p.noteCall()
+		p.wantData()
+	}
+}
+
+func (p *peer) wantData() {
+	select {
+	case p.dataWanted <- struct{}{}:
+	default:
 	}
 }
 
@@ -122,11 +147,13 @@ func (p *peer) runData() {
 	}
 }
 
-// takesData reports whether the peer is there, and takes a connection for data.
+// takesData reports whether the peer is expected, or is there and takes a connection for data.
 func (p *peer) takesData() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.up && p.hello.Purpose == ForUrgent
+	expected := p.expected
+	p.expected = false
+	return expected || p.up && p.hello.Purpose == ForUrgent
 }
 
 // connected notes a handshake. The lane for data opens with the first connection: its messages wait
@@ -148,10 +175,7 @@ func (p *peer) connected(hello Hello) {
 	p.stats.Connects++
 	p.queue.mu.Unlock()
 	if hello.Purpose == ForUrgent {
-		select {
-		case p.dataWanted <- struct{}{}:
-		default:
-		}
+		p.wantData()
 	}
 	if p.peers.cfg.OnHello != nil {
 		p.peers.cfg.OnHello(hello)

@@ -3,6 +3,7 @@
 //
 //	make bench-recovery
 //	go -C native/bench run ./recovery -only log,snapshot
+//	go -C native/bench run ./recovery -only memory    # needs 12 GiB, and is not run by default
 //
 // Each measurement runs once, on a new cluster of each program. The rate of the links limits the
 // total traffic into each node from both of its peers. Clients connect directly. It needs Linux.
@@ -63,15 +64,15 @@ func main() {
 func choose(names string) ([]measurement, error) {
 	const near, far = 60 * time.Millisecond, 160 * time.Millisecond
 	all := []measurement{fromLog(near), fromLog(far), fromSnapshot(near), fromSnapshot(far),
-		rollingRestart(), overload()}
+		rollingRestart(), overload(), peakMemory()}
 	var chosen []measurement
 	for name := range strings.SplitSeq(names, ",") {
 		named := slices.DeleteFunc(slices.Clone(all), func(m measurement) bool {
 			return m.name != name
 		})
 		if len(named) == 0 {
-			return nil, fmt.Errorf("unknown measurement %q: use log, snapshot, restart or overload",
-				name)
+			return nil, fmt.Errorf("unknown measurement %q: use log, snapshot, restart, overload "+
+				"or memory", name)
 		}
 		chosen = append(chosen, named...)
 	}

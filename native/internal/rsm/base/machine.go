@@ -105,6 +105,8 @@ type Dialect struct {
 	Held func(command []byte) bool
 	// Describe puts a command into a few words for traces.
 	Describe func(command []byte) string
+	// Noop is a command without effect.
+	Noop []byte
 
 	// The remaining fields are optional.
 
@@ -116,8 +118,8 @@ type Dialect struct {
 	// has not yet taken in a View with this value of Unserved. OnNote gets a peer's note.
 	Note   func(unserved paxos.Time) []byte
 	OnNote func(note []byte)
-	// Noop is a command without effect. It is needed only if released versions may be voters.
-	Noop []byte
+	// Released says that voters may run a release that writes its chosen prefix only with a vote.
+	Released bool
 	// RefuseForSpace returns the response to a command that must not be proposed while too few
 	// voters have disk space, or nil if it may be. A peer's command gets only a refusal.
 	RefuseForSpace func(command []byte) []byte

@@ -9,7 +9,7 @@ import (
 const (
 	// MinInFlight and MaxInFlight bound the bytes of one transfer that are on their way. The upper
 	// bound is half of a peer's lane for data, and fills 400 Mbit/s at a round trip of 160 ms.
-	MinInFlight = 512 << 10
+	MinInFlight = 1 << 20
 	MaxInFlight = 8 << 20
 
 	pacePeriod = 500 * paxos.Time(time.Millisecond)

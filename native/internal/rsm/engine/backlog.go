@@ -17,6 +17,7 @@ type backlog struct {
 	source   paxos.NodeID // the peer that is streaming entries here
 	sourceTo paxos.Slot   // its chosen prefix
 	sourceAt paxos.Time
+	asked    bool // fetchAtOnce has asked a peer
 }
 
 type heldMessage struct {
@@ -76,6 +77,19 @@ func (l *loop) feedBacklog(now paxos.Time) {
 			b.bytes, b.triedAt = b.bytes-len(first.encoded), untried
 		}
 	}
+}
+
+// fetchAtOnce asks the first peer that a restarted node reaches for whatever it has missed. The
+// replica would wait for a heartbeat, which takes two more round trips.
+func (l *loop) fetchAtOnce(from paxos.NodeID) {
+	r := l.replica
+	if l.backlog.asked || !l.founding.Announced() ||
+		!(l.peers.Connected() & l.peers.Current).Has(from) {
+		return
+	}
+	l.backlog.asked = true
+	l.send(&paxos.Message{Kind: paxos.Fetch, From: l.cfg.Node, To: from, Life: r.Life(),
+		Era: r.Era().Era, Span: paxos.Span{Lo: r.Prefix() + 1, Hi: paxos.Forever}})
 }
 
 // fetchFrom returns the peer to ask for entries. The replica asks whichever it has heard last, and

@@ -33,7 +33,7 @@ func (n *Node) Change(ctx context.Context, c member.Change,
 	if _, err := call.Wait(ctx, n.cfg.Env, nil); err != nil {
 		return paxos.Governed{}, err
 	}
-	if c.Op != member.Lead && n.cfg.Dialect.Noop != nil {
+	if c.Op != member.Lead && n.cfg.Dialect.Released {
 		n.flushOlderVoters(ctx)
 	}
 	return change.Governed(), nil

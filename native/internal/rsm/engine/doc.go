@@ -22,6 +22,7 @@
 //	status     status, troubles, metrics, trace events, the flight recorder
 //	request    commands, reads and changes that wait: batching, forwarding, retries, deadlines
 //	peer       addresses, admission, bootstrap, link measurement, the witness, state comparison
+//	salvage    fetching from peers what a damaged directory lacks at a start
 //	storage    the journal, when to write snapshots, free space, entries for peers, repair, replay
 //	apply      the queue in front of the state machine
 //	snapshot   snapshot files, and their transfer
@@ -76,6 +77,7 @@
 //	... and keeps them until its replica has room          backlog.go              feedBacklog
 //	damage is found                                        ../storage/scrub.go     step
 //	... and the files are replaced from memory             ../storage/repair.go    work
+//	... or, at a start, from the peers                     salvage.go              beginSalvage
 //	a peer's snapshot replaces the state                   loop.go                 install
 //	... and a start without it is refused                  ../storage/installs.go  check
 //	a disk may connect, or not                             ../peer/roster.go       Judge
@@ -168,8 +170,8 @@
 // When the log has grown by Config.SnapshotBytes, and by half of the state's size, the machine
 // freezes its state and a job writes that beside the log. Two snapshots are kept, and the log from
 // the older one on. A segment is removed when its records name no later slot, which the header of
-// the next segment says. A node starts from the newest sound snapshot that the log reaches back to,
-// and refuses to start if there is none.
+// the next segment says. A node starts from the newest sound snapshot that the log reaches back to.
+// If there is none, it fetches one from a peer before it votes (package salvage).
 //
 // A peer that lacks released entries is offered the newest snapshot, and asks for the file piece by
 // piece. It installs the snapshot when all of it is durable and has been read back. Its own log may

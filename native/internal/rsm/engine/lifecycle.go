@@ -56,6 +56,9 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 		return nil, errors.Join(err, l.storage.Close())
 	}
 	l.addresses.Load()
+	if l.salvage != nil {
+		l.fail(l.storage.Forget())
+	}
 	l.reporter.Refresh(l.machine, base.Closed(l.readiness.Reached()), false)
 	if lost := l.peers.Unlocated(); len(lost) > 0 {
 		cfg.Logger.Warn("no address is known of some members, so this node waits for them to "+
@@ -85,12 +88,12 @@ func newLoop(n *Node, m base.Machine) (l *loop, err error) {
 	l = &loop{cfg: cfg, turn: base.NewTurn(cfg), inbox: n.inbox, replica: recording.New(cfg.Logger),
 		spare: new(batch), wakeAt: paxos.Never,
 		arena: make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
-	l.cancel = n.stop
+	l.cancel, l.stopped, l.state = n.stop, n.stopped.Done(), m
 	l.finish = func(err error) { cfg.Env.Go(func() { n.finish(err) }) }
 	l.replica.Observer = cfg.Observer
 	l.sent = l.turn.Random.Uint32() // a trace tells its messages from those of the last process
 	l.machine = apply.NewQueue(cfg, l.turn, l.replica, m)
-	l.storage, err = storage.Open(cfg, l.turn, l.replica, l.machine, n.stopped.Done())
+	l.storage, err = storage.Open(cfg, l.turn, l.replica, l.machine, l.stopped)
 	if err != nil {
 		return nil, err
 	}
@@ -102,10 +105,8 @@ func newLoop(n *Node, m base.Machine) (l *loop, err error) {
 	l.copies = peer.NewCopies(l.peers, incarnation)
 	l.addresses = peer.NewAddressBook(l.peers, l.roster, l.storage)
 
-	// A piece of a snapshot that is lost is asked for again.
-	send := func(to paxos.NodeID, f []byte) { _ = l.peers.Network.Send(uint8(to), wire.Bulk, f) }
-	l.supplier = l.storage.NewSupplier(send, l.onSupplied)
-	l.fetcher = snapshot.NewFetcher(l.storage.Files, l.turn, send, l.install)
+	l.supplier = l.storage.NewSupplier(l.sendBulk, l.onSupplied)
+	l.fetcher = snapshot.NewFetcher(l.storage.Files, l.turn, l.sendBulk, l.install)
 
 	l.reads = request.NewReads(l.peers, &l.clients, l.machine)
 	l.proposals = request.NewProposals(l.reads, l.machine, l.storage)
@@ -142,7 +143,7 @@ func (l *loop) restart() error {
 		return err
 	}
 	if err := l.storage.Replay(paxos.Forever); err != nil {
-		return l.cfg.WithDir(err)
+		return l.cfg.WithDir(l.beginSalvage(err))
 	}
 	l.turn.Begin(l.cfg.Env.Now()) // the replay may have taken long
 	if damage := l.storage.Damage(); damage != nil {
@@ -175,8 +176,9 @@ type ending struct {
 	answered bool  // all requests have been answered
 	finished bool
 
-	cancel func()
-	finish func(error) // is called once, when no job is left
+	cancel  func() // closes stopped
+	stopped <-chan struct{}
+	finish  func(error) // is called once, when no job is left
 }
 
 // fail stops the node if err is not nil.
@@ -235,6 +237,9 @@ func (l *loop) answerAll() {
 func (n *Node) finish(err error) {
 	l := n.loop
 	l.fetcher.Close()
+	if l.salvage != nil {
+		l.salvage.Close()
+	}
 	if l.flight != nil {
 		l.flight.Store.Close()
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/internal/rsm/request"
+	"github.com/synodlab/synod/native/internal/rsm/salvage"
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 	"github.com/synodlab/synod/native/internal/rsm/status"
 	"github.com/synodlab/synod/native/internal/rsm/storage"
@@ -31,6 +32,9 @@ type loop struct {
 	storage  *storage.Storage
 	supplier *storage.Supplier
 	fetcher  *snapshot.Fetcher
+	state    base.Machine     // the machine itself, which only jobs may call
+	salvage  *salvage.Salvage // nil unless the log lacks data that must come from the peers
+	salvaged string           // the failure that the last salvage was for
 
 	peers     *peer.Peers
 	roster    *peer.Roster
@@ -108,11 +112,17 @@ func (l *loop) advance(b *batch) error {
 		l.peers.NoteHello(&b.hellos[i])
 		l.roster.Meet(&b.hellos[i])
 		l.statusAt = now // tell the others at once where the node is
+		if l.salvage != nil {
+			continue // the replica is not open, but the cluster is founded
+		}
 		if err := l.begin(l.founding.OnHello(&b.hellos[i])); err != nil {
 			return err
 		}
+		l.fetchAtOnce(paxos.NodeID(b.hellos[i].Node))
 	}
-	if err := l.receive(now, b); err != nil {
+	if l.salvage != nil {
+		l.advanceSalvage(b)
+	} else if err := l.receive(now, b); err != nil {
 		return err
 	}
 	l.changes.Work(now)
@@ -172,7 +182,7 @@ func (l *loop) workReplica(now paxos.Time) {
 // startJobs lets each part start its job.
 func (l *loop) startJobs() {
 	r := l.replica
-	l.supplier.Work()
+	l.supplier.Work(l.peers.Connected)
 	l.writeRecording()
 	if l.storage.Work(); l.storage.Space.Changed() {
 		l.statusAt = 0
@@ -246,7 +256,8 @@ func (l *loop) drain() {
 	l.events.Role(l.replica)
 }
 
-// send queues a message. Heartbeats and elections use the lane that never waits for data (B-54).
+// send queues a message. Heartbeats, elections and fetches use the lane that never waits for data
+// (B-54).
 func (l *loop) send(m *paxos.Message) {
 	l.machine.LimitHeartbeat(m)
 	if m.Kind == paxos.Fetch {
@@ -260,7 +271,8 @@ func (l *loop) send(m *paxos.Message) {
 		return
 	}
 	lane := wire.Bulk
-	if m.Kind == paxos.Beat || m.Kind == paxos.Prepare || m.Kind == paxos.Nack {
+	if m.Kind == paxos.Beat || m.Kind == paxos.Prepare || m.Kind == paxos.Nack ||
+		m.Kind == paxos.Fetch {
 		lane = wire.Urgent
 	}
 	f := frame.AppendMessage(l.peers.Buf[:0], l.peers.Tag, number, m)
@@ -269,6 +281,11 @@ func (l *loop) send(m *paxos.Message) {
 	} else {
 		l.peers.Send(m.To, lane, f)
 	}
+}
+
+// sendBulk sends a frame from any goroutine. A peer that does not get it asks again.
+func (l *loop) sendBulk(to paxos.NodeID, f []byte) {
+	_ = l.peers.Network.Send(uint8(to), wire.Bulk, f)
 }
 
 // write queues the records for the journal's next job.
@@ -374,6 +391,10 @@ func (l *loop) checkConfiguration() {
 // status and metrics.
 func (l *loop) report() {
 	all := l.peers.Network.Status()
+	if l.salvage != nil {
+		l.reporter.Report(all) // the members are not known, so no address is dropped or kept
+		return
+	}
 	if !l.replica.IsOpen() {
 		l.founding.AskGenesis()
 	}

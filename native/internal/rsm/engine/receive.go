@@ -69,6 +69,8 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 		l.copies.OnHolds(p.from, &f.Holds)
 	case frame.Note:
 		l.onNote(f.Body)
+	case frame.Fill:
+		l.fill(f.Index)
 	case frame.Condition:
 		l.onCondition(p.from, f.Flags)
 	case frame.AboutAbsent:

@@ -36,6 +36,7 @@
 //	17 note               what the sender's machine tells that of the receiver
 //	18 timed forward      milliseconds that the client will still wait (4), then as in "forward";
 //	                      0 withdraws the command
+//	19 fill               slot (8): the sender cannot vote until every slot up to it is chosen
 package frame
 
 import (
@@ -71,6 +72,7 @@ const (
 	Condition
 	Note
 	TimedForward
+	Fill
 	kinds
 )
 
@@ -170,6 +172,11 @@ func AppendNote(dst []byte, t Tag, note []byte) []byte {
 	return append(begin(dst, Note, t), note...)
 }
 
+// AppendFill appends the request that the leader use all slots up to the given one.
+func AppendFill(dst []byte, t Tag, to paxos.Slot) []byte {
+	return le.AppendUint64(begin(dst, Fill, t), uint64(to))
+}
+
 // AppendForwardResult appends the fate of a command that was forwarded.
 func AppendForwardResult(dst []byte, t Tag, id ID, f Fate) []byte {
 	return append(appendID(begin(dst, ForwardResult, t), id), byte(f))
@@ -218,7 +225,7 @@ type Frame struct {
 	Ballot       paxos.Ballot
 	ID           ID
 	Fate         Fate
-	Index        paxos.Slot // that a read must wait for
+	Index        paxos.Slot // that a read must wait for, or that ends a fill
 	Taken        bool       // Index was confirmed; else the leader must be asked again
 	Snapshot     paxos.Slot // whose file is meant
 	Size         int64      // of that file
@@ -250,6 +257,8 @@ func Decode(b []byte) (f Frame, err error) {
 		f.TimeLeft = time.Duration(le.Uint32(b[head:])) * time.Millisecond
 		f.Ballot = paxos.Ballot(le.Uint64(b[head+4:]))
 		f.ID, f.Body = decodeID(b[head+12:]), b[forwardHead+4:]
+	case f.Kind == Fill && len(b) == head+8:
+		f.Index = paxos.Slot(le.Uint64(b[head:]))
 	case f.Kind == Condition && len(b) == head+1:
 		f.Flags = Flags(b[head])
 	case f.Kind == ForwardResult && len(b) == forwardResultSize:

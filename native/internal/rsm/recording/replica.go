@@ -76,6 +76,13 @@ func (r *Replica) RecordTo(name string) error { return r.file.begin(name) }
 // Close ends the recording, and returns the error that ended it before, if one did.
 func (r *Replica) Close() error { return r.file.close() }
 
+// Forget drops a replica that was not started, and ends its recording. Open may be called again.
+func (r *Replica) Forget() error {
+	err := r.file.close()
+	r.State, r.replica, r.file = nil, nil, file{logger: r.file.logger}
+	return err
+}
+
 // BeginExcerpt records in x the replica as it is now, which is after Start, and all that follows.
 // epoch is that of [paxos.Excerpt.Resume].
 func (r *Replica) BeginExcerpt(x *paxos.Excerpt, epoch int64) {

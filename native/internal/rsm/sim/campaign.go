@@ -30,14 +30,13 @@ type Report struct {
 	// Fingerprint combines the hashes of the runs, in whichever order they have ended.
 	Fingerprint uint64
 	Faults      map[string]int64
-	Expected    map[string][]uint64 // the seeds that show each expected failure, in order
-	Failed      []*Result           // in the order of their seeds
+	Failed      []*Result // in the order of their seeds
 }
 
 // Run runs the campaign. Without KeepGoing, it reports only the lowest seed that fails.
 func (c *Campaign) Run(ctx context.Context, run func(seed uint64) *Result) *Report {
 	r := &c.report
-	r.Faults, r.Expected = map[string]int64{}, map[string][]uint64{}
+	r.Faults = map[string]int64{}
 	var workers sync.WaitGroup
 	for range cmp.Or(c.Workers, runtime.GOMAXPROCS(0)) {
 		workers.Go(func() {
@@ -54,9 +53,6 @@ func (c *Campaign) Run(ctx context.Context, run func(seed uint64) *Result) *Repo
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, seeds := range r.Expected {
-		slices.Sort(seeds)
-	}
 	slices.SortFunc(r.Failed, func(a, b *Result) int { return cmp.Compare(a.Seed, b.Seed) })
 	if !c.KeepGoing && len(r.Failed) > 1 {
 		r.Failed = r.Failed[:1]
@@ -86,9 +82,6 @@ func (c *Campaign) add(x *Result) {
 	r.Fingerprint += x.Hash
 	for name, count := range x.Faults {
 		r.Faults[name] += int64(count)
-	}
-	for _, name := range x.Expected {
-		r.Expected[name] = append(r.Expected[name], x.Seed)
 	}
 	if x.Failure != nil {
 		r.Failed = append(r.Failed, x)

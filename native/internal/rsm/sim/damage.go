@@ -3,10 +3,7 @@ package sim
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"fmt"
-	"hash/crc32"
-	"slices"
 	"strings"
 	"time"
 
@@ -61,49 +58,12 @@ func (w *World) flipAnyBit(_ *Process, down time.Duration) {
 	}
 }
 
-// flip flips a bit of a file's contents, and notes how to undo that.
+// flip flips a bit of a file's contents.
 func (w *World) flip(m *Machine, name string, b []byte, at int) {
 	w.note(m.ID, fmt.Sprintf("has a flipped bit in %s, byte %d", name, at))
 	w.disturb(w.Plan.Duration)
-	bit := byte(1) << w.Random.IntN(8)
-	b[at] ^= bit
-	around := b[max(at-16, 0) : at+1]
-	damaged := bytes.Clone(around)
-	m.damage = append(m.damage, func() {
-		if bytes.Equal(around, damaged) { // otherwise the place has been written again
-			b[at] ^= bit
-		}
-	})
-}
-
-// flipRecord damages a record on each of several nodes, but never the same slot twice.
-func (w *World) flipRecord(p *Process, down time.Duration) {
-	names := p.machine.disk.Names()
-	segments := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		return !strings.HasPrefix(name, "log-")
-	})
-	name := Pick(w.Random, segments...)
-	p.machine.disk.Edit(name, func(b []byte) {
-		all := recordsOf(b)
-		if len(all) == 0 || !w.operator.founded {
-			return
-		}
-		r := Pick(w.Random, all...)
-		var rec paxos.Record
-		arena := make([]paxos.Entry, w.Plan.Limits.BatchEntries)
-		if _, err := paxos.DecodeRecord(b[r.lo+frameBytes:r.hi], &rec, arena); err != nil ||
-			rec.Kind != paxos.Accepted || name == lastSegment(names) && inLastBatch(b, r.lo) ||
-			slices.ContainsFunc(w.operator.damagedSlots, func(s paxos.Span) bool {
-				return s.Lo < rec.Span.Hi && rec.Span.Lo < s.Hi
-			}) {
-			return
-		}
-		w.operator.damagedSlots = append(w.operator.damagedSlots, rec.Span)
-		w.flip(p.machine, name, b, r.lo+w.Random.IntN(r.hi-r.lo))
-	})
-	if w.Chance(2) {
-		w.crash(p, down)
-	}
+	b[at] ^= 1 << w.Random.IntN(8)
+	m.damaged = true
 }
 
 // damageInstall sets a trap that chance would rarely spring. A victim holds votes that were never
@@ -179,48 +139,4 @@ func newestSnapshot(m *Machine) (newest string) {
 		}
 	}
 	return newest
-}
-
-// The rest reads segments by the table in the documentation of package disk.
-
-const frameBytes = 20
-
-// record is the place of a record with its frame, and its index in its batch.
-type record struct{ lo, hi, index int }
-
-func lastSegment(names []string) (last string) {
-	for _, name := range names {
-		if strings.HasPrefix(name, "log-") {
-			last = name
-		}
-	}
-	return last
-}
-
-// recordsOf returns the records of a segment, up to the first that is damaged.
-func recordsOf(b []byte) (all []record) {
-	const block, fixedHeader = 4096, 56
-	le, castagnoli := binary.LittleEndian, crc32.MakeTable(crc32.Castagnoli)
-	at := (fixedHeader + int(le.Uint32(b[52:])) + 4 + block - 1) &^ (block - 1)
-	for at+frameBytes <= len(b) {
-		end := at + frameBytes + int(le.Uint32(b[at+4:]))
-		if end > len(b) || le.Uint32(b[at:]) != crc32.Update(le.Uint32(b[48:]), castagnoli,
-			b[at+4:end]) {
-			break
-		}
-		all, at = append(all, record{at, end, int(le.Uint32(b[at+16:]))}), end
-	}
-	return all
-}
-
-// inLastBatch reports whether a byte of the newest segment belongs to its last batch. This is the
-// one place that the fault model excludes. A segment that is already damaged is read only up to the
-// damage; the node cannot start with it whatever else happens to it.
-func inLastBatch(b []byte, at int) bool {
-	all := recordsOf(b)
-	if len(all) == 0 {
-		return false
-	}
-	last := all[len(all)-1]
-	return all[len(all)-1-last.index].lo <= at && at < last.hi
 }

@@ -51,7 +51,8 @@ var faults = []fault{
 	{"flipped bit", damagesMinority, (*World).flipAnyBit},
 	{"lost disk", damagesMinority, (*World).loseDisk},
 	{"damaged snapshot after an install", damagesMinority, (*World).damageInstall},
-	{"damaged record", damagesRecords, (*World).flipRecord},
+	{"damaged record", damagesRecords, (*World).flipOldVote},
+	{"damaged records everywhere", damagesRecords, (*World).flipRecentVotes},
 }
 
 func faultNamed(name string) fault {

@@ -44,7 +44,7 @@ func (o *observer) Opened(c *paxos.Config, r *paxos.Replica) {
 	if h.checker == nil {
 		h.checker = invariant.New(&c.Genesis)
 	}
-	o.disk, o.replica, o.checker = c.Disk, r, h.checker
+	o.disk, o.replica, o.checker, o.replayed = c.Disk, r, h.checker, nil
 }
 
 // Replayed keeps a record until the start succeeds. The checker would take it for durable, but a

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/memfs"
@@ -46,7 +49,7 @@ func (w *World) supervise() {
 			w.start(m)
 		case p == nil || !p.Serves():
 		case base.Closed(p.Engine.Done()):
-			w.Fail("stopped", "node %d has stopped by itself: %v", m.ID, p.Engine.Err())
+			w.onStop(p)
 		default:
 			if w.Chance(20) {
 				p.checkHealth()
@@ -90,6 +93,17 @@ func (w *World) describeNodes() (text string) {
 	return text
 }
 
+// onStop handles a node that has stopped by itself. That is justified only if its start found more
+// damage after a salvage.
+func (w *World) onStop(p *Process) {
+	err := p.Engine.Err()
+	if !errors.As(err, new(*disk.CorruptError)) {
+		w.Fail("stopped", "node %d has stopped by itself: %v", p.ID(), err)
+	}
+	w.kill(p, 0)
+	w.onFailedStart(p.machine, err)
+}
+
 // onFailedStart does what the manual says about a node that does not start.
 func (w *World) onFailedStart(m *Machine, err error) {
 	w.note(m.ID, "does not start")
@@ -97,27 +111,18 @@ func (w *World) onFailedStart(m *Machine, err error) {
 	m.startAt = w.now + time.Second
 	switch {
 	case disk.Full(err): // it waits for space
-	case len(m.damage) == 0 || !errors.As(err, new(*disk.CorruptError)):
+	case !m.damaged || !errors.As(err, new(*disk.CorruptError)):
 		w.Fail("start", "node %d does not start: %v", m.ID, err)
-	case !w.has("damaged record"):
-		w.Expect(DamagedStart)
+	case w.has("damaged record"):
+		w.Fail("start", "node %d does not salvage a record that its peers have: %v", m.ID, err)
+	default: // it may have lost a promise, or cannot tell whose disk this is
 		w.wipe(m)
-	case w.healed:
-		// Emptying a directory is safe only on a minority, so the files are restored instead.
-		down := len(w.active()) - len(w.processes())
-		if w.Expect(DamagedStart); 2*down >= w.Plan.Nodes {
-			w.Expect(ScatteredDamage)
-		}
-		for _, undo := range slices.Backward(m.damage) {
-			undo()
-		}
-		m.damage = nil
 	}
 }
 
 func (w *World) wipe(m *Machine) {
 	w.note(m.ID, "gets an empty disk")
-	m.disk, m.damage, m.wiped = memfs.New(diskBytes), nil, true
+	m.disk, m.damaged, m.wiped = memfs.New(diskBytes), false, true
 }
 
 // change runs a change of the members at a random node, unless one is in progress.
@@ -174,8 +179,13 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 			_ = p.member(ctx, r) // any outcome will do
 		default:
 			w.note(target.ID(), "is to be removed")
-			if p.member(ctx, r) == nil {
-				w.After(0, func() { w.retire(target.machine, down) })
+			m := target.machine
+			m.removals++
+			switch err := p.member(ctx, r); {
+			case err == nil:
+				w.After(0, func() { w.retire(m, down) })
+			case status.Code(err) == codes.FailedPrecondition:
+				m.removals-- // it was refused, so it must never take effect
 			}
 		}
 	})
@@ -237,6 +247,9 @@ func (w *World) probe() {
 	i := slices.IndexFunc(w.active(), func(m *Machine) bool { return !o.served.Has(m.ID) })
 	if i < 0 {
 		for _, p := range w.processes() {
+			if s := p.Engine.Status(); !s.Votes && s.Life != 0 && p.machine.removals == 0 {
+				w.Fail("members", "node %d was removed, though the request was refused", p.ID())
+			}
 			w.checkState(p)
 			w.service.Finish(p)
 		}

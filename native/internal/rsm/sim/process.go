@@ -18,16 +18,17 @@ import (
 type Machine struct {
 	ID paxos.NodeID
 
-	disk    *memfs.Disk
-	process *Process // nil while the machine is down
-	startAt time.Duration
-	join    bool // a new directory joins instead of founding
-	retired bool // it was removed, and is switched off for good
-	wiped   bool // its disk is new, and needs the old one's vote
+	disk     *memfs.Disk
+	process  *Process // nil while the machine is down
+	startAt  time.Duration
+	join     bool // a new directory joins instead of founding
+	retired  bool // it was removed, and is switched off for good
+	removals int  // the requests to remove it that were not refused
+	wiped    bool // its disk is new, and needs the old one's vote
 
 	stalledUntil, slowUntil time.Duration
-	damage                  []func() // each undoes a flipped bit
-	events                  []byte   // for the trace
+	damaged                 bool   // a bit of this disk was flipped
+	events                  []byte // for the trace
 }
 
 func (m *Machine) address() string { return fmt.Sprintf("node%d.test:2380", m.ID) }

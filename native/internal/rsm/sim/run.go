@@ -54,8 +54,7 @@ type Result struct {
 	Answers int64          // operations of clients that succeeded and were checked
 	Faults  map[string]int // how often each was injected
 
-	Failure  *Failure // nil if all checks have passed
-	Expected []string // the ExpectedFailures that occurred
+	Failure *Failure // nil if all checks have passed
 
 	// These are set only with Options.Trace.
 	Trace *flight.Trace
@@ -67,20 +66,6 @@ type Failure struct {
 	Name   string
 	At     time.Duration
 	Detail string
-}
-
-// The known failures.
-const (
-	DamagedStart    = "damage-keeps-a-node-from-starting"
-	ScatteredDamage = "damage-on-most-nodes-stops-the-cluster"
-)
-
-// ExpectedFailures describes each known failure.
-var ExpectedFailures = map[string]string{
-	DamagedStart: "a node that stops before it has repaired a file that it needs does not fetch " +
-		"it from its peers, and its disk must be replaced",
-	ScatteredDamage: "with different records damaged on most nodes, too few can start, although " +
-		"every entry still exists somewhere",
 }
 
 // Run runs one seed.
@@ -203,7 +188,7 @@ func (w *World) start(m *Machine) {
 		// The noop after a change of members is for older voters. It would hide a change that
 		// this version reports before it is durable.
 		if w.result.Seed%4 != 0 {
-			c.Dialect.Noop = nil
+			c.Dialect.Released = false
 		}
 		if w.options.Trace {
 			c.OnEvent = func(line []byte) { m.events = append(append(m.events, line...), '\n') }

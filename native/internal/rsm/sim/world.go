@@ -6,7 +6,6 @@ import (
 	"hash/crc32"
 	"math/rand/v2"
 	"runtime/debug"
-	"slices"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -137,17 +136,6 @@ func (w *World) Fail(name, format string, args ...any) {
 
 // Over reports whether the run has ended or failed.
 func (w *World) Over() bool { return w.over }
-
-// Expect reports a known failure. The run goes on.
-func (w *World) Expect(name string) {
-	if _, known := ExpectedFailures[name]; !known {
-		panic("sim: " + name + " is not an expected failure")
-	}
-	if !slices.Contains(w.result.Expected, name) {
-		w.result.Expected = append(w.result.Expected, name)
-	}
-	w.logf("expected failure: %s", name)
-}
 
 // CalmSince reports whether no fault, apart from overload, was active at any time since then.
 func (w *World) CalmSince(since time.Duration) bool { return w.disturbedAt < since }

@@ -155,6 +155,8 @@ func (f *Files) Skipped() []paxos.Slot { return f.skipped }
 // least. It passes over a damaged one if an older one will do; otherwise the error names the
 // damage. It returns nil if there is no snapshot and none is needed.
 func (f *Files) Recover(least, most paxos.Slot) (*State, error) {
+	f.skipped, f.damage = nil, nil
+	f.inventory.Store(new(Inventory))
 	all, err := f.files.List()
 	if err != nil {
 		return nil, err

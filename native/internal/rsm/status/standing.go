@@ -15,6 +15,8 @@ func (r *Reporter) whyNoVote() string {
 	case r.peers.Duplicate != "":
 		return "out: this data directory is a copy, or was copied, and the other one is in use: " +
 			"stop this process and remove " + r.cfg.Dir + " (" + r.peers.Duplicate + ")"
+	case r.storage.Repair.Salvaging():
+		return "" // the repair has its own text
 	case !p.IsOpen() && r.cfg.Join:
 		return "no genesis yet: no peer that belongs to the cluster has been met"
 	case !p.IsOpen():

@@ -105,7 +105,7 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 	s, state := &r.last, &machine.Summary
 	s.Hash, s.Level, s.Memo, s.Revision = state.Hash, state.Level, state.Memo, state.Revision
 	space := r.storage.Space
-	s.Ready, s.Updated = ready, r.peers.Turn.Wall
+	s.Applied, s.Ready, s.Updated = machine.Applied, ready, r.peers.Turn.Wall
 	// When all disks are full, clients must still reach some node to delete keys.
 	s.Stalled, s.Full = space.Stalled(), space.Full() && !space.Refuses()
 	if p := r.replica; p.IsOpen() {
@@ -116,8 +116,7 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 		}
 		s.Role, s.Leader = p.Role(), leader
 		s.Ballot, s.Promised = p.Ballot(), p.Promised()
-		s.Chosen, s.Applied = p.Prefix(), machine.Applied
-		s.Life, s.Votes = p.Life(), p.Votes()
+		s.Chosen, s.Life, s.Votes = p.Prefix(), p.Life(), p.Votes()
 		r.lag.note(r.peers.Turn.Now, p.Prefix(), r.peers.Known.LongestPrefix(), caughtUp)
 	}
 	s.Behind = !r.lag.current

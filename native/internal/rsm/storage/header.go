@@ -25,7 +25,7 @@ type Header struct {
 	Node   paxos.NodeID
 	Top    paxos.Slot
 	Name   string
-	record []byte
+	Format []byte // the encoded record
 }
 
 const headerFixed = 18
@@ -54,7 +54,7 @@ func ParseHeader(b []byte, magic string) (h Header, err error) {
 	}
 	n := headerFixed + int(b[17])
 	return Header{Node: paxos.NodeID(b[8]), Top: paxos.Slot(binary.LittleEndian.Uint64(b[9:])),
-		Name: string(b[headerFixed:n]), record: b[n:]}, nil
+		Name: string(b[headerFixed:n]), Format: b[n:]}, nil
 }
 
 // checkHeader checks that a data directory belongs to the configuration.

@@ -32,7 +32,7 @@ type Journal struct {
 	log     *disk.Log
 
 	filling       records
-	slots         slots
+	slots         Slots
 	status        disk.Status // after the last job
 	unwritten     int         // bytes of records that are not in the log yet
 	sinceSnapshot int64       // bytes of records since a snapshot was ordered
@@ -124,7 +124,7 @@ func (j *Journal) open() error {
 func (j *Journal) Add(rec *paxos.Record) {
 	f, lo := &j.filling, len(j.filling.data)
 	f.data = paxos.AppendRecord(f.data, rec)
-	j.slots.note(rec)
+	j.slots.Note(rec)
 	f.list = append(f.list, pendingRecord{lo, len(f.data), rec.LSN, j.slots.top})
 	size := len(f.data) - lo
 	j.unwritten += size

@@ -12,6 +12,11 @@ import (
 const repairText = "a file is damaged, and is being replaced from memory: do not restart this " +
 	"node until that is done"
 
+// salvageText is the trouble of a node that has found damage at its start.
+const salvageText = "a file is damaged, and this node does not vote until it has fetched the " +
+	"lost data from its peers. If that does not end although a majority of the other nodes is " +
+	"up, move the directory away, start the node with an empty one, and run `synod member replace`"
+
 // Repair replaces the files of a running node, one of which is damaged. Nothing has to be fetched,
 // because memory holds everything that the files say: the state, the promise and the open votes.
 //
@@ -22,28 +27,50 @@ type Repair struct {
 	Found  atomic.Uint64
 	Active atomic.Bool
 
-	s       *Storage
-	written bool       // the new snapshot has been ordered
-	nextAt  paxos.Time // the next step waits until then
+	s         *Storage
+	salvaging bool       // memory does not hold everything yet
+	written   bool       // the new snapshot has been ordered
+	nextAt    paxos.Time // the next step waits until then
 }
 
 // Begin begins a repair, unless one is in progress.
 func (k *Repair) Begin(damage error) {
-	if k.Active.Swap(true) {
-		return
+	if !k.Active.Load() {
+		k.report(repairText, damage)
+		k.EndSalvage()
 	}
+}
+
+// BeginSalvage notes that the node must fetch data from its peers before the repair can begin.
+func (k *Repair) BeginSalvage(damage error) {
+	k.report(salvageText, damage)
+	k.salvaging = true
+}
+
+// Salvaging reports whether the node is fetching lost data from its peers.
+func (k *Repair) Salvaging() bool { return k.salvaging }
+
+// EndSalvage begins to replace the files.
+func (k *Repair) EndSalvage() {
+	k.salvaging, k.written, k.nextAt, k.s.Journal.rollDue = false, false, 0, true
+}
+
+func (k *Repair) report(text string, damage error) {
 	why := damage.Error()
 	if known := (*disk.CorruptError)(nil); errors.As(damage, &known) {
 		why = known.Finding()
 	}
-	k.s.cfg.Logger.Error(repairText, "dir", k.s.cfg.Dir, "err", why)
+	k.s.cfg.Logger.Error(text, "dir", k.s.cfg.Dir, "err", why)
 	k.Found.Add(1)
-	k.written, k.nextAt, k.s.Journal.rollDue = false, 0, true
+	k.Active.Store(true)
 }
 
 // Trouble returns what an operator should know, or "".
 func (k *Repair) Trouble() string {
-	if k.Active.Load() {
+	switch {
+	case k.salvaging:
+		return salvageText
+	case k.Active.Load():
 		return repairText
 	}
 	return ""
@@ -61,6 +88,7 @@ func (k *Repair) work() {
 	case j.rollDue:
 	case j.first >= j.rolled.first && s.Files.Inventory().Alone():
 		k.Active.Store(false)
+		s.SideFiles.Keep(SalvagedFile, nil)
 		s.cfg.Logger.Warn("the damaged file has been replaced", "dir", s.cfg.Dir)
 	case s.queue.Applied >= j.rolled.top: // until then the old segments hold votes that count
 		k.nextAt = s.turn.Now + retryEvery

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
@@ -34,12 +35,19 @@ func (s *Storage) Replay(most paxos.Slot) error {
 	installs := &installCheck{replica: s.replica, base: files.Inventory().Newest,
 		skipped: files.Skipped()}
 	installs.history, _ = readHistory(log) // without the file, no record counts as marked
-	// resume goes on at a segment without the records before it, which the snapshot covers.
-	resume := func(at disk.Segment) error {
+	salvaged := s.salvagedGaps(installs.base)
+	// After lost records, the next header says what must be known of them. Until then the rest of a
+	// segment that the snapshot covers is skipped.
+	lost := first.First > 1
+	onHeader := func(at disk.Segment) error {
+		if !lost {
+			return nil
+		}
+		lost = false
 		h, err := ParseHeader(at.Head, s.cfg.Dialect.Magic)
 		if err == nil {
 			s.Journal.slots.top = max(s.Journal.slots.top, h.Top)
-			err = s.replayHeader(paxos.LSN(at.First-1), h.record)
+			err = s.replayHeader(paxos.LSN(at.First-1), h.Format)
 		}
 		pending := state
 		if state = nil; err != nil {
@@ -47,12 +55,17 @@ func (s *Storage) Replay(most paxos.Slot) error {
 		}
 		return s.replaySnapshot(pending)
 	}
-	if first.First > 1 {
-		if err := resume(first); err != nil {
-			return err
+	onGap := func(g disk.Gap) error {
+		if g.Next > covered && !slices.Contains(salvaged, gapOf(g)) {
+			return g.Err
 		}
+		lost = true
+		return nil
 	}
-	err = log.ReplayCovered(covered, resume, func(lsn uint64, b []byte) error {
+	err = log.ReplayWithGaps(onHeader, onGap, func(lsn uint64, b []byte) error {
+		if lost && (lsn < covered || !s.replica.IsOpen()) {
+			return nil
+		}
 		if err := s.replay(lsn, b, installs); err != nil {
 			return err
 		}
@@ -85,6 +98,16 @@ func (s *Storage) coveredBy(state *snapshot.State) (below uint64, err error) {
 // Damage returns the damage that Replay could do without, or nil.
 func (s *Storage) Damage() error { return errors.Join(s.Log.Skipped(), s.Files.Damage()) }
 
+// Identify opens the replica, if a replay has failed before that, and gives it a Format record.
+func (s *Storage) Identify(format []byte) error { return s.replayHeader(0, format) }
+
+// Forget undoes a replay that has failed, so that there can be another. The machine keeps its
+// state until that replay gives it a snapshot.
+func (s *Storage) Forget() error {
+	s.Genesis, s.Journal.slots, s.Journal.sinceSnapshot = nil, Slots{}, 0
+	return s.replica.Forget()
+}
+
 // replayHeader takes back what the header of a segment says of all that was before it.
 func (s *Storage) replayHeader(lsn paxos.LSN, b []byte) error {
 	if !s.replica.IsOpen() {
@@ -113,7 +136,7 @@ func (s *Storage) replayRecord(rec *paxos.Record) error {
 	if err := s.replica.Replay(rec); err != nil {
 		return fmt.Errorf("node: %v record %d of %s: %w", rec.Kind, rec.LSN, s.cfg.Dir, err)
 	}
-	s.Journal.slots.note(rec)
+	s.Journal.slots.Note(rec)
 	for more := true; more; {
 		_, more = s.queue.Drain()
 	}

@@ -50,7 +50,7 @@ func FuzzWritersAndHeadersThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
 		}
 		if h, err := ParseHeader(b, magic); err == nil {
 			c := base.Config{Node: h.Node, Cluster: h.Name, Dialect: base.Dialect{Magic: magic}}
-			require.Equal(t, b, appendHeader(nil, &c, h.Top, h.record))
+			require.Equal(t, b, appendHeader(nil, &c, h.Top, h.Format))
 		}
 	})
 }

@@ -99,13 +99,14 @@ func (k *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
 	}
 }
 
-// Work starts the job if there is anything to send.
-func (k *Supplier) Work() {
+// Work starts the job if there is anything to send. A stream waits for its connection, because a
+// peer's request may arrive before this node has dialed it.
+func (k *Supplier) Work(connected func() paxos.NodeSet) {
 	if k.job.Running() {
 		return
 	}
 	for i := range k.streams {
-		if s := &k.streams[i]; s.due {
+		if s := &k.streams[i]; s.due && connected().Has(paxos.NodeID(i)) {
 			k.queue = append(k.queue, k.nextRequest(s))
 		}
 	}
@@ -126,7 +127,7 @@ func (k *Supplier) nextRequest(s *stream) supplyRequest {
 	}
 	if !s.want.Snapshot {
 		for i := range paxos.Slot(min(w.supply.Span.Len(), uint64(count))) {
-			w.lsns = append(w.lsns, k.s.Journal.slots.of(s.next+i))
+			w.lsns = append(w.lsns, k.s.Journal.slots.Of(s.next+i))
 		}
 	}
 	return w

@@ -53,6 +53,12 @@ func readHistory(log *disk.Log) (h logHistory, err error) {
 	return h, nil
 }
 
+// MarkedFrom returns the record from which on the log marks every installed snapshot, or 0.
+func (s *Storage) MarkedFrom() uint64 {
+	h, _ := readHistory(s.Log) // without the file, no record counts as marked
+	return h.MarkedFrom
+}
+
 // writer is a wire.Writer.
 type writer struct {
 	Process uint64 `json:"process"`

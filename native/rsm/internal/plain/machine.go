@@ -69,6 +69,7 @@ func Dialect() base.Dialect {
 		MemoWasSet: func(response []byte) (bool, error) { return len(response) > 0, nil },
 		Held:       func(entry []byte) bool { return len(entry) > 0 && entry[0] == setMemo },
 		Describe:   func([]byte) string { return "command" },
+		Noop:       le.AppendUint16([]byte{raiseLevel}, 0),
 	}
 }
 

@@ -227,7 +227,9 @@ func remedy(d *node.Directory) string {
 	if d.Node != 0 {
 		number = fmt.Sprint(d.Node)
 	}
-	text := "No node starts here: it may have forgotten a vote."
+	text := "The node may have forgotten a vote. Start it: it tries to fetch the lost data from\n" +
+		"its peers, and does not vote until then. The rest applies if it refuses to start, or\n" +
+		"does not become ready."
 	if d.Differs {
 		text = "A machine computed wrongly, and clients may get wrong answers here: test its " +
 			"memory."

@@ -66,8 +66,7 @@ a disk in memory, and the store with its leases and watches. Power fails, bits f
 and fill up, clients overload a node, and members change. These runs are not scenarios, so a
 failure is not shrunk: it is written as a trace and a log, in the current directory, with a link
 that opens it in the page. The report has no table of messages, and --show describes a seed's
-cluster and faults in words. Expected failures are known limits that need an operator; they are
-listed by name, and do not fail the run.
+cluster and faults in words.
 
 A seed is the same run on every machine. Without --seeds, --for or --events the seeds are 1 to
 200; with --for alone they begin at a number that the clock gives. The report ends with the

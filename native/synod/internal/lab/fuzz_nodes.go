@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -22,18 +20,17 @@ import (
 
 // nodesReport is the result of `synod fuzz --whole-node`.
 type nodesReport struct {
-	First       uint64              `json:"first"`
-	Last        uint64              `json:"last"`
-	Runs        int64               `json:"runs"`
-	Events      int64               `json:"events"`
-	Answers     int64               `json:"answers"`
-	Virtual     int64               `json:"virtual_us"`
-	Elapsed     int64               `json:"elapsed_us"`
-	Fingerprint string              `json:"fingerprint"`
-	Faults      map[string]int64    `json:"faults"`
-	Expected    map[string][]uint64 `json:"expected_failures"` // the seeds that show each
-	Failures    []nodesFailure      `json:"failures"`
-	Passed      bool                `json:"passed"`
+	First       uint64           `json:"first"`
+	Last        uint64           `json:"last"`
+	Runs        int64            `json:"runs"`
+	Events      int64            `json:"events"`
+	Answers     int64            `json:"answers"`
+	Virtual     int64            `json:"virtual_us"`
+	Elapsed     int64            `json:"elapsed_us"`
+	Fingerprint string           `json:"fingerprint"`
+	Faults      map[string]int64 `json:"faults"`
+	Failures    []nodesFailure   `json:"failures"`
+	Passed      bool             `json:"passed"`
 }
 
 type nodesFailure struct {
@@ -78,7 +75,7 @@ func (f *fuzzFlags) runWholeNodes(ctx context.Context, c *fuzz.Config, out, log 
 		Runs: found.Runs, Events: found.Events, Answers: found.Answers,
 		Virtual: found.Virtual.Microseconds(), Elapsed: elapsed.Microseconds(),
 		Fingerprint: fmt.Sprintf("%016x", found.Fingerprint), Faults: found.Faults,
-		Expected: found.Expected, Failures: []nodesFailure{}, Passed: len(found.Failed) == 0}
+		Failures: []nodesFailure{}, Passed: len(found.Failed) == 0}
 	for i, x := range found.Failed {
 		failure := nodesFailure{Seed: x.Seed, Name: x.Failure.Name, Detail: x.Failure.Detail,
 			AtMillis: x.Failure.At.Milliseconds(), Command: f.repeatCommand(x.Seed)}
@@ -129,11 +126,6 @@ func (r *nodesReport) print(w io.Writer, speed string) {
 		r.First,
 		r.Last, r.Runs, r.Answers, speed, time.Duration(r.Elapsed/1000)*time.Millisecond,
 		r.Fingerprint)
-	for _, name := range slices.Sorted(maps.Keys(r.Expected)) {
-		seeds := r.Expected[name]
-		fmt.Fprintf(w, "expected failure %s (%d of the runs, first seed %d):\n  %s\n", name,
-			len(seeds), seeds[0], sim.ExpectedFailures[name])
-	}
 	for _, x := range r.Failures {
 		fmt.Fprintf(w, "\nFAILED seed %d at %v: %s: %s\n", x.Seed,
 			time.Duration(x.AtMillis)*time.Millisecond, x.Name, strings.TrimSpace(x.Detail))
@@ -147,6 +139,6 @@ func (r *nodesReport) print(w io.Writer, speed string) {
 		fmt.Fprintf(w, "repeat: %s\n", x.Command)
 	}
 	if r.Passed {
-		fmt.Fprintln(w, "nothing failed unexpectedly")
+		fmt.Fprintln(w, "nothing failed")
 	}
 }

@@ -2,9 +2,7 @@
 
 package serve
 
-import (
-	"syscall"
-)
+import "syscall"
 
 // openFiles is how many files this process may have open, as far as that matters here.
 func openFiles() int {

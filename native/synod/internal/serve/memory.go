@@ -17,7 +17,9 @@ const (
 	// otherwise. A large one is mostly pairs, which hold no pointers and cost the collector little.
 	spareGarbage = 64 << 20
 	leastPercent = 40
-	mostGarbage  = 4 * spareGarbage // once, when a store has ceased to grow
+	// Beside a large store, only largeGarbage is allowed, or largePercent if that is more.
+	largeGarbage, largePercent = 256 << 20, 10
+	mostGarbage                = 4 * spareGarbage // once, when a store has ceased to grow
 	// idleGarbage is how much of it a node keeps that has nothing to do.
 	idleGarbage = 16 << 20
 	// quietBytes is what a node allocates at most between two looks that has nothing to do.
@@ -95,8 +97,12 @@ func growthPercent(before, now usage) int {
 		return percent // it does not grow, or there is too little to judge by
 	}
 	garbage := max(allocated-min(now.live-before.live, allocated), 1)
-	// All may be garbage from now on: then it is mostGarbage, or as much as is in use.
-	most := max(mostGarbage*100/now.live, 100)
+	// All may be garbage from now on: then it is mostGarbage, or as much as is in use if the
+	// store is not large.
+	most := max(mostGarbage*100/now.live, uint64(percent))
+	if now.live < 2*mostGarbage {
+		most = max(most, 100)
+	}
 	return int(min(uint64(percent)*allocated/garbage, most))
 }
 
@@ -104,7 +110,9 @@ func growthPercent(before, now usage) int {
 // process for a moment to set it.
 func garbagePercent(live uint64) int {
 	const step, most = 20, 1600
-	return int(min(max(spareGarbage*100/max(live, 1)/step*step, leastPercent), most))
+	live = max(live, 1)
+	least := min(max(largeGarbage*100/live/5*5, largePercent), leastPercent)
+	return int(min(max(spareGarbage*100/live/step*step, least), most))
 }
 
 // look gives memory back when the node had much to do before and has nothing now, or when much

@@ -39,7 +39,8 @@ func TestMemoryIsGivenBackOnceAfterMuchWork(t *testing.T) {
 
 func TestASmallStoreIsCollectedNoMoreOftenThanALargeOne(t *testing.T) {
 	for live, percent := range map[uint64]int{
-		0: 1600, 1 << 20: 1600, 16 << 20: 400, 100 << 20: 60, 4 << 30: 40,
+		0: 1600, 1 << 20: 1600, 16 << 20: 400, 100 << 20: 60, 500 << 20: 40, 1 << 30: 25,
+		4 << 30: 10,
 	} {
 		require.Equal(t, percent, garbagePercent(live), live)
 	}
@@ -51,6 +52,6 @@ func TestAStoreThatGrowsIsCollectedAsSeldomAsItsGarbageAllows(t *testing.T) {
 		require.Equal(t, percent, growthPercent(usage{live: (200 - kept) * mib},
 			usage{live: 200 * mib, allocated: 100 * mib}), kept)
 	}
-	require.Equal(t, 100, growthPercent(usage{live: 1000 * mib},
+	require.Equal(t, 25, growthPercent(usage{live: 1000 * mib},
 		usage{live: 2000 * mib, allocated: 1000 * mib}))
 }

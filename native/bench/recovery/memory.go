@@ -1,0 +1,100 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+)
+
+const (
+	storeBytes = 2 << 30
+	// compactions is how often the history is compacted while all keys are rewritten once.
+	compactions = 32
+)
+
+// peakMemory fills the store, and then rewrites it three times. One follower misses the last two,
+// and has to install a snapshot in place of its own full store.
+func peakMemory() measurement {
+	quota := []string{"--quota-backend-bytes", strconv.Itoa(4 * storeBytes)}
+	return measurement{name: "memory", title: "Peak resident memory with 2 GiB of values",
+		flags: map[string][]string{"etcd": quota, "synod": quota}, measure: measureMemory}
+}
+
+func measureMemory(ctx context.Context, x *cluster) ([]figure, error) {
+	leader, err := x.Leader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	follower := followers(leader)[0]
+	if err := cmp.Or(rewrite(ctx, x, leader), rewrite(ctx, x, leader)); err != nil {
+		return nil, err
+	}
+	rewriting := max(x.peak(0), x.peak(1), x.peak(2))
+	if err := x.terminate(follower); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(rewrite(ctx, x, leader), rewrite(ctx, x, leader)); err != nil {
+		return nil, err
+	}
+	rewriting = max(rewriting, x.peak(leader))
+	target, err := x.revision(ctx, leader)
+	if err = cmp.Or(err, x.StartNode(ctx, follower)); err != nil {
+		return nil, err
+	}
+	for until := time.Now().Add(10 * time.Minute); ; time.Sleep(time.Second) {
+		if revision, _ := x.revision(ctx, follower); revision >= target {
+			break
+		}
+		if ctx.Err() != nil || time.Now().After(until) {
+			return nil, fmt.Errorf("node %d does not catch up", follower+1)
+		}
+	}
+	if !x.receivedSnapshot(ctx, follower) {
+		return nil, fmt.Errorf("node %d has caught up without a snapshot", follower+1)
+	}
+	return []figure{{name: "GiB while it is rewritten", value: rewriting, digits: 2},
+		{name: "GiB while it is installed", value: x.peak(follower), digits: 2}}, nil
+}
+
+// rewrite writes every key once, and compacts the history as it goes.
+func rewrite(ctx context.Context, x *cluster, node int) error {
+	const keys, part = storeBytes / valueBytes, storeBytes / valueBytes / compactions
+	client, value := pb.NewKVClient(x.conns[node]), make([]byte, valueBytes)
+	for first := 0; first < keys; first += part {
+		var errs [128]error // one for each writer
+		var writers sync.WaitGroup
+		for w := range errs {
+			writers.Go(func() {
+				for n := first + w; n < first+part && errs[w] == nil; n += len(errs) {
+					_, errs[w] = client.Put(ctx, &pb.PutRequest{Key: fmt.Appendf(nil, "%08d", n),
+						Value: value})
+				}
+			})
+		}
+		writers.Wait()
+		revision, err := x.revision(ctx, node)
+		if err = cmp.Or(err, cmp.Or(errs[:]...)); err != nil {
+			return err
+		}
+		if _, err := client.Compact(ctx, &pb.CompactionRequest{Revision: revision}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// peak returns the most resident memory that the process of a node has had, in GiB.
+func (x *cluster) peak(i int) float64 {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", x.Processes[i].Process.Pid))
+	_, line, _ := strings.Cut(string(status), "VmHWM:")
+	var kib float64
+	_, _ = fmt.Sscan(line, &kib) // without the line, the figure is 0
+	return kib / (1 << 20)
+}

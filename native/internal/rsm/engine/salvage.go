@@ -1,0 +1,79 @@
+package engine
+
+import (
+	"errors"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/salvage"
+)
+
+// While a node is being salvaged, its replica is not open. So clients and probes see a node that is
+// not ready, as they do before a cluster is founded.
+
+// maxFill bounds the commands that a leader proposes for one request to fill slots.
+const maxFill = 1024
+
+// beginSalvage begins to fetch what a failed replay lacks. It returns failure if that cannot help.
+// The replica stays open until the caller has found the peers and calls Forget.
+func (l *loop) beginSalvage(failure error) (err error) {
+	// The same failure after a salvage would come back for ever.
+	if !errors.As(failure, new(*disk.CorruptError)) || failure.Error() == l.salvaged {
+		return failure
+	}
+	l.salvage, err = salvage.New(salvage.Node{Config: l.cfg, Turn: l.turn, Storage: l.storage,
+		Replica: l.replica, Queue: l.machine, Machine: l.state, Send: l.sendBulk,
+		Stopped: l.stopped, Done: l.endSalvage}, failure)
+	if err != nil {
+		return err
+	}
+	l.salvaged = failure.Error()
+	l.turn.Begin(l.cfg.Env.Now())
+	l.storage.Repair.BeginSalvage(failure)
+	l.founding.Begin(l.storage.Genesis)
+	l.founding.Recall()
+	l.roster.Configure(l.replica.Era().Members)
+	return nil
+}
+
+// endSalvage starts the node. The replay holds up the loop, which has nothing else to do yet.
+func (l *loop) endSalvage() error {
+	l.salvage = nil
+	if err := l.restart(); err != nil {
+		return err
+	}
+	if l.salvage != nil {
+		return l.storage.Forget()
+	}
+	l.storage.Repair.EndSalvage()
+	l.peers.ShakeHands() // the handshake now lists the log's writers
+	return nil
+}
+
+// advanceSalvage is the turn of a node that is being salvaged.
+func (l *loop) advanceSalvage(b *batch) {
+	now := l.turn.Now
+	for i := range b.packets {
+		p := &b.packets[i]
+		if f, err := frame.Decode(b.data[p.lo:p.hi:p.hi]); err == nil && f.Tag == l.peers.Tag &&
+			p.from < paxos.MaxNodes {
+			l.salvage.Take(p.from, f)
+		}
+	}
+	l.salvage.Work(salvage.Peers{Up: l.peers.Connected(), Current: l.peers.Current})
+	l.wakeAt = now + salvage.Period
+}
+
+// fill has the slots up to a given one chosen, for a peer that may have lost votes in them.
+func (l *loop) fill(to paxos.Slot) {
+	prefix := l.replica.Prefix()
+	if l.replica.Role() != paxos.Leader || to <= prefix || !l.proposals.TendedIdle() {
+		return
+	}
+	commands := make([][]byte, min(to-prefix, maxFill))
+	for i := range commands {
+		commands[i] = l.cfg.Dialect.Noop
+	}
+	l.proposals.AddTended(l.replica.Ballot(), commands)
+}

@@ -1,0 +1,208 @@
+package salvage
+
+import (
+	"bytes"
+	"errors"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/apply"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
+)
+
+const (
+	// Period is how often the loop must call Work.
+	Period = 50 * paxos.Time(time.Millisecond)
+	// maxQueuedBytes bounds the frames that wait for the job. Peers send the others again.
+	maxQueuedBytes = 2 * base.MaxInFlight
+	// maxAsked bounds the slots of one request, and the entries that one run of the job executes.
+	maxAsked = 1 << 16
+)
+
+// A Node is what a salvage needs from a node whose replay has failed.
+type Node struct {
+	Config  *base.Config
+	Turn    *base.Turn
+	Storage *storage.Storage
+	Replica *recording.Replica
+	Queue   *apply.Queue
+	Machine base.Machine
+	Send    snapshot.Send
+	Stopped <-chan struct{}
+	// Done is called in the loop when the log can be replayed. Its error stops the node.
+	Done func() error
+}
+
+// Peers are the nodes that a salvage can talk to.
+type Peers struct {
+	Up      paxos.NodeSet
+	Current paxos.NodeSet // those that understand all frames of this version
+}
+
+// A Salvage belongs to the loop. One job does all of its work, and owns the machine meanwhile.
+type Salvage struct {
+	node        Node
+	queue       []packet
+	queuedBytes int
+	workAt      paxos.Time
+
+	job base.Job
+	// The rest belongs to the job while it runs.
+	packets  []packet
+	peers    Peers
+	turn     *base.Turn // for the parts below, whose jobs run inside this one
+	survey   *survey
+	state    *state
+	fetcher  *snapshot.Fetcher
+	supplier *snapshot.Supplier
+	exchange
+	finished bool
+	err      error
+}
+
+type packet struct {
+	from  paxos.NodeID
+	frame frame.Frame
+}
+
+// New surveys the log after a replay has failed with a *disk.CorruptError, and leaves the node's
+// replica open. It returns failure if the node cannot be salvaged.
+func New(n Node, failure error) (*Salvage, error) {
+	s, cfg := n.Storage, n.Config
+	v, err := newSurvey(cfg, s, failure)
+	if errors.Is(err, errPromiseLost) || err == nil && v.format == nil {
+		return nil, failure
+	}
+	if err == nil {
+		err = s.Identify(v.format)
+	}
+	if err != nil {
+		return nil, errors.Join(failure, err)
+	}
+	k := &Salvage{node: n, turn: base.NewTurn(cfg), survey: v,
+		supplier: snapshot.NewSupplier(s.Files, n.Send)}
+	core := cfg.Core(*s.Genesis, paxos.DiskID(s.Log.ID()), 0)
+	if k.state, err = newState(cfg, k.turn, core, n.Replica, n.Queue, n.Machine); err != nil {
+		return nil, errors.Join(failure, err)
+	}
+	era := n.Replica.Era()
+	alone := len(cfg.Peers) == 1 && era.Members.Voters().Without(cfg.Node) == 0
+	if alone && k.firstMissing() != 0 {
+		return nil, failure
+	}
+	k.exchange = exchange{tag: frame.TagOf(s.Genesis.ID()), life: n.Replica.Life(),
+		log: s.Log.NewReader(), fetched: map[paxos.Slot]paxos.Entry{},
+		arena: make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
+	k.fetcher = snapshot.NewFetcher(s.Files, k.turn, n.Send, func(fetched *snapshot.State) error {
+		k.arrived = append(k.arrived, fetched)
+		return nil
+	})
+	k.job = base.Job{Kind: base.DiskJob, Work: func() { k.err = k.work() }, Done: k.done}
+	return k, nil
+}
+
+// Take queues a frame of a peer for the job.
+func (k *Salvage) Take(from paxos.NodeID, f frame.Frame) {
+	const overhead = 256
+	wanted := f.Kind == frame.Message || f.Kind == frame.FetchSnapshot ||
+		f.Kind == frame.SnapshotPiece
+	if wanted && k.queuedBytes < maxQueuedBytes {
+		f.Body = bytes.Clone(f.Body)
+		k.queue, k.queuedBytes = append(k.queue, packet{from, f}),
+			k.queuedBytes+overhead+len(f.Body)
+	}
+}
+
+// Work starts the job if frames have arrived, or if it has not run for a Period.
+func (k *Salvage) Work(peers Peers) {
+	turn := k.node.Turn
+	if k.job.Running() || len(k.queue) == 0 && turn.Now < k.workAt {
+		return
+	}
+	k.packets, k.queue, k.queuedBytes = k.queue, nil, 0
+	k.peers, k.workAt = peers, turn.Now+Period
+	k.turn.Begin(turn.Wall)
+	turn.Start(&k.job)
+}
+
+// Close abandons the salvage. Its job must not be running.
+func (k *Salvage) Close() { k.fetcher.Close() }
+
+func (k *Salvage) work() error {
+	for i := range k.packets {
+		k.receive(&k.packets[i])
+	}
+	k.fetcher.Work(k.state.prefix())
+	if err := k.turn.RunStarted(); err != nil {
+		return err
+	}
+	for _, fetched := range k.arrived {
+		if err := k.state.adopt(fetched); err != nil {
+			return err
+		}
+	}
+	k.arrived = nil
+	if err := k.executeKnown(); err != nil {
+		return err
+	}
+	if k.state.prefix() < k.survey.target() {
+		k.ask()
+		return nil
+	}
+	return k.finish()
+}
+
+// executeKnown executes the entries that follow the machine's state, as far as they are known.
+func (k *Salvage) executeKnown() error {
+	end := min(k.survey.target(), k.state.prefix()+maxAsked)
+	for s := k.state.prefix() + 1; s <= end; s++ {
+		e, known := k.entry(s)
+		if !known {
+			break
+		}
+		if err := k.state.execute(e); err != nil {
+			return err
+		}
+		delete(k.fetched, s)
+	}
+	return nil
+}
+
+// finish writes the note before the snapshot. With only the snapshot, the next start might no
+// longer get the entries that prove what the gaps held.
+func (k *Salvage) finish() error {
+	s := k.node.Storage
+	if k.turn.Now < k.retryAt {
+		return nil
+	}
+	err := s.NoteSalvaged(k.survey.gaps, k.state.prefix())
+	if err == nil {
+		err = k.state.write(s.Files, k.node.Stopped)
+	}
+	if k.finished = err == nil; !disk.Full(err) {
+		return err
+	}
+	if k.retryAt == 0 {
+		k.node.Config.Logger.Error("the disk has no space for the salvaged data", "err", err)
+	}
+	k.retryAt = k.turn.Now + paxos.Time(time.Second)
+	return nil
+}
+
+func (k *Salvage) done() error {
+	if base.Closed(k.node.Stopped) {
+		return nil
+	}
+	if k.err != nil || !k.finished {
+		return k.err
+	}
+	k.Close()
+	k.node.Config.Logger.Warn("the lost data has been salvaged", "dir", k.node.Config.Dir,
+		"slot", k.state.prefix())
+	return k.node.Done()
+}

@@ -1,0 +1,74 @@
+package salvage
+
+import (
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/apply"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
+)
+
+// state executes chosen entries in the machine, from the slot at which the replay has failed. Its
+// replica only keeps track of the configurations, and is never started.
+type state struct {
+	replica *recording.Replica
+	queue   *apply.Queue
+}
+
+// newState takes over a machine from the replica and the queue that have failed.
+func newState(cfg *base.Config, turn *base.Turn, core *paxos.Config, failed *recording.Replica,
+	q *apply.Queue, m base.Machine) (*state, error) {
+	s := &state{replica: recording.New(cfg.Logger)}
+	s.queue = apply.NewQueue(cfg, turn, s.replica, m)
+	s.queue.OnExecuted = func(paxos.Slot, []paxos.Entry, []base.Result) {}
+	s.queue.OnAdopted = func(paxos.Slot, *base.Summary) {}
+	s.queue.Highest = q.Highest
+	if err := s.replica.Open(core); err != nil {
+		return nil, err
+	}
+	var rec paxos.Record
+	failed.Header(&rec)
+	if err := s.replica.Replay(&rec); err != nil || !failed.Checkpoint(&rec) {
+		return s, err
+	}
+	return s, s.replica.Replay(&rec)
+}
+
+// prefix returns the last slot that the machine has executed.
+func (s *state) prefix() paxos.Slot { return s.replica.Prefix() }
+
+// execute executes the entry of the next slot.
+func (s *state) execute(e paxos.Entry) error {
+	next := s.prefix() + 1
+	return s.replay(&paxos.Record{Kind: paxos.Chosen, LSN: s.replica.Written() + 1,
+		Span: paxos.Span{Lo: next, Hi: next + 1}, Entries: []paxos.Entry{e}})
+}
+
+// adopt replaces the machine's state with a peer's snapshot.
+func (s *state) adopt(fetched *snapshot.State) error {
+	if fetched.Slot() <= s.prefix() {
+		return nil
+	}
+	s.queue.Adopt(fetched)
+	return s.replay(&fetched.Record)
+}
+
+func (s *state) replay(rec *paxos.Record) error {
+	if err := s.replica.Replay(rec); err != nil {
+		return err
+	}
+	for more := true; more; {
+		_, more = s.queue.Drain()
+	}
+	return s.queue.Flush()
+}
+
+// write makes the state durable, unless the newest snapshot already holds it.
+func (s *state) write(files *snapshot.Files, stopped <-chan struct{}) error {
+	var frozen *snapshot.State
+	s.queue.Freeze(files.Inventory().Newest, func(state *snapshot.State) { frozen = state })
+	if err := s.queue.Flush(); err != nil || frozen == nil {
+		return err
+	}
+	return files.Write(frozen, stopped)
+}

@@ -1,0 +1,74 @@
+package sim
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// These faults damage votes on any node, so that most nodes may have damage at once. They keep to
+// what package salvage promises to repair: every entry is still readable on some node, and a recent
+// record can be identified by its holes.
+
+// flipOldVote damages a vote whose whole window every node knows to be chosen.
+func (w *World) flipOldVote(p *Process, down time.Duration) {
+	votes, window := w.readLog(p.machine).votes, paxos.Slot(w.Plan.Limits.Window)
+	if len(votes) == 0 || !w.operator.founded {
+		return
+	}
+	v := Pick(w.Random, votes...)
+	v.slots = paxos.Span{Lo: v.slots.Lo - min(v.slots.Lo, window), Hi: v.slots.Hi + 2*window}
+	if slices.ContainsFunc(w.operator.damagedSlots, v.overlaps) || w.commonPrefix() < v.slots.Hi {
+		return
+	}
+	if w.flipVote(p.machine, v); w.Chance(2) {
+		w.crash(p, down)
+	}
+}
+
+// flipRecentVotes stops all nodes, and damages a different vote above the snapshots on each.
+func (w *World) flipRecentVotes(_ *Process, down time.Duration) {
+	if !w.operator.founded || slices.ContainsFunc(w.active(), func(m *Machine) bool {
+		return m.damaged
+	}) {
+		return
+	}
+	w.cutAllPower(nil, down)
+	w.quietUntil = w.Plan.Duration // no other fault may reach the last copy of an entry
+	usable := paxos.Span{Lo: 1, Hi: w.commonPrefix() + 1}
+	for _, m := range w.active() {
+		slot, _ := strconv.ParseUint(strings.TrimPrefix(newestSnapshot(m), "snap-"), 10, 64)
+		usable.Lo = max(usable.Lo, paxos.Slot(slot)+1)
+	}
+	for _, m := range w.active() {
+		log := w.readLog(m)
+		votes := slices.DeleteFunc(log.votes, func(v vote) bool {
+			for s := v.slots.Lo; s < v.slots.Hi; s++ {
+				if log.named[s] > 1 || !usable.Has(s) {
+					return true
+				}
+			}
+			return slices.ContainsFunc(w.operator.damagedSlots, v.overlaps)
+		})
+		if len(votes) > 0 {
+			w.flipVote(m, Pick(w.Random, votes...))
+		}
+	}
+}
+
+// commonPrefix returns the chosen prefix that all logs state.
+func (w *World) commonPrefix() paxos.Slot {
+	prefix := paxos.Forever
+	for _, m := range w.active() {
+		prefix = min(prefix, w.readLog(m).prefix)
+	}
+	return prefix
+}
+
+func (w *World) flipVote(m *Machine, v vote) {
+	w.operator.damagedSlots = append(w.operator.damagedSlots, v.slots)
+	m.disk.Edit(v.file, func(b []byte) { w.flip(m, v.file, b, v.lo+w.Random.IntN(v.hi-v.lo)) })
+}

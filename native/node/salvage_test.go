@@ -1,0 +1,189 @@
+package node
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+)
+
+// requireSalvaging checks that a node starts, but neither votes nor answers from its store.
+func requireSalvaging(t *testing.T, cfg Config) {
+	t.Helper()
+	n, err := Open(cfg)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, n.Close()) }()
+	require.Eventually(t, func() bool { return len(n.Status().Troubles) > 0 }, patience,
+		time.Millisecond)
+	require.True(t, n.engine.Repairing())
+	require.False(t, n.Status().Votes)
+	_, err = n.ReadLocal(get("k"))
+	require.ErrorIs(t, err, ErrNotReady)
+}
+
+const salvagedKeys = 40
+
+// stoppedWithVotes returns three stopped nodes, each with one record for each of some keys. All of
+// them lie within one window.
+func stoppedWithVotes(t *testing.T) *cluster {
+	c := newCluster(t, 3, nil)
+	c.startAll()
+	for i := range salvagedKeys {
+		c.answer(1, put(fmt.Sprint("fill/", i), fmt.Sprintf("value %02d", i)))
+		for id := range c.nodes {
+			c.answer(id, get("fill/0"))
+		}
+	}
+	for id := range c.peers {
+		c.stop(id)
+	}
+	return c
+}
+
+// erase zeroes a node's log from one value on, for so many bytes.
+func (c *cluster) erase(id paxos.NodeID, value, size int) {
+	name := filepath.Join(c.dir(id), "log-00000001")
+	log, err := os.ReadFile(name)
+	require.NoError(c.t, err)
+	at := bytes.LastIndex(log, fmt.Appendf(nil, "value %02d", value))
+	require.Positive(c.t, at)
+	clear(log[at : at+size])
+	require.NoError(c.t, os.WriteFile(name, log, 0o600))
+}
+
+func (c *cluster) requireAllKeys(ids ...paxos.NodeID) {
+	c.t.Helper()
+	for _, id := range ids {
+		c.logged(id, "the damaged file has been replaced")
+		require.EqualValues(c.t, salvagedKeys, c.answer(id, countFill()).Count)
+		require.EqualValues(c.t, 1, metric(c.t, c.nodes[id], "synod_damage_found_total"))
+	}
+	c.sameState()
+}
+
+func TestANodeFetchesRecordsThatItCannotReadAndVotesAgain(t *testing.T) {
+	t.Parallel()
+	c := stoppedWithVotes(t)
+	c.erase(3, 10, 512)
+	requireSalvaging(t, c.config(3))
+	c.startAll()
+	c.requireAllKeys(3)
+	c.stop(3)
+	require.Empty(t, examine(t, c.dir(3), true).Damage)
+	require.NoFileExists(t, filepath.Join(c.dir(3), "SALVAGED"))
+	c.stop(1)
+	c.start(3)
+	require.Equal(t, kv.OK, c.answer(3, put("k", "needs the vote of node 3")).Code)
+}
+
+func TestAClusterWithDifferentDamageOnEveryNodeRecovers(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{1, 512} {
+		c := stoppedWithVotes(t)
+		for id := range c.peers {
+			c.erase(id, 10*int(id)-5, size)
+		}
+		c.startAll()
+		c.requireAllKeys(1, 2, 3)
+	}
+}
+
+func TestTheLeaderFillsTheSlotsInWhichAnUnidentifiedVoteMayHaveBeen(t *testing.T) {
+	t.Parallel()
+	c := stoppedWithVotes(t)
+	var prefix paxos.Slot
+	appendRecords(t, c.dir(3), func(p paxos.Slot, b paxos.Ballot) []paxos.Record {
+		lost := vote(b, p+5, p)
+		lost.Entries[0].Data, prefix = put("k", "value 99"), p
+		return []paxos.Record{lost}
+	})
+	appendRecords(t, c.dir(3), func(p paxos.Slot, b paxos.Ballot) []paxos.Record {
+		return []paxos.Record{vote(b, p+1, p)}
+	})
+	c.erase(3, 99, 1)
+	c.startAll()
+	c.requireAllKeys(3)
+	require.GreaterOrEqual(t, c.nodes[3].Status().Chosen, prefix+paxos.Slot(testLimits().Window))
+}
+
+func TestANodeThatMayHaveLostItsPromiseRefusesToStart(t *testing.T) {
+	t.Parallel()
+	c := stoppedWithVotes(t)
+	appendRecords(t, c.dir(3), func(p paxos.Slot, b paxos.Ballot) []paxos.Record {
+		lost := vote(b, p+1, p)
+		lost.Entries[0].Data = put("k", "value 99")
+		return []paxos.Record{lost}
+	})
+	appendRecords(t, c.dir(3), func(p paxos.Slot, _ paxos.Ballot) []paxos.Record {
+		return []paxos.Record{{Kind: paxos.Chosen, Span: paxos.Span{Lo: 1, Hi: 1}, Chosen: p}}
+	})
+	c.erase(3, 99, 1)
+	_, err := Open(c.config(3))
+	require.ErrorAs(t, err, new(*disk.CorruptError))
+}
+
+func TestANodeWithoutItsSnapshotsFetchesOne(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, tight)
+	c.startAll()
+	c.fill(1, 0, 300)
+	c.eventually("the log to be released", func() bool { return c.firstRecord(3) > 1 })
+	c.stop(3)
+	for _, name := range c.snapshots(3) {
+		damage(t, name)
+	}
+	c.start(3)
+	c.logged(3, "the damaged file has been replaced")
+	c.sameState()
+}
+
+func TestADamagedListOfSegmentsIsWrittenAgainAtAStart(t *testing.T) {
+	t.Parallel()
+	c, d := scrubbed(t, time.Hour)
+	c.stop(1)
+	d.Edit("DISK", func(b []byte) { b[20] ^= 4 })
+	c.start(1)
+	c.repairedAndWhole(1)
+}
+
+func TestALargeStoreIsDroppedBeforeASnapshotIsLoaded(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, func(c *Config) { tight(c); c.largeBytes = 1 })
+	c.startAll()
+	c.fill(1, 0, 10)
+	c.sameState()
+	n, ended := c.nodes[3], make(chan error, 1)
+	_, err := n.Read(t.Context(), get("k"))
+	require.NoError(t, err)
+	began := make(chan struct{}, 1)
+	go func() {
+		ended <- n.Follow(t.Context(), func(*kv.Store) {
+			select {
+			case began <- struct{}{}:
+			default:
+			}
+		})
+	}()
+	<-began
+	n.machine.dropStore()
+	require.ErrorIs(t, <-ended, ErrNotReady)
+	_, err = n.Peek(get("k"))
+	require.ErrorIs(t, err, ErrNotReady)
+	c.stop(3)
+
+	c.fill(1, 10, 300)
+	c.eventually("the logs to be released", func() bool {
+		return c.firstRecord(1) > 50 && c.firstRecord(2) > 50
+	})
+	c.start(3)
+	c.logged(3, "a snapshot was installed")
+	c.sameState()
+}
