@@ -48,7 +48,7 @@ func (s *Store) Permits(r *Request) Code {
 	if r.Caller == (Caller{}) {
 		// Drivers propose these by themselves, in a form that every feature level has.
 		switch r.Op {
-		case OpCompact, OpHash, OpLeaseKeepAlive, OpLeaseExpire, OpLevel, OpAlarm, OpMemo:
+		case OpCompact, OpHash, OpLeaseKeepAlive, OpLeaseExpire, OpLevel, OpAlarm, OpMemo, OpPart:
 			return OK
 		}
 	}
@@ -150,6 +150,9 @@ func (s *Store) executePermitted(dst []byte) []byte {
 	}
 	if r.Op == OpMemo {
 		return s.executeMemo(r.Memo, dst)
+	}
+	if r.Op == OpPart {
+		return s.executePart(r.Part, dst)
 	}
 	if r.Op != OpAuth {
 		return s.execute(dst)

@@ -15,6 +15,8 @@ func (r *Request) Check() Code {
 			return Malformed
 		}
 		return OK
+	case OpPart:
+		return r.Part.check()
 	case OpAuth:
 		if r.Auth == nil || r.Auth.Action >= authActions {
 			return Malformed
@@ -28,8 +30,8 @@ func (r *Request) Check() Code {
 		}
 		return OK
 	}
-	total := 0
-	if code := r.checkOp(MaxTxnOps, 0, &total); code != OK {
+	total, b := 0, boundsOf(r.Large)
+	if code := r.checkOp(b, b.txnOps, 0, &total); code != OK {
 		return code
 	}
 	if r.Op != OpTxn || r.ReadOnly() || distinct(r.Txn.Success) && distinct(r.Txn.Failure) {
@@ -62,19 +64,19 @@ func (r *Request) LongestKey() int {
 
 // checkOp judges one operation that may stand in a transaction of the given depth. room is what
 // the enclosing transactions left of MaxTxnOps; total counts towards MaxTotalOps.
-func (r *Request) checkOp(room, depth int, total *int) Code {
+func (r *Request) checkOp(b *bounds, room, depth int, total *int) Code {
 	switch r.Op {
 	case OpRange:
-		return r.Range.check()
+		return r.Range.check(b)
 	case OpPut:
-		return r.Put.check()
+		return r.Put.check(b)
 	case OpDelete:
-		return checkKeys(r.Delete.Key, r.Delete.End)
+		return b.checkKeys(r.Delete.Key, r.Delete.End)
 	case OpTxn:
 		if r.Txn == nil {
 			return Malformed
 		}
-		return r.Txn.check(room, depth+1, total)
+		return r.Txn.check(b, room, depth+1, total)
 	case 0:
 		return KeyNotFound // etcd's word for an operation of no kind
 	}
@@ -82,29 +84,29 @@ func (r *Request) checkOp(room, depth int, total *int) Code {
 }
 
 // checkKeys judges a key and the end of its range.
-func checkKeys(key, end []byte) Code {
+func (b *bounds) checkKeys(key, end []byte) Code {
 	switch {
 	case len(key) == 0:
 		return EmptyKey
-	case len(key) > MaxKeyBytes || len(end) > MaxKeyBytes:
+	case len(key) > b.keyBytes || len(end) > b.keyBytes:
 		return TooLarge
 	}
 	return OK
 }
 
-func (q *Range) check() Code {
-	code := checkKeys(q.Key, q.End)
+func (q *Range) check(b *bounds) Code {
+	code := b.checkKeys(q.Key, q.End)
 	if code == OK && (q.Order > SortDescend || q.Target > SortByValue) {
 		return InvalidSort
 	}
 	return code
 }
 
-func (p *Put) check() Code {
+func (p *Put) check(b *bounds) Code {
 	switch {
 	case len(p.Key) == 0:
 		return EmptyKey
-	case len(p.Key) > MaxKeyBytes || len(p.Value) > MaxValueBytes:
+	case len(p.Key) > b.keyBytes || len(p.Value) > b.commandBytes:
 		return TooLarge
 	case p.IgnoreValue && len(p.Value) != 0:
 		return ValueProvided
@@ -114,20 +116,20 @@ func (p *Put) check() Code {
 	return OK
 }
 
-func (t *Txn) check(room, depth int, total *int) Code {
+func (t *Txn) check(b *bounds, room, depth int, total *int) Code {
 	ops := max(len(t.Compare), len(t.Success), len(t.Failure))
 	*total += len(t.Compare) + len(t.Success) + len(t.Failure)
-	if ops > room || depth > MaxTxnDepth || *total > MaxTotalOps {
+	if ops > room || depth > b.depth || *total > b.totalOps {
 		return TooManyOps
 	}
 	for i := range t.Compare {
-		if code := t.Compare[i].check(); code != OK {
+		if code := t.Compare[i].check(b); code != OK {
 			return code
 		}
 	}
 	for _, branch := range [2][]Request{t.Success, t.Failure} {
 		for i := range branch {
-			if code := branch[i].checkOp(room-ops, depth, total); code != OK {
+			if code := branch[i].checkOp(b, room-ops, depth, total); code != OK {
 				return code
 			}
 		}
@@ -135,22 +137,25 @@ func (t *Txn) check(room, depth int, total *int) Code {
 	return OK
 }
 
-func (c *Compare) check() Code {
-	code := checkKeys(c.Key, c.End)
+func (c *Compare) check(b *bounds) Code {
+	code := b.checkKeys(c.Key, c.End)
 	switch {
 	case code != OK:
 		return code
 	case c.Target > CompareLease || c.Result > NotEqual:
 		return InvalidCompare
-	case len(c.Value) > MaxValueBytes:
+	case len(c.Value) > b.commandBytes:
 		return TooLarge
 	}
 	return OK
 }
 
-// distinct says whether a branch, of at most MaxTxnOps, only reads and puts, and no key twice. Most
-// do, and are spared the comparison of each write with each.
+// distinct reports whether a short branch only reads and puts, and puts no key twice. Most do, and
+// are spared the sorting of their writes.
 func distinct(branch []Request) bool {
+	if len(branch) > MaxTxnOps {
+		return false
+	}
 	var table [2 * MaxTxnOps]uint8 // by the hash of a key: 1 + the index of its put
 	for i := range branch {
 		if op := branch[i].Op; op == OpRange {
@@ -168,66 +173,6 @@ func distinct(branch []Request) bool {
 		table[at] = uint8(i + 1)
 	}
 	return true
-}
-
-// write is what one operation of a transaction writes: a key, or a range of keys to delete.
-type write struct {
-	key, end []byte
-	put      bool
-}
-
-// overlaps says whether w and x could write the same key with at least one of them putting it.
-// Deleting twice is harmless: the second finds nothing.
-func (w *write) overlaps(x *write) bool {
-	switch {
-	case w.put && x.put:
-		return bytes.Equal(w.key, x.key)
-	case w.put:
-		return within(w.key, x.key, x.end)
-	case x.put:
-		return within(x.key, w.key, w.end)
-	}
-	return false
-}
-
-// writes appends to ws all that t may write and reports false if two writes overlap that could both
-// run. The two branches of a transaction exclude each other, so they are compared only with what
-// stands beside the transaction. The cost is quadratic in MaxTotalOps at worst, and allocates.
-func (t *Txn) writes(ws []write) ([]write, bool) {
-	for _, branch := range [2][]Request{t.Success, t.Failure} {
-		start := len(ws)
-		for i := range branch {
-			var ok bool
-			before := len(ws)
-			if ws, ok = branch[i].writes(ws); !ok || overlap(ws[start:before], ws[before:]) {
-				return ws, false
-			}
-		}
-	}
-	return ws, true
-}
-
-func (r *Request) writes(ws []write) ([]write, bool) {
-	switch r.Op {
-	case OpPut:
-		return append(ws, write{key: r.Put.Key, put: true}), true
-	case OpDelete:
-		return append(ws, write{key: r.Delete.Key, end: r.Delete.End}), true
-	case OpTxn:
-		return r.Txn.writes(ws)
-	}
-	return ws, true
-}
-
-func overlap(as, bs []write) bool {
-	for i := range as {
-		for j := range bs {
-			if as[i].overlaps(&bs[j]) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // within says whether a range of key and end, in the protocol's convention, holds k.

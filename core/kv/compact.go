@@ -33,7 +33,7 @@ func (s *Store) sweep() {
 			s.changes.PopMin()
 			s.retire(v)
 		default:
-			s.unveiled = v.sub + 1
+			s.unveiled = int64(v.sub) + 1
 			s.dropBefore(v, s.keys.edit(s.owner, v.key()))
 		}
 	}
@@ -55,7 +55,7 @@ func (s *Store) unswept() *version {
 	case s.level == 0:
 		return nil
 	}
-	s.versionProbe.mod, s.versionProbe.sub = s.compacted, s.unveiled
+	s.versionProbe.mod, s.versionProbe.sub = s.compacted, subOf(s.unveiled)
 	v = nil
 	s.changes.Ascend(&s.versionProbe, func(next *version) bool {
 		if next.mod == s.compacted {

@@ -28,7 +28,10 @@ type cursor struct {
 	base int // what data begins with is this byte of the whole
 	at   int
 	err  *FormatError
-	room []Request // see decodeRequest
+
+	// These are for requests.
+	room   []Request // see decodeRequest
+	bounds *bounds
 }
 
 func (c *cursor) fail(want string) {

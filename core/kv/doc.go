@@ -35,6 +35,10 @@
 // refused command changed no pair. Everything that a command may hold is bounded by the constants
 // of this package, everything that the store may hold by its [Limits].
 //
+// A request that exceeds the usual limits is marked as [Request.Large]. If it does not fit into
+// one entry of the log, the driver sends it as several of [Part]. The store holds those, within a
+// bound, and executes the command at the last one, in one revision.
+//
 // # Exactly once
 //
 // [Store.ApplyOnce] executes the command of a (client, seq) at most once and answers repetitions
@@ -119,11 +123,13 @@
 //	       revision itself replaced, too
 //	2      OpAuth; commands that name their caller; OpMemo
 //	3      nothing here: configurations of package paxos may name a witness
+//	4      Large commands; OpPart; Limits.Leases has no effect any more; a driver may list
+//	       removed disks in the memo
 //
 // # What is not protected
 //
 // The store trusts its driver to apply only what was chosen, in order, from one goroutine at a
 // time. It bounds commands, not answers: a range of everything answers with everything, and a
-// delete of everything takes its time; whoever serves strangers sets a Limit. Three answers differ
-// from etcd's: see [Txn], [MaxKeyBytes] and [Limits].
+// delete of everything takes its time; whoever serves strangers sets a Limit. [Txn] refuses two
+// kinds of overlapping writes that etcd lets pass.
 package kv

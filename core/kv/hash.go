@@ -16,6 +16,7 @@ const (
 	kindReply
 	kindEnd
 	kindAuth // comes before kindEnd, whose number older snapshots have fixed
+	kindPart // likewise
 )
 
 const golden = 0x9E3779B97F4A7C15 // 2^64 divided by the golden ratio
@@ -100,6 +101,9 @@ func (s *Store) Hash() uint64 {
 	}
 	if s.memo != "" {
 		h = h.word(s.memoSum)
+	}
+	if len(s.parts) > 0 {
+		h = h.word(s.partsSum)
 	}
 	if s.auth != nil {
 		h = h.word(s.auth.accountsDigest).word(s.auth.tokensSum)

@@ -52,12 +52,24 @@ func (s *Store) compactedPairs() []*version {
 // and the leases, then the changes in their order, then [Builder.Store]. It copies what it takes,
 // and judges it as strictly as a Loader does a snapshot. After a refusal the store is of no use.
 type Builder struct {
-	s    *Store
-	next Position // the first place that may come
+	s     *Store
+	next  Position // the first place that may come
+	large bool
 }
 
 // NewBuilder returns a builder of a store with these limits.
 func NewBuilder(limits Limits) *Builder { return &Builder{s: New(limits)} }
+
+// AllowLarge lets the builder take more leases than Limits.Leases, and the keys and values of Large
+// commands. If any come, the store gets feature level 4.
+func (b *Builder) AllowLarge() { b.large = true }
+
+// needLarge raises the feature level for a lease or version that needs it, if that is allowed.
+func (b *Builder) needLarge(needed bool) {
+	if needed && b.large {
+		b.s.raiseLevel(LargeLevel)
+	}
+}
 
 // Compact says that the history is compacted at a revision, even one that it does not reach. If it
 // is called before the changes come, they take no more memory than what is left of them.
@@ -96,6 +108,7 @@ func (b *Builder) Lease(l Lease) Code {
 		code = LeaseNotFound
 	}
 	if code == OK {
+		b.needLarge(b.s.leases.Len() >= b.s.limits.Leases)
 		code = b.s.admitGrant(&l)
 	}
 	if code == OK {
@@ -113,15 +126,17 @@ func (b *Builder) Change(at Position, e Event) Code {
 	switch {
 	case len(p.Key) == 0:
 		return EmptyKey
-	case len(p.Key) > MaxKeyBytes || len(p.Value) > MaxValueBytes:
+	case len(p.Key)+len(p.Value) > MaxLargeBytes:
 		return TooLarge
+	case at.Sub != int64(subOf(at.Sub)):
+		return Malformed
 	case e.Delete:
 		p = &KeyValue{Key: p.Key}
 	case p.Mod != at.Revision:
 		return Malformed
 	}
 	v := newVersion(p.Key, p.Value)
-	v.mod, v.sub, v.dead = at.Revision, at.Sub, e.Delete
+	v.mod, v.sub, v.dead = at.Revision, int32(at.Sub), e.Delete
 	v.create, v.count, v.lease = p.Create, p.Version, p.Lease
 	return b.add(v)
 }
@@ -129,7 +144,11 @@ func (b *Builder) Change(at Position, e Event) Code {
 // add adds a version, which another store may hold too.
 func (b *Builder) add(v *version) Code {
 	s, at := b.s, v.position()
+	large := v.keyBytes > MaxKeyBytes || v.valueBytes > MaxValueBytes
+	b.needLarge(large)
 	switch {
+	case large && !b.large:
+		return TooLarge
 	case at.Revision <= 0 || at.Revision > mostRevision || at.Sub < 0 || at.Before(b.next):
 		return Malformed
 	case !v.dead && (v.create <= 0 || v.create > v.mod || v.count <= 0):

@@ -82,7 +82,7 @@ func (s *Store) admitGrant(l *Lease) Code {
 	switch {
 	case l.ID != 0 && s.lease(l.ID) != nil:
 		return LeaseExists
-	case s.leases.Len() >= s.limits.Leases:
+	case s.leases.Len() >= s.limits.Leases && s.level < LargeLevel:
 		return TooManyLeases
 	}
 	return OK

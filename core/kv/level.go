@@ -2,7 +2,11 @@ package kv
 
 // Level is the newest feature level whose commands this package can execute. A cluster uses the
 // level that its log says, which is 0 until every node can do more.
-const Level = 3
+const Level = 4
+
+// LargeLevel is the feature level that brings Large commands and their parts, and lifts
+// Limits.Leases.
+const LargeLevel = 4
 
 // authLevel brings users and roles: OpAuth, and commands that name their caller.
 const authLevel = 2
@@ -23,6 +27,9 @@ func (s *Store) raiseLevel(to uint16) { s.level = max(s.level, to) }
 // LevelNeeded returns the feature level that a command needs. A driver sees that the cluster uses
 // it before it proposes the command.
 func LevelNeeded(command []byte) uint16 {
+	if isLarge(command) || OpOf(command) == OpPart {
+		return LargeLevel
+	}
 	if len(command) > 0 && command[0] == callerVersion {
 		return authLevel
 	}
@@ -35,7 +42,7 @@ func LevelNeeded(command []byte) uint16 {
 // RaisesLevel reports whether a command is an OpLevel. Only drivers may propose one: a level that
 // is raised too early shuts out every node that cannot execute it.
 func RaisesLevel(command []byte) bool {
-	return len(command) > 1 && command[0] == formatVersion && Op(command[1]) == OpLevel
+	return OpOf(command) == OpLevel && (command[0] == formatVersion || isLarge(command))
 }
 
 // Level returns the feature level of the snapshot, as soon as its first chunk was read. Above the

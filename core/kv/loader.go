@@ -99,7 +99,7 @@ func (l *Loader) readChunk(data []byte) int {
 		l.err = c.failure()
 		return c.at
 	}
-	kind := c.byte(kindAuth, "a kind of chunk")
+	kind := c.byte(kindPart, "a kind of chunk")
 	size, n := binary.Uvarint(data[1:])
 	switch {
 	case c.err != nil:
@@ -107,7 +107,8 @@ func (l *Loader) readChunk(data []byte) int {
 		kind > kindHead && l.s == nil || kind == l.kind && !l.full:
 		c.at--
 		c.fail("a chunk in its turn")
-	case n < 0 || size > MaxChunkBytes || size == 0 && n > 0 || n > 1 && data[n] == 0:
+	case n < 0 || size > uint64(chunkBytes+l.bounds().commandBytes) ||
+		size == 0 && n > 0 || n > 1 && data[n] == 0:
 		c.fail("the bytes of a chunk")
 	case n == 0 || size > uint64(len(data)-1-n):
 		return 0
@@ -120,7 +121,9 @@ func (l *Loader) readChunk(data []byte) int {
 	return 0
 }
 
-// body reads the body of a chunk, which begins at byte base of the snapshot.
+func (l *Loader) bounds() *bounds { return boundsOf(l.Level() >= LargeLevel) }
+
+// readBody reads the body of a chunk, which begins at byte base of the snapshot.
 func (l *Loader) readBody(data []byte, base int) {
 	c := cursor{what: "state", data: data, base: base}
 	switch l.kind {
@@ -128,13 +131,15 @@ func (l *Loader) readBody(data []byte, base int) {
 		l.readHead(&c)
 	case kindAuth:
 		l.auth = append(l.auth, data...)
+	case kindPart:
+		l.readPart(&c)
 	case kindEnd:
 		l.readAuth(&c)
 		l.readEnd(&c)
 	default:
 		l.readElements(&c)
 	}
-	l.full = len(data) >= chunkBytes
+	l.full = len(data) >= chunkBytes || l.kind == kindPart
 	l.err = c.failure()
 }
 
@@ -208,7 +213,7 @@ func (l *Loader) readLease(c *cursor) {
 		c.fail("seconds to live within their bounds")
 	case next.Renewal == 0 || next.Renewal > l.s.renewed:
 		c.fail("a renewal that happened")
-	case l.s.leases.Len() >= l.s.limits.Leases:
+	case l.s.leases.Len() >= l.s.limits.Leases && l.s.level < LargeLevel:
 		c.fail("as many leases as allowed")
 	default:
 		kept := next
@@ -279,12 +284,13 @@ func (l *Loader) readVersion(c *cursor, start bool) {
 	if !dead {
 		value = c.bytes("a value")
 	}
-	if len(key) == 0 || len(key) > MaxKeyBytes || len(value) > MaxValueBytes {
-		c.fail("a key and value within their bounds")
+	if b := l.bounds(); len(key) == 0 || len(key) > b.keyBytes || len(value) > b.commandBytes ||
+		sub != int64(int32(sub)) {
+		c.fail("a key, value and sub-revision within their bounds")
 		return
 	}
 	v := newVersion(key, value)
-	if v.mod, v.sub, v.dead = mod, sub, dead; !dead {
+	if v.mod, v.sub, v.dead = mod, int32(sub), dead; !dead {
 		v.create, v.count, v.lease = c.int64("a revision"), c.int64("a version"), c.int64("a lease")
 	}
 	if c.err == nil {

@@ -99,6 +99,11 @@ func (m *model) judge(r *Request, now map[string]KeyValue, inTxn bool) Code {
 	return OK
 }
 
+// overlaps is the plain rule that overlap implements by sorting.
+func (w *write) overlaps(x *write) bool {
+	return w.put && within(w.key, x.key, x.end) || x.put && within(x.key, w.key, w.end)
+}
+
 // overlapping says whether r could put a key that it also writes elsewhere.
 func overlapping(r *Request) bool {
 	for _, way := range ways(r) {

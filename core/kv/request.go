@@ -1,7 +1,7 @@
 package kv
 
-// Limits of one command. They are the same everywhere, since a command that one replica refuses
-// every replica must refuse.
+// Limits of a command that is not Large. They are the same everywhere, because every replica must
+// refuse the same commands.
 const (
 	// MaxCommandBytes bounds an encoded request: 1.5 MiB, as etcd's default.
 	MaxCommandBytes = 3 << 19
@@ -20,6 +20,32 @@ const (
 	// MaxLeaseBatch bounds the leases that one command renews or lets expire.
 	MaxLeaseBatch = 1024
 )
+
+// Limits of a Large command. A driver refuses requests by its own, lower limits before it proposes
+// them. These only bound what a replica has to allocate.
+const (
+	// MaxLargeBytes bounds the encoded request, and so each key and value.
+	MaxLargeBytes = 128 << 20
+	// MaxLargeOps bounds all compares and operations, nested ones included.
+	MaxLargeOps = 1 << 20
+	// MaxLargeDepth bounds how deep transactions may nest.
+	MaxLargeDepth = 128
+)
+
+// bounds are the limits that apply to one command.
+type bounds struct{ commandBytes, keyBytes, txnOps, totalOps, depth int }
+
+var (
+	usualBounds = bounds{MaxCommandBytes, MaxKeyBytes, MaxTxnOps, MaxTotalOps, MaxTxnDepth}
+	largeBounds = bounds{MaxLargeBytes, MaxLargeBytes, MaxLargeOps, MaxLargeOps, MaxLargeDepth}
+)
+
+func boundsOf(large bool) *bounds {
+	if large {
+		return &largeBounds
+	}
+	return &usualBounds
+}
 
 // Op says which operation a request asks for and a response answers.
 type Op uint8
@@ -42,6 +68,7 @@ const (
 	OpAlarm
 	OpAuth
 	OpMemo
+	OpPart
 
 	ops // one more than the last
 )
@@ -110,6 +137,10 @@ type Request struct {
 	Leases []Lease
 	// Keys asks OpLeaseTimeToLive for the keys that are attached.
 	Keys bool
+	// Large replaces the usual limits of a command with those of MaxLargeBytes, MaxLargeOps and
+	// MaxLargeDepth. A command of the log needs feature level 4 for it. Within a transaction it
+	// does not count.
+	Large bool
 	// Level is the feature level that the cluster uses from this command on (OpLevel).
 	Level uint16
 	// Raise and Clear are the alarms that OpAlarm turns on and off. Without any it only lists them.
@@ -118,6 +149,8 @@ type Request struct {
 	Auth *AuthChange
 	// Memo is what OpMemo changes.
 	Memo *MemoChange
+	// Part is the piece of a large command that OpPart brings.
+	Part *Part
 	// Caller is who asks, whatever the operation; within a transaction it does not count. A command
 	// of the log that has one needs feature level 2.
 	Caller Caller

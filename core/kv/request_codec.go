@@ -6,6 +6,7 @@ import "encoding/binary"
 // groups first; "bytes" is a number and that many bytes; a list is a number and its elements.
 //
 //	request   version(1)=1  operation, or version(1)=2  operation  caller
+//	          versions 3 and 4 are the same for a Large request
 //	operation op(1), then by op
 //	  range   flags(1: 1 keys only, 2 count only)  order(1)  target(1)  key bytes  end bytes
 //	          limit  revision  min mod  max mod  min create  max create       numbers
@@ -25,6 +26,7 @@ import "encoding/binary"
 //	  alarm   alarms to raise  alarms to clear                                not in a transaction
 //	  auth    change, which like caller is drawn in auth_codec.go             not in a transaction
 //	  memo    old bytes  new bytes                                            not in a transaction
+//	  part    last(1)  command number  offset number  data bytes             not in a transaction
 //	alarms    no space  corrupt                                               numbers
 //	compare   target(1)  result(1)  key bytes  end bytes  value bytes (target value) or number
 
@@ -32,10 +34,19 @@ import "encoding/binary"
 // passes Check decodes to itself, but for empty slices, which decode as nil; what Check refuses may
 // not decode.
 func AppendRequest(dst []byte, r *Request) []byte {
+	large := flag(r.Large, largeVersions)
 	if r.Caller != (Caller{}) {
-		return appendCaller(appendOp(append(dst, callerVersion), r), &r.Caller)
+		return appendCaller(appendOp(append(dst, callerVersion+large), r), &r.Caller)
 	}
-	return appendOp(append(dst, formatVersion), r)
+	return appendOp(append(dst, formatVersion+large), r)
+}
+
+// largeVersions is added to the version of a Large request.
+const largeVersions = 2
+
+func isLarge(command []byte) bool {
+	return len(command) > 0 &&
+		(command[0] == formatVersion+largeVersions || command[0] == callerVersion+largeVersions)
 }
 
 func appendOp(dst []byte, r *Request) []byte {
@@ -67,6 +78,8 @@ func appendOp(dst []byte, r *Request) []byte {
 		return appendBytes(appendBytes(dst, r.Memo.Old), r.Memo.New)
 	case OpAuth:
 		return appendAuthChange(dst, r.Auth)
+	case OpPart:
+		return appendPart(dst, r.Part)
 	}
 	return appendLeaseOp(dst, r)
 }
@@ -130,8 +143,8 @@ func OpOf(command []byte) Op {
 }
 
 // DecodeRequest decodes command into r, overwriting it. The slices of r, and the name of its
-// caller, then point into command. It allocates only for transactions, OpAuth and OpMemo. The error
-// is a *FormatError; r is then not to be used.
+// caller, then point into command. It allocates only for transactions, OpAuth, OpMemo and OpPart.
+// The error is a *FormatError; r is then not to be used.
 //
 // What decodes is well-formed, not yet sensible: that is for Check. Each well-formed request has
 // one encoding, so AppendRequest gives back the same bytes.
@@ -139,17 +152,18 @@ func DecodeRequest(command []byte, r *Request) error { return decodeRequest(comm
 
 // decodeRequest is DecodeRequest with zeroed room for the first list of operations that it fits.
 func decodeRequest(command []byte, r *Request, room []Request) error {
-	*r = Request{}
-	c := cursor{what: "request", data: command, room: room}
-	if len(command) > MaxCommandBytes {
-		c.fail("at most 1572864 bytes")
+	*r = Request{Large: isLarge(command)}
+	c := cursor{what: "request", data: command, room: room, bounds: boundsOf(r.Large)}
+	if len(command) > c.bounds.commandBytes {
+		c.fail("at most 1572864 bytes, or 128 MiB of a large command")
 		return c.err
 	}
-	hasCaller := len(command) > 0 && command[0] == callerVersion
+	large := flag(r.Large, largeVersions)
+	hasCaller := len(command) > 0 && command[0] == callerVersion+large
 	if hasCaller {
 		c.at++
 	} else {
-		c.exact(formatVersion, "format version 1 or 2")
+		c.exact(formatVersion+large, "a format version from 1 to 4")
 	}
 	total := 0
 	c.operation(r, 0, &total)
@@ -160,7 +174,7 @@ func decodeRequest(command []byte, r *Request, room []Request) error {
 }
 
 func (c *cursor) operation(r *Request, depth int, total *int) {
-	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 16"))
+	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 17"))
 	switch r.Op {
 	case OpRange:
 		c.rangeOp(&r.Range)
@@ -171,7 +185,7 @@ func (c *cursor) operation(r *Request, depth int, total *int) {
 		r.Delete.Key = c.bytes("a key")
 		r.Delete.End = c.bytes("a range end")
 	case OpTxn:
-		if depth == MaxTxnDepth {
+		if depth == c.bounds.depth {
 			c.fail("a transaction at most 16 deep")
 			return
 		}
@@ -181,7 +195,7 @@ func (c *cursor) operation(r *Request, depth int, total *int) {
 		r.Revision = c.int64("a revision")
 	case OpLevel:
 		r.Level = uint16(c.byte(255, "a level")) | uint16(c.byte(255, "a level"))<<8
-	case OpAlarm, OpAuth, OpMemo:
+	case OpAlarm, OpAuth, OpMemo, OpPart:
 		// Programs that do not know it say so too, whatever else the transaction holds.
 		if depth > 0 {
 			c.fail("an operation that a transaction may hold")
@@ -189,13 +203,15 @@ func (c *cursor) operation(r *Request, depth int, total *int) {
 		switch r.Op {
 		case OpAuth:
 			r.Auth = c.authChange()
+		case OpPart:
+			r.Part = c.part()
 		case OpMemo:
 			r.Memo = &MemoChange{Old: c.memo(), New: c.memo()}
 		default:
 			r.Raise, r.Clear = c.alarms(), c.alarms()
 		}
 	case 0:
-		c.fail("an operation from 1 to 16")
+		c.fail("an operation from 1 to 17")
 	default:
 		c.leaseOp(r)
 	}
@@ -260,8 +276,8 @@ func (c *cursor) operations(depth int, total *int) []Request {
 
 // members reads the length of one list of a transaction and counts it towards MaxTotalOps.
 func (c *cursor) members(size int, total *int, want string) int {
-	n := c.count(MaxTxnOps, size, want)
-	if *total += n; *total > MaxTotalOps {
+	n := c.count(c.bounds.txnOps, size, want)
+	if *total += n; *total > c.bounds.totalOps {
 		c.fail("at most 1024 compares and operations in all")
 		return 0
 	}

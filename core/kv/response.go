@@ -44,7 +44,8 @@ const (
 	LeaseExists
 	// LeaseTTLTooLarge: the lease to grant would live longer than MaxLeaseTTL.
 	LeaseTTLTooLarge
-	// TooManyLeases: there are as many leases as Limits.Leases, or a command names too many.
+	// TooManyLeases: there are as many leases as Limits.Leases below feature level 4, or a command
+	// names too many.
 	TooManyLeases
 	// TooLarge: a key, the end of a range, a value or the whole command is longer than its bound.
 	TooLarge
@@ -85,6 +86,8 @@ const (
 	NoRootRole
 	// InvalidAuthChange: root would lose its rights, or a permission is for no key.
 	InvalidAuthChange
+	// PartsLost: some parts of a large command were discarded before its last one came.
+	PartsLost
 
 	codes // how many there are
 )
@@ -129,6 +132,8 @@ var codeText = [codes]string{
 	NoRootUser:           "root user does not exist",
 	NoRootRole:           "root user does not have root role",
 	InvalidAuthChange:    "invalid auth management",
+
+	PartsLost: "parts of the command were discarded before its last one came",
 }
 
 // String describes the code in a few words.

@@ -14,7 +14,7 @@ import (
 //	  put     pairs                                     a list of at most one
 //	  delete  count number  pairs                       a list
 //	  txn     succeeded(1)  (revision number, answer)   a list
-//	  compact, auth  nothing
+//	  compact, auth, part  nothing
 //	  memo    succeeded(1)
 //	  hash    hash number  compact revision number
 //	  grant, renew, leases  leases                      a list
@@ -113,7 +113,7 @@ const (
 )
 
 func (c *cursor) answer(r *Response, depth int) {
-	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 16"))
+	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 17"))
 	switch r.Op {
 	case OpRange:
 		r.More = c.bool("more, 0 or 1")
@@ -135,19 +135,19 @@ func (c *cursor) answer(r *Response, depth int) {
 	case OpAlarm:
 		r.Alarms = c.alarms()
 	case 0:
-		c.fail("an operation from 1 to 16")
+		c.fail("an operation from 1 to 17")
 	default:
 		c.leaseAnswer(r)
 	}
 }
 
 func (c *cursor) txnAnswer(r *Response, depth int) {
-	if depth > MaxTxnDepth {
-		c.fail("a transaction at most 16 deep")
+	if depth > MaxLargeDepth {
+		c.fail("a transaction at most 128 deep")
 		return
 	}
 	r.Succeeded = c.bool("succeeded, 0 or 1")
-	n := c.count(MaxTxnOps, leastAnswerBytes, "at most 128 answers")
+	n := c.count(MaxLargeOps, leastAnswerBytes, "a number of answers")
 	if n == 0 {
 		return
 	}

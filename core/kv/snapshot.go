@@ -23,6 +23,7 @@ import (
 //	kind 4    sessions  client  high  used                 numbers
 //	kind 5    replies   client  seq  kept(1)  response bytes if kept, else its digest number
 //	kind 7    from level 2 on: auth, as auth_codec.go draws it, cut into bodies of 64 KiB
+//	kind 8    from level 4 on: one part of an unfinished command, as in a request
 //	kind 6    the end: the state's Hash, number; the last chunk
 
 // stateVersion is the first byte of a snapshot, and levelVersion that of one with a feature level:
@@ -35,17 +36,19 @@ const (
 const (
 	// chunkBytes is when a chunk is full: with the element that brings its body to this.
 	chunkBytes = 64 << 10
-	// MaxChunkBytes bounds a chunk of a snapshot: a body that is almost full, and one element.
+	// MaxChunkBytes bounds a chunk of a snapshot: a body that is almost full, and one element. From
+	// feature level 4 on, that element may have MaxLargeBytes.
 	MaxChunkBytes = chunkBytes + MaxCommandBytes
 )
 
 // Snapshot writes the state of a store in pieces. The store must not be written meanwhile: it is
 // meant for a Clone, whose original goes on.
 type Snapshot struct {
-	s    *Store
-	kind byte   // of the next chunk; 0 at the start
-	body []byte // of the chunk being made
-	auth []byte // what is left to write of users and roles
+	s     *Store
+	kind  byte        // of the next chunk; 0 at the start
+	body  []byte      // of the chunk being made
+	auth  []byte      // what is left to write of users and roles
+	parts []*heldPart // and of unfinished commands
 
 	consumes bool // the store lets go of the versions that are written
 	hash     uint64
@@ -100,7 +103,7 @@ func (p *Snapshot) Append(dst []byte) (chunk []byte, more bool) {
 			version = levelVersion
 		}
 		dst = append(dst, version)
-		p.kind, p.auth = kindHead, appendAuth(nil, p.s.auth)
+		p.kind, p.auth, p.parts = kindHead, appendAuth(nil, p.s.auth), p.s.parts
 	}
 	p.body = p.body[:0]
 	kind := p.kind
@@ -108,6 +111,10 @@ func (p *Snapshot) Append(dst []byte) (chunk []byte, more bool) {
 		if n := min(len(p.auth), chunkBytes); n > 0 && p.kind == kindEnd {
 			dst, p.auth = appendBytes(append(dst, kindAuth), p.auth[:n]), p.auth[n:]
 			return dst, true
+		}
+		if len(p.parts) > 0 && p.kind == kindEnd {
+			p.body, p.parts = appendPart(p.body, &p.parts[0].Part), p.parts[1:]
+			return appendBytes(append(dst, kindPart), p.body), true
 		}
 		if kind = p.kind; p.fill() {
 			p.kind++
@@ -238,7 +245,7 @@ func (p *Snapshot) appendVersion(v *version) {
 	if !same {
 		p.body = appendBytes(p.body, v.key())
 	}
-	p.body = appendInt64(appendInt64(p.body, v.mod), v.sub)
+	p.body = appendInt64(appendInt64(p.body, v.mod), int64(v.sub))
 	if !v.dead {
 		p.body = appendBytes(p.body, v.value())
 		p.body = appendInt64(p.body, v.create)

@@ -146,7 +146,7 @@ func TestChunksComeInTheirTurnAndFull(t *testing.T) {
 	for name, c := range map[string]struct{ chunks, want string }{
 		"no head":               {"\x02\x02\x01", "byte 1: want a chunk in its turn"},
 		"two heads":             {string(head) + string(head[1:]), "want a chunk in its turn"},
-		"an unknown kind":       {string(head) + "\x08\x01\x00", "want a kind of chunk"},
+		"an unknown kind":       {string(head) + "\x09\x01\x00", "want a kind of chunk"},
 		"an empty chunk":        {string(head) + "\x02\x00", "want the bytes of a chunk"},
 		"a huge chunk":          {string(head) + "\x02\xff\xff\xff\x7f", "the bytes of a chunk"},
 		"a length without end":  {string(head) + "\x02" + strings.Repeat("\xff", 11), "the bytes"},

@@ -16,7 +16,8 @@ type Limits struct {
 	// MiB. Of a longer one only a digest is kept. The replies take Sessions * Window * ReplyBytes
 	// at worst.
 	ReplyBytes int
-	// Leases is how many leases there may be: 65,536 unless told, at most 2^24.
+	// Leases is how many leases there may be: 65,536 unless told, at most 2^24. From feature level
+	// 4 on there is no bound.
 	Leases int
 	// Bytes is how many bytes the keys and values of all versions may take: 2 GiB unless told. Puts
 	// beyond are refused with NoSpace, at feature level 0; above it an alarm has them refused.
@@ -77,6 +78,10 @@ type Store struct {
 	sessions *btree.BTreeG[*session] // lowerClient
 	floor    uint64                  // the highest client id that was ever evicted
 	turn     uint64                  // counts the commands of sessions that were not refused
+
+	parts     []*heldPart // of unfinished commands, in the order of their arrival
+	partBytes int
+	partsSum  uint64
 
 	sum uint64 // of the digests of all versions, leases, sessions and replies; see Hash
 
@@ -165,9 +170,10 @@ func (s *Store) Apply(command, dst []byte) []byte {
 }
 
 // ApplyWithoutUsers is Apply for a small program whose stores never have users: if it calls no
-// other, it does not hold their code. All that has to do with users is Malformed.
+// other, it does not hold their code. All that has to do with users is Malformed, and so is all
+// of feature level 4.
 func (s *Store) ApplyWithoutUsers(command, dst []byte) []byte {
-	if s.auth != nil || LevelNeeded(command) == authLevel {
+	if s.auth != nil || LevelNeeded(command) >= authLevel {
 		return s.refuse(dst, Malformed)
 	}
 	return s.applyWith((*Store).execute, command, dst)
@@ -182,6 +188,9 @@ func (s *Store) applyWith(execute func(*Store, []byte) []byte, command, dst []by
 		return s.refuse(dst, code)
 	}
 	dst = execute(s, dst)
+	if s.request.Large { // its working memory is too large to keep
+		s.request, s.answers, s.outcomes = Request{}, nil, nil
+	}
 	s.sweep()
 	return dst
 }
@@ -219,7 +228,7 @@ func (s *Store) Query(r *Request) Response {
 
 // decode reads command into s.request.
 func (s *Store) decode(command []byte) Code {
-	if len(command) > MaxCommandBytes {
+	if len(command) > boundsOf(isLarge(command)).commandBytes {
 		return TooLarge
 	}
 	// The operations of a transaction take several times the memory of its pairs, so the next one

@@ -3,6 +3,7 @@ package kv
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"unsafe"
 )
 
@@ -14,25 +15,25 @@ import (
 // one that has a key, and it must not be copied.
 type version struct {
 	mod        int64 // the revision that wrote it
-	sub        int64 // which write of that revision it is, from 0
 	create     int64 // KeyValue.Create
 	count      int64 // KeyValue.Version
 	lease      int64
+	sub        int32 // which write of that revision it is, from 0
 	valueBytes uint32
-	keyBytes   uint16
+	keyBytes   uint32
 	dead       bool // deleted; only the key, mod and sub count
 }
 
-const (
-	versionBytes = int(unsafe.Sizeof(version{}))
-	_            = uint16(MaxKeyBytes) // must fit into keyBytes
-)
+const versionBytes = int(unsafe.Sizeof(version{}))
+
+// subOf converts a sub-revision for a search. No revision has 2^31 changes.
+func subOf(sub int64) int32 { return int32(min(max(sub, -1), math.MaxInt32)) }
 
 // newVersion returns a version with copies of key and value, which are within their bounds.
 func newVersion(key, value []byte) *version {
 	words := make([]uint64, (versionBytes+len(key)+len(value)+7)/8)
 	v := (*version)(unsafe.Pointer(&words[0]))
-	v.keyBytes, v.valueBytes = uint16(len(key)), uint32(len(value))
+	v.keyBytes, v.valueBytes = uint32(len(key)), uint32(len(value))
 	copy(v.key(), key)
 	copy(v.value(), value)
 	return v
@@ -69,7 +70,7 @@ func (v *version) pair() *version {
 	return v
 }
 
-func (v *version) position() Position { return Position{Revision: v.mod, Sub: v.sub} }
+func (v *version) position() Position { return Position{Revision: v.mod, Sub: int64(v.sub)} }
 
 // changedBefore orders versions as they were written: the tree changes.
 func changedBefore(a, b *version) bool {

@@ -18,7 +18,7 @@ type Watch struct {
 }
 
 // Check says whether w can be watched at all: OK, EmptyKey or TooLarge.
-func (w *Watch) Check() Code { return checkKeys(w.Key, w.End) }
+func (w *Watch) Check() Code { return largeBounds.checkKeys(w.Key, w.End) }
 
 // Event is one change of one key. What it points to is shared with the store and never changes; it
 // may be kept, and must not be written.
@@ -91,7 +91,7 @@ func (s *Store) Watch(w *Watch, from Position, most int, dst []Event) ([]Event, 
 	if len(w.End) == 0 {
 		s.changesOf(w.Key, from, visit)
 	} else {
-		s.changes.Ascend(&version{mod: from.Revision, sub: from.Sub}, visit)
+		s.changes.Ascend(&version{mod: from.Revision, sub: subOf(from.Sub)}, visit)
 	}
 	return b.events, b.next, OK
 }

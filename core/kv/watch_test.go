@@ -121,7 +121,7 @@ func TestAWatchOfTheFutureWaits(t *testing.T) {
 }
 
 func TestAWatchOfNothingIsRefused(t *testing.T) {
-	long := make([]byte, MaxKeyBytes+1)
+	long := make([]byte, MaxLargeBytes+1)
 	for want, w := range map[Code]Watch{EmptyKey: {}, TooLarge: {Key: raw("a"), End: long}} {
 		require.Equal(t, want, w.Check())
 		_, _, code := New(Limits{}).Watch(&w, Position{}, 1<<20, nil)

@@ -80,7 +80,7 @@ func (s *Store) removeMatched() int64 {
 
 // write pushes v as the next change of the next revision.
 func (s *Store) write(v *version, c *chain) {
-	v.mod, v.sub = s.revision+1, s.changed
+	v.mod, v.sub = s.revision+1, int32(s.changed)
 	s.changed++
 	s.push(v, c)
 }

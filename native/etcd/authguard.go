@@ -38,7 +38,7 @@ const (
 // membersMethod is that of `synod member`, which lists and changes the members.
 const membersMethod = "/synod.Members/Ask"
 
-// rules are those of etcd 3.7.
+// rules are those of etcd 3.6.12 and 3.7.
 var rules = map[string]rule{
 	"/etcdserverpb.KV/Range":       byCommand,
 	"/etcdserverpb.KV/RangeStream": byCommand,
@@ -113,6 +113,9 @@ func (e endpoint) guard(ctx context.Context, method string, request any) (contex
 		return ctx, nil
 	case e.logins == nil:
 		return ctx, e.refuseIfEnabled(ctx)
+	case rule == forUsers && e.logins.openLists && (method == "/etcdserverpb.Cluster/MemberList" ||
+		method == "/etcdserverpb.Maintenance/Alarm"):
+		return ctx, nil
 	case rule == forUsers:
 		needs = nil
 	case rule == forLocks || rule == byMessage:

@@ -41,18 +41,21 @@ type Logins struct {
 	TokenTTL time.Duration
 	// BcryptCost is that of new passwords, 10: from 4 to MaxBcryptCost. One more doubles the time.
 	BcryptCost int
+	// OpenLists lets anybody list the members and the alarms, as etcd did up to 3.6.8.
+	OpenLists bool
 }
 
 // logins is what one server keeps for passwords and tokens. Tokens themselves are in the store,
 // with their ends in milliseconds since 1970: each node knows them, also after a restart.
 type logins struct {
-	node     Authority
-	ttl      time.Duration
-	cost     int
-	now      func() time.Time
-	hashing  chan struct{} // holds one for each hash that is being computed
-	renewing sync.Map      // has the ids of the tokens whose renewal is under way
-	local    sync.Map      // id to *kv.Token, for LocalLogin
+	node      Authority
+	ttl       time.Duration
+	cost      int
+	openLists bool
+	now       func() time.Time
+	hashing   chan struct{} // holds one for each hash that is being computed
+	renewing  sync.Map      // has the ids of the tokens whose renewal is under way
+	local     sync.Map      // id to *kv.Token, for LocalLogin
 }
 
 func newEndpoint(node Node, o Logins) endpoint {
@@ -60,8 +63,9 @@ func newEndpoint(node Node, o Logins) endpoint {
 	if a, ok := node.(Authority); ok {
 		// Anybody may try to log in. Half of the processors are left for all else.
 		e.logins = &logins{node: a, ttl: cmp.Or(o.TokenTTL, 5*time.Minute), now: time.Now,
-			cost:    min(cmp.Or(o.BcryptCost, bcrypt.DefaultCost), MaxBcryptCost),
-			hashing: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+			openLists: o.OpenLists,
+			cost:      min(cmp.Or(o.BcryptCost, bcrypt.DefaultCost), MaxBcryptCost),
+			hashing:   make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 	}
 	return e
 }

@@ -43,7 +43,7 @@ func (s *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 		Members: s.members()}, nil
 }
 
-// MemberRemove takes out a voter, or a member that was added. While it runs it is a learner.
+// MemberRemove takes out a voter, a learner, or a member that was added.
 func (s *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequest) (
 	*pb.MemberRemoveResponse, error) {
 	if err := s.node.Remove(ctx, r.ID); err != nil {

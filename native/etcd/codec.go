@@ -17,13 +17,20 @@ type codec struct {
 
 func newCodec(a *answers) codec { return codec{encoding.GetCodecV2(proto.Name), a} }
 
-// isLarge reports whether an answer of so many bytes may have been given room, which Marshal takes.
+// isLarge reports whether an answer of so many bytes may have been given to the codec, which
+// Marshal then takes.
 func isLarge(answer any, bytes int) bool {
-	if r, ok := answer.(*pb.RangeResponse); ok {
-		bytes += pairBytes * len(r.Kvs)
+	switch r := answer.(type) {
+	case sharedRange:
+		return true
+	case *pb.RangeResponse:
+		return bytes+pairBytes*len(r.Kvs) >= sharingAnswer
 	}
 	return bytes >= largeAnswer
 }
+
+// sharedRange is the answer to the read of one key, whose value lies in the store.
+type sharedRange struct{ *pb.RangeResponse }
 
 // Marshal is encoding.CodecV2's.
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {
@@ -33,6 +40,9 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	})
 	if !ok {
 		return c.CodecV2.Marshal(v)
+	}
+	if r, ok := v.(sharedRange); ok {
+		return encodeRange(r.RangeResponse, func() {})
 	}
 	size := m.Size()
 	if r, ok := v.(*pb.RangeResponse); ok && isLarge(v, size) {

@@ -68,7 +68,7 @@ func (w *started) decode(message []byte, r *kv.Request) (local, ok bool) {
 		ok = in.Unmarshal(message) == nil
 		*r = deleteRequest(&in)
 	case kv.OpTxn:
-		if in := new(pb.TxnRequest); in.Unmarshal(message) == nil {
+		if in := new(pb.TxnRequest); in.Unmarshal(message) == nil && w.limits.checkTxn(in) == nil {
 			*r = txnRequest(in)
 			ok = !r.ReadOnly()
 		}
@@ -89,8 +89,8 @@ func (s *starter) start(c caller, message []byte) bool {
 		s.admit(c.Connection(), c.Header, &r, local, cannotWait) != nil {
 		return false
 	}
-	command, err := encodeCommand(w.command[:0], &r)
-	if err != nil {
+	command, err := s.encodeCommand(w.command[:0], &r)
+	if err != nil || r.Large {
 		return false
 	}
 	w.command, w.named = command, r.Caller != nobody
@@ -157,16 +157,8 @@ func (w *started) Flush() {
 // Answer is node.Waiter's.
 func (w *started) Answer(answer []byte, err error) {
 	if err == nil && w.op == kv.OpRange {
-		var read bool
-		if answer, read = w.replica.TryPeek(w.command); !read {
-			// A slow command may hold the store, and other calls need this goroutine.
-			w.handedOn = true
-			go func() {
-				w.finish(w.replica.Peek(w.command))
-				w.Flush()
-			}()
-			return
-		}
+		w.read()
+		return
 	}
 	if len(answer) < largeAnswer {
 		w.finish(answer, err)
@@ -186,7 +178,45 @@ func (w *started) finish(answer []byte, err error) {
 		err = callError(err, w.call.Err(), w.op == kv.OpRange)
 	} else if err = decodeResponse(answer, w.op, &response); err == nil {
 		message = w.message(&response)
-	} else if w.enabledMeanwhile(w.named, err) {
+	}
+	w.reply(message, err)
+}
+
+// read answers a read of one key from the store as it is now.
+func (w *started) read() {
+	if response, ok := w.replica.TryQuery(w.command); ok {
+		w.replyToRead(response)
+		return
+	}
+	// A slow command may hold the store, and other calls need this goroutine.
+	w.handedOn = true
+	go func() {
+		response, err := w.replica.Query(w.command)
+		if err != nil {
+			w.finish(nil, err)
+		} else {
+			w.replyToRead(response)
+		}
+		w.Flush()
+	}()
+}
+
+func (w *started) replyToRead(r kv.Response) {
+	if r.Code != kv.OK {
+		w.reply(nil, refusal(r.Code))
+		return
+	}
+	answer := rangeResponse(&r)
+	if answer.Header = w.header(r.Revision); len(r.KVs) > 0 &&
+		len(r.KVs[0].Value) >= sharingAnswer {
+		w.reply(sharedRange{answer}, nil)
+	} else {
+		w.reply(answer, nil)
+	}
+}
+
+func (w *started) reply(message any, err error) {
+	if err != nil && w.enabledMeanwhile(w.named, err) {
 		w.handedOn = true
 		go w.startAgain()
 		return

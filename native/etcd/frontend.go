@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
 	"time"
 
 	"google.golang.org/grpc"
 
-	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/internal/socket"
 )
@@ -18,6 +18,7 @@ import (
 type Frontend struct {
 	rpc     *rpc.Server
 	codec   codec
+	limits  Limits
 	starts  starts
 	methods map[string]served // by path: /etcdserverpb.KV/Put
 	unary   grpc.UnaryServerInterceptor
@@ -38,10 +39,11 @@ type served struct {
 func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 	set, answers := settingsOf(node, opts), newAnswers()
 	f := &Frontend{methods: map[string]served{}, starts: newStarts(set.endpoint, set.counts.calls),
-		unary: chainUnary(set.unary), stream: chainStream(set.stream), codec: newCodec(answers)}
+		unary: chainUnary(set.unary), stream: chainStream(set.stream), codec: newCodec(answers),
+		limits: set.endpoint.limits}
 	f.stopped, f.stop = context.WithCancel(context.Background())
 	f.rpc = rpc.NewServer(rpc.Options{Codec: f.codec, Unary: f.unary, Stream: f.stream,
-		MaxMessageBytes: kv.MaxCommandBytes + overheadBytes, Unknown: unknownMethod,
+		MaxMessageBytes: f.limits.messageBytes(), Unknown: unknownMethod,
 		Started: f.starts.work})
 	set.counts.watches = register(f, set.endpoint, set.progress, answers)
 	set.counts.traffic = f.rpc.Traffic
@@ -61,6 +63,10 @@ func (f *Frontend) RegisterService(desc *grpc.ServiceDesc, server any) {
 		f.methods["/"+desc.ServiceName+"/"+m.StreamName] = served{server: server, stream: &m}
 	}
 }
+
+// HandleHTTP has requests that are not gRPC served by h, on connections that speak HTTP/2. It is
+// called before anything is served.
+func (f *Frontend) HandleHTTP(h http.Handler) { f.rpc.HandleHTTP(h) }
 
 // Serve serves gRPC on the connections of l, which may be a listener of package tls that offers
 // "h2". When the frontend stops, Serve closes l and returns nil.

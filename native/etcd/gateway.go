@@ -23,7 +23,8 @@ func (f *Frontend) Gateway() http.Handler {
 	mux := gateway.NewServeMux(gateway.WithMarshalerOption(gateway.MIMEWildcard, gatewayJSON))
 	for route, method := range gatewayRoutes {
 		handle := func(w http.ResponseWriter, r *http.Request, _ map[string]string) {
-			c := &jsonCall{w: w, control: http.NewResponseController(w), answers: f.codec.answers}
+			c := &jsonCall{w: w, control: http.NewResponseController(w), answers: f.codec.answers,
+				most: int64(max(jsonBytes, 2*f.limits.requestBytes()))}
 			c.finish(f.serveJSON(c, mux, r, method))
 		}
 		for _, prefix := range [...]string{"/v3/", "/v3beta/"} {

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// jsonBytes bounds one request. The largest command takes half of it in base64.
+	// jsonBytes bounds one request, unless twice Limits.MaxRequestBytes is more.
 	jsonBytes = 4 << 20
 	// jsonGrowth is about how many times its size an answer takes while it becomes JSON.
 	jsonGrowth = 4
@@ -36,9 +36,12 @@ var (
 		MarshalOptions:   protojson.MarshalOptions{UseProtoNames: true},
 		UnmarshalOptions: protojson.UnmarshalOptions{DiscardUnknown: true},
 	}
-	errLargeJSON = status.Errorf(codes.ResourceExhausted,
-		"synod: request is too large: at most %d bytes of JSON expected", jsonBytes)
 )
+
+func (c *jsonCall) tooLarge() error {
+	return status.Errorf(codes.ResourceExhausted,
+		"synod: request is too large: at most %d bytes of JSON expected", c.most)
+}
 
 // jsonCall is one request to the gateway, as a grpc.ServerStream. Errors of control are ignored:
 // they say that a ResponseWriter has no such limit to lift, or that the next write will fail.
@@ -47,9 +50,10 @@ type jsonCall struct {
 	w       http.ResponseWriter
 	control *http.ResponseController
 	answers *answers
-	lines   bool // answers are a stream: each is a line, inside of "result" or "error"
-	many    bool // requests are a stream
-	duplex  bool // they are read while answers are written
+	most    int64 // bytes of one request
+	lines   bool  // answers are a stream: each is a line, inside of "result" or "error"
+	many    bool  // requests are a stream
+	duplex  bool  // they are read while answers are written
 
 	writing sync.Mutex
 	sent    bool // the status of HTTP is written
@@ -63,19 +67,19 @@ type jsonCall struct {
 // begin makes the requests of r readable. stream is nil for a unary method.
 func (c *jsonCall) begin(r *http.Request, stream *grpc.StreamDesc) error {
 	c.many = stream != nil && stream.ClientStreams
-	c.duplex = c.many && (r.ContentLength < 0 || r.ContentLength > jsonBytes)
+	c.duplex = c.many && (r.ContentLength < 0 || r.ContentLength > c.most)
 	if c.duplex {
 		_ = c.control.EnableFullDuplex()
 		c.w.Header().Set("Connection", "close") // the call may end in the middle of the body
 		c.body.R = r.Body
 	} else {
 		// The server notices that a client has gone only when the body was read to its end.
-		all, err := io.ReadAll(io.LimitReader(r.Body, jsonBytes+1))
+		all, err := io.ReadAll(io.LimitReader(r.Body, c.most+1))
 		if err != nil {
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
-		if len(all) > jsonBytes {
-			return errLargeJSON
+		if int64(len(all)) > c.most {
+			return c.tooLarge()
 		}
 		c.body.R = bytes.NewReader(all)
 	}
@@ -92,14 +96,14 @@ func (c *jsonCall) RecvMsg(v any) error {
 	if c.requests == nil {
 		return io.EOF
 	}
-	c.body.N = jsonBytes + 1
+	c.body.N = c.most + 1
 	var text json.RawMessage
 	err := c.requests.Decode(&text)
 	switch {
 	case err == nil:
 		err = gatewayJSON.UnmarshalOptions.Unmarshal(text, messageOf(v))
 	case c.body.N == 0:
-		return errLargeJSON
+		return c.tooLarge()
 	case err == io.EOF && c.many:
 		return io.EOF
 	case err == io.EOF: // no body is a request without fields

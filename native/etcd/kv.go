@@ -16,7 +16,7 @@ type kvServer struct {
 
 func (s *kvServer) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	request := rangeRequest(r)
-	if node, ok := s.node.(stateNode); ok && len(r.RangeEnd) > 0 && !r.CountOnly {
+	if node, ok := s.node.(stateNode); ok && !r.CountOnly {
 		return s.rangeOf(ctx, node, &request, r.Serializable)
 	}
 	return execute[pb.RangeResponse](ctx, s, &request, r.Serializable)
@@ -35,6 +35,9 @@ func (s *kvServer) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (
 
 // Txn runs through the log unless all that it may do is read, serializably.
 func (s *kvServer) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
+	if err := s.limits.checkTxn(r); err != nil {
+		return nil, err
+	}
 	request := txnRequest(r)
 	local := serializable(r.Success) && serializable(r.Failure)
 	if node, ok := s.node.(stateNode); ok && request.ReadOnly() {

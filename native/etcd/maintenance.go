@@ -20,7 +20,7 @@ func (s *maintenanceServer) Status(context.Context, *pb.StatusRequest) (
 	status := s.node.Status()
 	answer := &pb.StatusResponse{
 		Header:  statusHeader(&status, status.Revision),
-		Version: APIVersion,
+		Version: ServerVersion,
 		Leader:  status.LeaderID, RaftTerm: status.Ballot,
 		RaftIndex: status.Chosen, RaftAppliedIndex: status.Applied,
 		// etcdctl divides by the size.

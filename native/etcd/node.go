@@ -44,7 +44,7 @@ type Status struct {
 	ClusterID uint64
 	MemberID  uint64
 	LeaderID  uint64 // 0 if none is known
-	Ballot    uint64 // of the leader, or highest promised; shown as the raft term
+	Ballot    uint64 // the round of the newest leader; shown as the raft term
 	Chosen    uint64 // last slot of the chosen prefix, shown as the raft index
 	Applied   uint64 // last slot applied here
 	Revision  int64  // of the applied state

@@ -38,7 +38,8 @@ const pipePatience = time.Minute
 // origins. When the frontend stops, a connection ends as soon as its requests are answered.
 func (f *Frontend) Pipeline() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		conn, err := wire.Accept(w, r, wire.AcceptOptions{ReadLimit: pipeline.MaxMessageBytes,
+		conn, err := wire.Accept(w, r, wire.AcceptOptions{
+			ReadLimit: max(pipeline.MaxMessageBytes, f.limits.messageBytes()),
 			Protocols: []string{pipeline.Protocol}})
 		if err != nil {
 			return // the client was told

@@ -10,12 +10,15 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rpc"
 )
 
 const (
 	// sharedBytes is the size from which a value is sent from the memory of the store: to note
 	// where a smaller one lies costs as much as to copy it.
 	sharedBytes = 512
+	// sharingAnswer is the size from which an answer is worth sharing its values.
+	sharingAnswer = 16 << 10
 	// pieceBytes is the size of the pieces in which all else is encoded.
 	pieceBytes = 64 << 10
 	// pairBytes is what a pair takes besides its key and value while an answer is made.
@@ -26,7 +29,7 @@ const (
 // acknowledged before, unless what this node knows is enough, and it permits the request.
 func (s *kvServer) storeFor(ctx context.Context, node stateNode, request *kv.Request, local bool) (
 	*kv.Store, error) {
-	if err := check(request); err != nil {
+	if err := s.check(request); err != nil {
 		return nil, err
 	}
 	if !local {
@@ -70,10 +73,12 @@ func (s *kvServer) rangeOf(ctx context.Context, node stateNode, request *kv.Requ
 	}
 	answer := &pb.RangeResponse{Header: s.header(response.Revision), More: response.More,
 		Count: response.Count}
-	if s.answers != nil && bytes+shared >= largeAnswer {
-		release, err := s.answers.reserve(ctx, bytes)
-		if err != nil {
-			return nil, status.FromContextError(err).Err()
+	if s.answers != nil && bytes+shared >= sharingAnswer {
+		release := func() {}
+		if bytes+shared >= largeAnswer {
+			if release, err = s.answers.reserve(ctx, bytes); err != nil {
+				return nil, status.FromContextError(err).Err()
+			}
 		}
 		give(s.answers, answer, release)
 	}
@@ -115,7 +120,10 @@ func (s *kvServer) readTxn(ctx context.Context, node stateNode, request *kv.Requ
 // encodeRange encodes an answer without copying its large values. release is called when the last
 // byte was sent, or will never be, or after a while.
 func encodeRange(r *pb.RangeResponse, release func()) (mem.BufferSlice, error) {
-	var e encoder
+	e := encoder{size: pieceBytes}
+	if len(r.Kvs) == 1 {
+		e.size = 0 // each piece is as small as it can be
+	}
 	rest := *r
 	rest.Kvs, rest.More, rest.Count = nil, false, 0
 	head, err := rest.Marshal()
@@ -142,6 +150,7 @@ func encodeRange(r *pb.RangeResponse, release func()) (mem.BufferSlice, error) {
 // encoder writes pieces, and puts what is shared between them.
 type encoder struct {
 	out   mem.BufferSlice
+	size  int // of a new piece, at least
 	piece []byte
 	from  int // what is before it in piece is in out
 }
@@ -150,7 +159,7 @@ type encoder struct {
 func (e *encoder) grow(bytes int) []byte {
 	if cap(e.piece)-len(e.piece) < bytes {
 		e.cut()
-		e.piece, e.from = make([]byte, 0, max(bytes, pieceBytes)), 0
+		e.piece, e.from = make([]byte, 0, max(bytes, e.size)), 0
 	}
 	return e.piece
 }
@@ -199,7 +208,7 @@ func (e *encoder) pair(p *mvccpb.KeyValue) {
 	e.piece = b
 	if len(copied) < len(p.Value) {
 		e.cut()
-		e.out = append(e.out, mem.SliceBuffer(p.Value))
+		e.out = append(e.out, rpc.Shared{SliceBuffer: p.Value})
 	}
 	e.piece = appendNumber(e.piece, pairLease, p.Lease)
 }

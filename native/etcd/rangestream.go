@@ -31,7 +31,7 @@ type rangeChunk = wrapperspb.BytesValue
 func (s *kvServer) RangeStream(r *pb.RangeRequest,
 	stream grpc.ServerStreamingServer[rangeChunk]) error {
 	request := rangeRequest(r)
-	if err := check(&request); err != nil {
+	if err := s.check(&request); err != nil {
 		return err
 	}
 	store, err := s.storeToStream(stream.Context(), &request, r.Serializable)

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/node"
 )
 
 // refusals are the errors that etcd's clients know, by their exact text.
@@ -34,9 +35,10 @@ var refusals = map[kv.Code]error{
 	kv.LeaseTTLTooLarge: rpctypes.ErrGRPCLeaseTTLTooLarge,
 	kv.TooManyLeases: status.Error(codes.ResourceExhausted,
 		"synod: too many leases: one may serve any number of keys"),
-	kv.TooLarge: rpctypes.ErrGRPCRequestTooLarge,
-	kv.NoSpace:  rpctypes.ErrGRPCNoSpace,
-	kv.Corrupt:  rpctypes.ErrGRPCCorrupt,
+	kv.TooLarge:  rpctypes.ErrGRPCRequestTooLarge,
+	kv.PartsLost: rpctypes.ErrGRPCRequestTooManyRequests,
+	kv.NoSpace:   rpctypes.ErrGRPCNoSpace,
+	kv.Corrupt:   rpctypes.ErrGRPCCorrupt,
 	kv.OutOfOrder: status.Error(codes.FailedPrecondition,
 		"synod: the sequence number is not the next of its session"),
 	kv.ReplyGone: status.Error(codes.Unavailable,
@@ -76,6 +78,8 @@ func nodeError(err error) error {
 		return status.Error(codes.Unavailable, "synod: "+err.Error())
 	case errors.Is(err, ErrNotReady): // before ErrNoLeader, which it wraps
 		return status.Error(codes.Unavailable, "synod: "+ErrNotReady.Error())
+	case errors.Is(err, node.ErrRemoved):
+		return status.Error(codes.Unavailable, "synod: "+node.ErrRemoved.Error())
 	case errors.Is(err, ErrAstray):
 		return status.Error(codes.Unavailable, "synod: "+ErrAstray.Error())
 	case errors.Is(err, ErrNoLeader):

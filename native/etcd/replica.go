@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -61,15 +62,14 @@ func briefStatus(n Node) Status {
 func withoutMembers(s *node.Status) Status {
 	out := Status{
 		ClusterID: binary.BigEndian.Uint64(s.Cluster[:]),
-		MemberID:  uint64(s.Node), Ballot: s.Promised.Round(),
+		MemberID:  uint64(s.Node), Ballot: s.Term,
 		Chosen: uint64(s.Chosen), Applied: uint64(s.Applied), Revision: s.Store.Revision,
 		Bytes: s.Store.Bytes, InUse: s.Store.Bytes, Quota: s.Quota, Alarms: s.Store.Alarms,
 		Errors: s.Troubles, Astray: uint64(s.WrongStores),
 		Learner: s.Founded() && !s.Votes, NotReady: !s.Ready || s.WrongStores.Has(s.Node),
 	}
 	if s.Leader != paxos.NoNode {
-		// All that follow it say the same, whatever some of them promised to who did not win.
-		out.LeaderID, out.Ballot = uint64(s.Leader), s.Ballot.Round()
+		out.LeaderID = uint64(s.Leader)
 	}
 	return out
 }
@@ -79,11 +79,11 @@ func (r replica) Status() Status {
 	s := r.Node.Status()
 	out := withoutMembers(&s)
 	for _, m := range s.Members {
-		if m.Witness {
+		if m.Witness || m.Node == s.Node && s.Removed {
 			continue // tools would ask it for a store
 		}
 		out.Members = append(out.Members, Member{
-			ID: uint64(m.Node), Name: memberName(m.Node),
+			ID: uint64(m.Node), Name: cmp.Or(m.Name, memberName(m.Node)),
 			PeerURLs: []string{peerURL(&s, m.PeerAddress)}, ClientURLs: m.ClientURLs,
 			Learner: s.Founded() && m.Life == 0, // before that, nobody has a life
 		})

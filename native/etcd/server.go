@@ -9,20 +9,18 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
-	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/core/kv"
 )
 
 const (
-	// APIVersion is the version of etcd that clients see. Some choose by it what they send.
+	// ServerVersion is the version of etcd that clients see. Some choose by it what they send. It
+	// is the first whose rules for users are those of this package.
+	ServerVersion = "3.6.12"
+	// APIVersion is what etcd reports as the version of its cluster and of its storage.
 	APIVersion = "3.6.0"
-	// overheadBytes is by how much a message may exceed kv.MaxCommandBytes and still be read: its
-	// client then gets etcd's error for a large request, and not that of gRPC.
-	overheadBytes = 512 << 10
 	// requestTimeout bounds a request that came without a deadline, or with a later one. It is
 	// longer than a node waits for a leader, whose error says more.
 	requestTimeout = 7 * time.Second
@@ -39,7 +37,7 @@ func NewServer(node Node, opts ...grpc.ServerOption) *grpc.Server {
 	set := settingsOf(node, opts)
 	answers := newAnswers()
 	own := []grpc.ServerOption{
-		grpc.MaxRecvMsgSize(kv.MaxCommandBytes + overheadBytes),
+		grpc.MaxRecvMsgSize(set.endpoint.limits.messageBytes()),
 		grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.ForceServerCodecV2(newCodec(answers)),
 		grpc.MaxConcurrentStreams(math.MaxUint32),
@@ -68,17 +66,21 @@ type settings struct {
 func settingsOf(node Node, opts []grpc.ServerOption) settings {
 	set := settings{progress: progressInterval, counts: newMetrics()}
 	var logins Logins
+	var limits Limits
 	for _, o := range opts {
 		switch o := o.(type) {
 		case watchProgress:
 			set.progress = o.interval
 		case Logins:
 			logins = o
+		case Limits:
+			limits = o
 		case *metrics:
 			set.counts = o
 		}
 	}
 	e := newEndpoint(node, logins)
+	e.limits = limits
 	set.endpoint = e
 	// The counters come first, so that they see what the others refuse.
 	set.unary = append(set.unary, set.counts.calls.unary, unaryWithLeader(node), e.guardUnary)
@@ -124,6 +126,7 @@ func register(s grpc.ServiceRegistrar, e endpoint, progress time.Duration, answe
 // endpoint is what the services share: the node, and how to ask it.
 type endpoint struct {
 	node   Node
+	limits Limits
 	logins *logins // nil unless the node is an Authority
 }
 
@@ -152,7 +155,7 @@ func (e endpoint) do(ctx context.Context, r *kv.Request, local bool) (response *
 
 // run checks, encodes and executes r, and decodes the response. Its errors are gRPC's.
 func (e endpoint) run(ctx context.Context, r *kv.Request, local bool) (*kv.Response, error) {
-	command, err := encodeCommand(nil, r)
+	command, err := e.encodeCommand(nil, r)
 	if err != nil {
 		return nil, err
 	}
@@ -165,18 +168,6 @@ func (e endpoint) run(ctx context.Context, r *kv.Request, local bool) (*kv.Respo
 		return nil, err
 	}
 	return response, nil
-}
-
-// encodeCommand checks r, and encodes it in the memory of buf. Its errors are gRPC's.
-func encodeCommand(buf []byte, r *kv.Request) ([]byte, error) {
-	if err := check(r); err != nil {
-		return nil, err
-	}
-	command := kv.AppendRequest(buf, r)
-	if len(command) > kv.MaxCommandBytes {
-		return nil, nodeError(ErrTooLarge)
-	}
-	return command, nil
 }
 
 // decodeResponse decodes the answer to an operation. A refusal is an error of gRPC.
@@ -193,24 +184,6 @@ func decodeResponse(answer []byte, op kv.Op, response *kv.Response) error {
 	return nil
 }
 
-// check returns gRPC's error for a command that no store would execute.
-func check(r *kv.Request) error {
-	code := r.Check()
-	// etcd has no limit for keys, so none of its errors names one.
-	if code == kv.TooLarge && r.LongestKey() > kv.MaxKeyBytes {
-		return status.Error(codes.InvalidArgument, longKey(r.LongestKey()))
-	}
-	if code != kv.OK {
-		return refusal(code)
-	}
-	return nil
-}
-
-func longKey(bytes int) string {
-	return fmt.Sprintf("synod: a key of %d bytes is too large: at most %d expected", bytes,
-		kv.MaxKeyBytes)
-}
-
 // ask gives the command to the node. A wait that this server ends, not the caller, is an unknown
 // outcome, or no leader for a read, which changes nothing: the caller's own deadline is reported as
 // what it is.
@@ -218,7 +191,11 @@ func (e endpoint) ask(ctx context.Context, command []byte, read, local bool) ([]
 	if local {
 		return e.node.ReadLocal(command)
 	}
-	bounded, cancel := context.WithTimeout(ctx, requestTimeout)
+	limit := requestTimeout
+	if len(command) > kv.MaxCommandBytes { // it crosses the links in parts
+		limit += time.Duration(len(command)>>20) * time.Second
+	}
+	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	do, late := e.node.Do, ErrUnknownOutcome
 	if read {
@@ -226,7 +203,7 @@ func (e endpoint) ask(ctx context.Context, command []byte, read, local bool) ([]
 	}
 	answer, err := do(bounded, command)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		err = fmt.Errorf("%w: no answer within %v", late, requestTimeout)
+		err = fmt.Errorf("%w: no answer within %v", late, limit)
 	}
 	return answer, err
 }

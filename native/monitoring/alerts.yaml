@@ -90,12 +90,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has seen a disk that lost what was durable"
           description: synod status says which node it is; synod member replace NODE.
-      - alert: SynodStoresDiffer
-        expr: synod_other_stores > 0
-        labels: {severity: critical}
+      - alert: SynodConnectionsNearlyFull
+        expr: synod_client_connections / synod_client_connections_limit > 0.9
+        for: 1m
+        labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value }} nodes have another store"
-          description: synod status says whom to replace.
+          summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the client connections are in use"
+          description: Raise the limit of open files, or find the client that leaks connections.
       - alert: SynodManyElections
         expr: increase(etcd_server_leader_changes_seen_total[15m]) > 3
         labels: {severity: warning}

@@ -138,7 +138,7 @@ func TestARemovedNodeSaysThatItIsOutAndALeaderMayRemoveItself(t *testing.T) {
 	require.EqualValues(t, 2, g.Era)
 	require.False(t, g.Members.Voters().Has(leader))
 	c.eventually("the node to say that it is out", func() bool {
-		return strings.HasPrefix(c.troubles(leader), "out: ") &&
+		return strings.Contains(c.troubles(leader), "was removed") &&
 			c.nodes[leader].Status().Role != paxos.Leader
 	})
 	c.stop(leader)

@@ -22,6 +22,9 @@ type Config struct {
 	Cluster string
 	// Node is this node's number, 1 to 15. Its directory keeps it for ever.
 	Node paxos.NodeID
+	// Name is what people call this node, up to 64 bytes. The other nodes have it in their Status.
+	// It may be "", and may change at any start.
+	Name string
 	// Peers say where the peer listeners of nodes are, this node's among them: host:port. In an
 	// empty directory they are the founders, unless Join is set. Later they are addresses and no
 	// more, since the log knows who votes; a node that is missing here is found by way of the
@@ -65,11 +68,11 @@ type Config struct {
 
 	// QuotaBytes is how many bytes the store may take before this node refuses puts, and raises an
 	// alarm that makes all nodes do so. It counts the keys and values of all versions, 80 bytes
-	// more for each version and 70 for each key. 0 is DefaultQuotaBytes, and a negative number is
-	// no bound. Nodes may have different ones.
+	// more for each version, 70 for each key and 64 for each lease. 0 is DefaultQuotaBytes, and a
+	// negative number is no bound. Nodes may have different ones.
 	QuotaBytes int64
 	// MemoryBytes is the most memory that the process may use, or 0 if that is not known. The quota
-	// is lowered so that the store fits.
+	// is lowered so that the store fits, and fewer reads may wait.
 	MemoryBytes int64
 	// KeepFor has this node, while it leads, compact the store now and then: what the store was
 	// during that time can still be read, and watched. KeepRevisions keeps a number of revisions
@@ -152,6 +155,7 @@ func (c *Config) settings() base.Config {
 		SegmentBytes: c.SegmentBytes, SnapshotBytes: c.SnapshotBytes, ClientURLs: c.ClientURLs,
 		HTTPAddress: c.HTTPAddress, Feed: c.Feed, TraceValues: c.TraceValues,
 		FlightBytes: c.FlightBytes, Record: c.Record, Logger: c.Logger, Dialect: dialect(),
+		MemoryBytes: c.MemoryBytes, Name: c.Name,
 	}
 	if c.adjust != nil {
 		c.adjust(&cfg)

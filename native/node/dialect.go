@@ -29,7 +29,8 @@ func dialect() base.Dialect {
 		Digest: fmt.Sprintf("{Sessions:%d Window:%d ReplyBytes:%d Leases:%d Bytes:%d}",
 			s.Sessions, s.Window, s.ReplyBytes, s.Leases, s.Bytes),
 		Level: kv.Level, PlanLevel: levelOfPlans, WitnessLevel: levelOfWitnesses,
-		Load: loadStore,
+		RemovalLevel: kv.LargeLevel,
+		Load:         loadStore,
 		RaiseLevel: func(level uint16) []byte {
 			return kv.AppendRequest(nil, &kv.Request{Op: kv.OpLevel, Level: level})
 		},
@@ -105,6 +106,8 @@ func describe(command []byte) string {
 		return "end " + leasesText(r.Leases)
 	case kv.OpAuth: // anybody may see a trace: it tells no names
 		return "change users, roles or tokens"
+	case kv.OpPart:
+		return "part of a large request"
 	case kv.OpMemo:
 		return "change the planned members"
 	case kv.OpLevel:

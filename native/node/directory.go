@@ -88,6 +88,9 @@ var purposes = map[string]string{
 	peer.AddressesFile:     "where the nodes of the cluster are",
 	storage.WritersFile:    "which processes wrote the log",
 	storage.IncompleteFile: "says that the disk has not held all keys yet",
+	storage.SalvagedFile:   "says that a repair is not finished",
+	"REMOVALS":             "removals of members that the log does not have yet",
+	"TERM":                 "the highest term that clients were told",
 	quotaFile:              "says that the quota counts overhead",
 }
 

@@ -18,6 +18,7 @@
 //	the engine learns about the store's commands         dialect.go     dialect
 //	a full node refuses, and raises an alarm             space.go       refuseForSpace
 //	old history is compacted, and its memory is freed    compaction.go  tend
+//	a large command is sent in parts                     parts.go       doInParts
 //	a new lease gets its id                              grant.go       grant
 //	leases are kept alive together                       keepalive.go   renew
 //	a lease ends                                         lease.go       tend

@@ -22,6 +22,9 @@ var (
 	// ErrAstray: this node's store differs from that of most others, so that its answers would be
 	// wrong; the command was not proposed. It is an ErrNoLeader, too.
 	ErrAstray = base.ErrAstray
+	// ErrRemoved: this node was removed from the cluster; the command was not proposed. It is an
+	// ErrNoLeader, too.
+	ErrRemoved = base.ErrRemoved
 	// ErrTooLarge: the command exceeds the limits of the cluster.
 	ErrTooLarge = rsm.ErrTooLarge
 	// ErrBusy: as many commands wait as may; this one was not proposed.

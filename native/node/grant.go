@@ -1,10 +1,31 @@
 package node
 
 import (
+	"bytes"
 	"context"
+	"fmt"
 
 	"github.com/synodlab/synod/core/kv"
 )
+
+// doGrant is Do for a lease grant. If the store has reached its own limit of leases, it lifts that
+// by a feature level, so that only the quota bounds them.
+func (n *Node) doGrant(ctx context.Context, command []byte) (response []byte, err error) {
+	for range 2 {
+		if r := grantWithoutID(command); r != nil {
+			response, err = n.grant(ctx, r, n.cfg.Env.Random)
+		} else {
+			response, err = n.engine.Do(ctx, bytes.Clone(command))
+		}
+		if err != nil || codeOf(response) != kv.TooManyLeases {
+			break
+		}
+		if err := n.engine.UseLevel(ctx, kv.LargeLevel); err != nil {
+			return nil, fmt.Errorf("more than %d leases: %w", n.Stats().Leases, err)
+		}
+	}
+	return response, err
+}
 
 // grantWithoutID decodes command if it grants a lease and leaves the choice of the id open.
 // It returns nil for every other command.

@@ -19,7 +19,7 @@ const (
 	Add     Op = 1 + iota // makes a connected node a voter, when it has caught up
 	Promote               // makes it a voter, if it has caught up
 	Replace               // makes the connected disk of a voter vote in place of its other one
-	Remove                // makes a voter a learner, or ends the Plan of a new node
+	Remove                // takes a voter, a learner or a planned node out of the cluster
 	Lead                  // makes a voter the leader
 )
 
@@ -35,6 +35,9 @@ type Change struct {
 	Prepare, Accept int
 	// Wait bounds how long the node may take to catch up, or to lead; 0 is 10 s, an hour the most.
 	Wait time.Duration
+	// Address, with Add, is the host:port of the node. It is announced as by PlanMember, which a
+	// node needs whose certificate names only its host.
+	Address string
 	// Witness, with Add, is the address of a witness that is to vote as Node: wss://HOST/NAME.
 	Witness string
 }
@@ -49,9 +52,13 @@ type ChangeError = request.ChangeError
 // of all nodes, and a node that it does not name may be switched off for good. Besides a
 // *ChangeError the errors are those of Do. After ErrUnknownOutcome, Status reports whether the
 // change was decided; keep a removed node running until a later write has succeeded.
+//
+// A removed disk is also excluded: it is not listed, gets no more data, and answers its clients
+// with ErrRemoved. That needs feature level 4, so it waits while a voter is down or runs an older
+// version. Add and PlanMember lift the exclusion.
 func (n *Node) Change(ctx context.Context, c Change) (paxos.Governed, error) {
 	return n.engine.Change(ctx, member.Change{Op: member.Op(c.Op), Node: c.Node, Base: c.Base,
-		Prepare: c.Prepare, Accept: c.Accept, Wait: c.Wait}, c.Witness)
+		Prepare: c.Prepare, Accept: c.Accept, Wait: c.Wait, Address: c.Address}, c.Witness)
 }
 
 // A Plan is what an operator has announced about a node before it is true. No quorum counts a plan:

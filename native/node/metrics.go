@@ -89,13 +89,19 @@ var (
 
 // etcdMetrics are the histograms that have etcd's names.
 type etcdMetrics struct {
-	syncs prometheus.Histogram
-	pings *prometheus.HistogramVec
+	syncs   prometheus.Histogram
+	batches prometheus.Histogram
+	pings   *prometheus.HistogramVec
 }
 
 func newEtcdMetrics() etcdMetrics {
 	return etcdMetrics{
 		syncs: status.SyncHistogram("etcd_disk_wal_fsync_duration_seconds"),
+		batches: prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name:    "etcd_disk_backend_commit_duration_seconds",
+			Help:    "Time that the store takes to execute a batch of commands.",
+			Buckets: prometheus.ExponentialBuckets(0.001, 2, 14),
+		}),
 		pings: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "etcd_network_peer_round_trip_time_seconds",
 			Help:    "Time of a ping to another node.",
@@ -105,6 +111,8 @@ func newEtcdMetrics() etcdMetrics {
 }
 
 func (m *etcdMetrics) onSync(took time.Duration) { m.syncs.Observe(took.Seconds()) }
+
+func (m *etcdMetrics) onBatch(took time.Duration) { m.batches.Observe(took.Seconds()) }
 
 func (m *etcdMetrics) onRoundTrip(node uint8, took time.Duration) {
 	m.pings.WithLabelValues(strconv.Itoa(int(node))).Observe(took.Seconds())
@@ -134,5 +142,6 @@ func (n *Node) collectEtcd(s *Status, out status.Sink) {
 	}
 	out.Count(receivedDesc, network.Stats().Bytes)
 	n.metrics.syncs.Collect(out)
+	n.metrics.batches.Collect(out)
 	n.metrics.pings.Collect(out)
 }

@@ -37,6 +37,7 @@ func Open(c Config) (*Node, error) {
 	n.machine.largeBytes = cmp.Or(c.largeBytes, largeStoreBytes)
 	n.quota.set(cmp.Or(c.QuotaBytes, DefaultQuotaBytes), c.MemoryBytes)
 	n.machine.compaction.auto = newSchedule(&c, 0)
+	n.machine.onBatch = n.metrics.onBatch
 	cfg.Dialect.Load = n.machine.load
 	cfg.OnSync, cfg.OnPing = n.metrics.onSync, n.metrics.onRoundTrip
 	cfg.Dialect.RefuseForSpace, cfg.Dialect.Diverged = n.refuseQueued, n.onDiverged
@@ -76,6 +77,10 @@ func (n *Node) Err() error { return n.engine.Err() }
 
 // Peers is the handler of the peer listener, to be served at wire.PeerPath without HTTP/2.
 func (n *Node) Peers() http.Handler { return n.engine.Network().(http.Handler) }
+
+// Reconnect closes the connections to all peers. They are made again at once, and their
+// certificates are checked again.
+func (n *Node) Reconnect() { n.engine.Network().Refresh() }
 
 // CaughtUp reports whether this node has caught up with its cluster at least once since it was
 // opened. Until then its store is as old as its disk, and may lack any number of acknowledged

@@ -73,6 +73,7 @@ func TestNeitherAPlannedLearnerNorANodeFromElsewhereGetsAVoteByItself(t *testing
 	require.NoError(t, n.PlanAddress(t.Context(), 3, []string{c.peers[3]}))
 	c.eventually("its vote", func() bool { return c.nodes[3].Status().Votes })
 	require.Equal(t, "1", c.voters(c.alter(1, Change{Op: Remove, Node: 3})))
+	c.stop(3)
 	require.Len(t, n.Plans(), 1, "no plan is left that would bring it back")
 	c.alter(1, Change{Op: Add, Node: 2})
 	c.awaitPlans(0)

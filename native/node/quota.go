@@ -43,7 +43,12 @@ func (q *quota) set(configured, memory int64) {
 }
 
 // weight returns what a store counts for, overhead included.
-func weight(s *kv.Stats) int64 { return s.Bytes + versionOverhead*s.Versions + keyOverhead*s.Keys }
+func weight(s *kv.Stats) int64 {
+	return s.Bytes + versionOverhead*s.Versions + keyOverhead*s.Keys + leaseBytes*int64(s.Leases)
+}
+
+// QuotaNeeded returns the least Config.QuotaBytes that a store with these counts fits into.
+func QuotaNeeded(s kv.Stats) int64 { return weight(&s) }
 
 // fits reports whether the store is within the quota after so many bytes more, overhead included.
 func (q *quota) fits(s *kv.Stats, added int64) bool {

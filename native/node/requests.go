@@ -13,6 +13,7 @@ import (
 // then open. All other errors wrap those of this package.
 //
 // If command grants a lease with id 0, this node chooses a random id before it proposes the grant.
+// A Large command that exceeds Limits.EntryBytes is sent in parts, and takes effect at the last.
 func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err error) {
 	defer func() {
 		if err != nil {
@@ -22,7 +23,7 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 	if n.needsNothing(command) {
 		return n.engine.Do(ctx, bytes.Clone(command))
 	}
-	if kv.RaisesLevel(command) {
+	if reserved(command) {
 		return nil, ErrReserved
 	}
 	if err := n.engine.UseLevel(ctx, kv.LevelNeeded(command)); err != nil {
@@ -31,8 +32,12 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 	if refusal, err := n.refuseForSpace(ctx, command); refusal != nil || err != nil {
 		return refusal, err
 	}
-	if r := grantWithoutID(command); r != nil {
-		return n.grant(ctx, r, n.cfg.Env.Random)
+	switch size := len(command); {
+	case kv.OpOf(command) == kv.OpLeaseGrant:
+		return n.doGrant(ctx, command)
+	case size > n.cfg.Limits.EntryBytes && size <= kv.MaxLargeBytes &&
+		kv.LevelNeeded(command) == kv.LargeLevel:
+		return n.doInParts(ctx, command)
 	}
 	return n.engine.Do(ctx, bytes.Clone(command))
 }
@@ -40,8 +45,14 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 // needsNothing reports whether a command can be proposed as it is, as nearly all can.
 func (n *Node) needsNothing(command []byte) bool {
 	state := n.machine.published.Load()
-	return !kv.RaisesLevel(command) && kv.LevelNeeded(command) <= state.level &&
-		n.hasSpace(&state.stats, len(command)) && grantWithoutID(command) == nil
+	return !reserved(command) && kv.LevelNeeded(command) <= state.level &&
+		n.hasSpace(&state.stats, len(command)) && kv.OpOf(command) != kv.OpLeaseGrant &&
+		len(command) <= n.cfg.Limits.EntryBytes
+}
+
+// reserved reports whether only the node itself may propose a command.
+func reserved(command []byte) bool {
+	return kv.RaisesLevel(command) || kv.OpOf(command) == kv.OpPart
 }
 
 // Read answers a read-only command from a state that holds everything that was answered anywhere

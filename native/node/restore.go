@@ -9,7 +9,11 @@ import (
 )
 
 // NewBuilder returns a builder of a store for Restore, with the limits that all nodes have.
-func NewBuilder() *kv.Builder { return kv.NewBuilder(storeLimits) }
+func NewBuilder() *kv.Builder {
+	b := kv.NewBuilder(storeLimits)
+	b.AllowLarge()
+	return b
+}
 
 // Restore makes the data directory of a new cluster, whose first state is that of a store which
 // came from NewBuilder. Its only voter is this node; others join it, and are admitted by Change. It

@@ -90,7 +90,8 @@ func (n *Node) refuseQueued(command []byte) []byte {
 // branches may.
 func adds(command []byte) bool {
 	var r kv.Request
-	return kv.DecodeRequest(command, &r) == nil && (r.Op == kv.OpLeaseGrant || r.PutBytes() > 0)
+	return kv.DecodeRequest(command, &r) == nil && (r.Op == kv.OpLeaseGrant || r.PutBytes() > 0 ||
+		r.Op == kv.OpPart && len(r.Part.Data) > 0)
 }
 
 // hasSpace reports whether there is room for any command of that size.

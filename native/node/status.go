@@ -45,6 +45,11 @@ type Status struct {
 	// Stalled says that a write of the log is taking far too long, and Full that the log has no
 	// space while the other nodes go on.
 	Stalled, Full bool
+	// Removed says that this node was removed from the cluster, and serves nobody.
+	Removed bool
+	// Term is the round of the newest leader that this node has followed. It never decreases, not
+	// even by a restart.
+	Term uint64
 	// Updated is when the node last refreshed this status, which it does twice a second at least.
 	Updated time.Time
 }
@@ -56,6 +61,7 @@ func (s *Status) Founded() bool { return s.Cluster != (paxos.ClusterID{}) }
 // which is then a learner. Before genesis it is a founder. These are its fields:
 //
 //	Node         its number
+//	Name         its Config.Name; "" until it has announced one
 //	Disk         zero before it was met
 //	Life         in which it votes; 0 if it only learns
 //	PeerAddress  host:port, or the URL of a witness
@@ -79,6 +85,7 @@ func (n *Node) Status() Status {
 		Members: s.Members, OtherStores: s.OtherStores, WrongStores: s.WrongStores,
 		Troubles: s.Troubles, PeerTLS: n.cfg.PeerTLS != nil,
 		Behind: s.Behind, Stalled: s.Stalled, Full: s.Full, Updated: s.Updated,
+		Removed: s.Removed, Term: s.Term,
 	}
 }
 

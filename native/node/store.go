@@ -5,6 +5,7 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
@@ -14,14 +15,16 @@ import (
 // stateMachine is the key-value store as a base.Machine. The apply job changes the store; readers
 // get a copy, which costs a few words.
 type stateMachine struct {
-	cfg   *base.Config
-	limit int64 // the bytes that the store holds at feature level 0
+	cfg     *base.Config
+	onBatch func(took time.Duration) // may be nil
+	limit   int64                    // the bytes that the store holds at feature level 0
 
 	mu        sync.Mutex
 	store     *kv.Store
 	changed   chan struct{} // closed when the store changes next; nil if nobody waits for that
 	followers []*follower
-	dropped   bool // store is a placeholder, while a large snapshot is loaded
+	request   kv.Request // working memory of query
+	dropped   bool       // store is a placeholder, while a large snapshot is loaded
 
 	reloading  sync.Mutex // is held during that time
 	largeBytes int64
@@ -35,6 +38,8 @@ type stateMachine struct {
 	applied    paxos.Slot
 	leases     leases
 	compaction compaction
+	unfinished unfinished
+	batchBegan paxos.Time
 }
 
 // published is what requests need to know about the store without waiting for its lock.
@@ -56,11 +61,18 @@ func newStateMachine(cfg *base.Config) *stateMachine {
 }
 
 // BeginBatch implements base.Machine.
-func (m *stateMachine) BeginBatch() { m.mu.Lock() }
+func (m *stateMachine) BeginBatch() {
+	if m.mu.Lock(); m.onBatch != nil {
+		m.batchBegan = m.cfg.Now()
+	}
+}
 
 // EndBatch implements base.Machine. It publishes the new state, and wakes those who wait for it.
 func (m *stateMachine) EndBatch() {
 	defer m.mu.Unlock()
+	if m.onBatch != nil {
+		m.onBatch(time.Duration(m.cfg.Now() - m.batchBegan))
+	}
 	s := m.store
 	now := &published{s.Stats(), s.Level(), s.Auth(), s.Sweeping()}
 	if was := m.published.Swap(now); was.stats.Alarms != now.stats.Alarms {
@@ -118,12 +130,13 @@ func (m *stateMachine) Freeze(slot paxos.Slot) io.WriterTo {
 	}}
 }
 
-// Tend implements base.Machine. It ends leases and compacts the store.
+// Tend implements base.Machine. It ends leases, discards abandoned parts, and compacts the store.
 func (m *stateMachine) Tend(v base.View) (commands [][]byte, next paxos.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	ends, endAt := m.leases.tend(&v, m.store, m.cfg.Now)
-	// Both wait until their earlier commands have ended, and leases go first.
+	ends = append(ends, m.unfinished.tend(&v, m.store)...)
+	// Each waits until the earlier commands have ended, and compactions come last.
 	v.Idle = v.Idle && len(ends) == 0
 	compactions, compactAt := m.compaction.tend(&v, m.published.Load())
 	return append(ends, compactions...), min(endAt, compactAt)
@@ -140,7 +153,8 @@ func (m *stateMachine) Summary() base.Summary {
 	t := &state.stats
 	return base.Summary{
 		Hash: m.store.Hash(), Level: state.level, Memo: m.store.Memo(), Revision: t.Revision,
-		Bytes: t.Bytes, SnapshotBytes: m.snapshotBytes(t), Shrinking: state.sweeping,
+		Bytes: t.Bytes, SnapshotBytes: m.snapshotBytes(t) + m.unfinished.bytes(),
+		Shrinking:     state.sweeping,
 		DeletionBytes: min(t.Bytes, usualKey*t.Keys) + versionBytes*t.Keys,
 	}
 }

@@ -1,5 +1,7 @@
 package node
 
+import "github.com/synodlab/synod/core/kv"
+
 // A Waiter hears the end of a request for which no goroutine waits. Its methods are called by
 // goroutines that the node needs, so they must not wait for anything.
 type Waiter interface {
@@ -16,7 +18,7 @@ type Waiter interface {
 // Start is Do without a goroutine that waits. The node borrows command until it answers, and begins
 // with it at the next [Node.Work] at the latest. Start reports false, and does nothing, if
 // the command cannot start now; Do would wait or return the reason. It also reports false for a
-// lease grant without an id, which may take more than one command.
+// lease grant, which may take more than one command.
 func (n *Node) Start(command []byte, w Waiter) bool {
 	return n.needsNothing(command) && n.engine.Start(command, w)
 }
@@ -35,26 +37,39 @@ func (n *Node) Peek(command []byte) ([]byte, error) {
 	if err := n.lockStore(); err != nil {
 		return nil, err
 	}
-	return n.peekLocked(command), nil
-}
-
-// TryPeek is Peek for a caller that must not wait for a command that is being executed. It reports
-// false if Peek might wait, or would return an error.
-func (n *Node) TryPeek(command []byte) (response []byte, ok bool) {
-	m := n.machine
-	if n.engine.Obstacle() != nil || !m.mu.TryLock() {
-		return nil, false
-	}
-	if m.dropped {
-		m.mu.Unlock()
-		return nil, false
-	}
-	return n.peekLocked(command), true
-}
-
-// peekLocked reads, and unlocks the store.
-func (n *Node) peekLocked(command []byte) []byte {
 	defer n.machine.mu.Unlock()
 	const usual = 512 // bytes that hold most answers
-	return n.machine.store.Read(command, make([]byte, 0, usual))
+	return n.machine.store.Read(command, make([]byte, 0, usual)), nil
+}
+
+// Query is Peek with a decoded response. That shares its keys and values with the store, so they
+// must not be changed.
+func (n *Node) Query(command []byte) (kv.Response, error) {
+	if err := n.lockStore(); err != nil {
+		return kv.Response{}, err
+	}
+	defer n.machine.mu.Unlock()
+	return n.machine.query(command), nil
+}
+
+// TryQuery is Query for a caller that must not wait for a command that is being executed. It
+// reports false if Query might wait, or would return an error.
+func (n *Node) TryQuery(command []byte) (response kv.Response, ok bool) {
+	m := n.machine
+	if n.engine.Obstacle() != nil || !m.mu.TryLock() {
+		return response, false
+	}
+	defer m.mu.Unlock()
+	if m.dropped {
+		return response, false
+	}
+	return m.query(command), true
+}
+
+// query needs the store's lock.
+func (m *stateMachine) query(command []byte) kv.Response {
+	if kv.DecodeRequest(command, &m.request) != nil {
+		return kv.Response{Code: kv.Malformed, Revision: m.store.Stats().Revision}
+	}
+	return m.store.Query(&m.request)
 }

@@ -13,8 +13,9 @@
 // together may be executed and answered in any order: who needs an order waits for the answer. If
 // the connection ends, the outcome of writes without an answer is unknown.
 //
-// A client's message has at most MaxMessageBytes. Beyond MaxOutstanding requests whose answers were
-// not sent, the server reads no more. It ends a connection whose client sends anything but records,
+// A client's message has at most MaxMessageBytes, or more if the node's --max-request-bytes needs
+// that. Beyond MaxOutstanding requests whose answers were not sent,
+// the server reads no more. It ends a connection whose client sends anything but records,
 // or does not take an answer within a minute.
 package pipeline
 

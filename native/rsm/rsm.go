@@ -124,7 +124,8 @@ func (g *Group) Replace(ctx context.Context, node int) error {
 	return g.change(ctx, member.Replace, node, "")
 }
 
-// Remove takes away a node's vote. Switch the node off only after Remove has succeeded.
+// Remove takes a node out of the group. It gets no further data until it is added again. Switch it
+// off only after Remove has succeeded.
 func (g *Group) Remove(ctx context.Context, node int) error {
 	return g.change(ctx, member.Remove, node, "")
 }

@@ -33,7 +33,10 @@ type Contents struct {
 	Version  string // of etcd, since 3.6; else ""
 	Versions int64  // of all keys, deletions included
 	Store    kv.Stats
-	LeftOut  []string // what cannot be taken over, a sentence each
+	// LargestPair is the size of the largest key with its value, and MostPuts the largest number of
+	// puts in one revision. Clients will probably send such requests again.
+	LargestPair, MostPuts int
+	LeftOut               []string // what cannot be taken over, a sentence each
 }
 
 // The errors of Read that say what a file is not.
@@ -110,6 +113,7 @@ type loader struct {
 	b        *kv.Builder
 	contents *Contents
 	last     int64 // revision in the file
+	puts     int   // in that revision
 }
 
 func (l *loader) load(o *Options) (*kv.Store, error) {
@@ -136,10 +140,6 @@ func (l *loader) load(o *Options) (*kv.Store, error) {
 	l.contents.Store = s.Stats()
 	if unleased > 0 {
 		l.leaveOut("%d pairs named a lease that had ended: they stay, without one", unleased)
-	}
-	if most := s.Limits().Bytes; l.contents.Store.Bytes > most {
-		l.leaveOut("a quota for %d bytes of keys and values: a node takes %d unless its "+
-			"--quota-backend-bytes is higher", l.contents.Store.Bytes, most)
 	}
 	return s, nil
 }
@@ -183,7 +183,14 @@ func (l *loader) version(place, value []byte) error {
 	if err := pair.Unmarshal(value); err != nil {
 		return fmt.Errorf("revision %d: %w", at.Revision, err)
 	}
-	l.last = at.Revision
+	if at.Revision != l.last {
+		l.last, l.puts = at.Revision, 0
+	}
+	if c := l.contents; !deleted {
+		l.puts++
+		c.MostPuts = max(c.MostPuts, l.puts)
+		c.LargestPair = max(c.LargestPair, len(pair.Key)+len(pair.Value))
+	}
 	l.contents.Versions++
 	// A file restored with a higher revision has a pair without a key there.
 	if len(pair.Key) == 0 {
@@ -197,9 +204,9 @@ func (l *loader) version(place, value []byte) error {
 	case kv.OK:
 		return nil
 	case kv.TooLarge:
-		return fmt.Errorf("revision %d: a key of %d bytes with a value of %d: at most %d and %d "+
-			"can be held; delete it and compact before the snapshot is saved", at.Revision,
-			len(pair.Key), len(pair.Value), kv.MaxKeyBytes, kv.MaxValueBytes)
+		return fmt.Errorf("revision %d: a key of %d bytes with a value of %d: that is "+
+			"too large; delete it and compact before the snapshot is saved", at.Revision,
+			len(pair.Key), len(pair.Value))
 	}
 	return fmt.Errorf("revision %d: %v", at.Revision, code)
 }

@@ -187,7 +187,6 @@ func TestAFileThatIsNoSoundSnapshotIsRefused(t *testing.T) {
 	last := appendPlace(nil, kv.Position{Revision: math.MaxInt64}, false)
 	damaged := bytes.Clone(sound)
 	damaged[len(damaged)/2]++
-	long := append([]byte{0x0a, 0xc0, 0xb8, 0x02}, make([]byte, 40_000)...)
 	keys, compact := with(keyBucket, place, nil), []byte(finishedCompact)
 	for want, file := range map[string][]byte{
 		"does not fit it":             damaged,
@@ -199,7 +198,6 @@ func TestAFileThatIsNoSoundSnapshotIsRefused(t *testing.T) {
 		"what should be a revision":   sealed(with(keyBucket, last, nil)),
 		"CompactRev: the file is dam": sealed(keys, with(metaBucket, compact, last)),
 		"revision 5":                  sealed(with(keyBucket, place, []byte("\xff"))),
-		"a key of 40000 bytes":        sealed(with(keyBucket, place, long)),
 		"finishedCompactRev":          sealed(keys, with(metaBucket, compact, nil)),
 		"a lease":                     sealed(keys, with(leaseBucket, place, []byte("\xff"))),
 		"lease 0":                     sealed(keys, with(leaseBucket, place, nil)),

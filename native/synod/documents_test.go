@@ -146,6 +146,7 @@ func TestTheManualListsTheMetricsThatThereAre(t *testing.T) {
 	require.NoError(t, err)
 	// A replica counts only once there is a cluster, peers and clients only when they are there.
 	there := []string{"synod_certificate_expiry_timestamp_seconds",
+		"synod_client_connections", "synod_client_connections_limit",
 		"synod_refused_total", "synod_replica_total", "synod_peer_behind_slots",
 		"synod_snapshot_bytes", "synod_snapshot_timestamp_seconds",
 		"etcd_network_peer_round_trip_time_seconds", "etcd_debugging_mvcc_watch_stream_total",
@@ -177,7 +178,7 @@ func TestTheManualNamesEveryEndpoint(t *testing.T) {
 func TestTheManualQuotesWhatANodeSays(t *testing.T) {
 	var source strings.Builder
 	for _, dir := range []string{"../node", "../web", "../disk", "../wire", "../internal/certs",
-		"../internal/rsm/*"} {
+		"../internal/rsm/*", "internal/serve"} {
 		names, err := filepath.Glob(dir + "/*.go")
 		require.NoError(t, err)
 		for _, name := range names {

@@ -25,7 +25,12 @@ func TestAWrongFlagIsRefusedWithWhatWasExpected(t *testing.T) {
 		{"", "--data-dir is missing"},
 		{"--data-dir D --node 0", "from 1 to 15"},
 		{"--data-dir D --node x", `--node "x": a number from 1`},
-		{"--data-dir D --quota-backend-bytes 8GB", "a whole number is expected"},
+		{"--data-dir D --quota-backend-bytes 8XB", "a size like 8GB"},
+		{"--data-dir D --max-request-bytes 1GB", "from 1 to 128MiB"},
+		{"--data-dir D --client-listen https://127.0.0.1:0", "needs --cert-file"},
+		{"--data-dir D --client-listen 127.0.0.1:0,http://0.0.0.0:0", "open to other machines"},
+		{"--data-dir D --client-crl-file F", "needs --trusted-ca-file"},
+		{"--data-dir D --log-format xml", "text or json"},
 		{"--data-dir D --quota-backend-bytes 99999999999999999999", "nearer to 0"},
 		{"--data-dir D --election 5", "a time like"},
 		{"--data-dir D --insecure=x", "true or false"},
@@ -293,7 +298,7 @@ func TestADirectoryOfAnotherClusterIsRefused(t *testing.T) {
 	require.Contains(t, log, "founded with a window of 1024 slots, expected 512")
 }
 
-func TestADamagedLogIsRefusedWithFileAndOffset(t *testing.T) {
+func TestADamagedLogIsReportedWithFileAndOffsetAndRepaired(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()
@@ -307,11 +312,16 @@ func TestADamagedLogIsRefusedWithFileAndOffset(t *testing.T) {
 	require.NotEmpty(t, segments)
 	f, err := os.OpenFile(segments[0], os.O_RDWR, 0)
 	require.NoError(t, err)
-	_, err = f.WriteAt([]byte("damage"), 4096+600)
+	_, err = f.WriteAt([]byte("damage"), 4096+10_000)
 	require.NoError(t, err)
 	require.NoError(t, f.Close())
-	_, log, code := run(t, c.arguments(2)...)
-	require.Equal(t, cli.ExitUnmet, code)
+	c.start(2)
+	var log string
+	c.eventually("the repair", func() bool {
+		put(t, client, "k", "v")
+		log = c.nodes[1].log.String()
+		return strings.Contains(log, "has been replaced")
+	})
 	require.Contains(t, log, filepath.Base(segments[0]))
 	require.Contains(t, log, c.data(2))
 	require.Regexp(t, `at (byte )?\d+|offset \d+|:\d+`, log)

@@ -82,7 +82,7 @@ func TestAFileThatIsWrongIsRefusedWithTheLineAndWhatWasMeant(t *testing.T) {
 		"\nSYNOD_DATA_DIR: /d": `.yaml:2: "SYNOD_DATA_DIR" is no flag of synod; did ` +
 			"you mean data-dir?",
 		"--node: 1":              "did you mean node?",
-		"initial-cluster: x":     `"initial-cluster" is no flag of synod`,
+		"initial-cluster: x":     "is a setting of etcd; use --peers",
 		"config: /d":             `"config" is no flag of synod`,
 		"until-stdin-ends: true": "is no flag",
 		"data-dir=/d":            "a space behind the colon",

@@ -190,7 +190,7 @@ func (c *certified) useSecrets() (secrets []string) {
 	require.NoError(c.t, err)
 	_, err = client.Txn(ctx).Then(put, put).Commit()
 	require.ErrorIs(c.t, err, rpctypes.ErrDuplicateKey)
-	_, err = client.Put(ctx, key+strings.Repeat("x", kv.MaxKeyBytes), value)
+	_, err = client.Put(ctx, key+strings.Repeat("x", kv.MaxCommandBytes), value)
 	require.ErrorContains(c.t, err, "too large")
 	_, err = client.Revoke(ctx, lease.ID)
 	require.NoError(c.t, err)

@@ -50,15 +50,26 @@ func (o *Options) probes(mux *http.ServeMux) {
 }
 
 // healthz reports whether this node can serve clients.
-func (o *Options) healthz(w http.ResponseWriter, _ *http.Request) {
-	o.status().WriteHealth(w, time.Now())
+func (o *Options) healthz(w http.ResponseWriter, r *http.Request) {
+	s := o.status()
+	if err := o.checkRoom(r.Context()); err != nil {
+		s.Crowded, s.Troubles = true, append(slices.Clip(s.Troubles), err.Error())
+	}
+	s.WriteHealth(w, time.Now())
+}
+
+func (o *Options) checkRoom(context.Context) error {
+	if o.Crowded == nil {
+		return nil
+	}
+	return o.Crowded()
 }
 
 func (o *Options) status() *status.Status {
 	s := o.Node.Status()
 	return &status.Status{Node: s.Node, Leader: s.Leader, Ready: s.Ready, Behind: s.Behind,
 		Stalled: s.Stalled, Full: s.Full, Updated: s.Updated, WrongStores: s.WrongStores,
-		Troubles: s.Troubles}
+		Troubles: s.Troubles, Removed: s.Removed}
 }
 
 // health is etcd's: whether no alarm is on, but for those of ?exclude=, and a read succeeds, from
@@ -75,6 +86,8 @@ func (o *Options) health(w http.ResponseWriter, r *http.Request) {
 		answer.Health, answer.Reason = "false", "ALARM "+alarm
 	} else if !local && s.Leader == paxos.NoNode {
 		answer.Health, answer.Reason = "false", "RAFT NO LEADER"
+	} else if err := o.checkRoom(r.Context()); err != nil && !local {
+		answer.Health, answer.Reason = "false", err.Error()
 	} else if err := o.read(r.Context(), local); err != nil {
 		answer.Health, answer.Reason = "false", "RANGE ERROR:"+err.Error()
 	}
@@ -113,6 +126,8 @@ func (o *Options) read(ctx context.Context, local bool) error {
 		return err
 	}
 	switch s := o.Node.Status(); {
+	case s.Removed:
+		return node.ErrRemoved
 	case !s.Ready:
 		return node.ErrNotReady
 	case s.Leader == paxos.NoNode:
@@ -135,7 +150,8 @@ type check struct {
 func (o *Options) alive() []check {
 	return []check{{"serializable_read", func(ctx context.Context) error {
 		err := o.read(ctx, true)
-		if errors.Is(err, node.ErrNotReady) || errors.Is(err, node.ErrAstray) {
+		if errors.Is(err, node.ErrNotReady) || errors.Is(err, node.ErrAstray) ||
+			errors.Is(err, node.ErrRemoved) {
 			return nil
 		}
 		return err
@@ -173,6 +189,7 @@ func (o *Options) ready() []check {
 			return nil
 		}},
 		{"not_stalled", o.checkNotStalled},
+		{"connections", o.checkRoom},
 		{"caught_up", func(context.Context) error {
 			switch s := o.status(); {
 			case s.Full:
@@ -227,7 +244,7 @@ func (o *Options) version(w http.ResponseWriter, _ *http.Request) {
 		Cluster string `json:"etcdcluster"`
 		Storage string `json:"storage"`
 		Synod   string `json:"synod"`
-	}{etcd.APIVersion, etcd.APIVersion, etcd.APIVersion, version.Get().Version})
+	}{etcd.ServerVersion, etcd.APIVersion, etcd.APIVersion, version.Get().Version})
 }
 
 func (o *Options) metrics() http.Handler {

@@ -70,6 +70,8 @@ type Options struct {
 	Peers map[paxos.NodeID]string
 	// Metrics are served besides those of the node.
 	Metrics []prometheus.Collector
+	// Crowded returns an error while no further client can connect. It may be nil.
+	Crowded func() error
 	// TLS says that Peers are asked with TLS.
 	TLS bool
 	// Certificates has clients with TLS show one, but for what monitoring asks: the listener must

@@ -219,7 +219,7 @@ func TestProbesForEtcdGetEtcdsAnswers(t *testing.T) {
 		"/livez?verbose":            "[+]serializable_read ok\n[+]not_stalled ok\nok",
 		"/readyz?verbose&exclude=non_learner": "[+]data_corruption ok\n" +
 			"[+]serializable_read ok\n[+]linearizable_read ok\n[+]not_stalled ok\n" +
-			"[+]caught_up ok\nok",
+			"[+]connections ok\n[+]caught_up ok\nok",
 		"/readyz/linearizable_read": "ok",
 	} {
 		code, _, body := ask(t, address, address, path)

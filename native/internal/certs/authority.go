@@ -185,9 +185,13 @@ func (a *Authority) Renew(path string, life time.Duration) error {
 	if err != nil {
 		return err
 	}
-	// A node may read the file at any time, so the new one comes in one step.
+	return replace(path, certBlock, cert)
+}
+
+// replace writes a file in one step, since a node may read it at any time.
+func replace(path, kind string, data []byte) error {
 	next := path + ".new"
-	if err := create(next, certBlock, cert, 0o644); err != nil {
+	if err := create(next, kind, data, 0o644); err != nil {
 		return err
 	}
 	return os.Rename(next, path)
@@ -199,7 +203,7 @@ func Read(path string) (all []*x509.Certificate, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for {
+	for text = cleanPEM(text); ; {
 		var block *pem.Block
 		if block, text = pem.Decode(text); block == nil {
 			break

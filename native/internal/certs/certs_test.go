@@ -39,8 +39,8 @@ func (p place) issue(name string, s Subject) *x509.Certificate {
 }
 
 func (p place) open(name string, log io.Writer) *Keeper {
-	k, err := Open(Files{p.file(name + ".crt"), p.file(name + ".key"), p.file("ca.crt")},
-		slog.New(slog.NewTextHandler(log, nil)), nil)
+	k, err := Open(Files{Cert: p.file(name + ".crt"), Key: p.file(name + ".key"),
+		CA: p.file("ca.crt")}, slog.New(slog.NewTextHandler(log, nil)), nil)
 	require.NoError(p.t, err)
 	return k
 }
@@ -61,7 +61,7 @@ func TestACertificateBelongsToOneNode(t *testing.T) {
 	} {
 		cert := p.issue(name, s)
 		require.ErrorContains(t, Belongs(cert, "demo", 2, "10.0.0.2"), "names neither")
-		require.ErrorContains(t, Belongs(cert, "demo", 2, ""), "does not say where node 2 is")
+		require.ErrorContains(t, Belongs(cert, "demo", 2), "the address of node 2 is unknown")
 		require.Equal(t, name == "foreign", Belongs(cert, "demo", 3, "10.0.0.3") == nil)
 		require.Equal(t, name == "foreign", Belongs(cert, "demo", 3, "node3") == nil)
 	}
@@ -139,10 +139,11 @@ func TestFilesThatCannotBeUsedSayWhy(t *testing.T) {
 	require.NoError(t, os.WriteFile(locked, []byte("-----BEGIN ENCRYPTED PRIVATE KEY-----\nAAAA\n"+
 		"-----END ENCRYPTED PRIVATE KEY-----\n"), 0o600))
 	for why, files := range map[string]Files{
-		"no such file":                {p.file("c.crt"), p.file("a.key"), ""},
-		"does not match":              {p.file("a.crt"), p.file("b.key"), ""},
-		"the key has a password":      {p.file("a.crt"), locked, ""},
-		"holds no certificate in PEM": {p.file("a.crt"), p.file("a.key"), p.file("a.key")},
+		"no such file":                {Cert: p.file("c.crt"), Key: p.file("a.key")},
+		"does not match":              {Cert: p.file("a.crt"), Key: p.file("b.key")},
+		"the key has a password":      {Cert: p.file("a.crt"), Key: locked},
+		"holds no certificate in PEM": {CA: p.file("a.key")},
+		"revocation list":             {CRL: p.file("a.crt")},
 	} {
 		_, err := Open(files, slog.New(slog.DiscardHandler), nil)
 		require.ErrorContains(t, err, why)

@@ -22,9 +22,9 @@ func NodeURI(cluster string, node uint8) *url.URL {
 }
 
 // Belongs returns why a certificate is not that of a node. One that names nodes is that of these
-// alone. One that names none, as those of other authorities, must be good for host, where the
-// configuration says that the node is; "" if it does not say so.
-func Belongs(cert *x509.Certificate, cluster string, node uint8, host string) error {
+// alone. One that names none, as those of other authorities, must be good for one of the
+// hosts at which the node is known to be.
+func Belongs(cert *x509.Certificate, cluster string, node uint8, hosts ...string) error {
 	want := NodeURI(cluster, node).String()
 	names := nodeNames(cert)
 	switch {
@@ -33,12 +33,12 @@ func Belongs(cert *x509.Certificate, cluster string, node uint8, host string) er
 	case len(names) > 0:
 		return fmt.Errorf("the certificate belongs to %s, and not to %s",
 			strings.Join(names, " and "), want)
-	case host == "":
-		return fmt.Errorf("the certificate does not name %s, and --peers does not say where node "+
-			"%d is", want, node)
-	case cert.VerifyHostname(host) != nil:
-		return fmt.Errorf("the certificate names neither %s nor %s, where --peers says that node "+
-			"%d is", want, host, node)
+	case len(hosts) == 0:
+		return fmt.Errorf("the address of node %d is unknown, and its certificate names no node: "+
+			"use `synod member add %d --address`", node, node)
+	case !slices.ContainsFunc(hosts, func(h string) bool { return cert.VerifyHostname(h) == nil }):
+		return fmt.Errorf("the certificate names neither %s nor %s, where node %d is known to be",
+			want, strings.Join(hosts, " or "), node)
 	}
 	return nil
 }

@@ -27,6 +27,8 @@ func Why(err error) string {
 	var authority x509.UnknownAuthorityError
 	var name x509.HostnameError
 	switch {
+	case errors.Is(err, errRevoked):
+		return errRevoked.Error()
 	case errors.As(err, &authority):
 		return "its certificate comes from an authority that is not trusted here"
 	case errors.As(err, &invalid), errors.As(err, &name), errors.As(err, &untrusted):

@@ -17,13 +17,18 @@ type Call struct {
 	method   *method
 	fields   []hpack.HeaderField
 	deadline time.Time
+	gzip     bool        // its messages may be compressed
 	gone     atomic.Bool // the connection has forgotten it
 
 	// The rest is guarded by the connection's mu.
-	stream    *stream // nil unless a handler serves it
-	body      []byte  // of the request, as far as it has come and was not taken
-	taken     int     // bytes of it that were not given back to the stream's window yet
-	requested bool    // the client has sent all
+	stream    *stream      // nil unless a handler serves it
+	body      []byte       // of the request, as far as it has come and was not taken
+	taken     int          // bytes of it that were not given back to the stream's window yet
+	requested bool         // the client has sent all
+	announced int64        // what content-length still promises; -1 without it
+	plain     *plainAnswer // nil for gRPC
+
+	requestBytes, answerBytes int // that count for the connection
 
 	begun      bool // the headers are sent
 	scheduled  bool // it is among the connection's calls that are ready
@@ -35,8 +40,20 @@ type Call struct {
 }
 
 // start offers a unary call to the starter of its method, and else gives it to the handler.
-func (call *Call) start(request []byte) {
+func (call *Call) start(m message) {
 	c := call.conn
+	request, err := call.open(m)
+	if m.compressed {
+		c.mu.Lock()
+		if err == nil && !call.gone.Load() && !c.holdRequest(call, len(request)) {
+			err = errManyRequests
+		}
+		c.mu.Unlock()
+	}
+	if err != nil {
+		call.Answer(nil, err)
+		return
+	}
 	if start := call.method.start; start != nil && start(call, request) {
 		c.started = true
 		return
@@ -89,6 +106,10 @@ func (call *Call) Answer(message any, err error) {
 	if call.gone.Load() {
 		parts.Free()
 		return
+	}
+	if err == nil && !c.holdAnswer(call, parts) {
+		parts.Free()
+		err = errManyAnswers
 	}
 	if err == nil {
 		call.message.set(parts)

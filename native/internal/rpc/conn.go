@@ -47,13 +47,16 @@ type conn struct {
 	taken   int  // bytes that were not given back to the connection's window yet
 	started bool // a starter took a call since the last read
 
-	mu       sync.Mutex
-	calls    map[uint32]*Call
-	highest  uint32 // of the streams that the client began
-	admitted uint32 // the highest one that was served
-	state    connState
+	mu           sync.Mutex
+	calls        map[uint32]*Call
+	highest      uint32 // of the streams that the client began
+	highestReset uint32 // of those that this end has reset
+	canceled     uint32 // the last one that the client has reset
+	admitted     uint32 // the highest one that was served
+	state        connState
 	output
 	probe heldProbe
+	usage
 }
 
 type connState uint8
@@ -110,9 +113,11 @@ func (c *conn) serve() {
 	frames := http2.NewFramer(nil, c.in)
 	frames.SetReuseFrames()
 	frames.SetMaxReadFrameSize(frameBytes)
-	for {
+	for first := true; ; first = false {
 		f, err := frames.ReadFrame()
-		if err == nil {
+		if _, settings := f.(*http2.SettingsFrame); err == nil && first && !settings {
+			err = errProtocol // the preface ends with them
+		} else if err == nil {
 			err = c.onFrame(f)
 		}
 		if err != nil && !c.survives(err) {
@@ -228,6 +233,9 @@ func (c *conn) close() {
 	c.state = closed
 	for _, call := range c.calls {
 		c.forget(call)
+	}
+	if c.expiry != nil {
+		c.expiry.Stop()
 	}
 	c.room.Broadcast()
 	c.mu.Unlock()

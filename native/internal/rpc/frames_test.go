@@ -5,6 +5,7 @@ import (
 	"io"
 	"math"
 	"net"
+	"net/http"
 	"os"
 	"testing"
 	"time"
@@ -27,10 +28,18 @@ func speak(t *testing.T, e *echoes) (*http2.Framer, net.Conn) {
 	return f, c
 }
 
+func callFields(method, timeout string) [][2]string {
+	return [][2]string{{":method", "POST"}, {":scheme", "http"}, {":path", "/t/" + method},
+		{"content-type", contentType}, {"grpc-timeout", timeout}}
+}
+
 func beginCall(f *http2.Framer, id uint32, method string) error {
+	return writeFields(f, id, callFields(method, "99999999H"))
+}
+
+func writeFields(f *http2.Framer, id uint32, fields [][2]string) error {
 	var block bytes.Buffer
-	for _, p := range [][2]string{{":method", "POST"}, {":path", "/t/" + method},
-		{"content-type", contentType}, {"grpc-timeout", "99999999H"}} {
+	for _, p := range fields {
 		_ = hpack.NewEncoder(&block).WriteField(hpack.HeaderField{Name: p[0], Value: p[1]})
 	}
 	return f.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: block.Bytes(),
@@ -125,6 +134,7 @@ func TestAClientThatNeverReadsIsNotReadFrom(t *testing.T) {
 	defer client.Close()
 	go newEchoes().ServeConn(server, []byte(http2.ClientPreface))
 	var pings bytes.Buffer
+	require.NoError(t, http2.NewFramer(&pings, nil).WriteSettings())
 	for f := http2.NewFramer(&pings, nil); pings.Len() < 4*backlogBytes; {
 		require.NoError(t, f.WritePing(false, [8]byte{}))
 	}
@@ -143,16 +153,23 @@ func FuzzConnection(f *testing.F) {
 		_ = w.WriteData(1, true, []byte(abc))
 		_ = w.WriteWindowUpdate(1, 2)
 		_ = w.WriteRSTStream(1, http2.ErrCodeCancel)
+		_ = writeFields(w, 3, callFields("page", "1S")[:3])
 		f.Add(b.Bytes())
 	}
 	f.Fuzz(func(t *testing.T, frames []byte) {
 		client, server := net.Pipe()
 		require.NoError(t, client.Close())
-		c := newConn(newEchoes().Server, server, append([]byte(http2.ClientPreface), frames...))
+		e := newEchoes()
+		e.HandleHTTP(http.NotFoundHandler())
+		c := newConn(e.Server, server, append([]byte(http2.ClientPreface), frames...))
 		c.writing = true // all stays in the buffer
 		c.serve()
 		c.close()
+		c.mu.Lock()
+		defer c.mu.Unlock()
 		require.Empty(t, c.calls)
+		require.Zero(t, c.requestBytes)
+		require.Zero(t, c.answerBytes)
 		answers := http2.NewFramer(nil, bytes.NewReader(c.buf))
 		var err error
 		for err == nil {

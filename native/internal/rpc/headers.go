@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/net/http/httpguts"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc/codes"
@@ -27,14 +28,20 @@ const (
 
 // headerReader decodes the headers of one request after the other.
 type headerReader struct {
-	decoder *hpack.Decoder
-	last    []hpack.HeaderField // of the request before; calls share them
+	decoder   *hpack.Decoder
+	last      []hpack.HeaderField // of the request before; calls share them
+	lastValid bool
 	request
 }
 
 // request is what the headers of a request say.
 type request struct {
-	verb, path, contentType, encoding, timeout string
+	verb, scheme, authority, path, contentType, encoding, timeout string
+	contentLength                                                 int64 // -1 if it is absent
+
+	trailers  bool // the stream has begun before
+	regular   bool // a field has come that is no pseudo-header
+	malformed bool // by RFC 9113, 8.1.1
 
 	fields      []hpack.HeaderField // the metadata
 	deadline    time.Time           // zero if there is none
@@ -45,10 +52,11 @@ type request struct {
 func (h *headerReader) init() {
 	h.decoder = hpack.NewDecoder(tableBytes, h.onField)
 	h.decoder.SetMaxStringLength(maxHeaderBytes)
+	h.lastValid = true
 }
 
 func (h *headerReader) begin(endsStream bool) {
-	h.request = request{fields: h.fields[:0], endsStream: endsStream}
+	h.request = request{fields: h.fields[:0], endsStream: endsStream, contentLength: -1}
 }
 
 func (h *headerReader) read(fragment []byte, last bool) error {
@@ -67,12 +75,18 @@ func (h *headerReader) read(fragment []byte, last bool) error {
 
 func (h *headerReader) onField(f hpack.HeaderField) {
 	h.all += int(f.Size())
-	switch f.Name {
-	case ":scheme", "te":
-	case ":method":
-		h.verb = f.Value
-	case ":path":
-		h.path = f.Value
+	if f.IsPseudo() {
+		h.onPseudoField(f)
+		return
+	}
+	switch h.regular = true; f.Name {
+	case "te":
+		h.malformed = h.malformed || f.Value != "trailers"
+	case "content-length":
+		n, err := strconv.ParseUint(f.Value, 10, 63)
+		h.malformed = h.malformed || err != nil || h.contentLength >= 0 &&
+			h.contentLength != int64(n)
+		h.contentLength = int64(n)
 	case "content-type":
 		h.contentType = f.Value
 	case "grpc-encoding":
@@ -87,12 +101,60 @@ func (h *headerReader) onField(f hpack.HeaderField) {
 	}
 }
 
-// shared returns the metadata, to be kept and not changed. Most requests repeat those of the last.
-func (h *headerReader) shared() []hpack.HeaderField {
-	if !slices.Equal(h.fields, h.last) {
-		h.last = slices.Clone(h.fields)
+func (h *headerReader) onPseudoField(f hpack.HeaderField) {
+	var value *string
+	switch f.Name {
+	case ":method":
+		value = &h.verb
+	case ":scheme":
+		value = &h.scheme
+	case ":authority":
+		value = &h.authority
+	case ":path":
+		value = &h.path
 	}
-	return h.last
+	if value == nil || *value != "" || h.regular || h.trailers ||
+		f.Value == "" && value != &h.authority {
+		h.malformed = true
+		return
+	}
+	*value = f.Value
+}
+
+// shared returns the metadata, to be kept and not changed, and how much new memory it takes. Most
+// requests repeat that of the last one, which is then not checked again.
+func (h *headerReader) shared() (fields []hpack.HeaderField, bytes int) {
+	if slices.Equal(h.fields, h.last) {
+		return h.last, 0
+	}
+	h.last, h.lastValid = slices.Clone(h.fields), validFields(h.fields)
+	return h.last, h.all
+}
+
+// wellFormed reports whether the headers make a request. It is called after shared.
+func (h *headerReader) wellFormed() bool {
+	return !h.malformed && h.lastValid && h.verb != "" && h.scheme != "" && h.path != "" &&
+		(!h.endsStream || h.contentLength <= 0) && validValue(h.authority) &&
+		validValue(h.contentType)
+}
+
+// validFields applies RFC 9113, 8.2.1 and 8.2.2.
+func validFields(fields []hpack.HeaderField) bool {
+	for _, f := range fields {
+		switch f.Name {
+		case "connection", "proxy-connection", "keep-alive", "transfer-encoding", "upgrade":
+			return false
+		}
+		if !httpguts.ValidHeaderFieldName(f.Name) || f.Name != strings.ToLower(f.Name) ||
+			!validValue(f.Value) {
+			return false
+		}
+	}
+	return true
+}
+
+func validValue(v string) bool {
+	return httpguts.ValidHeaderFieldValue(v) && len(strings.Trim(v, " \t")) == len(v)
 }
 
 // judge returns why a request is not served, for gRPC and for HTTP.
@@ -101,7 +163,7 @@ func (r *request) judge() (httpStatus int, err error) {
 	switch {
 	case !isRPC || subtype != "" && subtype[0] != '+' && subtype[0] != ';':
 		return http.StatusUnsupportedMediaType, status.Errorf(codes.InvalidArgument,
-			"grpc: the content-type is %q: this port speaks all but gRPC in HTTP/1.1",
+			"grpc: the content-type is %q: only gRPC is served here",
 			r.contentType)
 	case r.verb != http.MethodPost:
 		return http.StatusMethodNotAllowed, status.Errorf(codes.Internal,
@@ -109,8 +171,9 @@ func (r *request) judge() (httpStatus int, err error) {
 	case r.timeout != "" && r.deadline.IsZero():
 		return http.StatusBadRequest, status.Errorf(codes.Internal,
 			"grpc: malformed grpc-timeout %q", r.timeout)
-	case r.encoding != "" && r.encoding != "identity":
-		return http.StatusOK, errCompressed
+	case r.encoding != "" && r.encoding != "identity" && r.encoding != "gzip":
+		return http.StatusOK, status.Errorf(codes.Unimplemented,
+			"grpc: Decompressor is not installed for grpc-encoding %q", r.encoding)
 	}
 	return http.StatusOK, nil
 }
@@ -166,13 +229,19 @@ func (o *output) metadataFields(md metadata.MD) {
 
 // headerFields adds what an answer begins with.
 func (o *output) headerFields(call *Call) {
-	call.begun = true
+	if call.begun = true; call.plain != nil {
+		o.plainFields(call.plain)
+		return
+	}
 	if call.httpStatus == 0 {
 		o.field(":status", "200")
 	} else {
 		o.field(":status", strconv.Itoa(call.httpStatus))
 	}
 	o.field("content-type", contentType)
+	if call.err != nil && Status(call.err).Code() == codes.Unimplemented {
+		o.field("grpc-accept-encoding", "gzip")
+	}
 	if call.stream != nil {
 		o.metadataFields(call.stream.header)
 	}

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"math"
+	"net/http"
 
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/codes"
@@ -18,15 +19,13 @@ func (c *conn) onFrame(f http2.Frame) error {
 	switch f := f.(type) {
 	case *http2.HeadersFrame:
 		c.headers.begin(f.StreamEnded())
+		c.headers.malformed = f.HasPriority() && f.Priority.StreamDep == f.StreamID
+		c.headers.trailers = f.StreamID <= c.highest // only this goroutine changes that
 		return c.onHeaders(f.StreamID, f.HeaderBlockFragment(), f.HeadersEnded())
 	case *http2.ContinuationFrame:
 		return c.onHeaders(f.StreamID, f.HeaderBlockFragment(), f.HeadersEnded())
 	case *http2.DataFrame:
-		call, body, err := c.onData(f)
-		if call != nil {
-			call.start(body) // without mu: a starter may answer at once
-		}
-		return err
+		return c.onData(f.StreamID, f.Data(), int(f.Length), f.StreamEnded())
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -41,8 +40,13 @@ func (c *conn) onFrame(f http2.Frame) error {
 		if f.StreamID > c.highest {
 			return errProtocol
 		}
+		c.canceled = f.StreamID
 		if call := c.calls[f.StreamID]; call != nil {
 			c.forget(call)
+		}
+	case *http2.PriorityFrame:
+		if f.StreamDep == f.StreamID {
+			return http2.StreamError{StreamID: f.StreamID, Code: http2.ErrCodeProtocol}
 		}
 	case *http2.PushPromiseFrame:
 		return errProtocol
@@ -56,20 +60,33 @@ func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 	if err := h.read(fragment, last); err != nil || !last {
 		return err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if id%2 == 0 || id <= c.highest { // clients of gRPC send no trailers
+	if id%2 == 0 {
 		return errProtocol
 	}
+	if h.trailers {
+		return c.onTrailers(id)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	c.highest = id
 	if c.state >= draining || len(c.calls) == maxStreams {
 		return http2.StreamError{StreamID: id, Code: http2.ErrCodeRefusedStream}
 	}
-	call := &Call{conn: c, id: id, method: c.server.methods[h.path], fields: h.shared(),
-		deadline: h.deadline, window: c.peerWindow, requested: h.endsStream}
+	fields, fieldBytes := h.shared()
+	if !h.wellFormed() {
+		return http2.StreamError{StreamID: id, Code: http2.ErrCodeProtocol}
+	}
+	call := &Call{conn: c, id: id, method: c.server.methods[h.path], fields: fields,
+		deadline: h.deadline, gzip: h.encoding == "gzip", window: c.peerWindow,
+		requested: h.endsStream, announced: h.contentLength}
 	c.calls[id], c.admitted = call, id
+	c.watchDeadline(call.deadline)
 	httpStatus, err := h.judge()
 	switch {
+	case !c.holdRequest(call, fieldBytes):
+		c.finish(call, errManyRequests)
+	case httpStatus == http.StatusUnsupportedMediaType && c.server.http != nil:
+		return c.beginPlain(call, &h.request)
 	case err != nil:
 		call.httpStatus = httpStatus
 		c.finish(call, err)
@@ -83,51 +100,101 @@ func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 	return nil
 }
 
+// onTrailers takes in the headers of a stream that has begun before. They can only end its request.
+func (c *conn) onTrailers(id uint32) error {
+	c.mu.Lock()
+	call, h := c.calls[id], &c.headers
+	wasReset := c.wasReset(id)
+	c.mu.Unlock()
+	switch {
+	case call == nil && !wasReset:
+		return http2.ConnectionError(http2.ErrCodeStreamClosed)
+	case call != nil && !call.requested && (!h.endsStream || h.malformed || !validFields(h.fields)):
+		return http2.StreamError{StreamID: id, Code: http2.ErrCodeProtocol}
+	}
+	return c.onData(id, nil, 0, true)
+}
+
 var errNoMessage = status.Error(codes.Internal, "grpc: exactly one whole message is expected")
 
-// onData takes in a part of a request. It returns a unary call that is whole by that, and its
-// message, borrowed until the next frame is read.
-func (c *conn) onData(f *http2.DataFrame) (whole *Call, message []byte, err error) {
+// onData takes in a part of a request. length includes the padding.
+func (c *conn) onData(id uint32, data []byte, length int, last bool) error {
+	call, m, err := c.takeData(id, data, length, last)
+	if call != nil {
+		call.start(m) // without mu: a starter may answer at once
+	}
+	return err
+}
+
+// takeData returns a unary call that is whole with this data, and its message, which is borrowed
+// until the next frame is read.
+func (c *conn) takeData(id uint32, body []byte, length int, last bool) (*Call, message, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.taken += int(f.Length); c.taken >= connWindow/4 {
+	if c.taken += length; c.taken >= connWindow/4 {
 		c.numbers(http2.FrameWindowUpdate, 0, uint32(c.taken))
 		c.taken = 0
 	}
-	call := c.calls[f.StreamID]
-	switch {
-	case f.StreamID > c.highest:
-		return nil, nil, errProtocol
-	case call == nil || call.finished:
-		return nil, nil, nil // it was on its way when the call ended
-	case call.requested:
-		return nil, nil, http2.StreamError{StreamID: call.id, Code: http2.ErrCodeStreamClosed}
-	case len(call.body)+call.taken+int(f.Length) > c.streamWindow():
-		return nil, nil, http2.StreamError{StreamID: call.id, Code: http2.ErrCodeFlowControl}
+	call, size := c.calls[id], int64(len(body))
+	fail := func(code http2.ErrCode) (*Call, message, error) {
+		return nil, message{}, http2.StreamError{StreamID: id, Code: code}
 	}
-	call.requested = f.StreamEnded()
-	body := f.Data()
-	c.giveBack(call, int(f.Length)-len(body)) // the padding
+	switch {
+	case id > c.highest:
+		return nil, message{}, errProtocol
+	case call == nil && !c.wasReset(id), call != nil && call.requested:
+		return fail(http2.ErrCodeStreamClosed)
+	case call == nil || call.finished:
+		return nil, message{}, nil // it was on its way when the call ended
+	case len(call.body)+call.taken+length > c.streamWindow():
+		return fail(http2.ErrCodeFlowControl)
+	case call.announced >= 0 && (size > call.announced || last && size < call.announced):
+		return fail(http2.ErrCodeProtocol)
+	case call.announced >= 0:
+		call.announced -= size
+	}
+	call.requested = last
+	if !c.holdRequest(call, len(body)) {
+		if call.plain != nil || call.message.left > 0 {
+			return fail(http2.ErrCodeEnhanceYourCalm)
+		}
+		c.finish(call, errManyRequests)
+		return nil, message{}, nil
+	}
+	c.giveBack(call, length-len(body)) // the padding
 	// Most requests are one frame, and need no copy.
-	if len(call.body) > 0 || !call.requested || call.stream != nil {
+	if len(call.body) > 0 || !last || call.stream != nil {
 		call.body = append(call.body, body...)
 		body = call.body
 	}
 	if call.stream != nil {
 		signal(call.stream.readable)
-		return nil, nil, nil
+		return nil, message{}, nil
 	}
-	message, rest, err := cutMessage(body, c.server.opt.MaxMessageBytes)
-	if err == nil && (len(rest) > 0 || message == nil && call.requested) {
+	m, rest, err := cutMessage(body, c.server.opt.MaxMessageBytes)
+	if err == nil && (len(rest) > 0 || m.data == nil && last) {
 		err = errNoMessage
 	}
 	if err != nil {
 		c.finish(call, err)
-	} else if call.requested {
+	} else if last {
 		call.body = nil
-		return call, message, nil
+		return call, m, nil
 	}
-	return nil, nil, nil
+	return nil, message{}, nil
+}
+
+// wasReset reports whether this end may have ended a stream while the client was still sending. Its
+// frames are then ignored (RFC 9113, 5.1). The caller holds mu.
+func (c *conn) wasReset(id uint32) bool { return id <= c.highestReset && id != c.canceled }
+
+// consume drops the bytes of a request that its handler has taken. The caller holds mu.
+func (c *conn) consume(call *Call, bytes int) {
+	if call.body = call.body[bytes:]; len(call.body) == 0 {
+		call.body = nil // an idle stream holds no memory
+	}
+	c.holdRequest(call, -bytes)
+	c.giveBack(call, bytes)
 }
 
 // giveBack lets the client send so many bytes more on a stream. The caller holds mu.
@@ -177,7 +244,9 @@ func (c *conn) onSettings(f *http2.SettingsFrame) error {
 	c.frame(http2.FrameSettings, http2.FlagSettingsAck, 0, nil)
 	if c.peerWindow != was {
 		for _, call := range c.calls {
-			call.window += c.peerWindow - was
+			if call.window += c.peerWindow - was; call.window > math.MaxInt32 {
+				return errWindow
+			}
 			c.schedule(call)
 		}
 		c.fill()

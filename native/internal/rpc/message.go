@@ -1,8 +1,12 @@
 package rpc
 
 import (
+	"bytes"
+	"compress/gzip"
 	"encoding/binary"
+	"io"
 	"math"
+	"sync"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/mem"
@@ -12,26 +16,59 @@ import (
 // prefixBytes stand before each message: whether it is compressed, and its length.
 const prefixBytes = 5
 
-var errCompressed = status.Error(codes.Unimplemented, "grpc: compressed messages are not served")
+// message is one message of a request. The zero value is none.
+type message struct {
+	data       []byte
+	compressed bool
+}
 
-// cutMessage returns the first message of b and what follows it; nil and nil if it is not whole
+// cutMessage returns the first message of b and what follows it, or none and nil if it is not whole
 // yet. The error is for the client.
-func cutMessage(b []byte, most int) (message, rest []byte, err error) {
+func cutMessage(b []byte, most int) (m message, rest []byte, err error) {
 	if len(b) < prefixBytes {
-		return nil, nil, nil
+		return m, nil, nil
 	}
-	compressed, n := b[0] != 0, binary.BigEndian.Uint32(b[1:])
+	format, n := b[0], binary.BigEndian.Uint32(b[1:])
 	switch b = b[prefixBytes:]; {
-	case compressed:
-		return nil, nil, errCompressed
+	case format > 1:
+		return m, nil, status.Errorf(codes.Internal, "grpc: unexpected payload format %d", format)
 	case n > uint32(most):
 		// Clients look for these words of grpc.Server.
-		return nil, nil, status.Errorf(codes.ResourceExhausted,
+		return m, nil, status.Errorf(codes.ResourceExhausted,
 			"grpc: received message larger than max (%d vs. %d)", n, most)
 	case int(n) > len(b):
-		return nil, nil, nil
+		return m, nil, nil
 	}
-	return b[:n:n], b[n:], nil
+	return message{b[:n:n], format == 1}, b[n:], nil
+}
+
+// unzippers are *gzip.Reader, each of which takes 40 KiB.
+var unzippers = sync.Pool{New: func() any { return new(gzip.Reader) }}
+
+// open returns the content of a message. The error is for the client.
+func (call *Call) open(m message) ([]byte, error) {
+	if !m.compressed {
+		return m.data, nil
+	}
+	if !call.gzip {
+		return nil, status.Error(codes.Internal,
+			"grpc: compressed flag set with identity or empty encoding")
+	}
+	z, most := unzippers.Get().(*gzip.Reader), call.conn.server.opt.MaxMessageBytes
+	defer unzippers.Put(z)
+	var content []byte
+	err := z.Reset(bytes.NewReader(m.data))
+	if err == nil {
+		content, err = io.ReadAll(io.LimitReader(z, int64(most)+1))
+	}
+	switch {
+	case err != nil:
+		return nil, status.Errorf(codes.Internal, "grpc: failed to decompress the message: %v", err)
+	case len(content) > most:
+		return nil, status.Errorf(codes.ResourceExhausted,
+			"grpc: received message after decompression larger than max %d", most)
+	}
+	return content, nil
 }
 
 // outgoing is a message that is being sent. The zero value is none.
@@ -49,6 +86,9 @@ func (m *outgoing) set(parts mem.BufferSlice) {
 	binary.BigEndian.PutUint32(m.prefix[1:], uint32(n))
 	m.part = m.prefix[:]
 }
+
+// setPlain is set for bytes that are no message of gRPC.
+func (m *outgoing) setPlain(b []byte) { *m = outgoing{part: b, left: len(b)} }
 
 // take appends the next n bytes to dst.
 func (m *outgoing) take(dst []byte, n int) []byte {

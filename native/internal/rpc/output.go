@@ -124,11 +124,12 @@ func (c *conn) sendFrame(call *Call) {
 	call.window -= n
 	c.window -= n
 	c.countForProbe(int(n))
-	switch {
-	case call.message.left > 0:
-	case call.finished:
+	if call.message.left > 0 {
+		return
+	}
+	if c.releaseAnswer(call); call.finished {
 		c.sendTrailers(call)
-	case call.stream != nil:
+	} else if call.stream != nil {
 		signal(call.stream.writable)
 	}
 }
@@ -145,13 +146,19 @@ func (c *conn) finish(call *Call, err error) {
 }
 
 func (c *conn) sendTrailers(call *Call) {
-	if !call.begun {
-		c.headerFields(call)
+	if call.plain != nil {
+		c.begin(call)
+		c.frame(http2.FrameData, http2.FlagDataEndStream, call.id, nil)
+	} else {
+		if !call.begun {
+			c.headerFields(call)
+		}
+		c.trailerFields(call)
+		c.headerFrames(call.id, http2.FlagHeadersEndStream)
 	}
-	c.trailerFields(call)
-	c.headerFrames(call.id, http2.FlagHeadersEndStream)
 	if !call.requested { // the client may stop sending (RFC 9113, 8.1)
 		c.numbers(http2.FrameRSTStream, call.id, uint32(http2.ErrCodeNo))
+		c.highestReset = max(c.highestReset, call.id)
 	}
 	c.forget(call)
 }
@@ -159,6 +166,7 @@ func (c *conn) sendTrailers(call *Call) {
 // reset ends a stream without a status.
 func (c *conn) reset(id uint32, code http2.ErrCode) {
 	c.numbers(http2.FrameRSTStream, id, uint32(code))
+	c.highestReset = max(c.highestReset, min(id, c.highest))
 	if call := c.calls[id]; call != nil {
 		c.forget(call)
 	}
@@ -169,6 +177,9 @@ func (c *conn) forget(call *Call) {
 	delete(c.calls, call.id)
 	call.gone.Store(true)
 	call.message.free()
+	c.releaseAnswer(call)
+	c.holdRequest(call, -call.requestBytes)
+	call.body = nil
 	if call.stream != nil {
 		call.stream.cancel()
 	}

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"net"
+	"net/http"
 	"sync"
 	"sync/atomic"
 
@@ -30,6 +31,7 @@ type Starter func(call *Call, request []byte) bool
 type Server struct {
 	opt            Options
 	methods        map[string]*method // by path: /package.Service/Method
+	http           http.Handler       // nil if only gRPC is served
 	received, sent atomic.Uint64
 
 	mu      sync.Mutex
@@ -68,6 +70,9 @@ func (s *Server) RegisterService(desc *grpc.ServiceDesc, service any) {
 
 // RegisterStarter gives a starter to a unary method that is registered.
 func (s *Server) RegisterStarter(path string, start Starter) { s.methods[path].start = start }
+
+// HandleHTTP has all requests that are not gRPC served by h.
+func (s *Server) HandleHTTP(h http.Handler) { s.http = h }
 
 // Traffic returns how many bytes all connections have carried.
 func (s *Server) Traffic() (received, sent uint64) { return s.received.Load(), s.sent.Load() }

@@ -25,7 +25,7 @@ type stream struct {
 // newStream is called with the connection's mu.
 func newStream(call *Call) *stream {
 	s := &stream{call: call}
-	if call.method.stream != nil {
+	if call.plain != nil || call.method.stream != nil {
 		s.readable, s.writable = make(chan struct{}, 1), make(chan struct{}, 1)
 	}
 	ctx := metadata.NewIncomingContext(call.conn.ctx, toMetadata(call.fields))
@@ -89,6 +89,10 @@ func (s *stream) SendMsg(v any) error {
 	defer c.mu.Unlock()
 	for ; s.ctx.Err() == nil; s.await(s.writable) {
 		if call.message.left == 0 {
+			if !c.holdAnswer(call, parts) {
+				parts.Free()
+				return errManyAnswers
+			}
 			call.message.set(parts)
 			c.send(call)
 			c.flushSoon()
@@ -101,35 +105,36 @@ func (s *stream) SendMsg(v any) error {
 
 // RecvMsg is grpc.ServerStream's.
 func (s *stream) RecvMsg(v any) error {
-	message, err := s.receive()
+	m, err := s.receive()
 	if err != nil {
 		return err
 	}
-	return s.call.conn.server.decode(message, v)
+	content, err := s.call.open(m)
+	if err != nil {
+		return err
+	}
+	return s.call.conn.server.decode(content, v)
 }
 
-func (s *stream) receive() ([]byte, error) {
+func (s *stream) receive() (message, error) {
 	call, c := s.call, s.call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for ; s.ctx.Err() == nil; s.await(s.readable) {
-		message, rest, err := cutMessage(call.body, c.server.opt.MaxMessageBytes)
+		m, rest, err := cutMessage(call.body, c.server.opt.MaxMessageBytes)
 		switch {
 		case err != nil:
-			return nil, err
-		case message != nil:
-			if call.body = rest; len(rest) == 0 {
-				call.body = nil // an idle stream holds no memory
-			}
-			c.giveBack(call, prefixBytes+len(message))
-			return message, nil
+			return m, err
+		case m.data != nil:
+			c.consume(call, len(call.body)-len(rest))
+			return m, nil
 		case call.requested && len(call.body) > 0:
-			return nil, status.Error(codes.Internal, "grpc: the stream ends within a message")
+			return m, status.Error(codes.Internal, "grpc: the stream ends within a message")
 		case call.requested:
-			return nil, io.EOF
+			return m, io.EOF
 		}
 	}
-	return nil, Status(s.ctx.Err()).Err()
+	return message{}, Status(s.ctx.Err()).Err()
 }
 
 // SetHeader is grpc.ServerStream's.

@@ -46,34 +46,55 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// Limit returns a listener that has at most so many connections at a time, each as Wrap returns it.
-// Further ones wait until others end.
-func Limit(l net.Listener, most int) net.Listener {
+// A Limiter bounds how many connections some listeners have together.
+type Limiter struct {
+	open    chan struct{} // a token for each connection
+	reached func()
+}
+
+// NewLimiter returns a limiter that calls reached whenever a connection has to wait.
+func NewLimiter(most int, reached func()) *Limiter {
+	return &Limiter{open: make(chan struct{}, most), reached: reached}
+}
+
+// Count returns the number of open connections, and the limit.
+func (m *Limiter) Count() (open, most int) { return len(m.open), cap(m.open) }
+
+// Limit returns a listener whose connections count for the limit, each as Wrap returns it. Further
+// ones wait until others end.
+func (m *Limiter) Limit(l net.Listener) net.Listener {
 	done := make(chan struct{})
-	return &listener{Listener: l, open: make(chan struct{}, most), done: done,
+	return &listener{Listener: l, Limiter: m, done: done,
 		end: sync.OnceFunc(func() { close(done) })}
 }
 
+// Limit returns a listener that has a Limiter of its own.
+func Limit(l net.Listener, most int) net.Listener { return NewLimiter(most, func() {}).Limit(l) }
+
 type listener struct {
 	net.Listener
-	open chan struct{} // a token for each connection
+	*Limiter
 	done chan struct{}
 	end  func()
 }
 
 // Accept is net.Listener's.
 func (l *listener) Accept() (net.Conn, error) {
-	select {
-	case l.open <- struct{}{}:
-	case <-l.done:
-		return nil, net.ErrClosed
-	}
+	// The token is taken afterwards, or an idle listener would keep one from the others.
 	c, err := l.Listener.Accept()
 	if err != nil {
-		<-l.open
 		return nil, err
 	}
-	return wrap(c, sync.OnceFunc(func() { <-l.open })), nil
+	if open, most := l.Count(); open == most {
+		l.reached()
+	}
+	select {
+	case l.open <- struct{}{}:
+		return wrap(c, sync.OnceFunc(func() { <-l.open })), nil
+	case <-l.done:
+		_ = c.Close() // nothing was sent on it
+		return nil, net.ErrClosed
+	}
 }
 
 // Close is net.Listener's.

@@ -30,6 +30,7 @@ type service struct {
 	w      *sim.World
 	ledger *sim.Ledger
 	keep   time.Duration // the history that nodes keep; 0 for all
+	large  bool          // clients also write what does not fit into one entry
 
 	reference *kv.Store
 	events    []kv.Event // the whole history, which compactions do not shorten
@@ -45,6 +46,7 @@ func newService(w *sim.World) sim.Service {
 	reference, _ := node.NewBuilder().Store(0)
 	return &service{w: w, ledger: sim.NewLedger(w), reference: reference,
 		keep:     sim.Pick(w.Random, 0, 0, 3*time.Second),
+		large:    w.Chance(3),
 		next:     kv.Position{Revision: 1},
 		versions: map[string][]kv.Event{}, leases: map[int64]*lease{},
 		watchers: map[*sim.Process]*watcher{}}
@@ -104,6 +106,8 @@ func (s *service) newPut(lease int64) (tag int, r kv.Request) {
 func (s *service) Operate(ctx context.Context, p *sim.Process) {
 	// Only what a client sees is checked. Commands without a tag may end in any way.
 	switch n, choice := nodeOf(p), s.w.Random.IntN(100); {
+	case choice < 6 && s.large:
+		s.writeInParts(ctx, p)
 	case choice < 45:
 		_ = s.put(ctx, p, 0)
 	case choice < 75:
@@ -123,6 +127,22 @@ func (s *service) put(ctx context.Context, p *sim.Process, lease int64) error {
 	tag, put := s.newPut(lease)
 	b, err := nodeOf(p).Do(ctx, encode(put))
 	return s.checkWrite(tag, b, err)
+}
+
+// writeInParts sends a put with a long value, or a transaction with many operations.
+func (s *service) writeInParts(ctx context.Context, p *sim.Process) {
+	tag, r := s.newPut(0)
+	if size := s.w.Plan.Limits.EntryBytes; s.w.Chance(2) {
+		r.Put.Value = append(r.Put.Value, make([]byte, size+s.w.Random.IntN(4*size))...)
+	} else {
+		absent := kv.Request{Op: kv.OpDelete,
+			Delete: kv.Delete{Key: []byte("no key has this name")}}
+		r = kv.Request{Op: kv.OpTxn,
+			Txn: &kv.Txn{Success: append(slices.Repeat([]kv.Request{absent}, size/10), r)}}
+	}
+	r.Large = true
+	b, err := nodeOf(p).Do(ctx, encode(r))
+	_ = s.checkWrite(tag, b, err) // any outcome will do
 }
 
 // checkWrite checks the outcome of a put, or of a transaction that puts if it succeeds.

@@ -38,6 +38,7 @@ type MemberRequest struct {
 	Accept  uint8  `json:"accept,omitempty"`
 	WaitMS  int64  `json:"wait_ms,omitempty"`
 	Witness string `json:"witness,omitempty"`
+	Address string `json:"address,omitempty"`
 }
 
 // MemberAnswer is the newest configuration, and the nodes that are connected.
@@ -81,6 +82,7 @@ type MemberLine struct {
 	Behind  *int64   `json:"behind,omitempty"` // slots, as the node that was asked knows
 	Witness bool     `json:"witness,omitempty"`
 	Note    string   `json:"note,omitempty"` // why the witness is of no use to that node
+	Name    string   `json:"name,omitempty"`
 }
 
 // ShownRole returns the role as a table shows it.
@@ -133,7 +135,7 @@ func (r *MemberRequest) do(ctx context.Context, n Backend) (*MemberAnswer, error
 	}
 	governed, err := n.Change(ctx, member.Change{Op: op, Node: paxos.NodeID(r.Node),
 		Base: paxos.Era(r.Era), Prepare: int(r.Prepare), Accept: int(r.Accept),
-		Wait: time.Duration(r.WaitMS) * time.Millisecond}, r.Witness)
+		Wait: time.Duration(r.WaitMS) * time.Millisecond, Address: r.Address}, r.Witness)
 	if refused := (*request.ChangeError)(nil); errors.As(err, &refused) {
 		return nil, status.Error(codes.FailedPrecondition, refused.Why)
 	}
@@ -172,7 +174,7 @@ func list(n Backend, changed *paxos.Governed) *MemberAnswer {
 		}
 		line := MemberLine{Node: uint8(m.Node), Role: role, Life: uint16(life),
 			Disk: m.Disk.String()[:8], Up: m.Up, Peer: m.PeerAddress, Clients: m.ClientURLs,
-			Witness: m.Witness, Note: m.Note}
+			Witness: m.Witness, Note: m.Note, Name: m.Name}
 		if m.Up && m.Behind >= 0 {
 			line.Behind = &m.Behind
 		}

@@ -20,7 +20,8 @@ import (
 type hold struct {
 	replica   *recording.Replica
 	held      func(command []byte) bool
-	steps     []*step // oldest first
+	steps     []*step      // oldest first
+	commands  []paxos.Slot // of the first such command in each step that is not executed yet
 	governing []paxos.Governed
 	before    paxos.Record // the checkpoint before the last drain that delivered entries
 }
@@ -44,7 +45,11 @@ func (h *hold) checkpoint(rec *paxos.Record) bool {
 
 // take keeps the entries of the last drain if they must wait, and reports whether it did.
 func (h *hold) take(s *step) bool {
-	if slices.ContainsFunc(s.entries, h.mustSurvive) || h.endsConfiguration(s.first) {
+	i := slices.IndexFunc(s.entries, h.mustSurvive)
+	if i >= 0 {
+		h.commands = append(h.commands, s.first+paxos.Slot(i))
+	}
+	if i >= 0 || h.endsConfiguration(s.first) {
 		s.lsn = h.replica.WritePrefix()
 	}
 	if len(h.steps) == 0 && s.lsn <= h.replica.Durable() {

@@ -146,6 +146,15 @@ func (q *Queue) Overdrawn() bool {
 	return q.bytes+entryOverhead*q.entries > 4*(l.WindowBytes+entryOverhead*l.Window)
 }
 
+// FirstHeld returns the slot of the first command that Dialect.Held names and that is not executed
+// yet, or paxos.Forever.
+func (q *Queue) FirstHeld() paxos.Slot {
+	if len(q.hold.commands) == 0 {
+		return paxos.Forever
+	}
+	return q.hold.commands[0]
+}
+
 // LimitHeartbeat keeps a heartbeat from reporting held slots as chosen.
 func (q *Queue) LimitHeartbeat(m *paxos.Message) { q.hold.limitHeartbeat(m) }
 
@@ -293,6 +302,9 @@ func (q *Queue) done() error {
 		return q.err
 	}
 	q.Summary = q.summary
+	for h := &q.hold; len(h.commands) > 0 && h.commands[0] <= q.Applied; {
+		h.commands = h.commands[1:]
+	}
 	if q.tending {
 		q.tendAt = min(q.next, q.view.Now+base.StatusPeriod)
 		q.OnCommands(q.view.Ballot, q.commands)

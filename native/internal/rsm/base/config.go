@@ -12,6 +12,8 @@ import (
 	"os"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
@@ -42,6 +44,8 @@ type Config struct {
 	TraceValues       bool
 	FlightBytes       int64
 	Record            string
+	MemoryBytes       int64
+	Name              string
 	Logger            *slog.Logger
 
 	// Dialect describes the commands and files of the state machine.
@@ -147,6 +151,10 @@ func (c *Config) check() error {
 		return errors.New("node: no data directory is given")
 	case c.Cluster == "" || len(c.Cluster) > MaxNameBytes:
 		return fmt.Errorf("node: cluster name %q: 1 to %d bytes expected", c.Cluster, MaxNameBytes)
+	case len(c.Name) > MaxNameBytes || !utf8.ValidString(c.Name) ||
+		strings.ContainsFunc(c.Name, unicode.IsControl):
+		return fmt.Errorf("node: the name %q must be text of at most %d bytes", c.Name,
+			MaxNameBytes)
 	// A message that no connection carries, or a record that no segment holds, would stop the
 	// cluster when the first command of that size comes, and the limits cannot be changed then.
 	case c.Limits.MessageBytes()+frame.MessageHead > wire.DefaultMaxMessageBytes,

@@ -17,6 +17,8 @@ var (
 		"cluster yet")
 	ErrAstray error = unavailable("this node's store differs from that of most others: ask " +
 		"another node")
+	ErrRemoved error = unavailable("this node was removed from the cluster, and serves nobody: " +
+		"switch it off, or run `synod member add` at another node to let it rejoin")
 	ErrDiskFull  error = unavailable("this node's disk is full: ask another node")
 	ErrTooLarge        = errors.New("command is too large")
 	ErrBusy            = errors.New("too many commands wait")

@@ -87,9 +87,9 @@ type Dialect struct {
 	Magic string
 	// Digest is the machine's part of the text that handshakes compare.
 	Digest string
-	// Level is the highest feature level that this program knows. PlanLevel and WitnessLevel are
-	// the levels that plans and witnesses need.
-	Level, PlanLevel, WitnessLevel uint16
+	// Level is the highest feature level that this program knows. The others are the levels that
+	// plans, witnesses and the exclusion of removed disks need.
+	Level, PlanLevel, WitnessLevel, RemovalLevel uint16
 
 	// Load reads a snapshot to its end. It sets the image's Level even if it returns an error, as
 	// soon as that was read.

@@ -20,10 +20,27 @@ func (n *Node) Change(ctx context.Context, c member.Change,
 	if !c.Valid() {
 		return paxos.Governed{}, refusal("%v of node %d: no such thing", c.Op, c.Node)
 	}
-	if witness != "" {
-		if err := n.planWitness(ctx, &c, witness); err != nil {
-			return paxos.Governed{}, err
-		}
+	var err error
+	switch {
+	case witness != "":
+		err = n.planWitness(ctx, &c, witness)
+	case c.Op == member.Add && c.Address != "":
+		err = n.planLearner(ctx, c.Node, c.Address)
+	case c.Op == member.Add:
+		err = n.liftRemoval(ctx, c.Node)
+	case c.Op == member.Remove:
+		return n.remove(ctx, c)
+	}
+	if err != nil {
+		return paxos.Governed{}, err
+	}
+	return n.changeConfiguration(ctx, c)
+}
+
+// changeConfiguration has the leader make a change.
+func (n *Node) changeConfiguration(ctx context.Context, c member.Change) (paxos.Governed, error) {
+	if n.loop.removals.out.Load() {
+		return paxos.Governed{}, base.ErrRemoved
 	}
 	call := request.NewCall()
 	change := request.NewChange(c, call)

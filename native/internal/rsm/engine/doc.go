@@ -84,6 +84,7 @@
 //	a disk that has lost records is refused                ../peer/logends.go      Admit
 //	the states of two nodes are compared                   ../peer/copies.go       compare
 //	the founders agree on the genesis                      ../peer/genesis.go      create
+//	a removed disk is shut out                             exclusion.go            withhold
 //	a witness is announced                                 change.go               planWitness
 //	... and its answers count                              ../peer/witness.go      dialWitness
 //

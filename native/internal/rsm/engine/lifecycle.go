@@ -10,6 +10,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/apply"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/member"
 	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/internal/rsm/request"
@@ -47,8 +48,10 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.clients.OnAwake = n.inbox.onAwake
+	l.clients.OnAwake, l.clients.MemoryBytes = n.inbox.onAwake, cfg.MemoryBytes
 	n.loop = l
+	l.removals.record = func(r member.Removal) { cfg.Env.Go(func() { n.recordRemoval(r) }) }
+	l.recallRemovals()
 	if err = l.restart(); err == nil {
 		l.peers.Network, err = cfg.Env.NewNetwork(n.networkConfig())
 	}
@@ -56,6 +59,7 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 		return nil, errors.Join(err, l.storage.Close())
 	}
 	l.addresses.Load()
+	l.roster.NoteAddresses(l.peers.Known)
 	if l.salvage != nil {
 		l.fail(l.storage.Forget())
 	}

@@ -68,6 +68,7 @@ type loop struct {
 	spare     *batch       // to be filled next
 	arena     []paxos.Entry
 	backlog   backlog
+	removals  removals
 	condition
 
 	ending
@@ -111,6 +112,7 @@ func (l *loop) advance(b *batch) error {
 	for i := range b.hellos {
 		l.peers.NoteHello(&b.hellos[i])
 		l.roster.Meet(&b.hellos[i])
+		l.updateExclusion()
 		l.statusAt = now // tell the others at once where the node is
 		if l.salvage != nil {
 			continue // the replica is not open, but the cluster is founded
@@ -119,6 +121,9 @@ func (l *loop) advance(b *batch) error {
 			return err
 		}
 		l.fetchAtOnce(paxos.NodeID(b.hellos[i].Node))
+	}
+	if l.replica.IsOpen() {
+		l.tendRemovals()
 	}
 	if l.salvage != nil {
 		l.advanceSalvage(b)
@@ -259,6 +264,9 @@ func (l *loop) drain() {
 // send queues a message. Heartbeats, elections and fetches use the lane that never waits for data
 // (B-54).
 func (l *loop) send(m *paxos.Message) {
+	if m.Kind == paxos.Chosen && len(m.Entries) > 0 && l.withhold(m) {
+		return
+	}
 	l.machine.LimitHeartbeat(m)
 	if m.Kind == paxos.Fetch {
 		m.To = l.fetchFrom(m.To)
@@ -365,6 +373,7 @@ func (l *loop) start() {
 	l.proposals.NewClient()
 	l.wakeAt, l.servedAt = l.turn.Now, l.turn.Now
 	l.checkConfiguration()
+	l.followMemo()
 }
 
 // checkConfiguration takes note of a new configuration, and of this node's part in it.
@@ -373,6 +382,7 @@ func (l *loop) checkConfiguration() {
 		l.era, l.statusAt = era.Era, 0 // the status must not lag behind
 		l.roster.Configure(era.Members)
 		l.reporter.Configure(&era)
+		l.noteMembers(era.Members)
 		l.events.Configured(&era)
 		if l.founding.Announced() {
 			l.cfg.Logger.Info("configuration", "era", era.Era, "from slot", era.From, "voters",
@@ -399,9 +409,11 @@ func (l *loop) report() {
 		l.founding.AskGenesis()
 	}
 	l.peers.Update(all)
+	l.roster.NoteAddresses(l.peers.Known)
 	l.copies.Tell(all)
 	if l.replica.IsOpen() {
 		l.shareCondition(all)
+		l.tellExcluded()
 		l.peers.UpdateWitness(l.machine.Summary.Memo, l.storage.Genesis, l.receiveFromWitness)
 	}
 	s := l.reporter.Report(all)

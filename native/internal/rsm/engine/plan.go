@@ -30,8 +30,8 @@ func (n *Node) Plans() []member.Plan {
 }
 
 // PlanMember announces a node that will join at one of the addresses, and returns the number that
-// it must have: that of a learner which is there already, else the lowest free one. The errors are
-// ErrBadAddress, ErrAddressInUse, a *ChangeError, and those of Do.
+// it must have: that of a learner or removed node that is there, else the lowest free one.
+// The errors are ErrBadAddress, ErrAddressInUse, a *ChangeError, and those of Do.
 func (n *Node) PlanMember(ctx context.Context, addresses []string,
 	learner bool) (member.Plan, error) {
 	return n.plan(ctx, addresses, func(all *member.Plans, s *status.Status) (member.Plan, error) {
@@ -53,13 +53,36 @@ func (n *Node) PlanMember(ctx context.Context, addresses []string,
 			}
 			return p, nil
 		}
+		for _, r := range member.ParseRemovals(s.Memo) {
+			if slices.Contains(addresses, r.Address) && !listed.Has(r.Node) &&
+				all[r.Node].Node == 0 {
+				p.Node = r.Node
+				return p, nil
+			}
+		}
+		// A removed node that still runs would be in the way of another with its number.
 		for p.Node = 1; p.Node < paxos.MaxNodes; p.Node++ {
-			if !listed.Has(p.Node) && all[p.Node].Node == 0 {
+			if !(listed | s.Excluded).Has(p.Node) && all[p.Node].Node == 0 {
 				return p, nil
 			}
 		}
 		return p, refusal("a cluster has %d nodes at most", paxos.MaxNodes-1)
 	})
+}
+
+// planLearner announces the address of a node that is about to be added under a given number.
+func (n *Node) planLearner(ctx context.Context, id paxos.NodeID, address string) error {
+	_, err := n.plan(ctx, []string{address}, func(all *member.Plans,
+		s *status.Status) (member.Plan, error) {
+		if voters, _ := nodeSets(s); voters.Has(id) || all[id].Kind == member.Witness {
+			return member.Plan{}, refusal("node %d votes already", id)
+		}
+		return member.Plan{Node: id, Kind: member.NewLearner}, nil
+	})
+	if errors.Is(err, ErrBadAddress) || errors.Is(err, ErrAddressInUse) {
+		return refusal("%s: %v", address, err)
+	}
+	return err
 }
 
 // PlanAddress announces where a member, planned or present, will be. Nobody dials there: the node
@@ -113,7 +136,7 @@ func (n *Node) writePlan(ctx context.Context, addresses []string,
 		}
 		p.Addresses = addresses
 		all[p.Node] = p
-		if set, err := n.setMemo(ctx, s.Memo, all.Memo()); err != nil {
+		if set, err := n.setMemo(ctx, s.Memo, all.Memo(member.ParseRemovals(s.Memo))); err != nil {
 			return member.Plan{}, err
 		} else if set {
 			return p, nil

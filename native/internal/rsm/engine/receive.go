@@ -41,7 +41,15 @@ func (l *loop) receive(now paxos.Time, b *batch) error {
 
 // dispatch hands a frame of this cluster to the part that it is for.
 func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
+	// An excluded node may supply this one, but gets nothing.
+	if l.peers.Excluded.Has(p.from) && f.Kind != frame.SnapshotPiece && f.Kind != frame.Removed {
+		return
+	}
 	switch f.Kind {
+	case frame.Removed:
+		l.onRemoved(f.Index, paxos.DiskID(f.Body))
+	case frame.Name:
+		l.peers.NoteName(p.from, f)
 	case frame.Forward, frame.TimedForward:
 		l.thrift.NoteServing(p.from)
 		l.proposals.OnForward(p.from, f)
@@ -63,6 +71,7 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 			l.fetcher.Take(p.from, f, l.peers.Current.Has(p.from))
 		}
 	case frame.Addresses:
+		l.roster.NoteVouched(f.Body)
 		l.peers.DialUnknown(f.Body)
 	case frame.Holding:
 		l.roster.NoteRecord(p.from, f.Holds.Process, f.Holds.Record)
@@ -88,6 +97,8 @@ func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
 		return
 	case m.From != p.from || m.Life != p.life: // it would vote for another disk (B-11)
 		l.peers.Counters.Drop(base.DropSender)
+		return
+	case m.Kind == paxos.Fetch && l.peers.Excluded.Has(m.From):
 		return
 	}
 	if m.Kind == paxos.Chosen && len(m.Entries) > 0 && l.peers.Current.Has(m.From) {

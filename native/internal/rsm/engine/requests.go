@@ -105,6 +105,8 @@ func (n *Node) Obstacle() error {
 	switch {
 	case n.loop.copies.Astray():
 		return base.ErrAstray
+	case n.loop.removals.out.Load():
+		return base.ErrRemoved
 	case !base.Closed(n.loop.readiness.Reached()):
 		return base.ErrNotReady
 	}

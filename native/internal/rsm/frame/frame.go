@@ -37,6 +37,8 @@
 //	18 timed forward      milliseconds that the client will still wait (4), then as in "forward";
 //	                      0 withdraws the command
 //	19 fill               slot (8): the sender cannot vote until every slot up to it is chosen
+//	20 removed            slot (8), disk (16): after that slot, the receiver's disk is excluded
+//	21 name               node (1), then its name: the sender's, or that of a voter that is down
 package frame
 
 import (
@@ -73,6 +75,8 @@ const (
 	Note
 	TimedForward
 	Fill
+	Removed
+	Name
 	kinds
 )
 
@@ -177,6 +181,16 @@ func AppendFill(dst []byte, t Tag, to paxos.Slot) []byte {
 	return le.AppendUint64(begin(dst, Fill, t), uint64(to))
 }
 
+// AppendRemoved appends the news that a disk is excluded in the state after a slot.
+func AppendRemoved(dst []byte, t Tag, after paxos.Slot, disk paxos.DiskID) []byte {
+	return append(le.AppendUint64(begin(dst, Removed, t), uint64(after)), disk[:]...)
+}
+
+// AppendName appends what people call a node.
+func AppendName(dst []byte, t Tag, id paxos.NodeID, name string) []byte {
+	return append(append(begin(dst, Name, t), byte(id)), name...)
+}
+
 // AppendForwardResult appends the fate of a command that was forwarded.
 func AppendForwardResult(dst []byte, t Tag, id ID, f Fate) []byte {
 	return append(appendID(begin(dst, ForwardResult, t), id), byte(f))
@@ -225,7 +239,7 @@ type Frame struct {
 	Ballot       paxos.Ballot
 	ID           ID
 	Fate         Fate
-	Index        paxos.Slot // that a read must wait for, or that ends a fill
+	Index        paxos.Slot // that a read must wait for, that ends a fill, or of a removal
 	Taken        bool       // Index was confirmed; else the leader must be asked again
 	Snapshot     paxos.Slot // whose file is meant
 	Size         int64      // of that file
@@ -259,6 +273,13 @@ func Decode(b []byte) (f Frame, err error) {
 		f.ID, f.Body = decodeID(b[head+12:]), b[forwardHead+4:]
 	case f.Kind == Fill && len(b) == head+8:
 		f.Index = paxos.Slot(le.Uint64(b[head:]))
+	case f.Kind == Removed && len(b) == head+8+len(paxos.DiskID{}):
+		f.Index, f.Body = paxos.Slot(le.Uint64(b[head:])), b[head+8:]
+	case f.Kind == Name && len(b) > head:
+		f.Absent, f.Body = paxos.NodeID(b[head]), b[head+1:]
+		if f.Absent >= paxos.MaxNodes || len(f.Body) > MaxTextBytes || !utf8.Valid(f.Body) {
+			return f, errText
+		}
 	case f.Kind == Condition && len(b) == head+1:
 		f.Flags = Flags(b[head])
 	case f.Kind == ForwardResult && len(b) == forwardResultSize:

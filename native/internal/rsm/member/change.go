@@ -17,7 +17,7 @@ const (
 	Add     Op = 1 + iota // makes a connected node a voter, when it has caught up
 	Promote               // makes it a voter, if it has caught up
 	Replace               // makes the connected disk of a voter vote in place of its other one
-	Remove                // makes a voter a learner
+	Remove                // takes a node out of the cluster
 	Lead                  // makes a voter the leader
 	ops
 )
@@ -37,6 +37,8 @@ type Change struct {
 	// Prepare and Accept are the sizes of the new quorums; 0 for both are majorities.
 	Prepare, Accept int
 	Wait            time.Duration // for the node to catch up, or to lead
+	// Address, with Add, is announced as the node's first. It is not sent to the leader.
+	Address string
 }
 
 // Valid reports whether the operation exists, and the node can.

@@ -33,7 +33,7 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 	if change.Op == Remove {
 		switch {
 		case !votes:
-			return m, "", fmt.Errorf("node %d does not vote", change.Node)
+			return m, "", errors.New(DoesNotVote(change.Node))
 		case len(voters) == 0:
 			return m, "", fmt.Errorf("node %d is the only one that votes", change.Node)
 		}
@@ -60,6 +60,10 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 	}
 	return m, waits, err
 }
+
+// DoesNotVote is the reason why a node that has no vote cannot be removed. Leaders of all versions
+// send this very text.
+func DoesNotVote(id paxos.NodeID) string { return fmt.Sprintf("node %d does not vote", id) }
 
 // candidate returns the disk that is to vote, zero if it is not connected.
 func (c *Cluster) candidate(change *Change, votes bool) (disk paxos.DiskID, err error) {

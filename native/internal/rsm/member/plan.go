@@ -41,7 +41,7 @@ func ParsePlans(memo string) (all Plans) {
 		return all
 	}
 	for _, p := range list {
-		if p.Node != 0 && p.Node < paxos.MaxNodes {
+		if p.Node != 0 && p.Node < paxos.MaxNodes && p.Kind != removed {
 			all[p.Node] = p
 		}
 	}
@@ -80,10 +80,25 @@ func (all *Plans) Witness() (paxos.NodeID, string) {
 	return 0, ""
 }
 
-// Memo returns the memo that holds these plans.
-func (all *Plans) Memo() (memo []byte) {
-	if list := all.List(); len(list) > 0 {
+// Memo returns the memo that holds these plans and removals. The plan of a new node lifts the
+// removals of its number.
+func (all *Plans) Memo(removals []Removal) (memo []byte) {
+	var list []any
+	for _, p := range all.List() {
+		list = append(list, p)
+	}
+	for _, r := range removals[max(len(removals)-maxRemovals, 0):] {
+		if !all.Admits(r.Node) {
+			list = append(list, r)
+		}
+	}
+	if len(list) > 0 {
 		memo, _ = json.Marshal(list) // numbers and strings can always be encoded
 	}
 	return memo
+}
+
+// Admits reports whether a new node is planned under a number.
+func (all *Plans) Admits(id paxos.NodeID) bool {
+	return all[id].Node != 0 && all[id].Kind != NewAddress
 }

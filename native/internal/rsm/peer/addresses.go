@@ -37,6 +37,7 @@ type addresses struct {
 
 type nodeAddresses struct {
 	Node    paxos.NodeID `json:"node"`
+	Name    string       `json:"name,omitempty"`
 	Peer    string       `json:"peer,omitempty"`    // host:port, where other nodes dial it
 	HTTP    string       `json:"http,omitempty"`    // host:port of the page
 	Clients []string     `json:"clients,omitempty"` // URLs
@@ -199,6 +200,7 @@ func (k *AddressBook) Load() {
 			continue
 		}
 		k.peers.NoteAbout(n.Node, n.HTTP, n.Clients)
+		k.peers.names[n.Node] = n.Name
 		if n.Log != nil {
 			k.roster.recallEnd(n.Node, n.Log.parse())
 		}
@@ -235,7 +237,7 @@ func (k *AddressBook) Keep(members []Member) {
 			slices.ContainsFunc(a.Nodes, func(n nodeAddresses) bool { return n.Node == m.Node }) {
 			continue
 		}
-		n := nodeAddresses{Node: m.Node, HTTP: m.HTTPAddress, Clients: m.ClientURLs}
+		n := nodeAddresses{Node: m.Node, Name: m.Name, HTTP: m.HTTPAddress, Clients: m.ClientURLs}
 		if Dialable(m.PeerAddress) {
 			n.Peer = m.PeerAddress
 		}

@@ -30,13 +30,14 @@ func TestANodeIsWhomItsCertificateNames(t *testing.T) {
 		{true, false, 2, named, ""},
 		{true, true, 3, named, "belongs to synod:test/node/2"},
 		{true, false, 3, hosted, ""},
-		{true, false, 2, hosted, "--peers does not say where node 2 is"},
+		{true, false, 2, hosted, "the address of node 2 is unknown"},
 	} {
 		if c.PeerTLS, c.PlainPeers = nil, s.plain; s.tls {
 			c.PeerTLS = &tls.Config{}
 		}
 		// What the node says of its address counts for nothing.
-		err := identify(&c, &wire.Hello{Node: s.node, Address: "node3:2380", Certificate: s.cert})
+		err := identify(&c, &wire.Hello{Node: s.node, Address: "node3:2380", Certificate: s.cert},
+			new(knownAddresses))
 		if s.refused == "" {
 			require.NoError(t, err, s)
 		} else {

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"slices"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -13,6 +14,7 @@ import (
 // then it is a learner. Before genesis it is a founder.
 type Member struct {
 	Node        paxos.NodeID
+	Name        string     // "" if it has none, or has not told it
 	Disk        disk.ID    // zero before it was met
 	Life        paxos.Life // in which it votes; 0: it learns
 	PeerAddress string     // host:port
@@ -53,6 +55,13 @@ func (p *Peers) NoteAboutAbsent(f *frame.Frame) {
 	}
 }
 
+// NoteName takes in a frame with a name. What a node says about itself goes first.
+func (p *Peers) NoteName(from paxos.NodeID, f *frame.Frame) {
+	if id := f.Absent; id == from || id != p.Config.Node && p.names[id] == "" {
+		p.names[id] = string(f.Body)
+	}
+}
+
 // Members lists the voters, and the learners that are there.
 func (p *Peers) Members(all []wire.PeerStatus) []Member {
 	var out []Member
@@ -63,6 +72,7 @@ func (p *Peers) Members(all []wire.PeerStatus) []Member {
 	}
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		m := p.member(id, &era, all)
+		m.Up = m.Up && !p.Excluded.Has(id)
 		_, configured := p.Config.Peers[id]
 		if m.Life != 0 || m.Witness || m.Up && founded || configured && !founded {
 			out = append(out, m)
@@ -86,7 +96,8 @@ func (p *Peers) diskOf(id paxos.NodeID) paxos.DiskID {
 
 func (p *Peers) member(id paxos.NodeID, era *paxos.Governed, all []wire.PeerStatus) Member {
 	a := &p.abouts[id]
-	m := Member{Node: id, Disk: disk.ID(p.diskOf(id)), PeerAddress: p.Config.Peers[id],
+	m := Member{Node: id, Name: p.names[id], Disk: disk.ID(p.diskOf(id)),
+		PeerAddress: p.Config.Peers[id],
 		HTTPAddress: a.address, ClientURLs: a.clients, Up: id == p.Config.Node}
 	if life := era.Members.Life(id); life != 0 {
 		m.Life, m.Disk = life, disk.ID(era.Members.Disk(id))
@@ -115,8 +126,14 @@ func (p *Peers) member(id paxos.NodeID, era *paxos.Governed, all []wire.PeerStat
 func (p *Peers) Announce(all []wire.PeerStatus, members []Member) {
 	own := &p.abouts[p.Config.Node]
 	p.sendAll(all, wire.Urgent, frame.AppendAbout(p.Buf[:0], p.Tag, own.texts()))
+	current := slices.DeleteFunc(slices.Clone(all), func(s wire.PeerStatus) bool {
+		return !p.Current.Has(paxos.NodeID(s.Node))
+	})
 	for i := range members {
 		m := &members[i]
+		if m.Node == p.Config.Node || m.Life != 0 && !m.Up && m.Name != "" {
+			p.sendAll(current, wire.Urgent, frame.AppendName(p.Buf[:0], p.Tag, m.Node, m.Name))
+		}
 		if a := &p.abouts[m.Node]; m.Life != 0 && !m.Up && !a.empty() {
 			f := frame.AppendAboutAbsent(p.Buf[:0], p.Tag, m.Node, a.texts())
 			p.sendAll(all, wire.Bulk, f)

@@ -37,9 +37,13 @@ type Peers struct {
 
 	// Current are the nodes that understand all frames of this version.
 	Current paxos.NodeSet
+	// Excluded are the nodes whose disks were removed, and Removed says that this one was.
+	Excluded paxos.NodeSet
+	Removed  bool
 
 	dialed  paxos.NodeSet // the nodes whose addresses are known
 	abouts  [paxos.MaxNodes]about
+	names   [paxos.MaxNodes]string
 	links   links
 	witness *witness
 
@@ -61,6 +65,7 @@ func NewPeers(cfg *base.Config, turn *base.Turn, r *recording.Replica, counters 
 		p.dialed = p.dialed.With(id)
 	}
 	p.abouts[cfg.Node] = about{cfg.HTTPAddress, cfg.ClientURLs}
+	p.names[cfg.Node] = cfg.Name
 	p.refresh = base.Job{Kind: base.ExternalJob, Work: func() { p.Network.Refresh() },
 		Done: func() error {
 			if p.refreshDue {

@@ -15,17 +15,18 @@ import (
 
 // Roster knows which nodes to admit: connections ask it, the loop tells it.
 type Roster struct {
-	cfg     *base.Config
-	genesis atomic.Pointer[paxos.Genesis] // once it is durable
-	mu      sync.Mutex
-	hello   wire.Hello
-	expect  map[paxos.NodeID]string // before genesis
-	founded bool                    // the genesis is known
-	members paxos.Members           // of the newest configuration, then
-	level   uint16                  // feature level that the cluster uses
-	met     [paxos.MaxNodes]wire.Hello
-	ends    [paxos.MaxNodes]logEnd // of the logs of disks that vote
-	lost    paxos.NodeSet          // nodes that came last with a disk that had lost records
+	cfg       *base.Config
+	genesis   atomic.Pointer[paxos.Genesis] // once it is durable
+	mu        sync.Mutex
+	hello     wire.Hello
+	expect    map[paxos.NodeID]string // before genesis
+	founded   bool                    // the genesis is known
+	members   paxos.Members           // of the newest configuration, then
+	level     uint16                  // feature level that the cluster uses
+	addresses [paxos.MaxNodes]knownAddresses
+	met       [paxos.MaxNodes]wire.Hello
+	ends      [paxos.MaxNodes]logEnd // of the logs of disks that vote
+	lost      paxos.NodeSet          // nodes that came last with a disk that had lost records
 }
 
 // NewRoster returns the roster of a process, whose incarnation is a random number.
@@ -69,7 +70,7 @@ func (r *Roster) Judge(h wire.Hello) error {
 		return fmt.Errorf("node %d runs a program that is too old: it knows feature level %d, and "+
 			"the cluster uses level %d", h.Node, h.Level, r.level)
 	}
-	if err := identify(r.cfg, &h); err != nil {
+	if err := identify(r.cfg, &h, &r.addresses[id]); err != nil {
 		return fmt.Errorf("node %d: %w", h.Node, err)
 	}
 	if r.members.Witnesses().Has(id) {

@@ -151,8 +151,9 @@ func (w *witness) describe(m *Member) {
 
 // Compose is member.Cluster.Compose for the cluster as this node sees it.
 func (p *Peers) Compose(now paxos.Time, c *member.Change) (paxos.Members, string, error) {
-	cluster := member.Cluster{Replica: p.Replica, Peers: p.Known, Connected: p.Connected(),
-		Election: paxos.Time(p.Config.Election), Window: paxos.Slot(p.Config.Limits.Window)}
+	cluster := member.Cluster{Replica: p.Replica, Peers: p.Known,
+		Connected: p.Connected() &^ p.Excluded,
+		Election:  paxos.Time(p.Config.Election), Window: paxos.Slot(p.Config.Limits.Window)}
 	if w := p.witness; w.disk.IsWitness() {
 		cluster.Connected = cluster.Connected.With(w.node)
 	} else if c.Node == w.node && c.Op != member.Remove {

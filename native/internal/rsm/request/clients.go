@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -13,8 +14,8 @@ const (
 	// pendingBytes bounds the size of a node's unanswered commands. A single command is admitted
 	// whatever its size.
 	pendingBytes = 256 << 20
-	// pendingReads bounds the number of a node's unanswered reads.
-	pendingReads = 4096
+	// readBytes is about what an unanswered read takes, and pendingReadBytes bounds all of them.
+	readBytes, pendingReadBytes = 2 << 10, 512 << 20
 	// urgentReserve is how many more commands are admitted if they are urgent.
 	urgentReserve = 64
 )
@@ -90,6 +91,9 @@ type Clients struct {
 	// Commands and Reads count the requests that have no answer yet.
 	Commands, Reads atomic.Int64
 
+	// MemoryBytes is the most memory that the process may use, or 0. Reads get an eighth of it.
+	MemoryBytes int64
+
 	// OnAwake is called on any goroutine when all callers that were answered have resumed.
 	OnAwake func()
 
@@ -124,9 +128,10 @@ func (c *Clients) Dismiss(bytes int) {
 	c.bytes.Add(-int64(bytes))
 }
 
-// AdmitRead counts a read, unless too many have no answer yet.
+// AdmitRead counts a read, unless those without an answer take too much memory.
 func (c *Clients) AdmitRead() bool {
-	if c.Reads.Add(1) <= pendingReads {
+	if c.Reads.Add(1)*readBytes <= min(cmp.Or(c.MemoryBytes/8, pendingReadBytes),
+		pendingReadBytes) {
 		return true
 	}
 	c.DismissRead()

@@ -182,6 +182,7 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 			m := target.machine
 			m.removals++
 			switch err := p.member(ctx, r); {
+			case err == nil && w.Chance(3): // it keeps running, and is added again in the end
 			case err == nil:
 				w.After(0, func() { w.retire(m, down) })
 			case status.Code(err) == codes.FailedPrecondition:
@@ -238,6 +239,18 @@ func (w *World) heal() {
 	}
 }
 
+// addAgain lifts the removal of a node that is still running, so that it has to serve like any
+// other.
+func (w *World) addAgain(removed *Process) {
+	if removed.machine.removals == 0 {
+		w.Fail("members", "node %d is shut out, though nobody has removed it", removed.ID())
+	}
+	w.change(func(ctx context.Context, p *Process) {
+		w.operator.why = p.member(ctx, adminapi.MemberRequest{Op: "add", Node: uint8(removed.ID()),
+			WaitMS: 2000})
+	})
+}
+
 // probe asks one node after another to serve, and ends the run when all have.
 func (w *World) probe() {
 	o := &w.operator
@@ -258,6 +271,17 @@ func (w *World) probe() {
 	}
 	p := w.running(w.active()[i].ID)
 	if p == nil || p.stopping {
+		return
+	}
+	// An older program would be refused after its removal, and so is never told of that.
+	if w.Plan.Older && p.ID() == 1 && slices.ContainsFunc(w.processes(), func(x *Process) bool {
+		return x.Serves() && x.Engine.Status().Excluded.Has(1)
+	}) {
+		w.retire(p.machine, 0)
+		return
+	}
+	if p.Engine.Status().Removed {
+		w.addAgain(p)
 		return
 	}
 	o.probing = true

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 // loopLimit is how long the loop may take no turn. It takes at least two each second.
@@ -22,6 +23,10 @@ func (s *Status) LoopStalled(now time.Time) bool { return now.Sub(s.Updated) > l
 func (s *Status) WriteHealth(w http.ResponseWriter, now time.Time) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
+	if s.Removed {
+		http.Error(w, base.ErrRemoved.Error(), http.StatusServiceUnavailable)
+		return
+	}
 	var lines []string
 	if s.Leader == paxos.NoNode {
 		lines = append(lines, "no leader is known")
@@ -34,7 +39,8 @@ func (s *Status) WriteHealth(w http.ResponseWriter, now time.Time) {
 	if s.LoopStalled(now) {
 		lines = append(lines, "this node has stopped working: restart it")
 	}
-	if len(lines) > 0 || s.Behind || s.Stalled || s.Full || s.WrongStores.Has(s.Node) {
+	if len(lines) > 0 || s.Behind || s.Stalled || s.Full || s.Crowded ||
+		s.WrongStores.Has(s.Node) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	} else {
 		lines = append(lines, "ok: node "+strconv.Itoa(int(s.Leader))+" leads")

@@ -39,6 +39,10 @@ type Status struct {
 	OtherStores, WrongStores paxos.NodeSet
 	Troubles                 []string
 	Behind, Stalled, Full    bool
+	Removed                  bool
+	Crowded                  bool          // no further client can connect; set by package web
+	Excluded                 paxos.NodeSet // removed nodes that are still connected
+	Term                     uint64
 	Updated                  time.Time
 
 	// These are from the machine's Summary.
@@ -68,6 +72,7 @@ type Reporter struct {
 
 	standing string // of this node in the cluster, as it was logged last
 	lag      lag
+	term     term
 	lead     lead // as it was logged last
 }
 
@@ -105,7 +110,8 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 	s, state := &r.last, &machine.Summary
 	s.Hash, s.Level, s.Memo, s.Revision = state.Hash, state.Level, state.Memo, state.Revision
 	space := r.storage.Space
-	s.Applied, s.Ready, s.Updated = machine.Applied, ready, r.peers.Turn.Wall
+	s.Applied, s.Ready, s.Updated = machine.Applied, ready && !r.peers.Removed, r.peers.Turn.Wall
+	s.Removed = r.peers.Removed
 	// When all disks are full, clients must still reach some node to delete keys.
 	s.Stalled, s.Full = space.Stalled(), space.Full() && !space.Refuses()
 	if p := r.replica; p.IsOpen() {
@@ -117,6 +123,12 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 		s.Role, s.Leader = p.Role(), leader
 		s.Ballot, s.Promised = p.Ballot(), p.Promised()
 		s.Chosen, s.Life, s.Votes = p.Prefix(), p.Life(), p.Votes()
+		var round uint64
+		if leader != paxos.NoNode {
+			round = s.Ballot.Round()
+		}
+		r.term.note(p, round, r.storage)
+		s.Term = r.term.round
 		r.lag.note(r.peers.Turn.Now, p.Prefix(), r.peers.Known.LongestPrefix(), caughtUp)
 	}
 	s.Behind = !r.lag.current
@@ -135,6 +147,7 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	r.mu.Lock()
 	r.last.Members, r.last.Troubles, r.last.LogBytes = members, troubles, r.storage.Journal.Bytes()
 	r.last.OtherStores, r.last.WrongStores = r.copies.Other(), r.copies.Wrong()
+	r.last.Excluded = r.peers.Excluded & r.peers.Connected()
 	s := r.last
 	r.mu.Unlock()
 	r.peers.Announce(all, members)
@@ -151,6 +164,9 @@ const contradicted = "a leader proposed another value for a slot than it had bef
 
 // troubles lists what an operator should know.
 func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
+	if r.peers.Removed {
+		return []string{base.ErrRemoved.Error()}
+	}
 	if text := r.whyNoVote(); text != "" {
 		out = append(out, text)
 	}

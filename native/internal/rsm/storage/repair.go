@@ -92,6 +92,11 @@ func (k *Repair) work() {
 		s.cfg.Logger.Warn("the damaged file has been replaced", "dir", s.cfg.Dir)
 	case s.queue.Applied >= j.rolled.top: // until then the old segments hold votes that count
 		k.nextAt = s.turn.Now + retryEvery
-		snapshots.Rewrite(func(err error) { k.written = err == nil })
+		snapshots.Rewrite(func(err error) {
+			// The repair must end now, before a regular snapshot joins the one that is alone.
+			if k.written = err == nil; k.written && j.first >= j.rolled.first {
+				k.nextAt = 0
+			}
+		})
 	}
 }

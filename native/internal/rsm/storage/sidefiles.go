@@ -59,6 +59,12 @@ func (k *SideFiles) Keep(name string, b []byte) {
 	f.wanted, f.due = b, true
 }
 
+// Holds reports whether a file durably holds what Keep was last given.
+func (k *SideFiles) Holds(name string) bool {
+	f := k.file(name)
+	return bytes.Equal(f.written, f.wanted)
+}
+
 // Work starts the job if a file does not hold what it should.
 func (k *SideFiles) Work() {
 	if k.job.Running() {

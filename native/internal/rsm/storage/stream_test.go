@@ -30,18 +30,18 @@ func TestAStreamDoublesInEachRoundTripUpToItsBound(t *testing.T) {
 	for trip := range paxos.Time(8) {
 		sent = append(sent, s.fetch(trip*60*ms, max(s.next, 1), true))
 	}
-	require.Equal(t, []int{4, 8, 16, 32, 64, 64, 64, 64}, sent)
+	require.Equal(t, []int{8, 16, 32, 64, 64, 64, 64, 64}, sent)
 	require.Equal(t, base.MaxInFlight, s.inFlight)
 }
 
 func TestAStreamSendsAgainOnlyWhenThePeerMakesNoProgress(t *testing.T) {
 	var s stream
-	require.Equal(t, 4, s.fetch(0, 1, true))
+	require.Equal(t, 8, s.fetch(0, 1, true))
 	require.Zero(t, s.fetch(100*ms, 1, true))
 	require.Equal(t, 2, s.fetch(900*ms, 11, true))
 	require.Zero(t, s.fetch(1800*ms, 11, true))
-	require.Equal(t, 5, s.fetch(2000*ms, 11, true))
-	require.EqualValues(t, 61, s.next)
+	require.Equal(t, 9, s.fetch(2000*ms, 11, true))
+	require.EqualValues(t, 101, s.next)
 }
 
 func TestAnOlderPeerGetsOneBatchForEachRequest(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -27,6 +28,7 @@ type memberFlags struct {
 	era      uint32
 	quorums  string
 	witness  string
+	address  string
 	wait     time.Duration
 	tls      clientTLS
 }
@@ -42,7 +44,7 @@ func MemberCommand() *cobra.Command {
 A node that was started with 'synod serve --join' copies the data of the others; 'add' gives it
 a vote once it has caught up. A node that lost its disk is started with the same flags as before
 and copies the data, too; 'replace' gives its new disk the vote of the lost one. 'remove' takes
-the vote from a node, which can then be switched off.
+a node out of the cluster. It can then be switched off, and serves nobody until it is added again.
 
 Two nodes can take a witness as their third voter, with 'add --witness': a Durable Object that
 is asked only while one of them is away.
@@ -77,7 +79,7 @@ if a flag is wrong.`,
 		f.command("add", "Give a node a vote, as soon as it has caught up", true),
 		f.command("promote", "Give a node a vote, if it has caught up already", true),
 		f.command("replace", "Give a node's new disk the vote of its old one", true),
-		f.command("remove", "Take the vote from a node, which goes on as a learner", true),
+		f.command("remove", "Take a node out of the cluster", true),
 		f.command("lead", "Make a voter the leader", true))
 	return c
 }
@@ -108,6 +110,8 @@ func (f *memberFlags) command(op, short string, changes bool) *cobra.Command {
 	if op == "add" {
 		c.Flags().StringVar(&f.witness, "witness", "",
 			"add the witness at `URL`; the nodes need --witness-secret-file")
+		c.Flags().StringVar(&f.address, "address", "",
+			"announce the node's `HOST:PORT`; needed if its certificate names only its host")
 	}
 	if op != "lead" {
 		c.Flags().Uint32Var(&f.era, "era", 0,
@@ -121,7 +125,11 @@ func (f *memberFlags) command(op, short string, changes bool) *cobra.Command {
 
 // request checks the flags, and makes the request of them.
 func (f *memberFlags) request(op string, args []string) (*adminapi.MemberRequest, error) {
-	r := &adminapi.MemberRequest{Op: op, Era: f.era, WaitMS: f.wait.Milliseconds()}
+	r := &adminapi.MemberRequest{Op: op, Era: f.era, WaitMS: f.wait.Milliseconds(),
+		Address: f.address}
+	if f.address != "" && (f.witness != "" || !cli.Dialable(f.address)) {
+		return nil, fmt.Errorf("--address %q: HOST:PORT is expected, and no --witness", f.address)
+	}
 	if _, _, err := f.tls.endpoint(f.endpoint); err != nil {
 		return nil, err
 	}
@@ -207,7 +215,16 @@ func printMembers(out io.Writer, a *adminapi.MemberAnswer) {
 			a.From, a.Prepare, a.Accept)
 	}
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "node\trole\tlife\tdisk\tup\tpeers\tclients")
+	named := slices.ContainsFunc(a.Members, func(m adminapi.MemberLine) bool {
+		return m.Name != ""
+	})
+	column := func(name string) string {
+		if !named {
+			return ""
+		}
+		return "\t" + name
+	}
+	fmt.Fprintln(w, "node\trole\tlife\tdisk\tup\tpeers\tclients"+column("name"))
 	for _, m := range a.Members {
 		role, life, up := m.ShownRole(), strconv.Itoa(int(m.Life)), "yes"
 		if m.Node == a.Leader && m.Life != 0 {
@@ -219,8 +236,8 @@ func printMembers(out io.Writer, a *adminapi.MemberAnswer) {
 		if !m.Up {
 			up = "no"
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", m.Node, role, life, m.Disk, up, m.Peer,
-			strings.Join(m.Clients, ","))
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s%s\n", m.Node, role, life, m.Disk, up, m.Peer,
+			strings.Join(m.Clients, ","), column(m.Name))
 	}
 	_ = w.Flush() // the command checks its output as a whole
 	for _, m := range a.Members {

@@ -2,9 +2,11 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"regexp"
 	"slices"
@@ -49,10 +51,8 @@ Each flag can be given by the environment too, --%s as %s, and by the file of
 // settle sets the flags that the command line left out.
 func settle(c *cobra.Command) error {
 	known := Settings(c.Root())
-	for _, name := range strangers(os.Environ(), known) {
-		fmt.Fprintf(c.ErrOrStderr(), "synod: %s is set, and is no flag of synod%s\n", name,
-			meant(variable, strings.ToUpper(name), known))
-	}
+	// The settings say in which format to warn.
+	defer warnOfVariables(c, known)
 	var err error
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		name := variable(f.Name)
@@ -68,19 +68,48 @@ func settle(c *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+	var unknown []error // all of them, since a file of etcd has many
 	for _, l := range lines {
 		f := c.Flags().Lookup(l.name)
 		switch {
+		case etcdAdvice(l.name) != "":
+			unknown = append(unknown, fmt.Errorf("%s: %s is a setting of etcd; %s", l.place, l.name,
+				etcdAdvice(l.name)))
 		case !slices.Contains(known, l.name) || l.name == "config":
-			return fmt.Errorf("%s: %q is no flag of synod%s", l.place, l.name,
-				meant(func(s string) string { return s }, FlagName(l.name), known))
+			unknown = append(unknown, fmt.Errorf("%s: %q is no flag of synod%s", l.place, l.name,
+				meant(func(s string) string { return s }, FlagName(l.name), known)))
 		case f != nil && !f.Changed && l.value != "":
 			if err := set(c, l.place, l.name, l.value); err != nil {
-				return err
+				return errors.Join(append(unknown, err)...)
 			}
 		}
 	}
-	return nil
+	return errors.Join(unknown...)
+}
+
+// warnOfVariables reports the variables that look like settings and have no effect, whatever the
+// level of the log is.
+func warnOfVariables(c *cobra.Command, known []string) {
+	var warnings []string
+	for _, name := range strangers(os.Environ(), known) {
+		hint := meant(variable, strings.ToUpper(name), known)
+		if advice := etcdAdvice(FlagName(name)); advice != "" {
+			hint = "; " + advice
+		}
+		warnings = append(warnings, name+" is set, and is no flag of synod"+hint)
+	}
+	// Those of etcd are about a server, so they are of no concern to a client.
+	if c.Flags().Lookup("data-dir") != nil {
+		warnings = append(warnings, etcdVariables(os.Environ(), known)...)
+	}
+	format, _ := c.Flags().GetString("log-format") // "" if the command has no such flag
+	for _, text := range warnings {
+		if format == "json" {
+			slog.New(slog.NewJSONHandler(c.ErrOrStderr(), nil)).Warn(text)
+		} else {
+			fmt.Fprintln(c.ErrOrStderr(), "synod: "+text)
+		}
+	}
 }
 
 // set gives a flag the value that stands at a place.
@@ -176,18 +205,20 @@ func strangers(environment, known []string) (names []string) {
 // WithoutSettings is an environment for nodes whose flags are all on their command lines.
 func WithoutSettings(environment []string) []string {
 	return slices.DeleteFunc(environment, func(pair string) bool {
-		return strings.HasPrefix(pair, settingPrefix)
+		return strings.HasPrefix(pair, settingPrefix) || strings.HasPrefix(pair, etcdPrefix)
 	})
 }
 
 // meant ends an error about a name with the one that is most like it, if any is.
 func meant(write func(string) string, name string, known []string) string {
-	names := cobra.Command{SuggestionsMinimumDistance: 2}
+	names := cobra.Command{}
 	for _, k := range known {
 		names.AddCommand(&cobra.Command{Use: write(k), Run: func(*cobra.Command, []string) {}})
 	}
-	if like := names.SuggestionsFor(name); len(like) > 0 {
-		return "; did you mean " + like[0] + "?"
+	for names.SuggestionsMinimumDistance = range 3 { // the closest first
+		if like := names.SuggestionsFor(name); len(like) > 0 {
+			return "; did you mean " + like[0] + "?"
+		}
 	}
 	return ""
 }
@@ -197,6 +228,12 @@ func SuggestFlag(c *cobra.Command, err error) string {
 	unknown := (*pflag.NotExistError)(nil)
 	if !errors.As(err, &unknown) {
 		return ""
+	}
+	// etcd takes its flags with one hyphen too.
+	name, _, _ := strings.Cut(cmp.Or(unknown.GetSpecifiedShortnames(), unknown.GetSpecifiedName()),
+		"=")
+	if advice := etcdAdvice(name); advice != "" && c.Flags().Lookup("data-dir") != nil {
+		return "; that is a flag of etcd; " + advice
 	}
 	var known []string
 	c.Flags().VisitAll(func(f *pflag.Flag) {
@@ -259,7 +296,7 @@ func readSettings(file string) (all []setting, err error) {
 		}
 		var values []string
 		for _, part := range parts {
-			if part.Kind != yaml.ScalarNode {
+			if part.Kind != yaml.ScalarNode && etcdAdvice(s.name) == "" {
 				return nil, fmt.Errorf("%s: %s: a value as on the command line is expected",
 					s.place, s.name)
 			}

@@ -88,6 +88,9 @@ same certificate with a new end. A node uses it as soon as the file is in its pl
 			f.makeClient),
 		f.command("renew FILE...", "Make certificates last longer, with the same keys",
 			cobra.MinimumNArgs(1), f.renew),
+		f.command("revoke [FILE...]",
+			"Add certificates to the revocation list, and create the list "+
+				"if it does not exist", cobra.ArbitraryArgs, f.revoke),
 		f.command("show FILE...", "Show for whom certificates are, and until when",
 			cobra.MinimumNArgs(1), show))
 	return c
@@ -222,6 +225,18 @@ func (f *certFlags) renew(_ io.Writer, args []string) error {
 		}
 	}
 	return nil
+}
+
+func (f *certFlags) revoke(out io.Writer, args []string) error {
+	a, err := f.authority()
+	if err != nil {
+		return err
+	}
+	list, err := a.Revoke(args)
+	if err == nil {
+		fmt.Fprintf(out, "Copy %s to the --client-crl-file of every node.\n", list)
+	}
+	return err
 }
 
 func show(out io.Writer, args []string) error {

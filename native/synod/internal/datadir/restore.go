@@ -39,7 +39,8 @@ func RestoreCommand() *cobra.Command {
 		Use:   "restore FILE | --survivor DIR",
 		Short: "Make a new cluster of a snapshot, or of the one disk that is left",
 		Long: `Make the data directory of a new cluster, which begins with the keys of a snapshot
-file: one that 'etcdctl snapshot save' got from a node, or from an etcd of version 3.4 to 3.6.
+file: one that 'etcdctl snapshot save' got from a node, or from an etcd of version 3.4 to 3.7.
+It may be gzipped. The command says which flags of 'synod serve' the data needs.
 Keys, their history, revisions, leases, users and roles are as they were; each lease begins anew.
 
 Restore on one machine only, also if you know 'etcdutl snapshot restore' with --initial-cluster
@@ -153,6 +154,31 @@ func vacant(dir string) error {
 	return err
 }
 
+// readFile returns the store in a snapshot file.
+func (f *restoreFlags) readFile(c *cobra.Command, file *os.File) (*kv.Store, *snapfile.Contents,
+	error) {
+	if info, err := file.Stat(); err == nil && !info.Mode().IsRegular() {
+		return nil, nil, errors.New("a file is expected")
+	}
+	bar := cli.NewBar(c.ErrOrStderr(), "reading "+file.Name())
+	defer bar.End()
+	file, done, err := unpack(file, f.dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer done()
+	info, err := file.Stat()
+	if err != nil {
+		return nil, nil, err
+	}
+	f.read.Progress = bar.Show
+	s, held, err := snapfile.Read(file, info.Size(), f.read, node.NewBuilder())
+	if errors.Is(err, snapfile.ErrNoSum) && isDatabase(headOf(file)) {
+		err = fmt.Errorf("%w; if the database is whole, --skip-hash-check reads it", err)
+	}
+	return s, held, err
+}
+
 // fromFile restores a snapshot file.
 func (f *restoreFlags) fromFile(c *cobra.Command, name string) error {
 	file, err := os.Open(name)
@@ -160,20 +186,7 @@ func (f *restoreFlags) fromFile(c *cobra.Command, name string) error {
 		return cli.BadInput(err)
 	}
 	defer file.Close()
-	info, err := file.Stat()
-	if err == nil && !info.Mode().IsRegular() {
-		err = fmt.Errorf("%s: a file is expected", name)
-	}
-	if err != nil {
-		return cli.BadInput(err)
-	}
-	bar := cli.NewBar(c.ErrOrStderr(), "reading "+name)
-	f.read.Progress = bar.Show
-	s, held, err := snapfile.Read(file, info.Size(), f.read, node.NewBuilder())
-	bar.End()
-	if errors.Is(err, snapfile.ErrNoSum) {
-		err = fmt.Errorf("%w; --skip-hash-check reads it all the same", err)
-	}
+	s, held, err := f.readFile(c, file)
 	if err != nil {
 		return cli.BadInputf("%s: %w", name, err)
 	}
@@ -190,8 +203,30 @@ func (f *restoreFlags) fromFile(c *cobra.Command, name string) error {
 	for _, what := range held.LeftOut {
 		fmt.Fprintln(out, "not taken over:", what)
 	}
-	f.sayNext(out)
+	f.sayNext(out, neededFlags(out, s, held))
 	return nil
+}
+
+// neededFlags returns the flags of `synod serve` that a store needs, and prints why.
+func neededFlags(out io.Writer, s *kv.Store, held *snapfile.Contents) (flags string) {
+	need := func(why string, n int64, flag string) {
+		fmt.Fprintf(out, why+", so every node needs %s\n", n, flag)
+		flags += " " + flag
+	}
+	const mib, gib, slack = 1 << 20, 1 << 30, 1 << 10
+	if size := node.QuotaNeeded(s.Stats()); size > 2*gib*9/10 {
+		need("the store takes %d bytes", size,
+			fmt.Sprintf("--quota-backend-bytes %dGiB", (size+size/2)/gib+1))
+	}
+	if size := int64(held.LargestPair); size > kv.MaxValueBytes {
+		need("clients have written a key and value of %d bytes", size,
+			fmt.Sprintf("--max-request-bytes %dMiB", min(size+slack, kv.MaxLargeBytes-1)/mib+1))
+	}
+	if held.MostPuts > kv.MaxTxnOps {
+		need("clients have written %d keys in one transaction", int64(held.MostPuts),
+			fmt.Sprintf("--max-txn-ops %d", min(held.MostPuts, kv.MaxLargeOps)))
+	}
+	return flags
 }
 
 // contents says what a store holds.
@@ -246,9 +281,9 @@ func (f *restoreFlags) make(c *cobra.Command, write func(context.Context) error)
 }
 
 // sayNext says how the cluster begins.
-func (f *restoreFlags) sayNext(out io.Writer) {
-	serve := fmt.Sprintf("synod serve --data-dir %s --node %d --cluster %s", f.dir, f.node,
-		f.cluster)
+func (f *restoreFlags) sayNext(out io.Writer, flags string) {
+	serve := fmt.Sprintf("synod serve --data-dir %s --node %d --cluster %s%s", f.dir, f.node,
+		f.cluster, flags)
 	if f.window != node.DefaultLimits().Window {
 		serve += fmt.Sprintf(" --window %d", f.window)
 	}

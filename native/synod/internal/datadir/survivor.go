@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/node"
+	"github.com/synodlab/synod/native/snapfile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -64,7 +65,7 @@ func (f *restoreFlags) fromSurvivor(c *cobra.Command) error {
 		return err
 	}
 	fmt.Fprintf(out, "\n%s holds %s\n", f.dir, contents(state))
-	f.sayNext(out)
+	f.sayNext(out, neededFlags(out, state, new(snapfile.Contents)))
 	return nil
 }
 

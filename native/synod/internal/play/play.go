@@ -106,6 +106,9 @@ func (f *playFlags) check() error {
 	if f.nodes < 1 || f.nodes > maxPlayNodes {
 		return fmt.Errorf("--nodes %d: the number must be from 1 to %d", f.nodes, maxPlayNodes)
 	}
+	if err := cli.CheckNewPath(f.dir); err != nil {
+		return err
+	}
 	switch stored, err := storedSize(f.dir); {
 	case err != nil:
 		return err

@@ -30,5 +30,5 @@ func (n adminBackend) View() adminapi.View {
 func (n adminBackend) Change(ctx context.Context, c member.Change,
 	witness string) (paxos.Governed, error) {
 	return n.Node.Change(ctx, node.Change{Op: node.Op(c.Op), Node: c.Node, Base: c.Base,
-		Prepare: c.Prepare, Accept: c.Accept, Wait: c.Wait, Witness: witness})
+		Prepare: c.Prepare, Accept: c.Accept, Wait: c.Wait, Witness: witness, Address: c.Address})
 }

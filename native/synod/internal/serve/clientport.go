@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"strings"
@@ -20,10 +21,7 @@ const (
 
 // clientPort lets the port of clients speak HTTP/1 beside gRPC, since tools that were made for etcd
 // ask there for /health, /metrics and /v3/. It is the listener of the connections that speak
-// HTTP/1, and gives the others away.
-//
-// Over TLS a client may offer both protocols, as curl does. It must then be given HTTP/1: with
-// HTTP/2 it would end up at the gRPC server. So tls.Config.NextProtos is "http/1.1", "h2".
+// HTTP/1, and gives the others to the server of HTTP/2, which serves all paths too.
 type clientPort struct {
 	net.Listener
 	rpc    func(conn net.Conn, first []byte)
@@ -61,7 +59,9 @@ func (p *clientPort) sort(conn net.Conn) {
 	keep := context.AfterFunc(p.closed, func() { _ = conn.Close() })
 	first, err := firstWord(conn)
 	if keep() && err == nil {
-		if string(first) == http2Preface {
+		// A client that has agreed on HTTP/2 gets its errors, whatever it sends.
+		if secure, ok := conn.(*tls.Conn); string(first) == http2Preface ||
+			ok && secure.ConnectionState().NegotiatedProtocol == "h2" {
 			p.rpc(conn, first)
 			return
 		}

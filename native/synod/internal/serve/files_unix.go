@@ -10,5 +10,5 @@ func openFiles() int {
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
 		return ownFiles
 	}
-	return int(min(limit.Cur, 4*maxClients))
+	return int(min(limit.Cur, maxFiles))
 }

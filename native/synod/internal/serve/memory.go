@@ -47,9 +47,12 @@ type usage struct {
 	loose     uint64 // garbage, and what is free and not returned
 }
 
-// respectLimit has the collector work harder near the memory limit of a container, unless whoever
-// starts the process has set a limit for it.
-func respectLimit() {
+// tuneCollector bounds the garbage until ctx ends, and has the collector work harder near the
+// memory limit of a container. It leaves alone what the environment has set.
+func tuneCollector(ctx context.Context) {
+	if os.Getenv("GOGC") == "" {
+		pace(ctx, 0, usage{})
+	}
 	if limit := sysmem.Limit(); limit > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(limit - limit/10)
 	}
@@ -58,9 +61,6 @@ func respectLimit() {
 // keepMemory looks after the memory of the process until ctx ends.
 func keepMemory(ctx context.Context, trim func()) {
 	m := memory{trim: trim, give: debug.FreeOSMemory, wasBusy: true}
-	if os.Getenv("GOGC") == "" { // else whoever starts the process has decided
-		pace(ctx, 0, usage{})
-	}
 	ticker := time.NewTicker(memoryLooks)
 	defer ticker.Stop()
 	for {

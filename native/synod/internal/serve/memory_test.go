@@ -52,6 +52,6 @@ func TestAStoreThatGrowsIsCollectedAsSeldomAsItsGarbageAllows(t *testing.T) {
 		require.Equal(t, percent, growthPercent(usage{live: (200 - kept) * mib},
 			usage{live: 200 * mib, allocated: 100 * mib}), kept)
 	}
-	require.Equal(t, 25, growthPercent(usage{live: 1000 * mib},
+	require.Equal(t, 12, growthPercent(usage{live: 1000 * mib},
 		usage{live: 2000 * mib, allocated: 1000 * mib}))
 }

@@ -97,6 +97,9 @@ func warnOfReach(log *slog.Logger, c *node.Config, peerListen, advertised string
 			"listen: --peer-listen must name one that they can reach", "peers", own,
 			"listens", peerListen)
 	}
+	if strings.HasPrefix(advertised, "unix") {
+		return // nobody expects a socket to be reached from elsewhere
+	}
 	switch reachOf(cli.HostOf(advertised)) {
 	case unspecified:
 		log.Warn("clients get an address to which nobody can connect: --advertise-client "+

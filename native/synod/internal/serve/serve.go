@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"os/signal"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -31,8 +29,11 @@ type serveFlags struct {
 	node, window, segmentMiB             int
 	snapshotMiB                          int
 	space                                spaceFlags
-	client, peer, http                   string
-	advertise, advertisePeer, httpPeers  string
+	clients, advertise, metrics          []string
+	peer, http                           string
+	advertisePeer, httpPeers             string
+	name, logFormat                      string
+	pprof, openLists                     bool
 	publicURL                            string
 	httpHosts                            []string
 	httpKV                               bool
@@ -108,15 +109,22 @@ func (f *serveFlags) define(c *cobra.Command) {
 			"`1=HOST:PORT,2=...`; without it: those in the data directory, or this node alone")
 	flags.BoolVar(&f.join, "join", false,
 		"join an existing cluster: --peers names this node and at least one of the cluster's")
-	flags.StringVar(&f.client, "client-listen", "127.0.0.1:2379",
-		"`HOST:PORT` to listen at for clients (gRPC), and for /health and /metrics")
+	flags.StringVar(&f.name, "name", "",
+		"`NAME` of this node in lists of members; without it: node and its number")
+	flags.StringSliceVar(&f.clients, "client-listen", []string{"127.0.0.1:2379"},
+		"`HOST:PORT` to listen at for clients (gRPC), and for /health and /metrics; also several, "+
+			"and http://HOST:PORT, https://HOST:PORT or unix:PATH")
 	flags.StringVar(&f.peer, "peer-listen", "127.0.0.1:2380",
 		"`HOST:PORT` to listen at for the other nodes")
 	flags.StringVar(&f.http, "http-listen", "127.0.0.1:2381",
 		"`HOST:PORT` to listen at for the page, /metrics, /healthz, /readyz and /trace")
+	flags.StringSliceVar(&f.metrics, "listen-metrics-urls", nil,
+		"further `URLS` that serve only /metrics and the health checks, as in http://0.0.0.0:2382")
+	flags.BoolVar(&f.pprof, "enable-pprof", false,
+		"serve Go's profiles at /debug/pprof/ of --client-listen")
 	f.tls.define(flags)
-	flags.StringVar(&f.advertise, "advertise-client", "",
-		"`URL` at which clients reach this node; without it: http:// or https://, and "+
+	flags.StringSliceVar(&f.advertise, "advertise-client", nil,
+		"`URLS` at which clients reach this node; without it: http:// or https://, and "+
 			"--client-listen")
 	flags.StringVar(&f.advertisePeer, "advertise-peer", "",
 		"`HOST:PORT` at which the other nodes reach this one; without it: its address in --peers. "+
@@ -137,6 +145,8 @@ func (f *serveFlags) define(c *cobra.Command) {
 		"`SECONDS` that a user's token lasts after its last use")
 	flags.IntVar(&f.bcryptCost, "bcrypt-cost", 10,
 		"`COST` of the hash of a new password; one more doubles the time of a login")
+	flags.BoolVar(&f.openLists, "list-without-login", false,
+		"let anybody list the members and alarms, as etcd 3.6.0 does; Patroni up to 4.1.0 needs it")
 	flags.DurationVar(&f.watchProgress, "watch-progress", 5*time.Second,
 		"how often a watch that asks for it hears how far it is, while nothing happens")
 	flags.StringVar(&f.witnessSecretFile, "witness-secret-file", "",
@@ -154,6 +164,7 @@ func (f *serveFlags) define(c *cobra.Command) {
 			"which a cluster changes to TLS")
 	flags.StringVar(&f.level, "log-level", "warn",
 		"lowest `LEVEL` that is logged: debug, info, warn or error")
+	flags.StringVar(&f.logFormat, "log-format", "text", "`FORMAT` of the log: text or json")
 	flags.IntVar(&f.window, "window", node.DefaultLimits().Window,
 		"how many `SLOTS` may be undecided at a time, a power of two; the same on all nodes, and "+
 			"fixed when the cluster is founded")
@@ -187,7 +198,7 @@ func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) 
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	respectLimit() // before the store is loaded
+	tuneCollector(ctx) // before the store is loaded
 	s, err := plan.start(ctx)
 	if err != nil {
 		return cli.Failed(err)
@@ -199,12 +210,12 @@ func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) 
 	return cli.Failed(s.wait(ctx))
 }
 
-// plan checks all flags together.
+// serverConfig checks all flags together.
 func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
-	p := &serverConfig{client: f.client, peer: f.peer, http: f.http, inherit: f.inherit,
-		advertise: f.advertise, publicURL: f.publicURL, httpHosts: f.httpHosts,
+	p := &serverConfig{http: f.http, inherit: f.inherit, pprof: f.pprof,
+		publicURL: f.publicURL, httpHosts: f.httpHosts,
 		watchProgress: f.watchProgress, httpKV: f.httpKV,
-		logins: etcd.Logins{BcryptCost: f.bcryptCost,
+		logins: etcd.Logins{BcryptCost: f.bcryptCost, OpenLists: f.openLists,
 			TokenTTL: time.Duration(f.tokenSeconds) * time.Second}}
 	var err error
 	if p.log, err = f.logger(log); err != nil {
@@ -213,23 +224,24 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	if err := f.tls.complete(); err != nil {
 		return nil, err
 	}
-	for _, l := range [...]struct {
-		flag, address string
-		secure        bool
-	}{
-		{"--client-listen", f.client, f.tls.clients.Cert != ""},
-		{"--peer-listen", f.peer, f.tls.securesPeers()},
-		{"--http-listen", f.http, f.tls.clients.Cert != ""},
-	} {
-		if err := f.checkListen(l.flag, l.address, l.secure); err != nil {
-			return nil, err
-		}
+	if p.ports, err = f.ports(); err != nil {
+		return nil, err
 	}
-	for _, u := range [...][2]string{{"--advertise-client", f.advertise},
-		{"--public-url", f.publicURL}} {
-		if err := cli.CheckURL(u[0], u[1]); err != nil {
-			return nil, err
+	if p.limits, err = f.space.limits(); err != nil {
+		return nil, err
+	}
+	if err := cli.CheckURL("--public-url", f.publicURL); err != nil {
+		return nil, err
+	}
+	for _, url := range f.advertise {
+		if url = strings.TrimSpace(url); !strings.HasPrefix(url, "unix:") &&
+			!strings.HasPrefix(url, "unixs:") {
+			err = errors.Join(err, cli.CheckURL("--advertise-client", url))
 		}
+		p.advertise = append(p.advertise, url)
+	}
+	if err != nil {
+		return nil, err
 	}
 	for _, name := range f.httpHosts {
 		if name == "" || strings.ContainsAny(name, ":/*?[]\\ ") {
@@ -264,8 +276,8 @@ func (f *serveFlags) config() (node.Config, error) {
 	c := node.Config{
 		Dir: f.dir, Cluster: f.cluster, Node: paxos.NodeID(f.node), Limits: node.DefaultLimits(),
 		Election: f.election, Beat: f.beat, Record: f.record, TraceValues: f.values,
-		WitnessSecretFile: f.witnessSecretFile,
-		SegmentBytes:      int64(f.segmentMiB) << 20, Join: f.join,
+		WitnessSecretFile: f.witnessSecretFile, Name: f.name,
+		SegmentBytes: int64(f.segmentMiB) << 20, Join: f.join,
 		SnapshotBytes: int64(f.snapshotMiB) << 20,
 	}
 	switch {
@@ -330,24 +342,20 @@ func (f *serveFlags) logger(w io.Writer) (*slog.Logger, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := slog.NewTextHandler(w, &slog.HandlerOptions{Level: level})
-	return slog.New(h).With("node", f.node), nil
+	switch options := (&slog.HandlerOptions{Level: level}); f.logFormat {
+	case "text", "console": // etcd's name for it
+		return slog.New(slog.NewTextHandler(w, options)).With("node", f.node), nil
+	case "json":
+		options.ReplaceAttr = asText
+		return slog.New(slog.NewJSONHandler(w, options)).With("node", f.node), nil
+	}
+	return nil, fmt.Errorf("--log-format %q: text or json is expected", f.logFormat)
 }
 
-// checkListen refuses an address that other machines can reach, unless there are certificates for
-// it or --insecure allows it.
-func (f *serveFlags) checkListen(flag, address string, secure bool) error {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return fmt.Errorf("%s %q: host:port is expected", flag, address)
+// asText has a value logged in JSON as it is in text. A duration would be a bare number otherwise.
+func asText(_ []string, a slog.Attr) slog.Attr {
+	if s, ok := a.Value.Any().(fmt.Stringer); ok && a.Value.Kind() != slog.KindTime {
+		a.Value = slog.StringValue(fmt.Sprint(s))
 	}
-	if n, err := strconv.Atoi(port); err != nil || n < 0 || n > 65535 {
-		return fmt.Errorf("%s %q: a port from 0 to 65535 is expected", flag, address)
-	}
-	if !secure && !f.insecure && !cli.IsLoopback(host) {
-		return fmt.Errorf("%s %s is open to other machines, without encryption or passwords: "+
-			"--cert-file, --key-file and --trusted-ca-file are expected, which 'synod cert' "+
-			"makes; an address like 127.0.0.1; or --insecure", flag, address)
-	}
-	return nil
+	return a
 }

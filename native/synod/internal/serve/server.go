@@ -7,7 +7,9 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/pprof"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -17,6 +19,7 @@ import (
 	"github.com/synodlab/synod/native/etcd"
 	"github.com/synodlab/synod/native/internal/flight"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
+	"github.com/synodlab/synod/native/internal/socket"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/native/web"
@@ -25,42 +28,40 @@ import (
 
 // serverConfig is what `synod serve` starts: its flags, checked.
 type serverConfig struct {
-	node               node.Config
-	client, peer, http string // addresses to listen at
-	inherit            bool   // the parent process has opened the sockets
-	advertise          string
-	httpPeers          map[paxos.NodeID]string
-	publicURL          string
-	httpHosts          []string // names of this machine besides those in its addresses
-	httpKV             bool     // /kv is served beside the page, too
-	watchProgress      time.Duration
-	logins             etcd.Logins
-	security           security
-	log                *slog.Logger
+	node          node.Config
+	ports         []port
+	http          string // the page's address, as its flag has it
+	pprof         bool
+	limits        etcd.Limits
+	inherit       bool // the parent process has opened the sockets
+	advertise     []string
+	httpPeers     map[paxos.NodeID]string
+	publicURL     string
+	httpHosts     []string // names of this machine besides those in its addresses
+	httpKV        bool     // /kv is served beside the page, too
+	watchProgress time.Duration
+	logins        etcd.Logins
+	security      security
+	log           *slog.Logger
 }
 
-// server is a node with its three listeners.
+// server is a node with its listeners.
 type server struct {
-	node      *node.Node
-	feed      *wire.Feed
-	grpc      *etcd.Frontend
-	peers     *http.Server
-	web       *http.Server
-	probes    *http.Server    // at the port of clients, beside grpc
-	listeners [3]net.Listener // clients, peers, http
-	clients   *clientPort     // the first of them, while it serves
-	ended     chan error      // of a listener that failed
-	number    paxos.NodeID
-	cluster   string
-	log       *slog.Logger
-	scheme    string // of the page
+	node        *node.Node
+	feed        *wire.Feed
+	grpc        *etcd.Frontend
+	peers       *http.Server
+	web         *http.Server
+	probes      *http.Server // at the port of clients, beside grpc
+	monitoring  *http.Server // at --listen-metrics-urls
+	ports       []port
+	connections *connections
+	ended       chan error // of a listener that failed
+	number      paxos.NodeID
+	cluster     string
+	log         *slog.Logger
+	scheme      string // of the page
 }
-
-const (
-	clientListener = iota
-	peerListener
-	pageListener
-)
 
 const (
 	// transferWait bounds how long another node may take to lead in place of one that stops.
@@ -75,24 +76,25 @@ const (
 // start listens before it opens the node: an address that is taken is an error that leaves no data
 // directory behind.
 func (p *serverConfig) start(ctx context.Context) (*server, error) {
-	s := &server{ended: make(chan error, 4), number: p.node.Node, cluster: p.node.Cluster,
-		scheme: p.security.scheme(), log: p.log}
-	for i, address := range [...]string{clientListener: p.client, peerListener: p.peer,
-		pageListener: p.http} {
-		l, err := p.listener(i, address)
-		if err != nil {
+	s := &server{ended: make(chan error, len(p.ports)), number: p.node.Node, ports: p.ports,
+		cluster: p.node.Cluster, scheme: p.security.scheme(), log: p.log,
+		connections: newConnections(openFiles(), p.log)}
+	for i := range s.ports {
+		at, c := &s.ports[i], s.connections
+		if err := at.listen(p.inherit); err != nil {
 			return nil, errors.Join(err, s.unlisten())
 		}
-		s.listeners[i] = l
+		limiters := [...]*socket.Limiter{clientListener: c.clients, peerListener: c.peers,
+			pageListener: c.pages, metricsListener: c.pages}
+		at.listener = limiters[at.role].Limit(at.listener)
+		p.security.secure(at)
 	}
-	limitConnections(openFiles(), &s.listeners)
-	p.security.listen(&s.listeners)
-	if p.advertise == "" {
-		p.advertise = p.security.scheme() + s.listeners[clientListener].Addr().String()
+	if len(p.advertise) == 0 {
+		p.advertise = advertised(s.ports, p.security.plain)
 	}
-	warnOfReach(p.log, &p.node, s.listeners[peerListener].Addr().String(), p.advertise)
-	p.node.ClientURLs = []string{p.advertise}
-	p.node.HTTPAddress = s.listeners[pageListener].Addr().String()
+	warnOfReach(p.log, &p.node, s.address(peerListener), p.advertise[0])
+	p.node.ClientURLs = p.advertise
+	p.node.HTTPAddress = s.address(pageListener)
 	s.feed = p.feed()
 	p.node.Feed = s.feed
 	var err error
@@ -100,6 +102,10 @@ func (p *serverConfig) start(ctx context.Context) (*server, error) {
 		return nil, errors.Join(err, s.unlisten())
 	}
 	s.serve(p)
+	if files := p.security.peers; files != nil {
+		// Connections between nodes last for ever, so a revocation must end them.
+		go files.WatchRevocations(ctx, s.node.Reconnect)
+	}
 	return s, nil
 }
 
@@ -124,25 +130,21 @@ func (s *server) open(ctx context.Context, c *node.Config) (*node.Node, error) {
 	return n, err
 }
 
-// listener listens at an address, or at the socket that the parent process opened there: it left
-// them in order behind its standard files.
-func (p *serverConfig) listener(i int, address string) (net.Listener, error) {
-	if !p.inherit {
-		return net.Listen("tcp", address)
+// address returns where the listeners of a role are.
+func (s *server) address(of role) string {
+	var all []string
+	for _, p := range s.ports {
+		if p.role == of {
+			all = append(all, p.listener.Addr().String())
+		}
 	}
-	const firstSocket = 3
-	socket := os.NewFile(firstSocket+uintptr(i), address)
-	l, err := net.FileListener(socket)
-	if err := errors.Join(err, socket.Close()); err != nil {
-		return nil, fmt.Errorf("--inherit: file %d is no open socket: %w", firstSocket+i, err)
-	}
-	return l, nil
+	return strings.Join(all, ",")
 }
 
 func (s *server) unlisten() (err error) {
-	for _, l := range s.listeners {
-		if l != nil {
-			err = errors.Join(err, l.Close())
+	for _, p := range s.ports {
+		if p.listener != nil {
+			err = errors.Join(err, p.listener.Close())
 		}
 	}
 	return err
@@ -169,8 +171,8 @@ func (p *serverConfig) names() []string {
 	if name, err := os.Hostname(); err == nil {
 		names = append(names, name)
 	}
-	for _, address := range [...]string{p.http, p.advertise, p.httpPeers[p.node.Node],
-		p.node.Peers[p.node.Node]} {
+	for _, address := range append([]string{p.http, p.httpPeers[p.node.Node],
+		p.node.Peers[p.node.Node]}, p.advertise...) {
 		if host := cli.HostOf(address); host != "" {
 			names = append(names, host)
 		}
@@ -181,8 +183,7 @@ func (p *serverConfig) names() []string {
 func (s *server) serve(p *serverConfig) {
 	counts := etcd.NewMetrics()
 	s.grpc = etcd.NewFrontend(etcd.FromNode(s.node), counts, etcd.WatchProgress(p.watchProgress),
-		p.logins)
-	s.clients = newClientPort(s.listeners[clientListener], s.grpc.ServeConn)
+		p.logins, p.limits)
 	adminapi.Register(s.grpc, adminBackend{s.node})
 	mux := http.NewServeMux()
 	mux.Handle(wire.PeerPath, s.node.Peers())
@@ -194,25 +195,50 @@ func (s *server) serve(p *serverConfig) {
 		Peers: p.httpPeers, TLS: p.security.scheme() == "https://", Certificates: p.security.demand,
 		PublicURL: p.publicURL,
 		Gateway:   s.grpc.Gateway(),
-		Metrics:   append(p.security.metrics(), counts)}
+		Metrics:   append(append(p.security.metrics(), s.connections.metrics()...), counts),
+		Crowded:   s.connections.crowded}
 	options.Pipeline = s.grpc.Pipeline()
 	s.probes = web.ProbeServer(options)
+	if p.pprof {
+		s.probes.Handler = withProfiles(s.probes.Handler)
+	}
+	s.grpc.HandleHTTP(s.probes.Handler)
 	if !p.httpKV {
 		options.Pipeline = nil
 	}
 	s.web = web.Server(options)
-	quiet := slog.NewLogLogger(p.log.Handler(), slog.LevelInfo)
-	s.peers.ErrorLog, s.web.ErrorLog, s.probes.ErrorLog = quiet, quiet, quiet
-	go func() { s.ended <- s.probes.Serve(s.clients) }()
-	go func() { s.ended <- s.peers.Serve(s.listeners[peerListener]) }()
-	go func() { s.ended <- s.web.Serve(s.listeners[pageListener]) }()
+	s.monitoring = web.ProbeServer(web.Options{Node: s.node, Metrics: options.Metrics,
+		Crowded: options.Crowded})
+	servers := [...]*http.Server{clientListener: s.probes, peerListener: s.peers,
+		pageListener: s.web, metricsListener: s.monitoring}
+	for _, h := range servers {
+		h.ErrorLog = slog.NewLogLogger(p.log.Handler(), slog.LevelInfo)
+	}
+	for i := range s.ports {
+		at := &s.ports[i]
+		if at.role == clientListener {
+			at.listener = newClientPort(at.listener, s.grpc.ServeConn)
+		}
+		go func() { s.ended <- servers[at.role].Serve(at.listener) }()
+	}
+}
+
+// withProfiles adds the paths of net/http/pprof to a handler.
+func withProfiles(rest http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/", rest)
+	mux.HandleFunc("/debug/pprof/", pprof.Index)
+	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
+	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
+	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	return mux
 }
 
 // greeting is the only line that a healthy node prints.
 func (s *server) greeting() string {
 	return fmt.Sprintf("node %d of cluster %q: clients %s, peers %s, page %s%s/", s.number,
-		s.cluster, s.listeners[clientListener].Addr(), s.listeners[peerListener].Addr(), s.scheme,
-		s.listeners[pageListener].Addr())
+		s.cluster, s.address(clientListener), s.address(peerListener), s.scheme,
+		s.address(pageListener))
 }
 
 // wait returns when all has ended: after ctx, or because the node or a listener failed.
@@ -241,7 +267,11 @@ func (s *server) tellSystemd(state string) {
 // requests under way get their answers, and these get a while to arrive.
 func (s *server) close() error {
 	within(transferWait, s.node.HandOver)
-	_ = s.clients.Close() // the server of probes closes it again, and tells the error
+	for _, p := range s.ports {
+		if p.role == clientListener {
+			_ = p.listener.Close() // the server of probes closes it again, and tells the error
+		}
+	}
 	gone := make(chan struct{})
 	go func() {
 		defer close(gone)
@@ -261,7 +291,8 @@ func (s *server) close() error {
 	within(lastAnswers, func(ctx context.Context) { _ = s.probes.Shutdown(ctx) })
 	<-gone
 	s.feed.Close()
-	return errors.Join(err, s.peers.Close(), s.web.Close(), s.probes.Close())
+	return errors.Join(err, s.peers.Close(), s.web.Close(), s.probes.Close(),
+		s.monitoring.Close())
 }
 
 // within calls a function that waits, for no longer than limit.

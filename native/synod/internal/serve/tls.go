@@ -1,11 +1,11 @@
 package serve
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"log/slog"
-	"net"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/pflag"
@@ -17,6 +17,8 @@ import (
 type tlsFlags struct {
 	clients, peers certs.Files
 	clientAuth     bool
+	minVersion     string
+	suites         []string
 	authSet        func() bool // --client-cert-auth was given
 }
 
@@ -34,6 +36,14 @@ func (f *tlsFlags) define(flags *pflag.FlagSet) {
 	flags.StringVar(&f.peers.Key, "peer-key-file", "", "`FILE` with the key of --peer-cert-file")
 	flags.StringVar(&f.peers.CA, "peer-trusted-ca-file", "",
 		"`FILE` with the authorities of other nodes' certificates; without it: --trusted-ca-file")
+	flags.StringVar(&f.clients.CRL, "client-crl-file", "",
+		"`FILE` that lists revoked certificates, in PEM or DER; 'synod cert revoke' writes one")
+	flags.StringVar(&f.peers.CRL, "peer-crl-file", "",
+		"`FILE` that lists revoked certificates of nodes; without it: --client-crl-file")
+	flags.StringVar(&f.minVersion, "tls-min-version", "TLS1.2",
+		"oldest `VERSION` of TLS that is spoken: TLS1.2 or TLS1.3")
+	flags.StringSliceVar(&f.suites, "cipher-suites", nil,
+		"the cipher suites of TLS 1.2 that are allowed, as `NAME,NAME`; without it: those of Go")
 	f.authSet = func() bool { return flags.Changed("client-cert-auth") }
 }
 
@@ -65,7 +75,17 @@ func (f *tlsFlags) complete() error {
 		return errors.New("--peer-trusted-ca-file needs a certificate of this node, too: " +
 			"--peer-cert-file")
 	}
-	return nil
+	// A list without an authority would protect nothing, since no certificates are asked for.
+	switch {
+	case c.CRL != "" && c.CA == "":
+		return errors.New("--client-crl-file needs --trusted-ca-file")
+	case p.CRL != "" && p.CA == "":
+		return errors.New("--peer-crl-file needs --peer-trusted-ca-file or --trusted-ca-file")
+	}
+	p.CRL = cmp.Or(p.CRL, c.CRL)
+	policy, err := certs.ParsePolicy(f.minVersion, f.suites)
+	c.Policy, p.Policy = policy, policy
+	return err
 }
 
 // securesPeers reports whether there is all that mutual TLS between nodes needs.
@@ -133,29 +153,22 @@ func (s *security) metrics() (all []prometheus.Collector) {
 	return all
 }
 
-// listen puts TLS before the listeners for which there are certificates.
-func (s *security) listen(listeners *[3]net.Listener) {
-	clients := tls.NoClientCert
-	page := clients
-	if s.demand {
-		// The page tells by itself who needs a certificate: probes and monitoring have none.
-		clients, page = tls.RequireAndVerifyClientCert, tls.VerifyClientCertIfGiven
+// secure puts TLS before a port that speaks it.
+func (s *security) secure(p *port) {
+	if !p.secure {
+		return
 	}
-	for i, l := range [...]struct {
-		name  string
-		files *certs.Keeper
-		ask   tls.ClientAuthType
-		speak []string
-	}{
-		// gRPC speaks h2 alone. Who knows HTTP/1.1, too, comes for what monitoring asks.
-		clientListener: {"clients", s.clients, clients, []string{"http/1.1", "h2"}},
-		peerListener:   {"peers", s.peers, tls.RequireAndVerifyClientCert, []string{"http/1.1"}},
-		pageListener:   {"page", s.clients, page, []string{"h2", "http/1.1"}},
-	} {
-		if l.files == nil {
-			continue
+	name, files, ask, speak := "page", s.clients, tls.NoClientCert, []string{"h2", "http/1.1"}
+	switch {
+	case p.role == peerListener:
+		name, files, ask, speak = "peers", s.peers, tls.RequireAndVerifyClientCert, speak[1:]
+	case p.role == clientListener:
+		if name = "clients"; s.demand {
+			ask = tls.RequireAndVerifyClientCert
 		}
-		listeners[i] = certs.Listen(listeners[i], certs.ListenOptions{
-			TLS: l.files.Server(l.ask, l.speak...), Plain: s.plain, Name: l.name, Logger: s.log})
+	case s.demand: // the page decides for each path, since monitoring has no certificate
+		ask = tls.VerifyClientCertIfGiven
 	}
+	p.listener = certs.Listen(p.listener, certs.ListenOptions{TLS: files.Server(ask, speak...),
+		Plain: s.plain && !p.explicit, Name: name, Logger: s.log})
 }

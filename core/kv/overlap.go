@@ -1,0 +1,99 @@
+package kv
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+)
+
+// write is what one operation of a transaction writes: a key, or a range of keys to delete.
+type write struct {
+	key, end []byte
+	put      bool
+	from     int // the operation that it belongs to, in the branch that is being checked
+}
+
+// writes appends to ws all that t may write, and reports false if two writes overlap that could
+// both run. The two branches of a transaction exclude each other, so they are compared only with
+// the operations beside the transaction.
+func (t *Txn) writes(ws []write) ([]write, bool) {
+	for _, branch := range [2][]Request{t.Success, t.Failure} {
+		start := len(ws)
+		for i := range branch {
+			var ok bool
+			before := len(ws)
+			if ws, ok = branch[i].writes(ws); !ok {
+				return ws, false
+			}
+			for j := before; j < len(ws); j++ {
+				ws[j].from = i
+			}
+		}
+		if len(branch) > 1 && overlap(ws[start:]) {
+			return ws, false
+		}
+	}
+	return ws, true
+}
+
+func (r *Request) writes(ws []write) ([]write, bool) {
+	switch r.Op {
+	case OpPut:
+		return append(ws, write{key: r.Put.Key, put: true}), true
+	case OpDelete:
+		return append(ws, write{key: r.Delete.Key, end: r.Delete.End}), true
+	case OpTxn:
+		return r.Txn.writes(ws)
+	}
+	return ws, true
+}
+
+// overlap reports whether a key is put by one operation, and put or deleted by another. Deleting a
+// key twice is harmless. It sorts ws.
+func overlap(ws []write) bool {
+	slices.SortFunc(ws, func(a, b write) int {
+		return cmp.Or(bytes.Compare(a.key, b.key), int(flag(a.put, 1))-int(flag(b.put, 1)))
+	})
+	// Of the deletions that begin at or before a key, these reach furthest. They belong to
+	// different operations, so one of them is not that of the put.
+	var first, second *write
+	for i := range ws {
+		w := &ws[i]
+		switch {
+		case w.put:
+			if i > 0 && ws[i-1].put && ws[i-1].from != w.from && bytes.Equal(ws[i-1].key, w.key) ||
+				first.deletes(w) || second.deletes(w) {
+				return true
+			}
+		case w.reachesBeyond(first):
+			if first != nil && first.from != w.from {
+				second = first
+			}
+			first = w
+		case w.from != first.from && w.reachesBeyond(second):
+			second = w
+		}
+	}
+	return false
+}
+
+// deletes reports whether w, which may be nil, deletes the key of another operation's put.
+func (w *write) deletes(put *write) bool {
+	return w != nil && w.from != put.from && within(put.key, w.key, w.end)
+}
+
+// reachesBeyond reports whether a deletion ends after another one, which may be nil.
+func (w *write) reachesBeyond(other *write) bool {
+	if other == nil || unbounded(w.end) || unbounded(other.end) {
+		return other == nil || !unbounded(other.end)
+	}
+	order := bytes.Compare(w.last(), other.last())
+	return order > 0 || order == 0 && len(w.end) == 0 // a single key includes its end
+}
+
+func (w *write) last() []byte {
+	if len(w.end) == 0 {
+		return w.key
+	}
+	return w.end
+}

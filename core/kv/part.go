@@ -1,0 +1,157 @@
+package kv
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+const (
+	// MaxPartBytes bounds the data of a Part.
+	MaxPartBytes = 1 << 20
+	// maxHeldBytes and maxHeldParts bound the parts of all unfinished commands. Beyond them, the
+	// command whose oldest part is the oldest of all is discarded.
+	maxHeldBytes = 2 * MaxLargeBytes
+	maxHeldParts = 4096
+)
+
+// A Part is a piece of a Large put, delete or transaction that does not fit into one entry of the
+// log. Parts may be executed in any order, and other commands between them. The last one is
+// proposed when all others have been answered. It executes the whole command, and gets its
+// response, or PartsLost.
+//
+// A Part that is not the last and has no Data discards the command. A driver proposes that when the
+// rest does not come.
+type Part struct {
+	Command uint64 // the same in all parts of a command, and unlike that of any other
+	Offset  int    // of Data in the encoded command
+	Data    []byte
+	Last    bool
+}
+
+// heldPart is a part that waits for the last one. It never changes, because clones share it.
+type heldPart struct {
+	Part
+	digest uint64
+}
+
+func (p *Part) check() Code {
+	if p == nil || p.Offset < 0 || len(p.Data) > MaxPartBytes ||
+		p.Offset > MaxLargeBytes-len(p.Data) {
+		return Malformed
+	}
+	return OK
+}
+
+// Unfinished returns how many bytes have arrived of each command that lacks its last part. It is
+// nil if there is none.
+func (s *Store) Unfinished() (commands map[uint64]int) {
+	for _, p := range s.parts {
+		if commands == nil {
+			commands = map[uint64]int{}
+		}
+		commands[p.Command] += len(p.Data)
+	}
+	return commands
+}
+
+// executePart keeps a part, or executes the command that it completes.
+func (s *Store) executePart(p *Part, dst []byte) []byte {
+	switch {
+	case p.check() != OK:
+		return s.refuse(dst, Malformed)
+	case p.Last:
+		return s.executeWhole(p, dst)
+	case len(p.Data) == 0:
+		s.takeParts(p.Command)
+	default:
+		s.hold(p)
+		for len(s.parts) > maxHeldParts || s.partBytes > maxHeldBytes {
+			s.takeParts(s.parts[0].Command)
+		}
+	}
+	return AppendResponse(dst, &Response{Op: OpPart, Revision: s.revision})
+}
+
+func (s *Store) executeWhole(last *Part, dst []byte) []byte {
+	parts := s.takeParts(last.Command)
+	slices.SortStableFunc(parts, func(a, b *heldPart) int { return a.Offset - b.Offset })
+	size := 0
+	for _, p := range parts {
+		if p.Offset != size {
+			return s.refuse(dst, PartsLost)
+		}
+		size += len(p.Data)
+	}
+	if size != last.Offset {
+		return s.refuse(dst, PartsLost)
+	}
+	command := make([]byte, 0, size+len(last.Data))
+	for _, p := range parts {
+		command = append(command, p.Data...)
+	}
+	command = append(command, last.Data...)
+	if op := OpOf(command); op < OpPut || op > OpTxn || s.decode(command) != OK {
+		return s.refuse(dst, Malformed)
+	}
+	return s.executePermitted(dst)
+}
+
+// hold adds a copy of a part. The list is replaced, because a clone may share it.
+func (s *Store) hold(p *Part) {
+	held := &heldPart{Part: *p}
+	held.Data = slices.Clone(p.Data)
+	held.digest = uint64(digest(kindPart).word(p.Command).word(uint64(p.Offset)).bytes(p.Data))
+	s.setParts(append(slices.Clip(s.parts), held))
+}
+
+// takeParts removes the parts of a command, and returns them.
+func (s *Store) takeParts(command uint64) (taken []*heldPart) {
+	var kept []*heldPart
+	for _, p := range s.parts {
+		if p.Command == command {
+			taken = append(taken, p)
+		} else {
+			kept = append(kept, p)
+		}
+	}
+	s.setParts(kept)
+	return taken
+}
+
+// setParts computes the hash of the parts in their order, which decides what is discarded first.
+func (s *Store) setParts(parts []*heldPart) {
+	s.parts, s.partBytes, s.partsSum = parts, 0, 0
+	for _, p := range parts {
+		s.partBytes += len(p.Data)
+		s.partsSum = uint64(digest(s.partsSum).word(p.digest))
+	}
+}
+
+func appendPart(dst []byte, p *Part) []byte {
+	if p == nil {
+		return dst
+	}
+	dst = binary.AppendUvarint(appendBool(dst, p.Last), p.Command)
+	return appendBytes(binary.AppendUvarint(dst, uint64(p.Offset)), p.Data)
+}
+
+func (c *cursor) part() *Part {
+	p := &Part{Last: c.bool("last, 0 or 1"), Command: c.uvarint("a command")}
+	offset := c.uvarint("an offset")
+	if offset > MaxLargeBytes {
+		c.fail("an offset of at most 128 MiB")
+	}
+	p.Offset, p.Data = int(min(offset, MaxLargeBytes)), c.bytes("a part")
+	return p
+}
+
+// readPart reads the chunk of one part.
+func (l *Loader) readPart(c *cursor) {
+	s, p := l.s, c.part()
+	if c.end() != nil || s.level < LargeLevel || p.check() != OK || p.Last || len(p.Data) == 0 ||
+		len(s.parts) == maxHeldParts || s.partBytes+len(p.Data) > maxHeldBytes {
+		c.fail("a part within the bounds of feature level 4")
+		return
+	}
+	s.hold(p)
+}

@@ -1,0 +1,49 @@
+package certs
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Policy restricts the versions and cipher suites of TLS.
+type Policy struct {
+	minVersion uint16
+	suites     []uint16 // nil for Go's
+}
+
+// ParsePolicy reads --tls-min-version and --cipher-suites, which are spelled as in etcd.
+func ParsePolicy(minVersion string, suites []string) (*Policy, error) {
+	p := &Policy{minVersion: map[string]uint16{"TLS1.2": tls.VersionTLS12,
+		"TLS1.3": tls.VersionTLS13}[minVersion]}
+	if p.minVersion == 0 {
+		return nil, fmt.Errorf("--tls-min-version %q: TLS1.2 or TLS1.3 is expected", minVersion)
+	}
+	known := append(tls.CipherSuites(), tls.InsecureCipherSuites()...)
+	for _, name := range suites {
+		name = strings.TrimSpace(name)
+		if strings.HasSuffix(name, "_CHACHA20_POLY1305") { // the old names of two suites
+			name += "_SHA256"
+		}
+		i := slices.IndexFunc(known, func(s *tls.CipherSuite) bool { return s.Name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("--cipher-suites: %q is unknown; a name like "+
+				"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 is expected", name)
+		}
+		p.suites = append(p.suites, known[i].ID)
+	}
+	if p.minVersion == tls.VersionTLS13 && p.suites != nil {
+		return nil, errors.New("--cipher-suites has no effect with --tls-min-version TLS1.3, " +
+			"whose suites cannot be chosen")
+	}
+	return p, nil
+}
+
+func (p *Policy) apply(c *tls.Config) *tls.Config {
+	if c.MinVersion = tls.VersionTLS12; p != nil {
+		c.MinVersion, c.CipherSuites = p.minVersion, p.suites
+	}
+	return c
+}

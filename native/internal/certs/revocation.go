@@ -1,0 +1,145 @@
+package certs
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"math/big"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+const (
+	listBlock = "X509 CRL"
+	// listFile is where an Authority keeps its list.
+	listFile = "revoked.crl"
+	// listPeriod is how often WatchRevocations reads the files.
+	listPeriod = time.Second
+)
+
+var errRevoked = errors.New("its certificate has been revoked")
+
+// revocations are the certificates that a file lists. An operator has put the file there, so its
+// signature and its dates are not checked, as in etcd.
+type revocations struct {
+	file    []byte
+	serials map[issued]bool
+}
+
+// issued identifies a certificate.
+type issued struct{ issuer, serial string }
+
+// parseRevocations reads one list in DER, or any number of them in PEM.
+func parseRevocations(file []byte) (*revocations, error) {
+	var lists [][]byte
+	for block, rest := pem.Decode(cleanPEM(file)); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == listBlock {
+			lists = append(lists, block.Bytes)
+		}
+	}
+	if lists == nil {
+		lists = [][]byte{file}
+	}
+	r := &revocations{file: file, serials: map[issued]bool{}}
+	for _, der := range lists {
+		//lint:ignore SA1019 Its successor refuses version 1, which `openssl ca -gencrl` may write.
+		list, err := x509.ParseDERCRL(der)
+		if err != nil {
+			return nil, errors.New("a certificate revocation list in PEM or DER is expected; " +
+				"`synod cert revoke` writes one")
+		}
+		var issuer pkix.Name
+		issuer.FillFromRDNSequence(&list.TBSCertList.Issuer)
+		name := issuer.String()
+		for _, entry := range list.TBSCertList.RevokedCertificates {
+			r.serials[issued{name, entry.SerialNumber.String()}] = true
+		}
+	}
+	return r, nil
+}
+
+// check returns an error if any certificate of the chains is revoked. r may be nil.
+func (r *revocations) check(chains [][]*x509.Certificate) error {
+	if r != nil && slices.ContainsFunc(slices.Concat(chains...), func(c *x509.Certificate) bool {
+		return r.serials[issued{c.Issuer.String(), c.SerialNumber.String()}]
+	}) {
+		return errRevoked
+	}
+	return nil
+}
+
+// WatchRevocations calls revoked whenever the list names a further certificate, until ctx ends.
+func (k *Keeper) WatchRevocations(ctx context.Context, revoked func()) {
+	for known := k.now().revoked; known != nil; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(listPeriod):
+		}
+		current := k.now().revoked
+		for id := range current.serials {
+			if !known.serials[id] {
+				revoked()
+				break
+			}
+		}
+		known = current
+	}
+}
+
+// Revoke adds the certificates in some files to the authority's list, which it creates if need be.
+// It returns the name of that list.
+func (a *Authority) Revoke(paths []string) (string, error) {
+	file, now := filepath.Join(a.dir, listFile), time.Now()
+	list, err := readList(file)
+	if err != nil {
+		return "", err
+	}
+	entries := list.RevokedCertificateEntries
+	for _, path := range paths {
+		chain, err := Read(path)
+		if err != nil {
+			return "", err
+		}
+		if chain[0].IsCA || chain[0].CheckSignatureFrom(a.cert) != nil {
+			return "", fmt.Errorf("%s was not issued by the authority in %s", path, a.dir)
+		}
+		serial := chain[0].SerialNumber
+		if !slices.ContainsFunc(entries, func(e x509.RevocationListEntry) bool {
+			return e.SerialNumber.Cmp(serial) == 0
+		}) {
+			entries = append(entries,
+				x509.RevocationListEntry{SerialNumber: serial, RevocationTime: now})
+		}
+	}
+	der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
+		Number: new(big.Int).Add(list.Number, big.NewInt(1)), RevokedCertificateEntries: entries,
+		ThisUpdate: now.Add(-clockSkew), NextUpdate: a.cert.NotAfter}, a.cert, a.key)
+	if err != nil {
+		return "", err
+	}
+	return file, replace(file, listBlock, der)
+}
+
+// readList returns the list that Revoke has written, or an empty one.
+func readList(file string) (*x509.RevocationList, error) {
+	text, err := os.ReadFile(file)
+	if errors.Is(err, os.ErrNotExist) {
+		return &x509.RevocationList{Number: new(big.Int)}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if block, _ := pem.Decode(cleanPEM(text)); block != nil {
+		if list, err := x509.ParseRevocationList(block.Bytes); err == nil && list.Number != nil {
+			return list, nil
+		}
+	}
+	return nil, fmt.Errorf("%s is not a list that `synod cert revoke` has written", file)
+}

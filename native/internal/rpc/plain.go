@@ -1,0 +1,219 @@
+package rpc
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"log"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/peer"
+)
+
+// This file serves the requests that are not gRPC.
+
+const (
+	// plainWait is how long such a request may take, unless its handler lifts the deadlines.
+	plainWait = 2 * time.Minute
+	// plainBufferBytes is how much of an answer is collected before it is sent.
+	plainBufferBytes = 32 << 10
+)
+
+// plainAnswer is an http.ResponseWriter. Its fields belong to the handler.
+type plainAnswer struct {
+	*stream
+	head    bool // the request wants no body
+	header  http.Header
+	status  int // 0 until the handler has set one
+	pending []byte
+
+	// These are guarded by the connection's mu.
+	sent        http.Header // as it was when the status was set
+	readStopped bool
+}
+
+// beginPlain starts the handler of a request. The caller holds mu.
+func (c *conn) beginPlain(call *Call, h *request) error {
+	target, err := url.ParseRequestURI(h.path)
+	if err != nil {
+		return http2.StreamError{StreamID: call.id, Code: http2.ErrCodeProtocol}
+	}
+	w := &plainAnswer{head: h.verb == http.MethodHead, header: http.Header{}}
+	call.plain, call.deadline = w, time.Time{}
+	w.stream = newStream(call)
+	call.deadline = time.Now().Add(plainWait)
+	c.watchDeadline(call.deadline)
+	r := &http.Request{Method: h.verb, URL: target, RequestURI: h.path, Proto: "HTTP/2.0",
+		ProtoMajor: 2, Header: http.Header{}, Body: plainBody{w}, ContentLength: h.contentLength}
+	if call.requested {
+		r.Body, r.ContentLength = http.NoBody, 0
+	}
+	for _, f := range call.fields {
+		r.Header.Add(f.Name, f.Value)
+	}
+	for name, value := range map[string]string{"Content-Type": h.contentType,
+		"Grpc-Timeout": h.timeout} {
+		if value != "" {
+			r.Header.Set(name, value)
+		}
+	}
+	client, _ := peer.FromContext(c.ctx)
+	r.Host, r.RemoteAddr = cmp.Or(h.authority, r.Header.Get("Host")), client.Addr.String()
+	if secure, ok := client.AuthInfo.(credentials.TLSInfo); ok {
+		r.TLS = &secure.State
+	}
+	ctx := context.WithValue(w.ctx, http.LocalAddrContextKey, client.LocalAddr)
+	go w.serve(r.WithContext(ctx))
+	return nil
+}
+
+func (w *plainAnswer) serve(r *http.Request) {
+	c := w.call.conn
+	defer func() {
+		// As in package http, a handler that panics ends only its own request.
+		p := recover()
+		if p != nil && p != http.ErrAbortHandler {
+			log.Printf("rpc: panic serving %s: %v\n%s", r.URL.Path, p, debug.Stack())
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if p != nil && !w.call.gone.Load() {
+			c.reset(w.call.id, http2.ErrCodeInternal)
+		}
+		c.finish(w.call, nil)
+		c.flush()
+	}()
+	c.server.http.ServeHTTP(w, r)
+	_ = w.FlushError() // it fails only if the client has gone
+}
+
+// Header implements http.ResponseWriter.
+func (w *plainAnswer) Header() http.Header { return w.header }
+
+// WriteHeader implements http.ResponseWriter.
+func (w *plainAnswer) WriteHeader(status int) {
+	if w.status != 0 || status < http.StatusOK {
+		return
+	}
+	c := w.call.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w.status, w.sent = status, w.header.Clone()
+}
+
+// Write implements http.ResponseWriter.
+func (w *plainAnswer) Write(b []byte) (int, error) {
+	w.WriteHeader(http.StatusOK)
+	if !w.head {
+		w.pending = append(w.pending, b...)
+	}
+	if len(w.pending) < plainBufferBytes {
+		return len(b), nil
+	}
+	return len(b), w.FlushError()
+}
+
+// Flush implements http.Flusher.
+func (w *plainAnswer) Flush() { _ = w.FlushError() } // the next Write reports the error
+
+// FlushError is for http.ResponseController. It waits until the previous piece has left.
+func (w *plainAnswer) FlushError() error {
+	w.WriteHeader(http.StatusOK)
+	call, c := w.call, w.call.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for ; w.ctx.Err() == nil; w.await(w.writable) {
+		if call.message.left > 0 {
+			continue
+		}
+		if !call.begun && w.sent["Content-Type"] == nil && len(w.pending) > 0 {
+			w.sent.Set("Content-Type", http.DetectContentType(w.pending))
+		}
+		if !c.holdAnswer(call, mem.BufferSlice{mem.SliceBuffer(w.pending)}) {
+			c.reset(call.id, http2.ErrCodeEnhanceYourCalm)
+			c.flushSoon()
+			break
+		}
+		call.message.setPlain(w.pending)
+		w.pending = nil
+		c.send(call)
+		c.flushSoon()
+		return nil
+	}
+	return w.ctx.Err()
+}
+
+// plainFields adds what the answer to a plain request begins with.
+func (o *output) plainFields(w *plainAnswer) {
+	o.field(":status", strconv.Itoa(cmp.Or(w.status, http.StatusOK)))
+	for _, name := range slices.Sorted(maps.Keys(w.sent)) {
+		for _, value := range w.sent[name] {
+			f := hpack.HeaderField{Name: strings.ToLower(name), Value: value}
+			if validFields([]hpack.HeaderField{f}) { // a handler may set Connection, for HTTP/1
+				_ = o.encoder.WriteField(f) // into memory
+			}
+		}
+	}
+}
+
+// SetWriteDeadline is for http.ResponseController. The whole request ends then.
+func (w *plainAnswer) SetWriteDeadline(at time.Time) error {
+	c := w.call.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w.call.deadline = at
+	c.watchDeadline(at)
+	return nil
+}
+
+// SetReadDeadline is for http.ResponseController. Only a time that has passed has an effect.
+func (w *plainAnswer) SetReadDeadline(at time.Time) error {
+	c := w.call.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w.readStopped = !at.IsZero() && time.Until(at) <= 0
+	signal(w.readable)
+	return nil
+}
+
+// EnableFullDuplex is for http.ResponseController. HTTP/2 always is.
+func (w *plainAnswer) EnableFullDuplex() error { return nil }
+
+// plainBody is the body of a plain request.
+type plainBody struct{ w *plainAnswer }
+
+// Read implements io.Reader.
+func (b plainBody) Read(p []byte) (int, error) {
+	w := b.w
+	call, c := w.call, w.call.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for ; w.ctx.Err() == nil; w.await(w.readable) {
+		switch {
+		case w.readStopped:
+			return 0, os.ErrDeadlineExceeded
+		case len(call.body) > 0:
+			n := copy(p, call.body)
+			c.consume(call, n)
+			return n, nil
+		case call.requested:
+			return 0, io.EOF
+		}
+	}
+	return 0, w.ctx.Err()
+}
+
+// Close implements io.Closer.
+func (plainBody) Close() error { return nil }

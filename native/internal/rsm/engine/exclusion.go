@@ -1,0 +1,205 @@
+package engine
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"sync/atomic"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/member"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
+	"github.com/synodlab/synod/native/wire"
+)
+
+// A disk that was removed is excluded by an entry in the memo. That needs a feature level, which
+// cannot be raised while a voter is down or older. Until then every node that saw the removal
+// remembers it in a file, and the first one that can do so proposes the entry.
+//
+// An excluded disk stays connected, but gets no data. A node that has not yet heard that a removal
+// was lifted may need that very disk to catch up.
+
+// removalsFile holds the keptRemovals, as JSON.
+const removalsFile = "REMOVALS"
+
+// followerDelay is how long a follower leaves it to the leader to record a removal.
+const followerDelay = 4 * base.StatusPeriod
+
+// removals is what the loop knows about removed disks.
+type removals struct {
+	keptRemovals
+	memo    string // that listed and plans were parsed from
+	listed  []member.Removal
+	plans   member.Plans
+	members paxos.Members // of the newest configuration
+
+	record    func(member.Removal) // proposes the entry on another goroutine
+	recording bool
+	recordAt  paxos.Time // a follower does not call it before then
+	retryAt   paxos.Time
+
+	out atomic.Bool // this node is the one that was removed; any goroutine may ask
+}
+
+type keptRemovals struct {
+	Version int              `json:"version"`
+	Pending []member.Removal `json:"pending,omitempty"` // not in the log yet
+	// OutAt is a slot after which a peer had this disk excluded. That counts until this node has
+	// executed the slot, and can see for itself.
+	OutAt paxos.Slot `json:"out_at,omitempty"`
+	Sum   uint32     `json:"sum"` // of the rest
+}
+
+func (l *loop) recallRemovals() {
+	b, err := l.storage.Log.ReadFile(removalsFile)
+	if err != nil {
+		return
+	}
+	l.storage.SideFiles.Found(removalsFile, b)
+	var k keptRemovals
+	err = json.Unmarshal(b, &k)
+	sum := k.Sum
+	if k.Sum = 0; err == nil && k.Version == 1 && sum == storage.SumOf(k) {
+		l.removals.keptRemovals = k
+	}
+}
+
+func (l *loop) keepRemovals() {
+	var b []byte
+	if k := l.removals.keptRemovals; len(k.Pending) > 0 || k.OutAt != 0 {
+		k.Version = 1
+		k.Sum = storage.SumOf(k)
+		b, _ = json.Marshal(k) // numbers and strings can always be encoded
+	}
+	l.storage.SideFiles.Keep(removalsFile, b)
+}
+
+// noteMembers takes in the newest configuration.
+func (l *loop) noteMembers(next paxos.Members) {
+	k := &l.removals
+	gone := k.members.Voters() &^ k.members.Witnesses() &^ next.Voters()
+	// A node that is catching up sees old removals, which may have been made by an earlier version.
+	for id := gone.Next(0); id != paxos.NoNode && l.readiness.CaughtUp(); id = gone.Next(id + 1) {
+		address := cmp.Or(l.peers.Known.Nodes[id].Address, l.cfg.Peers[id])
+		l.addPendingRemoval(member.NewRemoval(id, k.members.Disk(id), address), followerDelay)
+	}
+	k.members = next
+	l.updateExclusion()
+}
+
+func (l *loop) addPendingRemoval(r member.Removal, delay paxos.Time) {
+	if k := &l.removals; !r.In(k.Pending) && !r.In(k.listed) {
+		k.Pending, k.recordAt = append(k.Pending, r), l.turn.Now+delay
+		if l.replica.Role() == paxos.Leader {
+			k.recordAt = 0
+		}
+		l.keepRemovals()
+	}
+}
+
+// followMemo takes in the memo, if it has changed.
+func (l *loop) followMemo() {
+	if k, memo := &l.removals, l.machine.Summary.Memo; memo != k.memo {
+		k.memo, k.listed, k.plans = memo, member.ParseRemovals(memo), member.ParsePlans(memo)
+		l.roster.NotePlans(&k.plans)
+		l.updateExclusion()
+	}
+}
+
+// updateExclusion works out which of the connected disks are excluded, and whether this one is.
+func (l *loop) updateExclusion() {
+	k := &l.removals
+	excluded := func(id paxos.NodeID, disk paxos.DiskID) bool {
+		return k.members.Disk(id) != disk &&
+			slices.ContainsFunc(k.listed, func(r member.Removal) bool { return r.Is(id, disk) })
+	}
+	var set paxos.NodeSet
+	for id := range paxos.NodeID(paxos.MaxNodes) {
+		if excluded(id, l.peers.Known.Nodes[id].Disk) {
+			set = set.With(id)
+		}
+	}
+	out := excluded(l.cfg.Node, l.peers.Disk) || l.machine.Applied < k.OutAt
+	if was := k.out.Swap(out); out != was || set != l.peers.Excluded {
+		l.peers.Excluded, l.peers.Removed, l.statusAt = set, out, 0
+		if out && !was {
+			l.cfg.Logger.Warn(base.ErrRemoved.Error())
+		}
+	}
+}
+
+// tendRemovals forgets the pending removals that are done or void, and has the next one recorded.
+func (l *loop) tendRemovals() {
+	l.followMemo()
+	k := &l.removals
+	if k.OutAt != 0 && l.machine.Applied >= k.OutAt {
+		k.OutAt = 0
+		l.keepRemovals()
+		l.updateExclusion()
+	}
+	if len(k.Pending) == 0 {
+		return
+	}
+	before := len(k.Pending)
+	k.Pending = slices.DeleteFunc(k.Pending, func(r member.Removal) bool {
+		return r.In(k.listed) || k.members.Voters().Has(r.Node) ||
+			k.plans.Admits(r.Node) && l.turn.Now >= k.recordAt+followerDelay
+	})
+	if len(k.Pending) != before {
+		l.keepRemovals()
+	}
+	// The disk must stay until the configuration without it governs.
+	if len(k.Pending) == 0 || k.recording || l.turn.Now < k.retryAt ||
+		l.turn.Now < k.recordAt && l.replica.Role() != paxos.Leader ||
+		l.machine.Applied+1 < l.replica.Era().From {
+		return
+	}
+	if k.retryAt = l.turn.Now + base.StatusPeriod/2; l.mayExclude(k.Pending[0].Node) {
+		k.recording = true
+		k.record(k.Pending[0])
+	}
+}
+
+// mayExclude reports whether the removal of a node is pending, and could be recorded now.
+func (l *loop) mayExclude(id paxos.NodeID) bool {
+	k := &l.removals
+	return slices.ContainsFunc(k.Pending, func(r member.Removal) bool { return r.Node == id }) &&
+		!k.out.Load() && l.level.Obstacle(l.cfg.Dialect.RemovalLevel) == nil
+}
+
+// tellExcluded reminds the excluded nodes why they get nothing.
+func (l *loop) tellExcluded() {
+	all := l.peers.Excluded & l.peers.Current
+	for id := all.Next(0); id != paxos.NoNode; id = all.Next(id + 1) {
+		l.peers.Send(id, wire.Urgent, frame.AppendRemoved(l.peers.Buf[:0], l.peers.Tag,
+			l.machine.Applied, l.peers.Known.Nodes[id].Disk))
+	}
+}
+
+// onRemoved takes in a peer's word that a disk is excluded after a slot.
+func (l *loop) onRemoved(slot paxos.Slot, disk paxos.DiskID) {
+	if k := &l.removals; disk == l.peers.Disk && slot > l.machine.Applied && !k.out.Load() {
+		k.OutAt = slot
+		l.keepRemovals()
+		l.updateExclusion()
+	}
+}
+
+// withhold cuts a message with chosen entries down to those that its addressee may have. It reports
+// whether none is left.
+func (l *loop) withhold(m *paxos.Message) bool {
+	if l.followMemo(); l.peers.Excluded.Has(m.To) {
+		return true
+	}
+	// An entry that has not been executed yet may be the one that excludes a learner.
+	last := l.machine.FirstHeld()
+	if last == paxos.Forever || m.Span.Hi <= last+1 || l.removals.members.Voters().Has(m.To) {
+		return false
+	}
+	if m.Span.Lo <= last {
+		m.Span.Hi, m.Entries = last+1, m.Entries[:last+1-m.Span.Lo]
+	}
+	return m.Span.Lo > last
+}

@@ -1,0 +1,51 @@
+package member
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"slices"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// removed is the kind of a Removal, which is in the same list as the plans.
+const removed PlanKind = "removed"
+
+// maxRemovals is how many removals the memo holds. An older one is forgotten.
+const maxRemovals = 32
+
+// A Removal keeps a disk out of the cluster. It is not listed, and gets no data.
+type Removal struct {
+	Node paxos.NodeID `json:"node"`
+	Kind PlanKind     `json:"kind"`
+	Disk string       `json:"disk"` // in hexadecimal
+	// Address is where the node was, so that it gets its number back if it is added there again.
+	Address string `json:"address,omitempty"`
+}
+
+// NewRemoval returns the removal of a disk.
+func NewRemoval(id paxos.NodeID, disk paxos.DiskID, address string) Removal {
+	return Removal{id, removed, hex.EncodeToString(disk[:]), address}
+}
+
+// Is reports whether r is the removal of this disk.
+func (r Removal) Is(id paxos.NodeID, disk paxos.DiskID) bool {
+	return r.Node == id && r.Disk == hex.EncodeToString(disk[:])
+}
+
+// In reports whether a list has a removal of the same disk.
+func (r Removal) In(list []Removal) bool {
+	return slices.ContainsFunc(list, func(x Removal) bool {
+		return x.Node == r.Node && x.Disk == r.Disk
+	})
+}
+
+// ParseRemovals returns the removals in a memo, oldest first.
+func ParseRemovals(memo string) (all []Removal) {
+	if memo == "" || json.Unmarshal([]byte(memo), &all) != nil {
+		return nil
+	}
+	return slices.DeleteFunc(all, func(r Removal) bool {
+		return r.Kind != removed || r.Node == 0 || r.Node >= paxos.MaxNodes
+	})
+}

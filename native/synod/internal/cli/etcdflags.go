@@ -1,0 +1,104 @@
+package cli
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// etcdFlags says what to do about the flags and configuration keys of etcd 3.4 to 3.7 that `synod
+// serve` lacks. The prefix "experimental-" is left out. native/ETCD.md has the same table.
+var etcdFlags = []struct{ names, advice string }{
+	{"listen-client-urls listen-client-http-urls", "use --client-listen"},
+	{"advertise-client-urls", "use --advertise-client"},
+	{"listen-peer-urls", "use --peer-listen HOST:PORT"},
+	{"initial-advertise-peer-urls", "use --advertise-peer HOST:PORT"},
+	{"initial-cluster", "use --peers 1=HOST:PORT,2=HOST:PORT, and --node"},
+	{"initial-cluster-state", "use --join for an existing cluster, and nothing for a new one"},
+	{"initial-cluster-token", "use --cluster"},
+	{"config-file", "use --config"},
+	{"election-timeout", "use --election, with a unit, as in 1000ms"},
+	{"heartbeat-interval", "use --beat, with a unit, as in 100ms"},
+	{"watch-progress-notify-interval", "use --watch-progress"},
+	{"snapshot-count snapshot-catchup-entries", "use --snapshot-mib, which counts the log's size"},
+	{"host-whitelist", "use --http-host"},
+	{"force-new-cluster", "use `synod restore --survivor DIR`"},
+	{"logger", "use --log-format"},
+	{"debug log-package-levels", "use --log-level"},
+	{"log-outputs log-output enable-log-rotation log-rotation-config-json",
+		"redirect standard error, which gets the log"},
+	{"client-transport-security",
+		"use --cert-file, --key-file, --trusted-ca-file and --client-cert-auth"},
+	{"peer-transport-security", "use --peer-cert-file, --peer-key-file and --peer-trusted-ca-file"},
+	{"auto-tls peer-auto-tls self-signed-cert-validity", "use `synod cert cluster`"},
+	{"peer-client-cert-auth", "use --peer-trusted-ca-file, which always demands certificates"},
+	{"client-cert-file client-key-file peer-client-cert-file peer-client-key-file",
+		"use one --peer-cert-file that is valid for both servers and clients"},
+	{"peer-cert-allowed-cn peer-cert-allowed-hostname peer-skip-client-san-verification",
+		"leave it out: a peer's certificate must name its node or its host"},
+	{"client-cert-allowed-hostname",
+		"use a --trusted-ca-file that signs only for these clients, or enable users"},
+	{"discovery discovery-config discovery-fallback discovery-proxy discovery-srv " +
+		"discovery-srv-name discovery-token discovery-endpoints discovery-user " +
+		"discovery-password discovery-cacert discovery-cert discovery-key " +
+		"discovery-dial-timeout discovery-request-timeout discovery-keepalive-time " +
+		"discovery-keepalive-timeout discovery-insecure-transport " +
+		"discovery-insecure-skip-tls-verify", "use --peers: there is no discovery"},
+	{"enable-distributed-tracing distributed-tracing-address distributed-tracing-instance-id " +
+		"distributed-tracing-sampling-rate distributed-tracing-service-name",
+		"use `synod trace`: there is no OpenTelemetry"},
+	{"auth-token", "leave it out: tokens are valid at every node, and there are no JWTs"},
+	{"wal-dir max-wals max-snapshots",
+		"leave it out: the log and two snapshots are kept in --data-dir"},
+	{"backend-batch-interval backend-batch-limit backend-bbolt-freelist-type " +
+		"bootstrap-defrag-threshold-megabytes compaction-batch-limit compaction-sleep-interval " +
+		"memory-mlock stop-grpc-service-on-defrag txn-mode-write-with-shared-buffer",
+		"leave it out: the store is in memory, and needs no tuning"},
+	{"pre-vote strict-reconfig-check initial-corrupt-check corrupt-check-time " +
+		"compact-hash-check-enabled compact-hash-check-time enable-lease-checkpoint " +
+		"enable-lease-checkpoint-persist enable-grpc-gateway metrics socket-reuse-address",
+		"leave it out: this is always on"},
+	{"cors enable-v2 v2-deprecation proxy unsafe-no-fsync tls-max-version socket-reuse-port " +
+		"feature-gates", "leave it out: this is not supported"},
+	{"grpc-keepalive-interval grpc-keepalive-min-time grpc-keepalive-timeout " +
+		"max-concurrent-streams max-learners initial-election-tick-advance raft-read-timeout " +
+		"raft-write-timeout downgrade-check-time warning-apply-duration " +
+		"warning-unary-request-duration", "leave it out: there is no such setting"},
+}
+
+// etcdAdvice returns what to do about a flag of etcd, or "" if it is not in the table.
+func etcdAdvice(name string) string {
+	name = strings.TrimPrefix(name, "experimental-")
+	for _, row := range etcdFlags {
+		if slices.Contains(strings.Fields(row.names), name) {
+			return row.advice
+		}
+	}
+	return ""
+}
+
+// etcdService matches the variables that Kubernetes sets for a service whose name begins with etcd.
+var etcdService = regexp.MustCompile(`_(SERVICE_(HOST|PORT.*)|PORT|PORT_\d+_.*)$`)
+
+const etcdPrefix = "ETCD_"
+
+// etcdVariables returns a warning for each variable of etcd. It never shows a value, which may be a
+// secret.
+func etcdVariables(environment, known []string) (warnings []string) {
+	for _, pair := range environment {
+		name, value, _ := strings.Cut(pair, "=")
+		rest, isEtcd := strings.CutPrefix(name, etcdPrefix)
+		flag := FlagName(rest)
+		advice := etcdAdvice(flag)
+		switch {
+		case !isEtcd || value == "" || advice == "" && etcdService.MatchString(name):
+			continue
+		case slices.Contains(known, flag):
+			advice = "set " + variable(flag) + " instead"
+		case advice == "":
+			advice = "synod reads only variables that begin with " + settingPrefix
+		}
+		warnings = append(warnings, name+" is set, but has no effect; "+advice)
+	}
+	return warnings
+}

@@ -1,0 +1,163 @@
+package serve
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// A role says whom a listener serves. `synod play` passes sockets in the order of the first three.
+type role int
+
+const (
+	clientListener role = iota
+	peerListener
+	pageListener
+	metricsListener
+)
+
+// A port is a place to listen at.
+type port struct {
+	role             role
+	network, address string
+	secure           bool // it speaks TLS
+	explicit         bool // its URL says whether it does, so --insecure does not change that
+	listener         net.Listener
+}
+
+// ports reads and checks all flags that name listeners.
+func (f *serveFlags) ports() (all []port, err error) {
+	hasCert := f.tls.clients.Cert != ""
+	if len(f.clients) == 0 {
+		return nil, errors.New("--client-listen is empty: HOST:PORT is expected")
+	}
+	for role, l := range [...]struct {
+		flag      string
+		addresses []string
+		secure    bool
+	}{
+		clientListener:  {"--client-listen", f.clients, hasCert},
+		peerListener:    {"--peer-listen", []string{f.peer}, f.tls.securesPeers()},
+		pageListener:    {"--http-listen", []string{f.http}, hasCert},
+		metricsListener: {"--listen-metrics-urls", f.metrics, false},
+	} {
+		for _, text := range l.addresses {
+			p, err := parsePort(strings.TrimSpace(text), role, l.secure)
+			switch {
+			case err != nil:
+				return nil, fmt.Errorf("%s %q: %w", l.flag, text, err)
+			case p.explicit && p.secure && !hasCert:
+				return nil, fmt.Errorf("%s %s needs --cert-file and --key-file", l.flag, text)
+			case p.exposed() && !f.insecure:
+				return nil, fmt.Errorf("%s %s is open to other machines, without encryption or "+
+					"passwords: --cert-file, --key-file and --trusted-ca-file are expected, which "+
+					"'synod cert' makes; an address like 127.0.0.1; or --insecure", l.flag, text)
+			case !slices.Contains(all, p):
+				all = append(all, p)
+			}
+		}
+	}
+	return all, nil
+}
+
+// parsePort reads HOST:PORT, or for clients and metrics also a URL as etcd takes it.
+func parsePort(text string, kind int, secure bool) (port, error) {
+	p := port{role: role(kind), network: "tcp", address: text, secure: secure}
+	scheme, rest, _ := strings.Cut(text, ":")
+	_, notPort := strconv.Atoi(rest) // a host may be called unix or http
+	if (p.role == clientListener || p.role == metricsListener) && notPort != nil &&
+		slices.Contains([]string{"http", "https", "unix", "unixs"}, scheme) {
+		p.address, p.explicit = strings.TrimPrefix(rest, "//"), true
+		p.secure = strings.HasSuffix(scheme, "s")
+		if strings.HasPrefix(scheme, "unix") {
+			if p.network = "unix"; p.address == "" {
+				return p, errors.New("the path of a socket is expected")
+			}
+			return p, nil
+		}
+		p.address = strings.TrimSuffix(p.address, "/")
+	}
+	_, number, err := net.SplitHostPort(p.address)
+	if err != nil {
+		return p, errors.New("host:port is expected")
+	}
+	if n, err := strconv.Atoi(number); err != nil || n < 0 || n > 65535 {
+		return p, errors.New("a port from 0 to 65535 is expected")
+	}
+	return p, nil
+}
+
+// exposed reports whether other machines can get at keys here without TLS.
+func (p *port) exposed() bool {
+	host, _, _ := net.SplitHostPort(p.address)
+	return !p.secure && p.role != metricsListener && p.network == "tcp" && !cli.IsLoopback(host)
+}
+
+// listen opens the port, or takes the socket that the parent process has opened for it.
+func (p *port) listen(inherit bool) (err error) {
+	if inherit {
+		const firstSocket = 3 // after the standard files
+		socket := os.NewFile(firstSocket+uintptr(p.role), p.address)
+		p.listener, err = net.FileListener(socket)
+		if err := errors.Join(err, socket.Close()); err != nil {
+			return fmt.Errorf("--inherit: file %d is no open socket: %w", firstSocket+p.role, err)
+		}
+		return nil
+	}
+	if p.network == "unix" {
+		removeStaleSocket(p.address)
+	}
+	p.listener, err = net.Listen(p.network, p.address)
+	return err
+}
+
+// removeStaleSocket removes the socket that a killed process has left. It keeps any other file, and
+// a socket that is in use.
+func removeStaleSocket(path string) {
+	if info, err := os.Lstat(path); err != nil || info.Mode().Type() != os.ModeSocket {
+		return
+	}
+	c, err := net.Dial("unix", path)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		_ = os.Remove(path) // Listen reports a file that is still there
+	} else if err == nil {
+		_ = c.Close()
+	}
+}
+
+// url is where clients reach an open port. While --insecure lets in clients without TLS, those must
+// be able to use it.
+func (p *port) url(insecure bool) string {
+	scheme := "http"
+	if p.network == "unix" {
+		scheme = "unix"
+	}
+	if p.secure && (p.explicit || !insecure) {
+		scheme += "s"
+	}
+	return scheme + "://" + p.listener.Addr().String()
+}
+
+// advertised returns the URLs of the client ports that reach furthest: a client on another machine
+// must not be sent to its own loopback address.
+func advertised(ports []port, insecure bool) []string {
+	var byReach [4][]string
+	for _, p := range ports {
+		rank := 3
+		if p.network == "tcp" {
+			rank = [...]int{network: 0, unspecified: 1,
+				thisMachine: 2}[reachOf(cli.HostOf(p.url(true)))]
+		}
+		if p.role == clientListener {
+			byReach[rank] = append(byReach[rank], p.url(insecure))
+		}
+	}
+	return byReach[slices.IndexFunc(byReach[:], func(urls []string) bool { return urls != nil })]
+}
