@@ -8,7 +8,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .PHONY: build play test site page page-check picture package bench bench-explore bench-links profile
 .PHONY: bench-edge bench-node bench-page bench-watches systems windows npm bench-npm clockless
 .PHONY: bench-rsm bench-recovery quick lint
-.PHONY: mutants-sim firefox
+.PHONY: mutants-sim firefox programs
 .PHONY: mutants soak clean help check unit race simulation wasm-tests wasm-core wasm-hosts page-tests
 
 # Builds and tests share one set of compiled packages: without C, without paths, and without the
@@ -168,10 +168,15 @@ firefox: bin/page.zip
 	.ci/setup firefox
 	SYNOD_SOAK=1 $(built) go test -count=1 -run InFirefox ./playground/tests
 
-## soak: run the mutants, the long tests (which need 4 GB), the page in Firefox, the suites of
-## Kubernetes, etcd and a Node client, and then new seeds and every fuzz target for SOAK (1m) each
+## programs: run kube-apiserver, Patroni, HAProxy and h2spec against a cluster, and install them first
+programs: bin/synod
+	.ci/setup programs
+	SYNOD_SOAK=1 go -C native/bench test -count=1 -v -timeout 30m ./programs
+
+## soak: run the mutants, the long tests (which need 4 GB), the page in Firefox, the programs, the
+## suites of Kubernetes, etcd and a Node client, and new seeds and every fuzz target for SOAK (1m)
 SOAK ?= 1m
-soak: build firefox mutants systems
+soak: build firefox mutants systems programs
 	SYNOD_SOAK=1 go test -timeout 30m ./core ./core/explore/... ./native/fuzz
 	SYNOD_SOAK=1 CGO_ENABLED=1 go test -race -timeout 30m ./native/synod/...
 	SYNOD_SOAK=1 $(built) go test -timeout 30m ./wasm/edge

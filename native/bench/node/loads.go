@@ -37,13 +37,15 @@ const (
 )
 
 var (
-	manyPuts  = [figures]goal{{least: 1.8}, {most: 0.5}, {most: 0.35}}
+	manyPuts  = [figures]goal{{least: 1.8}, {most: 0.5}, {most: 0.15}}
 	manyReads = [figures]goal{{least: 1.8}, {most: 0.5}, {most: 0.5}}
 	loads     = []load{
 		{put, 1, 2000, [figures]goal{rate: {least: 1.5}, cpu: {most: 0.35}}},
-		{put, 10, 8000, manyPuts}, {put, 100, 20_000, manyPuts}, {put, 1000, 40_000, manyPuts},
+		{put, 10, 8000, [figures]goal{{least: 1.8}, {most: 0.5}, {most: 0.35}}},
+		{put, 100, 20_000, manyPuts}, {put, 1000, 40_000, manyPuts},
 		{read, 1, 4000, [figures]goal{rate: {least: 1.5}, cpu: {most: 0.5}}},
-		{read, 100, 25_000, manyReads}, {read, 1000, 50_000, manyReads},
+		{read, 100, 25_000, manyReads},
+		{read, 1000, 50_000, [figures]goal{{least: 1.8}, {most: 0.4}, {most: 0.5}}},
 		{pipelined, 1000, 40_000, [figures]goal{{least: 10}, {most: 0.1}, {most: 0.1}}},
 	}
 )
@@ -121,7 +123,7 @@ func (b *bench) measure(ctx context.Context, x *servers.Cluster, l load) (s samp
 	if err != nil {
 		return s, err
 	}
-	if s, err = run(ctx, x.Endpoint(leader), l); err != nil {
+	if s, err = run(ctx, x.Endpoint(leader), x.ClientFlags(), l); err != nil {
 		return s, err
 	}
 	time.Sleep(300 * time.Millisecond) // what a cluster has put off counts, and delays no other
@@ -132,12 +134,13 @@ func (b *bench) measure(ctx context.Context, x *servers.Cluster, l load) (s samp
 
 var report = regexp.MustCompile(`(?s)Requests/sec:\s+(\S+).* 99% in (\S+) secs`)
 
-func (b *bench) throughGRPC(ctx context.Context, endpoint string, l load) (s sample, err error) {
+func (b *bench) throughGRPC(ctx context.Context, endpoint string, tls []string,
+	l load) (s sample, err error) {
 	what := "put --key-size 8 --sequential-keys --key-space-size 100000 --val-size 256"
 	if l.kind == read {
 		what = "range read"
 	}
-	out, err := output(ctx, b.tool, append(strings.Fields(what), "--precise",
+	out, err := output(ctx, b.tool, append(append(strings.Fields(what), tls...), "--precise",
 		"--endpoints", endpoint, "--total", strconv.Itoa(l.total),
 		"--clients", strconv.Itoa(l.clients), "--conns", strconv.Itoa(min(l.clients, 100)))...)
 	if err != nil {
@@ -152,9 +155,12 @@ func (b *bench) throughGRPC(ctx context.Context, endpoint string, l load) (s sam
 	return s, err
 }
 
-func (b *bench) throughKV(ctx context.Context, endpoint string, l load) (s sample, err error) {
-	out, err := output(ctx, b.synod, "bench", "--json", "--keep", "--keys", "100000", "--endpoint",
-		endpoint, "--total", strconv.Itoa(l.total), "--outstanding", strconv.Itoa(l.clients))
+func (b *bench) throughKV(ctx context.Context, endpoint string, tls []string,
+	l load) (s sample, err error) {
+	out, err := output(ctx, b.synod, append([]string{"bench", "--json", "--keep", "--keys",
+		"100000",
+		"--endpoint", endpoint, "--total", strconv.Itoa(l.total),
+		"--outstanding", strconv.Itoa(l.clients)}, tls...)...)
 	if err != nil {
 		return s, err
 	}

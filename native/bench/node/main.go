@@ -25,6 +25,8 @@ type bench struct {
 	rounds, keys, port int
 	dir                string
 	synod, etcd, tool  string
+	tls                string // off, on or both
+	certs              string // the directory of the certificates, while TLS is measured
 }
 
 func main() {
@@ -34,6 +36,7 @@ func main() {
 	flag.IntVar(&b.port, "port", 25900, "first of 20 ports of this machine")
 	flag.StringVar(&b.dir, "dir", "../../bin", "directory on the disk that is to be used")
 	flag.StringVar(&b.synod, "synod", "../../bin/synod", "the program")
+	flag.StringVar(&b.tls, "tls", "both", "whether the loads use TLS: off, on or both")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -51,13 +54,28 @@ func (b *bench) run(ctx context.Context) (err error) {
 	b.etcd, b.tool = filepath.Join(b.dir, "server"), filepath.Join(b.dir, "benchmark")
 	// They have a module file of their own: all else here is built with etcd 3.6.
 	_, err = output(ctx, "go", "build", "-modfile=node/etcd.mod", "-o", b.dir, "tool")
-	if err == nil && b.rounds > 0 {
+	if err == nil && b.rounds > 0 && b.tls != "on" {
+		fmt.Println("without TLS")
 		err = b.compareLoads(ctx)
+	}
+	if err == nil && b.rounds > 0 && b.tls != "off" {
+		fmt.Println("with mutual TLS, for clients and peers")
+		err = b.compareWithTLS(ctx)
 	}
 	if err == nil && b.keys > 0 {
 		err = b.compareLarge(ctx)
 	}
 	return err
+}
+
+func (b *bench) compareWithTLS(ctx context.Context) error {
+	b.certs = filepath.Join(b.dir, "certs")
+	defer func() { b.certs = "" }()
+	if _, err := output(ctx, b.synod, "cert", "cluster", "--dir", b.certs, "--peers",
+		"1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3"); err != nil {
+		return err
+	}
+	return b.compareLoads(ctx)
 }
 
 // The contenders, as they are numbered in pairs.
@@ -67,7 +85,8 @@ const etcd, synod = 0, 1
 func (b *bench) with(ctx context.Context, which int, use func(*servers.Cluster) error) error {
 	c := [...]servers.Contender{etcd: {Name: "etcd", Program: b.etcd},
 		synod: {Name: "synod", Program: b.synod}}[which]
-	x := &servers.Cluster{Contender: c, Dir: filepath.Join(b.dir, c.Name), Port: b.port + 10*which}
+	x := &servers.Cluster{Contender: c, Dir: filepath.Join(b.dir, c.Name), Port: b.port + 10*which,
+		Certs: b.certs}
 	defer os.RemoveAll(x.Dir)
 	defer x.Stop()
 	if err := x.Start(ctx); err != nil {

@@ -3,10 +3,13 @@ package servers
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -15,6 +18,8 @@ import (
 	"go.uber.org/zap"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/synodlab/synod/native/internal/certs"
 )
 
 // Nodes is the size of a cluster.
@@ -35,6 +40,8 @@ type Cluster struct {
 	Links []string
 	// Flags are added to the command line of every node.
 	Flags []string
+	// Certs is a directory of `synod cert cluster`. If it is set, clients and peers use mutual TLS.
+	Certs string
 
 	Processes [Nodes]*exec.Cmd
 	Clients   [Nodes]*clientv3.Client
@@ -72,21 +79,65 @@ func (x *Cluster) arguments(i int, dir string) []string {
 			"--http-listen", x.HTTP(i), "--log-level", "info"}
 	}
 	// Below "error", etcd spends its time on a line for each request that takes 100 ms.
-	return []string{"--data-dir", dir, "--name", number, "--initial-cluster", peers("http://"),
-		"--initial-advertise-peer-urls", "http://" + link(i),
-		"--listen-peer-urls", "http://" + x.Peer(i),
-		"--listen-client-urls", "http://" + x.Endpoint(i),
-		"--advertise-client-urls", "http://" + x.Endpoint(i), "--log-level", "error"}
+	scheme := "http://"
+	if x.Certs != "" {
+		scheme = "https://"
+	}
+	return []string{"--data-dir", dir, "--name", number, "--initial-cluster", peers(scheme),
+		"--initial-advertise-peer-urls", scheme + link(i),
+		"--listen-peer-urls", scheme + x.Peer(i),
+		"--listen-client-urls", scheme + x.Endpoint(i),
+		"--advertise-client-urls", scheme + x.Endpoint(i), "--log-level", "error"}
+}
+
+// tlsFlags are spelled alike for both contenders.
+func (x *Cluster) tlsFlags(i int) (flags []string) {
+	if x.Certs == "" {
+		return nil
+	}
+	own := filepath.Join(x.Certs, "node-"+strconv.Itoa(i+1))
+	for _, prefix := range []string{"--", "--peer-"} {
+		flags = append(flags, prefix+"cert-file", own+".crt", prefix+"key-file", own+".key",
+			prefix+"trusted-ca-file", filepath.Join(x.Certs, "ca.crt"))
+	}
+	return flags
+}
+
+// ClientFlags are those that etcd's tools and synod's need to be let in.
+func (x *Cluster) ClientFlags() []string {
+	if x.Certs == "" {
+		return nil
+	}
+	in := func(name string) string { return filepath.Join(x.Certs, name) }
+	return []string{"--cacert", in("ca.crt"), "--cert", in("client.crt"), "--key", in("client.key")}
+}
+
+// ClientTLS returns the configuration of a client, which is nil without TLS.
+func (x *Cluster) ClientTLS() (*tls.Config, error) {
+	flags := x.ClientFlags()
+	if flags == nil {
+		return nil, nil
+	}
+	keeper, err := certs.Open(certs.Files{CA: flags[1], Cert: flags[3], Key: flags[5]},
+		slog.Default(), nil)
+	if err != nil {
+		return nil, err
+	}
+	return keeper.Client(), nil
 }
 
 // Start starts all nodes and returns when they take writes. Stop must follow, also after an error.
-func (x *Cluster) Start(ctx context.Context) (err error) {
+func (x *Cluster) Start(ctx context.Context) error {
+	secure, err := x.ClientTLS()
+	if err != nil {
+		return err
+	}
 	for i := range Nodes {
 		if err := x.StartNode(ctx, i); err != nil {
 			return err
 		}
 		x.Clients[i], err = clientv3.New(clientv3.Config{Endpoints: []string{x.Endpoint(i)},
-			Logger: zap.NewNop(), MaxCallSendMsgSize: 64 << 20})
+			Logger: zap.NewNop(), MaxCallSendMsgSize: 64 << 20, TLS: secure})
 		if err != nil {
 			return err
 		}
@@ -111,7 +162,8 @@ func (x *Cluster) StartNode(ctx context.Context, i int) error {
 		return err
 	}
 	defer log.Close()
-	p := exec.CommandContext(ctx, x.Program, append(x.arguments(i, data), x.Flags...)...)
+	p := exec.CommandContext(ctx, x.Program,
+		slices.Concat(x.arguments(i, data), x.tlsFlags(i), x.Flags)...)
 	p.Stdout, p.Stderr = log, log
 	x.starting.Lock()
 	defer x.starting.Unlock()

@@ -1,0 +1,173 @@
+package programs
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/bench/internal/servers"
+)
+
+const (
+	synod     = "../../../bin/synod"
+	firstPort = 26100 // of twenty
+	patience  = 2 * time.Minute
+)
+
+type cluster struct {
+	*servers.Cluster
+	t   *testing.T
+	web *http.Client // with the certificate of a client
+}
+
+func startCluster(t *testing.T, c servers.Contender, flags ...string) *cluster {
+	if os.Getenv("SYNOD_SOAK") == "" {
+		t.Skip("`make programs` runs this test")
+	}
+	dir := t.TempDir()
+	x := &cluster{t: t, Cluster: &servers.Cluster{Contender: c, Dir: dir, Port: firstPort,
+		Certs: filepath.Join(dir, "certs"), Flags: flags}}
+	run(t, synod, "cert", "cluster", "--dir", x.Certs, "--peers",
+		"1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3")
+	t.Cleanup(x.Stop)
+	require.NoError(t, x.Start(context.Background()))
+	secure, err := x.ClientTLS()
+	require.NoError(t, err)
+	x.web = &http.Client{Transport: &http.Transport{TLSClientConfig: secure}}
+	return x
+}
+
+func startSynod(t *testing.T, flags ...string) *cluster {
+	return startCluster(t, servers.Contender{Name: "synod", Program: synod}, flags...)
+}
+
+func (x *cluster) file(name string) string { return filepath.Join(x.Certs, name) }
+
+func (x *cluster) endpoints(scheme string) string {
+	return scheme + x.Endpoint(0) + "," + scheme + x.Endpoint(1) + "," + scheme + x.Endpoint(2)
+}
+
+// disturb kills the leader, and then restarts one node after another. It calls progress after each
+// step, which waits until the program under test has got some work done.
+func (x *cluster) disturb(progress func()) {
+	restart := func(i int) {
+		progress()
+		require.NoError(x.t, x.StartNode(context.Background(), i))
+		eventually(x.t, "a node to be ready", func() bool {
+			code, _ := x.ask("GET", "https://"+x.HTTP(i)+"/readyz", "")
+			return code == http.StatusOK
+		})
+		progress()
+	}
+	progress()
+	leader := 0
+	eventually(x.t, "a leader", func() bool {
+		leader = (leader + 1) % servers.Nodes
+		_, metrics := x.ask("GET", "https://"+x.HTTP(leader)+"/metrics", "")
+		return strings.Contains(metrics, "\nsynod_leads 1\n")
+	})
+	x.Kill(leader)
+	restart(leader)
+	for i := range servers.Nodes {
+		require.NoError(x.t, x.Processes[i].Process.Signal(syscall.SIGTERM))
+		require.NoError(x.t, x.Processes[i].Wait())
+		restart(i)
+	}
+}
+
+// ask returns the status and the body of an answer, or 0 if there is none.
+func (x *cluster) ask(method, url, body string) (int, string) {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	r, _ := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
+	r.Header.Set("Content-Type", "application/json")
+	answer, err := x.web.Do(r)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	if err != nil {
+		return 0, err.Error()
+	}
+	return answer.StatusCode, string(text)
+}
+
+func eventually(t *testing.T, what string, is func() bool) {
+	t.Helper()
+	for end := time.Now().Add(patience); !is(); time.Sleep(100 * time.Millisecond) {
+		require.True(t, time.Now().Before(end), "waited in vain for "+what)
+	}
+}
+
+func run(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	out, err := exec.Command(program, args...).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return strings.TrimSpace(string(out))
+}
+
+// background runs a program until the test ends, and shows the end of its log after a failure.
+func background(t *testing.T, c *exec.Cmd, stop os.Signal) {
+	var log bytes.Buffer
+	c.Stdout, c.Stderr, c.WaitDelay = &log, &log, time.Second
+	require.NoError(t, c.Start())
+	t.Cleanup(func() {
+		_ = c.Process.Signal(stop)
+		_ = c.Wait()
+		if t.Failed() {
+			t.Logf("%s:\n%s", c.Path, log.Bytes()[max(log.Len()-8000, 0):])
+		}
+	})
+}
+
+// writers write new names until they are stopped, and remember which were acknowledged.
+type writers struct {
+	t     *testing.T
+	stop  func()
+	mu    sync.Mutex
+	names []string
+}
+
+func startWriters(t *testing.T, write func(name string) bool) *writers {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	w := &writers{t: t, stop: func() { cancel(); running.Wait() }}
+	t.Cleanup(w.stop)
+	for writer := range 4 {
+		running.Go(func() {
+			for i := 0; ctx.Err() == nil; i++ {
+				if name := fmt.Sprintf("w%d-%d", writer, i); write(name) {
+					w.mu.Lock()
+					w.names = append(w.names, name)
+					w.mu.Unlock()
+				}
+				time.Sleep(10 * time.Millisecond)
+			}
+		})
+	}
+	return w
+}
+
+func (w *writers) count() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.names)
+}
+
+func (w *writers) progress() {
+	before := w.count()
+	eventually(w.t, "more writes", func() bool { return w.count() > before+100 })
+}

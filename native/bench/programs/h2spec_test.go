@@ -1,0 +1,75 @@
+package programs
+
+import (
+	"context"
+	"encoding/xml"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/bench/internal/servers"
+)
+
+func TestH2specPassesWhereverItDoesOnEtcd(t *testing.T) {
+	if os.Getenv("SYNOD_SOAK") == "" {
+		t.Skip("`make programs` runs this test")
+	}
+	tools := t.TempDir()
+	run(t, "go", "build", "-modfile=h2spec.mod", "-o", tools, "tool")
+	run(t, "go", "build", "-modfile=../node/etcd.mod", "-o", tools, "go.etcd.io/etcd/server/v3")
+	var passed [2]map[string]bool
+	for i, c := range []servers.Contender{{Name: "etcd", Program: filepath.Join(tools, "server")},
+		{Name: "synod", Program: synod}} {
+		t.Run(c.Name, func(t *testing.T) { passed[i] = h2spec(t, tools, c) })
+	}
+	require.NotEmpty(t, passed[0])
+	for name := range passed[0] {
+		assert.True(t, passed[1][name], name)
+	}
+	t.Logf("etcd passes %d cases, and Synod %d", len(passed[0]), len(passed[1]))
+}
+
+// h2spec returns the cases that a server passes over TLS.
+func h2spec(t *testing.T, tools string, c servers.Contender) map[string]bool {
+	// h2spec has no certificate, and etcd asks for one whenever it has an authority.
+	x := startCluster(t, c, "--trusted-ca-file=")
+	file := x.file("report.xml")
+	args := []string{"--host", "127.0.0.1", "--port", strconv.Itoa(firstPort + servers.Nodes),
+		"--tls", "--insecure", "--path", "/version", "--junit-report", file, "generic", "hpack"}
+	// All but 5.1.2 run. That case opens as many streams as the server allows: 2^32 at etcd.
+	for section := range strings.FieldsSeq("3 4 5.1.1 5.3 5.4 5.5 6 7 8") {
+		args = append(args, "http2/"+section)
+	}
+	for i := range 13 {
+		args = append(args, "http2/5.1/"+strconv.Itoa(i+1))
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	// It exits with an error if any case fails.
+	out, _ := exec.CommandContext(ctx, filepath.Join(tools, "h2spec"), args...).CombinedOutput()
+	text, err := os.ReadFile(file)
+	require.NoError(t, err, "%s", out)
+	var report struct {
+		Cases []struct {
+			Section string     `xml:"package,attr"`
+			Name    string     `xml:"classname,attr"`
+			Faults  []xml.Name `xml:",any"` // a failure, an error, or that it was skipped
+		} `xml:"testsuite>testcase"`
+	}
+	require.NoError(t, xml.Unmarshal(text, &report))
+	passed := map[string]bool{}
+	for _, c := range report.Cases {
+		if name := c.Section + ": " + c.Name; len(c.Faults) == 0 {
+			passed[name] = true
+		} else {
+			t.Log("fails", name)
+		}
+	}
+	return passed
+}

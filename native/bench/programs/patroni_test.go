@@ -1,0 +1,124 @@
+package programs
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/synodlab/synod/native/bench/internal/servers"
+)
+
+const patroniConfig = `scope: demo
+name: pg%[1]d
+restapi: {listen: "%[2]s", connect_address: "%[2]s"}
+etcd3: {hosts: "%[4]s", protocol: https, cacert: %[5]s/ca.crt, username: patroni, password: secret}
+bootstrap:
+  dcs: {ttl: 20, loop_wait: 2, retry_timeout: 8}
+  initdb: [no-sync, auth: trust]
+postgresql:
+  listen: "%[3]s"
+  connect_address: "%[3]s"
+  data_dir: %[5]s/pg%[1]d
+  pgpass: %[5]s/pgpass%[1]d
+  bin_dir: %[6]s
+  parameters: {unix_socket_directories: %[5]s}
+  authentication:
+    superuser: {username: postgres}
+    replication: {username: replicator, password: secret}
+`
+
+func TestPatroniFailsOverOnlyWhenItsPrimaryFails(t *testing.T) {
+	x := startSynod(t, "--client-cert-auth=false", "--list-without-login")
+	x.addUsers()
+	binaries, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
+	require.NotEmpty(t, binaries, "PostgreSQL is missing")
+	bin, dir := binaries[len(binaries)-1], openDirectory(t)
+	run(t, "install", "-m", "644", x.file("ca.crt"), dir)
+	api := func(i int) string { return servers.Address(firstPort + 10 + i) }
+	is := func(i int, role string) bool {
+		code, _ := x.ask("GET", "http://"+api(i)+"/"+role, "")
+		return code == http.StatusOK
+	}
+	query := func(i int, sql string) string {
+		return run(t, bin+"/psql", "-h", "127.0.0.1", "-p", strconv.Itoa(firstPort+12+i), "-U",
+			"postgres", "-Atqc", sql)
+	}
+	var agents [2]*exec.Cmd
+	for i, role := range []string{"primary", "replica"} {
+		config := filepath.Join(dir, role+".yaml")
+		require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, patroniConfig, i, api(i),
+			servers.Address(firstPort+12+i), x.endpoints(""), dir, bin), 0o644))
+		agents[i] = unprivileged(t, exec.Command("patroni", config))
+		agents[i].Dir = dir
+		background(t, agents[i], syscall.SIGTERM)
+		eventually(t, "the "+role, func() bool { return is(i, role) })
+	}
+
+	query(0, "create table written (n serial)")
+	rows := 0
+	x.disturb(func() {
+		// Together, the steps take longer than the lease of the primary.
+		for end := time.Now().Add(4 * time.Second); time.Now().Before(end); rows++ {
+			query(0, "insert into written default values") // it fails at a demoted primary
+			time.Sleep(200 * time.Millisecond)
+		}
+	})
+	require.True(t, is(0, "primary") && is(1, "replica"))
+	require.Equal(t, "1", query(0, "select timeline_id from pg_control_checkpoint()"))
+
+	// Patroni cannot give up its lease, so that has to expire.
+	require.NoError(t, agents[0].Process.Kill())
+	stop := unprivileged(t, exec.Command(bin+"/pg_ctl", "stop", "-D", dir+"/pg0"))
+	require.NoError(t, stop.Run())
+	eventually(t, "the failover", func() bool { return is(1, "primary") })
+	require.Equal(t, strconv.Itoa(rows), query(1, "select count(*) from written"))
+}
+
+func (x *cluster) addUsers() {
+	c, ctx := x.Clients[0], x.t.Context()
+	must := func(_ any, err error) { require.NoError(x.t, err) }
+	eventually(x.t, "all nodes to allow users", func() bool {
+		_, err := c.RoleAdd(ctx, "root")
+		return err == nil
+	})
+	must(c.RoleAdd(ctx, "patroni"))
+	must(c.RoleGrantPermission(ctx, "patroni", "/service/", clientv3.GetPrefixRangeEnd("/service/"),
+		clientv3.PermissionType(clientv3.PermReadWrite)))
+	for _, name := range []string{"root", "patroni"} {
+		must(c.UserAdd(ctx, name, "secret"))
+		must(c.UserGrantRole(ctx, name, name))
+	}
+	must(c.AuthEnable(ctx))
+}
+
+// openDirectory returns a temporary directory that another user can write.
+func openDirectory(t *testing.T) string {
+	dir, err := os.MkdirTemp("", "patroni")
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	require.NoError(t, os.Chmod(dir, 0o777))
+	return dir
+}
+
+// unprivileged has a command run as the user postgres if this is root, whom PostgreSQL refuses.
+func unprivileged(t *testing.T, c *exec.Cmd) *exec.Cmd {
+	if os.Getuid() == 0 {
+		u, err := user.Lookup("postgres")
+		require.NoError(t, err)
+		uid, _ := strconv.Atoi(u.Uid)
+		gid, _ := strconv.Atoi(u.Gid)
+		c.SysProcAttr = &syscall.SysProcAttr{
+			Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}
+	}
+	return c
+}
