@@ -414,6 +414,7 @@ func (l *loop) report() {
 	if l.replica.IsOpen() {
 		l.shareCondition(all)
 		l.tellExcluded()
+		l.fillForRepair()
 		l.peers.UpdateWitness(l.machine.Summary.Memo, l.storage.Genesis, l.receiveFromWitness)
 	}
 	s := l.reporter.Report(all)

@@ -7,6 +7,7 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 	"github.com/synodlab/synod/native/internal/rsm/salvage"
+	"github.com/synodlab/synod/native/wire"
 )
 
 // While a node is being salvaged, its replica is not open. So clients and probes see a node that is
@@ -63,6 +64,17 @@ func (l *loop) advanceSalvage(b *batch) {
 	}
 	l.salvage.Work(salvage.Peers{Up: l.peers.Connected(), Current: l.peers.Current})
 	l.wakeAt = now + salvage.Period
+}
+
+// fillForRepair asks the leader to fill the slots that hold up this node's repair.
+func (l *loop) fillForRepair() {
+	switch to, leader := l.storage.Repair.Awaits(), l.peers.Leader(); {
+	case to == 0 || leader == paxos.NoNode:
+	case leader == l.cfg.Node:
+		l.fill(to)
+	case l.peers.Current.Has(leader):
+		l.peers.Send(leader, wire.Urgent, frame.AppendFill(l.peers.Buf[:0], l.peers.Tag, to))
+	}
 }
 
 // fill has the slots up to a given one chosen, for a peer that may have lost votes in them.
