@@ -45,8 +45,18 @@ func (l *line) parse(text []byte) bool {
 	return p.next() == 0
 }
 
-// set takes in a field. Only a kind of event that is unknown is refused.
+// set takes in a field. It refuses an unknown kind of event, and a fraction where something is
+// counted.
 func (l *line) set(key string, value []byte) bool {
+	switch key {
+	case "event", "at", "id", "cause", "line", "ballot", "vballot", "slot", "round", "slots",
+		"every":
+		var whole bool
+		// A part of a microsecond changes nothing that is drawn.
+		if value, whole = plainNumber(value); value == nil && !whole || !whole && key != "at" {
+			return false
+		}
+	}
 	switch key {
 	case "event":
 		l.number = integer(value, NoNumber)

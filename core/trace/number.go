@@ -1,0 +1,49 @@
+package trace
+
+// plainNumber rewrites a number such as 10.0 or 1e3, as table tools write it, in plain digits. It
+// reports false if it had to drop a fraction, and also returns nil if the number is too large. Any
+// other text comes back unchanged.
+func plainNumber(text []byte) (plain []byte, whole bool) {
+	point, end := -1, 0
+	for ; end < len(text); end++ {
+		if c := text[end]; c == '.' && point < 0 && end > 0 {
+			point = end
+		} else if !isDigit(c) && (c != '-' || end > 0) {
+			break
+		}
+	}
+	exponent := int64(0)
+	if rest := text[end:]; len(rest) > 1 && rest[0]|0x20 == 'e' && end > 0 {
+		if rest = rest[1:]; rest[0] == '+' {
+			rest = rest[1:]
+		}
+		exponent = max(integer(rest, maxDigits+1), -maxDigits)
+	} else if len(rest) > 0 || point < 0 {
+		return text, true
+	}
+	if exponent > maxDigits {
+		return nil, false
+	}
+	fraction := text[end:end]
+	if point >= 0 {
+		fraction, end = text[point+1:end], point
+	}
+	sign := 0
+	if text[0] == '-' {
+		sign = 1
+	}
+	const zeros = "0000000000000000000"
+	digits := append(append(append([]byte(zeros+"0"), text[sign:end]...), fraction...), zeros...)
+	cut := len(zeros) + 1 + end - sign + int(exponent)
+	if integer(digits[:cut], -1) < 0 {
+		return nil, false
+	}
+	whole = true
+	for _, c := range digits[cut:] {
+		whole = whole && c == '0'
+	}
+	return append(text[:sign:sign], digits[:cut]...), whole
+}
+
+// maxDigits is how many digits an int64 has.
+const maxDigits = 19
