@@ -97,6 +97,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the client connections are in use"
           description: Raise the limit of open files, or find the client that leaks connections.
+      - alert: SynodWitnessCannotVote
+        expr: synod_witness_can_vote == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the witness cannot vote, so the cluster stops if either machine does"
+          description: synod status says why. Check the secret, the network, and the limits of the Cloudflare plan.
+      - alert: SynodWritesOnOneDisk
+        expr: synod_single_copy_slots > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} may have the only copy of some acknowledged writes"
+          description: Bring the other machine back, or save a snapshot with etcdctl.
       - alert: SynodManyElections
         expr: increase(etcd_server_leader_changes_seen_total[15m]) > 3
         labels: {severity: warning}

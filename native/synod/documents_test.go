@@ -146,6 +146,7 @@ func TestTheManualListsTheMetricsThatThereAre(t *testing.T) {
 	require.NoError(t, err)
 	// A replica counts only once there is a cluster, peers and clients only when they are there.
 	there := []string{"synod_certificate_expiry_timestamp_seconds",
+		"synod_witness_can_vote", "synod_single_copy_slots",
 		"synod_client_connections", "synod_client_connections_limit",
 		"synod_refused_total", "synod_replica_total", "synod_peer_behind_slots",
 		"synod_snapshot_bytes", "synod_snapshot_timestamp_seconds",

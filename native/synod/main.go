@@ -18,6 +18,7 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/lab"
 	"github.com/synodlab/synod/native/synod/internal/play"
 	"github.com/synodlab/synod/native/synod/internal/serve"
+	"github.com/synodlab/synod/native/synod/internal/witness"
 )
 
 func rootCommand() *cobra.Command {
@@ -50,6 +51,7 @@ the nodes of a cluster. Begin with
 	for _, c := range [...]*cobra.Command{ // these also read a file and the environment
 		cli.RunsNodes(serve.Command()),
 		cli.RunsNodes(play.Command()),
+		cli.RunsNodes(witness.Command()),
 		admin.StatusCommand(),
 		admin.TraceCommand(),
 		admin.MemberCommand(),

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -145,6 +146,9 @@ func TestANodeThatLacksMoreThanTheWitnessKeepsWaitsAndSaysSo(t *testing.T) {
 		})
 	}
 	writers.Wait()
+	c.eventually("node 1 to say that it has the only copy", func() bool {
+		return strings.Contains(c.page(1, "/healthz"), "may be on this disk alone")
+	})
 	u := c.usage()
 	t.Logf("after 128 MiB: %+v", u)
 	require.Less(t, u.StorageBytes, 70<<20)
@@ -253,4 +257,67 @@ func TestAWitnessSleepsOnOpenConnectionsAndWakes(t *testing.T) {
 	out, _, code = run(t, "trace", "--endpoint", c.places[0].client, "--out", c.dir+"/trace")
 	require.Zero(t, code, out)
 	t.Logf("after %d writes: %+v; workerd took %v", writes, c.usage(), c.killWorkerd())
+}
+
+func TestTheCommandIsAWitnessOverTLSAndItsAbsenceShows(t *testing.T) {
+	t.Parallel()
+	c := newCertified(t)
+	secret, at := filepath.Join(c.dir, "secret"), c.places[2].peer
+	require.NoError(t, os.WriteFile(secret, []byte(witnessSecret), 0o600))
+	startWitness := func() {
+		p := &process{log: new(buffer), ended: make(chan error, 1)}
+		p.cmd = synod(context.Background(), "witness", "--data-dir", c.data(3), "--listen", at,
+			"--witness-secret-file", secret, "--cert-file", c.file("node-3.crt"),
+			"--key-file", c.file("node-3.key"))
+		p.cmd.Stderr = p.log
+		require.NoError(t, p.cmd.Start())
+		go func() { p.ended <- p.cmd.Wait() }()
+		c.nodes[2] = p
+	}
+	start := func(number int) {
+		c.start(number, append(c.with(fmt.Sprint("node-", number)), "--election", "400ms",
+			"--peers", "1="+c.places[0].peer+",2="+c.places[1].peer,
+			"--witness-secret-file", secret)...)
+	}
+	shows := func(metric string) {
+		c.eventually(metric, func() bool { return strings.Contains(c.page(1, "/metrics"), metric) })
+	}
+	startWitness()
+	start(1)
+	start(2)
+	put(t, c.client(1), "founded", "")
+	c.eventually("the witness to be added", func() bool {
+		run(t, "member", "add", "3", "--witness", "wss://"+at+"/test", "--endpoint",
+			c.places[0].client, "--cacert", c.file("ca.crt"), "--cert", c.file("client.crt"),
+			"--key", c.file("client.key"), "--wait", "10s")
+		return strings.Contains(c.page(1, "/metrics"), "\nsynod_era 2\n")
+	})
+	shows("\nsynod_witness_can_vote 1\n")
+	put(t, c.client(2), "k", "known to both")
+	c.kill(3)
+	shows("\nsynod_witness_can_vote 0\n")
+	startWitness()
+
+	// Only the storage of the witness brings this write to the other node.
+	c.kill(2)
+	put(t, c.client(1), "k", "v")
+	c.kill(3)
+	c.kill(1)
+	startWitness()
+	start(2)
+	client := c.client(2)
+	again(t, func(ctx context.Context) error {
+		got, err := client.Get(ctx, "k")
+		require.True(t, err != nil || string(got.Kvs[0].Value) == "v")
+		return err
+	})
+
+	put(t, client, "k", "unknown to node 1")
+	c.kill(3)
+	require.NoError(t, os.RemoveAll(c.data(3)))
+	startWitness()
+	c.eventually("node 2 to say that it has the only copy", func() bool {
+		return strings.Contains(c.page(2, "/healthz"), "may be on this disk alone") &&
+			!strings.Contains(c.page(2, "/metrics"), "\nsynod_single_copy_slots 0\n")
+	})
 }

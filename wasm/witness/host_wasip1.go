@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/witness"
 )
 
 // hostNext finds the first row from a key on, and returns its size, 0 if there is none. hostTake
@@ -52,8 +53,8 @@ const collectBytes = 8 << 20
 var (
 	request     []byte
 	uncollected int
-	self        = object{table: new(hostTable), random: func() uint64 { return hostRandom() },
-		send: func(b []byte) { hostSend(&b[0], int32(len(b))) }}
+	self        = witness.New(new(hostTable), func() uint64 { return hostRandom() },
+		func(b []byte) { hostSend(&b[0], int32(len(b))) })
 )
 
 // reserve returns the place for the next request.

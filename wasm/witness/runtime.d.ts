@@ -15,12 +15,17 @@ interface ObjectState {
   acceptWebSocket(socket: WebSocket): void;
 }
 
+interface Namespace {
+  jurisdiction(name: string): Namespace;
+  idFromName(name: string): object;
+  get(id: object, options: object): { fetch(request: Request): Promise<Response> };
+}
+
 interface Env {
+  WITNESS: Namespace;
   WITNESS_SECRET?: string | null;
-  WITNESS: {
-    idFromName(name: string): object;
-    get(id: object): { fetch(request: Request): Promise<Response> };
-  };
+  WITNESS_LOCATION_HINT?: string;
+  WITNESS_JURISDICTION?: string;
 }
 
 interface SubtleCrypto {

@@ -1,4 +1,4 @@
-// A Worker whose Durable Objects are witnesses, one for each path. Paxos is in object.go.
+// A Worker whose Durable Objects are witnesses, one for each path. Paxos is in core/witness.
 import { Reactor } from "./reactor.mjs";
 
 const MIN_SECRET_LENGTH = 16;
@@ -30,7 +30,10 @@ export default {
     if (!/^[\w.-]{1,64}$/.test(name)) {
       return refusal(404, "the path must be a name of 1 to 64 letters, digits, . _ or -");
     }
-    return env.WITNESS.get(env.WITNESS.idFromName(name)).fetch(request);
+    const { WITNESS, WITNESS_JURISDICTION: jurisdiction, WITNESS_LOCATION_HINT: hint } = env;
+    const objects = jurisdiction ? WITNESS.jurisdiction(jurisdiction) : WITNESS;
+    const placement = hint ? { locationHint: hint } : {};
+    return objects.get(objects.idFromName(name), placement).fetch(request);
   },
 };
 

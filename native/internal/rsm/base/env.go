@@ -70,6 +70,8 @@ type WitnessLink interface {
 	// Connect keeps the connection open in the background until stop is called.
 	Connect() (stop func())
 	Send(msg []byte)
+	SendUrgent(msg []byte)
+	Backlog() wire.Backlog
 	Status() (disk [16]byte, err error)
 }
 

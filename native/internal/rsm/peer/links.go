@@ -29,6 +29,9 @@ type linkLoad struct {
 func (p *Peers) MeasureLinks() {
 	for i := range p.links {
 		b := p.Network.Backlog(uint8(i))
+		if w := p.witness; w.link != nil && int(w.node) == i {
+			b = w.link.Backlog()
+		}
 		now := linkLoad{rate: digits(uint64(b.PerSecond)),
 			queued: b.Bytes / queuedStep * queuedStep}
 		known := &p.links[i]

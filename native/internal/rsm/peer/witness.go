@@ -2,8 +2,11 @@ package peer
 
 import (
 	"cmp"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/binary"
 	"fmt"
+	"net/url"
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -31,7 +34,31 @@ type witness struct {
 // WitnessConfig returns how the witness at url is reached.
 func WitnessConfig(c *base.Config, url string, g *paxos.Genesis) wire.WitnessConfig {
 	head := g.AppendTo(binary.LittleEndian.AppendUint64(nil, uint64(c.Election)))
-	return wire.WitnessConfig{URL: url, Secret: c.WitnessSecret, Head: head}
+	return wire.WitnessConfig{URL: url, Secret: c.WitnessSecret, Head: head,
+		TLS: witnessTLS(c.PeerTLS, url)}
+}
+
+// witnessTLS accepts a certificate for the witness's host from a public authority, as Cloudflare's
+// is, or from that of the cluster.
+func witnessTLS(peers *tls.Config, address string) *tls.Config {
+	target, err := url.Parse(address)
+	if err != nil || peers == nil || peers.VerifyConnection == nil {
+		return nil
+	}
+	return &tls.Config{MinVersion: peers.MinVersion, InsecureSkipVerify: true, // verified below
+		VerifyConnection: func(c tls.ConnectionState) error {
+			leaf, between := c.PeerCertificates[0], x509.NewCertPool()
+			if err := leaf.VerifyHostname(target.Hostname()); err != nil {
+				return err
+			}
+			for _, cert := range c.PeerCertificates[1:] {
+				between.AddCert(cert)
+			}
+			if _, err := leaf.Verify(x509.VerifyOptions{Intermediates: between}); err == nil {
+				return nil
+			}
+			return peers.VerifyConnection(c)
+		}}
 }
 
 // WitnessVoter returns node id as a witness that votes or soon will; its life is 0 if it is none.
@@ -91,9 +118,30 @@ func (p *Peers) UpdateWitness(memo string, g *paxos.Genesis, receive Receiver) {
 	}
 }
 
+// SingleCopies returns how many chosen slots may be on this node's disk alone, because the other
+// machine lacks them and the witness has forgotten them.
+func (p *Peers) SingleCopies() paxos.Slot {
+	w := p.witness
+	if w.node == 0 || w.voter.Load().Life == 0 {
+		return 0
+	}
+	members, forgotten := p.Replica.Members(), paxos.Slot(max(w.firstKept.Load(), 1)-1)
+	other := (members.Voters() &^ members.Witnesses()).Without(p.Config.Node).Next(0)
+	if other == paxos.NoNode {
+		return 0
+	}
+	if w.disk.IsWitness() && w.disk != w.voter.Load().Disk && !p.Connected().Has(other) {
+		forgotten = paxos.Forever // its storage is gone
+	}
+	last := min(forgotten, p.Replica.Prefix())
+	return last - min(p.Known.Nodes[other].Prefix, last)
+}
+
 func (p *Peers) witnessTrouble(w *witness, err error) string {
 	voter, lacks := w.voter.Load(), uint64(p.Replica.Prefix())+1
 	switch kept := w.firstKept.Load(); {
+	case wire.WitnessRefused(err):
+		return fmt.Sprintf("witness %d cannot vote: %v", w.node, err)
 	case err != nil:
 		return fmt.Sprintf("witness %d is not reached: %v", w.node, err)
 	case voter.Life != 0 && w.disk.IsWitness() && w.disk != voter.Disk:
@@ -139,7 +187,12 @@ func (p *Peers) SendWitness(m *paxos.Message) {
 		return // the next message tells it as well, and each costs a write there
 	}
 	p.Buf = paxos.AppendMessage(p.Buf[:0], m)
-	p.witness.link.Send(p.Buf)
+	// Prepare and Fetch are small too, but their answers would hold up those to heartbeats.
+	if m.Kind == paxos.Beat || m.Kind == paxos.Read {
+		p.witness.link.SendUrgent(p.Buf)
+	} else {
+		p.witness.link.Send(p.Buf)
+	}
 }
 
 // describe fills in what is known of the witness as a member.

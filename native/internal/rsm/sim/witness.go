@@ -48,7 +48,7 @@ type witnessLink struct {
 	p         *Process
 	cfg       wire.WitnessConfig
 	connected bool
-	arrival   [2]time.Duration // of the last request, and of the last answer
+	arrival   [2][2]time.Duration // by lane: of the last request, and of the last answer
 }
 
 // NewWitness implements base.Env.
@@ -70,20 +70,25 @@ func (l *witnessLink) Status() ([16]byte, error) {
 	return [16]byte{}, errors.New("the link is cut")
 }
 
-// travel returns how long the next request (0) or answer (1) takes. Both keep their order.
-func (l *witnessLink) travel(direction int) time.Duration {
+// travel returns how long the next request (0) or answer (1) takes. Each lane keeps its order.
+func (l *witnessLink) travel(lane wire.Lane, direction int) time.Duration {
 	w := l.p.w
-	l.arrival[direction] = max(l.arrival[direction], w.now+w.delay(l.p.ID(), witnessID))
-	return l.arrival[direction] - w.now
+	at := &l.arrival[lane][direction]
+	*at = max(*at, w.now+w.delay(l.p.ID(), witnessID))
+	return *at - w.now
 }
 
-func (l *witnessLink) Send(msg []byte) {
+func (l *witnessLink) Backlog() wire.Backlog { return wire.Backlog{} }
+func (l *witnessLink) Send(msg []byte)       { l.send(wire.Bulk, msg) }
+func (l *witnessLink) SendUrgent(msg []byte) { l.send(wire.Urgent, msg) }
+
+func (l *witnessLink) send(lane wire.Lane, msg []byte) {
 	w, x := l.p.w, l.p.w.witness
 	if !l.connected || w.apart(l.p.ID(), witnessID) {
 		return
 	}
 	msg = bytes.Clone(msg)
-	w.After(l.travel(0), func() {
+	w.After(l.travel(lane, 0), func() {
 		limits := w.Plan.Limits
 		var m paxos.Message
 		_, err := paxos.DecodeMessage(msg, &m, make([]paxos.Entry, limits.BatchEntries))
@@ -97,7 +102,7 @@ func (l *witnessLink) Send(msg []byte) {
 		election := paxos.Time(binary.LittleEndian.Uint64(l.cfg.Head))
 		x.core.Step(paxos.Time(w.now), election, &m, func(answer *paxos.Message) {
 			b := paxos.AppendMessage(nil, answer)
-			w.schedule(l.p, l.travel(1), func() {
+			w.schedule(l.p, l.travel(lane, 1), func() {
 				if l.connected {
 					l.cfg.Receive(x.disk, b)
 				}

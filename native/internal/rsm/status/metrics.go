@@ -115,6 +115,10 @@ var (
 	behindDesc = Describe("peer_behind_slots",
 		"Slots that this node knows to be chosen, and a connected peer did not at its last "+
 			"heartbeat. Ask the leader.", "peer")
+	witnessDesc = Describe("witness_can_vote",
+		"1 if this node reaches the witness, and its storage takes writes. Absent without one.")
+	singleDesc = Describe("single_copy_slots",
+		"Chosen slots that may be on this disk alone, in a cluster with a witness.")
 	eraDesc = Describe("era",
 		"Number of the newest configuration. It rises with each change of the members.")
 	votesDesc = Describe("votes", "1 if this node votes, 0 if it only learns.")
@@ -170,6 +174,9 @@ func (m *Metrics) collectReplica(out Sink) {
 	for i := range s.Members {
 		if m := &s.Members[i]; m.Node != s.Node && m.Up && m.Behind >= 0 {
 			out.Gauge(behindDesc, float64(m.Behind), strconv.Itoa(int(m.Node)))
+		} else if m.Witness {
+			out.Flag(witnessDesc, m.Up)
+			out.Gauge(singleDesc, float64(s.SingleCopies))
 		}
 	}
 	out.Gauge(otherDesc, float64(s.OtherStores.Len()))

@@ -40,6 +40,7 @@ type Status struct {
 	Troubles                 []string
 	Behind, Stalled, Full    bool
 	Removed                  bool
+	SingleCopies             paxos.Slot    // that neither the other machine nor the witness has
 	Crowded                  bool          // no further client can connect; set by package web
 	Excluded                 paxos.NodeSet // removed nodes that are still connected
 	Term                     uint64
@@ -147,6 +148,7 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	r.mu.Lock()
 	r.last.Members, r.last.Troubles, r.last.LogBytes = members, troubles, r.storage.Journal.Bytes()
 	r.last.OtherStores, r.last.WrongStores = r.copies.Other(), r.copies.Wrong()
+	r.last.SingleCopies = r.singleCopies()
 	r.last.Excluded = r.peers.Excluded & r.peers.Connected()
 	s := r.last
 	r.mu.Unlock()
@@ -183,6 +185,10 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 	if text := r.peers.WitnessTrouble(); text != "" {
 		out = append(out, text)
 	}
+	if r.singleCopies() > 0 {
+		out = append(out, "acknowledged writes may be on this disk alone: the other machine lacks "+
+			"them, and the witness no longer has them. Bring that machine back, or save a snapshot")
+	}
 	for _, id := range r.peers.Unlocated() {
 		out = append(out, "node "+strconv.Itoa(int(id))+": no address is known; --peers says it")
 	}
@@ -203,6 +209,13 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 		}
 	}
 	return out
+}
+
+func (r *Reporter) singleCopies() paxos.Slot {
+	if !r.replica.IsOpen() {
+		return 0
+	}
+	return r.peers.SingleCopies()
 }
 
 // appendLine appends the status as one line of the feed, without its end.

@@ -76,8 +76,8 @@ func (k *Repair) Trouble() string {
 	return ""
 }
 
-// Awaits returns the slot that must be chosen before the repair can end, or 0. A vote that was never
-// chosen may lie far ahead, and an idle cluster would never get there.
+// Awaits returns the slot that must be chosen before the repair can end, or 0. A vote that was
+// never chosen may lie far ahead, and an idle cluster would never get there.
 func (k *Repair) Awaits() paxos.Slot {
 	s, j := k.s, k.s.Journal
 	if !k.Active.Load() || k.salvaging || !k.written || j.rollDue ||

@@ -15,7 +15,8 @@ func RunsNodes(c *cobra.Command) *cobra.Command {
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		return Failed(fmt.Errorf("`%s` does not run on Windows: a node's directory is not synced "+
 			"here, so a power cut could make it forget a vote. Use the program for Linux, in "+
-			"WSL 2 or a container. All commands but `serve` and `play` work here", c.CommandPath()))
+			"WSL 2 or a container. Only `serve`, `play` and `witness` do not work here",
+			c.CommandPath()))
 	}
 	return c
 }

@@ -1,5 +1,5 @@
-// Command witness is the program in the Durable Object of worker.mjs: a paxos.Witness, built as a
-// WASI reactor. JavaScript hands it bytes, and lends it a table and a socket.
+// Package witness puts a paxos.Witness behind the requests of nodes. The Durable Object of
+// wasm/witness and `synod witness` both run it, and lend it a table and a socket.
 //
 // Each WebSocket message stands by itself, since the object may have slept or been wiped since the
 // one before. Numbers are little-endian; genesis and messages are those of package paxos.
@@ -8,7 +8,7 @@
 //	answer    version 1 (1), name of the storage (16), a message; none if the request had none
 //	row 0     version 1 (1), name of the storage (16), id of the cluster (16)
 //	row s+1   row s of paxos.WitnessStorage
-package main
+package witness
 
 import (
 	"encoding/binary"
@@ -37,8 +37,8 @@ var (
 	errStorage = errors.New("the storage of this witness is damaged, or of a newer version")
 )
 
-// object is the witness of the first cluster that asked it.
-type object struct {
+// An Object is the witness of the first cluster that asked it.
+type Object struct {
 	table    paxos.WitnessStorage
 	send     func(answer []byte)
 	random   func() uint64
@@ -48,12 +48,15 @@ type object struct {
 	answer   []byte
 }
 
-// A reactor has no main loop.
-func main() {}
+// New returns the object that a table holds. It lends each answer to send, which must hold it back
+// until all that the same Step has put into the table is durable.
+func New(table paxos.WitnessStorage, random func() uint64, send func(answer []byte)) *Object {
+	return &Object{table: table, random: random, send: send}
+}
 
 // Step answers a request. After an error the object is of no use, and neither what it wrote nor
 // what it sent during this call may last.
-func (o *object) Step(now paxos.Time, b []byte) error {
+func (o *Object) Step(now paxos.Time, b []byte) error {
 	if len(b) < 9 || b[0] != version {
 		return errRequest
 	}
@@ -68,6 +71,8 @@ func (o *object) Step(now paxos.Time, b []byte) error {
 	}
 	head := o.identity[:answerHeadBytes]
 	if b = b[9+n:]; len(b) == 0 {
+		// This is a probe. It writes, because storage that refuses that cannot vote either.
+		o.table.Put(0, o.identity)
 		o.send(head)
 	}
 	for ; len(b) > 0; b = b[n:] {
@@ -84,7 +89,7 @@ func (o *object) Step(now paxos.Time, b []byte) error {
 }
 
 // open sees that the storage is that of this cluster, and reads it unless that is done.
-func (o *object) open(g *paxos.Genesis) (err error) {
+func (o *Object) open(g *paxos.Genesis) (err error) {
 	l, id := g.Limits, g.ID()
 	if 4*l.WindowBytes > keepBytes || l.EntryBytes > maxEntryBytes || l.Window > maxWindow {
 		return errLimits
@@ -106,16 +111,19 @@ func (o *object) open(g *paxos.Genesis) (err error) {
 	}
 	if o.witness == nil {
 		o.arena = make([]paxos.Entry, l.BatchEntries)
-		o.witness, err = paxos.OpenWitness(l, keepBytes, o)
+		o.witness, err = paxos.OpenWitness(l, keepBytes, votes{o.table})
 	}
 	return err
 }
 
+// votes is the table without its first row.
+type votes struct{ table paxos.WitnessStorage }
+
 // Next implements paxos.WitnessStorage.
-func (o *object) Next(s paxos.Slot) (paxos.Slot, []byte) {
+func (o votes) Next(s paxos.Slot) (paxos.Slot, []byte) {
 	at, row := o.table.Next(s + 1)
 	return at - 1, row
 }
 
 // Put implements paxos.WitnessStorage.
-func (o *object) Put(s paxos.Slot, row []byte) { o.table.Put(s+1, row) }
+func (o votes) Put(s paxos.Slot, row []byte) { o.table.Put(s+1, row) }

@@ -1,4 +1,4 @@
-package main
+package witness
 
 import (
 	"fmt"
@@ -29,7 +29,7 @@ func TestAReleasedWitnessKeepsItsPromiseAndItsVotes(t *testing.T) {
 	g.Founders[1][0], g.Founders[2][0] = 1, 2
 	// ask sends a message from node 2, and returns the kind of the answer and the votes in it.
 	ask := func(m paxos.Message) (kind paxos.Kind, votes []string) {
-		o := object{table: rows, send: func(b []byte) {
+		o := Object{table: rows, send: func(b []byte) {
 			require.Equal(t, paxos.WitnessDisk(77), paxos.DiskID(b[1:]))
 			var answer paxos.Message
 			_, err := paxos.DecodeMessage(b[answerHeadBytes:], &answer, make([]paxos.Entry, 8))

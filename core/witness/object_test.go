@@ -1,4 +1,4 @@
-package main
+package witness
 
 import (
 	"slices"
@@ -24,7 +24,7 @@ func (t table) Put(s paxos.Slot, row []byte) { t[s] = slices.Clone(row) }
 
 // ask has a new object answer, as after a sleep.
 func (t table) ask(random uint64, b []byte) (answer []byte, err error) {
-	o := object{table: t, random: func() uint64 { return random },
+	o := Object{table: t, random: func() uint64 { return random },
 		send: func(b []byte) { answer = b }}
 	err = o.Step(0, b)
 	return answer, err
@@ -69,4 +69,23 @@ func FuzzStorageOpensAfterAnyMessages(f *testing.F) {
 		_, err := rows.ask(0, requestOf("a", 8))
 		require.NoError(t, err)
 	})
+}
+
+type counted struct {
+	table
+	puts int
+}
+
+func (c *counted) Put(s paxos.Slot, row []byte) {
+	c.puts++
+	c.table.Put(s, row)
+}
+
+func TestEveryProbeWritesOneRow(t *testing.T) {
+	rows := &counted{table: table{}}
+	o := New(rows, func() uint64 { return 1 }, func([]byte) {})
+	require.NoError(t, o.Step(0, requestOf("a", 8)))
+	rows.puts = 0
+	require.NoError(t, o.Step(0, requestOf("a", 8)))
+	require.Equal(t, 1, rows.puts)
 }
