@@ -65,7 +65,8 @@ test:
 ## site: write the page as static files to bin/site; PUBLIC_URL sets the base of its links
 PUBLIC_URL ?=
 site: bin/page.zip
-	go run ./playground/bundle -page $< -out bin/site -public-url '$(PUBLIC_URL)'
+	go run ./playground/bundle -page $< -out bin/site -public-url '$(PUBLIC_URL)' \
+	  -edge-url '$(EDGE_URL)'
 
 ## page: rebuild the page that `go install` and `go run` embed; do this before you publish
 page:
@@ -102,7 +103,7 @@ npm:
 
 ## bench-npm: measure the npm package's size, and its CPU time and memory in Node
 bench-npm:
-	go test -run '^$$' -bench Package -benchtime 1x ./wasm/npm
+	go test -run '^$$' -bench 'Package|Replicated' -benchtime 1x ./wasm/npm
 
 ## systems: build the command for Windows and macOS, in bin/systems
 systems: bin/overlay.json
@@ -236,7 +237,8 @@ bin/pgo-$(PGO):
 	@mkdir -p bin && rm -f bin/pgo-* && touch $@
 
 wasm/edge/build/app.wasm: $(core) $(call go_in,wasm/edge) wasm/edge/welcome.txt \
-		$(call all_in,wasm/edge/src playground/lessons) wasm/edge/node_modules/.package-lock.json
+		$(call all_in,wasm/edge/src playground/lessons playground/links wasm/internal) \
+		wasm/edge/node_modules/.package-lock.json
 	go -C wasm/edge run ./pack -o build
 
 %/node_modules/.package-lock.json: %/package-lock.json

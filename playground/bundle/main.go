@@ -32,6 +32,7 @@ func main() {
 	page := flag.String("page", "", "archive to make the directory of, in place of the sources")
 	released := flag.String("check", "", "only tell whether this archive is of the present sources")
 	public := flag.String("public-url", "", "where shared links begin, if not at the page")
+	edge := flag.String("edge-url", "", "address of the edge Worker that draws previews of links")
 	flag.StringVar(&packedIn, "packed", "", "directory that keeps packed files for the next time")
 	tests := flag.String("tests", "", "bundle the tests of this directory instead, for node")
 	flag.Parse()
@@ -44,10 +45,10 @@ func main() {
 		exit(buildArchive(*archive, *source, *wasm, *library))
 	case *page != "":
 		exit(unpackArchive(*page, *out))
-		exit(finishSite(*out, *public))
+		exit(finishSite(*out, *public, *edge))
 	default:
 		exit(build(*source, *wasm, *library, *out))
-		exit(finishSite(*out, *public))
+		exit(finishSite(*out, *public, *edge))
 	}
 }
 

@@ -71,11 +71,15 @@ func unpackArchive(archive, out string) error {
 }
 
 // finishSite makes a static site of the files in out: it can be installed, works without a network,
-// and lies packed beside itself. Its links begin at public, if that is given.
-func finishSite(out, public string) error {
+// and lies packed beside itself. Its links begin at public, and their previews at edge, if those
+// are given.
+func finishSite(out, public, edge string) error {
 	head := "<link rel=\"manifest\" href=\"" + manifestFile + "\">\n"
 	if public != "" {
 		head += "<meta name=\"public-url\" content=\"" + html.EscapeString(public) + "\">\n"
+	}
+	if edge != "" {
+		head += "<meta name=\"edge-url\" content=\"" + html.EscapeString(edge) + "\">\n"
 	}
 	if err := writeJSON(filepath.Join(out, manifestFile), manifest); err != nil {
 		return err

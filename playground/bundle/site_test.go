@@ -27,7 +27,7 @@ func TestASiteNamesOneVersionOfAllItsFiles(t *testing.T) {
 		require.NoError(t, err)
 		_, err = stampIndex(dir, head)
 		require.NoError(t, err)
-		require.NoError(t, finishSite(dir, public))
+		require.NoError(t, finishSite(dir, public, ""))
 		text, err := os.ReadFile(filepath.Join(dir, indexFile))
 		require.NoError(t, err)
 		list, err := os.ReadFile(filepath.Join(dir, offlineScript))

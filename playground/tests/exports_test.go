@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -51,6 +52,16 @@ func TestARunLeavesInManyFormats(t *testing.T) {
 	p.said("Paste it into your HTML")
 	require.Regexp(t, `^<iframe src="`+address+`/#s=[^"<>]*&#38;at=3[^"<>]*" `+
 		`title="Say &#34;red&#34;; &#60;b&#62;#1&#60;/b&#62;" [^<>]*></iframe>$`, p.pasted())
+	p.do(`document.head.insertAdjacentHTML("beforeend",
+		'<meta name="edge-url" content="https://edge.test/">')`)
+	p.share("Copy link with a preview")
+	p.said("Chats show it with a picture")
+	preview := p.pasted()
+	require.Regexp(t, `^https://edge\.test/r/s=1\.[^#]*&at=3`, preview)
+	p.share("Copy picture for a README")
+	p.said("Markdown copied")
+	require.Equal(t, `[![Say "red"; \<b\>#1\</b\>](`+strings.Replace(preview, "/r/", "/d/", 1)+
+		".svg)]("+preview+")", p.pasted())
 	p.share("Copy as Mermaid")
 	p.said("Mermaid sequence diagram copied")
 	require.Regexp(t, `^sequenceDiagram\s.*n0->>n1: accept\(1, #34;red#59; #35;1 #96;x#96;#34;\)`,

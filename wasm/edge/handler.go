@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/synodlab/synod/core/scenario/address"
+	"github.com/synodlab/synod/playground/links"
 )
 
 // bodyMax is the longest request to /run in bytes: the language's own limit on a text.
@@ -89,7 +89,7 @@ func scenarioOf(r *http.Request) (text string, status int, wrong string) {
 	if kind == jsonType {
 		return linked([]byte(text))
 	}
-	if address.Holds(text) {
+	if links.Holds(text) || links.IsTrace(text) {
 		return unpacked(text)
 	}
 	return text, 0, ""

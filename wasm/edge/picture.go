@@ -12,6 +12,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/playground/links"
 )
 
 const (
@@ -31,16 +32,16 @@ type picture struct {
 
 // pictureOf runs what a link holds. A click on its title leads to target.
 func pictureOf(fragment, target string) (*picture, error) {
-	l, err := resolve(fragment)
+	l, err := links.Read(fragment)
 	if err != nil {
 		return nil, err
 	}
 	from := fromScenario
-	if holdsEvents(fragment) {
+	if l.Events {
 		from = fromEvents
 	}
 	words, detail := reading(l.View.Name)
-	p, err := from(l, words)
+	p, err := from(l.Link, words)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/playground/links"
 )
 
 // policy lets nothing run or load from elsewhere, should a stranger's text ever become markup.
@@ -83,7 +84,7 @@ func (v previews) servePage(w http.ResponseWriter, r *http.Request, fragment str
 
 func statusOf(err error) int {
 	switch {
-	case errors.Is(err, errUnknown):
+	case errors.Is(err, links.ErrUnknown):
 		return http.StatusNotFound
 	case errors.Is(err, errTooLarge):
 		return http.StatusUnprocessableEntity

@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/playground/links"
 )
 
 // search is how far the searches of one request may go: an isolate has 128 MiB and some seconds.
@@ -50,9 +51,12 @@ func plain(body []byte) string {
 
 // unpacked returns the scenario's text that a link holds.
 func unpacked(packed string) (text string, status int, wrong string) {
-	text, err := link.Decode(packed)
-	if err != nil {
+	target, err := links.Read(packed)
+	switch {
+	case target.Events || links.IsTrace(packed):
+		return "", http.StatusBadRequest, "a trace cannot be run; /d/ and /r/ draw its link"
+	case err != nil:
 		return "", http.StatusBadRequest, err.Error()
 	}
-	return text, 0, ""
+	return target.Text, 0, ""
 }

@@ -19,9 +19,10 @@ export class Instance {
   private wasi: Wasi;
 
   /** For a page's main thread, on which Chromium makes no instance of over 8 MiB at once. */
-  static async start(module: WebAssembly.Module): Promise<Instance> {
+  static async start(module: WebAssembly.Module, more?: WebAssembly.Imports): Promise<Instance> {
     const system = wasi();
-    return new Instance(module, system, await WebAssembly.instantiate(module, system.imports));
+    const made = await WebAssembly.instantiate(module, { ...system.imports, ...more });
+    return new Instance(module, system, made);
   }
 
   constructor(

@@ -4,6 +4,7 @@ import { html, render, svg } from "lit-html";
 import encodeQR from "qr";
 import type { App } from "../app";
 import { crc32 } from "../engine/link";
+import { edgeBase } from "../state/screens";
 import { copy, reach } from "../ui/clipboard";
 import { download, nameOf, save } from "../ui/download";
 import { icon } from "../ui/icons";
@@ -14,6 +15,8 @@ const MOST_SIDE = 16_000;
 const MOST_PIXELS = 64_000_000;
 /** A code that holds more is too fine for the camera of a phone. */
 const MOST_IN_QR = 1200;
+/** Cloudflare takes addresses of 16 KB. */
+const MOST_AT_EDGE = 16_000;
 
 /** Opens the menu of all that the shown run can become, below a button. */
 export function openShare(app: App, button: HTMLElement): void {
@@ -24,6 +27,11 @@ export function openShare(app: App, button: HTMLElement): void {
     ["Save as PNG", () => attempt(app, savePNG)],
     ["Copy as Mermaid", () => attempt(app, copyMermaid)],
   ];
+  if (source !== "cluster" && edgeBase())
+    items.unshift(
+      ["Copy link with a preview", () => attempt(app, copyPreview)],
+      ["Copy picture for a README", () => attempt(app, copyMarkdown)],
+    );
   if (source !== "cluster")
     items.unshift(
       ["Copy link", () => app.copyLink()],
@@ -76,6 +84,29 @@ async function give(app: App, text: string, said: string): Promise<void> {
 async function copyFrame(app: App): Promise<void> {
   const said = `Embed code copied. Paste it into your HTML. ${reach(app.address.base)}`;
   await give(app, frame(await linkOf(app), titleOf(app) || "A Synod run"), said.trimEnd());
+}
+
+/** The addresses at which the edge Worker serves a page and a picture of what is shown. */
+async function atEdge(app: App): Promise<{ page: string; picture: string }> {
+  const fragment = (await linkOf(app)).replace(/^[^#]*#/, "");
+  const page = `${edgeBase()}/r/${fragment}`;
+  if (page.length > MOST_AT_EDGE) throw new Error("the run is too large for a preview");
+  return { page, picture: `${edgeBase()}/d/${fragment}.svg` };
+}
+
+async function copyPreview(app: App): Promise<void> {
+  const said = "Link copied. Chats show it with a picture, so the server sees the run.";
+  await give(app, (await atEdge(app)).page, said);
+}
+
+async function copyMarkdown(app: App): Promise<void> {
+  const { page, picture } = await atEdge(app);
+  const title = (titleOf(app) || "A Synod run").replace(/[\\[\]<>`*_&]/g, "\\$&");
+  await give(
+    app,
+    `[![${title}](${picture})](${page})`,
+    "Markdown copied. Paste it into a README.",
+  );
 }
 
 async function copyMermaid(app: App): Promise<void> {

@@ -38,6 +38,12 @@ export function followPlay(): boolean {
   return wanted || showsPlay;
 }
 
+/** The address of the edge Worker that draws this site's links, or "". */
+export function edgeBase(): string {
+  const meta = document.querySelector<HTMLMetaElement>("meta[name=edge-url]");
+  return meta?.content.replace(/\/$/, "") ?? "";
+}
+
 /** What stands before the fragment of every link. */
 export function publicBase(): string {
   const meta = document.querySelector<HTMLMetaElement>("meta[name=public-url]")?.content;

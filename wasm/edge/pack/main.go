@@ -14,6 +14,8 @@ import (
 	"strconv"
 
 	"github.com/evanw/esbuild/pkg/api"
+
+	"github.com/synodlab/synod/wasm/internal/memory"
 )
 
 func main() {
@@ -64,7 +66,7 @@ func compile(file string) (program []byte, pages uint64, err error) {
 	if program, err = os.ReadFile(file); err != nil {
 		return nil, 0, err
 	}
-	if program, pages, err = importMemory(program); err != nil {
+	if program, pages, err = memory.Import(program); err != nil {
 		return nil, 0, err
 	}
 	return program, pages, os.WriteFile(file, program, 0o644)

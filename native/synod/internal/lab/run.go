@@ -35,7 +35,9 @@ fails unexpectedly, 1 if not, and 2 for bad input.
 
 With --svg or --trace only the first run takes place and is printed. Nothing is checked, and the
 exit code is 0 or 2. With --protocol the result of each check is printed in place of the
-expectations, which were written for another protocol.`,
+expectations, which were written for another protocol.
+
+A trace, as a file or a link, has nothing to run. With --svg it is drawn.`,
 		Example: `  synod run K-15
   synod run --svg K-15 > picture.svg
   synod run --trace K-15 | jq .kind
@@ -65,6 +67,9 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 	s, err := read(arg)
 	if err != nil {
 		return cli.BadInput(err)
+	}
+	if s.events {
+		return f.recorded(w, &s)
 	}
 	file, err := s.parse()
 	if err != nil {
@@ -114,11 +119,7 @@ func (f *runFlags) first(w io.Writer, file *scenario.File, choice *scenario.Choi
 	out := bufio.NewWriter(w)
 	defer out.Flush()
 	if f.trace {
-		var line []byte
-		for i := range r.Log.Records {
-			line = r.Log.AppendJSON(line[:0], i)
-			out.Write(line)
-		}
+		writeEvents(out, r.Log)
 		return nil
 	}
 	var d diagram.Diagram

@@ -5,90 +5,81 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/synodlab/synod/core/scenario"
-	"github.com/synodlab/synod/core/scenario/address"
 	"github.com/synodlab/synod/core/scenario/library"
-	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/playground/links"
 )
 
-// maxSourceBytes bounds what is read of a file: more than a text or a link can have.
-const maxSourceBytes = 1 << 20
+// maxSourceBytes bounds what is read of a file: more than a text or a link can have. A trace has
+// a bound of its own.
+const maxSourceBytes, maxTraceBytes = 1 << 20, 256 << 20
 
 // source is a scenario text and what to call it in errors.
 type source struct {
-	name  string
-	text  string
-	saved string // what the file holds, however it is saved
-	hash  string // the first digits of the trace hash of its first run, which a link carries
+	events bool // the text is a trace
+	name   string
+	text   string
+	saved  string // what the file holds, however it is saved
+	hash   string // the first digits of the trace hash of its first run, which a link carries
 }
 
-// read takes a scenario from a file, a link, an id of the library, or, for `-`, standard input.
+// read takes a scenario or a trace from a file, a link, an id of the library, or, for `-`, standard
+// input.
 func read(arg string) (source, error) {
-	entry, named := named(arg)
-	switch {
-	case arg == "-":
+	if arg == "-" {
 		return readAll("-", os.Stdin)
-	case named:
-		return source{name: entry.ID + ".synod", text: entry.Text}, nil
-	case isLink(arg):
-		return linked(arg)
 	}
 	file, err := os.Open(arg)
-	if errors.Is(err, os.ErrNotExist) {
-		if e, ok := library.Find(arg); ok {
-			return source{name: e.ID + ".synod", text: e.Text}, nil
-		}
-		return source{}, fmt.Errorf("there is no file %q, and no scenario of that id in the "+
-			"library; expected a file, a link, an id of `synod library`, or -", arg)
-	}
-	if err != nil {
+	switch {
+	case err == nil:
+		defer file.Close()
+		return readAll(arg, file)
+	case links.Holds(arg) && !filepath.IsAbs(arg) || strings.Contains(arg, "://") ||
+		strings.Contains(arg, "#s="):
+		return linked(arg)
+	case !errors.Is(err, os.ErrNotExist):
 		return source{}, err
 	}
-	defer file.Close()
-	return readAll(arg, file)
-}
-
-// named finds the scenario that a short link names, such as https://example.org/synod/#L-08&at=12.
-func named(arg string) (library.Entry, bool) {
-	_, fragment, _ := strings.Cut(arg, "#")
-	id, _, _ := strings.Cut(fragment, "&")
-	entry, found := library.Find(id)
-	if _, err := os.Stat(arg); err == nil {
-		return entry, false // it is the name of a file
+	if e, ok := library.Find(arg); ok {
+		return source{name: e.ID + ".synod", text: e.Text}, nil
 	}
-	return entry, found
+	if s, err := linked(arg); err == nil {
+		return s, nil
+	}
+	return source{}, fmt.Errorf("there is no file %q, and no scenario of that id in the "+
+		"library; expected a file, a link, an id of `synod library`, or -", arg)
 }
 
-// linked takes the scenario that a link holds.
+// linked takes what a link holds or names.
 func linked(text string) (source, error) {
-	l, err := link.Parse(text)
+	l, err := links.Read(text)
 	if err != nil {
 		return source{}, fmt.Errorf("the link cannot be read: %w", err)
 	}
-	s := source{name: "link", text: l.Text}
+	s := source{name: "link", text: l.Text, events: l.Events}
+	if l.ID != "" {
+		s.name = l.ID + ".synod"
+	}
 	if l.View.Run == 0 && l.View.Case == 0 && !l.View.HasControl {
 		s.hash = l.View.Hash
 	}
 	return s, nil
 }
 
-// isLink reports whether arg is a link, or the part of a link behind the #, and not the name of a
-// file.
-func isLink(arg string) bool {
-	like := strings.Contains(arg, "://") || strings.Contains(arg, "#s=") || address.Holds(arg)
-	if !like {
-		return false
-	}
-	_, err := os.Stat(arg)
-	return err != nil
-}
-
-// readAll takes a scenario, or the link of one, from r.
+// readAll takes a scenario, a trace, or the link of one, from r.
 func readAll(name string, r io.Reader) (source, error) {
 	b, err := io.ReadAll(io.LimitReader(r, maxSourceBytes+1))
+	if err == nil && links.IsTrace(string(b)) {
+		rest, err := io.ReadAll(io.LimitReader(r, maxTraceBytes))
+		if len(b)+len(rest) > maxTraceBytes {
+			err = errors.New("the trace is longer than 256 MiB")
+		}
+		return source{name: name, text: fromUTF16(append(b, rest...)), events: true}, err
+	}
 	if err == nil && len(b) > maxSourceBytes {
 		err = errors.New("the input is longer than 1 MiB; a scenario has at most 64 KiB")
 	}
@@ -100,7 +91,7 @@ func readAll(name string, r io.Reader) (source, error) {
 	if errors.As(err, &place) {
 		place.File = name
 	}
-	if err == nil && address.Holds(text) {
+	if err == nil && links.Holds(text) {
 		return linked(text)
 	}
 	return source{name: name, text: text, saved: string(b)}, err
@@ -116,6 +107,10 @@ func parse(arg string) (*scenario.File, error) {
 }
 
 func (s *source) parse() (*scenario.File, error) {
+	if s.events {
+		return nil, cli.BadInputf("%s is a trace, and not a scenario: `synod run --svg` draws it",
+			s.name)
+	}
 	f, err := scenario.Parse(s.name, s.text, scenario.Known())
 	if err != nil {
 		return nil, cli.BadInput(err)

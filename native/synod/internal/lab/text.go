@@ -1,10 +1,12 @@
 package lab
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -77,7 +79,7 @@ func rewrite(name, text string) (err error) {
 
 // LinkCommand returns `synod link`.
 func LinkCommand() *cobra.Command {
-	var publicURL string
+	var publicURL, edgeURL string
 	c := &cobra.Command{
 		Use:   "link FILE|LINK|ID|-",
 		Short: "Print the link of a scenario",
@@ -87,20 +89,51 @@ The text is behind the #, which browsers never send to a server. The link ends i
 (c=…): a link that was damaged or cut off is refused, and never opens another run.`,
 		Args: cli.OneArg("a file, a link, an id of the library, or -"),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := cli.CheckURL("--public-url", publicURL); err != nil {
+			if err := cmp.Or(cli.CheckURL("--public-url", publicURL),
+				cli.CheckURL("--edge-url", edgeURL)); err != nil {
 				return cli.BadInput(err)
 			}
-			f, err := parse(args[0])
+			fragment, err := linkOf(args[0])
 			if err != nil {
 				return err
 			}
-			fmt.Fprintln(c.OutOrStdout(), publicURL+link.Link{Text: scenario.Format(f)}.String())
+			if edgeURL != "" && len(edgeURL)+len(fragment) > maxEdgeAddress {
+				return cli.BadInputf("the link has %d characters, and Cloudflare takes 16 KB: "+
+					"leave out --edge-url", len(fragment))
+			}
+			out, edge := c.OutOrStdout(), strings.TrimSuffix(edgeURL, "/")
+			if fmt.Fprintln(out, publicURL+fragment); edge != "" {
+				fmt.Fprintf(out, "%s/r/%s\n[![A Synod run](%[1]s/d/%[2]s.svg)](%[1]s/r/%[2]s)\n",
+					edge,
+					fragment[1:])
+			}
 			return nil
 		},
 	}
 	c.Flags().StringVar(&publicURL, "public-url", "",
 		"`URL` of a playground, put before the link")
+	c.Flags().StringVar(&edgeURL, "edge-url", "", "`URL` of an edge Worker: also print a link "+
+		"with a preview, for chats, and Markdown with the picture, for a README")
 	return c
+}
+
+// maxEdgeAddress leaves room for the rest of a path within Cloudflare's 16 KB.
+const maxEdgeAddress = 16_000
+
+// linkOf returns the fragment of the link of a scenario or a trace.
+func linkOf(arg string) (string, error) {
+	s, err := read(arg)
+	if err != nil {
+		return "", cli.BadInput(err)
+	}
+	if s.events {
+		return s.traceLink()
+	}
+	f, err := s.parse()
+	if err != nil {
+		return "", err
+	}
+	return link.Link{Text: scenario.Format(f)}.String(), nil
 }
 
 // ShowCommand returns `synod show`.

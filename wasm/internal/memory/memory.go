@@ -1,4 +1,5 @@
-package main
+// Package memory rewrites a WebAssembly program so that its host can bound its memory.
+package memory
 
 import (
 	"bytes"
@@ -25,9 +26,9 @@ type section struct {
 	content []byte
 }
 
-// importMemory makes a program take its memory from JavaScript, which can then bound it and use it
+// Import makes a program take its memory from JavaScript, which can then bound it and use it
 // again. Go's linker has no flag for that. Pages is the size that the memory must have at first.
-func importMemory(program []byte) (changed []byte, pages uint64, err error) {
+func Import(program []byte) (changed []byte, pages uint64, err error) {
 	sections, err := sectionsOf(program)
 	if err != nil {
 		return nil, 0, err

@@ -1,0 +1,95 @@
+package lab
+
+import (
+	"bufio"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"os"
+	"unicode/utf16"
+
+	"github.com/synodlab/synod/core/diagram"
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/playground/links"
+)
+
+// fromUTF16 decodes a file that has the byte order mark of UTF-16, as PowerShell writes it. Any
+// other file stays as it is.
+func fromUTF16(b []byte) string {
+	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
+		if len(b) >= 2 && order.Uint16(b) == 0xfeff {
+			units := make([]uint16, len(b)/2-1)
+			for i := range units {
+				units[i] = order.Uint16(b[2+2*i:])
+			}
+			return string(utf16.Decode(units))
+		}
+	}
+	return string(b)
+}
+
+// readEvents reads a source that is a trace, and warns of the lines that are no events.
+func (s *source) readEvents() (*trace.Reader, error) {
+	r := trace.NewReader()
+	r.Take([]byte(s.text))
+	if r.Finish(); len(r.Log.Records) == 0 {
+		return nil, cli.BadInputf("%s has no events; one JSON object a line is expected", s.name)
+	}
+	if r.Skipped > 0 {
+		fmt.Fprintf(os.Stderr, "synod: warning: %s: %d lines are no events\n", s.name, r.Skipped)
+	}
+	return r, nil
+}
+
+// traceLink returns the fragment of a link that holds a source which is a trace.
+func (s *source) traceLink() (string, error) {
+	r, err := s.readEvents()
+	if err != nil {
+		return "", err
+	}
+	var lines []byte
+	for i := range r.Log.Records {
+		if lines = r.Log.AppendJSON(lines, i); len(lines) > link.MaxTextBytes {
+			return "", cli.BadInputf("%s has more than the 256 KiB of events that a link holds: "+
+				"send the file instead", s.name)
+		}
+	}
+	return links.Target{Link: link.Link{Text: string(lines)}, Events: true}.String(), nil
+}
+
+// recorded prints a trace, of which nothing can be run or judged.
+func (f *runFlags) recorded(w io.Writer, s *source) error {
+	if f.json || f.protocol != "" || f.caseName != "" {
+		return cli.BadInputf("%s is a trace: --json, --protocol and --case need a scenario", s.name)
+	}
+	r, err := s.readEvents()
+	if err != nil {
+		return err
+	}
+	out := bufio.NewWriter(w)
+	defer out.Flush()
+	switch {
+	case f.trace:
+		writeEvents(out, r.Log)
+	case f.svg:
+		options := diagram.Options{Words: scenario.WordsOfTrace(r, ""),
+			Beats: scenario.BeatsOfTrace(r), Detail: diagram.Story}
+		out.Write(diagram.AppendSVG(nil, &diagram.Diagram{}, r.Log, &options,
+			&diagram.SVG{Title: "A recorded run"}))
+	default:
+		fmt.Fprintf(out, "%s is a trace of %d events at %d nodes. `synod run --svg` draws it.\n",
+			s.name, len(r.Log.Records), len(r.Log.Nodes))
+	}
+	return nil
+}
+
+func writeEvents(out *bufio.Writer, log *trace.Log) {
+	var line []byte
+	for i := range log.Records {
+		line = log.AppendJSON(line[:0], i)
+		out.Write(line)
+	}
+}

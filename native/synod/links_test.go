@@ -1,0 +1,39 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestTheCommandOpensEveryLinkThatItPrints(t *testing.T) {
+	t.Parallel()
+	says := func(args ...string) string {
+		out, log, code := run(t, args...)
+		require.Zero(t, code, "%v: %s", args, log)
+		return out
+	}
+	file := filepath.Join(t.TempDir(), "run.jsonl")
+	events := says("run", "--trace", "K-15")
+	require.NoError(t, os.WriteFile(file, []byte("\ufeff"+events), 0o600))
+	for _, source := range []string{"K-15", "https://page.test/#paxos.3", "paxos.3", file} {
+		printed := strings.Split(strings.TrimSpace(says("link", source, "--edge-url",
+			"https://edge.test/")), "\n")
+		require.Len(t, printed, 3)
+		require.True(t, strings.HasPrefix(printed[1], "https://edge.test/r/"))
+		for _, link := range printed {
+			require.Equal(t, says("show", printed[0]), says("show", link))
+			require.True(t, strings.HasPrefix(says("run", "--svg", link), "<svg"))
+		}
+	}
+	want := says("run", file)
+	require.Contains(t, want, "is a trace of")
+	wide := "\xff\xfe" + strings.Join(strings.Split(events, ""), "\x00") + "\x00"
+	require.NoError(t, os.WriteFile(file, []byte(wide), 0o600))
+	require.Equal(t, want, says("run", file))
+	_, log, _ := run(t, "explore", file)
+	require.Contains(t, log, "is a trace, and not a scenario")
+}

@@ -1,0 +1,139 @@
+// Package links reads every kind of link that Synod prints or serves, for the command, the edge
+// Worker and the npm package.
+//
+//	#s=1.…          a scenario (package link)
+//	#t=1.…          the events of a trace, packed in the same way
+//	#L-08&at=12     a scenario of the library
+//	#paxos.ballots  a page of a lesson
+//
+// The # may be missing, or have the address of a playground before it. In an address of the edge
+// Worker, /r/ or /d/ takes its place.
+package links
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/synodlab/synod/core/scenario/address"
+	"github.com/synodlab/synod/core/scenario/library"
+	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/playground/lessons"
+)
+
+var (
+	// ErrNoLink is the error for a text that is none of these.
+	ErrNoLink = errors.New("link: expected what stands behind the `#` in a link of the " +
+		"playground, without the `#`: `s=1.…`, `t=1.…`, `L-08&at=12` or `paxos.ballots`")
+	// ErrUnknown begins the error for a scenario or a lesson that does not exist.
+	ErrUnknown = errors.New("link: this release has no")
+
+	edgePath    = regexp.MustCompile(`(^|://[^\s()]*)/[rd]/`)
+	picture     = regexp.MustCompile(`\.(svg|png)\b`)
+	traceMarker = regexp.MustCompile(`(^\s*|#|%23)t((=|%3[Dd]|=3D)\d+\.)`)
+	libraryID   = regexp.MustCompile(`^([A-Za-z]{1,2})-?([0-9]{1,4})(&.*)?$`)
+	lessonPage  = regexp.MustCompile(`^([a-z]+)(?:\.([a-z0-9-]{1,80}))?$`)
+)
+
+// A Target is what a link holds or names.
+type Target struct {
+	link.Link
+	Events bool   // the text is a trace, and not a scenario
+	ID     string // in the library, if the link names one
+}
+
+// String returns the fragment of a link that holds the target.
+func (t Target) String() string {
+	if t.Events {
+		// The checksum of a trace is computed before its link gets the other letter.
+		return "#t" + t.Link.String()[len("#s"):]
+	}
+	return t.Link.String()
+}
+
+// Holds reports whether a text that might be a scenario or the name of a file is a link instead. A
+// bare name such as L-08 does not count, although Read takes it.
+func Holds(text string) bool {
+	plain, _ := normalize(text)
+	return address.Holds(plain) || strings.Contains(plain, "#") && nameIn(plain) != ""
+}
+
+// IsTrace reports whether a text is the content of a trace file.
+func IsTrace(text string) bool {
+	for i := range len(text) {
+		// White space is skipped, and so are byte order marks and the zeros of UTF-16.
+		if c := text[i]; c > ' ' && c < utf8.RuneSelf {
+			return c == '{'
+		}
+	}
+	return false
+}
+
+// Read returns the target of a link, also as mail and chat leave one.
+func Read(text string) (Target, error) {
+	plain, events := normalize(text)
+	name := nameIn(plain)
+	if m := libraryID.FindStringSubmatch(name); m != nil {
+		return fromLibrary(m[1]+"-"+m[2], m[3])
+	}
+	if m := lessonPage.FindStringSubmatch(name); m != nil {
+		return fromLesson(m[1], m[2])
+	}
+	l, err := link.Parse(plain)
+	if errors.Is(err, link.ErrNoScenario) {
+		err = ErrNoLink
+	}
+	return Target{Link: l, Events: events}, err
+}
+
+// normalize turns an address of the edge Worker, and the link of a trace, into a scenario's link.
+func normalize(text string) (plain string, events bool) {
+	if len(text) > address.MaxBytes {
+		return text, false
+	}
+	if !strings.Contains(text, "#") && edgePath.MatchString(text) {
+		text = picture.ReplaceAllString(edgePath.ReplaceAllString(text, "$1#"), "")
+	}
+	plain = traceMarker.ReplaceAllString(text, "${1}s$2")
+	return plain, plain != text
+}
+
+// nameIn returns the id or the lesson at the end of a text that is a single word, or "".
+func nameIn(text string) string {
+	text = strings.TrimSpace(text)
+	if len(text) > 2<<10 || strings.ContainsAny(text, " \t\n") {
+		return ""
+	}
+	name := strings.TrimRight(text[strings.LastIndexByte(text, '#')+1:], ".,;:!?)>]")
+	name = strings.NewReplacer("%3D", "=", "%3d", "=", "%26", "&").Replace(name)
+	if !libraryID.MatchString(name) && !lessonPage.MatchString(name) {
+		return ""
+	}
+	return name
+}
+
+func fromLibrary(id, fields string) (Target, error) {
+	entry, found := library.Find(id)
+	if !found {
+		return Target{}, fmt.Errorf("%w scenario %s", ErrUnknown, id)
+	}
+	// The fields are those of any link, so they are read as those of one without a text.
+	a, err := address.Read("#s=1." + fields)
+	return Target{Link: link.Link{Text: entry.Text, View: a.View}, ID: entry.ID}, err
+}
+
+func fromLesson(name, which string) (Target, error) {
+	paths, err := lessons.All()
+	if err != nil {
+		return Target{}, err
+	}
+	for _, path := range paths {
+		if page, found := path.Find(which); found && path.Name == name {
+			return Target{Link: link.Link{Text: page.Run}}, nil
+		}
+	}
+	return Target{}, fmt.Errorf("%w lesson %s.%s", ErrUnknown, name, cmp.Or(which, "1"))
+}
