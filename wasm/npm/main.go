@@ -18,6 +18,8 @@ import (
 	"strings"
 
 	"github.com/evanw/esbuild/pkg/api"
+
+	"github.com/synodlab/synod/wasm/internal/memory"
 )
 
 func main() {
@@ -42,14 +44,53 @@ func build(root, out string) (tarball string, err error) {
 		"-o", filepath.Join(stage, "synod.wasm")); err != nil {
 		return "", err
 	}
+	pages, err := importMemory(filepath.Join(stage, "synod.wasm"))
+	if err != nil {
+		return "", err
+	}
 	script := api.BuildOptions{EntryPoints: []string{filepath.Join(root, "wasm/npm/src/synod.ts")},
-		Outdir: stage}
+		Outdir: stage, Define: map[string]string{"INITIAL_PAGES": fmt.Sprint(pages)}}
 	if err := errors.Join(bundle(script), copyFiles(root, stage), writeNotice(root, stage),
+		addWitness(root, filepath.Join(stage, "witness")),
 		os.MkdirAll(out, 0o755)); err != nil {
 		return "", err
 	}
 	name, err := output(out, "npm", "pack", "--offline", "--no-update-notifier", stage)
 	return filepath.Join(out, name), err
+}
+
+// importMemory has the program take its memory from src/program.ts, and returns its least size.
+func importMemory(file string) (pages uint64, err error) {
+	program, err := os.ReadFile(file)
+	if err == nil {
+		program, pages, err = memory.Import(program)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return pages, os.WriteFile(file, program, 0o644)
+}
+
+// addWitness writes the witness's Worker, and a wrangler.toml to be copied into a project.
+func addWitness(root, dir string) error {
+	build := exec.Command("go", "build", "-buildmode=c-shared", "-trimpath", "-buildvcs=false",
+		"-ldflags=-s -w", "-o", filepath.Join(dir, "build/witness.wasm"), "./wasm/witness")
+	build.Dir, build.Env = root, append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
+	if said, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", build, err, said)
+	}
+	for _, name := range []string{"worker.mjs", "reactor.mjs", "config.capnp", "wrangler.toml"} {
+		text, err := os.ReadFile(filepath.Join(root, "wasm/witness", name))
+		if err != nil {
+			return err
+		}
+		text = bytes.Replace(text, []byte(`main = "`),
+			[]byte(`main = "node_modules/@synodlab/synod/witness/`), 1)
+		if err := os.WriteFile(filepath.Join(dir, name), text, 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // bundle writes each entry point as one module. It is not minified: people debug through it.
@@ -64,7 +105,7 @@ func bundle(options api.BuildOptions) error {
 
 func copyFiles(root, stage string) error {
 	for _, name := range []string{"package.json", "synod.d.ts", "workerd.js", "README.md",
-		"../../LICENSE"} {
+		"REPLICATED.md", "../../LICENSE"} {
 		text, err := os.ReadFile(filepath.Join(root, "wasm/npm", name))
 		if err != nil {
 			return err

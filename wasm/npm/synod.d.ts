@@ -1,6 +1,9 @@
 // The interface of the package. The compiler holds the sources to it.
 
-/** The text of a scenario, a link to one, or an id of the library such as "K-15". */
+/**
+ * The text of a scenario, a link to one, an id of the library such as "K-15", or a page of a
+ * lesson such as "paxos.ballots". `svg` and `link` also take a trace, or its link.
+ */
 export type Source = string;
 
 /** Runs every case and control, as `synod run --json` does. It keeps the thread until the end. */
@@ -42,7 +45,11 @@ export interface Bounds {
   case?: string;
   /** A search ends, incomplete, after so many states. Default: 8,000,000. */
   states?: number;
-  /** A search ends, incomplete, when its tables have this size. Default: 700 MiB; at most 1 GiB. */
+  /**
+   * A search ends, incomplete, when its tables have this size: at most 1 GiB, and by default 700 MiB,
+   * or 16 MiB in a Worker. If this is given, or in a Worker, it also bounds the memory of the whole
+   * call, to three times the size and 44 MiB, or to 92 MiB if that is more.
+   */
   bytes?: number;
 }
 
@@ -101,6 +108,8 @@ export interface SvgOptions extends Selection {
 /** The text of a link, and how the link looks at it. */
 export interface Opened {
   text: string;
+  /** The text is a trace, with a JSON object on each line, and not a scenario. */
+  trace?: boolean;
   at?: number;
   case?: number;
   run?: number;
@@ -245,7 +254,7 @@ export interface Replica {
   /** Offers the voters that follow those of `era`, which `status` tells. It ends with a fate. */
   reconfigure(era: number, voters: Disks): { slot: number; refused?: never } | Refused;
   /** Returns what makes a snapshot together with the state after all entries that were drained. */
-  checkpoint(): Checkpoint;
+  checkpoint(): Owned & Checkpoint;
   /** Tells that a snapshot is durable. Records below the index that it returns may be deleted. */
   snapshotted(checkpoint: Checkpoint): number;
   /** Tells that a peer's snapshot, which was ahead, is durable here and has become the state. */
@@ -310,13 +319,18 @@ export interface Refused {
   refused: "not leader" | "electing" | "full" | "too large" | "duplicate" | "malformed" | "stale";
 }
 
+/** The bytes that a replica gives out can be passed to `fetch` and `WebSocket.send`. */
+export interface Owned {
+  bytes: Uint8Array<ArrayBuffer>;
+}
+
 export interface Output {
   /** May leave at once: what must wait for the disk is not among them. */
-  send: { to: number; bytes: Uint8Array }[];
+  send: { to: number; bytes: Uint8Array<ArrayBuffer> }[];
   /** To be appended to the log in this order; then call `persisted`. */
-  write: LogRecord[];
+  write: (Owned & LogRecord)[];
   /** To be executed in this order, before anything below. */
-  chosen: Entry[];
+  chosen: (Owned & { command: { data: Uint8Array<ArrayBuffer> } | undefined } & Entry)[];
   fates: Fate[];
   /** Each ends the reads of its round and of those before: answer them, or else ask again. */
   reads: { round: number; confirmed: boolean }[];
@@ -363,3 +377,49 @@ export interface Checkpoint {
   slot: number;
   bytes: Uint8Array;
 }
+
+/**
+ * A Durable Object whose state is replicated across three objects. Extend it, bind the class with
+ * SQLite storage, and call it through `group`. Commands, queries, results and the saved state are
+ * values that JSON can hold. REPLICATED.md is the manual.
+ */
+export abstract class Replicated<Command = unknown, Query = unknown> {
+  constructor(state: object, env: object);
+  /**
+   * Executes a command. Every replica does, so it must be synchronous, and depend on nothing but the
+   * state and its arguments. `time` is in milliseconds since 1970, and never goes back.
+   */
+  abstract apply(command: Command, time: number): unknown;
+  /** Answers a read. It must not change the state. */
+  query(query: Query): unknown;
+  /** Returns the whole state. */
+  abstract save(): unknown;
+  /** Replaces the whole state with one that `save` has returned. */
+  abstract restore(saved: unknown): void;
+  /** Serves `group` and the other replicas. Do not pass requests from outside to it. */
+  fetch(request: Request): Promise<Response>;
+}
+
+/** Returns a client of the three objects that have this name in a namespace. It costs nothing. */
+export function group<Command = unknown, Query = unknown>(
+  namespace: object,
+  name: string,
+  options?: GroupOptions,
+): Group<Command, Query>;
+
+export interface GroupOptions {
+  /** A location hint for each replica, such as "wnam". It counts when the object is created. */
+  locations?: readonly [string, string, string];
+  /** How long a call keeps trying, up to 30,000. Default: 10,000. */
+  timeoutMs?: number;
+}
+
+export interface Group<Command = unknown, Query = unknown> {
+  /** Has the command executed exactly once, and returns the result of `apply`, or throws its error. */
+  propose<Result = unknown>(command: Command): Promise<Result>;
+  /** Returns the result of `query` on a state that has every command acknowledged before. */
+  read<Result = unknown>(query?: Query): Promise<Result>;
+}
+
+/** No majority answered in time. A command may still be executed, at most once. */
+export class UnavailableError extends Error {}

@@ -51,7 +51,7 @@ func input(n uint32) unsafe.Pointer {
 	if n > maxInput {
 		n = maxInput
 	}
-	session.in = make([]byte, n+1)
+	session.in = append(session.in[:0], make([]byte, n+1)...) // no call keeps its input
 	return unsafe.Pointer(&session.in[0])
 }
 

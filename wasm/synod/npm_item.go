@@ -81,6 +81,7 @@ func addRecord(rec *paxos.Record) {
 //
 //go:wasmexport replicaDrain
 func replicaDrain() uint32 {
+	collect()
 	noItems()
 	for {
 		out := replica.Drain()

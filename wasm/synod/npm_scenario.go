@@ -3,44 +3,40 @@
 package main
 
 import (
+	"errors"
 	"iter"
 	"strings"
 
 	"github.com/synodlab/synod/core/diagram"
 	"github.com/synodlab/synod/core/explore"
 	"github.com/synodlab/synod/core/scenario"
-	"github.com/synodlab/synod/core/scenario/address"
-	"github.com/synodlab/synod/core/scenario/library"
-	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/playground/links"
 )
 
 // islink tells a link, as mail and chat leave it, from a scenario.
 //
 //go:wasmexport islink
-func islink(n uint32) bool { return address.Holds(text(n)) }
+func islink(n uint32) bool { return links.Holds(text(n)) }
 
-// linkText gives the text of a link. The runtime's DecompressionStream will not do: Deno's takes a
-// stream that was cut off for a shorter text, and not every link has a checksum.
+// openLink gives what a link holds or names: a line with "t" for a trace or "s" for a scenario, and
+// the fields of the view; then the text. The runtime's DecompressionStream will not do: Deno's
+// takes a stream that was cut off for a shorter text, and not every link has a checksum.
 //
-//go:wasmexport linkText
-func linkText(n uint32) uint32 {
-	plain, err := link.Decode(text(n))
+//go:wasmexport openLink
+func openLink(n uint32) uint32 {
+	target, err := links.Read(text(n))
+	if errors.Is(err, links.ErrUnknown) {
+		_, what, _ := strings.Cut(err.Error(), " has no ")
+		err = missing("the library has no " + what)
+	}
 	if err != nil {
 		return fail(err)
 	}
-	session.out = append(session.out[:0], plain...)
-	return 1
-}
-
-// libraryText gives the scenario of the library that has this id.
-//
-//go:wasmexport libraryText
-func libraryText(n uint32) uint32 {
-	entry, found := library.Find(text(n))
-	if !found {
-		return fail(missing("the library has no scenario " + text(n)))
+	kind := "s"
+	if target.Events {
+		kind = "t"
 	}
-	session.out = append(session.out[:0], entry.Text...)
+	session.out = append(session.out[:0], kind+target.View.String()+"\n"+target.Text...)
 	return 1
 }
 
@@ -90,6 +86,9 @@ func openFile(n, states, bytes uint32, actors, symmetry bool) uint32 {
 //
 //go:wasmexport advanceFile
 func advanceFile() uint32 {
+	if heap.bounded {
+		collect()
+	}
 	p, _ := nextSlice()
 	if p != running {
 		nextSlice() // lets the coroutine return
@@ -97,32 +96,41 @@ func advanceFile() uint32 {
 	return uint32(p)
 }
 
-// draw ends the run that is open, without its searches, and gives its picture. The input is a
+// draw gives the picture of the feed or the run that is open, which it ends without its searches.
+// The input is a
 // vocabulary or nothing, a zero byte, and the link to put into the picture.
 //
 //go:wasmexport draw
 func draw(n, theme, detail uint32, spacing, from, to int32, vertical, heading bool) uint32 {
-	r := session.run
-	for !r.Searching() && !r.Advance(1) {
+	words, url, _ := strings.Cut(text(n), "\x00")
+	options := diagram.Options{RowHeight: spacing, Vertical: vertical,
+		Detail: [...]diagram.Detail{diagram.All, diagram.Messages, diagram.Story}[detail]}
+	picture := &diagram.SVG{Title: "A recorded run", Link: url}
+	if r := session.run; r == nil {
+		options.Words = scenario.WordsOfTrace(session.feed, words)
+		options.Beats = scenario.BeatsOfTrace(session.feed)
+	} else {
+		for !r.Searching() && !r.Advance(1) {
+		}
+		r.StopSearches()
+		if err := r.Finish(); err != nil {
+			return fail(err)
+		}
+		options.Words, options.Beats, picture = r.Words(words), r.Beats(), r.Picture(url)
 	}
-	r.StopSearches()
-	if err := r.Finish(); err != nil {
-		return fail(err)
+	if len(log().Records) == 0 && session.run == nil {
+		return fail(missing("the trace has no events; one JSON object a line is expected"))
 	}
-	if from > 0 && int(from) >= len(r.Log.Records) {
+	if from > 0 && int(from) >= len(log().Records) {
 		return fail(missing("from is behind the last event of the run"))
 	}
-	words, url, _ := strings.Cut(text(n), "\x00")
-	options := diagram.Options{Words: r.Words(words), RowHeight: spacing, Vertical: vertical,
-		Detail: [...]diagram.Detail{diagram.All, diagram.Messages, diagram.Story}[detail]}
-	if options.Detail != diagram.All {
-		options.Beats = r.Beats()
+	if options.Detail == diagram.All {
+		options.Beats = diagram.Options{}.Beats
 	}
-	picture := &diagram.SVG{}
-	if heading {
-		picture = r.Picture(url)
+	if !heading {
+		picture = &diagram.SVG{}
 	}
 	picture.Theme, picture.From, picture.To = diagram.Theme(theme), int(from), int(to)
-	session.out = diagram.AppendSVG(session.out[:0], &diagram.Diagram{}, r.Log, &options, picture)
+	session.out = diagram.AppendSVG(session.out[:0], &diagram.Diagram{}, log(), &options, picture)
 	return 1
 }

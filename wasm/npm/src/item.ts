@@ -8,7 +8,7 @@ const HEADER_BYTES = 48;
 export interface Item {
   kind: (typeof KINDS)[number];
   numbers: [number, number, number, number, number];
-  bytes: Uint8Array;
+  bytes: Uint8Array<ArrayBuffer>;
 }
 
 export function readItems(core: Instance): Item[] {

@@ -2,10 +2,12 @@
 
 import type * as api from "@synodlab/synod";
 import type { Describe } from "../../../playground/src/engine/abi";
+import { MAX_INPUT } from "../../../playground/src/engine/core.gen";
+import type { Instance } from "../../../playground/src/engine/instance";
 import { BOOLEAN, check, checkOptions, integer, oneOf, STRING } from "./argument";
 import { must } from "./error";
 import { withCore } from "./program";
-import { linkTo, MAX_NUMBER, read, SELECTION, select } from "./source";
+import { linkTo, MAX_NUMBER, parse, resolve, SELECTION, select, traceLink } from "./source";
 
 // In the order in which the core numbers them.
 const THEMES = ["auto", "light", "dark"];
@@ -16,6 +18,30 @@ export interface Picture {
   link: string;
   describe: Describe;
   verdict: api.RunVerdict;
+}
+
+/** Returns the link of what is to be drawn, and a function that opens that in the core. */
+async function prepare(
+  opened: api.Opened,
+  options: api.Selection,
+): Promise<{ link: string; begin: (core: Instance) => void }> {
+  if (opened.trace) {
+    const begin = (core: Instance) => {
+      const lines = new TextEncoder().encode(opened.text);
+      core.call("openfeed", core.input(""), 0);
+      for (let at = 0; at < lines.length; at += MAX_INPUT)
+        core.call("feed", core.inputBytes(lines.subarray(at, at + MAX_INPUT)));
+      core.call("endfeed");
+    };
+    return { link: await traceLink(opened, options.publicUrl), begin };
+  }
+  const scenario = await parse(opened);
+  const view = select(scenario, options);
+  const { case: index = 0, run = 0, control = -1 } = view;
+  return {
+    link: await linkTo(scenario, view, options.publicUrl),
+    begin: (core) => must(core, "openControl", core.input(scenario.text), index, run, control),
+  };
 }
 
 /** `fit` chooses the spacing for so many nodes, unless the options name one. */
@@ -39,12 +65,9 @@ export async function draw(
   if (to) check("to", to, integer(from + 1, MAX_NUMBER));
   const theme = THEMES.indexOf(options.theme ?? "auto");
   const detail = DETAILS.indexOf(options.detail ?? "all");
-  const scenario = await read(source);
-  const view = select(scenario, options);
-  const link = await linkTo(scenario, view, options.publicUrl);
+  const { link, begin } = await prepare(await resolve(source), options);
   return withCore((core) => {
-    const { case: index = 0, run = 0, control = -1 } = view;
-    must(core, "openControl", core.input(scenario.text), index, run, control);
+    begin(core);
     must(core, "describe");
     const describe = core.json() as Describe;
     if (words) check("words", words, oneOf(describe.vocabularies));

@@ -3,14 +3,56 @@
 import type * as api from "@synodlab/synod";
 import { Broken, Instance } from "../../../playground/src/engine/instance";
 import { BYTES, check } from "./argument";
-import { reason } from "./error";
+import { reason, refusal } from "./error";
+
+/** The size that the program's memory must have at first. The build fills it in. */
+declare const INITIAL_PAGES: number;
+const PAGE_BYTES = 64 << 10;
+const MIB = 1 << 20;
 
 /** WebAssembly's memory never shrinks: an instance that has grown beyond this is let go. */
 const KEPT_BYTES = 48 << 20;
 
 let given: string | object | undefined;
 let compiled: Promise<WebAssembly.Module> | undefined;
-let shared: Promise<Instance> | undefined;
+let shared: { core: Promise<Instance>; most: number } | undefined;
+/** The memory of the shared instance if it fits an isolate, which has no room for a second one. */
+let kept: WebAssembly.Memory | undefined;
+
+const inWorker = globalThis.navigator?.userAgent === "Cloudflare-Workers";
+const ISOLATE_BYTES = 92 * MIB;
+
+/** Returns how large the tables of a search may be; 0 for the core's default. */
+export function tableBytes(asked: number | undefined): number {
+  return asked ?? (inWorker ? 16 * MIB : 0);
+}
+
+/** Returns the most memory that a call may take; 0 for all that WebAssembly has. */
+export function boundFor(asked: number | undefined): number {
+  const tables = tableBytes(asked);
+  // Tables take up to three times their size while they grow.
+  return tables && Math.max(ISOLATE_BYTES, 44 * MIB + 3 * tables);
+}
+
+function newMemory(most: number): WebAssembly.Memory {
+  const maximum = most ? Math.floor(most / PAGE_BYTES) : 1 << 16;
+  return new WebAssembly.Memory({ initial: INITIAL_PAGES, maximum });
+}
+
+function sharedMemory(most: number): WebAssembly.Memory {
+  if (most !== ISOLATE_BYTES) return newMemory(most);
+  if (kept) new Uint8Array(kept.buffer).fill(0); // Go expects zeros
+  kept ??= newMemory(most);
+  return kept;
+}
+
+/** Turns the end of a program that has reached its bound into an error for the caller. */
+export function explain(error: unknown, most: number): unknown {
+  if (!(error instanceof Broken) || !/out of memory|cannot allocate/.test(error.message))
+    return error;
+  const bound = `${Math.floor(most / MIB) || 4096} MiB`;
+  return refusal(`this needs more than ${bound} of memory; shorten the run, or raise \`bytes\``);
+}
 
 export const init: typeof api.init = (program) => {
   const kinds = [URL, ArrayBuffer, WebAssembly.Module];
@@ -41,11 +83,12 @@ async function read(url: string): Promise<ArrayBuffer | Uint8Array> {
 }
 
 /** Starts an instance for work that outlasts a call. The collector frees it. */
-export async function start(): Promise<Instance> {
+export async function start(most = 0, memory = newMemory(most)): Promise<Instance> {
   try {
     compiled ??= compile();
-    const core = await Instance.start(await compiled);
+    const core = await Instance.start(await compiled, { edge: { memory } });
     if (!core.has("openFile")) throw new Error("it is not the one of this package");
+    if (most) core.call("bound", most);
     return core;
   } catch (cause) {
     compiled = shared = undefined; // the next call tries again
@@ -54,19 +97,23 @@ export async function start(): Promise<Instance> {
   }
 }
 
+/** The last piece of work. They take turns, because a new instance may take over the memory. */
+let turn: Promise<unknown> = Promise.resolve();
+
 /** Does work, which awaits nothing, on the shared instance. */
-export async function withCore<T>(work: (core: Instance) => T): Promise<T> {
-  shared ??= start();
-  const awaited = shared;
-  const core = await awaited;
-  // A call that waited for the same instance may have broken it.
-  if (shared !== awaited) return withCore(work);
-  try {
-    return work(core);
-  } catch (error) {
-    if (error instanceof Broken) shared = undefined;
-    throw error;
-  } finally {
-    if (core.size > KEPT_BYTES) shared = undefined;
-  }
+export function withCore<T>(work: (core: Instance) => T, most = boundFor(undefined)): Promise<T> {
+  const result = turn.then(async () => {
+    if (shared?.most !== most) shared = { core: start(most, sharedMemory(most)), most };
+    const core = await shared.core;
+    try {
+      return work(core);
+    } catch (error) {
+      if (error instanceof Broken) shared = undefined;
+      throw explain(error, most);
+    } finally {
+      if (core.size > KEPT_BYTES && most !== ISOLATE_BYTES) shared = undefined;
+    }
+  });
+  turn = result.catch(() => undefined);
+  return result;
 }

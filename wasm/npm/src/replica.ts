@@ -9,6 +9,7 @@ import { failure, refusal } from "./error";
 import { type Item, readItems } from "./item";
 import { Journal } from "./journal";
 import { start } from "./program";
+import { join } from "./replicated/parts";
 
 // In the order in which the core numbers them.
 const ROLES = ["follower", "candidate", "leader"] as const;
@@ -40,16 +41,6 @@ const CONFIG: Record<keyof api.Config, Rule> = {
 
 function empty(): api.Output {
   return { send: [], write: [], chosen: [], fates: [], reads: [], behind: [], wakeAt: 0 };
-}
-
-function join(parts: Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(parts.reduce((size, part) => size + part.length, 0));
-  let at = 0;
-  for (const part of parts) {
-    all.set(part, at);
-    at += part.length;
-  }
-  return all;
 }
 
 function refused({ bytes }: Item): api.Refused | undefined {
@@ -188,7 +179,7 @@ class Driver implements api.Replica {
     return true;
   }
 
-  checkpoint(): api.Checkpoint {
+  checkpoint(): api.Owned & api.Checkpoint {
     if (this.#output.chosen.length) throw refusal("checkpoint: drain and execute first");
     const { numbers, bytes } = this.#call("Checkpoint")[0]!;
     // The header states the LSN of the last record that was made, so those that wait go first.

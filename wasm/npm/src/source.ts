@@ -4,13 +4,13 @@ import type * as api from "@synodlab/synod";
 import type { Parsed } from "../../../playground/src/engine/abi";
 import {
   encode,
-  readNamed,
+  encodeTrace,
   readView,
   seal,
   type View,
 } from "../../../playground/src/engine/link";
 import { check, checkOptions, integer, PUBLIC_URL, type Rule, STRING } from "./argument";
-import { must, reason, refusal } from "./error";
+import { must, refusal } from "./error";
 import { withCore } from "./program";
 
 /** A link has nine digits for a number. */
@@ -30,38 +30,53 @@ export interface Scenario {
   parsed: Parsed;
 }
 
-function call(name: string, text: string): Promise<string> {
+function call(name: string, text: string, most?: number): Promise<string> {
   return withCore((core) => {
     must(core, name, core.input(text));
     return core.out();
-  });
+  }, most);
 }
 
-/** What an id of the library says, alone or at the end of a URL. */
-function named(text: string) {
-  try {
-    return readNamed(`#${text.trim().replace(/^[^\s#]*#/, "")}`);
-  } catch (error) {
-    throw refusal(reason(error));
-  }
+async function openLink(link: string, most?: number): Promise<api.Opened> {
+  const said = await call("openLink", link, most);
+  const end = said.indexOf("\n");
+  const trace = said.startsWith("t") ? { trace: true } : {};
+  return { text: said.slice(end + 1), ...readView(said.slice(1, end)), ...trace };
 }
 
 export const open: typeof api.open = async (link) => {
   check("link", link, STRING);
-  const short = named(link);
-  if (short) return { text: await call("libraryText", short.id), ...short.view };
-  return { text: await call("linkText", link), ...readView(await call("address", link)) };
+  return openLink(link);
 };
 
-export async function read(source: api.Source): Promise<Scenario> {
+/** Returns the text of a source, which may be a scenario or a trace. */
+export async function resolve(source: api.Source, most?: number): Promise<api.Opened> {
   check("the scenario", source, STRING);
-  const linked =
-    (await withCore((core) => core.call("islink", core.input(source)))) || named(source);
-  // No scenario is a single word. This one may be the name of a file.
-  if (!linked && /^\S+$/.test(source.trim()))
-    throw refusal(`${source.trim().slice(0, 60)} is no scenario, link or id of the library`);
-  const { text, ...view } = linked ? await open(source) : { text: source };
-  return { text, view, parsed: JSON.parse(await call("parse", text)) };
+  const word = source.trim();
+  if (word.startsWith("{")) return { text: source, trace: true };
+  const linked = await withCore((core) => core.call("islink", core.input(source)), most);
+  if (linked || /^[a-z]{1,2}-?\d+(&\S*)?$/i.test(word)) return openLink(source, most);
+  if (!/^\S+$/.test(word)) return { text: source };
+  // No scenario is a single word. This one may be a lesson, or the name of a file.
+  return openLink(source, most).catch(() => {
+    throw refusal(`${word.slice(0, 60)} is no scenario, link or id of the library`);
+  });
+}
+
+export async function parse(opened: api.Opened, most?: number): Promise<Scenario> {
+  const { text, trace, ...view } = opened;
+  if (trace) throw refusal("a trace cannot be run; svg() draws it");
+  return { text, view, parsed: JSON.parse(await call("parse", text, most)) };
+}
+
+export async function read(source: api.Source, most?: number): Promise<Scenario> {
+  return parse(await resolve(source, most), most);
+}
+
+/** Returns the link of a trace, or "" if that is too long for one. */
+export async function traceLink({ text, at }: api.Opened, publicUrl = ""): Promise<string> {
+  const fragment = await encodeTrace(text, at ?? -1);
+  return fragment && publicUrl + fragment;
 }
 
 /** The view of the run that the options select, or else the scenario's link. */
@@ -93,7 +108,16 @@ export async function linkTo(scenario: Scenario, view: View, publicUrl = ""): Pr
 
 export const link: typeof api.link = async (source, options = {}) => {
   checkOptions(options, { ...SELECTION, at: integer(-1, MAX_NUMBER) });
-  const scenario = await read(source);
+  const opened = await resolve(source);
+  if (opened.trace) {
+    const made = await traceLink(
+      { ...opened, at: options.at ?? opened.at ?? -1 },
+      options.publicUrl,
+    );
+    if (!made) throw refusal("the trace is too large for a link; send the file instead");
+    return made;
+  }
+  const scenario = await parse(opened);
   const view = select(scenario, options);
   if (options.at !== undefined) view.at = options.at;
   return linkTo(scenario, view, options.publicUrl);

@@ -5,7 +5,7 @@ import { Progress } from "../../../playground/src/engine/core.gen";
 import type { Instance } from "../../../playground/src/engine/instance";
 import { BOOLEAN, checkOptions, FUNCTION, integer, PUBLIC_URL, STRING } from "./argument";
 import { failure, must } from "./error";
-import { start, withCore } from "./program";
+import { boundFor, explain, start, tableBytes, withCore } from "./program";
 import { linkTo, read } from "./source";
 
 // Tables take up to three times their size while they grow, and WebAssembly has 4 GiB.
@@ -16,9 +16,9 @@ const TURN_MS = 30;
 const TURN_SLICES = 64;
 
 function begin(core: Instance, text: string, options: api.ExploreOptions): void {
-  const { states = 0, bytes = 0, actors = false, symmetry = false } = options;
+  const { states = 0, actors = false, symmetry = false } = options;
   const size = core.input(`${options.case ?? ""}\0${text}`);
-  must(core, "openFile", size, states, bytes, +actors, +symmetry);
+  must(core, "openFile", size, states, tableBytes(options.bytes), +actors, +symmetry);
 }
 
 /** Does one slice. The last one gives the verdict. */
@@ -36,7 +36,8 @@ function searchUnderWay(core: Instance): api.Exploration | undefined {
 
 export const run: typeof api.run = async (source, options = {}) => {
   checkOptions(options, { ...BOUNDS, publicUrl: PUBLIC_URL });
-  const scenario = await read(source);
+  const most = boundFor(options.bytes);
+  const scenario = await read(source, most);
   const link = await linkTo(scenario, {}, options.publicUrl);
   return withCore((core) => {
     begin(core, scenario.text, options);
@@ -44,7 +45,7 @@ export const run: typeof api.run = async (source, options = {}) => {
       const verdict = advance(core);
       if (verdict) return { ...verdict, link };
     }
-  });
+  }, most);
 };
 
 export const explore: typeof api.explore = async (source, options = {}) => {
@@ -55,10 +56,20 @@ export const explore: typeof api.explore = async (source, options = {}) => {
     onProgress: FUNCTION,
     signal: ["an AbortSignal", (v) => v instanceof AbortSignal],
   });
+  options.signal?.throwIfAborted();
+  const most = boundFor(options.bytes);
+  const { text } = await read(source, most);
+  return inTurns(await start(most), text, options).catch((error: unknown) => {
+    throw explain(error, most);
+  });
+};
+
+async function inTurns(
+  core: Instance,
+  text: string,
+  options: api.ExploreOptions,
+): Promise<api.Verdict> {
   const { onProgress, signal } = options;
-  signal?.throwIfAborted();
-  const { text } = await read(source);
-  const core = await start();
   begin(core, text, options);
   // The first turns are short, so that a caller hears of a small search too.
   for (let slices = 1; ; slices = Math.min(2 * slices, TURN_SLICES)) {
@@ -73,4 +84,4 @@ export const explore: typeof api.explore = async (source, options = {}) => {
     // A task, not a microtask: the click or the timer that aborts must get its turn.
     await new Promise((resume) => setTimeout(resume));
   }
-};
+}

@@ -22,6 +22,10 @@ async function measure(what: string, times: number, call: () => unknown): Promis
 await measure("first run of K-15, with loading", 1, () => run("K-15"));
 for (const call of [run, svg, link])
   await measure(`${call.name} of K-15`, 200, () => call("K-15"));
+const long = "protocol multi-paxos\nservers S1..S5\nclients C1\nC1 sends m1..m5000\nuntil 300s";
+await measure("a run that is too large for a Worker", 1, () =>
+  run(long, { bytes: 16 << 20 }).catch(String),
+);
 const vast = "protocol paxos\nproposers P1 P2\nacceptors A1..A5\nexplore numbers 0..3 values a b";
 await measure("explore, 250,000 states", 1, () => explore(vast, { states: 250_000 }));
 
@@ -53,3 +57,10 @@ for (const batch of [1, 64]) {
     while (leader.status.chosen < seq) turn();
   });
 }
+const large = new Uint8Array(8000);
+await measure("a gigabyte in commands of 8 kB", 1, () => {
+  for (let bytes = 0; bytes < 1e9; bytes += large.length) {
+    leader.propose({ client: 1, seq: ++seq, data: large });
+    while (leader.status.chosen < seq) turn();
+  }
+});

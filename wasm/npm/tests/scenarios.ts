@@ -50,6 +50,28 @@ export async function linksAndOptionsSelectWhatIsDrawn(): Promise<void> {
   equal((await run("M-50", { case: "none" })).cases.length, 1, "cases that ran");
 }
 
+export async function everyKindOfLinkOpens(): Promise<void> {
+  const { text } = await open("paxos.ballots");
+  for (const form of [
+    "https://page.test/#paxos.ballots",
+    "https://edge.test/d/paxos.ballots.svg",
+  ])
+    equal((await open(form)).text, text, form);
+  const events = '{"event":0,"at":0,"node":"A1","kind":"promise","ballot":10}\n';
+  const made = await link(events);
+  const opened = await open(`https://edge.test/r/${made.slice(1)}`);
+  equal([opened.text, opened.trace], [events, true], "a trace");
+  for (const source of [events, made]) holds((await svg(source)).includes("A1"), "its picture");
+  await fails(() => run(made), /^SynodError: a trace cannot be run/);
+}
+
+export async function aRunStaysWithinItsMemory(): Promise<void> {
+  const text = "protocol multi-paxos\nservers S1..S5\nclients C1\nC1 sends m1..m5000\nuntil 300s";
+  const bytes = 16 << 20;
+  await fails(() => run(text, { bytes }), /^SynodError: this needs more than 92 MiB/);
+  holds((await run("K-15", { bytes })).passed, "the next run");
+}
+
 export async function aSearchReportsAndCanBeEnded(): Promise<void> {
   const stop = new AbortController();
   const states: number[] = [];

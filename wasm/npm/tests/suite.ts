@@ -13,6 +13,8 @@ export async function suite({ printed, seeds }: Task): Promise<string> {
   const links = [];
   for (const p of printed) links.push(await scenarios.resultsAreThoseOfTheCommand(p));
   await scenarios.linksAndOptionsSelectWhatIsDrawn();
+  await scenarios.everyKindOfLinkOpens();
+  await scenarios.aRunStaysWithinItsMemory();
   await scenarios.aSearchReportsAndCanBeEnded();
   await scenarios.badInputIsRefusedAndHarmsNothing();
   await replicas.aReplicaWaitsForItsDiskAndRefusesMisuse();

@@ -1,0 +1,292 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/evanw/esbuild/pkg/api"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+)
+
+const durableConfig = `using Workerd = import "/workerd/workerd.capnp";
+const config :Workerd.Config = (
+  services = [(name = "storage", disk = (path = "storage", writable = true)),
+    (name = "main", worker = (compatibilityDate = "2026-04-01",
+      modules = [(name = "main.js", esModule = embed "main.js"),
+        (name = "synod.wasm", wasm = embed "synod.wasm")],
+      bindings = [(name = "%s", durableObjectNamespace = "Locks")],
+      durableObjectNamespaces = [(className = "Locks", uniqueKey = "locks", enableSql = true)],
+      durableObjectStorage = (localDisk = "storage")))],
+  sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")]);`
+
+// durable is workerd with a script that has Durable Objects.
+type durable struct {
+	t    testing.TB
+	dir  string
+	cmd  *exec.Cmd
+	port atomic.Int64
+}
+
+func newDurable(t testing.TB, script, binding string) *durable {
+	d := &durable{t: t, dir: t.TempDir()}
+	require.NoError(t, bundle(api.BuildOptions{EntryPoints: []string{script},
+		Outfile: filepath.Join(d.dir, "main.js"), Conditions: []string{"workerd"},
+		Loader: map[string]api.Loader{".wasm": api.LoaderCopy}, AssetNames: "[name]"}))
+	write(t, d.dir, "config.capnp", fmt.Sprintf(durableConfig, binding))
+	require.NoError(t, os.Mkdir(filepath.Join(d.dir, "storage"), 0o700))
+	d.start()
+	t.Cleanup(d.kill)
+	return d
+}
+
+// newCounters runs tests/durable.ts.
+func newCounters(t testing.TB) *durable {
+	dir := project(t)
+	script(t, dir, "durable", packageName)
+	return newDurable(t, filepath.Join(dir, "durable.js"), "OBJECTS")
+}
+
+func (d *durable) start() {
+	workerd := testenv.Program(d.t, "../edge/node_modules/@cloudflare/workerd-linux-64/bin/workerd")
+	d.cmd = exec.Command(workerd, "serve", "config.capnp", "--control-fd=1")
+	d.cmd.Dir, d.cmd.Stderr = d.dir, d.t.Output()
+	reports, err := d.cmd.StdoutPipe()
+	require.NoError(d.t, err)
+	require.NoError(d.t, d.cmd.Start())
+	var listens struct{ Port int64 }
+	require.NoError(d.t, json.NewDecoder(reports).Decode(&listens))
+	d.port.Store(listens.Port)
+}
+
+func (d *durable) kill() {
+	_ = d.cmd.Process.Kill()
+	_ = d.cmd.Wait()
+}
+
+func (d *durable) ask(method, path, body string) (string, error) {
+	r, _ := http.NewRequest(method, fmt.Sprint("http://127.0.0.1:", d.port.Load(), path),
+		strings.NewReader(body))
+	response, err := (&http.Client{Timeout: time.Minute}).Do(r)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	said, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = errors.New(string(said))
+	}
+	return string(said), err
+}
+
+// call posts to a path, and decodes the answer.
+func call[T any](d *durable, path, body string) (answer T, err error) {
+	said, err := d.ask("POST", path, body)
+	if err == nil {
+		err = json.Unmarshal([]byte(said), &answer)
+	}
+	return answer, err
+}
+
+// must is call for what succeeds soon.
+func must[T any](d *durable, path string) (answer T) {
+	d.t.Helper()
+	d.until(path, func() (ok bool) {
+		var err error
+		answer, err = call[T](d, path, "")
+		return err == nil
+	})
+	return answer
+}
+
+func (d *durable) until(what string, is func() bool) {
+	d.t.Helper()
+	for end := time.Now().Add(time.Minute); !is(); time.Sleep(50 * time.Millisecond) {
+		require.True(d.t, time.Now().Before(end), "waited in vain for "+what)
+	}
+}
+
+type usage struct{ Requests, Messages, Rows, Timers, Sockets, Starts, Memory int }
+
+// awaitSilence returns when nothing at all has happened for a second.
+func (d *durable) awaitSilence() (u usage) {
+	d.until("silence", func() bool {
+		u = must[usage](d, "/used")
+		time.Sleep(time.Second)
+		return must[usage](d, "/used") == u
+	})
+	return u
+}
+
+func TestTheManualLeadsToALockService(t *testing.T) {
+	t.Parallel()
+	manual, err := os.ReadFile("REPLICATED.md")
+	require.NoError(t, err)
+	code := regexp.MustCompile("(?s)```js\n(.*?)\n```").FindSubmatch(manual)[1]
+	require.LessOrEqual(t, strings.Count(string(code), "\n"), 29)
+	dir := project(t)
+	write(t, dir, "worker.js", string(code))
+	d := newDurable(t, filepath.Join(dir, "worker.js"), "LOCKS")
+	steps := regexp.MustCompile(`curl (-X POST )?localhost:8787(\S+)\n(.*)`).
+		FindAllStringSubmatch(string(manual), -1)
+	require.Len(t, steps, 3)
+	for _, step := range steps {
+		method := "GET"
+		if step[1] != "" {
+			method = "POST"
+		}
+		said, err := d.ask(method, step[2], "")
+		require.NoError(t, err)
+		require.Equal(t, step[3], said)
+		d.kill()
+		d.start()
+	}
+}
+
+func TestNoAcknowledgedCommandIsLostOrAppliedTwice(t *testing.T) {
+	t.Parallel()
+	d := newCounters(t)
+	var (
+		clients      sync.WaitGroup
+		stop         atomic.Bool
+		mu           sync.Mutex
+		acknowledged = map[int]string{} // by result
+		highest      int
+	)
+	stopClients := func() { stop.Store(true); clients.Wait() }
+	defer stopClients()
+	progress := func() (count, floor int) {
+		mu.Lock()
+		defer mu.Unlock()
+		return len(acknowledged), highest
+	}
+	for client := range 6 {
+		clients.Go(func() {
+			for i := 0; !stop.Load(); i++ {
+				name := fmt.Sprint(client, "-", i)
+				_, floor := progress()
+				if total, err := call[int](d, "/read/total", ""); err == nil {
+					assert.GreaterOrEqual(t, total, floor, "a read is stale")
+				}
+				// Large commands bring snapshots about, and some of those have to be installed.
+				result, err := call[int](d, "/add/"+name, strings.Repeat("x", i%4*20_000))
+				if err != nil {
+					time.Sleep(20 * time.Millisecond)
+					continue
+				}
+				mu.Lock()
+				assert.Empty(t, acknowledged[result], "two commands have the same place")
+				assert.Greater(t, result, floor)
+				acknowledged[result], highest = name, max(highest, result)
+				mu.Unlock()
+			}
+		})
+	}
+	faults := []string{"/evict/0", "/isolate/1", "/isolate/0", "kill", "/evict/2", "/isolate/2",
+		"/isolate/none", "/evict/1", "/wipe/2"}
+	for random := rand.New(rand.NewPCG(1, 2)); soak && len(faults) < 150; {
+		faults = append([]string{faults[random.IntN(len(faults)-1)]}, faults...)
+	}
+	for _, fault := range append(faults, "/used") {
+		before, _ := progress()
+		d.until("commands", func() bool { count, _ := progress(); return count > before+90 })
+		if fault == "kill" {
+			d.kill()
+			d.start()
+		} else {
+			must[any](d, fault)
+		}
+	}
+	stopClients()
+
+	// The object that was wiped must vote again, or the group would not survive this.
+	d.until("all replicas to catch up", func() bool {
+		return must[int](d, "/read/total") == must[int](d, "/total/2")
+	})
+	d.awaitSilence()
+	must[any](d, "/isolate/0")
+	counts := must[map[string]int](d, "/read/counts")
+	for _, name := range acknowledged {
+		require.Equal(t, 1, counts[name], name)
+	}
+	require.Len(t, counts, must[int](d, "/read/total"), "a command was applied twice")
+}
+
+func TestAnIdleGroupIsSilentAndWakesWithoutItsLeader(t *testing.T) {
+	t.Parallel()
+	d := newCounters(t)
+	must[int](d, "/read/total")
+	_, err := call[int](d, "/add/throw", "")
+	require.EqualError(t, err, "Error: thrown by apply")
+	_, err = call[int](d, "/add/large", strings.Repeat("x", 64<<10))
+	require.ErrorContains(t, err, "at most 65536")
+	require.Zero(t, d.awaitSilence().Sockets)
+	for _, node := range []string{"0", "1", "2"} {
+		must[any](d, "/evict/"+node)
+	}
+	must[any](d, "/isolate/0")
+	total := must[int](d, "/add/a")
+	d.awaitSilence()
+	require.Zero(t, must[int](d, "/total/0"))
+	must[any](d, "/isolate/none")
+	must[int](d, "/read/total")
+	d.until("the replica to catch up", func() bool { return must[int](d, "/total/0") == total })
+}
+
+// BenchmarkReplicated prints the figures of REPLICATED.md.
+func BenchmarkReplicated(b *testing.B) {
+	d := newCounters(b)
+	cpu := func() (ns float64) {
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", d.cmd.Process.Pid))
+		require.NoError(b, err)
+		_, _ = fmt.Sscan(string(text), &ns)
+		return ns
+	}
+	measure := func(what string, count float64, work func()) {
+		before, began, start := must[usage](d, "/used"), cpu(), time.Now()
+		work()
+		took, u := time.Since(start), must[usage](d, "/used")
+		fmt.Printf("%-32s %.1f requests, %.1f messages, %.1f rows, %.1f ms of CPU, %d MB; %v\n",
+			what,
+			float64(u.Requests-before.Requests)/count, float64(u.Messages-before.Messages)/count,
+			float64(u.Rows-before.Rows)/count, (cpu()-began)/1e6/count, u.Memory/1e6, took)
+	}
+	repeat := func(path string, clients, each int) func() {
+		return func() {
+			var all sync.WaitGroup
+			for range clients {
+				all.Go(func() {
+					for range each {
+						must[int](d, path)
+					}
+				})
+			}
+			all.Wait()
+		}
+	}
+	repeat("/add/a", 8, 100)()
+	measure("propose, one at a time", 3500, repeat("/add/a", 1, 3500))
+	measure("propose, 64 at a time", 12800, repeat("/add/a", 64, 200))
+	measure("read, one at a time", 1000, repeat("/read/total", 1, 1000))
+	measure("from the last call to silence", 1, func() { d.awaitSilence() })
+	measure("ten idle seconds", 1, func() { time.Sleep(10 * time.Second) })
+	for _, node := range []string{"0", "1", "2"} {
+		must[any](d, "/evict/"+node)
+	}
+	measure("propose after an eviction", 1, repeat("/add/a", 1, 1))
+}

@@ -1,0 +1,145 @@
+// The WebSockets between the replicas of a group. Either end dials when it has something to say.
+//
+// A message is a packed list: the JSON of its Flags, then for each frame its JSON and its bytes.
+// Any message may be lost.
+
+import { type Address, NODES, within } from "./address";
+import { pack, unpack } from "./parts";
+import { type Socket, socketOf, upgrade } from "./runtime";
+import { PIECE_BYTES } from "./store";
+
+const REDIAL_MS = 200;
+/** A connection is given up if nothing comes back for so long. */
+const SILENCE_MS = 3000;
+const MAX_WAITING_FRAMES = 64;
+const NO_BYTES = new Uint8Array();
+
+export type Frame =
+  | { kind: "core" }
+  | { kind: "forward"; id: [number, number] }
+  | { kind: "ask"; id: string }
+  | { kind: "confirmed"; id: string; slot: number }
+  | { kind: "snapshot"; slot: number; at: number; size: number };
+
+export interface Flags {
+  /** The sender is working for a client. Only that keeps other replicas awake. */
+  busy: boolean;
+  /** The sender is confirming reads. */
+  reading: boolean;
+}
+
+export interface Listener {
+  flags(): Flags;
+  receive(from: number, disk: string, flags: Flags, frames: [Frame, Uint8Array][]): void;
+}
+
+class Link {
+  /** There are two if both ends have dialed at once. */
+  sockets: Socket[] = [];
+  waiting: Uint8Array[] = [];
+  dialAt = 0;
+  /** When the oldest message was sent after which none has come; 0 if there is none. */
+  unansweredAt = 0;
+}
+
+export class Links {
+  private links = NODES.map(() => new Link());
+
+  constructor(
+    private address: Address,
+    private node: number,
+    private disk: string,
+    private listener: Listener,
+  ) {}
+
+  accept(from: number, disk: string): Response {
+    const [socket, response] = upgrade({ Disk: this.disk });
+    this.add(from, disk, socket);
+    return response;
+  }
+
+  /** Adds a frame to what leaves with the next flush. */
+  send(to: number, frame: Frame, bytes: Uint8Array = NO_BYTES): void {
+    this.links[to]!.waiting.push(new TextEncoder().encode(JSON.stringify(frame)), bytes);
+  }
+
+  flush(): void {
+    for (const [to, link] of this.links.entries()) {
+      if (!link.waiting.length) continue;
+      if (link.unansweredAt && Date.now() - link.unansweredAt > SILENCE_MS) this.hangUp(link);
+      if (link.sockets.length) this.write(link);
+      else if (Date.now() >= link.dialAt) void this.dial(to, link);
+      link.waiting = link.waiting.slice(-2 * MAX_WAITING_FRAMES);
+    }
+  }
+
+  /** Closes all connections, and gives up those that are being made. */
+  close(): void {
+    for (const link of this.links) this.hangUp(link);
+    this.links = NODES.map(() => new Link());
+  }
+
+  private write(link: Link): void {
+    const flags = new TextEncoder().encode(JSON.stringify(this.listener.flags()));
+    link.unansweredAt ||= Date.now();
+    try {
+      while (link.waiting.length) {
+        let [count, size] = [0, 0];
+        for (; count < link.waiting.length && size < PIECE_BYTES; count += 2)
+          size += link.waiting[count + 1]!.length;
+        link.sockets.at(-1)!.send(pack([flags, ...link.waiting.splice(0, count)]));
+      }
+    } catch {
+      this.hangUp(link);
+    }
+  }
+
+  private async dial(to: number, link: Link): Promise<void> {
+    link.dialAt = Number.POSITIVE_INFINITY;
+    const { busy } = this.listener.flags();
+    const fields = { from: String(this.node), disk: this.disk, busy: String(busy) };
+    const answer = this.address.ask(to, "peer", fields, { headers: { Upgrade: "websocket" } });
+    const connected = answer.then(async (response) => {
+      const socket = socketOf(response);
+      if (!socket) return response.body?.cancel();
+      // This replica may have gone to sleep meanwhile.
+      if (this.links[to] === link) return this.add(to, response.headers.get("Disk")!, socket);
+      socket.accept();
+      socket.close(1000);
+    });
+    await within(SILENCE_MS, connected).catch(() => undefined); // the next frame dials again
+    link.dialAt = Date.now() + REDIAL_MS;
+    if (link.sockets.length && link.waiting.length) this.write(link);
+  }
+
+  private add(peer: number, disk: string, socket: Socket): void {
+    const link = this.links[peer]!;
+    socket.binaryType = "arraybuffer";
+    socket.accept();
+    link.sockets.push(socket);
+    link.unansweredAt = 0;
+    socket.addEventListener("close", () => this.hangUp(link, [socket]));
+    socket.addEventListener("error", () => this.hangUp(link, [socket]));
+    socket.addEventListener("message", ({ data }) => {
+      if (!link.sockets.includes(socket)) return;
+      link.unansweredAt = 0;
+      const [flags, ...parts] = unpack(new Uint8Array(data));
+      const json = (bytes?: Uint8Array) => JSON.parse(new TextDecoder().decode(bytes));
+      const frames: [Frame, Uint8Array][] = [];
+      for (let i = 0; i < parts.length; i += 2) frames.push([json(parts[i]), parts[i + 1]!]);
+      this.listener.receive(peer, disk, json(flags), frames);
+    });
+  }
+
+  private hangUp(link: Link, sockets = link.sockets): void {
+    link.sockets = link.sockets.filter((socket) => !sockets.includes(socket));
+    link.unansweredAt = 0;
+    for (const socket of sockets) {
+      try {
+        socket.close(1000);
+      } catch {
+        // It is closed already.
+      }
+    }
+  }
+}

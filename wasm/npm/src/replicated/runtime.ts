@@ -1,0 +1,38 @@
+// What this folder uses of Cloudflare's runtime beyond the standard.
+
+export interface Sql {
+  exec(query: string, ...values: unknown[]): { toArray(): Record<string, unknown>[] };
+}
+
+export interface ObjectState {
+  id: { toString(): string };
+  storage: { sql: Sql };
+  /** Discards the object with all that it has not sent yet. The next request makes a new one. */
+  abort(reason: string): void;
+}
+
+export interface Namespace {
+  idFromName(name: string): { toString(): string };
+  get(id: object, options: object): { fetch(url: string, init?: RequestInit): Promise<Response> };
+}
+
+export interface Socket extends WebSocket {
+  accept(): void;
+}
+
+declare const WebSocketPair: new () => { 0: Socket; 1: Socket };
+
+/** Returns this end of a new WebSocket, and the response that carries the other one. */
+export function upgrade(headers: HeadersInit): [Socket, Response] {
+  const pair = new WebSocketPair();
+  const init = { status: 101, headers, webSocket: pair[0] };
+  return [pair[1], new Response(null, init)];
+}
+
+export function socketOf(response: Response): Socket | undefined {
+  return (response as { webSocket?: Socket | null }).webSocket ?? undefined;
+}
+
+export function isNamespace(binding: unknown): binding is Namespace {
+  return /^(Loopback)?DurableObjectNamespace$/.test(Object(binding).constructor?.name);
+}

@@ -1,0 +1,130 @@
+// A Worker for replicated_test.go. Its objects count each command, and can be made to fail. All of them
+// run in one isolate, so the variables of this module see them all.
+
+import { group, Replicated } from "@synodlab/synod";
+
+interface State {
+  abort(): void;
+  storage: { sql: { exec(...args: unknown[]): { rowsWritten: number } }; deleteAll(): unknown };
+}
+
+interface Env {
+  OBJECTS: {
+    idFromName(name: string): object;
+    get(id: object): { fetch(url: string): Promise<Response> };
+  };
+}
+
+const used = { requests: 0, messages: 0, rows: 0, timers: 0, sockets: 0, starts: 0, memory: 0 };
+const isolated = new Set<string>();
+/** Sending on one of these fails, as if its connection were cut. */
+let generation = 0;
+const born = new WeakMap<WebSocket, number>();
+const open = new Set<WebSocket>();
+const memories: WeakRef<WebAssembly.Memory>[] = [];
+
+const socket = WebSocket.prototype as WebSocket & { accept(): void };
+const { accept, send, close } = socket;
+socket.accept = function () {
+  born.set(this, generation);
+  open.add(this);
+  accept.call(this);
+};
+socket.close = function (code) {
+  open.delete(this);
+  close.call(this, code);
+};
+socket.send = function (data) {
+  used.messages++;
+  if (born.get(this) !== generation) throw new Error("the connection is cut");
+  send.call(this, data);
+};
+const { setTimeout: schedule } = globalThis;
+globalThis.setTimeout = ((run: () => void, ms: number) => {
+  used.timers++;
+  return schedule(run, ms);
+}) as typeof setTimeout;
+const { instantiate } = WebAssembly;
+WebAssembly.instantiate = (async (module: WebAssembly.Module, imports: WebAssembly.Imports) => {
+  const made = await instantiate(module, imports);
+  memories.push(new WeakRef(made.exports.memory as WebAssembly.Memory));
+  return made;
+}) as typeof instantiate;
+
+export class Locks extends Replicated<{ name: string }, string> {
+  #state: State;
+  counts: Record<string, number> = {};
+  total = 0;
+
+  constructor(state: State, env: Env) {
+    const { sql } = state.storage;
+    const exec = sql.exec.bind(sql);
+    sql.exec = (...args) => {
+      const cursor = exec(...args);
+      used.rows += cursor.rowsWritten;
+      return cursor;
+    };
+    super(state, env);
+    this.#state = state;
+    used.starts++;
+  }
+
+  apply({ name }: { name: string }): number {
+    if (name === "throw") throw new Error("thrown by apply");
+    this.counts[name] = (this.counts[name] ?? 0) + 1;
+    return ++this.total;
+  }
+
+  override query(what: string): unknown {
+    return what === "counts" ? this.counts : this.total;
+  }
+
+  save(): unknown {
+    return [this.counts, this.total];
+  }
+
+  restore(saved: unknown): void {
+    [this.counts, this.total] = saved as [Record<string, number>, number];
+  }
+
+  override async fetch(request: Request): Promise<Response> {
+    const { pathname: path, searchParams: query } = new URL(request.url);
+    if (path === "/total") return Response.json(this.total);
+    if (path === "/wipe") await this.#state.storage.deleteAll();
+    if (path === "/wipe") await new Promise((resume) => schedule(resume, 50));
+    if (path === "/evict" || path === "/wipe") this.#state.abort();
+    used.requests++;
+    const peers = [query.get("to")!, query.get("from")!];
+    if (path === "/peer" && peers.some((node) => isolated.has(node))) throw new Error("isolated");
+    return super.fetch(request);
+  }
+}
+
+async function serve(request: Request, env: Env): Promise<unknown> {
+  const [, what = "", argument = ""] = new URL(request.url).pathname.split("/");
+  const objects = group(env.OBJECTS, "test");
+  if (what === "add") return objects.propose({ name: argument, padding: await request.text() });
+  if (what === "read") return objects.read(argument);
+  if (what === "used") {
+    const memory = Math.max(0, ...memories.map((m) => m.deref()?.buffer.byteLength ?? 0));
+    return { ...used, memory, sockets: open.size };
+  }
+  if (what === "isolate") {
+    isolated.clear();
+    isolated.add(argument);
+    return ++generation;
+  }
+  const object = env.OBJECTS.get(env.OBJECTS.idFromName(`test/${argument}`));
+  return object.fetch(`https://test.invalid/${what}`).then(
+    (response) => response.json(),
+    () => null,
+  );
+}
+
+export default {
+  fetch: (request: Request, env: Env) =>
+    serve(request, env).then(
+      (result) => Response.json(result),
+      (error: unknown) => new Response(String(error), { status: 500 }),
+    ),
+};
