@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -285,4 +286,34 @@ func TestTheTermNeverDecreases(t *testing.T) {
 	require.NoError(t, c.stop(3))
 	c.start(3)
 	check()
+}
+
+func TestAMillionLeasesSurviveARestart(t *testing.T) {
+	if os.Getenv("SYNOD_SOAK") == "" {
+		t.Skip("part of make soak")
+	}
+	c := newProcesses(t)
+	c.startAll()
+	client := c.client(c.leader())
+	var clients sync.WaitGroup
+	for range 1000 {
+		clients.Go(func() {
+			for range 1000 {
+				again(t, func(ctx context.Context) error {
+					_, err := client.Grant(ctx, 100_000)
+					return err
+				})
+			}
+		})
+	}
+	clients.Wait()
+	for i := range c.places {
+		c.kill(i + 1)
+	}
+	c.startAll()
+	put(t, c.client(1), "k", "v")
+	c.eventually("all leases", func() bool {
+		return strings.Contains(c.page(1, "/metrics"), "\nsynod_store_leases 1")
+	})
+	require.Regexp(t, `\nsynod_store_leases 1(\.\d+)?e\+06\n`, c.page(1, "/metrics"))
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -94,4 +95,32 @@ func upgradeUnderLoad(t *testing.T, old string) {
 		becomes(1, "")
 		becomes(2, "")
 	})
+}
+
+// Large commands and exclusions need feature level 4, which the released program lacks.
+func TestNewLimitsAndExclusionsWaitForTheLastReleasedVoter(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it builds another program")
+	}
+	t.Parallel()
+	c := newProcesses(t, "--election", "400ms")
+	c.programs[1] = buildReleased(t, releases[len(releases)-1])
+	c.start(1, "--max-request-bytes", "4MiB")
+	c.start(2)
+	c.start(3)
+	client, large := c.client(1), strings.Repeat("v", 1800<<10)
+	put(t, c.client(3), "k", "v")
+	put(t, client, "k", "v")
+	_, err := client.Put(t.Context(), "large", large)
+	require.ErrorContains(t, err, "node 2")
+
+	c.member(1, "remove", "3")
+	put(t, c.client(3), "k", "as a learner")
+	require.NoError(t, c.stop(2))
+	c.programs[1] = ""
+	c.start(2)
+	c.eventually("node 3 to say that it is out", func() bool {
+		return strings.Contains(c.page(3, "/healthz"), "was removed")
+	})
+	put(t, client, "large", large)
 }

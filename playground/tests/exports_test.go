@@ -52,8 +52,8 @@ func TestARunLeavesInManyFormats(t *testing.T) {
 	p.said("Paste it into your HTML")
 	require.Regexp(t, `^<iframe src="`+address+`/#s=[^"<>]*&#38;at=3[^"<>]*" `+
 		`title="Say &#34;red&#34;; &#60;b&#62;#1&#60;/b&#62;" [^<>]*></iframe>$`, p.pasted())
-	p.do(`document.head.insertAdjacentHTML("beforeend",
-		'<meta name="edge-url" content="https://edge.test/">')`)
+	p.do(`document.head.append(Object.assign(document.createElement("meta"),
+		{ name: "edge-url", content: "https://edge.test/" }))`)
 	p.share("Copy link with a preview")
 	p.said("Chats show it with a picture")
 	preview := p.pasted()

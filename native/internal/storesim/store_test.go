@@ -31,6 +31,11 @@ func TestFixedSeedsPassEveryCheckAndRepeatExactly(t *testing.T) {
 	assert.ElementsMatch(t, sim.FaultNames(), slices.Collect(maps.Keys(r.Faults)))
 }
 
+// In this run an idle leader of an earlier version has to use up slots for a damaged node.
+func TestASalvageEndsUnderAnOlderLeader(t *testing.T) {
+	require.Nil(t, Run(1798293418000676, sim.Options{}).Failure)
+}
+
 func TestATraceHasTheFaultsAndTheMessagesOfItsRun(t *testing.T) {
 	r := Run(1, sim.Options{Nodes: 3, Trace: true})
 	lines := string(r.Trace.Lines())

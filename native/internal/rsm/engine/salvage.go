@@ -70,22 +70,19 @@ func (l *loop) advanceSalvage(b *batch) {
 func (l *loop) fillForRepair() {
 	switch to, leader := l.storage.Repair.Awaits(), l.peers.Leader(); {
 	case to == 0 || leader == paxos.NoNode:
-	case leader == l.cfg.Node:
-		l.fill(to)
-	case l.peers.Current.Has(leader):
+	case leader != l.cfg.Node && l.peers.Current.Has(leader):
 		l.peers.Send(leader, wire.Urgent, frame.AppendFill(l.peers.Buf[:0], l.peers.Tag, to))
+	default:
+		l.fill(to)
 	}
 }
 
 // fill has the slots up to a given one chosen, for a peer that may have lost votes in them.
 func (l *loop) fill(to paxos.Slot) {
-	prefix := l.replica.Prefix()
-	if l.replica.Role() != paxos.Leader || to <= prefix || !l.proposals.TendedIdle() {
-		return
+	// A leader of an earlier version does not know the request, so its followers stand in for it.
+	prefix, leader := l.replica.Prefix(), l.peers.Leader()
+	inCharge := leader == l.cfg.Node || leader != paxos.NoNode && !l.peers.Current.Has(leader)
+	if inCharge && to > prefix && l.proposals.TendedIdle() {
+		l.proposals.AddFillers(int(min(to-prefix, maxFill)))
 	}
-	commands := make([][]byte, min(to-prefix, maxFill))
-	for i := range commands {
-		commands[i] = l.cfg.Dialect.Noop
-	}
-	l.proposals.AddTended(l.replica.Ballot(), commands)
 }

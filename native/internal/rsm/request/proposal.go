@@ -163,6 +163,16 @@ func (k *Proposals) AddTended(ballot paxos.Ballot, commands [][]byte) {
 	}
 }
 
+// AddFillers queues commands that only use up slots. Any leader may get them, and they count for
+// TendedIdle.
+func (k *Proposals) AddFillers(count int) {
+	for noop := k.cfg.Dialect.Noop; count > 0 && k.clients.Admit(len(noop)); count-- {
+		p := &Proposal{command: noop}
+		k.Add([]*Proposal{p})
+		k.tended = append(k.tended, p)
+	}
+}
+
 // TendedIdle reports whether all commands that AddTended got have ended.
 func (k *Proposals) TendedIdle() bool {
 	k.tended = slices.DeleteFunc(k.tended, (*Proposal).ended)
