@@ -26,10 +26,7 @@ func (n *Node) remove(ctx context.Context, c member.Change) (paxos.Governed, err
 	// The leader has no configuration to change for a learner without a plan.
 	refused := (*request.ChangeError)(nil)
 	if learns && errors.As(err, &refused) && refused.Why == member.DoesNotVote(c.Node) {
-		err = n.ask(ctx, func(c *request.Call) {
-			governed = n.loop.replica.Era()
-			c.Answer(nil, nil)
-		})
+		governed, err = n.awaitGoverning(ctx)
 	}
 	if err != nil {
 		return paxos.Governed{}, err
@@ -41,6 +38,30 @@ func (n *Node) remove(ctx context.Context, c member.Change) (paxos.Governed, err
 	}
 	n.awaitExclusion(ctx, c.Node, governed.Era)
 	return governed, nil
+}
+
+// awaitGoverning returns the newest configuration once its own quorum has accepted a write. A
+// learner may be a voter whose removal is not durable yet, and must not be switched off before
+// then.
+func (n *Node) awaitGoverning(ctx context.Context) (paxos.Governed, error) {
+	for {
+		var newest paxos.Governed
+		var governs bool
+		err := n.ask(ctx, func(c *request.Call) {
+			newest = n.loop.replica.Era()
+			governs = n.loop.machine.Applied+1 >= newest.From
+			c.Answer(nil, nil)
+		})
+		if err == nil {
+			_, err = n.Do(ctx, n.cfg.Dialect.Noop)
+		}
+		if err != nil {
+			return paxos.Governed{}, err
+		}
+		if governs {
+			return newest, nil
+		}
+	}
 }
 
 func (n *Node) awaitExclusion(ctx context.Context, id paxos.NodeID, era paxos.Era) {
