@@ -140,10 +140,9 @@ func slotsBetween(t *testing.T, files []string) int {
 
 func TestADamagedSnapshotIsPassedOverIfTheOneBeforeWillDo(t *testing.T) {
 	t.Parallel()
-	every := int64(20 << 10)
 	c := newCluster(t, 1, func(c *Config) {
 		tight(c)
-		c.SnapshotBytes = every
+		c.SnapshotBytes = 20 << 10
 	})
 	c.start(1)
 	c.fill(1, 0, 200)
@@ -154,13 +153,16 @@ func TestADamagedSnapshotIsPassedOverIfTheOneBeforeWillDo(t *testing.T) {
 	require.Len(t, files, snapshot.Kept)
 	require.Greater(t, slotsBetween(t, files), 35, "a large store is written less often")
 	damage(t, files[1])
-	every = 1 << 30 // or it would write a sound one at once
+	unrepaired := t.TempDir() // the node replaces its files as soon as it runs
+	require.NoError(t, os.CopyFS(unrepaired, os.DirFS(c.dir(1))))
 	c.start(1)
 	require.Contains(t, c.logs[1].String(), "a snapshot is damaged")
 	require.Contains(t, c.logs[1].String(), filepath.Base(files[1]))
 	require.NotContains(t, c.logs[1].String(), "must not vote", "it does")
 	c.eventually("all to be there", func() bool { return c.nodes[1].Status().Store.Keys == 200 })
 	c.stop(1)
+	require.NoError(t, os.RemoveAll(c.dir(1)))
+	require.NoError(t, os.CopyFS(c.dir(1), os.DirFS(unrepaired)))
 	damage(t, files[0])
 	_, err := Open(c.config(1))
 	var corrupt *disk.CorruptError

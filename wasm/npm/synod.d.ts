@@ -46,9 +46,9 @@ export interface Bounds {
   /** A search ends, incomplete, after so many states. Default: 8,000,000. */
   states?: number;
   /**
-   * A search ends, incomplete, when its tables have this size: at most 1 GiB, and by default 700 MiB,
-   * or 16 MiB in a Worker. If this is given, or in a Worker, it also bounds the memory of the whole
-   * call, to three times the size and 44 MiB, or to 92 MiB if that is more.
+   * A search ends, incomplete, when its tables have this size: at most 1 GiB, and by default
+   * 700 MiB, or 16 MiB in a Worker. If this is given, or in a Worker, it also bounds the memory of
+   * the call, to three times the size and 44 MiB, or to 92 MiB if that is more.
    */
   bytes?: number;
 }
@@ -415,7 +415,7 @@ export interface GroupOptions {
 }
 
 export interface Group<Command = unknown, Query = unknown> {
-  /** Has the command executed exactly once, and returns the result of `apply`, or throws its error. */
+  /** Executes a command exactly once, and returns the result of `apply` or throws its error. */
   propose<Result = unknown>(command: Command): Promise<Result>;
   /** Returns the result of `query` on a state that has every command acknowledged before. */
   read<Result = unknown>(query?: Query): Promise<Result>;

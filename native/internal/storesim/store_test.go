@@ -31,9 +31,14 @@ func TestFixedSeedsPassEveryCheckAndRepeatExactly(t *testing.T) {
 	assert.ElementsMatch(t, sim.FaultNames(), slices.Collect(maps.Keys(r.Faults)))
 }
 
-// In this run an idle leader of an earlier version has to use up slots for a damaged node.
-func TestASalvageEndsUnderAnOlderLeader(t *testing.T) {
-	require.Nil(t, Run(1798293418000676, sim.Options{}).Failure)
+func TestSeedsThatOnceFailed(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"a salvage under an idle leader of an earlier version": 1798293418000676,
+		"a repair before the node has met its cluster":         1798294458002955,
+		"a second removal before the first is durable":         1798295051001263,
+	} {
+		assert.Nil(t, Run(seed, sim.Options{}).Failure, name)
+	}
 }
 
 func TestATraceHasTheFaultsAndTheMessagesOfItsRun(t *testing.T) {

@@ -170,7 +170,8 @@ func (j *Journal) Work() {
 	if j.obsolete > j.released && now >= j.releaseAt {
 		j.releasing = j.obsolete
 	}
-	j.rolling = j.rollDue && !j.full && now >= j.retryAt
+	// A new segment begins with the replica's header, and there is none before genesis.
+	j.rolling = j.rollDue && !j.full && now >= j.retryAt && j.replica.IsOpen()
 	writes := j.rolling || j.unwritten > 0 && !j.full || j.full && now >= j.retryAt
 	if !writes && j.releasing == 0 {
 		return

@@ -91,6 +91,7 @@ func (k *Repair) work() {
 	s, j, snapshots := k.s, k.s.Journal, k.s.Snapshots
 	switch {
 	case !k.Active.Load() || snapshots.writing || len(snapshots.rewrites) > 0:
+	case !j.replica.IsOpen(): // a node that has not met its cluster has no state to write yet
 	case s.turn.Now < max(k.nextAt, snapshots.pause):
 	case !k.written || snapshots.wasFull:
 		// Even the same slot is written again, since the newest snapshot may be the damaged file.

@@ -11,7 +11,7 @@ export class Address {
     private locations: readonly string[],
   ) {}
 
-  /** Returns the address that a request to an object names. An object does not know its own name. */
+  /** Returns the address that a request to an object names. An object has no other source. */
   static of(query: URLSearchParams, state: ObjectState, env: object): Address {
     const [name, id] = [query.get("group") ?? "", state.id.toString()];
     const own = `${name}/${query.get("to")}`;

@@ -28,7 +28,7 @@ interface Saved {
   state: unknown;
 }
 
-/** Returns the Outcome of a function in JSON, so that later changes of the state cannot reach it. */
+/** Returns the Outcome of a function in JSON, so that later changes cannot reach it. */
 function outcomeOf(work: () => unknown): string {
   try {
     const result = work();

@@ -1,9 +1,9 @@
-// One replica at work. It takes requests to the leader, helps peers that are behind, and sleeps when
-// the group is idle.
+// One replica at work. It takes requests to the leader, helps peers that are behind, and sleeps
+// when the group is idle.
 //
 // Work for a client keeps a replica awake for a while, and so do the messages of a peer that has
-// such work. Other messages do not, so all three fall asleep at about the same time. The core's clock
-// stands still meanwhile, which is safe because it has no leases.
+// such work. Other messages do not, so all three fall asleep at about the same time. The core's
+// clock stands still meanwhile, which is safe because it has no leases.
 
 import type * as api from "@synodlab/synod";
 import { reason } from "../error";

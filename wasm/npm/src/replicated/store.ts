@@ -4,8 +4,9 @@
 //   synod_log       records, packed, by the index of the last one
 //   synod_snapshot  pieces of the packed checkpoint and state
 //
-// The runtime commits all writes of one synchronous run together, and holds back whatever the object
-// sends afterwards until they are durable. So a record counts as persisted as soon as it is written.
+// The runtime commits all writes of one synchronous run together, and holds back whatever the
+// object sends afterwards until they are durable. So a record counts as persisted as soon as it is
+// written.
 
 import type * as api from "@synodlab/synod";
 import { join, pack, unpack } from "./parts";
