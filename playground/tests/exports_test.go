@@ -99,3 +99,20 @@ func TestARunLeavesInManyFormats(t *testing.T) {
 	p.shows("#story h1", "Dropped")
 	p.settle()
 }
+
+func TestAnAddressOfTheEdgeOpensWhenItIsPastedOrDropped(t *testing.T) {
+	t.Parallel()
+	fragment := func(title string) string {
+		_, fragment, _ := strings.Cut(linkOf(t, []byte("title "+title+"\nprotocol paxos\n"+
+			"proposers P1\nacceptors A1 A2 A3\nP1 proposes red\nuntil 1s\n")), "#")
+		return fragment
+	}
+	p := open(t, desk, "#K-15")
+	shows := func(title string) { p.wait(`document.body.innerText.includes("` + title + `")`) }
+	p.drop("link.txt", `"https://edge.test/d/`+fragment("Dropped here")+`.svg\n"`)
+	shows("Dropped here")
+	p.do(`const clipboardData = new DataTransfer();
+		clipboardData.setData("text/plain", "https://edge.test/r/` + fragment("Pasted here") + `");
+		document.body.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true }))`)
+	shows("Pasted here")
+}

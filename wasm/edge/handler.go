@@ -55,6 +55,7 @@ func handler(judge func(text string) (out []byte, ran bool), playground string) 
 		}
 		answer(w, http.StatusOK, jsonType, out)
 	})
+	mux.HandleFunc("POST /draw", serveUpload)
 	v := previews{playground}
 	mux.HandleFunc("GET /d/{link...}", v.checked(v.serveDiagram))
 	mux.HandleFunc("GET /r/{link...}", v.checked(v.servePage))

@@ -36,6 +36,11 @@ func pictureOf(fragment, target string) (*picture, error) {
 	if err != nil {
 		return nil, err
 	}
+	return draw(l, target)
+}
+
+// draw runs a scenario, or reads a trace.
+func draw(l links.Target, target string) (*picture, error) {
 	from := fromScenario
 	if l.Events {
 		from = fromEvents

@@ -3,11 +3,14 @@ package main
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/playground/links"
 )
 
@@ -65,6 +68,28 @@ func (v previews) serveDiagram(w http.ResponseWriter, r *http.Request, name stri
 		return
 	}
 	answer(w, http.StatusOK, "image/svg+xml", svg)
+}
+
+// serveUpload draws a body: a trace file, a scenario, or a link that is too long for an address.
+func serveUpload(w http.ResponseWriter, r *http.Request) {
+	body, err := io.ReadAll(io.LimitReader(r.Body, 2*bodyMax+1))
+	text := plain(body)
+	l := links.Target{Link: link.Link{Text: text}, Events: links.IsTrace(text)}
+	if err == nil && len(body) > 2*bodyMax {
+		err = fmt.Errorf("%w: the body has more than %d bytes", errTooLarge, 2*bodyMax)
+	} else if err == nil && !l.Events && links.Holds(text) {
+		l, err = links.Read(text)
+	}
+	var p *picture
+	if err == nil {
+		p, err = draw(l, "")
+	}
+	if err != nil {
+		answer(w, statusOf(err), jsonType, scenario.AppendErrors(nil, err))
+		return
+	}
+	w.Header().Set("Content-Security-Policy", policy)
+	answer(w, http.StatusOK, "image/svg+xml", p.svg())
 }
 
 func (v previews) servePage(w http.ResponseWriter, r *http.Request, fragment string) {

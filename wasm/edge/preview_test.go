@@ -14,6 +14,7 @@ import (
 
 	"github.com/synodlab/synod/core/scenario/library"
 	"github.com/synodlab/synod/core/scenario/link"
+	"github.com/synodlab/synod/playground/links"
 )
 
 const (
@@ -185,4 +186,19 @@ func TestAStrangersTextStaysText(t *testing.T) {
 		"K-15&at=1" + url.PathEscape(injected)} {
 		require.Equal(t, playground+"#"+fragment, tagsOf(t, get("/r/"+fragment).Body.String())["a"])
 	}
+}
+
+func TestABodyIsDrawnAsItsLinkIs(t *testing.T) {
+	post := func(body string) *httptest.ResponseRecorder {
+		return ask(judge, httptest.NewRequest("POST", "/draw", strings.NewReader(body)))
+	}
+	for _, fragment := range []string{traceOf(t, "K-15"), fragmentOf(small)} {
+		target, err := links.Read(fragment)
+		require.NoError(t, err)
+		drawn := post(target.Text)
+		require.Equal(t, http.StatusOK, drawn.Code, drawn.Body)
+		require.Contains(t, drawn.Body.String(), ">prepare(")
+		require.Equal(t, drawn.Body, post("https://edge.test/r/"+fragment).Body)
+	}
+	require.Equal(t, http.StatusUnprocessableEntity, post(strings.Repeat("{}\n", 1<<16)).Code)
 }

@@ -54,7 +54,7 @@ func unpacked(packed string) (text string, status int, wrong string) {
 	target, err := links.Read(packed)
 	switch {
 	case target.Events || links.IsTrace(packed):
-		return "", http.StatusBadRequest, "a trace cannot be run; /d/ and /r/ draw its link"
+		return "", http.StatusBadRequest, "a trace cannot be run; POST /draw draws it"
 	case err != nil:
 		return "", http.StatusBadRequest, err.Error()
 	}

@@ -11,7 +11,7 @@ const RESUME = 19;
 /** The event that names the version that made a recording. */
 const ORIGIN = 25;
 
-/** Opens files that are dropped anywhere on the page. */
+/** Opens files that are dropped anywhere on the page, and links that are pasted there. */
 export function listenDrops(app: App): void {
   const over = (e: DragEvent, is: boolean): void => {
     if (!e.dataTransfer?.types.includes("Files")) return;
@@ -25,6 +25,30 @@ export function listenDrops(app: App): void {
     const file = e.dataTransfer?.files[0];
     if (file) void openFile(app, file);
   });
+  const onPaste = (e: ClipboardEvent): void => {
+    // In a field of a form, a link is meant as text.
+    if (e.target instanceof HTMLInputElement) return;
+    const fragment = fragmentIn(e.clipboardData?.getData("text/plain") ?? "", true);
+    if (!fragment) return;
+    e.preventDefault();
+    e.stopPropagation();
+    location.hash = fragment;
+  };
+  document.addEventListener("paste", onPaste, { capture: true });
+}
+
+/**
+ * Returns the fragment of a text that is nothing but a link (see playground/links), or "".
+ * A pasted name such as #paxos may be a comment, so only a whole address of one counts there.
+ */
+export function fragmentIn(text: string, pasted = false): string {
+  const word = text.trim().replace(/^\[!\[.*\]\((\S+)\)$/, "$1");
+  if (/\s/.test(word)) return "";
+  const at = word.includes("#") ? word.indexOf("#") + 1 : /^\S*\/[rd]\//.exec(word)?.[0].length;
+  if (!at) return "";
+  const fragment = word.slice(at).replace(/\.(svg|png)$/, "");
+  const named = /^([A-Z]-?\d+(&.*)?|[a-z]+\.[a-z\d-]+)$/.test(fragment);
+  return /^[st]=1\./.test(fragment) || (named && (!pasted || at > 1)) ? `#${fragment}` : "";
 }
 
 /** Lets a person choose a file. */
@@ -44,6 +68,7 @@ export async function openFile(app: App, file: File): Promise<void> {
     if (text === undefined)
       throw new Error("it is not a text file; choose a scenario or a trace");
     if (isTrace(text)) return await app.openTrace(text, file.name);
+    if (fragmentIn(text)) return void location.assign(fragmentIn(text));
     if (!isScenario(text)) throw new Error("it has neither a protocol line nor trace events");
     app.openText(text);
   } catch (error) {
