@@ -79,8 +79,9 @@ func TestFrameIsAStage(t *testing.T) {
 	p.wait(`frames[0].document.querySelector("#diagram")?.dataset.position === "10" &&
 		frames[0].document.querySelector(".outward")?.href.includes("&at=9")`)
 	eval[bool](p, spied+"(frames[0])")
-	p.do(`const { document: d, KeyboardEvent: K } = frames[0];
-		d.body.dispatchEvent(new K("keydown", { key: "PageDown", bubbles: true }))`)
+	// The page listens to keys only once its deferred chunk has loaded.
+	p.wait(`!frames[0].document.body.dispatchEvent(new frames[0].KeyboardEvent("keydown",
+		{ key: "PageDown", bubbles: true, cancelable: true }))`)
 	p.wait(`frames[0].document.querySelector("#diagram").dataset.position === "11"`)
 	require.Equal(t, "P1 P2 A1 A2 A3 L1", eval[string](p, named+"(frames[0])"))
 	require.NotContains(t, eval[string](p, `frames[0].document.querySelector(".outward").href`),
