@@ -386,7 +386,7 @@ export interface Checkpoint {
 export abstract class Replicated<Command = unknown, Query = unknown> {
   constructor(state: object, env: object);
   /**
-   * Executes a command. Every replica does, so it must be synchronous, and depend on nothing but the
+   * Executes a command. Every replica does, so it must be synchronous, and depend only on the
    * state and its arguments. `time` is in milliseconds since 1970, and never goes back.
    */
   abstract apply(command: Command, time: number): unknown;

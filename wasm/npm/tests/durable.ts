@@ -1,5 +1,5 @@
-// A Worker for replicated_test.go. Its objects count each command, and can be made to fail. All of them
-// run in one isolate, so the variables of this module see them all.
+// A Worker for replicated_test.go. Its objects count each command, and can be made to fail.
+// All of them run in one isolate, so the variables of this module see them all.
 
 import { group, Replicated } from "@synodlab/synod";
 
