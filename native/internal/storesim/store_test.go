@@ -36,6 +36,7 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 		"a salvage under an idle leader of an earlier version": 1798293418000676,
 		"a repair before the node has met its cluster":         1798294458002955,
 		"a second removal before the first is durable":         1798295051001263,
+		"a refusal by a leader that made the change before":    1798295277006480,
 	} {
 		assert.Nil(t, Run(seed, sim.Options{}).Failure, name)
 	}

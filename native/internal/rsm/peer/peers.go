@@ -40,6 +40,8 @@ type Peers struct {
 	// Excluded are the nodes whose disks were removed, and Removed says that this one was.
 	Excluded paxos.NodeSet
 	Removed  bool
+	// Processes tell the starts of each node apart.
+	Processes [paxos.MaxNodes]uint64
 
 	dialed  paxos.NodeSet // the nodes whose addresses are known
 	abouts  [paxos.MaxNodes]about
@@ -172,6 +174,7 @@ func (p *Peers) Connected() (up paxos.NodeSet) {
 
 // NoteHello notes the handshake of a node, and begins to dial it where it says that it is reached.
 func (p *Peers) NoteHello(h *wire.Hello) {
+	p.Processes[h.Node] = h.Incarnation
 	id := paxos.NodeID(h.Node)
 	p.Known.Met(id, paxos.DiskID(h.Disk), p.Turn.Now)
 	if p.Current = p.Current.Without(id); h.Messages >= frame.Revision {

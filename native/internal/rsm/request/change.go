@@ -44,6 +44,7 @@ type Change struct {
 	waits    string         // what for
 	governed paxos.Governed // once it is decided
 	before   paxos.Governed // the newest configuration when it was forwarded
+	process  uint64         // of the leader at that time
 	resent   bool           // it was forwarded more than once
 	planned  bool           // the node to remove had a plan, which is withdrawn first
 }
@@ -239,6 +240,7 @@ func (k *Changes) attempt(now paxos.Time, c *Change) {
 	default:
 		c.state = changeForwarded
 		c.leader, c.ballot, c.before = k.peers.Leader(), r.Ballot(), r.Era()
+		c.process = k.peers.Processes[c.leader]
 		k.forward(now, c)
 	}
 }
@@ -380,7 +382,8 @@ func (k *Changes) OnChangeResult(f *frame.Frame) {
 		// A leader that has restarted does not remember the first copy, and may have made the
 		// change before it died. Its refusal proves nothing, so the log has to show the outcome.
 		if why := f.ChangeResult.Refused; why == "" || !c.resent || c.Op == member.Lead ||
-			why != notLeading(c.leader) && k.replica.Ballot() == c.ballot {
+			why != notLeading(c.leader) && k.replica.Ballot() == c.ballot &&
+				k.peers.Processes[c.leader] == c.process {
 			k.end(c, resultOf(&f.ChangeResult))
 		}
 		return

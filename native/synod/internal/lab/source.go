@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/library"
+	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/playground/links"
 )
@@ -57,6 +58,9 @@ func read(arg string) (source, error) {
 // linked takes what a link holds or names.
 func linked(text string) (source, error) {
 	l, err := links.Read(text)
+	if errors.Is(err, links.ErrNoLink) {
+		err = link.ErrNoScenario // the other text is about the paths of the edge Worker
+	}
 	if err != nil {
 		return source{}, fmt.Errorf("the link cannot be read: %w", err)
 	}
