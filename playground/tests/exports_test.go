@@ -115,4 +115,11 @@ func TestAnAddressOfTheEdgeOpensWhenItIsPastedOrDropped(t *testing.T) {
 		clipboardData.setData("text/plain", "https://edge.test/r/` + fragment("Pasted here") + `");
 		document.body.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true }))`)
 	shows("Pasted here")
+	require.True(t, eval[bool](p, `(() => {
+		const field = document.body.appendChild(document.createElement("textarea"));
+		const clipboardData = new DataTransfer();
+		clipboardData.setData("text/plain", "https://code.test/main.go#L12");
+		return field.dispatchEvent(
+			new ClipboardEvent("paste", { clipboardData, bubbles: true, cancelable: true }));
+	})()`), "a field gets a link as text")
 }

@@ -26,29 +26,26 @@ export function listenDrops(app: App): void {
     if (file) void openFile(app, file);
   });
   const onPaste = (e: ClipboardEvent): void => {
-    // In a field of a form, a link is meant as text.
-    if (e.target instanceof HTMLInputElement) return;
-    const fragment = fragmentIn(e.clipboardData?.getData("text/plain") ?? "", true);
+    // In the editor or a form, a link is meant as text.
+    if (e.target instanceof Element && e.target.closest("input, textarea, [contenteditable]"))
+      return;
+    const fragment = fragmentIn(e.clipboardData?.getData("text/plain") ?? "");
     if (!fragment) return;
     e.preventDefault();
-    e.stopPropagation();
     location.hash = fragment;
   };
-  document.addEventListener("paste", onPaste, { capture: true });
+  document.addEventListener("paste", onPaste);
 }
 
-/**
- * Returns the fragment of a text that is nothing but a link (see playground/links), or "".
- * A pasted name such as #paxos may be a comment, so only a whole address of one counts there.
- */
-export function fragmentIn(text: string, pasted = false): string {
+/** Returns the fragment of a text that is nothing but a link (see playground/links), or "". */
+export function fragmentIn(text: string): string {
   const word = text.trim().replace(/^\[!\[.*\]\((\S+)\)$/, "$1");
   if (/\s/.test(word)) return "";
   const at = word.includes("#") ? word.indexOf("#") + 1 : /^\S*\/[rd]\//.exec(word)?.[0].length;
   if (!at) return "";
   const fragment = word.slice(at).replace(/\.(svg|png)$/, "");
   const named = /^([A-Z]-?\d+(&.*)?|[a-z]+\.[a-z\d-]+)$/.test(fragment);
-  return /^[st]=1\./.test(fragment) || (named && (!pasted || at > 1)) ? `#${fragment}` : "";
+  return /^[st]=1\./.test(fragment) || named ? `#${fragment}` : "";
 }
 
 /** Lets a person choose a file. */
