@@ -123,7 +123,7 @@
 //	       revision itself replaced, too
 //	2      OpAuth; commands that name their caller; OpMemo
 //	3      nothing here: configurations of package paxos may name a witness
-//	4      Large commands; OpPart; Limits.Leases has no effect any more; a driver may list
+//	4      Large commands; OpPart; Limits.Leases is ignored; a driver may list
 //	       removed disks in the memo
 //
 // # What is not protected

@@ -73,7 +73,7 @@ type replay struct {
 	gap      func(Gap) error // nil if no gap is tolerated
 	w        window
 	want     uint64     // LSN of the next record
-	off      int64      // where it stands in the segment
+	off      int64      // its offset in the segment
 	batch    int64      // where the batch of the record before began
 	behind   []leftover // the whole records after the first break in the segment
 	searched bool       // behind is known

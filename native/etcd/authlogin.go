@@ -54,7 +54,7 @@ type logins struct {
 	openLists bool
 	now       func() time.Time
 	hashing   chan struct{} // holds one for each hash that is being computed
-	renewing  sync.Map      // has the ids of the tokens whose renewal is under way
+	renewing  sync.Map      // the ids of the tokens that are being renewed
 	local     sync.Map      // id to *kv.Token, for LocalLogin
 }
 

@@ -91,7 +91,7 @@ func (l *loop) checkSpace(all []wire.PeerStatus) {
 	var lacking paxos.NodeSet
 	able := 0
 	for _, m := range l.peers.Members(all) {
-		// Connections are made anew now and then, which must not refuse any writes.
+		// Peers reconnect now and then, and that must not cause writes to be refused.
 		seenAt := l.peers.Known.Nodes[m.Node].SeenAt
 		switch {
 		case m.Life == 0 || !m.Up && (seenAt == 0 || l.turn.Now-seenAt > 4*base.StatusPeriod):

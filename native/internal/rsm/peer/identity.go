@@ -22,7 +22,7 @@ func peerURL(c *base.Config, address string) string {
 }
 
 // knownAddresses are where a node may be, apart from what the configuration says. None of them
-// comes from a connection that was not admitted, or whoever has any certificate could be any node.
+// comes from a connection that was not admitted, or any certificate could claim to be any node.
 type knownAddresses struct {
 	planned []string // an operator has announced them in the log
 	last    string   // the node itself has named it, here or before a restart

@@ -273,7 +273,7 @@ func (w *World) probe() {
 	if p == nil || p.stopping {
 		return
 	}
-	// An older program would be refused after its removal, and so is never told of that.
+	// Peers refuse an older program after its removal, so it never learns that it was removed.
 	if w.Plan.Older && p.ID() == 1 && slices.ContainsFunc(w.processes(), func(x *Process) bool {
 		return x.Serves() && x.Engine.Status().Excluded.Has(1)
 	}) {

@@ -1,4 +1,4 @@
-// What this folder uses of Cloudflare's runtime beyond the standard.
+// The Cloudflare-specific APIs that this folder uses.
 
 export interface Sql {
   exec(query: string, ...values: unknown[]): { toArray(): Record<string, unknown>[] };
