@@ -142,6 +142,13 @@ func (r *Replica) onFetch(m *Message) {
 		return
 	}
 	w := &r.catchup.requests[m.From]
+	if w.incarnation == m.Life && r.links[m.From].queued > 0 && r.now < w.retry.notBefore &&
+		r.log.cell(m.Span.Lo) != nil {
+		// The previous reply may still be queued behind Accept messages. The peer asks for a later
+		// slot after each of those, and every answer would put the same entries on the slow link
+		// again. Entries that are not in memory are exempt, because the driver paces them itself.
+		return
+	}
 	if w.incarnation != m.Life || w.sent != m.Span.Lo {
 		*w = request{incarnation: m.Life, sent: m.Span.Lo}
 	}

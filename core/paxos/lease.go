@@ -42,11 +42,14 @@ func (r *Replica) releaseLease(b Ballot) {
 	}
 }
 
+// usesLeases reports whether this node may hold a lease as the leader. A witness does not honor
+// leases, and would promise to the other replica immediately, so a cluster with a witness has none.
+func (r *Replica) usesLeases() bool { return r.config.Lease > 0 && r.standby.witnesses == 0 }
+
 // renewLease starts a read round at every heartbeat, so that a healthy leader's lease never
 // expires.
 func (r *Replica) renewLease() {
-	// With a witness there is never a lease, and each round would cost the witness a write.
-	if r.config.Lease > 0 && r.standby.witnesses == 0 && r.reader.n == 0 && r.knowsAllChosen() {
+	if r.usesLeases() && r.reader.n == 0 && r.knowsAllChosen() {
 		r.reader.readsWaiting = true
 	}
 }
@@ -54,8 +57,7 @@ func (r *Replica) renewLease() {
 // extendLease extends the leader's lease after a quorum has confirmed the read round that started
 // at the given time.
 func (r *Replica) extendLease(began Time) {
-	// A witness does not honor leases, and would promise to the other replica immediately.
-	if r.config.Lease > 0 && r.standby.witnesses == 0 {
+	if r.usesLeases() {
 		// Measure from the start of the round and subtract the drift, so that the lease expires
 		// here before it expires on any acceptor (B-43).
 		r.lease.until = max(r.lease.until, began+r.config.Lease-r.config.Drift)

@@ -386,3 +386,24 @@ func TestALearnerOnABusyLinkIsNotToldAgain(t *testing.T) {
 		require.Len(t, s.sent(Chosen, 5), told)
 	}
 }
+
+// A follower behind a slow link learns of chosen slots from heartbeats before their Accept messages
+// arrive, and fetches again after each Accept. Answering every time would keep the link saturated.
+func TestAFetchIsNotAnsweredWhileTheLastAnswerIsQueued(t *testing.T) {
+	s := newFollower(t, 0)
+	s.chosen(2, value(1, 1, "a"), value(1, 2, "b"), value(1, 3, "c"))
+	s.persist()
+	answers := func(lacks Slot) int {
+		s.step(Message{Kind: Fetch, From: 1, To: 0, Life: 1, Span: Span{lacks, 4}})
+		s.drain()
+		return len(s.sent(Chosen, 1))
+	}
+	s.r.Carries(1, 1_000_000, 500_000)
+	require.Equal(t, 1, answers(1))
+	s.now += 400 * millisecond
+	require.Zero(t, answers(2))
+	s.now += 400 * millisecond
+	require.Equal(t, 1, answers(2), "the link has had time to send the first answer")
+	s.r.Carries(1, 1_000_000, 0)
+	require.Equal(t, 1, answers(3), "nothing is queued")
+}

@@ -260,3 +260,38 @@ func TestAClusterMovesToOtherMachines(t *testing.T) {
 		w.check()
 	}
 }
+
+// The new configuration can elect a leader at a lower ballot than the old one used, because none of
+// its members need have promised that ballot. A member that only followed the old leader must still
+// end up with a leader, or its clients would get no answer.
+func TestANewMemberFindsALeaderBelowTheBallotThatItFollowed(t *testing.T) {
+	w := newStage(t, 3, 4, roomyLimits(), func(c *Config) {
+		if c.Node == 3 {
+			c.Delay = 10_000 * millisecond // leave the election to node 0
+		}
+	})
+	w.allow = func(m *Message) bool { return m.From != 0 && m.To != 0 }
+	for range 3 { // raise the ballot beyond any that node 0 will try
+		w.elect(1)
+		w.elect(2)
+	}
+	w.run(100)
+	old := w.n[2].r.Ballot()
+	require.Equal(t, old, w.n[3].r.Ballot())
+
+	w.allow = func(m *Message) bool {
+		takesOver := m.Kind == Beat && status(m.Round)&takeOver != 0
+		return m.From != 0 && m.To != 0 &&
+			(m.To != 3 || m.Kind != Prepare && m.Kind != Accept && !takesOver)
+	}
+	w.reconf(2, 0, 3)
+	w.run(100)
+	require.Less(t, w.n[3].r.Promised(), old)
+	w.n[1].down, w.n[2].down = true, true
+
+	w.allow = nil
+	w.run(3000)
+	leader := w.n[0].r.Leader()
+	require.NotEqual(t, NoNode, leader)
+	require.Equal(t, leader, w.n[3].r.Leader())
+}

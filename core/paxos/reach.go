@@ -152,6 +152,13 @@ func (r *Replica) onHeartbeat(m *Message) {
 		r.certify(m)
 		return
 	}
+	if r.acceptor.promised <= m.Ballot && m.Ballot < e.following && !r.journal.full() {
+		// This node has followed a higher ballot without promising it, for example as a learner.
+		// After a membership change, no other voter may know of that ballot, so the sender could
+		// lead forever while this node ignores it. Promising the higher ballot is always safe, and
+		// the Nack below then makes the sender campaign above it.
+		r.promise(e.following)
+	}
 	if m.Ballot < r.acceptor.promised {
 		r.nack(m)
 		return

@@ -139,3 +139,34 @@ func TestAReplicaThatSendsHeartbeatsButNoVotesActivatesTheWitness(t *testing.T) 
 	}
 	require.Greater(t, s.now-began, s.r.config.Election/2)
 }
+
+// Each read round costs the witness a write, and could not earn the leader a lease.
+func TestALeaderWithAWitnessStartsNoReadRoundsOfItsOwn(t *testing.T) {
+	s := withWitness(t, 200*millisecond)
+	s.elect(1)
+	s.persist()
+	s.step(s.accepted(1, 1, 2))
+	s.persist()
+	require.True(t, s.r.knowsAllChosen())
+	s.wait(s.r.config.Election, 0, func() {})
+	require.Equal(t, Leader, s.r.Role())
+	require.Zero(t, s.r.reader.round)
+}
+
+// A witness answers each Prepare with all of its votes, which could fill a slow link.
+func TestACandidateAsksAWitnessLessAndLessOften(t *testing.T) {
+	s := withWitness(t, 0)
+	s.campaign()
+	var askedAt []Time
+	for end := s.now + 4*s.r.config.Election; s.now < end; s.now += s.r.config.Beat {
+		s.heartbeats(0)
+		s.r.Tick(s.now)
+		if s.drain(); len(s.sent(Prepare, 2)) > 0 {
+			askedAt = append(askedAt, s.now)
+		}
+	}
+	require.Equal(t, Candidate, s.r.Role())
+	n := len(askedAt)
+	require.GreaterOrEqual(t, n, 2)
+	require.GreaterOrEqual(t, askedAt[n-1]-askedAt[n-2], s.r.config.Election)
+}

@@ -24,3 +24,8 @@ func TestRepliesOfAWitnessDoNotFillASlowLink(t *testing.T) {
 func TestALeaderWithAWitnessDoesNotRenewALease(t *testing.T) {
 	require.Nil(t, NewRunner().Run(Draw(1798305505001051, Shape{Witness: true}), false).Failure)
 }
+
+// In this seed, a new member has followed a higher ballot than the one that the next leader uses.
+func TestANewMemberEndsUpWithALeader(t *testing.T) {
+	require.Nil(t, NewRunner().Run(Draw(1798305872000894, Shape{Witness: true}), false).Failure)
+}
