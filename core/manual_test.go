@@ -25,7 +25,7 @@ func documents(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	for _, name := range files(t, ".md") {
-		text, err := os.ReadFile(filepath.Join(house, name))
+		text, err := os.ReadFile(filepath.Join(repository, name))
 		require.NoError(t, err)
 		all[name] = string(text)
 	}
@@ -113,7 +113,7 @@ func TestEveryLinkOfTheDocumentsLeadsSomewhere(t *testing.T) {
 			case !published:
 				continue
 			}
-			_, err := os.Stat(filepath.Join(house, target))
+			_, err := os.Stat(filepath.Join(repository, target))
 			assert.NoError(t, err, "%s links to %s", name, l[1])
 			if anchor != "" {
 				assert.Contains(t, anchors(all[target]), anchor, "%s links to %s", name, l[1])

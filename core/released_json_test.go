@@ -58,7 +58,7 @@ func TestReleasedJSONObjectsKeepTheirFields(t *testing.T) {
 		}
 		require.NoError(t, os.WriteFile(releasedObjects, []byte(text), 0o666))
 	}
-	today := jsonObjects(t, house)
+	today := jsonObjects(t, repository)
 	for _, line := range lines(t, "core/"+releasedObjects) {
 		hasAll := func(names []string) bool {
 			lacks := func(name string) bool { return !slices.Contains(names, name) }

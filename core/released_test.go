@@ -171,7 +171,7 @@ func TestWhatWasExportedIsStillThere(t *testing.T) {
 		newest := releasedNames[len(releasedNames)-1]
 		require.NoError(t, os.WriteFile(newest, []byte(strings.Join(all, "")), 0o666))
 	}
-	today := exported(t, house)
+	today := exported(t, repository)
 	for _, file := range releasedNames {
 		for _, line := range lines(t, "core/"+file) {
 			name, was, _ := strings.Cut(line, " ")

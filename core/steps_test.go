@@ -25,11 +25,11 @@ import (
 
 func TestTheStepsLeadToAReplicatedList(t *testing.T) {
 	testenv.Soak(t)
-	follow(t, "SYNOD=$HOUSE\n", guide(t, "native/examples/list/README.md"))
+	follow(t, "SYNOD=$ROOT\n", guide(t, "native/examples/list/README.md"))
 }
 
 func TestTheLockServiceSurvivesKillsASnapshotAndAReplacedDisk(t *testing.T) {
-	follow(t, "SYNOD=$HOUSE\n", guide(t, "native/examples/locks/README.md"))
+	follow(t, "SYNOD=$ROOT\n", guide(t, "native/examples/locks/README.md"))
 }
 
 func TestTheStepsLeadToTheEtcdAPIInAnotherModule(t *testing.T) {
@@ -49,7 +49,7 @@ export GOWORK=off GOSUMDB=off
 export GOPROXY="file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"
 go() {
 	command go "$@"
-	[ "$1 ${2-}" != "mod init" ] || command go mod edit -replace "github.com/synodlab/synod=$HOUSE"
+	[ "$1 ${2-}" != "mod init" ] || command go mod edit -replace "github.com/synodlab/synod=$ROOT"
 }
 trap 'echo "failed: $BASH_COMMAND" >&2' ERR
 `
@@ -114,14 +114,14 @@ func follow(t *testing.T, before, text string) {
 	}
 	t.Parallel()
 	typed, printed := script(t, onFreePorts(t, text))
-	root, err := filepath.Abs(house)
+	root, err := filepath.Abs(repository)
 	require.NoError(t, err)
 	ctx, stop := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer stop()
 	var out, log strings.Builder
 	shell := exec.CommandContext(ctx, "bash", "-c", outside+before+typed)
 	shell.Dir, shell.Stdout, shell.Stderr = t.TempDir(), &out, &log
-	shell.Env = append(shell.Environ(), "HOUSE="+root)
+	shell.Env = append(shell.Environ(), "ROOT="+root)
 	// A step that fails leaves servers behind, which hold the output open.
 	shell.SysProcAttr, shell.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, 20*time.Second
 	require.NoError(t, shell.Start())

@@ -45,7 +45,7 @@ func TestEveryPackageHasItsNamesAndTypesOnMacOSAndWindows(t *testing.T) {
 func checkTypes(t *testing.T, system, processor string) {
 	list := exec.CommandContext(t.Context(), "go", "list", "-deps",
 		"-json=ImportPath,Dir,GoFiles,ImportMap", "./...")
-	list.Dir, list.Stderr = house, os.Stderr
+	list.Dir, list.Stderr = repository, os.Stderr
 	list.Env = append(list.Environ(), "GOOS="+system, "GOARCH="+processor, "CGO_ENABLED=0")
 	out, err := list.Output()
 	require.NoError(t, err)

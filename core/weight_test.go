@@ -32,7 +32,7 @@ var notInTheTab = []string{
 func tab(t *testing.T, args ...string) string {
 	t.Helper()
 	cmd := exec.Command("go", args...)
-	cmd.Dir = filepath.Join(house, "wasm", "synod")
+	cmd.Dir = filepath.Join(repository, "wasm", "synod")
 	cmd.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
 	var complaint bytes.Buffer
 	cmd.Stderr = &complaint

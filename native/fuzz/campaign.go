@@ -1,14 +1,13 @@
 package fuzz
 
 import (
+	"cmp"
 	"context"
-	"runtime"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/native/internal/seeds"
 )
 
 // Config specifies which seeds to run. A campaign, which is one fuzzing session, ends when it
@@ -54,58 +53,37 @@ type Found struct {
 // Campaign runs a range of seeds in parallel.
 type Campaign struct {
 	config Config
-	next   atomic.Uint64 // seeds handed out
-	last   atomic.Uint64 // the last seed that may be handed out
-	runs   atomic.Int64
-	failed atomic.Int64
-	events atomic.Int64
-	us     atomic.Int64 // total virtual time, in microseconds
+	seeds  seeds.Range
 }
 
 // NewCampaign returns a campaign that is ready to run.
 func NewCampaign(c Config) *Campaign {
-	if c.Workers <= 0 {
-		c.Workers = runtime.GOMAXPROCS(0)
-	}
-	x := &Campaign{config: c}
-	x.last.Store(^uint64(0))
-	if c.Count > 0 {
-		x.last.Store(c.First + c.Count - 1)
-	}
-	return x
+	return &Campaign{config: c, seeds: seeds.Range{First: c.First, Count: c.Count, For: c.For,
+		Events: c.Events, Workers: c.Workers, KeepGoing: c.KeepGoing}}
 }
 
 // Totals returns the campaign's progress. It may be called concurrently with Run.
 func (c *Campaign) Totals() Totals {
-	return Totals{Runs: c.runs.Load(), Failed: c.failed.Load(), Events: c.events.Load(),
-		Virtual: scenario.Micros(c.us.Load())}
+	t := c.seeds.Totals()
+	return Totals{Runs: t.Runs, Failed: t.Failed, Events: t.Events,
+		Virtual: scenario.Micros(t.Virtual.Microseconds())}
 }
 
 // Run runs the campaign until it reaches a limit or ctx is done. Without KeepGoing it stops at a
 // failure, but first finishes all lower seeds, so it reports the lowest failing seed.
 func (c *Campaign) Run(ctx context.Context) *Report {
 	start := time.Now()
-	if c.config.For > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.config.For)
-		defer cancel()
-	}
-	parts := make([]Report, c.config.Workers)
-	var workers sync.WaitGroup
-	for i := range parts {
-		workers.Go(func() { c.work(ctx, &parts[i]) })
-	}
-	workers.Wait()
-	r := &Report{Totals: c.Totals(), First: c.config.First, Elapsed: time.Since(start)}
-	for i := range parts {
-		r.add(&parts[i])
-	}
-	slices.SortFunc(r.Found, func(a, b Found) int {
-		if a.Seed < b.Seed {
-			return -1
-		}
-		return 1
+	var parts []*Report
+	c.seeds.Run(ctx, func() func(uint64) seeds.Outcome {
+		part := new(Report)
+		parts = append(parts, part)
+		return c.worker(part)
 	})
+	r := &Report{Totals: c.Totals(), First: c.config.First, Elapsed: time.Since(start)}
+	for _, part := range parts {
+		r.add(part)
+	}
+	slices.SortFunc(r.Found, func(a, b Found) int { return cmp.Compare(a.Seed, b.Seed) })
 	if !c.config.KeepGoing && len(r.Found) > 0 {
 		r.Found = r.Found[:1]
 	}
@@ -133,15 +111,11 @@ func (r *Report) add(part *Report) {
 	r.TraceHash ^= part.TraceHash
 }
 
-// work runs seeds until there are no more.
-func (c *Campaign) work(ctx context.Context, r *Report) {
+// worker returns a function that runs one seed and adds its result to r.
+func (c *Campaign) worker(r *Report) func(seed uint64) seeds.Outcome {
 	runner := NewRunner()
 	runner.Matrix = &r.Matrix
-	for ctx.Err() == nil && (c.config.Events == 0 || c.events.Load() < c.config.Events) {
-		seed := c.config.First + c.next.Add(1) - 1
-		if seed > c.last.Load() {
-			return
-		}
+	return func(seed uint64) seeds.Outcome {
 		o := runner.runSeed(seed, c.config.Shape, c.config.Whole)
 		r.Last = max(r.Last, seed)
 		r.Faults.Add(&o.Faults)
@@ -153,25 +127,10 @@ func (c *Campaign) work(ctx context.Context, r *Report) {
 		if o.Soon {
 			r.Soon++
 		}
-		c.runs.Add(1)
-		c.events.Add(int64(o.Events))
-		c.us.Add(int64(o.Virtual))
 		if o.Failure != nil {
 			r.Found = append(r.Found, Found{Seed: seed, Failure: o.Failure})
-			c.fails(seed)
 		}
-	}
-}
-
-// fails counts a failed seed. Unless KeepGoing is set, it prevents higher seeds from starting.
-func (c *Campaign) fails(seed uint64) {
-	c.failed.Add(1)
-	if c.config.KeepGoing {
-		return
-	}
-	for last := c.last.Load(); seed < last; last = c.last.Load() {
-		if c.last.CompareAndSwap(last, seed) {
-			return
-		}
+		return seeds.Outcome{Events: int64(o.Events), Failed: o.Failure != nil,
+			Virtual: time.Duration(o.Virtual) * time.Microsecond}
 	}
 }

@@ -11,14 +11,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/native/internal/rsm/sim"
+	"github.com/synodlab/synod/native/internal/seeds"
 )
 
 // Each seed runs twice, because nondeterminism, such as iteration over a map or a stray goroutine,
 // shows up only as a difference between two runs. Some of the second runs record a trace, which
 // must not change the result.
 func TestFixedSeedsPassEveryCheckAndRepeatExactly(t *testing.T) {
-	c := sim.Campaign{First: 1, Count: 200}
-	r := c.Run(t.Context(), func(seed uint64) *sim.Result {
+	all := seeds.Range{First: 1, Count: 200}
+	r := sim.RunAll(t.Context(), &all, func(seed uint64) *sim.Result {
 		first, second := Run(seed, sim.Options{}), Run(seed, sim.Options{Trace: seed%10 == 0})
 		assert.Equal(t, first.Hash, second.Hash, "two runs of seed %d differ", seed)
 		return first
@@ -27,7 +28,7 @@ func TestFixedSeedsPassEveryCheckAndRepeatExactly(t *testing.T) {
 		t.Fatalf("synod fuzz --whole-node --seed %d: %s: %s", x.Seed, x.Failure.Name,
 			x.Failure.Detail)
 	}
-	assert.Greater(t, r.Answers, 100*r.Runs, "too few client operations succeeded")
+	assert.Greater(t, r.Answers, 100*all.Totals().Runs, "too few client operations succeeded")
 	assert.ElementsMatch(t, sim.FaultNames(), slices.Collect(maps.Keys(r.Faults)))
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/native/fuzz"
 	"github.com/synodlab/synod/native/internal/rsm/sim"
+	"github.com/synodlab/synod/native/internal/seeds"
 	"github.com/synodlab/synod/native/internal/storesim"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -52,28 +53,23 @@ func (f *fuzzFlags) nodeOptions() sim.Options {
 }
 
 func (f *fuzzFlags) runWholeNodes(ctx context.Context, c *fuzz.Config, out, log io.Writer) error {
-	if c.For > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.For)
-		defer cancel()
-	}
-	campaign := sim.Campaign{First: c.First, Count: c.Count, Events: c.Events, Workers: c.Workers,
-		KeepGoing: c.KeepGoing}
+	all := seeds.Range{First: c.First, Count: c.Count, For: c.For, Events: c.Events,
+		Workers: c.Workers, KeepGoing: c.KeepGoing}
 	totals := func() fuzz.Totals {
-		runs, failed, events, virtual := campaign.Progress()
-		return fuzz.Totals{Runs: runs, Failed: failed, Events: events,
-			Virtual: scenario.Micros(virtual.Microseconds())}
+		t := all.Totals()
+		return fuzz.Totals{Runs: t.Runs, Failed: t.Failed, Events: t.Events,
+			Virtual: scenario.Micros(t.Virtual.Microseconds())}
 	}
 	start, bar := time.Now(), newProgress(log, totals, c)
-	found := campaign.Run(ctx, func(seed uint64) *sim.Result {
+	found := sim.RunAll(ctx, &all, func(seed uint64) *sim.Result {
 		return runNodes(seed, f.nodeOptions())
 	})
-	elapsed := time.Since(start)
+	elapsed, total := time.Since(start), totals()
 	bar.end()
 
-	r := nodesReport{First: c.First, Last: c.First + uint64(max(found.Runs, 1)) - 1,
-		Runs: found.Runs, Events: found.Events, Answers: found.Answers,
-		Virtual: found.Virtual.Microseconds(), Elapsed: elapsed.Microseconds(),
+	r := nodesReport{First: c.First, Last: c.First + uint64(max(total.Runs, 1)) - 1,
+		Runs: total.Runs, Events: total.Events, Answers: found.Answers,
+		Virtual: int64(total.Virtual), Elapsed: elapsed.Microseconds(),
 		Fingerprint: fmt.Sprintf("%016x", found.Fingerprint), Faults: found.Faults,
 		Failures: []nodesFailure{}, Passed: len(found.Failed) == 0}
 	for i, x := range found.Failed {
@@ -88,7 +84,7 @@ func (f *fuzzFlags) runWholeNodes(ctx context.Context, c *fuzz.Config, out, log 
 		r.Failures = append(r.Failures, failure)
 	}
 	if !f.json {
-		r.print(out, rate(totals(), elapsed))
+		r.print(out, rate(total, elapsed))
 	} else if err := json.NewEncoder(out).Encode(&r); err != nil {
 		return err
 	}
@@ -123,8 +119,7 @@ func (r *nodesReport) print(w io.Writer, speed string) {
 	}
 	fmt.Fprintf(w, "faults: %s\n", cmp.Or(strings.Join(faults, ", "), "none"))
 	fmt.Fprintf(w, "seeds %d..%d: %d runs, %d answers checked, %s, in %v\nfingerprint %s\n",
-		r.First,
-		r.Last, r.Runs, r.Answers, speed, time.Duration(r.Elapsed/1000)*time.Millisecond,
+		r.First, r.Last, r.Runs, r.Answers, speed, time.Duration(r.Elapsed/1000)*time.Millisecond,
 		r.Fingerprint)
 	for _, x := range r.Failures {
 		fmt.Fprintf(w, "\nFAILED seed %d at %v: %s: %s\n", x.Seed,

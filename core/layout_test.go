@@ -21,8 +21,8 @@ import (
 // module is the path that every import of ours begins with.
 const module = "github.com/synodlab/synod/"
 
-// house is the path of the repository's root directory.
-const house = ".."
+// repository is the path of the repository's root directory.
+const repository = ".."
 
 // topLevel lists the entries allowed in the root directory. bin holds the build outputs.
 var topLevel = []string{
@@ -38,8 +38,8 @@ var notInCore = []string{
 	"os/exec", "reflect", "runtime", "sync", "syscall", "text", "time",
 }
 
-// A room lists the direct imports that are allowed for the packages in one folder and below.
-type room struct {
+// An importRule lists the direct imports that are allowed for the packages in one folder and below.
+type importRule struct {
 	dir     string
 	ours    []string // folders of this module; "core" means any package of core
 	library []string // standard packages; nil allows all that no other rule forbids
@@ -49,9 +49,9 @@ type room struct {
 // embedded lists the packages for embedding files. In core, only the scenario library may use them.
 var embedded = []string{"embed", "io/fs"}
 
-// rooms is the table of allowed imports. The entry with the longest matching dir applies.
-// Packages of the same room may import each other.
-var rooms = []room{
+// importRules is the table of allowed imports. The entry with the longest matching dir applies.
+// Packages under the same rule may import each other.
+var importRules = []importRule{
 	{dir: "core/paxos", library: []string{"encoding/binary", "errors", "math/bits"}},
 	{dir: "core/invariant", ours: []string{"core/paxos"}},
 	{dir: "core/witness", ours: []string{"core/paxos"}},
@@ -76,7 +76,7 @@ var rooms = []room{
 		"native/internal/version"}, foreign: []string{"*"}},
 	{dir: "native/internal/rsm/sim", ours: []string{"core/paxos", "core/trace", "core/invariant",
 		"native/disk", "native/wire", "native/internal/flight", "native/internal/memfs",
-		"native/internal/rsm"}, foreign: []string{"*"}},
+		"native/internal/rsm", "native/internal/seeds"}, foreign: []string{"*"}},
 	{dir: "native/etcd", ours: []string{"core/paxos", "core/kv", "native/node", "native/snapfile",
 		"native/internal/rpc", "native/internal/socket", "native/pipeline", "native/wire"},
 		foreign: []string{"*"}},
@@ -111,12 +111,12 @@ func built(name string) bool {
 // files lists the repository's source files that have one of these extensions.
 func files(t *testing.T, endings ...string) []string {
 	t.Helper()
-	return filesIn(t, house, endings...)
+	return filesIn(t, repository, endings...)
 }
 
 func lines(t *testing.T, name string) []string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(house, name))
+	text, err := os.ReadFile(filepath.Join(repository, name))
 	require.NoError(t, err)
 	return strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
 }
@@ -145,7 +145,7 @@ func sources(t *testing.T) []source {
 	t.Helper()
 	var all []source
 	for _, name := range files(t, ".go") {
-		parsed, err := parser.ParseFile(token.NewFileSet(), filepath.Join(house, name), nil,
+		parsed, err := parser.ParseFile(token.NewFileSet(), filepath.Join(repository, name), nil,
 			parser.ImportsOnly)
 		require.NoError(t, err)
 		s := source{dir: path.Dir(name), name: path.Base(name)}
@@ -159,9 +159,9 @@ func sources(t *testing.T) []source {
 	return all
 }
 
-func roomOf(dir string) (room, bool) {
-	best, found := room{}, false
-	for _, r := range rooms {
+func ruleFor(dir string) (importRule, bool) {
+	best, found := importRule{}, false
+	for _, r := range importRules {
 		if under(dir, r.dir) && len(r.dir) >= len(best.dir) {
 			best, found = r, true
 		}
@@ -175,8 +175,8 @@ func foreignTo(imported string) bool {
 	return strings.Contains(first, ".")
 }
 
-// refusal returns the reason why a file in room r may not import a package, or "" if it may.
-func (r room) refusal(imported string) string {
+// refusal returns the reason why a file under rule r may not import a package, or "" if it may.
+func (r importRule) refusal(imported string) string {
 	ours, isOurs := strings.CutPrefix(imported, module)
 	switch {
 	case isOurs && !under(ours, r.dir) && !underAny(ours, r.ours):
@@ -192,9 +192,9 @@ func (r room) refusal(imported string) string {
 	return ""
 }
 
-func TestEachRoomImportsOnlyWhatItsTableSays(t *testing.T) {
+func TestEachPackageImportsOnlyWhatItsRuleAllows(t *testing.T) {
 	for _, s := range sources(t) {
-		r, found := roomOf(s.dir)
+		r, found := ruleFor(s.dir)
 		if s.test() || !found {
 			continue
 		}
@@ -206,11 +206,11 @@ func TestEachRoomImportsOnlyWhatItsTableSays(t *testing.T) {
 	}
 }
 
-func TestEveryPackageOfCoreHasARoom(t *testing.T) {
+func TestEveryPackageOfCoreHasAnImportRule(t *testing.T) {
 	for _, s := range sources(t) {
 		if s.in("core") && !s.test() {
-			_, found := roomOf(s.dir)
-			require.True(t, found, "%s: %s is not in the table of rooms", s.path(), s.dir)
+			_, found := ruleFor(s.dir)
+			require.True(t, found, "%s: %s has no import rule", s.path(), s.dir)
 		}
 	}
 }
@@ -261,7 +261,7 @@ func TestThePageAndTheTabImportNothingNative(t *testing.T) {
 }
 
 func TestTheTopLevelShowsNothingElse(t *testing.T) {
-	entries, err := os.ReadDir(house)
+	entries, err := os.ReadDir(repository)
 	require.NoError(t, err)
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), ".") {
@@ -303,17 +303,17 @@ func TestLockfilesNameNoRegistry(t *testing.T) {
 	}
 }
 
-func TestTheTableOfRoomsRefuses(t *testing.T) {
-	paxos, _ := roomOf("core/paxos")
+func TestTheImportRulesRefuseForbiddenImports(t *testing.T) {
+	paxos, _ := ruleFor("core/paxos")
 	require.NotEmpty(t, paxos.refusal("strings"))
 	require.NotEmpty(t, paxos.refusal(module+"core/trace"))
 	require.NotEmpty(t, paxos.refusal("github.com/tidwall/btree"))
 	require.Empty(t, paxos.refusal("math/bits"))
-	link, _ := roomOf("core/scenario/link")
+	link, _ := ruleFor("core/scenario/link")
 	require.Equal(t, "core/scenario", link.dir)
 	require.Empty(t, link.refusal(module+"core/scenario"))
 	require.NotEmpty(t, link.refusal(module+"native/node"))
-	kv, _ := roomOf("core/kv")
+	kv, _ := ruleFor("core/kv")
 	require.Empty(t, kv.refusal("github.com/tidwall/btree"))
 	require.NotEmpty(t, kv.refusal("github.com/tidwall/btreelike"))
 	require.True(t, underAny("os/exec", notInCore))
