@@ -153,7 +153,7 @@ func (c *Checker) Proposed(r *paxos.Replica, refusal paxos.Refusal) {
 	// executed, or records waiting for the disk. Otherwise that refusal is a violation.
 	if refusal == paxos.Full && r.AppliedTo() == r.Prefix() && r.Durable() == r.Written() &&
 		r.Accepted(r.Prefix()+1, &e) == 0 {
-		c.fail("full", 0, "leads with nothing open, and refuses a command for lack of room")
+		c.fail("full", 0, "refuses a command for lack of space, although no slot is undecided")
 	}
 }
 

@@ -111,8 +111,8 @@ var codeText = [codes]string{
 	InvalidCompare: "invalid compare option",
 	Compacted:      "required revision has been compacted",
 	FutureRevision: "required revision is a future revision",
-	SessionExpired: "session expired: the command was not executed now, and may have been before",
-	ReplyGone:      "executed before, exactly once; the answer was too large to keep",
+	SessionExpired: "the session has expired; an earlier attempt may have been executed",
+	ReplyGone:      "the command was already executed, but its result was too large to keep",
 	NotReadOnly:    "a command that writes cannot be answered from local state",
 
 	LeaseExists:      "lease already exists",
@@ -120,7 +120,7 @@ var codeText = [codes]string{
 	TooManyLeases:    "too many leases",
 	TooLarge:         "request is too large",
 	NoSpace:          "database space exceeded",
-	OutOfOrder:       "not executed: the commands before it in its session were not",
+	OutOfOrder:       "the command was not executed, because an earlier one of its session was not",
 	Corrupt:          "corrupt cluster",
 
 	UserEmpty:            "user name is empty",
@@ -138,7 +138,7 @@ var codeText = [codes]string{
 	NoRootRole:           "root user does not have root role",
 	InvalidAuthChange:    "invalid auth management",
 
-	PartsLost: "parts of the command were discarded before its last one came",
+	PartsLost: "parts of the command were discarded before the last part arrived",
 }
 
 // String describes the code in a few words.

@@ -133,7 +133,7 @@ func draw(n, theme, detail uint32, spacing, from, to int32, vertical, heading bo
 		return fail(missing("the option `from` is past the last event of the run"))
 	}
 	if options.Detail == diagram.All {
-		options.Beats = diagram.Options{}.Beats
+		options.Beats = 0
 	}
 	if !heading {
 		picture = &diagram.SVG{}
