@@ -214,11 +214,12 @@ soak-seeds: bin/synod
 
 ## soak-parsers: run each of Go's fuzz targets, for the duration SOAK (1m)
 # Go's fuzzer sometimes reports its own deadline as a failure. A real failure is saved as test data,
-# so it also fails the second command.
+# so it also fails the second command. By default, minimizing one new input can take a whole minute.
 soak-parsers:
 	grep -roE --include='*_test.go' --exclude-dir=node_modules '^func Fuzz\w+' \
 	  core native playground wasm | while IFS=': ' read -r file _ target; do \
-	  go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(SOAK) "./$${file%/*}" </dev/null || \
+	  go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(SOAK) -fuzzminimizetime 1s \
+	    "./$${file%/*}" </dev/null || \
 	    go test -run "^$$target\$$" "./$${file%/*}" </dev/null; \
 	done
 
