@@ -58,7 +58,7 @@ func (s *Search) settleNext() int {
 	return 0
 }
 
-// count stores in the result how many states cannot reach a decision, and which is the first.
+// count counts the states that cannot reach a decision, and records the first one in the result.
 func (s *Search) count() {
 	r := &s.result
 	r.Settled, r.Stuck = true, r.Distinct

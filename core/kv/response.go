@@ -168,8 +168,8 @@ type Response struct {
 	Revision int64
 	// KVs are the pairs of a range, the replaced pair of a put, or the removed pairs of a delete.
 	KVs []KeyValue
-	// Count is how many keys a range holds, regardless of Limit, or how many a delete, a revocation
-	// or an expiry removed.
+	// Count is the number of keys in a range, regardless of Limit. For a delete, a revocation or an
+	// expiry, it is the number of removed keys.
 	Count int64
 	// More reports that a range held more pairs than its Limit.
 	More bool

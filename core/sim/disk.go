@@ -66,8 +66,8 @@ func (d *Disk) write(lsn LSN, field uint8, record []byte) {
 	d.last = lsn
 }
 
-// trim discards the records of the append-only log whose sequence numbers are less than below. It
-// takes effect once the pending writes are durable.
+// trim discards all log records before the given sequence number. It takes effect once the pending
+// writes are durable.
 func (d *Disk) trim(below LSN) {
 	if len(d.pending) == 0 {
 		d.forget(below)

@@ -43,7 +43,7 @@ func NumberCell(n int64) Cell {
 	return Cell(n << 1)
 }
 
-// ValueCell returns the cell of a text. Value 0 gives Empty.
+// ValueCell returns a table cell that shows the interned string v, or Empty if v is 0.
 func ValueCell(v Value) Cell {
 	if v == 0 {
 		return Empty

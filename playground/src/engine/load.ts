@@ -4,8 +4,8 @@
 export type Fetch = (address: string, how?: RequestInit) => Promise<Response>;
 
 /**
- * This header marks a response from the offline cache. There is then no need to fetch the `.gz`
- * copy of the file instead.
+ * This header marks a response from the offline cache. Such a response needs no download, so
+ * `fetchSmall` does not look for a compressed copy of the file.
  */
 export const KEPT = "X-Kept";
 

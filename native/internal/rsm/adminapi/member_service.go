@@ -147,8 +147,8 @@ func (r *MemberRequest) do(ctx context.Context, n Backend) (*MemberAnswer, error
 	return list(n, &governed), nil
 }
 
-// list returns the members that a node knows. After a change, pass the new configuration as
-// changed, because this node may not have executed the change yet.
+// list returns the members that a node knows. After a membership change, the caller also passes the
+// new configuration, because this node may not have executed the change yet.
 func list(n Backend, changed *paxos.Governed) *MemberAnswer {
 	s := n.View()
 	s.Self.Version = version.Get().Version

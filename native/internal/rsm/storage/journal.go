@@ -140,8 +140,8 @@ func (j *Journal) Top() paxos.Slot { return j.slots.top }
 // Bytes returns the size of the log's files.
 func (j *Journal) Bytes() int64 { return int64(j.status.Files) * j.cfg.SegmentBytes }
 
-// Overdrawn reports whether so many records wait for the disk that the node must not take more
-// entries. Peers send them again.
+// Overdrawn reports whether the backlog of unwritten records is too large. If so, the node drops
+// new entries, and its peers resend those later.
 func (j *Journal) Overdrawn() bool { return j.unwritten > 2*j.cfg.Limits.WindowBytes }
 
 // Busy returns how long the current write to the log has taken so far, or 0 if none is in progress.
