@@ -228,8 +228,13 @@ func (r *Replica) findStalledPeers() {
 				// since the rest of the quorum may just be slower.
 				e.progressAt = r.now
 			}
-		case p.match[n] < e.nextAtHeartbeat && r.retryDue(&e.retries[n], n, 0):
-			e.resendTo = e.resendTo.With(n)
+		case p.match[n] < e.nextAtHeartbeat:
+			// When a peer first stalls on a busy link, the original Accept may still be queued. In
+			// that case only start the retry timer, which allows for the queue.
+			queued := e.retries[n].pause == 0 && r.links[n].queued > 0
+			if r.retryDue(&e.retries[n], n, 0) && !queued {
+				e.resendTo = e.resendTo.With(n)
+			}
 		}
 		e.matchAtHeartbeat[n] = p.match[n]
 	}

@@ -407,3 +407,35 @@ func TestAFetchIsNotAnsweredWhileTheLastAnswerIsQueued(t *testing.T) {
 	s.r.Carries(1, 1_000_000, 0)
 	require.Equal(t, 1, answers(3), "nothing is queued")
 }
+
+func TestAnAcceptThatIsStillQueuedIsNotRetransmitted(t *testing.T) {
+	s := newSolo(t, 3, 0)
+	s.elect(1)
+	s.r.Carries(1, 1000, 1000)
+	s.offer(1)
+	s.persist()
+	slow, quick := 0, 0
+	for range 4 {
+		s.now += s.r.config.Beat
+		s.heartbeats(0)
+		s.r.Tick(s.now)
+		s.drain()
+		slow, quick = slow+len(s.sent(Accept, 1)), quick+len(s.sent(Accept, 2))
+	}
+	require.Zero(t, slow)
+	require.Positive(t, quick)
+}
+
+// A leader's timeouts grow with the time that its last slots took. That time must not include the
+// node's whole life as a follower, just because it fetched an entry during its election.
+func TestALeaderThatCaughtUpAsACandidateStepsDownWhenItStalls(t *testing.T) {
+	s := newSolo(t, 3, 0)
+	s.now = 3_600_000 * millisecond
+	s.campaign()
+	s.chosen(1, value(9, 1, "a"))
+	s.promise(1, s.emptyPromise())
+	require.Equal(t, Leader, s.r.Role())
+	s.offer(1)
+	s.wait(4*s.r.config.Election, 0, func() {})
+	require.EqualValues(t, 1, s.r.Counter(Abdications))
+}

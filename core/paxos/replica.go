@@ -286,10 +286,14 @@ func (r *Replica) advancePrefix(p Slot) {
 	}
 	configured := (r.pending.count > 0 || r.log.lastConfig > r.log.prefix) && r.resolveSlots(p)
 	r.log.prefix = max(r.log.prefix, p)
-	if r.role != Follower {
+	switch r.role {
+	case Leader:
 		r.proposer.Learned(p)
 		r.elector.noteChosen(r.now)
-	} else {
+	case Candidate:
+		// A candidate has fetched these slots, which says nothing about how long a choice takes.
+		r.proposer.Learned(p)
+	default:
 		r.elector.choiceTime = 0 // the cluster is making progress, so forget earlier delays
 	}
 	if r.elector.fullPeers != 0 {
