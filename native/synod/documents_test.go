@@ -138,12 +138,17 @@ func TestTheScenarioCommandsOfTheDocumentsSucceed(t *testing.T) {
 				// X-19 explores the states of the production replica, which is slow.
 				testenv.Soak(t)
 			}
-			out, log, code := run(t, strings.Fields(line)...)
-			require.NotEmpty(t, out)
+			// There is no time limit, because a search can take minutes under the race detector.
+			var log strings.Builder
+			c := synod(t.Context(), strings.Fields(line)...)
+			c.Stderr = &log
+			out, err := c.Output()
+			require.NotEmpty(t, out, "%v: %s", err, &log)
+			code := c.ProcessState.ExitCode()
 			// The manual uses these flags to show how to find a violation, so those commands may
 			// fail.
 			if code != cli.ExitUnmet || !regexp.MustCompile("--protocol|--from").MatchString(line) {
-				require.Zero(t, code, log)
+				require.Zero(t, code, log.String())
 			}
 		})
 	}
