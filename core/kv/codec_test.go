@@ -95,20 +95,26 @@ func FuzzDecodeRequest(f *testing.F) {
 		f.Add(AppendRequest(nil, &r))
 	}
 	f.Add([]byte("\x01\x04\x80\x01\x80\x01"))
+	f.Add([]byte("\x03\x01\x01\x00\x01\x00\x00000000")) // a large command without a key
 	f.Fuzz(func(t *testing.T, command []byte) {
 		var r Request
 		if DecodeRequest(command, &r) != nil {
 			return
 		}
 		require.Equal(t, command, AppendRequest(nil, &r), "one command has one encoding")
-		s := New(Limits{})
-		var out Response
-		require.NoError(t, DecodeResponse(s.Apply(command, nil), &out))
-		if code := r.Check(); code != OK {
-			require.Equal(t, code, out.Code)
-		}
-		if r.ReadOnly() {
-			require.EqualValues(t, 1, s.Stats().Revision)
+		for _, level := range []uint16{0, Level} {
+			s := New(Limits{})
+			s.raiseLevel(level)
+			var out Response
+			require.NoError(t, DecodeResponse(s.Apply(command, nil), &out))
+			if LevelNeeded(command) > level {
+				require.Equal(t, Malformed, out.Code)
+			} else if code := r.Check(); code != OK {
+				require.Equal(t, code, out.Code)
+			}
+			if r.ReadOnly() {
+				require.EqualValues(t, 1, s.Stats().Revision)
+			}
 		}
 	})
 }
