@@ -313,3 +313,18 @@ func TestNodesThatDifferInAlphaAreNotOfOneCluster(t *testing.T) {
 	_, err := Open(&c)
 	require.ErrorIs(t, err, errWindow)
 }
+
+// A new member that is short of memory cannot vote in the slots before its configuration. Sending
+// it a later slot after each reply would only get the same reply again.
+func TestAFullPeerGetsNoRetransmissionBeforeItsConfigurationBegins(t *testing.T) {
+	s := newRoomy(t)
+	s.reconfigure(members(t, 0, 3, 4))
+	s.promise(3, s.emptyPromise())
+	s.offer(8) // slots 2 to 9; the new configuration begins with 9
+	s.persist()
+	full := s.accepted(3, 0, 0)
+	full.Chosen, full.Round = s.r.Prefix(), windowFull
+	s.step(full)
+	s.drain()
+	require.Empty(t, s.sent(Accept, 3))
+}

@@ -164,8 +164,10 @@ func (r *Replica) onWindowFull(m *Message) {
 	e.fullPeers = e.fullPeers.With(m.From)
 	// The peer is guaranteed to have space for the leader's first undecided slot only once it knows
 	// all earlier slots to be chosen. Resending before that would start an endless exchange of
-	// messages.
-	if m.Chosen == r.log.prefix && r.proposer.match[m.From] <= r.log.prefix+1 {
+	// messages. So would resending to a peer that votes only in later slots.
+	first := r.log.prefix + 1
+	if m.Chosen == r.log.prefix && r.proposer.match[m.From] <= first &&
+		r.eras.governing(first).Members.Names(m.From, m.Life) {
 		r.resendToFullPeers(NodeSet(0).With(m.From))
 	}
 }

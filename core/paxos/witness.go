@@ -73,7 +73,10 @@ type Witness struct {
 	active   NodeID // the replica that most recently led or campaigned
 	status   status // whether that replica is a leader or a candidate
 	activeAt Time
-	report   sentReport
+
+	// Each replica has its own entry, or one replica's requests could suppress every answer to the
+	// other's.
+	reports [MaxNodes]sentReport
 
 	row, data []byte
 	entry     [1]Entry
@@ -158,9 +161,14 @@ func (w *Witness) Promised() Ballot { return w.acceptor.promised }
 
 // AppendState appends a canonical encoding of the witness's state that is not kept in storage.
 func (w *Witness) AppendState(dst []byte) []byte {
-	r := &w.report
-	return appendWords(dst, uint64(w.active), uint64(w.status), uint64(w.activeAt),
-		uint64(r.ballot), uint64(r.from), uint64(r.at), uint64(r.pause))
+	dst = appendWords(dst, uint64(w.active), uint64(w.status), uint64(w.activeAt))
+	for n, r := range w.reports {
+		if r != (sentReport{}) {
+			dst = appendWords(dst, uint64(n), uint64(r.ballot), uint64(r.from), uint64(r.at),
+				uint64(r.pause))
+		}
+	}
+	return append(dst, MaxNodes) // ends the list
 }
 
 // Step processes a message from a replica whose election timeout is election, and calls send for
@@ -180,7 +188,7 @@ func (w *Witness) Step(now, election Time, m *Message, send func(*Message)) {
 	var out Message
 	switch {
 	case m.Kind == Fetch:
-		if w.report.due(now, election, m) {
+		if w.reports[m.From].due(now, election, m) {
 			w.onFetch(m, send)
 		}
 	case m.Kind == Chosen || m.Ballot == 0 || m.Ballot.Node() != m.From ||
@@ -264,7 +272,7 @@ func (w *Witness) onPrepare(now, election Time, m *Message, send func(*Message))
 		w.active, w.status, w.activeAt = m.From, leaderExpected, now
 	}
 	w.save()
-	if out.Span.Len() > 0 && a.log.high >= m.Span.Lo && !w.report.due(now, election, m) {
+	if out.Span.Len() > 0 && a.log.high >= m.Span.Lo && !w.reports[m.From].due(now, election, m) {
 		return
 	}
 	for bytes := 0; ; a.Report(m, out.Span.Hi, &out) {

@@ -170,3 +170,19 @@ func TestACandidateAsksAWitnessLessAndLessOften(t *testing.T) {
 	require.GreaterOrEqual(t, n, 2)
 	require.GreaterOrEqual(t, askedAt[n-1]-askedAt[n-2], s.r.config.Election)
 }
+
+// A replica with a new disk cannot use the witness's votes, and so repeats its Fetch forever. That
+// must not keep the other replica from catching up.
+func TestAWitnessPacesItsAnswersForEachReplicaSeparately(t *testing.T) {
+	table := &witnessTable{t: t}
+	table.ask(oneAccept(NewBallot(1, 1, 0), 1))
+	table.ask(oneAccept(NewBallot(1, 1, 0), 2))
+	w, err := OpenWitness(smallLimits(), threeVotes, table)
+	require.NoError(t, err)
+	var answered []NodeID
+	for _, from := range []NodeID{1, 0, 1, 0} {
+		w.Step(0, defaultElection, &Message{Kind: Fetch, From: from, To: 2, Span: Span{1, 2}},
+			func(m *Message) { answered = append(answered, m.To) })
+	}
+	require.Equal(t, []NodeID{1, 0}, answered)
+}
