@@ -79,6 +79,7 @@ func (w *World) traceDurable(n Node, to LSN) {
 	for i := range nd.withheld {
 		if h := &nd.withheld[i]; h.tells && h.lsn <= to {
 			w.traceVote(n, &h.record)
+			h.tells = false // a node that was paused can have several syncs to trace
 		}
 	}
 	w.out.reset(nd.disk.last)

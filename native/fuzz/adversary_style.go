@@ -62,7 +62,7 @@ func drawCluster(seed uint64, shape Shape) (*Plan, style) {
 }
 
 // keepsAll is a value of the keep option, in bytes, at which a witness never forgets a vote.
-const keepsAll = "1000000"
+const keepsAll = "1000000000"
 
 func (s *style) drawOptions(p *Plan, witness bool) {
 	r := &s.random

@@ -30,6 +30,10 @@ type recoveryTime struct {
 	undecided  [trace.MaxNodes][]vote
 	limit      limits
 	slow       slowMachine
+
+	witness      string // the name of the witness, if there is one
+	readsByIndex bool   // reads are answered without a slot
+	chosen       map[trace.Value]bool
 }
 
 // slowMachine tracks the backlog of the server with a slow state machine, if there is one.
@@ -82,7 +86,8 @@ func (m *recoveryTime) begin(run *scenario.Run, p *Plan) {
 	*m = recoveryTime{run: run}
 	if p.Recovers && p.Measured {
 		m.state, m.since = faulty, scenario.Micros(p.healed())*scenario.Millisecond
-		m.limit = limitsOf(&run.Scenario.Header)
+		m.limit, m.chosen = limitsOf(&run.Scenario.Header), map[trace.Value]bool{}
+		m.witness, m.readsByIndex = p.option("witness"), p.option("reads") == "index"
 		ms, _ := strconv.Atoi(strings.TrimSuffix(p.option("apply"), "ms"))
 		m.slow.name, m.slow.perSlot = p.option("slow"), scenario.Micros(ms)*scenario.Millisecond
 	}
@@ -127,7 +132,7 @@ func (m *recoveryTime) observe(r *trace.Record) {
 		if r.Slot > m.slot && m.state == recovering {
 			m.state, m.took = decided, at-m.since
 		}
-		m.slot = max(m.slot, r.Slot)
+		m.slot, m.chosen[r.Value] = max(m.slot, r.Slot), true
 		if s := &m.slow; r.Slot > s.slot && m.run.Log.Nodes[r.Node] == s.name {
 			s.busyUntil, s.slot = at+s.backlog(at, r.Slot), r.Slot
 		}
@@ -135,11 +140,20 @@ func (m *recoveryTime) observe(r *trace.Record) {
 	case trace.Crash:
 		m.state, m.since = faulty, max(m.since, at)
 	case trace.Deliver:
-		if m.state == faulty && at >= m.since && r.Type == requests {
+		if m.state == faulty && at >= m.since && r.Type == requests && m.needsDecision(r) {
 			m.state, m.since, m.worldDelay = recovering, at, m.currentWorldDelay()
 			m.worldDelay += m.slow.backlog(at, m.slot)
 		}
 	}
+}
+
+// needsDecision reports whether a delivered request gives the cluster something to decide. The
+// deadline must not start with any other request, because a client may take several election
+// timeouts to send the next one.
+func (m *recoveryTime) needsDecision(r *trace.Record) bool {
+	log := m.run.Log
+	isRead := m.readsByIndex && strings.Contains(log.Names.Text(r.Value), "get(")
+	return !isRead && !m.chosen[r.Value] && log.Nodes[r.Node] != m.witness
 }
 
 // onAccept records a server's vote, replacing its earlier vote in the same slot.

@@ -3,6 +3,7 @@ package fuzz
 import (
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -14,18 +15,20 @@ func TestTwoMachinesAndAWitnessAreSafeAndRecover(t *testing.T) {
 	}
 }
 
-// This seed has a link of 81 kbit/s. If the witness's replies to repeated Prepare messages filled
-// it, its votes would arrive only after the new leader had given up.
-func TestRepliesOfAWitnessDoNotFillASlowLink(t *testing.T) {
-	require.Nil(t, NewRunner().Run(Draw(1798305223000560, Shape{Witness: true}), false).Failure)
-}
-
-// A cluster with a witness never holds a lease, and renewing one would keep the witness busy.
-func TestALeaderWithAWitnessDoesNotRenewALease(t *testing.T) {
-	require.Nil(t, NewRunner().Run(Draw(1798305505001051, Shape{Witness: true}), false).Failure)
-}
-
-// In this seed, a new member has followed a higher ballot than the one that the next leader uses.
-func TestANewMemberEndsUpWithALeader(t *testing.T) {
-	require.Nil(t, NewRunner().Run(Draw(1798305872000894, Shape{Witness: true}), false).Failure)
+func TestWitnessSeedsThatOnceFailed(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"replies to repeated Prepares fill a slow link":    1798305223000560,
+		"a leader renews a lease that it cannot get":       1798305505001051,
+		"a new member follows a ballot above its leader's": 1798305872000894,
+		"retransmitted Accepts fill a slow link":           1798311629004498,
+		"a candidate fetches an entry":                     1798311629006378,
+		"a client repeats a command that was decided":      1798312687042210,
+		"a client sends a read after the last fault":       1798312687009144,
+		"a paused witness crashes after several syncs":     1798312687031920,
+		"both replicas fetch from the witness":             1798312687032442,
+		"a full peer does not vote in the first open slot": 1798312687056252,
+		"large commands exceed the storage of the witness": 1798312687064516,
+	} {
+		assert.Nil(t, NewRunner().Run(Draw(seed, Shape{Witness: true}), false).Failure, name)
+	}
 }
