@@ -408,3 +408,41 @@ func TestWhatADiskWithheldIsSentFirstThoughItsNodeWasPaused(t *testing.T) {
 	}
 	require.Equal(t, []int64{1, 2}, sent)
 }
+
+// promiser promises a higher number for each message, and writes it to its disk.
+type promiser struct {
+	ball
+	number int64
+}
+
+func (p *promiser) Step(in *Input, out *Out) string {
+	if in.Kind == Deliver {
+		p.number++
+		out.Write(0, []byte{byte(p.number)})
+		out.Promise(p.number, NoNumber)
+	}
+	return ""
+}
+
+func TestAPausedNodeThatCrashesHasEachDurablePromiseTracedOnce(t *testing.T) {
+	w := pair(Settings{Sync: 1000})
+	w.boot = func(n Node) Process { return &promiser{ball: ball{self: n}} }
+	w.Restart(0, nil)
+	for range 2 {
+		hello := NewMessage(0)
+		hello.From, hello.To = 1, 0
+		w.Forge(hello)
+		require.Equal(t, "", w.Deliver(int(w.last)))
+	}
+	w.Pause(0)
+	for w.Now < 10_000 && w.Next() {
+	}
+	w.Crash(0)
+	var promised []int64
+	for _, r := range w.Log.Records {
+		if r.Kind == trace.Promise {
+			promised = append(promised, r.Ballot)
+		}
+	}
+	require.Equal(t, []int64{1, 2}, promised)
+}
