@@ -43,6 +43,9 @@ func (w *World) crash(n Node) {
 			w.traceDurable(n, x.lsn) // the sync completed while the node was paused
 		}
 	}
+	if nd.disk.truth == nil {
+		w.traceWithheld(n, nd.disk.durable) // the node may be partway through releasing them
+	}
 	nd.up, nd.paused = false, false
 	nd.disk.crash()
 	nd.syncing++

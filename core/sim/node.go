@@ -48,6 +48,7 @@ func (t *timer) stop() {
 type withheld struct {
 	lsn     LSN
 	tells   bool // it is a trace record, not a message
+	traced  bool // the record is already in the trace
 	told    int  // the record's number among all records emitted by processes
 	size    int  // size of the message's body in bytes
 	message Message
@@ -364,6 +365,7 @@ func (w *World) release(n Node) {
 	for done < len(nd.withheld) && nd.up && nd.withheld[done].lsn <= nd.disk.durable {
 		h := &nd.withheld[done]
 		if h.tells {
+			h.traced = true
 			w.tellTrace(n, &h.record, h.told)
 		} else {
 			w.send(n, &h.message, nd.held[size:size+h.size])

@@ -76,12 +76,7 @@ func (w *World) traceDurable(n Node, to LSN) {
 	if nd.disk.truth != nil {
 		return // the disk only pretends to store writes, so the crash loses the votes
 	}
-	for i := range nd.withheld {
-		if h := &nd.withheld[i]; h.tells && h.lsn <= to {
-			w.traceVote(n, &h.record)
-			h.tells = false // a node that was paused can have several syncs to trace
-		}
-	}
+	w.traceWithheld(n, to)
 	w.out.reset(nd.disk.last)
 	w.out.table = nil // the node is crashing, so leave its state table unchanged
 	w.input = Input{Kind: Durable, Now: nd.clock.at(w.Now), LSN: to}
@@ -89,6 +84,18 @@ func (w *World) traceDurable(n Node, to LSN) {
 	for i := range w.out.effects {
 		if e := &w.out.effects[i]; e.kind == effectEmit {
 			w.traceVote(n, &w.out.told[e.at])
+		}
+	}
+}
+
+// traceWithheld traces the promises and votes of a crashing node that waited for writes up to the
+// given sequence number. It traces each of them only once, however often it is called.
+func (w *World) traceWithheld(n Node, to LSN) {
+	nd := &w.nodes[n]
+	for i := range nd.withheld {
+		if h := &nd.withheld[i]; h.tells && !h.traced && h.lsn <= to {
+			w.traceVote(n, &h.record)
+			h.traced = true
 		}
 	}
 }

@@ -420,29 +420,46 @@ func (p *promiser) Step(in *Input, out *Out) string {
 		p.number++
 		out.Write(0, []byte{byte(p.number)})
 		out.Promise(p.number, NoNumber)
+		out.Send(1, NewMessage(0))
 	}
 	return ""
 }
 
-func TestAPausedNodeThatCrashesHasEachDurablePromiseTracedOnce(t *testing.T) {
-	w := pair(Settings{Sync: 1000})
-	w.boot = func(n Node) Process { return &promiser{ball: ball{self: n}} }
-	w.Restart(0, nil)
-	for range 2 {
-		hello := NewMessage(0)
-		hello.From, hello.To = 1, 0
-		w.Forge(hello)
-		require.Equal(t, "", w.Deliver(int(w.last)))
-	}
-	w.Pause(0)
-	for w.Now < 10_000 && w.Next() {
-	}
-	w.Crash(0)
-	var promised []int64
-	for _, r := range w.Log.Records {
-		if r.Kind == trace.Promise {
-			promised = append(promised, r.Ballot)
+func TestACrashTracesEachDurablePromiseOnce(t *testing.T) {
+	for name, crash := range map[string]func(w *World){
+		"while the node is paused": func(w *World) {
+			w.Pause(0)
+			w.Sync(0)
+			w.Crash(0)
+		},
+		"after several syncs while the node is paused": func(w *World) {
+			w.Pause(0)
+			for w.Now < 10_000 && w.Next() {
+			}
+			w.Crash(0)
+		},
+		"before the first reply": func(w *World) {
+			w.Hooks.Cut = func(*Message, bool) bool { return true }
+			w.Sync(0)
+		},
+	} {
+		w := pair(Settings{Sync: 1000})
+		w.boot = func(n Node) Process { return &promiser{ball: ball{self: n}} }
+		w.Restart(0, nil)
+		for range 2 {
+			hello := NewMessage(0)
+			hello.From, hello.To = 1, 0
+			w.Forge(hello)
+			require.Equal(t, "", w.Deliver(int(w.last)))
 		}
+		crash(w)
+		require.False(t, w.Up(0), name)
+		var promised []int64
+		for _, r := range w.Log.Records {
+			if r.Kind == trace.Promise {
+				promised = append(promised, r.Ballot)
+			}
+		}
+		require.Equal(t, []int64{1, 2}, promised, name)
 	}
-	require.Equal(t, []int64{1, 2}, promised)
 }

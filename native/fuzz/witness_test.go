@@ -25,6 +25,7 @@ func TestWitnessSeedsThatOnceFailed(t *testing.T) {
 		"a client repeats a command that was decided":      1798312687042210,
 		"a client sends a read after the last fault":       1798312687009144,
 		"a paused witness crashes after several syncs":     1798312687031920,
+		"a witness crashes between two replies":            1798313727035562,
 		"both replicas fetch from the witness":             1798312687032442,
 		"a full peer does not vote in the first open slot": 1798312687056252,
 		"large commands exceed the storage of the witness": 1798312687064516,
