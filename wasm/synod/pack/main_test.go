@@ -138,3 +138,15 @@ func TestWhatIsNoModuleIsRefused(t *testing.T) {
 		require.Error(t, err, "%q", b)
 	}
 }
+
+func TestSparseDataStaysWithinTheLimitOnSegments(t *testing.T) {
+	const stride = 2 * linkerGap
+	m := &module{gap: linkerGap, memory: make([]byte, stride*(maxSegments+10))}
+	for at := 0; at < len(m.memory); at += stride {
+		m.memory[at] = 1
+	}
+	section := reader{b: m.data()}
+	require.EqualValues(t, maxSegments, section.number())
+	require.Equal(t, m.memory[len(m.memory)-10*stride:][:9*stride+1],
+		section.b[len(section.b)-9*stride-1:])
+}

@@ -97,7 +97,11 @@ func (m *module) bytes() []byte {
 	return b
 }
 
-// data encodes the data section. It starts a new segment after each run of at least m.gap zeros.
+// maxSegments is the largest number of data segments that JavaScript engines accept.
+const maxSegments = 100_000
+
+// data encodes the data section. It starts a new segment after each run of at least m.gap zeros,
+// except that the last possible segment takes all the remaining data.
 func (m *module) data() []byte {
 	var segments []byte
 	count := uint64(0)
@@ -105,8 +109,8 @@ func (m *module) data() []byte {
 		if m.memory[at] == 0 {
 			continue
 		}
-		last := at
-		for next := at; next < len(m.memory) && next-last <= m.gap; next++ {
+		last, final := at, count == maxSegments-1
+		for next := at; next < len(m.memory) && (final || next-last <= m.gap); next++ {
 			if m.memory[next] != 0 {
 				last = next
 			}
