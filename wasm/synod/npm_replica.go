@@ -93,6 +93,9 @@ func replicaTick(now float64) uint32 {
 	return noItems()
 }
 
+// replicaStep passes the message in the input to the replica. The result has one item if the
+// replica had no space for the message's entries, and is empty otherwise.
+//
 //go:wasmexport replicaStep
 func replicaStep(n uint32, now float64) uint32 {
 	cluster := replica.Cluster()
@@ -110,7 +113,11 @@ func replicaStep(n uint32, now float64) uint32 {
 	case m.To != replica.Node():
 		return fail(missing("the message is for another node"))
 	}
+	dropped := replica.Counter(paxos.DropWindow)
 	replica.Step(nanoseconds(now), &m)
+	if replica.Counter(paxos.DropWindow) > dropped {
+		return answer(nil)
+	}
 	return noItems()
 }
 

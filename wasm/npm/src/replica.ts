@@ -60,6 +60,8 @@ class Driver implements api.Replica {
   #output = empty();
   /** The last slot that was returned to the user for execution, or covered by a snapshot. */
   #executed = 0;
+  /** Messages for which the core had no space since the last drain, with their times. */
+  #deferred: [message: Uint8Array, time: number][] = [];
   #stopped = false;
 
   private constructor(core: Instance, now: number) {
@@ -119,7 +121,9 @@ class Driver implements api.Replica {
   }
 
   step(message: Uint8Array, now: number): void {
-    this.#call("Step", this.#input("message", message), this.#time(now));
+    const [size, time] = [this.#input("message", message), this.#time(now)];
+    const hadNoSpace = this.#call("Step", size, time).length > 0;
+    if (hadNoSpace) this.#deferred.push([new Uint8Array(message), time]);
   }
 
   tick(now: number): void {
@@ -149,6 +153,12 @@ class Driver implements api.Replica {
 
   drain(): api.Output {
     this.#collect("Drain");
+    // Draining has freed the chosen slots, so these messages may fit now. Without a second attempt,
+    // a leader with a full window would have to retransmit each of them after a heartbeat.
+    for (const [message, time] of this.#deferred.splice(0)) {
+      this.#call("Step", this.#input("message", message), time);
+      this.#collect("Drain");
+    }
     const output = this.#output;
     this.#output = empty();
     this.#executed = output.chosen.at(-1)?.slot ?? this.#executed;

@@ -1,4 +1,4 @@
-import { type Config, type LogRecord, Replica } from "@synodlab/synod";
+import { type Config, type LogRecord, type Output, Replica } from "@synodlab/synod";
 import { equal, fails, holds } from "./claim.js";
 import { Cluster, diskId, FOUNDERS } from "./cluster.js";
 
@@ -111,4 +111,49 @@ export async function aReplicaWaitsForItsDiskAndRefusesMisuse(): Promise<void> {
   await fails(() => open({ records: records.slice(1) }), /record 1 is missing/);
   await fails(() => open({ records: records.toSpliced(1, 1) }), /record 2 is missing/);
   await fails(() => open({ checkpoint }), /checkpoint was given without records/);
+}
+
+/**
+ * A leader with a full window proposes a new slot whenever an old one is chosen, before its
+ * followers know that. Time stands still here, so no retransmission can make up for a dropped slot.
+ */
+export async function aFullWindowNeedsNoRetransmissions(): Promise<void> {
+  const [window, commands] = [4, 40];
+  const config = { founders: FOUNDERS, records: [], window, now: 0 };
+  const replicas = await Promise.all(
+    FOUNDERS.map((disk, node) => Replica.open({ ...config, node, disk })),
+  );
+  const flying: Output["send"] = [];
+  const drain = (replica: Replica) => {
+    const { send, write } = replica.drain();
+    flying.push(...send);
+    if (!write.length) return;
+    replica.persisted(write.at(-1)!.index);
+    drain(replica);
+  };
+  let now = 0;
+  const deliverOne = () => {
+    const { to, bytes } = flying.shift()!;
+    replicas[to]!.step(bytes, now);
+    drain(replicas[to]!);
+  };
+  let leader: Replica | undefined;
+  for (; !leader; leader = replicas.find((r) => r.status.role === "leader")) {
+    now += 10;
+    for (const replica of replicas) {
+      replica.tick(now);
+      drain(replica);
+    }
+    while (flying.length) deliverOne();
+  }
+
+  let seq = 0;
+  do {
+    while (seq < commands && !leader.propose({ client: 1, seq, data: Uint8Array.of() }).refused) {
+      seq++;
+      drain(leader);
+    }
+    deliverOne();
+  } while (flying.length);
+  equal(leader.status.chosen, commands, "chosen slots");
 }

@@ -19,6 +19,7 @@ export async function suite({ printed, seeds }: Task): Promise<string> {
   await scenarios.aSearchReportsAndCanBeEnded();
   await scenarios.badInputIsRefusedAndHarmsNothing();
   await replicas.aReplicaWaitsForItsDiskAndRefusesMisuse();
+  await replicas.aFullWindowNeedsNoRetransmissions();
   for (let seed = 0; seed < seeds; seed++)
     await replicas.aLogOutlivesCrashesSnapshotsAndItsDisks(seed);
   return links.join("\n");
