@@ -139,7 +139,8 @@ func (r *Runner) parse(line string) (*scenario.Step, error) {
 	return r.parsed[line], nil
 }
 
-// A cluster must answer lastCommand within recoveryTimeouts election timeouts.
+// A cluster must answer lastCommand within recoveryTimeouts election timeouts, not counting the
+// time in which it answers earlier commands.
 const (
 	lastCommand      = "put(k,last)"
 	recoveryTimeouts = 40
@@ -179,10 +180,16 @@ func (a *adversary) recoverCluster() {
 	to := " to " + a.everyone().String()
 	end("C1 sends " + lastCommand + to)
 	v := a.run.Log.Names.Of(lastCommand)
-	for range recoveryTimeouts / 2 {
+	for waited := 0; waited < recoveryTimeouts; {
+		before := a.runner.judge.answered()
 		end("run " + (2 * adversaryTimeout).String())
 		if a.failure != nil || a.runner.judge.command(v).answered {
 			return
+		}
+		// The command may be queued behind many others, and a tiny window passes them slowly. Time
+		// in which the cluster answers those does not count.
+		if a.runner.judge.answered() == before {
+			waited += 2
 		}
 		end("C1 resends " + lastCommand + to)
 	}

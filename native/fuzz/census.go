@@ -261,6 +261,16 @@ func (c *observations) command(v trace.Value) *commandState {
 	return &c.commands[v]
 }
 
+// answered returns the number of commands that have been answered.
+func (c *observations) answered() (n int) {
+	for i := range c.commands {
+		if c.commands[i].answered {
+			n++
+		}
+	}
+	return n
+}
+
 // onNote processes a free-text annotation in the trace. It counts the fault, or records the change
 // of state, that the annotation reports.
 func (c *observations) onNote(r *trace.Record) {
