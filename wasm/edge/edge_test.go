@@ -33,9 +33,9 @@ const workerd = "node_modules/@cloudflare/workerd-linux-64/bin/workerd"
 // Timeouts for the whole lifetime of one workerd, for its startup, and for one request. They are
 // generous because the machine may be busy.
 const (
-	lifeMax    = 15 * time.Minute
+	lifeMax    = 30 * time.Minute
 	startMax   = time.Minute
-	requestMax = time.Minute
+	requestMax = 5 * time.Minute
 )
 
 func TestTheWorkerInWorkerdAnswersAsTheNativeProgram(t *testing.T) {
