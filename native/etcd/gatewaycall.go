@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"sync"
@@ -172,6 +173,12 @@ func (c *jsonCall) write(code int, field string, m protoadapt.MessageV2) error {
 	// break scripts that search the output.
 	if err := json.Compact(&b, text); err != nil {
 		return unreadable(err.Error())
+	}
+	if c.lines && code == http.StatusServiceUnavailable {
+		// Clients written for etcd 3.5, such as Patroni 3, read a stream's error code from this
+		// field. Without it they would give up instead of retrying on another node.
+		b.Truncate(b.Len() - len("}"))
+		fmt.Fprintf(&b, `,"grpc_code":%d}`, codes.Unavailable)
 	}
 	if c.lines {
 		b.WriteString("}\n")
