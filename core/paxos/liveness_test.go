@@ -406,6 +406,7 @@ func TestAFetchIsNotAnsweredWhileTheLastAnswerIsQueued(t *testing.T) {
 	require.Equal(t, 1, answers(2), "the link has had time to send the first answer")
 	s.r.Carries(1, 1_000_000, 0)
 	require.Equal(t, 1, answers(3), "nothing is queued")
+	require.Zero(t, answers(3), "the answer may still be in flight")
 }
 
 func TestAnAcceptThatIsStillQueuedIsNotRetransmitted(t *testing.T) {
