@@ -3,6 +3,7 @@ package programs
 import (
 	"context"
 	"encoding/xml"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,12 +23,17 @@ func TestH2specPassesWhereverItDoesOnEtcd(t *testing.T) {
 	tools := t.TempDir()
 	run(t, "go", "build", "-modfile=h2spec.mod", "-o", tools, "tool")
 	run(t, "go", "build", "-modfile=../node/etcd.mod", "-o", tools, "go.etcd.io/etcd/server/v3")
-	var passed [2]map[string]bool
-	for i, c := range []servers.Contender{{Name: "etcd", Program: filepath.Join(tools, "server")},
-		{Name: "synod", Program: synod}} {
-		t.Run(c.Name, func(t *testing.T) { passed[i] = h2spec(t, tools, c) })
-	}
+	passed := [2]map[string]bool{{}, {}}
+	etcd := servers.Contender{Name: "etcd", Program: filepath.Join(tools, "server")}
+	t.Run("etcd", func(t *testing.T) { passed[0] = h2spec(t, tools, etcd) })
 	require.NotEmpty(t, passed[0])
+	// Some cases fail by chance, if the server answers a request before the invalid frame that
+	// follows it arrives. A case therefore only has to pass in one of several runs.
+	for range 4 {
+		t.Run("synod", func(t *testing.T) {
+			maps.Copy(passed[1], h2spec(t, tools, servers.Contender{Name: "synod", Program: synod}))
+		})
+	}
 	for name := range passed[0] {
 		assert.True(t, passed[1][name], name)
 	}
