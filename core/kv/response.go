@@ -120,7 +120,7 @@ var codeText = [codes]string{
 	TooManyLeases:    "too many leases",
 	TooLarge:         "request is too large",
 	NoSpace:          "database space exceeded",
-	OutOfOrder:       "the command was not executed, because an earlier one of its session was not",
+	OutOfOrder:       "not executed, because an earlier command in the same session is missing",
 	Corrupt:          "corrupt cluster",
 
 	UserEmpty:            "user name is empty",

@@ -23,7 +23,7 @@ import (
 type recoveryTime struct {
 	run        *scenario.Run
 	state      measuring
-	since      scenario.Micros // the first request's arrival after the last fault
+	since      scenario.Micros // when recovery began; see needsDecision
 	took       scenario.Micros // time from since to the first decision
 	worldDelay scenario.Micros // the hardware delay R, sampled at time since
 	slot       int64           // the highest decided slot

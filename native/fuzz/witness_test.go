@@ -15,7 +15,7 @@ func TestTwoMachinesAndAWitnessAreSafeAndRecover(t *testing.T) {
 	}
 }
 
-func TestWitnessSeedsThatOnceFailed(t *testing.T) {
+func TestSeedsWithRareWitnessCasesPass(t *testing.T) {
 	for name, seed := range map[string]uint64{
 		"replies to repeated Prepares fill a slow link":    1798305223000560,
 		"a leader renews a lease that it cannot get":       1798305505001051,

@@ -59,8 +59,9 @@ slowly, R also includes the time to work off its backlog.
 With --adversary, nothing is left to chance or to timers. A scheduler inspects the state of 3 to 7
 nodes and chooses each step: it hides a new ballot from the deposed leader, holds messages back,
 moves each node's clock separately, and gives a node several inputs before it may respond. Then
-the faults end, and a command must be answered within 40 election timeouts, even if only a bare
-quorum is left. Use this mode to find bugs that need a rare order of events.
+the faults end, and a new command must be answered within 40 election timeouts, even if only a
+bare quorum is left. Time in which earlier commands are answered does not count. Use this mode to
+find bugs that need a rare order of events.
 
 With --whole-node, the cluster consists of complete nodes: the event loop, the log and snapshot
 files on an in-memory disk, and the store with its leases and watches. Power fails, bits flip,
