@@ -63,7 +63,9 @@ site: bin/page.zip
 	go run ./playground/bundle -page $< -out bin/site -public-url '$(PUBLIC_URL)' \
 	  -edge-url '$(EDGE_URL)'
 
-## page: rebuild the page that `go install` and `go run` embed; do this before you publish
+## page: rebuild the page that `go install` and `go run` embed
+# Every committed copy stays in the history. Rebuild the page only in the last commit of a change
+# that touches the page or the core, and before a release.
 page:
 	rm -f bin/synod.wasm bin/library.json bin/page.zip
 	$(MAKE) bin/page.zip
@@ -80,7 +82,7 @@ reference:
 
 released := go run ./playground/bundle -check playground/released/page.zip
 
-## page-check: fail if the sources have changed since the last `make page`
+## page-check: fail if the sources have changed since the last `make page`; a release runs this
 page-check:
 	@$(released)
 
@@ -306,7 +308,7 @@ check: lint
 	cd native/bench && $(staticcheck) ./...
 	cd wasm/npm && PATH="$(CURDIR)/playground/node_modules/.bin:$$PATH" && \
 	  tsc && biome check --error-on-warnings
-	@$(released) || true # only a warning here; CI also runs `make page-check`
+	@$(released) || true # only a warning here; the release workflow runs `make page-check`
 
 # `make test` runs these two groups side by side. The first mostly waits for timers, frames and
 # processes. The second only computes, so it runs at a low priority and takes the idle CPU time.

@@ -25,4 +25,4 @@ jobs:
         with:
           node-version: 22
       - run: git config --global --add safe.directory "$PWD"
-      - run: make test page-check
+      - run: make test

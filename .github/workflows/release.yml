@@ -12,7 +12,11 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
       - run: make check-tag TAG="$GITHUB_REF_NAME"
+      - run: make page-check # `go install` embeds the page that is committed at the tag.
 
   test:
     needs: tag
