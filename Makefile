@@ -102,6 +102,10 @@ check-tag: version = $(shell sed -n 's/^const Version = "\(.*\)"$$/\1/p' core/re
 check-tag:
 	@[ "$$TAG" = 'v$(version)' ] || { echo "the tag is $$TAG, but the release is $(version)"; exit 1; }
 
+## pin: write the test data that keeps later commits compatible with the release at COMMIT
+pin:
+	.ci/pin "$$COMMIT"
+
 ## npm: build only the npm package, in bin/package
 npm:
 	rm -f bin/package/synodlab-synod-*.tgz

@@ -111,18 +111,6 @@ func built(name string) bool {
 // files lists the repository's source files that have one of these extensions.
 func files(t *testing.T, endings ...string) []string {
 	t.Helper()
-	return filesIn(t, repository, endings...)
-}
-
-func lines(t *testing.T, name string) []string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(repository, name))
-	require.NoError(t, err)
-	return strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
-}
-
-func filesIn(t *testing.T, checkout string, endings ...string) []string {
-	t.Helper()
 	var found []string
 	walk := func(p string, d fs.DirEntry, err error) error {
 		require.NoError(t, err)
@@ -130,15 +118,22 @@ func filesIn(t *testing.T, checkout string, endings ...string) []string {
 			return filepath.SkipDir
 		}
 		if !d.IsDir() && slices.Contains(endings, filepath.Ext(p)) {
-			rel, err := filepath.Rel(checkout, p)
+			rel, err := filepath.Rel(repository, p)
 			require.NoError(t, err)
 			found = append(found, filepath.ToSlash(rel))
 		}
 		return nil
 	}
-	require.NoError(t, filepath.WalkDir(checkout, walk))
+	require.NoError(t, filepath.WalkDir(repository, walk))
 	require.NotEmpty(t, found)
 	return found
+}
+
+func lines(t *testing.T, name string) []string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(repository, name))
+	require.NoError(t, err)
+	return strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
 }
 
 func sources(t *testing.T) []source {

@@ -16,13 +16,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// releasedNames are the files that list the exported names, fields and methods of each supported
-// release, oldest first. SYNOD_SOURCE=DIR rewrites the last one from the checkout in DIR.
-var releasedNames = []string{"testdata/released.txt", "testdata/released-77c13e5.txt"}
+// releasedNames lists the exported names, fields and methods of the releases, with their types.
+var releasedNames = testenv.List{Path: "testdata/released-%s.txt", Since: "0.1"}
 
-// exports holds each exported name of one checkout, with its full type.
+// exports holds each exported name, with its full type.
 type exports struct {
 	named map[string]string
 	// defined gives the current definition of each type whose released name has become an alias.
@@ -30,11 +31,11 @@ type exports struct {
 }
 
 // exported reads the export data of all packages that others may import.
-func exported(t *testing.T, dir string) exports {
+func exported(t *testing.T) exports {
 	t.Helper()
 	list := exec.Command("go", "list", "-deps", "-export", "-pgo=off", "-f",
 		"{{.ImportPath}} {{.Name}} {{.Export}}", "./core/...", "./native/...", "./playground/...")
-	list.Dir, list.Stderr = dir, os.Stderr
+	list.Dir, list.Stderr = repository, os.Stderr
 	said, err := list.Output()
 	require.NoError(t, err)
 	data, ours := map[string]string{}, []string{}
@@ -162,26 +163,24 @@ func rose(was, is string) bool {
 }
 
 func TestWhatWasExportedIsStillThere(t *testing.T) {
-	if dir := os.Getenv("SYNOD_SOURCE"); dir != "" {
-		var all []string
-		for name, is := range exported(t, dir).named {
-			all = append(all, name+" "+is+"\n")
-		}
-		slices.Sort(all)
-		newest := releasedNames[len(releasedNames)-1]
-		require.NoError(t, os.WriteFile(newest, []byte(strings.Join(all, "")), 0o666))
-	}
-	today := exported(t, repository)
-	for _, file := range releasedNames {
-		for _, line := range lines(t, "core/"+file) {
-			name, was, _ := strings.Cut(line, " ")
-			was = ourName.ReplaceAllStringFunc(was, func(s string) string {
-				return cmp.Or(today.defined[s], s)
-			})
-			is := today.named[name]
-			if is != was && !(slices.Contains(mayRise, name) && rose(was, is)) {
-				t.Errorf("%s: %s was %s, and is %s", file, name, was, is)
-			}
+	today := exported(t)
+	for line, version := range releasedNames.Lines(t) {
+		name, was, _ := strings.Cut(line, " ")
+		was = ourName.ReplaceAllStringFunc(was, func(s string) string {
+			return cmp.Or(today.defined[s], s)
+		})
+		is := today.named[name]
+		if is != was && !(slices.Contains(mayRise, name) && rose(was, is)) {
+			t.Errorf("%s was %q in release %s, and is %q", name, was, version, is)
 		}
 	}
+}
+
+func TestPinExportedNames(t *testing.T) {
+	commit := testenv.Pinning(t)
+	var all []string
+	for name, is := range exported(t).named {
+		all = append(all, name+" "+is)
+	}
+	releasedNames.Pin(t, commit, all)
 }

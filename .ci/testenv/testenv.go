@@ -4,6 +4,8 @@
 // If the environment variable CI is set, such a test fails, so a passing build means that every
 // test ran. Otherwise the test is skipped and is listed in the file named by SKIPPED_TESTS. `make
 // test` prints that file at the end.
+//
+// The package also lists the earlier releases, and reads and writes the test data that pins them.
 package testenv
 
 import (

@@ -2,30 +2,76 @@ package kv
 
 import (
 	"fmt"
-	"os"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// Release 0.2 wrote these snapshots (format version 3) and reported these hashes.
+// Each release wrote one snapshot for each of its feature levels, and a list of their reports.
+const (
+	releasedSnapshot = "testdata/%s-level%d.snapshot"
+	releasedReports  = "testdata/%s-snapshots.json"
+)
+
+// snapshotReport describes a store as the release that wrote its snapshot did.
+type snapshotReport struct {
+	Level uint16
+	Hash  uint64
+	Stats Stats
+}
+
 func TestReleasedSnapshotsAreReadAndWrittenUnchanged(t *testing.T) {
-	for level, hash := range map[uint16]uint64{
-		1: 0x90e06c045df313dd, 2: 0x9509b2b27939093c, 3: 0x529f027facc03da4,
-	} {
-		b, err := os.ReadFile(fmt.Sprintf("testdata/77c13e5-level%d.snapshot", level))
-		require.NoError(t, err)
-		s, err := Restore(b)
-		require.NoError(t, err)
-		require.Equal(t, level, s.Level())
-		require.Equal(t, hash, s.Hash())
-		require.Equal(t, Stats{Revision: 15, CompactRevision: 6, Keys: 6, Versions: 15, Bytes: 55,
-			Sessions: 2, Leases: 2, Alarms: Alarms{NoSpace: 1 << 2}}, s.Stats())
-		if level >= authLevel {
-			require.True(t, s.Auth().Enabled())
-			require.Equal(t, "ann", s.Auth().Token("token").User)
-			require.Equal(t, "memo", s.Memo())
+	testenv.EachRelease(t, "0.2", func(t *testing.T, commit string) {
+		reports := testenv.ReadJSON[[]snapshotReport](t, fmt.Sprintf(releasedReports, commit))
+		for _, want := range reports {
+			b := testenv.ReadFile(t, fmt.Sprintf(releasedSnapshot, commit, want.Level))
+			s, err := Restore(b)
+			require.NoError(t, err)
+			require.Equal(t, want, snapshotReport{s.Level(), s.Hash(), s.Stats()})
+			if want.Level >= authLevel {
+				require.True(t, s.Auth().Enabled())
+				require.Equal(t, "ann", s.Auth().Token("token").User)
+				require.Equal(t, "memo", s.Memo())
+			}
+			require.Equal(t, b, s.AppendState(nil), "a released node must be able to read it back")
 		}
-		require.Equal(t, b, s.AppendState(nil), "a released node must be able to read it back")
+	})
+}
+
+func TestPinSnapshots(t *testing.T) {
+	commit := testenv.Pinning(t)
+	var reports []snapshotReport
+	for n := uint16(1); n <= Level; n++ {
+		s := New(Limits{})
+		requests := []Request{level(n), grant(1, 60), grant(2, 90), put("a", "1"), put("a", "2"),
+			under(1, put("b", "3")), {Op: OpCompact, Revision: 3}, put("c", "4"), del("a", ""),
+			keepAlive(2)}
+		if n >= LargeLevel {
+			requests = append(requests, large(put(strings.Repeat("k", MaxKeyBytes+1), "5")),
+				partsOf(7, large(put("unfinished", "6")), 12)[0])
+		}
+		if n >= authLevel {
+			requests = append(requests, Request{Op: OpMemo, Memo: &MemoChange{New: raw("memo")}})
+		}
+		require.Equal(t, OK, do(t, s, requests[0]).Code)
+		require.Equal(t, OK, once(t, s, 9, 1, put("session", "0")).Code)
+		for _, r := range append(requests[1:], alarm(Alarms{NoSpace: 1 << 2}, Alarms{})) {
+			require.Equal(t, OK, do(t, s, r).Code, r.Op)
+		}
+		if n >= authLevel {
+			administer(t, s, []AuthChange{
+				{Action: AddUser, User: Root}, {Action: GrantRole, User: Root, Role: Root},
+				{Action: AddUser, User: "ann", Password: raw("hash")}, {Action: AddRole, Role: "x"},
+				allow("x", MayRead, "a", "c"), {Action: GrantRole, User: "ann", Role: "x"},
+				{Action: EnableAuth},
+			}...)
+			administer(t, s, login(s, "token", 1, 100))
+		}
+		testenv.WriteFile(t, fmt.Sprintf(releasedSnapshot, commit, n), s.AppendState(nil))
+		reports = append(reports, snapshotReport{n, s.Hash(), s.Stats()})
 	}
+	testenv.WriteJSON(t, fmt.Sprintf(releasedReports, commit), reports)
 }

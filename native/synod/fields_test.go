@@ -18,16 +18,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// releasedFields has one file per release, oldest first. Each lists that release's JSON fields and
-// their types, its metrics and its flags. SYNOD_FIELDS=1 regenerates the last file by running its
-// release.
-var releasedFields = []string{"testdata/fields.txt", "testdata/77c13e5/fields.txt"}
+// releasedFields lists the commands, flags and metrics of the releases, and their JSON fields with
+// their types.
+var releasedFields = testenv.List{Path: "testdata/%s/fields.txt", Since: "0.1"}
 
 // searched is a scenario whose result includes every kind of search outcome.
 const searched = `title a search
@@ -81,15 +82,6 @@ func (f fields) read(t *testing.T, output, text string) {
 	}
 }
 
-// releasedCommands are the commands of the newest release.
-var releasedCommands = []string{"run", "fmt", "link", "show", "explore", "protocols", "library",
-	"serve", "play", "replay", "fuzz", "member list", "member add", "member lead", "member promote",
-	"member remove", "member replace", "bench", "cert", "disk inspect", "disk verify", "licenses",
-	"man", "restore", "status", "trace", "version", "cert ca", "cert client", "cert cluster",
-	"cert node", "cert renew", "cert show"}
-
-var longFlag = regexp.MustCompile(`(?m)^ +(?:-\w, )?(--[a-z0-9-]+)`)
-
 // outputOf runs a program, or the one under test if program is empty, and returns its output.
 func outputOf(t *testing.T, program string, args ...string) string {
 	t.Helper()
@@ -106,31 +98,35 @@ func outputOf(t *testing.T, program string, args ...string) string {
 	return string(out)
 }
 
-// ofCommands adds the flags of a program, and the fields of the commands that need no cluster.
-func (f fields) ofCommands(t *testing.T, program string) {
-	t.Helper()
-	execute := func(line string) string { return outputOf(t, program, strings.Fields(line)...) }
-	for _, command := range releasedCommands {
-		// use the flag set, because a deprecated flag may be hidden from the help
-		if program == "" {
-			c, _, err := rootCommand().Find(strings.Fields(command))
-			require.NoError(t, err)
-			c.InitDefaultHelpFlag()
-			note := func(named *pflag.Flag) { f[command+" --"+named.Name] = true }
-			c.Flags().VisitAll(note)
-			c.InheritedFlags().VisitAll(note)
-			continue
+// ofFlags adds the flags of all commands below parent. Every command has at least --help. Hidden
+// flags are either deprecated or internal, so they satisfy a pin but are not pinned themselves.
+func (f fields) ofFlags(parent *cobra.Command, hidden bool) {
+	for _, c := range parent.Commands() {
+		_, path, _ := strings.Cut(c.CommandPath(), " ")
+		path = strings.TrimSuffix(path, c.Name())
+		note := func(flag *pflag.Flag) {
+			for _, name := range append([]string{c.Name()}, c.Aliases...) {
+				if hidden || !flag.Hidden {
+					f[path+name+" --"+flag.Name] = true
+				}
+			}
 		}
-		for _, name := range longFlag.FindAllStringSubmatch(execute(command+" --help"), -1) {
-			f[command+" "+name[1]] = true
-		}
+		c.InitDefaultHelpFlag()
+		c.Flags().VisitAll(note)
+		c.InheritedFlags().VisitAll(note)
+		f.ofFlags(c, hidden)
 	}
+}
+
+// ofCommands adds the fields of the commands that need no cluster.
+func (f fields) ofCommands(t *testing.T) {
+	t.Helper()
 	for _, line := range []string{"run --json B-14", "run --json K-15", "run --json -",
 		"explore --json -", "library --json", "protocols --json", "fuzz --json --seeds 2",
 		"run --trace K-15", "run --trace B-14", "run --trace B-31", "run --trace M-55",
 		"version --json"} {
 		output := strings.Join(strings.Fields(line)[:2], " ")
-		f.read(t, output, execute(line))
+		f.read(t, output, outputOf(t, "", strings.Fields(line)...))
 	}
 }
 
@@ -138,16 +134,15 @@ var metric = regexp.MustCompile(`(?m)^# TYPE ((?:synod|etcd|grpc)_.*)$`)
 
 // ofNodes adds the JSON fields and metrics of a running cluster to f. Some appear only by chance,
 // so it keeps looking until it has seen all that are wanted.
-func (f fields) ofNodes(t *testing.T, program string, wanted fields) {
+func (f fields) ofNodes(t *testing.T, wanted fields) {
 	t.Helper()
 	c := newProcesses(t)
-	c.programs = [clusterSize]string{program, program, program}
 	c.startAll()
 	client := c.client()
 	put(t, client, "a", "1")
 	ask := func(command string, args ...string) {
 		args = append(append(strings.Fields(command), args...), "--json")
-		f.read(t, command+" --json", outputOf(t, program, args...))
+		f.read(t, command+" --json", outputOf(t, "", args...))
 	}
 	endpoint := "--endpoint=" + c.places[0].client
 	ask("member lead", "2", endpoint)
@@ -231,28 +226,24 @@ func frame(t *testing.T, in io.Reader) string {
 
 func TestWhatOthersReadOfTheReleasedProgramIsStillThere(t *testing.T) {
 	t.Parallel()
-	if os.Getenv("SYNOD_FIELDS") != "" {
-		all := fields{}
-		old := buildReleased(t, releases[len(releases)-1])
-		all.ofCommands(t, old)
-		all.ofNodes(t, old, fields{"/trace:.note string": true})
-		text := strings.Join(slices.Sorted(maps.Keys(all)), "\n") + "\n"
-		newest := releasedFields[len(releasedFields)-1]
-		require.NoError(t, os.WriteFile(newest, []byte(text), 0o666))
-	}
 	wanted, today := fields{}, fields{}
-	for _, file := range releasedFields {
-		kept, err := os.ReadFile(file)
-		require.NoError(t, err)
-		for line := range strings.Lines(string(kept)) {
-			wanted[strings.TrimSpace(line)] = true
-		}
+	for line := range releasedFields.Lines(t) {
+		wanted[line] = true
 	}
-	today.ofCommands(t, "")
-	today.ofNodes(t, "", wanted)
+	today.ofFlags(rootCommand(), true)
+	today.ofCommands(t)
+	today.ofNodes(t, wanted)
 	for name := range wanted {
 		if !today[name] {
 			t.Errorf("%s is gone", name)
 		}
 	}
+}
+
+func TestPinFields(t *testing.T) {
+	commit, all := testenv.Pinning(t), fields{}
+	all.ofFlags(rootCommand(), false)
+	all.ofCommands(t)
+	all.ofNodes(t, fields{"/trace:.note string": true, "/version:.etcdserver string": true})
+	releasedFields.Pin(t, commit, slices.Collect(maps.Keys(all)))
 }

@@ -177,7 +177,7 @@ func TestTheManualUpgradesAReleasedClusterAndGoesBack(t *testing.T) {
 		t.Skip("it makes hosts, and builds another program")
 	}
 	t.Parallel()
-	old := buildReleased(t, releases[0])
+	old := buildReleased(t, "0.1")
 	r := newReader(t, 1, 2, 3, operator)
 	// Release 0.1 does not support TLS.
 	withoutTLS := []string{"--trusted-ca-file /etc/synod/ca.crt", "", "--cert-file", "--insecure #"}

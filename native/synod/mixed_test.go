@@ -13,12 +13,10 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// releases are the commits of releases 0.1 and 0.2, which the current code must work with.
-var releases = []string{"83c901e", "77c13e5"}
-
-// buildReleased returns the program of a release, which it builds from the git history. If the
-// program is already built, SYNOD_RELEASED_<commit> can name it.
-func buildReleased(t *testing.T, commit string) string {
+// buildReleased returns the program of a release, such as "0.3", which it builds from the git
+// history. If the program is already built, SYNOD_RELEASED_<commit> can name it.
+func buildReleased(t *testing.T, version string) string {
+	commit := testenv.Releases(t, version)[0].Commit
 	if program := os.Getenv("SYNOD_RELEASED_" + commit); program != "" {
 		return program
 	}
@@ -57,10 +55,10 @@ func TestNothingAcknowledgedIsLostWhileReleasedNodesAreUpgraded(t *testing.T) {
 		t.Skip("it builds another program")
 	}
 	t.Parallel()
-	for _, commit := range releases {
-		t.Run(commit, func(t *testing.T) {
+	for _, r := range testenv.Releases(t, "0.1") {
+		t.Run(r.Version, func(t *testing.T) {
 			t.Parallel()
-			upgradeUnderLoad(t, buildReleased(t, commit))
+			upgradeUnderLoad(t, buildReleased(t, r.Version))
 		})
 	}
 }
@@ -106,7 +104,7 @@ func TestNewLimitsAndExclusionsWaitForTheLastReleasedVoter(t *testing.T) {
 	}
 	t.Parallel()
 	c := newProcesses(t, "--election", "400ms")
-	c.programs[1] = buildReleased(t, releases[len(releases)-1])
+	c.programs[1] = buildReleased(t, "0.2")
 	c.start(1, "--max-request-bytes", "4MiB")
 	c.start(2)
 	c.start(3)

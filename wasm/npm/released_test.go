@@ -1,23 +1,23 @@
 package main
 
 import (
-	"os"
+	"fmt"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// releasedNames is the file that lists the public names of the released package. Set
-// SYNOD_SOURCE=DIR to regenerate it from the checkout in DIR.
-const releasedNames = "testdata/released-77c13e5.txt"
+// releasedNames lists the public names of the released packages.
+var releasedNames = testenv.List{Path: "testdata/released-%s.txt", Since: "0.2"}
 
 var (
-	declaration = regexp.MustCompile(`^export \w+ (\w+)`)
-	member      = regexp.MustCompile(`^  (?:readonly )?(\w+)\??[:(]`)
+	declaration = regexp.MustCompile(`^export (?:abstract )?\w+ (\w+)`)
+	member      = regexp.MustCompile(`^  (?:(?:abstract|readonly|static|get) )*(\w+)\??[:(<]`)
 	entryPoint  = regexp.MustCompile(`"(\.[^"]*)":`)
 	elementName = regexp.MustCompile(`const NAME = "(.*)"`)
 	attributes  = regexp.MustCompile(`observedAttributes = \["(.*)"\]`)
@@ -25,13 +25,9 @@ var (
 )
 
 // publicNames returns the package's declarations and their members, its entry points, and the
-// attributes and parts of its element, as they are in a checkout.
-func publicNames(t *testing.T, checkout string) (names []string) {
-	read := func(name string) string {
-		text, err := os.ReadFile(filepath.Join(checkout, "wasm/npm", name))
-		require.NoError(t, err)
-		return string(text)
-	}
+// attributes and parts of its element.
+func publicNames(t *testing.T) (names []string) {
+	read := func(name string) string { return string(testenv.ReadFile(t, name)) }
 	owner := ""
 	for line := range strings.Lines(read("synod.d.ts")) {
 		if m := declaration.FindStringSubmatch(line); m != nil {
@@ -52,16 +48,51 @@ func publicNames(t *testing.T, checkout string) (names []string) {
 	add("element", elementName, "src/element.ts")
 	add("attribute", attributes, "src/element.ts")
 	add("part", elementPart, "src/element.ts")
-	slices.Sort(names)
-	return slices.Compact(names)
+	return names
 }
 
 func TestTheReleasedNamesAreStillThere(t *testing.T) {
-	if dir := os.Getenv("SYNOD_SOURCE"); dir != "" {
-		text := strings.Join(publicNames(t, dir), "\n") + "\n"
-		require.NoError(t, os.WriteFile(releasedNames, []byte(text), 0o666))
+	missing := releasedNames.Lines(t)
+	for _, name := range publicNames(t) {
+		delete(missing, name)
 	}
-	kept, err := os.ReadFile(releasedNames)
-	require.NoError(t, err)
-	require.Subset(t, publicNames(t, root), strings.Split(strings.TrimSpace(string(kept)), "\n"))
+	require.Empty(t, missing)
+}
+
+func TestPinNames(t *testing.T) { releasedNames.Pin(t, testenv.Pinning(t), publicNames(t)) }
+
+// releasedStorage holds the SQLite databases of a released group of three Replicated objects, which
+// executed releasedCommands commands. The first ones are in a snapshot, and the rest in the log.
+const (
+	releasedStorage  = "testdata/%s-storage.tar.gz"
+	releasedCommands = 22
+)
+
+func TestReleasedObjectsKeepTheirState(t *testing.T) {
+	t.Parallel()
+	testenv.EachRelease(t, "0.3", func(t *testing.T, commit string) {
+		d := newCounters(t)
+		d.kill()
+		testenv.Unpack(t, fmt.Sprintf(releasedStorage, commit), filepath.Join(d.dir, "storage"))
+		d.start()
+		want := map[string]int{}
+		for i := range releasedCommands {
+			want[fmt.Sprint(i)] = 1
+		}
+		require.Equal(t, want, must[map[string]int](d, "/read/counts"))
+		require.Equal(t, releasedCommands+1, must[int](d, "/add/new"))
+	})
+}
+
+func TestPinStorage(t *testing.T) {
+	commit, d := testenv.Pinning(t), newCounters(t)
+	for i := range releasedCommands {
+		// The padding makes the log pass 1 MiB, the size at which a replica takes a snapshot.
+		total, err := call[int](d, fmt.Sprint("/add/", i), strings.Repeat("x", 55_000))
+		require.NoError(t, err)
+		require.Equal(t, i+1, total)
+	}
+	d.awaitSilence()
+	d.kill()
+	testenv.Pack(t, fmt.Sprintf(releasedStorage, commit), filepath.Join(d.dir, "storage"))
 }

@@ -1,0 +1,144 @@
+package testenv
+
+import (
+	_ "embed" // for releases.txt
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// releases has one line for each pinned release, oldest first. `make pin` appends to it.
+//
+//go:embed releases.txt
+var releases string
+
+// A Release is an earlier release that the current code must stay compatible with.
+type Release struct {
+	Version string // such as "0.2"
+	Commit  string // abbreviated; it is part of the path of every file that pins the release
+}
+
+// Releases returns the pinned releases from version since on, oldest first.
+func Releases(t testing.TB, since string) (all []Release) {
+	t.Helper()
+	for line := range strings.Lines(releases) {
+		version, commit, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if version == since || len(all) > 0 {
+			all = append(all, Release{version, commit})
+		}
+	}
+	require.NotEmpty(t, all, "release %s is not pinned", since)
+	return all
+}
+
+// EachRelease runs test as a parallel subtest for each pinned release from version since on.
+func EachRelease(t *testing.T, since string, test func(t *testing.T, commit string)) {
+	t.Helper()
+	for _, r := range Releases(t, since) {
+		t.Run(r.Version, func(t *testing.T) {
+			t.Parallel()
+			test(t, r.Commit)
+		})
+	}
+}
+
+// Pinning returns the commit that `make pin` is pinning, and skips the test at any other time. The
+// tests that call it are named TestPin..., and write test data. `make pin` copies their files into
+// a checkout of the release and runs them there, so the data comes from the released code.
+func Pinning(t testing.TB) (commit string) {
+	t.Helper()
+	if commit = os.Getenv("SYNOD_PIN"); commit == "" {
+		t.Skip("this test runs in `make pin`")
+	}
+	return commit
+}
+
+// A List is a set of lines that every later release must keep, such as exported names. Each release
+// has a file with the lines that it added.
+type List struct {
+	Path  string // of the files, with %s in place of the commit
+	Since string // the first version that has a file
+}
+
+// Lines returns the lines of all releases, each with the version that added it.
+func (l List) Lines(t testing.TB) map[string]string {
+	t.Helper()
+	return l.read(t, Releases(t, l.Since))
+}
+
+func (l List) read(t testing.TB, from []Release) map[string]string {
+	t.Helper()
+	lines := map[string]string{}
+	for _, r := range slices.Backward(from) {
+		for line := range strings.Lines(string(ReadFile(t, fmt.Sprintf(l.Path, r.Commit)))) {
+			lines[strings.TrimSpace(line)] = r.Version
+		}
+	}
+	return lines
+}
+
+// Pin writes the file of the release that is being pinned, given all the lines of that release.
+func (l List) Pin(t testing.TB, commit string, lines []string) {
+	t.Helper()
+	all := Releases(t, l.Since)
+	earlier := l.read(t, all[:len(all)-1])
+	var added []byte
+	for _, line := range slices.Compact(slices.Sorted(slices.Values(lines))) {
+		if earlier[line] == "" {
+			added = fmt.Appendln(added, line)
+		}
+	}
+	WriteFile(t, fmt.Sprintf(l.Path, commit), added)
+}
+
+// ReadFile returns the contents of a file.
+func ReadFile(t testing.TB, name string) []byte {
+	t.Helper()
+	b, err := os.ReadFile(name)
+	require.NoError(t, err)
+	return b
+}
+
+// WriteFile writes a file, and creates its directory if necessary.
+func WriteFile(t testing.TB, name string, b []byte) {
+	t.Helper()
+	require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o777))
+	require.NoError(t, os.WriteFile(name, b, 0o666))
+}
+
+// ReadJSON decodes a JSON file.
+func ReadJSON[T any](t testing.TB, name string) (value T) {
+	t.Helper()
+	require.NoError(t, json.Unmarshal(ReadFile(t, name), &value))
+	return value
+}
+
+// WriteJSON writes a value to a JSON file.
+func WriteJSON(t testing.TB, name string, value any) {
+	t.Helper()
+	b, err := json.Marshal(value)
+	require.NoError(t, err)
+	WriteFile(t, name, append(b, '\n'))
+}
+
+// Pack writes the contents of dir to a .tar.gz archive.
+func Pack(t testing.TB, archive, dir string) {
+	t.Helper()
+	WriteFile(t, archive, nil) // creates the directory
+	out, err := exec.Command("tar", "-C", dir, "-czf", archive, ".").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+}
+
+// Unpack extracts a .tar.gz archive into dir.
+func Unpack(t testing.TB, archive, dir string) {
+	t.Helper()
+	out, err := exec.Command("tar", "-C", dir, "-xzf", archive).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+}
