@@ -36,6 +36,7 @@ type disk struct {
 	reads    []read       // reads that are not confirmed yet
 
 	replaying bool
+	lostVotes bool       // the replica was told that its disk has lost votes
 	handedOut paxos.Slot // the last chosen slot that the replica has returned for execution
 	skipped   paxos.Slot // the last slot that the replica skipped by installing a snapshot
 	marked    paxos.Slot // slot of the last snapshot that the log records as installed

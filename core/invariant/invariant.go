@@ -90,6 +90,7 @@ func (c *Checker) Replayed(id paxos.DiskID, rec *paxos.Record) {
 		// After a restart, a replica executes the chosen slots above its snapshot a second time,
 		// which is not a violation.
 		d.replaying = true
+		d.lostVotes = d.lostVotes || rec.Kind == paxos.Unreadable
 		c.noteVotes(rec)
 		c.makeDurable(d, &write{rec.Kind, rec.LSN, rec.Ballot, rec.Span})
 	}
@@ -262,7 +263,7 @@ func (c *Checker) checkVotes(d *disk, r *paxos.Replica, rec *paxos.Record) {
 	for s := rec.Span.Lo; rec.Kind == paxos.Accepted && s < rec.Span.Hi; s++ {
 		// A leader records each proposal as its own vote, even in slots where it is not a voter.
 		if own {
-			c.checkPrepared(s, c.proposal(s, rec.Ballot))
+			c.checkPrepared(d, s, c.proposal(s, rec.Ballot))
 		} else if c.eraOf(s).voters&d.bit == 0 {
 			c.fail("members", s, "votes without being a member")
 		}

@@ -55,7 +55,7 @@ func (b *ballot) heardAbout(s paxos.Slot) (from diskSet) {
 // First, a prepare quorum must have promised p's ballot. Second, if a member of that quorum voted
 // for a different value in s at a lower ballot b, then p's value must have been proposed at a
 // ballot between b and p's own.
-func (c *Checker) checkPrepared(s paxos.Slot, p *proposal) {
+func (c *Checker) checkPrepared(d *disk, s paxos.Slot, p *proposal) {
 	e := c.eraOf(s)
 	quorum := c.ballot(p.ballot).heardAbout(s) & e.voters
 	// A configuration takes effect c.window slots after the slot in which it is chosen. The voters
@@ -77,7 +77,12 @@ func (c *Checker) checkPrepared(s paxos.Slot, p *proposal) {
 			quorum &^= q.voters
 		}
 	}
-	if count(quorum) < e.members.Prepare() {
+	needed := e.members.Prepare()
+	if d.lostVotes {
+		// The leader may ignore a vote that it has lost, if the others overlap every accept quorum.
+		needed = count(e.voters) - e.members.Accept() + 1
+	}
+	if count(quorum) < needed {
 		c.fail("prepared", s, "ignores a vote that was reported")
 	}
 }

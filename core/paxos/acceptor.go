@@ -24,6 +24,8 @@ type Acceptor struct {
 	log           *ring
 	reportBuffer  []Entry  // backs the entries that Report returns
 	journal       *journal // records the votes; nil for a standalone acceptor
+
+	lost *lostVotes // nil unless the disk has lost votes
 }
 
 // NewAcceptor returns an acceptor that has made no promise and accepted no entry. It allocates the
@@ -132,10 +134,14 @@ func (a *Acceptor) Report(m *Message, from Slot, out *Message) {
 		out.Span = Span{from, from}
 		return
 	}
+	// No message covers a slot whose vote the disk has lost, because that would report it as empty.
+	for a.lostBallot(from) != 0 {
+		from++
+	}
 	out.Entries, out.VBallot = a.report(from, m.Span.Hi)
 	end := min(a.log.top(), m.Span.Hi)
 	hi := from + Slot(len(out.Entries))
-	for hi < end && a.log.cell(hi) == nil {
+	for hi < end && a.log.cell(hi) == nil && a.lostBallot(hi) == 0 {
 		hi++
 	}
 	if hi >= end {

@@ -48,6 +48,7 @@ func (r *Replica) campaign() {
 	// Send a heartbeat soon, so that the peers wait for this candidate while it writes its promise.
 	e.heartbeatAt = min(e.heartbeatAt, r.now+r.config.Beat)
 	r.role = Candidate
+	r.acceptor.forgetReporters()
 	r.promise(b)
 	own := Message{Kind: Prepare, From: r.config.Node, To: r.config.Node, Ballot: b}
 	r.holdReply(&own)
@@ -122,6 +123,9 @@ func (r *Replica) onPromise(m *Message) {
 	}
 	covered := r.proposer.covered[m.From]
 	ready := r.proposer.Promise(m)
+	if !ready && r.role == Candidate && r.acceptor.lost != nil {
+		ready = r.countBySlot(m)
+	}
 	if r.proposer.covered[m.From] > covered {
 		r.elector.progressAt = r.now
 	}

@@ -141,6 +141,9 @@ func (r *Replica) onFetch(m *Message) {
 		r.counts[DropMalformed]++
 		return
 	}
+	if m.VBallot != 0 {
+		r.onLostEntries(m)
+	}
 	w := &r.catchup.requests[m.From]
 	if w.incarnation == m.Life && r.links[m.From].queued > 0 && r.now < w.retry.notBefore &&
 		r.log.cell(m.Span.Lo) != nil {
@@ -334,6 +337,9 @@ func (r *Replica) onVotes(m *Message) {
 		b := r.acceptor.Accepted(s, &e)
 		if i := s - m.Span.Lo; i < Slot(len(m.Entries)) && m.VBallot > b {
 			b, e = m.VBallot, m.Entries[i]
+		}
+		if b < r.acceptor.lostBallot(s) {
+			break // this node's disk has lost the vote with the higher ballot
 		}
 		// If the other voters form a quorum on their own, they may have chosen a value that neither
 		// the witness nor this node voted for.

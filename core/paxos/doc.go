@@ -11,8 +11,8 @@
 // The package assumes that a disk keeps every write that it reported as durable, and that nodes
 // send only the messages that this package produces. Messages may be lost, duplicated, delayed or
 // reordered, and any node may crash and restart. Clocks may be wrong, unless you enable leases. The
-// package does not protect against malicious nodes, disks that lose durable writes, or the loss of
-// more disks than the quorums can tolerate.
+// package does not protect against malicious nodes, disks that lose durable writes unnoticed, or
+// the loss of more disks than the quorums can tolerate.
 //
 // # If you know Raft
 //
@@ -112,6 +112,13 @@
 // peer keeps its votes above the snapshot, because it may have acknowledged them. It drops its
 // votes below the snapshot, because they may differ from the chosen entries.
 //
+// # Damaged disks
+//
+// A driver that knows which votes its disk has lost can report them (see [Replica.Replay]). The
+// replica then keeps accepting entries, but its promises leave out those slots, so no candidate
+// takes a lost vote for an empty slot. As a candidate, the replica counts a quorum for each slot
+// separately. Nodes that have lost different votes can therefore still elect a leader.
+//
 // # Two replicas and a witness
 //
 // A [Witness] is a voter that is only an acceptor, without a state machine. It is recognized by a
@@ -155,6 +162,8 @@
 //	derive missed entries from the votes of a witness           catchup.go      onVotes
 //	decide when to contact a witness                            standby.go      needsWitnesses
 //	delete old votes from a witness                             witness.go      save
+//	leave a lost vote out of a promise                          acceptor.go     Report
+//	complete phase 1 despite lost votes                         lost.go         countBySlot
 //	replace slots with a snapshot                               snapshot.go     Installed
 //	record in the log that a snapshot was installed             prefix.go       writeInstall
 //

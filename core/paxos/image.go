@@ -84,6 +84,7 @@ func (m *image) replica(r *Replica) {
 	m.pending(&r.pending)
 	m.standby(&r.standby, &r.eras)
 	m.fullWindows(r)
+	m.lostVotes(&r.acceptor)
 
 	// The replica loops over the slots between these values, and assumes that none of them is
 	// beyond the end of its ring buffer. Reject a decoded state that breaks this assumption.
@@ -193,13 +194,31 @@ func (m *image) standby(s *standby, all *eras) {
 // fullWindows encodes or decodes two optional fields at the end of a state dump: the first slot
 // whose phase 1 entries did not fit in memory, and the peers that are out of memory for undecided
 // entries. They are present only while a new leader is recovering more data than it or a peer can
-// hold. Dumps from older releases never have them.
+// hold, or if lost votes follow. Dumps from older releases never have them.
 func (m *image) fullWindows(r *Replica) {
 	horizon, fullPeers := &r.proposer.horizon, &r.elector.fullPeers
-	if m.player == nil && (*horizon != Forever || *fullPeers != 0) ||
+	if m.player == nil && (*horizon != Forever || *fullPeers != 0 || r.acceptor.lost != nil) ||
 		m.player != nil && len(m.b) > 0 {
 		walk(m, horizon)
 		walk(m, fullPeers)
+	}
+}
+
+// lostVotes encodes or decodes the last part of a state dump, which is present only if the disk has
+// lost votes.
+func (m *image) lostVotes(a *Acceptor) {
+	if m.player != nil && len(m.b) > 0 {
+		a.lost = &lostVotes{slots: make([]lostSlot, a.log.limits.Window)}
+	}
+	if a.lost == nil {
+		return
+	}
+	walk(m, &a.lost.top)
+	for i := range a.lost.slots {
+		c := &a.lost.slots[i]
+		walk(m, &c.slot)
+		walk(m, &c.ballot)
+		walk(m, &c.reporters)
 	}
 }
 

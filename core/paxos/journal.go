@@ -162,6 +162,11 @@ func (j *journal) add(k Kind, lsn LSN) *Record {
 // order in which they were written. After each call, you must call Drain, execute Output.Chosen and
 // call Applied.
 //
+// A driver that can tell which records a damaged disk has lost may instead rebuild the log slot by
+// slot, from records with LSN 0. It passes a Format record with the log's last LSN and the promise,
+// then the snapshot, then the chosen entries in Chosen records, and then the latest vote of each
+// undecided slot, in the order of their ballots. A lost vote is passed as an Unreadable record.
+//
 // Replay returns an error if the log belongs to another replica, is damaged, or depends on a
 // snapshot that has not been replayed (ErrSnapshotNeeded). After an error, the replica must not be
 // started. Replay does not retain rec, and it invalidates the previous Output.
@@ -172,7 +177,7 @@ func (r *Replica) Replay(rec *Record) error {
 		return errStarted
 	case rec.Kind == Snapshot && j.formatted:
 		return r.Installed(rec)
-	case rec.LSN <= j.lsn && rec.Kind != Format: // a segment header may repeat an LSN
+	case rec.LSN <= j.lsn && rec.LSN != 0 && rec.Kind != Format: // a header may repeat an LSN
 		return errLSN
 	case rec.Kind != Format && !j.formatted:
 		return errNoFormat
@@ -211,6 +216,8 @@ func (r *Replica) replay(rec *Record) error {
 		return r.replayEntries(rec)
 	case Accepted:
 		return r.replayEntries(rec)
+	case Unreadable:
+		return r.replayUnreadable(rec)
 	}
 	return errRecordKind
 }

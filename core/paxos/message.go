@@ -20,9 +20,10 @@ const (
 
 // The kinds of records. Accepted and Chosen are used for both records and messages.
 const (
-	Format   Kind = 32 + iota // identifies this disk and the cluster that it belongs to
-	Promised                  // Ballot is promised
-	Snapshot                  // every slot below Span.Hi is in a snapshot
+	Format     Kind = 32 + iota // identifies this disk and the cluster that it belongs to
+	Promised                    // Ballot is promised
+	Snapshot                    // every slot below Span.Hi is in a snapshot
+	Unreadable                  // the disk has lost the votes in Span; only passed to Replay, never written
 )
 
 // The kinds of entries.
@@ -35,7 +36,7 @@ const (
 var kindNames = [...]string{
 	Beat: "beat", Prepare: "prepare", Promise: "promise", Accept: "accept", Accepted: "accepted",
 	Nack: "nack", Chosen: "chosen", Fetch: "fetch", Read: "read", ReadOK: "readok",
-	Format: "format", Promised: "promised", Snapshot: "snapshot",
+	Format: "format", Promised: "promised", Snapshot: "snapshot", Unreadable: "unreadable",
 	Noop: "noop", Value: "value", Configure: "configure",
 }
 
@@ -56,7 +57,7 @@ func (k Kind) isReply() bool {
 func (k Kind) ofMessage() bool { return k >= Beat && k <= ReadOK }
 func (k Kind) ofEntry() bool   { return k >= Noop && k <= Configure }
 func (k Kind) ofRecord() bool {
-	return k == Accepted || k == Chosen || (k >= Format && k <= Snapshot)
+	return k == Accepted || k == Chosen || (k >= Format && k <= Unreadable)
 }
 
 // An Entry is the value that the cluster agrees on for one slot.
@@ -81,7 +82,7 @@ type Entry struct {
 //	Accepted  of Span                slots accepted    all, or none  1 if the window is full
 //	Nack      rejected   promised
 //	Chosen    leader's               slots of Entries  all, or none
-//	Fetch                            slots requested
+//	Fetch                see below   slots requested
 //	Read      leader's                                               read round
 //	ReadOK    requested  promised                                    read round
 //
@@ -90,6 +91,9 @@ type Entry struct {
 // which were accepted at VBallot. The acceptor has accepted nothing in the rest of Span. VBallot is
 // Certain if the entries are known to be chosen. A Promise with Ballot 0 promises nothing; a
 // Witness uses it to reply to a Fetch.
+//
+// The VBallot of a Fetch is 0, unless the sender's disk has lost the entries. It then says that the
+// entries which were accepted in Span at exactly VBallot are chosen. Releases up to 0.3 ignore it.
 //
 // From and To are the sender and the recipient, and Life is the sender's incarnation. In a reply,
 // Echo is the incarnation of the node that made the request. Era is the configuration of the slots

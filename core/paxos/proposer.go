@@ -185,7 +185,13 @@ func (p *Proposer) Promise(m *Message) (ready bool) {
 	if p.covered[m.From] != Forever {
 		return false
 	}
-	p.promised = p.promised.With(m.From)
+	return p.complete(NodeSet(0).With(m.From))
+}
+
+// complete counts the promises of the given nodes as complete, and reports whether that has
+// completed phase 1.
+func (p *Proposer) complete(nodes NodeSet) bool {
+	p.promised |= nodes
 	return p.updateLimit()
 }
 
@@ -197,7 +203,7 @@ func (p *Proposer) updateLimit() bool {
 	// Each configuration of an undecided slot needs its own prepare quorum. A quorum of one
 	// configuration need not overlap the quorum that chose a value in another (B-44).
 	for i := p.eras.index(p.prefix + 1); i < p.eras.n; i++ {
-		if p.countPromises(&p.eras.list[i].Members) < p.eras.list[i].Members.Prepare() {
+		if p.promisedIn(&p.eras.list[i].Members).Len() < p.eras.list[i].Members.Prepare() {
 			p.limit = p.eras.list[i].From
 			break
 		}
@@ -215,15 +221,15 @@ func (p *Proposer) updateLimit() bool {
 	return p.limit == Forever && prev != Forever
 }
 
-// countPromises returns how many members of m have made a complete promise. A promise from another
+// promisedIn returns the members of m that have made a complete promise. A promise from another
 // incarnation does not count, because that disk does not have the member's votes (B-11).
-func (p *Proposer) countPromises(m *Members) (n int) {
+func (p *Proposer) promisedIn(m *Members) (set NodeSet) {
 	for v := p.promised.Next(0); v != NoNode; v = p.promised.Next(v + 1) {
 		if m.Names(v, p.incarnations[v]) {
-			n++
+			set = set.With(v)
 		}
 	}
-	return n
+	return set
 }
 
 // isCurrentReply reports whether m is a voter's reply to the current ballot and to this

@@ -17,12 +17,13 @@ var (
 // A Record is one item in a node's append-only log. Records hold everything that a node must
 // remember across a restart, and are never modified.
 //
-//	Kind      Ballot       Span            Entries
-//	Format    promised                     one Configure entry: disk identity and [Genesis]
-//	Promised  promised
-//	Accepted  accepted at  slots accepted  all of Span
-//	Chosen                 slots chosen    all of Span, or none
-//	Snapshot               slots covered   one Configure entry: configurations of later slots
+//	Kind        Ballot       Span            Entries
+//	Format      promised                     one Configure entry: disk identity and [Genesis]
+//	Promised    promised
+//	Accepted    accepted at  slots accepted  all of Span
+//	Chosen                   slots chosen    all of Span, or none
+//	Snapshot                 slots covered   one Configure entry: configurations of later slots
+//	Unreadable  upper bound  slots accepted  none, because they are lost
 //
 // The Ballot of a Format record is 0, unless the record is the header of a later log segment (see
 // [Replica.Header]). An Accepted record also counts as a promise of its ballot, so a crash can

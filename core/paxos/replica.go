@@ -370,7 +370,7 @@ func (r *Replica) Ballot() Ballot { return r.elector.following }
 
 // Promised returns the highest ballot that this node has promised. The promise may not be durable
 // yet.
-func (r *Replica) Promised() Ballot { return r.acceptor.promised }
+func (r *Replica) Promised() Ballot { return max(r.acceptor.promised, r.journal.floor) }
 
 // Prefix returns the chosen prefix, which corresponds to Raft's commit index. Every slot up to it
 // is chosen and known to this node.

@@ -127,6 +127,12 @@ func (r *Replica) AppendState(dst []byte) []byte {
 		dst = appendWords(dst, uint64(s.witnesses), uint64(s.until), uint64(s.mark),
 			uint64(s.markedAt))
 	}
+	if l := r.acceptor.lost; l != nil {
+		dst = appendWords(dst, uint64(l.top))
+		for _, c := range l.slots {
+			dst = appendWords(dst, uint64(c.slot), uint64(c.ballot), uint64(c.reporters))
+		}
+	}
 	return r.pending.appendState(dst)
 }
 
