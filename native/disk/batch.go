@@ -12,7 +12,9 @@ type batch struct {
 	last  uint64 // LSN of the batch's last record
 }
 
-func newBatch(bytes int) *batch { return &batch{buf: aligned(blockUp(bytes) + blockBytes)} }
+// newBatch returns a batch for the given number of bytes. Its buffer has two more blocks: one for
+// the bytes that are already durable, and one for the trailer.
+func newBatch(bytes int) *batch { return &batch{buf: aligned(blockUp(bytes) + 2*blockBytes)} }
 
 func (b *batch) empty() bool { return b.n == b.kept }
 

@@ -202,7 +202,7 @@ func FuzzADescriptionIsExactOrRefused(f *testing.F) {
 	f.Add([]byte("synod disk 1\nid 00\noldest 1\nnewest 1\ncrc 0\n"))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if m, err := parseManifest(b); err == nil && string(m.text()) != string(b) {
+		if m, err := parseManifest(b, true); err == nil && string(m.text()) != string(b) {
 			t.Fatalf("%q reads as %q", b, m.text())
 		}
 	})

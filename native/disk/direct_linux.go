@@ -4,7 +4,19 @@ import (
 	"errors"
 	"os"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
+
+// mediumErrors are the errors for a block that cannot be read. A direct read reports a bad sector
+// as ENODATA and a failed integrity check as EILSEQ, and file systems report bad checksums as
+// EBADMSG.
+var mediumErrors = []error{syscall.EIO, syscall.ENODATA, syscall.EILSEQ, syscall.EBADMSG}
+
+// dropCache removes a file's clean pages from the page cache.
+func dropCache(f *os.File) {
+	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) // at worst, a check reads the cache
+}
 
 // openDirect opens a file so that a write bypasses the page cache and is durable on return.
 func openDirect(path string, flags int) (*os.File, error) {

@@ -5,7 +5,14 @@ package disk
 import (
 	"errors"
 	"os"
+	"syscall"
 )
+
+// mediumErrors are the errors for a block that cannot be read.
+var mediumErrors = []error{syscall.EIO}
+
+// dropCache does nothing outside Linux, so checks may read the page cache.
+func dropCache(*os.File) {}
 
 // openDirect always fails outside Linux, so the log uses os.File.Sync instead. Other systems have
 // different flags for direct writes, and on some, such as Darwin, those flags do not guarantee

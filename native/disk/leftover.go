@@ -51,14 +51,19 @@ func (r *replay) leftovers(s *segment) ([]leftover, error) {
 }
 
 // framesBehind returns everything that looks like a record header from r.off on, where replay could
-// not read the next record.
+// not read the next record. It also notes the newest trailer that it passes.
 func (r *replay) framesBehind(s *segment) (found []leftover, err error) {
 	const crcBytes = 4 // size of a frame's CRC field, which the CRC does not cover
 	sum := uint32(0)   // running CRC of the bytes from r.off up to off
 	for off := r.off; off+frameBytes < s.size; {
-		b, err := r.w.at(off, windowBytes)
+		b, err := r.w.at(off, int(blockDown(off)+windowBytes-off)) // up to the end of a block
 		if err != nil || len(b) < frameBytes {
 			return found, err
+		}
+		for at := int(blockUp(off) - off); at < len(b); at += blockBytes {
+			if t := getTrailer(b[at:], s.salt); t.LSN > r.trailer.LSN {
+				r.trailer = t
+			}
 		}
 		for len(b) >= frameBytes {
 			at, ok := seek(b, r.want, uint64(s.size))

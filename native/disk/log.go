@@ -49,6 +49,12 @@ type Options struct {
 	// The caller must refuse the log unless a snapshot covers the lost records. If DISK is damaged,
 	// Open uses the segments that it finds in the directory.
 	SkipDamagedHeads bool
+	// KeepSummary protects the end of the log and the segments' headers with a [Summary], which the
+	// caller supplies through [Log.WriteSummary] and [Log.SetTrailer]. Open then succeeds whichever
+	// files are damaged, provided that it can tell where the newest segment begins, and
+	// [Log.ReplayWithGaps] returns every record that is still readable. Damaged files are set aside
+	// instead of being deleted. KeepSummary overrides SkipDamagedHeads.
+	KeepSummary bool
 }
 
 // Log is the write-ahead log in one directory. Call Open, then Replay, and only then the other
@@ -64,6 +70,11 @@ type Log struct {
 	maxHead int64
 	skipped error // damage that Open skipped
 	gaps    error // damage that the last replay skipped
+	id      ID
+
+	summaries    summaries
+	foundTrailer Summary       // the newest trailer that the last replay found
+	damaged      *damagedFiles // nil unless Options.KeepSummary is set
 
 	// io is held while a file is written and while the set of segments changes. The lock order is
 	// io, then files, then mu.
@@ -73,7 +84,8 @@ type Log struct {
 
 	// unnamed is set if the disk was too full to add the newest segment to the manifest file, DISK.
 	unnamed bool
-	ballast bool // the small file that reserves space for a full disk exists
+	trailer Summary // follows each batch, if it has any data
+	ballast bool    // the small file that reserves space for a full disk exists
 
 	floor atomic.Int64 // bytes that must remain free after a new segment is created
 	begun atomic.Int64 // bytes already written of the snapshot in progress; they count toward floor
@@ -104,6 +116,9 @@ func Open(dir string, opt Options) (*Log, error) {
 	}
 	l := &Log{dir: dir, fs: opt.FS, opt: opt, mode: "the caller's file layer", next: 1}
 	l.maxHead = min(blockDown(opt.SegmentBytes/4), maxHeaderBytes)
+	if opt.KeepSummary {
+		l.damaged = &damagedFiles{names: map[string]bool{}}
+	}
 	if l.fs == nil {
 		if err := l.openOS(); err != nil {
 			return nil, fmt.Errorf("disk: opening %s: %w", dir, err)
@@ -164,8 +179,16 @@ func (l *Log) openOS() error {
 
 // MaxRecordBytes returns the size of the largest record that Append accepts.
 func (l *Log) MaxRecordBytes() int {
-	room := min(int64(l.opt.BatchBytes), l.opt.SegmentBytes-l.maxHead)
+	room := min(int64(l.opt.BatchBytes), l.opt.SegmentBytes-l.maxHead-l.trailerBytes())
 	return int(room) - frameBytes
+}
+
+// trailerBytes returns the space that must remain in a segment after each batch.
+func (l *Log) trailerBytes() int64 {
+	if l.opt.KeepSummary {
+		return blockBytes
+	}
+	return 0
 }
 
 // Append copies a record into the batch that the next Sync writes, and returns the record's LSN.
@@ -183,7 +206,7 @@ func (l *Log) Append(record []byte) (lsn uint64, err error) {
 		return 0, err
 	}
 	need := frameBytes + len(record)
-	if seg := l.segs[len(l.segs)-1]; !l.fill.fits(need, seg.size) {
+	if !l.fits(need) {
 		l.mu.Unlock() // makeRoom locks io, which must be taken before mu
 		err := l.makeRoom(need)
 		l.mu.Lock()
@@ -200,10 +223,12 @@ func (l *Log) Append(record []byte) (lsn uint64, err error) {
 	return lsn, nil
 }
 
-// fits reports whether both the batch and its segment have space for another need bytes. size is
-// the size of the segment.
-func (b *batch) fits(need int, size int64) bool {
-	return b.n+need <= len(b.buf) && b.end()+int64(need) <= size
+// fits reports whether both the batch and the last segment have space for another need bytes. The
+// caller holds io or mu.
+func (l *Log) fits(need int) bool {
+	b, seg := l.fill, l.segs[len(l.segs)-1]
+	return b.n+need+blockBytes <= len(b.buf) && !seg.damaged &&
+		b.end()+int64(need)+l.trailerBytes() <= seg.size
 }
 
 // makeRoom writes the current batch. It then starts a new segment if the current one has fewer than
@@ -214,7 +239,7 @@ func (l *Log) makeRoom(need int) error {
 	if err := l.flush(); err != nil {
 		return err
 	}
-	if l.fill.fits(need, l.segs[len(l.segs)-1].size) {
+	if l.fits(need) {
 		return nil
 	}
 	err := l.roll()
@@ -261,7 +286,11 @@ func (l *Log) flush() error {
 // writeBatch makes a batch durable. A copy-on-write file system may run out of space even within a
 // preallocated file, in which case the next flush writes the batch again.
 func (l *Log) writeBatch(b *batch, seg *segment) error {
-	blocks := b.blocks(seg.zerosBehind(b))
+	trailer := int(l.trailerBytes())
+	blocks := b.blocks(trailer + seg.zerosBehind(b, trailer))
+	if trailer > 0 && l.trailer.Data != nil {
+		putTrailer(blocks[blockUp(b.n):], seg.salt, l.trailer)
+	}
 	_, err := seg.file.WriteAt(blocks, b.start)
 	full := Full(err)
 	if err == nil && !seg.file.Durable() {

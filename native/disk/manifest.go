@@ -15,6 +15,10 @@ const (
 	// one of them changes. The manifest is read before any other file, so an older program can
 	// report the version it found.
 	manifestFormat = "synod disk 1"
+	// damagedFormat replaces manifestFormat while the log is damaged, and differs in nothing else.
+	// It keeps out the releases that ignore the summary, which would take lost records for a torn
+	// write.
+	damagedFormat = "synod disk 2"
 )
 
 // ID is the identity of one data directory: 128 random bits.
@@ -29,12 +33,19 @@ func (id ID) String() string { return hex.EncodeToString(id[:]) }
 type manifest struct {
 	id             ID
 	oldest, newest uint64 // segment numbers
+	damaged        bool
+}
+
+func (m manifest) format() string {
+	if m.damaged {
+		return damagedFormat
+	}
+	return manifestFormat
 }
 
 // text returns the contents of the file, with a CRC-32C in the last line.
 func (m manifest) text() []byte {
-	b := fmt.Appendf(nil, manifestFormat+"\nid %s\noldest %d\nnewest %d\n", m.id, m.oldest,
-		m.newest)
+	b := fmt.Appendf(nil, "%s\nid %s\noldest %d\nnewest %d\n", m.format(), m.id, m.oldest, m.newest)
 	return seal(b)
 }
 
@@ -47,15 +58,16 @@ func sealed(b []byte) bool {
 	return last > 0 && bytes.Equal(b, seal(bytes.Clone(b[:last])))
 }
 
-// parseManifest parses the output of manifest.text, and rejects anything else.
-func parseManifest(b []byte) (manifest, error) {
-	if err := CheckVersion(manifestName, string(b), manifestFormat); err != nil && sealed(b) {
+// parseManifest parses the output of manifest.text, and rejects anything else. It accepts the
+// manifest of a damaged log only for a caller that reads the summary.
+func parseManifest(b []byte, readsSummary bool) (manifest, error) {
+	m := manifest{damaged: readsSummary && bytes.HasPrefix(b, []byte(damagedFormat+"\n"))}
+	if err := CheckVersion(manifestName, string(b), m.format()); err != nil && sealed(b) {
 		return manifest{}, err
 	}
-	var m manifest
 	var id []byte
 	var crc uint32
-	_, err := fmt.Sscanf(string(b), manifestFormat+"\nid %x\noldest %d\nnewest %d\ncrc %08x\n",
+	_, err := fmt.Sscanf(string(b), m.format()+"\nid %x\noldest %d\nnewest %d\ncrc %08x\n",
 		&id, &m.oldest, &m.newest, &crc)
 	if err == nil && len(id) == len(m.id) {
 		m.id = ID(id)
@@ -67,15 +79,15 @@ func parseManifest(b []byte) (manifest, error) {
 }
 
 // readManifest reads the manifest, if there is one.
-func readManifest(dir FS) (m manifest, found bool, err error) {
-	b, err := dir.ReadFile(manifestName)
+func readManifest(dir FS, readsSummary bool) (m manifest, found bool, err error) {
+	b, err := readSmall(dir, manifestName)
 	if errors.Is(err, fs.ErrNotExist) {
 		return m, false, nil
 	}
 	if err != nil {
-		return m, false, err
+		return m, true, err
 	}
-	m, err = parseManifest(b)
+	m, err = parseManifest(b, readsSummary)
 	return m, true, err
 }
 

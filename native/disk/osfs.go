@@ -212,6 +212,12 @@ func (f *osFile) Durable() bool { return f.durable }
 
 func (f *osFile) Sync() error { return syncData(f.File) }
 
+func (f *osFile) Evict() {
+	if !f.durable { // direct reads already bypass the page cache
+		dropCache(f.File)
+	}
+}
+
 func (f *osFile) Size() (int64, error) {
 	info, err := f.Stat()
 	if err != nil {

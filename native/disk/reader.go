@@ -9,6 +9,8 @@ import (
 // lacks them. Sequential reads cost one file read per 256 KiB. Any other read scans forward from an
 // index entry at most 32 KiB earlier. Each goroutine needs its own Reader, which may be used
 // concurrently with Append and Sync.
+//
+// A Reader opens the files by name and bypasses the page cache, so it reads what a restart would.
 type Reader struct {
 	log  *Log
 	w    window
@@ -37,7 +39,7 @@ func (r *Reader) Read(lsn uint64) ([]byte, error) {
 		return nil, err
 	}
 	if seg != r.seg {
-		r.w.open(seg.file, seg.size)
+		r.w.open(byName{r.log.fs, seg.name}, seg.size)
 		r.seg = seg
 	}
 	for fresh := false; ; {
@@ -52,7 +54,8 @@ func (r *Reader) Read(lsn uint64) ([]byte, error) {
 			continue
 		}
 		if !ok {
-			return nil, corrupt(seg.name, at.at, "record %d cannot be read", at.lsn)
+			return nil, r.log.damaged.note(corrupt(seg.name, at.at, "record %d cannot be read",
+				at.lsn))
 		}
 		at = mark{at.lsn + 1, at.at + int64(len(b))}
 		if f.lsn == lsn {

@@ -17,14 +17,16 @@ import (
 //
 // The error wraps fs.ErrNotExist if the directory holds no log.
 func ReadOnly(dir string) (FS, error) {
-	if _, err := os.Stat(filepath.Join(dir, manifestName)); err != nil {
+	files := &readOnlyFS{osFS{dir: dir}}
+	_, err := os.Stat(filepath.Join(dir, manifestName))
+	if segments, _ := (&Log{fs: files}).segmentNumbers(); err != nil && len(segments) == 0 {
 		return nil, fmt.Errorf("disk: %s is not a node's data directory: %w", dir, err)
 	}
-	return &readOnlyFS{osFS{dir: dir}}, nil
+	return files, nil
 }
 
 // SnapshotsIn gives access to the snapshots of a directory whose log may be damaged.
-func SnapshotsIn(dir FS) *Snapshots { return &Snapshots{dir, new(atomic.Int64)} }
+func SnapshotsIn(dir FS) *Snapshots { return &Snapshots{fs: dir, begun: new(atomic.Int64)} }
 
 // HeaderIn returns the disk ID and the header record of the first segment whose header is readable,
 // or a nil record if there is none. It identifies the owner of a log that cannot be opened.
@@ -34,27 +36,17 @@ func HeaderIn(dir FS) (ID, []byte) {
 		return ID{}, nil
 	}
 	for _, seq := range numbers {
-		s := &segment{name: segmentName(seq)}
-		file, err := dir.Open(s.name)
-		if err != nil {
+		s := &segment{name: segmentName(seq), seq: seq}
+		if s.file, err = dir.Open(s.name); err != nil {
 			continue
 		}
-		s.file = rounded{file}
 		id, _ := s.readHead() // a truncated file is an error, but its header is still usable
-		file.Close()
+		s.file.Close()
 		if s.head != nil {
 			return id, s.head
 		}
 	}
 	return ID{}, nil
-}
-
-// rounded wraps a possibly truncated file, and reports its size rounded up to a whole block.
-type rounded struct{ File }
-
-func (r rounded) Size() (int64, error) {
-	size, err := r.File.Size()
-	return blockUp(size), err
 }
 
 type readOnlyFS struct{ osFS }
@@ -103,6 +95,8 @@ func (u unwritten) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil 
 func (u unwritten) Sync() error { return nil }
 
 func (u unwritten) Durable() bool { return true }
+
+func (u unwritten) Evict() { evict(u.File) }
 
 func (u unwritten) Close() error {
 	if u.File == nil {

@@ -5,31 +5,51 @@ import (
 	"errors"
 )
 
-// CheckHeads rereads the manifest file, DISK, and the header of each segment. It returns a
-// *CorruptError for the first one that has changed since it was written. Writes to the log wait
-// during the check. It does not check records; use a Reader for that.
+// CheckHeads rereads the manifest file, DISK, the summary, and the header of each segment. It opens
+// them by name and bypasses the page cache. It returns a *CorruptError for the first one that has
+// changed since it was written. Writes to the log wait during the check. It does not check records;
+// use a Reader for that.
 func (l *Log) CheckHeads() error {
 	l.io.Lock()
 	defer l.io.Unlock()
 	if l.dead != nil {
 		return nil // there is nothing left to repair
 	}
-	switch m, found, err := readManifest(l.fs); {
-	case err != nil:
+	m, _, err := readManifest(l.fs, l.opt.KeepSummary)
+	if err != nil {
 		return err
-	case !found || m.id != l.disk.id:
-		return corrupt(manifestName, 0, "the file is missing or belongs to another disk")
+	}
+	if m.id != l.id || m != l.disk && !l.unnamed {
+		return corrupt(manifestName, 0, "the file is missing, or has changed since it was written")
 	}
 	for _, s := range l.segs {
-		again := segment{name: s.name, file: s.file}
-		if _, err := again.readHead(); err != nil {
-			return err
+		again, err := l.openSegment(s.seq)
+		again.file.Close()
+		if err == nil && (again.salt != s.salt || !bytes.Equal(again.head, s.head)) {
+			err = corrupt(s.name, 0, "the header has changed since it was written")
 		}
-		if again.first != s.first || !bytes.Equal(again.head, s.head) {
-			return corrupt(s.name, 0, "the header has changed since it was written")
+		if err != nil {
+			return l.damaged.note(err)
 		}
 	}
-	return nil
+	return l.checkSummaries()
+}
+
+// MarkDamaged records in the manifest whether the directory has damage that is not repaired yet.
+// While it does, Open fails with a *VersionError unless Options.KeepSummary is set, and so does
+// every release up to 0.3. If the error wraps ErrNoRoom, the call may be retried.
+func (l *Log) MarkDamaged(damaged bool) error {
+	l.io.Lock()
+	defer l.io.Unlock()
+	if !damaged {
+		l.damaged.forget()
+	}
+	m := l.disk
+	if m.damaged == damaged {
+		return nil
+	}
+	m.damaged = damaged
+	return l.writeManifest(m)
 }
 
 // Roll makes all appended records durable, starts a new segment and rewrites the manifest file, so

@@ -1,8 +1,10 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Replay reads the log from its oldest record and prepares it for Append. For each segment, it
@@ -29,8 +31,8 @@ type Gap struct {
 }
 
 // ReplayWithGaps is like Replay, for a caller that may be able to do without some records. It calls
-// gap for each gap, and continues after the gap if the callback returns nil. It may be called
-// repeatedly until the first Append.
+// gap for each gap, and continues after the gap if the callback returns nil. It skips headers that
+// are damaged. It may be called repeatedly until the first Append.
 func (l *Log) ReplayWithGaps(header func(Segment) error, gap func(Gap) error,
 	record func(lsn uint64, rec []byte) error) error {
 	return l.replay(replay{header: header, gap: gap, record: record})
@@ -61,7 +63,7 @@ func (l *Log) replay(r replay) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.next, l.durable = r.want, r.want-1
-	l.replayed = true
+	l.replayed, l.foundTrailer = true, r.trailer
 	return nil
 }
 
@@ -75,8 +77,9 @@ type replay struct {
 	want     uint64     // LSN of the next record
 	off      int64      // segment offset of the next record
 	batch    int64      // segment offset at which the previous record's batch started
-	behind   []leftover // the intact records after the segment's first unreadable one
+	behind   []leftover // the intact records after the segment's first unreadable one, by LSN
 	searched bool       // behind has been computed for this segment
+	trailer  Summary    // the newest trailer found so far
 }
 
 // segment reads the records of the i-th segment.
@@ -85,21 +88,27 @@ func (r *replay) segment(i int) error {
 	if s.first != r.want {
 		return corrupt(s.name, 32, "begins with record %d instead of %d", s.first, r.want)
 	}
-	if r.header != nil {
+	if r.header != nil && s.head != nil {
 		if err := r.header(Segment{First: s.first, Head: s.head, Name: s.name}); err != nil {
 			return err
 		}
 	}
 	r.w.open(s.file, s.size)
 	r.off, r.batch, r.searched, s.marks = s.data, s.data, false, s.marks[:0]
-	for {
+	// Stop where the next segment begins. A damaged segment can have the remains of a torn write
+	// after that point, because it was not erased.
+	for i+1 == len(r.log.segs) || r.want < r.log.segs[i+1].first {
 		f, b, ok, err := r.w.record(s, r.off, r.want)
 		if err != nil {
 			return fmt.Errorf("disk: reading %s at %d: %w", s.name, r.off, err)
 		}
 		if !ok {
-			if resumed, err := r.endOfChain(i); err != nil || !resumed {
+			resumed, err := r.endOfChain(i)
+			if err != nil {
 				return err
+			}
+			if !resumed {
+				break
 			}
 			continue
 		}
@@ -113,6 +122,16 @@ func (r *replay) segment(i int) error {
 		r.off += int64(len(b))
 		r.want++
 	}
+	return r.tolerate(s, r.w.damage(s.name))
+}
+
+// tolerate records damage in a segment, or returns it if the caller accepts no gaps.
+func (r *replay) tolerate(s *segment, damage error) error {
+	if damage == nil || r.gap == nil {
+		return damage
+	}
+	s.damaged, r.log.gaps = true, errors.Join(r.log.gaps, r.log.damaged.note(damage))
+	return nil
 }
 
 // endOfChain handles the point in the i-th segment where the next record cannot be read. It decides
@@ -120,57 +139,73 @@ func (r *replay) segment(i int) error {
 // gap.
 func (r *replay) endOfChain(i int) (resumed bool, err error) {
 	s := r.log.segs[i]
-	if i+1 == len(r.log.segs) {
-		return r.endOfLog(s)
-	}
-	next := r.log.segs[i+1]
-	if next.first == r.want {
-		return false, nil
-	}
-	damage := corrupt(s.name, r.off, "record %d cannot be read, but %s begins with record %d",
-		r.want, next.name, next.first)
-	if next.first < r.want || r.gap == nil {
-		return false, damage
-	}
 	if err := r.searchBehind(s); err != nil {
 		return false, err
 	}
-	if len(r.behind) > 0 {
-		return true, r.resumeBehind(s, damage)
+	end, proof := r.durableEnd(i)
+	if end <= r.want {
+		return false, r.cutTail(s)
 	}
-	return false, r.skip(Gap{First: r.want, Next: next.first, Bytes: -1, Err: damage})
+	g := Gap{First: r.want, Next: end, Bytes: -1,
+		Err: corrupt(s.name, r.off, "record %d cannot be read, but %s", r.want, proof)}
+	if err := r.tolerate(s, g.Err); err != nil {
+		return false, err
+	}
+	// Reading resumes only where no record can be missing for another reason. After a break in a
+	// batch that may be incomplete, the rest of that batch is a torn write.
+	if resumed = len(r.behind) > 0 && r.behind[0].lsn <= end; resumed {
+		f := r.behind[0]
+		g.Next, g.Bytes = f.lsn, max(f.off-r.off-int64(f.lsn-r.want)*frameBytes, -1)
+		r.off, r.batch, s.marks = f.off, f.off, append(s.marks, mark{f.lsn, f.off})
+	}
+	if r.want = g.Next; g.Next == g.First { // a misdirected write only moved the record
+		return true, nil
+	}
+	return resumed, r.gap(g)
 }
 
-// endOfLog does the work of endOfChain for the last segment.
-func (r *replay) endOfLog(s *segment) (resumed bool, err error) {
+// durableEnd returns the LSN after the last record of the i-th segment that is known to have been
+// durable, and describes the proof.
+func (r *replay) durableEnd(i int) (end uint64, proof string) {
+	if l := r.log; i+1 < len(l.segs) {
+		next := l.segs[i+1]
+		return next.first, fmt.Sprintf("%s begins with record %d", next.name, next.first)
+	}
+	file, _ := r.log.Summaries()
+	end = max(file.LSN, r.trailer.LSN) + 1
+	proof = fmt.Sprintf("the log was durable up to record %d", end-1)
+	for _, f := range slices.Backward(r.behind) {
+		// A batch is written only after all earlier batches are durable.
+		if f.firstOfBatch() > end {
+			return f.firstOfBatch(), fmt.Sprintf("record %d at byte %d was written after it was "+
+				"acknowledged", f.lsn, f.off)
+		}
+	}
+	return end, proof
+}
+
+// cutTail ends the log at r.off, and erases the remains of a torn write if there are any.
+func (r *replay) cutTail(s *segment) error {
 	b, err := r.w.at(r.off, frameBytes)
 	if err != nil {
-		return false, err
-	}
-	// After the last record come zeros, or stale data from an earlier use of the file. A frame with
-	// the expected LSN therefore indicates a torn write.
-	torn := len(b) == frameBytes && getFrame(b).lsn == r.want
-	if err := r.searchBehind(s); err != nil {
-		return false, err
+		return err
 	}
 	var end int64
 	for _, f := range r.behind {
-		// A batch is written only after all earlier batches are durable. A record from a later
-		// batch thus proves that the missing record was acknowledged.
-		if f.firstOfBatch() > r.want {
-			return true, r.resumeBehind(s, corrupt(s.name, r.off, "record %d cannot be read, but "+
-				"record %d at byte %d was written after it was acknowledged", r.want, f.lsn, f.off))
-		}
 		end = max(end, f.end())
 	}
-	if end == 0 && !torn {
-		return false, nil
+	// After the last record come zeros, a trailer, or stale data from an earlier use of the file. A
+	// frame with the expected LSN therefore indicates a torn write.
+	if end == 0 && (len(b) < frameBytes || getFrame(b).lsn != r.want) {
+		return nil
 	}
 	r.log.cut = Cut{File: s.name, Offset: r.off, Bytes: max(end-r.off, 0)}
-	r.log.opt.Logger.Warn("truncated a torn write at the end of the log",
-		"dir", r.log.dir, "file", s.name,
-		"offset", r.off, "next", r.want)
-	return false, r.log.die(r.erase(s, end))
+	r.log.opt.Logger.Warn("truncated a torn write at the end of the log", "dir", r.log.dir,
+		"file", s.name, "offset", r.off, "next", r.want)
+	if s.damaged || r.w.failed != nil {
+		return nil // a damaged file is kept as it is, and the next record starts a new segment
+	}
+	return r.log.die(r.erase(s, end))
 }
 
 // searchBehind sets r.behind to the intact records that follow the unreadable record at r.off. It
@@ -180,28 +215,14 @@ func (r *replay) searchBehind(s *segment) (err error) {
 		if r.behind, err = r.leftovers(s); err != nil {
 			return fmt.Errorf("disk: reading %s after offset %d: %w", s.name, r.off, err)
 		}
+		// A misdirected write can put later records before earlier ones.
+		slices.SortStableFunc(r.behind, func(a, b leftover) int { return cmp.Compare(a.lsn, b.lsn) })
 		r.searched = true
 	}
-	for len(r.behind) > 0 && r.behind[0].off < r.off {
+	for len(r.behind) > 0 && r.behind[0].lsn < r.want {
 		r.behind = r.behind[1:]
 	}
 	return nil
-}
-
-// resumeBehind reports a gap and continues at the first intact record after the damage.
-func (r *replay) resumeBehind(s *segment, damage error) error {
-	f := r.behind[0]
-	if r.gap == nil || f.lsn == r.want {
-		return damage
-	}
-	size := f.off - r.off - int64(f.lsn-r.want)*frameBytes
-	r.off, r.batch, s.marks = f.off, f.off, append(s.marks, mark{f.lsn, f.off})
-	return r.skip(Gap{First: r.want, Next: f.lsn, Bytes: size, Err: damage})
-}
-
-func (r *replay) skip(g Gap) error {
-	r.log.gaps, r.want = errors.Join(r.log.gaps, g.Err), g.Next
-	return r.gap(g)
 }
 
 // erase zeroes the remains of a torn batch, from the tear up to end. Otherwise an old record could
@@ -228,6 +249,9 @@ func (r *replay) erase(s *segment, end int64) error {
 // cache and it is not durable yet.
 func (r *replay) finish() error {
 	s := r.log.segs[len(r.log.segs)-1]
+	if s.damaged {
+		return s.file.Sync()
+	}
 	for start := blockDown(r.batch); start < r.off; {
 		n := min(blockUp(r.off)-start, windowBytes)
 		b, err := r.w.at(start, int(n))

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -31,6 +32,8 @@ type segment struct {
 	head  []byte // the caller's header record
 	marks []mark // sparse index of the records, in ascending order and about markBytes apart
 
+	damaged bool // Open or a replay found damage, so the file is never written again
+
 	written int64 // all blocks below this offset have been written at least once; guarded by Log.io
 	large   int64 // offset at which the last large batch ended; guarded by Log.io
 }
@@ -38,9 +41,10 @@ type segment struct {
 // zerosBehind returns how many zero bytes to write after a batch. The first write to a preallocated
 // block takes about 50% longer, because the file system must also update its metadata. A small
 // batch that pays this cost therefore also initializes the blocks for the batches that follow.
-func (s *segment) zerosBehind(b *batch) int {
+// trailer is the size of the trailer, which precedes the zeros.
+func (s *segment) zerosBehind(b *batch, trailer int) int {
 	const small, ahead = 32 << 10, 256 << 10
-	end := b.start + int64(blockUp(b.n))
+	end := b.start + int64(blockUp(b.n)+trailer)
 	if b.n > small {
 		s.large = end
 	}
@@ -111,28 +115,23 @@ func (s *segment) appendHead(id ID) []byte {
 
 // readHead fills in s from its file's header, and returns the disk ID stored there. A header is
 // durable before the file gets its final name, so a bad header is always damage and never a torn
-// write.
+// write. If the header is intact but the file has the wrong size, readHead fills in s and returns
+// an error too.
 func (s *segment) readHead() (ID, error) {
 	size, err := s.file.Size()
 	if err != nil {
-		return ID{}, err
+		return ID{}, asDamage(s.name, 0, err)
 	}
-	if size == 0 || size%blockBytes != 0 {
-		return ID{}, corrupt(s.name, size, "the file size is not a positive multiple of %d",
-			blockBytes)
-	}
-	w := window{file: s.file, size: size}
+	w := window{file: s.file, size: blockUp(size), buf: aligned(blockBytes)}
 	b, err := w.at(0, headFixed)
 	if err != nil {
 		return ID{}, err
 	}
 	if len(b) < headFixed || string(b[:8]) != segmentMagic {
-		return ID{}, corrupt(s.name, 0, "no valid segment header (the file has %d bytes)", size)
+		return ID{}, cmp.Or(w.damage(s.name),
+			corrupt(s.name, 0, "no valid segment header (the file has %d bytes)", size))
 	}
 	le := binary.LittleEndian
-	id := ID(b[8:24])
-	s.seq, s.first = le.Uint64(b[24:]), le.Uint64(b[32:])
-	s.size, s.salt = int64(le.Uint64(b[40:])), le.Uint32(b[48:])
 	n := int64(le.Uint32(b[52:]))
 	if n > maxHeaderBytes {
 		return ID{}, corrupt(s.name, 52, "the header record has %d bytes, but the limit is %d", n,
@@ -145,21 +144,16 @@ func (s *segment) readHead() (ID, error) {
 	if len(b) < end+headTail || le.Uint32(b[end:]) != crc32.Checksum(b[:end], castagnoli) {
 		return ID{}, corrupt(s.name, 0, "CRC-32C mismatch in the header")
 	}
-	s.head = slices.Clone(b[headFixed:end])
-	s.data = headBytes(int(n))
-	return id, s.checkHead(size)
-}
-
-// checkHead checks that the header matches the name and size of its file.
-func (s *segment) checkHead(size int64) error {
-	if segmentName(s.seq) != s.name {
-		return corrupt(s.name, 24, "the header belongs to segment %d", s.seq)
+	if seq := le.Uint64(b[24:]); seq != s.seq {
+		return ID{}, corrupt(s.name, 24, "the header belongs to segment %d", seq)
 	}
+	if le.Uint64(b[32:]) == 0 {
+		return ID{}, corrupt(s.name, 32, "the first record has number 0")
+	}
+	s.first, s.size, s.salt = le.Uint64(b[32:]), int64(le.Uint64(b[40:])), le.Uint32(b[48:])
+	s.head, s.data = append([]byte{}, b[headFixed:end]...), headBytes(int(n))
 	if s.size != size || s.data > size {
-		return corrupt(s.name, 40, "the file has %d bytes, but its header says %d", size, s.size)
+		err = corrupt(s.name, 40, "the file has %d bytes, but its header says %d", size, s.size)
 	}
-	if s.first == 0 {
-		return corrupt(s.name, 32, "the first record has number 0")
-	}
-	return nil
+	return ID(b[8:24]), err
 }

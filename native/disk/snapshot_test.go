@@ -116,7 +116,7 @@ func TestACommittedSnapshotSurvivesPowerFailureAtEveryStep(t *testing.T) {
 // whole checks that every snapshot with a final name can be read, and that the newest is no older
 // than sure, the last one known to be committed.
 func whole(t *testing.T, fs *crashFS, sure uint64) {
-	s := &Snapshots{fs, new(atomic.Int64)}
+	s := &Snapshots{fs: fs, begun: new(atomic.Int64)}
 	all, err := s.List()
 	require.NoError(t, err)
 	for _, n := range all {
@@ -131,8 +131,8 @@ func whole(t *testing.T, fs *crashFS, sure uint64) {
 }
 
 func TestASnapshotIsReceivedByPiecesInAnyOrderOfBytesOnceWhole(t *testing.T) {
-	from := &Snapshots{newCrashFS(false), new(atomic.Int64)}
-	to := &Snapshots{newCrashFS(false), new(atomic.Int64)}
+	from := &Snapshots{fs: newCrashFS(false), begun: new(atomic.Int64)}
+	to := &Snapshots{fs: newCrashFS(false), begun: new(atomic.Int64)}
 	require.NoError(t, writeSnapshot(from, 5))
 	part, err := to.Receive(5)
 	require.NoError(t, err)
@@ -164,7 +164,7 @@ func TestASnapshotIsReceivedByPiecesInAnyOrderOfBytesOnceWhole(t *testing.T) {
 
 func TestASnapshotUnderAnotherNumberOrChangedAnywhereIsDamage(t *testing.T) {
 	fs := newCrashFS(false)
-	s := &Snapshots{fs, new(atomic.Int64)}
+	s := &Snapshots{fs: fs, begun: new(atomic.Int64)}
 	require.NoError(t, writeSnapshot(s, 5))
 	good := fs.names[SnapshotName(5)]
 	fs.names[SnapshotName(6)] = good

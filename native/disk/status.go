@@ -44,10 +44,11 @@ func (l *Log) Status() Status {
 }
 
 // ID returns the directory's identity, which was generated when the log was created.
-func (l *Log) ID() ID { return l.disk.id }
+func (l *Log) ID() ID { return l.id }
 
 // Header returns the header record of the oldest segment, which holds the state that Replay starts
-// from. It may be called before Replay. The caller must not modify the result.
+// from. It may be called before Replay. The caller must not modify the result, which is nil if the
+// header is damaged.
 func (l *Log) Header() []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()

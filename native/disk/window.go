@@ -8,17 +8,25 @@ import (
 // windowBytes is the minimum number of bytes that one read of a segment fetches.
 const windowBytes = 256 << 10
 
-// window reads a file through one reused buffer, in whole blocks.
+// window reads a file through one reused buffer, in whole blocks. A block that the device cannot
+// read, or that a truncated file lacks, reads as zeros. The outcome therefore depends only on which
+// bytes are lost, and not on how they were lost.
 type window struct {
-	file File
+	file io.ReaderAt
 	size int64
 	buf  []byte // aligned buffer
 	off  int64  // file offset of buf[0]
 	n    int    // number of valid bytes in buf
+
+	failed   error // the device's error for the first block that it could not read
+	failedAt int64
 }
 
 // open makes w read from another file, and discards the buffered data.
-func (w *window) open(f File, size int64) { w.file, w.size, w.n = f, size, 0 }
+func (w *window) open(f io.ReaderAt, size int64) { *w = window{file: f, size: size, buf: w.buf} }
+
+// damage returns a *CorruptError if the device could not read a block of the named file.
+func (w *window) damage(name string) error { return asDamage(name, w.failedAt, w.failed) }
 
 // at returns n bytes of the file starting at off, or fewer at the end of the file. The result is
 // valid only until the next call.
@@ -31,10 +39,6 @@ func (w *window) at(off int64, n int) ([]byte, error) {
 		if err := w.load(off, end); err != nil {
 			return nil, err
 		}
-		end = min(end, w.off+int64(w.n))
-	}
-	if end <= off {
-		return nil, nil
 	}
 	return w.buf[off-w.off : end-w.off], nil
 }
@@ -47,11 +51,36 @@ func (w *window) load(off, end int64) error {
 		w.buf = aligned(max(need, int(min(windowBytes, blockUp(w.size)))))
 	}
 	w.off, w.n = start, 0
-	n, err := w.file.ReadAt(w.buf[:min(int64(len(w.buf)), blockUp(w.size)-start)], start)
-	if err != nil && !errors.Is(err, io.EOF) {
+	b := w.buf[:min(int64(len(w.buf)), blockUp(w.size)-start)]
+	if err := w.fill(b, start); err != nil {
 		return err
 	}
-	w.n = n
+	w.n = len(b)
+	return nil
+}
+
+// fill reads whole blocks into b, and zeroes those that are lost.
+func (w *window) fill(b []byte, off int64) error {
+	n, err := w.file.ReadAt(b, off)
+	switch {
+	case !unreadable(err):
+		// A direct read that continues at the unaligned end of a file may fail instead of
+		// reporting that end.
+		if clear(b[n:]); errors.Is(err, io.EOF) || n%blockBytes != 0 {
+			return nil
+		}
+		return err
+	case len(b) == blockBytes:
+		if clear(b); w.failed == nil {
+			w.failed, w.failedAt = err, off
+		}
+		return nil
+	}
+	for at := 0; at < len(b); at += blockBytes { // find out which blocks are bad
+		if err := w.fill(b[at:at+blockBytes], off+int64(at)); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

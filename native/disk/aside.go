@@ -1,0 +1,93 @@
+package disk
+
+import (
+	"errors"
+	"strings"
+	"sync"
+)
+
+// asidePrefix begins the name of a damaged file that has been replaced. No release reads such a
+// file, but an operator may still be able to recover data from it.
+const asidePrefix = "damaged-"
+
+// damagedFiles lists the files in which damage was found, so that they are set aside instead of
+// being deleted. A nil pointer lists nothing.
+type damagedFiles struct {
+	mu    sync.Mutex
+	names map[string]bool
+}
+
+// note lists the file that err reports as damaged, if there is one, and returns err.
+func (d *damagedFiles) note(err error) error {
+	if err == nil || d == nil {
+		return err
+	}
+	if damage := (*CorruptError)(nil); errors.As(err, &damage) {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.names[damage.File] = true
+	}
+	return err
+}
+
+func (d *damagedFiles) any() bool {
+	if d == nil {
+		return false
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.names) > 0
+}
+
+func (d *damagedFiles) forget() {
+	if d != nil {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		clear(d.names)
+	}
+}
+
+// setAside renames a file if it is damaged, and reports whether the file is gone as a result.
+func (d *damagedFiles) setAside(dir FS, name string) (gone bool, err error) {
+	if d == nil {
+		return false, nil
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.names[name] {
+		return false, nil
+	}
+	if err := dir.Rename(name, asidePrefix+name); err != nil && !Missing(err) {
+		if Full(err) {
+			return false, nil // there is no space to keep the file
+		}
+		return false, err
+	}
+	delete(d.names, name)
+	return true, nil
+}
+
+// discard removes a file that is no longer needed, or sets it aside if it is damaged. The file may
+// be missing.
+func (d *damagedFiles) discard(dir FS, name string) error {
+	gone, err := d.setAside(dir, name)
+	if err == nil && !gone {
+		err = dir.Remove(name)
+	}
+	if Missing(err) {
+		return nil
+	}
+	return err
+}
+
+// RemoveDamaged deletes the damaged files that were set aside after they had been replaced. Call it
+// when space is short.
+func (l *Log) RemoveDamaged() error {
+	names, err := l.fs.List()
+	for _, name := range names {
+		if strings.HasPrefix(name, asidePrefix) {
+			err = errors.Join(err, l.fs.Remove(name))
+		}
+	}
+	return err
+}

@@ -1,0 +1,268 @@
+package disk
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// openFiles opens every segment that must exist, or creates the first segment.
+func (l *Log) openFiles() error {
+	// A killed process may have left directory entries that are visible but not durable yet.
+	if err := l.fs.SyncDir(); err != nil {
+		return err
+	}
+	present, err := l.segmentNumbers()
+	if err != nil {
+		return err
+	}
+	summary, isNew, err := l.findSegments(present)
+	if err != nil {
+		return err
+	}
+	if isNew {
+		return l.create(present)
+	}
+	l.id = l.disk.id
+	// Power may have failed after a new segment was renamed but before the manifest listed it.
+	if l.unnamed = slices.Contains(present, l.disk.newest+1); l.unnamed {
+		l.disk.newest++
+	}
+	if err := l.openSegments(summary); err != nil {
+		return err
+	}
+	if err := l.removeReleased(present); err != nil {
+		return err
+	}
+	l.findSpare()
+	if l.unnamed && l.skipped == nil {
+		if err := l.writeManifest(l.disk); err != nil && !errors.Is(err, ErrNoRoom) {
+			return err
+		}
+	}
+	l.keepBallast()
+	return nil
+}
+
+// skip records damage that does not prevent Open from succeeding.
+func (l *Log) skip(damage error) { l.skipped = errors.Join(l.skipped, l.damaged.note(damage)) }
+
+// findSegments sets l.disk to the range of segments that must exist, and returns the summary if
+// there is one. It reports isNew if the directory holds no log yet.
+func (l *Log) findSegments(present []uint64) (summary *summaryFile, isNew bool, err error) {
+	m, found, damage := readManifest(l.fs, l.opt.KeepSummary)
+	if damage != nil && !errors.As(damage, new(*CorruptError)) {
+		return nil, false, damage
+	}
+	if damage != nil || !found {
+		m.id, _ = HeaderIn(l.fs) // each segment's header repeats the disk ID
+	}
+	if l.opt.KeepSummary {
+		if summary, err = l.readSummary(m.id); err != nil {
+			return nil, false, err
+		}
+	}
+	if damage == nil && !found {
+		if isNew, err = l.unfinished(present); err != nil || isNew && summary == nil {
+			return nil, isNew, cmp.Or(err, l.skipped)
+		}
+		damage = corrupt(manifestName, 0, "missing, but the directory has %d segments",
+			len(present))
+	}
+	switch {
+	case damage == nil:
+	case summary != nil:
+		m = manifest{id: summary.id, oldest: summary.oldest, newest: summary.newest()}
+	case len(present) > 0 && (l.opt.KeepSummary || l.opt.SkipDamagedHeads && found):
+		// If the newest segment was lost too, only the node's peers can detect that.
+		m.oldest, m.newest = present[0], present[len(present)-1]
+	default:
+		return nil, false, damage
+	}
+	if l.disk = m; l.opt.KeepSummary {
+		damage = cmp.Or(damage, l.updateOutdated(present, summary))
+	}
+	l.skip(damage)
+	return summary, false, nil
+}
+
+// updateOutdated moves the range in l.disk forward if the other files show that it is out of date.
+// It returns that finding as a *CorruptError.
+func (l *Log) updateOutdated(present []uint64, summary *summaryFile) error {
+	m := l.disk
+	if n := len(present); n > 0 && present[n-1] > m.newest+1 {
+		l.disk.newest = present[n-1]
+	}
+	if summary != nil {
+		l.disk.oldest = max(m.oldest, summary.oldest)
+		// The summary lists a new segment before the manifest does, which is not damage.
+		if seq := summary.newest(); seq > m.newest+1 || !slices.Contains(present, seq) {
+			l.disk.newest = max(l.disk.newest, seq)
+		}
+	}
+	if l.disk == m {
+		return nil
+	}
+	return corrupt(manifestName, 0, "it lists segments %d to %d instead of %d to %d", m.oldest,
+		m.newest, l.disk.oldest, l.disk.newest)
+}
+
+// openSegments opens the segments that l.disk lists. summary may be nil.
+func (l *Log) openSegments(summary *summaryFile) error {
+	for seq := l.disk.oldest; seq <= l.disk.newest; seq++ {
+		s, damage := l.openSegment(seq)
+		l.segs = append(l.segs, s)
+		if damage == nil {
+			continue
+		}
+		if !errors.As(damage, new(*CorruptError)) {
+			return damage
+		}
+		p, placed := summary.placeOf(seq)
+		switch newest := seq == l.disk.newest; {
+		case l.opt.KeepSummary && s.head != nil: // only the size of the file is wrong
+		case placed:
+			s.first, s.size, s.data, s.salt = p.First, p.Size, p.Data, p.Salt
+		case newest && l.unnamed && summary != nil:
+			// No record is appended before the summary lists the segment, so it was empty.
+			l.disk.newest, l.unnamed = seq-1, false
+			l.segs = l.segs[:len(l.segs)-1]
+			return errors.Join(s.file.Close(), l.fs.Remove(s.name))
+		case newest || !l.opt.KeepSummary && !l.opt.SkipDamagedHeads:
+			return damage // for the newest segment, nothing shows where the log ended
+		case !l.opt.KeepSummary:
+			for _, s := range l.segs {
+				_ = s.file.Close() // nothing was written to it
+			}
+			l.segs = nil
+		}
+		s.damaged = true
+		l.skip(damage)
+	}
+	for i, s := range slices.Backward(l.segs) {
+		// A segment about which nothing is known counts as empty. Its records then look like the
+		// lost end of the previous segment.
+		if s.first == 0 {
+			s.first = l.segs[i+1].first
+		}
+		s.reserve()
+	}
+	return nil
+}
+
+// openSegment opens a segment's file and checks that it belongs to this disk. It returns a segment
+// even with an error, which has a header only if that is intact.
+func (l *Log) openSegment(seq uint64) (*segment, error) {
+	s := &segment{name: segmentName(seq), seq: seq, file: absent{}}
+	file, err := l.fs.Open(s.name)
+	if Missing(err) {
+		return s, corrupt(s.name, 0, "missing, but DISK lists segments %d to %d", l.disk.oldest,
+			l.disk.newest)
+	}
+	if err != nil {
+		return s, asDamage(s.name, 0, err)
+	}
+	evict(file)
+	s.file = file
+	id, err := s.readHead()
+	if s.head != nil && l.id != (ID{}) && id != l.id {
+		*s = segment{name: s.name, seq: seq, file: file}
+		err = corrupt(s.name, 8, "belongs to disk %s, but this is disk %s", id, l.id)
+	}
+	return s, err
+}
+
+// findSpare looks for two files that let the log continue on a full disk: the spare, a discarded
+// segment that can be reused, and the ballast, which reserves a few blocks. It also removes
+// unfinished files left by the previous process, which only waste space.
+func (l *Log) findSpare() {
+	names, _ := l.fs.List()
+	for _, name := range names {
+		switch name {
+		case nextName, snapshotNew, snapshotPart:
+			_ = l.fs.Remove(name) // if this fails, the file is overwritten later
+		case ballastName:
+			l.ballast = true
+		}
+	}
+	if f, err := l.fs.Open(spareName); err == nil {
+		size, err := f.Size()
+		l.spare = err == nil && size == l.opt.SegmentBytes
+		f.Close()
+		if !l.spare {
+			_ = l.fs.Remove(spareName) // it was made for a different segment size
+		}
+	}
+}
+
+// segmentNumbers lists the numbers of the segments in the directory.
+func (l *Log) segmentNumbers() ([]uint64, error) {
+	names, err := l.fs.List()
+	if err != nil {
+		return nil, err
+	}
+	var out []uint64
+	for _, name := range names {
+		digits, ok := strings.CutPrefix(name, "log-")
+		if seq, err := strconv.ParseUint(digits, 10, 64); ok && err == nil &&
+			name == segmentName(seq) {
+			out = append(out, seq)
+		}
+	}
+	slices.Sort(out)
+	return out, nil
+}
+
+// create creates the first segment and the manifest. It replaces the remains of an interrupted
+// creation.
+func (l *Log) create(present []uint64) error {
+	if len(present) > 0 {
+		if err := l.fs.Remove(segmentName(1)); err != nil { // the disk may only fit one segment
+			return err
+		}
+	}
+	if _, err := io.ReadFull(l.opt.Rand, l.disk.id[:]); err != nil {
+		return fmt.Errorf("disk: generating an ID for %s: %w", l.dir, err)
+	}
+	l.id, l.disk.oldest, l.disk.newest = l.disk.id, 1, 1
+	seg, err := l.newSegment(1, 1)
+	if err != nil {
+		return err
+	}
+	l.segs = []*segment{seg}
+	l.created = true
+	if err := l.disk.write(l.fs); err != nil {
+		return err
+	}
+	l.keepBallast()
+	return nil
+}
+
+// unfinished reports whether a directory without a manifest is new, or holds only the empty first
+// segment of an interrupted creation. Anything else means that the manifest was lost.
+func (l *Log) unfinished(present []uint64) (bool, error) {
+	if len(present) != 1 || present[0] != 1 {
+		return len(present) == 0, nil
+	}
+	s, err := l.openSegment(1)
+	defer s.file.Close()
+	if errors.As(err, new(*CorruptError)) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	// The file was created with zeros, so any other byte belongs to a record.
+	w := window{file: s.file, size: s.size}
+	for at := s.data; at < s.size; at += blockBytes {
+		b, err := w.at(at, blockBytes)
+		if err != nil || w.failed != nil || slices.Max(b) != 0 {
+			return false, err
+		}
+	}
+	return true, nil
+}
