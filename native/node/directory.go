@@ -90,7 +90,9 @@ var purposes = map[string]string{
 	peer.AddressesFile:     "the addresses of the cluster's nodes",
 	storage.WritersFile:    "the processes that wrote the log",
 	storage.IncompleteFile: "marks a disk that has never held the complete state",
-	storage.SalvagedFile:   "marks an unfinished repair",
+	"SALVAGED":             "left over from a repair by release 0.3; not needed",
+	"SUMMARY-1":            "the summary of the log, which shows what damage has cost",
+	"SUMMARY-2":            "the second copy of the summary",
 	"REMOVALS":             "member removals that are not in the log yet",
 	"TERM":                 "the highest term reported to clients",
 	quotaFile:              "marks that the quota includes overhead",
@@ -128,6 +130,8 @@ func purpose(name string) string {
 		return "an unfinished " + of + "; not needed"
 	}
 	switch {
+	case strings.HasPrefix(name, "damaged-"):
+		return "a damaged file that has been replaced; not needed"
 	case strings.HasPrefix(name, "log-"):
 		return "an old log file; not needed"
 	case strings.HasPrefix(name, "flight-"):

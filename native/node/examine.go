@@ -138,7 +138,7 @@ func (x *examination) identify() error {
 			f.Slot = paxos.Slot(n)
 		}
 	}
-	log, err := disk.Open(x.Path, disk.Options{FS: x.files, SkipDamagedHeads: true,
+	log, err := disk.Open(x.Path, disk.Options{FS: x.files, KeepSummary: true,
 		Header: func(b []byte) []byte { return b }})
 	if err != nil {
 		if id, head := disk.HeaderIn(x.files); head != nil {
@@ -150,15 +150,14 @@ func (x *examination) identify() error {
 	}
 	defer log.Close()
 	x.Disk = log.ID().String()
+	h, err := storage.HeaderOf(log, dialect().Magic)
+	if err != nil {
+		return err
+	}
+	x.Node, x.Cluster, x.top = h.Node, h.Name, h.Top
 	var last *DirectoryFile
-	for i, s := range log.Segments() {
-		h, err := storage.ParseHeader(s.Head, dialect().Magic)
-		if err != nil {
-			return err
-		}
-		if i == 0 {
-			x.Node, x.Cluster, x.top = h.Node, h.Name, h.Top
-		}
+	for _, s := range log.Segments() {
+		h, _ := storage.ParseHeader(s.Head, dialect().Magic) // the replay reports a bad header
 		last.end(s.First-1, h.Top)
 		if last = x.file(s.Name); last != nil {
 			last.Holds = "the log"
@@ -236,7 +235,9 @@ func (x *examination) replay(most paxos.Slot) error {
 				"its store has the hash %016x, but replaying the log gives %016x", held, hash)})
 		}
 	}
-	err = d.Replay(most)
+	if err = d.Replay(most); err == nil {
+		err = d.LostVotes
+	}
 	_ = x.fault(d.Log.Skipped()) // a skipped segment is always damage, so fault returns nil
 	log := d.Log.Status()
 	if cut := log.Cut; cut.File != "" {
@@ -359,6 +360,13 @@ func (f *shownFS) count(n int) {
 type countedFile struct {
 	disk.File
 	fs *shownFS
+}
+
+// Evict passes on the request to bypass the page cache.
+func (f countedFile) Evict() {
+	if cached, ok := f.File.(interface{ Evict() }); ok {
+		cached.Evict()
+	}
 }
 
 func (f countedFile) ReadAt(b []byte, at int64) (int, error) {

@@ -171,7 +171,7 @@ func TestWhatIsMissingOrAnotherStoreIsDamage(t *testing.T) {
 	filled, err := cfg.filled()
 	require.NoError(t, err)
 	all := snapshot.NewFiles(filled, log.Snapshots())
-	state, err := all.Recover(0, paxos.Forever)
+	state, err := all.Recover(paxos.Forever)
 	require.NoError(t, err)
 	store := state.Image.State.(*loadedStore).store
 	store.ApplyOnce(99, 1, put("0", "wrong"), nil)

@@ -79,13 +79,22 @@ func TestDamageInAFileThatTheNewestSnapshotCoversDoesNotPreventAStart(t *testing
 
 func TestDamageThatNoSnapshotCoversStillPreventsAStart(t *testing.T) {
 	t.Parallel()
-	for _, at := range []int{30, 4100} {
-		c, d := scrubbed(t, time.Hour)
-		c.stop(1)
-		files := filesOf(d, "log-")
-		d.Edit(files[len(files)-2], func(b []byte) { b[at] ^= 4 })
-		_, err := Open(c.config(1))
-		require.ErrorAs(t, err, new(*disk.CorruptError))
-		require.ErrorContains(t, err, files[len(files)-2])
+	c, d := scrubbed(t, time.Hour)
+	c.stop(1)
+	files := filesOf(d, "log-")
+	d.Edit(files[len(files)-2], func(b []byte) { b[4100] ^= 4 })
+	_, err := Open(c.config(1))
+	require.ErrorAs(t, err, new(*disk.CorruptError))
+	require.ErrorContains(t, err, files[len(files)-2])
+}
+
+func TestASingleNodeSurvivesTheLossOfEveryLogHeader(t *testing.T) {
+	t.Parallel()
+	c, d := scrubbed(t, time.Hour)
+	c.stop(1)
+	for _, name := range filesOf(d, "log-") {
+		d.Edit(name, func(b []byte) { clear(b[:4096]) })
 	}
+	c.start(1)
+	c.repairedAndWhole(1)
 }

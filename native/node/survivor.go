@@ -75,12 +75,12 @@ func openStopped(dir string, files disk.FS, logger *slog.Logger) (d stopped, err
 func (d stopped) survivor() (*Survivor, error) {
 	r, damage := d.Replica, (*disk.CorruptError)(nil)
 	err := d.Replay(paxos.Forever)
+	if err == nil {
+		err = d.LostVotes
+	}
 	if err != nil && !(errors.As(err, &damage) && r.IsOpen()) {
 		return nil, d.Config.WithDir(err)
 	}
-	// If a required snapshot is lost, the votes that are not known to be chosen cannot be trusted.
-	// That snapshot may have held different values for their slots.
-	overruled := errors.Is(err, paxos.ErrSnapshotNeeded)
 	if !r.IsOpen() {
 		return nil, &MismatchError{Dir: d.Config.Dir,
 			What: "this node has never belonged to a cluster"}
@@ -105,7 +105,7 @@ func (d stopped) survivor() (*Survivor, error) {
 		if r.Accepted(s.Chosen+1+paxos.Slot(i), &e) == 0 {
 			continue
 		}
-		if i > s.Accepted || overruled {
+		if i > s.Accepted {
 			s.Skipped++
 			continue
 		}

@@ -245,6 +245,18 @@ func (q *Queue) Tend(view base.View) {
 	}
 }
 
+// Replay passes a record to the replica, and executes the entries that it makes chosen. Like Flush,
+// it is for use before the event loop runs.
+func (q *Queue) Replay(rec *paxos.Record) error {
+	if err := q.replica.Replay(rec); err != nil {
+		return err
+	}
+	for more := true; more; {
+		_, more = q.Drain()
+	}
+	return q.Flush()
+}
+
 // Flush executes all queued work on the caller's goroutine. It is for use before the event loop
 // runs.
 func (q *Queue) Flush() error {

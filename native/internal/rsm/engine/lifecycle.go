@@ -147,12 +147,16 @@ func (l *loop) restart() error {
 	if err := l.replica.RecordTo(l.cfg.Record); err != nil {
 		return err
 	}
-	if err := l.storage.Replay(paxos.Forever); err != nil {
-		return l.cfg.WithDir(l.beginSalvage(err))
-	}
+	failure := l.storage.Replay(paxos.Forever)
 	l.turn.Begin(l.cfg.Env.Now()) // the replay may have taken long
-	if damage := l.storage.Damage(); damage != nil {
-		l.storage.Repair.Begin(damage)
+	if err := l.storage.Repair.AfterReplay(failure); err != nil {
+		return errors.Join(failure, err)
+	}
+	if failure != nil {
+		return l.cfg.WithDir(l.beginSalvage(failure))
+	}
+	if lost := l.storage.LostVotes; lost != nil && l.onlyVoter() {
+		return l.cfg.WithDir(lost) // the write may have been acknowledged, and has no other copy
 	}
 	l.roster.SetWriters(l.storage.BeginWriting(l.roster.OwnHello().Incarnation))
 	founded := l.replica.IsOpen()
@@ -261,7 +265,7 @@ func (n *Node) finish(err error) {
 // Close stops the node and returns when it has stopped. It returns the error that had stopped the
 // node before, if there was one.
 func (n *Node) Close() error {
-	n.inbox.call(func() { n.loop.stopping = true })
+	n.inbox.call(func() { n.loop.storage.BeforeStop(func() { n.loop.stopping = true }) })
 	if err := n.cfg.Env.Wait(context.Background(), n.done, nil, 0); err != nil {
 		return err
 	}

@@ -191,6 +191,7 @@ func (l *loop) workReplica(now paxos.Time) {
 // startJobs lets each component start its background job.
 func (l *loop) startJobs() {
 	r := l.replica
+	l.supplier.Diverged = l.copies.MayBeWrong()
 	l.supplier.Work(l.peers.Connected)
 	l.writeRecording()
 	if l.storage.Work(); l.storage.Space.Changed() {
@@ -220,7 +221,8 @@ func (l *loop) setTimer(g *gathering) {
 	var commandsAt, readsAt paxos.Time
 	g.commands, commandsAt = l.proposals.Gathering()
 	g.reads, readsAt = l.reads.Gathering()
-	at := min(l.wakeAt, l.statusAt, commandsAt, readsAt, l.peers.DueAt())
+	at := min(l.wakeAt, l.statusAt, commandsAt, readsAt, l.peers.DueAt(),
+		l.storage.Summarizer.DueAt())
 	if l.replica.IsOpen() {
 		at = min(at, l.machine.DueAt())
 	}
@@ -420,7 +422,7 @@ func (l *loop) report() {
 	}
 	l.peers.Update(all)
 	l.roster.NoteAddresses(l.peers.Known)
-	l.copies.Tell(all)
+	l.copies.Tell(all, l.storage.Summarizer.Recorded)
 	if l.replica.IsOpen() {
 		l.shareCondition(all)
 		l.tellExcluded()

@@ -2,10 +2,12 @@ package engine
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/internal/rsm/salvage"
 	"github.com/synodlab/synod/native/wire"
 )
@@ -21,24 +23,38 @@ const maxFill = 1024
 // error failure. It returns that error if peers cannot help. It leaves the replica open, because
 // the caller needs it to look up the peers before calling Storage.Forget.
 func (l *loop) beginSalvage(failure error) (err error) {
-	// Give up if the same error recurs after data was fetched from peers. Retrying would loop
-	// forever.
-	if !errors.As(failure, new(*disk.CorruptError)) || failure.Error() == l.salvaged {
+	// Without an open replica, the identity or the promise is lost, which no peer can supply. Also
+	// give up if the same error recurs after data was fetched, because retrying would loop forever.
+	if !errors.As(failure, new(*disk.CorruptError)) || !l.replica.IsOpen() || l.alone() ||
+		failure.Error() == l.salvaged {
 		return failure
 	}
 	l.salvage, err = salvage.New(salvage.Node{Config: l.cfg, Turn: l.turn, Storage: l.storage,
 		Replica: l.replica, Queue: l.machine, Machine: l.state, Send: l.sendBulk,
-		Stopped: l.stopped, Done: l.endSalvage}, failure)
+		Stopped: l.stopped, Done: l.endSalvage})
 	if err != nil {
-		return err
+		return errors.Join(failure, err)
 	}
 	l.salvaged = failure.Error()
-	l.turn.Begin(l.cfg.Env.Now())
 	l.storage.Repair.BeginSalvage(failure)
 	l.founding.Begin(l.storage.Genesis)
 	l.founding.Recall()
 	l.roster.Configure(l.replica.Era().Members)
 	return nil
+}
+
+// alone reports whether nothing suggests that this node has a peer. The replay may have stopped
+// before the cluster grew, so the replica's configuration is not enough to tell.
+func (l *loop) alone() bool {
+	return len(l.cfg.Peers) == 1 && l.onlyVoter() && !l.storage.Survey.Reconfigured &&
+		!peer.KnowsOthers(l.cfg, l.storage.Log)
+}
+
+// onlyVoter reports whether no other node votes in any undecided slot.
+func (l *loop) onlyVoter() bool {
+	return !slices.ContainsFunc(l.replica.Governing(nil), func(g paxos.Governed) bool {
+		return g.Members.Voters().Without(l.cfg.Node) != 0
+	})
 }
 
 // endSalvage is called when the lost data has been fetched from peers. It replays the log again and

@@ -158,6 +158,13 @@ func CheckFounders(c *base.Config, log *disk.Log) error {
 	return nil
 }
 
+// KnowsOthers reports whether the address file names any node but this one.
+func KnowsOthers(c *base.Config, log *disk.Log) bool {
+	b, _ := log.ReadFile(AddressesFile) // an unreadable file names nobody
+	a, _ := parseAddresses(b)
+	return slices.ContainsFunc(a.Nodes, func(n nodeAddresses) bool { return n.Node != c.Node })
+}
+
 // logEndsPeriod is how often a node saves the last durable log record that each peer has reported.
 // These numbers change constantly, and every write of the file costs a sync.
 const logEndsPeriod = 10 * paxos.Time(time.Second)

@@ -65,13 +65,15 @@ func (k *Copies) Executed(s paxos.Slot, hash uint64) {
 }
 
 // Tell sends this node's state hash to its peers, and checks the hashes that they have sent for
-// slots that this node has now executed.
-func (k *Copies) Tell(all []wire.PeerStatus) {
+// slots that this node has now executed. It also tells them the last record that the summary of the
+// log describes. The node notices by itself if the log loses that record, so they refuse its disk
+// only if the summary has gone back too.
+func (k *Copies) Tell(all []wire.PeerStatus, recorded paxos.LSN) {
 	p := k.peers
 	if !p.Replica.IsOpen() {
 		return
 	}
-	h := frame.Holds{Process: k.process, Record: uint64(p.Replica.Durable()), Slot: k.last,
+	h := frame.Holds{Process: k.process, Record: uint64(recorded), Slot: k.last,
 		Hash: k.hashes[k.last%hashedSlots], Same: k.same, Other: k.other}
 	era := p.Replica.Era()
 	k.voters = era.Members.Voters() &^ era.Members.Witnesses() // witnesses have no state
@@ -193,6 +195,10 @@ func (k *Copies) Wrong() paxos.NodeSet {
 	}
 	return (k.same | k.other).With(k.cfg.Node) &^ most
 }
+
+// MayBeWrong reports whether this node's state differs from another's, and no majority is known to
+// share it.
+func (k *Copies) MayBeWrong() bool { return k.other != 0 && !k.majority().Has(k.cfg.Node) }
 
 // judge acts on the comparisons. If this node's state differs from the majority's, the node stops
 // serving clients and gives up leadership. If all voters have been compared and no majority agrees,

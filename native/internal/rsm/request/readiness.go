@@ -54,8 +54,8 @@ func (r *Readiness) Recall(isNew bool) error {
 		close(r.reached)
 		return nil
 	}
-	files.Found(storage.IncompleteFile, b)
-	return err
+	files.Found(storage.IncompleteFile, b) // only its presence matters, so it may be unreadable
+	return nil
 }
 
 // Check performs one internal linearizable read after each start. When that read completes, this

@@ -2,7 +2,6 @@ package salvage
 
 import (
 	"bytes"
-	"errors"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -21,8 +20,7 @@ const (
 	// maxQueuedBytes limits the size of the received frames that wait to be processed. Further
 	// frames are dropped, and are requested again later.
 	maxQueuedBytes = 2 * base.MaxInFlight
-	// maxAsked limits the number of slots in one request, and the number of entries that are
-	// executed in one batch.
+	// maxAsked limits the number of slots in one request.
 	maxAsked = 1 << 16
 )
 
@@ -60,7 +58,8 @@ type Salvage struct {
 	packets  []packet
 	peers    Peers
 	turn     *base.Turn // runs the jobs of the components below inside this job
-	survey   *survey
+	survey   *storage.Survey
+	target   paxos.Slot // the last slot that must be fetched
 	state    *state
 	fetcher  *snapshot.Fetcher
 	supplier *snapshot.Supplier
@@ -74,35 +73,21 @@ type packet struct {
 	frame frame.Frame
 }
 
-// New scans a damaged log and prepares its recovery. The argument failure is the *disk.CorruptError
-// with which the replay failed, and New returns it if recovery is impossible. New leaves the node's
+// New prepares the recovery of a node whose replay has stopped at a lost entry. It leaves the node's
 // replica open.
-func New(n Node, failure error) (*Salvage, error) {
+func New(n Node) (k *Salvage, err error) {
 	s, cfg := n.Storage, n.Config
-	v, err := newSurvey(cfg, s, failure)
-	if errors.Is(err, errPromiseLost) || err == nil && v.format == nil {
-		return nil, failure
-	}
-	if err == nil {
-		err = s.Identify(v.format)
-	}
-	if err != nil {
-		return nil, errors.Join(failure, err)
-	}
-	k := &Salvage{node: n, turn: base.NewTurn(cfg), survey: v,
+	k = &Salvage{node: n, turn: base.NewTurn(cfg), survey: s.Survey,
+		// The replay may also have stopped at a record that was damaged after the survey.
+		target:   max(s.Survey.LastMissing(), n.Replica.Prefix()+1),
 		supplier: snapshot.NewSupplier(s.Files, n.Send)}
 	core := cfg.Core(*s.Genesis, paxos.DiskID(s.Log.ID()), 0)
 	if k.state, err = newState(cfg, k.turn, core, n.Replica, n.Queue, n.Machine); err != nil {
-		return nil, errors.Join(failure, err)
-	}
-	era := n.Replica.Era()
-	alone := len(cfg.Peers) == 1 && era.Members.Voters().Without(cfg.Node) == 0
-	if alone && k.firstMissing() != 0 {
-		return nil, failure
+		return nil, err
 	}
 	k.exchange = exchange{tag: frame.TagOf(s.Genesis.ID()), life: n.Replica.Life(),
-		log: s.Log.NewReader(), fetched: map[paxos.Slot]paxos.Entry{},
-		arena: make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
+		fetched: map[paxos.Slot]paxos.Entry{},
+		arena:   make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
 	k.fetcher = snapshot.NewFetcher(s.Files, k.turn, n.Send, func(fetched *snapshot.State) error {
 		k.arrived = append(k.arrived, fetched)
 		return nil
@@ -155,60 +140,34 @@ func (k *Salvage) work() error {
 	if err := k.executeKnown(); err != nil {
 		return err
 	}
-	if k.state.prefix() < k.survey.target() {
+	if k.state.prefix() < k.target {
 		k.ask()
-		return nil
-	}
-	if k.lingers() {
 		return nil
 	}
 	return k.finish()
 }
 
-// lingers reports whether a completed recovery should wait before it finishes, because a peer has
-// asked for entries. That peer may have a damaged log too, and may need entries that this node has
-// only just recovered. Finishing would replace them with a snapshot, from which the peer cannot
-// work out what its own lost records held. The wait is long enough for each peer to ask this node
-// several times.
-func (k *Salvage) lingers() bool {
-	if k.lingerUntil == 0 && k.wasAsked {
-		k.lingerUntil = k.turn.Now + paxos.Time(k.peers.Up.Len())*paxos.Time(k.node.Config.Election)
-	}
-	return k.turn.Now < k.lingerUntil
-}
-
 // executeKnown executes the entries that follow the machine's state, as far as they are known.
 func (k *Salvage) executeKnown() error {
-	end := min(k.survey.target(), k.state.prefix()+maxAsked)
-	for s := k.state.prefix() + 1; s <= end; s++ {
-		e, known := k.entry(s)
+	for s := k.state.prefix() + 1; s <= k.target && !base.Closed(k.node.Stopped); s++ {
+		e, known := k.entry(s, 0)
 		if !known {
 			break
 		}
 		if err := k.state.execute(e); err != nil {
 			return err
 		}
-		// Keep the entries that were in the lost records, because a peer with a damaged log may
-		// need them too. Do so only if their total size is known, in which case it is small.
-		if v := k.survey; !v.countable || s <= v.floor || v.slots.Of(s) != 0 {
-			delete(k.fetched, s)
-		}
+		delete(k.fetched, s)
 	}
 	return nil
 }
 
-// finish records which gaps in the log a replay may skip, and then writes the snapshot. The order
-// matters. If a crash left only the snapshot, the next start would have to prove again what the
-// gaps contained, and the entries needed for that might no longer be available.
+// finish writes the snapshot that replaces the lost entries.
 func (k *Salvage) finish() error {
-	s := k.node.Storage
 	if k.turn.Now < k.retryAt {
 		return nil
 	}
-	err := s.NoteSalvaged(k.survey.gaps, k.state.prefix())
-	if err == nil {
-		err = k.state.write(s.Files, k.node.Stopped)
-	}
+	err := k.state.write(k.node.Storage.Files, k.node.Stopped)
 	if k.finished = err == nil; !disk.Full(err) {
 		return err
 	}

@@ -40,8 +40,8 @@ func (s *state) prefix() paxos.Slot { return s.replica.Prefix() }
 // execute executes the entry of the next slot.
 func (s *state) execute(e paxos.Entry) error {
 	next := s.prefix() + 1
-	return s.replay(&paxos.Record{Kind: paxos.Chosen, LSN: s.replica.Written() + 1,
-		Span: paxos.Span{Lo: next, Hi: next + 1}, Entries: []paxos.Entry{e}})
+	return s.queue.Replay(&paxos.Record{Kind: paxos.Chosen, Span: paxos.Span{Lo: next, Hi: next + 1},
+		Entries: []paxos.Entry{e}})
 }
 
 // adopt replaces the machine's state with a peer's snapshot.
@@ -50,17 +50,7 @@ func (s *state) adopt(fetched *snapshot.State) error {
 		return nil
 	}
 	s.queue.Adopt(fetched)
-	return s.replay(&fetched.Record)
-}
-
-func (s *state) replay(rec *paxos.Record) error {
-	if err := s.replica.Replay(rec); err != nil {
-		return err
-	}
-	for more := true; more; {
-		_, more = s.queue.Drain()
-	}
-	return s.queue.Flush()
+	return s.queue.Replay(&fetched.Record)
 }
 
 // write makes the state durable, unless the newest snapshot already holds it.

@@ -154,11 +154,9 @@ func (f *Files) Damage() error { return f.damage }
 // Skipped returns the slots of the snapshots that Recover skipped, newest first.
 func (f *Files) Skipped() []paxos.Slot { return f.skipped }
 
-// Recover reads the newest intact snapshot whose slot is in the range [least, most]. The log may
-// have been truncated up to slot least, so an older snapshot would be useless. Recover skips
-// damaged snapshots if an older one is sufficient, and otherwise returns an error that describes
-// the damage. It returns nil if there is no snapshot and none is needed.
-func (f *Files) Recover(least, most paxos.Slot) (*State, error) {
+// Recover reads the newest intact snapshot whose slot is not greater than the argument most. It
+// skips damaged snapshots, and returns nil if none is left.
+func (f *Files) Recover(most paxos.Slot) (*State, error) {
 	f.skipped, f.damage = nil, nil
 	f.inventory.Store(new(Inventory))
 	all, err := f.files.List()
@@ -166,9 +164,6 @@ func (f *Files) Recover(least, most paxos.Slot) (*State, error) {
 		return nil, err
 	}
 	for _, number := range all {
-		if paxos.Slot(number) < least {
-			break
-		}
 		if paxos.Slot(number) > most {
 			f.skipped = append(f.skipped, paxos.Slot(number))
 			continue
@@ -189,24 +184,29 @@ func (f *Files) Recover(least, most paxos.Slot) (*State, error) {
 		f.inventory.Store(&Inventory{Newest: s.Slot(), Size: size, All: size})
 		return s, nil
 	}
-	switch {
-	case least == 0:
-		return nil, nil // the log has everything
-	case f.damage != nil:
-		return nil, f.damage
-	}
-	return nil, &disk.CorruptError{File: disk.SnapshotName(uint64(least)), What: "missing: the " +
-		"log no longer holds the slots up to this one, so this snapshot or a later one is needed"}
+	return nil, nil
 }
 
-// logDamage logs that a snapshot is damaged. It gives no advice, because it is not known yet
-// whether the node can do without the snapshot.
 func (f *Files) logDamage(err error) {
-	why := err.Error()
+	f.cfg.Logger.Error("a snapshot is damaged", "dir", f.cfg.Dir, "err", Finding(err))
+}
+
+// Finding describes damage without the advice to replace the disk, for a node that may be able to
+// repair it.
+func Finding(err error) string {
 	if damage := (*disk.CorruptError)(nil); errors.As(err, &damage) {
-		why = damage.Finding()
+		return damage.Finding()
 	}
-	f.cfg.Logger.Error("a snapshot is damaged", "dir", f.cfg.Dir, "err", why)
+	return err.Error()
+}
+
+// MissingAsDamage returns a *disk.CorruptError if err says that the snapshot of a slot is missing,
+// and otherwise err. Use it for a snapshot that must exist.
+func MissingAsDamage(slot paxos.Slot, err error) error {
+	if disk.Missing(err) {
+		return &disk.CorruptError{File: disk.SnapshotName(uint64(slot)), What: "the file is missing"}
+	}
+	return err
 }
 
 // Load reads one snapshot to its end.

@@ -18,16 +18,16 @@ type Supplier struct {
 // NewSupplier returns a supplier of these files.
 func NewSupplier(files *Files, send Send) *Supplier { return &Supplier{files: files, send: send} }
 
-// Piece sends a peer the piece of a snapshot that begins at offset. If that snapshot has been
-// removed, it offers the newest one instead. It returns an error if the file cannot be read.
+// Piece sends a peer the piece of a snapshot that begins at offset, after checking it. If that
+// snapshot has been removed, it offers the newest one instead. It returns an error if the file is
+// damaged or cannot be read.
 func (s *Supplier) Piece(to paxos.NodeID, t frame.Tag, slot paxos.Slot, offset int64) error {
 	if s.buf == nil {
 		s.buf = make([]byte, pieceBytes)
 	}
 	n, size, err := s.files.files.Piece(uint64(slot), offset, s.buf)
 	if disk.Missing(err) {
-		s.Offer(to, t, 0, 1)
-		return nil
+		return s.Offer(to, t, 0, 1)
 	}
 	if err != nil || n == 0 {
 		return err // n is 0 past the end of the file
@@ -39,20 +39,25 @@ func (s *Supplier) Piece(to paxos.NodeID, t frame.Tag, slot paxos.Slot, offset i
 
 // Offer offers a snapshot to a peer. The argument lacks is a slot that the peer is missing, and
 // begun is the slot of the snapshot that the peer is already fetching. Offer prefers that snapshot
-// if it still exists and includes the missing slot, and otherwise offers the newest one.
-func (s *Supplier) Offer(to paxos.NodeID, t frame.Tag, begun, lacks paxos.Slot) {
+// if it still exists and includes the missing slot, and otherwise offers the newest one. It returns
+// an error if the file is damaged or cannot be read.
+func (s *Supplier) Offer(to paxos.NodeID, t frame.Tag, begun, lacks paxos.Slot) error {
 	slot := begun
 	if begun < lacks || s.files.files.Size(uint64(begun)) == 0 {
 		slot = s.files.Inventory().Newest
 	}
 	if slot == 0 {
-		return
+		return nil
 	}
 	var b [1]byte
 	_, size, err := s.files.files.Piece(uint64(slot), 0, b[:])
+	if disk.Missing(err) && slot != s.files.Inventory().Newest {
+		return nil // a newer snapshot has just replaced it; the peer will ask again
+	}
 	if err != nil {
-		return // a newer snapshot has just replaced it; the peer will ask again
+		return MissingAsDamage(slot, err)
 	}
 	s.frame = frame.AppendSnapshotPiece(s.frame[:0], t, slot, size, 0, nil)
 	s.send(to, s.frame)
+	return nil
 }

@@ -58,9 +58,27 @@ func ParseHeader(b []byte, magic string) (h Header, err error) {
 		Name: string(b[headerFixed:n]), Format: b[n:]}, nil
 }
 
+// HeaderOf returns the header of a log's oldest segment. If that is damaged, it returns another one
+// that identifies the same node.
+func HeaderOf(log *disk.Log, magic string) (Header, error) {
+	for _, s := range log.Segments() {
+		if s.Head != nil {
+			return ParseHeader(s.Head, magic)
+		}
+	}
+	summary, _ := log.Summaries()
+	if _, header := parseFacts(summary); header != nil {
+		return ParseHeader(header, magic)
+	}
+	return Header{}, log.Skipped()
+}
+
 // checkHeader checks that a data directory belongs to the configuration.
-func checkHeader(c *base.Config, b []byte) error {
-	h, err := ParseHeader(b, c.Dialect.Magic)
+func checkHeader(c *base.Config, log *disk.Log) error {
+	h, err := HeaderOf(log, c.Dialect.Magic)
+	if errors.As(err, new(*disk.CorruptError)) {
+		return c.WithDir(err)
+	}
 	if err != nil {
 		return mismatch(c, "%v", err)
 	}
@@ -69,6 +87,30 @@ func checkHeader(c *base.Config, b []byte) error {
 			h.Node, h.Name, c.Node, c.Cluster)
 	}
 	return nil
+}
+
+// identity is a decoded Format record.
+type identity struct {
+	record  paxos.Record
+	life    paxos.Life
+	disk    paxos.DiskID
+	genesis paxos.Genesis
+}
+
+// parseIdentity decodes a Format record. The result refers to b.
+func parseIdentity(b []byte) (id identity, err error) {
+	// The record's data holds the node number, the disk's incarnation number and the disk ID,
+	// followed by the cluster's initial configuration.
+	const before = 1 + 2 + 16
+	rec := &id.record
+	if _, err := paxos.DecodeRecord(b, rec, make([]paxos.Entry, 1)); err != nil ||
+		rec.Kind != paxos.Format || len(rec.Entries) != 1 || len(rec.Entries[0].Data) < before {
+		return identity{}, errors.New("its log does not begin with a genesis")
+	}
+	data := rec.Entries[0].Data
+	id.life, id.disk = paxos.Life(binary.LittleEndian.Uint16(data[1:])), paxos.DiskID(data[3:before])
+	_, err = paxos.DecodeGenesis(data[before:], &id.genesis)
+	return id, err
 }
 
 func mismatch(c *base.Config, format string, args ...any) error {

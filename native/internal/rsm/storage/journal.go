@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -27,10 +28,11 @@ type Journal struct {
 	// OnSync, if it is not nil, is called with the duration of each sync, outside the event loop.
 	OnSync func(time.Duration)
 
-	cfg     *base.Config
-	turn    *base.Turn
-	replica *recording.Replica
-	log     *disk.Log
+	cfg        *base.Config
+	turn       *base.Turn
+	replica    *recording.Replica
+	log        *disk.Log
+	summarizer *Summarizer
 
 	filling       records
 	slots         Slots
@@ -51,6 +53,8 @@ type Journal struct {
 	rollDue bool   // a new segment is needed, so that a damaged one can be removed
 	first   uint64 // the oldest record that is kept
 	rolled  rolled
+	// damaged is true while the directory must be marked as damaged, and marked while it is.
+	damaged, marked bool
 
 	job base.Job
 	// The remaining fields belong to the background job while it runs.
@@ -59,6 +63,8 @@ type Journal struct {
 	top       paxos.Slot // the highest slot in the log
 	releasing paxos.Slot // the slot to truncate the log up to, or 0
 	rolling   bool
+	marking   bool // the value that the mark must have
+	trailer   disk.Summary
 	result    journalResult
 }
 
@@ -70,10 +76,11 @@ type rolled struct {
 }
 
 type journalResult struct {
-	durable, first  uint64
-	rolled          rolled
-	status          disk.Status
-	err, releaseErr error
+	durable, first           uint64
+	rolled                   rolled
+	floor                    paxos.Slot // the highest slot in the segments that were removed
+	status                   disk.Status
+	err, releaseErr, markErr error
 }
 
 // records is a series of encoded records.
@@ -98,7 +105,7 @@ func (r *records) left() int {
 }
 
 func newJournal(cfg *base.Config, turn *base.Turn, r *recording.Replica) *Journal {
-	j := &Journal{cfg: cfg, turn: turn, replica: r}
+	j := &Journal{cfg: cfg, turn: turn, replica: r, summarizer: new(Summarizer)}
 	j.job = base.Job{Kind: base.DiskJob, Work: j.work, Done: j.done}
 	return j
 }
@@ -108,18 +115,24 @@ func (j *Journal) open() error {
 	c := j.cfg
 	l, err := disk.Open(c.Dir, disk.Options{
 		Header: func(dst []byte) []byte { return appendHeader(dst, c, j.top, j.format) },
-		Logger: c.Logger, Buffered: c.Buffered, SkipDamagedHeads: true,
+		Logger: c.Logger, Buffered: c.Buffered, KeepSummary: true,
 		FS: c.Files, Rand: base.RandomReader{Env: c.Env},
 		SegmentBytes: c.SegmentBytes, BatchBytes: int(min(disk.DefaultBatchBytes, c.SegmentBytes)),
 	})
 	if err != nil {
 		return c.WithDir(err)
 	}
-	if err := checkHeader(c, l.Header()); err != nil {
+	if err := checkHeader(c, l); err != nil {
 		return errors.Join(err, l.Close())
 	}
 	j.log, j.status = l, l.Status()
 	return nil
+}
+
+// resume positions the journal at the end of a log that has been surveyed.
+func (j *Journal) resume(v *Survey) {
+	j.slots, j.status, j.sinceSnapshot = v.slots, j.log.Status(), 0
+	j.slots.top, j.top = v.known.top, v.known.top
 }
 
 // Add queues a record for the next write to the log.
@@ -127,6 +140,7 @@ func (j *Journal) Add(rec *paxos.Record) {
 	f, lo := &j.filling, len(j.filling.data)
 	f.data = paxos.AppendRecord(f.data, rec)
 	j.slots.Note(rec)
+	j.summarizer.add(rec, f.data[lo:])
 	f.list = append(f.list, pendingRecord{lo, len(f.data), rec.LSN, j.slots.top})
 	size := len(f.data) - lo
 	j.unwritten += size
@@ -176,7 +190,10 @@ func (j *Journal) Work() {
 	// A new segment's header comes from the replica, so none can be started before bootstrap.
 	j.rolling = j.rollDue && !j.full && now >= j.retryAt && j.replica.IsOpen()
 	writes := j.rolling || j.unwritten > 0 && !j.full || j.full && now >= j.retryAt
-	if !writes && j.releasing == 0 {
+	if j.marking = j.marked; now >= j.retryAt {
+		j.marking = j.damaged
+	}
+	if !writes && j.releasing == 0 && j.marking == j.marked {
 		return
 	}
 	// Records that found no space are written before any later ones.
@@ -191,9 +208,12 @@ func (j *Journal) Work() {
 	// record that is not durable yet, which is safe. A promise that is stored too early only makes
 	// the node reject more, and an incarnation number comes from a configuration that is already
 	// chosen.
-	var rec paxos.Record
-	j.replica.Header(&rec)
-	j.format = paxos.AppendRecord(j.format[:0], &rec)
+	if j.replica.IsOpen() {
+		var rec paxos.Record
+		j.replica.Header(&rec)
+		j.format = paxos.AppendRecord(j.format[:0], &rec)
+	}
+	j.trailer = j.summarizer.trailer(j.trailer.Data)
 	j.startedAt = now
 	j.turn.Start(&j.job)
 }
@@ -203,23 +223,27 @@ func (j *Journal) Work() {
 func (j *Journal) work() {
 	r := journalResult{}
 	if j.releasing != 0 {
-		r.releaseErr = j.release(j.releasing)
+		r.floor, r.releaseErr = j.release(j.releasing)
 	}
-	appendErr := j.append()
+	if j.marking != j.marked {
+		r.markErr = j.log.MarkDamaged(j.marking)
+	}
+	var appendErr error
+	if j.rolling {
+		// Ignore a full disk here. It only delays the repair, and an append will report it.
+		if first, err := j.log.Roll(); !errors.Is(err, disk.ErrNoRoom) {
+			// Nothing is removed without a snapshot, which needs at least one chosen slot.
+			r.rolled, appendErr = rolled{first, max(j.top, 1)}, err
+		}
+	}
+	j.log.SetTrailer(j.trailer)
+	appendErr = cmp.Or(appendErr, j.append())
 	begin := j.cfg.Env.Now()
 	r.durable, r.err = j.log.Sync()
 	if j.OnSync != nil {
 		j.OnSync(j.cfg.Env.Now().Sub(begin))
 	}
-	if r.err == nil {
-		r.err = appendErr
-	}
-	if j.rolling && r.err == nil {
-		// Ignore a full disk here. It only delays the repair, and the next append will report it.
-		if first, err := j.log.Roll(); !errors.Is(err, disk.ErrNoRoom) {
-			r.rolled, r.err = rolled{first, j.top}, err
-		}
-	}
+	r.err = cmp.Or(r.err, appendErr)
 	r.status, r.first = j.log.Status(), j.log.First()
 	j.result = r
 }
@@ -244,20 +268,16 @@ func (j *Journal) append() error {
 
 // release removes the segments that contain no slot above the given one. The header of the first
 // remaining segment preserves the replica's state, and was made durable before that segment's first
-// record (B-05).
-func (j *Journal) release(to paxos.Slot) error {
+// record (B-05). release returns the highest slot in the removed segments.
+func (j *Journal) release(to paxos.Slot) (paxos.Slot, error) {
 	segments := j.log.Segments()
-	// Search from the newest segment, to remove as many as possible.
+	// Search from the newest segment, to remove as many as possible. Skip damaged headers.
 	for i := len(segments) - 1; i > 0; i-- {
-		h, err := ParseHeader(segments[i].Head, j.cfg.Dialect.Magic)
-		if err != nil {
-			return err
-		}
-		if h.Top <= to {
-			return j.log.Release(segments[i].First)
+		if h, err := ParseHeader(segments[i].Head, j.cfg.Dialect.Magic); err == nil && h.Top <= to {
+			return h.Top, j.log.Release(segments[i].First)
 		}
 	}
-	return nil
+	return 0, nil
 }
 
 // done handles the result of a background write. A write that found the disk full is retried. Any
@@ -266,6 +286,15 @@ func (j *Journal) done() error {
 	r, now := &j.result, j.turn.Now
 	j.Durable, j.status = max(j.Durable, paxos.LSN(r.durable)), r.status
 	j.unwritten, j.first = j.writing.left()+j.filling.left(), r.first
+	j.summarizer.noteDurable(j.Durable)
+	switch {
+	case r.markErr == nil:
+		j.marked = j.marking
+	case errors.Is(r.markErr, disk.ErrNoRoom):
+		j.retryAt = now + retryEvery
+	default:
+		return r.markErr
+	}
 	if j.releasing != 0 {
 		j.releaseFailed = errors.Is(r.releaseErr, disk.ErrNoRoom)
 		switch {
@@ -276,6 +305,7 @@ func (j *Journal) done() error {
 		default:
 			j.released = j.releasing
 			j.slots.release(j.released)
+			j.summarizer.facts.raiseFloor(r.floor)
 		}
 	}
 	if r.rolled.first != 0 {

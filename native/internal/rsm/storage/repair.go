@@ -1,28 +1,38 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
 // repairText is the health message of a running node that has found damage.
 const repairText = "a file is damaged, and is being replaced from memory: do not restart this " +
 	"node until that is done"
 
+// lostVotesText is the health message of a node that has started without some of its votes.
+const lostVotesText = "a file is damaged, and this node has lost recent votes, which its peers " +
+	"will make up for. If this persists although all nodes are up, no node has those votes: stop " +
+	"the cluster, and run `synod restore --survivor` on the directory with the most data"
+
 // salvageText is the health message of a node that has found damage at startup.
 const salvageText = "a file is damaged, and this node does not vote until it has fetched the " +
 	"lost data from its peers. If this persists although a majority of the other nodes is up, " +
-	"move the directory away, start the node with an empty one, and run `synod member replace`"
+	"move the directory away, start the node with an empty one, and run `synod member replace`. " +
+	"If no peer has the data, stop the cluster and run `synod restore --survivor`"
 
 // Repair rewrites the files of a running node after one of them is found damaged. Nothing has to be
 // fetched, because memory holds everything that the files do: the state, the promise and the
-// undecided votes.
+// undecided votes. The exception is a vote that was already lost at startup, which stops mattering
+// once its slot is chosen.
 //
 // Repair writes a new snapshot and begins a new log segment, whose header repeats the promise. Once
-// a verified snapshot covers all slots in the old segments, every older file is removed.
+// a verified snapshot covers all slots in the old segments, every older file is removed, or set
+// aside if it is damaged. Until then the directory is marked, so that earlier releases refuse it.
 type Repair struct {
 	// Found counts how often damage was found, and Active is true during a repair. Any goroutine
 	// may read both.
@@ -31,22 +41,49 @@ type Repair struct {
 
 	s         *Storage
 	salvaging bool       // lost data is still being fetched from peers
+	lostTo    paxos.Slot // votes up to this slot were found to be lost at startup
 	written   bool       // the new snapshot has been started
+	saved     bool       // that snapshot has been written, or has failed
 	nextAt    paxos.Time // the next step waits until then
 }
 
-// Begin begins a repair, unless one is in progress.
-func (k *Repair) Begin(damage error) {
-	if !k.Active.Load() {
-		k.report(repairText, damage)
+// AfterReplay marks the directory according to the result of Replay, and begins the repair of any
+// damage that Replay was able to work around. It blocks until the mark is written.
+func (k *Repair) AfterReplay(failure error) error {
+	s, j := k.s, k.s.Journal
+	if failure != nil && !errors.As(failure, new(*disk.CorruptError)) {
+		return nil
+	}
+	damage := cmp.Or(failure, s.Damage())
+	j.damaged = damage != nil || k.Active.Load()
+	// If the disk is too full for the mark, the journal tries again.
+	err := s.Log.MarkDamaged(j.damaged)
+	if j.marked = j.damaged == (err == nil); err != nil && !errors.Is(err, disk.ErrNoRoom) {
+		return err
+	}
+	if failure == nil {
+		k.lostTo = 0
+		if s.LostVotes != nil {
+			k.lostTo = j.top
+		}
+		k.beginIfDamage(damage)
+	}
+	return nil
+}
+
+// beginIfDamage begins a repair if err reports damage, unless one is in progress. Other errors, such
+// as a lack of file descriptors, say nothing about the files.
+func (k *Repair) beginIfDamage(err error) {
+	if err != nil && !k.Active.Load() && errors.As(err, new(*disk.CorruptError)) {
+		k.report(err)
 		k.EndSalvage()
 	}
 }
 
 // BeginSalvage notes that the node must fetch data from its peers before the repair can begin.
 func (k *Repair) BeginSalvage(damage error) {
-	k.report(salvageText, damage)
 	k.salvaging = true
+	k.report(damage)
 }
 
 // Salvaging reports whether the node is fetching lost data from its peers.
@@ -55,17 +92,15 @@ func (k *Repair) Salvaging() bool { return k.salvaging }
 // EndSalvage is called when no more data has to be fetched from peers. It begins to replace the
 // damaged files.
 func (k *Repair) EndSalvage() {
-	k.salvaging, k.written, k.nextAt, k.s.Journal.rollDue = false, false, 0, true
+	k.salvaging, k.written, k.saved, k.nextAt = false, false, false, 0
+	k.s.Journal.rollDue = true
 }
 
-func (k *Repair) report(text string, damage error) {
-	why := damage.Error()
-	if known := (*disk.CorruptError)(nil); errors.As(damage, &known) {
-		why = known.Finding()
-	}
-	k.s.cfg.Logger.Error(text, "dir", k.s.cfg.Dir, "err", why)
+func (k *Repair) report(damage error) {
 	k.Found.Add(1)
 	k.Active.Store(true)
+	k.s.Journal.damaged = true
+	k.s.cfg.Logger.Error(k.Trouble(), "dir", k.s.cfg.Dir, "err", snapshot.Finding(damage))
 }
 
 // Trouble returns the health message for a repair in progress, or "".
@@ -73,6 +108,8 @@ func (k *Repair) Trouble() string {
 	switch {
 	case k.salvaging:
 		return salvageText
+	case k.Active.Load() && k.s.queue.Applied < k.lostTo:
+		return lostVotesText
 	case k.Active.Load():
 		return repairText
 	}
@@ -93,9 +130,15 @@ func (k *Repair) Awaits() paxos.Slot {
 
 func (k *Repair) work() {
 	s, j, snapshots := k.s, k.s.Journal, k.s.Snapshots
+	k.saved = k.saved || k.written && !snapshots.writing
 	switch {
-	case !k.Active.Load() || snapshots.writing || len(snapshots.rewrites) > 0:
-	case !j.replica.IsOpen(): // a node that has not joined a cluster has no state to write yet
+	case !k.Active.Load():
+	case !j.damaged: // the files have been replaced, and only the mark is left
+		if !j.marked {
+			k.Active.Store(false)
+			s.cfg.Logger.Warn("the damaged file has been replaced", "dir", s.cfg.Dir)
+		}
+	case snapshots.writing || len(snapshots.rewrites) > 0:
 	case s.turn.Now < max(k.nextAt, snapshots.pause):
 	case !k.written || snapshots.wasFull:
 		// Write a snapshot even if one exists for the same slot, because that file may be the
@@ -104,9 +147,7 @@ func (k *Repair) work() {
 		k.written, k.nextAt = true, s.turn.Now+retryEvery/10
 	case j.rollDue:
 	case j.first >= j.rolled.first && s.Files.Inventory().Alone():
-		k.Active.Store(false)
-		s.SideFiles.Keep(SalvagedFile, nil)
-		s.cfg.Logger.Warn("the damaged file has been replaced", "dir", s.cfg.Dir)
+		j.damaged = false
 	case s.queue.Applied >= j.rolled.top: // until then the old segments hold undecided votes
 		k.nextAt = s.turn.Now + retryEvery
 		snapshots.Rewrite(func(err error) {

@@ -3,12 +3,12 @@ package storage
 import (
 	"errors"
 	"io"
-	"syscall"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
 // The scrubber reads scrubBytes at a time, and then pauses for scrubStep. The event loop runs at
@@ -18,8 +18,8 @@ const (
 	scrubStep  = base.StatusPeriod
 )
 
-// scrubber continuously rereads all files. It aims to find damage while the node still has all of
-// the data in memory, and before a peer needs the file.
+// scrubber continuously rereads all files from the device, as a restart would. It aims to find damage
+// while the node still has all of the data in memory, and before a peer needs the file.
 type scrubber struct {
 	s   *Storage
 	at  paxos.Time // of the next step
@@ -41,7 +41,11 @@ func newScrubber(s *Storage) *scrubber {
 }
 
 func (k *scrubber) work() {
-	if !k.job.Running() && k.s.turn.Now >= k.at && !k.s.Repair.Active.Load() {
+	switch {
+	case k.job.Running():
+	case k.s.Repair.Active.Load():
+		k.endPass() // the repair replaces the files of this pass
+	case k.s.turn.Now >= k.at:
 		k.s.turn.Start(&k.job)
 	}
 }
@@ -88,7 +92,7 @@ func (k *scrubber) readSnapshot(most int) (n int, err error) {
 	if err == io.EOF || !k.s.Files.Inventory().Has(slot) {
 		return n, nil
 	}
-	return n, err
+	return n, snapshot.MissingAsDamage(slot, err)
 }
 
 func (k *scrubber) readRecord() (n int, err error) {
@@ -112,11 +116,7 @@ func (k *scrubber) endPass() {
 }
 
 func (k *scrubber) done() error {
-	// Running out of file descriptors, for example, says nothing about the files.
-	if errors.As(k.damage, new(*disk.CorruptError)) || disk.Missing(k.damage) ||
-		errors.Is(k.damage, syscall.EIO) {
-		k.s.Repair.Begin(k.damage)
-	}
+	k.s.Repair.beginIfDamage(k.damage)
 	if k.at, k.damage = k.s.turn.Now+scrubStep, nil; k.log == nil {
 		k.at = k.s.turn.Now + paxos.Time(k.s.cfg.ScrubPause)
 	}

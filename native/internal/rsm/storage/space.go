@@ -167,6 +167,10 @@ func (k *Space) work() {
 // measure runs in the background, and measures the free space.
 func (k *Space) measure() {
 	log, files := k.s.Log, k.s.Files
+	if k.tight.Load() {
+		// Damaged files are kept only as a precaution, after they have been replaced.
+		_ = log.RemoveDamaged() // a file that remains still counts as used space
+	}
 	m := measurement{begun: files.Written(), hasSpare: log.HasSpare()}
 	free, known := log.Free()
 	// The measurement is inconsistent if the snapshot file grew while it was taken.

@@ -37,12 +37,12 @@ type Stopped struct {
 // OpenStopped opens a data directory for replay into m, which must be in its initial state. Only
 // Dir, Files, Logger and Dialect have to be set in c; the rest is read from the directory.
 func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
-	log, err := disk.Open(c.Dir, disk.Options{FS: c.Files, SkipDamagedHeads: true,
+	log, err := disk.Open(c.Dir, disk.Options{FS: c.Files, KeepSummary: true,
 		Header: func(b []byte) []byte { return b }})
 	if err != nil {
 		return nil, c.WithDir(err)
 	}
-	h, err := ParseHeader(log.Header(), c.Dialect.Magic)
+	h, err := HeaderOf(log, c.Dialect.Magic)
 	if err = errors.Join(err, log.Close()); err != nil {
 		return nil, c.WithDir(err)
 	}

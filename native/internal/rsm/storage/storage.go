@@ -2,6 +2,20 @@
 // small metadata files, and the free space that they need. It also sends old entries to peers that
 // are catching up.
 //
+// # Damage
+//
+// The node records facts about its log away from the log itself (facts.go), so it never has to
+// guess what a gap held. At startup, a [Survey] compares them with the readable records, and finds
+// the slots whose entries are lost. There are three cases:
+//
+//   - A snapshot covers the slot, and nothing is needed.
+//   - The slot is chosen. Package salvage fetches its entry from a peer before the node starts.
+//   - The slot is undecided. The node starts, and its replica leaves the slot out of its promises.
+//
+// In each case, and if a running node finds damage, [Repair] then replaces the files from memory.
+//
+// # Concurrency
+//
 // Only the event loop may use this package's types. Each component makes its system calls in a job
 // of its own, so a slow or stalled disk delays only the requests that need it. Open, Replay and
 // Close block on the disk, and are called while the loop is not running.
@@ -21,13 +35,18 @@ import (
 
 // Storage is an open data directory.
 type Storage struct {
-	Log       *disk.Log
-	Files     *snapshot.Files
-	Journal   *Journal
-	Snapshots *Snapshots
-	Space     *Space
-	SideFiles *SideFiles
-	Repair    *Repair
+	Log        *disk.Log
+	Files      *snapshot.Files
+	Journal    *Journal
+	Snapshots  *Snapshots
+	Space      *Space
+	SideFiles  *SideFiles
+	Repair     *Repair
+	Summarizer *Summarizer
+	// Survey is the result of the last Replay's reading of the log, until BeginWriting is called.
+	Survey *Survey
+	// LostVotes is the damage that has cost votes in undecided slots, if Replay found any.
+	LostVotes error
 	// Genesis is the cluster's initial configuration. It is nil until the replica is open.
 	Genesis *paxos.Genesis
 	// Upgraded is true if the previous process in this directory may have been an earlier release.
@@ -38,7 +57,7 @@ type Storage struct {
 	replica  *recording.Replica
 	queue    *apply.Queue
 	scrubber *scrubber
-	arena    []paxos.Entry // a reusable buffer for the entries of decoded records
+	shutdown *shutdown // nil until BeforeStop is called
 }
 
 // Open opens the data directory and checks that it belongs to this node. Closing stopped aborts any
@@ -50,8 +69,8 @@ func Open(cfg *base.Config, turn *base.Turn, r *recording.Replica, q *apply.Queu
 		return nil, err
 	}
 	s := &Storage{Log: j.log, Journal: j, Files: snapshot.NewFiles(cfg, j.log.Snapshots()),
-		SideFiles: newSideFiles(cfg, turn, j.log), cfg: cfg, turn: turn, replica: r, queue: q,
-		arena: make([]paxos.Entry, 1)}
+		SideFiles: newSideFiles(cfg, turn, j.log), cfg: cfg, turn: turn, replica: r, queue: q}
+	s.Summarizer = j.summarizer.attach(s)
 	s.Space = newSpace(s)
 	s.Snapshots = newSnapshots(s, stopped)
 	s.Repair, s.scrubber = &Repair{s: s}, newScrubber(s)
@@ -64,7 +83,7 @@ func (s *Storage) OpenReplica(g *paxos.Genesis) error {
 	if err := s.replica.Open(c); err != nil {
 		return fmt.Errorf("node: opening the replica: %w", err)
 	}
-	s.Genesis, s.arena = g, make([]paxos.Entry, max(g.Limits.BatchEntries, 1))
+	s.Genesis = g
 	return nil
 }
 
@@ -77,12 +96,17 @@ func (s *Storage) Work() {
 		s.Snapshots.work()
 		s.scrubber.work()
 	}
+	if s.shutdown != nil {
+		s.shutdown.work(s)
+	}
 	s.Journal.Work()
+	s.Summarizer.work()
 	s.SideFiles.Work()
 }
 
 // Close closes the directory. No background job may be running.
 func (s *Storage) Close() error {
 	s.scrubber.endPass()
+	s.Summarizer.close()
 	return errors.Join(s.replica.Close(), s.Log.Close())
 }

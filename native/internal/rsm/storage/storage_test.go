@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/memfs"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/recording"
@@ -63,7 +64,10 @@ func TestADirectoryOfAnotherVersionOrMachineSaysSo(t *testing.T) {
 		"synodnd3\x01": "a newer version wrote it; start that version, or a later one",
 		"synodsm1\x01": ErrOtherMachine.Error(),
 	} {
-		err := checkHeader(&c, []byte(header))
+		log, err := disk.Open(c.Dir, disk.Options{FS: memfs.New(1 << 20).Mount(),
+			SegmentBytes: 16 << 10, Header: func(b []byte) []byte { return append(b, header...) }})
+		require.NoError(t, err)
+		err = checkHeader(&c, log)
 		require.ErrorAs(t, err, new(*base.MismatchError))
 		require.ErrorContains(t, err, says)
 	}

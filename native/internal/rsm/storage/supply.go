@@ -36,6 +36,10 @@ type Link struct {
 // Supplier serves peers that need chosen entries that are no longer in memory. It reads the entries
 // from the log, or offers a snapshot if the log no longer has them.
 type Supplier struct {
+	// Diverged must be true while this node's state may be wrong. The node then supplies no
+	// snapshots, which would spread that state.
+	Diverged bool
+
 	s        *Storage
 	supplied func(*paxos.Supply, []paxos.Entry)
 	streams  [paxos.MaxNodes]stream
@@ -44,6 +48,7 @@ type Supplier struct {
 	job base.Job
 	// The remaining fields belong to the background job while it runs.
 	requests  []supplyRequest
+	diverged  bool
 	log       *disk.Reader
 	snapshots *snapshot.Supplier
 	failure   string       // the error that was logged last
@@ -63,7 +68,7 @@ type supplyRequest struct {
 	offset int64      // offset of the piece in the snapshot's file
 
 	entries []paxos.Entry // the result
-	damage  error
+	damage  error         // why the entries or the snapshot could not be read
 }
 
 // NewSupplier returns a Supplier. It calls send to transmit snapshot data, from a background
@@ -114,7 +119,7 @@ func (k *Supplier) Work(connected func() paxos.NodeSet) {
 		}
 	}
 	if len(k.queue) > 0 {
-		k.requests, k.queue = k.queue, nil
+		k.requests, k.queue, k.diverged = k.queue, nil, k.Diverged
 		k.s.turn.Start(&k.job)
 	}
 }
@@ -139,18 +144,20 @@ func (k *Supplier) nextRequest(s *stream) supplyRequest {
 func (k *Supplier) work() {
 	for i := range k.requests {
 		w := &k.requests[i]
-		if w.piece {
-			if err := k.snapshots.Piece(w.supply.To, w.tag, w.slot, w.offset); err != nil {
-				k.logFailure(w.supply.To, err)
-			}
-			continue
-		}
 		var err error
-		if w.entries, err = k.read(w); err != nil && !errors.Is(err, disk.ErrReleased) {
-			w.damage = err
+		if !w.piece {
+			w.entries, w.damage = k.read(w)
 		}
-		if err != nil && len(w.entries) == 0 {
-			k.snapshots.Offer(w.supply.To, w.tag, w.slot, w.supply.Span.Lo)
+		switch {
+		case k.diverged:
+		case w.piece:
+			err = k.snapshots.Piece(w.supply.To, w.tag, w.slot, w.offset)
+		case w.damage != nil && len(w.entries) == 0:
+			err = k.snapshots.Offer(w.supply.To, w.tag, w.slot, w.supply.Span.Lo)
+		}
+		if err != nil {
+			k.logFailure(w.supply.To, err)
+			w.damage = errors.Join(w.damage, err)
 		}
 	}
 }
@@ -161,11 +168,8 @@ func (k *Supplier) done() error {
 		if len(w.entries) > 0 {
 			k.send(w)
 		}
-		// If the log is damaged, start a repair. It writes a new snapshot, which the peer can fetch
-		// instead.
-		if w.damage != nil {
-			k.s.Repair.Begin(w.damage)
-		}
+		// A repair writes a new snapshot, which the peer can fetch instead of the damaged file.
+		k.s.Repair.beginIfDamage(w.damage)
 	}
 	k.requests = nil
 	return nil
@@ -199,7 +203,7 @@ func (k *Supplier) logFailure(to paxos.NodeID, err error) {
 	text, now := err.Error(), k.s.cfg.Now()
 	if text != k.failure || now-k.failedAt >= paxos.Time(time.Minute) {
 		k.failure, k.failedAt = text, now
-		k.s.cfg.Logger.Error("a snapshot cannot be read", "to", to, "err", err)
+		k.s.cfg.Logger.Error("a snapshot cannot be read", "to", to, "err", snapshot.Finding(err))
 	}
 }
 

@@ -7,8 +7,11 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"math"
 	"path/filepath"
+	"slices"
 
+	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/wire"
 )
@@ -54,11 +57,18 @@ func readHistory(log *disk.Log) (h logHistory, err error) {
 	return h, nil
 }
 
-// MarkedFrom returns the first LSN of the part of the log that records every snapshot installation.
-// It returns 0 if there is no such part, as in a log written by an older release.
-func (s *Storage) MarkedFrom() uint64 {
-	h, _ := readHistory(s.Log) // without the file, assume an older release wrote the log
-	return h.MarkedFrom
+// indexOf returns the position of a process in the list, or -1.
+func (h *logHistory) indexOf(process uint64) int {
+	return slices.IndexFunc(h.Writers, func(w writer) bool { return w.Process == process })
+}
+
+// endOf returns the last record of a process that the next process has kept. It returns the highest
+// possible LSN if no later process is known.
+func (h *logHistory) endOf(process uint64) paxos.LSN {
+	if i := h.indexOf(process); i >= 0 && i+1 < len(h.Writers) {
+		return paxos.LSN(h.Writers[i+1].After)
+	}
+	return math.MaxUint64
 }
 
 // writer is the JSON form of a wire.Writer.
@@ -100,9 +110,13 @@ func parseWriters(b []byte) ([]writer, error) {
 // BeginWriting adds this process to the list of processes that have written the log, and returns
 // the list for handshakes. The log must have been replayed. The list is made durable before any
 // peer learns of this process's records. If a crash lost the new list entry, peers would mistake a
-// healthy disk for an old copy.
+// healthy disk for an old copy. BeginWriting also brings the summary of the log up to date.
 func (s *Storage) BeginWriting(process uint64) (told [wire.MaxWriters]wire.Writer) {
 	c, log, end := s.cfg, s.Log, s.Log.Status().Durable
+	defer func() {
+		s.Summarizer.begin(s.Survey, process)
+		s.Survey = nil
+	}()
 	old, err := readHistory(log)
 	if err != nil {
 		c.Logger.Warn("the list of the log's writers is unreadable and will be rewritten",
@@ -110,6 +124,10 @@ func (s *Storage) BeginWriting(process uint64) (told [wire.MaxWriters]wire.Write
 	}
 	s.Upgraded = old.MarkedFrom == 0
 	known, marked := old.Writers, min(cmp.Or(old.MarkedFrom, end+1), end+1)
+	summary, _ := log.Summaries()
+	if f, _ := parseFacts(summary); f.process != 0 && old.indexOf(f.process) < 0 {
+		known = nil // the list is out of date, and peers would blame the log for that
+	}
 	for len(known) > 0 && known[len(known)-1].After > end {
 		known = known[:len(known)-1] // none of this writer's records are left
 	}
