@@ -122,7 +122,7 @@ func (r *replay) segment(i int) error {
 		r.off += int64(len(b))
 		r.want++
 	}
-	return r.tolerate(s, r.w.damage(s.name))
+	return nil
 }
 
 // tolerate records damage in a segment, or returns it if the caller accepts no gaps.
@@ -148,6 +148,9 @@ func (r *replay) endOfChain(i int) (resumed bool, err error) {
 	}
 	g := Gap{First: r.want, Next: end, Bytes: -1,
 		Err: corrupt(s.name, r.off, "record %d cannot be read, but %s", r.want, proof)}
+	if r.w.failed != nil && r.w.failedAt+blockBytes > r.off {
+		g.Err = corrupt(s.name, r.off, "record %d cannot be read: %v", r.want, r.w.failed)
+	}
 	if err := r.tolerate(s, g.Err); err != nil {
 		return false, err
 	}
@@ -196,13 +199,20 @@ func (r *replay) cutTail(s *segment) error {
 	}
 	// After the last record come zeros, a trailer, or stale data from an earlier use of the file. A
 	// frame with the expected LSN therefore indicates a torn write.
-	if end == 0 && (len(b) < frameBytes || getFrame(b).lsn != r.want) {
+	torn := end != 0 || len(b) == frameBytes && getFrame(b).lsn == r.want
+	// A read error matters only if it may hide a record. It can be temporary, so the file is kept.
+	if torn || r.w.failedAt < r.off+frameBytes {
+		if err := r.tolerate(s, r.w.damage(s.name)); err != nil {
+			return err
+		}
+	}
+	if !torn {
 		return nil
 	}
 	r.log.cut = Cut{File: s.name, Offset: r.off, Bytes: max(end-r.off, 0)}
 	r.log.opt.Logger.Warn("truncated a torn write at the end of the log", "dir", r.log.dir,
 		"file", s.name, "offset", r.off, "next", r.want)
-	if s.damaged || r.w.failed != nil {
+	if s.damaged {
 		return nil // a damaged file is kept as it is, and the next record starts a new segment
 	}
 	return r.log.die(r.erase(s, end))

@@ -1,0 +1,303 @@
+package disk
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func summaryOptions(fs FS) Options {
+	opt := crashOptions(fs, 1)
+	opt.KeepSummary, opt.SegmentBytes = true, 8*blockBytes
+	return opt
+}
+
+// survey opens a directory that may be damaged, and returns its readable records and its gaps.
+func survey(t testing.TB, fs FS) (l *Log, records []uint64, gaps [][2]uint64) {
+	l, err := Open("mem", summaryOptions(fs))
+	require.NoError(t, err)
+	require.NoError(t, l.ReplayWithGaps(nil, func(g Gap) error {
+		gaps = append(gaps, [2]uint64{g.First, g.Next})
+		return nil
+	}, func(lsn uint64, _ []byte) error {
+		records = append(records, lsn)
+		return nil
+	}))
+	return l, records, gaps
+}
+
+// tenPerBlock is the size of a record of which ten almost fill a block.
+const tenPerBlock = 409 - frameBytes
+
+// write syncs n records one by one, as a caller that keeps its trailer up to date.
+func write(t testing.TB, l *Log, n int) {
+	for range n {
+		l.SetTrailer(Summary{l.Status().Durable, []byte("trailer")})
+		put(t, l, strings.Repeat("x", tenPerBlock))
+	}
+}
+
+// summarized returns a directory with n records, whose summary covers only the first of them.
+func summarized(t testing.TB, covered, n int) *crashFS {
+	fs := newCrashFS(true)
+	l, _, _ := survey(t, fs)
+	write(t, l, covered)
+	require.NoError(t, l.WriteSummary(Summary{uint64(covered), []byte("summary")}))
+	write(t, l, n-covered)
+	return fs.kill()
+}
+
+func (c *crashFS) block(seq uint64, i int) []byte {
+	return c.names[segmentName(seq)].view[i*blockBytes:][:blockBytes]
+}
+
+func TestSummaryRevealsALostEndOfTheLog(t *testing.T) {
+	fs := summarized(t, 9, 9)
+	clear(fs.names[segmentName(1)].view[blockBytes:])
+	l, records, gaps := survey(t, fs)
+	require.Empty(t, records)
+	require.Equal(t, [][2]uint64{{1, 10}}, gaps)
+
+	// The damaged file stays as it is, and the numbers of the lost records are not used again.
+	before := slices.Clone(fs.names[segmentName(1)].view)
+	write(t, l, 1)
+	require.Equal(t, before, fs.names[segmentName(1)].view)
+	_, records, _ = survey(t, fs.kill())
+	require.Equal(t, []uint64{10}, records)
+}
+
+func TestBadLastBlockHidesOnlyTheLastBatch(t *testing.T) {
+	fs := summarized(t, 0, 9)
+	clear(fs.block(1, 1))
+	l, _, gaps := survey(t, fs)
+	require.Equal(t, [][2]uint64{{1, 9}}, gaps)
+	file, trailer := l.Summaries()
+	require.Equal(t, Summary{0, []byte("summary")}, file)
+	require.Equal(t, Summary{8, []byte("trailer")}, trailer)
+}
+
+func TestValueCannotImitateATrailer(t *testing.T) {
+	fs := summarized(t, 0, 1)
+	putTrailer(fs.block(1, 4), 12345, Summary{99, []byte("forged without the salt")})
+	_, _, gaps := survey(t, fs)
+	require.Empty(t, gaps)
+}
+
+func TestSummaryListsANewSegmentBeforeItsFirstRecord(t *testing.T) {
+	fs := summarized(t, 1, 65)
+	clear(fs.block(2, 0))
+	l, records, gaps := survey(t, fs)
+	require.Len(t, records, 65)
+	require.Empty(t, gaps)
+	require.ErrorContains(t, l.Skipped(), segmentName(2))
+}
+
+func TestNewestSegmentIsRefusedIfNothingDescribesIt(t *testing.T) {
+	fs := summarized(t, 65, 65)
+	for _, name := range []string{segmentName(2), summaryNames[0], summaryNames[1]} {
+		delete(fs.names, name)
+	}
+	_, err := Open("mem", summaryOptions(fs))
+	require.ErrorAs(t, err, new(*CorruptError))
+}
+
+// badBlock is a directory in which one block of the first segment cannot be read.
+type badBlock struct {
+	FS
+	at int64
+}
+
+type badFile struct {
+	File
+	at int64
+}
+
+func (b badBlock) Open(name string) (File, error) {
+	f, err := b.FS.Open(name)
+	if err == nil && name == segmentName(1) {
+		f = badFile{f, b.at}
+	}
+	return f, err
+}
+
+func (f badFile) ReadAt(b []byte, at int64) (int, error) {
+	if at <= f.at && f.at < at+int64(len(b)) {
+		return 0, syscall.EIO
+	}
+	return f.File.ReadAt(b, at)
+}
+
+func TestOutcomeDependsOnlyOnTheLostBytes(t *testing.T) {
+	for name, damage := range map[string]func(*crashFS) FS{
+		"zeros":            func(fs *crashFS) FS { clear(fs.block(1, 2)); return fs },
+		"a read error":     func(fs *crashFS) FS { return badBlock{fs, 2 * blockBytes} },
+		"an earlier block": func(fs *crashFS) FS { copy(fs.block(1, 2), fs.block(1, 1)); return fs },
+		"a later block":    func(fs *crashFS) FS { copy(fs.block(1, 2), fs.block(1, 4)); return fs },
+	} {
+		l, records, gaps := survey(t, damage(summarized(t, 45, 45)))
+		require.Equal(t, [][2]uint64{{11, 22}}, gaps, name)
+		reader := l.NewReader()
+		for _, lsn := range records {
+			_, err := reader.Read(lsn)
+			require.NoError(t, err, name)
+		}
+	}
+	l, records, _ := survey(t, badBlock{summarized(t, 9, 9), 5 * blockBytes})
+	require.Len(t, records, 9)
+	require.NoError(t, l.Skipped(), "an unused block holds nothing")
+}
+
+func TestPowerFailureNeverLooksLikeDamage(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	tear := func(rng *rand.Rand, old, new []byte) { copy(old, new[:rng.IntN(min(len(new), 200)+1)]) }
+	for step := range 400 {
+		fs, acknowledged, summarized := newCrashFS(step%2 == 0), uint64(0), false
+		for range 3 { // a second failure must not tear the copy that the first has left
+			fs.failAt = fs.steps + 1 + rng.IntN(step+1)
+			l, err := Open("mem", summaryOptions(fs))
+			if err == nil {
+				err = l.Replay(nil, func(uint64, []byte) error { return nil })
+			}
+			if !fs.failed {
+				require.NoError(t, err)
+				require.NoError(t, l.Skipped())
+				require.GreaterOrEqual(t, l.Status().Durable, acknowledged)
+				file, _ := l.Summaries()
+				require.True(t, !summarized || file.Data != nil)
+			}
+			for !fs.failed {
+				s := Summary{l.Status().Durable, fmt.Append(nil, rng.Uint64())}
+				l.SetTrailer(s)
+				summarized = l.WriteSummary(s) == nil || summarized
+				_, _ = l.Append(make([]byte, 1+rng.IntN(5000)))
+				durable, _ := l.Sync()
+				acknowledged = max(acknowledged, durable)
+			}
+			fs = fs.crash(rng, tear)
+		}
+	}
+}
+
+func TestMarkedDirectoryOpensOnlyWithItsSummary(t *testing.T) {
+	fs := summarized(t, 1, 1)
+	for _, damaged := range []bool{true, false} {
+		l, _, _ := survey(t, fs)
+		require.NoError(t, l.MarkDamaged(damaged))
+		_, err := load(fs.clone())
+		if damaged {
+			require.ErrorAs(t, err, new(*VersionError))
+		} else {
+			require.NoError(t, err)
+		}
+	}
+}
+
+func TestChecksOpenFilesByName(t *testing.T) {
+	for _, name := range []string{segmentName(1), manifestName, summaryNames[0], summaryNames[1]} {
+		fs := summarized(t, 1, 1)
+		l, _, _ := survey(t, fs)
+		require.NoError(t, l.WriteSummary(Summary{1, []byte("summary")}))
+		require.NoError(t, l.CheckHeads())
+		require.NoError(t, fs.Remove(name))
+		require.ErrorContains(t, l.CheckHeads(), name)
+		_, err := l.NewReader().Read(1)
+		require.Equal(t, name == segmentName(1), err != nil)
+	}
+}
+
+func TestDamagedFilesAreSetAside(t *testing.T) {
+	fs := summarized(t, 9, 9)
+	clear(fs.block(1, 1))
+	l, _, _ := survey(t, fs)
+	s := l.Snapshots()
+	require.NoError(t, writeSnapshot(s, 7))
+	fs.names[SnapshotName(7)].view[100]++
+	_, err := readSnapshot(s, 7)
+	require.Error(t, err)
+
+	require.NoError(t, writeSnapshot(s, 7))
+	first, err := l.Roll()
+	require.NoError(t, err)
+	require.NoError(t, l.Release(first))
+	aside := []string{asidePrefix + segmentName(1), asidePrefix + SnapshotName(7)}
+	names, _ := fs.List()
+	require.Subset(t, names, aside)
+	require.NoError(t, l.RemoveDamaged())
+	left, _ := fs.List()
+	require.Len(t, left, len(names)-len(aside))
+}
+
+func TestReplacementIsVerifiedBeforeADamagedSnapshotGoes(t *testing.T) {
+	fs := summarized(t, 1, 1)
+	l, _, _ := survey(t, fs)
+	s := l.Snapshots()
+	require.NoError(t, writeSnapshot(s, 7))
+	old := fs.names[SnapshotName(7)]
+	old.view[100]++
+	_, err := readSnapshot(s, 7)
+	require.Error(t, err)
+
+	w, err := s.Create(7)
+	require.NoError(t, err)
+	fs.names[snapshotNew].view[0]++
+	require.ErrorAs(t, w.Commit(), new(*CorruptError))
+	require.Same(t, old, fs.names[SnapshotName(7)])
+}
+
+func TestPieceOfADamagedSnapshotIsRefused(t *testing.T) {
+	// The sizes put the end of the file on either side of the start of a chunk.
+	for _, size := range []int{10, 3*chunkBytes - 9, 3*chunkBytes - 1, 3 * chunkBytes, 3*chunkBytes + 1} {
+		fs := newCrashFS(true)
+		s := SnapshotsIn(fs)
+		w, err := s.Create(1)
+		require.NoError(t, err)
+		_, _ = w.Write(make([]byte, size))
+		require.NoError(t, w.Commit())
+		file := fs.names[SnapshotName(1)]
+		send := func(piece int) (sent []byte, err error) {
+			for b, n := make([]byte, piece), 1; n > 0 && err == nil; sent = append(sent, b[:n]...) {
+				n, _, err = s.Piece(1, int64(len(sent)), b)
+			}
+			return sent, err
+		}
+		whole := slices.Clone(file.view)
+		for _, piece := range []int{len(whole) - 3, 50_000} {
+			sent, err := send(piece)
+			require.NoError(t, err)
+			require.Equal(t, whole, sent)
+			for _, at := range []int{0, snapshotHead, len(whole) / 2, len(whole) - 17, len(whole) - 1} {
+				file.view[at] ^= 1
+				sent, err := send(piece)
+				require.ErrorAs(t, err, new(*CorruptError))
+				require.LessOrEqual(t, len(sent), at)
+				file.view = slices.Clone(whole[:at])
+				_, err = send(piece)
+				require.ErrorAs(t, err, new(*CorruptError))
+				file.view = slices.Clone(whole)
+			}
+		}
+	}
+}
+
+func FuzzSummaryAndTrailerAreExactOrRefused(f *testing.F) {
+	fs := summarized(f, 1, 2)
+	f.Add(fs.names[summaryNames[0]].view)
+	trailer := make([]byte, blockBytes)
+	putTrailer(trailer, 1, Summary{2, []byte("data")})
+	f.Add(trailer)
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if s := parseSummary(b); s != nil {
+			require.Equal(t, s, parseSummary(s.encode()))
+		}
+		if s := getTrailer(b, 1); s.LSN != 0 {
+			again := make([]byte, blockBytes)
+			putTrailer(again, 1, s)
+			require.Equal(t, s, getTrailer(again, 1))
+		}
+	})
+}
