@@ -1,5 +1,9 @@
 // Package memfs implements an in-memory data directory that can fail like a real disk. It can fill
-// up, stall and flip bits, and a simulated power failure loses or tears unsynced writes.
+// up, stall and be damaged, and a simulated power failure loses or tears unsynced writes.
+//
+// The disk has a page cache that is large enough for all files. Damage to the device is therefore
+// invisible until the page is evicted or the power is cut. As on Linux, a file that is removed or
+// replaced remains usable through the handles that are open.
 package memfs
 
 import (
@@ -29,10 +33,13 @@ type Disk struct {
 type directory map[string]*inode
 
 type inode struct {
-	data []byte
+	data []byte // the contents as read through the page cache
 	// unsynced holds the bytes that each write since the last sync replaced, oldest first.
 	unsynced []overwritten
+	blocks   map[int64]block // by number; has an entry for each block that was written or damaged
 }
+
+func newInode(data []byte) *inode { return &inode{data: data, blocks: map[int64]block{}} }
 
 type overwritten struct {
 	at      int64
@@ -79,7 +86,8 @@ func (d *Disk) Copy() *Disk {
 		to := directory{}
 		for name, f := range from {
 			if copies[f] == nil {
-				copies[f] = &inode{slices.Clone(f.data), slices.Clone(f.unsynced)}
+				copies[f] = &inode{slices.Clone(f.data), slices.Clone(f.unsynced),
+					maps.Clone(f.blocks)}
 			}
 			to[name] = copies[f]
 		}
@@ -94,7 +102,7 @@ func (d *Disk) Copy() *Disk {
 
 // CutPower simulates a power failure by undoing a random part of the unsynced changes. It rolls the
 // directory back to a random earlier state. Each unsynced write is kept, lost, or torn at any byte.
-// No FS of the disk may be in use.
+// The page cache is lost. No FS of the disk may be in use.
 func (d *Disk) CutPower(random *rand.Rand) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -108,7 +116,20 @@ func (d *Disk) CutPower(random *rand.Rand) {
 			f.undo(w, random)
 		}
 		f.unsynced = nil
+		f.evict()
 	}
+}
+
+// Synced reports whether all changes are durable, so that a power cut would lose nothing.
+func (d *Disk) Synced() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, f := range d.files {
+		if len(f.unsynced) > 0 {
+			return false
+		}
+	}
+	return len(d.history) == 0
 }
 
 func (f *inode) undo(w overwritten, random *rand.Rand) {
@@ -146,24 +167,15 @@ func (d *Disk) Names() []string {
 	return slices.Sorted(maps.Keys(d.files))
 }
 
-// Edit calls change with a file's contents, so that it can corrupt them in place. It does nothing
-// if the file does not exist.
-func (d *Disk) Edit(name string, change func(contents []byte)) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if f := d.files[name]; f != nil {
-		change(f.data)
-	}
-}
-
 // FS is the disk as one process sees it. It implements disk.FS.
 type FS struct {
 	disk *Disk
 
 	// These are guarded by the disk's lock.
-	dead   bool
-	fuse   int // number of changes until the process dies; 0 means never
-	onFuse func()
+	dead    bool
+	changes int // number of changes so far
+	fuse    int // number of the change at which the process dies
+	onFuse  func()
 }
 
 // Mount returns a view of the disk for a new simulated process.
@@ -181,7 +193,14 @@ func (p *FS) Kill() {
 func (p *FS) KillAt(n int, died func()) {
 	p.disk.mu.Lock()
 	defer p.disk.mu.Unlock()
-	p.fuse, p.onFuse = n, died
+	p.fuse, p.onFuse = p.changes+n, died
+}
+
+// Changes returns the number of changes that the process has attempted.
+func (p *FS) Changes() int {
+	p.disk.mu.Lock()
+	defer p.disk.mu.Unlock()
+	return p.changes
 }
 
 // change runs f with the disk locked, unless the process is dead.
@@ -191,7 +210,7 @@ func (p *FS) change(f func(*Disk) error) error {
 	defer d.stall.RUnlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if p.fuse--; p.fuse == 0 && !p.dead {
+	if p.changes++; p.changes == p.fuse && !p.dead {
 		p.dead = true
 		p.onFuse()
 	}
@@ -217,7 +236,11 @@ func (p *FS) List() ([]string, error) { return p.disk.Names(), nil }
 // ReadFile implements disk.FS.
 func (p *FS) ReadFile(name string) (b []byte, err error) {
 	err = fs.ErrNotExist
-	p.disk.Edit(name, func(contents []byte) { b, err = slices.Clone(contents), nil })
+	p.disk.withFile(name, func(f *inode) {
+		if err = f.readError(0, len(f.data)); err == nil {
+			b = slices.Clone(f.data)
+		}
+	})
 	return b, err
 }
 
@@ -236,7 +259,7 @@ func (p *FS) OpenBuffered(name string) (disk.File, error) { return p.Open(name) 
 
 // Create implements disk.FS.
 func (p *FS) Create(name string, bytes int64) (disk.File, error) {
-	f := new(inode)
+	f := newInode(nil)
 	err := p.change(func(d *Disk) error {
 		d.remember()
 		if delete(d.files, name); bytes > 0 && d.used()+bytes > d.capacity {
@@ -297,6 +320,9 @@ type file struct {
 func (f file) ReadAt(b []byte, at int64) (int, error) {
 	f.process.disk.mu.Lock()
 	defer f.process.disk.mu.Unlock()
+	if err := f.readError(at, len(b)); err != nil {
+		return 0, err
+	}
 	n := copy(b, f.data[min(at, int64(len(f.data))):])
 	if n < len(b) {
 		return n, io.EOF
@@ -313,7 +339,11 @@ func (f file) WriteAt(b []byte, at int64) (n int, err error) {
 			}
 			f.data = append(f.data, make([]byte, end-size)...)
 		}
-		f.unsynced = append(f.unsynced, overwritten{at, slices.Clone(f.data[at:end]), size})
+		w := overwritten{at, slices.Clone(f.data[at:end]), size}
+		f.unsynced = append(f.unsynced, w)
+		for i := range blocksOf(at, len(b)) {
+			f.blocks[i] = block{write: &w}
+		}
 		n = copy(f.data[at:], b)
 		return nil
 	})
@@ -331,6 +361,13 @@ func (f file) Sync() error {
 		f.unsynced = nil
 		return nil
 	})
+}
+
+// Evict drops the file's clean pages from the page cache.
+func (f file) Evict() {
+	f.process.disk.mu.Lock()
+	defer f.process.disk.mu.Unlock()
+	f.evict()
 }
 
 func (file) Durable() bool { return false }

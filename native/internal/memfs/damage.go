@@ -1,0 +1,160 @@
+package memfs
+
+import (
+	"bytes"
+	"iter"
+	"slices"
+	"syscall"
+)
+
+// This file damages files. Each method does nothing if the file does not exist.
+
+// BlockBytes is the size of a block of the device, and of a page of the cache.
+const BlockBytes = 4096
+
+// A block holds the state of one block of a file. Writing to the block resets it.
+type block struct {
+	write      *overwritten // the last write to the block
+	stored     []byte       // the damaged contents on the device, until the page is evicted
+	unreadable bool         // the device cannot read the block; reads fail once stored is nil
+}
+
+// blocksOf returns the numbers of the blocks that hold n bytes at an offset.
+func blocksOf(at int64, n int) iter.Seq[int64] {
+	return func(yield func(int64) bool) {
+		for i := at / BlockBytes; n > 0 && i*BlockBytes < at+int64(n); i++ {
+			if !yield(i) {
+				return
+			}
+		}
+	}
+}
+
+// page returns the part of data that is in block i.
+func page(data []byte, i int64) []byte {
+	size := int64(len(data))
+	return data[min(i*BlockBytes, size):min((i+1)*BlockBytes, size)]
+}
+
+func (f *inode) evict() {
+	for i, b := range f.blocks {
+		if b.stored != nil {
+			copy(page(f.data, i), b.stored)
+			b.stored = nil
+			f.blocks[i] = b
+		}
+	}
+}
+
+func (f *inode) readError(at int64, n int) error {
+	for i := range blocksOf(at, min(n, len(f.data)-int(at))) {
+		if b := f.blocks[i]; b.unreadable && b.stored == nil {
+			return syscall.EIO
+		}
+	}
+	return nil
+}
+
+// stored returns a copy of the contents on the device.
+func (f *inode) stored() []byte {
+	data := slices.Clone(f.data)
+	for i, b := range f.blocks {
+		copy(page(data, i), b.stored)
+	}
+	return data
+}
+
+// corrupt changes bytes on the device. It skips dirty pages, which are about to be written again.
+func (f *inode) corrupt(at int64, with []byte, unreadable bool) {
+	data := f.stored()
+	n := copy(data[min(at, int64(len(data))):], with)
+	for i := range blocksOf(at, n) {
+		dirty := slices.ContainsFunc(f.unsynced, func(w overwritten) bool {
+			return slices.Contains(slices.Collect(blocksOf(w.at, len(w.old))), i)
+		})
+		if b := f.blocks[i]; !dirty {
+			f.blocks[i] = block{b.write, page(data, i), b.unreadable || unreadable}
+		}
+	}
+}
+
+func (d *Disk) withFile(name string, use func(*inode)) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if f := d.files[name]; f != nil {
+		use(f)
+	}
+}
+
+// Edit calls change with a file's contents, so that it can corrupt them in place. The page cache
+// does not hide the change.
+func (d *Disk) Edit(name string, change func(contents []byte)) {
+	d.withFile(name, func(f *inode) { change(f.data) })
+}
+
+// Corrupt overwrites bytes of a file on the device, but not in the page cache. The file does not
+// grow.
+func (d *Disk) Corrupt(name string, at int64, with []byte) {
+	d.withFile(name, func(f *inode) { f.corrupt(at, with, false) })
+}
+
+// FailReads makes the block at an offset unreadable. Once the page is evicted, every read that
+// touches the block fails with EIO, until the block is written again.
+func (d *Disk) FailReads(name string, at int64) {
+	garbage := bytes.Repeat([]byte{0xee}, BlockBytes)
+	d.withFile(name, func(f *inode) { f.corrupt(at-at%BlockBytes, garbage, true) })
+}
+
+// DropCache evicts the clean pages of all files.
+func (d *Disk) DropCache() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, f := range d.files {
+		f.evict()
+	}
+}
+
+// Stored returns the contents that a file would have without the page cache. Unreadable blocks hold
+// garbage.
+func (d *Disk) Stored(name string) (contents []byte) {
+	d.withFile(name, func(f *inode) { contents = f.stored() })
+	return contents
+}
+
+// LastWrite finds the last write to the block at an offset. It returns the offset and the previous
+// contents of the part of that write that starts in this block and has not been overwritten since.
+func (d *Disk) LastWrite(name string, at int64) (from int64, old []byte) {
+	d.withFile(name, func(f *inode) {
+		i := at / BlockBytes
+		w := f.blocks[i].write
+		if w == nil {
+			return
+		}
+		from = max(w.at, i*BlockBytes)
+		for f.blocks[i].write == w {
+			i++
+		}
+		old = w.old[from-w.at : min(i*BlockBytes-w.at, int64(len(w.old)))]
+	})
+	return from, old
+}
+
+// Truncate shortens a file.
+func (d *Disk) Truncate(name string, size int64) {
+	d.withFile(name, func(f *inode) { f.data = f.data[:min(size, int64(len(f.data)))] })
+}
+
+// Replace durably replaces a file with a new one. If contents is nil, it removes the file.
+func (d *Disk) Replace(name string, contents []byte) {
+	d.withFile(name, func(old *inode) {
+		f := newInode(slices.Clone(contents))
+		for _, files := range append(slices.Clip(d.history), d.files) {
+			if files[name] != old {
+				continue
+			}
+			if files[name] = f; contents == nil {
+				delete(files, name)
+			}
+		}
+	})
+}
