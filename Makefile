@@ -197,6 +197,7 @@ soak-tests: build systems wasm-core
 	.ci/setup firefox
 	$(MAKE) page-tests
 	$(built) go test -timeout 30m ./core/... ./native/fuzz
+	go test -v -timeout 60m -run AllDamage ./native/internal/storesim
 	CGO_ENABLED=1 go test -race -run 'Workers|Campaign' ./native/fuzz
 	go -C native/bench test -timeout 10m ./raft ./rsm
 	CGO_ENABLED=1 go test -race -parallel 4 -timeout 90m ./native/synod/...

@@ -23,9 +23,11 @@ import (
 )
 
 // Run simulates the key-value store with one seed.
-func Run(seed uint64, o sim.Options) *sim.Result { return sim.Run(seed, o, newService) }
+func Run(seed uint64, o sim.Options) *sim.Result {
+	return sim.Run(seed, o, func(w *sim.World) sim.Service { return newService(w) })
+}
 
-// service implements sim.Service.
+// service implements sim.Writer.
 type service struct {
 	w      *sim.World
 	ledger *sim.Ledger
@@ -42,7 +44,7 @@ type service struct {
 
 var allKeys = kv.Watch{Key: []byte{0}, End: []byte{0}}
 
-func newService(w *sim.World) sim.Service {
+func newService(w *sim.World) sim.Writer {
 	reference, _ := node.NewBuilder().Store(0)
 	return &service{w: w, ledger: sim.NewLedger(w), reference: reference,
 		keep:     sim.Pick(w.Random, 0, 0, 3*time.Second),
@@ -128,6 +130,14 @@ func (s *service) Operate(ctx context.Context, p *sim.Process) {
 func (s *service) put(ctx context.Context, p *sim.Process, lease int64) error {
 	tag, put := s.newPut(lease)
 	b, err := nodeOf(p).Do(ctx, encode(put))
+	return s.checkWrite(tag, b, err)
+}
+
+func (s *service) Write(ctx context.Context, p *sim.Process, size int) error {
+	tag, r := s.newPut(0)
+	r.Put.Value = append(r.Put.Value, bytes.Repeat([]byte("v"), size)...)
+	r.Large = size > s.w.Plan.Limits.EntryBytes
+	b, err := nodeOf(p).Do(ctx, encode(r))
 	return s.checkWrite(tag, b, err)
 }
 

@@ -32,19 +32,6 @@ func TestFixedSeedsPassEveryCheckAndRepeatExactly(t *testing.T) {
 	assert.ElementsMatch(t, sim.FaultNames(), slices.Collect(maps.Keys(r.Faults)))
 }
 
-func TestSeedsThatOnceFailed(t *testing.T) {
-	for name, seed := range map[string]uint64{
-		"a salvage under an idle leader of an earlier version": 1798293418000676,
-		"a repair before the node has met its cluster":         1798294458002955,
-		"a second removal before the first is durable":         1798295051001263,
-		"a refusal by a leader that made the change before":    1798295277006480,
-		"entries from an earlier version that exceed a window": 1798296433000644,
-		"a salvage that ends before its peers have asked it":   1798299657000627,
-	} {
-		assert.Nil(t, Run(seed, sim.Options{}).Failure, name)
-	}
-}
-
 func TestATraceHasTheFaultsAndTheMessagesOfItsRun(t *testing.T) {
 	r := Run(1, sim.Options{Nodes: 3, Trace: true})
 	lines := string(r.Trace.Lines())

@@ -2,144 +2,148 @@ package sim
 
 import (
 	"bytes"
-	"context"
 	"fmt"
+	"slices"
 	"strings"
-	"time"
 
-	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/rsm/member"
+	"github.com/synodlab/synod/native/internal/memfs"
 )
 
-// victim returns a random process whose files may be damaged in any way, or nil if none is
-// available. Each simulation run picks these processes from a fixed minority of the voters. It
-// returns nil until the cluster has been bootstrapped.
-func (w *World) victim() *Process {
-	if !w.operator.founded {
-		return nil
-	}
-	first := int(w.result.Seed % uint64(w.Plan.Nodes))
-	i := first + w.Random.IntN((w.Plan.Nodes-1)/2)
-	if p := w.running(paxos.NodeID(i%w.Plan.Nodes + 1)); p != nil && !p.stopping {
-		return p
-	}
-	return nil
+// The kinds of damage.
+const (
+	flippedBit  = "flipped"     // one bit is flipped
+	zeroedBlock = "zeroed"      // one block reads as zeros
+	readError   = "unreadable"  // reading one block fails with EIO
+	lostWrite   = "lost"        // the last write to a block never reached the device
+	misdirected = "misdirected" // that write went to the wrong place in the same file
+	strayWrite  = "overwritten" // a block is overwritten with the last block of the log
+	truncated   = "truncated"
+	missing     = "missing"
+	outdated    = "outdated" // the file is replaced with an earlier copy
+)
+
+// DamageKinds returns the name of each kind of damage.
+func DamageKinds() []string {
+	return []string{flippedBit, zeroedBlock, readError, lostWrite, misdirected, strayWrite,
+		truncated, missing, outdated}
 }
 
-func (w *World) loseDisk(_ *Process, down time.Duration) {
-	if p := w.victim(); p != nil {
-		w.crash(p, down)
-		w.wipe(p.machine)
-	}
+// A Damage is one kind of damage at one place in a data directory.
+type Damage struct {
+	Kind, File string
+	At         int // a byte offset, or for an outdated file the number of the earlier copy
 }
 
-// flipAnyBit flips a bit in a random file of a node that may be damaged. Half of the time it also
-// restarts that node, to make it read its files.
-func (w *World) flipAnyBit(_ *Process, down time.Duration) {
-	p := w.victim()
-	if p == nil {
-		return
-	}
-	names := p.machine.disk.Names()
-	name := Pick(w.Random, names...)
-	p.machine.disk.Edit(name, func(b []byte) {
-		// Most of a segment file is unused, so half of the flips target only the used part.
-		size := len(b)
-		if used := len(bytes.TrimRight(b, "\x00")); w.Chance(2) {
-			size = used
+func (d Damage) String() string { return fmt.Sprintf("%s/%s/%d", d.Kind, d.File, d.At) }
+
+// oneBlock reports whether the damage is confined to one block, and leaves no valid data there.
+func (d Damage) oneBlock() bool {
+	return d.Kind == flippedBit || d.Kind == zeroedBlock || d.Kind == readError
+}
+
+// wholeFile reports whether the damage happens in the file system instead of on the device.
+func (d Damage) wholeFile() bool {
+	return d.Kind == truncated || d.Kind == missing || d.Kind == outdated
+}
+
+// keepCopy saves a copy of a machine's disk, from which outdated files are taken.
+func (m *Machine) keepCopy() {
+	const most = 3
+	m.copies = append(m.copies[max(len(m.copies)-most+1, 0):], m.disk.Copy())
+}
+
+// apply damages a disk, which is either the disk of m or a copy of it.
+func (w *World) apply(d Damage, m *Machine, disk *memfs.Disk) {
+	at, data := int64(d.At), disk.Stored(d.File)
+	switch d.Kind {
+	case flippedBit:
+		disk.Corrupt(d.File, at, []byte{data[at] ^ 1<<(at%8)})
+	case zeroedBlock:
+		disk.Corrupt(d.File, at, make([]byte, blockBytes))
+	case readError:
+		disk.FailReads(d.File, at)
+	case lostWrite, misdirected:
+		from, old := disk.LastWrite(d.File, at)
+		disk.Corrupt(d.File, from, old)
+		if d.Kind == misdirected && from >= blockBytes {
+			disk.Corrupt(d.File, from-blockBytes, data[from:min(int(from)+len(old), len(data))])
 		}
-		if size == 0 {
-			return
+	case strayWrite:
+		name := newestFile(disk, isLog)
+		log, from := disk.Stored(name), 0
+		if records := w.recordsOf(name, log); len(records) > 0 {
+			from = (records[len(records)-1].hi - 1) &^ (blockBytes - 1)
 		}
-		if at := w.Random.IntN(size); name != lastSegment(names) || !inLastBatch(b, at) {
-			w.flip(p.machine, name, b, at)
-		}
-	})
-	if w.Chance(2) {
-		w.crash(p, down)
-	}
-}
-
-// flip flips a random bit of b[at], where b is the contents of the named file.
-func (w *World) flip(m *Machine, name string, b []byte, at int) {
-	w.note(m.ID, fmt.Sprintf("has a flipped bit in %s at byte %d", name, at))
-	w.disturb(w.Plan.Duration)
-	b[at] ^= 1 << w.Random.IntN(8)
-	m.damaged = true
-}
-
-// damageInstall stages a sequence of events that random faults would rarely produce. A node becomes
-// the leader, is isolated, and accepts many entries that are never chosen. It then installs a
-// peer's snapshot, which supersedes those votes. Finally, the snapshot file is damaged.
-func (w *World) damageInstall(_ *Process, _ time.Duration) {
-	const handOver, apart, catchUp = time.Second, 4 * time.Second, 3 * time.Second
-	p := w.victim()
-	if p == nil || w.now+handOver+apart+catchUp > w.Plan.Duration {
-		return
-	}
-	w.quietUntil = w.now + handOver + apart + catchUp
-	p.Go(func() {
-		ctx, cancel := p.WithTimeout(context.Background(), handOver)
-		defer cancel()
-		_, _ = p.Engine.Change(ctx, member.Change{Op: member.Lead, Node: p.ID()}, "")
-		w.note(p.ID(), "is isolated and receives a full window of commands")
-		for _, other := range w.active() {
-			w.cut(p.ID(), other.ID, apart)
-			w.cut(other.ID, p.ID(), apart)
-		}
-		w.service.Overload(p, w.Plan.Limits.Window, time.Second)
-		w.After(apart*5/8, func() {
-			for _, other := range w.processes() {
-				if other != p && other.Serves() {
-					other.Go(func() { w.service.Overload(other, 1, time.Second) })
-				}
-			}
-		})
-		w.After(apart*3/4, func() { w.releaseLogs(p.machine) })
-		w.After(apart, func() { w.damageNextSnapshot(p, newestSnapshot(p.machine)) })
-	})
-}
-
-// releaseLogs makes every node but one discard its log, so that a lagging node can catch up only by
-// installing a snapshot.
-func (w *World) releaseLogs(except *Machine) {
-	for _, p := range w.processes() {
-		if p.machine != except && p.Serves() && !w.healed {
-			p.Call(func() {
-				ctx, cancel := p.WithTimeout(context.Background(), time.Second)
-				defer cancel()
-				_ = p.Engine.Rewrite(ctx) // a failure only makes this run less interesting
-			}, func() {
-				if !p.dead && !w.healed {
-					w.crash(p, 0) // otherwise it would still supply the entries from memory
-				}
-			})
+		disk.Corrupt(d.File, at, log[from:min(from+blockBytes, len(log))])
+	case truncated:
+		disk.Truncate(d.File, at)
+	case missing:
+		disk.Replace(d.File, nil)
+	case outdated:
+		if old := m.copies[d.At].Stored(d.File); old != nil {
+			disk.Replace(d.File, old)
 		}
 	}
 }
 
-// damageNextSnapshot waits until p has a snapshot newer than old. It then damages that snapshot and
-// kills p.
-func (w *World) damageNextSnapshot(p *Process, old string) {
-	w.After(10*w.Plan.DiskTime+10*time.Millisecond, func() {
-		switch name := newestSnapshot(p.machine); {
-		case p.dead || w.now >= w.quietUntil:
-		case name <= old:
-			w.damageNextSnapshot(p, old)
-		default:
-			w.After(w.Between(0, w.quietUntil-w.now)/8, func() {
-				p.machine.disk.Edit(name, func(b []byte) { w.flip(p.machine, name, b, len(b)/2) })
-				w.crash(p, 0)
-			})
-		}
-	})
-}
-
-func newestSnapshot(m *Machine) (newest string) {
+// places lists each kind of damage for each record, block and file of a machine. Of the unused
+// blocks at the end of a file, it includes only the first.
+func (w *World) places(m *Machine) (all []Damage) {
 	for _, name := range m.disk.Names() {
-		if strings.HasPrefix(name, "snap-") {
-			newest = name
+		if strings.HasPrefix(name, "damaged-") {
+			continue
+		}
+		add := func(at int, kinds ...string) {
+			for _, kind := range kinds {
+				all = append(all, Damage{kind, name, at})
+			}
+		}
+		data := m.disk.Stored(name)
+		used := len(bytes.TrimRight(data, "\x00"))
+		if name == "spare" || name == "next" || name == "ballast" { // these hold no information
+			used = 0
+		}
+		add(0, missing)
+		for i := range m.copies {
+			add(i, outdated)
+		}
+		for at := 0; at < min(used+blockBytes, len(data)); at += blockBytes {
+			add(at, zeroedBlock, readError, lostWrite, misdirected, strayWrite, truncated)
+			inUse := bytes.TrimRight(data[at:min(at+blockBytes, len(data))], "\x00")
+			add(at+len(inUse)/2, flippedBit)
+		}
+		if used > 0 {
+			add(0, flippedBit)
+			add(used-1, truncated)
+		}
+		if !isLog(name) {
+			continue
+		}
+		for _, r := range w.recordsOf(name, data) {
+			// Take turns between the fields of the frame and the middle of the record.
+			offsets := [...]int{0, (r.hi - r.lo) / 2, 5, (r.hi - r.lo) / 2, 8, r.hi - r.lo - 1}
+			add(r.lo+offsets[int(r.LSN)%len(offsets)], flippedBit)
 		}
 	}
-	return newest
+	return all
+}
+
+// distinctPlaces is like places, but omits damage that changes nothing, or that leaves the same
+// bytes as other damage.
+func (w *World) distinctPlaces(m *Machine) []Damage {
+	type result struct {
+		file, contents string
+		exists         bool
+	}
+	seen := map[result]bool{}
+	for _, name := range m.disk.Names() {
+		seen[result{name, string(m.disk.Stored(name)), true}] = true
+	}
+	return slices.DeleteFunc(w.places(m), func(d Damage) bool {
+		after := m.disk.Copy()
+		w.apply(d, m, after)
+		r := result{d.File, string(after.Stored(d.File)), d.Kind != missing}
+		defer func() { seen[r] = true }()
+		return seen[r]
+	})
 }

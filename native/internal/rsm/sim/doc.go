@@ -15,10 +15,9 @@
 // limited in bandwidth, or cut in one or both directions. Clients overload a node. Members are
 // added, removed and replaced.
 //
-// Bits flip anywhere in the files of a minority of the nodes. Alternatively, they flip in log
-// records on any number of nodes, but never in two records for the same slot. The last batch that a
-// node has synced is never damaged. Damage there looks exactly like a torn write, so the node would
-// truncate the batch and forget a vote that it has already sent.
+// Files are damaged in each of the ways that [DamageKinds] lists, on any number of nodes, whether
+// they are running or stopped. A page cache can hide the damage. A random run avoids damage that
+// could go undetected, or that nothing could repair, and often crashes a node during its repair.
 //
 // # Checks
 //
@@ -27,6 +26,11 @@
 // checks the results that its clients receive. After the last fault, every node must serve requests
 // again.
 //
-// Some faults, such as a lost disk, can be repaired only by an operator. A simulated operator
-// follows the steps in the manual, and the checks continue.
+// An oracle (oracle.go) decides what a damaged node may forget, and when it must recover. A
+// simulated operator replaces a disk only if it is lost or if the oracle allows it.
+//
+// # Enumeration of damage
+//
+// [Cases] lists every kind of damage at every place in a few small data directories, and [Case.Run]
+// checks one of them against the same oracle. A script, not chance, then drives the cluster.
 package sim

@@ -18,20 +18,23 @@ import (
 // duration of the fault.
 type fault struct {
 	name   string
-	group  string // a run uses at most one group; faults with group "" combine with any group
+	group  string // a run uses all faults of a group or none; "" for a fault that stands alone
 	inject func(w *World, p *Process, lasts time.Duration)
 }
 
-// Groups of faults. A simulation run uses faults from at most one of them.
+// Groups of faults.
 const (
-	changesMembers  = "members"
-	damagesMinority = "minority"
-	damagesRecords  = "records"
+	changesMembers = "members"
+	damagesFiles   = "damage"
+	losesDisks     = "disks"
 )
 
 const (
-	crashInJob = "crash in a job"
-	overload   = "overload"
+	crashInJob       = "crash in a job"
+	overload         = "overload"
+	membershipChange = "membership change"
+	damagedFile      = "damaged file"
+	lostDisk         = "lost disk"
 )
 
 var faults = []fault{
@@ -48,12 +51,13 @@ var faults = []fault{
 	{"slow link", "", (*World).slowLink},
 	{overload, "", (*World).overload},
 	{"maintenance", "", (*World).maintain},
-	{"membership change", changesMembers, (*World).changeMembers},
-	{"flipped bit", damagesMinority, (*World).flipAnyBit},
-	{"lost disk", damagesMinority, (*World).loseDisk},
-	{"damaged snapshot after an install", damagesMinority, (*World).damageInstall},
-	{"damaged record", damagesRecords, (*World).flipOldVote},
-	{"damaged records everywhere", damagesRecords, (*World).flipRecentVotes},
+	{"long outage", "", (*World).stayDown},
+	{membershipChange, changesMembers, (*World).changeMembers},
+	{lostDisk, losesDisks, (*World).loseDisk},
+	{"lost promise", losesDisks, (*World).losePromise},
+	{damagedFile, damagesFiles, (*World).damageOne},
+	{"damaged files everywhere", damagesFiles, (*World).damageAll},
+	{"damaged snapshot after an install", damagesFiles, (*World).damageInstall},
 }
 
 func faultNamed(name string) fault {
@@ -71,12 +75,10 @@ func (w *World) scheduleFault() {
 		if w.healed {
 			return
 		}
-		// If this run uses a group of faults, such as membership changes or disk damage, that group
-		// is at the end of the list. Pick the last fault more often than the others.
+		// Prefer the faults that belong to a group, such as membership changes and disk damage.
 		name := Pick(w.Random, w.Plan.Faults...)
-		last := w.Plan.Faults[len(w.Plan.Faults)-1]
-		if faultNamed(last).group != "" && w.Chance(3) {
-			name = last
+		if faultNamed(name).group == "" {
+			name = Pick(w.Random, w.Plan.Faults...)
 		}
 		// A third of the faults hit the leader, where they do the most harm.
 		if p := cmp.Or(w.leaderSometimes(), w.AnyProcess()); p != nil && w.now >= w.quietUntil {
@@ -114,7 +116,21 @@ func (w *World) crash(p *Process, down time.Duration) {
 func (w *World) cutPower(p *Process, down time.Duration) {
 	w.note(p.ID(), "loses power")
 	w.kill(p, down)
-	p.machine.disk.CutPower(w.Random)
+	w.tear(p.machine)
+}
+
+// tear cuts the power of a machine that is down.
+func (w *World) tear(m *Machine) {
+	m.torn = m.torn || !m.disk.Synced()
+	m.disk.CutPower(w.Random)
+}
+
+// stayDown kills a process for the rest of the faults, unless another node is down for that long.
+func (w *World) stayDown(p *Process, _ time.Duration) {
+	if w.operator.founded && w.now > w.Plan.Duration/3 && w.absentee() == nil {
+		w.crash(p, never)
+		p.machine.absent = true
+	}
 }
 
 func (w *World) cutAllPower(_ *Process, down time.Duration) {
@@ -122,7 +138,7 @@ func (w *World) cutAllPower(_ *Process, down time.Duration) {
 		if m.process != nil {
 			w.cutPower(m.process, w.Between(down/2, down))
 		} else {
-			m.disk.CutPower(w.Random)
+			w.tear(m)
 		}
 	}
 }
@@ -131,9 +147,14 @@ func (w *World) cutAllPower(_ *Process, down time.Duration) {
 // power failure.
 func (w *World) armFuse(p *Process) {
 	end := Pick(w.Random, w.crash, w.cutPower, w.cutPower)
-	p.files.KillAt(1+w.Random.IntN(Pick(w.Random, 4, 40)), func() {
+	w.crashAt(p, 1+w.Random.IntN(Pick(w.Random, 4, 40)), end, w.Between(0, time.Second))
+}
+
+// crashAt makes a process die just before its nth change to the disk from now, and then calls end.
+func (w *World) crashAt(p *Process, n int, end func(*Process, time.Duration), down time.Duration) {
+	p.files.KillAt(n, func() {
 		p.dead = true
-		w.After(0, func() { end(p, w.Between(0, time.Second)) })
+		w.After(0, func() { end(p, down) })
 	})
 }
 
@@ -151,6 +172,9 @@ func (w *World) restart(p *Process, down time.Duration) {
 		if err := p.Engine.Close(); err != nil {
 			w.Fail("stopped", "node %d did not stop cleanly: %v", p.ID(), err)
 		}
+		if j := &p.machine.journal; !p.dead && j.calmAt <= w.now {
+			j.settled = j.durable
+		}
 	}, func() { w.kill(p, down) })
 }
 
@@ -161,6 +185,7 @@ func (w *World) pause(p *Process, lasts time.Duration) {
 	w.note(p.ID(), fmt.Sprint("is paused for ", lasts.Round(time.Millisecond)))
 	w.disturb(lasts)
 	p.paused = true
+	p.machine.journal.delay(w.now + lasts)
 	p.network.timeOut(func(paxos.NodeID) bool { return p.paused })
 	w.After(lasts, func() {
 		for _, f := range p.frozen {
@@ -174,6 +199,7 @@ func (w *World) stallDisk(p *Process, lasts time.Duration) {
 	w.note(p.ID(), fmt.Sprint("has a stalled disk for ", lasts.Round(time.Millisecond)))
 	w.disturb(lasts)
 	p.machine.stalledUntil = w.now + lasts
+	p.machine.journal.delay(w.now + lasts)
 }
 
 func (w *World) slowMachine(p *Process, lasts time.Duration) {
@@ -192,6 +218,7 @@ func (w *World) fillDisk(p *Process, lasts time.Duration) {
 		w.lonelyFull = until
 	}
 	w.disturbedAt = max(w.disturbedAt, until)
+	p.machine.journal.delay(until)
 	d := p.machine.disk
 	d.Resize(d.Used() + Pick[int64](w.Random, 0, 0, 8<<10, 64<<10))
 	w.After(lasts, func() { d.Resize(diskBytes) })
@@ -201,7 +228,7 @@ func (w *World) fillDisk(p *Process, lasts time.Duration) {
 // This is the case if one full disk is the only active fault and the other nodes form a quorum.
 func (w *World) QuorumHasSpace() bool {
 	return w.now < w.lonelyFull && w.operator.founded && len(w.processes()) >= 3 &&
-		!w.has("membership change") && !w.has("lost disk") && !w.has(crashInJob)
+		!w.has(membershipChange) && !w.has(lostDisk) && !w.has(crashInJob)
 }
 
 // partition cuts the links between a process and some or all other nodes, in one or both
@@ -221,6 +248,14 @@ func (w *World) partition(p *Process, lasts time.Duration) {
 		if directions != "to" {
 			w.cut(other, p.ID(), lasts)
 		}
+	}
+}
+
+// isolate cuts all links of a machine.
+func (w *World) isolate(m *Machine, lasts time.Duration) {
+	for _, other := range w.active() {
+		w.cut(m.ID, other.ID, lasts)
+		w.cut(other.ID, m.ID, lasts)
 	}
 }
 

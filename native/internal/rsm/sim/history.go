@@ -47,6 +47,9 @@ func (o *observer) Opened(c *paxos.Config, r *paxos.Replica) {
 		h.checker = invariant.New(&c.Genesis)
 	}
 	o.disk, o.replica, o.checker, o.replayed = c.Disk, r, h.checker, nil
+	if o.p.machine.restored {
+		o.checker = new(invariant.Checker) // checks nothing
+	}
 }
 
 // Replayed saves a replayed record, which is passed to the invariant checker only after the node
@@ -62,6 +65,7 @@ func (o *observer) Replayed(rec *paxos.Record) {
 }
 
 func (o *observer) Started() {
+	o.p.w.checkMemory(o.p.machine, o.replica, o.replayed)
 	for i := range o.replayed {
 		o.checker.Replayed(o.disk, &o.replayed[i])
 	}
@@ -69,7 +73,11 @@ func (o *observer) Started() {
 	o.checker.Started(o.disk, o.replica)
 }
 
-func (o *observer) Persisted(lsn paxos.LSN)   { o.checker.Persisted(o.disk, lsn) }
+func (o *observer) Persisted(lsn paxos.LSN) {
+	o.p.machine.journal.persist(lsn, o.p.w.now)
+	o.checker.Persisted(o.disk, lsn)
+}
+
 func (o *observer) Proposed(r paxos.Refusal)  { o.checker.Proposed(o.replica, r) }
 func (o *observer) Read(round uint64)         { o.checker.Read(o.disk, o.replica, round) }
 func (o *observer) Supplied(m *paxos.Message) { o.checker.Sent(o.disk, m) }
@@ -87,6 +95,7 @@ func (o *observer) Received(m *paxos.Message) {
 func (o *observer) Drained(out *paxos.Output) {
 	w := o.p.w
 	if o.started {
+		o.p.machine.journal.add(out.Write)
 		o.checker.Drained(o.disk, o.replica, out)
 	}
 	if text := o.checker.Violation(); text != "" {

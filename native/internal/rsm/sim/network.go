@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -117,11 +118,16 @@ func (n *network) admit(mine, theirs *wire.Hello) error {
 	if err := errors.Join(mine.Check(theirs), n.cfg.Judge(*theirs)); err != nil {
 		return err
 	}
-	// Admit refuses a peer whose disk has lost acknowledged records. No simulated fault causes such
-	// a loss, so any refusal is a bug.
+	// Admit refuses a peer whose disk has lost acknowledged records. That is a bug unless the peer
+	// could not detect the loss itself.
 	if err := n.cfg.Admit(*theirs); err != nil {
-		n.p.w.Fail("refused", "node %d refused a peer whose disk has lost no data: %v", n.p.ID(),
-			err)
+		w := n.p.w
+		if m := w.machines[theirs.Node]; m.restored {
+			m.refusal = err
+		} else if !w.excuse(m, math.MaxUint64) {
+			w.Fail("refused", "node %d refused a peer whose disk needs no replacement: %v",
+				n.p.ID(), err)
+		}
 		return err
 	}
 	return nil

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -29,10 +28,9 @@ const (
 
 // operator holds the state of the simulated service manager and human operator.
 type operator struct {
-	founded      bool // all initial members have become ready
-	changing     bool // a membership change is in progress
-	hasWitness   bool
-	damagedSlots []paxos.Span
+	founded    bool // all initial members have become ready
+	changing   bool // a membership change is in progress
+	hasWitness bool
 
 	probing bool
 	served  paxos.NodeSet // the nodes that have served a test request since the faults ended
@@ -46,7 +44,7 @@ func (w *World) supervise() {
 	o, ready := &w.operator, 0
 	for _, m := range w.active() {
 		switch p := m.process; {
-		case p == nil && w.now >= m.startAt:
+		case p == nil && w.now >= m.startAt && !m.absent:
 			w.start(m)
 		case p == nil || !p.Serves():
 		case base.Closed(p.Engine.Done()):
@@ -55,9 +53,12 @@ func (w *World) supervise() {
 			if w.Chance(20) {
 				p.checkHealth()
 			}
-			if w.checkState(p); p.Engine.Status().Ready {
-				ready++
+			w.checkState(p)
+			m.journal.settle(w.now)
+			if s := p.Engine.Status(); s.Ready {
+				ready, m.votes = ready+1, s.Votes
 			}
+			w.followRepair(p)
 		}
 	}
 	o.founded = o.founded || ready == w.Plan.Nodes
@@ -95,36 +96,38 @@ func (w *World) describeNodes() (text string) {
 	return text
 }
 
-// onStop handles a node that has stopped by itself. The only acceptable reason is that the node
-// found more damage right after it had recovered lost data from its peers.
+// onStop handles a node that has stopped by itself.
 func (w *World) onStop(p *Process) {
-	err := p.Engine.Err()
-	if !errors.As(err, new(*disk.CorruptError)) {
-		w.Fail("stopped", "node %d stopped unexpectedly: %v", p.ID(), err)
-	}
-	w.kill(p, 0)
-	w.onFailedStart(p.machine, err)
+	w.kill(p, time.Second)
+	w.onRefusal(p.machine, "stopped", p.Engine.Err())
 }
 
-// onFailedStart follows the manual's instructions for a node that fails to start.
+// onFailedStart handles a node that fails to start. If its disk is full, it tries again later.
 func (w *World) onFailedStart(m *Machine, err error) {
-	w.note(m.ID, "fails to start")
-	w.logf("%v", err)
-	m.startAt = w.now + time.Second
-	switch {
-	case disk.Full(err): // retry until there is free space
-	case !m.damaged || !errors.As(err, new(*disk.CorruptError)):
-		w.Fail("start", "node %d failed to start: %v", m.ID, err)
-	case w.has("damaged record"):
-		w.Fail("start", "node %d failed to salvage a record that its peers have: %v", m.ID, err)
-	default: // the damage may have destroyed a promise or the identity of the disk
-		w.wipe(m)
+	if m.startAt = w.now + time.Second; !disk.Full(err) {
+		w.onRefusal(m, "start", err)
 	}
 }
 
-func (w *World) wipe(m *Machine) {
+// onRefusal fails the named check, unless the oracle allows a damaged node to give up.
+func (w *World) onRefusal(m *Machine, check string, err error) {
+	w.note(m.ID, "refuses to run")
+	w.logf("%v", err)
+	m.refusal = err
+	if m.loss == nil || w.mustRecover(w.active()) {
+		w.Fail(check, "node %d refuses to run: %v", m.ID, err)
+	}
+}
+
+// replaceDisk gives a machine an empty disk.
+func (w *World) replaceDisk(m *Machine) {
+	if m.process != nil {
+		w.kill(m.process, 0)
+	}
 	w.note(m.ID, "gets an empty disk")
-	m.disk, m.damaged, m.wiped = memfs.New(diskBytes), false, true
+	m.disk, m.journal, m.copies = memfs.New(diskBytes), journal{}, nil
+	m.loss, m.damaged, m.restored, m.wiped = nil, false, false, true
+	m.listsNoPeers = false // otherwise the node would bootstrap a new cluster
 }
 
 // change runs a membership change on a random node, unless another change is in progress.
@@ -180,6 +183,7 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 			w.addNode(ctx, p, r)
 		case r.Op == "lead":
 			_ = p.member(ctx, r) // any outcome is acceptable
+		case w.anyLoss(): // the target may have the last copy of an entry
 		default:
 			w.note(target.ID(), "is about to be removed")
 			m := target.machine
@@ -241,6 +245,19 @@ func (w *World) heal() {
 			m.process.files.KillAt(0, nil)
 		}
 	}
+	if m := w.absentee(); m != nil {
+		others := slices.DeleteFunc(w.active(), func(x *Machine) bool { return x == m })
+		m.absent = len(others) >= 2 && !w.has(membershipChange) && !w.has(lostDisk) &&
+			w.mustRecover(others)
+	}
+}
+
+// absentee returns the machine that stays down, or nil.
+func (w *World) absentee() *Machine {
+	if i := slices.IndexFunc(w.active(), func(m *Machine) bool { return m.absent }); i >= 0 {
+		return w.active()[i]
+	}
+	return nil
 }
 
 // addAgain adds back a removed node that is still running. The node must then serve like any other.
@@ -260,7 +277,13 @@ func (w *World) probe() {
 	if o.probing || o.changing {
 		return
 	}
-	i := slices.IndexFunc(w.active(), func(m *Machine) bool { return !o.served.Has(m.ID) })
+	i := slices.IndexFunc(w.active(), func(m *Machine) bool {
+		return !o.served.Has(m.ID) && !m.absent
+	})
+	if m := w.absentee(); i < 0 && m != nil {
+		m.absent, o.served = false, 0
+		return
+	}
 	if i < 0 {
 		for _, p := range w.processes() {
 			if s := p.Engine.Status(); !s.Votes && s.Life != 0 && p.machine.removals == 0 {
@@ -294,7 +317,7 @@ func (w *World) probe() {
 		defer cancel()
 		if err := w.service.Probe(ctx, p); err != nil {
 			o.why = fmt.Errorf("node %d: %w", p.ID(), err)
-		} else if p.Engine.Repairing() {
+		} else if p.repairing && w.absentee() == nil {
 			o.why = fmt.Errorf("node %d is still repairing its files", p.ID())
 		} else {
 			o.served = o.served.With(p.ID())

@@ -64,20 +64,18 @@ func draw(r *rand.Rand, o *Options) Plan {
 	if o.Nodes != 0 || o.Witness {
 		p.Nodes, p.Witness = cmp.Or(o.Nodes, 2), o.Witness
 	}
-	// Pick at most one group of faults. Disk damage must stay within a minority of a fixed set of
-	// voters, so it needs at least three nodes and cannot be combined with membership changes. A
-	// run with a witness has exactly two nodes, and uses none of the groups.
-	exclusive := Pick(r, "", changesMembers, damagesMinority, damagesMinority, damagesRecords)
-	if p.Witness || exclusive != changesMembers && p.Nodes < 3 {
-		exclusive = ""
-	}
+	// Replacing a disk needs a majority of a fixed set of voters, so it cannot be combined with
+	// membership changes. A run with a witness has exactly two nodes.
+	groups := map[string]bool{changesMembers: !p.Witness && r.IntN(4) == 0,
+		damagesFiles: r.IntN(2) == 0}
+	groups[losesDisks] = !groups[changesMembers] && p.Nodes >= 3 && r.IntN(4) == 0
 	// Prefer two nodes for membership changes. Both votes are then needed, so a node that forgets a
 	// change cannot go unnoticed.
-	if exclusive == changesMembers && o.Nodes == 0 {
+	if groups[changesMembers] && o.Nodes == 0 {
 		p.Nodes = Pick(r, p.Nodes, 2)
 	}
 	for _, f := range faults {
-		if f.group == "" && r.IntN(3) == 0 || f.group != "" && f.group == exclusive {
+		if f.group == "" && r.IntN(3) == 0 || groups[f.group] {
 			p.Faults = append(p.Faults, f.name)
 		}
 	}

@@ -26,9 +26,22 @@ type Machine struct {
 	retired  bool // the node was removed and is permanently switched off
 	removals int  // the number of removal requests for this node that were not refused
 	wiped    bool // the disk is new and has not yet replaced the old one as a voter
+	votes    bool // the node was a voter when it last served
+	absent   bool // the node stays down for as long as the others must serve without it
+
+	listsNoPeers bool           // the node's list of peers has only the node itself
+	onStart      func(*Process) // if not nil, is called before a process opens the disk
+
+	journal    journal
+	copies     []*memfs.Disk // earlier copies of the disk, oldest first
+	torn       bool          // a power cut has torn a write since the node last started
+	restored   bool          // the disk is an earlier copy, so the node may have forgotten anything
+	damaged    bool          // the disk has been damaged at some time
+	loss       *loss         // nil unless the disk may have damage that is not repaired
+	refusal    error         // why the node last refused to run with a damaged disk
+	repairedAt time.Duration // when the last repair ended
 
 	stalledUntil, slowUntil time.Duration
-	damaged                 bool   // a bit of this disk was flipped
 	events                  []byte // the node's trace events, one JSON object per line
 }
 
@@ -46,7 +59,9 @@ type Process struct {
 	files   *memfs.FS
 	network *network
 
+	startedAt    time.Duration
 	dead, paused bool
+	repairing    bool
 	stopping     bool     // a clean shutdown is in progress
 	frozen       []func() // events that became due while the process was paused
 	tasks        []*task  // the coroutines that have not finished

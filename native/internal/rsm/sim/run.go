@@ -71,35 +71,50 @@ type Failure struct {
 
 // Run simulates one seed with the service that newService creates.
 func Run(seed uint64, o Options, newService func(*World) Service) *Result {
-	w := &World{Random: newRandom(seed), options: o,
-		result:  &Result{Seed: seed, Faults: map[string]int{}},
-		history: history{disks: map[life]paxos.DiskID{}, hashes: map[paxos.Slot]uint64{}}}
+	w := newWorld(seed, o)
 	w.Plan = draw(w.Random, &o)
-	w.service = newService(w)
-	if w.Plan.Witness {
-		w.witness = &witness{disk: paxos.WitnessDisk(seed), rows: map[paxos.Slot][]byte{}}
-	}
-	for id := range w.Plan.Nodes {
-		w.addMachine(paxos.NodeID(id+1), false)
-	}
-	w.supervise()
+	w.begin(newService(w))
 	for range w.Plan.Clients {
 		w.runClient()
 	}
 	w.scheduleFault()
 	w.After(w.Plan.Duration, w.heal)
-	w.runEvents()
+	w.runEvents(func() bool { return false })
+	return w.end()
+}
 
+func newWorld(seed uint64, o Options) *World {
+	return &World{Random: newRandom(seed), options: o,
+		result:  &Result{Seed: seed, Faults: map[string]int{}},
+		history: history{disks: map[life]paxos.DiskID{}, hashes: map[paxos.Slot]uint64{}}}
+}
+
+// begin creates the cluster that the plan describes.
+func (w *World) begin(service Service) {
+	w.service = service
+	if w.Plan.Witness {
+		w.witness = &witness{disk: paxos.WitnessDisk(w.result.Seed), rows: map[paxos.Slot][]byte{}}
+	}
+	for id := range w.Plan.Nodes {
+		w.addMachine(paxos.NodeID(id+1), false)
+	}
+	w.supervise()
+}
+
+func (w *World) end() *Result {
 	w.over = true
 	for _, p := range w.processes() {
 		p.unwind()
 	}
 	w.result.Plan, w.result.Virtual = w.Plan, w.now
-	if o.Trace {
+	if w.options.Trace {
 		w.result.Trace, w.result.Log = w.trace(), w.log
 	}
 	return w.result
 }
+
+// never is a duration that is longer than any run.
+const never = 24 * time.Hour
 
 // diskBytes is the capacity of a disk that is not full.
 const diskBytes = 256 << 20
@@ -170,8 +185,12 @@ func (w *World) start(m *Machine) {
 	if w.Chance(4) {
 		w.inspect(m)
 	}
-	p := &Process{w: w, machine: m, files: m.disk.Mount()}
+	p := &Process{w: w, machine: m, files: m.disk.Mount(), startedAt: w.now}
 	m.process = p
+	m.journal.delay(w.now)
+	if m.onStart != nil {
+		m.onStart(p)
+	}
 	if w.has(crashInJob) && !w.healed && w.Chance(8) {
 		w.armFuse(p)
 	}
@@ -181,7 +200,9 @@ func (w *World) start(m *Machine) {
 		ClientURLs: []string{"http://" + m.address()}, TraceValues: w.result.Seed%2 == 0,
 		Logger: slog.New(logHandler{w, m.ID})}
 	for _, other := range w.active() {
-		cfg.Peers[other.ID] = other.address()
+		if other == m || !m.listsNoPeers {
+			cfg.Peers[other.ID] = other.address()
+		}
 	}
 	cfg.Join = cfg.Join && len(cfg.Peers) > 1
 	err := w.service.Open(p, &cfg, func(c *base.Config) {
@@ -203,7 +224,9 @@ func (w *World) start(m *Machine) {
 		p.dead, m.process = true, nil
 		w.onFailedStart(m, err)
 	default:
+		m.torn = false
 		w.checkState(p)
+		w.watchRepair(p)
 	}
 }
 
@@ -215,6 +238,7 @@ func (w *World) kill(p *Process, down time.Duration) {
 		return
 	}
 	p.dead, m.process, m.startAt = true, nil, w.now+down
+	m.journal.settle(w.now)
 	w.disturb(down)
 	p.files.Kill()
 	p.unwind()

@@ -92,14 +92,14 @@ func (w *World) Chance(n int) bool { return w.Random.IntN(n) == 0 }
 // Pick returns one of the choices at random.
 func Pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// runEvents executes events in time order until the run ends or fails.
-func (w *World) runEvents() {
+// runEvents executes events in time order until the run ends or fails, or done returns true.
+func (w *World) runEvents(done func() bool) {
 	defer func() {
 		if p := recover(); p != nil {
 			w.Fail("panic", "%v\n%s", p, debug.Stack())
 		}
 	}()
-	for !w.over && len(w.events) > 0 {
+	for !w.over && len(w.events) > 0 && !done() {
 		e := w.events[0]
 		heap.Pop(&w.events)
 		w.now = e.at
@@ -114,6 +114,7 @@ func (w *World) runEvents() {
 		default:
 			e.run()
 			p.resumeTasks()
+			w.watchRepair(p)
 		}
 	}
 }

@@ -1,0 +1,111 @@
+package sim
+
+import "time"
+
+// A directory describes how to produce one of the data directories that the enumeration damages.
+type directory struct {
+	name          string
+	nodes         int // the size of the cluster at its bootstrap
+	witness       bool
+	snapshotBytes int64 // 0 for no snapshots
+	// build runs the cluster. It may change the victim, which is node 1 at first.
+	build     func(s *script)
+	scenarios []scenario
+}
+
+// Large values fill a log file, and a split value needs several entries.
+const smallValue, largeValue, splitValue = 200, 2500, 6000
+
+var directories = []directory{
+	{name: "single", nodes: 1, scenarios: alone, build: func(s *script) {
+		s.write(1, 4, smallValue)
+		s.victim.keepCopy()
+		s.shutDown(s.victim)
+		s.boot(s.victim)
+		s.write(1, 3, largeValue)
+	}},
+	{name: "single-snapshots", nodes: 1, snapshotBytes: 12 << 10, scenarios: alone,
+		build: buildSnapshots},
+	{name: "leaders", nodes: 3, scenarios: withPeers, build: func(s *script) {
+		s.write(1, 2, smallValue)
+		s.victim.keepCopy()
+		s.strand(s.victim, 0)
+		s.write(2, 3, largeValue)
+		s.boot(s.victim)
+		s.write(1, 1, splitValue)
+		s.lead(3)
+		s.write(1, 5, largeValue)
+		s.lead(2)
+	}},
+	{name: "snapshots", nodes: 3, snapshotBytes: 12 << 10, scenarios: withPeers,
+		build: func(s *script) {
+			s.lead(1)
+			buildSnapshots(s)
+		}},
+	{name: "defragmented", nodes: 3, scenarios: withPeers, build: func(s *script) {
+		s.lead(2)
+		s.write(1, 4, largeValue)
+		s.victim.keepCopy()
+		for _, m := range s.active() {
+			s.defragment(m.ID)
+		}
+	}},
+	{name: "installed", nodes: 3, scenarios: withPeers, build: buildInstall},
+	{name: "founder", nodes: 1, scenarios: withPeers, build: buildGrowth},
+	{name: "added", nodes: 1, scenarios: withPeers, build: func(s *script) {
+		buildGrowth(s)
+		s.victim = s.machines[2]
+	}},
+	{name: "pair", nodes: 2, scenarios: paired, build: buildPair},
+	{name: "witness", nodes: 2, witness: true, scenarios: paired, build: buildPair},
+}
+
+func buildSnapshots(s *script) {
+	s.write(1, 7, largeValue)
+	s.victim.keepCopy()
+	s.write(1, 1, splitValue)
+	s.write(1, 4, largeValue)
+}
+
+// buildInstall makes the victim install a snapshot that supersedes some of its votes.
+func buildInstall(s *script) {
+	s.write(1, 2, smallValue)
+	s.defragment(1)
+	s.victim.keepCopy()
+	s.strand(s.victim, 0)
+	s.write(2, 12, largeValue)
+	for _, m := range s.active()[1:] {
+		s.defragment(m.ID)
+		s.shutDown(m) // otherwise it would still supply the entries from memory
+		s.boot(m)
+	}
+	own := newestFile(s.victim.disk, isSnapshot)
+	s.boot(s.victim)
+	s.write(1, 2, largeValue)
+	s.require(newestFile(s.victim.disk, isSnapshot) != own, "setup", "no snapshot was installed")
+}
+
+// buildGrowth grows a cluster from one node to four, and then removes the last one. The founder's
+// list of peers is never updated.
+func buildGrowth(s *script) {
+	s.machines[1].listsNoPeers = true
+	s.write(1, 2, largeValue)
+	s.add(2)
+	s.machines[1].keepCopy()
+	s.machines[2].keepCopy()
+	s.add(3)
+	s.add(4)
+	s.member("remove", 4)
+	s.machines[4].retired = true
+	s.kill(s.machines[4].process, never)
+}
+
+func buildPair(s *script) {
+	s.await(stepLimit, func() bool { return s.witness == nil || s.operator.hasWitness })
+	s.write(1, 2, largeValue)
+	s.victim.keepCopy()
+	s.lead(1)
+	s.write(1, 2, largeValue)
+	s.lead(2)
+	s.sleep(10 * time.Millisecond)
+}

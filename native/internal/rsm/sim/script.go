@@ -1,0 +1,155 @@
+package sim
+
+import (
+	"context"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/adminapi"
+)
+
+// A Writer is a Service that can write a value of a given size. It splits a value that is too large
+// for one entry.
+type Writer interface {
+	Service
+	Write(ctx context.Context, p *Process, bytes int) error
+}
+
+// A script drives a World step by step, instead of with random clients and faults. Each method runs
+// the simulation until its step is complete. After the run has ended, the methods panic with ended.
+type script struct {
+	*World
+	writer Writer
+	victim *Machine
+}
+
+type ended struct{}
+
+// stepLimit is the time within which a step must be complete.
+const stepLimit = 20 * time.Second
+
+// await runs the simulation until done returns true, but at most for the given time.
+func (s *script) await(limit time.Duration, done func() bool) bool {
+	deadline := s.now + limit
+	s.After(limit, func() {})
+	if s.runEvents(func() bool { return s.now >= deadline || done() }); s.over {
+		panic(ended{})
+	}
+	return done()
+}
+
+func (s *script) sleep(d time.Duration) { s.await(d, func() bool { return false }) }
+
+// require fails the run unless ok is true.
+func (s *script) require(ok bool, check, problem string) {
+	if !ok {
+		s.Fail(check, "%s: %v%s", problem, s.operator.why, s.describeNodes())
+		panic(ended{})
+	}
+}
+
+// try repeats a client's call on a node until it succeeds, but at most for the given time.
+func (s *script) try(id paxos.NodeID, limit time.Duration,
+	call func(context.Context, *Process) error) (ok bool) {
+	for deadline := s.now + limit; s.now < deadline; s.sleep(supervisePeriod) {
+		p, returned := s.running(id), false
+		if p == nil {
+			continue
+		}
+		p.Call(func() {
+			ctx, cancel := p.WithTimeout(context.Background(), min(deadline-s.now, 5*time.Second))
+			defer cancel()
+			s.operator.why = call(ctx, p)
+			ok = s.operator.why == nil
+		}, func() { returned = true })
+		if s.await(stepLimit, func() bool { return returned }); ok {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *script) do(id paxos.NodeID, call func(context.Context, *Process) error) {
+	s.require(s.try(id, stepLimit, call), "setup", "a step failed before any damage")
+}
+
+// write writes values one by one through a node.
+func (s *script) write(id paxos.NodeID, count, bytes int) {
+	for range count {
+		s.do(id, func(ctx context.Context, p *Process) error {
+			return s.writer.Write(ctx, p, bytes)
+		})
+	}
+}
+
+// propose starts a write that need not succeed.
+func (s *script) propose(id paxos.NodeID) {
+	p := s.running(id)
+	p.Go(func() { _ = s.writer.Write(context.Background(), p, 100) })
+}
+
+// member runs `synod member` on node 1.
+func (s *script) member(op string, id paxos.NodeID) {
+	s.do(1, func(ctx context.Context, p *Process) error {
+		return p.member(ctx, adminapi.MemberRequest{Op: op, Node: uint8(id), WaitMS: 2000})
+	})
+}
+
+func (s *script) lead(id paxos.NodeID) {
+	s.do(id, func(ctx context.Context, p *Process) error {
+		return p.member(ctx, adminapi.MemberRequest{Op: "lead", Node: uint8(id), WaitMS: 2000})
+	})
+}
+
+// add starts a new node and makes it a voter.
+func (s *script) add(id paxos.NodeID) {
+	s.addMachine(id, true)
+	s.boot(s.machines[id])
+	s.sleep(3 * supervisePeriod)
+	s.member("add", id)
+}
+
+// defragment replaces a node's snapshots and closed log files with one new snapshot.
+func (s *script) defragment(id paxos.NodeID) {
+	s.do(id, func(ctx context.Context, p *Process) error { return p.Engine.Rewrite(ctx) })
+}
+
+// strand makes a node the leader, isolates it, and lets it vote for entries that are never chosen.
+// It then kills the node, at a time when the node has been idle for the given time.
+func (s *script) strand(m *Machine, idle time.Duration) {
+	s.lead(m.ID)
+	s.isolate(m, idle+supervisePeriod)
+	for range 2 {
+		s.propose(m.ID)
+		s.sleep(10 * time.Millisecond)
+	}
+	s.sleep(idle)
+	s.crash(m.process, never)
+	s.sleep(supervisePeriod)
+}
+
+// boot starts the machines that are down.
+func (s *script) boot(machines ...*Machine) {
+	for _, m := range machines {
+		if m.startAt = s.now; m.process == nil {
+			s.start(m)
+		}
+	}
+}
+
+// shutDown stops a node cleanly.
+func (s *script) shutDown(m *Machine) {
+	s.restart(m.process, never)
+	s.require(s.await(stepLimit, func() bool { return m.process == nil }), "stopped",
+		"a node does not stop")
+}
+
+// serve reports whether all the machines serve a write and a read within the given time.
+func (s *script) serve(limit time.Duration, machines ...*Machine) bool {
+	for _, m := range machines {
+		if !s.try(m.ID, limit, s.service.Probe) {
+			return false
+		}
+	}
+	return true
+}

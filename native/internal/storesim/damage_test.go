@@ -1,0 +1,112 @@
+package storesim
+
+import (
+	"flag"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/internal/rsm/sim"
+	"github.com/synodlab/synod/native/internal/seeds"
+)
+
+var (
+	oneCase   = flag.String("case", "", "the `name` of the case that TestOneDamageCase runs")
+	someCases = flag.String("cases", "", "run only the damage cases that match this `regexp`")
+)
+
+// The sample has one case for each kind of damage in each scenario of each directory, and a few
+// interruptions of each repair.
+func TestDamageSample(t *testing.T) {
+	all, toInterrupt, err := sim.Cases(newService)
+	require.NoError(t, err)
+	cases := sample(all, func(c sim.Case) string {
+		return fmt.Sprint(c.Directory, c.Stop, c.Circumstance, c.Kind)
+	})
+	kinds := map[string]bool{}
+	for _, c := range cases {
+		kinds[c.Kind] = true
+	}
+	assert.ElementsMatch(t, sim.DamageKinds(), slices.Collect(maps.Keys(kinds)))
+	runCases(t, append(cases, sample(interruptions(t, toInterrupt), func(c sim.Case) string {
+		return fmt.Sprint(c.Directory, c.Stop, c.Damage, c.Step/20)
+	})...))
+}
+
+func TestAllDamage(t *testing.T) {
+	testenv.Soak(t)
+	all, toInterrupt, err := sim.Cases(newService)
+	require.NoError(t, err)
+	runCases(t, append(all, interruptions(t, toInterrupt)...))
+}
+
+func TestOneDamageCase(t *testing.T) {
+	if *oneCase == "" {
+		t.Skip("this test runs the case that -case names, and prints its log")
+	}
+	c, err := sim.ParseCase(*oneCase)
+	require.NoError(t, err)
+	v := c.Run(sim.Options{Trace: true}, newService)
+	t.Logf("%s\n%s", v.Outcome, strings.Join(v.Log, "\n"))
+	if v.Failure != nil {
+		t.Error(v.Failure.Detail)
+	}
+}
+
+// sample picks one case from each group, by the hash of its name.
+func sample(all []sim.Case, groupOf func(sim.Case) string) []sim.Case {
+	hash := func(c sim.Case) uint32 { return crc32.ChecksumIEEE([]byte(c.String())) }
+	picked := map[string]sim.Case{}
+	for _, c := range all {
+		if other, ok := picked[groupOf(c)]; !ok || hash(c) < hash(other) {
+			picked[groupOf(c)] = c
+		}
+	}
+	return slices.DeleteFunc(all, func(c sim.Case) bool { return picked[groupOf(c)] != c })
+}
+
+// interruptions returns the cases that interrupt each of the given repairs at each step.
+func interruptions(t *testing.T, repairs []sim.Case) (all []sim.Case) {
+	for _, c := range repairs {
+		all = append(all, c.Interruptions(c.Run(sim.Options{}, newService).Steps)...)
+	}
+	require.NotEmpty(t, all)
+	return all
+}
+
+// runCases runs cases in parallel, reports each failure, and logs the counts by outcome.
+func runCases(t *testing.T, cases []sim.Case) {
+	wanted := regexp.MustCompile(*someCases)
+	cases = slices.DeleteFunc(cases, func(c sim.Case) bool {
+		return !wanted.MatchString(c.String())
+	})
+	require.NotEmpty(t, cases)
+	var mu sync.Mutex
+	counts := map[string]int{}
+	run := func(i uint64) seeds.Outcome {
+		v := cases[i].Run(sim.Options{}, newService)
+		if f := v.Failure; f != nil {
+			detail, _, _ := strings.Cut(f.Detail, "\n")
+			t.Errorf("-case %v: %s: %s", cases[i], f.Name, detail)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		counts[v.Outcome]++
+		return seeds.Outcome{}
+	}
+	all := seeds.Range{Count: uint64(len(cases))}
+	all.Run(t.Context(), func() func(uint64) seeds.Outcome { return run })
+	t.Logf("%6d cases", len(cases))
+	for _, outcome := range slices.Sorted(maps.Keys(counts)) {
+		t.Logf("%6d %s", counts[outcome], outcome)
+	}
+}
