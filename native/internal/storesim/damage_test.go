@@ -2,7 +2,6 @@ package storesim
 
 import (
 	"flag"
-	"fmt"
 	"hash/crc32"
 	"maps"
 	"regexp"
@@ -24,21 +23,22 @@ var (
 	someCases = flag.String("cases", "", "run only the damage cases that match this `regexp`")
 )
 
-// The sample has one case for each kind of damage in each scenario of each directory, and a few
-// interruptions of each repair.
+// The sample has each kind of damage in each scenario, each scenario in each directory, each kind
+// of damage to each file, and one interruption of each repair.
 func TestDamageSample(t *testing.T) {
 	all, toInterrupt, err := sim.Cases(newService)
 	require.NoError(t, err)
-	cases := sample(all, func(c sim.Case) string {
-		return fmt.Sprint(c.Directory, c.Stop, c.Circumstance, c.Kind)
-	})
+	cases := sample(all,
+		func(c sim.Case) string { return c.Stop + c.Circumstance + c.Kind },
+		func(c sim.Case) string { return c.Stop + c.Circumstance + c.Directory },
+		func(c sim.Case) string { return c.File + c.Kind })
 	kinds := map[string]bool{}
 	for _, c := range cases {
 		kinds[c.Kind] = true
 	}
 	assert.ElementsMatch(t, sim.DamageKinds(), slices.Collect(maps.Keys(kinds)))
 	runCases(t, append(cases, sample(interruptions(t, toInterrupt), func(c sim.Case) string {
-		return fmt.Sprint(c.Directory, c.Stop, c.Damage, c.Step/20)
+		return c.Directory + c.Stop + c.Damage.String()
 	})...))
 }
 
@@ -62,16 +62,22 @@ func TestOneDamageCase(t *testing.T) {
 	}
 }
 
-// sample picks one case from each group, by the hash of its name.
-func sample(all []sim.Case, groupOf func(sim.Case) string) []sim.Case {
+// sample picks one case from each group of each grouping, by the hash of its name.
+func sample(all []sim.Case, groupings ...func(sim.Case) string) []sim.Case {
 	hash := func(c sim.Case) uint32 { return crc32.ChecksumIEEE([]byte(c.String())) }
-	picked := map[string]sim.Case{}
-	for _, c := range all {
-		if other, ok := picked[groupOf(c)]; !ok || hash(c) < hash(other) {
-			picked[groupOf(c)] = c
+	picked := map[sim.Case]bool{}
+	for _, groupOf := range groupings {
+		best := map[string]sim.Case{}
+		for _, c := range all {
+			if other, ok := best[groupOf(c)]; !ok || hash(c) < hash(other) {
+				best[groupOf(c)] = c
+			}
+		}
+		for _, c := range best {
+			picked[c] = true
 		}
 	}
-	return slices.DeleteFunc(all, func(c sim.Case) bool { return picked[groupOf(c)] != c })
+	return slices.DeleteFunc(all, func(c sim.Case) bool { return !picked[c] })
 }
 
 // interruptions returns the cases that interrupt each of the given repairs at each step.

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -148,15 +149,15 @@ type need struct {
 	ballot paxos.Ballot // of the lost vote; 0 if the node had learned the entry without voting
 }
 
-// needs returns the lost entries that no intact snapshot covers, in any order.
+// needs returns the lost entries that no intact snapshot covers.
 func (c *contents) needs() (all []need) {
 	for s := c.snapshot + 1; s <= max(c.covered, c.installed); s++ {
 		if s <= c.installed || c.bySlot[s] == nil {
 			all = append(all, need{slot: s})
 		}
 	}
-	for s, r := range c.bySlot {
-		if r.lost && s > max(c.snapshot, c.installed) {
+	for _, s := range slices.Sorted(maps.Keys(c.bySlot)) {
+		if r := c.bySlot[s]; r.lost && s > max(c.snapshot, c.installed) {
 			all = append(all, need{s, r.Ballot})
 		}
 	}

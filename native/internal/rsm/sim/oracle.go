@@ -111,6 +111,9 @@ func (w *World) judge(m *Machine, damage ...Damage) *loss {
 	}); i >= 0 {
 		l.hiddenFrom = l.records[i].LSN
 	}
+	if l.hiddenFrom != 0 && m.torn { // the node may not know which slots the records were for
+		l.needs = append(l.needs, need{slot: paxos.Forever})
+	}
 	return l
 }
 
@@ -120,8 +123,8 @@ func (w *World) inflict(m *Machine, l *loss, damage ...Damage) {
 		w.note(m.ID, "suffers the damage "+d.String())
 		w.apply(d, m, m.disk)
 	}
-	w.logf("node %d needs %d entries from its peers; the loss may be hidden from record %d on",
-		m.ID, len(l.needs), l.hiddenFrom)
+	w.logf("oracle: snapshot %d, chosen prefix %d, needs (slot, ballot) %v, hidden from record %d",
+		l.snapshot, l.prefix, l.needs, l.hiddenFrom)
 	m.loss, m.damaged = l, true
 }
 
@@ -224,7 +227,7 @@ func (w *World) watchRepair(p *Process) {
 }
 
 // advice matches the remedies that the manual offers for damage that a node cannot repair.
-var advice = regexp.MustCompile("synod member replace|synod recover|backup")
+var advice = regexp.MustCompile("synod member replace|synod recover|synod restore")
 
 // checkRefusal checks a damaged node that does not serve. It must tell the operator what to do, and
 // must have kept its log and snapshots.
