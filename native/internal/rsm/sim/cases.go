@@ -92,6 +92,10 @@ func ParseCase(name string) (c Case, err error) {
 
 func (c Case) keepsRunning() bool { return c.Stop == stopNever || c.Stop == stopUncached }
 
+func (c Case) hasLaggard() bool {
+	return c.Circumstance == otherDown || c.Circumstance == otherLagging
+}
+
 func (c Case) directory() *directory {
 	i := slices.IndexFunc(directories, func(d directory) bool { return d.name == c.Directory })
 	if i < 0 {

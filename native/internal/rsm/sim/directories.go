@@ -7,7 +7,8 @@ type directory struct {
 	name          string
 	nodes         int // the size of the cluster at its bootstrap
 	witness       bool
-	snapshotBytes int64 // 0 for no snapshots
+	snapshotBytes int64         // 0 for no snapshots
+	scrubPause    time.Duration // 0 for fastScrub
 	// build runs the cluster. It may change the victim, which is node 1 at first.
 	build     func(s *script)
 	scenarios []scenario
@@ -51,6 +52,9 @@ var directories = []directory{
 		}
 	}},
 	{name: "installed", nodes: 3, scenarios: withPeers, build: buildInstall},
+	// The victim must notice the damage while it sends its snapshot, long before its scrubber does.
+	{name: "sender", nodes: 3, scrubPause: slowScrub, build: buildSender,
+		scenarios: []scenario{{stopUncached, otherLagging}}},
 	{name: "founder", nodes: 1, scenarios: withPeers, build: buildGrowth},
 	{name: "added", nodes: 1, scenarios: withPeers, build: func(s *script) {
 		buildGrowth(s)
@@ -74,15 +78,18 @@ func buildInstall(s *script) {
 	s.victim.keepCopy()
 	s.strand(s.victim, 0)
 	s.write(2, 12, largeValue)
-	for _, m := range s.active()[1:] {
-		s.defragment(m.ID)
-		s.shutDown(m) // otherwise it would still supply the entries from memory
-		s.boot(m)
-	}
+	s.discardLogs(s.active()[1:])
 	own := newestFile(s.victim.disk, isSnapshot)
 	s.boot(s.victim)
 	s.write(1, 2, largeValue)
 	s.require(newestFile(s.victim.disk, isSnapshot) != own, "setup", "no snapshot was installed")
+}
+
+// buildSender makes node 3 lag so far that it needs a snapshot.
+func buildSender(s *script) {
+	s.crash(s.running(3), never)
+	s.write(1, 12, largeValue)
+	s.discardLogs(s.active()[:2])
 }
 
 // buildGrowth grows a cluster from one node to four, and then removes the last one. The founder's
@@ -107,5 +114,4 @@ func buildPair(s *script) {
 	s.lead(1)
 	s.write(1, 2, largeValue)
 	s.lead(2)
-	s.sleep(10 * time.Millisecond)
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"hash/crc32"
 	"math/rand/v2"
 	"slices"
@@ -20,9 +21,12 @@ const (
 )
 
 const (
-	scrubPause = 300 * time.Millisecond
-	// scrubTime is the time within which a running node must have checked all of its files.
-	scrubTime = 1200 * time.Millisecond
+	// These are pauses between two passes of the scrubber. A running node must have checked all of
+	// its files within one pause and scrubTime.
+	fastScrub, slowScrub = 300 * time.Millisecond, 10 * time.Second
+	scrubTime            = 900 * time.Millisecond
+	// serveLimit is the time within which two nodes must serve without the third.
+	serveLimit = 6 * time.Second
 	// patience is how long a case waits for a recovery that the oracle does not require.
 	patience = 3 * time.Second
 )
@@ -61,8 +65,8 @@ func (c Case) simulate(o Options, newWriter func(*World) Writer, rest func(*scri
 	s.Plan = Plan{Nodes: dir.nodes, Witness: dir.witness, SnapshotBytes: dir.snapshotBytes,
 		Limits: paxos.Limits{Window: 8, EntryBytes: 4096, WindowBytes: 16 << 10, BatchEntries: 8,
 			BatchBytes: 8 << 10},
-		Election: 500 * ms, ScrubPause: scrubPause, DiskTime: ms, LinkTime: ms, ValueBytes: 16,
-		Duration: time.Hour}
+		Election: 500 * ms, ScrubPause: cmp.Or(dir.scrubPause, fastScrub), DiskTime: ms,
+		LinkTime: ms, ValueBytes: 16, Duration: time.Hour}
 	s.writer = newWriter(s.World)
 	s.begin(s.writer)
 	s.victim = s.machines[1]
@@ -90,7 +94,7 @@ func (s *script) others() []*Machine {
 func (c Case) stop(s *script) {
 	victim, others := s.victim, s.others()
 	s.sleep(supervisePeriod) // lets the operator see which nodes vote
-	if c.Circumstance == otherDown || c.Circumstance == otherLagging {
+	if c.hasLaggard() && others[1].process != nil {
 		s.crash(others[1].process, never)
 	}
 	s.write(victim.ID, 2, smallValue)
@@ -102,8 +106,7 @@ func (c Case) stop(s *script) {
 	}
 
 	stopped := []*Machine{victim}
-	if c.Circumstance == otherDown || c.Circumstance == otherLagging ||
-		c.Circumstance == othersHurt {
+	if c.hasLaggard() || c.Circumstance == othersHurt {
 		stopped = append(stopped, others...)
 	}
 	switch c.Stop {
@@ -168,14 +171,14 @@ func (c Case) recover(s *script, steps *int) (outcome string) {
 	}
 
 	outcome = repaired
-	if c.Circumstance == otherDown || c.Circumstance == otherLagging {
+	if c.hasLaggard() {
 		present := []*Machine{victim, s.others()[0]}
 		if c.Circumstance == otherLagging {
 			present[1] = s.others()[1]
 		}
 		must := fromMemory || s.mustRecover(present)
 		if s.boot(present...); must {
-			s.require(s.serve(stepLimit, present...), "availability",
+			s.require(s.serve(serveLimit, present...), "availability",
 				"two nodes that have all the data do not serve")
 		} else if !s.serve(patience, present...) {
 			outcome = waited
@@ -235,7 +238,8 @@ func (s *script) atRest(machines []*Machine, since time.Duration) bool {
 	return !slices.ContainsFunc(machines, func(m *Machine) bool {
 		p := s.running(m.ID)
 		return p == nil || p.repairing ||
-			m.damaged && m.repairedAt == 0 && s.now < max(since, p.startedAt)+scrubTime
+			m.damaged && m.repairedAt == 0 &&
+				s.now < max(since, p.startedAt)+s.Plan.ScrubPause+scrubTime
 	})
 }
 

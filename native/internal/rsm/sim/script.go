@@ -114,6 +114,15 @@ func (s *script) defragment(id paxos.NodeID) {
 	s.do(id, func(ctx context.Context, p *Process) error { return p.Engine.Rewrite(ctx) })
 }
 
+// discardLogs leaves the machines unable to supply old entries except in a snapshot.
+func (s *script) discardLogs(machines []*Machine) {
+	for _, m := range machines {
+		s.defragment(m.ID)
+		s.shutDown(m) // otherwise it would still supply the entries from memory
+		s.boot(m)
+	}
+}
+
 // strand makes a node the leader, isolates it, and lets it vote for entries that are never chosen.
 // It then kills the node, at a time when the node has been idle for the given time.
 func (s *script) strand(m *Machine, idle time.Duration) {
