@@ -179,10 +179,9 @@ func (s *Snapshots) commit(file File, name string, number uint64, err error) err
 	// A disk that has damaged one file may damage its replacement too. Find that out while the old
 	// files are still in place.
 	if err = errors.Join(err, file.Close()); err == nil && s.damaged.any() {
-		err = s.verify(name, number)
-	}
-	if err == nil {
-		_, err = s.damaged.setAside(s.fs, SnapshotName(number))
+		if err = s.verify(name, number); err == nil {
+			_, err = s.damaged.setAside(s.fs, SnapshotName(number))
+		}
 	}
 	if err != nil {
 		// On a full disk, the unfinished file would take the space that a smaller snapshot needs.
@@ -192,7 +191,18 @@ func (s *Snapshots) commit(file File, name string, number uint64, err error) err
 	if err := s.fs.Rename(name, SnapshotName(number)); err != nil {
 		return err
 	}
-	return s.fs.SyncDir()
+	if err := s.fs.SyncDir(); err != nil || !s.damaged.any() {
+		return err
+	}
+	// Set older damaged snapshots aside at once, or a peer that has begun to fetch one would keep
+	// asking for it.
+	all, err := s.List()
+	for _, n := range all {
+		if n < number && err == nil {
+			_, err = s.damaged.setAside(s.fs, SnapshotName(n))
+		}
+	}
+	return err
 }
 
 // Abort discards the unfinished snapshot.

@@ -2,6 +2,8 @@ package node
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -97,4 +99,82 @@ func TestASingleNodeSurvivesTheLossOfEveryLogHeader(t *testing.T) {
 	}
 	c.start(1)
 	c.repairedAndWhole(1)
+}
+
+func TestStoppingNodeSavesItsStateIfItsLogWasRemoved(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	c.fill(1, 0, 50)
+	require.NoError(t, os.Remove(filepath.Join(c.dir(1), "log-00000001")))
+	c.stop(1)
+	c.start(1)
+	require.EqualValues(t, 1, c.answer(1, get("49")).Count)
+}
+
+func TestRemovedLogIsNoticedAtTheNextWrite(t *testing.T) {
+	t.Parallel()
+	c, d := scrubbed(t, time.Hour)
+	files := filesOf(d, "log-")
+	require.NoError(t, d.Mount().Remove(files[len(files)-1]))
+	c.answer(1, put("k", "v"))
+	c.repairedAndWhole(1)
+}
+
+func TestDamagedFileIsKeptUntilSpaceIsShort(t *testing.T) {
+	t.Parallel()
+	c, d := scrubbed(t, 100*time.Millisecond)
+	name := filesOf(d, "snap-")[1]
+	d.Edit(name, func(b []byte) { b[5000] ^= 4 })
+	c.repairedAndWhole(1)
+	require.Equal(t, []string{"damaged-" + name}, filesOf(d, "damaged-"))
+	d.Resize(d.Used())
+	c.eventually("the file to be removed", func() bool { return len(filesOf(d, "damaged-")) == 0 })
+}
+
+// behindASnapshot returns a cluster in which node 3 is stopped, and can catch up only from a snapshot.
+func behindASnapshot(t *testing.T) *cluster {
+	c := newCluster(t, 3, func(c *Config) {
+		c.adjust = func(c *base.Config) { c.ScrubPause = time.Hour }
+	})
+	c.startAll()
+	c.leader()
+	c.stop(3)
+	c.fill(1, 0, 5)
+	c.sameState()
+	for _, id := range []paxos.NodeID{1, 2} {
+		require.NoError(t, c.nodes[id].Defragment(t.Context()))
+		c.stop(id)
+		c.start(id)
+	}
+	c.leader()
+	return c
+}
+
+func TestSnapshotIsCheckedWhileItIsSent(t *testing.T) {
+	t.Parallel()
+	c := behindASnapshot(t)
+	c.stop(2)
+	damage(t, c.snapshots(1)[0])
+	c.start(3)
+	require.EqualValues(t, 1, c.answer(3, get("4")).Count)
+	require.NotContains(t, c.logs[3].String(), "cannot use a peer's snapshot")
+	require.Contains(t, c.logs[1].String(), "a snapshot cannot be read")
+}
+
+func TestNodesWhoseStatesDifferSupplyNoSnapshot(t *testing.T) {
+	t.Parallel()
+	c := behindASnapshot(t)
+	c.astray = true
+	m := c.nodes[2].machine
+	m.mu.Lock()
+	m.store.Apply(put("a", "changed by a cosmic ray"), nil)
+	m.mu.Unlock()
+	do(t, c.nodes[1], put("b", "1"))
+	c.says(1, 1, " differs from that of node 2, and no majority")
+	c.says(2, 2, " differs from that of node 1, and no majority")
+	c.start(3)
+	require.Never(t, func() bool { return len(c.snapshots(3)) > 0 }, time.Second, 20*time.Millisecond)
+	c.stop(2)
+	require.EqualValues(t, 1, c.answer(3, get("4")).Count)
 }

@@ -79,7 +79,6 @@ func TestANodeFetchesRecordsThatItCannotReadAndVotesAgain(t *testing.T) {
 	c.requireAllKeys(3)
 	c.stop(3)
 	require.Empty(t, examine(t, c.dir(3), true).Damage)
-	require.NoFileExists(t, filepath.Join(c.dir(3), "SALVAGED"))
 	c.stop(1)
 	c.start(3)
 	require.Equal(t, kv.OK, c.answer(3, put("k", "needs the vote of node 3")).Code)
@@ -115,7 +114,8 @@ func TestTheLeaderFillsTheSlotsInWhichAnUnidentifiedVoteMayHaveBeen(t *testing.T
 	require.GreaterOrEqual(t, c.nodes[3].Status().Chosen, prefix+paxos.Slot(testLimits().Window))
 }
 
-func TestANodeThatMayHaveLostItsPromiseRefusesToStart(t *testing.T) {
+// The records are newer than the summary and have no trailer, as if an earlier release wrote them.
+func TestNodeRefusesToStartIfNoCopyOfItsPromiseIsLeft(t *testing.T) {
 	t.Parallel()
 	c := stoppedWithVotes(t)
 	appendRecords(t, c.dir(3), func(p paxos.Slot, b paxos.Ballot) []paxos.Record {

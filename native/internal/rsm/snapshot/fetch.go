@@ -145,6 +145,8 @@ func (f *Fetcher) onOffer(p piece) {
 	case p.size <= 0 || p.slot <= max(f.files.Inventory().Newest, f.applied) || f.now < f.until:
 		return
 	case f.part == nil:
+	case p.from == o.from && p.slot > o.slot && f.now-f.receivedAt > resendAfter:
+		f.drop() // the peer has replaced the file, perhaps because it was damaged
 	case f.now-f.receivedAt <= suspendAfter:
 		return
 	case p.from == o.from && p.slot == o.slot && p.size == o.size:

@@ -17,7 +17,7 @@ import (
 //	promised          the highest ballot in any record
 //	top               the highest slot in any record
 //	chosen            the chosen prefix
-//	floor             the highest slot in the segments that have been removed
+//	floor             the log has no record left for any slot up to this one
 //	omitted           the ballots of the slots up to this one are left out
 //	process           the process that wrote the facts, as listed in WritersFile
 //	n                 the number of steps
@@ -29,7 +29,7 @@ type facts struct {
 	lsn         paxos.LSN
 	promised    paxos.Ballot
 	top, chosen paxos.Slot
-	floor       paxos.Slot // the highest slot in the segments that have been removed
+	floor       paxos.Slot // the log has no record left for any slot up to this one
 	// ballots holds the ballot of the last record for each slot, which is paxos.Certain for an entry
 	// that arrived as chosen. A ballot has one entry per slot, so it identifies the entry.
 	ballots ballots
@@ -52,15 +52,12 @@ func (f *facts) note(rec *paxos.Record) {
 	installed, _ := rec.Mark()
 	f.install(installed)
 	f.chosen = max(f.chosen, rec.Chosen)
-	if rec.Span.Lo == 0 || rec.Span.Lo >= rec.Span.Hi {
+	if !f.ballots.note(rec) {
 		return
 	}
-	b := rec.Ballot
-	if rec.Kind == paxos.Chosen {
-		b, f.chosen = paxos.Certain, max(f.chosen, rec.Span.Hi-1)
+	if f.top = max(f.top, rec.Span.Hi-1); rec.Kind == paxos.Chosen {
+		f.chosen = max(f.chosen, rec.Span.Hi-1)
 	}
-	f.top = max(f.top, rec.Span.Hi-1)
-	f.ballots.set(rec.Span, b)
 }
 
 // install notes that a snapshot has supplied the undecided slots up to s.
@@ -71,7 +68,10 @@ func (f *facts) install(s paxos.Slot) {
 	}
 }
 
-// raiseFloor notes that the log has been removed up to slot s, which a snapshot covers.
+// release notes that segments have been removed, whose highest slot was top. The slots more than a
+// window below top were chosen before those segments ended, so no later record holds them.
+func (f *facts) release(top, window paxos.Slot) { f.raiseFloor(top - min(top, window)) }
+
 func (f *facts) raiseFloor(s paxos.Slot) {
 	if s > f.floor {
 		f.floor, f.chosen = s, max(f.chosen, s)

@@ -78,7 +78,7 @@ type rolled struct {
 type journalResult struct {
 	durable, first           uint64
 	rolled                   rolled
-	floor                    paxos.Slot // the highest slot in the segments that were removed
+	removedTop               paxos.Slot // the highest slot in the segments that were removed
 	status                   disk.Status
 	err, releaseErr, markErr error
 }
@@ -223,7 +223,7 @@ func (j *Journal) Work() {
 func (j *Journal) work() {
 	r := journalResult{}
 	if j.releasing != 0 {
-		r.floor, r.releaseErr = j.release(j.releasing)
+		r.removedTop, r.releaseErr = j.release(j.releasing)
 	}
 	if j.marking != j.marked {
 		r.markErr = j.log.MarkDamaged(j.marking)
@@ -305,7 +305,7 @@ func (j *Journal) done() error {
 		default:
 			j.released = j.releasing
 			j.slots.release(j.released)
-			j.summarizer.facts.raiseFloor(r.floor)
+			j.summarizer.facts.release(r.removedTop, paxos.Slot(j.cfg.Limits.Window))
 		}
 	}
 	if r.rolled.first != 0 {

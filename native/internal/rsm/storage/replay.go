@@ -49,7 +49,7 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	}
 	// Tell the replica how much of the chosen prefix is on disk. If the snapshot is ahead of the
 	// log, the replica must record that it was installed.
-	format.Chosen = v.known.chosen
+	format.Chosen = v.logged
 	if err := s.replay(format); err != nil {
 		return err
 	}
@@ -60,7 +60,8 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 func (s *Storage) replayChosen() error {
 	v := s.Survey
 	for slot := s.replica.Prefix() + 1; slot <= v.known.chosen; slot = s.replica.Prefix() + 1 {
-		if !v.HasChosen(slot) {
+		// The vote of the only voter is chosen at once, so nothing can have replaced it.
+		if !v.HasChosen(slot) && (v.slots.Of(slot) == 0 || !s.votesAlone()) {
 			return s.missing(slot)
 		}
 		if _, err := v.Entry(slot); err != nil {
@@ -78,6 +79,12 @@ func (s *Storage) replayChosen() error {
 		}
 	}
 	return nil
+}
+
+// votesAlone reports whether this disk is the only voter in the first undecided slot.
+func (s *Storage) votesAlone() bool {
+	m := s.replica.Members()
+	return m.Voters().Len() == 1 && m.Disk(s.cfg.Node) == paxos.DiskID(s.Log.ID())
 }
 
 // replayVotes restores the votes in the undecided slots, and reports those that are lost.

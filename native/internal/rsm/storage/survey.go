@@ -18,12 +18,16 @@ import (
 // the slot is known to have had. Otherwise the entry is lost. Which file held it, and what happened
 // to that file, makes no difference.
 type Survey struct {
-	readable facts
-	known    facts
-	slots    Slots  // the last readable record of each slot
-	format   []byte // the Format record with the highest incarnation, or nil before bootstrap
+	known    facts   // what the log is known to have held
+	readable facts   // the part of that which its readable records show
+	slots    Slots   // the last readable record of each slot
+	ballots  ballots // the ballots of those records
+	format   []byte  // the Format record with the highest incarnation, or nil before bootstrap
 	window   paxos.Slot
 	gaps     []gap
+	// removedTop is the highest slot in the segments that were removed, and logged is the chosen
+	// prefix that the records have stated.
+	removedTop, logged paxos.Slot
 
 	// Reconfigured is true if a readable record holds a membership change.
 	Reconfigured bool
@@ -75,7 +79,13 @@ func (s *Storage) survey() (*Survey, error) {
 		f.lsn = min(f.lsn, history.endOf(f.process))
 		v.known.merge(f)
 	}
-	return v, v.doubtGaps(sources)
+	if err := v.doubtGaps(sources); err != nil {
+		return nil, err
+	}
+	// Segments are removed only after a snapshot has covered them, which no record may say yet.
+	v.logged = v.known.chosen
+	v.known.install(v.removedTop)
+	return v, nil
 }
 
 // read collects the facts about the readable records, and lists the gaps between them.
@@ -83,10 +93,11 @@ func (v *Survey) read(s *Storage, installs *installFinder) error {
 	r, bounded := &v.readable, 0 // bounded counts the gaps that a record has followed
 	onHeader := func(at disk.Segment) error {
 		h, err := ParseHeader(at.Head, s.cfg.Dialect.Magic)
-		if at.First == s.Log.First() {
-			r.raiseFloor(h.Top) // earlier segments were removed because a snapshot covered them
-		}
 		r.top, r.promised = max(r.top, h.Top), max(r.promised, v.noteFormat(h.Format))
+		if at.First == s.Log.First() {
+			v.removedTop = max(v.removedTop, h.Top)
+			r.release(h.Top, v.window)
+		}
 		for i := range v.gaps {
 			g := &v.gaps[i]
 			g.top, g.promiseKnown = min(g.top, h.Top), true
@@ -108,6 +119,7 @@ func (v *Survey) read(s *Storage, installs *installFinder) error {
 		installs.check(r, rec)
 		r.note(rec)
 		v.slots.Note(rec)
+		v.ballots.note(rec)
 		for i := range rec.Entries {
 			v.Reconfigured = v.Reconfigured ||
 				rec.Kind != paxos.Format && rec.Entries[i].Kind == paxos.Configure
@@ -205,8 +217,8 @@ func (f *facts) explains(g *gap, s paxos.Slot) bool {
 
 // counts reports whether the last readable record for slot s is the last that the log had for it.
 func (v *Survey) counts(s paxos.Slot) bool {
-	b := v.readable.ballots.at(s)
-	return s > v.known.floor && b != 0 && b != inSnapshot && b >= v.known.ballots.at(s)
+	b := v.ballots.at(s)
+	return s > v.known.floor && b != 0 && b >= v.known.ballots.at(s)
 }
 
 // HasChosen reports whether the log holds the chosen entry of slot s.
@@ -214,7 +226,7 @@ func (v *Survey) HasChosen(s paxos.Slot) bool { return s <= v.known.chosen && v.
 
 // HasVote reports whether the log holds the entry that was accepted in slot s at ballot b.
 func (v *Survey) HasVote(s paxos.Slot, b paxos.Ballot) bool {
-	return b != 0 && v.readable.ballots.at(s) == b
+	return b != 0 && v.ballots.at(s) == b
 }
 
 // ChosenVote returns the ballot at which this node accepted the chosen entry of slot s, or
@@ -230,8 +242,8 @@ func (v *Survey) ChosenVote(s paxos.Slot) paxos.Ballot {
 // should hold it.
 func (v *Survey) snapshotFor(s paxos.Slot) paxos.Slot {
 	switch m := v.known.ballots; {
-	case s <= v.known.floor:
-		return v.known.floor
+	case s <= v.known.floor, s <= v.removedTop && v.ballots.at(s) == 0:
+		return max(v.known.floor, v.removedTop)
 	case m.at(s) == inSnapshot:
 		return m[m.after(s)].from - 1
 	}

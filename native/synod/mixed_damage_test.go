@@ -1,0 +1,93 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/synodlab/synod/.ci/testenv"
+)
+
+// zeroLogFrom zeroes a stopped node's log from the given text to the end of the file.
+func (c *processes) zeroLogFrom(number int, text string) {
+	names, err := filepath.Glob(filepath.Join(c.data(number), "log-*"))
+	require.NoError(c.t, err)
+	name := names[len(names)-1]
+	log, err := os.ReadFile(name)
+	require.NoError(c.t, err)
+	clear(log[bytes.Index(log, []byte(text)):])
+	require.NoError(c.t, os.WriteFile(name, log, 0o600))
+}
+
+// TestDamagedNodeIsSafeAmongReleasedNodes lets the only node of this version lose the newest writes,
+// while the only other node that has them is down.
+func TestDamagedNodeIsSafeAmongReleasedNodes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it builds another program")
+	}
+	t.Parallel()
+	old := buildReleased(t, "0.3")
+	c := newProcesses(t, "--election", "400ms")
+	c.programs = [clusterSize]string{old, "", old}
+	c.startAll()
+	put(t, c.client(), "first", "v")
+
+	// Release 0.3 writes to the directory for a while, which leaves the summary out of date.
+	for i, program := range []string{old, ""} {
+		require.NoError(t, c.stop(2))
+		c.programs[1] = program
+		c.start(2)
+		put(t, c.client(2), fmt.Sprint("key", i), "v")
+	}
+	require.NoError(t, c.stop(3))
+	put(t, c.client(2), "key2", "the last write")
+	require.NoError(t, c.stop(2))
+	c.kill(1)
+	c.zeroLogFrom(2, "the last write")
+
+	count := func(ctx context.Context) error {
+		r, err := c.client(3).Get(ctx, "key", clientv3.WithPrefix(), clientv3.WithCountOnly())
+		if err == nil {
+			require.EqualValues(t, 3, r.Count)
+		}
+		return err
+	}
+	c.start(2)
+	c.start(3)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	defer cancel()
+	require.Error(t, count(ctx), "neither running node has the last write")
+
+	require.NoError(t, c.stop(2))
+	for _, r := range testenv.Releases(t, "0.1") {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		out, _ := exec.CommandContext(ctx, buildReleased(t, r.Version), c.arguments(2)...).
+			CombinedOutput()
+		cancel()
+		require.Contains(t, string(out), "DISK", r.Version)
+	}
+
+	c.start(2)
+	c.start(1)
+	again(t, count)
+	c.eventually("the repair", func() bool {
+		return strings.Contains(c.nodes[1].log.String(), "the damaged file has been replaced")
+	})
+	require.FileExists(t, filepath.Join(c.data(2), "damaged-log-00000001"))
+
+	// The repaired directory can be downgraded again.
+	require.NoError(t, c.stop(2))
+	require.NoError(t, c.stop(1))
+	c.programs[1] = old
+	c.start(2)
+	again(t, count)
+}
