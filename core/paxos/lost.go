@@ -84,8 +84,7 @@ func (a *Acceptor) forgetReporters() {
 // countBySlot reports whether m completed phase 1.
 func (r *Replica) countBySlot(m *Message) (ready bool) {
 	p := &r.proposer
-	if !p.isCurrentReply(m) || m.Life != p.incarnations[m.From] || m.Chosen > p.prefix ||
-		!p.validPart(m) {
+	if m.Life != p.incarnations[m.From] || m.Chosen > p.prefix || !p.validPart(m) {
 		return false // the proposer has not adopted the entries of m
 	}
 	// No acceptor has a vote more than a window beyond its chosen prefix. The later slots are

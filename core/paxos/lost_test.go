@@ -72,7 +72,9 @@ func reports(b Ballot, v string) []Message {
 
 func TestCandidateWithALostVoteNeedsEvidenceAboutItsSlot(t *testing.T) {
 	empty := []Message{{Span: Span{1, Forever}}}
-	gap := func(s Slot) []Message { return []Message{{Span: Span{1, s}}, {Span: Span{s + 1, Forever}}} }
+	gap := func(s Slot) []Message {
+		return []Message{{Span: Span{1, s}}, {Span: Span{s + 1, Forever}}}
+	}
 	for name, tc := range map[string]struct {
 		nodes    int
 		promises [][]Message // from nodes 1, 2 and so on
@@ -117,6 +119,16 @@ func TestCandidateWithALostVoteCountsOnlyCurrentReports(t *testing.T) {
 	s.step(late)
 	s.promise(2, s.emptyPromise())
 	require.Equal(t, Candidate, s.r.Role(), "node 1 may have voted since it reported slot 2")
+}
+
+func TestCandidateWithALostVoteIgnoresReportsThatItHasNotAdopted(t *testing.T) {
+	s := damagedSolo(t, 2)
+	s.campaign()
+	s.promise(1, Message{Span: Span{2, Forever}, Chosen: 1, VBallot: lostBallot,
+		Entries: []Entry{value(9, 2, "b")}})
+	s.chosen(1, value(9, 1, "a"))
+	s.promise(1, Message{Span: Span{3, Forever}, Chosen: 1})
+	require.Equal(t, Candidate, s.r.Role(), "it would propose a no-op in slot 2")
 }
 
 func TestVoteOfAWitnessDoesNotReplaceAHigherLostVote(t *testing.T) {
@@ -165,8 +177,8 @@ func TestUnreadableRecordIsValidated(t *testing.T) {
 	}
 }
 
-// loseVotes crashes a node, and restarts it without a random part of its undecided votes. It returns
-// how many it has lost.
+// loseVotes crashes a node, and restarts it without a random part of its undecided votes. It
+// returns how many it has lost.
 func (w *network) loseVotes(nd *node) (lost int) {
 	w.crash(nd)
 	w.start(nd)

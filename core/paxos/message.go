@@ -23,7 +23,7 @@ const (
 	Format     Kind = 32 + iota // identifies this disk and the cluster that it belongs to
 	Promised                    // Ballot is promised
 	Snapshot                    // every slot below Span.Hi is in a snapshot
-	Unreadable                  // the disk has lost the votes in Span; only passed to Replay, never written
+	Unreadable                  // tells Replay that the votes in Span are lost; never written
 )
 
 // The kinds of entries.

@@ -10,9 +10,11 @@
 // [Log.Replay] returns every record that [Log.Sync] acknowledged, in order, possibly followed by
 // some records that were appended later, and nothing else.
 //
-// Some failures are not covered. If the last batch is corrupted after it was acknowledged but
-// before another batch follows it, the damage looks exactly like a torn write and the records are
-// cut off. A disk that acknowledges syncs without performing them can lose the affected records.
+// Some failures are not covered. If the end of the log is lost after it was acknowledged, the
+// damage looks exactly like a torn write and the records are cut off, unless a summary (see below)
+// shows that they were durable. A disk that acknowledges syncs without performing them can lose the
+// affected records.
+//
 // Records are checked with CRC-32C, which detects accidental damage but not tampering by someone
 // who can write to the directory. On Windows, directories are not synced, so a power failure may
 // undo the creation or removal of a file; tools can read and create logs there, but nodes do not
@@ -24,6 +26,8 @@
 //	DISK          the manifest: the version of all these formats, the disk ID, and the first and
 //	              last segment that must exist (text, replaced atomically)
 //	log-00000001  the segments, numbered without gaps
+//	SUMMARY-1, -2 two copies of the summary, if Options.KeepSummary is set
+//	damaged-…     damaged files that have been replaced
 //	next          a segment that is being prepared; it is ignored until it is renamed
 //	spare         a released segment whose blocks will be reused
 //	ballast       a few blocks that are freed when the disk is too full to write a small file
@@ -82,6 +86,42 @@
 //
 // A batch starts in the block in which the previous batch ended, and rewrites that block. The bytes
 // that were already durable are written again unchanged, so a torn write cannot harm them.
+//
+// # Summaries
+//
+// A later record cannot prove anything about the last block, which may hold dozens of batches. With
+// Options.KeepSummary, the log therefore stores its durable position in two more places, each time
+// with the caller's description of the records. A position is stored only after it is durable, so
+// a power failure never looks like damage.
+//
+// The summary files are overwritten in place, one after the other, whenever the caller asks and
+// before the first record of each new segment. They also repeat what is needed to read a segment
+// whose header is lost.
+//
+//	offset      bytes  summary file
+//	0           8      "synodsu1"
+//	8           16     disk ID
+//	24          8      number of this version of the file
+//	32          8      LSN of the last record that it describes
+//	40          8      number of the oldest segment
+//	48          4      number of segments
+//	52          4      length of the caller's data
+//	56          …      for each segment: first LSN (8), size (8), first offset (8), salt (4)
+//	            …      the caller's data
+//	            4      CRC-32C of all preceding bytes
+//
+// A trailer describes the earlier batches. It occupies the block after the last block of a batch,
+// and is part of the same write, so it costs no additional sync. Later batches overwrite it. One
+// bad block can destroy the last records or the trailer, but not both.
+//
+//	offset      bytes  trailer
+//	0           8      "synodtr1"
+//	8           4      CRC-32C of the remaining fields, starting from the salt
+//	12          4      length n of the caller's data
+//	16          8      LSN of the last record that it describes
+//	24          n      the caller's data
+//
+// A segment in which damage was found is never written again, and is set aside when it is released.
 //
 // # A full disk
 //

@@ -226,7 +226,9 @@ func (r *replay) searchBehind(s *segment) (err error) {
 			return fmt.Errorf("disk: reading %s after offset %d: %w", s.name, r.off, err)
 		}
 		// A misdirected write can put later records before earlier ones.
-		slices.SortStableFunc(r.behind, func(a, b leftover) int { return cmp.Compare(a.lsn, b.lsn) })
+		slices.SortStableFunc(r.behind, func(a, b leftover) int {
+			return cmp.Compare(a.lsn, b.lsn)
+		})
 		r.searched = true
 	}
 	for len(r.behind) > 0 && r.behind[0].lsn < r.want {

@@ -134,10 +134,10 @@ func (f badFile) ReadAt(b []byte, at int64) (int, error) {
 
 func TestOutcomeDependsOnlyOnTheLostBytes(t *testing.T) {
 	for name, damage := range map[string]func(*crashFS) FS{
-		"zeros":            func(fs *crashFS) FS { clear(fs.block(1, 2)); return fs },
-		"a read error":     func(fs *crashFS) FS { return badBlock{fs, 2 * blockBytes} },
-		"an earlier block": func(fs *crashFS) FS { copy(fs.block(1, 2), fs.block(1, 1)); return fs },
-		"a later block":    func(fs *crashFS) FS { copy(fs.block(1, 2), fs.block(1, 4)); return fs },
+		"zeros":        func(fs *crashFS) FS { clear(fs.block(1, 2)); return fs },
+		"a read error": func(fs *crashFS) FS { return badBlock{fs, 2 * blockBytes} },
+		"block 1":      func(fs *crashFS) FS { copy(fs.block(1, 2), fs.block(1, 1)); return fs },
+		"block 4":      func(fs *crashFS) FS { copy(fs.block(1, 2), fs.block(1, 4)); return fs },
 	} {
 		l, records, gaps := survey(t, damage(summarized(t, 45, 45)))
 		require.Equal(t, [][2]uint64{{11, 22}}, gaps, name)
@@ -154,7 +154,9 @@ func TestOutcomeDependsOnlyOnTheLostBytes(t *testing.T) {
 
 func TestPowerFailureNeverLooksLikeDamage(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	tear := func(rng *rand.Rand, old, new []byte) { copy(old, new[:rng.IntN(min(len(new), 200)+1)]) }
+	tear := func(rng *rand.Rand, old, new []byte) {
+		copy(old, new[:rng.IntN(min(len(new), 200)+1)])
+	}
 	for step := range 400 {
 		fs, acknowledged, summarized := newCrashFS(step%2 == 0), uint64(0), false
 		for range 3 { // a second failure must not tear the copy that the first has left
@@ -251,7 +253,8 @@ func TestReplacementIsVerifiedBeforeADamagedSnapshotGoes(t *testing.T) {
 
 func TestPieceOfADamagedSnapshotIsRefused(t *testing.T) {
 	// The sizes put the end of the file on either side of the start of a chunk.
-	for _, size := range []int{10, 3*chunkBytes - 9, 3*chunkBytes - 1, 3 * chunkBytes, 3*chunkBytes + 1} {
+	const three = 3 * chunkBytes
+	for _, size := range []int{10, three - 9, three - 1, three, three + 1} {
 		fs := newCrashFS(true)
 		s := SnapshotsIn(fs)
 		w, err := s.Create(1)
@@ -270,7 +273,8 @@ func TestPieceOfADamagedSnapshotIsRefused(t *testing.T) {
 			sent, err := send(piece)
 			require.NoError(t, err)
 			require.Equal(t, whole, sent)
-			for _, at := range []int{0, snapshotHead, len(whole) / 2, len(whole) - 17, len(whole) - 1} {
+			end := len(whole)
+			for _, at := range []int{0, snapshotHead, end / 2, end - 17, end - 1} {
 				file.view[at] ^= 1
 				sent, err := send(piece)
 				require.ErrorAs(t, err, new(*CorruptError))

@@ -132,7 +132,8 @@ func TestDamagedFileIsKeptUntilSpaceIsShort(t *testing.T) {
 	c.eventually("the file to be removed", func() bool { return len(filesOf(d, "damaged-")) == 0 })
 }
 
-// behindASnapshot returns a cluster in which node 3 is stopped, and can catch up only from a snapshot.
+// behindASnapshot returns a cluster in which node 3 is stopped, and can catch up only from a
+// snapshot.
 func behindASnapshot(t *testing.T) *cluster {
 	c := newCluster(t, 3, func(c *Config) {
 		c.adjust = func(c *base.Config) { c.ScrubPause = time.Hour }
@@ -174,7 +175,8 @@ func TestNodesWhoseStatesDifferSupplyNoSnapshot(t *testing.T) {
 	c.says(1, 1, " differs from that of node 2, and no majority")
 	c.says(2, 2, " differs from that of node 1, and no majority")
 	c.start(3)
-	require.Never(t, func() bool { return len(c.snapshots(3)) > 0 }, time.Second, 20*time.Millisecond)
+	require.Never(t, func() bool { return len(c.snapshots(3)) > 0 }, time.Second,
+		20*time.Millisecond)
 	c.stop(2)
 	require.EqualValues(t, 1, c.answer(3, get("4")).Count)
 }

@@ -4,11 +4,11 @@
 //
 // # Assumptions
 //
-// The engine assumes that the log keeps every record it reported as durable (package disk), that a
-// connection belongs to the node named in its handshake (package wire), and that only one process
-// at a time uses a data directory. Under these assumptions, a command that [Node.Do] has answered
-// is executed exactly once by every node, in the same order, as long as the disks of an accept
-// quorum survive.
+// The engine assumes that the log keeps every durable record or notices its loss (package disk),
+// that a connection belongs to the node named in its handshake (package wire), and that only one
+// process at a time uses a data directory. Under these assumptions, a command that [Node.Do] has
+// answered is executed exactly once by every node, in the same order, as long as the disks of an
+// accept quorum survive.
 //
 // The engine does not defend against an attacker who can reach the peer listener; use TLS and
 // network controls for that. If a command times out or the node stops after a leader has received
@@ -95,7 +95,8 @@
 //	rewriting damaged files from memory                ../storage/repair.go     work
 //	recovering lost data from peers at startup         salvage.go               beginSalvage
 //	installing a peer's snapshot                       loop.go                  install
-//	detecting that an installed snapshot is missing    ../storage/installs.go   check
+//	deciding which records of a log count              ../storage/survey.go     survey
+//	recording how far the log is durable               ../storage/summarizer.go work
 //	admitting or refusing a connection                 ../peer/roster.go        Judge
 //	refusing a disk that has lost records              ../peer/logends.go       Admit
 //	comparing the states of two nodes                  ../peer/copies.go        compare
@@ -165,13 +166,13 @@
 //
 // # Disks that lose data
 //
-// A vote is safe only as long as the voter's disk remembers it (B-11). Twice a second, each node
-// reports its last durable log record to its peers, which save the report along with the addresses.
-// Each log also lists the processes that wrote it and the first record of each, and handshakes
-// carry that list. Peers can therefore detect that a record is gone even if the log has since grown
-// past it. They refuse such a disk, whether it was restored from an old copy or lost synced data,
-// and both sides explain what to do. A crash that tears the end of the log loses no reported
-// record.
+// A vote is safe only as long as the voter's disk remembers it (B-11). Package storage finds and
+// repairs damage with the help of a summary of the log, but cannot notice that both have gone back
+// in time. Twice a second, each node therefore reports the last record of its summary to its peers,
+// which save the report along with the addresses. Each log also lists the processes that wrote it
+// and the first record of each, and handshakes carry that list. Peers can thus detect that a record
+// is gone even if the log has since grown past it. They refuse such a disk, and both sides explain
+// what to do.
 //
 // If a majority is rolled back together, those nodes may continue with each other and lose the
 // writes acknowledged since. A node that was not rolled back refuses all of them and still has the
@@ -194,8 +195,8 @@
 // freezes its state and a job writes it to a snapshot file. The node keeps two snapshots, and the
 // log from the older one on. A log segment is removed when the older snapshot covers all of its
 // slots; the highest of those slots is stored in the header of the next segment. A node starts from
-// the newest intact snapshot that its log reaches back to. If there is none, it fetches one from a
-// peer before it votes (package salvage).
+// its newest intact snapshot. If the log lacks chosen entries after that, the node fetches them
+// from a peer before it votes (package salvage).
 //
 // A peer that needs entries that have been removed is offered the newest snapshot, and requests the
 // file piece by piece. It installs the snapshot once the whole file is durable and has been read

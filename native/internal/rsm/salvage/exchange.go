@@ -25,8 +25,8 @@ type exchange struct {
 	arena []paxos.Entry
 }
 
-// entry returns the chosen entry of a slot, if this node knows it. Unless chosenVote is 0, a peer has
-// said that the entry accepted at that ballot is the chosen one. The entry's data is valid only
+// entry returns the chosen entry of a slot, if this node knows it. Unless chosenVote is 0, a peer
+// has said that the entry accepted at that ballot is the chosen one. The entry's data is valid only
 // until the next call.
 func (k *Salvage) entry(s paxos.Slot, chosenVote paxos.Ballot) (e paxos.Entry, known bool) {
 	v := k.survey
@@ -37,7 +37,8 @@ func (k *Salvage) entry(s paxos.Slot, chosenVote paxos.Ballot) (e paxos.Entry, k
 	return e, err == nil // if the record was damaged after the survey, it is fetched too
 }
 
-// ask requests the next lost entries from one peer, and tries another peer if that one stays silent.
+// ask requests the next lost entries from one peer, and tries another peer if that one stays
+// silent.
 func (k *Salvage) ask() {
 	v, up := k.survey, k.peers.Up
 	silent := k.askedAt == 0 || k.turn.Now-k.askedAt >= paxos.Time(k.node.Config.Election)/4
@@ -53,7 +54,8 @@ func (k *Salvage) ask() {
 	// chosen.
 	first := k.state.prefix() + 1
 	end, ballot := first+1, v.ChosenVote(first)
-	for end <= k.target && end < first+maxAsked && !v.HasChosen(end) && v.ChosenVote(end) == ballot {
+	for end <= k.target && end < first+maxAsked && !v.HasChosen(end) &&
+		v.ChosenVote(end) == ballot {
 		end++
 	}
 	k.send(&paxos.Message{Kind: paxos.Fetch, To: k.source, VBallot: ballot,

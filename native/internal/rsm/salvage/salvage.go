@@ -73,8 +73,8 @@ type packet struct {
 	frame frame.Frame
 }
 
-// New prepares the recovery of a node whose replay has stopped at a lost entry. It leaves the node's
-// replica open.
+// New prepares the recovery of a node whose replay has stopped at a lost entry. It leaves the
+// node's replica open.
 func New(n Node) (k *Salvage, err error) {
 	s, cfg := n.Storage, n.Config
 	k = &Salvage{node: n, turn: base.NewTurn(cfg), survey: s.Survey,

@@ -40,8 +40,8 @@ func (s *state) prefix() paxos.Slot { return s.replica.Prefix() }
 // execute executes the entry of the next slot.
 func (s *state) execute(e paxos.Entry) error {
 	next := s.prefix() + 1
-	return s.queue.Replay(&paxos.Record{Kind: paxos.Chosen, Span: paxos.Span{Lo: next, Hi: next + 1},
-		Entries: []paxos.Entry{e}})
+	return s.queue.Replay(&paxos.Record{Kind: paxos.Chosen,
+		Span: paxos.Span{Lo: next, Hi: next + 1}, Entries: []paxos.Entry{e}})
 }
 
 // adopt replaces the machine's state with a peer's snapshot.

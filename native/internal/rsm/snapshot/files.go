@@ -204,7 +204,7 @@ func Finding(err error) string {
 // and otherwise err. Use it for a snapshot that must exist.
 func MissingAsDamage(slot paxos.Slot, err error) error {
 	if disk.Missing(err) {
-		return &disk.CorruptError{File: disk.SnapshotName(uint64(slot)), What: "the file is missing"}
+		return &disk.CorruptError{File: disk.SnapshotName(uint64(slot)), What: "missing"}
 	}
 	return err
 }

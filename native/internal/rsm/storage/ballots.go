@@ -42,8 +42,8 @@ func (m *ballots) set(span paxos.Span, b paxos.Ballot) {
 	*m = slices.Replace(*m, m.after(span.Lo-1), m.after(span.Hi), steps...)
 }
 
-// note gives the slots of a record its ballot, or paxos.Certain if the entries arrived as chosen. It
-// reports whether the record has any slots.
+// note gives the slots of a record its ballot, or paxos.Certain if the entries arrived as chosen.
+// It reports whether the record has any slots.
 func (m *ballots) note(rec *paxos.Record) bool {
 	switch {
 	case rec.Span.Lo == 0 || rec.Span.Lo >= rec.Span.Hi:

@@ -30,15 +30,15 @@ type facts struct {
 	promised    paxos.Ballot
 	top, chosen paxos.Slot
 	floor       paxos.Slot // the log has no record left for any slot up to this one
-	// ballots holds the ballot of the last record for each slot, which is paxos.Certain for an entry
-	// that arrived as chosen. A ballot has one entry per slot, so it identifies the entry.
+	// ballots holds the ballot of the last record for each slot, which is paxos.Certain for an
+	// entry that arrived as chosen. A ballot has one entry per slot, so it identifies the entry.
 	ballots ballots
 	omitted paxos.Slot
 	process uint64
 }
 
-// inSnapshot takes the place of a ballot for a slot that came in a peer's snapshot. The log may hold
-// a vote for such a slot that was never chosen (B-34), so it is higher than any real ballot.
+// inSnapshot takes the place of a ballot for a slot that came in a peer's snapshot. The log may
+// hold a vote for such a slot that was never chosen (B-34), so it is higher than any real ballot.
 const inSnapshot = paxos.Certain - 1
 
 const (

@@ -108,7 +108,8 @@ func parseIdentity(b []byte) (id identity, err error) {
 		return identity{}, errors.New("its log does not begin with a genesis")
 	}
 	data := rec.Entries[0].Data
-	id.life, id.disk = paxos.Life(binary.LittleEndian.Uint16(data[1:])), paxos.DiskID(data[3:before])
+	id.life = paxos.Life(binary.LittleEndian.Uint16(data[1:]))
+	id.disk = paxos.DiskID(data[3:before])
 	_, err = paxos.DecodeGenesis(data[before:], &id.genesis)
 	return id, err
 }

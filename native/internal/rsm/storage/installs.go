@@ -22,11 +22,12 @@ type installFinder struct {
 func (s *Storage) newInstallFinder(h *logHistory, recorded paxos.LSN) (*installFinder, error) {
 	snapshots, err := s.Log.Snapshots().List()
 	slices.Reverse(snapshots)
-	return &installFinder{node: s.cfg.Node, history: h, recorded: recorded, snapshots: snapshots}, err
+	return &installFinder{node: s.cfg.Node, history: h, recorded: recorded,
+		snapshots: snapshots}, err
 }
 
-// check notes an installation in f if the record rec, which follows the records that f describes, may
-// declare slots chosen that came in a snapshot.
+// check notes an installation in f if the record rec, which follows the records that f describes,
+// may declare slots chosen that came in a snapshot.
 func (c *installFinder) check(f *facts, rec *paxos.Record) {
 	if from := c.history.MarkedFrom; from != 0 && uint64(rec.LSN) >= from {
 		return
@@ -50,7 +51,8 @@ func (c *installFinder) check(f *facts, rec *paxos.Record) {
 			// The entry is safe, because the node still follows the leader that proposed it. Only a
 			// later leader could have chosen a different one.
 		case i < len(c.snapshots):
-			// Any snapshot that covers the slot may have come from a peer, or replaced one that did.
+			// Any snapshot that covers the slot may have come from a peer, or replaced one that
+			// did.
 			f.install(min(paxos.Slot(c.snapshots[i]), rec.Chosen))
 		case b == 0, b.Node() == c.node && b <= c.abandoned:
 			// The log has no entry, or this node proposed the entry as leader and then restarted.

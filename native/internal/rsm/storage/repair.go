@@ -71,8 +71,8 @@ func (k *Repair) AfterReplay(failure error) error {
 	return nil
 }
 
-// beginIfDamage begins a repair if err reports damage, unless one is in progress. Other errors, such
-// as a lack of file descriptors, say nothing about the files.
+// beginIfDamage begins a repair if err reports damage, unless one is in progress. Other errors,
+// such as a lack of file descriptors, say nothing about the files.
 func (k *Repair) beginIfDamage(err error) {
 	if err != nil && !k.Active.Load() && errors.As(err, new(*disk.CorruptError)) {
 		k.report(err)

@@ -16,9 +16,9 @@ import (
 // entries that count according to the Survey, slot by slot. All code that reads the state of a data
 // directory uses Replay.
 //
-// If a chosen entry is lost, Replay stops before it and returns a *disk.CorruptError. The replica is
-// then open, and the entry can be fetched from a peer. A lost vote in an undecided slot is no error:
-// Replay reports it to the replica, and sets LostVotes.
+// If a chosen entry is lost, Replay stops before it and returns a *disk.CorruptError. The replica
+// is then open, and the entry can be fetched from a peer. A lost vote in an undecided slot is no
+// error: Replay reports it to the replica, and sets LostVotes.
 func (s *Storage) Replay(most paxos.Slot) (err error) {
 	s.LostVotes = nil
 	if s.Survey, err = s.survey(); err != nil {

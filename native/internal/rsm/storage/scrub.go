@@ -18,8 +18,8 @@ const (
 	scrubStep  = base.StatusPeriod
 )
 
-// scrubber continuously rereads all files from the device, as a restart would. It aims to find damage
-// while the node still has all of the data in memory, and before a peer needs the file.
+// scrubber continuously rereads all files from the device, as a restart would. It aims to find
+// damage while the node still has all of the data in memory, and before a peer needs the file.
 type scrubber struct {
 	s   *Storage
 	at  paxos.Time // of the next step

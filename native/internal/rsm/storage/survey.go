@@ -66,7 +66,8 @@ func (s *Storage) survey() (*Survey, error) {
 		return nil, err
 	}
 	if v.format == nil && (v.readable.lsn > 0 || len(v.gaps) > 0) {
-		return nil, cmp.Or(s.Log.Skipped(), mismatch(s.cfg, "its log does not begin with a genesis"))
+		return nil, cmp.Or(s.Log.Skipped(),
+			mismatch(s.cfg, "its log does not begin with a genesis"))
 	}
 
 	_, trailer := s.Log.Summaries()
@@ -75,9 +76,8 @@ func (s *Storage) survey() (*Survey, error) {
 	v.known.merge(&v.readable)
 	v.known.lsn = paxos.LSN(s.Log.Status().Durable)
 	for _, f := range sources {
-		// An earlier release ignores these facts, and may have cut the log and reused its numbers.
-		f.lsn = min(f.lsn, history.endOf(f.process))
 		v.known.merge(f)
+		v.limitTo(f, history.endOf(f.process))
 	}
 	if err := v.doubtGaps(sources); err != nil {
 		return nil, err
@@ -86,6 +86,21 @@ func (s *Storage) survey() (*Survey, error) {
 	v.logged = v.known.chosen
 	v.known.install(v.removedTop)
 	return v, nil
+}
+
+// limitTo notes that a later process has kept the records that f describes only up to end. An
+// earlier release ignores the facts, so it may have cut off a damaged end of the log and reused the
+// numbers of those records. The facts still say what was lost then, but not what the numbers hold
+// now.
+func (v *Survey) limitTo(f *facts, end paxos.LSN) {
+	if end >= f.lsn {
+		return
+	}
+	// If the log has not grown back to its old length, the last gap is just the part that was cut.
+	if n := len(v.gaps); n > 0 && f.lsn == v.known.lsn && v.gaps[n-1].Next == uint64(f.lsn)+1 {
+		v.gaps = v.gaps[:n-1]
+	}
+	f.lsn = end
 }
 
 // read collects the facts about the readable records, and lists the gaps between them.
@@ -238,8 +253,8 @@ func (v *Survey) ChosenVote(s paxos.Slot) paxos.Ballot {
 	return paxos.Certain
 }
 
-// snapshotFor returns the slot of the snapshot that holds slot s in place of the log, or 0 if the log
-// should hold it.
+// snapshotFor returns the slot of the snapshot that holds slot s in place of the log, or 0 if the
+// log should hold it.
 func (v *Survey) snapshotFor(s paxos.Slot) paxos.Slot {
 	switch m := v.known.ballots; {
 	case s <= v.known.floor, s <= v.removedTop && v.ballots.at(s) == 0:

@@ -231,8 +231,8 @@ func remedy(d *node.Directory) string {
 	if d.Node != 0 {
 		number = fmt.Sprint(d.Node)
 	}
-	text := "The node has lost data that it needs. Start it: it tries to fetch the data from its\n" +
-		"peers. If it refuses to start or does not become healthy, continue as follows."
+	text := "The node has lost data that it needs. Start it: it tries to fetch the data from\n" +
+		"its peers. If it refuses to start or does not become healthy, continue as follows."
 	if d.Differs {
 		text = "A machine computed a wrong result, and this node may give clients wrong " +
 			"answers.\nTest the machine's memory."
