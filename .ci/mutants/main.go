@@ -13,6 +13,9 @@
 // For some mutants, the table also names a library scenario. The exhaustive searches of that
 // scenario must find the bug without help from any other test.
 //
+// For others, it names cases of the enumeration of disk damage (see native/docs/simulation.md).
+// Only those cases run, and one of them must fail.
+//
 // With -simulators, no tests run. Instead, the swarm, the adversary and the search must find the
 // mutants of core/paxos on their own. See simulators.go.
 package main
@@ -42,6 +45,7 @@ type mutant struct {
 	equivalent string // why no test can kill the mutant; if empty, a test must kill it
 	search     string // a scenario whose searches must kill the mutant on their own; optional
 	tests      string // the package whose tests must kill the mutant; defaults to that of file
+	cases      string // a pattern for the damage cases that must kill it instead; optional
 	simulators string // the expected result with -simulators; see simulators.go
 }
 
@@ -103,8 +107,8 @@ var errSurvived = errors.New(
 	"a mutant survived; add a test that kills it, or mark it as equivalent in table.txt")
 
 // parse parses the table. Each entry begins with a `== name` line and a `file: ` line, optionally
-// followed by `equivalent: `, `search: `, `tests: ` or `simulators: ` lines. Then come the original
-// lines, prefixed with `- `, and their replacement, prefixed with `+ `.
+// followed by `equivalent: `, `search: `, `tests: `, `cases: ` or `simulators: ` lines. Then come
+// the original lines, prefixed with `- `, and their replacement, prefixed with `+ `.
 func parse(text string) ([]mutant, error) {
 	var all []mutant
 	seen := map[string]bool{}
@@ -122,7 +126,7 @@ func parse(text string) ([]mutant, error) {
 		}
 		if len(all) == 0 || !all[len(all)-1].take(line) {
 			return nil, fmt.Errorf("table.txt:%d: expected ==, file:, equivalent:, search:, "+
-				"tests:, simulators:, - or +", number+1)
+				"tests:, cases:, simulators:, - or +", number+1)
 		}
 	}
 	return all, nil
@@ -136,6 +140,8 @@ func (m *mutant) take(line string) bool {
 		m.equivalent = line[len("equivalent: "):]
 	case strings.HasPrefix(line, "tests: "):
 		m.tests = line[len("tests: "):]
+	case strings.HasPrefix(line, "cases: "):
+		m.cases, m.tests = line[len("cases: "):], "native/internal/storesim"
 	case strings.HasPrefix(line, "search: "):
 		m.search = line[len("search: "):]
 	case strings.HasPrefix(line, "simulators: "):
@@ -199,10 +205,7 @@ func (m *mutant) test(broken string) (lives bool, err error) {
 		return false, err
 	}
 	begin := time.Now()
-	by, err := m.killer(tests, "-test.skip="+seeded+"|"+never, firstLimit)
-	if err == nil && by == "" {
-		by, err = m.killer(tests, "-test.run="+seeded, lastLimit)
-	}
+	by, err := m.firstFailure(tests)
 	if err != nil {
 		return false, err
 	}
@@ -218,6 +221,31 @@ func (m *mutant) test(broken string) (lives bool, err error) {
 		fmt.Printf("SURVIVED   %-64s %v\n", m.name, took)
 	}
 	return by == "", nil
+}
+
+// failedCase matches the report of a damage case that has failed.
+var failedCase = regexp.MustCompile(`-case (\S+: [^:]+)`)
+
+// firstFailure runs the tests, and returns the name of one that fails, or "" if all pass.
+func (m *mutant) firstFailure(tests string) (string, error) {
+	if m.cases == "" {
+		by, err := m.killer(tests, "-test.skip="+seeded+"|"+never, firstLimit)
+		if err != nil || by != "" {
+			return by, err
+		}
+		return m.killer(tests, "-test.run="+seeded, lastLimit)
+	}
+	cmd := exec.Command(tests, "-test.run=TestAllDamage", "-cases", m.cases)
+	cmd.Dir, cmd.Env = m.testedIn(), append(os.Environ(), "SYNOD_SOAK=1")
+	out, err := cmd.CombinedOutput()
+	if name := failedCase.FindSubmatch(out); name != nil {
+		return string(name[1]), nil
+	}
+	// Any other failure, such as a pattern that matches no case, does not count as a kill.
+	if err != nil {
+		return "", fmt.Errorf("%s: %w:\n%s", m.name, err, out)
+	}
+	return "", nil
 }
 
 func (m *mutant) testedIn() string { return cmp.Or(m.tests, filepath.Dir(m.file)) }
