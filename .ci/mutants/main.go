@@ -45,6 +45,7 @@ type mutant struct {
 	equivalent string // why no test can kill the mutant; if empty, a test must kill it
 	search     string // a scenario whose searches must kill the mutant on their own; optional
 	tests      string // the package whose tests must kill the mutant; defaults to that of file
+	only       string // a pattern that selects some of those tests; optional
 	cases      string // a pattern for the damage cases that must kill it instead; optional
 	simulators string // the expected result with -simulators; see simulators.go
 }
@@ -139,7 +140,7 @@ func (m *mutant) take(line string) bool {
 	case strings.HasPrefix(line, "equivalent: "):
 		m.equivalent = line[len("equivalent: "):]
 	case strings.HasPrefix(line, "tests: "):
-		m.tests = line[len("tests: "):]
+		m.tests, m.only, _ = strings.Cut(line[len("tests: "):], " ")
 	case strings.HasPrefix(line, "cases: "):
 		m.cases, m.tests = line[len("cases: "):], "native/internal/storesim"
 	case strings.HasPrefix(line, "search: "):
@@ -228,6 +229,9 @@ var failedCase = regexp.MustCompile(`-case (\S+: [^:]+)`)
 
 // firstFailure runs the tests, and returns the name of one that fails, or "" if all pass.
 func (m *mutant) firstFailure(tests string) (string, error) {
+	if m.only != "" {
+		return m.killer(tests, "-test.run="+m.only, lastLimit)
+	}
 	if m.cases == "" {
 		by, err := m.killer(tests, "-test.skip="+seeded+"|"+never, firstLimit)
 		if err != nil || by != "" {

@@ -81,6 +81,35 @@ func TestBadLastBlockHidesOnlyTheLastBatch(t *testing.T) {
 	require.Equal(t, Summary{8, []byte("trailer")}, trailer)
 }
 
+func TestNewerIntactCopyOfTheSummaryCounts(t *testing.T) {
+	for _, name := range summaryNames {
+		fs := summarized(t, 1, 2)
+		outdated := slices.Clone(fs.names[name].view)
+		l, _, _ := survey(t, fs)
+		want := Summary{2, []byte("newer")}
+		require.NoError(t, l.WriteSummary(want))
+		versions := [][]byte{outdated}
+		for at := range 100 {
+			flipped := slices.Clone(fs.names[name].view)
+			flipped[at] ^= 4
+			versions = append(versions, flipped)
+		}
+		for _, fs.names[name].view = range versions {
+			l, _, _ := survey(t, fs)
+			got, _ := l.Summaries()
+			require.Equal(t, want, got)
+		}
+	}
+}
+
+func TestDirectoryWithOnlyASummaryIsNotNew(t *testing.T) {
+	fs := summarized(t, 9, 9)
+	delete(fs.names, manifestName)
+	delete(fs.names, segmentName(1))
+	_, _, gaps := survey(t, fs)
+	require.Equal(t, [][2]uint64{{1, 10}}, gaps)
+}
+
 func TestValueCannotImitateATrailer(t *testing.T) {
 	fs := summarized(t, 0, 1)
 	putTrailer(fs.block(1, 4), 12345, Summary{99, []byte("forged without the salt")})

@@ -112,6 +112,25 @@ func TestStoppingNodeSavesItsStateIfItsLogWasRemoved(t *testing.T) {
 	require.EqualValues(t, 1, c.answer(1, get("49")).Count)
 }
 
+func TestSingleNodeRefusesToStartWithoutItsLastVote(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	c.leader()
+	c.stop(1)
+	appendRecords(t, c.dir(1), func(p paxos.Slot, b paxos.Ballot) []paxos.Record {
+		lost := vote(b, p+1, p)
+		lost.Entries[0].Data = put("k", "value 99")
+		return []paxos.Record{lost}
+	})
+	appendRecords(t, c.dir(1), func(p paxos.Slot, b paxos.Ballot) []paxos.Record {
+		return []paxos.Record{vote(b, p+2, p)}
+	})
+	c.erase(1, 99, 1)
+	_, err := Open(c.config(1))
+	require.ErrorContains(t, err, "synod restore --survivor")
+}
+
 func TestRemovedLogIsNoticedAtTheNextWrite(t *testing.T) {
 	t.Parallel()
 	c, d := scrubbed(t, time.Hour)

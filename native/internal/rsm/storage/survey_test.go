@@ -1,0 +1,137 @@
+package storage
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/memfs"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
+)
+
+// The enumeration of disk damage covers logs that this version wrote. These tests cover records
+// that an earlier release wrote, of which no summary or trailer says anything.
+
+const window = 8
+
+// handWritten is a log that a test writes record by record.
+type handWritten struct {
+	*Storage
+	t     *testing.T
+	disk  *memfs.Disk
+	facts facts
+}
+
+func newHandWritten(t *testing.T) *handWritten {
+	h := &handWritten{t: t, disk: memfs.New(1 << 20)}
+	h.open()
+	require.NoError(t, h.Log.Replay(nil, nil))
+	g := h.cfg.Genesis()
+	g.Founders[1] = paxos.DiskID(h.Log.ID())
+	require.NoError(t, h.OpenReplica(&g))
+	var format paxos.Record
+	h.replica.Header(&format)
+	h.add(format)
+	return h
+}
+
+func (h *handWritten) open() {
+	c := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Files: h.disk.Mount(),
+		Peers: map[paxos.NodeID]string{1: nowhere}, Dialect: base.Dialect{Magic: magic},
+		SegmentBytes: 64 << 10, Limits: paxos.Limits{Window: window, EntryBytes: 100,
+			WindowBytes: 1000, BatchEntries: 4, BatchBytes: 400}}
+	require.NoError(h.t, c.Fill())
+	var err error
+	h.Storage, err = Open(c, base.NewTurn(c), recording.New(c.Logger), nil, nil)
+	require.NoError(h.t, err)
+}
+
+func (h *handWritten) add(rec paxos.Record) {
+	rec.LSN = h.facts.lsn + 1
+	h.facts.note(&rec)
+	_, err := h.Log.Append(paxos.AppendRecord(nil, &rec))
+	require.NoError(h.t, err)
+	_, err = h.Log.Sync()
+	require.NoError(h.t, err)
+}
+
+// vote adds a vote, in a record that states the given chosen prefix.
+func (h *handWritten) vote(b paxos.Ballot, s, chosen paxos.Slot) {
+	h.add(paxos.Record{Kind: paxos.Accepted, Ballot: b, Span: paxos.Span{Lo: s, Hi: s + 1},
+		Chosen: chosen, Entries: []paxos.Entry{{Kind: paxos.Value, Client: 1, Seq: 1,
+			Data: fmt.Appendf(nil, "record %d.", h.facts.lsn+1)}}})
+}
+
+func (h *handWritten) summarize() {
+	require.NoError(h.t, h.Log.WriteSummary(disk.Summary{LSN: uint64(h.facts.lsn),
+		Data: h.facts.appendTo(nil, math.MaxInt)}))
+}
+
+// surveyWithout damages the vote in a record, and surveys the log.
+func (h *handWritten) surveyWithout(lsn int) (*Survey, error) {
+	h.disk.Edit("log-00000001", func(b []byte) {
+		b[bytes.Index(b, fmt.Appendf(nil, "record %d.", lsn))]++
+	})
+	h.open()
+	return h.survey()
+}
+
+func TestGapWithoutFactsIsAssumedToHaveHeldTheWorst(t *testing.T) {
+	for _, summarized := range []bool{false, true} {
+		h := newHandWritten(t)
+		h.vote(1, 1, 0)
+		h.vote(1, 2, 1)
+		if summarized { // the summary is older than the gap
+			h.summarize()
+		}
+		h.vote(2, 2, 1) // record 4 replaces the vote in slot 2
+		h.vote(2, 3, 2)
+		v, err := h.surveyWithout(4)
+		require.NoError(t, err)
+		require.True(t, v.HasChosen(1), "it was chosen before the gap")
+		require.False(t, v.HasChosen(2))
+		require.Equal(t, paxos.Certain, v.ChosenVote(2), "the ballot is unknown")
+		require.True(t, v.counts(3), "its record follows the gap")
+		require.EqualValues(t, 2, v.known.ballots.at(2+window), "the gap may have held a vote")
+		require.Zero(t, v.known.ballots.at(3+window))
+	}
+}
+
+func TestGapWithoutFactsNeedsALaterPromise(t *testing.T) {
+	h := newHandWritten(t)
+	h.vote(1, 1, 0)
+	h.add(paxos.Record{Kind: paxos.Chosen, Span: paxos.Span{Lo: 1, Hi: 1}, Chosen: 1})
+	_, err := h.surveyWithout(2)
+	require.ErrorAs(t, err, new(*disk.CorruptError))
+}
+
+func TestFactsDoNotExplainRecordsThatAnEarlierReleaseRewrote(t *testing.T) {
+	for _, grown := range []bool{false, true} {
+		h := newHandWritten(t)
+		h.vote(1, 1, 0)
+		// The summary describes records 3 to 5, which an earlier release has cut off.
+		lost := facts{promised: 7, top: 2, ballots: ballots{{1, 1}, {2, 7}, {3, 0}}, process: 1}
+		require.NoError(t, h.Log.WriteSummary(disk.Summary{LSN: 5,
+			Data: lost.appendTo(nil, math.MaxInt)}))
+		all := []writer{{Process: 1}, {Process: 2, After: 2}}
+		b, err := json.Marshal(logHistory{writers{writersVersion, all, SumOf(all)}, 1})
+		require.NoError(t, err)
+		require.NoError(t, h.Log.WriteFile(WritersFile, b))
+		h.vote(2, 5, 0)
+		for i := paxos.Slot(0); grown && i < 3; i++ {
+			h.vote(2, 6+i, 0)
+		}
+		v, err := h.surveyWithout(3)
+		require.NoError(t, err)
+		require.EqualValues(t, 7, v.known.promised, "the highest promise is kept")
+		require.False(t, v.counts(2))
+		require.Equal(t, grown, v.known.ballots.at(5) != 0, "only a later batch reveals the loss")
+	}
+}
