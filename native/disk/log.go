@@ -70,6 +70,7 @@ type Log struct {
 	maxHead int64
 	skipped error // damage that Open skipped
 	gaps    error // damage that the last replay skipped
+	ignored error // the damage in a newest segment that Open took to be empty
 	id      ID
 
 	summaries    summaries
@@ -105,6 +106,7 @@ type Log struct {
 	spare    bool // a discarded segment's file is ready for reuse; changed with io and mu held
 	stats    Stats
 	cut      Cut
+	lostEnd  error
 }
 
 // Open opens the log in dir, or creates the directory and an empty log. It returns a *LockedError

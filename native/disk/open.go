@@ -128,10 +128,11 @@ func (l *Log) openSegments(summary *summaryFile) error {
 		case placed:
 			s.first, s.size, s.data, s.salt = p.First, p.Size, p.Data, p.Salt
 		case newest && l.unnamed && summary != nil:
-			// No record is appended before the summary lists the segment, so it was empty.
-			l.disk.newest, l.unnamed = seq-1, false
+			// The summary lists a segment before its first record, so this one was most likely
+			// empty. The next segment will take its name.
+			l.disk.newest, l.unnamed, l.ignored = seq-1, false, damage
 			l.segs = l.segs[:len(l.segs)-1]
-			return errors.Join(s.file.Close(), l.fs.Remove(s.name))
+			_ = s.file.Close() // nothing was written to it
 		case newest || !l.opt.KeepSummary && !l.opt.SkipDamagedHeads:
 			return damage // for the newest segment, nothing shows where the log ended
 		case !l.opt.KeepSummary:
@@ -260,7 +261,7 @@ func (l *Log) unfinished(present []uint64) (bool, error) {
 	w := window{file: s.file, size: s.size}
 	for at := s.data; at < s.size; at += blockBytes {
 		b, err := w.at(at, blockBytes)
-		if err != nil || w.failed != nil || slices.Max(b) != 0 {
+		if err != nil || len(w.lost) > 0 || slices.Max(b) != 0 {
 			return false, err
 		}
 	}

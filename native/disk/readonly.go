@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync/atomic"
 )
 
@@ -19,7 +21,11 @@ import (
 func ReadOnly(dir string) (FS, error) {
 	files := &readOnlyFS{osFS{dir: dir}}
 	_, err := os.Stat(filepath.Join(dir, manifestName))
-	if segments, _ := (&Log{fs: files}).segmentNumbers(); err != nil && len(segments) == 0 {
+	// A log can be opened without its manifest, if a segment or a summary is left.
+	names, _ := files.List() // the error is as good as that of Stat
+	if err != nil && !slices.ContainsFunc(names, func(name string) bool {
+		return strings.HasPrefix(name, "log-") || slices.Contains(summaryNames[:], name)
+	}) {
 		return nil, fmt.Errorf("disk: %s is not a node's data directory: %w", dir, err)
 	}
 	return files, nil

@@ -63,7 +63,7 @@ func (l *Log) replay(r replay) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.next, l.durable = r.want, r.want-1
-	l.replayed, l.foundTrailer = true, r.trailer
+	l.replayed, l.foundTrailer, l.lostEnd = true, r.trailer, cmp.Or(l.ignored, r.lostEnd)
 	return nil
 }
 
@@ -80,6 +80,7 @@ type replay struct {
 	behind   []leftover // the intact records after the segment's first unreadable one, by LSN
 	searched bool       // behind has been computed for this segment
 	trailer  Summary    // the newest trailer found so far
+	lostEnd  error      // unreadable bytes may hide records after the last one
 }
 
 // segment reads the records of the i-th segment.
@@ -148,9 +149,6 @@ func (r *replay) endOfChain(i int) (resumed bool, err error) {
 	}
 	g := Gap{First: r.want, Next: end, Bytes: -1,
 		Err: corrupt(s.name, r.off, "record %d cannot be read, but %s", r.want, proof)}
-	if r.w.failed != nil && r.w.failedAt+blockBytes > r.off {
-		g.Err = corrupt(s.name, r.off, "record %d cannot be read: %v", r.want, r.w.failed)
-	}
 	if err := r.tolerate(s, g.Err); err != nil {
 		return false, err
 	}
@@ -160,6 +158,9 @@ func (r *replay) endOfChain(i int) (resumed bool, err error) {
 		f := r.behind[0]
 		g.Next, g.Bytes = f.lsn, max(f.off-r.off-int64(f.lsn-r.want)*frameBytes, -1)
 		r.off, r.batch, s.marks = f.off, f.off, append(s.marks, mark{f.lsn, f.off})
+	}
+	if !resumed && i+1 == len(r.log.segs) {
+		r.lostEnd = r.w.damage(s.name, r.off, s.size)
 	}
 	if r.want = g.Next; g.Next == g.First { // a misdirected write only moved the record
 		return true, nil
@@ -200,11 +201,15 @@ func (r *replay) cutTail(s *segment) error {
 	// After the last record come zeros, a trailer, or stale data from an earlier use of the file. A
 	// frame with the expected LSN therefore indicates a torn write.
 	torn := end != 0 || len(b) == frameBytes && getFrame(b).lsn == r.want
-	// A read error matters only if it may hide a record. It can be temporary, so the file is kept.
-	if torn || r.w.failedAt < r.off+frameBytes {
-		if err := r.tolerate(s, r.w.damage(s.name)); err != nil {
-			return err
-		}
+	// Unreadable bytes matter only if they may hide a record. A read error can be temporary, so the
+	// file is then kept.
+	to := r.off + frameBytes
+	if torn {
+		to = s.size
+	}
+	r.lostEnd = r.w.damage(s.name, r.off, to)
+	if err := r.tolerate(s, r.lostEnd); err != nil {
+		return err
 	}
 	if !torn {
 		return nil

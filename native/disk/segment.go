@@ -128,7 +128,7 @@ func (s *segment) readHead() (ID, error) {
 		return ID{}, err
 	}
 	if len(b) < headFixed || string(b[:8]) != segmentMagic {
-		return ID{}, cmp.Or(w.damage(s.name),
+		return ID{}, cmp.Or(w.damage(s.name, 0, headFixed),
 			corrupt(s.name, 0, "no valid segment header (the file has %d bytes)", size))
 	}
 	le := binary.LittleEndian

@@ -53,6 +53,9 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 		err = s.file.Sync()
 	}
 	if err == nil {
+		_, err = l.damaged.setAside(l.fs, s.name)
+	}
+	if err == nil {
 		err = l.fs.Rename(name, s.name)
 	}
 	if err == nil {

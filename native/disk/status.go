@@ -13,6 +13,9 @@ type Status struct {
 	Cut     Cut    // the torn tail that Replay cut off, if any
 	Stats   Stats
 	Err     error // why the log is unusable, or nil
+	// LostEnd is not nil if the replay found the end of the newest segment missing or unreadable.
+	// The log may then have had later records, unless its summary is up to date.
+	LostEnd error
 }
 
 // Stats counts the log's activity since Open.
@@ -39,7 +42,7 @@ func (l *Log) Status() Status {
 	return Status{
 		Dir: l.dir, Mode: l.mode, Direct: os != nil && os.direct, Created: l.created,
 		Files: len(l.segs), First: l.segs[0].first, Durable: l.durable, Next: l.next,
-		Cut: l.cut, Stats: l.stats, Err: l.dead,
+		Cut: l.cut, Stats: l.stats, Err: l.dead, LostEnd: l.lostEnd,
 	}
 }
 

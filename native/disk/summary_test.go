@@ -135,6 +135,17 @@ func TestNewestSegmentIsRefusedIfNothingDescribesIt(t *testing.T) {
 	require.ErrorAs(t, err, new(*CorruptError))
 }
 
+func TestUnlistedSegmentWithoutAHeaderIsKept(t *testing.T) {
+	fs := summarized(t, 1, 1)
+	require.NoError(t, replace(fs, segmentName(2), []byte("unknown")))
+	l, _, _ := survey(t, fs)
+	require.ErrorContains(t, l.Status().LostEnd, segmentName(2))
+	require.Contains(t, fs.names, segmentName(2))
+	_, err := l.Roll()
+	require.NoError(t, err)
+	require.Contains(t, fs.names, asidePrefix+segmentName(2))
+}
+
 // badBlock is a directory in which one block of the first segment cannot be read.
 type badBlock struct {
 	FS

@@ -18,15 +18,28 @@ type window struct {
 	off  int64  // file offset of buf[0]
 	n    int    // number of valid bytes in buf
 
-	failed   error // the device's error for the first block that it could not read
-	failedAt int64
+	lost []lostBytes // the parts of the file that were replaced with zeros
+}
+
+// lostBytes is a range of a file that cannot be read.
+type lostBytes struct {
+	from, to int64
+	why      error
 }
 
 // open makes w read from another file, and discards the buffered data.
 func (w *window) open(f io.ReaderAt, size int64) { *w = window{file: f, size: size, buf: w.buf} }
 
-// damage returns a *CorruptError if the device could not read a block of the named file.
-func (w *window) damage(name string) error { return asDamage(name, w.failedAt, w.failed) }
+// damage returns a *CorruptError if any byte of the named file between the offsets from and to
+// could not be read.
+func (w *window) damage(name string, from, to int64) error {
+	for _, l := range w.lost {
+		if l.from < to && from < l.to {
+			return corrupt(name, l.from, "it cannot be read: %v", l.why)
+		}
+	}
+	return nil
+}
 
 // at returns n bytes of the file starting at off, or fewer at the end of the file. The result is
 // valid only until the next call.
@@ -63,17 +76,19 @@ func (w *window) load(off, end int64) error {
 func (w *window) fill(b []byte, off int64) error {
 	n, err := w.file.ReadAt(b, off)
 	switch {
+	case n == len(b):
+		return nil
+	// A direct read that continues at the unaligned end of a file may fail instead of reporting
+	// that end.
+	case errors.Is(err, io.EOF) || n%blockBytes != 0 && !unreadable(err):
+		clear(b[n:])
+		w.lost = append(w.lost, lostBytes{off + int64(n), w.size, io.ErrUnexpectedEOF})
+		return nil
 	case !unreadable(err):
-		// A direct read that continues at the unaligned end of a file may fail instead of
-		// reporting that end.
-		if clear(b[n:]); errors.Is(err, io.EOF) || n%blockBytes != 0 {
-			return nil
-		}
 		return err
 	case len(b) == blockBytes:
-		if clear(b); w.failed == nil {
-			w.failed, w.failedAt = err, off
-		}
+		clear(b)
+		w.lost = append(w.lost, lostBytes{off, off + blockBytes, err})
 		return nil
 	}
 	for at := 0; at < len(b); at += blockBytes { // find out which blocks are bad

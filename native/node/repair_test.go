@@ -1,11 +1,14 @@
 package node
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -82,12 +85,14 @@ func TestDamageInAFileThatTheNewestSnapshotCoversDoesNotPreventAStart(t *testing
 func TestDamageThatNoSnapshotCoversStillPreventsAStart(t *testing.T) {
 	t.Parallel()
 	c, d := scrubbed(t, time.Hour)
+	c.answer(1, put("k", "the last write"))
 	c.stop(1)
 	files := filesOf(d, "log-")
-	d.Edit(files[len(files)-2], func(b []byte) { b[4100] ^= 4 })
+	newest := files[len(files)-1]
+	d.Edit(newest, func(b []byte) { b[bytes.Index(b, []byte("the last write"))] ^= 4 })
 	_, err := Open(c.config(1))
 	require.ErrorAs(t, err, new(*disk.CorruptError))
-	require.ErrorContains(t, err, files[len(files)-2])
+	require.ErrorContains(t, err, newest)
 }
 
 func TestASingleNodeSurvivesTheLossOfEveryLogHeader(t *testing.T) {
@@ -105,11 +110,24 @@ func TestStoppingNodeSavesItsStateIfItsLogWasRemoved(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	c.start(1)
-	c.fill(1, 0, 50)
+	c.fill(1, 0, 1)
+	n := c.nodes[1]
+	var acknowledged atomic.Int64
+	var writers sync.WaitGroup
+	for range 32 {
+		writers.Go(func() {
+			for _, err := n.Do(t.Context(), put("k", "v")); err == nil; {
+				acknowledged.Add(1)
+				_, err = n.Do(t.Context(), put("k", "v"))
+			}
+		})
+	}
+	c.eventually("some writes", func() bool { return acknowledged.Load() > 100 })
 	require.NoError(t, os.Remove(filepath.Join(c.dir(1), "log-00000001")))
 	c.stop(1)
+	writers.Wait()
 	c.start(1)
-	require.EqualValues(t, 1, c.answer(1, get("49")).Count)
+	require.GreaterOrEqual(t, c.answer(1, get("k")).KVs[0].Version, acknowledged.Load())
 }
 
 func TestSingleNodeRefusesToStartWithoutItsLastVote(t *testing.T) {

@@ -73,6 +73,29 @@ func TestWithoutItsFirstStateADirectoryIsDamaged(t *testing.T) {
 	require.ErrorContains(t, err, filepath.Base(files[0]))
 }
 
+func TestRestoredDirectoryIsNeverTakenForANewOne(t *testing.T) {
+	t.Parallel()
+	for _, withSummary := range []bool{true, false} {
+		c := newCluster(t, 1, nil)
+		require.NoError(t, Restore(t.Context(), c.config(1), elsewhere(t)))
+		name := filepath.Join(c.dir(1), "log-00000001")
+		log, err := os.ReadFile(name)
+		require.NoError(t, err)
+		log[4096+30] ^= 4 // in the only record
+		require.NoError(t, os.WriteFile(name, log, 0o600))
+		if withSummary {
+			c.start(1)
+			require.EqualValues(t, 1, c.answer(1, get("a")).Count)
+			continue
+		}
+		for _, name := range []string{"SUMMARY-1", "SUMMARY-2"} {
+			require.NoError(t, os.Remove(filepath.Join(c.dir(1), name)))
+		}
+		_, err = Open(c.config(1))
+		require.ErrorContains(t, err, "identifies the node")
+	}
+}
+
 func TestSurvivorsHaveEveryWriteThatTheirDisksHave(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, tight)

@@ -149,14 +149,15 @@ func (l *loop) restart() error {
 	}
 	failure := l.storage.Replay(paxos.Forever)
 	l.turn.Begin(l.cfg.Env.Now()) // the replay may have taken long
+	lost := l.storage.LostVotes
+	if lost != nil && l.onlyVoter() {
+		failure = lost // the write may have been acknowledged, and has no other copy
+	}
 	if err := l.storage.Repair.AfterReplay(failure); err != nil {
 		return errors.Join(failure, err)
 	}
 	if failure != nil {
 		return l.cfg.WithDir(l.beginSalvage(failure))
-	}
-	if lost := l.storage.LostVotes; lost != nil && l.onlyVoter() {
-		return l.cfg.WithDir(lost) // the write may have been acknowledged, and has no other copy
 	}
 	l.roster.SetWriters(l.storage.BeginWriting(l.roster.OwnHello().Incarnation))
 	founded := l.replica.IsOpen()

@@ -26,7 +26,7 @@ func (l *loop) beginSalvage(failure error) (err error) {
 	// Without an open replica, the identity or the promise is lost, which no peer can supply. Also
 	// give up if the same error recurs after data was fetched, because retrying would loop forever.
 	if !errors.As(failure, new(*disk.CorruptError)) || !l.replica.IsOpen() || l.alone() ||
-		failure.Error() == l.salvaged {
+		l.storage.LostVotes != nil || failure.Error() == l.salvaged {
 		return failure
 	}
 	l.salvage, err = salvage.New(salvage.Node{Config: l.cfg, Turn: l.turn, Storage: l.storage,

@@ -64,6 +64,7 @@ type Salvage struct {
 	fetcher  *snapshot.Fetcher
 	supplier *snapshot.Supplier
 	exchange
+	spaceAt  paxos.Time // when the free space is checked next
 	finished bool
 	err      error
 }
@@ -124,6 +125,14 @@ func (k *Salvage) Work(peers Peers) {
 func (k *Salvage) Close() { k.fetcher.Close() }
 
 func (k *Salvage) work() error {
+	if k.turn.Now >= k.spaceAt {
+		k.spaceAt = k.turn.Now + paxos.Time(time.Second)
+		// The files that earlier repairs have set aside must not take the space for the snapshot.
+		log := k.node.Storage.Log
+		if free, known := log.Free(); known && free < log.Taken() || k.retryAt != 0 {
+			_ = log.RemoveDamaged() // a lack of space is reported when the snapshot is written
+		}
+	}
 	for i := range k.packets {
 		k.receive(&k.packets[i])
 	}

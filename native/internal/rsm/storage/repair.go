@@ -43,7 +43,6 @@ type Repair struct {
 	salvaging bool       // lost data is still being fetched from peers
 	lostTo    paxos.Slot // votes up to this slot were found to be lost at startup
 	written   bool       // the new snapshot has been started
-	saved     bool       // that snapshot has been written, or has failed
 	nextAt    paxos.Time // the next step waits until then
 }
 
@@ -54,6 +53,12 @@ func (k *Repair) AfterReplay(failure error) error {
 	if failure != nil && !errors.As(failure, new(*disk.CorruptError)) {
 		return nil
 	}
+	// Without a summary, an earlier release knows as much about the damage as this one, and may be
+	// able to repair it. Leave it that chance unless this node is going to write to the log.
+	file, trailer := s.Log.Summaries()
+	if failure != nil && file.Data == nil && trailer.Data == nil {
+		return nil
+	}
 	damage := cmp.Or(failure, s.Damage())
 	j.damaged = damage != nil || k.Active.Load()
 	// If the disk is too full for the mark, the journal tries again.
@@ -61,23 +66,42 @@ func (k *Repair) AfterReplay(failure error) error {
 	if j.marked = j.damaged == (err == nil); err != nil && !errors.Is(err, disk.ErrNoRoom) {
 		return err
 	}
-	if failure == nil {
-		k.lostTo = 0
-		if s.LostVotes != nil {
-			k.lostTo = j.top
-		}
-		k.beginIfDamage(damage)
+	if k.lostTo = 0; s.LostVotes != nil {
+		k.lostTo = j.top
+	}
+	if failure == nil && damage != nil && !k.Active.Load() {
+		k.begin(damage)
 	}
 	return nil
+}
+
+func (k *Repair) begin(damage error) {
+	k.report(damage)
+	k.EndSalvage()
 }
 
 // beginIfDamage begins a repair if err reports damage, unless one is in progress. Other errors,
 // such as a lack of file descriptors, say nothing about the files.
 func (k *Repair) beginIfDamage(err error) {
 	if err != nil && !k.Active.Load() && errors.As(err, new(*disk.CorruptError)) {
-		k.report(err)
-		k.EndSalvage()
+		k.begin(err)
 	}
+}
+
+// noteRecord handles the result of reading a record back. If the record is in the segment that a
+// repair has started, the repair starts over. Earlier segments are already being replaced.
+func (k *Repair) noteRecord(lsn uint64, err error) {
+	j := k.s.Journal
+	if !j.rollDue && lsn >= j.rolled.first && errors.As(err, new(*disk.CorruptError)) {
+		k.begin(err)
+	}
+}
+
+// saved reports whether a restart would find every chosen entry, or no snapshot can be written.
+func (k *Repair) saved() bool {
+	s, j := k.s, k.s.Journal
+	return !k.Active.Load() || k.written && !s.Snapshots.writing && (s.Snapshots.wasFull ||
+		!j.rollDue && s.Files.Inventory().Newest >= min(j.rolled.top, s.replica.Prefix()))
 }
 
 // BeginSalvage notes that the node must fetch data from its peers before the repair can begin.
@@ -92,14 +116,13 @@ func (k *Repair) Salvaging() bool { return k.salvaging }
 // EndSalvage is called when no more data has to be fetched from peers. It begins to replace the
 // damaged files.
 func (k *Repair) EndSalvage() {
-	k.salvaging, k.written, k.saved, k.nextAt = false, false, false, 0
-	k.s.Journal.rollDue = true
+	k.salvaging, k.written, k.nextAt = false, false, 0
+	k.s.Journal.rollDue, k.s.Journal.damaged = true, true
 }
 
 func (k *Repair) report(damage error) {
 	k.Found.Add(1)
 	k.Active.Store(true)
-	k.s.Journal.damaged = true
 	k.s.cfg.Logger.Error(k.Trouble(), "dir", k.s.cfg.Dir, "err", snapshot.Finding(damage))
 }
 
@@ -130,7 +153,6 @@ func (k *Repair) Awaits() paxos.Slot {
 
 func (k *Repair) work() {
 	s, j, snapshots := k.s, k.s.Journal, k.s.Snapshots
-	k.saved = k.saved || k.written && !snapshots.writing
 	switch {
 	case !k.Active.Load():
 	case !j.damaged: // the files have been replaced, and only the mark is left

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -32,14 +31,16 @@ func (s *Storage) BeforeStop(stop func()) {
 		stop()
 		return
 	}
-	var damage error
+	var heads, record error
+	last := s.Log.Status().Durable
 	s.shutdown = &shutdown{stop: stop, began: s.turn.Now, check: base.Job{Kind: base.DiskJob,
 		Work: func() {
-			_, err := s.Log.NewReader().Read(s.Log.Status().Durable)
-			damage = cmp.Or(s.Log.CheckHeads(), err)
+			heads = s.Log.CheckHeads()
+			_, record = s.Log.NewReader().Read(last)
 		},
 		Done: func() error {
-			s.Repair.beginIfDamage(damage)
+			s.Repair.beginIfDamage(heads)
+			s.Repair.noteRecord(last, record)
 			return nil
 		}}}
 	s.turn.Start(&s.shutdown.check)
@@ -50,7 +51,7 @@ func (k *shutdown) work(s *Storage) {
 	var limit paxos.Time
 	if k.check.Running() {
 		limit = lastCheckLimit
-	} else if r := s.Repair; r.Active.Load() && !r.saved {
+	} else if !s.Repair.saved() {
 		limit = lastSnapshotLimit
 	}
 	if s.turn.Now >= k.began+limit {

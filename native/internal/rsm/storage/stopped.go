@@ -140,5 +140,9 @@ func (j *Journal) begin(c *paxos.Config) (rec paxos.Record, err error) {
 	}
 	j.writing = j.filling
 	j.work()
-	return rec, j.result.err
+	if err := j.result.err; err != nil {
+		return rec, err
+	}
+	j.summarizer.noteDurable(paxos.LSN(j.result.durable))
+	return rec, j.log.WriteSummary(j.summarizer.encode(j.cfg))
 }

@@ -103,6 +103,7 @@ func TestRecordsThatFindNoSpaceAreWrittenLaterInTheirOrder(t *testing.T) {
 	}
 	require.True(t, j.full)
 	durable := j.Durable
+	require.Equal(t, durable, j.summarizer.facts.lsn, "the summary describes only durable records")
 	j.Retry()
 	work()
 	require.True(t, j.full)

@@ -103,8 +103,12 @@ func (k *Summarizer) work() {
 
 func (k *Summarizer) prepare() {
 	k.at = k.s.turn.Now + summarizeEvery
-	k.summary = disk.Summary{LSN: uint64(k.facts.lsn),
-		Data: appendHeader(k.facts.appendTo(nil, math.MaxInt), k.s.cfg, 0, k.format)}
+	k.summary = k.encode(k.s.cfg)
+}
+
+func (k *Summarizer) encode(c *base.Config) disk.Summary {
+	return disk.Summary{LSN: uint64(k.facts.lsn),
+		Data: appendHeader(k.facts.appendTo(nil, math.MaxInt), c, 0, k.format)}
 }
 
 // write runs in the background. It also reads the newest record back. A node whose log file was
@@ -115,7 +119,7 @@ func (k *Summarizer) write() {
 }
 
 func (k *Summarizer) done() error {
-	k.s.Repair.beginIfDamage(k.damage)
+	k.s.Repair.noteRecord(k.summary.LSN, k.damage)
 	k.noteResult()
 	return nil
 }

@@ -37,14 +37,6 @@ type Survey struct {
 	arena []paxos.Entry
 }
 
-// A gap is a run of unreadable records, with the bounds that the rest of the log gives for them.
-type gap struct {
-	disk.Gap
-	// The lost records held no slot up to chosenBefore or above top.
-	chosenBefore, top paxos.Slot
-	promiseKnown      bool // a later promise is known, which implies any that was lost
-}
-
 // maxBatchEntries is the number of entries in the largest record that a log can hold.
 const maxBatchEntries = disk.DefaultBatchBytes / paxos.EntryHeaderBytes
 
@@ -65,9 +57,12 @@ func (s *Storage) survey() (*Survey, error) {
 	if err != nil {
 		return nil, err
 	}
-	if v.format == nil && (v.readable.lsn > 0 || len(v.gaps) > 0) {
-		return nil, cmp.Or(s.Log.Skipped(),
-			mismatch(s.cfg, "its log does not begin with a genesis"))
+	// Only a directory that has never joined a cluster may lack its identity.
+	if v.format == nil && (v.readable.lsn > 0 || len(v.gaps) > 0 || v.removedTop > 0 ||
+		len(installs.snapshots) > 0) {
+		return nil, cmp.Or[error](s.Log.Skipped(), &disk.CorruptError{
+			File: s.Log.Segments()[0].Name,
+			What: "the first record, which identifies the node, is lost"})
 	}
 
 	_, trailer := s.Log.Summaries()
@@ -79,6 +74,12 @@ func (s *Storage) survey() (*Survey, error) {
 		v.known.merge(f)
 		v.limitTo(f, history.endOf(f.process))
 	}
+	// An up-to-date summary limits what an unreadable end of the log can hide to the last second.
+	if header == nil || len(history.Writers) > 0 && !history.Summarized {
+		if err := v.checkEnd(s.Log, &history); err != nil {
+			return nil, err
+		}
+	}
 	if err := v.doubtGaps(sources); err != nil {
 		return nil, err
 	}
@@ -86,21 +87,6 @@ func (s *Storage) survey() (*Survey, error) {
 	v.logged = v.known.chosen
 	v.known.install(v.removedTop)
 	return v, nil
-}
-
-// limitTo notes that a later process has kept the records that f describes only up to end. An
-// earlier release ignores the facts, so it may have cut off a damaged end of the log and reused the
-// numbers of those records. The facts still say what was lost then, but not what the numbers hold
-// now.
-func (v *Survey) limitTo(f *facts, end paxos.LSN) {
-	if end >= f.lsn {
-		return
-	}
-	// If the log has not grown back to its old length, the last gap is just the part that was cut.
-	if n := len(v.gaps); n > 0 && f.lsn == v.known.lsn && v.gaps[n-1].Next == uint64(f.lsn)+1 {
-		v.gaps = v.gaps[:n-1]
-	}
-	f.lsn = end
 }
 
 // read collects the facts about the readable records, and lists the gaps between them.
@@ -178,56 +164,6 @@ func (v *Survey) noteFormat(b []byte) paxos.Ballot {
 		v.format, v.window = append(v.format[:0], b...), paxos.Slot(id.genesis.Limits.Window)
 	}
 	return id.record.Ballot
-}
-
-// doubtGaps adds to the known facts whatever the gaps may have held, for the slots of which the
-// sources say nothing. That is needed only if the summaries are missing or out of date, as in a
-// directory of an earlier release.
-func (v *Survey) doubtGaps(sources []*facts) error {
-	k := &v.known
-	for i := range v.gaps {
-		g := &v.gaps[i]
-		for _, f := range sources {
-			if f.covers(g) {
-				g.top, g.promiseKnown = min(g.top, f.top), true
-			}
-		}
-		if !g.promiseKnown {
-			return g.Err
-		}
-		if g.top == paxos.Forever { // the gap held the first record, which gives the window
-			g.top = k.chosen + v.window
-		}
-		k.top = max(k.top, g.top)
-	}
-	k.chosen = max(k.chosen, k.top-min(k.top, v.window))
-	for i := range v.gaps {
-		g := &v.gaps[i]
-		for s := max(g.chosenBefore, k.floor) + 1; s <= g.top; s++ {
-			// A record after the gap replaces whatever was lost.
-			if uint64(v.slots.Of(s)) >= g.Next || sources[0].explains(g, s) ||
-				sources[1].explains(g, s) {
-				continue
-			}
-			// Assume the worst: the gap held a vote at the promised ballot or, if the slot is
-			// chosen, an entry that replaced the readable vote.
-			worst := k.promised
-			if s <= k.chosen {
-				worst = paxos.Certain
-			}
-			k.ballots.set(paxos.Span{Lo: s, Hi: s + 1}, worst)
-		}
-	}
-	return nil
-}
-
-// covers reports whether the facts include all records of a gap.
-func (f *facts) covers(g *gap) bool { return uint64(f.lsn) >= g.Next-1 }
-
-// explains reports whether the facts include anything that a gap held for slot s. No record changes
-// a slot after it is known to be chosen.
-func (f *facts) explains(g *gap, s paxos.Slot) bool {
-	return s > f.omitted && (f.covers(g) || s <= f.chosen)
 }
 
 // counts reports whether the last readable record for slot s is the last that the log had for it.

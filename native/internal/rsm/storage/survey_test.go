@@ -74,6 +74,12 @@ func (h *handWritten) summarize() {
 		Data: h.facts.appendTo(nil, math.MaxInt)}))
 }
 
+func (h *handWritten) writers(summarized bool, all ...writer) {
+	b, err := json.Marshal(logHistory{writers{writersVersion, all, SumOf(all)}, 1, summarized})
+	require.NoError(h.t, err)
+	require.NoError(h.t, h.Log.WriteFile(WritersFile, b))
+}
+
 // surveyWithout damages the vote in a record, and surveys the log.
 func (h *handWritten) surveyWithout(lsn int) (*Survey, error) {
 	h.disk.Edit("log-00000001", func(b []byte) {
@@ -104,6 +110,45 @@ func TestGapWithoutFactsIsAssumedToHaveHeldTheWorst(t *testing.T) {
 	}
 }
 
+func TestSingleLostRecordIsBoundedByItsSize(t *testing.T) {
+	h := newHandWritten(t)
+	h.writers(false, writer{Process: 1})
+	for s := range paxos.Slot(4) {
+		h.vote(1, s+1, s)
+	}
+	v, err := h.surveyWithout(3)
+	require.NoError(t, err)
+	require.EqualValues(t, 2, v.LastMissing())
+	require.EqualValues(t, 4, v.known.top, "a record with slot 2 cannot have held later votes")
+}
+
+func TestLostEndIsRefusedUnlessTheSummaryIsUpToDate(t *testing.T) {
+	for name, tc := range map[string]struct {
+		summary, summarized, truncated, starts bool
+		after                                  uint64
+	}{
+		"no summary":                   {truncated: true},
+		"outdated summary":             {summary: true, truncated: true},
+		"current summary":              {summary: true, summarized: true, truncated: true, starts: true},
+		"a writer began after the end": {after: 9},
+		"intact":                       {after: 2, starts: true},
+	} {
+		h := newHandWritten(t)
+		if tc.summary {
+			h.summarize()
+		}
+		h.vote(1, 1, 0)
+		h.writers(tc.summarized, writer{Process: 1, After: tc.after})
+		if b := h.disk.Stored("log-00000001"); tc.truncated {
+			b = b[:bytes.Index(b, []byte("record 2."))]
+			require.NoError(t, h.Log.WriteFile("log-00000001", b))
+		}
+		h.open()
+		_, err := h.survey()
+		require.Equal(t, tc.starts, err == nil, "%s: %v", name, err)
+	}
+}
+
 func TestGapWithoutFactsNeedsALaterPromise(t *testing.T) {
 	h := newHandWritten(t)
 	h.vote(1, 1, 0)
@@ -120,10 +165,7 @@ func TestFactsDoNotExplainRecordsThatAnEarlierReleaseRewrote(t *testing.T) {
 		lost := facts{promised: 7, top: 2, ballots: ballots{{1, 1}, {2, 7}, {3, 0}}, process: 1}
 		require.NoError(t, h.Log.WriteSummary(disk.Summary{LSN: 5,
 			Data: lost.appendTo(nil, math.MaxInt)}))
-		all := []writer{{Process: 1}, {Process: 2, After: 2}}
-		b, err := json.Marshal(logHistory{writers{writersVersion, all, SumOf(all)}, 1})
-		require.NoError(t, err)
-		require.NoError(t, h.Log.WriteFile(WritersFile, b))
+		h.writers(false, writer{Process: 1}, writer{Process: 2, After: 2})
 		h.vote(2, 5, 0)
 		for i := paxos.Slot(0); grown && i < 3; i++ {
 			h.vote(2, 6+i, 0)

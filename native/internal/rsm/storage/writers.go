@@ -37,6 +37,9 @@ type logHistory struct {
 	// or 0 if there is no such part. Older releases write no such records, and drop this field when
 	// they start.
 	MarkedFrom uint64 `json:"marked_from,omitempty"`
+	// Summarized is true if the last writer keeps the summary of the log up to date. Releases up to
+	// 0.3 do not, and drop this field when they start.
+	Summarized bool `json:"summarized,omitempty"`
 }
 
 // readHistory reads the file. If it is missing or there is an error, the history is empty.
@@ -113,10 +116,9 @@ func parseWriters(b []byte) ([]writer, error) {
 // healthy disk for an old copy. BeginWriting also brings the summary of the log up to date.
 func (s *Storage) BeginWriting(process uint64) (told [wire.MaxWriters]wire.Writer) {
 	c, log, end := s.cfg, s.Log, s.Log.Status().Durable
-	defer func() {
-		s.Summarizer.begin(s.Survey, process)
-		s.Survey = nil
-	}()
+	summary, _ := log.Summaries()
+	s.Summarizer.begin(s.Survey, process)
+	s.Survey = nil
 	old, err := readHistory(log)
 	if err != nil {
 		c.Logger.Warn("the list of the log's writers is unreadable and will be rewritten",
@@ -124,7 +126,6 @@ func (s *Storage) BeginWriting(process uint64) (told [wire.MaxWriters]wire.Write
 	}
 	s.Upgraded = old.MarkedFrom == 0
 	known, marked := old.Writers, min(cmp.Or(old.MarkedFrom, end+1), end+1)
-	summary, _ := log.Summaries()
 	if f, _ := parseFacts(summary); f.process != 0 && old.indexOf(f.process) < 0 {
 		known = nil // the list is out of date, and peers would blame the log for that
 	}
@@ -133,7 +134,8 @@ func (s *Storage) BeginWriting(process uint64) (told [wire.MaxWriters]wire.Write
 	}
 	known = append(known, writer{process, end})
 	known = known[max(0, len(known)-wire.MaxWriters):]
-	b, err := json.Marshal(&logHistory{writers{writersVersion, known, SumOf(known)}, marked})
+	b, err := json.Marshal(&logHistory{writers{writersVersion, known, SumOf(known)}, marked,
+		!s.Summarizer.failed})
 	if err == nil {
 		err = log.WriteFile(WritersFile, append(b, '\n'))
 	}
