@@ -42,7 +42,7 @@ func (w *World) tryDamage(m *Machine, d Damage, wanted func(Damage, *loss) bool)
 // considers only the files whose names begin with prefix.
 func (w *World) damageAnywhere(m *Machine, prefix string, wanted func(Damage, *loss) bool) {
 	places := w.places(m)
-	for range 8 {
+	for range 20 {
 		kind := Pick(w.Random, DamageKinds()...)
 		some := slices.DeleteFunc(slices.Clone(places), func(d Damage) bool {
 			return d.Kind != kind || !strings.HasPrefix(d.File, prefix)
@@ -108,7 +108,7 @@ func (w *World) followRepair(p *Process) {
 	switch m := p.machine; {
 	case len(w.Plan.Faults) == 0 || p.repairing:
 	case m.loss == nil:
-		if w.has(damagedFile) && w.Chance(30) {
+		if w.has(damagedFile) && w.Chance(10) {
 			m.keepCopy()
 		}
 	case w.now < max(p.startedAt, m.repairedAt, m.journal.calmAt)+detectionDelay:
@@ -170,7 +170,8 @@ func (w *World) losePromise(_ *Process, down time.Duration) {
 // peer's snapshot, which supersedes those votes. Finally, the snapshot file is damaged.
 func (w *World) damageInstall(p *Process, _ time.Duration) {
 	const handOver, apart, catchUp = time.Second, 4 * time.Second, 3 * time.Second
-	if len(w.processes()) < 3 || !w.mayDamage(p.machine) ||
+	// Other faults pause during this long sequence, so it must not take up most runs.
+	if !w.Chance(4) || len(w.processes()) < 3 || !w.mayDamage(p.machine) ||
 		w.now+handOver+apart+catchUp > w.Plan.Duration {
 		return
 	}

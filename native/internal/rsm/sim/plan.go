@@ -74,6 +74,10 @@ func draw(r *rand.Rand, o *Options) Plan {
 	if groups[changesMembers] && o.Nodes == 0 {
 		p.Nodes = Pick(r, p.Nodes, 2)
 	}
+	// A node is damaged again only after its repair, so make both happen often.
+	if groups[damagesFiles] {
+		p.FaultPause, p.ScrubPause = min(p.FaultPause, 1500*ms), Pick(r, p.ScrubPause, time.Second)
+	}
 	for _, f := range faults {
 		if f.group == "" && r.IntN(3) == 0 || groups[f.group] {
 			p.Faults = append(p.Faults, f.name)
