@@ -23,14 +23,15 @@ var (
 	someCases = flag.String("cases", "", "run only the damage cases that match this `regexp`")
 )
 
-// The sample has each kind of damage in each scenario, each scenario in each directory, each kind
-// of damage to each file, and one interruption of each repair.
+// The sample has each kind of damage in each scenario, each scenario in each directory, each file
+// of each directory, each kind of damage to each file, and one interruption of each repair.
 func TestDamageSample(t *testing.T) {
 	all, toInterrupt, err := sim.Cases(newService)
 	require.NoError(t, err)
 	cases := sample(all,
 		func(c sim.Case) string { return c.Stop + c.Circumstance + c.Kind },
 		func(c sim.Case) string { return c.Stop + c.Circumstance + c.Directory },
+		func(c sim.Case) string { return c.Stop + c.File + c.Directory },
 		func(c sim.Case) string { return c.File + c.Kind })
 	kinds := map[string]bool{}
 	for _, c := range cases {
