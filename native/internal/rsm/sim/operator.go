@@ -299,15 +299,17 @@ func (w *World) probe() {
 	if p == nil || p.stopping {
 		return
 	}
+	excluded := slices.ContainsFunc(w.processes(), func(x *Process) bool {
+		return x.Serves() && x.Engine.Status().Excluded.Has(p.ID())
+	})
 	// Peers refuse connections from a removed node that runs an older release, so that node never
 	// learns of its removal. Switch it off.
-	if w.Plan.Older && p.ID() == 1 && slices.ContainsFunc(w.processes(), func(x *Process) bool {
-		return x.Serves() && x.Engine.Status().Excluded.Has(1)
-	}) {
+	if w.Plan.Older && p.ID() == 1 && excluded {
 		w.retire(p.machine, 0)
 		return
 	}
-	if p.Engine.Status().Removed {
+	// Peers supply nothing to a removed node, so it cannot repair its files until it is added back.
+	if p.Engine.Status().Removed || excluded && p.repairing {
 		w.addAgain(p)
 		return
 	}
