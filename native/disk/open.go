@@ -250,13 +250,14 @@ func (l *Log) unfinished(present []uint64) (bool, error) {
 		return len(present) == 0, nil
 	}
 	s, err := l.openSegment(1)
-	defer s.file.Close()
-	if errors.As(err, new(*CorruptError)) {
-		return false, nil
-	}
 	if err != nil {
+		_ = s.file.Close() // nothing was written to it
+		if errors.As(err, new(*CorruptError)) {
+			err = nil
+		}
 		return false, err
 	}
+	defer s.file.Close()
 	// The file was created with zeros, so any other byte belongs to a record.
 	w := window{file: s.file, size: s.size}
 	for at := s.data; at < s.size; at += blockBytes {

@@ -127,9 +127,10 @@ func TestLostEndIsRefusedUnlessTheSummaryIsUpToDate(t *testing.T) {
 		summary, summarized, truncated, starts bool
 		after                                  uint64
 	}{
-		"no summary":                   {truncated: true},
-		"outdated summary":             {summary: true, truncated: true},
-		"current summary":              {summary: true, summarized: true, truncated: true, starts: true},
+		"no summary":       {truncated: true},
+		"outdated summary": {summary: true, truncated: true},
+		"current summary": {summary: true, summarized: true, truncated: true,
+			starts: true},
 		"a writer began after the end": {after: 9},
 		"intact":                       {after: 2, starts: true},
 	} {
