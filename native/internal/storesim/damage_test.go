@@ -19,7 +19,8 @@ import (
 )
 
 var (
-	oneCase   = flag.String("case", "", "the `name` of the case that TestOneDamageCase runs")
+	oneCase = flag.String("case", "leaders/clean/down/zeroed/log-00000002/4096",
+		"the `name` of the case that TestOneDamageCase runs")
 	someCases = flag.String("cases", "", "run only the damage cases that match this `regexp`")
 )
 
@@ -51,9 +52,6 @@ func TestAllDamage(t *testing.T) {
 }
 
 func TestOneDamageCase(t *testing.T) {
-	if *oneCase == "" {
-		t.Skip("this test runs the case that -case names, and prints its log")
-	}
 	c, err := sim.ParseCase(*oneCase)
 	require.NoError(t, err)
 	v := c.Run(sim.Options{Trace: true}, newService)
