@@ -83,5 +83,6 @@ func TestAPeerWithoutTLSIsDialedOnlyIfItMayBe(t *testing.T) {
 		})
 		b.stop()
 	}
+	until(t, "the greeting", func() bool { return len(a.greeted()) > 0 })
 	require.Nil(t, a.greeted()[0].Certificate)
 }

@@ -37,23 +37,29 @@ func TestWhatIsUrgentHasAConnectionOfItsOwn(t *testing.T) {
 	require.Zero(t, a.Backlog(7))
 }
 
-func TestEachOfTheTwoConnectionsIsDialedAgainByItself(t *testing.T) {
+func TestBrokenConnectionIsRedialedWithoutTheOther(t *testing.T) {
 	a, b := newNode(t, 0, nil), newNode(t, 1, nil)
 	connect(t, a, 1, b)
-	for _, broken := range []Purpose{ForBulk, ForUrgent} {
-		until(t, "both", func() bool { return a.Status()[0].Data })
-		b.mu.Lock()
-		greeted := len(b.hellos)
-		b.mu.Unlock()
-		b.Peers.mu.Lock()
-		accepted := b.Stats().Accepted
-		b.inbound[inbound{0, broken}].cancel()
-		b.Peers.mu.Unlock()
-		until(t, "another", func() bool { return b.Stats().Accepted > accepted })
-		until(t, "both again", func() bool { return a.Status()[0].Data })
-		require.Equal(t, accepted+1, b.Stats().Accepted, "the other one stayed")
-		require.Equal(t, broken == ForUrgent, len(b.greeted()) > greeted)
+	// The accepting node counts a connection only after it has replied, so the dialer may see the
+	// connection first. Wait for both ends.
+	settled := func(connections uint64, greetings int) {
+		until(t, "both connections", func() bool {
+			return b.Stats().Accepted >= connections && len(b.greeted()) >= greetings &&
+				a.up(1) && a.Status()[0].Data
+		})
+		require.Equal(t, connections, b.Stats().Accepted)
+		require.Len(t, b.greeted(), greetings)
 	}
+	cut := func(purpose Purpose) {
+		b.Peers.mu.Lock()
+		defer b.Peers.mu.Unlock()
+		b.inbound[inbound{0, purpose}].cancel()
+	}
+	settled(2, 1)
+	cut(ForBulk)
+	settled(3, 1)
+	cut(ForUrgent)
+	settled(4, 2)
 	require.NoError(t, a.Send(1, Bulk, []byte("data")))
 	until(t, "message", func() bool { return len(b.received()) == 1 })
 }
