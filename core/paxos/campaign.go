@@ -27,10 +27,14 @@ func (r *Replica) Campaign() Refusal {
 func (r *Replica) campaign() {
 	e := &r.elector
 	round := max(e.round, r.acceptor.promised.Round(), r.proposer.ballot.Round()) + 1
+	b := NewBallot(round, r.incarnation, r.config.Node)
+	// A candidate counts its own promise, which a lease forbids like any other (B-43).
+	if r.leasedToOther(b) {
+		return
+	}
 	// Step down first, so that pending reads fail together with the ballot that they belong to.
 	r.stepDown()
 	e.transferTo = NoNode // cancel an unsent leadership transfer, which would carry the new ballot
-	b := NewBallot(round, r.incarnation, r.config.Node)
 	// The candidate's own promise needs space in the journal (B-02) and in the outbox, or the
 	// Prepare messages would never be sent. If either is full, try again at the next election
 	// timeout.

@@ -153,6 +153,7 @@
 //	decide that a slot is chosen                                proposer.go     advanceChosen
 //	hold a reply until its record is durable                    outbox.go       Hold
 //	confirm a read                                              reader.go       confirm
+//	keep a lease that was granted                               lease.go        grantLease
 //	put a chosen configuration into effect                      eras.go         apply
 //	distinguish a replacement disk from the old one             eras.go         mayFollow
 //	start an election                                           elector.go      campaignIfDue

@@ -163,11 +163,9 @@ func (r *Replica) campaignIfDue() {
 		e.lastContact = r.now
 	}
 	// A timeout alone is not enough to campaign. No peer may report a leader or an ongoing
-	// election, this node must reach the quorums that it needs to win, and it must not have granted
-	// a lease to another leader.
-	own := NewBallot(0, r.incarnation, r.config.Node)
+	// election, and this node must reach the quorums that it needs to win.
 	if r.now-e.lastContact >= e.electionTimeout && !r.anyPeerReports(leaderExpected) &&
-		r.reachesQuorums() && !r.leasedToOther(own) {
+		r.reachesQuorums() {
 		r.campaign()
 	}
 }

@@ -154,13 +154,14 @@ func (p *Player) resume(b []byte) error {
 	if end > uint64(len(b)) {
 		return errImage
 	}
+	kind := b[fixed-eventHeaderBytes]
 	if err := p.open(b[fixed:end]); err != nil {
 		return err
 	}
 	p.compared.Images++
 	p.compared.Epoch = int64(order.Uint64(b[8:]))
 	p.zeros = reuse(p.zeros, p.replica.log.limits.largest()+1)
-	m := image{b: b[end:], player: p}
+	m := image{b: b[end:], player: p, old: kind != eventOpen6}
 	if m.replica(p.replica); m.bad || len(m.b) > 0 {
 		return errImage
 	}

@@ -6,11 +6,12 @@ import "encoding/binary"
 // contains everything that affects the replica's behavior, except for its Config and the payloads
 // of commands. The same functions walk the fields for both encoding and decoding, so the two cannot
 // disagree. The order of the fields is a stored format. A change that makes older images unreadable
-// needs a new event kind in place of eventResume.
+// needs a new kind of open event, which precedes the image.
 type image struct {
 	b      []byte  // the output so far, or the remaining input
 	player *Player // the player that is decoding; nil when encoding
 	last   Entry   // the previous entry, relative to which the next one is encoded
+	old    bool    // the input is from a recording of version 5 or earlier
 	bad    bool    // the input is not a valid image
 }
 
@@ -82,6 +83,9 @@ func (m *image) replica(r *Replica) {
 	m.journal(&r.journal)
 	m.outbox(&r.outbox)
 	m.pending(&r.pending)
+	if !m.old {
+		m.sinceVersion6(r)
+	}
 	m.standby(&r.standby, &r.eras)
 	m.fullWindows(r)
 	m.lostVotes(&r.acceptor)
@@ -91,6 +95,12 @@ func (m *image) replica(r *Replica) {
 	g, p := &r.log, &r.proposer
 	m.expect(g.base <= g.prefix && g.prefix < g.top() && r.delivered == g.base &&
 		max(r.applied, a.run.Hi, a.durable, p.next, p.chosen, p.prefix) <= g.top())
+}
+
+// sinceVersion6 encodes or decodes the fields that earlier recordings lack.
+func (m *image) sinceVersion6(r *Replica) {
+	walk(m, &r.lease.earlierUntil)
+	walk(m, &r.lease.answered)
 }
 
 // peer encodes or decodes all of the replica's state about node n.

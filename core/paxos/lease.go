@@ -8,30 +8,47 @@ package paxos
 // its own clock: the leader measures from before its request, and the acceptor from its reply.
 // Config.Drift must cover the difference in their clock rates (B-43).
 //
-// A lease blocks only Prepare messages. A node that sends an Accept or a Read has already won an
-// election. Its prepare quorum overlaps the quorum that granted the lease, and the shared member
-// waited for the lease to expire.
+// A lease blocks only promises, without which no other node can propose in the holder's slots. An
+// acceptor still answers the Accept and Read messages of a higher ballot. Their sender may have
+// been elected by an earlier configuration, whose quorums need not overlap the one that granted the
+// lease, so such a message does not show that the lease has ended. Grants therefore accumulate, and
+// each binds the acceptor until it expires or its own holder releases it (B-60).
 //
-// An acceptor forgets its leases when it restarts, so it waits for one full lease period before it
-// promises anything. A new configuration ends the lease, because its members have not granted it.
+// It is enough to check the grants when a promise is made. Any later grant is for the promised
+// ballot or a higher one, and the acceptor stops sending a promise once it has made a higher one.
+//
+// An acceptor forgets its grants when it restarts, so it starts with a grant to an unknown node. A
+// new configuration ends the leader's lease, because its members have not granted it.
 type lease struct {
-	until        Time   // when this leader's lease expires; 0 if it has none
-	holder       Ballot // the ballot to which this acceptor last granted a lease
-	grantedUntil Time   // this acceptor refuses promises to other nodes until this time
+	until    Time   // when this leader's lease expires; 0 if it has none
+	answered uint64 // the last read round that this leader confirmed under its lease
+
+	holder       Ballot // the ballot to which this acceptor last granted a lease; 0 if unknown
+	grantedUntil Time   // this acceptor promises only to the holder's node until this time
+	earlierUntil Time   // it promises to no node until this time, when all earlier grants end
+}
+
+// bindsAgainst reports whether the latest grant is unexpired, and is not to the owner of b.
+func (l *lease) bindsAgainst(b Ballot, now Time) bool {
+	return now < l.grantedUntil && (l.holder.Node() != b.Node() || l.holder.Life() != b.Life())
 }
 
 // grantLease grants a lease, starting now, to the leader at ballot b.
 func (r *Replica) grantLease(b Ballot) {
-	if r.config.Lease > 0 {
-		r.lease.holder, r.lease.grantedUntil = b, r.now+r.config.Lease
+	if r.config.Lease == 0 {
+		return
 	}
+	l := &r.lease
+	if l.bindsAgainst(b, r.now) {
+		l.earlierUntil = l.grantedUntil
+	}
+	l.holder, l.grantedUntil = b, r.now+r.config.Lease
 }
 
-// leasedToOther reports whether this acceptor has granted an unexpired lease to a node other than
-// the owner of b. If so, it must not promise b yet.
+// leasedToOther reports whether a node other than the owner of b may hold an unexpired grant from
+// this acceptor. If so, the acceptor must not promise b yet.
 func (r *Replica) leasedToOther(b Ballot) bool {
-	l := &r.lease
-	return r.now < l.grantedUntil && (l.holder.Node() != b.Node() || l.holder.Life() != b.Life())
+	return r.now < r.lease.earlierUntil || r.lease.bindsAgainst(b, r.now)
 }
 
 // releaseLease cancels the lease granted to the leader at ballot b, which has transferred its
@@ -47,10 +64,10 @@ func (r *Replica) releaseLease(b Ballot) {
 func (r *Replica) usesLeases() bool { return r.config.Lease > 0 && r.standby.witnesses == 0 }
 
 // renewLease starts a read round at every heartbeat, so that a healthy leader's lease never
-// expires.
+// expires. The round asks the acceptors even though the lease is still running.
 func (r *Replica) renewLease() {
 	if r.usesLeases() && r.reader.n == 0 && r.knowsAllChosen() {
-		r.reader.readsWaiting = true
+		r.reader.readsWaiting, r.reader.askPending = true, true
 	}
 }
 

@@ -40,6 +40,78 @@ func TestAnAcceptorKeepsTheLeaseThatItGranted(t *testing.T) {
 	require.True(t, s.ask(3))
 }
 
+// grant delivers a Read at ballot b, which the replica must confirm.
+func (s *solo) grant(b Ballot) {
+	s.step(Message{Kind: Read, From: b.Node(), Life: 1, Ballot: b, Round: 1})
+	s.persist()
+	require.Equal(s.t, 1, s.kinds(ReadOK))
+}
+
+// B-60: neither a grant to node 2 nor its release ends an earlier grant.
+func TestGrantsAccumulate(t *testing.T) {
+	for name, earlier := range map[string]func(*solo){
+		"restart":      func(*solo) {},
+		"other leader": func(s *solo) { s.now = testLease; s.grant(NewBallot(1, 1, 1)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newLeased(t, 0)
+			earlier(s)
+			s.now += testLease - 1
+			b := NewBallot(2, 1, 2)
+			s.grant(b)
+			require.False(t, s.ask(2))
+
+			handOver := s.heartbeat(2, takeOver)
+			handOver.Ballot = b
+			s.step(handOver)
+			require.Equal(t, Follower, s.r.Role())
+
+			s.grant(NewBallot(3, 1, 2))
+			require.False(t, s.ask(4))
+			s.now++
+			require.True(t, s.ask(4), "only the grant to node 2 remains")
+		})
+	}
+}
+
+func TestAnElectionTimeoutDoesNotOverrideAGrant(t *testing.T) {
+	s := newLeased(t, 0)
+	s.now = testLease - 1
+	for _, want := range []Role{Follower, Candidate} {
+		s.heartbeats(0)
+		s.r.Tick(s.now)
+		require.Equal(t, want, s.r.Role())
+		s.now++
+	}
+}
+
+func TestAGrantStopsAPromiseThatIsNotSentYet(t *testing.T) {
+	s := newLeased(t, 0)
+	s.now = testLease
+	s.step(Message{Kind: Prepare, From: 2, Life: 1, Ballot: NewBallot(1, 1, 2),
+		Span: Span{1, Forever}})
+	s.grant(NewBallot(2, 1, 1))
+	require.Zero(t, s.kinds(Promise))
+}
+
+func TestALeaseIsRenewedWhileReadsUseIt(t *testing.T) {
+	s := newLeased(t, 0)
+	s.elected()
+	for end := s.now + 2*testLease; s.now < end; {
+		s.now += s.r.config.Beat
+		s.heartbeats(0)
+		s.r.Tick(s.now)
+		s.drain()
+		renewal := s.sent(Read, 1)
+		require.Len(t, renewal, 1)
+		require.Len(t, s.readOnce(), 1)
+		require.Zero(t, s.kinds(Read))
+		s.step(Message{Kind: ReadOK, From: 1, Life: 1, Echo: 1, Ballot: s.r.Ballot(),
+			VBallot: s.r.Ballot(), Round: renewal[0].Round})
+		require.Empty(t, s.drain().Reads, "a later round has been reported already")
+	}
+}
+
 // elected makes node 0 the leader, with a lease from node 1 that expires in testLease - Drift.
 func (s *solo) elected() {
 	s.now = testLease

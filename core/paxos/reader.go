@@ -73,7 +73,7 @@ func (r *Replica) knowsAllChosen() bool {
 }
 
 // beginRound starts a round of leadership checks for the waiting reads. If the leader holds a
-// lease, the reads are confirmed immediately.
+// lease, the reads are confirmed immediately, and the acceptors are asked only for a renewal.
 func (r *Replica) beginRound() {
 	d := &r.reader
 	if d.n == maxRounds {
@@ -84,10 +84,12 @@ func (r *Replica) beginRound() {
 	// Take the read index before contacting the acceptors. Their replies then prove that no other
 	// leader had taken over when the index was taken (B-40).
 	c := Confirmed{Round: d.round, Index: r.log.prefix, Until: Never}
-	if r.holdsLease() && d.n == 0 {
-		c.Until = r.lease.until
-		d.finish(c)
-		return
+	if r.holdsLease() {
+		d.finish(Confirmed{Round: c.Round, Index: c.Index, Until: r.lease.until})
+		r.lease.answered = d.round
+		if !d.askPending {
+			return
+		}
 	}
 	d.askPending = true
 	at := (d.first + d.n) % maxRounds
@@ -182,7 +184,8 @@ func (r *Replica) confirm() {
 }
 
 // endRounds confirms the rounds up to and including to, with a read index of at least floor. It
-// reports only the last of these rounds, whose index is also valid for the earlier ones.
+// reports only the last of these rounds, whose index is also valid for the earlier ones. Rounds
+// that were already confirmed under the lease only extend the lease.
 func (r *Replica) endRounds(to, floor Slot) {
 	d := &r.reader
 	var last Confirmed
@@ -192,7 +195,7 @@ func (r *Replica) endRounds(to, floor Slot) {
 		d.first = (d.first + 1) % maxRounds
 		d.n--
 	}
-	if last.Round != 0 {
+	if last.Round > r.lease.answered {
 		last.Index = max(last.Index, floor)
 		d.finish(last)
 	}
@@ -207,7 +210,7 @@ func (r *Replica) failReads() {
 		d.round++
 		d.n++
 	}
-	if d.n > 0 {
+	if d.n > 0 && d.round > r.lease.answered {
 		d.finish(Confirmed{Round: d.round, Refusal: NotLeader})
 	}
 	d.n, d.askPending = 0, false

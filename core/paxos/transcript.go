@@ -30,11 +30,13 @@ import "errors"
 //	18 open       same as event 1
 //	24 write prefix
 //	25 origin     behavior hash 8 · the version of the program, as text
+//	26 open       same as event 1
 //
 // A recording of version 1 begins with event 1, and uses only events 1 to 16. Version 2 begins with
 // event 18, and version 3 is an [Excerpt]. Version 4 is like version 2 or 3, with an origin event
 // before each open or resume. Version 5 may also hold the rebuilt records and lost votes that
-// [Replica.Replay] describes. A Player can replay all versions.
+// [Replica.Replay] describes. Version 6 opens with event 26, and its images have more fields. A
+// Player can replay all versions.
 type Transcript []byte
 
 const (
@@ -63,6 +65,7 @@ const (
 	eventCheckedDrain
 	eventWritePrefix
 	eventOrigin
+	eventOpen6
 )
 
 // behavior is a fingerprint of how this version of the replica responds to its inputs, and each
@@ -98,7 +101,7 @@ func (t *Transcript) Origin(program string) {
 
 // Open records the replica's Config. Call it before recording any input.
 func (t *Transcript) Open(c *Config) {
-	at := t.begin(eventOpen2)
+	at := t.begin(eventOpen6)
 	*t = append(*t, byte(c.Node))
 	*t = order.AppendUint16(*t, uint16(c.Life))
 	*t = append(*t, c.Disk[:]...)
@@ -299,7 +302,7 @@ func (p *Player) play(kind byte, b []byte) (err error) {
 			order.Uint64(b) != behavior || p.Program != "" && p.Program != program)
 		p.announced = true
 		return nil
-	case eventOpen, eventOpen2, eventResume:
+	case eventOpen, eventOpen2, eventOpen6, eventResume:
 		if !p.announced {
 			p.beginPart("", true)
 		}
@@ -349,11 +352,11 @@ func (p *Player) event(kind byte, b []byte) error {
 	if kind == eventResume {
 		return p.resume(b)
 	}
-	if (kind == eventOpen || kind == eventOpen2) != (p.replica == nil) {
+	if (kind == eventOpen || kind == eventOpen2 || kind == eventOpen6) != (p.replica == nil) {
 		return errNotOpen
 	}
 	switch kind {
-	case eventOpen, eventOpen2:
+	case eventOpen, eventOpen2, eventOpen6:
 		return p.open(b)
 	case eventCarries:
 		if len(b) != 17 {

@@ -14,7 +14,7 @@ import (
 const pitfallsPage = `# Common mistakes in Paxos implementations
 
 Each row is a scenario about one rule. Most of them break the rule, show what happens, and then run
-the same steps with the rule in place. B-56 to B-59 replay schedules that once broke Synod itself.
+the same steps with the rule in place. B-56 to B-60 replay schedules that once broke Synod itself.
 The code cites a scenario where it enforces the rule. To look at one:
 
     go run ./native/synod run B-14              # run it and check its expectations

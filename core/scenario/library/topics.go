@@ -41,7 +41,7 @@ var topics = []struct{ title, ids string }{
 	{"Clients, reads and leases", `
 		X-02 B-22 B-31 B-27 B-35 B-36 B-38 B-39 B-42 B-40 B-41 B-43`},
 	{"Membership changes", `
-		K-13 K-14 K-16 K-38 K-39 K-40 B-44 B-45 B-49 B-47 B-46 B-48 B-57 B-58 X-20`},
+		K-13 K-14 K-16 K-38 K-39 K-40 B-44 B-45 B-49 B-47 B-46 B-48 B-57 B-58 B-60 X-20`},
 }
 
 // topicOf returns the topic of a scenario and its position in teaching order, counted from 1
