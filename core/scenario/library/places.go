@@ -118,7 +118,7 @@ var documents = []document{
 		{38, 43, "Reads and leases"},
 		{44, 49, "Membership changes"},
 		{50, 55, "Quorums and partial network failures"},
-		{56, 59, "Leader changes"},
+		{56, 60, "Leader changes"},
 	}},
 }
 
