@@ -72,8 +72,21 @@ type proposal struct {
 	voters diskSet // disks on which the vote is durable
 }
 
+// digestOf returns a hash of the whole entry. Unlike Entry.Digest, it covers the payload.
+func digestOf(e *paxos.Entry) uint64 {
+	const odd = 0x9e3779b97f4a7c15
+	h, data := e.Digest(), e.Data
+	for ; len(data) >= 8; data = data[8:] {
+		h = bits.RotateLeft64(h^binary.LittleEndian.Uint64(data), 29) * odd
+	}
+	for _, b := range data {
+		h = (h ^ uint64(b)) * odd
+	}
+	return h
+}
+
 func newProposal(b paxos.Ballot, e *paxos.Entry) proposal {
-	p := proposal{ballot: b, entry: *e, digest: e.Digest()}
+	p := proposal{ballot: b, entry: *e, digest: digestOf(e)}
 	if p.entry.Data = nil; e.Kind == paxos.Configure {
 		p.entry.Data = bytes.Clone(e.Data)
 	}
@@ -176,7 +189,7 @@ func (c *Checker) noteProposals(b paxos.Ballot, first paxos.Slot, entries []paxo
 		known.unchecked = first
 	}
 	for i := range entries {
-		s, digest := first+paxos.Slot(i), entries[i].Digest()
+		s, digest := first+paxos.Slot(i), digestOf(&entries[i])
 		if p := c.proposal(s, b); p != nil {
 			if p.digest != digest {
 				c.fail("proposal", s, "has a second value at one ballot")

@@ -25,9 +25,9 @@
 //	alarm        No replica claims that a disk has lost data.
 //
 // The invariants hold as long as disks keep their durable writes and, if leases are used, clock
-// drift stays within the configured bound. Entries are compared by [paxos.Entry.Digest], which
-// ignores a command's payload. A Checker remembers every slot and ballot, so it is suitable only
-// for simulations and tests.
+// drift stays within the configured bound. Entries are compared by a hash that includes their
+// payload. A Checker remembers every slot and ballot, so it is suitable only for simulations and
+// tests.
 package invariant
 
 import (
@@ -123,8 +123,8 @@ func (c *Checker) Persisted(id paxos.DiskID, lsn paxos.LSN) {
 }
 
 // Believe treats the reply m as proof that the promise or votes in it are durable. Use it for
-// senders whose disks the Checker does not watch, such as witnesses. Call it before the recipient
-// gets the message.
+// senders whose disks the Checker does not watch, such as witnesses. Call it before the recipient's
+// next Drain.
 func (c *Checker) Believe(id paxos.DiskID, m *paxos.Message) {
 	if d := c.disk(id); d != nil && (m.Kind == paxos.Promise || m.Kind == paxos.Accepted) {
 		c.makeDurable(d, &write{kind: m.Kind, ballot: m.Ballot, span: m.Span})
@@ -230,7 +230,7 @@ func (c *Checker) checkMembers(r *paxos.Replica) {
 func (c *Checker) checkChosen(first paxos.Slot, entries []paxos.Entry, problem string) {
 	for i := range entries {
 		s := first + paxos.Slot(i)
-		if s > c.prefix() || c.chosen[s-1].digest != entries[i].Digest() {
+		if s > c.prefix() || c.chosen[s-1].digest != digestOf(&entries[i]) {
 			c.fail("chosen", s, problem)
 		}
 	}

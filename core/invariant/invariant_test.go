@@ -97,6 +97,16 @@ func TestEachFaultyStepIsReportedUnderItsInvariant(t *testing.T) {
 			c.propose()
 			c.drain(0, paxos.Output{Chosen: red})
 		}},
+		"two payloads of equal length at one ballot": {"proposal", func(c *cluster) {
+			c.prepare(first, everySlot)
+			c.vote(0, first, []paxos.Entry{{Kind: paxos.Value, Data: []byte("put(key,1)")}})
+			c.vote(2, first, []paxos.Entry{{Kind: paxos.Value, Data: []byte("put(key,2)")}})
+		}},
+		"a witness that votes below its promise": {"durable", func(c *cluster) {
+			c.Believe(disk(2), &paxos.Message{Kind: paxos.Promise, Ballot: second})
+			c.SentByWitness(disk(2),
+				&paxos.Message{Kind: paxos.Accepted, Ballot: first, Span: slotOne})
+		}},
 		"executing a slot twice": {"chosen", func(c *cluster) {
 			c.propose()
 			c.vote(2, first, red)

@@ -65,11 +65,13 @@ func (c *Checker) checkAccept(m *paxos.Message) {
 	c.noteProposals(m.Ballot, m.Span.Lo, m.Entries)
 }
 
-// SentByWitness checks a witness's reply against the votes that the witness has acknowledged
+// SentByWitness checks a witness's reply against the promises and votes that the witness has sent
 // before.
 func (c *Checker) SentByWitness(id paxos.DiskID, m *paxos.Message) {
 	switch d := c.disk(id); {
 	case d == nil || c.partial:
+	case m.Kind != paxos.Nack && m.Ballot != 0 && m.Ballot < d.promised:
+		c.fail("durable", 0, "goes back on a promise")
 	case m.Kind == paxos.Promise:
 		c.checkReport(d, m)
 	case m.Kind == paxos.ReadOK:

@@ -15,8 +15,8 @@ type promisePart struct {
 	span paxos.Span
 }
 
-// Received reports that a message from the given disk has arrived. Call it before the replica gets
-// the message.
+// Received reports that a message from the given disk has arrived. Call it before the replica's
+// next Drain.
 func (c *Checker) Received(from paxos.DiskID, m *paxos.Message) {
 	if m.Kind != paxos.Promise && m.Kind != paxos.ReadOK {
 		return
