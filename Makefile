@@ -170,6 +170,15 @@ bench-page: bin/page.zip
 bench-edge: wasm/edge/build/app.wasm
 	$(built) go test -run '^$$' -bench Worker -benchtime 1x ./wasm/edge
 
+## prove: check the proof of the protocol with z3, which it installs
+prove:
+	.ci/setup z3
+	go run ./.ci/prove
+
+## model: regenerate the Go code with which the simulators check their runs against the model
+model:
+	go run ./.ci/prove -generate
+
 ## mutants: break each rule of the core in turn, and fail if the tests do not notice
 mutants:
 	go run ./.ci/mutants
@@ -224,7 +233,7 @@ soak-seeds: bin/synod
 # so it also fails the second command. By default, minimizing one new input can take a whole minute.
 soak-parsers:
 	grep -roE --include='*_test.go' --exclude-dir=node_modules '^func Fuzz\w+' \
-	  core native playground wasm | while IFS=': ' read -r file _ target; do \
+	  core native playground wasm .ci/prove | while IFS=': ' read -r file _ target; do \
 	  go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(SOAK) -fuzzminimizetime 1s \
 	    "./$${file%/*}" </dev/null || \
 	    go test -run "^$$target\$$" "./$${file%/*}" </dev/null; \
@@ -305,8 +314,8 @@ check: lint
 	npm --prefix wasm/edge run check
 	GOOS=wasip1 GOARCH=wasm go vet -tags npm ./wasm/synod ./wasm/witness
 	go -C native/bench vet ./...
-	go vet ./.ci/coverage ./.ci/mutants ./.ci/package ./.ci/simulate ./.ci/testenv
-	go test ./.ci/package ./.ci/testenv
+	go vet ./.ci/coverage ./.ci/mutants ./.ci/package ./.ci/prove ./.ci/simulate ./.ci/testenv
+	go test ./.ci/package ./.ci/prove ./.ci/testenv
 	cd wasm/witness && PATH="$(CURDIR)/playground/node_modules/.bin:$$PATH" && \
 	  tsc && biome check --error-on-warnings
 	go run ./.ci/mutants -check
@@ -323,6 +332,8 @@ tests-with-clocks:
 	for part in page-tests race command-tests wasm-hosts; do $(MAKE) $$part; done
 tests-without-clocks:
 	for part in unit simulation check; do GOGC=400 nice $(MAKE) $$part; done
+	if command -v z3 >/dev/null; then nice $(MAKE) prove; \
+	else echo 'make prove: z3 is not installed' >> "$${SKIPPED_TESTS:-/dev/stderr}"; fi
 
 ## unit: run the tests of core
 unit: build

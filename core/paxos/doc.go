@@ -50,7 +50,8 @@
 // node that completes phase 1 therefore learns every value that was chosen at a lower ballot and
 // proposes it again, so two ballots can never choose different values. The argument holds whatever
 // the network does, provided that an acceptor never forgets a promise or a vote. For that reason an
-// acceptor replies only after the corresponding log record is durable.
+// acceptor replies only after the corresponding log record is durable. The file paxos.model has
+// the complete argument, in a form that a solver checks.
 //
 // Phase 1 is needed only when the leader or the configuration changes. An established leader
 // commits a batch of commands with one round trip of phase 2.

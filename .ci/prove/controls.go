@@ -1,0 +1,93 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A control is a deliberate mistake in one action or lemma. z3 must find a counterexample to the
+// named invariant, or to the lemma. That shows that the proof depends on the rule.
+type control struct {
+	mistake  string
+	action   string
+	old, new string
+	breaks   string // empty for a lemma
+}
+
+var controls = []control{
+	{"phase 1 in another configuration", "propose", "prepared(b, s, c, p, a)",
+		`governs(c, s) and exists d Config, t Slot: t < s and governs(d, t) and
+		prepareQuorum(p, d) and forall n Node: member(n, p) implies reportedEmpty(n, b, s)`,
+		"proposalsAreSafe"},
+	{"counting votes in another configuration", "count", "governs(c, s)",
+		"exists t Slot: t < s and governs(c, t)", "agreement"},
+	{"leading on after the proposal lost", "advance", "learned(s, proposal(b, s))", "true",
+		"prefixesCertify"},
+	{"a hand-over with a later prefix", "announce", "prefix(b)", "decided", "prefixesCertify"},
+	{"a read index below the confirming configuration", "confirm", "acceptQuorum(q, c)",
+		"exists d Config, t Slot: s < t and governs(d, t) and acceptQuorum(q, d)", "freshReads"},
+	{"a read index below a reported vote", "confirm", "p, none)", "p, b)", "freshReads"},
+	{"deriving a value without a quorum", "derive", "prepareQuorum(p, c)", "true", "agreement"},
+	{"a grant that replaces the earlier ones", "grantLease", "grant(n, b) := true",
+		"for g Ballot: grant(n, g) := g == b", "leasesBind"},
+
+	{"using a ballot twice", "campaign", "promised(n) < b", "promised(n) <= b", "prefixesCertify"},
+	{"ignoring a reported value", "propose", "v == proposal(a, s)", "true", "proposalsAreSafe"},
+	{"voting below the promise", "accept", "promised(n) <= b", "true", "reportsStayTrue"},
+	{"acknowledging before the sync", "acknowledge", "discarded(n, s)", "true",
+		"undecidedVotesAreDurable"},
+	{"certifying a vote at another ballot", "certify", "a == b", "a <= b", "agreement"},
+	{"reporting a slot in a snapshot as empty", "report", "remembers(n, s)", "lost(n, s) == none",
+		"reportsStayTrue"},
+	{"reporting a lost vote as absent", "report", "remembers(n, s)", "not discarded(n, s)",
+		"reportsStayTrue"},
+	{"deriving a value despite a lost vote", "derive", "lost(n, s) <= b", "true", "agreement"},
+	{"a witness's vote from before the choice", "testify", "isDecided(s)", "true",
+		"testimonyIsRecent"},
+	{"a wiped disk that keeps its identity", "restart", "promised(n) <= b", "b == none",
+		"joiningIsFinal"},
+	{"a configuration that is not chosen", "configure", "learned(s, v)", "true",
+		"oneConfigPerSlot"},
+	{"a configuration that takes effect early", "configure", "windowApart(s, t)", "s < t",
+		"oneConfigPerSlot"},
+	{"a read that joins a running round", "beginRead", "asked(b) < k", "asked(b) <= k",
+		"answersAreFresh"},
+	{"a promise despite a grant", "join", "owner(g) == owner(b)", "true", "leasesBind"},
+	{"a restart that ends the grants", "restart", "leading(n) := none",
+		"leading(n) := none for g Ballot: grant(n, g) := false", "leasesBind"},
+	{"releasing the grant of another node", "release", "owner(g) == owner(b)", "true",
+		"leasesBind"},
+	{"a lease that outlives its ballot", "readUnderLease", "active(b)", "b != none", "freshReads"},
+	{"a lease that starts with the reply", "leaseEndsFirst", "0 <= head", "true", ""},
+	{"allowing for half of the drift", "driftCoversRates", "drift * fast",
+		"(drift + drift) * fast", ""},
+}
+
+// goal makes the mistake in the text of the model, and asks for a counterexample.
+func (c control) goal(text string) (goal, error) {
+	head := "\naction " + c.action + "("
+	if c.breaks == "" {
+		head = "\nlemma " + c.action + "("
+	}
+	before, rest, _ := strings.Cut(text, head)
+	if body, _, _ := strings.Cut(rest, "}"); strings.Count(body, c.old) != 1 {
+		return goal{}, fmt.Errorf("%q must occur exactly once in %s", c.old, c.action)
+	}
+	m, err := parse(before + head + strings.Replace(rest, c.old, c.new, 1))
+	if err != nil {
+		return goal{}, err
+	}
+	all := slices.Concat(m.actions, m.lemmas)
+	a := all[slices.IndexFunc(all, func(a *action) bool { return a.name == c.action })]
+	broken := a.conclusion
+	for _, invariant := range m.invariants {
+		if invariant.name == c.breaks {
+			broken = invariant.formula
+		}
+	}
+	if broken == nil {
+		return goal{}, fmt.Errorf("the model has no invariant %s", c.breaks)
+	}
+	return goal{c.mistake + " breaks the proof", deny(step(m, a, small), broken), "sat"}, nil
+}

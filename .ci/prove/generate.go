@@ -1,0 +1,126 @@
+package main
+
+import (
+	"fmt"
+	"go/format"
+	"strings"
+)
+
+// A generator translates the state, the definitions and the actions of a model to Go. It leaves out
+// ghost variables. Package conform supplies the sorts and the given symbols.
+type generator struct{ strings.Builder }
+
+func (g *generator) printf(format string, args ...any) { fmt.Fprintf(g, format+"\n", args...) }
+
+func generate(m *model) ([]byte, error) {
+	var g generator
+	g.printf("// Code generated from %s by `make model`. DO NOT EDIT.\n", modelFile)
+	g.printf("package conform\n\nvar actionNames = [...]string{")
+	for _, a := range m.actions {
+		g.printf("%q,", a.name)
+	}
+	g.printf("}\n\ntype state struct {")
+	for _, f := range m.symbols {
+		if f.kind == "state" {
+			g.printf("%s %s", f.name, goStateType(f))
+		}
+	}
+	g.printf("}")
+	for _, f := range m.symbols {
+		if f.body != nil {
+			g.printf("\nfunc (m *model) %s(%s) bool {\nreturn %s\n}", f.name, goParams(f.params),
+				goExpr(f.body))
+		}
+	}
+	for i, a := range m.actions {
+		g.action(i, a)
+	}
+	return format.Source([]byte(g.String()))
+}
+
+// action writes a method that performs a, or returns the first requirement that does not hold.
+func (g *generator) action(index int, a *action) {
+	g.printf("\nfunc (m *model) %s(%s) error {", a.name, goParams(a.params))
+	args := mapped(a.params, func(v variable) string { return v.name })
+	for _, c := range a.requirements {
+		g.printf("if !%s {\nreturn &rejection{%q, %q,\n%q,\n[]any{%s}}\n}", goExpr(c.formula),
+			a.name, strings.Join(args, " "), c.name, strings.Join(args, ", "))
+	}
+	for _, x := range a.assignments {
+		if x.target.symbol.kind == "state" {
+			g.printf("%s", goAssignment(x))
+		}
+	}
+	g.printf("m.steps[%d]++\nreturn nil\n}", index)
+}
+
+func goAssignment(a assignment) string {
+	name, value := a.target.symbol.name, goExpr(a.value)
+	text := fmt.Sprintf("m.%s = %s", name, value)
+	if args := mapped(a.target.args, goExpr); len(args) > 0 {
+		text = fmt.Sprintf("m.%s.set(%s, %s)", name, strings.Join(args, ", "), value)
+	}
+	if a.condition != nil {
+		text = fmt.Sprintf("if %s {\n%s\n}", goExpr(a.condition), text)
+	}
+	for _, v := range a.bound {
+		text = fmt.Sprintf("for _, %s := range m.every%s {\n%s\n}", v.name, v.sort, text)
+	}
+	return text
+}
+
+// goType returns the Go type of a sort. For example, Ballot becomes ballot.
+func goType(sort string) string { return strings.ToLower(sort) }
+
+func goStateType(f *symbol) string {
+	if len(f.params) == 0 {
+		return goType(f.result)
+	}
+	keys := mapped(f.params, func(v variable) string { return goType(v.sort) })
+	return fmt.Sprintf("table%d[%s, %s]", len(keys), strings.Join(keys, ", "), goType(f.result))
+}
+
+func goParams(all []variable) string {
+	params := mapped(all, func(v variable) string { return v.name + " " + goType(v.sort) })
+	return strings.Join(params, ", ")
+}
+
+func goExpr(e *expr) string {
+	args := mapped(e.args, goExpr)
+	switch e.op {
+	case "variable":
+		return e.name
+	case "none", "0":
+		return "0"
+	case "true", "false":
+		return e.op
+	case "call":
+		return goCall(e.symbol, args)
+	case "forall", "exists":
+		text := args[0]
+		for _, v := range e.bound {
+			text = fmt.Sprintf("%s(m.every%s, func(%s %s) bool {\nreturn %s\n})", e.op, v.sort,
+				v.name, goType(v.sort), text)
+		}
+		return text
+	case "not":
+		return "!" + args[0]
+	case "implies":
+		return "(!" + args[0] + " ||\n" + args[1] + ")"
+	case "or":
+		return "(" + args[0] + " ||\n" + args[1] + ")"
+	case "and":
+		return "(" + args[0] + " &&\n" + args[1] + ")"
+	}
+	return "(" + args[0] + " " + e.op + " " + args[1] + ")"
+}
+
+func goCall(f *symbol, args []string) string {
+	switch {
+	case len(args) == 0 && f.body == nil:
+		return "m." + f.name
+	case f.mutable():
+		return "m." + f.name + ".get(" + strings.Join(args, ", ") + ")"
+	}
+	return "m." + f.name + "(" + strings.Join(args, ", ") + ")"
+}

@@ -1,0 +1,53 @@
+package conform
+
+import "github.com/synodlab/synod/core/paxos"
+
+// follow translates the changes in a replica's state since its previous event. cause is the message
+// that the replica has just processed, and is empty if there was none.
+func (m *Monitor) follow(d *disk, sender node, cause *paxos.Message) {
+	installed := false
+	for d.known < d.replica.Prefix() && !m.stopped {
+		d.known++
+		if a, v := d.held(d.known); a == 0 {
+			installed = true // only a snapshot advances the prefix without the entry
+		} else if m.must(m.learn(d, a, v, sender, cause)) {
+			m.applyEntry(d, d.known, v)
+		}
+		m.touch(d, d.known)
+		m.must(m.discard(d.node, d.known))
+	}
+	if installed {
+		m.loadConfigs(d)
+	}
+	if b := m.leading.get(d.node); b != 0 {
+		m.followLeader(d, b)
+	}
+}
+
+// learn takes the action by which d has learned v, which it holds at ballot a in slot d.known. Each
+// kind of message allows only one action, so a value that is right by luck is still rejected.
+func (m *Monitor) learn(d *disk, a ballot, v value, sender node, cause *paxos.Message) error {
+	s, b := d.known, m.leading.get(d.node)
+	switch {
+	case cause.Kind == paxos.Accepted:
+		var voters nodes
+		if b != 0 {
+			voters = m.inboxes.get(b).votes[s]
+		}
+		return m.count(b, s, v, m.configAt(s), voters)
+	case cause.Kind == paxos.Promise:
+		testimony, _ := reportIn(cause, s)
+		// The replica has overwritten its own vote, so look for the best ballot with this value.
+		var best ballot
+		for _, other := range m.everyBallot {
+			if m.proposal.get(other, s) == v {
+				best = max(best, other)
+			}
+		}
+		return m.derive(d.node, sender, s, testimony, best, v, m.configAt(s),
+			d.node.set()|sender.set())
+	case cause.Ballot != 0:
+		return m.certify(cause.Ballot, s, a, v)
+	}
+	return m.fetch(s, v)
+}

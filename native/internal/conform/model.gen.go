@@ -1,0 +1,750 @@
+// Code generated from core/paxos/paxos.model by `make model`. DO NOT EDIT.
+
+package conform
+
+var actionNames = [...]string{
+	"campaign",
+	"stepDown",
+	"promise",
+	"join",
+	"report",
+	"reportRest",
+	"reportLost",
+	"propose",
+	"accept",
+	"acknowledge",
+	"count",
+	"advance",
+	"announce",
+	"certify",
+	"fetch",
+	"testify",
+	"derive",
+	"bootstrap",
+	"configure",
+	"discard",
+	"loadConfig",
+	"restart",
+	"replay",
+	"loseVote",
+	"beginRead",
+	"ask",
+	"answer",
+	"confirm",
+	"grantLease",
+	"expire",
+	"handOver",
+	"release",
+	"readUnderLease",
+}
+
+type state struct {
+	promised     table1[node, ballot]
+	voted        table3[node, ballot, slot, bool]
+	vote         table2[node, slot, ballot]
+	lost         table2[node, slot, ballot]
+	discarded    table2[node, slot, bool]
+	grant        table2[node, ballot, bool]
+	joined       table2[node, ballot, bool]
+	reported     table3[node, ballot, slot, bool]
+	reportedVote table3[node, ballot, slot, ballot]
+	emptyFrom    table2[node, ballot, slot]
+	acknowledged table3[node, ballot, slot, bool]
+	testified    table3[node, slot, ballot, bool]
+	answered     table2[node, ballot, round]
+	begun        table1[ballot, bool]
+	leading      table1[node, ballot]
+	proposal     table2[ballot, slot, value]
+	prefix       table1[ballot, slot]
+	announced    table1[ballot, slot]
+	handedOver   table1[ballot, bool]
+	asked        table1[ballot, round]
+	leased       table2[node, ballot, bool]
+	learned      table2[slot, value, bool]
+	decided      slot
+	governs      table2[config, slot, bool]
+	readBallot   table1[read, ballot]
+	readRound    table1[read, round]
+	readFloor    table1[read, slot]
+}
+
+func (m *model) active(b ballot) bool {
+	return ((b != 0) &&
+		(m.leading.get(m.owner(b)) == b))
+}
+
+func (m *model) isDecided(s slot) bool {
+	return ((s != 0) &&
+		(s <= m.decided))
+}
+
+func (m *model) remembers(n node, s slot) bool {
+	return (!m.discarded.get(n, s) &&
+		(m.lost.get(n, s) == 0))
+}
+
+func (m *model) reportedEmpty(n node, b ballot, s slot) bool {
+	return ((m.emptyFrom.get(n, b) != 0) &&
+		(m.emptyFrom.get(n, b) <= s))
+}
+
+func (m *model) prepared(b ballot, s slot, c config, p nodes, a ballot) bool {
+	return ((m.governs.get(c, s) &&
+		m.prepareQuorum(p, c)) &&
+		forall(m.everyNode, func(n node) bool {
+			return (!m.member(n, p) ||
+				(m.reportedEmpty(n, b, s) ||
+					(m.reported.get(n, b, s) &&
+						(m.reportedVote.get(n, b, s) <= a))))
+		}))
+}
+
+func (m *model) stillLeads(n node, b ballot) bool {
+	return ((n == m.owner(b)) &&
+		(m.promised.get(n) <= b))
+}
+
+func (m *model) grantHasExpired(elapsed time) bool {
+	return (m.lease <= elapsed)
+}
+
+func (m *model) leaseIsRunning(elapsed time) bool {
+	return (elapsed < (m.lease - m.drift))
+}
+
+func (m *model) campaign(n node, b ballot, known slot) error {
+	if !(m.owner(b) == n) {
+		return &rejection{"campaign", "n b known",
+			"owner(b) == n",
+			[]any{n, b, known}}
+	}
+	if !(m.promised.get(n) < b) {
+		return &rejection{"campaign", "n b known",
+			"promised(n) < b",
+			[]any{n, b, known}}
+	}
+	if !(known <= m.decided) {
+		return &rejection{"campaign", "n b known",
+			"known <= decided",
+			[]any{n, b, known}}
+	}
+	m.promised.set(n, b)
+	m.leading.set(n, b)
+	m.begun.set(b, true)
+	m.prefix.set(b, known)
+	m.steps[0]++
+	return nil
+}
+
+func (m *model) stepDown(n node) error {
+	m.leading.set(n, 0)
+	m.steps[1]++
+	return nil
+}
+
+func (m *model) promise(n node, b ballot) error {
+	if !(m.promised.get(n) <= b) {
+		return &rejection{"promise", "n b",
+			"promised(n) <= b",
+			[]any{n, b}}
+	}
+	m.promised.set(n, b)
+	m.steps[2]++
+	return nil
+}
+
+func (m *model) join(n node, b ballot) error {
+	if !m.begun.get(b) {
+		return &rejection{"join", "n b",
+			"begun(b)",
+			[]any{n, b}}
+	}
+	if !(m.promised.get(n) == b) {
+		return &rejection{"join", "n b",
+			"promised(n) == b",
+			[]any{n, b}}
+	}
+	if !forall(m.everyBallot, func(g ballot) bool {
+		return (!(m.grant.get(n, g) &&
+			(g < b)) ||
+			(m.owner(g) == m.owner(b)))
+	}) {
+		return &rejection{"join", "n b",
+			"forall g Ballot: grant(n, g) and g < b implies owner(g) == owner(b)",
+			[]any{n, b}}
+	}
+	m.joined.set(n, b, true)
+	m.steps[3]++
+	return nil
+}
+
+func (m *model) report(n node, b ballot, s slot, a ballot, v value) error {
+	if !m.joined.get(n, b) {
+		return &rejection{"report", "n b s a v",
+			"joined(n, b)",
+			[]any{n, b, s, a, v}}
+	}
+	if !m.remembers(n, s) {
+		return &rejection{"report", "n b s a v",
+			"remembers(n, s)",
+			[]any{n, b, s, a, v}}
+	}
+	if !((a == m.vote.get(n, s)) &&
+		(v == m.proposal.get(a, s))) {
+		return &rejection{"report", "n b s a v",
+			"a == vote(n, s) and v == proposal(a, s)",
+			[]any{n, b, s, a, v}}
+	}
+	m.reported.set(n, b, s, true)
+	m.reportedVote.set(n, b, s, a)
+	m.steps[4]++
+	return nil
+}
+
+func (m *model) reportRest(n node, b ballot, from slot) error {
+	if !m.joined.get(n, b) {
+		return &rejection{"reportRest", "n b from",
+			"joined(n, b)",
+			[]any{n, b, from}}
+	}
+	if !forall(m.everySlot, func(s slot) bool {
+		return (!(from <= s) ||
+			(m.remembers(n, s) &&
+				(m.vote.get(n, s) == 0)))
+	}) {
+		return &rejection{"reportRest", "n b from",
+			"forall s Slot: from <= s implies remembers(n, s) and vote(n, s) == none",
+			[]any{n, b, from}}
+	}
+	m.emptyFrom.set(n, b, from)
+	m.steps[5]++
+	return nil
+}
+
+func (m *model) reportLost(n node, b ballot, s slot) error {
+	if !m.joined.get(n, b) {
+		return &rejection{"reportLost", "n b s",
+			"joined(n, b)",
+			[]any{n, b, s}}
+	}
+	if !((m.lost.get(n, s) != 0) &&
+		!m.discarded.get(n, s)) {
+		return &rejection{"reportLost", "n b s",
+			"lost(n, s) != none and not discarded(n, s)",
+			[]any{n, b, s}}
+	}
+	m.reported.set(n, b, s, true)
+	m.reportedVote.set(n, b, s, m.lost.get(n, s))
+	m.steps[6]++
+	return nil
+}
+
+func (m *model) propose(b ballot, s slot, v value, c config, p nodes, a ballot) error {
+	if !(m.active(b) &&
+		(m.prefix.get(b) < s)) {
+		return &rejection{"propose", "b s v c p a",
+			"active(b) and prefix(b) < s",
+			[]any{b, s, v, c, p, a}}
+	}
+	if !((m.proposal.get(b, s) == 0) &&
+		(v != 0)) {
+		return &rejection{"propose", "b s v c p a",
+			"proposal(b, s) == none and v != none",
+			[]any{b, s, v, c, p, a}}
+	}
+	if !m.prepared(b, s, c, p, a) {
+		return &rejection{"propose", "b s v c p a",
+			"prepared(b, s, c, p, a)",
+			[]any{b, s, v, c, p, a}}
+	}
+	if !((a == 0) ||
+		((a < b) &&
+			(v == m.proposal.get(a, s)))) {
+		return &rejection{"propose", "b s v c p a",
+			"a == none or a < b and v == proposal(a, s)",
+			[]any{b, s, v, c, p, a}}
+	}
+	m.proposal.set(b, s, v)
+	m.steps[7]++
+	return nil
+}
+
+func (m *model) accept(n node, b ballot, s slot, v value) error {
+	if !((v != 0) &&
+		(v == m.proposal.get(b, s))) {
+		return &rejection{"accept", "n b s v",
+			"v != none and v == proposal(b, s)",
+			[]any{n, b, s, v}}
+	}
+	if !(m.promised.get(n) <= b) {
+		return &rejection{"accept", "n b s v",
+			"promised(n) <= b",
+			[]any{n, b, s, v}}
+	}
+	m.promised.set(n, b)
+	m.voted.set(n, b, s, true)
+	m.vote.set(n, s, b)
+	m.lost.set(n, s, 0)
+	m.steps[8]++
+	return nil
+}
+
+func (m *model) acknowledge(n node, b ballot, s slot) error {
+	if !(m.voted.get(n, b, s) ||
+		(m.discarded.get(n, s) &&
+			(m.promised.get(n) <= b))) {
+		return &rejection{"acknowledge", "n b s",
+			"voted(n, b, s) or discarded(n, s) and promised(n) <= b",
+			[]any{n, b, s}}
+	}
+	m.acknowledged.set(n, b, s, true)
+	m.steps[9]++
+	return nil
+}
+
+func (m *model) count(b ballot, s slot, v value, c config, q nodes) error {
+	if !(m.active(b) &&
+		m.next(m.prefix.get(b), s)) {
+		return &rejection{"count", "b s v c q",
+			"active(b) and next(prefix(b), s)",
+			[]any{b, s, v, c, q}}
+	}
+	if !((v != 0) &&
+		(v == m.proposal.get(b, s))) {
+		return &rejection{"count", "b s v c q",
+			"v != none and v == proposal(b, s)",
+			[]any{b, s, v, c, q}}
+	}
+	if !m.governs.get(c, s) {
+		return &rejection{"count", "b s v c q",
+			"governs(c, s)",
+			[]any{b, s, v, c, q}}
+	}
+	if !(m.acceptQuorum(q, c) &&
+		forall(m.everyNode, func(n node) bool {
+			return (!m.member(n, q) ||
+				m.acknowledged.get(n, b, s))
+		})) {
+		return &rejection{"count", "b s v c q",
+			"acceptQuorum(q, c) and forall n Node: member(n, q) implies acknowledged(n, b, s)",
+			[]any{b, s, v, c, q}}
+	}
+	if m.decided < s {
+		m.decided = s
+	}
+	m.learned.set(s, v, true)
+	m.prefix.set(b, s)
+	m.steps[10]++
+	return nil
+}
+
+func (m *model) advance(b ballot, s slot) error {
+	if !((m.active(b) &&
+		m.next(m.prefix.get(b), s)) &&
+		m.isDecided(s)) {
+		return &rejection{"advance", "b s",
+			"active(b) and next(prefix(b), s) and isDecided(s)",
+			[]any{b, s}}
+	}
+	if !((m.proposal.get(b, s) == 0) ||
+		m.learned.get(s, m.proposal.get(b, s))) {
+		return &rejection{"advance", "b s",
+			"proposal(b, s) == none or learned(s, proposal(b, s))",
+			[]any{b, s}}
+	}
+	m.prefix.set(b, s)
+	m.steps[11]++
+	return nil
+}
+
+func (m *model) announce(b ballot, s slot) error {
+	if !(s <= m.prefix.get(b)) {
+		return &rejection{"announce", "b s",
+			"s <= prefix(b)",
+			[]any{b, s}}
+	}
+	if m.announced.get(b) < s {
+		m.announced.set(b, s)
+	}
+	m.steps[12]++
+	return nil
+}
+
+func (m *model) certify(b ballot, s slot, a ballot, v value) error {
+	if !(s <= m.announced.get(b)) {
+		return &rejection{"certify", "b s a v",
+			"s <= announced(b)",
+			[]any{b, s, a, v}}
+	}
+	if !((v != 0) &&
+		(v == m.proposal.get(a, s))) {
+		return &rejection{"certify", "b s a v",
+			"v != none and v == proposal(a, s)",
+			[]any{b, s, a, v}}
+	}
+	if !(a == b) {
+		return &rejection{"certify", "b s a v",
+			"a == b",
+			[]any{b, s, a, v}}
+	}
+	m.learned.set(s, v, true)
+	m.steps[13]++
+	return nil
+}
+
+func (m *model) fetch(s slot, v value) error {
+	if !m.learned.get(s, v) {
+		return &rejection{"fetch", "s v",
+			"learned(s, v)",
+			[]any{s, v}}
+	}
+	m.learned.set(s, v, true)
+	m.steps[14]++
+	return nil
+}
+
+func (m *model) testify(w node, s slot, a ballot, v value) error {
+	if !m.isDecided(s) {
+		return &rejection{"testify", "w s a v",
+			"isDecided(s)",
+			[]any{w, s, a, v}}
+	}
+	if !((m.remembers(w, s) &&
+		(a == m.vote.get(w, s))) &&
+		(v == m.proposal.get(a, s))) {
+		return &rejection{"testify", "w s a v",
+			"remembers(w, s) and a == vote(w, s) and v == proposal(a, s)",
+			[]any{w, s, a, v}}
+	}
+	m.testified.set(w, s, a, true)
+	m.steps[15]++
+	return nil
+}
+
+func (m *model) derive(n node, w node, s slot, a ballot, b ballot, v value, c config, p nodes) error {
+	if !(m.governs.get(c, s) &&
+		m.prepareQuorum(p, c)) {
+		return &rejection{"derive", "n w s a b v c p",
+			"governs(c, s) and prepareQuorum(p, c)",
+			[]any{n, w, s, a, b, v, c, p}}
+	}
+	if !forall(m.everyNode, func(x node) bool {
+		return (!m.member(x, p) ||
+			((x == n) ||
+				(x == w)))
+	}) {
+		return &rejection{"derive", "n w s a b v c p",
+			"forall x Node: member(x, p) implies x == n or x == w",
+			[]any{n, w, s, a, b, v, c, p}}
+	}
+	if !(m.testified.get(w, s, a) &&
+		(a <= b)) {
+		return &rejection{"derive", "n w s a b v c p",
+			"testified(w, s, a) and a <= b",
+			[]any{n, w, s, a, b, v, c, p}}
+	}
+	if !((!m.discarded.get(n, s) &&
+		(m.vote.get(n, s) <= b)) &&
+		(m.lost.get(n, s) <= b)) {
+		return &rejection{"derive", "n w s a b v c p",
+			"not discarded(n, s) and vote(n, s) <= b and lost(n, s) <= b",
+			[]any{n, w, s, a, b, v, c, p}}
+	}
+	if !((v != 0) &&
+		(v == m.proposal.get(b, s))) {
+		return &rejection{"derive", "n w s a b v c p",
+			"v != none and v == proposal(b, s)",
+			[]any{n, w, s, a, b, v, c, p}}
+	}
+	m.learned.set(s, v, true)
+	m.steps[16]++
+	return nil
+}
+
+func (m *model) bootstrap(s slot) error {
+	if !m.inFirstWindow(s) {
+		return &rejection{"bootstrap", "s",
+			"inFirstWindow(s)",
+			[]any{s}}
+	}
+	m.governs.set(m.genesis, s, true)
+	m.steps[17]++
+	return nil
+}
+
+func (m *model) configure(s slot, v value, previous slot, t slot, old config, c config) error {
+	if !m.learned.get(s, v) {
+		return &rejection{"configure", "s v previous t old c",
+			"learned(s, v)",
+			[]any{s, v, previous, t, old, c}}
+	}
+	if !m.windowApart(s, t) {
+		return &rejection{"configure", "s v previous t old c",
+			"windowApart(s, t)",
+			[]any{s, v, previous, t, old, c}}
+	}
+	if !(m.next(previous, t) &&
+		m.governs.get(old, previous)) {
+		return &rejection{"configure", "s v previous t old c",
+			"next(previous, t) and governs(old, previous)",
+			[]any{s, v, previous, t, old, c}}
+	}
+	if !m.changes(old, s, v, c) {
+		return &rejection{"configure", "s v previous t old c",
+			"changes(old, s, v, c)",
+			[]any{s, v, previous, t, old, c}}
+	}
+	m.governs.set(c, t, true)
+	m.steps[18]++
+	return nil
+}
+
+func (m *model) discard(n node, s slot) error {
+	if !m.isDecided(s) {
+		return &rejection{"discard", "n s",
+			"isDecided(s)",
+			[]any{n, s}}
+	}
+	m.vote.set(n, s, 0)
+	m.discarded.set(n, s, true)
+	m.steps[19]++
+	return nil
+}
+
+func (m *model) loadConfig(c config, s slot) error {
+	if !m.governs.get(c, s) {
+		return &rejection{"loadConfig", "c s",
+			"governs(c, s)",
+			[]any{c, s}}
+	}
+	m.governs.set(c, s, true)
+	m.steps[20]++
+	return nil
+}
+
+func (m *model) restart(n node, b ballot) error {
+	if !(m.promised.get(n) <= b) {
+		return &rejection{"restart", "n b",
+			"promised(n) <= b",
+			[]any{n, b}}
+	}
+	m.promised.set(n, b)
+	m.leading.set(n, 0)
+	m.steps[21]++
+	return nil
+}
+
+func (m *model) replay(n node, s slot, a ballot, v value) error {
+	if !forall(m.everyBallot, func(b ballot) bool {
+		return (!m.voted.get(n, b, s) ||
+			(b <= a))
+	}) {
+		return &rejection{"replay", "n s a v",
+			"forall b Ballot: voted(n, b, s) implies b <= a",
+			[]any{n, s, a, v}}
+	}
+	if !(v == m.proposal.get(a, s)) {
+		return &rejection{"replay", "n s a v",
+			"v == proposal(a, s)",
+			[]any{n, s, a, v}}
+	}
+	m.vote.set(n, s, a)
+	m.lost.set(n, s, 0)
+	m.discarded.set(n, s, false)
+	m.steps[22]++
+	return nil
+}
+
+func (m *model) loseVote(n node, s slot, a ballot) error {
+	if !forall(m.everyBallot, func(b ballot) bool {
+		return (!m.voted.get(n, b, s) ||
+			(b <= a))
+	}) {
+		return &rejection{"loseVote", "n s a",
+			"forall b Ballot: voted(n, b, s) implies b <= a",
+			[]any{n, s, a}}
+	}
+	m.vote.set(n, s, 0)
+	m.lost.set(n, s, a)
+	m.discarded.set(n, s, false)
+	m.steps[23]++
+	return nil
+}
+
+func (m *model) beginRead(r read, b ballot, k round) error {
+	if !(m.active(b) &&
+		(m.readBallot.get(r) == 0)) {
+		return &rejection{"beginRead", "r b k",
+			"active(b) and readBallot(r) == none",
+			[]any{r, b, k}}
+	}
+	if !(m.asked.get(b) < k) {
+		return &rejection{"beginRead", "r b k",
+			"asked(b) < k",
+			[]any{r, b, k}}
+	}
+	m.readBallot.set(r, b)
+	m.readRound.set(r, k)
+	m.readFloor.set(r, m.prefix.get(b))
+	m.steps[24]++
+	return nil
+}
+
+func (m *model) ask(b ballot, k round) error {
+	if !(m.asked.get(b) <= k) {
+		return &rejection{"ask", "b k",
+			"asked(b) <= k",
+			[]any{b, k}}
+	}
+	m.asked.set(b, k)
+	m.steps[25]++
+	return nil
+}
+
+func (m *model) answer(n node, b ballot, k round) error {
+	if !(k <= m.asked.get(b)) {
+		return &rejection{"answer", "n b k",
+			"k <= asked(b)",
+			[]any{n, b, k}}
+	}
+	if !(m.promised.get(n) <= b) {
+		return &rejection{"answer", "n b k",
+			"promised(n) <= b",
+			[]any{n, b, k}}
+	}
+	if m.answered.get(n, b) < k {
+		m.answered.set(n, b, k)
+	}
+	m.steps[26]++
+	return nil
+}
+
+func (m *model) confirm(r read, b ballot, index slot, s slot, c config, p nodes, q nodes) error {
+	if !(((b != 0) &&
+		(b == m.readBallot.get(r))) &&
+		m.next(index, s)) {
+		return &rejection{"confirm", "r b index s c p q",
+			"b != none and b == readBallot(r) and next(index, s)",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	if !(m.readFloor.get(r) <= index) {
+		return &rejection{"confirm", "r b index s c p q",
+			"readFloor(r) <= index",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	if !m.prepared(b, s, c, p, 0) {
+		return &rejection{"confirm", "r b index s c p q",
+			"prepared(b, s, c, p, none)",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	if !m.acceptQuorum(q, c) {
+		return &rejection{"confirm", "r b index s c p q",
+			"acceptQuorum(q, c)",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	if !forall(m.everyNode, func(n node) bool {
+		return (!m.member(n, q) ||
+			((m.readRound.get(r) <= m.answered.get(n, b)) ||
+				m.stillLeads(n, b)))
+	}) {
+		return &rejection{"confirm", "r b index s c p q",
+			"forall n Node: member(n, q) implies readRound(r) <= answered(n, b) or stillLeads(n, b)",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	m.steps[27]++
+	return nil
+}
+
+func (m *model) grantLease(n node, b ballot) error {
+	if !m.begun.get(b) {
+		return &rejection{"grantLease", "n b",
+			"begun(b)",
+			[]any{n, b}}
+	}
+	if !(m.promised.get(n) <= b) {
+		return &rejection{"grantLease", "n b",
+			"promised(n) <= b",
+			[]any{n, b}}
+	}
+	m.grant.set(n, b, true)
+	m.leased.set(n, b, true)
+	m.steps[28]++
+	return nil
+}
+
+func (m *model) expire(n node, b ballot, elapsed time) error {
+	if !m.grantHasExpired(elapsed) {
+		return &rejection{"expire", "n b elapsed",
+			"grantHasExpired(elapsed)",
+			[]any{n, b, elapsed}}
+	}
+	m.grant.set(n, b, false)
+	m.leased.set(n, b, false)
+	m.steps[29]++
+	return nil
+}
+
+func (m *model) handOver(b ballot) error {
+	if !(m.begun.get(b) &&
+		!m.active(b)) {
+		return &rejection{"handOver", "b",
+			"begun(b) and not active(b)",
+			[]any{b}}
+	}
+	m.handedOver.set(b, true)
+	m.steps[30]++
+	return nil
+}
+
+func (m *model) release(n node, g ballot, b ballot) error {
+	if !m.handedOver.get(b) {
+		return &rejection{"release", "n g b",
+			"handedOver(b)",
+			[]any{n, g, b}}
+	}
+	if !((m.owner(g) == m.owner(b)) &&
+		(g <= b)) {
+		return &rejection{"release", "n g b",
+			"owner(g) == owner(b) and g <= b",
+			[]any{n, g, b}}
+	}
+	m.grant.set(n, g, false)
+	m.steps[31]++
+	return nil
+}
+
+func (m *model) readUnderLease(r read, b ballot, index slot, s slot, c config, p nodes, q nodes) error {
+	if !((m.active(b) &&
+		(b == m.readBallot.get(r))) &&
+		m.next(index, s)) {
+		return &rejection{"readUnderLease", "r b index s c p q",
+			"active(b) and b == readBallot(r) and next(index, s)",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	if !(m.readFloor.get(r) <= index) {
+		return &rejection{"readUnderLease", "r b index s c p q",
+			"readFloor(r) <= index",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	if !m.prepared(b, s, c, p, 0) {
+		return &rejection{"readUnderLease", "r b index s c p q",
+			"prepared(b, s, c, p, none)",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	if !m.acceptQuorum(q, c) {
+		return &rejection{"readUnderLease", "r b index s c p q",
+			"acceptQuorum(q, c)",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	if !forall(m.everyNode, func(n node) bool {
+		return (!m.member(n, q) ||
+			(m.leased.get(n, b) ||
+				m.stillLeads(n, b)))
+	}) {
+		return &rejection{"readUnderLease", "r b index s c p q",
+			"forall n Node: member(n, q) implies leased(n, b) or stillLeads(n, b)",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	m.steps[32]++
+	return nil
+}

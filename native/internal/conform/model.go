@@ -1,0 +1,116 @@
+package conform
+
+import (
+	"fmt"
+	"hash/crc32"
+	"math/bits"
+	"strings"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// This file gives the sorts and the given symbols of the model their meaning in a run. The state
+// and the actions are generated, in model.gen.go.
+
+type (
+	node   uint64 // disks are numbered in the order in which they appear
+	nodes  uint64 // one bit for each node
+	config int    // an index in model.configs
+	value  uint64 // a hash of the whole entry
+	read   uint64
+	round  uint64
+	ballot = paxos.Ballot
+	slot   = paxos.Slot
+	time   = paxos.Time
+)
+
+const maxNodes = 64
+
+func (n node) set() nodes { return 1 << n }
+
+func (q nodes) String() string { return fmt.Sprintf("%#b", uint64(q)) }
+func (v value) String() string { return fmt.Sprintf("%#x", uint64(v)) }
+
+// where returns the members of q that pass a test.
+func (q nodes) where(test func(node) bool) (subset nodes) {
+	for ; q != 0; q &= q - 1 {
+		if n := node(bits.TrailingZeros64(uint64(q))); test(n) {
+			subset |= n.set()
+		}
+	}
+	return subset
+}
+
+func valueOf(e *paxos.Entry) value {
+	return value(e.Digest() ^ uint64(crc32.ChecksumIEEE(e.Data)))
+}
+
+type model struct {
+	state
+	steps [len(actionNames)]int64
+
+	// Quantifiers range over these lists. The state is empty for all other elements.
+	everyNode   []node
+	everyBallot []ballot
+	everySlot   []slot
+
+	genesis      config
+	window       slot
+	lease, drift time
+	configs      []membership
+	configOf     []config // by slot, as the first node to reach it has computed it
+	owners       table2[paxos.NodeID, paxos.Life, *disk]
+}
+
+type membership struct {
+	paxos.Governed
+	voters nodes
+}
+
+func (m *model) owner(b ballot) node {
+	if d := m.owners.get(b.Node(), b.Life()); d != nil {
+		return d.node
+	}
+	return maxNodes // no configuration lists the ballot's incarnation
+}
+
+func (m *model) member(n node, q nodes) bool { return q&n.set() != 0 }
+func (m *model) next(s, t slot) bool         { return t == s+1 }
+func (m *model) inFirstWindow(s slot) bool   { return s <= m.window }
+func (m *model) windowApart(s, t slot) bool  { return s > 0 && t == s+m.window }
+
+func (m *model) acceptQuorum(q nodes, c config) bool {
+	return bits.OnesCount64(uint64(q&m.configs[c].voters)) >= m.configs[c].Members.Accept()
+}
+
+// prepareQuorum reports whether q overlaps every accept quorum, which is all that the proof needs.
+func (m *model) prepareQuorum(q nodes, c config) bool { return !m.acceptQuorum(^q, c) }
+
+// changes reports whether a node has computed the same configuration as the first node did. The
+// proof assumes only that the result is deterministic. Package invariant checks that it is right.
+func (m *model) changes(_ config, s slot, _ value, after config) bool {
+	return m.configOf[s+m.window] == after
+}
+
+func forall[T any](all []T, holds func(T) bool) bool {
+	for _, x := range all {
+		if !holds(x) {
+			return false
+		}
+	}
+	return true
+}
+
+// A rejection is the error of an action whose requirement does not hold.
+type rejection struct {
+	action, params, requirement string
+	args                        []any
+}
+
+func (r *rejection) Error() string {
+	args := strings.Fields(r.params)
+	for i := range args {
+		args[i] += fmt.Sprint("=", r.args[i])
+	}
+	return fmt.Sprintf("%s(%s) requires `%s`", r.action, strings.Join(args, ", "), r.requirement)
+}
