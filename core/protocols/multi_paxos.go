@@ -104,6 +104,9 @@ type multiPaxosRun struct {
 	batchTime       sim.Micros // how long a server may collect messages into one batch
 	// padded entry data of each command that is declared larger than its text
 	largeData map[sim.Value][]byte
+
+	observer     observer // nil outside the fuzzer
+	witnessSteps witnessSteps
 }
 
 func openMultiPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
@@ -158,6 +161,8 @@ func openMultiPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 		// Disable the invariant checks, because no replica can satisfy them on a disk that loses
 		// durable records.
 		e.invariants = &invariant.Checker{}
+	} else if p.Observer != nil {
+		e.observer = p.Observer.(observer)
 	}
 	return func(n sim.Node) sim.Process {
 		if e.witnesses.Has(paxos.NodeID(n)) {
@@ -234,7 +239,7 @@ func (m *replicaServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 			m.replica.Tick(now)
 		}
 	case sim.Durable:
-		m.persisted(in.LSN, out)
+		m.persisted(in.LSN, now, out)
 		m.installIncoming(in.LSN, now, out)
 	case sim.Lead:
 		if in.N != sim.NoNumber {

@@ -38,7 +38,7 @@ func (m *replicaServer) write(out *sim.Out, rec *paxos.Record) {
 }
 
 // persisted notifies the replica and the trace that all records up to disk position to are durable.
-func (m *replicaServer) persisted(to sim.LSN, out *sim.Out) {
+func (m *replicaServer) persisted(to sim.LSN, now paxos.Time, out *sim.Out) {
 	n := 0
 	for n < len(m.unsynced) && m.unsynced[n].position <= to {
 		n++
@@ -47,6 +47,9 @@ func (m *replicaServer) persisted(to sim.LSN, out *sim.Out) {
 		lsn := m.unsynced[n-1].lsn
 		m.invariants.Persisted(m.disks[m.self], lsn)
 		m.replica.Persisted(lsn)
+		if m.observer != nil {
+			m.observer.Persisted(m.disks[m.self], now, lsn)
+		}
 		m.traceDurable(lsn, out)
 		m.unsynced = append(m.unsynced[:0], m.unsynced[n:]...)
 	}

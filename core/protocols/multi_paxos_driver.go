@@ -50,6 +50,9 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 	})
 	m.replica.Start(now)
 	m.invariants.Started(config.Disk, m.replica)
+	if m.observer != nil {
+		m.observer.Started(&config, m.replica)
+	}
 	m.started, m.era = true, m.replica.Era().Era
 }
 
@@ -118,10 +121,10 @@ func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
 // does the same.
 func (m *replicaServer) step(now paxos.Time, msg *paxos.Message, out *sim.Out) {
 	dropped := m.replica.Counter(paxos.DropWindow)
-	m.replica.Step(now, msg)
+	m.stepReplica(now, msg)
 	if m.batchTime > 0 && m.replica.Counter(paxos.DropWindow) > dropped {
 		m.drain(now, out)
-		m.replica.Step(now, msg)
+		m.stepReplica(now, msg)
 	}
 }
 
@@ -215,6 +218,9 @@ func (m *replicaServer) drain(now paxos.Time, out *sim.Out) {
 		m.proposeWaiting(out)
 		m.pursueChange(now, out)
 		m.takeOutput()
+		if m.observer != nil {
+			m.observer.Drained(m.disks[m.self], now, m.output)
+		}
 		m.traceRole(out)
 		for i := range m.output.Send {
 			m.send(out, &m.output.Send[i])

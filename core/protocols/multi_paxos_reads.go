@@ -37,6 +37,9 @@ func (m *replicaServer) beginRead(v sim.Value, asker sim.Node, now paxos.Time, o
 	switch leader := m.replica.Leader(); {
 	case refusal == paxos.Taken:
 		m.invariants.Read(m.disks[m.self], m.replica, round)
+		if m.observer != nil {
+			m.observer.Read(m.disks[m.self], round)
+		}
 		m.reads = append(m.reads, pendingRead{value: v, asker: asker, round: round})
 	case refusal == paxos.NotLeader && leader == paxos.NodeID(m.self):
 		// Forwarding the read to itself would never end.

@@ -48,6 +48,7 @@ type witnessServer struct {
 	rows    []byte // sorted by slot; each row is preceded by its slot and length, 4 bytes each
 	written bool
 	votes   []unreportedVote
+	stored  [][]byte // the rows of those votes
 }
 
 // find returns the byte range and the slot of the first row whose slot is at least s.
@@ -86,6 +87,7 @@ func (w *witnessServer) Put(s paxos.Slot, row []byte) {
 	var entry [1]paxos.Entry
 	if _, err := paxos.DecodeRecord(row, &rec, entry[:]); s != 0 && err == nil {
 		w.votes = append(w.votes, unreportedVote{0, rec.Ballot, s, w.server.value(&entry[0])})
+		w.stored = append(w.stored, rows[lo+8:])
 	}
 }
 
@@ -94,6 +96,8 @@ func (w *witnessServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	m := &w.server
 	switch in.Kind {
 	case sim.Boot:
+		m.witnessSteps.report(m.observer)
+		m.witnessSteps = witnessSteps{disk: in.Disk, wipes: in.Disk.Wipes()}
 		m.disks[m.self] = paxos.WitnessDisk(uint64(in.Disk.Wipes()))
 		w.rows = append([]byte(nil), in.Disk.Field(fieldSnapshot)...)
 		var err error
@@ -132,7 +136,11 @@ func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
 	for _, v := range w.votes {
 		out.Accept(m.numbers.number(v.ballot), int64(v.slot), v.value)
 	}
-	w.written, w.votes = false, w.votes[:0]
+	if m.observer != nil {
+		m.witnessSteps.pending = append(m.witnessSteps.pending,
+			witnessStep{w.rows, w.stored, w.witness.Promised(), answers})
+	}
+	w.written, w.votes, w.stored = false, w.votes[:0], nil
 	for len(answers) > 0 {
 		n, err := paxos.DecodeMessage(answers, &msg, m.arena[:])
 		if err != nil {

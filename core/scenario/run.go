@@ -98,6 +98,8 @@ type Setup struct {
 	// Spare, if not nil, is a finished run that the caller no longer needs. The new run reuses its
 	// memory, including the trace, so that a sequence of runs needs no more memory than one.
 	Spare *Run
+	// Observer is passed to the protocol in sim.Place. Only Synod's own fuzzer sets it.
+	Observer any
 }
 
 // Begin creates a run of s in which the nodes have started and no step has been executed yet. The
@@ -150,6 +152,7 @@ func (r *Run) reset(s *Scenario, setup *Setup) {
 	*r = Run{Scenario: s, Log: r.Log, World: r.World, Judge: r.Judge, OpenAt: -1,
 		file: setup.File, finals: setup.Finals, limit: MaxEvents, commands: r.commands[:0],
 		own: r.own, taken: r.taken, byValue: r.byValue, byWord: r.byWord}
+	r.place.Observer = setup.Observer
 	r.Log.Reset()
 	if r.own == nil {
 		r.own, r.taken = map[*Step]bool{}, map[string]bool{}

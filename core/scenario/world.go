@@ -123,7 +123,7 @@ func (r *Run) placeNodes(h *Header, at Pos) error {
 	}
 	r.place = sim.Place{Nodes: h.Nodes, Log: r.Log, Seed: h.Seed,
 		Forgets: r.place.Forgets || slices.ContainsFunc(r.body, forgets),
-		Timeout: span(h.Timeout), Command: r.command, Word: r.word}
+		Timeout: span(h.Timeout), Command: r.command, Word: r.word, Observer: r.place.Observer}
 	r.place.Roles = make([]sim.Role, len(h.Nodes))
 	r.numbers = make([]int64, len(h.Nodes))
 	r.states = make([]sim.History, len(h.Nodes))

@@ -181,6 +181,8 @@ type Place struct {
 	Reborn  bool // a node may restart with a wiped disk, so ballots need an incarnation
 	Forgets bool // a disk may lose records that it reported as durable, and stay in use
 	Largest int  // size in bytes of the largest command, if the scenario declares sizes
+	// Observer is nil, except in runs of Synod's own fuzzer. Its type is private to the protocol.
+	Observer any
 	// Command returns the client that issued command v and the command's sequence number, from 1.
 	// For a value that is not a command, client is NoNode.
 	Command func(v Value) (client Node, seq int64)

@@ -24,6 +24,8 @@ const (
 	Panic      = "panic"      // the code panicked
 	Runaway    = "runaway"    // the run exceeded the limit on events
 	Script     = "script"     // the plan has an impossible step, which is a bug in the fuzzer
+
+	rejected = "model" // the run is not a run of the proved model
 )
 
 // Alike reports whether two failures probably have the same cause. Any two safety violations are

@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/conform"
 )
 
 // Runner runs plans one at a time, each until its first failure. It is not safe for concurrent use.
@@ -88,7 +89,8 @@ func (r *Runner) begin(text string) (*scenario.Run, error) {
 	}
 	spare := r.spare
 	r.spare = nil
-	return scenario.Begin(s, scenario.Setup{File: "plan", Spare: spare})
+	r.judge.model = new(conform.Monitor)
+	return scenario.Begin(s, scenario.Setup{File: "plan", Spare: spare, Observer: r.judge.model})
 }
 
 func expand(text string, known *scenario.Vocabulary) (*scenario.Scenario, error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/sim"
 	"github.com/synodlab/synod/core/trace"
+	"github.com/synodlab/synod/native/internal/conform"
 )
 
 // judge checks one run while it executes, in addition to the checks that are part of every
@@ -18,6 +19,7 @@ type judge struct {
 	run      *scenario.Run
 	plan     *Plan
 	judged   int // number of trace records checked so far
+	model    *conform.Monitor
 	answers  answers
 	recovery recoveryTime
 	observations
@@ -50,6 +52,9 @@ func (w *judge) observe() *Failure {
 				return f
 			}
 		}
+	}
+	if err := w.model.Err(); err != nil {
+		return w.failure(rejected, err.Error())
 	}
 	if w.recovery.late(w.unanswered()) {
 		f := w.failure(Unanswered, w.recovery.complaint())

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/internal/conform"
 	"github.com/synodlab/synod/native/internal/rsm/sim"
 	"github.com/synodlab/synod/native/internal/seeds"
 )
@@ -39,9 +40,14 @@ func TestDamageSample(t *testing.T) {
 		kinds[c.Kind] = true
 	}
 	assert.ElementsMatch(t, sim.DamageKinds(), slices.Collect(maps.Keys(kinds)))
-	runCases(t, append(cases, sample(interruptions(t, toInterrupt), func(c sim.Case) string {
+	steps := runCases(t, append(cases, sample(interruptions(t, toInterrupt), func(c sim.Case) string {
 		return c.Directory + c.Stop + c.Damage.String()
 	})...))
+	// The other simulators take the remaining actions of the proved model.
+	if *someCases == "" {
+		assert.Positive(t, steps["loseVote"])
+		assert.Positive(t, steps["reportLost"])
+	}
 }
 
 func TestAllDamage(t *testing.T) {
@@ -88,15 +94,16 @@ func interruptions(t *testing.T, repairs []sim.Case) (all []sim.Case) {
 	return all
 }
 
-// runCases runs cases in parallel, reports each failure, and logs the counts by outcome.
-func runCases(t *testing.T, cases []sim.Case) {
+// runCases runs cases in parallel, reports each failure, and logs the counts by outcome. It returns
+// the actions of the proved model that the cases have taken.
+func runCases(t *testing.T, cases []sim.Case) conform.Steps {
 	wanted := regexp.MustCompile(*someCases)
 	cases = slices.DeleteFunc(cases, func(c sim.Case) bool {
 		return !wanted.MatchString(c.String())
 	})
 	require.NotEmpty(t, cases)
 	var mu sync.Mutex
-	counts := map[string]int{}
+	counts, steps := map[string]int{}, conform.Steps{}
 	run := func(i uint64) seeds.Outcome {
 		v := cases[i].Run(sim.Options{}, newService)
 		if f := v.Failure; f != nil {
@@ -106,6 +113,7 @@ func runCases(t *testing.T, cases []sim.Case) {
 		mu.Lock()
 		defer mu.Unlock()
 		counts[v.Outcome]++
+		steps.Add(v.Actions)
 		return seeds.Outcome{}
 	}
 	all := seeds.Range{Count: uint64(len(cases))}
@@ -114,4 +122,5 @@ func runCases(t *testing.T, cases []sim.Case) {
 	for _, outcome := range slices.Sorted(maps.Keys(counts)) {
 		t.Logf("%6d %s", counts[outcome], outcome)
 	}
+	return steps
 }

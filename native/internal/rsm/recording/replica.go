@@ -158,10 +158,10 @@ func (r *Replica) Step(now paxos.Time, m *paxos.Message) {
 	if r.excerpt != nil {
 		r.excerpt.Step(now, m)
 	}
+	r.replica.Step(now, m)
 	if r.Observer != nil {
 		r.Observer.Received(m)
 	}
-	r.replica.Step(now, m)
 }
 
 // Persisted records its input and calls [paxos.Replica.Persisted].
@@ -172,10 +172,10 @@ func (r *Replica) Persisted(to paxos.LSN) {
 	if r.excerpt != nil {
 		r.excerpt.Persisted(to)
 	}
+	r.replica.Persisted(to)
 	if r.Observer != nil {
 		r.Observer.Persisted(to)
 	}
-	r.replica.Persisted(to)
 }
 
 // Propose records its input and calls [paxos.Replica.Propose].

@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodlab/synod/core/invariant"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/conform"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -14,6 +15,7 @@ import (
 // checked against it.
 type history struct {
 	checker *invariant.Checker // nil until the first replica is opened
+	model   conform.Monitor    // gets no times, because nodes use no read leases
 	disks   map[life]paxos.DiskID
 	entries []uint64              // a digest of each slot's entry, including its command
 	bytes   int                   // the total size of the chosen commands
@@ -37,6 +39,7 @@ type observer struct {
 	disk     paxos.DiskID
 	replica  *paxos.Replica
 	checker  *invariant.Checker
+	config   paxos.Config
 	replayed []paxos.Record
 	started  bool
 }
@@ -47,7 +50,9 @@ func (o *observer) Opened(c *paxos.Config, r *paxos.Replica) {
 		h.checker = invariant.New(&c.Genesis)
 	}
 	o.disk, o.replica, o.checker, o.replayed = c.Disk, r, h.checker, nil
+	o.config = *c
 	if o.p.machine.restored {
+		h.model.Stop()
 		o.checker = new(invariant.Checker) // checks nothing
 	}
 }
@@ -68,18 +73,26 @@ func (o *observer) Started() {
 	o.p.w.checkMemory(o.p.machine, o.replica, o.replayed)
 	for i := range o.replayed {
 		o.checker.Replayed(o.disk, &o.replayed[i])
+		o.model().Replayed(o.disk, &o.replayed[i])
 	}
 	o.replayed, o.started = nil, true
 	o.checker.Started(o.disk, o.replica)
+	o.model().Started(&o.config, o.replica)
 }
 
 func (o *observer) Persisted(lsn paxos.LSN) {
 	o.p.machine.journal.persist(lsn, o.p.w.now)
 	o.checker.Persisted(o.disk, lsn)
+	o.model().Persisted(o.disk, 0, lsn)
+}
+
+func (o *observer) Read(round uint64) {
+	o.checker.Read(o.disk, o.replica, round)
+	o.model().Read(o.disk, round)
 }
 
 func (o *observer) Proposed(r paxos.Refusal)  { o.checker.Proposed(o.replica, r) }
-func (o *observer) Read(round uint64)         { o.checker.Read(o.disk, o.replica, round) }
+func (o *observer) model() *conform.Monitor   { return &o.p.w.history.model }
 func (o *observer) Supplied(m *paxos.Message) { o.checker.Sent(o.disk, m) }
 
 func (o *observer) Received(m *paxos.Message) {
@@ -90,6 +103,9 @@ func (o *observer) Received(m *paxos.Message) {
 		o.checker.Believe(from, m)
 	}
 	o.checker.Received(from, m)
+	if o.started {
+		o.model().Stepped(o.disk, from, 0, m)
+	}
 }
 
 func (o *observer) Drained(out *paxos.Output) {
@@ -97,9 +113,13 @@ func (o *observer) Drained(out *paxos.Output) {
 	if o.started {
 		o.p.machine.journal.add(out.Write)
 		o.checker.Drained(o.disk, o.replica, out)
+		o.model().Drained(o.disk, 0, out)
 	}
 	if text := o.checker.Violation(); text != "" {
 		w.Fail("invariant", "node %d: %s", o.p.ID(), text)
+	}
+	if err := o.model().Err(); err != nil {
+		w.Fail("model", "%v", err)
 	}
 	for i := range out.Chosen {
 		w.chosen(o.p, out.First+paxos.Slot(i), &out.Chosen[i])

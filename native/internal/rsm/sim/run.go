@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/conform"
 	"github.com/synodlab/synod/native/internal/flight"
 	"github.com/synodlab/synod/native/internal/memfs"
 	"github.com/synodlab/synod/native/internal/rsm/base"
@@ -54,6 +55,7 @@ type Result struct {
 	Events  int64
 	Answers int64          // client operations that succeeded and were checked
 	Faults  map[string]int // how often each kind of fault was injected
+	Actions conform.Steps  // how often each action of the proved model happened
 
 	Failure *Failure // nil if all checks have passed
 
@@ -106,7 +108,7 @@ func (w *World) end() *Result {
 	for _, p := range w.processes() {
 		p.unwind()
 	}
-	w.result.Plan, w.result.Virtual = w.Plan, w.now
+	w.result.Plan, w.result.Virtual, w.result.Actions = w.Plan, w.now, w.history.model.Steps()
 	if w.options.Trace {
 		w.result.Trace, w.result.Log = w.trace(), w.log
 	}

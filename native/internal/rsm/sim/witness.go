@@ -20,6 +20,8 @@ const (
 
 // witness is a paxos.Witness whose storage is in memory and never fails.
 type witness struct {
+	newVotes [][]byte // the rows that the model has not seen yet
+
 	core  *paxos.Witness // nil before the first request
 	disk  paxos.DiskID
 	slots []paxos.Slot // the keys of rows, sorted
@@ -40,6 +42,9 @@ func (x *witness) Put(s paxos.Slot, row []byte) {
 		x.slots = slices.Insert(x.slots, i, s)
 	case row == nil && found:
 		x.slots = slices.Delete(x.slots, i, i+1)
+	}
+	if s != 0 && row != nil {
+		x.newVotes = append(x.newVotes, x.rows[s])
 	}
 }
 
@@ -103,6 +108,8 @@ func (l *witnessLink) send(lane wire.Lane, msg []byte) {
 		election := paxos.Time(binary.LittleEndian.Uint64(l.cfg.Head))
 		x.core.Step(paxos.Time(w.now), election, &m, func(answer *paxos.Message) {
 			b := paxos.AppendMessage(nil, answer)
+			w.history.model.Witnessed(x.disk, x.newVotes, x.core.Promised(), b)
+			x.newVotes = nil
 			w.schedule(l.p, l.travel(lane, 1), func() {
 				if l.connected {
 					l.cfg.Receive(x.disk, b)

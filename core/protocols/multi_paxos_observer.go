@@ -1,0 +1,59 @@
+package protocols
+
+import (
+	"bytes"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/sim"
+)
+
+// An observer sees the inputs and outputs of every replica and witness. The fuzzer supplies one in
+// Place.Observer, to check its runs against the proved model. Package native/internal/conform
+// documents the methods.
+type observer interface {
+	Started(c *paxos.Config, r *paxos.Replica)
+	Stepped(id, from paxos.DiskID, now paxos.Time, m *paxos.Message)
+	Persisted(id paxos.DiskID, now paxos.Time, lsn paxos.LSN)
+	Read(id paxos.DiskID, round uint64)
+	Drained(id paxos.DiskID, now paxos.Time, o *paxos.Output)
+	Witnessed(id paxos.DiskID, votes [][]byte, promised paxos.Ballot, replies []byte)
+}
+
+// witnessSteps holds the steps of the witness back from the observer until they are durable. It
+// looks at the disk itself, because a witness can crash between sending a reply and hearing of the
+// sync that released it.
+type witnessSteps struct {
+	disk    *sim.Disk
+	wipes   int
+	pending []witnessStep
+}
+
+type witnessStep struct {
+	rows     []byte // the witness's whole storage after the step
+	votes    [][]byte
+	promised paxos.Ballot
+	replies  []byte
+}
+
+// report passes the steps that have become durable to o.
+func (w *witnessSteps) report(o observer) {
+	// A wiped disk cannot show how far it got. It takes no further steps, so all of them can count.
+	n := len(w.pending)
+	for n > 0 && w.disk.Wipes() == w.wipes &&
+		!bytes.Equal(w.pending[n-1].rows, w.disk.Field(fieldSnapshot)) {
+		n--
+	}
+	for _, s := range w.pending[:n] {
+		o.Witnessed(paxos.WitnessDisk(uint64(w.wipes)), s.votes, s.promised, s.replies)
+	}
+	w.pending = w.pending[n:]
+}
+
+// stepReplica passes one message to the replica.
+func (m *replicaServer) stepReplica(now paxos.Time, msg *paxos.Message) {
+	m.replica.Step(now, msg)
+	if m.observer != nil {
+		m.witnessSteps.report(m.observer)
+		m.observer.Stepped(m.disks[m.self], m.disks[msg.From], now, msg)
+	}
+}

@@ -1,0 +1,47 @@
+package fuzz
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/conform"
+)
+
+// Only the whole-node simulation loses votes. TestDamageSample checks those two actions.
+func TestRunsTakeEveryActionOfTheModel(t *testing.T) {
+	r, total := NewRunner(), conform.Steps{}
+	for shape, seeds := range map[Shape]uint64{{Adversary: true}: 150, {}: 10, {Witness: true}: 20} {
+		before := total["count"]
+		for seed := range seeds {
+			require.Nil(t, r.runSeed(seed, shape, false).Failure)
+			total.Add(r.judge.model.Steps())
+		}
+		require.Greater(t, total["count"], before, "%+v is not checked", shape)
+	}
+	for action, n := range total {
+		require.Equal(t, action != "loseVote" && action != "reportLost", n > 0, action)
+	}
+}
+
+// Two clocks jump past the end of a lease, so S1 serves a read after S2 was elected. Nothing has
+// been written, so the answer is right, and only the model objects.
+func TestRunThatTheModelRejectsIsShrunk(t *testing.T) {
+	p := &Plan{Seed: 1, ByHand: true, Protocol: Shipping + " reads=index lease=800ms", Servers: 3,
+		Clients: []int{1}}
+	for line := range strings.SplitSeq("deliver every request,clock S1 S2 S3 jumps 900ms,"+
+		"timeout S1 election,S1 leads,deliver all prepare,deliver all promise,"+
+		"C1 sends get(k) to S1,deliver all read,deliver all readok,lose all beat,sync S2,"+
+		"clock S2 S3 jumps 900ms,timeout S2 election,S2 leads,deliver all prepare S2 -> S3,"+
+		"C1 sends get(j) to S1", ",") {
+		p.Steps = append(p.Steps, Step{Text: line, Try: true})
+	}
+	failure := NewRunner().Run(p, false).Failure
+	require.NotNil(t, failure)
+	require.Equal(t, rejected, failure.Name)
+
+	shrunk := Shrink(p, failure, Budget{Runs: 100})
+	require.Less(t, len(shrunk.Plan.Steps), len(p.Steps))
+	require.Contains(t, shrunk.Text, "readUnderLease")
+}
