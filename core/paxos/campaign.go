@@ -93,8 +93,8 @@ func (r *Replica) repeatPrepare() {
 	for n := r.peers.Next(0); e.promiseDurable && n != NoNode; n = r.peers.Next(n + 1) {
 		// Skip a peer if the previous Prepare may still be in flight.
 		due := r.now >= e.retries[n].notBefore
-		// A witness answers every Prepare in full, so its pauses double. Otherwise repeated replies
-		// could fill a slow link, and delay the votes that the new leader needs.
+		// A witness answers each Prepare with a batch, so its pauses double. Otherwise repeated
+		// replies could fill a slow link, and delay the votes that the new leader needs.
 		if r.standby.witnesses.Has(n) {
 			due = r.retryDue(&e.retries[n], n, 2*r.config.Beat)
 		}
@@ -132,6 +132,11 @@ func (r *Replica) onPromise(m *Message) {
 	}
 	if r.proposer.covered[m.From] > covered {
 		r.elector.progressAt = r.now
+		if r.config.Rules > 0 && r.role == Candidate && r.standby.witnesses.Has(m.From) {
+			// A witness reports only one batch for each Prepare, so do not back off from it while
+			// its replies bring new votes.
+			r.elector.retries[m.From] = retry{}
+		}
 	}
 	if ready && r.role == Candidate {
 		r.lead()

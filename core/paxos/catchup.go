@@ -12,6 +12,23 @@ type catchup struct {
 	snapshotSlot      Slot              // slots up to here came from a snapshot, not from the log
 	hints             NodeSet           // non-voters that should be told that they are behind
 	hinted            [MaxNodes]Life    // the incarnation of each node in hints
+	source            source
+}
+
+// A source is the peer that is sending chosen entries to this node. A peer may stream many batches
+// in reply to one Fetch, so asking a second peer would transfer the same entries twice.
+type source struct {
+	node   NodeID
+	prefix Slot // its chosen prefix
+	at     Time // when its last entries arrived
+}
+
+// sourceOr returns the source while it responds and has more to send, and otherwise n.
+func (r *Replica) sourceOr(n NodeID) NodeID {
+	if s := &r.catchup.source; s.prefix > r.log.prefix && r.now-s.at < r.config.Election {
+		return s.node
+	}
+	return n
 }
 
 // A request is a peer's most recent Fetch, and the state of the reply.
@@ -107,8 +124,21 @@ func (r *Replica) sendFetch() {
 	c.at = r.now + r.config.Beat + r.links[c.from].transferTime(r.links[c.from].queued)
 	c.unansweredFetches++
 	r.counts[Fetches]++
-	*r.out.message() = Message{Kind: Fetch, To: c.from, Span: Span{r.log.prefix + 1, c.to + 1}}
-	r.send()
+	*r.out.message() = r.FetchMessage(r.sourceOr(c.from), c.to+1, 0)
+	r.queue()
+}
+
+// FetchMessage returns a request to node to for the chosen entries after this node's chosen prefix
+// and below slot end, which may be Forever. It does not change the replica. A started replica sends
+// such requests by itself when it hears of a peer that is ahead. Use FetchMessage to ask sooner, or
+// before Start, to recover entries that the disk has lost.
+//
+// accepted must be 0, unless the log shows that all these slots are chosen, with the entries that
+// this node accepted at exactly that ballot. The peer then treats its own votes at that ballot as
+// chosen.
+func (r *Replica) FetchMessage(to NodeID, end Slot, accepted Ballot) Message {
+	return Message{Kind: Fetch, From: r.config.Node, To: to, Life: r.incarnation,
+		Era: r.eras.newest().Era, VBallot: accepted, Span: Span{r.log.prefix + 1, end}}
 }
 
 // maxUnansweredFetches is the number of unanswered fetches after which a node starts asking its
@@ -224,7 +254,7 @@ func (r *Replica) lendRecent(span Span) []Entry {
 // caller to send. entries must be the chosen entries starting at slot s.Span.Lo, which the caller
 // has read from its log. Supplied returns false if s requires a snapshot, or if entries is empty,
 // longer than requested, or larger than a batch. out refers to entries without copying them, and
-// the replica retains nothing.
+// the replica retains nothing. Supplied may also be called before Start.
 func (r *Replica) Supplied(s *Supply, entries []Entry, out *Message) bool {
 	hi := s.Span.Lo + Slot(len(entries))
 	if len(entries) == 0 || s.Snapshot || hi > s.Span.Hi || !r.log.limits.batch(entries) {
@@ -306,6 +336,9 @@ func (r *Replica) takeChosen(m *Message) {
 			r.counts[DropWindow]++
 			break
 		}
+	}
+	if r.config.Rules > 0 && r.sourceOr(m.From) == m.From {
+		r.catchup.source = source{m.From, m.Chosen, r.now}
 	}
 	r.fetchMore(m, prev)
 }

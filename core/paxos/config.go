@@ -32,7 +32,16 @@ type Config struct {
 	// Contacts are nodes that receive this node's heartbeats in addition to the known voters. A new
 	// node that is not in any configuration yet uses them to find the cluster.
 	Contacts NodeSet
+	// Rules selects the version of the rules for progress. New programs should set it to 1. With 0,
+	// the replica follows the rules of release 0.3, so that earlier runs can be reproduced. Version
+	// 1 reports when a membership change is complete (see [Output.Settled]), fetches missed entries
+	// from one peer at a time, and recovers faster with a witness. Nodes with different rules work
+	// in one cluster, and a node may change its rules when it restarts.
+	Rules uint8
 }
+
+// newestRules is the highest valid value of Config.Rules.
+const newestRules = 1
 
 const (
 	defaultElection Time = 1_000_000_000
@@ -48,6 +57,7 @@ var (
 		"Election must be at most an hour, and Delay must be between 0 and an hour")
 	errConfigUnit = errors.New("paxos: config: Election must be at least a microsecond; " +
 		"its unit is nanoseconds")
+	errConfigRules = errors.New("paxos: config: Rules must be 0 or 1")
 	errConfigLease = errors.New("paxos: config: Lease must be greater than 2 x Beat + Drift and " +
 		"at most an hour, and Drift must not be negative; set both to 0 to disable leases")
 )
@@ -69,6 +79,8 @@ func (c *Config) check() error {
 	switch {
 	case c.Node >= MaxNodes:
 		return errConfigNode
+	case c.Rules > newestRules:
+		return errConfigRules
 	case c.Election > 0 && c.Election < oneMicrosecond:
 		return errConfigUnit
 	case c.Beat <= 0 || c.Beat >= c.Election || c.Election > oneHour:

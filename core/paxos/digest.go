@@ -69,5 +69,5 @@ func (o *Output) digest() uint64 {
 		h = mixAll(h, uint64(s.To), uint64(s.Life), uint64(s.Span.Lo), uint64(s.Span.Hi),
 			flag(s.Snapshot))
 	}
-	return h
+	return h + uint64(o.Settled)
 }

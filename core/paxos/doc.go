@@ -89,7 +89,8 @@
 //
 // Configurations are numbered, and the number is called an era. Each new configuration names the
 // era that it replaces. If two configurations replace the same era, every node treats the second as
-// a no-op. A single change may replace any set of voters with any other.
+// a no-op. A single change may replace any set of voters with any other. The old voters are needed
+// until [Output.Settled] reports the new era.
 //
 // The right to vote belongs to a disk, not to a machine. A [Member] consists of a node ID, a disk
 // ID, and an incarnation number ([Life]) that counts the disks that the node has had. A node whose
@@ -156,11 +157,13 @@
 //	confirm a read                                              reader.go       confirm
 //	keep a lease that was granted                               lease.go        grantLease
 //	put a chosen configuration into effect                      eras.go         apply
+//	decide when a removed voter may be switched off             settle.go       settle
 //	distinguish a replacement disk from the old one             eras.go         mayFollow
 //	start an election                                           elector.go      campaignIfDue
 //	step down for lack of a quorum or of progress               elector.go      checkLeadership
 //	step down after another leader's entry was chosen           replica.go      advancePrefix
 //	fetch missed entries from a peer                            catchup.go      scheduleFetch
+//	keep fetching from the same peer                            catchup.go      sourceOr
 //	derive missed entries from the votes of a witness           catchup.go      onVotes
 //	decide when to contact a witness                            standby.go      needsWitnesses
 //	delete old votes from a witness                             witness.go      save

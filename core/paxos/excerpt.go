@@ -155,7 +155,7 @@ func (p *Player) resume(b []byte) error {
 		return errImage
 	}
 	kind := b[fixed-eventHeaderBytes]
-	if err := p.open(b[fixed:end]); err != nil {
+	if err := p.open(kind, b[fixed:end]); err != nil {
 		return err
 	}
 	p.compared.Images++

@@ -1,6 +1,7 @@
 package paxos
 
 import (
+	"embed"
 	"encoding/binary"
 	"slices"
 	"testing"
@@ -93,6 +94,27 @@ func TestAnExcerptFromAnyMomentDecidesAlikeAndEndsAlike(t *testing.T) {
 	}
 	require.Greater(t, p.Comparison().Images, uint64(100))
 	require.Greater(t, p.Comparison().Decisions, uint64(1000))
+}
+
+// oldExcerpts holds excerpts of a run with membership changes, in earlier versions of the format.
+// Release 0.3 wrote version 4. The file of version 5 ends with a replica that has lost votes.
+//
+//go:embed testdata/excerpt-*
+var oldExcerpts embed.FS
+
+func TestExcerptsOfEarlierVersionsDecideAlike(t *testing.T) {
+	for _, version := range []string{"4", "5"} {
+		b, err := oldExcerpts.ReadFile("testdata/excerpt-" + version)
+		require.NoError(t, err)
+		p := NewPlayer(1 << 20)
+		n, err := p.Play(b)
+		require.NoError(t, err)
+		require.Len(t, b, n)
+		require.Positive(t, p.Comparison().Decisions)
+		require.Zero(t, p.Comparison().Different)
+		require.Zero(t, p.Foreign().Abandoned)
+		require.Equal(t, version == "5", p.Replica().acceptor.lost != nil)
+	}
 }
 
 func TestEachFieldIsPartOfTheImage(t *testing.T) {

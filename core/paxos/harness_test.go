@@ -158,6 +158,7 @@ func (w *network) start(nd *node) {
 		c.Life = 0
 	}
 	c.Delay, c.Lease = w.delay[nd.id], w.lease
+	c.Rules = uint8(w.seed>>(1+nd.id%2)) & 1 // some clusters have mixed rules
 	c.Contacts = NodeSet(1<<len(w.nodes) - 1)
 	if nd.r == nil {
 		nd.r = &Replica{}

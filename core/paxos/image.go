@@ -99,8 +99,16 @@ func (m *image) replica(r *Replica) {
 
 // sinceVersion6 encodes or decodes the fields that earlier recordings lack.
 func (m *image) sinceVersion6(r *Replica) {
-	walk(m, &r.lease.earlierUntil)
+	t, s := &r.transition, &r.catchup.source
+	walk(m, &r.lease.earlierUntil, &s.at)
 	walk(m, &r.lease.answered)
+	walk(m, &t.lsn)
+	walk(m, &t.before, &s.prefix)
+	walk(m, &t.settled)
+	walk(m, &s.node)
+	for n := range r.elector.peers {
+		walk(m, &r.elector.peers[n].heartbeatPrefix)
+	}
 }
 
 // peer encodes or decodes all of the replica's state about node n.

@@ -79,7 +79,7 @@ type Entry struct {
 //	Prepare   requested              slots requested                 1 if a part was lost
 //	Promise   requested  of Entries  slots covered     first slots   oldest slot available
 //	Accept    leader's               slots of Entries  all of Span
-//	Accepted  of Span                slots accepted    all, or none  1 if the window is full
+//	Accepted  of Span                slots accepted    all, or none  1 or 2 if the window is full
 //	Nack      rejected   promised
 //	Chosen    leader's               slots of Entries  all, or none
 //	Fetch                see below   slots requested

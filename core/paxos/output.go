@@ -14,6 +14,12 @@ type Output struct {
 	Supply []Supply    // peers' requests for old entries, which must be read from disk
 	WakeAt Time        // when to call Tick next, or Never
 	More   bool        // some output did not fit, so call Drain again
+
+	// Settled is the newest configuration that is known to stay in effect even if all nodes lose
+	// power. A removed voter may be switched off once Settled has reached the configuration that
+	// removed it, provided that the voters of that configuration have set Config.Rules. After a
+	// restart, Settled can be lower until the voters have been heard. It is 0 if Config.Rules is 0.
+	Settled Era
 }
 
 // sparePerDrain is the number of extra batches of entries that one Output can hold, in addition to
@@ -86,7 +92,7 @@ func (r *Replica) Drain() *Output {
 	}
 	o.Sync = len(o.Write) > 0
 	o.First = r.delivered + 1 - Slot(len(o.Chosen))
-	o.WakeAt = r.wakeAt()
+	o.WakeAt, o.Settled = r.wakeAt(), r.transition.settled
 	if r.workPending {
 		r.sendFetch()
 		r.answerFetches()
@@ -110,6 +116,9 @@ func (r *Replica) resume() {
 		// again.
 		r.out.More = r.reproposing() && (len(r.journal.waiting) > 0 || r.delivered < r.log.prefix)
 	}
+	if r.config.Rules > 0 {
+		r.settle()
+	}
 }
 
 // hasWork reports whether the next Drain must do anything besides phase 2. If not, Drain takes its
@@ -117,7 +126,7 @@ func (r *Replica) resume() {
 func (r *Replica) hasWork() bool {
 	e, c, d := &r.elector, &r.catchup, &r.reader
 	switch {
-	case !r.started, r.role == Candidate, r.out.More, r.outbox.n > 0:
+	case !r.started, r.role == Candidate, r.out.More, r.outbox.n > 0, !r.endIsDurable():
 	case r.role == Leader && r.reproposing():
 	case r.sendingPromise|e.prepareTo|e.resendTo|c.hints|c.requesters != 0, c.from != NoNode:
 	case e.heartbeatPending, d.readsWaiting, d.askPending, d.n > 0, d.ended > 0:

@@ -140,7 +140,9 @@ func (r *Replica) onAccepted(m *Message) {
 	if m.Round == windowFull {
 		// Record that the peer is short of memory before counting its votes. If the votes get a
 		// slot chosen, advancePrefix then sends the peer the next slot.
-		r.onWindowFull(m)
+		r.onWindowFull(m, m.Chosen)
+	} else if m.Round == witnessFull && r.config.Rules > 0 {
+		r.onWindowFull(m, m.Span.Lo-1)
 	}
 	if chosen := r.proposer.count(m.From, m.Life, m.Span); chosen.Hi > chosen.Lo {
 		r.advancePrefix(chosen.Hi - 1)
@@ -155,18 +157,22 @@ func (r *Replica) onAccepted(m *Message) {
 // for the first undecided slot.
 const windowFull = 1
 
+// witnessFull is like windowFull, but comes from a witness, whose Accepted replies give its chosen
+// prefix only as the start of their span. Releases up to 0.3 ignore it.
+const witnessFull = 2
+
 // onWindowFull handles a reply from a peer that has space only for the first undecided slot. The
 // leader sends such a peer one slot at a time, each in response to the previous reply. Otherwise
 // each slot would wait for a heartbeat, and a new leader could take minutes to get all undecided
-// slots chosen.
-func (r *Replica) onWindowFull(m *Message) {
+// slots chosen. prefix is the peer's chosen prefix.
+func (r *Replica) onWindowFull(m *Message, prefix Slot) {
 	e := &r.elector
 	e.fullPeers = e.fullPeers.With(m.From)
 	// The peer is guaranteed to have space for the leader's first undecided slot only once it knows
 	// all earlier slots to be chosen. Resending before that would start an endless exchange of
 	// messages. So would resending to a peer that votes only in later slots.
 	first := r.log.prefix + 1
-	if m.Chosen == r.log.prefix && r.proposer.match[m.From] <= first &&
+	if prefix == r.log.prefix && r.proposer.match[m.From] <= first &&
 		r.eras.governing(first).Members.Names(m.From, m.Life) {
 		r.resendToFullPeers(NodeSet(0).With(m.From))
 	}

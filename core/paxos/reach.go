@@ -35,6 +35,8 @@ type peer struct {
 	status      status // the status in its last heartbeat
 	prefix      Slot   // the highest chosen prefix that it has sent
 	claim       claim
+
+	heartbeatPrefix Slot // the highest chosen prefix in its heartbeats; see transition
 }
 
 // noteHeard records that a message has arrived from m's sender. If the sender has a new
@@ -133,7 +135,8 @@ func (r *Replica) anyPeerReports(flags status) bool {
 func (r *Replica) onHeartbeat(m *Message) {
 	e := &r.elector
 	flags := status(m.Round)
-	e.peers[m.From].status = flags
+	from := &e.peers[m.From]
+	from.status, from.heartbeatPrefix = flags, max(from.heartbeatPrefix, m.Chosen)
 	if m.From == e.leader && flags&followsLeader == 0 {
 		e.leader = NoNode // the leader has stepped down
 		e.heartbeatPending = true
@@ -195,10 +198,10 @@ func (r *Replica) heardNodes() (set NodeSet) {
 func (r *Replica) sendHeartbeats() {
 	e := &r.elector
 	e.heartbeatPending = false
-	m := Message{Kind: Beat, Chosen: r.log.prefix, Round: uint64(r.status())}
+	m := Message{Kind: Beat, Chosen: r.heartbeatPrefix(), Round: uint64(r.status())}
 	if r.role == Leader {
 		m.Ballot = r.proposer.ballot
-		r.announced = r.log.prefix
+		r.announced = max(r.announced, m.Chosen)
 	} else if e.leader != NoNode {
 		m.Ballot = e.following
 	}
@@ -213,7 +216,7 @@ func (r *Replica) sendHeartbeats() {
 		// down, which the proposer still holds. The current prefix may include slots where another
 		// leader's value was chosen, and the successor would wrongly treat its votes at the old
 		// ballot as chosen there (B-56).
-		m.Ballot, m.Chosen = r.proposer.ballot, r.proposer.prefix
+		m.Ballot, m.Chosen = r.proposer.ballot, min(m.Chosen, r.proposer.prefix)
 		m.To, m.Round = e.transferTo, m.Round|uint64(takeOver)
 		*r.out.message() = m
 		r.send()

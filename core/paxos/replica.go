@@ -23,7 +23,7 @@ func (r Role) String() string {
 // catch-up.
 //
 // A Replica does no I/O. The program that embeds it, called the driver, passes in received messages
-// (Step), completed disk syncs (Persisted), the time (Tick) and commands (Propose). After any
+// (Receive), completed disk syncs (Persisted), the time (Tick) and commands (Propose). After any
 // number of such inputs, the driver calls Drain and carries out the returned Output. The complete
 // sequence is:
 //
@@ -42,6 +42,8 @@ func (r Role) String() string {
 //   - Report the outcomes in Output.Fates, and answer the reads in Output.Reads.
 //   - Serve Output.Supply from the log or with a snapshot.
 //   - Call Tick at Output.WakeAt.
+//
+// The file core/docs/embedding.md lists all obligations of a driver.
 //
 // Batching needs no timer: the commands that arrive between two calls to Drain share one record and
 // one message to each peer, up to the batch limits. An Output is valid until the next Drain, and
@@ -83,6 +85,7 @@ type Replica struct {
 	formatPending  bool // a Format record with a new incarnation awaits the next Drain
 	counts         [counters]uint64
 	standby        standby
+	transition     transition
 }
 
 // An ackState identifies the leader that an Accepted reply is for, and records how many slots have
@@ -182,6 +185,17 @@ func (r *Replica) Step(now Time, m *Message) {
 		r.now = now
 	}
 	r.step(m)
+}
+
+// Receive is like Step, but also reports whether m should be delivered again, because its entries
+// did not fit in the window. The window may be full of entries that are chosen by now, perhaps
+// through m itself. In that case call Drain, carry out the output, and deliver m once more.
+// Ignoring the result is safe, but the sender repeats m only after a heartbeat interval.
+func (r *Replica) Receive(now Time, m *Message) (again bool) {
+	dropped := r.counts[DropWindow]
+	r.Step(now, m)
+	return r.counts[DropWindow] != dropped &&
+		(r.config.Rules == 0 || m.Span.Lo <= r.log.prefix+1+Slot(r.log.limits.Window))
 }
 
 // step makes the checks that apply to all messages, and then dispatches m by kind. It checks the

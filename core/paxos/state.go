@@ -27,7 +27,11 @@ func (o *Output) AppendTo(dst []byte) []byte {
 		dst = o.Supply[i].appendTo(dst)
 	}
 	dst = order.AppendUint64(dst, uint64(o.WakeAt))
-	return appendBool(dst, o.More)
+	dst = appendBool(dst, o.More)
+	if o.Settled != 0 { // so that recordings of earlier releases keep their hashes
+		dst = order.AppendUint32(dst, uint32(o.Settled))
+	}
+	return dst
 }
 
 func (s *Supply) appendTo(dst []byte) []byte {
@@ -126,6 +130,15 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	if s := &r.standby; s.witnesses != 0 {
 		dst = appendWords(dst, uint64(s.witnesses), uint64(s.until), uint64(s.mark),
 			uint64(s.markedAt))
+	}
+	if t := &r.transition; r.config.Rules > 0 {
+		dst = appendWords(dst, uint64(t.lsn), uint64(t.before), uint64(t.settled),
+			uint64(c.source.node), uint64(c.source.prefix), uint64(c.source.at))
+		for i := range e.peers {
+			if p := &e.peers[i]; p.known {
+				dst = appendWords(dst, uint64(p.heartbeatPrefix))
+			}
+		}
 	}
 	if l := r.acceptor.lost; l != nil {
 		dst = appendWords(dst, uint64(l.top))

@@ -30,7 +30,7 @@ import "errors"
 //	18 open       same as event 1
 //	24 write prefix
 //	25 origin     behavior hash 8 · the version of the program, as text
-//	26 open       same as event 1
+//	26 open       same as event 1 · rules 1
 //
 // A recording of version 1 begins with event 1, and uses only events 1 to 16. Version 2 begins with
 // event 18, and version 3 is an [Excerpt]. Version 4 is like version 2 or 3, with an origin event
@@ -72,7 +72,7 @@ const (
 // recording stores it. A program that does not know its own version, such as the browser build,
 // uses it to recognize a recording made by another version. It must equal the hash in
 // TestARunHasThisHashOnEveryMachine.
-const behavior uint64 = 0xec6c790da1af4076
+const behavior uint64 = 0x7f655022ad1dc0a2
 
 const eventHeaderBytes = 5
 
@@ -108,7 +108,7 @@ func (t *Transcript) Open(c *Config) {
 	*t = appendWords(*t, c.Seed, uint64(c.Election), uint64(c.Beat), uint64(c.Delay),
 		uint64(c.Lease), uint64(c.Drift))
 	*t = order.AppendUint16(*t, uint16(c.Contacts))
-	*t = c.Genesis.AppendTo(*t)
+	*t = append(c.Genesis.AppendTo(*t), c.Rules)
 	t.end(at)
 }
 
@@ -125,7 +125,7 @@ func (t *Transcript) Start(now Time) { t.number(eventStart, uint64(now)) }
 // Tick records a call to [Replica.Tick].
 func (t *Transcript) Tick(now Time) { t.number(eventTick, uint64(now)) }
 
-// Step records a call to [Replica.Step].
+// Step records a call to [Replica.Step] or [Replica.Receive].
 func (t *Transcript) Step(now Time, m *Message) {
 	at := t.begin(eventStep)
 	*t = AppendMessage(order.AppendUint64(*t, uint64(now)), m)
@@ -357,7 +357,7 @@ func (p *Player) event(kind byte, b []byte) error {
 	}
 	switch kind {
 	case eventOpen, eventOpen2, eventOpen6:
-		return p.open(b)
+		return p.open(kind, b)
 	case eventCarries:
 		if len(b) != 17 {
 			return errEventBody
@@ -473,9 +473,9 @@ func (p *Player) number(kind byte, b []byte) error {
 	return nil
 }
 
-func (p *Player) open(b []byte) error {
+func (p *Player) open(kind byte, b []byte) error {
 	const fixed = 1 + 2 + 16 + 6*8 + 2
-	if len(b) < fixed {
+	if len(b) <= fixed {
 		return errEventBody
 	}
 	c := Config{
@@ -484,6 +484,9 @@ func (p *Player) open(b []byte) error {
 		Beat: Time(order.Uint64(b[35:])), Delay: Time(order.Uint64(b[43:])),
 		Lease: Time(order.Uint64(b[51:])), Drift: Time(order.Uint64(b[59:])),
 		Contacts: NodeSet(order.Uint16(b[67:])),
+	}
+	if kind == eventOpen6 {
+		c.Rules, b = b[len(b)-1], b[:len(b)-1]
 	}
 	n, err := DecodeGenesis(b[fixed:], &c.Genesis)
 	if err = checkConsumed(n, b[fixed:], err); err != nil {

@@ -92,7 +92,15 @@ func FuzzPlay(f *testing.F) {
 // The same run must produce the same bytes on amd64, arm64 and wasm. Any change to the replica's
 // outputs changes this hash, so it cannot happen unnoticed.
 func TestARunHasThisHashOnEveryMachine(t *testing.T) {
-	w := newNetwork(t, 3, smallLimits(), 1)
+	require.Equal(t, uint64(0xec6c790da1af4076), hashOfRun(newNetwork(t, 3, smallLimits(), 1)),
+		"with rules 0 and no leases, the replica must behave as in release 0.3")
+	w := newNetwork(t, 3, smallLimits(), 7) // all nodes have rules 1
+	w.lease = 150 * millisecond
+	require.Equal(t, behavior, hashOfRun(w), "the replica's behavior changed: update the constant")
+}
+
+// hashOfRun runs w with faults, and returns a hash of the outputs of all nodes.
+func hashOfRun(w *network) uint64 {
 	w.record = true
 	for _, nd := range w.nodes {
 		nd.log = nd.log[:nd.durable]
@@ -104,5 +112,5 @@ func TestARunHasThisHashOnEveryMachine(t *testing.T) {
 		all.buf = appendWords(all.buf, nd.hash.Hash())
 	}
 	all.sum()
-	require.Equal(t, behavior, all.Hash(), "the replica's behavior changed: update the constant")
+	return all.Hash()
 }

@@ -302,6 +302,9 @@ func (w *Witness) onLeader(m *Message, send func(*Message)) {
 		if m.Kind == Beat && out.Span.Len() == 0 {
 			return
 		}
+		if out.Span.Hi <= a.log.high && a.log.nearlyFull() {
+			out.Round = witnessFull
+		}
 	default:
 		return
 	}

@@ -186,3 +186,56 @@ func TestAWitnessPacesItsAnswersForEachReplicaSeparately(t *testing.T) {
 	}
 	require.Equal(t, []NodeID{1, 0}, answered)
 }
+
+// witnessRecovery starts node 0 and the witness of a cluster whose other replica has failed as the
+// leader. The witness has a full batch in each of the slots 15 to 28, which fills its memory. Node
+// 0 has such votes in the slots up to own. witnessRecovery returns how long node 0 takes to become
+// the leader, and then to get those slots chosen.
+func witnessRecovery(t *testing.T, rules uint8, own Slot) (phase1, phase2 Time) {
+	limits := Limits{Window: 32, EntryBytes: 1 << 10, WindowBytes: 15 << 10, BatchEntries: 4,
+		BatchBytes: 1 << 10}
+	w := newStage(t, 3, 2, limits, func(c *Config) {
+		c.Genesis.Founders[2], c.Rules = WitnessDisk(7), rules
+	})
+	var err error
+	w.wit, err = OpenWitness(limits, 1<<20, stageRows{})
+	require.NoError(t, err)
+	w.witID, w.n[1].down = 2, true
+	accept := func(to NodeID, first, last Slot) {
+		for s := first; s <= last; s++ {
+			m := oneAccept(NewBallot(1, 1, 1), s)
+			m.From, m.To, m.Life, m.Era, m.Chosen = 1, to, 1, 1, 0
+			m.Entries[0].Data = make([]byte, limits.EntryBytes)
+			w.q = append(w.q, m)
+		}
+	}
+	accept(0, 1, own)
+	accept(2, 15, 28)
+	r := w.n[0].r
+	until := func(done func() bool) Time {
+		began := w.now
+		for ; !done(); w.run(1) {
+			require.Less(t, w.now, 100*r.config.Election)
+		}
+		return w.now - began
+	}
+	until(func() bool { return r.Role() == Candidate })
+	return until(func() bool { return r.Role() == Leader }),
+		until(func() bool { return r.Prefix() >= own })
+}
+
+func TestACandidateDoesNotBackOffFromAWitnessThatReportsNewVotes(t *testing.T) {
+	slow, _ := witnessRecovery(t, 0, 0)
+	fast, _ := witnessRecovery(t, 1, 0)
+	t.Logf("%d ms with rules 0, %d ms with rules 1", slow/millisecond, fast/millisecond)
+	require.Greater(t, slow, 1000*millisecond, "nearly an election timeout for each batch")
+	require.LessOrEqual(t, fast, 140*millisecond, "a heartbeat interval for each batch")
+}
+
+func TestAWitnessWithAFullWindowGetsEachSlotWithoutAPause(t *testing.T) {
+	_, slow := witnessRecovery(t, 0, 14)
+	_, fast := witnessRecovery(t, 1, 14)
+	t.Logf("%d ms with rules 0, %d ms with rules 1", slow/millisecond, fast/millisecond)
+	require.Greater(t, slow, 130*millisecond, "a retransmission for each slot")
+	require.Less(t, fast, 10*millisecond)
+}
