@@ -10,21 +10,17 @@ import (
 // hold delays the execution of certain chosen entries until the local log durably records that they
 // are chosen, so that a restart cannot undo them. Most entries are executed at once, and after a
 // restart a node may have to learn from its peers again that they were chosen. That is not
-// acceptable for
-//
-//   - a command for which Dialect.Held is true, such as a change of the access rules, because a
-//     restarted node serves local reads from its own state even if no peer is up;
-//   - a membership change, because the peers that know about it may be gone for good.
+// acceptable for a command for which Dialect.Held is true, such as a change of the access rules,
+// because a restarted node serves local reads from its own state even if no peer is up.
 //
 // Entries that follow a delayed entry are delayed too. The event loop keeps voting and sending
 // heartbeats in the meantime.
 type hold struct {
-	replica   *recording.Replica
-	held      func(command []byte) bool
-	steps     []*step      // oldest first
-	commands  []paxos.Slot // the slot of the first Dialect.Held command in each unexecuted batch
-	governing []paxos.Governed
-	before    paxos.Record // the snapshot metadata from before the delayed entries
+	replica  *recording.Replica
+	held     func(command []byte) bool
+	steps    []*step      // oldest first
+	commands []paxos.Slot // the slot of the first Dialect.Held command in each unexecuted batch
+	before   paxos.Record // the snapshot metadata from before the delayed entries
 }
 
 // beforeDrain saves the replica's snapshot metadata (its checkpoint) before the replica outputs
@@ -51,11 +47,8 @@ func (h *hold) checkpoint(rec *paxos.Record) bool {
 // take holds back a batch of chosen entries if it has to wait for a log write, and reports whether
 // it did.
 func (h *hold) take(s *step) bool {
-	i := slices.IndexFunc(s.entries, h.mustSurvive)
-	if i >= 0 {
+	if i := slices.IndexFunc(s.entries, h.mustSurvive); i >= 0 {
 		h.commands = append(h.commands, s.first+paxos.Slot(i))
-	}
-	if i >= 0 || h.endsConfiguration(s.first) {
 		s.lsn = h.replica.WritePrefix()
 	}
 	if len(h.steps) == 0 && s.lsn <= h.replica.Durable() {
@@ -77,26 +70,4 @@ func (h *hold) release(ready []*step, lsn paxos.LSN) []*step {
 	ready = append(ready, h.steps[:n]...)
 	h.steps = slices.Delete(h.steps, 0, n)
 	return ready
-}
-
-// endsConfiguration reports whether a batch of newly chosen slots, which starts at first, includes
-// the last slot of a membership configuration.
-func (h *hold) endsConfiguration(first paxos.Slot) bool {
-	h.governing = h.replica.Governing(h.governing[:0])
-	return h.governing[0].From > first
-}
-
-// limitHeartbeat keeps a voter's heartbeat from reporting slots as chosen while their entries are
-// held back for a log write. A leader of any version completes a membership change when enough
-// voters report that the last slot of the old configuration is chosen. Those voters must therefore
-// still know it after a power failure.
-func (h *hold) limitHeartbeat(m *paxos.Message) {
-	if len(h.steps) == 0 || m.Kind != paxos.Beat {
-		return
-	}
-	// Do not lower the value for a removed node. Its report is not counted, and if it was the
-	// leader, the next leader must learn of all slots that it knows to be chosen.
-	if members := h.replica.Members(); members.Voters().Has(m.From) {
-		m.Chosen = min(m.Chosen, h.steps[0].first-1)
-	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
-func TestTheEndOfAConfigurationIsReportedOnlyOnceItIsDurable(t *testing.T) {
+func TestAHeldCommandIsExecutedOnlyOnceItIsDurable(t *testing.T) {
 	g := paxos.Genesis{Name: "test", Limits: paxos.Limits{Window: 64, EntryBytes: 4096,
 		WindowBytes: 64 << 10, BatchEntries: 16, BatchBytes: 8 << 10}}
 	g.Founders[1], g.Founders[2] = paxos.DiskID{1}, paxos.DiskID{2}
@@ -20,36 +20,23 @@ func TestTheEndOfAConfigurationIsReportedOnlyOnceItIsDurable(t *testing.T) {
 	r.Start(0)
 	q := &Queue{cfg: new(base.Config), replica: r, hold: hold{replica: r}}
 	h := &q.hold
+	h.held = func([]byte) bool { return true }
 	learn := func(e paxos.Entry) (held bool) {
 		s := r.Prefix() + 1
-		r.Step(0, &paxos.Message{Kind: paxos.Chosen, From: 2, To: 1, Life: 1, Echo: 1,
+		r.Receive(0, &paxos.Message{Kind: paxos.Chosen, From: 2, To: 1, Life: 1, Echo: 1,
 			Span: paxos.Span{Lo: s, Hi: s + 1}, Entries: []paxos.Entry{e}})
 		_, held = q.Drain()
 		return held
 	}
-	reported := func() paxos.Slot {
-		m := paxos.Message{Kind: paxos.Beat, From: 1, Chosen: r.Prefix()}
-		h.limitHeartbeat(&m)
-		return m.Chosen
-	}
-	alone, err := paxos.Majority(r.Voter(1, g.Founders[1]))
-	require.NoError(t, err)
-	require.False(t, learn(paxos.Entry{Kind: paxos.Configure,
-		Data: alone.AppendTo([]byte{1, 0, 0, 0})}))
-	last := r.Era().From - 1
-	for r.Prefix() < last-1 {
-		require.False(t, learn(paxos.Entry{Kind: paxos.Noop}))
-	}
-	require.True(t, learn(paxos.Entry{Kind: paxos.Noop}))
+	require.False(t, learn(paxos.Entry{Kind: paxos.Noop}))
+	require.True(t, learn(paxos.Entry{Kind: paxos.Value, Client: 1}))
 	lsn := r.Written()
 	require.True(t, learn(paxos.Entry{Kind: paxos.Noop}), "later entries wait behind it")
-	require.Equal(t, last-1, reported())
 
 	var rec paxos.Record
 	require.True(t, h.checkpoint(&rec), "a full disk needs a snapshot to get on")
-	require.Equal(t, last-1, rec.Chosen)
+	require.Equal(t, paxos.Slot(1), rec.Chosen)
 
 	require.Empty(t, h.release(nil, lsn-1))
 	require.Len(t, h.release(nil, lsn), 2)
-	require.Equal(t, last+1, reported())
 }

@@ -160,10 +160,6 @@ func (q *Queue) FirstHeld() paxos.Slot {
 	return q.hold.commands[0]
 }
 
-// LimitHeartbeat lowers the highest chosen slot that a heartbeat reports, so that it excludes the
-// entries whose execution is waiting for a log write.
-func (q *Queue) LimitHeartbeat(m *paxos.Message) { q.hold.limitHeartbeat(m) }
-
 // Call queues work, a function that uses the state machine. After work has run, the event loop
 // calls done. Neither is called if the node stops first. Set quick if work takes only microseconds.
 func (q *Queue) Call(work func(), quick bool, done func()) {

@@ -14,11 +14,7 @@ type backlog struct {
 	messages []heldMessage // in the order of their slots, without a gap
 	bytes    int
 	triedAt  progress // the progress when the replica was last offered messages[0]
-
-	source   paxos.NodeID // the peer that is streaming entries here
-	sourceTo paxos.Slot   // that peer knows all slots up to here to be chosen
-	sourceAt paxos.Time
-	asked    bool // fetchAtOnce has asked a peer
+	asked    bool     // fetchAtOnce has asked a peer
 }
 
 type heldMessage struct {
@@ -47,11 +43,6 @@ func (l *loop) hold(m *paxos.Message, encoded []byte) {
 	if n := len(b.messages); n > 0 {
 		next = max(next, b.messages[n-1].end)
 	}
-	// Stay with the current source while it has more to send. Switching earlier would transfer the
-	// same entries twice.
-	if m.From == l.fetchFrom(m.From) {
-		b.source, b.sourceTo, b.sourceAt = m.From, m.Chosen, l.turn.Now
-	}
 	follows := m.Span.Has(next) && b.bytes <= 2*base.MaxInFlight
 	// A peer sends duplicates when it sees no progress. In that case, try again to pass the
 	// buffered entries to the replica.
@@ -73,12 +64,9 @@ func (l *loop) feedBacklog(now paxos.Time) {
 		b.triedAt = l.progress()
 		var m paxos.Message
 		_, _ = paxos.DecodeMessage(first.encoded, &m, l.arena) // it was decoded before
-		dropped := l.replica.Counter(paxos.DropWindow)
-		l.replica.Step(now, &m)
+		again := l.replica.Receive(now, &m)
 		l.drain()
-		// Keep the message for later only if the replica had no space for it. Any other refusal is
-		// permanent.
-		if l.replica.Counter(paxos.DropWindow) == dropped {
+		if !again {
 			b.messages[0], b.messages = heldMessage{}, b.messages[1:]
 			b.bytes, b.triedAt = b.bytes-len(first.encoded), untried
 		}
@@ -88,25 +76,13 @@ func (l *loop) feedBacklog(now paxos.Time) {
 // fetchAtOnce asks the first peer that connects after a restart for the entries that this node has
 // missed. Otherwise the replica would wait for a heartbeat, which costs two more round trips.
 func (l *loop) fetchAtOnce(from paxos.NodeID) {
-	r := l.replica
 	if l.backlog.asked || !l.founding.Announced() ||
 		!(l.peers.Connected() & l.peers.Current).Has(from) {
 		return
 	}
 	l.backlog.asked = true
-	l.send(&paxos.Message{Kind: paxos.Fetch, From: l.cfg.Node, To: from, Life: r.Life(),
-		Era: r.Era().Era, Span: paxos.Span{Lo: r.Prefix() + 1, Hi: paxos.Forever}})
-}
-
-// fetchFrom returns the peer to ask for missing entries, preferring one that is already streaming
-// them. By itself the replica asks the peer it heard from last, so several peers would stream the
-// same entries over this node's link.
-func (l *loop) fetchFrom(chosen paxos.NodeID) paxos.NodeID {
-	b := &l.backlog
-	if b.sourceTo > l.replica.Prefix() && l.turn.Now-b.sourceAt < paxos.Time(l.cfg.Election) {
-		return b.source
-	}
-	return chosen
+	m := l.replica.FetchMessage(from, paxos.Forever, 0)
+	l.send(&m)
 }
 
 // overdrawn reports whether the log writer or the state machine is so far behind that this node

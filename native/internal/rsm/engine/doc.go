@@ -68,7 +68,9 @@
 // come from a [base.Env], and no decision depends on map iteration order. This lets package sim run
 // whole nodes in one thread and reproduce a run from its seed.
 //
-// The loop contains no protocol rules. Only package paxos decides what to send, promise or accept.
+// Package paxos decides what to promise and accept, and builds every Paxos message. The engine
+// never edits a message. It may delay or drop one, as a network could, and it decides which chosen
+// entries to supply to a peer. The obligations that it meets are listed in core/docs/embedding.md.
 //
 // # Where to look
 //
@@ -101,7 +103,7 @@
 //	refusing a disk that has lost records              ../peer/logends.go       Admit
 //	comparing the states of two nodes                  ../peer/copies.go        compare
 //	bootstrapping a cluster                            ../peer/genesis.go       create
-//	withholding data from a removed disk               exclusion.go             withhold
+//	withholding data from a removed disk               exclusion.go             permitted
 //	announcing a witness                               change.go                planWitness
 //	receiving a witness's votes                        ../peer/witness.go       dialWitness
 //

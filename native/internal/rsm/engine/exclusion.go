@@ -196,20 +196,17 @@ func (l *loop) onRemoved(slot paxos.Slot, disk paxos.DiskID) {
 	}
 }
 
-// withhold removes from a message the chosen entries that its recipient must not see, because it
-// has been or may have been removed from the cluster. It reports true if no entries remain.
-func (l *loop) withhold(m *paxos.Message) bool {
-	if l.followMemo(); l.peers.Excluded.Has(m.To) {
-		return true
+// permitted returns the leading entries that a peer may see, of the chosen entries from slot first
+// on. It withholds entries from a peer that has been or may have been removed from the cluster.
+func (l *loop) permitted(to paxos.NodeID, first paxos.Slot, entries []paxos.Entry) []paxos.Entry {
+	if l.followMemo(); l.peers.Excluded.Has(to) {
+		return nil
 	}
 	// An entry that has not been executed yet may exclude the recipient from the cluster. Send a
 	// learner nothing after the first entry that could do so.
 	last := l.machine.FirstHeld()
-	if last == paxos.Forever || m.Span.Hi <= last+1 || l.removals.members.Voters().Has(m.To) {
-		return false
+	if last >= first+paxos.Slot(len(entries)) || l.removals.members.Voters().Has(to) {
+		return entries
 	}
-	if m.Span.Lo <= last {
-		m.Span.Hi, m.Entries = last+1, m.Entries[:last+1-m.Span.Lo]
-	}
-	return m.Span.Lo > last
+	return entries[:max(last+1, first)-first]
 }

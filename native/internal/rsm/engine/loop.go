@@ -246,9 +246,10 @@ func (l *loop) drain() {
 			// Skip chosen entries for a peer that is already being sent old entries from the log.
 			// Once that transfer reaches entries that are still in memory, the replica would
 			// otherwise resend all of them after each acknowledgment.
-			if m := &o.Send[i]; m.Kind != paxos.Chosen || len(m.Entries) == 0 ||
-				!l.supplier.Streams(m.To) {
+			if m := &o.Send[i]; m.Kind != paxos.Chosen || len(m.Entries) == 0 {
 				l.send(m)
+			} else if !l.supplier.Streams(m.To) {
+				l.sendChosen(m)
 			}
 		}
 		l.peers.Flush(0)
@@ -256,6 +257,7 @@ func (l *loop) drain() {
 		l.proposals.OnFates(o.Fates)
 		l.checkConfiguration()
 		l.changes.OnFates(o.Fates)
+		l.changes.OnSettled(o.Settled)
 		l.reads.OnRounds(o.Reads)
 		l.reads.OnExecuted(l.machine.Applied)
 		for i := range o.Supply {
@@ -271,13 +273,6 @@ func (l *loop) drain() {
 // send queues a message for a peer. Heartbeats, election messages and requests for missing entries
 // use a separate high-priority queue, so that they never wait behind bulk data (B-54).
 func (l *loop) send(m *paxos.Message) {
-	if m.Kind == paxos.Chosen && len(m.Entries) > 0 && l.withhold(m) {
-		return
-	}
-	l.machine.LimitHeartbeat(m)
-	if m.Kind == paxos.Fetch {
-		m.To = l.fetchFrom(m.To)
-	}
 	l.sent++
 	number := frame.MessageNumber(l.cfg.Node, l.sent)
 	l.events.Message(trace.Send, number, m)
@@ -295,6 +290,16 @@ func (l *loop) send(m *paxos.Message) {
 		l.peers.SendWithNext(m.To, f)
 	} else {
 		l.peers.Send(m.To, lane, f)
+	}
+}
+
+// sendChosen sends a message with chosen entries. If the recipient may not see all of them, the
+// replica builds a shorter message.
+func (l *loop) sendChosen(m *paxos.Message) {
+	if len(l.permitted(m.To, m.Span.Lo, m.Entries)) == len(m.Entries) {
+		l.send(m)
+	} else {
+		l.onSupplied(&paxos.Supply{To: m.To, Life: m.Echo, Span: m.Span}, m.Entries)
 	}
 }
 
@@ -331,10 +336,10 @@ func (l *loop) onAdopted(slot paxos.Slot, state *base.Summary) {
 	l.level.Follow(state.Level, "a snapshot")
 }
 
-// onSupplied sends a lagging peer the old entries that were read from the log for it.
+// onSupplied sends a lagging peer the chosen entries that it requested, as far as it may see them.
 func (l *loop) onSupplied(s *paxos.Supply, entries []paxos.Entry) {
 	var m paxos.Message
-	if !l.stopping && l.replica.Supplied(s, entries, &m) {
+	if !l.stopping && l.replica.Supplied(s, l.permitted(s.To, s.Span.Lo, entries), &m) {
 		l.send(&m)
 	}
 }

@@ -123,16 +123,8 @@ func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
 		l.thrift.NoteAnswer(m.From, l.reads.WaitsFor(m.Round))
 	}
 	l.events.Message(trace.Deliver, f.Number, &m)
-	dropped := l.replica.Counter(paxos.DropWindow)
-	l.replica.Step(now, &m)
-	if l.replica.Counter(paxos.DropWindow) == dropped || m.Span.Lo > l.replica.Prefix()+1+
-		paxos.Slot(l.cfg.Limits.Window) {
-		return
+	if l.replica.Receive(now, &m) {
+		l.drain()
+		l.replica.Receive(now, &m)
 	}
-	// The replica dropped the message because it had no space for more entries. It may be holding
-	// entries that are chosen by now, perhaps through this very message. Process its output to free
-	// that space, and try again. A duplicate is harmless, whereas the leader would retransmit only
-	// after a heartbeat interval.
-	l.drain()
-	l.replica.Step(now, &m)
 }

@@ -46,12 +46,17 @@ func (n *Node) remove(ctx context.Context, c member.Change) (paxos.Governed, err
 // a write. Removing a learner must wait for this, because the learner may be a former voter whose
 // removal is not durable yet, and such a node must not be shut down.
 func (n *Node) awaitGoverning(ctx context.Context) (paxos.Governed, error) {
+	var logged paxos.Era // the newest configuration that was seen in effect
+	var lsn paxos.LSN    // the record that says so
 	for {
 		var newest paxos.Governed
 		var governs bool
 		err := n.ask(ctx, func(c *request.Call) {
-			newest = n.loop.replica.Era()
-			governs = n.loop.machine.Applied+1 >= newest.From
+			r := n.loop.replica
+			if newest = r.Era(); logged != newest.Era && r.Prefix()+1 >= newest.From {
+				logged, lsn = newest.Era, r.WritePrefix()
+			}
+			governs = logged == newest.Era && r.Durable() >= lsn
 			c.Answer(nil, nil)
 		})
 		if err == nil {

@@ -150,20 +150,3 @@ func (c *Cluster) unreachable(m *paxos.Members, change *Change) string {
 	}
 	return ""
 }
-
-// Governs reports whether the change to configuration g is complete. All slots before g takes
-// effect must be chosen, and an accept quorum of g's voters must know them. From then on, the nodes
-// that g omits are no longer needed (B-44, B-47).
-func (p *Peers) Governs(r recording.State, g *paxos.Governed) bool {
-	last, has := g.From-1, 0
-	if r.Prefix() < last {
-		return false
-	}
-	machines := g.Members.Voters() &^ g.Members.Witnesses()
-	for v := machines.Next(0); v != paxos.NoNode; v = machines.Next(v + 1) {
-		if v == r.Node() || p.Nodes[v].Prefix >= last {
-			has++
-		}
-	}
-	return has >= min(g.Members.Accept(), machines.Len())
-}

@@ -128,15 +128,3 @@ func TestANodeHasCaughtUpWithAFastLogIfItHasWhatWasChosenAMomentAgo(t *testing.T
 	require.NoError(t, err)
 	require.Equal(t, "node 4 is 4001 slots behind", waits)
 }
-
-func TestAConfigurationGovernsWhenAnAcceptQuorumHasAllThatWasBefore(t *testing.T) {
-	c, r := threeVoters(t)
-	g := &paxos.Governed{From: 1001, Members: r.members}
-	require.True(t, c.Peers.Governs(r, g))
-	c.Peers.Nodes[2].Prefix, c.Peers.Nodes[3].Prefix = 999, 999
-	require.False(t, c.Peers.Governs(r, g), "node 1 alone has it")
-	c.Peers.Nodes[3].Prefix = 1000
-	require.True(t, c.Peers.Governs(r, g))
-	r.prefix = 999
-	require.False(t, c.Peers.Governs(r, g), "the leader lacks a slot")
-}

@@ -36,6 +36,7 @@ type State interface {
 	Durable() paxos.LSN
 	Accepted(s paxos.Slot, e *paxos.Entry) paxos.Ballot
 	Counter(c paxos.Counter) uint64
+	FetchMessage(to paxos.NodeID, end paxos.Slot, accepted paxos.Ballot) paxos.Message
 	Header(rec *paxos.Record)
 	Checkpoint(rec *paxos.Record) bool
 	Trim()
@@ -150,18 +151,19 @@ func (r *Replica) Tick(now paxos.Time) {
 	r.replica.Tick(now)
 }
 
-// Step records its input and calls [paxos.Replica.Step].
-func (r *Replica) Step(now paxos.Time, m *paxos.Message) {
+// Receive records its input and calls [paxos.Replica.Receive].
+func (r *Replica) Receive(now paxos.Time, m *paxos.Message) (again bool) {
 	if r.file.on() {
 		r.file.transcript.Step(now, m)
 	}
 	if r.excerpt != nil {
 		r.excerpt.Step(now, m)
 	}
-	r.replica.Step(now, m)
+	again = r.replica.Receive(now, m)
 	if r.Observer != nil {
 		r.Observer.Received(m)
 	}
+	return again
 }
 
 // Persisted records its input and calls [paxos.Replica.Persisted].

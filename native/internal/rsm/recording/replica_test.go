@@ -67,7 +67,7 @@ func inputs(t *testing.T, r *Replica) map[string]bool {
 	call("WritePrefix", func() { r.WritePrefix() })
 	drain()
 	beat := paxos.Message{Kind: paxos.Beat, From: 2, To: 1, Life: 1}
-	call("Step", func() { r.Step(30001, &beat) })
+	call("Receive", func() { r.Receive(30001, &beat) })
 	call("Carries", func() { r.Carries(2, 1000, 10) })
 	call("Transfer", func() { r.Transfer(2) })
 	call("Supplied", func() {

@@ -108,6 +108,7 @@ type Changes struct {
 	cfg     *base.Config
 	replica *recording.Replica
 	peers   *peer.Peers
+	settled paxos.Era
 	planner *planner
 	clients *Clients
 
@@ -197,12 +198,13 @@ func (k *Changes) Work(now paxos.Time) {
 	}
 }
 
-// durable reports whether configuration g would still be in effect after a power failure. It checks
-// that this node has executed the last slot before g, and that enough voters have reported that
-// slot in their heartbeats. A node does both only after its log durably records that the slot is
-// chosen (see package apply).
+// OnSettled takes [paxos.Output.Settled], which completes the changes up to that configuration.
+func (k *Changes) OnSettled(era paxos.Era) { k.settled = era }
+
+// durable reports whether configuration g would still be in effect after a power failure, and this
+// node has executed the slots before it.
 func (k *Changes) durable(g *paxos.Governed) bool {
-	return k.planner.machine.Applied+1 >= g.From && k.peers.Known.Governs(k.replica, g)
+	return k.settled >= g.Era && k.planner.machine.Applied+1 >= g.From
 }
 
 // expire ends a change whose time is up.

@@ -11,8 +11,7 @@ import (
 // exchange is the state of the communication with peers while lost data is being recovered. It uses
 // the messages of an ordinary catch-up, so healthy peers of any release can answer.
 type exchange struct {
-	tag  frame.Tag
-	life paxos.Life
+	tag frame.Tag
 
 	fetched map[paxos.Slot]paxos.Entry // entries that peers have sent
 	arrived []*snapshot.State
@@ -58,13 +57,12 @@ func (k *Salvage) ask() {
 		v.ChosenVote(end) == ballot {
 		end++
 	}
-	k.send(&paxos.Message{Kind: paxos.Fetch, To: k.source, VBallot: ballot,
-		Span: paxos.Span{Lo: first, Hi: end}})
+	m := k.state.replica.FetchMessage(k.source, end, ballot)
+	k.send(&m)
 	k.progressed, k.askedAt = false, k.turn.Now
 }
 
 func (k *Salvage) send(m *paxos.Message) {
-	m.From, m.Life = k.node.Config.Node, k.life
 	k.node.Send(m.To, frame.AppendMessage(nil, k.tag, frame.MessageNumber(m.From, 0), m))
 }
 
@@ -100,16 +98,18 @@ func (k *Salvage) keep(m *paxos.Message) {
 // supply answers a peer's request with one batch of entries, or with the offer of a snapshot.
 func (k *Salvage) supply(ask *paxos.Message) {
 	limits, lo := &k.node.Config.Limits, ask.Span.Lo
-	m := paxos.Message{Kind: paxos.Chosen, To: ask.From, Echo: ask.Life}
-	for s, size := lo, 0; s < ask.Span.Hi && len(m.Entries) < limits.BatchEntries; s++ {
+	var entries []paxos.Entry
+	for s, size := lo, 0; s < ask.Span.Hi && len(entries) < limits.BatchEntries; s++ {
 		e, known := k.entry(s, ask.VBallot)
 		if size += len(e.Data); !known || s > lo && size > limits.BatchBytes {
 			break
 		}
 		e.Data = bytes.Clone(e.Data)
-		m.Entries, m.Span = append(m.Entries, e), paxos.Span{Lo: lo, Hi: s + 1}
+		entries = append(entries, e)
 	}
-	if len(m.Entries) > 0 {
+	var m paxos.Message
+	want := paxos.Supply{To: ask.From, Life: ask.Life, Span: ask.Span}
+	if k.state.replica.Supplied(&want, entries, &m) {
 		k.send(&m)
 	} else if lo <= k.node.Storage.Files.Inventory().Newest {
 		_ = k.supplier.Offer(ask.From, k.tag, 0, lo) // the peer will ask elsewhere

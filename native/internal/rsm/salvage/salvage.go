@@ -86,7 +86,7 @@ func New(n Node) (k *Salvage, err error) {
 	if k.state, err = newState(cfg, k.turn, core, n.Replica, n.Queue, n.Machine); err != nil {
 		return nil, err
 	}
-	k.exchange = exchange{tag: frame.TagOf(s.Genesis.ID()), life: n.Replica.Life(),
+	k.exchange = exchange{tag: frame.TagOf(s.Genesis.ID()),
 		fetched: map[paxos.Slot]paxos.Entry{},
 		arena:   make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
 	k.fetcher = snapshot.NewFetcher(s.Files, k.turn, n.Send, func(fetched *snapshot.State) error {

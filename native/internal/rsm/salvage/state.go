@@ -9,7 +9,7 @@ import (
 )
 
 // state executes chosen entries in the state machine, starting at the slot where the replay failed.
-// Its replica only keeps track of the configurations, and is never started.
+// Its replica only keeps track of the configurations and builds messages. It is never started.
 type state struct {
 	replica *recording.Replica
 	queue   *apply.Queue
