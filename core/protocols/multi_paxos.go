@@ -93,6 +93,7 @@ type multiPaxosRun struct {
 	genesis         paxos.Genesis
 	election, beat  paxos.Time
 	lease           paxos.Time // 0: there are no leases
+	rules           uint8      // see paxos.Config.Rules
 	readsByIndex    bool
 	acceptQuorum    int                // 0: a majority
 	invariants      *invariant.Checker // not part of any server's state
@@ -121,6 +122,7 @@ func openMultiPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 	if err := e.readTiming(p, o); err != nil {
 		return nil, err
 	}
+	e.rules = uint8(numberOr(o, "rules", 0))
 	e.readsByIndex = o.Word("reads") == "index" && p.Machine.Name == "kv"
 	if text := o.Word("snapshot"); text != "never" {
 		e.snapshotEvery = paxos.Slot(max(number(text), 1))

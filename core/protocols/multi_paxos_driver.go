@@ -13,7 +13,7 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 	config := paxos.Config{Genesis: m.genesis, Node: paxos.NodeID(m.self),
 		Disk: diskOf(m.self, d.Wipes()), Seed: sim.Own(m.place.Seed, m.self, 1, uint64(d.Last())),
 		Election: m.election, Beat: m.beat, Lease: m.lease, Drift: m.drift(),
-		Contacts: m.possibleMembers &^ m.witnesses}
+		Contacts: m.possibleMembers &^ m.witnesses, Rules: m.rules}
 	if m.genesis.Founders[m.self] == config.Disk {
 		// This is an initial member with its original disk, so it may vote at once. A node with any
 		// other disk must wait until a configuration lists that disk (B-11).
@@ -115,14 +115,10 @@ func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
 	}
 }
 
-// step passes a message to the replica. During batching, the replica may drop the message because
-// its buffer is full of chosen slots that have not been handed out yet. In that case step processes
-// the replica's output early, which frees those slots, and passes the message again. A real node
-// does the same.
+// step passes a message to the replica, and once more after a drain if the replica asks for that.
+// With rules=0, only a server that batches its messages does so.
 func (m *replicaServer) step(now paxos.Time, msg *paxos.Message, out *sim.Out) {
-	dropped := m.replica.Counter(paxos.DropWindow)
-	m.stepReplica(now, msg)
-	if m.batchTime > 0 && m.replica.Counter(paxos.DropWindow) > dropped {
+	if m.stepReplica(now, msg) && (m.rules > 0 || m.batchTime > 0) {
 		m.drain(now, out)
 		m.stepReplica(now, msg)
 	}

@@ -50,10 +50,11 @@ func (w *witnessSteps) report(o observer) {
 }
 
 // stepReplica passes one message to the replica.
-func (m *replicaServer) stepReplica(now paxos.Time, msg *paxos.Message) {
-	m.replica.Step(now, msg)
+func (m *replicaServer) stepReplica(now paxos.Time, msg *paxos.Message) (again bool) {
+	again = m.replica.Receive(now, msg)
 	if m.observer != nil {
 		m.witnessSteps.report(m.observer)
 		m.observer.Stepped(m.disks[m.self], m.disks[msg.From], now, msg)
 	}
+	return again
 }

@@ -39,6 +39,9 @@ var multiPaxosOptions = []Option{
 		Doc: "how many commands of the maximum size fit in the window: 2 to 16; 16 by default"},
 	{Name: "entries", Values: []string{"N"},
 		Doc: "how many entries one message or record holds: 1 to 16; 16 by default"},
+	{Name: "rules", Values: []string{"0", "1"},
+		Doc: "the version of the rules for progress: 1 is that of a real node, and 0 reproduces " +
+			"the runs of release 0.3"},
 }
 
 const (

@@ -370,6 +370,11 @@ export interface Status {
    * after the slot in which it was chosen.
    */
   era: number;
+  /**
+   * The newest configuration that is known to stay in effect even if all nodes lose power, as of
+   * the last `drain`. Once it equals `era`, you may switch off the nodes that are not in `voters`.
+   */
+  settled: number;
   voters: Disks;
 }
 

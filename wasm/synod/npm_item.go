@@ -28,7 +28,7 @@ const (
 	itemFate               // slot, outcome, client, seq
 	itemRead               // round, is confirmed
 	itemSupply             // destination, incarnation, first slot, last slot
-	itemWake               // the time of the next tick, in milliseconds
+	itemWake               // the time of the next tick in milliseconds, the settled era
 )
 
 // encoded is a scratch buffer for the data of the item being built.
@@ -93,7 +93,7 @@ func replicaDrain() uint32 {
 		replica.Applied(out.First + paxos.Slot(len(out.Chosen)) - 1)
 		if !out.More {
 			// Round up, because an early tick would do nothing and be due again immediately.
-			add(itemWake, nil, (uint64(out.WakeAt)+millisecond-1)/millisecond)
+			add(itemWake, nil, (uint64(out.WakeAt)+millisecond-1)/millisecond, uint64(out.Settled))
 			return 1
 		}
 	}

@@ -41,7 +41,7 @@ func replicaOpen(n, node, contacts, window, entryBytes, seed uint32, election fl
 	replica.limits = paxos.Limits{Window: int(window), EntryBytes: int(entryBytes),
 		WindowBytes: 8 * batch, BatchEntries: min(int(window), 64), BatchBytes: batch}
 	c := paxos.Config{Node: paxos.NodeID(node), Contacts: paxos.NodeSet(contacts),
-		Seed: uint64(seed), Election: nanoseconds(election)}
+		Seed: uint64(seed), Election: nanoseconds(election), Rules: 1}
 	founders, rest := disksOf(session.in[:n])
 	name := rest[copy(c.Disk[:], rest):]
 	c.Genesis = paxos.Genesis{Name: string(name), Founders: founders, Limits: replica.limits}
@@ -94,7 +94,7 @@ func replicaTick(now float64) uint32 {
 }
 
 // replicaStep passes the message in the input to the replica. The result has one item if the
-// replica had no space for the message's entries, and is empty otherwise.
+// message should be delivered again after a drain, and is empty otherwise.
 //
 //go:wasmexport replicaStep
 func replicaStep(n uint32, now float64) uint32 {
@@ -113,9 +113,7 @@ func replicaStep(n uint32, now float64) uint32 {
 	case m.To != replica.Node():
 		return fail(missing("the message is for another node"))
 	}
-	dropped := replica.Counter(paxos.DropWindow)
-	replica.Step(nanoseconds(now), &m)
-	if replica.Counter(paxos.DropWindow) > dropped {
+	if replica.Receive(nanoseconds(now), &m) {
 		return answer(nil)
 	}
 	return noItems()

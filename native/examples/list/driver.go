@@ -25,9 +25,10 @@ type machine struct {
 }
 
 var (
-	// mu guards replica, state and waiting. A Replica is not safe for concurrent use.
+	// mu guards replica, settled, state and waiting. A Replica is not safe for concurrent use.
 	mu      sync.Mutex
 	replica *paxos.Replica
+	settled paxos.Era // the newest configuration that no longer needs the earlier voters
 	logName string
 	state   = machine{Last: map[uint64]uint64{}}
 	waiting = map[paxos.Slot]chan paxos.Outcome{} // clients that await the outcome of a slot
@@ -66,15 +67,9 @@ func start(c *paxos.Config, records [][]byte) {
 
 // step passes a message from a peer to the replica.
 func step(m *paxos.Message) {
-	dropped := replica.Counter(paxos.DropWindow)
-	replica.Step(now(), m)
-	if replica.Counter(paxos.DropWindow) != dropped {
-		// The replica dropped the message because its window was full. The message may also have
-		// revealed that entries in the window are chosen, in which case draining frees their slots.
-		// Deliver it again, which is always safe, instead of waiting for the leader to resend it
-		// after a heartbeat.
+	if replica.Receive(now(), m) { // the window was full, and draining may make space
 		drain()
-		replica.Step(now(), m)
+		replica.Receive(now(), m)
 	}
 	drain()
 }
@@ -88,6 +83,7 @@ func drain() {
 			send(m.To, "message", paxos.AppendMessage(nil, &m))
 		}
 		execute(out)
+		settled = out.Settled
 		for _, f := range out.Fates {
 			if client, ok := waiting[f.Slot]; ok {
 				client <- f.Outcome

@@ -26,7 +26,7 @@ func main() {
 		log.Fatalf("-peers must list between %d and %d addresses", *node+1, paxos.MaxNodes)
 	}
 	logName = fmt.Sprint(*node, ".log")
-	c := paxos.Config{Node: paxos.NodeID(*node), Seed: uint64(began.UnixNano()),
+	c := paxos.Config{Node: paxos.NodeID(*node), Seed: uint64(began.UnixNano()), Rules: 1,
 		Election: paxos.Time(500 * time.Millisecond), Contacts: 1<<len(addresses) - 1}
 	if *fresh {
 		rand.Read(c.Disk[:])

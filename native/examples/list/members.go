@@ -14,7 +14,7 @@ import (
 func init() { http.HandleFunc("POST /voters", setVoters) }
 
 // setVoters changes the voters to those listed in the request body. It responds with 503 until the
-// change has taken effect, so the client must repeat the request until it succeeds.
+// removed voters may be switched off, so the client must repeat the request until it succeeds.
 func setVoters(w http.ResponseWriter, r *http.Request) {
 	text, unread := io.ReadAll(r.Body)
 	all, unclear := disks(string(text))
@@ -33,7 +33,7 @@ func setVoters(w http.ResponseWriter, r *http.Request) {
 		_, refusal := replica.Reconfigure(newest.Era, &wanted)
 		drain()
 		refuse(w, r, refusal) // ask for a retry even if the proposal was taken, as it may be lost
-	} else if replica.Members() != wanted {
-		http.Error(w, "the change is chosen but not yet in effect", http.StatusServiceUnavailable)
+	} else if settled < newest.Era {
+		http.Error(w, "the change is chosen but not yet settled", http.StatusServiceUnavailable)
 	}
 }

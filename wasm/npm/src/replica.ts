@@ -62,6 +62,7 @@ class Driver implements api.Replica {
   #executed = 0;
   /** Messages for which the core had no space since the last drain, with their times. */
   #deferred: [message: Uint8Array, time: number][] = [];
+  #settled = 0;
   #stopped = false;
 
   private constructor(core: Instance, now: number) {
@@ -116,14 +117,15 @@ class Driver implements api.Replica {
       chosen,
       votes: votes === 1,
       era,
+      settled: this.#settled,
       voters: decodeDisks(bytes),
     };
   }
 
   step(message: Uint8Array, now: number): void {
     const [size, time] = [this.#input("message", message), this.#time(now)];
-    const hadNoSpace = this.#call("Step", size, time).length > 0;
-    if (hadNoSpace) this.#deferred.push([new Uint8Array(message), time]);
+    const again = this.#call("Step", size, time).length > 0;
+    if (again) this.#deferred.push([new Uint8Array(message), time]);
   }
 
   tick(now: number): void {
@@ -279,6 +281,7 @@ class Driver implements api.Replica {
         output.behind.push({ node, life, first, last });
       } else if (kind === "wake") {
         output.wakeAt = this.#origin + numbers[0];
+        this.#settled = numbers[1];
       }
     }
   }

@@ -32,8 +32,10 @@ export async function aLogOutlivesCrashesSnapshotsAndItsDisks(seed: number): Pro
   const { era } = fresh.status;
   const voters = { ...FOUNDERS, 2: diskId(9) };
   c.until("a change", () => !c.leader().replica.reconfigure(era, voters).refused);
+  equal(c.leader().replica.status.settled, era, "a proposed change is not settled");
   c.propose(20);
   c.settle();
+  c.until("the change is settled", () => fresh.status.settled === era + 1);
   equal(fresh.status.voters, voters, "voters");
   equal(c.leader().replica.reconfigure(era, voters), { refused: "stale" }, "an old era");
   c.up.delete(0); // from here on, every majority needs the node with the new disk

@@ -12,7 +12,7 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-const cluster = `protocol multi-paxos beat=1100ms window=4 reads=index snapshot=16
+const cluster = `protocol multi-paxos beat=1100ms window=4 reads=index snapshot=16 rules=1
 servers S1..S5
 spares S6
 clients App
