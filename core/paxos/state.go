@@ -86,7 +86,10 @@ func (r *Replica) AppendState(dst []byte) []byte {
 		}
 	}
 	dst = appendWords(append(dst, 255), uint64(r.lease.until), uint64(r.lease.holder),
-		uint64(r.lease.grantedUntil), uint64(r.lease.earlierUntil), r.lease.answered)
+		uint64(r.lease.grantedUntil))
+	if r.config.Lease > 0 {
+		dst = appendWords(dst, uint64(r.lease.earlierUntil), r.lease.answered)
+	}
 	dst = r.reader.appendState(dst)
 	dst = appendWords(dst, uint64(j.lsn), uint64(j.sealed), uint64(j.durable),
 		uint64(j.loggedPrefix), uint64(j.delivered))

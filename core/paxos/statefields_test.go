@@ -52,6 +52,7 @@ func eachFieldChanges(t *testing.T, bytesOf func(*Replica) []byte, but ...string
 	}
 	atWork(t, look)
 	look(withWitness(t, 0).r)
+	look(newLeased(t, 0).r)
 	look(damagedSolo(t, 3).r)
 	var missing []string
 	for path, changed := range seen {
