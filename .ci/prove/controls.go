@@ -38,6 +38,7 @@ var controls = []control{
 	{"acknowledging before the sync", "acknowledge", "discarded(n, s)", "true",
 		"undecidedVotesAreDurable"},
 	{"certifying a vote at another ballot", "certify", "a == b", "a <= b", "agreement"},
+	{"taking an older vote for a lost entry", "recognize", "a == b", "a <= b", "agreement"},
 	{"reporting a slot in a snapshot as empty", "report", "remembers(n, s)", "lost(n, s) == none",
 		"reportsStayTrue"},
 	{"reporting a lost vote as absent", "report", "remembers(n, s)", "not discarded(n, s)",
@@ -59,7 +60,7 @@ var controls = []control{
 	{"releasing the grant of another node", "release", "owner(g) == owner(b)", "true",
 		"leasesBind"},
 	{"a lease that outlives its ballot", "readUnderLease", "active(b)", "b != none", "freshReads"},
-	{"a lease that starts with the reply", "leaseEndsFirst", "0 <= head", "true", ""},
+	{"a lease that starts with the reply", "leaseEndsFirst", "0 <= headStart", "true", ""},
 	{"allowing for half of the drift", "driftCoversRates", "drift * fast",
 		"(drift + drift) * fast", ""},
 }

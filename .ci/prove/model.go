@@ -34,6 +34,7 @@ type symbol struct {
 	body   *expr // only for a definition
 }
 
+func (s *symbol) ghost() bool   { return s.kind == "ghost" }
 func (s *symbol) mutable() bool { return s.kind == "state" || s.kind == "ghost" }
 
 // A claim is a formula with a name. The name of a requirement is its source text.

@@ -204,7 +204,7 @@ func (p *parser) head() *action {
 	for p.skip("require") {
 		start := p.end
 		formula := p.typed(boolSort)
-		if formula.uses(func(s *symbol) bool { return s.kind == "ghost" }) {
+		if formula.uses((*symbol).ghost) {
 			p.fail("a requirement cannot read a ghost variable")
 		}
 		text := strings.Join(strings.Fields(p.text[start:p.end]), " ")
@@ -227,5 +227,26 @@ func (p *parser) assignment() (a assignment) {
 	p.expect(":=")
 	a.value = p.typed(a.target.sort)
 	p.scope = p.scope[:len(p.scope)-len(a.bound)]
+	p.checkAssignment(a)
 	return a
+}
+
+// checkAssignment refuses an assignment that would mean one thing to z3 and another in Go.
+func (p *parser) checkAssignment(a assignment) {
+	target, inputs := a.target.symbol, &expr{args: append([]*expr{a.value}, a.target.args...)}
+	if a.condition != nil {
+		inputs.args = append(inputs.args, a.condition)
+	}
+	if !target.ghost() && inputs.uses((*symbol).ghost) {
+		p.fail("a state variable cannot depend on a ghost variable")
+	}
+	for _, v := range a.bound {
+		isOther := func(arg *expr) bool { return arg.name != v.name }
+		if len(slices.DeleteFunc(slices.Clone(a.target.args), isOther)) != 1 {
+			p.fail("%s must be exactly one of the arguments of %s", v.name, target.name)
+		}
+		if inputs.uses(func(s *symbol) bool { return s == target }) {
+			p.fail("a loop cannot read the variable that it assigns")
+		}
+	}
 }

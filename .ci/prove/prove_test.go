@@ -55,13 +55,13 @@ func TestProofFailsExactlyWhereTheModelIsWrong(t *testing.T) {
 	}
 	for addition, want := range map[string]string{
 		"": "",
-		"action steal(n Node) { holds(n) := true }":            "steal preserves exclusive",
-		"action all { for n Node: if free: holds(n) := true }": "all preserves exclusive",
-		"action never(n Node) { require free and holds(n) }":   "never is possible",
-		"assume absurd: false":                                 "take is possible",
-		"invariant used: exists n Node: held(n)":               "used holds at the start",
-		"invariant x: free using y invariant y: free using x":  "take preserves x",
-		"lemma grows(t Time) { show t < t + t }":               "grows holds",
+		"action steal(n Node) { holds(n) := true }":           "steal preserves exclusive",
+		"action all { for n Node: holds(n) := true }":         "all preserves exclusive",
+		"action never(n Node) { require free and holds(n) }":  "never is possible",
+		"assume absurd: false":                                "take is possible",
+		"invariant used: exists n Node: held(n)":              "used holds at the start",
+		"invariant x: free using y invariant y: free using x": "take preserves x",
+		"lemma grows(t Time) { show t < t + t }":              "grows holds",
 	} {
 		m, err := parse(lock + addition)
 		require.NoError(t, err)
@@ -86,6 +86,9 @@ func TestOnlyTheExpectedAnswerPasses(t *testing.T) {
 
 func TestInvalidModelsAreRefused(t *testing.T) {
 	for addition, want := range map[string]string{
+		"action leak(n Node) { holds(n) := held(n) }":                 "cannot depend on a ghost",
+		"action all { for n Node: holds(n) := free }":                 "a loop cannot read",
+		"state f(a, b Node) action x { for n Node: f(n, n) := true }": "exactly one",
 		"assume idle: free":                        "only given symbols",
 		"action peek(n Node) { require held(n) }":  "cannot read a ghost",
 		"action set { free := true }":              "can be assigned",

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/native/internal/conform"
 )
 
-// Only the whole-node simulation loses votes. TestDamageSample checks those two actions.
+// Only the whole-node simulation damages records, so TestDamageSample checks the actions for that.
 func TestRunsTakeEveryActionOfTheModel(t *testing.T) {
 	r, total := NewRunner(), conform.Steps{}
 	for shape, seeds := range map[Shape]uint64{{Adversary: true}: 150, {}: 10, {Witness: true}: 20} {
@@ -21,7 +21,8 @@ func TestRunsTakeEveryActionOfTheModel(t *testing.T) {
 		require.Greater(t, total["count"], before, "%+v is not checked", shape)
 	}
 	for action, n := range total {
-		require.Equal(t, action != "loseVote" && action != "reportLost", n > 0, action)
+		needsDamage := action == "loseVote" || action == "reportLost" || action == "recognize"
+		require.True(t, n > 0 || needsDamage, action)
 	}
 }
 

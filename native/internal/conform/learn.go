@@ -25,7 +25,7 @@ func (m *Monitor) follow(d *disk, sender node, cause *paxos.Message) {
 }
 
 // learn takes the action by which d has learned v, which it holds at ballot a in slot d.known. Each
-// kind of message allows only one action, so a value that is right by luck is still rejected.
+// kind of message allows only one action, so it is not enough that the value is the chosen one.
 func (m *Monitor) learn(d *disk, a ballot, v value, sender node, cause *paxos.Message) error {
 	s, b := d.known, m.leading.get(d.node)
 	switch {
@@ -37,17 +37,20 @@ func (m *Monitor) learn(d *disk, a ballot, v value, sender node, cause *paxos.Me
 		return m.count(b, s, v, m.configAt(s), voters)
 	case cause.Kind == paxos.Promise:
 		testimony, _ := reportIn(cause, s)
-		// The replica has overwritten its own vote, so look for the best ballot with this value.
+		// The replica has overwritten its own vote, so try the best one that it can have had.
 		var best ballot
 		for _, other := range m.everyBallot {
-			if m.proposal.get(other, s) == v {
+			possible := other == testimony || other <= d.replica.Promised()
+			if possible && m.proposal.get(other, s) == v {
 				best = max(best, other)
 			}
 		}
 		return m.derive(d.node, sender, s, testimony, best, v, m.configAt(s),
 			d.node.set()|sender.set())
+	case cause.Kind == paxos.Fetch:
+		return m.recognize(cause.VBallot, s, a, v)
 	case cause.Ballot != 0:
-		return m.certify(cause.Ballot, s, a, v)
+		return m.certify(cause.Ballot, cause.Chosen, s, a, v)
 	}
 	return m.fetch(s, v)
 }

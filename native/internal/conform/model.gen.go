@@ -18,6 +18,7 @@ var actionNames = [...]string{
 	"announce",
 	"certify",
 	"fetch",
+	"recognize",
 	"testify",
 	"derive",
 	"bootstrap",
@@ -370,22 +371,23 @@ func (m *model) announce(b ballot, s slot) error {
 	return nil
 }
 
-func (m *model) certify(b ballot, s slot, a ballot, v value) error {
-	if !(s <= m.announced.get(b)) {
-		return &rejection{"certify", "b s a v",
-			"s <= announced(b)",
-			[]any{b, s, a, v}}
+func (m *model) certify(b ballot, heard slot, s slot, a ballot, v value) error {
+	if !((heard <= m.announced.get(b)) &&
+		(s <= heard)) {
+		return &rejection{"certify", "b heard s a v",
+			"heard <= announced(b) and s <= heard",
+			[]any{b, heard, s, a, v}}
 	}
 	if !((v != 0) &&
 		(v == m.proposal.get(a, s))) {
-		return &rejection{"certify", "b s a v",
+		return &rejection{"certify", "b heard s a v",
 			"v != none and v == proposal(a, s)",
-			[]any{b, s, a, v}}
+			[]any{b, heard, s, a, v}}
 	}
 	if !(a == b) {
-		return &rejection{"certify", "b s a v",
+		return &rejection{"certify", "b heard s a v",
 			"a == b",
-			[]any{b, s, a, v}}
+			[]any{b, heard, s, a, v}}
 	}
 	m.learned.set(s, v, true)
 	m.steps[13]++
@@ -403,6 +405,27 @@ func (m *model) fetch(s slot, v value) error {
 	return nil
 }
 
+func (m *model) recognize(b ballot, s slot, a ballot, v value) error {
+	if !m.learned.get(s, m.proposal.get(b, s)) {
+		return &rejection{"recognize", "b s a v",
+			"learned(s, proposal(b, s))",
+			[]any{b, s, a, v}}
+	}
+	if !(v == m.proposal.get(a, s)) {
+		return &rejection{"recognize", "b s a v",
+			"v == proposal(a, s)",
+			[]any{b, s, a, v}}
+	}
+	if !(a == b) {
+		return &rejection{"recognize", "b s a v",
+			"a == b",
+			[]any{b, s, a, v}}
+	}
+	m.learned.set(s, v, true)
+	m.steps[15]++
+	return nil
+}
+
 func (m *model) testify(w node, s slot, a ballot, v value) error {
 	if !m.isDecided(s) {
 		return &rejection{"testify", "w s a v",
@@ -417,7 +440,7 @@ func (m *model) testify(w node, s slot, a ballot, v value) error {
 			[]any{w, s, a, v}}
 	}
 	m.testified.set(w, s, a, true)
-	m.steps[15]++
+	m.steps[16]++
 	return nil
 }
 
@@ -457,7 +480,7 @@ func (m *model) derive(n node, w node, s slot, a ballot, b ballot, v value, c co
 			[]any{n, w, s, a, b, v, c, p}}
 	}
 	m.learned.set(s, v, true)
-	m.steps[16]++
+	m.steps[17]++
 	return nil
 }
 
@@ -468,7 +491,7 @@ func (m *model) bootstrap(s slot) error {
 			[]any{s}}
 	}
 	m.governs.set(m.genesis, s, true)
-	m.steps[17]++
+	m.steps[18]++
 	return nil
 }
 
@@ -495,7 +518,7 @@ func (m *model) configure(s slot, v value, previous slot, t slot, old config, c 
 			[]any{s, v, previous, t, old, c}}
 	}
 	m.governs.set(c, t, true)
-	m.steps[18]++
+	m.steps[19]++
 	return nil
 }
 
@@ -507,7 +530,7 @@ func (m *model) discard(n node, s slot) error {
 	}
 	m.vote.set(n, s, 0)
 	m.discarded.set(n, s, true)
-	m.steps[19]++
+	m.steps[20]++
 	return nil
 }
 
@@ -518,7 +541,7 @@ func (m *model) loadConfig(c config, s slot) error {
 			[]any{c, s}}
 	}
 	m.governs.set(c, s, true)
-	m.steps[20]++
+	m.steps[21]++
 	return nil
 }
 
@@ -530,7 +553,7 @@ func (m *model) restart(n node, b ballot) error {
 	}
 	m.promised.set(n, b)
 	m.leading.set(n, 0)
-	m.steps[21]++
+	m.steps[22]++
 	return nil
 }
 
@@ -543,15 +566,17 @@ func (m *model) replay(n node, s slot, a ballot, v value) error {
 			"forall b Ballot: voted(n, b, s) implies b <= a",
 			[]any{n, s, a, v}}
 	}
-	if !(v == m.proposal.get(a, s)) {
+	if !(((a == 0) ||
+		m.voted.get(n, a, s)) &&
+		(v == m.proposal.get(a, s))) {
 		return &rejection{"replay", "n s a v",
-			"v == proposal(a, s)",
+			"(a == none or voted(n, a, s)) and v == proposal(a, s)",
 			[]any{n, s, a, v}}
 	}
 	m.vote.set(n, s, a)
 	m.lost.set(n, s, 0)
 	m.discarded.set(n, s, false)
-	m.steps[22]++
+	m.steps[23]++
 	return nil
 }
 
@@ -567,7 +592,7 @@ func (m *model) loseVote(n node, s slot, a ballot) error {
 	m.vote.set(n, s, 0)
 	m.lost.set(n, s, a)
 	m.discarded.set(n, s, false)
-	m.steps[23]++
+	m.steps[24]++
 	return nil
 }
 
@@ -586,7 +611,7 @@ func (m *model) beginRead(r read, b ballot, k round) error {
 	m.readBallot.set(r, b)
 	m.readRound.set(r, k)
 	m.readFloor.set(r, m.prefix.get(b))
-	m.steps[24]++
+	m.steps[25]++
 	return nil
 }
 
@@ -597,7 +622,7 @@ func (m *model) ask(b ballot, k round) error {
 			[]any{b, k}}
 	}
 	m.asked.set(b, k)
-	m.steps[25]++
+	m.steps[26]++
 	return nil
 }
 
@@ -615,7 +640,7 @@ func (m *model) answer(n node, b ballot, k round) error {
 	if m.answered.get(n, b) < k {
 		m.answered.set(n, b, k)
 	}
-	m.steps[26]++
+	m.steps[27]++
 	return nil
 }
 
@@ -651,7 +676,7 @@ func (m *model) confirm(r read, b ballot, index slot, s slot, c config, p nodes,
 			"forall n Node: member(n, q) implies readRound(r) <= answered(n, b) or stillLeads(n, b)",
 			[]any{r, b, index, s, c, p, q}}
 	}
-	m.steps[27]++
+	m.steps[28]++
 	return nil
 }
 
@@ -668,7 +693,7 @@ func (m *model) grantLease(n node, b ballot) error {
 	}
 	m.grant.set(n, b, true)
 	m.leased.set(n, b, true)
-	m.steps[28]++
+	m.steps[29]++
 	return nil
 }
 
@@ -680,7 +705,7 @@ func (m *model) expire(n node, b ballot, elapsed time) error {
 	}
 	m.grant.set(n, b, false)
 	m.leased.set(n, b, false)
-	m.steps[29]++
+	m.steps[30]++
 	return nil
 }
 
@@ -692,7 +717,7 @@ func (m *model) handOver(b ballot) error {
 			[]any{b}}
 	}
 	m.handedOver.set(b, true)
-	m.steps[30]++
+	m.steps[31]++
 	return nil
 }
 
@@ -709,7 +734,7 @@ func (m *model) release(n node, g ballot, b ballot) error {
 			[]any{n, g, b}}
 	}
 	m.grant.set(n, g, false)
-	m.steps[31]++
+	m.steps[32]++
 	return nil
 }
 
@@ -738,13 +763,14 @@ func (m *model) readUnderLease(r read, b ballot, index slot, s slot, c config, p
 	}
 	if !forall(m.everyNode, func(n node) bool {
 		return (!m.member(n, q) ||
-			(m.leased.get(n, b) ||
+			((m.leased.get(n, b) &&
+				m.leaseIsRunning(m.grantAge(r, n))) ||
 				m.stillLeads(n, b)))
 	}) {
 		return &rejection{"readUnderLease", "r b index s c p q",
-			"forall n Node: member(n, q) implies leased(n, b) or stillLeads(n, b)",
+			"forall n Node: member(n, q) implies leased(n, b) and leaseIsRunning(grantAge(r, n)) or stillLeads(n, b)",
 			[]any{r, b, index, s, c, p, q}}
 	}
-	m.steps[32]++
+	m.steps[33]++
 	return nil
 }

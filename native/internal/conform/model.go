@@ -57,6 +57,7 @@ type model struct {
 	genesis      config
 	window       slot
 	lease, drift time
+	grantAges    [maxNodes]time // for the read that is being served
 	configs      []membership
 	configOf     []config // by slot, as the first node to reach it has computed it
 	owners       table2[paxos.NodeID, paxos.Life, *disk]
@@ -74,10 +75,11 @@ func (m *model) owner(b ballot) node {
 	return maxNodes // no configuration lists the ballot's incarnation
 }
 
-func (m *model) member(n node, q nodes) bool { return q&n.set() != 0 }
-func (m *model) next(s, t slot) bool         { return t == s+1 }
-func (m *model) inFirstWindow(s slot) bool   { return s <= m.window }
-func (m *model) windowApart(s, t slot) bool  { return s > 0 && t == s+m.window }
+func (m *model) member(n node, q nodes) bool  { return q&n.set() != 0 }
+func (m *model) grantAge(_ read, n node) time { return m.grantAges[n] }
+func (m *model) next(s, t slot) bool          { return t == s+1 }
+func (m *model) inFirstWindow(s slot) bool    { return s <= m.window }
+func (m *model) windowApart(s, t slot) bool   { return s > 0 && t == s+m.window }
 
 func (m *model) acceptQuorum(q nodes, c config) bool {
 	return bits.OnesCount64(uint64(q&m.configs[c].voters)) >= m.configs[c].Members.Accept()

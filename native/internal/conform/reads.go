@@ -88,7 +88,8 @@ func (m *Monitor) serve(d *disk, r read, result paxos.Confirmed) error {
 			answered |= n.set()
 		}
 		// The driver may answer the read at any time before result.Until.
-		if m.leased.get(n, b) && m.leaseIsRunning(result.Until-1-in.askedAt[k]) {
+		m.grantAges[n] = result.Until - 1 - in.askedAt[k]
+		if m.leased.get(n, b) && m.leaseIsRunning(m.grantAges[n]) {
 			leased |= n.set()
 		}
 	}

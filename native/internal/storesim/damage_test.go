@@ -47,6 +47,7 @@ func TestDamageSample(t *testing.T) {
 	if *someCases == "" {
 		assert.Positive(t, steps["loseVote"])
 		assert.Positive(t, steps["reportLost"])
+		assert.Positive(t, steps["recognize"])
 	}
 }
 
