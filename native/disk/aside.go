@@ -80,6 +80,11 @@ func (d *damagedFiles) discard(dir FS, name string) error {
 	return err
 }
 
+// NoteDamage tells a log that keeps a summary about a *CorruptError that the caller has found. The
+// file is then set aside instead of being deleted, and new snapshots are verified before they
+// replace anything. NoteDamage may wait for a rename.
+func (l *Log) NoteDamage(err error) { _ = l.damaged.note(err) }
+
 // RemoveDamaged deletes the damaged files that were set aside after they had been replaced. Call it
 // when space is short.
 func (l *Log) RemoveDamaged() error {

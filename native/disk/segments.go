@@ -10,7 +10,7 @@ import (
 
 // removeReleased deletes the segments that are older than any that the manifest lists. A power
 // failure during Release can leave them behind. A segment that is newer than any listed one is
-// reported as damage.
+// reported as damage. If the log keeps a summary and is damaged, the old segments are set aside.
 func (l *Log) removeReleased(present []uint64) error {
 	for _, seq := range present {
 		if seq > l.disk.newest && !l.opt.KeepSummary {
@@ -18,6 +18,10 @@ func (l *Log) removeReleased(present []uint64) error {
 				l.disk.oldest, l.disk.newest)
 		}
 		if seq < l.disk.oldest {
+			// In a damaged directory, the file may hold the only data that is left.
+			if l.skipped != nil || l.disk.damaged {
+				l.NoteDamage(corrupt(segmentName(seq), 0, "it was released"))
+			}
 			if err := l.damaged.discard(l.fs, segmentName(seq)); err != nil {
 				return err
 			}

@@ -345,3 +345,25 @@ func FuzzSummaryAndTrailerAreExactOrRefused(f *testing.F) {
 		}
 	})
 }
+
+func TestReleasedSegmentOfADamagedLogIsSetAside(t *testing.T) {
+	for name, putBack := range map[string][]string{
+		"an earlier copy of the log beside a newer summary": {segmentName(1), manifestName},
+		"a crash while a repair releases the segment":       {segmentName(1)},
+	} {
+		fs := summarized(t, 65, 65)
+		earlier := map[string][]byte{}
+		for _, file := range putBack {
+			earlier[file] = slices.Clone(fs.names[file].view)
+		}
+		l, _, _ := survey(t, fs)
+		require.NoError(t, l.MarkDamaged(true))
+		require.NoError(t, l.Release(65))
+		require.NoError(t, l.WriteSummary(Summary{65, []byte("newer")}))
+		for file, b := range earlier {
+			require.NoError(t, replace(fs, file, b))
+		}
+		survey(t, fs)
+		require.Contains(t, fs.names, asidePrefix+segmentName(1), name)
+	}
+}
