@@ -309,8 +309,7 @@ func (j *Journal) done() error {
 		}
 	}
 	if r.rolled.first != 0 {
-		// Truncate the log again, because the segment that was just closed may be removable too.
-		j.rollDue, j.rolled, j.released = false, r.rolled, 0
+		j.rollDue, j.rolled = false, r.rolled
 	} else if j.rolling {
 		j.retryAt = now + retryEvery
 	}

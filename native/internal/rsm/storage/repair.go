@@ -101,7 +101,8 @@ func (k *Repair) noteRecord(lsn uint64, err error) {
 func (k *Repair) saved() bool {
 	s, j := k.s, k.s.Journal
 	return !k.Active.Load() || k.written && !s.Snapshots.writing && (s.Snapshots.wasFull ||
-		!j.rollDue && s.Files.Inventory().Newest >= min(j.rolled.top, s.replica.Prefix()))
+		!s.Snapshots.failed && !j.rollDue &&
+			s.Files.Inventory().Newest >= min(j.rolled.top, s.replica.Prefix()))
 }
 
 // BeginSalvage notes that the node must fetch data from its peers before the repair can begin.
@@ -162,16 +163,19 @@ func (k *Repair) work() {
 		}
 	case snapshots.writing || len(snapshots.rewrites) > 0:
 	case s.turn.Now < max(k.nextAt, snapshots.pause):
-	case !k.written || snapshots.wasFull:
+	case !k.written || snapshots.failed:
 		// Write a snapshot even if one exists for the same slot, because that file may be the
 		// damaged one.
 		snapshots.writing = s.queue.Freeze(0, snapshots.start)
-		k.written, k.nextAt = true, s.turn.Now+retryEvery/10
+		k.written = snapshots.writing || s.Files.Inventory().Newest == 0
+		k.nextAt = s.turn.Now + retryEvery/10
 	case j.rollDue:
 	case j.first >= j.rolled.first && s.Files.Inventory().Alone():
 		j.damaged = false
 	case s.queue.Applied >= j.rolled.top: // until then the old segments hold undecided votes
-		k.nextAt = s.turn.Now + retryEvery
+		// Truncate the log again, because the segment that the repair has closed may be removable
+		// too. Until now, the only snapshot that covered it may have been the damaged one.
+		k.nextAt, j.released = s.turn.Now+retryEvery, 0
 		snapshots.Rewrite(func(err error) {
 			// Skip the pause, so that the repair finishes at the next call of work. It can finish
 			// only while there is a single snapshot, and the next regular snapshot would add a

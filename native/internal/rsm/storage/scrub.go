@@ -70,6 +70,7 @@ func (k *scrubber) step() {
 		left -= n
 	}
 	if k.damage != nil {
+		s.Log.NoteDamage(k.damage)
 		k.endPass()
 	}
 }

@@ -36,6 +36,7 @@ func (s *Storage) BeforeStop(stop func()) {
 	s.shutdown = &shutdown{stop: stop, began: s.turn.Now, check: base.Job{Kind: base.DiskJob,
 		Work: func() {
 			heads = s.Log.CheckHeads()
+			s.Log.NoteDamage(heads)
 			_, record = s.Log.NewReader().Read(last)
 		},
 		Done: func() error {

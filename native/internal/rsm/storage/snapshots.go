@@ -23,6 +23,7 @@ type Snapshots struct {
 
 	writing  bool       // a snapshot is being frozen, written or verified
 	failure  error      // the error of the snapshot that has just ended
+	failed   bool       // the last attempt to write a snapshot failed
 	wasFull  bool       // the last snapshot failed for lack of space
 	pause    paxos.Time // no snapshot is started before this time
 	needed   int64      // the expected size of the next snapshot
@@ -175,7 +176,10 @@ func (k *Snapshots) written() error {
 		k.s.cfg.Logger.Error("a snapshot could not be written", "slot", k.state.Slot(),
 			"err", k.err)
 	}
-	if full {
+	if k.state != nil {
+		k.failed = k.err != nil
+	}
+	if k.err != nil {
 		k.pause = k.s.turn.Now + retryEvery
 	}
 	k.writing, k.state, k.failure, k.wasFull = false, nil, k.err, full

@@ -156,6 +156,7 @@ func (k *Supplier) work() {
 			err = k.snapshots.Offer(w.supply.To, w.tag, w.slot, w.supply.Span.Lo)
 		}
 		if err != nil {
+			k.s.Log.NoteDamage(err)
 			k.logFailure(w.supply.To, err)
 			w.damage = errors.Join(w.damage, err)
 		}
