@@ -198,7 +198,11 @@ func (l *loop) startJobs() {
 		l.statusAt = 0
 	}
 	if r.IsOpen() {
-		l.fetcher.Work(r.Prefix())
+		// The first record identifies the node. A snapshot without it would look like damage after
+		// a power cut.
+		if r.Durable() > 0 {
+			l.fetcher.Work(r.Prefix())
+		}
 		l.noteService()
 		l.machine.Tend(base.View{Now: l.turn.Now, Leader: l.peers.Leader(), Ballot: r.Ballot(),
 			Leads: r.Role() == paxos.Leader, Idle: l.proposals.TendedIdle(), Unserved: l.unserved})
