@@ -93,6 +93,12 @@ func TestDamageThatNoSnapshotCoversStillPreventsAStart(t *testing.T) {
 	_, err := Open(c.config(1))
 	require.ErrorAs(t, err, new(*disk.CorruptError))
 	require.ErrorContains(t, err, newest)
+	require.True(t, markedAsDamaged(d))
+}
+
+// markedAsDamaged reports whether a directory has the format that earlier releases refuse.
+func markedAsDamaged(d *memfs.Disk) bool {
+	return bytes.HasPrefix(d.Stored("DISK"), []byte("synod disk 2\n"))
 }
 
 func TestASingleNodeSurvivesTheLossOfEveryLogHeader(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -159,7 +160,9 @@ func TestANodeWithoutAnyRoomWaitsWhileTheOthersGoOn(t *testing.T) {
 		s := c.nodes[other].Status()
 		return s.Leader != full && s.Leader != paxos.NoNode
 	})
-	require.Contains(t, c.nodes[full].Status().Troubles, storage.FullText)
+	c.eventually("the status to report the full disk", func() bool {
+		return slices.Contains(c.nodes[full].Status().Troubles, storage.FullText)
+	})
 	require.Equal(t, kv.OK, c.answer(other, put("k", "v")).Code)
 	_, err := c.nodes[full].Do(t.Context(), put("k", "v"))
 	require.ErrorIs(t, err, base.ErrDiskFull)

@@ -76,6 +76,7 @@ func TestRepairKeepsTheLogUntilItsSnapshotIsVerified(t *testing.T) {
 			require.Never(t, func() bool {
 				return !slices.Contains(d.Names(), "log-00000001") || !c.nodes[1].engine.Repairing()
 			}, time.Second, 20*time.Millisecond)
+			require.True(t, markedAsDamaged(d))
 
 			faulty.Store(false)
 			c.logged(1, "the damaged file has been replaced")

@@ -7,6 +7,7 @@ type directory struct {
 	name          string
 	nodes         int // the size of the cluster at its bootstrap
 	witness       bool
+	idle          bool          // the victim is defragmented after the last write
 	snapshotBytes int64         // 0 for no snapshots
 	scrubPause    time.Duration // 0 for fastScrub
 	// build runs the cluster. It may change the victim, which is node 1 at first.
@@ -27,6 +28,10 @@ var directories = []directory{
 	}},
 	{name: "single-snapshots", nodes: 1, snapshotBytes: 12 << 10, scenarios: alone,
 		build: buildSnapshots},
+	// The only snapshot covers the whole log, which a repair must nevertheless keep at first.
+	{name: "single-idle", nodes: 1, idle: true,
+		build:     func(s *script) { s.write(1, 2, largeValue) },
+		scenarios: combine([]string{stopKilled, stopUncached}, othersUp)},
 	{name: "leaders", nodes: 3, scenarios: withPeers, build: func(s *script) {
 		s.write(1, 2, smallValue)
 		s.victim.keepCopy()

@@ -100,6 +100,9 @@ func (c Case) stop(s *script) {
 	s.write(victim.ID, 2, smallValue)
 	victim.keepCopy()
 	s.write(victim.ID, 2, smallValue)
+	if c.directory().idle {
+		s.defragment(victim.ID)
+	}
 
 	if c.Circumstance == restored {
 		s.sleep(detectionDelay) // lets the peers learn where the log ends
