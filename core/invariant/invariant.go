@@ -126,7 +126,9 @@ func (c *Checker) Persisted(id paxos.DiskID, lsn paxos.LSN) {
 // senders whose disks the Checker does not watch, such as witnesses. Call it before the recipient's
 // next Drain.
 func (c *Checker) Believe(id paxos.DiskID, m *paxos.Message) {
-	if d := c.disk(id); d != nil && (m.Kind == paxos.Promise || m.Kind == paxos.Accepted) {
+	// An Accepted reply without slots stands for no vote, and so for no promise either.
+	binds := m.Kind == paxos.Promise || m.Kind == paxos.Accepted && m.Span.Len() > 0
+	if d := c.disk(id); d != nil && binds {
 		c.makeDurable(d, &write{kind: m.Kind, ballot: m.Ballot, span: m.Span})
 	}
 }

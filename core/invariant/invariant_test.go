@@ -79,6 +79,13 @@ func TestACorrectChangeOfLeaderBreaksNoInvariant(t *testing.T) {
 	require.Empty(t, c.Violation())
 }
 
+func TestEmptyAcceptedIsNoPromise(t *testing.T) {
+	c := newCluster(t)
+	c.Believe(disk(2), &paxos.Message{Kind: paxos.Accepted, Ballot: second})
+	c.SentByWitness(disk(2), &paxos.Message{Kind: paxos.Accepted, Ballot: first, Span: slotOne})
+	require.Empty(t, c.Violation())
+}
+
 func TestEachFaultyStepIsReportedUnderItsInvariant(t *testing.T) {
 	send := func(c *cluster, n paxos.NodeID, m paxos.Message) { c.Sent(disk(n), &m) }
 	for name, test := range map[string]struct {

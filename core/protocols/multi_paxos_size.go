@@ -17,7 +17,13 @@ func (m *replicaServer) data(v sim.Value) []byte {
 		return text
 	}
 	if m.largeData[v] == nil {
-		m.largeData[v] = append(make([]byte, 0, size), text...)[:size]
+		data := append(make([]byte, 0, size), text...)[:size]
+		// Repeat the text after the zero that ends it, so that a mix-up of two payloads shows. With
+		// rules=0, the padding is all zeros, on which the hashes of existing runs depend.
+		for n := len(text) + 1; m.rules > 0 && n < size; n *= 2 {
+			copy(data[n:], data[:n])
+		}
+		m.largeData[v] = data
 	}
 	return m.largeData[v]
 }
