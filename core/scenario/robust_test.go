@@ -123,22 +123,52 @@ func TestTheSameRunInAnyStepsIsTheSame(t *testing.T) {
 }
 
 func TestForgedMessagesAreJudgedAndNeverPanic(t *testing.T) {
-	for _, kind := range []string{"prepare", "promise", "accept", "accepted", "chosen", "nack",
-		"forward", "request", "reply"} {
-		for _, args := range []string{"", "(9)", "(0)", "(-1,nil)", "(4294967296,v)",
-			"(99999999999999999,3,v)", "(v,7)", "(n=3,v=x)"} {
-			for _, options := range []string{"numbers=plain", "numbers=modular leader=elected",
-				"numbers=karp learn=all refuse=nack"} {
-				dare("protocol paxos " + options + "\nproposers P1 P2\nacceptors A1 A2 A3\n" +
-					"learners L1\nclients C1\n" +
-					"P1 proposes red\nafter 15ms forge " + kind + args + " A1 -> P1\n" +
-					"forge " + kind + args + " P1 -> A1\n" +
-					"forge " + kind + args + " L1 -> L1\nforge " + kind + args + " C1 -> A2\n" +
-					"forge " + kind + args +
-					" A1 -> C1\nP2 suspects P1 P2\nA1 suspects P1 P2\nC1 sends m1 to A1\nuntil 5s")
+	for _, options := range []string{"numbers=plain", "numbers=modular leader=elected",
+		"numbers=karp learn=all refuse=nack"} {
+		violations := 0
+		for _, kind := range []string{"prepare", "promise", "accept", "accepted", "chosen", "nack",
+			"forward", "request", "reply"} {
+			judged := 0
+			for _, args := range []string{"", "(9)", "(0)", "(-1,nil)", "(4294967296,v)",
+				"(99999999999999999,3,v)", "(v,7)", "(n=3,v=x)"} {
+				v, err := runForged(t, options, kind+args)
+				if err != nil {
+					require.ErrorContains(t, err, "field", "%s: %s%s", options, kind, args)
+					continue
+				}
+				judged++
+				if v.Unclaimed {
+					violations++
+					require.False(t, v.Passed, "%s: %s%s", options, kind, args)
+				}
 			}
+			require.GreaterOrEqual(t, judged, 3, "%s: %s", options, kind)
 		}
+		require.Positive(t, violations, "%s: no check noticed a forged value", options)
 	}
+}
+
+// runForged runs single-decree Paxos, and forges the message between nodes of every role.
+func runForged(t *testing.T, options, message string) (RunVerdict, error) {
+	text := "protocol paxos " + options + "\nproposers P1 P2\nacceptors A1 A2 A3\n" +
+		"learners L1\nclients C1\nP1 proposes red\nafter 15ms "
+	for _, link := range []string{"A1 -> P1", "P1 -> A1", "L1 -> L1", "C1 -> A2", "A1 -> C1"} {
+		text += "forge " + message + " " + link + "\n"
+	}
+	text += "try P2 suspects P1 P2\ntry A1 suspects P1 P2\nC1 sends m1 to A1\nuntil 1s"
+	f, err := Parse("", text, Known())
+	if err != nil {
+		return RunVerdict{}, err
+	}
+	s, err := f.Expand(0, 0)
+	require.NoError(t, err)
+	r, err := Begin(s, Setup{Rows: true})
+	require.NoError(t, err)
+	if err := r.Finish(); err != nil {
+		return RunVerdict{}, err
+	}
+	require.NotEmpty(t, r.AppendDescription(nil))
+	return r.Verdict(), nil
 }
 
 func TestAForgedCommandThatTheMachineDoesNotKnowChangesNothing(t *testing.T) {
