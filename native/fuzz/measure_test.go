@@ -30,6 +30,25 @@ func TestWhatIsDecidedTooLateIsAFailure(t *testing.T) {
 	require.True(t, o.Measured && o.Soon)
 }
 
+func TestRecoveryDeadlineStartsOnlyWithARequestThatNeedsADecision(t *testing.T) {
+	for request, starts := range map[string]bool{
+		"C1 sends put(a,2) to S1":   true,
+		"C1 resends put(a,1) to S1": false,
+		"C1 sends get(a) to S1":     false,
+		"C1 sends put(a,2) to S3":   false,
+	} {
+		t.Run(request, func(t *testing.T) {
+			p := byHand(Step{At: 0, Text: "S1 leads"}, Step{At: 100, Text: "C1 sends put(a,1)"},
+				Step{At: 500, Text: request})
+			p.Protocol += " reads=index witness=S3"
+			p.Recovers, p.Measured, p.Until = true, true, 700 // before the client retries
+			r := NewRunner()
+			require.Nil(t, r.Run(p, false).Failure)
+			require.Equal(t, starts, r.judge.recovery.state != faulty)
+		})
+	}
+}
+
 // The recovery deadline must allow for sending the undecided commands, and for the data that is
 // queued on the slowest link when the last fault ends.
 func TestTheMeasureKnowsWhatLinksMustCarry(t *testing.T) {

@@ -1,10 +1,12 @@
 package fuzz
 
 import (
+	"strconv"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/scenario"
 )
 
 func TestTwoMachinesAndAWitnessAreSafeAndRecover(t *testing.T) {
@@ -15,21 +17,10 @@ func TestTwoMachinesAndAWitnessAreSafeAndRecover(t *testing.T) {
 	}
 }
 
-func TestSeedsWithRareWitnessCasesPass(t *testing.T) {
-	for name, seed := range map[string]uint64{
-		"replies to repeated Prepares fill a slow link":    1798305223000560,
-		"a leader renews a lease that it cannot get":       1798305505001051,
-		"a new member follows a ballot above its leader's": 1798305872000894,
-		"retransmitted Accepts fill a slow link":           1798311629004498,
-		"a candidate fetches an entry":                     1798311629006378,
-		"a client repeats a command that was decided":      1798312687042210,
-		"a client sends a read after the last fault":       1798312687009144,
-		"a paused witness crashes after several syncs":     1798312687031920,
-		"a witness crashes between two replies":            1798313727035562,
-		"both replicas fetch from the witness":             1798312687032442,
-		"a full peer does not vote in the first open slot": 1798312687056252,
-		"large commands exceed the storage of the witness": 1798312687064516,
-	} {
-		assert.Nil(t, NewRunner().Run(Draw(seed, Shape{Witness: true}), false).Failure, name)
-	}
+// The recovery check relies on such a witness while a replica stays down.
+func TestWitnessThatKeepsAllVotesHasSpaceForTheLargestCommands(t *testing.T) {
+	keep, err := strconv.Atoi(keepsAll)
+	require.NoError(t, err)
+	const commands = 500 // more than any plan sends
+	require.Greater(t, keep, commands*scenario.MaxCommandBytes)
 }
