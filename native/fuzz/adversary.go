@@ -44,6 +44,7 @@ func (r *Runner) play(seed uint64, shape Shape, whole bool) (*Plan, *Outcome) {
 	p, s := drawCluster(seed, shape)
 	return p, r.runByHand(p, whole, func(a *adversary) {
 		a.style = s
+		a.replay()
 		a.attack()
 	})
 }
@@ -56,7 +57,7 @@ func (r *Runner) runByHand(p *Plan, whole bool, moves func(*adversary)) (o *Outc
 	header.header(p)
 	// These lines are never executed. They are added to the header so that the simulator is set up
 	// for large commands, wiped disks and joins, which later steps may use.
-	header.line("C1 sends get(k) of 1KiB\nwipe S1\njoin S1")
+	header.line("C1 sends get(k)", ofSize(p.largestCommand()), "\nwipe S1\njoin S1")
 	run, err := r.begin(header.b.String())
 	if err != nil {
 		o.Failure = &Failure{Name: Script, Detail: err.Error(), Event: -1}
@@ -96,9 +97,9 @@ func (a *adversary) replay() {
 	}
 }
 
-// move executes a scenario line and adds it to the plan.
+// move executes a scenario line and adds it to the plan. It does nothing once the plan is full.
 func (a *adversary) move(words ...string) {
-	if a.failure == nil {
+	if a.failure == nil && a.bytes < maxMoveBytes {
 		line := strings.Join(words, " ")
 		a.plan.Steps = append(a.plan.Steps, Step{Text: line, Try: true})
 		a.bytes += len("try \n") + len(line)

@@ -13,7 +13,7 @@ type flow struct {
 	kind   string
 	from   int
 	to     nodeSet
-	hidden nodeSet // receivers that would be deposed by one of the messages
+	hidden nodeSet // receivers from which one of the messages is withheld
 	count  int
 }
 
@@ -34,7 +34,8 @@ func (a *adversary) flows() []flow {
 		}
 		x := &all[*at-1]
 		x.to, x.count = x.to.with(int(m.To)), x.count+1
-		if a.hides && a.deposes(x.kind, m) {
+		if a.hides && a.deposes(x.kind, m) || a.unaware.has(int(m.To)) && m.N >= a.secret ||
+			slices.Contains(a.muted, x.kind) {
 			x.hidden = x.hidden.with(int(m.To))
 		}
 		return true
@@ -119,7 +120,11 @@ func (a *adversary) settle(set nodeSet, hops int) {
 			}
 		}
 		moved = false
-		for _, f := range a.flows() {
+		flows := a.flows()
+		if a.shuffles {
+			shuffle(&a.random, flows)
+		}
+		for _, f := range flows {
 			if to := a.open(&f) & set; to != 0 && set.has(f.from) && hops > 0 {
 				a.move("deliver all", f.kind, name(f.from), "->", to.String())
 				moved = true

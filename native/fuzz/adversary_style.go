@@ -8,15 +8,22 @@ import (
 // A style holds the adversary's parameters for one seed, and the faults that it currently applies.
 type style struct {
 	random
-	weights   []int // the weight of each entry in tactics
-	patience  int   // chance, in percent, that a server delays an input to batch it
-	turns     int   // how many tactics to apply
+	tactics   repertoire
+	moves     repertoire // drawn from rivalMoves; nil if the seed uses networkTactics
+	traits    trait
+	largest   int  // size of the largest command, in bytes
+	shuffles  bool // messages of different kinds overtake each other
+	patience  int  // chance, in percent, that a server delays an input to batch it
+	turns     int  // how many tactics to apply
 	lease     bool
 	commands  int                        // number of commands sent so far
 	held      [MaxAdversaryNodes]nodeSet // by sender: the receivers whose messages are held
 	hides     bool                       // withhold messages that would depose a leader
-	drifted   nodeSet                    // servers whose clock may drift no further
-	stalled   nodeSet                    // disks that currently complete no writes
+	muted     []string                   // kinds of messages that are held on all links
+	unaware   nodeSet                    // servers that see no ballot from secret on
+	secret    int64
+	drifted   nodeSet // servers whose clock may drift no further
+	stalled   nodeSet // disks that currently complete no writes
 	wiped     bool
 	inFlight  []flow // reusable buffer for the result of the flows method
 	oneDecree bool   // the nodes run single-decree Paxos instead of the replica
@@ -39,14 +46,12 @@ func drawCluster(seed uint64, shape Shape) (*Plan, style) {
 		p.Servers = shape.Servers
 	}
 	s.oneDecree = !witness && r.oneIn(24)
-	for _, t := range tactics {
-		weight := pick(r, t.weights...)
-		if s.oneDecree && !t.anyProtocol {
-			weight = 0
-		}
-		s.weights = append(s.weights, weight)
+	if s.largest = defaultLargest; s.oneDecree || r.oneIn(2) {
+		s.tactics = s.drawRepertoire(networkTactics)
+	} else {
+		s.drawRivalry(p)
 	}
-	if r.oneIn(2) || s.weights[raceSnapshots] > 0 {
+	if r.oneIn(2) || s.uses(raceSnapshots) {
 		p.World = append(p.World, Option{Line: "disk sync 1ms", Simpler: []string{""}})
 	}
 	if s.oneDecree {
@@ -55,10 +60,29 @@ func drawCluster(seed uint64, shape Shape) (*Plan, style) {
 	} else {
 		s.drawOptions(p, witness)
 	}
-	if s.weights[changeMembers] > 0 {
+	if s.uses(changeMembers) {
 		p.Spares = min(MaxAdversaryNodes-p.Servers, r.within(1, 3))
 	}
 	return p, s
+}
+
+// drawRivalry draws the parameters of a seed that uses quorumTactics.
+func (s *style) drawRivalry(p *Plan) {
+	r := &s.random
+	s.tactics, s.moves = s.drawRepertoire(quorumTactics), s.drawRepertoire(rivalMoves)
+	s.turns, s.shuffles = pick(r, 1, 2, 3, 6), r.oneIn(2)
+	if r.oneIn(4) {
+		s.traits |= leases
+	}
+	if s.uses(slowLinks) {
+		p.World = append(p.World, Option{Simpler: []string{""},
+			Line: "network bandwidth " + pick(r, "200kbit", "800kbit")})
+	}
+	if s.uses(slowLinks) || r.oneIn(3) {
+		// With commands of this size, a window no longer fits in one message.
+		s.largest *= 4
+		p.Steps = []Step{{Text: "C1 sends get(k)" + ofSize(s.largest), Try: true}}
+	}
 }
 
 // keepsAll is a value of the keep option, in bytes, at which a witness never forgets a vote.
@@ -67,24 +91,33 @@ const keepsAll = "1000000000"
 func (s *style) drawOptions(p *Plan, witness bool) {
 	r := &s.random
 	option := func(name string, value int) { p.Protocol += " " + name + "=" + strconv.Itoa(value) }
-	if s.weights[fillWindows] > 0 {
+	switch {
+	case s.uses(fillWindows):
 		option("window", 16) // so that the byte limit is reached before the slot limit
 		option("capacity", pick(r, 2, 4, 5, 6))
-	} else {
+	case s.uses(wideWindow):
+		option("window", pick(r, 8, 16))
+	case s.moves != nil:
+		option("window", pick(r, 1, 2, 2, 4, 4, 8))
+		option("capacity", pick(r, 2, 3, 4, 6, 16))
+	default:
 		option("window", pick(r, 1, 1, 1, 2, 2, 4, 8))
 		option("capacity", pick(r, 2, 4, 16))
 	}
 	if r.oneIn(2) {
 		option("entries", r.within(1, 4))
 	}
-	if r.oneIn(2) || s.weights[raceSnapshots] > 0 {
+	if r.oneIn(2) || s.uses(raceSnapshots) {
 		option("snapshot", pick(r, 1, 1, 2, 5))
 	}
 	p.Protocol += " reads=index"
-	if s.lease = r.oneIn(10) || s.weights[outlastLease] > 0; s.lease {
+	if s.lease = r.oneIn(10) || s.uses(leases); s.lease {
 		p.Protocol += " lease=" + adversaryLease.String()
 	}
-	if s.patience = pick(r, 0, 30, 80); s.patience > 0 {
+	if s.patience = pick(r, 0, 30, 80); s.uses(batches) {
+		s.patience = max(s.patience, 30)
+	}
+	if s.patience > 0 {
 		p.Protocol += " batch=1ms"
 	}
 	if r.oneIn(8) {
@@ -104,6 +137,12 @@ type nodeSet uint8
 func (s nodeSet) has(n int) bool     { return s>>n&1 == 1 }
 func (s nodeSet) with(n int) nodeSet { return s | 1<<n }
 func (s nodeSet) len() int           { return bits.OnesCount8(uint8(s)) }
+
+// all iterates over the servers in the set.
+func (s nodeSet) all(yield func(int) bool) {
+	for ; s != 0 && yield(bits.TrailingZeros8(uint8(s))); s &= s - 1 {
+	}
+}
 
 // String returns the names of the servers, as a scenario lists them.
 func (s nodeSet) String() string { return setNames[s] }

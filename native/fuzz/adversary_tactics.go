@@ -6,53 +6,9 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// A tactic is a short sequence of related scenario steps. For each seed, one element of weights is
-// picked at random as the tactic's relative frequency. Most seeds thus disable some tactics and use
-// others heavily.
-type tactic struct {
-	use         func(*adversary)
-	weights     []int
-	anyProtocol bool // it also works for single-decree Paxos
-}
-
-// These are the indexes in tactics of the tactics that need a particular cluster configuration.
-const (
-	changeMembers = iota
-	fillWindows
-	outlastLease
-	raceSnapshots
-)
-
-var tactics = []tactic{
-	{(*adversary).reconfigure, []int{0, 0, 3, 8}, false},
-	{(*adversary).scatter, []int{0, 0, 0, 0, 6}, false},
-	{(*adversary).outlast, []int{0, 0, 0, 0, 0, 0, 30}, false},
-	{(*adversary).raceSnapshot, []int{0, 0, 0, 0, 0, 0, 0, 20}, false},
-	{(*adversary).wipeAny, []int{0, 0, 0, 1}, false},
-	{(*adversary).replaceDisk, []int{0, 0, 0, 0, 0, 0, 0, 20}, false},
-	{(*adversary).hurry, []int{0, 0, 0, 2, 20}, false},
-	{(*adversary).echo, []int{0, 0, 0, 6}, true},
-	{(*adversary).strand, []int{0, 0, 0, 0, 0, 20}, false},
-	{(*adversary).deliverOne, []int{5, 10, 40}, true},
-	{(*adversary).loseOne, []int{0, 2, 5}, true},
-	{(*adversary).exchange, []int{5, 15}, true},
-	{(*adversary).reshape, []int{2, 5}, true},
-	{(*adversary).syncOne, []int{2, 8}, true},
-	{(*adversary).campaign, []int{1, 4}, true},
-	{(*adversary).crash, []int{0, 0, 1, 4}, true},
-	{(*adversary).tickOne, []int{2, 10}, false},
-	{(*adversary).gossip, []int{3, 10}, false},
-	{(*adversary).overthrow, []int{1, 4}, false},
-	{(*adversary).bypass, []int{0, 2, 8, 100}, false},
-	{(*adversary).write, []int{5, 15}, false},
-	{(*adversary).read, []int{0, 4, 10}, false},
-	{(*adversary).handOver, []int{0, 1, 3}, false},
-	{(*adversary).flood, []int{0, 0, 0, 0, 1}, false},
-}
-
 // maxMoveBytes keeps a plan, including its header and recovery, within the size limit of a
 // scenario.
-const maxMoveBytes = 48 << 10
+const maxMoveBytes = 56 << 10
 
 // attack repeatedly picks a random tactic and executes its steps, until the run fails or is long
 // enough.
@@ -65,16 +21,8 @@ func (a *adversary) attack() {
 		a.chat(a.everyone(), 1)
 		a.overthrow()
 	}
-	sum := 0
-	for _, w := range a.weights {
-		sum += w
-	}
 	for turn := 0; turn < a.turns && a.bytes < maxMoveBytes && a.failure == nil; turn++ {
-		t := 0
-		for x := a.below(sum); x >= a.weights[t]; t++ {
-			x -= a.weights[t]
-		}
-		tactics[t].use(a)
+		a.tactics.pick(&a.random)(a)
 		if turn%8 == 0 {
 			a.loseBacklog()
 		}
@@ -179,7 +127,7 @@ func (a *adversary) awaitLease(n int) {
 // its peers and receives client requests, still unaware that it was deposed.
 func (a *adversary) bypass() {
 	_, old := a.leaders()
-	changes := a.weights[changeMembers] > 0
+	changes := a.uses(changeMembers)
 	if a.oneIn(2) { // make the old leader propose commands that are not chosen yet
 		if changes && !a.oneIn(4) {
 			a.move("members", a.someMembers(1<<old).String())
@@ -293,7 +241,7 @@ func (a *adversary) write() {
 		a.touch(n)
 		return
 	}
-	a.send(n, pick(&a.random, 1, 1, 1, 2, 3, 6), pick(&a.random, "", "", " of 400B", " of 1KiB"))
+	a.send(n, pick(&a.random, 1, 1, 1, 2, 3, 6), a.someSize())
 	if a.oneIn(2) {
 		a.exchange()
 	}
@@ -304,7 +252,7 @@ func (a *adversary) write() {
 // reaches the same limit with its own votes, but in different slots.
 func (a *adversary) scatter() {
 	_, n := a.leaders()
-	capacity, _ := strconv.Atoi(a.plan.option("capacity"))
+	capacity := a.plan.number("capacity")
 	clear(a.held[:])
 	a.chat(a.everyone(), 4)
 	first := nodeSet(a.next()) & a.everyone()
@@ -312,7 +260,7 @@ func (a *adversary) scatter() {
 		if some &^= 1 << n; some == 0 {
 			continue
 		}
-		a.send(n, min(capacity, 6), " of 1KiB")
+		a.send(n, min(capacity, 6), ofSize(a.largest))
 		a.finish(n)
 		a.move("deliver all accept", name(n), "->", some.String())
 		a.move("lose all accept", name(n), "->", "*")

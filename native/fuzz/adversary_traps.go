@@ -31,7 +31,7 @@ func (a *adversary) calm() int {
 // executed.
 func (a *adversary) hurry() {
 	old := a.calm()
-	if a.weights[changeMembers] > 0 && a.oneIn(2) {
+	if a.uses(changeMembers) && a.oneIn(2) {
 		a.move("members", a.someMembers(1<<old).String())
 	}
 	a.send(old, a.within(1, 4), "")
@@ -102,7 +102,7 @@ func (a *adversary) outlast() {
 	a.ask(old, granters, "read")
 	a.pass(granters, pick[Millis](&a.random, 1, 1, 1, adversaryLease/2))
 	a.settle(granters, 2)
-	if a.weights[changeMembers] > 0 && a.oneIn(2) {
+	if a.uses(changeMembers) && a.oneIn(2) {
 		a.move("members", a.someMembers(1<<old).String())
 		a.send(old, 3, "")
 		a.settle(a.everyone(), 10)

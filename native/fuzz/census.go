@@ -22,6 +22,7 @@ type observations struct {
 	lastReply [trace.MaxNodes]int64
 	sent      trace.Record // the most recent Send record
 	byChance  []chanceEvent
+	changes   []configuration // the membership changes that were chosen, oldest first
 }
 
 // nodeState is the state of a node, as observed in the trace.
@@ -29,6 +30,7 @@ type nodeState struct {
 	crashes uint8 // crashes so far
 	role    Role
 	ballot  int64 // ballot of the last round that the node started
+	prefix  int64 // highest slot that the node knows to be chosen
 	down    bool  // if set, role holds the role before the crash
 	resumed int64 // time at which it resumed after a pause, plus 1
 	unsaved int   // writes that are not durable
@@ -144,6 +146,10 @@ func (c *observations) observe(r *trace.Record) {
 	case trace.Reply:
 		c.command(r.Value).answered = true
 		c.lastReply[r.Node] = r.At
+	case trace.Chosen:
+		c.nodes[r.Node].prefix = max(c.nodes[r.Node].prefix, r.Slot)
+	case trace.Configure:
+		c.onConfigure(r)
 	case trace.Lead:
 		c.nodes[r.Node].role = Leader
 	case trace.StepDown:

@@ -174,6 +174,12 @@ func (p *Plan) option(name string) string {
 	return value
 }
 
+// number returns the value of a numeric option of the protocol, or 0 if the plan does not set it.
+func (p *Plan) number(name string) int {
+	n, _ := strconv.Atoi(p.option(name))
+	return n
+}
+
 // mayLose returns how many initial members can be down while the rest still form both a prepare and
 // an accept quorum.
 func (p *Plan) mayLose() int {

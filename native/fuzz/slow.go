@@ -47,11 +47,7 @@ func (w *generator) slowNetwork(own *random) {
 			continue
 		}
 		left -= commands
-		if at := strings.Index(x.Text, " to "); at >= 0 {
-			x.Text = x.Text[:at] + size + x.Text[at:]
-		} else {
-			x.Text += size
-		}
+		x.setSize(size)
 	}
 }
 

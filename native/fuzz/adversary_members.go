@@ -1,0 +1,159 @@
+package fuzz
+
+// This file contains the tactics that keep work in flight across a membership change.
+
+// requestChange asks leader n for a membership change. The scenario language offers a change to
+// each server in turn, so the leaders that come before n are paused meanwhile.
+func (a *adversary) requestChange(n int, members nodeSet) {
+	leaders, _ := a.leaders()
+	if earlier := leaders & (1<<n - 1); earlier != 0 {
+		a.move("pause", earlier.String())
+		defer a.move("resume", earlier.String())
+	}
+	a.move("members", members.String())
+}
+
+// change lets leader n get a membership change chosen by the servers in set. The leader's requests
+// for the promises of the new members stay in flight.
+func (a *adversary) change(n int, set, members nodeSet) {
+	if added := members &^ a.voters(n); added != 0 {
+		a.teach(n, added, 2) // a leader adds only servers that have caught up
+		a.pass(added, adversaryTimeout/4)
+		a.greet(n, added)
+	}
+	a.requestChange(n, members)
+	a.talk(n, set, 2, "prepare", "read")
+}
+
+// completeChange fills the slots that remain before the newest configuration takes effect.
+func (a *adversary) completeChange(n int, set nodeSet) {
+	a.talk(n, set, 4, "prepare", "read")
+	if all := a.governing(n); len(all) > 1 {
+		a.send(n, int(all[len(all)-1].from-a.node(n).prefix-1), "")
+		a.talk(n, set, 6, "prepare", "read")
+	}
+}
+
+func (a *adversary) changeAny() {
+	if a.uses(changeMembers) {
+		n := a.rival()
+		a.change(n, a.audience(n), a.someMembers(1<<n))
+	}
+}
+
+// rejoin replaces the disk of a follower, and proposes it as a voter again.
+func (a *adversary) rejoin() {
+	if a.wiped {
+		return
+	}
+	n := a.rival()
+	x := a.prefer(a.voters(n) &^ (1 << n))
+	a.wipe(x)
+	a.teach(n, 1<<x, 2)
+	a.teach(n, 1<<x, 1)
+	a.change(n, a.everyone(), a.voters(n))
+}
+
+// straddle gives a leader proposals and reads on both sides of the first slot of a configuration.
+func (a *adversary) straddle() {
+	n := a.rival()
+	a.commit(n, a.everyone())
+	if a.oneIn(2) {
+		a.confirmAny()
+	}
+	a.change(n, a.quorum(n, accepting, 0), a.someMembers(1<<n))
+	if !a.oneIn(4) {
+		a.teach(n, a.voters(n), 2)
+		a.tick(n)
+		a.relay(n, a.audience(n), "prepare", "promise")
+	}
+	a.send(n, min(a.window(), 8), "")
+	a.compete()
+}
+
+// fork creates two leaders that were elected by different configurations, with the lower ballot in
+// the newer one. The first leader is elected by a bare quorum, and makes other servers the voters.
+// They learn of that change without ever seeing its ballot, and elect the second leader.
+func (a *adversary) fork() {
+	a.reunite()
+	old := a.challenger()
+	insiders := a.quorum(old, preparing, 0)
+	insiders |= a.quorum(old, accepting, ^insiders)
+	outsiders := a.everyone() &^ insiders
+	if outsiders == 0 {
+		return
+	}
+	a.hides = false
+	a.win(old, insiders, a.within(3, 6))
+	a.unaware, a.secret = outsiders, a.node(old).ballot
+	a.talk(old, insiders, 4)
+	if !a.oneIn(4) {
+		a.get(old)
+		a.talk(old, insiders, a.below(3))
+	}
+	members := a.membersLedBy(outsiders, old)
+	a.change(old, insiders, members)
+	a.completeChange(old, insiders)
+	a.leakLog(old, insiders)
+
+	n := a.prefer(members&outsiders&a.candidates(), outsiders)
+	a.win(n, a.quorum(n, preparing, insiders), 1)
+	if a.lease || a.oneIn(2) {
+		a.get(n)
+		a.talk(n, a.quorum(n, accepting, insiders), 2)
+	}
+	if a.oneIn(2) {
+		a.send(n, a.within(1, 3), a.someSize())
+		a.talk(n, a.quorum(n, accepting, insiders), a.within(1, 2))
+	}
+	a.unaware = 0
+	a.compete()
+}
+
+// membersLedBy returns a membership in which servers from set have a majority. It usually includes
+// server n.
+func (a *adversary) membersLedBy(set nodeSet, n int) nodeSet {
+	members := a.subset(set)
+	for members.len() < min(2, set.len()) {
+		members = members.with(a.member(set))
+	}
+	for range members.len() - 1 {
+		members = members.with(pick(&a.random, n, n, n, a.anyone()))
+	}
+	return members
+}
+
+// leakLog lets the servers that must not see the ballot of leader n learn its chosen entries.
+func (a *adversary) leakLog(n int, insiders nodeSet) {
+	set := a.unaware
+	if followers := insiders &^ (1 << n); followers != 0 && a.oneIn(2) {
+		// The heartbeats of a follower that has just restarted name no leader.
+		x := a.member(followers)
+		a.move("restart", name(x))
+		a.move("lose all beat", name(x), "->", "*")
+		set = set.with(x)
+	}
+	a.move("lose all chosen", name(n), "->", "*")
+	if leaders, _ := a.leaders(); leaders&a.unaware != 0 {
+		a.move("restart", (leaders & a.unaware).String())
+	}
+	a.teach(n, set, 5)
+}
+
+// pileChanges gets membership changes chosen in consecutive slots, up to and beyond the limit on
+// changes that wait to take effect.
+func (a *adversary) pileChanges() {
+	a.reunite()
+	n := a.rival()
+	for range a.within(5, 10) {
+		// A server repeats a pending change whenever it acts, so the leader acts only once.
+		a.requestChange(n, a.subset(a.everyone()).with(n))
+		a.fire(n, "batch")
+		a.move("deliver all accept", name(n), "->", "*")
+		a.settle(a.everyone()&^(1<<n), 0)
+		a.move("sync", name(n))
+		a.move("deliver all accepted", "*", "->", name(n))
+		a.finish(n)
+	}
+	a.compete()
+}

@@ -1,0 +1,120 @@
+package fuzz
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/synodlab/synod/core/trace"
+)
+
+// This file works out from the trace which servers a leader needs. The adversary can then involve
+// exactly those, and keep all others ignorant.
+
+// A configuration is a set of voters, and the first slot that they govern.
+type configuration struct {
+	from   int64
+	voters nodeSet
+}
+
+// onConfigure records a configuration when the first server learns of it.
+func (c *observations) onConfigure(r *trace.Record) {
+	if n := len(c.changes); n > 0 && c.changes[n-1].from >= r.Slot {
+		return
+	}
+	next := configuration{from: r.Slot}
+	for name := range strings.FieldsSeq(c.log.Names.Text(r.Value)) {
+		if n := slices.Index(c.log.Nodes, name); n >= 0 {
+			next.voters = next.voters.with(n)
+		}
+	}
+	c.changes = append(c.changes, next)
+}
+
+func (a *adversary) window() int { return a.plan.number("window") }
+
+// governing returns the configurations of the slots that server n considers undecided.
+func (a *adversary) governing(n int) []configuration {
+	all, prefix := []configuration{{1, a.founders()}}, a.node(n).prefix
+	for _, c := range a.runner.judge.changes {
+		if c.from <= prefix+1 {
+			all[0] = c
+		} else if c.from <= prefix+int64(a.window()) {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// voters returns the servers that server n considers voters.
+func (a *adversary) voters(n int) (set nodeSet) {
+	for _, c := range a.governing(n) {
+		set |= c.voters
+	}
+	return set
+}
+
+// candidates returns the running replicas that consider themselves voters.
+func (a *adversary) candidates() (set nodeSet) {
+	for n := range (a.up() &^ a.witnesses()).all {
+		set |= a.voters(n) & (1 << n)
+	}
+	return set
+}
+
+// prefer returns a random server from the first set that is not empty, or else any server.
+func (a *adversary) prefer(sets ...nodeSet) int {
+	return a.member(cmp.Or(cmp.Or(sets...), a.everyone()))
+}
+
+// subset returns a random subset of set, which may be empty.
+func (a *adversary) subset(set nodeSet) nodeSet { return nodeSet(a.next()) & set }
+
+// A phase is one of the two phases of Paxos, whose quorums may differ in size.
+type phase uint8
+
+const (
+	preparing phase = iota
+	accepting
+)
+
+func (a *adversary) quorumSize(voters nodeSet, p phase) int {
+	switch accept := min(a.plan.number("accept-quorum"), voters.len()); {
+	case accept == 0:
+		return voters.len()/2 + 1
+	case p == preparing:
+		return voters.len() + 1 - accept
+	default:
+		return accept
+	}
+}
+
+// quorum returns server n and just enough others to form a quorum in each configuration that it
+// knows. If possible, it leaves out other leaders and the servers in avoid.
+func (a *adversary) quorum(n int, p phase, avoid nodeSet) nodeSet {
+	leaders, _ := a.leaders()
+	set := nodeSet(0).with(n)
+	for _, c := range a.governing(n) {
+		for (set & c.voters).len() < a.quorumSize(c.voters, p) {
+			rest := c.voters &^ set
+			set = set.with(a.prefer(rest&^avoid&^leaders, rest&^avoid, rest&^leaders, rest))
+		}
+	}
+	return set
+}
+
+// audience returns the servers with which server n takes its next step. They are often a bare
+// quorum. Otherwise they are a set that a faulty leader could mistake for one.
+func (a *adversary) audience(n int) nodeSet {
+	switch a.below(8) {
+	case 0:
+		return a.subset(a.everyone()).with(n)
+	case 1:
+		return pick(&a.random, a.governing(n)...).voters.with(n)
+	case 2:
+		return (a.everyone() &^ pick(&a.random, a.governing(n)...).voters).with(n)
+	case 3:
+		return a.everyone()
+	}
+	return a.quorum(n, accepting, 0)
+}

@@ -1,0 +1,35 @@
+package fuzz
+
+import (
+	"strconv"
+	"strings"
+)
+
+// defaultLargest is a simulated replica's limit on the size of a command, in bytes. A scenario
+// raises the limit by sending a larger command.
+const defaultLargest = 1024
+
+// ofSize returns the words that give the commands of a step their size.
+func ofSize(bytes int) string { return " of " + strconv.Itoa(bytes) + "B" }
+
+// someSize returns the words for a random size. The payload of a command starts with its name in
+// the trace, so payloads differ even if their sizes are equal.
+func (a *adversary) someSize() string {
+	if a.oneIn(3) {
+		return ""
+	}
+	return ofSize(a.largest / pick(&a.random, 1, 1, 1, 2, 3, 5, 11))
+}
+
+// largestCommand returns the limit on the size of a command in one of the adversary's plans.
+func (p *Plan) largestCommand() int {
+	largest := defaultLargest
+	for _, s := range p.Steps {
+		if _, size, ok := strings.Cut(s.Text, " of "); ok {
+			size, _, _ = strings.Cut(size, "B")
+			bytes, _ := strconv.Atoi(size)
+			largest = max(largest, bytes)
+		}
+	}
+	return largest
+}
