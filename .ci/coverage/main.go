@@ -1,11 +1,12 @@
 // Command coverage checks that the swarm and adversary simulators, run with fixed seeds, reach
-// nearly all statements of core/paxos. A simulation cannot find a bug in a statement that it never
-// executes.
+// nearly all statements of core/paxos, and every rare situation in situations.txt. A simulation
+// cannot find a bug in a statement that it never executes, or in a state that it never reaches.
 //
 //	go run ./.ci/coverage [-v]
 //
 // It runs .ci/simulate, so it also fails if the simulators find a bug. The file exempt.txt lists
-// the code that is not counted. The -v flag lists the statements that were not reached.
+// the code that is not counted. The -v flag lists the statements that were not reached, and how
+// often each situation occurred.
 package main
 
 import (
@@ -33,7 +34,7 @@ const measured = "core/paxos"
 var exemptions string
 
 func main() {
-	verbose := flag.Bool("v", false, "list the statements that were not reached")
+	verbose := flag.Bool("v", false, "list the missed statements, and count each situation")
 	flag.Parse()
 	if err := run(*verbose); err != nil {
 		fmt.Fprintln(os.Stderr, "coverage:", err)
@@ -42,10 +43,28 @@ func main() {
 }
 
 func run(verbose bool) error {
-	blocks, err := simulate()
+	situations, err := parseSituations(situationList)
 	if err != nil {
 		return err
 	}
+	dir, err := os.MkdirTemp("", "coverage")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	blocks, err := simulate(dir, situations)
+	if err != nil {
+		return err
+	}
+	hits, err := os.ReadFile(filepath.Join(dir, hitsFile))
+	if err != nil {
+		return err
+	}
+	return errors.Join(checkStatements(blocks, verbose),
+		checkSituations(situations, string(hits), verbose))
+}
+
+func checkStatements(blocks []block, verbose bool) error {
 	all, reached, exempt := 0, 0, 0
 	var missed []string
 	for _, b := range blocks {
@@ -105,21 +124,24 @@ func (b *block) isExempt() bool {
 	return false
 }
 
-// simulate runs the simulators, and returns the blocks of the measured package.
-func simulate() ([]block, error) {
-	dir, err := os.MkdirTemp("", "coverage")
-	if err != nil {
+// simulate runs the simulators in dir, and returns the blocks of the measured package.
+func simulate(dir string, situations []situation) ([]block, error) {
+	if err := mirror(dir); err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(dir)
+	if err := addProbes(filepath.Join(dir, measured), situations); err != nil {
+		return nil, err
+	}
 	profile := filepath.Join(dir, "profile")
 	for _, args := range [][]string{
 		// The main package must be instrumented too, or the program writes no counters.
-		{"run", "-cover", "-coverpkg=./" + measured + ",./.ci/simulate", "./.ci/simulate"},
+		// With -trimpath, the build cache works although dir changes.
+		{"run", "-trimpath", "-cover", "-coverpkg=./" + measured + ",./.ci/simulate",
+			"./.ci/simulate"},
 		{"run", "cmd/covdata", "textfmt", "-i", dir, "-o", profile},
 	} {
 		cmd := exec.Command("go", args...)
-		cmd.Env = append(os.Environ(), "GOCOVERDIR="+dir)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOCOVERDIR="+dir)
 		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 		if err := cmd.Run(); err != nil {
 			return nil, fmt.Errorf("go %s: %w", args[0], err)
@@ -129,14 +151,14 @@ func simulate() ([]block, error) {
 	if err != nil {
 		return nil, err
 	}
-	return parseProfile(string(text))
+	return parseProfile(dir, string(text))
 }
 
-func parseProfile(text string) (blocks []block, err error) {
+func parseProfile(dir, text string) (blocks []block, err error) {
 	sources := map[string]*source{}
 	for line := range strings.Lines(text) {
 		name, numbers, _ := strings.Cut(line, ":")
-		if !strings.HasSuffix(path.Dir(name), measured) {
+		if !strings.HasSuffix(path.Dir(name), measured) || path.Base(name) == probeFile {
 			continue
 		}
 		b := block{file: path.Base(name)}
@@ -147,13 +169,14 @@ func parseProfile(text string) (blocks []block, err error) {
 			return nil, fmt.Errorf("parsing line %q of the coverage profile: %w", line, err)
 		}
 		if sources[b.file] == nil {
-			if sources[b.file], err = readSource(b.file); err != nil {
+			if sources[b.file], err = readSource(dir, b.file); err != nil {
 				return nil, err
 			}
 		}
 		s := sources[b.file]
 		b.function, b.reached = s.functionAt(b.line), count > 0
 		b.text = strings.Join(s.lines[b.line-1:last], "\n")
+		b.statements -= strings.Count(s.lines[b.line-1], probeCall)
 		blocks = append(blocks, b)
 	}
 	return blocks, nil
@@ -165,8 +188,8 @@ type source struct {
 	positions *token.FileSet
 }
 
-func readSource(name string) (*source, error) {
-	text, unread := os.ReadFile(filepath.Join(measured, name))
+func readSource(dir, name string) (*source, error) {
+	text, unread := os.ReadFile(filepath.Join(dir, measured, name))
 	s := &source{lines: strings.Split(string(text), "\n"), positions: token.NewFileSet()}
 	var err error
 	s.file, err = parser.ParseFile(s.positions, name, text, 0)
