@@ -23,6 +23,33 @@ func (a *adversary) churn() {
 	a.compete()
 }
 
+// rewrite lets leader after leader propose the same full window. One acceptor replaces all its
+// votes except one, whose payload must survive while both payload buffers are reused.
+func (a *adversary) rewrite() {
+	a.reunite()
+	n, slots := a.rival(), min(a.window(), 8)
+	x := a.prefer(a.voters(n) &^ (1 << n))
+	size := min(a.largest, a.largest*(a.plan.number("capacity")-1)/slots)
+	a.send(n, slots, ofSize(size))
+	a.ask(n, a.everyone(), "accept")
+	kept := pick(&a.random, 0, slots-1, a.below(slots))
+	for range a.within(4, 10) {
+		a.move("restart", name(n))
+		a.move("lose all accept")
+		a.move("lose all accepted")
+		a.win(n, a.quorum(n, preparing, 1<<x), 1)
+		for slot := range slots {
+			verb := "deliver accept"
+			if slot == kept {
+				verb = "lose accept"
+			}
+			a.move(verb, name(n), "->", name(x))
+		}
+		a.finish(x)
+	}
+	a.compete()
+}
+
 // interrupt makes the acceptors send long promises, and disturbs them before they have finished.
 func (a *adversary) interrupt() {
 	old := a.rival()

@@ -77,7 +77,8 @@ func (a *adversary) straddle() {
 func (a *adversary) fork() {
 	a.reunite()
 	old := a.challenger()
-	insiders := a.quorum(old, preparing, 0)
+	leaders, _ := a.leaders()
+	insiders := a.quorum(old, preparing, ^leaders)
 	insiders |= a.quorum(old, accepting, ^insiders)
 	outsiders := a.everyone() &^ insiders
 	if outsiders == 0 {
@@ -107,7 +108,32 @@ func (a *adversary) fork() {
 		a.talk(n, a.quorum(n, accepting, insiders), a.within(1, 2))
 	}
 	a.unaware = 0
+	if !a.oneIn(4) {
+		a.comeBack(old, members&^(1<<n))
+	}
 	a.compete()
+}
+
+// comeBack lets a leader that was cut off reach the servers in set. Its held requests arrive one
+// kind at a time. It then writes, or hands over to a server that does.
+func (a *adversary) comeBack(n int, set nodeSet) {
+	if set &^= 1 << n; set == 0 {
+		return
+	}
+	if a.oneIn(4) {
+		a.move("restart", set.String())
+	}
+	for range a.below(4) {
+		a.ask(n, set, pick(&a.random, "read", "read", "read", "prepare", "accept"))
+	}
+	if a.oneIn(3) {
+		to := a.member(set)
+		a.transfer(n, to)
+		a.talk(n, 1<<to, 1, a.someKinds()...)
+		n, set = to, set.with(n)
+	}
+	a.commit(n, set, a.someKinds()...)
+	a.readAtLeaders()
 }
 
 // membersLedBy returns a membership in which servers from set have a majority. It usually includes

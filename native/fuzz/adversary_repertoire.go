@@ -10,7 +10,7 @@ type tactic struct {
 }
 
 // A trait describes the kind of cluster that a tactic is meant for.
-type trait uint8
+type trait uint16
 
 const (
 	anyProtocol   trait = 1 << iota // the tactic also works for single-decree Paxos
@@ -20,6 +20,7 @@ const (
 	leases                          // leaders hold leases
 	raceSnapshots                   // servers write snapshots, and writes take time
 	batches                         // servers collect several inputs before they act
+	singleEntries                   // each message carries one entry
 	slowLinks                       // messages wait in send queues
 )
 
@@ -59,12 +60,18 @@ var quorumTactics = []tactic{
 	{(*adversary).straddle, []int{0, 0, 0, 15}, changeMembers},
 	{(*adversary).stretchLease, []int{0, 0, 0, 0, 0, 20}, leases},
 	{(*adversary).churn, []int{0, 0, 2, 20}, 0},
+	{(*adversary).rewrite, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 20}, singleEntries},
 	{(*adversary).interrupt, []int{0, 0, 0, 0, 0, 0, 20}, slowLinks},
 	{(*adversary).starve, []int{0, 0, 0, 0, 15}, 0},
 	{(*adversary).pileChanges, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 30},
 		changeMembers | wideWindow | batches},
 	{(*adversary).scatter, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 10}, fillWindows},
 	{(*adversary).overload, []int{0, 0, 0, 0, 0, 0, 0, 10}, batches},
+}
+
+// witnessTactics are added to quorumTactics in a cluster that has a witness.
+var witnessTactics = []tactic{
+	{(*adversary).alternate, []int{5, 100}, 0},
 }
 
 // rivalMoves mostly let one leader take one step of the protocol with a few servers.

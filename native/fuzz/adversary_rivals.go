@@ -199,12 +199,17 @@ func (a *adversary) teach(n int, set nodeSet, rounds int) {
 
 func (a *adversary) teachAny() { a.teach(a.target(), a.subset(a.everyone()), 2) }
 
+// transfer makes leader n hand over, and leaves the message to its successor in flight.
+func (a *adversary) transfer(n, to int) {
+	a.greet(n, 1<<to)
+	a.move("transfer", name(n), "to", name(to))
+}
+
 // transferAny makes a leader hand over, and usually lets its successor get a command chosen.
 func (a *adversary) transferAny() {
 	n := a.rival()
 	to := a.prefer(a.voters(n) &^ (1 << n))
-	a.greet(n, 1<<to)
-	a.move("transfer", name(n), "to", name(to))
+	a.transfer(n, to)
 	if !a.oneIn(4) {
 		a.talk(n, 1<<to, 1)
 		a.commit(to, a.audience(to), a.someKinds()...)

@@ -39,7 +39,7 @@ func drawCluster(seed uint64, shape Shape) (*Plan, style) {
 		Servers: pick(r, 3, 3, 3, 4, 5, 5, 5, 7)}
 	// With few tactics, the run ends while the cluster is still mostly healthy.
 	s.turns = pick(r, 3, 3, 10, 40, 100, 200)
-	witness := shape.Witness || shape.Servers == 0 && r.oneIn(8)
+	witness := shape.Witness || shape.Servers == 0 && r.oneIn(6)
 	if witness {
 		p.Servers = 3
 	} else if shape.Servers != 0 {
@@ -49,7 +49,7 @@ func drawCluster(seed uint64, shape Shape) (*Plan, style) {
 	if s.largest = defaultLargest; s.oneDecree || r.oneIn(2) {
 		s.tactics = s.drawRepertoire(networkTactics)
 	} else {
-		s.drawRivalry(p)
+		s.drawRivalry(p, witness)
 	}
 	if r.oneIn(2) || s.uses(raceSnapshots) {
 		p.World = append(p.World, Option{Line: "disk sync 1ms", Simpler: []string{""}})
@@ -67,9 +67,12 @@ func drawCluster(seed uint64, shape Shape) (*Plan, style) {
 }
 
 // drawRivalry draws the parameters of a seed that uses quorumTactics.
-func (s *style) drawRivalry(p *Plan) {
+func (s *style) drawRivalry(p *Plan, witness bool) {
 	r := &s.random
 	s.tactics, s.moves = s.drawRepertoire(quorumTactics), s.drawRepertoire(rivalMoves)
+	if witness {
+		s.tactics = append(s.tactics, s.drawRepertoire(witnessTactics)...)
+	}
 	s.turns, s.shuffles = pick(r, 1, 2, 3, 6), r.oneIn(2)
 	if r.oneIn(4) {
 		s.traits |= leases
@@ -97,6 +100,7 @@ func (s *style) drawOptions(p *Plan, witness bool) {
 		option("capacity", pick(r, 2, 4, 5, 6))
 	case s.uses(wideWindow):
 		option("window", pick(r, 8, 16))
+		option("capacity", 16)
 	case s.moves != nil:
 		option("window", pick(r, 1, 2, 2, 4, 4, 8))
 		option("capacity", pick(r, 2, 3, 4, 6, 16))
@@ -104,7 +108,9 @@ func (s *style) drawOptions(p *Plan, witness bool) {
 		option("window", pick(r, 1, 1, 1, 2, 2, 4, 8))
 		option("capacity", pick(r, 2, 4, 16))
 	}
-	if r.oneIn(2) {
+	if s.uses(singleEntries) {
+		option("entries", 1)
+	} else if r.oneIn(2) {
 		option("entries", r.within(1, 4))
 	}
 	if r.oneIn(2) || s.uses(raceSnapshots) {

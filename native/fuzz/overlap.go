@@ -36,7 +36,7 @@ func (w *generator) delayPromises(from, to Millis) {
 	if !w.changesMembers {
 		return
 	}
-	held := pick(&w.random, "prepare leader -> *", "promise * -> leader")
+	held := pick(&w.random, "prepare", "promise * -> leader")
 	w.try(from, "hold every "+held+" until "+to.String())
 	w.changes(from)
 	w.campaigns((from + to) / 2)
