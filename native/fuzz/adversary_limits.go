@@ -47,13 +47,16 @@ func (a *adversary) rewrite() {
 		}
 		a.finish(x)
 	}
+	a.win(x, a.quorum(x, preparing, 1<<n), 1)
 	a.compete()
 }
 
 // interrupt makes the acceptors send long promises, and disturbs them before they have finished.
 func (a *adversary) interrupt() {
 	old := a.rival()
-	a.propose(old, a.everyone(), min(a.window(), 8))
+	a.commit(old, a.everyone())
+	a.send(old, min(a.window(), 8), ofSize(a.largest))
+	a.ask(old, a.everyone(), "accept")
 	n := a.challenger()
 	a.awaitLease(n)
 	a.move(name(n), "leads")
@@ -135,6 +138,7 @@ func (a *adversary) overload() {
 	a.get(n)
 	a.finish(n)
 	if a.oneIn(2) {
+		a.move("restart", name(x)) // a leader would start no ballot
 		a.awaitLease(x)
 		for range ballots {
 			a.move(name(x), "leads")

@@ -50,7 +50,8 @@ func (a *adversary) rejoin() {
 	x := a.prefer(a.voters(n) &^ (1 << n))
 	a.wipe(x)
 	a.teach(n, 1<<x, 2)
-	a.teach(n, 1<<x, 1)
+	a.pass(1<<x, adversaryTimeout/4)
+	a.greet(n, 1<<x)
 	a.change(n, a.everyone(), a.voters(n))
 }
 
@@ -88,13 +89,16 @@ func (a *adversary) fork() {
 	a.win(old, insiders, a.within(3, 6))
 	a.unaware, a.secret = outsiders, a.node(old).ballot
 	a.talk(old, insiders, 4)
-	if !a.oneIn(4) {
-		a.get(old)
-		a.talk(old, insiders, a.below(3))
-	}
+	a.hides = true
+	a.get(old)
+	a.talk(old, insiders, pick(&a.random, 0, 0, 0, 2))
 	members := a.membersLedBy(outsiders, old)
 	a.change(old, insiders, members)
 	a.completeChange(old, insiders)
+	if !a.oneIn(4) {
+		a.tick(old) // it repeats an unanswered read round, now also to the new members
+		a.finish(old)
+	}
 	a.leakLog(old, insiders)
 
 	n := a.prefer(members&outsiders&a.candidates(), outsiders)
@@ -103,7 +107,7 @@ func (a *adversary) fork() {
 		a.get(n)
 		a.talk(n, a.quorum(n, accepting, insiders), 2)
 	}
-	if a.oneIn(2) {
+	if a.oneIn(3) || !a.lease && a.oneIn(2) {
 		a.send(n, a.within(1, 3), a.someSize())
 		a.talk(n, a.quorum(n, accepting, insiders), a.within(1, 2))
 	}
@@ -123,8 +127,12 @@ func (a *adversary) comeBack(n int, set nodeSet) {
 	if a.oneIn(4) {
 		a.move("restart", set.String())
 	}
-	for range a.below(4) {
-		a.ask(n, set, pick(&a.random, "read", "read", "read", "prepare", "accept"))
+	for range a.below(5) {
+		kind := pick(&a.random, "read", "read", "read", "prepare", "accept")
+		if a.oneIn(3) {
+			a.move("duplicate", kind, name(n), "->", set.String())
+		}
+		a.ask(n, set, kind)
 	}
 	if a.oneIn(3) {
 		to := a.member(set)

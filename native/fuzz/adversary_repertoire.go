@@ -57,11 +57,12 @@ var quorumTactics = []tactic{
 	{(*adversary).compete, []int{2, 10}, 0},
 	{(*adversary).reunite, []int{1, 3}, 0},
 	{(*adversary).fork, []int{0, 0, 3, 30}, changeMembers},
+	{(*adversary).fork, []int{0, 0, 0, 0, 0, 100}, changeMembers | leases},
 	{(*adversary).straddle, []int{0, 0, 0, 15}, changeMembers},
 	{(*adversary).stretchLease, []int{0, 0, 0, 0, 0, 20}, leases},
 	{(*adversary).churn, []int{0, 0, 2, 20}, 0},
 	{(*adversary).rewrite, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 20}, singleEntries},
-	{(*adversary).interrupt, []int{0, 0, 0, 0, 0, 0, 20}, slowLinks},
+	{(*adversary).interrupt, []int{0, 0, 0, 0, 0, 0, 40}, slowLinks},
 	{(*adversary).starve, []int{0, 0, 0, 0, 15}, 0},
 	{(*adversary).pileChanges, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 30},
 		changeMembers | wideWindow | batches},
@@ -111,5 +112,5 @@ func (s *style) drawRepertoire(tactics []tactic) (r repertoire) {
 	return r
 }
 
-// uses reports whether one of the seed's tactics has the trait.
+// uses reports whether one of the seed's tactics has any of the traits in t.
 func (s *style) uses(t trait) bool { return s.traits&t != 0 }

@@ -81,6 +81,8 @@ func (a *adversary) wakeWitness(n int, set nodeSet) {
 // win makes server n start the given number of ballots, and runs phase 1 of the last one with the
 // servers in set. It leaves the new leader's proposals in flight.
 func (a *adversary) win(n int, set nodeSet, ballots int) {
+	defer func(hides bool) { a.hides = hides }(a.hides)
+	a.hides = false // set may include a leader
 	a.awaitLease(n)
 	a.wakeWitness(n, set)
 	for range ballots {
@@ -185,16 +187,22 @@ func (a *adversary) greet(n int, set nodeSet) {
 func (a *adversary) teach(n int, set nodeSet, rounds int) {
 	clear(a.held[:])
 	a.muted = []string{"prepare", "accept", "read"}
-	for behind := true; behind && rounds > 0; rounds-- {
+	for ; rounds > 0 && a.anyBehind(set, n); rounds-- {
 		a.pass(set.with(n), adversaryTimeout/4)
 		a.greet(n, set)
 		a.settle(set.with(n), 12)
-		behind = false
-		for x := range (set &^ a.witnesses()).all {
-			behind = behind || a.node(x).prefix < a.node(n).prefix
-		}
 	}
 	a.muted = nil
+}
+
+// anyBehind reports whether a replica in set knows fewer chosen slots than server n.
+func (a *adversary) anyBehind(set nodeSet, n int) bool {
+	for x := range (set &^ a.witnesses()).all {
+		if a.node(x).prefix < a.node(n).prefix {
+			return true
+		}
+	}
+	return false
 }
 
 func (a *adversary) teachAny() { a.teach(a.target(), a.subset(a.everyone()), 2) }

@@ -101,6 +101,9 @@ func (s *style) drawOptions(p *Plan, witness bool) {
 	case s.uses(wideWindow):
 		option("window", pick(r, 8, 16))
 		option("capacity", 16)
+	case s.uses(slowLinks | singleEntries):
+		option("window", pick(r, 2, 4, 8))
+		option("capacity", r.within(3, 6))
 	case s.moves != nil:
 		option("window", pick(r, 1, 2, 2, 4, 4, 8))
 		option("capacity", pick(r, 2, 3, 4, 6, 16))

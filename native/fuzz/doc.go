@@ -32,6 +32,10 @@
 // sequences that target one rule, such as electing a leader just before a lease expires. Its moves
 // are also scenario lines, so its failures shrink in the same way.
 //
+// Half of the adversary's seeds work with quorums instead of partitions. The adversary follows the
+// configurations in the trace, and lets each leader talk to only as many servers as it needs. That
+// keeps several leaders active, even in different configurations, and fills the replicas' buffers.
+//
 // # Limits
 //
 // Passing runs prove nothing about the runs that were not tried. [Matrix] counts which messages the

@@ -57,7 +57,8 @@ func (w *generator) varySizes() {
 	own := &random{state: mix(w.plan.Seed + 1<<61)}
 	for i := range w.plan.Steps {
 		x := &w.plan.Steps[i]
-		if strings.Contains(x.Text, " sends ") && !strings.Contains(x.Text, " of ") && own.oneIn(2) {
+		unsized := strings.Contains(x.Text, " sends ") && !strings.Contains(x.Text, " of ")
+		if unsized && own.oneIn(2) {
 			x.setSize(ofSize(own.within(1, defaultLargest)))
 		}
 	}
