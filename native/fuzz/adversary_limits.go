@@ -59,9 +59,15 @@ func (a *adversary) interrupt() {
 	a.ask(old, a.everyone(), "accept")
 	n := a.challenger()
 	a.awaitLease(n)
-	a.move(name(n), "leads")
+	for range a.within(1, 4) { // each promise has to wait for the previous one to leave the link
+		a.move(name(n), "leads")
+		a.ask(n, a.everyone(), "prepare")
+	}
 	for range a.within(3, 8) {
 		set := a.audience(n)
+		if a.oneIn(3) {
+			a.stalled = a.subset(set &^ (1 << n))
+		}
 		a.ask(n, set, "prepare")
 		switch a.below(6) {
 		case 0, 1:
@@ -134,7 +140,7 @@ func (a *adversary) overload() {
 	}
 	a.move("lose all prepare", name(n), "->", "*")
 	a.win(n, set, 2)
-	a.commit(n, set)
+	a.commit(n, a.everyone()&^(1<<x))
 	a.get(n)
 	a.finish(n)
 	if a.oneIn(2) {
