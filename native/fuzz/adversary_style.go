@@ -138,6 +138,9 @@ func (s *style) drawOptions(p *Plan, witness bool) {
 	case r.oneIn(5):
 		option("accept-quorum", r.within(1, p.Servers))
 	}
+	if r.oneIn(2) {
+		option("rules", 1)
+	}
 }
 
 // A nodeSet is a set of servers, counted from 0.

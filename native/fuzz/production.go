@@ -9,7 +9,7 @@ import (
 // leadership transfers, and a limit on the bytes in flight. It uses separate random number
 // generators, so that the rest of a plan does not depend on it.
 
-// productionOptions picks the protocol options for reads and quorum sizes.
+// productionOptions picks the protocol options for reads, quorum sizes and the set of rules.
 func (w *generator) productionOptions() {
 	p, own := w.plan, &random{state: mix(^w.plan.Seed)}
 	if !strings.HasPrefix(p.Protocol, Shipping) {
@@ -21,6 +21,9 @@ func (w *generator) productionOptions() {
 	}
 	if !w.hasWitness && own.oneIn(6) {
 		p.Protocol += " accept-quorum=" + strconv.Itoa(own.within(1, p.Servers))
+	}
+	if !own.oneIn(3) && p.option("rules") == "" {
+		p.Protocol += " rules=1"
 	}
 }
 
