@@ -59,16 +59,20 @@ func (a *adversary) interrupt() {
 	a.ask(old, a.everyone(), "accept")
 	n := a.challenger()
 	a.awaitLease(n)
-	for range a.within(1, 4) { // each promise has to wait for the previous one to leave the link
-		a.move(name(n), "leads")
+	a.move("lose all accepted")
+	for range a.within(2, 3) {
 		a.ask(n, a.everyone(), "prepare")
+		a.move(name(n), "leads")
+		a.finish(n)
 	}
+	// Links have queues only while the clock runs. It stops when the last promise is still waiting
+	// for the first one to leave the link.
+	a.move("run", pick[Millis](&a.random, 20, 30, 60).String())
 	for range a.within(3, 8) {
 		set := a.audience(n)
 		if a.oneIn(3) {
 			a.stalled = a.subset(set &^ (1 << n))
 		}
-		a.ask(n, set, "prepare")
 		switch a.below(6) {
 		case 0, 1:
 			a.move(name(n), "leads")
@@ -84,6 +88,7 @@ func (a *adversary) interrupt() {
 		default:
 			a.moves.pick(&a.random)(a)
 		}
+		a.ask(n, set, "prepare")
 	}
 	a.talk(n, a.everyone(), 4)
 	a.compete()

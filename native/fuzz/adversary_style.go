@@ -79,7 +79,7 @@ func (s *style) drawRivalry(p *Plan, witness bool) {
 	}
 	if s.uses(slowLinks) {
 		p.World = append(p.World, Option{Simpler: []string{""},
-			Line: "network bandwidth " + pick(r, "200kbit", "800kbit", "2400kbit")})
+			Line: "network bandwidth " + pick(r, "200kbit", "800kbit")})
 	}
 	if s.uses(slowLinks) || r.oneIn(3) {
 		// With commands of this size, a window no longer fits in one message.
