@@ -8,7 +8,7 @@ import (
 )
 
 // A scenario may declare a command to be larger than its text. The command's entry is then padded
-// with zeros, both on disk and on the network.
+// to that size, both on disk and on the network.
 
 // data returns the entry data for command v, including any padding. The caller must not modify it.
 func (m *replicaServer) data(v sim.Value) []byte {
