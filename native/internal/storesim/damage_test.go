@@ -34,7 +34,14 @@ func TestDamageSample(t *testing.T) {
 		func(c sim.Case) string { return c.Stop + c.Circumstance + c.Kind },
 		func(c sim.Case) string { return c.Stop + c.Circumstance + c.Directory },
 		func(c sim.Case) string { return c.Stop + c.File + c.Directory },
-		func(c sim.Case) string { return c.File + c.Kind })
+		func(c sim.Case) string { return c.File + c.Kind },
+		// A promise has a gap only if an undecided vote is hit and the election needs its node.
+		func(c sim.Case) string {
+			if strings.HasPrefix(c.String(), "leaders/stranded/down/flipped/log") {
+				return c.String()
+			}
+			return ""
+		})
 	kinds := map[string]bool{}
 	for _, c := range cases {
 		kinds[c.Kind] = true
