@@ -1,10 +1,5 @@
 package fuzz
 
-import (
-	"cmp"
-	"slices"
-)
-
 // This file contains the tactics that fill a replica's buffers, or keep its requests unanswered.
 
 // churn lets several leaders in a row fill the window, while few slots are chosen. The acceptors
@@ -108,9 +103,7 @@ func (a *adversary) starve() {
 	a.commit(n, a.quorum(n, accepting, 1<<old), "fetch")
 
 	// A server asks for as many slots as the last heartbeat has announced.
-	peers := slices.SortedStableFunc(others.all, func(i, j int) int {
-		return cmp.Compare(a.node(i).prefix, a.node(j).prefix)
-	})
+	peers := a.byPrefix(others)
 	for round := range a.within(6, 8) {
 		a.pass(a.everyone(), adversaryTimeout/4)
 		for _, peer := range peers {

@@ -41,7 +41,8 @@ func (a *adversary) changeAny() {
 	}
 }
 
-// rejoin replaces the disk of a follower, and proposes it as a voter again.
+// rejoin replaces the disk of a follower, and makes it a voter again. The new disk may vote without
+// having promised, and may then be needed for every quorum.
 func (a *adversary) rejoin() {
 	if a.wiped {
 		return
@@ -53,6 +54,53 @@ func (a *adversary) rejoin() {
 	a.pass(1<<x, adversaryTimeout/4)
 	a.greet(n, 1<<x)
 	a.change(n, a.everyone(), a.voters(n))
+	if a.oneIn(3) {
+		return
+	}
+	a.completeChange(n, a.everyone())
+	a.teach(n, 1<<x, 2)
+	a.talk(n, a.everyone()&^(1<<x), 2)
+	a.commit(n, a.everyone(), "prepare")
+	a.change(n, a.everyone(), nodeSet(0).with(n).with(x))
+	a.completeChange(n, a.everyone())
+}
+
+// replaceVoter replaces the disk of a voter that has promised and confirmed a read.
+func (a *adversary) replaceVoter() {
+	n := a.challenger()
+	a.win(n, a.everyone(), 2)
+	a.get(n)
+	a.talk(n, a.everyone(), 4)
+	a.rejoin()
+	a.compete()
+}
+
+// overtake lets a new leader change the membership. The old leader then catches up from a follower,
+// by entries or by a snapshot, and serves clients without having seen the new ballot.
+func (a *adversary) overtake() {
+	old := a.rival()
+	a.commit(old, a.everyone())
+	if a.oneIn(3) {
+		a.moves.pick(&a.random)(a)
+	}
+	n, others := a.challenger(), a.everyone()&^(1<<old)
+	a.win(n, others, 2)
+	a.change(n, others, a.someMembers(1<<old))
+	if !a.oneIn(4) {
+		a.completeChange(n, others)
+	}
+	a.commit(n, others)
+	source := a.prefer(others & a.voters(old))
+	a.move("restart", name(source))
+	a.move("lose all beat", name(source), "->", name(old))
+	a.move("lose all chosen", name(source), "->", name(old))
+	a.greet(old, 1<<source)
+	a.pass(1<<old, adversaryTimeout/4)
+	a.tick(old)
+	a.talk(old, 1<<source, 8, "nack", "accept", "prepare", "read")
+	a.get(old)
+	a.commit(old, a.audience(old), "nack")
+	a.compete()
 }
 
 // straddle gives a leader proposals and reads on both sides of the first slot of a configuration.
@@ -68,6 +116,7 @@ func (a *adversary) straddle() {
 		a.tick(n)
 		a.relay(n, a.audience(n), "prepare", "promise")
 	}
+	a.readAtLeaders()
 	a.send(n, min(a.window(), 8), "")
 	a.compete()
 }

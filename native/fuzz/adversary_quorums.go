@@ -62,6 +62,13 @@ func (a *adversary) candidates() (set nodeSet) {
 	return set
 }
 
+// byPrefix returns the servers in set, starting with the one that knows the fewest chosen slots.
+func (a *adversary) byPrefix(set nodeSet) []int {
+	return slices.SortedStableFunc(set.all, func(i, j int) int {
+		return cmp.Compare(a.node(i).prefix, a.node(j).prefix)
+	})
+}
+
 // prefer returns a random server from the first set that is not empty, or else any server.
 func (a *adversary) prefer(sets ...nodeSet) int {
 	return a.member(cmp.Or(cmp.Or(sets...), a.everyone()))

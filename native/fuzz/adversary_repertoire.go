@@ -19,6 +19,7 @@ const (
 	wideWindow                      // the window holds many membership changes
 	leases                          // leaders hold leases
 	raceSnapshots                   // servers write snapshots, and writes take time
+	slowDisks                       // a crash can lose the newest writes
 	batches                         // servers collect several inputs before they act
 	singleEntries                   // each message carries one entry
 	slowLinks                       // messages wait in send queues
@@ -59,6 +60,8 @@ var quorumTactics = []tactic{
 	{(*adversary).fork, []int{0, 0, 3, 30}, changeMembers},
 	{(*adversary).fork, []int{0, 0, 0, 0, 0, 100}, changeMembers | leases},
 	{(*adversary).straddle, []int{0, 0, 0, 15}, changeMembers},
+	{(*adversary).overtake, []int{0, 0, 0, 0, 30}, changeMembers},
+	{(*adversary).replaceVoter, []int{0, 0, 0, 0, 0, 0, 0, 30}, 0},
 	{(*adversary).stretchLease, []int{0, 0, 0, 0, 0, 20}, leases},
 	{(*adversary).churn, []int{0, 0, 2, 20}, 0},
 	{(*adversary).rewrite, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 20}, singleEntries},
@@ -72,7 +75,8 @@ var quorumTactics = []tactic{
 
 // witnessTactics are added to quorumTactics in a cluster that has a witness.
 var witnessTactics = []tactic{
-	{(*adversary).alternate, []int{5, 100}, 0},
+	{(*adversary).alternate, []int{5, 100}, slowDisks},
+	{(*adversary).strand, []int{0, 30}, slowDisks},
 }
 
 // rivalMoves mostly let one leader take one step of the protocol with a few servers.

@@ -74,7 +74,9 @@ func (a *adversary) wakeWitness(n int, set nodeSet) {
 	for i := 0; i < 3 && set&a.witnesses() != 0; i++ {
 		a.pass(set, adversaryTimeout/4)
 		a.tick(n)
-		a.relay(n, set, "beat", "beat")
+		a.ask(n, a.witnesses(), "beat")
+		a.move("deliver all beat", a.witnesses().String(), "->", name(n))
+		a.finish(n)
 	}
 }
 

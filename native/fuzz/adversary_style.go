@@ -51,7 +51,7 @@ func drawCluster(seed uint64, shape Shape) (*Plan, style) {
 	} else {
 		s.drawRivalry(p, witness)
 	}
-	if r.oneIn(2) || s.uses(raceSnapshots) {
+	if r.oneIn(2) || s.uses(raceSnapshots|slowDisks) {
 		p.World = append(p.World, Option{Line: "disk sync 1ms", Simpler: []string{""}})
 	}
 	if s.oneDecree {

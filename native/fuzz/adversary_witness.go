@@ -1,5 +1,7 @@
 package fuzz
 
+import "slices"
+
 // alternate lets the replicas lead in turn, each time with either the witness or another replica.
 // Some proposals are chosen, and others survive on one disk only. The witness's votes thus have
 // gaps and mixed ballots when a replica has to catch up from them.
@@ -32,7 +34,7 @@ func (a *adversary) alternate() {
 		if a.oneIn(3) {
 			a.moves.pick(&a.random)(a)
 		}
-		if a.oneIn(3) {
+		if a.oneIn(2) {
 			a.consultWitness()
 		}
 	}
@@ -41,7 +43,8 @@ func (a *adversary) alternate() {
 // consultWitness lets each replica exchange heartbeats with the witness only, and fetch from it.
 func (a *adversary) consultWitness() {
 	witness := a.witnesses()
-	for n := range a.candidates().all {
+	replicas := a.byPrefix(a.candidates())
+	for _, n := range slices.Backward(replicas) { // the first one tells the witness what is chosen
 		a.wakeWitness(n, witness.with(n))
 		a.pass(1<<n, adversaryTimeout/4)
 		a.tick(n)
