@@ -111,12 +111,13 @@ const mostLines = 40
 // budgetSeeds is the number of seeds within which the fuzzer must find a bug.
 const budgetSeeds = 400
 
-// found returns the first plan that fails with the given protocol, and its failure.
+// found returns the first plan that fails with the given protocol, and its failure. It skips runs
+// that the model rejects first, because a scenario cannot expect such a failure.
 func found(t *testing.T, protocol string) (*Plan, *Failure) {
 	r := NewRunner()
 	for seed := uint64(1); seed <= budgetSeeds; seed++ {
 		p := Draw(seed, Shape{Protocol: protocol})
-		if o := r.Run(p, false); o.Failure != nil {
+		if o := r.Run(p, false); o.Failure != nil && o.Failure.Name != rejected {
 			t.Log("seed", seed, o.Failure.Name, firstLine(o.Failure.Detail))
 			return p, o.Failure
 		}

@@ -12,7 +12,8 @@ import (
 // Only the whole-node simulation damages records, so TestDamageSample checks the actions for that.
 func TestRunsTakeEveryActionOfTheModel(t *testing.T) {
 	r, total := NewRunner(), conform.Steps{}
-	for shape, seeds := range map[Shape]uint64{{Adversary: true}: 150, {}: 10, {Witness: true}: 20} {
+	shapes := map[Shape]uint64{{Adversary: true}: 150, {}: 10, {Witness: true}: 20}
+	for shape, seeds := range shapes {
 		before := total["count"]
 		for seed := range seeds {
 			require.Nil(t, r.runSeed(seed, shape, false).Failure)
