@@ -29,18 +29,28 @@ type witnessSteps struct {
 }
 
 type witnessStep struct {
-	rows     []byte // the witness's whole storage after the step
+	rows     []byte  // the witness's whole storage after the step
+	lsn      sim.LSN // the write that stores those rows
 	votes    [][]byte
 	promised paxos.Ballot
 	replies  []byte
 }
 
+func (w *witnessSteps) isDurable(s *witnessStep) bool {
+	switch {
+	case w.disk.Wipes() != w.wipes:
+		return true // the old disk takes no further steps, so counting too many does no harm
+	case w.disk.Damaged():
+		return s.lsn <= w.disk.Durable() // the same holds after a crash with a damaged disk
+	}
+	// After a crash, only the contents show which writes have survived.
+	return bytes.Equal(s.rows, w.disk.Field(fieldSnapshot))
+}
+
 // report passes the steps that have become durable to o.
 func (w *witnessSteps) report(o observer) {
-	// A wiped disk cannot show how far it got. It takes no further steps, so all of them can count.
 	n := len(w.pending)
-	for n > 0 && w.disk.Wipes() == w.wipes &&
-		!bytes.Equal(w.pending[n-1].rows, w.disk.Field(fieldSnapshot)) {
+	for n > 0 && !w.isDurable(&w.pending[n-1]) {
 		n--
 	}
 	for _, s := range w.pending[:n] {

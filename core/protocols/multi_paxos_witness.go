@@ -47,6 +47,7 @@ type witnessServer struct {
 	witness *paxos.Witness
 	rows    []byte // sorted by slot; each row is preceded by its slot and length, 4 bytes each
 	written bool
+	lsn     sim.LSN // of the last write
 	votes   []unreportedVote
 	stored  [][]byte // the rows of those votes
 }
@@ -128,7 +129,7 @@ func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
 	w.witness.Step(paxos.Time(in.Now)*1000, paxos.Time(m.place.Timeout.Lo)*1000, &msg,
 		func(answer *paxos.Message) { answers = paxos.AppendMessage(answers, answer) })
 	if w.written {
-		out.Write(fieldSnapshot, w.rows)
+		w.lsn = out.Write(fieldSnapshot, w.rows)
 	}
 	if msg.Kind == paxos.Prepare && w.witness.Promised() > promised {
 		out.Promise(m.numbers.number(msg.Ballot), sim.NoNumber)
@@ -138,7 +139,7 @@ func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
 	}
 	if m.observer != nil {
 		m.witnessSteps.pending = append(m.witnessSteps.pending,
-			witnessStep{w.rows, w.stored, w.witness.Promised(), answers})
+			witnessStep{w.rows, w.lsn, w.stored, w.witness.Promised(), answers})
 	}
 	w.written, w.votes, w.stored = false, w.votes[:0], nil
 	for len(answers) > 0 {

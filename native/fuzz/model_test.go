@@ -47,3 +47,22 @@ func TestRunThatTheModelRejectsIsShrunk(t *testing.T) {
 	require.Less(t, len(shrunk.Plan.Steps), len(p.Steps))
 	require.Contains(t, shrunk.Text, "readUnderLease")
 }
+
+func TestModelSeesTheVoteOfAWitnessWhoseDiskIsThenDamaged(t *testing.T) {
+	r := NewRunner()
+	run, err := r.begin(`protocol multi-paxos witness=S3 beat=5ms batch=1ms
+servers S1..S3
+clients C2
+machine kv
+seed 1
+network delay 3ms..3ms
+timeout 50ms..100ms
+at 42ms C2 sends get(k2)
+at 49ms disk S3 corrupts #1
+until 53ms`)
+	require.NoError(t, err)
+	for !run.Advance(stepsAtOnce) {
+	}
+	require.NoError(t, r.judge.model.Err())
+	require.Positive(t, r.judge.model.Steps()["count"])
+}
