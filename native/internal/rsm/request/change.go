@@ -171,7 +171,8 @@ func (k *Changes) OnChange(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
 	k.admit(c)
 }
 
-// Work advances each open change as far as possible.
+// Work advances each open change as far as possible. The leader can change at any step, so every
+// state needs a way to continue under another leader.
 func (k *Changes) Work(now paxos.Time) {
 	k.planner.work(now)
 	for _, c := range slices.Clone(k.open) { // a change that ends leaves k.open
@@ -187,14 +188,49 @@ func (k *Changes) Work(now paxos.Time) {
 			k.forward(now, c)
 		case c.state == changeWithdrawing && k.replica.Role() == paxos.Leader:
 			k.propose(now, c)
+		case c.state == changeWithdrawing:
+			k.resumeWithdrawal(c)
+		case c.state == changeProposed && k.replica.Ballot() != c.ballot:
+			k.fillTo(c.slot)
 		case c.state == changeTransferring:
 			k.checkTransfer(c)
 		case c.state == changeDecided && k.durable(&c.governed):
 			k.end(c, changeResult{governed: c.governed})
 		}
+		// Peers send a removed node no entries and ignore its requests. Wait only for an answer
+		// that is already in flight.
+		if k.peers.Removed && c.state != changeWaiting && c.state != changeTransferring {
+			c.deadline = min(c.deadline, now)
+		}
 		if now >= c.deadline {
 			k.expire(now, c)
 		}
+	}
+}
+
+// resumeWithdrawal continues a removal after this node has lost the leadership while it was
+// withdrawing the node's announcement. It first waits for the outcome of that command, which may
+// have completed the removal.
+func (k *Changes) resumeWithdrawal(c *Change) {
+	p, newest := k.planner, k.replica.Era()
+	switch {
+	case !p.idle():
+	case p.machine.Applied < p.slot:
+		k.fillTo(p.slot)
+	case newest.Members.Voters().Has(c.Node) ||
+		member.ParsePlans(p.machine.Summary.Memo)[c.Node].Node != 0:
+		c.state, c.planned, c.waits = changeWaiting, false, "the leader has changed"
+	default:
+		c.state, c.governed = changeDecided, newest
+	}
+}
+
+// fillTo sends no-ops to the leader until a slot is chosen. A proposal of an earlier ballot has no
+// outcome before then, and an idle leader that never saw the proposal would leave its slot empty.
+func (k *Changes) fillTo(slot paxos.Slot) {
+	prefix, proposals := k.replica.Prefix(), k.planner.proposals
+	if slot > prefix && k.peers.Leader() != paxos.NoNode && proposals.TendedIdle() {
+		proposals.AddFillers(int(min(slot-prefix, MaxBatch)))
 	}
 }
 
@@ -214,20 +250,28 @@ func (k *Changes) expire(now paxos.Time, c *Change) {
 		k.refuse(c, fmt.Sprintf("not done within %v: %s", c.Wait, c.waits))
 	case changeTransferring:
 		k.refuse(c, fmt.Sprintf("node %d did not become the leader within %v", c.Node, c.Wait))
-	case changeDecided:
-		// The change is chosen but not yet durable on a quorum. Do not report success, because the
-		// operator might then shut down a removed node too early.
-		if now >= c.deadline+paxos.Time(ChangeGrace) {
-			k.end(c, changeResult{err: fmt.Errorf("%w: the change is decided, but too few voters "+
-				"have written it to disk; keep all nodes running", base.ErrUnknownOutcome)})
-		}
 	default:
 		// The change may already have been made. The leader has the same deadline, so wait a little
 		// longer for its answer before reporting an unknown outcome.
 		if now >= c.deadline+paxos.Time(ChangeGrace) {
-			k.end(c, changeResult{err: fmt.Errorf("%w: no answer in time", base.ErrUnknownOutcome)})
+			err := fmt.Errorf("%w: %s", base.ErrUnknownOutcome, k.whyUnknown(c))
+			k.end(c, changeResult{err: err})
 		}
 	}
+}
+
+// whyUnknown explains why a change has timed out without an outcome.
+func (k *Changes) whyUnknown(c *Change) string {
+	switch {
+	case k.peers.Removed:
+		return "this node has been removed from the cluster; ask another node for the members"
+	case c.state == changeDecided:
+		// The change is chosen but not yet durable on a quorum. Do not report success, because the
+		// operator might then shut down a removed node too early.
+		return "the change is decided, but too few voters have written it to disk; keep all " +
+			"nodes running"
+	}
+	return "no answer in time"
 }
 
 // attempt starts a change, or records the reason why it has to wait.
@@ -390,12 +434,14 @@ func (k *Changes) OnChangeResult(f *frame.Frame) {
 		if c.id != f.ID || c.state != changeForwarded {
 			continue
 		}
-		// Ignore the refusal of a resent change if the leader has restarted or stepped down. That
-		// leader may have made the change when it got the first copy, so only the log can show the
-		// outcome.
-		if why := f.ChangeResult.Refused; why == "" || !c.resent || c.Op == member.Lead ||
-			why != notLeading(c.leader) && k.replica.Ballot() == c.ballot &&
-				k.peers.Processes[c.leader] == c.process {
+		// Ignore the refusal of a resent change if the leader has restarted. It may have made the
+		// change when it got the first copy, so only the log can show the outcome. A leader that
+		// has merely stepped down remembers the first copy, and repeats its answer.
+		why, restarted := f.ChangeResult.Refused, k.peers.Processes[c.leader] != c.process
+		if c.process == 0 { // release 0.1 sends no process ID, so stepping down may mean a restart
+			restarted = restarted || why == notLeading(c.leader) || k.replica.Ballot() != c.ballot
+		}
+		if why == "" || !c.resent || c.Op == member.Lead || !restarted {
 			k.end(c, resultOf(&f.ChangeResult))
 		}
 		return

@@ -22,6 +22,7 @@ type planner struct {
 	writing *Proposal              // the pending command that changes the plans
 	ballot  paxos.Ballot           // the ballot at which that command was proposed
 	current paxos.Ballot           // the ballot of the last such command that was executed
+	slot    paxos.Slot             // the highest slot of any such command that has ended
 	warned  [paxos.MaxNodes]string // for each node, the unexpected address last warned about
 }
 
@@ -120,7 +121,7 @@ func (k *planner) idle() bool {
 		if k.writing.err == nil {
 			k.current = k.ballot
 		}
-		k.writing = nil
+		k.slot, k.writing = max(k.slot, k.writing.slot), nil
 	}
 	return k.writing == nil
 }
