@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/rsm/sim"
 	"github.com/synodlab/synod/native/internal/seeds"
 )
@@ -30,6 +31,22 @@ func TestFixedSeedsPassEveryCheckAndRepeatExactly(t *testing.T) {
 	}
 	assert.Greater(t, r.Answers, 100*all.Totals().Runs, "too few client operations succeeded")
 	assert.ElementsMatch(t, sim.FaultNames(), slices.Collect(maps.Keys(r.Faults)))
+}
+
+// `make mutants-sim` counts the seeds that this test reports for each mutant of a whole node.
+func TestSeedsWithMembershipChangesPass(t *testing.T) {
+	testenv.Soak(t)
+	all := seeds.Range{First: 1, Count: 600, KeepGoing: true}
+	r := sim.RunAll(t.Context(), &all, func(seed uint64) *sim.Result {
+		if !slices.Contains(sim.Draw(seed, sim.Options{}).Faults, "membership change") {
+			return new(sim.Result)
+		}
+		return Run(seed, sim.Options{})
+	})
+	for _, x := range r.Failed {
+		t.Errorf("synod fuzz --whole-node --seed %d: %s: %s", x.Seed, x.Failure.Name,
+			x.Failure.Detail)
+	}
 }
 
 func TestATraceHasTheFaultsAndTheMessagesOfItsRun(t *testing.T) {

@@ -33,4 +33,9 @@
 //
 // [Cases] lists every kind of damage at every place in a few small data directories, and [Case.Run]
 // checks one of them against the same oracle. A script, not chance, then drives the cluster.
+//
+// # Regressions
+//
+// [Regressions] has a script for each situation in which a node once failed. A seed would not do,
+// because any change to the node or to the simulation turns it into an unrelated run.
 package sim

@@ -6,8 +6,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
-
-	"github.com/synodlab/synod/core/paxos"
 )
 
 // The outcomes of a case that passes.
@@ -58,31 +56,16 @@ func (c Case) Run(o Options, newWriter func(*World) Writer) Verdict {
 }
 
 // simulate builds the directory, stops the nodes as the case says, and then calls rest.
-func (c Case) simulate(o Options, newWriter func(*World) Writer, rest func(*script)) (r *Result) {
-	const ms = time.Millisecond
-	dir := c.directory()
-	s := &script{World: newWorld(0, o)}
-	s.Plan = Plan{Nodes: dir.nodes, Witness: dir.witness, SnapshotBytes: dir.snapshotBytes,
-		Limits: paxos.Limits{Window: 8, EntryBytes: 4096, WindowBytes: 16 << 10, BatchEntries: 8,
-			BatchBytes: 8 << 10},
-		Election: 500 * ms, ScrubPause: cmp.Or(dir.scrubPause, fastScrub), DiskTime: ms,
-		LinkTime: ms, ValueBytes: 16, Duration: time.Hour}
-	s.writer = newWriter(s.World)
-	s.begin(s.writer)
-	s.victim = s.machines[1]
-	defer func() {
-		if p := recover(); p != nil && p != (ended{}) {
-			panic(p)
-		}
-		r = s.end()
-	}()
-	s.boot(s.active()...)
-	s.require(s.await(stepLimit, func() bool { return s.operator.founded }), "setup",
-		"the cluster is not bootstrapped")
-	dir.build(s)
-	c.stop(s)
-	rest(s)
-	return nil
+func (c Case) simulate(o Options, newWriter func(*World) Writer, rest func(*script)) *Result {
+	dir, w := c.directory(), newWorld(0, o)
+	w.Plan = scriptPlan(dir.nodes)
+	w.Plan.Witness, w.Plan.SnapshotBytes = dir.witness, dir.snapshotBytes
+	w.Plan.ScrubPause = cmp.Or(dir.scrubPause, fastScrub)
+	return w.runScript(newWriter(w), func(s *script) {
+		dir.build(s)
+		c.stop(s)
+		rest(s)
+	})
 }
 
 // others returns the machines other than the victim. The last one is the one that lags.

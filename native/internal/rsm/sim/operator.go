@@ -6,9 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/memfs"
@@ -31,6 +28,9 @@ type operator struct {
 	founded    bool // all initial members have become ready
 	changing   bool // a membership change is in progress
 	hasWitness bool
+
+	drills  int           // the number of calls of drill
+	drillAt time.Duration // the time of the last one
 
 	probing bool
 	served  paxos.NodeSet // the nodes that have served a test request since the faults ended
@@ -79,7 +79,7 @@ func (w *World) supervise() {
 		// The factor of two allows for framing and resends.
 		limit += time.Duration(2*w.history.bytes/rate) * time.Second
 	}
-	if w.now > w.Plan.Duration+limit {
+	if w.now > max(w.Plan.Duration, o.drillAt)+limit {
 		w.Fail("recovery", "some nodes still do not serve %v after the last fault: %v%s", limit,
 			o.why, w.describeNodes())
 	}
@@ -166,75 +166,6 @@ func (w *World) addWitness() {
 	})
 }
 
-// changeMembers adds a node, removes one, or moves the leadership.
-func (w *World) changeMembers(target *Process, down time.Duration) {
-	if !w.operator.founded {
-		return
-	}
-	w.disturb(20 * time.Second)
-	w.change(func(ctx context.Context, p *Process) {
-		// Pass the current configuration number (era), so that a change with an unknown outcome
-		// cannot take effect after a later change.
-		r := adminapi.MemberRequest{Op: Pick(w.Random, "add", "remove", "remove", "lead"),
-			Node: uint8(target.ID()), Era: uint32(p.Engine.Status().Era), WaitMS: 3000}
-		switch {
-		case r.Era == 0: // this node has not contacted the cluster yet
-		case r.Op == "add":
-			w.addNode(ctx, p, r)
-		case r.Op == "lead":
-			_ = p.member(ctx, r) // any outcome is acceptable
-		case w.anyLoss(): // the target may have the last copy of an entry
-		default:
-			w.note(target.ID(), "is about to be removed")
-			m := target.machine
-			m.removals++
-			switch err := p.member(ctx, r); {
-			case err == nil && w.Chance(3): // leave the node running; addAgain adds it back later
-			case err == nil:
-				w.After(0, func() { w.retire(m, down) })
-			case status.Code(err) == codes.FailedPrecondition:
-				m.removals-- // a refused removal must never take effect
-			}
-		}
-	})
-}
-
-// addNode starts a new machine and makes it a voter in one of the ways that the manual describes.
-func (w *World) addNode(ctx context.Context, p *Process, r adminapi.MemberRequest) {
-	id := paxos.NodeID(1 + slices.Index(w.machines[1:], nil))
-	if id == 0 || len(w.active()) == MaxNodes {
-		return
-	}
-	w.addMachine(id, true)
-	w.note(id, "is about to be added")
-	// If a step fails here, the new node remains a learner, which must serve like any other node.
-	addresses := []string{w.machines[id].address()}
-	switch w.Random.IntN(3) {
-	case 0:
-		p.Sleep(time.Second) // wait for the node to connect, so that PlanMember picks its ID
-		_, _ = p.Engine.PlanMember(ctx, addresses, false)
-	case 1:
-		p.Sleep(time.Second)
-		_ = p.Engine.PlanAddress(ctx, id, addresses)
-		fallthrough
-	default:
-		r.Node = uint8(id)
-		_ = p.member(ctx, r)
-	}
-}
-
-// retire permanently switches off a removed machine. Half of the time it then cuts the power
-// everywhere, to check that the removal is durable.
-func (w *World) retire(m *Machine, down time.Duration) {
-	w.note(m.ID, "is switched off permanently")
-	if m.retired = true; m.process != nil {
-		w.kill(m.process, 0)
-	}
-	if !w.healed && w.Chance(2) {
-		w.cutAllPower(nil, down)
-	}
-}
-
 // heal ends the part of the run in which faults are injected. It need not undo temporary faults,
 // because they were scheduled to be over by this time.
 func (w *World) heal() {
@@ -243,6 +174,7 @@ func (w *World) heal() {
 	for _, m := range w.active() {
 		if m.startAt = min(m.startAt, w.now); m.process != nil {
 			m.process.files.KillAt(0, nil)
+			m.process.stallsAfter = 0
 		}
 	}
 	if m := w.absentee(); m != nil {
@@ -290,6 +222,12 @@ func (w *World) probe() {
 				w.Fail("members", "node %d was removed although the request was refused", p.ID())
 			}
 			w.checkState(p)
+		}
+		if w.has(membershipChange) && o.drills < drills {
+			w.drill()
+			return
+		}
+		for _, p := range w.processes() {
 			w.service.Finish(p)
 		}
 		w.over = true

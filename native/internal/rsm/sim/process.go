@@ -54,10 +54,11 @@ type Process struct {
 	Node   any
 	Engine *engine.Node
 
-	w       *World
-	machine *Machine
-	files   *memfs.FS
-	network *network
+	w        *World
+	machine  *Machine
+	files    *memfs.FS
+	network  *network
+	observer *observer
 
 	startedAt    time.Duration
 	dead, paused bool
@@ -66,6 +67,7 @@ type Process struct {
 	frozen       []func() // events that became due while the process was paused
 	tasks        []*task  // the coroutines that have not finished
 	current      *task
+	stallsAfter  paxos.Era // see stallAtSwitch; 0 if no stall is planned
 }
 
 // ID returns the node ID.
@@ -93,6 +95,7 @@ func (p *Process) Run(kind base.JobKind, f func()) {
 	delay := w.Between(2*time.Microsecond, 60*time.Microsecond)
 	switch kind {
 	case base.DiskJob:
+		p.stallIfSwitched()
 		delay = max(m.stalledUntil-w.now, 0) + w.Between(w.Plan.DiskTime/4, w.Plan.DiskTime)
 	case base.MachineJob:
 		delay += max(m.slowUntil-w.now, 0)

@@ -188,7 +188,7 @@ func (w *World) start(m *Machine) {
 		w.inspect(m)
 	}
 	p := &Process{w: w, machine: m, files: m.disk.Mount(), startedAt: w.now}
-	m.process = p
+	m.process, p.observer = p, &observer{p: p}
 	m.journal.delay(w.now)
 	if m.onStart != nil {
 		m.onStart(p)
@@ -208,7 +208,7 @@ func (w *World) start(m *Machine) {
 	}
 	cfg.Join = cfg.Join && len(cfg.Peers) > 1
 	err := w.service.Open(p, &cfg, func(c *base.Config) {
-		c.Env, c.Files, c.Observer, w.dialect = p, p.files, &observer{p: p}, c.Dialect
+		c.Env, c.Files, c.Observer, w.dialect = p, p.files, p.observer, c.Dialect
 		c.ScrubPause = w.Plan.ScrubPause
 		// With Dialect.Released set, the engine commits a no-op after each membership change, for
 		// the sake of voters that run older releases. Turn it off in most runs, because the no-op

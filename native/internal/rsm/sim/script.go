@@ -28,6 +28,33 @@ type ended struct{}
 // stepLimit is the time within which a step must be complete.
 const stepLimit = 20 * time.Second
 
+// scriptPlan returns the plan of a cluster with fast disks and links, and without random faults.
+func scriptPlan(nodes int) Plan {
+	const ms = time.Millisecond
+	return Plan{Nodes: nodes,
+		Limits: paxos.Limits{Window: 8, EntryBytes: 4096, WindowBytes: 16 << 10, BatchEntries: 8,
+			BatchBytes: 8 << 10},
+		Election: 500 * ms, ScrubPause: fastScrub, DiskTime: ms, LinkTime: ms, ValueBytes: 16,
+		Duration: time.Hour}
+}
+
+// runScript bootstraps the cluster that the plan describes, and then calls steps.
+func (w *World) runScript(writer Writer, steps func(*script)) (r *Result) {
+	w.begin(writer)
+	s := &script{World: w, writer: writer, victim: w.machines[1]}
+	defer func() {
+		if p := recover(); p != nil && p != (ended{}) {
+			panic(p)
+		}
+		r = s.end()
+	}()
+	s.boot(s.active()...)
+	s.require(s.await(stepLimit, func() bool { return s.operator.founded }), "setup",
+		"the cluster is not bootstrapped")
+	steps(s)
+	return nil
+}
+
 // await runs the simulation until done returns true, but at most for the given time.
 func (s *script) await(limit time.Duration, done func() bool) bool {
 	deadline := s.now + limit
@@ -107,6 +134,28 @@ func (s *script) add(id paxos.NodeID) {
 	s.boot(s.machines[id])
 	s.sleep(3 * supervisePeriod)
 	s.member("add", id)
+}
+
+// announce announces a future member through node 1, as `etcdctl member add` does.
+func (s *script) announce(id paxos.NodeID, learner bool) {
+	s.do(1, func(ctx context.Context, p *Process) error {
+		_, err := p.Engine.PlanMember(ctx, []string{(&Machine{ID: id}).address()}, learner)
+		return err
+	})
+}
+
+// beginRemoval asks a node to remove a member, and returns a function that waits for the answer.
+func (s *script) beginRemoval(through, id paxos.NodeID) (answer func() error) {
+	var err error
+	p, returned := s.running(through), false
+	p.Call(func() { err = p.removeInTime(id) }, func() { returned = true })
+	s.sleep(supervisePeriod / 2)
+	return func() error {
+		s.require(s.await(2*changeLimit, func() bool { return returned }), "stuck change",
+			"a removal does not return")
+		s.operator.why = err
+		return err
+	}
 }
 
 // defragment replaces a node's snapshots and closed log files with one new snapshot.
