@@ -197,8 +197,8 @@ programs: bin/synod
 	.ci/setup programs
 	SYNOD_SOAK=1 go -C native/bench test -count=1 -v -timeout 30m ./programs
 
-## soak: run the long tests, which are `make mutants` and the four targets below (needs 4 GB)
-soak: mutants soak-tests soak-clients soak-seeds soak-parsers
+## soak: run the long tests: `make mutants mutants-sim` and the four targets below (needs 4 GB)
+soak: mutants mutants-sim soak-tests soak-clients soak-seeds soak-parsers
 
 ## soak-tests: run all tests including the slow ones, also in Firefox, Deno and WebAssembly
 soak-tests: export SYNOD_SOAK := 1
@@ -315,7 +315,7 @@ check: lint
 	GOOS=wasip1 GOARCH=wasm go vet -tags npm ./wasm/synod ./wasm/witness
 	go -C native/bench vet ./...
 	go vet ./.ci/coverage ./.ci/mutants ./.ci/package ./.ci/prove ./.ci/simulate ./.ci/testenv
-	go test ./.ci/package ./.ci/prove ./.ci/testenv
+	go test ./.ci/mutants ./.ci/package ./.ci/prove ./.ci/testenv
 	cd wasm/witness && PATH="$(CURDIR)/playground/node_modules/.bin:$$PATH" && \
 	  tsc && biome check --error-on-warnings
 	go run ./.ci/mutants -check

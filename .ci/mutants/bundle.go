@@ -17,42 +17,43 @@ import (
 // calls the copy when the environment variable named by selector holds the mutant's number.
 const selector = "SYNOD_MUTANT"
 
-const selectorFile = `package paxos
+const selectorFile = `package %s
 
 import ("os"; "strconv")
 
 var selectedMutant, _ = strconv.Atoi(os.Getenv("` + selector + `"))
 `
 
-// bundle builds .ci/simulate in dir with all the given mutants included, and returns the path of
-// the binary. The mutants are numbered from 1.
-func bundle(dir string, mutants []mutant) (program string, err error) {
-	files := map[string]string{"core/paxos/mutant.go": selectorFile}
+// bundle builds a package with all the given mutants included, numbered from 1. It runs the go
+// command with the arguments verb, and writes the binary to program, in a temporary directory.
+func bundle(program string, mutants []mutant, of string, verb ...string) error {
+	files := map[string]string{}
 	for i, m := range mutants {
+		dir := filepath.Dir(m.file)
+		files[filepath.Join(dir, "mutant.go")] = fmt.Sprintf(selectorFile, filepath.Base(dir))
 		if files[m.file] == "" {
 			original, err := os.ReadFile(m.file)
 			if err != nil {
-				return "", err
+				return err
 			}
 			files[m.file] = string(original)
 		}
 		header, call, broken, err := m.brokenFunction(fmt.Sprint("Mutant", i+1))
 		if err != nil {
-			return "", fmt.Errorf("%s: %w", m.name, err)
+			return fmt.Errorf("%s: %w", m.name, err)
 		}
 		branch := fmt.Sprintf("\nif selectedMutant == %d { %s }\n", i+1, call)
 		files[m.file] = strings.Replace(files[m.file], header, header+branch, 1) + "\n" + broken
 	}
-	overlay, err := writeOverlay(dir, files)
+	overlay, err := writeOverlay(filepath.Dir(program), files)
 	if err != nil {
-		return "", err
+		return err
 	}
-	program = filepath.Join(dir, "simulate")
-	build := exec.Command("go", "build", "-overlay", overlay, "-o", program, "./.ci/simulate")
+	build := exec.Command("go", append(verb, "-overlay", overlay, "-o", program, of)...)
 	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("the mutants do not compile:\n%s", out)
+		return fmt.Errorf("the mutants do not compile:\n%s", out)
 	}
-	return program, nil
+	return nil
 }
 
 // brokenFunction finds the function that m changes. It returns the function's source up to the
@@ -115,7 +116,7 @@ func writeOverlay(dir string, files map[string]string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		replace[path] = filepath.Join(dir, filepath.Base(name))
+		replace[path] = filepath.Join(dir, strings.ReplaceAll(filepath.ToSlash(name), "/", "-"))
 		if err := os.WriteFile(replace[path], []byte(text), 0o600); err != nil {
 			return "", err
 		}

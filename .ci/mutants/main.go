@@ -8,7 +8,7 @@
 // through the go command's -overlay flag, so the repository is never modified. The run fails if a
 // mutant survives the tests, unless the table marks it as equivalent to the original code. It also
 // fails if a test kills a mutant that is marked as equivalent. The -check flag only validates the
-// table.
+// tables, and checks that no test pins a seed without a mutant (see pins.go).
 //
 // For some mutants, the table also names a library scenario. The exhaustive searches of that
 // scenario must find the bug without help from any other test.
@@ -16,8 +16,11 @@
 // For others, it names cases of the enumeration of disk damage (see native/docs/simulation.md).
 // Only those cases run, and one of them must fail.
 //
+// The mutants in nodes.txt name a regression script of the whole-node simulation. See nodes.go.
+//
 // With -simulators, no tests run. Instead, the swarm, the adversary and the search must find the
-// mutants of core/paxos on their own. See simulators.go.
+// mutants of core/paxos on their own. See simulators.go. The random simulation of whole nodes must
+// find the mutants that are marked for it.
 package main
 
 import (
@@ -47,13 +50,14 @@ type mutant struct {
 	tests      string // the package whose tests must kill the mutant; defaults to that of file
 	only       string // a pattern that selects some of those tests; optional
 	cases      string // a pattern for the damage cases that must kill it instead; optional
+	script     string // the regression script that must kill it instead; optional
 	simulators string // the expected result with -simulators; see simulators.go
 }
 
 func main() {
 	only := flag.String("run", "", "run only the mutants whose names match this regular expression")
 	check := flag.Bool("check", false, "validate the table without running any tests")
-	simulators := flag.Bool("simulators", false, "use only the swarm, the adversary and the search")
+	simulators := flag.Bool("simulators", false, "use only the simulators and the search")
 	flag.Parse()
 	if err := run(*only, *check, *simulators); err != nil {
 		fmt.Fprintln(os.Stderr, "mutants:", err)
@@ -66,12 +70,17 @@ func run(only string, check, simulators bool) error {
 	if err != nil {
 		return err
 	}
-	all, err := parse(table)
+	all, err := parse("table.txt", table)
 	if err != nil {
 		return err
 	}
+	ofNodes, err := parse("nodes.txt", nodesTable)
+	if err != nil {
+		return err
+	}
+	all = append(all, ofNodes...)
 	if simulators {
-		return simulateAll(all, wanted)
+		return errors.Join(simulateAll(all, wanted), simulateNodes(all, wanted))
 	}
 	begin, killed, lived, survived := time.Now(), 0, 0, 0
 	var faults []error
@@ -80,7 +89,7 @@ func run(only string, check, simulators bool) error {
 		if err != nil {
 			faults = append(faults, err)
 		}
-		if err != nil || check || !wanted.MatchString(m.name) {
+		if err != nil || check || m.script != "" || !wanted.MatchString(m.name) {
 			continue
 		}
 		switch lives, err := m.test(broken); {
@@ -94,29 +103,32 @@ func run(only string, check, simulators bool) error {
 			survived++
 		}
 	}
-	if !check {
+	if check {
+		return errors.Join(append(faults, checkPins(os.DirFS("."), all))...)
+	}
+	if killed+lived+survived > 0 {
 		fmt.Printf("%d killed, %d equivalent, %d survived, in %v\n",
 			killed, lived, survived, time.Since(begin).Round(time.Second))
 	}
 	if survived > 0 {
 		faults = append(faults, errSurvived)
 	}
-	return errors.Join(faults...)
+	return errors.Join(append(faults, runScripts(all, wanted))...)
 }
 
 var errSurvived = errors.New(
 	"a mutant survived; add a test that kills it, or mark it as equivalent in table.txt")
 
 // parse parses the table. Each entry begins with a `== name` line and a `file: ` line, optionally
-// followed by `equivalent: `, `search: `, `tests: `, `cases: ` or `simulators: ` lines. Then come
-// the original lines, prefixed with `- `, and their replacement, prefixed with `+ `.
-func parse(text string) ([]mutant, error) {
+// followed by `equivalent: `, `search: `, `tests: `, `cases: `, `script: ` or `simulators: ` lines.
+// Then come the original lines, prefixed with `- `, and their replacement, prefixed with `+ `.
+func parse(file, text string) ([]mutant, error) {
 	var all []mutant
 	seen := map[string]bool{}
 	for number, line := range strings.Split(text, "\n") {
 		if name, ok := strings.CutPrefix(line, "== "); ok {
 			if seen[name] {
-				return nil, fmt.Errorf("table.txt:%d: duplicate mutant %q", number+1, name)
+				return nil, fmt.Errorf("%s:%d: duplicate mutant %q", file, number+1, name)
 			}
 			seen[name] = true
 			all = append(all, mutant{name: name})
@@ -126,8 +138,8 @@ func parse(text string) ([]mutant, error) {
 			continue
 		}
 		if len(all) == 0 || !all[len(all)-1].take(line) {
-			return nil, fmt.Errorf("table.txt:%d: expected ==, file:, equivalent:, search:, "+
-				"tests:, cases:, simulators:, - or +", number+1)
+			return nil, fmt.Errorf("%s:%d: expected ==, file:, equivalent:, search:, "+
+				"tests:, cases:, script:, simulators:, - or +", file, number+1)
 		}
 	}
 	return all, nil
@@ -142,13 +154,15 @@ func (m *mutant) take(line string) bool {
 	case strings.HasPrefix(line, "tests: "):
 		m.tests, m.only, _ = strings.Cut(line[len("tests: "):], " ")
 	case strings.HasPrefix(line, "cases: "):
-		m.cases, m.tests = line[len("cases: "):], "native/internal/storesim"
+		m.cases, m.tests = line[len("cases: "):], storesim
+	case strings.HasPrefix(line, "script: "):
+		m.script, m.tests = line[len("script: "):], storesim
 	case strings.HasPrefix(line, "search: "):
 		m.search = line[len("search: "):]
 	case strings.HasPrefix(line, "simulators: "):
 		m.simulators = line[len("simulators: "):]
 		class, _, _ := strings.Cut(m.simulators, " ")
-		return class == required || class == harmless || class == missed
+		return class == required || class == harmless || class == missed || class == wholeNode
 	case line[0] == '-':
 		m.old += strings.TrimPrefix(line[1:], " ") + "\n"
 	case line[0] == '+':

@@ -19,6 +19,8 @@ const (
 	required = "required" // the mutant reproduces a real bug, so the simulators must kill it
 	harmless = "safe:"    // the mutant does not break safety; the reason follows
 	missed   = "missed:"  // the mutant breaks safety but goes undetected; the reason follows
+
+	wholeNode = "whole-node" // the random simulation of whole nodes must kill it; see nodes.go
 )
 
 // leastShare is the minimum percentage of safety-breaking mutants that the simulators must kill.
@@ -31,17 +33,20 @@ const simulationLimit = 10 * time.Minute
 // simulateAll runs the swarm, the adversary and the search, and nothing else, against the mutants
 // that break safety.
 func simulateAll(all []mutant, wanted *regexp.Regexp) error {
-	all = slices.DeleteFunc(all, func(m mutant) bool {
+	all = slices.DeleteFunc(slices.Clone(all), func(m mutant) bool {
 		return filepath.Dir(m.file) != "core/paxos" || strings.HasPrefix(m.simulators, harmless) ||
 			m.tests != "" || !wanted.MatchString(m.name)
 	})
+	if len(all) == 0 {
+		return nil
+	}
 	dir, err := os.MkdirTemp("", "mutant")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	program, err := bundle(dir, all)
-	if err != nil {
+	program := filepath.Join(dir, "simulate")
+	if err := bundle(program, all, "./.ci/simulate", "build"); err != nil {
 		return err
 	}
 	if found, err := simulate(program, 0); err != nil || found != "" {

@@ -19,7 +19,7 @@ jobs:
       fail-fast: false
       matrix:
         # These are the parts of `make soak`.
-        target: [mutants, soak-tests, soak-clients, soak-seeds, soak-parsers]
+        target: [mutants, mutants-sim, soak-tests, soak-clients, soak-seeds, soak-parsers]
     steps:
       - uses: actions/checkout@v5
         with:
