@@ -47,9 +47,10 @@ func TestDamageSample(t *testing.T) {
 		kinds[c.Kind] = true
 	}
 	assert.ElementsMatch(t, sim.DamageKinds(), slices.Collect(maps.Keys(kinds)))
-	steps := runCases(t, append(cases, sample(interruptions(t, toInterrupt), func(c sim.Case) string {
+	interrupted := sample(interruptions(t, toInterrupt), func(c sim.Case) string {
 		return c.Directory + c.Stop + c.Damage.String()
-	})...))
+	})
+	steps := runCases(t, append(cases, interrupted...))
 	// The other simulators take the remaining actions of the proved model.
 	if *someCases == "" {
 		assert.Positive(t, steps["loseVote"])
