@@ -69,9 +69,9 @@ func TestDamagedNodeIsSafeAmongReleasedNodes(t *testing.T) {
 
 	require.NoError(t, c.stop(2))
 	for _, r := range testenv.Releases(t, "0.1") {
+		program := buildReleased(t, r.Version)
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		out, _ := exec.CommandContext(ctx, buildReleased(t, r.Version), c.arguments(2)...).
-			CombinedOutput()
+		out, _ := exec.CommandContext(ctx, program, c.arguments(2)...).CombinedOutput()
 		cancel()
 		require.Contains(t, string(out), "DISK", r.Version)
 	}
