@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/synodlab/synod/core/paxos"
 )
 
 // slowWorld may make the simulated hardware slow relative to the election timeout: saturated links,
@@ -32,12 +34,21 @@ func (w *generator) slowWorld() {
 // maxLarge is the maximum number of large commands in a plan.
 const maxLarge = 24
 
+// renewalBits is the size of a simulated Read or ReadOK message.
+const renewalBits = 8 * (paxos.MessageHeaderBytes + len(paxos.DiskID{}))
+
 // slowNetwork makes some commands large, and limits the bandwidth so that sending one takes up to
 // an election timeout.
 func (w *generator) slowNetwork(own *random) {
 	kib := pick(own, 1, 4, 16)
 	w.largeTime = Millis(max(1, int(w.timeout)/pick(own, 1, 2, 4, 10, 20)))
-	w.option("network bandwidth " + strconv.Itoa(max(1, kib*8192/int(w.largeTime))) + "kbit")
+	kbit := max(1, kib*8192/int(w.largeTime))
+	if w.hasLease {
+		// A renewal accompanies each of the four heartbeats in a timeout. On the slowest links, the
+		// two together would leave too little for the commands.
+		kbit += 1 + 4*renewalBits/int(w.timeout)
+	}
+	w.option("network bandwidth " + strconv.Itoa(kbit) + "kbit")
 	size := " of " + strconv.Itoa(kib) + "KiB"
 	left := own.within(4, maxLarge)
 	for i := range w.plan.Steps {
