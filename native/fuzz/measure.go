@@ -31,6 +31,9 @@ type recoveryTime struct {
 	limit      limits
 	slow       slowMachine
 
+	command        trace.Value     // the request with which recovery began
+	unnoticedUntil scenario.Micros // followers may not know of the last crash until then
+
 	witness      string // the name of the witness, if there is one
 	readsByIndex bool   // reads are answered without a slot
 	chosen       map[trace.Value]bool
@@ -79,8 +82,8 @@ const (
 	mostTimeouts, mostDelays = 10, 3
 )
 
-// requests is the trace's message type for client requests.
-const requests = 1
+// These are the trace's message types for client requests, and for those that a server forwards.
+const requests, forwards = 1, 11
 
 func (m *recoveryTime) begin(run *scenario.Run, p *Plan) {
 	*m = recoveryTime{run: run}
@@ -139,9 +142,17 @@ func (m *recoveryTime) observe(r *trace.Record) {
 	// A crash that waits for a certain message or disk write may happen later than planned.
 	case trace.Crash:
 		m.state, m.since = faulty, max(m.since, at)
+		m.unnoticedUntil = at + m.limit.timeout
+	// A follower forwards commands to a crashed leader until it notices the crash. The cluster then
+	// has nothing to decide until the client tries again.
+	case trace.Lose:
+		if r.Type == forwards && r.Value == m.command && at < m.unnoticedUntil {
+			m.state = faulty
+		}
 	case trace.Deliver:
 		if m.state == faulty && at >= m.since && r.Type == requests && m.needsDecision(r) {
 			m.state, m.since, m.worldDelay = recovering, at, m.currentWorldDelay()
+			m.command = r.Value
 			m.worldDelay += m.slow.backlog(at, m.slot)
 		}
 	}

@@ -76,6 +76,15 @@ func TestTheMeasureAllowsForTheBacklogOfASlowLeader(t *testing.T) {
 	require.Greater(t, r.judge.recovery.took, 1144*scenario.Millisecond, "the limit without it")
 }
 
+func TestRequestThatDiesWithTheLeaderStartsNoDeadline(t *testing.T) {
+	p := byHand(Step{At: 0, Text: "S1 leads"}, Step{At: 300, Text: "crash S1"},
+		Step{At: 300, Text: "C1 sends put(a,1) to S2"})
+	p.Recovers, p.Measured, p.Rest = true, true, 10_000
+	r := NewRunner()
+	require.True(t, r.Run(p, false).Measured)
+	require.Greater(t, r.judge.recovery.since, 400*scenario.Millisecond)
+}
+
 func TestNineOfTenRunsDecideSoon(t *testing.T) {
 	require.True(t, (&Report{Measured: 100, Soon: 89}).Slow())
 	require.False(t, (&Report{Measured: 100, Soon: 90}).Slow())
