@@ -62,7 +62,7 @@ type assignment struct {
 
 // An expr is a node of a formula.
 type expr struct {
-	op     string // an operator, a quantifier or a literal as in the source, or "variable" or "call"
+	op     string // an operator, a quantifier, a literal, "variable" or "call"
 	sort   string // empty for the literal none until its context gives it a sort
 	name   string // of a variable
 	symbol *symbol

@@ -41,7 +41,8 @@ func (m *Monitor) onDurable(d *disk, w write) {
 	switch {
 	case w.slot != 0:
 		m.touch(d, w.slot)
-		if m.must(m.accept(d.node, w.ballot, w.slot, w.value)) && w.ballot == m.leading.get(d.node) {
+		m.must(m.accept(d.node, w.ballot, w.slot, w.value))
+		if w.ballot == m.leading.get(d.node) {
 			m.must(m.acknowledge(d.node, w.ballot, w.slot))
 			m.inboxes.get(w.ballot).votes[w.slot] |= d.node.set()
 		}

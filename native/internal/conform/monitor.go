@@ -78,7 +78,7 @@ func (m *Monitor) Steps() Steps {
 // must records the result of an action that the run has taken, and reports whether it was allowed.
 func (m *Monitor) must(err error) bool {
 	if err != nil && !m.stopped {
-		m.err = fmt.Errorf("the model rejects a step of the node with ID %d: %w", m.current.name, err)
+		m.err = fmt.Errorf("the model rejects a step of node ID %d: %w", m.current.name, err)
 		m.stopped = true
 	}
 	return !m.stopped
@@ -158,7 +158,7 @@ func (m *Monitor) Drained(id paxos.DiskID, now paxos.Time, o *paxos.Output) {
 
 // Witnessed reports one step of a witness, once its writes are durable. votes are the rows that it
 // has stored for slots, promised is its promise after the step, and replies are encoded messages.
-func (m *Monitor) Witnessed(id paxos.DiskID, votes [][]byte, promised paxos.Ballot, replies []byte) {
+func (m *Monitor) Witnessed(id paxos.DiskID, votes [][]byte, promised ballot, replies []byte) {
 	d := m.enter(id, 0)
 	if d == nil {
 		return
