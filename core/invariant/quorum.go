@@ -51,6 +51,14 @@ func (b *ballot) heardAbout(s paxos.Slot) (from diskSet) {
 	return from & b.promised
 }
 
+// reportsNeeded returns how many voters of e must have reported a slot to the leader on disk d.
+func (d *disk) reportsNeeded(e *era) int {
+	if d.lostVotes { // such a leader needs only enough of them to overlap every accept quorum
+		return count(e.voters) - e.members.Accept() + 1
+	}
+	return e.members.Prepare()
+}
+
 // checkPrepared checks that a leader's proposal p for slot s respects the result of Paxos phase 1.
 // First, a prepare quorum must have promised p's ballot. Second, if a member of that quorum voted
 // for a different value in s at a lower ballot b, then p's value must have been proposed at a
@@ -60,7 +68,7 @@ func (c *Checker) checkPrepared(d *disk, s paxos.Slot, p *proposal) {
 	quorum := c.ballot(p.ballot).heardAbout(s) & e.voters
 	// A configuration takes effect c.window slots after the slot in which it is chosen. The voters
 	// of a slot further ahead than that cannot be known yet.
-	if s > c.prefix()+c.window || count(quorum) < e.members.Prepare() {
+	if s > c.prefix()+c.window || count(quorum) < d.reportsNeeded(e) {
 		c.fail("prepared", s, "proposes without the promises of a quorum")
 	}
 	if c.partial {
@@ -77,12 +85,7 @@ func (c *Checker) checkPrepared(d *disk, s paxos.Slot, p *proposal) {
 			quorum &^= q.voters
 		}
 	}
-	needed := e.members.Prepare()
-	if d.lostVotes {
-		// The leader may ignore a vote that it has lost, if the others overlap every accept quorum.
-		needed = count(e.voters) - e.members.Accept() + 1
-	}
-	if count(quorum) < needed {
+	if count(quorum) < d.reportsNeeded(e) {
 		c.fail("prepared", s, "ignores a vote that was reported")
 	}
 }
@@ -104,7 +107,7 @@ func (c *Checker) checkConfirmed(d *disk, r *read, index paxos.Slot, leased bool
 		if e.from > index+c.window || e.from <= index && e != c.eraOf(index+1) {
 			continue
 		}
-		if count(b.heardAbout(max(e.from, index+1))&e.voters) < e.members.Prepare() {
+		if count(b.heardAbout(max(e.from, index+1))&e.voters) < d.reportsNeeded(e) {
 			c.fail("read", 0, "confirms a read before phase 1 is complete")
 		}
 		if count(answered&e.voters) < e.members.Accept() {

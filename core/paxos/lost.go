@@ -89,32 +89,29 @@ func (r *Replica) countBySlot(m *Message) (ready bool) {
 	}
 	// No acceptor has a vote more than a window beyond its chosen prefix. The later slots are
 	// therefore empty, unless an acceptor is ahead of this candidate.
-	complete, all := p.behind == 0, NodeSet(0)
+	complete, all := p.behind == 0, NodeSet(0).With(r.config.Node)
 	for s := p.prefix + 1; s <= p.prefix+Slot(r.log.limits.Window); s++ {
 		members, c := &r.eras.governing(s).Members, r.acceptor.lost.at(s)
 		if m.Span.Has(s) && members.Names(m.From, m.Life) {
 			c.reporters = c.reporters.With(m.From)
 		}
 		quorum := c.reporters | p.promisedIn(members)
-		if members.Names(r.config.Node, r.incarnation) && r.ownReportStands(s, quorum, members) {
+		if members.Names(r.config.Node, r.incarnation) && r.ownReportStands(s) {
 			quorum = quorum.With(r.config.Node)
 		}
-		complete, all = complete && quorum.Len() >= members.Prepare(), all|quorum
+		// If every accept quorum includes one of these nodes, they have reported any chosen entry.
+		// With an even number of voters, that takes one node fewer than a prepare quorum.
+		complete, all = complete && (members.voters&^quorum).Len() < members.Accept(), all|quorum
 	}
 	return complete && p.complete(all)
 }
 
-// ownReportStands reports whether this candidate may count itself toward the prepare quorum of slot
-// s. It may unless it has lost a vote there that could change which entry it must propose. The
-// given peers have reported their votes in s.
-func (r *Replica) ownReportStands(s Slot, peers NodeSet, members *Members) bool {
+// ownReportStands reports whether this candidate may count its own report of slot s. It may unless
+// it has lost a vote there that could change which entry it must propose.
+func (r *Replica) ownReportStands(s Slot) bool {
 	var e Entry
 	// Only the vote with the highest ballot matters, and a ballot has one entry per slot.
-	if r.proposer.Adopted(s, &e) >= r.acceptor.lostBallot(s) {
-		return true
-	}
-	// If every accept quorum includes one of the peers, they have reported any chosen entry.
-	return (members.voters &^ peers).Len() < members.Accept()
+	return r.proposer.Adopted(s, &e) >= r.acceptor.lostBallot(s)
 }
 
 // onLostEntries handles a Fetch from a node that has lost the entries of chosen slots, but still

@@ -86,6 +86,8 @@ func TestCandidateWithALostVoteNeedsEvidenceAboutItsSlot(t *testing.T) {
 		"a peer has the same vote":       {3, [][]Message{reports(lostBallot, "b")}, true, "b"},
 		"no peer has a vote":             {3, [][]Message{empty, empty}, true, ""},
 		"the only peer has no vote":      {2, [][]Message{empty}, true, ""},
+		"the only peer has lost another": {2, [][]Message{gap(1)}, true, ""},
+		"both nodes have lost the slot":  {2, [][]Message{gap(2)}, false, ""},
 		"a peer has lost the same slot":  {3, [][]Message{gap(2), empty}, false, ""},
 		"the peers have lost other ones": {3, [][]Message{gap(1), gap(3)}, true, ""},
 		"a peer has lost the last slot": {3, [][]Message{{{Span: Span{1, 2}},
