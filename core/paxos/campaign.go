@@ -27,6 +27,7 @@ func (r *Replica) Campaign() Refusal {
 func (r *Replica) campaign() {
 	e := &r.elector
 	round := max(e.round, r.acceptor.promised.Round(), r.proposer.ballot.Round()) + 1
+	round += r.extraRounds()
 	b := NewBallot(round, r.incarnation, r.config.Node)
 	// A candidate counts its own promise, which a lease forbids like any other (B-43).
 	if r.leasedToOther(b) {

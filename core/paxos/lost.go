@@ -78,6 +78,17 @@ func (a *Acceptor) forgetReporters() {
 	}
 }
 
+// extraRounds returns how many rounds this node skips when it campaigns. A node with lost votes may
+// be the only one that can win, because its promise counts for no intact candidate. After a failed
+// election, several nodes campaign at once, and the lowest ID would lose every time. The number is
+// random, so that it also breaks ties between damaged nodes.
+func (r *Replica) extraRounds() uint64 {
+	if l := r.acceptor.lost; l == nil || l.top <= r.log.prefix {
+		return 0
+	}
+	return 1 + r.elector.random.next()%4
+}
+
 // countBySlot lets a candidate with lost votes complete phase 1, although its own promise has gaps
 // and those of its peers may have gaps too. Paxos needs a prepare quorum for each slot, but not the
 // same quorum for all slots. The proposer has just processed m, a part of a peer's promise.

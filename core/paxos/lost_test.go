@@ -110,6 +110,12 @@ func TestCandidateWithALostVoteNeedsEvidenceAboutItsSlot(t *testing.T) {
 	}
 }
 
+func TestCandidateWithALostVoteWinsATieWithAHigherID(t *testing.T) {
+	s := damagedSolo(t, 3)
+	s.campaign()
+	require.Greater(t, s.r.Ballot(), NewBallot(lostBallot.Round()+1, 1, 2))
+}
+
 func TestCandidateWithALostVoteCountsOnlyCurrentReports(t *testing.T) {
 	s := damagedSolo(t, 3)
 	s.campaign()
