@@ -158,9 +158,12 @@ func TestSingleNodeRefusesToStartWithoutItsLastVote(t *testing.T) {
 func TestRemovedLogIsNoticedAtTheNextWrite(t *testing.T) {
 	t.Parallel()
 	c, d := scrubbed(t, time.Hour)
+	c.stop(1)
+	c.start(1) // the scrubber's first pass is now ten seconds away
 	files := filesOf(d, "log-")
 	require.NoError(t, d.Mount().Remove(files[len(files)-1]))
 	c.answer(1, put("k", "v"))
+	c.logged(1, "cannot be read") // the scrubber would report the missing file instead, and later
 	c.repairedAndWhole(1)
 }
 
