@@ -73,8 +73,9 @@ func TestRepairKeepsTheLogUntilItsSnapshotIsVerified(t *testing.T) {
 			c.eventually("a new log file", func() bool {
 				return slices.Contains(d.Names(), "log-00000002")
 			})
+			n := c.nodes[1] // the last call of the condition can outlive Never
 			require.Never(t, func() bool {
-				return !slices.Contains(d.Names(), "log-00000001") || !c.nodes[1].engine.Repairing()
+				return !slices.Contains(d.Names(), "log-00000001") || !n.engine.Repairing()
 			}, time.Second, 20*time.Millisecond)
 			require.True(t, markedAsDamaged(d))
 
