@@ -30,18 +30,13 @@ func (c *cluster) join(id paxos.NodeID) {
 	c.change = was
 }
 
-// alter makes a membership change through a node. It retries if the leader changed in the meantime,
-// because that refusal guarantees that nothing was changed.
+// alter makes a membership change through a node.
 func (c *cluster) alter(by paxos.NodeID, change Change) paxos.Governed {
 	c.t.Helper()
 	if change.Wait == 0 {
 		change.Wait = patience
 	}
 	g, err := c.nodes[by].Change(c.t.Context(), change)
-	for end := time.Now().Add(patience); err != nil && time.Now().Before(end) &&
-		strings.HasSuffix(err.Error(), "does not lead any more"); {
-		g, err = c.nodes[by].Change(c.t.Context(), change)
-	}
 	require.NoError(c.t, err)
 	return g
 }

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -82,13 +81,7 @@ func TestMembersAreAddedReplacedAndRemoved(t *testing.T) {
 	require.Len(t, c.read(2), 100)
 	require.NoError(t, c.groups[1].Replace(t.Context(), 2))
 
-	// A node refuses a forwarded change if it has just stepped down, and the caller must retry.
-	var err error
-	c.eventually(func() bool {
-		err = c.groups[2].Remove(t.Context(), 1)
-		return err == nil || !strings.HasSuffix(err.Error(), "does not lead any more")
-	})
-	require.NoError(t, err)
+	require.NoError(t, c.groups[2].Remove(t.Context(), 1))
 	c.stop(1)
 	require.Equal(t, "101", c.do(2, "last"))
 	c.eventually(func() bool { return slices.Equal(c.groups[2].Status().Voters, []int{2, 3}) })

@@ -139,10 +139,14 @@ func (k *Changes) Busy() bool { return len(k.open) > 0 }
 
 // Add starts a change for a client of this node.
 func (k *Changes) Add(c *Change) {
-	k.number++
-	c.id = frame.ID{Client: k.process, Seq: k.number}
+	c.id = k.nextID()
 	c.deadline = k.peers.Turn.Now + paxos.Time(c.Wait)
 	k.admit(c)
+}
+
+func (k *Changes) nextID() frame.ID {
+	k.number++
+	return frame.ID{Client: k.process, Seq: k.number}
 }
 
 func (k *Changes) admit(c *Change) {
@@ -288,6 +292,9 @@ func (k *Changes) attempt(now paxos.Time, c *Change) {
 		k.refuse(c, notLeading(k.cfg.Node))
 	case k.peers.Leader() == paxos.NoNode:
 		c.waits = "no leader is known"
+	case k.peers.Leader() == c.leader && !c.silent(now, paxos.Time(base.ResendAfter)):
+		// That node has just refused the change, and its successor is not known here yet.
+		c.waits = notLeading(c.leader)
 	default:
 		c.state = changeForwarded
 		c.leader, c.ballot, c.before = k.peers.Leader(), r.Ballot(), r.Era()
@@ -315,7 +322,11 @@ func (k *Changes) outlivedLeader(c *Change) bool {
 // because otherwise two leaders could both make the change.
 func (k *Changes) forward(now paxos.Time, c *Change) {
 	c.sent(now)
-	f := frame.AppendChange(k.peers.Buf[:0], k.peers.Tag, c.id, &c.Change)
+	// Deduct the seconds that have passed, so that the leader answers before this node gives up.
+	change := c.Change
+	elapsed := c.Wait - time.Duration(c.deadline-now)
+	change.Wait = max(c.Wait-elapsed.Truncate(time.Second), 0)
+	f := frame.AppendChange(k.peers.Buf[:0], k.peers.Tag, c.id, &change)
 	k.peers.Send(c.leader, wire.Bulk, f)
 }
 
@@ -441,9 +452,16 @@ func (k *Changes) OnChangeResult(f *frame.Frame) {
 		if c.process == 0 { // release 0.1 sends no process ID, so stepping down may mean a restart
 			restarted = restarted || why == notLeading(c.leader) || k.replica.Ballot() != c.ballot
 		}
-		if why == "" || !c.resent || c.Op == member.Lead || !restarted {
-			k.end(c, resultOf(&f.ChangeResult))
+		if why != "" && c.resent && c.Op != member.Lead && restarted {
+			return
 		}
+		if why == notLeading(c.leader) {
+			// Nothing was changed, so ask the next leader. The change needs a new ID, because the
+			// same node may lead again, and would then repeat its answer.
+			c.id, c.state, c.resent = k.nextID(), changeWaiting, false
+			return
+		}
+		k.end(c, resultOf(&f.ChangeResult))
 		return
 	}
 }

@@ -112,7 +112,7 @@ func resendToDeposedLeader(s *script) {
 	s.cut(2, 1, supervisePeriod)
 	answer := s.beginRemoval(2, 3)
 	s.lead(3)
-	s.require(isRefusal(answer()), "members", "a former leader does not refuse a change")
+	s.requireRemoval(answer)
 }
 
 // resendToRestartedLeader restarts a leader that has proposed a forwarded change. It refuses the
