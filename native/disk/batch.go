@@ -14,7 +14,13 @@ type batch struct {
 
 // newBatch returns a batch for the given number of bytes. Its buffer has two more blocks: one for
 // the bytes that are already durable, and one for the trailer.
-func newBatch(bytes int) *batch { return &batch{buf: aligned(blockUp(bytes) + 2*blockBytes)} }
+func newBatch(bytes int, direct bool) *batch {
+	size := blockUp(bytes) + 2*blockBytes
+	if direct {
+		return &batch{buf: directBuffer(size)}
+	}
+	return &batch{buf: aligned(size)}
+}
 
 func (b *batch) empty() bool { return b.n == b.kept }
 

@@ -6,11 +6,14 @@ import "unsafe"
 // and buffers. It suits devices with 512-byte and 4096-byte sectors.
 const blockBytes = 4096
 
-// aligned returns n zero bytes whose address is a multiple of blockBytes. The alignment lasts
-// because Go never moves heap objects.
-func aligned(n int) []byte {
-	b := make([]byte, n+blockBytes)
-	skip := -int(uintptr(unsafe.Pointer(unsafe.SliceData(b)))) & (blockBytes - 1)
+// aligned returns n zero bytes whose address is a multiple of blockBytes.
+func aligned(n int) []byte { return alignedTo(n, blockBytes) }
+
+// alignedTo returns n zero bytes whose address is a multiple of unit, a power of two. The alignment
+// lasts because Go never moves heap objects.
+func alignedTo(n, unit int) []byte {
+	b := make([]byte, n+unit)
+	skip := -int(uintptr(unsafe.Pointer(unsafe.SliceData(b)))) & (unit - 1)
 	return b[skip : skip+n : skip+n]
 }
 

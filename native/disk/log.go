@@ -135,7 +135,8 @@ func Open(dir string, opt Options) (*Log, error) {
 		l.Close()
 		return nil, err
 	}
-	l.fill, l.idle = newBatch(opt.BatchBytes), newBatch(opt.BatchBytes)
+	direct := l.Status().Direct
+	l.fill, l.idle = newBatch(opt.BatchBytes, direct), newBatch(opt.BatchBytes, direct)
 	return l, nil
 }
 
