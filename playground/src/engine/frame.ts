@@ -29,6 +29,8 @@ export interface Frame extends Cluster {
   detail: string;
   /** The names of the checks that have failed. */
   broken: string[];
+  /** A change of members that `node` was asked to make, and that is not chosen yet. */
+  pending?: { label: string; members: number[]; node: number; since: number };
   history: History;
 }
 
@@ -64,7 +66,28 @@ export interface FrameNode {
   /** The nodes that this node's messages cannot reach. */
   cut: number[];
   /** The newest slots of the node's log. */
-  log: { slot: number; label: string; owner?: number | undefined; chosen?: boolean }[];
+  log: FrameCell[];
+  /** The highest ballot that the node has promised. */
+  promised?: string;
+  /** The lease that the node holds or has granted. The times are on the node's own clock. */
+  lease?: { holder?: number; left: number; length: number };
+  /** The node's clock and its speed, in a run that has leases or a wrong clock. */
+  clock?: { now: number; rate: number };
+  /** Set if a write is not durable yet, or if the disk has been replaced with an empty one. */
+  disk?: "unsynced" | "wiped";
+}
+
+/** One slot of a node's log. */
+export interface FrameCell {
+  slot: number;
+  label: string;
+  /** Set unless the entry is a command. */
+  kind?: "noop" | "members";
+  /** The ballot that chose the entry or, until then, the ballot in which the node accepted it. */
+  ballot?: string;
+  /** The node that started that ballot. */
+  owner?: number | undefined;
+  chosen?: boolean;
 }
 
 /** The fields shared by a message in flight and its arrow in the history. */
