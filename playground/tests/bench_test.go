@@ -10,6 +10,7 @@ import (
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/heapprofiler"
+	"github.com/chromedp/cdproto/performance"
 	"github.com/chromedp/cdproto/systeminfo"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
@@ -87,28 +88,59 @@ func benchLarge(b *testing.B, f *figures) {
 	require.Greater(b, events, 100_000)
 	f.add("100,000 events: first picture", seconds(times[0]), "1 s")
 	f.add("100,000 events: all judged", seconds(times[1]), "5 s")
-	for _, how := range []struct{ name, move string }{
-		{"panning", `canvas.dispatchEvent(new WheelEvent("wheel", {deltaX: 40, clientX: 500,
-			clientY: 300, bubbles: true, cancelable: true}))`},
-		{"scrubbing", `slider.value = (i * 997) % slider.max;
-			slider.dispatchEvent(new Event("input"))`},
-	} {
-		frames := eval[[]float64](p, `new Promise((done) => {
-			const canvas = document.querySelector("#diagram"), frames = [];
-			const slider = document.querySelector(".scrub input");
-			let i = 0, last = performance.now();
-			const frame = (now) => {
-				frames.push(now - last);
-				last = now;
-				if (++i > 200) return done(frames.slice(1).sort((a, b) => a - b));
-				`+how.move+`;
-				requestAnimationFrame(frame);
-			};
-			requestAnimationFrame(frame);
-		})`)
-		f.add("100,000 events: frame while "+how.name+", median and worst",
-			fmt.Sprintf("%.0f ms, %.0f ms", frames[len(frames)/2], frames[len(frames)-1]), "17 ms")
+	_, err := chromedp.Call(p.ctx, performance.Enable,
+		performance.EnableParams{TimeDomain: "threadTicks"})
+	require.NoError(b, err)
+	p.benchFrames(f, "panning", `canvas.dispatchEvent(new WheelEvent("wheel", {deltaX: 40,
+		clientX: 500, clientY: 300, bubbles: true, cancelable: true}))`)
+	const scrub = `slider.value = (i * 997) % slider.max; slider.dispatchEvent(new Event("input"))`
+	p.benchFrames(f, "scrubbing", scrub)
+	for _, table := range []string{"Ballots", "Log"} {
+		p.press(".views", table)
+		p.benchFrames(f, "scrubbing, with "+table, scrub)
 	}
+	p.press(".views", "State")
+	p.press(".pictures", "Cluster")
+	p.benchFrames(f, "scrubbing the cluster view", scrub)
+}
+
+// benchFrames runs the statement move in each of 200 frames, and reports what a frame costs.
+func (p *tab) benchFrames(f *figures, name, move string) {
+	const count = 200
+	before := p.metrics()
+	frames := eval[[]float64](p, `new Promise((done) => {
+		const canvas = document.querySelector("#diagram"), frames = [];
+		const slider = document.querySelector(".scrub input");
+		let i = 0, last = performance.now();
+		const frame = (now) => {
+			frames.push(now - last);
+			last = now;
+			if (++i > `+strconv.Itoa(count)+`) return done(frames.slice(1).sort((a, b) => a - b));
+			`+move+`;
+			requestAnimationFrame(frame);
+		};
+		requestAnimationFrame(frame);
+	})`)
+	after := p.metrics()
+	perFrame := func(metric string) string {
+		return fmt.Sprintf("%.1f ms", (after[metric]-before[metric])*1000/count)
+	}
+	f.add("100,000 events: "+name, "", "")
+	f.add("  script per frame, CPU time", perFrame("ScriptDuration"), "10 ms")
+	f.add("  total per frame with layout and painting, CPU time", perFrame("TaskDuration"), "")
+	f.add("  time between frames, median and worst",
+		fmt.Sprintf("%.0f ms, %.0f ms", frames[len(frames)/2], frames[len(frames)-1]), "17 ms")
+}
+
+// metrics returns Chromium's counters for the tab's main thread. Durations are in seconds.
+func (p *tab) metrics() map[string]float64 {
+	all, err := chromedp.Call(p.ctx, performance.GetMetrics, cdp.Empty{})
+	require.NoError(p.t, err)
+	values := map[string]float64{}
+	for _, metric := range all.Metrics {
+		values[metric.Name] = metric.Value
+	}
+	return values
 }
 
 // benchPlay plays a run repeatedly, and compares the tab's memory before and after.

@@ -20,11 +20,23 @@ const marked = new Map<Kind, (c: CanvasRenderingContext2D, x: number, inks: Inks
 
 export class Strip {
   private drawn: unknown[] = [];
+  private last: Parameters<Strip["draw"]> | undefined;
+  /** The canvas's width. Asking the canvas in each frame would force a layout of the whole page. */
+  private width = 0;
+  private observer = new ResizeObserver(([entry]) => {
+    this.width = entry!.contentRect.width;
+    this.draw(...this.last!);
+  });
 
   /** Draws a run, unless nothing has changed since the last call. */
   draw(canvas: HTMLCanvasElement, run: Run, inks: Inks): void {
+    if (canvas !== this.last?.[0]) {
+      this.observer.disconnect();
+      this.observer.observe(canvas);
+    }
+    this.last = [canvas, run, inks];
     const { trace, describe, layout } = run.state;
-    const width = canvas.clientWidth;
+    const { width } = this;
     const now = [canvas, trace, trace.count, layout, width, inks, devicePixelRatio];
     if (now.every((x, i) => x === this.drawn[i])) return;
     this.drawn = now;

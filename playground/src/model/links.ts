@@ -1,6 +1,7 @@
 // Which links of the network are cut, as read from a trace.
 
 import { Kind, Note } from "../engine/core.gen";
+import { EventIndex } from "./event-index";
 import type { Trace } from "./trace";
 
 /** Whether event i cuts a link or restores one. */
@@ -8,6 +9,8 @@ export function changesLink(trace: Trace, i: number): boolean {
   if (i < 0 || i >= trace.count || trace.kind(i) !== Kind.Note) return false;
   return trace.note(i) === Note.Cuts || trace.note(i) === Note.Mends;
 }
+
+const linkChanges = new EventIndex((trace, i) => changesLink(trace, i) || undefined);
 
 /**
  * One statement, such as a partition, can change many links, and the trace has an event for each
@@ -33,8 +36,7 @@ export class Links {
 
   constructor(trace: Trace, event: number) {
     const last = endOfChange(trace, event);
-    for (let i = 0; i <= last; i++) {
-      if (!changesLink(trace, i)) continue;
+    for (const i of linkChanges.find(trace, true, last + 1)) {
       const cut = this.unreachable.get(trace.from(i)) ?? new Set();
       if (trace.note(i) === Note.Cuts) cut.add(trace.to(i));
       else cut.delete(trace.to(i));

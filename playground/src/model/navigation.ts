@@ -2,6 +2,7 @@
 // The current event is the one at index position - 1.
 
 import { Kind, Note } from "../engine/core.gen";
+import { EventIndex } from "./event-index";
 import { Steps } from "./steps";
 import type { Trace } from "./trace";
 
@@ -65,6 +66,8 @@ export function lineAt(trace: Trace, position: number): number {
   return 0;
 }
 
+const byMessage = new EventIndex((trace, i) => trace.message(i) || undefined);
+
 /**
  * Returns the events of one message: its send, and the delivery or loss of each copy. `ended` is
  * the last of these, or -1 if a copy is still in flight.
@@ -76,8 +79,7 @@ export function messageEvents(
   let sent = -1;
   let copies = 1;
   const ends: number[] = [];
-  for (let i = 0; i < trace.count; i++) {
-    if (trace.message(i) !== message) continue;
+  for (const i of byMessage.find(trace, message)) {
     const kind = trace.kind(i);
     if (sent < 0 && kind === Kind.Send) sent = i;
     else if (kind === Kind.Duplicate) copies++;
@@ -94,19 +96,21 @@ export function whenToTouch(sent: number, ended: number, position: number): numb
   return sent < position && (ended < 0 || ended >= position) ? position - 1 : sent;
 }
 
+type Condition = "up" | "down" | "paused";
+
+/** Returns the condition into which event i puts its node, if it changes the condition. */
+function conditionAfter(trace: Trace, i: number): Condition | undefined {
+  const kind = trace.kind(i);
+  const note = kind === Kind.Note ? trace.note(i) : "";
+  if (kind === Kind.Crash) return "down";
+  if (kind === Kind.Restart || note === Note.Resumes) return "up";
+  return note === Note.Pauses ? "paused" : undefined;
+}
+
+const conditionChanges = new EventIndex((trace, i) => conditionAfter(trace, i) && trace.node(i));
+
 /** Returns whether a node is up, down or paused after `position` events. */
-export function condition(
-  trace: Trace,
-  position: number,
-  node: number,
-): "up" | "down" | "paused" {
-  for (let i = Math.min(position, trace.count) - 1; i >= 0; i--) {
-    if (trace.node(i) !== node) continue;
-    const kind = trace.kind(i);
-    if (kind === Kind.Crash) return "down";
-    if (kind === Kind.Restart) return "up";
-    if (kind === Kind.Note && trace.note(i) === Note.Pauses) return "paused";
-    if (kind === Kind.Note && trace.note(i) === Note.Resumes) return "up";
-  }
-  return "up";
+export function condition(trace: Trace, position: number, node: number): Condition {
+  const last = conditionChanges.find(trace, node, position).at(-1);
+  return last === undefined ? "up" : conditionAfter(trace, last)!;
 }

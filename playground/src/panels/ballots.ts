@@ -5,6 +5,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import { Kind, NO_NUMBER } from "../engine/core.gen";
+import { EventIndex } from "../model/event-index";
 import type { Trace } from "../model/trace";
 
 /** One node's part in one ballot. `promised` and `accepted` are event indexes, or -1. */
@@ -28,14 +29,24 @@ interface Ballot {
 /** How many of the latest ballots are shown. */
 const MOST = 24;
 
+/** How many slots the menu offers on each side of the selected one, and across the whole log. */
+const NEARBY = 20;
+
+const accepts = new EventIndex((trace, i) =>
+  trace.kind(i) === Kind.Accept ? slotAt(trace, i) : undefined,
+);
+/** The events that carry a ballot, by the slot to which they apply. */
+const bySlot = new EventIndex((trace, i) => {
+  if (trace.ballot(i) === NO_NUMBER) return undefined;
+  return trace.kind(i) === Kind.Promise ? "all" : slotAt(trace, i);
+});
+
 const NO_VOTE: Vote = { promised: -1, told: "", accepted: -1, value: "" };
 
 /** Returns the slots in which a value was accepted, or [0] if the protocol has no log. */
 export function slotsOf(trace: Trace, position: number): number[] {
-  const slots = new Set<number>();
-  for (let i = 0; i < position; i++)
-    if (trace.kind(i) === Kind.Accept) slots.add(slotAt(trace, i));
-  return slots.size ? [...slots].sort((a, b) => a - b) : [0];
+  const slots = accepts.keys(trace, position);
+  return slots.length ? slots.sort((a, b) => a - b) : [0];
 }
 
 /** Returns the slot of event i, or 0 if the protocol has no log. */
@@ -58,20 +69,19 @@ export function ballotsOf(trace: Trace, position: number, slot: number): Ballot[
     const { votes } = row(trace.ballot(i));
     votes.set(trace.node(i), { ...(votes.get(trace.node(i)) ?? NO_VOTE), ...patch });
   };
-  for (let i = 0; i < position; i++) {
-    if (trace.ballot(i) === NO_NUMBER) continue;
-    const here = slotAt(trace, i) === slot;
+  const events = bySlot.find(trace, "all", position).concat(bySlot.find(trace, slot, position));
+  for (const i of events.sort((a, b) => a - b)) {
     const kind = trace.kind(i);
     if (kind === Kind.Promise) vote(i, { promised: i });
-    else if (kind === Kind.Accept && here) {
+    else if (kind === Kind.Accept) {
       vote(i, { accepted: i, value: trace.value(i) });
       const b = row(trace.ballot(i));
       b.proposes = trace.value(i);
       if (trace.note(i) === "chosen") b.chosen = trace.value(i);
-    } else if (kind === Kind.Send && here && trace.vBallot(i) === NO_NUMBER) {
+    } else if (kind === Kind.Send && trace.vBallot(i) === NO_NUMBER) {
       const asked = ballots.get(trace.ballot(i));
       if (asked) asked.proposes ||= trace.value(i);
-    } else if (kind === Kind.Send && here && trace.vValue(i)) {
+    } else if (kind === Kind.Send && trace.vValue(i)) {
       const promised = ballots.get(trace.ballot(i))?.votes.get(trace.node(i))?.promised ?? -1;
       if (promised >= 0) vote(i, { told: `${trace.vBallot(i)}: ${trace.vValue(i)}` });
     }
@@ -150,10 +160,16 @@ function cell(app: App, vote: Vote, chosen: string): TemplateResult {
 function picker(app: App, slots: number[], slot: number): TemplateResult {
   const choose = (e: Event): void =>
     app.store.set({ slot: Number((e.target as HTMLSelectElement).value) });
+  // A long log has thousands of slots, which would take longer to render than a frame lasts.
+  const selected = slots.indexOf(slot);
+  const stride = Math.ceil(slots.length / NEARBY);
+  const offered = slots.filter(
+    (_, i) => Math.abs(i - selected) <= NEARBY || i % stride === 0 || i === slots.length - 1,
+  );
   return html`<label class="picker"
     ><span>Slot</span
-    ><select aria-label="Slot" .value=${String(slot)} @change=${choose}>
-      ${slots.map((s) => html`<option value=${s} ?selected=${s === slot}>${s}</option>`)}
+    ><select aria-label="Slot" @change=${choose}>
+      ${offered.map((s) => html`<option value=${s} .selected=${s === slot}>${s}</option>`)}
     </select></label
   >`;
 }

@@ -6,6 +6,7 @@ import type { App } from "../app";
 import type { Check } from "../engine/abi";
 import { Kind } from "../engine/core.gen";
 import { causalPast, evidenceOfEvent, evidenceOfViolation } from "../model/causal-past";
+import { EventIndex } from "../model/event-index";
 import { time, withFullStop } from "../model/narration";
 import type { Trace } from "../model/trace";
 import { grouped } from "./search-results";
@@ -16,12 +17,13 @@ const PAGE = 40;
 /** Kinds of events that are highlighted in the diagram, but would swamp the list. */
 const ROUTINE = new Set([Kind.Send, Kind.Deliver, Kind.Timer, Kind.Write, Kind.Sync]);
 
+const byValue = new EventIndex((trace, i) => trace.value(i) || undefined);
+const byReportedValue = new EventIndex((trace, i) => trace.vValue(i) || undefined);
+
 /** The events in which a value is proposed, carried, accepted, chosen or executed. */
 export function following(trace: Trace, value: string): Set<number> {
-  const found = new Set<number>();
-  for (let i = 0; i < trace.count; i++)
-    if (trace.value(i) === value || trace.vValue(i) === value) found.add(i);
-  return found;
+  const events = byValue.find(trace, value).concat(byReportedValue.find(trace, value));
+  return new Set(events.sort((a, b) => a - b));
 }
 
 export function follow(app: App, value: string): void {

@@ -4,6 +4,7 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import { Kind } from "../engine/core.gen";
+import { EventIndex } from "../model/event-index";
 import type { Trace } from "../model/trace";
 import { slotAt } from "./ballots";
 
@@ -23,17 +24,20 @@ const steps = new Map<Kind, Step>([
   [Kind.Execute, "executed"],
 ]);
 
-/** Returns the log entries after `position` events, by node and slot. */
+const isEntry = (trace: Trace, i: number) => steps.has(trace.kind(i)) && slotAt(trace, i) > 0;
+const bySlot = new EventIndex((trace, i) => (isEntry(trace, i) ? trace.slot(i) : undefined));
+const byNode = new EventIndex((trace, i) => (isEntry(trace, i) ? trace.node(i) : undefined));
+
+/** Returns the entries in the latest slots after `position` events, by node and slot. */
 export function logsOf(trace: Trace, position: number): Map<number, Map<number, Entry>> {
-  const logs = new Map<number, Map<number, Entry>>();
-  for (let i = 0; i < position; i++) {
-    const step = steps.get(trace.kind(i));
-    const slot = slotAt(trace, i);
-    if (!step || !slot) continue;
-    const log = logs.get(trace.node(i)) ?? new Map<number, Entry>();
-    logs.set(trace.node(i), log);
-    log.set(slot, { value: trace.value(i), step, event: i });
-  }
+  // A server that lags behind all of these slots still gets its row.
+  const logs = new Map(byNode.keys(trace, position).map((n) => [n, new Map<number, Entry>()]));
+  const last = bySlot.keys(trace, position).reduce((a, b) => Math.max(a, b), 0);
+  for (let slot = last - MOST + 1; slot <= last; slot++)
+    for (const event of bySlot.find(trace, slot, position)) {
+      const entry = { value: trace.value(event), step: steps.get(trace.kind(event))!, event };
+      logs.get(trace.node(event))!.set(slot, entry);
+    }
   return logs;
 }
 

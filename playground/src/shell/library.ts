@@ -2,6 +2,7 @@
 // the results of a search.
 
 import { html, nothing, type TemplateResult } from "lit-html";
+import { guard } from "lit-html/directives/guard.js";
 import { newButton } from "../editor/templates";
 import { openLevel } from "../learn/game";
 import { find, type Results } from "../learn/library-search";
@@ -14,8 +15,13 @@ import type { LoadedApp } from "./deferred";
 import { myRuns } from "./my-runs";
 
 export function library(app: LoadedApp): TemplateResult {
-  const { sought } = app.store.state;
-  const answers = search(app);
+  const { sought, library: all, libraryDocument } = app.store.state;
+  const searching = sought.trim() !== "";
+  // The list is long, and does not depend on the playhead.
+  const list = guard([all, all[0]?.text, sought, libraryDocument, app.run.state.open], () => [
+    documentFilter(app),
+    scenarios(app, search(app)),
+  ]);
   return html`<div @click=${() => app.openDrawer(false)}>
       ${screenLinks(app.screen)}
     </div>
@@ -37,16 +43,16 @@ export function library(app: LoadedApp): TemplateResult {
         ${icon("close")}
       </button>
     </div>
-    ${answers ? nothing : myRuns(app)}
-    ${answers ? nothing : pathList(app)}
+    ${searching ? nothing : myRuns(app)}
+    ${searching ? nothing : pathList(app)}
     ${
-      answers
+      searching
         ? nothing
         : html`<button class="entry challenge" @click=${() => openGame(app)}>
             <b>Break it</b><span>A game: twelve wrong rules, and Paxos</span>
           </button>`
     }
-    <nav aria-label="Scenarios">${documentFilter(app)}${scenarios(app, answers)}</nav>`;
+    <nav aria-label="Scenarios">${list}</nav>`;
 }
 
 /**
