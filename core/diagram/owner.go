@@ -12,13 +12,10 @@ import (
 // a ballot belongs to the node that issued its command. If it carries a list of executed commands
 // instead, the last of those is used.
 type owners struct {
-	first    map[int64]trace.Node
-	claims   map[claim]struct{}
-	issuers  map[trace.Value]trace.Node
-	hues     [trace.MaxNodes]uint8
-	coloured uint8 // number of nodes that have a hue
-	named    bool  // ballots contain a node number, so colors are assigned in node order
-	rows     int
+	first   map[int64]trace.Node
+	claims  map[claim]struct{}
+	issuers map[trace.Value]trace.Node
+	rows    int
 }
 
 type claim struct {
@@ -77,7 +74,6 @@ func (o *owners) ownerNamed(log *trace.Log, ballot int64, n trace.Node) trace.No
 	if !parts {
 		return n
 	}
-	o.named = true
 	name := strconv.Itoa(int(owner))
 	for k := range o.rows {
 		if log.Nodes[k] == name {
@@ -100,13 +96,12 @@ func (o *owners) of(log *trace.Log, r *trace.Record) (owner, hue uint8) {
 	if !known {
 		return uint8(trace.NoNode), 0
 	}
-	if o.hues[n] == 0 {
-		o.hues[n] = 1 + o.coloured%hues
-		if o.coloured++; o.named {
-			o.hues[n] = 1 + uint8(n)%hues
-		}
+	// A node's hue follows from its index, so that it is the same in every picture of a run. Beyond
+	// the palette, commands get no hue, because they would look like another node's ballots.
+	if n >= hues && r.Ballot == trace.NoNumber {
+		return uint8(n), 0
 	}
-	return uint8(n), o.hues[n]
+	return uint8(n), 1 + uint8(n)%hues
 }
 
 func (o *owners) ballotOwner(r *trace.Record) (trace.Node, bool) {

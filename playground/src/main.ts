@@ -138,6 +138,7 @@ const second = new Diagram(
 diagram.walling = () => store.state.walling;
 diagram.judged = () => lessons.judged;
 diagram.compact = () => app.calm;
+diagram.onPaint = (scene) => render(loaded?.views.legend(app, scene), element("legend"));
 second.compact = () => true;
 diagram.staged = () => store.state.staged;
 for (const d of [diagram, second])
@@ -369,7 +370,6 @@ function panels(): void {
   element("compare").hidden = !compared;
   document.body.classList.toggle("comparing", compared);
   render(loaded?.views.comparison(loaded.app), element("compared"));
-  render(loaded?.views.legend(app), element("legend"));
   const lesson = app.calm ? lessons.here : undefined;
   render(app.calm && !store.state.staged ? now(app) : nothing, element("narration"));
   const below = lesson ? loaded?.views.lessonPanels(app, lesson) : loaded?.views.stateViews(app);

@@ -39,7 +39,7 @@ const WORKBENCH_CHROME = 290;
 /** The factor by which the Workbench enlarges a diagram if the window is tall enough. */
 const WORKBENCH_SCALE = 1.2;
 /** The margin below the last row. */
-const FOOTER = 30;
+const FOOTER = 34;
 /** The total margin left and right of the columns on a phone. */
 const SIDES = 58 + 40;
 /**
@@ -74,6 +74,8 @@ export class Diagram {
   common: () => number | undefined = () => undefined;
   /** The properties whose violations are drawn; undefined means all. */
   judged: () => string[] | undefined = () => undefined;
+  /** Called with each scene that has been painted. */
+  onPaint: (scene: Scene) => void = () => undefined;
   /** Counts repaints, so that tests can wait for one. */
   painted = 0;
 
@@ -168,6 +170,7 @@ export class Diagram {
       targets: paint(context, scene),
     };
     canvas.dataset.painted = String(++this.painted);
+    this.onPaint(scene);
   }
 
   scene(): Scene | undefined {

@@ -6,6 +6,7 @@ import type { Arrow, MarkItem } from "../engine/layout";
 import { time } from "../model/narration";
 import { drawDraft } from "./draft";
 import { drawFate, drawHead, drawMark } from "./glyphs";
+import { drawLabels, type Label, truncated } from "./labels";
 import {
   AXIS,
   across,
@@ -31,10 +32,9 @@ export const DASHES: Record<Dash, number[]> = {
 };
 const GHOST = 0.24;
 const FADED = 0.13;
-/** The clickable radius of a highlighted message, an event symbol, a label and a node name. */
+/** The clickable radius of a highlighted message, an event symbol and a node name. */
 const HIGHLIGHT_RADIUS = 5;
 const MARK_RADIUS = 6;
-const TEXT_RADIUS = 3;
 const NAME_RADIUS = 11;
 const LABEL = "11px ui-sans-serif, system-ui, sans-serif";
 /**
@@ -42,33 +42,17 @@ const LABEL = "11px ui-sans-serif, system-ui, sans-serif";
  * their density is drawn.
  */
 const CROWD = 1500;
-const DENSE = 6000;
+export const DENSE = 6000;
 
 type Context = CanvasRenderingContext2D;
 
 /** The state of one repaint. Texts are queued and drawn last, so that no line crosses them. */
 interface Sheet extends Scene {
-  texts: Text[];
+  texts: Label[];
   /** The screen positions of the symbols drawn for events that have already happened. */
   marked: Point[];
   targets: Target[];
 }
-
-/**
- * A text that is waiting to be drawn. `place` is "over" if it goes above all lifelines, "right" if
- * it goes to the right of its own lifeline, and "" otherwise.
- */
-interface Text {
-  text: string;
-  x: number;
-  y: number;
-  ink: string;
-  font: string;
-  alpha: number;
-  place: Place;
-  hit: Hit;
-}
-type Place = "over" | "right" | "";
 
 /** Paints the diagram, and returns the painted shapes that respond to the pointer. */
 export function paint(c: Context, scene: Scene): Target[] {
@@ -92,7 +76,7 @@ export function paint(c: Context, scene: Scene): Target[] {
   parting(c, s);
   playhead(c, s);
   if (s.draft) drawDraft(c, s, s.draft);
-  drawTexts(c, s);
+  s.targets.push(...drawLabels(c, s, s.texts, s.marked));
   c.restore();
   names(c, s);
   return s.targets;
@@ -111,9 +95,6 @@ function span(s: Sheet): [number, number] {
   return [timeAt(v, v.gutter) - 90, timeAt(v, v.gutter + extent(v)) + 30];
 }
 
-/** The maximum width of a time label when time runs downward. */
-const TIME_WIDTH = 49;
-
 function axis(c: Context, s: Sheet): void {
   const { view: v, inks, layout } = s;
   const [from, to] = span(s);
@@ -121,7 +102,6 @@ function axis(c: Context, s: Sheet): void {
   let last = "";
   let free = -Infinity; // where the previous label ends
   c.lineWidth = 1;
-  c.fillStyle = inks.muted;
   for (const tick of layout.ticks) {
     if (tick.x < from || tick.x > to) continue;
     const t = Math.round(along(v, tick.x)) + 0.5;
@@ -133,7 +113,7 @@ function axis(c: Context, s: Sheet): void {
     const covered = cut || start < free || (now > start - 6 && now < end + 6);
     const [x, y] = v.vertical ? [2, t - 4] : [t + 4, AXIS - 8];
     if (text !== last && !covered) {
-      c.fillText(text, x, y, v.vertical ? TIME_WIDTH : undefined);
+      queueText(c, s, { kind: "axis", text, x, y, ink: inks.muted });
       free = end + 6;
     }
     last = text;
@@ -160,27 +140,21 @@ function parting(c: Context, { view: v, inks, parts }: Sheet): void {
   c.setLineDash([]);
 }
 
-/** Marks skipped idle time with two wavy lines and the number of heartbeats that were omitted. */
-function foldMark(c: Context, { view: v, inks }: Sheet, t: number, beats: number): void {
-  const end = (v.vertical ? v.width : v.height) - (beats && !v.vertical ? 14 : 0);
+/** Marks skipped time with a break in each lifeline, and counts the heartbeats that it hides. */
+function foldMark(c: Context, s: Sheet, t: number, beats: number): void {
+  const { view: v, inks } = s;
   if (beats) {
-    c.fillStyle = inks.muted;
-    c.textAlign = v.vertical ? "left" : "center";
     // A phone has space only for the shorter word.
     const text = `${beats} ${v.vertical ? "beat" : "heartbeat"}${beats === 1 ? "" : "s"}`;
-    c.fillText(text, v.vertical ? 2 : t, v.vertical ? t - 7 : v.height - 8);
-    c.textAlign = "left";
+    const [x, y] = v.vertical ? [2, t + 4] : [t - c.measureText(text).width / 2, v.height - 5];
+    if (v.vertical || x >= v.gutter) queueText(c, s, { kind: "axis", text, x, y, ink: inks.muted });
   }
   c.strokeStyle = inks.muted;
   c.globalAlpha = 0.55;
-  for (const shift of [-2, 2]) {
-    c.beginPath();
-    for (let a = v.margin - 14; a <= end - 8; a += 4) {
-      const wave = t + shift + 1.6 * ((a / 4) % 2 < 1 ? 1 : -1);
-      if (v.vertical) c.lineTo(a, wave);
-      else c.lineTo(wave, a);
-    }
-    c.stroke();
+  for (const row of s.nodes.keys()) {
+    const a = across(v, row);
+    for (const from of [t - 4, t])
+      line(c, v.vertical ? [a + 4, from, a - 4, from + 4] : [from, a + 4, from + 4, a - 4]);
   }
   c.globalAlpha = 1;
 }
@@ -355,7 +329,7 @@ function endGlyph(c: Context, s: Sheet, a: Arrow, from: Point, to: Point, hue: s
 
 function label(c: Context, s: Sheet, a: Arrow): void {
   const below = (a.flags & Flag.Below) !== 0;
-  caption(c, s, a.label, point(s.view, a.labelX, a.from), below ? 15 : -8, hitOf(a));
+  caption(c, s, a.label, point(s.view, a.labelX, a.from), below ? 15 : -8, hitOf(a), isLit(s, a));
 }
 
 /** Labels a point on a lifeline. In a horizontal diagram, the label is `rise` pixels below it. */
@@ -366,60 +340,26 @@ function caption(
   [x, y]: Point,
   rise: number,
   hit: Hit,
+  lit: boolean,
 ): void {
   const { view: v } = s;
-  const { ink } = s.inks;
+  const label = { kind: lit ? "current" : "event", text, ink: s.inks.ink, hit } as const;
   if (!v.vertical) {
-    if (x >= v.gutter) queueText(c, s, { text, x, y: y + rise, ink, place: "", hit });
+    // Between close rows, a label on a second line would seem to belong to the other row.
+    const away = v.rowHeight > 56 ? Math.sign(rise) : 0;
+    if (x >= v.gutter) queueText(c, s, { ...label, x, y: y + rise, away });
     return;
   }
   // Put the label right of its lifeline, or left of it if it would be cut off.
   const { width } = c.measureText(text);
   const right = x + 8 + width < v.width - 2;
   const start = right ? x + 8 : Math.max(2, x - 8 - width);
-  queueText(c, s, { text, x: start, y: y + 4, ink, place: right ? "right" : "", hit });
+  queueText(c, s, { ...label, x: start, y: y + 4, crosses: right });
 }
 
 /** Queues a text to be drawn after all lines. */
-function queueText(c: Context, s: Sheet, text: Omit<Text, "font" | "alpha">): void {
+function queueText(c: Context, s: Sheet, text: Omit<Label, "font" | "alpha">): void {
   s.texts.push({ ...text, font: c.font, alpha: c.globalAlpha });
-}
-
-/** Truncates a label so that it covers no event symbol on the lifelines to its right. */
-function fitBetweenMarks(c: Context, s: Sheet, { text, x, y }: Text): string {
-  const end = x + c.measureText(text).width;
-  const covered = s.marked.filter(([a, b]) => Math.abs(y - 4 - b) < 11 && a > x && a - 7 < end);
-  return truncated(c, text, Math.min(...covered.map(([a]) => a - 10 - x), end - x));
-}
-
-/**
- * Draws the queued texts, each with an outline in the background color so that it is legible over
- * lines. When time runs downward, a text that would overlap another is omitted.
- */
-function drawTexts(c: Context, s: Sheet): void {
-  const written: [number, number, number][] = [];
-  c.setLineDash([]);
-  c.strokeStyle = s.inks.paper;
-  c.lineWidth = 3.5;
-  const over = s.texts.filter((t) => t.place === "over");
-  for (const t of [...over, ...s.texts.filter((t) => t.place !== "over")]) {
-    c.font = t.font;
-    if (s.view.vertical) {
-      if (t.place === "right") t.text = fitBetweenMarks(c, s, t);
-      const { x, y } = t;
-      const width = c.measureText(t.text).width;
-      if (written.some(([a, b, w]) => Math.abs(y - b) < 11 && x < a + w && a < x + width))
-        continue;
-      written.push([x, y, width]);
-    }
-    c.globalAlpha = t.alpha;
-    c.strokeText(t.text, t.x, t.y);
-    c.fillStyle = t.ink;
-    c.fillText(t.text, t.x, t.y);
-    const path = [t.x, t.x + c.measureText(t.text).width].map((x): Point => [x, t.y - 4]);
-    s.targets.push({ hit: t.hit, path, radius: TEXT_RADIUS });
-  }
-  c.globalAlpha = 1;
 }
 
 function marks(c: Context, s: Sheet): void {
@@ -450,11 +390,13 @@ function mark(c: Context, s: Sheet, m: MarkItem): void {
     c.globalAlpha = FADED;
     return drawMark(c, m.kind, x, y, hue, inks);
   }
-  if (over || (done && s.lit.has(m.event))) halo(c, s, x, y);
+  const lit = over || (done && s.lit.has(m.event));
+  if (lit) halo(c, s, x, y);
   drawMark(c, m.kind, x, y, hue, inks);
   if (done) s.marked.push([x, y]);
   if (m.labelX < 0 || s.view.zoom < 0.8 || !m.label || !done) return;
-  caption(c, s, m.label, point(s.view, m.labelX, m.row), m.lane === Lane.After ? 16 : -8, hit);
+  const rise = m.lane === Lane.After ? 16 : -8;
+  caption(c, s, m.label, point(s.view, m.labelX, m.row), rise, hit, lit);
 }
 
 /** Draws an annotation or a violation above the lifelines, with a line down to its event. */
@@ -486,16 +428,8 @@ function headline(c: Context, s: Sheet, m: MarkItem, hit: Hit): void {
   const shown = v.vertical ? m.event < s.position : start > v.gutter && room > 60;
   const text = truncated(c, m.label, room);
   if (shown)
-    queueText(c, s, { text, x: start, y: y + (v.vertical ? -4 : 4), ink, place: "over", hit });
+    queueText(c, s, { kind: "headline", text, x: start, y: y + (v.vertical ? -4 : 4), ink, hit });
   c.font = LABEL;
-}
-
-/** Truncates a text to a width of `room` pixels. */
-function truncated(c: Context, text: string, room: number): string {
-  if (c.measureText(text).width <= room) return text;
-  let end = text.length - 1;
-  while (end > 0 && c.measureText(`${text.slice(0, end)}…`).width > room) end--;
-  return `${text.slice(0, end)}…`;
 }
 
 function halo(c: Context, s: Sheet, x: number, y: number): void {

@@ -1,23 +1,21 @@
-// The legend explains every color, line and glyph that the displayed run uses. It draws the same
-// glyphs as the diagram.
+// The legend explains the colors, lines and glyphs in the visible part of the diagram. It draws the
+// same glyphs as the diagram.
 
 import { html, nothing, type SVGTemplateResult, svg, type TemplateResult } from "lit-html";
 import type { App } from "../app";
-import { fateParts, headParts, markParts, type Shown } from "../diagram/glyphs";
-import { DASHES } from "../diagram/paint";
+import { type Fate, fateParts, headParts, markParts, type Shown } from "../diagram/glyphs";
+import { DASHES, DENSE } from "../diagram/paint";
+import { arrowEnd, extent, type Scene, timeAt } from "../diagram/scene";
 import { type Dash, Flag, type Head, Mark } from "../engine/core.gen";
-import type { Layout } from "../engine/layout";
-import { isSearchAlone } from "./search-results";
+import type { Arrow } from "../engine/layout";
 
-/** The symbols that a layout uses. They are collected once per layout. */
-interface Used {
-  marks: Mark[];
-  arrows: { dash: Dash; head: Head; names: string[] }[];
-  owners: { node: number; hue: number }[];
-  lost: boolean;
-  held: boolean;
-}
-const known = new WeakMap<Layout, Used>();
+const FATE_NAMES: Record<Fate, string> = {
+  flying: "in flight",
+  held: "held",
+  lost: "lost",
+  corrupt: "corrupted",
+};
+const SKIPPED_TIME: Shown[] = [["thin", "M-9 0H9M-4 4L0-4M0 4L4-4"]];
 
 /** The most message names that the legend lists for one style of arrow. */
 const NAMES = 3;
@@ -53,54 +51,64 @@ const MARK_NAMES: Record<Mark, string> = {
   [Mark.Alarm]: "raises an alarm",
 };
 
-function usedBy(layout: Layout): Used {
-  const found = known.get(layout);
-  if (found) return found;
-  const arrows = new Map<string, Used["arrows"][0]>();
-  const owners = new Map<number, number>();
-  let lost = false;
-  let held = false;
-  for (let i = 0; i < layout.arrowCount; i++) {
-    const a = layout.arrow(i);
-    const key = `${a.dash} ${a.head}`;
-    const like = arrows.get(key) ?? { dash: a.dash, head: a.head, names: [] };
-    arrows.set(key, like);
-    const name = a.label.replace(/\(.*/, "");
-    if (name && like.names.length < NAMES && !like.names.includes(name)) like.names.push(name);
-    if (a.hue) owners.set(a.owner, a.hue);
-    lost ||= a.end >= 0 && a.lost;
-    held ||= (a.flags & Flag.Held) !== 0;
-  }
-  const marks = new Set<Mark>();
-  for (let i = 0; i < layout.markCount; i++) marks.add(layout.mark(i).kind);
-  marks.delete(Mark.NoMark);
-  marks.delete(Mark.Note); // an annotation is labeled in the diagram itself
-  const used: Used = {
-    marks: [...marks].sort((a, b) => a - b),
-    arrows: [...arrows.values()].filter((a) => a.names.length),
-    owners: [...owners].map(([node, hue]) => ({ node, hue })).sort((a, b) => a.node - b.node),
-    lost,
-    held,
-  };
-  known.set(layout, used);
-  return used;
+export function legend(app: App, scene: Scene): TemplateResult {
+  const { layout, view } = scene;
+  const [from, to] = [timeAt(view, view.gutter), timeAt(view, view.gutter + extent(view))];
+  const inSight = (x: number) => from <= x && x <= to;
+  const arrows = collect((add) => layout.arrowsWithin(from, to, add))
+    .map((i) => layout.arrow(i))
+    .filter((a) => arrowEnd(scene, a) >= from);
+  const marks = collect((add) => layout.marksWithin(from, to, add)).map((i) => layout.mark(i));
+  const kinds = [...new Set(marks.map((m) => m.kind))].filter((kind) => MARK_NAMES[kind]);
+  const fates = new Set(arrows.flatMap((a) => fatesOf(a, scene, inSight)));
+  const skips = layout.folds.some((fold) => inSight(fold.x));
+  return html`<ul class="key" aria-label="Legend">
+    ${owners(app, arrows)} ${styles(arrows)}
+    ${(Object.keys(FATE_NAMES) as Fate[])
+      .filter((fate) => fates.has(fate))
+      .map((fate) => html`<li>${onArrow(fateParts(fate))}${FATE_NAMES[fate]}</li>`)}
+    ${kinds.sort((a, b) => a - b).map((m) => html`<li>${glyph(markParts(m))}${MARK_NAMES[m]}</li>`)}
+    ${skips ? html`<li>${glyph(SKIPPED_TIME)}time skipped</li>` : nothing}
+  </ul>`;
 }
 
-export function legend(app: App): TemplateResult | typeof nothing {
-  const { layout, describe } = app.run.state;
-  if (!layout?.count || !describe || isSearchAlone(app)) return nothing;
-  const { marks, arrows, owners, lost, held } = usedBy(layout);
-  const ownerName = (node: number): string => describe.nodes[node]?.name ?? "";
-  return html`<ul class="key" tabindex="0" aria-label="Legend">
-      ${owners.map(
-        ({ node, hue }) => html`<li><i class="hue${hue}"></i>started by ${ownerName(node)}</li>`,
-      )}
-      ${arrows.map((a) => html`<li>${line(a.dash, a.head)}${a.names.join(", ")}</li>`)}
-      ${arrows.length ? html`<li>${onArrow(fateParts("flying"))}in flight</li>` : nothing}
-      ${held ? html`<li>${onArrow(fateParts("held"))}held</li>` : nothing}
-      ${lost ? html`<li>${glyph(fateParts("lost"))}lost</li>` : nothing}
-      ${marks.map((m) => html`<li>${glyph(markParts(m))}${MARK_NAMES[m]}</li>`)}
-  </ul>`;
+/** Returns the indexes that `search` finds, or none if they are too many to be drawn one by one. */
+function collect(search: (add: (i: number) => void) => void): number[] {
+  const found: number[] = [];
+  search((i) => void found.push(i));
+  return found.length > DENSE ? [] : found;
+}
+
+/** Returns the visible glyphs of a message: one at the playhead, and one at its end. */
+function fatesOf(a: Arrow, scene: Scene, inSight: (x: number) => boolean): Fate[] {
+  if (a.flags & Flag.Self) return [];
+  const fates: Fate[] = [];
+  const inFlight = a.send < scene.position && (a.end < 0 || a.end >= scene.position);
+  if (inFlight && inSight(scene.playhead)) fates.push(a.flags & Flag.Held ? "held" : "flying");
+  if (a.flags & (Flag.Lost | Flag.Corrupt) && inSight(a.x2)) fates.push(a.lost ? "lost" : "corrupt");
+  return fates;
+}
+
+/** Lists the nodes whose ballots or commands give the arrows their colors. */
+function owners(app: App, arrows: Arrow[]): unknown[] {
+  const hues = new Map(arrows.map((a) => [a.owner, a.hue]));
+  return app.run.state.describe!.nodes.map(({ name }, n) =>
+    hues.get(n) ? html`<li><i class="hue${hues.get(n)}"></i>started by ${name}</li>` : nothing,
+  );
+}
+
+/** Lists the styles of the arrows, each with the names of its messages. */
+function styles(arrows: Arrow[]): TemplateResult[] {
+  const found = new Map<string, { dash: Dash; head: Head; names: Set<string> }>();
+  for (const { dash, head, label } of arrows) {
+    if (!label) continue;
+    const style = found.get(`${dash} ${head}`) ?? { dash, head, names: new Set() };
+    found.set(`${dash} ${head}`, style);
+    if (style.names.size < NAMES) style.names.add(label.replace(/\(.*/, ""));
+  }
+  return [...found.values()].map(
+    ({ dash, head, names }) => html`<li>${line(dash, head)}${[...names].join(", ")}</li>`,
+  );
 }
 
 function glyph(parts: Shown[]): TemplateResult {
