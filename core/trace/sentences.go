@@ -17,15 +17,15 @@ var Sentences = [kinds]string{
 	Sync:      "The disk of {node} reports a write as durable",
 	Crash:     "{node} crashes",
 	Restart:   "{node} restarts from its disk",
-	Promise:   "{node} promises number {ballot}",
-	Accept:    "{node} accepts {value|no value}[ with number {ballot}][ in slot {slot}]",
+	Promise:   "{node} promises ballot {ballot}",
+	Accept:    "{node} accepts {value|no value}[ for slot {slot}][ in ballot {ballot}]",
 	Chosen:    "{node} learns that {value|nothing} is chosen[ in slot {slot}]",
 	Execute:   "{node} executes {value}[ ({state})]",
 	Reply:     "{node} receives the reply to {value}[ ({state})]",
-	Lead:      "{node} becomes the leader[ with number {ballot}]",
+	Lead:      "{node} becomes the leader[ with ballot {ballot}]",
 	StepDown:  "{node} stops leading",
 	Configure: "{node} learns that the members are {value}[ from slot {slot} on]",
-	Violation: "{note} is violated",
+	Violation: "The property “{note}” is violated[: {value}]",
 }
 
 // NoteSentences holds the sentence templates for records that are described by the text in their
@@ -34,8 +34,8 @@ var Sentences = [kinds]string{
 // uses the text as a verb. A record without a node needs no template, because its text is already a
 // sentence.
 var NoteSentences = map[string]string{
-	Round:     "{node} starts round {ballot}",
-	Refuses:   "{node} rejects number {ballot} from {to}[, because it has promised {vBallot}]",
+	Round:     "{node} starts ballot {ballot}",
+	Refuses:   "{node} rejects ballot {ballot} from {to}[, because it has promised {vBallot}]",
 	Waits:     "{node} waits[ for {value}]",
 	Settled:   "{node} no longer waits[ for {value}]",
 	Alarm:     "{node} raises an alarm[: {value}]",
@@ -47,7 +47,7 @@ var NoteSentences = map[string]string{
 	Holds:     "{message} from {from} to {to} is held back",
 	Releases:  "{message} from {from} to {to} is released",
 	Corrupts:  "{message} from {from} to {to} is corrupted in transit",
-	"*":       "{node} {note}[ {to}][ {value}][ with number {ballot}]",
+	"*":       "{node} {note}[ {to}][ {value}][ with ballot {ballot}]",
 	"disk *":  "The disk of {node} {*}",
 	"clock *": "The clock of {node} {*}",
 }

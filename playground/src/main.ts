@@ -22,6 +22,7 @@ import { loadLibrary, loadTexts, textOf } from "./state/catalog";
 import { loadLessons } from "./state/course";
 import type { ExternalRun } from "./state/external-run";
 import { Lessons } from "./state/lessons";
+import { COURSE } from "./state/notation";
 import { Player } from "./state/player";
 import type { Run } from "./state/run";
 import { opensPlay } from "./state/screens";
@@ -238,7 +239,8 @@ async function openEntry(entry: Entry): Promise<void> {
   const text = await textOf(store, entry).catch(() => undefined);
   if (!text) return session.toast("This scenario could not be loaded. Check your connection.");
   leave();
-  await session.begin(text, {}, entry);
+  // Someone who lists the scenarios of one paper or lecture wants that author's notation.
+  await session.begin(text, {}, entry, store.state.libraryDocument ? undefined : COURSE);
 }
 
 async function copyText(text: string): Promise<void> {

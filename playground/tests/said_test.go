@@ -102,7 +102,7 @@ func TestTheWordsOfALinkAreThoseInWhichItWasRead(t *testing.T) {
 	again.shows(".tabs [aria-selected=true]", "Events")
 	require.Equal(t, p.labels(), again.labels())
 	again.openEntry("M-05")
-	require.Equal(t, "meling",
+	require.Equal(t, "lamport",
 		eval[string](again, `document.querySelector("[aria-label=Notation]").value`))
 }
 

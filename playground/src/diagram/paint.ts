@@ -147,7 +147,8 @@ function foldMark(c: Context, s: Sheet, t: number, beats: number): void {
     // A phone has space only for the shorter word.
     const text = `${beats} ${v.vertical ? "beat" : "heartbeat"}${beats === 1 ? "" : "s"}`;
     const [x, y] = v.vertical ? [2, t + 4] : [t - c.measureText(text).width / 2, v.height - 5];
-    if (v.vertical || x >= v.gutter) queueText(c, s, { kind: "axis", text, x, y, ink: inks.muted });
+    if (v.vertical || x >= v.gutter)
+      queueText(c, s, { kind: "axis", text, x, y, ink: inks.muted });
   }
   c.strokeStyle = inks.muted;
   c.globalAlpha = 0.55;

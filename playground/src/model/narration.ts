@@ -13,6 +13,7 @@ import {
 import type { Layout } from "../engine/layout";
 import { changesLink, endOfChange, Links } from "./links";
 import type { Trace } from "./trace";
+import { plainViolation } from "./violations";
 
 export class Speech {
   constructor(
@@ -135,7 +136,7 @@ export class Speech {
       case "slot":
         return number(t.slot(i));
       case "value":
-        return t.value(i);
+        return t.kind(i) === Kind.Violation ? plainViolation(t.note(i), t.value(i)) : t.value(i);
       case "state":
         return t.vValue(i) || this.state(i);
       case "note":

@@ -85,7 +85,8 @@ function fatesOf(a: Arrow, scene: Scene, inSight: (x: number) => boolean): Fate[
   const fates: Fate[] = [];
   const inFlight = a.send < scene.position && (a.end < 0 || a.end >= scene.position);
   if (inFlight && inSight(scene.playhead)) fates.push(a.flags & Flag.Held ? "held" : "flying");
-  if (a.flags & (Flag.Lost | Flag.Corrupt) && inSight(a.x2)) fates.push(a.lost ? "lost" : "corrupt");
+  if (a.flags & (Flag.Lost | Flag.Corrupt) && inSight(a.x2))
+    fates.push(a.lost ? "lost" : "corrupt");
   return fates;
 }
 

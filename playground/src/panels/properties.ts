@@ -5,6 +5,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Check, Expectation } from "../engine/abi";
 import { withFullStop } from "../model/narration";
+import { plainViolation } from "../model/violations";
 import { type Icon, icon } from "../ui/icons";
 import { explainViolation } from "./causes";
 import { capital, isSearchAlone } from "./search-results";
@@ -66,7 +67,7 @@ function chip(app: App, check: Check, position: number): TemplateResult {
   const content = html`${icon(icons[how])}<span>${check.name}</span>${
     how === "violated" || how === "later" ? html`<small>@${check.event + 1}</small>` : nothing
   }`;
-  const title = `${check.name}: ${says}${check.detail ? `. ${check.detail}` : ""}`;
+  const title = `${check.name}: ${says}${check.detail ? `. ${explanation(check)}` : ""}`;
   const said = html`${content}<span class="hidden">${says}</span>`;
   const open = app.run.state.property === check.name;
   return html`<button
@@ -79,13 +80,17 @@ function chip(app: App, check: Check, position: number): TemplateResult {
   </button>`;
 }
 
+function explanation({ name, detail = "" }: Check): string {
+  return capital(withFullStop(plainViolation(name, detail)));
+}
+
 /** Explains a property and its result. */
 function meaning(app: App, check: Check): TemplateResult {
   const broken = check.status === "breaks" && check.event >= 0;
   const why = (): void => explainViolation(app, check);
   return html`<div class="meaning" role="status">
     <p><b>${check.name}</b>: ${app.store.state.meanings[check.name] ?? "…"}.</p>
-    ${check.detail ? html`<p>${capital(withFullStop(check.detail))}</p>` : nothing}
+    ${check.detail ? html`<p>${explanation(check)}</p>` : nothing}
     ${broken ? html`<button class="act" @click=${why}>Why?</button>` : nothing}
   </div>`;
 }
@@ -127,12 +132,21 @@ function expectationOfMany(e: Expectation): TemplateResult {
   </li>`;
 }
 
+/** Returns the reason why an expectation is not met, with any violation in plain English. */
+function whyUnmet({ text, detail = "" }: Expectation): string {
+  return detail.replace(/\bbreaks: (.*)/, (_, violation: string) => {
+    // The property is one of the expectation's words, and the other words change nothing.
+    const plain = text.split(" ").reduce((said, word) => plainViolation(word, said), violation);
+    return `violated: ${plain}`;
+  });
+}
+
 function expectation(e: Expectation): TemplateResult {
   return html`<li class=${e.met ? "holds" : "violated"}>
     ${icon(e.met ? "holds" : "broken")}
     <span
       ><code>${e.text}</code
-      >${e.detail && !e.met ? html`<small>${e.detail}</small>` : nothing}</span
+      >${e.detail && !e.met ? html`<small>${whyUnmet(e)}</small>` : nothing}</span
     >
     <span class="hidden">${e.met ? "met" : "not met"}</span>
   </li>`;

@@ -87,10 +87,11 @@ function fields(app: App, speech: Speech, i: number): TemplateResult {
   const { trace } = app.run.state;
   const note = trace.note(i);
   const rows: [string, unknown][] = [
-    ["number", number(trace.ballot(i))],
-    ["accepted number", number(trace.vBallot(i))],
+    ["ballot", number(trace.ballot(i))],
+    ["accepted ballot", number(trace.vBallot(i))],
     ["slot", number(trace.slot(i))],
-    ["value", value(app, trace.value(i))],
+    // The value of a violation is its explanation, which the sentence already gives.
+    ["value", trace.kind(i) === Kind.Violation ? "" : value(app, trace.value(i))],
     ["accepted value", value(app, trace.vValue(i))],
     ["state", speech.state(i)],
     ["note", speech.sentence(i).includes(note) ? "" : note],

@@ -12,6 +12,7 @@ import { Trace } from "../model/trace";
 import { type Branch, grow, RecentRuns, root } from "./branches";
 import { entryOf } from "./catalog";
 import { detailFlag } from "./detail";
+import { notationFor } from "./notation";
 import { isRedundant } from "./redundant";
 import type { Run } from "./run";
 import type { Entry, Offer, Store } from "./store";
@@ -502,10 +503,9 @@ export class Session {
     if (!next) return;
     this.shownBranch = this.run.state.branch;
     const { words: read, describe } = this.run.state;
-    const { words: own, vocabularies } = next.describe;
     // Keep the notation across runs only if the user or the link chose it.
     const chosen = this.ownWords ? this.linkWords : read === describe?.words ? undefined : read;
-    const words = chosen && vocabularies.includes(chosen) ? chosen : own;
+    const words = notationFor(next.describe, this.run.state.text, chosen);
     this.ownWords = this.otherOpen = false;
     this.run.set({
       ...next,

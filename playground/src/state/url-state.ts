@@ -15,6 +15,7 @@ import { entryOf, textOf } from "./catalog";
 import type { Place } from "./course";
 import { readReading, writeReading } from "./detail";
 import type { Lessons } from "./lessons";
+import { COURSE } from "./notation";
 import { saveUnwritten, takeUnwritten } from "./pending-text";
 import { followPlay, publicBase } from "./screens";
 import type { Session } from "./session";
@@ -40,7 +41,7 @@ const APART_MS = 350;
 const AGAIN_MS = 3000;
 /** How long a toast about a problem with a link stays on screen. */
 const REASON_MS = 15_000;
-const FIRST = "K-15";
+const FIRST = "T-08";
 /** How many digits of the trace hash a link holds. */
 const DIGITS = 8;
 
@@ -151,7 +152,9 @@ export class Address {
     const entry: Entry | undefined = library.find((e) => e.id === FIRST) ?? library[0];
     const text = entry && (await textOf(this.store, entry).catch(() => undefined));
     if (visit !== this.visits) return;
-    await this.session.begin(text ?? WELCOME, {}, text ? entry : undefined);
+    // A phone shows only a small part of a diagram, but the whole cluster.
+    if (innerWidth <= 700) this.store.set({ picture: "cluster" });
+    await this.session.begin(text ?? WELCOME, {}, text ? entry : undefined, COURSE);
   }
 
   /** Opens a link that holds a trace instead of a scenario. */

@@ -69,7 +69,7 @@ test("an acceptor that refuses says what it has promised, higher or the same", (
     "P2 proposes blue with 1\ndeliver prepare P2 -> A1\n";
   const { sentences } = told(race);
   assert.ok(
-    sentences.includes("A1 rejects number 1 from P2, because it has promised 2"),
+    sentences.includes("A1 rejects ballot 1 from P2, because it has promised 2"),
     sentences.join("\n"),
   );
 });
