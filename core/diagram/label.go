@@ -13,6 +13,9 @@ type Words struct {
 	Kinds []KindWords // by kind of message, as in trace.Log.Kinds
 	None  string      // text for an absent value; the default is "–"
 	Zero  string      // text for an absent ballot number; the default is None
+	// Withheld lists, in order, the records of notes that were written for a different run. They
+	// are not drawn.
+	Withheld []int
 }
 
 // KindWords is the label format for one kind of message: a word followed by fields in parentheses.

@@ -1,6 +1,10 @@
 package diagram
 
-import "github.com/synodlab/synod/core/trace"
+import (
+	"slices"
+
+	"github.com/synodlab/synod/core/trace"
+)
 
 // word identifies one of the standard annotations in a trace, such as "suspects".
 type word uint8
@@ -66,6 +70,11 @@ var noteMarks = [wordCount]MarkKind{sentence: Note, proposes: Proposes, resends:
 
 // addNote lays out an annotation record, and returns its position on the time axis.
 func (d *Diagram) addNote(log *trace.Log, i int, r *trace.Record) int32 {
+	if d.opt.Words != nil {
+		if _, withheld := slices.BinarySearch(d.opt.Words.Withheld, i); withheld {
+			return d.column.base
+		}
+	}
 	w := d.words.of(r.Note)
 	switch w {
 	case holds, releases, corrupts:

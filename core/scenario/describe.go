@@ -24,6 +24,14 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	dst = trace.AppendString(append(dst, `,"words":`...), h.Words)
 	dst = append(dst, `,"openAt":`...)
 	dst = strconv.AppendInt(dst, int64(r.opens()), 10)
+	dst = append(dst, `,"withheld":[`...)
+	for i, event := range r.withheldNotes() {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = strconv.AppendInt(dst, int64(event), 10)
+	}
+	dst = append(dst, ']')
 	schedule := "timed"
 	if h.ByHand {
 		schedule = "by-hand"
@@ -59,6 +67,14 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 
 // Nodes returns how many nodes the run has.
 func (r *Run) Nodes() int { return len(r.place.Nodes) }
+
+// Variables returns the names of the state variables, in the order of the trace's rows.
+func (r *Run) Variables() (names []string) {
+	for _, row := range r.rows {
+		names = append(names, row.Name)
+	}
+	return names
+}
 
 // leaders are the roles in which a node could lead: clients, acceptors and learners never lead.
 const leaders = sim.Server | sim.Proposer | sim.Coordinator | sim.Spare
@@ -101,7 +117,7 @@ func (r *Run) appendAbsent(dst []byte) []byte {
 		if v > 0 {
 			dst = append(dst, ',')
 		}
-		w := r.Words(name)
+		w := WordsOf(r.Protocol, name, nil)
 		dst = syntax.AppendStrings(append(trace.AppendString(dst, name), ':'),
 			[]string{w.Absent(diagram.AcceptedNumber), w.Absent(diagram.AcceptedValue)})
 	}
@@ -169,12 +185,14 @@ func appendWords(dst []byte, w protocols.Words) []byte {
 }
 
 // Words returns the labels for the run's messages in the named notation. An empty name selects the
-// scenario's own notation.
+// scenario's own notation. Once the run has ended, the result also lists the notes to leave out.
 func (r *Run) Words(vocabulary string) *diagram.Words {
 	if vocabulary == "" {
 		vocabulary = r.Scenario.Header.Words
 	}
-	return WordsOf(r.Protocol, vocabulary, r.Log.Kinds[:len(r.Protocol.Kinds)])
+	w := WordsOf(r.Protocol, vocabulary, r.Log.Kinds[:len(r.Protocol.Kinds)])
+	w.Withheld = r.withheldNotes()
+	return w
 }
 
 // WordsOf returns the labels for a protocol's messages in the named notation. kinds lists the

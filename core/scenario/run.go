@@ -45,6 +45,7 @@ type Run struct {
 	quiet         bool // nothing was left to happen at the end
 	lenient       bool // impossible steps are skipped; see maySkip
 	otherProtocol bool // Setup replaced the protocol, so errors in expectations are ignored
+	isControl     bool // a `control` block is running
 	rested        bool // a `rest` step has run
 	notQuiet      bool // the cluster was still busy at the time limit
 	finals        *Finals
@@ -117,7 +118,7 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 	use := s.Header.Protocol
 	if setup.Control > 0 {
 		c := &s.Controls[setup.Control-1]
-		use, r.lenient = c.Protocol, true
+		use, r.lenient, r.isControl = c.Protocol, true, true
 		// A `control` block repeats the scenario's steps with another protocol. It drops the
 		// scenario's expectations, which were written for the original protocol.
 		shared := stepsOf(s.Body)

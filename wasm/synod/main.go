@@ -200,6 +200,10 @@ func advance(k uint32) uint32 {
 		return uint32(failed)
 	}
 	if over {
+		// Only now is it known which notes are true, so the diagram may have to drop some.
+		if len(session.run.Words("").Withheld) > 0 {
+			session.options.Words = nil
+		}
 		return uint32(ended)
 	}
 	return uint32(running)

@@ -42,6 +42,8 @@ export interface Describe {
   seed: number;
   words: string;
   openAt: number;
+  /** The events of the notes that were written for a different run, and must not be shown. */
+  withheld?: number[];
   /** `leads` is true if one of the node's roles allows it to become leader. */
   nodes: { name: string; roles: string[]; leads: boolean }[];
   /** Whether the protocol takes commands from clients. */

@@ -80,9 +80,15 @@ export class Speech {
     return h === 0 ? "" : this.stateText(h);
   }
 
+  /** Whether event i is a note that was written for a different run, and may be false. */
+  withholds(i: number): boolean {
+    return this.describe.withheld?.includes(i) ?? false;
+  }
+
   /** Describes event i in one sentence, without a period. */
   sentence(i: number): string {
     if (this.ends(i)) return "The run ends";
+    if (this.withholds(i)) return "The note here is hidden, because it describes a different run";
     const whole = template(this.trace, i)
       .replace(/\[([^\]]*)\]/g, (_, part: string) =>
         names(part).some((name) => !this.field(i, name)) ? "" : part,

@@ -85,7 +85,7 @@ function nodeAt(trace: Trace, i: number): number {
 
 function fields(app: App, speech: Speech, i: number): TemplateResult {
   const { trace } = app.run.state;
-  const note = trace.note(i);
+  const note = speech.withholds(i) ? "" : trace.note(i);
   const rows: [string, unknown][] = [
     ["ballot", number(trace.ballot(i))],
     ["accepted ballot", number(trace.vBallot(i))],

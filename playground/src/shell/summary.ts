@@ -57,21 +57,36 @@ export function story(app: App): TemplateResult {
     ${app.calm ? nothing : now(app)}`;
 }
 
+/** Returns the event that the caption at a position describes, or -1. */
+function captioned(app: App, position: number): number {
+  let i = position - 1;
+  // A lesson explains a violation in its own text, so describe the event before it instead.
+  while (app.calm && i >= 0 && app.run.state.trace.kind(i) === Kind.Violation) i--;
+  return i;
+}
+
+/** Returns the caption of the displayed run at a position. */
+export function captionAt(app: App, position: number): string {
+  const { speech } = app.run;
+  const i = captioned(app, position);
+  if (!speech || i < 0) return "Nothing has happened yet.";
+  if (app.calm && speech.withholds(i)) return "This is not the run that the lesson describes.";
+  return withFullStop(speech.sentence(i));
+}
+
 /** The sentence about the current event. A lesson shows it below the picture. */
 export function now(app: App): TemplateResult | typeof nothing {
   const { trace, position, playing } = app.run.state;
   const speech = app.run.speech;
   if (!speech || (trace.count === 0 && hasSearch(app))) return nothing;
-  let i = position - 1;
-  // A lesson explains a violation in its own text, so describe the event before it instead.
-  while (app.calm && i >= 0 && trace.kind(i) === Kind.Violation) i--;
+  const i = captioned(app, position);
   const idle = app.run.state.source === "cluster" && trace.count === 0;
   const hint = idle ? " Writes and elections will appear here." : "";
   return html`<p class="happening" aria-live=${playing ? "off" : "polite"}>
     ${
       i < 0
         ? html`<span class="when">${time(0)}</span> Nothing has happened yet.${hint}`
-        : html`<span class="when">${time(trace.at(i))}</span> ${withFullStop(speech.sentence(i))}
+        : html`<span class="when">${time(trace.at(i))}</span> ${captionAt(app, position)}
           ${app.calm ? nothing : app.deferred?.whyButton(i)}`
     }
   </p>`;
