@@ -249,7 +249,7 @@ help:
 	  printf "%-16s%s\n", name, $$0 }'
 
 # The program for the browser tab. It records no commit, so that equal sources give equal bytes.
-bin/synod.wasm: $(core) $(call all_in,wasm/synod)
+bin/synod.wasm: $(core) $(call all_in,wasm/synod) $(call go_in,playground/lessons)
 	@mkdir -p bin
 	GOFLAGS="$$(go env GOFLAGS) -buildvcs=false" go run ./wasm/synod/pack -o $@
 

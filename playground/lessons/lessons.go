@@ -5,9 +5,11 @@ package lessons
 
 import (
 	"embed"
+	"errors"
 	"io/fs"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 //go:embed *-*.md
@@ -42,7 +44,8 @@ type Page struct {
 	// Rows selects the protocol variables that are shown beside each node. Each entry is the name
 	// of a variable, or a template text that contains such names in braces.
 	Rows []string `json:"rows"`
-	// Show names the panels below the picture: "ballots" and "algorithm".
+	// Show names the panels below the picture: "ballots" and "algorithm". The name "exercise"
+	// replaces the question and the move with a generated ballot that the learner runs.
 	Show []string `json:"show,omitempty"`
 	// Hidden names the nodes whose state is concealed until the question is answered.
 	Hidden []string `json:"hidden,omitempty"`
@@ -103,6 +106,27 @@ func All() ([]Path, error) {
 	}
 	return paths, nil
 }
+
+// parse reads one file of the course.
+func parse(file, text string) (Path, error) {
+	number, name, _ := strings.Cut(strings.TrimSuffix(file, ".md"), "-")
+	isNotLetter := func(c rune) bool { return c < 'a' || c > 'z' }
+	_, err := strconv.Atoi(number)
+	if err != nil || name == "" || strings.ContainsFunc(name, isNotLetter) {
+		return Path{}, errors.New(file + ": the file of a path needs a name like 1-paxos.md")
+	}
+	d := parseDocument(text, true)
+	for _, e := range d.errors {
+		e.File = file
+	}
+	return d.path(name)
+}
+
+// Parse reads a lesson that is not part of the course, such as one from a link. The path has no
+// name. The error is of type scenario.Errors, with the line of each mistake.
+func Parse(text string) (Path, error) { return parseDocument(text, false).path("") }
+
+func (p Page) isExercise() bool { return slices.Contains(p.Show, "exercise") }
 
 // Find returns the page with the given name or number. The empty string names the first page.
 func (p Path) Find(address string) (Page, bool) {

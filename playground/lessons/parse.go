@@ -1,9 +1,7 @@
 package lessons
 
 import (
-	"errors"
-	"fmt"
-	"regexp"
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,217 +9,206 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-var (
-	fileName = regexp.MustCompile(`^[0-9]+-([a-z]+)\.md$`)
-	pageName = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
-	// part matches a fenced block, or else a paragraph.
-	part      = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)\n```$|^[^\n].*?(?:\n\n|\\z)")
-	ruleLine  = regexp.MustCompile(`^([0-9]{1,3})\. (.+) \[(.+)\]$`)
-	position  = regexp.MustCompile(`(?s)^(?:run:)?(\d+):\d+: (.*)`)
-	notInName = regexp.MustCompile(`^[^a-z]+|[^a-z0-9]+`)
+// The browser tab runs this parser too. It avoids fmt, regexp and encoding/json, which would
+// enlarge the download.
+
+// Limits on one path, which may come from a link.
+const (
+	maxBytes    = 64 << 10
+	maxPages    = 40
+	maxAnswers  = 8
+	maxProblems = 20
 )
 
-// parse reads the Markdown file of one lesson path. The file has a heading, a description, and a
+const fence = "```"
+
+// line is a line of a lesson's text. Numbers count from 1.
+type line struct {
+	number int
+	text   string
+}
+
+// A document is a parsed path, together with its mistakes.
+type document struct {
+	title, about string
+	inCourse     bool
+	pages        []*source
+	errors       scenario.Errors
+	// warnings do not keep a teacher from sending a lesson. The course must have none.
+	warnings scenario.Errors
+	// steps counts the simulation steps that the checks have used.
+	steps int
+}
+
+// A source is a page, together with the places in the text that its parts come from.
+type source struct {
+	Page
+	heading int
+	lines   map[string]int // by label or kind of block
+	run     script
+	watches [maxAnswers]script // by answer
+}
+
+func (d *document) fail(number int, problem string) {
+	d.errors = addProblem(d.errors, number, problem)
+}
+
+func (d *document) warn(number int, problem string) {
+	d.warnings = addProblem(d.warnings, number, problem)
+}
+
+func addProblem(all scenario.Errors, number int, problem string) scenario.Errors {
+	if len(all) == maxProblems {
+		return all
+	}
+	return append(all, &scenario.Error{Pos: scenario.Pos{Line: number, Col: 1}, Problem: problem})
+}
+
+// parseDocument reads the Markdown text of a path: an optional heading and description, and a
 // second-level heading for each page.
-func parse(file, text string) (Path, error) {
-	name := fileName.FindStringSubmatch(file)
-	if name == nil {
-		return Path{}, fmt.Errorf("%s: the file of a path needs a name like 1-paxos.md", file)
+func parseDocument(text string, inCourse bool) *document {
+	d := &document{inCourse: inCourse}
+	if len(text) > maxBytes {
+		d.fail(1, "the lesson is longer than 64 KiB; split it into several lessons")
+		return d
 	}
-	text = strings.ReplaceAll(strings.TrimPrefix(text, "\uFEFF"), "\r\n", "\n")
-	parts := strings.Split("\n"+text, "\n## ")
-	title, about, _ := strings.Cut(strings.TrimSpace(parts[0]), "\n")
-	p := Path{Name: name[1], Title: strings.TrimPrefix(title, "# "), About: joined(about)}
-	for _, part := range parts[1:] {
-		page, err := parsePage(part)
-		if _, taken := p.Find(page.Name); taken && err == nil {
-			err = fmt.Errorf("an earlier page is also named %q", page.Name)
-		}
-		if err != nil {
-			return p, fmt.Errorf("%s: page %q: %w", file, page.Title, err)
-		}
-		p.Pages = append(p.Pages, page)
-	}
-	// If the file gives no page a number, the pages are numbered in order.
-	if !slices.ContainsFunc(p.Pages, func(page Page) bool { return page.Numbers != nil }) {
-		for i := range p.Pages {
-			p.Pages[i].Numbers = []int{i + 1}
-		}
-	}
-	return p, nil
-}
-
-func parsePage(text string) (p Page, err error) {
-	title, rest, _ := strings.Cut(text, "\n")
-	p.Title = strings.TrimSpace(title)
-	p.Name = strings.Trim(notInName.ReplaceAllString(strings.ToLower(title), "-"), "-")
-	for _, m := range part.FindAllStringSubmatch(rest, -1) {
-		if m[2] != "" {
-			err = p.readBlock(m[1], m[2])
-		} else {
-			err = p.readParagraph(joined(m[0]))
-		}
-		if err != nil {
-			return p, err
-		}
-	}
-	if err := p.validate(); err != nil {
-		return p, err
-	}
-	return p, p.completeRuns()
-}
-
-func (p *Page) readBlock(kind, text string) error {
-	switch kind {
-	case "run":
-		p.Run = text
-	case "move", "deed":
-		p.Deed = text
-	case "watch":
-		answer := p.lastAnswer()
-		if answer == nil {
-			return errors.New("a ```watch block must follow an answer")
-		}
-		answer.Run = text
-	case "algorithm":
-		for line := range strings.Lines(text) {
-			m := ruleLine.FindStringSubmatch(strings.TrimSpace(line))
-			if m == nil {
-				return fmt.Errorf("the rule %q must look like `1. Text [send prepare]`", line)
-			}
-			number, _ := strconv.Atoi(m[1]) // it has at most three digits
-			p.Rules = append(p.Rules, Rule{number, m[2], list(m[3])})
-		}
-	default:
-		return fmt.Errorf("unknown block ```%s: use run, move, watch or algorithm", kind)
-	}
-	return nil
-}
-
-func (p *Page) readParagraph(paragraph string) error {
-	if strings.Contains(paragraph, "```") {
-		return errors.New("a block must follow an empty line, and end with a line of ```")
-	}
-	label, text, _ := strings.Cut(paragraph, ": ")
-	switch label {
-	case "Name":
-		p.Name = text
-	case "Numbers":
-		for _, item := range list(text) {
-			number, err := strconv.Atoi(item)
-			if err != nil || number < 1 {
-				return fmt.Errorf("%q is not a page number", item)
-			}
-			p.Numbers = append(p.Numbers, number)
-		}
-	case "Predict", "Choose":
-		p.Question = &Question{Text: text, Prediction: label == "Predict"}
-	case "Right", "Wrong":
-		answer, because, explained := strings.Cut(text, " Because: ")
-		if p.Question == nil {
-			return fmt.Errorf("the answer %q must follow `Predict:` or `Choose:`", text)
-		}
-		if !explained {
-			return fmt.Errorf("the answer %q must have a `Because:` in the same paragraph", text)
-		}
-		p.Question.Answers = append(p.Question.Answers,
-			Answer{Text: answer, Right: label == "Right", Because: because})
-	case "Do":
-		p.Do = text
-	case "Goal":
-		p.Goal = text
-	case "So":
-		p.So = text
-	case "Rows":
-		p.Rows = list(text)
-	case "Show":
-		p.Show = list(text)
-	case "Hidden":
-		p.Hidden = list(text)
-	default:
-		// A paragraph without a label belongs to the conclusion if that has begun, and otherwise to
-		// the introduction.
-		if p.So != "" {
-			p.So += "\n\n" + paragraph
-		} else if paragraph != "" {
-			p.Say = strings.TrimSpace(p.Say + "\n\n" + paragraph)
-		}
-	}
-	return nil
-}
-
-func (p *Page) lastAnswer() *Answer {
-	if p.Question == nil || len(p.Question.Answers) == 0 {
-		return nil
-	}
-	return &p.Question.Answers[len(p.Question.Answers)-1]
-}
-
-func (p *Page) validate() error {
-	isRight := func(a Answer) bool { return a.Right }
-	switch {
-	case !pageName.MatchString(p.Name):
-		return fmt.Errorf("the name %q may have only small letters, digits and hyphens", p.Name)
-	case p.Run == "":
-		return errors.New("the ```run block is missing")
-	case (p.Do == "") != (p.Deed == ""):
-		return errors.New("`Do:` and the ```move block must be used together")
-	case p.Question == nil && p.Deed == "":
-		return errors.New("the page needs a question or a move")
-	case p.Question != nil && !slices.ContainsFunc(p.Question.Answers, isRight):
-		return errors.New("the question has no `Right:` answer")
-	}
-	return nil
-}
-
-// completeRuns turns the page's code blocks into complete scenarios in canonical form. Each
-// scenario begins with the page's title and first paragraph, from which the playground can tell
-// which page it belongs to.
-func (p *Page) completeRuns() (err error) {
-	about, _, _ := strings.Cut(p.Say, "\n")
-	about = strings.NewReplacer("*", "", "`", "").Replace(about)
-	head := "title " + p.Title + "\nabout " + about + "\n"
-	// The scenario for a wrong answer starts with the page's scenario up to `open here`.
-	past, _, _ := strings.Cut(p.Run, "open here\n")
-	if p.Run, err = canonical(head + p.Run); err != nil || p.Question == nil {
-		return err
-	}
-	for i := range p.Question.Answers {
-		if a := &p.Question.Answers[i]; a.Run != "" {
-			if a.Run, err = canonical(head + past + "open here\n" + a.Run); err != nil {
-				return fmt.Errorf("answer %q: %w", a.Text, err)
-			}
-		}
-	}
-	return nil
-}
-
-func canonical(text string) (string, error) {
-	f, err := scenario.Parse("run", text, scenario.Known())
+	text, err := scenario.Decode(text)
 	if err != nil {
-		return "", quoteLine(err, text)
+		d.errors = listErrors(err)
+		return d
 	}
-	return scenario.Format(f), nil
+	sections := splitSections(text)
+	if len(sections) == 1 {
+		d.fail(1, "the lesson has no page; begin one with a heading such as `## Its title`")
+	}
+	if len(sections) > maxPages+1 {
+		d.fail(sections[maxPages+1][0].number, "a lesson can have at most 40 pages")
+		return d
+	}
+	title, about, _ := strings.Cut(strings.TrimSpace(script(sections[0]).text()), "\n")
+	d.title, d.about = strings.TrimPrefix(title, "# "), joined(about)
+	for _, section := range sections[1:] {
+		d.parsePage(section)
+	}
+	return d
 }
 
-// quoteLine replaces the position in a scenario's error with the line itself. The scenario is
-// assembled from several blocks, so its line numbers are not those of the lesson's file.
-func quoteLine(err error, text string) error {
-	if err == nil {
-		return nil
+// splitSections returns the lines before the first page, and then the lines of each page.
+func splitSections(text string) [][]line {
+	sections := [][]line{nil}
+	for i, text := range strings.Split(text, "\n") {
+		text = strings.TrimRight(text, " \t")
+		if strings.HasPrefix(text, "## ") {
+			sections = append(sections, nil)
+		}
+		last := &sections[len(sections)-1]
+		*last = append(*last, line{i + 1, text})
 	}
-	m, lines := position.FindStringSubmatch(err.Error()), strings.Split(text, "\n")
-	if m == nil {
-		return err
-	}
-	if n, _ := strconv.Atoi(m[1]); n >= 1 && n <= len(lines) {
-		return fmt.Errorf("in the line `%s`: %s", lines[n-1], m[2])
-	}
-	return err
+	return sections
 }
 
-// list splits a comma-separated list.
-func list(text string) []string { return strings.Split(strings.TrimSuffix(text, "."), ", ") }
+func (d *document) parsePage(lines []line) {
+	p := &source{heading: lines[0].number, lines: map[string]int{}}
+	p.Title = joined(strings.TrimPrefix(lines[0].text, "## "))
+	p.Name = cmp.Or(nameOf(p.Title), "page-"+strconv.Itoa(len(d.pages)+1))
+	earlier := len(d.errors)
+	for rest := lines[1:]; len(rest) > 0; {
+		switch {
+		case rest[0].text == "":
+			rest = rest[1:]
+		case isFence(rest[0]):
+			end := 1 + indexOrEnd(rest[1:], isFence)
+			if end == len(rest) || strings.TrimSpace(rest[end].text) != fence {
+				d.fail(rest[0].number, "this block must end with a line of three backticks")
+				return
+			}
+			d.readBlock(p, rest[0], rest[1:end])
+			rest = rest[end+1:]
+		default:
+			end := 1 + indexOrEnd(rest[1:], endsParagraph)
+			d.readParagraph(p, rest[0].number, joined(script(rest[:end]).text()))
+			rest = rest[end:]
+		}
+	}
+	// A part that could not be read would be reported again as missing.
+	if len(d.errors) == earlier {
+		d.validate(p)
+	}
+	if len(d.errors) == earlier {
+		d.completeRuns(p)
+	}
+	d.pages = append(d.pages, p)
+}
+
+func indexOrEnd(lines []line, is func(line) bool) int {
+	if i := slices.IndexFunc(lines, is); i >= 0 {
+		return i
+	}
+	return len(lines)
+}
+
+func isFence(l line) bool { return strings.HasPrefix(strings.TrimSpace(l.text), fence) }
+
+func endsParagraph(l line) bool {
+	label, _, found := strings.Cut(l.text, ":")
+	return l.text == "" || isFence(l) || found && slices.Contains(labels, label)
+}
+
+// validate reports the parts that a page lacks.
+func (d *document) validate(p *source) {
+	if p.Name == "" || p.Name[0] < 'a' || strings.ContainsFunc(p.Name, isNotInName) {
+		d.fail(p.lines["Name"], "a name begins with a letter, and has only small letters, "+
+			"digits and hyphens")
+	}
+	if len(p.run) == 0 {
+		d.fail(p.heading, "the page needs a `run` block")
+	}
+	if (p.Do == "") != (p.Deed == "") {
+		d.fail(cmp.Or(p.lines["Do"], p.lines["move"]),
+			"`Do:` and the `move` block must be used together")
+	} else if p.Question == nil && p.Deed == "" && !p.isExercise() {
+		d.fail(p.heading, "the page needs a question or a move")
+	}
+	isRight := func(a Answer) bool { return a.Right }
+	if p.Question != nil && !slices.ContainsFunc(p.Question.Answers, isRight) {
+		d.fail(p.lines["question"], "the question has no `Right:` answer")
+	}
+	for _, earlier := range d.pages {
+		if earlier.Title == p.Title {
+			d.fail(p.heading, "an earlier page has the same title")
+		} else if earlier.Name == p.Name && d.inCourse {
+			// Only the course uses names in its addresses.
+			d.fail(p.heading, "an earlier page is also named `"+p.Name+"`")
+		}
+	}
+}
+
+// path returns the parsed path, or the document's errors.
+func (d *document) path(name string) (Path, error) {
+	if len(d.errors) > 0 {
+		return Path{}, d.errors
+	}
+	path := Path{Name: name, Title: d.title, About: d.about}
+	numbered := slices.ContainsFunc(d.pages, func(p *source) bool { return p.Numbers != nil })
+	for i, p := range d.pages {
+		path.Pages = append(path.Pages, p.Page)
+		// If the text gives no page a number, the pages are numbered in order.
+		if !numbered {
+			path.Pages[i].Numbers = []int{i + 1}
+		}
+	}
+	return path, nil
+}
+
+func isNotInName(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '-' }
+
+// nameOf derives a page's name from its title. It is empty if the title has no Latin letter.
+func nameOf(title string) string {
+	words := strings.FieldsFunc(strings.ToLower(title), func(c rune) bool {
+		return c == '-' || isNotInName(c)
+	})
+	return strings.TrimLeft(strings.Join(words, "-"), "0123456789-")
+}
 
 // joined returns a paragraph as one line.
 func joined(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -3,6 +3,7 @@
 //
 //	#s=1.…          a scenario (package link)
 //	#t=1.…          the events of a trace, encoded in the same way
+//	#l=1.…          the Markdown of a teacher's lesson, encoded in the same way
 //	#L-08&at=12     a scenario of the library
 //	#paxos.ballots  a page of a lesson
 //
@@ -31,11 +32,11 @@ var (
 	// ErrUnknown is wrapped by the error for a library scenario or lesson that does not exist.
 	ErrUnknown = errors.New("link: this release has no")
 
-	edgePath    = regexp.MustCompile(`(^|://[^\s()]*)/[rd]/`)
-	picture     = regexp.MustCompile(`\.(svg|png)\b`)
-	traceMarker = regexp.MustCompile(`(^\s*|#|%23)t((=|%3[Dd]|=3D)\d+\.)`)
-	libraryID   = regexp.MustCompile(`^([A-Za-z]{1,2})-?([0-9]{1,4})(&.*)?$`)
-	lessonPage  = regexp.MustCompile(`^([a-z]+)(?:\.([a-z0-9-]{1,80}))?$`)
+	edgePath   = regexp.MustCompile(`(^|://[^\s()]*)/[rd]/`)
+	picture    = regexp.MustCompile(`\.(svg|png)\b`)
+	kindMarker = regexp.MustCompile(`(^\s*|#|%23)([tl])((=|%3[Dd]|=3D)\d+\.)`)
+	libraryID  = regexp.MustCompile(`^([A-Za-z]{1,2})-?([0-9]{1,4})(&.*)?$`)
+	lessonPage = regexp.MustCompile(`^([a-z]+)(?:\.([a-z0-9-]{1,80}))?$`)
 )
 
 // A Target is the scenario or trace that a link contains or refers to.
@@ -74,7 +75,7 @@ func IsTrace(text string) bool {
 
 // Read returns the target of a link. It also accepts links that mail or chat software has altered.
 func Read(text string) (Target, error) {
-	plain, events := normalize(text)
+	plain, kind := normalize(text)
 	name := nameIn(plain)
 	if m := libraryID.FindStringSubmatch(name); m != nil {
 		return fromLibrary(m[1]+"-"+m[2], m[3])
@@ -86,20 +87,25 @@ func Read(text string) (Target, error) {
 	if errors.Is(err, link.ErrNoScenario) {
 		err = ErrNoLink
 	}
-	return Target{Link: l, Events: events}, err
+	if err == nil && kind == "l" {
+		return fromMarkdown(l)
+	}
+	return Target{Link: l, Events: kind == "t"}, err
 }
 
-// normalize rewrites an edge Worker URL or a trace link in the form of a scenario link. It reports
-// whether the link was to a trace.
-func normalize(text string) (plain string, events bool) {
+// normalize rewrites an edge Worker URL, a trace link or a lesson link in the form of a scenario
+// link. The kind is "t" for a trace, "l" for a lesson, and otherwise empty.
+func normalize(text string) (plain, kind string) {
 	if len(text) > address.MaxBytes {
-		return text, false
+		return text, ""
 	}
 	if !strings.Contains(text, "#") && edgePath.MatchString(text) {
 		text = picture.ReplaceAllString(edgePath.ReplaceAllString(text, "$1#"), "")
 	}
-	plain = traceMarker.ReplaceAllString(text, "${1}s$2")
-	return plain, plain != text
+	if m := kindMarker.FindStringSubmatch(text); m != nil {
+		kind = m[2]
+	}
+	return kindMarker.ReplaceAllString(text, "${1}s$3"), kind
 }
 
 // nameIn returns the library ID or lesson address at the end of text. It returns "" if there is
@@ -126,6 +132,18 @@ func fromLibrary(id, fields string) (Target, error) {
 	// link with an empty scenario.
 	a, err := address.Read("#s=1." + fields)
 	return Target{Link: link.Link{Text: entry.Text, View: a.View}, ID: entry.ID}, err
+}
+
+// fromMarkdown returns the run of the page that the link's `case` option selects.
+func fromMarkdown(l link.Link) (Target, error) {
+	path, err := lessons.Parse(l.Text)
+	if err != nil {
+		return Target{}, fmt.Errorf("link: the lesson has errors: %w", err)
+	}
+	if l.View.Case >= len(path.Pages) {
+		return Target{}, fmt.Errorf("link: the lesson has no page %d", l.View.Case+1)
+	}
+	return Target{Link: link.Link{Text: path.Pages[l.View.Case].Run}}, nil
 }
 
 func fromLesson(name, which string) (Target, error) {

@@ -30,6 +30,22 @@ func TestEveryKindOfLinkIsReadInEveryForm(t *testing.T) {
 	}
 }
 
+func TestLessonLinkHoldsTheRunOfItsPage(t *testing.T) {
+	lesson := link.Link{Text: "## Mine\nDo: Crash it.\n```move\ncrash S1\n```\n" +
+		"```run\nprotocol single-server\nservers S1\n```\n"}
+	read := func() (Target, error) { return Read("https://page.test/#l" + lesson.String()[2:]) }
+	target, err := read()
+	require.NoError(t, err)
+	require.Regexp(t, "^title Mine\nabout .*not part of.*\nprotocol single-server", target.Text)
+
+	lesson.View.Case = 1
+	_, err = read()
+	require.ErrorContains(t, err, "no page 2")
+	lesson.Text = "## Mine\n"
+	_, err = read()
+	require.ErrorContains(t, err, "needs a `run` block")
+}
+
 func TestOtherTextsAreNoLinks(t *testing.T) {
 	for _, text := range []string{"my.synod", "L-08", "protocol paxos\n#L-08\n",
 		"protocol paxos\nnote https://edge.test/r/L-08\n", "# paxos"} {

@@ -1,0 +1,97 @@
+package lessons
+
+import (
+	"slices"
+
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/trace"
+)
+
+// The actions that the menus of a lesson's picture offer.
+var (
+	messageActions = []scenario.Deed{scenario.DeedLose, scenario.DeedDuplicate, scenario.DeedHold,
+		scenario.DeedDeliver}
+	nodeActions = []scenario.Deed{scenario.DeedCrash, scenario.DeedRestart, scenario.DeedWipe,
+		scenario.DeedPause, scenario.DeedResume, scenario.DeedLead}
+)
+
+// checkOtherMoves tries every move that a learner can make in place of the page's own. Any move
+// that meets the expectations shows the conclusion, so it should end in the same picture.
+func (d *document) checkOtherMoves(p *source, plain, intended *playthrough) {
+	wanted := intended.facts(p.Page)
+	for _, move := range plain.moves() {
+		// Leave enough steps for the checks that every page has to pass.
+		if d.steps > maxLessonSteps/2 {
+			d.warn(p.lines["move"], "the lesson is too long to try every other move on this page")
+			return
+		}
+		other, err := d.playMove(plain, move)
+		if err != nil || len(other.unmet()) > 0 {
+			continue
+		}
+		found := other.facts(p.Page)
+		for _, fact := range wanted {
+			if !slices.Contains(found, fact) {
+				d.warn(p.lines["move"], "`"+move+"` also shows the conclusion, although it does "+
+					"not end with `"+fact+"`; add an `expect` line to rule it out")
+				return
+			}
+		}
+	}
+}
+
+func (d *document) playMove(plain *playthrough, move string) (*playthrough, error) {
+	s, err := plain.script.withMove(line{text: move}, plain.opening)
+	if err != nil {
+		return nil, err
+	}
+	return d.play(s)
+}
+
+// moves returns the statement for each action that is possible when the page opens.
+func (r *playthrough) moves() (all []string) {
+	add := func(actions []scenario.Deed, subject uint32) {
+		for _, action := range actions {
+			if move := r.Statement(action, r.opening, subject); move != "" {
+				all = append(all, move)
+			}
+		}
+	}
+	for node := range r.Nodes() {
+		add(nodeActions, uint32(node))
+	}
+	for _, e := range r.Log.Records[:r.opening+1] {
+		if e.Kind == trace.Send {
+			add(messageActions, e.Message)
+		}
+	}
+	return all
+}
+
+// facts describes the end of the run as the page draws it: which nodes are up, and the variables
+// beside those nodes.
+func (r *playthrough) facts(p Page) (all []string) {
+	for node, name := range r.Log.Nodes {
+		if !r.World.Up(trace.Node(node)) {
+			all = append(all, name+" is down")
+			continue
+		}
+		all = append(all, name+" is up")
+		for _, variable := range p.variables() {
+			if value := r.lastValue(trace.Node(node), variable); value != "" {
+				all = append(all, name+"."+variable+" = "+value)
+			}
+		}
+	}
+	return all
+}
+
+func (r *playthrough) lastValue(node trace.Node, variable string) string {
+	row := slices.Index(r.Variables(), variable)
+	for _, change := range slices.Backward(r.Log.Changes) {
+		if change.Node == node && int(change.Row) == row {
+			return r.Log.CellText(change.Cell)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,154 @@
+package lessons
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// labels are the words that give a paragraph its meaning, when a colon follows them.
+var labels = []string{"Name", "Numbers", "Predict", "Choose", "Right", "Wrong", "Do", "Goal", "So",
+	"Rows", "Show", "Hidden"}
+
+// once records the line of a part that a page can have only once.
+func (d *document) once(p *source, part string, number int) {
+	if first, taken := p.lines[part]; taken {
+		d.fail(number, "the page already has its `"+part+"` in line "+strconv.Itoa(first))
+	}
+	p.lines[part] = number
+}
+
+func (d *document) readBlock(p *source, opening line, body script) {
+	switch kind := strings.Trim(opening.text, "` \t"); kind {
+	case "run":
+		d.once(p, "run", opening.number)
+		p.run = body
+	case "move", "deed":
+		d.once(p, "move", opening.number+1)
+		p.Deed = strings.TrimSpace(body.text())
+		if p.Deed == "" || strings.Contains(p.Deed, "\n") {
+			d.fail(opening.number, "a `move` block holds one statement, such as `crash Oslo`")
+		}
+	case "watch":
+		if p.Question == nil || len(p.Question.Answers) == 0 {
+			d.fail(opening.number, "a `watch` block must follow an answer")
+			return
+		}
+		watch := &p.watches[len(p.Question.Answers)-1]
+		if len(*watch) > 0 {
+			d.fail(opening.number, "the answer above already has a `watch` block")
+		}
+		*watch = body
+	case "algorithm":
+		for _, l := range body {
+			d.readRule(p, l)
+		}
+	default:
+		d.fail(opening.number, "unknown block `"+kind+"`; use run, move, watch or algorithm")
+	}
+}
+
+func (d *document) readRule(p *source, l line) {
+	digits, rest, _ := strings.Cut(strings.TrimSpace(l.text), ". ")
+	number, err := strconv.ParseUint(digits, 10, 16)
+	rest, closed := strings.CutSuffix(rest, "]")
+	bracket := strings.LastIndex(rest, " [")
+	if err != nil || !closed || bracket < 1 {
+		d.fail(l.number, "a rule must look like `1. Text [send prepare]`")
+		return
+	}
+	p.Rules = append(p.Rules, Rule{int(number), rest[:bracket], list(rest[bracket+2:])})
+}
+
+func (d *document) readParagraph(p *source, number int, paragraph string) {
+	label, text, found := strings.Cut(paragraph, ":")
+	text = strings.TrimSpace(text)
+	switch {
+	case !found || !slices.Contains(labels, label):
+		d.readProse(p, number, paragraph)
+	case text == "":
+		d.fail(number, "`"+label+":` must be followed by text")
+	case label == "Right" || label == "Wrong":
+		d.readAnswer(p, number, text, label == "Right")
+	case label == "Predict" || label == "Choose":
+		d.once(p, "question", number)
+		p.Question = &Question{Text: text, Prediction: label == "Predict"}
+	default:
+		d.once(p, label, number)
+		d.readField(p, label, text)
+	}
+}
+
+func (d *document) readField(p *source, label, text string) {
+	switch label {
+	case "Name":
+		p.Name = text
+	case "Numbers":
+		for _, item := range list(text) {
+			number, err := strconv.Atoi(item)
+			if err != nil || number < 1 {
+				d.fail(p.lines[label], "`"+item+"` is not a page number")
+			}
+			p.Numbers = append(p.Numbers, number)
+		}
+	case "Do":
+		p.Do = text
+	case "Goal":
+		p.Goal = text
+	case "So":
+		p.So = text
+	case "Rows":
+		p.Rows = list(text)
+	case "Hidden":
+		p.Hidden = list(text)
+	case "Show":
+		p.Show = list(text)
+		for _, panel := range p.Show {
+			if panel != "ballots" && panel != "algorithm" && panel != "exercise" {
+				d.fail(p.lines[label], "unknown panel `"+panel+"`; use ballots or algorithm")
+			}
+		}
+	}
+}
+
+func (d *document) readAnswer(p *source, number int, text string, right bool) {
+	answer, because, explained := strings.Cut(text, " Because: ")
+	switch {
+	case p.Question == nil:
+		d.fail(number, "an answer must follow `Predict:` or `Choose:`")
+	case !explained:
+		d.fail(number, "an answer must have a `Because:` in the same paragraph")
+	case len(p.Question.Answers) == maxAnswers:
+		d.fail(number, "a question can have at most 8 answers")
+	default:
+		p.Question.Answers = append(p.Question.Answers,
+			Answer{Text: answer, Right: right, Because: because})
+	}
+}
+
+// readProse adds a paragraph without a label to the conclusion if that has begun, and otherwise to
+// the introduction.
+func (d *document) readProse(p *source, number int, paragraph string) {
+	if word, _, found := strings.Cut(paragraph, ": "); found {
+		for _, label := range labels {
+			if resembles(word, label) {
+				d.warn(number, "`"+word+":` is shown as plain text; did you mean `"+label+":`?")
+			}
+		}
+	}
+	if p.So != "" {
+		p.So += "\n\n" + paragraph
+	} else {
+		p.Say = strings.TrimSpace(p.Say + "\n\n" + paragraph)
+	}
+}
+
+// resembles reports whether a word is probably a misspelling of a label.
+func resembles(word, label string) bool {
+	start := strings.ToLower(label[:min(3, len(label))])
+	return strings.HasPrefix(strings.ToLower(word), start) && len(word) <= len(label)+3 &&
+		!strings.Contains(word, " ")
+}
+
+// list splits a comma-separated list.
+func list(text string) []string { return strings.Split(strings.TrimSuffix(text, "."), ", ") }
