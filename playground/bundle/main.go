@@ -112,7 +112,7 @@ func build(source, wasm, library, out string) error {
 	if err := joinSheets(filepath.Join(out, "play.css"), source, playSheets); err != nil {
 		return err
 	}
-	if err := writeLessons(out); err != nil {
+	if err := writeLessons(source, out); err != nil {
 		return err
 	}
 	if err := splitLibrary(library, out); err != nil {
@@ -185,6 +185,10 @@ func bundle(source, out string) ([]string, error) {
 	return packages(metafiles)
 }
 
+// asText lists the kinds of file that a script can import as a string.
+var asText = map[string]api.Loader{".synod": api.LoaderText, ".css": api.LoaderText,
+	".md": api.LoaderText}
+
 var indent = regexp.MustCompile(`\n[ \t]+`)
 
 // unindent is an esbuild plugin that strips the indentation from the page's sources. This shrinks
@@ -209,7 +213,7 @@ func bundleTests(dir, out string) error {
 	}
 	_, err = run(api.BuildOptions{
 		EntryPoints: tests, Outdir: out, Bundle: true, Write: true, Format: api.FormatESModule,
-		Loader:   map[string]api.Loader{".synod": api.LoaderText},
+		Loader:   asText,
 		Platform: api.PlatformNode, OutExtension: map[string]string{".js": ".mjs"},
 		Sourcemap: api.SourceMapInline, LogLevel: api.LogLevelSilent,
 	})
@@ -247,15 +251,31 @@ func options(source, out string, scripts ...string) api.BuildOptions {
 		MinifyIdentifiers: true,
 		Target:            api.ES2022,
 		LegalComments:     api.LegalCommentsNone,
-		Loader:            map[string]api.Loader{".synod": api.LoaderText},
+		Loader:            asText,
 		LogLevel:          api.LogLevelSilent,
 	}
 }
 
-// writeLessons writes the whole course, which is small, as lessons.json.
-func writeLessons(out string) error {
+// writeLessons writes the whole course, which is small, as lessons.json. It also writes each path's
+// Markdown, from which the lesson editor copies pages.
+func writeLessons(source, out string) error {
 	paths, err := lessons.All()
 	if err != nil {
+		return err
+	}
+	files, err := filepath.Glob(filepath.Join(source, "lessons", "*-*.md")) // in the order of paths
+	if err != nil {
+		return err
+	}
+	var texts []string
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		texts = append(texts, string(text))
+	}
+	if err := writeJSON(filepath.Join(out, "lesson-texts.json"), texts); err != nil {
 		return err
 	}
 	return writeJSON(filepath.Join(out, "lessons.json"), paths)

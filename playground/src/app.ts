@@ -28,6 +28,10 @@ export interface Deferred {
   /** The game's panel, if the run is one of its levels. */
   game(): TemplateResult | undefined;
   lessonPage(here: Place): TemplateResult;
+  /** The text of a lesson page on the stage. */
+  lessonSlide(here: Place): TemplateResult;
+  /** Goes to the next or previous step of the presented lesson. */
+  stepLesson(by: 1 | -1): void;
   /** Returns the moves available to a node, if the run is a level of the game. */
   nodeMoves(name: string): Offer[] | undefined;
   /** Whether the run is a level of the game. */

@@ -8,7 +8,7 @@ import { isByHand } from "./diagram/draft";
 import type { Hit } from "./diagram/scene";
 import { applyTheme, inks, otherTheme, savedTheme } from "./diagram/theme";
 import { Cores, startWorker } from "./engine/cores";
-import { encodeTrace } from "./engine/link";
+import { encodeTrace, type Link } from "./engine/link";
 import { keepSite, onNewerVersion } from "./engine/site";
 import { detailChoice } from "./panels/detail-choice";
 import { errorBoard, isTextAlone } from "./panels/placeholder";
@@ -16,7 +16,7 @@ import { isSearchAlone } from "./panels/search-results";
 import type { LoadedApp } from "./shell/deferred";
 import { header } from "./shell/header";
 import { transport } from "./shell/playback";
-import { listenStage, sentence, stageKeys } from "./shell/stage";
+import { isLecture, listenStage, sentence, stageKeys } from "./shell/stage";
 import { now, story } from "./shell/summary";
 import { loadLibrary, loadTexts, textOf } from "./state/catalog";
 import { loadLessons } from "./state/course";
@@ -53,10 +53,8 @@ const lessons = new Lessons(store, session, player, leave);
 let loaded: Loaded | undefined;
 /** The trace that was last opened from a file or a link. */
 let file: ExternalRun | undefined;
-const address = new Address(store, session, lessons, show, async ({ text, at }) => {
-  await openTrace(text, "Shared trace");
-  if (at !== undefined) app.go(at + 1);
-});
+const address = new Address(store, session, lessons, show, openSharedTrace, openWriter);
+player.intercept = () => lessons.playTask();
 const element = (id: string): HTMLElement => document.getElementById(id)!;
 const canvas = element("diagram") as HTMLCanvasElement;
 const tip = element("tip");
@@ -74,7 +72,7 @@ const app: App = {
   },
   get screen() {
     if (store.run.state.source === "cluster") return "cluster";
-    return lessons.here ? "learn" : "workbench";
+    return lessons.here || store.state.writing ? "learn" : "workbench";
   },
   get picture() {
     // Only the diagram can show a comparison, a partition being drawn, or the events that the
@@ -209,6 +207,21 @@ async function openTrace(events: string | Uint8Array, name: string): Promise<voi
   show("inspect");
 }
 
+async function openSharedTrace({ text, at }: Link): Promise<void> {
+  await openTrace(text, "Shared trace");
+  if (at !== undefined) app.go(at + 1);
+}
+
+/** Opens the lesson editor, with a copy of the named page if there is one. */
+async function openWriter(original: string): Promise<void> {
+  try {
+    const [editor] = await Promise.all([import("./editor/lesson-view"), loadDeferred()]);
+    await editor.openWriter(app, original);
+  } catch {
+    session.toast("The lesson editor could not be loaded. Check your connection.", 10_000);
+  }
+}
+
 /**
  * Saves the last minute of the live cluster as a file, and copies a link if the trace fits in one.
  */
@@ -231,6 +244,7 @@ function leave(): void {
   if (store.state.tab === "cluster") store.set({ tab: "inspect" });
   session.leave();
   address.leave();
+  store.set({ writing: false });
   scrollTo(0, 0);
   for (const part of ["stage", "story", "panel"]) element(part).scrollTop = 0;
 }
@@ -318,6 +332,7 @@ function draw(): void {
   document.body.classList.toggle("calm", app.calm);
   document.body.classList.toggle("docked", store.state.docked);
   document.body.classList.toggle("staged", staged);
+  document.body.classList.toggle("lecture", isLecture(app));
   document.body.classList.toggle("nodes", app.picture === "cluster");
   document.body.classList.toggle("real", store.run.state.source === "cluster");
   document.title = describe?.title ? `${describe.title} · Synod` : "Synod";
@@ -373,7 +388,7 @@ function panels(): void {
   document.body.classList.toggle("comparing", compared);
   render(loaded?.views.comparison(loaded.app), element("compared"));
   const lesson = app.calm ? lessons.here : undefined;
-  render(app.calm && !store.state.staged ? now(app) : nothing, element("narration"));
+  render(lesson || (app.calm && !store.state.staged) ? now(app) : nothing, element("narration"));
   const below = lesson ? loaded?.views.lessonPanels(app, lesson) : loaded?.views.stateViews(app);
   render(below, element("tables"));
   render(side(), element("side"));

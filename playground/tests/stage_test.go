@@ -107,14 +107,3 @@ func TestTheStageShowsTheClusterAndItsLinkKeepsIt(t *testing.T) {
 	p.do(`document.body.classList.add("awake")`)
 	require.Empty(t, p.axe())
 }
-
-func TestALessonFillsTheStage(t *testing.T) {
-	t.Parallel()
-	p := open(t, view{width: 1280, height: 720}, "#paxos.promises")
-	p.hit("p")
-	p.wait(`document.body.matches(".staged")`)
-	p.settle()
-	require.Equal(t, 1280, eval[int](p, `document.querySelector("#nodes").clientWidth`))
-	p.shows(detailsOf("Rome"), "promised 2")
-	require.True(t, eval[bool](p, wholeCluster))
-}

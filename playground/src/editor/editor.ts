@@ -28,7 +28,7 @@ import {
 } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
 import type { Fault, Offers } from "../engine/abi";
-import { type Token, tokens } from "./highlight";
+import { proseTokens, type Token, tokens } from "./highlight";
 
 export type { EditorView } from "@codemirror/view";
 
@@ -43,7 +43,12 @@ interface Page {
 }
 
 /** Opens an editor in `parent`. */
-export function edit(parent: HTMLElement, text: string, page: Page): EditorView {
+export function edit(
+  parent: HTMLElement,
+  text: string,
+  page: Page,
+  kind: "Scenario" | "Lesson" = "Scenario",
+): EditorView {
   const root = parent.shadowRoot ?? parent.attachShadow({ mode: "open" });
   let resting: ReturnType<typeof setTimeout>;
   const heard = EditorView.updateListener.of((update) => {
@@ -70,7 +75,7 @@ export function edit(parent: HTMLElement, text: string, page: Page): EditorView 
       EditorView.lineWrapping,
       EditorView.scrollMargins.of(covered),
       syntaxHighlighting(style),
-      language,
+      language(kind === "Lesson"),
       look,
       heard,
       autocompletion({
@@ -84,7 +89,7 @@ export function edit(parent: HTMLElement, text: string, page: Page): EditorView 
         ...defaultKeymap,
         ...historyKeymap,
       ]),
-      EditorView.contentAttributes.of({ "aria-label": "Scenario text", spellcheck: "false" }),
+      EditorView.contentAttributes.of({ "aria-label": `${kind} text`, spellcheck: "false" }),
     ],
   });
   return new EditorView({ state, parent: root, root });
@@ -176,19 +181,26 @@ const names: Record<Token, string | null> = {
   plain: null,
 };
 
-const language = StreamLanguage.define<{ left: [Token, string][] }>({
-  startState: () => ({ left: [] }),
-  token(stream: StringStream, state) {
-    if (stream.sol()) state.left = tokens(stream.string);
-    const next = state.left.shift();
-    if (!next) {
-      stream.skipToEnd();
-      return null;
-    }
-    stream.pos += next[1].length;
-    return names[next[0]];
-  },
-});
+/** Highlights a scenario, or a lesson with scenarios in its fenced blocks. */
+function language(lesson: boolean) {
+  return StreamLanguage.define<{ left: [Token, string][]; prose: boolean }>({
+    startState: () => ({ left: [], prose: lesson }),
+    token(stream: StringStream, state) {
+      if (stream.sol()) {
+        const fence = lesson && stream.string.startsWith("```");
+        if (fence) state.prose = !/^```(run|move|watch)/.test(stream.string);
+        state.left = (fence || state.prose ? proseTokens : tokens)(stream.string);
+      }
+      const next = state.left.shift();
+      if (!next) {
+        stream.skipToEnd();
+        return null;
+      }
+      stream.pos += next[1].length;
+      return names[next[0]];
+    },
+  });
+}
 
 const style = HighlightStyle.define([
   { tag: tags.comment, color: "var(--muted)", fontStyle: "italic" },

@@ -50,7 +50,7 @@ export function fragmentIn(text: string): string {
   if (!at) return "";
   const fragment = word.slice(at).replace(/\.(svg|png)$/, "");
   const named = /^([A-Z]-?\d+(&.*)?|[a-z]+\.[a-z\d-]+)$/.test(fragment);
-  return /^[st]=1\./.test(fragment) || named ? `#${fragment}` : "";
+  return /^[stl]=1\./.test(fragment) || named ? `#${fragment}` : "";
 }
 
 /** Opens a file dialog, and then the chosen file. */

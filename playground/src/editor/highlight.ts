@@ -43,3 +43,9 @@ export function tokens(line: string): [Token, string][] {
   }
   return found;
 }
+
+/** Returns the token, if any, with which a line of a lesson's prose begins. */
+export function proseTokens(line: string): [Token, string][] {
+  const start = /^(#+ .*|```.*|[A-Z][a-z]+:)/.exec(line)?.[0];
+  return start ? [[start.startsWith("`") ? "sign" : "head", start]] : [];
+}

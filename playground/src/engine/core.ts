@@ -162,6 +162,11 @@ export class Core {
     return this.ask("offers", typed, rest);
   }
 
+  /** Parses the Markdown text of a lesson. If `check` is set, it also runs and checks its pages. */
+  lesson<Result>(text: string, check: boolean): Promise<Result> {
+    return this.ask("lesson", text, check);
+  }
+
   /** Returns the reference of the scenario language. */
   reference(): Promise<Chapter[]> {
     return this.ask("reference");

@@ -289,9 +289,11 @@ export class Host {
 
   private sendVerdict(core: Instance, o: Open, verdict: Verdict): void {
     o.done = true;
-    if (o.laidOut !== o.events) this.sendLayout(core, o);
+    const describe = describeRun(core);
+    // An earlier layout may contain notes that have turned out not to apply.
+    if (o.laidOut !== o.events || describe.withheld?.length) this.sendLayout(core, o);
     if (verdict.explorations.length) this.remember(o, verdict);
-    this.around.say({ stream: "ended", run: o.run, describe: describeRun(core), verdict });
+    this.around.say({ stream: "ended", run: o.run, describe, verdict });
   }
 
   /** Discards the instance after the core threw. The page keeps the events that it has received. */
@@ -388,6 +390,10 @@ export class Host {
     },
     offers(core, typed: string, rest: string) {
       core.call("offers", core.input(`${typed}\0${rest}`));
+      return core.json();
+    },
+    lesson(core, text: string, check: boolean) {
+      core.call("lesson", core.input(text), Number(check));
       return core.json();
     },
     reference(core) {

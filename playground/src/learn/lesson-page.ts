@@ -5,27 +5,37 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { keyed } from "lit-html/directives/keyed.js";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
-import type { Answer, Page, Place } from "../state/course";
+import { type Answer, inCourse, type Page, type Place } from "../state/course";
 import { icon } from "../ui/icons";
 import { marked, paragraphs } from "./markup";
 
 export function lessonPage(app: App, here: Place): TemplateResult {
   const { lessons } = app;
-  const { path, page, number } = here;
+  const { page } = here;
   return html`${keyed(
-    page,
-    html`<article class="lesson ${lessons.done ? "met" : ""}" ${ref(scrollToTop)}>
-      <p class="trail">${path.title}<span> · ${number + 1} of ${path.pages.length}</span></p>
-      <h1>${page.title}</h1>
+    page.run,
+    html`<article class="lesson ${lessons.concluded ? "met" : ""}" ${ref(scrollToTop)}>
+      ${heading(app, here)}
       <div class="prose">${paragraphs(page.say)}</div>
       ${question(app, page)} ${move(app, page)}
-      <div role="status">${lessons.done ? conclusion(page) : nothing}</div>
+      <div role="status">${lessons.concluded ? conclusion(page) : nothing}</div>
       ${turns(app, here)}
     </article>`,
   )}`;
 }
 
-function question(app: App, page: Page): TemplateResult | typeof nothing {
+export function heading(app: App, here: Place): TemplateResult {
+  const { path, page, number } = here;
+  const origin = app.store.state.writing ? "Preview" : "Shared by link";
+  const outside = html`<p class="trail outside">${origin} · Not part of the Synod course</p>`;
+  const count = html`<span> · ${number + 1} of ${path.pages.length}</span>`;
+  const trail = html`<p class="trail">${path.title || "Lesson"}${count}</p>`;
+  return html`${inCourse(here) ? nothing : outside}
+    ${path.title || path.pages.length > 1 ? trail : nothing}
+    <h1>${page.title}</h1>`;
+}
+
+export function question(app: App, page: Page): TemplateResult | typeof nothing {
   const { question } = page;
   if (!question) return nothing;
   return html`<p id="question" class="question ${app.lessons.asking ? "prompt" : ""}"
@@ -61,24 +71,34 @@ function answer(app: App, a: Answer, prediction: boolean): TemplateResult {
   </li>`;
 }
 
-function move(app: App, page: Page): TemplateResult | typeof nothing {
+export function move(app: App, page: Page): TemplateResult | typeof nothing {
   const { lessons } = app;
-  if (!page.do || lessons.asking || lessons.done) return nothing;
-  if (lessons.missed)
-    return html`<p class="do prompt" role="status">
-      <span>That move leads to a different run. Explore it if you like, and then
-        <button class="jump" @click=${() => lessons.restart()}>try again</button>.</span>
+  const { position, describe, pending } = app.run.state;
+  const detour = (text: string, button: string, click: () => void) =>
+    html`<p class="do prompt" role="status">
+      <span>${text} <button class="jump" @click=${click}>${button}</button>.</span>
     </p>`;
+  if (lessons.missed)
+    return detour(
+      "That move leads to a different run. Explore it if you like, and then",
+      "try again",
+      () => lessons.restart(),
+    );
+  if (lessons.watching && lessons.done)
+    return detour("The picture shows another run.", "Return to the lesson", () => lessons.show());
+  if (!page.do || lessons.asking || lessons.concluded) return nothing;
+  if (!lessons.changed && !pending && describe && position > describe.openAt + 1)
+    return detour("The run has gone on without your move.", "Go back", () => lessons.awaitMove());
   return html`<p class="do prompt" role="status">
       ${icon("hand")}<span>${marked(page.do)}</span>
     </p>
     <button class="skip" @click=${() => app.deferred?.openArrows()}>Choose a message</button>`;
 }
 
-function conclusion(page: Page): TemplateResult {
+export function conclusion(page: Page): TemplateResult {
   return html`<div class="so prose" ${ref(reveal)}>
     <p class="goal"><span class="tick">${icon("holds")}</span><span>${marked(page.goal)}</span></p>
-    ${paragraphs(page.so)}
+    ${page.so ? paragraphs(page.so) : nothing}
   </div>`;
 }
 
@@ -101,23 +121,35 @@ function turns(app: App, here: Place): TemplateResult {
   const { lessons } = app;
   const { path, page, number } = here;
   const last = number === path.pages.length - 1;
-  const following = lessons.paths[lessons.paths.indexOf(path) + 1];
+  const following = inCourse(here) ? lessons.paths[lessons.paths.indexOf(path) + 1] : undefined;
   const next = () => (last ? lessons.open(lessons.progress.next(following!)) : lessons.turn(1));
   const aid = (text: string, click: () => void) =>
     html`<button class="jump" @click=${click}>${text}</button>`;
-  const begun = lessons.changed || lessons.watching || lessons.picked.length > 0;
-  return html`<div class="turns">
+  const begun = lessons.changed || lessons.watching || lessons.done || lessons.picked.length > 0;
+  const alone = !inCourse(here) && path.pages.length === 1;
+  const buttons = html`<div class="turns">
       <button class="act" ?disabled=${number === 0} @click=${() => lessons.turn(-1)}>Back</button>
       <button class="act on" ?disabled=${last && !following} @click=${next}>
         ${last && following ? `Next path: ${following.title}` : "Next"}
       </button>
-    </div>
+    </div>`;
+  return html`${alone ? nothing : buttons}
     <p class="aids">
       ${begun ? aid("Start over", () => lessons.restart()) : nothing}
-      ${page.deed && !lessons.done ? aid("Show me", () => void lessons.show()) : nothing}
-      ${workbenchButton(app)}
+      ${page.deed && !lessons.concluded ? aid("Show me", () => lessons.show()) : nothing}
+      ${app.store.state.writing ? nothing : workbenchButton(app)}
     </p>
-    ${dots(app, here)}`;
+    ${alone ? nothing : dots(app, here)}
+    ${app.store.state.writing ? nothing : forTeachers(here)}`;
+}
+
+function forTeachers(here: Place): TemplateResult {
+  const original = inCourse(here) ? `${here.path.name}.${here.page.name}` : "shared";
+  return html`<p class="teachers">
+    <span class="quiet">For teachers:</span>
+    <a class="jump" href="#write">Write a lesson</a>
+    <a class="jump" href="#write.${original}">Edit a copy of this one</a>
+  </p>`;
 }
 
 /** Shows or hides the workbench's panels around a lesson or a level of the game. */

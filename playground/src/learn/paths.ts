@@ -54,6 +54,11 @@ export function pathList(app: App): TemplateResult | typeof nothing {
   return html`<ul class="paths" aria-label="Paths">
     <li><h2>Learn step by step</h2></li>
     ${lessons.paths.map((path) => pathItem(app, path))}
+    <li>
+      <button class="entry" @click=${() => location.assign("#write")}>
+        <b>+</b><span>Write your own lesson</span>
+      </button>
+    </li>
   </ul>`;
 }
 

@@ -9,6 +9,8 @@ import { type EditorApp, TextEditor } from "../editor/scenario-panel";
 import type { Cores } from "../engine/cores";
 import { Game, type GameApp, game, nodeMoves } from "../learn/game";
 import { lessonPage } from "../learn/lesson-page";
+import { lessonSlide } from "../learn/lesson-slide";
+import { stepLesson } from "../learn/lesson-steps";
 import { played } from "../learn/levels";
 import { origin } from "../learn/scenario-diff";
 import { Cluster, type ClusterApp } from "../live/cluster";
@@ -73,6 +75,8 @@ export function load(base: App, cores: Cores): LoadedApp {
     traceHeader: () => traceHeader(app),
     game: () => game(app),
     lessonPage: (here) => lessonPage(app, here),
+    lessonSlide: (here) => lessonSlide(app, here),
+    stepLesson: (by) => stepLesson(app, by),
     nodeMoves: (name) => nodeMoves(app, name),
     isGame: () => played(app.run.state.text) !== undefined,
     pictureChoice: () => pictureChoice(app),

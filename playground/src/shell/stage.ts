@@ -1,6 +1,6 @@
 // The stage is the presentation mode: the picture and one sentence fill the screen, or a frame in
 // another page. The usual keyboard shortcuts work, and a presentation clicker steps through the
-// run.
+// run, or through the parts of a lesson.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
@@ -49,11 +49,19 @@ export function leaveStage(app: App): boolean {
   return true;
 }
 
+/** Whether the stage presents a lesson, rather than only its run. */
+export function isLecture(app: App): boolean {
+  return app.store.state.staged && app.calm && app.lessons.here !== undefined;
+}
+
 /** Handles the keys that a presentation clicker sends, wherever the focus is. */
 export function pressOnStage(app: App, e: KeyboardEvent): boolean {
   const { staged, help, menu } = app.store.state;
   if (!staged || help || menu) return false;
-  const by = { PageDown: 1, ArrowDown: 1, PageUp: -1, ArrowUp: -1 }[e.key];
+  // Some clickers send the left and right arrows. On the slider, those still move by one event.
+  const sideways = isLecture(app) && !e.shiftKey && !(e.target instanceof HTMLInputElement);
+  const arrow = sideways ? { ArrowRight: 1, ArrowLeft: -1 }[e.key] : undefined;
+  const by = arrow ?? { PageDown: 1, ArrowDown: 1, PageUp: -1, ArrowUp: -1 }[e.key];
   if (by) step(app, by as 1 | -1);
   else if (e.key.toLowerCase() === "p") leaveStage(app);
   // A clicker's "black screen" button sends "b". Ignore it instead of opening another scenario.
@@ -62,6 +70,7 @@ export function pressOnStage(app: App, e: KeyboardEvent): boolean {
 }
 
 function step(app: App, by: 1 | -1): void {
+  if (isLecture(app)) return app.deferred?.stepLesson(by);
   const { trace, position } = app.run.state;
   app.go(move(trace, position, by, "event"));
 }
@@ -78,6 +87,8 @@ export function listenStage(app: App): void {
 
 /** Shows the sentence for the current event or, before the first event, the run's title. */
 export function sentence(app: App): TemplateResult {
+  if (isLecture(app))
+    return html`${app.deferred?.lessonSlide(app.lessons.here!)}${framed ? outward(app) : nothing}`;
   const { describe, parsed, trace, position, playing, broken, errors } = app.run.state;
   const { speech } = app.run;
   const i = position - 1;

@@ -1,6 +1,7 @@
 // The types of the course that playground/lessons defines, the URL fragments of its pages, and the
 // learner's progress through it.
 
+import type { Fault } from "../engine/abi";
 import { fetchSmall } from "../engine/load";
 import { fileOf, isPlain } from "../engine/site";
 
@@ -22,14 +23,14 @@ export interface Rule {
 /** See lessons.Page for the meaning of each field. */
 export interface Page {
   name: string;
-  numbers: number[] | null;
+  numbers?: number[] | null;
   title: string;
   say: string;
   so: string;
   question?: { text: string; prediction: boolean; answers: Answer[] };
   do: string;
   goal: string;
-  rows: string[] | null;
+  rows?: string[] | null;
   show?: string[];
   hidden?: string[];
   rules?: Rule[];
@@ -54,6 +55,18 @@ export interface Place {
 export function place(path: Path, number: number): Place | undefined {
   const page = path.pages[number];
   return page && { path, number, page };
+}
+
+/** Whether a page belongs to the course. A teacher's own path has no name. */
+export function inCourse({ path }: Place): boolean {
+  return path.name !== "";
+}
+
+/** The result of parsing a teacher's lesson. See lessons.AppendJSON. */
+export interface ParsedLesson {
+  path?: Path;
+  errors: Fault[];
+  warnings: Fault[];
 }
 
 export function address({ path, page }: Place): string {
@@ -85,7 +98,7 @@ export class Progress {
   }
 
   visit(at: Place): void {
-    remember(LAST, address(at));
+    if (inCourse(at)) remember(LAST, address(at));
   }
 
   /** Whether a page is finished. Earlier releases stored a page under its number, not its name. */
@@ -95,6 +108,7 @@ export class Progress {
   }
 
   add(at: Place): void {
+    if (!inCourse(at)) return;
     // Another tab may have added pages since this one was opened.
     this.met = new Set([...this.met, ...recall(MET).split(" ").filter(Boolean), address(at)]);
     remember(MET, [...this.met].join(" "));

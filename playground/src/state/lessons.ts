@@ -1,12 +1,11 @@
 // The lesson page that is open, and how far the learner has come on it. The page is recognized by
 // the text of the run, so a link, a reload and the Back button all lead to it.
 
-import type { Verdict } from "../engine/abi";
 import { Kind, NO_NODE } from "../engine/core.gen";
-import { messageEvents } from "../model/navigation";
 import {
   type Answer,
   address,
+  inCourse,
   type Page,
   type Path,
   type Place,
@@ -14,8 +13,8 @@ import {
   place,
   placeOf,
 } from "./course";
+import { targetOf } from "./move-target";
 import type { Player } from "./player";
-import type { Selection } from "./run";
 import type { Session } from "./session";
 import type { Store } from "./store";
 
@@ -23,20 +22,30 @@ import type { Store } from "./store";
 const PLAYED_SECONDS = 10;
 
 /** The learner's progress on the open page. */
-interface Visit {
-  page: Page | undefined;
-  /** The answers that were picked, in order. */
-  picked: Answer[];
-  done: boolean;
+class Visit {
+  /** The indexes of the answers that were picked. */
+  picked = new Set<number>();
+  /** Whether the learner has gone on without settling the question. */
+  skipped = false;
+  done = false;
+  /** The text of the last run that has arrived. */
+  seen = "";
+  /** Whether that run has been played to its decisive event, and meets the goal. */
+  reached = false;
+  /** What to do with the next run as soon as it arrives. */
+  onArrival: "play" | "move" | undefined;
+
+  /** `run` identifies the page, so that a visit lasts while a teacher edits the page's prose. */
+  constructor(readonly run = "") {}
 }
 
 export class Lessons {
   readonly progress = new Progress();
-  private visit: Visit = { page: undefined, picked: [], done: false };
-  /** The text of the last run that has arrived. */
-  private seen = "";
-  /** Whether to play the next run as soon as it arrives. */
-  private autoplay = false;
+  /** A teacher's lesson from a link or from the editor, and its Markdown text. */
+  custom: { path: Path; text: string } | undefined;
+  /** Whether the stage has gone on from the decisive event to the conclusion. */
+  unveiled = false;
+  private visit = new Visit();
 
   constructor(
     private store: Store,
@@ -52,7 +61,13 @@ export class Lessons {
 
   /** The page that is open, if the shown run belongs to one. */
   get here(): Place | undefined {
-    return placeOf(this.paths, this.store.run.state.text);
+    const paths = this.custom ? [this.custom.path, ...this.paths] : this.paths;
+    return placeOf(paths, this.store.run.state.text);
+  }
+
+  /** Whether the open page generates its own runs, and decides itself when it is finished. */
+  get exercise(): boolean {
+    return this.here?.page.show?.includes("exercise") ?? false;
   }
 
   /** The properties that the lesson expects to be violated. Other violations are not drawn. */
@@ -89,10 +104,10 @@ export class Lessons {
 
   open(to: Place | undefined): void {
     if (!to) return;
-    this.leave();
+    // The pages of a draft are shown beside its editor, which stays open.
+    if (inCourse(to) || !this.store.state.writing) this.leave();
     this.store.set({ unfolded: false });
-    this.visit.page = undefined;
-    void this.session.begin(to.page.run);
+    this.restart(to);
   }
 
   /** Opens the next or the previous page. */
@@ -102,21 +117,25 @@ export class Lessons {
   }
 
   private get current(): Visit {
-    const page = this.here?.page;
-    if (this.visit.page !== page) {
-      this.visit = { page, picked: [], done: false };
-      [this.seen, this.autoplay] = ["", false];
-    }
+    const run = this.here?.page.run ?? "";
+    if (this.visit.run !== run) this.visit = new Visit(run);
     return this.visit;
   }
 
   get picked(): Answer[] {
-    return this.current.picked;
+    const { picked } = this.current;
+    return this.here?.page.question?.answers.filter((_, i) => picked.has(i)) ?? [];
   }
 
-  /** Whether the goal was met during this visit of the page. */
+  /** Whether the goal was met at some time during this visit of the page. */
   get done(): boolean {
     return this.current.done;
+  }
+
+  /** Whether the page's conclusion is true of the run on screen, and has been reached. */
+  get concluded(): boolean {
+    const { reached, seen } = this.current;
+    return reached && seen === this.store.run.state.text;
   }
 
   /** The wrong answer whose consequence the displayed run shows, if any. */
@@ -134,7 +153,7 @@ export class Lessons {
   /** Whether the page's question is still unanswered. Changing the run skips the question. */
   get asking(): boolean {
     const question = this.here?.page.question;
-    if (!question || this.changed || this.done) return false;
+    if (!question || this.changed || this.done || this.current.skipped) return false;
     return !this.picked.some((answer) => question.prediction || answer.right);
   }
 
@@ -147,9 +166,18 @@ export class Lessons {
 
   /** Whether the learner's move has been played, and has not met the goal. */
   get missed(): boolean {
-    const { verdict, pending, playing } = this.store.run.state;
-    if (!verdict || pending || playing || !this.changed) return false;
-    return !meets(this.here!.page, verdict);
+    const { running, pending, playing } = this.store.run.state;
+    return this.changed && !(running || pending || playing || this.exercise || this.holds);
+  }
+
+  /** Whether the run meets all expectations of its page, so that the core shows its notes. */
+  private get holds(): boolean {
+    const { verdict, describe } = this.store.run.state;
+    if (!verdict || describe?.withheld?.length) return false;
+    // An expectation that the learner has deleted in the Workbench still counts.
+    const met = new Set(verdict.expectations.filter((e) => e.met).map((e) => e.text));
+    const expected = this.here!.page.run.match(/^expect .*?(?= +# |$)/gm) ?? [];
+    return expected.every((line) => met.has(line));
   }
 
   /**
@@ -158,31 +186,54 @@ export class Lessons {
    */
   answer(answer: Answer): void {
     const { page } = this.here!;
-    if (!this.picked.includes(answer)) this.picked.push(answer);
-    if (!this.asking && !page.deed && !this.done) this.play(page.run);
+    this.current.picked.add(page.question!.answers.indexOf(answer));
+    if (this.done ? this.watching : !this.asking && !page.deed) this.show();
     // The picture still shows the run of an earlier, wrong answer, so restore the page's own run.
-    else if (this.watching) void this.session.begin(page.run);
+    else if (this.watching) this.load(page.run);
     this.highlight();
   }
 
   /** Plays one of the page's scenarios, starting at its `open here` line. */
   play(text: string): void {
-    [this.seen, this.autoplay] = ["", true];
-    void this.session.begin(text);
+    this.load(text, "play");
   }
 
-  /** Returns to the beginning of the page, and forgets the answers. */
-  restart(): void {
-    this.visit.page = undefined;
-    void this.session.begin(this.here!.page.run);
+  /** Returns to the beginning of a page, and forgets the answers. */
+  restart({ page } = this.here!): void {
+    this.visit = new Visit();
+    void this.session.begin(page.run);
   }
 
-  /** Makes the correct move on the learner's behalf. */
-  async show(): Promise<void> {
+  /** Goes to the moment at which the page asks for its move. */
+  awaitMove(): void {
+    [this.current.skipped, this.current.done] = [true, false];
+    this.load(this.here!.page.run);
+  }
+
+  /** Plays the page as its author intended, and makes the move on the learner's behalf. */
+  show(): void {
     const { page } = this.here!;
-    const { text, describe } = this.store.run.state;
-    if (text !== page.run) await this.session.begin(page.run);
-    if (describe) await this.session.write(page.deed, describe.openAt);
+    this.current.skipped = true;
+    this.load(page.run, page.deed ? "move" : "play");
+  }
+
+  /** Handles the play button while the page's task is open. Returns false at other times. */
+  playTask(): boolean {
+    const { here } = this;
+    const { position, describe } = this.store.run.state;
+    if (!here || !describe || this.exercise || this.store.state.unfolded) return false;
+    if (this.changed || this.watching || this.concluded) return false;
+    const opening = describe.openAt + 1;
+    // The learner has gone back to see how the page's situation came about.
+    if (position < opening) this.player.playTo(opening, PLAYED_SECONDS);
+    else if (here.page.deed || this.asking) this.show();
+    else this.player.playTo(this.decisive, PLAYED_SECONDS);
+    return true;
+  }
+
+  private load(text: string, onArrival?: Visit["onArrival"]): void {
+    [this.current.seen, this.current.onArrival] = ["", onArrival];
+    void this.session.begin(text);
   }
 
   /** Reacts to changes of the run: plays the result of a move, and records when the goal is met. */
@@ -191,29 +242,40 @@ export class Lessons {
     const { here, current } = this;
     if (!here || !verdict || pending || running) return;
     this.progress.visit(here);
-    if (this.seen !== text) {
-      const moved = this.seen !== "" && moves(text) > moves(this.seen);
-      const plays = moved || this.autoplay;
-      [this.seen, this.autoplay] = [text, false];
-      if (!plays) this.highlight();
-      else {
-        // Hide the toast about the added line, because the playback is better feedback.
-        this.store.set({ toast: "", offers: [] });
-        return this.player.playTo(this.stop(), PLAYED_SECONDS);
-      }
-    }
-    if (current.done || playing || this.asking || this.watching) return;
-    if (position < this.stop() || !meets(here.page, verdict)) return;
-    current.done = true;
-    this.progress.add(here);
+    if (current.seen !== text) return this.arrive(here);
+    if (current.reached || playing || this.asking || this.watching || this.exercise) return;
+    if (position >= this.decisive && this.holds) this.finish();
+  }
+
+  private arrive({ page }: Place): void {
+    const { text, describe } = this.store.run.state;
+    const { current } = this;
+    const moved = current.seen !== "" && moves(text) > moves(current.seen);
+    const { onArrival } = current;
+    [current.seen, current.onArrival] = [text, undefined];
+    current.reached = this.unveiled = false;
+    if (onArrival === "move") void this.session.write(page.deed, describe!.openAt);
+    else if (moved || onArrival === "play") {
+      // Hide the toast about the added line, because the playback is better feedback.
+      this.store.set({ toast: "", offers: [] });
+      this.player.playTo(this.decisive, PLAYED_SECONDS);
+    } else this.highlight();
+  }
+
+  /** Marks the page as finished, and shows its conclusion for as long as this run is on screen. */
+  finish(): void {
+    const { current } = this;
+    current.done = current.reached = true;
+    current.seen = this.store.run.state.text;
+    this.progress.add(this.here!);
     this.store.changed();
   }
 
   /**
-   * Returns the position at which playback stops. That is the scenario's first `note` line after
+   * The position at which playback stops. That is the scenario's first `note` line after
    * `open here`, or else the end of the run.
    */
-  private stop(): number {
+  get decisive(): number {
     const { trace, describe } = this.store.run.state;
     for (let i = describe!.openAt + 1; i < trace.count; i++)
       if (trace.kind(i) === Kind.Note && trace.node(i) === NO_NODE && trace.line(i)) return i + 1;
@@ -223,45 +285,10 @@ export class Lessons {
   /** Highlights the message or node that the learner should click, once it is time for the move. */
   private highlight(): void {
     const { page } = this.here!;
-    const due = page.deed && !this.asking && this.store.run.state.text === page.run;
-    this.store.run.set({ selection: due ? this.target(page) : undefined });
+    const { text, trace, describe } = this.store.run.state;
+    const due = describe && page.deed && !this.asking && text === page.run;
+    this.store.run.set({ selection: due ? targetOf(page.deed, trace, describe) : undefined });
   }
-
-  /** The message or the node that the page's move is about. */
-  private target(page: Page): Selection {
-    const { trace, describe } = this.store.run.state;
-    const position = describe!.openAt + 1;
-    const node = (name = "") => describe!.nodes.findIndex((n) => n.name === name);
-    const [, kind, count, from, to] =
-      /^\w+ ([\w-]+)(?: #(\d+))? (\S+) -> (\S+)$/.exec(page.deed) ?? [];
-    if (!kind) {
-      const named = page.deed.split(" ").map(node);
-      const first = named.find((n) => n >= 0);
-      return first === undefined ? undefined : { is: "node", node: first };
-    }
-    const sent: number[] = [];
-    for (let i = 0; i < position; i++) {
-      if (trace.kind(i) !== Kind.Send || describe!.kinds?.[trace.type(i)]?.name !== kind)
-        continue;
-      if (trace.from(i) === node(from) && trace.to(i) === node(to)) sent.push(trace.message(i));
-    }
-    const inFlight = (m: number): boolean => {
-      const { ended } = messageEvents(trace, m);
-      return ended < 0 || ended >= position;
-    };
-    // As in the scenario language, a message without a number is the oldest one in flight.
-    const message = count ? sent[Number(count) - 1] : sent.find(inFlight);
-    return message === undefined ? undefined : { is: "message", message };
-  }
-}
-
-/** Whether a run meets all expectations of its page, whatever else the learner has added. */
-function meets(page: Page, verdict: Verdict): boolean {
-  const met = new Set(verdict.expectations.filter((e) => e.met).map((e) => e.text));
-  return page.run
-    .split("\n")
-    .filter((line) => line.startsWith("expect "))
-    .every((line) => met.has(line));
 }
 
 /** How many moves the learner has added to a run. */

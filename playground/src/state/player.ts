@@ -15,6 +15,8 @@ export class Player {
   private haste = 1;
   /** The position at which playing forward stops. */
   private goal = Infinity;
+  /** Lets a lesson handle the play button. It returns true if it has. */
+  intercept: () => boolean = () => false;
 
   constructor(private store: Store) {}
 
@@ -25,7 +27,7 @@ export class Player {
         moved ? { moved: false, position: trace.count } : { moved: true },
       );
     if (playing) this.stop();
-    else this.play(1);
+    else if (!this.intercept()) this.play(1);
   }
 
   play(direction: 1 | -1): void {

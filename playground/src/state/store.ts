@@ -65,6 +65,10 @@ export interface State {
   paths: Path[];
   /** Whether the Workbench's library and panels are shown beside a lesson or game level. */
   unfolded: boolean;
+  /** Whether the lesson editor is open. */
+  writing: boolean;
+  /** Why the lesson in that editor cannot be shared, or "". */
+  unshareable: string;
   /** The fragment of the full link to the displayed run, and of its short link if it has one. */
   link: string;
   short: string;
@@ -108,6 +112,8 @@ const initial = (): State => ({
   library: [],
   paths: [],
   unfolded: false,
+  writing: false,
+  unshareable: "",
   link: "",
   short: "",
   toast: "",

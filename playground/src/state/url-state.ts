@@ -12,7 +12,7 @@ import {
   type View,
 } from "../engine/link";
 import { entryOf, textOf } from "./catalog";
-import type { Place } from "./course";
+import { inCourse, type ParsedLesson, type Place, place } from "./course";
 import { readReading, writeReading } from "./detail";
 import type { Lessons } from "./lessons";
 import { COURSE } from "./notation";
@@ -32,6 +32,10 @@ const NODES = "nodes";
 export const framed = window.parent !== window;
 
 const CLUSTER = "#cluster";
+/** The lesson editor. A dot and the name of a page to copy may follow. */
+const WRITE = "#write";
+/** The start of a link that holds a teacher's lesson. Mail software may have escaped it. */
+const LESSON = /^#l(?==|%3D)/i;
 const QUIET_MS = 200;
 /**
  * Safari rejects more than 100 URL changes in 30 seconds. Changes are therefore at least APART_MS
@@ -88,6 +92,7 @@ export class Address {
     private lessons: Lessons,
     private show: (tab: Tab) => void,
     private onTrace: (link: Link) => Promise<void>,
+    private onWrite: (original: string) => Promise<void>,
   ) {
     window.addEventListener("hashchange", () => {
       this.seen = location.hash;
@@ -112,12 +117,15 @@ export class Address {
     const visit = ++this.visits;
     const asked = location.hash;
     const unwritten = takeUnwritten(asked);
+    const writing = asked.split(".")[0] === WRITE;
+    this.store.set({ writing });
     if (asked.startsWith("#t=")) return await this.openTrace(asked);
     // Showing the live cluster keeps the Workbench's scenario, if one is already open.
     if (asked === CLUSTER) this.show("cluster");
     if (asked === CLUSTER && this.session.run.state.text) return;
     if (asked !== CLUSTER) this.store.run = this.session.run;
     if (asked !== CLUSTER && this.store.state.tab === "cluster") this.show("inspect");
+    if (writing) return await this.onWrite(asked.slice(WRITE.length + 1));
     const lesson = this.lesson(asked);
     if (lesson && !unwritten) {
       // Reset the view, because a lesson's text refers to the cluster view.
@@ -126,16 +134,18 @@ export class Address {
     }
     if (asked.length > 1 && asked !== "#workbench" && asked !== CLUSTER) {
       try {
+        if (LESSON.test(asked)) return await this.openCustom(asked);
         const link = unwritten ?? (await this.read(asked));
         if (visit !== this.visits) return;
-        const [place = "", reading = ""] = (link.view ?? "").split("-");
-        const tab = place.replace(NODES, "");
-        const picture = tab === place ? undefined : "cluster";
+        const [panel = "", reading = ""] = (link.view ?? "").split("-");
+        const tab = panel.replace(NODES, "");
+        const picture = tab === panel ? undefined : "cluster";
         this.store.set({ staged: framed || tab === STAGE, picture });
         if (isTab(tab)) this.show(tab);
         const { words, detail } = readReading(reading);
         this.store.set({ detail });
         this.openedLink = link;
+        this.lessons.custom = undefined;
         const known = entryOf(this.store.state.library, link.text);
         return await this.session.begin(link.text, link, known, words);
       } catch (error) {
@@ -155,6 +165,33 @@ export class Address {
     // A phone shows only a small part of a diagram, but the whole cluster.
     if (innerWidth <= 700) this.store.set({ picture: "cluster" });
     await this.session.begin(text ?? WELCOME, {}, text ? entry : undefined, COURSE);
+  }
+
+  /** Opens a link that holds a teacher's lesson. Its `case` option is the index of a page. */
+  private async openCustom(asked: string): Promise<void> {
+    const visit = this.visits;
+    const link = await decode(await this.repaired(asked.replace(LESSON, "#s")));
+    const { path, errors } = await this.session.core.lesson<ParsedLesson>(link.text, false);
+    if (visit !== this.visits) return;
+    if (!path) throw new Error(`in line ${errors[0]!.line}, ${errors[0]!.text}`);
+    const first = place(path, link.case ?? 0);
+    if (!first) throw new Error("its lesson has no such page");
+    this.lessons.custom = { path, text: link.text };
+    const staged = framed || link.view === STAGE;
+    this.store.set({ staged, picture: undefined, unfolded: false });
+    this.lessons.restart(first);
+  }
+
+  /** Returns the link to the open page of a teacher's lesson, or "" if another run is shown. */
+  private async customLink(staged = false): Promise<string> {
+    const { here, custom, changed } = this.lessons;
+    const { unfolded, writing } = this.store.state;
+    // Changes that were made in the Workbench need the full link, or a reload would lose them.
+    if (!here || inCourse(here) || (changed && unfolded)) return "";
+    // The author sends the whole lesson, whichever page the preview shows.
+    const page = here.number && !writing ? `&case=${here.number}` : "";
+    const link = (await encode(custom!.text)) + page + (staged ? `&view=${STAGE}` : "");
+    return seal(link).replace("#s", "#l");
   }
 
   /** Opens a link that holds a trace instead of a scenario. */
@@ -264,8 +301,9 @@ export class Address {
     if (this.store.run.state.source === "file") return;
     this.compareTrace();
     const { parsed, text, position, describe, pending } = this.session.run.state;
-    const { staged } = this.store.state;
-    const now = [parsed, text, describe, pending, this.view(position), staged];
+    const { staged, unfolded, unshareable } = this.store.state;
+    const lesson = [this.lessons.custom, unfolded, unshareable];
+    const now = [parsed, text, describe, pending, this.view(position), staged, ...lesson];
     if (this.lastState.length && now.every((x, i) => x === this.lastState[i])) return;
     this.lastState = now;
     clearTimeout(this.timer);
@@ -288,9 +326,10 @@ export class Address {
     return this.base + this.fragment;
   }
 
-  /** The fragment of the full link. Throws if the run is a trace that is too large for a link. */
+  /** The fragment of the full link. Throws if the trace or the draft cannot be shared. */
   get fragment(): string {
-    const { link } = this.store.state;
+    const { link, writing, unshareable } = this.store.state;
+    if (writing && unshareable) throw new Error(unshareable);
     if (this.store.run.state.source === "file" && !link.startsWith("#t="))
       throw new Error("the trace is too large; send the file instead");
     return link;
@@ -335,21 +374,24 @@ export class Address {
     const canonical = parsed?.ok && parsed.canonical ? parsed.canonical : text;
     const view = this.view(position);
     const lesson = this.lessons.addressOf(canonical);
-    const short = lesson ?? this.short();
+    const named = lesson ?? this.short();
     const { lastState, visits } = this;
-    const { staged } = this.store.state;
+    const { staged, writing } = this.store.state;
+    const customLinks = [this.customLink(), this.customLink(staged)];
     this.writing = this.writing
       .catch(() => undefined) // an earlier failure does not prevent this write
-      .then(() => this.pack(canonical))
-      .then((link) => {
+      .then(() => Promise.all([this.pack(canonical), ...customLinks]))
+      .then(([link, custom, customHere]) => {
         if (visits !== this.visits) return;
         const whole = seal(link + view);
         const { state } = this.store;
+        const short = writing && state.unshareable ? "" : custom || named;
         if (whole !== state.link || short !== state.short) this.store.set({ link: whole, short });
         if (text !== this.held?.text) this.held = { text, before: this.held ? this.written : "" };
         // Presentation mode goes only into the address bar. It survives a reload, but is not part
         // of a copied link.
-        this.putFragment(staged ? seal(link + this.view(position, STAGE)) : (lesson ?? whole));
+        const here = staged ? seal(link + this.view(position, STAGE)) : (lesson ?? whole);
+        this.putFragment(writing ? WRITE : customHere || here);
         if (lastState === this.lastState) document.body.dataset.address = "current";
       });
     return this.writing;
@@ -393,8 +435,8 @@ export class Address {
     if (chosen) view += `&case=${chosen}`;
     if (control >= 0) view += `&control=${control}`;
     const read = writeReading(describe && words !== describe.words ? words : "", detail);
-    const place = picture === "cluster" ? tab + NODES : tab;
-    if (place !== "inspect" || read) view += `&view=${place}${read && `-${read}`}`;
+    const panel = picture === "cluster" ? tab + NODES : tab;
+    if (panel !== "inspect" || read) view += `&view=${panel}${read && `-${read}`}`;
     return view;
   }
 }

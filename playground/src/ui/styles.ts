@@ -11,3 +11,10 @@ export function loadStyles(): Promise<unknown> {
     sheet.onerror = failed;
   });
 }
+
+/** Adds the styles of a feature that is loaded on demand. They override the linked style sheets. */
+export function adoptStyles(css: string): void {
+  const sheet = new CSSStyleSheet();
+  sheet.replaceSync(css);
+  document.adoptedStyleSheets = [...document.adoptedStyleSheets, sheet];
+}

@@ -1,20 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MAX_CHARACTERS, MAX_RUNS, SavedRuns } from "../../src/state/saved-runs";
-
-function memory(entries: Record<string, string> = {}): Storage {
-  const items = new Map(Object.entries(entries));
-  return {
-    get length() {
-      return items.size;
-    },
-    key: (i) => [...items.keys()][i] ?? null,
-    getItem: (key) => items.get(key) ?? null,
-    setItem: (key, value) => void items.set(key, value),
-    removeItem: (key) => void items.delete(key),
-    clear: () => items.clear(),
-  };
-}
+import { memory } from "./storage";
 
 const over = (storage: Storage) => new SavedRuns(() => storage);
 const texts = (saved: SavedRuns) => saved.list().map((run) => run.text);

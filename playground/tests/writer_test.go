@@ -1,0 +1,130 @@
+package tests
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/scenario/link"
+)
+
+func lessonTemplate(t *testing.T) string {
+	text, err := os.ReadFile("../lessons/template.md")
+	require.NoError(t, err)
+	return string(text)
+}
+
+func lessonLink(text string) string { return "#l" + link.Link{Text: text}.String()[len("#s"):] }
+
+// appendToTitle clicks the first line of the lesson editor, and enters a text at its end.
+func (p *tab) appendToTitle(v view, text string) {
+	p.t.Helper()
+	p.touch(v, eval[[]float64](p, `((b) => [b.right - 20, b.top + 8])(document
+		.querySelector("#writer .editor").shadowRoot.querySelector(".cm-line")
+		.getBoundingClientRect())`))
+	p.wait(`document.activeElement.matches(".editor")`)
+	_, err := chromedp.Call(p.ctx, input.InsertText, input.InsertTextParams{Text: text})
+	require.NoError(p.t, err)
+}
+
+func TestTeacherWritesALessonAndSendsItAsALink(t *testing.T) {
+	t.Parallel()
+	const markup = "<img src=x onerror=alert(1)>"
+	p := open(t, desk, "#learn")
+	p.tap(desk, control("Write a lesson"))
+	p.shows(".writer-checks", "All checks pass")
+	p.appendToTitle(desk, markup+"\nHidden: Oslo2")
+	p.shows(".writer-checks .error", "Line 2")
+	p.shows("h1", markup)
+	require.True(t, eval[bool](p, `document.querySelector(".writer-checks .solid").disabled`))
+
+	p.reload()
+	p.tap(desk, control("Line 2"))
+	p.wait(`document.activeElement.matches(".editor")`)
+	p.hit(kb.End + kb.Backspace)
+	p.shows(".writer-checks", "All checks pass")
+	useClipboard(t)
+	p.tap(desk, control("Copy link for students"))
+	p.shows("#toast", "Link copied")
+	sent := strings.TrimPrefix(p.pasted(), address+"/")
+
+	student := open(t, phone, sent)
+	student.calmly()
+	student.shows("h1", markup)
+	student.wait(inSight(".outside"))
+	student.tap(phone, answer(1))
+	student.move(phone, "Crash")
+	student.settle()
+	require.Zero(t, eval[int](student, `document.images.length`))
+	require.Equal(t, sent, eval[string](student, `location.hash`))
+	require.Zero(t, eval[int](student, `localStorage.length`), "it is not progress in the course")
+}
+
+func TestLessonFromALinkWorksInAFrame(t *testing.T) {
+	t.Parallel()
+	text := lessonTemplate(t)
+	p := open(t, projector, "")
+	p.calmly()
+	p.do(`const f = document.createElement("iframe"); f.title = "A lesson";
+		f.src = "./?framed` + lessonLink(text+strings.Replace(text, "## ", "## Next: ", 1)) + `";
+		f.style.cssText = "position: fixed; z-index: 99; border: 0; width: 960px; height: 540px";
+		document.body.prepend(f)`)
+	const inFrame = `frames[0].document.querySelector`
+	for _, shown := range []string{".question.prompt", ".do", ".answer-right", ".goal"} {
+		p.wait(inFrame + `(".slide:has(.outside) ` + shown + `") && ` +
+			inFrame + `("[data-address=current] .scrub:not(.running)")`)
+		p.touch(projector, eval[[]float64](p, `((b) => [b.x + 9, b.y + 9])(`+
+			inFrame+`(".slide-steps .on").getBoundingClientRect())`))
+	}
+	p.wait(inFrame + `("h1").textContent.startsWith("Next") &&
+		/#l=1.*&case=1&c=/.test(` + inFrame + `(".outward").href)`)
+}
+
+func TestCopyOfACoursePageLeavesTheCourseAndOtherDraftsAlone(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	for _, v := range []view{desk, {phone.width, phone.height, true}} {
+		p := navigate(t, v, address, "#write")
+		p.shows(".writer-checks", "All checks pass")
+		p.appendToTitle(v, " of mine")
+		p.shows("h1", "of mine")
+		p.do(`location.hash = "#learn"`)
+		p.shows("h1", firstLesson(t).Title)
+		p.tap(v, control("Edit a copy of this one"))
+		p.shows(".outside", "Not part of")
+		require.Equal(t, firstLesson(t).Title, p.text("h1"))
+		require.Contains(t, p.text(".writer-tools"), "of mine")
+		p.tap(v, control("How to write"))
+		p.shows(".writer-guide", "Predict:")
+		require.Empty(t, p.axe())
+
+		p.do(`history.back()`)
+		p.wait(`!document.querySelector(".writing, .outside")`)
+		require.Equal(t, firstLesson(t).Title, p.text("h1"))
+	}
+}
+
+func TestBadLessonLinkIsRefusedWithItsReason(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	whole := lessonLink(lessonTemplate(t))
+	p := open(t, desk, "")
+	p.keepToasts()
+	for reason, fragment := range map[string]string{
+		"256 KiB":   "#l" + linkOf(t, make([]byte, 8<<20))[len("#s"):],
+		"64 KiB":    lessonLink(strings.Repeat("x", 100<<10)),
+		"in line 2": lessonLink("## Title\n```go\n```"),
+		"version":   strings.Replace(whole, "=1.", "=2.", 1),
+		"damaged":   whole[:len(whole)/2],
+	} {
+		p.do(`location.hash = "` + fragment + `"`)
+		p.shows("#toast", reason)
+		p.settle()
+	}
+}
