@@ -40,7 +40,7 @@ func (r *Run) Append(s *Step) error {
 			c.barriersAbove++
 		}
 	}
-	r.script.chains = append(r.script.chains, c)
+	r.script.chains, r.script.idleUntil = append(r.script.chains, c), 0
 	r.arm()
 	// Replaying the final text would check after every event whether this step is due. Add that
 	// cost for the events so far, so that a live run stops before its text becomes too expensive to

@@ -164,6 +164,13 @@ func (r *Run) nextEvent(due sim.Micros) {
 // statement that is due, resumes the statements whose condition has become true, or executes the
 // simulator's next event.
 func (r *Run) stepTimed() {
+	// A long run has thousands of events between two steps, and need not look at every statement
+	// for each of them.
+	if next, any := r.World.Due(); any && next < r.script.idleUntil {
+		r.nextEvent(next)
+		return
+	}
+	r.script.idleUntil = 0
 	if c := r.dueChain(); c != nil {
 		r.execute(c)
 		return
@@ -195,7 +202,26 @@ func (r *Run) stepTimed() {
 		if g != nil && g.left > 0 {
 			g.left--
 		}
+		r.noteIdle(step, steps)
 		r.nextEvent(next)
+	}
+}
+
+// noteIdle records how long only the simulator has work to do. steps says whether a step is
+// scheduled, and step is its time.
+func (r *Run) noteIdle(step sim.Micros, steps bool) {
+	// Any event may end a run without `until`, end a `run` statement, or satisfy a condition.
+	s, until := &r.script, sim.Micros(r.Scenario.Header.Until)
+	if until == 0 || s.handover != nil {
+		return
+	}
+	for _, c := range s.chains {
+		if c.waits {
+			return
+		}
+	}
+	if s.idleUntil = until; steps {
+		s.idleUntil = min(until, step)
 	}
 }
 

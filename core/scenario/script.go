@@ -19,6 +19,7 @@ type script struct {
 	handover       *handover  // the `run` or `step` in progress, or nil
 	deliver        []delivery // deliveries deferred until the current event is over
 	cut            *chain     // the chain of a pending `at event N rest`, or nil
+	idleUntil      sim.Micros // no statement can run before this time; 0 if that is not known
 }
 
 // chain is a sequence of statements that run one after another.

@@ -70,6 +70,7 @@ func (r *Run) continueSeries(v sim.Value) {
 		}
 		if c.over() && c.series.awaited == v {
 			c.next, c.due = 0, r.World.Now+c.series.pause
+			r.script.idleUntil = 0
 		}
 	}
 }
