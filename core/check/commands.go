@@ -4,6 +4,7 @@ import "github.com/synodlab/synod/core/trace"
 
 // command is a value that a client or a proposer issued.
 type command struct {
+	value    trace.Value
 	by       Set   // the nodes that issued it
 	issued   int32 // index of the record that first issued it
 	issuedAt int64
@@ -11,6 +12,7 @@ type command struct {
 	settled  bool  // it was chosen or learned
 	answered bool  // a client received a reply to it
 	granted  bool  // its reply granted the lock
+	replied  int32 // index of the record of its first answer
 	replyAt  int64 // time of its first answer
 	chosenAt int64 // time when it was first chosen or learned
 }
@@ -40,8 +42,8 @@ func (s *commands) issue(i int, r *trace.Record, floor int) {
 		c.by = c.by.With(r.Node)
 		return
 	}
-	s.list = append(s.list, command{by: SetOf(r.Node), issued: int32(i), issuedAt: r.At,
-		floor: int32(floor)})
+	s.list = append(s.list, command{value: r.Value, by: SetOf(r.Node), issued: int32(i),
+		issuedAt: r.At, floor: int32(floor)})
 	*entry(&s.byValue, int(r.Value)) = int32(len(s.list))
 }
 
@@ -59,9 +61,9 @@ func (s *commands) copyFrom(o *commands) {
 }
 
 // noteAnswer records the time at which a client first receives a reply to c.
-func (j *Judge) noteAnswer(r *trace.Record, c *command) {
+func (j *Judge) noteAnswer(i int, r *trace.Record, c *command) {
 	if c != nil && !c.answered {
-		c.answered, c.replyAt = true, r.At
+		c.answered, c.replied, c.replyAt = true, int32(i), r.At
 	}
 }
 

@@ -53,6 +53,7 @@ type Judge struct {
 	orderDiverged bool        // executions diverged while "order" was being checked
 	diverged      bool        // executions diverged at any time
 	shown         prefixChain // states that clients were shown
+	staleValue    bool        // checkReadValue has found a violation
 	answers       answers
 	learnt        learnings
 	promises      learnings // per-slot promises, by slot and acceptor
@@ -106,6 +107,7 @@ func (j *Judge) Reset(c Config) {
 	j.servers, j.promised = [trace.MaxNodes]server{}, [trace.MaxNodes]mark{}
 	j.found, j.reported, j.orderDiverged, j.diverged = j.found[:0], 0, false, false
 	j.holders, j.leaders.acting, j.progress = holders{}, 0, progress{}
+	j.staleValue = false
 	j.resetTables()
 }
 
@@ -133,7 +135,7 @@ func (j *Judge) CopyFrom(o *Judge) {
 	j.now, j.last, j.quiet = o.now, o.last, o.quiet
 	j.verdicts, j.servers, j.promised = o.verdicts, o.servers, o.promised
 	j.found, j.reported = refill(j.found, o.found), o.reported
-	j.orderDiverged, j.diverged = o.orderDiverged, o.diverged
+	j.orderDiverged, j.diverged, j.staleValue = o.orderDiverged, o.diverged, o.staleValue
 	j.holders, j.progress = o.holders, o.progress
 	j.commands.copyFrom(&o.commands)
 	j.instances.copyFrom(&o.instances)
@@ -270,12 +272,14 @@ func (j *Judge) onExecute(i int, r *trace.Record) {
 func (j *Judge) onReply(i int, r *trace.Record) {
 	c := j.commands.of(r.Value)
 	j.checkLock(i, r, c)
-	j.noteAnswer(r, c)
+	j.noteAnswer(i, r, c)
 	// A reply that shows no state reveals nothing about the order of commands.
 	if r.State != 0 {
 		straight := j.shown.add(&j.log.Histories, r.State, i, r.Node)
 		j.checkPrefix(i, r, straight)
 		j.checkLinearizable(i, r, straight, c)
+	} else {
+		j.checkReadValue(i, r, c)
 	}
 	j.noteProgress(i, r)
 }
@@ -303,8 +307,9 @@ func (j *Judge) End(now int64, quiet bool) {
 }
 
 // Violations returns the violations found since the previous call, in order. Each property reports
-// only its first violation, except "prefix", which reports up to eight. The slice is valid until
-// the next call of any method.
+// only its first violation, except "prefix", which reports up to eight, and "linearizable", which
+// may report a stale value and then a stale state. The slice is valid until the next call of any
+// method.
 func (j *Judge) Violations() []Violation {
 	fresh := j.found[j.reported:]
 	j.reported = len(j.found)

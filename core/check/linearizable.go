@@ -14,7 +14,7 @@ import "github.com/synodlab/synod/core/trace"
 // commands that clients had been shown before the read was issued. The states reveal the order, so
 // no search for a linearization is needed.
 func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *command) {
-	if !j.applies(linearizable) {
+	if !j.checksStates() {
 		return
 	}
 	t := &j.log.Histories
@@ -28,7 +28,7 @@ func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *comm
 	if r.State == j.shown.tip() && int(j.shown.event[j.shown.len()-1]) == i {
 		j.checkEffectOnce(i)
 	}
-	if c == nil || !j.applies(linearizable) {
+	if c == nil || !j.checksStates() {
 		return
 	}
 	n, place := int(t.Len(r.State)), j.shown.placeOf(r.Value)
@@ -48,8 +48,14 @@ func (j *Judge) checkEffectOnce(i int) {
 	for d := j.shown.len() - 1; d >= 0 && int(j.shown.event[d]) == i; d-- {
 		v, _ := j.log.Histories.Last(j.shown.at[d])
 		place := j.shown.placeOf(v)
-		if place != d+1 && !j.isNoOp(v) && j.applies(linearizable) {
+		if place != d+1 && !j.isNoOp(v) && j.checksStates() {
 			j.breaks(linearizable, i, int(j.shown.event[place-1]), v, " takes effect twice")
 		}
 	}
+}
+
+// checksStates reports whether the states in replies still need checking. A violation found by
+// checkReadValue does not end that, because the first stale state is part of a link's trace hash.
+func (j *Judge) checksStates() bool {
+	return j.applies(linearizable) || j.staleValue && j.verdicts[linearizable].broken == 1
 }

@@ -10,9 +10,10 @@ import (
 // simulated disks and links. Any server accepts commands, and followers forward them to the leader.
 // Spare servers are not members at first; they learn the log and may join the cluster.
 //
-// No scenario should make this protocol fail. The scenarios in library/pitfalls run it for
-// comparison with each mistake that they show. It is the last protocol in Meling's slides on Paxos
-// (algorithm A-M15, scenario M-55).
+// No scenario should make this protocol fail, unless a disk loses durable writes, a clock drifts
+// too far under a lease, or reads=local bypasses the replica. The scenarios in library/pitfalls run
+// it for comparison with each mistake that they show. It is the last protocol in Meling's slides on
+// Paxos (algorithm A-M15, scenario M-55).
 var multiPaxos = Protocol{
 	Name:    "multi-paxos",
 	Title:   "Multi-Paxos, the production replica",
@@ -94,7 +95,9 @@ type multiPaxosRun struct {
 	election, beat  paxos.Time
 	lease           paxos.Time // 0: there are no leases
 	rules           uint8      // see paxos.Config.Rules
-	readsByIndex    bool
+	readsSkipLog    bool
+	readsLocally    bool
+	hidesState      bool               // the reply to a read holds only the value
 	acceptQuorum    int                // 0: a majority
 	invariants      *invariant.Checker // not part of any server's state
 	snapshotEvery   paxos.Slot         // slots from one snapshot to the next; 0: no snapshots
@@ -123,7 +126,8 @@ func openMultiPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 		return nil, err
 	}
 	e.rules = uint8(numberOr(o, "rules", 0))
-	e.readsByIndex = o.Word("reads") == "index" && p.Machine.Name == "kv"
+	e.readsSkipLog = o.Word("reads") != "log" && p.Machine.Name == "kv"
+	e.readsLocally, e.hidesState = o.Word("reads") == "local", o.Word("replies") == "value"
 	if text := o.Word("snapshot"); text != "never" {
 		e.snapshotEvery = paxos.Slot(max(number(text), 1))
 	}

@@ -25,8 +25,12 @@ var multiPaxosOptions = []Option{
 			"another server is unavailable"},
 	{Name: "keep", Values: []string{"N"},
 		Doc: "how many bytes of votes the witness keeps; four full windows by default"},
-	{Name: "reads", Values: []string{"log", "index"},
-		Doc: "whether a get takes a slot in the log, or only asks the leader for a read index"},
+	{Name: "reads", Values: []string{"log", "index", "local"},
+		Doc: "whether a get takes a slot in the log, only asks the leader for a read index, or " +
+			"bypasses the replica and asks nobody, which is unsafe"},
+	{Name: "replies", Values: []string{"state", "value"},
+		Doc: "whether a get without a slot reveals its server's whole state to the checks, or " +
+			"only the value of its key"},
 	{Name: "lease", Values: []string{"none", "TIME"},
 		Doc: "how long a leader may issue read indexes without asking a quorum; clocks may drift " +
 			"by an eighth of this time"},

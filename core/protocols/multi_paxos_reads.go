@@ -24,11 +24,16 @@ type pendingRead struct {
 
 // isRead reports whether command v is answered without a slot.
 func (m *replicaServer) isRead(v sim.Value) bool {
-	return m.readsByIndex && strings.HasPrefix(m.place.Word(v), "get(")
+	return m.readsSkipLog && strings.HasPrefix(m.place.Word(v), "get(")
 }
 
 // beginRead asks the leader to confirm read v on behalf of server asker.
 func (m *replicaServer) beginRead(v sim.Value, asker sim.Node, now paxos.Time, out *sim.Out) {
+	// Deliberately wrong: this server may have missed writes, and does not ask (B-38).
+	if m.readsLocally {
+		m.answerRead(v, out)
+		return
+	}
 	repeats := func(r pendingRead) bool { return r.value == v && r.asker == asker }
 	if slices.ContainsFunc(m.reads, repeats) {
 		return
@@ -81,10 +86,19 @@ func (m *replicaServer) answerReads(out *sim.Out) {
 	m.reads = slices.DeleteFunc(m.reads, func(r pendingRead) bool {
 		ready := r.round == 0 && r.index <= m.replica.AppliedTo()
 		if ready {
-			m.replyRead(r.value, out)
+			m.answerRead(r.value, out)
 		}
 		return ready
 	})
+}
+
+// answerRead answers read v from the state of this server.
+func (m *replicaServer) answerRead(v sim.Value, out *sim.Out) {
+	shown := m.history
+	if m.hidesState {
+		shown = 0
+	}
+	m.replyRead(v, shown, out)
 }
 
 func (m *replicaServer) appendReads(dst []byte) []byte {

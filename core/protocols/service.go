@@ -93,14 +93,14 @@ func (s *service) reply(out *sim.Out, v sim.Value) {
 	out.Send(client, m)
 }
 
-// replyRead answers a read from the state of this server.
-func (s *service) replyRead(v sim.Value, out *sim.Out) {
+// replyRead answers a read from the state of this server. The reply reveals the state shown.
+func (s *service) replyRead(v sim.Value, shown sim.History, out *sim.Out) {
 	client, _ := s.place.Command(v)
 	if client == sim.NoNode {
 		return // the read came from a forged message
 	}
 	m := sim.NewMessage(kindReply)
-	m.V, m.H = v, s.history
+	m.V, m.H = v, shown
 	m.VA = s.place.Log.Names.Of(s.runCommand(s.place.Word(v), s.nodeName(client)))
 	out.Send(client, m)
 }

@@ -57,7 +57,7 @@ func (s *logServer) isRead(v sim.Value) bool {
 // round.
 func (s *logServer) onRead(v sim.Value, out *sim.Out) {
 	if s.readRule == "local" || s.now < s.leaseUntil || s.leaseHeldBefore {
-		s.replyRead(v, out)
+		s.replyRead(v, s.history, out)
 		return
 	}
 	// Deliberately wrong: this read shares the read index of an earlier one, although the leader
@@ -141,7 +141,7 @@ func (s *logServer) answerReads(out *sim.Out) {
 	kept := s.waiting[:0]
 	for _, r := range s.waiting {
 		if s.isConfirmed(&r) && int64(s.executed) >= r.readIndex {
-			s.replyRead(r.value, out)
+			s.replyRead(r.value, s.history, out)
 		} else {
 			kept = append(kept, r)
 		}

@@ -272,6 +272,12 @@ func (r *Run) executed(rec *trace.Record) {
 
 // violated records the violation of a check in the trace.
 func (r *Run) violated(v *check.Violation) {
+	// A stale read of the empty state fails the run, but adds no record. Release 0.3 did not detect
+	// it, and the trace hashes in its links must still match. No such link has replies=value.
+	if v.Name == "linearizable" && r.Log.Records[v.Event].State == 0 &&
+		!slices.Contains(r.options["replies"], "value") {
+		return
+	}
 	rec := trace.New(trace.Violation, trace.NoNode)
 	rec.Note = r.Log.Names.Of(v.Name)
 	rec.Value = r.Log.Names.Of(v.Detail)

@@ -1,0 +1,80 @@
+package check
+
+import (
+	"bytes"
+
+	"github.com/synodlab/synod/core/trace"
+)
+
+// lookback is the number of commands that checkReadValue examines for one read. It keeps the cost
+// of a run with many reads from becoming quadratic.
+const lookback = 4096
+
+// unset is the answer to a read of a key that has no value.
+var unset = []byte("nothing")
+
+// checkReadValue checks "linearizable" for a reply to get(k) that has an answer but no state. Its
+// server has either executed nothing, or does not reveal its state. The answer must come from the
+// last write of k that was confirmed before the read was issued, or from a later write.
+func (j *Judge) checkReadValue(i int, r *trace.Record, read *command) {
+	if read == nil || read.floor == 0 || r.VValue == 0 {
+		return
+	}
+	name, key, _ := j.parseCommand(r.Value)
+	if string(name) != "get" || !j.applies(linearizable) {
+		return
+	}
+	write := j.lastConfirmedWrite(key, read)
+	if write == nil || j.mayHold(key, j.log.Names.Bytes(r.VValue), write) {
+		return
+	}
+	j.staleValue = true
+	j.breaks(linearizable, i, int(write.replied), r.Value, " returned ", r.VValue, " to ", r.Node,
+		", although ", write.value, " was confirmed before the read began")
+}
+
+// lastConfirmedWrite returns the last write of a key, in the order of execution, that was answered
+// before a read was issued. It returns nil if there is none.
+func (j *Judge) lastConfirmedWrite(key []byte, read *command) *command {
+	for d := read.floor - 1; d >= max(read.floor-lookback, 0); d-- {
+		v, _ := j.log.Histories.Last(j.shown.at[d])
+		c := j.commands.of(v)
+		if c != nil && c.answered && c.replied < read.issued && j.written(v, key) != nil {
+			return c
+		}
+	}
+	return nil
+}
+
+// mayHold reports whether a key can have a value at any time after the given write.
+func (j *Judge) mayHold(key, value []byte, write *command) bool {
+	all, from := j.commands.list, j.shown.placeOf(write.value)
+	for n := range min(len(all), lookback) {
+		v := all[len(all)-1-n].value
+		// A command that no client has seen yet can only take effect after all those that one has.
+		place := j.shown.placeOf(v)
+		if (place == 0 || place >= from) && bytes.Equal(j.written(v, key), value) {
+			return true
+		}
+	}
+	return len(all) > lookback // an older command may explain the value
+}
+
+// written returns the value that command v gives to a key, or nil if it does not write that key.
+func (j *Judge) written(v trace.Value, key []byte) []byte {
+	switch name, k, value := j.parseCommand(v); {
+	case !bytes.Equal(k, key):
+	case string(name) == "put":
+		return value
+	case string(name) == "delete":
+		return unset
+	}
+	return nil
+}
+
+// parseCommand splits a command of the key-value store, such as put(k,v) or C1:put(k,v)#7.
+func (j *Judge) parseCommand(v trace.Value) (name, key, value []byte) {
+	name, rest, _ := bytes.Cut(j.log.Names.Bytes(v), []byte("("))
+	key, value, _ = bytes.Cut(rest[:max(bytes.LastIndexByte(rest, ')'), 0)], []byte(","))
+	return name[bytes.IndexByte(name, ':')+1:], key, value
+}

@@ -1,0 +1,26 @@
+package check
+
+import "testing"
+
+func TestReadWithoutAStateIsCheckedByItsValue(t *testing.T) {
+	const first, second = "put(k,1)", "C1:put(k,2)#2"
+	written := func() *run {
+		return newRun(t).issues(c1, first).hears(c1, first, first).
+			issues(c1, second).hears(c1, second, first, second)
+	}
+	read := func(r *run, command, answer string) *run {
+		return r.issues(c2, command).told(c2, command, answer)
+	}
+	read(written(), "get(k)", "nothing").breaks("linearizable", 5, 3)
+	read(written(), "C2:get(k)#9", "1").breaks("linearizable", 5, 3)
+	read(written(), "get(k)", "2").is(Holds, "linearizable")
+	read(written(), "get(other)", "nothing").is(Holds, "linearizable")
+	read(written().issues(c1, "delete(k)"), "get(k)", "nothing").is(Holds, "linearizable")
+	read(written().issues(c1, "C1:put(k,1)"), "get(k)", "1").is(Holds, "linearizable")
+}
+
+func TestReadMayMissAWriteThatIsConfirmedAfterItBegan(t *testing.T) {
+	newRun(t).issues(c1, "a").hears(c1, "a", "a").issues(c1, "put(k,1)").issues(c2, "get(k)").
+		hears(c1, "put(k,1)", "a", "put(k,1)").told(c2, "get(k)", "nothing").
+		is(Holds, "linearizable")
+}

@@ -1,0 +1,31 @@
+package protocols_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/trace"
+)
+
+func TestStaleReadOfTheEmptyStateFailsTheRun(t *testing.T) {
+	const steps = "\nservers S1..S3\nclients C1\nmachine kv\nnetwork delay 1ms\nuntil 1s\n" +
+		"S1 leads\nat 20ms cut S1 <-> S2 S3\nS2 leads\n" +
+		"at 40ms C1 sends put(k,v) to S2\nat 60ms C1 sends get(k) to S1\n"
+	for protocol, want := range map[string]struct{ passes, traced bool }{
+		"multi-paxos reads=index replies=value": {passes: true},
+		"multi-paxos reads=local replies=value": {traced: true},
+		"multi-paxos reads=local":               {},
+		"textbook-log reads=local":              {}, // its trace must stay that of release 0.3
+	} {
+		file, err := scenario.Parse("", "protocol "+protocol+steps, scenario.Known())
+		require.NoError(t, err)
+		r, err := scenario.First(file, scenario.Choice{})
+		require.NoError(t, err)
+		require.Equal(t, want.passes, r.Verdict().Passed, protocol)
+		require.Equal(t, want.traced, slices.ContainsFunc(r.Log.Records,
+			func(r trace.Record) bool { return r.Kind == trace.Violation }), protocol)
+	}
+}
