@@ -139,7 +139,7 @@ var sheets = []string{"style.css", "panels.css", "src/shell/stage.css", "src/ui/
 	"src/cluster/cluster.css", "src/learn/lesson.css"}
 
 // playSheets are the style sheets that only the Play screen and the live cluster's screen fetch.
-var playSheets = []string{"src/play/play.css", "src/live/live.css"}
+var playSheets = []string{"src/play/play.css", "src/play/overlays.css", "src/live/live.css"}
 
 // joinSheets concatenates and minifies the named style sheets in dir, and writes the result.
 func joinSheets(to, dir string, names []string) error {

@@ -74,26 +74,31 @@ func benchCluster(b *testing.B, f *figures) {
 		fmt.Sprintf("%.0f ms", 1000*p.hiddenFor(b, 10*time.Second, others)), "none")
 	p.tap(labelled("Step back"))
 	p.wait(labelled("Back to now"))
+	before := cpuTime(b, others)
 	f.add("Play, after an hour: an action in the past",
-		seconds(eval[float64](p.tab, stopsServer("S3"))), "")
+		seconds(eval[float64](p.tab, stopsServer("S3"))), "1 s")
+	f.add("Play, after an hour: CPU time of that action",
+		seconds(1000*(cpuTime(b, others)-before)), "")
+}
+
+// cpuTime returns the seconds of CPU time that all renderers except the given ones have used.
+func cpuTime(b *testing.B, others map[int64]int) (sum float64) {
+	all, err := chromedp.CallBrowser(browser, systeminfo.GetProcessInfo, cdp.Empty{})
+	require.NoError(b, err)
+	for _, process := range all.ProcessInfo {
+		if process.Type == "renderer" && others[process.ID] == 0 {
+			sum += process.CPUTime
+		}
+	}
+	return sum
 }
 
 // hiddenFor minimizes the window for a while, and returns the seconds of CPU time that it used.
 func (p playTab) hiddenFor(b *testing.B, d time.Duration, others map[int64]int) float64 {
-	used := func() (sum float64) {
-		all, err := chromedp.CallBrowser(browser, systeminfo.GetProcessInfo, cdp.Empty{})
-		require.NoError(b, err)
-		for _, process := range all.ProcessInfo {
-			if process.Type == "renderer" && others[process.ID] == 0 {
-				sum += process.CPUTime
-			}
-		}
-		return sum
-	}
 	p.setHidden(true)
 	defer p.setHidden(false)
 	time.Sleep(time.Second)
-	before := used()
+	before := cpuTime(b, others)
 	time.Sleep(d)
-	return used() - before
+	return cpuTime(b, others) - before
 }

@@ -112,7 +112,7 @@ func (p playTab) tap(element string) {
 		const r = e.getBoundingClientRect(); return [r.x + r.width / 2, r.y + r.height / 2] })()`))
 }
 
-const playButton = `document.querySelector(".controls .toggle")`
+const playButton = `document.querySelector("#play .toggle")`
 
 // playUntil plays a paused cluster at its highest speed, and pauses it in the first frame in which
 // a condition holds. It makes the page's clock advance by a quarter of a second per frame. The run
@@ -122,7 +122,7 @@ func (p playTab) playUntil(condition string) {
 	p.do(`const speed = document.querySelector("[aria-label=Speed]");
 		speed.value = "4";
 		speed.dispatchEvent(new Event("change"));
-		const realFrame = window.requestAnimationFrame;
+		window.realFrame = window.requestAnimationFrame;
 		let now = 0;
 		window.arrived = false;
 		window.requestAnimationFrame = (f) => realFrame(() => {
@@ -135,7 +135,9 @@ func (p playTab) playUntil(condition string) {
 			f(now += 250);
 		})`)
 	p.tap(playButton)
-	p.wait("window.arrived && (" + condition + ")")
+	// A run that breaks a guarantee pauses itself.
+	p.wait("(window.arrived || " + hasFailed + ") && (" + condition + ")")
+	p.do("window.requestAnimationFrame = realFrame")
 }
 
 // roleIs is the condition that a server has a role.

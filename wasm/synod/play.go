@@ -122,3 +122,16 @@ func frame(at, from, to uint32) uint32 {
 	}
 	return 1
 }
+
+// conflict describes the two facts that made a check of the live run fail. The input is the name of
+// the check, and the result is JSON.
+//
+//go:wasmexport conflict
+func conflict(n uint32) uint32 {
+	if session.timeline == nil || session.run == nil {
+		return fail(missing("no live run is open"))
+	}
+	failed := session.run.Judge.Result(text(n))
+	session.out = session.timeline.AppendConflict(session.out[:0], failed)
+	return 1
+}

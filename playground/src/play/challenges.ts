@@ -3,16 +3,13 @@
 
 import { isCut } from "../cluster/view";
 import { type Frame, WHOLE } from "../engine/frame";
-import { members } from "./actions";
-import { VISITOR } from "./script";
+import { members, visitorOf } from "./actions";
 
 export interface Challenge {
   title: string;
   how: string;
   isMet(frame: Frame): boolean;
 }
-
-export const visitorOf = (frame: Frame) => frame.nodes.find((node) => node.name === VISITOR);
 
 export const challenges: Challenge[] = [
   {

@@ -2,15 +2,18 @@
 
 import type { Core } from "../engine/core";
 import { type Frame, type FrameMessage, WHOLE } from "../engine/frame";
-import { decode, encode, isWhole, seal } from "../engine/link";
+import { encode, seal } from "../engine/link";
 import { PLAY, publicBase } from "../state/screens";
 import { copy, reach } from "../ui/clipboard";
+import { type Plan, setMembers } from "./actions";
+import { Address } from "./address";
 import { type Challenge, challenges } from "./challenges";
-import { LiveRun } from "./live-run";
-import { Script } from "./script";
+import { type Conflict, LiveRun } from "./live-run";
+import { forgetfulDisks, missingFrom, restored, type Safeguard } from "./safeguards";
+import type { Script } from "./script";
+import { wantedMembers } from "./waiting";
 
 export const SPEEDS = [0.25, 0.5, 1, 2, 4];
-export const DELAY_SECONDS = 3;
 
 /** How far one step advances the run. It is about half of the time that a message is in flight. */
 const STEP_MS = 250;
@@ -20,11 +23,15 @@ const LONGEST_FRAME_MS = 250;
 const POINTING_SPEED = 0.08;
 /** Replaying a run longer than this takes a noticeable time, so the page shows a notice. */
 const LONG_RUN_MS = 600_000;
-/** Safari refuses more than 100 changes of the address in 30 seconds. */
-const ADDRESS_MS = 400;
+/** A replay runs this much longer than the original, so that a client can retry other servers. */
+const AFTERMATH_MS = 14_000;
+
+/** The id of a message, or the index of a server. */
+type Selection = { message?: number; server?: number };
 
 export class Controller {
   readonly run: LiveRun;
+  readonly address: Address;
   readonly met = new Set<Challenge>();
   playing = false;
   speed = 1;
@@ -34,26 +41,51 @@ export class Controller {
   catching = false;
   /** The reason why the core has failed, or "". */
   failure = "";
+  /** Whether the table of logs is shown in place of the history. */
+  showsLogs = false;
+  /** The restored safeguard, while the run is an unchanged replay of the visitor's actions. */
+  replayed: Safeguard | undefined;
 
-  private selectedId: number | undefined;
+  private selection: Selection | undefined;
+  /** Identifies the servers that led at the last tick, and their ballots. */
+  private leaders = "";
   /** The time of the last animation frame that moved the playhead. */
   private lastTick: number | undefined;
   private ticking = false;
   /** Where the playhead is being dragged to, while the core is busy. */
   private wanted: number | undefined;
-  private addressTimer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
-    private core: Core,
+    core: Core,
     private draw: () => void,
-    private tell: (text: string) => void,
+    readonly tell: (text: string) => void,
   ) {
     this.run = new LiveRun(core);
+    this.address = new Address(core, this.run);
   }
 
   /** The message whose menu is open. The run is paused while there is one. */
   get selected(): FrameMessage | undefined {
-    return this.run.frame?.messages.find((m) => m.id === this.selectedId && !m.doomed);
+    return this.run.frame?.messages.find((m) => m.id === this.selection?.message && !m.doomed);
+  }
+
+  /** The index of the server whose menu is open. The run is paused while there is one. */
+  get selectedServer(): number | undefined {
+    return this.selection?.server;
+  }
+
+  get hasMenu(): boolean {
+    return this.selected !== undefined || this.selectedServer !== undefined;
+  }
+
+  /** The safeguard that this cluster lacks. */
+  get missing(): Safeguard | undefined {
+    return missingFrom(this.run.script);
+  }
+
+  /** The conflict at the playhead. */
+  get conflict(): Conflict | undefined {
+    return this.run.rewound ? undefined : this.run.conflict;
   }
 
   /** Whether the playhead has reached a limit and cannot advance. */
@@ -66,16 +98,13 @@ export class Controller {
    * it opens a new cluster.
    */
   async openAddress(): Promise<void> {
-    this.selectedId = undefined;
-    this.failure = "";
-    clearTimeout(this.addressTimer);
+    this.reset();
     this.playing = !location.hash.includes("s=");
     if (this.playing) return await this.settle(this.run.open());
     try {
-      const link = await decode(await this.repaired(location.hash));
-      const { script, end } = Script.read(link.text);
-      await this.run.open(script, end, link.at === undefined ? undefined : Math.max(link.at, 0));
-      this.tell("This run is paused at the moment when it was shared. Press Play to continue.");
+      await this.address.open();
+      if (!this.conflict)
+        this.tell("This run is paused at the moment when it was shared. Press Play to continue.");
       this.changed();
     } catch (error) {
       this.tell(`This link cannot be opened: ${reason(error)}. Here is a new cluster instead.`);
@@ -84,17 +113,36 @@ export class Controller {
     }
   }
 
-  async newCluster(): Promise<void> {
-    await this.saveAddress();
-    history.pushState(null, "", `#${PLAY}`);
-    await this.openAddress();
+  /** Starts a new cluster. The browser's Back button returns to the old one. */
+  async newCluster(script?: Script): Promise<void> {
+    await this.leaveRun();
+    this.showsLogs ||= script !== undefined && missingFrom(script) === forgetfulDisks;
+    await this.settle(this.run.open(script));
+    if (script) this.address.saveSoon();
+    this.tell(`This is a new cluster. ${this.missing?.effect ?? "All safeguards are in place."}`);
+  }
+
+  /** Plays the visitor's actions again, on a cluster that has the safeguard. */
+  async replayWith(safeguard: Safeguard): Promise<void> {
+    const script = restored(safeguard, this.run.script);
+    const [start, end] = [(script.actions[0]?.at ?? 0) - 1000, this.run.end + AFTERMATH_MS];
+    await this.leaveRun();
+    await this.settle(Promise.all([this.run.open(script, end), this.run.seek(start)]));
+    this.replayed = safeguard;
+    this.address.saveSoon();
+  }
+
+  toggleLogs(): void {
+    this.showsLogs = !this.showsLogs;
+    this.changed();
   }
 
   togglePlaying(): void {
+    if (!this.playing && !this.continues()) return;
     this.playing = !this.playing;
-    this.selectedId = undefined;
+    this.selection = undefined;
     this.catching = false;
-    if (!this.playing) this.saveAddressSoon();
+    if (!this.playing) this.address.saveSoon();
     this.changed();
   }
 
@@ -104,6 +152,7 @@ export class Controller {
   }
 
   step(direction: 1 | -1): void {
+    if (direction > 0 && !this.continues()) return;
     this.pauseAt((this.wanted ?? this.run.at) + direction * STEP_MS);
   }
 
@@ -123,8 +172,8 @@ export class Controller {
     if (this.run.frame && !this.run.busy) void this.settle(this.run.seek(this.run.at));
   }
 
-  select(id: number | undefined): void {
-    this.selectedId = id;
+  select(selection: Selection | undefined): void {
+    this.selection = selection;
     this.pointing = this.catching = false;
     this.changed();
   }
@@ -133,98 +182,89 @@ export class Controller {
   catchMessage(): void {
     const all = this.run.frame?.messages.filter((m) => !m.heartbeat && !m.doomed) ?? [];
     const { selected } = this;
-    if (selected) return this.select(all[(all.indexOf(selected) + 1) % all.length]!.id);
-    this.catching = !this.catching;
+    if (selected)
+      return this.select({ message: all[(all.indexOf(selected) + 1) % all.length]!.id });
+    this.selection = undefined;
+    this.catching = !this.catching && this.continues();
     this.changed();
   }
 
-  /** Adds steps to the scenario at the playhead. */
-  async act(choose: (frame: Frame) => string[] | Promise<string[]>): Promise<void> {
-    this.selectedId = undefined;
+  /** Adds steps to the scenario at the playhead, or says why not. It reports whether it did. */
+  async act(choose: (frame: Frame) => Plan | Promise<Plan>): Promise<boolean> {
+    this.selection = undefined;
     const branches = this.run.rewound;
-    if (branches) await this.saveAddress();
+    if (branches) await this.address.save();
     if (branches && this.run.at > LONG_RUN_MS) this.tell("Replaying the run up to this moment…");
-    if (!(await this.settle(this.run.act(choose)))) return;
+    const refusal = await this.settle(
+      this.run.act(choose).then((result) => {
+        if (!result) this.replayed = undefined;
+        return result;
+      }),
+    );
+    if (refusal) this.tell(refusal);
+    if (refusal !== "") return false;
     if (branches) {
       history.pushState(null, "", location.href);
       this.tell(
         "You have started a new branch. Your browser's Back button returns to the old one.",
       );
     }
-    this.saveAddressSoon();
-  }
-
-  dropMessage(id: number): Promise<void> {
-    return this.actOnMessage(id, (selector) => `lose ${selector}`);
-  }
-
-  delayMessage(id: number): Promise<void> {
-    // Use the `hold` statement rather than `delay`. It leaves events in the trace, so the view can
-    // show that the message is waiting.
-    return this.actOnMessage(
-      id,
-      (selector, at) => `hold every ${selector} until ${at + DELAY_SECONDS * 1000}ms`,
-    );
+    this.address.saveSoon();
+    return true;
   }
 
   /** Copies a link to this run and this moment. */
   async share(): Promise<void> {
-    const link = publicBase() + (await this.fragment(PLAY));
+    const link = publicBase() + (await this.address.fragment(PLAY));
     if (!(await copy(link))) return void prompt("Copy this link:", link);
     this.tell(`Link copied. It opens this exact run at this moment. ${reach(link)}`);
   }
 
   async openInWorkbench(): Promise<void> {
-    await this.saveAddress();
-    location.hash = await this.fragment();
+    await this.address.save();
+    location.hash = await this.address.fragment();
   }
 
-  /** Puts the run into the address, so that a reload or the Back button returns to it. */
-  async saveAddress(): Promise<void> {
-    clearTimeout(this.addressTimer);
-    const before = location.hash;
-    const fragment = this.run.frame && (await this.fragment(PLAY));
-    // The visitor may have followed a link while the text was being compressed.
-    if (fragment && location.hash === before) history.replaceState(null, "", fragment);
+  async openGame(): Promise<void> {
+    const [{ levels }] = await Promise.all([import("../learn/levels"), this.address.save()]);
+    location.hash = seal(await encode(levels[0]!.start, {}));
   }
 
-  private saveAddressSoon(): void {
-    clearTimeout(this.addressTimer);
-    this.addressTimer = setTimeout(() => void this.saveAddress(), ADDRESS_MS);
+  private reset(): void {
+    this.selection = this.replayed = this.wanted = undefined;
+    this.failure = this.leaders = "";
+    this.catching = false;
+    this.address.cancel();
   }
 
-  private async fragment(view?: string): Promise<string> {
-    const { script, end, frame, rewound } = this.run;
-    // If a link has no position, the Play screen opens it at the end of the run, but the Workbench
-    // does not. Include the position if the visitor has rewound, or if the link is for the
-    // Workbench.
-    const at = frame && (rewound || !view) ? { at: frame.events - 1 } : {};
-    return seal(await encode(script.text(end), view ? { ...at, view } : at));
+  /** Leaves the run in the browser's history, before another one starts. */
+  private async leaveRun(): Promise<void> {
+    await this.address.save();
+    history.pushState(null, "", `#${PLAY}`);
+    this.reset();
+    this.playing = true;
   }
 
-  /** Repairs a link that a mail or chat program has changed. */
-  private async repaired(fragment: string): Promise<string> {
-    if (isWhole(fragment)) return fragment;
-    const { link, errors } = await this.core.address(fragment);
-    if (link === undefined) throw new Error(errors?.[0]?.text ?? "it contains no run");
-    return link;
+  /** Prepares to let time advance. If it cannot, this says so and returns false. */
+  private continues(): boolean {
+    if (!this.run.rewound) this.replayed = undefined;
+    if (this.exhausted) this.tell("This run has stopped. Rewind it, or start a new cluster.");
+    return !this.exhausted;
   }
 
-  private actOnMessage(
-    id: number,
-    step: (selector: string, at: number) => string,
-  ): Promise<void> {
-    return this.act(async (frame) => {
-      const selector = await this.run.selector(frame, id);
-      return selector ? [step(selector, frame.at)] : [];
-    });
+  /** Repeats a pending change of members for each new leader, as an operator would. */
+  private resendChange(frame: Frame): void {
+    const before = this.leaders;
+    this.leaders = frame.nodes.map((node) => node.role === "leader" && node.promised).join();
+    const wanted = this.leaders !== before && wantedMembers(frame, this.run.script);
+    if (wanted && frame.leader !== undefined) void this.act(() => setMembers(wanted));
   }
 
   private pauseAt(at: number): void {
     this.playing = this.catching = false;
-    this.selectedId = undefined;
+    this.selection = undefined;
     this.wanted = at;
-    this.saveAddressSoon();
+    this.address.saveSoon();
     this.changed();
   }
 
@@ -245,13 +285,17 @@ export class Controller {
     for (const challenge of challenges)
       if (frame && challenge.isMet(frame)) this.met.add(challenge);
     const caught = this.catching && frame?.messages.find(isCatchable);
-    if (caught) return this.select(caught.id);
+    if (caught) return this.select({ message: caught.id });
+    if (this.playing && (this.conflict || (this.replayed && !this.run.rewound))) {
+      this.playing = false;
+      this.address.saveSoon();
+    }
     this.draw();
     this.scheduleTick();
   }
 
   private get moving(): boolean {
-    return (this.playing || this.catching) && !this.selected && !this.exhausted;
+    return (this.playing || this.catching) && !this.hasMenu && !this.exhausted;
   }
 
   /** Schedules the next tick. Only animation frames advance time, so a hidden tab does no work. */
@@ -269,11 +313,12 @@ export class Controller {
   private tick(now: number): void {
     const { wanted, run } = this;
     this.wanted = undefined;
-    if (wanted !== undefined) return void this.settle(run.seek(wanted));
-    if (!this.moving) return;
+    if (wanted === undefined && !this.moving) return;
     const elapsed = Math.min(now - (this.lastTick ?? now), LONGEST_FRAME_MS);
     this.lastTick = now;
-    void this.settle(run.seek(run.at + elapsed * (this.pointing ? POINTING_SPEED : this.speed)));
+    const to = wanted ?? run.at + elapsed * (this.pointing ? POINTING_SPEED : this.speed);
+    if (to > run.end && !run.rewound && run.frame) this.resendChange(run.frame);
+    void this.settle(run.seek(this.replayed ? Math.min(to, run.end) : to));
   }
 }
 

@@ -7,9 +7,10 @@ import { historyView, timeAt } from "../cluster/history";
 import type { Frame } from "../engine/frame";
 import { type Icon, icon } from "../ui/icons";
 import { type Controller, SPEEDS } from "./controller";
+import { describeWaiting } from "./waiting";
 
 /** Formats a time like a clock: 1:05, or 1:02:05. */
-function clock(ms: number): string {
+export function clock(ms: number): string {
   return new Date(ms)
     .toISOString()
     .slice(11, 19)
@@ -26,13 +27,31 @@ export function rewindableHistory(play: Controller, frame: Frame, size: Size): T
     if (event.type === "pointerdown" && event.pointerType === "touch") return;
     play.rewind(timeAt(frame.history, event.clientX - box.getBoundingClientRect().left));
   };
-  const back = html`<button class="button" @click=${() => play.returnToPresent()}>
-    Back to now
-  </button>`;
-  return html`<div @pointerdown=${drag} @pointermove=${drag} @pointerup=${drag}>
+  return html`<div class="rewind" @pointerdown=${drag} @pointermove=${drag} @pointerup=${drag}>
     ${historyView(frame, size, play.run.end)}
-  </div>
-  ${play.run.rewound ? back : nothing}`;
+  </div>`;
+}
+
+export function playButton(play: Controller): TemplateResult {
+  return html`<button class="button filled toggle" aria-keyshortcuts="Space"
+    @click=${() => play.togglePlaying()}>
+    ${icon(play.playing ? "pause" : "play")}
+    <span .textContent=${play.playing ? "Pause" : "Play"}></span>
+  </button>`;
+}
+
+/** Says what the visitor is waiting for, or returns "". */
+export function progress(play: Controller, frame: Frame): string {
+  if (play.replayed) return "Replaying your actions with the safeguard restored.";
+  if (play.catching) return "Waiting for a message to catch.";
+  const waiting = describeWaiting(frame, play.run.script);
+  return waiting && !play.playing ? `${waiting} Press Play.` : waiting;
+}
+
+export function backToNow(play: Controller): TemplateResult | typeof nothing {
+  if (!play.run.rewound) return nothing;
+  return html`<button class="button to-now" @click=${() => play.returnToPresent()}
+    .textContent=${play.replayed ? "Skip to the end" : "Back to now"}></button>`;
 }
 
 export function controls(play: Controller): TemplateResult {
@@ -41,12 +60,7 @@ export function controls(play: Controller): TemplateResult {
     html`<button class="ghost square" aria-label=${label} title=${label}
       @click=${() => play.step(direction)}>${icon(shape)}</button>`;
   const value = (event: Event) => Number((event.target as HTMLInputElement).value);
-  return html`<button class="button filled toggle" aria-keyshortcuts="Space"
-      @click=${() => play.togglePlaying()}>
-      ${icon(play.playing ? "pause" : "play")}
-      <span .textContent=${play.playing ? "Pause" : "Play"}></span>
-    </button>
-    ${step("Step back", "back", -1)} ${step("Step forward", "next", 1)}
+  return html`${step("Step back", "back", -1)} ${step("Step forward", "next", 1)}
     <input type="range" aria-label="Time" min="0" max=${Math.ceil(end / 1000)}
       aria-valuetext="${clock(at)} of ${clock(end)}" .value=${live(String(Math.ceil(at / 1000)))}
       @input=${(event: Event) => play.rewind(value(event) * 1000)} />
@@ -55,6 +69,9 @@ export function controls(play: Controller): TemplateResult {
       ${SPEEDS.map((s) => html`<option value=${s} ?selected=${s === play.speed}>${s}×</option>`)}
     </select>
     <div class="elsewhere">
+      <button class="button" aria-pressed=${play.showsLogs} @click=${() => play.toggleLogs()}>
+        Compare logs
+      </button>
       <button class="button" @click=${() => play.newCluster()}>New cluster</button>
       <button class="button" @click=${() => play.openInWorkbench()}>Open in the workbench</button>
     </div>`;

@@ -7,6 +7,9 @@
 import type { Core } from "../engine/core";
 import { Deed } from "../engine/core.gen";
 import type { Frame } from "../engine/frame";
+import type { Fact } from "../engine/live";
+import type { Plan } from "./actions";
+import { guaranteeOf } from "./guarantees";
 import { Script } from "./script";
 
 /**
@@ -18,6 +21,16 @@ const OPENING_MS = 17_900;
 /** The space between the playhead and the edges of the history, as a share of its width. */
 const MARGIN = 0.04;
 
+const TOO_LONG = "This run is too long for another action. Rewind it, or start a new cluster.";
+const BROKEN =
+  "A guarantee has failed, so this run has stopped. Rewind it, or start a new cluster.";
+
+/** A failed guarantee, and the facts that contradict each other. */
+export interface Conflict {
+  title: string;
+  facts: Fact[];
+}
+
 export class LiveRun {
   script = Script.fresh();
   /** The playhead, in milliseconds. */
@@ -26,8 +39,10 @@ export class LiveRun {
   end = 0;
   /** The cluster at the playhead. */
   frame: Frame | undefined;
-  /** Whether the run has reached a limit of the core, and cannot advance past `end`. */
+  /** Whether the run has reached a limit or a conflict, and cannot advance past `end`. */
   over = false;
+  /** The conflict that has ended the run. */
+  conflict: Conflict | undefined;
   /** How many milliseconds the history shows. */
   span = 30_000;
 
@@ -65,17 +80,18 @@ export class LiveRun {
 
   /**
    * Calls `choose` with the cluster's state at the playhead, and runs the scenario steps that it
-   * returns. It reports whether there were any. If the playhead is in the past, the rest of the run
-   * is discarded.
+   * returns. If the playhead is in the past, the rest of the run is discarded. The result is "", or
+   * the reason why nothing was done.
    */
-  act(choose: (frame: Frame) => string[] | Promise<string[]>): Promise<boolean> {
+  act(choose: (frame: Frame) => Plan | Promise<Plan>): Promise<string> {
     return this.enqueue(async () => {
-      const steps = this.frame ? await choose(this.frame) : [];
-      if (!steps.length || (this.over && !this.rewound)) return false;
+      if (this.over && !this.rewound) return this.conflict ? BROKEN : TOO_LONG;
+      const steps = this.frame ? await choose(this.frame) : "The cluster is still starting.";
+      if (typeof steps === "string") return steps;
       const script = this.script.before(this.at).with(this.at, steps);
       if (script.overflows) {
         this.over = true;
-        return false;
+        return TOO_LONG;
       }
       if (this.rewound) await this.replay(script, this.at + 1);
       else {
@@ -83,7 +99,7 @@ export class LiveRun {
         this.script = script;
         await this.show(this.at + 1);
       }
-      return true;
+      return "";
     });
   }
 
@@ -98,6 +114,7 @@ export class LiveRun {
     this.script = script;
     this.end = 0;
     this.over = false;
+    this.conflict = undefined;
     await this.show(end);
   }
 
@@ -110,6 +127,15 @@ export class LiveRun {
     const { historyEnd } = this;
     const { json, over } = await this.core.live("frame", at, historyEnd - this.span, historyEnd);
     const frame = JSON.parse(json) as Frame;
+    const failed = frame.broken.find(guaranteeOf);
+    if (failed && !this.conflict) {
+      // Go back to the moment of the failure, so that it does not depend on the frame rate.
+      const facts = await this.core.live("conflict", failed);
+      this.conflict = { title: guaranteeOf(failed)!.failure, facts };
+      this.over = true;
+      this.end = Math.max(0, ...facts.map((fact) => fact.at)) + 1;
+      return await this.show(at);
+    }
     if (over && !this.over) {
       // The run has stopped short of the requested time.
       this.over = true;

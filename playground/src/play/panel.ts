@@ -1,21 +1,15 @@
-// The panel beside the cluster: the key form, the faults, the things to try and the guarantees.
+// The panel beside the cluster, and the two strips that stand in for it on a phone.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { Frame } from "../engine/frame";
 import { icon } from "../ui/icons";
-import { addServer, hasCuts, heal, removeServer, request, split } from "./actions";
-import { type Challenge, challenges, visitorOf } from "./challenges";
+import { addServer, hasCuts, heal, type Plan, removeServer, split } from "./actions";
+import { type Challenge, challenges } from "./challenges";
 import type { Controller } from "./controller";
-
-/** The guarantees that the panel lists, each with the core's checks that verify it. */
-const GUARANTEES: [string, string[]][] = [
-  ["All servers agree on every slot", ["agree", "chosen-once", "order"]],
-  ["No confirmed write is lost", ["reply-durable", "prefix"]],
-  ["No read returns stale data", ["linearizable"]],
-];
-
-/** Keys and values become words of the scenario, and must fit on a message. */
-const WORD = "[A-Za-z0-9]{1,8}";
+import { playButton } from "./controls";
+import { guaranteeOf, guarantees } from "./guarantees";
+import { type Safeguard, STEPS, safeguards, slowClock, without } from "./safeguards";
+import { send, storeForm } from "./store-form";
 
 export function panel(play: Controller, frame: Frame): TemplateResult {
   return html`<div class="intro">
@@ -24,91 +18,130 @@ export function panel(play: Controller, frame: Frame): TemplateResult {
         This is a real Paxos cluster. It runs in your tab, on the same code as the Synod server.
       </p>
     </div>
-    ${keyForm(play, frame)} ${faults(play, frame)} ${thingsToTry(play)} ${guarantees(frame)}
-    <a class="course" href="#learn">New to Paxos? Start the course →</a>`;
+    ${storeForm(play, frame)} ${faults(play, frame)}
+    ${play.missing ? nothing : thingsToTry(play)} ${switches(play, frame)} ${checked(frame)}
+    <div class="onward">
+      <a class="course" href="#learn">New to Paxos? Start the course</a>
+      <button class="course" @click=${() => play.openGame()}>
+        Break other protocols in the game
+      </button>
+    </div>`;
 }
 
-/** Returns the first challenge that the visitor has not completed. */
-export function nextChallenge(play: Controller): Challenge | undefined {
-  return challenges.find((challenge) => !play.met.has(challenge));
+/** The next thing to try, above the cluster on a phone. */
+export function instruction(play: Controller, frame: Frame): TemplateResult {
+  const { missing } = play;
+  const next = nextChallenge(play);
+  const [title, text] = missing
+    ? [missing.goal, missing.hint(frame).text]
+    : [next?.title ?? "Now break it", next?.how ?? "Press More, and take away a safeguard."];
+  return html`<b .textContent=${`${title}.`}></b> <span .textContent=${text}></span>`;
 }
 
-function keyForm(play: Controller, frame: Frame): TemplateResult {
-  const field = (form: HTMLFormElement, name: string) =>
-    form.elements.namedItem(name) as HTMLInputElement;
-  const write = (event: SubmitEvent) => {
-    event.preventDefault();
-    const form = event.currentTarget as HTMLFormElement;
-    const command = `put(${field(form, "key").value},${field(form, "value").value})`;
-    void play.act((now) => request(now, command));
-  };
-  const read = (event: Event) => {
-    const key = field((event.currentTarget as HTMLButtonElement).form!, "key");
-    if (key.reportValidity()) void play.act((now) => request(now, `get(${key.value})`));
-  };
-  const input = (name: string, label: string, value: string) =>
-    html`<input name=${name} aria-label=${label} placeholder=${label} value=${value} required
-      pattern=${WORD} maxlength="8" title="Up to 8 letters and digits"
-      autocomplete="off" autocapitalize="off" spellcheck="false" />`;
-  const status = visitorOf(frame)?.status ?? "";
-  return html`<section>
-    <h2>Use the store <output .textContent=${status === "client" ? "" : status}></output></h2>
-    <form @submit=${write}>
-      ${input("key", "Key", "a")}<span aria-hidden="true">=</span>${input("value", "Value", "42")}
-      <button class="button filled">Write</button>
-      <button class="button" type="button" @click=${read}>Read</button>
-    </form>
-  </section>`;
+/** The main actions, at the bottom of a phone's screen. */
+export function actionBar(play: Controller, frame: Frame): TemplateResult {
+  const more = () => document.querySelector(".switches")!.scrollIntoView({ block: "end" });
+  return html`<div class="action-bar">
+    ${playButton(play)}
+    <button class="button" @click=${() => send(play, "put")}>Write</button>
+    <button class="button" @click=${() => send(play, "get")}>Read</button>
+    ${networkButton(play, frame, "")}
+    <button class="button" @click=${more}>More${icon("down")}</button>
+  </div>`;
+}
+
+/** A button for an action. If the action is impossible, pressing the button says why. */
+function button(play: Controller, frame: Frame, label: string, plan: (frame: Frame) => Plan) {
+  return html`<button class="button" aria-disabled=${typeof plan(frame) === "string"}
+    .textContent=${label} @click=${() => play.act(plan)}></button>`;
+}
+
+function networkButton(play: Controller, frame: Frame, object: string): TemplateResult {
+  return hasCuts(frame)
+    ? button(play, frame, `Heal${object}`, heal)
+    : button(play, frame, `Split${object}`, (now) => split(now, play.missing === slowClock));
 }
 
 function faults(play: Controller, frame: Frame): TemplateResult {
-  // A disabled button would lose the keyboard focus, so these use aria-disabled instead.
-  const button = (label: string, steps: (frame: Frame) => string[]) =>
-    html`<button class="button" aria-disabled=${steps(frame).length === 0}
-      .textContent=${label} @click=${() => play.act(steps)}></button>`;
   return html`<section>
     <h2>Change the cluster</h2>
     <p>Click a server to stop it, a link to cut it, or a message to drop it.</p>
     <div class="buttons">
-      ${hasCuts(frame) ? button("Heal the network", heal) : button("Split the network", split)}
+      ${networkButton(play, frame, " the network")}
       <button class="button" aria-pressed=${play.catching} aria-keyshortcuts="M"
         @click=${() => play.catchMessage()}>Catch a message</button>
-      ${button("Add a server", addServer)} ${button("Remove a server", removeServer)}
+      ${button(play, frame, "Add a server", addServer)}
+      ${button(play, frame, "Remove a server", removeServer)}
     </div>
   </section>`;
+}
+
+function nextChallenge(play: Controller): Challenge | undefined {
+  return challenges.find((challenge) => !play.met.has(challenge));
 }
 
 function thingsToTry(play: Controller): TemplateResult {
   const next = nextChallenge(play);
   return html`<section>
-    <h2>Things to try <small>${`${play.met.size} of ${challenges.length}`}</small></h2>
-    <ol class="challenges">
-      ${challenges.map((challenge) => {
-        const done = play.met.has(challenge);
-        return html`<li class=${done ? "done" : challenge === next ? "next" : ""}>
-          <span class="box" role="img" aria-label=${done ? "Done" : "Not done yet"}>
-            ${done ? icon("holds") : nothing}
-          </span>
-          <span>${challenge.title}<small>${challenge.how}</small></span>
-        </li>`;
-      })}
-    </ol>
+    <details class="things">
+      <summary>
+        <h2>Things to try <small>${`${play.met.size} of ${challenges.length}`}</small></h2>
+        ${icon("down")}
+      </summary>
+      <ol class="challenges">
+        ${challenges.map((challenge) => {
+          const done = play.met.has(challenge);
+          return html`<li class=${done ? "done" : ""}>
+            <span class="box" role="img" aria-label=${done ? "Done" : "Not done yet"}>
+              ${done ? icon("holds") : nothing}
+            </span>
+            <span>${challenge.title}</span>
+          </li>`;
+        })}
+      </ol>
+    </details>
+    <p class="next-step">
+      <b .textContent=${next?.title ?? "Now break it"}></b>
+      <span .textContent=${next?.how ?? "Turn on one of the switches below."}></span>
+    </p>
   </section>`;
 }
 
-function guarantees(frame: Frame): TemplateResult {
+function switches(play: Controller, frame: Frame): TemplateResult {
+  const toggle = (safeguard: Safeguard) =>
+    html`<button role="switch" aria-checked=${safeguard === play.missing} title=${safeguard.effect}
+      @click=${() => play.newCluster(safeguard === play.missing ? undefined : without(safeguard))}
+      >${safeguard.name}</button>`;
+  return html`<section>
+    <div class="switches"><h2>Take away a safeguard</h2>${safeguards.map(toggle)}</div>
+    <div aria-live="polite">${play.missing ? challenge(play, frame, play.missing) : nothing}</div>
+  </section>`;
+}
+
+function challenge(play: Controller, frame: Frame, safeguard: Safeguard): TemplateResult {
+  const { step, text } = safeguard.hint(frame);
+  const hint = play.conflict ? "A guarantee has failed." : `Hint ${step} of ${STEPS}: ${text}`;
+  return html`<p class="effect" .textContent=${safeguard.effect}></p>
+    <p class="next-step">
+      <b .textContent=${safeguard.goal}></b><span .textContent=${hint}></span>
+    </p>`;
+}
+
+function checked(frame: Frame): TemplateResult {
+  const item = (text: string, broken: boolean) =>
+    html`<li class=${broken ? "bad" : ""}>
+      <span role="img" aria-label=${broken ? "Broken" : "Holds"}>
+        ${icon(broken ? "broken" : "holds")}
+      </span>
+      <span>${text}</span>
+    </li>`;
+  // A check that belongs to no guarantee, such as that of promises, can fail before harm is done.
+  const failed = frame.broken.map(guaranteeOf);
   return html`<section>
     <h2>Checked after every event</h2>
     <ul class="guarantees">
-      ${GUARANTEES.map(([text, checks]) => {
-        const broken = checks.some((check) => frame.broken.includes(check));
-        return html`<li class=${broken ? "bad" : ""}>
-          <span role="img" aria-label=${broken ? "Broken" : "Holds"}>
-            ${icon(broken ? "broken" : "holds")}
-          </span>
-          <span>${text}</span>
-        </li>`;
-      })}
+      ${guarantees.map((guarantee) => item(guarantee.text, failed.includes(guarantee)))}
+      ${failed.includes(undefined) ? item("Every server follows the rules", true) : nothing}
     </ul>
   </section>`;
 }

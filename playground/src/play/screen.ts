@@ -1,19 +1,22 @@
 // The Play screen: a running cluster, the panel beside it, and its history underneath.
 
 import { html, nothing, render, type TemplateResult } from "lit-html";
-import { arrange, clamp, type Geometry, messagePoint, type Size } from "../cluster/geometry";
+import { arrange, type Geometry, messagePoint, type Size } from "../cluster/geometry";
 import { historySpan } from "../cluster/history";
 import { clusterView } from "../cluster/view";
 import type { Core } from "../engine/core";
-import type { Frame, FrameMessage } from "../engine/frame";
+import type { Frame } from "../engine/frame";
 import { isPlayAddress } from "../state/screens";
 import { icon } from "../ui/icons";
 import { logo, screenLinks } from "../ui/navigation";
 import { loadStyles } from "../ui/styles";
 import { toggleLink, toggleServer } from "./actions";
-import { Controller, DELAY_SECONDS } from "./controller";
-import { controls, rewindableHistory } from "./controls";
-import { nextChallenge, panel } from "./panel";
+import { Controller } from "./controller";
+import { backToNow, controls, playButton, progress, rewindableHistory } from "./controls";
+import { ending } from "./ending";
+import { logTable } from "./log-table";
+import { menuButtons, messageMenu, serverMenu } from "./menus";
+import { actionBar, instruction, panel } from "./panel";
 
 const TOAST_MS = 6000;
 
@@ -29,11 +32,13 @@ class Screen {
   private toast = document.getElementById("toast")!;
   private toastTimer: ReturnType<typeof setTimeout> | undefined;
   private reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
+  /** The same query as in play.css. */
+  private narrow = matchMedia("(max-width: 860px), (max-height: 520px)");
   private clusterSize: Size = { width: 0, height: 0 };
   private historySize: Size = { width: 0, height: 0 };
   /** Where the mouse is, while it is over the cluster. */
   private mouse: { x: number; y: number } | undefined;
-  /** The element that had the focus before the menu of a message opened. */
+  /** The element that had the focus before a menu opened. */
   private beforeMenu: Element | null = null;
   private pressedBackdrop = false;
 
@@ -55,7 +60,8 @@ class Screen {
     document.title = "Synod: a Paxos cluster to play with";
     this.draw();
     this.measure();
-    new ResizeObserver(() => this.measure()).observe(this.part(".ring"));
+    const observer = new ResizeObserver(() => this.measure());
+    for (const part of [".ring", ".past"]) observer.observe(this.part(part));
     document.addEventListener("keydown", (event) => this.onKey(event));
     addEventListener("hashchange", () => {
       if (isPlayAddress(location.hash)) void this.play.openAddress();
@@ -73,6 +79,10 @@ class Screen {
     return this.root.querySelector(selector)!;
   }
 
+  private focus(selector: string): void {
+    this.root.querySelector<HTMLElement>(selector)?.focus({ preventScroll: true });
+  }
+
   private measure(): void {
     const size = (box: Element) => ({ width: box.clientWidth, height: box.clientHeight });
     this.clusterSize = size(this.part(".ring"));
@@ -82,14 +92,19 @@ class Screen {
   }
 
   private draw(): void {
-    const menu = this.root.querySelector(".message-menu");
-    const menuHadFocus = menu?.contains(document.activeElement);
+    const [menu, card] = [".popup", ".ending"].map((part) => this.root.querySelector(part));
+    const focused = document.activeElement;
     render(this.template(), this.root);
-    if (this.play.selected && !menu) {
-      this.beforeMenu = document.activeElement;
-      this.part(".message-menu button").focus({ preventScroll: true });
-    } else if (!this.play.selected && menuHadFocus)
+    if (this.play.hasMenu && !menu) {
+      this.beforeMenu = focused;
+      this.focus(".popup :is(summary, button)");
+    } else if (!this.play.hasMenu && menu?.contains(focused))
       (this.beforeMenu as HTMLElement | null)?.focus({ preventScroll: true });
+    // The closing card takes the focus, unless the visitor is moving the playhead or typing.
+    if (!card && this.part(".ending") && !focused?.matches("input, .controls .square")) {
+      this.focus(".ending");
+      scrollTo(0, 0);
+    } else if (card?.contains(focused) && !card.isConnected) this.focus(".toggle");
     // A message can move under a stationary mouse, which fires no event, so check in every frame.
     const under = this.mouse && document.elementFromPoint(this.mouse.x, this.mouse.y);
     this.play.pointing = Boolean(under?.closest(".message:not(.held)"));
@@ -99,7 +114,7 @@ class Screen {
   private template(): TemplateResult {
     const { play } = this;
     const { frame } = play.run;
-    const next = nextChallenge(play);
+    const narrow = this.narrow.matches;
     return html`<header @click=${(event: MouseEvent) => this.leave(event)}>
         ${logo()} ${screenLinks("play")}
         <div class="grow"></div>
@@ -110,24 +125,19 @@ class Screen {
         </button>
       </header>
       <main data-at=${frame?.at ?? nothing} data-events=${frame?.events ?? nothing}>
-        <p class="instruction">
-          <i>A real Paxos cluster. Try to break it.</i>
-          <b .textContent=${next ? `${next.title}.` : "You have tried everything."}></b>
-          <span .textContent=${next?.how ?? "The course explains why it works."}></span>
-        </p>
-        <div class="ring" @pointermove=${(event: PointerEvent) => this.point(event)}
-          @pointerleave=${() => (this.mouse = undefined)}>
-          ${frame ? this.cluster(frame) : nothing} ${this.notice()}
+        <div class="scene">
+          <p class="instruction">${frame && narrow ? instruction(play, frame) : nothing}</p>
+          <div class="ring" @pointermove=${(event: PointerEvent) => this.point(event)}
+            @pointerleave=${() => (this.mouse = undefined)}>
+            ${frame ? this.cluster(frame) : nothing} ${this.notice()}
+          </div>
+          ${ending(play) ?? this.narration(frame)}
         </div>
-        <div class="narration">
-          <p class="says" role="status"
-            .textContent=${frame?.sentence ?? "Starting the cluster…"}></p>
-          <p class="because" .textContent=${frame?.detail ?? ""}></p>
+        ${frame && narrow ? actionBar(play, frame) : nothing}
+        <div class="past">${frame ? this.past(frame) : nothing}</div>
+        <div class="controls">
+          ${frame && !narrow ? playButton(play) : nothing} ${frame ? controls(play) : nothing}
         </div>
-        <div class="past">
-          ${frame ? rewindableHistory(play, frame, this.historySize) : nothing}
-        </div>
-        <div class="controls">${frame ? controls(play) : nothing}</div>
         <div class="guide" @click=${(event: MouseEvent) => this.leave(event)}>
           ${frame ? panel(play, frame) : nothing}
         </div>
@@ -145,34 +155,44 @@ class Screen {
         role === "client" ? undefined : role === "stopped" ? "Restart" : "Stop",
       onNode: (node) => void play.act((now) => toggleServer(now, node)),
       onLink: (a, b) => void play.act((now) => toggleLink(now, a, b)),
-      onMessage: (id) => play.select(id),
+      onMessage: (message) => play.select({ message }),
     });
-    return html`${view} ${selected ? this.menu(frame, geometry, selected) : nothing}`;
+    return html`${view} ${menuButtons(play, frame, geometry)}
+      ${play.hasMenu ? this.menu(frame, geometry) : nothing}`;
   }
 
-  private menu(frame: Frame, g: Geometry, message: FrameMessage): TemplateResult {
+  private menu(frame: Frame, g: Geometry): TemplateResult {
     const { play } = this;
-    const { x, y } = messagePoint(g, message, this.reducedMotion.matches);
-    const [from, to] = [frame.nodes[message.from]!.name, frame.nodes[message.to]!.name];
-    const top = y + 110 > g.height ? y - 100 : y + 24;
+    const { selected } = play;
+    const still = this.reducedMotion.matches;
+    const menu = selected
+      ? messageMenu(play, frame, g, selected, messagePoint(g, selected, still))
+      : serverMenu(play, frame, g, play.selectedServer!);
     // The backdrop catches the click that closes the menu, which would otherwise stop a server.
     return html`<div class="backdrop" @pointerdown=${() => (this.pressedBackdrop = true)}
-        @click=${() => this.dismiss()}></div>
-      <div class="message-menu" role="group" aria-labelledby="caught"
-        .style=${`left: ${clamp(x, 136, g.width - 136)}px; top: ${top}px`}>
-        <p id="caught" .textContent=${`${message.label}, from ${from} to ${to}`}></p>
-        <button class="button" @click=${() => play.dropMessage(message.id)}>Drop</button>
-        <button class="button" @click=${() => play.delayMessage(message.id)}>
-          Delay ${DELAY_SECONDS} s
-        </button>
-        <button class="button" @click=${() => play.select(undefined)}>Let it go</button>
-      </div>`;
+      @click=${() => this.dismiss()}></div>${menu}`;
+  }
+
+  private narration(frame: Frame | undefined): TemplateResult {
+    return html`<div class="narration">
+      <p class="says" role="status" .textContent=${frame?.sentence ?? "Starting the cluster…"}></p>
+      <p class="because" .textContent=${frame?.detail ?? ""}></p>
+      <p class="progress" role="status" .textContent=${frame ? progress(this.play, frame) : ""}></p>
+    </div>`;
+  }
+
+  private past(frame: Frame): TemplateResult {
+    const { play, historySize: size } = this;
+    const view = play.showsLogs
+      ? logTable(frame, size.width)
+      : rewindableHistory(play, frame, size);
+    return html`${view} ${backToNow(play)}`;
   }
 
   /** Explains why time has stopped, after a failure or at a limit. */
   private notice(): TemplateResult | typeof nothing {
     const { play } = this;
-    if (!play.exhausted) return nothing;
+    if (!play.exhausted || play.conflict) return nothing;
     const text = play.failure
       ? `The simulation has stopped: ${play.failure}.`
       : "This cluster has reached the limit on the length of a run. You can still rewind it.";
@@ -197,13 +217,16 @@ class Screen {
     const link = (event.target as Element).closest("a");
     if (!link || event.ctrlKey || event.metaKey || event.shiftKey) return;
     event.preventDefault();
-    if (!link.ariaCurrent) void this.play.saveAddress().then(() => location.assign(link.href));
+    if (!link.ariaCurrent) void this.play.address.save().then(() => location.assign(link.href));
   }
 
   private onKey(event: KeyboardEvent): void {
     const target = event.target as Element;
     if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey) return;
-    if (target.matches("input, select") || (event.key === " " && target.matches("button")))
+    if (
+      target.matches("input, select") ||
+      (event.key === " " && target.matches("button, summary"))
+    )
       return;
     const { play } = this;
     const keys: Record<string, () => void> = {

@@ -12,12 +12,25 @@ const FOREVER = 1e9;
 const MAX_LENGTH = 65_000;
 
 const UNTIL = /^until (\d+)(m?s)$/;
+const ACTION = /^at (\d+)ms try (.*)/;
 
 export class Script {
-  private constructor(private lines: string[]) {}
+  readonly title: string | undefined;
+  /** The visitor's steps, with their times in milliseconds. */
+  readonly actions: { at: number; step: string }[];
 
-  static fresh(): Script {
-    return new Script(beginning.split("\n").filter((line) => /^\w/.test(line)));
+  private constructor(private lines: string[]) {
+    this.title = lines.find((line) => line.startsWith("title "))?.slice("title ".length);
+    this.actions = lines.flatMap((line) => {
+      const [, at, step] = ACTION.exec(line) ?? [];
+      return step ? [{ at: Number(at), step }] : [];
+    });
+  }
+
+  /** Returns the script of a new cluster. `edit` can change its text. */
+  static fresh(edit = (text: string) => text): Script {
+    const lines = beginning.split("\n").filter((line) => /^\w/.test(line));
+    return new Script(edit(lines.join("\n")).split("\n"));
   }
 
   /** Parses the scenario text of a link. Returns its script and its end time in milliseconds. */
@@ -36,6 +49,12 @@ export class Script {
   /** Returns the scenario of a run that ends at a time in milliseconds. */
   text(end = FOREVER): string {
     return `${this.lines.join("\n")}\nuntil ${end}ms\n`;
+  }
+
+  /** Returns the visitor's last step before a time that begins with the given words. */
+  lastStep(words: string, time: number): string | undefined {
+    return this.actions.filter(({ at, step }) => at < time && step.startsWith(words)).at(-1)
+      ?.step;
   }
 
   /** Returns the script without the actions at and after a time. */

@@ -1,0 +1,55 @@
+// The newest slots of all logs, with a row for each server and a column for each slot.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import { colourOf } from "../cluster/colour";
+import { clamp } from "../cluster/geometry";
+import type { Frame, FrameCell, FrameNode } from "../engine/frame";
+import { servers } from "./actions";
+
+/** A frame holds this many slots of each log. */
+const MOST_SLOTS = 16;
+
+export function logTable(frame: Frame, width: number): TemplateResult {
+  const rows = servers(frame).filter((node) => !node.hidden);
+  const cells = rows.flatMap((node) => node.log);
+  const letters = Math.max(5, ...cells.map((c) => c.label.length + (c.ballot?.length ?? 0)));
+  const count = clamp(Math.floor((width - 120) / (7.2 * letters + 24)), 2, MOST_SLOTS);
+  const first = Math.max(1, ...cells.map((cell) => cell.slot - count + 1));
+  const slots = Array.from({ length: count }, (_, i) => first + i);
+  return html`<table class="log-table" aria-label="The logs" translate="no">
+    <thead>
+      <tr>
+        <th scope="col">Server</th>
+        <th scope="col">Promised</th>
+        ${slots.map((slot, i) => html`<th scope="col">${i ? slot : `Slot ${slot}`}</th>`)}
+      </tr>
+    </thead>
+    <tbody>${rows.map((node) => row(node, slots))}</tbody>
+  </table>
+  <p class="log-key">
+    Filled: known to be chosen. Outlined: only accepted. The small number is the ballot.
+  </p>`;
+}
+
+function row(node: FrameNode, slots: number[]): TemplateResult {
+  const last = node.log.at(-1)?.slot;
+  const cells =
+    last !== undefined && last < slots[0]!
+      ? html`<td class="behind" colspan=${slots.length}>Its log ends at slot ${last}.</td>`
+      : slots.map((slot) => entry(node.log.find((cell) => cell.slot === slot)));
+  return html`<tr class="is-${node.role} ${colourOf(node.owner)}">
+    <th scope="row" title=${node.status}>${node.name}</th>
+    <td>${node.promised ?? "–"}</td>
+    ${cells}
+  </tr>`;
+}
+
+function entry(cell: FrameCell | undefined): TemplateResult {
+  if (!cell) return html`<td class="blank"></td>`;
+  const state = cell.chosen ? "chosen" : "accepted";
+  const label = cell.kind === "noop" ? "no-op" : cell.label;
+  const title = `${label}, ${state}${cell.ballot ? ` in ballot ${cell.ballot}` : ""}`;
+  return html`<td class="${state} ${cell.kind ?? ""} ${colourOf(cell.owner)}" title=${title}>
+    ${label}<small>${cell.ballot ?? nothing}</small>
+  </td>`;
+}

@@ -1,0 +1,89 @@
+package scene
+
+import (
+	"strconv"
+
+	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/trace"
+)
+
+// AppendConflict appends, as JSON, the two facts that made a check fail, the earlier one first. The
+// page declares the same fields as its type Fact.
+func (t *Timeline) AppendConflict(dst []byte, failed check.Result) []byte {
+	w := &writer{dst: dst}
+	w.open("", '[')
+	for _, i := range [2]int{failed.Other, failed.Event} {
+		if i < 0 {
+			continue
+		}
+		headline, text := t.factAt(i)
+		w.open("", '{')
+		w.time("at", t.log.Records[i].At)
+		w.text("headline", headline)
+		w.text("text", text)
+		w.close('}')
+	}
+	w.close(']')
+	return w.dst
+}
+
+// factAt describes record i in a few words, and in a sentence.
+func (t *Timeline) factAt(i int) (headline, text string) {
+	r := &t.log.Records[i]
+	switch r.Kind {
+	case trace.Configure:
+		return t.log.Names.Text(r.Value), t.name(r.Node) + " learned that these are the members."
+	case trace.Reply:
+		server := "The cluster"
+		if r.Cause > 0 && t.log.Records[r.Cause-1].From != trace.NoNode {
+			server = t.name(t.log.Records[r.Cause-1].From)
+		}
+		if _, reads := t.readKey(r.Value); reads {
+			return t.answerText(r), server + " gave this answer to " + t.requestText(r.Value) + "."
+		}
+		return t.shortValue(r.Value), server + " confirmed " + t.requestText(r.Value) + "."
+	}
+	headline = "slot " + strconv.FormatInt(slotOf(r), 10) + ": " + t.shortValue(r.Value)
+	if r.Kind == trace.Accept {
+		return headline, t.names(t.votersAt(i)) + " chose " + t.requestText(r.Value) +
+			", in ballot " + ballotText(r.Ballot) + "."
+	}
+	return headline, t.name(r.Node) + " learned that " + t.requestText(r.Value) + " was chosen."
+}
+
+// votersAt returns the nodes that had cast the same vote as the Accept record i by then.
+func (t *Timeline) votersAt(i int) (voters check.Set) {
+	vote := &t.log.Records[i]
+	for k := range i + 1 {
+		if r := &t.log.Records[k]; r.Kind == trace.Accept && r.Slot == vote.Slot &&
+			r.Ballot == vote.Ballot && r.Value == vote.Value {
+			voters = voters.With(r.Node)
+		}
+	}
+	return voters
+}
+
+// requestText identifies a command by its client and its time, because two different commands can
+// have the same text.
+func (t *Timeline) requestText(v trace.Value) string {
+	kind := "write"
+	if _, reads := t.readKey(v); reads {
+		kind = "read"
+	}
+	for i := range t.log.Records {
+		if r := &t.log.Records[i]; r.Value == v && t.isNote(r, trace.Proposes) {
+			return "the " + kind + " sent by " + t.name(r.Node) + " at " + playTime(r.At)
+		}
+	}
+	return "an entry without a write"
+}
+
+// playTime formats microseconds as Play's clock does: 1:05, or 1:02:05.
+func playTime(micros int64) string {
+	twoDigits := func(n int64) string { return ":" + strconv.FormatInt(100+n%60, 10)[1:] }
+	seconds := micros / 1e6
+	if seconds < 3600 {
+		return strconv.FormatInt(seconds/60, 10) + twoDigits(seconds)
+	}
+	return strconv.FormatInt(seconds/3600, 10) + twoDigits(seconds/60) + twoDigits(seconds)
+}
