@@ -217,6 +217,7 @@ type replicaServer struct {
 	proposals       [batchEntries]paxos.Entry
 	buffer          []byte
 	logCache        logCache
+	observed        observedOutput
 	links           [paxos.MaxNodes]linkLoad // by peer; used only if the link has limited bandwidth
 	// the replica has input whose output is not processed yet
 	drainPending bool

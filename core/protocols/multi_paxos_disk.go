@@ -31,6 +31,7 @@ func (m *replicaServer) write(out *sim.Out, rec *paxos.Record) {
 		m.unreported = append(m.unreported, unreportedVote{lsn: rec.LSN, ballot: rec.Ballot})
 	case paxos.Accepted:
 		for i := range rec.Entries {
+			m.observed.noteVote(rec.Span.Lo+paxos.Slot(i), rec.Ballot, &rec.Entries[i])
 			m.unreported = append(m.unreported, unreportedVote{lsn: rec.LSN, ballot: rec.Ballot,
 				slot: rec.Span.Lo + paxos.Slot(i), value: m.value(&rec.Entries[i])})
 		}

@@ -49,6 +49,7 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 		return true
 	})
 	m.replica.Start(now)
+	m.observed.grantedTo, m.observed.grantedUntil = sim.NoNode, now+m.lease
 	m.invariants.Started(config.Disk, m.replica)
 	if m.observer != nil {
 		m.observer.Started(&config, m.replica)
@@ -217,6 +218,7 @@ func (m *replicaServer) drain(now paxos.Time, out *sim.Out) {
 		if m.observer != nil {
 			m.observer.Drained(m.disks[m.self], now, m.output)
 		}
+		m.observeLeases(now)
 		m.traceRole(out)
 		for i := range m.output.Send {
 			m.send(out, &m.output.Send[i])

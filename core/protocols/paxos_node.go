@@ -146,17 +146,8 @@ func (a *paxosNode) boot(d *sim.Disk) {
 // restoreAcceptor replays the acceptor's last promise and last accept in ballot order, which is the
 // order in which they were written.
 func (a *paxosNode) restoreAcceptor(d *sim.Disk) {
-	var promised, accepted paxos.Record
+	promised, accepted := a.storedRecord(d, fieldPromised), a.storedRecord(d, fieldAccepted)
 	records := [2]*paxos.Record{&promised, &accepted}
-	for i, field := range [2]uint8{fieldPromised, fieldAccepted} {
-		b := d.Field(field)
-		if b == nil {
-			continue
-		}
-		if _, err := paxos.DecodeRecord(b, records[i], a.arena[:]); err != nil {
-			panic("protocols: cannot decode a record that this run wrote: " + err.Error())
-		}
-	}
 	if accepted.Ballot < promised.Ballot {
 		records[0], records[1] = &accepted, &promised
 	}
@@ -168,6 +159,16 @@ func (a *paxosNode) restoreAcceptor(d *sim.Disk) {
 			panic("protocols: cannot restore a record that the acceptor wrote: " + err.Error())
 		}
 	}
+}
+
+// storedRecord returns the record in a field of the disk, or a zero record if there is none.
+func (a *paxosNode) storedRecord(d *sim.Disk, field uint8) (rec paxos.Record) {
+	if b := d.Field(field); b != nil {
+		if _, err := paxos.DecodeRecord(b, &rec, a.arena[:]); err != nil {
+			panic("protocols: cannot decode a record that this run wrote: " + err.Error())
+		}
+	}
+	return rec
 }
 
 // deliver handles one message.

@@ -92,7 +92,7 @@ func (s *logServer) onConfirm(m *sim.Message, out *sim.Out) {
 	// The leader will now answer reads without confirmation, so this server must not promise
 	// another leader until the lease expires (B-43).
 	if s.leases() {
-		s.grantedUntil = s.now + leaseTime
+		s.grantedTo, s.grantedUntil = m.From, s.now+leaseTime
 	}
 	answer := sim.NewMessage(kindBookConfirmed)
 	answer.N, answer.Seq = m.N, m.Seq

@@ -23,6 +23,7 @@ type logServer struct {
 	leaderReads
 	now             sim.Micros        // current time on this server's clock
 	grantedUntil    sim.Micros        // end of the lease it granted; no new promises until then
+	grantedTo       sim.Node          // holder of that lease, if known; used only for inspection
 	remembered      []executedCommand // with once=clock: executed commands, oldest first
 	clientCommands  []sim.Value       // client requests that this server has not executed
 	waitingCommands []sim.Value       // client requests to propose once this server leads
@@ -313,7 +314,7 @@ func (s *logServer) boot(d *sim.Disk, out *sim.Out) {
 		// Granted leases are not stored on disk, so the server waits until any lease that it may
 		// have granted has expired (B-43).
 		if s.leases() && s.readRule != "lost-lease" {
-			s.grantedUntil = s.now + leaseTime
+			s.grantedTo, s.grantedUntil = sim.NoNode, s.now+leaseTime
 		}
 		s.replayRecord(b[0], int64(getUint64(b[1:])), int64(getUint64(b[9:])),
 			s.logRun.place.Log.Names.OfBytes(b[17:]), out)

@@ -144,6 +144,9 @@ func (w *World) afterwards(n Node) {
 		}
 	}
 	w.showRest(n)
+	if w.Hooks.Handled != nil {
+		w.Hooks.Handled(n, nd.proc, &nd.disk)
+	}
 	w.happened()
 }
 

@@ -65,6 +65,8 @@ type Hooks struct {
 	Sent func(flight int)
 	// Copied is called after the network has duplicated a message at random.
 	Copied func(flight int)
+	// Handled is called after node n has handled an event. It may read the node's process and disk.
+	Handled func(n Node, p Process, d *Disk)
 }
 
 // World is one simulated run: the processes with their network, disks and clocks.

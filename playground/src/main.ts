@@ -364,7 +364,7 @@ function drawCluster(): void {
   const box = { width: nodes.clientWidth, height: nodes.clientHeight };
   const { source, moved } = store.run.state;
   const picture = source === "cluster" ? loaded.views.livePicture : loaded.views.clusterPicture;
-  keepFocus(() => render(picture(loaded!.app, box, pick), nodes));
+  keepFocus(() => render(picture(loaded!.app, box, pick, drawCluster), nodes));
   // The live cluster is animated by the clock, so redraw it even if the state has not changed.
   if (source === "cluster" && !moved) nextClusterFrame = requestAnimationFrame(drawCluster);
 }

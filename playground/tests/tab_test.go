@@ -156,14 +156,18 @@ func (p *tab) do(statement string) {
 	eval[bool](p, "(() => {"+statement+`})(),
 		new Promise((drawn) =>
 			requestAnimationFrame(() => requestAnimationFrame(() => drawn(true))))`)
+	p.wait("true")
 }
 
-// wait waits until a condition holds on the page.
+// pictureIsCurrent holds unless the cluster view is waiting for the core.
+const pictureIsCurrent = `!document.querySelector("#nodes > [aria-busy=true]")`
+
+// wait waits until a condition holds on the page, and the cluster view is up to date.
 func (p *tab) wait(condition string) {
 	p.t.Helper()
 	var last any
 	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		if eval[bool](p, "!!("+condition+")") {
+		if eval[bool](p, pictureIsCurrent+" && !!("+condition+")") {
 			return
 		}
 		last = eval[any](p, `document.querySelector("#story")?.textContent +

@@ -56,6 +56,7 @@ func mergefeed(lag uint32) {
 func endfeed() {
 	if session.feed != nil {
 		session.feed.Finish()
+		session.pictures = nil // Finish renumbers the nodes
 	}
 }
 

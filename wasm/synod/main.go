@@ -43,6 +43,7 @@ type shown struct {
 	feed     *trace.Reader
 	recorded recorded
 	timeline *scene.Timeline // set only for a live run
+	pictures *scene.Timeline // set for any other run, and for a feed once it is drawn
 	diagram  diagram.Diagram
 	options  diagram.Options
 	words    uint32 // selects the labels' names: a vocabulary's index plus 1, or 0
@@ -145,6 +146,7 @@ func begin(n uint32, c, run, control, states int32) uint32 {
 	if session.run, err = scenario.Begin(s, setup); err != nil {
 		return fail(err)
 	}
+	session.pictures = scene.OfSteps(session.run)
 	return 1
 }
 

@@ -12,6 +12,9 @@ export interface Point {
   y: number;
 }
 
+/** A rectangle, given by its center and its size. */
+export type Box = Point & Size;
+
 /** A node's center, and the side on which its status, state and log are drawn. */
 export interface Place extends Point {
   side: "left" | "right" | "above" | "below";
@@ -22,12 +25,15 @@ export interface Place extends Point {
 export interface Geometry extends Size {
   /** Whether the box is too narrow for logs beside the nodes. */
   compact: boolean;
+  /** Whether the nodes show their state, as they do in a recorded run. */
+  detailed: boolean;
   radius: number;
   /** The height of a line of state, and the average width of a character in it. */
   text: Size;
   cell: Size;
   /** How many slots of each log are shown. */
   cells: number;
+  logWidth: number;
   /** Whether the slots are stacked vertically because their labels are long. */
   stacked: boolean;
   /** The place of each node, by index. It is undefined for a hidden node. */
@@ -38,6 +44,37 @@ type Measures = Omit<Geometry, "places">;
 
 export const clamp = (n: number, low: number, high: number): number =>
   Math.max(low, Math.min(n, high));
+
+/** Truncates a text to `length` characters, ending it with an ellipsis. */
+export function shorten(text: string, length: number): string {
+  return text.length > length ? `${text.slice(0, length - 1)}…` : text;
+}
+
+export function cellWidth({ compact }: { compact: boolean }, letters: number): number {
+  return compact ? Math.max(31, letters * 6.1 + 7) : Math.max(44, letters * 7.3 + 9);
+}
+
+export function clientSize({ compact }: Measures): Size {
+  return compact ? { width: 50, height: 26 } : { width: 76, height: 40 };
+}
+
+/** The heights of a node's gauges, in lines of text. */
+export const GAUGE_LINES = { lease: 1.3, clock: 1.2, disk: 1.6, stored: 3.5 };
+
+/** Play has little space, so it shows only the clocks that are wrong. */
+export function showsClock({ clock }: FrameNode, detailed: boolean): boolean {
+  return clock !== undefined && (detailed || clock.rate !== WHOLE);
+}
+
+/** The number of lines to reserve for the gauges of some nodes. */
+export function gaugeLines(cluster: Cluster, nodes = cluster.nodes): number {
+  const linesOf = (node: FrameNode) =>
+    (cluster.leases && !node.upper ? GAUGE_LINES.lease : 0) +
+    (showsClock(node, cluster.rows !== undefined) ? GAUGE_LINES.clock : 0) +
+    // A write is unsynced only briefly, and the picture should not jump because of it.
+    (node.stored ? GAUGE_LINES.stored : node.disk === "wiped" ? GAUGE_LINES.disk : 0);
+  return Math.max(0, ...nodes.map(linesOf));
+}
 
 /**
  * Puts three or more peer servers on a ring. Any other cluster gets two rows, with the nodes that
@@ -56,17 +93,21 @@ export function arrange(cluster: Cluster, { width, height }: Size): Geometry {
   );
   const text = compact ? { width: 6.2, height: 13 } : { width: 7.4, height: 19 };
   const label = cluster.longestCell ?? 0;
-  const cell = compact
-    ? { width: Math.max(31, label * 6.1 + 7), height: 18 }
-    : { width: Math.max(44, label * 7.3 + 9), height: 26 };
-  const logRoom = compact ? 112 : width < 900 ? 150 : 200;
+  const detailed = cluster.rows !== undefined;
+  const cell = { width: cellWidth({ compact }, label), height: compact ? 18 : 26 };
+  const wanted = compact ? (detailed ? 140 : 112) : detailed ? 210 : width < 900 ? 150 : 200;
+  const logRoom = Math.min(wanted, width / (inRing ? Math.ceil(widest) - 1 : lower.length) - 8);
   const stacked = !compact && label > 12;
   const fitting = stacked
     ? height / (inRing ? lower.length + 1 : 4) / cell.height
     : logRoom / cell.width;
   const cells = cluster.longestCell === 0 ? 0 : clamp(Math.floor(fitting), 1, 4);
-  const m = { width, height, compact, radius, text, cell, cells, stacked };
-  const places = (inRing ? ring : rows)(m, upper, lower, cluster.rows ?? 0);
+  const logWidth = cells && detailed ? logRoom : cells * cell.width;
+  const m = { width, height, compact, detailed, radius, text, cell, cells, logWidth, stacked };
+  const lines = (cluster.rows ?? 0) + gaugeLines(cluster, lower);
+  const places = inRing
+    ? ring(m, upper, lower, lines)
+    : rows(m, upper, lower, lines, 3 + gaugeLines(cluster, upper));
   return { ...m, places: cluster.nodes.map((node) => places.get(node)) };
 }
 
@@ -84,8 +125,8 @@ function ring(
 ): Map<FrameNode, Place> {
   const { width, height, compact, radius } = m;
   const room = Math.max(
-    m.stacked ? m.cell.width + 30 : m.cells * m.cell.width,
-    lines ? 21 * m.text.width : 0,
+    m.stacked ? m.cell.width + 30 : m.logWidth,
+    lines ? (m.detailed || !compact ? 22 : 16) * m.text.width : 0,
     90,
   );
   const details = detailsHeight(m, lines);
@@ -105,9 +146,10 @@ function ring(
     const side = compact ? (dy < 0.01 ? "above" : "below") : dx < -0.01 ? "left" : "right";
     places.set(node, { x: width / 2 + rx * dx, y: margin.y + ry * (1 + dy), side, room });
   });
-  const inset = compact ? 44 : 84;
+  const inset = compact ? (m.detailed ? 56 : 44) : 84;
+  const pitch = m.detailed && !compact ? 96 : 64;
   clients.forEach((node, i) => {
-    const [x, y] = [i % 2 ? width - inset : inset, (compact ? 22 : 48) + 64 * (i >> 1)];
+    const [x, y] = [i % 2 ? width - inset : inset, (compact ? 22 : 48) + pitch * (i >> 1)];
     places.set(node, { x, y, side: "below", room: 2 * inset });
   });
   return places;
@@ -118,6 +160,7 @@ function rows(
   upper: FrameNode[],
   lower: FrameNode[],
   lines: number,
+  upperLines: number,
 ): Map<FrameNode, Place> {
   const { width, height, radius, text } = m;
   const places = new Map<FrameNode, Place>();
@@ -134,7 +177,7 @@ function rows(
   const beside = width / upper.length >= 2 * radius + 200;
   // In a narrow column, a line of state wraps.
   const wraps = width / lower.length < 30 * text.width ? 1 : 0;
-  const top = radius + (beside ? 22 : 3 * text.height + 12);
+  const top = radius + (beside ? 22 : upperLines * text.height + 12);
   const bottom = height - radius - detailsHeight(m, lines + wraps) - 14;
   put(upper, top, beside ? "right" : "above");
   put(lower, upper.length ? bottom : (bottom + radius) / 2, "below");
@@ -167,12 +210,15 @@ const STOPS = Array.from({ length: 19 }, (_, i) => 0.05 + i * 0.05);
 
 /**
  * Places the messages of a paused run so that each can be read and clicked. Each message moves
- * along its link to the point where it overlaps least with the nodes and with the messages already
- * placed.
+ * along its link to the point where it overlaps least with the obstacles and with the messages
+ * already placed.
  */
-export function spread(g: Geometry, messages: FrameMessage[]): Map<FrameMessage, Point> {
-  const disc = { width: 1.7 * g.radius, height: 1.7 * g.radius };
-  const taken: (Point & Size)[] = g.places.flatMap((p) => (p ? [{ ...p, ...disc }] : []));
+export function spread(
+  g: Geometry,
+  messages: FrameMessage[],
+  obstacles: Box[],
+): Map<FrameMessage, Point> {
+  const taken = [...obstacles];
   const points = new Map<FrameMessage, Point>();
   for (const message of messages) {
     const size = pillSize(g, message.label);
@@ -182,10 +228,17 @@ export function spread(g: Geometry, messages: FrameMessage[]): Map<FrameMessage,
       const inside = clamp(x, size.width / 2, g.width - size.width / 2);
       // Also try positions above and below the link. They cost more, so they win only if they avoid
       // an overlap.
-      return [0, -1, 1].map((lane) => {
-        const box = { x: inside, y: y + lane * (size.height + 2), ...size };
-        const covered = taken.reduce((sum, other) => sum + overlap(box, other), 0);
-        return { box, cost: covered + 60 * Math.abs(lane) + Math.abs(fraction - wanted) };
+      return [0, -1, 1, -2, 2].map((lane) => {
+        const shifted = clamp(
+          y + lane * (size.height + 2),
+          size.height / 2,
+          g.height - size.height / 2,
+        );
+        const box = { x: inside, y: shifted, width: size.width, height: size.height };
+        return {
+          box,
+          cost: covered(box, taken) + 30 * Math.abs(lane) + Math.abs(fraction - wanted),
+        };
       });
     });
     const { box } = candidates.reduce((best, next) => (next.cost < best.cost ? next : best));
@@ -195,8 +248,30 @@ export function spread(g: Geometry, messages: FrameMessage[]): Map<FrameMessage,
   return points;
 }
 
-/** Returns the area in which two boxes overlap, with a small margin. x and y are box centers. */
-function overlap(a: Point & Size, b: Point & Size): number {
+/** Moves a box to the nearest place in the picture where it covers the least. */
+export function freePlace(g: Geometry, wanted: Box, taken: Box[]): Box {
+  const { width, height } = wanted;
+  const [steps, margin] = [20, g.compact ? 3 : 14];
+  let best = { box: wanted, cost: Infinity };
+  for (let column = 0; column <= steps; column++) {
+    for (let row = 0; row <= 2 * steps; row++) {
+      const x = margin + width / 2 + ((g.width - width - 2 * margin) * column) / steps;
+      const y = margin + height / 2 + ((g.height - height - 2 * margin) * row) / (2 * steps);
+      const box = { x, y, width, height };
+      const cost = 100 * covered(box, taken) + Math.hypot(x - wanted.x, y - wanted.y);
+      if (cost < best.cost) best = { box, cost };
+    }
+  }
+  return best.box;
+}
+
+/** Returns how much of the other boxes a box covers. */
+export function covered(box: Box, others: Box[]): number {
+  return others.reduce((sum, other) => sum + overlap(box, other), 0);
+}
+
+/** Returns the area in which two boxes overlap, with a small margin. */
+function overlap(a: Box, b: Box): number {
   const across = (a.width + b.width) / 2 + 2 - Math.abs(a.x - b.x);
   const down = (a.height + b.height) / 2 + 2 - Math.abs(a.y - b.y);
   return Math.max(0, across) * Math.max(0, down);

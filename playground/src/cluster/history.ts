@@ -107,19 +107,19 @@ function mark(m: History["marks"][number], { x, y }: Scale): SVGTemplateResult {
     lead: "M-6 4L-7 -4L-3 -1L0 -6L3 -1L7 -4L6 4Z",
     chosen: "M-3.5 0a3.5 3.5 0 1 0 7 0a3.5 3.5 0 1 0 -7 0",
   }[m.kind];
-  return svg`<path class="moment ${m.kind} ${colourOf(m.node)}" d=${shape}
+  return svg`<path class="moment ${m.kind} ${colourOf(m.owner)}" d=${shape}
     transform="translate(${x(m.at)} ${y(m.node)})" />`;
 }
 
 /** Labels each chosen value above the rows. A label moves right to avoid the previous one. */
 function labels(marks: History["marks"], { x }: Scale): SVGTemplateResult[] {
   let free = -Infinity;
-  return marks.flatMap(({ label, at, node }) => {
+  return marks.flatMap(({ label, at, owner }) => {
     if (!label) return [];
     const half = label.length * 3.2 + 3;
     const centre = Math.max(x(at), free + half);
     free = centre + half;
-    return svg`<text class="value ${colourOf(node)}" x=${centre} y="11"
+    return svg`<text class="value ${colourOf(owner)}" x=${centre} y="11"
       .textContent=${label}></text>`;
   });
 }

@@ -5,9 +5,19 @@
 import { html, nothing, type SVGTemplateResult, svg, type TemplateResult } from "lit-html";
 import { repeat } from "lit-html/directives/repeat.js";
 import type { Cluster, FrameMessage, FrameNode } from "../engine/frame";
+import { cardsOf, quorumColours } from "./cards";
 import { colourOf } from "./colour";
-import { along, type Geometry, messagePoint, type Point, pillSize, spread } from "./geometry";
-import { clientBox, describeNode, details, serverDisc, shorten } from "./node";
+import { describeNode, details } from "./details";
+import {
+  along,
+  clientSize,
+  type Geometry,
+  messagePoint,
+  type Point,
+  pillSize,
+  spread,
+} from "./geometry";
+import { clientBox, serverDisc } from "./node";
 
 export interface ClusterOptions {
   /** Whether the view steps from state to state, for people who prefer reduced motion. */
@@ -49,8 +59,17 @@ export function clusterView(
   const labelled = messages
     .filter((m) => !m.heartbeat)
     .sort((a, b) => Number(a.id === options.selected) - Number(b.id === options.selected));
+  const blocks = shown.map((n) => details(cluster, n, g));
+  const disc = { width: 2 * g.radius, height: 2 * g.radius };
+  const taken = shown.map((n) => {
+    const { width, height } = servers.includes(n) ? disc : clientSize(g);
+    return { x: g.places[n]!.x, y: g.places[n]!.y, width, height };
+  });
+  taken.push(...blocks.map(({ box }) => box));
+  const cards = cardsOf(cluster, g, taken);
+  taken.push(...cards.map(({ box }) => box));
   const rests = options.resting
-    ? spread(g, labelled.filter((m) => !m.lost).reverse())
+    ? spread(g, labelled.filter((m) => !m.lost).reverse(), taken)
     : undefined;
   const point = (m: FrameMessage) => rests?.get(m) ?? messagePoint(g, m, options.still);
   const moves = !options.still || options.resting;
@@ -66,12 +85,12 @@ export function clusterView(
   >
     ${sides.length > 1 ? sides.map((side) => island(g, side)) : nothing}
     ${repeat(links, String, ([a, b]) => link(cluster, g, [a, b], apart(a, b), options))}
-    ${cluster.chosen?.length ? verdict(g, cluster.chosen) : nothing}
     <g class="inert" aria-hidden="true">
       ${moves ? labelled.map((m) => trail(g, m, point(m))) : nothing}
       ${options.still ? nothing : messages.filter((m) => m.heartbeat).map((m) => pulse(g, m))}
-      ${shown.map((n) => details(nodes[n]!, g, g.places[n]!))}
     </g>
+    ${cards.map(({ view }) => view)}
+    <g class="inert" aria-hidden="true">${blocks.map(({ view }) => view)}</g>
     <g aria-hidden="true">
       ${repeat(
         labelled,
@@ -79,23 +98,8 @@ export function clusterView(
         (m) => message(g, m, point(m), options),
       )}
     </g>
-    ${repeat(shown, String, (n) => nodeView(nodes[n]!, n, g, options))}
+    ${repeat(shown, String, (n) => nodeView(cluster, n, g, options))}
   </svg>`;
-}
-
-/** Shows the chosen value at the left edge. More than one chosen value is marked as an error. */
-function verdict(g: Geometry, chosen: string[]): SVGTemplateResult {
-  const lines = ["chosen", ...chosen.slice(0, 3).map((value) => shorten(value, 12))];
-  const width = Math.max(...lines.map((text) => text.length)) * g.text.width * 1.1 + 16;
-  const height = lines.length * g.text.height + 8;
-  const corner = at({ x: g.compact ? 4 : 14, y: g.height * 0.4 - height / 2 });
-  return svg`<g class="decision inert ${chosen.length > 1 ? "broken" : ""}" transform=${corner}>
-    <rect width=${width} height=${height} rx="8" />
-    ${lines.map(
-      (text, i) =>
-        svg`<text x=${width / 2} y=${4 + (i + 0.5) * g.text.height} .textContent=${text}></text>`,
-    )}
-  </g>`;
 }
 
 /**
@@ -160,7 +164,7 @@ function link(
 ): SVGTemplateResult {
   const cut = isCut(cluster, a, b);
   const [first, second] = [cluster.nodes[a]!, cluster.nodes[b]!];
-  const idle = first.role === "stopped" || second.role === "stopped";
+  const idle = [first, second].some((node) => node.role === "stopped" || node.outsider);
   const point = (fraction: number) => along(g, a, b, fraction);
   const whole = line(point(0), point(1));
   const wire = cut ? line(point(0), point(0.42)) + line(point(0.58), point(1)) : whole;
@@ -194,26 +198,35 @@ function hint(verb: string, point: Point): SVGTemplateResult {
 }
 
 function nodeView(
-  node: FrameNode,
+  cluster: Cluster,
   index: number,
   g: Geometry,
   options: ClusterOptions,
 ): SVGTemplateResult {
+  const node = cluster.nodes[index]!;
+  const { quorums = [] } = cluster;
   const { x, y } = g.places[index]!;
   const transform = at({ x, y });
   const isClient = node.role === "client";
-  const shape = isClient ? clientBox(node, g) : serverDisc(node, g, options.still);
+  const colours = quorumColours(quorums).filter((_, i) => quorums[i]!.voters.includes(index));
+  // In a conflict, a node has one ring for each quorum that it belongs to.
+  const rings = (quorums.length > 1 ? colours : []).map(
+    (colour, i) =>
+      svg`<circle class="tie ${colour}" r=${g.radius + (i + 0.6) * (g.compact ? 3.5 : 6)} />`,
+  );
+  const shape = isClient ? clientBox(node, g) : [serverDisc(node, g, options.still), rings];
   const classes = [
     isClient ? "client" : `server ${node.role} ${colourOf(node.owner)}`,
     node.upper ? "upper" : "",
     node.waiting ? "waiting" : "",
-    node.inQuorum ? "quorum" : "",
+    node.outsider ? "outsider" : "",
+    quorums.length === 1 && colours.length ? "quorum" : "",
     index === options.selectedNode ? "selected" : "",
   ].join(" ");
   const verb = options.verb(node);
   if (!verb) return svg`<g class=${classes} transform=${transform}>${shape}</g>`;
   return svg`<g class=${classes} transform=${transform} role="button" tabindex="0"
-    aria-label="${verb} ${node.name} (${describeNode(node, g)})"
+    aria-label="${verb} ${node.name} (${describeNode(cluster, node, g)})"
     @click=${(event: Event) => options.onNode(index, event)} @keydown=${pressOnKey}>
     ${shape}
   </g>${verb === SELECT ? nothing : hint(verb, { x, y: y + g.radius + 2 })}`;

@@ -4,6 +4,7 @@
 import type { Chapter, Fault, Offers, Parsed, Shape, Stream, Turn, Verdict, Which } from "./abi";
 import type { Deed } from "./core.gen";
 import type { Cores } from "./cores";
+import type { Snapshot } from "./frame";
 import type { LiveArguments, LiveOperations } from "./live";
 
 /** The scenario with a statement added, or the errors that prevented adding it. */
@@ -111,6 +112,11 @@ export class Core {
   }
   stateText(history: number): Promise<string> {
     return this.ask("stateText", history);
+  }
+
+  /** Returns the cluster after `position` events. wasm/synod/picture.go describes `reports`. */
+  async snapshot(position: number, reports = ""): Promise<Snapshot> {
+    return JSON.parse(await this.ask("picture", position, reports)) as Snapshot;
   }
 
   /**

@@ -1,6 +1,5 @@
-// The types that describe one moment of a cluster. wasm/synod/internal/scene computes them for
-// Play, and model/run-cluster.ts for a recorded run. Times are in milliseconds, nodes are indexes
-// into `nodes`, and fractions are in thousandths.
+// The types that describe one moment of a cluster, which wasm/synod/internal/scene computes. Times
+// are in milliseconds, nodes are indexes into `nodes`, and fractions are in thousandths.
 
 export const WHOLE = 1000;
 
@@ -8,14 +7,53 @@ export const WHOLE = 1000;
 export interface Cluster {
   nodes: FrameNode[];
   messages: FrameMessage[];
-  /** The values that are chosen, in a protocol without a log. */
-  chosen?: string[];
+  /** The chosen values, or those of the first slot of a log that has more than one. */
+  quorums?: Quorum[];
+  /** The newest sets of members, oldest first, each with the first slot that it governs. */
+  eras?: { from?: number; members: number[] }[];
+  /** Whether the protocol uses leases. */
+  leases?: boolean;
   /** The largest number of state lines that any node has during the run. */
   rows?: number;
   /** The length of the longest label in any log, or 0 if the run has no logs. */
   longestCell?: number;
 }
 
+/** A chosen value, with the ballot and the nodes that chose it. */
+export interface Quorum {
+  /** It is 0 in a protocol without a log. */
+  slot: number;
+  value: string;
+  ballot?: string;
+  owner?: number;
+  voters: number[];
+}
+
+/** A recorded or real cluster after some events. A message's id is the event that sent it. */
+export interface Snapshot extends Omit<Cluster, "messages">, Pick<Frame, "events" | "leader"> {
+  messages: Omit<FrameMessage, "position">[];
+  activity?: Activity;
+}
+
+/** The last event of a real cluster that is worth describing. */
+export interface Activity {
+  event: number;
+  kind:
+    | "crash"
+    | "restart"
+    | "lead"
+    | "step-down"
+    | "chosen"
+    | "prepare"
+    | "accept"
+    | "fetch"
+    | "read";
+  node: number;
+  entry: string;
+  slot: number;
+}
+
+/** One moment of Play. */
 export interface Frame extends Cluster {
   at: number;
   /** How many events have happened. */
@@ -30,7 +68,7 @@ export interface Frame extends Cluster {
   /** The names of the checks that have failed. */
   broken: string[];
   /** A change of members that `node` was asked to make, and that is not chosen yet. */
-  pending?: { label: string; members: number[]; node: number; since: number };
+  pending?: { label: string; members: number[]; node: number };
   history: History;
 }
 
@@ -50,11 +88,13 @@ export interface FrameNode {
   upper?: boolean;
   /** The lines that show the node's state. `fresh` marks a line that has just changed. */
   rows?: { text: string; fresh: boolean }[];
-  /** Whether the node is part of a quorum that has chosen a value. */
-  inQuorum?: boolean;
   /** Whether the node is a spare server that has not been started. */
   hidden?: boolean;
   member?: boolean;
+  /** Whether the node is a server that has not joined yet, or has been removed. */
+  outsider?: boolean;
+  /** Whether the node is a client whose last reply confirmed a write. */
+  wrote?: boolean;
   /** Whether the node is a client with an unanswered request. */
   waiting?: boolean;
   /** The node that started the ballot in which this node takes part. */
@@ -75,6 +115,8 @@ export interface FrameNode {
   clock?: { now: number; rate: number };
   /** Set if a write is not durable yet, or if the disk has been replaced with an empty one. */
   disk?: "unsynced" | "wiped";
+  /** The durable ballots and vote of a single-value protocol, in a run in which they matter. */
+  stored?: { used?: string; promised?: string; accepted?: string; value?: string };
 }
 
 /** One slot of a node's log. */
@@ -88,6 +130,8 @@ export interface FrameCell {
   /** The node that started that ballot. */
   owner?: number | undefined;
   chosen?: boolean;
+  /** Whether another value is also taken to be chosen in this slot. */
+  disputed?: boolean;
 }
 
 /** The fields shared by a message in flight and its arrow in the history. */
@@ -105,6 +149,8 @@ interface Route {
 export interface FrameMessage extends Route {
   id: number;
   label: string;
+  /** The kind of the entry that the message carries. */
+  kind?: FrameCell["kind"];
   heartbeat?: boolean;
   held?: boolean;
   /** Whether the message is lost or heading for a cut link. The user can no longer act on it. */
@@ -126,5 +172,6 @@ export interface History {
     node: number;
     at: number;
     label?: string;
+    owner?: number;
   }[];
 }

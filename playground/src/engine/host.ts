@@ -357,6 +357,10 @@ export class Host {
       this.open.shape = shape;
       this.sendLayout(core, this.open);
     },
+    picture(core, position: number, reports: string) {
+      if (!core.call("picture", core.input(reports), position)) throw new Error("no run is open");
+      return core.out();
+    },
     stateText(core, history: number) {
       core.call("statetext", history);
       return core.out();

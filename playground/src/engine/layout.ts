@@ -206,12 +206,23 @@ export class Layout {
 
   /** Returns the label of the message sent by event `send`, or "" if it has no arrow yet. */
   labelOf(send: number): string {
+    const i = this.findArrow(send);
+    return i < 0 ? "" : (this.labels[this.arrows.label(i)] ?? "");
+  }
+
+  /** The arrow of the message that an event sends, unless it is not drawn. */
+  arrowOf(send: number): Arrow | undefined {
+    const i = this.findArrow(send);
+    return i < 0 ? undefined : this.arrow(i);
+  }
+
+  private findArrow(send: number): number {
     const x = this.x[send];
-    if (x === undefined) return "";
+    if (x === undefined) return -1;
     let i = firstAt(this.arrowCount, (a) => this.arrows.x1(a) >= x);
     for (; i < this.arrowCount && this.arrows.x1(i) === x; i++)
-      if (this.arrows.send(i) === send) return this.labels[this.arrows.label(i)] ?? "";
-    return "";
+      if (this.arrows.send(i) === send) return i;
+    return -1;
   }
 
   /** Calls f with each arrow that touches [x1, x2], in order. */

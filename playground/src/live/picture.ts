@@ -1,19 +1,17 @@
 // Draws the live cluster in the cluster view, with a sentence below it about the latest event.
 
-import { html, nothing, type TemplateResult } from "lit-html";
+import { html, noChange, nothing, type TemplateResult } from "lit-html";
 import { arrange, type Size } from "../cluster/geometry";
 import { clusterView, SELECT } from "../cluster/view";
 import type { Hit } from "../diagram/scene";
-import { clusterAt } from "../model/run-cluster";
+import { messagesAt } from "../model/run-cluster";
 import type { ClusterApp } from "./cluster";
 import { toggleProcess } from "./panel";
-import { messageLabel, Scene } from "./scene";
+import { Scene } from "./scene";
+import { printable } from "./sentence";
 
 /** The height in pixels of the narration below the picture; see live.css. */
 const NARRATION = 84;
-
-/** The picture of the live cluster shows no protocol variables beside the nodes. */
-const NO_ROWS = { cells: new Int32Array(), rows: [] };
 
 const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
@@ -23,12 +21,13 @@ export function livePicture(
   app: ClusterApp,
   box: Size,
   pick: (hit: Hit, x: number, y: number) => void,
-): TemplateResult | typeof nothing {
+  redraw: () => void,
+): TemplateResult | typeof nothing | typeof noChange {
   const { cluster, run } = app;
   const { layout, trace, moved, position, cursor, playing, selection } = run.state;
   const { speech } = run;
   if (!speech || !layout) return nothing;
-  if (scene?.trace !== trace) scene = new Scene(cluster, trace);
+  if (scene?.trace !== trace) scene = new Scene(cluster, trace, redraw);
 
   // Pausing moves the playhead to the end of the trace, but the slow-motion replay may lag behind.
   // Pause at the moment that the replay was showing instead.
@@ -36,20 +35,22 @@ export function livePicture(
     const shown = scene.replay.position;
     scene.replay.skip(-Infinity, position);
     app.go(shown);
-    return livePicture(app, box, pick);
+    return livePicture(app, box, pick, redraw);
   }
 
-  const pausedMessages = () => {
-    const playhead = cursor ?? layout.playhead(position);
-    const { messages } = clusterAt({ speech, layout, position, playhead, ...NO_ROWS });
-    return messages.map((m) => {
-      const { send } = layout.arrow(m.id);
-      return { ...m, id: send, label: messageLabel(speech, send) };
-    });
-  };
-  const { nodes, messages, sentences } = moved
-    ? { ...scene.past(speech, position), messages: pausedMessages() }
-    : scene.present(speech, performance.now());
+  const now = performance.now();
+  if (moved) scene.pause(position);
+  else scene.advance(now);
+  const snapshot = scene.snapshots.latest;
+  if (!snapshot) return noChange;
+
+  const playhead = cursor ?? layout.playhead(snapshot.events);
+  const placed = moved
+    ? messagesAt({ snapshot, speech, layout, playhead })
+    : scene.messages(snapshot, now);
+  const messages = placed.map((m) => ({ ...m, label: printable(m.label) }));
+  const nodes = scene.nodes(snapshot, !moved);
+  const sentences = scene.sentences(speech, snapshot, !moved, now);
 
   const select = (hit: Hit, event: Event): void => {
     const { left, bottom } = (event.currentTarget as Element).getBoundingClientRect();

@@ -1,9 +1,10 @@
 // The narration below the live cluster: a main sentence and a second one with more detail.
 
-import { shorten } from "../cluster/node";
-import { Kind } from "../engine/core.gen";
+import { shorten } from "../cluster/geometry";
+import type { Activity, FrameNode } from "../engine/frame";
 import type { Speech } from "../model/narration";
-import { messageKind } from "./roles";
+
+const LONGEST_LABEL = 26;
 
 export interface Situation {
   speech: Speech;
@@ -11,30 +12,28 @@ export interface Situation {
   controlled: boolean;
   /** Whether a click on a node stops or restarts it now. */
   clickable: boolean;
-  stopped: number[];
+  nodes: FrameNode[];
   /** A node that stopped so recently that the trace does not show it yet, or -1. */
   justStopped: number;
   leader: number | undefined;
-  logIsEmpty: boolean;
   /** The event to report, if any. */
-  news: number | undefined;
+  news: Activity | undefined;
 }
 
 export type Sentences = [sentence: string, detail: string];
 
-/** Formats a command for display, such as k=v for "put k=v". */
-export function commandText(value: string): string {
+/** Makes a label that quotes a key or a value fit for display. */
+export function printable(label: string): string {
   // Keys and values can hold any bytes, including some that would reorder the text around them.
-  return value
-    .replace(/^noop$/, "no-op")
-    .replace(/^put /, "")
-    .replace(/[\p{Cc}\p{Bidi_Control}]/gu, "\ufffd");
+  return shorten(label.replace(/[\p{Cc}\p{Bidi_Control}]/gu, "\ufffd"), LONGEST_LABEL);
 }
 
 export function describe(situation: Situation): Sentences {
-  const { speech, controlled, clickable, stopped, leader, news } = situation;
-  const all = speech.describe.nodes.length;
-  const [up, majority] = [all - stopped.length, (all >> 1) + 1];
+  const { speech, controlled, clickable, nodes, leader, news } = situation;
+  const stopped = [...nodes.keys()].filter((n) => nodes[n]!.role === "stopped");
+  const members = nodes.filter((node) => node.member);
+  const up = members.filter((node) => node.role !== "stopped").length;
+  const [all, majority] = [members.length, (members.length >> 1) + 1];
   const click = (advice: string) => (clickable ? advice : "");
   if (up < majority && !controlled)
     return [`This page can reach ${up} of ${all} nodes.`, "It keeps trying to connect."];
@@ -48,18 +47,18 @@ export function describe(situation: Situation): Sentences {
       `Only ${up} of ${all} nodes ${up === 1 ? "is" : "are"} running. A write needs ${majority}.`,
       `The cluster waits rather than risk two different logs. ${click("Restart a node.")}`,
     ];
-  if (situation.justStopped >= 0) return describeStop(situation, situation.justStopped);
+  if (stopped.includes(situation.justStopped))
+    return describeStop(situation, situation.justStopped);
   // The replay may lag behind the nodes. Skip an event that contradicts the picture about whether
   // its node is stopped.
-  const isCurrent = (event: number) =>
-    stopped.includes(speech.trace.node(event)) === (speech.trace.kind(event) === Kind.Crash);
-  if (news !== undefined && isCurrent(news)) return describeEvent(situation, news);
+  if (news && stopped.includes(news.node) === (news.kind === "crash"))
+    return describeEvent(situation, news);
   if (leader === undefined)
     return ["There is no leader yet.", "After a timeout, a node will start an election."];
   const sentence = `${speech.title(leader)} is the leader.`;
   if (clickable && stopped.length)
     return [sentence, `Click ${speech.node(stopped[0]!)} to restart it, and watch it catch up.`];
-  if (clickable && situation.logIsEmpty)
+  if (clickable && nodes.every((node) => !node.log.length))
     return [sentence, "The logs are still empty. Write a key, or click a node to kill it."];
   if (clickable && all > 2)
     return [sentence, "Click it to kill its process, and watch the others elect a new leader."];
@@ -73,48 +72,48 @@ function describeStop({ speech, controlled, leader }: Situation, node: number): 
     : [`${gone}.`, "The others are still a majority, so the cluster keeps working."];
 }
 
-function describeEvent(situation: Situation, event: number): Sentences {
+function describeEvent(situation: Situation, news: Activity): Sentences {
   const { speech, controlled } = situation;
-  const { trace } = speech;
-  const name = speech.title(trace.node(event));
-  const entry = `${shorten(commandText(trace.value(event)), 26)} in slot ${trace.slot(event)}`;
-  switch (trace.kind(event)) {
-    case Kind.Crash:
-      return describeStop(situation, trace.node(event));
-    case Kind.Restart:
+  const name = speech.title(news.node);
+  const entry = `${printable(news.entry)} in slot ${news.slot}`;
+  switch (news.kind) {
+    case "crash":
+      return describeStop(situation, news.node);
+    case "restart":
       return controlled
         ? [`${name} has restarted with the log on its disk.`, "It will fetch whatever it missed."]
         : [`${name} answers again.`, ""];
-    case Kind.Lead:
+    case "lead":
       return [
         `${name} has promises from a majority, so it is now the leader.`,
         "Its heartbeats keep the others from starting an election.",
       ];
-    case Kind.StepDown:
+    case "step-down":
       return [
         `${name} is no longer the leader.`,
         "It lost its majority, or saw a higher ballot.",
       ];
-    case Kind.Chosen:
+    case "chosen":
       return [
         `A majority has accepted ${entry}, so it is chosen.`,
         "It is now on a majority of the disks, and will survive any crash.",
       ];
+    case "prepare":
+      return [
+        `${name} starts an election.`,
+        "It asks the others to promise to follow its ballot.",
+      ];
+    case "accept":
+      return [
+        `${name} asks the others to accept ${entry}.`,
+        "Each node writes it to disk before it answers.",
+      ];
+    case "fetch":
+      return [`${name} fetches the entries that it missed.`, ""];
+    case "read":
+      return [
+        `${name} checks that it is still the leader before it answers a read.`,
+        "This way, a read never returns stale data.",
+      ];
   }
-  const sentences: Record<string, Sentences> = {
-    prepare: [
-      `${name} starts an election.`,
-      "It asks the others to promise to follow its ballot.",
-    ],
-    accept: [
-      `${name} asks the others to accept ${entry}.`,
-      "Each node writes it to disk before it answers.",
-    ],
-    fetch: [`${name} fetches the entries that it missed.`, ""],
-    read: [
-      `${name} checks that it is still the leader before it answers a read.`,
-      "This way, a read never returns stale data.",
-    ],
-  };
-  return sentences[messageKind(speech, event)]!;
 }

@@ -41,6 +41,9 @@ export class SlowMotion {
       while (batches[0]!.end <= i) batches.shift();
       const hurries = end - i > MAX_BEHIND_EVENTS || now - batches[0]!.came > MAX_BEHIND_MS;
       if (trace.kind(i) === Kind.Deliver && flights.has(trace.cause(i)) && !hurries) return;
+      // A message that is sent and delivered within one frame is never drawn, so free its place.
+      if (trace.kind(i) === Kind.Deliver && flights.get(trace.cause(i)) === now)
+        flights.delete(trace.cause(i));
       if (trace.kind(i) === Kind.Send && flights.size < MAX_FLIGHTS) flights.set(i, now);
       this.lastEventAt = now;
     }

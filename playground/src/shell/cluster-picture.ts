@@ -1,13 +1,15 @@
 // The cluster view of the open run. It takes the place of the diagram in lessons and in the game,
 // and wherever the reader chooses it.
 
-import { html, nothing, type TemplateResult } from "lit-html";
+import { html, noChange, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
-import { arrange, type Size } from "../cluster/geometry";
+import { arrange, gaugeLines, type Size } from "../cluster/geometry";
 import { clusterView, SELECT } from "../cluster/view";
 import type { Hit } from "../diagram/scene";
-import type { Cluster, FrameNode } from "../engine/frame";
+import type { Cluster, FrameNode, Snapshot } from "../engine/frame";
+import { Snapshots } from "../engine/snapshots";
 import { clusterAt } from "../model/run-cluster";
+import type { Trace } from "../model/trace";
 import type { Picture } from "../state/store";
 
 /** The most lines of state that a node shows, unless a lesson specifies the rows. */
@@ -15,27 +17,56 @@ const MOST_ROWS = 3;
 
 const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
+type OnPick = (hit: Hit, x: number, y: number) => void;
+
+const snapshotsOf = new WeakMap<Trace, Snapshots>();
+
+/** Draws the cluster at the playhead. The core answers a moment later, and `redraw` is called. */
 export function clusterPicture(
   app: App,
   box: Size,
-  pick: (hit: Hit, x: number, y: number) => void,
+  pick: OnPick,
+  redraw: () => void,
 ): TemplateResult | typeof nothing {
-  const { layout, position, cursor, playing, selection, trace, hidden } = app.run.state;
-  const { speech } = app.run;
-  if (!speech || !layout) return nothing;
-  const whole = clusterAt({
-    speech,
-    layout,
-    position,
-    playhead: cursor ?? layout.playhead(position),
-    cells: app.run.table.at(position),
+  const { describe, layout, position, cursor, trace, pending } = app.run.state;
+  if (!describe || !layout) return nothing;
+  const snapshots = snapshotsOf.get(trace) ?? new Snapshots(app.core, redraw);
+  snapshotsOf.set(trace, snapshots);
+  // While another run is pending, the core may no longer have the one on screen.
+  if (!pending) snapshots.want(position, trace.count);
+  const { latest, busy } = snapshots;
+  const cluster = latest && compose(app, latest, cursor ?? layout.playhead(latest.events));
+  // The previous run stays in the picture until the first answer, to avoid a flash.
+  return html`<div aria-busy=${busy}>${cluster ? view(app, cluster, box, pick) : noChange}</div>`;
+}
+
+/** Returns the cluster at any moment of the open run, as the screen would show it. */
+export async function clusterAtMoment(
+  app: App,
+  position: number,
+  playhead: number,
+): Promise<Cluster> {
+  return compose(app, await app.core.snapshot(position), playhead);
+}
+
+function compose(app: App, snapshot: Snapshot, playhead: number): Cluster {
+  const { speech, table, state } = app.run;
+  const cluster = clusterAt({
+    snapshot,
+    playhead,
+    speech: speech!,
+    layout: state.layout!,
+    cells: table.at(snapshot.events),
     rows: rowsShown(app),
   });
-  for (const n of hidden) whole.nodes[n]!.hidden = true;
-  const cluster = conceal(whole, app.lessons.hidden);
+  for (const [n, node] of cluster.nodes.entries()) node.hidden = state.hidden.includes(n);
+  return conceal(cluster, app.lessons.hidden);
+}
+
+function view(app: App, cluster: Cluster, box: Size, pick: OnPick): TemplateResult {
+  const { layout, playing, selection, trace } = app.run.state;
   const selected = cluster.messages.find(
-    (m) =>
-      selection?.is === "message" && selection.message === trace.message(layout.arrow(m.id).send),
+    (m) => selection?.is === "message" && selection.message === trace.message(m.id),
   );
   const act = (hit: Hit, event: Event): void => {
     const { left, top, width, height } = (event.currentTarget as Element).getBoundingClientRect();
@@ -50,7 +81,7 @@ export function clusterPicture(
     verb: () => SELECT,
     onNode: (node, event) => act({ is: "node", node }, event),
     onMessage(id, event) {
-      const { send, end } = layout.arrow(id);
+      const { send, end } = layout!.arrowOf(id)!;
       act({ is: "arrow", send, end }, event);
     },
   });
@@ -61,13 +92,13 @@ function conceal(cluster: Cluster, names: string[]): Cluster {
   if (!names.length) return cluster;
   const concealed = (n: number) => names.includes(cluster.nodes[n]!.name);
   const nodes = cluster.nodes.map((node, n): FrameNode => {
-    const plain = { ...node, inQuorum: false };
-    if (!concealed(n)) return plain;
+    if (!concealed(n)) return node;
+    const { name, cut, upper = false, hidden = false } = node;
     const rows = [{ text: "?", fresh: false }];
-    return { ...plain, role: "server", status: "", owner: undefined, rows, log: [] };
+    return { name, cut, upper, hidden, role: "server", status: "", rows, log: [] };
   });
   const messages = cluster.messages.filter((m) => !m.lost && !concealed(m.from));
-  return { ...cluster, nodes, messages, chosen: [] };
+  return { ...cluster, nodes, messages, quorums: [] };
 }
 
 /**
@@ -93,9 +124,10 @@ function rowsShown(app: App): string[] {
 }
 
 /** The size to lay the cluster out in. The picture is then scaled to fill its box. */
-function scaled(cluster: Cluster, { width, height }: Size): Size {
+export function scaled(cluster: Cluster, { width, height }: Size): Size {
   const narrow = width < 680;
-  const needed = (narrow ? 220 : 300) + (cluster.rows ?? 0) * (narrow ? 22 : 20);
+  const lines = (cluster.rows ?? 0) + gaugeLines(cluster);
+  const needed = (narrow ? 220 : 300) + lines * (narrow ? 22 : 20);
   // Magnify the picture in a large box, so that an audience can read it from the back of a room.
   const wanted = Math.max(1, Math.min(width / 900, height / 540));
   const scale = Math.max(0.1, Math.min(wanted, height / needed));

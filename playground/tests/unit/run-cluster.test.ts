@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { arrange, spread } from "../../src/cluster/geometry";
 import type { Describe } from "../../src/engine/abi";
+import type { Snapshot } from "../../src/engine/frame";
 import { Instance } from "../../src/engine/instance";
 import { Layout, readLayout } from "../../src/engine/layout";
 import { Speech } from "../../src/model/narration";
@@ -31,15 +32,17 @@ function film(text: string, rows?: string[]) {
   const layout = new Layout(arrays, figures, shape);
   const speech = new Speech(trace, describe, layout, describe.words, () => "a state");
   const table = new TableState(trace, describe.rows.length, describe.nodes.length);
-  const at = (position: number) =>
-    clusterAt({
+  const at = (position: number) => {
+    assert.equal(core.call("picture", 0, position), 1);
+    return clusterAt({
+      snapshot: core.json() as Snapshot,
       speech,
       layout,
-      position,
       playhead: layout.playhead(position),
       cells: table.at(position),
       rows: rows ?? describe.rows.slice(0, 3).map((row) => row.name),
     });
+  };
   return { at, trace, layout };
 }
 
@@ -84,7 +87,7 @@ test("the nodes of every protocol stand apart and inside the picture", () => {
       { width: 900, height: 480 },
     ]) {
       const g = arrange(cluster, size);
-      for (const { x, y } of [...g.places, ...spread(g, cluster.messages).values()].map(
+      for (const { x, y } of [...g.places, ...spread(g, cluster.messages, []).values()].map(
         (p) => p!,
       ))
         assert.ok(x > 0 && x < size.width && y > 0 && y < size.height, id);
@@ -104,11 +107,7 @@ test("a chosen value names its quorum, and a line of state waits for its rows", 
     ["{accepted_value} in {accepted}"],
   );
   assert.deepEqual(at(2).nodes[1]!.rows, []);
-  const { nodes, chosen } = at(trace.count);
-  assert.deepEqual(chosen, ["red"]);
-  assert.deepEqual(
-    nodes.map((node) => node.inQuorum),
-    [false, true, true, false],
-  );
+  const { nodes, quorums } = at(trace.count);
+  assert.deepEqual(quorums, [{ slot: 0, value: "red", ballot: "7", owner: 0, voters: [1, 2] }]);
   assert.equal(nodes[1]!.rows![0]!.text, "red in 7");
 });

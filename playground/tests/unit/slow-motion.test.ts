@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Kind } from "../../src/engine/core.gen";
-import { commandText } from "../../src/live/sentence";
+import { printable } from "../../src/live/sentence";
 import { MAX_BEHIND_MS, SlowMotion, TRAVEL_MS } from "../../src/live/slow-motion";
 import { type Event, trace as recorded, records } from "./recording";
 
@@ -46,5 +46,5 @@ test("the replay catches up soon after a burst of events", () => {
 });
 
 test("a binary value cannot break or reorder the sentence around it", () => {
-  assert.equal(commandText("put k=a\0\n\u202eb"), "k=a\ufffd\ufffd\ufffdb");
+  assert.equal(printable("k=a\0\n\u202eb"), "k=a\ufffd\ufffd\ufffdb");
 });

@@ -1,6 +1,7 @@
 package scene
 
 import (
+	"cmp"
 	"strconv"
 
 	"github.com/synodlab/synod/core/trace"
@@ -13,9 +14,7 @@ func (t *Timeline) AppendFrame(dst []byte, at, from, to int64) []byte {
 	s, w := t.seek(at), &writer{dst: dst}
 	w.open("", '{')
 	w.time("at", at)
-	w.number("events", int64(s.next))
 	w.flag("stalled", !s.hasQuorum())
-	w.node("leader", s.leader())
 	sentence, detail := t.describe(s, at)
 	w.text("sentence", sentence)
 	w.text("detail", detail)
@@ -24,50 +23,84 @@ func (t *Timeline) AppendFrame(dst []byte, at, from, to int64) []byte {
 		w.text("", t.log.Names.Text(t.log.Records[i].Note))
 	}
 	w.close(']')
-	w.open("nodes", '[')
-	for n := range s.nodes {
-		t.appendNode(w, s, trace.Node(n), at)
+	if asked, wanted := t.pendingChange(s); wanted != 0 {
+		w.open("pending", '{')
+		w.text("label", t.changeLabel(s.members, wanted))
+		w.set("members", wanted)
+		w.node("node", asked)
+		w.close('}')
 	}
-	w.close(']')
-	w.open("messages", '[')
-	for i := range s.flights {
-		t.appendFlight(w, &s.flights[i], at)
-	}
-	w.close(']')
+	t.appendCluster(w, s)
 	t.appendHistory(w, from, to)
 	w.close('}')
 	return w.dst
 }
 
-func (t *Timeline) appendNode(w *writer, s *state, id trace.Node, at int64) {
-	n := &s.nodes[id]
-	role := t.roleOf(s, id, at)
+// appendCluster writes the fields that every picture has.
+func (t *Timeline) appendCluster(w *writer, s *state) {
+	w.number("events", int64(s.next))
+	w.node("leader", s.leader())
+	w.flag("leases", t.leaseLength > 0)
+	w.open("nodes", '[')
+	for n := range s.nodes {
+		t.appendNode(w, s, trace.Node(n))
+	}
+	w.close(']')
+	w.open("messages", '[')
+	for i := range s.flights {
+		t.appendFlight(w, s, &s.flights[i])
+	}
+	w.close(']')
+}
+
+func (t *Timeline) appendNode(w *writer, s *state, id trace.Node) {
+	n, role := &s.nodes[id], t.roleOf(s, id)
 	w.open("", '{')
 	w.text("name", t.log.Nodes[id])
 	w.text("role", role)
-	w.text("status", t.statusOf(n, role, at))
-	w.flag("hidden", !s.shows(id))
 	w.flag("member", s.members.Has(id))
+	w.flag("outsider", t.isOutsider(s, id))
+	w.flag("upper", t.asks(id) || t.Clients.Has(id))
 	w.flag("waiting", n.waiting > 0)
-	w.node("owner", t.owner(n.ballot))
-	if role == "follower" && t.Timeout > 0 {
-		w.number("timer", max(whole-whole*(at-n.heard)/t.Timeout, 0))
+	w.set("cut", n.cut)
+	if t.asks(id) {
+		w.node("owner", id)
+	} else {
+		w.node("owner", n.owner)
 	}
-	if role == "candidate" {
-		appendVotes(w, (n.promises & s.members).Len(), s.quorum())
-	} else if c := n.open(); c != nil && role == "leader" {
-		appendVotes(w, (c.votes & s.members).Len(), s.quorum())
+	if t.timed {
+		w.text("status", t.statusOf(n, role, s.now))
+		w.flag("hidden", !s.shows(id))
+		t.appendProgress(w, s, n, role)
+	} else {
+		w.text("status", t.titleOf(s, id, role))
 	}
-	w.open("cut", '[')
-	for to := range s.nodes {
-		if n.cut.Has(trace.Node(to)) {
-			w.number("", int64(to))
-		}
+	if !t.Clients.Has(id) {
+		w.optional("promised", ballotText(t.reported(s, id).promised))
+		t.appendClock(w, s, id)
+		t.appendDisk(w, s, id)
+	} else if n.reply != none {
+		_, reads := t.readKey(t.log.Records[n.reply].Value)
+		w.flag("wrote", !reads)
 	}
-	w.close(']')
-	t.appendLog(w, n)
+	t.appendLog(w, s, n)
 	w.close('}')
 }
+
+// appendProgress writes a follower's election timer, or the votes that a proposer has collected.
+func (t *Timeline) appendProgress(w *writer, s *state, n *node, role string) {
+	switch c := n.open(); {
+	case role == "follower" && t.Timeout > 0:
+		w.number("timer", max(whole-whole*n.silence(s.now)/t.Timeout, 0))
+	case role == "candidate":
+		appendVotes(w, (n.promises & s.members).Len(), s.quorum())
+	case role == "leader" && c != nil:
+		appendVotes(w, (c.votes & s.members).Len(), s.quorum())
+	}
+}
+
+// silence returns how long the node's election timer has been running, on its own clock.
+func (n *node) silence(now int64) int64 { return max(n.clock.at(now)-n.heard, 0) }
 
 func appendVotes(w *writer, have, need int) {
 	w.open("votes", '{')
@@ -76,53 +109,57 @@ func appendVotes(w *writer, have, need int) {
 	w.close('}')
 }
 
-func (t *Timeline) appendLog(w *writer, n *node) {
-	w.open("log", '[')
-	for slot := max(n.top-keptSlots, 0); slot < n.top; slot++ {
-		if c := &n.cells[slot%keptSlots]; c.slot == slot && c.value != 0 {
-			w.open("", '{')
-			w.number("slot", slot)
-			w.text("label", t.cellText(c.value))
-			w.node("owner", c.owner)
-			w.flag("chosen", c.chosen)
-			w.close('}')
-		}
-	}
-	w.close(']')
-}
-
-// open returns the node's lowest log slot whose value is not yet known to be chosen, or nil if
-// there is none.
-func (n *node) open() *cell {
-	for slot := max(n.top-keptSlots, 0); slot < n.top; slot++ {
-		if c := &n.cells[slot%keptSlots]; c.slot == slot && c.value != 0 && !c.chosen {
-			return c
-		}
-	}
-	return nil
+// isOutsider reports whether a node is a server that has not joined yet, or has been removed.
+func (t *Timeline) isOutsider(s *state, id trace.Node) bool {
+	return ((t.Members | t.spares) &^ s.members).Has(id)
 }
 
 // roleOf returns the role of a node, by the name that the page uses.
-func (t *Timeline) roleOf(s *state, id trace.Node, at int64) string {
+func (t *Timeline) roleOf(s *state, id trace.Node) string {
 	switch n := &s.nodes[id]; {
 	case n.down:
 		return "stopped"
+	case n.paused:
+		return "paused"
 	case t.Clients.Has(id):
 		return "client"
+	case t.asks(id): // a proposer needs no crown, because its place and color identify it
+		return "server"
 	case n.role == leader:
 		return "leader"
-	case !s.members.Has(id):
-		return "learner"
-	// The trace does not record that a candidate has given up, so infer it from its silence.
-	case n.role == candidate && (t.Timeout == 0 || at-n.heard < t.Timeout):
+	// The trace does not record that a candidate has given up, so ask the node.
+	case n.role == candidate && (t.real || t.reported(s, id).campaigning):
 		return "candidate"
+	case t.isOutsider(s, id):
+		return "learner"
+	case t.timed || t.real:
+		return "follower"
 	}
-	return "follower"
+	return "server"
 }
 
-// statusOf returns the line of text beside a node.
+// titleOf returns the line of text beside a node of a run that is watched event by event.
+func (t *Timeline) titleOf(s *state, id trace.Node, role string) string {
+	switch n := &s.nodes[id]; {
+	case role == "learner":
+		return "not a member"
+	case t.isOutsider(s, id):
+		return role + " · not a member"
+	case role == "server":
+		return t.jobs[id]
+	case role != "client":
+		return role
+	case n.waiting > 0:
+		return "waiting"
+	case n.cut != 0:
+		return "reaches " + cmp.Or(t.names(^t.Clients&^n.cut), "nobody")
+	}
+	return ""
+}
+
+// statusOf returns the line of text beside a node in Play.
 func (t *Timeline) statusOf(n *node, role string, at int64) string {
-	silence := at - n.heard
+	silence := n.silence(at)
 	switch {
 	case role == "follower" && t.Timeout > 0 && silence >= t.Timeout:
 		return "follower · timed out"
@@ -145,30 +182,4 @@ func (t *Timeline) statusOf(n *node, role string, at int64) string {
 		return "wrote " + t.shortValue(r.Value)
 	}
 	return role
-}
-
-func (t *Timeline) appendFlight(w *writer, f *flight, at int64) {
-	if f.lost != none && at > f.lost+lossDuration {
-		return
-	}
-	r := &t.log.Records[f.sent]
-	w.open("", '{')
-	w.number("id", int64(r.Message))
-	t.appendEnds(w, r)
-	w.text("label", t.label(r))
-	w.number("position", t.position(f, at))
-	w.flag("heartbeat", t.isHeartbeat(r))
-	w.flag("held", f.held)
-	w.flag("doomed", f.lost != none)
-	w.flag("lost", f.lost != none && at >= f.lost)
-	w.close('}')
-}
-
-// appendEnds writes the fields that a message in flight shares with its arrow in the history.
-func (t *Timeline) appendEnds(w *writer, r *trace.Record) {
-	owner := t.owner(r.Ballot)
-	w.number("from", int64(r.From))
-	w.number("to", int64(r.To))
-	w.node("owner", owner)
-	w.flag("answer", owner == r.To || t.Clients.Has(r.To))
 }

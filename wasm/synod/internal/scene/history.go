@@ -54,13 +54,7 @@ func (t *Timeline) appendHistory(w *writer, from, to int64) {
 	w.open("history", '{')
 	w.time("from", from)
 	w.time("to", to)
-	w.open("rows", '[')
-	for n := range t.log.Nodes {
-		if (h.rows | t.Members | t.Clients).Has(trace.Node(n)) {
-			w.number("", int64(n))
-		}
-	}
-	w.close(']')
+	w.set("rows", h.rows|t.Members|t.Clients)
 
 	w.open("arrows", '[')
 	first := sort.Search(len(h.arrows), func(i int) bool {
@@ -112,8 +106,13 @@ func (t *Timeline) appendMark(w *writer, r *trace.Record) {
 	w.text("kind", r.Kind.String())
 	w.number("node", int64(r.Node))
 	w.time("at", r.At)
-	if r.Kind == trace.Chosen && !t.isNoOp(r.Value) {
-		w.text("label", t.shortValue(r.Value))
+	owner := r.Node
+	if r.Kind == trace.Chosen {
+		c := t.credited(&t.newest, cellOf(r))
+		if owner = c.owner; t.kindOfEntry(c) != noOpEntry {
+			w.text("label", t.cellText(c))
+		}
 	}
+	w.node("owner", owner)
 	w.close('}')
 }

@@ -25,7 +25,13 @@ crash S6
 S1 leads
 `
 
+type quorum struct {
+	Value, Ballot string
+	Voters        []int
+}
+
 type frame struct {
+	Quorums          []quorum
 	Sentence, Detail string
 	Stalled          bool
 	Leader           *int
@@ -34,9 +40,14 @@ type frame struct {
 		Hidden, Member bool
 		Timer          *int
 		Votes          struct{ Have, Need int }
+		Disk           string
+		Stored         map[string]string
+		Lease          struct{ Left int }
+		Clock          struct{ Now int }
 		Log            []struct {
-			Label  string
-			Chosen bool
+			Label, Kind string
+			Owner       *int
+			Chosen      bool
 		}
 	}
 	Messages []struct {
@@ -53,13 +64,18 @@ type watched struct {
 	timeline *Timeline
 }
 
-func watch(t *testing.T, text string) watched {
+func beginRun(t *testing.T, text string) *scenario.Run {
 	f, err := scenario.Parse("", text, scenario.Known())
 	require.NoError(t, err)
 	s, err := f.Expand(0, 0)
 	require.NoError(t, err)
 	run, err := scenario.Begin(s, scenario.Setup{})
 	require.NoError(t, err)
+	return run
+}
+
+func watch(t *testing.T, text string) watched {
+	run := beginRun(t, text)
 	return watched{t, run, OfRun(run)}
 }
 

@@ -1,6 +1,7 @@
 package scene
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/synodlab/synod/core/check"
@@ -14,17 +15,17 @@ const newsDuration = 2_500_000
 // caption changes rarely enough to be announced by a screen reader. The conditions below are tested
 // in order of importance.
 func (t *Timeline) describe(s *state, at int64) (sentence, detail string) {
-	if len(s.broken) > 0 {
-		r := &t.log.Records[s.broken[0]]
+	if n := len(s.broken); n > 0 && at-t.log.Records[s.broken[n-1]].At < newsDuration {
+		r := &t.log.Records[s.broken[n-1]]
 		return "The check “" + t.log.Names.Text(r.Note) + "” has failed.", t.log.Names.Text(r.Value)
 	}
 	if !s.hasQuorum() {
 		return t.describeStall(s)
 	}
-	if s.news != none && at-t.log.Records[s.news].At < newsDuration {
-		return t.describeNews(s, &t.log.Records[s.news])
+	if i := s.news.record; i != none && at-t.log.Records[i].At < newsDuration {
+		return t.describeNews(s, &t.log.Records[i])
 	}
-	if candidates := t.withRole(s, "candidate", at); candidates != 0 {
+	if candidates := t.withRole(s, "candidate"); candidates != 0 {
 		return t.describeElection(s, candidates)
 	}
 	id := s.leader()
@@ -33,14 +34,34 @@ func (t *Timeline) describe(s *state, at int64) (sentence, detail string) {
 			"When a server's election timer runs out, it waits a random time and starts a ballot."
 	}
 	if s.reach(id).Len() < s.quorum() {
-		return t.name(id) + " still acts as the leader, but it cannot reach a majority.",
-			"It cannot complete any writes, and will soon step down."
+		detail = "It cannot complete any writes, and steps down when its own timer runs out."
+		if holder, left := t.leaseLeft(s, id); holder == id && left > 0 {
+			detail = "By its own clock its lease has not expired, so it still answers reads."
+		}
+		return t.name(id) + " still acts as the leader, but it cannot reach a majority.", detail
 	}
 	if c := s.nodes[id].open(); c != nil {
-		return t.name(id) + " asks the others to accept " + t.entryText(c.value, c.slot) + ".",
+		return t.name(id) + " asks the others to accept " + t.entryText(*c) + ".",
 			progress(c.votes&s.members, s.quorum(), "votes")
 	}
+	if asked, wanted := t.pendingChange(s); wanted != 0 {
+		return t.describePending(s, asked, wanted)
+	}
 	return t.describeIdle(s, id)
+}
+
+// describePending says why a change of members has not been chosen yet.
+func (t *Timeline) describePending(
+	s *state, asked trace.Node, wanted check.Set,
+) (sentence, detail string) {
+	sentence = "The membership change " + t.changeLabel(s.members, wanted) + " is waiting."
+	switch joining := wanted &^ s.members; {
+	case s.nodes[asked].cut.Has(s.leader()) || s.nodes[s.leader()].cut.Has(asked):
+		return sentence, t.name(asked) + " has the request, but is cut off from the leader."
+	case joining != 0:
+		return sentence, t.names(joining) + " must reach the leader and catch up first."
+	}
+	return sentence, "The leader has yet to propose it."
 }
 
 func (t *Timeline) describeStall(s *state) (sentence, detail string) {
@@ -49,7 +70,11 @@ func (t *Timeline) describeStall(s *state) (sentence, detail string) {
 	detail = "The cluster waits rather than risk two different logs."
 	switch {
 	case up == 0:
-		return "All servers are stopped.", "Their logs are safe on their disks."
+		detail = "Their logs are safe on their disks."
+		if slices.ContainsFunc(s.nodes, func(n node) bool { return n.forgetful || n.blank }) {
+			detail = "Some of their disks cannot be trusted to hold the log."
+		}
+		return "All servers are stopped.", detail
 	case up == 1 && s.quorum() > 1:
 		return "Only 1" + of + "is up. A write needs " + need + ".", detail
 	case up < s.quorum():
@@ -60,6 +85,14 @@ func (t *Timeline) describeStall(s *state) (sentence, detail string) {
 
 func (t *Timeline) describeNews(s *state, r *trace.Record) (sentence, detail string) {
 	name := t.name(r.Node)
+	switch s.news.topic {
+	case inherits:
+		return name + " found " + t.entryName(s.news.entry) + " in a promise and must finish it.",
+			"It is now the leader, and cannot tell whether slot " +
+				strconv.FormatInt(s.news.entry.slot, 10) + " is already chosen."
+	case replaces:
+		return t.describeReplacement(s, name)
+	}
 	switch r.Kind {
 	case trace.Crash:
 		if s.leader() == trace.NoNode {
@@ -70,6 +103,10 @@ func (t *Timeline) describeNews(s *state, r *trace.Record) (sentence, detail str
 	case trace.Restart:
 		if !s.members.Has(r.Node) {
 			return name + " has started.", "It must catch up with the log before it can join."
+		}
+		if n := &s.nodes[r.Node]; n.forgetful || n.blank {
+			return name + " restarts, but its disk has forgotten promises and votes.",
+				"The other servers may still rely on them."
 		}
 		return name + " restarts with the log on its disk.",
 			"It will fetch the entries it missed from the other servers."
@@ -84,15 +121,29 @@ func (t *Timeline) describeNews(s *state, r *trace.Record) (sentence, detail str
 			"The change was chosen like any other entry. A write now needs " +
 				strconv.Itoa(s.quorum()) + " of " + strconv.Itoa(s.members.Len()) + "."
 	case trace.Reply:
-		return "The read has returned: " + t.answerText(r) + ".",
-			"A read sees every write that was confirmed before it began."
+		if r.Cause > 0 && t.log.Records[r.Cause-1].Kind == trace.Deliver {
+			detail = t.name(t.log.Records[r.Cause-1].From) + " answered it."
+		}
+		return "The read has returned: " + t.answerText(r) + ".", detail
 	case trace.Lose:
-		return t.messageText(r) + " is lost.", "Paxos tolerates this, and retries if it has to."
+		return t.messageText(s, r) + " is lost.", "Paxos tolerates this, and retries if it has to."
 	}
 	if t.isNote(r, trace.Holds) {
-		return t.messageText(r) + " is delayed.", "A late message cannot change a chosen value."
+		return t.messageText(s, r) + " is delayed.", "A late message cannot change a chosen value."
 	}
 	return t.describeLinks(s, r)
+}
+
+// describeReplacement describes an accepted entry that has given way to another.
+func (t *Timeline) describeReplacement(s *state, name string) (sentence, detail string) {
+	old := s.news.old
+	replaced := " is replaced by " + t.entryText(s.news.entry) + "."
+	// With a safeguard removed, even a chosen entry can be replaced.
+	if d := t.decisionFor(old.slot, old.value, s.next); d != nil && old.value != s.news.entry.value {
+		return name + "'s entry" + replaced, "A majority had already chosen " + t.entryName(old) + "."
+	}
+	return name + "'s unchosen entry" + replaced,
+		"No majority had accepted " + t.entryName(old) + " in that slot, so this is safe."
 }
 
 // describeLinks describes the network after a link was cut or repaired.
@@ -132,8 +183,12 @@ func (t *Timeline) describeElection(s *state, candidates check.Set) (sentence, d
 		return t.names(candidates) + " are competing to become the leader.",
 			"The highest ballot wins: " + t.name(best) + " has ballot " + ballotText(n.ballot) + "."
 	}
-	return t.name(best) + " has not heard from a leader, so it starts ballot " +
-		ballotText(n.ballot) + ".", progress(n.promises&s.members, s.quorum(), "promises")
+	starts := " has not heard from a leader, so it starts ballot "
+	if n.prompted || s.leader() != trace.NoNode {
+		starts = " times out and starts ballot "
+	}
+	return t.name(best) + starts + ballotText(n.ballot) + ".",
+		progress(n.promises&s.members, s.quorum(), "promises")
 }
 
 // describeIdle describes a cluster whose leader has nothing to propose.
@@ -148,7 +203,7 @@ func (t *Timeline) describeIdle(s *state, id trace.Node) (sentence, detail strin
 		return t.name(id) + " is the leader.", detail
 	}
 	r := &t.log.Records[s.choice]
-	entry := t.entryText(r.Value, slotOf(r))
+	entry := t.entryText(t.credited(s, cellOf(r)))
 	return "A majority has accepted " + entry + ", so it is chosen.", detail
 }
 
@@ -157,16 +212,8 @@ func (t *Timeline) majorityText(s *state) string {
 		" servers are up, which is still a majority."
 }
 
-func (t *Timeline) entryText(v trace.Value, slot int64) string {
-	text := t.shortValue(v)
-	if t.isNoOp(v) {
-		text = "an empty entry"
-	}
-	return text + " in slot " + strconv.FormatInt(slot, 10)
-}
-
-func (t *Timeline) messageText(r *trace.Record) string {
-	return "The message “" + t.label(r) + "” from " + t.name(r.From) + " to " + t.name(r.To)
+func (t *Timeline) messageText(s *state, r *trace.Record) string {
+	return "The message “" + t.label(s, r) + "” from " + t.name(r.From) + " to " + t.name(r.To)
 }
 
 func progress(have check.Set, need int, of string) string {
@@ -178,7 +225,7 @@ func (t *Timeline) name(n trace.Node) string { return t.log.Nodes[n] }
 
 // names lists nodes in a sentence: "S1, S2 and S3".
 func (t *Timeline) names(set check.Set) (text string) {
-	left := set.Len()
+	left := (set & (1<<len(t.log.Nodes) - 1)).Len()
 	for n, name := range t.log.Nodes {
 		if !set.Has(trace.Node(n)) {
 			continue
@@ -194,9 +241,9 @@ func (t *Timeline) names(set check.Set) (text string) {
 }
 
 // withRole returns the nodes that have a role.
-func (t *Timeline) withRole(s *state, role string, at int64) (set check.Set) {
+func (t *Timeline) withRole(s *state, role string) (set check.Set) {
 	for id := range s.nodes {
-		if t.roleOf(s, trace.Node(id), at) == role {
+		if t.roleOf(s, trace.Node(id)) == role {
 			set = set.With(trace.Node(id))
 		}
 	}

@@ -8,24 +8,38 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// keptSlots is the number of each node's newest log slots that are tracked and shown.
-const keptSlots = 8
-
-// none marks a record index or a time as absent.
+// none marks a record index, a slot or a time as absent.
 const none = -1
 
 // state is the state of the cluster after some number of trace records have been applied.
 type state struct {
-	next    int // the first record that is not applied
-	nodes   []node
-	flights []flight
-	members check.Set
-	era     int64 // the number of the configuration that defined the members
-	chosen  int64 // the highest slot that any node knows to be chosen, plus 1
-	choice  int   // the index of the first Chosen record for that highest slot
-	news    int   // the last record that is important enough to be described in the caption
-	broken  []int // the Violation records
+	next     int   // the first record that is not applied
+	now      int64 // the time that is being shown
+	nodes    []node
+	flights  []flight
+	members  check.Set
+	eras     int   // the number of changes of members so far
+	chosen   int64 // the highest slot that any node knows to be chosen, plus 1
+	choice   int   // the first Chosen record for the highest slot that is not a no-op
+	news     news
+	activity int   // in a real cluster, the last record that is worth describing
+	broken   []int // the Violation records
 }
+
+// news is the last event that is important enough to be described in the caption.
+type news struct {
+	record     int
+	topic      topic
+	entry, old cell
+}
+
+type topic uint8
+
+const (
+	event    topic = iota // the record speaks for itself
+	inherits              // a new leader proposes news.entry, which a promise reported
+	replaces              // news.entry takes the place of news.old, which the node had accepted
+)
 
 type role uint8
 
@@ -36,46 +50,35 @@ const (
 )
 
 type node struct {
-	down     bool
-	role     role
-	ballot   int64     // the highest ballot that it has promised, accepted or started
-	promises check.Set // for a candidate, the nodes that have promised its ballot
-	heard    int64     // when its election timer last started
-	cut      check.Set // the nodes that its messages cannot reach
+	down, paused bool
+	role         role
+	ballot       int64      // the highest ballot that it has promised, accepted or started
+	owner        trace.Node // the node that started that ballot
+	promises     check.Set  // for a candidate, the nodes that have promised its ballot
+	inherited    int64      // the highest slot that those promises reported, plus 1
+	prompted     bool       // whether the scenario, and not a timer, started its last ballot
+	heard        int64      // when its election timer last started, on its own clock
+	cut          check.Set  // the nodes that its messages cannot reach
+	clock        clock
+
+	wiped     bool // its disk has been replaced
+	blank     bool // it has made no promise or vote since then
+	forgetful bool // its disk may have lost writes that it reported as durable
+
 	cells    [keptSlots]cell
 	top      int64 // the highest slot in cells, plus 1
-	request  int   // for a client, the record of its last command
-	reply    int   // for a client, the record of the last reply
-	waiting  int   // for a client, the number of commands without a reply
-}
+	executed trace.History
 
-// cell is a slot of a node's log.
-type cell struct {
-	slot   int64
-	value  trace.Value // 0 if the cell is empty
-	owner  trace.Node  // the proposer of the ballot in which the node accepted the value
-	chosen bool
-	votes  check.Set // on the proposer, the nodes that are known to have accepted the value
+	request int // for a client, the record of its last command
+	reply   int // for a client, the record of the last reply
+	waiting int // for a client, the number of commands without a reply
 }
-
-// flight is a message between two nodes.
-type flight struct {
-	sent       int   // its Send record
-	since      int64 // the time at which the message was at position `from`
-	from       int64 // a position along its link, in thousandths
-	lost       int64 // when it was lost, or none
-	held       bool
-	fromLeader bool  // whether its sender was the leader when it was sent
-	accepted   int64 // the sender's highest slot plus 1, at the time of sending
-}
-
-// lossDuration is how long a lost message stays in the picture, in microseconds.
-const lossDuration = 700_000
 
 func newState(nodes int, members check.Set) state {
-	s := state{nodes: make([]node, nodes), members: members, choice: none, news: none}
+	s := state{nodes: make([]node, nodes), members: members, choice: none, activity: none,
+		news: news{record: none}}
 	for i := range s.nodes {
-		s.nodes[i] = node{ballot: trace.NoNumber, request: none, reply: none}
+		s.nodes[i] = node{ballot: trace.NoNumber, owner: trace.NoNode, request: none, reply: none}
 	}
 	return s
 }
@@ -90,8 +93,11 @@ func (s *state) clone() state {
 // quorum returns the size of a majority of the members.
 func (s *state) quorum() int { return s.members.Len()/2 + 1 }
 
-// shows reports whether a node is visible. A spare server is hidden until it is started.
+// shows reports whether Play draws a node. A spare server is hidden until it is started.
 func (s *state) shows(n trace.Node) bool { return s.members.Has(n) || !s.nodes[n].down }
+
+// announce makes the record that is being applied the subject of the caption.
+func (s *state) announce() { s.news = news{record: s.next - 1} }
 
 // apply applies the next record of the log to s.
 func (t *Timeline) apply(s *state) {
@@ -101,230 +107,145 @@ func (t *Timeline) apply(s *state) {
 	if r.Kind == trace.Violation {
 		s.broken = append(s.broken, i)
 	}
-	if int(r.Node) >= len(s.nodes) {
+	if !t.isValid(r) {
 		return
 	}
 	switch n := &s.nodes[r.Node]; r.Kind {
-	case trace.Send:
-		t.send(s, i, r)
+	case trace.Send, trace.Duplicate:
+		t.send(s, r)
 	case trace.Deliver:
 		t.deliver(s, r)
 	case trace.Lose:
-		t.lose(s, i, r)
+		t.lose(s, r)
 	case trace.Note:
-		t.note(s, i, r)
+		t.note(s, r)
 	case trace.Crash, trace.Restart:
-		n.down, n.role, n.heard = r.Kind == trace.Crash, follower, r.At
-		if r.At > 0 { // a crash at time 0 is part of the setup, not news
-			s.news = i
-		}
+		t.power(s, r)
 	case trace.Promise:
-		n.follow(r.Ballot, r.At)
+		n.blank = false
+		n.follow(r.Ballot, t.ownerIn(r), r.At)
 	case trace.Accept:
-		n.follow(r.Ballot, r.At)
-		if c := n.cell(slotOf(r)); c != nil && !c.chosen {
-			c.value, c.owner, c.votes = r.Value, t.owner(r.Ballot), check.SetOf(r.Node)
-		}
+		n.blank = false
+		t.accept(s, r)
 	case trace.Chosen:
 		if slotOf(r) >= s.chosen {
-			s.chosen, s.choice = slotOf(r)+1, i
-		}
-		t.choose(n, slotOf(r), r.Value)
-	case trace.Execute:
-		// A node executes slots in order, so it knows that all earlier slots are chosen. Mark them
-		// here, because the trace does not report no-ops that arrived in a snapshot.
-		for slot := max(n.top-keptSlots, 0); slot < min(r.Slot, n.top, s.chosen); slot++ {
-			if v := t.decided[slot]; v != 0 && !n.cell(slot).chosen {
-				t.choose(n, slot, v)
+			s.chosen = slotOf(r) + 1
+			if t.kindOfEntry(t.credited(s, cellOf(r))) != noOpEntry {
+				s.choice = i
 			}
 		}
+		t.store(s, n, cellOf(r))
+	case trace.Execute:
+		n.executed = r.State
+		t.store(s, n, cellOf(r))
+		// A replica executes slots in order, so all earlier slots are chosen. The trace omits those
+		// that arrived as no-ops in a snapshot, and those that a busy node left out.
+		if t.real || t.replicas.Has(r.Node) {
+			t.chooseUpTo(s, n, slotOf(r))
+		}
 	case trace.Lead:
-		n.role, n.ballot, s.news = leader, r.Ballot, i
+		n.role, n.ballot, n.owner = leader, r.Ballot, r.Node
+		n.inherited = max(n.inherited, n.top) // its own promise counts too
+		s.announce()
 	case trace.StepDown:
 		// A leader that starts a higher ballot has already become a candidate.
 		if n.role == leader {
-			n.role, n.heard, s.news = follower, r.At, i
+			n.role, n.heard = follower, n.clock.at(r.At)
+			s.announce()
 		}
 	case trace.Configure:
-		t.configure(s, i, r)
-	case trace.Reply:
-		n.reply, n.waiting = i, max(n.waiting-1, 0)
-		if _, reads := t.readKey(r.Value); reads {
-			s.news = i
+		if s.eras < len(t.eras) && t.eras[s.eras].record == i {
+			s.members = t.eras[s.eras].members
+			s.eras++
+			s.announce()
 		}
+	case trace.Reply:
+		n.reply = i
+		if c, known := t.commands[r.Value]; known && c.reply == i { // several servers may reply
+			n.waiting--
+		}
+		if _, reads := t.readKey(r.Value); reads {
+			s.announce()
+		}
+	}
+	if t.real {
+		t.followReal(s, r)
+	}
+}
+
+// power applies a Crash or Restart record.
+func (t *Timeline) power(s *state, r *trace.Record) {
+	n := &s.nodes[r.Node]
+	n.down, n.paused, n.role, n.heard = r.Kind == trace.Crash, false, follower, n.clock.at(r.At)
+	if r.Kind == trace.Restart {
+		// Its next promise, vote or heartbeat shows which ballot it follows now.
+		n.ballot, n.owner, n.executed = trace.NoNumber, trace.NoNode, 0
+		t.recoverLog(s, n)
+	}
+	if r.At > 0 { // a crash at time 0 is part of the setup, not news
+		s.announce()
 	}
 }
 
 // follow records that a node takes part in a ballot. If the node is a candidate with a lower
 // ballot, it becomes a follower, although the trace does not report that.
-func (n *node) follow(ballot, at int64) {
-	if ballot > n.ballot && n.role == candidate {
+func (n *node) follow(ballot int64, owner trace.Node, at int64) {
+	if rank(ballot) > rank(n.ballot) && n.role == candidate {
 		n.role = follower
 	}
-	n.ballot, n.heard = max(n.ballot, ballot), at
+	if rank(ballot) >= rank(n.ballot) {
+		n.ballot, n.owner = ballot, owner
+	}
+	n.heard = n.clock.at(at)
 }
 
-// cell returns the node's entry for a log slot, or nil if the slot is too old to be kept.
-func (n *node) cell(slot int64) *cell {
-	if slot < n.top-keptSlots {
-		return nil
+// rank returns a number by which ballots are ordered. The trace negates those of real nodes.
+func rank(ballot int64) int64 {
+	if _, negated := trace.OwnerOf(ballot); negated {
+		return -ballot
 	}
-	n.top = max(n.top, slot+1)
-	c := &n.cells[slot%keptSlots]
-	if c.slot != slot {
-		*c = cell{slot: slot}
-	}
-	return c
+	return ballot
 }
 
-// choose records that a node knows a value to be chosen.
-func (t *Timeline) choose(n *node, slot int64, v trace.Value) {
-	c := n.cell(slot)
-	if c == nil {
-		return
-	}
-	owner, known := t.proposers[proposal{slot, v}]
-	if !known {
-		owner = trace.NoNode
-	}
-	c.value, c.owner, c.chosen = v, owner, true
+// campaign records that the node of r starts the ballot of r.
+func (n *node) campaign(r *trace.Record) {
+	n.role, n.ballot, n.owner, n.heard = candidate, r.Ballot, r.Node, n.clock.at(r.At)
+	n.promises, n.inherited, n.prompted = check.SetOf(r.Node), 0, r.Line != 0
 }
 
-func (t *Timeline) configure(s *state, i int, r *trace.Record) {
-	if r.Ballot <= s.era {
-		return // another node has reported this configuration, or a newer one
-	}
-	s.era, s.members, s.news = r.Ballot, 0, i
-	for _, name := range strings.Fields(t.log.Names.Text(r.Value)) {
-		if n := slices.Index(t.log.Nodes, name); n >= 0 {
-			s.members = s.members.With(trace.Node(n))
-		}
-	}
-}
-
-func (t *Timeline) note(s *state, i int, r *trace.Record) {
-	switch n := &s.nodes[r.Node]; string(t.log.Names.Bytes(r.Note)) {
+func (t *Timeline) note(s *state, r *trace.Record) {
+	switch n, text := &s.nodes[r.Node], t.log.Names.Text(r.Note); text {
 	case trace.Round:
-		n.role, n.ballot, n.heard = candidate, r.Ballot, r.At
-		n.promises = check.SetOf(r.Node)
+		n.campaign(r)
 	case trace.Proposes:
-		n.request = i
-		n.waiting++
+		if t.Clients.Has(r.Node) {
+			n.request = s.next - 1
+			n.waiting++
+		}
+	case trace.Pauses, trace.Resumes:
+		n.paused = text == trace.Pauses
+	case trace.Wiped:
+		n.cells, n.top, n.executed = [keptSlots]cell{}, 0, 0
+		n.wiped, n.blank, n.ballot, n.owner = true, true, trace.NoNumber, trace.NoNode
+	case "disk lies", "disk is the backup":
+		n.forgetful = true
 	case trace.Cuts, trace.Mends:
 		n.cut = n.cut.With(r.To)
-		if t.isNote(r, trace.Mends) {
+		if text == trace.Mends {
 			n.cut = n.cut.Without(r.To)
 		}
-		if s.shows(r.From) && s.shows(r.To) {
-			s.news = i
+		if t.timed && s.shows(r.From) && s.shows(r.To) {
+			s.announce()
 		}
 	case trace.Holds, trace.Releases:
-		if f := t.flightOf(s, r); f != nil {
-			f.from, f.since, f.held = t.position(f, r.At), r.At, t.isNote(r, trace.Holds)
+		if f := s.flightOf(r); f != nil {
+			f.from, f.since, f.held = t.position(f, r.At), r.At, text == trace.Holds
 			if f.held {
-				s.news = i
+				s.announce()
 			}
 		}
-	}
-}
-
-func (t *Timeline) send(s *state, i int, r *trace.Record) {
-	from := &s.nodes[r.From]
-	if from.role == candidate && t.kindOf(r) == "prepare" {
-		from.heard = r.At
-	}
-	if !t.isDrawn(s, r) {
-		return
-	}
-	s.flights = slices.DeleteFunc(s.flights, func(f flight) bool {
-		return f.lost != none && f.lost+lossDuration < r.At
-	})
-	s.flights = append(s.flights, flight{sent: i, since: r.At, lost: none,
-		fromLeader: from.role == leader, accepted: from.top})
-}
-
-// isDrawn reports whether the message of a Send record should be drawn. Heartbeats from followers
-// are omitted, because they would hide everything else.
-func (t *Timeline) isDrawn(s *state, r *trace.Record) bool {
-	return r.From != r.To && s.shows(r.To) && (!t.isHeartbeat(r) || s.nodes[r.From].role == leader)
-}
-
-// flightOf returns the message in flight that a record is about, or nil if that message is not
-// drawn.
-func (t *Timeline) flightOf(s *state, r *trace.Record) *flight {
-	for i := range s.flights {
-		if f := &s.flights[i]; f.lost == none && t.log.Records[f.sent].Message == r.Message {
-			return f
-		}
-	}
-	return nil
-}
-
-func (t *Timeline) deliver(s *state, r *trace.Record) {
-	f := t.flightOf(s, r)
-	if f == nil {
-		return
-	}
-	n := &s.nodes[r.To]
-	if f.fromLeader && r.Ballot >= n.ballot {
-		n.follow(r.Ballot, r.At)
-	}
-	if r.Ballot == n.ballot {
-		n.count(t.kindOf(r), r, f.accepted)
-	}
-	sent := f.sent
-	s.flights = slices.DeleteFunc(s.flights, func(f flight) bool { return f.sent == sent })
-}
-
-// count records a promise, nack or accepted message that answers the node's own ballot. For an
-// accepted message, top is the sender's highest slot plus 1.
-func (n *node) count(kind string, r *trace.Record, top int64) {
-	switch kind {
-	case "promise":
-		n.promises = n.promises.With(r.From)
-	case "nack":
-		if n.role == candidate {
-			n.role, n.heard = follower, r.At
-		}
-	case "accepted":
-		for i := range n.cells {
-			if c := &n.cells[i]; c.slot < top && c.slot >= r.Slot && !c.chosen {
-				c.votes = c.votes.With(r.From)
-			}
-		}
-	}
-}
-
-func (t *Timeline) lose(s *state, i int, r *trace.Record) {
-	f := t.flightOf(s, r)
-	switch {
-	case f == nil:
-	case s.nodes[r.From].cut.Has(r.To) && r.At == t.log.Records[f.sent].At:
-		// In the trace, the message is lost as soon as it is sent. The picture lets it travel as
-		// far as the cut, to show why it was lost.
-		f.lost = r.At + t.travelOf(r.Message)*cutAt/whole
 	default:
-		f.lost = r.At
-		if r.Line != 0 {
-			s.news = i
-		}
+		n.forgetful = n.forgetful || strings.HasPrefix(text, "disk forgets ")
+		n.clock.adjust(text, r.At)
 	}
-}
-
-// Positions on a link, in thousandths.
-const (
-	whole = 1000
-	cutAt = 420 // where a message stops on a link that is cut
-)
-
-// position returns how far along its link a message is at the given time.
-func (t *Timeline) position(f *flight, at int64) int64 {
-	if f.held {
-		return f.from
-	}
-	if f.lost != none {
-		at = min(at, f.lost)
-	}
-	travel := t.travelOf(t.log.Records[f.sent].Message)
-	return min(f.from+(whole-f.from)*(at-f.since)/travel, whole)
 }

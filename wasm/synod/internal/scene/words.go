@@ -30,21 +30,13 @@ func (t *Timeline) readKey(v trace.Value) (string, bool) { return t.arguments(v,
 
 // shortValue returns the short form of a value, such as x=1 for put(x,1).
 func (t *Timeline) shortValue(v trace.Value) string {
+	if t.real {
+		return strings.TrimPrefix(t.log.Names.Text(v), "put ")
+	}
 	if args, ok := t.arguments(v, "put"); ok {
 		return strings.Replace(args, ",", "=", 1)
 	}
 	return t.command(v)
-}
-
-// isNoOp reports whether a value fills a slot without being a client's command.
-func (t *Timeline) isNoOp(v trace.Value) bool { return string(t.log.Names.Bytes(v)) == "no-op" }
-
-// cellText returns the text that is drawn in a slot of a node's log.
-func (t *Timeline) cellText(v trace.Value) string {
-	if t.isNoOp(v) {
-		return "–"
-	}
-	return t.shortValue(v)
 }
 
 // commandText returns a command as a request: "write x=1" or "read x".
@@ -75,11 +67,17 @@ func (t *Timeline) answerText(r *trace.Record) string {
 const longestLabel = 24
 
 // label returns the text on a message.
-func (t *Timeline) label(r *trace.Record) string {
-	kind, rest := t.kindOf(r), t.shortValue(r.Value)
+func (t *Timeline) label(s *state, r *trace.Record) string {
+	kind, rest, entry := t.kindOf(r), t.shortValue(r.Value), t.carried(s, r)
 	switch {
 	case t.isHeartbeat(r):
 		return "heartbeat"
+	case t.kindOfEntry(entry) == membersEntry:
+		return kind + " " + t.cellText(entry)
+	case t.kindOfEntry(entry) == noOpEntry:
+		return kind + " no-op"
+	case t.real: // the page shortens long keys and values
+		return strings.TrimSpace(kind + " " + rest)
 	case kind == "request":
 		return t.commandText(r.Value)
 	case kind == "reply" && r.VValue != 0:

@@ -3,6 +3,7 @@ package scene
 import (
 	"strconv"
 
+	"github.com/synodlab/synod/core/check"
 	"github.com/synodlab/synod/core/trace"
 )
 
@@ -33,6 +34,24 @@ func (w *writer) close(bracket byte) { w.dst, w.comma = append(w.dst, bracket), 
 func (w *writer) text(name, text string) {
 	w.name(name)
 	w.dst = trace.AppendString(w.dst, text)
+}
+
+// optional writes a member unless its text is empty.
+func (w *writer) optional(name, text string) {
+	if text != "" {
+		w.text(name, text)
+	}
+}
+
+// set writes nodes as an array of their indexes.
+func (w *writer) set(name string, nodes check.Set) {
+	w.open(name, '[')
+	for n := trace.Node(0); nodes>>n != 0; n++ {
+		if nodes.Has(n) {
+			w.number("", int64(n))
+		}
+	}
+	w.close(']')
 }
 
 func (w *writer) number(name string, n int64) {

@@ -1,0 +1,158 @@
+package protocols
+
+import (
+	"encoding/binary"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/sim"
+)
+
+// The methods in this file report the state that a picture of the cluster needs and the trace
+// lacks. It cannot be added to the trace, because shared links contain the trace's hash. None of
+// this affects a run. Package wasm/synod/internal/scene declares and documents the interfaces.
+
+// observedOutput is the part of a replica's output that is kept only for inspection.
+type observedOutput struct {
+	leaseUntil     paxos.Time // the end of its own lease, as of the last confirmed read round
+	grantedUntil   paxos.Time
+	grantedTo      sim.Node
+	configurations []acceptedConfiguration
+}
+
+// acceptedConfiguration is a vote for a change of members, which the trace calls a no-op.
+type acceptedConfiguration struct {
+	slot   paxos.Slot
+	ballot paxos.Ballot
+	base   uint32 // identifies the configuration that it replaces
+	voters paxos.NodeSet
+}
+
+// noteVote remembers an accepted entry if it is a change of members.
+func (o *observedOutput) noteVote(slot paxos.Slot, b paxos.Ballot, e *paxos.Entry) {
+	const eraBytes = 4 // the entry begins with the number of the configuration that it replaces
+	if e.Kind != paxos.Configure || len(e.Data) < eraBytes {
+		return
+	}
+	if m, err := paxos.DecodeMembers(e.Data[eraBytes:]); err == nil {
+		o.configurations = append(o.configurations,
+			acceptedConfiguration{slot, b, binary.LittleEndian.Uint32(e.Data), m.Voters()})
+	}
+}
+
+// observeLeases notes the leases that the replica's current output grants or relies on.
+func (m *replicaServer) observeLeases(now paxos.Time) {
+	if m.lease == 0 {
+		return
+	}
+	o := &m.observed
+	for i := range m.output.Send {
+		if msg := &m.output.Send[i]; msg.Kind == paxos.ReadOK {
+			o.grantedTo, o.grantedUntil = sim.Node(msg.To), now+m.lease
+		}
+	}
+	for _, c := range m.output.Reads {
+		if c.Refusal == paxos.Taken && c.Until != paxos.Never {
+			o.leaseUntil = c.Until
+		}
+	}
+	// A lease ends with the leadership and with the configuration that granted it.
+	if m.replica.Role() != paxos.Leader || m.replica.Era().Era != m.era {
+		o.leaseUntil = 0
+	}
+}
+
+func (m *replicaServer) Election() (promised int64, campaigning bool) {
+	return m.numbers.number(m.replica.Promised()), m.replica.Role() == paxos.Candidate
+}
+
+func (m *replicaServer) Lease() (holder sim.Node, until, length sim.Micros) {
+	holder, end := m.observed.grantedTo, m.observed.grantedUntil
+	if m.observed.leaseUntil != 0 {
+		holder, end = m.self, m.observed.leaseUntil
+	}
+	return holder, sim.Micros(end / 1000), sim.Micros(m.lease / 1000)
+}
+
+func (m *replicaServer) Entries(yield func(slot, ballot int64, v sim.Value, chosen bool)) int64 {
+	prefix := m.replica.Prefix()
+	end := prefix
+	for _, r := range m.records {
+		if r.slotsEnd != paxos.Forever {
+			end = max(end, r.slotsEnd)
+		}
+	}
+	for s := prefix + 1; s < end; s++ {
+		var e paxos.Entry
+		if b := m.replica.Accepted(s, &e); b != 0 {
+			yield(int64(s), m.numbers.number(b), m.value(&e), b == paxos.Certain)
+		}
+	}
+	return int64(prefix)
+}
+
+func (m *replicaServer) RequestedMembers() uint64 {
+	if m.change.kind == 0 {
+		return 0
+	}
+	return uint64(m.wantedMembers())
+}
+
+func (m *replicaServer) TakeConfigurations(yield func(slot, ballot, base int64, members uint64)) {
+	for _, c := range m.observed.configurations {
+		yield(int64(c.slot), m.numbers.number(c.ballot), int64(c.base), uint64(c.voters))
+	}
+	m.observed.configurations = nil
+}
+
+func (s *logServer) Election() (promised int64, campaigning bool) {
+	return s.promised, s.number != sim.NoNumber && s.number == s.highestSeen && !s.ready
+}
+
+func (s *logServer) Lease() (holder sim.Node, until, length sim.Micros) {
+	switch {
+	case !s.leases():
+		return sim.NoNode, 0, 0
+	case s.leaseUntil != 0:
+		return s.self, s.leaseUntil, leaseTime
+	case s.grantedTo == s.self: // its own grant is no lease until a majority has confirmed
+		return sim.NoNode, 0, leaseTime
+	}
+	return s.grantedTo, s.grantedUntil, leaseTime
+}
+
+func (s *logServer) Entries(yield func(slot, ballot int64, v sim.Value, chosen bool)) int64 {
+	for i, l := range s.log {
+		if l.value != 0 {
+			yield(int64(i+1), l.n, l.value, l.chosen)
+		}
+	}
+	return 0
+}
+
+func (t *textbookNode) Stored(d *sim.Disk) (used, promised, accepted int64, v sim.Value) {
+	restarted := textbookNode{textbookRun: t.textbookRun}
+	restarted.restoreAcceptor(d)
+	used = sim.NoNumber
+	if b := d.Field(fieldNumber); b != nil {
+		used = int64(getUint64(b))
+	}
+	a := &restarted.acceptor
+	// A vote implies a promise, but do not suggest that promises as such are written.
+	if !t.disk[diskPromised] {
+		a.promised = sim.NoNumber
+	}
+	return used, a.promised, a.accepted, a.value
+}
+
+func (a *paxosNode) Stored(d *sim.Disk) (used, promised, accepted int64, v sim.Value) {
+	var last paxos.Ballot
+	if b := d.Field(fieldNumber); b != nil {
+		last = paxos.Ballot(getUint64(b))
+	}
+	promise, vote := a.storedRecord(d, fieldPromised), a.storedRecord(d, fieldAccepted)
+	if len(vote.Entries) > 0 {
+		v = a.place.Log.Names.OfBytes(vote.Entries[0].Data)
+	}
+	number := a.numbers.number
+	return number(last), number(max(promise.Ballot, vote.Ballot)), number(vote.Ballot), v
+}

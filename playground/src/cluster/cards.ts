@@ -1,0 +1,111 @@
+// The cards in the free space of the picture: the chosen value, conflicting quorums, and members.
+
+import { type SVGTemplateResult, svg } from "lit-html";
+import type { Cluster, Quorum } from "../engine/frame";
+import { colourOf } from "./colour";
+import { type Box, covered, freePlace, type Geometry, shorten } from "./geometry";
+
+export interface Card {
+  box: Box;
+  view: SVGTemplateResult;
+}
+
+/** Returns the cards of a cluster, placed so that they avoid the `taken` boxes and each other. */
+export function cardsOf(cluster: Cluster, g: Geometry, taken: Box[]): Card[] {
+  const { quorums = [], eras } = cluster;
+  const cards: Card[] = [];
+  if (quorums.length > 1) cards.push(conflict(cluster, quorums, g, taken));
+  else if (quorums[0])
+    cards.push(list("decision", ["chosen", shorten(quorums[0].value, 14)], g, taken));
+  if (eras) {
+    const others = [...taken, ...cards.map((card) => card.box)];
+    const members = list("roster", roster(cluster, g), g, others);
+    // The nodes also show who is a member, so a crowded picture can do without this card.
+    if (!covered(members.box, others)) cards.push(members);
+  }
+  return cards;
+}
+
+/**
+ * Returns a CSS class for each quorum. A quorum has the color of its ballot, unless an earlier one
+ * has that color, as happens when one proposer gets two values chosen.
+ */
+export function quorumColours(quorums: Quorum[]): string[] {
+  const colours: string[] = [];
+  for (const { owner } of quorums) {
+    const choices = [owner, 6, 4, 3].map(colourOf);
+    colours.push(choices.find((colour) => !colours.includes(colour))!);
+  }
+  return colours;
+}
+
+const namesOf = ({ nodes }: Cluster, set: number[]) => set.map((n) => nodes[n]!.name).join(", ");
+const corner = (box: Box) => `translate(${box.x - box.width / 2} ${box.y - box.height / 2})`;
+
+function roster(cluster: Cluster, g: Geometry): string[] {
+  const eras = cluster.eras!;
+  const lines = eras.map(({ from, members }, i) => {
+    const next = eras[i + 1];
+    const last = (next?.from ?? 0) - 1;
+    const slots = from === last ? `slot ${from}` : `slots ${from}–${last}`;
+    const when = from ? (next ? slots : `from slot ${from}`) : next ? "before" : "now";
+    const names = namesOf(cluster, members);
+    return shorten(eras.length > 1 ? `${when}: ${names}` : names, g.compact ? 32 : 44);
+  });
+  return ["members", ...lines];
+}
+
+/** A card with a title and lines of text, which stays out of the way of the messages. */
+function list(kind: string, lines: string[], g: Geometry, taken: Box[]): Card {
+  const width = Math.max(...lines.map((text) => text.length)) * g.text.width * 0.9 + 24;
+  const height = lines.length * g.text.height + 12;
+  const wanted = { x: 0, y: g.height * (kind === "roster" ? 0.3 : 0.4) };
+  const box = freePlace(g, { ...wanted, width, height }, taken);
+  const view = svg`<g class="${kind} inert" transform=${corner(box)}>
+    <rect width=${width} height=${height} rx="8" />
+    ${lines.map(
+      (text, i) =>
+        svg`<text x=${width / 2} y=${6 + (i + 0.5) * g.text.height} .textContent=${text}></text>`,
+    )}
+  </g>`;
+  return { box, view };
+}
+
+/** The values that contradict each other, in the middle, each tied to the nodes that voted for it. */
+function conflict(cluster: Cluster, quorums: Quorum[], g: Geometry, taken: Box[]): Card {
+  const line = g.text.height;
+  const colours = quorumColours(quorums);
+  const columns = quorums.map(({ value, ballot, voters }) =>
+    [value, ballot ? `ballot ${ballot}` : "", namesOf(cluster, voters)].map((text) =>
+      shorten(text, 18),
+    ),
+  );
+  const letters = Math.max(12, ...columns.flat().map((text) => text.length));
+  const column = letters * g.text.width * (g.compact ? 0.92 : 1) + 14;
+  const [width, height] = [quorums.length * column + 6, 4.6 * line + 8];
+  const ys = g.places.flatMap((place) => place?.y ?? []);
+  const middle = { x: g.width / 2, y: (Math.min(...ys) + Math.max(...ys)) / 2 };
+  const box = freePlace(g, { ...middle, width, height }, taken);
+  const centre = (i: number) => 3 + (i + 0.5) * column;
+  const { slot } = quorums[0]!;
+  const count = quorums.length > 2 ? "Several" : "Two";
+  const title = slot ? `${count} values in slot ${slot}` : `${count} values are chosen`;
+  const ties = quorums.map(({ voters }, i) => {
+    const start = `M${box.x - width / 2 + centre(i)} ${box.y + line}`;
+    const ends = voters.flatMap((n) => g.places[n] ?? []);
+    return svg`<path class="tie inert ${colours[i]}"
+      d=${ends.map(({ x, y }) => `${start}L${x} ${y}`).join("")} />`;
+  });
+  const view = svg`${ties}<g class="decision broken inert" transform=${corner(box)}>
+    <rect width=${width} height=${height} rx="10" />
+    <text x=${width / 2} y=${0.8 * line} .textContent=${title}></text>
+    ${columns.map(
+      (texts, i) => svg`<g class="rival ${colours[i]}"
+        transform="translate(${centre(i)} ${1.5 * line})">
+        <rect x=${3 - column / 2} width=${column - 6} height=${3.1 * line + 2} rx="6" />
+        ${texts.map((text, k) => svg`<text y=${(k * 0.95 + 0.65) * line} .textContent=${text}></text>`)}
+      </g>`,
+    )}
+  </g>`;
+  return { box, view };
+}

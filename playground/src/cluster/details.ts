@@ -1,0 +1,102 @@
+// The block beside a node: its status, its lines of state, its gauges and its log.
+
+import { type SVGTemplateResult, svg } from "lit-html";
+import type { Cluster, FrameNode } from "../engine/frame";
+import { colourOf } from "./colour";
+import { gaugesOf } from "./gauges";
+import { type Box, clamp, clientSize, detailsHeight, type Geometry, shorten } from "./geometry";
+import { logView, tilesOf, widthOf } from "./log";
+
+/** Returns the details of node `n`, and the box that they cover. */
+export function details(
+  cluster: Cluster,
+  n: number,
+  g: Geometry,
+): { box: Box; view: SVGTemplateResult } {
+  const [node, place] = [cluster.nodes[n]!, g.places[n]!];
+  const isClient = node.role === "client";
+  const lines = linesOf(node, g, Math.floor(place.room / g.text.width));
+  const gauges = gaugesOf(cluster, node, g);
+  const tiles = tilesOf(node.log, g);
+  /** The number of lines above gauge i. */
+  const above = (i: number) =>
+    gauges.slice(0, i).reduce((sum, gauge) => sum + gauge.lines, lines.length);
+  const hasLog = !isClient && !node.upper;
+  const height = detailsHeight(hasLog ? g : { ...g, cells: 0 }, above(gauges.length) - 1);
+  const gaugeWidth = Math.min(place.room - 4, g.compact ? 104 : node.stored ? 140 : 160);
+  const width = Math.max(
+    widthOf(tiles, g),
+    gauges.length ? gaugeWidth : 0,
+    ...lines.map(({ text }) => text.length * g.text.width * 0.92),
+  );
+
+  const client = clientSize(g);
+  const gapX = (isClient ? client.width / 2 : g.radius + 8) + 10;
+  const gapY = (isClient ? client.height / 2 : g.radius + 6) + (g.compact ? 2 : 6);
+  const centre = clamp(place.x, width / 2 + 2, g.width - width / 2 - 2);
+  const beside = clamp(place.y - height / 2, 2, g.height - height);
+  // `before` is the share of a part's width that lies to the left of x.
+  const { x, y, anchor, before } = {
+    left: { x: place.x - gapX, y: beside, anchor: "end", before: 1 },
+    right: { x: place.x + gapX, y: beside, anchor: "start", before: 0 },
+    above: { x: centre, y: place.y - gapY - height, anchor: "middle", before: 0.5 },
+    below: { x: centre, y: place.y + gapY, anchor: "middle", before: 0.5 },
+  }[place.side];
+  const corner = (wide: number, line: number) =>
+    `translate(${-before * wide} ${line * g.text.height + (g.compact ? 1 : 3)})`;
+
+  const view = svg`<g class="beside ${node.role} ${colourOf(node.owner)}" data-node=${node.name}
+    transform="translate(${x} ${y})">
+    <g class="details" data-node=${node.name}>
+      ${lines.map(
+        ({ text, kind }, i) => svg`<text class=${kind} y=${(i + 0.5) * g.text.height}
+          text-anchor=${anchor} .textContent=${text}></text>`,
+      )}
+    </g>
+    ${gauges.map(
+      (gauge, i) => svg`<g transform=${corner(gaugeWidth, above(i))}>
+        ${gauge.draw({ width: gaugeWidth, height: (gauge.lines - 0.2) * g.text.height })}
+      </g>`,
+    )}
+    <g transform=${corner(widthOf(tiles, g), above(gauges.length))}>
+      ${hasLog ? logView(tiles, g, place) : []}
+    </g>
+  </g>`;
+  return { box: { x: x + (0.5 - before) * width, y: y + height / 2, width, height }, view };
+}
+
+function linesOf(node: FrameNode, g: Geometry, fits: number): { text: string; kind: string }[] {
+  // A narrow view can fit only the last part of a status such as "follower · timed out".
+  const status =
+    node.status.length > 18 && g.compact ? node.status.split(" · ").at(-1)! : node.status;
+  const parts = node.role === "client" ? wrap(status, fits) : [status];
+  return [
+    ...parts.filter(Boolean).map((text) => ({ text, kind: "status" })),
+    ...(node.rows ?? []).flatMap((row) =>
+      wrap(row.text, fits).map((text) => ({ text, kind: row.fresh ? "row fresh" : "row" })),
+    ),
+  ];
+}
+
+/** Breaks a text into at most two lines of `length` characters. */
+function wrap(text: string, length: number): string[] {
+  const space = text.lastIndexOf(" ", length);
+  if (text.length <= length || space < 0) return [shorten(text, length)];
+  return [text.slice(0, space), shorten(text.slice(space + 1), length)];
+}
+
+/** Describes a node for screen readers. */
+export function describeNode(cluster: Cluster, node: FrameNode, g: Geometry): string {
+  const facts = [node.role === "server" && node.status ? node.status : node.role];
+  if (node.outsider) facts.push("not a member");
+  // In Play, leases and clocks change in every frame, which a screen reader cannot follow.
+  const gauges = g.detailed ? gaugesOf(cluster, node, g) : [];
+  facts.push(...[...(node.rows ?? []), ...gauges].map(({ text }) => text));
+  const log = node.log.slice(-3).map(({ label, kind, chosen }) => {
+    const entry = kind === "noop" ? "an empty entry" : label;
+    return chosen ? entry : `${entry} not yet chosen`;
+  });
+  if (g.cells && node.role !== "client")
+    facts.push(log.length ? `its log ends with ${log.join(", ")}` : "its log is empty");
+  return facts.join("; ");
+}

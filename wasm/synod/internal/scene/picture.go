@@ -1,0 +1,108 @@
+package scene
+
+import (
+	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/trace"
+)
+
+// The most quorums and configurations that a picture lists.
+const (
+	maxQuorums = 3
+	maxEras    = 3
+)
+
+// AppendPicture appends, as JSON, the state of the cluster after `position` records. For the
+// present of a real cluster, reports has one element for each node. The page declares the same
+// fields as its type Snapshot.
+func (t *Timeline) AppendPicture(dst []byte, position int, reports []Report) []byte {
+	reports = reports[:min(len(reports), len(t.log.Nodes))]
+	t.assumeLeader(reports)
+	s, w := t.withReports(t.seekRecord(position), reports), &writer{dst: dst}
+	w.open("", '{')
+	t.appendCluster(w, s)
+	longest := t.longestCell
+	if t.hasSlots || t.logServers != 0 {
+		longest = max(longest, 1)
+	}
+	w.number("longestCell", int64(longest))
+	t.appendQuorums(w, s)
+	t.appendEras(w, s)
+	t.appendActivity(w, s)
+	w.close('}')
+	return w.dst
+}
+
+// appendQuorums writes the chosen values with their voters. Of a log, it writes only the first slot
+// that has more than one.
+func (t *Timeline) appendQuorums(w *writer, s *state) {
+	slot := max(t.conflict, 0)
+	all := t.decisionsIn(slot, s.next)
+	if slot > 0 && len(all) < 2 {
+		return
+	}
+	w.open("quorums", '[')
+	for _, d := range all[:min(len(all), maxQuorums)] {
+		w.open("", '{')
+		w.number("slot", slot)
+		w.text("value", t.entryName(cell{slot: slot, ballot: d.ballot, value: d.value}))
+		w.optional("ballot", ballotText(d.ballot))
+		w.node("owner", d.owner)
+		w.set("voters", d.voters)
+		w.close('}')
+	}
+	w.close(']')
+}
+
+// appendEras writes the newest sets of members, if the run changes them or could replace one.
+func (t *Timeline) appendEras(w *writer, s *state) {
+	if t.real || len(t.eras) == 0 && (t.logServers == 0 || t.spares|t.crashed&t.Members == 0) {
+		return
+	}
+	w.open("eras", '[')
+	for i := max(s.eras+1-maxEras, 0); i <= s.eras; i++ {
+		members, from := t.Members, int64(1)
+		if i > 0 {
+			members, from = t.eras[i-1].members, t.log.Records[t.eras[i-1].record].Slot
+		}
+		w.open("", '{')
+		if t.logServers != 0 {
+			w.number("from", from)
+		}
+		w.set("members", members)
+		w.close('}')
+	}
+	w.close(']')
+}
+
+// shownDisks returns the nodes whose disks matter in this run: those that restart, and all
+// acceptors if one of them stops.
+func (t *Timeline) shownDisks() check.Set {
+	switch {
+	case t.decreeNodes == 0:
+		return 0
+	case t.crashed&t.Members != 0:
+		return t.restarted | t.Members
+	}
+	return t.restarted
+}
+
+// appendDisk writes the condition of a node's disk and, if they matter, its contents.
+func (t *Timeline) appendDisk(w *writer, s *state, id trace.Node) {
+	n, status := &s.nodes[id], t.reported(s, id)
+	switch {
+	case status.unsynced && !n.down:
+		w.text("disk", "unsynced")
+	case n.wiped:
+		w.text("disk", "wiped")
+	}
+	// An unreliable disk does not hold what its node reads from it.
+	if !t.shownDisks().Has(id) || n.forgetful {
+		return
+	}
+	w.open("stored", '{')
+	w.optional("used", ballotText(status.stored.used))
+	w.optional("promised", ballotText(status.stored.promised))
+	w.optional("accepted", ballotText(status.stored.accepted))
+	w.optional("value", t.shortValue(status.stored.value))
+	w.close('}')
+}

@@ -1,0 +1,107 @@
+package scene
+
+import "github.com/synodlab/synod/core/trace"
+
+// The trace of a real cluster begins at an arbitrary moment, and may omit events. The nodes'
+// messages and status reports fill in the rest.
+
+// Report is what the page knows about a real node apart from its trace.
+type Report struct {
+	Down   bool  // it does not answer
+	Leads  bool  // it says that it is the leader
+	Chosen int64 // it says that its log is chosen up to this slot
+}
+
+// aftermath is how long an election or a restart stays the subject of the caption if only reads
+// follow, in microseconds.
+const aftermath = 3_000_000
+
+// followReal applies the facts that only the messages of real nodes reveal, and notes r if it is
+// worth describing.
+func (t *Timeline) followReal(s *state, r *trace.Record) {
+	n, notable := &s.nodes[r.Node], false
+	switch r.Kind {
+	case trace.Lead, trace.StepDown, trace.Crash, trace.Restart:
+		notable = true
+	case trace.Chosen:
+		// Followers learn of a choice later, and a restarted node reports its old slots again.
+		notable = n.role == leader
+	case trace.Send:
+		switch t.kindOf(r) {
+		case "prepare":
+			// A leader may repeat its prepare for a node that has not promised yet.
+			if notable = n.role != leader || r.Ballot != n.ballot; notable {
+				n.campaign(r)
+			}
+		case "accept":
+			n.role, n.ballot, n.owner, notable = leader, r.Ballot, r.Node, true
+		case "fetch":
+			notable = true
+		case "read":
+			last := &t.log.Records[max(s.activity, 0)]
+			notable = s.activity == none || last.Kind == trace.Chosen || r.At-last.At > aftermath
+		}
+	}
+	if notable {
+		s.activity = s.next - 1
+	}
+}
+
+// assumeLeader lets the trace begin with the reported leader, if it contains no election.
+func (t *Timeline) assumeLeader(reports []Report) {
+	t.read()
+	if t.hasElection || t.checkpoints[0].leader() != trace.NoNode {
+		return
+	}
+	for id, report := range reports {
+		if report.Leads {
+			*t = *newTimeline(t.log, t.Config)
+			for _, s := range []*state{&t.newest, &t.cursor, &t.checkpoints[0]} {
+				s.crown(trace.Node(id))
+			}
+			return
+		}
+	}
+}
+
+// crown makes one node the leader, and all others its followers.
+func (s *state) crown(id trace.Node) {
+	for i := range s.nodes {
+		s.nodes[i].role, s.nodes[i].owner = follower, id
+	}
+	s.nodes[id].role = leader
+}
+
+// withReports returns a copy of s that agrees with the reports.
+func (t *Timeline) withReports(s *state, reports []Report) *state {
+	c := s.clone()
+	for id, report := range reports {
+		n := &c.nodes[id]
+		if n.down = report.Down; n.down {
+			n.role = follower
+		} else if report.Leads {
+			c.crown(trace.Node(id))
+		}
+		t.chooseUpTo(&c, n, min(report.Chosen, maxSlot))
+	}
+	return &c
+}
+
+// appendActivity writes the event that the caption of a real cluster describes.
+func (t *Timeline) appendActivity(w *writer, s *state) {
+	if s.activity == none {
+		return
+	}
+	r := &t.log.Records[s.activity]
+	kind := r.Kind.String()
+	if r.Kind == trace.Send {
+		kind = t.kindOf(r)
+	}
+	w.open("activity", '{')
+	w.number("event", int64(s.activity))
+	w.text("kind", kind)
+	w.node("node", r.Node)
+	w.text("entry", t.entryName(cellOf(r)))
+	w.number("slot", slotOf(r))
+	w.close('}')
+}

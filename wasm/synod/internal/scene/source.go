@@ -1,0 +1,77 @@
+package scene
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/trace"
+)
+
+// OfRun returns the timeline of a run that is watched by the clock, with AppendFrame. Call it
+// before the run is advanced, because it installs hooks in the simulator.
+func OfRun(r *scenario.Run) *Timeline {
+	h, w := &r.Scenario.Header, r.World
+	t := OfSteps(r)
+	t.timed, t.Timeout, t.Travel = true, int64(h.Timeout.Lo), int64(h.Network.Delay.Hi)
+	applyRules := w.Hooks.Sent
+	w.Hooks.Sent = func(flight int) {
+		if due, moves := w.Arrival(flight); moves {
+			t.expect(w.Message(flight).ID, int64(due-w.Now))
+		}
+		applyRules(flight)
+	}
+	return t
+}
+
+// OfSteps returns the timeline of a run that is watched event by event, with AppendPicture. Call
+// it before the run is advanced.
+func OfSteps(r *scenario.Run) *Timeline {
+	h := &r.Scenario.Header
+	c := Config{beats: r.Beats()}
+	for _, role := range h.Roles {
+		for _, name := range role.Nodes {
+			c.assign(trace.Node(slices.Index(h.Nodes, name)), role.Name)
+		}
+	}
+	t := newTimeline(r.Log, c)
+	t.inspect(r.World)
+	return t
+}
+
+// assign gives a node one of the roles of a scenario's header.
+func (c *Config) assign(n trace.Node, role string) {
+	switch role {
+	case "clients":
+		c.Clients = c.Clients.With(n)
+		return
+	case "spares":
+		c.spares = c.spares.With(n)
+		return
+	case "servers":
+		c.Members = c.Members.With(n)
+		return
+	case "acceptors", "participants":
+		c.Members = c.Members.With(n)
+	}
+	if c.jobs[n] != "" {
+		c.jobs[n] += ", "
+	}
+	c.jobs[n] += strings.TrimSuffix(role, "s")
+}
+
+// OfFeed returns the timeline of a trace from a file or a real cluster. It returns old, which may
+// be nil, unless the reader has since dropped events or met new nodes or kinds of heartbeats.
+func OfFeed(r *trace.Reader, old *Timeline) *Timeline {
+	c := Config{beats: scenario.BeatsOfTrace(r), real: r.FromNodes()}
+	for n := range r.Log.Nodes {
+		c.Members = c.Members.With(trace.Node(n))
+	}
+	if old != nil && old.log == r.Log && old.Config == c {
+		return old
+	}
+	return newTimeline(r.Log, c)
+}
+
+// asks reports whether a node only proposes, coordinates or learns.
+func (c *Config) asks(n trace.Node) bool { return !(c.Members | c.spares | c.Clients).Has(n) }

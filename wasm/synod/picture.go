@@ -1,0 +1,33 @@
+//go:build wasip1
+
+package main
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/synodlab/synod/wasm/synod/internal/scene"
+)
+
+// picture describes the cluster after `position` events of the open run or feed, as JSON. For the
+// present of a real cluster, the input has one word for each node, such as "leader:12". It gives
+// the node's condition (leader, up or down) and its last chosen slot. Otherwise the input is empty.
+//
+//go:wasmexport picture
+func picture(n, position uint32) uint32 {
+	if session.feed != nil {
+		session.pictures = scene.OfFeed(session.feed, session.pictures)
+	}
+	if session.pictures == nil {
+		return fail(missing("no run is open"))
+	}
+	var reports []scene.Report
+	for _, word := range strings.Fields(text(n)) {
+		condition, slot, _ := strings.Cut(word, ":")
+		chosen, _ := strconv.ParseInt(slot, 10, 64) // an unreadable slot counts as an empty log
+		reports = append(reports,
+			scene.Report{Down: condition == "down", Leads: condition == "leader", Chosen: chosen})
+	}
+	session.out = session.pictures.AppendPicture(session.out[:0], int(position), reports)
+	return 1
+}
