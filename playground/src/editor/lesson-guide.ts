@@ -13,7 +13,7 @@ const PARAGRAPHS: Term[] = [
   ["Plain text", "Introduces the page. Use **asterisks** for bold, and backticks for code."],
   ["Predict:", "Asks what will happen. The answer is revealed after the run."],
   ["Choose:", "Asks for a decision. Each answer is explained at once."],
-  ["Right:, Wrong:", "Gives an answer. Continue with `Because:` and an explanation."],
+  ["Right: Wrong:", "Gives an answer. Continue with `Because:` and an explanation."],
   ["Do:", "Tells the student what to click. It needs a `move` block."],
   ["Goal:", "Says what has happened, once every `expect` line holds."],
   ["So:", "Draws the conclusion. Further paragraphs continue it."],

@@ -9,6 +9,7 @@ import { type ParsedLesson, type Path, type Place, place } from "../state/course
 import { type Draft, Drafts } from "../state/drafts";
 import { choose, type EditorView, edit, show } from "./editor";
 import { textOf } from "./file-drop";
+import { copyOfPage } from "./lesson-copy";
 
 /** The text is checked once the teacher has stopped typing for this long. */
 const TYPING_MS = 300;
@@ -55,9 +56,7 @@ export class Writer {
   async copy({ path, number }: Place): Promise<void> {
     try {
       const texts: string[] = await (await fetchSmall(fileOf("lesson-texts.json"))).json();
-      const page = texts[this.app.lessons.paths.indexOf(path)]!.split(/^(?=## )/m)[number + 1]!;
-      // Only the course has addresses for its pages.
-      this.open(`${page.replace(/^(Name|Numbers): .*\s+/gm, "").trimEnd()}\n`);
+      this.open(copyOfPage(texts[this.app.lessons.paths.indexOf(path)]!, number));
     } catch {
       this.app.session.toast("That page could not be loaded. Check your connection.");
     }

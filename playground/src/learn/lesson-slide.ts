@@ -2,6 +2,7 @@
 // as large as its column allows.
 
 import { html, nothing, type TemplateResult } from "lit-html";
+import { keyed } from "lit-html/directives/keyed.js";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
 import type { Page, Place } from "../state/course";
@@ -33,16 +34,18 @@ export function lessonSlide(app: App, here: Place): TemplateResult {
   const onward = turns ? "Next page" : step === "move" ? "Make the move" : "Continue";
   // Without a question, the introduction stays, because nothing would take its place.
   const introduces = step === "question" || (!page.question && step !== "conclusion");
-  return html`<article class="lesson slide" data-step=${step} tabindex="0"
+  const text = html`<article class="lesson slide" data-step=${step} tabindex="0"
       ${ref((slide) => slide && queueMicrotask(() => fit(slide as HTMLElement)))}>
       ${heading(app, here)}
       ${introduces ? html`<div class="prose">${paragraphs(page.say)}</div>` : nothing}
       ${step === "conclusion" ? nothing : html`${question(app, page)} ${move(app, page)}`}
       <div role="status">${step === "conclusion" ? conclusion(page) : nothing}</div>
-    </article>
+    </article>`;
+  // Each step gets a new element, which is scrolled to its top.
+  return html`${keyed(`${number} ${step}`, text)}
     <div class="slide-steps">
       <ol aria-label="Steps">
-        ${steps.map((s) => html`<li aria-current=${s === step ? "step" : nothing}>${TITLES[s]}</li>`)}
+        ${steps.map((s) => html`<li aria-current=${s === step && "step"}>${TITLES[s]}</li>`)}
       </ol>
       <button class="act" ?disabled=${atStart} @click=${() => stepLesson(app, -1)}>Back</button>
       <button class="act on" ?disabled=${atEnd} @click=${() => stepLesson(app, 1)}>
