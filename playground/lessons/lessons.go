@@ -4,16 +4,9 @@
 package lessons
 
 import (
-	"embed"
-	"errors"
-	"io/fs"
 	"slices"
 	"strconv"
-	"strings"
 )
-
-//go:embed *-*.md
-var files embed.FS
 
 // Path is a sequence of pages, to be read in order.
 type Path struct {
@@ -86,40 +79,6 @@ type Rule struct {
 	// such as "promise". It may be followed by a kind of message or by the event's note text, as in
 	// "send prepare".
 	Events []string `json:"events"`
-}
-
-// All returns every path, in the order of the files.
-func All() ([]Path, error) {
-	names, err := fs.Glob(files, "*-*.md") // sorted
-	if err != nil {
-		return nil, err
-	}
-	paths := make([]Path, len(names))
-	for i, name := range names {
-		text, err := files.ReadFile(name)
-		if err != nil {
-			return nil, err
-		}
-		if paths[i], err = parse(name, string(text)); err != nil {
-			return nil, err
-		}
-	}
-	return paths, nil
-}
-
-// parse reads one file of the course.
-func parse(file, text string) (Path, error) {
-	number, name, _ := strings.Cut(strings.TrimSuffix(file, ".md"), "-")
-	isNotLetter := func(c rune) bool { return c < 'a' || c > 'z' }
-	_, err := strconv.Atoi(number)
-	if err != nil || name == "" || strings.ContainsFunc(name, isNotLetter) {
-		return Path{}, errors.New(file + ": the file of a path needs a name like 1-paxos.md")
-	}
-	d := parseDocument(text, true)
-	for _, e := range d.errors {
-		e.File = file
-	}
-	return d.path(name)
 }
 
 // Parse reads a lesson that is not part of the course, such as one from a link. The path has no

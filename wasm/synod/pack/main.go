@@ -45,7 +45,8 @@ func main() {
 	out := flag.String("o", "bin/synod.wasm", "output file")
 	without := flag.String("without", "", "comma-separated list of passes to skip:\n"+
 		"calls, jumps, lines, segment")
-	tags := flag.String("tags", "", "build tags; npm adds the exports of the npm package")
+	tags := flag.String("tags", "nocourse", "build tags; nocourse leaves out the course's files,\n"+
+		"and npm adds the exports of the npm package")
 	flag.Parse()
 	if err := build(*out, *tags, strings.Split(*without, ",")); err != nil {
 		fmt.Fprintln(os.Stderr, "pack:", err)
