@@ -28,7 +28,7 @@ func TestDiagramShowsOnlyNotesWrittenForItsRun(t *testing.T) {
 		"unexpected ending":    {"at event 2 crash S1\n" + story, "Opening", 0},
 		"unchecked action":     {"at event 2 crash C2\n" + story, "Opening", 0},
 		"note below an action": {"at event 2 crash C2\nnote \"Own\"\n", "Opening Closing Own", 0},
-		"another protocol":     {"control leader-accept\nnote \"Own\"\n", "Own", 1},
+		"another protocol":     {"control multi-paxos\nnote \"Own\"\n", "Own", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, err := scenario.Parse("", start+c.lines, scenario.Known())

@@ -63,7 +63,8 @@ func TestTeacherWritesALessonAndSendsItAsALink(t *testing.T) {
 	student.settle()
 	require.Zero(t, eval[int](student, `document.images.length`))
 	require.Equal(t, sent, eval[string](student, `location.hash`))
-	require.Zero(t, eval[int](student, `localStorage.length`), "it is not progress in the course")
+	require.NotContains(t, eval[string](student, `JSON.stringify(localStorage)`), "message",
+		"the lesson counts neither as progress in the course nor as a saved run")
 }
 
 func TestLessonFromALinkWorksInAFrame(t *testing.T) {

@@ -61,7 +61,9 @@ func TestEveryScenarioIsCanonical(t *testing.T) {
 
 func TestEveryScenarioPasses(t *testing.T) {
 	each(t, func(t *testing.T, _ library.Entry, f *scenario.File) {
-		v, err := scenario.RunFile(f, scenario.Choice{})
+		v, err := scenario.RunFile(f, scenario.Choice{First: func(r *scenario.Run) {
+			require.Empty(t, r.Words("").Withheld, "every note is shown")
+		}})
 		require.NoError(t, err)
 		for _, c := range v.Cases {
 			require.Empty(t, unmet(c.Expectations), "case %s", c.Name)

@@ -52,6 +52,7 @@ const RUN: Term[] = [
 
 export function guide(app: App, chapters: Chapter[]): TemplateResult {
   return html`<div class="writer-guide" tabindex="0" role="region" aria-label="How to write">
+    <h2 class="hidden">How to write</h2>
     <p>
       A page has some text, a simulated run, and a question, a move, or both. The quickest start is
       to pick a similar page under <b>New from…</b> and change it.

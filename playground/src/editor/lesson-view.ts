@@ -12,6 +12,8 @@ import { guide } from "./lesson-guide";
 import styles from "./lesson-view.css";
 import { type Pane, Writer } from "./lesson-writer";
 
+const narrow = matchMedia("(max-width: 1099px)");
+
 let mounted: Writer | undefined;
 
 /**
@@ -35,7 +37,7 @@ export async function openWriter(app: App, original: string): Promise<void> {
 function mount(app: App): Writer {
   adoptStyles(styles);
   const writer = new Writer(app);
-  const panel = document.createElement("aside");
+  const panel = document.createElement("section");
   panel.id = "writer";
   panel.setAttribute("aria-label", "Lesson editor");
   document.getElementById("stage")!.before(panel);
@@ -46,9 +48,13 @@ function mount(app: App): Writer {
     document.body.classList.toggle("no-preview", shown && !writer.previewed);
     document.body.dataset.pane = writer.pane;
     panel.inert = drawer;
-    if (shown) render(view(writer), panel);
+    // Without the preview beside it, the editor is the page's main content.
+    const alone = !writer.previewed || (narrow.matches && writer.pane !== "preview");
+    panel.setAttribute("role", alone ? "main" : "region");
+    if (shown) render(view(writer, alone), panel);
   };
   app.store.onFrame(draw);
+  narrow.addEventListener("change", draw);
   // Everywhere else, a dropped file is opened as a scenario.
   const onDrop = (e: DragEvent): void => {
     const file = e.dataTransfer?.files[0];
@@ -63,12 +69,12 @@ function mount(app: App): Writer {
   return writer;
 }
 
-function view(writer: Writer): TemplateResult {
+function view(writer: Writer, alone: boolean): TemplateResult {
   const pane = (name: Pane, title: string) =>
     html`<button value=${name} aria-pressed=${writer.pane === name}
       @click=${() => writer.showPane(name)}>${title}</button>`;
   return html`<div class="writer-head">
-      <h2>Write a lesson</h2>
+      <h2 aria-level=${alone ? 1 : 2}>Write a lesson</h2>
       <div class="panes" role="group" aria-label="View">
         ${pane("text", "Text")} ${pane("preview", "Preview")} ${pane("guide", "How to write")}
       </div>

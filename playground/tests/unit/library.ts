@@ -9,7 +9,7 @@ import type { Entry } from "../../src/state/store";
 
 const built = (name: string, variable: string) =>
   readFileSync(process.env[variable] ?? `../bin/${name}`);
-const core = new Instance(new WebAssembly.Module(built("synod.wasm", "SYNOD_WASM")));
+export const core = new Instance(new WebAssembly.Module(built("synod.wasm", "SYNOD_WASM")));
 
 export const library = JSON.parse(built("library.json", "SYNOD_LIBRARY").toString()) as Entry[];
 
