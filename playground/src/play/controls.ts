@@ -59,6 +59,10 @@ export function controls(play: Controller): TemplateResult {
   const step = (label: string, shape: Icon, direction: 1 | -1) =>
     html`<button class="ghost square" aria-label=${label} title=${label}
       @click=${() => play.step(direction)}>${icon(shape)}</button>`;
+  const toggleLogs = () => {
+    play.toggleLogs();
+    document.querySelector(".past")!.scrollIntoView({ block: "end" });
+  };
   const value = (event: Event) => Number((event.target as HTMLInputElement).value);
   return html`${step("Step back", "back", -1)} ${step("Step forward", "next", 1)}
     <input type="range" aria-label="Time" min="0" max=${Math.ceil(end / 1000)}
@@ -69,7 +73,7 @@ export function controls(play: Controller): TemplateResult {
       ${SPEEDS.map((s) => html`<option value=${s} ?selected=${s === play.speed}>${s}×</option>`)}
     </select>
     <div class="elsewhere">
-      <button class="button" aria-pressed=${play.showsLogs} @click=${() => play.toggleLogs()}>
+      <button class="button" aria-pressed=${play.showsLogs} @click=${toggleLogs}>
         Compare logs
       </button>
       <button class="button" @click=${() => play.newCluster()}>New cluster</button>

@@ -9,10 +9,12 @@ import { servers } from "./actions";
 /** A frame holds this many slots of each log. */
 const MOST_SLOTS = 16;
 
+export const cellName = (cell: FrameCell) => (cell.kind === "noop" ? "no-op" : cell.label);
+
 export function logTable(frame: Frame, width: number): TemplateResult {
   const rows = servers(frame).filter((node) => !node.hidden);
   const cells = rows.flatMap((node) => node.log);
-  const letters = Math.max(5, ...cells.map((c) => c.label.length + (c.ballot?.length ?? 0)));
+  const letters = Math.max(5, ...cells.map((c) => cellName(c).length + (c.ballot?.length ?? 0)));
   const count = clamp(Math.floor((width - 120) / (7.2 * letters + 24)), 2, MOST_SLOTS);
   const first = Math.max(1, ...cells.map((cell) => cell.slot - count + 1));
   const slots = Array.from({ length: count }, (_, i) => first + i);
@@ -27,7 +29,7 @@ export function logTable(frame: Frame, width: number): TemplateResult {
     <tbody>${rows.map((node) => row(node, slots))}</tbody>
   </table>
   <p class="log-key">
-    Filled: known to be chosen. Outlined: only accepted. The small number is the ballot.
+    Filled: chosen. Outlined: accepted. Small number: ballot.
   </p>`;
 }
 
@@ -47,7 +49,7 @@ function row(node: FrameNode, slots: number[]): TemplateResult {
 function entry(cell: FrameCell | undefined): TemplateResult {
   if (!cell) return html`<td class="blank"></td>`;
   const state = cell.chosen ? "chosen" : "accepted";
-  const label = cell.kind === "noop" ? "no-op" : cell.label;
+  const label = cellName(cell);
   const title = `${label}, ${state}${cell.ballot ? ` in ballot ${cell.ballot}` : ""}`;
   return html`<td class="${state} ${cell.kind ?? ""} ${colourOf(cell.owner)}" title=${title}>
     ${label}<small>${cell.ballot ?? nothing}</small>

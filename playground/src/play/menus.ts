@@ -2,9 +2,16 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import { clamp, type Geometry, type Point } from "../cluster/geometry";
-import { type Frame, type FrameMessage, type FrameNode, WHOLE } from "../engine/frame";
+import {
+  type Frame,
+  type FrameCell,
+  type FrameMessage,
+  type FrameNode,
+  WHOLE,
+} from "../engine/frame";
 import { isSlow, listed, timeOut, toggleClock } from "./actions";
 import type { Controller } from "./controller";
+import { cellName } from "./log-table";
 import { slowClock } from "./safeguards";
 import { send } from "./store-form";
 
@@ -69,10 +76,10 @@ export function serverMenu(
     play.act(() => toggleClock(node)),
   );
   // The menu opens toward the middle of the ring, and scrolls if it is taller than the picture.
-  const x = place.x + (place.x > g.width / 2 ? -1 : 1) * (g.radius + 140);
+  const x = place.x + (place.x < g.width / 2 ? 1 : -1) * (g.radius + 168);
   const top = clamp(place.y - 60, 6, g.height - 330);
   return html`<div class="popup server-menu" role="group" aria-labelledby="caught"
-    .style=${`left: ${clamp(x, 130, g.width - 130)}px; top: ${top}px;
+    .style=${`left: ${clamp(x, 152, g.width - 152)}px; top: ${top}px;
       max-height: ${g.height - top - 6}px`}>
     <p id="caught" .textContent=${`${node.name}: ${node.status}`}></p>
     <details>
@@ -97,15 +104,16 @@ async function campaign(play: Controller, index: number): Promise<void> {
 
 /** Returns the state of a server, as pairs of a name and a text. */
 function inspect(frame: Frame, node: FrameNode): [string, string][] {
+  const inSlot = (cell: FrameCell) => `${cellName(cell)} in slot ${cell.slot}`;
   const chosen = node.log.filter((cell) => cell.chosen).at(-1);
   const votes = node.log
     .filter((cell) => !cell.chosen)
-    .map((cell) => `${cell.label} in slot ${cell.slot}, ballot ${cell.ballot}`);
+    .map((cell) => `${inSlot(cell)}, ballot ${cell.ballot}`);
   const apart = frame.nodes.filter((other, i) => !other.hidden && node.cut.includes(i));
   const rows: [string, string][] = [
     ["Promised", node.promised ? `ballot ${node.promised}` : "nothing"],
-    ["Last chosen", chosen ? `${chosen.label} in slot ${chosen.slot}` : "nothing"],
-    ["Open votes", votes.join("; ") || "none"],
+    ["Last chosen", chosen ? inSlot(chosen) : "nothing"],
+    ["Open votes", votes.join("\n") || "none"],
     ["Cut off from", listed(apart) || "nobody"],
   ];
   if (node.lease) rows.push(["Lease", `${(node.lease.left / 1000).toFixed(1)} s left`]);

@@ -19,7 +19,7 @@ export function panel(play: Controller, frame: Frame): TemplateResult {
       </p>
     </div>
     ${storeForm(play, frame)} ${faults(play, frame)}
-    ${play.missing ? nothing : thingsToTry(play)} ${switches(play, frame)} ${checked(frame)}
+    ${switches(play, frame)} ${play.missing ? nothing : thingsToTry(play)} ${checked(frame)}
     <div class="onward">
       <a class="course" href="#learn">New to Paxos? Start the course</a>
       <button class="course" @click=${() => play.openGame()}>
@@ -102,7 +102,7 @@ function thingsToTry(play: Controller): TemplateResult {
     </details>
     <p class="next-step">
       <b .textContent=${next?.title ?? "Now break it"}></b>
-      <span .textContent=${next?.how ?? "Turn on one of the switches below."}></span>
+      <span .textContent=${next?.how ?? "Turn on one of the switches above."}></span>
     </p>
   </section>`;
 }
@@ -120,7 +120,9 @@ function switches(play: Controller, frame: Frame): TemplateResult {
 
 function challenge(play: Controller, frame: Frame, safeguard: Safeguard): TemplateResult {
   const { step, text } = safeguard.hint(frame);
-  const hint = play.conflict ? "A guarantee has failed." : `Hint ${step} of ${STEPS}: ${text}`;
+  const hint = play.conflict
+    ? "Done. Now replay it with the safeguard."
+    : `Hint ${step} of ${STEPS}: ${text}`;
   return html`<p class="effect" .textContent=${safeguard.effect}></p>
     <p class="next-step">
       <b .textContent=${safeguard.goal}></b><span .textContent=${hint}></span>

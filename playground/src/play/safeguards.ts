@@ -63,9 +63,11 @@ export const slowClock: Safeguard = {
     "A lease lets the leader answer reads alone for 4 s. A split now slows its clock 100 times.",
   goal: "Read a stale value from the old leader",
   lesson: "With a correct clock, a lease ends before the others can elect a new leader.",
-  // A server that has just started waits for one lease before it promises anything.
+  // A server that has just started promises nothing for one lease, and until its next tick.
   prepare: (text) =>
-    text.replace("reads=index", "reads=index lease=4s").replace("S1 leads", "after 4s S1 leads"),
+    text
+      .replace("reads=index", "reads=index lease=4s")
+      .replace("S1 leads", "after 4500ms S1 leads"),
   hint(frame) {
     const isFooled = (node: FrameNode) =>
       node.role === "leader" && isSlow(node) && Boolean(node.lease?.left);
