@@ -22,7 +22,7 @@ export const challenges: Challenge[] = [
   {
     title: "Write a key",
     how: "Press Write, and follow your value into the logs.",
-    isMet: (frame) => visitorOf(frame)?.status.startsWith("wrote ") ?? false,
+    isMet: (frame) => visitorOf(frame)?.wrote ?? false,
   },
   {
     title: "Stop a majority, then write",

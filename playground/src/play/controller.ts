@@ -284,7 +284,12 @@ export class Controller {
     const { frame } = this.run;
     for (const challenge of challenges)
       if (frame && challenge.isMet(frame)) this.met.add(challenge);
-    const caught = this.catching && frame?.messages.find(isCatchable);
+    if (this.selection && !this.hasMenu) {
+      this.selection = undefined;
+      this.tell("That message is no longer in flight. Try Catch a message.");
+    }
+    // While the core is busy, a newer frame is coming, in which the message may have arrived.
+    const caught = this.catching && !this.run.busy && frame?.messages.find(isCatchable);
     if (caught) return this.select({ message: caught.id });
     if (this.playing && (this.conflict || (this.replayed && !this.run.rewound))) {
       this.playing = false;

@@ -16,7 +16,9 @@ export function logTable(frame: Frame, width: number): TemplateResult {
   const cells = rows.flatMap((node) => node.log);
   const letters = Math.max(5, ...cells.map((c) => cellName(c).length + (c.ballot?.length ?? 0)));
   const count = clamp(Math.floor((width - 120) / (7.2 * letters + 24)), 2, MOST_SLOTS);
-  const first = Math.max(1, ...cells.map((cell) => cell.slot - count + 1));
+  const newest = Math.max(1, ...cells.map((cell) => cell.slot - count + 1));
+  // A slot with two chosen values matters more than the newest slots.
+  const first = Math.min(newest, ...cells.filter((c) => c.disputed).map((c) => c.slot));
   const slots = Array.from({ length: count }, (_, i) => first + i);
   return html`<table class="log-table" aria-label="The logs" translate="no">
     <thead>
@@ -35,10 +37,17 @@ export function logTable(frame: Frame, width: number): TemplateResult {
 
 function row(node: FrameNode, slots: number[]): TemplateResult {
   const last = node.log.at(-1)?.slot;
+  const oldest = node.log[0]?.slot ?? 0;
+  // The frame has only the end of a long log.
+  const omitted = html`<td title="An older entry">…</td>`;
+  const cellAt = (slot: number) =>
+    slot < oldest && node.log.length >= MOST_SLOTS
+      ? omitted
+      : entry(node.log.find((cell) => cell.slot === slot));
   const cells =
     last !== undefined && last < slots[0]!
       ? html`<td class="behind" colspan=${slots.length}>Its log ends at slot ${last}.</td>`
-      : slots.map((slot) => entry(node.log.find((cell) => cell.slot === slot)));
+      : slots.map(cellAt);
   return html`<tr class="is-${node.role} ${colourOf(node.owner)}">
     <th scope="row" title=${node.status}>${node.name}</th>
     <td>${node.promised ?? "–"}</td>
@@ -51,7 +60,8 @@ function entry(cell: FrameCell | undefined): TemplateResult {
   const state = cell.chosen ? "chosen" : "accepted";
   const label = cellName(cell);
   const title = `${label}, ${state}${cell.ballot ? ` in ballot ${cell.ballot}` : ""}`;
-  return html`<td class="${state} ${cell.kind ?? ""} ${colourOf(cell.owner)}" title=${title}>
+  const classes = [state, cell.kind, cell.disputed ? "disputed" : "", colourOf(cell.owner)];
+  return html`<td class=${classes.join(" ")} title=${title}>
     ${label}<small>${cell.ballot ?? nothing}</small>
   </td>`;
 }

@@ -115,11 +115,10 @@ function splitHint(frame: Frame): Hint {
 /** `server` is a server that is cut off, but would still answer a read. */
 function staleReadHint(frame: Frame, server: FrameNode | undefined): Hint {
   if (!server || frame.stalled) return splitHint(frame);
-  const { status = "", waiting } = visitorOf(frame) ?? {};
+  const { status = "", waiting, wrote } = visitorOf(frame) ?? {};
   if (waiting && status.startsWith("read ")) return { step: 3, text: "Watch the answer." };
   if (waiting) return { step: 2, text: "Wait until the majority confirms your write." };
-  if (!status.startsWith("wrote "))
-    return { step: 2, text: `Press Write. ${server.name} will not learn the outcome.` };
+  if (!wrote) return { step: 2, text: `Press Write. ${server.name} will not learn the outcome.` };
   if (server.log.some((cell) => cell.chosen && status === `wrote ${cell.label}`))
     return { step: 2, text: `${server.name} has that value already. Write a different one.` };
   return { step: 3, text: `Open the menu (…) on ${server.name}, and send your read there.` };

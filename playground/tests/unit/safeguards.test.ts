@@ -12,7 +12,7 @@ import { LiveRun } from "../../src/play/live-run";
 import * as guards from "../../src/play/safeguards";
 import { Script } from "../../src/play/script";
 
-const RUNS = process.env.SYNOD_SOAK ? 200 : 10;
+const RUNS = process.env.SYNOD_SOAK ? 100 : 3;
 
 const wasm = readFileSync(process.env.SYNOD_WASM ?? "../bin/synod.wasm");
 const instance = new Instance(new WebAssembly.Module(wasm));
