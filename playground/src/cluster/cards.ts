@@ -57,7 +57,7 @@ function roster(cluster: Cluster, g: Geometry): string[] {
 
 /** A card with a title and lines of text, which stays out of the way of the messages. */
 function list(kind: string, lines: string[], g: Geometry, taken: Box[]): Card {
-  const width = Math.max(...lines.map((text) => text.length)) * g.text.width * 0.9 + 24;
+  const width = Math.max(...lines.map((text) => text.length)) * g.text.width + 16;
   const height = lines.length * g.text.height + 12;
   const wanted = { x: 0, y: g.height * (kind === "roster" ? 0.3 : 0.4) };
   const box = freePlace(g, { ...wanted, width, height }, taken);
@@ -71,18 +71,19 @@ function list(kind: string, lines: string[], g: Geometry, taken: Box[]): Card {
   return { box, view };
 }
 
-/** The values that contradict each other, in the middle, each tied to the nodes that voted for it. */
+/** The values that contradict each other, each tied to the nodes that voted for it. */
 function conflict(cluster: Cluster, quorums: Quorum[], g: Geometry, taken: Box[]): Card {
-  const line = g.text.height;
+  const [line, rows] = [g.text.height, g.compact ? 2 : 3];
   const colours = quorumColours(quorums);
   const columns = quorums.map(({ value, ballot, voters }) =>
-    [value, ballot ? `ballot ${ballot}` : "", namesOf(cluster, voters)].map((text) =>
-      shorten(text, 18),
-    ),
+    // A narrow card leaves out the voters, which the rings around the nodes show anyway.
+    [value, ballot ? `ballot ${ballot}` : "", namesOf(cluster, voters)]
+      .slice(0, rows)
+      .map((text, k) => shorten(text, k ? 18 : 11)),
   );
   const letters = Math.max(12, ...columns.flat().map((text) => text.length));
-  const column = letters * g.text.width * (g.compact ? 0.92 : 1) + 14;
-  const [width, height] = [quorums.length * column + 6, 4.6 * line + 8];
+  const column = letters * g.text.width + 14;
+  const [width, height] = [quorums.length * column + 6, (rows + 1.6) * line + 8];
   const ys = g.places.flatMap((place) => place?.y ?? []);
   const middle = { x: g.width / 2, y: (Math.min(...ys) + Math.max(...ys)) / 2 };
   const box = freePlace(g, { ...middle, width, height }, taken);
@@ -91,7 +92,7 @@ function conflict(cluster: Cluster, quorums: Quorum[], g: Geometry, taken: Box[]
   const count = quorums.length > 2 ? "Several" : "Two";
   const title = slot ? `${count} values in slot ${slot}` : `${count} values are chosen`;
   const ties = quorums.map(({ voters }, i) => {
-    const start = `M${box.x - width / 2 + centre(i)} ${box.y + line}`;
+    const start = `M${box.x - width / 2 + centre(i)} ${box.y + i * line}`;
     const ends = voters.flatMap((n) => g.places[n] ?? []);
     return svg`<path class="tie inert ${colours[i]}"
       d=${ends.map(({ x, y }) => `${start}L${x} ${y}`).join("")} />`;
@@ -102,7 +103,7 @@ function conflict(cluster: Cluster, quorums: Quorum[], g: Geometry, taken: Box[]
     ${columns.map(
       (texts, i) => svg`<g class="rival ${colours[i]}"
         transform="translate(${centre(i)} ${1.5 * line})">
-        <rect x=${3 - column / 2} width=${column - 6} height=${3.1 * line + 2} rx="6" />
+        <rect x=${3 - column / 2} width=${column - 6} height=${(rows + 0.1) * line + 2} rx="6" />
         ${texts.map((text, k) => svg`<text y=${(k * 0.95 + 0.65) * line} .textContent=${text}></text>`)}
       </g>`,
     )}

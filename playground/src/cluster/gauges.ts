@@ -32,8 +32,9 @@ function lease({ nodes }: Cluster, node: FrameNode, g: Geometry): Gauge {
   const grant = owner ? `${g.compact ? "for" : "granted to"} ${shorten(owner.name, 6)}` : "waits";
   const title = owner === node ? (g.compact ? "lease" : "holds lease") : grant;
   const text = left ? `${title}: ${duration(left)}` : owner ? "lease expired" : "no lease";
+  const own = owner === node ? "own" : "";
   const draw = ({ width, height }: Size) =>
-    svg`<g class="gauge lease ${owner === node ? "own" : ""} ${colourOf(left ? holder : undefined)}">
+    svg`<g class="gauge lease ${own} ${colourOf(left ? holder : undefined)}">
       <rect width=${width} height=${height} rx="4" />
       <rect class="left" width=${Math.round(width * Math.min(left / length, 1))} height=${height}
         rx="4" />

@@ -95,7 +95,8 @@ export function arrange(cluster: Cluster, { width, height }: Size): Geometry {
   const label = cluster.longestCell ?? 0;
   const detailed = cluster.rows !== undefined;
   const cell = { width: cellWidth({ compact }, label), height: compact ? 18 : 26 };
-  const wanted = compact ? (detailed ? 140 : 112) : detailed ? 210 : width < 900 ? 150 : 200;
+  const roomy = detailed && lower.length <= 4;
+  const wanted = compact ? (roomy ? 140 : 112) : roomy ? 210 : width < 900 ? 150 : 200;
   const logRoom = Math.min(wanted, width / (inRing ? Math.ceil(widest) - 1 : lower.length) - 8);
   const stacked = !compact && label > 12;
   const fitting = stacked
@@ -131,19 +132,25 @@ function ring(
   );
   const details = detailsHeight(m, lines);
   // Each server needs space outside the ring for its details.
-  const margin = compact
-    ? { x: room / 2 + 2, y: radius + details + 13 }
-    : { x: radius + room + 40, y: Math.max(radius + 26, details / 2 + 8) };
+  const [outside, level] = [radius + details + 13, Math.max(radius + 26, details / 2 + 8)];
+  // A small ring in a tall box can use the whole width if its details go below the nodes.
+  const tall = !compact && m.detailed && servers.length <= 4 && height > 2 * outside + 130;
+  const margin = {
+    x: compact ? room / 2 + 2 : tall ? room / 2 + 24 : radius + room + 40,
+    y: compact ? outside : level,
+  };
+  const bottom = tall && servers.length === 3 ? outside : margin.y;
   const angle = (index: number) => (2 * Math.PI * index) / servers.length;
   // A ring with an odd number of servers has none at the bottom, so it can be taller.
   const lowest = Math.max(0.5, ...servers.map((_, i) => -Math.cos(angle(i))));
-  const ry = Math.max(height - 2 * margin.y, 0) / (1 + lowest);
+  const ry = Math.max(height - margin.y - bottom, 0) / (1 + lowest);
   const rx = Math.min(width / 2 - margin.x, Math.max(ry * 1.35, radius * 6));
 
   const places = new Map<FrameNode, Place>();
   servers.forEach((node, i) => {
     const [dx, dy] = [Math.sin(angle(i)), -Math.cos(angle(i))];
-    const side = compact ? (dy < 0.01 ? "above" : "below") : dx < -0.01 ? "left" : "right";
+    const wide = tall && Math.abs(dx) > 0.01 ? "below" : dx < -0.01 ? "left" : "right";
+    const side = compact ? (dy < 0.01 ? "above" : "below") : wide;
     places.set(node, { x: width / 2 + rx * dx, y: margin.y + ry * (1 + dy), side, room });
   });
   const inset = compact ? (m.detailed ? 56 : 44) : 84;
@@ -241,15 +248,22 @@ export function spread(
         };
       });
     });
-    const { box } = candidates.reduce((best, next) => (next.cost < best.cost ? next : best));
+    const best = candidates.reduce((best, next) => (next.cost < best.cost ? next : best)).box;
+    // If its link is full, a message leaves it, and its trail shows where it belongs. In a crowd
+    // there is no free place to look for.
+    const leaves = messages.length <= 12 && covered(best, taken) > 4 * size.height;
+    const box = leaves ? freePlace(g, best, taken, 6) : best;
     taken.push(box);
     points.set(message, box);
   }
   return points;
 }
 
-/** Moves a box to the nearest place in the picture where it covers the least. */
-export function freePlace(g: Geometry, wanted: Box, taken: Box[]): Box {
+/**
+ * Moves a box to a nearby place in the picture where it covers little. Moving it by a pixel is as
+ * bad as covering `reluctance` square pixels.
+ */
+export function freePlace(g: Geometry, wanted: Box, taken: Box[], reluctance = 0.01): Box {
   const { width, height } = wanted;
   const [steps, margin] = [20, g.compact ? 3 : 14];
   let best = { box: wanted, cost: Infinity };
@@ -258,7 +272,7 @@ export function freePlace(g: Geometry, wanted: Box, taken: Box[]): Box {
       const x = margin + width / 2 + ((g.width - width - 2 * margin) * column) / steps;
       const y = margin + height / 2 + ((g.height - height - 2 * margin) * row) / (2 * steps);
       const box = { x, y, width, height };
-      const cost = 100 * covered(box, taken) + Math.hypot(x - wanted.x, y - wanted.y);
+      const cost = covered(box, taken) + reluctance * Math.hypot(x - wanted.x, y - wanted.y);
       if (cost < best.cost) best = { box, cost };
     }
   }

@@ -50,8 +50,12 @@ export function clusterView(
   const shown = [...nodes.keys()].filter((n) => g.places[n]);
   const servers = shown.filter((n) => nodes[n]!.role !== "client");
   const links = linksOf(nodes, servers);
+  // Clients have links only where the picture would otherwise be nearly empty.
+  if (g.detailed && servers.length <= 2)
+    for (const client of shown.filter((n) => !servers.includes(n)))
+      links.push(...servers.map((n) => [client, n] as const));
   const sides = sidesOf(cluster, servers);
-  const apart = (a: number, b: number) => !sides.some((s) => s.includes(a) && s.includes(b));
+  const apart = (a: number, b: number) => sides.some((s) => s.includes(a) && !s.includes(b));
   const messages = cluster.messages
     .filter((m) => g.places[m.from] && g.places[m.to])
     .map((m) => (m.held ? { ...m, label: `${m.label} · delayed` } : m));
@@ -216,7 +220,7 @@ function nodeView(
   );
   const shape = isClient ? clientBox(node, g) : [serverDisc(node, g, options.still), rings];
   const classes = [
-    isClient ? "client" : `server ${node.role} ${colourOf(node.owner)}`,
+    isClient ? `client ${colourOf(node.owner)}` : `server ${node.role} ${colourOf(node.owner)}`,
     node.upper ? "upper" : "",
     node.waiting ? "waiting" : "",
     node.outsider ? "outsider" : "",
@@ -234,7 +238,7 @@ function nodeView(
 
 /**
  * Draws the line along which a message travels, with an arrowhead. For a message to or from a
- * client, this is the only line, because clients have no links.
+ * client, this is usually the only line.
  */
 function trail(g: Geometry, m: FrameMessage, point: Point): SVGTemplateResult {
   const [start, end] = [along(g, m.from, m.to, 0), along(g, m.from, m.to, 1)];

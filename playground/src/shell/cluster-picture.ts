@@ -129,7 +129,9 @@ export function scaled(cluster: Cluster, { width, height }: Size): Size {
   const lines = (cluster.rows ?? 0) + gaugeLines(cluster);
   const needed = (narrow ? 220 : 300) + lines * (narrow ? 22 : 20);
   // Magnify the picture in a large box, so that an audience can read it from the back of a room.
-  const wanted = Math.max(1, Math.min(width / 900, height / 540));
+  const few =
+    cluster.nodes.length <= 5 && cluster.nodes.filter((node) => !node.upper).length <= 2;
+  const wanted = Math.max(1, Math.min(width / (few ? 690 : 860), height / (few ? 460 : 540)));
   const scale = Math.max(0.1, Math.min(wanted, height / needed));
   return { width: width / scale, height: height / scale };
 }

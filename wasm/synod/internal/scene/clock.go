@@ -17,10 +17,10 @@ func (c *clock) at(now int64) int64 { return c.shows + (now-c.since)*(100+c.drif
 
 // adjust applies a note of the simulator, and reports whether that note is about a clock.
 func (c *clock) adjust(note string, now int64) bool {
-	space := strings.LastIndexByte(note, ' ') + 1
 	if !strings.HasPrefix(note, "clock ") {
 		return false
 	}
+	space := strings.LastIndexByte(note, ' ') + 1
 	amount, err := strconv.ParseInt(strings.TrimRight(note[space:], "%us"), 10, 64)
 	if err != nil {
 		return false

@@ -63,7 +63,7 @@ func (t *Timeline) appendNode(w *writer, s *state, id trace.Node) {
 	w.flag("upper", t.asks(id) || t.Clients.Has(id))
 	w.flag("waiting", n.waiting > 0)
 	w.set("cut", n.cut)
-	if t.asks(id) {
+	if t.asks(id) || t.Clients.Has(id) && !t.timed {
 		w.node("owner", id)
 	} else {
 		w.node("owner", n.owner)

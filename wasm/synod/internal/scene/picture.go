@@ -44,7 +44,12 @@ func (t *Timeline) appendQuorums(w *writer, s *state) {
 	for _, d := range all[:min(len(all), maxQuorums)] {
 		w.open("", '{')
 		w.number("slot", slot)
-		w.text("value", t.entryName(cell{slot: slot, ballot: d.ballot, value: d.value}))
+		c := cell{slot: slot, ballot: d.ballot, value: d.value}
+		if t.kindOfEntry(c) == noOpEntry {
+			w.text("value", "no-op")
+		} else {
+			w.text("value", t.cellText(c))
+		}
 		w.optional("ballot", ballotText(d.ballot))
 		w.node("owner", d.owner)
 		w.set("voters", d.voters)

@@ -83,7 +83,7 @@ func TestRestartShowsOnlyTheLogOnDisk(t *testing.T) {
 }
 
 func TestLeaseRunsOutByEachNodesOwnClock(t *testing.T) {
-	leased := strings.NewReplacer("rules=1", "rules=1 lease=4s", "S1 leads", "at 4001ms S1 leads")
+	leased := strings.NewReplacer("rules=1", "rules=1 lease=4s", "S1 leads", "at 4500ms S1 leads")
 	w := watch(t, leased.Replace(cluster)+"at 20s clock S1 rate 1%\ncut S1 <-> S2..S6\n")
 	require.Positive(t, w.at(20_000).Nodes[1].Lease.Left)
 	f := w.at(24_100)
