@@ -71,10 +71,10 @@ page:
 	$(MAKE) bin/page.zip
 	cp bin/page.zip playground/released/page.zip
 
-## picture: retake the README's screenshot of the page
-picture: build
-	SYNOD_PICTURE='$(CURDIR)/playground/page.png' $(built) \
-	  go test -count=1 -run TestThePageShowsWhatTheReadmeDoes ./playground/tests
+## picture: record the README's clip of a leader being replaced
+picture: bin/page.zip
+	SYNOD_SOAK=1 SYNOD_PICTURE='$(CURDIR)/playground/page.gif' $(built) \
+	  go test -count=1 -run TestAClipShowsALeaderBeingReplaced ./playground/tests
 
 ## reference: regenerate the manual's lists of flags, metrics and endpoints
 reference:

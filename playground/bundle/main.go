@@ -109,7 +109,7 @@ func build(source, wasm, library, out string) error {
 	if err := joinSheets(filepath.Join(out, "style.css"), source, sheets); err != nil {
 		return err
 	}
-	if err := joinSheets(filepath.Join(out, "play.css"), source, playSheets); err != nil {
+	if err := joinSheets(filepath.Join(out, "deferred.css"), source, deferredSheets); err != nil {
 		return err
 	}
 	if err := writeLessons(source, out); err != nil {
@@ -134,12 +134,12 @@ func build(source, wasm, library, out string) error {
 	return err
 }
 
-// sheets are the parts of the style sheet that every screen uses, in the order of its cascade.
-var sheets = []string{"style.css", "panels.css", "src/shell/stage.css", "src/ui/navigation.css",
-	"src/cluster/cluster.css", "src/learn/lesson.css"}
+// sheets are the style sheets that the first render needs, in the order of their cascade.
+var sheets = []string{"style.css", "panels.css", "src/shell/stage.css", "src/ui/navigation.css"}
 
-// playSheets are the style sheets that only the Play screen and the live cluster's screen fetch.
-var playSheets = []string{"src/play/play.css", "src/play/overlays.css", "src/live/live.css"}
+// deferredSheets are fetched together with the code of the views that they style.
+var deferredSheets = []string{"src/cluster/cluster.css", "src/learn/lesson.css",
+	"src/play/play.css", "src/play/overlays.css", "src/live/live.css"}
 
 // joinSheets concatenates and minifies the named style sheets in dir, and writes the result.
 func joinSheets(to, dir string, names []string) error {

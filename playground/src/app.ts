@@ -3,7 +3,7 @@
 // extensions.
 
 import type { nothing, TemplateResult } from "lit-html";
-import type { Hit } from "./diagram/scene";
+import type { Hit, Scene } from "./diagram/scene";
 import type { Core } from "./engine/core";
 import type { View } from "./engine/link";
 import type { Place } from "./state/course";
@@ -23,6 +23,8 @@ export interface Deferred {
   /** Opens a menu of the messages in flight, for keyboard users. */
   openArrows(): void;
   openHelp(): void;
+  /** Opens the Share menu below a button. */
+  share(button: HTMLElement): void;
   /** The heading of a run that comes from a live cluster or from a file. */
   traceHeader(): TemplateResult;
   /** The game's panel, if the run is one of its levels. */
@@ -57,6 +59,8 @@ export interface App {
   screen: Screen;
   /** The view (such as the diagram or the cluster view) in which the run is shown. */
   picture: Picture;
+  /** Returns the diagrams that are on screen. */
+  scenes(): Scene[];
   /** Edits and reruns the scenario. */
   session: Session;
   player: Player;

@@ -3,7 +3,7 @@
 
 import { html, nothing, render, type TemplateResult } from "lit-html";
 import type { App } from "./app";
-import { Diagram } from "./diagram/diagram";
+import { Diagram, PHONE } from "./diagram/diagram";
 import { isByHand } from "./diagram/draft";
 import type { Hit } from "./diagram/scene";
 import { applyTheme, inks, otherTheme, savedTheme } from "./diagram/theme";
@@ -14,7 +14,7 @@ import { detailChoice } from "./panels/detail-choice";
 import { errorBoard, isTextAlone } from "./panels/placeholder";
 import { isSearchAlone } from "./panels/search-results";
 import type { LoadedApp } from "./shell/deferred";
-import { header } from "./shell/header";
+import { header, narrow, pickers } from "./shell/header";
 import { transport } from "./shell/playback";
 import { isLecture, listenStage, sentence, stageKeys } from "./shell/stage";
 import { now, story } from "./shell/summary";
@@ -34,6 +34,7 @@ import { copy, copyLink } from "./ui/clipboard";
 import { save } from "./ui/download";
 import { focusDrawer, overlaid } from "./ui/drawer";
 import { keepFocus } from "./ui/focus";
+import { loadStyles } from "./ui/styles";
 import { allowTranslation } from "./ui/translation";
 
 /**
@@ -82,6 +83,7 @@ const app: App = {
     const suitsCluster = app.calm || source === "cluster";
     return store.state.picture ?? (suitsCluster ? "cluster" : "diagram");
   },
+  scenes: () => [diagram, second].flatMap((d) => (d.canvas.offsetParent && d.scene()) ?? []),
   session,
   get core() {
     return sourceOfRun()?.core ?? session.core;
@@ -147,7 +149,7 @@ let loading: Promise<Loaded> | undefined;
 
 /** Fetches the code that the first render did not need, and redraws the page with its panels. */
 function loadDeferred(): Promise<Loaded> {
-  loading ??= import("./shell/deferred").then((views) => {
+  loading ??= Promise.all([import("./shell/deferred"), loadStyles()]).then(([views]) => {
     loaded = { views, app: views.load(app, cores) };
     listenPictures(loaded);
     store.changed();
@@ -382,7 +384,8 @@ function panels(): void {
   render(loaded?.views.library(loaded.app), element("library"));
   render(store.state.staged ? sentence(app) : story(app), element("story"));
   const pictures = describe && !isSearchAlone(app) ? app.deferred?.pictureChoice() : undefined;
-  render(html`${detailChoice(app)}${pictures}`, element("detail"));
+  const menus = narrow.matches ? pickers(app) : nothing;
+  render(html`${menus}${detailChoice(app)}${pictures}`, element("detail"));
   render(isTextAlone(app) ? errorBoard(app) : loaded?.views.board(app), element("board"));
   element("compare").hidden = !compared;
   document.body.classList.toggle("comparing", compared);
@@ -435,7 +438,8 @@ function pick(hit: Hit | undefined, x: number, y: number): void {
   if (hit.is === "node") store.run.set({ selection: { is: "node", node: hit.node } });
   if (hit.is === "axis") return;
   // Without a panel beside the picture, the actions are offered in a menu.
-  const bare = app.calm || (store.state.staged && app.picture === "cluster");
+  const bare =
+    app.calm || ((store.state.staged || innerWidth <= PHONE) && app.picture === "cluster");
   if (bare && hit.is !== "event") app.deferred?.openMenu(hit, x, y);
   else show("inspect");
 }
@@ -498,6 +502,7 @@ async function start(): Promise<void> {
   });
   new ResizeObserver(drawCluster).observe(element("picture"));
   listenStage(app);
+  narrow.addEventListener("change", () => store.changed());
   document.querySelector(".skip")!.addEventListener("click", (e) => {
     e.preventDefault(); // following the link would overwrite the run in the URL
     document.querySelector<HTMLElement>("#side [aria-selected=true]")?.focus();

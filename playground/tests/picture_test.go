@@ -4,22 +4,27 @@ import (
 	"os"
 	"testing"
 
-	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// TestThePageShowsWhatTheReadmeDoes opens the moment shown in the README's screenshot. If
-// SYNOD_PICTURE is set, it saves a new screenshot to that file.
-func TestThePageShowsWhatTheReadmeDoes(t *testing.T) {
+// TestAClipShowsALeaderBeingReplaced records the README's clip with Play's Share menu. If
+// SYNOD_PICTURE is set, it saves the clip to that file.
+func TestAClipShowsALeaderBeingReplaced(t *testing.T) {
+	testenv.Soak(t)
 	t.Parallel()
-	text := playText(t, "at 20500ms crash S1\n", 34_890)
-	p := openPlay(t, desk, playLink(t, text))
+	p := openPlay(t, desk, playLink(t, playText(t, "at 20500ms crash S1\n", 31_000)))
 	p.hasRole("S1", "stopped")
-	p.shows(".says", "asks the others to accept")
-	if file := os.Getenv("SYNOD_PICTURE"); file != "" {
-		p.wait(`!document.querySelector("#toast").hasChildNodes()`)
-		picture, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(file, picture, 0o644))
+	file, captions := p.export(desk, clipEntry)
+	first, last, seconds := decodeClip(t, file)
+	require.InDelta(t, 14.5, seconds, 0.1)
+	newLeader := p.fillOf(".server.leader .disc")
+	require.Less(t, area(first, newLeader), 200)
+	require.Greater(t, area(last, newLeader), 2000)
+	require.Contains(t, captions, p.text(".says"))
+	require.Less(t, len(file), 1_000_000)
+	if name := os.Getenv("SYNOD_PICTURE"); name != "" {
+		require.NoError(t, os.WriteFile(name, file, 0o644))
 	}
 }

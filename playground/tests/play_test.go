@@ -152,7 +152,7 @@ func TestASharedLinkOpensTheSameRunAtTheSameMoment(t *testing.T) {
 	p.tap(server("S2"))
 	p.hasRole("S2", "follower")
 	p.do(`navigator.clipboard.writeText = async (text) => { window.copied = text }`)
-	p.tap(labelled("Share"))
+	p.tap(labelled("Copy link"))
 	p.wait("window.copied")
 	link := eval[string](p.tab, "window.copied")
 	require.Less(t, len(link), 4000)

@@ -21,8 +21,5 @@ func TestTheWholeRunIsSeenOverTheSlider(t *testing.T) {
 	require.InDelta(t, 0.5, eval[float64](p, `(() => { const s = document.querySelector(
 		".scrub input"); return s.value / s.max; })()`), 0.02)
 
-	for _, said := range []string{"by S1", "Prep", "crash", "execute"} {
-		p.shows(".key", said)
-	}
 	require.Empty(t, p.axe())
 }

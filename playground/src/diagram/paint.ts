@@ -147,8 +147,7 @@ function foldMark(c: Context, s: Sheet, t: number, beats: number): void {
     // A phone has space only for the shorter word.
     const text = `${beats} ${v.vertical ? "beat" : "heartbeat"}${beats === 1 ? "" : "s"}`;
     const [x, y] = v.vertical ? [2, t + 4] : [t - c.measureText(text).width / 2, v.height - 5];
-    if (v.vertical || x >= v.gutter)
-      queueText(c, s, { kind: "axis", text, x, y, ink: inks.muted });
+    queueText(c, s, { kind: "axis", text, x, y, ink: inks.muted });
   }
   c.strokeStyle = inks.muted;
   c.globalAlpha = 0.55;
@@ -348,8 +347,7 @@ function caption(
   if (!v.vertical) {
     // Between close rows, a label on a second line would seem to belong to the other row.
     const away = v.rowHeight > 56 ? Math.sign(rise) : 0;
-    if (x >= v.gutter) queueText(c, s, { ...label, x, y: y + rise, away });
-    return;
+    return queueText(c, s, { ...label, x, y: y + rise, away });
   }
   // Put the label right of its lifeline, or left of it if it would be cut off.
   const { width } = c.measureText(text);
@@ -360,6 +358,8 @@ function caption(
 
 /** Queues a text to be drawn after all lines. */
 function queueText(c: Context, s: Sheet, text: Omit<Label, "font" | "alpha">): void {
+  // The names of the nodes would cover part of a text that starts under them.
+  if ((s.view.vertical ? text.y - 8 : text.x) < s.view.gutter) return;
   s.texts.push({ ...text, font: c.font, alpha: c.globalAlpha });
 }
 

@@ -1,30 +1,38 @@
 // The Share menu and its exports. This code is fetched when the user first needs it.
 
-import { html, render, svg } from "lit-html";
+import { html, svg } from "lit-html";
 import encodeQR from "qr";
 import type { App } from "../app";
-import { crc32 } from "../engine/link";
 import { edgeBase } from "../state/screens";
 import { copy, reach } from "../ui/clipboard";
 import { download, nameOf, save } from "../ui/download";
-import { icon } from "../ui/icons";
+import type { Footage } from "./clip";
+import { Dialog } from "./dialog";
 import { frame, goTest, mermaid } from "./formats";
+import { clusterOnScreen, diagramsOnScreen, savePNG } from "./png";
+import { saveClip } from "./save-clip";
 
-/** Browsers reject a larger canvas, so a long run is scaled down to these limits. */
-const MOST_SIDE = 16_000;
-const MOST_PIXELS = 64_000_000;
+// Play has a menu of its own, with these exports.
+export { clusterOnScreen, saveClip, savePNG };
+
 /** A QR code with more characters is too fine for a phone's camera. */
 const MOST_IN_QR = 1200;
 /** Cloudflare accepts URLs of up to 16 KB. */
 const MOST_AT_EDGE = 16_000;
 
+/** The parts of the page that exported pictures and clips reproduce. */
+interface Shown {
+  sentence(): string;
+  footage(): Footage;
+}
+
 /** Opens the menu of exports for the displayed run, below a button. */
-export function openShare(app: App, button: HTMLElement): void {
-  const { source, hidden } = app.run.state;
+export function openShare(app: App, button: HTMLElement, shown: Shown): void {
+  const { source } = app.run.state;
   const { left, bottom } = button.getBoundingClientRect();
   const items: [string, () => void][] = [
+    ["Save as PNG", () => attempt(app, () => saveScreen(app, shown.sentence()))],
     ["Save as SVG", () => saveSVG(app)],
-    ["Save as PNG", () => attempt(app, savePNG)],
     ["Copy as Mermaid", () => attempt(app, copyMermaid)],
   ];
   if (source !== "cluster" && edgeBase())
@@ -37,14 +45,14 @@ export function openShare(app: App, button: HTMLElement): void {
       ["Copy link", () => app.copyLink()],
       ["Copy embed code", () => attempt(app, copyFrame)],
       ["Show a QR code", () => void showQR(app)],
+      ["Save a clip (GIF)", () => attempt(app, async () => saveClip(shown.footage()))],
     );
   if (source === "text")
     items.push(
       ["Save as a Go test", () => attempt(app, saveGoTest)],
       ["Save the scenario", () => download(app.session.text, titleOf(app))],
     );
-  const title = hidden.length ? "Share this run, including its hidden nodes" : "Share this run";
-  const menu = { title: () => title, items, from: button };
+  const menu = { title: () => "Share this run", items, from: button };
   app.store.set({ menu: { x: left, y: bottom + 4, ...menu } });
 }
 
@@ -138,52 +146,10 @@ function saveSVG(app: App): void {
   });
 }
 
-async function savePNG(app: App): Promise<void> {
-  const link = await linkInPicture(app);
-  const dark = getComputedStyle(document.documentElement).colorScheme === "dark";
-  // A PNG cannot adapt to the viewer's color scheme, so use the page's current one.
-  const drawn = (await app.core.svg(link)).replace(
-    "(prefers-color-scheme:dark)",
-    dark ? "all" : "not all",
-  );
-  const png = await pixels(new Blob([drawn], { type: "image/svg+xml" }));
-  const bytes = withText(new Uint8Array(await png.arrayBuffer()), "Source", link);
-  save(new Blob([bytes], { type: "image/png" }), `${nameOf(titleOf(app))}.png`);
-}
-
-/** Renders an SVG as a PNG at up to twice its size, which is sharp enough for a slide. */
-async function pixels(drawn: Blob): Promise<Blob> {
-  const image = new Image();
-  image.src = URL.createObjectURL(drawn);
-  await image.decode();
-  const { naturalWidth: width, naturalHeight: height } = image;
-  const most = Math.sqrt(MOST_PIXELS / (width * height));
-  const scale = Math.min(2, MOST_SIDE / Math.max(width, height), most);
-  const canvas = document.createElement("canvas");
-  canvas.width = Math.floor(width * scale);
-  canvas.height = Math.floor(height * scale);
-  canvas.getContext("2d")!.drawImage(image, 0, 0, canvas.width, canvas.height);
-  URL.revokeObjectURL(image.src);
-  const png = await new Promise<Blob | null>((done) => canvas.toBlob(done));
-  if (!png) throw new Error("the image is too large for this browser; save it as SVG instead");
-  return png;
-}
-
-/** The offset at which a PNG's header chunk ends. Text chunks may be inserted there. */
-const HEAD = 33;
-
-/** Returns a copy of a PNG with a text chunk of the given name. */
-function withText(png: Uint8Array, name: string, text: string): Uint8Array<ArrayBuffer> {
-  if (!text) return new Uint8Array(png);
-  const chunk = new TextEncoder().encode(`tEXt${name}\0${text}`);
-  const all = new Uint8Array(png.length + chunk.length + 8);
-  const view = new DataView(all.buffer);
-  all.set(png.subarray(0, HEAD));
-  view.setUint32(HEAD, chunk.length - 4);
-  all.set(chunk, HEAD + 4);
-  view.setUint32(HEAD + 4 + chunk.length, Number.parseInt(crc32(chunk), 16));
-  all.set(png.subarray(HEAD), HEAD + 8 + chunk.length);
-  return all;
+async function saveScreen(app: App, sentence: string): Promise<void> {
+  const picture =
+    app.picture === "cluster" ? await clusterOnScreen() : diagramsOnScreen(app.scenes());
+  await savePNG(picture, { sentence }, titleOf(app), await linkInPicture(app));
 }
 
 /** Shows the link as a QR code that is large enough to scan from across a room. */
@@ -194,28 +160,11 @@ export async function showQR(app: App): Promise<void> {
   }
   const rows = encodeQR(link, "raw", { ecc: "low", border: 4 });
   const dots = rows.flatMap((row, y) => row.map((on, x) => (on ? `M${x} ${y}h1v1h-1z` : "")));
-  const place = document.createElement("div");
-  document.body.append(place);
-  const sheet = html`<dialog
-    class="begin code"
-    aria-labelledby="code-title"
-    @close=${() => place.remove()}
-    @keydown=${(e: KeyboardEvent) => e.stopPropagation()}
-    @click=${(e: MouseEvent) => e.target === e.currentTarget && place.remove()}
-  >
-    <form method="dialog">
-      <h2 id="code-title">
-        ${titleOf(app) || "This run"}<button class="ghost square right" aria-label="Close">
-          ${icon("close")}
-        </button>
-      </h2>
-    </form>
+  const code = html`
     <svg viewBox="0 0 ${rows.length} ${rows.length}" role="img" aria-label="QR code of the link">
       ${svg`<path d=${dots.join("")}></path>`}
     </svg>
     <p><a href=${link} target="_blank" rel="noopener">${link}</a></p>
-    <p class="quiet">${reach(app.address.base)}</p>
-  </dialog>`;
-  render(sheet, place);
-  place.querySelector("dialog")!.showModal();
+    <p class="quiet">${reach(app.address.base)}</p>`;
+  new Dialog(titleOf(app) || "This run", code);
 }

@@ -6,7 +6,6 @@ import { ExternalRun } from "../state/external-run";
 import type { Run } from "../state/run";
 import type { Listing } from "../state/served-by";
 import type { Store } from "../state/store";
-import { loadStyles } from "../ui/styles";
 import { KeyForm } from "./key-form";
 import { Member, webSocketURL } from "./member";
 
@@ -75,10 +74,9 @@ export class Cluster {
     return this.members.find((m) => !m.down && m.status?.role === "leader");
   }
 
-  /** Connects to the nodes. If the styles or the core fail to load, the cluster is not shown. */
+  /** Connects to the nodes. If the core fails to load, the cluster is not shown. */
   async join(nodes: Listing[]): Promise<void> {
     try {
-      await loadStyles();
       await this.feed.begin(
         nodes.map((node) => node.name),
         MAX_EVENT_RATE,

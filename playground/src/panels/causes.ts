@@ -15,7 +15,7 @@ import { grouped } from "./search-results";
 const PAGE = 40;
 
 /** Kinds of events that are highlighted in the diagram, but would swamp the list. */
-const ROUTINE = new Set([Kind.Send, Kind.Deliver, Kind.Timer, Kind.Write, Kind.Sync]);
+export const ROUTINE = new Set([Kind.Send, Kind.Deliver, Kind.Timer, Kind.Write, Kind.Sync]);
 
 const byValue = new EventIndex((trace, i) => trace.value(i) || undefined);
 const byReportedValue = new EventIndex((trace, i) => trace.vValue(i) || undefined);

@@ -213,9 +213,13 @@ export class Controller {
     return true;
   }
 
+  async link(): Promise<string> {
+    return publicBase() + (await this.address.fragment(PLAY));
+  }
+
   /** Copies a link to this run and this moment. */
   async share(): Promise<void> {
-    const link = publicBase() + (await this.address.fragment(PLAY));
+    const link = await this.link();
     if (!(await copy(link))) return void prompt("Copy this link:", link);
     this.tell(`Link copied. It opens this exact run at this moment. ${reach(link)}`);
   }

@@ -73,6 +73,12 @@ export class LiveRun {
     });
   }
 
+  /** Returns the frame of an earlier moment, without moving the playhead. */
+  async frameAt(at: number): Promise<Frame> {
+    const { json } = await this.enqueue(() => this.core.live("frame", at, at, at));
+    return JSON.parse(json) as Frame;
+  }
+
   /** Moves the playhead. Past the end, this extends the run. */
   seek(at: number): Promise<void> {
     return this.enqueue(() => this.show(at));

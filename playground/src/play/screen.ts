@@ -7,8 +7,7 @@ import { clusterView } from "../cluster/view";
 import type { Core } from "../engine/core";
 import type { Frame } from "../engine/frame";
 import { isPlayAddress } from "../state/screens";
-import { icon } from "../ui/icons";
-import { logo, screenLinks } from "../ui/navigation";
+import { pageHeader } from "../ui/navigation";
 import { loadStyles } from "../ui/styles";
 import { toggleLink, toggleServer } from "./actions";
 import { Controller } from "./controller";
@@ -17,6 +16,7 @@ import { ending } from "./ending";
 import { logTable } from "./log-table";
 import { menuButtons, messageMenu, serverMenu } from "./menus";
 import { actionBar, instruction, panel } from "./panel";
+import { openShare } from "./share";
 
 const TOAST_MS = 6000;
 
@@ -116,13 +116,12 @@ class Screen {
     const { frame } = play.run;
     const narrow = this.narrow.matches;
     return html`<header @click=${(event: MouseEvent) => this.leave(event)}>
-        ${logo()} ${screenLinks("play")}
-        <div class="grow"></div>
-        <button class="ghost square" aria-label="Switch between light and dark"
-          title="Switch between light and dark" @click=${this.toggleTheme}>${icon("theme")}</button>
-        <button class="solid" aria-label="Share" @click=${() => play.share()}>
-          ${icon("link")}<span>Share</span>
-        </button>
+        ${pageHeader({
+          screen: "play",
+          toggleTheme: this.toggleTheme,
+          copyLink: () => void play.share(),
+          share: (button) => openShare(play, button, (text) => this.tell(text)),
+        })}
       </header>
       <main data-at=${frame?.at ?? nothing} data-events=${frame?.events ?? nothing}>
         <div class="scene">

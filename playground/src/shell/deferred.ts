@@ -28,6 +28,7 @@ import { pictureChoice } from "./cluster-picture";
 import { listenKeys, openHelp } from "./keyboard";
 import { openArrows, openMenu } from "./menu";
 import type { MyRunsApp } from "./my-runs";
+import { share } from "./share";
 
 export { listen } from "../diagram/pointer";
 export { revealLine, scenario } from "../editor/scenario-panel";
@@ -72,6 +73,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     openMenu: (hit, x, y) => openMenu(app, hit, x, y),
     openArrows: () => openArrows(app),
     openHelp: () => openHelp(app),
+    share: (button) => share(app, button),
     traceHeader: () => traceHeader(app),
     game: () => game(app),
     lessonPage: (here) => lessonPage(app, here),

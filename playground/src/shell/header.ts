@@ -5,48 +5,25 @@ import { html, noChange, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import { overlaid } from "../ui/drawer";
 import { icon } from "../ui/icons";
-import { logo, screenLinks } from "../ui/navigation";
+import { iconButton, pageHeader } from "../ui/navigation";
 import { enterStage } from "./stage";
 
+/** In a window this narrow, the menus go beside the picture, because the header is full. */
+export const narrow = matchMedia("(max-width: 1000px)");
+
 export function header(app: App): TemplateResult {
-  return html`${libraryButton(app)}
-    ${logo()} ${screenLinks(app.screen)}
-    <div class="pickers">${app.run.state.pending ? noChange : pickers(app)}</div>
-    <div class="grow"></div>
-    ${link(app)}
-    <button
-      class="ghost square share"
-      title="Embed, show a QR code, or export as an image, Mermaid, a Go test or a file"
-      aria-label="More ways to share"
-      aria-haspopup="menu"
-      @click=${(e: Event) => share(app, e.currentTarget as HTMLElement)}
-    >
-      ${icon("down")}
-    </button>
-    <button
-      class="ghost square"
-      title="Present in full screen (P)"
-      aria-label="Present"
-      @click=${() => enterStage(app)}
-    >
-      ${icon("stage")}
-    </button>
-    <button
-      class="ghost square"
-      title="Switch between light and dark"
-      aria-label="Switch between light and dark"
-      @click=${() => app.toggleTheme()}
-    >
-      ${icon("theme")}
-    </button>
-    <button
-      class="ghost square wide-only"
-      title="Keyboard and mouse (?)"
-      aria-label="Keyboard and mouse"
-      @click=${() => app.deferred?.openHelp()}
-    >
-      ${icon("help")}
-    </button>`;
+  const { source } = app.run.state;
+  // A file can be too large for a link, and a live cluster shares its last minute instead.
+  const hasLink = source === "text" || (source === "file" && app.store.state.link);
+  return pageHeader({
+    screen: app.screen,
+    left: html`${libraryButton(app)}${narrow.matches ? nothing : pickers(app)}`,
+    right: html`${iconButton("stage", "Present", () => enterStage(app), "P")}
+      ${iconButton("help", "Keyboard and mouse", () => app.deferred?.openHelp(), "?")}`,
+    toggleTheme: app.toggleTheme,
+    copyLink: hasLink ? app.copyLink : undefined,
+    share: (button) => app.deferred?.share(button),
+  });
 }
 
 function libraryButton(app: App): TemplateResult {
@@ -64,34 +41,13 @@ function libraryButton(app: App): TemplateResult {
   </button>`;
 }
 
-/** Opens the menu of exports. Its code is fetched on first use. */
-function share(app: App, button: HTMLElement): void {
-  import("../export/exports").then(
-    ({ openShare }) => openShare(app, button),
-    () => app.session.toast("The share menu could not be loaded. Check your connection."),
-  );
-}
-
 /**
  * Renders the menus that choose the scenario's `case` section, run, protocol variant and notation.
  * They are not updated while a requested run has not arrived yet.
  */
-function pickers(app: App): TemplateResult {
-  return html`${cases(app)}${runs(app)}${controls(app)}${words(app)}`;
-}
-
-function link(app: App): TemplateResult | typeof nothing {
-  const { source } = app.run.state;
-  // Omit the link button for a file that is too large for a link. Also omit it for a live cluster,
-  // which has its own button to share its last minute.
-  if (source === "cluster" || (source === "file" && !app.store.state.link)) return nothing;
-  return html`<button
-    class="solid"
-    title="Copy a link that opens this run at this moment"
-    @click=${() => app.copyLink()}
-  >
-    ${icon("link")}<span>Copy link</span>
-  </button>`;
+export function pickers(app: App): TemplateResult {
+  const menus = html`${cases(app)}${runs(app)}${controls(app)}${words(app)}`;
+  return html`<div class="pickers">${app.run.state.pending ? noChange : menus}</div>`;
 }
 
 function cases(app: App): TemplateResult | typeof nothing {

@@ -10,7 +10,6 @@ import { pathList } from "../learn/paths";
 import type { Entry } from "../state/store";
 import { overlaid } from "../ui/drawer";
 import { icon } from "../ui/icons";
-import { screenLinks } from "../ui/navigation";
 import type { LoadedApp } from "./deferred";
 import { myRuns } from "./my-runs";
 
@@ -22,10 +21,7 @@ export function library(app: LoadedApp): TemplateResult {
     documentFilter(app),
     scenarios(app, search(app)),
   ]);
-  return html`<div @click=${() => app.openDrawer(false)}>
-      ${screenLinks(app.screen)}
-    </div>
-    <div class="find">
+  return html`<div class="find">
       <input
         type="search"
         placeholder="Find a scenario"

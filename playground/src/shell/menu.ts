@@ -1,13 +1,13 @@
 // The context menu of a message, an event or a node. It offers the same actions as the inspector.
 
-import { html, nothing, type TemplateResult } from "lit-html";
-import { ref } from "lit-html/directives/ref.js";
+import { nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Hit } from "../diagram/scene";
 import { Deed } from "../engine/core.gen";
 import { condition, messageEvents, whenToTouch } from "../model/navigation";
 import { linkItems, placeItems } from "../panels/faults";
 import type { Menu } from "../state/store";
+import { menuView } from "../ui/menu";
 
 type Offer = Pick<Menu, "title" | "items">;
 
@@ -107,53 +107,5 @@ function nodeItems(app: App, node: number): Offer | undefined {
 
 export function menu(app: App): TemplateResult | typeof nothing {
   const { menu: open } = app.store.state;
-  if (!open) return nothing;
-  const title = open.title();
-  return html`<div
-      class="veil"
-      @pointerdown=${() => closeMenu(app)}
-      @contextmenu=${(e: Event) => e.preventDefault()}
-    ></div>
-    <div
-      class="menu"
-      role="menu"
-      aria-label=${title}
-      ${ref((e) => e && place(e as HTMLElement, open))}
-      @keydown=${(e: KeyboardEvent) => walk(app, e)}
-    >
-      <p>${title}</p>
-      ${open.items.map(
-        ([text, act]) =>
-          html`<button
-            role="menuitem"
-            @click=${() => {
-              closeMenu(app);
-              act();
-            }}
-          >
-            ${text}
-          </button>`,
-      )}
-    </div>`;
-}
-
-/** Puts the menu at the pointer, inside the window, and moves the focus into it. */
-function place(element: HTMLElement, open: Menu): void {
-  queueMicrotask(() => {
-    const { offsetWidth: w, offsetHeight: h } = element;
-    element.style.left = `${Math.max(8, Math.min(open.x, innerWidth - w - 8))}px`;
-    element.style.top = `${Math.max(8, Math.min(open.y, innerHeight - h - 8))}px`;
-    if (!element.contains(document.activeElement)) element.querySelector("button")?.focus();
-  });
-}
-
-function walk(app: App, e: KeyboardEvent): void {
-  const items = [...(e.currentTarget as HTMLElement).querySelectorAll("button")];
-  const at = items.indexOf(document.activeElement as HTMLButtonElement);
-  const by = e.key === "ArrowDown" ? 1 : e.key === "ArrowUp" ? -1 : 0;
-  if (e.key === "Escape" || e.key === "Tab") closeMenu(app);
-  else if (by) items[(at + by + items.length) % items.length]?.focus();
-  else return;
-  e.preventDefault();
-  e.stopPropagation();
+  return open ? menuView(open, () => closeMenu(app)) : nothing;
 }

@@ -15,6 +15,7 @@ const shapes = {
   menu: svg`<path d="M2.5 4.5h11M2.5 8h11M2.5 11.5h7"/>`,
   link: svg`<path d="M6.7 9.3a2.6 2.6 0 0 0 3.7 0l2.3-2.3A2.6 2.6 0 0 0 9 3.3l-.8.8"/>
     <path d="M9.3 6.7a2.6 2.6 0 0 0-3.7 0L3.3 9A2.6 2.6 0 0 0 7 12.7l.8-.8"/>`,
+  share: svg`<path d="M8 10V2.5M5.2 5L8 2.3 10.8 5M3 8.5v5h10v-5"/>`,
   theme: svg`<circle cx="8" cy="8" r="5.2"/>
     <path d="M8 2.8a5.2 5.2 0 0 1 0 10.4z" fill="currentColor"/>`,
   hand: svg`<path d="M6 8.6V3.4a1.1 1.1 0 0 1 2.2 0v3.4l3.6.8a1.4 1.4 0 0 1 1.1 1.6l-.5 2.6a2 2
@@ -23,7 +24,6 @@ const shapes = {
     <path d="M6.3 6.3a1.8 1.8 0 1 1 2.6 1.8c-.6.3-.9.6-.9 1.3M8 11.4v.1"/>`,
   close: svg`<path d="M4 4l8 8M12 4l-8 8"/>`,
   rename: svg`<path d="M3 13l.6-3L11 2.6 13.4 5 6 12.4zM9.4 4.2l2.4 2.4"/>`,
-  down: svg`<path d="M4 6.2L8 10l4-3.8"/>`,
   code: svg`<path d="M2.5 2.5h4v4h-4zM9.5 2.5h4v4h-4zM2.5 9.5h4v4h-4z"/>
     <path d="M9.5 9.5H11V11M13.5 10v3.5H10"/>`,
   stage: svg`<path d="M1.8 3h12.4M3 3v7.5h10V3M8 10.5v1.3M5.4 14L8 11.8l2.6 2.2"/>`,

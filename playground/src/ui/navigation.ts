@@ -1,7 +1,8 @@
-// The left end of the header, which is the same on every screen.
+// The header, which is the same on every screen.
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import { hasClusterScreen, type Screen } from "../state/screens";
+import { type Icon, icon } from "./icons";
 
 const SCREENS: [Screen, string][] = [
   ["cluster", "Your cluster"],
@@ -10,7 +11,43 @@ const SCREENS: [Screen, string][] = [
   ["workbench", "Workbench"],
 ];
 
-export function screenLinks(current: Screen): TemplateResult {
+interface Header {
+  screen: Screen;
+  /** The screen's own controls, after the links to the screens and before the common buttons. */
+  left?: TemplateResult;
+  right?: TemplateResult;
+  toggleTheme(): void;
+  /** It is undefined if the run has no link. */
+  copyLink: (() => void) | undefined;
+  share(button: HTMLElement): void;
+}
+
+export function pageHeader(h: Header): TemplateResult {
+  const link = html`<button class="solid wide-only" @click=${h.copyLink}
+    title="Copy a link that opens this run at this moment">${icon("link")}Copy link</button>`;
+  return html`${logo()} ${screenLinks(h.screen)} ${h.left}
+    <div class="grow"></div>
+    ${h.right} ${iconButton("theme", "Switch between light and dark", h.toggleTheme)}
+    ${h.copyLink ? link : nothing}
+    <button class="solid share" aria-label="Share" aria-haspopup="menu"
+      title="Share a link, a clip or a picture"
+      @click=${(e: Event) => h.share(e.currentTarget as HTMLElement)}>
+      ${icon("share")}<span>Share</span>
+    </button>`;
+}
+
+/** Renders a button of the header. `key` is its keyboard shortcut. */
+export function iconButton(
+  name: Icon,
+  label: string,
+  click: () => void,
+  key = "",
+): TemplateResult {
+  return html`<button class="ghost square ${name}-button" aria-label=${label}
+    title=${key ? `${label} (${key})` : label} @click=${click}>${icon(name)}</button>`;
+}
+
+function screenLinks(current: Screen): TemplateResult {
   return html`<nav class="screens" aria-label="Screens">
     ${SCREENS.filter(([screen]) => screen !== "cluster" || hasClusterScreen()).map(
       ([screen, title]) =>
@@ -21,7 +58,7 @@ export function screenLinks(current: Screen): TemplateResult {
 }
 
 /** Renders the logo as a link to the front page. */
-export function logo(): TemplateResult {
+function logo(): TemplateResult {
   return html`<a class="mark" href="./" aria-label="Synod, start page">
     <svg class="logo" viewBox="0 0 20 20" aria-hidden="true" focusable="false">
       <path d="M4 4l6 6M16 4l-6 6M10 10v6" fill="none" stroke="currentColor" stroke-width="1.6" />

@@ -1,10 +1,10 @@
 import { fileOf } from "../engine/site";
 
-/** Fetches the style sheet of Play and the live cluster. Their layout depends on it. */
+/** Fetches the styles of the views that load after the first render. Wait before drawing them. */
 export function loadStyles(): Promise<unknown> {
   const sheet = document.createElement("link");
   sheet.rel = "stylesheet";
-  sheet.href = fileOf("play.css");
+  sheet.href = fileOf("deferred.css");
   document.head.append(sheet);
   return new Promise((loaded, failed) => {
     sheet.onload = loaded;

@@ -196,7 +196,7 @@ var sections = []section{
 		{"expect stable", "a learned or executed value never changes"},
 		{"expect promise", "acceptors keep their promises, and promised ballots only grow"},
 		{"expect unique", "each ballot has at most one proposal"},
-		{"expect safe-proposal", "once a value is chosen, every later proposal has that value"},
+		{"expect safe-proposal", "once a value is chosen, every higher ballot proposes that value"},
 		{"expect order", "all servers execute in the same order"},
 		{"expect prefix", "all replies to clients are consistent with one history"},
 		{"expect once", "no server executes a command twice"},

@@ -1,0 +1,68 @@
+// Saves the picture that is on screen as a PNG, with its caption.
+
+import type { Size } from "../cluster/geometry";
+import { paint } from "../diagram/paint";
+import type { Scene } from "../diagram/scene";
+import { crc32 } from "../engine/link";
+import { nameOf, save } from "../ui/download";
+import { CAPTION, type Caption, drawStill, imageOf, imageStyles, newCanvas } from "./still";
+
+/** Twice the size on screen is sharp enough for a slide. */
+const SCALE = 2;
+
+interface Picture extends Size {
+  image: CanvasImageSource;
+}
+
+/** Returns the cluster view that is on screen. */
+export async function clusterOnScreen(): Promise<Picture> {
+  const view = document.querySelector(".cluster-view");
+  if (!view) throw new Error("there is no picture on screen");
+  const { width, height } = view.getBoundingClientRect();
+  return { width, height, image: await imageOf(view, { width, height }, imageStyles()) };
+}
+
+/** Paints the given diagrams one below the other. */
+export function diagramsOnScreen(scenes: Scene[]): Picture {
+  if (!scenes[0]) throw new Error("there is no picture on screen");
+  const { width } = scenes[0].view;
+  const height = scenes.reduce((sum, { view }) => sum + view.height, 0);
+  const c = newCanvas({ width, height }, SCALE);
+  for (const scene of scenes) {
+    paint(c, scene);
+    c.translate(0, scene.view.height);
+  }
+  return { width, height, image: c.canvas };
+}
+
+/** Saves a picture. The file is named after `title`, and records `link` as its source. */
+export async function savePNG(
+  picture: Picture,
+  caption: Caption,
+  title: string,
+  link: string,
+): Promise<void> {
+  const c = newCanvas({ width: picture.width, height: picture.height + CAPTION }, SCALE);
+  drawStill(c, picture.image, picture, caption);
+  const png = await new Promise<Blob | null>((done) => c.canvas.toBlob(done));
+  if (!png) throw new Error("the image is too large for this browser");
+  const bytes = withText(new Uint8Array(await png.arrayBuffer()), "Source", link);
+  save(new Blob([bytes], { type: "image/png" }), `${nameOf(title)}.png`);
+}
+
+/** The offset at which a PNG's header chunk ends. Text chunks may be inserted there. */
+const HEAD = 33;
+
+/** Returns a copy of a PNG with a text chunk of the given name. */
+function withText(png: Uint8Array, name: string, text: string): Uint8Array<ArrayBuffer> {
+  if (!text) return new Uint8Array(png);
+  const chunk = new TextEncoder().encode(`tEXt${name}\0${text}`);
+  const all = new Uint8Array(png.length + chunk.length + 8);
+  const view = new DataView(all.buffer);
+  all.set(png.subarray(0, HEAD));
+  view.setUint32(HEAD, chunk.length - 4);
+  all.set(chunk, HEAD + 4);
+  view.setUint32(HEAD + 4 + chunk.length, Number.parseInt(crc32(chunk), 16));
+  all.set(png.subarray(HEAD), HEAD + 8 + chunk.length);
+  return all;
+}

@@ -1,0 +1,112 @@
+// Draws a picture and its caption on a canvas, for a PNG or for one frame of a clip.
+
+import type { Size } from "../cluster/geometry";
+import { truncated } from "../diagram/labels";
+import { inks } from "../diagram/theme";
+
+/** The text below a picture: a sentence, and optionally more detail in smaller type. */
+export interface Caption {
+  sentence: string;
+  detail?: string;
+}
+
+/** The height of the caption below the picture. */
+export const CAPTION = 96;
+const MARGIN = 20;
+
+type Context = CanvasRenderingContext2D;
+
+/** Creates a canvas of a size in CSS pixels, with `scale` pixels for each of them. */
+export function newCanvas({ width, height }: Size, scale: number): Context {
+  const canvas = document.createElement("canvas");
+  canvas.width = Math.round(width * scale);
+  canvas.height = Math.round(height * scale);
+  const c = canvas.getContext("2d", { willReadFrequently: true });
+  if (!c) throw new Error("the browser cannot create an image of this size");
+  c.scale(canvas.width / width, canvas.height / height);
+  return c;
+}
+
+/** Returns the themes and the cluster view's rules from the page's styles, for use in an image. */
+export function imageStyles(): string {
+  const sheets = [...document.styleSheets, ...document.adoptedStyleSheets];
+  // A sheet that a browser extension has added cannot be read.
+  const own = sheets.filter(({ href }) => !href || href.startsWith(location.origin));
+  const rules = own.flatMap((sheet) => [...sheet.cssRules].map((rule) => rule.cssText));
+  return `${rules.filter((rule) => /:root|cluster-view|owner-/.test(rule)).join("")}
+    :root { font-family: var(--sans); }
+    .cluster-view { --paper: var(--card); }
+    * { animation: none !important; }`;
+}
+
+/** Turns a cluster view into an image, in the page's current theme. */
+export async function imageOf(
+  view: Element,
+  size: Size,
+  styles: string,
+): Promise<HTMLImageElement> {
+  const theme = getComputedStyle(document.documentElement).colorScheme;
+  const markup = (node: Node) => new XMLSerializer().serializeToString(node);
+  const file = `<svg xmlns="http://www.w3.org/2000/svg" data-theme="${theme}"
+    width="${size.width}" height="${size.height}">
+    <style>${markup(new Text(styles))}</style>${markup(view)}</svg>`;
+  // A value may contain control characters, which HTML allows but XML does not.
+  const valid = file.replace(/[\p{Cc}\uFFFE\uFFFF]/gu, " ");
+  const image = new Image();
+  image.src = URL.createObjectURL(new Blob([valid], { type: "image/svg+xml" }));
+  await image.decode().finally(() => URL.revokeObjectURL(image.src));
+  return image;
+}
+
+/** Fills a canvas with a picture of the given size, and its caption below it. */
+export function drawStill(
+  c: Context,
+  picture: CanvasImageSource,
+  size: Size,
+  caption: Caption,
+): void {
+  const { width, height } = size;
+  const { paper, ink, muted } = inks();
+  c.fillStyle = paper;
+  c.fillRect(0, 0, width, height + CAPTION);
+  c.drawImage(picture, 0, 0, width, height);
+
+  const style = getComputedStyle(document.documentElement);
+  const paragraph = (text: string, pixels: number, family: string, colour: string) => {
+    const font = `${pixels}px ${style.getPropertyValue(family)}`;
+    c.font = font;
+    return wrap(c, text, width - 2 * MARGIN).map((line) => ({
+      line,
+      font,
+      colour,
+      step: pixels * 1.35,
+    }));
+  };
+  // Use the largest type in which the whole caption fits.
+  const layouts = [22, 19, 16, 14, 12].map((pixels) => [
+    ...paragraph(caption.sentence, pixels, "--serif", ink),
+    ...paragraph(caption.detail ?? "", Math.min(15, pixels - 1), "--sans", muted),
+  ]);
+  const heightOf = (lines: { step: number }[]) => lines.reduce((sum, { step }) => sum + step, 0);
+  const lines = layouts.find((lines) => heightOf(lines) <= CAPTION - 12) ?? layouts.at(-1)!;
+  let y = height + Math.max(0, CAPTION - heightOf(lines)) / 2;
+  c.textAlign = "center";
+  c.textBaseline = "top";
+  for (const { line, font, colour, step } of lines) {
+    c.font = font;
+    c.fillStyle = colour;
+    c.fillText(line, width / 2, y);
+    y += step;
+  }
+}
+
+/** Breaks a text into lines of at most `width` pixels. */
+function wrap(c: Context, text: string, width: number): string[] {
+  const lines: string[] = [];
+  for (const word of text.match(/\S{1,200}/gu) ?? []) {
+    const longer = `${lines.at(-1)} ${word}`;
+    if (lines.length && c.measureText(longer).width <= width) lines[lines.length - 1] = longer;
+    else lines.push(truncated(c, word, width));
+  }
+  return lines;
+}

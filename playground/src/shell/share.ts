@@ -1,0 +1,58 @@
+// Gives the Share menu the pictures and captions of the open run.
+
+import type { App } from "../app";
+import type { Footage } from "../export/clip";
+import { ROUTINE } from "../panels/causes";
+import { clusterAtMoment } from "./cluster-picture";
+import { captionAt } from "./summary";
+
+/** A clip moves along the diagram's time axis more slowly than playback, so that it can be read. */
+const PIXELS_PER_MS = 0.07;
+
+/** A caption is out of date after this many steps. */
+const CAPTION_STEPS = 20;
+
+/** Opens the Share menu below a button. The code of the exports is fetched on first use. */
+export function share(app: App, button: HTMLElement): void {
+  app.player.stop(); // share the moment at which the button was pressed
+  const shown = { sentence: () => sentenceOnScreen(app), footage: () => footage(app) };
+  import("../export/exports").then(
+    ({ openShare }) => openShare(app, button, shown),
+    () => app.session.toast("The share menu could not be loaded. Check your connection."),
+  );
+}
+
+function sentenceOnScreen(app: App): string {
+  // A real cluster is shown in slow motion, with a sentence of its own.
+  const live = document.querySelector("#nodes .says")?.textContent;
+  return live ?? captionAt(app, app.run.state.position);
+}
+
+function footage(app: App): Footage {
+  const { layout, describe, trace, position: last } = app.run.state;
+  if (!layout || !describe) throw new Error("there is no run");
+  const end = layout.playhead(last);
+  return {
+    title: describe.title,
+    length: (end - layout.playhead(0)) / PIXELS_PER_MS,
+    async before(time) {
+      if (app.run.state.trace !== trace) throw new Error("another run was opened");
+      const playhead = end - time * PIXELS_PER_MS;
+      const position = time ? app.run.steps.settle(layout.positionAt(playhead)) : last;
+      const sentence = captionAt(app, time ? lastNotable(app, position) : last);
+      return { cluster: await clusterAtMoment(app, position, playhead), caption: { sentence } };
+    },
+  };
+}
+
+/**
+ * Returns the position after the last notable event, or `position` if there was none recently.
+ * Routine events follow each other too quickly for their captions to be read.
+ */
+function lastNotable({ run }: App, position: number): number {
+  const { steps } = run;
+  const now = steps.to(position);
+  for (let step = now; step > Math.max(0, now - CAPTION_STEPS); step--)
+    if (!ROUTINE.has(run.state.trace.kind(steps.position(step) - 1))) return steps.position(step);
+  return position;
+}

@@ -1,0 +1,198 @@
+package tests
+
+import (
+	"bytes"
+	"encoding/base64"
+	"image"
+	"image/color"
+	"image/draw"
+	"image/gif"
+	"image/png"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+)
+
+const (
+	clipEntry   = "Save a clip (GIF)"
+	shareButton = `document.querySelector(".share")`
+	// captionHeight is the height of the caption below an exported picture, in CSS pixels.
+	captionHeight = 96
+)
+
+// captioning is a script that records the texts that are drawn on canvases outside the page.
+const captioning = `window.captions = new Set();
+	const brush = CanvasRenderingContext2D.prototype, {fillText} = brush;
+	brush.fillText = function (text, x, y) {
+		if (!this.canvas.isConnected) window.captions.add(text);
+		fillText.call(this, text, x, y);
+	}`
+
+// export clicks or taps an entry of the Share menu. It returns the file and the texts drawn in it.
+func (p *tab) export(v view, entry string) (file []byte, captions string) {
+	p.t.Helper()
+	p.do(caught + captioning)
+	p.tap(v, shareButton)
+	p.tap(v, menuEntry(entry))
+	p.wait(`window.saved.length || document.querySelector("dialog [role=alert]")`)
+	require.Empty(p.t, p.text("dialog [role=alert]"))
+	file, err := base64.StdEncoding.DecodeString(eval[string](p, `btoa(window.saved[0][1])`))
+	require.NoError(p.t, err)
+	if dir := os.Getenv("SYNOD_SCREENSHOTS"); dir != "" {
+		name := filepath.Join(dir, eval[string](p, `window.saved[0][0]`))
+		require.NoError(p.t, os.WriteFile(name, file, 0o600))
+	}
+	return file, eval[string](p, `[...window.captions].join(" ")`)
+}
+
+// decodeClip returns the first and last picture of a GIF, and its length in seconds.
+func decodeClip(t *testing.T, file []byte) (first, last image.Image, seconds float64) {
+	t.Helper()
+	clip, err := gif.DecodeAll(bytes.NewReader(file))
+	require.NoError(t, err)
+	require.Zero(t, clip.LoopCount, "the clip must repeat forever")
+	screen := image.NewRGBA(image.Rect(0, 0, 960, 540))
+	for i, frame := range clip.Image {
+		require.Equal(t, screen.Bounds(), frame.Bounds())
+		require.EqualValues(t, gif.DisposalNone, clip.Disposal[i])
+		draw.Draw(screen, frame.Bounds(), frame, image.Point{}, draw.Over)
+		seconds += float64(clip.Delay[i]) / 100
+	}
+	return clip.Image[0], screen, seconds
+}
+
+// alike reports whether two colors differ by no more than a palette or smoothing can explain.
+func alike(a, b color.Color) bool {
+	r1, g1, b1, _ := a.RGBA()
+	r2, g2, b2, _ := b.RGBA()
+	apart := func(x, y uint32) uint32 { return (max(x, y) - min(x, y)) >> 8 }
+	return apart(r1, r2)+apart(g1, g2)+apart(b1, b2) < 48
+}
+
+// area returns how many pixels of a picture have a color.
+func area(picture image.Image, c color.Color) (pixels int) {
+	for y := range picture.Bounds().Dy() {
+		for x := range picture.Bounds().Dx() {
+			if alike(picture.At(x, y), c) {
+				pixels++
+			}
+		}
+	}
+	return pixels
+}
+
+// fillOf returns the color with which a shape is filled on screen.
+func (p *tab) fillOf(selector string) color.Color {
+	c := eval[[3]uint8](p, `((c) => {
+		c.fillStyle = getComputedStyle(document.querySelector("`+selector+`")).fill;
+		c.fillRect(0, 0, 1, 1);
+		return [...c.getImageData(0, 0, 1, 1).data].slice(0, 3);
+	})(document.createElement("canvas").getContext("2d"))`)
+	return color.RGBA{c[0], c[1], c[2], 255}
+}
+
+func TestAPhoneSavesAClipWithCaptions(t *testing.T) {
+	t.Parallel()
+	v := view{shortPhone.width, shortPhone.height, true}
+	text := "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nP1 proposes \"<b>&</svg>\" with 1\n"
+	p := open(t, v, linkOf(t, []byte(text))+"&at=16&view=inspectnodes")
+	position := p.position()
+	file, captions := p.export(v, clipEntry)
+	_, last, seconds := decodeClip(t, file)
+	require.Greater(t, seconds, 3.0)
+	require.True(t, alike(last.At(1, 1), color.Gray{25}), "the clip has the page's theme")
+	require.Greater(t, area(last, p.fillOf(".server.upper .disc")), 2000)
+	require.Contains(t, captions, "P1 starts ballot 1.")
+	require.Equal(t, position, p.position())
+	p.shows("dialog", "Saved scenario.gif")
+}
+
+func TestAClipReportsProgressAndFailure(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := open(t, desk, "#learn")
+	p.key("End")
+	// Hold the recording at its first frame.
+	p.do(caught + `const image = HTMLImageElement.prototype, {decode} = image;
+		const held = new Promise((release) => window.release = release);
+		image.decode = function () { return held.then(() => decode.call(this)); }`)
+	p.share(clipEntry)
+	p.wait(inSight("dialog progress"))
+	require.Empty(t, p.axe())
+	p.hit(kb.Escape)
+	p.wait(`!document.querySelector("dialog") && document.activeElement.matches(".share")`)
+	p.do(`window.release()`)
+
+	p.share(clipEntry)
+	p.shows("dialog", "Saved")
+	require.Empty(t, p.axe())
+	p.wait(`window.saved.length`)
+	require.Equal(t, 1, eval[int](p, `window.saved.length`), "a cancelled clip is not saved")
+	p.hit(kb.Escape)
+
+	p.key("Home")
+	p.share(clipEntry)
+	p.shows("dialog [role=alert]", "nothing has happened yet")
+}
+
+func TestAPNGShowsThePictureOnScreen(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	dark := view{desk.width, desk.height, true}
+	for name, c := range map[string]struct {
+		view                        view
+		fragment, picture, sentence string
+	}{
+		"play":    {dark, playLink(t, playText(t, "", midWrite)), ".cluster-view", ".narration"},
+		"lesson":  {shortPhone, "#learn", ".cluster-view", ".happening"},
+		"diagram": {desk, "#L-08&at=60", "#diagram", ".happening"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := navigate(t, c.view, address, c.fragment)
+			if name != "play" {
+				p.settle()
+			}
+			p.wait(`document.querySelector("` + c.picture + `") && !` + textOf("#toast"))
+			file, captions := p.export(c.view, "Save as PNG")
+			require.Contains(t, p.text(c.sentence), captions[len(captions)-12:])
+			saved, err := png.Decode(bytes.NewReader(file))
+			require.NoError(t, err)
+			require.Greater(t, p.likeness(c.picture, saved), 0.9)
+		})
+	}
+}
+
+// likeness returns the fraction of the pixels drawn in an element that are also drawn in a PNG.
+func (p *tab) likeness(selector string, saved image.Image) float64 {
+	shot, err := chromedp.Run(p.ctx, chromedp.CaptureScreenshot())
+	require.NoError(p.t, err)
+	screen, err := png.Decode(bytes.NewReader(shot))
+	require.NoError(p.t, err)
+	box := eval[[4]int](p, `((b) => [b.x, b.y, b.width, b.height].map(Math.round))(
+		document.querySelector("`+selector+`").getBoundingClientRect())`)
+	width, height := saved.Bounds().Dx(), saved.Bounds().Dy()-2*captionHeight
+	blank := saved.At(0, saved.Bounds().Dy()-1)
+	var drawn, found float64
+	for y := range box[3] {
+		for x := range box[2] {
+			if alike(screen.At(box[0]+x, box[1]+y), blank) {
+				continue
+			}
+			drawn++
+			// Look around the point, because the two pictures have different resolutions.
+			for i := range 25 {
+				if !alike(saved.At(x*width/box[2]+i%5-2, y*height/box[3]+i/5-2), blank) {
+					found++
+					break
+				}
+			}
+		}
+	}
+	return found / drawn
+}
