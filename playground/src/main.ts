@@ -30,8 +30,6 @@ import { listedNodes } from "./state/served-by";
 import { Session } from "./state/session";
 import { type Entry, Store, type Tab } from "./state/store";
 import { Address, framed } from "./state/url-state";
-import { copy, copyLink } from "./ui/clipboard";
-import { save } from "./ui/download";
 import { focusDrawer, overlaid } from "./ui/drawer";
 import { keepFocus } from "./ui/focus";
 import { loadStyles } from "./ui/styles";
@@ -109,10 +107,10 @@ const app: App = {
     const lines = typeof events === "string" ? events : await file!.core.lines(0);
     address.put(await encodeTrace(lines, store.run.state.position - 1));
   },
-  keep: () => void keep(),
-  copyLink: () => void copyLink(store, session, address),
+  keep: () => void loaded?.views.keep(loaded.app),
+  copyLink: () => void loaded?.views.copyLink(store, session, address),
   linkTo: (text, view) => address.linkTo(text, view),
-  copyText: (text) => void copyText(text),
+  copyText: (text) => void loaded?.views.copyText(app, text),
   toggleTheme() {
     const theme = otherTheme(store.state.theme);
     applyTheme(theme);
@@ -224,22 +222,6 @@ async function openWriter(original: string): Promise<void> {
   }
 }
 
-/**
- * Saves the last minute of the live cluster as a file, and copies a link if the trace fits in one.
- */
-async function keep(): Promise<void> {
-  const lines = await (await loadDeferred()).app.cluster.lastMinute();
-  const name = `synod-${new Date().toISOString().slice(0, 19).replaceAll(":", "-")}.jsonl`;
-  save(new Blob([lines], { type: "application/x-ndjson" }), name);
-  const link = await encodeTrace(lines, -1);
-  const saved = `Saved the last minute as ${name}. Drop the file on this page to open it.`;
-  const copied = link && (await copy(address.base + link));
-  const more = copied
-    ? `A link to it was copied too (${link.length.toLocaleString("en")} characters).`
-    : `At ${Math.ceil(lines.length / 1024)} KB, it is too long for a link.`;
-  session.toast(`${saved} ${more}`, 10_000);
-}
-
 /** Keeps the displayed run in the browser's history, and scrolls to the top for the next run. */
 function leave(): void {
   look(session.run);
@@ -257,11 +239,6 @@ async function openEntry(entry: Entry): Promise<void> {
   leave();
   // Someone who lists the scenarios of one paper or lecture wants that author's notation.
   await session.begin(text, {}, entry, store.state.libraryDocument ? undefined : COURSE);
-}
-
-async function copyText(text: string): Promise<void> {
-  if (await copy(text)) session.toast("Copied the text and its link.");
-  else prompt("Your browser has blocked the clipboard. Copy the text from here:", text);
 }
 
 function side(): TemplateResult {

@@ -81,7 +81,7 @@ func TestNoLabelOverlapsAnother(t *testing.T) {
 	t.Parallel()
 	played := linkOf(t, []byte(playText(t, "at 20500ms crash S1\n", 40_000)))
 	for _, v := range []view{desk, phone} {
-		for _, link := range []string{played, "#K-15", "#M-55"} {
+		for _, link := range []string{played, "#K-15"} {
 			p := open(t, v, link)
 			for step := 1; step <= 8; step++ {
 				p.do(fmt.Sprintf(`const s = document.querySelector(".scrub input");

@@ -9,7 +9,7 @@ import { download, nameOf, save } from "../ui/download";
 import type { Footage } from "./clip";
 import { Dialog } from "./dialog";
 import { frame, goTest, mermaid } from "./formats";
-import { clusterOnScreen, diagramsOnScreen, savePNG } from "./png";
+import { clusterOnScreen, type Painting, savePNG, stacked } from "./png";
 import { saveClip } from "./save-clip";
 
 // Play has a menu of its own, with these exports.
@@ -23,6 +23,7 @@ const MOST_AT_EDGE = 16_000;
 /** The parts of the page that exported pictures and clips reproduce. */
 interface Shown {
   sentence(): string;
+  diagrams(): Painting[];
   footage(): Footage;
 }
 
@@ -31,7 +32,7 @@ export function openShare(app: App, button: HTMLElement, shown: Shown): void {
   const { source } = app.run.state;
   const { left, bottom } = button.getBoundingClientRect();
   const items: [string, () => void][] = [
-    ["Save as PNG", () => attempt(app, () => saveScreen(app, shown.sentence()))],
+    ["Save as PNG", () => attempt(app, () => saveScreen(app, shown))],
     ["Save as SVG", () => saveSVG(app)],
     ["Copy as Mermaid", () => attempt(app, copyMermaid)],
   ];
@@ -146,9 +147,9 @@ function saveSVG(app: App): void {
   });
 }
 
-async function saveScreen(app: App, sentence: string): Promise<void> {
-  const picture =
-    app.picture === "cluster" ? await clusterOnScreen() : diagramsOnScreen(app.scenes());
+async function saveScreen(app: App, shown: Shown): Promise<void> {
+  const sentence = shown.sentence();
+  const picture = app.picture === "cluster" ? await clusterOnScreen() : stacked(shown.diagrams());
   await savePNG(picture, { sentence }, titleOf(app), await linkInPicture(app));
 }
 

@@ -1,8 +1,6 @@
 // Saves the picture that is on screen as a PNG, with its caption.
 
 import type { Size } from "../cluster/geometry";
-import { paint } from "../diagram/paint";
-import type { Scene } from "../diagram/scene";
 import { crc32 } from "../engine/link";
 import { nameOf, save } from "../ui/download";
 import { CAPTION, type Caption, drawStill, imageOf, imageStyles, newCanvas } from "./still";
@@ -22,15 +20,20 @@ export async function clusterOnScreen(): Promise<Picture> {
   return { width, height, image: await imageOf(view, { width, height }, imageStyles()) };
 }
 
-/** Paints the given diagrams one below the other. */
-export function diagramsOnScreen(scenes: Scene[]): Picture {
-  if (!scenes[0]) throw new Error("there is no picture on screen");
-  const { width } = scenes[0].view;
-  const height = scenes.reduce((sum, { view }) => sum + view.height, 0);
+/** A diagram that can be painted at any resolution. */
+export interface Painting extends Size {
+  paint(c: CanvasRenderingContext2D): void;
+}
+
+/** Paints diagrams one below the other. */
+export function stacked(diagrams: Painting[]): Picture {
+  if (!diagrams[0]) throw new Error("there is no picture on screen");
+  const { width } = diagrams[0];
+  const height = diagrams.reduce((sum, diagram) => sum + diagram.height, 0);
   const c = newCanvas({ width, height }, SCALE);
-  for (const scene of scenes) {
-    paint(c, scene);
-    c.translate(0, scene.view.height);
+  for (const diagram of diagrams) {
+    diagram.paint(c);
+    c.translate(0, diagram.height);
   }
   return { width, height, image: c.canvas };
 }

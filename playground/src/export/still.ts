@@ -1,7 +1,6 @@
 // Draws a picture and its caption on a canvas, for a PNG or for one frame of a clip.
 
 import type { Size } from "../cluster/geometry";
-import { truncated } from "../diagram/labels";
 import { inks } from "../diagram/theme";
 
 /** The text below a picture: a sentence, and optionally more detail in smaller type. */
@@ -95,7 +94,7 @@ export function drawStill(
   for (const { line, font, colour, step } of lines) {
     c.font = font;
     c.fillStyle = colour;
-    c.fillText(line, width / 2, y);
+    c.fillText(line, width / 2, y, width - 2 * MARGIN);
     y += step;
   }
 }
@@ -103,10 +102,10 @@ export function drawStill(
 /** Breaks a text into lines of at most `width` pixels. */
 function wrap(c: Context, text: string, width: number): string[] {
   const lines: string[] = [];
-  for (const word of text.match(/\S{1,200}/gu) ?? []) {
+  for (const word of text.match(/\S{1,60}/gu) ?? []) {
     const longer = `${lines.at(-1)} ${word}`;
     if (lines.length && c.measureText(longer).width <= width) lines[lines.length - 1] = longer;
-    else lines.push(truncated(c, word, width));
+    else lines.push(word);
   }
   return lines;
 }

@@ -42,11 +42,13 @@ export { carryOut } from "../panels/faults";
 export { legend } from "../panels/legend";
 export { stateViews } from "../panels/state-views";
 export { ExternalRun } from "../state/external-run";
+export { copyLink } from "../ui/clipboard";
 export { clusterPicture } from "./cluster-picture";
 export { inspector } from "./inspector";
 export { helpSheet } from "./keyboard";
 export { library } from "./library";
 export { menu } from "./menu";
+export { copyText, keep } from "./share";
 
 export const strip = new Strip();
 

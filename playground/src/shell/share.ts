@@ -1,8 +1,14 @@
-// Gives the Share menu the pictures and captions of the open run.
+// Shares the open run, and gives the exports its pictures and captions.
 
 import type { App } from "../app";
+import { paint } from "../diagram/paint";
+import { encodeTrace } from "../engine/link";
 import type { Footage } from "../export/clip";
+import type { Painting } from "../export/png";
+import type { ClusterApp } from "../live/cluster";
 import { ROUTINE } from "../panels/causes";
+import { copy } from "../ui/clipboard";
+import { save } from "../ui/download";
 import { clusterAtMoment } from "./cluster-picture";
 import { captionAt } from "./summary";
 
@@ -15,7 +21,11 @@ const CAPTION_STEPS = 20;
 /** Opens the Share menu below a button. The code of the exports is fetched on first use. */
 export function share(app: App, button: HTMLElement): void {
   app.player.stop(); // share the moment at which the button was pressed
-  const shown = { sentence: () => sentenceOnScreen(app), footage: () => footage(app) };
+  const shown = {
+    sentence: () => sentenceOnScreen(app),
+    diagrams: () => diagrams(app),
+    footage: () => footage(app),
+  };
   import("../export/exports").then(
     ({ openShare }) => openShare(app, button, shown),
     () => app.session.toast("The share menu could not be loaded. Check your connection."),
@@ -26,6 +36,10 @@ function sentenceOnScreen(app: App): string {
   // A real cluster is shown in slow motion, with a sentence of its own.
   const live = document.querySelector("#nodes .says")?.textContent;
   return live ?? captionAt(app, app.run.state.position);
+}
+
+function diagrams(app: App): Painting[] {
+  return app.scenes().map((scene) => ({ ...scene.view, paint: (c) => paint(c, scene) }));
 }
 
 function footage(app: App): Footage {
@@ -55,4 +69,25 @@ function lastNotable({ run }: App, position: number): number {
   for (let step = now; step > Math.max(0, now - CAPTION_STEPS); step--)
     if (!ROUTINE.has(run.state.trace.kind(steps.position(step) - 1))) return steps.position(step);
   return position;
+}
+
+/**
+ * Saves the last minute of the live cluster as a file, and copies a link if the trace fits in one.
+ */
+export async function keep({ cluster, address, session }: ClusterApp): Promise<void> {
+  const lines = await cluster.lastMinute();
+  const name = `synod-${new Date().toISOString().slice(0, 19).replaceAll(":", "-")}.jsonl`;
+  save(new Blob([lines], { type: "application/x-ndjson" }), name);
+  const link = await encodeTrace(lines, -1);
+  const saved = `Saved the last minute as ${name}. Drop the file on this page to open it.`;
+  const copied = link && (await copy(address.base + link));
+  const more = copied
+    ? `A link to it was copied too (${link.length.toLocaleString("en")} characters).`
+    : `At ${Math.ceil(lines.length / 1024)} KB, it is too long for a link.`;
+  session.toast(`${saved} ${more}`, 10_000);
+}
+
+export async function copyText({ session }: App, text: string): Promise<void> {
+  if (await copy(text)) session.toast("Copied the text and its link.");
+  else prompt("Your browser has blocked the clipboard. Copy the text from here:", text);
 }
