@@ -46,8 +46,10 @@ function pause(play: Controller): () => void {
   };
 }
 
-function currentCaption({ run }: Controller): Caption {
-  return run.frame ?? { sentence: "" };
+function currentCaption({ run, conflict }: Controller): Caption {
+  if (!conflict) return run.frame ?? { sentence: "" };
+  const facts = conflict.facts.map(({ headline, text }) => `“${headline}”: ${text}`);
+  return { sentence: conflict.title, detail: facts.join(" ") };
 }
 
 function footage(play: Controller): Footage {

@@ -24,6 +24,7 @@ const shapes = {
     <path d="M6.3 6.3a1.8 1.8 0 1 1 2.6 1.8c-.6.3-.9.6-.9 1.3M8 11.4v.1"/>`,
   close: svg`<path d="M4 4l8 8M12 4l-8 8"/>`,
   rename: svg`<path d="M3 13l.6-3L11 2.6 13.4 5 6 12.4zM9.4 4.2l2.4 2.4"/>`,
+  down: svg`<path d="M4 6.2L8 10l4-3.8"/>`,
   code: svg`<path d="M2.5 2.5h4v4h-4zM9.5 2.5h4v4h-4zM2.5 9.5h4v4h-4z"/>
     <path d="M9.5 9.5H11V11M13.5 10v3.5H10"/>`,
   stage: svg`<path d="M1.8 3h12.4M3 3v7.5h10V3M8 10.5v1.3M5.4 14L8 11.8l2.6 2.2"/>`,
