@@ -34,6 +34,8 @@ export interface Deferred {
   lessonSlide(here: Place): TemplateResult;
   /** Goes to the next or previous step of the presented lesson. */
   stepLesson(by: 1 | -1): void;
+  /** The exercise in which the learner runs a whole ballot. */
+  exercise(): TemplateResult;
   /** Returns the moves available to a node, if the run is a level of the game. */
   nodeMoves(name: string): Offer[] | undefined;
   /** Whether the run is a level of the game. */

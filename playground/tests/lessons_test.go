@@ -192,6 +192,10 @@ func walk(t *testing.T, v view, path lessons.Path) *tab {
 			!document.querySelector(".scrub.running")`, page.Title))
 		p.wait(inSight("h1") + "&&" + inSight(".prompt"))
 		require.True(t, eval[bool](p, wholeCluster))
+		if slices.Contains(page.Show, "exercise") {
+			p.decide(v, "Start the exercise")
+			p.runBallot(v)
+		}
 		if q := page.Question; q != nil {
 			right := slices.IndexFunc(q.Answers, func(a lessons.Answer) bool { return a.Right })
 			p.tap(v, answer(right))

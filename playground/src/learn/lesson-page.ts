@@ -36,6 +36,7 @@ export function heading(app: App, here: Place): TemplateResult {
 }
 
 export function question(app: App, page: Page): TemplateResult | typeof nothing {
+  if (app.lessons.exercise) return app.deferred!.exercise();
   const { question } = page;
   if (!question) return nothing;
   return html`<p id="question" class="question ${app.lessons.asking ? "prompt" : ""}"

@@ -7,6 +7,7 @@ import { Strip } from "../diagram/overview";
 import { listenDrops } from "../editor/file-drop";
 import { type EditorApp, TextEditor } from "../editor/scenario-panel";
 import type { Cores } from "../engine/cores";
+import { BallotExercise } from "../learn/ballot-exercise";
 import { Game, type GameApp, game, nodeMoves } from "../learn/game";
 import { lessonPage } from "../learn/lesson-page";
 import { lessonSlide } from "../learn/lesson-slide";
@@ -71,6 +72,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     game: new Game(store, session),
     myRuns: new MyRuns(store, session, () => base.calm),
   });
+  const exercise = new BallotExercise(app, cores);
   app.deferred = {
     openMenu: (hit, x, y) => openMenu(app, hit, x, y),
     openArrows: () => openArrows(app),
@@ -81,6 +83,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     lessonPage: (here) => lessonPage(app, here),
     lessonSlide: (here) => lessonSlide(app, here),
     stepLesson: (by) => stepLesson(app, by),
+    exercise: () => exercise.view(),
     nodeMoves: (name) => nodeMoves(app, name),
     isGame: () => played(app.run.state.text) !== undefined,
     pictureChoice: () => pictureChoice(app),

@@ -34,6 +34,8 @@ class Visit {
   reached = false;
   /** What to do with the next run as soon as it arrives. */
   onArrival: "play" | "move" | undefined;
+  /** The hidden nodes that the page's exercise has revealed. It is undefined until that starts. */
+  revealed: string[] | undefined;
 
   /** `run` identifies the page, so that a visit lasts while a teacher edits the page's prose. */
   constructor(readonly run = "") {}
@@ -159,6 +161,8 @@ export class Lessons {
 
   /** The names of the nodes whose state the learner cannot know yet. */
   get hidden(): string[] {
+    if (this.exercise)
+      return this.here!.page.hidden?.filter((name) => !this.revealed?.includes(name)) ?? [];
     const { position, describe } = this.store.run.state;
     const before = position <= (describe?.openAt ?? 0) + 1;
     return (this.asking && before && !this.watching && this.here?.page.hidden) || [];
@@ -196,6 +200,17 @@ export class Lessons {
   /** Plays one of the page's scenarios, starting at its `open here` line. */
   play(text: string): void {
     this.load(text, "play");
+  }
+
+  get revealed(): string[] | undefined {
+    return this.current.revealed;
+  }
+
+  /** Shows a scenario that the page's exercise has generated. */
+  async showExercise(scenario: string, revealed: string[]): Promise<void> {
+    const [title, about] = this.here!.page.run.split("\n");
+    this.current.revealed = revealed;
+    await this.session.begin([title, about, scenario].join("\n"));
   }
 
   /** Returns to the beginning of a page, and forgets the answers. */

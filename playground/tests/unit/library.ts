@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import type { Verdict } from "../../src/engine/abi";
+import type { Describe, Verdict } from "../../src/engine/abi";
 import { Instance } from "../../src/engine/instance";
 import { Trace } from "../../src/model/trace";
 import type { Entry } from "../../src/state/store";
@@ -18,11 +18,13 @@ export function run(id: string): { trace: Trace; verdict: Verdict } {
   return runText(library.find((e) => e.id === id)!.text);
 }
 
-export function runText(text: string): { trace: Trace; verdict: Verdict } {
+export function runText(text: string): { trace: Trace; describe: Describe; verdict: Verdict } {
   assert.equal(core.call("open", core.input(text), 0, 0), 1, core.out());
   while (core.call("advance", 1000) === 0) if (core.call("searching")) core.call("stopsearches");
   const trace = new Trace();
   trace.append(core.records(0), core.changes(0), core.names(0));
+  core.call("describe");
+  const describe = core.json() as Describe;
   core.call("verdict");
-  return { trace, verdict: core.json() as Verdict };
+  return { trace, describe, verdict: core.json() as Verdict };
 }

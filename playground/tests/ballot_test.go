@@ -1,0 +1,89 @@
+package tests
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"testing"
+
+	"github.com/chromedp/chromedp/kb"
+	"github.com/stretchr/testify/require"
+)
+
+const exerciseIdle = `document.querySelector(".exercise[aria-busy=false]")`
+
+// decide clicks a button of the ballot exercise, and waits until the decision has been checked.
+func (p *tab) decide(v view, label string) {
+	p.t.Helper()
+	p.tap(v, fmt.Sprintf(`[...document.querySelectorAll(".exercise button:enabled")]
+		.find((b) => b.textContent.trim() === %q)`, label))
+	p.wait(exerciseIdle)
+}
+
+// startBallot enters a ballot number with the keyboard.
+func (p *tab) startBallot(v view, number string) {
+	p.t.Helper()
+	p.tap(v, `document.querySelector(".exercise input")`)
+	p.do(`document.activeElement.select()`)
+	p.key(number)
+	p.key(kb.Enter)
+	p.wait(exerciseIdle)
+}
+
+// awaitMajority waits for replies until three different acceptors have done what the verb says.
+func (p *tab) awaitMajority(v view, verb string) {
+	p.t.Helper()
+	senders := fmt.Sprintf(`new Set([...document.querySelectorAll(".inbox li")]
+		.map((li) => li.textContent).filter((text) => text.includes(%q))).size`, verb)
+	for eval[int](p, senders) < 3 {
+		p.decide(v, "Wait for a reply")
+		require.Empty(p.t, p.text(".objection"))
+	}
+}
+
+// runBallot solves the exercise, using only the text on the screen.
+func (p *tab) runBallot(v view) {
+	p.t.Helper()
+	p.startBallot(v, "30")
+	p.awaitMajority(v, "promises")
+	p.decide(v, "Start phase 2")
+	value, highest := "fee", 0
+	report := regexp.MustCompile(`the (\w+) from ballot (\d+)`)
+	for _, vote := range report.FindAllStringSubmatch(p.text(".inbox"), -1) {
+		if ballot, _ := strconv.Atoi(vote[2]); ballot > highest {
+			value, highest = vote[1], ballot
+		}
+	}
+	p.decide(v, "The "+value)
+	p.awaitMajority(v, "accepts")
+	p.settle()
+	require.Empty(p.t, p.text("#nodes .decision"), "the picture must not give the answer away")
+	p.decide(v, "It is chosen")
+	p.shows("#nodes .decision", value)
+}
+
+func TestBallotExerciseIsFinishedOnlyWithoutMistakes(t *testing.T) {
+	t.Parallel()
+	v := desk
+	p := open(t, v, "#paxos.your-ballot")
+	p.decide(v, "Start the exercise")
+	p.startBallot(v, "31")
+	p.shows(".objection", "belongs to Ann")
+	p.startBallot(v, "3")
+	p.shows(".objection", "would refuse ballot 3")
+	require.Equal(t, "?", p.text(detailsOf("Oslo")))
+	require.Empty(t, p.axe())
+	p.runBallot(v)
+	p.shows(".exercise", "2 mistakes")
+	require.Empty(t, p.text(".goal"))
+	require.Equal(t, "question", eval[string](p, "document.activeElement.id"))
+
+	p.decide(v, "Another one")
+	p.shows(detailsOf("Oslo"), "?")
+	p.runBallot(v)
+	p.shows(".goal", "without a mistake")
+
+	p.reload()
+	p.shows(".exercise", "Start the exercise")
+	p.wait(`document.querySelector(".dots .met[aria-current]")`)
+}
