@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 )
@@ -25,8 +26,8 @@ func (p *tab) startBallot(v view, number string) {
 	p.t.Helper()
 	p.tap(v, `document.querySelector(".exercise input")`)
 	p.do(`document.activeElement.select()`)
-	p.key(number)
-	p.key(kb.Enter)
+	require.NoError(p.t, chromedp.Do(p.ctx, chromedp.KeyEvent(number+kb.Enter)))
+	p.do("")
 	p.wait(exerciseIdle)
 }
 

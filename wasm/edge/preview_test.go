@@ -105,7 +105,7 @@ func TestEachKindOfLinkHasItsPicture(t *testing.T) {
 		"T-12&case=1":                 "to run its search",
 		"paxos":                       "Two copies of one account",
 		"paxos.1":                     "Two copies of one account",
-		"paxos.highest-ballot":        "The highest reported ballot wins",
+		"paxos.highest-ballot":        "The promises disagree",
 		link.Encode(small)[1:]:        "events at 4 nodes.",
 		at.String()[1:]:               "Events 0 to 4 of",
 		traceOf(t, "T-12"):            "is violated at event",

@@ -1,0 +1,87 @@
+package lessons
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// A cue rates an answer to a page's question without any knowledge of Paxos.
+type cue func(page Page, answer string) int
+
+func occurrences(pattern string) cue {
+	re := regexp.MustCompile(pattern)
+	return func(_ Page, answer string) int { return len(re.FindAllString(answer, -1)) }
+}
+
+func answerIndex(page Page, answer string) int {
+	return slices.IndexFunc(page.Question.Answers, func(a Answer) bool { return a.Text == answer })
+}
+
+var longWord = regexp.MustCompile(`\w{4,}`)
+
+func sharedWords(text, answer string) (count int) {
+	for _, word := range longWord.FindAllString(strings.ToLower(answer), -1) {
+		if strings.Contains(strings.ToLower(text), word) {
+			count++
+		}
+	}
+	return count
+}
+
+// guessingScore returns the percentage of the course's questions that a learner gets right by
+// picking the answer with the best rating, and guessing among equals.
+func guessingScore(paths []Path, rate cue, best func([]int) int) float64 {
+	var score, questions float64
+	for _, path := range paths {
+		for _, page := range path.Pages {
+			if page.Question == nil {
+				continue
+			}
+			var ratings []int
+			for _, answer := range page.Question.Answers {
+				ratings = append(ratings, rate(page, answer.Text))
+			}
+			var picked, right float64
+			for i, answer := range page.Question.Answers {
+				if ratings[i] == best(ratings) {
+					picked++
+					if answer.Right {
+						right++
+					}
+				}
+			}
+			score += right / picked
+			questions++
+		}
+	}
+	return 100 * score / questions
+}
+
+func TestGuessingByFormScoresWithinTenPointsOfChance(t *testing.T) {
+	paths, err := All()
+	require.NoError(t, err)
+	chance := guessingScore(paths, func(Page, string) int { return 0 }, slices.Min)
+	for name, rate := range map[string]cue{
+		"length":    occurrences(`.`),
+		"position":  answerIndex,
+		"middle":    func(p Page, answer string) int { return answerIndex(p, answer) % 2 },
+		"because":   occurrences(`(?i)\bbecause\b`),
+		"reasons":   occurrences(`, (because|as|so|since|which)\b`),
+		"commas":    occurrences(`,`),
+		"negations": occurrences(`(?i)\b(no|not|never|neither|nothing|nobody)\b`),
+
+		"words of the title": func(p Page, text string) int { return sharedWords(p.Title, text) },
+		"words of the text":  func(p Page, text string) int { return sharedWords(p.Say, text) },
+	} {
+		lowest := guessingScore(paths, rate, slices.Min)
+		highest := guessingScore(paths, rate, slices.Max)
+		t.Logf("%s: lowest %.0f%%, highest %.0f%%, chance %.0f%%", name, lowest, highest, chance)
+		assert.InDelta(t, chance, lowest, 10, "picking the lowest by %s", name)
+		assert.InDelta(t, chance, highest, 10, "picking the highest by %s", name)
+	}
+}
