@@ -74,7 +74,7 @@ export function guide(app: App, chapters: Chapter[]): TemplateResult {
     <p>
       The link contains the whole lesson, including its answers. Nothing is uploaded, and you do
       not see what students answer. After an edit, send a new link. The buttons at the top right
-      present the lesson, and give you a QR code or the code to embed it in your own site.
+      present the lesson, and give you the code to embed it in your own site.
     </p>
     <h3>Everything that a run can say</h3>
     ${chapters.map(
