@@ -58,7 +58,7 @@ func TestTheWorkbenchUsesTheWordsOfTheCourse(t *testing.T) {
 
 	p.openEntry("B-14")
 	p.clickOn(`document.querySelector(".chip[title^=chosen-once]")`)
-	p.shows(".meaning", "Two values were chosen")
+	p.shows(".meaning", "two values were chosen")
 	p.click(".meaning", "Why?")
 	p.shows(".path", "promises ballot")
 	require.NotRegexp(t, `\b(number|round)\b`, p.text(".path")+p.text(".meaning"))

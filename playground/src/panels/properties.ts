@@ -8,7 +8,7 @@ import { withFullStop } from "../model/narration";
 import { plainViolation } from "../model/violations";
 import { type Icon, icon } from "../ui/icons";
 import { explainViolation } from "./causes";
-import { capital, isSearchAlone } from "./search-results";
+import { isSearchAlone } from "./search-results";
 
 type Standing = "holds" | "violated" | "later" | "idle";
 
@@ -81,7 +81,7 @@ function chip(app: App, check: Check, position: number): TemplateResult {
 }
 
 function explanation({ name, detail = "" }: Check): string {
-  return capital(withFullStop(plainViolation(name, detail)));
+  return `In this run, ${withFullStop(plainViolation(name, detail))}`;
 }
 
 /** Explains a property and its result. */

@@ -8,8 +8,8 @@ import { icon } from "../ui/icons";
 import { iconButton, pageHeader } from "../ui/navigation";
 import { enterStage } from "./stage";
 
-/** In a window this narrow, the menus go beside the picture, because the header is full. */
-export const narrow = matchMedia("(max-width: 1000px)");
+/** On a phone, the menus go below the picture, because the header is full. */
+export const narrow = matchMedia("(max-width: 700px)");
 
 export function header(app: App): TemplateResult {
   const { source } = app.run.state;
