@@ -27,7 +27,8 @@ func (p *tab) turnTo(path lessons.Path, page lessons.Page) {
 func (p *tab) solve(v view, page lessons.Page) {
 	p.t.Helper()
 	if q := page.Question; q != nil {
-		p.tap(v, answer(slices.IndexFunc(q.Answers, func(a lessons.Answer) bool { return a.Right })))
+		right := slices.IndexFunc(q.Answers, func(a lessons.Answer) bool { return a.Right })
+		p.tap(v, answer(right))
 	}
 	if page.Do != "" {
 		p.move(v, strings.Split(page.Do, "*")[1])

@@ -104,7 +104,9 @@ function conflict(cluster: Cluster, quorums: Quorum[], g: Geometry, taken: Box[]
       (texts, i) => svg`<g class="rival ${colours[i]}"
         transform="translate(${centre(i)} ${1.5 * line})">
         <rect x=${3 - column / 2} width=${column - 6} height=${(rows + 0.1) * line + 2} rx="6" />
-        ${texts.map((text, k) => svg`<text y=${(k * 0.95 + 0.65) * line} .textContent=${text}></text>`)}
+        ${texts.map(
+          (text, k) => svg`<text y=${(k * 0.95 + 0.65) * line} .textContent=${text}></text>`,
+        )}
       </g>`,
     )}
   </g>`;

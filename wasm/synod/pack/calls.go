@@ -6,7 +6,8 @@ package main
 var seldom = []string{
 	ours + "core/scenario", ours + "core/scenario/internal/syntax", ours + "core/diagram",
 	ours + "core/check", ours + "core/protocols", ours + "core/kv", ours + "wasm/synod",
-	ours + "playground/lessons", "github.com/tidwall/btree", "slices", "strconv", "strings",
+	ours + "playground/lessons", ours + "wasm/synod/internal/scene",
+	"github.com/tidwall/btree", "slices", "strconv", "strings",
 }
 
 // calls returns the compiler flags that disable inlining in the packages listed in seldom.

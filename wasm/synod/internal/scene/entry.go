@@ -27,8 +27,8 @@ func (t *Timeline) membersIn(c cell) check.Set {
 	return 0
 }
 
-// isSuperseded reports whether a change of members acts as a no-op, because an earlier slot replaces
-// the same configuration. That is common, since a leader repeats a change until it is chosen.
+// isSuperseded reports whether a change of members acts as a no-op, because an earlier slot
+// replaces the same configuration. That is common: a leader repeats a change until it is chosen.
 func (t *Timeline) isSuperseded(p proposal) bool {
 	return slices.ContainsFunc(t.successors[t.changes[p].base], func(earlier proposal) bool {
 		winner := p.ballot // until the earlier slot is decided, expect this ballot to win it too

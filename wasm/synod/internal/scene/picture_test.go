@@ -89,7 +89,7 @@ func TestLeaseRunsOutByEachNodesOwnClock(t *testing.T) {
 	f := w.at(24_100)
 	require.Positive(t, f.Nodes[0].Lease.Left)
 	require.Zero(t, f.Nodes[1].Lease.Left)
-	require.EqualValues(t, w.run.World.Clock(0)/10_000, f.Nodes[0].Clock.Now/10)
+	require.Equal(t, 20_000+4100/100, f.Nodes[0].Clock.Now)
 }
 
 func TestConflictingQuorumsAndDisksAreListed(t *testing.T) {

@@ -10,7 +10,8 @@ func (s *state) leader() trace.Node {
 	best := trace.NoNode
 	for id := range s.nodes {
 		n := &s.nodes[id]
-		if n.role == leader && (best == trace.NoNode || rank(n.ballot) > rank(s.nodes[best].ballot)) {
+		if n.role == leader &&
+			(best == trace.NoNode || rank(n.ballot) > rank(s.nodes[best].ballot)) {
 			best = trace.Node(id)
 		}
 	}

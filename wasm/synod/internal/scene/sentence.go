@@ -139,8 +139,9 @@ func (t *Timeline) describeReplacement(s *state, name string) (sentence, detail 
 	old := s.news.old
 	replaced := " is replaced by " + t.entryText(s.news.entry) + "."
 	// With a safeguard removed, even a chosen entry can be replaced.
-	if d := t.decisionFor(old.slot, old.value, s.next); d != nil && old.value != s.news.entry.value {
-		return name + "'s entry" + replaced, "A majority had already chosen " + t.entryName(old) + "."
+	if t.decisionFor(old.slot, old.value, s.next) != nil && old.value != s.news.entry.value {
+		return name + "'s entry" + replaced,
+			"A majority had already chosen " + t.entryName(old) + "."
 	}
 	return name + "'s unchosen entry" + replaced,
 		"No majority had accepted " + t.entryName(old) + " in that slot, so this is safe."
