@@ -21,7 +21,10 @@ func (t *Timeline) membersIn(c cell) check.Set {
 	if p := (proposal{c.slot, c.ballot}); t.changes[p].members != 0 && !t.isSuperseded(p) {
 		return t.changes[p].members
 	}
-	if list, ok := strings.CutPrefix(t.log.Names.Text(c.value), "members "); ok && !t.real {
+	if t.real || t.replicas != 0 {
+		return 0 // only the textbook's log spells out the members
+	}
+	if list, ok := strings.CutPrefix(t.log.Names.Text(c.value), "members "); ok {
 		return t.nodesIn(list)
 	}
 	return 0
@@ -30,12 +33,19 @@ func (t *Timeline) membersIn(c cell) check.Set {
 // isSuperseded reports whether a change of members acts as a no-op, because an earlier slot
 // replaces the same configuration. That is common: a leader repeats a change until it is chosen.
 func (t *Timeline) isSuperseded(p proposal) bool {
+	won := func(p proposal) bool {
+		all := t.decisions[p.slot]
+		return len(all) > 0 && all[0].ballot == p.ballot
+	}
 	return slices.ContainsFunc(t.successors[t.changes[p].base], func(earlier proposal) bool {
-		winner := p.ballot // until the earlier slot is decided, expect this ballot to win it too
-		if all := t.decisions[earlier.slot]; len(all) > 0 {
-			winner = all[0].ballot
+		switch {
+		case earlier.slot >= p.slot:
+			return false
+		case won(p) && len(t.decisions[earlier.slot]) > 0:
+			return won(earlier)
 		}
-		return earlier.slot < p.slot && earlier.ballot == winner
+		// An unchosen entry means what its leader meant, whatever later ballots have chosen.
+		return earlier.ballot == p.ballot || earlier.ballot < p.ballot && won(earlier)
 	})
 }
 

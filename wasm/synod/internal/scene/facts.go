@@ -61,7 +61,9 @@ type era struct {
 
 // learn records the facts in r, which is the next record after state s.
 func (t *Timeline) learn(s *state, r *trace.Record) {
-	if r.Ballot != trace.NoNumber && r.Kind != trace.Configure {
+	// Most records are messages in a ballot that their node already follows.
+	isRoutine := r.Type != 0 && r.Ballot == s.nodes[r.Node].ballot
+	if !isRoutine && r.Ballot != trace.NoNumber && r.Kind != trace.Configure {
 		t.learnStarter(r)
 	}
 	switch r.Kind {
@@ -198,7 +200,7 @@ func (t *Timeline) learnEntry(s *state, r *trace.Record) {
 	if key := (change{c.slot, t.membersIn(c)}); key.members != 0 && t.labels[key] == "" {
 		t.labels[key] = t.changeLabel(s.members, key.members)
 	}
-	if t.kindOfEntry(c) == "" {
+	if !t.timed && t.kindOfEntry(c) == "" { // the cells of Play have a fixed width
 		t.longestCell = max(t.longestCell, utf8.RuneCountInString(t.cellText(c)))
 	}
 }

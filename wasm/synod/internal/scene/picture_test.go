@@ -67,6 +67,13 @@ func TestMembershipChangeInAMinorityWaitsAndIsReplaced(t *testing.T) {
 	require.Contains(t, w.captions(50_000), "unchosen entry is replaced by b=1 in slot 1.")
 }
 
+func TestUnchosenChangeKeepsItsLabelWhenAnotherWins(t *testing.T) {
+	f := watch(t, splitCluster+"App sends put(a,1) to S1\nat 11s crash App\nmembers S1..S4\n"+
+		"at 30s members S2..S5\n").at(40_000)
+	require.Equal(t, "−S1", f.Nodes[3].Log[0].Label)
+	require.Equal(t, "−S5", f.Nodes[0].Log[1].Label)
+}
+
 func TestOnlyAReportedValueIsCaptionedAsFound(t *testing.T) {
 	const write = "at 5s App sends put(y,5) to S1\n"
 	require.Contains(t, watch(t, cluster+write+"at 5800ms crash S1\n").captions(25_000),
@@ -139,6 +146,7 @@ const realTrace = `{"at":1,"node":"2","kind":"accept","ballot":"3.1.1","slot":5,
 
 func TestRealClusterCombinesTraceAndReports(t *testing.T) {
 	r := trace.NewReader("1", "2", "3")
+	require.Equal(t, "follower", pictureOf(t, OfFeed(r, nil), 0).Nodes[0].Role)
 	r.Take([]byte(realTrace))
 	f := pictureOf(t, OfFeed(r, nil), 4, Report{Down: true}, Report{}, Report{Chosen: 5})
 	require.Equal(t, "stopped", f.Nodes[0].Role)

@@ -88,7 +88,7 @@ func (t *Timeline) describeNews(s *state, r *trace.Record) (sentence, detail str
 	switch s.news.topic {
 	case inherits:
 		return name + " found " + t.entryName(s.news.entry) + " in a promise and must finish it.",
-			"It is now the leader, and cannot tell whether slot " +
+			"It is now the leader, and for all it knows, slot " +
 				strconv.FormatInt(s.news.entry.slot, 10) + " is already chosen."
 	case replaces:
 		return t.describeReplacement(s, name)

@@ -63,7 +63,8 @@ func (c *Config) assign(n trace.Node, role string) {
 // OfFeed returns the timeline of a trace from a file or a real cluster. It returns old, which may
 // be nil, unless the reader has since dropped events or met new nodes or kinds of heartbeats.
 func OfFeed(r *trace.Reader, old *Timeline) *Timeline {
-	c := Config{beats: scenario.BeatsOfTrace(r), real: r.FromNodes()}
+	// Only a real cluster is drawn before it has any events.
+	c := Config{beats: scenario.BeatsOfTrace(r), real: r.FromNodes() || len(r.Log.Records) == 0}
 	for n := range r.Log.Nodes {
 		c.Members = c.Members.With(trace.Node(n))
 	}
