@@ -111,13 +111,14 @@ func TestAPhoneSavesAClipWithCaptions(t *testing.T) {
 	require.Contains(t, captions, "P1 starts ballot 1.")
 	require.Equal(t, position, p.position())
 	p.shows("dialog", "Saved scenario.gif")
+	p.tap(v, `document.querySelector("dialog [aria-label=Close]")`)
+	p.wait(`!document.querySelector("dialog")`)
 }
 
 func TestAClipReportsProgressAndFailure(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#learn")
-	p.key("End")
 	// Hold the recording at its first frame.
 	p.do(caught + `const image = HTMLImageElement.prototype, {decode} = image;
 		const held = new Promise((release) => window.release = release);
@@ -125,7 +126,7 @@ func TestAClipReportsProgressAndFailure(t *testing.T) {
 	p.share(clipEntry)
 	p.wait(inSight("dialog progress"))
 	require.Empty(t, p.axe())
-	p.hit(kb.Escape)
+	p.click("dialog", "Cancel")
 	p.wait(`!document.querySelector("dialog") && document.activeElement.matches(".share")`)
 	p.do(`window.release()`)
 

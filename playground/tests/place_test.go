@@ -41,7 +41,7 @@ func TestADamagedLinkIsRefusedWithItsReason(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := open(t, desk, link)
 			p.said("cannot be opened")
-			require.Contains(t, p.text("h1"), "Paxos step by step")
+			require.Contains(t, p.text("h1"), "Basic Paxos")
 		})
 	}
 }

@@ -17,7 +17,7 @@ export class Dialog {
     element.ariaLabel = title;
     element.onclose = () => element.remove();
     element.onkeydown = (e) => e.stopPropagation(); // keep the page's shortcuts from firing
-    element.onclick = (e) => e.target === element && element.close();
+    element.addEventListener("click", (e) => e.target === element && element.close());
     this.show(content);
     document.body.append(element);
     element.showModal();
