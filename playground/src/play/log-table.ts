@@ -15,10 +15,11 @@ export function logTable(frame: Frame, width: number): TemplateResult {
   const rows = servers(frame).filter((node) => !node.hidden);
   const cells = rows.flatMap((node) => node.log);
   const letters = Math.max(5, ...cells.map((c) => cellName(c).length + (c.ballot?.length ?? 0)));
-  const count = clamp(Math.floor((width - 120) / (7.2 * letters + 24)), 2, MOST_SLOTS);
+  const count = clamp(Math.floor((width - 120) / (7.2 * letters + 28)), 2, MOST_SLOTS);
   const newest = Math.max(1, ...cells.map((cell) => cell.slot - count + 1));
   // A slot with two chosen values matters more than the newest slots.
-  const first = Math.min(newest, ...cells.filter((c) => c.disputed).map((c) => c.slot));
+  const disputed = cells.find((cell) => cell.disputed)?.slot;
+  const first = Math.min(newest, disputed ?? newest);
   const slots = Array.from({ length: count }, (_, i) => first + i);
   return html`<table class="log-table" aria-label="The logs" translate="no">
     <thead>
@@ -28,14 +29,14 @@ export function logTable(frame: Frame, width: number): TemplateResult {
         ${slots.map((slot, i) => html`<th scope="col">${i ? slot : `Slot ${slot}`}</th>`)}
       </tr>
     </thead>
-    <tbody>${rows.map((node) => row(node, slots))}</tbody>
+    <tbody>${rows.map((node) => row(node, slots, disputed))}</tbody>
   </table>
   <p class="log-key">
-    Filled: chosen. Outlined: accepted. Small number: ballot.
+    Value | ballot. A filled entry is known to be chosen.
   </p>`;
 }
 
-function row(node: FrameNode, slots: number[]): TemplateResult {
+function row(node: FrameNode, slots: number[], disputed: number | undefined): TemplateResult {
   const last = node.log.at(-1)?.slot;
   const oldest = node.log[0]?.slot ?? 0;
   // The frame has only the end of a long log.
@@ -43,7 +44,10 @@ function row(node: FrameNode, slots: number[]): TemplateResult {
   const cellAt = (slot: number) =>
     slot < oldest && node.log.length >= MOST_SLOTS
       ? omitted
-      : entry(node.log.find((cell) => cell.slot === slot));
+      : entry(
+          node.log.find((cell) => cell.slot === slot),
+          slot === disputed,
+        );
   const cells =
     last !== undefined && last < slots[0]!
       ? html`<td class="behind" colspan=${slots.length}>Its log ends at slot ${last}.</td>`
@@ -55,12 +59,12 @@ function row(node: FrameNode, slots: number[]): TemplateResult {
   </tr>`;
 }
 
-function entry(cell: FrameCell | undefined): TemplateResult {
+function entry(cell: FrameCell | undefined, disputed: boolean): TemplateResult {
   if (!cell) return html`<td class="blank"></td>`;
   const state = cell.chosen ? "chosen" : "accepted";
   const label = cellName(cell);
   const title = `${label}, ${state}${cell.ballot ? ` in ballot ${cell.ballot}` : ""}`;
-  const classes = [state, cell.kind, cell.disputed ? "disputed" : "", colourOf(cell.owner)];
+  const classes = [state, cell.kind, disputed ? "disputed" : "", colourOf(cell.owner)];
   return html`<td class=${classes.join(" ")} title=${title}>
     ${label}<small>${cell.ballot ?? nothing}</small>
   </td>`;

@@ -51,11 +51,13 @@ export function menuButtons(play: Controller, frame: Frame, g: Geometry): unknow
     const place = g.places[server];
     if (!place || node.role === "client") return nothing;
     // The button keeps clear of the server's status and log.
-    const [dx, dy] = { left: [0.6, -0.8], right: [-0.6, -0.8] }[place.side as string] ?? [1, 0];
+    const outward = place.x < g.width / 2 ? -1 : 1;
+    const isBeside = place.side === "left" || place.side === "right";
+    const [dx, dy] = isBeside ? [-0.6 * outward, -0.8] : [outward, 0];
     const reach = g.radius + (g.compact ? 14 : 10);
     return html`<button class="menu-button" aria-label="Menu of ${node.name}"
       title="Menu of ${node.name}" aria-expanded=${play.selectedServer === server}
-      .style=${`left: ${place.x + dx! * reach}px; top: ${place.y + dy! * reach}px`}
+      .style=${`left: ${place.x + dx * reach}px; top: ${place.y + dy * reach}px`}
       @click=${() => play.select({ server })}>
       <svg viewBox="0 0 16 16" aria-hidden="true"><path d="M3.5 8h0M8 8h0M12.5 8h0" /></svg>
     </button>`;

@@ -35,7 +35,9 @@ export function instruction(play: Controller, frame: Frame): TemplateResult {
   const [title, text] = missing
     ? [missing.goal, missing.hint(frame).text]
     : [next?.title ?? "Now break it", next?.how ?? "Press More, and take away a safeguard."];
-  return html`<b .textContent=${`${title}.`}></b> <span .textContent=${text}></span>`;
+  const welcome = !missing && !play.met.size;
+  return html`${welcome ? html`<i>A real Paxos cluster. Try to break it.</i>` : nothing}
+    <b .textContent=${`${title}.`}></b> <span .textContent=${text}></span>`;
 }
 
 /** The main actions, at the bottom of a phone's screen. */

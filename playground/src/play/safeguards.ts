@@ -30,7 +30,7 @@ export interface Safeguard {
 
 export const forgetfulDisks: Safeguard = {
   name: "Disks forget on restart",
-  effect: "A server that stops loses its promises and votes, and does not know it.",
+  effect: "A server restarts without its promises and votes, and does not know it.",
   goal: "Get two values chosen in one slot",
   lesson: "A restarted server remembers its votes, so a new leader finds every chosen value.",
   weaken: (text) => text.replace("S1 leads", "disk S1..S7 lies\nS1 leads"),
@@ -59,9 +59,8 @@ export const localReads: Safeguard = {
 
 export const slowClock: Safeguard = {
   name: "Slow clock under a lease",
-  effect:
-    "A lease lets the leader answer reads alone for 4 s. A split now slows its clock 100 times.",
-  goal: "Read a stale value from the old leader",
+  effect: "A lease lets the leader answer reads alone for 4 s. Split also slows its clock to 1%.",
+  goal: "Get a stale read from a leader",
   lesson: "With a correct clock, a lease ends before the others can elect a new leader.",
   // A server that has just started promises nothing for one lease, and until its next tick.
   prepare: (text) =>

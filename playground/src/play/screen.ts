@@ -146,7 +146,9 @@ class Screen {
   private cluster(frame: Frame): TemplateResult {
     const { play } = this;
     const { selected } = play;
-    const geometry = arrange(frame, this.clusterSize);
+    // In a low window, the ring leaves the logs to the table, because they would overlap.
+    const crowded = play.showsLogs && !this.narrow.matches && this.clusterSize.height < 330;
+    const geometry = arrange(crowded ? { ...frame, longestCell: 0 } : frame, this.clusterSize);
     const view = clusterView(frame, geometry, {
       still: this.reducedMotion.matches,
       selected: selected?.id,
