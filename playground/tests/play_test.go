@@ -269,7 +269,7 @@ func TestPlayFitsItsWindowAndPassesAxe(t *testing.T) {
 				.reduce((sum, r) => sum + r.width * r.height, 0) / innerWidth / innerHeight`), 0.6)
 		}
 		require.Empty(t, eval[[]string](p.tab, `[...document.querySelectorAll(
-			".server, .details, .client, .instruction, .says")].filter((e) => {
+			".server, .beside, .client, .instruction, .says")].filter((e) => {
 				const r = e.getBoundingClientRect();
 				return r.left < 0 || r.top < 0 || r.right > innerWidth || r.bottom > innerHeight;
 			}).map((e) => e.textContent)`), "%v", v)

@@ -151,6 +151,8 @@ class Screen {
     const geometry = arrange(crowded ? { ...frame, longestCell: 0 } : frame, this.clusterSize);
     const view = clusterView(frame, geometry, {
       still: this.reducedMotion.matches,
+      // The last picture of a run stays on the screen, so its messages must not overlap.
+      resting: play.exhausted,
       selected: selected?.id,
       verb: ({ role }) =>
         role === "client" ? undefined : role === "stopped" ? "Restart" : "Stop",
