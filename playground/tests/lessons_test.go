@@ -138,7 +138,7 @@ func (p *tab) calmly() {
 }
 
 // highlighted is an expression for the node or message that is highlighted in the picture.
-const highlighted = `document.querySelector("#nodes .selected :is(.disc, .pill)")`
+const highlighted = `document.querySelector("#nodes .selected :is(.disc, .box, .pill)")`
 
 func answer(i int) string { return fmt.Sprintf(`document.querySelectorAll(".option")[%d]`, i) }
 
