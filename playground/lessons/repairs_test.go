@@ -114,7 +114,8 @@ var repairs = []repair{
 	},
 	{
 		name: "retries", pages: "systems.retries", flawed: "client-server seqno=no",
-		steps: "servers A; clients X; retry 50ms same; X sends x y; explore messages once duplicates 1 timeouts 2",
+		steps: "servers A; clients X; retry 50ms same; X sends x y; " +
+			"explore messages once duplicates 1 timeouts 2",
 	},
 	{
 		name: "learning among five", pages: "systems.learners", flawed: "rounds learn=on-accept",

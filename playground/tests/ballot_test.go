@@ -77,7 +77,7 @@ func TestBallotExerciseIsFinishedOnlyWithoutMistakes(t *testing.T) {
 	p.runBallot(v)
 	p.shows(".exercise", "2 mistakes")
 	require.Empty(t, p.text(".goal"))
-	require.Equal(t, "question", eval[string](p, "document.activeElement.id"))
+	p.wait(`document.activeElement.closest(".exercise")`)
 
 	p.decide(v, "Another one")
 	p.shows(detailsOf("Oslo"), "?")

@@ -100,8 +100,9 @@ export class Attempt {
 
   async announce(): Promise<void> {
     if (!this.seen.learned) return this.object(feedback.tooEarly(this.seen, "accepted"));
-    await this.extend(["try lose all accept", ...RECEIVE]);
-    this.advance("done", `A majority has accepted the ${this.seen.proposal} in your ballot.`);
+    await this.extend(["try lose all accept", ...RECEIVE, "deliver all chosen"]);
+    const { proposal, chosenIn } = this.seen;
+    this.advance("done", `The ${proposal} was first chosen in ballot ${chosenIn}.`);
   }
 
   /** Compares the finished ballot with the history that was hidden. */
@@ -114,7 +115,7 @@ export class Attempt {
     if (kind === "nack") return "refuses, as it has promised a higher ballot";
     if (kind === "accepted") return `accepts the ${this.seen.proposal} in ballot ${this.ballot}`;
     const report = vote ? `the ${vote.value} from ballot ${vote.ballot}` : "no vote";
-    return `promises, and reports ${report}`;
+    return `promises, with ${report}`;
   }
 
   private async extend(more: string[]): Promise<void> {

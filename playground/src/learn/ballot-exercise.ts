@@ -19,7 +19,7 @@ const HEADINGS: Record<Step, [label: string, question: string]> = {
   ballot: ["Step 1 of 4", "Which ballot do you start?"],
   promises: ["Step 2 of 4", "Start phase 2 as soon as you may."],
   value: ["Step 3 of 4", "Which value do you propose?"],
-  votes: ["Step 4 of 4", "Say when your ballot has chosen the value."],
+  votes: ["Step 4 of 4", "Say when your ballot has won."],
   done: ["Finished", "You can now see every node."],
 };
 

@@ -52,8 +52,8 @@ export function start(ballot: number): string {
 export function generate(seed: number): Situation {
   const random = new Random(seed);
   const history = [
-    "protocol paxos numbers=modular refuse=nack",
-    `proposers ${PROPOSERS.join(" ")}`,
+    "protocol paxos refuse=nack",
+    "proposers Ann You Ben",
     `acceptors ${ACCEPTORS.join(" ")}`,
     `seed ${seed}`,
     "schedule by-hand",

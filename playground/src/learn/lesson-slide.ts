@@ -38,7 +38,7 @@ export function lessonSlide(app: App, here: Place): TemplateResult {
       ${ref((slide) => slide && queueMicrotask(() => fit(slide as HTMLElement)))}>
       ${heading(app, here)}
       ${introduces ? html`<div class="prose">${paragraphs(page.say)}</div>` : nothing}
-      ${step === "conclusion" ? nothing : html`${question(app, page)} ${move(app, page)}`}
+      ${asks ? html`${question(app, page)} ${move(app, page)}` : nothing}
       <div role="status">${step === "conclusion" ? conclusion(page) : nothing}</div>
     </article>`;
   // Each step gets a new element, which is scrolled to its top.
