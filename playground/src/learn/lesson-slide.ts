@@ -34,6 +34,8 @@ export function lessonSlide(app: App, here: Place): TemplateResult {
   const onward = turns ? "Next page" : step === "move" ? "Make the move" : "Continue";
   // Without a question, the introduction stays, because nothing would take its place.
   const introduces = step === "question" || (!page.question && step !== "conclusion");
+  // A finished exercise stays, because it offers another one.
+  const asks = step !== "conclusion" || app.lessons.exercise;
   const text = html`<article class="lesson slide" data-step=${step} tabindex="0"
       ${ref((slide) => slide && queueMicrotask(() => fit(slide as HTMLElement)))}>
       ${heading(app, here)}
