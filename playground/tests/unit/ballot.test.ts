@@ -4,7 +4,7 @@ import { Attempt } from "../../src/learn/ballot-attempt";
 import { generate, VALUES } from "../../src/learn/ballot-situation";
 import { runText } from "./library";
 
-const SITUATIONS = process.env.SYNOD_SOAK ? 200 : 25;
+const SITUATIONS = process.env.SYNOD_SOAK ? 200 : 40;
 
 const begin = (seed: number) => new Attempt(generate(seed), async (text) => runText(text));
 
