@@ -173,7 +173,7 @@ func (p *tab) move(v view, entry string) {
 // wholeCluster is a JavaScript condition. It holds if every node and its details are inside the
 // picture, and the picture is inside the window.
 const wholeCluster = `((box) => box.top >= 0 && box.bottom <= innerHeight &&
-	[...document.querySelectorAll("#nodes :is(.disc, .box, .details text)")]
+	[...document.querySelectorAll("#nodes :is(.disc, .box, .beside text)")]
 		.filter((e) => e.textContent || e.tagName !== "text")
 		.map((e) => e.getBoundingClientRect())
 		.every((b) => b.left > box.left - 5 && b.right < box.right + 5 &&

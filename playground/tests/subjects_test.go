@@ -83,20 +83,26 @@ func TestLabelsInLessonPicturesDoNotOverlap(t *testing.T) {
 	paths, err := lessons.All()
 	require.NoError(t, err)
 	for _, v := range []view{desk, {shortPhone.width, shortPhone.height, true}} {
-		p := open(t, v, "#learn")
-		p.calmly()
-		check := func(moment string) {
-			if found := eval[[]string](p, overlappingLabels); len(found) > 0 {
-				t.Errorf("%s, at width %d: %q", moment, v.width, found)
+		t.Run(fmt.Sprint(v.width), func(t *testing.T) {
+			t.Parallel()
+			p := open(t, v, "#learn")
+			p.calmly()
+			check := func(moment string) {
+				if found := eval[[]string](p, overlappingLabels); len(found) > 0 {
+					t.Errorf("%s, at width %d: %q", moment, v.width, found)
+				}
+				if !eval[bool](p, wholeCluster) {
+					t.Errorf("%s, at width %d: a label is cut off", moment, v.width)
+				}
 			}
-		}
-		for _, path := range paths {
-			for _, page := range path.Pages {
-				p.turnTo(path, page)
-				check("before " + page.Name)
-				p.solve(v, page)
-				check("after " + page.Name)
+			for _, path := range paths {
+				for _, page := range path.Pages {
+					p.turnTo(path, page)
+					check("before " + page.Name)
+					p.solve(v, page)
+					check("after " + page.Name)
+				}
 			}
-		}
+		})
 	}
 }

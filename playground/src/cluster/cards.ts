@@ -59,7 +59,8 @@ function roster(cluster: Cluster, g: Geometry): string[] {
 function list(kind: string, lines: string[], g: Geometry, taken: Box[]): Card {
   const width = Math.max(...lines.map((text) => text.length)) * g.text.width + 16;
   const height = lines.length * g.text.height + 12;
-  const wanted = { x: 0, y: g.height * (kind === "roster" ? 0.3 : 0.4) };
+  const wanted =
+    kind === "roster" ? { x: g.width, y: 0.3 * g.height } : { x: 0, y: 0.4 * g.height };
   const box = freePlace(g, { ...wanted, width, height }, taken);
   const view = svg`<g class="${kind} inert" transform=${corner(box)}>
     <rect width=${width} height=${height} rx="8" />

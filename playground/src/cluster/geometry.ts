@@ -143,7 +143,8 @@ function ring(
   const angle = (index: number) => (2 * Math.PI * index) / servers.length;
   // A ring with an odd number of servers has none at the bottom, so it can be taller.
   const lowest = Math.max(0.5, ...servers.map((_, i) => -Math.cos(angle(i))));
-  const ry = Math.max(height - margin.y - bottom, 0) / (1 + lowest);
+  // In a box that is too low, cut off some details rather than pile up the servers.
+  const ry = Math.max(height - margin.y - bottom, 2.5 * radius) / (1 + lowest);
   const rx = Math.min(width / 2 - margin.x, Math.max(ry * 1.35, radius * 6));
 
   const places = new Map<FrameNode, Place>();
