@@ -71,10 +71,10 @@ page:
 	$(MAKE) bin/page.zip
 	cp bin/page.zip playground/released/page.zip
 
-## picture: retake the README's screenshot of the page
-picture: build
-	SYNOD_PICTURE='$(CURDIR)/playground/page.png' $(built) \
-	  go test -count=1 -run TestThePageShowsWhatTheReadmeDoes ./playground/tests
+## picture: record the README's clip of a leader being replaced
+picture: bin/page.zip
+	SYNOD_SOAK=1 SYNOD_PICTURE='$(CURDIR)/playground/page.gif' $(built) \
+	  go test -count=1 -run TestAClipShowsALeaderBeingReplaced ./playground/tests
 
 ## reference: regenerate the manual's lists of flags, metrics and endpoints
 reference:
@@ -249,7 +249,7 @@ help:
 	  printf "%-16s%s\n", name, $$0 }'
 
 # The program for the browser tab. It records no commit, so that equal sources give equal bytes.
-bin/synod.wasm: $(core) $(call all_in,wasm/synod)
+bin/synod.wasm: $(core) $(call all_in,wasm/synod) $(call go_in,playground/lessons)
 	@mkdir -p bin
 	GOFLAGS="$$(go env GOFLAGS) -buildvcs=false" go run ./wasm/synod/pack -o $@
 

@@ -57,7 +57,7 @@ func (s *logServer) isRead(v sim.Value) bool {
 // round.
 func (s *logServer) onRead(v sim.Value, out *sim.Out) {
 	if s.readRule == "local" || s.now < s.leaseUntil || s.leaseHeldBefore {
-		s.replyRead(v, out)
+		s.replyRead(v, s.history, out)
 		return
 	}
 	// Deliberately wrong: this read shares the read index of an earlier one, although the leader
@@ -92,7 +92,7 @@ func (s *logServer) onConfirm(m *sim.Message, out *sim.Out) {
 	// The leader will now answer reads without confirmation, so this server must not promise
 	// another leader until the lease expires (B-43).
 	if s.leases() {
-		s.grantedUntil = s.now + leaseTime
+		s.grantedTo, s.grantedUntil = m.From, s.now+leaseTime
 	}
 	answer := sim.NewMessage(kindBookConfirmed)
 	answer.N, answer.Seq = m.N, m.Seq
@@ -141,7 +141,7 @@ func (s *logServer) answerReads(out *sim.Out) {
 	kept := s.waiting[:0]
 	for _, r := range s.waiting {
 		if s.isConfirmed(&r) && int64(s.executed) >= r.readIndex {
-			s.replyRead(r.value, out)
+			s.replyRead(r.value, s.history, out)
 		} else {
 			kept = append(kept, r)
 		}

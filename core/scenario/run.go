@@ -45,6 +45,7 @@ type Run struct {
 	quiet         bool // nothing was left to happen at the end
 	lenient       bool // impossible steps are skipped; see maySkip
 	otherProtocol bool // Setup replaced the protocol, so errors in expectations are ignored
+	isControl     bool // a `control` block is running
 	rested        bool // a `rest` step has run
 	notQuiet      bool // the cluster was still busy at the time limit
 	finals        *Finals
@@ -117,7 +118,7 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 	use := s.Header.Protocol
 	if setup.Control > 0 {
 		c := &s.Controls[setup.Control-1]
-		use, r.lenient = c.Protocol, true
+		use, r.lenient, r.isControl = c.Protocol, true, true
 		// A `control` block repeats the scenario's steps with another protocol. It drops the
 		// scenario's expectations, which were written for the original protocol.
 		shared := stepsOf(s.Body)
@@ -271,6 +272,12 @@ func (r *Run) executed(rec *trace.Record) {
 
 // violated records the violation of a check in the trace.
 func (r *Run) violated(v *check.Violation) {
+	// A stale read of the empty state fails the run, but adds no record. Release 0.3 did not detect
+	// it, and the trace hashes in its links must still match. No such link has replies=value.
+	if v.Name == "linearizable" && r.Log.Records[v.Event].State == 0 &&
+		!slices.Contains(r.options["replies"], "value") {
+		return
+	}
 	rec := trace.New(trace.Violation, trace.NoNode)
 	rec.Note = r.Log.Names.Of(v.Name)
 	rec.Value = r.Log.Names.Of(v.Detail)

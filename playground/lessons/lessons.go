@@ -4,14 +4,9 @@
 package lessons
 
 import (
-	"embed"
-	"io/fs"
 	"slices"
 	"strconv"
 )
-
-//go:embed *-*.md
-var files embed.FS
 
 // Path is a sequence of pages, to be read in order.
 type Path struct {
@@ -42,7 +37,8 @@ type Page struct {
 	// Rows selects the protocol variables that are shown beside each node. Each entry is the name
 	// of a variable, or a template text that contains such names in braces.
 	Rows []string `json:"rows"`
-	// Show names the panels below the picture: "ballots" and "algorithm".
+	// Show names the panels below the picture: "ballots" and "algorithm". The name "exercise"
+	// replaces the question and the move with a generated ballot that the learner runs.
 	Show []string `json:"show,omitempty"`
 	// Hidden names the nodes whose state is concealed until the question is answered.
 	Hidden []string `json:"hidden,omitempty"`
@@ -85,24 +81,11 @@ type Rule struct {
 	Events []string `json:"events"`
 }
 
-// All returns every path, in the order of the files.
-func All() ([]Path, error) {
-	names, err := fs.Glob(files, "*-*.md") // sorted
-	if err != nil {
-		return nil, err
-	}
-	paths := make([]Path, len(names))
-	for i, name := range names {
-		text, err := files.ReadFile(name)
-		if err != nil {
-			return nil, err
-		}
-		if paths[i], err = parse(name, string(text)); err != nil {
-			return nil, err
-		}
-	}
-	return paths, nil
-}
+// Parse reads a lesson that is not part of the course, such as one from a link. The path has no
+// name. The error is of type scenario.Errors, with the line of each mistake.
+func Parse(text string) (Path, error) { return parseDocument(text, false).path("") }
+
+func (p Page) isExercise() bool { return slices.Contains(p.Show, "exercise") }
 
 // Find returns the page with the given name or number. The empty string names the first page.
 func (p Path) Find(address string) (Page, bool) {

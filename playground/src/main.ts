@@ -3,25 +3,26 @@
 
 import { html, nothing, render, type TemplateResult } from "lit-html";
 import type { App } from "./app";
-import { Diagram } from "./diagram/diagram";
+import { Diagram, PHONE } from "./diagram/diagram";
 import { isByHand } from "./diagram/draft";
 import type { Hit } from "./diagram/scene";
 import { applyTheme, inks, otherTheme, savedTheme } from "./diagram/theme";
 import { Cores, startWorker } from "./engine/cores";
-import { encodeTrace } from "./engine/link";
+import { encodeTrace, type Link } from "./engine/link";
 import { keepSite, onNewerVersion } from "./engine/site";
 import { detailChoice } from "./panels/detail-choice";
 import { errorBoard, isTextAlone } from "./panels/placeholder";
 import { isSearchAlone } from "./panels/search-results";
 import type { LoadedApp } from "./shell/deferred";
-import { header } from "./shell/header";
+import { header, narrow, pickers } from "./shell/header";
 import { transport } from "./shell/playback";
-import { listenStage, sentence, stageKeys } from "./shell/stage";
+import { isLecture, listenStage, sentence, stageKeys } from "./shell/stage";
 import { now, story } from "./shell/summary";
 import { loadLibrary, loadTexts, textOf } from "./state/catalog";
 import { loadLessons } from "./state/course";
 import type { ExternalRun } from "./state/external-run";
 import { Lessons } from "./state/lessons";
+import { COURSE } from "./state/notation";
 import { Player } from "./state/player";
 import type { Run } from "./state/run";
 import { opensPlay } from "./state/screens";
@@ -29,10 +30,9 @@ import { listedNodes } from "./state/served-by";
 import { Session } from "./state/session";
 import { type Entry, Store, type Tab } from "./state/store";
 import { Address, framed } from "./state/url-state";
-import { copy, copyLink } from "./ui/clipboard";
-import { save } from "./ui/download";
 import { focusDrawer, overlaid } from "./ui/drawer";
 import { keepFocus } from "./ui/focus";
+import { loadStyles } from "./ui/styles";
 import { allowTranslation } from "./ui/translation";
 
 /**
@@ -52,10 +52,8 @@ const lessons = new Lessons(store, session, player, leave);
 let loaded: Loaded | undefined;
 /** The trace that was last opened from a file or a link. */
 let file: ExternalRun | undefined;
-const address = new Address(store, session, lessons, show, async ({ text, at }) => {
-  await openTrace(text, "Shared trace");
-  if (at !== undefined) app.go(at + 1);
-});
+const address = new Address(store, session, lessons, show, openSharedTrace, openWriter);
+player.intercept = () => lessons.playTask();
 const element = (id: string): HTMLElement => document.getElementById(id)!;
 const canvas = element("diagram") as HTMLCanvasElement;
 const tip = element("tip");
@@ -73,7 +71,7 @@ const app: App = {
   },
   get screen() {
     if (store.run.state.source === "cluster") return "cluster";
-    return lessons.here ? "learn" : "workbench";
+    return lessons.here || store.state.writing ? "learn" : "workbench";
   },
   get picture() {
     // Only the diagram can show a comparison, a partition being drawn, or the events that the
@@ -83,6 +81,7 @@ const app: App = {
     const suitsCluster = app.calm || source === "cluster";
     return store.state.picture ?? (suitsCluster ? "cluster" : "diagram");
   },
+  scenes: () => [diagram, second].flatMap((d) => (d.canvas.offsetParent && d.scene()) ?? []),
   session,
   get core() {
     return sourceOfRun()?.core ?? session.core;
@@ -108,10 +107,10 @@ const app: App = {
     const lines = typeof events === "string" ? events : await file!.core.lines(0);
     address.put(await encodeTrace(lines, store.run.state.position - 1));
   },
-  keep: () => void keep(),
-  copyLink: () => void copyLink(store, session, address),
+  keep: () => void loaded?.views.keep(loaded.app),
+  copyLink: () => void loaded?.views.copyLink(store, session, address),
   linkTo: (text, view) => address.linkTo(text, view),
-  copyText: (text) => void copyText(text),
+  copyText: (text) => void loaded?.views.copyText(app, text),
   toggleTheme() {
     const theme = otherTheme(store.state.theme);
     applyTheme(theme);
@@ -138,6 +137,7 @@ const second = new Diagram(
 diagram.walling = () => store.state.walling;
 diagram.judged = () => lessons.judged;
 diagram.compact = () => app.calm;
+diagram.onPaint = (scene) => render(loaded?.views.legend(app, scene), element("legend"));
 second.compact = () => true;
 diagram.staged = () => store.state.staged;
 for (const d of [diagram, second])
@@ -147,7 +147,7 @@ let loading: Promise<Loaded> | undefined;
 
 /** Fetches the code that the first render did not need, and redraws the page with its panels. */
 function loadDeferred(): Promise<Loaded> {
-  loading ??= import("./shell/deferred").then((views) => {
+  loading ??= Promise.all([import("./shell/deferred"), loadStyles()]).then(([views]) => {
     loaded = { views, app: views.load(app, cores) };
     listenPictures(loaded);
     store.changed();
@@ -207,20 +207,19 @@ async function openTrace(events: string | Uint8Array, name: string): Promise<voi
   show("inspect");
 }
 
-/**
- * Saves the last minute of the live cluster as a file, and copies a link if the trace fits in one.
- */
-async function keep(): Promise<void> {
-  const lines = await (await loadDeferred()).app.cluster.lastMinute();
-  const name = `synod-${new Date().toISOString().slice(0, 19).replaceAll(":", "-")}.jsonl`;
-  save(new Blob([lines], { type: "application/x-ndjson" }), name);
-  const link = await encodeTrace(lines, -1);
-  const saved = `Saved the last minute as ${name}. Drop the file on this page to open it.`;
-  const copied = link && (await copy(address.base + link));
-  const more = copied
-    ? `A link to it was copied too (${link.length.toLocaleString("en")} characters).`
-    : `At ${Math.ceil(lines.length / 1024)} KB, it is too long for a link.`;
-  session.toast(`${saved} ${more}`, 10_000);
+async function openSharedTrace({ text, at }: Link): Promise<void> {
+  await openTrace(text, "Shared trace");
+  if (at !== undefined) app.go(at + 1);
+}
+
+/** Opens the lesson editor, with a copy of the named page if there is one. */
+async function openWriter(original: string): Promise<void> {
+  try {
+    const [editor] = await Promise.all([import("./editor/lesson-view"), loadDeferred()]);
+    await editor.openWriter(app, original);
+  } catch {
+    session.toast("The lesson editor could not be loaded. Check your connection.", 10_000);
+  }
 }
 
 /** Keeps the displayed run in the browser's history, and scrolls to the top for the next run. */
@@ -229,6 +228,7 @@ function leave(): void {
   if (store.state.tab === "cluster") store.set({ tab: "inspect" });
   session.leave();
   address.leave();
+  store.set({ writing: false });
   scrollTo(0, 0);
   for (const part of ["stage", "story", "panel"]) element(part).scrollTop = 0;
 }
@@ -237,12 +237,8 @@ async function openEntry(entry: Entry): Promise<void> {
   const text = await textOf(store, entry).catch(() => undefined);
   if (!text) return session.toast("This scenario could not be loaded. Check your connection.");
   leave();
-  await session.begin(text, {}, entry);
-}
-
-async function copyText(text: string): Promise<void> {
-  if (await copy(text)) session.toast("Copied the text and its link.");
-  else prompt("Your browser has blocked the clipboard. Copy the text from here:", text);
+  // Someone who lists the scenarios of one paper or lecture wants that author's notation.
+  await session.begin(text, {}, entry, store.state.libraryDocument ? undefined : COURSE);
 }
 
 function side(): TemplateResult {
@@ -315,6 +311,7 @@ function draw(): void {
   document.body.classList.toggle("calm", app.calm);
   document.body.classList.toggle("docked", store.state.docked);
   document.body.classList.toggle("staged", staged);
+  document.body.classList.toggle("lecture", isLecture(app));
   document.body.classList.toggle("nodes", app.picture === "cluster");
   document.body.classList.toggle("real", store.run.state.source === "cluster");
   document.title = describe?.title ? `${describe.title} · Synod` : "Synod";
@@ -346,7 +343,7 @@ function drawCluster(): void {
   const box = { width: nodes.clientWidth, height: nodes.clientHeight };
   const { source, moved } = store.run.state;
   const picture = source === "cluster" ? loaded.views.livePicture : loaded.views.clusterPicture;
-  keepFocus(() => render(picture(loaded!.app, box, pick), nodes));
+  keepFocus(() => render(picture(loaded!.app, box, pick, drawCluster), nodes));
   // The live cluster is animated by the clock, so redraw it even if the state has not changed.
   if (source === "cluster" && !moved) nextClusterFrame = requestAnimationFrame(drawCluster);
 }
@@ -364,14 +361,14 @@ function panels(): void {
   render(loaded?.views.library(loaded.app), element("library"));
   render(store.state.staged ? sentence(app) : story(app), element("story"));
   const pictures = describe && !isSearchAlone(app) ? app.deferred?.pictureChoice() : undefined;
-  render(html`${detailChoice(app)}${pictures}`, element("detail"));
+  const menus = narrow.matches ? pickers(app) : nothing;
+  render(html`${menus}${detailChoice(app)}${pictures}`, element("detail"));
   render(isTextAlone(app) ? errorBoard(app) : loaded?.views.board(app), element("board"));
   element("compare").hidden = !compared;
   document.body.classList.toggle("comparing", compared);
   render(loaded?.views.comparison(loaded.app), element("compared"));
-  render(loaded?.views.legend(app), element("legend"));
   const lesson = app.calm ? lessons.here : undefined;
-  render(app.calm && !store.state.staged ? now(app) : nothing, element("narration"));
+  render(lesson || (app.calm && !store.state.staged) ? now(app) : nothing, element("narration"));
   const below = lesson ? loaded?.views.lessonPanels(app, lesson) : loaded?.views.stateViews(app);
   render(below, element("tables"));
   render(side(), element("side"));
@@ -418,7 +415,8 @@ function pick(hit: Hit | undefined, x: number, y: number): void {
   if (hit.is === "node") store.run.set({ selection: { is: "node", node: hit.node } });
   if (hit.is === "axis") return;
   // Without a panel beside the picture, the actions are offered in a menu.
-  const bare = app.calm || (store.state.staged && app.picture === "cluster");
+  const bare =
+    app.calm || ((store.state.staged || innerWidth <= PHONE) && app.picture === "cluster");
   if (bare && hit.is !== "event") app.deferred?.openMenu(hit, x, y);
   else show("inspect");
 }
@@ -481,6 +479,7 @@ async function start(): Promise<void> {
   });
   new ResizeObserver(drawCluster).observe(element("picture"));
   listenStage(app);
+  narrow.addEventListener("change", () => store.changed());
   document.querySelector(".skip")!.addEventListener("click", (e) => {
     e.preventDefault(); // following the link would overwrite the run in the URL
     document.querySelector<HTMLElement>("#side [aria-selected=true]")?.focus();

@@ -138,7 +138,7 @@ func (p *tab) calmly() {
 }
 
 // highlighted is an expression for the node or message that is highlighted in the picture.
-const highlighted = `document.querySelector("#nodes .selected :is(.disc, .pill)")`
+const highlighted = `document.querySelector("#nodes .selected :is(.disc, .box, .pill)")`
 
 func answer(i int) string { return fmt.Sprintf(`document.querySelectorAll(".option")[%d]`, i) }
 
@@ -173,7 +173,7 @@ func (p *tab) move(v view, entry string) {
 // wholeCluster is a JavaScript condition. It holds if every node and its details are inside the
 // picture, and the picture is inside the window.
 const wholeCluster = `((box) => box.top >= 0 && box.bottom <= innerHeight &&
-	[...document.querySelectorAll("#nodes :is(.disc, .box, .details text)")]
+	[...document.querySelectorAll("#nodes :is(.disc, .box, .beside text)")]
 		.filter((e) => e.textContent || e.tagName !== "text")
 		.map((e) => e.getBoundingClientRect())
 		.every((b) => b.left > box.left - 5 && b.right < box.right + 5 &&
@@ -192,6 +192,10 @@ func walk(t *testing.T, v view, path lessons.Path) *tab {
 			!document.querySelector(".scrub.running")`, page.Title))
 		p.wait(inSight("h1") + "&&" + inSight(".prompt"))
 		require.True(t, eval[bool](p, wholeCluster))
+		if slices.Contains(page.Show, "exercise") {
+			p.decide(v, "Start the exercise")
+			p.runBallot(v)
+		}
 		if q := page.Question; q != nil {
 			right := slices.IndexFunc(q.Answers, func(a lessons.Answer) bool { return a.Right })
 			p.tap(v, answer(right))

@@ -152,7 +152,7 @@ func TestASharedLinkOpensTheSameRunAtTheSameMoment(t *testing.T) {
 	p.tap(server("S2"))
 	p.hasRole("S2", "follower")
 	p.do(`navigator.clipboard.writeText = async (text) => { window.copied = text }`)
-	p.tap(labelled("Share"))
+	p.tap(labelled("Copy link"))
 	p.wait("window.copied")
 	link := eval[string](p.tab, "window.copied")
 	require.Less(t, len(link), 4000)
@@ -269,7 +269,7 @@ func TestPlayFitsItsWindowAndPassesAxe(t *testing.T) {
 				.reduce((sum, r) => sum + r.width * r.height, 0) / innerWidth / innerHeight`), 0.6)
 		}
 		require.Empty(t, eval[[]string](p.tab, `[...document.querySelectorAll(
-			".server, .details, .client, .instruction, .says")].filter((e) => {
+			".server, .beside, .client, .instruction, .says")].filter((e) => {
 				const r = e.getBoundingClientRect();
 				return r.left < 0 || r.top < 0 || r.right > innerWidth || r.bottom > innerHeight;
 			}).map((e) => e.textContent)`), "%v", v)

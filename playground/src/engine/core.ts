@@ -4,6 +4,7 @@
 import type { Chapter, Fault, Offers, Parsed, Shape, Stream, Turn, Verdict, Which } from "./abi";
 import type { Deed } from "./core.gen";
 import type { Cores } from "./cores";
+import type { Snapshot } from "./frame";
 import type { LiveArguments, LiveOperations } from "./live";
 
 /** The scenario with a statement added, or the errors that prevented adding it. */
@@ -113,6 +114,11 @@ export class Core {
     return this.ask("stateText", history);
   }
 
+  /** Returns the cluster after `position` events. wasm/synod/picture.go describes `reports`. */
+  async snapshot(position: number, reports = ""): Promise<Snapshot> {
+    return JSON.parse(await this.ask("picture", position, reports)) as Snapshot;
+  }
+
   /**
    * Returns the scenario statement for an action, such as a crash, that happens after `event`.
    * `subject` is the message or node that the action applies to.
@@ -160,6 +166,11 @@ export class Core {
   /** Returns the completions at the cursor, given the text before and after it. */
   offers(typed: string, rest: string): Promise<Offers> {
     return this.ask("offers", typed, rest);
+  }
+
+  /** Parses the Markdown text of a lesson. If `check` is set, it also runs and checks its pages. */
+  lesson<Result>(text: string, check: boolean): Promise<Result> {
+    return this.ask("lesson", text, check);
   }
 
   /** Returns the reference of the scenario language. */

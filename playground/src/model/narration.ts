@@ -13,6 +13,7 @@ import {
 import type { Layout } from "../engine/layout";
 import { changesLink, endOfChange, Links } from "./links";
 import type { Trace } from "./trace";
+import { plainViolation } from "./violations";
 
 export class Speech {
   constructor(
@@ -79,9 +80,15 @@ export class Speech {
     return h === 0 ? "" : this.stateText(h);
   }
 
+  /** Whether event i is a note that was written for a different run, and may be false. */
+  withholds(i: number): boolean {
+    return this.describe.withheld?.includes(i) ?? false;
+  }
+
   /** Describes event i in one sentence, without a period. */
   sentence(i: number): string {
     if (this.ends(i)) return "The run ends";
+    if (this.withholds(i)) return "The note here is hidden, because it describes a different run";
     const whole = template(this.trace, i)
       .replace(/\[([^\]]*)\]/g, (_, part: string) =>
         names(part).some((name) => !this.field(i, name)) ? "" : part,
@@ -135,7 +142,7 @@ export class Speech {
       case "slot":
         return number(t.slot(i));
       case "value":
-        return t.value(i);
+        return t.kind(i) === Kind.Violation ? plainViolation(t.note(i), t.value(i)) : t.value(i);
       case "state":
         return t.vValue(i) || this.state(i);
       case "note":

@@ -7,8 +7,11 @@ import { Strip } from "../diagram/overview";
 import { listenDrops } from "../editor/file-drop";
 import { type EditorApp, TextEditor } from "../editor/scenario-panel";
 import type { Cores } from "../engine/cores";
+import { BallotExercise } from "../learn/ballot-exercise";
 import { Game, type GameApp, game, nodeMoves } from "../learn/game";
 import { lessonPage } from "../learn/lesson-page";
+import { lessonSlide } from "../learn/lesson-slide";
+import { stepLesson } from "../learn/lesson-steps";
 import { played } from "../learn/levels";
 import { origin } from "../learn/scenario-diff";
 import { Cluster, type ClusterApp } from "../live/cluster";
@@ -26,6 +29,7 @@ import { pictureChoice } from "./cluster-picture";
 import { listenKeys, openHelp } from "./keyboard";
 import { openArrows, openMenu } from "./menu";
 import type { MyRunsApp } from "./my-runs";
+import { share } from "./share";
 
 export { listen } from "../diagram/pointer";
 export { revealLine, scenario } from "../editor/scenario-panel";
@@ -39,11 +43,13 @@ export { carryOut } from "../panels/faults";
 export { legend } from "../panels/legend";
 export { stateViews } from "../panels/state-views";
 export { ExternalRun } from "../state/external-run";
+export { copyLink } from "../ui/clipboard";
 export { clusterPicture } from "./cluster-picture";
 export { inspector } from "./inspector";
 export { helpSheet } from "./keyboard";
 export { library } from "./library";
 export { menu } from "./menu";
+export { copyText, keep } from "./share";
 
 export const strip = new Strip();
 
@@ -66,13 +72,18 @@ export function load(base: App, cores: Cores): LoadedApp {
     game: new Game(store, session),
     myRuns: new MyRuns(store, session, () => base.calm),
   });
+  const exercise = new BallotExercise(app, cores);
   app.deferred = {
     openMenu: (hit, x, y) => openMenu(app, hit, x, y),
     openArrows: () => openArrows(app),
     openHelp: () => openHelp(app),
+    share: (button) => share(app, button),
     traceHeader: () => traceHeader(app),
     game: () => game(app),
     lessonPage: (here) => lessonPage(app, here),
+    lessonSlide: (here) => lessonSlide(app, here),
+    stepLesson: (by) => stepLesson(app, by),
+    exercise: () => exercise.view(),
     nodeMoves: (name) => nodeMoves(app, name),
     isGame: () => played(app.run.state.text) !== undefined,
     pictureChoice: () => pictureChoice(app),
