@@ -7,9 +7,6 @@ type arenaHalf struct {
 	next   int // index of the first unused chunk
 }
 
-// chunkBytes is the size of a chunk, unless the whole buffer is smaller or one payload is larger.
-const chunkBytes = 1 << 20
-
 // init resets h to a single chunk of the given size.
 func (h *arenaHalf) init(bytes int) {
 	if len(h.chunks) == 0 {

@@ -1,0 +1,7 @@
+//go:build npm
+
+package paxos
+
+// chunkBytes is smaller in the npm package, because Open allocates four chunks, and dozens of
+// replicas share the 128 MB of a Cloudflare isolate. The size does not affect a replica's behavior.
+const chunkBytes = 16 << 10
