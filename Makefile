@@ -312,7 +312,8 @@ lint: playground/node_modules/.package-lock.json
 check: lint
 	GOOS=js GOARCH=wasm go vet ./wasm/edge
 	npm --prefix wasm/edge run check
-	GOOS=wasip1 GOARCH=wasm go vet -tags npm ./wasm/synod ./wasm/witness
+	GOOS=wasip1 GOARCH=wasm go vet -tags npm ./wasm/synod ./wasm/witness ./wasm/internal/... \
+	  ./wasm/npm/replica
 	go -C native/bench vet ./...
 	go vet ./.ci/coverage ./.ci/mutants ./.ci/package ./.ci/prove ./.ci/simulate ./.ci/testenv
 	go test ./.ci/mutants ./.ci/package ./.ci/prove ./.ci/testenv

@@ -3,8 +3,9 @@
 //
 //	go run ./wasm/npm -o bin/package
 //
-// The package contains wasm/synod, compiled with the build tag npm, and the sources in src/,
-// bundled into one file. The bundle includes the playground's code for WASI and for links.
+// The package contains the programs wasm/synod and wasm/npm/replica, compiled with the build tag
+// npm, and a bundle for each entry point in src/. The bundles include the playground's code for
+// WASI and for links.
 package main
 
 import (
@@ -12,9 +13,11 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/evanw/esbuild/pkg/api"
@@ -22,6 +25,8 @@ import (
 	"github.com/synodlab/synod/core/release"
 	"github.com/synodlab/synod/wasm/internal/memory"
 )
+
+const packageName = "@synodlab/synod"
 
 func main() {
 	out := flag.String("o", "bin/package", "output directory for the tarball")
@@ -42,17 +47,18 @@ func build(root, out string) (tarball string, err error) {
 		return "", err
 	}
 	defer os.RemoveAll(stage)
-	if _, err := output(root, "go", "run", "./wasm/synod/pack", "-tags", "npm",
-		"-o", filepath.Join(stage, "synod.wasm")); err != nil {
-		return "", err
-	}
-	pages, err := importMemory(filepath.Join(stage, "synod.wasm"))
+	pages, err := addProgram(root, "wasm/synod", filepath.Join(stage, "synod.wasm"))
 	if err != nil {
 		return "", err
 	}
-	script := api.BuildOptions{EntryPoints: []string{filepath.Join(root, "wasm/npm/src/synod.ts")},
-		Outdir: stage, Define: map[string]string{"INITIAL_PAGES": fmt.Sprint(pages)}}
-	if err := errors.Join(bundle(script), copyFiles(root, stage), writeNotice(root, stage),
+	replicaPages, err := addProgram(root, "wasm/npm/replica", filepath.Join(stage, "replica.wasm"))
+	if err != nil {
+		return "", err
+	}
+	constants := map[string]string{"INITIAL_PAGES": fmt.Sprint(pages),
+		"REPLICA_PAGES": fmt.Sprint(replicaPages)}
+	if err := errors.Join(addScripts(filepath.Join(root, "wasm/npm/src"), stage, constants),
+		copyFiles(root, stage), writeNotice(root, stage),
 		addWitness(root, filepath.Join(stage, "witness")),
 		os.MkdirAll(out, 0o755)); err != nil {
 		return "", err
@@ -61,9 +67,32 @@ func build(root, out string) (tarball string, err error) {
 	return filepath.Join(out, name), err
 }
 
-// importMemory rewrites the program in file to import its memory, which src/program.ts provides. It
-// returns the memory's minimum size in pages.
-func importMemory(file string) (pages uint64, err error) {
+// addScripts bundles the entry points in the directory src.
+func addScripts(src, stage string, constants map[string]string) error {
+	// Only in workerd does Replicated extend Cloudflare's own class.
+	baseClass := api.Plugin{Name: "base class", Setup: func(build api.PluginBuild) {
+		build.OnResolve(api.OnResolveOptions{Filter: `^\./base$`},
+			func(api.OnResolveArgs) (api.OnResolveResult, error) {
+				return api.OnResolveResult{Path: "cloudflare:workers", External: true}, nil
+			})
+	}}
+	return errors.Join(
+		bundle(api.BuildOptions{EntryPoints: []string{src + "/synod.ts", src + "/testing.ts"},
+			Outdir: stage, Define: constants, External: []string{packageName, "node:*"}}),
+		// These two share a chunk, so that a Worker that imports both has each class only once.
+		bundle(api.BuildOptions{
+			EntryPoints: []string{src + "/workerd.ts", src + "/workerd-replicated.ts"},
+			Outdir:      stage, Define: constants, External: []string{"*.wasm"},
+			Splitting: true, ChunkNames: "workerd-shared", Plugins: []api.Plugin{baseClass}}))
+}
+
+// addProgram compiles the program in dir to file, and rewrites it to import its memory. It returns
+// the memory's minimum size in pages.
+func addProgram(root, dir, file string) (pages uint64, err error) {
+	if _, err := output(root, "go", "run", "./wasm/synod/pack", "-tags", "npm", "-program", dir,
+		"-o", file); err != nil {
+		return 0, err
+	}
 	program, err := os.ReadFile(file)
 	if err == nil {
 		program, pages, err = memory.Import(program)
@@ -101,6 +130,7 @@ func addWitness(root, dir string) error {
 // through the code in a debugger.
 func bundle(options api.BuildOptions) error {
 	options.Bundle, options.Write = true, true
+	options.External = append(options.External, "cloudflare:*")
 	options.Format, options.Target = api.FormatESModule, api.ES2022
 	if failed := api.Build(options).Errors; len(failed) > 0 {
 		return errors.New(strings.Join(api.FormatMessages(failed, api.FormatMessagesOptions{}), ""))
@@ -109,9 +139,11 @@ func bundle(options api.BuildOptions) error {
 }
 
 func copyFiles(root, stage string) error {
-	for _, name := range []string{"package.json", "synod.d.ts", "workerd.js", "README.md",
-		"REPLICATED.md", "../../LICENSE"} {
-		text, err := os.ReadFile(filepath.Join(root, "wasm/npm", name))
+	dir := filepath.Join(root, "wasm/npm")
+	manuals, _ := fs.Glob(os.DirFS(dir), "*.md") // fails only for a malformed pattern
+	types, _ := fs.Glob(os.DirFS(dir), "*.d.ts")
+	for _, name := range slices.Concat(manuals, types, []string{"package.json", "../../LICENSE"}) {
+		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			return err
 		}
@@ -132,7 +164,7 @@ func writeNotice(root, stage string) error {
 	if err != nil {
 		return err
 	}
-	notice := "synod.wasm contains the following third-party software.\n"
+	notice := "The programs in this package contain the following third-party software.\n"
 	for _, name := range []string{"Go", "github.com/tidwall/btree"} {
 		_, rest, found := strings.Cut("\n"+string(all), "\n"+name+"\n")
 		if !found {

@@ -21,9 +21,8 @@ import (
 )
 
 const (
-	root        = "../.."
-	packageName = "@synodlab/synod"
-	installed   = "node_modules/" + packageName
+	root      = "../.."
+	installed = "node_modules/" + packageName
 )
 
 var (
@@ -79,7 +78,7 @@ func script(t testing.TB, dir, name, from string) {
 	t.Helper()
 	require.NoError(t, bundle(api.BuildOptions{EntryPoints: []string{"tests/" + name + ".ts"},
 		Outdir: dir, Alias: map[string]string{packageName: from},
-		External: []string{from, "node:*"}}))
+		External: []string{from, "node:*", "synod-0.3"}}))
 }
 
 // examples returns the code blocks of one kind from the package's manuals.

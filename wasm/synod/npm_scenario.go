@@ -11,6 +11,7 @@ import (
 	"github.com/synodlab/synod/core/explore"
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/playground/links"
+	"github.com/synodlab/synod/wasm/internal/heap"
 )
 
 // islink reports whether the input is a link rather than a scenario. It also recognizes links that
@@ -94,8 +95,8 @@ func openFile(n, states, bytes uint32, actors, symmetry bool) uint32 {
 //
 //go:wasmexport advanceFile
 func advanceFile() uint32 {
-	if heap.bounded {
-		collect()
+	if bounded {
+		heap.Poll()
 	}
 	p, _ := nextSlice()
 	if p != running {

@@ -43,7 +43,7 @@ export function boundFor(asked: number | undefined): number {
   return tables && Math.max(ISOLATE_BYTES, 44 * MIB + 3 * tables);
 }
 
-function newMemory(most: number): WebAssembly.Memory {
+export function newMemory(most: number): WebAssembly.Memory {
   const maximum = most ? Math.floor(most / PAGE_BYTES) : 1 << 16;
   return new WebAssembly.Memory({ initial: INITIAL_PAGES, maximum });
 }
@@ -94,19 +94,33 @@ async function read(url: string): Promise<ArrayBuffer | Uint8Array> {
   return response.arrayBuffer();
 }
 
+/** A compiled program, and the initial size of its memory in pages. */
+export interface Program {
+  module: WebAssembly.Module;
+  pages: number;
+}
+
+function cannotLoad(cause: unknown): never {
+  compiled = shared = undefined; // the next call tries again
+  const text = `synod.wasm cannot be loaded: ${reason(cause)}; set its location with init()`;
+  throw new Error(text, { cause });
+}
+
+export async function load(): Promise<Program> {
+  compiled ??= compile();
+  const module = await compiled.catch(cannotLoad);
+  const names = WebAssembly.Module.exports(module).map(({ name }) => name);
+  if (!names.includes("openFile") || !names.includes("replicaClose"))
+    cannotLoad(new Error("the file is not the one from this package"));
+  return { module, pages: INITIAL_PAGES };
+}
+
 /** Starts a new instance, for work that spans several calls. The garbage collector frees it. */
 export async function start(most = 0, memory = newMemory(most)): Promise<Instance> {
-  try {
-    compiled ??= compile();
-    const core = await Instance.start(await compiled, { edge: { memory } });
-    if (!core.has("openFile")) throw new Error("the file is not the one from this package");
-    if (most) core.call("bound", most);
-    return core;
-  } catch (cause) {
-    compiled = shared = undefined; // the next call tries again
-    const text = `synod.wasm cannot be loaded: ${reason(cause)}; set its location with init()`;
-    throw new Error(text, { cause });
-  }
+  const { module } = await load();
+  const core = await Instance.start(module, { edge: { memory } }).catch(cannotLoad);
+  if (most) core.call("bound", most);
+  return core;
 }
 
 /**

@@ -1,15 +1,14 @@
-// Drives a core/paxos replica. Each replica has its own WebAssembly instance, so that a failure in
-// another call cannot crash it.
+// Drives a core/paxos replica in an instance of the WebAssembly program.
 
 import type * as api from "@synodlab/synod";
 import { MAX_INPUT } from "../../../playground/src/engine/core.gen";
-import type { Instance } from "../../../playground/src/engine/instance";
 import { BYTES, check, checkOptions, FUNCTION, integer, OBJECT, type Rule } from "./argument";
 import { DISK, decodeDisks, encodeDisk, encodeDisks, MAX_NODES, NODE } from "./disks";
-import { failure, refusal } from "./error";
-import { type Item, readItems } from "./item";
+import { refusal } from "./error";
+import { Handle, Host } from "./host";
+import type { Item } from "./item";
 import { Journal } from "./journal";
-import { start } from "./program";
+import { newMemory, start } from "./program";
 import { join } from "./replicated/parts";
 
 // The order of these names must match the core's numbering.
@@ -48,8 +47,8 @@ function refused({ bytes }: Item): api.Refused | undefined {
   return bytes.length ? ({ refused: new TextDecoder().decode(bytes) } as api.Refused) : undefined;
 }
 
-class Driver implements api.Replica {
-  #core: Instance;
+export class Driver implements api.Replica {
+  #handle: Handle;
   /**
    * The user's time that corresponds to time 0 in the core. Times are made relative because
    * nanoseconds since 1970 do not fit exactly in a JavaScript number.
@@ -63,17 +62,13 @@ class Driver implements api.Replica {
   /** Messages for which the core had no space since the last drain, with their times. */
   #deferred: [message: Uint8Array, time: number][] = [];
   #settled = 0;
-  #stopped = false;
+  /** The voters of the latest era that was seen. Formatting their IDs is slow. */
+  #configuration: { era: number; voters: api.Disks } | undefined;
 
-  private constructor(core: Instance, now: number) {
-    this.#core = core;
-    this.#origin = Math.floor(now);
-  }
-
-  static async open(config: api.Config): Promise<api.Replica> {
-    checkOptions(config, CONFIG);
-    for (const name of ["node", "disk", "records", "now"] as const)
-      check(name, config[name], CONFIG[name]);
+  /** Creates the replica. Next, call `replay` for each of its records, and then `start`. */
+  constructor(handle: Handle, config: api.Config) {
+    this.#handle = handle;
+    this.#origin = Math.floor(config.now);
     // Do not change the first three defaults. Existing logs depend on them.
     const { name = "synod", window = 256, entryBytes = 64 << 10, electionMs = 1000 } = config;
     const founders = encodeDisks("founders", config.founders);
@@ -82,19 +77,28 @@ class Driver implements api.Replica {
     // Derive the seed from the disk ID. Timeouts only need to differ between nodes, and this keeps
     // the replica deterministic.
     const seed = disk.reduce((hash, byte) => Math.imul(hash, 31) + byte, config.node);
-    const r = new Driver(await start(), config.now);
-    const size = r.#input("name", join([founders, disk, new TextEncoder().encode(name)]));
-    r.#call("Open", size, config.node, contacts, window, entryBytes, seed, electionMs);
-    for await (const record of config.records) r.#replay(record, config.checkpoint);
-    if (config.checkpoint && !r.#journal.last)
+    const size = this.#input("name", join([founders, disk, new TextEncoder().encode(name)]));
+    this.#handle.call(
+      "replicaOpen",
+      size,
+      config.node,
+      contacts,
+      window,
+      entryBytes,
+      seed,
+      electionMs,
+    );
+  }
+
+  start(checkpoint: api.Checkpoint | undefined): void {
+    if (checkpoint && !this.#journal.last)
       throw refusal(
         "a checkpoint was given without records; a node that lost its log needs a new disk ID",
       );
-    r.#call("Start");
-    return r;
+    this.#handle.call("replicaStart");
   }
 
-  #replay(record: api.LogRecord, checkpoint: api.Checkpoint | undefined): void {
+  replay(record: api.LogRecord, checkpoint: api.Checkpoint | undefined): void {
     check("the index of a record", record?.index, FROM_1);
     const { last } = this.#journal;
     const restores = !last && checkpoint;
@@ -102,15 +106,20 @@ class Driver implements api.Replica {
     // start of the log, and only if there is a snapshot.
     if (record.index !== last + 1 && !restores)
       throw refusal(`record ${last + 1} is missing: the next one is ${record.index}`);
-    const [item] = this.#call("Replay", this.#input("the bytes of a record", record.bytes));
+    const [item] = this.#handle.call(
+      "replicaReplay",
+      this.#input("the bytes of a record", record.bytes),
+    );
     this.#journal.replayed(record.index, item!.numbers[0]);
     if (restores) this.installed(restores);
-    this.#collect("Drain");
+    this.#collect("replicaDrain");
   }
 
   get status(): api.Status {
-    const { numbers, bytes } = this.#call("Status")[0]!;
+    const { numbers, bytes } = this.#handle.call("replicaStatus")[0]!;
     const [role, leader, chosen, era, votes] = numbers;
+    if (this.#configuration?.era !== era)
+      this.#configuration = { era, voters: decodeDisks(bytes) };
     return {
       role: ROLES[role]!,
       leader: leader < MAX_NODES ? leader : undefined,
@@ -118,18 +127,18 @@ class Driver implements api.Replica {
       votes: votes === 1,
       era,
       settled: this.#settled,
-      voters: decodeDisks(bytes),
+      voters: { ...this.#configuration.voters },
     };
   }
 
   step(message: Uint8Array, now: number): void {
     const [size, time] = [this.#input("message", message), this.#time(now)];
-    const again = this.#call("Step", size, time).length > 0;
+    const again = this.#handle.call("replicaStep", size, time).length > 0;
     if (again) this.#deferred.push([new Uint8Array(message), time]);
   }
 
   tick(now: number): void {
-    this.#call("Tick", this.#time(now));
+    this.#handle.call("replicaTick", this.#time(now));
   }
 
   propose(command: api.Command) {
@@ -137,29 +146,29 @@ class Driver implements api.Replica {
     const { client, seq, data } = command;
     check("client", client, FROM_1);
     check("seq", seq, FROM_0);
-    const item = this.#call("Propose", this.#input("data", data), client, seq)[0]!;
+    const item = this.#handle.call("replicaPropose", this.#input("data", data), client, seq)[0]!;
     return refused(item) ?? { slot: item.numbers[0] };
   }
 
   read(now: number) {
-    const item = this.#call("Read", this.#time(now))[0]!;
+    const item = this.#handle.call("replicaRead", this.#time(now))[0]!;
     return refused(item) ?? { round: item.numbers[0] };
   }
 
   reconfigure(era: number, voters: api.Disks) {
     check("era", era, integer(0, 2 ** 32 - 1));
     const size = this.#input("voters", encodeDisks("voters", voters));
-    const item = this.#call("Reconfigure", size, era)[0]!;
+    const item = this.#handle.call("replicaReconfigure", size, era)[0]!;
     return refused(item) ?? { slot: item.numbers[0] };
   }
 
   drain(): api.Output {
-    this.#collect("Drain");
+    this.#collect("replicaDrain");
     // Draining has freed the chosen slots, so these messages may fit now. Without a second attempt,
     // a leader with a full window would have to retransmit each of them after a heartbeat.
     for (const [message, time] of this.#deferred.splice(0)) {
-      this.#call("Step", this.#input("message", message), time);
-      this.#collect("Drain");
+      this.#handle.call("replicaStep", this.#input("message", message), time);
+      this.#collect("replicaDrain");
     }
     const output = this.#output;
     this.#output = empty();
@@ -170,7 +179,7 @@ class Driver implements api.Replica {
   persisted(index: number): void {
     const drained = this.#journal.last - this.#output.write.length;
     check("the index of a record that was drained", index, integer(0, drained));
-    this.#call("Persisted", this.#journal.persisted(index));
+    this.#handle.call("replicaPersisted", this.#journal.persisted(index));
   }
 
   supply(peer: api.Behind, entry: (slot: number) => Uint8Array | undefined): boolean {
@@ -188,7 +197,7 @@ class Driver implements api.Replica {
     }
     if (!entries.length) return false;
     this.#collect(
-      "Supply",
+      "replicaSupply",
       this.#input("entry", join(entries)),
       peer.node,
       peer.life,
@@ -200,24 +209,29 @@ class Driver implements api.Replica {
   checkpoint(): api.Owned & api.Checkpoint {
     if (this.#output.chosen.length)
       throw refusal("checkpoint: call drain and execute the chosen entries first");
-    const { numbers, bytes } = this.#call("Checkpoint")[0]!;
+    const { numbers, bytes } = this.#handle.call("replicaCheckpoint")[0]!;
+    const checkpoint = { slot: numbers[0], bytes: bytes.slice() };
     // The header record, at which a truncated log may start, carries the sequence number of the
     // last record created. All pending records must therefore be written before it.
-    this.#collect("Drain");
-    this.#collect("Header");
+    this.#collect("replicaDrain");
+    this.#collect("replicaHeader");
     this.#journal.markHeader();
-    return { slot: numbers[0], bytes };
+    return checkpoint;
   }
 
   snapshotted(checkpoint: api.Checkpoint): number {
     check("checkpoint.slot", checkpoint?.slot, integer(1, this.#executed));
-    this.#call("Snapshotted", checkpoint.slot);
+    this.#handle.call("replicaSnapshotted", checkpoint.slot);
     return this.#journal.cut(checkpoint.slot);
   }
 
   installed(checkpoint: api.Checkpoint): void {
-    this.#collect("Drain"); // the core requires its output to be drained just before an install
-    const [item] = this.#call("Install", this.#input("checkpoint.bytes", checkpoint?.bytes));
+    // The core requires its output to be drained just before an install.
+    this.#collect("replicaDrain");
+    const [item] = this.#handle.call(
+      "replicaInstall",
+      this.#input("checkpoint.bytes", checkpoint?.bytes),
+    );
     const [slot] = item!.numbers;
     // The core has ignored this outdated snapshot. Report an error, because the user has already
     // restored the state from it, and the later slots will not be delivered again.
@@ -240,36 +254,26 @@ class Driver implements api.Replica {
    */
   #input(name: string, bytes: Uint8Array): number {
     check(name, bytes, BYTES);
-    return this.#core.inputBytes(bytes.subarray(0, MAX_INPUT));
-  }
-
-  #call(name: string, ...args: number[]): Item[] {
-    if (this.#stopped) throw new Error("this replica has stopped; reopen it from its records");
-    // If the call traps, the flag stays set. A replica that failed partway through must not vote
-    // again.
-    this.#stopped = true;
-    const done = this.#core.call(`replica${name}`, ...args);
-    this.#stopped = false;
-    if (!done) throw refusal(`${name.toLowerCase()}: ${failure(this.#core).message}`);
-    return readItems(this.#core);
+    return this.#handle.input(bytes.length > MAX_INPUT ? bytes.subarray(0, MAX_INPUT) : bytes);
   }
 
   /** Calls the core, and queues its output for the next drain. */
-  #collect(name: string, ...args: number[]): void {
+  #collect(name: `replica${string}`, ...args: number[]): void {
     const output = this.#output;
-    for (const { kind, numbers, bytes } of this.#call(name, ...args)) {
+    for (const { kind, numbers, bytes } of this.#handle.call(name, ...args)) {
       if (kind === "send") {
-        output.send.push({ to: numbers[0], bytes });
+        output.send.push({ to: numbers[0], bytes: bytes.slice() });
       } else if (kind === "write") {
         const [lsn, slot] = numbers;
-        output.write.push({ index: this.#journal.add(lsn, slot), bytes });
+        output.write.push({ index: this.#journal.add(lsn, slot), bytes: bytes.slice() });
       } else if (kind === "chosen") {
         const [slot, isCommand, client, seq, size] = numbers;
-        const data = bytes.subarray(bytes.length - size);
+        const entry = bytes.slice();
+        const data = entry.subarray(entry.length - size);
         output.chosen.push({
           slot,
           command: isCommand ? { client, seq, data } : undefined,
-          bytes,
+          bytes: entry,
         });
       } else if (kind === "fate") {
         const [slot, outcome, client, seq] = numbers;
@@ -287,4 +291,16 @@ class Driver implements api.Replica {
   }
 }
 
-export const Replica: typeof api.Replica = { open: Driver.open };
+export const Replica: typeof api.Replica = {
+  async open(config) {
+    checkOptions(config, CONFIG);
+    for (const name of ["node", "disk", "records", "now"] as const)
+      check(name, config[name], CONFIG[name]);
+    // The user never closes a replica, so it gets its own instance, which is garbage collected.
+    const memory = newMemory(0);
+    const driver = new Driver(new Handle(new Host(await start(0, memory), memory)), config);
+    for await (const record of config.records) driver.replay(record, config.checkpoint);
+    driver.start(config.checkpoint);
+    return driver;
+  },
+};

@@ -6,8 +6,7 @@ export { SynodError } from "./error";
 export { svg } from "./picture";
 export { init } from "./program";
 export { Replica } from "./replica";
-export { group, UnavailableError } from "./replicated/client";
-export { Replicated } from "./replicated/object";
+export * from "./replicated/index";
 export { link, open } from "./source";
 export { explore, run } from "./verdict";
 

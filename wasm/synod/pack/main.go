@@ -46,21 +46,22 @@ func main() {
 	without := flag.String("without", "", "comma-separated list of passes to skip:\n"+
 		"calls, jumps, lines, segment")
 	tags := flag.String("tags", "", "build tags; npm adds the exports of the npm package")
+	program := flag.String("program", "wasm/synod", "directory of the program in the repository")
 	flag.Parse()
-	if err := build(*out, *tags, strings.Split(*without, ",")); err != nil {
+	if err := build(*program, *out, *tags, strings.Split(*without, ",")); err != nil {
 		fmt.Fprintln(os.Stderr, "pack:", err)
 		os.Exit(1)
 	}
 }
 
-// build compiles the program to the file out, and then packs that file in place.
-func build(out, tags string, without []string) error {
+// build compiles the program in dir to the file out, and then packs that file in place.
+func build(dir, out, tags string, without []string) error {
 	args := []string{"build", "-buildmode=c-shared", "-trimpath", "-ldflags=-s -w", "-o", out,
 		"-tags=" + tags}
 	if !slices.Contains(without, "calls") {
 		args = append(args, calls()...)
 	}
-	c := exec.Command("go", append(args, ours+"wasm/synod")...)
+	c := exec.Command("go", append(args, ours+dir)...)
 	c.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
 	c.Stdout, c.Stderr = os.Stderr, os.Stderr
 	if err := c.Run(); err != nil {

@@ -1,8 +1,8 @@
 // The entry point for Cloudflare Workers. A Worker may not compile WebAssembly at run time, so this
 // file imports the compiled module.
-import { init } from "./synod.js";
+import { init } from "./program";
 import program from "./synod.wasm";
 
 init(program);
 
-export * from "./synod.js";
+export * from "./synod";

@@ -1,13 +1,18 @@
-//go:build wasip1 && npm
+//go:build wasip1
 
-package main
+package replica
 
 import (
 	"encoding/binary"
 	"math"
+	"unsafe"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/wasm/internal/heap"
 )
+
+// A result starts with its own length, in this many bytes, and continues with items.
+const lengthBytes = 4
 
 // An item is one entry in the result of a replica call. The constants below are the kinds of item.
 // wasm/npm/src/item.ts decodes items, which have this little-endian layout:
@@ -29,6 +34,8 @@ const (
 	itemRead               // round, is confirmed
 	itemSupply             // destination, incarnation, first slot, last slot
 	itemWake               // the time of the next tick in milliseconds, the settled era
+	itemError              // ; why the call was refused
+	itemPanic              // ; why the replica has stopped
 )
 
 // encoded is a scratch buffer for the data of the item being built.
@@ -36,26 +43,22 @@ var encoded []byte
 
 func add(kind item, data []byte, numbers ...uint64) {
 	order := binary.LittleEndian
-	b := order.AppendUint32(order.AppendUint32(session.out, uint32(kind)), uint32(len(data)))
+	b := order.AppendUint32(order.AppendUint32(result, uint32(kind)), uint32(len(data)))
 	var all [5]uint64
 	copy(all[:], numbers)
 	for _, n := range all {
 		b = order.AppendUint64(b, math.Float64bits(float64(n)))
 	}
-	session.out = append(b, data...)
+	result = append(b, data...)
 }
 
-// noItems empties the result and returns 1.
-func noItems() uint32 {
-	session.out = session.out[:0]
-	return 1
-}
+// answer adds an itemAnswer to the result.
+func answer(data []byte, numbers ...uint64) { add(itemAnswer, data, numbers...) }
 
-// answer sets the result to a single itemAnswer, and returns 1.
-func answer(data []byte, numbers ...uint64) uint32 {
-	noItems()
-	add(itemAnswer, data, numbers...)
-	return 1
+// fail replaces all items of the result with one that reports a failure.
+func fail(kind item, text string) {
+	result = result[:lengthBytes]
+	add(kind, []byte(text))
 }
 
 func bit(set bool) uint64 {
@@ -69,8 +72,8 @@ func lastSlot(rec *paxos.Record) uint64 { return uint64(max(rec.Span.Hi, 1) - 1)
 
 // addMessage adds an outgoing message to the result. It prefixes the message with the cluster ID,
 // because the user's transport has no handshake that would check it.
-func addMessage(m *paxos.Message) {
-	cluster := replica.Cluster()
+func (r *replica) addMessage(m *paxos.Message) {
+	cluster := r.Cluster()
 	encoded = paxos.AppendMessage(append(encoded[:0], cluster[:]...), m)
 	add(itemSend, encoded, uint64(m.To))
 }
@@ -84,24 +87,27 @@ func addRecord(rec *paxos.Record) {
 // applied immediately, which is safe because the result holds copies of them.
 //
 //go:wasmexport replicaDrain
-func replicaDrain() uint32 {
-	collect()
-	noItems()
-	for {
-		out := replica.Drain()
-		addOutput(out)
-		replica.Applied(out.First + paxos.Slot(len(out.Chosen)) - 1)
-		if !out.More {
-			// Round up, because an early tick would do nothing and be due again immediately.
-			add(itemWake, nil, (uint64(out.WakeAt)+millisecond-1)/millisecond, uint64(out.Settled))
-			return 1
+func replicaDrain(id uint32) unsafe.Pointer {
+	return call(id, func(r *replica) error {
+		heap.Poll()
+		r.trim()
+		for {
+			out := r.Drain()
+			r.addOutput(out)
+			r.Applied(out.First + paxos.Slot(len(out.Chosen)) - 1)
+			if !out.More {
+				// Round up, because an early tick would do nothing and be due again immediately.
+				wakeAt := (uint64(out.WakeAt) + millisecond - 1) / millisecond
+				add(itemWake, nil, wakeAt, uint64(out.Settled))
+				return nil
+			}
 		}
-	}
+	})
 }
 
-func addOutput(out *paxos.Output) {
+func (r *replica) addOutput(out *paxos.Output) {
 	for i := range out.Send {
-		addMessage(&out.Send[i])
+		r.addMessage(&out.Send[i])
 	}
 	for i := range out.Write {
 		addRecord(&out.Write[i])

@@ -1,0 +1,82 @@
+//go:build wasip1
+
+// Package replica exports core/paxos to JavaScript. One instance of a program that imports it can
+// hold any number of replicas, each under an ID that the caller chooses.
+//
+// The caller is wasm/npm/src/replica.ts, which validates numeric arguments. Numbers wider than 32
+// bits are passed as float64, and times are in milliseconds. The caller writes bytes to the buffer
+// that replicaInput returns, which the comments call "the input", and passes their length as n. An
+// export returns the address of "the result" (see item.go), which is valid until the next call.
+package replica
+
+import (
+	"encoding/binary"
+	"unsafe"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/wasm/internal/heap"
+)
+
+type replica struct {
+	paxos.Replica
+	arena  []paxos.Entry // holds the entries of the message or record being decoded
+	window paxos.Slot
+	trimAt paxos.Slot // the chosen prefix at which the next trim is due
+}
+
+// trim releases payload buffers, which even small commands would in time grow to 2 MiB. It does so
+// only once per window of slots, because a slot keeps its released buffer alive until it is reused.
+func (r *replica) trim() {
+	if r.Prefix() >= r.trimAt {
+		r.Trim()
+		r.trimAt = r.Prefix() + r.window
+	}
+}
+
+var (
+	replicas      = map[uint32]*replica{}
+	input, result []byte
+)
+
+// replicaInput replaces the input buffer with one of n bytes, and returns its address.
+//
+//go:wasmexport replicaInput
+func replicaInput(n uint32) unsafe.Pointer {
+	input = make([]byte, n)
+	return unsafe.Pointer(unsafe.SliceData(input))
+}
+
+//go:wasmexport replicaClose
+func replicaClose(id uint32) { delete(replicas, id) }
+
+// replicasExceed reports whether the open replicas use more than the given number of bytes.
+//
+//go:wasmexport replicasExceed
+func replicasExceed(bytes uint32) bool { return heap.Exceeds(uint64(bytes)) }
+
+// call runs work on a replica, and returns the result that work has built. Replicas share no state,
+// so a panic ends only the replica that caused it.
+func call(id uint32, work func(r *replica) error) (address unsafe.Pointer) {
+	result = append(result[:0], make([]byte, lengthBytes)...)
+	defer func() {
+		if cause := recover(); cause != nil {
+			replicaClose(id)
+			fail(itemPanic, describe(cause))
+		}
+		binary.LittleEndian.PutUint32(result, uint32(len(result)))
+		address = unsafe.Pointer(&result[0])
+	}()
+	if err := work(replicas[id]); err != nil {
+		fail(itemError, err.Error())
+	}
+	return
+}
+
+// describe returns the text of a panic. Package fmt would make the program much larger.
+func describe(cause any) string {
+	if err, ok := cause.(error); ok {
+		return err.Error()
+	}
+	text, _ := cause.(string)
+	return text
+}

@@ -1,0 +1,4 @@
+// The part of the package that replicates Durable Objects. A Worker that imports only this part
+// uploads a much smaller program.
+
+export { Group, GroupOptions, group, Replicated, UnavailableError } from "./synod.js";

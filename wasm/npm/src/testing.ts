@@ -1,0 +1,38 @@
+// The exports of @synodlab/synod/testing. They are documented in testing.d.ts.
+
+import type * as api from "@synodlab/synod/testing";
+import { check, checkOptions, FUNCTION, integer, OBJECT, type Rule } from "./argument";
+import { emptyReport, runTrial } from "./testing/trial";
+
+export { SimulationError } from "./testing/trial";
+
+const WORKLOAD: Record<keyof api.Workload, Rule> = {
+  class: [
+    "a class that extends Replicated, with the methods apply, save and restore",
+    (v) => ["fetch", "apply", "save", "restore"].every((name) => Object(v).prototype?.[name]),
+  ],
+  command: FUNCTION,
+  query: FUNCTION,
+  invariant: FUNCTION,
+};
+
+const OPTIONS: Record<keyof api.SimulationOptions, Rule> = {
+  ...WORKLOAD,
+  deploy: OBJECT,
+  seed: integer(0),
+  runs: integer(1),
+};
+
+export const simulate: typeof api.simulate = async (options) => {
+  checkOptions(options, OPTIONS);
+  const { seed = 1, runs = 10, deploy } = options;
+  if (deploy) checkOptions(deploy, WORKLOAD);
+  for (const name of ["class", "command"] as const) {
+    check(name, options[name], WORKLOAD[name]);
+    if (deploy) check(`deploy.${name}`, deploy[name], WORKLOAD[name]);
+  }
+  const report = emptyReport();
+  for (let run = 0; run < runs; run++)
+    await runTrial({ seed: seed + run, first: options, next: deploy ?? options }, report);
+  return report;
+};

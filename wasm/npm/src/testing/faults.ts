@@ -1,0 +1,62 @@
+// The faults that a run injects. Each name completes a line in the report of a failed run.
+
+import type { SimulatedObject } from "./object";
+import type { Trial } from "./trial";
+
+export type Faults = Record<string, (trial: Trial, object: SimulatedObject) => unknown>;
+
+function isolateFromPeers({ platform }: Trial, { name }: SimulatedObject): void {
+  platform.network.heal();
+  for (const peer of platform.objects()) {
+    platform.network.cut(name, peer.name);
+    platform.network.cut(peer.name, name);
+  }
+}
+
+export const FAULTS: Faults = {
+  evict: (_, object) => object.evict(),
+  "silently evict": (_, object) => object.evict({ silently: true }),
+  "start a second instance of": ({ platform, random }, object) => {
+    const old = object.instance;
+    object.replace();
+    platform.scheduler.after(random.below(10_000), () => old?.stop());
+  },
+  "break the connections of": (_, object) => {
+    for (const connection of object.instance?.connections ?? []) connection.sever();
+  },
+  isolate: ({ platform }, object) => {
+    platform.network.heal();
+    platform.network.isolate(object.name);
+  },
+  "separate its peers from": isolateFromPeers,
+  "cut one outgoing link of": (trial, object) =>
+    trial.platform.network.cut(object.name, trial.random.pick(trial.objects).name),
+  "restrict one caller to": ({ platform, objects }, object) => {
+    for (const other of objects)
+      if (other !== object) platform.network.cut("caller 0", other.name);
+  },
+  "change the clock of": ({ random }, object) => {
+    object.skewMs = random.below(2000) - 1000;
+  },
+  "pause the calls to the group of": async (trial) => {
+    const ms = trial.random.pick([3000, 3500, 5000, 15_000]) + trial.random.below(500);
+    trial.callers.pausedUntil = trial.platform.scheduler.now + ms;
+    await trial.platform.sleep(ms);
+  },
+  // Random crashes almost never expose a vote that left before it was durable, because the leader
+  // still has the command. The voters must forget it, and then continue without the leader.
+  "after the next command, crash the slow peers of": async (trial, object) => {
+    const { platform } = trial;
+    const usual = platform.commitMs;
+    platform.network.heal();
+    platform.commitMs = (name) => (name === object.name ? 1 : 400);
+    await Promise.race([
+      platform.sleep(400).then(() => trial.callers.nextCommand()),
+      platform.sleep(3000),
+    ]);
+    platform.commitMs = usual;
+    for (const peer of trial.objects) if (peer !== object) peer.evict();
+    isolateFromPeers(trial, object);
+    await platform.sleep(3000);
+  },
+};

@@ -1,0 +1,127 @@
+// Extends the user's class so that it reports to a History. Each command and query is wrapped with
+// an ID, and the state with the number of commands that it includes.
+
+import type * as api from "@synodlab/synod/testing";
+import { reason } from "../error";
+import { type History, type Outcome, show } from "./history";
+import type { Code } from "./object";
+
+export interface Call {
+  id: string;
+  value?: unknown;
+  /** Makes the log grow quickly, so that a short run has snapshots. */
+  padding?: string;
+  /** Marks a read that only checks the replica's position, and does not reach the user's class. */
+  probe?: boolean;
+}
+
+interface Saved {
+  position: number;
+  value: unknown;
+}
+
+declare class User {
+  static version?: number;
+  static versionOf?: ((command: unknown) => number) | undefined;
+  apply(command: unknown, time: number, version: number): unknown;
+  query(query: unknown, time: number): unknown;
+  save(version?: number): unknown;
+  restore(saved: unknown, version: number): void;
+  proposeAt(time: number, command: unknown): void;
+}
+
+export function observed(
+  workload: api.Workload,
+  history: History,
+  report: api.SimulationReport,
+): Code {
+  const Base = workload.class as unknown as typeof User;
+
+  class Observed extends Base {
+    #position = 0;
+    #timers = 0;
+    /** Whether the user's code is running. The calls among its own methods are not wrapped. */
+    #inside = false;
+
+    override apply(call: Call, time: number, version: number): unknown {
+      if (this.#inside) return super.apply(call, time, version);
+      const command = structuredClone(call.value);
+      this.#position++;
+      this.#timers = 0;
+      return this.#observe(
+        () => super.apply(call.value, time, version),
+        (outcome) => {
+          const state = structuredClone(super.save(Base.version ?? 0));
+          history.executed(this.#position, { id: call.id, command, time, outcome }, Base, state);
+          this.#checkInvariant(command);
+        },
+      );
+    }
+
+    override query(call: Call, time: number): unknown {
+      if (this.#inside) return super.query(call, time);
+      return this.#observe(
+        () => (call.probe ? this.#position : super.query(call.value, time)),
+        (outcome) => history.queried(call.id, this.#position, outcome),
+      );
+    }
+
+    override save(version?: number): unknown {
+      if (this.#inside) return super.save(version);
+      const value = this.#mustSucceed("save", () => super.save(version));
+      return { position: this.#position, value } satisfies Saved;
+    }
+
+    override restore(saved: Saved, version: number): void {
+      if (this.#inside) return super.restore(saved, version);
+      report.restores++;
+      this.#position = saved.position;
+      this.#mustSucceed("restore", () => super.restore(saved.value, version));
+    }
+
+    override proposeAt(time: number, value: unknown): void {
+      const id = `timer ${this.#position}.${++this.#timers}`;
+      super.proposeAt(time, { id, value } satisfies Call);
+    }
+
+    #checkInvariant(command: unknown): void {
+      try {
+        if (workload.invariant?.(this as never) === false) throw new Error("it returned false");
+      } catch (error) {
+        history.fail(`the invariant fails after ${show(command)}: ${reason(error)}`);
+      }
+    }
+
+    /** Calls the user's code, and passes a copy of its outcome to `record`. */
+    #observe(work: () => unknown, record: (outcome: Outcome) => void): unknown {
+      let outcome: Outcome;
+      this.#inside = true;
+      try {
+        outcome = { result: work() };
+        return outcome.result;
+      } catch (error) {
+        outcome = { error: reason(error) };
+        throw error;
+      } finally {
+        this.#mustSucceed("copying the result and the state", () =>
+          record(structuredClone(outcome)),
+        );
+      }
+    }
+
+    #mustSucceed(what: string, work: () => unknown): unknown {
+      this.#inside = true;
+      try {
+        return work();
+      } catch (error) {
+        history.fail(`${what} failed: ${reason(error)}`);
+        throw error;
+      } finally {
+        this.#inside = false;
+      }
+    }
+  }
+
+  if (Base.versionOf) Observed.versionOf = (call) => Base.versionOf!((call as Call).value);
+  return Object.defineProperty(Observed, "name", { value: Base.name });
+}

@@ -1,0 +1,160 @@
+// A deterministic model of Cloudflare's Durable Objects, on which the unmodified driver runs. It
+// has the behavior that Cloudflare documents and that a single workerd process never shows: commits
+// that take time or are lost, replaced instances that keep running, partitions and skewed clocks.
+
+import { Replica } from "@synodlab/synod";
+import { Message, replaceGlobals } from "./globals";
+import { Network, Stats } from "./network";
+import { type Code, ObjectId, SimulatedObject } from "./object";
+import { Random } from "./random";
+import { Actor, type Host, Scheduler } from "./scheduler";
+
+/** The end of the queue of runs. They take turns, because each replaces the same globals. */
+let lastRun: Promise<unknown> | undefined;
+let runs = 0;
+
+/** Makes a package load its program. That takes real time, so it cannot happen during a run. */
+export async function preload(replica: typeof Replica): Promise<void> {
+  const disk = crypto.randomUUID();
+  await replica.open({ node: 0, disk, founders: [disk], records: [], now: 0 });
+}
+
+export class Platform {
+  readonly number = ++runs;
+  /** The host on which the body of the run executes. */
+  readonly caller: Host = { name: "caller", skewMs: 0 };
+  readonly scheduler = new Scheduler(new Actor(this.caller));
+  readonly stats = new Stats();
+  readonly network = new Network(this.scheduler, this.stats);
+  readonly namespace: DurableObjectNamespace = new DurableObjectNamespace(this);
+  readonly env: Record<string, unknown> = { OBJECTS: this.namespace };
+  /** The output of console.warn and console.error. */
+  readonly logs: string[] = [];
+  /** The reasons that objects have passed to ctx.abort. */
+  readonly aborts: string[] = [];
+  /** Returns how long an object's next transaction takes to become durable. */
+  commitMs = (_object: string) => 1;
+  #objects = new Map<string, SimulatedObject>();
+
+  private constructor(
+    readonly random: Random,
+    /** The class that new objects run. */
+    public code: Code,
+  ) {}
+
+  /** Runs `body` on a new platform, with virtual time and seeded randomness. */
+  static run<T>(
+    { seed, code }: { seed: number; code: Code },
+    body: (platform: Platform) => Promise<T>,
+  ): Promise<T> {
+    const result = (lastRun ?? preload(Replica)).then(() => {
+      const platform = new Platform(new Random(seed), code);
+      const restore = replaceGlobals(platform.network, platform.random, platform.logs);
+      return platform.scheduler.run(() => body(platform)).finally(restore);
+    });
+    // Let real timers and I/O have a turn between runs.
+    lastRun = result.catch(() => undefined).then(() => new Promise((next) => setImmediate(next)));
+    return result;
+  }
+
+  object(name: string, jurisdiction?: string): SimulatedObject {
+    const id = new ObjectId(this.number, name, jurisdiction);
+    const object = this.#objects.get(id.host) ?? new SimulatedObject(this, id);
+    this.#objects.set(object.name, object);
+    return object;
+  }
+
+  objects(): SimulatedObject[] {
+    return [...this.#objects.values()];
+  }
+
+  /** Restarts all objects with new code at once. */
+  deploy(code: Code): void {
+    this.code = code;
+    for (const object of this.objects()) {
+      object.code = code;
+      object.evict();
+    }
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resume) => setTimeout(resume, ms));
+  }
+
+  /** Runs `work` as a Worker on another host. */
+  spawn<T>(host: Host, work: () => Promise<T>): Promise<T> {
+    const { scheduler } = this;
+    const parent = scheduler.actor;
+    return new Promise((resolve) => {
+      const start = () => {
+        const result = work();
+        const finish = () => scheduler.after(0, () => resolve(result), parent);
+        result.then(finish, finish);
+      };
+      scheduler.after(0, start, new Actor(host));
+    });
+  }
+
+  /** Sends a request from the running actor to an object. */
+  fetch(object: SimulatedObject, request: Message): Promise<Message> {
+    const { scheduler, network } = this;
+    const { actor } = scheduler;
+    const from = actor.host.name;
+    this.stats.requests++;
+    object.requests++;
+    return new Promise((resolve, reject) => {
+      const settle = (result: Message | Error) => {
+        const resume = () => (result instanceof Message ? resolve(result) : reject(result));
+        scheduler.after(0, resume, actor);
+      };
+      const lose = () => {
+        if (network.refuses)
+          settle(Object.assign(new Error("Network connection lost."), { retryable: true }));
+      };
+      const reply = (result: Message | Error) => {
+        const socket = result instanceof Message ? result.webSocket : undefined;
+        if (socket) socket.host = from;
+        const drop = () => {
+          socket?.sever();
+          lose();
+        };
+        network.carry(object.name, from, () => (actor.stopped ? drop() : settle(result)), drop);
+      };
+      const arrive = () => {
+        if (object.failure) reply(object.failure);
+        else object.running().handle((app) => app.fetch(request), reply);
+      };
+      actor.output(() => network.carry(from, object.name, arrive, lose));
+    });
+  }
+}
+
+/** Package 0.3 recognizes a namespace by the name of this class. */
+export class DurableObjectNamespace {
+  constructor(
+    private platform: Platform,
+    private restriction?: string,
+  ) {}
+
+  jurisdiction(name: string): object {
+    return restricted(this.platform, name);
+  }
+
+  idFromName(name: string): ObjectId {
+    return new ObjectId(this.platform.number, name, this.restriction);
+  }
+
+  get(id: ObjectId, options: { locationHint?: string } = {}) {
+    const object = this.platform.object(id.name, id.jurisdiction);
+    if (!object.requests) object.locationHint = options.locationHint;
+    return {
+      fetch: (url: string, init: RequestInit = {}) =>
+        this.platform.fetch(object, new Message(init.body, { ...init, url })),
+    };
+  }
+}
+
+/** This is outside the class, because the bundler renames a class that refers to itself. */
+function restricted(platform: Platform, jurisdiction: string): object {
+  return new DurableObjectNamespace(platform, jurisdiction);
+}

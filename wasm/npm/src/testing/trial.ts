@@ -1,0 +1,194 @@
+// One run of the simulation. It has several rounds. In each, callers use the group while faults
+// strike and code is deployed. Then the faults end, and the group must recover completely.
+
+import type * as api from "@synodlab/synod/testing";
+import { Callers } from "./callers";
+import { FAULTS, type Faults } from "./faults";
+import { History } from "./history";
+import type { Code, SimulatedObject } from "./object";
+import { observed } from "./observed";
+import { Platform } from "./platform";
+import type { Random } from "./random";
+
+const ROUND_MS = 12_000;
+/** After this long without faults and calls, the objects must have been evicted. */
+const IDLE_MS = 40_000;
+const CALLERS = 4;
+const SHOWN_STEPS = 12;
+
+export interface Plan {
+  seed: number;
+  first: api.Workload;
+  next: api.Workload;
+}
+
+export class SimulationError extends Error implements api.SimulationError {
+  override name = "SimulationError";
+  #steps: string[];
+
+  constructor(
+    readonly seed: number,
+    failure: string,
+    steps: string[],
+  ) {
+    const last = steps.slice(-SHOWN_STEPS).join("\n  ");
+    const repeat = `To repeat this run, pass { seed: ${seed}, runs: 1 }.`;
+    super(`seed ${seed}: ${failure}\n${repeat} Its last steps were:\n  ${last}`);
+    this.#steps = steps;
+  }
+
+  /** This is a getter so that test runners do not print hundreds of steps. */
+  get steps(): string[] {
+    return this.#steps;
+  }
+}
+
+export function emptyReport(): api.SimulationReport {
+  return { commands: 0, rejected: 0, reads: 0, faults: 0, restores: 0 };
+}
+
+/** Runs a trial, adds its counts to the report, and throws a SimulationError if it fails. */
+export function runTrial(plan: Plan, report: api.SimulationReport, Kind = Trial): Promise<Trial> {
+  return Platform.run({ seed: plan.seed, code: plan.first.class }, async (platform) => {
+    const trial = new Kind(platform, plan, report);
+    const { history } = trial;
+    await trial.run().catch((error: unknown) => history.fail(String(error)));
+    if (history.failure) throw new SimulationError(plan.seed, history.failure, history.steps);
+    return trial;
+  });
+}
+
+export class Trial {
+  readonly random: Random;
+  readonly history: History;
+  readonly callers: Callers;
+  /** The objects that hold the group's replicas. */
+  objects: SimulatedObject[];
+  protected faults: Faults = FAULTS;
+  #codes: Map<api.Workload, Code>;
+
+  constructor(
+    readonly platform: Platform,
+    protected plan: Plan,
+    private report: api.SimulationReport,
+  ) {
+    const { random, network, scheduler } = platform;
+    this.random = random;
+    this.history = new History(() => scheduler.now);
+    this.callers = new Callers(platform, this.history, report, plan.first, `group${plan.seed}`);
+    this.#codes = new Map(
+      [plan.first, plan.next].map((w) => [w, observed(w, this.history, report)]),
+    );
+    platform.deploy(this.#codes.get(plan.first)!);
+    this.objects = [0, 1, 2].map((node) => platform.object(`${this.callers.groupName}/${node}`));
+
+    const [latency, commit] = [random.pick([1, 10, 40, 100]), random.pick([1, 10, 50])];
+    network.latencyMs = () => latency * (0.5 + random.fraction());
+    network.bytesPerMs = random.pick([2500, 125_000]);
+    platform.commitMs = () => commit * (0.5 + random.fraction()) * (random.chance(0.01) ? 10 : 1);
+  }
+
+  async run(): Promise<void> {
+    const { first, next } = this.plan;
+    await this.callers.probe();
+    await this.round(first, first);
+    await this.round(next, first);
+    await this.round(first, first);
+    await this.round(next, next);
+    await this.checkIdle();
+    await this.checkEachPair();
+  }
+
+  /** Gradually deploys the class of `target`, while the callers change to the calls of `calls`. */
+  protected async round(target: api.Workload, calls: api.Workload): Promise<void> {
+    const { platform, random, callers, history } = this;
+    const end = platform.scheduler.now + ROUND_MS;
+    const going = () => platform.scheduler.now < end && !history.failure;
+    const sometime = (step: () => void) => platform.sleep(random.below(ROUND_MS / 2)).then(step);
+    platform.code = this.#codes.get(target)!;
+    callers.mayBeOutdated ||= target.class !== this.plan.first.class;
+    await Promise.all([
+      ...Array.from({ length: CALLERS }, (_, i) => callers.run(`caller ${i}`, going)),
+      ...platform.objects().map((object) => sometime(() => this.#deploy(object))),
+      sometime(() => {
+        callers.workload = calls;
+      }),
+      sometime(() => this.loseStorage()),
+      this.#injectFaults(going),
+    ]);
+    platform.network.heal();
+    history.note("all faults end");
+    if (platform.aborts.length) history.fail(`an object aborted itself: ${platform.aborts[0]}`);
+    if (history.failure) throw new Error(history.failure);
+    // After a rollback, the group may rightly refuse to work until the next deploy.
+    if (target === this.plan.next || !callers.mayBeOutdated) await this.checkRecovery(target);
+  }
+
+  #deploy(object: SimulatedObject): void {
+    if (object.code === this.platform.code) return;
+    const verb =
+      this.platform.code === this.#codes.get(this.plan.next) ? "deploy to" : "roll back";
+    this.history.note(`${verb} ${object.name}`);
+    object.code = this.platform.code;
+    object.evict();
+  }
+
+  /** Whether all three replicas are known to vote, so that the group can lose one of them. */
+  protected whole = false;
+
+  protected loseStorage(): void {
+    if (!this.whole || this.random.chance(0.5)) return;
+    const object = this.random.pick(this.objects);
+    this.whole = false;
+    this.history.note(`delete the storage of ${object.name}`);
+    this.report.faults++;
+    object.wipe();
+  }
+
+  async #injectFaults(going: () => boolean): Promise<void> {
+    const { platform, random, history } = this;
+    while (going()) {
+      const [name, inject] = random.pick(Object.entries(this.faults));
+      const object = random.pick(this.objects);
+      platform.network.refuses = random.chance(0.5);
+      history.note(`${name} ${object.name}`);
+      this.report.faults++;
+      await inject(this, object);
+      await platform.sleep(random.below(random.pick([100, 1000, 3000])));
+      if (random.chance(0.7)) continue;
+      history.note("repair the network");
+      platform.network.heal();
+    }
+  }
+
+  protected async checkRecovery(_deployed: api.Workload): Promise<void> {
+    for (let i = 0; i < 10; i++) {
+      await this.callers.probe();
+      await this.platform.sleep(1000);
+    }
+    this.whole = true;
+  }
+
+  protected async checkIdle(): Promise<void> {
+    const { platform } = this;
+    // A class with timers has a reason to wake up.
+    const hasTimers = () => platform.objects().some((object) => object.alarm !== undefined);
+    await platform.sleep(IDLE_MS);
+    if (hasTimers()) return;
+    await platform.sleep(IDLE_MS);
+    const awake = platform.objects().find((object) => object.instance);
+    if (awake) this.history.fail(`${awake.name} stays awake although the group is idle`);
+  }
+
+  /** Checks that any two objects have all acknowledged commands in their storage. */
+  protected async checkEachPair(): Promise<void> {
+    const { network } = this.platform;
+    for (const { name } of this.objects) {
+      this.history.note(`restart all objects, and read without ${name}`);
+      this.platform.deploy(this.platform.code);
+      network.isolate(name);
+      await this.callers.probe();
+      network.heal();
+    }
+  }
+}
