@@ -29,7 +29,7 @@ const config :Workerd.Config = (
   services = [(name = "storage", disk = (path = "storage", writable = true)),
     (name = "main", worker = (compatibilityDate = "2026-04-01",
       modules = [(name = "main.js", esModule = embed "main.js"),
-        (name = "synod.wasm", wasm = embed "synod.wasm")],
+        (name = "program.wasm", wasm = embed "program.wasm")],
       bindings = [(name = "%s", durableObjectNamespace = "Locks")],
       durableObjectNamespaces = [(className = "Locks", uniqueKey = "locks", enableSql = true)],
       durableObjectStorage = (localDisk = "storage")))],
@@ -37,22 +37,28 @@ const config :Workerd.Config = (
 
 // durable is a workerd process that runs a script with Durable Objects.
 type durable struct {
-	t    testing.TB
-	dir  string
-	cmd  *exec.Cmd
-	port atomic.Int64
+	t       testing.TB
+	dir     string
+	binding string
+	cmd     *exec.Cmd
+	port    atomic.Int64
 }
 
 func newDurable(t testing.TB, script, binding string) *durable {
-	d := &durable{t: t, dir: t.TempDir()}
-	require.NoError(t, bundle(api.BuildOptions{EntryPoints: []string{script},
-		Outfile: filepath.Join(d.dir, "main.js"), Conditions: []string{"workerd"},
-		Loader: map[string]api.Loader{".wasm": api.LoaderCopy}, AssetNames: "[name]"}))
-	write(t, d.dir, "config.capnp", fmt.Sprintf(durableConfig, binding))
+	d := &durable{t: t, dir: t.TempDir(), binding: binding}
 	require.NoError(t, os.Mkdir(filepath.Join(d.dir, "storage"), 0o700))
-	d.start()
+	d.deploy(script)
 	t.Cleanup(d.kill)
 	return d
+}
+
+// deploy starts workerd with a script, on the existing storage.
+func (d *durable) deploy(script string) {
+	require.NoError(d.t, bundle(api.BuildOptions{EntryPoints: []string{script},
+		Outfile: filepath.Join(d.dir, "main.js"), Conditions: []string{"workerd"},
+		Loader: map[string]api.Loader{".wasm": api.LoaderCopy}, AssetNames: "program"}))
+	write(d.t, d.dir, "config.capnp", fmt.Sprintf(durableConfig, d.binding))
+	d.start()
 }
 
 // newCounters runs tests/durable.ts.
@@ -246,47 +252,4 @@ func TestAnIdleGroupIsSilentAndWakesWithoutItsLeader(t *testing.T) {
 	must[any](d, "/isolate/none")
 	must[int](d, "/read/total")
 	d.until("the replica to catch up", func() bool { return must[int](d, "/total/0") == total })
-}
-
-// BenchmarkReplicated prints the figures of Replicated for native/docs/benchmarks-wasm.md.
-func BenchmarkReplicated(b *testing.B) {
-	d := newCounters(b)
-	cpu := func() (ns float64) {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", d.cmd.Process.Pid))
-		require.NoError(b, err)
-		_, _ = fmt.Sscan(string(text), &ns)
-		return ns
-	}
-	measure := func(what string, count float64, work func()) {
-		before, began, start := must[usage](d, "/used"), cpu(), time.Now()
-		work()
-		took, u := time.Since(start), must[usage](d, "/used")
-		fmt.Printf("%-32s %.1f requests, %.1f messages, %.1f rows, %.1f ms of CPU, %d MB; %v\n",
-			what,
-			float64(u.Requests-before.Requests)/count, float64(u.Messages-before.Messages)/count,
-			float64(u.Rows-before.Rows)/count, (cpu()-began)/1e6/count, u.Memory/1e6, took)
-	}
-	repeat := func(path string, clients, each int) func() {
-		return func() {
-			var all sync.WaitGroup
-			for range clients {
-				all.Go(func() {
-					for range each {
-						must[int](d, path)
-					}
-				})
-			}
-			all.Wait()
-		}
-	}
-	repeat("/add/a", 8, 100)()
-	measure("propose, one at a time", 3500, repeat("/add/a", 1, 3500))
-	measure("propose, 64 at a time", 12800, repeat("/add/a", 64, 200))
-	measure("read, one at a time", 1000, repeat("/read/total", 1, 1000))
-	measure("from the last call to silence", 1, func() { d.awaitSilence() })
-	measure("ten idle seconds", 1, func() { time.Sleep(10 * time.Second) })
-	for _, node := range []string{"0", "1", "2"} {
-		must[any](d, "/evict/"+node)
-	}
-	measure("propose after an eviction", 1, repeat("/add/a", 1, 1))
 }

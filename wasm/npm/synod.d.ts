@@ -471,29 +471,47 @@ export interface Checkpoint {
   bytes: Uint8Array;
 }
 
+// @ts-ignore: the module exists only in a project with the types of Workers
+type WorkersObject<Env> = import("cloudflare:workers").DurableObject<Env>;
+
+/** Cloudflare's DurableObject if the project has its types, and otherwise a plain class. */
+declare const Base: abstract new (
+  state: object,
+  env: object,
+) => unknown extends WorkersObject<unknown> ? object : WorkersObject<unknown>;
+
 /**
  * A Durable Object whose state is replicated across three objects. Extend this class, bind your
- * subclass with SQLite storage, and call it through `group`. Commands, queries, results and the
- * saved state must be serializable as JSON. See REPLICATED.md for a guide.
+ * subclass with SQLite storage, and call it through `group`. See REPLICATED.md for a guide.
+ *
+ * A subclass should declare two static members, which REPLICATED-deploys.md explains:
+ * `version`, a positive integer, and `versionOf(command)`, which returns the version that a command
+ * needs, or undefined for an unknown command. Without `version`, all values are stored as JSON.
  */
-export abstract class Replicated<Command = unknown, Query = unknown> {
+export abstract class Replicated<Command = unknown, Query = unknown, Env = unknown> extends Base {
   constructor(state: object, env: object);
+  protected env: Env;
   /**
    * Executes a command. It runs on every replica, so it must be synchronous and depend only on the
-   * state and its arguments. `time` is in milliseconds since 1970, and never decreases.
+   * state and its arguments. `time` is in milliseconds since 1970. `version` is the version that
+   * was in effect for this command. Neither ever decreases.
    */
-  abstract apply(command: Command, time: number): unknown;
+  abstract apply(command: Command, time: number, version?: number): unknown;
   /** Answers a read. It must not change the state. */
-  query(query: Query): unknown;
-  /** Returns the whole state. */
-  abstract save(): unknown;
-  /** Replaces the whole state with one that `save` has returned. */
-  abstract restore(saved: unknown): void;
+  query(query: Query, time?: number): unknown;
+  /** Returns the whole state, in the form that this version of the class uses. */
+  abstract save(version?: number): unknown;
+  /** Replaces the whole state with one that `save(version)` has returned. */
+  abstract restore(saved: unknown, version?: number): void;
+  /** Schedules a command to be executed once, at `time`. Only `apply` may call it. */
+  protected proposeAt(time: number, command: Command): void;
   /**
    * Handles requests from `group` and from the other replicas. Do not forward outside requests to
    * it.
    */
   fetch(request: Request): Promise<Response>;
+  /** Runs the scheduled commands. A class that uses `proposeAt` must leave the alarm to it. */
+  alarm(): void | Promise<void>;
 }
 
 /**
@@ -504,7 +522,7 @@ export function group<Command = unknown, Query = unknown>(
   namespace: object,
   name: string,
   options?: GroupOptions,
-): Group<Command, Query>;
+): GroupClient<Command, Query>;
 
 export interface GroupOptions {
   /**
@@ -526,7 +544,76 @@ export interface Group<Command = unknown, Query = unknown> {
   read<Result = unknown>(query?: Query): Promise<Result>;
 }
 
+/** All calls of a group. REPLICATED-operations.md explains those that operate it. */
+export interface GroupClient<Command = unknown, Query = unknown> extends Group<Command, Query> {
+  /**
+   * Executes a command exactly once, and returns the result of `apply` or throws its error. For ten
+   * minutes, calls with the same `key` get the outcome of the first one.
+   */
+  propose<Result = unknown>(
+    command: Command,
+    options: { key?: string | undefined },
+  ): Promise<Result>;
+  propose<Result = unknown>(command: Command): Promise<Result>;
+  /** Makes the replicas compare their states, and reports on each. It needs no majority. */
+  status(): Promise<GroupStatus>;
+  /** Returns a link to a diagram of the latest events. `publicUrl` is the URL of a playground. */
+  trace(options?: { publicUrl?: string }): Promise<string>;
+  /**
+   * Returns a backup with every acknowledged command. With `from`, it reads the storage of that one
+   * replica instead, which needs no majority but may lack recent commands.
+   */
+  export(options?: { from?: number }): Promise<string>;
+  /** Loads a backup, atomically, into a group that has executed no command. */
+  import(backup: string): Promise<void>;
+  /** Deletes the storage of all the group's objects. A later call creates an empty group. */
+  destroy(): Promise<void>;
+  /** Rebuilds the group from the storage of one replica, and discards that of the other two. */
+  recover(node: number): Promise<void>;
+  /** Moves a replica to a new object with this location hint, while the group keeps working. */
+  move(node: number, location: string): Promise<void>;
+}
+
+export interface GroupStatus {
+  leader: number | undefined;
+  /** The version that is in effect. You cannot roll back to an earlier one. */
+  version: number;
+  /** The problems of all replicas. It is empty if the group is healthy. */
+  problems: string[];
+  replicas: ReplicaStatus[];
+}
+
+/** The optional fields are missing if the replica is unreachable or cannot start. */
+export interface ReplicaStatus {
+  node: number;
+  /** The name of the replica's Durable Object. */
+  object: string;
+  reachable: boolean;
+  role?: Status["role"];
+  votes?: boolean;
+  /** The last slot that the replica knows to be chosen, and the last one that it has executed. */
+  chosen?: number;
+  applied?: number;
+  /** The version in effect at `applied`, and the version of the class that the object runs. */
+  version?: number;
+  classVersion?: number;
+  problems: string[];
+}
+
 /**
- * Thrown when no majority responds in time. The command may still be executed, but at most once.
+ * Thrown when a call does not complete in time. The command may still be executed, but at most
+ * once.
  */
-export class UnavailableError extends Error {}
+export class UnavailableError extends Error {
+  /** Cloudflare has reported an object as overloaded, so do not retry now. */
+  readonly overloaded?: boolean;
+}
+
+/**
+ * Thrown when retrying cannot help until you fix the cause. If the cause arose during the call, the
+ * command may still be executed, but at most once. REPLICATED-reference.md explains the codes.
+ */
+export class GroupError extends Error {
+  constructor(code: GroupError["code"], message: string);
+  readonly code: "outdated" | "state" | "setup" | "destroyed" | "refused";
+}

@@ -1,44 +1,59 @@
-// Names the three Durable Objects of a group, and sends requests to them.
+// Sends requests to the Durable Objects of a group.
 
-import { isNamespace, type Namespace, type ObjectState } from "./runtime";
+import { newerPackage } from "./entry";
+import { objectName, Places, parsePaths } from "./places";
+import type { Namespace } from "./runtime";
 
-export const NODES = [0, 1, 2];
+/** How long a replica works on a request before its caller should try again. */
+export const PATIENCE_MS = 3000;
+
+export type Fields = Record<string, string>;
 
 export class Address {
   constructor(
     private namespace: Namespace,
     readonly name: string,
     private locations: readonly string[],
+    readonly places = new Places(),
   ) {}
 
-  /**
-   * Reads the group's address from the query of an incoming request. An object has no other way to
-   * learn its address.
-   */
-  static of(query: URLSearchParams, state: ObjectState, env: object): Address {
-    const [name, id] = [query.get("group") ?? "", state.id.toString()];
-    const own = `${name}/${query.get("to")}`;
-    const namespace = Object.values(env).find(
-      (binding) => isNamespace(binding) && binding.idFromName(own).toString() === id,
-    );
-    if (!namespace)
-      throw new Error("call this object through group(), and bind its class in its own Worker");
-    return new Address(namespace, name, query.getAll("location"));
+  /** Identifies the group among those of all namespaces. */
+  get id(): string {
+    return this.namespace.idFromName(objectName(this.name, 0, [])).toString();
   }
 
-  /** Sends a request to a replica. A stub is never reused, because an error may have broken it. */
-  async ask(
-    to: number,
-    path: string,
-    fields: Record<string, string> = {},
-    init: RequestInit = {},
-  ): Promise<Response> {
+  with(places: Places): Address {
+    return new Address(this.namespace, this.name, this.locations, places);
+  }
+
+  /** Sends a request to a replica, and follows the replica if it has moved. */
+  async ask(to: number, path: string, fields: Fields, init: RequestInit): Promise<Response> {
+    for (;;) {
+      const moves = this.places.paths[to]!.length;
+      const response = await this.send(to, path, fields, init);
+      const paths = parsePaths(response.headers.get("Paths"));
+      this.places.learn(paths);
+      if (paths[to]!.length <= moves) return response;
+      await response.text();
+    }
+  }
+
+  /** Sends a request to one object. A stub is never reused, because an error may have broken it. */
+  async send(to: number, path: string, fields: Fields, init: RequestInit): Promise<Response> {
+    const { paths, moved } = this.places;
     const query = new URLSearchParams({ ...fields, group: this.name, to: String(to) });
     for (const location of this.locations) query.append("location", location);
-    const locationHint = this.locations[to];
-    const id = this.namespace.idFromName(`${this.name}/${to}`);
+    if (moved) query.set("paths", JSON.stringify(paths));
+    const locationHint = paths[to]!.at(-1) ?? this.locations[to];
+    const id = this.namespace.idFromName(objectName(this.name, to, paths[to]!));
     const stub = this.namespace.get(id, locationHint ? { locationHint } : {});
-    return stub.fetch(`https://replica.invalid/${path}?${query}`, init);
+    try {
+      return await stub.fetch(`https://replica.invalid/${path}?${query}`, init);
+    } catch (error) {
+      // Package 0.3 reports this permanent error by throwing it from the object's constructor.
+      const refused = String(error).includes("a newer version of the package wrote");
+      throw refused ? newerPackage("object's storage") : error;
+    }
   }
 }
 

@@ -1,17 +1,27 @@
-// The client, which runs in the calling Worker. It tries one replica after another, and sends a
-// command with the same ID each time so that it is executed only once.
+// The client that `group` returns. It runs in the calling Worker, and validates the arguments.
 
 import type * as api from "@synodlab/synod";
-import { check, checkOptions, integer, type Rule, STRING } from "../argument";
-import { reason } from "../error";
-import { Address, NODES, randomId, within } from "./address";
-import { type Envelope, MAX_COMMAND_BYTES, type Outcome, REMEMBER_MS } from "./machine";
-import { PATIENCE_MS } from "./member";
+import { check, checkOptions, integer, PUBLIC_URL, type Rule, STRING } from "../argument";
+import { Address } from "./address";
+import { Caller } from "./caller";
+import { REMEMBER_MS } from "./entry";
+import { status, trace } from "./inspect";
+import { destroy, importBackup, move, recover } from "./operations";
+import { NODES, UNMOVED } from "./places";
+import { routeTo } from "./route";
 import type { Namespace } from "./runtime";
 
-const MAX_KNOWN = 1000;
-const PAUSE_MS = 50;
+const REGIONS = ["wnam", "enam", "sam", "weur", "eeur", "apac", "oc", "afr", "me"];
 
+const NODE = integer(0, NODES.length - 1);
+const KEY: Rule = [
+  "a string of 1 to 256 characters",
+  (v) => typeof v === "string" && v.length > 0 && v.length <= 256,
+];
+const LOCATION: Rule = [
+  `a location hint (${REGIONS.join(", ")})`,
+  (v) => typeof v === "string" && REGIONS.includes(v.replace(/-[a-z]{1,8}$/, "")),
+];
 const OPTIONS: Record<keyof api.GroupOptions, Rule> = {
   locations: [
     "three location hints",
@@ -19,50 +29,6 @@ const OPTIONS: Record<keyof api.GroupOptions, Rule> = {
   ],
   timeoutMs: integer(1, REMEMBER_MS / 2),
 };
-
-/** The last known leader of each group, by name. It may be outdated, but usually saves a hop. */
-const leaders = new Map<string, number>();
-
-export class UnavailableError extends Error implements api.UnavailableError {
-  override name = "UnavailableError";
-}
-
-/** Returns the outcome that a replica reports, or throws if another one should be tried. */
-async function attempt(at: Address, node: number, path: string, body: string): Promise<Outcome> {
-  const response = await at.ask(node, path, {}, { method: "POST", body });
-  const text = await response.text();
-  if (!response.ok) throw new Error(text);
-  if (leaders.size === MAX_KNOWN) leaders.clear();
-  leaders.set(at.name, Number(response.headers.get("Leader") ?? node));
-  return JSON.parse(text);
-}
-
-async function call(
-  at: Address,
-  path: string,
-  body: string,
-  timeoutMs: number,
-): Promise<unknown> {
-  const size = new TextEncoder().encode(body).length;
-  if (size > MAX_COMMAND_BYTES)
-    throw new TypeError(
-      `the JSON has ${size} bytes, but at most ${MAX_COMMAND_BYTES} are allowed`,
-    );
-  const end = Date.now() + timeoutMs;
-  let why = "";
-  for (let node = leaders.get(at.name) ?? 0; Date.now() < end; node = (node + 1) % NODES.length) {
-    const patience = Math.min(PATIENCE_MS + 500, end - Date.now());
-    const outcome = await within(patience, attempt(at, node, path, body)).catch((e: unknown) => {
-      why = reason(e);
-    });
-    if (outcome?.error !== undefined) throw new Error(outcome.error);
-    if (outcome) return outcome.result;
-    await new Promise((resume) => setTimeout(resume, PAUSE_MS));
-  }
-  throw new UnavailableError(
-    `no majority of group ${at.name} responded within ${timeoutMs} ms: ${why}`,
-  );
-}
 
 export const group: typeof api.group = (namespace, name, options = {}) => {
   check("namespace", namespace, [
@@ -75,14 +41,45 @@ export const group: typeof api.group = (namespace, name, options = {}) => {
   ]);
   checkOptions(options, OPTIONS);
   const { locations = [], timeoutMs = 10_000 } = options;
-  const at = new Address(namespace as Namespace, name, locations);
+  const address = new Address(namespace as Namespace, name, locations);
+  const caller = () => new Caller(address, routeTo(address.id), timeoutMs);
   return {
-    async propose<Result>(command: unknown) {
-      const envelope: Envelope = { id: [randomId(), randomId()], at: Date.now(), command };
-      return (await call(at, "propose", JSON.stringify(envelope), timeoutMs)) as Result;
+    async propose<Result>(command: unknown, options: { key?: string | undefined } = {}) {
+      // `commands.map(group.propose)` passes an index here, and package 0.3 allowed that.
+      if (typeof options !== "number") checkOptions(options, { key: KEY });
+      return (await caller().propose(command, { key: options.key })) as Result;
     },
     async read<Result>(query: unknown) {
-      return (await call(at, "read", JSON.stringify({ query }), timeoutMs)) as Result;
+      return (await caller().read(query)) as Result;
+    },
+    async status() {
+      return status(caller().fresh());
+    },
+    async trace(options = {}) {
+      checkOptions(options, { publicUrl: PUBLIC_URL });
+      return (options.publicUrl ?? "") + (await trace(caller().fresh()));
+    },
+    async export(options = {}) {
+      checkOptions(options, { from: NODE });
+      if (options.from === undefined) return caller().export();
+      return caller().fresh().operate(options.from, "salvage", null);
+    },
+    async import(backup) {
+      check("backup", backup, STRING);
+      await importBackup(caller(), backup);
+    },
+    async destroy() {
+      await destroy(caller().fresh());
+      caller().route.places.paths = UNMOVED;
+    },
+    async recover(node) {
+      check("node", node, NODE);
+      await recover(caller().fresh(), node);
+    },
+    async move(node, location) {
+      check("node", node, NODE);
+      check("location", location, LOCATION);
+      await move(caller().fresh(), node, location);
     },
   };
 };

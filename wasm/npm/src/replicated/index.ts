@@ -1,4 +1,5 @@
 // The exports of @synodlab/synod/replicated.
 
-export { group, UnavailableError } from "./client";
+export { group } from "./client";
+export { GroupError, UnavailableError } from "./errors";
 export { Replicated } from "./object";

@@ -3,13 +3,18 @@
 //
 // A message is a packed list (see parts.ts). The first part is the sender's Flags as JSON. Each
 // frame then adds two parts: its JSON and its payload. Any message may be lost.
+//
+// Package 0.3 ignores unknown flags and fields, but must not be sent an unknown kind of frame.
 
-import { type Address, NODES, within } from "./address";
-import { pack, unpack } from "./parts";
+import { type Address, within } from "./address";
+import type { Id } from "./entry";
+import { pack, toBytes, toText, unpack } from "./parts";
+import { NODES } from "./places";
 import { type Socket, socketOf, upgrade } from "./runtime";
 import { PIECE_BYTES } from "./store";
 
 const REDIAL_MS = 200;
+const OVERLOADED_MS = 10_000;
 /**
  * A connection is closed if the peer sends nothing for this long after a message was sent to it.
  */
@@ -19,10 +24,11 @@ const NO_BYTES = new Uint8Array();
 
 export type Frame =
   | { kind: "core" }
-  | { kind: "forward"; id: [number, number] }
+  | { kind: "forward"; id: Id; chore?: boolean }
   | { kind: "ask"; id: string }
   | { kind: "confirmed"; id: string; slot: number }
-  | { kind: "snapshot"; slot: number; at: number; size: number };
+  | { kind: "snapshot"; slot: number; at: number; size: number; paced?: boolean }
+  | { kind: "received"; slot: number; at: number };
 
 export interface Flags {
   /**
@@ -32,10 +38,17 @@ export interface Flags {
   busy: boolean;
   /** The sender is confirming its leadership in order to answer reads. */
   reading: boolean;
+  /** The version of the sender's class, or 0. Package 0.3 sends only the flags above. */
+  version?: number;
+  /** The sender's latest digest, or [] before its first. It is missing if the sender makes none. */
+  check?: [slot: number, digest: string] | [] | undefined;
+  /** The sender has found a difference between states. */
+  disputed?: boolean;
 }
 
 export interface Listener {
   flags(): Flags;
+  disconnected(peer: number): void;
   receive(from: number, disk: string, flags: Flags, frames: [Frame, Uint8Array][]): void;
 }
 
@@ -57,6 +70,7 @@ export class Links {
     private address: Address,
     private node: number,
     private disk: string,
+    private cluster: string,
     private listener: Listener,
   ) {}
 
@@ -68,7 +82,7 @@ export class Links {
 
   /** Queues a frame to be sent by the next flush. */
   send(to: number, frame: Frame, bytes: Uint8Array = NO_BYTES): void {
-    this.links[to]!.waiting.push(new TextEncoder().encode(JSON.stringify(frame)), bytes);
+    this.links[to]!.waiting.push(toBytes(JSON.stringify(frame)), bytes);
   }
 
   flush(): void {
@@ -83,12 +97,17 @@ export class Links {
 
   /** Closes all connections, and abandons dials that are in progress. */
   close(): void {
-    for (const link of this.links) this.hangUp(link);
-    this.links = NODES.map(() => new Link());
+    for (const node of NODES) this.reset(node);
+  }
+
+  /** Does the same for one peer. */
+  reset(peer: number): void {
+    this.hangUp(this.links[peer]!);
+    this.links[peer] = new Link();
   }
 
   private write(link: Link): void {
-    const flags = new TextEncoder().encode(JSON.stringify(this.listener.flags()));
+    const flags = toBytes(JSON.stringify(this.listener.flags()));
     link.unansweredAt ||= Date.now();
     try {
       while (link.waiting.length) {
@@ -105,7 +124,8 @@ export class Links {
   private async dial(to: number, link: Link): Promise<void> {
     link.dialAt = Number.POSITIVE_INFINITY;
     const { busy } = this.listener.flags();
-    const fields = { from: String(this.node), disk: this.disk, busy: String(busy) };
+    const { node, disk, cluster } = this;
+    const fields = { from: String(node), disk, cluster, busy: String(busy) };
     const answer = this.address.ask(to, "peer", fields, { headers: { Upgrade: "websocket" } });
     const connected = answer.then(async (response) => {
       const socket = socketOf(response);
@@ -115,8 +135,9 @@ export class Links {
       socket.accept();
       socket.close(1000);
     });
-    await within(SILENCE_MS, connected).catch(() => undefined); // the next frame dials again
-    link.dialAt = Date.now() + REDIAL_MS;
+    // After a failure, a later frame dials again. An overloaded peer is left alone for longer.
+    const overloaded = await within(SILENCE_MS, connected).catch((error) => error?.overloaded);
+    link.dialAt = Date.now() + (overloaded ? OVERLOADED_MS : REDIAL_MS);
     if (link.sockets.length && link.waiting.length) this.write(link);
   }
 
@@ -126,13 +147,17 @@ export class Links {
     socket.accept();
     link.sockets.push(socket);
     link.unansweredAt = 0;
-    socket.addEventListener("close", () => this.hangUp(link, [socket]));
-    socket.addEventListener("error", () => this.hangUp(link, [socket]));
+    const end = () => {
+      this.hangUp(link, [socket]);
+      if (!link.sockets.length) this.listener.disconnected(peer);
+    };
+    socket.addEventListener("close", end);
+    socket.addEventListener("error", end);
     socket.addEventListener("message", ({ data }) => {
       if (!link.sockets.includes(socket)) return;
       link.unansweredAt = 0;
       const [flags, ...parts] = unpack(new Uint8Array(data));
-      const json = (bytes?: Uint8Array) => JSON.parse(new TextDecoder().decode(bytes));
+      const json = (bytes?: Uint8Array) => JSON.parse(toText(bytes!));
       const frames: [Frame, Uint8Array][] = [];
       for (let i = 0; i < parts.length; i += 2) frames.push([json(parts[i]), parts[i + 1]!]);
       this.listener.receive(peer, disk, json(flags), frames);

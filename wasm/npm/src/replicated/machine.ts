@@ -1,94 +1,227 @@
-// Applies commands to the user's state. Each command is executed once, even if it appears in the
-// log several times.
+// The replicated state machine: the user's state, and the driver's own. Everything here depends only
+// on the log. Each command is executed once, even if it appears in the log several times.
 
-import type * as api from "@synodlab/synod";
 import { reason } from "../error";
+import { type KeyUse, readBackup, writeBackup } from "./backup";
+import type { Code } from "./code";
+import { decode, revive } from "./codec";
+import { digest } from "./digest";
+import { type Action, type Entry, type Id, newerPackage, REMEMBER_MS } from "./entry";
+import { GroupError, outdated } from "./errors";
+import { failure, isFailure, type Outcome, success } from "./outcome";
+import { toBytes, toText } from "./parts";
+import { type Paths, UNMOVED } from "./places";
+import { type Timer, withTimers } from "./timers";
 
-/** The maximum size of a command. Existing groups were created with it, so it must never change. */
-export const MAX_COMMAND_BYTES = 64 << 10;
-/**
- * How long a command's outcome is remembered for deduplication. A command older than this is not
- * executed.
- */
-export const REMEMBER_MS = 60_000;
+const KEY_MS = 10 * 60_000;
+const MAX_TIMERS_PER_ENTRY = 1000;
 
-/**
- * A command as it is stored in the log, as JSON. `at` is the time on the proposing Worker's clock.
- */
-export interface Envelope {
-  id: [client: number, seq: number];
-  at: number;
-  command: unknown;
+/** The driver's state, apart from the time and the outcomes. Only snapshot format 2 has it. */
+class Ledger {
+  /** The version of the class that is in effect. */
+  version = 0;
+  /** The number of commands since that version took effect. */
+  commands = 0;
+  /** The number of commands that have thrown an error, from version 1 on. */
+  failures = 0;
+  /** Whether a command or an import has been executed. */
+  used = false;
+  timers: Timer[] = [];
+  paths: Paths = UNMOVED;
+  /** The replica whose move has begun, and has not finished. */
+  moving: number | undefined;
+  /** The digest of the backup that is being imported or has been, and its pieces so far. */
+  backup: string | undefined;
+  pieces: Record<number, string> = {};
 }
 
-export interface Outcome {
-  result?: unknown;
-  error?: string;
-}
-
-/** The part of a snapshot that is stored as JSON, next to the core's checkpoint. */
+/** The part of a snapshot that is stored as JSON. `version` is the number of its format. */
 interface Saved {
-  version: 1;
+  version: 1 | 2;
   time: number;
-  done: [id: string, [at: number, outcome: string]][];
-  state: unknown;
+  done: [id: string, [at: number, Outcome]][];
+  keys?: [key: string, KeyUse][];
+  ledger?: Ledger;
+  state?: unknown;
 }
 
-/**
- * Runs `work` and returns its Outcome as JSON. Serializing at once keeps later changes to the state
- * from altering the result.
- */
-function outcomeOf(work: () => unknown): string {
-  try {
-    const result = work();
-    if (result instanceof Promise) throw new Error("apply and query must not be async");
-    return JSON.stringify({ result });
-  } catch (error) {
-    return JSON.stringify({ error: reason(error) });
+export function isFormat1(saved: Uint8Array): boolean {
+  const start = '{"version":1,';
+  return toText(saved.subarray(0, start.length)) === start;
+}
+
+function forgetBefore(oldest: number, items: Map<string, [number, ...unknown[]]>): void {
+  for (const [name, [time]] of items) {
+    if (time >= oldest) break;
+    items.delete(name);
   }
 }
 
 export class Machine {
-  /** The highest `at` in the log so far. It is the same on every replica after a given slot. */
-  private time = 0;
-  private done = new Map<string, [at: number, outcome: string]>();
+  /** The highest time in the log so far. */
+  time = 0;
+  ledger = new Ledger();
+  private done = new Map<string, [at: number, Outcome]>();
+  private keys = new Map<string, KeyUse>();
 
-  constructor(private user: api.Replicated) {}
+  constructor(private code: Code) {}
+
+  get version(): number {
+    return this.ledger.version;
+  }
+
+  get nextTimer(): number {
+    return this.ledger.timers[0]?.[0] ?? Number.POSITIVE_INFINITY;
+  }
 
   /** Returns the outcome of a command that has been executed. */
-  recall(id: string): string | undefined {
-    return this.done.get(id)?.[1];
+  recall(id: Id): Outcome | undefined {
+    return this.done.get(String(id))?.[1];
   }
 
-  apply(data: Uint8Array): void {
-    const { id, at, command }: Envelope = JSON.parse(new TextDecoder().decode(data));
-    this.time = Math.max(this.time, at);
-    const oldest = this.time - REMEMBER_MS;
-    for (const [other, [otherAt]] of this.done) {
-      if (otherAt >= oldest) break;
-      this.done.delete(other);
-    }
+  /** Executes an entry. If the class is too old for it, this throws and changes nothing. */
+  apply(entry: Entry): void {
+    const { id, at, time, version, action } = entry;
+    if (version > this.code.version) throw outdated(version, this.code.version);
+    // This entry was overtaken by a rise. Newer code will propose its command again.
+    if (version < this.version) return;
+    this.advance(time);
+    if (version > this.version) Object.assign(this.ledger, { version, commands: 0 });
     // Skip duplicates, and also expired commands, which may have been executed and then forgotten.
     // The caller of an expired command has already given up.
-    if (at < oldest || this.done.has(String(id))) return;
-    this.done.set(String(id), [at, outcomeOf(() => this.user.apply(command, this.time))]);
+    if (action?.kind === "tick" || at < this.time - REMEMBER_MS || this.recall(id)) return;
+    this.done.set(String(id), [at, action ? success(this.act(action)) : this.executeOnce(entry)]);
   }
 
-  query(query: unknown): string {
-    return outcomeOf(() => this.user.query(query));
+  /** Moves the time forward, and executes the timers that are due on the way. */
+  private advance(time: number): void {
+    const end = Math.max(this.time, time);
+    for (let n = 0; n < MAX_TIMERS_PER_ENTRY && this.nextTimer <= end; n++) {
+      const [due, command] = this.ledger.timers.shift()!;
+      this.time = Math.max(this.time, due);
+      const outcome = this.execute(decode(command));
+      if (isFailure(outcome)) this.code.warn(`a scheduled command failed: ${outcome}`);
+    }
+    this.time = end;
+    forgetBefore(end - REMEMBER_MS, this.done);
+    forgetBefore(end - KEY_MS, this.keys);
   }
 
+  private executeOnce({ key, command }: Entry): Outcome {
+    if (key === undefined) return this.execute(command);
+    const given = digest(command);
+    if (!this.keys.has(key)) this.keys.set(key, [this.time, given, this.execute(command)]);
+    const [, first, outcome] = this.keys.get(key)!;
+    if (first === given) return outcome;
+    return failure(new TypeError(`the key ${JSON.stringify(key)} was used for another command`));
+  }
+
+  private execute(command: unknown): Outcome {
+    const { ledger, time, version } = this;
+    if (ledger.backup) Object.assign(ledger, { backup: undefined, pieces: {} });
+    ledger.used = true;
+    ledger.commands++;
+    const apply = () => this.code.apply(command, time, version);
+    if (!version) return apply();
+    const outcome = withTimers(ledger.timers, time, apply);
+    if (isFailure(outcome)) ledger.failures++;
+    return outcome;
+  }
+
+  /** Executes an action, or returns the reason for refusing it. */
+  private act(action: Exclude<Action, { kind: "tick" }>): string | undefined {
+    const { ledger } = this;
+    if (action.kind === "move") return this.move(action.node, action.path);
+    if (action.kind === "moved") {
+      if (ledger.moving === action.node && `${ledger.paths[action.node]}` === `${action.path}`)
+        ledger.moving = undefined;
+      return undefined;
+    }
+    // A caller may repeat an import whose outcome it did not learn, until other commands follow.
+    if (ledger.used)
+      return ledger.backup === action.backup
+        ? undefined
+        : "the group already has a state; import into a new group, or destroy this one first";
+    if (ledger.backup !== action.backup)
+      Object.assign(ledger, { backup: action.backup, pieces: {} });
+    if (action.kind === "import") return this.import(action.pieces);
+    ledger.pieces[action.index] = action.text;
+    return undefined;
+  }
+
+  private move(node: number, path: string[]): string | undefined {
+    const { ledger } = this;
+    // The old object stops voting at once, so two moves at a time would leave no majority.
+    if ((ledger.moving ?? node) !== node)
+      return `replica ${ledger.moving} is still moving; repeat that move first`;
+    const current = ledger.paths[node]!;
+    if (current.some((location, i) => location !== path[i]))
+      return `another call has moved replica ${node} to ${current.at(-1)}`;
+    ledger.paths = ledger.paths.with(node, path);
+    ledger.moving = node;
+    return undefined;
+  }
+
+  private import(count: number): string | undefined {
+    const pieces = Object.values(this.ledger.pieces);
+    if (pieces.length !== count) return "another import interrupted this one";
+    this.ledger.pieces = {};
+    const restoreInto = (code: Code) => {
+      const { version, state, ...rest } = readBackup(pieces.join(""));
+      code.restore(version ? revive(state) : state, version);
+      return rest;
+    };
+    // Try a spare instance first, because a restore that fails may leave half a state behind.
+    try {
+      restoreInto(this.code.spare());
+    } catch (error) {
+      return reason(error);
+    }
+    const { time, timers, keys } = restoreInto(this.code);
+    Object.assign(this.ledger, { used: true, timers });
+    this.time = Math.max(this.time, time);
+    this.keys = new Map(keys);
+    return undefined;
+  }
+
+  export(): string {
+    const version = this.code.savesAs(this.version);
+    const text = this.code.capture(version);
+    const { time, keys, ledger } = this;
+    const state = text && JSON.parse(text);
+    return writeBackup({ version, time, timers: ledger.timers, keys: [...keys], state });
+  }
+
+  digest(): string {
+    try {
+      return digest([this.code.save(this.version), this.ledger.timers]);
+    } catch (error) {
+      throw new GroupError("state", `the state cannot be saved: ${reason(error)}`);
+    }
+  }
+
+  /** Returns the whole state, or throws if `restore` would not bring it back. */
   save(): Uint8Array {
-    const { time, done, user } = this;
-    const saved: Saved = { version: 1, time, done: [...done], state: user.save() };
-    return new TextEncoder().encode(JSON.stringify(saved));
+    const version = this.code.savesAs(this.version);
+    const common = { time: this.time, done: [...this.done] };
+    const saved: Saved = version
+      ? { version: 2, ...common, keys: [...this.keys], ledger: { ...this.ledger, version } }
+      : { version: 1, ...common };
+    const [head, state] = [JSON.stringify(saved), this.code.capture(version)];
+    return toBytes(state ? `${head.slice(0, -1)},"state":${state}}` : head);
   }
 
   restore(bytes: Uint8Array): void {
-    const { version, time, done, state }: Saved = JSON.parse(new TextDecoder().decode(bytes));
-    if (version !== 1) throw new Error("a newer version of the package wrote this snapshot");
+    const saved: Saved = JSON.parse(toText(bytes));
+    if (saved.version > 2) throw newerPackage("snapshot");
+    const { time, done, keys, state } = saved;
+    const { ledger = { ...new Ledger(), used: time > 0, commands: Number.MAX_SAFE_INTEGER } } =
+      saved;
+    if (ledger.version > this.code.version) throw outdated(ledger.version, this.code.version);
+    this.code.restore(ledger.version ? revive(state) : state, ledger.version);
     this.time = time;
+    this.ledger = ledger;
     this.done = new Map(done);
-    this.user.restore(state);
+    this.keys = new Map(keys);
   }
 }

@@ -5,8 +5,15 @@ export interface Sql {
 }
 
 export interface ObjectState {
-  id: { toString(): string };
-  storage: { sql: Sql };
+  id: { toString(): string; jurisdiction?: string };
+  /** The namespaces of the Worker's own classes, which need no binding. */
+  exports?: object;
+  storage: {
+    sql: Sql;
+    setAlarm(time: number): unknown;
+    deleteAlarm(): unknown;
+    deleteAll(): Promise<void>;
+  };
   /**
    * Terminates the object and discards its unsent messages. The next request creates a new
    * instance.
@@ -15,6 +22,7 @@ export interface ObjectState {
 }
 
 export interface Namespace {
+  jurisdiction(name: string): Namespace;
   idFromName(name: string): { toString(): string };
   get(id: object, options: object): { fetch(url: string, init?: RequestInit): Promise<Response> };
 }
@@ -39,6 +47,26 @@ export function socketOf(response: Response): Socket | undefined {
   return (response as { webSocket?: Socket | null }).webSocket ?? undefined;
 }
 
-export function isNamespace(binding: unknown): binding is Namespace {
-  return /^(Loopback)?DurableObjectNamespace$/.test(Object(binding).constructor?.name);
+/**
+ * Finds the namespace in which this object has the given name. It judges bindings by their behavior,
+ * because monitoring libraries replace them with proxies.
+ */
+export function findNamespace(
+  name: string,
+  ctx: ObjectState,
+  env: object,
+): Namespace | undefined {
+  const { jurisdiction } = ctx.id;
+  for (const binding of [...Object.values(env), ...Object.values(ctx.exports ?? {})]) {
+    try {
+      // A service binding seems to have every method, and calling one would send a request.
+      if (typeof binding?.idFromName !== "function" || typeof binding.fetch === "function")
+        continue;
+      const namespace: Namespace = jurisdiction ? binding.jurisdiction(jurisdiction) : binding;
+      if (namespace.idFromName(name).toString() === ctx.id.toString()) return namespace;
+    } catch {
+      // This binding only resembles a namespace.
+    }
+  }
+  return undefined;
 }

@@ -1,28 +1,53 @@
 // Stores a replica's data in its Durable Object's SQLite database, in three tables:
 //
-//   synod_facts     JSON values by name: version (1), disk, founders (the initial voters),
-//                   snapshot, fence
+//   synod_facts     JSON values by name; see Facts
 //   synod_log       packed batches of records, keyed by the index of the batch's last record
-//   synod_snapshot  the packed checkpoint and state, split into pieces
+//   synod_snapshot  the packed checkpoint, state and later entries (see state.ts), in pieces
 //
 // The runtime atomically commits all writes that are made without an `await` between them. It holds
 // back the object's later messages until those writes are durable. A record can therefore be
 // treated as persisted as soon as it is written.
 
 import type * as api from "@synodlab/synod";
+import { newerPackage } from "./entry";
 import { join, pack, unpack } from "./parts";
+import type { Paths } from "./places";
+import type { TraceEvent } from "./recorder";
 import type { Sql } from "./runtime";
 
 /** The size at which data is split across rows. Cloudflare limits a row to 2 MB. */
 export const PIECE_BYTES = 512 << 10;
 
+/** A summary of the state at one slot. */
+export interface Check {
+  slot: number;
+  /** The version that was in effect, and that of the class which made the check. */
+  version: number;
+  classVersion: number;
+  failures: number;
+  /** It is missing if the class cannot save the state in the form of `version`. */
+  digest: string | undefined;
+}
+
 interface Facts {
+  /** The format of the storage. It is 1 for as long as package 0.3 may use it, and then 2. */
   version: number;
   disk: string;
+  /** The disks of the initial voters. */
   founders: string[];
   /** The snapshot's slot, and the index of the first log record that is still needed. */
   snapshot: { slot: number; first: number };
   fence: number;
+  paths: Paths;
+  check: Check;
+  /** The peers whose state differs from this replica's, by node. */
+  disputes: Record<number, { disk: string; slot: number }>;
+  /** The time of the alarm, and the query from which the object then learns its address. */
+  alarm: { time: number; query: string } | null;
+  trace: TraceEvent[];
+  /** The replica has stopped for a recovery, after which it will have this disk ID. */
+  frozen: string;
+  destroyed: boolean;
 }
 
 export class Store {
@@ -30,15 +55,16 @@ export class Store {
    * The ID of this storage. Wiping the storage also loses the ID, so a wiped object cannot vote
    * under its old identity.
    */
-  readonly disk: string;
+  disk: string;
+  private format: number;
 
   constructor(private sql: Sql) {
     sql.exec(`
       CREATE TABLE IF NOT EXISTS synod_facts (name TEXT PRIMARY KEY, value TEXT) WITHOUT ROWID;
       CREATE TABLE IF NOT EXISTS synod_log (last INTEGER PRIMARY KEY, bytes BLOB);
       CREATE TABLE IF NOT EXISTS synod_snapshot (piece INTEGER PRIMARY KEY, bytes BLOB)`);
-    if ((this.get("version") ?? this.set("version", 1)) !== 1)
-      throw new Error("a newer version of the package wrote this object's storage");
+    this.format = this.get("version") ?? this.set("version", 1);
+    if (this.format > 2) throw newerPackage("object's storage");
     this.disk = this.get("disk") ?? this.set("disk", crypto.randomUUID());
   }
 
@@ -50,6 +76,20 @@ export class Store {
   set<Name extends keyof Facts>(name: Name, value: Facts[Name]): Facts[Name] {
     this.sql.exec("REPLACE INTO synod_facts VALUES (?, ?)", name, JSON.stringify(value));
     return value;
+  }
+
+  /** Makes package 0.3 refuse this storage. */
+  upgrade(): void {
+    if (this.format === 1) this.format = this.set("version", 2);
+  }
+
+  /** Deletes everything but the paths. The votes are gone, so the disk ID must be a new one. */
+  reset(disk: string): void {
+    const paths = this.get("paths");
+    for (const table of ["facts", "log", "snapshot"]) this.sql.exec(`DELETE FROM synod_${table}`);
+    this.format = this.set("version", paths ? 2 : 1);
+    this.disk = this.set("disk", disk);
+    if (paths) this.set("paths", paths);
   }
 
   /**
@@ -96,6 +136,14 @@ export class Store {
     }
     this.sql.exec("DELETE FROM synod_log WHERE last < ?", first);
     this.set("snapshot", { slot, first });
+  }
+
+  /** Returns the first part of the snapshot, without reading all of it. */
+  checkpoint(): api.Checkpoint | undefined {
+    const slot = this.get("snapshot")?.slot;
+    if (slot === undefined) return undefined;
+    const [row] = this.sql.exec("SELECT bytes FROM synod_snapshot WHERE piece = ?", 0).toArray();
+    return { slot, bytes: unpack(new Uint8Array(row!.bytes as ArrayBuffer), 1)[0]! };
   }
 
   snapshot(): { slot: number; bytes: Uint8Array } | undefined {

@@ -1,0 +1,84 @@
+package main
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+)
+
+func TestGroupsOnTheModel(t *testing.T) {
+	t.Parallel()
+	testdata, err := filepath.Abs("testdata")
+	require.NoError(t, err)
+	runScript(t, project(t), "groups", testdata)
+}
+
+func TestGroupsMixedWithTheReleasedPackage(t *testing.T) {
+	t.Parallel()
+	testenv.Soak(t)
+	dir := project(t)
+	installReleased(t, dir)
+	script(t, dir, "replicated/mixed", packageName)
+	run(t, dir, "node", "mixed.js")
+}
+
+func TestTheTutorialWorksAsWritten(t *testing.T) {
+	t.Parallel()
+	dir, manual := project(t), string(testenv.ReadFile(t, "REPLICATED-tutorial.md"))
+	files := map[string]string{}
+	blocks := regexp.MustCompile("(?s)```js\n// (\\S+)\n(.*?)```")
+	for _, m := range blocks.FindAllStringSubmatch(manual, -1) {
+		files[m[1]] = m[2]
+		write(t, dir, m[1], m[2])
+	}
+	run(t, dir, "node", "test.js")
+
+	write(t, dir, "entry.js", `export { default, Seats as Locks } from "./worker.js";`)
+	entry := filepath.Join(dir, "entry.js")
+	d := newDurable(t, entry, "SEATS")
+	steps := regexp.MustCompile("export the class from `(.*)`|localhost:8787(\\S+)\n(.*)").
+		FindAllStringSubmatch(manual, -1)
+	require.Len(t, steps, 14)
+	for _, step := range steps {
+		if class := step[1]; class != "" {
+			write(t, dir, "worker.js", strings.Replace(files["worker.js"], "./seats.js", class, 1))
+			d.kill()
+			d.deploy(entry)
+			continue
+		}
+		said, _ := d.ask("POST", step[2], "") // some steps show an error
+		require.Equal(t, step[3], said, step[2])
+	}
+}
+
+func TestAWrappedObjectCanBeOperatedInWorkerd(t *testing.T) {
+	t.Parallel()
+	dir := project(t)
+	script(t, dir, "wrapped", packageName)
+	d := newDurable(t, filepath.Join(dir, "wrapped.js"), "UNUSED")
+	invoke := func(method, arguments string) any {
+		result, err := call[any](d, "/"+method, "["+arguments+"]")
+		require.NoError(t, err, method)
+		return result
+	}
+	require.EqualValues(t, 1, invoke("propose", `"later"`))
+	d.until("the alarm", func() bool { return must[int](d, "/peek") == 2 })
+
+	write(t, dir, "draw.js", `import { svg } from "`+packageName+`";
+		console.log(await svg(process.argv[2]));`)
+	picture := run(t, dir, "node", "draw.js", invoke("trace", "").(string))
+	for _, word := range []string{"R0", "R1", "R2", "accept"} {
+		require.Contains(t, picture, word)
+	}
+
+	invoke("move", `0, "oc"`)
+	invoke("recover", "0")
+	require.EqualValues(t, 3, invoke("propose", `"now"`))
+	invoke("destroy", "")
+	require.EqualValues(t, 1, invoke("propose", `"now"`))
+}

@@ -1,0 +1,88 @@
+// Decides whether a replica may put a caller's command into the log, and with which time and version.
+
+import { type Action, exactEntry, type Id, jsonEntry, REMEMBER_MS } from "./entry";
+import { GroupError, outdated, Retry } from "./errors";
+import { type Parcel, unwrapExact, unwrapJson } from "./outcome";
+import type { Peers } from "./peers";
+import type { State } from "./state";
+
+const CLOCK_TOLERANCE_MS = 2000;
+
+export interface Proposal {
+  id: Id;
+  at: number;
+  value: Parcel;
+  key?: string | undefined;
+  action?: Action | undefined;
+  /** The oldest version of the class that may handle the command. */
+  needs?: number | undefined;
+}
+
+/**
+ * Refuses a timestamp that disagrees with this replica's clock, and tells the caller which one to
+ * use. The replica cannot replace it, because all copies of a command must expire together. Only
+ * the `first` attempt of a call is expected to be recent.
+ */
+export function checkTime({ at }: Proposal, first: boolean, { machine }: State): void {
+  const now = Date.now();
+  const time = Math.max(now, machine.time);
+  const earliest = time - (first ? CLOCK_TOLERANCE_MS : REMEMBER_MS);
+  if (at >= earliest && at <= Math.max(time, now + CLOCK_TOLERANCE_MS)) return;
+  const difference = `${Math.abs(at - time)} ms ${at < time ? "behind" : "ahead of"}`;
+  throw new Retry(`the command's timestamp is ${difference} the group's clock`, { time });
+}
+
+/** Returns the entry for a command, or undefined if it is too early to decide. */
+export function admit(proposal: Proposal, state: State, peers: Peers): Uint8Array | undefined {
+  const { id, at, value, key, action, needs = 0 } = proposal;
+  const { code, machine } = state;
+  // The peers' versions matter if this class cannot recognize new commands, or may cause a rise.
+  const needsPeers = code.version > (code.listsCommands ? machine.version : 0);
+  if (needsPeers && !peers.greeted) return undefined;
+  // The command may be new. This class would then log it under the old version, where the old and
+  // the new class would execute it differently. Only the newer class can tell.
+  const [node] = peers.supporting(code.version + 1);
+  if (node !== undefined) {
+    const newer = peers.flags(node)!.version!;
+    throw new Retry(`version ${newer} is not deployed to all objects yet`, {
+      node,
+      needs: newer,
+    });
+  }
+  if (!code.version && (key !== undefined || action))
+    throw new GroupError("setup", "keys, import and move need a class with `static version`");
+  if (needs > code.version) throw outdated(needs, code.version);
+  const version = Math.max(machine.version, versionNeeded(proposal, state));
+  if (version > machine.version) checkSupport(version, machine.version, peers);
+  else checkHealth(state);
+  if (version) return exactEntry({ id, at, time: Date.now(), version, key, action }, value.exact);
+  const command = unwrapJson(value, (problem) => code.warn(problem));
+  return jsonEntry(id, at, command);
+}
+
+function versionNeeded({ value, key, action }: Proposal, { code }: State): number {
+  if (!code.version) return 0;
+  if (action) return "backup" in action ? code.version : code.savesAs(1);
+  const needsFormat2 = key !== undefined || value.problem !== undefined;
+  return Math.max(code.versionOf(unwrapExact(value)), needsFormat2 ? 1 : 0);
+}
+
+/**
+ * A rise needs a majority, so that the group keeps working. The first one needs both peers, because
+ * package 0.3 cannot vote without applying. Safety does not depend on this check.
+ */
+function checkSupport(version: number, inEffect: number, peers: Peers): void {
+  if (peers.supporting(version).length && (inEffect || peers.supporting(1).length === 2)) return;
+  const objects = inEffect ? "two of the three objects" : "all three objects";
+  throw new Retry(
+    `the command needs version ${version}, so ${objects} must be reachable and run that version`,
+    { needs: version },
+  );
+}
+
+function checkHealth(state: State): void {
+  if (state.unsavable && state.machine.version) throw state.unsavable;
+  if (!state.full) return;
+  const [cause = "no other replica has confirmed the state; see status()"] = state.problems;
+  throw new GroupError("state", `the log is full and must be kept, because ${cause}`);
+}

@@ -1,0 +1,140 @@
+// Compares the digests of a replica's state with those of its peers, and with the one that it stored
+// before it restarted. The second comparison finds a change that was deployed to all replicas at
+// once. No side is assumed to be right.
+
+import type { Code } from "./code";
+import type { Flags } from "./links";
+import type { Machine } from "./machine";
+import { NODES } from "./places";
+import type { Check, Store } from "./store";
+
+const MAX_DIGESTS = 16;
+const CAUSES = "apply is not deterministic, or the class changed without a new version";
+
+function remember(digests: Map<number, string>, slot: number, digest: string): void {
+  digests.set(slot, digest);
+  if (digests.size > MAX_DIGESTS) digests.delete(Math.min(...digests.keys()));
+}
+
+class Peer {
+  digests = new Map<number, string>();
+  /** The last slot at which this peer's digest was compared. */
+  compared = 0;
+  /** The peer has reported a difference, which may be with the third replica. */
+  disputed = false;
+
+  constructor(readonly disk = "") {}
+}
+
+export class Audit {
+  latest: NonNullable<Flags["check"]> = [];
+  private digests = new Map<number, string>();
+  private peers = NODES.map(() => new Peer());
+  private disputes: Record<number, { disk: string; slot: number }>;
+  private stored: Check | undefined;
+  /** The result of repeating the stored check after a restart. */
+  private repeated: Check | undefined;
+
+  constructor(
+    private store: Store,
+    private code: Code,
+    private machine: Machine,
+  ) {
+    this.disputes = store.get("disputes") ?? {};
+    this.stored = store.get("check");
+  }
+
+  get storedSlot(): number {
+    return this.stored?.slot ?? 0;
+  }
+
+  get problems(): string[] {
+    const problems = Object.entries(this.disputes).map(
+      ([node, { slot }]) => `the state differs from replica ${node}'s at slot ${slot}: ${CAUSES}`,
+    );
+    const { replayProblem } = this;
+    return replayProblem ? [...problems, replayProblem] : problems;
+  }
+
+  /** Whether the log and the state must be kept. At version 0, a difference is only a warning. */
+  get holds(): boolean {
+    if (!this.machine.version) return false;
+    return this.problems.length > 0 || this.peers.some((peer) => peer.disputed);
+  }
+
+  differsFrom(node: number): boolean {
+    return this.machine.version > 0 && node in this.disputes;
+  }
+
+  compared(node: number, slot: number): boolean {
+    return this.peers[node]!.compared >= slot;
+  }
+
+  record(check: Check): void {
+    const { slot, digest } = check;
+    if (slot === this.storedSlot) {
+      this.repeated = check;
+      this.report();
+    }
+    if (!digest) return;
+    // Keep a check that the replay contradicts, so that the next restart repeats it.
+    if (slot > this.storedSlot && !(this.replayProblem && this.stored?.version)) {
+      this.stored = this.store.set("check", check);
+      this.repeated = undefined;
+    }
+    this.latest = [slot, digest];
+    remember(this.digests, slot, digest);
+    for (const node of NODES) this.compare(node, slot);
+  }
+
+  hear(node: number, disk: string, { check = [], disputed = false }: Flags): void {
+    const [slot, digest] = check;
+    if (this.peers[node]!.disk !== disk) this.peers[node] = new Peer(disk);
+    // A peer with a new disk no longer has the state that differed.
+    if ((this.disputes[node]?.disk ?? disk) !== disk) this.settle(node);
+    const peer = this.peers[node]!;
+    peer.disputed = disputed;
+    if (!slot || !digest) return;
+    remember(peer.digests, slot, digest);
+    this.compare(node, slot);
+  }
+
+  private get replayProblem(): string | undefined {
+    const { stored, repeated } = this;
+    if (!stored || !repeated) return undefined;
+    const start = `the state at slot ${stored.slot} differs after a restart`;
+    if (stored.failures !== repeated.failures)
+      return `${start}: ${stored.failures} commands had failed, and now ${repeated.failures} do`;
+    if (!repeated.digest || stored.digest === repeated.digest) return undefined;
+    if (stored.classVersion === repeated.classVersion) return `${start}: ${CAUSES}`;
+    // A new class may save in another form, which does no harm once a rollback is impossible.
+    if (this.machine.version > stored.version) return undefined;
+    return (
+      `${start}: versions ${stored.classVersion} and ${repeated.classVersion} of the class must ` +
+      `apply and save alike while the group is at version ${stored.version}`
+    );
+  }
+
+  private compare(node: number, slot: number): void {
+    const [peer, dispute] = [this.peers[node]!, this.disputes[node]];
+    const [ours, theirs] = [this.digests.get(slot), peer.digests.get(slot)];
+    if (!ours || !theirs) return;
+    peer.compared = Math.max(peer.compared, slot);
+    if (ours === theirs) {
+      if (dispute && slot >= dispute.slot) this.settle(node);
+    } else if (!dispute) {
+      this.disputes[node] = { disk: peer.disk, slot };
+      this.store.set("disputes", this.disputes);
+      this.report();
+    }
+  }
+
+  private settle(node: number): void {
+    delete this.disputes[node];
+    this.store.set("disputes", this.disputes);
+  }
+
+  private report(): void {
+    for (const problem of this.problems) this.code.warn(problem);
+  }
+}

@@ -1,0 +1,43 @@
+// The format of `export` and `import`. It is one JSON object, whose state is in the exact encoding,
+// or in plain JSON at version 0.
+
+import { digest } from "./digest";
+import type { Timer } from "./timers";
+
+const FORMAT = "synod-replicated-1";
+const MAX_CHARACTERS = 16 << 20;
+
+export interface Backup {
+  /** The version of the class whose form the state has. */
+  version: number;
+  time: number;
+  timers: Timer[];
+  keys: [key: string, KeyUse][];
+  state: unknown;
+}
+
+export type KeyUse = [time: number, commandDigest: string, outcome: string];
+
+export function writeBackup(backup: Backup): string {
+  return JSON.stringify({ format: FORMAT, checksum: digest(backup), ...backup });
+}
+
+/** The checksum covers the values, so a byte order mark or other white space does no harm. */
+export function readBackup(text: string): Backup {
+  if (text.length > MAX_CHARACTERS)
+    throw new TypeError(`a backup may have ${MAX_CHARACTERS} characters, not ${text.length}`);
+  const { format, checksum, ...backup } = parse(text);
+  if (format !== FORMAT)
+    throw new TypeError(`the text is not a backup in the format ${FORMAT}, which export returns`);
+  if (checksum !== digest(backup))
+    throw new TypeError("the backup is damaged: its checksum does not match");
+  return backup;
+}
+
+function parse(text: string): Backup & { format: unknown; checksum: unknown } {
+  try {
+    return Object(JSON.parse(text.trim()));
+  } catch (cause) {
+    throw new TypeError("the backup is truncated, or is not JSON", { cause });
+  }
+}

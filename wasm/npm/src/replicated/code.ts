@@ -1,0 +1,145 @@
+// Calls the user's class, and checks what it returns.
+
+import type * as api from "@synodlab/synod";
+import { reason } from "../error";
+import { decode, encode } from "./codec";
+import { difference } from "./digest";
+import { GroupError } from "./errors";
+import { failure, type Outcome, success, unwrapJson, wrap } from "./outcome";
+
+const MAX_WARNINGS = 20;
+
+export type Methods = Pick<api.Replicated, "apply" | "query" | "save" | "restore">;
+
+export interface Statics {
+  name: string;
+  version?: number;
+  versionOf?(command: unknown): number | undefined;
+}
+
+function synchronous(method: string, result: unknown): unknown {
+  if (!(result instanceof Promise)) return result;
+  result.catch(() => undefined); // the error below is more useful than an unhandled rejection
+  throw new Error(`${method} must not be async`);
+}
+
+export class Code {
+  /** The version that the class declares, or 0. */
+  readonly version: number;
+  private warnings = new Set<string>();
+
+  constructor(
+    private user: Methods,
+    private statics: Statics,
+    private construct: () => Methods,
+  ) {
+    const { name, version } = statics;
+    for (const method of ["apply", "save", "restore"] as const)
+      if (typeof user[method] !== "function")
+        throw new GroupError("setup", `${name} has no method ${method}`);
+    if (version !== undefined && !(Number.isSafeInteger(version) && version > 0))
+      throw new GroupError("setup", `${name}.version must be a positive integer`);
+    this.version = version ?? 0;
+  }
+
+  /** Whether the class says which version each command needs. */
+  get listsCommands(): boolean {
+    return this.version > 0 && this.statics.versionOf !== undefined;
+  }
+
+  /** Returns the version whose form `save` returns while the group is at version `inEffect`. */
+  savesAs(inEffect: number): number {
+    return this.listsCommands ? inEffect : this.version;
+  }
+
+  versionOf(command: unknown): number {
+    const { statics, version } = this;
+    const needed = this.listsCommands ? statics.versionOf!(command) : version;
+    if (typeof needed !== "number")
+      throw new GroupError(
+        "outdated",
+        `version ${version} of ${statics.name} does not know this command; deploy one that does`,
+      );
+    if (Number.isInteger(needed) && needed >= 0 && needed <= version) return needed;
+    throw new GroupError(
+      "setup",
+      `${statics.name}.versionOf must return an integer from 0 to ${version}, not ${needed}`,
+    );
+  }
+
+  /** Returns another instance of the class, whose state can be replaced without harm. */
+  spare(): Code {
+    return new Code(this.construct(), this.statics, this.construct);
+  }
+
+  /** Logs a warning, unless this instance has logged it before. */
+  warn(problem: string): void {
+    if (this.warnings.has(problem) || this.warnings.size === MAX_WARNINGS) return;
+    this.warnings.add(problem);
+    console.warn(`synod: ${this.statics.name}: ${problem}`);
+  }
+
+  apply(command: unknown, time: number, version: number): Outcome {
+    return this.outcome("apply", version, () => this.user.apply(command, time, version));
+  }
+
+  query(query: unknown, time: number): Outcome {
+    return this.outcome("query", this.version, () => this.user.query(query, time));
+  }
+
+  save(version: number): unknown {
+    return synchronous("save", this.user.save(version));
+  }
+
+  restore(saved: unknown, version: number): void {
+    try {
+      synchronous("restore", this.user.restore(saved, version));
+    } catch (error) {
+      throw new GroupError("state", `${this.statics.name}.restore failed: ${reason(error)}`);
+    }
+  }
+
+  /**
+   * Returns the encoded state, after proving that a new instance gets the same state from it. At
+   * version 0 the encoding is JSON, which has no text for undefined.
+   */
+  capture(version: number): string | undefined {
+    try {
+      const saved = this.save(version);
+      const text = version ? encode(saved, "state") : JSON.stringify(saved);
+      const spare = this.spare();
+      spare.restore(text && (version ? decode(text) : JSON.parse(text)), version);
+      const path = difference(saved, spare.save(version), ["state"]);
+      if (path) throw new Error(`${path} is different after save and restore`);
+      return text;
+    } catch (error) {
+      const hint = version ? "" : this.jsonHint();
+      throw new GroupError("state", `the state cannot be saved: ${reason(error)}${hint}`);
+    }
+  }
+
+  /** Names a value that JSON changes, which is the usual reason why `restore` fails. */
+  private jsonHint(): string {
+    try {
+      const { problem } = wrap(this.save(0), "state");
+      return problem ? ` (${problem})` : "";
+    } catch (error) {
+      return ` (${reason(error)})`;
+    }
+  }
+
+  private outcome(method: string, version: number, work: () => unknown): Outcome {
+    let result: unknown;
+    try {
+      result = synchronous(method, work());
+    } catch (error) {
+      return failure(error);
+    }
+    try {
+      if (version) return success(result);
+      return JSON.stringify({ result: unwrapJson(wrap(result, "result"), (p) => this.warn(p)) });
+    } catch (error) {
+      return failure(new TypeError(`${method} succeeded, but ${reason(error)}`));
+    }
+  }
+}

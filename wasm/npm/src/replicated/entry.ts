@@ -1,0 +1,80 @@
+// The formats of log entries.
+//
+// Format 1 is the JSON of {id, at, command}. A group uses it at version 0, which is until its class
+// declares a version and a command needs that version.
+//
+// Format 2 is the digit 2, the JSON of an Entry without its command, a newline, and the command in
+// the exact encoding. That is not valid JSON, so package 0.3 stops instead of applying it.
+
+import { decode } from "./codec";
+import { GroupError } from "./errors";
+import { toBytes, toText } from "./parts";
+
+/** The maximum size of an entry. Existing groups were created with it, so it must never change. */
+export const MAX_ENTRY_BYTES = 64 << 10;
+/**
+ * An outcome is remembered until the group's time is this far past the command's `at`. From then on
+ * the command is not executed either, so no copy of it can run again.
+ */
+export const REMEMBER_MS = 60_000;
+
+export type Id = [client: number, seq: number];
+
+/** A command for the driver instead of the user's class. */
+export type Action =
+  | { kind: "tick" }
+  | { kind: "stage"; backup: string; index: number; text: string }
+  | { kind: "import"; backup: string; pieces: number }
+  | { kind: "move"; node: number; path: string[] }
+  | { kind: "moved"; node: number; path: string[] };
+
+export interface Entry {
+  id: Id;
+  /** When the call began. It is the same in every copy of a command, and a replica has checked it. */
+  at: number;
+  /** The time on the clock of the replica that created the entry. In format 1, it equals `at`. */
+  time: number;
+  /** The version of the class that is in effect from this entry on. */
+  version: number;
+  key?: string | undefined;
+  action?: Action | undefined;
+  command?: unknown;
+  /** Asks each replica to check its state here, unless there was a check after the given slot. */
+  checkAfter?: number;
+}
+
+export function checkSize(bytes: Uint8Array): Uint8Array {
+  if (bytes.length <= MAX_ENTRY_BYTES) return bytes;
+  throw new TypeError(
+    `the encoded call has ${bytes.length} bytes, but at most ${MAX_ENTRY_BYTES} are allowed`,
+  );
+}
+
+export function jsonEntry(id: Id, at: number, command: unknown): Uint8Array {
+  return checkSize(toBytes(JSON.stringify({ id, at, command })));
+}
+
+export function exactEntry(header: Omit<Entry, "command">, command = "null"): Uint8Array {
+  return checkSize(toBytes(`2${JSON.stringify(header)}\n${command}`));
+}
+
+/** A check has format 1 at every version. Package 0.3 skips it as an expired command. */
+export function checkEntry(id: Id, checkAfter: number): Uint8Array {
+  return toBytes(JSON.stringify({ checkAfter, id, at: -2 * REMEMBER_MS }));
+}
+
+export function readEntry(data: Uint8Array): Entry {
+  const text = toText(data);
+  if (text.startsWith("{")) {
+    const { id, at, command, checkAfter } = JSON.parse(text);
+    return { id, at, time: at, version: 0, command, checkAfter };
+  }
+  if (!text.startsWith("2{")) throw newerPackage("log");
+  const end = text.indexOf("\n");
+  return { ...JSON.parse(text.slice(1, end)), command: decode(text.slice(end + 1)) };
+}
+
+export function newerPackage(what: string): GroupError {
+  const message = `a newer version of the package wrote this ${what}; deploy that version again`;
+  return new GroupError("outdated", message);
+}

@@ -1,0 +1,62 @@
+// The errors of a group, and how a replica reports them to a caller.
+
+import type * as api from "@synodlab/synod";
+
+export class UnavailableError extends Error implements api.UnavailableError {
+  override name = "UnavailableError";
+  overloaded = false;
+}
+
+export class GroupError extends Error implements api.GroupError {
+  override name = "GroupError";
+
+  constructor(
+    readonly code: api.GroupError["code"],
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+export interface Advice {
+  /** The group's time. The replica did not accept the command, because of its timestamp. */
+  time?: number;
+  /** The command must not go to a replica whose class is older than this version. */
+  needs?: number;
+  /** The replica to ask next. */
+  node?: number;
+  /** The caller remembers moves that this group has not made, and should forget them. */
+  misplaced?: boolean;
+}
+
+/** A temporary failure. The caller retries, and its user never sees this class. */
+export class Retry extends Error {
+  constructor(
+    message: string,
+    readonly advice: Advice = {},
+  ) {
+    super(message);
+  }
+}
+
+export function outdated(needed: number, running: number): GroupError {
+  return new GroupError(
+    "outdated",
+    `version ${needed} of the class is needed, but this object runs version ${running}; ` +
+      `deploy version ${needed} or later again`,
+  );
+}
+
+/** The body is plain text, because package 0.3 shows it to the user. */
+export function toResponse(error: GroupError | Retry, headers: Record<string, string>): Response {
+  const Refusal = JSON.stringify(error instanceof Retry ? error.advice : { code: error.code });
+  return new Response(error.message, { status: 503, headers: { ...headers, Refusal } });
+}
+
+/** Returns the body of a replica's response, or throws the error that it reports. */
+export async function bodyOf(response: Response): Promise<string> {
+  const text = await response.text();
+  if (response.ok) return text;
+  const { code, ...advice } = JSON.parse(response.headers.get("Refusal") ?? "{}");
+  throw code ? new GroupError(code, text) : new Retry(text, advice);
+}

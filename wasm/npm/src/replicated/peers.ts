@@ -1,0 +1,43 @@
+// What a replica has recently heard about its peers' code.
+
+import type { Flags } from "./links";
+import { NODES } from "./places";
+
+/** A peer that is awake sends several heartbeats in this time. */
+const RECENT_MS = 1500;
+/** How long a replica waits to hear from a peer, after either of them has started. */
+const GREETING_MS = 500;
+
+export class Peers {
+  private heard = new Map<number, { flags: Flags; at: number }>();
+  private greetingAt = Date.now();
+
+  hear(node: number, flags: Flags): void {
+    this.heard.set(node, { flags, at: Date.now() });
+  }
+
+  /** Forgets a peer whose connection has ended, because a deploy may have restarted it. */
+  forget(node: number): void {
+    if (this.heard.delete(node)) this.greetingAt = Date.now();
+  }
+
+  /** Whether each peer has been heard, or has had enough time. */
+  get greeted(): boolean {
+    return this.heard.size === NODES.length - 1 || Date.now() - this.greetingAt >= GREETING_MS;
+  }
+
+  /** The peers that send digests. */
+  get comparing(): number[] {
+    return NODES.filter((node) => this.flags(node)?.check);
+  }
+
+  /** Returns the peers whose class has at least this version, which must be positive. */
+  supporting(version: number): number[] {
+    return NODES.filter((node) => (this.flags(node)?.version ?? 0) >= version);
+  }
+
+  flags(node: number): Flags | undefined {
+    const heard = this.heard.get(node);
+    return heard && Date.now() - heard.at < RECENT_MS ? heard.flags : undefined;
+  }
+}

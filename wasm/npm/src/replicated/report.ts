@@ -1,0 +1,53 @@
+// One replica's answer to `status`.
+
+import type * as api from "@synodlab/synod";
+import { reason } from "../error";
+import { checkMessage } from "./chores";
+import type { Member } from "./member";
+import type { Paths } from "./places";
+import type { Site } from "./site";
+
+export interface Report extends Omit<api.ReplicaStatus, "node" | "object" | "reachable"> {
+  /** The newest configuration includes this replica, and no longer depends on earlier voters. */
+  settled?: boolean;
+  disputed?: boolean;
+  /** A majority has confirmed that the replica has every acknowledged command. */
+  current?: boolean;
+}
+
+/** Brings the replica up to date, and has it compare its state with its peers'. */
+async function examine({ requests, state, peers }: Member): Promise<void> {
+  await requests.catchUp(Date.now());
+  if (!state.comparable) return;
+  // The peers may not have the digest of an earlier check, so always make a new one.
+  const { applied } = state;
+  const checked = () => state.checked.slot > applied;
+  const compared = (node: number) => state.audit.compared(node, applied + 1);
+  await requests.until(checked, () => checkMessage(state));
+  if (state.unsavable) return;
+  const done = () => peers.greeted && peers.comparing.every(compared);
+  // A peer that cannot keep up says so in its own report.
+  await requests.until(done, () => undefined).catch(() => undefined);
+}
+
+export async function report(site: Site, hint: Paths): Promise<Report> {
+  const classVersion = site.code.version;
+  const problems = new Set<string>();
+  const note = (error: unknown) => void problems.add(reason(error));
+  const member = await site.wake(hint).catch(note);
+  if (!member) return { classVersion, problems: [...problems] };
+  const current = await examine(member).then(() => true, note);
+  const { state, status } = member;
+  const { role, votes, era, settled, voters } = status;
+  const { version, moving } = state.machine.ledger;
+  state.problems.forEach(note);
+  if (!votes) note("the replica does not vote yet, because its storage is new");
+  if (moving === site.node) note("the replica's move has not finished; call move() to finish it");
+  return {
+    ...{ role, votes, chosen: state.seen, applied: state.applied, version, classVersion },
+    problems: [...problems],
+    settled: votes && settled === era && voters[site.node] === site.store.disk,
+    current: current === true,
+    disputed: state.audit.problems.length > 0,
+  };
+}

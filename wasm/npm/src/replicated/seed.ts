@@ -1,0 +1,83 @@
+// Rebuilds a group from the storage of one object. The result is a new Paxos cluster with new disk
+// IDs, so nothing that the old voters said or forgot can affect it.
+
+import { openShared, type Shared } from "../pool";
+import type { Code } from "./code";
+import { checkEntry, readEntry } from "./entry";
+import { CORE_CONFIG, ELECTION_MS } from "./log";
+import { isFormat1, Machine } from "./machine";
+import { pack, unpack } from "./parts";
+import { NODES } from "./places";
+import type { Store } from "./store";
+import { slotsOf } from "./wire";
+
+const SEED_SLOT = 1;
+const PLACEHOLDER = { client: 1, seq: 0, data: checkEntry([1, 0], 0) };
+
+/**
+ * Returns the state that follows from everything in an object's storage. That includes its votes in
+ * slots that it does not know to be chosen, because the leader may have acknowledged them. If not,
+ * their callers were told that the outcome is unknown.
+ */
+export function salvage(store: Store, code: Code): Machine {
+  const [machine, snapshot] = [new Machine(code.spare()), store.snapshot()];
+  const [, saved, ...later] = snapshot ? unpack(snapshot.bytes) : [];
+  if (saved) machine.restore(saved);
+  const logged = store.records().flatMap(({ bytes }) => slotsOf(bytes));
+  const slots = [
+    ...later.flatMap(slotsOf),
+    ...logged.filter((s) => s.slot > (snapshot?.slot ?? 0)),
+  ];
+  // The last record of a slot has the highest ballot.
+  const commands = new Map(slots.map(({ slot, command }) => [slot, command]));
+  for (const [, command] of [...commands].sort(([a], [b]) => a - b))
+    if (command) machine.apply(readEntry(command.data));
+  return machine;
+}
+
+/**
+ * Returns the packed snapshot and three logs of a new cluster. A snapshot must cover a slot, so this
+ * runs the cluster in memory until it has chosen one.
+ */
+export function makeSeed(founders: string[], machine: Machine): Uint8Array {
+  const saved = machine.save();
+  const replicas: Shared[] = [];
+  const logs = NODES.map((): Uint8Array[] => []);
+  try {
+    for (const [node, disk] of founders.entries())
+      replicas.push(openShared({ ...CORE_CONFIG, node, disk, founders, records: [] }));
+    let proposed = false;
+    for (let now = 0; now < 60 * ELECTION_MS; now += ELECTION_MS / 50) {
+      for (const [node, replica] of replicas.entries()) {
+        replica.tick(now);
+        if (!proposed) proposed = "slot" in replica.propose(PLACEHOLDER);
+        const { send, write, chosen } = replica.drain();
+        logs[node]!.push(...write.map((record) => record.bytes));
+        if (chosen.at(-1)?.slot === SEED_SLOT)
+          return pack([pack([replica.checkpoint().bytes, saved]), ...logs.map(pack)]);
+        if (write.length) replica.persisted(write.at(-1)!.index);
+        for (const { to, bytes } of send) replicas[to]!.step(bytes, now);
+      }
+    }
+    throw new Error("the new cluster did not choose its first slot");
+  } finally {
+    for (const replica of replicas) replica.close();
+  }
+}
+
+/** Replaces an object's storage with its share of a seed. */
+export function plantSeed(
+  store: Store,
+  node: number,
+  founders: string[],
+  seed: Uint8Array,
+): void {
+  const [snapshot, ...logs] = unpack(seed);
+  const records = unpack(logs[node]!).map((bytes, i) => ({ index: i + 1, bytes }));
+  const [, saved] = unpack(snapshot!);
+  store.reset(founders[node]!);
+  store.set("founders", founders);
+  store.append(records);
+  store.saveSnapshot(SEED_SLOT, 1, snapshot!);
+  if (!isFormat1(saved!)) store.upgrade();
+}

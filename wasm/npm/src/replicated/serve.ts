@@ -1,0 +1,140 @@
+// Answers the requests that callers and peers send to an object.
+//
+// Package 0.3 knows the paths /identity, /peer, /read and /propose, and treats any other as a
+// command. So every request that it must not act on goes to /identity, with its real name in the
+// parameter `op`. The header Paths, which package 0.3 lacks, shows that the request was understood.
+
+import { loadPool } from "../pool";
+import { checkTime, type Proposal } from "./admission";
+import type { Identity } from "./bootstrap";
+import { GroupError, Retry, toResponse } from "./errors";
+import {
+  asJson,
+  failure,
+  type Outcome,
+  type Parcel,
+  unwrapExact,
+  unwrapJson,
+  wrap,
+} from "./outcome";
+import { fromBase64, toBase64 } from "./parts";
+import { type Paths, parsePaths } from "./places";
+import { report } from "./report";
+import { makeSeed, salvage } from "./seed";
+import type { Site } from "./site";
+
+/** The requests with which a caller operates one object. Their input and output are JSON. */
+export const OPERATIONS = {
+  status: (site: Site, _: null, hint: Paths) => report(site, hint),
+  trace: (site: Site, _: null) => site.awake?.recorder.latest ?? site.store.get("trace") ?? [],
+  disk: (site: Site, _: null) => site.store.disk,
+  salvage(site: Site, _: null) {
+    const machine = salvage(site.store, site.code);
+    if (!machine.ledger.used) throw new GroupError("refused", `replica ${site.node} has no data`);
+    return machine.export();
+  },
+  freeze: (site: Site, [disk, newDisk]: [string, string]) => site.freeze(disk, newDisk),
+  async seed(site: Site, founders: string[]) {
+    await loadPool();
+    site.checkFrozen(founders);
+    return toBase64(makeSeed(founders, salvage(site.store, site.code)));
+  },
+  refound: (site: Site, [founders, seed]: [string[], string]) =>
+    site.refound(founders, fromBase64(seed)),
+  vacate: (site: Site, [disk, paths]: [string, Paths]) => site.vacate(disk, paths),
+  destroy: (site: Site, [disk, paths]: [string, Paths]) => site.destroy(disk, paths),
+  erase: (site: Site, _: null) => site.erase(),
+};
+
+export async function serve(request: Request, open: (query: URLSearchParams) => Site) {
+  const { pathname, searchParams: query } = new URL(request.url);
+  const op = query.get("op") ?? pathname.slice(1);
+  const body = await request.text();
+  let site: Site | undefined;
+  const headers = () => ({
+    Paths: site ? JSON.stringify(site.places.paths) : "",
+    Leader: String(site?.awake?.preferred ?? query.get("to")),
+  });
+  try {
+    site = open(query);
+    // Only a new instance has the initial state. The caller's retry will create one.
+    if (site.erased && op !== "erase") site.ctx.abort("the group was destroyed");
+    if (op === "peer") return await acceptPeer(site, query);
+    return new Response(await answer(site, op, query, body), { headers: headers() });
+  } catch (error) {
+    if (error instanceof GroupError || error instanceof Retry)
+      return toResponse(error, headers());
+    throw error;
+  }
+}
+
+async function answer(site: Site, op: string, query: URLSearchParams, body: string) {
+  const hint = parsePaths(query.get("paths"));
+  if (op === "propose" || op === "read") {
+    const outcome = await (op === "read"
+      ? read(site, hint, JSON.parse(body))
+      : propose(site, hint, JSON.parse(body), query.has("first")));
+    return query.has("op") ? outcome : asJson(outcome);
+  }
+  if (op === "export") {
+    const { requests, state } = await site.wake(hint);
+    await requests.catchUp(Date.now());
+    return state.machine.export();
+  }
+  if (op === "identity") {
+    site.checkInService();
+    const { store, places } = site;
+    const identity = { disk: store.disk, founders: store.get("founders"), paths: places.paths };
+    return JSON.stringify(identity satisfies Identity);
+  }
+  if (!Object.hasOwn(OPERATIONS, op))
+    throw new GroupError("outdated", `this object's package does not know the request ${op}`);
+  const operation = OPERATIONS[op as keyof typeof OPERATIONS];
+  return JSON.stringify((await operation(site, JSON.parse(body) as never, hint)) ?? null);
+}
+
+async function propose(
+  site: Site,
+  hint: Paths,
+  proposal: Proposal & { command?: unknown },
+  first: boolean,
+): Promise<Outcome> {
+  const { requests, state } = await site.wake(hint);
+  proposal.value ??= wrap(proposal.command, "command");
+  if (!state.machine.recall(proposal.id)) checkTime(proposal, first, state);
+  return requests.propose(proposal).catch((error: unknown) => {
+    if (error instanceof GroupError || error instanceof Retry) throw error;
+    return failure(error); // the command is invalid, or versionOf has thrown
+  });
+}
+
+async function read(site: Site, hint: Paths, body: { query?: unknown; value?: Parcel }) {
+  const { requests, state } = await site.wake(hint);
+  const { code, machine } = state;
+  const now = Date.now();
+  await requests.catchUp(now);
+  let { query, value } = body;
+  try {
+    if (value) query = code.version ? unwrapExact(value) : unwrapJson(value, (p) => code.warn(p));
+  } catch (error) {
+    return failure(error);
+  }
+  return code.query(query, Math.max(now, machine.time));
+}
+
+async function acceptPeer(site: Site, query: URLSearchParams): Promise<Response> {
+  const [from, paths] = [Number(query.get("from")), parsePaths(query.get("paths"))];
+  const busy = query.get("busy") === "true";
+  // Only a peer that is handling a client's request may wake this replica. Otherwise, idle replicas
+  // would keep waking each other forever.
+  if (!busy && !site.awake) throw new Retry("this replica is asleep");
+  const member = await site.wake(paths);
+  const [cluster] = site.store.get("founders")!;
+  if ((query.get("cluster") ?? cluster) !== cluster)
+    throw new Retry("a recovery has separated these replicas");
+  site.places.learn(paths);
+  if (site.awake !== member || paths[from]!.length < site.places.paths[from]!.length)
+    throw new Retry("the replica has moved");
+  if (busy) member.wake();
+  return member.links.accept(from, query.get("disk")!);
+}

@@ -1,0 +1,181 @@
+// The life cycle of the replica in one object. An object is in one of these conditions, and each
+// change between them is one transaction:
+//
+//   empty      has only a disk ID, and joins or creates its group at the first request
+//   member     has the founders and a log; it is awake or asleep
+//   frozen     has stopped for a recovery, and keeps its data until it gets the new cluster's seed
+//   retired    points to the object to which its replica has moved
+//   destroyed  has deleted its data, and keeps the other two from creating the group again
+
+import { reason } from "../error";
+import { loadPool } from "../pool";
+import { Address } from "./address";
+import { Alarm, NEVER } from "./alarm";
+import { findGroup } from "./bootstrap";
+import type { Code } from "./code";
+import { GroupError, Retry } from "./errors";
+import { type Home, Member } from "./member";
+import { objectName, type Paths, Places, parsePaths } from "./places";
+import { findNamespace, type ObjectState } from "./runtime";
+import { plantSeed } from "./seed";
+import { State } from "./state";
+import { Store } from "./store";
+
+export class Site implements Home {
+  readonly node: number;
+  readonly address: Address;
+  readonly store: Store;
+  readonly places: Places;
+  /** The storage has been deleted, but the user's instance still holds the old state. */
+  erased = false;
+  /** The running replica, unless it is asleep. */
+  awake: Member | undefined;
+  private alarm: Alarm;
+  /** The number of moves that brought the replica to this object. */
+  private moves: number;
+  private state: State | undefined;
+  private joining: Promise<void> | undefined;
+
+  /** `query` comes from a request, which is how an object learns its address. */
+  constructor(
+    readonly ctx: ObjectState,
+    env: object,
+    readonly code: Code,
+    query: URLSearchParams,
+  ) {
+    this.node = Number(query.get("to"));
+    const group = query.get("group") ?? "";
+    const path = parsePaths(query.get("paths"))[this.node] ?? [];
+    const namespace = findNamespace(objectName(group, this.node, path), ctx, env);
+    if (!namespace)
+      throw new GroupError(
+        "setup",
+        "call this object through group(), and bind its class in its own Worker",
+      );
+    this.moves = path.length;
+    this.store = new Store(ctx.storage.sql);
+    this.places = new Places(this.store.get("paths"), (node) => this.onMove(node));
+    this.address = new Address(namespace, group, query.getAll("location"), this.places);
+    this.alarm = new Alarm(ctx.storage, this.store, String(query));
+  }
+
+  private get retired(): boolean {
+    return this.places.paths[this.node]!.length > this.moves;
+  }
+
+  /** Throws unless the object is empty or a member. */
+  checkInService(): void {
+    if (this.erased || this.store.get("destroyed"))
+      throw new GroupError("destroyed", "the group is being destroyed; call destroy() to finish");
+    if (this.retired) throw new Retry("the replica has moved");
+    if (this.store.get("frozen"))
+      throw new Retry("the replica has stopped for a recovery; call recover() to finish it");
+  }
+
+  /** Returns the running replica. An empty object looks for its peers at `hint`. */
+  async wake(hint: Paths): Promise<Member> {
+    if (this.awake) return this.awake;
+    this.checkInService();
+    this.joining ??= this.join(hint).finally(() => {
+      this.joining = undefined;
+    });
+    await this.joining;
+    this.checkInService();
+    this.state ??= new State(this.store, this.code);
+    // A halted replica takes no snapshots, so it stops voting before its log outgrows the memory.
+    if (this.state.halted && this.state.full) throw this.state.halted;
+    try {
+      this.awake ??= new Member(this, this.state);
+    } catch (error) {
+      throw new Retry(`cannot start the replica: ${reason(error)}`);
+    }
+    return this.awake;
+  }
+
+  afterTurn(): void {
+    const { machine, runsTimers, halted, full } = this.state!;
+    this.alarm.follow(runsTimers ? machine.nextTimer : NEVER);
+    this.places.learn(machine.ledger.paths);
+    if (halted && full) this.stop();
+  }
+
+  async onAlarm(): Promise<void> {
+    this.alarm.set();
+    try {
+      await (await this.wake(this.places.paths)).requests.catchUp(Date.now());
+    } catch (error) {
+      // The alarm is set for another attempt.
+      if (!(error instanceof Retry || error instanceof GroupError)) throw error;
+    }
+  }
+
+  /** `disk` is the ID that the caller saw. It keeps a delayed request from harming a later group. */
+  freeze(disk: string, newDisk: string): void {
+    this.expect(disk === this.store.disk && !this.store.get("destroyed"));
+    this.stop();
+    this.store.upgrade(); // package 0.3 would continue to vote
+    this.store.set("frozen", newDisk);
+  }
+
+  checkFrozen(founders: string[]): void {
+    this.expect(this.store.get("frozen") === founders[this.node]);
+  }
+
+  refound(founders: string[], seed: Uint8Array): void {
+    if (this.store.disk === founders[this.node]) return; // the request is a retry
+    this.checkFrozen(founders);
+    plantSeed(this.store, this.node, founders, seed);
+    this.state = undefined;
+  }
+
+  /** Deletes the data of a replica that has moved away. */
+  vacate(disk: string, paths: Paths): void {
+    if (disk !== this.store.disk) return;
+    this.places.learn(paths);
+    if (this.retired) this.store.reset(crypto.randomUUID());
+  }
+
+  destroy(disk: string, paths: Paths): void {
+    if (this.store.get("destroyed")) return;
+    this.expect(disk === this.store.disk);
+    this.stop();
+    this.places.learn(paths); // so that a second call finds all objects, if this one is interrupted
+    this.store.reset(crypto.randomUUID());
+    this.store.upgrade();
+    this.store.set("destroyed", true);
+  }
+
+  async erase(): Promise<void> {
+    if (this.erased || !this.store.get("destroyed")) return;
+    this.erased = true;
+    await this.ctx.storage.deleteAll();
+  }
+
+  private async join(hint: Paths): Promise<void> {
+    await loadPool();
+    if (this.store.get("founders")) return;
+    const [founders, paths] = await findGroup(this.address.with(new Places(hint)), this.node);
+    // A recovery or a destruction may have begun, or even finished, in the meantime.
+    this.checkInService();
+    if (!this.store.get("founders")) this.store.set("founders", founders);
+    this.places.learn(paths);
+  }
+
+  private onMove(node: number): void {
+    if (this.erased) return;
+    this.store.upgrade();
+    this.store.set("paths", this.places.paths);
+    if (this.retired) this.stop();
+    else this.awake?.links.reset(node);
+  }
+
+  private stop(): void {
+    this.awake?.stop();
+    this.alarm.follow(NEVER);
+  }
+
+  private expect(unchanged: boolean): void {
+    if (!unchanged)
+      throw new GroupError("refused", `another operation has changed replica ${this.node}`);
+  }
+}

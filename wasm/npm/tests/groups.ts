@@ -1,0 +1,7 @@
+// Runs the tests of Replicated that need only today's package. The argument is the folder testdata.
+
+import "./replicated/calls";
+import "./replicated/deploys";
+import "./replicated/formats";
+import "./replicated/operations";
+import "./replicated/values";

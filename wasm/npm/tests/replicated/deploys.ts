@@ -1,0 +1,190 @@
+// Tests deploys, rollbacks and the comparison of states.
+
+import assert from "node:assert/strict";
+import {
+  add,
+  type Command,
+  duration,
+  Listing1,
+  Listing2,
+  NODES,
+  prepend,
+  QUIET_MS,
+  SOAK,
+  scenario,
+  V0,
+  V1,
+  V2,
+} from "./fixtures";
+
+for (const updated of [[], [0], [1], [2], [0, 1], [0, 2], [1, 2], NODES])
+  for (const [Old, New] of [
+    [V1, V2],
+    [Listing1, Listing2],
+  ] as const)
+    scenario(`a new command is safe while [${updated}] run ${New.name}`, Old, async (rig, p) => {
+      await rig.group.propose(add("a"));
+      rig.deploy(New, updated);
+      await p.sleep(50); // the peers notice the restart
+      const tried = await Promise.allSettled(NODES.map((n) => rig.via(n).propose(prepend("b"))));
+      const accepted = NODES.filter((node) => tried[node]!.status === "fulfilled");
+      assert.deepEqual(accepted, updated.length > 1 ? updated : []);
+      await p.sleep(QUIET_MS);
+      rig.deploy(New);
+      await rig.expect([...accepted.map(() => "b"), "a"]);
+    });
+
+scenario("a failed command that a new class executes is reported", V1, async (rig) => {
+  await rig.group.propose(add("a"));
+  await assert.rejects(rig.group.propose(prepend("b")), /unknown command/);
+  rig.deploy(V2, [1]);
+  await rig.problems();
+  rig.deploy(V2);
+  await rig.group.propose(add("c"));
+  assert.match(await rig.problems(), /differs/);
+});
+
+scenario("a deploy and a rollback under load fail no call", Listing1, async (rig, p) => {
+  const { failed } = await rig.underLoad(async () => {
+    for (const code of [Listing2, Listing1, Listing2])
+      for (const node of NODES) {
+        await rig.group.propose({ op: "time", value: "x".repeat(60_000) });
+        assert.equal((await rig.group.status()).version, 1);
+        rig.deploy(code, [node]);
+        await p.sleep(500);
+      }
+    await rig.group.propose(prepend("new"));
+  });
+  assert.equal(failed, 0);
+  assert.equal((await rig.group.status()).version, 2);
+});
+
+for (const where of ["log", "snapshot"])
+  scenario(`a rollback past a rise in the ${where} is refused at once`, V2, async (rig) => {
+    await rig.group.propose(prepend("a"));
+    if (where === "snapshot") await rig.fillLog();
+    rig.deploy(V1);
+    const refusal = { code: "outdated", message: /deploy version 2/ };
+    assert.ok((await duration(assert.rejects(rig.group.propose(add("b")), refusal))) < 3000);
+    await assert.rejects(rig.group.read(), refusal);
+    rig.deploy(V2);
+    await rig.expect(["a"]);
+  });
+
+scenario("an old replica misses a rise, takes a newer snapshot and votes", V1, async (rig, p) => {
+  await rig.group.propose(add("a"));
+  p.network.isolate("g/2");
+  rig.deploy(V2, [0, 1]);
+  await rig.group.propose(prepend("b"));
+  await rig.fillLog();
+  p.network.heal();
+  p.network.isolate("g/0");
+  await rig.group.propose(prepend("c"));
+  await assert.rejects(rig.via(2).read(), { code: "outdated" });
+  assert.ok(rig.snapshotSlots()[2]);
+  p.network.heal();
+  rig.deploy(V2);
+  await rig.expect(["c", "b", "a"]);
+});
+
+scenario("the first rise needs all three objects", V0, async (rig, p) => {
+  await rig.group.propose(add("a"));
+  rig.deploy(V1);
+  p.network.isolate("g/2");
+  await assert.rejects(rig.group.propose(add("b")), /all three objects/);
+  assert.deepEqual(await rig.group.read(), ["a"]);
+  assert.equal(rig.fact(0, "version"), 1);
+  p.network.heal();
+  await rig.group.propose(add("c"));
+  await rig.expect(["a", "c"]);
+});
+
+scenario("apply receives the version of each entry", V1, async (rig) => {
+  class Shouting extends V2 {
+    override apply({ value }: Command, _time: number, version: number) {
+      return this.items.push(version < 2 ? value : `${value}!`);
+    }
+  }
+  await rig.group.propose(add("a"));
+  rig.deploy(Shouting);
+  await rig.group.propose(add("b"));
+  rig.deploy(Shouting);
+  await rig.expect(["a", "b!"]);
+});
+
+/** Changes a rule without changing the version. */
+function changed(Base: typeof V0) {
+  return class extends Base {
+    override apply(command: Command, time: number, version: number) {
+      return super.apply({ ...command, value: "changed" }, time, version);
+    }
+  };
+}
+
+for (const updated of [[0], [0, 1], NODES])
+  scenario(`a forgotten version on [${updated}] keeps all logs`, V1, async (rig, p) => {
+    await rig.group.propose(add("a"));
+    await p.sleep(QUIET_MS);
+    rig.deploy(changed(V1), updated);
+    await rig.fillLog();
+    assert.match(await rig.problems(), /changed without a new version/);
+    assert.match(p.logs.join(), /changed without a new version/);
+    assert.deepEqual(rig.snapshotSlots(), [0, 0, 0]);
+    rig.deploy(V1);
+    await rig.expect(["a"]);
+    await rig.fillLog();
+    assert.ok(rig.snapshotSlots().every(Boolean));
+  });
+
+scenario("a minority that differs is kept while away, and can prevail", V1, async (rig, p) => {
+  rig.deploy(changed(V1), [0, 1]);
+  await rig.group.propose(add("a"));
+  await p.sleep(QUIET_MS);
+  p.network.isolate("g/2");
+  await rig.fillLog();
+  assert.deepEqual(rig.snapshotSlots(), [0, 0, 0]);
+  p.network.heal();
+  assert.deepEqual(await rig.via(2).read(), ["a"]);
+  await rig.group.recover(2);
+  await rig.expect(["a"]);
+});
+
+scenario("without a version, a difference is only a warning", V0, async (rig, p) => {
+  rig.deploy(changed(V0), [0]);
+  await rig.group.propose(add("a"));
+  await rig.fillLog();
+  assert.match(p.logs.join(), /differs from replica 0/);
+  assert.ok(rig.snapshotSlots().every(Boolean));
+});
+
+scenario("a saved form that would break a rollback is not stored", Listing1, async (rig, p) => {
+  class Reshaped extends Listing2 {
+    override save() {
+      return { items: this.items };
+    }
+    override restore(saved: unknown[] | { items: unknown[] }) {
+      this.items = Array.isArray(saved) ? saved : saved.items;
+    }
+  }
+  await rig.group.propose(add("a"));
+  await p.sleep(QUIET_MS);
+  rig.deploy(Reshaped);
+  await rig.fillLog();
+  assert.match(await rig.problems(), /must apply and save alike/);
+  rig.deploy(Listing1);
+  await rig.expect(["a"]);
+  rig.deploy(Reshaped);
+  await rig.group.propose(prepend("b"));
+  await rig.expect(["b", "a"]);
+});
+
+if (SOAK)
+  scenario("a log that must be kept has a limit, and shrinks after the fix", V1, async (rig) => {
+    await rig.group.propose(add("a"));
+    await rig.problems();
+    rig.deploy(changed(V1), [0]);
+    await assert.rejects(rig.fillLog(300), { code: "state", message: /log is full.*differs/ });
+    rig.deploy(V1);
+    await rig.expect(["a"]);
+    await rig.group.propose(add("b"));
+  });

@@ -1,0 +1,85 @@
+// Tests groups in which some objects or callers run the real package 0.3.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import * as released from "synod-0.3";
+import { preload } from "../../src/testing/platform";
+import { add, type Command, listOn, NODES, QUIET_MS, run, scenario, V0, V1 } from "./fixtures";
+
+await preload(released.Replica);
+const Old = listOn(released.Replicated);
+
+class Compatible extends V1 {
+  static versionOf = ({ op }: Command) => (op === "later" ? 1 : 0);
+}
+
+for (const [name, New] of Object.entries({ V0, Compatible }))
+  scenario(
+    `${name} exchanges logs and snapshots with 0.3, and rolls back`,
+    Old,
+    async (rig, p) => {
+      const items: number[] = [];
+      for (const code of [New, Old])
+        for (const node of NODES) {
+          rig.deploy(code, [node]);
+          for (const client of [released.group(p.namespace, "g"), rig.group]) {
+            const command = { ...add(items.length), unused: undefined };
+            assert.equal(await client.propose(command), items.push(items.length));
+          }
+          await rig.fillLog(20);
+          rig.object(node).wipe();
+          for (const n of NODES) assert.deepEqual(await rig.via(n).read(), items);
+          await p.sleep(QUIET_MS);
+        }
+      assert.deepEqual(p.logs, []);
+    },
+  );
+
+scenario("the first rise waits for 0.3, which then refuses the storage", Old, async (rig, p) => {
+  await rig.group.propose(add("a"));
+  await rig.fillLog(20);
+  rig.deploy(V1, [0, 1]);
+  await assert.rejects(rig.via(0).propose(add("b")), /all three objects/);
+  await assert.rejects(rig.via(2).propose(add("b"), { key: "k" }), /package 0.3/);
+  assert.match(await rig.problems(), /^replica 2: .*package 0.3/);
+  rig.deploy(V1, [2]);
+  assert.equal(await released.group(p.namespace, "g").propose(add("c")), 2);
+  await p.sleep(QUIET_MS);
+  rig.deploy(Old);
+  const refusal = { code: "outdated", message: /newer version of the package/ };
+  await assert.rejects(rig.group.read(), refusal);
+  rig.deploy(V1);
+  await rig.expect(["a", "c"]);
+});
+
+void test("a rollback to 0.3 at any moment of the first rise loses nothing", async () => {
+  for (let ms = 0; ms <= 120; ms += 20)
+    for (const nodes of [[0], [1, 2], NODES])
+      await run(V1, async (rig, p) => {
+        await rig.problems();
+        const call = rig.group.propose(add(1n)).catch(() => 0);
+        await p.sleep(ms);
+        rig.deploy(Old, nodes);
+        await p.sleep(1500);
+        rig.deploy(V1);
+        p.aborts.length = 0; // package 0.3 stops at an entry that it cannot read
+        const acknowledged = await call;
+        await rig.expect(acknowledged ? [1n] : await rig.group.read());
+      });
+});
+
+scenario("a group whose time 0.3 has moved a day ahead works again", Old, async (rig, p) => {
+  const tomorrow = { name: "other", skewMs: 86_400_000 };
+  await p.spawn(tomorrow, () => released.group(p.namespace, "g").propose(add("a")));
+  await p.sleep(QUIET_MS);
+  rig.deploy(V0);
+  await rig.group.propose(add("b"));
+  await rig.expect(["a", "b"]);
+});
+
+scenario("0.3 opens a recovered group without a version", V0, async (rig) => {
+  await rig.group.propose(add("a"));
+  await rig.group.recover(0);
+  rig.deploy(Old);
+  assert.equal(await rig.group.propose(add("b")), 2);
+});

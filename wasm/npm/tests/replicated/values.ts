@@ -1,0 +1,168 @@
+// Tests that no value is changed silently.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { readBackup, writeBackup } from "../../src/replicated/backup";
+import { decode, encode } from "../../src/replicated/codec";
+import { difference, digest } from "../../src/replicated/digest";
+import { Random } from "../../src/testing/random";
+import { add, type Command, NODES, QUIET_MS, SOAK, scenario, V0, V1 } from "./fixtures";
+
+const VALUES: unknown[] = [
+  ...[undefined, null, true, -0, 1.5, Number.NaN, Number.NEGATIVE_INFINITY, -(2n ** 70n)],
+  ...["", "\ud800\n\ufeff", new Date(5), new Set([1n]), new Map([[{ a: 1 }, new Set()]])],
+  ...[new Uint8Array([1, 255]), new Float64Array([1, 2, 3]).subarray(1), new ArrayBuffer(3)],
+  ...[{ $: "Date", v: 1 }, { a: undefined }, JSON.parse('{"__proto__": {"a": 1}}')],
+  ...[Object.create(null), Object.assign(new Array(3), { 1: "a", name: "b" })],
+];
+
+function randomValue(random: Random, earlier: unknown[]): unknown {
+  const pick = <T>(list: T[]) => list[random.below(list.length)]!;
+  const items = Array.from({ length: random.below(4) }, () => pick(earlier));
+  const keys = ["$", "v", "__proto__", "constructor", "toJSON", "7", "1", "a"];
+  const object = Object.fromEntries(items.map((item) => [pick(keys), item]));
+  return pick<unknown>([
+    items,
+    object,
+    new Set(items),
+    new Map(items.map((i) => [pick(earlier), i])),
+  ]);
+}
+
+void test("random values survive, and a damaged backup is refused", () => {
+  const random = new Random(1);
+  for (let round = 0; round < (SOAK ? 2000 : 50); round++) {
+    const values = [...VALUES];
+    for (let i = 0; i < 10; i++) values.push(randomValue(random, values.slice(random.below(20))));
+    const text = encode(values, "value");
+    assert.deepEqual(decode(text), values);
+    assert.equal(encode(decode(text), "value"), text);
+    assert.equal(digest(decode(text)), digest(values));
+    assert.equal(difference(decode(text), values, ["value"]), undefined);
+
+    const backup = { version: 1, time: 1, timers: [], keys: [], state: JSON.parse(text) };
+    const file = writeBackup(backup);
+    const at = random.below(file.length);
+    const damaged = file.slice(0, at) + file[random.below(file.length)] + file.slice(at + 1);
+    try {
+      assert.deepEqual(readBackup(damaged), backup);
+    } catch (error) {
+      assert.match(String(error), /^TypeError: .*backup/);
+    }
+  }
+});
+
+void test("an object that appears twice is still one object", () => {
+  const seat = { owner: "alice" };
+  const [byName, list] = decode(encode([new Map([["A1", seat]]), [seat]], "state")) as [
+    Map<string, object>,
+    object[],
+  ];
+  assert.equal(byName.get("A1"), list[0]);
+});
+
+scenario("values survive in commands, results, the log and snapshots", V1, async (rig) => {
+  for (const value of VALUES) {
+    assert.deepEqual(await rig.group.propose({ op: "echo", value }), value);
+    await rig.group.propose(add(value));
+  }
+  rig.deploy(V1);
+  await rig.expect(VALUES);
+  await rig.fillLog();
+  assert.ok(rig.snapshotSlots().every(Boolean));
+  await rig.expect(VALUES);
+});
+
+scenario("other values in a command are refused with their path", V1, async (rig) => {
+  const circle: unknown[] = [];
+  circle.push(circle);
+  const deep = JSON.parse("[".repeat(300) + "]".repeat(300));
+  const instances = [new (class Seat {})(), new (class Seats extends Map {})(), new WeakMap()];
+  for (const value of [() => 1, Symbol(), /a/, circle, deep, ...instances])
+    await assert.rejects(
+      rig.group.propose(add({ a: [value] })),
+      /^TypeError: command.value.a\[0\]/,
+    );
+  await assert.rejects(rig.group.propose(add(new Uint8Array(50_000))), /at most 65536/);
+  await rig.expect([]);
+});
+
+class Forgetful extends V1 {
+  override restore(): void {}
+}
+
+class HoldsFunction extends V1 {
+  override save() {
+    return this.items.map((item) => () => item);
+  }
+}
+
+for (const Class of [Forgetful, HoldsFunction])
+  scenario(`the mistake in ${Class.name} shows after one command`, Class, async (rig, p) => {
+    await rig.group.propose(add("a"));
+    await p.sleep(500);
+    await assert.rejects(rig.group.propose(add("b")), {
+      code: "state",
+      message: /state\[0\] is/,
+    });
+    rig.deploy(V1);
+    await rig.expect(["a"]);
+  });
+
+/** Returns a class without a version whose items are made by `make`. */
+function holding(make: () => unknown) {
+  return class extends V0 {
+    override apply({ op }: Command) {
+      return op === "add" && this.items.push(make());
+    }
+    override query() {
+      return this.items.length;
+    }
+  };
+}
+
+for (const value of [
+  new Set([1]),
+  new Date(1),
+  new Uint8Array(1),
+  1n,
+  Number.POSITIVE_INFINITY,
+]) {
+  const Lossy = holding(() => value);
+  scenario(
+    `without a version, a ${value.constructor.name} keeps the log`,
+    Lossy,
+    async (rig, p) => {
+      await rig.group.propose(add(0));
+      await p.sleep(QUIET_MS);
+      assert.match(p.logs.join(), /cannot be saved.*state\[0\]/);
+      await rig.fillLog();
+      assert.deepEqual(rig.snapshotSlots(), [0, 0, 0]);
+      rig.deploy(Object.assign(class extends Lossy {}, { version: 1 }));
+      await rig.fillLog();
+      assert.ok(rig.snapshotSlots().every(Boolean));
+      assert.equal(await rig.group.read(), 1);
+    },
+  );
+}
+
+class Dates extends holding(() => new Date(1)) {
+  override restore(saved: string[]) {
+    this.items = saved.map((text) => new Date(text));
+  }
+}
+
+scenario("a restore that undoes the changes of JSON is accepted", Dates, async (rig, p) => {
+  await rig.group.propose(add(0));
+  await rig.fillLog();
+  assert.ok(rig.snapshotSlots().every(Boolean));
+  assert.deepEqual(p.logs, []);
+});
+
+scenario("without a version, commands stay JSON and cause a warning", V0, async (rig, p) => {
+  await rig.group.propose(add(new Set([1])));
+  assert.match(p.logs.join(), /command.value is an instance of Set/);
+  await assert.rejects(rig.group.propose(add(1n)), /^TypeError: command.value is a BigInt/);
+  await rig.expect([{}]);
+  for (const node of NODES) assert.equal(rig.fact(node, "version"), 1);
+});
