@@ -61,7 +61,8 @@ export class Locks extends Replicated<{ name: string }, string> {
 
   constructor(state: State, env: Env) {
     const { sql } = state.storage;
-    const exec = sql.exec.bind(sql);
+    // Wrap the original method, because a spare instance runs this constructor too.
+    const exec = Object.getPrototypeOf(sql).exec.bind(sql);
     sql.exec = (...args) => {
       const cursor = exec(...args);
       used.rows += cursor.rowsWritten;

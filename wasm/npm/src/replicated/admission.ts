@@ -40,9 +40,9 @@ export function admit(proposal: Proposal, state: State, peers: Peers): Uint8Arra
   const needsPeers = code.version > (code.listsCommands ? machine.version : 0);
   if (needsPeers && !peers.greeted) return undefined;
   // The command may be new. This class would then log it under the old version, where the old and
-  // the new class would execute it differently. Only the newer class can tell.
+  // the new class would execute it differently. Without versionOf, only the newer can tell.
   const [node] = peers.supporting(code.version + 1);
-  if (node !== undefined) {
+  if (node !== undefined && !code.listsCommands) {
     const newer = peers.flags(node)!.version!;
     throw new Retry(`version ${newer} is not deployed to all objects yet`, {
       node,

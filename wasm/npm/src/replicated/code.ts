@@ -8,6 +8,11 @@ import { GroupError } from "./errors";
 import { failure, type Outcome, success, unwrapJson, wrap } from "./outcome";
 
 const MAX_WARNINGS = 20;
+/**
+ * A spare instance with a smaller state is used again. The constructor then runs less often, and a
+ * `restore` that only adds to the old state is found out.
+ */
+const MAX_KEPT_CHARACTERS = 100_000;
 
 export type Methods = Pick<api.Replicated, "apply" | "query" | "save" | "restore">;
 
@@ -26,6 +31,7 @@ function synchronous(method: string, result: unknown): unknown {
 export class Code {
   /** The version that the class declares, or 0. */
   readonly version: number;
+  private keptSpare: Code | undefined;
   private warnings = new Set<string>();
 
   constructor(
@@ -100,17 +106,19 @@ export class Code {
   }
 
   /**
-   * Returns the encoded state, after proving that a new instance gets the same state from it. At
+   * Returns the encoded state, after proving that a spare instance gets the same state from it. At
    * version 0 the encoding is JSON, which has no text for undefined.
    */
   capture(version: number): string | undefined {
     try {
       const saved = this.save(version);
       const text = version ? encode(saved, "state") : JSON.stringify(saved);
-      const spare = this.spare();
+      const spare = this.keptSpare ?? this.spare();
+      this.keptSpare = undefined;
       spare.restore(text && (version ? decode(text) : JSON.parse(text)), version);
       const path = difference(saved, spare.save(version), ["state"]);
       if (path) throw new Error(`${path} is different after save and restore`);
+      if ((text?.length ?? 0) < MAX_KEPT_CHARACTERS) this.keptSpare = spare;
       return text;
     } catch (error) {
       const hint = version ? "" : this.jsonHint();

@@ -104,11 +104,12 @@ export class Member implements Listener {
   }
 
   flags(): Flags {
-    const { code, audit, comparable } = this.state;
+    const { code, audit, comparable, halted } = this.state;
     return {
       busy: Date.now() < this.busyUntil,
       reading: this.leader.reading,
-      version: code.version,
+      // A class that cannot restore the state must not count toward a rise.
+      version: halted ? 0 : code.version,
       check: comparable ? audit.latest : undefined,
       disputed: audit.problems.length > 0,
     };

@@ -64,6 +64,8 @@ export async function serve(request: Request, open: (query: URLSearchParams) => 
   } catch (error) {
     if (error instanceof GroupError || error instanceof Retry)
       return toResponse(error, headers());
+    // The storage was deleted under this instance. A new one rejoins the group.
+    if (String(error).includes("no such table")) site?.ctx.abort("the storage was deleted");
     throw error;
   }
 }

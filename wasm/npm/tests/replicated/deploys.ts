@@ -87,6 +87,19 @@ scenario("an old replica misses a rise, takes a newer snapshot and votes", V1, a
   await rig.expect(["c", "b", "a"]);
 });
 
+scenario("a new class that cannot restore the state does not stop the group", V1, async (rig) => {
+  class Broken extends V2 {
+    override restore(): void {
+      throw new Error("no such field");
+    }
+  }
+  await rig.fillLog();
+  rig.deploy(Broken, [0]);
+  await rig.group.propose(add("a"));
+  rig.deploy(V1);
+  await rig.expect(["a"]);
+});
+
 scenario("the first rise needs all three objects", V0, async (rig, p) => {
   await rig.group.propose(add("a"));
   rig.deploy(V1);

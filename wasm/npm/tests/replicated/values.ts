@@ -109,6 +109,20 @@ for (const Class of [Forgetful, HoldsFunction])
     await rig.expect(["a"]);
   });
 
+class Merging extends V1 {
+  override restore(saved: unknown[]): void {
+    this.items.push(...saved);
+  }
+}
+
+scenario("a restore that keeps the old state is reported", Merging, async (rig, p) => {
+  for (const item of ["a", "b"]) {
+    await rig.group.propose(add(item));
+    await p.sleep(500);
+  }
+  assert.match(p.logs.join(), /different after save and restore/);
+});
+
 /** Returns a class without a version whose items are made by `make`. */
 function holding(make: () => unknown) {
   return class extends V0 {
