@@ -111,9 +111,9 @@ npm:
 	rm -f bin/package/synodlab-synod-*.tgz
 	go run ./wasm/npm -o bin/package
 
-## bench-npm: measure the npm package's size, and its CPU time and memory in Node
+## bench-npm: measure the npm package's size, CPU time and memory, and compare it with 0.3
 bench-npm:
-	go test -run '^$$' -bench 'Package|Replicated' -benchtime 1x ./wasm/npm
+	go test -run '^$$' -bench . -benchtime 1x -timeout 30m ./wasm/npm
 
 ## windows: check that the command compiles for Windows
 windows:
@@ -227,6 +227,7 @@ soak-seeds: bin/synod
 	bin/synod fuzz --witness --for $(SOAK)
 	bin/synod fuzz --adversary --for $(SOAK)
 	cd bin && ./synod fuzz --whole-node --for $(SOAK)
+	go test -count=1 -v -timeout 0 -run SimulatedGroups ./wasm/npm -simulate $(SOAK)
 
 ## soak-parsers: run each of Go's fuzz targets, for the duration SOAK (1m)
 # Go's fuzzer sometimes reports its own deadline as a failure. A real failure is saved as test data,

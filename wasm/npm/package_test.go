@@ -165,13 +165,3 @@ func visit(t *testing.T, dir, html string) context.Context {
 		chromedp.Navigate(site.URL)))
 	return tab
 }
-
-// BenchmarkPackage prints the npm package's figures for native/docs/benchmarks-wasm.md.
-func BenchmarkPackage(b *testing.B) {
-	dir := project(b)
-	packed, _ := tarball()
-	fmt.Println("bytes: tarball", size(b, packed), "synod.wasm", size(b, dir, installed,
-		"synod.wasm"), "synod.js", size(b, dir, installed, "synod.js"))
-	script(b, dir, "measure", packageName)
-	fmt.Println(run(b, dir, "node", "measure.js"))
-}

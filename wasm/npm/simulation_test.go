@@ -2,8 +2,12 @@ package main
 
 import (
 	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"sync"
 	"testing"
 
@@ -12,22 +16,34 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
+var (
+	simulateFor = flag.Duration("simulate", 0, "simulate Replicated on new seeds for this long")
+	onlySeed    = flag.Int("seed", 0, "simulate Replicated on this seed only, and print its steps")
+)
+
 // releasedCommit is release 0.3, the first with Replicated.
 const releasedCommit = "c6fe90d0"
 
 var errNoHistory = errors.New("the git history lacks release 0.3; run git fetch --unshallow")
 
-// releasedTarball builds package 0.3 from the git history, unless SYNOD_RELEASED_NPM names it.
-var releasedTarball = sync.OnceValues(func() (string, error) {
-	if given := os.Getenv("SYNOD_RELEASED_NPM"); given != "" {
-		return given, nil
-	}
+// releasedSource extracts release 0.3 from the git history, and returns its directory.
+var releasedSource = sync.OnceValues(func() (string, error) {
 	source := filepath.Join(scratch, "released")
 	if _, err := output(root, "git", "archive", "--prefix=released/", "--output", source+".tar",
 		releasedCommit); err != nil {
 		return "", errors.Join(errNoHistory, err)
 	}
-	if _, err := output(scratch, "tar", "-xf", source+".tar"); err != nil {
+	_, err := output(scratch, "tar", "-xf", source+".tar")
+	return source, err
+})
+
+// releasedTarball builds package 0.3, unless SYNOD_RELEASED_NPM names its tarball.
+var releasedTarball = sync.OnceValues(func() (string, error) {
+	if given := os.Getenv("SYNOD_RELEASED_NPM"); given != "" {
+		return given, nil
+	}
+	source, err := releasedSource()
+	if err != nil {
 		return "", err
 	}
 	return output(source, "go", "run", "-trimpath", "./wasm/npm", "-o", source)
@@ -56,4 +72,39 @@ func runScript(t testing.TB, dir, name string, args ...string) string {
 func TestTheModelBehavesLikeThePlatform(t *testing.T) {
 	t.Parallel()
 	runScript(t, project(t), "platform")
+}
+
+func TestSimulatedGroupsLoseNothing(t *testing.T) {
+	t.Parallel()
+	dir := project(t)
+	installReleased(t, dir)
+	var args []string
+	switch {
+	case *onlySeed != 0:
+		args = []string{"--seed", fmt.Sprint(*onlySeed), "--runs=1", "--steps"}
+	case *simulateFor > 0:
+		args = []string{"--seed", fmt.Sprint(rand.Int32()),
+			"--seconds", fmt.Sprint(simulateFor.Seconds())}
+	case soak:
+		args = []string{"--runs=100"}
+	}
+	t.Log(runScript(t, dir, "simulation", args...))
+}
+
+func TestTheKitFindsMistakes(t *testing.T) {
+	t.Parallel()
+	runScript(t, project(t), "kit")
+}
+
+func TestTheExampleOfTheKitPasses(t *testing.T) {
+	t.Parallel()
+	dir, manual := project(t), testenv.ReadFile(t, "TESTING.md")
+	example := regexp.MustCompile("(?s)```js\n(.*?)\n```").FindSubmatch(manual)[1]
+	write(t, dir, "example.js", string(example))
+	require.Regexp(t, `commands: [1-9]`, run(t, dir, "node", "example.js"))
+}
+
+func TestReplicasShareOneInstance(t *testing.T) {
+	t.Parallel()
+	runScript(t, project(t), "pool")
 }

@@ -1,5 +1,5 @@
-// The benchmark for `make bench-npm`. For each call, it prints the CPU time of all threads and the
-// size of the WebAssembly memory.
+// The benchmark for `make bench-npm`. For each call, it prints the median CPU time of all threads
+// and the size of the WebAssembly memory.
 
 import { explore, link, Replica, run, svg } from "@synodlab/synod";
 
@@ -13,10 +13,14 @@ WebAssembly.instantiate = (async (module: WebAssembly.Module, imports: WebAssemb
 
 async function measure(what: string, times: number, call: () => unknown): Promise<void> {
   for (let i = 1; i < times; i++) await call(); // warm up V8's optimizing compiler
-  const before = process.cpuUsage();
-  for (let i = 0; i < times; i++) await call();
-  const { user, system } = process.cpuUsage(before);
-  const ms = ((user + system) / times / 1000).toFixed(2);
+  const samples: number[] = [];
+  for (let i = 0; i < times; i++) {
+    const before = process.cpuUsage();
+    await call();
+    const { user, system } = process.cpuUsage(before);
+    samples.push((user + system) / 1000);
+  }
+  const ms = samples.sort((a, b) => a - b)[times >> 1]!.toFixed(2);
   console.log(`${what.padEnd(44)} ${ms} ms, ${Math.round(memory.buffer.byteLength / 1e6)} MB`);
 }
 

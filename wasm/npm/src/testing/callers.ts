@@ -1,7 +1,7 @@
 // The Workers that call the group during a run. They report every answer to the History.
 
 import { serialize } from "node:v8";
-import { type Group, group } from "@synodlab/synod";
+import { type GroupClient, group } from "@synodlab/synod";
 import type * as api from "@synodlab/synod/testing";
 import { reason } from "../error";
 import type { History, Outcome } from "./history";
@@ -10,7 +10,6 @@ import type { Platform } from "./platform";
 
 /** Only commands below this size are padded, so that the padding cannot exceed the size limit. */
 const SMALL_BYTES = 1000;
-const MAX_PADDING = 50_000;
 
 export class Callers {
   /** The function that creates the client for each call. */
@@ -18,8 +17,9 @@ export class Callers {
   pausedUntil = 0;
   /** Whether replicas may run older code than a command needs. */
   mayBeOutdated = false;
+  #maxPadding: number;
+  #usesKeys: boolean;
   #calls = 0;
-  #onCommand = () => {};
 
   constructor(
     private platform: Platform,
@@ -27,20 +27,14 @@ export class Callers {
     private report: api.SimulationReport,
     public workload: api.Workload,
     public groupName: string,
-  ) {}
-
-  /** Returns a client that waits as long as possible. */
-  get group(): Group {
-    return group(this.platform.namespace, this.groupName, { timeoutMs: 30_000 });
+  ) {
+    this.#maxPadding = platform.random.pick([2000, 50_000]);
+    this.#usesKeys = Reflect.get(workload.class, "version") > 0;
   }
 
-  /** Waits until the next command is acknowledged. */
-  nextCommand(): Promise<void> {
-    const { scheduler } = this.platform;
-    const { actor } = scheduler;
-    return new Promise((resume) => {
-      this.#onCommand = () => scheduler.after(0, resume, actor);
-    });
+  /** Returns a client that waits as long as possible. */
+  get group(): GroupClient {
+    return group(this.platform.namespace, this.groupName, { timeoutMs: 30_000 });
   }
 
   /** Makes a read that must succeed, and that must see all acknowledged commands. */
@@ -58,32 +52,40 @@ export class Callers {
     return platform.spawn({ name, skewMs: random.below(2000) - 1000 }, async () => {
       while (going()) {
         const timeoutMs = random.pick([1000, 5000]);
-        const client = this.client(platform.namespace, this.groupName, { timeoutMs });
-        await (random.chance(0.6) ? this.#propose(client) : this.#read(client));
-        await platform.sleep(Math.max(random.below(pauseMs), this.pausedUntil - scheduler.now));
+        if (scheduler.now >= this.pausedUntil)
+          await (random.chance(0.6) ? this.propose(timeoutMs) : this.#read(timeoutMs));
+        await platform.sleep(1 + random.below(pauseMs));
       }
     });
   }
 
-  async #propose(client: Group): Promise<void> {
-    const { random } = this.platform;
-    const [id, before] = [String(++this.#calls), this.history.acknowledged];
-    const value = this.workload.command(random);
-    const padding = "x".repeat(
-      serialize(value).length < SMALL_BYTES ? random.below(MAX_PADDING) : 0,
-    );
-    const outcome = await this.#outcome(client.propose({ id, value, padding } satisfies Call));
-    if (!outcome) return;
-    this.history.proposed(id, before, outcome);
-    this.report["error" in outcome ? "rejected" : "commands"]++;
-    this.#onCommand();
+  #connect(timeoutMs: number): GroupClient {
+    return this.client(this.platform.namespace, this.groupName, { timeoutMs });
   }
 
-  async #read(client: Group): Promise<void> {
+  /** Proposes a command, and reports whether it was acknowledged. */
+  async propose(timeoutMs: number): Promise<boolean> {
+    const client = this.#connect(timeoutMs);
+    const { random } = this.platform;
+    const [id, before] = [String(++this.#calls), this.history.acknowledged];
+    const call: Call = { id, value: this.workload.command(random) };
+    if (serialize(call).length < SMALL_BYTES)
+      call.padding = "x".repeat(random.below(this.#maxPadding));
+    // With an idempotency key, a repeated command must still be executed only once.
+    const options = this.#usesKeys && random.chance(0.2) ? { key: id } : {};
+    if (options.key) await this.#outcome(client.propose(call, options));
+    const outcome = await this.#outcome(client.propose(call, options));
+    if (!outcome) return false;
+    this.history.proposed(id, before, outcome);
+    this.report["error" in outcome ? "rejected" : "commands"]++;
+    return true;
+  }
+
+  async #read(timeoutMs: number): Promise<void> {
     const [id, before] = [String(++this.#calls), this.history.acknowledged];
     const { query } = this.workload;
     const call: Call = query ? { id, value: query(this.platform.random) } : { id, probe: true };
-    const outcome = await this.#outcome(client.read(call));
+    const outcome = await this.#outcome(this.#connect(timeoutMs).read(call));
     if (!outcome) return;
     this.history.read(id, before, outcome);
     this.report.reads++;

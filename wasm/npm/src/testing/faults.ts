@@ -13,6 +13,31 @@ function isolateFromPeers({ platform }: Trial, { name }: SimulatedObject): void 
   }
 }
 
+/**
+ * Random crashes almost never expose a vote that left before it was durable, because the leader
+ * still has the command. The voters must forget it, and then continue without the leader.
+ */
+async function crashVoters(trial: Trial): Promise<void> {
+  const { platform, callers } = trial;
+  platform.network.heal();
+  // Wait for a quiet moment, or other pending writes would happen to hold the votes back.
+  callers.pausedUntil = platform.scheduler.now + 2500;
+  await callers.propose(1500);
+  await platform.sleep(1000);
+  const usual = platform.commitMs;
+  let leader: SimulatedObject | undefined;
+  platform.commitMs = (name) => {
+    leader ??= platform.object(name); // the leader writes first
+    return name === leader.name ? 1 : 2000;
+  };
+  await callers.propose(1000);
+  platform.commitMs = usual;
+  if (!leader) return;
+  for (const object of trial.objects) if (object !== leader) object.evict();
+  isolateFromPeers(trial, leader);
+  await callers.propose(5000);
+}
+
 export const FAULTS: Faults = {
   evict: (_, object) => object.evict(),
   "silently evict": (_, object) => object.evict({ silently: true }),
@@ -43,20 +68,5 @@ export const FAULTS: Faults = {
     trial.callers.pausedUntil = trial.platform.scheduler.now + ms;
     await trial.platform.sleep(ms);
   },
-  // Random crashes almost never expose a vote that left before it was durable, because the leader
-  // still has the command. The voters must forget it, and then continue without the leader.
-  "after the next command, crash the slow peers of": async (trial, object) => {
-    const { platform } = trial;
-    const usual = platform.commitMs;
-    platform.network.heal();
-    platform.commitMs = (name) => (name === object.name ? 1 : 400);
-    await Promise.race([
-      platform.sleep(400).then(() => trial.callers.nextCommand()),
-      platform.sleep(3000),
-    ]);
-    platform.commitMs = usual;
-    for (const peer of trial.objects) if (peer !== object) peer.evict();
-    isolateFromPeers(trial, object);
-    await platform.sleep(3000);
-  },
+  "crash the voters of a command in the group of": crashVoters,
 };

@@ -2,6 +2,7 @@
 // executes a position defines it. Every other execution, and every answer, is checked against that.
 
 import { inspect, isDeepStrictEqual } from "node:util";
+import type { Scheduler } from "./scheduler";
 
 export type Outcome = { result: unknown } | { error: string };
 
@@ -30,6 +31,11 @@ function difference(path: string, a: unknown, b: unknown): string {
   return `${path} was first ${show(a)} and then ${show(b)}`;
 }
 
+/** Returns the outcome without an error's message, which a new version of a class may reword. */
+function essence(outcome: Outcome): unknown {
+  return "error" in outcome ? "an error" : outcome;
+}
+
 const ADVICE =
   "Check that apply is deterministic, that query changes nothing, that save and restore keep " +
   "the whole state, and that a new version keeps the effect of old commands.";
@@ -46,10 +52,10 @@ export class History {
   /** The answers to each pending read. A caller may ask several replicas. */
   #answers = new Map<string, { position: number; outcome: Outcome }[]>();
 
-  constructor(private now: () => number) {}
+  constructor(readonly scheduler: Scheduler) {}
 
   note(step: string): void {
-    if (!this.failure) this.steps.push(`${(this.now() / 1000).toFixed(3)} s: ${step}`);
+    if (!this.failure) this.steps.push(`${(this.scheduler.now / 1000).toFixed(3)} s: ${step}`);
   }
 
   fail(text: string): void {
@@ -61,11 +67,10 @@ export class History {
     if (this.failure) return;
     const first = this.#executions[position - 1] ?? this.#append(execution);
     if (!first.states.has(code)) first.states.set(code, state);
-    if (first.id !== execution.id)
+    if (first.id !== execution.id || first.time !== execution.time)
       this.fail(`two different commands were executed at position ${position}`);
     for (const [name, a, b] of [
-      ["time", first.time, execution.time],
-      ["outcome", first.outcome, execution.outcome],
+      ["outcome", essence(first.outcome), essence(execution.outcome)],
       ["state", first.states.get(code), state],
     ] as const) {
       if (isDeepStrictEqual(a, b)) continue;
@@ -94,7 +99,7 @@ export class History {
     const position = this.#positions.get(id) ?? 0;
     const wanted = this.#executions[position - 1]?.outcome;
     if (!wanted) this.fail(`propose gave ${show(outcome)}, but the command was not executed`);
-    else if (!isDeepStrictEqual(outcome, wanted))
+    else if (!isDeepStrictEqual(essence(outcome), essence(wanted)))
       this.fail(`apply gave ${show(wanted)}, but the caller received ${show(outcome)}`);
     else if (position <= before) this.fail(`command ${position} overtook an acknowledged one`);
     this.acknowledged = Math.max(this.acknowledged, position);

@@ -162,6 +162,12 @@ export class Instance extends Actor {
     else send();
   }
 
+  override whenDurable(record: () => void): void {
+    const last = this.#pending.at(-1);
+    if (last) last.writes.push(record);
+    else record();
+  }
+
   override endEvent(): void {
     this.#open = undefined;
     this.#activeAt = this.platform.scheduler.now;

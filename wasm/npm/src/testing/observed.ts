@@ -51,9 +51,18 @@ export function observed(
       return this.#observe(
         () => super.apply(call.value, time, version),
         (outcome) => {
-          const state = structuredClone(super.save(Base.version ?? 0));
-          history.executed(this.#position, { id: call.id, command, time, outcome }, Base, state);
-          this.#checkInvariant(command);
+          // Only a class with versionOf has to save the forms of earlier versions.
+          const state = structuredClone(
+            super.save(Base.versionOf ? version : (Base.version ?? 0)),
+          );
+          const [position, violation] = [this.#position, this.#violation()];
+          // A leader counts its own vote at once, and relies on the output gate. If that vote is
+          // lost, nobody has seen this execution, and another command may take its place.
+          history.scheduler.actor.whenDurable(() => {
+            history.executed(position, { id: call.id, command, time, outcome }, Base, state);
+            if (violation)
+              history.fail(`the invariant fails after ${show(command)}: ${violation}`);
+          });
         },
       );
     }
@@ -84,11 +93,11 @@ export function observed(
       super.proposeAt(time, { id, value } satisfies Call);
     }
 
-    #checkInvariant(command: unknown): void {
+    #violation(): string | undefined {
       try {
-        if (workload.invariant?.(this as never) === false) throw new Error("it returned false");
+        return workload.invariant?.(this as never) === false ? "it returned false" : undefined;
       } catch (error) {
-        history.fail(`the invariant fails after ${show(command)}: ${reason(error)}`);
+        return String(error);
       }
     }
 

@@ -27,6 +27,11 @@ export class Actor {
     send();
   }
 
+  /** Calls `record` if and when this actor's writes so far are durable, even if it then crashes. */
+  whenDurable(record: () => void): void {
+    record();
+  }
+
   /** Is called after each event of this actor. */
   endEvent(): void {}
 }

@@ -13,6 +13,7 @@ import type { Random } from "./random";
 const ROUND_MS = 12_000;
 /** After this long without faults and calls, the objects must have been evicted. */
 const IDLE_MS = 40_000;
+const REPAIR_MS = 30_000;
 const CALLERS = 4;
 const SHOWN_STEPS = 12;
 
@@ -65,6 +66,8 @@ export class Trial {
   /** The objects that hold the group's replicas. */
   objects: SimulatedObject[];
   protected faults: Faults = FAULTS;
+  /** Whether all three replicas are known to vote, so that the group can lose one of them. */
+  protected whole = false;
   #codes: Map<api.Workload, Code>;
 
   constructor(
@@ -74,7 +77,7 @@ export class Trial {
   ) {
     const { random, network, scheduler } = platform;
     this.random = random;
-    this.history = new History(() => scheduler.now);
+    this.history = new History(scheduler);
     this.callers = new Callers(platform, this.history, report, plan.first, `group${plan.seed}`);
     this.#codes = new Map(
       [plan.first, plan.next].map((w) => [w, observed(w, this.history, report)]),
@@ -90,7 +93,7 @@ export class Trial {
 
   async run(): Promise<void> {
     const { first, next } = this.plan;
-    await this.callers.probe();
+    await this.checkRecovery(first);
     await this.round(first, first);
     await this.round(next, first);
     await this.round(first, first);
@@ -118,10 +121,14 @@ export class Trial {
     ]);
     platform.network.heal();
     history.note("all faults end");
-    if (platform.aborts.length) history.fail(`an object aborted itself: ${platform.aborts[0]}`);
+    const abort = platform.aborts.find((reason) => reason !== "the group was destroyed");
+    if (abort) history.fail(`an object aborted itself: ${abort}`);
     if (history.failure) throw new Error(history.failure);
     // After a rollback, the group may rightly refuse to work until the next deploy.
-    if (target === this.plan.next || !callers.mayBeOutdated) await this.checkRecovery(target);
+    if (target !== this.plan.next && callers.mayBeOutdated) return;
+    if (!(await callers.propose(REPAIR_MS)))
+      throw new Error("the group executes no commands, although all faults have ended");
+    await this.checkRecovery(target);
   }
 
   #deploy(object: SimulatedObject): void {
@@ -132,9 +139,6 @@ export class Trial {
     object.code = this.platform.code;
     object.evict();
   }
-
-  /** Whether all three replicas are known to vote, so that the group can lose one of them. */
-  protected whole = false;
 
   protected loseStorage(): void {
     if (!this.whole || this.random.chance(0.5)) return;
@@ -161,10 +165,15 @@ export class Trial {
     }
   }
 
+  /** Checks that the group answers, and that all replicas soon vote and have the same state. */
   protected async checkRecovery(_deployed: api.Workload): Promise<void> {
-    for (let i = 0; i < 10; i++) {
-      await this.callers.probe();
-      await this.platform.sleep(1000);
+    const { platform, callers } = this;
+    await callers.probe();
+    for (const deadline = platform.scheduler.now + REPAIR_MS; ; await platform.sleep(1000)) {
+      const { problems, replicas } = await callers.group.status();
+      this.objects = replicas.map((replica) => platform.object(replica.object));
+      if (!problems.length) break;
+      if (platform.scheduler.now > deadline) throw new Error(problems.join("; "));
     }
     this.whole = true;
   }

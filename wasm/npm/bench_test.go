@@ -1,0 +1,207 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+
+	"github.com/evanw/esbuild/pkg/api"
+	"github.com/stretchr/testify/require"
+)
+
+// These benchmarks print the figures in native/docs/benchmarks-wasm.md.
+
+const samples = 9
+
+func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+
+func BenchmarkPackage(b *testing.B) {
+	dir := project(b)
+	packed, _ := tarball()
+	fmt.Println("bytes in the tarball:", size(b, packed))
+	for _, name := range []string{"synod.wasm", "replica.wasm", "synod.js"} {
+		fmt.Printf("bytes in %s: %d\n", name, size(b, dir, installed, name))
+	}
+	fmt.Println(runScript(b, dir, "measure"))
+}
+
+// contenders are workerd processes that run tests/measure-durable.ts with different packages.
+type contenders []*durable
+
+func newContenders(b *testing.B) (all contenders) {
+	dir := project(b)
+	installReleased(b, dir)
+	for _, c := range []struct{ from, version string }{{"synod-0.3", "undefined"},
+		{packageName + "/replicated", "undefined"}, {packageName + "/replicated", "1"}} {
+		require.NoError(b, bundle(api.BuildOptions{Outdir: dir, External: []string{c.from},
+			EntryPoints: []string{"tests/measure-durable.ts"},
+			Alias:       map[string]string{packageName: c.from},
+			Define:      map[string]string{"VERSION": c.version}}))
+		all = append(all, newDurable(b, filepath.Join(dir, "measure-durable.js"), "OBJECTS"))
+	}
+	fmt.Printf("%-52s%12s%12s%12s\n", "", "0.3", "no version", "version 1")
+	return all
+}
+
+func (all contenders) row(title string, value func(*durable) float64) {
+	fmt.Printf("%-52s", title)
+	for _, d := range all {
+		fmt.Printf("%12.2f", value(d))
+	}
+	fmt.Println()
+}
+
+// costs returns the totals so far. The CPU time is that of the thread that runs the Worker.
+func costs(d *durable) map[string]float64 {
+	used := must[map[string]float64](d, "/used")
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", d.cmd.Process.Pid))
+	require.NoError(d.t, err)
+	var ns float64
+	_, err = fmt.Sscan(string(text), &ns)
+	require.NoError(d.t, err)
+	used["ms of CPU"] = ns / 1e6
+	return used
+}
+
+// compare prints the median costs per call of work, which makes that many calls. The contenders
+// take turns, so that a change in the machine's speed affects them alike.
+func (all contenders) compare(title string, calls int, prepare, work func(d *durable, i int)) {
+	results := map[*durable]map[string][]float64{}
+	for _, d := range all {
+		results[d] = map[string][]float64{}
+	}
+	for i := range samples {
+		for _, d := range all {
+			prepare(d, i)
+			before := costs(d)
+			work(d, i)
+			for unit, total := range costs(d) {
+				results[d][unit] = append(results[d][unit], (total-before[unit])/float64(calls))
+			}
+		}
+	}
+	fmt.Println(title)
+	for _, unit := range []string{"ms of CPU", "requests", "messages", "rows"} {
+		all.row("  "+unit, func(d *durable) float64 { return median(results[d][unit]) })
+	}
+}
+
+// repeat calls each path a number of times, with one concurrent client per path.
+func repeat(d *durable, times int, paths ...string) {
+	var clients sync.WaitGroup
+	for _, path := range paths {
+		clients.Go(func() {
+			for range times {
+				must[any](d, path)
+			}
+		})
+	}
+	clients.Wait()
+}
+
+// numbered returns the paths that consist of prefix and a number below count.
+func numbered(prefix string, count int) (paths []string) {
+	for i := range count {
+		paths = append(paths, fmt.Sprint(prefix, i))
+	}
+	return paths
+}
+
+func BenchmarkReplicatedCalls(b *testing.B) {
+	all := newContenders(b)
+	for _, d := range all {
+		repeat(d, 500, numbered("/propose/warm-up", 4)...) // lets V8 optimize the code
+	}
+	for _, commands := range []int{10, 1000} {
+		name := fmt.Sprint(commands, "-")
+		for _, d := range all {
+			repeat(d, commands/10, slices.Repeat(numbered("/propose/"+name, samples), 10)...)
+		}
+		for _, d := range all {
+			d.awaitSilence()
+		}
+		all.compare(fmt.Sprintf("the first propose after %d commands and an eviction", commands), 1,
+			func(d *durable, _ int) { repeat(d, 1, numbered("/evict/"+name, samples)...) },
+			func(d *durable, i int) { repeat(d, 1, fmt.Sprint("/propose/", name, i)) })
+	}
+	for _, c := range []struct {
+		action         string
+		clients, times int
+	}{{"propose", 1, 300}, {"read", 1, 100}, {"propose", 64, 20}} {
+		paths := slices.Repeat([]string{"/" + c.action + "/busy"}, c.clients)
+		all.compare(fmt.Sprintf("%s, %d at a time", c.action, c.clients), c.clients*c.times,
+			func(d *durable, _ int) { repeat(d, 3, paths...) },
+			func(d *durable, _ int) { repeat(d, c.times, paths...) })
+	}
+	all.compare("a request that calls no object (included above)", 100, func(*durable, int) {},
+		func(d *durable, _ int) { repeat(d, 100, "/used") })
+}
+
+func BenchmarkReplicatedMemory(b *testing.B) {
+	all := newContenders(b)
+	all.row("MB to upload", func(d *durable) float64 {
+		return float64(size(b, d.dir, "program.wasm")+size(b, d.dir, "main.js")) / 1e6
+	})
+	// Package 0.3 frees a replica's memory some time after workerd has evicted its object.
+	for wave := range 3 {
+		all.row(fmt.Sprintf("MB of memory, 60 active and %d sleeping replicas", 60*wave),
+			func(d *durable) float64 {
+				d.awaitSilence()
+				repeat(d, 20, numbered(fmt.Sprint("/propose/", wave, "-"), 20)...)
+				return costs(d)["memory"] / 1e6
+			})
+	}
+}
+
+// BenchmarkSlowdown compares the CPU time of core/paxos in WebAssembly and in native code.
+func BenchmarkSlowdown(b *testing.B) {
+	released, err := releasedSource()
+	require.NoError(b, err)
+	dir := project(b)
+	for _, source := range []struct{ name, dir string }{{"0.3", released}, {"now", root}} {
+		compile := []string{"go", "test", "-c", "-trimpath", "./core/paxos", "-o"}
+		forWasm := append([]string{"GOOS=wasip1", "GOARCH=wasm"}, compile...)
+		run(b, source.dir, "env", append(compile, dir+"/native")...)
+		run(b, source.dir, "env", append(forWasm, dir+"/wasm")...)
+		for _, nodes := range []int{3, 5} {
+			only := []string{"-test.run=^$", fmt.Sprint("-test.bench=Replica$/serial/n", nodes)}
+			native, wasm := nativeTime(b, dir, only), wasmTime(b, dir, only)
+			fmt.Printf("%s, %d nodes: %.0f ns per command, %.0f ns in WebAssembly; ratio %.1f\n",
+				source.name, nodes, native, wasm, wasm/native)
+		}
+	}
+}
+
+func nativeTime(b *testing.B, dir string, args []string) float64 {
+	const commands = 400_000
+	args = append(args, fmt.Sprint("-test.benchtime=", commands, "x"))
+	var times []float64
+	for range samples {
+		c := exec.Command(dir+"/native", args...)
+		require.NoError(b, c.Run())
+		cpu := c.ProcessState.UserTime() + c.ProcessState.SystemTime()
+		times = append(times, float64(cpu.Nanoseconds())/commands)
+	}
+	return median(times)
+}
+
+// wasmTime discards the first half of its samples. V8 starts with the code of its baseline
+// compiler, which is about half as fast.
+func wasmTime(b *testing.B, dir string, args []string) float64 {
+	out := runScript(b, dir, "measure-wasi", append([]string{"wasm", "-test.benchtime=50000x",
+		fmt.Sprint("-test.count=", 2*samples)}, args...)...)
+	var times []float64
+	for _, m := range regexp.MustCompile(`([\d.]+) ns/op`).FindAllStringSubmatch(out, -1) {
+		ns, err := strconv.ParseFloat(m[1], 64)
+		require.NoError(b, err)
+		times = append(times, ns)
+	}
+	require.Len(b, times, 2*samples, out)
+	return median(times[samples:])
+}

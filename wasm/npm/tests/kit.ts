@@ -1,0 +1,113 @@
+// Tests that the test kit finds mistakes, both in a user's class and in the driver.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Replicated } from "@synodlab/synod";
+import { SimulationError, type SimulationOptions, simulate } from "@synodlab/synod/testing";
+
+class Counter extends Replicated<number> {
+  static version = 1;
+  total = 0;
+
+  apply(amount: number): number {
+    this.total += amount;
+    return this.total;
+  }
+
+  save(): unknown {
+    return this.total;
+  }
+
+  restore(total: number): void {
+    this.total = total;
+  }
+}
+
+const command = () => 1;
+
+async function failure(options: Partial<SimulationOptions<Counter>>): Promise<SimulationError> {
+  const error = await simulate({ class: Counter, command, ...options }).catch((e: unknown) => e);
+  assert.ok(error instanceof SimulationError, `the simulation gave ${JSON.stringify(error)}`);
+  return error;
+}
+
+interface Sql {
+  exec(query: string, ...values: unknown[]): unknown;
+}
+
+/**
+ * Postpones writes to the log until just after the current event. The storage stays consistent, and
+ * responses still wait for it, but a vote now passes the output gate before its record is written.
+ */
+function delayLogWrites(sql: Sql): void {
+  const { exec } = sql;
+  const delayed: Parameters<Sql["exec"]>[] = [];
+  const flush = () => delayed.splice(0).map((args) => exec(...args));
+  sql.exec = (...args) => {
+    if (!args[0].startsWith("INSERT INTO synod_log")) {
+      flush();
+      return exec(...args);
+    }
+    delayed.push(args);
+    return setTimeout(flush);
+  };
+}
+
+void test("a vote that leaves before it is durable loses a command", async () => {
+  const patched = new WeakSet<Sql>();
+  class EarlyVoter extends Counter {
+    constructor(ctx: { storage: { sql: Sql } }, env: object) {
+      super(ctx, env);
+      if (!patched.has(ctx.storage.sql)) delayLogWrites(ctx.storage.sql);
+      patched.add(ctx.storage.sql);
+    }
+  }
+  const found = await failure({ class: EarlyVoter });
+  assert.match(found.message, /two different commands|a read saw/);
+  const again = await failure({ class: EarlyVoter, seed: found.seed, runs: 1 });
+  assert.deepEqual([again.message, again.steps], [found.message, found.steps]);
+});
+
+void test("a command that reads the clock is reported", async () => {
+  class Clock extends Counter {
+    override apply(): number {
+      return super.apply(Date.now());
+    }
+  }
+  assert.match((await failure({ class: Clock })).message, /disagree: outcome/);
+});
+
+void test("a field that save omits is reported", async () => {
+  class Forgetful extends Counter {
+    calls = 0;
+    override apply(): number {
+      return ++this.calls;
+    }
+  }
+  assert.match((await failure({ class: Forgetful })).message, /disagree: outcome/);
+});
+
+void test("a deploy that changes past commands is reported", async () => {
+  class Doubling extends Counter {
+    override apply(amount: number): number {
+      return super.apply(2 * amount);
+    }
+  }
+  assert.match((await failure({ deploy: { class: Doubling, command } })).message, /disagree/);
+});
+
+void test("a broken invariant is reported with the command that broke it", async () => {
+  const { message, steps } = await failure({ invariant: (counter) => counter.total < 3 });
+  assert.match(message, /^seed 1: the invariant fails/);
+  assert.match(steps.at(-1)!, /command 3/);
+});
+
+void test("an error in the workload is reported", async () => {
+  const { message } = await failure({ command: () => assert.fail("no command") });
+  assert.match(message, /no command/);
+});
+
+void test("invalid options are refused", async () => {
+  for (const wrong of [{ class: Map }, { command: undefined }, { deploy: {} }, { seeds: 1 }])
+    await assert.rejects(simulate({ class: Counter, command, ...wrong } as never), TypeError);
+});
