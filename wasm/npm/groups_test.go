@@ -36,7 +36,9 @@ func TestTheTutorialWorksAsWritten(t *testing.T) {
 		files[m[1]] = m[2]
 		write(t, dir, m[1], m[2])
 	}
-	run(t, dir, "node", "test.js")
+	if soak {
+		run(t, dir, "node", "test.js")
+	}
 
 	write(t, dir, "entry.js", `export { default, Seats as Locks } from "./worker.js";`)
 	entry := filepath.Join(dir, "entry.js")

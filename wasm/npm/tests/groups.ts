@@ -2,6 +2,7 @@
 
 import "./replicated/calls";
 import "./replicated/deploys";
+import "./replicated/faults";
 import "./replicated/formats";
 import "./replicated/operations";
 import "./replicated/values";

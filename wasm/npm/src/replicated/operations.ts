@@ -62,6 +62,7 @@ export async function destroy(caller: Caller): Promise<void> {
 function isAhead(other: Report, survivor: Report): boolean {
   // A replica whose state differs may be unable to catch up, and may still be the right one.
   if (survivor.disputed) return false;
+  if (other.current && !survivor.current) return true;
   // A replica that does not vote has only a copy of the chosen entries, and lacks the last votes.
   return (other.votes && !survivor.votes) || (other.chosen ?? 0) > (survivor.chosen ?? 0);
 }
@@ -87,7 +88,8 @@ export async function recover(caller: Caller, survivor: number): Promise<void> {
   await freeze(others[0]!);
   // The group may still be working. From now on every majority includes the survivor, so once it
   // has caught up, it has every command that is ever acknowledged.
-  if (own.current && !(await caller.operate(survivor, "status", null)).current)
+  const hasMajority = own.current || (before[others[1]!]!.settled && !own.disputed);
+  if (hasMajority && !(await caller.operate(survivor, "status", null)).current)
     throw new UnavailableError(`replica ${survivor} could not catch up; call recover() again`);
   await freeze(others[1]!);
   await freeze(survivor);

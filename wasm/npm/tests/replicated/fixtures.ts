@@ -9,6 +9,7 @@ import { Platform } from "../../src/testing/platform";
 export const NODES = [0, 1, 2];
 /** Long enough for a group to fall asleep and be evicted. */
 export const QUIET_MS = 20_000;
+export const SEED = Number(process.env.SYNOD_SEED ?? 1);
 export const SOAK = Boolean(process.env.SYNOD_SOAK);
 
 export interface Command {
@@ -168,8 +169,8 @@ export class Rig {
 
 type Body<T> = (rig: Rig, platform: Platform) => Promise<T>;
 
-export function run<T>(code: Code, body: Body<T>): Promise<T> {
-  return Platform.run({ seed: Number(process.env.SYNOD_SEED ?? 1), code }, async (platform) => {
+export function run<T>(code: Code, body: Body<T>, seed = SEED): Promise<T> {
+  return Platform.run({ seed, code }, async (platform) => {
     platform.network.latencyMs = () => 5 + platform.random.below(20);
     const result = await body(new Rig(platform), platform);
     assert.deepEqual(

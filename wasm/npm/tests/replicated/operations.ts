@@ -70,6 +70,18 @@ scenario("recovering a working group loses nothing", V1, async (rig) => {
   });
 });
 
+scenario(
+  "a replica that is cut off from a working majority is no survivor",
+  V1,
+  async (rig, p) => {
+    await rig.group.propose(add("a"));
+    await p.sleep(QUIET_MS);
+    for (const peer of ["g/0", "g/1"]) p.network.cut(peer, "g/2");
+    await assert.rejects(rig.group.recover(2), { code: "refused" });
+    assert.equal(await rig.group.propose(add("b")), 2);
+  },
+);
+
 scenario("all replicas move under load", V1, async (rig) => {
   const { failed } = await rig.underLoad(async () => {
     for (const node of NODES) await rig.group.move(node, "oc");

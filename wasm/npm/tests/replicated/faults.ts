@@ -1,0 +1,70 @@
+// Operates a group while objects crash and links fail at random, and at the largest supported size.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { group } from "@synodlab/synod";
+import type { Platform } from "../../src/testing/platform";
+import { add, QUIET_MS, run, SEED, SOAK, scenario, V1 } from "./fixtures";
+
+async function injectFaults(p: Platform, count: number): Promise<void> {
+  const pick = () => p.random.pick(p.objects());
+  const faults = [
+    () => pick().evict(),
+    () => pick().evict({ silently: true }),
+    () => pick().replace(),
+    () => p.network.isolate(pick().name),
+    () => p.network.cut(pick().name, pick().name),
+    () => p.network.heal(),
+    () => p.network.heal(),
+  ];
+  for (let i = 0; i < count; i++) {
+    await p.sleep(p.random.below(1500));
+    p.random.pick(faults)();
+  }
+  p.network.heal();
+}
+
+/** Repeats an operation until it succeeds, as the manual advises. */
+async function insist(p: Platform, operation: () => Promise<void>): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await operation();
+    } catch (error) {
+      if (attempt === 20) throw error;
+      await p.sleep(1000);
+    }
+  }
+}
+
+for (let seed = SEED; seed < SEED + (SOAK ? 30 : 0); seed++)
+  void test(`moves and recoveries under faults lose nothing with seed ${seed}`, () =>
+    run(
+      V1,
+      async (rig, p) => {
+        p.commitMs = () => 1 + p.random.below(30);
+        await rig.group.propose(add("a"));
+        const operate = async () => {
+          for (const location of ["oc", "sam", "me"]) {
+            const node = p.random.below(3);
+            if (p.random.chance(0.5)) await insist(p, () => rig.group.move(node, location));
+            else await insist(p, () => rig.group.recover(node));
+          }
+        };
+        await rig.underLoad(async () => {
+          await Promise.all([operate(), injectFaults(p, 15)]);
+          await p.sleep(5000);
+        });
+      },
+      seed,
+    ));
+
+if (SOAK)
+  scenario("a state of 10 MB can be moved, recovered and copied", V1, async (rig, p) => {
+    for (let i = 0; i < 166; i++) await rig.group.propose(add("x".repeat(60_000)));
+    await rig.group.move(0, "oc");
+    await rig.group.recover(0);
+    const copy = group(p.namespace, "copy");
+    await copy.import(await rig.group.export());
+    await p.sleep(QUIET_MS);
+    assert.equal(await copy.propose(add("last")), 167);
+  });
