@@ -1,5 +1,5 @@
-// A Worker that uses Replicated in the ways that a plain Durable Object allows: through ctx.exports,
-// with an RPC method, and behind a proxy like those of monitoring libraries.
+// A Worker that uses Replicated in the ways that a plain Durable Object allows: through
+// ctx.exports, with an RPC method, and behind a proxy like those of monitoring libraries.
 
 import { type GroupClient, group, Replicated } from "@synodlab/synod";
 

@@ -1,4 +1,5 @@
-// Decides whether a replica may put a caller's command into the log, and with which time and version.
+// Decides whether a replica may put a caller's command into the log, and with which time and
+// version.
 
 import { type Action, exactEntry, type Id, jsonEntry, REMEMBER_MS } from "./entry";
 import { GroupError, outdated, Retry } from "./errors";

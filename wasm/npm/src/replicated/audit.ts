@@ -1,6 +1,6 @@
-// Compares the digests of a replica's state with those of its peers, and with the one that it stored
-// before it restarted. The second comparison finds a change that was deployed to all replicas at
-// once. No side is assumed to be right.
+// Compares the digests of a replica's state with those of its peers, and with the one that it
+// stored before it restarted. The second comparison finds a change that was deployed to all
+// replicas at once. No side is assumed to be right.
 
 import type { Code } from "./code";
 import type { Flags } from "./links";

@@ -2,7 +2,7 @@
 
 import type * as api from "@synodlab/synod";
 import { reason } from "../error";
-import { decode, encode } from "./codec";
+import { decode, encode, isPlainJson } from "./codec";
 import { difference } from "./digest";
 import { GroupError } from "./errors";
 import { failure, type Outcome, success, unwrapJson, wrap } from "./outcome";
@@ -13,6 +13,7 @@ const MAX_WARNINGS = 20;
  * `restore` that only adds to the old state is found out.
  */
 const MAX_KEPT_CHARACTERS = 100_000;
+const MAX_TRIED_CHARACTERS = 2_000_000;
 
 export type Methods = Pick<api.Replicated, "apply" | "query" | "save" | "restore">;
 
@@ -113,12 +114,15 @@ export class Code {
     try {
       const saved = this.save(version);
       const text = version ? encode(saved, "state") : JSON.stringify(saved);
+      const size = text?.length ?? 0;
+      // A second copy of a large state may not fit in memory, and this text loses nothing.
+      if (size > MAX_TRIED_CHARACTERS && (version || isPlainJson(saved))) return text;
       const spare = this.keptSpare ?? this.spare();
       this.keptSpare = undefined;
       spare.restore(text && (version ? decode(text) : JSON.parse(text)), version);
       const path = difference(saved, spare.save(version), ["state"]);
       if (path) throw new Error(`${path} is different after save and restore`);
-      if ((text?.length ?? 0) < MAX_KEPT_CHARACTERS) this.keptSpare = spare;
+      if (size < MAX_KEPT_CHARACTERS) this.keptSpare = spare;
       return text;
     } catch (error) {
       const hint = version ? "" : this.jsonHint();

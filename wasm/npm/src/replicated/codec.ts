@@ -44,6 +44,22 @@ export function bytesOf(value: object): Uint8Array | undefined {
   return kindOf(value) === "ArrayBuffer" ? new Uint8Array(value as ArrayBuffer) : undefined;
 }
 
+/** Reports whether a value is an array without holes or named properties. */
+export function isPlainArray(value: object): value is unknown[] {
+  if (!Array.isArray(value)) return false;
+  const keys = Object.keys(value);
+  return keys.length === value.length && Number(keys.at(-1) ?? -1) === value.length - 1;
+}
+
+/** Reports whether JSON is certain to preserve a value, which must not be circular. */
+export function isPlainJson(value: unknown): boolean {
+  if (value === null || typeof value === "string" || typeof value === "boolean") return true;
+  if (typeof value !== "object") return Number.isFinite(value);
+  if (isPlainArray(value)) return value.every(isPlainJson);
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  return Object.values(value).every((field) => field === undefined || isPlainJson(field));
+}
+
 function tagged(tag: string, content: string | number): string {
   return `{"$":"${tag}","v":${content}}`;
 }
@@ -120,9 +136,7 @@ export class Encoder {
 
   private array(items: unknown[]): string {
     const { length } = items;
-    const keys = Object.keys(items);
-    if (keys.length === length && (!length || keys.at(-1) === String(length - 1)))
-      return `[${items.map((item, i) => this.at(i, item))}]`;
+    if (isPlainArray(items)) return `[${items.map((item, i) => this.at(i, item))}]`;
     this.note("an array with holes or named properties");
     return tagged("Array", `[${length},${this.pairs(Object.entries(items))}]`);
   }
@@ -130,7 +144,8 @@ export class Encoder {
   private pairs(pairs: [unknown, unknown][]): string {
     const texts = pairs.map(([key, value], i) => {
       const step = typeof key === "string" || typeof key === "number" ? key : i;
-      return `[${this.at(step, key)},${this.at(step, value)}]`;
+      // Unlike a template, join makes one flat string, which takes much less memory.
+      return ["[", this.at(step, key), ",", this.at(step, value), "]"].join("");
     });
     return `[${texts}]`;
   }

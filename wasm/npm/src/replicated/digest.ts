@@ -1,26 +1,28 @@
-// Compares values, directly or by their digests. The order of an object's properties does not count,
-// and neither do undefined properties, because a correct `restore` may change both.
+// Compares values, directly or by their digests. The order of an object's properties does not
+// count, and neither do undefined properties, because a correct `restore` may change both.
 //
 // Digests are stored and sent to peers, so the algorithm must not change.
 
-import { bytesOf, formatPath, kindOf, type Step } from "./codec";
+import { bytesOf, formatPath, isPlainArray, kindOf, type Step } from "./codec";
 import { toBase64 } from "./parts";
 
-/** Splits a value into a label and its children. */
-function split(value: unknown): [label: string, children: [Step, unknown][]] {
-  if (typeof value === "function") return ["function", []];
+/** Splits a value into a label and its children. They have no `steps` if they are just numbered. */
+function split(value: unknown): { label: string; children: unknown[]; steps?: Step[] } {
+  const leaf = (label: string) => ({ label, children: [] });
+  if (typeof value === "function") return leaf("function");
   if (typeof value !== "object" || value === null)
-    return [`${typeof value} ${String(value)}`, []];
+    return leaf(`${typeof value} ${String(value)}`);
+  if (isPlainArray(value)) return { label: "Array", children: value };
   const [kind, bytes] = [kindOf(value), bytesOf(value)];
-  if (bytes) return [`${kind} ${toBase64(bytes)}`, []];
+  if (bytes) return leaf(`${kind} ${toBase64(bytes)}`);
   if (kind === "Map" || kind === "Set")
-    return [kind, [...[...(value as Set<unknown>)].entries()]];
-  if ("toJSON" in value && typeof value.toJSON === "function")
-    return [`${kind} ${JSON.stringify(value)}`, []];
-  const fields = Object.entries(value).filter(([, field]) => field !== undefined);
-  if (Array.isArray(value))
-    return [kind, fields.map(([key, item], i) => [key === String(i) ? i : key, item])];
-  return [hasMethods(value) ? "instance" : kind, fields.sort(([a], [b]) => (a < b ? -1 : 1))];
+    return { label: kind, children: [...(value as Set<unknown>)] };
+  const fields = value as Record<string, unknown>;
+  if (typeof fields.toJSON === "function") return leaf(`${kind} ${JSON.stringify(value)}`);
+  const steps = Object.keys(fields).filter((key) => fields[key] !== undefined);
+  steps.sort((a, b) => (a < b ? -1 : 1));
+  const label = kind !== "Array" && hasMethods(value) ? "instance" : kind;
+  return { label, children: steps.map((key) => fields[key]), steps };
 }
 
 function hasMethods(value: object): boolean {
@@ -43,11 +45,11 @@ export function digest(root: unknown): string {
     for (let i = 0; i < text.length; i++) mix(text.charCodeAt(i));
   };
   const visit = (value: unknown) => {
-    const [label, children] = split(value);
+    const { label, children, steps } = split(value);
     add(label);
     mix(children.length);
-    for (const [step, child] of children) {
-      add(String(step));
+    for (const [i, child] of children.entries()) {
+      add(String(steps?.[i] ?? i));
       visit(child);
     }
   };
@@ -58,14 +60,14 @@ export function digest(root: unknown): string {
 /** Returns the path of the first difference between two values, or undefined if there is none. */
 export function difference(a: unknown, b: unknown, path: Step[]): string | undefined {
   if (a === b) return undefined;
-  const [[label, children], [otherLabel, otherChildren]] = [split(a), split(b)];
-  if (label !== otherLabel) return formatPath(path);
-  const others = new Map(otherChildren);
-  for (const [step, child] of children) {
-    const found = difference(child, others.get(step), [...path, step]);
+  const [ours, theirs] = [split(a), split(b)];
+  if (ours.label !== theirs.label) return formatPath(path);
+  const longer = ours.children.length < theirs.children.length ? theirs : ours;
+  for (const i of longer.children.keys()) {
+    const here = [...path, longer.steps?.[i] ?? i];
+    if (ours.steps?.[i] !== theirs.steps?.[i]) return formatPath(here);
+    const found = difference(ours.children[i], theirs.children[i], here);
     if (found) return found;
-    others.delete(step);
   }
-  const [extra] = others.keys();
-  return extra === undefined ? undefined : formatPath([...path, extra]);
+  return ours.children.length === theirs.children.length ? undefined : formatPath(path);
 }

@@ -30,7 +30,9 @@ export type Action =
 
 export interface Entry {
   id: Id;
-  /** When the call began. It is the same in every copy of a command, and a replica has checked it. */
+  /**
+   * When the call began. It is the same in every copy of a command, and a replica has checked it.
+   */
   at: number;
   /** The time on the clock of the replica that created the entry. In format 1, it equals `at`. */
   time: number;

@@ -13,8 +13,8 @@ export const CORE_CONFIG = { now: 0, entryBytes: MAX_ENTRY_BYTES, electionMs: EL
 export class Log {
   readonly replica: Shared;
   /**
-   * The last slot that the core has delivered. It can be below the state's slot after waking, because
-   * the core does not store at once that a slot is chosen.
+   * The last slot that the core has delivered. It can be below the state's slot after waking,
+   * because the core does not store at once that a slot is chosen.
    */
   delivered: number;
   /** The core's time at which it needs a tick. */
@@ -74,8 +74,8 @@ export class Log {
   }
 
   /**
-   * Installs a snapshot from a peer, unless this replica has already reached that slot. The bytes are
-   * stored as they are, so a class that is too old to read them can still vote.
+   * Installs a snapshot from a peer, unless this replica has already reached that slot. The bytes
+   * are stored as they are, so a class that is too old to read them can still vote.
    */
   install(slot: number, snapshot: Uint8Array): void {
     this.flush();

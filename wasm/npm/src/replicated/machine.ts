@@ -1,5 +1,5 @@
-// The replicated state machine: the user's state, and the driver's own. Everything here depends only
-// on the log. Each command is executed once, even if it appears in the log several times.
+// The replicated state machine: the user's state, and the driver's own. Everything here depends
+// only on the log. Each command is executed once, even if it appears in the log several times.
 
 import { reason } from "../error";
 import { type KeyUse, readBackup, writeBackup } from "./backup";

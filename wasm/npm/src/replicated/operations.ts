@@ -1,6 +1,6 @@
-// The calls that change a group in several steps: import, destroy, recover and move. The caller or an
-// object may crash after any step. The group is safe at each of them, and the same call finishes the
-// work.
+// The calls that change a group in several steps: import, destroy, recover and move. The caller or
+// an object may crash after any step. The group is safe at each of them, and the same call finishes
+// the work.
 
 import { PATIENCE_MS } from "./address";
 import { readBackup, writeBackup } from "./backup";

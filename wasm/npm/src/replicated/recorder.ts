@@ -1,5 +1,5 @@
-// Records a replica's latest events for `trace`, in the format of core/trace. A command appears as a
-// few digits of its random ID, so a trace holds none of the user's data.
+// Records a replica's latest events for `trace`, in the format of core/trace. A command appears as
+// a few digits of its random ID, so a trace holds none of the user's data.
 
 import type * as api from "@synodlab/synod";
 import { ballotOf, describeMessage, type Slot, slotsOf } from "./wire";

@@ -26,7 +26,9 @@ interface Request {
 
 export class Requests {
   private waiting = new Set<Request>();
-  /** For each read, the slot that must be applied first. It is infinite until the leader confirms. */
+  /**
+   * For each read, the slot that must be applied first. It is infinite until the leader confirms.
+   */
   private reads = new Map<string, number>();
 
   constructor(

@@ -48,8 +48,8 @@ export function socketOf(response: Response): Socket | undefined {
 }
 
 /**
- * Finds the namespace in which this object has the given name. It judges bindings by their behavior,
- * because monitoring libraries replace them with proxies.
+ * Finds the namespace in which this object has the given name. It judges bindings by their
+ * behavior, because monitoring libraries replace them with proxies.
  */
 export function findNamespace(
   name: string,

@@ -36,8 +36,8 @@ export function salvage(store: Store, code: Code): Machine {
 }
 
 /**
- * Returns the packed snapshot and three logs of a new cluster. A snapshot must cover a slot, so this
- * runs the cluster in memory until it has chosen one.
+ * Returns the packed snapshot and three logs of a new cluster. A snapshot must cover a slot, so
+ * this runs the cluster in memory until it has chosen one.
  */
 export function makeSeed(founders: string[], machine: Machine): Uint8Array {
   const saved = machine.save();

@@ -109,7 +109,9 @@ export class Site implements Home {
     }
   }
 
-  /** `disk` is the ID that the caller saw. It keeps a delayed request from harming a later group. */
+  /**
+   * `disk` is the ID that the caller saw. It keeps a delayed request from harming a later group.
+   */
   freeze(disk: string, newDisk: string): void {
     this.expect(disk === this.store.disk && !this.store.get("destroyed"));
     this.stop();

@@ -47,7 +47,9 @@ export function ballotOf(record: Uint8Array): string | undefined {
     : undefined;
 }
 
-/** Describes a message, unless it is a heartbeat. Its sender and its recipient get the same `id`. */
+/**
+ * Describes a message, unless it is a heartbeat. Its sender and its recipient get the same `id`.
+ */
 export function describeMessage(bytes: Uint8Array) {
   const message = MESSAGES[bytes[CLUSTER_BYTES]! - 1];
   if (message === "beat") return undefined;

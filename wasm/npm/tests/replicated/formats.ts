@@ -1,6 +1,6 @@
 // Opens files of storage format 2 and backup format 1, which must never be rewritten. A class like
-// V1 added ITEMS, with a snapshot and a move of replica 2 before the last one. The first command had
-// the key "k", and a timer adds "late" after an hour.
+// V1 added ITEMS, with a snapshot and a move of replica 2 before the last one. The first command
+// had the key "k", and a timer adds "late" after an hour.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
