@@ -72,8 +72,9 @@ function startHost({ module, pages }: Program): Host {
 function reclaim(from: Host, idleMs: number): boolean {
   const now = performance.now();
   for (const replica of replicas) {
-    // A time in the future is from an earlier run of the simulation, whose clock starts at 0.
-    if (now - replica.drainedAt > idleMs || now < replica.drainedAt) replica.close();
+    // Each object's clock advances only with its own events, so a live replica may be slightly
+    // ahead. One that is far ahead is left over from an earlier run of the simulation.
+    if (Math.abs(now - replica.drainedAt) > idleMs) replica.close();
   }
   return !from.call("replicasExceed", MAX_BYTES);
 }

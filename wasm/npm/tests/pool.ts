@@ -138,6 +138,15 @@ scenario("sixty replicas with small commands fit in 64 MB", async () => {
   for (const replica of replicas) replica.close();
 });
 
+scenario("an object whose clock lags does not close the others' replicas", async (platform) => {
+  await platform.sleep(100);
+  const ahead = openLeader();
+  platform.scheduler.now -= 50;
+  openLeader().close();
+  assert.ok(!ahead.closed);
+  ahead.close();
+});
+
 scenario("a full pool refuses a replica until others are abandoned", async (platform) => {
   const [active, abandoned] = [openLeader(), openLeader()];
   assert.throws(() => Array.from({ length: 1000 }, openLeader), /no memory for more/);
