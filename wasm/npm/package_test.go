@@ -79,7 +79,7 @@ func TestTheTypesFitTheSuiteAndWhatTheCommandPrints(t *testing.T) {
 	}
 	write(t, dir, "verdicts.ts", text)
 	run(t, dir, tsc, "--noEmit", "--strict", "--module", "nodenext", "--target", "es2023",
-		"suite.ts", "verdicts.ts")
+		"suite.ts", "subclasses.ts", "verdicts.ts")
 }
 
 func TestThePackageWorksInWorkerd(t *testing.T) {

@@ -471,14 +471,11 @@ export interface Checkpoint {
   bytes: Uint8Array;
 }
 
-// @ts-ignore: the module exists only in a project with the types of Workers
-type WorkersObject<Env> = import("cloudflare:workers").DurableObject<Env>;
+// @ts-ignore: the namespace exists only in a project with the types of Workers
+type Brand = Rpc.DurableObjectBranded;
 
-/** Cloudflare's DurableObject if the project has its types, and otherwise a plain class. */
-declare const Base: abstract new (
-  state: object,
-  env: object,
-) => unknown extends WorkersObject<unknown> ? object : WorkersObject<unknown>;
+/** Lets the types of Workers, if the project has them, accept a class as a Durable Object. */
+declare const Base: abstract new () => unknown extends Brand ? object : Brand;
 
 /**
  * A Durable Object whose state is replicated across three objects. Extend this class, bind your
@@ -487,10 +484,12 @@ declare const Base: abstract new (
  * A subclass should declare two static members, which REPLICATED-deploys.md explains:
  * `version`, a positive integer, and `versionOf(command)`, which returns the version that a command
  * needs, or undefined for an unknown command. Without `version`, all values are stored as JSON.
+ *
+ * This type leaves the names `ctx`, `env` and `alarm` to the subclass. To inherit them, import the
+ * class from "@synodlab/synod/replicated".
  */
-export abstract class Replicated<Command = unknown, Query = unknown, Env = unknown> extends Base {
+export abstract class Replicated<Command = unknown, Query = unknown> extends Base {
   constructor(state: object, env: object);
-  protected env: Env;
   /**
    * Executes a command. It runs on every replica, so it must be synchronous and depend only on the
    * state and its arguments. `time` is in milliseconds since 1970. `version` is the version that
@@ -510,8 +509,6 @@ export abstract class Replicated<Command = unknown, Query = unknown, Env = unkno
    * it.
    */
   fetch(request: Request): Promise<Response>;
-  /** Runs the scheduled commands. A class that uses `proposeAt` must leave the alarm to it. */
-  alarm(): void | Promise<void>;
 }
 
 /**

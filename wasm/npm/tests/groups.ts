@@ -1,8 +1,10 @@
 // Runs the tests of Replicated that need only today's package. The argument is the folder testdata.
 
+import "./replicated/backups";
 import "./replicated/calls";
 import "./replicated/deploys";
 import "./replicated/faults";
 import "./replicated/formats";
 import "./replicated/operations";
+import "./replicated/upgrades";
 import "./replicated/values";

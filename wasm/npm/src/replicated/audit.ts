@@ -10,10 +10,16 @@ import type { Check, Store } from "./store";
 
 const MAX_DIGESTS = 16;
 const CAUSES = "apply is not deterministic, or the class changed without a new version";
+const REMEDY = "deploy the correct class, and call recover() if this report remains";
 
 function remember(digests: Map<number, string>, slot: number, digest: string): void {
   digests.set(slot, digest);
   if (digests.size > MAX_DIGESTS) digests.delete(Math.min(...digests.keys()));
+}
+
+function failuresDiffer(slot: number, before: number, now: number): string {
+  const counts = `${before} commands had failed, and now ${now} do`;
+  return `the state at slot ${slot} differs after a restart: ${counts}`;
 }
 
 class Peer {
@@ -34,6 +40,8 @@ export class Audit {
   private stored: Check | undefined;
   /** The result of repeating the stored check after a restart. */
   private repeated: Check | undefined;
+  private failures: { slot: number; count: number };
+  private failuresProblem: string | undefined;
 
   constructor(
     private store: Store,
@@ -42,6 +50,7 @@ export class Audit {
   ) {
     this.disputes = store.get("disputes") ?? {};
     this.stored = store.get("check");
+    this.failures = store.get("failures") ?? { slot: 0, count: 0 };
   }
 
   get storedSlot(): number {
@@ -53,7 +62,7 @@ export class Audit {
       ([node, { slot }]) => `the state differs from replica ${node}'s at slot ${slot}: ${CAUSES}`,
     );
     const { replayProblem } = this;
-    return replayProblem ? [...problems, replayProblem] : problems;
+    return replayProblem ? [...problems, `${replayProblem}; ${REMEDY}`] : problems;
   }
 
   /** Whether the log and the state must be kept. At version 0, a difference is only a warning. */
@@ -87,6 +96,24 @@ export class Audit {
     for (const node of NODES) this.compare(node, slot);
   }
 
+  /**
+   * Stores the number of failed commands before their callers get the errors. Without `versionOf`,
+   * such a command may be one that the next version knows, and would execute after the deploy.
+   */
+  recordFailures(slot: number): void {
+    const count = this.machine.ledger.failures;
+    if (this.code.listsCommands || this.failuresProblem) return;
+    if (slot > this.failures.slot && count !== this.failures.count)
+      this.failures = this.store.set("failures", { slot, count });
+  }
+
+  verifyFailures(slot: number): void {
+    const count = this.machine.ledger.failures;
+    if (slot !== this.failures.slot || count === this.failures.count) return;
+    this.failuresProblem = failuresDiffer(slot, this.failures.count, count);
+    this.report();
+  }
+
   hear(node: number, disk: string, { check = [], disputed = false }: Flags): void {
     const [slot, digest] = check;
     if (this.peers[node]!.disk !== disk) this.peers[node] = new Peer(disk);
@@ -101,10 +128,11 @@ export class Audit {
 
   private get replayProblem(): string | undefined {
     const { stored, repeated } = this;
+    if (this.failuresProblem) return this.failuresProblem;
     if (!stored || !repeated) return undefined;
     const start = `the state at slot ${stored.slot} differs after a restart`;
     if (stored.failures !== repeated.failures)
-      return `${start}: ${stored.failures} commands had failed, and now ${repeated.failures} do`;
+      return failuresDiffer(stored.slot, stored.failures, repeated.failures);
     if (!repeated.digest || stored.digest === repeated.digest) return undefined;
     if (stored.classVersion === repeated.classVersion) return `${start}: ${CAUSES}`;
     // A new class may save in another form, which does no harm once a rollback is impossible.

@@ -18,8 +18,14 @@ export interface Backup {
 
 export type KeyUse = [time: number, commandDigest: string, outcome: string];
 
+function checksumOf(backup: Backup): string {
+  // Shared objects are numbered by their position, so a tool that sorts properties would swap them.
+  const text = JSON.stringify(backup.state);
+  return digest(text?.includes('"$":"same"') ? { ...backup, state: text } : backup);
+}
+
 export function writeBackup(backup: Backup): string {
-  return JSON.stringify({ format: FORMAT, checksum: digest(backup), ...backup });
+  return JSON.stringify({ format: FORMAT, checksum: checksumOf(backup), ...backup });
 }
 
 /** The checksum covers the values, so a byte order mark or other white space does no harm. */
@@ -29,8 +35,8 @@ export function readBackup(text: string): Backup {
   const { format, checksum, ...backup } = parse(text);
   if (format !== FORMAT)
     throw new TypeError(`the text is not a backup in the format ${FORMAT}, which export returns`);
-  if (checksum !== digest(backup))
-    throw new TypeError("the backup is damaged: its checksum does not match");
+  if (checksum !== checksumOf(backup))
+    throw new TypeError("the backup is damaged or reordered: its checksum does not match");
   return backup;
 }
 

@@ -15,11 +15,14 @@ const MAX_WARNINGS = 20;
 const MAX_KEPT_CHARACTERS = 100_000;
 const MAX_TRIED_CHARACTERS = 2_000_000;
 
+/** Marks the class Replicated itself, where the user's chain of classes ends. */
+export const ROOT = Symbol("Replicated");
+
 export type Methods = Pick<api.Replicated, "apply" | "query" | "save" | "restore">;
 
 export interface Statics {
   name: string;
-  version?: number;
+  version?: unknown;
   versionOf?(command: unknown): number | undefined;
 }
 
@@ -27,6 +30,13 @@ function synchronous(method: string, result: unknown): unknown {
   if (!(result instanceof Promise)) return result;
   result.catch(() => undefined); // the error below is more useful than an unhandled rejection
   throw new Error(`${method} must not be async`);
+}
+
+/** Reports whether a constructor of the user's declares parameters, which are `ctx` and `env`. */
+function takesContext(Class: object): boolean {
+  const { length, prototype } = Class as { length: number; prototype?: object };
+  if (!prototype || Object.hasOwn(Class, ROOT)) return false;
+  return length > 0 || takesContext(Object.getPrototypeOf(Class));
 }
 
 export class Code {
@@ -40,13 +50,16 @@ export class Code {
     private statics: Statics,
     private construct: () => Methods,
   ) {
-    const { name, version } = statics;
+    const { name, version = 0 } = statics;
     for (const method of ["apply", "save", "restore"] as const)
       if (typeof user[method] !== "function")
         throw new GroupError("setup", `${name} has no method ${method}`);
-    if (version !== undefined && !(Number.isSafeInteger(version) && version > 0))
+    this.version = Number.isSafeInteger(version) ? Math.max(0, version as number) : 0;
+    if (version === this.version) return;
+    if (typeof version === "number" || /^\d+$/.test(String(version)))
       throw new GroupError("setup", `${name}.version must be a positive integer`);
-    this.version = version ?? 0;
+    // A class written for package 0.3 may use the name for something else, such as "1.2.0".
+    this.warn("static version is ignored, because it is not a positive integer");
   }
 
   /** Whether the class says which version each command needs. */
@@ -108,15 +121,25 @@ export class Code {
 
   /**
    * Returns the encoded state, after proving that a spare instance gets the same state from it. At
-   * version 0 the encoding is JSON, which has no text for undefined.
+   * version 0 the encoding is JSON, which has no text for undefined. `earlierSize` is the size of
+   * the last state that was saved or restored.
    */
-  capture(version: number): string | undefined {
+  capture(version: number, earlierSize: number): string | undefined {
     try {
       const saved = this.save(version);
       const text = version ? encode(saved, "state") : JSON.stringify(saved);
       const size = text?.length ?? 0;
-      // A second copy of a large state may not fit in memory, and this text loses nothing.
-      if (size > MAX_TRIED_CHARACTERS && (version || isPlainJson(saved))) return text;
+      // A second copy of a large state may not fit in memory, and package 0.3 let a constructor
+      // have side effects. Neither risk is worth taking for a text that loses nothing.
+      const large = size > MAX_TRIED_CHARACTERS;
+      const risky = large || (!this.version && takesContext(this.statics));
+      if (risky && (version || saved === undefined || isPlainJson(saved))) return text;
+      // The text keeps the time of each Date. A state that was large before has either passed the
+      // test below, or has been saved in this way by package 0.3.
+      if (large && earlierSize > MAX_TRIED_CHARACTERS && isPlainJson(saved, { dates: true })) {
+        this.warn("the state is too large to check that restore turns its Dates back into Dates");
+        return text;
+      }
       const spare = this.keptSpare ?? this.spare();
       this.keptSpare = undefined;
       spare.restore(text && (version ? decode(text) : JSON.parse(text)), version);
@@ -133,8 +156,9 @@ export class Code {
   /** Names a value that JSON changes, which is the usual reason why `restore` fails. */
   private jsonHint(): string {
     try {
-      const { problem } = wrap(this.save(0), "state");
-      return problem ? ` (${problem})` : "";
+      const { problem, exact } = wrap(this.save(0), "state");
+      const remedy = exact && !this.version ? "; give the class a version" : "";
+      return problem ? ` (${problem}${remedy})` : "";
     } catch (error) {
       return ` (${reason(error)})`;
     }

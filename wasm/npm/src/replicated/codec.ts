@@ -51,13 +51,20 @@ export function isPlainArray(value: object): value is unknown[] {
   return keys.length === value.length && Number(keys.at(-1) ?? -1) === value.length - 1;
 }
 
-/** Reports whether JSON is certain to preserve a value, which must not be circular. */
-export function isPlainJson(value: unknown): boolean {
-  if (value === null || typeof value === "string" || typeof value === "boolean") return true;
-  if (typeof value !== "object") return Number.isFinite(value);
-  if (isPlainArray(value)) return value.every(isPlainJson);
-  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
-  return Object.values(value).every((field) => field === undefined || isPlainJson(field));
+/**
+ * Reports whether JSON is certain to preserve a value, which must not be circular. With `dates`, a
+ * valid Date counts as preserved, although it comes back as a string.
+ */
+export function isPlainJson(value: unknown, { dates = false } = {}): boolean {
+  const isPlain = (item: unknown): boolean => {
+    if (item === null || typeof item === "string" || typeof item === "boolean") return true;
+    if (typeof item !== "object") return Number.isFinite(item);
+    if (isPlainArray(item)) return item.every(isPlain);
+    if (item instanceof Date) return dates && Number.isFinite(item.getTime());
+    if ((Object.getPrototypeOf(item) ?? Object.prototype) !== Object.prototype) return false;
+    return Object.values(item).every((field) => field === undefined || isPlain(field));
+  };
+  return isPlain(value);
 }
 
 function tagged(tag: string, content: string | number): string {

@@ -24,7 +24,7 @@ export type Id = [client: number, seq: number];
 export type Action =
   | { kind: "tick" }
   | { kind: "stage"; backup: string; index: number; text: string }
-  | { kind: "import"; backup: string; pieces: number }
+  | { kind: "rehearse" | "import"; backup: string; pieces: number }
   | { kind: "move"; node: number; path: string[] }
   | { kind: "moved"; node: number; path: string[] };
 

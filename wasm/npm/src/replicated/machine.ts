@@ -63,11 +63,18 @@ export class Machine {
   ledger = new Ledger();
   private done = new Map<string, [at: number, Outcome]>();
   private keys = new Map<string, KeyUse>();
+  private savedSize = 0;
 
   constructor(private code: Code) {}
 
   get version(): number {
     return this.ledger.version;
+  }
+
+  /** The version in whose form the state is saved. */
+  get savesAs(): number {
+    // A new group is at version 0 until its first command, but its class may have no form for that.
+    return this.version || this.ledger.used ? this.code.savesAs(this.version) : this.code.version;
   }
 
   get nextTimer(): number {
@@ -108,6 +115,7 @@ export class Machine {
   }
 
   private executeOnce({ key, command }: Entry): Outcome {
+    if (this.ledger.backup) Object.assign(this.ledger, { backup: undefined, pieces: {} });
     if (key === undefined) return this.execute(command);
     const given = digest(command);
     if (!this.keys.has(key)) this.keys.set(key, [this.time, given, this.execute(command)]);
@@ -118,7 +126,6 @@ export class Machine {
 
   private execute(command: unknown): Outcome {
     const { ledger, time, version } = this;
-    if (ledger.backup) Object.assign(ledger, { backup: undefined, pieces: {} });
     ledger.used = true;
     ledger.commands++;
     const apply = () => this.code.apply(command, time, version);
@@ -144,9 +151,13 @@ export class Machine {
         : "the group already has a state; import into a new group, or destroy this one first";
     if (ledger.backup !== action.backup)
       Object.assign(ledger, { backup: action.backup, pieces: {} });
-    if (action.kind === "import") return this.import(action.pieces);
-    ledger.pieces[action.index] = action.text;
-    return undefined;
+    if (action.kind === "stage") {
+      ledger.pieces[action.index] = action.text;
+      return undefined;
+    }
+    if (Object.keys(ledger.pieces).length !== action.pieces)
+      return "another import interrupted this one";
+    return action.kind === "rehearse" ? this.rehearse() : this.import();
   }
 
   private move(node: number, path: string[]): string | undefined {
@@ -162,31 +173,33 @@ export class Machine {
     return undefined;
   }
 
-  private import(count: number): string | undefined {
-    const pieces = Object.values(this.ledger.pieces);
-    if (pieces.length !== count) return "another import interrupted this one";
-    this.ledger.pieces = {};
-    const restoreInto = (code: Code) => {
-      const { version, state, ...rest } = readBackup(pieces.join(""));
-      code.restore(version ? revive(state) : state, version);
-      return rest;
-    };
-    // Try a spare instance first, because a restore that fails may leave half a state behind.
+  private restoreBackup(code: Code) {
+    const { version, state, ...rest } = readBackup(Object.values(this.ledger.pieces).join(""));
+    code.restore(version ? revive(state) : state, version);
+    return rest;
+  }
+
+  /** Tries the backup on a spare. It changes nothing, because another class may not agree. */
+  private rehearse(): string | undefined {
     try {
-      restoreInto(this.code.spare());
+      this.restoreBackup(this.code.spare());
+      return undefined;
     } catch (error) {
       return reason(error);
     }
-    const { time, timers, keys } = restoreInto(this.code);
-    Object.assign(this.ledger, { used: true, timers });
+  }
+
+  /** The import may have been acknowledged, so a class whose `restore` fails here must halt. */
+  private import(): undefined {
+    const { time, timers, keys } = this.restoreBackup(this.code);
+    Object.assign(this.ledger, { used: true, timers, pieces: {} });
     this.time = Math.max(this.time, time);
     this.keys = new Map(keys);
-    return undefined;
   }
 
   export(): string {
-    const version = this.code.savesAs(this.version);
-    const text = this.code.capture(version);
+    const version = this.savesAs;
+    const text = this.code.capture(version, this.savedSize);
     const { time, keys, ledger } = this;
     const state = text && JSON.parse(text);
     return writeBackup({ version, time, timers: ledger.timers, keys: [...keys], state });
@@ -202,12 +215,13 @@ export class Machine {
 
   /** Returns the whole state, or throws if `restore` would not bring it back. */
   save(): Uint8Array {
-    const version = this.code.savesAs(this.version);
+    const version = this.savesAs;
     const common = { time: this.time, done: [...this.done] };
     const saved: Saved = version
       ? { version: 2, ...common, keys: [...this.keys], ledger: { ...this.ledger, version } }
       : { version: 1, ...common };
-    const [head, state] = [JSON.stringify(saved), this.code.capture(version)];
+    const [head, state] = [JSON.stringify(saved), this.code.capture(version, this.savedSize)];
+    this.savedSize = state?.length ?? 0;
     return toBytes(state ? `${head.slice(0, -1)},"state":${state}}` : head);
   }
 
@@ -219,6 +233,7 @@ export class Machine {
       saved;
     if (ledger.version > this.code.version) throw outdated(ledger.version, this.code.version);
     this.code.restore(ledger.version ? revive(state) : state, ledger.version);
+    this.savedSize = bytes.length;
     this.time = time;
     this.ledger = ledger;
     this.done = new Map(done);

@@ -1,7 +1,7 @@
 // The Durable Object class that users extend.
 
 import { DurableObject } from "./base";
-import { Code, type Methods } from "./code";
+import { Code, type Methods, ROOT } from "./code";
 import type { ObjectState } from "./runtime";
 import { serve } from "./serve";
 import { Site } from "./site";
@@ -14,7 +14,23 @@ import { addTimer } from "./timers";
  */
 const DRIVER = Symbol("synod");
 
+/**
+ * Keeps a field that DurableObject adds out of the subclass's way. The subclass may have a member
+ * of the same name, and `{ ...this }` in its `save` must not include the Worker's secrets.
+ */
+function hideField(object: object, name: string, inherited: object): void {
+  Reflect.deleteProperty(object, name);
+  if (name in object) return;
+  const ordinary = { configurable: true, enumerable: true, writable: true };
+  Object.defineProperty(object, name, {
+    configurable: true,
+    get: () => inherited,
+    set: (value) => Object.defineProperty(object, name, { ...ordinary, value }),
+  });
+}
+
 export abstract class Replicated extends DurableObject implements Methods {
+  static [ROOT] = true;
   private [DRIVER]: { ctx: ObjectState; open(query: URLSearchParams): Site; site?: Site };
 
   /**
@@ -30,6 +46,9 @@ export abstract class Replicated extends DurableObject implements Methods {
       return this[DRIVER].site;
     };
     this[DRIVER] = { ctx, open };
+    Object.defineProperty(this, DRIVER, { enumerable: false });
+    hideField(this, "ctx", state);
+    hideField(this, "env", env);
   }
 
   abstract apply(command: unknown, time: number, version: number): unknown;

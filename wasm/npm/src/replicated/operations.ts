@@ -29,6 +29,7 @@ export async function importBackup(caller: Caller, given: string): Promise<void>
   };
   const indexes = Array.from({ length: pieces }, (_, i) => i);
   while (indexes.length) await Promise.all(indexes.splice(0, PIECES_AT_ONCE).map(stage));
+  await caller.act({ kind: "rehearse", backup, pieces }, parsed.version);
   await caller.act({ kind: "import", backup, pieces }, parsed.version);
 }
 

@@ -48,6 +48,8 @@ export class State {
   /** The latest check, and the size of the commands after it. */
   checked = { slot: 0, version: 0, commands: 0 };
   uncheckedBytes = 0;
+  /** The last slot that was executed from storage. */
+  private replayed = 0;
   private logBytes = 0;
   private snapshot = { bytes: 0, failures: 0 };
   private candidate: { slot: number; failures: number; parts: Uint8Array[] } | undefined;
@@ -78,7 +80,7 @@ export class State {
 
   /** Whether the class saves the state in the form of the version in effect, as its peers do. */
   get comparable(): boolean {
-    return !this.halted && this.code.savesAs(this.machine.version) === this.machine.version;
+    return !this.halted && this.machine.savesAs === this.machine.version;
   }
 
   get problems(): string[] {
@@ -117,11 +119,14 @@ export class State {
       if (entry?.version) this.store.upgrade();
       if (entry && entry.checkAfter === undefined) this.apply(entry, bytes);
       if (this.halted) continue;
+      this.audit.verifyFailures(slot);
+      if (replaying) this.replayed = slot;
       // A check costs as much as the state is large, so skip those that a later one supersedes.
       if (slot === checks.at(-1) || slot === this.audit.storedSlot) this.check(slot, replaying);
       if (entry) this.candidate?.parts.push(bytes);
       this.applied = slot;
     }
+    if (fresh.length && !this.halted) this.audit.recordFailures(this.applied);
   }
 
   /** Reports whether a check is due. `paused` means that no command has arrived for a while. */
@@ -133,9 +138,11 @@ export class State {
     if (version !== checked.version) return true;
     if (checked.commands < EARLY_COMMANDS && commands >= Math.max(1, 2 * checked.commands))
       return true;
+    const affordable = version > 0 && uncheckedBytes * PAUSE_RATIO > snapshot.bytes;
+    // A deploy may have caused the restart, so compare while the peers still run the old code.
+    if (affordable && this.replayed > Math.max(checked.slot, this.audit.storedSlot)) return true;
     if (!paused) return false;
-    if (this.worthSaving || this.unsavable) return true;
-    return version > 0 && uncheckedBytes * PAUSE_RATIO > snapshot.bytes;
+    return this.worthSaving || this.unsavable !== undefined || affordable;
   }
 
   /**

@@ -40,6 +40,8 @@ interface Facts {
   fence: number;
   paths: Paths;
   check: Check;
+  /** The number of commands that had failed up to a slot. */
+  failures: { slot: number; count: number };
   /** The peers whose state differs from this replica's, by node. */
   disputes: Record<number, { disk: string; slot: number }>;
   /** The time of the alarm, and the query from which the object then learns its address. */

@@ -10,6 +10,7 @@ import {
   NODES,
   prepend,
   QUIET_MS,
+  type Rig,
   SOAK,
   scenario,
   V0,
@@ -148,6 +149,49 @@ for (const updated of [[0], [0, 1], NODES])
     await rig.fillLog();
     assert.ok(rig.snapshotSlots().every(Boolean));
   });
+
+/** Checks the repaired state, and discards the digests that were stored under the faulty class. */
+async function acceptRepair(rig: Rig, items: unknown[]): Promise<void> {
+  for (const node of NODES) assert.deepEqual(await rig.via(node).read(), items);
+  await rig.group.recover(0);
+  await rig.expect(items);
+}
+
+/** Gets past the first commands, which are always checked. */
+async function warmUp(rig: Rig): Promise<void> {
+  for (let i = 0; i < 35; i++) await rig.group.propose({ op: "time" });
+}
+
+scenario("a forgotten version is found in a group that never pauses", V1, async (rig) => {
+  await warmUp(rig);
+  await rig.group.propose(add("a"));
+  for (const node of [2, 1, 0]) {
+    rig.deploy(changed(V1), [node]);
+    await warmUp(rig);
+  }
+  assert.match(await rig.problems(), /changed without a new version/);
+  rig.deploy(V1);
+  await acceptRepair(rig, ["a"]);
+});
+
+scenario("a rejection that an immediate deploy reverses can be repaired", V1, async (rig) => {
+  class Guarded extends V2 {
+    override apply(command: Command, time: number, version: number) {
+      if (command.op === "prepend" && version < 2) throw new Error("unknown command");
+      return super.apply(command, time, version);
+    }
+  }
+  await warmUp(rig);
+  await assert.rejects(rig.group.propose(prepend("b")), /unknown command/);
+  rig.deploy(V2);
+  await rig.group.propose(add("a"));
+  await assert.rejects(rig.group.propose({ op: "?" }), /unknown command/);
+  await rig.fillLog();
+  assert.match(await rig.problems(), /1 commands had failed, and now 0 do/);
+  assert.deepEqual(rig.snapshotSlots(), [0, 0, 0]);
+  rig.deploy(Guarded);
+  await acceptRepair(rig, ["a"]);
+});
 
 scenario("a minority that differs is kept while away, and can prevail", V1, async (rig, p) => {
   rig.deploy(changed(V1), [0, 1]);

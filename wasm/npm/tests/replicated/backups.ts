@@ -1,0 +1,69 @@
+// Tests backups together with deploys, timers and tools that rewrite JSON.
+
+import assert from "node:assert/strict";
+import { group } from "@synodlab/synod";
+import { add, type Command, Listing1, QUIET_MS, type Rig, scenario, V1, V2 } from "./fixtures";
+
+async function backupAfter({ platform }: Rig, command: Command): Promise<string> {
+  const source = group(platform.namespace, "source");
+  await source.propose(command);
+  return source.export();
+}
+
+class ForgetsOldForm extends V2 {
+  override restore(saved: unknown, version?: number): void {
+    if (version !== 2) throw new Error("unknown form");
+    super.restore(saved);
+  }
+}
+
+scenario("a class that cannot repeat an import does not drop it", V1, async (rig, p) => {
+  await rig.group.import(await backupAfter(rig, add("a")));
+  await p.sleep(QUIET_MS);
+  rig.deploy(ForgetsOldForm);
+  await assert.rejects(rig.group.read(), { code: "state", message: /unknown form/ });
+  rig.deploy(V1);
+  await rig.expect(["a"]);
+});
+
+scenario("a refused import stays refused after a deploy", V1, async (rig) => {
+  const backup = await backupAfter(rig, add("a"));
+  rig.deploy(ForgetsOldForm);
+  await assert.rejects(rig.group.import(backup), { code: "refused", message: /unknown form/ });
+  await rig.group.propose(add("b"));
+  rig.deploy(V2);
+  await rig.expect(["b"]);
+});
+
+scenario("an import can be repeated after one of its timers has run", V1, async (rig, p) => {
+  const backup = await backupAfter(rig, { op: "later", value: "a", inMs: 5000 });
+  await rig.group.import(backup);
+  await p.sleep(QUIET_MS);
+  await rig.group.import(backup);
+  await rig.expect(["a"]);
+});
+
+scenario("a reordered backup cannot swap shared objects", V1, async (rig) => {
+  const [alice, bob] = [{ name: "alice" }, { name: "bob" }];
+  const text = await backupAfter(rig, add({ bob, alice, owner: bob }));
+  const sorted = JSON.parse(text);
+  sorted.state[0] = { alice, bob, owner: sorted.state[0].owner };
+  await assert.rejects(rig.group.import(JSON.stringify(sorted)), /checksum/);
+  await rig.group.import(text);
+  await rig.expect([{ bob, alice, owner: bob }]);
+});
+
+class SavesSet extends Listing1 {
+  override save() {
+    return new Set(this.items);
+  }
+  override restore(saved: Set<unknown>) {
+    this.items = [...saved];
+  }
+}
+
+scenario("a group without commands is healthy, and has a backup", SavesSet, async (rig, p) => {
+  await rig.expect([]);
+  await group(p.namespace, "copy").import(await rig.group.export());
+  assert.deepEqual(p.logs, []);
+});
