@@ -157,17 +157,20 @@ async function acceptRepair(rig: Rig, items: unknown[]): Promise<void> {
   await rig.expect(items);
 }
 
-/** Gets past the first commands, which are always checked. */
-async function warmUp(rig: Rig): Promise<void> {
-  for (let i = 0; i < 35; i++) await rig.group.propose({ op: "time" });
+/** Sends commands without a pause. The default gets past the first ones, which are all checked. */
+async function keepBusy(rig: Rig, commands = 18): Promise<void> {
+  for (let i = 0; i < commands; i++) {
+    await rig.group.propose({ op: "time" });
+    await rig.platform.sleep(150);
+  }
 }
 
 scenario("a forgotten version is found in a group that never pauses", V1, async (rig) => {
-  await warmUp(rig);
+  await keepBusy(rig);
   await rig.group.propose(add("a"));
   for (const node of [2, 1, 0]) {
     rig.deploy(changed(V1), [node]);
-    await warmUp(rig);
+    await keepBusy(rig, 6);
   }
   assert.match(await rig.problems(), /changed without a new version/);
   rig.deploy(V1);
@@ -181,7 +184,7 @@ scenario("a rejection that an immediate deploy reverses can be repaired", V1, as
       return super.apply(command, time, version);
     }
   }
-  await warmUp(rig);
+  await keepBusy(rig);
   await assert.rejects(rig.group.propose(prepend("b")), /unknown command/);
   rig.deploy(V2);
   await rig.group.propose(add("a"));
