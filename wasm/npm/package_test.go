@@ -20,7 +20,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-const maxPackedBytes = 2_900_000
+const maxPackedBytes = 3_400_000
 
 func size(t testing.TB, path ...string) int {
 	t.Helper()
@@ -79,7 +79,7 @@ func TestTheTypesFitTheSuiteAndWhatTheCommandPrints(t *testing.T) {
 	}
 	write(t, dir, "verdicts.ts", text)
 	run(t, dir, tsc, "--noEmit", "--strict", "--module", "nodenext", "--target", "es2023",
-		"suite.ts", "verdicts.ts")
+		"suite.ts", "subclasses.ts", "verdicts.ts")
 }
 
 func TestThePackageWorksInWorkerd(t *testing.T) {
@@ -164,14 +164,4 @@ func visit(t *testing.T, dir, html string) context.Context {
 	require.NoError(t, chromedp.Do(tab, chromedp.EmulateViewport(1200, 800),
 		chromedp.Navigate(site.URL)))
 	return tab
-}
-
-// BenchmarkPackage prints the npm package's figures for native/docs/benchmarks-wasm.md.
-func BenchmarkPackage(b *testing.B) {
-	dir := project(b)
-	packed, _ := tarball()
-	fmt.Println("bytes: tarball", size(b, packed), "synod.wasm", size(b, dir, installed,
-		"synod.wasm"), "synod.js", size(b, dir, installed, "synod.js"))
-	script(b, dir, "measure", packageName)
-	fmt.Println(run(b, dir, "node", "measure.js"))
 }

@@ -1,0 +1,73 @@
+// Compares values, directly or by their digests. The order of an object's properties does not
+// count, and neither do undefined properties, because a correct `restore` may change both.
+//
+// Digests are stored and sent to peers, so the algorithm must not change.
+
+import { bytesOf, formatPath, isPlainArray, kindOf, type Step } from "./codec";
+import { toBase64 } from "./parts";
+
+/** Splits a value into a label and its children. They have no `steps` if they are just numbered. */
+function split(value: unknown): { label: string; children: unknown[]; steps?: Step[] } {
+  const leaf = (label: string) => ({ label, children: [] });
+  if (typeof value === "function") return leaf("function");
+  if (typeof value !== "object" || value === null)
+    return leaf(`${typeof value} ${String(value)}`);
+  if (isPlainArray(value)) return { label: "Array", children: value };
+  const [kind, bytes] = [kindOf(value), bytesOf(value)];
+  if (bytes) return leaf(`${kind} ${toBase64(bytes)}`);
+  if (kind === "Map" || kind === "Set")
+    return { label: kind, children: [...(value as Set<unknown>)] };
+  const fields = value as Record<string, unknown>;
+  if (typeof fields.toJSON === "function") return leaf(`${kind} ${JSON.stringify(value)}`);
+  const steps = Object.keys(fields).filter((key) => fields[key] !== undefined);
+  steps.sort((a, b) => (a < b ? -1 : 1));
+  const label = kind !== "Array" && hasMethods(value) ? "instance" : kind;
+  return { label, children: steps.map((key) => fields[key]), steps };
+}
+
+function hasMethods(value: object): boolean {
+  const prototype = Object.getPrototypeOf(value);
+  if (!prototype || !Object.getPrototypeOf(prototype)) return false;
+  return Reflect.ownKeys(prototype).some((key) => key !== "constructor") || hasMethods(prototype);
+}
+
+/** Returns a 64-bit hash in hexadecimal. It detects accidents, and is not cryptographic. */
+export function digest(root: unknown): string {
+  let [high, low] = [1, 2];
+  const mix = (n: number) => {
+    low = Math.imul(low ^ n, 0x9e3779b1);
+    low ^= low >>> 15;
+    high = Math.imul(high + low, 0x85ebca6b);
+    high ^= high >>> 13;
+  };
+  const add = (text: string) => {
+    mix(text.length);
+    for (let i = 0; i < text.length; i++) mix(text.charCodeAt(i));
+  };
+  const visit = (value: unknown) => {
+    const { label, children, steps } = split(value);
+    add(label);
+    mix(children.length);
+    for (const [i, child] of children.entries()) {
+      add(String(steps?.[i] ?? i));
+      visit(child);
+    }
+  };
+  visit(root);
+  return [high, low].map((half) => (half >>> 0).toString(16).padStart(8, "0")).join("");
+}
+
+/** Returns the path of the first difference between two values, or undefined if there is none. */
+export function difference(a: unknown, b: unknown, path: Step[]): string | undefined {
+  if (a === b) return undefined;
+  const [ours, theirs] = [split(a), split(b)];
+  if (ours.label !== theirs.label) return formatPath(path);
+  const longer = ours.children.length < theirs.children.length ? theirs : ours;
+  for (const i of longer.children.keys()) {
+    const here = [...path, longer.steps?.[i] ?? i];
+    if (ours.steps?.[i] !== theirs.steps?.[i]) return formatPath(here);
+    const found = difference(ours.children[i], theirs.children[i], here);
+    if (found) return found;
+  }
+  return ours.children.length === theirs.children.length ? undefined : formatPath(path);
+}
