@@ -59,8 +59,9 @@ var repairs = []repair{
 			"lose prepare Q -> A; explore messages once",
 	},
 	{
-		name: "conflicting reports", pages: "paxos.highest-ballot", flawed: "textbook adopt=lowest",
-		steps: twoProposals + "explore numbers 3..3 values z",
+		name: "conflicting reports", pages: "paxos.highest-ballot paxos.maybe-chosen paxos.proof",
+		flawed: "textbook adopt=lowest",
+		steps:  twoProposals + "explore numbers 3..3 values z",
 	},
 	{
 		name: "a late accept", pages: "texts.accept-promises", flawed: "textbook accept=literal",
