@@ -86,6 +86,24 @@ func TestTitleCanBeAnyText(t *testing.T) {
 	}
 }
 
+func TestEachItemOfAListIsAParagraph(t *testing.T) {
+	for written, want := range map[string]string{
+		"Recall:\n- one\n  more\n* two": "Recall:\n\n- one more\n\n* two",
+		"Steps:\n1. one\n2. two":        "Steps:\n\n1. one\n\n2. two",
+		"It is ballot\n2. It wins.":     "It is ballot 2. It wins.",
+	} {
+		path, err := Parse(strings.Replace(example(t), "So:", "So: "+written+"\n\n", 1))
+		require.NoError(t, err)
+		require.Contains(t, path.Pages[0].So, want)
+	}
+}
+
+func TestListInAnExplanationStaysOutOfTheIntroduction(t *testing.T) {
+	path, err := Parse(strings.Replace(example(t), "Because:", "Because:\n- secret\n-", 1))
+	require.NoError(t, err)
+	require.NotContains(t, path.Pages[0].Say, "secret")
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add(example(f))
 	f.Add(strings.Replace(example(f), "Right:", "```watch\nnote \"x\"\n```\nRight:", 1) +

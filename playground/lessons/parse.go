@@ -125,7 +125,7 @@ func (d *document) parsePage(lines []line) {
 			d.readBlock(p, rest[0], rest[1:end])
 			rest = rest[end+1:]
 		default:
-			end := 1 + indexOrEnd(rest[1:], endsParagraph)
+			end := paragraphLength(rest)
 			d.readParagraph(p, rest[0].number, joined(script(rest[:end]).text()))
 			rest = rest[end:]
 		}
@@ -148,6 +148,32 @@ func indexOrEnd(lines []line, is func(line) bool) int {
 }
 
 func isFence(l line) bool { return strings.HasPrefix(strings.TrimSpace(l.text), fence) }
+
+// paragraphLength counts the lines of the first paragraph. Each item of a list is a paragraph.
+func paragraphLength(lines []line) int {
+	first := lines[0]
+	// Only the introduction and the conclusion can have several paragraphs.
+	isProse := !endsParagraph(first) || strings.HasPrefix(first.text, "So:")
+	return 1 + indexOrEnd(lines[1:], func(l line) bool {
+		marker := listMarker(l)
+		// A wrapped sentence can end with a number, so only the number 1 begins a list.
+		isItem := marker == "-" || marker == "1." || marker != "" && listMarker(first) != ""
+		return endsParagraph(l) || isProse && isItem
+	})
+}
+
+// listMarker returns "-" for a line with a bullet, the number and its dot for a numbered line, and
+// otherwise "".
+func listMarker(l line) string {
+	word, _, found := strings.Cut(strings.TrimSpace(l.text), " ")
+	switch {
+	case found && (word == "-" || word == "*"):
+		return "-"
+	case found && word != "." && strings.TrimLeft(word, "0123456789") == ".":
+		return word
+	}
+	return ""
+}
 
 func endsParagraph(l line) bool {
 	label, _, found := strings.Cut(l.text, ":")

@@ -43,6 +43,8 @@ func (d *document) readBlock(p *source, opening line, body script) {
 		for _, l := range body {
 			d.readRule(p, l)
 		}
+	case "":
+		d.fail(opening.number, "write run, move, watch or algorithm after the three backticks")
 	default:
 		d.fail(opening.number, "unknown block `"+kind+"`; use run, move, watch or algorithm")
 	}
@@ -129,12 +131,18 @@ func (d *document) readAnswer(p *source, number int, text string, right bool) {
 // readProse adds a paragraph without a label to the conclusion if that has begun, and otherwise to
 // the introduction.
 func (d *document) readProse(p *source, number int, paragraph string) {
-	if word, _, found := strings.Cut(paragraph, ": "); found {
-		for _, label := range labels {
-			if resembles(word, label) {
-				d.warn(number, "`"+word+":` is shown as plain text; did you mean `"+label+":`?")
-			}
-		}
+	word, _, found := strings.Cut(paragraph, ":")
+	meant := slices.IndexFunc(labels, func(label string) bool {
+		return resembles(strings.Trim(word, "* "), label)
+	})
+	switch {
+	case found && meant >= 0:
+		d.warn(number, "this is shown as plain text; did you mean `"+labels[meant]+":`?")
+	case p.Question != nil && p.So == "":
+		// The second paragraph of an explanation would give the answer away.
+		d.warn(number, "this paragraph has no label, so it is shown above the question")
+	case strings.HasPrefix(paragraph, "#") || strings.Contains(paragraph, "]("):
+		d.warn(number, "subheadings, links and images are shown as plain text")
 	}
 	if p.So != "" {
 		p.So += "\n\n" + paragraph

@@ -230,3 +230,13 @@ func TestEveryLessonPageWorksByClickingWhatItHighlights(t *testing.T) {
 		walk(t, shortPhone, paths[0])
 	})
 }
+
+func TestLessonPageLeadsToTheOtherPaths(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := open(t, desk, "#learn")
+	p.calmly()
+	p.tap(desk, control("All paths"))
+	p.tap(desk, `document.querySelectorAll(".paths .entry")[2]`)
+	p.shows(".lesson .trail", "Consistent reads")
+}

@@ -67,6 +67,16 @@ func TestTeacherWritesALessonAndSendsItAsALink(t *testing.T) {
 		"the lesson counts neither as progress in the course nor as a saved run")
 }
 
+func TestLessonTextKeepsItsListsAndMultiplicationSigns(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	const lists = "Recall:\n- 2 * f * n\n- *b*\n\n1. first\n2. second\n\nPredict:"
+	p := open(t, desk, lessonLink(strings.Replace(lessonTemplate(t), "Predict:", lists, 1)))
+	p.shows(".prose ul li", "2 * f * n")
+	p.shows(".prose ul li + li b", "b")
+	p.shows(".prose ol li + li", "second")
+}
+
 func TestLessonFromALinkWorksInAFrame(t *testing.T) {
 	t.Parallel()
 	text := lessonTemplate(t)

@@ -9,8 +9,10 @@ import { quoting } from "../panels/placeholder";
 type Term = [string, string];
 
 const PARAGRAPHS: Term[] = [
+  ["# Title", "Names the whole lesson. It is optional, and goes in the first line."],
   ["## Title", "Begins a page. Add more headings for more pages."],
   ["Plain text", "Introduces the page. Use **asterisks** for bold, and backticks for code."],
+  ["- or 1.", "Begins an item of a list, in the introduction or the conclusion."],
   ["Predict:", "Asks what will happen. The answer is revealed after the run."],
   ["Choose:", "Asks for a decision. Each answer is explained at once."],
   ["Right: Wrong:", "Gives an answer. Continue with `Because:` and an explanation."],

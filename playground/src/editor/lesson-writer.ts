@@ -49,6 +49,7 @@ export class Writer {
       moved: () => this.followCursor(),
     };
     this.view = edit(this.box, text, listeners, "Lesson");
+    this.box.scrollTop = 0;
     this.checkAfter(0);
   }
 
@@ -68,7 +69,8 @@ export class Writer {
     if (file.size > MOST_FILE_BYTES) return refuse("a lesson can have at most 64 KiB");
     const bytes = await file.arrayBuffer().catch(() => undefined);
     const text = bytes && textOf(new Uint8Array(bytes));
-    if (text === undefined) refuse("it is not a text file");
+    if (text === undefined) refuse("it is not UTF-8 or UTF-16 text; save it as plain UTF-8 text");
+    else if (!text.trim()) refuse("it is empty");
     else this.open(text);
   }
 

@@ -126,6 +126,7 @@ function turns(app: App, here: Place): TemplateResult {
   const next = () => (last ? lessons.open(lessons.progress.next(following!)) : lessons.turn(1));
   const aid = (text: string, click: () => void) =>
     html`<button class="jump" @click=${click}>${text}</button>`;
+  const listPaths = () => app.openDrawer(true);
   const begun = lessons.changed || lessons.watching || lessons.done || lessons.picked.length > 0;
   const alone = !inCourse(here) && path.pages.length === 1;
   const buttons = html`<div class="turns">
@@ -139,6 +140,7 @@ function turns(app: App, here: Place): TemplateResult {
       ${begun ? aid("Start over", () => lessons.restart()) : nothing}
       ${page.deed && !lessons.concluded ? aid("Show me", () => lessons.show()) : nothing}
       ${app.store.state.writing ? nothing : workbenchButton(app)}
+      ${inCourse(here) && !app.store.state.unfolded ? aid("All paths", listPaths) : nothing}
     </p>
     ${alone ? nothing : dots(app, here)}
     ${app.store.state.writing ? nothing : forTeachers(here)}`;

@@ -97,7 +97,10 @@ export function ballotBoard(app: App): TemplateResult {
   const all = visible(app, ballotsOf(trace, position, slot));
   const ballots = all.slice(-MOST);
   const voters = app.run.visible.filter((n) => ballots.some((b) => b.votes.has(n)));
-  if (!ballots.length) return html`<p class="quiet">No ballot has started yet.</p>`;
+  if (!ballots.length)
+    return app.lessons.hidden.length
+      ? html`<p class="quiet">You know of no promise or vote yet.</p>`
+      : html`<p class="quiet">No ballot has started yet.</p>`;
   const names = describe!.nodes;
   return html`${slots.length > 1 ? picker(app, slots, slot) : nothing}
     ${

@@ -151,8 +151,9 @@ export class Address {
       } catch (error) {
         if (visit !== this.visits) return;
         const reason = error instanceof Error ? error.message : String(error);
+        const advice = LESSON.test(asked) ? "Ask your teacher to send it again. " : "";
         this.session.toast(
-          `This link cannot be opened: ${reason}. ` +
+          `This link cannot be opened: ${reason.replace(/^link: /, "")}. ${advice}` +
             `An example from the library is shown instead.`,
           REASON_MS,
         );

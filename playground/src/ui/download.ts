@@ -7,7 +7,7 @@ export function download(text: string, title = ""): void {
 
 /** Makes a file name, without an extension, from a title. */
 export function nameOf(title: string): string {
-  const name = title.toLowerCase().replace(/[^a-z0-9]+/g, "-");
+  const name = title.toLowerCase().replace(/[^\p{L}\p{M}\p{N}]+/gu, "-");
   return name.replace(/^-|-$/g, "") || "scenario";
 }
 
