@@ -139,7 +139,8 @@ var sheets = []string{"style.css", "panels.css", "src/shell/stage.css", "src/ui/
 
 // deferredSheets are fetched together with the code of the views that they style.
 var deferredSheets = []string{"src/shell/deferred.css", "src/cluster/cluster.css",
-	"src/learn/lesson.css", "src/play/play.css", "src/play/overlays.css", "src/live/live.css"}
+	"src/learn/lesson.css", "src/play/play.css", "src/play/overlays.css", "src/live/live.css",
+	"src/learn/ballot-exercise.css", "src/learn/lesson-slide.css"}
 
 // joinSheets concatenates and minifies the named style sheets in dir, and writes the result.
 func joinSheets(to, dir string, names []string) error {

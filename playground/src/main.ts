@@ -492,19 +492,25 @@ async function start(): Promise<void> {
   const clustered = loaded?.app.cluster.present ?? false;
   // A lesson need not wait for the library. It does need the code that is loaded after the first
   // render, so fetch that right away.
-  if (address.opensLesson(clustered)) void loadDeferred().catch(() => undefined);
+  const isLesson = address.opensLesson(clustered);
+  if (isLesson) void loadDeferred().catch(() => undefined);
   else await library;
   await address.open();
   if (clustered && (!asked || store.state.tab === "cluster")) show("cluster");
-  fetchAhead();
+  fetchAhead(isLesson);
 }
 
 /** Prefetches the rest of the page, so that it also works offline. */
-function fetchAhead(): void {
-  void loadTexts(store).catch(() => undefined);
+function fetchAhead(isLesson: boolean): void {
+  const fetchTexts = () => loadTexts(store).catch(() => undefined);
+  // A lesson does not use the library's texts, so they must not delay its picture.
+  if (!isLesson) void fetchTexts();
   setTimeout(() => {
-    for (const later of [import("./editor/editor"), import("./export/exports")])
-      later.catch(() => undefined);
+    void Promise.allSettled([
+      import("./editor/editor"),
+      import("./export/exports"),
+      import("./learn/ballot-exercise"),
+    ]).then(fetchTexts);
     void keepSite().catch(() => undefined); // a private window may forbid it
   }, 3000);
 }

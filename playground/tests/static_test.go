@@ -156,6 +156,7 @@ func TestThePictureNeedsFewBytesFromAnyServer(t *testing.T) {
 		eval[float64](navigate(t, desk, server.URL, fragment), pictured)
 		counted := func() bool { return server.first.Load() > 0 }
 		require.Eventually(t, counted, patience, time.Second/10)
+		t.Logf("%q needs %d bytes", fragment, server.first.Load())
 		require.Less(t, server.first.Load(), int64(2<<20))
 	}
 }

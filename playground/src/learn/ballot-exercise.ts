@@ -5,13 +5,9 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { keyed } from "lit-html/directives/keyed.js";
 import type { App } from "../app";
 import type { Cores } from "../engine/cores";
-import { adoptStyles } from "../ui/styles";
 import { Attempt, MAX_BALLOT, type Step } from "./ballot-attempt";
-import styles from "./ballot-exercise.css";
 import { simulator } from "./ballot-observe";
 import { generate, ownerOf, VALUES } from "./ballot-situation";
-
-adoptStyles(styles);
 
 type Decision = () => void | Promise<void>;
 

@@ -6,13 +6,9 @@ import { keyed } from "lit-html/directives/keyed.js";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
 import type { Page, Place } from "../state/course";
-import { adoptStyles } from "../ui/styles";
 import { conclusion, heading, move, question } from "./lesson-page";
-import styles from "./lesson-slide.css";
 import { type Step, stepLesson, stepOf } from "./lesson-steps";
 import { paragraphs } from "./markup";
-
-adoptStyles(styles);
 
 /** Text is not shrunk below this size. It scrolls instead. */
 const SMALLEST_PX = 13;

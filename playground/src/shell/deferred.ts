@@ -7,7 +7,7 @@ import { Strip } from "../diagram/overview";
 import { listenDrops } from "../editor/file-drop";
 import { type EditorApp, TextEditor } from "../editor/scenario-panel";
 import type { Cores } from "../engine/cores";
-import { BallotExercise } from "../learn/ballot-exercise";
+import type { BallotExercise } from "../learn/ballot-exercise";
 import { Game, type GameApp, game, nodeMoves } from "../learn/game";
 import { lessonPage } from "../learn/lesson-page";
 import { lessonSlide } from "../learn/lesson-slide";
@@ -61,6 +61,22 @@ export function board(app: App): TemplateResult {
   return html`${searchBoard(app)}${hiddenNotice(app)}`;
 }
 
+/** Returns the view of the ballot exercise. Only one page needs its code, and fetches it. */
+function lazyExercise(app: App, cores: Cores): () => TemplateResult {
+  let exercise: BallotExercise | undefined;
+  let requested = false;
+  const request = async (): Promise<void> => {
+    requested = true;
+    exercise = new (await import("../learn/ballot-exercise")).BallotExercise(app, cores);
+    app.store.changed();
+  };
+  return () => {
+    if (!requested)
+      request().catch(() => app.session.toast("The exercise did not load. Please reload."));
+    return exercise?.view() ?? html`<p>Loading the exercise…</p>`;
+  };
+}
+
 /** Adds the features of this chunk to the app. */
 export function load(base: App, cores: Cores): LoadedApp {
   const { store, session } = base;
@@ -72,7 +88,6 @@ export function load(base: App, cores: Cores): LoadedApp {
     game: new Game(store, session),
     myRuns: new MyRuns(store, session, () => base.calm),
   });
-  const exercise = new BallotExercise(app, cores);
   app.deferred = {
     openMenu: (hit, x, y) => openMenu(app, hit, x, y),
     openArrows: () => openArrows(app),
@@ -83,7 +98,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     lessonPage: (here) => lessonPage(app, here),
     lessonSlide: (here) => lessonSlide(app, here),
     stepLesson: (by) => stepLesson(app, by),
-    exercise: () => exercise.view(),
+    exercise: lazyExercise(app, cores),
     nodeMoves: (name) => nodeMoves(app, name),
     isGame: () => played(app.run.state.text) !== undefined,
     pictureChoice: () => pictureChoice(app),

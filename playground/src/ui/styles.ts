@@ -1,18 +1,14 @@
-import { fileOf } from "../engine/site";
+import { fetchSmall } from "../engine/load";
+import { fileOf, isPlain } from "../engine/site";
 
 /** Fetches the styles of the views that load after the first render. Wait before drawing them. */
-export function loadStyles(): Promise<unknown> {
-  const sheet = document.createElement("link");
-  sheet.rel = "stylesheet";
-  sheet.href = fileOf("deferred.css");
-  document.head.append(sheet);
-  return new Promise((loaded, failed) => {
-    sheet.onload = loaded;
-    sheet.onerror = failed;
-  });
+export async function loadStyles(): Promise<void> {
+  // Unlike a link element, this gets the compressed copy from a server that compresses nothing.
+  const answer = await fetchSmall(fileOf("deferred.css"), fetch, isPlain());
+  adoptStyles(await answer.text());
 }
 
-/** Adds the styles of a feature that is loaded on demand. They override the linked style sheets. */
+/** Adds the styles of a feature that is loaded on demand. They override all earlier styles. */
 export function adoptStyles(css: string): void {
   const sheet = new CSSStyleSheet();
   sheet.replaceSync(css);
