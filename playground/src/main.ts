@@ -505,13 +505,11 @@ function fetchAhead(isLesson: boolean): void {
   const fetchTexts = () => loadTexts(store).catch(() => undefined);
   // A lesson does not use the library's texts, so they must not delay its picture.
   if (!isLesson) void fetchTexts();
-  setTimeout(() => {
-    void Promise.allSettled([
-      import("./editor/editor"),
-      import("./export/exports"),
-      import("./learn/ballot-exercise"),
-    ]).then(fetchTexts);
+  setTimeout(async () => {
     void keepSite().catch(() => undefined); // a private window may forbid it
+    await import("./editor/editor").catch(() => undefined);
+    void fetchTexts();
+    void Promise.allSettled([import("./export/exports"), import("./learn/ballot-exercise")]);
   }, 3000);
 }
 

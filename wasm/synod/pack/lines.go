@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 )
 
@@ -69,14 +70,17 @@ func steps(b []byte) []byte {
 	return b[:len(b)-len(r.b)]
 }
 
+// typeArguments matches the part of a function's name that stack traces abbreviate.
+var typeArguments = regexp.MustCompile(`\[.*\]`)
+
 // shown returns the name to store for a function. Unexported functions of the runtime all get the
 // same name, because stack traces omit them anyway. The exception is gopanic, which the runtime
-// looks up by name.
+// looks up by name. Other names lose the module's path and their type arguments.
 func shown(name []byte) []byte {
 	own, found := bytes.CutPrefix(name, []byte("runtime."))
 	own = bytes.TrimPrefix(own, []byte("(*"))
 	if !found || own[0] >= 'A' && own[0] <= 'Z' || string(own) == "gopanic\x00" {
-		return name
+		return typeArguments.ReplaceAll(bytes.TrimPrefix(name, []byte(ours)), []byte("[...]"))
 	}
 	return []byte("runtime.?\x00")
 }
