@@ -8,22 +8,25 @@ import { Kind, NO_NUMBER } from "../engine/core.gen";
 import { EventIndex } from "../model/event-index";
 import type { Trace } from "../model/trace";
 
-/** One node's part in one ballot. `promised` and `accepted` are event indexes, or -1. */
+/** One node's part in one ballot. `promised` is an event index, or -1. */
 interface Vote {
   promised: number;
   /** The vote that the node's promise reported: its last accepted ballot and value. */
   told: string;
-  accepted: number;
-  value: string;
+  /** The values that the node accepted, each with its event. */
+  accepted: Map<string, number>;
 }
 
+/** A ballot has several values only if the protocol is broken. */
 interface Ballot {
   number: number;
   votes: Map<number, Vote>;
-  /** The value that the ballot's leader proposes, or "" if it has not proposed one yet. */
-  proposes: string;
-  /** The value that a quorum has accepted; "" if none has. */
-  chosen: string;
+  /** The values that have been proposed so far. */
+  proposes: Set<string>;
+  /** The values that a quorum has accepted. */
+  chosen: Set<string>;
+  /** The kind of message that carried the first proposal. */
+  carrier?: number;
 }
 
 /** How many of the latest ballots are shown. */
@@ -40,8 +43,6 @@ const bySlot = new EventIndex((trace, i) => {
   if (trace.ballot(i) === NO_NUMBER) return undefined;
   return trace.kind(i) === Kind.Promise ? "all" : slotAt(trace, i);
 });
-
-const NO_VOTE: Vote = { promised: -1, told: "", accepted: -1, value: "" };
 
 /** Returns the slots in which a value was accepted, or [0] if the protocol has no log. */
 export function slotsOf(trace: Trace, position: number): number[] {
@@ -61,29 +62,34 @@ export function ballotsOf(trace: Trace, position: number, slot: number): Ballot[
   const row = (number: number): Ballot => {
     const known = ballots.get(number);
     if (known) return known;
-    const made = { number, votes: new Map<number, Vote>(), proposes: "", chosen: "" };
+    const made: Ballot = { number, votes: new Map(), proposes: new Set(), chosen: new Set() };
     ballots.set(number, made);
     return made;
   };
-  const vote = (i: number, patch: Partial<Vote>): void => {
+  const vote = (i: number): Vote => {
     const { votes } = row(trace.ballot(i));
-    votes.set(trace.node(i), { ...(votes.get(trace.node(i)) ?? NO_VOTE), ...patch });
+    const found = votes.get(trace.node(i)) ?? { promised: -1, told: "", accepted: new Map() };
+    votes.set(trace.node(i), found);
+    return found;
   };
   const events = bySlot.find(trace, "all", position).concat(bySlot.find(trace, slot, position));
   for (const i of events.sort((a, b) => a - b)) {
     const kind = trace.kind(i);
-    if (kind === Kind.Promise) vote(i, { promised: i });
+    if (kind === Kind.Promise) vote(i).promised = i;
     else if (kind === Kind.Accept) {
-      vote(i, { accepted: i, value: trace.value(i) });
+      vote(i).accepted.set(trace.value(i), i);
       const b = row(trace.ballot(i));
-      b.proposes = trace.value(i);
-      if (trace.note(i) === "chosen") b.chosen = trace.value(i);
+      b.proposes.add(trace.value(i));
+      if (trace.note(i) === "chosen") b.chosen.add(trace.value(i));
     } else if (kind === Kind.Send && trace.vBallot(i) === NO_NUMBER) {
       const asked = ballots.get(trace.ballot(i));
-      if (asked) asked.proposes ||= trace.value(i);
+      if (!asked || !trace.value(i)) continue;
+      // Other kinds of messages may pass on a value that a different ballot chose.
+      asked.carrier ??= trace.type(i);
+      if (asked.carrier === trace.type(i)) asked.proposes.add(trace.value(i));
     } else if (kind === Kind.Send && trace.vValue(i)) {
       const promised = ballots.get(trace.ballot(i))?.votes.get(trace.node(i))?.promised ?? -1;
-      if (promised >= 0) vote(i, { told: `${trace.vBallot(i)}: ${trace.vValue(i)}` });
+      if (promised >= 0) vote(i).told = `${trace.vBallot(i)}: ${trace.vValue(i)}`;
     }
   }
   return [...ballots.values()].sort((a, b) => a.number - b.number);
@@ -120,12 +126,10 @@ export function ballotBoard(app: App): TemplateResult {
         <tbody>
           ${ballots.map(
             (b) =>
-              html`<tr class=${b.chosen ? "chosen" : ""}>
+              html`<tr class=${b.chosen.size ? "chosen" : ""}>
                 <th scope="row">${b.number}</th>
-                ${voters.map((n) => cell(app, b.votes.get(n) ?? NO_VOTE, b.chosen))}
-                <td>
-                  ${b.proposes}${b.chosen ? html` <small>chosen by a quorum</small>` : nothing}
-                </td>
+                ${voters.map((n) => cell(app, b.votes.get(n), b.chosen))}
+                <td>${[...b.proposes].map((value) => proposal(value, b.chosen.has(value)))}</td>
               </tr>`,
           )}
         </tbody>
@@ -140,22 +144,27 @@ function visible(app: App, ballots: Ballot[]): Ballot[] {
   const { nodes } = app.run.state.describe!;
   return ballots.flatMap(({ number, votes: all }) => {
     const votes = new Map([...all].filter(([n]) => !hidden.includes(nodes[n]!.name)));
-    const proposes = [...votes.values()].find((vote) => vote.value)?.value ?? "";
-    return votes.size ? [{ number, votes, proposes, chosen: "" }] : [];
+    const proposes = new Set([...votes.values()].flatMap((vote) => [...vote.accepted.keys()]));
+    return votes.size ? [{ number, votes, proposes, chosen: new Set<string>() }] : [];
   });
 }
 
-function cell(app: App, vote: Vote, chosen: string): TemplateResult {
-  const { position } = app.run.state;
-  const { accepted, promised, value, told } = vote;
-  const event = accepted >= 0 ? accepted : promised;
-  if (event < 0) return html`<td></td>`;
-  const fresh = event === position - 1 ? " fresh" : "";
-  const kind = accepted < 0 ? "promised" : value === chosen ? "accepted quorum" : "accepted";
+function proposal(value: string, chosen: boolean): TemplateResult {
+  return html`<div>${value}${chosen ? html` <small>chosen by a quorum</small>` : nothing}</div>`;
+}
+
+function cell(app: App, vote: Vote | undefined, chosen: Set<string>): TemplateResult {
+  if (!vote) return html`<td></td>`;
+  const { accepted, promised, told } = vote;
+  const steps: [string, number][] = accepted.size ? [...accepted] : [["promised", promised]];
+  const fresh = steps.some(([, event]) => event === app.run.state.position - 1) ? " fresh" : "";
+  const inQuorum = [...chosen].some((value) => accepted.has(value));
+  const kind = !accepted.size ? "promised" : inQuorum ? "accepted quorum" : "accepted";
   return html`<td class="${kind}${fresh}">
-    <button class="jump" @click=${() => app.go(event + 1)}>
-      ${accepted < 0 ? "promised" : value}
-    </button>
+    ${steps.map(
+      ([text, event]) =>
+        html`<div><button class="jump" @click=${() => app.go(event + 1)}>${text}</button></div>`,
+    )}
     ${told ? html`<small>reported ${told}</small>` : nothing}
   </td>`;
 }

@@ -8,9 +8,9 @@ import { run, runText } from "./library";
 test("a later ballot is bound to the value that its promises report", () => {
   const { trace } = run("K-26");
   const [ten, eleven] = ballotsOf(trace, trace.count, 0);
-  assert.deepEqual([ten!.number, ten!.proposes, ten!.chosen], [10, "a", "a"]);
-  assert.equal([...ten!.votes.values()].filter((v) => v.value === "a").length, 3);
-  assert.deepEqual([eleven!.number, eleven!.proposes], [11, "a"]);
+  assert.deepEqual([ten!.number, ...ten!.proposes, ...ten!.chosen], [10, "a", "a"]);
+  assert.equal([...ten!.votes.values()].filter((v) => v.accepted.has("a")).length, 3);
+  assert.deepEqual([eleven!.number, ...eleven!.proposes], [11, "a"]);
   assert.ok([...eleven!.votes.values()].some((v) => v.told === "10: a"));
   assert.deepEqual(ballotsOf(trace, 0, 0), []);
 });
@@ -46,9 +46,9 @@ deliver all prepare
 deliver all accept
 `);
   const [first, second] = ballotsOf(trace, trace.count, 0);
-  assert.deepEqual([first!.proposes, second!.proposes], ["red", ""]);
+  assert.deepEqual([[...first!.proposes], [...second!.proposes]], [["red"], []]);
   assert.deepEqual(
-    [...first!.votes.values()].map((v) => [v.value, v.told]),
-    [["", ""]],
+    [...first!.votes.values()].map((v) => [v.accepted.size, v.told]),
+    [[0, ""]],
   );
 });
