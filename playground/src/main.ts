@@ -74,6 +74,8 @@ const app: App = {
     return lessons.here || store.state.writing ? "learn" : "workbench";
   },
   get picture() {
+    // The diagram would reveal the nodes that a lesson conceals.
+    if (app.calm && lessons.hidden.length) return "cluster";
     // Only the diagram can show a comparison, a partition being drawn, or the events that the
     // "Why?" button highlights.
     const { focus, source } = store.run.state;

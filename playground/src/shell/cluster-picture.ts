@@ -143,11 +143,13 @@ export function pictureChoice(app: App): TemplateResult {
     if (picture === "cluster") app.run.set({ focus: undefined });
     app.store.set({ picture, walling: false });
   };
-  const choice = (picture: Picture, name: string, title: string) =>
-    html`<button title=${title} aria-pressed=${picture === app.picture}
+  const conceals = app.calm && app.lessons.hidden.length > 0;
+  const about = conceals ? "Available once every node is revealed" : "The whole run over time";
+  const choice = (picture: Picture, name: string, title: string, disabled = false) =>
+    html`<button title=${title} aria-pressed=${picture === app.picture} ?disabled=${disabled}
       @click=${() => choose(picture)}>${name}</button>`;
   return html`<div class="choice pictures" role="group" aria-label="Picture">
     ${choice("cluster", "Cluster", "The nodes and the messages in flight")}
-    ${choice("diagram", "Diagram", "The whole run over time")}
+    ${choice("diagram", "Diagram", about, conceals)}
   </div>`;
 }
