@@ -227,7 +227,7 @@ export function spread(
   obstacles: Box[],
 ): Map<FrameMessage, Point> {
   const taken = [...obstacles];
-  const points = new Map<FrameMessage, Point>();
+  const points = new Map<FrameMessage, Box>();
   for (const message of messages) {
     const size = pillSize(g, message.label);
     const wanted = clamp(message.position / WHOLE, 0.3, 0.7);
@@ -250,12 +250,19 @@ export function spread(
       });
     });
     const best = candidates.reduce((best, next) => (next.cost < best.cost ? next : best)).box;
-    // If its link is full, a message leaves it, and its trail shows where it belongs. In a crowd
-    // there is no free place to look for.
-    const leaves = messages.length <= 12 && covered(best, taken) > 4 * size.height;
-    const box = leaves ? freePlace(g, best, taken, 6) : best;
-    taken.push(box);
-    points.set(message, box);
+    taken.push(best);
+    points.set(message, best);
+  }
+  // In a crowd there is no free place to look for.
+  if (messages.length > 12) return points;
+  // If its link is full, a message leaves it, and its trail shows where it belongs. Short moves
+  // come first, because they often make room for a neighbor.
+  for (const reluctance of [6, 2, 0.3]) {
+    for (const box of [...points.values()].reverse()) {
+      const others = taken.filter((other) => other !== box);
+      if (covered(box, others) > 4 * box.height)
+        Object.assign(box, freePlace(g, box, others, reluctance));
+    }
   }
   return points;
 }

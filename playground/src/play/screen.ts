@@ -151,8 +151,8 @@ class Screen {
     const geometry = arrange(crowded ? { ...frame, longestCell: 0 } : frame, this.clusterSize);
     const view = clusterView(frame, geometry, {
       still: this.reducedMotion.matches,
-      // The last picture of a run stays on the screen, so its messages must not overlap.
-      resting: play.exhausted,
+      // A message with an open menu stays on its link, where the menu points.
+      resting: play.exhausted || (!play.playing && !selected),
       selected: selected?.id,
       verb: ({ role }) =>
         role === "client" ? undefined : role === "stopped" ? "Restart" : "Stop",
