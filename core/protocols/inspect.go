@@ -17,6 +17,16 @@ type observedOutput struct {
 	grantedUntil   paxos.Time
 	grantedTo      sim.Node
 	configurations []acceptedConfiguration
+	mentions       []mention
+}
+
+// mention is a change of members that the state table shows as the nth no-op in a text.
+type mention struct {
+	text   sim.Value
+	nth    int
+	slot   paxos.Slot
+	ballot paxos.Ballot
+	chosen bool
 }
 
 // acceptedConfiguration is a vote for a change of members, which the trace calls a no-op.
@@ -102,6 +112,15 @@ func (m *replicaServer) TakeConfigurations(yield func(slot, ballot, base int64, 
 		yield(int64(c.slot), m.numbers.number(c.ballot), int64(c.base), uint64(c.voters))
 	}
 	m.observed.configurations = nil
+}
+
+func (m *replicaServer) TakeMentions(
+	yield func(text sim.Value, nth int, slot, ballot int64, chosen bool),
+) {
+	for _, x := range m.observed.mentions {
+		yield(x.text, x.nth, int64(x.slot), m.numbers.number(x.ballot), x.chosen)
+	}
+	m.observed.mentions = nil
 }
 
 func (s *logServer) Election() (promised int64, campaigning bool) {

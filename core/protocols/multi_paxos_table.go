@@ -39,8 +39,12 @@ type logCache struct {
 func (m *replicaServer) shownLog() sim.Value {
 	now := logCache{m.replica.Prefix(), m.snapshotSlot, m.replica.Written(), m.logCache.text}
 	if now != m.logCache {
+		known := len(m.observed.mentions)
 		m.buffer = m.appendLog(m.buffer[:0], now.prefix)
 		now.text = m.place.Log.Names.OfBytes(m.buffer)
+		for i := known; i < len(m.observed.mentions); i++ {
+			m.observed.mentions[i].text = now.text
+		}
 		m.logCache = now
 	}
 	return now.text
@@ -58,8 +62,12 @@ func (m *replicaServer) appendLog(dst []byte, prefix paxos.Slot) []byte {
 	for s := first; s < first+2*shownSlots; s++ {
 		var e paxos.Entry
 		text := ""
-		if m.replica.Accepted(s, &e) != 0 {
+		if b := m.replica.Accepted(s, &e); b != 0 {
 			text = m.place.Log.Names.Text(m.value(&e))
+			if e.Kind == paxos.Configure {
+				m.observed.mentions = append(m.observed.mentions, mention{slot: s, ballot: b,
+					nth: bytes.Count(dst, []byte(text)), chosen: s <= prefix || b == paxos.Certain})
+			}
 		}
 		if text == "" && s > prefix {
 			hole++

@@ -67,15 +67,78 @@ func TestLessonsDrawLeasesAndMembers(t *testing.T) {
 	p.shows("#nodes .roster", "Oslo, Rome, Cairo")
 }
 
-// overlappingLabels is an expression that lists the texts in the cluster view that overlap.
+func TestWorkbenchNamesAChangeOfMembers(t *testing.T) {
+	t.Parallel()
+	const name = "members(−S5)"
+	p := open(t, desk, linkOf(t, []byte(playText(t, "at 18800ms members S1..S4\n", 30_000))))
+	p.goTo(p.count())
+	p.clickOn(`[...document.querySelectorAll(".views button")].at(-1)`)
+	p.shows("table.grid", name)
+	p.shows("table.grid", "no-op")
+	p.clickOn(fmt.Sprintf(`document.querySelector('table.grid [title^=%q] button')`, name))
+	p.shows(".happening", name)
+	p.settle()
+	require.Contains(t, p.labels(), name)
+	p.clickOn(`document.querySelector(".views button")`)
+	p.shows("table.state", name+" ")
+	p.shows("table.state", "["+name+"]")
+}
+
+func TestBallotTableShowsBothValuesOfAReusedBallot(t *testing.T) {
+	t.Parallel()
+	p := open(t, desk, "#texts.incarnations")
+	p.calmly()
+	p.shows(".ballots td:last-child", "fee")
+	require.NotContains(t, p.text("table.ballots"), "chosen")
+	p.tap(desk, answer(1))
+	p.move(desk, "Deliver now")
+	p.shows("table.ballots", "deposit chosen by a quorum")
+	p.shows("table.ballots", "fee chosen by a quorum")
+	require.Regexp(t, `deposit\s*fee`, p.text(".ballots td:nth-of-type(2)"), "Rome's votes")
+}
+
+func TestDiagramIsUnavailableWhileNodesAreConcealed(t *testing.T) {
+	t.Parallel()
+	const diagram = `document.querySelector(".pictures button:last-child")`
+	p := open(t, desk, "#paxos.your-ballot")
+	p.calmly()
+	p.decide(desk, "Start the exercise")
+	p.wait(diagram + ".disabled")
+	p.runBallot(desk)
+	p.tap(desk, diagram)
+	p.wait(`!document.querySelector("#nodes svg")`)
+	p.decide(desk, "Another one")
+	p.shows(detailsOf("Oslo"), "?")
+}
+
+// overlappingLabels is an expression that lists the texts in the cluster view that overlap another
+// text or message, and the messages whose text is partly under a node.
 const overlappingLabels = `(() => {
-	const labels = [...document.querySelectorAll("#nodes text:not(.hint *)")]
-		.map((text) => [text.textContent, text.getBoundingClientRect()]);
+	const all = (selector) => [...document.querySelectorAll(".cluster-view " + selector)];
 	const meet = (a, b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 &&
 		Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > a.height / 4;
-	return labels.flatMap(([one, a], i) =>
-		labels.slice(0, i).filter(([, b]) => meet(a, b)).map(([other]) => one + " / " + other));
+	const box = (element) => element.getBoundingClientRect();
+	const outline = (text) => box(text.closest(".message")?.querySelector(".pill") ?? text);
+	const texts = all("text:not(.hint *)");
+	const pairs = texts.flatMap((a) => texts.filter((b) => a !== b && meet(box(a), outline(b)))
+		.map((b) => a.textContent + " / " + b.textContent));
+	const isUnder = (a, disc) => {
+		const [x, y] = [disc.x + disc.width / 2, disc.y + disc.height / 2];
+		return Math.hypot(Math.max(a.left - x, 0, x - a.right),
+			Math.max(a.top - y, 0, y - a.bottom)) < disc.width / 2 - 2;
+	};
+	const covered = all(".message text").filter((text) =>
+		all(".server .disc").some((disc) => isUnder(box(text), box(disc))) ||
+		all(".client rect").some((client) => meet(box(text), box(client))));
+	return [...pairs, ...covered.map((text) => text.textContent + " / a node")];
 })()`
+
+func TestMessagesInPausedPlayDoNotOverlap(t *testing.T) {
+	t.Parallel()
+	p := openPlay(t, desk, playLink(t, playText(t, "at 18800ms crash S1\n", 26_000)))
+	p.wait(`document.querySelectorAll(".message").length > 1`)
+	require.Empty(t, eval[[]string](p.tab, overlappingLabels))
+}
 
 func TestLabelsInLessonPicturesDoNotOverlap(t *testing.T) {
 	testenv.Soak(t)

@@ -117,7 +117,7 @@ func layout(rowHeight, flags uint32) {
 	case layoutFlags(flags)&layoutMessages != 0:
 		session.options.Detail = diagram.Messages
 	}
-	session.diagram.Layout(log(), &session.options)
+	session.diagram.Layout(shownLog(), &session.options)
 }
 
 // layoutArray identifies one of the diagram's arrays in calls from the page.
@@ -222,6 +222,6 @@ func svg(n uint32) uint32 {
 	if session.run != nil {
 		picture = session.run.Picture(text(n))
 	}
-	session.out = diagram.AppendSVG(session.out[:0], &d, log(), &options, picture)
+	session.out = diagram.AppendSVG(session.out[:0], &d, shownLog(), &options, picture)
 	return 1
 }

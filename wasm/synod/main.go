@@ -44,6 +44,7 @@ type shown struct {
 	recorded recorded
 	timeline *scene.Timeline // set only for a live run
 	pictures *scene.Timeline // set for any other run, and for a feed once it is drawn
+	renamed  *trace.Log      // the trace to display, if it differs from that of the run
 	diagram  diagram.Diagram
 	options  diagram.Options
 	words    uint32 // selects the labels' names: a vocabulary's index plus 1, or 0
@@ -222,13 +223,13 @@ func log() *trace.Log {
 }
 
 //go:wasmexport records
-func records() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(log().Records)) }
+func records() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(shownLog().Records)) }
 
 //go:wasmexport recordcount
 func recordcount() uint32 { return uint32(len(log().Records)) }
 
 //go:wasmexport changes
-func changes() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(log().Changes)) }
+func changes() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(shownLog().Changes)) }
 
 //go:wasmexport changecount
 func changecount() uint32 { return uint32(len(log().Changes)) }

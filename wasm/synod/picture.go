@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/synodlab/synod/core/trace"
 	"github.com/synodlab/synod/wasm/synod/internal/scene"
 )
 
@@ -30,4 +31,27 @@ func picture(n, position uint32) uint32 {
 	}
 	session.out = session.pictures.AppendPicture(session.out[:0], int(position), reports)
 	return 1
+}
+
+// rename names the changes of members in a run that has ended. If it returns 1, the records, the
+// changes and the diagram must be read again. The verdict and the exported trace stay the same.
+//
+//go:wasmexport rename
+func rename() uint32 {
+	if session.pictures == nil {
+		return 0
+	}
+	if session.renamed = session.pictures.Renamed(); session.renamed == nil {
+		return 0
+	}
+	session.diagram.Reset()
+	return 1
+}
+
+// shownLog returns the trace as the page displays it.
+func shownLog() *trace.Log {
+	if session.renamed != nil {
+		return session.renamed
+	}
+	return log()
 }

@@ -246,6 +246,8 @@ export type Stream =
       stream: "chunk";
       run: number;
       from: number;
+      /** Whether these records and changes replace all earlier ones. */
+      replaces: boolean;
       records: ArrayBuffer;
       changes: ArrayBuffer;
       names: string[];

@@ -230,7 +230,14 @@ export class Host {
       this.verdicts.delete(this.verdicts.keys().next().value!);
   }
 
-  private sendNew(core: Instance, o: Open): void {
+  /** Sends a finished run again if the core has better names for some of its log entries. */
+  private sendRenamed(core: Instance, o: Open): void {
+    if (core.call("rename") === 0) return;
+    o.events = o.changes = o.laidOut = 0;
+    this.sendNew(core, o, true);
+  }
+
+  private sendNew(core: Instance, o: Open, replaces = false): void {
     const records = core.records(o.events);
     const changes = core.changes(o.changes);
     const names = core.names(o.names);
@@ -239,7 +246,8 @@ export class Host {
     o.changes = core.call("changecount");
     o.names += names.length;
     const { say } = this.around;
-    say({ stream: "chunk", run: o.run, from, records, changes, names }, [records, changes]);
+    const moved = [records, changes];
+    say({ stream: "chunk", run: o.run, from, replaces, records, changes, names }, moved);
     if (o.events >= 2 * o.laidOut) this.sendLayout(core, o);
   }
 
@@ -278,6 +286,7 @@ export class Host {
   private fail(core: Instance, o: Open): void {
     o.done = true;
     const { errors } = core.json() as { errors: [] };
+    this.sendRenamed(core, o);
     this.sendLayout(core, o);
     this.around.say({ stream: "failed", run: o.run, errors });
   }
@@ -289,6 +298,7 @@ export class Host {
 
   private sendVerdict(core: Instance, o: Open, verdict: Verdict): void {
     o.done = true;
+    this.sendRenamed(core, o);
     const describe = describeRun(core);
     // An earlier layout may contain notes that have turned out not to apply.
     if (o.laidOut !== o.events || describe.withheld?.length) this.sendLayout(core, o);
@@ -415,6 +425,7 @@ export class Host {
 function replay(core: Instance, o: Open): void {
   begin(core, o.which);
   while (core.call("recordcount") < o.events && core.call("advance", 1000) === Progress.Running);
+  if (o.done) core.call("rename");
 }
 
 function begin(core: Instance, which: Which): boolean {

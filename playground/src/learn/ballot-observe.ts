@@ -65,7 +65,7 @@ export function simulator(cores: Cores): Simulate {
       };
       const core = cores.create((message) => {
         if (message.stream === "chunk")
-          trace.append(message.records, message.changes, message.names);
+          trace.append(message.records, message.changes, message.names, message.replaces);
         else if (message.stream === "failed") fail(message.errors[0]!.text);
         else if (message.stream === "broken") fail(message.said);
         else if (message.stream === "ended") {

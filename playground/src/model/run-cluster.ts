@@ -46,7 +46,7 @@ export function clusterAt(moment: Moment): Cluster {
     rows: moment.rows.flatMap((row) => line(moment, row, n) ?? []),
   }));
   const messages = messagesAt(moment).map((m) => {
-    // The diagram's label comes from the trace, which may call a change of members a no-op.
+    // The diagram's label for a change of members is too long, and a batch has no value in it.
     const label = m.kind === "members" ? m.label : speech.label(m.id);
     const fits = label.length <= LONGEST_LABEL;
     return { ...m, label: fits ? label : `${label.slice(0, LONGEST_LABEL - 1)}…` };

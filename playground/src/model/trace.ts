@@ -57,7 +57,8 @@ export class Trace {
     return this.changeBytes.length / Changes.bytes;
   }
 
-  append(records: ArrayBuffer, changes: ArrayBuffer, names: string[]): void {
+  append(records: ArrayBuffer, changes: ArrayBuffer, names: string[], replaces = false): void {
+    if (replaces) this.recordBytes.length = this.changeBytes.length = 0;
     const moved = this.recordBytes.append(records);
     if (moved) this.records = new Records(moved);
     const movedChanges = this.changeBytes.append(changes);

@@ -474,10 +474,12 @@ export class Session {
       case "opened":
         this.incoming = { describe: s.describe, trace: new Trace(s.initial) };
         return;
-      case "chunk":
-        (this.incoming?.trace ?? run.state.trace).append(s.records, s.changes, s.names);
+      case "chunk": {
+        const trace = this.incoming?.trace ?? run.state.trace;
+        trace.append(s.records, s.changes, s.names, s.replaces);
         if (!this.incoming) this.land(false);
         return;
+      }
       case "layout":
         this.show(new Layout(s.arrays, s.figures, s.shape));
         return;

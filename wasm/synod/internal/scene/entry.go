@@ -56,7 +56,7 @@ func (t *Timeline) kindOfEntry(c cell) string {
 		return ""
 	case t.membersIn(c) != 0, t.real && text == "configure":
 		return membersEntry
-	case text == "no-op", t.real && text == "noop":
+	case text == noOpText, t.real && text == "noop":
 		return noOpEntry
 	}
 	return ""

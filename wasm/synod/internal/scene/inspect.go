@@ -29,6 +29,9 @@ type replica interface {
 	// TakeConfigurations lists the changes of members that it has accepted since the last call.
 	// base identifies the configuration that a change replaces.
 	TakeConfigurations(yield func(slot, ballot, base int64, members uint64))
+	// TakeMentions lists the changes of members that its state table has shown since the last
+	// call. Each is the nth "no-op" in a text, counting from 0.
+	TakeMentions(yield func(text trace.Value, nth int, slot, ballot int64, chosen bool))
 }
 
 // A decreeNode is a process that takes part in choosing a single value.
@@ -78,6 +81,8 @@ type inspection struct {
 	recoveries  map[int]recovery // by Restart record
 	changes     map[proposal]proposedChange
 	successors  map[int64][]proposal // by base: the changes that would replace it
+	mentions    map[mention]cell
+	mentioning  map[int]trace.Value // by element of Changes: its text, if it has mentions
 	leaseLength int64
 	logServers  check.Set
 	replicas    check.Set
@@ -94,7 +99,7 @@ type proposedChange struct {
 
 // inspect makes w report the state of each node after each of its events.
 func (t *Timeline) inspect(w *sim.World) {
-	seen := len(t.log.Records)
+	seen, seenChanges := len(t.log.Records), len(t.log.Changes)
 	w.Hooks.Handled = func(n trace.Node, p sim.Process, d *sim.Disk) {
 		// The state changes when the disk does, which is before the replies that depend on it.
 		position := len(t.log.Records)
@@ -108,7 +113,10 @@ func (t *Timeline) inspect(w *sim.World) {
 				position = i + 1
 			}
 		}
-		seen = len(t.log.Records)
+		if server, ok := p.(replica); ok {
+			t.noteMentions(server, seenChanges)
+		}
+		seen, seenChanges = len(t.log.Records), len(t.log.Changes)
 		now, all := t.ask(n, p, d), t.samples[n]
 		if len(all) == 0 || all[len(all)-1].status != now {
 			t.samples[n] = append(all, sample{now, position, int64(w.Now)})

@@ -54,6 +54,7 @@ func newTimeline(log *trace.Log, c Config) *Timeline {
 		labels: map[change]string{}, conflict: none}
 	t.recoveries, t.changes = map[int]recovery{}, map[proposal]proposedChange{}
 	t.successors = map[int64][]proposal{}
+	t.mentions, t.mentioning = map[mention]cell{}, map[int]trace.Value{}
 	t.newest = newState(len(log.Nodes), c.Members)
 	t.cursor = t.newest.clone()
 	t.checkpoints = []state{t.newest.clone()}
