@@ -151,8 +151,9 @@ class Screen {
     const geometry = arrange(crowded ? { ...frame, longestCell: 0 } : frame, this.clusterSize);
     const view = clusterView(frame, geometry, {
       still: this.reducedMotion.matches,
-      // A message with an open menu stays on its link, where the menu points.
-      resting: play.exhausted || (!play.playing && !selected),
+      // A message with an open menu stays on its link, where the menu points. With reduced
+      // motion, pausing must not move the messages either.
+      resting: play.exhausted || !(play.playing || selected || this.reducedMotion.matches),
       selected: selected?.id,
       verb: ({ role }) =>
         role === "client" ? undefined : role === "stopped" ? "Restart" : "Stop",
