@@ -40,7 +40,11 @@ func (p *tab) export(v view, entry string) (file []byte, captions string) {
 	p.do(caught + captioning)
 	p.tap(v, shareButton)
 	p.tap(v, menuEntry(entry))
-	p.wait(`window.saved.length || document.querySelector("dialog [role=alert]")`)
+	// On a busy machine, a whole clip can take longer than one wait allows.
+	for _, done := range []string{"0.25", "0.5", "0.75", "1"} {
+		p.wait(`window.saved.length || document.querySelector("dialog [role=alert]") ||
+			document.querySelector("dialog progress")?.value > ` + done)
+	}
 	require.Empty(p.t, p.text("dialog [role=alert]"))
 	file, err := base64.StdEncoding.DecodeString(eval[string](p, `btoa(window.saved[0][1])`))
 	require.NoError(p.t, err)
@@ -120,9 +124,10 @@ func TestAClipReportsProgressAndFailure(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#learn")
 	// Hold the recording at its first frame.
-	p.do(caught + `const image = HTMLImageElement.prototype, {decode} = image;
-		const held = new Promise((release) => window.release = release);
-		image.decode = function () { return held.then(() => decode.call(this)); }`)
+	p.do(caught + `const held = new Promise((release) => window.release = release);
+		Object.defineProperty(HTMLImageElement.prototype, "onload", {
+			set(loaded) { this.addEventListener("load", () => held.then(loaded)); },
+		})`)
 	p.share(clipEntry)
 	p.wait(inSight("dialog progress"))
 	require.Empty(t, p.axe())

@@ -14,7 +14,7 @@ import (
 func TestAClipShowsALeaderBeingReplaced(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	p := openPlay(t, desk, playLink(t, playText(t, "at 20500ms crash S1\n", 31_000)))
+	p := openPlay(t, desk, playLink(t, playText(t, "at 20500ms crash S1\n", midWrite+12_000)))
 	p.hasRole("S1", "stopped")
 	file, captions := p.export(desk, clipEntry)
 	first, last, seconds := decodeClip(t, file)

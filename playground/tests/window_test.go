@@ -54,9 +54,11 @@ func TestThePageStandsInEveryWindow(t *testing.T) {
 
 // moved is an expression for the cumulative layout shift while the page loaded. Space must be
 // reserved for content that arrives late. A score of up to 0.1 is considered good.
-const moved = `new Promise((done) => new PerformanceObserver((list) =>
-	done(list.getEntries().reduce((sum, e) => sum + e.value, 0)))
-	.observe({type: "layout-shift", buffered: true}))`
+const moved = `(() => {
+	const observer = new PerformanceObserver(() => {});
+	observer.observe({type: "layout-shift", buffered: true});
+	return observer.takeRecords().reduce((sum, e) => sum + e.value, 0);
+})()`
 
 // apart is an expression that lists the page's regions that overlap or extend beyond the window.
 const apart = `(() => {

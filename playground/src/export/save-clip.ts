@@ -11,7 +11,7 @@ export async function saveClip(footage: Footage): Promise<void> {
   try {
     const file = await record(footage, (done) => {
       if (!dialog.isOpen) throw new Error("it was cancelled");
-      dialog.show(recording(done));
+      dialog.show(recording(Math.round(done * 25) / 25)); // each change repaints the page
     });
     const name = `${nameOf(footage.title)}.gif`;
     save(file, name);

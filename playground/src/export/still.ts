@@ -53,7 +53,11 @@ export async function imageOf(
   const valid = file.replace(/[\p{Cc}\uFFFE\uFFFF]/gu, " ");
   const image = new Image();
   image.src = URL.createObjectURL(new Blob([valid], { type: "image/svg+xml" }));
-  await image.decode().finally(() => URL.revokeObjectURL(image.src));
+  // Unlike decode(), the load event does not wait for the page to draw a frame.
+  await new Promise((loaded, failed) => {
+    image.onload = loaded;
+    image.onerror = () => failed(new Error("the browser could not draw the cluster"));
+  }).finally(() => URL.revokeObjectURL(image.src));
   return image;
 }
 
