@@ -18,21 +18,6 @@ func example(t testing.TB) string {
 	return string(text)
 }
 
-// eachPage runs a test for every page of the course, and for the template.
-func eachPage(t *testing.T, test func(t *testing.T, page Page)) {
-	t.Helper()
-	paths, err := All()
-	require.NoError(t, err)
-	shown, err := parse("0-example.md", example(t))
-	require.NoError(t, err)
-	for _, path := range append(paths, shown) {
-		require.NotEmpty(t, path.Pages, path.Name)
-		for _, page := range path.Pages {
-			t.Run(path.Name+"."+page.Name, func(t *testing.T) { test(t, page) })
-		}
-	}
-}
-
 func TestEveryReleasedPageNumberStillOpensOnePage(t *testing.T) {
 	paths, err := All()
 	require.NoError(t, err)
