@@ -116,7 +116,7 @@ func TestTheKeyboardReachesTheArrowsOfALesson(t *testing.T) {
 	for _, byKey := range []bool{true, false} {
 		p := open(t, desk, "#paxos.1")
 		p.calmly()
-		p.pressFocused(".option", "different balances")
+		p.pressFocused(".option", "Rome has 250")
 		if byKey {
 			p.keys("m")
 		} else {
