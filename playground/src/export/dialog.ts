@@ -32,7 +32,8 @@ export class Dialog {
     render(
       html`<form method="dialog">
         <h2>
-          ${this.title}<button class="ghost square right" aria-label="Close">${icon("close")}</button>
+          ${this.title}
+          <button class="ghost square right" aria-label="Close">${icon("close")}</button>
         </h2>
         ${content}
       </form>`,
