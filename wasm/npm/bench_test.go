@@ -152,7 +152,7 @@ func BenchmarkReplicatedMemory(b *testing.B) {
 	for wave := range 3 {
 		all.row(fmt.Sprintf("MB of memory, 60 active and %d sleeping replicas", 60*wave),
 			func(d *durable) float64 {
-				d.awaitSilence()
+				defer d.awaitSilence()
 				repeat(d, 20, numbered(fmt.Sprint("/propose/", wave, "-"), 20)...)
 				return costs(d)["memory"] / 1e6
 			})
@@ -191,8 +191,7 @@ func nativeTime(b *testing.B, dir string, args []string) float64 {
 	return median(times)
 }
 
-// wasmTime discards the first half of its samples. V8 starts with the code of its baseline
-// compiler, which is about half as fast.
+// wasmTime discards the first half of its samples, during which V8 compiles the code.
 func wasmTime(b *testing.B, dir string, args []string) float64 {
 	out := runScript(b, dir, "measure-wasi", append([]string{"wasm", "-test.benchtime=50000x",
 		fmt.Sprint("-test.count=", 2*samples)}, args...)...)

@@ -2,7 +2,12 @@
 // benchmarks report CPU time too.
 
 import { readFileSync } from "node:fs";
+import { setFlagsFromString } from "node:v8";
 import { WASI } from "node:wasi";
+
+// V8 starts with baseline code, which is about half as fast, and optimizes it in the background. On
+// a busy machine that can outlast any warm-up, so use only the optimizing compiler.
+setFlagsFromString("--no-liftoff");
 
 const args = process.argv.slice(2);
 const wasi = new WASI({ version: "preview1", args });
