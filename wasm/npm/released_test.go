@@ -29,7 +29,8 @@ var (
 func publicNames(t *testing.T) (names []string) {
 	read := func(name string) string { return string(testenv.ReadFile(t, name)) }
 	owner := ""
-	for line := range strings.Lines(read("synod.d.ts")) {
+	for line := range strings.Lines(read("synod.d.ts") + read("replicated.d.ts") +
+		read("testing.d.ts")) {
 		if m := declaration.FindStringSubmatch(line); m != nil {
 			owner = m[1]
 			names = append(names, owner)
