@@ -1,6 +1,9 @@
 package check
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestReadWithoutAStateIsCheckedByItsValue(t *testing.T) {
 	const first, second = "put(k,1)", "C1:put(k,2)#2"
@@ -23,4 +26,32 @@ func TestReadMayMissAWriteThatIsConfirmedAfterItBegan(t *testing.T) {
 	newRun(t).issues(c1, "a").hears(c1, "a", "a").issues(c1, "put(k,1)").issues(c2, "get(k)").
 		hears(c1, "put(k,1)", "a", "put(k,1)").told(c2, "get(k)", "nothing").
 		is(Holds, "linearizable")
+}
+
+func FuzzParseCommand(f *testing.F) {
+	f.Add("k", "v")
+	f.Add("a:b", "f(1,2)#3")
+	f.Add(")(", "")
+	f.Add("C1:put(k,", "\xff")
+	f.Fuzz(func(t *testing.T, key, value string) {
+		r := newRun(t)
+		parse := func(text string) [3]string {
+			name, k, v := r.j.parseCommand(r.log.Names.Of(text))
+			return [3]string{string(name), string(k), string(v)}
+		}
+		parse(key + value) // arbitrary text must not cause a panic
+		if strings.Contains(key, ",") {
+			return // the first comma ends a key
+		}
+		for command, want := range map[string][3]string{
+			"get(" + key + ")":               {"get", key, ""},
+			"put(" + key + "," + value + ")": {"put", key, value},
+		} {
+			for _, text := range []string{command, "C1:" + command + "#7"} {
+				if got := parse(text); got != want {
+					t.Errorf("parsing %q: got %q, want %q", text, got, want)
+				}
+			}
+		}
+	})
 }
