@@ -328,4 +328,11 @@ func TestPlayStartsWithoutANetworkOnceItWasVisited(t *testing.T) {
 	p.leaveBy(labelled("Synod, start page"))
 	p.tap(server("S1"))
 	p.hasRole("S1", "stopped")
+
+	p.takeAway("Disks forget on restart") // this also shows the table of logs
+	p.wait(`document.querySelector(".log-table .chosen")`)
+	p.choose("S3", "Time out now")
+	p.hasRole("S3", "candidate")
+	clip, _ := p.export(desk, clipEntry)
+	decodeClip(t, clip)
 }
