@@ -15,7 +15,7 @@ export function copyOfPage(path: string, number: number): string {
   return `${[parts.join("").trimEnd(), ...rules].join("\n\n")}\n`;
 }
 
-/** Joins the lines of each paragraph, because the editor wraps them to its own width. */
+/** Joins the lines of each paragraph or list item, because the editor wraps them itself. */
 function unwrap(prose: string): string {
-  return prose.replace(/(.)\n(?![A-Z][a-z]+:)(?=.)/g, "$1 ");
+  return prose.replace(/(.)\n(?![A-Z][a-z]+:|(?:[-*]|\d+\.) )(?=.)/g, "$1 ");
 }
