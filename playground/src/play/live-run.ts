@@ -11,6 +11,7 @@ import type { Fact } from "../engine/live";
 import type { Plan } from "./actions";
 import { guaranteeOf } from "./guarantees";
 import { Script } from "./script";
+import { Standby } from "./standby";
 
 /**
  * The simulated time at which a new cluster is first shown. By then it has a leader and a log, and
@@ -49,6 +50,7 @@ export class LiveRun {
   private historyEnd = 0;
   private queue: Promise<unknown> = Promise.resolve();
   private pending = 0;
+  private standby = new Standby(() => this.core.sibling());
 
   constructor(private core: Core) {}
 
@@ -99,8 +101,10 @@ export class LiveRun {
         this.over = true;
         return TOO_LONG;
       }
-      if (this.rewound) await this.replay(script, this.at + 1);
-      else {
+      if (this.rewound) {
+        const halfway = await this.standby.swap(this.core, script, this.at);
+        await this.replay(script, this.at + 1, halfway);
+      } else {
         await this.core.live("appendLive", script.text(), steps.length);
         this.script = script;
         await this.show(this.at + 1);
@@ -115,8 +119,11 @@ export class LiveRun {
     return step.replace(/^lose /, "");
   }
 
-  private async replay(script: Script, end: number): Promise<void> {
-    await this.core.live("openLive", script.text());
+  /** Runs a script up to time `end`. `halfway` is a core that has already begun to run it. */
+  private async replay(script: Script, end: number, halfway?: Core): Promise<void> {
+    await this.standby.reset();
+    if (halfway) this.core = halfway;
+    else await this.core.live("openLive", script.text());
     this.script = script;
     this.end = 0;
     this.over = false;
@@ -151,6 +158,7 @@ export class LiveRun {
     this.frame = frame;
     this.at = at;
     this.end = Math.max(this.end, at);
+    this.standby.follow(this.script, this.end);
   }
 
   /** Runs the requests one at a time, so that the playhead cannot move in the middle of one. */
