@@ -64,7 +64,8 @@ func (m *replicaServer) stepReplica(now paxos.Time, msg *paxos.Message) (again b
 	again = m.replica.Receive(now, msg)
 	if m.observer != nil {
 		m.witnessSteps.report(m.observer)
-		m.observer.Stepped(m.disks[m.self], m.disks[msg.From], now, msg)
+		observed := *msg // without this copy, every message would escape to the heap
+		m.observer.Stepped(m.disks[m.self], m.disks[msg.From], now, &observed)
 	}
 	return again
 }

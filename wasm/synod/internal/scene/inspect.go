@@ -100,6 +100,7 @@ type proposedChange struct {
 // inspect makes w report the state of each node after each of its events.
 func (t *Timeline) inspect(w *sim.World) {
 	seen, seenChanges := len(t.log.Records), len(t.log.Changes)
+	noteChange := t.noteProposedChange // allocated once, rather than for each event
 	w.Hooks.Handled = func(n trace.Node, p sim.Process, d *sim.Disk) {
 		// The state changes when the disk does, which is before the replies that depend on it.
 		position := len(t.log.Records)
@@ -114,7 +115,10 @@ func (t *Timeline) inspect(w *sim.World) {
 			}
 		}
 		if server, ok := p.(replica); ok {
-			t.noteMentions(server, seenChanges)
+			server.TakeConfigurations(noteChange)
+			if len(t.log.Changes) > 0 { // Play has no state table
+				t.noteMentions(server, seenChanges)
+			}
 		}
 		seen, seenChanges = len(t.log.Records), len(t.log.Changes)
 		now, all := t.ask(n, p, d), t.samples[n]
@@ -137,12 +141,6 @@ func (t *Timeline) ask(n trace.Node, p sim.Process, d *sim.Disk) status {
 	if server, ok := p.(replica); ok {
 		t.replicas = t.replicas.With(n)
 		now.requested = check.Set(server.RequestedMembers())
-		server.TakeConfigurations(func(slot, ballot, base int64, members uint64) {
-			if p := (proposal{slot, ballot}); t.changes[p].members == 0 {
-				t.changes[p] = proposedChange{base, check.Set(members)}
-				t.successors[base] = append(t.successors[base], p)
-			}
-		})
 	}
 	if node, ok := p.(decreeNode); ok {
 		t.decreeNodes = t.decreeNodes.With(n)
@@ -150,6 +148,13 @@ func (t *Timeline) ask(n trace.Node, p sim.Process, d *sim.Disk) status {
 		s.used, s.promised, s.accepted, s.value = node.Stored(d)
 	}
 	return now
+}
+
+func (t *Timeline) noteProposedChange(slot, ballot, base int64, members uint64) {
+	if p := (proposal{slot, ballot}); t.changes[p].members == 0 {
+		t.changes[p] = proposedChange{base, check.Set(members)}
+		t.successors[base] = append(t.successors[base], p)
+	}
 }
 
 func (t *Timeline) noteRecovery(restart int, p sim.Process) {
