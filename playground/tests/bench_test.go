@@ -53,19 +53,24 @@ func BenchmarkPage(b *testing.B) {
 	var f figures
 	f.add("", "measured", "goal")
 	open(b, desk, "") // warm up: a browser's first tab is always slow
-	f.add("first picture, from a node on this machine",
-		seconds(eval[float64](navigate(b, desk, address, ""), pictured)), "1 s")
+	p := navigate(b, desk, address, "")
+	f.add("first picture, from a node on this machine", seconds(eval[float64](p, pictured)), "1 s")
+	p.pauseCluster()
 	server := servePlain(b, makeSite(b), fast4G)
-	p := navigate(b, desk, server.URL, "")
+	p = navigate(b, desk, server.URL, "")
 	ms := eval[float64](p, pictured)
 	f.add("first picture, 9 Mbit/s, a server that packs nothing", seconds(ms), "5 s")
 	require.Eventually(b, func() bool { return server.first.Load() > 0 }, patience, time.Second/10)
 	f.add("bytes until then", fmt.Sprintf("%.1f MB", float64(server.first.Load())/1e6), "2 MB")
+	p.pauseCluster()
 	benchCluster(b, &f)
 	benchLarge(b, &f)
 	benchPlay(b, &f, play)
 	fmt.Println("\n" + strings.Join(f.lines, "\n"))
 }
+
+// pauseCluster pauses Play, so that its animation takes no CPU time from later measurements.
+func (p *tab) pauseCluster() { p.do(labelled("Pause") + "?.click()") }
 
 // benchLarge opens the large run in a page that is already loaded, and measures how fast it loads
 // and responds to navigation.

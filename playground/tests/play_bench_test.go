@@ -33,6 +33,7 @@ func stopsServer(name string) string {
 func benchCluster(b *testing.B, f *figures) {
 	others := renderers(b)
 	p := openPlay(b, desk, "")
+	defer p.pauseCluster()
 	f.add("Play: first message in flight, after the first picture",
 		seconds(eval[float64](p.tab, timed("", `document.querySelector(".message")`))), "2 s")
 	eval[float64](p.tab, stopsServer("S1"))
