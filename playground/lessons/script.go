@@ -63,7 +63,11 @@ func (d *document) completeRuns(p *source) {
 			d.fail(p.lines["run"], needsOpening)
 			return
 		}
-		p.watches[i], p.Question.Answers[i].Run = d.complete(slices.Concat(head, past), watch)
+		start := slices.Concat(head, past)
+		if slices.ContainsFunc(watch, opensRun) { // the answer needs a different past
+			start = head
+		}
+		p.watches[i], p.Question.Answers[i].Run = d.complete(start, watch)
 	}
 }
 
