@@ -235,12 +235,16 @@ func TestADamagedPlayLinkSaysSoAndStartsANewCluster(t *testing.T) {
 	}
 }
 
+func (p playTab) reduceMotion() {
+	_, err := chromedp.Call(p.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+		Features: []*emulation.MediaFeature{{Name: "prefers-reduced-motion", Value: "reduce"}}})
+	require.NoError(p.t, err)
+}
+
 func TestPlayWorksByKeyboardAndWithReducedMotion(t *testing.T) {
 	t.Parallel()
 	p := pausedPlay(t, desk)
-	_, err := chromedp.Call(p.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
-		Features: []*emulation.MediaFeature{{Name: "prefers-reduced-motion", Value: "reduce"}}})
-	require.NoError(t, err)
+	p.reduceMotion()
 	const place = `document.querySelector(".message").getAttribute("transform")`
 	p.keys("5")
 	p.hasRole("S5", "stopped")

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
@@ -138,6 +139,12 @@ func TestMessagesInPausedPlayDoNotOverlap(t *testing.T) {
 	p := openPlay(t, desk, playLink(t, playText(t, "at 18800ms crash S1\n", 26_000)))
 	p.wait(`document.querySelectorAll(".message").length > 1`)
 	require.Empty(t, eval[[]string](p.tab, overlappingLabels))
+
+	p.reduceMotion()
+	p.keys(kb.ArrowLeft)
+	p.wait(playhead + " < 26000")
+	require.Greater(t, eval[int](p.tab, `document.querySelectorAll(".message").length`), 1)
+	require.Empty(t, eval[[]string](p.tab, overlappingLabels), "with reduced motion")
 }
 
 func TestLabelsInLessonPicturesDoNotOverlap(t *testing.T) {

@@ -203,8 +203,12 @@ export function along(g: Geometry, from: number, to: number, fraction: number): 
 
 /** Returns where a message is drawn. With reduced motion, it stays at a fixed point on its link. */
 export function messagePoint(g: Geometry, message: FrameMessage, still: boolean): Point {
-  const standing = message.doomed ? 0.42 : 0.6;
-  return along(g, message.from, message.to, still ? standing : message.position / WHOLE);
+  return along(g, message.from, message.to, fractionOf(message, still));
+}
+
+function fractionOf(message: FrameMessage, still: boolean): number {
+  if (!still) return message.position / WHOLE;
+  return message.doomed ? 0.42 : 0.6;
 }
 
 export function pillSize(g: Geometry, label: string): Size {
@@ -225,12 +229,13 @@ export function spread(
   g: Geometry,
   messages: FrameMessage[],
   obstacles: Box[],
+  still = false,
 ): Map<FrameMessage, Point> {
   const taken = [...obstacles];
   const points = new Map<FrameMessage, Box>();
   for (const message of messages) {
     const size = pillSize(g, message.label);
-    const wanted = clamp(message.position / WHOLE, 0.3, 0.7);
+    const wanted = clamp(fractionOf(message, still), 0.3, 0.7);
     const candidates = STOPS.flatMap((fraction) => {
       const { x, y } = along(g, message.from, message.to, fraction);
       const inside = clamp(x, size.width / 2, g.width - size.width / 2);

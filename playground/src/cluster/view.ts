@@ -22,7 +22,7 @@ import { clientBox, serverDisc } from "./node";
 export interface ClusterOptions {
   /** Whether the view steps from state to state, for people who prefer reduced motion. */
   still: boolean;
-  /** Whether the run is paused. Messages are then spread out so that they do not overlap. */
+  /** Whether the messages stand still. They are then spread out so that they do not overlap. */
   resting?: boolean;
   /** The id of a highlighted message, and the index of a highlighted node. */
   selected: number | undefined;
@@ -73,7 +73,7 @@ export function clusterView(
   const cards = cardsOf(cluster, g, taken);
   taken.push(...cards.map(({ box }) => box));
   const rests = options.resting
-    ? spread(g, labelled.filter((m) => !m.lost).reverse(), taken)
+    ? spread(g, labelled.filter((m) => !m.lost).reverse(), taken, options.still)
     : undefined;
   const point = (m: FrameMessage) => rests?.get(m) ?? messagePoint(g, m, options.still);
   const moves = !options.still || options.resting;

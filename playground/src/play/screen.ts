@@ -152,8 +152,8 @@ class Screen {
     const view = clusterView(frame, geometry, {
       still: this.reducedMotion.matches,
       // A message with an open menu stays on its link, where the menu points. With reduced
-      // motion, pausing must not move the messages either.
-      resting: play.exhausted || !(play.playing || selected || this.reducedMotion.matches),
+      // motion, messages rest during playback too, so that pausing does not move them.
+      resting: play.exhausted || (!selected && (!play.playing || this.reducedMotion.matches)),
       selected: selected?.id,
       verb: ({ role }) =>
         role === "client" ? undefined : role === "stopped" ? "Restart" : "Stop",
