@@ -140,7 +140,8 @@
 // and that no client can have seen a slot beyond its chosen prefix. A follower asks the leader for
 // that slot number, the read index. The node that received the read executes the log up to the read
 // index and answers from its own state. Reads that arrive together share a round. A read that fails
-// or is lost is retried, and after four seconds its client gets ErrNoLeader.
+// or is lost is retried, and a late reply to an earlier attempt still confirms it. Its client gets
+// ErrNoLeader if no leader is known after Config.LeaderWait.
 //
 // # Bootstrap
 //

@@ -53,7 +53,7 @@ func (n *Node) Start(command []byte, w request.Waiter) bool {
 // call. It then calls read, unless that is nil. No command is executed while read runs, so read may
 // access the machine. If Read returns an error, read has not been called and never will be.
 func (n *Node) Read(ctx context.Context, read func()) error {
-	clients, call := &n.loop.clients, request.NewCall()
+	clients, call := &n.loop.clients, request.NewCallUntil(ctx)
 	if !clients.AdmitRead() {
 		return base.ErrBusy
 	}
@@ -121,7 +121,7 @@ func (n *Node) awaitReady(ctx context.Context) error {
 	if err := n.Obstacle(); err != base.ErrNotReady {
 		return err
 	}
-	err := n.Wait(ctx, n.loop.readiness.Reached(), base.LeaderWait)
+	err := n.Wait(ctx, n.loop.readiness.Reached(), n.cfg.LeaderWait())
 	if err == base.ErrTimeout {
 		return base.ErrNotReady
 	}

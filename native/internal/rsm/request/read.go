@@ -1,8 +1,8 @@
 package request
 
 import (
+	"cmp"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -26,6 +26,12 @@ type Read struct {
 	then   func()     // if not nil, it runs instead of answering the waiter
 	ended  bool
 	err    error // the result, once the read has ended
+
+	// first is the number of the first request that was sent to a leader after the read arrived, or
+	// 0. The reply to that request or to any later one confirms the read, however late it comes.
+	first uint64
+	// leaderBy is the time from which an unconfirmed read fails if no leader is known.
+	leaderBy paxos.Time
 }
 
 // NewRead returns a read that Clients.AdmitRead has counted. If the callback then is not nil, it is
@@ -68,17 +74,24 @@ func (k *Reads) Busy() bool {
 	return len(k.waiting)+len(k.confirming)-k.forwarded+len(k.asked)+len(k.confirmed) > 0
 }
 
-// Add queues new reads.
+// Add queues new reads. While a leader is known, a read waits until its caller's deadline. If the
+// caller has none, it waits as long as a command does.
 func (k *Reads) Add(all []*Read) {
+	turn, wait := k.peers.Turn, paxos.Time(k.peers.Config.LeaderWait())
 	for _, r := range all {
-		r.deadline = k.peers.Turn.Now + paxos.Time(base.LeaderWait)
+		r.leaderBy, r.deadline = turn.Now+wait, turn.Now+2*wait
+		if w, ok := r.waiter.(Impatient); ok {
+			if _, known := w.Deadline(); known {
+				r.deadline = paxos.Never // the waiter is gone at its deadline
+			}
+		}
 	}
 	k.waiting = append(k.waiting, all...)
 }
 
 // addOwn queues an internal read, which has no deadline.
 func (k *Reads) addOwn() *Read {
-	r := &Read{request: request{deadline: math.MaxInt64}}
+	r := &Read{request: request{deadline: paxos.Never}, leaderBy: paxos.Never}
 	k.waiting = append(k.waiting, r)
 	return r
 }
@@ -105,6 +118,9 @@ func (k *Reads) Give(now paxos.Time) {
 		k.number++
 		id := frame.ID{Client: k.process, Seq: k.number}
 		k.peers.Send(r.Leader(), wire.Bulk, frame.AppendReadIndex(k.peers.Buf[:0], k.peers.Tag, id))
+		for _, read := range k.waiting {
+			read.first = cmp.Or(read.first, k.number)
+		}
 		k.asked = k.moveWaiting(k.asked, now, k.number)
 	}
 }
@@ -188,7 +204,7 @@ func (k *Reads) OnExecuted(to paxos.Slot) {
 func (k *Reads) OnReadIndex(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
 	if k.replica.Role() == paxos.Leader && k.forwarded < maxForwardedReads {
 		if round, refusal := k.replica.Read(now); refusal == paxos.Taken {
-			r := &Read{number: round}
+			r := &Read{number: round, leaderBy: paxos.Never}
 			r.id, r.from = f.ID, from
 			r.deadline = paxos.Never // the replica ends each round, confirmed or not
 			k.confirming = append(k.confirming, r)
@@ -213,8 +229,19 @@ func (k *Reads) OnReadIndexResult(now paxos.Time, f *frame.Frame) {
 	}
 	if !f.Taken { // an immediate retry would be refused again
 		k.pause = now + base.TimeoutPeriod
+		k.asked = k.finish(k.asked, f.ID.Seq, 0, false)
+		return
 	}
-	k.asked = k.finish(k.asked, f.ID.Seq, f.Index, f.Taken)
+	confirm := func(r *Read) bool {
+		if r.first == 0 || r.first > f.ID.Seq {
+			return false // the leader's check may have begun before the read arrived
+		}
+		r.index = f.Index
+		k.confirmed = append(k.confirmed, r)
+		return true
+	}
+	k.asked = slices.DeleteFunc(k.asked, confirm)
+	k.waiting = slices.DeleteFunc(k.waiting, confirm) // these were about to be sent again
 }
 
 // CheckTimeouts retries reads whose request or reply was lost, and fails overdue reads.
@@ -228,26 +255,23 @@ func (k *Reads) CheckTimeouts(now paxos.Time) {
 		}
 	}
 	k.asked = k.finish(k.asked, lost, 0, false)
-	noLeader := func(*Read) error {
-		return fmt.Errorf("%w within %v", base.ErrNoLeader, base.LeaderWait)
+	leaderless := k.peers.Leader() == paxos.NoNode
+	unconfirmed := func(r *Read) bool {
+		if !r.overdue(now) && (!leaderless || now < r.leaderBy) {
+			return false
+		}
+		k.end(r, fmt.Errorf("%w within %v", base.ErrNoLeader, k.peers.Config.LeaderWait()))
+		return true
 	}
-	k.waiting = k.expire(k.waiting, now, noLeader)
-	k.confirming = k.expire(k.confirming, now, noLeader)
-	k.asked = k.expire(k.asked, now, noLeader)
-	k.confirmed = k.expire(k.confirmed, now, func(r *Read) error {
-		return fmt.Errorf("%w: it has executed slot %d, but the read needs slot %d", base.ErrBehind,
-			k.machine.Applied, r.index)
-	})
-}
-
-// expire ends the reads of list that are overdue.
-func (k *Reads) expire(list []*Read, now paxos.Time,
-	why func(*Read) error) []*Read {
-	return slices.DeleteFunc(list, func(r *Read) bool {
+	k.waiting = slices.DeleteFunc(k.waiting, unconfirmed)
+	k.confirming = slices.DeleteFunc(k.confirming, unconfirmed)
+	k.asked = slices.DeleteFunc(k.asked, unconfirmed)
+	k.confirmed = slices.DeleteFunc(k.confirmed, func(r *Read) bool {
 		if !r.overdue(now) {
 			return false
 		}
-		k.end(r, why(r))
+		k.end(r, fmt.Errorf("%w: it has executed slot %d, but the read needs slot %d",
+			base.ErrBehind, k.machine.Applied, r.index))
 		return true
 	})
 }

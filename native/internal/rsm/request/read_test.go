@@ -1,7 +1,9 @@
 package request
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -15,7 +17,7 @@ func awayReads() (*Reads, *Read) {
 	k := noReads()
 	k.number = 3
 	r := newRead(paxos.Never)
-	r.number = 3
+	r.number, r.first = 3, 3
 	k.asked = []*Read{r}
 	return k, r
 }
@@ -64,4 +66,36 @@ func TestReadsOfARoundThatFailedAreAskedAgainAndLaterOnesWait(t *testing.T) {
 	require.EqualValues(t, 7, second.index)
 }
 
-func newRead(deadline paxos.Time) *Read { return &Read{request: request{deadline: deadline}} }
+func TestLateReplyConfirmsOnlyReadsThatArrivedBeforeItsRequest(t *testing.T) {
+	for _, resent := range []bool{false, true} {
+		k, early := awayReads()
+		k.CheckTimeouts(paxos.Time(base.ResendAfter))
+		late := k.addOwn()
+		if resent {
+			k.number, late.first = 4, 4
+			k.asked = k.moveWaiting(k.asked, paxos.Time(base.ResendAfter), 4)
+		}
+		k.OnReadIndexResult(paxos.Time(2*base.ResendAfter), confirmed(k.process, 3))
+		require.Equal(t, []*Read{early}, k.confirmed)
+		require.Equal(t, []*Read{late}, append(k.waiting, k.asked...))
+	}
+}
+
+func TestConfirmedReadWaitsUntilItsCallersDeadline(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+	defer cancel()
+	k := noReads()
+	patient, plain := NewRead(NewCallUntil(ctx), nil), NewRead(NewCall(), nil)
+	k.Add([]*Read{patient, plain})
+	k.waiting = k.finish(k.waiting, 0, 5, true)
+	k.CheckTimeouts(paxos.Time(time.Minute))
+	require.ErrorIs(t, plain.err, base.ErrBehind)
+	require.False(t, patient.ended)
+	k.OnExecuted(5)
+	require.True(t, patient.ended)
+	require.NoError(t, patient.err)
+}
+
+func newRead(deadline paxos.Time) *Read {
+	return &Read{request: request{deadline: deadline}, leaderBy: deadline}
+}

@@ -1,0 +1,16 @@
+package base
+
+import "time"
+
+// Stretch adapts a wait for other nodes to the speed of a cluster's network. The wait must suit the
+// default election timeout of one second. Operators raise that timeout for slow links, and the wait
+// then grows in proportion. It never shrinks.
+func Stretch(wait, election time.Duration) time.Duration {
+	return max(wait, time.Duration(float64(wait)*election.Seconds()))
+}
+
+// Stretch calls the function Stretch with this node's election timeout.
+func (c *Config) Stretch(wait time.Duration) time.Duration { return Stretch(wait, c.Election) }
+
+// LeaderWait returns how long a request waits for a leader at this node.
+func (c *Config) LeaderWait() time.Duration { return c.Stretch(LeaderWait) }
