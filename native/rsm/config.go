@@ -12,7 +12,7 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/peer"
-	"github.com/synodlab/synod/native/rsm/internal/plain"
+	"github.com/synodlab/synod/native/internal/rsm/plain"
 )
 
 // Config describes one node of a group. Only Dir is required.

@@ -13,7 +13,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/engine"
 	"github.com/synodlab/synod/native/internal/rsm/member"
-	"github.com/synodlab/synod/native/rsm/internal/plain"
+	"github.com/synodlab/synod/native/internal/rsm/plain"
 )
 
 // A Machine is the state that a group replicates. Every node has its own, and applies the same

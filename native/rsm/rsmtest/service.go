@@ -10,9 +10,9 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/engine"
+	"github.com/synodlab/synod/native/internal/rsm/plain"
 	"github.com/synodlab/synod/native/internal/rsm/sim"
 	"github.com/synodlab/synod/native/rsm"
-	"github.com/synodlab/synod/native/rsm/internal/plain"
 )
 
 // subject is the machine under test.
