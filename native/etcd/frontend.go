@@ -96,6 +96,10 @@ func (f *Frontend) ServeConn(conn net.Conn, first []byte) {
 	f.rpc.ServeConn(socket.Wrap(conn), first)
 }
 
+// Drain tells the connected gRPC clients to start no more calls on their connections. It does not
+// wait, and new connections are still served.
+func (f *Frontend) Drain() { f.rpc.Drain() }
+
 // GracefulStop tells gRPC clients to start no more calls, and returns when their last call has
 // finished.
 func (f *Frontend) GracefulStop() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"math"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -22,13 +23,18 @@ type Client struct {
 }
 
 // Dial connects to a node at HOST:PORT, with TLS unless config is nil.
+//
+// The address may also be unix://PATH. The certificate of such a socket must name localhost.
 func Dial(ctx context.Context, address string, config *tls.Config) (*Client, error) {
 	scheme := "wss://"
 	if config == nil {
 		scheme = "ws://"
 	}
-	conn, err := wire.Dial(ctx, scheme+address+Path,
-		wire.DialOptions{TLS: config, ReadLimit: math.MaxInt32})
+	options := wire.DialOptions{TLS: config, ReadLimit: math.MaxInt32}
+	if path, ok := strings.CutPrefix(address, "unix://"); ok {
+		address, options.Socket = "localhost", path
+	}
+	conn, err := wire.Dial(ctx, scheme+address+Path, options)
 	if err != nil {
 		return nil, err
 	}

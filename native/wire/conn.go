@@ -83,6 +83,7 @@ type DialOptions struct {
 	PlainToo  bool        // fall back to plaintext if a wss server does not support TLS
 	ReadLimit int         // maximum size of an incoming message; 0 means 32 KiB
 	Bearer    string      // token for the Authorization header; "" omits the header
+	Socket    string      // a Unix socket to connect to instead of the host in the URL
 }
 
 // Dial connects to a ws:// or wss:// URL. ctx limits the time to connect. HTTP proxies are not

@@ -21,6 +21,9 @@ type dialer struct {
 
 // plain dials without TLS.
 func (d *dialer) plain(ctx context.Context, network, addr string) (net.Conn, error) {
+	if d.opt.Socket != "" {
+		network, addr = "unix", d.opt.Socket
+	}
 	c, err := new(net.Dialer).DialContext(ctx, network, addr)
 	if err != nil {
 		return nil, err

@@ -102,6 +102,15 @@ func (s *Server) ServeConn(socket net.Conn, first []byte) {
 	delete(s.conns, c)
 }
 
+// Drain tells the connected clients to start no more calls. New connections are still served.
+func (s *Server) Drain() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.conns {
+		go c.drain() // it can block on the client
+	}
+}
+
 // GracefulStop tells all clients to start no more calls, and returns when the calls in flight have
 // finished.
 func (s *Server) GracefulStop() { s.stop((*conn).drain) }

@@ -5,6 +5,7 @@ package socket
 import (
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -52,6 +53,8 @@ func (c *conn) Close() error {
 type Limiter struct {
 	open    chan struct{} // semaphore with one entry per open connection
 	reached func()
+	conns   sync.Map // the open connections, as keys
+	refuses atomic.Bool
 }
 
 // NewLimiter returns a Limiter for the given maximum number of open connections. It calls reached
@@ -62,6 +65,16 @@ func NewLimiter(most int, reached func()) *Limiter {
 
 // Count returns the number of open connections, and the limit.
 func (m *Limiter) Count() (open, most int) { return len(m.open), cap(m.open) }
+
+// Refuse sets whether new connections are closed as soon as they arrive.
+func (m *Limiter) Refuse(on bool) { m.refuses.Store(on) }
+
+// CloseAll closes the open connections. Each counts toward the limit until its user closes it too.
+func (m *Limiter) CloseAll() {
+	for c := range m.conns.Range {
+		_ = c.(net.Conn).Close() // its user may have just closed it
+	}
+}
 
 // Limit returns a listener whose connections count toward m's limit, and are wrapped as by Wrap. At
 // the limit, Accept waits until another connection closes.
@@ -86,6 +99,9 @@ func (l *listener) Accept() (net.Conn, error) {
 	// Accept the connection before counting it toward the limit. Otherwise an idle listener would
 	// reserve a connection that the other listeners could use.
 	c, err := l.Listener.Accept()
+	for ; err == nil && l.refuses.Load(); c, err = l.Listener.Accept() {
+		_ = c.Close() // nothing was sent on it
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +110,11 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 	select {
 	case l.open <- struct{}{}:
-		return wrap(c, sync.OnceFunc(func() { <-l.open })), nil
+		l.conns.Store(c, nil)
+		return wrap(c, sync.OnceFunc(func() {
+			l.conns.Delete(c)
+			<-l.open
+		})), nil
 	case <-l.done:
 		_ = c.Close() // nothing was sent on it
 		return nil, net.ErrClosed

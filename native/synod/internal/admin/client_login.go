@@ -3,11 +3,14 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
 	"strings"
 	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/term"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
@@ -22,6 +25,25 @@ func (c *clientTLS) account() (name, password string) {
 	}
 	name, password, _ = strings.Cut(c.user, ":")
 	return name, password
+}
+
+// completeAccount asks for the password if the flags give only a name, as etcdctl does.
+func (c *clientTLS) completeAccount() error {
+	name, password := c.account()
+	if in := int(os.Stdin.Fd()); name != "" && password == "" && term.IsTerminal(in) {
+		fmt.Fprint(os.Stderr, "Password: ")
+		typed, err := term.ReadPassword(in)
+		fmt.Fprintln(os.Stderr)
+		if err != nil {
+			return fmt.Errorf("reading the password: %w", err)
+		}
+		password = string(typed)
+		c.user, c.password = name, password
+	}
+	if c.user+c.password != "" && (name == "" || password == "") {
+		return errors.New("logging in requires --user NAME:PASSWORD, or --user NAME and --password")
+	}
+	return nil
 }
 
 // token logs in and returns an auth token, or "" if authentication is disabled. It requests a token

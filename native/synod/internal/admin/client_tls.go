@@ -1,10 +1,12 @@
 package admin
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -32,31 +34,32 @@ func (c *clientTLS) define(flags *pflag.FlagSet) {
 	flags.StringVar(&c.user, "user", "",
 		"log in as this user, given as `NAME` or NAME:PASSWORD, if authentication is enabled")
 	flags.StringVar(&c.password, "password", "",
-		"`PASSWORD` for --user; set SYNOD_PASSWORD instead to hide it from other local users")
+		"`PASSWORD` for --user; set SYNOD_PASSWORD instead to hide it from other local users "+
+			"(default: ask on the terminal)")
 }
 
-// endpoint parses HOST:PORT, or a URL as printed by `synod member list`, and validates the flags.
-// It returns HOST:PORT and whether to use TLS. A URL's scheme decides that; without a scheme, TLS
-// is used if any certificate flag is set.
-func (c *clientTLS) endpoint(text string) (address string, secure bool, err error) {
-	address, secure = strings.CutPrefix(strings.TrimSuffix(text, "/"), "https://")
-	address, plain := strings.CutPrefix(address, "http://")
-	switch name, password := c.account(); {
-	case !cli.Dialable(address):
-		err = fmt.Errorf("--endpoint %q: must be HOST:PORT, with a port from 1 to 65535", address)
+// endpoint parses a client address as `synod serve` does, and validates the flags.
+func (c *clientTLS) endpoint(text string) (cli.Endpoint, error) {
+	e, err := cli.ParseEndpoint(text)
+	switch {
+	case err != nil || e.Network == "tcp" && !cli.Dialable(e.Address):
+		return e, fmt.Errorf("--endpoint %q: must be HOST:PORT, with a port from 1 to 65535, or "+
+			"unix:PATH", text)
 	case (c.files.Cert == "") != (c.files.Key == ""):
-		err = errors.New("--cert and --key must be given together")
-	case c.user+c.password != "" && (name == "" || password == ""):
-		err = errors.New("logging in requires --user NAME:PASSWORD, or --user NAME and --password")
+		return e, errors.New("--cert and --key must be given together")
 	}
-	return address, secure || !plain && c.files != (certs.Files{}), err
+	return e, c.completeAccount()
 }
 
-// transport returns the address of an endpoint and its TLS configuration, which is nil for a
-// plaintext connection.
+// transport returns the address of an endpoint, as HOST:PORT or unix://PATH, and its TLS
+// configuration, which is nil for a plaintext connection. Unless a scheme decides, TLS is used if
+// any certificate flag is set.
 func (c *clientTLS) transport(endpoint string) (address string, config *tls.Config, err error) {
-	address, secure, err := c.endpoint(endpoint)
-	if err != nil || !secure {
+	e, err := c.endpoint(endpoint)
+	if address = e.Address; e.Network == "unix" {
+		address = "unix://" + address
+	}
+	if err != nil || !e.Secure(c.files != certs.Files{}) {
 		return address, nil, err
 	}
 	files, err := certs.Open(c.files, slog.New(slog.DiscardHandler), nil)
@@ -77,6 +80,13 @@ func (c *clientTLS) connect(endpoint string) (*grpc.ClientConn, error) {
 		transport = credentials.NewTLS(config)
 	}
 	opts := []grpc.DialOption{grpc.WithTransportCredentials(transport)}
+	if path, ok := strings.CutPrefix(address, "unix://"); ok {
+		address = "localhost" // the name that the node's certificate must have
+		opts = append(opts, grpc.WithContextDialer(
+			func(ctx context.Context, _ string) (net.Conn, error) {
+				return new(net.Dialer).DialContext(ctx, "unix", path)
+			}))
+	}
 	if c.user != "" {
 		l := &login{flags: c}
 		opts = append(opts, grpc.WithUnaryInterceptor(l.unary),
@@ -96,6 +106,7 @@ var hints = []struct{ text, hint string }{
 	{"signed by unknown authority", "--cacert must name the CA that signed the node's certificate"},
 	{"user name is empty", "authentication is enabled: log in with --user and --password"},
 	{"user name not found", "no user has the name in the certificate: log in with --user"},
+	{"server preface", "a removed node closes all client connections; see its /healthz"},
 	{"no application protocol", "this is not the node's client port"},
 	{"unexpected HTTP status code", "this is not the node's client port"},
 }

@@ -90,7 +90,7 @@ if a flag is invalid.`,
 // define adds the flags that `synod member`, `synod status` and `synod trace` share.
 func (f *memberFlags) define(flags *pflag.FlagSet) {
 	flags.StringVar(&f.endpoint, "endpoint", "127.0.0.1:2379",
-		"client address of any node, as `HOST:PORT` or as an http:// or https:// URL")
+		"client address of any node, as `HOST:PORT` or as an http, https, unix or unixs URL")
 	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	f.tls.define(flags)
 }
@@ -135,7 +135,7 @@ func (f *memberFlags) request(op string, args []string) (*adminapi.MemberRequest
 		return nil, fmt.Errorf("--address %q: must be HOST:PORT, and cannot be combined with "+
 			"--witness", f.address)
 	}
-	if _, _, err := f.tls.endpoint(f.endpoint); err != nil {
+	if _, err := f.tls.endpoint(f.endpoint); err != nil {
 		return nil, err
 	}
 	if f.wait < 0 || f.wait > time.Hour {

@@ -58,12 +58,18 @@ func CheckDirectory(dir string, number int, cluster string, window int) error {
 	}
 	// Check the cluster name only for a new directory. An existing directory has stored its name,
 	// and the node rejects any other.
-	if _, err := os.Stat(filepath.Join(dir, "DISK")); err != nil {
+	if IsNewDirectory(dir) {
 		if why := uncleaned(cluster); why != "" {
 			return fmt.Errorf("--cluster %q %s", cluster, why)
 		}
 	}
 	return CheckNewPath(dir)
+}
+
+// IsNewDirectory reports whether no node has used a data directory yet.
+func IsNewDirectory(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "DISK"))
+	return err != nil
 }
 
 // CheckNewPath rejects a data directory that does not exist and whose path contains unexpanded

@@ -45,7 +45,8 @@ For a new cluster, one command creates all the files. Run it on a machine that y
 
 Copy ca.crt and the node's two files to each machine, and pass them when you start the node:
 
-  synod serve --cert-file node-1.crt --key-file node-1.key --trusted-ca-file ca.crt ...
+  synod serve --cert-file node-1.crt --key-file node-1.key --trusted-ca-file ca.crt \
+    --client-cert-auth ...
 
 Clients also need three files:
 

@@ -85,7 +85,9 @@ func (f *restoreFlags) define(c *cobra.Command) {
 	flags := c.Flags()
 	flags.SortFlags = false
 	flags.StringVar(&f.dir, "data-dir", "", "data `DIR` to create; it must be empty or not exist")
-	flags.IntVar(&f.node, "node", 1, "`NUMBER` of the node that will use the directory, 1 to 15")
+	f.node = 1
+	flags.Var((*cli.NodeNumber)(&f.node), "node",
+		"`NUMBER` of the node that will use the directory: 1 to 15, or 'hostname'")
 	flags.StringVar(&f.cluster, "cluster", "synod", "`NAME` of the new cluster")
 	flags.StringVar(&f.peers, "peers", "",
 		"store the peer addresses of all nodes, including this one, as `1=HOST:PORT,2=...`, so "+

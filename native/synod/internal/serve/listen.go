@@ -6,8 +6,6 @@ import (
 	"net"
 	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"syscall"
 
 	"github.com/synodlab/synod/native/synod/internal/cli"
@@ -50,7 +48,7 @@ func (f *serveFlags) ports() (all []port, err error) {
 		metricsListener: {"--listen-metrics-urls", f.metrics, false},
 	} {
 		for _, text := range l.addresses {
-			p, err := parsePort(strings.TrimSpace(text), role, l.secure)
+			p, err := parsePort(text, role, l.secure)
 			switch {
 			case err != nil:
 				return nil, fmt.Errorf("%s %q: %w", l.flag, text, err)
@@ -70,29 +68,13 @@ func (f *serveFlags) ports() (all []port, err error) {
 
 // parsePort parses HOST:PORT. For client and metrics listeners it also accepts a URL, as etcd does.
 func parsePort(text string, kind int, secure bool) (port, error) {
-	p := port{role: role(kind), network: "tcp", address: text, secure: secure}
-	scheme, rest, _ := strings.Cut(text, ":")
-	_, notPort := strconv.Atoi(rest) // in "unix:2379" or "http:2379", the first part is a host name
-	if (p.role == clientListener || p.role == metricsListener) && notPort != nil &&
-		slices.Contains([]string{"http", "https", "unix", "unixs"}, scheme) {
-		p.address, p.explicit = strings.TrimPrefix(rest, "//"), true
-		p.secure = strings.HasSuffix(scheme, "s")
-		if strings.HasPrefix(scheme, "unix") {
-			if p.network = "unix"; p.address == "" {
-				return p, errors.New("the socket path is missing")
-			}
-			return p, nil
-		}
-		p.address = strings.TrimSuffix(p.address, "/")
+	e, err := cli.ParseEndpoint(text)
+	p := port{role: role(kind), network: e.Network, address: e.Address, secure: e.Secure(secure),
+		explicit: e.Scheme != ""}
+	if p.explicit && p.role != clientListener && p.role != metricsListener {
+		err = errors.New("must be HOST:PORT")
 	}
-	_, number, err := net.SplitHostPort(p.address)
-	if err != nil {
-		return p, errors.New("must be HOST:PORT")
-	}
-	if n, err := strconv.Atoi(number); err != nil || n < 0 || n > 65535 {
-		return p, errors.New("must have a port from 0 to 65535")
-	}
-	return p, nil
+	return p, err
 }
 
 // exposed reports whether other machines could access keys through this port without TLS.

@@ -6,10 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -204,7 +201,7 @@ func (f *serveFlags) define(c *cobra.Command) {
 
 // run serves until a signal, or until the node has to stop.
 func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) error {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	ctx, stop := cli.ServerContext(ctx)
 	defer stop()
 	if f.untilDone {
 		go func() {
@@ -232,7 +229,7 @@ func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) 
 func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	p := &serverConfig{http: f.http, inherit: f.inherit, pprof: f.pprof,
 		publicURL: f.publicURL, httpHosts: f.httpHosts,
-		watchProgress: f.watchProgress, httpKV: f.httpKV,
+		watchProgress: f.watchProgress, httpKV: f.httpKV, level: f.space.level(),
 		logins: etcd.Logins{BcryptCost: f.bcryptCost, OpenLists: f.openLists,
 			TokenTTL: time.Duration(f.tokenSeconds) * time.Second}}
 	var err error

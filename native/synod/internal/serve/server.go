@@ -33,7 +33,8 @@ type serverConfig struct {
 	http          string // the value of --http-listen
 	pprof         bool
 	limits        etcd.Limits
-	inherit       bool // the parent process has opened the sockets
+	level         uint16 // the feature level that the limits and the quota need
+	inherit       bool   // the parent process has opened the sockets
 	advertise     []string
 	httpPeers     map[paxos.NodeID]string
 	publicURL     string
@@ -97,11 +98,16 @@ func (p *serverConfig) start(ctx context.Context) (*server, error) {
 	p.node.HTTPAddress = s.address(pageListener)
 	s.feed = p.feed()
 	p.node.Feed = s.feed
+	isNew := cli.IsNewDirectory(p.node.Dir)
 	var err error
 	if s.node, err = s.open(ctx, &p.node); err != nil {
 		return nil, errors.Join(err, s.unlisten())
 	}
 	s.serve(p)
+	go s.closeWhileRemoved(ctx)
+	if isNew && p.level > 0 {
+		go s.bootstrapAtLevel(ctx, p.level, p.node.Election)
+	}
 	if files := p.security.peers; files != nil {
 		// Peer connections stay open indefinitely, so a revocation has to close them.
 		go files.WatchRevocations(ctx, s.node.Reconnect)

@@ -54,6 +54,17 @@ func (f *spaceFlags) limits() (etcd.Limits, error) {
 	return l, nil
 }
 
+// level returns the feature level that a cluster needs in order to use these limits in full.
+func (f *spaceFlags) level() uint16 {
+	switch {
+	case f.requestBytes > kv.MaxCommandBytes || f.txnOps > kv.MaxTxnOps:
+		return kv.LargeLevel
+	case f.quota < 0 || f.quota > node.DefaultQuotaBytes:
+		return 1 // at level 0, the store has a size limit of its own
+	}
+	return 0
+}
+
 // fill validates the quota and compaction flags, and copies them into c.
 func (f *spaceFlags) fill(c *node.Config) error {
 	c.QuotaBytes, c.MemoryBytes = int64(f.quota), sysmem.Limit()

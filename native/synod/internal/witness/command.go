@@ -12,9 +12,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -93,7 +90,7 @@ func (f *flags) check() error {
 }
 
 func (f *flags) run(ctx context.Context, out, errOut io.Writer) error {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	ctx, stop := cli.ServerContext(ctx)
 	defer stop()
 	log := slog.New(slog.NewTextHandler(errOut, nil))
 	l, err := net.Listen("tcp", f.listen)
