@@ -17,6 +17,11 @@ jobs:
     container:
       image: golang:1.26
       options: --privileged --shm-size=1g
+    strategy:
+      fail-fast: false
+      matrix:
+        # The second job runs all browser tests, including those that `make test` leaves out.
+        command: [make test, .ci/setup && .ci/setup firefox && SYNOD_SOAK=1 make page-tests]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -25,4 +30,4 @@ jobs:
         with:
           node-version: 22
       - run: git config --global --add safe.directory "$PWD"
-      - run: make test
+      - run: ${{ matrix.command }}

@@ -22,8 +22,12 @@ jobs:
     needs: tag
     uses: ./.github/workflows/ci.yml
 
+  soak:
+    needs: tag
+    uses: ./.github/workflows/soak.yml
+
   packages:
-    needs: test
+    needs: [test, soak]
     runs-on: ubuntu-latest
     permissions:
       contents: write # to create the release
@@ -41,7 +45,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
 
   playground:
-    needs: test
+    needs: [test, soak]
     runs-on: ubuntu-latest
     permissions:
       contents: read
