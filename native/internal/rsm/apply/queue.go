@@ -8,7 +8,6 @@
 package apply
 
 import (
-	"io"
 	"slices"
 	"sync/atomic"
 
@@ -82,12 +81,14 @@ type step struct {
 	done     func()       // runs in the loop afterwards, if work has succeeded
 	finished bool
 	quick    bool
+	freezes  bool // the step takes a view of the state, and so needs a job of its own
 }
 
 // NewQueue returns an empty queue for a machine in its initial state.
 func NewQueue(cfg *base.Config, turn *base.Turn, r *recording.Replica, m base.Machine) *Queue {
 	q := &Queue{cfg: cfg, turn: turn, replica: r, machine: m, Summary: m.Summary(),
 		hold: hold{replica: r, held: cfg.Dialect.Held}}
+	q.summary = q.Summary
 	q.job = base.Job{Kind: base.MachineJob, Work: q.work, Done: q.done}
 	return q
 }
@@ -169,6 +170,9 @@ func (q *Queue) Call(work func(), quick bool, done func()) {
 
 // Freeze queues a call of Machine.Freeze, and later passes the resulting snapshot to frozen. If the
 // snapshot would not be newer than the slot after, Freeze does nothing and reports false.
+//
+// Once the machine has returned a view, frozen is called even if the node is stopping. It must
+// write or release the view without waiting for the machine.
 func (q *Queue) Freeze(after paxos.Slot, frozen func(*snapshot.State)) bool {
 	s := &snapshot.State{Highest: q.Highest}
 	if !q.hold.checkpoint(&s.Record) || s.Slot() <= after {
@@ -179,11 +183,8 @@ func (q *Queue) Freeze(after paxos.Slot, frozen func(*snapshot.State)) bool {
 	entry := s.Record.Entries[0]
 	entry.Data = slices.Clone(entry.Data)
 	s.Record.Entries = []paxos.Entry{entry}
-	var state io.WriterTo
-	q.Call(func() { state = q.machine.Freeze(s.Slot()) }, false, func() {
-		s.Frozen = state
-		frozen(s)
-	})
+	q.ready = append(q.ready, &step{freezes: true, done: func() { frozen(s) },
+		work: func() error { s.Frozen = q.machine.Freeze(s.Slot()); return nil }})
 	return true
 }
 
@@ -256,14 +257,24 @@ func (q *Queue) Replay(rec *paxos.Record) error {
 // Flush executes all queued work on the caller's goroutine. It is for use before the event loop
 // runs.
 func (q *Queue) Flush() error {
-	if len(q.ready) > 0 {
+	for len(q.ready) > 0 {
 		q.start(false)
+		if err := q.turn.RunStarted(); err != nil {
+			return err
+		}
 	}
 	return q.turn.RunStarted()
 }
 
 func (q *Queue) start(tending bool) {
 	q.running, q.ready, q.tending = q.ready, q.running[:0], tending
+	// Any later call of the machine may wait until a view has been written, which begins only when
+	// the job has ended. A freeze therefore runs alone, and Machine.Tend follows in a later job.
+	if i := slices.IndexFunc(q.running, func(s *step) bool { return s.freezes }); i >= 0 {
+		n := max(i, 1)
+		q.ready = append(q.ready, q.running[n:]...)
+		q.running, q.tending, q.tendAt = slices.Delete(q.running, n, len(q.running)), false, 0
+	}
 	q.job.Quick = q.cfg.Dialect.Quick != nil &&
 		!slices.ContainsFunc(q.running, func(s *step) bool { return !s.quick })
 	q.turn.Start(&q.job)
@@ -283,7 +294,9 @@ func (q *Queue) work() {
 		if q.err != nil {
 			return
 		}
-		s.finished = true
+		if s.finished = true; s.freezes {
+			return
+		}
 	}
 	if q.tending {
 		q.commands, q.next = q.machine.Tend(q.view)

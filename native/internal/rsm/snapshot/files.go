@@ -87,6 +87,7 @@ func (e tooNew) Unwrap() error { return e.error }
 func (f *Files) Write(s *State, stopped <-chan struct{}) error {
 	w, err := f.files.Create(uint64(s.Slot()))
 	if err != nil {
+		s.Release(err)
 		return err
 	}
 	if err := s.Encode(w, stopped); err != nil {

@@ -37,11 +37,20 @@ func (s *State) Encode(w io.Writer, stopped <-chan struct{}) error {
 	rec := paxos.AppendRecord(nil, &s.Record)
 	b := append(le.AppendUint32(nil, uint32(len(rec))), rec...)
 	if _, err := w.Write(le.AppendUint64(b, s.Highest)); err != nil {
+		s.Release(err)
 		return err
 	}
 	_, err := s.Frozen.WriteTo(stoppable{w, stopped})
 	return err
 }
+
+// Release gives up a view that cannot be written because of err. The view may hold a transaction or
+// a lock until its WriteTo is called, so it is called with a writer that fails.
+func (s *State) Release(err error) { _, _ = s.Frozen.WriteTo(failing{err}) }
+
+type failing struct{ err error }
+
+func (w failing) Write([]byte) (int, error) { return 0, w.err }
 
 // stoppable is a writer that fails once stopped is closed. A large snapshot takes seconds to write,
 // and a node that stops must not wait for it.

@@ -161,6 +161,9 @@ var (
 	refusalsDesc = Describe("handshakes_refused_total",
 		"The number of refused handshakes. The label \"by\" is \"this\" if this node refused, and "+
 			"\"peer\" if the peer did.", "by")
+	snapshotsDesc = Describe("snapshots_total", "The number of snapshots that were written.")
+	failuresDesc  = Describe("snapshot_failures_total",
+		"The number of snapshots that could not be written. The log grows until one succeeds.")
 	snapshotBytesDesc = Describe("snapshot_bytes", "The size of the newest snapshot, in bytes.")
 	snapshotTimeDesc  = Describe("snapshot_timestamp_seconds",
 		"The time at which the newest snapshot was written, in seconds since the Unix epoch.")
@@ -250,6 +253,8 @@ func (m *Metrics) collectDisk(out Sink) {
 	out.Gauge(fullDesc, s.Space.Metric())
 	out.Count(damageDesc, s.Repair.Found.Load())
 	out.Flag(repairDesc, s.Repair.Active.Load())
+	out.Count(snapshotsDesc, s.Snapshots.Written.Load())
+	out.Count(failuresDesc, s.Snapshots.Failures.Load())
 	m.fsync.Collect(out)
 	kept := s.Files.Inventory()
 	if kept.Newest == 0 || c.Files != nil {

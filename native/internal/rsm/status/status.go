@@ -179,6 +179,9 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 	if text := r.storage.Space.Trouble(); text != "" {
 		out = append(out, text)
 	}
+	if text := r.storage.Snapshots.Trouble(); text != "" {
+		out = append(out, text)
+	}
 	if text := r.storage.Repair.Trouble(); text != "" {
 		out = append(out, text)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -16,14 +17,21 @@ import (
 // (Files.Thin). An attempt fails if the newest snapshot is damaged.
 const thinEvery = paxos.Time(time.Minute)
 
+// retryFailedAfter is the pause before a failed snapshot is tried again, unless another one is due.
+const retryFailedAfter = paxos.Time(30 * time.Second)
+
 // Snapshots decides when to write a snapshot, so that the log can be truncated.
 type Snapshots struct {
+	// Written and Failures count the snapshots of this process. Any goroutine may read them.
+	Written, Failures atomic.Uint64
+
 	s       *Storage
 	stopped <-chan struct{}
 
 	writing  bool       // a snapshot is being frozen, written or verified
 	failure  error      // the error of the snapshot that has just ended
 	failed   bool       // the last attempt to write a snapshot failed
+	trouble  string     // the health message about that attempt
 	wasFull  bool       // the last snapshot failed for lack of space
 	pause    paxos.Time // no snapshot is started before this time
 	needed   int64      // the expected size of the next snapshot
@@ -117,6 +125,10 @@ func (k *Snapshots) due() bool {
 	}
 	kept, state, segment := s.Files.Inventory(), &s.queue.Summary, s.cfg.SegmentBytes
 	if !s.Space.Tight() {
+		// Try again even if the log does not grow, so that the trouble ends with its cause.
+		if k.trouble != "" && s.turn.Now >= k.pause+retryFailedAfter {
+			return true
+		}
 		// Also write a snapshot if the last one is far larger than the current state, as after many
 		// deletions. It wastes space here and on any node that fetches it.
 		return s.Journal.sinceSnapshot >= max(s.cfg.SnapshotBytes, kept.Size/2, state.Bytes/2) ||
@@ -177,7 +189,7 @@ func (k *Snapshots) written() error {
 			"err", k.err)
 	}
 	if k.state != nil {
-		k.failed = k.err != nil
+		k.count(k.err)
 	}
 	if k.err != nil {
 		k.pause = k.s.turn.Now + retryEvery
@@ -186,6 +198,22 @@ func (k *Snapshots) written() error {
 	k.s.Journal.Retry()
 	return nil
 }
+
+// count records the outcome of an attempt to write a snapshot.
+func (k *Snapshots) count(err error) {
+	k.failed, k.trouble = err != nil, ""
+	if err == nil {
+		k.Written.Add(1)
+		return
+	}
+	k.Failures.Add(1)
+	if !disk.Full(err) || !k.s.Space.Tight() { // otherwise Space reports the full disk
+		k.trouble = "a snapshot could not be written, so the log keeps growing: " + err.Error()
+	}
+}
+
+// Trouble returns a health message if the last snapshot failed, and otherwise "".
+func (k *Snapshots) Trouble() string { return k.trouble }
 
 // A rewrite is a request to remove all files that are older than the current state.
 type rewrite struct {
