@@ -36,7 +36,7 @@ func (s *Store) sweep() {
 			s.retire(v)
 		default:
 			s.unveiled = int64(v.sub) + 1
-			s.dropBefore(v, s.keys.edit(s.owner, v.key()))
+			s.dropBefore(v, s.keys.edit(s.owner, v.key(), 0))
 		}
 	}
 }
@@ -78,7 +78,7 @@ func (s *Store) unswept() *version {
 // retire cleans up after v, a change made before the compacted revision. It frees the version that
 // v replaced, and also v itself if v is a deletion. Earlier calls have freed any older versions.
 func (s *Store) retire(v *version) {
-	c := s.keys.edit(s.owner, v.key())
+	c := s.keys.edit(s.owner, v.key(), 0)
 	s.dropBefore(v, c)
 	// If v holds a value, keep it, because reads at later revisions may still see it.
 	if !v.dead {

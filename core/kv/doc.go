@@ -29,6 +29,10 @@
 // and the trees are copy-on-write, so [Store.Clone] takes constant time. A driver can write a
 // snapshot or read a large range from a clone while the original keeps applying commands.
 //
+// Each node of the keys tree records how many keys below it have a value, and when they last
+// changed. A range therefore gets its count without visiting its keys, and skips runs of deleted
+// keys. A watch that resumes skips the keys that have not changed.
+//
 // # Commands and responses
 //
 // The driver validates a [Request] with [Request.Check] before it spends a log slot on it, and
@@ -64,7 +68,7 @@
 // [Store.Watch] reads the history from any revision that has not been compacted. It returns batches
 // of bounded size that end at revision boundaries. It does not modify the store, so a driver can
 // serve lagging watches from a clone. For watches that are up to date, the driver reads the new
-// events once and filters them with [Watch.Wants].
+// events once with [Store.Changes] and filters them with [Watch.Wants].
 //
 // As in etcd, a watch may start at the compacted revision itself, and then also receives the
 // deletions of that revision.

@@ -40,12 +40,7 @@ func (s *Store) compactedPairs() []*version {
 		}
 		return true
 	})
-	slices.SortFunc(out, func(a, b *version) int {
-		if changedBefore(a, b) {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(out, compareChanges)
 	return out
 }
 
@@ -157,7 +152,7 @@ func (b *Builder) add(v *version) Code {
 	case !v.dead && (v.create <= 0 || v.create > v.mod || v.count <= 0):
 		return Malformed
 	}
-	c := s.keys.edit(s.owner, v.key())
+	c := s.keys.edit(s.owner, v.key(), v.mod)
 	if c != nil && c.head.mod == at.Revision {
 		return DuplicateKey
 	}

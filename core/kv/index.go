@@ -20,7 +20,8 @@ const fanout = 32
 // chains[i] holds only a separator key, which is no greater than any key in child i and greater
 // than all keys in earlier children.
 type node struct {
-	owner    owner
+	owner owner
+	totals
 	n        int
 	children *[fanout]*node // nil in a leaf
 	prefix   string         // common prefix of the keys of all entries
@@ -52,12 +53,14 @@ func (x *index) find(key []byte) *chain {
 	return nil
 }
 
-// edit is like find, but copies shared nodes on the way so that o may modify the chain.
-func (x *index) edit(o owner, key []byte) *chain {
+// edit is like find, but copies shared nodes on the way so that o may modify the chain. rev is the
+// revision of the version that the caller is about to add, or 0 if it only removes old versions.
+func (x *index) edit(o owner, key []byte, rev int64) *chain {
 	if x.root == nil {
 		return nil
 	}
 	for n := own(o, &x.root); ; {
+		n.written = max(n.written, rev)
 		i, found := n.search(key)
 		switch {
 		case n.children != nil && i >= 0:
@@ -80,10 +83,13 @@ func (x *index) insert(o owner, c chain) {
 		x.root = &node{owner: o, children: new([fanout]*node)}
 		x.root.put(0, bound(left.key(0)), left)
 		x.root.put(1, bound(right.key(0)), right)
+		x.root.add(left.totals)
+		x.root.add(right.totals)
 	}
 }
 
-// delete removes the chain of a key, which must be in the index.
+// delete removes the chain of a key, which must be in the index. Its newest version must be a
+// compacted deletion, so that the totals remain valid.
 func (x *index) delete(o owner, key []byte) {
 	own(o, &x.root).delete(key)
 	for x.root.n == 1 && x.root.children != nil {
@@ -95,7 +101,7 @@ func (x *index) delete(o owner, key []byte) {
 }
 
 // dropBefore removes the leaves that hold only keys below key. Afterwards the index may only be
-// read.
+// read with ascend, because its totals are out of date.
 func (x *index) dropBefore(o owner, key []byte) {
 	for place := &x.root; *place != nil && (*place).children != nil; {
 		n := own(o, place)
@@ -197,6 +203,7 @@ func (n *node) search(key []byte) (i int, found bool) {
 
 // insert adds a chain to the subtree at n. If n had to be split, it returns the new right sibling.
 func (n *node) insert(c chain) (right *node) {
+	n.add(c.head.totals())
 	key := c.head.key()
 	i, _ := n.search(key)
 	var child *node
@@ -228,6 +235,8 @@ func (n *node) insert(c chain) (right *node) {
 	} else {
 		right.put(i-keep, c, child)
 	}
+	right.recount(n.settled)
+	n.recount(n.settled)
 	return right
 }
 
@@ -247,6 +256,7 @@ func (n *node) delete(key []byte) {
 	for j := max(i, 1); j <= i+1 && j < n.n; j++ {
 		if n.children[j-1].n+n.children[j].n <= fanout-fanout/4 {
 			own(n.owner, &n.children[j-1]).take(own(n.owner, &n.children[j]), 0)
+			n.children[j-1].add(n.children[j].totals)
 			n.cut(j)
 			return
 		}

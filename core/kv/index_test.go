@@ -49,7 +49,7 @@ func TestTheIndexAndItsCopiesHoldWhatAMapHolds(t *testing.T) {
 				x.insert(o, chain{head: v})
 				want[key] = v
 			case insert:
-				x.edit(o, raw(key)).head, want[key] = v, v
+				x.edit(o, raw(key), 0).head, want[key] = v, v
 			case c != nil:
 				x.delete(o, raw(key))
 				delete(want, key)

@@ -3,6 +3,7 @@ package kv
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"slices"
 )
 
@@ -18,37 +19,56 @@ func (s *Store) readable(rev int64) Code {
 	return OK
 }
 
-// scan calls visit for each key in a range, in key order, with the key's version at revision rev.
-// It stops when visit returns false. visit must not modify the store.
-func (s *Store) scan(key, end []byte, rev int64, visit func(*version) bool) {
-	if len(end) == 0 {
-		if v := s.keys.find(key).at(rev); v != nil {
+// revisionOf returns the revision at which q reads.
+func (s *Store) revisionOf(q *Range) int64 {
+	if q.Revision > 0 {
+		return q.Revision
+	}
+	return s.now()
+}
+
+// scan calls visit with the version at revision rev of each key in the range of q, until visit
+// returns false. It goes by ascending key, unless q asks for descending keys, and may leave out
+// versions before q.MinMod. visit must not modify the store.
+func (s *Store) scan(q *Range, rev int64, visit func(*version) bool) {
+	if len(q.End) == 0 {
+		if v := s.keys.find(q.Key).at(rev); v != nil {
 			visit(v)
 		}
 		return
 	}
-	all := unbounded(end)
-	s.keys.ascend(key, func(c *chain) bool {
-		if !all && bytes.Compare(c.head.key(), end) >= 0 {
-			return false
-		}
-		v := c.at(rev)
-		return v == nil || visit(v)
+	descending := q.Target == SortByKey && q.Order == SortDescend
+	s.keys.walk(q.Key, q.End, &walk{
+		descending: descending,
+		skip:       func(t *totals, _ bool) bool { return t.emptyAt(rev) || t.written < q.MinMod },
+		visit: func(chains []chain) bool {
+			for i := range chains {
+				if descending {
+					i = len(chains) - 1 - i
+				}
+				if v := chains[i].at(rev); v != nil && !visit(v) {
+					return false
+				}
+			}
+			return true
+		},
 	})
 }
 
-// runRange executes q. As in etcd, Count covers the whole range regardless of Limit and the
-// filters, so a query with a limit still scans to the end of its range.
+// runRange executes q.
 func (s *Store) runRange(q *Range, out *Response) {
-	rev := q.Revision
-	if rev <= 0 {
-		rev = s.now()
-	}
-	s.eachPair(q, rev, out, func(v *version) { out.KVs = append(out.KVs, v.keyValue()) })
-	q.sort(out.KVs)
-	if q.Limit > 0 && int64(len(out.KVs)) > q.Limit {
-		out.KVs, out.More = out.KVs[:q.Limit], true
-	}
+	s.eachPair(q, out, func(v *version) {
+		// Without filters, the size of the answer is known, so one allocation is enough.
+		if len(out.KVs) == 0 && !q.filtered() && q.limited(out.Count) > int64(cap(out.KVs)) {
+			out.KVs = make([]KeyValue, 0, q.limited(out.Count))
+		}
+		out.KVs = append(out.KVs, v.keyValue())
+		// A query that is not in key order sees all pairs, but needs to keep only the best.
+		if q.Limit > 0 && int64(len(out.KVs)/2) > q.Limit {
+			q.sortAndLimit(out)
+		}
+	})
+	q.sortAndLimit(out)
 	if q.KeysOnly {
 		for i := range out.KVs {
 			out.KVs[i].Value = nil
@@ -56,21 +76,25 @@ func (s *Store) runRange(q *Range, out *Response) {
 	}
 }
 
-// eachPair calls visit for each pair that q selects, in key order, and sets out.Count. If q asks
-// for key order, it also stops visiting at q.Limit and sets out.More.
-func (s *Store) eachPair(q *Range, rev int64, out *Response, visit func(*version)) {
-	// A sorted query needs all pairs before the limit can be applied.
-	most := int64(0) // maximum number of pairs to visit; 0 means no limit
-	if q.Limit > 0 && !q.sorted() {
-		most = q.Limit
+// eachPair sets out.Count, and calls visit for each pair that q selects, in the order of scan. If q
+// is ordered by key, it stops at q.Limit and sets out.More. As in etcd, Count covers the whole
+// range regardless of the limit and the filters.
+func (s *Store) eachPair(q *Range, out *Response, visit func(*version)) {
+	rev, visited := s.revisionOf(q), int64(0)
+	if len(q.End) > 0 {
+		out.Count, _ = s.keys.count(q.Key, q.End, rev, math.MaxInt)
 	}
-	visited := int64(0)
-	s.scan(q.Key, q.End, rev, func(v *version) bool {
-		out.Count++
+	s.scan(q, rev, func(v *version) bool {
+		if len(q.End) == 0 {
+			out.Count = 1
+		}
 		switch {
-		case q.CountOnly || !q.admits(v):
-		case most > 0 && visited == most:
+		case q.CountOnly:
+			return false
+		case !q.admits(v):
+		case q.Limit > 0 && visited == q.Limit && q.Target == SortByKey:
 			out.More = true
+			return false
 		default:
 			visited++
 			visit(v)
@@ -93,7 +117,7 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 		return out
 	}
 	out.Op = OpRange
-	if q.sorted() || q.KeysOnly {
+	if q.Target != SortByKey {
 		s.runRange(q, &out)
 		for i := range out.KVs {
 			visit(&out.KVs[i])
@@ -101,12 +125,14 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 		out.KVs = nil
 		return out
 	}
-	rev := q.Revision
-	if rev <= 0 {
-		rev = s.revision
-	}
 	var pairs pairSlab
-	s.eachPair(q, rev, &out, func(v *version) { visit(pairs.of(v)) })
+	s.eachPair(q, &out, func(v *version) {
+		pair := pairs.of(v)
+		if q.KeysOnly {
+			pair.Value = nil
+		}
+		visit(pair)
+	})
 	return out
 }
 
@@ -117,21 +143,31 @@ func (q *Range) admits(v *version) bool {
 		(q.MaxCreate == 0 || v.create <= q.MaxCreate)
 }
 
-// sorted reports whether q asks for an order other than ascending by key.
-func (q *Range) sorted() bool { return q.Target != SortByKey || q.Order == SortDescend }
+// filtered reports whether q has a filter on the create or mod revision.
+func (q *Range) filtered() bool { return q.MinMod|q.MaxMod|q.MinCreate|q.MaxCreate != 0 }
 
-// sort puts kvs, which are in ascending key order, in the order that q asks for. The sort is
-// stable. etcd does not specify the order of pairs that compare equal, but all replicas must return
-// the same order.
-func (q *Range) sort(kvs []KeyValue) {
+// limited returns how many of n pairs fit within the limit of q.
+func (q *Range) limited(n int64) int64 {
+	if q.Limit > 0 {
+		return min(n, q.Limit)
+	}
+	return n
+}
+
+// sortAndLimit puts the pairs from eachPair in the order that q asks for, and drops those beyond
+// its limit. The sort is stable. etcd does not specify the order of pairs that compare equal, but
+// all replicas must return the same order.
+func (q *Range) sortAndLimit(out *Response) {
+	kvs := out.KVs
 	switch {
-	case !q.sorted():
 	case q.Target == SortByKey:
-		slices.Reverse(kvs)
 	case q.Order == SortDescend:
 		slices.SortStableFunc(kvs, func(a, b KeyValue) int { return q.compare(&b, &a) })
 	default:
 		slices.SortStableFunc(kvs, func(a, b KeyValue) int { return q.compare(&a, &b) })
+	}
+	if q.Limit > 0 && int64(len(kvs)) > q.Limit {
+		out.KVs, out.More = kvs[:q.Limit], true
 	}
 }
 

@@ -62,7 +62,7 @@ func (s *Store) runTxn(t *Txn, out *Response) {
 // pair whose fields are all zero, except that a comparison of values is always false.
 func (s *Store) holds(c *Compare) bool {
 	all, some := true, false
-	s.scan(c.Key, c.End, s.revision, func(v *version) bool {
+	s.scan(&Range{Key: c.Key, End: c.End}, s.revision, func(v *version) bool {
 		some = true
 		pair := v.keyValue()
 		all = c.holds(&pair)

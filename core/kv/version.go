@@ -79,6 +79,14 @@ func changedBefore(a, b *version) bool {
 	return a.mod < b.mod || a.mod == b.mod && a.sub < b.sub
 }
 
+// compareChanges is the same order as changedBefore, for sorting.
+func compareChanges(a, b *version) int {
+	if a.mod != b.mod {
+		return cmp.Compare(a.mod, b.mod)
+	}
+	return cmp.Compare(a.sub, b.sub)
+}
+
 // lowerOfLease orders pairs by lease and then by key. It is the order of Store.attached.
 func lowerOfLease(a, b *version) bool {
 	if order := cmp.Compare(a.lease, b.lease); order != 0 {

@@ -1,5 +1,7 @@
 package kv
 
+import "slices"
+
 // watchChanges is roughly the maximum number of changes that one call of Watch examines, so that a
 // watch that matches few of them does not block its caller for long.
 const watchChanges = 1 << 14
@@ -72,9 +74,8 @@ func (w *Watch) wants(key []byte, deleted bool) bool {
 // nonzero Sub if it is within a revision.
 //
 // The code is Compacted if from.Revision is below Stats.CompactRevision, and otherwise the result
-// of w.Check. Watch does not modify the store, and on its own Clone it may run concurrently with
-// anything. Its cost is proportional to the number of changes since from: those of the watched key,
-// or those of all keys if w has an End.
+// of w.Check. Watch does not modify the store, so several calls may share a Clone concurrently. It
+// reads either all changes since from or only those of the watched keys, whichever is cheaper.
 func (s *Store) Watch(w *Watch, from Position, most int, dst []Event) ([]Event, Position, Code) {
 	if code := w.Check(); code != OK {
 		return dst, from, code
@@ -91,7 +92,7 @@ func (s *Store) Watch(w *Watch, from Position, most int, dst []Event) ([]Event, 
 	if len(w.End) == 0 {
 		s.changesOf(w.Key, from, visit)
 	} else {
-		s.changes.Ascend(&version{mod: from.Revision, sub: subOf(from.Sub)}, visit)
+		s.changesIn(w, from, visit)
 	}
 	return b.events, b.next, OK
 }
@@ -109,6 +110,88 @@ func (s *Store) changesOf(key []byte, from Position, visit func(*version) bool) 
 			return
 		}
 	}
+}
+
+// changesIn is like changesOf for the range of w.
+//
+// The list of all changes is the best source if many of them are in the range, and the index is
+// best if few are. That is not known in advance, so changesIn reads the list, and now and then
+// tries the index with a budget in proportion to the effort wasted so far. It also passes the
+// changes of other keys that it reads to visit, which limits that effort.
+func (s *Store) changesIn(w *Watch, from Position, visit func(*version) bool) {
+	const firstTry, growth, budgetPerMiss = 32, 4, 3
+	var rest []*version
+	missed, tryAt, found := 0, firstTry, false
+	s.changes.Ascend(&version{mod: from.Revision, sub: subOf(from.Sub)}, func(v *version) bool {
+		if !within(v.key(), w.Key, w.End) {
+			missed++
+		}
+		if missed == tryAt {
+			tryAt *= growth
+			rest, found = s.indexedChanges(w, v.position(), budgetPerMiss*missed)
+		}
+		return !found && visit(v)
+	})
+	for _, v := range rest {
+		if !visit(v) {
+			return
+		}
+	}
+}
+
+// indexedChanges finds the changes in the range of w at or after from in the index, and returns
+// them in order. It reports false if that takes more than budget steps.
+func (s *Store) indexedChanges(w *Watch, from Position, budget int) (found []*version, ok bool) {
+	const stepsPerChange = 4 // a change must also be sorted
+	ok = s.keys.walk(w.Key, w.End, &walk{
+		skip: func(t *totals, _ bool) bool {
+			budget--
+			return t.written < from.Revision
+		},
+		visit: func(chains []chain) bool {
+			for i := range chains {
+				c := &chains[i]
+				first := c.upTo(from.Revision - 1)
+				if budget -= 1 + stepsPerChange*(c.len()-first); budget < 0 {
+					return false
+				}
+				for j := first; j < c.len(); j++ {
+					if v := c.version(j); !v.position().Before(from) {
+						found = append(found, v)
+					}
+				}
+			}
+			return true
+		},
+	})
+	if !ok {
+		return nil, false
+	}
+	slices.SortFunc(found, compareChanges)
+	return found, true
+}
+
+// Changes calls visit for each change after the given revision, in order, until visit returns
+// false. Compacted changes are left out. The arguments of visit are the fields of an [Event], and
+// prev is zero where Event.Prev would be nil. Unlike Watch, Changes does not allocate, and must not
+// run concurrently with other calls on s.
+func (s *Store) Changes(after int64, visit func(deleted bool, pair, prev KeyValue) bool) {
+	s.versionProbe.mod, s.versionProbe.sub = max(min(after, s.revision)+1, s.compacted), 0
+	s.changes.Ascend(&s.versionProbe, func(v *version) bool {
+		var prev KeyValue
+		if old := s.replacedBy(v); old != nil {
+			prev = old.keyValue()
+		}
+		return visit(v.dead, v.keyValue(), prev)
+	})
+}
+
+// replacedBy returns the pair that v replaced or deleted, or nil if there is none that can be read.
+func (s *Store) replacedBy(v *version) *version {
+	if v.count == 1 || v.mod <= s.compacted {
+		return nil
+	}
+	return s.keys.find(v.key()).at(v.mod - 1)
 }
 
 // batch collects the events of one call of Watch.
@@ -139,8 +222,8 @@ func (b *batch) visit(s *Store, w *Watch, v *version) bool {
 		return true
 	}
 	e := Event{Delete: v.dead, KV: b.pairs.of(v)}
-	if w.PrevKV && v.count != 1 && v.mod > s.compacted {
-		if prev := s.keys.find(v.key()).at(v.mod - 1); prev != nil {
+	if w.PrevKV {
+		if prev := s.replacedBy(v); prev != nil {
 			e.Prev = b.pairs.of(prev)
 		}
 	}

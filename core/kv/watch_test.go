@@ -181,17 +181,21 @@ func TestAWatchOfRareKeysReturnsNowAndThen(t *testing.T) {
 		do(t, s, put("often", "1"))
 	}
 	do(t, s, put("rare", "1"))
-	for want, w := range map[int]Watch{
-		3: {Key: raw("rare"), End: raw("rarer")},
-		1: {Key: raw("rare")}, // other keys are not looked at
+	do(t, s, del("rare", ""))
+	for w, want := range map[*Watch]int{
+		{Key: raw("often"), End: raw("rarer")}: 3,
+		// The changes of other keys are not examined.
+		{Key: raw("rare"), End: raw("rarer")}: 1,
+		{Key: raw("rare")}:                    1,
 	} {
+		w.NoPut = true
 		calls, at := 0, Position{}
 		var events []Event
 		for ; at.Revision <= s.Stats().Revision; calls++ {
-			events, at, _ = s.Watch(&w, at, 1<<20, events)
+			events, at, _ = s.Watch(w, at, 1<<20, events)
 		}
 		require.Equal(t, want, calls)
-		require.Equal(t, "+rare", told(events))
+		require.Equal(t, "-rare", told(events))
 	}
 }
 

@@ -30,7 +30,7 @@ func (s *Store) admitPut(p *Put) Code {
 
 // runPut executes a put. It copies the key and the value.
 func (s *Store) runPut(p *Put, out *Response) {
-	c := s.keys.edit(s.owner, p.Key)
+	c := s.keys.edit(s.owner, p.Key, s.revision+1)
 	old, value := c.at(s.revision), p.Value
 	if p.PrevKV && old != nil {
 		out.KVs = append(out.KVs, old.keyValue())
@@ -53,7 +53,7 @@ func (s *Store) runPut(p *Put, out *Response) {
 // during an iteration.
 func (s *Store) runDelete(d *Delete, out *Response) {
 	s.matched = s.matched[:0]
-	s.scan(d.Key, d.End, s.now(), func(v *version) bool {
+	s.scan(&Range{Key: d.Key, End: d.End}, s.now(), func(v *version) bool {
 		s.matched = append(s.matched, v)
 		return true
 	})
@@ -71,7 +71,7 @@ func (s *Store) removeMatched() int64 {
 	for _, v := range s.matched {
 		gone := newVersion(v.key(), nil)
 		gone.dead = true
-		s.write(gone, s.keys.edit(s.owner, v.key()))
+		s.write(gone, s.keys.edit(s.owner, v.key(), s.revision+1))
 	}
 	clear(s.matched)
 	s.matched = s.matched[:0]
@@ -102,7 +102,7 @@ func (s *Store) push(v *version, c *chain) {
 		if c.head.leased() {
 			s.attached.Delete(c.head)
 		}
-		c.push(v)
+		s.keys.push(c, v)
 	}
 	s.changes.Load(v)
 	if !v.dead {
