@@ -12,7 +12,8 @@
 //
 //	 1 message            number (4), then the message in the encoding of package paxos
 //	 2 forward            ballot (8), client (8), seq (8), then the command
-//	 3 forward result     client (8), seq (8), outcome (1): 1 refused, 2 lost, 3 unknown
+//	 3 forward result     client (8), seq (8), outcome (1): 1 refused, 2 lost, 3 unknown,
+//	                      4 busy (only to nodes that announce revision 2 or later)
 //	 4 about              n (1), then n strings, each preceded by its length (2): the address
 //	                      of the HTTP listener, then the client URLs
 //	 5 read index         process (8), request number (8)
@@ -84,7 +85,7 @@ const (
 
 // Revision is the version of the set of frame kinds that this program understands. Nodes announce
 // it in their handshakes.
-const Revision = 1
+const Revision = 2
 
 const (
 	head = 1 + 8
@@ -108,6 +109,7 @@ const (
 	Refused Fate = 1 + iota // the command was not proposed
 	Lost                    // another entry was chosen in its slot
 	Unknown                 // the leader cannot determine the outcome
+	Busy                    // it was not proposed, because it would have finished too late
 )
 
 // ID identifies a request. Client identifies a process, and Seq counts the requests of that
@@ -295,7 +297,7 @@ func Decode(b []byte) (f Frame, err error) {
 		f.Flags = Flags(b[head])
 	case f.Kind == ForwardResult && len(b) == forwardResultSize:
 		f.ID, f.Fate = decodeID(b[head:]), Fate(b[forwardResultSize-1])
-		if f.Fate < Refused || f.Fate > Unknown {
+		if f.Fate < Refused || f.Fate > Busy {
 			return f, errKind
 		}
 	case f.Kind == ReadIndex && len(b) == readIndexSize:

@@ -36,8 +36,9 @@ type Peers struct {
 	// takes no part in the cluster.
 	Duplicate string
 
-	// Current holds the nodes that understand all frames of this version.
-	Current paxos.NodeSet
+	// Current holds the nodes that understand the frames of revision 1, and Latest holds those that
+	// also understand revision 2.
+	Current, Latest paxos.NodeSet
 	// Excluded holds the peers whose disks were removed from the cluster. Removed is true if this
 	// node's own disk was removed.
 	Excluded paxos.NodeSet
@@ -182,8 +183,11 @@ func (p *Peers) NoteHello(h *wire.Hello) {
 	p.Processes[h.Node] = h.Incarnation
 	id := paxos.NodeID(h.Node)
 	p.Known.Met(id, paxos.DiskID(h.Disk), p.Turn.Now)
-	if p.Current = p.Current.Without(id); h.Messages >= frame.Revision {
+	if p.Current = p.Current.Without(id); h.Messages >= 1 {
 		p.Current = p.Current.With(id)
+	}
+	if p.Latest = p.Latest.Without(id); h.Messages >= 2 {
+		p.Latest = p.Latest.With(id)
 	}
 	if Dialable(h.Address) {
 		p.Known.Nodes[id].Address = h.Address
