@@ -31,9 +31,9 @@
 // is not marked serializable is confirmed by the leader before it is answered, so it is
 // linearizable at any endpoint.
 //
-// If the Node provides copies of its store, as the result of [FromNode] does, ranges are answered
-// from such a copy, and large values are sent directly from the store's memory. The additional
-// memory for large responses is limited, and further requests wait when the limit is reached.
+// If the Node provides copies of its store, as the result of [FromNode] does, long ranges are
+// answered from such a copy, and large values are sent directly from the store's memory. The
+// additional memory for large responses is limited, and further reads wait at that limit.
 //
 // Leases are served if the Node is also a [Lessor]. A lease's remaining time is measured with the
 // clock of the node that receives the request. A renewal waits a few milliseconds for other

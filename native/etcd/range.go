@@ -26,21 +26,25 @@ const (
 	pairBytes = 160
 )
 
-// storeFor returns a copy of the node's store from which to answer a request, after checking that
-// the request is valid and permitted. Unless local is set, the copy includes every write
-// acknowledged before the call.
-func (s *kvServer) storeFor(ctx context.Context, node stateNode, request *kv.Request, local bool) (
-	*kv.Store, error) {
+// readAsCaller checks that a request is valid, names its caller in it, and calls read. Unless local
+// is set, the node has by then applied every write acknowledged before the call.
+func (s *kvServer) readAsCaller(ctx context.Context, request *kv.Request, local bool,
+	read func() error) error {
 	if err := s.check(request); err != nil {
-		return nil, err
+		return err
 	}
 	if !local {
 		if err := s.confirm(ctx); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	var store *kv.Store
-	err := s.asCaller(ctx, request, local, func() (err error) {
+	return s.asCaller(ctx, request, local, read)
+}
+
+// storeFor returns a copy of the node's store from which to answer a request, if it is permitted.
+func (s *kvServer) storeFor(ctx context.Context, node stateNode, request *kv.Request, local bool) (
+	store *kv.Store, err error) {
+	err = s.readAsCaller(ctx, request, local, func() (err error) {
 		if store, _, err = node.State(); err != nil {
 			return nodeError(err)
 		}
@@ -52,27 +56,49 @@ func (s *kvServer) storeFor(ctx context.Context, node stateNode, request *kv.Req
 	return store, err
 }
 
-// rangeOf answers a range request from a copy of the node's store. The response shares its keys and
-// values with the store.
+// query executes a read-only request. The response shares its keys and values with the store.
+func (s *kvServer) query(ctx context.Context, node stateNode, request *kv.Request, local bool) (
+	response kv.Response, err error) {
+	err = s.readAsCaller(ctx, request, local, func() (err error) {
+		if response, err = queryNode(node, request); err != nil {
+			return nodeError(err)
+		}
+		if response.Code != kv.OK {
+			return refusal(response.Code)
+		}
+		return nil
+	})
+	return response, err
+}
+
+func queryNode(node stateNode, request *kv.Request) (kv.Response, error) {
+	// A node of this module copies its store only for a long read.
+	if r, ok := node.(replica); ok && !request.Large {
+		return r.Query(kv.AppendRequest(nil, request))
+	}
+	store, _, err := node.State()
+	if err != nil {
+		return kv.Response{}, err
+	}
+	return store.Query(request), nil
+}
+
+// rangeOf answers a range request. The response shares its keys and values with the store.
 func (s *kvServer) rangeOf(ctx context.Context, node stateNode, request *kv.Request, local bool) (
 	*pb.RangeResponse, error) {
-	store, err := s.storeFor(ctx, node, request, local)
+	response, err := s.query(ctx, node, request, local)
 	if err != nil {
 		return nil, err
 	}
-	var found []*kv.KeyValue
-	bytes, shared := 0, 0
-	response := store.Range(&request.Range, func(p *kv.KeyValue) {
-		found = append(found, p)
+	found, bytes, shared := response.KVs, 0, 0
+	for i := range found {
+		p := &found[i]
 		bytes += pairBytes + len(p.Key)
 		if len(p.Value) < sharedBytes {
 			bytes += len(p.Value)
 		} else {
 			shared += len(p.Value)
 		}
-	})
-	if response.Code != kv.OK {
-		return nil, refusal(response.Code)
 	}
 	answer := &pb.RangeResponse{Header: s.header(response.Revision), More: response.More,
 		Count: response.Count}
@@ -88,25 +114,21 @@ func (s *kvServer) rangeOf(ctx context.Context, node stateNode, request *kv.Requ
 	if len(found) > 0 {
 		block := make([]mvccpb.KeyValue, len(found))
 		answer.Kvs = make([]*mvccpb.KeyValue, len(found))
-		for i, p := range found {
-			block[i] = pair(p)
+		for i := range found {
+			block[i] = pair(&found[i])
 			answer.Kvs[i] = &block[i]
 		}
 	}
 	return answer, nil
 }
 
-// readTxn answers a read-only transaction from a copy of the node's store. Keys and values are
-// copied only once, when the response is encoded.
+// readTxn answers a read-only transaction. Keys and values are copied only once, when the
+// response is encoded.
 func (s *kvServer) readTxn(ctx context.Context, node stateNode, request *kv.Request, local bool) (
 	*pb.TxnResponse, error) {
-	store, err := s.storeFor(ctx, node, request, local)
+	response, err := s.query(ctx, node, request, local)
 	if err != nil {
 		return nil, err
-	}
-	response := store.Query(request)
-	if response.Code != kv.OK {
-		return nil, refusal(response.Code)
 	}
 	answer := txnResponse(&response)
 	answer.Header = s.header(response.Revision)

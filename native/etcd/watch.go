@@ -122,7 +122,9 @@ func (s *watchServer) send(stream pb.Watch_WatchServer, w *watchStream, failed <
 			w.noticeProgress()
 		case <-w.wake:
 		}
-		w.catchUp()
+		if err := w.catchUp(); err != nil {
+			return nodeError(err)
+		}
 		messages, notify := w.take()
 		if notify && due == nil {
 			// Add up to 10% of jitter, so that the streams do not all send at the same time.

@@ -57,7 +57,7 @@ func checkWatchRequests(t *testing.T, first, second []byte) {
 		put("b")
 		h.advance(store.Clone())
 		for range 4 {
-			s.catchUp()
+			require.NoError(t, s.catchUp())
 			messages, _ := s.take()
 			for _, m := range messages {
 				w := s.watchers[m.WatchId]

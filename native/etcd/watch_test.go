@@ -359,7 +359,7 @@ func TestAGapInTheHistoryEndsTheWatchesThatItHits(t *testing.T) {
 	h.advance(store.Clone())
 	heard := map[int64]string{}
 	for range 4 {
-		s.catchUp()
+		require.NoError(t, s.catchUp())
 		messages, _ := s.take()
 		for _, m := range messages {
 			heard[m.WatchId] += responseText(m)
@@ -398,11 +398,11 @@ func TestAWatchKnowsWhatItsClientKnows(t *testing.T) {
 	s.handle(&pb.WatchRequest{
 		RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r},
 	}, store.Stats())
-	s.catchUp()
+	require.NoError(t, s.catchUp())
 	messages, _ := s.take()
 	require.Len(t, messages, 1, "the hub has not heard of it yet")
 	h.advance(store.Clone())
-	s.catchUp()
+	require.NoError(t, s.catchUp())
 	messages, _ = s.take()
 	require.Equal(t, "  watch 0 revision 0 canceled compacted 4\n", responseText(messages[0]))
 }

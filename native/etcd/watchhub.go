@@ -40,14 +40,20 @@ type watchHub struct {
 	err    error
 	// authority checks the permissions of running watches; nil if the node does not support users.
 	authority Authority
+	// source provides copies of the store to lagging watchers. It is nil if the node passes a copy
+	// to the hub with every change.
+	source stateNode
 
 	mu      sync.Mutex
-	store   *kv.Store // newest copy of the store; nil until the first one arrives
-	told    int64     // revision up to which events have been distributed
+	store   *kv.Store     // newest copy of the store, if there is no source
+	stats   kv.Stats      // only the revisions are current; zero until the first copy arrives
+	auth    *kv.Auth      // the permissions against which all watches have been checked
+	touched []*watchGroup // reused by tell
+	told    int64         // revision up to which events have been distributed
 	index   *watchIndex
 	streams map[*watchStream]struct{}
 	asking  map[*watchStream]struct{} // streams with an unanswered progress request
-	early   map[*watchStream]struct{} // streams that are waiting for a newer copy of the store
+	early   map[*watchStream]struct{} // streams that are waiting for the hub to advance
 	waiting int                       // bytes in all queues
 }
 
@@ -83,32 +89,60 @@ func (h *watchHub) isOver() bool {
 
 // run subscribes to the node's store, and distributes its events until ctx is done.
 func (h *watchHub) run(ctx context.Context, node Follower) {
-	h.err = node.Follow(ctx, h.advance)
-	close(h.over)
+	defer close(h.over)
+	if r, ok := node.(replica); ok {
+		h.source = r // no watcher reads this before the first call of advance
+		h.err = r.FollowEvents(ctx, h.advance, h.advanceBy)
+	} else {
+		h.err = node.Follow(ctx, h.advance)
+	}
+}
+
+// started reports whether the hub has learned the state of the store.
+func (h *watchHub) started() bool { return h.stats.Revision > 0 }
+
+// advanceBy distributes the events of the revisions that directly follow h.told.
+func (h *watchHub) advanceBy(events []kv.Event) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.tell(events)
+	h.told = events[len(events)-1].KV.Mod
+	h.stats.Revision = h.told
+	h.wakeEarly()
+	for s := range h.asking {
+		s.answerProgress()
+	}
+}
+
+func (h *watchHub) wakeEarly() {
+	for s := range h.early {
+		s.wakeUp()
+	}
+	clear(h.early)
 }
 
 // advance distributes the new events in store to the watchers that are up to date.
 func (h *watchHub) advance(store *kv.Store) {
-	reader, newest := store.Clone(), store.Stats().Revision
+	newest := store.Stats().Revision
 	h.mu.Lock()
-	first, next := h.store == nil, kv.Position{Revision: h.told + 1}
+	first, next := !h.started(), kv.Position{Revision: h.told + 1}
 	if first {
 		h.told = newest
 	}
 	// Recheck permissions before publishing the new copy, so that no event written after a
 	// revocation reaches a watch that has lost its permission.
-	if first || accessChanged(h.store.Auth(), store.Auth()) {
+	if first || accessChanged(h.auth, store.Auth()) {
 		for s := range h.streams {
 			for _, w := range s.watchers {
 				s.recheck(w, newest)
 			}
 		}
 	}
-	h.store = store
-	for s := range h.early {
-		s.wakeUp()
+	h.stats, h.auth = store.Stats(), store.Auth()
+	if h.source == nil {
+		h.store = store
 	}
-	clear(h.early)
+	h.wakeEarly()
 	h.mu.Unlock()
 	if first {
 		return
@@ -117,7 +151,7 @@ func (h *watchHub) advance(store *kv.Store) {
 	var events []kv.Event
 	for next.Revision <= newest {
 		var code kv.Code
-		events, next, code = reader.Watch(&all, next, roundBytes, events[:0])
+		events, next, code = store.Watch(&all, next, roundBytes, events[:0])
 		h.mu.Lock()
 		if code != kv.OK {
 			h.skip(newest)
@@ -150,7 +184,7 @@ func (h *watchHub) skip(newest int64) {
 // tell queues events for the watchers that want them. The events must directly follow h.told, the
 // last revision that has been distributed.
 func (h *watchHub) tell(events []kv.Event) {
-	var touched []*watchGroup
+	touched := h.touched[:0]
 	for i := range events {
 		e := &events[i]
 		var plain, full *mvccpb.Event // shared by all watchers; full includes the previous pair
@@ -180,6 +214,8 @@ func (h *watchHub) tell(events []kv.Event) {
 		}
 		g.events, g.bytes = nil, 0 // the queued messages still use the slice, so do not reuse it
 	}
+	clear(touched)
+	h.touched = touched
 }
 
 // queue delivers new events to a watcher. If too many bytes are already queued, it marks the
@@ -213,7 +249,7 @@ func (h *watchHub) fallBehind(w *watcher) {
 // place adds w to the index of up-to-date watchers, or to its stream's list of lagging watchers if
 // it still needs earlier events. It reports whether w is up to date.
 func (h *watchHub) place(w *watcher) bool {
-	if h.store != nil && w.next.Revision > h.told {
+	if h.started() && w.next.Revision > h.told {
 		h.index.add(w)
 		return true
 	}
@@ -222,13 +258,10 @@ func (h *watchHub) place(w *watcher) bool {
 	return false
 }
 
-// knows reports whether the hub's copy of the store is at least as recent as stats.
+// knows reports whether the hub's view of the store is at least as recent as stats.
 func (h *watchHub) knows(stats *kv.Stats) bool {
-	if h.store == nil {
-		return false
-	}
-	own := h.store.Stats()
-	return own.Revision >= stats.Revision && own.CompactRevision >= stats.CompactRevision
+	return h.started() && h.stats.Revision >= stats.Revision &&
+		h.stats.CompactRevision >= stats.CompactRevision
 }
 
 // watchEvent converts e to etcd's event type. It allocates the event and its pair together.

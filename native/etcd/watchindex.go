@@ -1,6 +1,8 @@
 package etcd
 
 import (
+	"cmp"
+
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/pkg/v3/adt"
 
@@ -12,10 +14,20 @@ import (
 type watchIndex struct {
 	keys   map[string][]*watchGroup // groups that watch a single key
 	ranges adt.IntervalTree         // groups that watch a range; each value is a []*watchGroup
+
+	// A search of ranges reuses these fields, so that an event that nobody watches costs no memory.
+	probe   keyProbe
+	found   []*watchGroup
+	collect adt.IntervalVisitor // appends to found
 }
 
 func newWatchIndex() *watchIndex {
-	return &watchIndex{keys: map[string][]*watchGroup{}, ranges: adt.NewIntervalTree()}
+	x := &watchIndex{keys: map[string][]*watchGroup{}, ranges: adt.NewIntervalTree()}
+	x.collect = func(v *adt.IntervalValue) bool {
+		x.found = append(x.found, v.Val.([]*watchGroup)...)
+		return true
+	}
+	return x
 }
 
 // watchGroup is a set of watchers that want the same events.
@@ -28,13 +40,42 @@ type watchGroup struct {
 	bytes  int
 }
 
+// rangeBound is an end of a watched range. The empty bound is greater than all keys.
+type rangeBound string
+
+// Compare implements adt.Comparable.
+func (b rangeBound) Compare(c adt.Comparable) int {
+	other, ok := c.(rangeBound)
+	switch {
+	case !ok:
+		return -c.(*keyProbe).compare(b)
+	case b == "" || other == "":
+		return cmp.Compare(len(other), len(b))
+	}
+	return cmp.Compare(b, other)
+}
+
+// keyProbe is a point between a key and the next possible key. It is therefore strictly inside
+// every range that contains the key.
+type keyProbe struct{ key []byte }
+
+// Compare implements adt.Comparable. c must be a rangeBound.
+func (p *keyProbe) Compare(c adt.Comparable) int { return p.compare(c.(rangeBound)) }
+
+func (p *keyProbe) compare(b rangeBound) int {
+	if b == "" || string(p.key) < string(b) {
+		return -1
+	}
+	return 1
+}
+
 // interval converts the range of w to a tree interval. An End of "\x00" means that the range has no
 // upper bound.
 func interval(w *kv.Watch) adt.Interval {
 	if len(w.End) == 1 && w.End[0] == 0 {
-		return adt.NewStringAffineInterval(string(w.Key), "")
+		return adt.Interval{Begin: rangeBound(w.Key), End: rangeBound("")}
 	}
-	return adt.NewStringAffineInterval(string(w.Key), string(w.End))
+	return adt.Interval{Begin: rangeBound(w.Key), End: rangeBound(w.End)}
 }
 
 // like returns the groups that watch the same key or range as w, regardless of their filters.
@@ -103,11 +144,13 @@ func (x *watchIndex) visit(key []byte, f func(*watchGroup)) {
 	if x.ranges.Len() == 0 {
 		return
 	}
-	for _, found := range x.ranges.Stab(adt.NewStringAffinePoint(string(key))) {
-		for _, g := range found.Val.([]*watchGroup) {
-			f(g)
-		}
+	x.probe.key = key
+	x.ranges.Visit(adt.Interval{Begin: &x.probe, End: &x.probe}, x.collect)
+	for _, g := range x.found {
+		f(g)
 	}
+	clear(x.found)
+	x.probe.key, x.found = nil, x.found[:0]
 }
 
 // join puts w into a group.

@@ -46,7 +46,7 @@ type watchStream struct {
 	asked    int64 // minimum revision for the pending progress response; 0 if none is pending
 	notify   bool  // some watcher wants progress notifications
 	// known is the state of the store when the client created its latest watch. Watchers that read
-	// the history wait until the hub's copy of the store is at least as recent. Otherwise they
+	// the history wait until the hub's view of the store is at least as recent. Otherwise they
 	// could overlook a write or a compaction that the client has already seen.
 	known kv.Stats
 }
@@ -290,7 +290,7 @@ func (s *watchStream) take() (messages []*pb.WatchResponse, notify bool) {
 // revision. The revision must be at least the store's revision at the time of the request. No watch
 // may be ahead of it either, which happens if the client resumed from a more up-to-date node.
 func (s *watchStream) answerProgress() {
-	if s.asked == 0 || len(s.lagging) > 0 || s.hub.store == nil || s.hub.told < s.asked {
+	if s.asked == 0 || len(s.lagging) > 0 || !s.hub.started() || s.hub.told < s.asked {
 		return
 	}
 	for _, w := range s.watchers {
@@ -319,19 +319,22 @@ func (s *watchStream) noticeProgress() {
 	}
 }
 
-// catchUp reads history for the lagging watchers until one of them has queued a message.
-func (s *watchStream) catchUp() {
+// catchUp reads history for the lagging watchers until one of them has queued a message. It fails
+// if the node no longer serves reads.
+func (s *watchStream) catchUp() error {
 	h := s.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.knows(&s.known) {
 		h.early[s] = struct{}{}
-		return
+		return nil
 	}
 	for len(s.lagging) > 0 && s.waiting == s.sending {
 		w := s.lagging[0]
 		if s.watchers[w.id] == w { // otherwise the watch has been canceled
-			s.read(w)
+			if err := s.read(w); err != nil {
+				return err
+			}
 		}
 		// Remove w from the list only after the read. The read releases the lock, and an empty list
 		// would let answerProgress report that all watches are up to date.
@@ -342,19 +345,26 @@ func (s *watchStream) catchUp() {
 		s.wakeUp()
 	}
 	s.answerProgress()
+	return nil
 }
 
 // read reads the next batch of events for a lagging watcher from a copy of the store. The caller
 // holds the hub's mu, which read releases while it reads, so that a long history does not delay
 // other streams.
-func (s *watchStream) read(w *watcher) {
+func (s *watchStream) read(w *watcher) (err error) {
 	h := s.hub
 	if w.next.Revision > h.told {
 		h.index.add(w)
-		return
+		return nil
 	}
-	store := h.store.Clone()
+	store := h.store
 	h.mu.Unlock()
+	if store == nil {
+		if store, _, err = h.source.State(); err != nil {
+			h.mu.Lock()
+			return err
+		}
+	}
 	events, next, code := store.Watch(&w.Watch, w.next, lagBytes, nil)
 	told, bytes := make([]*mvccpb.Event, len(events)), 0
 	for i := range events {
@@ -362,19 +372,24 @@ func (s *watchStream) read(w *watcher) {
 		bytes += events[i].Bytes()
 	}
 	h.mu.Lock()
+	// The copy may be ahead of the hub, and hold events from after a revocation.
+	if s.watchers[w.id] == w && accessChanged(h.auth, store.Auth()) {
+		s.recheck(w, store.Stats().Revision)
+	}
 	if s.watchers[w.id] != w {
-		return
+		return nil
 	}
 	if code != kv.OK {
 		// The watch ID stays in use until the client also cancels the watch.
 		s.push(&pb.WatchResponse{
 			WatchId: w.id, Canceled: true, CompactRevision: store.Stats().CompactRevision,
 		}, 0, 0)
-		return
+		return nil
 	}
 	if len(events) > 0 {
 		s.deliver(w, told, next.Revision-1, bytes)
 	}
 	w.next = next
 	h.place(w)
+	return nil
 }

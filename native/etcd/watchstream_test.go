@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
@@ -36,7 +37,7 @@ func progressWhileItReads(t *testing.T, s *watchStream, watch *pb.WatchRequest, 
 	caughtUp := make(chan struct{})
 	go func() {
 		defer close(caughtUp)
-		s.catchUp()
+		assert.NoError(t, s.catchUp())
 	}()
 	ask := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
 		ProgressRequest: &pb.WatchProgressRequest{}}}

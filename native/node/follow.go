@@ -7,13 +7,15 @@ import (
 	"slices"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 // follower is the state of one subscriber, that is, of one call of Follow. It is guarded by
 // stateMachine.mu.
 type follower struct {
-	revision int64       // the revision of the newest store copy made for this subscriber
-	kept     []*kv.Store // undelivered copies of the store, made before each compaction
+	revision int64         // the newest revision that was copied or read for this subscriber
+	kept     []*kv.Store   // undelivered copies of the store, made before each compaction
+	changed  chan struct{} // signaled after each batch
 }
 
 // keptStores is the maximum number of store copies kept for one subscriber. Each copy retains
@@ -61,10 +63,20 @@ func compactedBy(command []byte) int64 {
 // The error is ErrNotReady if the node has not caught up, ErrAstray, ErrRemoved, ErrStopped, or the
 // error of ctx.
 func (n *Node) Follow(ctx context.Context, tell func(*kv.Store)) error {
+	return n.FollowEvents(ctx, tell, nil)
+}
+
+// FollowEvents is like Follow, but avoids most copies of the store, which slow down writes. It
+// calls tell at first, after a compaction or a change of [Node.Auth], and when there are many new
+// events. Otherwise it calls tellEvents with all events since the previous call of either function,
+// if there are any. The events include the previous pairs. Their memory is reused after the call,
+// but their keys and values may be kept.
+func (n *Node) FollowEvents(ctx context.Context, tell func(*kv.Store),
+	tellEvents func([]kv.Event)) error {
 	if err := n.awaitCatchUp(ctx); err != nil {
 		return err
 	}
-	m, f := n.machine, new(follower)
+	m, f := n.machine, &follower{changed: make(chan struct{}, 1)}
 	m.mu.Lock()
 	f.revision = m.store.Stats().Revision
 	m.followers = append(m.followers, f)
@@ -74,23 +86,43 @@ func (n *Node) Follow(ctx context.Context, tell func(*kv.Store)) error {
 		defer m.mu.Unlock()
 		m.followers = slices.DeleteFunc(m.followers, func(o *follower) bool { return o == f })
 	}()
+	var buffer eventBuffer
+	var told *published
 	for {
 		// lockStore also checks, on every iteration, that the node may still serve clients.
 		if err := n.lockStore(); err != nil {
 			return err
 		}
-		stores, changed := append(f.kept, m.store.Clone()), m.change()
-		f.kept, f.revision = nil, m.store.Stats().Revision
+		stores, now := f.kept, m.published.Load()
+		if tellEvents == nil || len(stores) > 0 || !now.continues(told) ||
+			!buffer.read(m.store, f.revision) {
+			buffer.reset()
+			stores = append(stores, m.store.Clone())
+		}
+		f.kept, f.revision, told = nil, now.stats.Revision, now
+		base.Closed(f.changed) // discard the signal of a batch that has just been read
 		m.mu.Unlock()
 		for _, store := range stores {
 			tell(store)
 		}
-		// Check ctx first. On a busy store, the channel changed is always closed already, so Wait
-		// alone would never return the error of ctx.
-		if err := cmp.Or(ctx.Err(), n.engine.Wait(ctx, changed, 0)); err != nil {
+		if len(buffer.events) > 0 {
+			tellEvents(buffer.events)
+			buffer.reset()
+		}
+		// Check ctx first. On a busy store, f.changed is always signaled already, so Wait alone
+		// would never return the error of ctx.
+		if err := cmp.Or(ctx.Err(), n.engine.Wait(ctx, f.changed, 0)); err != nil {
 			return err
 		}
 	}
+}
+
+// continues reports whether events alone bring a subscriber from an earlier state, which may be
+// nil, to p.
+func (p *published) continues(earlier *published) bool {
+	return earlier != nil && p.auth == earlier.auth &&
+		p.stats.CompactRevision == earlier.stats.CompactRevision &&
+		p.stats.Revision >= earlier.stats.Revision
 }
 
 // awaitCatchUp returns nil once the node has caught up since it was opened. Its errors are those of

@@ -64,21 +64,26 @@ func reserved(command []byte) bool {
 // The caller owns the response, and Read does not retain command. If ctx is done first, Read
 // returns ctx.Err(). The other errors are ErrBehind and those of Do, except ErrUnknownOutcome.
 func (n *Node) Read(ctx context.Context, command []byte) ([]byte, error) {
-	// The store is copied by the goroutine that applies commands, so that the caller need not wait
+	// The read is begun by the goroutine that applies commands, so that the caller need not wait
 	// for the store's lock.
-	var store *kv.Store
-	if err := n.engine.Read(ctx, func() { store = n.machine.clone() }); err != nil {
+	var r reading
+	err := n.engine.Read(ctx, func() {
+		n.machine.mu.Lock()
+		defer n.machine.mu.Unlock()
+		r = n.machine.beginRead(command)
+	})
+	if err != nil {
 		return nil, err
 	}
 	if err := n.engine.Obstacle(); err != nil {
 		return nil, err
 	}
-	return store.Read(command, nil), nil
+	return r.encoded(command), nil
 }
 
 // ReadLocal executes a read-only command on this node's possibly stale state, without contacting
-// other nodes. The caller owns the response, and ReadLocal does not retain command. It reads a copy
-// of the store, so a large read does not block other requests.
+// other nodes. The caller owns the response, and ReadLocal does not retain command. A large read
+// uses a copy of the store, so that it does not block other requests.
 //
 // The error is ErrAstray, ErrRemoved or ErrNotReady. ErrNotReady means that this disk has never
 // held the cluster's complete state, or that a large store is being replaced by a snapshot.
@@ -86,9 +91,9 @@ func (n *Node) ReadLocal(command []byte) ([]byte, error) {
 	if err := n.lockStore(); err != nil {
 		return nil, err
 	}
-	store := n.machine.store.Clone()
+	r := n.machine.beginRead(command)
 	n.machine.mu.Unlock()
-	return store.Read(command, nil), nil
+	return r.encoded(command), nil
 }
 
 // lockStore locks the store. If the node must not serve clients from the store, it returns an error

@@ -13,7 +13,7 @@ import (
 )
 
 // stateMachine implements base.Machine for the key-value store. Only one goroutine at a time
-// applies commands and changes the store. Readers get a cheap copy-on-write clone.
+// applies commands and changes the store. Long reads get a copy-on-write clone.
 type stateMachine struct {
 	cfg     *base.Config
 	onBatch func(took time.Duration) // may be nil
@@ -23,7 +23,7 @@ type stateMachine struct {
 	store     *kv.Store
 	changed   chan struct{} // closed at the next change; nil if there are no waiters
 	followers []*follower
-	request   kv.Request // reused by query to decode commands
+	request   kv.Request // reused to decode read-only commands
 	dropped   bool       // store is a placeholder, while a large snapshot is loaded
 
 	reloading  sync.Mutex // held while dropped is true
@@ -86,6 +86,12 @@ func (m *stateMachine) wake() {
 	if m.changed != nil {
 		close(m.changed)
 		m.changed = nil
+	}
+	for _, f := range m.followers {
+		select {
+		case f.changed <- struct{}{}:
+		default:
+		}
 	}
 }
 

@@ -44,18 +44,19 @@ func (n *Node) Peek(command []byte) ([]byte, error) {
 	return n.machine.store.Read(command, make([]byte, 0, usual)), nil
 }
 
-// Query is like Peek, but returns a decoded response. The response shares its keys and values with
-// the store, so the caller must not modify them.
+// Query is like ReadLocal, but returns a decoded response. The response shares its keys and values
+// with the store, so the caller must not modify them.
 func (n *Node) Query(command []byte) (kv.Response, error) {
 	if err := n.lockStore(); err != nil {
 		return kv.Response{}, err
 	}
-	defer n.machine.mu.Unlock()
-	return n.machine.query(command), nil
+	r := n.machine.beginRead(command)
+	n.machine.mu.Unlock()
+	return r.decoded(command), nil
 }
 
 // TryQuery is like Query, but never blocks. It reports false if the store is locked, or if Query
-// would return an error.
+// would return an error. Like Peek, it is meant for very fast commands.
 func (n *Node) TryQuery(command []byte) (response kv.Response, ok bool) {
 	m := n.machine
 	if n.engine.Obstacle() != nil || !m.mu.TryLock() {
@@ -65,13 +66,5 @@ func (n *Node) TryQuery(command []byte) (response kv.Response, ok bool) {
 	if m.dropped {
 		return response, false
 	}
-	return m.query(command), true
-}
-
-// query executes a read-only command. The caller must hold mu.
-func (m *stateMachine) query(command []byte) kv.Response {
-	if kv.DecodeRequest(command, &m.request) != nil {
-		return kv.Response{Code: kv.Malformed, Revision: m.store.Stats().Revision}
-	}
-	return m.store.Query(&m.request)
+	return query(m.store, command, &m.request), true
 }

@@ -25,12 +25,18 @@ func (s *service) watch(p *sim.Process) {
 	c := new(watcher)
 	s.watchers[p] = c
 	defer delete(s.watchers, p)
+	dawdle := func() {
+		if s.w.Chance(20) { // simulate a slow watcher, which compactions can overtake
+			p.Sleep(s.w.Between(time.Millisecond, 300*time.Millisecond))
+		}
+	}
 	for {
-		err := nodeOf(p).Follow(context.Background(), func(store *kv.Store) {
-			s.checkEvents(p, c, store)
-			if s.w.Chance(20) { // simulate a slow watcher, which compactions can overtake
-				p.Sleep(s.w.Between(time.Millisecond, 300*time.Millisecond))
-			}
+		err := nodeOf(p).FollowEvents(context.Background(), func(store *kv.Store) {
+			s.checkCopy(p, c, store)
+			dawdle()
+		}, func(events []kv.Event) {
+			s.checkEvents(p, c, events, events[len(events)-1].KV.Mod)
+			dawdle()
 		})
 		if errors.Is(err, node.ErrStopped) {
 			return
@@ -39,27 +45,36 @@ func (s *service) watch(p *sim.Process) {
 	}
 }
 
-// checkEvents checks that the events that are new to the watcher match the reference history
-// exactly, including their order.
-func (s *service) checkEvents(p *sim.Process, c *watcher, store *kv.Store) {
+// checkCopy checks the events in a copy of the store that are new to the watcher.
+func (s *service) checkCopy(p *sim.Process, c *watcher, store *kv.Store) {
 	stats := store.Stats()
 	if stats.Revision+1 < c.next {
 		s.w.Fail("watch order", "node %d went back from revision %d to %d", p.ID(), c.next-1,
 			stats.Revision)
 	}
 	// A node that has installed a snapshot may lack older events, and reports them as compacted.
-	from := max(c.next, stats.CompactRevision, 1)
-	got, _, code := store.Watch(&allKeys, kv.Position{Revision: from}, math.MaxInt, nil)
+	c.next = max(c.next, stats.CompactRevision, 1)
+	got, _, code := store.Watch(&allKeys, kv.Position{Revision: c.next}, math.MaxInt, nil)
+	if code != kv.OK {
+		s.w.Fail("watch order", "node %d refused a watch from %d: %v", p.ID(), c.next, code)
+	}
+	s.checkEvents(p, c, got, stats.Revision)
+}
+
+// checkEvents checks that the watcher's next events, up to revision last, match the reference
+// history exactly, including their order.
+func (s *service) checkEvents(p *sim.Process, c *watcher, got []kv.Event, last int64) {
 	first := func(revision int64) int {
 		return sort.Search(len(s.events), func(i int) bool {
 			return s.events[i].KV.Mod >= revision
 		})
 	}
-	c.next = stats.Revision + 1
+	from := c.next
+	c.next = last + 1
 	want := s.events[first(from):first(max(c.next, from))]
-	if code != kv.OK || !slices.EqualFunc(got, want, sameEvent) {
+	if !slices.EqualFunc(got, want, sameEvent) {
 		s.w.Fail("watch order", "node %d returned %d events for revisions %d to %d, which differ "+
-			"from the %d expected (%v)", p.ID(), len(got), from, stats.Revision, len(want), code)
+			"from the %d expected", p.ID(), len(got), from, last, len(want))
 	}
 }
 

@@ -28,7 +28,7 @@ type Env interface {
 	// Wait blocks until ready is closed, and then returns nil. It returns ErrStopped if stopped is
 	// closed first, ErrTimeout if limit passes first, and the error of ctx if ctx is done first. A
 	// limit of 0 means no timeout, and either channel may be nil. If ready is closed, the result is
-	// always nil.
+	// always nil. A value in the buffer of ready has the same effect, and Wait receives it.
 	Wait(ctx context.Context, ready, stopped <-chan struct{}, limit time.Duration) error
 	// WithTimeout is context.WithTimeout on this clock.
 	WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc)

@@ -233,8 +233,9 @@ func (p *Process) Wait(ctx context.Context, ready, stopped <-chan struct{},
 func (p *Process) Sleep(d time.Duration) { _ = p.Wait(context.Background(), nil, nil, d) }
 
 func (t *task) canResume(now time.Duration) bool {
-	return base.Closed(t.ready) || base.Closed(t.stopped) || base.Closed(t.done) ||
-		t.until != 0 && now >= t.until
+	// Check the length first, because Closed would receive a buffered value before Wait can.
+	return len(t.ready) > 0 || base.Closed(t.ready) || base.Closed(t.stopped) ||
+		base.Closed(t.done) || t.until != 0 && now >= t.until
 }
 
 // resumeTasks runs the runnable tasks until all remaining tasks are blocked.

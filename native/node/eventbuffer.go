@@ -1,0 +1,47 @@
+package node
+
+import "github.com/synodlab/synod/core/kv"
+
+// These limit the events that are read while the store is locked. More events are read from a copy
+// of the store, whose cost is then small in comparison.
+const (
+	bufferedEvents = 1024
+	bufferedBytes  = 1 << 20
+)
+
+// eventBuffer holds the latest events of a store in memory that is reused, so that a subscriber
+// adds no garbage to a write.
+type eventBuffer struct {
+	events []kv.Event
+	pairs  []kv.KeyValue // the events point to these
+}
+
+// read fills the empty buffer with the events after a revision, and reports whether they all fit.
+func (b *eventBuffer) read(store *kv.Store, after int64) (fit bool) {
+	if store.Stats().Revision-after > bufferedEvents {
+		return false
+	}
+	fit, bytes := true, 0
+	store.Changes(after, func(deleted bool, pair, prev kv.KeyValue) bool {
+		e := kv.Event{Delete: deleted, KV: b.hold(pair)}
+		if prev.Key != nil {
+			e.Prev = b.hold(prev)
+		}
+		b.events, bytes = append(b.events, e), bytes+e.Bytes()
+		fit = len(b.events) <= bufferedEvents && bytes <= bufferedBytes
+		return fit
+	})
+	return fit
+}
+
+func (b *eventBuffer) hold(pair kv.KeyValue) *kv.KeyValue {
+	b.pairs = append(b.pairs, pair)
+	return &b.pairs[len(b.pairs)-1]
+}
+
+// reset empties the buffer, and lets go of the keys and values so that a compaction can free them.
+func (b *eventBuffer) reset() {
+	clear(b.events)
+	clear(b.pairs)
+	b.events, b.pairs = b.events[:0], b.pairs[:0]
+}
