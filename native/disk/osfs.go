@@ -48,6 +48,15 @@ func openDir(dir string, buffered bool) (*osFS, string, error) {
 	return f, "", nil
 }
 
+// ReadWrite returns the FS of a directory, which it durably creates if it is missing. It is for
+// tools that must look at the files, or add their own, before they open the log.
+func ReadWrite(dir string) (FS, error) {
+	if err := makeDir(filepath.Clean(dir)); err != nil {
+		return nil, err
+	}
+	return &osFS{dir: dir}, nil
+}
+
 // makeDir creates a directory and any missing parents, making each durable before the next.
 func makeDir(dir string) error {
 	_, err := os.Stat(dir)

@@ -1,24 +1,25 @@
 package node
 
 import (
-	"encoding/hex"
-	"errors"
-	"fmt"
-	"io"
-	"io/fs"
-	"log/slog"
-	"slices"
-	"strings"
-
 	"github.com/synodlab/synod/core/kv"
-	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/base"
-	"github.com/synodlab/synod/native/internal/rsm/peer"
-	"github.com/synodlab/synod/native/internal/rsm/snapshot"
-	"github.com/synodlab/synod/native/internal/rsm/status"
-	"github.com/synodlab/synod/native/internal/rsm/storage"
+	"github.com/synodlab/synod/native/internal/rsm/examine"
 )
+
+// A Directory is the result of Examine. It describes the contents of a node's data directory, with
+// the fields that `synod disk inspect --json` prints.
+type Directory = examine.Directory
+
+// A DirectoryFile describes one file in a data directory. Fields that are unknown or do not apply
+// are zero.
+type DirectoryFile = examine.File
+
+// A DirectoryFault is a position in a file at which the data is damaged or incomplete.
+type DirectoryFault = examine.Fault
+
+// A DirectoryState is the state that a node would have after starting from a directory, before it
+// contacts its peers.
+type DirectoryState = examine.State
 
 // Examine inspects the data directory of a stopped node without modifying it. Damage is reported in
 // the returned Directory, not as an error. An error means that the directory cannot be examined,
@@ -29,348 +30,30 @@ import (
 // directory, Examine reports only the information that does not change, and verify fails with a
 // *disk.LockedError. If progress is not nil, it is called with the completed fraction, from 0 to 1.
 func Examine(dir string, verify bool, progress func(share float64)) (*Directory, error) {
-	d := &Directory{Path: dir, Damage: []DirectoryFault{}}
-	if err := d.list(); err != nil {
-		return nil, err
-	}
-	files, err := disk.ReadOnly(dir)
-	if errors.Is(err, fs.ErrNotExist) && slices.ContainsFunc(d.Files, isData) {
-		d.Damage = append(d.Damage, DirectoryFault{File: "DISK",
-			What: "missing, although the directory has log or snapshot files"})
-		return d, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	x := &examination{Directory: d, files: &shownFS{FS: files, progress: progress},
-		hashes: map[paxos.Slot]uint64{}}
-	lock, err := files.Lock()
-	if running := (*disk.LockedError)(nil); errors.As(err, &running) && !verify {
-		d.InUse, d.Process = true, running.PID
-		_ = x.identify() // errors are not damage here: the running node may be removing files
-		return d, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	return d, errors.Join(x.run(verify), lock.Close())
+	return examine.Kind{
+		Dialect:  dialect(),
+		Snapshot: describeSnapshot,
+		NewMachine: func() (base.Machine, func(*DirectoryState)) {
+			m := newSilentMachine()
+			return m, func(s *DirectoryState) { describeStore(m.store, s) }
+		},
+	}.Examine(dir, verify, progress)
 }
 
-func isSnapshot(f DirectoryFile) bool { return strings.HasPrefix(f.Name, "snap-") }
-
-func isData(f DirectoryFile) bool { return strings.HasPrefix(f.Name, "log-") || isSnapshot(f) }
-
-// examination is the state of one call of Examine.
-type examination struct {
-	*Directory
-	files  *shownFS
-	opened bool                  // the log could be opened
-	top    paxos.Slot            // the log may lack slots up to here
-	hashes map[paxos.Slot]uint64 // the store's hash in each intact snapshot
+func describeSnapshot(image *base.Image, f *DirectoryFile) (hash uint64) {
+	store := image.State.(*loadedStore).store
+	t := store.Stats()
+	f.Revision, f.Keys = t.Revision, t.Keys
+	return store.Hash()
 }
 
-func (x *examination) run(verify bool) error {
-	// Add up the bytes to read, for progress reports. The newest snapshot, which sorts last by
-	// name, counts twice because it is read twice.
-	for i, f := range x.Files {
-		if isData(f) {
-			x.files.total += f.Size
-		}
-		if isSnapshot(f) && (i+1 == len(x.Files) || !isSnapshot(x.Files[i+1])) {
-			x.files.total += f.Size
-		}
-	}
-	if err := x.fault(x.identify()); err != nil {
-		return err
-	}
-	if err := x.loadSnapshots(); err != nil {
-		return err
-	}
-	x.checkSideFiles()
-	if !x.opened {
-		return nil
-	}
-	newest := paxos.Slot(0)
-	for slot := range x.hashes {
-		newest = max(newest, slot)
-	}
-	for _, from := range x.bases(verify, newest) {
-		err := x.replay(from)
-		if errors.As(err, new(*disk.CorruptError)) && !errors.Is(err, paxos.ErrSnapshotNeeded) {
-			_ = x.fault(err) // report the damage, even if a node could start without the file
-			break
-		}
-		if err == nil && x.State != nil && x.State.Chosen >= newest {
-			return nil
-		}
-		// Try again from the next snapshot. The log may lack slots that came in a peer's snapshot.
-	}
-	return x.fault(x.replay(paxos.Forever))
-}
-
-// bases returns the slots from which a verification may start to replay the log, oldest first. They
-// are the slots of snapshots older than the newest one, and 0 for the empty store.
-func (x *examination) bases(verify bool, newest paxos.Slot) (all []paxos.Slot) {
-	if !verify || newest == 0 {
-		return nil
-	}
-	if x.top == 0 {
-		all = append(all, 0)
-	}
-	for slot := range x.hashes {
-		if x.top <= slot && slot < newest {
-			all = append(all, slot)
-		}
-	}
-	slices.Sort(all)
-	return all
-}
-
-// identify reads the directory's node, cluster and disk ID, and describes its log and snapshot
-// files.
-func (x *examination) identify() error {
-	numbers, err := disk.SnapshotsIn(x.files).List()
-	if err != nil {
-		return err
-	}
-	for _, n := range numbers {
-		if f := x.file(disk.SnapshotName(n)); f != nil {
-			f.Slot = paxos.Slot(n)
-		}
-	}
-	log, err := disk.Open(x.Path, disk.Options{FS: x.files, KeepSummary: true,
-		Header: func(b []byte) []byte { return b }})
-	if err != nil {
-		if id, head := disk.HeaderIn(x.files); head != nil {
-			if h, wrong := storage.ParseHeader(head, dialect().Magic); wrong == nil {
-				x.Disk, x.Node, x.Cluster = id.String(), h.Node, h.Name
-			}
-		}
-		return err
-	}
-	defer log.Close()
-	x.Disk = log.ID().String()
-	h, err := storage.HeaderOf(log, dialect().Magic)
-	if err != nil {
-		return err
-	}
-	x.Node, x.Cluster, x.top = h.Node, h.Name, h.Top
-	var last *DirectoryFile
-	for _, s := range log.Segments() {
-		h, _ := storage.ParseHeader(s.Head, dialect().Magic) // the replay reports a bad header
-		last.end(s.First-1, h.Top)
-		if last = x.file(s.Name); last != nil {
-			last.Holds = "the log"
-			last.FirstRecord, last.FirstSlot = s.First, h.Top+1
-		}
-	}
-	x.opened = true
-	return nil
-}
-
-// end sets the last record and the highest slot of a log file.
-func (f *DirectoryFile) end(record uint64, slot paxos.Slot) {
-	if f == nil {
-		return
-	}
-	if f.LastRecord = record; record < f.FirstRecord {
-		f.FirstRecord, f.LastRecord = 0, 0
-	}
-	if f.LastSlot = slot; slot < f.FirstSlot {
-		f.FirstSlot, f.LastSlot = 0, 0
-	}
-}
-
-// loadSnapshots reads every snapshot to its end.
-func (x *examination) loadSnapshots() error {
-	c := base.Config{Dir: x.Path, Dialect: dialect(), Logger: slog.New(slog.DiscardHandler)}
-	files := snapshot.NewFiles(&c, disk.SnapshotsIn(x.files))
-	for i := range x.Files {
-		f := &x.Files[i]
-		if f.Slot == 0 {
-			continue
-		}
-		s, err := files.Load(f.Slot)
-		if err := x.fault(err); err != nil {
-			return err
-		}
-		if err == nil {
-			store := s.Image.State.(*loadedStore).store
-			x.hashes[f.Slot] = store.Hash()
-			t := store.Stats()
-			f.Revision, f.Keys = t.Revision, t.Keys
-		}
-	}
-	return nil
-}
-
-// checkSideFiles validates the optional metadata files.
-func (x *examination) checkSideFiles() {
-	for name, parse := range map[string]func([]byte) error{
-		peer.AddressesFile:  peer.CheckAddresses,
-		storage.WritersFile: storage.CheckWriters,
-	} {
-		b, err := x.files.ReadFile(name)
-		if err == nil {
-			err = parse(b)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			x.damaged(DirectoryFault{File: name, What: err.Error()})
-		}
-	}
-}
-
-// replay replays the log as a starting node does, and stores the resulting state in x.State. It
-// ignores snapshots whose slot is greater than the argument most.
-func (x *examination) replay(most paxos.Slot) error {
-	d, err := openStopped(x.Path, x.files, nil)
-	if err != nil {
-		return err
-	}
-	defer d.Log.Close()
-	d.OnHash = func(s paxos.Slot, hash uint64) {
-		if held, known := x.hashes[s]; known && held != hash {
-			x.Differs = true
-			x.damaged(DirectoryFault{File: disk.SnapshotName(uint64(s)), What: fmt.Sprintf(
-				"its store has the hash %016x, but replaying the log gives %016x", held, hash)})
-		}
-	}
-	if err = d.Replay(most); err == nil {
-		err = d.LostVotes
-	}
-	_ = x.fault(d.Log.Skipped()) // a skipped segment is always damage, so fault returns nil
-	log := d.Log.Status()
-	if cut := log.Cut; cut.File != "" {
-		x.Cut = &DirectoryFault{cut.File, cut.Offset, "the last write is incomplete"}
-	}
-	if x.Starts = err == nil; x.Starts {
-		x.file(d.Log.Segments()[log.Files-1].Name).end(log.Durable,
-			d.Journal.Top())
-	}
-	if d.Replica.IsOpen() {
-		x.State = d.examined()
-	}
-	return err
-}
-
-// examined returns the node's state after the replay.
-func (d stopped) examined() *DirectoryState {
-	r, id := d.Replica, d.Replica.Cluster()
-	_, err := d.Log.ReadFile(storage.IncompleteFile)
-	t := d.machine.store.Stats()
-	s := &DirectoryState{
-		ClusterID: hex.EncodeToString(id[:]), Partial: err == nil,
-		Promised: status.BallotText(r.Promised()), Chosen: r.Prefix(),
-		Level: d.machine.store.Level(), Revision: t.Revision, Compacted: t.CompactRevision,
-		Keys: t.Keys, Versions: t.Versions, Leases: t.Leases,
-	}
-	members := r.Members()
-	for v := members.Voters().Next(0); v != paxos.NoNode; v = members.Voters().Next(v + 1) {
-		s.Voters = append(s.Voters, int(v))
-	}
-	s.Votes = members.Disk(d.Config.Node) == paxos.DiskID(d.Log.ID())
-	var e paxos.Entry
-	for i := range d.Config.Limits.Window {
-		if r.Accepted(s.Chosen+1+paxos.Slot(i), &e) != 0 {
-			s.Accepted++
-		}
-	}
+func describeStore(store *kv.Store, s *DirectoryState) {
+	t := store.Stats()
+	s.Revision, s.Compacted = t.Revision, t.CompactRevision
+	s.Keys, s.Versions, s.Leases = t.Keys, t.Versions, t.Leases
 	var hash kv.Response
-	answer := d.machine.store.Read(kv.AppendRequest(nil, &kv.Request{Op: kv.OpHash}), nil)
+	answer := store.Read(kv.AppendRequest(nil, &kv.Request{Op: kv.OpHash}), nil)
 	if kv.DecodeResponse(answer, &hash) == nil {
 		s.Hash = uint32(hash.Hash) ^ uint32(hash.Hash>>32)
 	}
-	return s
-}
-
-// fault records err as damage and returns nil. If err does not indicate damage, fault returns it
-// instead. That is the case if another version or another kind of state machine wrote the
-// directory, or if permission is denied.
-func (x *examination) fault(err error) error {
-	if err == nil {
-		return nil
-	}
-	if errors.As(err, new(*disk.VersionError)) || errors.As(err, new(*LevelError)) ||
-		errors.Is(err, fs.ErrPermission) || errors.Is(err, storage.ErrOtherMachine) {
-		return err
-	}
-	places := corruptions(err)
-	for _, c := range places {
-		x.damaged(DirectoryFault{c.File, c.Offset, c.What})
-	}
-	if len(places) == 0 {
-		x.damaged(DirectoryFault{What: err.Error()})
-	}
-	return nil
-}
-
-// damaged records a fault, unless it is already listed.
-func (x *examination) damaged(f DirectoryFault) {
-	if !slices.Contains(x.Damage, f) {
-		x.Damage = append(x.Damage, f)
-	}
-}
-
-// corruptions returns all CorruptErrors in the tree of err.
-func corruptions(err error) (all []*disk.CorruptError) {
-	switch e := err.(type) {
-	case *disk.CorruptError:
-		return []*disk.CorruptError{e}
-	case interface{ Unwrap() []error }:
-		for _, inner := range e.Unwrap() {
-			all = append(all, corruptions(inner)...)
-		}
-	case interface{ Unwrap() error }:
-		return corruptions(e.Unwrap())
-	}
-	return all
-}
-
-// shownFS wraps the file system for an examination. It counts the bytes that are read, for progress
-// reports. Its Lock does nothing, because Examine already holds the lock.
-type shownFS struct {
-	disk.FS
-	read, total int64
-	percent     int64
-	progress    func(float64)
-}
-
-func (f *shownFS) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
-
-func (f *shownFS) Open(name string) (disk.File, error) {
-	file, err := f.FS.Open(name)
-	return countedFile{file, f}, err
-}
-
-func (f *shownFS) OpenBuffered(name string) (disk.File, error) {
-	file, err := f.FS.OpenBuffered(name)
-	return countedFile{file, f}, err
-}
-
-func (f *shownFS) count(n int) {
-	if f.read += int64(n); f.progress == nil || f.total == 0 {
-		return
-	}
-	if percent := min(100*f.read/f.total, 100); percent != f.percent {
-		f.percent = percent
-		f.progress(float64(percent) / 100)
-	}
-}
-
-type countedFile struct {
-	disk.File
-	fs *shownFS
-}
-
-// Evict passes on the request to bypass the page cache.
-func (f countedFile) Evict() {
-	if cached, ok := f.File.(interface{ Evict() }); ok {
-		cached.Evict()
-	}
-}
-
-func (f countedFile) ReadAt(b []byte, at int64) (int, error) {
-	n, err := f.File.ReadAt(b, at)
-	f.fs.count(n)
-	return n, err
 }

@@ -29,8 +29,8 @@ func contents(t *testing.T, dir string) map[string]string {
 	return out
 }
 
-// examine calls Examine, and checks that it does not modify the directory.
-func examine(t *testing.T, dir string, verify bool) *Directory {
+// examined calls Examine, and checks that it does not modify the directory.
+func examined(t *testing.T, dir string, verify bool) *Directory {
 	t.Helper()
 	before, share := contents(t, dir), 0.0
 	d, err := Examine(dir, verify, func(done float64) {
@@ -54,7 +54,7 @@ func TestADirectoryOfAReleasedNodeTellsWhatItHolds(t *testing.T) {
 		1: {453, 2951024374, 96, 152}, 3: {452, 4290491039, 96, 152}, 5: {447, 3911273445, 96, 152},
 	} {
 		for _, verify := range []bool{false, true} {
-			d := examine(t, c.dir(id), verify)
+			d := examined(t, c.dir(id), verify)
 			require.Empty(t, d.Damage)
 			require.True(t, d.Starts)
 			require.Equal(t, id, d.Node)
@@ -64,7 +64,9 @@ func TestADirectoryOfAReleasedNodeTellsWhatItHolds(t *testing.T) {
 			require.Equal(t, []int{1, 2, 3}, s.Voters)
 			require.Equal(t, id <= 3, s.Votes)
 			require.Equal(t, id == 3, d.Cut != nil, "the tail of node 3 is torn")
-			log := d.file("log-00000003")
+			log := d.Files[slices.IndexFunc(d.Files, func(f DirectoryFile) bool {
+				return f.Name == "log-00000003"
+			})]
 			require.Equal(t, "synodlg1", log.Format)
 			require.LessOrEqual(t, s.Chosen, log.LastSlot)
 		}
@@ -102,7 +104,7 @@ func TestAnyChangedByteOfADirectoryIsToldOrHarmless(t *testing.T) {
 	want := holds(t, c.nodes[1]).revision
 	c.stop(1)
 	dir := c.dir(1)
-	sound := examine(t, dir, true)
+	sound := examined(t, dir, true)
 	require.Empty(t, sound.Damage)
 	require.Equal(t, want, sound.State.Revision)
 
@@ -111,7 +113,7 @@ func TestAnyChangedByteOfADirectoryIsToldOrHarmless(t *testing.T) {
 		f := sound.Files[rng.IntN(len(sound.Files))]
 		at := rng.Int64N(f.Size)
 		back := flipped(t, filepath.Join(dir, f.Name), at, byte(1+rng.IntN(255)))
-		d := examine(t, dir, true)
+		d := examined(t, dir, true)
 		back()
 		switch {
 		case len(d.Damage) > 0:
@@ -144,7 +146,7 @@ func TestWhatIsMissingOrAnotherStoreIsDamage(t *testing.T) {
 	require.Len(t, snaps, 2)
 	// The first file of the log is not needed if the newest snapshot holds all of its slots.
 	whole := map[string]DirectoryFile{}
-	for _, f := range examine(t, dir, false).Files {
+	for _, f := range examined(t, dir, false).Files {
 		whole[f.Name] = f
 	}
 	covered := len(logs) > 1 && whole[logs[0]].LastSlot <= whole[snaps[1]].Slot
@@ -153,7 +155,7 @@ func TestWhatIsMissingOrAnotherStoreIsDamage(t *testing.T) {
 		path := filepath.Join(dir, name)
 		for _, size := range []int{0, len(files[name]) / 2} {
 			require.NoError(t, os.Truncate(path, int64(size)))
-			d := examine(t, dir, true)
+			d := examined(t, dir, true)
 			require.Equal(t, name, d.Damage[0].File, "%d bytes", size)
 			require.Equal(t, starts, d.Starts, name)
 			require.EqualValues(t, 1, d.Node, "any file of the log tells")
@@ -161,7 +163,7 @@ func TestWhatIsMissingOrAnotherStoreIsDamage(t *testing.T) {
 		}
 	}
 	require.NoError(t, os.Remove(filepath.Join(dir, "DISK")))
-	require.Equal(t, "DISK", examine(t, dir, false).Damage[0].File)
+	require.Equal(t, "DISK", examined(t, dir, false).Damage[0].File)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "DISK"), []byte(files["DISK"]), 0o600))
 
 	// This snapshot is intact, but holds a store that was computed incorrectly.
@@ -179,7 +181,7 @@ func TestWhatIsMissingOrAnotherStoreIsDamage(t *testing.T) {
 	require.NoError(t, all.Write(state, nil))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, snaps[0]), []byte(files[snaps[0]]), 0o600))
 	require.NoError(t, log.Close())
-	d := examine(t, dir, true)
+	d := examined(t, dir, true)
 	require.True(t, d.Differs)
 	require.Equal(t, snaps[1], d.Damage[0].File)
 	require.Contains(t, d.Damage[0].What, "replaying the log gives")
@@ -207,7 +209,7 @@ func TestALogWithAGapIsSound(t *testing.T) {
 		return holds(t, c.nodes[behind]).revision >= last+300
 	})
 	c.stop(behind)
-	d := examine(t, c.dir(behind), true)
+	d := examined(t, c.dir(behind), true)
 	require.Empty(t, d.Damage)
 	require.True(t, d.Starts)
 	require.Greater(t, d.State.Revision, last+100)

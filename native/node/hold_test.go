@@ -124,5 +124,5 @@ func TestAStoppedNodeHasWrittenItsChosenPrefix(t *testing.T) {
 	c.start(1)
 	want := do(t, c.nodes[1], put("a", "1")).Revision
 	c.stop(1)
-	require.Equal(t, want, examine(t, c.dir(1), true).State.Revision)
+	require.Equal(t, want, examined(t, c.dir(1), true).State.Revision)
 }

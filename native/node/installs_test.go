@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
@@ -18,7 +19,7 @@ import (
 // restoring its directory reports the loss.
 func requireRefused(t *testing.T, cfg Config, keys int64) {
 	t.Helper()
-	d := examine(t, cfg.Dir, true)
+	d := examined(t, cfg.Dir, true)
 	require.False(t, d.Starts)
 	require.False(t, d.Differs)
 	require.NotEmpty(t, d.Damage)
@@ -64,7 +65,7 @@ func TestVotesThatASnapshotOverruledAreNeverExecuted(t *testing.T) {
 	want := do(t, c.nodes[1], put("after", "v")).Revision
 	c.stop(1)
 
-	d := examine(t, c.dir(1), true)
+	d := examined(t, c.dir(1), true)
 	require.Empty(t, d.Damage)
 	require.GreaterOrEqual(t, d.State.Revision, want)
 	installed := c.snapshots(1)[0]
@@ -88,7 +89,7 @@ func vote(b paxos.Ballot, s, chosen paxos.Slot) paxos.Record {
 // The callback records creates them from the log's last chosen slot and its promised ballot.
 func appendRecords(t *testing.T, dir string,
 	records func(paxos.Slot, paxos.Ballot) []paxos.Record) uint64 {
-	d, err := openStopped(dir, nil, nil)
+	d, err := storage.OpenStopped(base.Config{Dir: dir, Dialect: dialect()}, newSilentMachine())
 	require.NoError(t, err)
 	require.NoError(t, d.Replay(paxos.Forever))
 	log := d.Log
@@ -164,7 +165,7 @@ func TestInstallsAreInferredInALogWithoutMarks(t *testing.T) {
 				requireRefused(t, cfg, 0)
 				return
 			}
-			require.True(t, examine(t, cfg.Dir, true).Starts)
+			require.True(t, examined(t, cfg.Dir, true).Starts)
 			n, err := Open(cfg)
 			require.NoError(t, err)
 			require.EqualValues(t, 2, n.Status().Store.Keys)

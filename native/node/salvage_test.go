@@ -78,7 +78,7 @@ func TestANodeFetchesRecordsThatItCannotReadAndVotesAgain(t *testing.T) {
 	c.startAll()
 	c.requireAllKeys(3)
 	c.stop(3)
-	require.Empty(t, examine(t, c.dir(3), true).Damage)
+	require.Empty(t, examined(t, c.dir(3), true).Damage)
 	c.stop(1)
 	c.start(3)
 	require.Equal(t, kv.OK, c.answer(3, put("k", "needs the vote of node 3")).Code)

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"errors"
-	"io/fs"
 	"log/slog"
 
 	"github.com/synodlab/synod/core/kv"
@@ -45,75 +43,19 @@ func ReadSurvivor(dir string, logger *slog.Logger) (*Survivor, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, err := openStopped(dir, files, logger)
+	m := newSilentMachine()
+	s, err := storage.ReadSurvivor(base.Config{Dir: dir, Files: files, Logger: logger,
+		Dialect: dialect()}, m)
 	if err != nil {
 		return nil, err
 	}
-	s, err := d.survivor()
-	return s, errors.Join(err, d.Close())
+	return &Survivor{Node: s.Node, Name: s.Name, Cluster: s.Cluster, Members: s.Members,
+		Limits: s.Limits, Chosen: s.Chosen, Accepted: s.Accepted, Skipped: s.Skipped,
+		Partial: s.Partial, Damage: s.Damage, Store: m.store}, nil
 }
 
-// stopped is the data directory of a stopped node, together with the store into which it is
-// replayed.
-type stopped struct {
-	*storage.Stopped
-	machine *stateMachine
-}
-
-func openStopped(dir string, files disk.FS, logger *slog.Logger) (d stopped, err error) {
-	// Discard the machine's log output, which would only repeat old alarms.
-	d.machine = newStateMachine(&base.Config{Logger: slog.New(slog.DiscardHandler)})
-	d.Stopped, err = storage.OpenStopped(base.Config{Dir: dir, Files: files, Logger: logger,
-		Dialect: dialect()}, d.machine)
-	return d, err
-}
-
-// survivor replays the log as a starting node does, and then executes the accepted slots. It
-// tolerates damage. A normal node must not vote with a damaged log, because it may have forgotten a
-// vote. Here the old cluster will never vote again, and the data before the damage is better than
-// nothing.
-func (d stopped) survivor() (*Survivor, error) {
-	r, damage := d.Replica, (*disk.CorruptError)(nil)
-	err := d.Replay(paxos.Forever)
-	if err == nil {
-		err = d.LostVotes
-	}
-	if err != nil && !(errors.As(err, &damage) && r.IsOpen()) {
-		return nil, d.Config.WithDir(err)
-	}
-	if !r.IsOpen() {
-		return nil, &MismatchError{Dir: d.Config.Dir,
-			What: "this node has never belonged to a cluster"}
-	}
-	_, err = d.Log.ReadFile(storage.IncompleteFile)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	s := &Survivor{Node: d.Config.Node, Name: d.Config.Cluster, Cluster: r.Cluster(),
-		Members: r.Members(), Limits: d.Config.Limits, Chosen: r.Prefix(), Partial: err == nil,
-		Store: d.machine.store}
-	// The log may end before a damaged snapshot, whose writes are then lost too.
-	if files := d.Files; damage == nil && len(files.Skipped()) > 0 &&
-		files.Skipped()[0] > s.Chosen {
-		errors.As(files.Damage(), &damage)
-	}
-	if damage != nil {
-		s.Damage = damage.Finding()
-	}
-	var e paxos.Entry
-	for i := range d.Config.Limits.Window {
-		if r.Accepted(s.Chosen+1+paxos.Slot(i), &e) == 0 {
-			continue
-		}
-		if i > s.Accepted {
-			s.Skipped++
-			continue
-		}
-		s.Accepted++
-		d.machine.Apply(s.Chosen+paxos.Slot(s.Accepted), &e, false)
-	}
-	if err := d.Config.CheckLevel(s.Store.Level(), "the log"); err != nil {
-		return nil, err
-	}
-	return s, nil
+// newSilentMachine returns a machine for replaying the directory of a stopped node. It discards its
+// log output, which would only repeat old alarms.
+func newSilentMachine() *stateMachine {
+	return newStateMachine(&base.Config{Logger: slog.New(slog.DiscardHandler)})
 }

@@ -20,6 +20,7 @@
 // Each package imports only the ones below it in this list. A test enforces the order.
 //
 //	engine     the event loop and the methods that clients call
+//	examine    inspection of the data directory of a stopped node
 //	status     status, health messages, metrics, trace events, the flight recorder
 //	request    pending commands, reads and changes: batching, forwarding, retries, deadlines
 //	peer       addresses, admission, bootstrap, link measurement, the witness, state comparison

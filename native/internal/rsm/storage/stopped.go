@@ -69,14 +69,11 @@ func (s *Stopped) noteHash(slot paxos.Slot, hash uint64) {
 	}
 }
 
-// stateSlot is the slot of the initial snapshot in a cluster made by Create. No log contains that
-// slot, so every node that joins receives the snapshot.
-const stateSlot paxos.Slot = 1
-
-// Create creates the data directory of a new cluster with an initial state and with this node as
-// its only voter. The map files holds additional small files to write. If Create fails, a node will
-// refuse to start in the directory.
-func Create(ctx context.Context, c base.Config, state io.WriterTo,
+// Create creates the data directory of a new cluster with this node as its only voter. The initial
+// state becomes the snapshot of the given slot, which must not be 0. No log contains that slot, so
+// every node that joins receives the snapshot. The map files holds additional small files to write.
+// The snapshot is written last, and a node refuses to start without it.
+func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.WriterTo,
 	files map[string][]byte) (err error) {
 	c.Peers = map[paxos.NodeID]string{c.Node: nowhere}
 	if err := c.Fill(); err != nil {
@@ -85,7 +82,7 @@ func Create(ctx context.Context, c base.Config, state io.WriterTo,
 	j := newJournal(&c, nil, nil)
 	// The first segment header already says that a snapshot is required. If Create is interrupted,
 	// the directory therefore looks damaged rather than empty.
-	j.top, j.slots.top = stateSlot, stateSlot
+	j.top, j.slots.top = slot, slot
 	if err := j.open(); err != nil {
 		return err
 	}
@@ -107,13 +104,15 @@ func Create(ctx context.Context, c base.Config, state io.WriterTo,
 			return err
 		}
 	}
+	// The first configuration governs every slot, so the record is also valid for a later one.
+	rec.Chosen, rec.Span.Hi = slot, slot+1
 	first := &snapshot.State{Record: rec, Frozen: state}
 	return snapshot.NewFiles(&c, j.log.Snapshots()).Write(first, ctx.Done())
 }
 
 // begin writes the first record of a new cluster's log, and returns the metadata record for the
 // initial snapshot. Both come from a temporary replica. As the only voter, that replica becomes
-// leader at once and chooses a placeholder command in stateSlot. The command is never written,
+// leader at once and chooses a placeholder command in slot 1. The command is never written,
 // because the snapshot replaces it.
 func (j *Journal) begin(c *paxos.Config) (rec paxos.Record, err error) {
 	r, err := paxos.Open(c)
@@ -132,7 +131,7 @@ func (j *Journal) begin(c *paxos.Config) (rec paxos.Record, err error) {
 		r.Persisted(r.Written())
 		if r.Role() == paxos.Leader && !proposed {
 			slot, refusal := r.Propose(&paxos.Entry{Kind: paxos.Value, Client: 1, Seq: 1})
-			if proposed = true; slot != stateSlot {
+			if proposed = true; slot != 1 {
 				return rec, fmt.Errorf("node: creating the initial state: got slot %d, refusal %v",
 					slot, refusal)
 			}

@@ -1,4 +1,4 @@
-package node
+package examine
 
 import "io/fs"
 

@@ -1,4 +1,4 @@
-package node
+package examine
 
 import (
 	"os"
@@ -20,19 +20,19 @@ type Directory struct {
 	Cluster string       `json:"cluster"` // the cluster's name
 	Disk    string       `json:"disk"`    // id of the directory, in hex
 
-	Files  []DirectoryFile  `json:"files"`
-	Bytes  int64            `json:"bytes"`  // the disk space used by all files
-	State  *DirectoryState  `json:"state"`  // nil if the log was not read, or is empty
-	Cut    *DirectoryFault  `json:"torn"`   // a torn last write, which is not damage
-	Damage []DirectoryFault `json:"damage"` // what is wrong
+	Files  []File  `json:"files"`
+	Bytes  int64   `json:"bytes"`  // the disk space used by all files
+	State  *State  `json:"state"`  // nil if the log was not read, or is empty
+	Cut    *Fault  `json:"torn"`   // a torn last write, which is not damage
+	Damage []Fault `json:"damage"` // what is wrong
 	// Differs is true if an intact snapshot differs from the state that replaying the log produces.
 	Differs bool `json:"differs"`
 	Starts  bool `json:"starts"` // a node can start from this directory
 }
 
-// A DirectoryFile describes one file in a data directory. Fields that are unknown or do not apply
+// A File describes one file in a data directory. Fields that are unknown or do not apply
 // are zero.
-type DirectoryFile struct {
+type File struct {
 	Name   string `json:"name"`
 	Size   int64  `json:"size"`
 	Format string `json:"format,omitempty"` // the format identifier at its start
@@ -50,16 +50,16 @@ type DirectoryFile struct {
 	Keys     int64      `json:"keys,omitempty"`
 }
 
-// A DirectoryFault is a position in a file at which the data is damaged or incomplete.
-type DirectoryFault struct {
+// A Fault is a position in a file at which the data is damaged or incomplete.
+type Fault struct {
 	File   string `json:"file,omitempty"`
 	Offset int64  `json:"offset"` // byte in the file
 	What   string `json:"what"`
 }
 
-// A DirectoryState is the state that a node would have after starting from a directory, before it
+// A State is the state that a node would have after starting from a directory, before it
 // contacts its peers.
-type DirectoryState struct {
+type State struct {
 	ClusterID string     `json:"cluster_id"`
 	Voters    []int      `json:"voters"`
 	Votes     bool       `json:"votes"`    // this disk is a voter
@@ -95,7 +95,7 @@ var purposes = map[string]string{
 	"SUMMARY-2":            "the second copy of the summary",
 	"REMOVALS":             "member removals that are not in the log yet",
 	"TERM":                 "the highest term reported to clients",
-	quotaFile:              "marks that the quota includes overhead",
+	"QUOTA":                "marks that the quota includes overhead",
 }
 
 // list fills in d.Files and d.Bytes.
@@ -112,7 +112,7 @@ func (d *Directory) list() error {
 		if err != nil {
 			return err
 		}
-		f := DirectoryFile{Name: e.Name(), Size: info.Size(), Holds: purpose(e.Name())}
+		f := File{Name: e.Name(), Size: info.Size(), Holds: purpose(e.Name())}
 		d.Bytes += occupiedBytes(info)
 		if info.Mode().IsRegular() {
 			f.Format = begins(filepath.Join(d.Path, f.Name))
@@ -162,7 +162,7 @@ func begins(name string) string {
 }
 
 // file returns the entry for the named file, or nil if there is none.
-func (d *Directory) file(name string) *DirectoryFile {
+func (d *Directory) file(name string) *File {
 	for i := range d.Files {
 		if d.Files[i].Name == name {
 			return &d.Files[i]
