@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"text/tabwriter"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -25,30 +24,34 @@ type large struct {
 }
 
 func (b *bench) compareLarge(ctx context.Context) error {
-	var both [2]large
-	for which := range both {
-		err := b.with(ctx, which, func(x *servers.Cluster) error {
-			fmt.Fprintf(os.Stderr, "%d keys in %s\n", b.keys, x.Name)
-			return both[which].measure(ctx, x, b.keys)
-		})
-		if err != nil {
+	rows := [][]string{{"Measurement"},
+		{"Memory of the largest node, right after filling"},
+		{"The same, ten seconds later"},
+		{"Time from a restart after SIGKILL to the first read"},
+		{"Slowest put while snapshots are being written"}}
+	all := make([]large, len(b.contenders()))
+	for which := range all {
+		fmt.Fprintf(os.Stderr, "%d keys in %s\n", b.keys, contenderNames[which])
+		x, l := b.cluster(which), &all[which]
+		measure := func() error { return l.measure(ctx, x, b.keys) }
+		if err := b.with(ctx, network{}, []*servers.Cluster{x}, measure); err != nil {
 			return err
 		}
+		for i, cell := range []string{contenderNames[which],
+			fmt.Sprint(l.filled>>20, " MiB"), fmt.Sprint(l.rested>>20, " MiB"),
+			fmt.Sprintf("%.1f s", l.start.Seconds()), fmt.Sprint(l.pause.Milliseconds(), " ms"),
+		} {
+			rows[i] = append(rows[i], cell)
+		}
 	}
-	theirs, ours := &both[etcd], &both[synod]
-	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(table, "\n%d keys of 100 bytes\tetcd\tsynod\n", b.keys)
-	memory := func(when string, theirs, ours int) {
-		fmt.Fprintf(table, "memory %s, MiB\t%d\t%d, ratio %s\n", when, theirs>>20, ours>>20,
-			goal{most: 1}.judge(float64(ours)/float64(theirs)))
-	}
-	memory("when filled", theirs.filled, ours.filled)
-	memory("at rest", theirs.rested, ours.rested)
-	fmt.Fprintf(table, "restart after SIGKILL until the first read, s\t%.3g\t%s\n",
-		theirs.start.Seconds(), goal{most: 3}.judge(ours.start.Seconds()))
-	fmt.Fprintf(table, "longest put across snapshots, ms\t%.3g\t%s\n",
-		1000*theirs.pause.Seconds(), goal{most: 50}.judge(1000*ours.pause.Seconds()))
-	return table.Flush()
+	printTable(fmt.Sprintf("large: %d keys of 100 bytes", b.keys), rows)
+	ours, theirs := &all[synod], &all[etcd]
+	less := goal{most: 1}
+	less.check("relative memory after filling", float64(ours.filled)/float64(theirs.filled))
+	less.check("relative memory at rest", float64(ours.rested)/float64(theirs.rested))
+	goal{most: 3}.check("restart (s)", ours.start.Seconds())
+	goal{most: 50}.check("slowest put (ms)", 1000*ours.pause.Seconds())
+	return nil
 }
 
 func (l *large) measure(ctx context.Context, x *servers.Cluster, keys int) error {

@@ -1,11 +1,19 @@
 // Command node compares a three-node Synod cluster with one of etcd 3.7, on this machine and its
-// disk. It measures puts and reads through gRPC with etcd's own benchmark tool, puts through /kv,
-// and the cost of a store with many keys.
+// disk. It measures these groups of rows:
+//
+//	plain       puts and reads at the leader, from etcd's own benchmark tool, and puts through /kv
+//	tls         the same with mutual TLS
+//	kubernetes  conditional updates, watches and paged lists at all three nodes
+//	regions     puts and reads at a follower, with 80 ms between the nodes
+//	large       the cost of a store with many keys
+//
+// Run all of them, or choose some and add another build of Synod:
 //
 //	make bench-node
+//	go -C native/bench run ./node -groups plain,kubernetes -rounds 3 -baseline /usr/bin/synod
 //
-// Each load runs on both clusters in turn, and the order alternates between rounds. The command
-// prints medians, and each ratio is the median of the per-round ratios. It needs Linux.
+// Each load runs on the clusters in turn, and the order rotates between rounds. The command prints
+// Markdown tables of medians, and each ratio is the median of the per-round ratios. It needs Linux.
 package main
 
 import (
@@ -17,28 +25,47 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-
-	"github.com/synodlab/synod/native/bench/internal/servers"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strings"
 )
 
-// bench holds the flag values and the paths of the programs.
+// bench holds the flag values.
 type bench struct {
-	rounds, keys, port int
-	dir                string
-	synod, etcd, tool  string
-	tls                string // off, on or both
-	certs              string // the certificate directory; empty while measuring without TLS
+	groups, tls           string
+	rows                  regexp.Regexp
+	rounds, keys, port    int
+	scale                 float64
+	dir                   string
+	synod, baseline, etcd string
+	profile               profiler
 }
+
+const allGroups = "plain,tls,kubernetes,regions,large"
 
 func main() {
 	var b bench
+	flag.StringVar(&b.groups, "groups", allGroups, "groups of rows to measure")
+	flag.TextVar(&b.rows, "rows", regexp.MustCompile(""),
+		"measure only the rows whose LOAD/CLIENTS matches `regexp`, such as ^put/100$")
 	flag.IntVar(&b.rounds, "rounds", 5, "number of rounds for each load; 0 skips the loads")
+	flag.Float64Var(&b.scale, "scale", 1,
+		"factor for the number of requests in each load, and so for its duration")
 	flag.IntVar(&b.keys, "keys", 1_000_000, "number of keys in the large store; 0 skips that test")
-	flag.IntVar(&b.port, "port", 25900, "first of 20 loopback ports")
+	flag.IntVar(&b.port, "port", 25900, "first of 36 loopback ports")
 	flag.StringVar(&b.dir, "dir", "../../bin", "parent directory of the data directories")
 	flag.StringVar(&b.synod, "synod", "../../bin/synod", "path of the synod binary")
-	flag.StringVar(&b.tls, "tls", "both", "whether the loads use TLS: off, on or both")
+	flag.StringVar(&b.baseline, "baseline", "", "path of a second synod binary to compare with")
+	flag.StringVar(&b.etcd, "etcd", "",
+		"`directory` with etcd's programs server and benchmark (default: build them)")
+	flag.StringVar(&b.tls, "tls", "both", "off skips the group tls, and on skips the group plain")
+	flag.StringVar(&b.profile.output, "profile", "",
+		"run the loads on Synod alone, and write a profile of its nodes to `file`")
+	flag.BoolVar(&b.profile.allocations, "allocations", false,
+		"make -profile record allocations instead of CPU time")
 	flag.Parse()
+	debug.SetGCPercent(800) // leave as much CPU time as possible to the servers
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	if err := b.run(ctx); err != nil {
@@ -47,56 +74,54 @@ func main() {
 	}
 }
 
+func (b *bench) check() error {
+	for name := range strings.SplitSeq(b.groups, ",") {
+		if !slices.Contains(strings.Split(allGroups, ","), name) {
+			return fmt.Errorf("unknown group %q: choose from %s", name, allGroups)
+		}
+	}
+	if !(b.scale > 0) {
+		return fmt.Errorf("-scale is %v, but must be positive", b.scale)
+	}
+	return nil
+}
+
+func (b *bench) wants(group string) bool {
+	skipped := map[string]string{"off": "tls", "on": "plain"}[b.tls]
+	return group != skipped && slices.Contains(strings.Split(b.groups, ","), group)
+}
+
 func (b *bench) run(ctx context.Context) (err error) {
+	if err := errors.Join(b.check(), os.MkdirAll(b.dir, 0o755)); err != nil {
+		return err
+	}
+	if b.etcd == "" {
+		// etcd 3.7 and its benchmark tool have their own module file, because the rest of this
+		// module uses etcd 3.6. They are kept, so that the next run need not link them again.
+		b.etcd = filepath.Join(b.dir, "etcd-3.7")
+		_, err := output(ctx, "go", "build", "-modfile=node/etcd.mod", "-o", b.etcd+"/", "tool")
+		if err != nil {
+			return err
+		}
+	}
 	if b.dir, err = os.MkdirTemp(b.dir, "bench-node"); err != nil {
 		return err
 	}
 	defer os.RemoveAll(b.dir)
-	b.etcd, b.tool = filepath.Join(b.dir, "server"), filepath.Join(b.dir, "benchmark")
-	// etcd 3.7 and its benchmark tool have their own module file, because the rest of this module
-	// uses etcd 3.6.
-	_, err = output(ctx, "go", "build", "-modfile=node/etcd.mod", "-o", b.dir, "tool")
-	if err == nil && b.rounds > 0 && b.tls != "on" {
-		fmt.Println("without TLS")
-		err = b.compareLoads(ctx)
+	b.profile.dir = b.dir
+	for _, g := range groups {
+		// A failed group does not stop the others, which take long to repeat.
+		if b.wants(g.name) && b.rounds > 0 && ctx.Err() == nil {
+			err = errors.Join(err, b.compare(ctx, g))
+		}
 	}
-	if err == nil && b.rounds > 0 && b.tls != "off" {
-		fmt.Println("with mutual TLS, for clients and peers")
-		err = b.compareWithTLS(ctx)
-	}
-	if err == nil && b.keys > 0 {
-		err = b.compareLarge(ctx)
+	switch {
+	case b.profile.enabled() && err == nil:
+		return b.profile.merge(ctx)
+	case !b.profile.enabled() && b.wants("large") && b.keys > 0:
+		return errors.Join(err, b.compareLarge(ctx))
 	}
 	return err
-}
-
-func (b *bench) compareWithTLS(ctx context.Context) error {
-	b.certs = filepath.Join(b.dir, "certs")
-	defer func() { b.certs = "" }()
-	if _, err := output(ctx, b.synod, "cert", "cluster", "--dir", b.certs, "--peers",
-		"1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3"); err != nil {
-		return err
-	}
-	return b.compareLoads(ctx)
-}
-
-// These constants are the indexes of the two programs in every array that has one cluster or one
-// sample for each.
-const etcd, synod = 0, 1
-
-// with starts a new cluster of etcd or Synod, as selected by which. It passes the cluster to use,
-// and then stops it.
-func (b *bench) with(ctx context.Context, which int, use func(*servers.Cluster) error) error {
-	c := [...]servers.Contender{etcd: {Name: "etcd", Program: b.etcd},
-		synod: {Name: "synod", Program: b.synod}}[which]
-	x := &servers.Cluster{Contender: c, Dir: filepath.Join(b.dir, c.Name), Port: b.port + 10*which,
-		Certs: b.certs}
-	defer os.RemoveAll(x.Dir)
-	defer x.Stop()
-	if err := x.Start(ctx); err != nil {
-		return fmt.Errorf("starting %s: %w", c.Name, err)
-	}
-	return use(x)
 }
 
 func output(ctx context.Context, program string, args ...string) ([]byte, error) {
@@ -105,21 +130,4 @@ func output(ctx context.Context, program string, args ...string) ([]byte, error)
 		err = fmt.Errorf("%s: %w: %s", program, err, exit.Stderr)
 	}
 	return out, err
-}
-
-// goal is a lower or upper bound for a figure. The zero value sets no bound.
-type goal struct{ least, most float64 }
-
-// judge formats a figure together with its goal, and marks the figure if it misses the goal.
-func (g goal) judge(figure float64) string {
-	text := fmt.Sprintf("%.3g", figure)
-	if g.least > 0 {
-		text += fmt.Sprintf(" (≥ %g)", g.least)
-	} else if g.most > 0 {
-		text += fmt.Sprintf(" (≤ %g)", g.most)
-	}
-	if figure < g.least || g.most > 0 && figure > g.most {
-		text += " MISSED"
-	}
-	return text
 }

@@ -1,0 +1,169 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/synodlab/synod/native/bench/internal/forward"
+	"github.com/synodlab/synod/native/bench/internal/servers"
+)
+
+// These constants index every list that has one cluster or one sample for each program.
+const synod, etcd, baseline = 0, 1, 2
+
+var contenderNames = [...]string{synod: "Synod", etcd: "etcd", baseline: "the baseline"}
+
+// contenders returns the programs to measure.
+func (b *bench) contenders() []servers.Contender {
+	all := []servers.Contender{
+		synod:    {Name: "synod", Program: b.synod},
+		etcd:     {Name: "etcd", Program: filepath.Join(b.etcd, "server")},
+		baseline: {Name: "synod", Program: b.baseline},
+	}
+	switch {
+	case b.profile.enabled():
+		return all[:etcd]
+	case b.baseline == "":
+		return all[:baseline]
+	}
+	return all
+}
+
+// A network describes the connections of a cluster. The zero value is plain loopback TCP.
+type network struct {
+	tls       bool
+	roundTrip time.Duration // between any two nodes
+}
+
+// cluster returns a cluster of one contender, which has not been started yet.
+func (b *bench) cluster(which int) *servers.Cluster {
+	x := &servers.Cluster{Contender: b.contenders()[which],
+		Dir: filepath.Join(b.dir, strconv.Itoa(which)), Port: b.port + 4*servers.Nodes*which}
+	if b.profile.enabled() {
+		x.Flags = []string{"--enable-pprof"}
+	}
+	return x
+}
+
+// with starts clusters, calls use, and then stops them and deletes their data.
+func (b *bench) with(ctx context.Context, n network, all []*servers.Cluster,
+	use func() error) error {
+	for _, x := range all {
+		defer os.RemoveAll(x.Dir)
+		defer x.Stop()
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	err := together(ctx, len(all), func(_ context.Context, i int) error {
+		if err := b.start(ctx, n, all[i]); err != nil {
+			return fmt.Errorf("starting %s: %w", all[i].Program, err)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return use()
+}
+
+func (b *bench) start(ctx context.Context, n network, x *servers.Cluster) error {
+	if n.tls {
+		x.Certs = filepath.Join(x.Dir, "certs")
+		if _, err := output(ctx, b.synod, "cert", "cluster", "--dir", x.Certs, "--peers",
+			"1=127.0.0.1:1,2=127.0.0.1:2,3=127.0.0.1:3"); err != nil {
+			return err
+		}
+	}
+	if n.roundTrip > 0 {
+		wire := new(forward.Wire) // it has no rate limit, so all links can share it
+		wire.Set(0, n.roundTrip/2)
+		route := func(net.Conn) (in, out *forward.Wire) { return wire, wire }
+		for i := range servers.Nodes {
+			x.Links = append(x.Links, servers.Address(x.Port+3*servers.Nodes+i))
+			if err := forward.Listen(ctx, x.Links[i], x.Peer(i), route); err != nil {
+				return err
+			}
+		}
+	}
+	if err := x.Start(ctx); err != nil {
+		return err
+	}
+	// Start waits only for a quorum.
+	return together(ctx, servers.Nodes, func(ctx context.Context, i int) error {
+		return x.Write(ctx, i, readKey, smallValue, time.Minute)
+	})
+}
+
+// together runs n calls of f at once and waits for them. The first error cancels the others.
+func together(ctx context.Context, n int, f func(ctx context.Context, i int) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var all sync.WaitGroup
+	for i := range n {
+		all.Go(func() {
+			if err := f(ctx, i); err != nil {
+				cancel(err)
+			}
+		})
+	}
+	all.Wait()
+	return context.Cause(ctx)
+}
+
+// get fetches a path from the client port of node i.
+func get(ctx context.Context, x *servers.Cluster, i int, path string) ([]byte, error) {
+	secure, err := x.ClientTLS()
+	if err != nil {
+		return nil, err
+	}
+	url := "http://" + x.Endpoint(i) + path
+	if secure != nil {
+		url = "https://" + x.Endpoint(i) + path
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
+	}
+	transport := &http.Transport{TLSClientConfig: secure, DisableKeepAlives: true,
+		DisableCompression: true}
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: %s", url, response.Status)
+	}
+	return io.ReadAll(response.Body)
+}
+
+var mallocs = regexp.MustCompile(`\ngo_memstats_mallocs_total (\S+)`)
+
+// allocated returns the number of objects that all nodes together have allocated.
+func allocated(ctx context.Context, x *servers.Cluster) (sum float64, err error) {
+	for i := range servers.Nodes {
+		metrics, err := get(ctx, x, i, "/metrics")
+		if err != nil {
+			return 0, err
+		}
+		found := mallocs.FindSubmatch(metrics)
+		if found == nil {
+			return 0, fmt.Errorf("node %d does not report go_memstats_mallocs_total", i+1)
+		}
+		n, err := strconv.ParseFloat(string(found[1]), 64)
+		if err != nil {
+			return 0, err
+		}
+		sum += n
+	}
+	return sum, nil
+}

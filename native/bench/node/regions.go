@@ -1,0 +1,33 @@
+package main
+
+import (
+	"context"
+	"errors"
+
+	"github.com/synodlab/synod/native/bench/internal/servers"
+)
+
+// atFollower prepares a load whose clients are all in the region of one follower.
+func (*bench) atFollower(ctx context.Context, x *servers.Cluster, l *load) (sender, error) {
+	leader, err := x.Leader(ctx)
+	follower := x.Clients[(leader+1)%servers.Nodes]
+	request := func(ctx context.Context, _, number int) (err error) {
+		if l.kind == read {
+			_, err = follower.Get(ctx, readKey)
+		} else {
+			_, err = follower.Put(ctx, key(number), smallValue)
+		}
+		return err
+	}
+	return func(ctx context.Context) (sample, error) {
+		s, err := timeRequests(ctx, l, request)
+		if err != nil {
+			return s, err
+		}
+		now, err := x.Leader(ctx)
+		if err == nil && now != leader {
+			err = errors.New("the leader changed during the measurement")
+		}
+		return s, err
+	}, err
+}
