@@ -180,7 +180,7 @@ func TestTheManualUpgradesAReleasedClusterAndGoesBack(t *testing.T) {
 	old := buildReleased(t, "0.1")
 	r := newReader(t, 1, 2, 3, operator)
 	// Release 0.1 does not support TLS.
-	withoutTLS := []string{"--trusted-ca-file /etc/synod/ca.crt", "", "--cert-file", "--insecure #"}
+	withoutTLS := []string{"--trusted-ca-file", "--insecure #"}
 	program := func(n int, of string) {
 		r.on(n, "cp --remove-destination "+of+" /usr/local/bin/synod")
 	}
