@@ -337,7 +337,8 @@ func TestTheCommandsOfSynodDoNotImportEachOther(t *testing.T) {
 
 // rsmParts are the packages of native/internal/rsm. Each may import only those before it.
 var rsmParts = []string{"recording", "member", "frame", "base", "snapshot", "apply", "storage",
-	"salvage", "peer", "request", "status", "examine", "engine", "plain", "backup",
+	"salvage", "peer", "request", "placement",
+	"status", "examine", "engine", "plain", "backup",
 	"adminapi", "sim"}
 
 func TestThePartsOfTheEngineImportEachOtherInOneOrder(t *testing.T) {

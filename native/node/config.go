@@ -26,6 +26,10 @@ type Config struct {
 	// Name is an optional human-readable name for this node, of up to 64 bytes. It appears in the
 	// Status of every node, and may be changed at any restart.
 	Name string
+	// Priority, from 0 to 255, says how much this node is preferred as the leader. A leader hands
+	// over to a voter with a higher priority once that voter has been healthy and caught up for ten
+	// election timeouts, or for longer if it has proved unstable. It may change at any restart.
+	Priority int
 	// Peers maps node numbers to the host:port of their peer listeners, and must include this node.
 	// With an empty data directory, these nodes bootstrap a new cluster unless Join is set. After
 	// that, the log determines which nodes vote, and Peers only supplies addresses. A node that is
@@ -166,7 +170,7 @@ func (c *Config) settings() base.Config {
 		SegmentBytes: c.SegmentBytes, SnapshotBytes: c.SnapshotBytes, ClientURLs: c.ClientURLs,
 		HTTPAddress: c.HTTPAddress, Feed: c.Feed, TraceValues: c.TraceValues,
 		FlightBytes: c.FlightBytes, Record: c.Record, Logger: c.Logger, Dialect: dialect(),
-		MemoryBytes: c.MemoryBytes, Name: c.Name,
+		MemoryBytes: c.MemoryBytes, Name: c.Name, Priority: c.Priority,
 	}
 	if c.adjust != nil {
 		c.adjust(&cfg)

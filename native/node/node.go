@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 	"sync/atomic"
+	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
@@ -89,7 +90,7 @@ func (n *Node) Reconnect() { n.engine.Network().Refresh() }
 // only Read and Confirm guarantee a current state.
 func (n *Node) CaughtUp() bool { return n.engine.CaughtUp() }
 
-// HandOver transfers leadership to the most up-to-date voter, so that clients need not wait for an
+// HandOver transfers leadership to the most suitable voter, so that clients need not wait for an
 // election when this node stops. It returns when another node is the leader and all nodes have had
 // time to learn that, or when ctx is done. It returns immediately if this node is not the leader or
 // reaches no other voter. The node continues as a follower.
@@ -110,3 +111,7 @@ func (n *Node) FlightFiles() ([]string, error) { return n.engine.FlightFiles() }
 // ReadFlightFile returns a file that FlightFiles has named. If a newer file has replaced it since,
 // the error wraps fs.ErrNotExist.
 func (n *Node) ReadFlightFile(name string) ([]byte, error) { return n.engine.ReadFlightFile(name) }
+
+// ElectionTimeout returns Config.Election, or its default. A caller that limits how long it waits
+// for the cluster should allow several times as much.
+func (n *Node) ElectionTimeout() time.Duration { return n.cfg.Election }

@@ -40,8 +40,11 @@ type Status struct {
 	PeerTLS     bool     // nodes are dialed with TLS
 
 	// Behind is true if the node has not caught up since it started, or is more than three seconds
-	// behind a peer.
+	// behind a peer in receiving or in applying commands.
 	Behind bool
+	// Electing is true if no leader is known, but one is expected soon: the node had a leader
+	// within the last election timeout, and still hears other nodes.
+	Electing bool
 	// Stalled is true while a write to the log is taking far too long. Full is true while the log
 	// has no space and the other nodes continue without this one.
 	Stalled, Full bool
@@ -72,6 +75,7 @@ func (s *Status) Founded() bool { return s.Cluster != (paxos.ClusterID{}) }
 //	RoundTrip    the round-trip time of the last ping; 0 before the first
 //	Witness      whether it is a witness, which has no store and serves no clients
 //	Note         why this node cannot use the witness, or ""
+//	Priority     its Config.Priority; 0 until it has announced one
 type Member = peer.Member
 
 // Status returns a copy of the node's current status. It never waits for the disk or the network.
@@ -85,7 +89,7 @@ func (n *Node) Status() Status {
 		Members: s.Members, OtherStores: s.OtherStores, WrongStores: s.WrongStores,
 		Troubles: s.Troubles, PeerTLS: n.cfg.PeerTLS != nil,
 		Behind: s.Behind, Stalled: s.Stalled, Full: s.Full, Updated: s.Updated,
-		Removed: s.Removed, Term: s.Term,
+		Removed: s.Removed, Term: s.Term, Electing: s.Electing,
 	}
 }
 

@@ -52,6 +52,10 @@ type Config struct {
 	// ElectionTimeout is how long the leader may be silent before another node takes over. The
 	// default is one second.
 	ElectionTimeout time.Duration
+	// Priority, from 0 to 255, says how much this node is preferred as the leader. A leader hands
+	// over to a voter with a higher priority once that voter has been healthy and caught up for ten
+	// election timeouts, or for longer if it has proved unstable. It may change at any restart.
+	Priority int
 	// SnapshotBytes is how much the log grows, at least, between two snapshots. The default is
 	// 64 MiB.
 	SnapshotBytes int64
@@ -63,6 +67,7 @@ type Config struct {
 func (c *Config) settings() (*base.Config, error) {
 	cfg := &base.Config{Dir: c.Dir, Cluster: cmp.Or(c.Cluster, "synod"), Join: c.Join,
 		Peers: map[paxos.NodeID]string{}, WitnessSecretFile: c.WitnessSecretFile,
+		Priority: c.Priority,
 		Election: c.ElectionTimeout, SnapshotBytes: c.SnapshotBytes, Logger: c.Logger,
 		SegmentBytes: disk.SegmentBytesFor(c.Dir), Dialect: plain.Dialect()}
 	number := c.Node

@@ -85,6 +85,8 @@ type MemberLine struct {
 	Witness bool     `json:"witness,omitempty"`
 	Note    string   `json:"note,omitempty"` // why the answering node cannot use the witness
 	Name    string   `json:"name,omitempty"`
+
+	Priority int `json:"priority,omitempty"` // as the leader
 }
 
 // ShownRole returns the role as a table shows it.
@@ -177,7 +179,7 @@ func list(n Backend, changed *paxos.Governed) *MemberAnswer {
 		}
 		line := MemberLine{Node: uint8(m.Node), Role: role, Life: uint16(life),
 			Disk: m.Disk.String()[:8], Up: m.Up, Peer: m.PeerAddress, Clients: m.ClientURLs,
-			Witness: m.Witness, Note: m.Note, Name: m.Name}
+			Witness: m.Witness, Note: m.Note, Name: m.Name, Priority: m.Priority}
 		if m.Up && m.Behind >= 0 {
 			line.Behind = &m.Behind
 		}

@@ -8,6 +8,7 @@ import (
 	"hash/fnv"
 	"log/slog"
 	"maps"
+	"math"
 	"net"
 	"os"
 	"strings"
@@ -46,6 +47,7 @@ type Config struct {
 	Record            string
 	MemoryBytes       int64
 	Name              string
+	Priority          int
 	Logger            *slog.Logger
 
 	// Dialect describes the commands and files of the state machine.
@@ -96,7 +98,7 @@ const (
 	FirstLife paxos.Life = 1
 
 	// LeaderWait is how long a request waits for a leader. It is less than the 5 s after which
-	// etcd's tools give up, so that they can show the reason.
+	// etcd's tools give up, so that they can show the reason. See Config.LeaderWait.
 	LeaderWait = 4 * time.Second
 	// ResendAfter is how long a request waits for an answer before it is sent again.
 	ResendAfter = time.Second
@@ -163,6 +165,8 @@ func (c *Config) check() error {
 		strings.ContainsFunc(c.Name, unicode.IsControl):
 		return fmt.Errorf("node: the name %q must be text of at most %d bytes", c.Name,
 			MaxNameBytes)
+	case c.Priority < 0 || c.Priority > math.MaxUint8:
+		return fmt.Errorf("node: the priority is %d, but must be from 0 to 255", c.Priority)
 	// The limits cannot be changed after bootstrap. If they allowed a message too large for a
 	// connection, or a record too large for a log segment, the first command of that size would
 	// stop the cluster.

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"time"
+
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
@@ -18,7 +20,7 @@ type condition struct {
 }
 
 // shareCondition tells the peers whether this node lacks disk space. It then decides, from the
-// reports of all nodes, whether to refuse writes or to transfer leadership.
+// reports of all nodes, whether to refuse writes.
 func (l *loop) shareCondition(all []wire.PeerStatus) {
 	var flags frame.Flags
 	if l.storage.Space.Lacks() {
@@ -36,7 +38,6 @@ func (l *loop) shareCondition(all []wire.PeerStatus) {
 	}
 	l.lacking &= l.peers.Current
 	l.checkSpace(all)
-	l.leaveLeadership(up)
 }
 
 func (l *loop) onCondition(from paxos.NodeID, flags frame.Flags) {
@@ -94,13 +95,13 @@ func (l *loop) noteService() {
 // the reserved space of the remaining voters.
 func (l *loop) checkSpace(all []wire.PeerStatus) {
 	var lacking paxos.NodeSet
-	able := 0
+	able, reconnect := 0, paxos.Time(l.cfg.Stretch(2*time.Second))
 	for _, m := range l.peers.Members(all) {
 		// A brief reconnection must not cause writes to be refused, so a peer counts as down only
-		// after two seconds.
+		// after some time.
 		seenAt := l.peers.Known.Nodes[m.Node].SeenAt
 		switch {
-		case m.Life == 0 || !m.Up && (seenAt == 0 || l.turn.Now-seenAt > 4*base.StatusPeriod):
+		case m.Life == 0 || !m.Up && (seenAt == 0 || l.turn.Now-seenAt > reconnect):
 		case l.lacking.Has(m.Node) || m.Node == l.cfg.Node && l.storage.Space.Lacks():
 			lacking = lacking.With(m.Node)
 		default:
@@ -109,23 +110,4 @@ func (l *loop) checkSpace(all []wire.PeerStatus) {
 	}
 	era := l.replica.Era()
 	l.storage.Space.NoteCluster(lacking, lacking != 0 && able < era.Members.Accept())
-}
-
-// leaveLeadership transfers leadership to another voter if this node's disk is stalled or low on
-// space and the other voters can continue without it.
-func (l *loop) leaveLeadership(up paxos.NodeSet) {
-	space := l.storage.Space
-	switch {
-	case l.replica.Role() != paxos.Leader:
-		return
-	case space.Lacks() && !space.Refuses():
-		up &^= l.lacking
-	case !space.ShouldNotLead():
-		return
-	}
-	if next := l.transfers.Successor(up); next != paxos.NoNode {
-		l.cfg.Logger.Warn("transferring leadership because of a disk problem",
-			"successor", next)
-		l.replica.Transfer(next)
-	}
 }

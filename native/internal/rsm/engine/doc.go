@@ -22,6 +22,7 @@
 //	engine     the event loop and the methods that clients call
 //	examine    inspection of the data directory of a stopped node
 //	status     status, health messages, metrics, trace events, the flight recorder
+//	placement  when a leader hands over, and to which node
 //	request    pending commands, reads and changes: batching, forwarding, retries, deadlines
 //	peer       addresses, admission, bootstrap, link measurement, the witness, state comparison
 //	salvage    recovery from peers when the data directory is found damaged at startup
@@ -82,6 +83,7 @@
 //	proposing a command, or forwarding it              ../request/proposal.go   giveOne
 //	retrying a command after a leader change           ../request/proposal.go   checkInherited
 //	confirming a linearizable read                     ../request/read.go       Give
+//	handing over to a better leader                    handover.go              placeLeader
 //	making a membership change                         ../request/change.go     Work
 //	deciding when a new disk may serve reads           ../request/readiness.go  Check
 //	delaying messages to followers outside the quorum  ../peer/thrift.go        Delays

@@ -12,6 +12,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/member"
 	"github.com/synodlab/synod/native/internal/rsm/peer"
+	"github.com/synodlab/synod/native/internal/rsm/placement"
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/internal/rsm/request"
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
@@ -116,10 +117,13 @@ func newLoop(n *Node, m base.Machine) (l *loop, err error) {
 	l.reads = request.NewReads(l.peers, &l.clients, l.machine)
 	l.proposals = request.NewProposals(l.reads, l.machine, l.storage)
 	l.changes = request.NewChanges(l.proposals)
-	l.transfers = request.NewTransfers(l.peers, &l.clients)
+	l.placement = placement.New(cfg.Node, uint8(cfg.Priority), cfg.Election)
+	l.changes.OnTransfer = l.onAppointed
+	l.transfers = request.NewTransfers(l.peers, &l.clients, l.successor)
 	l.readiness = request.NewReadiness(l.reads, l.storage)
 
 	l.reporter = status.NewReporter(l.peers, l.copies, l.roster, l.storage)
+	l.reporter.Priority = l.placement.Priority
 	l.events = status.NewEvents(cfg, l.turn)
 	l.metrics = status.NewMetrics(l.reporter, &l.clients)
 	l.storage.Journal.OnSync = l.metrics.Synced

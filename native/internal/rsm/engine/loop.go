@@ -11,6 +11,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 	"github.com/synodlab/synod/native/internal/rsm/peer"
+	"github.com/synodlab/synod/native/internal/rsm/placement"
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/internal/rsm/request"
 	"github.com/synodlab/synod/native/internal/rsm/salvage"
@@ -44,6 +45,7 @@ type loop struct {
 	copies    *peer.Copies
 	addresses *peer.AddressBook
 	thrift    peer.Thrift
+	placement *placement.Policy
 
 	clients   request.Clients
 	proposals *request.Proposals
@@ -114,6 +116,7 @@ func (l *loop) advance(b *batch) error {
 	for i := range b.hellos {
 		l.peers.NoteHello(&b.hellos[i])
 		l.roster.Meet(&b.hellos[i])
+		l.placement.OnHello(now, paxos.NodeID(b.hellos[i].Node), b.hellos[i].Incarnation)
 		l.updateExclusion()
 		l.statusAt = now // share the node's address with the other peers at once
 		if l.salvage != nil {
@@ -434,6 +437,7 @@ func (l *loop) report() {
 	l.copies.Tell(all, l.storage.Summarizer.Recorded)
 	if l.replica.IsOpen() {
 		l.shareCondition(all)
+		l.placeLeader(all)
 		l.tellExcluded()
 		l.fillForRepair()
 		l.peers.UpdateWitness(l.machine.Summary.Memo, l.storage.Genesis, l.receiveFromWitness)

@@ -78,6 +78,9 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 	case frame.Holding:
 		l.roster.NoteRecord(p.from, f.Holds.Process, f.Holds.Record)
 		l.copies.OnHolds(p.from, &f.Holds)
+		l.placement.OnApplied(p.from, f.Holds.Slot)
+	case frame.Candidacy:
+		l.placement.OnFitness(now, p.from, f.Fitness)
 	case frame.Note:
 		l.onNote(f.Body)
 	case frame.Fill:

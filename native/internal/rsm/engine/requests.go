@@ -161,11 +161,16 @@ func (n *Node) UseLevel(ctx context.Context, level uint16) error {
 	return nil
 }
 
-// HandOver transfers leadership to the most up-to-date voter. It returns when another node is the
+// HandOver transfers leadership to the most suitable voter. It returns when another node is the
 // leader and all nodes have had time to learn that, or when ctx is done. It returns immediately if
 // this node is not the leader or reaches no other voter.
 func (n *Node) HandOver(ctx context.Context) {
-	_ = n.ask(ctx, func(c *request.Call) { n.loop.transfers.Add(c) }) // best effort
+	_ = n.ask(ctx, func(c *request.Call) { // best effort
+		l := n.loop
+		l.placement.Leave(l.turn.Now)
+		l.statusAt = 0
+		l.transfers.Add(c)
+	})
 }
 
 // Settle returns when all requests of this node's clients and all commands forwarded by peers have

@@ -42,6 +42,11 @@
 //	19 fill               slot (8): the sender cannot vote until every slot up to it is chosen
 //	20 removed            slot (8), disk (16): after that slot, the receiver's disk is excluded
 //	21 name               node (1), then its name; the node is the sender or a voter that is down
+//
+// The following kinds need revision 2:
+//
+//	22 candidacy          priority (1), 1 if the sender is willing to lead, the node that an
+//	                      operator has chosen as the leader (1), voters with a good link (2)
 package frame
 
 import (
@@ -80,6 +85,7 @@ const (
 	Fill
 	Removed
 	Name
+	Candidacy
 	kinds
 )
 
@@ -264,6 +270,7 @@ type Frame struct {
 	Absent       paxos.NodeID // the node that an AboutAbsent or Name frame describes
 	Holds        Holds
 	Flags        Flags
+	Fitness      Fitness
 	TimeLeft     time.Duration // the client's remaining timeout, in a timed forward
 }
 
@@ -313,6 +320,8 @@ func Decode(b []byte) (f Frame, err error) {
 	case f.Kind == FetchSnapshot && len(b) == fetchSize,
 		f.Kind == SnapshotPiece && len(b) >= pieceHead:
 		return f, f.decodeSnapshot(b[head:])
+	case f.Kind == Candidacy && len(b) == candidacySize:
+		return f, f.decodeFitness(b[head:])
 	case f.Kind == Change:
 		return f, f.decodeChange(b)
 	case f.Kind == ChangeResult:

@@ -38,6 +38,7 @@ func someFrames() [][]byte {
 		AppendCondition(nil, t, LacksSpace|WantsNote),
 		AppendNote(nil, t, []byte("note")),
 		AppendTimedForward(nil, t, time.Second, m.Ballot, ID{5, 6}, []byte("command")),
+		AppendCandidacy(nil, t, Fitness{Priority: 9, Willing: true, Appointee: 3, Reaches: 12}),
 	}
 }
 
@@ -143,6 +144,8 @@ func FuzzFramesAreJudgedAndNeverPanic(f *testing.F) {
 			again = AppendTimedForward(nil, got.Tag, got.TimeLeft, got.Ballot, got.ID, got.Body)
 		case Condition:
 			again = AppendCondition(nil, got.Tag, got.Flags)
+		case Candidacy:
+			again = AppendCandidacy(nil, got.Tag, got.Fitness)
 		case Note:
 			again = AppendNote(nil, got.Tag, got.Body)
 		case ForwardResult:

@@ -9,6 +9,8 @@ type Peer struct {
 	SeenAt  paxos.Time   // when it was last connected
 	Prefix  paxos.Slot   // it has reported all slots up to here as chosen
 	HeardAt paxos.Time   // when it last sent such a report
+	// RoundTrip is the round-trip time of the last ping, or 0 before the first.
+	RoundTrip paxos.Time
 	// Announced is the last disk that caused a warning because it is not the disk that votes for
 	// this node. It keeps the warning from being repeated.
 	Announced paxos.DiskID

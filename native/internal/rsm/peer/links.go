@@ -78,5 +78,7 @@ func (p *Peers) NoteForwarded(to paxos.NodeID, bytes int) { p.links[to].forwarde
 // retransmissions must not occupy the link for long.
 func (p *Peers) Patience(with paxos.NodeID, bytes int) paxos.Time {
 	l := &p.links[with]
-	return paxos.Time(base.ResendAfter + 2*l.takes(l.queued) + 16*l.takes(bytes))
+	// The node may itself have to ask others before it can reply, which takes a second round trip.
+	return 2*p.Known.Nodes[with].RoundTrip +
+		paxos.Time(base.ResendAfter+2*l.takes(l.queued)+16*l.takes(bytes))
 }

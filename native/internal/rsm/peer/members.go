@@ -31,6 +31,8 @@ type Member struct {
 	// URL. If this node cannot use the witness, Note gives the reason.
 	Witness bool
 	Note    string
+	// Priority is its priority as the leader, or 0 until it has announced one.
+	Priority int
 }
 
 // about holds the HTTP address and client URLs that a member has announced.

@@ -243,7 +243,7 @@ func (p *Peers) Update(all []wire.PeerStatus) {
 		_, configured := p.Config.Peers[id]
 		switch {
 		case all[i].Up:
-			peer.SeenAt = now
+			peer.SeenAt, peer.RoundTrip = now, paxos.Time(all[i].RTT)
 			f = frame.AppendAddress(f, id, peer.Address)
 		case voters.Has(id):
 			// A node that joins while this voter is down needs the voter's address too.

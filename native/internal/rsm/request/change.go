@@ -53,7 +53,6 @@ type Change struct {
 // NewChange returns a membership change requested by a client. Once w has been answered without an
 // error, Governed returns the new configuration.
 func NewChange(c member.Change, w Waiter) *Change {
-	c.Wait = cmp.Or(min(max(c.Wait, 0), maxChangeWait), defaultChangeWait)
 	return &Change{request: request{waiter: w}, Change: c}
 }
 
@@ -105,6 +104,9 @@ func resultOf(r *frame.Result) changeResult {
 // Changes tracks the membership changes requested by this node's clients and, on the leader, those
 // forwarded by peers.
 type Changes struct {
+	// OnTransfer is called when this node hands over to the node that a client has chosen.
+	OnTransfer func(to paxos.NodeID)
+
 	cfg     *base.Config
 	replica *recording.Replica
 	peers   *peer.Peers
@@ -140,6 +142,7 @@ func (k *Changes) Busy() bool { return len(k.open) > 0 }
 // Add starts a change for a client of this node.
 func (k *Changes) Add(c *Change) {
 	c.id = k.nextID()
+	c.Wait = min(cmp.Or(max(c.Wait, 0), k.cfg.Stretch(defaultChangeWait)), maxChangeWait)
 	c.deadline = k.peers.Turn.Now + paxos.Time(c.Wait)
 	k.admit(c)
 }
@@ -257,7 +260,7 @@ func (k *Changes) expire(now paxos.Time, c *Change) {
 	default:
 		// The change may already have been made. The leader has the same deadline, so wait a little
 		// longer for its answer before reporting an unknown outcome.
-		if now >= c.deadline+paxos.Time(ChangeGrace) {
+		if now >= c.deadline+paxos.Time(k.cfg.Stretch(ChangeGrace)) {
 			err := fmt.Errorf("%w: %s", base.ErrUnknownOutcome, k.whyUnknown(c))
 			k.end(c, changeResult{err: err})
 		}
@@ -346,6 +349,7 @@ func (k *Changes) transfer(c *Change) {
 		return
 	}
 	c.state = changeTransferring
+	k.OnTransfer(c.Node)
 	k.checkTransfer(c)
 }
 

@@ -22,12 +22,14 @@ type Transfers struct {
 	replica *recording.Replica
 	peers   *peer.Peers
 	clients *Clients
+	choose  func() paxos.NodeID
 	open    []*transfer
 }
 
-// NewTransfers returns a Transfers with no leadership transfers in progress.
-func NewTransfers(p *peer.Peers, clients *Clients) *Transfers {
-	return &Transfers{cfg: p.Config, replica: p.Replica, peers: p, clients: clients}
+// NewTransfers returns a Transfers with no leadership transfers in progress. The function choose
+// returns the successor, or paxos.NoNode if there is none.
+func NewTransfers(p *peer.Peers, clients *Clients, choose func() paxos.NodeID) *Transfers {
+	return &Transfers{cfg: p.Config, replica: p.Replica, peers: p, clients: clients, choose: choose}
 }
 
 // Busy reports whether a transfer is in progress.
@@ -60,7 +62,7 @@ func (k *Transfers) unfinished(now paxos.Time, t *transfer, connected paxos.Node
 	case t.end != 0:
 		return now < t.end
 	case r.Role() == paxos.Leader:
-		t.successor = k.Successor(connected)
+		t.successor = k.choose()
 		if t.successor == paxos.NoNode {
 			return false
 		}
@@ -70,25 +72,10 @@ func (k *Transfers) unfinished(now paxos.Time, t *transfer, connected paxos.Node
 		return false // this node was not the leader
 	case r.Leader() != paxos.NoNode:
 		// Nodes that do not know the new leader yet may still forward commands here. Stay up for
-		// one heartbeat interval to refuse them, or their outcome would be unknown to their
-		// clients.
-		t.end = now + paxos.Time(k.cfg.Beat)
+		// a heartbeat interval and a round trip to refuse them, or their outcome would be unknown
+		// to their clients.
+		t.end = now + paxos.Time(k.cfg.Beat) + k.peers.Known.Nodes[r.Leader()].RoundTrip
 		return true
 	}
 	return connected.Has(t.successor) // do not wait for a successor that has stopped too
-}
-
-// Successor returns the connected voter that has reported the most chosen slots, or NoNode if there
-// is none.
-func (k *Transfers) Successor(connected paxos.NodeSet) paxos.NodeID {
-	members := k.replica.Members()
-	voters := members.Voters().Without(k.cfg.Node)
-	best, most := paxos.NoNode, paxos.Slot(0)
-	for id := voters.Next(0); id != paxos.NoNode; id = voters.Next(id + 1) {
-		prefix, heard := k.replica.Heard(id)
-		if heard && connected.Has(id) && (best == paxos.NoNode || prefix > most) {
-			best, most = id, prefix
-		}
-	}
-	return best
 }

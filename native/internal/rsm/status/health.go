@@ -34,7 +34,8 @@ func (s *Status) WriteHealth(w http.ResponseWriter, now time.Time) {
 	}
 	if !s.Ready {
 		lines = append(lines, "not ready: this node has not caught up with its cluster yet")
-	} else if s.Behind && s.Leader != paxos.NoNode && !slices.Contains(s.Troubles, behindText) {
+	} else if s.Behind && s.Leader != paxos.NoNode && !slices.Contains(s.Troubles, stuckText) &&
+		!slices.Contains(s.Troubles, behindText) {
 		lines = append(lines, behindText)
 	}
 	if s.LoopStalled(now) {

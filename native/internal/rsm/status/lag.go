@@ -7,15 +7,20 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// farBehind is how long a node may take to learn the chosen slots that a peer has reported, before
-// it counts as unhealthy.
+// farBehind is how long a node may take to learn the chosen slots that a peer has reported, or to
+// apply those that it has learned, before it counts as unhealthy.
 const farBehind = 3 * paxos.Time(time.Second)
 
 const behindText = "this node is far behind and is catching up: wait before you stop another node"
 
+const stuckText = "the state machine is stuck or too slow: chosen commands have waited more than " +
+	"3s to be applied; look for a long command, read or restore on this node"
+
 // lag measures how far a node is behind in time. A number of slots would mean little, because it
 // depends on the load and on the size of the commands.
 type lag struct {
+	election time.Duration // the election timeout, if the lag depends on the network
+
 	current bool       // the node keeps up
 	target  paxos.Slot // the highest slot that any peer had reported as chosen
 	since   paxos.Time // when target was set
@@ -32,12 +37,16 @@ func (g *lag) note(now paxos.Time, own, longest paxos.Slot, confirmed bool) {
 		// The threshold for recovering is stricter than the one for staying healthy, so that the
 		// status does not flap.
 		g.current = g.current || confirmed && (own >= longest || g.sampled &&
-			took <= base.StatusPeriod)
+			took <= g.stretch(base.StatusPeriod))
 		g.target, g.since, g.sampled = longest, now, confirmed
-	case took > farBehind:
+	case took > g.stretch(farBehind):
 		g.current = false
 	}
 	if g.current {
 		g.okAt = now
 	}
+}
+
+func (g *lag) stretch(limit paxos.Time) paxos.Time {
+	return paxos.Time(base.Stretch(time.Duration(limit), g.election))
 }

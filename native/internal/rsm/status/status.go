@@ -40,6 +40,8 @@ type Status struct {
 	Troubles                 []string
 	Behind, Stalled, Full    bool
 	Removed                  bool
+	Stuck                    bool // the state machine is seconds behind this node's own log
+	Electing                 bool
 	// SingleCopies is the number of chosen slots that may exist only on this node's disk, in a
 	// cluster of two nodes and a witness.
 	SingleCopies paxos.Slot
@@ -61,6 +63,9 @@ func (s *Status) Founded() bool { return s.Cluster != (paxos.ClusterID{}) }
 // Reporter maintains the Status, and reports it to the logger, the live feed and the peers. Only
 // the event loop may use it, except that any goroutine may call Status and Leaders.
 type Reporter struct {
+	// Priority returns a node's priority as the leader. It must be set.
+	Priority func(paxos.NodeID) uint8
+
 	cfg     *base.Config
 	replica *recording.Replica
 	peers   *peer.Peers
@@ -73,8 +78,10 @@ type Reporter struct {
 	mu   sync.Mutex // held only while last is copied or changed
 	last Status
 
-	standing string // the last result of whyNoVote that was logged
-	lag      lag
+	standing string     // the last result of whyNoVote that was logged
+	lag      lag        // of the log behind the peers' logs
+	applyLag lag        // of the state machine behind the log
+	ledAt    paxos.Time // when a leader was last known
 	term     term
 	lead     lead // logs leader changes
 }
@@ -83,6 +90,7 @@ type Reporter struct {
 func NewReporter(p *peer.Peers, copies *peer.Copies, roster *peer.Roster,
 	s *storage.Storage) *Reporter {
 	return &Reporter{cfg: p.Config, replica: p.Replica, peers: p, copies: copies, roster: roster,
+		lag: lag{election: p.Config.Election}, applyLag: lag{current: true},
 		storage: s, last: Status{Node: p.Config.Node, Behind: true, Updated: p.Turn.Wall,
 			Disk: disk.ID(p.Disk), Leader: paxos.NoNode}}
 }
@@ -129,13 +137,30 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 		s.Chosen, s.Life, s.Votes = p.Prefix(), p.Life(), p.Votes()
 		var round uint64
 		if leader != paxos.NoNode {
-			round = s.Ballot.Round()
+			round, r.ledAt = s.Ballot.Round(), r.peers.Turn.Now
 		}
+		s.Electing = leader == paxos.NoNode && r.expectsLeader()
 		r.term.note(p, round, r.storage)
 		s.Term = r.term.round
 		r.lag.note(r.peers.Turn.Now, p.Prefix(), r.peers.Known.LongestPrefix(), caughtUp)
+		r.applyLag.note(r.peers.Turn.Now, machine.Applied, p.Prefix(), true)
 	}
-	s.Behind = !r.lag.current
+	s.Stuck = !r.applyLag.current
+	s.Behind = !r.lag.current || s.Stuck
+}
+
+// expectsLeader reports whether this node has only just lost its leader and is not cut off, as
+// during a hand-over.
+func (r *Reporter) expectsLeader() bool {
+	if r.ledAt == 0 || r.peers.Turn.Now-r.ledAt > paxos.Time(r.cfg.Election) {
+		return false
+	}
+	for id := range paxos.NodeID(paxos.MaxNodes) {
+		if _, heard := r.replica.Heard(id); heard && id != r.cfg.Node {
+			return true
+		}
+	}
+	return false
 }
 
 // Report updates the members and health messages in the status, and returns the new status. It also
@@ -146,6 +171,9 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 			r.replica.Promised().Round())
 	}
 	members, troubles := r.peers.Members(all), r.troubles(all)
+	for i := range members {
+		members[i].Priority = int(r.Priority(members[i].Node))
+	}
 	if slices.Contains(troubles, contradicted) && !slices.Contains(r.last.Troubles, contradicted) {
 		r.cfg.Logger.Error(contradicted)
 	}
@@ -186,8 +214,12 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 		out = append(out, text)
 	}
 	// Every node is briefly behind after it starts, so report only a lag that persists.
-	if r.peers.Leader() != paxos.NoNode && r.peers.Turn.Now-r.lag.okAt > farBehind {
+	if r.peers.Leader() != paxos.NoNode && r.peers.Turn.Now-r.lag.okAt > r.lag.stretch(farBehind) {
 		out = append(out, behindText)
+	}
+	// Some commands wait for the disk before they are applied. The machine is not to blame then.
+	if space := r.storage.Space; r.last.Stuck && !space.Stalled() && !space.Full() {
+		out = append(out, stuckText)
 	}
 	if text := r.peers.WitnessTrouble(); text != "" {
 		out = append(out, text)

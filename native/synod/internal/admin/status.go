@@ -328,6 +328,9 @@ func (s *clusterStatus) print(out io.Writer) {
 		if n.Node == s.Leader && n.Role == "voter" {
 			role = "leader"
 		}
+		if n.Priority != 0 {
+			role += fmt.Sprintf(" (priority %d)", n.Priority)
+		}
 		if !n.Up {
 			up = "no"
 		}

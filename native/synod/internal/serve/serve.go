@@ -35,6 +35,7 @@ type serveFlags struct {
 	httpHosts                            []string
 	httpKV                               bool
 	election, beat, watchProgress        time.Duration
+	priority                             int
 	tokenSeconds, bcryptCost             int
 	flightMiB                            int
 	witnessSecretFile                    string
@@ -149,6 +150,9 @@ func (f *serveFlags) define(c *cobra.Command) {
 	flags.DurationVar(&f.election, "election", time.Second,
 		"election timeout: the minimum `DURATION` without hearing from the leader before another "+
 			"node tries to lead; raise it if elections happen without a failure")
+	flags.IntVar(&f.priority, "priority", 0,
+		"preference for this node as the leader, a `NUMBER` from 0 to 255; the leader hands over "+
+			"to a healthy, stable voter with a higher priority")
 	flags.DurationVar(&f.beat, "beat", 0,
 		"heartbeat interval of the leader, as a `DURATION` (default: a tenth of --election)")
 	flags.IntVar(&f.tokenSeconds, "auth-token-ttl", 300,
@@ -291,7 +295,7 @@ func (f *serveFlags) config() (node.Config, error) {
 	c := node.Config{
 		Dir: f.dir, Cluster: f.cluster, Node: paxos.NodeID(f.node), Limits: node.DefaultLimits(),
 		Election: f.election, Beat: f.beat, Record: f.record, TraceValues: f.values,
-		WitnessSecretFile: f.witnessSecretFile, Name: f.name,
+		WitnessSecretFile: f.witnessSecretFile, Name: f.name, Priority: f.priority,
 		SegmentBytes: int64(f.segmentMiB) << 20, Join: f.join,
 		SnapshotBytes: int64(f.snapshotMiB) << 20,
 	}
@@ -335,6 +339,8 @@ func (f *serveFlags) checkBounds() error {
 	switch {
 	case f.election < 10*time.Millisecond || f.election > time.Hour:
 		return fmt.Errorf("--election %v: must be from 10ms to 1h", f.election)
+	case f.priority < 0 || f.priority > 255:
+		return fmt.Errorf("--priority %d: must be from 0 to 255", f.priority)
 	case f.beat != 0 && f.beat < time.Millisecond || f.beat >= f.election:
 		return fmt.Errorf("--beat %v: must be 1ms or more, and less than --election", f.beat)
 	case f.watchProgress < 100*time.Millisecond || f.watchProgress > time.Hour:

@@ -1,0 +1,74 @@
+package engine
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/placement"
+	"github.com/synodlab/synod/native/wire"
+)
+
+// placeLeader tells the peers how suitable this node is as the leader, and hands over if package
+// placement decides so.
+func (l *loop) placeLeader(all []wire.PeerStatus) {
+	v := l.placementView(all)
+	fitness := l.placement.Fitness(&v)
+	for i := range all {
+		if p := &all[i]; p.Up && l.peers.Latest.Has(paxos.NodeID(p.Node)) {
+			l.peers.Send(paxos.NodeID(p.Node), wire.Urgent,
+				frame.AppendCandidacy(l.peers.Buf[:0], l.peers.Tag, fitness))
+		}
+	}
+	next, why := l.placement.Decide(&v)
+	if next == paxos.NoNode {
+		return
+	}
+	level := slog.LevelWarn
+	if why == placement.Outranked {
+		level = slog.LevelInfo
+	}
+	l.cfg.Logger.Log(context.Background(), level, "transferring leadership because "+string(why),
+		"successor", next)
+	l.replica.Transfer(next)
+	l.wakeAt = l.turn.Now // the successor must not have to wait for the next heartbeat
+}
+
+// successor returns the node that should lead after this one has stopped, or paxos.NoNode.
+func (l *loop) successor() paxos.NodeID {
+	v := l.placementView(l.peers.Network.Status())
+	return l.placement.Successor(&v)
+}
+
+// onAppointed handles a transfer that an operator has requested.
+func (l *loop) onAppointed(id paxos.NodeID) {
+	l.placement.Appoint(l.turn.Now, id)
+	l.statusAt = 0 // tell the node at once, because the operator may stop this one next
+}
+
+func (l *loop) placementView(all []wire.PeerStatus) placement.View {
+	r, space, s := l.replica, l.storage.Space, l.reporter.Status()
+	v := placement.View{Now: l.turn.Now, Leader: l.peers.Leader(), Chosen: r.Prefix(),
+		Applied: l.machine.Applied, Lacking: l.lacking, Stuck: s.Stuck,
+		LacksSpace: space.Lacks() && !space.Refuses(), DiskFails: space.ShouldNotLead(),
+		Changing: l.changes.Busy() || r.Era().From > r.Prefix()+1,
+		Healthy: s.Ready && s.Votes && !s.Behind && !space.Full() && !l.copies.MayBeWrong() &&
+			l.storage.Journal.Busy() < l.cfg.Election/2 && l.storage.Repair.Trouble() == ""}
+	members := r.Members()
+	for i := range all {
+		id := paxos.NodeID(all[i].Node)
+		prefix, heard := r.Heard(id)
+		if !heard || !all[i].Up || members.Disk(id) != paxos.DiskID(all[i].Hello.Disk) {
+			continue
+		}
+		v.Candidates, v.Prefixes[id] = v.Candidates.With(id), prefix
+		if all[i].RTT <= l.cfg.Election/2 {
+			v.Reaches = v.Reaches.With(id)
+		}
+	}
+	if l.peers.WitnessTrouble() == "" {
+		v.Reaches |= members.Witnesses()
+	}
+	return v
+}

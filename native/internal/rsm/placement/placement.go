@@ -1,0 +1,267 @@
+// Package placement decides when a working leader hands over, and to which node. It does so if its
+// disk fails, if its state machine is stuck, or if a node with a higher priority has proved stable.
+//
+// Elections ignore all of this, so that a cluster without a leader gets one as soon as it can. No
+// decision here affects safety. The package does no I/O and reads no clock.
+package placement
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+)
+
+// maxDoublings limits how often the probation of an unstable node doubles.
+const maxDoublings = 6
+
+// A Reason says why a leader hands over. It is meant for the log.
+type Reason string
+
+// The reasons for a hand-over.
+const (
+	BadDisk      Reason = "of a disk problem"
+	StuckMachine Reason = "the state machine is stuck"
+	Outranked    Reason = "another node has a higher priority"
+)
+
+// A View is the state of this node at one moment.
+type View struct {
+	Now             paxos.Time
+	Leader          paxos.NodeID // paxos.NoNode if none is known
+	Chosen, Applied paxos.Slot
+
+	// Candidates are the other voters that are connected and were heard recently, except witnesses.
+	// Prefixes holds the last slot that each of them knows to be chosen.
+	Candidates paxos.NodeSet
+	Prefixes   [paxos.MaxNodes]paxos.Slot
+	Reaches    paxos.NodeSet // the voters to which this node has a good link
+	Lacking    paxos.NodeSet // the peers that lack disk space
+
+	Healthy    bool // nothing speaks against this node as the leader
+	LacksSpace bool // this node is low on disk space, and the others can do without it
+	DiskFails  bool // this node cannot write its log, and the others continue
+	Stuck      bool // the state machine is seconds behind the log
+	Changing   bool // a membership change is in progress
+}
+
+// Policy holds the information that one node needs to place the leader. Followers keep it current
+// too, so that they know the unstable nodes when they come to lead.
+type Policy struct {
+	node     paxos.NodeID
+	priority uint8
+	// probation is how long a node must be ready before it gets the leadership for its priority.
+	probation paxos.Time
+	// delay is the longest time in which a healthy peer does something and its report arrives.
+	delay paxos.Time
+
+	peers    [paxos.MaxNodes]peer
+	leader   paxos.NodeID // the last node that led, or that this node handed over to
+	ledSince paxos.Time
+
+	leavingUntil   paxos.Time
+	appointee      paxos.NodeID // the node that an operator has chosen as the leader
+	appointedUntil paxos.Time   // when that choice lapses unless the node leads
+	announcesUntil paxos.Time   // until then, this node tells its peers of the choice
+	pinned         bool         // this node leads by an operator's choice
+}
+
+type peer struct {
+	fitness    frame.Fitness
+	reportedAt paxos.Time // 0 if it has sent no fitness, as releases up to 0.3 never do
+	process    uint64
+	applied    paxos.Slot
+
+	behind chase // its state machine follows this node's log
+	ahead  chase // this node's state machine follows its state machine
+
+	unreadyAt paxos.Time // when it was last unable to take over from this node
+	terms     int        // how often it has got the leadership since it last kept it for long
+}
+
+// A chase measures in time how far one growing slot number trails another.
+type chase struct {
+	target paxos.Slot
+	since  paxos.Time // when the front was at target, which the back has not reached since
+}
+
+func (c *chase) note(now paxos.Time, back, front paxos.Slot) {
+	if back >= c.target {
+		*c = chase{front, now}
+	}
+}
+
+// New returns the policy of a node.
+func New(node paxos.NodeID, priority uint8, election time.Duration) *Policy {
+	return &Policy{node: node, priority: priority, leader: paxos.NoNode,
+		probation: paxos.Time(max(10*election, 5*time.Second)),
+		delay:     paxos.Time(election) + 2*base.StatusPeriod}
+}
+
+// OnHello notes a peer's handshake. The reports of an earlier process no longer count.
+func (p *Policy) OnHello(now paxos.Time, from paxos.NodeID, process uint64) {
+	if n := &p.peers[from]; n.process != process {
+		*n = peer{process: process, unreadyAt: now, terms: n.terms}
+	}
+}
+
+// OnApplied notes the last slot that a peer has applied.
+func (p *Policy) OnApplied(from paxos.NodeID, slot paxos.Slot) { p.peers[from].applied = slot }
+
+// OnFitness notes a peer's report.
+func (p *Policy) OnFitness(now paxos.Time, from paxos.NodeID, f frame.Fitness) {
+	n := &p.peers[from]
+	if n.fitness, n.reportedAt = f, now; !f.Willing {
+		n.unreadyAt = now // the next report may replace this one before Decide runs
+	}
+	if f.Appointee == p.node {
+		p.appointedUntil = now + p.delay
+	}
+}
+
+// Priority returns the priority that a node has announced, or 0.
+func (p *Policy) Priority(id paxos.NodeID) uint8 {
+	if id == p.node {
+		return p.priority
+	}
+	return p.peers[id].fitness.Priority
+}
+
+// Fitness returns the report to send to the peers.
+func (p *Policy) Fitness(v *View) frame.Fitness {
+	f := frame.Fitness{Priority: p.priority, Reaches: v.Reaches,
+		Willing: v.Healthy && v.Now >= p.leavingUntil}
+	if v.Now < p.announcesUntil {
+		f.Appointee = p.appointee
+	}
+	return f
+}
+
+// Appoint notes that this node hands over to a node at an operator's request. That node then
+// ignores priorities until another one leads.
+func (p *Policy) Appoint(now paxos.Time, id paxos.NodeID) {
+	p.appointee, p.announcesUntil, p.pinned = id, now+p.delay, id == p.node
+}
+
+// Leave notes that this node is about to stop, so that no peer hands over to it.
+func (p *Policy) Leave(now paxos.Time) { p.leavingUntil = now + p.probation }
+
+// Decide returns the node to which this node should hand over now, or paxos.NoNode. Every node must
+// call it at least once per base.StatusPeriod.
+func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
+	if p.observe(v); v.Leader != p.node {
+		return paxos.NoNode, ""
+	}
+	var among paxos.NodeSet
+	var why Reason
+	switch {
+	case v.LacksSpace:
+		among, why = v.Candidates&^v.Lacking, BadDisk
+	case v.DiskFails:
+		among, why = v.Candidates, BadDisk
+	case v.Stuck:
+		// A slow command delays every machine alike. Handing over helps only if another machine has
+		// been ahead for some time.
+		among, why = filter(v.Candidates, func(id paxos.NodeID) bool {
+			return p.willing(v, id) && v.Now-p.peers[id].ahead.since >= 2*base.StatusPeriod
+		}), StuckMachine
+	case !p.pinned && !v.Changing:
+		among, why = filter(v.Candidates, func(id paxos.NodeID) bool {
+			return p.Priority(id) > p.priority && p.stable(v, id)
+		}), Outranked
+	}
+	next := p.best(v, among)
+	if next != paxos.NoNode {
+		p.noteLeader(v.Now, next) // the attempt counts even if the node fails to take over
+		p.peers[next].unreadyAt = v.Now
+	}
+	return next, why
+}
+
+// Successor returns the best node to lead after this one has stopped, or paxos.NoNode.
+func (p *Policy) Successor(v *View) paxos.NodeID { return p.best(v, v.Candidates) }
+
+func (p *Policy) observe(v *View) {
+	if v.Leader != paxos.NoNode {
+		p.noteLeader(v.Now, v.Leader)
+		p.pinned = v.Leader == p.node && (p.pinned || v.Now < p.appointedUntil)
+	}
+	for id := range paxos.NodeID(paxos.MaxNodes) {
+		n := &p.peers[id]
+		n.behind.note(v.Now, n.applied, v.Chosen)
+		n.ahead.note(v.Now, v.Applied, n.applied)
+		if v.Leader != p.node || !p.ready(v, id) {
+			n.unreadyAt = v.Now
+		}
+	}
+}
+
+func (p *Policy) noteLeader(now paxos.Time, id paxos.NodeID) {
+	switch n := &p.peers[id]; {
+	case id != p.leader:
+		p.leader, p.ledSince, n.terms = id, now, min(n.terms+1, maxDoublings)
+	case now-p.ledSince >= p.probation<<maxDoublings:
+		n.terms = 0
+	}
+}
+
+// willing reports whether a peer has said nothing against becoming the leader.
+func (p *Policy) willing(v *View, id paxos.NodeID) bool {
+	n := &p.peers[id]
+	return !v.Lacking.Has(id) && (n.reportedAt == 0 || n.fitness.Willing)
+}
+
+// ready reports whether a peer is healthy, keeps up, and is connected as well as this node is.
+func (p *Policy) ready(v *View, id paxos.NodeID) bool {
+	n := &p.peers[id]
+	if !(v.Candidates & v.Reaches).Has(id) || !p.willing(v, id) || v.Now-n.reportedAt > p.delay ||
+		v.Now-n.behind.since > p.delay {
+		return false
+	}
+	// A link may work in only one direction, so consult both of its ends.
+	return filter(v.Reaches.With(p.node).Without(id), func(other paxos.NodeID) bool {
+		o := &p.peers[other]
+		return !n.fitness.Reaches.Has(other) || o.reportedAt != 0 && !o.fitness.Reaches.Has(id)
+	}) == 0
+}
+
+// stable reports whether a peer has been ready throughout its probation. Each short term as the
+// leader doubles the probation, so a node that keeps failing soon stops getting the leadership.
+func (p *Policy) stable(v *View, id paxos.NodeID) bool {
+	n := &p.peers[id]
+	return v.Now-n.unreadyAt >= p.probation<<n.terms
+}
+
+// best returns the node with the highest rank and, among equals, with the longest log.
+func (p *Policy) best(v *View, among paxos.NodeSet) paxos.NodeID {
+	best := among.Next(0)
+	for id := best; id != paxos.NoNode; id = among.Next(id + 1) {
+		if cmp.Or(cmp.Compare(p.rank(v, id), p.rank(v, best)),
+			cmp.Compare(v.Prefixes[id], v.Prefixes[best])) > 0 {
+			best = id
+		}
+	}
+	return best
+}
+
+// rank returns a peer's priority as far as the peer can be trusted with the leadership.
+func (p *Policy) rank(v *View, id paxos.NodeID) int {
+	switch {
+	case !p.willing(v, id):
+		return -1
+	case p.ready(v, id) && (p.peers[id].terms <= 1 || p.stable(v, id)):
+		return int(p.Priority(id))
+	}
+	return 0
+}
+
+func filter(set paxos.NodeSet, keep func(paxos.NodeID) bool) paxos.NodeSet {
+	for id := set.Next(0); id != paxos.NoNode; id = set.Next(id + 1) {
+		if !keep(id) {
+			set = set.Without(id)
+		}
+	}
+	return set
+}
