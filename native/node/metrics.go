@@ -8,6 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/metric"
+	"github.com/synodlab/synod/native/internal/metric/prom"
 	"github.com/synodlab/synod/native/internal/rsm/status"
 )
 
@@ -37,7 +39,7 @@ func (n *Node) Describe(ch chan<- *prometheus.Desc) { prometheus.DescribeByColle
 
 // Collect implements prometheus.Collector.
 func (n *Node) Collect(ch chan<- prometheus.Metric) {
-	out, s := status.Sink(ch), n.Status()
+	out, s := prom.Sink(ch), n.Status()
 	n.engine.Collect(out)
 	out.Gauge(revisionDesc, float64(s.Store.Revision))
 	out.Gauge(keysDesc, float64(s.Store.Keys))
@@ -49,13 +51,15 @@ func (n *Node) Collect(ch chan<- prometheus.Metric) {
 	out.Gauge(alarmDesc, float64(bits.OnesCount64(s.Store.Alarms.NoSpace)), "NOSPACE")
 	out.Gauge(alarmDesc, float64(bits.OnesCount64(s.Store.Alarms.Corrupt)), "CORRUPT")
 	n.collectEtcd(&s, out)
+	n.metrics.batches.Collect(ch)
+	n.metrics.pings.Collect(ch)
 }
 
 // The metrics below have etcd's names and meanings, so that dashboards and alerts written for etcd
 // keep working. Metrics without an equivalent in Synod are omitted rather than faked.
 
-func describeEtcd(name, help string, labels ...string) *prometheus.Desc {
-	return prometheus.NewDesc("etcd_"+name, help, labels, nil)
+func describeEtcd(name, help string, labels ...string) *metric.Desc {
+	return &metric.Desc{Name: "etcd_" + name, Help: help, Labels: labels}
 }
 
 var (
@@ -103,7 +107,7 @@ var (
 
 // etcdMetrics are the histograms that have etcd's names.
 type etcdMetrics struct {
-	syncs   prometheus.Histogram
+	syncs   *metric.Histogram
 	batches prometheus.Histogram
 	pings   *prometheus.HistogramVec
 }
@@ -134,7 +138,7 @@ func (m *etcdMetrics) onRoundTrip(node uint8, took time.Duration) {
 	m.pings.WithLabelValues(strconv.Itoa(int(node))).Observe(took.Seconds())
 }
 
-func (n *Node) collectEtcd(s *Status, out status.Sink) {
+func (n *Node) collectEtcd(s *Status, out metric.Sink) {
 	pending, _ := n.engine.Pending()
 	out.Flag(hasLeaderDesc, s.Leader != paxos.NoNode)
 	out.Flag(isLeaderDesc, s.Role == paxos.Leader)
@@ -158,6 +162,4 @@ func (n *Node) collectEtcd(s *Status, out status.Sink) {
 	}
 	out.Count(receivedDesc, network.Stats().Bytes)
 	n.metrics.syncs.Collect(out)
-	n.metrics.batches.Collect(out)
-	n.metrics.pings.Collect(out)
 }

@@ -1,7 +1,6 @@
 package rsm
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -10,16 +9,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials"
-	grpcpeer "google.golang.org/grpc/peer"
-	grpcstatus "google.golang.org/grpc/status"
-
 	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/internal/metric"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/engine"
@@ -86,40 +77,32 @@ func (s *server) serve(n *engine.Node) {
 	if s == nil {
 		return
 	}
-	admin := grpc.NewServer(grpc.UnaryInterceptor(s.admit))
-	adminapi.Register(admin, adminapi.Engine{Node: n})
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(collector{n}, version.Get().Collector(), collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-
 	mux := http.NewServeMux()
 	mux.Handle("GET "+wire.PeerPath, n.Network().(http.Handler)) // it checks certificates itself
-	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics",
+		metric.Handler(n.Collect, version.Get().Collect, metric.Runtime, metric.Process))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		s := n.Status()
 		s.WriteHealth(w, time.Now())
 	})
-	mux.Handle("POST /", admin)
+	mux.Handle("POST /", s.authorized(adminapi.Handler(adminapi.Engine{Node: n})))
 	s.http.Handler = mux
 	go func() { _ = s.http.Serve(s.listener) }() // it returns when the listener is closed
 }
 
-func (s *server) admit(ctx context.Context, request any, _ *grpc.UnaryServerInfo,
-	handle grpc.UnaryHandler) (any, error) {
-	if s.demand && !hasCertificate(ctx) {
-		return nil, grpcstatus.Error(codes.Unauthenticated, "certificate required")
-	}
-	return handle(ctx, request)
-}
-
-// hasCertificate reports whether TLS has verified the certificate of a gRPC client.
-func hasCertificate(ctx context.Context) bool {
-	client, ok := grpcpeer.FromContext(ctx)
-	if !ok {
-		return false
-	}
-	info, ok := client.AuthInfo.(credentials.TLSInfo)
-	return ok && len(info.State.VerifiedChains) > 0
+// authorized passes a request to next only if its client may administer the group.
+func (s *server) authorized(next http.Handler) http.Handler {
+	const why = "certificate required"
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case !s.demand || r.TLS != nil && len(r.TLS.VerifiedChains) > 0:
+			next.ServeHTTP(w, r)
+		case adminapi.IsCall(r):
+			adminapi.WriteError(w, &adminapi.Error{Code: adminapi.Unauthenticated, Text: why})
+		default:
+			http.Error(w, why, http.StatusUnauthorized)
+		}
+	})
 }
 
 func (s *server) close() error {
@@ -130,11 +113,3 @@ func (s *server) close() error {
 	_ = s.listener.Close() // in case Serve has not taken it yet
 	return err
 }
-
-// collector adapts a node to prometheus.Collector.
-type collector struct{ *engine.Node }
-
-// Describe sends nothing, because the set of metrics changes with the peers.
-func (c collector) Describe(chan<- *prometheus.Desc) {}
-
-func (c collector) Collect(out chan<- prometheus.Metric) { c.Node.Collect(out) }

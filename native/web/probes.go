@@ -16,6 +16,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/etcd"
+	"github.com/synodlab/synod/native/internal/metric/prom"
 	"github.com/synodlab/synod/native/internal/rsm/status"
 	"github.com/synodlab/synod/native/internal/version"
 	"github.com/synodlab/synod/native/node"
@@ -269,7 +270,8 @@ func (o *Options) version(w http.ResponseWriter, _ *http.Request) {
 
 func (o *Options) metrics() http.Handler {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(o.Node, version.Get().Collector(), collectors.NewGoCollector(),
+	registry.MustRegister(o.Node, prom.Collector(version.Get().Collect),
+		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	registry.MustRegister(o.Metrics...)
 	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{})

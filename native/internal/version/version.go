@@ -11,9 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/synodlab/synod/core/release"
+	"github.com/synodlab/synod/native/internal/metric"
 	"github.com/synodlab/synod/native/internal/notice"
 )
 
@@ -96,13 +95,11 @@ func (i Info) Log(l *slog.Logger, message string) {
 		slog.Bool("modified", i.Modified), slog.String("go", i.Go))
 }
 
-// Collector returns the metric synod_build_info.
-func (i Info) Collector() prometheus.Collector {
-	g := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name:        "synod_build_info",
-		Help:        "Always 1. The labels give the node's release, commit and Go version.",
-		ConstLabels: prometheus.Labels{"version": i.Version, "commit": i.Commit, "go": i.Go},
-	})
-	g.Set(1)
-	return g
+// Collect reports the metric synod_build_info.
+func (i Info) Collect(out metric.Sink) {
+	out.Gauge(&metric.Desc{
+		Name:   "synod_build_info",
+		Help:   "Always 1. The labels give the node's release, commit and Go version.",
+		Labels: []string{"commit", "go", "version"},
+	}, 1, i.Commit, i.Go, i.Version)
 }

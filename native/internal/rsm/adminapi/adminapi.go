@@ -4,8 +4,7 @@ package adminapi
 
 import (
 	"context"
-
-	"google.golang.org/grpc"
+	"errors"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/engine"
@@ -33,10 +32,41 @@ type View struct {
 	Self            NodeState // the member service fills in Self.Version
 }
 
-// Register adds the services to a server.
-func Register(s grpc.ServiceRegistrar, b Backend) {
-	s.RegisterService(&memberService, b)
-	s.RegisterService(&flightService, b)
+// Methods maps the full name of each gRPC method to its implementation. On the wire, requests and
+// answers are wrapped in a google.protobuf.BytesValue. Each method is the only one of its service.
+var Methods = map[string]func(ctx context.Context, b Backend, request []byte) ([]byte, error){
+	MemberMethod: answerMembers,
+	FlightMethod: readFlight,
+}
+
+// A Code is a status code of gRPC.
+type Code uint32
+
+// The status codes that the methods use.
+const (
+	InvalidArgument    Code = 3
+	NotFound           Code = 5
+	FailedPrecondition Code = 9
+	Unimplemented      Code = 12
+	Internal           Code = 13
+	Unavailable        Code = 14
+	Unauthenticated    Code = 16
+)
+
+// An Error is the failure of a method.
+type Error struct {
+	Code Code
+	Text string
+}
+
+func (e *Error) Error() string { return e.Text }
+
+// CodeOf returns the code of an *Error, and Internal for anything else.
+func CodeOf(err error) Code {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Code
+	}
+	return Internal
 }
 
 // Engine is the Backend of a node that has no key-value store to report on.

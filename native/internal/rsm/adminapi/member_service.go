@@ -7,11 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/wrapperspb"
-
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/member"
 	"github.com/synodlab/synod/native/internal/rsm/request"
@@ -23,12 +18,6 @@ import (
 // request and the answer are JSON, so that other versions can ignore the fields that they do not
 // know.
 const MemberMethod = "/synod.Members/Ask"
-
-var memberService = grpc.ServiceDesc{
-	ServiceName: "synod.Members",
-	HandlerType: (*any)(nil),
-	Methods:     []grpc.MethodDesc{{MethodName: "Ask", Handler: askMembers}},
-}
 
 // MemberRequest asks for the member list or for a membership change.
 type MemberRequest struct {
@@ -97,31 +86,16 @@ func (m *MemberLine) ShownRole() string {
 	return m.Role
 }
 
-func askMembers(server any, ctx context.Context, decode func(any) error,
-	intercept grpc.UnaryServerInterceptor) (any, error) {
-	in := new(wrapperspb.BytesValue)
-	if err := decode(in); err != nil {
-		return nil, err
-	}
-	answer := func(ctx context.Context, _ any) (any, error) {
-		return answerMembers(ctx, server.(Backend), in.Value)
-	}
-	// The server's interceptor authorizes the caller, and gRPC leaves it to the handler to call it.
-	info := &grpc.UnaryServerInfo{Server: server, FullMethod: MemberMethod}
-	return intercept(ctx, in, info, answer)
-}
-
-func answerMembers(ctx context.Context, n Backend, body []byte) (any, error) {
+func answerMembers(ctx context.Context, n Backend, body []byte) ([]byte, error) {
 	var r MemberRequest
 	if err := json.Unmarshal(body, &r); err != nil {
-		return nil, status.Error(codes.InvalidArgument, err.Error())
+		return nil, &Error{InvalidArgument, err.Error()}
 	}
 	answer, err := r.do(ctx, n)
 	if err != nil {
 		return nil, err
 	}
-	b, err := json.Marshal(answer)
-	return &wrapperspb.BytesValue{Value: b}, err
+	return json.Marshal(answer)
 }
 
 var memberOps = map[string]member.Op{"add": member.Add, "promote": member.Promote,
@@ -135,16 +109,16 @@ func (r *MemberRequest) do(ctx context.Context, n Backend) (*MemberAnswer, error
 	}
 	op, known := memberOps[r.Op]
 	if !known {
-		return nil, status.Error(codes.InvalidArgument, fmt.Sprintf("unknown operation %q", r.Op))
+		return nil, &Error{InvalidArgument, fmt.Sprintf("unknown operation %q", r.Op)}
 	}
 	governed, err := n.Change(ctx, member.Change{Op: op, Node: paxos.NodeID(r.Node),
 		Base: paxos.Era(r.Era), Prepare: int(r.Prepare), Accept: int(r.Accept),
 		Wait: time.Duration(r.WaitMS) * time.Millisecond, Address: r.Address}, r.Witness)
 	if refused := (*request.ChangeError)(nil); errors.As(err, &refused) {
-		return nil, status.Error(codes.FailedPrecondition, refused.Why)
+		return nil, &Error{FailedPrecondition, refused.Why}
 	}
 	if err != nil {
-		return nil, status.Error(codes.Unavailable, err.Error())
+		return nil, &Error{Unavailable, err.Error()}
 	}
 	return list(n, &governed), nil
 }

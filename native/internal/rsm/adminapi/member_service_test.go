@@ -1,25 +1,11 @@
 package adminapi
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"google.golang.org/grpc"
 )
-
-func TestARequestAboutMembersPassesWhatJudgesAllRequests(t *testing.T) {
-	refused := errors.New("refused")
-	judge := func(_ context.Context, _ any, info *grpc.UnaryServerInfo, _ grpc.UnaryHandler) (any,
-		error) {
-		require.Equal(t, "/synod.Members/Ask", info.FullMethod)
-		return nil, refused
-	}
-	_, err := askMembers(nil, t.Context(), func(any) error { return nil }, judge)
-	require.ErrorIs(t, err, refused)
-}
 
 // The command and the node may be of different versions, so the JSON must stay compatible.
 func TestRequestsAboutMembersAreTheSameInEveryVersion(t *testing.T) {

@@ -7,11 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/wrapperspb"
-
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/engine"
 )
@@ -28,32 +23,15 @@ const (
 	MaxFlightFile = base.MaxFlightBytes / 4
 )
 
-var flightService = grpc.ServiceDesc{
-	ServiceName: "synod.Flight",
-	HandlerType: (*any)(nil),
-	Methods:     []grpc.MethodDesc{{MethodName: "Read", Handler: readFlight}},
-}
-
-func readFlight(server any, ctx context.Context, decode func(any) error,
-	intercept grpc.UnaryServerInterceptor) (any, error) {
-	in := new(wrapperspb.BytesValue)
-	if err := decode(in); err != nil {
-		return nil, err
+func readFlight(_ context.Context, n Backend, name []byte) ([]byte, error) {
+	b, err := flightFile(n, string(name))
+	switch {
+	case errors.Is(err, engine.ErrNoFlight):
+		return nil, &Error{FailedPrecondition, "its flight recorder is off"}
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, &Error{NotFound, "the flight recorder has no such file"}
 	}
-	// The interceptor authorizes the caller, as in askMembers.
-	info := &grpc.UnaryServerInfo{Server: server, FullMethod: FlightMethod}
-	return intercept(ctx, in, info, func(context.Context, any) (any, error) {
-		switch b, err := flightFile(server.(Backend), string(in.Value)); {
-		case errors.Is(err, engine.ErrNoFlight):
-			return nil, status.Error(codes.FailedPrecondition, "its flight recorder is off")
-		case errors.Is(err, fs.ErrNotExist):
-			return nil, status.Error(codes.NotFound, "the flight recorder has no such file")
-		case err != nil:
-			return nil, status.Error(codes.Internal, err.Error())
-		default:
-			return &wrapperspb.BytesValue{Value: b}, nil
-		}
-	})
+	return b, err
 }
 
 func flightFile(n Backend, name string) ([]byte, error) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/metric"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/internal/rsm/request"
@@ -47,7 +48,7 @@ func (n *Node) Pending() (commands, reads int64) {
 func (n *Node) Leaders() uint64 { return n.loop.reporter.Leaders() }
 
 // Collect reports the metrics that do not depend on the machine.
-func (n *Node) Collect(out status.Sink) { n.loop.metrics.Collect(out) }
+func (n *Node) Collect(out metric.Sink) { n.loop.metrics.Collect(out) }
 
 // ErrNoFlight reports that a node was opened without a flight recorder.
 var ErrNoFlight = errors.New("node: the flight recorder is off")

@@ -7,9 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/metric"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
@@ -300,7 +299,7 @@ func (w *World) maintain(p *Process, _ time.Duration) {
 		// the members cannot fail.
 		_ = n.Rewrite(ctx)
 		_ = p.member(ctx, adminapi.MemberRequest{Op: "list"})
-		n.Collect(make(chan prometheus.Metric, 1024))
+		n.Collect(func(metric.Sample) {})
 		if err := p.readFlight(ctx); err != nil {
 			w.Fail("flight recorder", "node %d: %v", p.ID(), err)
 		}

@@ -6,9 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 	"github.com/synodlab/synod/native/internal/rsm/request"
@@ -194,4 +191,4 @@ func (p *Process) removeInTime(id paxos.NodeID) error {
 }
 
 // isRefusal reports whether an error guarantees that a membership change has no effect.
-func isRefusal(err error) bool { return status.Code(err) == codes.FailedPrecondition }
+func isRefusal(err error) bool { return adminapi.CodeOf(err) == adminapi.FailedPrecondition }

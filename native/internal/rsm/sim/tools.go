@@ -9,9 +9,6 @@ import (
 	"net/http/httptest"
 	"strings"
 
-	"google.golang.org/grpc"
-	"google.golang.org/protobuf/types/known/wrapperspb"
-
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 	"github.com/synodlab/synod/native/internal/rsm/base"
@@ -21,37 +18,8 @@ import (
 // The simulated operator accesses a node in the same ways as the synod command: through the admin
 // services and /healthz while the node runs, and by reading its data directory while it is stopped.
 
-// adminCall implements grpc.ServiceRegistrar in order to call an admin method without a gRPC
-// server. It invokes the method's handler as soon as its service is registered.
-type adminCall struct {
-	ctx    context.Context
-	method string
-	body   []byte // the request before the call, and the response after it
-	err    error
-}
-
-func (c *adminCall) RegisterService(s *grpc.ServiceDesc, backend any) {
-	if !strings.HasPrefix(c.method, "/"+s.ServiceName+"/") {
-		return
-	}
-	decode := func(request any) error {
-		request.(*wrapperspb.BytesValue).Value = c.body
-		return nil
-	}
-	admit := func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, h grpc.UnaryHandler) (any,
-		error) {
-		return h(ctx, r)
-	}
-	var answer any
-	if answer, c.err = s.Methods[0].Handler(backend, c.ctx, decode, admit); c.err == nil {
-		c.body = answer.(*wrapperspb.BytesValue).Value
-	}
-}
-
 func (p *Process) callAdmin(ctx context.Context, method string, body []byte) ([]byte, error) {
-	c := &adminCall{ctx: ctx, method: method, body: body}
-	adminapi.Register(c, adminapi.Engine{Node: p.Engine})
-	return c.body, c.err
+	return adminapi.Methods[method](ctx, adminapi.Engine{Node: p.Engine}, body)
 }
 
 // member sends a request as `synod member` does. After a removal, it checks that the response no

@@ -9,10 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/metric"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/request"
 )
@@ -23,7 +22,7 @@ import (
 type Metrics struct {
 	reporter *Reporter
 	clients  *request.Clients
-	fsync    prometheus.Histogram
+	fsync    *metric.Histogram
 
 	mu       sync.Mutex // guards what follows
 	counters []uint64   // the replica's, indexed by paxos.Counter; empty before bootstrap
@@ -37,14 +36,11 @@ func NewMetrics(r *Reporter, clients *request.Clients) *Metrics {
 }
 
 // SyncHistogram returns a histogram for the durations of syncs.
-func SyncHistogram(name string) prometheus.Histogram {
-	return prometheus.NewHistogram(prometheus.HistogramOpts{
-		Name: name,
-		Help: "The time that each sync of the log takes, in seconds.",
-		// The buckets range from 50 µs, for a fast disk, to 1.6 s, which is more than the default
-		// election timeout.
-		Buckets: prometheus.ExponentialBuckets(50e-6, 2, 16),
-	})
+func SyncHistogram(name string) *metric.Histogram {
+	// The buckets range from 50 µs, for a fast disk, to 1.6 s, which is more than the default
+	// election timeout.
+	return metric.NewHistogram(&metric.Desc{Name: name,
+		Help: "The time that each sync of the log takes, in seconds."}, 50e-6, 16)
 }
 
 // Synced notes the duration of a sync. Any goroutine may call it.
@@ -67,31 +63,9 @@ func (m *Metrics) Copy(queued, open int) {
 	}
 }
 
-// A Sink receives the metrics of one collection.
-type Sink chan<- prometheus.Metric
-
-// Gauge reports the value of a gauge.
-func (s Sink) Gauge(d *prometheus.Desc, v float64, labels ...string) {
-	s <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
-}
-
-// Flag reports a gauge that is 1 or 0.
-func (s Sink) Flag(d *prometheus.Desc, set bool) {
-	if set {
-		s.Gauge(d, 1)
-	} else {
-		s.Gauge(d, 0)
-	}
-}
-
-// Count reports the value of a counter.
-func (s Sink) Count(d *prometheus.Desc, v uint64, labels ...string) {
-	s <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(v), labels...)
-}
-
 // Describe returns the description of the metric synod_name.
-func Describe(name, help string, labels ...string) *prometheus.Desc {
-	return prometheus.NewDesc("synod_"+name, help, labels, nil)
+func Describe(name, help string, labels ...string) *metric.Desc {
+	return &metric.Desc{Name: "synod_" + name, Help: help, Labels: labels}
 }
 
 // The help texts appear at /metrics and in the manual. The names must not change, because
@@ -170,14 +144,14 @@ var (
 )
 
 // Collect reports all metrics.
-func (m *Metrics) Collect(out Sink) {
+func (m *Metrics) Collect(out metric.Sink) {
 	m.collectReplica(out)
 	m.collectCounters(out)
 	m.collectPeers(out)
 	m.collectDisk(out)
 }
 
-func (m *Metrics) collectReplica(out Sink) {
+func (m *Metrics) collectReplica(out metric.Sink) {
 	s := m.reporter.Status()
 	leader := 0.0
 	if s.Leader != paxos.NoNode {
@@ -206,7 +180,7 @@ func (m *Metrics) collectReplica(out Sink) {
 
 // collectCounters reports the replica's refusals and drops as metrics of their own, and all of its
 // other counters as synod_replica_total.
-func (m *Metrics) collectCounters(out Sink) {
+func (m *Metrics) collectCounters(out metric.Sink) {
 	for why := range base.DropReasons {
 		out.Count(droppedDesc, m.reporter.peers.Counters.Dropped[why].Load(), why.String())
 	}
@@ -228,7 +202,7 @@ func (m *Metrics) collectCounters(out Sink) {
 	}
 }
 
-func (m *Metrics) collectPeers(out Sink) {
+func (m *Metrics) collectPeers(out metric.Sink) {
 	up, network := 0.0, m.reporter.peers.Network
 	for _, p := range network.Status() {
 		if p.Up {
@@ -244,7 +218,7 @@ func (m *Metrics) collectPeers(out Sink) {
 	out.Count(refusalsDesc, all.Rejected, "peer")
 }
 
-func (m *Metrics) collectDisk(out Sink) {
+func (m *Metrics) collectDisk(out metric.Sink) {
 	c, s := m.reporter.cfg, m.reporter.storage
 	stats := s.Log.Status().Stats
 	out.Count(logBytesDesc, stats.Bytes)

@@ -2,12 +2,46 @@ package serve
 
 import (
 	"context"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 	"github.com/synodlab/synod/native/internal/rsm/member"
 	"github.com/synodlab/synod/native/node"
 )
+
+// registerAdmin adds the services of package adminapi to a server.
+func registerAdmin(s grpc.ServiceRegistrar, b adminapi.Backend) {
+	for name := range adminapi.Methods {
+		service, method, _ := strings.Cut(name[1:], "/")
+		s.RegisterService(&grpc.ServiceDesc{ServiceName: service, HandlerType: (*any)(nil),
+			Methods: []grpc.MethodDesc{{MethodName: method, Handler: adminHandler(name)}}}, b)
+	}
+}
+
+func adminHandler(name string) grpc.MethodHandler {
+	return func(backend any, ctx context.Context, decode func(any) error,
+		intercept grpc.UnaryServerInterceptor) (any, error) {
+		in := new(wrapperspb.BytesValue)
+		if err := decode(in); err != nil {
+			return nil, err
+		}
+		// The interceptor authorizes the caller, and gRPC leaves it to the handler to call it.
+		info := &grpc.UnaryServerInfo{Server: backend, FullMethod: name}
+		return intercept(ctx, in, info, func(ctx context.Context, _ any) (any, error) {
+			answer, err := adminapi.Methods[name](ctx, backend.(adminapi.Backend), in.Value)
+			if err != nil {
+				return nil, status.Error(codes.Code(adminapi.CodeOf(err)), err.Error())
+			}
+			return wrapperspb.Bytes(answer), nil
+		})
+	}
+}
 
 // adminBackend adapts a node to adminapi.Backend.
 type adminBackend struct{ *node.Node }

@@ -18,7 +18,6 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/etcd"
 	"github.com/synodlab/synod/native/internal/flight"
-	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 	"github.com/synodlab/synod/native/internal/socket"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
@@ -190,7 +189,7 @@ func (s *server) serve(p *serverConfig) {
 	counts := etcd.NewMetrics()
 	s.grpc = etcd.NewFrontend(etcd.FromNode(s.node), counts, etcd.WatchProgress(p.watchProgress),
 		p.logins, p.limits)
-	adminapi.Register(s.grpc, adminBackend{s.node})
+	registerAdmin(s.grpc, adminBackend{s.node})
 	mux := http.NewServeMux()
 	mux.Handle(wire.PeerPath, s.node.Peers())
 	const patience, headerBytes = 10 * time.Second, 16 << 10
