@@ -63,6 +63,26 @@ var controls = []control{
 	{"a lease that starts with the reply", "leaseEndsFirst", "0 <= headStart", "true", ""},
 	{"allowing for half of the drift", "driftCoversRates", "drift * fast",
 		"(drift + drift) * fast", ""},
+
+	{"sharing a vote before the sync", "share", "voted(owner(b), b, s)", "proposal(b, s) != none",
+		"sharedVotesAreDurable"},
+	{"a pair with votes at two ballots", "countPair", "voted(n, b, s)",
+		"(exists a Ballot: voted(n, a, s))", "agreement"},
+	{"a pair that is no quorum", "countPair", "acceptQuorum(q, c)", "true", "agreement"},
+	{"a pair of another configuration", "countPair", "governs(c, s)",
+		"exists t Slot: t < s and governs(c, t)", "agreement"},
+	{"a leader's read that ignores shared votes", "beginRead", ":= shared(b)", ":= prefix(b)",
+		"readsSeeEarlierChoices"},
+	{"a lease read that ignores shared votes", "readUnderLease", "readFloor(r)", "prefix(b)",
+		"freshReads"},
+	{"a follower's read that ignores shared votes", "confirmPair", "shared(b) <= index", "true",
+		"freshReads"},
+	{"vouching despite a higher promise", "vouch", "promised(n) <= readBallot(r)", "true",
+		"vouchersAreFresh"},
+	{"vouching before the read arrives", "confirmPair", "vouched(r, n)",
+		"(exists old Read: vouched(old, n) and readBallot(old) == b)", "freshReads"},
+	{"a read by a pair that is no quorum", "confirmPair", "acceptQuorum(q, c)", "true",
+		"freshReads"},
 }
 
 // goal makes the mistake in the text of the model, and asks for a counterexample.

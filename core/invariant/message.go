@@ -24,6 +24,9 @@ func (c *Checker) Sent(id paxos.DiskID, m *paxos.Message) {
 		c.checkReport(d, m)
 	case paxos.Accepted:
 		c.checkVoted(d, m)
+	case paxos.Voted:
+		c.checkVoted(d, m)
+		c.checkCertificate(m)
 	case paxos.Accept:
 		c.checkAccept(m)
 		c.checkCertificate(m)
@@ -91,9 +94,9 @@ func (c *Checker) checkPromised(d *disk, m *paxos.Message) {
 	}
 }
 
-// checkVoted checks that an Accepted reply covers only durable votes. It skips the slots that the
-// sender knows to be chosen, because no vote can change them and the sender may already have
-// dropped them from memory.
+// checkVoted checks that an Accepted or Voted message covers only durable votes. It skips the slots
+// that the sender knows to be chosen, because no vote can change them and the sender may already
+// have dropped them from memory.
 func (c *Checker) checkVoted(d *disk, m *paxos.Message) {
 	for s := max(m.Span.Lo, m.Chosen+1); s < m.Span.Hi; s++ {
 		if p := c.proposal(s, m.Ballot); p == nil || p.voters&d.bit == 0 {

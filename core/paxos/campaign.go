@@ -194,7 +194,7 @@ func (r *Replica) lead() {
 	e.choiceTime = max(e.choiceTime, r.now-e.begunAt) // expect phase 2 to take as long as phase 1
 	e.matchAtHeartbeat, e.nextAtHeartbeat, e.retries = r.proposer.match, 0, [MaxNodes]retry{}
 	r.updateBudget()
-	r.announced = 0
+	r.announced, r.pairing.shared = 0, 0
 	r.reproposeTo = r.proposer.reported
 	r.repropose()
 }

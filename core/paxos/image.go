@@ -106,6 +106,10 @@ func (m *image) sinceVersion6(r *Replica) {
 	walk(m, &t.before, &s.prefix)
 	walk(m, &t.settled)
 	walk(m, &s.node)
+	p := &r.pairing
+	walk(m, &p.with, &p.told)
+	walk(m, &p.shared, &p.votes.Lo, &p.votes.Hi)
+	walk(m, &p.ballot)
 	for n := range r.elector.peers {
 		walk(m, &r.elector.peers[n].heartbeatPrefix)
 	}

@@ -16,6 +16,7 @@ const (
 	Fetch                    // requests the chosen entries in Span
 	Read                     // asks whether Ballot is still the highest promise, to confirm reads
 	ReadOK                   // confirms a Read
+	Voted                    // the leader's own votes in Span are durable; see ShareVotes
 )
 
 // The kinds of records. Accepted and Chosen are used for both records and messages.
@@ -36,6 +37,7 @@ const (
 var kindNames = [...]string{
 	Beat: "beat", Prepare: "prepare", Promise: "promise", Accept: "accept", Accepted: "accepted",
 	Nack: "nack", Chosen: "chosen", Fetch: "fetch", Read: "read", ReadOK: "readok",
+	Voted:  "voted",
 	Format: "format", Promised: "promised", Snapshot: "snapshot", Unreadable: "unreadable",
 	Noop: "noop", Value: "value", Configure: "configure",
 }
@@ -54,7 +56,7 @@ func (k Kind) isReply() bool {
 	return 1<<(k%32)&all != 0
 }
 
-func (k Kind) ofMessage() bool { return k >= Beat && k <= ReadOK }
+func (k Kind) ofMessage() bool { return k >= Beat && k <= Voted }
 func (k Kind) ofEntry() bool   { return k >= Noop && k <= Configure }
 func (k Kind) ofRecord() bool {
 	return k == Accepted || k == Chosen || (k >= Format && k <= Unreadable)
@@ -85,6 +87,7 @@ type Entry struct {
 //	Fetch                see below   slots requested
 //	Read      leader's                                               read round
 //	ReadOK    requested  promised                                    read round
+//	Voted     leader's               slots accepted
 //
 // A promise may be split into several Promise messages, called parts, whose spans together cover
 // the requested slots (B-24). In each part, the first len(Entries) slots of Span hold Entries,

@@ -84,6 +84,12 @@ func (r *Replica) Drain() *Output {
 	if r.ackTo != 0 && (r.ackPending || r.workPending) {
 		r.sendAccepted()
 	}
+	if r.pairing.with != 0 && r.role == Leader {
+		r.sendVoted()
+	}
+	if r.pairing.votes.Hi > r.log.prefix+1 {
+		r.countPair()
+	}
 	if r.delivered < r.log.prefix {
 		r.deliver()
 	}
@@ -185,9 +191,9 @@ func (r *Replica) sendOther() {
 		if d.readsWaiting {
 			r.beginRound()
 		}
-		if e.heartbeatPending {
-			// A membership change may have changed the quorums that pending reads need, so check
-			// them even though no new reply has arrived.
+		if e.heartbeatPending || r.pairing.shared != 0 {
+			// A membership change may have changed the quorums that pending reads need, or their
+			// index may have been chosen, so check them even though no new reply has arrived.
 			r.confirm()
 		}
 		if d.askPending || d.n > 0 && e.heartbeatPending {

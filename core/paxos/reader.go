@@ -73,7 +73,8 @@ func (r *Replica) knowsAllChosen() bool {
 }
 
 // beginRound starts a round of leadership checks for the waiting reads. If the leader holds a
-// lease, the reads are confirmed immediately, and the acceptors are asked only for a renewal.
+// lease and the read index is chosen, the reads are confirmed immediately, and the acceptors are
+// asked only for a renewal.
 func (r *Replica) beginRound() {
 	d := &r.reader
 	if d.n == maxRounds {
@@ -83,8 +84,8 @@ func (r *Replica) beginRound() {
 	d.round++
 	// Take the read index before contacting the acceptors. Their replies then prove that no other
 	// leader had taken over when the index was taken (B-40).
-	c := Confirmed{Round: d.round, Index: r.log.prefix, Until: Never}
-	if r.holdsLease() {
+	c := Confirmed{Round: d.round, Index: r.readIndex(), Until: Never}
+	if r.holdsLease() && c.Index == r.log.prefix {
 		d.finish(Confirmed{Round: c.Round, Index: c.Index, Until: r.lease.until})
 		r.lease.answered = d.round
 		if !d.askPending {
@@ -190,6 +191,11 @@ func (r *Replica) endRounds(to, floor Slot) {
 	d := &r.reader
 	var last Confirmed
 	for d.n > 0 && Slot(d.waiting[d.first].Round) <= to && d.ended < maxEnded {
+		if d.waiting[d.first].Index > r.log.prefix {
+			// The index covers a shared vote. If this leader failed now, the slot could stay empty,
+			// and a confirmed read would wait forever. A pending one fails and is retried.
+			break
+		}
 		last = d.waiting[d.first]
 		r.extendLease(d.startedAt[d.first])
 		d.first = (d.first + 1) % maxRounds

@@ -64,6 +64,7 @@ type Replica struct {
 	announced   Slot    // the chosen prefix that the leader last sent to its peers
 	delivered   Slot    // the last slot returned in Output.Chosen
 	applied     Slot
+	pairing     pairing
 	memory
 
 	config       Config
@@ -237,6 +238,8 @@ func (r *Replica) step(m *Message) {
 			r.onAccepted(m)
 		case m.Kind == Chosen:
 			r.onChosen(m)
+		case m.Kind == Voted:
+			r.onVoted(m)
 		default:
 			r.stepOther(m)
 		}

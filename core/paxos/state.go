@@ -143,6 +143,10 @@ func (r *Replica) AppendState(dst []byte) []byte {
 			}
 		}
 	}
+	if p := &r.pairing; *p != (pairing{}) {
+		dst = appendWords(dst, uint64(p.with), uint64(p.told), uint64(p.shared), uint64(p.ballot),
+			uint64(p.votes.Lo), uint64(p.votes.Hi))
+	}
 	if l := r.acceptor.lost; l != nil {
 		dst = appendWords(dst, uint64(l.top))
 		for _, c := range l.slots {

@@ -31,6 +31,7 @@ import "errors"
 //	24 write prefix
 //	25 origin     behavior hash 8 · the version of the program, as text
 //	26 open       same as event 1 · rules 1
+//	27 share votes nodes 8
 //
 // A recording of version 1 begins with event 1, and uses only events 1 to 16. Version 2 begins with
 // event 18, and version 3 is an [Excerpt]. Version 4 is like version 2 or 3, with an origin event
@@ -66,6 +67,7 @@ const (
 	eventWritePrefix
 	eventOrigin
 	eventOpen6
+	eventShareVotes
 )
 
 // behavior is a fingerprint of how this version of the replica responds to its inputs, and each
@@ -163,6 +165,9 @@ func (t *Transcript) WritePrefix() { t.end(t.begin(eventWritePrefix)) }
 
 // Read records a call to [Replica.Read].
 func (t *Transcript) Read(now Time) { t.number(eventRead, uint64(now)) }
+
+// ShareVotes records a call to [Replica.ShareVotes].
+func (t *Transcript) ShareVotes(peers NodeSet) { t.number(eventShareVotes, uint64(peers)) }
 
 // Snapshotted records a call to [Replica.Snapshotted].
 func (t *Transcript) Snapshotted(to Slot) { t.number(eventSnapshotted, uint64(to)) }
@@ -444,7 +449,7 @@ func (p *Player) reconfigure(b []byte) error {
 // number replays an event whose body is a single 64-bit number.
 func (p *Player) number(kind byte, b []byte) error {
 	if len(b) != 8 {
-		if kind > eventCheckedDrain {
+		if kind > eventShareVotes {
 			return errEventKind
 		}
 		return errEventBody
@@ -465,6 +470,8 @@ func (p *Player) number(kind byte, b []byte) error {
 		p.replica.Read(Time(n))
 	case eventCheckedDrain:
 		p.compare(p.drain().digest(), n)
+	case eventShareVotes:
+		p.replica.ShareVotes(NodeSet(n))
 	case eventSnapshotted:
 		p.replica.Snapshotted(Slot(n))
 	default:

@@ -27,7 +27,8 @@ var multiPaxos = Protocol{
 		{Name: "reconfigure", Words: Words{"reconfigure"}, Fields: []string{"v"}},
 		{Name: "read", Words: Words{"read"}, Fields: []string{"n"}, Beat: true},
 		{Name: "readok", Words: Words{"readok"}, Fields: []string{"n"}, Beat: true},
-		{Name: "index", Words: Words{"index"}, Fields: []string{"v", "seq"}}},
+		{Name: "index", Words: Words{"index"}, Fields: []string{"v", "seq"}},
+		{Name: "voted", Words: Words{"voted"}, Fields: []string{"n", "seq"}}},
 	Rows:   []Row{rowPromised, rowBallot, rowLeader, rowLog, rowExec, rowState, rowAnswer},
 	Timers: []string{"retry", "election", "beat", "apply", "batch"},
 	Fields: []string{"snapshot"},
@@ -66,6 +67,7 @@ const (
 	kindLogRead
 	kindLogReadOK
 	kindLogIndex
+	kindLogVoted
 )
 
 const (
@@ -104,6 +106,7 @@ type multiPaxosRun struct {
 	applyTime       sim.Micros         // how long a slow server takes to execute a slot
 	slow            paxos.NodeSet
 	witnesses       paxos.NodeSet
+	paired          paxos.NodeSet
 	keepBytes       int        // how many bytes of votes a witness keeps
 	batchTime       sim.Micros // how long a server may collect messages into one batch
 	// padded entry data of each command that is declared larger than its text
@@ -132,6 +135,9 @@ func openMultiPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 		e.snapshotEvery = paxos.Slot(max(number(text), 1))
 	}
 	if err := e.readSlow(p, o); err != nil {
+		return nil, err
+	}
+	if err := e.readPairs(p, o); err != nil {
 		return nil, err
 	}
 	if text := o.Word("batch"); text != "at-once" {

@@ -49,6 +49,9 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 		return true
 	})
 	m.replica.Start(now)
+	if m.paired.Has(config.Node) {
+		m.replica.ShareVotes(m.paired)
+	}
 	m.observed.grantedTo, m.observed.grantedUntil = sim.NoNode, now+m.lease
 	m.invariants.Started(config.Disk, m.replica)
 	if m.observer != nil {
@@ -84,10 +87,10 @@ func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
 			m.onRequest(s.V, out)
 		}
 	case kindLogForward:
-		if m.isRead(s.V) {
-			m.beginRead(s.V, s.From, now, out)
-		} else {
+		if !m.isRead(s.V) {
 			m.onForward(s.V)
+		} else if !m.answerVouched(s, out) {
+			m.beginRead(s.V, s.From, now, out)
 		}
 	case kindLogIndex:
 		m.onIndex(s)
@@ -400,6 +403,8 @@ func (m *replicaServer) send(out *sim.Out, msg *paxos.Message) {
 	case paxos.Nack:
 		s.Max = m.numbers.number(msg.VBallot)
 		out.Refuse(sim.Node(msg.Ballot.Node()), s.N, s.Max)
+	case paxos.Voted:
+		s.Seq = int64(msg.Span.Hi - 1) // the earlier slots were usually shared before
 	case paxos.Promise:
 		if len(msg.Entries) > 0 && msg.VBallot != paxos.Certain {
 			s.NA, s.VA = m.numbers.number(msg.VBallot), m.value(&msg.Entries[0])
@@ -417,7 +422,7 @@ func (m *replicaServer) send(out *sim.Out, msg *paxos.Message) {
 var logKind = [...]uint8{paxos.Beat: kindLogBeat, paxos.Prepare: kindLogPrepare,
 	paxos.Promise: kindLogPromise, paxos.Accept: kindLogAccept, paxos.Accepted: kindLogAccepted,
 	paxos.Nack: kindLogNack, paxos.Chosen: kindLogChosen, paxos.Fetch: kindLogFetch,
-	paxos.Read: kindLogRead, paxos.ReadOK: kindLogReadOK}
+	paxos.Read: kindLogRead, paxos.ReadOK: kindLogReadOK, paxos.Voted: kindLogVoted}
 
 // value returns the value of an entry: a command, or the no-op that fills a gap (B-26).
 func (m *replicaServer) value(e *paxos.Entry) sim.Value {

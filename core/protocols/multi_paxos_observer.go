@@ -15,6 +15,8 @@ type observer interface {
 	Stepped(id, from paxos.DiskID, now paxos.Time, m *paxos.Message)
 	Persisted(id paxos.DiskID, now paxos.Time, lsn paxos.LSN)
 	Read(id paxos.DiskID, round uint64)
+	Vouched(id paxos.DiskID, b paxos.Ballot)
+	ReadFor(id, asker paxos.DiskID, vouched paxos.Ballot, index paxos.Slot)
 	Drained(id paxos.DiskID, now paxos.Time, o *paxos.Output)
 	Witnessed(id paxos.DiskID, votes [][]byte, promised paxos.Ballot, replies []byte)
 }

@@ -46,6 +46,9 @@ var multiPaxosOptions = []Option{
 	{Name: "rules", Values: []string{"0", "1"},
 		Doc: "the version of the rules for progress: 1 is that of a real node, and 0 reproduces " +
 			"the runs of release 0.3"},
+	{Name: "pairs", Values: []string{"none", "every-server", "WORD"}, List: true,
+		Doc: "the servers that save a round trip as a follower, if they form a quorum with a " +
+			"leader that is also listed"},
 }
 
 const (

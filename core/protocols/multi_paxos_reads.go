@@ -20,6 +20,8 @@ type pendingRead struct {
 	asker sim.Node // the server that answers the client
 	round uint64   // 0 once the index is known
 	index paxos.Slot
+
+	vouched paxos.Ballot // not 0 if the index came from Replica.ReadFor
 }
 
 // isRead reports whether command v is answered without a slot.
@@ -77,7 +79,8 @@ func (m *replicaServer) onConfirmed(c *paxos.Confirmed, now paxos.Time, out *sim
 // onIndex handles the leader's read index for a read that this server forwarded.
 func (m *replicaServer) onIndex(s *sim.Message) {
 	if m.isRead(s.V) && s.Seq >= 0 {
-		m.reads = append(m.reads, pendingRead{value: s.V, asker: m.self, index: paxos.Slot(s.Seq)})
+		m.reads = append(m.reads, pendingRead{value: s.V, asker: m.self, index: paxos.Slot(s.Seq),
+			vouched: vouchedIn(s)})
 	}
 }
 
@@ -88,7 +91,9 @@ func (m *replicaServer) answerReads(out *sim.Out) {
 		if ready {
 			m.answerRead(r.value, out)
 		}
-		return ready
+		// A new leader may never fill the slot of an index that was not chosen.
+		return ready ||
+			r.vouched != 0 && r.vouched != m.replica.Ballot() && r.index > m.replica.Prefix()
 	})
 }
 
@@ -105,6 +110,9 @@ func (m *replicaServer) appendReads(dst []byte) []byte {
 	for _, r := range m.reads {
 		dst = appendUint64(appendUint64(append(dst, '<', byte(r.asker)), r.round), uint64(r.index))
 		dst = append(dst, m.place.Log.Names.Bytes(r.value)...)
+		if r.vouched != 0 {
+			dst = appendUint64(dst, uint64(r.vouched))
+		}
 	}
 	return dst
 }

@@ -60,6 +60,9 @@ func (m *replicaServer) forward(v sim.Value, leader sim.Node, out *sim.Out) bool
 	}
 	f := sim.NewMessage(kindLogForward)
 	f.V = v
+	if m.isRead(v) {
+		f.Body = m.voucher()
+	}
 	out.Send(leader, f)
 	w.queued += m.place.Size(v)
 	return true

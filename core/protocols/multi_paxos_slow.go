@@ -1,8 +1,6 @@
 package protocols
 
 import (
-	"slices"
-
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/core/sim"
 )
@@ -25,12 +23,7 @@ func (e *multiPaxosRun) readSlow(p *sim.Place, o Options) error {
 		return nil
 	}
 	e.applyTime = parseMicros(text)
-	for _, n := range p.With(sim.Server | sim.Spare) {
-		if o.Word("slow") == "every-server" || slices.Contains(o["slow"], p.Nodes[n]) {
-			e.slow = e.slow.With(paxos.NodeID(n))
-		}
-	}
-	if e.slow == 0 {
+	if e.slow = namedServers(p, o, "slow"); e.slow == 0 {
 		return Error("slow must name a server of this run")
 	}
 	return nil

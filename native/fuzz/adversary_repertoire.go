@@ -23,6 +23,7 @@ const (
 	batches                         // servers collect several inputs before they act
 	singleEntries                   // each message carries one entry
 	slowLinks                       // messages wait in send queues
+	pairs                           // followers count the votes of their leader
 )
 
 // networkTactics act on single messages, links and partitions, or set a trap.
@@ -71,6 +72,7 @@ var quorumTactics = []tactic{
 		changeMembers | wideWindow | batches},
 	{(*adversary).scatter, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 10}, fillWindows},
 	{(*adversary).overload, []int{0, 0, 0, 0, 0, 0, 0, 10}, batches},
+	{(*adversary).outrun, []int{0, 0, 0, 0, 0, 20}, pairs},
 }
 
 // witnessTactics are added to quorumTactics in a cluster that has a witness.
@@ -85,6 +87,7 @@ var rivalMoves = []tactic{
 	{(*adversary).proposeAny, []int{1, 6}, 0},
 	{(*adversary).confirmAny, []int{2, 10}, 0},
 	{(*adversary).overlapReads, []int{0, 1, 4}, 0},
+	{(*adversary).readAtFollower, []int{0, 1, 4}, 0},
 	{(*adversary).resumeAny, []int{4, 12}, 0},
 	{(*adversary).tickAny, []int{0, 3}, 0},
 	{(*adversary).challenge, []int{1, 4}, 0},

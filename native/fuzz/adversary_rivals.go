@@ -60,7 +60,7 @@ func (a *adversary) talk(n int, set nodeSet, hops int, muted ...string) {
 // follower which of its votes are chosen, because a promise reports only the other votes.
 func (a *adversary) someKinds() (kinds []string) {
 	if a.oneIn(2) {
-		kinds = append(kinds, "chosen", "beat")
+		kinds = append(kinds, "chosen", "beat", "voted")
 	}
 	if a.oneIn(3) {
 		kinds = append(kinds, pick(&a.random, "prepare", "promise", "accept", "accepted", "read",

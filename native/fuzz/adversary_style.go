@@ -141,6 +141,9 @@ func (s *style) drawOptions(p *Plan, witness bool) {
 	if r.oneIn(2) {
 		option("rules", 1)
 	}
+	if r.oneIn(3) || s.uses(pairs) {
+		p.Protocol += pairsOption(r, p.Servers)
+	}
 }
 
 // A nodeSet is a set of servers, counted from 0.

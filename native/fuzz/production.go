@@ -25,6 +25,9 @@ func (w *generator) productionOptions() {
 	if !own.oneIn(3) && p.option("rules") == "" {
 		p.Protocol += " rules=1"
 	}
+	if own.oneIn(2) && p.option("pairs") == "" {
+		p.Protocol += pairsOption(own, p.Servers)
+	}
 }
 
 // productionPaths picks the options that depend on the election timeout, and adds steps that

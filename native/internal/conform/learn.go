@@ -29,6 +29,8 @@ func (m *Monitor) follow(d *disk, sender node, cause *paxos.Message) {
 func (m *Monitor) learn(d *disk, a ballot, v value, sender node, cause *paxos.Message) error {
 	s, b := d.known, m.leading.get(d.node)
 	switch {
+	case cause.Kind == 0 && a != paxos.Certain:
+		return m.learnFromPair(d, a, v)
 	case cause.Kind == paxos.Accepted:
 		var voters nodes
 		if b != 0 {

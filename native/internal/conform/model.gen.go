@@ -32,6 +32,11 @@ var actionNames = [...]string{
 	"ask",
 	"answer",
 	"confirm",
+	"share",
+	"countPair",
+	"beginFollowerRead",
+	"vouch",
+	"confirmPair",
 	"grantLease",
 	"expire",
 	"handOver",
@@ -58,6 +63,8 @@ type state struct {
 	proposal     table2[ballot, slot, value]
 	prefix       table1[ballot, slot]
 	announced    table1[ballot, slot]
+	offered      table2[ballot, slot, bool]
+	shared       table1[ballot, slot]
 	handedOver   table1[ballot, bool]
 	asked        table1[ballot, round]
 	leased       table2[node, ballot, bool]
@@ -67,6 +74,7 @@ type state struct {
 	readBallot   table1[read, ballot]
 	readRound    table1[read, round]
 	readFloor    table1[read, slot]
+	vouched      table2[read, node, bool]
 }
 
 func (m *model) active(b ballot) bool {
@@ -77,6 +85,11 @@ func (m *model) active(b ballot) bool {
 func (m *model) isDecided(s slot) bool {
 	return ((s != 0) &&
 		(s <= m.decided))
+}
+
+func (m *model) withinReach(b ballot, s slot) bool {
+	return ((s <= m.prefix.get(b)) ||
+		(s <= m.shared.get(b)))
 }
 
 func (m *model) remembers(n node, s slot) bool {
@@ -611,6 +624,9 @@ func (m *model) beginRead(r read, b ballot, k round) error {
 	m.readBallot.set(r, b)
 	m.readRound.set(r, k)
 	m.readFloor.set(r, m.prefix.get(b))
+	if m.prefix.get(b) < m.shared.get(b) {
+		m.readFloor.set(r, m.shared.get(b))
+	}
 	m.steps[25]++
 	return nil
 }
@@ -645,11 +661,12 @@ func (m *model) answer(n node, b ballot, k round) error {
 }
 
 func (m *model) confirm(r read, b ballot, index slot, s slot, c config, p nodes, q nodes) error {
-	if !(((b != 0) &&
+	if !((((b != 0) &&
 		(b == m.readBallot.get(r))) &&
+		(m.readRound.get(r) != 0)) &&
 		m.next(index, s)) {
 		return &rejection{"confirm", "r b index s c p q",
-			"b != none and b == readBallot(r) and next(index, s)",
+			"b != none and b == readBallot(r) and readRound(r) != none and next(index, s)",
 			[]any{r, b, index, s, c, p, q}}
 	}
 	if !(m.readFloor.get(r) <= index) {
@@ -680,6 +697,132 @@ func (m *model) confirm(r read, b ballot, index slot, s slot, c config, p nodes,
 	return nil
 }
 
+func (m *model) share(b ballot, s slot) error {
+	if !m.active(b) {
+		return &rejection{"share", "b s",
+			"active(b)",
+			[]any{b, s}}
+	}
+	if !m.voted.get(m.owner(b), b, s) {
+		return &rejection{"share", "b s",
+			"voted(owner(b), b, s)",
+			[]any{b, s}}
+	}
+	m.offered.set(b, s, true)
+	if m.shared.get(b) < s {
+		m.shared.set(b, s)
+	}
+	m.steps[29]++
+	return nil
+}
+
+func (m *model) countPair(n node, b ballot, known slot, s slot, v value, c config, q nodes) error {
+	if !((known <= m.decided) &&
+		m.next(known, s)) {
+		return &rejection{"countPair", "n b known s v c q",
+			"known <= decided and next(known, s)",
+			[]any{n, b, known, s, v, c, q}}
+	}
+	if !((m.offered.get(b, s) &&
+		m.voted.get(n, b, s)) &&
+		(v == m.proposal.get(b, s))) {
+		return &rejection{"countPair", "n b known s v c q",
+			"offered(b, s) and voted(n, b, s) and v == proposal(b, s)",
+			[]any{n, b, known, s, v, c, q}}
+	}
+	if !m.governs.get(c, s) {
+		return &rejection{"countPair", "n b known s v c q",
+			"governs(c, s)",
+			[]any{n, b, known, s, v, c, q}}
+	}
+	if !(m.acceptQuorum(q, c) &&
+		forall(m.everyNode, func(x node) bool {
+			return (!m.member(x, q) ||
+				((x == n) ||
+					(x == m.owner(b))))
+		})) {
+		return &rejection{"countPair", "n b known s v c q",
+			"acceptQuorum(q, c) and forall x Node: member(x, q) implies x == n or x == owner(b)",
+			[]any{n, b, known, s, v, c, q}}
+	}
+	if m.decided < s {
+		m.decided = s
+	}
+	m.learned.set(s, v, true)
+	m.steps[30]++
+	return nil
+}
+
+func (m *model) beginFollowerRead(r read, b ballot) error {
+	if !((b != 0) &&
+		(m.readBallot.get(r) == 0)) {
+		return &rejection{"beginFollowerRead", "r b",
+			"b != none and readBallot(r) == none",
+			[]any{r, b}}
+	}
+	m.readBallot.set(r, b)
+	m.readRound.set(r, 0)
+	m.readFloor.set(r, m.prefix.get(b))
+	if m.prefix.get(b) < m.shared.get(b) {
+		m.readFloor.set(r, m.shared.get(b))
+	}
+	m.steps[31]++
+	return nil
+}
+
+func (m *model) vouch(r read, n node) error {
+	if !(m.readBallot.get(r) != 0) {
+		return &rejection{"vouch", "r n",
+			"readBallot(r) != none",
+			[]any{r, n}}
+	}
+	if !(m.promised.get(n) <= m.readBallot.get(r)) {
+		return &rejection{"vouch", "r n",
+			"promised(n) <= readBallot(r)",
+			[]any{r, n}}
+	}
+	m.vouched.set(r, n, true)
+	m.steps[32]++
+	return nil
+}
+
+func (m *model) confirmPair(r read, b ballot, index slot, s slot, c config, p nodes, q nodes) error {
+	if !((m.active(b) &&
+		(b == m.readBallot.get(r))) &&
+		m.next(index, s)) {
+		return &rejection{"confirmPair", "r b index s c p q",
+			"active(b) and b == readBallot(r) and next(index, s)",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	if !((m.prefix.get(b) <= index) &&
+		(m.shared.get(b) <= index)) {
+		return &rejection{"confirmPair", "r b index s c p q",
+			"prefix(b) <= index and shared(b) <= index",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	if !m.prepared(b, s, c, p, 0) {
+		return &rejection{"confirmPair", "r b index s c p q",
+			"prepared(b, s, c, p, none)",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	if !m.acceptQuorum(q, c) {
+		return &rejection{"confirmPair", "r b index s c p q",
+			"acceptQuorum(q, c)",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	if !forall(m.everyNode, func(n node) bool {
+		return (!m.member(n, q) ||
+			(m.vouched.get(r, n) ||
+				m.stillLeads(n, b)))
+	}) {
+		return &rejection{"confirmPair", "r b index s c p q",
+			"forall n Node: member(n, q) implies vouched(r, n) or stillLeads(n, b)",
+			[]any{r, b, index, s, c, p, q}}
+	}
+	m.steps[33]++
+	return nil
+}
+
 func (m *model) grantLease(n node, b ballot) error {
 	if !m.begun.get(b) {
 		return &rejection{"grantLease", "n b",
@@ -693,7 +836,7 @@ func (m *model) grantLease(n node, b ballot) error {
 	}
 	m.grant.set(n, b, true)
 	m.leased.set(n, b, true)
-	m.steps[29]++
+	m.steps[34]++
 	return nil
 }
 
@@ -705,7 +848,7 @@ func (m *model) expire(n node, b ballot, elapsed time) error {
 	}
 	m.grant.set(n, b, false)
 	m.leased.set(n, b, false)
-	m.steps[30]++
+	m.steps[35]++
 	return nil
 }
 
@@ -717,7 +860,7 @@ func (m *model) handOver(b ballot) error {
 			[]any{b}}
 	}
 	m.handedOver.set(b, true)
-	m.steps[31]++
+	m.steps[36]++
 	return nil
 }
 
@@ -734,7 +877,7 @@ func (m *model) release(n node, g ballot, b ballot) error {
 			[]any{n, g, b}}
 	}
 	m.grant.set(n, g, false)
-	m.steps[32]++
+	m.steps[37]++
 	return nil
 }
 
@@ -771,6 +914,6 @@ func (m *model) readUnderLease(r read, b ballot, index slot, s slot, c config, p
 			"forall n Node: member(n, q) implies leased(n, b) and leaseIsRunning(grantAge(r, n)) or stillLeads(n, b)",
 			[]any{r, b, index, s, c, p, q}}
 	}
-	m.steps[33]++
+	m.steps[38]++
 	return nil
 }

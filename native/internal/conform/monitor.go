@@ -48,6 +48,9 @@ type disk struct {
 	reads     []read                      // the reads that have no result yet
 	heardRead table2[ballot, round, time] // when each Read first arrived
 	grants    map[ballot]time             // when the latest grant that was sent began
+
+	heardVoted  table1[ballot, slot] // the end of the leader's votes that have arrived
+	vouchedRead table1[ballot, read] // the latest read for which this node has vouched
 }
 
 // Err returns the first step that the model has rejected, or nil.
@@ -125,6 +128,8 @@ func (m *Monitor) Stepped(id, from paxos.DiskID, now paxos.Time, msg *paxos.Mess
 	switch {
 	case msg.Kind == paxos.Read:
 		m.onRead(d, msg)
+	case msg.Kind == paxos.Voted:
+		d.heardVoted.set(msg.Ballot, max(d.heardVoted.get(msg.Ballot), msg.Span.Hi))
 	case isHandOver(msg):
 		m.onHandOver(d, msg.Ballot)
 	case msg.Ballot != 0 && msg.Ballot == m.leading.get(d.node):

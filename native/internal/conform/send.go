@@ -23,6 +23,8 @@ func (m *Monitor) onSend(d *disk, msg *paxos.Message) {
 		if isHandOver(msg) {
 			m.must(m.handOver(b))
 		}
+	case paxos.Voted:
+		m.onShare(msg)
 	case paxos.Read:
 		m.onAsk(d, b, round(msg.Round))
 	case paxos.ReadOK:

@@ -1,0 +1,123 @@
+package paxos
+
+// This file lets a follower answer its clients in one round trip to the leader instead of two. It
+// applies wherever the leader and that follower are a pair, which means that the two of them form
+// an accept quorum, as any two of three voters do. Neither of its rules needs a clock.
+//
+//   - Writes: the leader tells the follower which of its own votes are durable. A slot is chosen
+//     once the follower's vote at the same ballot is durable too.
+//   - Reads: the follower checks its promise after a read has arrived, and the leader checks its
+//     own when it is asked for the read index. These two checks replace a round of Read messages.
+//
+// A follower may thus execute a slot before the leader knows that it is chosen, so every read index
+// of that leader covers the votes that it has shared. Later leaders need not know of these rules,
+// because an ordinary quorum has voted in such a slot, and phase 1 finds its entry.
+
+// pairing holds the votes that this node has shared as a leader, or received as a follower.
+type pairing struct {
+	with   NodeSet // see ShareVotes
+	told   NodeSet // the peers that were sent the votes up to shared
+	shared Slot    // the last slot whose vote this leader has shared at its current ballot
+
+	ballot Ballot // the ballot of the newest Voted message
+	votes  Span   // the slots in which the owner of that ballot has durable votes
+}
+
+// ShareVotes sets the peers to which this node sends Voted messages while it leads. The set is
+// empty after Open, and may be changed at any time. Releases up to 0.3 cannot decode the message.
+//
+// A peer that forms an accept quorum with the leader then learns that a slot is chosen one round
+// trip sooner. In return, a read at the leader waits until the shared slots are chosen, even under
+// a lease. Nothing is shared during a membership change, or while this node has lost votes.
+func (r *Replica) ShareVotes(peers NodeSet) { r.pairing.with = peers }
+
+// pairsWith reports whether this node and the given incarnation of node n may act as a pair.
+func (r *Replica) pairsWith(n NodeID, life Life) bool {
+	// Two nodes that are a quorum now need not be one in the next configuration.
+	changing := r.eras.n > 1 || r.log.lastConfig > r.log.prefix
+	repairing := r.acceptor.lost != nil && r.acceptor.lost.top > r.log.prefix
+	m := &r.eras.list[0].Members
+	return !changing && !repairing && m.Accept() <= 2 &&
+		r.voter && n != r.config.Node && m.Names(n, life)
+}
+
+// sendVoted tells the peers in ShareVotes about this leader's durable votes in undecided slots.
+func (r *Replica) sendVoted() {
+	p := &r.pairing
+	// Leave out the last slot of the window. A read needs a quorum for the slot after its index,
+	// and the voters of that slot would not be known yet.
+	end := min(r.proposer.match[r.config.Node], r.log.prefix+Slot(r.log.limits.Window))
+	if end <= r.log.prefix+1 {
+		return
+	}
+	if end-1 > p.shared {
+		p.told = 0
+	}
+	for set := p.with & r.peers &^ (p.told | r.standby.witnesses); set != 0; set = set.rest() {
+		if n := set.first(); r.pairsWith(n, r.incarnations[n]) {
+			p.shared, p.told = end-1, p.told.With(n)
+			*r.out.message() = Message{Kind: Voted, To: n, Ballot: r.proposer.ballot,
+				Span: Span{r.log.prefix + 1, end}, Chosen: r.log.prefix}
+			r.send()
+		}
+	}
+}
+
+// onVoted notes a leader's durable votes. They may arrive before this node's own votes are durable.
+// A lost message is not repeated, because the leader still announces every chosen slot.
+func (r *Replica) onVoted(m *Message) {
+	r.onChosen(m)
+	if p := &r.pairing; m.Ballot > p.ballot || m.Ballot == p.ballot && m.Span.Hi > p.votes.Hi {
+		p.ballot, p.votes = m.Ballot, m.Span
+	}
+}
+
+// countPair advances the chosen prefix over the slots in which both this follower and the leader
+// have a durable vote. It must run after those votes have been acknowledged, because an acceptor
+// does not acknowledge chosen slots, and the leader would have to fetch them.
+func (r *Replica) countPair() {
+	p, s := &r.pairing, r.log.prefix+1
+	// Counting would still be safe after a higher promise. But a candidate cannot use the promise
+	// of a node that is ahead of it, so it would delay the election.
+	if p.ballot != r.acceptor.promised || !r.pairsWith(p.ballot.Node(), p.ballot.Life()) {
+		return
+	}
+	// A vote at another ballot may be for another value (B-16), and one that a crash can erase does
+	// not count yet (B-01).
+	for p.votes.Has(s) && r.acceptor.heldAt(s, p.ballot) && r.log.cell(s).lsn <= r.journal.durable {
+		s++
+	}
+	if s-1 > r.log.prefix {
+		r.advancePrefix(s - 1)
+	}
+}
+
+// readIndex returns the last slot that any node can know to be chosen at this leader's ballot.
+func (r *Replica) readIndex() Slot { return max(r.log.prefix, r.pairing.shared) }
+
+// Vouch returns the highest ballot that this node has promised, if this node and the owner of that
+// ballot form an accept quorum. Otherwise it returns 0. Send the result to the leader with a
+// request for a read index, for use in [Replica.ReadFor]. It is valid only for the reads that
+// arrived before the call. Vouch does not change the replica.
+func (r *Replica) Vouch() Ballot {
+	if b := r.acceptor.promised; r.started && r.pairsWith(b.Node(), b.Life()) {
+		return b
+	}
+	return 0
+}
+
+// ReadFor returns a read index for the given incarnation of node n, whose [Replica.Vouch] returned
+// vouched. It needs no messages, and does not change the replica. If ok is false, confirm the reads
+// with [Replica.Read] instead.
+//
+// Unlike an index in Output.Reads, this one may not be chosen yet, and a later leader may leave its
+// slot empty. Node n must therefore ask again if its Ballot differs from vouched before its Prefix
+// has reached the index.
+func (r *Replica) ReadFor(n NodeID, life Life, vouched Ballot) (index Slot, ok bool) {
+	// A leader steps down when it promises a higher ballot, so its role vouches for its promise.
+	if r.role != Leader || vouched != r.proposer.ballot || !r.knowsAllChosen() ||
+		!r.pairsWith(n, life) {
+		return 0, false
+	}
+	return r.readIndex(), true
+}

@@ -1,0 +1,80 @@
+package protocols
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/core/sim"
+)
+
+// With the option pairs, a follower that forms an accept quorum with its leader answers in one
+// round trip. The servers that the option leaves out behave like nodes of an earlier release.
+
+// readPairs reads which servers act as pairs.
+func (e *multiPaxosRun) readPairs(p *sim.Place, o Options) error {
+	if o.Word("pairs") == "none" {
+		return nil
+	}
+	if e.paired = namedServers(p, o, "pairs"); e.paired == 0 {
+		return Error("pairs must name a server of this run")
+	}
+	return nil
+}
+
+// namedServers returns the servers and spares that an option lists.
+func namedServers(p *sim.Place, o Options, option string) (set paxos.NodeSet) {
+	for _, n := range p.With(sim.Server | sim.Spare) {
+		if o.Word(option) == "every-server" || slices.Contains(o[option], p.Nodes[n]) {
+			set = set.With(paxos.NodeID(n))
+		}
+	}
+	return set
+}
+
+// A voucher is the body of a forwarded read, and of the reply to it. It holds the result of
+// Replica.Vouch, and the follower's incarnation and disk.
+const voucherBytes = 8 + 2 + len(paxos.DiskID{})
+
+// voucher returns the body for a read that this server forwards now, or nil.
+func (m *replicaServer) voucher() []byte {
+	b := m.replica.Vouch()
+	if b == 0 || !m.paired.Has(paxos.NodeID(m.self)) || !m.paired.Has(b.Node()) {
+		return nil
+	}
+	if m.observer != nil {
+		m.observer.Vouched(m.disks[m.self], b)
+	}
+	m.buffer = binary.LittleEndian.AppendUint64(m.buffer[:0], uint64(b))
+	m.buffer = binary.LittleEndian.AppendUint16(m.buffer, uint16(m.replica.Life()))
+	m.buffer = append(m.buffer, m.disks[m.self][:]...)
+	return m.buffer
+}
+
+// vouchedIn returns the ballot of the voucher in s, or 0 if s has none.
+func vouchedIn(s *sim.Message) paxos.Ballot {
+	if len(s.Body) != voucherBytes {
+		return 0
+	}
+	return paxos.Ballot(binary.LittleEndian.Uint64(s.Body))
+}
+
+// answerVouched sends the index for a forwarded read at once, and reports whether it could.
+func (m *replicaServer) answerVouched(s *sim.Message, out *sim.Out) bool {
+	b := vouchedIn(s)
+	if b == 0 {
+		return false
+	}
+	life := paxos.Life(binary.LittleEndian.Uint16(s.Body[8:]))
+	index, ok := m.replica.ReadFor(paxos.NodeID(s.From), life, b)
+	if !ok {
+		return false
+	}
+	if m.observer != nil {
+		m.observer.ReadFor(m.disks[m.self], paxos.DiskID(s.Body[10:]), b, index)
+	}
+	reply := sim.NewMessage(kindLogIndex)
+	reply.V, reply.Seq, reply.Body = s.V, int64(index), s.Body
+	out.Send(s.From, reply)
+	return true
+}
