@@ -129,11 +129,13 @@ systems: bin/overlay.json
 bench:
 	go -C native/bench run -pgo=auto ./raft
 
-## profile: record a new CPU profile for profile-guided optimization
-profile:
+## profile: record new CPU profiles of the core, the search and a cluster, for the compiler
+profile: bin/synod
 	go -C native/bench run ./raft -rounds 40 -time 100ms -profile raft/default.pgo
 	go -C native/bench run ./explore -rounds 8 -profile explore/default.pgo
-	cd native/bench && go tool pprof -proto raft/default.pgo explore/default.pgo >../synod/default.pgo
+	go -C native/bench run ./node -groups plain,kubernetes -rounds 2 -profile ../../bin/node.pgo
+	go tool pprof -proto -output native/synod/default.pgo \
+	  native/bench/raft/default.pgo native/bench/explore/default.pgo bin/node.pgo
 
 ## bench-node: compare a cluster of three nodes with etcd 3.7 (takes ten minutes)
 bench-node: bin/synod
