@@ -13,8 +13,8 @@ const (
 	// enough to expire many leases quickly, and small enough to leave most of the leader's capacity
 	// to clients.
 	endingLeases = 128
-	// endPause is the minimum time between two scans for expired leases. It delays an expiry by at
-	// most that much, and limits the cost when many leases expire one after another.
+	// endPause is the minimum time between two searches for expired leases. It delays an expiry by
+	// at most that much, and limits the cost when many leases expire one after another.
 	endPause = 250 * paxos.Time(time.Millisecond)
 	// clientPause is how long a lease outlives its TTL. A client starts counting only when it
 	// receives the answer, and may check its clock only twice a second, as etcd's client does. It

@@ -53,7 +53,7 @@ type published struct {
 func newStateMachine(cfg *base.Config) *stateMachine {
 	s := kv.New(storeLimits)
 	m := &stateMachine{cfg: cfg, store: s, limit: s.Limits().Bytes}
-	m.leases.terms = &m.terms
+	m.leases.terms, m.terms.election = &m.terms, cfg.Election
 	m.compaction.auto.next = paxos.Never
 	m.replies.Store(new(measuredReplies))
 	m.published.Store(&published{stats: s.Stats(), auth: s.Auth()})

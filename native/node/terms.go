@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 // terms tracks the remaining time of leases on this node's clock. A lease may expire late but never
@@ -16,12 +17,15 @@ import (
 // It keeps no state per lease. Renewals are numbered in log order, so a short list of (renewal
 // number, time) pairs, called marks, is enough to tell when each renewal was executed here.
 type terms struct {
+	election time.Duration // the node's election timeout
+
 	mu      sync.Mutex // clients read while commands are being applied
 	marks   []mark     // sorted by renewal number, and therefore by time
 	renewed uint64     // the highest renewal number seen
 	// resumedAt is when the last outage ended. No lease expires during the grace period that
 	// follows.
 	resumedAt paxos.Time
+	expiries  expiries
 
 	// The event loop uses these fields to exchange renewal times with peers, because it must not
 	// block on mu.
@@ -89,10 +93,15 @@ func (t *terms) mark(m mark) {
 func (t *terms) excuse(now, outage paxos.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.resumedAt, t.sharedAt = now, 0
+	t.resumedAt, t.sharedAt, t.expiries = now, 0, expiries{}
 	for i := range t.marks {
 		t.marks[i].at = min(t.marks[i].at+outage, roundUp(now))
 	}
+}
+
+// stretch lengthens a wait for clients if the election timeout indicates a slow network.
+func (t *terms) stretch(wait paxos.Time) paxos.Time {
+	return paxos.Time(base.Stretch(time.Duration(wait), t.election))
 }
 
 func roundUp(at paxos.Time) paxos.Time { return at - at%markStep + markStep }
@@ -102,18 +111,16 @@ func (t *terms) end(now paxos.Time, l *kv.Lease) paxos.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.adopt()
-	i := sort.Search(len(t.marks), func(i int) bool { return t.marks[i].renewal >= l.Renewal })
-	return t.endFrom(now, l, i)
+	return t.endLocked(now, l)
 }
 
-// endFrom returns the time at which a lease expires, given that t.marks[i] holds the time of its
-// last renewal. If i is past the end of the list, the lease was renewed just now.
-func (t *terms) endFrom(now paxos.Time, l *kv.Lease, i int) paxos.Time {
-	renewed := now
+func (t *terms) endLocked(now paxos.Time, l *kv.Lease) paxos.Time {
+	i := sort.Search(len(t.marks), func(i int) bool { return t.marks[i].renewal >= l.Renewal })
+	renewed := now // a renewal without a mark has only just been executed
 	if i < len(t.marks) {
 		renewed = t.marks[i].at
 	}
-	return max(renewed+term(l), t.resumedAt+min(term(l), grace))
+	return max(renewed+term(l), t.resumedAt+min(term(l), t.stretch(grace)))
 }
 
 // due returns the leases that have expired, and the time at which to check again. The argument most
@@ -121,23 +128,11 @@ func (t *terms) endFrom(now paxos.Time, l *kv.Lease, i int) paxos.Time {
 func (t *terms) due(now paxos.Time, store *kv.Store, most int) (due []kv.Lease, next paxos.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	i := 0
-	next = paxos.Never
-	for l := range store.LeasesRenewedAfter(0) {
-		for i < len(t.marks) && t.marks[i].renewal < l.Renewal {
-			i++
-		}
-		end := t.endFrom(now, &l, i) + clientPause
-		if end > now {
-			next = min(next, end)
-			continue
-		}
-		if due = append(due, l); len(due) == most {
-			return due, now
-		}
-	}
-	if len(due) > 0 {
-		next = now // check again soon, because an alarm may cause an expiry to be refused
+	due, next = t.expiries.due(now, store, most, func(l kv.Lease) paxos.Time {
+		return t.endLocked(now, &l) + t.stretch(clientPause)
+	})
+	if len(due) == most {
+		return due, now
 	}
 	return due, max(next, now+endPause)
 }

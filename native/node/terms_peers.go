@@ -97,7 +97,7 @@ func (t *terms) adopt() {
 		}
 	}
 	slices.Reverse(kept)
-	t.marks, t.adopted, t.sharedAt = kept, true, 0
+	t.marks, t.adopted, t.sharedAt, t.expiries = kept, true, 0, expiries{}
 }
 
 // endsMoved reports whether any lease may end sooner than at the last call.
