@@ -21,7 +21,7 @@ func newCodec(a *answers) codec { return codec{encoding.GetCodecV2(proto.Name), 
 // hold part of the memory budget for large responses. Such a response must be encoded with Marshal.
 func isLarge(answer any, bytes int) bool {
 	switch r := answer.(type) {
-	case sharedRange:
+	case sharedRange, sharedWrite:
 		return true
 	case *pb.RangeResponse:
 		return bytes+pairBytes*len(r.Kvs) >= sharingAnswer
@@ -44,6 +44,9 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	}
 	if r, ok := v.(sharedRange); ok {
 		return encodeRange(r.RangeResponse, func() {})
+	}
+	if r, ok := v.(sharedWrite); ok {
+		return r.encode()
 	}
 	size := m.Size()
 	if r, ok := v.(*pb.RangeResponse); ok && isLarge(v, size) {

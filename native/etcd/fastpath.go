@@ -17,6 +17,7 @@ type caller interface {
 	Header(name string) string
 	Connection() context.Context
 	Err() error
+	Reserve(bytes int) error
 	Answer(message any, err error)
 	Flush()
 }
@@ -170,11 +171,7 @@ func (w *started) Answer(answer []byte, err error) {
 		w.finish(answer, err)
 		return
 	}
-	w.handedOn = true
-	go func(answer []byte) { // a large response is slow to convert, so do not block the node
-		w.finish(answer, nil)
-		w.Flush()
-	}(answer)
+	w.finishLarge(answer)
 }
 
 func (w *started) finish(answer []byte, err error) {

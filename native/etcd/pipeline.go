@@ -70,11 +70,13 @@ type pipe struct {
 
 	mu     sync.Mutex
 	unsent pipeAnswers
+	memory rpc.Unsent // of the responses that are being prepared, waiting or being sent
 }
 
 // pipeAnswers holds the responses that are waiting for the writing goroutine.
 type pipeAnswers struct {
 	count int
+	bytes int               // their share of pipe.memory
 	small []byte            // encoded records, concatenated
 	large []mem.BufferSlice // one record each; these may share memory with the store
 }
@@ -121,7 +123,7 @@ func (p *pipe) beginAll(message []byte) (err error) {
 }
 
 func (p *pipe) begin(r *pipeline.Record) {
-	call, path := &pipeCall{p, r.ID, p.token.Load()}, pipePaths[r.Kind]
+	call, path := &pipeCall{pipe: p, id: r.ID, user: p.token.Load()}, pipePaths[r.Kind]
 	switch s := p.frontend.starts.methods[path]; {
 	case path == "":
 		call.Answer(nil, status.Errorf(codes.Unimplemented, "synod: /kv has no method %d", r.Kind))
@@ -156,6 +158,9 @@ func (p *pipe) write() {
 		if !sent {
 			return
 		}
+		p.mu.Lock()
+		p.memory.Release(a.bytes)
+		p.mu.Unlock()
 		for range a.count {
 			<-p.open
 		}
@@ -185,8 +190,20 @@ func (p *pipe) Flush() {
 // pipeCall is one request on a pipe.
 type pipeCall struct {
 	*pipe
-	id   uint32
-	user *string // the connection's token at the time that the request arrived
+	id       uint32
+	user     *string // the connection's token at the time that the request arrived
+	reserved int     // see Reserve
+}
+
+// Reserve implements caller.
+func (c *pipeCall) Reserve(bytes int) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.memory.Hold(bytes)
+	if err == nil {
+		c.reserved = bytes
+	}
+	return err
 }
 
 // Header implements caller.
@@ -222,13 +239,24 @@ func (c *pipeCall) serve(m served, request []byte) {
 // Answer implements caller.
 func (c *pipeCall) Answer(message any, err error) {
 	var large mem.BufferSlice
-	if err == nil && isLarge(message, message.(pipeline.Message).Size()) {
-		large, err = c.frontend.codec.Marshal(message)
+	size := 0
+	if err == nil {
+		if size = message.(pipeline.Message).Size(); isLarge(message, size) {
+			large, err = c.frontend.codec.Marshal(message)
+			size = rpc.OwnBytes(large)
+		}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a := &c.unsent
 	a.count++
+	c.memory.Release(c.reserved)
+	if full := c.memory.Hold(size); full != nil {
+		large.Free()
+		err = full
+	} else {
+		a.bytes += size
+	}
 	switch {
 	case err != nil:
 		s := rpc.Status(err)

@@ -158,7 +158,7 @@ func encodeRange(r *pb.RangeResponse, release func()) (mem.BufferSlice, error) {
 	}
 	e.piece = append(e.grow(len(head)), head...)
 	for _, p := range r.Kvs {
-		e.pair(p)
+		e.pair(rangeKvs, p)
 	}
 	e.cut()
 	rest = pb.RangeResponse{More: r.More, Count: r.Count}
@@ -211,14 +211,14 @@ const (
 	pairLease   = 6
 )
 
-func (e *encoder) pair(p *mvccpb.KeyValue) {
+func (e *encoder) pair(field protowire.Number, p *mvccpb.KeyValue) {
 	const numbers = 100 // upper bound on the encoded size of everything but key and value
 	copied := p.Value
 	if len(copied) >= sharedBytes {
 		copied = nil
 	}
 	b := e.grow(numbers + len(p.Key) + len(copied))
-	b = protowire.AppendTag(b, rangeKvs, protowire.BytesType)
+	b = protowire.AppendTag(b, field, protowire.BytesType)
 	b = protowire.AppendVarint(b, uint64(p.Size()))
 	if len(p.Key) > 0 {
 		b = protowire.AppendTag(b, pairKey, protowire.BytesType)

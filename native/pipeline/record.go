@@ -17,6 +17,7 @@
 // A client's message may have up to MaxMessageBytes, or more if the node's --max-request-bytes
 // requires it. The server stops reading while MaxOutstanding requests are unanswered. It closes the
 // connection if the client sends anything but records, or does not read a response within a minute.
+// As in gRPC, a response is replaced by ResourceExhausted if the unread ones already use 256 MiB.
 package pipeline
 
 import (

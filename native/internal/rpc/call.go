@@ -29,6 +29,7 @@ type Call struct {
 	plain     *plainAnswer // nil for gRPC
 
 	requestBytes, answerBytes int // this call's share of the connection's memory usage
+	reserved                  int // see Reserve
 
 	begun      bool // the response headers have been queued
 	scheduled  bool // the call is in the connection's ready list
@@ -107,6 +108,8 @@ func (call *Call) Answer(message any, err error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.answers.Release(call.reserved)
+	call.reserved = 0
 	if call.gone.Load() {
 		parts.Free()
 		return

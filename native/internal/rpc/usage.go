@@ -36,7 +36,8 @@ type Shared struct{ mem.SliceBuffer }
 
 // usage tracks the memory and the deadlines of a connection's calls.
 type usage struct {
-	requestBytes, answerBytes int
+	requestBytes int
+	answers      Unsent
 
 	expiry    *time.Timer
 	expiresAt time.Time // zero if the timer is not set
@@ -50,27 +51,60 @@ func (u *usage) holdRequest(call *Call, bytes int) bool {
 	return u.requestBytes <= memoryBytes || u.requestBytes == call.requestBytes
 }
 
-// holdAnswer accounts for the message that a call is about to send. It reports false, and counts
-// nothing, if the message would exceed the connection's limit.
-func (u *usage) holdAnswer(call *Call, parts mem.BufferSlice) bool {
-	bytes := 0
+// Unsent counts the memory of a connection's unsent responses. It is not safe for concurrent use.
+type Unsent struct{ bytes int }
+
+// Hold counts a response of the given size. If that would exceed the limit, it counts nothing and
+// returns the error to send instead.
+func (u *Unsent) Hold(bytes int) error {
+	// Always allow small responses. They use less memory than the call itself, and must not fail
+	// because of another call's large response.
+	if bytes > frameBytes/16 && u.bytes > 0 && u.bytes+bytes > memoryBytes {
+		return errManyAnswers
+	}
+	u.bytes += bytes
+	return nil
+}
+
+// Release undoes Hold.
+func (u *Unsent) Release(bytes int) { u.bytes -= bytes }
+
+// OwnBytes returns the size of a message without its [Shared] parts.
+func OwnBytes(parts mem.BufferSlice) (bytes int) {
 	for _, part := range parts {
 		if _, shared := part.(Shared); !shared {
 			bytes += part.Len()
 		}
 	}
-	// Always allow small responses. They use less memory than the call itself, and must not fail
-	// because of another call's large response.
-	if bytes > frameBytes/16 && u.answerBytes > 0 && u.answerBytes+bytes > memoryBytes {
+	return bytes
+}
+
+// Reserve counts a response that is still being prepared toward the connection's limit, until
+// Answer is called. After an error, the response must be dropped. Reserve is called without mu.
+func (call *Call) Reserve(bytes int) error {
+	c := call.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.answers.Hold(bytes)
+	if err == nil {
+		call.reserved = bytes
+	}
+	return err
+}
+
+// holdAnswer accounts for the message that a call is about to send. It reports false, and counts
+// nothing, if the message would exceed the connection's limit.
+func (u *usage) holdAnswer(call *Call, parts mem.BufferSlice) bool {
+	bytes := OwnBytes(parts)
+	if u.answers.Hold(bytes) != nil {
 		return false
 	}
 	call.answerBytes = bytes
-	u.answerBytes += bytes
 	return true
 }
 
 func (u *usage) releaseAnswer(call *Call) {
-	u.answerBytes -= call.answerBytes
+	u.answers.Release(call.answerBytes)
 	call.answerBytes = 0
 }
 
