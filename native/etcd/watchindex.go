@@ -13,7 +13,11 @@ import (
 // so an event costs one search for groups, plus one message per watcher.
 type watchIndex struct {
 	keys   map[string][]*watchGroup // groups that watch a single key
-	ranges adt.IntervalTree         // groups that watch a range; each value is a []*watchGroup
+	ranges adt.IntervalTree         // groups that watch a range; each value is a *[]*watchGroup
+	// To find or delete a range, the tree visits all ranges that overlap it. Its values are
+	// therefore also in a map, and a range stays for a while after its last group has left.
+	lists  map[adt.Interval]*[]*watchGroup
+	unused int // number of empty lists
 
 	// A search of ranges reuses these fields, so that an event that nobody watches costs no memory.
 	probe   keyProbe
@@ -22,9 +26,10 @@ type watchIndex struct {
 }
 
 func newWatchIndex() *watchIndex {
-	x := &watchIndex{keys: map[string][]*watchGroup{}, ranges: adt.NewIntervalTree()}
+	x := &watchIndex{keys: map[string][]*watchGroup{}, ranges: adt.NewIntervalTree(),
+		lists: map[adt.Interval]*[]*watchGroup{}}
 	x.collect = func(v *adt.IntervalValue) bool {
-		x.found = append(x.found, v.Val.([]*watchGroup)...)
+		x.found = append(x.found, *v.Val.(*[]*watchGroup)...)
 		return true
 	}
 	return x
@@ -83,8 +88,8 @@ func (x *watchIndex) like(w *kv.Watch) []*watchGroup {
 	if len(w.End) == 0 {
 		return x.keys[string(w.Key)]
 	}
-	if found := x.ranges.Find(interval(w)); found != nil {
-		return found.Val.([]*watchGroup)
+	if list := x.lists[interval(w)]; list != nil {
+		return *list
 	}
 	return nil
 }
@@ -93,14 +98,43 @@ func (x *watchIndex) like(w *kv.Watch) []*watchGroup {
 func (x *watchIndex) replace(w *kv.Watch, groups []*watchGroup) {
 	switch {
 	case len(w.End) > 0:
-		x.ranges.Delete(interval(w))
-		if len(groups) > 0 {
-			x.ranges.Insert(interval(w), groups)
-		}
+		x.replaceRange(interval(w), groups)
 	case len(groups) > 0:
 		x.keys[string(w.Key)] = groups
 	default:
 		delete(x.keys, string(w.Key))
+	}
+}
+
+func (x *watchIndex) replaceRange(keys adt.Interval, groups []*watchGroup) {
+	list := x.lists[keys]
+	if list == nil {
+		list = new([]*watchGroup)
+		x.insert(keys, list)
+	} else if len(*list) == 0 {
+		x.unused--
+	}
+	if *list = groups; len(groups) == 0 {
+		x.unused++
+	}
+	if 2*x.unused > len(x.lists) {
+		x.dropUnused()
+	}
+}
+
+func (x *watchIndex) insert(keys adt.Interval, list *[]*watchGroup) {
+	x.lists[keys] = list
+	x.ranges.Insert(keys, list)
+}
+
+// dropUnused rebuilds the tree from the ranges that are still watched.
+func (x *watchIndex) dropUnused() {
+	old := x.lists
+	x.ranges, x.lists, x.unused = adt.NewIntervalTree(), map[adt.Interval]*[]*watchGroup{}, 0
+	for keys, list := range old {
+		if len(*list) > 0 {
+			x.insert(keys, list)
+		}
 	}
 }
 

@@ -325,7 +325,7 @@ func (s *watchStream) catchUp() error {
 	h := s.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.knows(&s.known) {
+	if len(s.lagging) > 0 && !h.knows(&s.known) {
 		h.early[s] = struct{}{}
 		return nil
 	}

@@ -82,3 +82,24 @@ func TestAWatchThatComesFromANodeThatIsFurtherIsNotSaidToBeBehind(t *testing.T) 
 		require.EqualValues(t, heard, m.Header.Revision)
 	}
 }
+
+func TestLaggingWatchIsRecheckedIfItsCopyIsAheadOfTheHub(t *testing.T) {
+	t.Parallel()
+	u := newWithUsers(t)
+	r, root := u.node.(replica), u.as("root")
+	store, _, err := r.State()
+	require.NoError(t, err)
+	h := newWatchHub(func() {})
+	h.source, h.authority = r, r
+	h.advance(store)
+	s := h.open()
+	s.caller, s.known = kv.Caller{User: "bob"}, store.Stats()
+	s.create(&pb.WatchCreateRequest{Key: []byte("bob"), StartRevision: 1}, h.told)
+	s.take()
+	u.ok(u.RoleRevokePermission(root, "bob", "bob", "c"))
+	u.ok(u.Put(root, "bob", "secret"))
+	require.NoError(t, s.catchUp())
+	messages, _ := s.take()
+	require.Len(t, messages, 1)
+	require.True(t, messages[0].Canceled)
+}

@@ -1,0 +1,117 @@
+package etcd
+
+import (
+	"fmt"
+	"math"
+	"runtime"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/synodlab/synod/core/kv"
+)
+
+func putCommand(key string) []byte {
+	return kv.AppendRequest(nil, &kv.Request{Op: kv.OpPut,
+		Put: kv.Put{Key: []byte(key), Value: make([]byte, 256)}})
+}
+
+// bytesPerPut returns the memory that the process allocates for a put and a call of between. It
+// takes the best of several rounds, because background work only ever adds to the result.
+func bytesPerPut(t *testing.T, n Node, between func()) uint64 {
+	const puts = 20
+	least, command := uint64(math.MaxUint64), putCommand("key")
+	for range 10 {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		for range puts {
+			_, err := n.Do(t.Context(), command)
+			require.NoError(t, err)
+			between()
+		}
+		runtime.ReadMemStats(&after)
+		least = min(least, (after.TotalAlloc-before.TotalAlloc)/puts)
+	}
+	return least
+}
+
+func TestIdleWatchesAndShortReadsDoNotMakePutsCopyTheStore(t *testing.T) {
+	n := newReplica(t, nil)
+	alone := bytesPerPut(t, n, func() {})
+
+	w := openWatch(t, serve(t, n))
+	w.create(&pb.WatchCreateRequest{Key: []byte("idle")})
+	w.create(&pb.WatchCreateRequest{Key: []byte("idle/"), RangeEnd: []byte("idle0"), PrevKv: true})
+	w.next(2)
+	watched := bytesPerPut(t, n, func() {})
+
+	read := bytesPerPut(t, n, func() {
+		_, err := queryNode(n.(stateNode), readOf([]byte("a"), []byte("z")))
+		require.NoError(t, err)
+	})
+	t.Logf("%d bytes alone, %d with idle watches, %d with a read", alone, watched, read)
+	require.LessOrEqual(t, watched, alone+alone/10)
+	require.Less(t, read, alone+1024, "one node of the index is larger than that")
+}
+
+func TestWatchIndexFindsExactlyTheRangesThatContainAKey(t *testing.T) {
+	t.Parallel()
+	keys, x := []string{"\x00", "a", "a\x00", "a\x00\x00", "ab", "b", "\xff"}, newWatchIndex()
+	var all []*watcher
+	for _, key := range keys {
+		for _, end := range keys {
+			if key < end || end == "\x00" {
+				all = append(all, &watcher{Watch: kv.Watch{Key: []byte(key), End: []byte(end)}})
+				x.add(all[len(all)-1])
+			}
+		}
+	}
+	for ; len(all) > 0; all = all[1:] {
+		for _, key := range keys {
+			found, e := map[*watchGroup]bool{}, kv.Event{KV: &kv.KeyValue{Key: []byte(key)}}
+			x.visit(e.KV.Key, func(g *watchGroup) { found[g] = true })
+			for _, w := range all {
+				require.Equal(t, w.Wants(&e), found[w.group], "%q in %q-%q", key, w.Key, w.End)
+			}
+		}
+		x.remove(all[0])
+	}
+}
+
+// BenchmarkGrowthOfWatchers creates a watch, sends it an event and cancels it, among idle watches.
+func BenchmarkGrowthOfWatchers(b *testing.B) {
+	for _, kind := range []string{"key", "prefix", "all"} {
+		for _, n := range []int{5000, 50_000} {
+			b.Run(fmt.Sprint(kind, "/", n), func(b *testing.B) { benchmarkWatchers(b, kind, n) })
+		}
+	}
+}
+
+func benchmarkWatchers(b *testing.B, kind string, n int) {
+	h := newWatchHub(func() {})
+	h.advance(kv.New(kv.Limits{}))
+	request := func(i int) *pb.WatchCreateRequest {
+		r := &pb.WatchCreateRequest{WatchId: 1, Key: fmt.Appendf(nil, "/%06d/", i)}
+		if kind != "key" {
+			r.RangeEnd = fmt.Appendf(nil, "/%06d0", i)
+		}
+		return r
+	}
+	for i := range n {
+		h.open().create(request(2*i+1), h.told)
+	}
+	s, r := h.open(), request(n)
+	events := []kv.Event{{KV: &kv.KeyValue{Key: r.Key}}}
+	if kind == "all" { // this range overlaps all others
+		r.Key, r.RangeEnd = []byte("/"), []byte("0")
+	}
+	for b.Loop() {
+		s.create(r, h.told)
+		events[0].KV.Mod = h.told + 1
+		h.advanceBy(events)
+		s.cancel(r.WatchId, "", h.told)
+		messages, _ := s.take()
+		require.Len(b, messages, 3)
+	}
+}
