@@ -203,7 +203,11 @@ func (n *node) search(key []byte) (i int, found bool) {
 
 // insert adds a chain to the subtree at n. If n had to be split, it returns the new right sibling.
 func (n *node) insert(c chain) (right *node) {
-	n.add(c.head.totals())
+	if c.len() == 1 && !c.head.dead {
+		n.record(c.head)
+	} else { // the chain comes from a snapshot or a backup
+		n.add(c.head.totals())
+	}
 	key := c.head.key()
 	i, _ := n.search(key)
 	var child *node
@@ -235,8 +239,8 @@ func (n *node) insert(c chain) (right *node) {
 	} else {
 		right.put(i-keep, c, child)
 	}
-	right.recount(n.settled)
-	n.recount(n.settled)
+	right.recount(n.lastResize())
+	n.recount(n.lastResize())
 	return right
 }
 

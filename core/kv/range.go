@@ -40,7 +40,10 @@ func (s *Store) scan(q *Range, rev int64, visit func(*version) bool) {
 	descending := q.Target == SortByKey && q.Order == SortDescend
 	s.keys.walk(q.Key, q.End, &walk{
 		descending: descending,
-		skip:       func(t *totals, _ bool) bool { return t.emptyAt(rev) || t.written < q.MinMod },
+		skip: func(t *totals, _ bool) bool {
+			live, known := t.liveAt(rev)
+			return known && live == 0 || t.written < q.MinMod
+		},
 		visit: func(chains []chain) bool {
 			for i := range chains {
 				if descending {

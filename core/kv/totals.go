@@ -1,12 +1,15 @@
 package kv
 
 // totals summarizes the keys below a node of the index, so that a query can count or skip them
-// without visiting them. The revisions are upper bounds, which may differ between replicas. They
-// affect only the cost of a query, never its result.
+// without visiting them. written and settled are upper bounds, which may differ between replicas.
+// They affect only the cost of a query, never its result.
 type totals struct {
 	live    int64 // number of keys that currently have a value
 	written int64 // no key was put or deleted after this revision
-	settled int64 // no key was created or deleted after this revision
+	settled int64 // every creation or deletion after this revision is in recent
+	// recent holds the revisions of a few creations and, negated, of deletions. A paged list reads
+	// at a past revision, and would otherwise examine each leaf that has gained or lost a key.
+	recent [4]int64
 }
 
 // totals returns the totals of a single key whose newest version is v.
@@ -20,11 +23,41 @@ func (v *version) totals() totals {
 
 func (t *totals) add(other totals) {
 	t.live += other.live
-	t.written, t.settled = max(t.written, other.written), max(t.settled, other.settled)
+	t.written, t.settled = max(t.written, other.written), max(t.settled, other.lastResize())
 }
 
-// emptyAt reports whether none of the keys can have had a value at revision rev.
-func (t *totals) emptyAt(rev int64) bool { return t.live == 0 && t.settled <= rev }
+// record notes that v has created or deleted a key.
+func (t *totals) record(v *version) {
+	t.written, t.settled = max(t.written, v.mod), max(t.settled, t.recent[0], -t.recent[0])
+	sign := int64(1)
+	if v.dead {
+		sign = -1
+	}
+	t.live += sign
+	t.recent = [...]int64{t.recent[1], t.recent[2], t.recent[3], sign * v.mod}
+}
+
+// lastResize returns a revision after which no key was created or deleted.
+func (t *totals) lastResize() int64 {
+	last := t.settled
+	for _, r := range t.recent {
+		last = max(last, r, -r)
+	}
+	return last
+}
+
+// liveAt returns the number of keys that had a value at revision rev, if the totals can tell.
+func (t *totals) liveAt(rev int64) (n int64, known bool) {
+	n = t.live
+	for _, r := range t.recent {
+		if r > rev {
+			n--
+		} else if -r > rev {
+			n++
+		}
+	}
+	return n, t.settled <= rev
+}
 
 // recount computes the totals of n from its entries, after a split. The newest version of a key may
 // be much later than its creation, so the bound from before the split is kept if it is tighter.
@@ -43,10 +76,8 @@ func (n *node) recount(settled int64) {
 // push makes v the newest version in c, which must come from a call of edit with v's revision.
 func (x *index) push(c *chain, v *version) {
 	if c.head.dead != v.dead {
-		change := v.totals()
-		change.live -= c.head.totals().live
 		for n := x.root; n != nil; {
-			n.add(change)
+			n.record(v)
 			i, _ := n.search(v.key())
 			n = n.child(i)
 		}
@@ -120,16 +151,18 @@ func (n *node) span(from, end []byte) (first, last int) {
 }
 
 // count returns the number of keys in [from, end) that had a value at revision rev. It examines
-// only the leaves at both ends of the range, and those in which a key was created or deleted since
-// rev. It subtracts the keys that it examines from budget, and gives up if the rest is negative.
+// only the leaves at both ends of the range, and those that have gained or lost many keys since
+// rev. It subtracts the nodes and keys that it examines from budget, and gives up if the rest is
+// negative.
 func (x *index) count(from, end []byte, rev int64, budget int) (n int64, rest int) {
 	x.walk(from, end, &walk{
 		skip: func(t *totals, whole bool) bool {
-			known := whole && t.settled <= rev
-			if known {
-				n += t.live
+			live, known := t.liveAt(rev)
+			if whole && known {
+				n += live
 			}
-			return known
+			budget--
+			return whole && known || budget < 0
 		},
 		visit: func(chains []chain) bool {
 			for i := range chains {

@@ -166,7 +166,7 @@ func TestCountExaminesFewKeysAfterAllWereUpdated(t *testing.T) {
 	do(t, s, del("k002500", ""))
 	n, rest := s.keys.count(raw("k"), raw("l"), listed, math.MaxInt)
 	require.EqualValues(t, keys, n)
-	require.LessOrEqual(t, math.MaxInt-rest, 3*fanout)
+	require.LessOrEqual(t, math.MaxInt-rest, 5*fanout)
 }
 
 func TestBriefAcceptsOnlyReadsOfFewKeys(t *testing.T) {
