@@ -1,8 +1,9 @@
-// Command watches measures the cost of many watchers on a single node, and compares Synod with
-// etcd.
+// Command watches measures the cost of many watchers, of resuming them and of paged lists on a
+// single node, and compares Synod with etcd.
 //
 //	go -C native/bench run ./watches                      # 10,000 watchers
 //	go -C native/bench run ./watches -watchers 1000 -rate 200
+//	go -C native/bench run ./watches -only store          # paged lists and resumed watches
 //
 // The servers run one at a time, each with its own data directory. The command prints the medians
 // over all rounds. It needs Linux.
@@ -46,7 +47,12 @@ func main() {
 	port := flag.Int("port", 25900, "first of 3 loopback ports")
 	synod := flag.String("synod", "", "path of the synod binary (default: build it)")
 	etcd := flag.String("etcd", "", "path of the etcd binary (default: build it)")
+	only := flag.String("only", "", "run only one `group` of loads: live or store")
 	flag.Parse()
+	if *only != "" && *only != "live" && *only != "store" {
+		fmt.Fprintf(os.Stderr, "watches: -only must be live or store, not %q\n", *only)
+		os.Exit(2)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	loads := []load{
@@ -54,14 +60,22 @@ func main() {
 		{"one key and one stream each", *watchers, *watchers, false, *rate, *span},
 		{"all on the same range, 10 streams", *watchers, 10, true, max(1, *rate/100), *span},
 	}
-	if err := compare(ctx, loads, *rounds, *port, *synod, *etcd); err != nil {
+	b := bench{rounds: *rounds, port: *port, only: *only}
+	if err := b.compare(ctx, loads, *synod, *etcd); err != nil {
 		fmt.Fprintln(os.Stderr, "watches:", err)
 		os.Exit(1)
 	}
 }
 
+// bench holds the settings that all loads share.
+type bench struct {
+	rounds, port int
+	only, dir    string
+	programs     map[string]string // the path of each server's binary
+}
+
 // compare runs all loads on both servers and prints the medians.
-func compare(ctx context.Context, loads []load, rounds, port int, synod, etcd string) error {
+func (b *bench) compare(ctx context.Context, loads []load, synod, etcd string) error {
 	dir, err := os.MkdirTemp("", "watches")
 	if err != nil {
 		return err
@@ -75,24 +89,50 @@ func compare(ctx context.Context, loads []load, rounds, port int, synod, etcd st
 		}
 	}
 	if etcd == "" {
-		if etcd, err = output(ctx, "tool", "-n", "go.etcd.io/etcd/server/v3"); err != nil {
+		etcd, err = output(ctx, "tool", "-modfile=node/etcd.mod", "-n", "go.etcd.io/etcd/server/v3")
+		if err != nil {
 			return err
 		}
 	}
+	b.dir, b.programs = dir, map[string]string{"etcd": etcd, "synod": synod}
+	if b.only != "store" {
+		err = b.compareLive(ctx, loads)
+	}
+	if b.only != "live" && err == nil {
+		err = b.compareStores(ctx)
+	}
+	return err
+}
+
+// eachRound calls use with a new server of each kind, once for every round.
+func (b *bench) eachRound(ctx context.Context, use func(name string, server running) error) error {
+	for round := range 2 * b.rounds {
+		name := "etcd"
+		if (round+round/2)%2 == 1 { // alternate which server goes first
+			name = "synod"
+		}
+		if err := b.with(ctx, name, func(s running) error { return use(name, s) }); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// compareLive measures watchers that are up to date.
+func (b *bench) compareLive(ctx context.Context, loads []load) error {
 	for i := range loads {
 		l := &loads[i]
 		fmt.Printf("%d watchers, %s, %d writes per second:\n", l.watchers, l.name, l.rate)
 		costs := map[string][]cost{}
-		for round := range 2 * rounds {
-			name, program := "etcd", etcd
-			if (round+round/2)%2 == 1 { // alternate which server goes first
-				name, program = "synod", synod
+		err := b.eachRound(ctx, func(name string, server running) error {
+			c, err := measure(ctx, server, l)
+			if err == nil {
+				costs[name] = append(costs[name], *c)
 			}
-			c, err := measure(ctx, program, name, fmt.Sprint(dir, "/", i, "-", round), port, l)
-			if err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			costs[name] = append(costs[name], *c)
+			return err
+		})
+		if err != nil {
+			return err
 		}
 		for _, name := range []string{"etcd", "synod"} {
 			all := costs[name]
@@ -111,7 +151,7 @@ func compare(ctx context.Context, loads []load, rounds, port int, synod, etcd st
 	return nil
 }
 
-func median[N int | time.Duration](all []cost, of func(*cost) N) N {
+func median[T any, N int | time.Duration](all []T, of func(*T) N) N {
 	var numbers []N
 	for i := range all {
 		numbers = append(numbers, of(&all[i]))

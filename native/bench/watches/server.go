@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -32,24 +33,40 @@ func arguments(name, dir string, port int) []string {
 		"--initial-cluster", "default=http://" + at(1), "--log-level", "error"}
 }
 
-// measure starts a server, opens the watches, runs the writes, and returns their cost.
-func measure(ctx context.Context, program, name, dir string, port int, l *load) (*cost, error) {
-	server := exec.CommandContext(ctx, program, arguments(name, dir, port)...)
+// running is a server that accepts writes.
+type running struct {
+	*clientv3.Client
+	pid int
+}
+
+// with starts the named server in a new directory, calls use, and stops the server.
+func (b *bench) with(ctx context.Context, name string, use func(running) error) error {
+	dir, err := os.MkdirTemp(b.dir, name)
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	server := exec.CommandContext(ctx, b.programs[name], arguments(name, dir, b.port)...)
 	if err := server.Start(); err != nil {
-		return nil, err
+		return err
 	}
 	defer server.Wait()
 	defer server.Process.Kill()
 	client, err := clientv3.New(clientv3.Config{Logger: zap.NewNop(),
-		Endpoints: []string{"127.0.0.1:" + strconv.Itoa(port)}})
+		Endpoints: []string{servers.Address(b.port)}})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer client.Close()
 	if err := ready(ctx, client); err != nil {
-		return nil, err
+		return err
 	}
-	pid := server.Process.Pid
+	return use(running{client, server.Process.Pid})
+}
+
+// measure opens the watches, runs the writes, and returns their cost.
+func measure(ctx context.Context, server running, l *load) (*cost, error) {
+	client, pid := server.Client, server.pid
 	_, before, err := servers.Usage(pid)
 	if err != nil {
 		return nil, err
@@ -57,7 +74,7 @@ func measure(ctx context.Context, program, name, dir string, port int, l *load) 
 	o := &observer{sent: map[int64]time.Time{}}
 	watching, end := context.WithCancel(ctx)
 	defer end()
-	if err := o.watch(watching, "127.0.0.1:"+strconv.Itoa(port), l); err != nil {
+	if err := o.watch(watching, client.Endpoints()[0], l); err != nil {
 		return nil, err
 	}
 	time.Sleep(time.Second) // give the server time to collect garbage
