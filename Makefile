@@ -211,6 +211,7 @@ soak-tests: build systems wasm-core
 	go test -v -timeout 60m -run AllDamage ./native/internal/storesim
 	CGO_ENABLED=1 go test -race -run 'Workers|Campaign' ./native/fuzz
 	go -C native/bench test -timeout 10m ./raft ./rsm
+	.ci/setup systemd
 	CGO_ENABLED=1 go test -race -parallel 4 -timeout 90m ./native/synod/...
 	.ci/setup npm wasm/npm/deno
 	$(built) go test -timeout 60m ./wasm/...

@@ -24,6 +24,7 @@ type hosts struct {
 	t      *testing.T
 	dir    string
 	spaces map[int]int // maps a host number to the process that holds its namespaces
+	booted map[int]int // maps a host number to its systemd process, after bootDebian
 }
 
 // theSwitch is the number of the host that connects the others.
@@ -32,7 +33,7 @@ const theSwitch = 0
 // newHosts creates one host for each number. Host n has the address 10.0.0.n. The test must run on
 // Linux as root.
 func newHosts(t *testing.T, numbers ...int) *hosts {
-	h := &hosts{t: t, dir: t.TempDir(), spaces: map[int]int{}}
+	h := &hosts{t: t, dir: t.TempDir(), spaces: map[int]int{}, booted: map[int]int{}}
 	if os.Getuid() != 0 {
 		testenv.Missing(t, "only root may create network namespaces")
 	}
@@ -84,6 +85,9 @@ func (h *hosts) in(n int, line string) {
 
 // enter returns the command prefix that runs a program on host n.
 func (h *hosts) enter(n int) []string {
+	if init := h.booted[n]; init != 0 {
+		return []string{"nsenter", "-t", fmt.Sprint(init), "--all"}
+	}
 	return []string{"nsenter", "-t", fmt.Sprint(h.spaces[n]), "-n", "-m", "chroot", h.root(n)}
 }
 

@@ -1,0 +1,183 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+)
+
+// TestDebianPackageSurvivesAnUpgradeAndEachRecovery follows the manual on three Debian containers
+// that run systemd.
+func TestDebianPackageSurvivesAnUpgradeAndEachRecovery(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	r := newReader(t, 1, 2, 3, operator)
+	old, current := buildPackages(t)
+	r.bootDebian(1, 2, 3)
+	onAll := func(line string) {
+		for n := 1; n <= 3; n++ {
+			r.on(n, strings.ReplaceAll(line, "$N", fmt.Sprint(n)))
+		}
+	}
+	expect := func(greeting string) {
+		t.Helper()
+		for n := 1; n <= 3; n++ {
+			r.waits(fmt.Sprintf(askHealth, n))
+			require.Equal(t, greeting+"\n", r.inShell(
+				fmt.Sprintf("ETCDCTL_ENDPOINTS=https://10.0.0.%d:2379 %s", n, getGreeting)))
+		}
+	}
+	regrow := func() {
+		onAll("systemctl start synod")
+		r.waits(fmt.Sprintf(askHealth, 1))
+		r.types("backup", "synod member add 2")
+		r.types("backup", "synod member add 3")
+	}
+
+	// Deploy release 0.3 with the example in its settings file.
+	r.types("deploy", "synod cert cluster --cluster demo --peers 1=10")
+	for n := 1; n <= 3; n++ {
+		r.in(n, fmt.Sprintf("cp %s %s %s/home/operator", old, current, r.root(n)))
+		r.on(operator, fmt.Sprintf("mkdir /etc/synod; cp certs/{ca.crt,node-%d.*} /etc/synod", n))
+		r.move(operator, n, "/etc/synod")
+	}
+	onAll(`dpkg -i 0.3.0.deb; chown synod /etc/synod/node-$N.key; sed -i 's/^#SYNOD/SYNOD/
+		s/NODE=1/NODE=$N/; s/node-1/node-$N/; s/LISTEN=10.0.0.1/LISTEN=10.0.0.$N/' /etc/default/synod`)
+	onAll(r.find("install", "systemctl enable") + "; test -L /var/lib/synod")
+	r.inShell("until etcdctl put greeting old; do sleep 0.1; done")
+
+	// Upgrade, downgrade, and upgrade again. A node without its data would not be healthy.
+	for _, file := range []string{current, old, current} {
+		onAll("dpkg --force-confold -i " + filepath.Base(file) + "; systemctl restart synod")
+		expect("old")
+	}
+	onAll("test ! -L /var/lib/synod; test ! -e /var/lib/private/synod")
+
+	// Replace a disk.
+	r.on(3, "systemctl stop synod; mv /var/lib/synod{,.replaced}; systemctl start synod")
+	r.types("membership", "synod member replace 3")
+	expect("old")
+
+	// Restore a backup.
+	r.types("backup", "etcdctl snapshot save")
+	r.inShell("etcdctl put greeting lost")
+	onAll("systemctl stop synod; mv /var/lib/synod{,.lost}")
+	r.move(operator, 1, "/home/operator/backup.db")
+	r.on(1, r.find("backup", "synod restore backup.db --data-dir /var/lib/synod --node 1"))
+	regrow()
+	expect("old")
+
+	// Recover from a survivor.
+	r.inShell("etcdctl put greeting new")
+	expect("new")
+	onAll("systemctl stop synod; [ $N = 1 ] || rm -r /var/lib/synod")
+	const inspect = "synod restore --survivor /var/lib/synod --data-dir /var/lib/synod.new"
+	accept := regexp.MustCompile(`--accept-loss \d+`)
+	flag := accept.FindString(r.on(1, inspect+" 2>&1 || true"))
+	r.on(1, accept.ReplaceAllString(r.find("backup", inspect+" --accept-loss"), flag))
+	r.on(1, r.find("backup", "mv /var/lib/synod ")+"; "+r.find("backup", "mv /var/lib/synod.new"))
+	regrow()
+	expect("new")
+}
+
+// shell runs a script in the root of the repository.
+func shell(t *testing.T, script string, args ...string) {
+	t.Helper()
+	c := exec.CommandContext(t.Context(), "bash", append([]string{"-ec", script, "-"}, args...)...)
+	c.Dir = "../.."
+	out, err := c.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+}
+
+// buildPackages builds the Debian packages of release 0.3 and of the current code, each from its
+// own packaging files, but with empty documentation.
+func buildPackages(t *testing.T) (old, current string) {
+	dir := t.TempDir()
+	shell(t, `mkdir -p "$1"/{0.3.0,99.0.0}/bin/package/stage/{man/man1,completion}
+		git archive "$2" .ci/package | tar -xC "$1/0.3.0"
+		cp "$3" "$1/0.3.0/bin/package/stage/synod"
+		cp -r --parents .ci/package "$1/99.0.0"
+		export CGO_ENABLED=0
+		go build -pgo=off -o "$1/99.0.0/bin/package/stage/" ./native/synod
+		go build -modfile=.ci/package/tools.mod -o "$1/" github.com/goreleaser/nfpm/v2/cmd/nfpm
+		for version in 0.3.0 99.0.0; do
+			cd "$1/$version/bin/package/stage"
+			cp ../../../.ci/package/{synod.*,nfpm.yaml} .
+			sed -i 's/compression: xz/compression: none/' nfpm.yaml
+			touch LICENSES man/man1/synod.1 completion/synod.{bash,zsh,fish}
+			ARCH=$(go env GOARCH) VERSION=$version "$1/nfpm" package --target "$1/$version.deb"
+		done`, dir, testenv.Releases(t, "0.3")[0].Commit, buildReleased(t, "0.3"))
+	return filepath.Join(dir, "0.3.0.deb"), filepath.Join(dir, "99.0.0.deb")
+}
+
+// bootScript runs systemd in the directory $1. Each container needs a control group of its own,
+// which the script creates below the current one and removes afterwards.
+const bootScript = `groups=()
+for pair in name=systemd:systemd :unified :.; do
+	own=/sys/fs/cgroup/${pair#*:}$(sed -n "s/^[0-9]*:${pair%:*}://p" /proc/self/cgroup)
+	[ ! -e "$own/cgroup.procs" ] || groups+=("$own/synod-test-$$")
+done
+mkdir "${groups[@]}"
+(
+	for group in "${groups[@]}"; do echo $BASHPID >"$group/cgroup.procs"; done
+	echo $BASHPID >"$1.pid"
+	exec systemd-nspawn --quiet --boot --register=no --keep-unit --link-journal=no \
+		--resolv-conf=off --machine "synod-$$" --directory "$1" systemd.unit=basic.target
+)
+find "${groups[@]}" -depth -type d -delete`
+
+// bootDebian replaces the files of some hosts with a minimal Debian system, and boots it. Their
+// commands then run in that container. SYNOD_DEBIAN may name a system that is already installed.
+func (h *hosts) bootDebian(numbers ...int) {
+	t, system := h.t, os.Getenv("SYNOD_DEBIAN")
+	testenv.Program(t, "systemd-nspawn")
+	if system == "" {
+		system = filepath.Join(t.TempDir(), "debian")
+		shell(t, `"$1" --variant=essential --include=systemd,passwd "" "$2" \
+			/etc/apt/sources.list.d/debian.sources`, testenv.Program(t, "mmdebstrap"), system)
+	}
+	for _, n := range numbers {
+		root := h.root(n)
+		h.in(n, fmt.Sprintf("umount -R %s; cp -aT %s %[1]s; mkdir %[1]s/home/operator", root, system))
+		c := exec.Command("nsenter", "-t", fmt.Sprint(h.spaces[n]), "-n", "-m", "bash", "-c",
+			bootScript, "-", root)
+		log := new(buffer)
+		c.Stdout, c.Stderr = log, log
+		require.NoError(t, c.Start())
+		init := 0
+		require.Eventually(t, func() bool {
+			out, _ := exec.Command("pgrep", "-x", "systemd", "-P", firstLine(root+".pid")).Output()
+			init, _ = strconv.Atoi(strings.TrimSpace(string(out)))
+			return init != 0
+		}, patience, 100*time.Millisecond, "systemd does not start: %s", log)
+		h.booted[n] = init
+		t.Cleanup(func() {
+			if t.Failed() {
+				args := append(h.enter(n), "journalctl", "-n", "40", "-u", "synod")
+				out, _ := exec.Command(args[0], args[1:]...).CombinedOutput()
+				t.Logf("host %d:\n%s", n, out)
+			}
+			_ = syscall.Kill(init, syscall.SIGKILL)
+			_ = c.Wait()
+		})
+		h.on(n, "until systemctl is-active basic.target; do sleep 0.1; done")
+	}
+}
+
+// firstLine returns the first line of a file, or "" if it does not exist yet.
+func firstLine(name string) string {
+	text, _ := os.ReadFile(name)
+	line, _, _ := strings.Cut(string(text), "\n")
+	return line
+}
