@@ -155,9 +155,16 @@ func TestAReadAllocatesNothing(t *testing.T) {
 	require.Zero(t, allocs)
 }
 
-func TestATransactionOfPutsAllocatesLittleBesidesTheirVersions(t *testing.T) {
-	s, r := New(Limits{}), Request{Op: OpTxn, Txn: &Txn{Success: []Request{put("a", "1")}}}
-	command, answer := AppendRequest(nil, &r), []byte(nil)
-	allocs := testing.AllocsPerRun(2000, func() { answer = s.Apply(command, answer[:0]) })
-	require.LessOrEqual(t, allocs, 2.0, "the transaction and the version")
+func TestConditionalUpdateAllocatesOnlyItsVersion(t *testing.T) {
+	s, command := New(Limits{}), conditionalUpdate()
+	var answer []byte
+	var seq uint64
+	allocs := testing.AllocsPerRun(2000, func() {
+		seq++
+		if Quick(command) {
+			answer = s.ApplyOnce(1, seq, command, answer[:0])
+		}
+	})
+	require.EqualValues(t, seq, s.Stats().Versions)
+	require.LessOrEqual(t, allocs, 1.0)
 }

@@ -30,7 +30,7 @@ type cursor struct {
 	err  *FormatError
 
 	// These fields are used only for requests.
-	room   []Request // reusable space for a transaction's operations; see decodeRequest
+	room   *Txn // reusable space for the outermost transaction; see decodeRequest
 	bounds *bounds
 }
 

@@ -91,3 +91,20 @@ func (k *session) forget(last uint64) (sum uint64) {
 	}
 	return sum
 }
+
+// shortReply is the size up to which replies share an allocation. It covers those of most writes.
+const shortReply = 32
+
+// allocate returns memory for a reply. Replies are forgotten in roughly the order of their arrival,
+// so those that share an allocation do not keep it alive for long.
+func (k *session) allocate(bytes int) []byte {
+	if bytes > shortReply {
+		return make([]byte, bytes)
+	}
+	if bytes > len(k.spare) {
+		k.spare = make([]byte, bytes*int(min(k.high, pageReplies)))
+	}
+	b := k.spare[:bytes:bytes]
+	k.spare = k.spare[bytes:]
+	return b
+}

@@ -151,9 +151,9 @@ func OpOf(command []byte) Op {
 // exactly one encoding, so AppendRequest reproduces the same bytes.
 func DecodeRequest(command []byte, r *Request) error { return decodeRequest(command, r, nil) }
 
-// decodeRequest is like DecodeRequest, but can avoid an allocation: it decodes the first list of
-// transaction operations that fits into the slice room. The elements of room must be zero.
-func decodeRequest(command []byte, r *Request, room []Request) error {
+// decodeRequest is like DecodeRequest, but decodes a transaction into room, unless that is nil. The
+// lists of room must be empty, and their spare capacity must be zero values.
+func decodeRequest(command []byte, r *Request, room *Txn) error {
 	*r = Request{Large: isLarge(command)}
 	c := cursor{what: "request", data: command, room: room, bounds: boundsOf(r.Large)}
 	if len(command) > c.bounds.commandBytes {
@@ -183,15 +183,15 @@ func (c *cursor) operation(r *Request, depth int, total *int) {
 	case OpPut:
 		c.put(&r.Put)
 	case OpDelete:
-		r.Delete.PrevKV = c.bool("delete flags")
-		r.Delete.Key = c.bytes("a key")
-		r.Delete.End = c.bytes("a range end")
+		c.deleteOp(&r.Delete)
 	case OpTxn:
 		if depth == c.bounds.depth {
 			c.fail("fewer nested transactions")
 			return
 		}
-		r.Txn = new(Txn)
+		if r.Txn, c.room = c.room, nil; r.Txn == nil {
+			r.Txn = new(Txn)
+		}
 		c.txn(r.Txn, depth+1, total)
 	case OpCompact, OpHash:
 		r.Revision = c.int64("a revision")
@@ -244,6 +244,12 @@ func (c *cursor) put(p *Put) {
 	p.Value = c.bytes("a value")
 }
 
+func (c *cursor) deleteOp(d *Delete) {
+	d.PrevKV = c.bool("delete flags")
+	d.Key = c.bytes("a key")
+	d.End = c.bytes("a range end")
+}
+
 // The minimum encoded sizes of list elements. They bound an allocation by the size of the input.
 const (
 	leastCompareBytes = 5 // target, result, and three empty fields
@@ -251,27 +257,33 @@ const (
 )
 
 func (c *cursor) txn(t *Txn, depth int, total *int) {
-	if n := c.members(leastCompareBytes, total, "fewer compares"); n > 0 {
+	n := c.members(leastCompareBytes, total, "fewer compares")
+	if n > cap(t.Compare) {
 		t.Compare = make([]Compare, n)
-		for i := range t.Compare {
-			c.compare(&t.Compare[i])
-		}
 	}
-	t.Success = c.operations(depth, total)
-	t.Failure = c.operations(depth, total)
+	t.Compare = t.Compare[:n]
+	for i := range t.Compare {
+		c.compare(&t.Compare[i])
+	}
+	t.Success = c.operations(t.Success, depth, total)
+	t.Failure = c.operations(t.Failure, depth, total)
 }
 
-func (c *cursor) operations(depth int, total *int) []Request {
+// reset empties t, but keeps the memory of its lists.
+func (t *Txn) reset() {
+	clear(t.Compare)
+	clear(t.Success)
+	clear(t.Failure)
+	t.Compare, t.Success, t.Failure = t.Compare[:0], t.Success[:0], t.Failure[:0]
+}
+
+// operations reads a list of operations, into ops if they fit.
+func (c *cursor) operations(ops []Request, depth int, total *int) []Request {
 	n := c.members(leastOpBytes, total, "fewer operations")
-	if n == 0 {
-		return nil
-	}
-	var ops []Request
-	if n <= cap(c.room) {
-		ops, c.room = c.room[:n], nil
-	} else {
+	if n > cap(ops) {
 		ops = make([]Request, n)
 	}
+	ops = ops[:n]
 	for i := range ops {
 		c.operation(&ops[i], depth, total)
 	}

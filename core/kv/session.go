@@ -7,6 +7,7 @@ type session struct {
 	high   uint64  // the highest sequence number executed
 	used   uint64  // logical time of the client's last command (Store.turn)
 	pages  []*page // of its replies, ascending
+	spare  []byte  // memory for the next short replies, which only the owner may use
 }
 
 func lowerClient(a, b *session) bool { return a.client < b.client }
@@ -89,6 +90,7 @@ func (s *Store) ownSession(k *session) *session {
 	}
 	c := *k
 	c.owner, c.pages = s.owner, append([]*page(nil), k.pages...)
+	c.spare = nil
 	s.sessions.Set(&c)
 	return &c
 }
@@ -119,7 +121,7 @@ func (s *Store) repeat(old *reply, command, dst []byte) []byte {
 func (s *Store) remember(k *session, seq uint64, response []byte) {
 	given := reply{seq: seq, digest: responseDigest(response)}
 	if len(response) <= s.limits.ReplyBytes {
-		given.response = make([]byte, len(response))
+		given.response = k.allocate(len(response))
 		copy(given.response, response)
 	}
 	k.add(given)

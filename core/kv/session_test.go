@@ -209,3 +209,13 @@ func countReplies(s *Store) (n int) {
 	})
 	return n
 }
+
+func TestCloneDoesNotOverwriteStoredReplies(t *testing.T) {
+	s, write := New(Limits{}), conditionalUpdate()
+	for seq := uint64(1); seq < 2*pageReplies; seq++ {
+		clone := s.Clone()
+		answer := s.ApplyOnce(1, seq, write, nil)
+		clone.ApplyOnce(1, seq, []byte("malformed"), nil)
+		require.Equal(t, answer, s.ApplyOnce(1, seq, write, nil))
+	}
+}

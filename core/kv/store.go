@@ -91,6 +91,7 @@ type Store struct {
 
 	// The remaining fields are scratch space for one command, and not part of the replicated state.
 	request      Request
+	txn          Txn // reused for request.Txn
 	response     Response
 	changed      int64      // number of writes that the command has made so far
 	incoming     int64      // bytes that the puts will add
@@ -133,7 +134,7 @@ func (s *Store) Clone() *Store {
 	c.owner = newOwner()
 	c.changes, c.sessions = s.changes.Copy(), s.sessions.Copy()
 	c.leases, c.renewals, c.attached = s.leases.Copy(), s.renewals.Copy(), s.attached.Copy()
-	c.request, c.response = Request{}, Response{}
+	c.request, c.txn, c.response = Request{}, Txn{}, Response{}
 	c.outcomes, c.matched, c.answers = nil, nil, nil
 	return &c
 }
@@ -235,10 +236,10 @@ func (s *Store) decode(command []byte) Code {
 	}
 	// Reuse the memory of the previous transaction's operations. This is worthwhile because a
 	// decoded operation takes several times as much memory as a typical key and value.
-	var room []Request
-	if last := s.request.Txn; last != nil {
-		room = last.Success
-		clear(room)
+	room := &s.txn
+	room.reset()
+	if isLarge(command) { // its lists may be too long to keep
+		room = nil
 	}
 	if decodeRequest(command, &s.request, room) != nil {
 		return Malformed
