@@ -68,7 +68,7 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 		_, err := m.MarshalToSizedBuffer(b)
 		return mem.BufferSlice{mem.SliceBuffer(b)}, err
 	}
-	pool := mem.DefaultBufferPool()
+	pool := &messageBuffers
 	b := pool.Get(size)
 	if _, err := m.MarshalToSizedBuffer(*b); err != nil {
 		pool.Put(b)

@@ -55,27 +55,12 @@ func newStarts(e endpoint, counts *callMetrics) starts {
 // decode decodes a request, and reports whether it qualifies for the fast path. Range reads and
 // read-only transactions do not, because they may take long or have to wait for memory.
 func (w *started) decode(message []byte, r *kv.Request) (local, ok bool) {
-	switch w.op {
-	case kv.OpRange:
-		var in pb.RangeRequest
-		ok = in.Unmarshal(message) == nil && len(in.RangeEnd) == 0
-		*r, local = rangeRequest(&in), in.Serializable
-	case kv.OpPut:
-		in := &w.put
-		*in = pb.PutRequest{Key: in.Key[:0], Value: in.Value[:0]}
-		ok = in.Unmarshal(message) == nil
-		*r = putRequest(in)
-	case kv.OpDelete:
-		var in pb.DeleteRangeRequest
-		ok = in.Unmarshal(message) == nil
-		*r = deleteRequest(&in)
-	case kv.OpTxn:
-		if in := new(pb.TxnRequest); in.Unmarshal(message) == nil && w.limits.checkTxn(in) == nil {
-			*r = txnRequest(in)
-			ok = !r.ReadOnly()
-		}
+	if local, ok = w.decoder.decode(w.op, message, r); !ok {
+		local, ok = unmarshalRequest(w.op, message, &w.limits, r)
+	} else if t := r.Txn; t != nil {
+		ok = max(len(t.Compare), len(t.Success), len(t.Failure)) <= w.limits.txnOps()
 	}
-	return local, ok
+	return local, ok && len(r.Range.End) == 0 && (w.op != kv.OpTxn || !r.ReadOnly())
 }
 
 // cannotWait replaces the function that catches up with the leader, for the fast path, which must
@@ -97,6 +82,7 @@ func (s *starter) start(c caller, message []byte) bool {
 	if err != nil || r.Large {
 		return false
 	}
+	w.decoder.reset() // message belongs to the transport
 	w.command, w.named = command, r.Caller != nobody
 	switch {
 	case local:
@@ -118,14 +104,12 @@ type started struct {
 	call     caller
 	command  []byte
 	began    time.Time
-	named    bool          // the command names its caller
-	handedOn bool          // a separate goroutine will answer the call
-	put      pb.PutRequest // reused for decoding the next put request
+	named    bool // the command names its caller
+	handedOn bool // a separate goroutine will answer the call
 
-	// These hold the response to a put. They can be reused, because it is encoded before Answer
-	// returns.
-	putAnswer pb.PutResponse
-	putHeader pb.ResponseHeader
+	decoder decoder
+	// answer can be reused, because a response is encoded before caller.Answer returns.
+	answer usualAnswers
 }
 
 // idleCalls pools finished *started values, which would otherwise make up most of a busy node's
@@ -157,6 +141,7 @@ func (w *started) Flush() {
 	w.call.Flush()
 	if !w.handedOn && cap(w.command) <= reusedBytes {
 		w.starter, w.call = nil, nil
+		w.answer.release()
 		idleCalls.Put(w)
 	}
 }
@@ -210,10 +195,9 @@ func (w *started) replyToRead(r kv.Response) {
 		w.reply(nil, refusal(r.Code))
 		return
 	}
-	answer := rangeResponse(&r)
-	if answer.Header = w.header(r.Revision); len(r.KVs) > 0 &&
-		len(r.KVs[0].Value) >= sharingAnswer {
-		w.reply(sharedRange{answer}, nil)
+	answer := w.message(&r)
+	if len(r.KVs) > 0 && len(r.KVs[0].Value) >= sharingAnswer {
+		w.reply(sharedRange{answer.(*pb.RangeResponse)}, nil)
 	} else {
 		w.reply(answer, nil)
 	}
@@ -226,18 +210,15 @@ func (w *started) reply(message any, err error) {
 		return
 	}
 	w.counts.endUnary(w.began, err)
-	w.call.Answer(message, err)
+	if call, ok := w.call.(*rpc.Call); !ok || err != nil || !call.TryAnswer(message.(rpc.Sized)) {
+		w.call.Answer(message, err)
+	}
 }
 
-// message is like kvAnswer, but does not allocate for a plain put, which is the most common
-// response.
+// message converts a response to etcd's message, which is valid until Flush.
 func (w *started) message(r *kv.Response) any {
-	if r.Op != kv.OpPut || len(r.KVs) > 0 {
-		return kvAnswer(r, w.header(r.Revision))
-	}
 	status := briefStatus(w.node)
-	w.putHeader, w.putAnswer.Header = *statusHeader(&status, r.Revision), &w.putHeader
-	return &w.putAnswer
+	return w.answer.convert(r, statusHeader(&status, r.Revision))
 }
 
 // kvAnswer converts the result of a range, put, delete or transaction to etcd's response message.

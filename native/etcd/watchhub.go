@@ -264,22 +264,28 @@ func (h *watchHub) knows(stats *kv.Stats) bool {
 		h.stats.CompactRevision >= stats.CompactRevision
 }
 
-// watchEvent converts e to etcd's event type. It allocates the event and its pair together.
+// watchEvent converts e to etcd's event type. It allocates the event and its pairs together.
 func watchEvent(e *kv.Event, withPrev bool) *mvccpb.Event {
-	made := new(struct {
+	type plain struct {
 		event mvccpb.Event
 		kv    mvccpb.KeyValue
-	})
+	}
+	var made *plain
+	if withPrev && e.Prev != nil {
+		full := &struct {
+			plain
+			prev mvccpb.KeyValue
+		}{prev: pair(e.Prev)}
+		made, full.event.PrevKv = &full.plain, &full.prev
+	} else {
+		made = new(plain)
+	}
 	made.event.Kv = &made.kv
 	if e.Delete {
 		made.event.Type = mvccpb.DELETE
 		made.kv = mvccpb.KeyValue{Key: e.KV.Key, ModRevision: e.KV.Mod}
 	} else {
 		made.kv = pair(e.KV)
-	}
-	if withPrev && e.Prev != nil {
-		prev := pair(e.Prev)
-		made.event.PrevKv = &prev
 	}
 	return &made.event
 }

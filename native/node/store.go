@@ -35,6 +35,7 @@ type stateMachine struct {
 
 	// The remaining fields belong to the goroutine that applies commands.
 	buf        []byte // reused for encoding responses
+	spare      []byte // memory for the next short responses
 	applied    paxos.Slot
 	leases     leases
 	compaction compaction
@@ -114,7 +115,7 @@ func (m *stateMachine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r ba
 			// Copy the response if its buffer will be reused. A large response is returned without
 			// a copy, which would double its memory.
 			if r.Response, r.Forgotten = response, expired(response); reused {
-				r.Response = bytes.Clone(response)
+				r.Response = m.copyResponse(response)
 			}
 		}
 	}
@@ -122,14 +123,29 @@ func (m *stateMachine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r ba
 	return r
 }
 
+// copyResponse returns a copy that the client owns. Short responses are cut from a shared block,
+// which is never reused.
+func (m *stateMachine) copyResponse(response []byte) []byte {
+	const short, block = 32, 512
+	n := len(response)
+	if n > short {
+		return bytes.Clone(response)
+	}
+	if n > len(m.spare) {
+		m.spare = make([]byte, block)
+	}
+	own := append(m.spare[:0:n], response...)
+	m.spare = m.spare[n:]
+	return own
+}
+
+// expiredPrefix is the format version and the code with which a refusal for an evicted session
+// begins.
+var expiredPrefix = kv.AppendResponse(nil, &kv.Response{Code: kv.SessionExpired})[:2]
+
 // expired reports whether a response says that the client's session has been evicted from the
 // session table.
-func expired(response []byte) bool {
-	var r kv.Response
-	const small = 32 // such a response carries nothing but its code and the revision
-	return len(response) <= small && kv.DecodeResponse(response, &r) == nil &&
-		r.Code == kv.SessionExpired
-}
+func expired(response []byte) bool { return bytes.HasPrefix(response, expiredPrefix) }
 
 // Freeze implements base.Machine.
 func (m *stateMachine) Freeze(slot paxos.Slot) io.WriterTo {

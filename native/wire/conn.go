@@ -327,8 +327,7 @@ var errHungUp = errors.New("wire: the other end hung up")
 // closed converts the library's close error to a *ClosedError, and an abrupt disconnect to
 // errHungUp. It returns other errors unchanged.
 func closed(err error) error {
-	var ce websocket.CloseError
-	if errors.As(err, &ce) {
+	if ce, ok := errors.AsType[websocket.CloseError](err); ok {
 		return &ClosedError{Code(ce.Code), ce.Reason}
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {

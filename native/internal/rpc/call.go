@@ -3,9 +3,12 @@ package rpc
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc/mem"
 )
@@ -123,6 +126,38 @@ func (call *Call) Answer(message any, err error) {
 		c.send(call)
 	}
 	c.finish(call, err)
+}
+
+// Sized is a message that can encode itself into a buffer of exactly its size.
+type Sized interface {
+	Size() int
+	MarshalToSizedBuffer(exact []byte) (int, error)
+}
+
+// TryAnswer is like Answer, but bypasses the codec and encodes the message straight into the
+// connection's buffer. It reports false if the message is long or would have to wait. The caller
+// must then use Answer.
+func (call *Call) TryAnswer(m Sized) bool {
+	c, size := call.conn, m.Size()
+	n := prefixBytes + size
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if call.gone.Load() || call.reserved > 0 || len(c.ready) > 0 || !c.hasRoom() ||
+		int64(n) > min(call.window, c.window, frameBytes) {
+		return false
+	}
+	c.begin(call)
+	before := len(c.buf)
+	c.frameHeader(http2.FrameData, 0, call.id, n)
+	b := slices.Grow(binary.BigEndian.AppendUint32(append(c.buf, 0), uint32(size)), size)
+	c.buf = b[:len(b)+size]
+	if _, err := m.MarshalToSizedBuffer(c.buf[len(b):]); err != nil {
+		c.buf = c.buf[:before]
+		return false
+	}
+	c.spend(call, n)
+	c.finish(call, nil)
+	return true
 }
 
 // Flush sends all queued responses on the call's connection.

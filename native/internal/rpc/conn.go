@@ -1,8 +1,6 @@
 package rpc
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -32,7 +30,6 @@ const (
 	// closeWait is how long a client has to read the last frames and disconnect. Closing a socket
 	// while data is still arriving resets it, which can discard data that was already sent.
 	closeWait = time.Second
-	readBytes = 8 << 10
 )
 
 // conn is one HTTP/2 connection. One goroutine reads from it, and any goroutine may write.
@@ -42,7 +39,7 @@ type conn struct {
 	ctx    context.Context // carries the peer
 
 	// Only the reading goroutine uses these fields.
-	in      *bufio.Reader
+	in      *input
 	headers headerReader
 	taken   int  // received bytes not yet added back to the flow-control window
 	started bool // a Starter has accepted a call since the last read from the socket
@@ -71,7 +68,7 @@ const (
 
 func newConn(s *Server, socket net.Conn, first []byte) *conn {
 	c := &conn{server: s, socket: socket, calls: map[uint32]*Call{}}
-	c.in = bufio.NewReaderSize(io.MultiReader(bytes.NewReader(first), c), readBytes)
+	c.in = &input{source: c, unread: first, own: make([]byte, readBytes)}
 	c.headers.init()
 	c.output.init(&c.mu)
 	return c

@@ -20,14 +20,13 @@ const (
 	// backlogBytes is the size of the output buffer at which the server stops reading from the
 	// client. Only frames other than data can fill it that far.
 	backlogBytes = 1 << 20
-	// keptBytes is the largest buffer that an idle connection keeps.
-	keptBytes = 16 << 10
 )
 
 // output holds the data that a connection has to send. Unless noted otherwise, the functions in
 // this file require the connection's mu.
 type output struct {
 	buf, spare []byte // buf collects frames; spare replaces it while it is being written
+	own        []byte // the buffer that a borrowed one has replaced
 	writing    bool   // a goroutine is writing, and will continue until buf is empty
 	room       sync.Cond
 
@@ -45,6 +44,7 @@ func (o *output) init(mu *sync.Mutex) {
 }
 
 func (o *output) frameHeader(kind http2.FrameType, flags http2.Flags, id uint32, length int) {
+	o.reserve(frameHeaderBytes + length)
 	o.buf = append(o.buf, byte(length>>16), byte(length>>8), byte(length), byte(kind), byte(flags))
 	o.buf = binary.BigEndian.AppendUint32(o.buf, id)
 }
@@ -109,7 +109,12 @@ func (o *output) schedule(call *Call) {
 func (c *conn) fill() {
 	for len(c.ready) > 0 && c.hasRoom() {
 		call := c.ready[0]
-		c.ready[0], c.ready = nil, c.ready[1:]
+		c.ready[0] = nil
+		if len(c.ready) == 1 {
+			c.ready = c.ready[:0] // keep the capacity, since the call is often scheduled again
+		} else {
+			c.ready = c.ready[1:]
+		}
 		call.scheduled = false
 		c.sendFrame(call)
 		c.schedule(call)
@@ -124,9 +129,7 @@ func (c *conn) sendFrame(call *Call) {
 	}
 	c.frameHeader(http2.FrameData, 0, call.id, int(n))
 	c.buf = call.message.take(c.buf, int(n))
-	call.window -= n
-	c.window -= n
-	c.countForProbe(int(n))
+	c.spend(call, int(n))
 	if call.message.left > 0 {
 		return
 	}
@@ -135,6 +138,13 @@ func (c *conn) sendFrame(call *Call) {
 	} else if call.stream != nil {
 		signal(call.stream.writable)
 	}
+}
+
+// spend accounts for a data frame that has been queued.
+func (c *conn) spend(call *Call, bytes int) {
+	call.window -= int64(bytes)
+	c.window -= int64(bytes)
+	c.countForProbe(bytes)
 }
 
 // finish ends a call with a status, which is sent after any message in progress.
@@ -218,8 +228,8 @@ func (c *conn) flushSoon() {
 // rest runs when the output buffer is empty. It frees large buffers. If the connection is shutting
 // down and has no calls left, rest also lets it close.
 func (c *conn) rest() {
-	if max(cap(c.buf), cap(c.spare)) > keptBytes && len(c.ready) == 0 {
-		c.buf, c.spare = nil, nil
+	if len(c.ready) == 0 {
+		c.buf, c.spare = c.shrink(c.buf), c.shrink(c.spare)
 	}
 	c.closeIfDrained()
 }

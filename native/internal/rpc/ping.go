@@ -21,8 +21,9 @@ const (
 // heldProbe tracks a bandwidth-measuring ping (see probePing) whose acknowledgment is being
 // delayed.
 type heldProbe struct {
-	timer *time.Timer // nil if no probe is pending
-	bytes int         // response bytes sent since the last probe was acknowledged
+	timer   *time.Timer
+	pending bool
+	bytes   int // response bytes sent since the last probe was acknowledged
 }
 
 func (c *conn) onPing(f *http2.PingFrame) {
@@ -31,17 +32,26 @@ func (c *conn) onPing(f *http2.PingFrame) {
 		if f.Data == drainPing {
 			c.admitNoMore()
 		}
-	case f.Data == probePing && c.probe.timer == nil:
-		c.probe.timer = time.AfterFunc(probeWait, func() {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.answerProbe()
-			c.flush()
-		})
+	case f.Data == probePing && !c.probe.pending:
+		c.holdProbe()
 		c.countForProbe(0)
 	default:
 		c.frame(http2.FramePing, http2.FlagPingAck, 0, f.Data[:])
 	}
+}
+
+func (c *conn) holdProbe() {
+	c.probe.pending = true
+	if c.probe.timer != nil {
+		c.probe.timer.Reset(probeWait)
+		return
+	}
+	c.probe.timer = time.AfterFunc(probeWait, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.answerProbe()
+		c.flush()
+	})
 }
 
 // countForProbe counts the response bytes that were sent. Once they reach probeBytes, it sends the
@@ -53,9 +63,9 @@ func (c *conn) countForProbe(bytes int) {
 }
 
 func (c *conn) answerProbe() {
-	if c.probe.timer != nil {
+	if c.probe.pending {
 		c.probe.timer.Stop()
-		c.probe = heldProbe{}
+		c.probe.pending, c.probe.bytes = false, 0
 		c.frame(http2.FramePing, http2.FlagPingAck, 0, probePing[:])
 	}
 }

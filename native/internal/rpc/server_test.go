@@ -83,7 +83,7 @@ func newEchoes() *echoes {
 	}, Streams: []grpc.StreamDesc{{StreamName: "Stream", Handler: echoStream}}}, nil)
 	e.RegisterStarter("/t/Held", func(c *Call, _ []byte) bool { e.held <- c; return true })
 	e.RegisterStarter("/t/Echo", func(c *Call, b []byte) bool {
-		if b = bytes.Clone(b); len(b)%2 == 1 {
+		if b = bytes.Clone(b); len(b)%2 == 1 && !c.TryAnswer((*sized)(&b)) {
 			c.Answer(&b, nil)
 		}
 		return len(b)%2 == 1

@@ -35,7 +35,9 @@ type Job struct {
 	Done func() error
 
 	// Next links the jobs that were started in the same iteration of the event loop.
-	Next    *Job
+	Next *Job
+	// Run is the function that the engine passes to Env.Run, kept so that it is allocated once.
+	Run     func()
 	running bool
 }
 

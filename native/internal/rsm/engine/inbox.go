@@ -288,13 +288,16 @@ func (in *inbox) takeTurn() turnResult {
 }
 
 func (in *inbox) runElsewhere(j *base.Job) {
-	in.env.Run(j.Kind, func() {
-		if in.run(j); in.env.Inline() {
-			in.work(true)
-		} else {
-			in.wake()
+	if j.Run == nil {
+		j.Run = func() {
+			if in.run(j); in.env.Inline() {
+				in.work(true)
+			} else {
+				in.wake()
+			}
 		}
-	})
+	}
+	in.env.Run(j.Kind, j.Run)
 }
 
 // run runs a job, and queues its completion as an input of the loop.

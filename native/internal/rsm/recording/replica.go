@@ -161,7 +161,7 @@ func (r *Replica) Receive(now paxos.Time, m *paxos.Message) (again bool) {
 	}
 	again = r.replica.Receive(now, m)
 	if r.Observer != nil {
-		r.Observer.Received(m)
+		r.Observer.Received(new(*m)) // passing m itself would move every message to the heap
 	}
 	return again
 }
@@ -317,4 +317,11 @@ func (r *Replica) Drain() *paxos.Output {
 		r.Observer.Drained(o)
 	}
 	return o
+}
+
+// AppendHeader appends the encoding of the record that Header returns. It does not allocate.
+func (r *Replica) AppendHeader(dst []byte) []byte {
+	var rec paxos.Record
+	r.replica.Header(&rec)
+	return paxos.AppendRecord(dst, &rec)
 }

@@ -209,9 +209,7 @@ func (j *Journal) Work() {
 	// the node reject more, and an incarnation number comes from a configuration that is already
 	// chosen.
 	if j.replica.IsOpen() {
-		var rec paxos.Record
-		j.replica.Header(&rec)
-		j.format = paxos.AppendRecord(j.format[:0], &rec)
+		j.format = j.replica.AppendHeader(j.format[:0])
 	}
 	j.trailer = j.summarizer.trailer(j.trailer.Data)
 	j.startedAt = now

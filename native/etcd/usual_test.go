@@ -1,0 +1,73 @@
+package etcd
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/synodlab/synod/core/kv"
+)
+
+func TestReusedAnswersEqualFreshOnes(t *testing.T) {
+	found := []kv.KeyValue{{Key: []byte("a"), Value: []byte("b"), Create: 1, Mod: 2, Version: 3}}
+	all := []kv.Response{{Op: kv.OpPut, Revision: 7}, {Op: kv.OpPut, KVs: found},
+		{Op: kv.OpRange}, {Op: kv.OpRange, KVs: found, Count: 2, More: true}, {Op: kv.OpDelete}}
+	for _, r := range all {
+		all = append(all, kv.Response{Op: kv.OpTxn, Responses: []kv.Response{r}},
+			kv.Response{Op: kv.OpTxn, Succeeded: true, Responses: []kv.Response{r}})
+	}
+	var u usualAnswers
+	for _, earlier := range all {
+		for _, r := range all {
+			header := &pb.ResponseHeader{MemberId: 1, Revision: 9}
+			u.convert(&earlier, new(pb.ResponseHeader))
+			require.Equal(t, kvAnswer(&r, header), u.convert(&r, header))
+		}
+	}
+}
+
+// countedCall is a caller that allocates nothing.
+type countedCall struct {
+	caller
+	err  error
+	done chan error
+}
+
+func (*countedCall) Header(string) string        { return "" }
+func (*countedCall) Connection() context.Context { return context.Background() }
+func (*countedCall) Err() error                  { return nil }
+func (c *countedCall) Answer(_ any, err error)   { c.err = err }
+func (c *countedCall) Flush()                    { c.done <- c.err }
+
+// The counts cover a whole node, with one request in each batch.
+func TestFastPathAllocatesLittle(t *testing.T) {
+	if detectsRaces() {
+		t.Skip("the race detector makes pools drop their contents")
+	}
+	n, key := newReplica(t, nil), []byte("a")
+	f, _, _ := servePipeline(t, n)
+	put := &pb.PutRequest{Key: key, Value: make([]byte, 2<<10)}
+	_, err := n.Do(t.Context(), kv.AppendRequest(nil, new(putRequest(put))))
+	require.NoError(t, err)
+	ops := []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: put}}}
+	for _, c := range []struct {
+		method  string
+		request marshaler
+		most    float64
+	}{
+		{"Put", put, 5},
+		{"Txn", &pb.TxnRequest{Compare: []*pb.Compare{{Key: key}}, Success: ops, Failure: ops}, 5},
+		{"Range", &pb.RangeRequest{Key: key}, 3},
+	} {
+		s, message := f.starts.methods["/etcdserverpb.KV/"+c.method], marshaled(t, c.request)
+		call := &countedCall{done: make(chan error, 1)}
+		allocs := testing.AllocsPerRun(200, func() {
+			require.True(t, s.start(call, message))
+			f.starts.work()
+			require.NoError(t, <-call.done)
+		})
+		require.LessOrEqual(t, allocs, c.most, c.method)
+	}
+}

@@ -1,0 +1,48 @@
+package rpc
+
+import (
+	"bytes"
+	"crypto/rand"
+	"io"
+	"net"
+	"testing"
+	"testing/iotest"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc/mem"
+)
+
+// sized implements Sized for raw bytes.
+type sized []byte
+
+func (s *sized) Size() int                                  { return len(*s) }
+func (s *sized) MarshalToSizedBuffer(b []byte) (int, error) { return copy(b, *s), nil }
+
+func TestInputReturnsItsBorrowedBuffer(t *testing.T) {
+	data := make([]byte, 3*largeBytes)
+	rand.Read(data)
+	in := &input{unread: data[:5], source: bytes.NewReader(data[5:]), own: make([]byte, readBytes)}
+	require.NoError(t, iotest.TestReader(in, data))
+	require.Equal(t, io.EOF, in.err)
+	require.Nil(t, in.borrowed)
+}
+
+// sink is a socket that accepts everything at once.
+type sink struct{ net.Conn }
+
+func (sink) TryWrite(b []byte) int { return len(b) }
+
+func TestAnswersAreSentWithoutAllocating(t *testing.T) {
+	c, call := newConn(newEchoes().Server, sink{}, nil), new(Call)
+	short := make(sized, 100)
+	long := mem.BufferSlice{mem.SliceBuffer(make([]byte, 3*frameBytes))}
+	require.Zero(t, testing.AllocsPerRun(200, func() {
+		c.window = firstWindow
+		*call = Call{conn: c, id: 1, window: firstWindow, requested: true}
+		call.message.set(long)
+		c.send(call)
+		require.True(t, call.TryAnswer(&short))
+		call.Flush()
+	}))
+	require.LessOrEqual(t, cap(c.buf)+cap(c.spare)+cap(c.own), keptBytes)
+}
