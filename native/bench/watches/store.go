@@ -134,8 +134,24 @@ func (s *largeStore) fill(ctx context.Context) (err error) {
 	write(changed, changed, func(i int) clientv3.Op { return clientv3.OpDelete(pod(i)) })
 	write(storedKeys, changed, put)
 	write(0, resumedWatches, func(i int) clientv3.Op { return clientv3.OpPut(service(i), value) })
-	time.Sleep(time.Second) // give the server time to finish its background work
-	return err
+	if err != nil {
+		return err
+	}
+	return s.awaitIdle()
+}
+
+// awaitIdle waits until the server has finished its background work, such as writing a snapshot.
+func (s *largeStore) awaitIdle() error {
+	var before time.Duration
+	for range 60 {
+		now, _, err := servers.Usage(s.pid)
+		if err != nil || now-before <= 10*time.Millisecond {
+			return err
+		}
+		before = now
+		time.Sleep(time.Second)
+	}
+	return errors.New("the server is still busy a minute after the last write")
 }
 
 // page reads the first page of the list of all pods.
