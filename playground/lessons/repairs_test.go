@@ -107,6 +107,12 @@ var repairs = []repair{
 			"X sends get(k) to A; explore messages once",
 	},
 	{
+		name: "a read at a follower", pages: "reads.follower", flawed: "multi-paxos reads=local",
+		steps: "servers A B C; clients X Y; machine kv; A leads; run 50ms; " +
+			"lose every accept A -> C; X sends put(k,new) to B; run until X heard put(k,new); " +
+			"Y sends get(k) to C; explore messages once",
+	},
+	{
 		name: "a change of members", pages: "members.slot-members members.replace",
 		flawed: "textbook-log members=newest",
 		steps: electedLeader + "spares D; cut A <-> C; lose every chosen(seq=1) A -> D; " +

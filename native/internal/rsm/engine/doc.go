@@ -87,6 +87,7 @@
 //	making a membership change                         ../request/change.go     Work
 //	deciding when a new disk may serve reads           ../request/readiness.go  Check
 //	delaying messages to followers outside the quorum  ../peer/thrift.go        Delays
+//	sharing the leader's votes with distant followers  ../peer/pairs.go         Share
 //	writing and syncing log records                    ../storage/journal.go    work
 //	executing chosen commands                          ../apply/queue.go        execute
 //	delaying commands that a restart must not undo     ../apply/hold.go         take
@@ -140,11 +141,19 @@
 //
 // A linearizable read does not use a log slot. The leader runs a round of confirmations that begins
 // after the read arrived. Once a quorum has replied, the leader knows that it is still the leader,
-// and that no client can have seen a slot beyond its chosen prefix. A follower asks the leader for
-// that slot number, the read index. The node that received the read executes the log up to the read
+// and that no client can have seen a slot beyond those that it has chosen or shared. A follower
+// asks it for that read index. The node that received the read executes the log up to the read
 // index and answers from its own state. Reads that arrive together share a round. A read that fails
 // or is lost is retried, and a late reply to an earlier attempt still confirms it. Its client gets
 // ErrNoLeader if no leader is known after Config.LeaderWait.
+//
+// # Pairs
+//
+// Where the leader and one follower form an accept quorum, that follower answers in one round trip.
+// It vouches for the leader in its request for a read index, so the leader needs no round. A leader
+// also tells distant followers with clients which of its votes are durable, so that they learn of
+// chosen slots by themselves. A follower may thus be ahead of its leader, and only a read index,
+// never the leader's own prefix, is sure to cover everything that clients have seen.
 //
 // # Bootstrap
 //

@@ -114,7 +114,8 @@ func newLoop(n *Node, m base.Machine) (l *loop, err error) {
 	l.supplier = l.storage.NewSupplier(l.sendBulk, l.onSupplied)
 	l.fetcher = snapshot.NewFetcher(l.storage.Files, l.turn, l.sendBulk, l.install)
 
-	l.reads = request.NewReads(l.peers, &l.clients, l.machine)
+	l.pairs = peer.NewPairs(l.peers, l.storage.Repair.Active.Load)
+	l.reads = request.NewReads(l.peers, l.pairs, &l.clients, l.machine)
 	l.proposals = request.NewProposals(l.reads, l.machine, l.storage)
 	l.changes = request.NewChanges(l.proposals)
 	l.placement = placement.New(cfg.Node, uint8(cfg.Priority), cfg.Election)

@@ -45,6 +45,7 @@ type loop struct {
 	copies    *peer.Copies
 	addresses *peer.AddressBook
 	thrift    peer.Thrift
+	pairs     *peer.Pairs
 	placement *placement.Policy
 
 	clients   request.Clients
@@ -167,6 +168,7 @@ func (l *loop) workReplica(now paxos.Time) {
 		l.replica.Persisted(durable)
 		l.events.Durable(durable)
 	}
+	l.pairs.Share()
 	l.feedBacklog(now)
 	if now >= l.wakeAt {
 		l.replica.Tick(now)
@@ -433,6 +435,7 @@ func (l *loop) report() {
 		l.founding.AskGenesis()
 	}
 	l.peers.Update(all)
+	l.pairs.NotePings(all)
 	l.roster.NoteAddresses(l.peers.Known)
 	l.copies.Tell(all, l.storage.Summarizer.Recorded)
 	if l.replica.IsOpen() {

@@ -53,11 +53,13 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 		l.peers.NoteName(p.from, f)
 	case frame.Forward, frame.TimedForward:
 		l.thrift.NoteServing(p.from)
+		l.pairs.NoteRequest(p.from)
 		l.proposals.OnForward(p.from, f)
 	case frame.ForwardResult:
 		l.proposals.OnForwardResult(now, p.from, f)
-	case frame.ReadIndex:
-		l.reads.OnReadIndex(now, p.from, f)
+	case frame.ReadIndex, frame.VouchedRead:
+		l.pairs.NoteRequest(p.from)
+		l.reads.OnReadIndex(now, p.from, p.life, f)
 	case frame.ReadIndexResult:
 		l.reads.OnReadIndexResult(now, f)
 	case frame.Change:
@@ -103,7 +105,8 @@ func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
 	case m.From != p.from || m.Life != p.life: // a vote on behalf of another disk (B-11)
 		l.peers.Counters.Drop(base.DropSender)
 		return
-	case m.Kind == paxos.Fetch && l.peers.Excluded.Has(m.From):
+	case m.Kind == paxos.Fetch && l.peers.Excluded.Has(m.From),
+		m.Kind == paxos.Voted && !l.pairs.Allows(m.From):
 		return
 	}
 	if m.Kind == paxos.Chosen && len(m.Entries) > 0 {

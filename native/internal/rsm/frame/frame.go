@@ -47,6 +47,9 @@
 //
 //	22 candidacy          priority (1), 1 if the sender is willing to lead, the node that an
 //	                      operator has chosen as the leader (1), voters with a good link (2)
+//	23 vouched read       as in "read index", then the ballot (8) from paxos.Replica.Vouch
+//
+// A message of the kind paxos.Voted also needs revision 2.
 package frame
 
 import (
@@ -86,6 +89,7 @@ const (
 	Removed
 	Name
 	Candidacy
+	VouchedRead
 	kinds
 )
 
@@ -219,6 +223,12 @@ func AppendReadIndex(dst []byte, t Tag, id ID) []byte {
 	return appendID(begin(dst, ReadIndex, t), id)
 }
 
+// AppendVouchedRead is like AppendReadIndex, but says that the sender had promised no ballot above
+// b after the reads arrived.
+func AppendVouchedRead(dst []byte, t Tag, id ID, b paxos.Ballot) []byte {
+	return le.AppendUint64(appendID(begin(dst, VouchedRead, t), id), uint64(b))
+}
+
 // AppendReadIndexResult appends the reply to a read index request. If taken is false, the index is
 // not valid and the request must be retried.
 func AppendReadIndexResult(dst []byte, t Tag, id ID, index paxos.Slot, taken bool) []byte {
@@ -309,6 +319,8 @@ func Decode(b []byte) (f Frame, err error) {
 		}
 	case f.Kind == ReadIndex && len(b) == readIndexSize:
 		f.ID = decodeID(b[head:])
+	case f.Kind == VouchedRead && len(b) == readIndexSize+8:
+		f.ID, f.Ballot = decodeID(b[head:]), paxos.Ballot(le.Uint64(b[readIndexSize:]))
 	case f.Kind == ReadIndexResult && len(b) == readIndexResultSize && b[len(b)-1] <= 1:
 		f.ID = decodeID(b[head:])
 		f.Index, f.Taken = paxos.Slot(le.Uint64(b[head+16:])), b[len(b)-1] == 1

@@ -39,6 +39,7 @@ func someFrames() [][]byte {
 		AppendNote(nil, t, []byte("note")),
 		AppendTimedForward(nil, t, time.Second, m.Ballot, ID{5, 6}, []byte("command")),
 		AppendCandidacy(nil, t, Fitness{Priority: 9, Willing: true, Appointee: 3, Reaches: 12}),
+		AppendVouchedRead(nil, t, ID{5, 6}, 7),
 	}
 }
 
@@ -157,6 +158,8 @@ func FuzzFramesAreJudgedAndNeverPanic(f *testing.F) {
 				append([]string{got.HTTPAddress}, got.ClientURLs...))
 		case ReadIndex:
 			again = AppendReadIndex(nil, got.Tag, got.ID)
+		case VouchedRead:
+			again = AppendVouchedRead(nil, got.Tag, got.ID, got.Ballot)
 		case ReadIndexResult:
 			again = AppendReadIndexResult(nil, got.Tag, got.ID, got.Index, got.Taken)
 		case FetchSnapshot:

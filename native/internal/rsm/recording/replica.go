@@ -30,6 +30,8 @@ type State interface {
 	Ballot() paxos.Ballot
 	Promised() paxos.Ballot
 	Heard(n paxos.NodeID) (prefix paxos.Slot, lately bool)
+	Vouch() paxos.Ballot
+	ReadFor(n paxos.NodeID, life paxos.Life, vouched paxos.Ballot) (paxos.Slot, bool)
 	Prefix() paxos.Slot
 	AppliedTo() paxos.Slot
 	Written() paxos.LSN
@@ -64,6 +66,8 @@ type Observer interface {
 	Persisted(paxos.LSN)
 	Proposed(paxos.Refusal)
 	Read(round uint64)
+	Vouched(paxos.Ballot)
+	ReadFor(n paxos.NodeID, life paxos.Life, vouched paxos.Ballot, index paxos.Slot)
 	Supplied(*paxos.Message)
 	Drained(*paxos.Output)
 }
@@ -236,6 +240,35 @@ func (r *Replica) Read(now paxos.Time) (round uint64, refusal paxos.Refusal) {
 		r.Observer.Read(round)
 	}
 	return round, refusal
+}
+
+// Vouch calls [paxos.Replica.Vouch], which changes nothing and so is not recorded.
+func (r *Replica) Vouch() paxos.Ballot {
+	b := r.replica.Vouch()
+	if r.Observer != nil && b != 0 {
+		r.Observer.Vouched(b)
+	}
+	return b
+}
+
+// ReadFor calls [paxos.Replica.ReadFor], which changes nothing and so is not recorded.
+func (r *Replica) ReadFor(n paxos.NodeID, life paxos.Life, b paxos.Ballot) (paxos.Slot, bool) {
+	index, ok := r.replica.ReadFor(n, life, b)
+	if r.Observer != nil && ok {
+		r.Observer.ReadFor(n, life, b, index)
+	}
+	return index, ok
+}
+
+// ShareVotes records its input and calls [paxos.Replica.ShareVotes].
+func (r *Replica) ShareVotes(peers paxos.NodeSet) {
+	if r.file.on() {
+		r.file.transcript.ShareVotes(peers)
+	}
+	if r.excerpt != nil {
+		r.excerpt.ShareVotes(peers)
+	}
+	r.replica.ShareVotes(peers)
 }
 
 // Transfer records its input and calls [paxos.Replica.Transfer].

@@ -69,6 +69,7 @@ func inputs(t *testing.T, r *Replica) map[string]bool {
 	beat := paxos.Message{Kind: paxos.Beat, From: 2, To: 1, Life: 1}
 	call("Receive", func() { r.Receive(30001, &beat) })
 	call("Carries", func() { r.Carries(2, 1000, 10) })
+	call("ShareVotes", func() { r.ShareVotes(6) })
 	call("Transfer", func() { r.Transfer(2) })
 	call("Supplied", func() {
 		r.Supplied(&paxos.Supply{To: 2}, []paxos.Entry{{Kind: paxos.Value}}, new(paxos.Message))

@@ -22,7 +22,8 @@ func noReads() *Reads {
 	turn := &base.Turn{Wall: time.Now(), Random: rand.New(rand.NewPCG(1, 1))}
 	p := peer.NewPeers(&base.Config{Node: 3, Election: time.Second}, turn, recording.New(nil),
 		new(base.Counters), paxos.DiskID{3})
-	return NewReads(p, new(Clients), new(apply.Queue))
+	return NewReads(p, peer.NewPairs(p, func() bool { return false }),
+		new(Clients), new(apply.Queue))
 }
 
 // answerOf delivers the queued answers, and returns the Call of request r, or nil if r has no

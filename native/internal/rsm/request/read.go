@@ -30,6 +30,8 @@ type Read struct {
 	// first is the number of the first request that was sent to a leader after the read arrived, or
 	// 0. The reply to that request or to any later one confirms the read, however late it comes.
 	first uint64
+	// vouched is the first ballot for which one of those requests has vouched, or 0.
+	vouched paxos.Ballot
 	// leaderBy is the time from which an unconfirmed read fails if no leader is known.
 	leaderBy paxos.Time
 }
@@ -47,6 +49,7 @@ func NewRead(w Waiter, then func()) *Read {
 type Reads struct {
 	replica *recording.Replica
 	peers   *peer.Peers
+	pairs   *peer.Pairs
 	clients *Clients
 	machine *apply.Queue
 
@@ -64,8 +67,8 @@ type Reads struct {
 }
 
 // NewReads returns a Reads with no pending reads.
-func NewReads(p *peer.Peers, clients *Clients, machine *apply.Queue) *Reads {
-	return &Reads{replica: p.Replica, peers: p, clients: clients, machine: machine,
+func NewReads(p *peer.Peers, pairs *peer.Pairs, clients *Clients, machine *apply.Queue) *Reads {
+	return &Reads{replica: p.Replica, peers: p, pairs: pairs, clients: clients, machine: machine,
 		process: p.Turn.Random.Uint64()}
 }
 
@@ -115,14 +118,26 @@ func (k *Reads) Give(now paxos.Time) {
 			k.confirming = k.moveWaiting(k.confirming, now, round)
 		}
 	case r.Leader() != paxos.NoNode && r.Leader() != r.Node() && now >= k.pause:
-		k.number++
-		id := frame.ID{Client: k.process, Seq: k.number}
-		k.peers.Send(r.Leader(), wire.Bulk, frame.AppendReadIndex(k.peers.Buf[:0], k.peers.Tag, id))
-		for _, read := range k.waiting {
-			read.first = cmp.Or(read.first, k.number)
-		}
-		k.asked = k.moveWaiting(k.asked, now, k.number)
+		k.ask(now, r.Leader())
 	}
+}
+
+// ask sends the leader one request for the read index of all waiting reads.
+func (k *Reads) ask(now paxos.Time, leader paxos.NodeID) {
+	k.number++
+	p, id, vouched := k.peers, frame.ID{Client: k.process, Seq: k.number}, paxos.Ballot(0)
+	if k.pairs.Allows(leader) {
+		vouched = k.replica.Vouch()
+	}
+	if vouched == 0 {
+		p.Send(leader, wire.Bulk, frame.AppendReadIndex(p.Buf[:0], p.Tag, id))
+	} else {
+		p.Send(leader, wire.Bulk, frame.AppendVouchedRead(p.Buf[:0], p.Tag, id, vouched))
+	}
+	for _, r := range k.waiting {
+		r.first, r.vouched = cmp.Or(r.first, k.number), cmp.Or(r.vouched, vouched)
+	}
+	k.asked = k.moveWaiting(k.asked, now, k.number)
 }
 
 // underWay reports whether any read is waiting for the leader's confirmation.
@@ -189,19 +204,32 @@ func (k *Reads) finish(list []*Read, to uint64, index paxos.Slot,
 	})
 }
 
-// OnExecuted answers the reads whose read index has been executed.
+// OnExecuted answers the reads whose read index has been executed, and retries those whose
+// index may never be.
 func (k *Reads) OnExecuted(to paxos.Slot) {
 	k.confirmed = slices.DeleteFunc(k.confirmed, func(r *Read) bool {
-		if r.index <= to {
+		switch {
+		case r.index <= to:
 			k.end(r, nil)
-			return true
+		case r.vouched != 0 && r.vouched != k.replica.Ballot() && r.index > k.replica.Prefix():
+			// The index may not be chosen, and the new leader may never fill its slot.
+			r.first, r.vouched = 0, 0
+			k.waiting = append(k.waiting, r)
+		default:
+			return false
 		}
-		return false
+		return true
 	})
 }
 
 // OnReadIndex handles a peer's request for the read index.
-func (k *Reads) OnReadIndex(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
+func (k *Reads) OnReadIndex(now paxos.Time, from paxos.NodeID, life paxos.Life, f *frame.Frame) {
+	if f.Kind == frame.VouchedRead && k.pairs.Allows(from) {
+		if index, ok := k.replica.ReadFor(from, life, f.Ballot); ok {
+			k.tellIndex(from, f.ID, index, true)
+			return
+		}
+	}
 	if k.replica.Role() == paxos.Leader && k.forwarded < maxForwardedReads {
 		if round, refusal := k.replica.Read(now); refusal == paxos.Taken {
 			r := &Read{number: round, leaderBy: paxos.Never}

@@ -91,6 +91,11 @@ func (o *observer) Read(round uint64) {
 	o.model().Read(o.disk, round)
 }
 
+func (o *observer) ReadFor(n paxos.NodeID, l paxos.Life, vouched paxos.Ballot, index paxos.Slot) {
+	o.model().ReadFor(o.disk, o.p.w.history.disks[life{n, l}], vouched, index)
+}
+
+func (o *observer) Vouched(b paxos.Ballot)    { o.model().Vouched(o.disk, b) }
 func (o *observer) Proposed(r paxos.Refusal)  { o.checker.Proposed(o.replica, r) }
 func (o *observer) model() *conform.Monitor   { return &o.p.w.history.model }
 func (o *observer) Supplied(m *paxos.Message) { o.checker.Sent(o.disk, m) }

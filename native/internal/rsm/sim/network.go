@@ -110,6 +110,8 @@ func (n *network) hello() wire.Hello {
 	h := n.cfg.Hello()
 	if h.Version = wire.Version; n.p.w.Plan.Older && h.Node == 1 {
 		h.Messages = 0
+	} else if n.p.w.Plan.unpaired {
+		h.Messages = 1
 	}
 	return h
 }
@@ -213,6 +215,7 @@ func (n *network) Status() (all []wire.PeerStatus) {
 		s := wire.PeerStatus{Node: uint8(id), Refused: c.refusal != "", Why: c.refusal}
 		if c.session != nil {
 			s.Up, s.Data, s.Hello = true, true, c.session.theirs
+			s.RTT = n.p.w.roundTrip(n.p.ID(), c.to)
 		}
 		all = append(all, s)
 	}
@@ -262,6 +265,11 @@ func (n *network) timeOut(silent func(dialer paxos.NodeID) bool) {
 // delay returns a random latency for one message.
 func (w *World) delay(from, to paxos.NodeID) time.Duration {
 	return w.Between(w.Plan.LinkTime/2, w.Plan.LinkTime) + w.links[from][to].delay
+}
+
+// roundTrip returns the mean time of a ping.
+func (w *World) roundTrip(a, b paxos.NodeID) time.Duration {
+	return w.Plan.LinkTime*3/2 + w.links[a][b].delay + w.links[b][a].delay
 }
 
 // apart reports whether the link is cut in either direction, so that no connection can be made.

@@ -34,6 +34,8 @@ type Plan struct {
 	Duration   time.Duration // how long faults are injected
 	FaultPause time.Duration // the maximum time between two faults
 	Faults     []string
+
+	unpaired bool // see Layout.Unpaired
 }
 
 func newRandom(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x53594e4f44)) }

@@ -32,6 +32,7 @@ func Regressions() []Regression {
 		}},
 		{Name: "resent-to-deposed-leader", nodes: 3, steps: resendToDeposedLeader},
 		{Name: "resent-to-restarted-leader", nodes: 3, steps: resendToRestartedLeader},
+		{Name: "read-index-never-chosen", nodes: 3, steps: readAtUnchosenIndex},
 		{Name: "excluded-before-answer", nodes: 3, steps: excludeBeforeAnswer},
 		{Name: "power-cut-after-removal", nodes: 2, steps: func(s *script) {
 			s.stallAtSwitch()

@@ -143,6 +143,8 @@ func (v *Events) slotsOf(kind trace.Kind, m *paxos.Message) (first, n uint64) {
 			return first, to - first
 		}
 		return uint64(m.Span.Hi), 1
+	case paxos.Voted:
+		return uint64(m.Span.Hi - 1), 1
 	case paxos.Fetch:
 		return uint64(m.Span.Lo), 1
 	case paxos.Read, paxos.ReadOK:

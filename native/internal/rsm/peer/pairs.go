@@ -1,0 +1,70 @@
+package peer
+
+import (
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/wire"
+)
+
+const (
+	// nearRoundTrip is the round-trip time below which a follower gains too little from shared
+	// votes to justify their cost.
+	nearRoundTrip = 5 * time.Millisecond
+	// pairMemory is how long a request or a fast ping counts. It spans several pings, so that one
+	// slow ping on a busy network changes nothing.
+	pairMemory = 3 * paxos.Time(wire.DefaultPingEvery)
+)
+
+// Pairs decides when this node uses the rules by which a follower answers in one round trip. The
+// replica decides whether they are safe, so Pairs affects only speed and compatibility.
+//
+// A vouched read costs nothing, and is used wherever both nodes support it. Shared votes cost a
+// message per batch, and make the leader's reads wait for them. They therefore go only to distant
+// followers that have clients.
+type Pairs struct {
+	peers     *Peers
+	repairing func() bool
+
+	servingUntil [paxos.MaxNodes]paxos.Time
+	nearUntil    [paxos.MaxNodes]paxos.Time
+	sharing      paxos.NodeSet // the last argument of ShareVotes
+}
+
+// NewPairs returns a Pairs that pauses while repairing reports damage to this node's files.
+func NewPairs(p *Peers, repairing func() bool) *Pairs {
+	return &Pairs{peers: p, repairing: repairing}
+}
+
+// Allows reports whether this node may act as a pair with node n now.
+func (k *Pairs) Allows(n paxos.NodeID) bool { return k.peers.Latest.Has(n) && !k.repairing() }
+
+// NoteRequest records that node n has sent a command or a read for its clients.
+func (k *Pairs) NoteRequest(n paxos.NodeID) { k.servingUntil[n] = k.peers.Turn.Now + pairMemory }
+
+// NotePings records which peers are near. A peer that has answered no ping yet counts as distant.
+func (k *Pairs) NotePings(all []wire.PeerStatus) {
+	for i := range all {
+		if s := &all[i]; s.RTT > 0 && s.RTT < nearRoundTrip {
+			k.nearUntil[s.Node] = k.peers.Turn.Now + pairMemory
+		}
+	}
+}
+
+// Share tells the replica with which followers to share its votes, if they have changed.
+func (k *Pairs) Share() {
+	if set := k.partners(); set != k.sharing {
+		k.sharing = set
+		k.peers.Replica.ShareVotes(set)
+	}
+}
+
+func (k *Pairs) partners() (set paxos.NodeSet) {
+	now := k.peers.Turn.Now
+	for n := range paxos.NodeID(paxos.MaxNodes) {
+		if now < k.servingUntil[n] && now >= k.nearUntil[n] && k.Allows(n) {
+			set = set.With(n)
+		}
+	}
+	return set
+}

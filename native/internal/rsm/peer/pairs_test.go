@@ -1,0 +1,33 @@
+package peer
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/wire"
+)
+
+func TestVotesAreSharedOnlyWithDistantFollowersThatHaveClients(t *testing.T) {
+	const distant, near, idle, older = 1, 2, 3, 4
+	p, repairing := &Peers{Turn: new(base.Turn), Latest: 1<<distant | 1<<near | 1<<idle}, false
+	k := NewPairs(p, func() bool { return repairing })
+	k.NotePings([]wire.PeerStatus{{Node: distant, RTT: 80 * time.Millisecond},
+		{Node: near, RTT: time.Millisecond}})
+	k.NotePings([]wire.PeerStatus{{Node: near, RTT: time.Second}})
+	for _, n := range []paxos.NodeID{distant, near, older} {
+		k.NoteRequest(n)
+	}
+	require.EqualValues(t, 1<<distant, k.partners())
+
+	repairing = true
+	require.Zero(t, k.partners())
+
+	repairing = false
+	p.Turn.Now += pairMemory
+	k.NoteRequest(near)
+	require.EqualValues(t, 1<<near, k.partners(), "one has lost its clients, and one has moved")
+}
