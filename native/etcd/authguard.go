@@ -181,7 +181,8 @@ func (e endpoint) isAstray() bool {
 func (e endpoint) confirmWithin(ctx context.Context, wait time.Duration) error {
 	const pause = 50 * time.Millisecond
 	// Allow at least a second, so that an existing leader has time to answer.
-	bounded, cancel := context.WithTimeout(ctx, max(cmp.Or(wait, requestTimeout), time.Second))
+	limit := max(cmp.Or(wait, stretch(e.node, requestTimeout)), stretch(e.node, time.Second))
+	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	// A diverged node cannot catch up, but must still serve the request that replaces it.
 	for !e.isAstray() {
@@ -202,7 +203,7 @@ func (e endpoint) confirmWithin(ctx context.Context, wait time.Duration) error {
 // also work without a leader.
 func (e endpoint) catchUp(ctx context.Context) {
 	if briefStatus(e.node).LeaderID != 0 {
-		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		ctx, cancel := context.WithTimeout(ctx, stretch(e.node, time.Second))
 		defer cancel()
 		_ = e.confirm(ctx) // on failure, use the state that this node has
 	}

@@ -122,12 +122,14 @@ const reusedBytes = 16 << 10
 var _ node.Waiter = (*started)(nil)
 
 // Gone implements node.Waiter.
-func (w *started) Gone() bool { return w.call.Err() != nil || time.Since(w.began) > requestTimeout }
+func (w *started) Gone() bool {
+	return w.call.Err() != nil || time.Since(w.began) > stretch(w.node, requestTimeout)
+}
 
 // Deadline returns the time after which the node may drop the command from whichever queue it is
 // in.
 func (w *started) Deadline() (time.Time, bool) {
-	latest := w.began.Add(requestTimeout)
+	latest := w.began.Add(stretch(w.node, requestTimeout))
 	if call, ok := w.call.(*rpc.Call); ok {
 		if at, known := call.Deadline(); known && at.Before(latest) {
 			return at, true

@@ -6,6 +6,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
+
+	"github.com/synodlab/synod/core/paxos"
 )
 
 const (
@@ -22,9 +24,17 @@ func requiresLeader(header func(string) string) bool {
 	return header(rpctypes.MetadataRequireLeaderKey) == rpctypes.MetadataHasLeader
 }
 
-// lacksLeader reports whether a call requires a leader, and none is known.
+// lacksLeader reports whether a call requires a leader, and none is known or expected soon.
 func lacksLeader(node Node, header func(string) string) bool {
-	return requiresLeader(header) && briefStatus(node).LeaderID == 0
+	if !requiresLeader(header) {
+		return false
+	}
+	// A hand-over must not fail any request, so the call then waits for the next leader.
+	if r, ok := node.(replica); ok {
+		s := r.Node.Status()
+		return s.Leader == paxos.NoNode && !s.Electing
+	}
+	return node.Status().LeaderID == 0
 }
 
 // unaryWithLeader refuses requests that require a leader while none is known.
@@ -76,7 +86,7 @@ func (s contextStream) Context() context.Context { return s.ctx }
 // few seconds (see the constant leaderless).
 func awaitLeader(ctx context.Context, node Node) error {
 	for began := time.Now(); node.Status().LeaderID == 0; {
-		if time.Since(began) > leaderless {
+		if time.Since(began) > stretch(node, leaderless) {
 			return rpctypes.ErrGRPCNoLeader
 		}
 		select {
@@ -99,7 +109,7 @@ func watchLeader(ctx context.Context, node Node, end context.CancelCauseFunc) {
 		case now := <-tick.C:
 			if node.Status().LeaderID != 0 {
 				seen = now
-			} else if now.Sub(seen) > leaderless {
+			} else if now.Sub(seen) > stretch(node, leaderless) {
 				end(rpctypes.ErrGRPCNoLeader)
 				return
 			}

@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/node"
 )
 
@@ -58,6 +60,14 @@ func briefStatus(n Node) Status {
 		return withoutMembers(&s)
 	}
 	return n.Status()
+}
+
+// stretch adapts a wait for other members to the node's election timeout; see base.Stretch.
+func stretch(n Node, wait time.Duration) time.Duration {
+	if r, ok := n.(replica); ok {
+		return base.Stretch(wait, r.ElectionTimeout())
+	}
+	return wait
 }
 
 func withoutMembers(s *node.Status) Status {

@@ -186,8 +186,8 @@ func decodeResponse(answer []byte, op kv.Op, response *kv.Response) error {
 }
 
 // ask passes a command to the node, and waits for the result with a timeout. If that timeout
-// expires, the error is ErrUnknownOutcome for a write and ErrNoLeader for a read. If the caller's
-// own deadline expires first, it is reported unchanged.
+// expires, the error is ErrUnknownOutcome for a write and ErrNoLeader or ErrBehind for a read. If
+// the caller's own deadline expires first, it is reported unchanged.
 func (e endpoint) ask(ctx context.Context, command []byte, read, local bool) ([]byte, error) {
 	if local {
 		return e.node.ReadLocal(command)
@@ -197,6 +197,7 @@ func (e endpoint) ask(ctx context.Context, command []byte, read, local bool) ([]
 	if len(command) > kv.MaxCommandBytes {
 		limit += time.Duration(len(command)>>20) * time.Second
 	}
+	limit = stretch(e.node, limit)
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	do, late := e.node.Do, ErrUnknownOutcome
@@ -205,6 +206,9 @@ func (e endpoint) ask(ctx context.Context, command []byte, read, local bool) ([]
 	}
 	answer, err := do(bounded, command)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		if read && briefStatus(e.node).LeaderID != 0 {
+			late = ErrBehind
+		}
 		err = fmt.Errorf("%w: no answer within %v", late, limit)
 	}
 	return answer, err

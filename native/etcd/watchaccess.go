@@ -14,7 +14,9 @@ import (
 )
 
 // confirmationReuse is how long a stream skips asking the leader whether this node is up to date,
-// after it last did so. A client that creates thousands of watches thus does not wait each time.
+// after the last answer. A client that creates thousands of watches thus does not wait each time,
+// however far away the leader is. Sharing a check only among requests that have already arrived
+// would not do, because etcd's client sends each request after the response to the previous one.
 const confirmationReuse = 500 * time.Millisecond
 
 // errCallerGone ends a stream whose caller is no longer a valid user. Its status code makes etcd's
@@ -52,9 +54,9 @@ func (s *watchStream) admit(ctx context.Context, e endpoint, r *pb.WatchCreateRe
 // confirmNow brings the node up to date before a watch begins at its current revision. A node that
 // returns from a pause or a partition would otherwise report old writes as new.
 func (s *watchStream) confirmNow(ctx context.Context, e endpoint) error {
-	began := time.Now()
 	// A stream waits for an election once, not once for each of its watches.
-	if began.Sub(s.confirmed) < confirmationReuse || s.cutOff && briefStatus(e.node).LeaderID == 0 {
+	if time.Since(s.confirmed) < confirmationReuse ||
+		s.cutOff && briefStatus(e.node).LeaderID == 0 {
 		return nil
 	}
 	err := e.confirm(ctx)
@@ -67,7 +69,7 @@ func (s *watchStream) confirmNow(ctx context.Context, e endpoint) error {
 	if err != nil {
 		return notCaughtUp(err)
 	}
-	s.confirmed = began
+	s.confirmed = time.Now()
 	return nil
 }
 

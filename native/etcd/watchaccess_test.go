@@ -3,6 +3,8 @@ package etcd
 import (
 	"context"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -124,4 +126,22 @@ func TestANodeThatIsFarBehindSendsAWatchFromNowElsewhere(t *testing.T) {
 	w.create(&pb.WatchCreateRequest{Key: []byte("k")})
 	_, err := w.Recv()
 	require.Equal(t, codes.Unavailable, status.Code(err))
+}
+
+func TestWatchesShareASlowCheckWithTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, stream := newMemoryNode(), new(watchStream)
+		node.failWith(func(context.Context, []byte) error {
+			time.Sleep(4 * time.Second)
+			return nil
+		})
+		for range 30 {
+			require.NoError(t, stream.confirmNow(t.Context(), endpoint{node: node}))
+			time.Sleep(time.Millisecond)
+		}
+		require.Equal(t, 1, node.confirmations())
+		time.Sleep(confirmationReuse)
+		require.NoError(t, stream.confirmNow(t.Context(), endpoint{node: node}))
+		require.Equal(t, 2, node.confirmations())
+	})
 }

@@ -32,7 +32,7 @@ type watchStream struct {
 	disowned chan struct{} // signaled when the caller is no longer a valid user
 
 	// Only the receiving goroutine uses these two fields.
-	confirmed time.Time // when the last successful check with the leader began
+	confirmed time.Time // when the last successful check with the leader ended
 	cutOff    bool      // the last such check found no leader
 
 	// The hub's mu guards the rest.

@@ -41,7 +41,7 @@ func (n *Node) AwaitCompaction(ctx context.Context) error {
 		if !sweeping {
 			return nil
 		}
-		switch err := cmp.Or(ctx.Err(), n.engine.Wait(ctx, changed, base.LeaderWait)); err {
+		switch err := cmp.Or(ctx.Err(), n.engine.Wait(ctx, changed, n.cfg.LeaderWait())); err {
 		case nil:
 		case base.ErrTimeout:
 			return ErrNoLeader

@@ -96,7 +96,7 @@ func (n *Node) repeatRenewal(ctx context.Context, command []byte) {
 // renewSome renews leases with one command, and overwrites them with the result. It gives up after
 // a few seconds, so that the client still has time to try another node that can reach the leader.
 func (n *Node) renewSome(leases []kv.Lease) error {
-	ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), base.LeaderWait)
+	ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), n.cfg.LeaderWait())
 	defer cancel()
 	command := kv.AppendRequest(nil, &kv.Request{Op: kv.OpLeaseKeepAlive, Leases: leases})
 	n.cfg.Env.Go(func() { n.repeatRenewal(ctx, command) })
@@ -107,7 +107,8 @@ func (n *Node) renewSome(leases []kv.Lease) error {
 		case n.engine.Context().Err() != nil:
 			return ErrStopped
 		case ctx.Err() != nil:
-			return fmt.Errorf("%w: no lease was renewed within %v", ErrNoLeader, base.LeaderWait)
+			return fmt.Errorf("%w: no lease was renewed within %v", ErrNoLeader,
+				n.cfg.LeaderWait())
 		case errors.Is(err, ErrUnknownOutcome):
 			continue
 		case errors.Is(err, ErrBusy):

@@ -11,7 +11,6 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/notice"
-	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 const (
@@ -170,7 +169,7 @@ func (n *Node) onDiverged(nodes paxos.NodeSet) {
 	}
 	n.cfg.Env.Go(func() {
 		defer n.raising.Store(false)
-		ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), base.LeaderWait)
+		ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), n.cfg.LeaderWait())
 		defer cancel()
 		if err := n.raiseAlarm(ctx, on); err != nil && n.toldAlarm.isDue(n.cfg.Now()) {
 			n.cfg.Logger.Warn("an alarm could not be raised", "alarm", alarmText(on), "err", err)

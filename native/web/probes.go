@@ -17,6 +17,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/etcd"
 	"github.com/synodlab/synod/native/internal/metric/prom"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/status"
 	"github.com/synodlab/synod/native/internal/version"
 	"github.com/synodlab/synod/native/node"
@@ -152,7 +153,7 @@ func (o *Options) read(ctx context.Context, local bool) error {
 	case s.Leader == paxos.NoNode:
 		return node.ErrNoLeader
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeWait)
+	ctx, cancel := context.WithTimeout(ctx, base.Stretch(probeWait, o.Node.ElectionTimeout()))
 	defer cancel()
 	_, err := o.Node.Read(ctx, command)
 	return err

@@ -7,6 +7,7 @@ import (
 
 // answerWait is how long a connected process has to answer a ping when another process claims the
 // same node number. It is also the longest delay for a node that reconnects after being killed.
+// It grows with Config.Timeout, or a copy could displace a process that is merely far away.
 const answerWait = time.Second
 
 // claim records which disk and process currently use a node number, together with their connections
@@ -48,7 +49,7 @@ func (t *Peers) claim(c *Conn, h *Hello, dialed bool) error {
 		if err != nil || len(older.conns) == 0 {
 			return err
 		}
-		if older.answers() {
+		if older.answers(max(answerWait, t.cfg.Timeout/5)) {
 			return &duplicateError{h.Node, older.address}
 		}
 		t.dropConns(h.Node, older.conns)
@@ -101,10 +102,10 @@ func (t *Peers) connsOfOther(has claim, h *Hello, dialed bool) map[*Conn]Purpose
 
 // answers reports whether the process that uses the node number answers a ping on any of its
 // connections.
-func (a *claim) answers() bool {
+func (a *claim) answers(wait time.Duration) bool {
 	answers := make(chan bool, len(a.conns))
 	for c := range a.conns {
-		go func() { answers <- c.roundTrip(answerWait) == nil }()
+		go func() { answers <- c.roundTrip(wait) == nil }()
 	}
 	for range a.conns {
 		if <-answers {

@@ -17,7 +17,7 @@ const (
 	// witnessQueueBytes limits the bytes queued for one connection to a witness. It is slightly
 	// more than the size of all the commands that a leader may have in flight.
 	witnessQueueBytes = 20 << 20
-	// witnessPingEvery is both the ping interval and the timeout for an answer. It is long because
+	// witnessPingEvery is the ping interval and the least timeout for an answer. It is long because
 	// a witness is usually far away. Cloudflare's runtime answers pings without waking a sleeping
 	// witness.
 	witnessPingEvery = 10 * time.Second
@@ -41,6 +41,8 @@ type WitnessConfig struct {
 	// Receive is called with the messages of each response, and the ID of the witness's storage. It
 	// must not retain messages. Calls are never concurrent.
 	Receive func(disk [16]byte, messages []byte)
+	// Timeout limits an attempt to connect. The default is DefaultTimeout.
+	Timeout time.Duration
 }
 
 // Witness is the link to a witness, a member that votes but holds no copy of the store. Like the
@@ -183,7 +185,7 @@ func (w *Witness) connect(ctx context.Context) (c *Conn, disk [16]byte, err erro
 	if err != nil {
 		return nil, disk, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, DefaultTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(w.cfg.Timeout, DefaultTimeout))
 	defer cancel()
 	c, err = Dial(ctx, w.cfg.URL, DialOptions{ReadLimit: DefaultMaxMessageBytes, Bearer: secret,
 		TLS: w.cfg.TLS})
@@ -248,13 +250,16 @@ func (w *Witness) read(c *Conn, answered chan<- struct{}) error {
 // check pings the witness periodically. On the connection for urgent messages, it also sends an
 // occasional empty request, to verify that the witness can write to its storage and so could vote.
 func (w *Witness) check(ctx context.Context, lane Lane, c *Conn, answered <-chan struct{}) error {
+	patience := max(witnessPingEvery, w.cfg.Timeout)
 	for probed := time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-time.After(witnessPingEvery):
 		}
-		if c.roundTrip(witnessPingEvery) != nil {
+		// A ping may wait behind data, whose progress then shows that the connection works.
+		moved := c.activity.Load()
+		if c.roundTrip(patience) != nil && (lane != Bulk || c.activity.Load() == moved) {
 			return errors.New("wire: a ping was not answered")
 		}
 		if lane == Bulk || time.Since(probed) < witnessProbeEvery {
@@ -269,7 +274,7 @@ func (w *Witness) check(ctx context.Context, lane Lane, c *Conn, answered <-chan
 		select {
 		case <-ctx.Done():
 		case <-answered:
-		case <-time.After(witnessPingEvery):
+		case <-time.After(patience):
 			return errors.New("wire: a probe was not answered")
 		}
 	}

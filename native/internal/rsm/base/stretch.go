@@ -1,6 +1,10 @@
 package base
 
-import "time"
+import (
+	"time"
+
+	"github.com/synodlab/synod/native/wire"
+)
 
 // Stretch adapts a wait for other nodes to the speed of a cluster's network. The wait must suit the
 // default election timeout of one second. Operators raise that timeout for slow links, and the wait
@@ -14,3 +18,7 @@ func (c *Config) Stretch(wait time.Duration) time.Duration { return Stretch(wait
 
 // LeaderWait returns how long a request waits for a leader at this node.
 func (c *Config) LeaderWait() time.Duration { return c.Stretch(LeaderWait) }
+
+// LinkTimeout returns how long a connection may take to open, or to answer a ping. Opening one
+// takes up to four round trips, and an election timeout is longer than two.
+func (c *Config) LinkTimeout() time.Duration { return max(wire.DefaultTimeout, 3*c.Election) }

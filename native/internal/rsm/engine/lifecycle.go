@@ -137,7 +137,7 @@ func (n *Node) networkConfig() wire.Config {
 	l, in := n.loop, n.inbox
 	return wire.Config{
 		Hello: l.roster.OwnHello, Judge: l.roster.Judge, Admit: l.roster.Admit,
-		Prefers: l.roster.Prefers, OnPing: n.cfg.OnPing,
+		Prefers: l.roster.Prefers, OnPing: n.cfg.OnPing, Timeout: n.cfg.LinkTimeout(),
 		OnHello: in.onHello, Receive: in.receive, OnFrame: in.onFrame,
 		TLS: n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers, Logger: n.cfg.Logger,
 		OnDuplicate: func(why string) {

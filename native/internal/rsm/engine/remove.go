@@ -73,7 +73,7 @@ func (n *Node) awaitGoverning(ctx context.Context) (paxos.Governed, error) {
 
 func (n *Node) awaitExclusion(ctx context.Context, id paxos.NodeID, era paxos.Era) {
 	const pause = 10 * time.Millisecond
-	ctx, cancel := n.cfg.Env.WithTimeout(ctx, request.ChangeGrace)
+	ctx, cancel := n.cfg.Env.WithTimeout(ctx, n.cfg.Stretch(request.ChangeGrace))
 	defer cancel()
 	errPending := errors.New("pending")
 	check := func(c *request.Call) {
@@ -90,7 +90,7 @@ func (n *Node) awaitExclusion(ctx context.Context, id paxos.NodeID, era paxos.Er
 
 // recordRemoval records a removal in the log, unless the node has been added again in the meantime.
 func (n *Node) recordRemoval(r member.Removal) {
-	ctx, cancel := n.cfg.Env.WithTimeout(n.stopped, base.LeaderWait)
+	ctx, cancel := n.cfg.Env.WithTimeout(n.stopped, n.cfg.LeaderWait())
 	defer cancel()
 	// If any step below fails, the event loop calls recordRemoval again later.
 	defer n.inbox.call(func() { n.loop.removals.recording = false })

@@ -95,7 +95,7 @@ func (c *Cluster) candidate(change *Change, votes bool) (disk paxos.DiskID, err 
 // that lacks much of the log would stall the cluster.
 //
 // A node has caught up if it lacks at most c.Window chosen slots, or if it has everything that was
-// chosen about two seconds ago. The second rule is needed because the log may grow by more than
+// chosen a few seconds ago. The second rule is needed because the log may grow by more than
 // c.Window slots between two heartbeats.
 func (c *Cluster) lag(now paxos.Time, id paxos.NodeID) string {
 	peer, prefix := &c.Peers.Nodes[id], c.Replica.Prefix()

@@ -22,6 +22,7 @@ type Peers struct {
 	// prefixes shows how far this node's log was chosen at each of the last calls of NotePrefix,
 	// newest first.
 	prefixes [4]paxos.Slot
+	sampleAt paxos.Time
 }
 
 // NewPeers returns a Peers that knows no other node yet.
@@ -59,9 +60,17 @@ func (p *Peers) LongestPrefix() (longest paxos.Slot) {
 	return longest
 }
 
-// NotePrefix records the slot up to which this node knows the log to be chosen. It is called twice
-// a second.
+// NotePrefix records the slot up to which this node knows the log to be chosen.
 func (p *Peers) NotePrefix(prefix paxos.Slot) {
 	copy(p.prefixes[1:], p.prefixes[:])
 	p.prefixes[0] = prefix
+}
+
+// SamplePrefix is called twice a second, and calls NotePrefix. It skips calls if the election
+// timeout is long, so that the oldest sample stays older than the heartbeats of a distant peer.
+func (p *Peers) SamplePrefix(now paxos.Time, prefix paxos.Slot, election paxos.Time) {
+	if now >= p.sampleAt {
+		p.sampleAt = now + election/4
+		p.NotePrefix(prefix)
+	}
 }

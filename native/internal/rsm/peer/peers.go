@@ -232,7 +232,7 @@ func (p *Peers) Update(all []wire.PeerStatus) {
 	now := p.Turn.Now
 	var voters paxos.NodeSet
 	if p.Replica.IsOpen() {
-		p.Known.NotePrefix(p.Replica.Prefix())
+		p.Known.SamplePrefix(now, p.Replica.Prefix(), paxos.Time(p.Config.Election))
 		era := p.Replica.Era()
 		voters = era.Members.Voters() &^ era.Members.Witnesses()
 	}

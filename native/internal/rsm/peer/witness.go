@@ -25,6 +25,7 @@ type witness struct {
 	stop    func()
 	disk    paxos.DiskID // the connected disk; zero if there is none
 	trouble string
+	transit transit
 
 	// The connection's goroutine and the event loop both use these fields.
 	voter     atomic.Pointer[paxos.Member] // the witness's entry in the configuration
@@ -35,7 +36,7 @@ type witness struct {
 func WitnessConfig(c *base.Config, url string, g *paxos.Genesis) wire.WitnessConfig {
 	head := g.AppendTo(binary.LittleEndian.AppendUint64(nil, uint64(c.Election)))
 	return wire.WitnessConfig{URL: url, Secret: c.WitnessSecret, Head: head,
-		TLS: witnessTLS(c.PeerTLS, url)}
+		TLS: witnessTLS(c.PeerTLS, url), Timeout: c.LinkTimeout()}
 }
 
 // witnessTLS returns a TLS configuration that accepts a certificate for the witness's host if it is
@@ -189,6 +190,9 @@ func (p *Peers) SendWitness(m *paxos.Message) {
 	if m.Kind == paxos.Chosen {
 		// Do not tell the witness that slots are chosen. Every message costs it a write, and the
 		// next message carries the same information.
+		return
+	}
+	if p.witness.transit.repeats(p.Turn.Now, &p.links[m.To], m) {
 		return
 	}
 	p.Buf = paxos.AppendMessage(p.Buf[:0], m)

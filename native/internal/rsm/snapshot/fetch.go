@@ -17,7 +17,7 @@ const (
 	pieceBytes = 128 << 10
 	// MaxPiecesAhead is the maximum number of outstanding requests for pieces of a snapshot file.
 	MaxPiecesAhead = base.MaxInFlight / pieceBytes
-	// resendAfter is how long the fetcher waits for a piece before requesting it again.
+	// resendAfter is how long the fetcher waits for a piece before requesting it again, at first.
 	resendAfter = paxos.Time(time.Second)
 	// suspendAfter and giveUpAfter are timeouts for a transfer that makes no progress. After
 	// suspendAfter, the fetcher accepts the offer of another snapshot, but still resumes the
@@ -68,6 +68,7 @@ type Fetcher struct {
 	asked      int64              // everything up to this offset was asked for
 	receivedAt paxos.Time
 	askedAt    paxos.Time
+	patience   paxos.Time // how long to wait for a piece of this transfer
 	pace       base.Pace
 	lacksRoom  bool // the last offer was too large for the disk
 
@@ -145,9 +146,9 @@ func (f *Fetcher) onOffer(p piece) {
 	case p.size <= 0 || p.slot <= max(f.files.Inventory().Newest, f.applied) || f.now < f.until:
 		return
 	case f.part == nil:
-	case p.from == o.from && p.slot > o.slot && f.now-f.receivedAt > resendAfter:
+	case p.from == o.from && p.slot > o.slot && f.now-f.receivedAt > f.patience:
 		f.drop() // the peer has replaced the file, perhaps because it was damaged
-	case f.now-f.receivedAt <= suspendAfter:
+	case f.now-f.receivedAt <= max(suspendAfter, 2*f.patience):
 		return
 	case p.from == o.from && p.slot == o.slot && p.size == o.size:
 		f.receivedAt = f.now // the peer is back, and checkTimeouts keeps asking it
@@ -172,6 +173,7 @@ func (f *Fetcher) onOffer(p piece) {
 	}
 	f.part, f.offer, f.received, f.asked = part, p, 0, 0
 	f.receivedAt = f.now
+	f.patience = min(max(resendAfter, paxos.Time(f.files.cfg.Election)), giveUpAfter/4)
 	f.ask()
 }
 
@@ -192,7 +194,14 @@ func (f *Fetcher) ask() {
 // piece is ignored and requested again later.
 func (f *Fetcher) onPiece(p piece) {
 	if f.part == nil || p.from != f.offer.from || p.slot != f.offer.slot ||
-		p.size != f.offer.size || p.offset != f.received || int64(len(p.data)) > p.size-p.offset {
+		p.size != f.offer.size || p.offset > f.received || int64(len(p.data)) > p.size-p.offset {
+		return
+	}
+	if p.offset < f.received {
+		// The first copy was late, not lost. Asking again as early would fill a thin link with
+		// duplicates.
+		f.patience = max(f.patience, min(2*f.patience, suspendAfter/2))
+		f.receivedAt = f.now
 		return
 	}
 	if _, err := f.part.WriteAt(p.data, p.offset); err != nil {
@@ -233,7 +242,7 @@ func (f *Fetcher) checkTimeouts() {
 		f.drop() // the node has caught up in another way
 	case f.now-f.receivedAt > giveUpAfter:
 		f.fail("the transfer of a peer's snapshot timed out", f.offer.from, errSilent)
-	case f.now-f.receivedAt > resendAfter && f.now-f.askedAt > resendAfter:
+	case f.now-f.receivedAt > f.patience && f.now-f.askedAt > f.patience:
 		f.pace = base.Pace{}
 		f.asked = f.received // pieces in flight are lost, or will be ignored as duplicates
 		f.ask()

@@ -21,8 +21,9 @@ import (
 )
 
 const (
-	// statusPatience is the timeout for a request to a node.
-	statusPatience = 3 * time.Second
+	// statusPatience is the timeout for a request to a node. It allows for the five round trips
+	// of a new connection on a slow link. downPatience is for a node that is reported to be down.
+	statusPatience, downPatience = 15 * time.Second, 3 * time.Second
 	// statusEvery is the refresh interval of --watch.
 	statusEvery = 2 * time.Second
 	// farBehind is the lag, in slots, above which a node is reported as a problem. A healthy node
@@ -155,7 +156,7 @@ func (f *statusFlags) look(ctx context.Context) (*clusterStatus, error) {
 			continue
 		}
 		all.Go(func() {
-			answer, err := f.askAny(ctx, first.Members[i].Clients)
+			answer, err := f.askAny(ctx, &first.Members[i])
 			if answers[i] = answer; err != nil {
 				s.Nodes[i].Error = err.Error()
 			}
@@ -169,9 +170,14 @@ func (f *statusFlags) look(ctx context.Context) (*clusterStatus, error) {
 
 // askAny tries a node's addresses in order, and returns the first response.
 func (f *statusFlags) askAny(ctx context.Context,
-	addresses []string) (*adminapi.MemberAnswer, error) {
+	m *adminapi.MemberLine) (*adminapi.MemberAnswer, error) {
+	if !m.Up {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, downPatience)
+		defer cancel()
+	}
 	err := errors.New("it has not advertised a client address")
-	for _, address := range addresses {
+	for _, address := range m.Clients {
 		var answer *adminapi.MemberAnswer
 		if answer, err = f.ask(ctx, address); err == nil {
 			return answer, nil

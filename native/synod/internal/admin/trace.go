@@ -230,7 +230,7 @@ func fetchFlight(ctx context.Context, t *clientTLS, address string) (*flight.Rec
 			back, grpc.MaxCallRecvMsgSize(adminapi.MaxFlightFile))
 		return back.Value, err
 	}
-	names, err := read("", 2*statusPatience)
+	names, err := read("", statusPatience)
 	if status.Code(err) == codes.Unimplemented {
 		return nil, errors.New("it runs an older version, which has no flight recorder")
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/etcd"
 	"github.com/synodlab/synod/native/internal/flight"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/socket"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
@@ -271,7 +272,8 @@ func (s *server) tellSystemd(state string) {
 // still serving clients and followers. It then refuses new connections, finishes the requests in
 // flight, and gives the responses some time to arrive.
 func (s *server) close() error {
-	within(transferWait, s.node.HandOver)
+	election := s.node.ElectionTimeout()
+	within(base.Stretch(transferWait, election), s.node.HandOver)
 	for _, p := range s.ports {
 		if p.role == clientListener {
 			_ = p.listener.Close() // s.probes closes it again, and reports any error
@@ -288,7 +290,7 @@ func (s *server) close() error {
 	case <-gone:
 	case <-time.After(drainWait):
 	}
-	within(lastAnswers, s.node.Settle)
+	within(base.Stretch(lastAnswers, election), s.node.Settle)
 	err := s.node.Close()
 	late := time.AfterFunc(lastAnswers, s.grpc.Stop)
 	defer late.Stop()

@@ -1,0 +1,35 @@
+package peer
+
+import "github.com/synodlab/synod/core/paxos"
+
+// bufferedBytes is roughly how much data the kernel and the network still hold when a link's own
+// queue has become empty.
+const bufferedBytes = 256 << 10
+
+// transit remembers the proposals that are still crossing a link. The replica times its
+// retransmissions by the link's throughput, but a thin link looks fast until a burst has filled its
+// buffers. A second copy of the burst would then block later proposals for so long that the leader
+// steps down.
+type transit struct {
+	ballot paxos.Ballot
+	slots  paxos.Span // the slots that were sent at that ballot, without a gap
+	busyAt paxos.Time // when data last waited in the link's queue
+}
+
+// repeats reports whether m only repeats proposals that may not have arrived yet. Otherwise it
+// assumes that m is sent.
+func (t *transit) repeats(now paxos.Time, l *linkLoad, m *paxos.Message) bool {
+	if l.queued > 0 {
+		t.busyAt = now
+	}
+	switch {
+	case m.Kind != paxos.Accept:
+	case m.Ballot != t.ballot || m.Span.Lo < t.slots.Lo || m.Span.Lo > t.slots.Hi:
+		t.ballot, t.slots = m.Ballot, m.Span
+	case m.Span.Hi > t.slots.Hi:
+		t.slots.Hi = m.Span.Hi
+	default:
+		return t.busyAt != 0 && now-t.busyAt <= paxos.Time(l.takes(bufferedBytes))
+	}
+	return false
+}
