@@ -146,7 +146,7 @@ func (p *Policy) Appoint(now paxos.Time, id paxos.NodeID) {
 }
 
 // Leave notes that this node is about to stop, so that no peer hands over to it.
-func (p *Policy) Leave(now paxos.Time) { p.leavingUntil = now + p.probation }
+func (p *Policy) Leave(now paxos.Time) { p.leavingUntil, p.announcesUntil = now+p.probation, 0 }
 
 // Decide returns the node to which this node should hand over now, or paxos.NoNode. Every node must
 // call it at least once per base.StatusPeriod.
@@ -201,6 +201,13 @@ func (p *Policy) observe(v *View) {
 func (p *Policy) noteLeader(now paxos.Time, id paxos.NodeID) {
 	switch n := &p.peers[id]; {
 	case id != p.leader:
+		// An appointment is for one term, even if the same node is soon elected again.
+		if p.leader == p.appointee {
+			p.announcesUntil = 0
+		}
+		if p.leader == p.node {
+			p.appointedUntil = 0
+		}
 		p.leader, p.ledSince, n.terms = id, now, min(n.terms+1, maxDoublings)
 	case now-p.ledSince >= p.probation<<maxDoublings:
 		n.terms = 0

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -32,6 +33,7 @@ type operator struct {
 	drills  int           // the number of calls of drill
 	drillAt time.Duration // the time of the last one
 
+	placing bool // all nodes have served, and only the leader has yet to move
 	probing bool
 	served  paxos.NodeSet // the nodes that have served a test request since the faults ended
 	why     error         // the latest error of a test request or membership change
@@ -78,6 +80,9 @@ func (w *World) supervise() {
 	if rate := w.Plan.Bandwidth; rate > 0 {
 		// The factor of two allows for framing and resends.
 		limit += time.Duration(2*w.history.bytes/rate) * time.Second
+	}
+	if o.placing {
+		limit += placementLimit
 	}
 	if w.now > max(w.Plan.Duration, o.drillAt)+limit {
 		w.Fail("recovery", "some nodes still do not serve %v after the last fault: %v%s", limit,
@@ -214,6 +219,10 @@ func (w *World) probe() {
 	})
 	if m := w.absentee(); i < 0 && m != nil {
 		m.absent, o.served = false, 0
+		return
+	}
+	if i < 0 && w.leaderMisplaced() {
+		o.placing, o.why = true, errors.New("no node with the highest priority leads")
 		return
 	}
 	if i < 0 {

@@ -17,6 +17,8 @@ type Plan struct {
 	Witness bool // the cluster has two nodes and adds a witness
 	Older   bool // node 1 claims to understand only the message formats of release 0.2
 
+	Priorities [paxos.MaxNodes]int // of each node as the leader
+
 	Limits        paxos.Limits
 	SnapshotBytes int64
 	Election      time.Duration
@@ -91,6 +93,11 @@ func draw(r *rand.Rand, o *Options) Plan {
 	if r.IntN(16) == 0 {
 		p.Faults, p.Bandwidth, p.ValueBytes, p.Loss = []string{overload}, 200<<10, 3000, 0
 	}
+	if r.IntN(3) == 0 {
+		for id := 1; id <= MaxNodes; id++ {
+			p.Priorities[id] = r.IntN(3)
+		}
+	}
 	if o.Calm {
 		p = Plan{Nodes: 3, Limits: p.Limits, SnapshotBytes: 64 << 10, Election: time.Second,
 			DiskTime: ms, LinkTime: ms, Clients: 3, ThinkTime: 600 * ms, ValueBytes: 300,
@@ -107,6 +114,9 @@ func (p Plan) String() string {
 	}
 	if p.Older {
 		nodes += " (node 1 uses the message formats of release 0.2)"
+	}
+	if p.Priorities != [paxos.MaxNodes]int{} {
+		nodes += fmt.Sprint(", priorities ", p.Priorities[1:p.Nodes+1])
 	}
 	if p.Bandwidth > 0 {
 		links += fmt.Sprintf(", %d KiB/s", p.Bandwidth>>10)

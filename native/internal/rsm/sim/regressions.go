@@ -16,11 +16,13 @@ type Regression struct {
 	nodes int
 	older bool // see Plan.Older
 	steps func(*script)
+
+	adjust func(*Plan) // if not nil, it changes the plan
 }
 
 // Regressions returns all regression scripts.
 func Regressions() []Regression {
-	return []Regression{
+	return append([]Regression{
 		{Name: "new-voter-removed", nodes: 1, steps: removeNewVoter},
 		{Name: "withdrawal-chosen", nodes: 2, steps: transferDuringWithdrawal},
 		{Name: "withdrawal-lost", nodes: 3, steps: func(s *script) {
@@ -52,7 +54,7 @@ func Regressions() []Regression {
 		{Name: "catch-up-from-older-node", nodes: 1, older: true, steps: catchUpOnNarrowLink},
 		{Name: "repair-under-older-leader", nodes: 3, older: true, steps: repairInIdleCluster},
 		{Name: "repair-before-joining", nodes: 1, steps: repairBeforeJoining},
-	}
+	}, leadershipRegressions()...)
 }
 
 // Run runs the script in an idle cluster that node 1 leads. The seed varies only details, such as
@@ -60,7 +62,9 @@ func Regressions() []Regression {
 func (r Regression) Run(seed uint64, o Options, newWriter func(*World) Writer) *Result {
 	w := newWorld(seed, o)
 	w.Plan = scriptPlan(r.nodes)
-	w.Plan.Older = r.older
+	if w.Plan.Older = r.older; r.adjust != nil {
+		r.adjust(&w.Plan)
+	}
 	return w.runScript(newWriter(w), func(s *script) {
 		s.lead(1)
 		s.sleep(time.Second)
