@@ -19,6 +19,8 @@ const (
 	// It keeps out the releases that ignore the summary, which would take lost records for a torn
 	// write.
 	damagedFormat = "synod disk 2"
+	// These two take the place of the formats above after Log.MarkExternalState.
+	externalFormat, damagedExternalFormat = "synod disk 3", "synod disk 4"
 )
 
 // ID is the identity of one data directory: 128 random bits.
@@ -34,10 +36,16 @@ type manifest struct {
 	id             ID
 	oldest, newest uint64 // segment numbers
 	damaged        bool
+	external       bool
 }
 
 func (m manifest) format() string {
-	if m.damaged {
+	switch {
+	case m.external && m.damaged:
+		return damagedExternalFormat
+	case m.external:
+		return externalFormat
+	case m.damaged:
 		return damagedFormat
 	}
 	return manifestFormat
@@ -61,7 +69,9 @@ func sealed(b []byte) bool {
 // parseManifest parses the output of manifest.text, and rejects anything else. It accepts the
 // manifest of a damaged log only for a caller that reads the summary.
 func parseManifest(b []byte, readsSummary bool) (manifest, error) {
-	m := manifest{damaged: readsSummary && bytes.HasPrefix(b, []byte(damagedFormat+"\n"))}
+	is := func(format string) bool { return bytes.HasPrefix(b, []byte(format+"\n")) }
+	m := manifest{damaged: readsSummary && (is(damagedFormat) || is(damagedExternalFormat)),
+		external: is(externalFormat) || is(damagedExternalFormat)}
 	if err := CheckVersion(manifestName, string(b), m.format()); err != nil && sealed(b) {
 		return manifest{}, err
 	}
@@ -93,3 +103,16 @@ func readManifest(dir FS, readsSummary bool) (m manifest, found bool, err error)
 
 // write replaces the manifest durably.
 func (m manifest) write(dir FS) error { return replace(dir, manifestName, m.text()) }
+
+// MarkExternalState records for good that the snapshots depend on data outside the directory. Every
+// release up to 0.3 then refuses the directory with a *VersionError.
+func (l *Log) MarkExternalState() error {
+	l.io.Lock()
+	defer l.io.Unlock()
+	m := l.disk
+	if m.external {
+		return nil
+	}
+	m.external = true
+	return l.writeManifest(m)
+}

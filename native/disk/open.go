@@ -189,6 +189,9 @@ func (l *Log) findSpare() {
 		case ballastName:
 			l.ballast = true
 		}
+		if strings.HasPrefix(name, exportPrefix) {
+			_ = l.fs.Remove(name) // if this fails, the next Open tries again
+		}
 	}
 	if f, err := l.fs.Open(spareName); err == nil {
 		size, err := f.Size()

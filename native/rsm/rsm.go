@@ -56,10 +56,11 @@ var (
 
 // A Group is this process's node of a replicated state machine. Any goroutine may call its methods.
 type Group struct {
-	cfg    *base.Config
-	engine *engine.Node
-	server *server // nil if the node opens no port
-	close  func() error
+	cfg     *base.Config
+	engine  *engine.Node
+	machine *plain.Machine
+	server  *server // nil if the node opens no port
+	close   func() error
 }
 
 // Open starts a node. The machine must be in its initial state: Open restores it from the data
@@ -76,14 +77,18 @@ func Open(c Config, m Machine) (*Group, error) {
 }
 
 func open(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
+	g := &Group{cfg: cfg, machine: plain.New(m)}
+	if err := g.machine.Check(); err != nil {
+		return nil, err
+	}
+	cfg.Dialect = g.machine.Dialect()
 	// Listening comes first, so that an address that is taken leaves no data directory behind.
-	g := &Group{cfg: cfg}
 	if len(c.Peers) > 0 {
 		if g.server, err = listen(c, cfg); err != nil {
 			return nil, err
 		}
 	}
-	if g.engine, err = engine.Open(cfg, plain.New(m)); err != nil {
+	if g.engine, err = engine.Open(cfg, g.machine); err != nil {
 		return nil, errors.Join(err, g.server.close())
 	}
 	g.close = sync.OnceValue(g.stop)
@@ -101,6 +106,9 @@ func open(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 // ctx. Do also gives up with ErrUnknownOutcome if there is no result eight seconds after the
 // command was given to a leader.
 func (g *Group) Do(ctx context.Context, command []byte) (result []byte, err error) {
+	if err := g.machine.Admit(ctx, g.engine, command); err != nil {
+		return nil, err
+	}
 	return plain.Do(ctx, g.engine, g.cfg.Limits.EntryBytes, command)
 }
 
@@ -157,12 +165,14 @@ type Status struct {
 	Voters   []int    // the newest configuration's voters, up to half a second old
 	Applied  uint64   // the last slot that this node has applied
 	Troubles []string // health messages for operators, one per problem
+	Version  int      // the version in effect; see [VersionedMachine]
 }
 
 // Status reports the state of this node. It never waits.
 func (g *Group) Status() Status {
 	s := g.engine.Status()
-	out := Status{Applied: uint64(s.Applied), Troubles: slices.Clone(s.Troubles)}
+	out := Status{Applied: uint64(s.Applied), Troubles: slices.Clone(s.Troubles),
+		Version: int(s.Level)}
 	if s.Leader != paxos.NoNode {
 		out.Leader = int(s.Leader)
 	}

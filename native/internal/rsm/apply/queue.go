@@ -8,6 +8,9 @@
 package apply
 
 import (
+	"cmp"
+	"errors"
+	"io"
 	"slices"
 	"sync/atomic"
 
@@ -42,6 +45,8 @@ type Queue struct {
 	Summary base.Summary
 	// Highest is the highest client id in any chosen entry.
 	Highest uint64
+	// Disk is the machine if it keeps its data on disk, and otherwise nil.
+	Disk base.DiskMachine
 
 	cfg     *base.Config
 	turn    *base.Turn
@@ -61,12 +66,13 @@ type Queue struct {
 	job     base.Job
 	stopped atomic.Bool
 	// The remaining fields belong to the background job while it runs.
-	running  []*step
-	tending  bool
-	commands [][]byte
-	next     paxos.Time
-	summary  base.Summary
-	err      error
+	running   []*step
+	tending   bool
+	replaying bool // the job was started by Flush
+	commands  [][]byte
+	next      paxos.Time
+	summary   base.Summary
+	err       error
 }
 
 // A step is one unit of the queue's work: either a batch of chosen entries or a function to call.
@@ -89,6 +95,9 @@ func NewQueue(cfg *base.Config, turn *base.Turn, r *recording.Replica, m base.Ma
 	q := &Queue{cfg: cfg, turn: turn, replica: r, machine: m, Summary: m.Summary(),
 		hold: hold{replica: r, held: cfg.Dialect.Held}}
 	q.summary = q.Summary
+	if d, ok := m.(base.DiskMachine); ok && d.OnDisk() {
+		q.Disk = d
+	}
 	q.job = base.Job{Kind: base.MachineJob, Work: q.work, Done: q.done}
 	return q
 }
@@ -174,6 +183,11 @@ func (q *Queue) Call(work func(), quick bool, done func()) {
 // Once the machine has returned a view, frozen is called even if the node is stopping. It must
 // write or release the view without waiting for the machine.
 func (q *Queue) Freeze(after paxos.Slot, frozen func(*snapshot.State)) bool {
+	return q.freeze(q.machine.Freeze, after, frozen)
+}
+
+func (q *Queue) freeze(view func(paxos.Slot) io.WriterTo, after paxos.Slot,
+	frozen func(*snapshot.State)) bool {
 	s := &snapshot.State{Highest: q.Highest}
 	if !q.hold.checkpoint(&s.Record) || s.Slot() <= after {
 		return false
@@ -184,7 +198,7 @@ func (q *Queue) Freeze(after paxos.Slot, frozen func(*snapshot.State)) bool {
 	entry.Data = slices.Clone(entry.Data)
 	s.Record.Entries = []paxos.Entry{entry}
 	q.ready = append(q.ready, &step{freezes: true, done: func() { frozen(s) },
-		work: func() error { s.Frozen = q.machine.Freeze(s.Slot()); return nil }})
+		work: func() error { s.Frozen = view(s.Slot()); return nil }})
 	return true
 }
 
@@ -268,6 +282,7 @@ func (q *Queue) Flush() error {
 
 func (q *Queue) start(tending bool) {
 	q.running, q.ready, q.tending = q.ready, q.running[:0], tending
+	q.replaying = !tending
 	// Any later call of the machine may wait until a view has been written, which begins only when
 	// the job has ended. A freeze therefore runs alone, and Machine.Tend follows in a later job.
 	if i := slices.IndexFunc(q.running, func(s *step) bool { return s.freezes }); i >= 0 {
@@ -282,14 +297,18 @@ func (q *Queue) start(tending bool) {
 
 // work runs in the background, and executes the work items in q.running.
 func (q *Queue) work() {
-	for _, s := range q.running {
+	for i, s := range q.running {
 		if q.stopped.Load() {
+			q.err = q.commitSteps(q.running[:i])
 			return
 		}
-		if s.work != nil {
+		// Consecutive steps with entries form one batch, which ends before any other work.
+		if s.work == nil {
+			if q.err = q.execute(s); q.err != nil {
+				q.err = cmp.Or(q.commitSteps(q.running[:i+1]), q.err)
+			}
+		} else if q.err = q.commitSteps(q.running[:i]); q.err == nil {
 			q.err = s.work()
-		} else {
-			q.err = q.execute(s)
 		}
 		if q.err != nil {
 			return
@@ -297,6 +316,9 @@ func (q *Queue) work() {
 		if s.finished = true; s.freezes {
 			return
 		}
+	}
+	if !q.replaying {
+		q.err = q.commitSteps(q.running)
 	}
 	if q.tending {
 		q.commands, q.next = q.machine.Tend(q.view)
@@ -331,6 +353,9 @@ func (q *Queue) done() error {
 		}
 	}
 	clear(q.running)
+	if q.stopped.Load() && errors.Is(q.err, base.ErrStopped) {
+		return nil // the shutdown has interrupted the reading of a snapshot
+	}
 	if q.err != nil || q.stopped.Load() {
 		return q.err
 	}

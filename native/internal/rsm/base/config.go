@@ -252,6 +252,9 @@ func (c *Config) Digest() uint64 {
 // The argument where names the place in which the level was found, such as "the log", for the error
 // message.
 func (c *Config) CheckLevel(level uint16, where string) error {
+	if d := &c.Dialect; level > d.Level && d.TooOld != nil {
+		return fmt.Errorf("data directory %s: %w", c.Dir, d.TooOld(level, d.Level, where))
+	}
 	if level > c.Dialect.Level {
 		return &LevelError{Dir: c.Dir, Level: level, Knows: c.Dialect.Level, Reason: where}
 	}

@@ -46,12 +46,17 @@ type Result struct {
 	// Hash and Level describe the state after the entry.
 	Hash  uint64
 	Level uint16
+	// Unhashed reports that Hash is unknown, because the machine's data is ahead of this slot.
+	Unhashed bool
+	// Digest is a checksum of the response for nodes to compare, or 0 if there is none.
+	Digest uint32
 }
 
 // A Summary holds everything that the event loop knows about the machine's state. The loop never
 // calls the machine directly.
 type Summary struct {
 	Hash     uint64
+	Unhashed bool   // as in Result
 	Level    uint16 // the feature level that the log has reached
 	Memo     string // pending membership changes; see package member
 	Revision int64  // shown in status lines; 0 if the machine has none
@@ -77,6 +82,10 @@ type View struct {
 // An Image is the content of a snapshot file, after Dialect.Load has read and checked it.
 type Image struct {
 	Level uint16
+	// Checkpoint reports that the snapshot lacks the data of a DiskMachine, which must itself hold
+	// the slots up to DataSlot.
+	Checkpoint bool
+	DataSlot   paxos.Slot
 	// State is whatever Load wants to pass to Machine.Adopt.
 	State any
 	// Open reopens the snapshot, for a machine that cannot hold two states in memory.
@@ -115,6 +124,8 @@ type Dialect struct {
 
 	// The remaining fields are optional.
 
+	// TooOld words the error for a program that does not support the feature level in use.
+	TooOld func(used, supported uint16, where string) error
 	// Quick reports whether a command is known to take only microseconds.
 	Quick func(command []byte) bool
 	// Urgent reports whether a command is a small one that must not be queued behind others.

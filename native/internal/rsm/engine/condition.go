@@ -58,10 +58,12 @@ func (l *loop) onCondition(from paxos.NodeID, flags frame.Flags) {
 
 // onNote passes data from a peer's state machine, such as the ages of leases, to this node's. A
 // node that is still catching up keeps asking for newer data.
-func (l *loop) onNote(note []byte) {
+func (l *loop) onNote(from paxos.NodeID, note []byte) {
 	if l.cfg.Dialect.OnNote != nil {
 		l.cfg.Dialect.OnNote(note)
 		l.hasNote = !l.reporter.Status().Behind
+	} else {
+		l.copies.Results.OnNote(from, note)
 	}
 }
 

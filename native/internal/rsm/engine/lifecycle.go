@@ -164,6 +164,9 @@ func (l *loop) restart() error {
 	if failure != nil {
 		return l.cfg.WithDir(l.beginSalvage(failure))
 	}
+	if err := l.storage.AdmitMachine(l.replica.IsOpen() && l.alone()); err != nil {
+		return err
+	}
 	l.roster.SetWriters(l.storage.BeginWriting(l.roster.OwnHello().Incarnation))
 	founded := l.replica.IsOpen()
 	if !founded {

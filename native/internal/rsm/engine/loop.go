@@ -117,6 +117,7 @@ func (l *loop) advance(b *batch) error {
 	for i := range b.hellos {
 		l.peers.NoteHello(&b.hellos[i])
 		l.roster.Meet(&b.hellos[i])
+		l.copies.Results.Meet(paxos.NodeID(b.hellos[i].Node), b.hellos[i].Incarnation)
 		l.placement.OnHello(now, paxos.NodeID(b.hellos[i].Node), b.hellos[i].Incarnation)
 		l.updateExclusion()
 		l.statusAt = now // share the node's address with the other peers at once
@@ -153,6 +154,8 @@ func (l *loop) advance(b *batch) error {
 	if now >= l.statusAt {
 		l.statusAt = now + base.StatusPeriod
 		l.report()
+	} else if l.copies.Results.Due() {
+		l.copies.TellResults()
 	}
 	l.peers.Flush(now)
 	l.flight.Work()
@@ -332,7 +335,10 @@ func (l *loop) onExecuted(first paxos.Slot, entries []paxos.Entry, results []bas
 	for i := range entries {
 		e, slot := &entries[i], first+paxos.Slot(i)
 		l.events.Chosen(slot, e)
-		l.copies.Executed(slot, results[i].Hash)
+		l.copies.Results.Executed(slot, results[i].Digest)
+		if !results[i].Unhashed {
+			l.copies.Executed(slot, results[i].Hash)
+		}
 		if e.Kind == paxos.Value {
 			l.proposals.OnExecuted(e, &results[i])
 		}
@@ -341,7 +347,9 @@ func (l *loop) onExecuted(first paxos.Slot, entries []paxos.Entry, results []bas
 }
 
 func (l *loop) onAdopted(slot paxos.Slot, state *base.Summary) {
-	l.copies.Executed(slot, state.Hash)
+	if !state.Unhashed {
+		l.copies.Executed(slot, state.Hash)
+	}
 	l.level.Follow(state.Level, "a snapshot")
 }
 

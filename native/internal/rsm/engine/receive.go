@@ -84,7 +84,7 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 	case frame.Candidacy:
 		l.placement.OnFitness(now, p.from, f.Fitness)
 	case frame.Note:
-		l.onNote(f.Body)
+		l.onNote(p.from, f.Body)
 	case frame.Fill:
 		l.fill(f.Index)
 	case frame.Condition:

@@ -27,6 +27,9 @@ const tellsHolds = 3
 // memory, or two versions of the program that execute a command differently. The log itself is
 // still the same on all nodes.
 type Copies struct {
+	// Results finds the slot in which a difference began.
+	Results Results
+
 	cfg     *base.Config
 	peers   *Peers
 	process uint64 // the random number that identifies this process
@@ -46,7 +49,8 @@ type Copies struct {
 // NewCopies returns a Copies. The argument process is the random number that identifies this
 // process.
 func NewCopies(p *Peers, process uint64) *Copies {
-	return &Copies{cfg: p.Config, peers: p, process: process}
+	return &Copies{cfg: p.Config, peers: p, process: process,
+		Results: *NewResults(p.Config.Node, p.Config.Logger)}
 }
 
 // Astray reports whether this node's state differs from the majority's. Any goroutine may call it.
@@ -90,6 +94,18 @@ func (k *Copies) Tell(all []wire.PeerStatus, recorded paxos.LSN) {
 	}
 	k.same, k.other = k.same&there, k.other&there // forget the results for disconnected peers
 	k.judge()
+	k.TellResults()
+}
+
+// TellResults sends the digests of recent results to the peers.
+func (k *Copies) TellResults() {
+	p := k.peers
+	if k.Results.digests == nil {
+		return
+	}
+	k.Results.Tell(p.Connected()&p.Current&^p.Excluded, func(to paxos.NodeID, note []byte) {
+		p.Send(to, wire.Bulk, frame.AppendNote(p.Buf[:0], p.Tag, note))
+	})
 }
 
 // OnHolds handles a peer's report of its state hash.
@@ -226,13 +242,13 @@ func (k *Copies) judge() {
 
 // Troubles returns health messages that say which states differ and what to do.
 func (k *Copies) Troubles() (out []string) {
-	wrong := k.Wrong()
+	out, wrong := k.Results.Troubles(), k.Wrong()
 	if k.other != 0 && wrong == 0 {
-		return []string{fmt.Sprintf("the state of node %d differs from that of node %s, and no "+
-			"majority shows which is right: compare their data (in the key-value store, with "+
+		return append(out, fmt.Sprintf("the state of node %d differs from that of node %s, and "+
+			"no majority shows which is right: compare their data (in the key-value store, with "+
 			"`etcdctl get --consistency=s`), then empty the data directory of the wrong node, "+
 			"start it, and run `synod member replace NODE`",
-			k.cfg.Node, base.NodesText(k.other))}
+			k.cfg.Node, base.NodesText(k.other)))
 	}
 	for id := wrong.Next(0); id != paxos.NoNode; id = wrong.Next(id + 1) {
 		out = append(out, fmt.Sprintf("node %d: its state differs from that of nodes %s, which "+

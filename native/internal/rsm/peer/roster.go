@@ -71,6 +71,9 @@ func (r *Roster) Judge(h wire.Hello) error {
 	if id == 0 || id >= paxos.MaxNodes {
 		return fmt.Errorf("node %d: node numbers must be from 1 to %d", h.Node, paxos.MaxNodes-1)
 	}
+	if tooOld := r.cfg.Dialect.TooOld; h.Level < r.level && tooOld != nil {
+		return fmt.Errorf("node %d is too old: %w", h.Node, tooOld(r.level, h.Level, "the group"))
+	}
 	if h.Level < r.level {
 		return fmt.Errorf("node %d runs a version that is too old: it supports feature level %d, "+
 			"but the cluster uses level %d", h.Node, h.Level, r.level)

@@ -3,6 +3,7 @@ package plain
 import (
 	"context"
 	"fmt"
+	"runtime"
 
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/engine"
@@ -32,14 +33,31 @@ func Read(ctx context.Context, n *engine.Node, read func()) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	// read runs on another goroutine, where a panic would end the whole process.
+	return Guard(read, func(guarded func()) error { return n.Read(ctx, guarded) })
+}
+
+// Guard lets run call a user's function on one of the engine's goroutines. If that function panics
+// or calls runtime.Goexit, the engine continues, and the caller of Guard does the same instead.
+func Guard(read func(), run func(guarded func()) error) error {
 	var panicked any
-	err := n.Read(ctx, func() {
-		defer func() { panicked = recover() }()
-		read()
+	var aborted bool
+	err := run(func() {
+		// Nothing can stop Goexit, so read needs a goroutine of its own. The engine waits for it,
+		// which keeps a simulation deterministic.
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			defer func() { panicked = recover() }()
+			aborted = true
+			read()
+			aborted = false
+		}()
+		<-done
 	})
 	if panicked != nil {
 		panic(panicked)
+	} else if aborted {
+		runtime.Goexit()
 	}
 	return err
 }

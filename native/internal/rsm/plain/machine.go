@@ -1,19 +1,24 @@
 // Package plain turns a user's state machine into a base.Machine. It adds the table of client
-// sessions, the feature level and the plans for members, and keeps them in its snapshots.
+// sessions, the version in effect, the digest of results and the plans for members, and keeps them
+// in its snapshots.
+//
+// A machine on disk may hold slots beyond the snapshot from which a node starts. Their entries
+// still pass through the session table, but do not reach the user's machine. Their results are
+// lost, and their digest comes from the machine's bookmark.
 //
 // # Formats
 //
 // Integers are little-endian. The first byte of an entry is its kind:
 //
 //	0  a command of the user's machine, which follows
-//	1  raise the feature level to the number that follows (2)
+//	1  raise the version in effect to the number that follows (2)
 //	2  replace the memo if it is unchanged: length of the old one (4), the old one, the new one
 //
 // The machine's part of a snapshot is:
 //
 //	offset  bytes
-//	0       1      version of this format: 1
-//	1       2      feature level
+//	0       1      version of this format: 1 or 2
+//	1       2      version in effect
 //	3       8      hash of the identities of all executed commands
 //	11      8      highest client id that was evicted
 //	19      8      number of commands that the session table has seen
@@ -22,15 +27,25 @@
 //	33      m      memo
 //	33+m    …      n sessions: client id (8), highest sequence number (8), number of the command
 //	               that used it last (8), a bit for each of the last 8,192 sequence numbers
+//	…       27     in format 2 only: 1 if the user's data follows or 0 in a checkpoint (1), and
+//	               the position of that data
 //	…       …      whatever the user's machine wrote, up to the end
+//
+// A position is the slot of the last command (8), the hash of identities after it (8), the digest
+// of results (8) and the version (2). Its slot may be higher than the snapshot's. Format 1, which
+// release 0.3 reads, is written whenever the snapshot's slot implies the position.
+//
+// A bookmark is its format, which is 1 (1), the ID of the data directory (16), a position, and a
+// CRC-32C of those (4). During a Restore, its slot is paxos.Forever.
 package plain
 
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
+	"math"
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -67,16 +82,35 @@ func Dialect() base.Dialect {
 				new...)
 		},
 		MemoWasSet: func(response []byte) (bool, error) { return len(response) > 0, nil },
-		Held:       func(entry []byte) bool { return len(entry) > 0 && entry[0] == setMemo },
+		Held:       held,
+		TooOld:     tooOld,
 		Describe:   func([]byte) string { return "command" },
 		Noop:       le.AppendUint16([]byte{raiseLevel}, 0),
 	}
 }
 
-// Machine implements base.Machine.
+// held implements base.Dialect.Held. A rise of the version is held so that older code refuses the
+// directory from the moment at which the new version is used.
+func held(entry []byte) bool {
+	return len(entry) > 0 && entry[0] == setMemo ||
+		len(entry) == 3 && entry[0] == raiseLevel && le.Uint16(entry[1:]) > 0
+}
+
+// Machine implements base.DiskMachine.
 type Machine struct {
 	user  UserMachine
 	state state
+	slot  paxos.Slot // the last slot that state covers
+
+	versioned versioned // nil if the user's machine has no versions
+	supported uint16
+	inEffect  atomic.Int32 // state.level, for other goroutines
+
+	disk    onDisk // nil if the user's machine is in memory
+	owner   paxos.DiskID
+	stored  []byte // the machine's bookmark; nil if it has no usable one
+	batch   batch
+	failure error // once this is set, the user's machine is not called again
 
 	// commandBytes is the total size of the applied commands. It is used to estimate the size of
 	// the next snapshot. The state is assumed to grow by at most the size of the commands that are
@@ -91,15 +125,27 @@ type state struct {
 	hash     uint64
 	memo     string
 	sessions sessions
+
+	at         position // of the user's data; zero in a snapshot of format 1
+	checkpoint bool     // this is the head of a snapshot without the user's data
 }
 
 // measured holds the size of a snapshot, and the value of Machine.commandBytes when it was taken.
 type measured struct{ size, commandBytes int64 }
 
-// New wraps a user's state machine, which must be in its initial state.
+// New wraps a user's state machine, which must be in its initial state unless it is on disk. With
+// a nil machine, the result replays only this package's state, at any version, and cannot be
+// frozen.
 func New(user UserMachine) *Machine {
 	m := &Machine{user: user}
 	m.measured.Store(new(measured))
+	m.disk, _ = user.(onDisk)
+	if m.versioned, _ = user.(versioned); m.versioned != nil {
+		m.supported = uint16(m.versioned.Version())
+	} else if user == nil {
+		m.supported = math.MaxUint16
+	}
+	m.announceVersion()
 	return m
 }
 
@@ -110,6 +156,9 @@ var errResultLost = fmt.Errorf("%w: this node caught up from a snapshot, which d
 
 var errForgotten = fmt.Errorf("%w: the cluster no longer remembers whether it was executed",
 	base.ErrUnknownOutcome)
+
+// prime is the multiplier of the FNV hash.
+const prime = 0x100000001b3
 
 // Apply implements base.Machine.
 func (m *Machine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Result) {
@@ -122,30 +171,82 @@ func (m *Machine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Re
 			r.Err = errResultLost
 		case fresh:
 			// Nodes compare this hash, and so notice if they have not executed the same commands.
-			const prime = 0x100000001b3
 			s.hash = ((s.hash^e.Client)*prime ^ e.Seq) * prime
-			if response := m.execute(slot, e.Data); wanted {
-				r.Response = bytes.Clone(response) // the user's machine may reuse its buffer
+			if len(e.Data) > 0 && e.Data[0] == userCommand {
+				r = m.applyCommand(slot, e.Data[1:], wanted)
+			} else {
+				r.Response = m.execute(e.Data)
 			}
 		}
 	}
-	r.Hash, r.Level = s.hash, s.level
+	m.slot, r.Level = slot, s.level
+	m.checkHistory(slot, s.hash)
+	r.Hash, r.Unhashed = m.hash()
 	return r
 }
 
-// execute executes an entry. An entry that cannot be decoded has no effect on any node.
-func (m *Machine) execute(slot paxos.Slot, entry []byte) (response []byte) {
+// hash returns the hash that nodes compare. It is unknown while the digest covers later slots.
+func (m *Machine) hash() (hash uint64, unknown bool) {
+	at := &m.state.at
+	return m.state.hash ^ at.digest, at.digest != 0 && at.slot > m.slot
+}
+
+// applyCommand passes a command to the user's machine, unless that already holds its slot.
+func (m *Machine) applyCommand(slot paxos.Slot, command []byte, wanted bool) (r base.Result) {
+	s := &m.state
+	if slot <= s.at.slot || m.failure != nil || m.user == nil {
+		return base.Result{Err: errResultLost}
+	}
+	response := m.callApply(slot, command)
+	if wanted {
+		r.Response = bytes.Clone(response) // the user's machine may reuse its buffer
+	}
+	r.Digest = max(crc32.Checksum(response, castagnoli), 1)
+	s.at = position{slot, s.hash, s.at.digest, s.level}
+	// At version 0, the hash must stay the one that release 0.3 computes.
+	if s.level > 0 {
+		s.at.digest = (s.at.digest ^ uint64(r.Digest)) * prime
+	}
+	if m.disk != nil {
+		m.noteApplied(len(command))
+	} else {
+		m.commandBytes += int64(len(command))
+	}
+	return r
+}
+
+// callApply calls the user's Apply, and adds the slot to a panic. It also turns runtime.Goexit into
+// a panic, because the node would otherwise hang without a word.
+func (m *Machine) callApply(slot paxos.Slot, command []byte) []byte {
+	returned := false
+	defer func() {
+		if returned {
+			return
+		}
+		cause := recover()
+		if cause == nil {
+			cause = "it called runtime.Goexit, as t.Fatal does"
+		}
+		m.failure = fmt.Errorf("rsm: Apply panicked in slot %d: %v", slot, cause)
+		panic(m.failure)
+	}()
+	// Copy the command, because the engine reuses the entry's memory and the user's machine may
+	// keep the command.
+	response := m.user.Apply(uint64(slot), bytes.Clone(command))
+	returned = true
+	return response
+}
+
+// execute executes one of this package's own entries. An entry that cannot be decoded has no effect
+// on any node.
+func (m *Machine) execute(entry []byte) (response []byte) {
 	if len(entry) == 0 {
 		return nil
 	}
 	switch s, kind, body := &m.state, entry[0], entry[1:]; {
-	case kind == userCommand:
-		m.commandBytes += int64(len(body))
-		// Copy the command, because the engine reuses the entry's memory and the user's machine may
-		// keep the command.
-		return m.user.Apply(uint64(slot), bytes.Clone(body))
-	case kind == raiseLevel && len(body) == 2:
-		s.level = max(s.level, le.Uint16(body))
+	case kind == raiseLevel && len(body) == 2 && le.Uint16(body) > s.level:
+		s.level = le.Uint16(body)
+		m.announceVersion()
 	case kind == setMemo && len(body) >= 4 && int64(le.Uint32(body)) == int64(len(s.memo)):
 		if memo, unchanged := bytes.CutPrefix(body[4:], []byte(s.memo)); unchanged &&
 			len(memo) <= base.MaxMemoBytes {
@@ -156,35 +257,16 @@ func (m *Machine) execute(slot paxos.Slot, entry []byte) (response []byte) {
 	return nil
 }
 
-// Freeze implements base.Machine.
-func (m *Machine) Freeze(paxos.Slot) io.WriterTo {
-	commandBytes := m.commandBytes
-	return frozen{m.state.appendTo(nil), m.user.Snapshot(), func(size int64) {
-		m.measured.Store(&measured{size, commandBytes})
-	}}
-}
-
-// Adopt implements base.Machine.
-func (m *Machine) Adopt(slot paxos.Slot, image *base.Image) error {
-	r, err := image.Open()
-	if err != nil {
-		return err
-	}
-	if m.state, err = readState(r); err == nil {
-		err = m.user.Restore(r)
-	}
-	if err = errors.Join(err, r.Close()); err != nil {
-		return fmt.Errorf("rsm: restoring the snapshot of slot %d: %w", slot, err)
-	}
-	m.measured.Store(&measured{image.State.(int64), m.commandBytes})
-	return nil
-}
-
 // Summary implements base.Machine.
 func (m *Machine) Summary() base.Summary {
-	last := m.measured.Load()
-	return base.Summary{Hash: m.state.hash, Level: m.state.level, Memo: m.state.memo,
+	s, last := &m.state, m.measured.Load()
+	out := base.Summary{Level: s.level, Memo: s.memo,
 		SnapshotBytes: last.size + max(m.commandBytes-last.commandBytes, 0)}
+	if m.disk != nil { // only a checkpoint is needed to trim the log
+		out.SnapshotBytes = int64(headBytes + len(s.memo) + len(s.sessions.list)*sessionBytes)
+	}
+	out.Hash, out.Unhashed = m.hash()
+	return out
 }
 
 // Tend implements base.Machine. A user's machine never proposes commands of its own.

@@ -31,12 +31,13 @@ func (m *text) Restore(r io.Reader) error {
 }
 
 func apply(m *Machine, client, seq uint64, entry []byte) base.Result {
-	return m.Apply(1, &paxos.Entry{Kind: paxos.Value, Client: client, Seq: seq, Data: entry}, true)
+	return m.Apply(m.slot+1,
+		&paxos.Entry{Kind: paxos.Value, Client: client, Seq: seq, Data: entry}, true)
 }
 
 func snapshotOf(t *testing.T, m *Machine) []byte {
 	var b bytes.Buffer
-	_, err := m.Freeze(1).WriteTo(&b)
+	_, err := m.Freeze(m.slot).WriteTo(&b)
 	require.NoError(t, err)
 	return b.Bytes()
 }
@@ -90,7 +91,8 @@ func TestASnapshotOfFormat1HasTheSessionsTheMemoAndTheState(t *testing.T) {
 
 	restored, err := restore(stored)
 	require.NoError(t, err)
-	require.Equal(t, m.state, restored.state)
+	require.Equal(t, m.state.sessions, restored.state.sessions)
+	require.Equal(t, snapshotOf(t, m), snapshotOf(t, restored))
 	require.ErrorIs(t, apply(restored, 7, 1, []byte("\x00hello")).Err, base.ErrUnknownOutcome)
 	require.NoError(t, apply(restored, 7, 2, []byte("\x00 world")).Err)
 	require.Equal(t, "hello world", restored.user.(*text).all)
@@ -107,7 +109,8 @@ func FuzzAnyEntryLeavesAStateThatASnapshotRestores(f *testing.F) {
 		apply(m, 1, 1, entry)
 		restored, err := restore(snapshotOf(t, m))
 		require.NoError(t, err)
-		require.Equal(t, m.state, restored.state)
+		require.Equal(t, m.state.sessions, restored.state.sessions)
+		require.Equal(t, snapshotOf(t, m), snapshotOf(t, restored))
 		require.Equal(t, m.user, restored.user)
 	})
 }
@@ -116,9 +119,14 @@ func FuzzASnapshotIsRefusedOrWrittenBackUnchanged(f *testing.F) {
 	stored, err := os.ReadFile("testdata/snapshot-1")
 	require.NoError(f, err)
 	f.Add(stored)
+	f.Add((&state{checkpoint: true, at: position{1, 2, 3, 4}}).appendTo(nil))
 	f.Add(stored[:headBytes+2])
 	f.Fuzz(func(t *testing.T, snapshot []byte) {
-		if m, err := restore(snapshot); err == nil {
+		r := bytes.NewBuffer(snapshot)
+		if s, err := readState(r); err == nil {
+			require.Equal(t, snapshot, append(s.appendTo(nil), r.Bytes()...))
+		}
+		if m, err := restore(snapshot); err == nil && snapshot[0] == shortFormat {
 			require.Equal(t, snapshot, snapshotOf(t, m))
 		}
 	})

@@ -1,24 +1,125 @@
 package plain
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"io"
 
+	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 const (
-	snapshotVersion = 1
-	headBytes       = 33
-	sessionBytes    = 24 + window/8
+	shortFormat, longFormat = 1, 2 // without and with a position
+
+	headBytes    = 33
+	sessionBytes = 24 + window/8
 )
+
+// Freeze implements base.Machine. For a machine on disk it returns a checkpoint, after making the
+// machine durable. The log is trimmed only below a checkpoint, and so never above the durable slot.
+func (m *Machine) Freeze(slot paxos.Slot) io.WriterTo {
+	if m.disk == nil {
+		return m.Export(slot)
+	}
+	if m.batch.commands > 0 || m.stored == nil {
+		m.store(m.state.at)
+	}
+	if m.sync(); m.failure != nil {
+		return failedView{m.failure}
+	}
+	head := m.state
+	head.checkpoint = true
+	return bytes.NewReader(head.appendTo(nil))
+}
+
+// Export implements base.DiskMachine.
+func (m *Machine) Export(slot paxos.Slot) io.WriterTo {
+	if err := m.Commit(); err != nil {
+		return failedView{err}
+	}
+	head, commandBytes := m.state, m.commandBytes
+	if head.at.digest == 0 && head.at.slot <= slot {
+		head.at = position{} // release 0.3 may have to read the snapshot
+	}
+	return frozen{head.appendTo(nil), m.user.Snapshot(), func(size int64) {
+		m.measured.Store(&measured{size, commandBytes})
+	}}
+}
+
+// Adopt implements base.Machine.
+func (m *Machine) Adopt(slot paxos.Slot, image *base.Image) error {
+	r, err := image.Open()
+	if err != nil {
+		return err
+	}
+	if err = errors.Join(m.adopt(slot, r), r.Close()); err != nil {
+		return fmt.Errorf("rsm: restoring the snapshot of slot %d: %w", slot, err)
+	}
+	m.measured.Store(&measured{image.State.(int64), m.commandBytes})
+	return nil
+}
+
+func (m *Machine) adopt(slot paxos.Slot, r io.Reader) error {
+	s, err := readState(r)
+	if err = cmp.Or(err, m.Commit()); err != nil {
+		return err
+	}
+	if !s.checkpoint && s.at == (position{}) {
+		s.at = position{slot: slot, hash: s.hash, version: s.level}
+	}
+	holds := m.disk != nil && m.state.at.slot >= s.at.slot
+	if holds {
+		m.checkHistory(s.at.slot, s.at.hash)
+		s.at = m.state.at
+	} else if s.checkpoint && m.user != nil {
+		return errors.New("it is a checkpoint of a DiskMachine, and this machine lacks its data")
+	}
+	s.checkpoint = false
+	m.state, m.slot = s, slot
+	if m.announceVersion(); holds || m.user == nil {
+		return m.failure
+	}
+	// The old bookmark must not outlive the data that it describes.
+	if err := m.storeDurably(position{slot: restoring}); err != nil {
+		return err
+	}
+	checked := &checkedReader{Reader: r}
+	err = m.user.Restore(checked)
+	if m.failure = cmp.Or(checked.err, err); m.failure != nil {
+		return m.failure
+	}
+	// Nor may the new bookmark reach the disk before the new data.
+	if m.disk != nil {
+		_, m.failure = m.disk.Sync()
+	}
+	return m.storeDurably(s.at)
+}
+
+// checkedReader remembers the first error, so that a part of a snapshot is never taken for the
+// whole, even if the user's code ignores the error.
+type checkedReader struct {
+	io.Reader
+	err error
+}
+
+func (r *checkedReader) Read(b []byte) (int, error) {
+	n, err := r.Reader.Read(b)
+	if err != io.EOF {
+		r.err = cmp.Or(r.err, err)
+	}
+	return n, err
+}
 
 // appendTo appends the encoded state, which precedes the user's data in a snapshot.
 func (s *state) appendTo(b []byte) []byte {
-	t := &s.sessions
-	b = le.AppendUint64(le.AppendUint16(append(b, snapshotVersion), s.level), s.hash)
+	t, format := &s.sessions, byte(shortFormat)
+	if s.checkpoint || s.at != (position{}) {
+		format = longFormat
+	}
+	b = le.AppendUint64(le.AppendUint16(append(b, format), s.level), s.hash)
 	b = le.AppendUint64(le.AppendUint64(b, t.floor), t.uses)
 	b = le.AppendUint16(le.AppendUint32(b, uint32(len(s.memo))), uint16(len(t.list)))
 	b = append(b, s.memo...)
@@ -26,7 +127,13 @@ func (s *state) appendTo(b []byte) []byte {
 		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, k.client), k.high), k.lastUse)
 		b = append(b, k.executed[:]...)
 	}
-	return b
+	switch {
+	case format == shortFormat:
+		return b
+	case s.checkpoint:
+		return s.at.appendTo(append(b, 0))
+	}
+	return s.at.appendTo(append(b, 1))
 }
 
 // readState decodes the output of appendTo. If it fails after reading the feature level, it still
@@ -39,10 +146,11 @@ func readState(r io.Reader) (s state, err error) {
 	s.level, s.hash = le.Uint16(b[1:]), le.Uint64(b[3:])
 	s.sessions = sessions{floor: le.Uint64(b[11:]), uses: le.Uint64(b[19:])}
 	memoBytes, count := le.Uint32(b[27:]), int(le.Uint16(b[31:]))
+	format := b[0]
 	switch {
-	case b[0] != snapshotVersion:
-		return s, fmt.Errorf("its state has format %d, and this program reads format %d", b[0],
-			snapshotVersion)
+	case format != shortFormat && format != longFormat:
+		return s, fmt.Errorf("its state has format %d, and this program reads formats up to %d",
+			format, longFormat)
 	case memoBytes > base.MaxMemoBytes || count > maxSessions:
 		return s, fmt.Errorf("its header exceeds the limits: %d bytes of plans and %d sessions",
 			memoBytes, count)
@@ -55,6 +163,17 @@ func readState(r io.Reader) (s state, err error) {
 		s.sessions.list = append(s.sessions.list, &session{client: le.Uint64(b),
 			high: le.Uint64(b[8:]), lastUse: le.Uint64(b[16:]), executed: [window / 8]byte(b[24:])})
 	}
+	if format == shortFormat {
+		return s, nil
+	}
+	b = make([]byte, 1+positionBytes)
+	if _, err := io.ReadFull(r, b); err != nil {
+		return s, err
+	}
+	s.checkpoint, s.at = b[0] == 0, decodePosition(b[1:])
+	if b[0] > 1 || !s.checkpoint && s.at.slot == 0 || s.at.slot == restoring {
+		return s, errors.New("the position of its data is not valid")
+	}
 	return s, nil
 }
 
@@ -66,8 +185,14 @@ func load(r io.Reader) (base.Image, error) {
 		return base.Image{Level: s.level}, err
 	}
 	size, err := io.Copy(io.Discard, r)
-	return base.Image{Level: s.level, State: size}, err
+	return base.Image{Level: s.version(), State: size, Checkpoint: s.checkpoint,
+		DataSlot: s.at.slot}, err
 }
+
+// failedView is the view of a machine that has failed.
+type failedView struct{ err error }
+
+func (v failedView) WriteTo(io.Writer) (int64, error) { return 0, v.err }
 
 // frozen writes a snapshot, and then calls written with the size of the user's part.
 type frozen struct {
@@ -81,11 +206,10 @@ func (f frozen) WriteTo(w io.Writer) (int64, error) {
 	if f.user == nil {
 		return 0, errors.New("the machine's Snapshot returned nil")
 	}
-	if n, err := w.Write(f.head); err != nil {
-		return int64(n), err
-	}
 	// The bytes are counted here, because WriteTo methods often return a wrong count.
 	counted := &countingWriter{Writer: w}
+	// Call the view even after an error, because that call releases whatever the view holds.
+	_, counted.err = w.Write(f.head)
 	_, err := f.user.WriteTo(counted)
 	if err = cmp.Or(counted.err, err); err == nil {
 		f.written(counted.size)
@@ -102,7 +226,10 @@ type countingWriter struct {
 }
 
 func (w *countingWriter) Write(b []byte) (int, error) {
+	if w.err != nil {
+		return 0, w.err
+	}
 	n, err := w.Writer.Write(b)
-	w.size, w.err = w.size+int64(n), cmp.Or(w.err, err)
+	w.size, w.err = w.size+int64(n), err
 	return n, err
 }

@@ -20,6 +20,7 @@ type exchange struct {
 	progressed bool         // source has sent new entries since the last request
 	askedAt    paxos.Time
 	retryAt    paxos.Time // when to retry the snapshot after the disk was full
+	exportAt   paxos.Time // no export is tried before then
 
 	arena []paxos.Entry
 }
@@ -112,6 +113,19 @@ func (k *Salvage) supply(ask *paxos.Message) {
 	if k.state.replica.Supplied(&want, entries, &m) {
 		k.send(&m)
 	} else if lo <= k.node.Storage.Files.Inventory().Newest {
+		k.export(lo)
 		_ = k.supplier.Offer(ask.From, k.tag, 0, lo) // the peer will ask elsewhere
+	}
+}
+
+// export writes a whole snapshot for a peer that lacks a slot, if only a checkpoint covers it.
+func (k *Salvage) export(lacks paxos.Slot) {
+	files := k.node.Storage.Offered()
+	if lacks <= files.Inventory().Newest || k.turn.Now < k.exportAt {
+		return
+	}
+	if err := k.state.write(k.state.queue.Export, files, k.node.Stopped); err != nil {
+		k.exportAt = k.node.Config.Now() + paxos.Time(snapshot.RetryPause)
+		k.node.Config.Logger.Error("a snapshot for a peer could not be written", "err", err)
 	}
 }

@@ -2,6 +2,7 @@ package salvage
 
 import (
 	"bytes"
+	"cmp"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -81,7 +82,7 @@ func New(n Node) (k *Salvage, err error) {
 	k = &Salvage{node: n, turn: base.NewTurn(cfg), survey: s.Survey,
 		// The replay may also have stopped at a record that was damaged after the survey.
 		target:   max(s.Survey.LastMissing(), n.Replica.Prefix()+1),
-		supplier: snapshot.NewSupplier(s.Files, n.Send)}
+		supplier: snapshot.NewSupplier(s.Offered(), n.Send)}
 	core := cfg.Core(*s.Genesis, paxos.DiskID(s.Log.ID()), 0)
 	if k.state, err = newState(cfg, k.turn, core, n.Replica, n.Queue, n.Machine); err != nil {
 		return nil, err
@@ -146,7 +147,7 @@ func (k *Salvage) work() error {
 		}
 	}
 	k.arrived = nil
-	if err := k.executeKnown(); err != nil {
+	if err := cmp.Or(k.executeKnown(), k.state.queue.Commit()); err != nil {
 		return err
 	}
 	if k.state.prefix() < k.target {
@@ -176,7 +177,7 @@ func (k *Salvage) finish() error {
 	if k.turn.Now < k.retryAt {
 		return nil
 	}
-	err := k.state.write(k.node.Storage.Files, k.node.Stopped)
+	err := k.state.write(k.state.queue.Freeze, k.node.Storage.Files, k.node.Stopped)
 	if k.finished = err == nil; !disk.Full(err) {
 		return err
 	}

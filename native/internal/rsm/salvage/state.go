@@ -54,9 +54,10 @@ func (s *state) adopt(fetched *snapshot.State) error {
 }
 
 // write makes the state durable, unless the newest snapshot already holds it.
-func (s *state) write(files *snapshot.Files, stopped <-chan struct{}) error {
+func (s *state) write(freeze func(paxos.Slot, func(*snapshot.State)) bool, files *snapshot.Files,
+	stopped <-chan struct{}) error {
 	var frozen *snapshot.State
-	s.queue.Freeze(files.Inventory().Newest, func(state *snapshot.State) { frozen = state })
+	freeze(files.Inventory().Newest, func(state *snapshot.State) { frozen = state })
 	if err := s.queue.Flush(); err != nil || frozen == nil {
 		return err
 	}

@@ -153,6 +153,9 @@ func (w *World) chosen(p *Process, slot paxos.Slot, e *paxos.Entry) {
 // process has applied.
 func (w *World) checkState(p *Process) {
 	s := p.Engine.Status()
+	if s.Unhashed {
+		return // the machine is ahead of the log, and is checked when the log has caught up
+	}
 	if want, known := w.history.hashes[s.Applied]; !known {
 		w.history.hashes[s.Applied] = s.Hash
 	} else if s.Hash != want {

@@ -215,7 +215,7 @@ func (f *Fetcher) onPiece(p piece) {
 		f.ask()
 		return
 	}
-	if err := f.finish(); err != nil {
+	if err := f.finish(); err != nil && !base.Closed(f.files.Stopped) {
 		f.fail("cannot use a peer's snapshot", p.from, err)
 		return
 	}
@@ -256,11 +256,11 @@ func (f *Fetcher) finish() error {
 	if err != nil {
 		return err
 	}
-	s, err := f.files.check(r, uint64(f.offer.slot))
+	s, err := f.files.check(stoppableReader{r, f.files.Stopped}, uint64(f.offer.slot))
 	if err = errors.Join(err, r.Close()); err != nil {
 		return err
 	}
-	err, f.part = f.files.commit(f.offer.slot, f.part.Commit), nil
+	err, f.part = f.files.commit(f.offer.slot, f.files.checkpoints, f.part.Commit), nil
 	if err != nil {
 		return err
 	}

@@ -21,11 +21,19 @@ const Kept = 2
 // Files tracks the intact snapshots in a data directory. Call Recover first. After that, its
 // methods may be called concurrently. The event loop must not block, and may call Inventory.
 type Files struct {
+	// Stopped, once it is closed, interrupts a machine that is restoring a snapshot.
+	Stopped <-chan struct{}
+
 	cfg   *base.Config
 	files *disk.Snapshots
 
-	skipped []paxos.Slot // the snapshots that Recover skipped
-	damage  error        // what was wrong with them
+	skipped    []paxos.Slot // the snapshots that Recover skipped
+	damage     error        // what was wrong with them
+	unreadable bool
+
+	exports     bool // see NewExports
+	checkpoints bool // see UseCheckpoints
+	held        paxos.Slot
 
 	changing  sync.Mutex // held while files are added or removed
 	inventory atomic.Pointer[Inventory]
@@ -37,6 +45,9 @@ type Inventory struct {
 	Newest paxos.Slot // 0 if there is none
 	Size   int64      // size of the newest snapshot, in bytes
 	All    int64      // total size of all snapshots, in bytes
+	// Redundant reports that the newest snapshot includes the data of a machine on disk. A
+	// checkpoint should replace it as soon as the machine has restored it.
+	Redundant bool
 
 	older paxos.Slot // 0 if there is none
 	alone paxos.Slot // the last snapshot that Thin verified and kept as the only one
@@ -93,7 +104,7 @@ func (f *Files) Write(s *State, stopped <-chan struct{}) error {
 	if err := s.Encode(w, stopped); err != nil {
 		return errors.Join(err, w.Abort())
 	}
-	return f.commit(s.Slot(), w.Commit)
+	return f.commit(s.Slot(), false, w.Commit)
 }
 
 // Thin verifies the newest snapshot and, if it is intact, removes all others. The log up to that
@@ -114,7 +125,8 @@ func (f *Files) Thin() {
 		f.logDamage(err)
 		return
 	}
-	f.inventory.Store(&Inventory{Newest: v.Newest, Size: v.Size, All: v.Size, alone: v.Newest})
+	f.inventory.Store(&Inventory{Newest: v.Newest, Size: v.Size, All: v.Size, alone: v.Newest,
+		Redundant: v.Redundant})
 	f.cfg.Logger.Info("keeping only the newest snapshot to free disk space", "dir", f.cfg.Dir,
 		"slot", v.Newest)
 	if err := f.files.Keep(uint64(v.Newest)); err != nil {
@@ -126,7 +138,7 @@ func (f *Files) Thin() {
 func (f *Files) Written() int64 { return f.files.Begun() }
 
 // commit makes a snapshot durable, and removes those that are no longer needed.
-func (f *Files) commit(slot paxos.Slot, durable func() error) error {
+func (f *Files) commit(slot paxos.Slot, redundant bool, durable func() error) error {
 	f.changing.Lock()
 	defer f.changing.Unlock()
 	if err := durable(); err != nil {
@@ -135,11 +147,19 @@ func (f *Files) commit(slot paxos.Slot, durable func() error) error {
 	// The snapshot may not be the newest, if a newer one arrived from a peer while it was being
 	// written.
 	v := f.Inventory()
-	if slot > v.Newest {
+	switch {
+	case f.checkpoints && slot == v.Newest, v.Redundant && slot > v.Newest:
+		// The new file takes the place of the newest one.
+		size := f.files.Size(uint64(slot))
+		v = &Inventory{Newest: slot, Size: size, All: v.All - v.Size + size, older: v.older,
+			alone: v.alone, Redundant: redundant}
+	case slot > v.Newest:
 		size := f.files.Size(uint64(slot))
 		v = &Inventory{Newest: slot, Size: size, All: v.Size + size, older: v.Newest,
-			alone: v.alone}
-		f.inventory.Store(v)
+			alone: v.alone, Redundant: redundant}
+	}
+	if f.inventory.Store(v); f.exports {
+		return nil
 	}
 	keep := []uint64{uint64(v.Newest), uint64(v.older)}
 	for _, slot := range f.pinned.Load() {
@@ -158,7 +178,7 @@ func (f *Files) Skipped() []paxos.Slot { return f.skipped }
 // Recover reads the newest intact snapshot whose slot is not greater than the argument most. It
 // skips damaged snapshots, and returns nil if none is left.
 func (f *Files) Recover(most paxos.Slot) (*State, error) {
-	f.skipped, f.damage = nil, nil
+	f.skipped, f.damage, f.unreadable = nil, nil, false
 	f.inventory.Store(new(Inventory))
 	all, err := f.files.List()
 	if err != nil {
@@ -175,6 +195,9 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 			// same unsupported feature level.
 			return nil, old.error
 		}
+		if f.unreadable = f.unreadable || err != nil; err == nil {
+			err = f.checkHeld(s)
+		}
 		if err != nil {
 			f.logDamage(err)
 			f.damage = errors.Join(f.damage, err)
@@ -182,7 +205,8 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 			continue
 		}
 		size := f.files.Size(number)
-		f.inventory.Store(&Inventory{Newest: s.Slot(), Size: size, All: size})
+		f.inventory.Store(&Inventory{Newest: s.Slot(), Size: size, All: size,
+			Redundant: f.checkpoints && !s.Image.Checkpoint})
 		return s, nil
 	}
 	return nil, nil
@@ -252,5 +276,5 @@ func (f *Files) reopen(number uint64) (io.ReadCloser, error) {
 	if _, err := readHead(r); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
-	return r, nil
+	return stoppableReader{r, f.Stopped}, nil
 }

@@ -66,6 +66,19 @@ func (w stoppable) Write(b []byte) (int, error) {
 	return w.Writer.Write(b)
 }
 
+// stoppableReader is the counterpart of stoppable for reading.
+type stoppableReader struct {
+	io.ReadCloser
+	stopped <-chan struct{}
+}
+
+func (r stoppableReader) Read(b []byte) (int, error) {
+	if base.Closed(r.stopped) {
+		return 0, base.ErrStopped
+	}
+	return r.ReadCloser.Read(b)
+}
+
 // maxRecordBytes limits the size of the metadata record at the start of a snapshot. The members and
 // quorums in that record take a few kilobytes at most.
 const maxRecordBytes = 1 << 20

@@ -52,6 +52,7 @@ type Status struct {
 
 	// These are from the machine's Summary.
 	Hash     uint64
+	Unhashed bool
 	Level    uint16
 	Memo     string
 	Revision int64
@@ -120,6 +121,7 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 	defer r.mu.Unlock()
 	s, state := &r.last, &machine.Summary
 	s.Hash, s.Level, s.Memo, s.Revision = state.Hash, state.Level, state.Memo, state.Revision
+	s.Unhashed = state.Unhashed
 	space := r.storage.Space
 	s.Applied, s.Ready, s.Updated = machine.Applied, ready && !r.peers.Removed, r.peers.Turn.Wall
 	s.Removed = r.peers.Removed
@@ -208,6 +210,9 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 		out = append(out, text)
 	}
 	if text := r.storage.Snapshots.Trouble(); text != "" {
+		out = append(out, text)
+	}
+	if text := r.storage.Exports.Trouble(); text != "" {
 		out = append(out, text)
 	}
 	if text := r.storage.Repair.Trouble(); text != "" {

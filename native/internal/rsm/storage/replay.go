@@ -26,7 +26,8 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	}
 	v := s.Survey
 	s.Journal.resume(v)
-	state, err := s.Files.Recover(most)
+	defer func() { err = cmp.Or(s.queue.Commit(), err) }()
+	state, err := s.recoverSnapshot(most)
 	if err != nil || v.format == nil {
 		return err
 	}

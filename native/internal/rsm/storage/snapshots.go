@@ -89,6 +89,11 @@ func (k *Snapshots) work() {
 		s.Journal.obsolete = to
 	}
 	k.advanceRewrites()
+	// Replace a restored snapshot at once, so that the next start need not read it.
+	if kept := s.Files.Inventory(); kept.Redundant && s.queue.Applied >= kept.Newest &&
+		!k.writing && s.turn.Now >= k.pause {
+		k.writing = s.queue.Freeze(kept.Newest-1, k.start)
+	}
 	if !k.due() || !k.write() {
 		k.thinIfTight()
 	}
@@ -104,13 +109,14 @@ const minHeldBytes = 1 << 30
 // a snapshot.
 func (k *Snapshots) keepForPeers() paxos.Slot {
 	s := k.s
+	size, exported := max(s.Files.Inventory().Size, s.Exports.bytes()), s.Exports.held()
 	if s.Space.Tight() || len(k.rewrites) > 0 ||
-		s.Journal.Bytes() > max(4*s.Files.Inventory().Size, 4*s.cfg.SnapshotBytes, minHeldBytes) {
-		k.pins = pins{}
+		s.Journal.Bytes() > max(4*size, 4*s.cfg.SnapshotBytes, minHeldBytes) {
+		k.pins, exported = pins{}, paxos.Forever
 	}
 	snapshots, after := k.pins.held(s.turn.Now, s.Space.lacking)
 	s.Files.Pin(snapshots)
-	return after
+	return min(after, exported)
 }
 
 // due reports whether it is time for a snapshot. The log must have grown by Config.SnapshotBytes,

@@ -39,6 +39,7 @@ type Storage struct {
 	Files      *snapshot.Files
 	Journal    *Journal
 	Snapshots  *Snapshots
+	Exports    *Exports
 	Space      *Space
 	SideFiles  *SideFiles
 	Repair     *Repair
@@ -57,7 +58,8 @@ type Storage struct {
 	replica  *recording.Replica
 	queue    *apply.Queue
 	scrubber *scrubber
-	shutdown *shutdown // nil until BeforeStop is called
+	held     paxos.Slot // the last slot that a machine on disk held at startup
+	shutdown *shutdown  // nil until BeforeStop is called
 }
 
 // Open opens the data directory and checks that it belongs to this node. Closing stopped aborts any
@@ -73,6 +75,8 @@ func Open(cfg *base.Config, turn *base.Turn, r *recording.Replica, q *apply.Queu
 	s.Summarizer = j.summarizer.attach(s)
 	s.Space = newSpace(s)
 	s.Snapshots = newSnapshots(s, stopped)
+	s.Files.Stopped = stopped
+	s.Exports = &Exports{Files: snapshot.NewExports(cfg, j.log.Exports()), s: s, stopped: stopped}
 	s.Repair, s.scrubber = &Repair{s: s}, newScrubber(s)
 	return s, nil
 }
@@ -93,6 +97,7 @@ func (s *Storage) Work() {
 	if s.replica.IsOpen() {
 		s.Space.work()
 		s.Repair.work()
+		s.Exports.work()
 		s.Snapshots.work()
 		s.scrubber.work()
 	}

@@ -67,8 +67,10 @@ type supplyRequest struct {
 	piece  bool       // a piece of that snapshot is wanted, and no entries
 	offset int64      // offset of the piece in the snapshot's file
 
-	entries []paxos.Entry // the result
-	damage  error         // why the entries or the snapshot could not be read
+	entries   []paxos.Entry // the result
+	damage    error         // why the entries or the snapshot could not be read
+	offered   bool          // the log could not help, so the peer needs a snapshot
+	badExport bool          // an exported snapshot could not be read
 }
 
 // NewSupplier returns a Supplier. It calls send to transmit snapshot data, from a background
@@ -76,7 +78,7 @@ type supplyRequest struct {
 func (s *Storage) NewSupplier(send snapshot.Send,
 	supplied func(*paxos.Supply, []paxos.Entry)) *Supplier {
 	k := &Supplier{s: s, supplied: supplied, log: s.Log.NewReader(),
-		snapshots: snapshot.NewSupplier(s.Files, send),
+		snapshots: snapshot.NewSupplier(s.Offered(), send),
 		arena:     make([]paxos.Entry, s.cfg.Limits.BatchEntries)}
 	k.job = base.Job{Kind: base.DiskJob, Work: k.work, Done: k.done}
 	return k
@@ -101,6 +103,7 @@ func (k *Supplier) Streams(to paxos.NodeID) bool { return k.streams[to].flows(k.
 // OnFetchSnapshot handles a peer's request for a piece of a snapshot.
 func (k *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
 	k.s.Snapshots.pins.noteSnapshot(k.s.turn.Now, from, f.Snapshot)
+	k.s.Exports.noteFetch(f.Snapshot)
 	if len(k.queue) < supplyQueue {
 		k.queue = append(k.queue, supplyRequest{supply: paxos.Supply{To: from}, tag: f.Tag,
 			slot: f.Snapshot, piece: true, offset: f.Offset})
@@ -153,9 +156,13 @@ func (k *Supplier) work() {
 		case w.piece:
 			err = k.snapshots.Piece(w.supply.To, w.tag, w.slot, w.offset)
 		case w.damage != nil && len(w.entries) == 0:
+			w.offered = true
 			err = k.snapshots.Offer(w.supply.To, w.tag, w.slot, w.supply.Span.Lo)
 		}
-		if err != nil {
+		if err != nil && k.s.queue.Disk != nil {
+			k.logFailure(w.supply.To, err)
+			w.badExport = true
+		} else if err != nil {
 			k.s.Log.NoteDamage(err)
 			k.logFailure(w.supply.To, err)
 			w.damage = errors.Join(w.damage, err)
@@ -168,6 +175,11 @@ func (k *Supplier) done() error {
 		w := &k.requests[i]
 		if len(w.entries) > 0 {
 			k.send(w)
+		}
+		if w.badExport {
+			k.s.Exports.discard()
+		} else if w.offered && k.s.queue.Disk != nil {
+			k.s.Exports.noteNeed(w.supply.Span.Lo)
 		}
 		// A repair writes a new snapshot, which the peer can fetch instead of the damaged file.
 		k.s.Repair.beginIfDamage(w.damage)

@@ -1,0 +1,166 @@
+package plain
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// onDisk has the methods that rsm.DiskMachine adds to a machine.
+type onDisk interface {
+	Commit(bookmark []byte) error
+	Sync() (bookmark []byte, err error)
+}
+
+// A batch ends when it reaches either limit, because a transaction usually lives in memory.
+const maxBatchCommands, maxBatchBytes = 4096, 8 << 20
+
+// batch counts the commands that a machine on disk has applied but not committed.
+type batch struct{ commands, bytes int }
+
+// A position says how far the user's data has got. Only the user's commands advance it, so other
+// entries cause no writes to a machine on disk.
+type position struct {
+	slot    paxos.Slot
+	hash    uint64 // state.hash after that slot
+	digest  uint64 // covers the results of all commands since the version left 0
+	version uint16 // in effect in that slot
+}
+
+const positionBytes = 26
+
+func (p position) appendTo(b []byte) []byte {
+	b = le.AppendUint64(le.AppendUint64(b, uint64(p.slot)), p.hash)
+	return le.AppendUint16(le.AppendUint64(b, p.digest), p.version)
+}
+
+func decodePosition(b []byte) position {
+	return position{paxos.Slot(le.Uint64(b)), le.Uint64(b[8:]), le.Uint64(b[16:]),
+		le.Uint16(b[24:])}
+}
+
+// A bookmark is stored with the data of a machine on disk. It names the data directory and not the
+// group, so a peer's bookmark in a half-restored snapshot is never taken for this node's.
+type bookmark struct {
+	owner paxos.DiskID
+	at    position
+}
+
+const (
+	bookmarkFormat = 1
+	bookmarkBytes  = 1 + 16 + positionBytes + 4
+	// restoring is the slot in the bookmark of a machine whose data is being replaced.
+	restoring = paxos.Forever
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func (k bookmark) encode() []byte {
+	b := append(make([]byte, 0, bookmarkBytes), bookmarkFormat)
+	b = k.at.appendTo(append(b, k.owner[:]...))
+	return le.AppendUint32(b, crc32.Checksum(b, castagnoli))
+}
+
+func parseBookmark(b []byte) (k bookmark, valid bool) {
+	const end = bookmarkBytes - 4
+	if len(b) != bookmarkBytes || b[0] != bookmarkFormat ||
+		le.Uint32(b[end:]) != crc32.Checksum(b[:end], castagnoli) {
+		return k, false
+	}
+	return bookmark{paxos.DiskID(b[1:]), decodePosition(b[17:])}, true
+}
+
+// OnDisk implements base.DiskMachine.
+func (m *Machine) OnDisk() bool { return m.disk != nil }
+
+// Attach implements base.DiskMachine.
+func (m *Machine) Attach(owner paxos.DiskID) (h base.Holding, err error) {
+	b, err := m.disk.Sync()
+	if err != nil {
+		return h, fmt.Errorf("rsm: reading the machine's bookmark: %w", err)
+	}
+	m.owner, m.state, m.stored = owner, state{}, nil
+	switch k, valid := parseBookmark(b); {
+	case len(b) == 0:
+		h.Empty = true
+	case !valid:
+		h.Unusable = errors.New("the machine's bookmark is damaged, or a newer release wrote it")
+	case k.owner != owner:
+		h.Unusable = errors.New("the machine's data belongs to another data directory: that of " +
+			"another group or node, or one that has been emptied")
+	case k.at.slot == restoring:
+		h.Unusable = errors.New("the machine's Restore was interrupted, and its snapshot is lost")
+	case k.at.version > m.supported:
+		return h, tooOld(k.at.version, m.supported, "the machine's data")
+	default:
+		m.state.at, m.stored, h.Slot = k.at, k.encode(), k.at.slot
+	}
+	m.announceVersion()
+	return h, nil
+}
+
+// noteApplied adds a command to the batch, and ends the batch if it is full.
+func (m *Machine) noteApplied(size int) {
+	b := &m.batch
+	b.commands, b.bytes = b.commands+1, b.bytes+size
+	if b.commands >= maxBatchCommands || b.bytes >= maxBatchBytes {
+		m.store(m.state.at)
+	}
+}
+
+// Commit implements base.DiskMachine.
+func (m *Machine) Commit() error {
+	if m.batch.commands > 0 {
+		m.store(m.state.at)
+	}
+	return m.failure
+}
+
+// store ends the batch with a bookmark for the given position. Like sync, it leaves its error in
+// m.failure.
+func (m *Machine) store(at position) {
+	if m.failure != nil {
+		return
+	}
+	m.batch, m.stored = batch{}, bookmark{m.owner, at}.encode()
+	if err := m.disk.Commit(m.stored); err != nil {
+		m.failure = fmt.Errorf("rsm: the machine could not commit the commands up to slot %d: %w",
+			m.state.at.slot, err)
+	}
+}
+
+// sync makes the machine durable, and checks that it holds the last bookmark. The log must not be
+// trimmed on the word of a machine that has lost a commit.
+func (m *Machine) sync() {
+	if m.failure != nil {
+		return
+	}
+	if b, err := m.disk.Sync(); err != nil {
+		m.failure = fmt.Errorf("rsm: the machine could not sync slot %d: %w", m.state.at.slot, err)
+	} else if string(b) != string(m.stored) {
+		m.failure = errors.New("rsm: the machine's Sync did not return the bookmark of its last " +
+			"Commit")
+	}
+}
+
+// storeDurably commits a bookmark and waits for the disk, if the machine has one.
+func (m *Machine) storeDurably(at position) error {
+	if m.disk != nil {
+		m.store(at)
+		m.sync()
+	}
+	return m.failure
+}
+
+// checkHistory fails the machine if its data ends in the given slot, but came from other commands
+// than those that the hash covers.
+func (m *Machine) checkHistory(slot paxos.Slot, hash uint64) {
+	if at := m.state.at; m.disk != nil && m.failure == nil && slot == at.slot && hash != at.hash {
+		m.failure = fmt.Errorf("rsm: the machine has applied other commands up to slot %d than "+
+			"the log holds, so one of them came from an old copy: empty both, and replace this "+
+			"node", slot)
+	}
+}

@@ -1,0 +1,53 @@
+package rsm
+
+import (
+	"io"
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/memfs"
+)
+
+func TestGoexitInAReadEndsOnlyTheCaller(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, 1)
+	r.run(1, new(list))
+	var caller sync.WaitGroup
+	caller.Go(func() { t.Error("Read returned", r.groups[1].Read(t.Context(), runtime.Goexit)) })
+	caller.Wait()
+	require.Equal(t, "1", r.do(1, "next"))
+}
+
+// endlessRestore reads until its reader fails, and then claims success.
+type endlessRestore struct {
+	*ledger
+	began chan struct{}
+}
+
+func (m endlessRestore) Restore(r io.Reader) error {
+	for close(m.began); ; time.Sleep(time.Millisecond) {
+		if _, err := r.Read(nil); err != nil {
+			return nil
+		}
+	}
+}
+
+func TestRestoreIsInterruptedByCloseAndRepeatedByOpen(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, 1)
+	r.peers = map[int]string{1: freeAddress(t)}
+	r.run(1, newLedger(ledgerFile{}))
+	r.fill(1, 1, 40)
+	r.awaitTrimming(1)
+	r.peers[2], r.disks[2] = freeAddress(t), memfs.New(1<<30)
+	m := endlessRestore{newLedger(ledgerFile{}), make(chan struct{})}
+	r.run(2, m)
+	<-m.began
+	r.stop(2)
+	r.run(2, m.ledger)
+	require.Equal(t, 40, r.count(2, m.ledger))
+}

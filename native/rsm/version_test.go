@@ -1,0 +1,112 @@
+package rsm
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// release is a machine whose commands are the versions that they need. It returns the version in
+// effect.
+type release struct {
+	Machine
+	version, inEffect int
+}
+
+func newRelease(version int) *release { return &release{Machine: new(list), version: version} }
+
+func (m *release) Version() int     { return m.version }
+func (m *release) UseVersion(v int) { m.inEffect = v }
+
+func (m *release) VersionOf(command []byte) (int, bool) {
+	v, err := strconv.Atoi(string(command))
+	return v, err == nil
+}
+
+func (m *release) Apply(slot uint64, command []byte) []byte {
+	return fmt.Appendf(m.Machine.Apply(slot, command), " at %d", m.inEffect)
+}
+
+func TestVersionRisesOnlyWhenNeededAndSupportedByAllVoters(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, 3)
+	deploy := func(node, version int) {
+		r.stop(node)
+		r.run(node, newRelease(version))
+		r.leader()
+	}
+	r.run(1, newRelease(2))
+	r.run(2, newRelease(2))
+	r.run(3, newRelease(1))
+	require.Equal(t, "1 at 0", r.do(1, "0"))
+	require.Equal(t, "2 at 1", r.do(1, "1"))
+	for node, command := range map[int]string{1: "2", 2: "unknown", 3: "2"} {
+		_, err := r.groups[node].Do(t.Context(), []byte(command))
+		require.ErrorIs(t, err, ErrVersion)
+	}
+	deploy(3, 2)
+	require.Equal(t, "3 at 1", r.do(3, "1"))
+	deploy(3, 1) // a rollback is still possible
+	deploy(3, 2)
+	require.Equal(t, "4 at 2", r.do(3, "2"))
+	require.Equal(t, 2, r.groups[3].Status().Version)
+
+	crashed := r.disks[3].Copy()
+	r.stop(3)
+	r.disks[3] = crashed
+	old := newRelease(1)
+	require.ErrorIs(t, r.refusal(3, old), ErrVersion)
+	require.NotContains(t, old.Machine.(*list).lines, "2")
+	require.ErrorIs(t, r.refusal(3, new(list)), ErrVersion)
+	require.ErrorContains(t, r.refusal(3, newRelease(1<<16)), "use 0 to 65535")
+}
+
+// slotTeller returns the slot of each command. If it is faulty, its third result is wrong.
+type slotTeller struct {
+	list
+	faulty bool
+}
+
+func (m *slotTeller) Apply(slot uint64, command []byte) []byte {
+	if string(m.list.Apply(slot, command)) == "3" && m.faulty {
+		return nil
+	}
+	return fmt.Append(nil, slot)
+}
+
+func TestDifferentResultsAreReportedWithTheirSlot(t *testing.T) {
+	t.Parallel()
+	for version := range 2 {
+		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
+			t.Parallel()
+			r := newRack(t, 3)
+			for node := 1; node <= 3; node++ {
+				var m Machine = &slotTeller{faulty: node == 3}
+				if version > 0 {
+					m = &release{Machine: m, version: version}
+				}
+				r.run(node, m)
+			}
+			var slots []string
+			for range 5 {
+				slots = append(slots, strings.Fields(r.do(1, "1"))[0])
+			}
+			for node := 1; node <= 3; node++ {
+				r.eventually(func() bool {
+					return strings.Contains(r.troubles(node), "and 3 differ in slot "+slots[2]+":")
+				})
+				require.NotContains(t, r.troubles(node), "nodes 1 and 2 differ")
+			}
+			if version == 0 {
+				require.Zero(t, r.groups[3].engine.Status().OtherStores)
+				r.do(3, "1")
+				return
+			}
+			r.eventually(func() bool { return r.groups[3].Read(t.Context(), func() {}) != nil })
+			require.Contains(t, r.troubles(3), "differ")
+		})
+	}
+}
