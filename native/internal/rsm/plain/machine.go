@@ -84,6 +84,7 @@ func Dialect() base.Dialect {
 		MemoWasSet: func(response []byte) (bool, error) { return len(response) > 0, nil },
 		Held:       held,
 		TooOld:     tooOld,
+		Urgent:     func(entry []byte) bool { return len(entry) > 0 && entry[0] != userCommand },
 		Describe:   func([]byte) string { return "command" },
 		Noop:       le.AppendUint16([]byte{raiseLevel}, 0),
 	}
