@@ -29,6 +29,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // bench holds the flag values.
@@ -66,7 +67,7 @@ func main() {
 		"make -profile record allocations instead of CPU time")
 	flag.Parse()
 	debug.SetGCPercent(800) // leave as much CPU time as possible to the servers
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := b.run(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, "node:", err)
