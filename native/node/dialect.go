@@ -42,9 +42,7 @@ func dialect() base.Dialect {
 		MemoWasSet: memoWasSet,
 		Held:       changesRules,
 		Describe:   describe,
-		// Only puts count as quick. A range, a deletion or a transaction may touch any number of
-		// keys.
-		Quick: func(command []byte) bool { return kv.OpOf(command) == kv.OpPut },
+		Quick:      kv.Quick,
 		// Renewals go first, so that a lease does not expire because its renewal waits behind
 		// writes.
 		Urgent: func(command []byte) bool { return kv.OpOf(command) == kv.OpLeaseKeepAlive },
