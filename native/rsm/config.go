@@ -2,6 +2,7 @@ package rsm
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -34,6 +35,10 @@ type Config struct {
 	Join bool
 	// Listen is the address to listen at, if it differs from the one in Peers, as in a container.
 	Listen string
+	// Listener replaces Listen with a listener of your own, without TLS. To use free ports, listen
+	// at port 0 and put the resulting addresses into Peers. The group closes the listener, even if
+	// Open fails.
+	Listener net.Listener
 	// Cluster names the group, in up to 64 bytes. Nodes with another name are refused. The default
 	// is "synod", as for `synod cert`.
 	Cluster string
@@ -42,6 +47,11 @@ type Config struct {
 	// makes, and are read again when they change. Anyone with a certificate from the CA may change
 	// the members. /healthz and /metrics need none.
 	CertFile, KeyFile, CAFile string
+	// TLS replaces the three files with settings of your own, for both dialing and accepting. It
+	// needs RootCAs, and a certificate that is valid for servers and clients and names this node's
+	// host in Peers. Clients are verified against ClientCAs, or against RootCAs if that is nil. A
+	// ClientAuth that requires a certificate also applies to /healthz and /metrics.
+	TLS *tls.Config
 	// Insecure allows listening without TLS at an address other than loopback. Anyone who can reach
 	// that address can then read and change all data. With certificates, it allows plaintext
 	// connections beside TLS, so that a running group can switch over.
@@ -85,7 +95,7 @@ func (c *Config) settings() (*base.Config, error) {
 		}
 		if !peer.Dialable(address) {
 			return nil, fmt.Errorf("rsm: the address of node %d is %q: use host:port, with a "+
-				"port other than 0", number, address)
+				"port other than 0 (for a free port, see Config.Listener)", number, address)
 		}
 		for other, taken := range cfg.Peers {
 			if taken == address {
@@ -100,19 +110,31 @@ func (c *Config) settings() (*base.Config, error) {
 		return nil, errors.New("rsm: SnapshotBytes and ElectionTimeout must not be negative")
 	case files != "" && (c.CertFile == "" || c.KeyFile == "" || c.CAFile == ""):
 		return nil, errors.New("rsm: TLS needs all of CertFile, KeyFile and CAFile")
+	case files != "" && c.TLS != nil:
+		return nil, errors.New("rsm: set either TLS or CertFile, KeyFile and CAFile, not both")
+	case c.Listener != nil && c.Listen != "":
+		return nil, errors.New("rsm: set either Listen or Listener, not both")
+	case len(c.Peers) == 0 && c.Listener != nil:
+		return nil, errors.New("rsm: Listener needs Peers, which must include this node's address")
 	case len(c.Peers) == 0 && c.Listen != "":
 		return nil, errors.New("rsm: Listen needs Peers, which must include this node's address")
 	case len(c.Peers) == 0:
 		cfg.Peers[cfg.Node] = "127.0.0.1:0" // a placeholder that is never dialed
-	case c.Peers[c.Node] != "" && files == "" && !c.Insecure && !isLoopback(c.address()):
+	case c.Peers[c.Node] != "" && files == "" && c.TLS == nil && !c.Insecure &&
+		!isLoopback(c.address()):
 		return nil, fmt.Errorf("rsm: other machines could reach %s without TLS: set CertFile, "+
-			"KeyFile and CAFile, or Insecure", c.address())
+			"KeyFile and CAFile, or TLS, or Insecure", c.address())
 	}
 	return cfg, cfg.Fill()
 }
 
 // address returns the address to listen at, or "" if the node opens no port.
-func (c *Config) address() string { return cmp.Or(c.Listen, c.Peers[c.Node]) }
+func (c *Config) address() string {
+	if c.Listener != nil {
+		return c.Listener.Addr().String()
+	}
+	return cmp.Or(c.Listen, c.Peers[c.Node])
+}
 
 func isLoopback(address string) bool {
 	host, _, _ := net.SplitHostPort(address)

@@ -20,6 +20,6 @@
 // Commands and reads are linearizable: each sees every command that returned before it began, on
 // any node. Commands that are in flight together may be applied in any order.
 //
-// A slow machine or a stalled disk delays only the requests that need it. The node keeps sending
-// heartbeats and answering health checks, and requests end at their deadlines.
+// A node with a slow machine or a stalled disk keeps sending heartbeats, reports the trouble, and
+// ends requests at their deadlines. If it is the leader, it hands over to a node that is ahead.
 package rsm

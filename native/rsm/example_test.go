@@ -6,9 +6,12 @@ import (
 	"io"
 	"log"
 	"log/slog"
+	"net"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/synodlab/synod/native/rsm"
 )
@@ -71,4 +74,44 @@ func ExampleOpen() {
 		log.Fatal(err)
 	}
 	defer group.Close()
+}
+
+// Three nodes run in one process on free ports, as they might in a test.
+func ExampleConfig_listener() {
+	check := func(err error) {
+		if err != nil {
+			log.Fatal(err)
+		}
+	}
+	dir, err := os.MkdirTemp("", "counter")
+	check(err)
+	defer os.RemoveAll(dir)
+
+	listeners, peers := map[int]net.Listener{}, map[int]string{}
+	for node := 1; node <= 3; node++ {
+		listeners[node], err = net.Listen("tcp", "127.0.0.1:0")
+		check(err)
+		peers[node] = listeners[node].Addr().String()
+	}
+	groups, counters := map[int]*rsm.Group{}, map[int]*counter{}
+	for node, listener := range listeners {
+		counters[node] = new(counter)
+		groups[node], err = rsm.Open(rsm.Config{Dir: filepath.Join(dir, strconv.Itoa(node)),
+			Node: node, Peers: peers, Listener: listener}, counters[node])
+		check(err)
+		defer groups[node].Close()
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	check(groups[1].TransferLeadership(ctx, 2))
+	_, err = groups[2].Do(ctx, []byte("7"))
+	check(err)
+	check(groups[2].Snapshot(ctx))
+
+	// A stale read works even when the majority is gone.
+	check(groups[1].Close())
+	check(groups[3].Close())
+	check(groups[2].ReadStale(ctx, func() { fmt.Println(counters[2].total) }))
+	// Output: 7
 }

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/metric"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/engine"
-	"github.com/synodlab/synod/native/internal/rsm/member"
 	"github.com/synodlab/synod/native/internal/rsm/plain"
 )
 
@@ -29,30 +29,13 @@ type Machine interface {
 	// order of a map. It must also accept any bytes, because a panic would stop every node.
 	Apply(slot uint64, command []byte) (result []byte)
 	// Snapshot returns a view of the current state that later commands do not change. The view is
-	// written in the background while Apply continues to be called.
+	// written in the background while Apply continues to be called. Its WriteTo is called exactly
+	// once, with a failing writer if necessary, and never waits for a later call of the machine.
 	Snapshot() io.WriterTo
 	// Restore replaces the whole state with one that a Snapshot has written, on any node. An error
 	// stops this node.
 	Restore(io.Reader) error
 }
-
-// The errors of a group wrap these values, or the error of the caller's context.
-var (
-	// ErrUnknownOutcome means that a command may have taken effect, or may still do so. After any
-	// other error it has not, and never will.
-	ErrUnknownOutcome = base.ErrUnknownOutcome
-	// ErrNoLeader means that this node found no leader within four seconds, or that it is new and
-	// has not caught up yet. Try again, here or at another node. A node that was removed from the
-	// group also returns this error, and then only another node can help.
-	ErrNoLeader = base.ErrNoLeader
-	// ErrBusy means that 4,096 requests, or 256 MiB of commands, are already waiting at this node,
-	// or that a command waited for eight seconds behind others.
-	ErrBusy = base.ErrBusy
-	// ErrTooLarge means that a command is 1.5 MiB or larger.
-	ErrTooLarge = base.ErrTooLarge
-	// ErrStopped means that this node has stopped.
-	ErrStopped = base.ErrStopped
-)
 
 // A Group is this process's node of a replicated state machine. Any goroutine may call its methods.
 type Group struct {
@@ -61,11 +44,26 @@ type Group struct {
 	machine *plain.Machine
 	server  *server // nil if the node opens no port
 	close   func() error
+
+	closing    context.Context // done when Close is called, or when the node stops by itself
+	beginClose context.CancelFunc
+}
+
+func init() {
+	metric.OfGroup = func(group any) (string, int, func(metric.Sink)) {
+		g := group.(*Group)
+		return g.cfg.Cluster, int(g.cfg.Node), g.engine.Collect
+	}
 }
 
 // Open starts a node. The machine must be in its initial state: Open restores it from the data
 // directory before it returns. Open does not wait for the other nodes, but Do and Read do.
-func Open(c Config, m Machine) (*Group, error) {
+func Open(c Config, m Machine) (_ *Group, err error) {
+	defer func() {
+		if err = classify(err, ErrInvalid); err != nil && c.Listener != nil {
+			_ = c.Listener.Close() // it may be closed already
+		}
+	}()
 	if m == nil {
 		return nil, errors.New("rsm: the machine is nil")
 	}
@@ -89,9 +87,10 @@ func open(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 		}
 	}
 	if g.engine, err = engine.Open(cfg, g.machine); err != nil {
-		return nil, errors.Join(err, g.server.close())
+		return nil, classify(errors.Join(err, g.server.close()), ErrStorage)
 	}
 	g.close = sync.OnceValue(g.stop)
+	g.closing, g.beginClose = context.WithCancel(g.engine.Context())
 	g.engine.Run()
 	g.server.serve(g.engine)
 	if s := g.engine.Status(); g.server == nil && max(s.Prepare, s.Accept) > 1 {
@@ -116,47 +115,28 @@ func (g *Group) Do(ctx context.Context, command []byte) (result []byte, err erro
 // before Read was called. It writes nothing to the log. read may look at the machine but must not
 // change it, and commands wait until it returns. After an error, read has not been called.
 func (g *Group) Read(ctx context.Context, read func()) error {
-	return plain.Read(ctx, g.engine, read)
+	return classify(plain.Read(ctx, g.engine, read), ErrBusy)
 }
 
-// Add makes a node a voter. That node must be running with Config.Join, and has ten seconds to
-// catch up. Like the other changes, Add may be called at any node, and returns when the change
-// would survive a power cut.
-func (g *Group) Add(ctx context.Context, node int) error {
-	return g.change(ctx, member.Add, node, "")
-}
-
-// Replace gives a voter's vote to its new disk. Call it after you have started that node with an
-// empty directory. A new disk never votes before that, because it has forgotten the old one's
-// promises.
-func (g *Group) Replace(ctx context.Context, node int) error {
-	return g.change(ctx, member.Replace, node, "")
-}
-
-// Remove takes a node out of the group. It gets no further data until it is added again. Switch it
-// off only after Remove has succeeded.
-func (g *Group) Remove(ctx context.Context, node int) error {
-	return g.change(ctx, member.Remove, node, "")
-}
-
-// AddWitness gives a group of two machines a third vote, under an unused node number. The witness
-// at url (wss://HOST/NAME) stores recent commands but runs no machine.
-func (g *Group) AddWitness(ctx context.Context, node int, url string) error {
-	if err := member.CheckWitnessURL(url); err != nil {
-		return fmt.Errorf("rsm: the address of the witness: %w", err)
+// ReadStale is like Read, but asks no other node, so it also works without a majority. The machine
+// may lack any number of recent commands, and after a crash even some that it had applied before.
+// A node with a new directory returns [ErrNoLeader] until it has caught up once.
+func (g *Group) ReadStale(ctx context.Context, read func()) error {
+	if err := ctx.Err(); err != nil {
+		return err
 	}
-	return g.change(ctx, member.Add, node, url)
+	return plain.Guard(read, func(read func()) error { return g.engine.ReadStale(ctx, read) })
 }
 
-func (g *Group) change(ctx context.Context, op member.Op, node int, witness string) error {
-	id, err := nodeID("the node", node)
-	if err == nil {
-		_, err = g.engine.Change(ctx, member.Change{Op: op, Node: id}, witness)
+// Snapshot writes a snapshot of everything that this node has applied, verifies it, and removes the
+// older snapshots and log files. The next Open then has little to replay. A peer that is catching
+// up from those files starts over. For a [DiskMachine], it calls Sync and writes no copy of the
+// state. Nodes write snapshots by themselves, so you never have to call it.
+func (g *Group) Snapshot(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return err
 	}
-	if err != nil && err == ctx.Err() {
-		return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
-	}
-	return err
+	return classify(g.engine.Snapshot(ctx), ErrStorage)
 }
 
 // Status is one node's view of its group.
@@ -193,10 +173,11 @@ func (g *Group) Done() <-chan struct{} { return g.engine.Done() }
 func (g *Group) Close() error { return g.close() }
 
 func (g *Group) stop() error {
+	g.beginClose()
 	for _, wait := range [...]func(context.Context){g.engine.HandOver, g.engine.Settle} {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), g.cfg.Stretch(time.Second))
 		wait(ctx)
 		cancel()
 	}
-	return errors.Join(g.engine.Close(), g.server.close())
+	return classify(errors.Join(g.engine.Close(), g.server.close()), ErrStorage)
 }

@@ -151,6 +151,7 @@ func TestABadConfigurationIsNamedAndLeavesNoDirectory(t *testing.T) {
 		c.Dir = filepath.Join(t.TempDir(), "data")
 		_, err := Open(c, new(list))
 		assert.ErrorContains(t, err, want)
+		assert.ErrorIs(t, err, ErrInvalid)
 		assert.NoDirExists(t, c.Dir, want)
 	}
 	_, err = Open(Config{}, new(list))

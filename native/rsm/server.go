@@ -1,8 +1,6 @@
 package rsm
 
 import (
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"net"
@@ -28,41 +26,25 @@ type server struct {
 
 // listen opens the node's port, and stores the TLS settings and the port's URL in cfg.
 func listen(c *Config, cfg *base.Config) (*server, error) {
-	var files *certs.Keeper
-	scheme := "http://"
-	if c.CertFile != "" {
-		// Check that the certificate belongs to this node, because every peer would refuse it
-		// otherwise.
-		isOwn := func(cert *x509.Certificate) error {
-			if !certs.NamesNodes(cert) {
-				return nil
-			}
-			if err := certs.Belongs(cert, cfg.Cluster, uint8(cfg.Node), ""); err != nil {
-				return fmt.Errorf("%w (see Config.Cluster and Config.Node)", err)
-			}
-			return nil
-		}
-		var err error
-		names := certs.Files{Cert: c.CertFile, Key: c.KeyFile, CA: c.CAFile}
-		if files, err = certs.Open(names, cfg.Logger, isOwn); err != nil {
-			return nil, fmt.Errorf("rsm: %w", err)
-		}
-		if cfg.PeerTLS, cfg.PlainPeers = files.Peer(), c.Insecure; !c.Insecure {
-			scheme = "https://"
-		}
-	}
-	cfg.ClientURLs = []string{scheme + c.Peers[c.Node]}
-	l, err := net.Listen("tcp", c.address())
+	accept, dial, err := c.tlsConfigs(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("rsm: %w", err)
 	}
-	if files != nil {
-		// Offer both protocols, because peers use only HTTP/1.1 and gRPC clients only HTTP/2.
-		l = certs.Listen(l, certs.ListenOptions{Plain: c.Insecure, Name: "peers",
-			Logger: cfg.Logger,
-			TLS:    files.Server(tls.VerifyClientCertIfGiven, "http/1.1", "h2")})
+	l, scheme := c.Listener, "http://"
+	if l == nil {
+		if l, err = net.Listen("tcp", c.address()); err != nil {
+			return nil, fmt.Errorf("rsm: %w", err)
+		}
 	}
-	s := &server{listener: l, demand: files != nil && !c.Insecure, http: &http.Server{
+	if accept != nil {
+		if cfg.PeerTLS, cfg.PlainPeers = dial, c.Insecure; !c.Insecure {
+			scheme = "https://"
+		}
+		l = certs.Listen(l, certs.ListenOptions{TLS: accept, Plain: c.Insecure, Name: "peers",
+			Logger: cfg.Logger})
+	}
+	cfg.ClientURLs = []string{scheme + c.Peers[c.Node]}
+	s := &server{listener: l, demand: accept != nil && !c.Insecure, http: &http.Server{
 		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
 		ErrorLog:  slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelInfo),
 		Protocols: new(http.Protocols),

@@ -44,6 +44,9 @@ func (n *Node) Pending() (commands, reads int64) {
 	return n.loop.clients.Commands.Load(), n.loop.clients.Reads.Load()
 }
 
+// Leads reports whether this node is the leader. The channel is closed at the next change.
+func (n *Node) Leads() (bool, <-chan struct{}) { return n.loop.reporter.Leads() }
+
 // Leaders returns the number of leader changes that this node has seen.
 func (n *Node) Leaders() uint64 { return n.loop.reporter.Leaders() }
 

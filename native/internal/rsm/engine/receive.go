@@ -76,7 +76,7 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 		}
 	case frame.Addresses:
 		l.roster.NoteVouched(f.Body)
-		l.peers.DialUnknown(f.Body)
+		l.peers.DialRelayed(f.Body)
 	case frame.Holding:
 		l.roster.NoteRecord(p.from, f.Holds.Process, f.Holds.Record)
 		l.copies.OnHolds(p.from, &f.Holds)

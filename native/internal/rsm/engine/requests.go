@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/request"
 )
@@ -53,6 +54,23 @@ func (n *Node) Start(command []byte, w request.Waiter) bool {
 // call. It then calls read, unless that is nil. No command is executed while read runs, so read may
 // access the machine. If Read returns an error, read has not been called and never will be.
 func (n *Node) Read(ctx context.Context, read func()) error {
+	return n.read(ctx, read, func(call *request.Call, then func()) bool {
+		return n.inbox.addRead(request.NewRead(call, then))
+	})
+}
+
+// ReadStale is like Read, but asks no other node, so the machine may lack any number of commands.
+// The function read must not be nil.
+func (n *Node) ReadStale(ctx context.Context, read func()) error {
+	l := n.loop
+	return n.read(ctx, read, func(_ *request.Call, then func()) bool {
+		return n.inbox.call(func() { l.machine.Call(then, false, l.clients.DismissRead) })
+	})
+}
+
+// read admits a read, passes it to the event loop with submit, and waits for it.
+func (n *Node) read(ctx context.Context, read func(),
+	submit func(call *request.Call, then func()) bool) error {
 	clients, call := &n.loop.clients, request.NewCallUntil(ctx)
 	if !clients.AdmitRead() {
 		return base.ErrBusy
@@ -70,7 +88,7 @@ func (n *Node) Read(ctx context.Context, read func()) error {
 		}
 	}
 	err := n.awaitReady(ctx)
-	if err == nil && !n.inbox.addRead(request.NewRead(call, then)) {
+	if err == nil && !submit(call, then) {
 		err = base.ErrStopped
 	}
 	if err != nil {
@@ -209,4 +227,17 @@ func (n *Node) Rewrite(ctx context.Context) error {
 	return n.ask(ctx, func(c *request.Call) {
 		n.loop.storage.Snapshots.Rewrite(func(err error) { c.Answer(nil, err) })
 	})
+}
+
+// Snapshot is like Rewrite, but fails if the node is not ready or has no space for a new snapshot.
+func (n *Node) Snapshot(ctx context.Context) error {
+	if err := n.awaitReady(ctx); err != nil {
+		return err
+	}
+	applied := n.Status().Applied
+	err := n.Rewrite(ctx)
+	if err == nil && n.loop.storage.Files.Inventory().Newest < applied {
+		err = fmt.Errorf("the snapshot could not be written: %w", disk.ErrNoRoom)
+	}
+	return err
 }

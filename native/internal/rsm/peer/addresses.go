@@ -42,6 +42,8 @@ type nodeAddresses struct {
 	Peer    string       `json:"peer,omitempty"`    // host:port, where other nodes dial it
 	HTTP    string       `json:"http,omitempty"`    // host:port of its HTTP listener
 	Clients []string     `json:"clients,omitempty"` // URLs
+	// its address in this node's configuration when the file was written
+	Configured string `json:"configured,omitempty"`
 	// the last record known to be durable in its log
 	Log *keptLogEnd `json:"log,omitempty"`
 }
@@ -187,7 +189,7 @@ func NewAddressBook(p *Peers, r *Roster, s *storage.Storage) *AddressBook {
 	return &AddressBook{cfg: p.Config, log: s.Log, files: s.SideFiles, peers: p, roster: r}
 }
 
-// Load reads the saved addresses. Addresses in the configuration take precedence over them.
+// Load reads the saved addresses. Addresses in the configuration are tried first.
 func (k *AddressBook) Load() {
 	b, err := k.log.ReadFile(AddressesFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -213,13 +215,24 @@ func (k *AddressBook) Load() {
 		if n.Log != nil {
 			k.roster.recallEnd(n.Node, n.Log.parse())
 		}
+		k.recallAddress(n)
+	}
+}
+
+func (k *AddressBook) recallAddress(n *nodeAddresses) {
+	p := &k.peers.Known.Nodes[n.Node]
+	switch configured := k.cfg.Peers[n.Node]; {
+	case n.Peer == "":
+	case configured == "":
 		// Before bootstrap, dial only configured peers: they alone are the initial members.
-		if _, configured := k.cfg.Peers[n.Node]; !configured && n.Peer != "" &&
-			k.peers.Replica.IsOpen() {
-			p := &k.peers.Known.Nodes[n.Node]
+		if k.peers.Replica.IsOpen() {
 			p.Address, p.SeenAt = n.Peer, k.peers.Turn.Now
 			k.peers.dial(n.Node, n.Peer)
 		}
+	case n.Configured == configured || n.Configured == "":
+		// The peer may have moved, so Peers.Connect dials both addresses. An entry that the operator
+		// has changed replaces the saved one, or a copy of a cluster would dial the original.
+		p.Address = n.Peer
 	}
 }
 
@@ -248,7 +261,7 @@ func (k *AddressBook) Keep(members []Member) {
 		}
 		n := nodeAddresses{Node: m.Node, Name: m.Name, HTTP: m.HTTPAddress, Clients: m.ClientURLs}
 		if Dialable(m.PeerAddress) {
-			n.Peer = m.PeerAddress
+			n.Peer, n.Configured = m.PeerAddress, k.cfg.Peers[m.Node]
 		}
 		if end := &k.ends[m.Node]; end.record != 0 {
 			n.Log = keepLogEnd(end)

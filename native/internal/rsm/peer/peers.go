@@ -82,12 +82,16 @@ func NewPeers(cfg *base.Config, turn *base.Turn, r *recording.Replica, counters 
 	return p
 }
 
-// Connect begins to dial the peers that the configuration names.
+// Connect begins to dial the peers that the configuration names. Each is dialed at its configured
+// address first, and then at the one that it announced before this node restarted.
 func (p *Peers) Connect() {
 	for _, id := range slices.Sorted(maps.Keys(p.Config.Peers)) {
 		if id != p.Config.Node {
 			// It fails only after Close.
 			_ = p.Network.Connect(uint8(id), peerURL(p.Config, p.Config.Peers[id]))
+			if saved := p.Known.Nodes[id].Address; saved != "" {
+				p.dial(id, saved)
+			}
 		}
 	}
 }
@@ -256,14 +260,17 @@ func (p *Peers) Update(all []wire.PeerStatus) {
 	p.sendAll(all, wire.Bulk, f)
 }
 
-// DialUnknown begins to dial nodes that a peer knows and this node does not.
-func (p *Peers) DialUnknown(addresses []byte) {
+// DialRelayed adds the addresses that a peer knows to those that this node tries. Two nodes that
+// have both moved can find each other only in this way.
+func (p *Peers) DialRelayed(addresses []byte) {
 	for id, address := range frame.EachAddress(addresses) {
-		if id != p.Config.Node && id != 0 && id < paxos.MaxNodes && Dialable(address) &&
-			!p.dialed.Has(id) {
-			p.Known.Nodes[id].SeenAt = p.Turn.Now
-			p.dial(id, address)
+		if id == p.Config.Node || id == 0 || id >= paxos.MaxNodes || !Dialable(address) {
+			continue
 		}
+		if !p.dialed.Has(id) {
+			p.Known.Nodes[id].SeenAt = p.Turn.Now
+		}
+		p.dial(id, address)
 	}
 }
 

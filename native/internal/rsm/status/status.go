@@ -76,8 +76,9 @@ type Reporter struct {
 
 	leaders atomic.Uint64
 
-	mu   sync.Mutex // held only while last is copied or changed
-	last Status
+	mu         sync.Mutex // held only while these fields are copied or changed
+	last       Status
+	leadership leadership
 
 	standing string     // the last result of whyNoVote that was logged
 	lag      lag        // of the log behind the peers' logs
@@ -147,6 +148,7 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 		r.lag.note(r.peers.Turn.Now, p.Prefix(), r.peers.Known.LongestPrefix(), caughtUp)
 		r.applyLag.note(r.peers.Turn.Now, machine.Applied, p.Prefix(), true)
 	}
+	r.leadership.note(s)
 	s.Stuck = !r.applyLag.current
 	s.Behind = !r.lag.current || s.Stuck
 }

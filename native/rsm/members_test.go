@@ -1,0 +1,123 @@
+package rsm
+
+import (
+	"context"
+	"maps"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/rsm/member"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
+	"github.com/synodlab/synod/native/internal/rsm/request"
+)
+
+// awaitMesh waits until every running node is connected to all others, at the addresses in c.peers.
+func (c *cluster) awaitMesh() {
+	c.t.Helper()
+	for _, g := range c.groups {
+		c.eventually(func() bool {
+			up := 0
+			for _, m := range g.engine.Status().Members {
+				if m.Up && m.PeerAddress == c.peers[int(m.Node)] {
+					up++
+				}
+			}
+			return up == len(c.groups)
+		})
+	}
+}
+
+func TestMovedNodesFindEachOther(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	first := maps.Clone(c.peers)
+	c.adjust = func(config *Config) {
+		config.Peers = maps.Clone(first)
+		config.Peers[config.Node] = c.peers[config.Node]
+	}
+	c.start(1, 2, 3)
+	for node := range c.groups {
+		c.do(node, "before")
+	}
+	// Nodes 1 and 2 move together, and so need the addresses that node 3 relays. When node 3 moves,
+	// it needs the addresses that it has saved.
+	for _, nodes := range [][]int{{1, 2}, {3}} {
+		for _, node := range nodes {
+			c.stop(node)
+			c.peers[node] = freeAddress(t)
+		}
+		c.start(nodes...)
+		c.awaitMesh()
+	}
+	require.Equal(t, "4", c.do(3, "after"))
+
+	// An entry that the operator has changed replaces the saved address.
+	for node := range c.peers {
+		c.stop(node)
+	}
+	first[2] = freeAddress(t)
+	c.start(1)
+	c.eventually(func() bool {
+		saved, _ := peer.KeptPeers(filepath.Join(c.dir, "1"))
+		return saved[2] == first[2] && saved[3] == c.peers[3]
+	})
+}
+
+func TestErrorsWrapExportedValues(t *testing.T) {
+	t.Parallel()
+	c, ctx := newCluster(t, 2), t.Context()
+	briefly := func(node int, change member.Change) error {
+		return retryChange(ctx, 200*time.Millisecond, func(wait time.Duration) error {
+			change.Wait = wait
+			_, err := c.groups[node].engine.Change(ctx, change, "")
+			return err
+		})
+	}
+	c.start(1)
+	require.ErrorIs(t, briefly(1, member.Change{Op: member.Add, Node: 3}), ErrNoLeader)
+	c.start(2)
+	for node, g := range c.groups { // a follower gets only the text of the leader's refusal
+		c.do(node, "first")
+		require.ErrorIs(t, briefly(node, member.Change{Op: member.Add, Node: 3}), ErrBusy)
+		require.ErrorIs(t, g.Add(ctx, 2), ErrRefused)
+		require.ErrorIs(t, g.Replace(ctx, 3), ErrRefused)
+		require.ErrorIs(t, g.Remove(ctx, 3), ErrRefused)
+		require.ErrorIs(t, g.TransferLeadership(ctx, 3), ErrRefused)
+		require.ErrorIs(t, g.Add(ctx, 0), ErrInvalid)
+		require.ErrorIs(t, g.AddWitness(ctx, 3, "no URL"), ErrInvalid)
+		require.ErrorIs(t, g.WhileLeader(ctx, nil), ErrInvalid)
+	}
+	dir, file := filepath.Join(c.dir, "1"), filepath.Join(c.dir, "file")
+	require.NoError(t, os.WriteFile(file, nil, 0o600))
+	for _, unusable := range []string{dir, file} {
+		_, err := Open(Config{Dir: unusable}, new(list))
+		require.ErrorIs(t, err, ErrStorage)
+	}
+	c.stop(1)
+	for _, wrong := range []Config{{Dir: dir}, {Dir: dir, Node: 2}, {Dir: dir, Cluster: "other"}} {
+		_, err := Open(wrong, new(list))
+		require.ErrorIs(t, err, ErrInvalid)
+	}
+}
+
+func TestChangeWaitsForALongDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		timeToFail := func(ctx context.Context) float64 {
+			start := time.Now()
+			require.ErrorIs(t, retryChange(ctx, changeWait, func(wait time.Duration) error {
+				time.Sleep(wait)
+				return &request.ChangeError{Why: "not done within 10s: node 4 is 9 slots behind"}
+			}), ErrBusy)
+			return time.Since(start).Seconds()
+		}
+		require.Equal(t, 10.0, timeToFail(t.Context()))
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Hour)
+		defer cancel()
+		require.InDelta(t, 7199, timeToFail(ctx), 1)
+	})
+}

@@ -1,0 +1,96 @@
+// Package rsmprom adds the metrics of an [rsm.Group] to your own Prometheus registry.
+//
+// It is a separate package because importing the Prometheus client registers /debug/vars on
+// http.DefaultServeMux, whereas importing package rsm changes no global state.
+package rsmprom
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/synodlab/synod/native/internal/metric"
+	"github.com/synodlab/synod/native/internal/metric/prom"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/version"
+	"github.com/synodlab/synod/native/rsm"
+)
+
+// Register adds a node's synod_ metrics to r, with Config.Cluster in the label "group" and
+// Config.Node in the label "node". Any number of nodes can share a registry if these labels differ.
+// The metrics disappear when the node stops, so call Register after each Open.
+//
+// An error wraps [rsm.ErrInvalid].
+func Register(r prometheus.Registerer, g *rsm.Group) error {
+	if r == nil || g == nil {
+		return fmt.Errorf("%w: the registry or the group is nil", rsm.ErrInvalid)
+	}
+	name, node, collect := metric.OfGroup(g)
+	r = prometheus.WrapRegistererWith(
+		prometheus.Labels{"group": name, "node": strconv.Itoa(node)}, r)
+	s, err := findSlot(r)
+	if err == nil {
+		err = s.fill(collect, g.Done())
+	}
+	if err != nil {
+		return fmt.Errorf("%w: registering node %d of %q: %w", rsm.ErrInvalid, node, name, err)
+	}
+	return nil
+}
+
+// A slot holds the running node for one set of labels. A node's set of metrics changes over time,
+// and a registry can neither identify nor remove such a collector. The slot therefore stays in the
+// registry, where the next node with the same labels finds it.
+type slot struct {
+	mu      sync.Mutex
+	collect func(metric.Sink)
+	done    <-chan struct{}
+}
+
+func findSlot(r prometheus.Registerer) (*slot, error) {
+	s := new(slot)
+	err := r.Register(s)
+	if err == nil {
+		return s, r.Register(prom.Collector(s.report))
+	}
+	if known, ok := errors.AsType[prometheus.AlreadyRegisteredError](err); ok {
+		if s, ok := known.ExistingCollector.(*slot); ok {
+			return s, nil
+		}
+	}
+	return nil, err
+}
+
+// Describe implements prometheus.Collector. Its description only identifies the slot.
+func (*slot) Describe(out chan<- *prometheus.Desc) {
+	out <- prometheus.NewDesc("synod_group", "Identifies a node of a group.", nil, nil)
+}
+
+// Collect implements prometheus.Collector.
+func (*slot) Collect(chan<- prometheus.Metric) {}
+
+func (s *slot) running() bool { return s.collect != nil && !base.Closed(s.done) }
+
+func (s *slot) fill(collect func(metric.Sink), done <-chan struct{}) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.running() {
+		return errors.New("it is already registered: give each group its own Config.Cluster")
+	}
+	s.collect, s.done = collect, done
+	return nil
+}
+
+func (s *slot) report(out metric.Sink) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.running() {
+		s.collect = nil // let the node's memory be collected
+		return
+	}
+	s.collect(out)
+	version.Get().Collect(out)
+}

@@ -1,0 +1,109 @@
+package rsm
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/certs"
+)
+
+// These packages register handlers, flags, metrics or types when they are imported. The test's own
+// process imports several of them, so it asks the go command.
+func TestImportChangesNoGlobalState(t *testing.T) {
+	t.Parallel()
+	out, err := exec.Command("go", "list", "-deps", ".").Output()
+	require.NoError(t, err)
+	require.Contains(t, string(out), "net/http\n")
+	for name := range strings.FieldsSeq(string(out)) {
+		require.NotRegexp(t, `^(expvar|flag|testing|net/http/pprof|golang.org/x/net/trace)$|`+
+			`^google.golang.org/|/client_golang/`, name)
+	}
+}
+
+// ownTLS returns settings with a new CA, and a certificate that names only a host.
+func ownTLS(t *testing.T) *tls.Config {
+	dir := t.TempDir()
+	ca, err := certs.NewAuthority(dir, "test")
+	require.NoError(t, err)
+	subject := certs.Node("synod", 1, []string{"127.0.0.1"})
+	subject.URIs = nil
+	require.NoError(t, ca.Issue("host", subject, time.Hour))
+	cert, err := tls.LoadX509KeyPair(filepath.Join(dir, "host.crt"), filepath.Join(dir, "host.key"))
+	require.NoError(t, err)
+	root, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
+	require.NoError(t, err)
+	pool := x509.NewCertPool()
+	require.True(t, pool.AppendCertsFromPEM(root))
+	return &tls.Config{Certificates: []tls.Certificate{cert}, RootCAs: pool}
+}
+
+func freeListener(t *testing.T) net.Listener {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	return l
+}
+
+func TestOwnTLSConfigAuthenticatesClients(t *testing.T) {
+	t.Parallel()
+	c, own, foreign := newCluster(t, 2), ownTLS(t), ownTLS(t)
+	foreign.RootCAs = own.RootCAs
+	dynamic := own.Clone()
+	dynamic.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		return &tls.Config{Certificates: own.Certificates}, nil
+	}
+	listeners := map[int]net.Listener{1: freeListener(t), 2: freeListener(t)}
+	for node, l := range listeners {
+		c.peers[node] = l.Addr().String()
+	}
+	c.adjust = func(c *Config) {
+		c.Listener, c.TLS = listeners[c.Node], []*tls.Config{1: own, 2: dynamic}[c.Node]
+	}
+	c.start(1, 2)
+	require.Equal(t, "1", c.do(2, "first"))
+	require.Nil(t, own.NextProtos, "the caller's settings are not changed")
+
+	for _, address := range c.peers {
+		admitted := func(config *tls.Config) bool {
+			client := &http.Client{Transport: &http.Transport{TLSClientConfig: config}}
+			defer client.CloseIdleConnections()
+			answer, err := client.Post("https://"+address+"/", "text/plain", nil)
+			if err != nil {
+				return false
+			}
+			defer answer.Body.Close()
+			return answer.StatusCode != http.StatusUnauthorized
+		}
+		require.True(t, admitted(own))
+		require.False(t, admitted(foreign))
+		require.False(t, admitted(&tls.Config{RootCAs: own.RootCAs}))
+	}
+}
+
+func TestFailedOpenClosesTheListener(t *testing.T) {
+	t.Parallel()
+	pool := x509.NewCertPool()
+	for want, c := range map[string]Config{
+		"needs RootCAs":      {TLS: new(tls.Config)},
+		"needs Certificates": {TLS: &tls.Config{RootCAs: pool}},
+		"InsecureSkipVerify": {TLS: &tls.Config{RootCAs: pool, InsecureSkipVerify: true}},
+		"either TLS":         {TLS: new(tls.Config), CertFile: "a", KeyFile: "b", CAFile: "c"},
+		"either Listen":      {Listen: "127.0.0.1:0"},
+	} {
+		c.Dir, c.Node, c.Listener = t.TempDir(), 1, freeListener(t)
+		c.Peers = map[int]string{1: c.Listener.Addr().String()}
+		_, err := Open(c, new(list))
+		require.ErrorIs(t, err, ErrInvalid)
+		require.ErrorContains(t, err, want)
+		require.ErrorIs(t, c.Listener.Close(), net.ErrClosed)
+	}
+}
