@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
 const (
@@ -23,14 +25,15 @@ const (
 // A library is one implementation of state machine replication.
 type library struct {
 	name string
-	open func(nodeConfig, *machine) (node, error)
+	open func(NodeConfig, *machine) (node, error)
 }
 
-// A nodeConfig describes one node of a new cluster.
-type nodeConfig struct {
-	id    int            // from 1 to clusterSize
-	dir   string         // an empty directory
-	peers map[int]string // the host:port of every node, including this one
+// A NodeConfig describes one node of a new cluster.
+type NodeConfig struct {
+	Library string
+	ID      int            // from 1 to clusterSize
+	Dir     string         // an empty directory
+	Peers   map[int]string // the host:port of every node, including this one
 }
 
 // A node adapts one running node of a library to the benchmark.
@@ -45,13 +48,12 @@ type node interface {
 // A cluster is the running nodes of one library and their state machines.
 type cluster struct {
 	dir          string
-	nodes        [clusterSize]node
-	machines     [clusterSize]machine
+	hosts        [clusterSize]*handle
 	acknowledged uint64 // the number of commands acknowledged since the cluster started
 }
 
 // startCluster starts the nodes with their data under dir, which stop removes.
-func startCluster(ctx context.Context, l library, dir string) (*cluster, error) {
+func startCluster(ctx context.Context, l library, dir string, processes int) (*cluster, error) {
 	peers, err := freeAddresses()
 	if err != nil {
 		return nil, err
@@ -59,11 +61,11 @@ func startCluster(ctx context.Context, l library, dir string) (*cluster, error) 
 	c := &cluster{dir: dir}
 	var errs [clusterSize]error
 	var wg sync.WaitGroup
-	for i := range c.nodes {
+	for i := range c.hosts {
 		wg.Go(func() {
-			config := nodeConfig{i + 1, filepath.Join(dir, strconv.Itoa(i+1)), peers}
-			if errs[i] = os.MkdirAll(config.dir, 0o700); errs[i] == nil {
-				c.nodes[i], errs[i] = l.open(config, &c.machines[i])
+			config := NodeConfig{l.name, i + 1, filepath.Join(dir, strconv.Itoa(i+1)), peers}
+			if c.hosts[i], errs[i] = startHost(ctx, processes > 1); errs[i] == nil {
+				errs[i] = c.hosts[i].Call("Host.Open", config, nil)
 			}
 		})
 	}
@@ -93,24 +95,25 @@ func freeAddresses() (map[int]string, error) {
 
 func (c *cluster) stop() error {
 	var errs []error
-	for _, n := range c.nodes {
-		if n != nil {
-			errs = append(errs, n.close())
+	for _, h := range c.hosts {
+		if h != nil {
+			errs = append(errs, h.stop())
 		}
 	}
 	return errors.Join(append(errs, os.RemoveAll(c.dir))...)
 }
 
 // leader waits until a node is the leader and has proved it by committing a command.
-func (c *cluster) leader(ctx context.Context) (leader node, err error) {
-	err = retry(ctx, func(ctx context.Context) error {
-		for _, n := range c.nodes {
-			if n.isLeader() {
-				leader = n
-				return n.submit(ctx, newCommand())
+func (c *cluster) leader(ctx context.Context) (leader *handle, err error) {
+	err = retry(ctx, func(context.Context) (failures error) {
+		for _, leader = range c.hosts {
+			err := leader.Call("Host.Lead", None{}, nil)
+			if err == nil {
+				return nil
 			}
+			failures = errors.Join(failures, err)
 		}
-		return errors.New("no leader was elected")
+		return failures
 	})
 	if err != nil {
 		return nil, err
@@ -123,12 +126,18 @@ func (c *cluster) leader(ctx context.Context) (leader node, err error) {
 // all the nodes have the same state. A command that failed may have been applied nonetheless.
 func (c *cluster) verify(ctx context.Context) error {
 	return retry(ctx, func(context.Context) error {
-		first := c.machines[0].current()
-		for i := range c.machines {
-			s := c.machines[i].current()
-			if s.applied < c.acknowledged {
+		var first State
+		for i, h := range c.hosts {
+			var s State
+			if err := h.Call("Host.State", None{}, &s); err != nil {
+				return err
+			}
+			if i == 0 {
+				first = s
+			}
+			if s.Applied < c.acknowledged {
 				return fmt.Errorf("node %d applied %d commands, but %d were acknowledged",
-					i+1, s.applied, c.acknowledged)
+					i+1, s.Applied, c.acknowledged)
 			}
 			if s != first {
 				return fmt.Errorf("node %d has the state %+v, but node 1 has %+v", i+1, s, first)
@@ -136,6 +145,17 @@ func (c *cluster) verify(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// cpuTime returns the CPU time that the cluster's processes have used, or 0 if it is unknown.
+func (c *cluster) cpuTime() (total time.Duration) {
+	for i, h := range c.hosts {
+		if i == 0 || h.pid != c.hosts[0].pid {
+			used, _, _ := servers.Usage(h.pid)
+			total += used
+		}
+	}
+	return total
 }
 
 // retry calls try until it succeeds. If that takes too long, retry returns try's last error.

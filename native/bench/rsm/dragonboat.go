@@ -23,15 +23,15 @@ func init() {
 // openDragonboat starts a node of dragonboat. All settings that are not set here keep their
 // defaults, so the node takes no snapshots. A single Raft group can use only one worker per stage
 // of the engine, but reducing the workers to one was no faster.
-func openDragonboat(c nodeConfig, m *machine) (node, error) {
+func openDragonboat(c NodeConfig, m *machine) (node, error) {
 	// Tan, dragonboat's log store, allocates 16 buffers of KVWriteBufferSize, which is 2 GiB per
 	// node by default. The largest batch fits into 1 MiB, and the default was no faster.
 	logDB := config.GetDefaultLogDBConfig()
 	logDB.KVWriteBufferSize = 1 << 20
 
 	host, err := dragonboat.NewNodeHost(config.NodeHostConfig{
-		NodeHostDir: c.dir,
-		RaftAddress: c.peers[c.id],
+		NodeHostDir: c.Dir,
+		RaftAddress: c.Peers[c.ID],
 		// The documentation recommends an RTTMillisecond of 1 if a round trip takes less than a
 		// millisecond. With 64 commands outstanding, 1 was also faster than 50.
 		RTTMillisecond: 1,
@@ -43,13 +43,13 @@ func openDragonboat(c nodeConfig, m *machine) (node, error) {
 		return nil, err
 	}
 	members := map[uint64]dragonboat.Target{}
-	for id, address := range c.peers {
+	for id, address := range c.Peers {
 		members[uint64(id)] = address
 	}
 	create := func(_, _ uint64) statemachine.IStateMachine { return dragonboatMachine{m} }
 	err = host.StartReplica(members, false, create, config.Config{
 		ShardID:     shardID,
-		ReplicaID:   uint64(c.id),
+		ReplicaID:   uint64(c.ID),
 		CheckQuorum: true,
 		// These match the defaults of hashicorp/raft, 100 ms and 1 s. The documentation of Config
 		// suggests a factor of ten between them.
@@ -62,7 +62,7 @@ func openDragonboat(c nodeConfig, m *machine) (node, error) {
 	}
 	// The no-op session skips the detection of duplicates, which hashicorp/raft does not offer
 	// either. The documentation of GetNoOPSession allows all goroutines to share it.
-	return &dragonboatNode{uint64(c.id), host, host.GetNoOPSession(shardID)}, nil
+	return &dragonboatNode{uint64(c.ID), host, host.GetNoOPSession(shardID)}, nil
 }
 
 type dragonboatNode struct {

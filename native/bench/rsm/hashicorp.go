@@ -14,12 +14,12 @@ import (
 
 // openHashicorp starts a node of hashicorp/raft. Settings that it does not mention keep their
 // defaults, including the timeouts and the snapshot interval of two minutes.
-func openHashicorp(c nodeConfig, m *machine) (_ node, err error) {
+func openHashicorp(c NodeConfig, m *machine) (_ node, err error) {
 	logger := hclog.NewNullLogger()
 
 	// According to its README, raft-wal syncs once per append where raft-boltdb syncs twice. It was
 	// about twice as fast as raft-boltdb/v2 in this benchmark.
-	store, err := wal.Open(c.dir, wal.WithLogger(logger))
+	store, err := wal.Open(c.Dir, wal.WithLogger(logger))
 	if err != nil {
 		return nil, err
 	}
@@ -31,11 +31,11 @@ func openHashicorp(c nodeConfig, m *machine) (_ node, err error) {
 	if err != nil {
 		return nil, err
 	}
-	snapshots, err := raft.NewFileSnapshotStoreWithLogger(c.dir, 1, logger)
+	snapshots, err := raft.NewFileSnapshotStoreWithLogger(c.Dir, 1, logger)
 	if err != nil {
 		return nil, err
 	}
-	transport, err := raft.NewTCPTransportWithConfig(c.peers[c.id], nil,
+	transport, err := raft.NewTCPTransportWithConfig(c.Peers[c.ID], nil,
 		&raft.NetworkTransportConfig{
 			Logger:  logger,
 			MaxPool: 3,
@@ -52,7 +52,7 @@ func openHashicorp(c nodeConfig, m *machine) (_ node, err error) {
 	defer closeOnError(transport, &err)
 
 	config := raft.DefaultConfig()
-	config.LocalID = raft.ServerID(strconv.Itoa(c.id))
+	config.LocalID = raft.ServerID(strconv.Itoa(c.ID))
 	config.Logger = logger
 	// The documentation of Config says that this enables committing the log in batches.
 	config.BatchApplyCh = true
@@ -65,7 +65,7 @@ func openHashicorp(c nodeConfig, m *machine) (_ node, err error) {
 	var members raft.Configuration
 	for id := 1; id <= clusterSize; id++ {
 		members.Servers = append(members.Servers, raft.Server{
-			ID: raft.ServerID(strconv.Itoa(id)), Address: raft.ServerAddress(c.peers[id])})
+			ID: raft.ServerID(strconv.Itoa(id)), Address: raft.ServerAddress(c.Peers[id])})
 	}
 	if err := raft.BootstrapCluster(config, log, store, snapshots, transport, members); err != nil {
 		return nil, err

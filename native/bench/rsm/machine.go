@@ -13,22 +13,23 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // checksum that depends on their contents and their order. Commands have no result.
 type machine struct {
 	mu    sync.Mutex // The benchmark reads the state while the library applies commands.
-	state state
+	state State
 }
 
-type state struct {
-	applied  uint64
-	checksum uint32
+// State is the state of a machine.
+type State struct {
+	Applied  uint64
+	Checksum uint32
 }
 
 func (m *machine) apply(command []byte) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.state.applied++
-	m.state.checksum = crc32.Update(m.state.checksum, castagnoli, command)
+	m.state.Applied++
+	m.state.Checksum = crc32.Update(m.state.Checksum, castagnoli, command)
 }
 
-func (m *machine) current() state {
+func (m *machine) current() State {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.state
@@ -37,7 +38,7 @@ func (m *machine) current() state {
 // snapshot encodes the current state for restore.
 func (m *machine) snapshot() []byte {
 	s := m.current()
-	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, s.applied), s.checksum)
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, s.Applied), s.Checksum)
 }
 
 func (m *machine) restore(r io.Reader) error {
@@ -47,6 +48,6 @@ func (m *machine) restore(r io.Reader) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.state = state{binary.BigEndian.Uint64(b[:8]), binary.BigEndian.Uint32(b[8:])}
+	m.state = State{binary.BigEndian.Uint64(b[:8]), binary.BigEndian.Uint32(b[8:])}
 	return nil
 }

@@ -3,13 +3,14 @@
 //
 //	go -C native/bench run ./rsm    # or: make bench-rsm
 //
-// Each library runs three nodes in this process. The nodes communicate over loopback TCP and sync
-// their logs before they acknowledge a command. A fixed number of goroutines submit commands at the
-// leader, and each waits for one command to be applied before it submits the next.
+// Each library runs three nodes, first in this process and then in three processes. The nodes
+// communicate over loopback TCP and sync their logs before they acknowledge a command. A fixed
+// number of goroutines submit commands at the leader, and each waits for one command to be applied
+// before it submits the next.
 //
 // In every round, each library in turn starts a new cluster, runs all the loads and stops the
 // cluster, so only one cluster exists at a time. Each round begins with a different library. The
-// table shows medians over the rounds, and a ratio is the median of the ratios of single rounds.
+// tables show the median and the range of the rounds. Ratios are computed within each round.
 //
 // The nodes and the clients share the processors and one disk. The benchmark does not measure
 // elections, recovery or reads, and the two Raft libraries take no snapshots during it.
@@ -42,17 +43,21 @@ var libraries = []library{
 // subject is the name of the library that the table compares with each of the others.
 const subject = "synod"
 
+// processCounts lists the numbers of processes in which a cluster can run.
+var processCounts = [...]int{1, clusterSize}
+
 // options holds the validated flags.
 type options struct {
-	libraries   []library
-	outstanding []int
-	rounds      int
-	duration    time.Duration
-	dir         string
-	profile     string
+	libraries []library
+	setups    []setup
+	rounds    int
+	duration  time.Duration
+	dir       string
+	profile   string
 }
 
 func main() {
+	serveIfChild()
 	o, err := parseFlags()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "rsm:", err)
@@ -79,13 +84,15 @@ func parseFlags() (o options, err error) {
 		names = append(names, l.name)
 	}
 	all := strings.Join(names, ",")
-	flag.IntVar(&o.rounds, "rounds", 5, "number of rounds")
-	flag.DurationVar(&o.duration, "time", 2*time.Second, "duration of each measurement")
+	flag.IntVar(&o.rounds, "rounds", 9, "number of rounds")
+	flag.DurationVar(&o.duration, "time", 3*time.Second, "duration of each measurement")
 	flag.StringVar(&o.dir, "dir", os.TempDir(), "parent `directory` of the data directories")
-	flag.StringVar(&o.profile, "profile", "", "write a CPU profile of the measurements to `file`")
+	flag.StringVar(&o.profile, "profile", "",
+		"write this process's CPU profile to `file`, and its allocations to file.allocs")
 	only := flag.String("only", all, "comma-separated `libraries` to measure")
 	outstanding := flag.String("outstanding", "1,64,1024",
 		"comma-separated `numbers` of outstanding commands")
+	separate := flag.String("separate", "64", "the same `numbers` for three processes")
 	flag.Parse()
 	if flag.NArg() > 0 {
 		return o, fmt.Errorf("unexpected argument %q; see -help for the flags", flag.Arg(0))
@@ -100,12 +107,17 @@ func parseFlags() (o options, err error) {
 		}
 		o.libraries = append(o.libraries, libraries[i])
 	}
-	for field := range strings.SplitSeq(*outstanding, ",") {
-		n, err := strconv.Atoi(field)
-		if err != nil || n < 1 {
-			return o, fmt.Errorf("-outstanding: %q is not a positive integer", field)
+	for i, list := range []string{*outstanding, *separate} {
+		for _, field := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
+			n, err := strconv.Atoi(field)
+			if err != nil || n < 1 {
+				return o, fmt.Errorf("%q is not a positive number of commands", field)
+			}
+			o.setups = append(o.setups, setup{processCounts[i], n})
 		}
-		o.outstanding = append(o.outstanding, n)
+	}
+	if len(o.setups) == 0 {
+		return o, errors.New("-outstanding and -separate are both empty")
 	}
 	return o, nil
 }
@@ -117,16 +129,20 @@ func compare(ctx context.Context, w io.Writer, o *options) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	fmt.Fprintf(w, "%d durable nodes in %s, GOMAXPROCS=%d, commands of %d bytes, "+
-		"medians of %d rounds of %v\n",
-		clusterSize, o.dir, runtime.GOMAXPROCS(0), commandBytes, o.rounds, o.duration)
+	fmt.Fprintf(w, "%d durable nodes in %s, %d CPUs, commands of %d bytes, "+
+		"%d rounds of %v\n",
+		clusterSize, o.dir, runtime.NumCPU(), commandBytes, o.rounds, o.duration)
+	o.dir = dir
 	p := &profiler{output: o.profile, dir: dir}
 	all := results{}
 	for round := range o.rounds {
+		fmt.Fprintln(os.Stderr, "round", round+1)
 		for k := range o.libraries {
 			l := o.libraries[(k+round)%len(o.libraries)]
-			if err := runLoads(ctx, l, filepath.Join(dir, l.name), o, p, all); err != nil {
-				return fmt.Errorf("%s, round %d: %w", l.name, round+1, err)
+			for _, processes := range processCounts {
+				if err := runLoads(ctx, l, processes, o, p, all); err != nil {
+					return fmt.Errorf("%s, round %d: %w", l.name, round+1, err)
+				}
 			}
 		}
 	}
@@ -135,20 +151,26 @@ func compare(ctx context.Context, w io.Writer, o *options) error {
 }
 
 // runLoads starts a cluster, adds one sample of each load to the results, and stops the cluster.
-func runLoads(ctx context.Context, l library, dir string, o *options, p *profiler, all results,
+func runLoads(ctx context.Context, l library, processes int, o *options, p *profiler, all results,
 ) (err error) {
+	setups := slices.DeleteFunc(slices.Clone(o.setups), func(s setup) bool {
+		return s.processes != processes
+	})
+	if len(setups) == 0 {
+		return nil
+	}
 	debug.FreeOSMemory() // Do not make this library collect the garbage of the previous one.
-	c, err := startCluster(ctx, l, dir)
+	c, err := startCluster(ctx, l, filepath.Join(o.dir, l.name), processes)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.stop()) }()
-	for _, outstanding := range o.outstanding {
-		s, err := measure(ctx, c, outstanding, o.duration, p)
+	for _, setup := range setups {
+		s, err := measure(ctx, c, Load{setup.outstanding, o.duration}, p)
 		if err != nil {
-			return fmt.Errorf("%d outstanding: %w", outstanding, err)
+			return fmt.Errorf("%d outstanding: %w", setup.outstanding, err)
 		}
-		r := row{l.name, outstanding}
+		r := row{l.name, setup}
 		all[r] = append(all[r], s)
 	}
 	return nil

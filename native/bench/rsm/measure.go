@@ -13,28 +13,36 @@ import (
 
 const commandBytes = 128
 
-// A sample is the outcome of one measurement.
-type sample struct {
-	rate     float64 // acknowledged commands per second
-	p50, p99 time.Duration
-	failures failures
+// A Load keeps a number of commands outstanding for some time.
+type Load struct {
+	Outstanding int
+	Duration    time.Duration
 }
 
-// failures counts failed commands and keeps one of their errors as an example.
-type failures struct {
-	count   int
-	example error
+// A Sample is the outcome of one measurement.
+type Sample struct {
+	Commands int     // the number of acknowledged commands
+	Rate     float64 // the same per second
+	P50, P99 time.Duration
+	CPU      time.Duration // of all nodes and clients
+	Failures Failures
 }
 
-func (f *failures) add(other failures) {
-	f.count += other.count
-	f.example = cmp.Or(f.example, other.example)
+// Failures counts failed commands and keeps one of their errors as an example.
+type Failures struct {
+	Count   int
+	Example string
+}
+
+func (f *Failures) add(other Failures) {
+	f.Count += other.Count
+	f.Example = cmp.Or(f.Example, other.Example)
 }
 
 // A client is the record of one goroutine that submits commands.
 type client struct {
 	latencies []time.Duration // of the acknowledged commands
-	failures  failures
+	failures  Failures
 }
 
 func newCommand() []byte {
@@ -43,55 +51,63 @@ func newCommand() []byte {
 	return command
 }
 
-// measure warms the cluster up, loads it for the duration, and verifies the state machines.
-func measure(ctx context.Context, c *cluster, outstanding int, duration time.Duration, p *profiler,
-) (sample, error) {
+// measure warms the cluster up, loads it, and verifies the state machines.
+func measure(ctx context.Context, c *cluster, l Load, p *profiler) (s Sample, err error) {
 	leader, err := c.leader(ctx)
 	if err != nil {
-		return sample{}, err
+		return s, err
 	}
 	runtime.GC()
-	warmup, _ := load(ctx, leader, outstanding, duration/10)
+	var warmup Sample
+	if err := cmp.Or(leader.Call("Host.Run", Load{l.Outstanding, l.Duration / 15}, nil),
+		leader.Call("Host.Summarize", None{}, &warmup)); err != nil {
+		return s, err
+	}
 	stopProfile, err := p.start()
 	if err != nil {
-		return sample{}, err
+		return s, err
 	}
-	clients, elapsed := load(ctx, leader, outstanding, duration)
-	if err := cmp.Or(stopProfile(), ctx.Err()); err != nil {
-		return sample{}, err
+	before := c.cpuTime()
+	err = leader.Call("Host.Run", l, nil)
+	used := c.cpuTime() - before
+	err = cmp.Or(err, stopProfile(), ctx.Err(), leader.Call("Host.Summarize", None{}, &s))
+	if err != nil {
+		return s, err
 	}
-
-	var s sample
-	for _, cl := range slices.Concat(warmup, clients) {
-		c.acknowledged += uint64(len(cl.latencies))
-		s.failures.add(cl.failures)
-	}
-	var latencies []time.Duration
-	for _, cl := range clients {
-		latencies = append(latencies, cl.latencies...)
-	}
-	if len(latencies) == 0 {
-		return sample{}, fmt.Errorf("all %d commands failed: %w", s.failures.count,
-			s.failures.example)
-	}
-	slices.Sort(latencies)
-	s.rate = float64(len(latencies)) / elapsed.Seconds()
-	s.p50, s.p99 = latencies[len(latencies)/2], latencies[len(latencies)*99/100]
+	s.CPU = used
+	s.Failures.add(warmup.Failures)
+	c.acknowledged += uint64(warmup.Commands + s.Commands)
 	return s, c.verify(ctx)
 }
 
-// load keeps the given number of commands outstanding for the duration. The elapsed time includes
-// the wait for the last commands.
-func load(ctx context.Context, leader node, outstanding int, duration time.Duration,
-) (clients []client, elapsed time.Duration) {
-	clients = make([]client, outstanding)
+// Run runs a load. Its elapsed time includes the wait for the last commands.
+func (h *Host) Run(l Load, _ *None) error {
+	h.clients = make([]client, l.Outstanding)
 	start := time.Now()
 	var wg sync.WaitGroup
-	for i := range clients {
-		wg.Go(func() { clients[i] = runClient(ctx, leader, start, duration) })
+	for i := range h.clients {
+		wg.Go(func() { h.clients[i] = runClient(h.ctx, h.node, start, l.Duration) })
 	}
 	wg.Wait()
-	return clients, time.Since(start)
+	h.elapsed = time.Since(start)
+	return nil
+}
+
+// Summarize describes the last load. It is a separate call, so that the CPU time of a measurement
+// does not include sorting the latencies.
+func (h *Host) Summarize(_ None, s *Sample) error {
+	var latencies []time.Duration
+	for _, c := range h.clients {
+		latencies = append(latencies, c.latencies...)
+		s.Failures.add(c.failures)
+	}
+	if s.Commands = len(latencies); s.Commands == 0 {
+		return fmt.Errorf("all %d commands failed: %s", s.Failures.Count, s.Failures.Example)
+	}
+	slices.Sort(latencies)
+	s.Rate = float64(s.Commands) / h.elapsed.Seconds()
+	s.P50, s.P99 = latencies[s.Commands/2], latencies[s.Commands*99/100]
+	return nil
 }
 
 // runClient submits at least one command, and then more until the duration has passed since start.
@@ -105,7 +121,7 @@ func runClient(ctx context.Context, leader node, start time.Time, duration time.
 	for sent := time.Since(start); ; {
 		err := leader.submit(ctx, command)
 		if err != nil {
-			c.failures.add(failures{1, err})
+			c.failures.add(Failures{1, err.Error()})
 			time.Sleep(time.Millisecond) // Do not starve the nodes if commands fail immediately.
 		}
 		now := time.Since(start)

@@ -36,7 +36,7 @@ func (p *profiler) start() (stop func() error, err error) {
 	}, nil
 }
 
-// merge writes the sum of the parts to the output file.
+// merge writes the sum of the parts to the output file, and the allocations beside it.
 func (p *profiler) merge(ctx context.Context) error {
 	if p.output == "" {
 		return nil
@@ -45,5 +45,9 @@ func (p *profiler) merge(ctx context.Context) error {
 	if out, err := exec.CommandContext(ctx, "go", args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("merging the profiles into %s: %w\n%s", p.output, err, out)
 	}
-	return nil
+	f, err := os.Create(p.output + ".allocs")
+	if err != nil {
+		return err
+	}
+	return errors.Join(pprof.Lookup("allocs").WriteTo(f, 0), f.Close())
 }

@@ -3,72 +3,111 @@ package main
 import (
 	"fmt"
 	"io"
+	"runtime/debug"
 	"slices"
+	"strings"
 )
 
-// A row identifies one line of the table.
+// A setup is a load, and the number of processes in which the nodes run.
+type setup struct{ processes, outstanding int }
+
+// A row identifies one line of a table.
 type row struct {
-	library     string
-	outstanding int
+	library string
+	setup
 }
 
 // results holds the samples of each row, in the order of the rounds.
-type results map[row][]sample
+type results map[row][]Sample
 
-func rate(s sample) float64 { return s.rate }
-func p50(s sample) float64  { return s.p50.Seconds() * 1000 }
-func p99(s sample) float64  { return s.p99.Seconds() * 1000 }
+func rate(s Sample) float64 { return s.Rate / 1000 }
+func p50(s Sample) float64  { return s.P50.Seconds() * 1000 }
+func p99(s Sample) float64  { return s.P99.Seconds() * 1000 }
+func cpu(s Sample) float64  { return s.CPU.Seconds() * 1e6 / float64(s.Commands) }
 
-// report prints the table. If Synod was measured, each row of another library also shows Synod's
-// figures divided by those of that library.
+// report prints two tables in Markdown: the figures of each library, and Synod's figures divided by
+// those of each other library.
 func report(w io.Writer, o *options, all results) {
-	fmt.Fprintf(w, "%11s  %-10s %11s %9s %9s", "outstanding", "library", "commands/s", "p50, ms",
-		"p99, ms")
-	if len(o.libraries) > 1 && all[row{subject, o.outstanding[0]}] != nil {
-		fmt.Fprintf(w, " %20s %7s %7s", subject+"'s ratio: rate", "p50", "p99")
-	}
-	fmt.Fprintln(w)
-	for _, outstanding := range o.outstanding {
-		ours := all[row{subject, outstanding}]
+	var rows []row
+	for _, s := range o.setups {
 		for _, l := range o.libraries {
-			samples := all[row{l.name, outstanding}]
-			fmt.Fprintf(w, "%11d  %-10s %11.0f %9.2f %9.2f", outstanding, l.name,
-				medianOf(samples, rate), medianOf(samples, p50), medianOf(samples, p99))
-			if ours != nil && l.name != subject {
-				fmt.Fprintf(w, " %19.2fx %6.2fx %6.2fx", ratio(ours, samples, rate),
-					ratio(ours, samples, p50), ratio(ours, samples, p99))
-			}
-			var failed failures
-			for _, s := range samples {
-				failed.add(s.failures)
-			}
-			if failed.count > 0 {
-				fmt.Fprintf(w, "  %d failed, for example: %v", failed.count, failed.example)
-			}
-			fmt.Fprintln(w)
+			rows = append(rows, row{l.name, s})
 		}
 	}
-}
-
-func medianOf(samples []sample, figure func(sample) float64) float64 {
-	values := make([]float64, len(samples))
-	for i, s := range samples {
-		values[i] = figure(s)
+	printHead(w, "Library", "1,000 commands per second", "Median latency (ms)", "p99 (ms)",
+		"CPU per command (µs)")
+	for _, r := range rows {
+		printRow(w, r, all[r], nil)
 	}
-	return median(values)
-}
-
-// ratio returns the median over the rounds of a's figure divided by b's.
-func ratio(a, b []sample, figure func(sample) float64) float64 {
-	ratios := make([]float64, len(a))
-	for i := range ratios {
-		ratios[i] = figure(a[i]) / figure(b[i])
+	if len(o.libraries) > 1 && all[row{subject, o.setups[0]}] != nil {
+		printHead(w, "Synod relative to", "Commands per second", "Median latency", "p99",
+			"CPU per command")
 	}
-	return median(ratios)
+	for _, r := range rows {
+		if ours := all[row{subject, r.setup}]; ours != nil && r.library != subject {
+			printRow(w, r, ours, all[r])
+		}
+	}
+	fmt.Fprintln(w, "\nEach cell is the median of the rounds, with the lowest and the highest.")
+	for _, r := range rows {
+		var failed Failures
+		for _, s := range all[r] {
+			failed.add(s.Failures)
+		}
+		if failed.Count > 0 {
+			fmt.Fprintf(w, "%s, %+v: %d commands failed, for example: %s\n", r.library, r.setup,
+				failed.Count, failed.Example)
+		}
+	}
+	printVersions(w)
 }
 
-// median sorts the values in place and returns their median.
-func median(values []float64) float64 {
+func printHead(w io.Writer, columns ...string) {
+	fmt.Fprintf(w, "\n| Processes | Outstanding | %s |\n|%s\n", strings.Join(columns, " | "),
+		strings.Repeat("---|", 2+len(columns)))
+}
+
+// printRow prints the figures of samples. Unless divisors is nil, it first divides each figure by
+// that of the same round in divisors.
+func printRow(w io.Writer, r row, samples, divisors []Sample) {
+	fmt.Fprintf(w, "| %d | %d | %s |", r.processes, r.outstanding, r.library)
+	for _, figure := range []func(Sample) float64{rate, p50, p99, cpu} {
+		values := make([]float64, len(samples))
+		for i, s := range samples {
+			if values[i] = figure(s); divisors != nil {
+				values[i] /= figure(divisors[i])
+			}
+		}
+		fmt.Fprintf(w, " %s |", spread(values))
+	}
+	fmt.Fprintln(w)
+}
+
+// spread sorts the values in place, and formats their median and their range.
+func spread(values []float64) string {
 	slices.Sort(values)
-	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
+	n := len(values)
+	median, decimals := (values[(n-1)/2]+values[n/2])/2, 0
+	switch {
+	case !(median > 0): // the CPU time is known only on Linux
+		return "unknown"
+	case median < 1:
+		decimals = 2
+	case median < 10:
+		decimals = 1
+	}
+	return fmt.Sprintf("%.*f (%.*f–%.*f)", decimals, median, decimals, values[0], decimals,
+		values[n-1])
+}
+
+func printVersions(w io.Writer) {
+	build, ok := debug.ReadBuildInfo()
+	if !ok {
+		return
+	}
+	for _, m := range build.Deps {
+		if strings.Contains(m.Path, "hashicorp/raft") || strings.Contains(m.Path, "dragonboat") {
+			fmt.Fprintln(w, m.Path, m.Version)
+		}
+	}
 }

@@ -1,28 +1,44 @@
 package main
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 )
 
+func TestMain(m *testing.M) {
+	serveIfChild()
+	m.Run()
+}
+
 func TestEveryLibraryCommitsCommandsOnAllThreeNodes(t *testing.T) {
 	for _, l := range libraries {
-		t.Run(l.name, func(t *testing.T) {
-			t.Parallel()
-			c, err := startCluster(t.Context(), l, t.TempDir())
-			require.NoError(t, err)
-			defer func() { require.NoError(t, c.stop()) }()
-			before := c.acknowledged
+		for _, processes := range []int{1, clusterSize} {
+			t.Run(fmt.Sprint(l.name, processes), func(t *testing.T) {
+				t.Parallel()
+				c, err := startCluster(t.Context(), l, t.TempDir(), processes)
+				require.NoError(t, err)
+				defer func() { require.NoError(t, c.stop()) }()
 
-			const outstanding = 8
-			_, err = measure(t.Context(), c, outstanding, 100*time.Millisecond, &profiler{})
-			require.NoError(t, err)
-			require.Greater(t, c.acknowledged, before+outstanding)
-			for i := range c.machines {
-				require.GreaterOrEqual(t, c.machines[i].current().applied, c.acknowledged)
-			}
-		})
+				s, err := measure(t.Context(), c, Load{8, 100 * time.Millisecond}, &profiler{})
+				require.NoError(t, err)
+				require.GreaterOrEqual(t, s.Commands, 8)
+				for _, h := range c.hosts {
+					var state State
+					require.NoError(t, h.Call("Host.State", None{}, &state))
+					require.Greater(t, state.Applied, uint64(s.Commands))
+				}
+			})
+		}
 	}
+}
+
+func TestRatiosCompareTheSameRound(t *testing.T) {
+	var b strings.Builder
+	printRow(&b, row{"peer", setup{3, 64}}, []Sample{{Rate: 10}, {Rate: 40}, {Rate: 90}},
+		[]Sample{{Rate: 10}, {Rate: 5}, {Rate: 30}})
+	require.Contains(t, b.String(), "| 3 | 64 | peer | 3.0 (1.0–8.0) |")
 }

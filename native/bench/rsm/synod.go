@@ -9,12 +9,12 @@ import (
 )
 
 // openSynod starts a node of native/rsm with its default settings.
-func openSynod(c nodeConfig, m *machine) (node, error) {
-	group, err := rsm.Open(rsm.Config{Dir: c.dir, Node: c.id, Peers: c.peers}, synodMachine{m})
+func openSynod(c NodeConfig, m *machine) (node, error) {
+	group, err := rsm.Open(rsm.Config{Dir: c.Dir, Node: c.ID, Peers: c.Peers}, synodMachine{m})
 	if err != nil {
 		return nil, err
 	}
-	return &synodNode{c.id, group}, nil
+	return &synodNode{c.ID, group}, nil
 }
 
 type synodNode struct {
