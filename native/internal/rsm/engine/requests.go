@@ -12,7 +12,7 @@ import (
 )
 
 // Do proposes a command, waits until it is applied, and returns the response of this node's
-// machine. It retains command, so the caller must not modify it afterwards. If ctx ends first, Do
+// machine. The caller may modify command only after Do has succeeded. If ctx ends first, Do
 // returns the error of ctx, and the command may still take effect.
 func (n *Node) Do(ctx context.Context, command []byte) ([]byte, error) {
 	size, clients := len(command), &n.loop.clients
@@ -23,7 +23,7 @@ func (n *Node) Do(ctx context.Context, command []byte) ([]byte, error) {
 	if !clients.Admit(size) && !(n.cfg.Dialect.IsUrgent(command) && clients.AdmitUrgent(size)) {
 		return nil, base.ErrBusy
 	}
-	call, err := request.NewCallUntil(ctx), n.awaitReady(ctx)
+	call, err := clients.NewCall(ctx), n.awaitReady(ctx)
 	if err == nil && !n.inbox.addProposal(request.NewProposal(command, call)) {
 		err = base.ErrStopped
 	}
@@ -32,7 +32,11 @@ func (n *Node) Do(ctx context.Context, command []byte) ([]byte, error) {
 		return nil, err
 	}
 	n.Work()
-	return call.Wait(ctx, n.cfg.Env, nil)
+	response, err := call.Wait(ctx, n.cfg.Env, nil)
+	if err == nil {
+		clients.Recycle(call)
+	}
+	return response, err
 }
 
 // Start is the asynchronous form of Do: it passes the result to w. The command must not be modified

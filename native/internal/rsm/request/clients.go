@@ -35,7 +35,7 @@ type Impatient interface {
 
 // A Call is a Waiter for a synchronous request, whose goroutine blocks until it has the answer.
 type Call struct {
-	done     chan struct{}
+	done     chan struct{} // closed at the answer; a reusable call sends one value instead
 	response []byte
 	err      error
 	gone     atomic.Bool
@@ -66,7 +66,11 @@ func (c *Call) Deadline() (time.Time, bool) { return c.deadline, !c.deadline.IsZ
 // Answer implements Waiter.
 func (c *Call) Answer(response []byte, err error) {
 	c.response, c.err = response, err
-	close(c.done)
+	if cap(c.done) == 0 {
+		close(c.done)
+	} else {
+		c.done <- struct{}{}
+	}
 }
 
 // Flush implements Waiter.
@@ -105,6 +109,25 @@ type Clients struct {
 	waking  atomic.Int64 // callers that have an answer to a command, and have not resumed yet
 	bytes   atomic.Int64 // total size of the pending commands
 	answers *Answers
+	calls   sync.Pool
+}
+
+// NewCall is like NewCallUntil, but may reuse a call that was passed to Recycle.
+func (c *Clients) NewCall(ctx context.Context) *Call {
+	call, found := c.calls.Get().(*Call)
+	if !found {
+		call = &Call{done: make(chan struct{}, 1)}
+	}
+	call.deadline, _ = ctx.Deadline()
+	return call
+}
+
+// Recycle keeps a call for reuse. Its Wait must have succeeded, because the event loop may still
+// answer a call whose caller has given up.
+func (c *Clients) Recycle(call *Call) {
+	call.response = nil
+	call.awaited.Store(nil)
+	c.calls.Put(call)
 }
 
 // Admit counts a new pending command. It reports false if the number or total size of pending
