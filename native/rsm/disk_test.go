@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/memfs"
 	"github.com/synodlab/synod/native/internal/rsm/plain"
 )
@@ -233,4 +235,17 @@ func TestExportIsRemovedAfterUseAndAfterACrash(t *testing.T) {
 	r.disks[1] = crashed
 	r.run(1, l)
 	require.Empty(t, r.files(1, "export-"))
+}
+
+func TestExportThatDoesNotFitIsReportedAndLeavesTheLogItsSpace(t *testing.T) {
+	t.Parallel()
+	r, l := stoppedLedger(t, 1)
+	l.file.Lines = []string{string(bytes.Repeat([]byte("x"), 1<<20))}
+	r.disks[1].Resize(r.disks[1].Used() + 1<<20 + 16<<10)
+	r.run(1, l)
+	r.fill(1, 2, 2)
+	require.ErrorIs(t, r.groups[1].engine.Export(t.Context(), nil), disk.ErrNoRoom)
+	require.Empty(t, r.files(1, "export-"))
+	r.eventually(func() bool { return strings.Contains(r.troubles(1), "could not be written") })
+	r.fill(1, 3, 40)
 }
