@@ -109,6 +109,7 @@ var documents = []document{
 		{12, 13, "Logs and fault tolerance"},
 		{14, 18, "Comparisons"},
 		{19, 20, "Exhaustive search of Synod's replica"},
+		{21, 21, "Saving a round trip"},
 	}},
 	{"pitfalls", 'B', "Common implementation mistakes", []place{
 		{1, 13, "Durability"},
