@@ -55,4 +55,5 @@ func TestPairsShareNoVotesOnALocalNetwork(t *testing.T) {
 		sim.Layout{RoundTrip: 200 * time.Microsecond, Clients: []paxos.NodeID{1, 2, 3}})
 	assert.Zero(t, shared)
 	assert.Less(t, after.Read[2], before.Read[2])
+	assert.Less(t, after.Read[1], before.Read[1]*110/100)
 }

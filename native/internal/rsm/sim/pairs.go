@@ -27,10 +27,11 @@ type Layout struct {
 
 // MeasureLatencies runs clients against a healthy cluster, and measures them in virtual time.
 func MeasureLatencies(l Layout, newWriter func(*World) Writer) (mean Latencies, r *Result) {
-	w := newWorld(1, Options{})
+	w := newWorld(0, Options{})
 	w.Plan = scriptPlan(3)
 	w.Plan.Limits.Window, w.Plan.ScrubPause, w.Plan.LinkTime = 256, 0, 20*time.Microsecond
 	w.Plan.DiskTime, w.Plan.unpaired = cmp.Or(l.DiskTime, w.Plan.DiskTime), l.Unpaired
+	w.Plan.punctual = true
 	r = w.runScript(newWriter(w), func(s *script) {
 		s.lead(1)
 		s.spread(l.RoundTrip)

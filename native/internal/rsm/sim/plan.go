@@ -38,6 +38,7 @@ type Plan struct {
 	Faults     []string
 
 	unpaired bool // see Layout.Unpaired
+	punctual bool // no job is delayed at random, which would drown a measurement in noise
 }
 
 func newRandom(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 0x53594e4f44)) }

@@ -100,7 +100,7 @@ func (p *Process) Run(kind base.JobKind, f func()) {
 	case base.MachineJob:
 		delay += max(m.slowUntil-w.now, 0)
 	}
-	if w.Chance(200) { // simulate a goroutine that the scheduler delays
+	if !w.Plan.punctual && w.Chance(200) { // simulate a goroutine that the scheduler delays
 		delay += w.Between(0, 20*time.Millisecond)
 	}
 	w.schedule(p, delay, f)
