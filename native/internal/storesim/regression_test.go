@@ -30,7 +30,11 @@ func newIdleService(w *sim.World) sim.Writer {
 
 func TestRegressions(t *testing.T) {
 	for _, script := range sim.Regressions() {
-		for seed := range *scriptSeeds {
+		seeds := *scriptSeeds
+		if script.Long {
+			seeds = (seeds + 3) / 4
+		}
+		for seed := range seeds {
 			t.Run(fmt.Sprint(script.Name, "/", seed), func(t *testing.T) {
 				r := script.Run(seed, sim.Options{Trace: *scriptLog}, newIdleService)
 				if *scriptLog {

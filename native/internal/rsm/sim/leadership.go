@@ -30,7 +30,7 @@ func leadershipRegressions() []Regression {
 	const usual = 500 * time.Millisecond
 	three := func(name string, election time.Duration, steps func(*script)) Regression {
 		// These scripts last minutes, and would spend most of that time scanning intact files.
-		return Regression{Name: name, nodes: 3, steps: steps,
+		return Regression{Name: name, nodes: 3, steps: steps, Long: true,
 			adjust: func(p *Plan) { p.Election, p.ScrubPause = election, 0 }}
 	}
 	return []Regression{
@@ -38,7 +38,7 @@ func leadershipRegressions() []Regression {
 		three("preferred-crashes", usual, crashPreferredNode),
 		three("preferred-slow", usual, impairPreferredNode((*World).slowMachine)),
 		three("preferred-stalled", usual, impairPreferredNode((*World).stallDisk)),
-		three("preferred-full", usual, impairPreferredNode((*World).fillDisk)),
+		three("preferred-full", usual, impairPreferredNode((*World).leaveNoSpace)),
 		three("preferred-cut", usual, impairPreferredNode((*World).cutFromFollower)),
 		three("manual-transfer", usual, appointOverPriority),
 		three("stuck-machine", usual, stickMachines),
@@ -111,6 +111,12 @@ func impairPreferredNode(inject func(*World, *Process, time.Duration)) func(*scr
 			"the leader hands over to an impaired node")
 		s.require(s.await(2*stepLimit, s.leads(3)), "placement", "the preferred node does not lead")
 	}
+}
+
+// leaveNoSpace is fillDisk without the chance that enough space remains for a small store.
+func (w *World) leaveNoSpace(p *Process, lasts time.Duration) {
+	w.fillDisk(p, lasts)
+	p.machine.disk.Resize(p.machine.disk.Used())
 }
 
 // cutFromFollower cuts the link from node 3 to the other follower.

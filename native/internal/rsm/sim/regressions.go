@@ -12,6 +12,7 @@ import (
 // with every seed.
 type Regression struct {
 	Name string
+	Long bool // it lasts so long that tests give it a quarter of the seeds
 
 	nodes int
 	older bool // see Plan.Older
