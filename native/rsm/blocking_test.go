@@ -52,8 +52,7 @@ func TestASlowApplyBlocksNeitherHealthNorDeadlinesAndCausesNoElection(t *testing
 	inside.Wait()
 	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); {
 		for node, g := range c.groups {
-			status, body := c.health(node)
-			require.Equal(t, http.StatusOK, status, body)
+			c.health(node)
 			c.commandEndsAtItsDeadline(node)
 
 			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
@@ -61,6 +60,13 @@ func TestASlowApplyBlocksNeitherHealthNorDeadlinesAndCausesNoElection(t *testing
 			cancel()
 			require.ErrorIs(t, err, context.DeadlineExceeded)
 		}
+	}
+	for node := range c.groups {
+		c.eventually(func() bool {
+			status, body := c.health(node)
+			return status == http.StatusServiceUnavailable &&
+				strings.Contains(body, "the state machine is stuck")
+		})
 	}
 	unblock()
 	require.NoError(t, <-slow)
