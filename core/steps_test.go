@@ -32,6 +32,11 @@ func TestTheLockServiceSurvivesKillsASnapshotAndAReplacedDisk(t *testing.T) {
 	follow(t, "SYNOD=$ROOT\n", guide(t, "native/examples/locks/README.md"))
 }
 
+func TestTheStepsUpgradeAndRestoreABoltDatabase(t *testing.T) {
+	testenv.Soak(t)
+	follow(t, "SYNOD=$ROOT\n", guide(t, "native/examples/boltkv/README.md"))
+}
+
 func TestTheStepsLeadToTheEtcdAPIInAnotherModule(t *testing.T) {
 	follow(t, "", guide(t, "native/docs/embedding.md"))
 }

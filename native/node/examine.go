@@ -40,11 +40,11 @@ func Examine(dir string, verify bool, progress func(share float64)) (*Directory,
 	}.Examine(dir, verify, progress)
 }
 
-func describeSnapshot(image *base.Image, f *DirectoryFile) (hash uint64) {
+func describeSnapshot(image *base.Image, f *DirectoryFile) (hash uint64, err error) {
 	store := image.State.(*loadedStore).store
 	t := store.Stats()
 	f.Revision, f.Keys = t.Revision, t.Keys
-	return store.Hash()
+	return store.Hash(), nil
 }
 
 func describeStore(store *kv.Store, s *DirectoryState) {

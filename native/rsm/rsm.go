@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/metric"
+	"github.com/synodlab/synod/native/internal/rsm/backup"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/engine"
 	"github.com/synodlab/synod/native/internal/rsm/plain"
@@ -86,13 +87,16 @@ func open(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 			return nil, err
 		}
 	}
+	if err := backup.Finish(*cfg, m); err != nil {
+		return nil, classifyRestore(errors.Join(err, g.server.close()))
+	}
 	if g.engine, err = engine.Open(cfg, g.machine); err != nil {
 		return nil, classify(errors.Join(err, g.server.close()), ErrStorage)
 	}
 	g.close = sync.OnceValue(g.stop)
 	g.closing, g.beginClose = context.WithCancel(g.engine.Context())
 	g.engine.Run()
-	g.server.serve(g.engine)
+	g.server.serve(g.engine, cfg)
 	if s := g.engine.Status(); g.server == nil && max(s.Prepare, s.Accept) > 1 {
 		return nil, errors.Join(fmt.Errorf("rsm: %s belongs to a group of several nodes, so "+
 			"Config.Peers must name at least this one", c.Dir), g.Close())

@@ -10,6 +10,7 @@ import (
 	"github.com/synodlab/synod/native/internal/certs"
 	"github.com/synodlab/synod/native/internal/metric"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
+	"github.com/synodlab/synod/native/internal/rsm/backup"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/engine"
 	"github.com/synodlab/synod/native/internal/version"
@@ -55,7 +56,7 @@ func listen(c *Config, cfg *base.Config) (*server, error) {
 	return s, nil
 }
 
-func (s *server) serve(n *engine.Node) {
+func (s *server) serve(n *engine.Node, cfg *base.Config) {
 	if s == nil {
 		return
 	}
@@ -67,6 +68,7 @@ func (s *server) serve(n *engine.Node) {
 		s := n.Status()
 		s.WriteHealth(w, time.Now())
 	})
+	mux.Handle("GET "+backup.Path, s.authorized(backup.Handler(n, cfg)))
 	mux.Handle("POST /", s.authorized(adminapi.Handler(adminapi.Engine{Node: n})))
 	s.http.Handler = mux
 	go func() { _ = s.http.Serve(s.listener) }() // it returns when the listener is closed

@@ -94,6 +94,7 @@ var purposes = map[string]string{
 	"SUMMARY-1":            "the summary of the log, which shows what damage has cost",
 	"SUMMARY-2":            "the second copy of the summary",
 	"REMOVALS":             "member removals that are not in the log yet",
+	"RESTORING":            "marks a restored directory that no node has opened yet",
 	"TERM":                 "the highest term reported to clients",
 	"QUOTA":                "marks that the quota includes overhead",
 }
@@ -136,6 +137,10 @@ func purpose(name string) string {
 		return "an old log file; not needed"
 	case strings.HasPrefix(name, "flight-"):
 		return "the flight recorder, for `synod trace`; not needed"
+	case strings.HasPrefix(name, "export"):
+		return "a temporary snapshot for a peer or a backup; not needed"
+	case strings.HasPrefix(name, "survivor-"):
+		return "left over from a recovery; not needed"
 	case strings.HasPrefix(name, "snap-"):
 		return "a snapshot of the store"
 	}

@@ -28,7 +28,7 @@ type Kind struct {
 	// that machine's current state to a State.
 	NewMachine func() (m base.Machine, describe func(*State))
 	// Snapshot adds the details of a snapshot to f, and returns the hash of its state.
-	Snapshot func(image *base.Image, f *File) (hash uint64)
+	Snapshot func(image *base.Image, f *File) (hash uint64, err error)
 }
 
 // Examine inspects a directory as node.Examine describes. The error wraps storage.ErrOtherMachine
@@ -203,12 +203,16 @@ func (x *examination) loadSnapshots() error {
 		if f.Slot == 0 {
 			continue
 		}
+		var hash uint64
 		s, err := files.Load(f.Slot)
+		if err == nil {
+			hash, err = x.kind.Snapshot(&s.Image, f)
+		}
 		if err := x.fault(err); err != nil {
 			return err
 		}
 		if err == nil {
-			x.hashes[f.Slot] = x.kind.Snapshot(&s.Image, f)
+			x.hashes[f.Slot] = hash
 		}
 	}
 	return nil

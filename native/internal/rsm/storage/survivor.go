@@ -97,5 +97,5 @@ func (s *Stopped) executeAccepted(v *Survivor) error {
 			return err
 		}
 	}
-	return nil
+	return s.queue.Commit()
 }

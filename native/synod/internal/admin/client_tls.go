@@ -26,11 +26,15 @@ type clientTLS struct {
 	user, password string
 }
 
-func (c *clientTLS) define(flags *pflag.FlagSet) {
+func (c *clientTLS) defineCertificates(flags *pflag.FlagSet) {
 	flags.StringVar(&c.files.CA, "cacert", "",
 		"CA `FILE` that verifies the nodes' certificates (default: the system's CAs)")
 	flags.StringVar(&c.files.Cert, "cert", "", "client certificate `FILE`, for nodes with TLS")
 	flags.StringVar(&c.files.Key, "key", "", "private key `FILE` for --cert")
+}
+
+func (c *clientTLS) define(flags *pflag.FlagSet) {
+	c.defineCertificates(flags)
 	flags.StringVar(&c.user, "user", "",
 		"log in as this user, given as `NAME` or NAME:PASSWORD, if authentication is enabled")
 	flags.StringVar(&c.password, "password", "",

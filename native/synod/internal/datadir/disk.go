@@ -10,6 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/backup"
+	"github.com/synodlab/synod/native/internal/rsm/plain"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -52,6 +55,9 @@ func directoryCommand(name, short, long string, verify bool) *cobra.Command {
 		Short: short,
 		Long: long + `
 
+The directory may also belong to a program that is built on package rsm. The command cannot run
+that program's machine, so it checks the files and the sequence of commands, but not their effects.
+
 The directory is not modified, and no node can start in it while the command runs. The command
 needs as much memory as the node would.
 
@@ -66,7 +72,7 @@ cannot be checked: it is not a data directory, another version wrote it, or a fl
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			bar := cli.NewBar(c.ErrOrStderr(), "reading "+args[0])
-			d, err := node.Examine(args[0], verify, bar.Show)
+			d, err := examine(args[0], verify, bar.Show)
 			bar.End()
 			if errors.As(err, new(*disk.LockedError)) {
 				err = fmt.Errorf("%w: stop the node first", err)
@@ -93,8 +99,27 @@ cannot be checked: it is not a data directory, another version wrote it, or a fl
 	return c
 }
 
+// directory is the result of `synod disk`.
+type directory struct {
+	*node.Directory
+	Machine *plain.Facts `json:"machine,omitempty"` // nil for the key-value store
+}
+
+// examine examines the data directory of either kind of node.
+func examine(dir string, verify bool, progress func(float64)) (*directory, error) {
+	if err := backup.CheckFinished(dir); err != nil {
+		return nil, err
+	}
+	d, err := node.Examine(dir, verify, progress)
+	if !errors.Is(err, storage.ErrOtherMachine) {
+		return &directory{Directory: d}, err
+	}
+	d, facts, err := backup.Examine(dir, verify, progress)
+	return &directory{d, &facts}, err
+}
+
 // writeDirectory prints the output of `synod disk inspect`.
-func writeDirectory(out io.Writer, d *node.Directory) error {
+func writeDirectory(out io.Writer, d *directory) error {
 	fmt.Fprintf(out, "%s is %s\n", d.Path, owner(d))
 	if d.InUse {
 		fmt.Fprintf(out, "It is in use%s. Stop the node to see more here, or run `synod status` "+
@@ -108,7 +133,11 @@ func writeDirectory(out io.Writer, d *node.Directory) error {
 		fmt.Fprintf(tw, "promised\tballot %s\n", s.Promised)
 		fmt.Fprintf(tw, "chosen\tup to slot %d; accepted slots after it: %d\n", s.Chosen,
 			s.Accepted)
-		fmt.Fprintf(tw, "store\t%s\n", stored(s))
+		label := "store"
+		if d.Machine != nil {
+			label = "state"
+		}
+		fmt.Fprintf(tw, "%s\t%s\n", label, stored(d))
 	}
 	fmt.Fprintf(tw, "size\t%s on disk\n", cli.FormatBytes(d.Bytes))
 	fmt.Fprintf(tw, "\nFILE\tSIZE\tFORMAT\tHOLDS\n")
@@ -129,14 +158,14 @@ func writeDirectory(out io.Writer, d *node.Directory) error {
 	return nil
 }
 
-func byProcess(d *node.Directory) string {
+func byProcess(d *directory) string {
 	if d.Process == 0 {
 		return ""
 	}
 	return fmt.Sprintf(" by process %d", d.Process)
 }
 
-func owner(d *node.Directory) string {
+func owner(d *directory) string {
 	if d.Node == 0 {
 		return "the data directory of an unknown node"
 	}
@@ -154,7 +183,19 @@ func standing(s *node.DirectoryState) string {
 	return "; this disk does not vote"
 }
 
-func stored(s *node.DirectoryState) string {
+func stored(d *directory) string {
+	s := d.State
+	if d.Machine == nil {
+		return storeState(s)
+	}
+	text := machineState(s.Chosen, d.Machine)
+	if s.Partial {
+		text += "; it has never caught up with its group"
+	}
+	return text
+}
+
+func storeState(s *node.DirectoryState) string {
 	text := fmt.Sprintf("revision %d: keys %d, versions %d, leases %d", s.Revision, s.Keys,
 		s.Versions, s.Leases)
 	if s.Compacted > 0 {
@@ -187,14 +228,14 @@ func held(f *node.DirectoryFile) string {
 
 // writeVerdict prints the output of `synod disk verify`. That is any damage or, if there is none,
 // the state that the store would have if the node were started.
-func writeVerdict(out io.Writer, d *node.Directory) {
+func writeVerdict(out io.Writer, d *directory) {
 	writeDamage(out, d)
 	if len(d.Damage) > 0 {
 		return
 	}
 	fmt.Fprintf(out, "ok: %s is %s\n", d.Path, owner(d))
 	if d.State != nil {
-		fmt.Fprintf(out, "After a start it holds %s\n", stored(d.State))
+		fmt.Fprintf(out, "After a start it holds %s\n", stored(d))
 		if d.State.Accepted > 0 {
 			fmt.Fprintf(out, "Accepted slots after that: %d. They take effect once a majority "+
 				"is up.\n",
@@ -204,7 +245,7 @@ func writeVerdict(out io.Writer, d *node.Directory) {
 }
 
 // writeDamage prints an incomplete last write and any damage, with advice on repairing the damage.
-func writeDamage(out io.Writer, d *node.Directory) {
+func writeDamage(out io.Writer, d *directory) {
 	if c := d.Cut; c != nil {
 		fmt.Fprintf(out, "%s, byte %d: %s. This is normal after a power failure: the write was "+
 			"never acknowledged, and the next start removes it.\n", c.File, c.Offset, c.What)
@@ -222,7 +263,7 @@ func writeDamage(out io.Writer, d *node.Directory) {
 }
 
 // remedy returns advice on repairing a damaged directory.
-func remedy(d *node.Directory) string {
+func remedy(d *directory) string {
 	if d.Starts && !d.Differs {
 		return "The node can start without the damaged data, and will rewrite it later.\n" +
 			"If this happens again, replace the disk."

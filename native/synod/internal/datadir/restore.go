@@ -16,6 +16,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/backup"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/snapfile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
@@ -52,6 +53,10 @@ makes them voters.
 With --survivor, the data comes from the directory of a stopped node. Use this when a cluster has
 lost a majority of its disks and cannot continue. Acknowledged writes that were only on the lost
 disks are gone. Without --accept-loss, the command only describes what the disk contains.
+
+The command also restores a program that is built on package rsm, from a file of 'synod backup' or
+from a survivor. Only --data-dir, --node, --cluster, --survivor and --accept-loss apply then, and
+--cluster defaults to the old name. If such a restore is interrupted, repeat it.
 
 The exit code is 0 if the directory was created, 1 if it could not be written, and 2 if a flag or
 the input is invalid.`,
@@ -106,7 +111,7 @@ func (f *restoreFlags) define(c *cobra.Command) {
 	flags.StringVar(&f.survivor, "survivor", "",
 		"read the data `DIR` of a stopped node instead of a snapshot; it is not modified")
 	flags.Int64Var(&f.acceptLoss, "accept-loss", 0,
-		"confirm --survivor by passing the `REVISION` that it printed")
+		"confirm --survivor by passing the `REVISION` or slot that it printed")
 }
 
 // SurvivorBump is the default of --bump-revision when a cluster is restored from one surviving
@@ -138,6 +143,9 @@ func (f *restoreFlags) check(c *cobra.Command) error {
 	if f.nodes, err = cli.ParseAddresses("--peers", f.peers); err != nil {
 		return err
 	}
+	if errors.Is(backup.CheckFinished(f.dir), backup.ErrInterrupted) {
+		return nil // the restore of a group starts over
+	}
 	return vacant(f.dir)
 }
 
@@ -163,6 +171,9 @@ func (f *restoreFlags) readFile(c *cobra.Command, file *os.File) (*kv.Store, *sn
 	error) {
 	if info, err := file.Stat(); err == nil && !info.Mode().IsRegular() {
 		return nil, nil, errors.New("not a regular file")
+	}
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return nil, nil, err
 	}
 	bar := cli.NewBar(c.ErrOrStderr(), "reading "+file.Name())
 	defer bar.End()
@@ -190,6 +201,12 @@ func (f *restoreFlags) fromFile(c *cobra.Command, name string) error {
 		return cli.BadInput(err)
 	}
 	defer file.Close()
+	switch r, err := backup.NewReader(file); {
+	case err == nil:
+		return f.groupFromBackup(c, r)
+	case errors.Is(err, backup.ErrInvalid) && !errors.Is(err, backup.ErrForeign):
+		return cli.BadInputf("%s: %w", name, err)
+	}
 	s, held, err := f.readFile(c, file)
 	if err != nil {
 		return cli.BadInputf("%s: %w", name, err)
@@ -263,6 +280,9 @@ func (f *restoreFlags) config(limits paxos.Limits) (node.Config, error) {
 
 // make calls write to fill the data directory. If that fails, it removes everything written.
 func (f *restoreFlags) make(c *cobra.Command, write func(context.Context) error) error {
+	if err := vacant(f.dir); err != nil {
+		return cli.BadInput(err)
+	}
 	_, before := os.Stat(f.dir)
 	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

@@ -3,6 +3,7 @@ package datadir
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/snapfile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
@@ -23,30 +25,18 @@ func (f *restoreFlags) fromSurvivor(c *cobra.Command) error {
 	bar := cli.NewBar(c.ErrOrStderr(), "reading "+f.survivor)
 	s, err := node.ReadSurvivor(f.survivor, log)
 	bar.End()
+	if errors.Is(err, storage.ErrOtherMachine) {
+		return f.groupFromSurvivor(c, log)
+	}
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	// Flags that were not given default to the survivor's values.
-	flags := c.Flags()
-	if !flags.Changed("node") {
-		f.node = int(s.Node)
-	}
-	if !flags.Changed("cluster") {
-		f.cluster = s.Name
-	}
-	if !flags.Changed("window") {
-		f.window = s.Limits.Window
-	}
-	out := c.OutOrStdout()
-	f.describe(out, s)
-	revision := s.Store.Stats().Revision
-	if !flags.Changed("accept-loss") {
-		return cli.BadInputf("nothing was done yet; add --accept-loss %d to create the new cluster",
-			revision)
-	}
-	if f.acceptLoss != revision {
-		return cli.BadInputf("--accept-loss %d: this disk holds revision %d; nothing was done",
-			f.acceptLoss, revision)
+	out, revision := c.OutOrStdout(), s.Store.Stats().Revision
+	found := &storage.Survivor{Node: s.Node, Name: s.Name, Cluster: s.Cluster, Members: s.Members,
+		Limits: s.Limits, Chosen: s.Chosen, Accepted: s.Accepted, Skipped: s.Skipped,
+		Partial: s.Partial, Damage: s.Damage}
+	if err := f.confirm(c, found, contents(s.Store), "revision", revision); err != nil {
+		return err
 	}
 	b := node.NewBuilder()
 	if code := b.Add(s.Store); code != kv.OK {
@@ -69,11 +59,37 @@ func (f *restoreFlags) fromSurvivor(c *cobra.Command) error {
 	return nil
 }
 
+// confirm describes a survivor, and returns an error unless --accept-loss repeats its position,
+// whose unit is "revision" or "slot". Flags that were not given get the survivor's values.
+func (f *restoreFlags) confirm(c *cobra.Command, s *storage.Survivor, held, unit string,
+	position int64) error {
+	flags := c.Flags()
+	if !flags.Changed("node") {
+		f.node = int(s.Node)
+	}
+	if !flags.Changed("cluster") {
+		f.cluster = s.Name
+	}
+	if !flags.Changed("window") {
+		f.window = s.Limits.Window
+	}
+	f.describe(c.OutOrStdout(), s, held, unit)
+	if !flags.Changed("accept-loss") {
+		return cli.BadInputf("nothing was done yet; add --accept-loss %d to create the new cluster",
+			position)
+	}
+	if f.acceptLoss != position {
+		return cli.BadInputf("--accept-loss %d: this disk holds %s %d; nothing was done",
+			f.acceptLoss, unit, position)
+	}
+	return nil
+}
+
 // describe prints what the disk contains, and warns about what a restore from it may lose.
-func (f *restoreFlags) describe(out io.Writer, s *node.Survivor) {
+func (f *restoreFlags) describe(out io.Writer, s *storage.Survivor, held, unit string) {
 	fmt.Fprintf(out, "%s is the disk of node %d of cluster %q (%s).\n", f.survivor, s.Node, s.Name,
 		hex.EncodeToString(s.Cluster[:]))
-	fmt.Fprintf(out, "It holds %s.\n", contents(s.Store))
+	fmt.Fprintf(out, "It holds %s.\n", held)
 	fmt.Fprintf(out, "Its log is known to be chosen up to slot %d", s.Chosen)
 	if s.Accepted > 0 {
 		fmt.Fprintf(out, ". The next %d accepted slots may have been chosen, so they are included",
@@ -88,14 +104,14 @@ func (f *restoreFlags) describe(out io.Writer, s *node.Survivor) {
 			s.Damage)
 	}
 	if s.Partial {
-		fmt.Fprintln(out, "THIS DISK HAS NEVER HELD ALL KEYS: it was new and still catching up.")
+		fmt.Fprintln(out, "THIS DISK HAS NEVER HELD ALL DATA: it was new and still catching up.")
 	}
 	fmt.Fprintf(out, `
 A CLUSTER RESTORED FROM ONE DISK CAN LACK ACKNOWLEDGED WRITES: any write that was only on the
 other disks is lost. The old cluster had %d voters. If a majority of their disks is still readable,
-start those nodes instead, which loses nothing. Otherwise use the disk with the highest revision.
+start those nodes instead, which loses nothing. Otherwise use the disk with the highest %s.
 
-Never start a node of the old cluster again, including this one: it would serve stale keys next to
+Never start a node of the old cluster again, including this one: it would serve stale data next to
 the new cluster. Delete the old data directories, or keep copies where nothing will start them.
-`, s.Members.Voters().Len())
+`, s.Members.Voters().Len(), unit)
 }

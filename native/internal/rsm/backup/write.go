@@ -1,0 +1,87 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/engine"
+	"github.com/synodlab/synod/native/internal/rsm/plain"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
+)
+
+// Write writes a backup with every command that was acknowledged before the call. The node writes a
+// snapshot to its own disk first. A slow w therefore holds no view of the machine, which could make
+// commands wait.
+func Write(ctx context.Context, n *engine.Node, c *base.Config, w io.Writer) error {
+	if err := n.Read(ctx, nil); err != nil {
+		return err
+	}
+	if n.Status().Applied == 0 { // a snapshot needs at least one slot
+		if _, err := n.Do(ctx, c.Dialect.Noop); err != nil {
+			return err
+		}
+	}
+	genesis := n.Roster().Genesis()
+	if genesis == nil { // the first record of a new node is not durable yet
+		return base.ErrNotReady
+	}
+	h := Header{Taken: c.Env.Now(), Cluster: genesis.ID(), Name: c.Cluster}
+	out := writerFunc(func(b []byte) (int, error) {
+		if err := ctx.Err(); err != nil {
+			return 0, err
+		}
+		return w.Write(b)
+	})
+	return n.Export(ctx, func(slot paxos.Slot, file io.Reader) error {
+		_, err := snapshot.Read(file, func(state io.Reader) (_ base.Image, err error) {
+			if h.Slot, state, err = plain.Detach(slot, state); err == nil {
+				err = encode(out, h, state)
+			}
+			return base.Image{}, err
+		})
+		return err
+	})
+}
+
+type writerFunc func([]byte) (int, error)
+
+func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
+
+// Path is the route from which `synod backup` gets a backup.
+const Path = "/backup"
+
+// stallLimit is how long a client may stop reading. The space of its snapshot is not freed
+// meanwhile.
+const stallLimit = time.Minute
+
+// Handler serves backups. The caller must check the client's certificate.
+func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		began, control := false, http.NewResponseController(w)
+		w.Header().Set("Content-Type", "application/octet-stream")
+		err := Write(r.Context(), n, c, writerFunc(func(b []byte) (int, error) {
+			began = true
+			_ = control.SetWriteDeadline(time.Now().Add(stallLimit)) // it fails only if Write will
+			return w.Write(b)
+		}))
+		if err == nil {
+			return
+		}
+		c.Logger.Warn("a backup failed", "client", r.RemoteAddr, "err", err)
+		if began {
+			panic(http.ErrAbortHandler) // the response must not look complete
+		}
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	}
+}
+
+// String describes a backup to an operator.
+func (h Header) String() string {
+	return fmt.Sprintf("the state of group %q (%x) after slot %d, as of %s", h.Name, h.Cluster[:],
+		h.Slot, h.Taken.Format(time.RFC3339))
+}

@@ -1,0 +1,41 @@
+package plain
+
+import (
+	"bytes"
+	"errors"
+	"io"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// Detach converts the machine's part of the snapshot of a slot into the initial state of a new
+// group. It also returns the last slot that the user's data includes, which may be a later one.
+func Detach(slot paxos.Slot, r io.Reader) (last paxos.Slot, initial io.Reader, err error) {
+	s, err := readState(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	if s.checkpoint {
+		return 0, nil, errors.New("it is a checkpoint without the machine's data")
+	}
+	return max(slot, s.at.slot), io.MultiReader(bytes.NewReader(s.initialHead()), r), nil
+}
+
+// Detached is like Detach for the current state, which must not change until it has been written.
+func (m *Machine) Detached() (last paxos.Slot, initial io.WriterTo) {
+	return max(m.slot, m.state.at.slot), detached{m}
+}
+
+// initialHead keeps only the version. The sessions and the plans for members name processes and
+// disks of the old group.
+func (s *state) initialHead() []byte { return (&state{level: s.version()}).appendTo(nil) }
+
+// detached takes its view only when it is written, so that no view is left unreleased.
+type detached struct{ m *Machine }
+
+func (d detached) WriteTo(w io.Writer) (int64, error) {
+	if err := d.m.Commit(); err != nil {
+		return 0, err
+	}
+	return frozen{d.m.state.initialHead(), d.m.user.Snapshot(), func(int64) {}}.WriteTo(w)
+}

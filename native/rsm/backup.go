@@ -1,0 +1,86 @@
+package rsm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+
+	"github.com/synodlab/synod/native/internal/rsm/backup"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
+)
+
+// Backup writes the machine's state to w, with every command that returned, on any node, before
+// Backup was called. Like Read, it needs a leader. It first writes a snapshot to the data
+// directory, so commands continue however slow w is. After an error, discard the output.
+func (g *Group) Backup(ctx context.Context, w io.Writer) error {
+	return classify(backup.Write(ctx, g.engine, g.cfg, w), ErrStorage)
+}
+
+// Restore creates c.Dir as the data directory of a new group, from a backup that may be compressed
+// with gzip. Call it for one node only, and then Open that node, which is the only voter. Start the
+// other nodes with empty directories, and add them with [Group.Add].
+//
+// Each call creates a separate group, whose nodes refuse those of any other. Its slots continue
+// 1,000,000,000 above those of the backup, so that fencing tokens keep rising.
+//
+// The error wraps [ErrInvalid] if c.Dir is not empty, or if r is not a complete and intact backup.
+// If Restore is interrupted, repeat it.
+func Restore(ctx context.Context, c Config, r io.Reader) error {
+	cfg, err := c.settings()
+	if err != nil {
+		return classify(err, ErrInvalid)
+	}
+	checked, err := backup.NewReader(r)
+	if err == nil {
+		err = backup.Restore(ctx, *cfg, checked)
+	}
+	if err != nil {
+		return classifyRestore(fmt.Errorf("rsm: %w", err))
+	}
+	return nil
+}
+
+// Recover is like [Restore], but takes the state from the data directory of a stopped node, which
+// it does not modify. Use it when a group has lost a majority of its disks. A command that only
+// those disks had stored is lost, and no node of the old group may run again.
+//
+// The first Open of c.Dir completes the recovery. If the machine is a [DiskMachine], pass Open the
+// one that belongs to the survivor.
+//
+// The error wraps [ErrInvalid] if the survivor is known to lack commands, because it is damaged
+// or had never caught up. `synod restore --survivor` lets you accept that loss too.
+func Recover(ctx context.Context, c Config, survivor string) error {
+	cfg, err := c.settings()
+	if err != nil {
+		return classify(err, ErrInvalid)
+	}
+	s, err := backup.ReadSurvivor(base.Config{Dir: survivor, Logger: c.Logger})
+	const advice = "use another directory, or accept the loss with `synod restore --survivor`"
+	switch {
+	case err != nil:
+	case s.Damage != "":
+		err = fmt.Errorf("%w: it is damaged (%s): %s", ErrInvalid, s.Damage, advice)
+	case s.Partial:
+		err = fmt.Errorf("%w: it had never caught up with its group: %s", ErrInvalid, advice)
+	default:
+		err = backup.Recover(ctx, *cfg, s)
+	}
+	if err != nil {
+		return classifyRestore(fmt.Errorf("rsm: recovering from %s: %w", survivor, err))
+	}
+	return nil
+}
+
+// classifyRestore distinguishes the wrong input for a new group from a failure of the disk.
+func classifyRestore(err error) error {
+	for _, wrong := range [...]error{backup.ErrInvalid, backup.ErrNotEmpty,
+		backup.ErrMachineNotEmpty, storage.ErrOtherMachine, fs.ErrNotExist} {
+		if errors.Is(err, wrong) {
+			return classify(err, ErrInvalid)
+		}
+	}
+	return classify(err, ErrStorage)
+}

@@ -1,0 +1,148 @@
+package rsm
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/backup"
+)
+
+// target returns the configuration for restoring a node.
+func (c *cluster) target(node int) Config {
+	return Config{Dir: filepath.Join(c.dir, fmt.Sprint(node)), Node: node}
+}
+
+// fileSums returns a checksum of each file in a directory.
+func fileSums(t *testing.T, dir string) map[string][32]byte {
+	files, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	sums := map[string][32]byte{}
+	for _, f := range files {
+		sums[f.Name()] = sha256.Sum256(testenv.ReadFile(t, filepath.Join(dir, f.Name())))
+	}
+	return sums
+}
+
+func TestBackupToAStalledWriterIsConsistentAndDelaysNoCommand(t *testing.T) {
+	t.Parallel()
+	old, large := newCluster(t, 3), strings.Repeat("x", 300<<10)
+	old.start(1, 2, 3)
+	leader := old.leader()
+	follower := leader%3 + 1
+	old.do(leader, large)
+	r, w := io.Pipe()
+	defer r.Close()
+	go func() { w.CloseWithError(old.groups[follower].Backup(t.Context(), w)) }()
+	first := make([]byte, 1)
+	_, err := r.Read(first)
+	require.NoError(t, err)
+	for range 4 { // these replace every snapshot that existed when the backup began
+		old.do(follower, large)
+		require.NoError(t, old.groups[follower].Backup(t.Context(), io.Discard))
+	}
+
+	c := newCluster(t, 2)
+	require.NoError(t, Restore(t.Context(), c.target(2), io.MultiReader(bytes.NewReader(first), r)))
+	c.start(1, 2)
+	require.Equal(t, []string{large}, c.read(1))
+	require.NoError(t, c.groups[2].Add(t.Context(), 1))
+	require.Equal(t, "2", c.do(1, "new"))
+	require.Greater(t, c.groups[1].Status().Applied, uint64(backup.SlotGap))
+}
+
+func TestRestoredGroupsRefuseEachOtherAndTheOldOne(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	c.start(1, 2, 3)
+	c.do(3, "saved")
+	var file bytes.Buffer
+	require.NoError(t, c.groups[3].Backup(t.Context(), &file))
+	c.do(3, "lost")
+	c.stop(1)
+	c.stop(2)
+	c.dir = t.TempDir()
+	for node := 1; node <= 2; node++ {
+		require.NoError(t, Restore(t.Context(), c.target(node), bytes.NewReader(file.Bytes())))
+		c.start(node)
+		c.do(node, fmt.Sprint(node))
+	}
+	for _, g := range c.groups {
+		c.eventually(func() bool {
+			return strings.Count(fmt.Sprint(g.engine.Network().Status()), "cluster id") >= 2
+		})
+	}
+	require.Equal(t, []string{"saved", "1"}, c.read(1))
+	require.Equal(t, []string{"saved", "2"}, c.read(2))
+	c.stop(3)
+	require.Equal(t, []string{"saved", "lost"}, c.lists[3].lines)
+}
+
+// The file holds releasedCommands. It must never be written again.
+const storedBackup = "testdata/synodbk1.backup"
+
+func TestStoredBackupIsRestoredButOverwritesNothing(t *testing.T) {
+	t.Parallel()
+	c, file := newCluster(t, 1), testenv.ReadFile(t, storedBackup)
+	require.ErrorIs(t, Restore(t.Context(), c.target(1), bytes.NewReader(file[:len(file)-1])),
+		ErrInvalid)
+	require.Empty(t, fileSums(t, c.target(1).Dir))
+	require.NoError(t, Restore(t.Context(), c.target(1), bytes.NewReader(file)))
+	c.start(1)
+	c.do(1, "new")
+	require.ErrorAs(t, Recover(t.Context(), c.target(2), c.target(1).Dir), new(*disk.LockedError))
+	c.stop(1)
+	require.ErrorIs(t, Restore(t.Context(), c.target(1), bytes.NewReader(file)), ErrInvalid)
+	require.ErrorIs(t, Recover(t.Context(), c.target(1), c.target(1).Dir), ErrInvalid)
+	c.start(1)
+	require.Equal(t, append(releasedCommands(), "new"), c.read(1))
+}
+
+func TestReleasedDirectoryIsRecoveredWithoutBeingModified(t *testing.T) {
+	t.Parallel()
+	testenv.EachRelease(t, "0.3", func(t *testing.T, commit string) {
+		c, old := newCluster(t, 2), t.TempDir()
+		testenv.Unpack(t, fmt.Sprintf(releasedGroup, commit), old)
+		survivor := filepath.Join(old, "1")
+		before := fileSums(t, survivor)
+		require.NoError(t, Recover(t.Context(), c.target(2), survivor))
+		require.Equal(t, before, fileSums(t, survivor))
+		require.NoError(t, os.RemoveAll(old))
+		c.start(1, 2)
+		require.Equal(t, releasedCommands(), c.read(1))
+		require.Equal(t, "101", c.do(1, "new"))
+	})
+}
+
+func TestRecoveryIncludesVotesThatWereNotKnownToBeChosen(t *testing.T) {
+	t.Parallel()
+	old := newCluster(t, 2)
+	old.start(1, 2)
+	leader := old.leader()
+	follower := 3 - leader
+	old.do(follower, "first")
+	old.eventually(func() bool {
+		_, err := os.Stat(filepath.Join(old.target(follower).Dir, "INCOMPLETE"))
+		return err != nil
+	})
+	// The follower has voted for this command, but records that it is chosen only later.
+	old.do(leader, "last")
+	crashed := t.TempDir()
+	logs, _ := filepath.Glob(filepath.Join(old.target(follower).Dir, "log-*"))
+	for _, name := range append(logs, filepath.Join(old.target(follower).Dir, "DISK")) {
+		testenv.WriteFile(t, filepath.Join(crashed, filepath.Base(name)), testenv.ReadFile(t, name))
+	}
+	c := newCluster(t, 1)
+	require.NoError(t, Recover(t.Context(), c.target(1), crashed))
+	c.start(1)
+	require.Equal(t, []string{"first", "last"}, c.read(1))
+}
