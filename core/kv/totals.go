@@ -92,7 +92,8 @@ type walk struct {
 	// visit receives the chains of one leaf that are in the range, in ascending order, and reports
 	// whether to continue.
 	visit      func([]chain) bool
-	descending bool // the order of the leaves
+	descending bool  // the order of the leaves
+	fetched    int64 // keeps the compiler from removing the prefetch in run
 }
 
 // walk runs w over the keys in [from, end), where end is not empty and is interpreted as in Range.
@@ -112,6 +113,12 @@ func (w *walk) run(n *node, from, end []byte) bool {
 	first, last := n.span(from, end)
 	if n.children == nil {
 		return first > last || w.visit(n.chains[first:last+1])
+	}
+	// Prefetch the children's totals, which span two cache lines. In this short loop the processor
+	// overlaps the cache misses, whereas the next one would wait for each in turn.
+	for i := first; i <= last; i++ {
+		t := &n.children[i].totals
+		w.fetched += t.live + t.recent[len(t.recent)-1]
 	}
 	for step := range last + 1 - first {
 		i := first + step

@@ -86,10 +86,17 @@ func take[Answer any](a *answers, r *Answer) (release func(), given bool) {
 }
 
 // untilSent wraps b in a buffer that calls release once it has been sent or discarded. If that
-// takes too long (see the constant slowest), release is called anyway.
-func untilSent(b *[]byte, release func()) mem.Buffer {
+// takes too long (see the constant slowest), release is called anyway. The pieces that precede b in
+// the response are reused, but never before it has been sent or discarded.
+func untilSent(b *[]byte, release func(), pieces ...*piece) mem.Buffer {
 	late := time.AfterFunc(slowest, release)
-	return mem.NewBuffer(b, ended(func() { late.Stop(); release() }))
+	return mem.NewBuffer(b, ended(func() {
+		late.Stop()
+		release()
+		for _, p := range pieces {
+			idlePieces.Put(p)
+		}
+	}))
 }
 
 // ended is a function that acts as a mem.BufferPool. It is called when gRPC returns a buffer to it.

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -169,24 +170,37 @@ func encodeRange(r *pb.RangeResponse, release func()) (mem.BufferSlice, error) {
 		return nil, err
 	}
 	last = append(last[:0], last[len(last)-n:]...)
-	return append(e.out, untilSent(&last, release)), nil
+	return append(e.out, untilSent(&last, release, e.pooled...)), nil
 }
 
 // encoder builds a response as a list of buffers, in which encoded pieces alternate with values
 // that are shared with the store.
 type encoder struct {
-	out   mem.BufferSlice
-	size  int // minimum size of a new piece
-	piece []byte
-	from  int // piece[:from] has already been added to out
+	out    mem.BufferSlice
+	size   int // minimum size of a new piece
+	piece  []byte
+	from   int      // piece[:from] has already been added to out
+	pooled []*piece // the pieces that came from idlePieces
 }
+
+// piece is the memory for a part of an encoded response.
+type piece [pieceBytes]byte
+
+// idlePieces pools the pieces of sent responses, which would be most of the garbage of a list.
+var idlePieces = sync.Pool{New: func() any { return new(piece) }}
 
 // grow returns the current piece, after starting a new one if fewer than the given number of bytes
 // are free.
 func (e *encoder) grow(bytes int) []byte {
 	if cap(e.piece)-len(e.piece) < bytes {
 		e.cut()
-		e.piece, e.from = make([]byte, 0, max(bytes, e.size)), 0
+		if size := max(bytes, e.size); size == pieceBytes {
+			p := idlePieces.Get().(*piece)
+			e.piece, e.pooled = p[:0], append(e.pooled, p)
+		} else {
+			e.piece = make([]byte, 0, size)
+		}
+		e.from = 0
 	}
 	return e.piece
 }
