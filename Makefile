@@ -149,7 +149,7 @@ bench-links:
 bench-recovery: bin/synod
 	go -C native/bench run ./recovery
 
-## bench-watches: compare the cost of 10,000 watchers with etcd
+## bench-watches: compare the cost of watches and paged lists with etcd
 bench-watches:
 	go -C native/bench run -pgo=auto ./watches
 

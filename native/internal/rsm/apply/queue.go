@@ -73,6 +73,9 @@ type Queue struct {
 	next      paxos.Time
 	summary   base.Summary
 	err       error
+
+	responseBytes int     // the size of the responses so far
+	postponed     []*step // steps that were left out because of maxResponseBytes
 }
 
 // A step is one unit of the queue's work: either a batch of chosen entries or a function to call.
@@ -316,6 +319,10 @@ func (q *Queue) work() {
 		if s.finished = true; s.freezes {
 			return
 		}
+		if q.responseBytes >= maxResponseBytes {
+			q.postponeAfter(s)
+			break
+		}
 	}
 	if !q.replaying {
 		q.err = q.commitSteps(q.running)
@@ -339,6 +346,9 @@ func (q *Queue) execute(s *step) error {
 			return err
 		}
 		s.results = append(s.results, r)
+		if q.responseBytes += len(r.Response); q.responseBytes >= maxResponseBytes {
+			break
+		}
 	}
 	return nil
 }
@@ -352,6 +362,7 @@ func (q *Queue) done() error {
 			s.done()
 		}
 	}
+	q.requeuePostponed()
 	clear(q.running)
 	if q.stopped.Load() && errors.Is(q.err, base.ErrStopped) {
 		return nil // the shutdown has interrupted the reading of a snapshot

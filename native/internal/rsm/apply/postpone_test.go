@@ -1,0 +1,50 @@
+package apply
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// verboseMachine records its commands, and gives the same large response to each.
+type verboseMachine struct {
+	base.Machine
+	response, log []byte
+}
+
+func (*verboseMachine) BeginBatch()           {}
+func (*verboseMachine) EndBatch()             {}
+func (*verboseMachine) Summary() base.Summary { return base.Summary{} }
+
+func (m *verboseMachine) Apply(_ paxos.Slot, e *paxos.Entry, _ bool) base.Result {
+	m.log = append(m.log, e.Data...)
+	return base.Result{Response: m.response}
+}
+
+func TestLargeResponsesAreHandedOverBeforeMoreCommandsRun(t *testing.T) {
+	m := &verboseMachine{response: make([]byte, maxResponseBytes/2)}
+	q := NewQueue(new(base.Config), new(base.Turn), nil, m)
+	add := func(commands string) {
+		var entries []paxos.Entry
+		for _, c := range []byte(commands) {
+			entries = append(entries, paxos.Entry{Kind: paxos.Value, Data: []byte{c}})
+		}
+		q.ready = append(q.ready, q.copyEntries(paxos.Slot(commands[0]), entries))
+	}
+	q.OnExecuted = func(first paxos.Slot, entries []paxos.Entry, _ []base.Result) {
+		require.EqualValues(t, entries[0].Data[0], first)
+		if m.log = append(m.log, '|'); first == 'c' {
+			add("ijklm") // this reuses the first step, whose last entry is still waiting
+		}
+	}
+	add("abcde")
+	q.Call(func() { m.log = append(m.log, '?') }, false, func() {})
+	add("fgh")
+	require.NoError(t, q.Flush())
+	require.Equal(t, "ab|cd|e?f||gh|ij|kl|m|", string(m.log))
+	require.Zero(t, q.entries)
+	require.Zero(t, q.bytes)
+}
