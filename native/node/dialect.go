@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"fmt"
 	"strconv"
 
@@ -24,6 +25,8 @@ const (
 // dialect describes the store's commands and files to the engine.
 func dialect() base.Dialect {
 	s := &storeLimits
+	noop := kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
+		Range: kv.Range{Key: []byte{0}, CountOnly: true}})
 	return base.Dialect{
 		Magic: "synodnd2",
 		// Releases 0.1 and 0.2 hash exactly this text for their handshakes, so it must not change.
@@ -44,10 +47,13 @@ func dialect() base.Dialect {
 		Describe:   describe,
 		Quick:      kv.Quick,
 		// Renewals go first, so that a lease does not expire because its renewal waits behind
-		// writes.
-		Urgent: func(command []byte) bool { return kv.OpOf(command) == kv.OpLeaseKeepAlive },
-		Noop: kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
-			Range: kv.Range{Key: []byte{0}, CountOnly: true}}),
+		// writes. The other urgent commands are the steps of a membership change.
+		Urgent: func(command []byte) bool {
+			op := kv.OpOf(command)
+			return op == kv.OpLeaseKeepAlive || op == kv.OpMemo || op == kv.OpLevel ||
+				bytes.Equal(command, noop)
+		},
+		Noop:     noop,
 		Released: true,
 	}
 }

@@ -17,13 +17,15 @@ type ledger struct {
 	times []time.Time // in ascending order
 }
 
+func key(n int) []byte { return fmt.Appendf(nil, "key/%06d", n) }
+
 // put writes key number n through one node, and records it if the write succeeds. The value is
 // random, so that it cannot be compressed.
 func (l *ledger) put(ctx context.Context, x *cluster, node, n, size int, timeout time.Duration,
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	request := &pb.PutRequest{Key: fmt.Appendf(nil, "key/%06d", n), Value: make([]byte, size)}
+	request := &pb.PutRequest{Key: key(n), Value: make([]byte, size)}
 	rand.Read(request.Value)
 	if _, err := pb.NewKVClient(x.conns[node]).Put(ctx, request); err != nil {
 		return err

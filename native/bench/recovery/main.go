@@ -1,9 +1,10 @@
 // Command recovery measures how quickly a three-node cluster on slow links returns to normal after
-// a follower has fallen behind, during a rolling restart, and after overload. It compares Synod
-// with etcd 3.7.
+// a follower has fallen behind, during a rolling restart, and after overload. It also measures
+// how many writes succeed during an overload. It compares Synod with etcd 3.7.
 //
 //	make bench-recovery
 //	go -C native/bench run ./recovery -only log,snapshot
+//	go -C native/bench run ./recovery -only sustained # takes about two minutes
 //	go -C native/bench run ./recovery -only memory    # needs 12 GiB, and is not run by default
 //
 // Each measurement runs once, on a new cluster of each program. The rate of the links limits the
@@ -45,7 +46,7 @@ type bench struct {
 
 func main() {
 	var b bench
-	flag.StringVar(&b.only, "only", "log,snapshot,restart,overload",
+	flag.StringVar(&b.only, "only", "log,snapshot,restart,overload,sustained",
 		"measurements to run, separated by commas")
 	flag.IntVar(&b.port, "port", 32000, "first of 24 loopback ports")
 	flag.StringVar(&b.dir, "dir", "../../bin", "parent directory of the data directories")
@@ -65,15 +66,15 @@ func main() {
 func choose(names string) ([]measurement, error) {
 	const near, far = 60 * time.Millisecond, 160 * time.Millisecond
 	all := []measurement{fromLog(near), fromLog(far), fromSnapshot(near), fromSnapshot(far),
-		rollingRestart(), overload(), peakMemory()}
+		rollingRestart(), overload(), sustained(1.3), sustained(4), sustained(10), peakMemory()}
 	var chosen []measurement
 	for name := range strings.SplitSeq(names, ",") {
 		named := slices.DeleteFunc(slices.Clone(all), func(m measurement) bool {
 			return m.name != name
 		})
 		if len(named) == 0 {
-			return nil, fmt.Errorf("unknown measurement %q: use log, snapshot, restart, overload "+
-				"or memory", name)
+			return nil, fmt.Errorf("unknown measurement %q: use log, snapshot, restart, overload, "+
+				"sustained or memory", name)
 		}
 		chosen = append(chosen, named...)
 	}

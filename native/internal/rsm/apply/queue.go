@@ -47,6 +47,8 @@ type Queue struct {
 	Highest uint64
 	// Disk is the machine if it keeps its data on disk, and otherwise nil.
 	Disk base.DiskMachine
+	// Speed tells a leader how many commands the machine can keep up with.
+	Speed Speed
 
 	cfg     *base.Config
 	turn    *base.Turn
@@ -295,6 +297,7 @@ func (q *Queue) start(tending bool) {
 	}
 	q.job.Quick = q.cfg.Dialect.Quick != nil &&
 		!slices.ContainsFunc(q.running, func(s *step) bool { return !s.quick })
+	q.Speed.begin(q.turn.Now, countCommands(q.running))
 	q.turn.Start(&q.job)
 }
 
@@ -355,6 +358,7 @@ func (q *Queue) execute(s *step) error {
 
 // done runs in the event loop after work has returned, and handles its results.
 func (q *Queue) done() error {
+	q.Speed.end(q.turn.Now, countCommands(q.running))
 	for _, s := range q.running {
 		if s.work == nil {
 			q.executed(s)

@@ -7,6 +7,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -18,6 +19,9 @@ const (
 	maxForwardedQueued = 2 * base.PendingCommands
 	maxForwardedBytes  = 64 << 20
 )
+
+// maxTimeout keeps a timeout within the range of a frame.
+const maxTimeout = 30 * 24 * time.Hour
 
 // forward sends a command to the node that is the leader at the command's ballot.
 func (k *Proposals) forward(now paxos.Time, p *Proposal) {
@@ -35,12 +39,64 @@ func (k *Proposals) forward(now paxos.Time, p *Proposal) {
 // timeLeft returns the remaining timeout of a forwarded command.
 func (k *Proposals) timeLeft(p *Proposal) time.Duration {
 	left := time.Duration(p.deadline - k.turn.Now)
-	if w, ok := p.waiter.(Impatient); ok {
-		if at, known := w.Deadline(); known {
-			left = min(left, at.Sub(k.turn.Wall))
-		}
+	if client, known := k.clientTimeLeft(p); known {
+		left = client
 	}
 	return max(left, time.Millisecond) // a timeout of 0 would cancel the command
+}
+
+// clientTimeLeft returns the time until the deadline of a command's client, if it has one.
+func (k *Proposals) clientTimeLeft(p *Proposal) (left time.Duration, known bool) {
+	if w, ok := p.waiter.(Impatient); ok {
+		if at, known := w.Deadline(); known {
+			return min(max(at.Sub(k.turn.Wall), 0), maxTimeout), true
+		}
+	}
+	return 0, false
+}
+
+// seemsLost reports whether a forwarded command should be sent again. As long as earlier commands
+// keep finishing, it is only waiting behind them. A second copy would then add to the load, and
+// turn a later refusal into an unknown outcome.
+func (k *Proposals) seemsLost(now paxos.Time, p *Proposal) bool {
+	patience := k.peers.Patience(p.leader, len(p.command))
+	if k.machine.Speed.Busy(now) >= patience/2 && !p.urgent {
+		return false // the command may be waiting for this node's own state machine
+	}
+	last := k.lastAnswer(p)
+	return p.silent(now, patience) && (p.urgent || p.id.Seq < last.seq || now-last.at >= patience)
+}
+
+// bulky reports whether a command waits its turn on the link. Other commands may overtake it.
+func (p *Proposal) bulky() bool { return len(p.command) > peer.SmallFrame && !p.urgent }
+
+// progress says which forwarded command was executed last, and when.
+type progress struct {
+	seq uint64
+	at  paxos.Time
+}
+
+// lastAnswer returns the progress of the commands that stay in order with p.
+func (k *Proposals) lastAnswer(p *Proposal) *progress {
+	if p.bulky() {
+		return &k.lastBulky
+	}
+	return &k.lastSmall
+}
+
+// noteAnswer records that a command of this node was executed.
+func (k *Proposals) noteAnswer(p *Proposal) {
+	if p.state == forwarded && !p.urgent {
+		*k.lastAnswer(p) = progress{p.id.Seq, k.turn.Now}
+		k.noteCrossed(p)
+	}
+}
+
+// noteCrossed records that a command, and all before it, no longer count as being on the link.
+func (k *Proposals) noteCrossed(p *Proposal) {
+	if p.bulky() {
+		k.crossed = max(k.crossed, p.id.Seq)
+	}
 }
 
 // withdraw notifies the leader that a forwarded command is no longer wanted, for example because
@@ -59,7 +115,7 @@ func (k *Proposals) withdraw(p *Proposal) {
 func (k *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
 	left, urgent := f.TimeLeft, k.cfg.Dialect.IsUrgent(f.Body)
 	if f.Kind == frame.Forward {
-		left = 2 * base.LeaderWait // no node waits longer
+		left = 2 * k.cfg.LeaderWait() // no node waits longer
 	}
 	switch {
 	// A peer's command with this process's client ID would be mistaken for a local one.
@@ -81,6 +137,7 @@ func (k *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
 	}
 	p := &Proposal{command: bytes.Clone(f.Body), ballot: f.Ballot, bound: true, urgent: urgent}
 	p.id, p.from, p.deadline = f.ID, from, k.turn.Now+paxos.Time(left)
+	p.arrivedAt = k.turn.Now
 	k.forwarded[f.ID] = p
 	k.forwardedQueued++
 	k.forwardedBytes += len(p.command)
@@ -97,6 +154,10 @@ func (k *Proposals) dequeued(p *Proposal) {
 // unknown. The peer learns of a chosen command by executing it.
 func (k *Proposals) endForwarded(p *Proposal, o paxos.Outcome) {
 	switch o {
+	case paxos.Decided:
+		// The peer answers only at the end of a job, which also executes later commands.
+		now, waits := k.turn.Now, k.machine.Speed.Takes(int(p.slot-min(p.slot, k.machine.Applied)))
+		k.transit.observe(now, p.givenAt, now-p.givenAt+waits*3/2)
 	case paxos.Lost:
 		k.tellFate(p.from, p.id, frame.Lost)
 	case paxos.Unknown:
@@ -130,6 +191,14 @@ func (k *Proposals) tellFate(to paxos.NodeID, id frame.ID, f frame.Fate) {
 func (k *Proposals) OnForwardResult(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
 	p := k.own[f.ID]
 	if p == nil || p.state != forwarded || p.leader != from {
+		return
+	}
+	k.noteCrossed(p)
+	if f.Fate == frame.Busy {
+		// If the command was resent, the first copy may still succeed.
+		if !p.doubtful {
+			k.end(p, nil, errOverloaded)
+		}
 		return
 	}
 	p.doubtful = p.doubtful || f.Fate == frame.Unknown

@@ -1,7 +1,6 @@
 package request
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,6 +19,7 @@ import (
 // Proposal is a command that is waiting to be chosen and executed.
 type Proposal struct {
 	request
+	ticket
 	command []byte
 
 	state     proposalState
@@ -28,6 +28,8 @@ type Proposal struct {
 	urgent    bool         // it is queued before all non-urgent commands
 	slot      paxos.Slot   // its slot, if it was proposed to the local replica
 	notBefore paxos.Time   // when it may be given to a leader again
+	due       paxos.Time   // the result of dueAt, or 0
+	blocked   bool         // it has had to wait behind other commands
 	// doubtful is true if an earlier copy of the command was given to a leader and may have been
 	// chosen.
 	doubtful bool
@@ -82,9 +84,10 @@ type Proposals struct {
 	tended []*Proposal // unfinished commands of the state machine itself, and no-ops
 	tendAt paxos.Time  // after an overload, the machine waits until then to propose more
 
-	gather    gather
-	slowStart slowStart
-	last      *Proposal // the last command given to a leader, until it is answered
+	gather     gather
+	last       *Proposal // the last command given to a leader, until it is answered
+	leaderWait paxos.Time
+	load
 
 	// inherited is an internal linearizable read that is started after a leader change. When it
 	// completes, this node has executed all proposals that the new leader recovered from earlier
@@ -99,7 +102,7 @@ func NewProposals(r *Reads, machine *apply.Queue, s *storage.Storage) *Proposals
 	p := r.peers
 	return &Proposals{cfg: p.Config, turn: p.Turn, replica: p.Replica, peers: p, reads: r,
 		clients: r.clients, machine: machine, storage: s, own: map[frame.ID]*Proposal{},
-		forwarded: map[frame.ID]*Proposal{}}
+		forwarded: map[frame.ID]*Proposal{}, leaderWait: paxos.Time(p.Config.LeaderWait())}
 }
 
 // NewClient gives this process a new client ID. It is called at startup, and whenever the session
@@ -130,12 +133,16 @@ func (k *Proposals) Counts() (queued, open, forwarded int) {
 // Gathering reports whether commands are held back to form a batch, and until when.
 func (k *Proposals) Gathering() (bool, paxos.Time) { return k.gather.waits, k.gather.dueAt() }
 
-// Add queues new commands.
+// Add queues new commands, and refuses those that would finish too late.
 func (k *Proposals) Add(all []*Proposal) {
 	for _, p := range all {
-		p.deadline = k.turn.Now + paxos.Time(base.LeaderWait)
+		p.deadline = k.turn.Now + k.leaderWait
 		p.urgent = k.cfg.Dialect.IsUrgent(p.command)
-		k.enqueue(p)
+		if k.admit(k.turn.Now, p) {
+			k.enqueue(p)
+		} else {
+			k.end(p, nil, errOverloaded)
+		}
 	}
 }
 
@@ -190,11 +197,12 @@ func (p *Proposal) ended() bool { return p.state == answered }
 // addOwn queues an internal command of the leader. The command is proposed at the current ballot or
 // not at all. addOwn returns nil if too many commands are pending.
 func (k *Proposals) addOwn(command []byte) *Proposal {
-	if !k.clients.Admit(len(command)) {
+	urgent := k.cfg.Dialect.IsUrgent(command)
+	if !k.clients.Admit(len(command)) && !(urgent && k.clients.AdmitUrgent(len(command))) {
 		return nil
 	}
-	p := &Proposal{command: command, ballot: k.replica.Ballot(), bound: true}
-	k.queue = append(k.queue, p)
+	p := &Proposal{command: command, ballot: k.replica.Ballot(), bound: true, urgent: urgent}
+	k.enqueue(p)
 	return p
 }
 
@@ -215,8 +223,13 @@ func (k *Proposals) Give(now paxos.Time) {
 		return
 	}
 	if k.replica.IsOpen() {
-		k.slowStart.noteChosen(now, k.replica.Ballot(), k.replica.Prefix())
+		k.followProgress(now)
 	}
+	if len(k.queue) == 0 {
+		return
+	}
+	needs := k.timeNeeded(now)
+	k.backlog = paxos.Slot(k.machine.Speed.Backlog(now, k.slowStart.roundTrip(now)))
 	kept := k.queue[:0]
 	// A node whose machine or disk is far behind takes no more work, which bounds its queues.
 	full := !k.replica.IsOpen() ||
@@ -224,13 +237,11 @@ func (k *Proposals) Give(now paxos.Time) {
 	for _, p := range k.queue {
 		switch {
 		case p.state != waiting: // answered meanwhile
-		case k.expire(now, p), k.refuseForSpace(p):
-		case full || now < p.notBefore:
-			kept = append(kept, p)
-		case !k.giveOne(now, p, &full):
-			kept = append(kept, p)
+		case k.expire(now, p), k.refuseForSpace(p), k.shed(now, p, needs):
+		case full || now < p.notBefore || !k.giveOne(now, p, &full):
+			kept, p.blocked = append(kept, p), k.peers.Leader() != paxos.NoNode
 		default:
-			k.last, k.gather.sentAt = p, now
+			k.last, k.gather.sentAt, p.givenAt = p, now, now
 		}
 	}
 	clear(k.queue[len(kept):])
@@ -262,19 +273,19 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 		k.fail(p, base.ErrNoLeader)
 		return true
 	}
-	why, wait := base.ErrNoLeader, base.LeaderWait
+	why, wait := base.ErrNoLeader, k.leaderWait
 	switch {
 	case k.peers.Leader() != paxos.NoNode:
 		// There is a leader, but it cannot take more commands yet. On a slow link that can take
 		// long, so wait longer.
-		why, wait = base.ErrBusy, 2*base.LeaderWait
+		why, wait = base.ErrBusy, 2*k.leaderWait
 	case p.doubtful:
-		wait = 2 * base.LeaderWait // an early "unknown outcome" would not help the client
+		wait = 2 * k.leaderWait // an early "unknown outcome" would not help the client
 	}
-	if now < p.deadline+paxos.Time(wait-base.LeaderWait) && !p.gone() {
+	if now < p.deadline+wait-k.leaderWait && !p.gone() || k.awaited(p) {
 		return false
 	}
-	k.fail(p, fmt.Errorf("%w: not proposed within %v", why, wait))
+	k.fail(p, fmt.Errorf("%w: not proposed within %v", why, time.Duration(wait)))
 	return true
 }
 
@@ -307,34 +318,38 @@ func (k *Proposals) giveOne(now paxos.Time, p *Proposal, full *bool) bool {
 	leader := k.peers.Leader()
 	switch {
 	case k.replica.Role() == paxos.Leader:
-		k.identify(p)
 		return k.propose(now, p, full)
 	case leader == paxos.NoNode || leader == k.replica.Node():
 		*full = true // later commands have no leader either
 		return false
-	case len(p.command) > peer.SmallFrame && !p.urgent && k.peers.Crowded(leader):
+	case p.bulky() && !k.mayForward(now, p, leader):
 		return false // a smaller command later in the queue may still be sent
 	}
 	k.identify(p)
 	p.state, p.ballot = forwarded, k.replica.Ballot()
 	p.leader = p.ballot.Node()
-	p.deadline = now + 2*paxos.Time(base.LeaderWait)
+	p.deadline = now + 2*k.leaderWait
 	k.forward(now, p)
+	if p.bulky() {
+		k.forwarding.noteSent(now, p.id.Seq, len(p.command))
+	}
 	return true
 }
 
 func (k *Proposals) propose(now paxos.Time, p *Proposal, full *bool) bool {
-	if !p.urgent && !k.slowStart.admits(len(p.command)) {
+	if !p.urgent && !k.mayPropose(now, p) {
 		*full = true
 		return false
 	}
+	k.identify(p)
 	e := paxos.Entry{Kind: paxos.Value, Client: p.id.Client, Seq: p.id.Seq, Data: p.command}
 	slot, refusal := k.replica.Propose(&e)
 	switch refusal {
 	case paxos.Taken:
-		k.slowStart.noteProposed(now, slot, len(p.command))
+		k.slowStart.noteSent(now, uint64(slot), len(p.command))
+		k.lastSlot = slot
 		p.state, p.slot, p.ballot, p.sentAt = proposed, slot, k.replica.Ballot(), now
-		p.deadline = now + 2*paxos.Time(base.LeaderWait)
+		p.deadline = now + 2*k.leaderWait
 		if p.fromPeer() {
 			k.dequeued(p)
 		}
@@ -355,9 +370,14 @@ func (k *Proposals) propose(now paxos.Time, p *Proposal, full *bool) bool {
 func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 	id := frame.ID{Client: e.Client, Seq: e.Seq}
 	p := k.own[id]
+	if id.Client == k.client && (p == nil || !p.urgent) {
+		k.passAbandoned(id.Seq)
+	}
 	if p == nil {
 		return
 	}
+	k.measure(&p.ticket)
+	k.noteAnswer(p)
 	if result.Forgotten {
 		// The session table has evicted this client or sequence number, and will never execute a
 		// command with this ID.
@@ -399,6 +419,10 @@ func (k *Proposals) end(p *Proposal, data []byte, err error) {
 	}
 	delete(k.own, p.id)
 	p.state = answered
+	if p.work != 0 {
+		k.forecast.leave(k.turn.Now, p.work)
+	}
+	k.noteCrossed(p)
 	k.clients.Dismiss(len(p.command))
 	if p.waiter == nil {
 		p.err = err
@@ -442,78 +466,8 @@ func (k *Proposals) OnFates(fates []paxos.Fate) {
 // attempt is known to have had no effect.
 func (k *Proposals) requeue(p *Proposal, notBefore paxos.Time) {
 	p.state, p.notBefore = waiting, notBefore
-	p.deadline = k.turn.Now + paxos.Time(base.LeaderWait)
+	p.deadline = k.turn.Now + k.leaderWait
 	k.enqueue(p)
-}
-
-// CheckTimeouts retries or ends the commands that might otherwise never be answered: those whose
-// leader has been replaced, whose frames were lost, whose deadline has passed, or whose client is
-// gone.
-func (k *Proposals) CheckTimeouts(now paxos.Time) {
-	orphaned := false
-	var silent []*Proposal
-	for _, p := range k.own {
-		switch {
-		case p.state == waiting: // expire handles queued commands
-		case k.tooLate(now, p):
-			silent = append(silent, p)
-		case k.replica.Ballot() != p.ballot:
-			orphaned = true
-		case p.state == forwarded && p.silent(now, k.peers.Patience(p.leader, len(p.command))):
-			silent = append(silent, p)
-		}
-	}
-	slices.SortFunc(silent, bySeq) // the order of a map must not decide what the node does
-	for _, p := range silent {
-		// Calling tooLate again is safe, because its result can only change from false to true.
-		if k.tooLate(now, p) {
-			k.withdraw(p)
-			k.end(p, nil, fmt.Errorf("%w: no answer in time", base.ErrUnknownOutcome))
-		} else {
-			p.doubtful = true
-			k.forward(now, p)
-		}
-	}
-	if k.inherited != nil {
-		k.checkInherited()
-	} else if orphaned && k.peers.Leader() != paxos.NoNode {
-		k.inherited, k.heir = k.reads.addOwn(), k.replica.Ballot()
-	}
-}
-
-// tooLate reports whether a command must not be sent any more. That is the case if it is overdue,
-// or if too many later commands have been sent. The session table remembers only each process's
-// most recent commands, so it might soon be unable to recognize a duplicate of this one.
-func (k *Proposals) tooLate(now paxos.Time, p *Proposal) bool {
-	return p.overdue(now) || p.id.Seq+base.PendingCommands < k.seq
-}
-
-func bySeq(a, b *Proposal) int { return cmp.Compare(a.id.Seq, b.id.Seq) }
-
-// checkInherited requeues the commands that were given to earlier leaders, once this node has
-// executed all proposals that the new leader recovered. A command that is still unanswered by then
-// was most likely lost. If it was not, the session table executes only the first copy (B-31).
-func (k *Proposals) checkInherited() {
-	if !k.inherited.ended {
-		return
-	}
-	k.inherited = nil
-	var again []*Proposal
-	for _, p := range k.own {
-		if p.state != waiting && p.ballot < k.heir {
-			again = append(again, p)
-		}
-	}
-	slices.SortFunc(again, bySeq)
-	others := k.queue
-	k.queue = nil
-	for _, p := range again {
-		p.doubtful = true
-		k.requeue(p, 0)
-	}
-	for _, p := range others { // these are newer, so they go last
-		k.enqueue(p)
-	}
 }
 
 // Stop answers all commands when the node stops.

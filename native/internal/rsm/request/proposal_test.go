@@ -208,7 +208,7 @@ func TestAForwardedCommandCarriesTheTimeThatItsClientHasLeft(t *testing.T) {
 	p.deadline = 8 * paxos.Time(time.Second)
 	require.Equal(t, 8*time.Second, k.timeLeft(p))
 	for left, want := range map[time.Duration]time.Duration{time.Second: time.Second,
-		time.Minute: 8 * time.Second, -time.Second: time.Millisecond} {
+		time.Minute: time.Minute, -time.Second: time.Millisecond} {
 		ctx, cancel := context.WithDeadline(t.Context(), k.turn.Wall.Add(left))
 		p.waiter = NewCallUntil(ctx)
 		require.Equal(t, want, k.timeLeft(p))

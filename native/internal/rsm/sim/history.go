@@ -117,6 +117,7 @@ func (o *observer) Drained(out *paxos.Output) {
 	w := o.p.w
 	if o.started {
 		o.p.machine.journal.add(out.Write)
+		o.p.charge(out)
 		o.checker.Drained(o.disk, o.replica, out)
 		o.model().Drained(o.disk, 0, out)
 	}

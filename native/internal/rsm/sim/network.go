@@ -12,6 +12,7 @@ import (
 )
 
 // laneBytes is the size of a link's backlog above which low-priority (bulk) messages are dropped.
+// As in package wire, a whole window of commands always fits.
 const laneBytes = 1 << 20
 
 // A link is the one-way network path from one machine to another.
@@ -176,7 +177,8 @@ func (n *network) transmit(c *connection, lane wire.Lane, messages [][]byte) {
 	}
 	leaves, purpose := w.now, wire.ForUrgent
 	if lane == wire.Bulk {
-		if purpose = wire.ForBulk; n.Backlog(uint8(c.to)).Bytes > laneBytes {
+		if purpose = wire.ForBulk; n.Backlog(uint8(c.to)).Bytes >
+			max(laneBytes, w.Plan.Limits.WindowBytes) {
 			return
 		}
 		if rate := w.Plan.Bandwidth; rate > 0 {

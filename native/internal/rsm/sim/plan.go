@@ -29,6 +29,9 @@ type Plan struct {
 	Bandwidth int           // bytes per second on each link; 0 means no limit
 	Loss      int           // on average one frame in Loss is lost; 0 means none
 
+	DiskRate  int           // bytes of commands that a disk writes per second; 0 means no limit
+	ApplyTime time.Duration // how long a state machine takes for each command
+
 	Clients    int
 	ThinkTime  time.Duration // the maximum pause between a client's operations
 	ValueBytes int           // the maximum size of a value

@@ -68,6 +68,8 @@ type Process struct {
 	tasks        []*task  // the coroutines that have not finished
 	current      *task
 	stallsAfter  paxos.Era // see stallAtSwitch; 0 if no stall is planned
+
+	diskWork, machineWork time.Duration // the time that the next job of each kind must spend
 }
 
 // ID returns the node ID.
@@ -96,14 +98,33 @@ func (p *Process) Run(kind base.JobKind, f func()) {
 	switch kind {
 	case base.DiskJob:
 		p.stallIfSwitched()
+		if p.diskWork > 0 {
+			m.stalledUntil, p.diskWork = max(m.stalledUntil, w.now)+p.diskWork, 0
+		}
 		delay = max(m.stalledUntil-w.now, 0) + w.Between(w.Plan.DiskTime/4, w.Plan.DiskTime)
 	case base.MachineJob:
-		delay += max(m.slowUntil-w.now, 0)
+		delay += max(m.slowUntil-w.now, 0) + p.machineWork
+		p.machineWork = 0
 	}
 	if !w.Plan.punctual && w.Chance(200) { // simulate a goroutine that the scheduler delays
 		delay += w.Between(0, 20*time.Millisecond)
 	}
 	w.schedule(p, delay, f)
+}
+
+// charge adds up the time that the disk and the state machine need for the replica's output.
+func (p *Process) charge(out *paxos.Output) {
+	plan := &p.w.Plan
+	for i := 0; i < len(out.Write) && plan.DiskRate > 0; i++ {
+		for _, e := range out.Write[i].Entries {
+			p.diskWork += time.Duration(len(e.Data)) * time.Second / time.Duration(plan.DiskRate)
+		}
+	}
+	for i := range out.Chosen {
+		if out.Chosen[i].Kind == paxos.Value {
+			p.machineWork += plan.ApplyTime
+		}
+	}
 }
 
 // AfterFunc implements base.Env.

@@ -198,8 +198,9 @@ func (w *World) start(m *Machine) {
 	}
 	cfg := base.Config{Dir: "node" + strconv.Itoa(int(m.ID)), Cluster: "sim", Node: m.ID,
 		Peers: map[paxos.NodeID]string{}, Join: m.join, Election: w.Plan.Election,
-		Limits: w.Plan.Limits, SegmentBytes: 32 << 10, SnapshotBytes: w.Plan.SnapshotBytes,
-		ClientURLs: []string{"http://" + m.address()}, TraceValues: w.result.Seed%2 == 0,
+		Limits: w.Plan.Limits, SegmentBytes: 4 * int64(w.Plan.Limits.BatchBytes),
+		SnapshotBytes: w.Plan.SnapshotBytes,
+		ClientURLs:    []string{"http://" + m.address()}, TraceValues: w.result.Seed%2 == 0,
 		Logger: slog.New(logHandler{w, m.ID})}
 	for _, other := range w.active() {
 		if other == m || !m.listsNoPeers {

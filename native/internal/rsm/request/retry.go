@@ -1,0 +1,84 @@
+package request
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// CheckTimeouts retries or ends the commands that might otherwise never be answered: those whose
+// leader has been replaced, whose frames were lost, whose deadline has passed, or whose client is
+// gone.
+func (k *Proposals) CheckTimeouts(now paxos.Time) {
+	for len(k.abandoned) > 0 && now-k.abandoned[0].givenAt > 2*k.leaderWait {
+		k.dropAbandoned()
+	}
+	orphaned := false
+	var silent []*Proposal
+	for _, p := range k.own {
+		switch {
+		case p.state == waiting: // expire handles queued commands
+		case k.tooLate(now, p):
+			silent = append(silent, p)
+		case k.replica.Ballot() != p.ballot:
+			orphaned = true
+		case p.state == forwarded && k.seemsLost(now, p):
+			silent = append(silent, p)
+		}
+	}
+	slices.SortFunc(silent, bySeq) // the order of a map must not decide what the node does
+	for _, p := range silent {
+		// Calling tooLate again is safe, because its result can only change from false to true.
+		if k.tooLate(now, p) {
+			k.withdraw(p)
+			k.abandon(p)
+			k.end(p, nil, fmt.Errorf("%w: no answer in time", base.ErrUnknownOutcome))
+		} else {
+			p.doubtful = true
+			k.forward(now, p)
+		}
+	}
+	if k.inherited != nil {
+		k.checkInherited()
+	} else if orphaned && k.peers.Leader() != paxos.NoNode {
+		k.inherited, k.heir = k.reads.addOwn(), k.replica.Ballot()
+	}
+}
+
+// tooLate reports whether a command must not be sent any more. That is the case if it is overdue,
+// or if too many later commands have been sent. The session table remembers only each process's
+// most recent commands, so it might soon be unable to recognize a duplicate of this one.
+func (k *Proposals) tooLate(now paxos.Time, p *Proposal) bool {
+	return p.overdue(now) && !k.awaited(p) || p.id.Seq+base.PendingCommands < k.seq
+}
+
+func bySeq(a, b *Proposal) int { return cmp.Compare(a.id.Seq, b.id.Seq) }
+
+// checkInherited requeues the commands that were given to earlier leaders, once this node has
+// executed all proposals that the new leader recovered. A command that is still unanswered by then
+// was most likely lost. If it was not, the session table executes only the first copy (B-31).
+func (k *Proposals) checkInherited() {
+	if !k.inherited.ended {
+		return
+	}
+	k.inherited = nil
+	var again []*Proposal
+	for _, p := range k.own {
+		if p.state != waiting && p.ballot < k.heir {
+			again = append(again, p)
+		}
+	}
+	slices.SortFunc(again, bySeq)
+	others := k.queue
+	k.queue = nil
+	for _, p := range again {
+		p.doubtful = true
+		k.requeue(p, 0)
+	}
+	for _, p := range others { // these are newer, so they go last
+		k.enqueue(p)
+	}
+}
