@@ -27,7 +27,8 @@ var (
 	ErrRemoved = base.ErrRemoved
 	// ErrTooLarge means that the command exceeds the cluster's size limit.
 	ErrTooLarge = rsm.ErrTooLarge
-	// ErrBusy means that too many requests are pending.
+	// ErrBusy means that too many requests are pending, or that a command would have missed its
+	// deadline behind them. The command was not executed, so it is safe to retry.
 	ErrBusy = rsm.ErrBusy
 	// ErrBehind means that this node has not yet executed a write that the read must see.
 	ErrBehind = base.ErrBehind

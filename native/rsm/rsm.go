@@ -106,8 +106,9 @@ func open(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 
 // Do replicates a command to every node, and returns the result from this node's machine. It does
 // not retain command. If ctx ends first, the error wraps both ErrUnknownOutcome and the error of
-// ctx. Do also gives up with ErrUnknownOutcome if there is no result eight seconds after the
-// command was given to a leader.
+// ctx. If ctx has no deadline or the leader is lost, Do also gives up with ErrUnknownOutcome eight
+// seconds after the command was given to a leader. An overloaded group refuses a command with
+// ErrBusy if it would miss the deadline of ctx.
 func (g *Group) Do(ctx context.Context, command []byte) (result []byte, err error) {
 	if err := g.machine.Admit(ctx, g.engine, command); err != nil {
 		return nil, err

@@ -81,7 +81,8 @@
 //	routing a peer's frame to its component            receive.go               dispatch
 //	batching requests                                  ../request/gather.go     holds
 //	proposing a command, or forwarding it              ../request/proposal.go   giveOne
-//	retrying a command after a leader change           ../request/proposal.go   checkInherited
+//	retrying a command after a leader change           ../request/retry.go      checkInherited
+//	refusing commands under overload                   ../request/shed.go       admit
 //	confirming a linearizable read                     ../request/read.go       Give
 //	handing over to a better leader                    handover.go              placeLeader
 //	making a membership change                         ../request/change.go     Work
@@ -136,6 +137,15 @@
 //
 // The session table remembers only the recent commands of recent processes. If it rejects a command
 // because it has evicted the process, the command is retried with a new ID, unless it is doubtful.
+//
+// # Overload
+//
+// A command that is executed after its client has left is wasted work, and a proposed command
+// cannot be taken back. A leader therefore proposes only as much as its links, disks and machine
+// finish in a short time. Other commands wait in its queue, where they are refused with ErrBusy
+// once they have too little time left. If its queue persists, each node also predicts the latency
+// of its clients' new commands, and refuses the late ones at once, before they use a link. Urgent,
+// doubtful and internal commands are never refused in these ways.
 //
 // # Reads
 //
