@@ -59,6 +59,8 @@ type NodeState struct {
 	// NoStore is true if the node runs a user's state machine (package rsm) instead of the
 	// key-value store, and so has no revision or keys.
 	NoStore bool `json:"no_store,omitempty"`
+	// ElectionMS is the election timeout. Releases up to 0.3 do not report it.
+	ElectionMS int64 `json:"election_ms,omitempty"`
 }
 
 // MemberLine describes one member in a MemberAnswer.

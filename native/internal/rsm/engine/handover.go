@@ -3,12 +3,16 @@ package engine
 import (
 	"context"
 	"log/slog"
+	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 	"github.com/synodlab/synod/native/internal/rsm/placement"
 	"github.com/synodlab/synod/native/wire"
 )
+
+// ElectionTimeout returns how long a leader may be silent before another node takes over.
+func (n *Node) ElectionTimeout() time.Duration { return n.cfg.Election }
 
 // placeLeader tells the peers how suitable this node is as the leader, and hands over if package
 // placement decides so.

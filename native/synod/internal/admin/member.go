@@ -17,6 +17,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -174,7 +175,12 @@ func (f *memberFlags) request(op string, args []string) (*adminapi.MemberRequest
 func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	r *adminapi.MemberRequest) error {
 	const grace = 5 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, f.wait+grace)
+	began, limit := time.Now(), statusPatience
+	if r.Op != "list" {
+		// A change takes many round trips, some of them before and after the node's own wait.
+		limit = f.wait + base.Stretch(grace, f.election(ctx, f.wait+grace))
+	}
+	ctx, cancel := context.WithDeadline(ctx, began.Add(limit))
 	defer cancel()
 	end := func() {}
 	if r.Op == "add" || r.Op == "replace" {
@@ -190,6 +196,18 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	}
 	printMembers(out, answer)
 	return nil
+}
+
+// election returns the election timeout of the node at the endpoint, or 0 if it reports none. An
+// error is left for the request that follows to report.
+func (f *memberFlags) election(ctx context.Context, limit time.Duration) time.Duration {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	answer, err := askNode(ctx, &f.tls, f.endpoint, &adminapi.MemberRequest{Op: "list"})
+	if err != nil || answer.Self == nil {
+		return 0
+	}
+	return time.Duration(answer.Self.ElectionMS) * time.Millisecond
 }
 
 func askNode(ctx context.Context, t *clientTLS, endpoint string,

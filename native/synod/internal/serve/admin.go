@@ -50,7 +50,8 @@ func (n adminBackend) View() adminapi.View {
 	s := n.Status()
 	self := adminapi.NodeState{Node: uint8(s.Node), Ready: s.Ready, Chosen: uint64(s.Chosen),
 		Applied: uint64(s.Applied), Revision: s.Store.Revision, Compacted: s.Store.CompactRevision,
-		Keys: s.Store.Keys, Bytes: s.Store.Bytes, Quota: s.Quota, Troubles: s.Troubles}
+		Keys: s.Store.Keys, Bytes: s.Store.Bytes, Quota: s.Quota, Troubles: s.Troubles,
+		ElectionMS: n.ElectionTimeout().Milliseconds()}
 	if s.Store.Alarms.NoSpace != 0 {
 		self.Alarms = append(self.Alarms, "NOSPACE")
 	}
