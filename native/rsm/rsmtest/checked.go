@@ -1,15 +1,9 @@
 package rsmtest
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"io"
-	"reflect"
-	"time"
-
-	"github.com/google/go-cmp/cmp"
-	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/synodlab/synod/native/rsm"
 )
@@ -18,156 +12,151 @@ import (
 const (
 	notDeterministic = "the machine is not deterministic"
 	losesState       = "a snapshot does not bring the state back"
+	versionsDiffer   = "the old and the new code disagree"
 )
 
 const beDeterministic = "Apply must not depend on the clock, on random numbers, on the order " +
-	"of a map, or on anything outside the machine."
+	"of a map, on where batches end, or on anything outside the machine."
 
 // checked wraps the user's state machine on one node. It compares the machine with a reference
 // machine, which applies each command once and never restores a snapshot.
 type checked struct {
-	s        *service
-	user     rsm.Machine
+	*instance
 	applied  uint64 // the number of commands in its state
+	old      bool   // it runs the code from before the upgrade
 	restored bool
+
+	onDisk    bool
+	image     crashImage
+	restoring bool // see crashImage
+	committed bool // Commit has been called since the last Restore
+}
+
+// openChecked opens the machine of a node, on the files that the node's last process has left.
+func (s *service) openChecked(old bool, image crashImage) *checked {
+	open := s.openNew
+	if old {
+		open = s.openOld
+	}
+	m := &checked{instance: s.open(open, image.files), old: old, image: image}
+	if _, m.onDisk = m.user.(rsm.DiskMachine); m.onDisk && image.files != nil {
+		m.checkFiles()
+	}
+	return m
+}
+
+// machine returns m as a machine of the same kind as the user's.
+func (m *checked) machine() rsm.Machine {
+	if m.onDisk {
+		return checkedOnDisk{m}
+	}
+	return m
+}
+
+func tagOf(entry []byte) int { return int(binary.LittleEndian.Uint64(entry)) }
+
+func (m *checked) VersionOf(entry []byte) (version int, known bool) {
+	return m.versionOf(m.s.commands[tagOf(entry)])
 }
 
 func (m *checked) Apply(slot uint64, entry []byte) []byte {
-	s, tag := m.s, int(binary.LittleEndian.Uint64(entry))
+	s, tag := m.s, tagOf(entry)
 	if m.applied++; m.applied > uint64(len(s.history)) {
 		s.ledger.Executed(tag, m.applied)
-		result := s.reference.Apply(slot, bytes.Clone(s.commands[tag]))
-		s.history = append(s.history, applied{slot, tag, string(result)})
-		s.appliedAt = time.Now()
+		s.extendHistory(applied{slot: slot, tag: tag, version: m.version})
 	}
 	want := s.history[m.applied-1]
-	if want.slot != slot || want.tag != tag {
-		s.w.Fail("exactly once", "two nodes apply different commands as number %d", m.applied)
+	if want.slot != slot || want.tag != tag || want.version != m.version {
+		s.fail("exactly once", "two nodes apply different commands as number %d", m.applied)
 	}
-	result := m.user.Apply(slot, bytes.Clone(s.commands[tag]))
-	if string(result) != want.result {
+	result := m.apply(slot, s.commands[tag])
+	if result != want.result {
 		m.fail(fmt.Sprintf("%s returns %.200q on one machine and %.200q on another",
 			s.describe(m.applied), want.result, result))
 	}
-	return result
+	if m.onDisk && s.w.Chance(32) { // a crash in the middle of a batch
+		m.capture()
+	}
+	return []byte(result)
 }
 
-func (s *service) describe(n uint64) string {
-	return fmt.Sprintf("command %d, %.200q,", n, s.commands[s.history[n-1].tag])
-}
-
+// Snapshot writes the number of commands, and then the user's state.
 func (m *checked) Snapshot() io.WriterTo {
-	view := m.user.Snapshot()
-	if view == nil {
-		panic("Snapshot returned nil")
-	}
-	return snapshot{m.applied, view}
+	return m.snapshot(binary.LittleEndian.AppendUint64(nil, m.applied))
 }
 
-// snapshot writes the number of commands, and then the user's state.
-type snapshot struct {
-	applied uint64
-	user    io.WriterTo
-}
-
-func (s snapshot) WriteTo(w io.Writer) (int64, error) {
-	if err := binary.Write(w, binary.LittleEndian, s.applied); err != nil {
-		return 0, err
-	}
-	n, err := s.user.WriteTo(w)
-	return 8 + n, err
-}
-
-func (m *checked) Restore(r io.Reader) error {
+func (m *checked) Restore(r io.Reader) (err error) {
 	if err := binary.Read(r, binary.LittleEndian, &m.applied); err != nil {
 		return err
 	}
-	if err := m.user.Restore(r); err != nil {
-		m.s.w.Fail(losesState, "Restore fails on the snapshot after %d commands: %v", m.applied,
-			err)
-		return err
+	m.restored, m.restoring, m.committed = true, true, false
+	source := &snapshotReader{Reader: r}
+	m.call("Restore", func() error { err = m.user.Restore(source); return nil })
+	if err == nil {
+		m.checkState()
+	} else if !source.failed { // a simulated fault is not the machine's failure
+		m.s.fail(losesState, "Restore fails on the snapshot after %d commands: %v%s", m.applied,
+			err, m.s.upgradeHint())
 	}
-	m.restored = true
-	m.checkState()
-	return nil
+	return err
 }
 
-// checkState compares the state with that of a new machine that applies the same commands.
+// snapshotReader remembers whether a read has failed.
+type snapshotReader struct {
+	io.Reader
+	failed bool
+}
+
+func (r *snapshotReader) Read(b []byte) (int, error) {
+	n, err := r.Reader.Read(b)
+	r.failed = r.failed || err != nil && err != io.EOF
+	return n, err
+}
+
 func (m *checked) checkState() {
-	want, _ := m.s.replay(m.applied)
-	if diff := m.s.diff(want, m.user); diff != "" {
-		m.fail(fmt.Sprintf("two machines differ after %d commands:\n%.4000s", m.applied, diff))
+	if diff := m.difference(); diff != "" {
+		m.fail(diff)
 	}
 }
 
-// fail reports a difference between two machines. It first determines whether the cause is
-// nondeterminism or a faulty snapshot.
-func (m *checked) fail(difference string) {
-	if m.s.w.Over() {
-		return // only the first failure counts, and finding its cause takes a second
+// difference compares the state with that of a new machine that applies the same commands. The
+// views do not fit the old code, whose state is compared after the upgrade instead.
+func (m *checked) difference() string {
+	if m.old {
+		return ""
 	}
-	if !m.restored || !m.s.replaysAgree(m.applied) || m.s.replayLater() != "" {
-		m.s.w.Fail(notDeterministic, "%s\n%s", difference, beDeterministic)
-		return
-	}
-	m.s.w.Fail(losesState, "%s\nThe first has applied every command, and the second was restored. "+
-		"Snapshot must write the whole state, later commands must not change the view that it "+
-		"returns, and Restore must discard the old state.", difference)
-}
-
-// replay applies the first n commands to a new machine, and reports whether it returns the same
-// results as the reference machine did.
-func (s *service) replay(n uint64) (m rsm.Machine, sameResults bool) {
-	m, sameResults = s.newMachine(), true
-	for _, c := range s.history[:n] {
-		if string(m.Apply(c.slot, bytes.Clone(s.commands[c.tag]))) != c.result {
-			sameResults = false
-		}
-	}
-	return m, sameResults
-}
-
-// replaysAgree reports whether repeated replays of the first n commands give the same results and
-// state. It replays many times, because a small map often has the same iteration order by chance.
-func (s *service) replaysAgree(n uint64) bool {
-	first, _ := s.replay(n)
-	for range 30 {
-		if m, sameResults := s.replay(n); !sameResults || s.diff(first, m) != "" {
-			return false
-		}
-	}
-	return true
-}
-
-// replayLater detects a machine that depends on the clock. It applies all commands to a new machine
-// at least one real second after the reference machine did. It returns a description of any
-// difference between the two, or "".
-func (s *service) replayLater() (difference string) {
-	time.Sleep(time.Until(s.appliedAt.Add(time.Second)))
-	m, sameResults := s.replay(uint64(len(s.history)))
-	if !sameResults {
-		return "the same commands return different results a second later"
-	}
-	if diff := s.diff(s.reference, m); diff != "" {
-		return fmt.Sprintf("the same commands lead to another state a second later:\n%.4000s", diff)
+	want := m.s.open(m.s.openNew, nil)
+	defer want.close()
+	m.s.replay(want, m.applied)
+	want.UseVersion(m.version)
+	if diff := diffStates(want.state(), m.state()); diff != "" {
+		return fmt.Sprintf("two machines differ after %d commands:\n%.4000s", m.applied, diff)
 	}
 	return ""
 }
 
-var stateOptions = cmp.Options{
-	cmp.Exporter(func(reflect.Type) bool { return true }),
-	cmpopts.EquateEmpty(),
-	cmpopts.EquateNaNs(),
-	cmp.FilterPath(func(p cmp.Path) bool {
-		t := p.Last().Type()
-		return t.Kind() == reflect.Func || t.Kind() == reflect.Chan || t.PkgPath() == "sync"
-	}, cmp.Ignore()),
+// fail reports a difference between this machine and the reference, with its likely cause.
+func (m *checked) fail(difference string) {
+	switch {
+	case m.old:
+		m.blame(versionsDiffer, difference, fmt.Sprintf("The first runs the new code, and the "+
+			"second the old code. The version in effect is %d.", m.version))
+	case m.restored:
+		m.blame(losesState, difference, "The first has applied every command, and the second was "+
+			"restored. Snapshot must write the whole state, later commands must not change the "+
+			"view that it returns, and Restore must discard the old state.")
+	default:
+		m.s.fail(notDeterministic, "%s\n%s", difference, beDeterministic)
+	}
 }
 
-func (s *subject) diff(a, b rsm.Machine) string {
-	x, y := s.view(a), s.view(b)
-	if reflect.DeepEqual(x, y) { // much faster than cmp.Diff
-		return ""
+// blame reports the named failure, unless nondeterminism explains the difference.
+func (m *checked) blame(name, difference, advice string) {
+	switch s := m.s; {
+	case s.failed():
+	case !s.replaysAgree() || s.clockDependence() != "":
+		s.fail(notDeterministic, "%s\n%s", difference, beDeterministic)
+	default:
+		s.fail(name, "%s\n%s%s", difference, advice, s.upgradeHint())
 	}
-	return cmp.Diff(x, y, stateOptions)
 }

@@ -8,11 +8,22 @@
 //
 // Real nodes run on virtual time in one thread, while processes crash, disks fail and fill up,
 // links break and members change. Nodes therefore restore snapshots far more often than in
-// production. A seed decides the commands and the faults. The machine itself still sees the real
-// clock, and Run applies some commands again a second later to find out whether it looks at it.
+// production. A seed decides the commands and the faults. Each seed also restores a backup into a
+// new group, and applies all commands again with time.Now in the years 2000 and 2200.
 //
-// The environment variable RSMTEST_SEEDS sets the number of seeds, which is 30 by default.
-// RSMTEST_SEED runs a single seed.
+// Use [RunOnDisk] for an [rsm.DiskMachine], and [RunUpgrade] before you deploy a new version. All
+// three functions close the machines that they make, if those implement io.Closer. A call that has
+// not returned after 20 seconds fails the test with its seed and its stack.
+//
+// # Environment
+//
+// RSMTEST_SEEDS sets the number of seeds, which is 30 by default, and 10 for RunOnDisk and
+// RunUpgrade. RSMTEST_SEED runs a single seed.
+//
+// RSMTEST_CLOCK=real replaces the other years with a replay one second later, which finds fewer
+// bugs. Set it if your machine passes channels to goroutines that it does not own, which package
+// testing/synctest forbids. A machine that starts goroutines and has no Close method always gets
+// this weaker check.
 package rsmtest
 
 import (
@@ -22,12 +33,11 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/synodlab/synod/native/internal/rsm/sim"
 	"github.com/synodlab/synod/native/rsm"
 )
 
 // Run fails the test if the machine is not deterministic, if a snapshot does not restore its
-// state, or if it panics. The message names the seed.
+// state, or if it panics or hangs. The message names the seed.
 //
 // newMachine returns a machine in its initial state. workload returns a command, and must take all
 // its randomness from the generator that it is given. Run sends no other commands, so workload
@@ -41,11 +51,45 @@ import (
 func Run[M rsm.Machine](t testing.TB, newMachine func() M, workload func(*rand.Rand) []byte,
 	views ...func(M) any) {
 	t.Helper()
-	first, count, err := seeds()
-	if err != nil {
-		t.Fatalf("rsmtest: %v", err)
-	}
-	s := &subject{workload: workload, newMachine: func() rsm.Machine { return newMachine() },
+	open := func(string) (M, error) { return newMachine(), nil }
+	newSubject(open, workload, views).run(t, 30)
+}
+
+// RunOnDisk is like [Run] for a machine that keeps its state in files. open opens the machine in a
+// directory, which is empty at first. view returns a copy of the state, without the bookmark.
+//
+// After a crash, a node finds its files as they were at some moment since the last Sync, possibly
+// in the middle of a batch. They must then hold exactly the state that their bookmark names.
+// RunOnDisk copies whole directories for this, so keep preallocated files small. It cannot see a
+// missing fsync, so you may turn fsync off to make the test faster.
+func RunOnDisk[M rsm.DiskMachine](t testing.TB, open func(dir string) (M, error),
+	workload func(*rand.Rand) []byte, view func(M) any) {
+	t.Helper()
+	s := newSubject(open, workload, []func(M) any{view})
+	s.needsDirectory = true
+	s.run(t, 10)
+}
+
+// RunUpgrade is like [Run] for a rolling upgrade from the old code to the new code. Nodes are first
+// upgraded and rolled back at random, and the two must agree on results and read each other's
+// snapshots and files. Then all nodes are upgraded, and the version in effect may rise.
+//
+// workload should return the commands of both versions. A machine in memory ignores dir, and a
+// machine on disk needs a view, as for [RunOnDisk].
+func RunUpgrade[Old, New rsm.Machine](t testing.TB, openOld func(dir string) (Old, error),
+	openNew func(dir string) (New, error), workload func(*rand.Rand) []byte,
+	views ...func(New) any) {
+	t.Helper()
+	s := newSubject(openNew, workload, views)
+	s.needsDirectory = true
+	s.openOld = func(dir string) (rsm.Machine, error) { return openOld(dir) }
+	s.run(t, 10)
+}
+
+func newSubject[M rsm.Machine](open func(string) (M, error), workload func(*rand.Rand) []byte,
+	views []func(M) any) *subject {
+	return &subject{workload: workload, hasViews: len(views) > 0,
+		openNew: func(dir string) (rsm.Machine, error) { return open(dir) },
 		view: func(m rsm.Machine) any {
 			if len(views) == 0 {
 				return m
@@ -56,28 +100,32 @@ func Run[M rsm.Machine](t testing.TB, newMachine func() M, workload func(*rand.R
 			}
 			return all
 		}}
+}
+
+func (sub *subject) run(t testing.TB, defaultSeeds uint64) {
+	t.Helper()
+	first, count, err := seeds(defaultSeeds)
+	if err != nil {
+		t.Fatalf("rsmtest: %v", err)
+	}
 	// The seeds run one after another, in case the caller's functions share some variable.
 	for i := range count {
-		if f := sim.Run(first+i, sim.Options{}, s.newService).Failure; f != nil {
-			t.Fatalf("%s", report(first+i, f.Name, f.Detail))
+		if f := sub.runSeed(first + i); f != nil {
+			t.Fatalf("%s", report(first+i, f.name, f.detail))
 		}
-	}
-	if difference := s.first.replayLater(); difference != "" {
-		t.Fatalf("%s", report(first, notDeterministic, difference+"\n"+beDeterministic))
 	}
 }
 
 func report(seed uint64, name, detail string) string {
 	text := fmt.Sprintf("rsmtest: seed %d: %s: %s\nTo repeat it, set RSMTEST_SEED=%[1]d.", seed,
-		name,
-		detail)
+		name, detail)
 	if name == notDeterministic {
 		text += " The seed repeats the commands and faults, but not the machine's randomness."
 	}
 	return text
 }
 
-func seeds() (first, count uint64, err error) {
+func seeds(byDefault uint64) (first, count uint64, err error) {
 	if text := os.Getenv("RSMTEST_SEED"); text != "" {
 		if first, err = strconv.ParseUint(text, 10, 64); err != nil {
 			return 0, 0, fmt.Errorf("RSMTEST_SEED is %q, which is not a number", text)
@@ -90,5 +138,5 @@ func seeds() (first, count uint64, err error) {
 		}
 		return 1, count, nil
 	}
-	return 1, 30, nil
+	return 1, byDefault, nil
 }

@@ -50,6 +50,10 @@ func (m *tally) Apply(_ uint64, command []byte) []byte {
 		for first := range m.Counts {
 			return []byte(first)
 		}
+	case "future deadline":
+		return fmt.Append(nil, time.Now().After(testStart.Add(24*time.Hour)))
+	case "past deadline":
+		return fmt.Append(nil, time.Since(testStart) > 0)
 	case "panic":
 		_ = command[m.Total]
 	case "cache":
@@ -57,6 +61,8 @@ func (m *tally) Apply(_ uint64, command []byte) []byte {
 	}
 	return fmt.Append(nil, m.Counts[word])
 }
+
+var testStart = time.Now().Round(0)
 
 type writerFunc func(io.Writer) (int64, error)
 
@@ -105,9 +111,14 @@ func (f *fatal) Fatalf(format string, args ...any) {
 }
 
 func failureOf(t *testing.T, bug string) string {
+	return messageOf(t, func(t testing.TB) { rsmtest.Run(t, tallyWith(bug), words) })
+}
+
+// messageOf returns the message with which a test fails, or "".
+func messageOf(t *testing.T, test func(testing.TB)) string {
 	f := &fatal{TB: t}
 	var wg sync.WaitGroup
-	wg.Go(func() { rsmtest.Run(f, tallyWith(bug), words) })
+	wg.Go(func() { test(f) })
 	wg.Wait()
 	return f.message
 }
@@ -129,6 +140,8 @@ func TestEachKindOfBugIsNamed(t *testing.T) {
 	for bug, want := range map[string]string{
 		"clock in the state":      `(?s)not deterministic.*Stamp`,
 		"seconds in the state":    `not deterministic`,
+		"future deadline":         `not deterministic.*year 2200`,
+		"past deadline":           `not deterministic.*year 2000`,
 		"map order in the result": `not deterministic`,
 		"field is forgotten":      `(?s)does not bring the state back.*Total`,
 		"old state is kept":       `does not bring the state back`,

@@ -1,0 +1,74 @@
+package rsmtest_test
+
+import (
+	"io"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/rsm/rsmtest"
+)
+
+// upgraded is version 1 of the tally. It adds the command "!", which drops all words.
+type upgraded struct {
+	*tally
+	version int
+}
+
+func (m *upgraded) Version() int           { return 1 }
+func (m *upgraded) UseVersion(version int) { m.version = version }
+
+func (m *upgraded) VersionOf(command []byte) (int, bool) {
+	return strings.Count(string(command), "!"), command[0] != '?'
+}
+
+func (m *upgraded) Apply(slot uint64, command []byte) []byte {
+	if command[0] != '!' || m.version == 0 && m.bug != "version is ignored" {
+		return m.tally.Apply(slot, command)
+	}
+	if clear(m.Counts); m.bug == "new command panics" {
+		panic("new command")
+	}
+	return nil
+}
+
+func (m *upgraded) Snapshot() io.WriterTo {
+	if m.bug == "new format" {
+		return strings.NewReader("version 1")
+	}
+	return m.tally.Snapshot()
+}
+
+func openTally(string) (*tally, error) { return tallyWith("")(), nil }
+
+func newWords(r *rand.Rand) []byte {
+	if r.IntN(8) == 0 {
+		return []byte{"!?"[r.IntN(2)]}
+	}
+	return words(r)
+}
+
+func TestUpgradeFailsOnlyWithABug(t *testing.T) {
+	t.Parallel()
+	for bug, want := range map[string]string{
+		"":                   `^$`,
+		"version is ignored": `old and the new code disagree`,
+		"new format":         `(?s)Restore fails.*as the old code does`,
+		"new command panics": `panic: new command`,
+	} {
+		t.Run(bug, func(t *testing.T) {
+			require.Regexp(t, want, messageOf(t, func(t testing.TB) {
+				rsmtest.RunUpgrade(t, openTally, func(string) (*upgraded, error) {
+					return &upgraded{tally: tallyWith(bug)()}, nil
+				}, newWords)
+			}))
+		})
+	}
+}
+
+func TestUpgradeMayMoveTheStateToDisk(t *testing.T) {
+	t.Parallel()
+	rsmtest.RunUpgrade(t, openTally, storedWith(""), words, (*stored).state)
+}
