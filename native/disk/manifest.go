@@ -116,3 +116,10 @@ func (l *Log) MarkExternalState() error {
 	m.external = true
 	return l.writeManifest(m)
 }
+
+// HasExternalState reports whether MarkExternalState was ever called on this directory.
+func (l *Log) HasExternalState() bool {
+	l.io.Lock()
+	defer l.io.Unlock()
+	return l.disk.external
+}

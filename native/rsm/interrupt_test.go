@@ -48,6 +48,17 @@ func TestRestoreIsInterruptedByCloseAndRepeatedByOpen(t *testing.T) {
 	r.run(2, m)
 	<-m.began
 	r.stop(2)
-	r.run(2, m.ledger)
-	require.Equal(t, 40, r.count(2, m.ledger))
+
+	interrupted := r.disks[2]
+	for _, damaged := range []bool{false, true} {
+		for _, bookmark := range [][]byte{m.file.Bookmark, nil, []byte("half of one")} {
+			if r.disks[2] = interrupted.Copy(); damaged {
+				r.disks[2].Truncate(r.files(2, "snap-")[0], 30)
+			}
+			l := newLedger(ledgerFile{[]string{"partial"}, bookmark})
+			r.run(2, l)
+			require.Equal(t, 40, r.count(2, l))
+			r.stop(2)
+		}
+	}
 }

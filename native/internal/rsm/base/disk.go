@@ -24,8 +24,9 @@ type DiskMachine interface {
 
 // A Holding describes what the files of a DiskMachine hold at startup.
 type Holding struct {
-	Slot  paxos.Slot // the last slot that has changed the data
-	Empty bool       // nothing was ever committed
+	Slot      paxos.Slot // the last slot that has changed the data
+	Empty     bool       // nothing was ever committed
+	Restoring bool       // the data was being replaced
 	// Unusable, if it is not nil, says why the data must be replaced with a whole snapshot.
 	Unusable error
 }

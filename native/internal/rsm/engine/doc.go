@@ -19,6 +19,7 @@
 //
 // Each package imports only the ones below it in this list. A test enforces the order.
 //
+//	plain      the wrapper around a user's machine: sessions, versions, bookmarks
 //	engine     the event loop and the methods that clients call
 //	examine    inspection of the data directory of a stopped node
 //	status     status, health messages, metrics, trace events, the flight recorder
@@ -228,6 +229,10 @@
 // back. The peer's own log may contain votes for those slots that were never chosen. The log
 // therefore records the installation, and cannot be replayed past that point without this snapshot
 // or a later one.
+//
+// A [base.DiskMachine] keeps its data itself. Its snapshots are checkpoints without that data, and
+// follow the same rules. Its peers are offered a whole snapshot that is written on demand
+// (../storage/exports.go), and replace it with a checkpoint once they have restored it.
 //
 // # Versions
 //

@@ -92,7 +92,7 @@ func (m *Machine) Attach(owner paxos.DiskID) (h base.Holding, err error) {
 		h.Unusable = errors.New("the machine's data belongs to another data directory: that of " +
 			"another group or node, or one that has been emptied")
 	case k.at.slot == restoring:
-		h.Unusable = errors.New("the machine's Restore was interrupted, and its snapshot is lost")
+		h.Restoring = true
 	case k.at.version > m.supported:
 		return h, tooOld(k.at.version, m.supported, "the machine's data")
 	default:

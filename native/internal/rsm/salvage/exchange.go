@@ -50,6 +50,11 @@ func (k *Salvage) ask() {
 			k.source = up.Next(0)
 		}
 	}
+	k.progressed, k.askedAt = false, k.turn.Now
+	if k.needsSnapshot() {
+		k.node.Send(k.source, frame.AppendFetchSnapshot(nil, k.tag, snapshot.Any, 0))
+		return
+	}
 	// Name the ballot of the entries, because a peer may have them without knowing that they are
 	// chosen.
 	first := k.state.prefix() + 1
@@ -60,7 +65,6 @@ func (k *Salvage) ask() {
 	}
 	m := k.state.replica.FetchMessage(k.source, end, ballot)
 	k.send(&m)
-	k.progressed, k.askedAt = false, k.turn.Now
 }
 
 func (k *Salvage) send(m *paxos.Message) {
@@ -70,8 +74,14 @@ func (k *Salvage) send(m *paxos.Message) {
 func (k *Salvage) receive(p *packet) {
 	switch f := &p.frame; f.Kind {
 	case frame.FetchSnapshot:
+		if f.Snapshot == snapshot.Any && k.state.queue.Disk != nil {
+			k.export(1)
+		}
 		_ = k.supplier.Piece(p.from, k.tag, f.Snapshot, f.Offset) // the peer will ask elsewhere
 	case frame.SnapshotPiece:
+		if k.needsSnapshot() && len(f.Body) > 0 {
+			k.askedAt = k.turn.Now // do not make other peers export their state too
+		}
 		k.fetcher.Take(p.from, f, k.peers.Current.Has(p.from))
 	default:
 		var m paxos.Message

@@ -161,7 +161,7 @@ func (k *Salvage) work() error {
 func (k *Salvage) executeKnown() error {
 	for s := k.state.prefix() + 1; s <= k.target && !base.Closed(k.node.Stopped); s++ {
 		e, known := k.entry(s, 0)
-		if !known {
+		if !known || k.needsSnapshot() {
 			break
 		}
 		if err := k.state.execute(e); err != nil {
@@ -170,6 +170,11 @@ func (k *Salvage) executeKnown() error {
 		delete(k.fetched, s)
 	}
 	return nil
+}
+
+// needsSnapshot reports whether the machine's data must be replaced before it can take entries.
+func (k *Salvage) needsSnapshot() bool {
+	return k.node.Storage.LostData != nil && k.state.prefix() == 0
 }
 
 // finish writes the snapshot that replaces the lost entries.

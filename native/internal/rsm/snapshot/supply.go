@@ -6,6 +6,10 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
+// Any is the slot in a request for any whole snapshot. No file has it, so every release answers
+// with an offer.
+const Any paxos.Slot = 0
+
 // Supplier offers snapshots to peers, and sends the pieces that they request. It is not safe for
 // concurrent use.
 type Supplier struct {

@@ -1,9 +1,10 @@
 package storage
 
 import (
-	"errors"
+	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
@@ -20,16 +21,25 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.held = h.Slot
+	s.held, s.LostData = h.Slot, nil
 	s.Files.UseCheckpoints(h.Slot)
 	state, err := s.Files.Recover(most)
-	if err != nil || state != nil && !state.Image.Checkpoint {
-		return state, err
+	if err != nil {
+		return nil, err
 	}
-	// An interrupted Restore may leave data without a bookmark, and only its snapshot shows that.
-	if h.Empty && s.Files.Unreadable() {
-		h.Unusable = errors.Join(s.Files.Damage(), errors.New("the machine has no bookmark, and "+
-			"may hold a part of that snapshot"))
+	// The mark precedes every Restore, so without it none can have been interrupted.
+	if state != nil && !state.Image.Checkpoint {
+		return state, s.Log.MarkExternalState()
+	}
+	// An interrupted Restore may leave any bookmark or none. Only the loss of its snapshot then
+	// shows that the data may be partial.
+	newest := slices.Max(append([]paxos.Slot{s.Files.Inventory().Newest}, s.Files.Skipped()...))
+	missing := s.Survey.snapshotFor(newest + 1)
+	if h.Restoring || (h.Empty || h.Unusable != nil) && s.Log.HasExternalState() &&
+		(s.Files.Unreadable() || missing != 0) {
+		s.LostData = &disk.CorruptError{File: disk.SnapshotName(uint64(max(newest, missing))),
+			What: "a snapshot is lost, and the machine may have restored only a part of it"}
+		return s.Files.Recover(0) // no checkpoint describes such data
 	}
 	if h.Unusable != nil {
 		return nil, mismatch(s.cfg, "%v. Use the machine's files that belong to this directory, "+

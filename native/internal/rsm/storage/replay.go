@@ -39,6 +39,9 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	if err := s.replay(format); err != nil {
 		return err
 	}
+	if s.LostData != nil {
+		return s.LostData
+	}
 	if state != nil {
 		s.queue.Adopt(state)
 		if err := s.replay(&state.Record); err != nil {

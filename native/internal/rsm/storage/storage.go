@@ -48,6 +48,8 @@ type Storage struct {
 	Survey *Survey
 	// LostVotes is the damage that has cost votes in undecided slots, if Replay found any.
 	LostVotes error
+	// LostData is set by Replay if only a peer's whole snapshot can repair a machine on disk.
+	LostData error
 	// Genesis is the cluster's initial configuration. It is nil until the replica is open.
 	Genesis *paxos.Genesis
 	// Upgraded is true if the previous process in this directory may have been an earlier release.

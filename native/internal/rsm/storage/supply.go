@@ -104,6 +104,9 @@ func (k *Supplier) Streams(to paxos.NodeID) bool { return k.streams[to].flows(k.
 func (k *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
 	k.s.Snapshots.pins.noteSnapshot(k.s.turn.Now, from, f.Snapshot)
 	k.s.Exports.noteFetch(f.Snapshot)
+	if f.Snapshot == snapshot.Any && k.s.queue.Disk != nil {
+		k.s.Exports.noteNeed(1)
+	}
 	if len(k.queue) < supplyQueue {
 		k.queue = append(k.queue, supplyRequest{supply: paxos.Supply{To: from}, tag: f.Tag,
 			slot: f.Snapshot, piece: true, offset: f.Offset})
