@@ -7,7 +7,7 @@ import (
 
 // answerWait is how long a connected process has to answer a ping when another process claims the
 // same node number. It is also the longest delay for a node that reconnects after being killed.
-// It grows with Config.Timeout, or a copy could displace a process that is merely far away.
+// Two round trips are added, or a copy could displace a process that is merely far away.
 const answerWait = time.Second
 
 // claim records which disk and process currently use a node number, together with their connections
@@ -49,11 +49,22 @@ func (t *Peers) claim(c *Conn, h *Hello, dialed bool) error {
 		if err != nil || len(older.conns) == 0 {
 			return err
 		}
-		if older.answers(max(answerWait, t.cfg.Timeout/5)) {
+		if older.answers(answerWait + 2*t.roundTripTo(h.Node)) {
 			return &duplicateError{h.Node, older.address}
 		}
 		t.dropConns(h.Node, older.conns)
 	}
+}
+
+// roundTripTo returns the round-trip time of the last ping to a node, or 0.
+func (t *Peers) roundTripTo(node uint8) time.Duration {
+	p := t.peers[node].Load()
+	if p == nil {
+		return 0
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.rtt
 }
 
 // addConn adds c to the connections of the process that uses h's node number. If another process

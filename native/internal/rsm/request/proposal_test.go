@@ -165,7 +165,8 @@ func TestRequestsWaitOnlyBehindABatchAndNotForLong(t *testing.T) {
 func TestADecidedChangeThatIsNotDurableInTimeIsNoSuccess(t *testing.T) {
 	c := &Change{state: changeDecided}
 	c.waiter = NewCall()
-	k := &Changes{cfg: new(base.Config), peers: new(peer.Peers), open: []*Change{c}, clients: new(Clients)}
+	k := &Changes{cfg: new(base.Config), peers: new(peer.Peers), open: []*Change{c},
+		clients: new(Clients)}
 	k.expire(paxos.Time(time.Hour), c)
 	require.ErrorIs(t, answerOf(k.clients, &c.request).err, base.ErrUnknownOutcome)
 }

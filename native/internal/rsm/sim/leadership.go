@@ -151,6 +151,9 @@ func stickMachines(s *script) {
 	s.require(!now.Behind && len(now.Troubles) == 0, "health", "a machine does not recover")
 	s.require(now.Ballot == ballot, "placement", "the leader hands over to an equally slow node")
 	s.slowMachine(s.running(1), time.Hour)
+	s.write(2, 1, smallValue)
+	s.require(s.await(6*time.Second, func() bool { return s.leads(2)() || s.leads(3)() }),
+		"placement", "a leader with a stuck machine does not hand over")
 	s.write(2, 3*s.Plan.Limits.Window, smallValue)
 }
 

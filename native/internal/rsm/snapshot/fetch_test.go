@@ -17,6 +17,16 @@ import (
 )
 
 func TestAnInterruptedTransferResumesWhereItStopped(t *testing.T) {
+	require.Less(t, interruptedTransfer(t, time.Millisecond), pieceBytes, "nothing is sent twice")
+}
+
+func TestTransferOnAThinLinkStopsAskingTwice(t *testing.T) {
+	require.Less(t, interruptedTransfer(t, 1500*time.Millisecond), 2*base.MinInFlight)
+}
+
+// interruptedTransfer fetches a snapshot over a link that takes the given time for each piece, and
+// is down for a while. It returns the number of bytes that were sent needlessly.
+func interruptedTransfer(t *testing.T, perPiece time.Duration) int {
 	const slot, size = 7, 4 << 20
 	cfg := &base.Config{Logger: slog.New(slog.DiscardHandler), Dialect: base.Dialect{
 		Load: func(r io.Reader) (base.Image, error) {
@@ -48,7 +58,8 @@ func TestAnInterruptedTransferResumesWhereItStopped(t *testing.T) {
 		require.NoError(t, turn.RunStarted())
 	}
 	serve := func(until int) {
-		for ; len(asked) > 0 && delivered < until; work(time.Millisecond) {
+		for ; len(asked) > 0 && delivered < until; work(0) {
+			work(perPiece)
 			require.NoError(t, supplier.Piece(2, frame.Tag{}, slot, asked[0]))
 			asked = asked[1:]
 		}
@@ -62,8 +73,8 @@ func TestAnInterruptedTransferResumesWhereItStopped(t *testing.T) {
 	asked = nil
 	supplier.Offer(2, frame.Tag{}, slot, 1)
 	work(0)
-	work(2 * time.Second)
-	serve(2 * size)
+	work(6 * time.Second)
+	serve(20 * size)
 	require.NotNil(t, fetched)
-	require.Less(t, delivered, size+pieceBytes, "nothing is sent twice")
+	return delivered - size
 }
