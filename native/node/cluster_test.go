@@ -259,8 +259,8 @@ func (n *Node) reading() (reads int64) {
 	return reads
 }
 
-// metric returns the value of a counter or gauge whose labels include the given values.
-func metric(t testing.TB, n *Node, name string, labels ...string) float64 {
+// metricOf returns the value of a counter or gauge whose labels include the given values.
+func metricOf(t testing.TB, n *Node, name string, labels ...string) float64 {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(n)
 	families, err := registry.Gather()

@@ -117,7 +117,7 @@ func TestANodeThatMissedMoreThanTheWindowIsSuppliedFromTheLog(t *testing.T) {
 	c.sameState()
 	c.eventually("the count of what was supplied", func() bool {
 		for _, n := range c.nodes {
-			if metric(t, n, "synod_replica_total", paxos.Supplies.String()) > 0 {
+			if metricOf(t, n, "synod_replica_total", paxos.Supplies.String()) > 0 {
 				return true
 			}
 		}

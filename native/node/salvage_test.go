@@ -65,7 +65,7 @@ func (c *cluster) requireAllKeys(ids ...paxos.NodeID) {
 	for _, id := range ids {
 		c.logged(id, "the damaged file has been replaced")
 		require.EqualValues(c.t, salvagedKeys, c.answer(id, countFill()).Count)
-		require.EqualValues(c.t, 1, metric(c.t, c.nodes[id], "synod_damage_found_total"))
+		require.EqualValues(c.t, 1, metricOf(c.t, c.nodes[id], "synod_damage_found_total"))
 	}
 	c.sameState()
 }

@@ -61,7 +61,7 @@ func TestStartedCommandsThatFillTheWindowAreExecutedOnceAndNotSentAgain(t *testi
 	time.Sleep(2 * time.Duration(base.StatusPeriod)) // the metrics lag by that much
 	// A stalling disk causes a few retransmissions. There would be hundreds if followers dropped
 	// the entries that they had no space for yet.
-	require.Less(t, metric(t, n, "synod_replica_total", paxos.Resent.String()), float64(windows))
+	require.Less(t, metricOf(t, n, "synod_replica_total", paxos.Resent.String()), float64(windows))
 }
 
 func TestAWaiterIsAnsweredWhenItIsGoneAndWhenTheNodeStops(t *testing.T) {
