@@ -2,8 +2,8 @@ package etcd
 
 import (
 	"fmt"
-	"math"
 	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -18,22 +18,20 @@ func putCommand(key string) []byte {
 }
 
 // bytesPerPut returns the memory that the process allocates for a put and a call of between. It
-// takes the best of several rounds, because background work only ever adds to the result.
+// takes a low percentile, because background work and emptied pools add to some of the samples.
 func bytesPerPut(t *testing.T, n Node, between func()) uint64 {
-	const puts = 20
-	least, command := uint64(math.MaxUint64), putCommand("key")
-	for range 10 {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		for range puts {
-			_, err := n.Do(t.Context(), command)
-			require.NoError(t, err)
-			between()
-		}
-		runtime.ReadMemStats(&after)
-		least = min(least, (after.TotalAlloc-before.TotalAlloc)/puts)
+	samples, command := make([]uint64, 100), putCommand("key")
+	var stats runtime.MemStats
+	for i := range samples {
+		_, err := n.Do(t.Context(), command)
+		require.NoError(t, err)
+		between()
+		before := stats.TotalAlloc
+		runtime.ReadMemStats(&stats)
+		samples[i] = stats.TotalAlloc - before
 	}
-	return least
+	slices.Sort(samples)
+	return samples[len(samples)/10]
 }
 
 func TestIdleWatchesAndShortReadsDoNotMakePutsCopyTheStore(t *testing.T) {

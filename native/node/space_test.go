@@ -52,7 +52,9 @@ func TestAQuotaThatIsUsedUpEndsWritesEverywhere(t *testing.T) {
 		require.Equal(t, kv.NoSpace, ask(t, n, grant).Code, "node %d", id)
 		require.Equal(t, applied, n.Status().Applied, "what is refused costs no slot")
 		require.Equal(t, on, n.Status().Store.Alarms)
-		require.Contains(t, c.logs[id].String(), "NOSPACE of node 1")
+		c.eventually("the alarm in the log, which is written in the background", func() bool {
+			return strings.Contains(c.logs[id].String(), "NOSPACE of node 1")
+		})
 	}
 
 	worse := kv.Alarms{Corrupt: 1 << 2}
