@@ -63,9 +63,8 @@ func TestALogEndsInSnapshotsAndANodeStartsFromThem(t *testing.T) {
 			require.LessOrEqual(t, len(c.snapshots(id)), snapshot.Kept+1)
 			n := c.nodes[id]
 			require.Greater(t, metricOf(t, n, "synod_snapshot_bytes"), 1000.0)
-			require.InDelta(t, time.Now().Unix(), metricOf(t, n,
-				"synod_snapshot_timestamp_seconds"),
-				3600)
+			require.InDelta(t, time.Now().Unix(),
+				metricOf(t, n, "synod_snapshot_timestamp_seconds"), 3600)
 			require.EqualValues(t, 200*(round+1), c.nodes[id].Status().Store.Keys)
 		}
 	}
