@@ -83,7 +83,7 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 // segment if there is one.
 func (l *Log) openBlank(s *segment) (name string, err error) {
 	if s.file, err = l.fs.Open(spareName); err == nil {
-		if size, err := s.file.Size(); err == nil && size == s.size {
+		if size, err := s.file.Size(); err == nil && size == s.size && s.eraseAbandoned() == nil {
 			s.written = size
 			return spareName, nil
 		}
@@ -91,6 +91,20 @@ func (l *Log) openBlank(s *segment) (name string, err error) {
 	}
 	s.file, err = l.createSegment()
 	return nextName, err
+}
+
+// eraseAbandoned durably erases a header with this segment's number, which a crash in newSegment
+// may have left in the file. If the device lost the write of the new header, the old one would pass
+// for it, and its salt would hide every record.
+func (s *segment) eraseAbandoned() error {
+	old := segment{seq: s.seq, file: s.file}
+	if _, _ = old.readHead(); old.head == nil { // the error only says why there is no such header
+		return nil
+	}
+	if _, err := s.file.WriteAt(aligned(blockBytes), 0); err != nil {
+		return err
+	}
+	return s.file.Sync()
 }
 
 // roll starts the next segment. The batch must be empty, and the caller holds io. If the error

@@ -367,3 +367,19 @@ func TestReleasedSegmentOfADamagedLogIsSetAside(t *testing.T) {
 		require.Contains(t, fs.names, asidePrefix+segmentName(1), name)
 	}
 }
+
+func TestSpareLosesAnAbandonedHeaderBeforeItIsReused(t *testing.T) {
+	fs := summarized(t, 1, 1)
+	l, _, _ := survey(t, fs)
+	abandoned, err := l.newSegment(2, 2)
+	require.NoError(t, err)
+	require.NoError(t, fs.Rename(abandoned.name, spareName)) // as if a crash had come first
+
+	l, _, _ = survey(t, fs.kill())
+	s := &segment{seq: 2, size: abandoned.size}
+	name, err := l.openBlank(s)
+	require.NoError(t, err)
+	require.Equal(t, spareName, name)
+	_, err = s.readHead()
+	require.Error(t, err, "if the new header is lost, the old one must not pass for it")
+}
