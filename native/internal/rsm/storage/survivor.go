@@ -53,7 +53,8 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 	if err == nil {
 		err = s.LostVotes
 	}
-	if err != nil && !(errors.As(err, &damage) && r.IsOpen()) {
+	// A half-restored machine holds a state that no node ever had.
+	if err != nil && !(errors.As(err, &damage) && r.IsOpen() && s.LostData == nil) {
 		return nil, s.Config.WithDir(err)
 	}
 	if !r.IsOpen() {
