@@ -206,7 +206,8 @@ func (e endpoint) ask(ctx context.Context, command []byte, read, local bool) ([]
 	}
 	answer, err := do(bounded, command)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		if read && briefStatus(e.node).LeaderID != 0 {
+		// A node of this module waits this long only if it has a leader, but cannot keep up.
+		if _, own := e.node.(replica); own && read && briefStatus(e.node).LeaderID != 0 {
 			late = ErrBehind
 		}
 		err = fmt.Errorf("%w: no answer within %v", late, limit)
