@@ -301,7 +301,7 @@ function panel(tab: Tab): TemplateResult | undefined {
     case "events":
       return views.events(app);
     case "cluster":
-      return views.clusterPanel(app);
+      return views.live(app)?.clusterPanel(app) ?? html`<p>Loading…</p>`;
   }
 }
 
@@ -344,8 +344,9 @@ function drawCluster(): void {
     return void render(nothing, nodes);
   const box = { width: nodes.clientWidth, height: nodes.clientHeight };
   const { source, moved } = store.run.state;
-  const picture = source === "cluster" ? loaded.views.livePicture : loaded.views.clusterPicture;
-  keepFocus(() => render(picture(loaded!.app, box, pick, drawCluster), nodes));
+  const { views } = loaded;
+  const picture = source === "cluster" ? views.live(app)?.livePicture : views.clusterPicture;
+  keepFocus(() => render(picture?.(loaded!.app, box, pick, drawCluster), nodes));
   // The live cluster is animated by the clock, so redraw it even if the state has not changed.
   if (source === "cluster" && !moved) nextClusterFrame = requestAnimationFrame(drawCluster);
 }

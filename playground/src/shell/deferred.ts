@@ -7,7 +7,6 @@ import { Strip } from "../diagram/overview";
 import { listenDrops } from "../editor/file-drop";
 import { type EditorApp, TextEditor } from "../editor/scenario-panel";
 import type { Cores } from "../engine/cores";
-import type { BallotExercise } from "../learn/ballot-exercise";
 import { Game, type GameApp, game, nodeMoves } from "../learn/game";
 import { lessonPage } from "../learn/lesson-page";
 import { lessonSlide } from "../learn/lesson-slide";
@@ -35,8 +34,6 @@ export { listen } from "../diagram/pointer";
 export { revealLine, scenario } from "../editor/scenario-panel";
 export { newSheet } from "../editor/templates";
 export { lessonPanels } from "../learn/lesson-panels";
-export { clusterPanel } from "../live/panel";
-export { livePicture } from "../live/picture";
 export { comparison } from "../panels/compare";
 export { events } from "../panels/event-list";
 export { carryOut } from "../panels/faults";
@@ -61,20 +58,33 @@ export function board(app: App): TemplateResult {
   return html`${searchBoard(app)}${hiddenNotice(app)}`;
 }
 
-/** Returns the view of the ballot exercise. Only one page needs its code, and fetches it. */
+/**
+ * Returns a getter for code that few pages need. Its first call starts the download, and it returns
+ * undefined until the code has arrived and the page is redrawn.
+ */
+function onDemand<T>(name: string, load: () => Promise<T>): (app: App) => T | undefined {
+  let loaded: T | undefined;
+  let request: Promise<void> | undefined;
+  return (app) => {
+    request ??= load().then(
+      (code) => {
+        loaded = code;
+        app.store.changed();
+      },
+      () => app.session.toast(`${name} did not load. Please reload.`),
+    );
+    return loaded;
+  };
+}
+
+export const live = onDemand("The view of the cluster", () => import("../live/views"));
+
 function lazyExercise(app: App, cores: Cores): () => TemplateResult {
-  let exercise: BallotExercise | undefined;
-  let requested = false;
-  const request = async (): Promise<void> => {
-    requested = true;
-    exercise = new (await import("../learn/ballot-exercise")).BallotExercise(app, cores);
-    app.store.changed();
-  };
-  return () => {
-    if (!requested)
-      request().catch(() => app.session.toast("The exercise did not load. Please reload."));
-    return exercise?.view() ?? html`<p>Loading the exercise…</p>`;
-  };
+  const exercise = onDemand(
+    "The exercise",
+    async () => new (await import("../learn/ballot-exercise")).BallotExercise(app, cores),
+  );
+  return () => exercise(app)?.view() ?? html`<p>Loading the exercise…</p>`;
 }
 
 /** Adds the features of this chunk to the app. */
