@@ -353,6 +353,7 @@ race: bytewise = TornAtAnyByte|AnyChangedByte|AmongFalseFrames|ReleasedNodesLeft
 race:
 	CGO_ENABLED=1 go test -race -timeout 10m -skip '$(bytewise)' $(concurrent)
 	go test -timeout 10m -run '$(bytewise)' ./native/disk ./native/node
+	go test -run Allocat ./native/etcd ./native/node
 
 ## command-tests: test the synod command, with real processes and nodes of earlier releases
 command-tests:

@@ -67,20 +67,23 @@ var importRules = []importRule{
 	{dir: "core/scenario", ours: []string{"core"}},
 	{dir: "core/scenario/internal/syntax", ours: []string{"core/sim", "core/trace"}},
 	{dir: "native/node", ours: []string{"core/paxos", "core/kv", "native/disk", "native/wire",
-		"native/internal/notice", "native/internal/rsm", "native/rsm"}, foreign: []string{"*"}},
-	{dir: "native/rsm", ours: []string{"core/paxos", "native/disk", "native/wire",
-		"native/internal/certs", "native/internal/rsm", "native/internal/version"},
+		"native/internal/metric", "native/internal/notice", "native/internal/rsm", "native/rsm"},
 		foreign: []string{"*"}},
+	{dir: "native/rsm", ours: []string{"core/paxos", "native/disk", "native/wire",
+		"native/internal/certs", "native/internal/metric", "native/internal/rsm",
+		"native/internal/version"}, foreign: []string{"*"}},
+	{dir: "native/rsm/rsmtest", ours: []string{"core/paxos", "native/internal/memfs",
+		"native/internal/rsm", "native/rsm"}, foreign: []string{"*"}},
 	{dir: "native/internal/rsm", ours: []string{"core/paxos", "core/trace", "native/disk",
 		"native/wire", "native/internal/certs", "native/internal/flight", "native/internal/notice",
-		"native/internal/version"}, foreign: []string{"*"}},
+		"native/internal/metric", "native/internal/version"}, foreign: []string{"*"}},
 	{dir: "native/internal/rsm/sim", ours: []string{"core/paxos", "core/trace", "core/invariant",
 		"native/disk", "native/wire", "native/internal/flight", "native/internal/memfs",
-		"native/internal/rsm", "native/internal/seeds", "native/internal/conform"},
-		foreign: []string{"*"}},
+		"native/internal/rsm", "native/internal/seeds", "native/internal/conform",
+		"native/internal/metric"}, foreign: []string{"*"}},
 	{dir: "native/etcd", ours: []string{"core/paxos", "core/kv", "native/node", "native/snapfile",
-		"native/internal/rpc", "native/internal/socket", "native/pipeline", "native/wire"},
-		foreign: []string{"*"}},
+		"native/internal/rpc", "native/internal/socket", "native/pipeline", "native/wire",
+		"native/internal/rsm/base"}, foreign: []string{"*"}},
 }
 
 // source is one Go file and its direct imports.
@@ -337,8 +340,7 @@ func TestTheCommandsOfSynodDoNotImportEachOther(t *testing.T) {
 
 // rsmParts are the packages of native/internal/rsm. Each may import only those before it.
 var rsmParts = []string{"recording", "member", "frame", "base", "snapshot", "apply", "storage",
-	"salvage", "peer", "request", "placement",
-	"status", "examine", "engine", "plain", "backup",
+	"salvage", "peer", "request", "placement", "status", "examine", "engine", "plain", "backup",
 	"adminapi", "sim"}
 
 func TestThePartsOfTheEngineImportEachOtherInOneOrder(t *testing.T) {

@@ -24,8 +24,8 @@ var (
 	ErrTooLarge = base.ErrTooLarge
 	// ErrStopped means that this node has stopped.
 	ErrStopped = base.ErrStopped
-	// ErrInvalid means that an argument or the configuration cannot be used. Examples are an address
-	// that is taken, an unreadable certificate, and the data directory of another node.
+	// ErrInvalid means that an argument or the configuration cannot be used. Examples are an
+	// address that is taken, an unreadable certificate, and the data directory of another node.
 	ErrInvalid = errors.New("invalid argument")
 	// ErrRefused means that a change does not fit the group as it is, as when you add a voter or
 	// remove the last one. Trying again does not help.

@@ -53,7 +53,8 @@ func TestDebianPackageSurvivesAnUpgradeAndEachRecovery(t *testing.T) {
 		r.move(operator, n, "/etc/synod")
 	}
 	onAll(`dpkg -i 0.3.0.deb; chown synod /etc/synod/node-$N.key; sed -i 's/^#SYNOD/SYNOD/
-		s/NODE=1/NODE=$N/; s/node-1/node-$N/; s/LISTEN=10.0.0.1/LISTEN=10.0.0.$N/' /etc/default/synod`)
+		s/NODE=1/NODE=$N/; s/node-1/node-$N/
+		s/LISTEN=10.0.0.1/LISTEN=10.0.0.$N/' /etc/default/synod`)
 	onAll(r.find("install", "systemctl enable") + "; test -L /var/lib/synod")
 	r.inShell("until etcdctl put greeting old; do sleep 0.1; done")
 
@@ -149,7 +150,8 @@ func (h *hosts) bootDebian(numbers ...int) {
 	}
 	for _, n := range numbers {
 		root := h.root(n)
-		h.in(n, fmt.Sprintf("umount -R %s; cp -aT %s %[1]s; mkdir %[1]s/home/operator", root, system))
+		h.in(n, fmt.Sprintf("umount -R %s; cp -aT %s %[1]s; mkdir %[1]s/home/operator", root,
+			system))
 		c := exec.Command("nsenter", "-t", fmt.Sprint(h.spaces[n]), "-n", "-m", "bash", "-c",
 			bootScript, "-", root)
 		log := new(buffer)

@@ -72,7 +72,7 @@ func TestTheReferenceListsEveryFlag(t *testing.T) {
 		{"flags.md", "Flags of a node", "serve"},
 		{"cluster-commands.md", "Commands for a running cluster", "bench member status trace"},
 		{"setup-commands.md", "Commands for setup and recovery",
-			"cert disk licenses play restore version witness"},
+			"backup cert disk licenses play restore version witness"},
 		{"scenario-commands.md", "Commands for scenarios and testing",
 			"explore fmt fuzz library link protocols replay run show"},
 	}

@@ -95,7 +95,8 @@ func (k *kubernetes) findPods(ctx context.Context, c *clientv3.Client) error {
 		pods := k.pods[namespace*perNamespace:][:perNamespace]
 		var puts []clientv3.Op
 		for i := range pods {
-			pods[i].key = fmt.Appendf(nil, "%steam-%02d/web-7d9c6b5f4-%05d", podsBegin, namespace, i)
+			pods[i].key = fmt.Appendf(nil, "%steam-%02d/web-7d9c6b5f4-%05d", podsBegin,
+				namespace, i)
 			puts = append(puts, clientv3.OpPut(string(pods[i].key), string(k.value)))
 		}
 		r, err := c.Txn(ctx).Then(puts...).Commit()

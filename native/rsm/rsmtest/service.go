@@ -85,7 +85,8 @@ func (sub *subject) runSeed(seed uint64) *failure {
 func (s *service) begin(w *sim.World) sim.Service {
 	s.w, s.ledger = w, sim.NewLedger(w)
 	s.reference, s.old = s.open(s.openNew, nil), s.inspectOldCode()
-	if _, onDisk := s.reference.user.(rsm.DiskMachine); onDisk && !(s.needsDirectory && s.hasViews) {
+	_, onDisk := s.reference.user.(rsm.DiskMachine)
+	if onDisk && !(s.needsDirectory && s.hasViews) {
 		s.fail("the machine is a DiskMachine", "use RunOnDisk, or RunUpgrade with a view")
 	}
 	return s
@@ -171,7 +172,8 @@ func (s *service) do(ctx context.Context, n *node) error {
 		return err
 	}
 	at := s.ledger.Succeeded(tag)
-	if s.acknowledged = max(s.acknowledged, at); at > 0 && string(result) != s.history[at-1].result {
+	s.acknowledged = max(s.acknowledged, at)
+	if at > 0 && string(result) != s.history[at-1].result {
 		s.fail("linearizability", "a client got %.200q as the result of %s", result, s.describe(at))
 	}
 	return nil

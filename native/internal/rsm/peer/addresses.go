@@ -230,8 +230,9 @@ func (k *AddressBook) recallAddress(n *nodeAddresses) {
 			k.peers.dial(n.Node, n.Peer)
 		}
 	case n.Configured == configured || n.Configured == "":
-		// The peer may have moved, so Peers.Connect dials both addresses. An entry that the operator
-		// has changed replaces the saved one, or a copy of a cluster would dial the original.
+		// The peer may have moved, so Peers.Connect dials both addresses. An entry that the
+		// operator has changed replaces the saved one, or a copy of a cluster would dial the
+		// original.
 		p.Address = n.Peer
 	}
 }

@@ -26,7 +26,8 @@ var (
 	deadlines = []struct {
 		name     string
 		timeouts []time.Duration
-	}{{"short", []time.Duration{500 * time.Millisecond}}, {"long", []time.Duration{2 * time.Second}},
+	}{{"short", []time.Duration{500 * time.Millisecond}},
+		{"long", []time.Duration{2 * time.Second}},
 		{"mixed", []time.Duration{300 * time.Millisecond, time.Second, 5 * time.Second}},
 		{"absent", []time.Duration{0}}}
 )
@@ -163,7 +164,9 @@ func TestOverloadSparesABurstThatCanFinish(t *testing.T) {
 		{"cold", func(*loadTest, []paxos.NodeID) {}},
 		{"light load", trickle},
 		{"after a stall", func(l *loadTest, at []paxos.NodeID) { stall(l, at, time.Second*9/10) }},
-		{"during a stall", func(l *loadTest, at []paxos.NodeID) { stall(l, at, time.Second*11/10) }},
+		{"during a stall", func(l *loadTest, at []paxos.NodeID) {
+			stall(l, at, time.Second*11/10)
+		}},
 		{"after an election", func(l *loadTest, at []paxos.NodeID) {
 			l.lead(3)
 			trickle(l, at)
