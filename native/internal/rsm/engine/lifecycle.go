@@ -221,7 +221,7 @@ func (l *loop) windDown() {
 	}
 	l.storage.SideFiles.Work()
 	l.flight.Work()
-	if l.turn.Idle() && !l.finished {
+	if l.turn.Idle() {
 		l.finished = true
 		l.finish(l.err)
 	}

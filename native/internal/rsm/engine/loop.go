@@ -83,6 +83,9 @@ type loop struct {
 func (l *loop) takeTurn() turnResult {
 	b := l.inbox.take(l.spare)
 	l.spare = b
+	if l.finished { // another goroutine is closing the components
+		return turnResult{}
+	}
 	// Read the clock after taking the inputs, so that no input is newer than this iteration's time.
 	l.turn.Begin(l.cfg.Env.Now())
 	l.takeRequests(b)
