@@ -302,7 +302,7 @@ built := SYNOD_COMMAND='$(CURDIR)/bin/synod' SYNOD_EDGE='$(CURDIR)/wasm/edge/bui
 
 # The tests of these packages run simulations in one thread, where the race detector finds nothing.
 simulated := $(addprefix github.com/synodlab/synod/native/, \
-	fuzz internal/storesim rsm/rsmtest examples/locks)
+	fuzz internal/storesim internal/rsm/sim rsm/rsmtest examples/locks)
 
 ## lint: check the formatting, and run go vet, staticcheck, revive and the page's linters
 lint: playground/node_modules/.package-lock.json
@@ -353,7 +353,7 @@ race: bytewise = TornAtAnyByte|AnyChangedByte|AmongFalseFrames|ReleasedNodesLeft
 race:
 	CGO_ENABLED=1 go test -race -timeout 10m -skip '$(bytewise)' $(concurrent)
 	go test -timeout 10m -run '$(bytewise)' ./native/disk ./native/node
-	go test -run Allocat ./native/etcd ./native/node
+	go test -run Allocat ./native/etcd
 
 ## command-tests: test the synod command, with real processes and nodes of earlier releases
 command-tests:

@@ -70,8 +70,9 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 		l.supplier.OnFetchSnapshot(p.from, f)
 	case frame.SnapshotPiece:
 		// Ignore snapshot data while the state machine is loading a snapshot. A new snapshot could
-		// replace the file before the machine has read it.
-		if !l.machine.Adopting() {
+		// replace the file before the machine has read it. A snapshot also must not reach the disk
+		// before the first record, which identifies the node.
+		if !l.machine.Adopting() && l.founding.Announced() {
 			l.fetcher.Take(p.from, f, l.peers.Current.Has(p.from))
 		}
 	case frame.Addresses:

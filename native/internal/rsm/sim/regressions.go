@@ -55,6 +55,8 @@ func Regressions() []Regression {
 		{Name: "catch-up-from-older-node", nodes: 1, older: true, steps: catchUpOnNarrowLink},
 		{Name: "repair-under-older-leader", nodes: 3, older: true, steps: repairInIdleCluster},
 		{Name: "repair-before-joining", nodes: 1, steps: repairBeforeJoining},
+		{Name: "snapshot-before-first-record", nodes: 3, steps: stallFirstRecord,
+			adjust: func(p *Plan) { p.SnapshotBytes = 1 }},
 	}, leadershipRegressions()...)
 }
 
@@ -190,4 +192,20 @@ func catchUpOnNarrowLink(s *script) {
 	caughtUp := func() bool { return s.running(2).Engine.Status().Chosen >= last }
 	s.await(stepLimit, func() bool { return s.running(2).Engine.Status().Chosen > 0 })
 	s.require(s.await(time.Second, caughtUp), "recovery", "a node catches up too slowly")
+}
+
+// stallFirstRecord cuts the power of a new node that has had time to write a snapshot, but whose
+// first log record is still on its way to the disk.
+func stallFirstRecord(s *script) {
+	s.addMachine(4, true)
+	m := s.machines[4]
+	m.stalledUntil = s.now + time.Minute
+	s.boot(m)
+	s.sleep(time.Second)
+	m.stalledUntil = 0 // only the writes that have already begun stay stalled
+	s.write(1, 20, largeValue)
+	s.sleep(3 * time.Second)
+	s.cutPower(m.process, 0)
+	s.boot(m)
+	s.require(s.serve(stepLimit, m), "recovery", "the new node does not serve")
 }

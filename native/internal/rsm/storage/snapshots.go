@@ -83,6 +83,10 @@ func (k *Snapshots) reserve(free, needs int64) int64 {
 // if one is due.
 func (k *Snapshots) work() {
 	s := k.s
+	// After a crash, a snapshot without the log's first record would look like a damaged log.
+	if s.replica.Durable() == 0 {
+		return
+	}
 	if to := min(s.Files.Inventory().Covered(), k.keepForPeers()); to > s.Journal.obsolete {
 		// Update the replica first, because it decides which entries this node offers to peers.
 		s.replica.Snapshotted(to)
