@@ -96,7 +96,12 @@ func (s *stream) SendMsg(v any) error {
 			}
 			call.message.set(parts)
 			c.send(call)
-			c.flushSoon()
+			// Waiting for more messages pays only while the write would be short.
+			if len(c.buf) >= frameBytes {
+				c.flush()
+			} else {
+				c.flushSoon()
+			}
 			return nil
 		}
 	}
