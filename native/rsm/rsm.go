@@ -111,7 +111,7 @@ func open(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 // ErrBusy if it would miss the deadline of ctx.
 func (g *Group) Do(ctx context.Context, command []byte) (result []byte, err error) {
 	if err := g.machine.Admit(ctx, g.engine, command); err != nil {
-		return nil, err
+		return nil, classify(err, ErrBusy)
 	}
 	return plain.Do(ctx, g.engine, g.cfg.Limits.EntryBytes, command)
 }
@@ -119,6 +119,9 @@ func (g *Group) Do(ctx context.Context, command []byte) (result []byte, err erro
 // Read calls read when this node's machine has applied every command that returned, on any node,
 // before Read was called. It writes nothing to the log. read may look at the machine but must not
 // change it, and commands wait until it returns. After an error, read has not been called.
+//
+// While a leader is known, Read waits until the deadline of ctx. Without a deadline, it fails with
+// [ErrBusy] if the machine stays behind for several seconds.
 func (g *Group) Read(ctx context.Context, read func()) error {
 	return classify(plain.Read(ctx, g.engine, read), ErrBusy)
 }
