@@ -2,6 +2,7 @@ package rsm
 
 import (
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"testing"
@@ -107,6 +108,7 @@ func TestDifferentResultsAreReportedWithTheirSlot(t *testing.T) {
 			}
 			r.eventually(func() bool { return r.groups[3].Read(t.Context(), func() {}) != nil })
 			require.Contains(t, r.troubles(3), "differ")
+			require.Error(t, r.groups[3].Backup(t.Context(), io.Discard))
 		})
 	}
 }

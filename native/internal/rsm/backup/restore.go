@@ -181,5 +181,8 @@ func (t target) foundFromCopy(c base.Config, m *plain.Machine) error {
 		return err
 	}
 	last, state := m.Detached()
+	if m.OnDisk() {
+		state = storage.TakenOver{WriterTo: state}
+	}
 	return t.found(context.Background(), c, last, state)
 }

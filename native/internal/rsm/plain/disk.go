@@ -160,7 +160,7 @@ func (m *Machine) storeDurably(at position) error {
 func (m *Machine) checkHistory(slot paxos.Slot, hash uint64) {
 	if at := m.state.at; m.disk != nil && m.failure == nil && slot == at.slot && hash != at.hash {
 		m.failure = fmt.Errorf("rsm: the machine has applied other commands up to slot %d than "+
-			"the log holds, so one of them came from an old copy: empty both, and replace this "+
-			"node", slot)
+			"the log holds, so one of them came from an old copy: move both away, and replace "+
+			"this node", slot)
 	}
 }

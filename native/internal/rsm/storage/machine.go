@@ -27,8 +27,9 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The mark precedes every Restore, so without it none can have been interrupted.
-	if state != nil && !state.Image.Checkpoint {
+	// The mark precedes every Restore. Without it, an unusable bookmark cannot be the remains of
+	// an interrupted one, so the data is somebody else's.
+	if state != nil && !state.Image.Checkpoint && (h.Unusable == nil || s.Log.HasExternalState()) {
 		return state, s.Log.MarkExternalState()
 	}
 	// An interrupted Restore may leave any bookmark or none. Only the loss of its snapshot then
@@ -43,7 +44,7 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	}
 	if h.Unusable != nil {
 		return nil, mismatch(s.cfg, "%v. Use the machine's files that belong to this directory, "+
-			"or empty both and run `synod member replace`", h.Unusable)
+			"or move these away. An emptied directory also needs `synod member replace`", h.Unusable)
 	}
 	return state, nil
 }

@@ -69,6 +69,10 @@ func (s *Stopped) noteHash(slot paxos.Slot, hash uint64) {
 	}
 }
 
+// TakenOver wraps an initial state that comes from the files of a machine on disk. The new
+// directory may overwrite those files, although their bookmark names another one.
+type TakenOver struct{ io.WriterTo }
+
 // Create creates the data directory of a new cluster with this node as its only voter. The initial
 // state becomes the snapshot of the given slot, which must not be 0. No log contains that slot, so
 // every node that joins receives the snapshot. The map files holds additional small files to write.
@@ -101,6 +105,11 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 	}
 	for name, b := range files {
 		if err := j.log.WriteFile(name, b); err != nil {
+			return err
+		}
+	}
+	if _, taken := state.(TakenOver); taken {
+		if err := j.log.MarkExternalState(); err != nil {
 			return err
 		}
 	}

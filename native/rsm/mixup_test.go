@@ -1,0 +1,185 @@
+package rsm
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/memfs"
+	"github.com/synodlab/synod/native/internal/rsm/backup"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// stoppedMemoryLedger returns a single node that has ten commands and a whole snapshot.
+func stoppedMemoryLedger(t *testing.T) rack {
+	r := newRack(t, 1)
+	r.run(1, memoryLedger{newLedger(ledgerFile{})})
+	r.fill(1, 1, 10)
+	r.eventually(func() bool { return len(r.files(1, "snap-")) > 0 })
+	r.stop(1)
+	return r
+}
+
+// recoverFrom gives node 1 a new directory, as `synod restore --survivor --accept-loss` does.
+func (r rack) recoverFrom(survivor *memfs.Disk) {
+	s, err := backup.ReadSurvivor(base.Config{Dir: r.dir, Files: survivor.Copy().Mount()})
+	require.NoError(r.t, err)
+	cfg, err := (&Config{Dir: r.dir, Node: 1}).settings()
+	require.NoError(r.t, err)
+	r.disks[1] = memfs.New(1 << 30)
+	cfg.Files = r.disks[1].Mount()
+	require.NoError(r.t, backup.Recover(r.t.Context(), *cfg, s))
+}
+
+func TestMoveToDiskDoesNotOverwriteAForeignDatabase(t *testing.T) {
+	t.Parallel()
+	r := stoppedMemoryLedger(t)
+	_, foreign := stoppedLedger(t, 3)
+	m := newLedger(foreign.file)
+	require.ErrorContains(t, r.refusal(1, m), "belongs to another data directory")
+	require.Equal(t, foreign.file, m.file)
+	require.Contains(t, string(r.disks[1].Stored("DISK")), "synod disk 1\n", "a rollback works")
+}
+
+func TestRepeatedRecoveryDoesNotOverwriteTheNewGroupsDatabase(t *testing.T) {
+	t.Parallel()
+	r, l := stoppedMemoryLedger(t), newLedger(ledgerFile{})
+	survivor := r.disks[1]
+	r.recoverFrom(survivor)
+	r.run(1, l)
+	r.fill(1, 11, 12)
+	r.stop(1)
+	r.recoverFrom(survivor)
+	err := r.refusal(1, l)
+	require.Len(t, l.file.Lines, 12)
+	require.ErrorContains(t, err, "belongs to another data directory")
+}
+
+func TestRecoverySucceedsAfterAttemptsWithWrongDatabases(t *testing.T) {
+	t.Parallel()
+	r, l := stoppedLedger(t, 5)
+	stale := l.file
+	r.run(1, l)
+	r.fill(1, 6, 20)
+	r.awaitTrimming(1)
+	r.stop(1)
+	_, foreign := stoppedLedger(t, 3)
+	r.recoverFrom(r.disks[1])
+	for _, file := range []ledgerFile{{}, stale, foreign.file} {
+		m := newLedger(file)
+		require.Error(t, r.refusal(1, m))
+		require.Equal(t, file, m.file)
+	}
+	r.run(1, l)
+	require.Equal(t, 20, r.count(1, l))
+}
+
+func TestRecoveryRefusesAHalfRestoredSurvivorWithoutItsSnapshot(t *testing.T) {
+	t.Parallel()
+	r, l := stoppedMemoryLedger(t), newLedger(ledgerFile{})
+	l.io = func() error {
+		if len(l.file.Lines) > 0 {
+			return fmt.Errorf("failed after %d lines", len(l.file.Lines))
+		}
+		return nil
+	}
+	require.ErrorContains(t, r.refusal(1, l), "failed after")
+	intact, damaged := r.disks[1], r.disks[1].Copy()
+	for _, name := range r.files(1, "snap-") {
+		damaged.Truncate(name, 30)
+	}
+	for _, bookmark := range [][]byte{l.file.Bookmark, nil, []byte("half of one")} {
+		m := newLedger(ledgerFile{l.file.Lines, bookmark})
+		r.recoverFrom(damaged)
+		err := r.refusal(1, m)
+		require.ErrorContains(t, err, "restored only a part")
+		require.NotContains(t, err.Error(), "was reached", "no slot makes such data acceptable")
+		r.recoverFrom(intact)
+		r.run(1, m)
+		require.Equal(t, 10, r.count(1, m))
+		r.stop(1)
+	}
+}
+
+func TestGroupSurvivesTheLossOfUnsyncedCommitsOnAllNodes(t *testing.T) {
+	t.Parallel()
+	r, ledgers := newRack(t, 3), map[int]*ledger{}
+	for node := 1; node <= 3; node++ {
+		ledgers[node] = newLedger(ledgerFile{})
+		r.run(node, ledgers[node])
+	}
+	r.fill(1, 1, 41)
+	crashed := map[int]*memfs.Disk{}
+	for node, l := range ledgers {
+		// The machine cannot sync during a read, so the two copies belong together.
+		r.eventually(func() bool {
+			return r.groups[node].Read(t.Context(), func() {
+				crashed[node], ledgers[node] = r.disks[node].Copy(), newLedger(l.durable)
+			}) == nil
+		})
+	}
+	for node := range ledgers {
+		r.stop(node)
+	}
+	r.disks = crashed
+	for node, l := range ledgers {
+		r.run(node, l)
+	}
+	for node, l := range ledgers {
+		require.Equal(t, 41, r.count(node, l))
+	}
+}
+
+func TestForeignDatabaseIsRefusedAfterTheFirstCheckpoint(t *testing.T) {
+	t.Parallel()
+	_, foreign := stoppedLedger(t, 3)
+	for _, origin := range []string{"move", "recovery"} {
+		t.Run(origin, func(t *testing.T) {
+			r, l := stoppedMemoryLedger(t), newLedger(ledgerFile{})
+			if origin == "recovery" {
+				r.recoverFrom(r.disks[1])
+			}
+			r.run(1, l)
+			require.Equal(t, "11", r.do(1, "11"))
+			require.NoError(t, r.groups[1].Snapshot(t.Context()))
+			r.stop(1)
+			m := newLedger(foreign.file)
+			require.ErrorContains(t, r.refusal(1, m), "belongs to another data directory")
+			require.Equal(t, foreign.file, m.file)
+			r.run(1, l)
+			require.Equal(t, 11, r.count(1, l))
+		})
+	}
+}
+
+func TestRecoveryKeepsADatabaseThatIsAheadOfTheSurvivor(t *testing.T) {
+	t.Parallel()
+	r, l := stoppedLedger(t, 5)
+	survivor := r.disks[1].Copy()
+	r.run(1, l)
+	r.fill(1, 6, 9)
+	r.stop(1)
+	r.recoverFrom(survivor)
+	r.run(1, l)
+	r.fill(1, 10, 10)
+	require.Equal(t, 10, r.count(1, l))
+}
+
+func TestNodeWithOldCodeDoesNotBecomeAVoter(t *testing.T) {
+	t.Parallel()
+	r, old := newRack(t, 1), newRelease(1)
+	r.peers = map[int]string{1: freeAddress(t)}
+	r.run(1, newRelease(2))
+	r.do(1, "2")
+	r.peers[2], r.disks[2] = freeAddress(t), memfs.New(1<<30)
+	r.run(2, old)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	require.Error(t, r.groups[1].Add(ctx, 2))
+	r.stop(2)
+	require.Empty(t, old.Machine.(*list).lines)
+	require.Equal(t, "2 at 2", r.do(1, "2"), "node 1 is still a majority")
+}

@@ -1,0 +1,69 @@
+package rsm
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+)
+
+// buildOpener builds testdata/opener with release 0.3.
+func buildOpener(t *testing.T) (program string) {
+	dir, commit := t.TempDir(), testenv.Releases(t, "0.3")[0].Commit
+	archive, program := filepath.Join(dir, "source.tar.gz"), filepath.Join(dir, "opener.exe")
+	out, err := exec.Command("git", "-C", "../..", "archive", "-o", archive, commit).
+		CombinedOutput()
+	if err != nil {
+		testenv.Missing(t, "the history lacks commit %s: %s", commit, out)
+	}
+	testenv.Unpack(t, archive, dir)
+	require.NoError(t, os.CopyFS(filepath.Join(dir, "native/opener"), os.DirFS("testdata/opener")))
+	out, err = exec.Command("go", "-C", dir, "build", "-o", program, "./native/opener").
+		CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return program
+}
+
+func TestRollbackIsRefusedOnlyAfterANewFeatureWasUsed(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	opener, onDisk := buildOpener(t), newLedger(ledgerFile{})
+	versioned := func() Machine { return newRelease(1) }
+	for _, c := range []struct {
+		name          string
+		machine       func() Machine
+		snapshot      bool
+		command, want string
+	}{
+		{"unused version", versioned, false, "0", "opened"},
+		{"unused version in a snapshot", versioned, true, "0", "opened"},
+		{"raised version", versioned, false, "1", "refused: .*level 1"},
+		{"raised version in a snapshot", versioned, true, "1", "refused: .*level 1"},
+		{"machine on disk", func() Machine { return onDisk }, false, "1", "refused: .*format 3"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			config := Config{Dir: t.TempDir(), Node: 1}
+			use := func() string {
+				g, err := Open(config, c.machine())
+				require.NoError(t, err)
+				result, err := g.Do(t.Context(), []byte(c.command))
+				require.NoError(t, err)
+				if c.snapshot {
+					require.NoError(t, g.Snapshot(t.Context()))
+				}
+				require.NoError(t, g.Close())
+				return string(result)
+			}
+			use()
+			out, err := exec.Command(opener, config.Dir).Output()
+			require.NoError(t, err)
+			require.Regexp(t, c.want, string(out))
+			require.NotContains(t, string(out), "applied 1")
+			require.Regexp(t, `^2\b`, use(), "the attempt has done no harm")
+		})
+	}
+}
