@@ -106,6 +106,9 @@
 // applied the noted prefix may answer the read. A new leader serves reads only after every entry
 // that phase 1 reported has been chosen again.
 //
+// A follower that forms an accept quorum with the leader can save a round trip, for reads
+// ([Replica.Vouch]) and for writes ([Replica.ShareVotes]). Both rules are optional.
+//
 // # Snapshots
 //
 // A snapshot lets a node delete the beginning of its log. The snapshot holds the state of the state
@@ -155,6 +158,7 @@
 //	decide that a slot is chosen                                proposer.go     advanceChosen
 //	hold a reply until its record is durable                    outbox.go       Hold
 //	confirm a read                                              reader.go       confirm
+//	learn a slot from the leader's vote and one's own           pair.go         countPair
 //	keep a lease that was granted                               lease.go        grantLease
 //	put a chosen configuration into effect                      eras.go         apply
 //	decide when a removed voter may be switched off             settle.go       settle
