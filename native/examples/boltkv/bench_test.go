@@ -46,16 +46,22 @@ func BenchmarkLargeState(b *testing.B) {
 		filling.Wait()
 		b.ReportMetric(c.peakHeap(1), "fill-heap-MiB")
 
-		var slowest time.Duration
+		var slowest, cpu time.Duration
+		c.kill(1)
 		for range restarts {
-			c.kill(1)
 			began := time.Now()
 			c.start(2, 1)
 			require.Equal(b, value, c.ask(1, "GET", key(keys), ""))
 			slowest = max(slowest, time.Since(began))
+			p := c.running[1]
+			c.kill(1)
+			cpu = max(cpu, p.ProcessState.UserTime()+p.ProcessState.SystemTime())
 		}
 		b.ReportMetric(slowest.Seconds(), "restart-s")
+		b.ReportMetric(cpu.Seconds(), "restart-cpu-s")
 
+		c.start(2, 1)
+		c.ask(1, "GET", "ready", "")
 		file := filepath.Join(c.dir, "backup")
 		c.synod("backup", file, "--endpoint", c.peers[0])
 		b.ReportMetric(c.peakHeap(1), "backup-heap-MiB")
@@ -90,5 +96,6 @@ func (c *cluster) peakHeap(node int) float64 {
 	require.NotNil(c.t, line)
 	size, err := strconv.ParseFloat(line[1], 64)
 	require.NoError(c.t, err)
+	c.t.Logf("the heap of node %d has reached %.0f MiB", node, size/(1<<20))
 	return size / (1 << 20)
 }
