@@ -57,6 +57,7 @@ type plan struct {
 	Node    paxos.NodeID `json:"node"`
 	Cluster string       `json:"cluster"`
 	Slot    paxos.Slot   `json:"slot"`
+	Chosen  paxos.Slot   `json:"chosen"` // the later slots hold only votes
 }
 
 // check returns an error unless the copy has yielded as much as the survivor itself.
@@ -75,7 +76,7 @@ func (t target) copyConfig(c *base.Config) base.Config {
 // Recover creates a data directory in which Finish founds a new group with the state of s. The node
 // that c describes is the only voter.
 func Recover(ctx context.Context, c base.Config, s *Survivor) error {
-	p := plan{Node: c.Node, Cluster: c.Cluster, Slot: s.Slot()}
+	p := plan{Node: c.Node, Cluster: c.Cluster, Slot: s.Slot(), Chosen: s.Chosen}
 	return fill(&c, func(t target) error {
 		// An invalid manifest keeps out `synod serve` and release 0.3, which ignore the marker and
 		// would start with an empty state.
@@ -169,6 +170,7 @@ func (t target) foundFromCopy(c base.Config, m *plain.Machine) error {
 	}
 	old := t.copyConfig(&c)
 	old.Dialect = m.Dialect()
+	m.ExpectVotesAfter(p.Chosen)
 	s, err := storage.ReadSurvivor(old, m)
 	if err == nil {
 		err = p.check(s)

@@ -155,10 +155,18 @@ func (m *Machine) storeDurably(at position) error {
 	return m.failure
 }
 
+// ExpectVotesAfter announces that the entries after a slot are only a survivor's votes. If the
+// machine's data contradicts them, the data counts, because it came from chosen entries. The
+// remaining votes are then dropped, since they might repeat a command that the data holds.
+func (m *Machine) ExpectVotesAfter(chosen paxos.Slot) { m.chosen = chosen }
+
 // checkHistory fails the machine if its data ends in the given slot, but came from other commands
 // than those that the hash covers.
 func (m *Machine) checkHistory(slot paxos.Slot, hash uint64) {
 	if at := m.state.at; m.disk != nil && m.failure == nil && slot == at.slot && hash != at.hash {
+		if m.superseded = slot > m.chosen; m.superseded {
+			return
+		}
 		m.failure = fmt.Errorf("rsm: the machine has applied other commands up to slot %d than "+
 			"the log holds, so one of them came from an old copy: move both away, and replace "+
 			"this node", slot)

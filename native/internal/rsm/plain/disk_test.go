@@ -92,6 +92,18 @@ func TestDataFromAnotherHistoryStopsTheNode(t *testing.T) {
 	require.ErrorContains(t, m.Commit(), "other commands up to slot 1")
 }
 
+func TestDataOfASurvivorOverridesItsSupersededVotes(t *testing.T) {
+	m := attach(t, textFile{})
+	apply(m, 7, 1, []byte("\x00a"))
+	require.NoError(t, m.Commit())
+	m = attach(t, *m.user.(*textFile))
+	m.ExpectVotesAfter(0)
+	m.Apply(1, &paxos.Entry{Kind: paxos.Value, Client: 8, Seq: 1, Data: []byte("\x00b")}, false)
+	m.Apply(2, &paxos.Entry{Kind: paxos.Value, Client: 7, Seq: 1, Data: []byte("\x00a")}, false)
+	require.NoError(t, m.Commit())
+	require.Equal(t, "a0", m.user.(*textFile).all)
+}
+
 func TestLostCommitPreventsACheckpoint(t *testing.T) {
 	m := attach(t, textFile{})
 	apply(m, 7, 1, []byte("\x00a"))

@@ -113,6 +113,9 @@ type Machine struct {
 	batch   batch
 	failure error // once this is set, the user's machine is not called again
 
+	chosen     paxos.Slot // see ExpectVotesAfter
+	superseded bool       // the machine's data shows that those votes were not chosen
+
 	// commandBytes is the total size of the applied commands. It is used to estimate the size of
 	// the next snapshot. The state is assumed to grow by at most the size of the commands that are
 	// applied to it.
@@ -138,7 +141,7 @@ type measured struct{ size, commandBytes int64 }
 // a nil machine, the result replays only this package's state, at any version, and cannot be
 // frozen.
 func New(user UserMachine) *Machine {
-	m := &Machine{user: user}
+	m := &Machine{user: user, chosen: paxos.Forever}
 	m.measured.Store(new(measured))
 	m.disk, _ = user.(onDisk)
 	if m.versioned, _ = user.(versioned); m.versioned != nil {
@@ -164,7 +167,7 @@ const prime = 0x100000001b3
 // Apply implements base.Machine.
 func (m *Machine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Result) {
 	s := &m.state
-	if e.Kind == paxos.Value {
+	if e.Kind == paxos.Value && !m.superseded {
 		switch s.sessions.use(e.Client, e.Seq) {
 		case forgotten:
 			r.Forgotten, r.Err = true, errForgotten

@@ -92,8 +92,8 @@ func (f *restoreFlags) describe(out io.Writer, s *storage.Survivor, held, unit s
 	fmt.Fprintf(out, "It holds %s.\n", held)
 	fmt.Fprintf(out, "Its log is known to be chosen up to slot %d", s.Chosen)
 	if s.Accepted > 0 {
-		fmt.Fprintf(out, ". The next %d accepted slots may have been chosen, so they are included",
-			s.Accepted)
+		fmt.Fprintf(out, ". Its votes up to slot %d may have been chosen, so they are included",
+			s.Slot())
 	}
 	fmt.Fprintln(out, ".")
 	if s.Skipped > 0 {
