@@ -103,7 +103,8 @@ func (s *kvServer) rangeOf(ctx context.Context, node stateNode, request *kv.Requ
 	}
 	answer := &pb.RangeResponse{Header: s.header(response.Revision), More: response.More,
 		Count: response.Count}
-	if s.answers != nil && bytes+shared >= sharingAnswer {
+	// A moderate answer with nothing to share is cheaper to encode into one pooled buffer.
+	if s.answers != nil && (shared > 0 && bytes+shared >= sharingAnswer || bytes >= largeAnswer) {
 		release := func() {}
 		if bytes+shared >= largeAnswer {
 			if release, err = s.answers.reserve(ctx, bytes); err != nil {
