@@ -11,7 +11,7 @@ import (
 // guideLine matches a row of a table in a package comment: a description, a file and a function.
 var guideLine = regexp.MustCompile(`^//\t.*\S {2,}([\w./]+\.go) +(\w+)$`)
 
-func TestThePackageDocumentsNameFunctionsThatAreThere(t *testing.T) {
+func TestPackageDocsNameFunctionsThatExist(t *testing.T) {
 	for _, dir := range []string{"core/paxos", "native/node", "native/internal/rsm/engine"} {
 		found := 0
 		for _, line := range lines(t, dir+"/doc.go") {

@@ -214,7 +214,7 @@ func TestEveryPackageOfCoreHasAnImportRule(t *testing.T) {
 	}
 }
 
-func TestCoreImportsNothingThatCostsTheTabOrTheRun(t *testing.T) {
+func TestCoreImportsNoHeavyOrNondeterministicPackage(t *testing.T) {
 	for _, s := range sources(t) {
 		if !s.in("core") || s.test() {
 			continue
@@ -246,7 +246,7 @@ func TestOnlyWireImportsTheWebSocketLibrary(t *testing.T) {
 	}
 }
 
-func TestThePageAndTheTabImportNothingNative(t *testing.T) {
+func TestPlaygroundAndWasmImportNoNativePackage(t *testing.T) {
 	for _, s := range sources(t) {
 		if s.test() || !(s.in("wasm") || s.in("playground") && !s.in("playground/tests")) {
 			continue
@@ -259,7 +259,7 @@ func TestThePageAndTheTabImportNothingNative(t *testing.T) {
 	}
 }
 
-func TestTheTopLevelShowsNothingElse(t *testing.T) {
+func TestRepositoryRootHasOnlyAllowedEntries(t *testing.T) {
 	entries, err := os.ReadDir(repository)
 	require.NoError(t, err)
 	for _, e := range entries {
@@ -271,7 +271,7 @@ func TestTheTopLevelShowsNothingElse(t *testing.T) {
 
 // These modules are used both as libraries and as tools, so both module files must require the same
 // version.
-func TestToolsAndProductPinOneVersion(t *testing.T) {
+func TestToolsAndProductRequireTheSameModuleVersions(t *testing.T) {
 	for _, shared := range []string{
 		"github.com/evanw/esbuild", "github.com/syumai/workers", "github.com/tetratelabs/wazero",
 	} {
@@ -302,7 +302,7 @@ func TestLockfilesNameNoRegistry(t *testing.T) {
 	}
 }
 
-func TestTheImportRulesRefuseForbiddenImports(t *testing.T) {
+func TestImportRulesRefuseForbiddenImports(t *testing.T) {
 	paxos, _ := ruleFor("core/paxos")
 	require.NotEmpty(t, paxos.refusal("strings"))
 	require.NotEmpty(t, paxos.refusal(module+"core/trace"))
@@ -320,7 +320,7 @@ func TestTheImportRulesRefuseForbiddenImports(t *testing.T) {
 }
 
 // The groups of subcommands share only cli, so each can be read by itself.
-func TestTheCommandsOfSynodDoNotImportEachOther(t *testing.T) {
+func TestSubcommandPackagesDoNotImportEachOther(t *testing.T) {
 	const internal = "native/synod/internal/"
 	seen := 0
 	for _, s := range sources(t) {
@@ -343,7 +343,7 @@ var rsmParts = []string{"recording", "member", "frame", "base", "snapshot", "app
 	"salvage", "peer", "request", "placement", "status", "examine", "engine", "plain", "backup",
 	"adminapi", "sim"}
 
-func TestThePartsOfTheEngineImportEachOtherInOneOrder(t *testing.T) {
+func TestEnginePackagesFollowTheirLayerOrder(t *testing.T) {
 	const parts = "native/internal/rsm/"
 	for _, s := range sources(t) {
 		from, isPart := strings.CutPrefix(s.dir, parts)

@@ -45,7 +45,7 @@ func guide(t *testing.T, name string) string {
 }
 
 // Go code in a document must belong to a guide, or to an example that go test compiles and runs.
-func TestTheDocumentsShowGoThatRuns(t *testing.T) {
+func TestGoCodeInDocsComesFromTestedExamples(t *testing.T) {
 	var examples strings.Builder
 	for _, name := range files(t, ".go") {
 		if strings.HasPrefix(filepath.Base(name), "example_") {
@@ -67,7 +67,7 @@ func TestTheDocumentsShowGoThatRuns(t *testing.T) {
 	require.NotZero(t, shown)
 }
 
-func TestTheScenariosOfTheDocumentsPass(t *testing.T) {
+func TestScenariosInDocsPass(t *testing.T) {
 	shown := 0
 	for name, text := range documents(t) {
 		for _, block := range strings.Split(text, "```synod\n")[1:] {
@@ -99,7 +99,7 @@ func anchors(text string) (all []string) {
 	return all
 }
 
-func TestEveryLinkOfTheDocumentsLeadsSomewhere(t *testing.T) {
+func TestDocsHaveNoBrokenLinks(t *testing.T) {
 	all := documents(t)
 	for name, text := range all {
 		for _, l := range link.FindAllStringSubmatch(inCode.ReplaceAllString(text, ""), -1) {
@@ -125,7 +125,7 @@ func TestEveryLinkOfTheDocumentsLeadsSomewhere(t *testing.T) {
 // functions matches a link to a source file, and the functions that a document names after it.
 var functions = regexp.MustCompile("\\]\\(([^)\\s]+\\.(?:go|ts))\\)((?:,? `[A-Za-z]+`)+)")
 
-func TestTheArchitectureNamesFunctionsThatExist(t *testing.T) {
+func TestArchitectureDocNamesFunctionsThatExist(t *testing.T) {
 	found := functions.FindAllStringSubmatch(documents(t)["core/docs/architecture.md"], -1)
 	require.Greater(t, len(found), 20)
 	for _, f := range found {
@@ -138,7 +138,7 @@ func TestTheArchitectureNamesFunctionsThatExist(t *testing.T) {
 	}
 }
 
-func TestTheGuaranteesNameTestsThatExist(t *testing.T) {
+func TestGuaranteesDocNamesTestsThatExist(t *testing.T) {
 	var code strings.Builder
 	for _, name := range files(t, ".go") {
 		if strings.HasSuffix(name, "_test.go") {
@@ -165,7 +165,7 @@ func TestEveryPageOfTheManualIsShortAndInAnIndex(t *testing.T) {
 }
 
 // This golden file makes any change to the diagram visible. SYNOD_PICTURES=1 rewrites it.
-func TestADiagramIsDrawnAsItIsKept(t *testing.T) {
+func TestDiagramMatchesItsGoldenFile(t *testing.T) {
 	const name = "scenario/testdata/K-15.svg"
 	e, ok := library.Find("K-15")
 	require.True(t, ok)
@@ -185,7 +185,7 @@ func TestADiagramIsDrawnAsItIsKept(t *testing.T) {
 	require.Equal(t, string(kept), string(svg), "SYNOD_PICTURES=1 go test ./core redraws it")
 }
 
-func TestTheReadmeCountsTheScenariosAndTheSystems(t *testing.T) {
+func TestReadmeScenarioAndProtocolCountsAreCurrent(t *testing.T) {
 	readme, err := os.ReadFile("../README.md")
 	require.NoError(t, err)
 	pitfalls := 0

@@ -162,7 +162,7 @@ func rose(was, is string) bool {
 	return err == nil && now > before
 }
 
-func TestWhatWasExportedIsStillThere(t *testing.T) {
+func TestReleasedExportedNamesStillExist(t *testing.T) {
 	today := exported(t)
 	for line, version := range releasedNames.Lines(t) {
 		name, was, _ := strings.Cut(line, " ")

@@ -23,25 +23,25 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-func TestTheStepsLeadToAReplicatedList(t *testing.T) {
+func TestReplicatedListGuideWorksAsWritten(t *testing.T) {
 	testenv.Soak(t)
 	follow(t, "SYNOD=$ROOT\n", guide(t, "native/examples/list/README.md"))
 }
 
-func TestTheLockServiceSurvivesKillsASnapshotAndAReplacedDisk(t *testing.T) {
+func TestLockServiceSurvivesKillsASnapshotAndAReplacedDisk(t *testing.T) {
 	follow(t, "SYNOD=$ROOT\n", guide(t, "native/examples/locks/README.md"))
 }
 
-func TestTheStepsUpgradeAndRestoreABoltDatabase(t *testing.T) {
+func TestBoltUpgradeAndRestoreGuideWorksAsWritten(t *testing.T) {
 	testenv.Soak(t)
 	follow(t, "SYNOD=$ROOT\n", guide(t, "native/examples/boltkv/README.md"))
 }
 
-func TestTheStepsLeadToTheEtcdAPIInAnotherModule(t *testing.T) {
+func TestEmbeddingGuideWorksAsWritten(t *testing.T) {
 	follow(t, "", guide(t, "native/docs/embedding.md"))
 }
 
-func TestTheStepsLeadToARunningWorker(t *testing.T) {
+func TestWorkerGuideWorksAsWritten(t *testing.T) {
 	testenv.Soak(t) // npm downloads 400 MB for it.
 	follow(t, "export WRANGLER_SEND_METRICS=false WRANGLER_HIDE_BANNER=true "+
 		"CLOUDFLARE_CF_FETCH_ENABLED=false\n", guide(t, "wasm/docs/own-worker.md"))

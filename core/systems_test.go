@@ -33,7 +33,7 @@ func (p *listedPackage) Import(path string) (*types.Package, error) {
 
 // Building for another system would compile every library again. Such a build usually breaks on a
 // missing name or type, which type-checking finds much faster. `make systems` does the real builds.
-func TestEveryPackageHasItsNamesAndTypesOnMacOSAndWindows(t *testing.T) {
+func TestEveryPackageTypeChecksOnMacOSAndWindows(t *testing.T) {
 	if testing.Short() {
 		t.Skip("reads all libraries")
 	}

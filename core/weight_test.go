@@ -41,7 +41,7 @@ func tab(t *testing.T, args ...string) string {
 	return string(out)
 }
 
-func TestTheTabLinksNothingHeavy(t *testing.T) {
+func TestWasmBuildLinksNoHeavyPackage(t *testing.T) {
 	deps := strings.Fields(tab(t, "list", "-deps", "."))
 	require.Contains(t, deps, "runtime")
 	for _, heavy := range notInTheTab {
@@ -49,7 +49,7 @@ func TestTheTabLinksNothingHeavy(t *testing.T) {
 	}
 }
 
-func TestTheTabDownloadsAtMostItsBudget(t *testing.T) {
+func TestWasmDownloadFitsItsSizeBudget(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds and packs the tab's program")
 	}

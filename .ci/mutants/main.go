@@ -195,11 +195,11 @@ const (
 
 // seeded matches the tests that run in the second group. Randomized tests kill many mutants but are
 // slow. Examples can hang forever on a mutant, and they run even after an earlier test has failed.
-const seeded = "Agree|AMapForEachRevision|TestATranscript|^Example"
+const seeded = "Agree|MatchesTheReferenceModel|TestTranscriptReplay|^Example"
 
 // never matches the tests that are always skipped. They compare the hash of a run, which any
 // mutation changes, so they would kill every mutant without showing that its rule is tested.
-const never = "TestARunHasThisHash|TestTheHashAndTheStateAreTheSame"
+const never = "TestRunHashIsPlatformIndependent|TestHashAndSnapshotArePlatformIndependent"
 
 // test runs the tests with the mutated file contents, and reports whether the mutant survives.
 func (m *mutant) test(broken string) (lives bool, err error) {

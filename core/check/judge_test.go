@@ -31,7 +31,7 @@ func (r *run) busy(n int) *run {
 	return r
 }
 
-func TestALongGoodRunHolds(t *testing.T) {
+func TestLongCorrectRunViolatesNoProperty(t *testing.T) {
 	r := newRun(t).busy(50).end(true)
 	require.Empty(t, r.seen)
 	for _, got := range r.j.Results(nil) {
@@ -42,7 +42,7 @@ func TestALongGoodRunHolds(t *testing.T) {
 	require.Len(t, r.j.Chosen(), 50)
 }
 
-func TestJudgingAllocatesNothingInTheSteadyState(t *testing.T) {
+func TestCheckerAllocatesNothingInSteadyState(t *testing.T) {
 	r := newRun(t).busy(100)
 	c := config(&r.log)
 	require.Zero(t, testing.AllocsPerRun(10, func() {
@@ -54,7 +54,7 @@ func TestJudgingAllocatesNothingInTheSteadyState(t *testing.T) {
 	}))
 }
 
-func TestOnlyTheNamedPropertiesAreJudged(t *testing.T) {
+func TestOnlySelectedPropertiesAreChecked(t *testing.T) {
 	r := newRun(t)
 	c := config(&r.log)
 	c.Checks = []string{"order", "no such check"}
@@ -66,7 +66,7 @@ func TestOnlyTheNamedPropertiesAreJudged(t *testing.T) {
 	require.Len(t, r.seen, 1)
 }
 
-func TestEachViolationIsToldOnce(t *testing.T) {
+func TestEachViolationIsReportedOnce(t *testing.T) {
 	r := newRun(t).without().executes(s1, "a").executes(s2, "b").executes(s3, "c").
 		executes(s2, "b", "d")
 	names := []string{}
@@ -77,7 +77,7 @@ func TestEachViolationIsToldOnce(t *testing.T) {
 	require.Equal(t, []string{"agree", "order", "valid"}, names)
 }
 
-func TestEveryNameIsKnownAndSafetyComesFirst(t *testing.T) {
+func TestPropertyNamesAreKnownAndListSafetyFirst(t *testing.T) {
 	all := Names()
 	require.Len(t, all, 22)
 	for i, name := range all {
@@ -135,7 +135,7 @@ func (r *run) verdicts(j *Judge) []Result {
 	return all
 }
 
-func TestACopyGoesOnAsTheOriginalWould(t *testing.T) {
+func TestCopiedCheckerBehavesLikeTheOriginal(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := newRun(t)
 		for range rapid.IntRange(0, 30).Draw(rt, "before") {
@@ -157,7 +157,7 @@ func TestACopyGoesOnAsTheOriginalWould(t *testing.T) {
 	})
 }
 
-func TestAJudgeThatIsResetJudgesAsANewOne(t *testing.T) {
+func TestResetCheckerBehavesLikeANewOne(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := newRun(t)
 		for range rapid.IntRange(0, 40).Draw(rt, "records") {
@@ -172,7 +172,7 @@ func TestAJudgeThatIsResetJudgesAsANewOne(t *testing.T) {
 	})
 }
 
-func TestACopySharesNoMemory(t *testing.T) {
+func TestCopiedCheckerSharesNoMemory(t *testing.T) {
 	r := newRun(t).busy(5).note(s1, trace.Waits, "t").note(s1, trace.Commits, "t").
 		executes(s3, "z").end(true)
 	rec := trace.New(trace.Configure, s1)
@@ -211,7 +211,7 @@ func shared(t *testing.T, a, b reflect.Value, path string, slices *int) {
 	}
 }
 
-func TestRolledBackIsTheFewestAnswersToWithdraw(t *testing.T) {
+func TestRolledBackCountsTheFewestRepliesToWithdraw(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := newRun(t)
 		var states []trace.History
@@ -246,7 +246,7 @@ func chain(t *trace.Histories, states []trace.History, kept int) bool {
 	return true
 }
 
-func TestOrderPrefixAndStableAgreeWithTheirDefinitions(t *testing.T) {
+func TestOrderPrefixAndStableChecksMatchTheirDefinitions(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := newRun(t).without()
 		type sequence struct {

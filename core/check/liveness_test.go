@@ -8,7 +8,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-func TestDecidesCountsTheRoundsUntilTheChoice(t *testing.T) {
+func TestDecidesCheckCountsRoundsUntilAValueIsChosen(t *testing.T) {
 	r := newRun(t).round(s1, 1).round(s2, 2).chooses(2, "red").round(s3, 3)
 	require.Equal(t, Holds, r.j.Decides(2).Status)
 	require.Equal(t, Holds, r.j.Decides(0).Status)
@@ -17,11 +17,11 @@ func TestDecidesCountsTheRoundsUntilTheChoice(t *testing.T) {
 	require.Equal(t, 3, r.j.Rounds())
 }
 
-func TestNothingChosenBreaksDecides(t *testing.T) {
+func TestDecidesCheckFailsWhenNothingIsChosen(t *testing.T) {
 	newRun(t).issues(s1, "red").round(s1, 1).accepts(s1, 1, "red").breaks("decides", -1, -1)
 }
 
-func TestAnExecutionDecidesWhereNobodyAccepts(t *testing.T) {
+func TestDecidesCheckCountsExecutionWithoutAcceptors(t *testing.T) {
 	newRun(t).without().issues(c1, "m").executes(s1, "m").is(Holds, "decides")
 }
 
@@ -33,7 +33,7 @@ func (r *run) duel(first, n int64) *run {
 	return r
 }
 
-func TestRoundsPreemptedOnEndAreALivelock(t *testing.T) {
+func TestLivelockIsDetectedAfterConsecutivePreemptions(t *testing.T) {
 	r := newRun(t).duel(1, 5)
 	got := r.j.Livelock(5)
 	require.Equal(t, Holds, got.Status)
@@ -44,7 +44,7 @@ func TestRoundsPreemptedOnEndAreALivelock(t *testing.T) {
 	require.Equal(t, 5, r.j.Preempted(), "one round, refused twice")
 }
 
-func TestNoLivelockWhereSomethingFailedOrWasChosen(t *testing.T) {
+func TestLivelockIsNotReportedAfterAFaultOrDecision(t *testing.T) {
 	faults := map[string]func(r *run){
 		"crash":  func(r *run) { r.does(trace.Crash, s3) },
 		"loss":   func(r *run) { r.does(trace.Lose, s3) },
@@ -64,13 +64,13 @@ func TestNoLivelockWhereSomethingFailedOrWasChosen(t *testing.T) {
 	}
 }
 
-func TestARoundThatNobodyRefusedEndsTheLivelock(t *testing.T) {
+func TestLivelockCountResetsAfterAnUnrefusedRound(t *testing.T) {
 	r := newRun(t).duel(1, 2).round(s1, 3).duel(4, 2)
 	require.Equal(t, Breaks, r.j.Livelock(3).Status)
 	require.Equal(t, Holds, r.j.Livelock(2).Status)
 }
 
-func TestNoProgressCountsTicksSinceAnythingMoved(t *testing.T) {
+func TestNoProgressCheckCountsTicksSinceLastProgress(t *testing.T) {
 	r := newRun(t).issues(c1, "m1").issues(c2, "m2").executes(s1, "m1").hears(c1, "m1", "m1")
 	r.j.End(4_000+50_000, false)
 	require.Equal(t, Holds, r.j.NoProgress(5, 0).Status)
@@ -83,7 +83,7 @@ func TestNoProgressCountsTicksSinceAnythingMoved(t *testing.T) {
 	r.breaks("no-progress", -1, -1)
 }
 
-func TestAQuietEndIsNoProgressForEver(t *testing.T) {
+func TestNoProgressCheckTreatsAnIdleEndAsPermanent(t *testing.T) {
 	r := newRun(t).issues(s1, "red").accepts(s1, 0, "red").end(true)
 	require.Equal(t, Holds, r.j.NoProgress(1_000_000, 0).Status)
 	r = newRun(t).chooses(1, "red").end(true)
@@ -92,7 +92,7 @@ func TestAQuietEndIsNoProgressForEver(t *testing.T) {
 	require.Equal(t, Holds, r.j.NoProgress(1, 0).Status, "a client waits for its answer")
 }
 
-func TestALiveNodeThatWaitsIsBlocked(t *testing.T) {
+func TestWaitingLiveNodeCountsAsBlocked(t *testing.T) {
 	r := newRun(t).note(s1, trace.Waits, "t1").note(s2, trace.Waits, "t1").
 		note(s1, trace.Settled, "t1")
 	r.j.End(1_002_000, false)
@@ -103,42 +103,42 @@ func TestALiveNodeThatWaitsIsBlocked(t *testing.T) {
 	require.Equal(t, Holds, r.j.Blocked(11).Status, "a quiet end counts as any number")
 }
 
-func TestACrashedNodeIsNotBlocked(t *testing.T) {
+func TestCrashedNodeIsNotBlocked(t *testing.T) {
 	newRun(t).note(s1, trace.Waits, "t1").does(trace.Crash, s1).end(true).breaks("blocked", -1, -1)
 }
 
-func TestANodeThatWaitsForTwoIsBlockedUntilBothSettle(t *testing.T) {
+func TestNodeIsBlockedUntilAllItsTransactionsSettle(t *testing.T) {
 	r := newRun(t).note(s1, trace.Waits, "t1").note(s1, trace.Waits, "t2").
 		note(s1, trace.Settled, "t1").end(true)
 	require.Equal(t, 1, r.j.Blocked(1).Event)
 	r.note(s1, trace.Settled, "").end(true).breaks("blocked", -1, -1)
 }
 
-func TestHopelessCountsAsAQuietEndForBlocked(t *testing.T) {
+func TestBlockedCheckTreatsAHopelessWaitAsPermanent(t *testing.T) {
 	r := newRun(t).note(s1, trace.Waits, "").note(s1, trace.Hopeless, "").end(false)
 	require.Equal(t, Holds, r.j.Blocked(100).Status)
 	r.does(trace.Restart, s2).end(false)
 	require.Equal(t, Breaks, r.j.Blocked(100).Status)
 }
 
-func TestAServerThatMissesACommandBreaksAllExecute(t *testing.T) {
+func TestAllExecuteCheckFailsWhenAServerMissesACommand(t *testing.T) {
 	r := newRun(t).without().executes(s1, "m2").executes(s1, "m2", "m1").executes(s2, "m2").
 		executes(s3, "m2").executes(s3, "m2", "m1").end(true)
 	require.Equal(t, "S1 executed m1, S2 did not", r.breaks("all-execute", 1, -1).Detail)
 	r.executes(s2, "m2", "m1").is(Holds, "all-execute")
 }
 
-func TestAServerThatIsDownNeedNotExecute(t *testing.T) {
+func TestAllExecuteCheckIgnoresCrashedServers(t *testing.T) {
 	newRun(t).without().executes(s1, "m").executes(s2, "m").does(trace.Crash, s3).
 		is(Holds, "all-execute")
 }
 
-func TestAServerThatStartedFromAStateHasExecutedWhatIsInIt(t *testing.T) {
+func TestAllExecuteCheckCountsCommandsInRestoredState(t *testing.T) {
 	newRun(t).without().executes(s1, "a").executes(s1, "a", "b").executes(s2, "a").
 		executes(s2, "a", "b").executes(s3, "a", "b").is(Holds, "all-execute")
 }
 
-func TestLatencyRunsFromTheIssueToTheFirstAnswer(t *testing.T) {
+func TestLatencyIsMeasuredFromRequestToFirstReply(t *testing.T) {
 	r := newRun(t).issues(c1, "m").issues(s1, "red").accepts(s1, 1, "m").accepts(s2, 1, "m").
 		hears(c1, "m", "m").hears(c1, "m", "m").learns(s1, 2, "red")
 	us, ok := r.j.Latency(r.v("m"))
@@ -151,7 +151,7 @@ func TestLatencyRunsFromTheIssueToTheFirstAnswer(t *testing.T) {
 	require.False(t, ok)
 }
 
-func TestARoundInWhichSomethingFailedIsNoLivelock(t *testing.T) {
+func TestLivelockCheckIgnoresRoundsWithFaults(t *testing.T) {
 	r := newRun(t).round(s1, 1).does(trace.Lose, s2).refuses(s3, s1, 1)
 	require.Equal(t, Breaks, r.j.Livelock(1).Status)
 	r = newRun(t)
@@ -166,7 +166,7 @@ func TestARoundInWhichSomethingFailedIsNoLivelock(t *testing.T) {
 	require.Equal(t, Breaks, r.j.Livelock(1).Status, "a node is down")
 }
 
-func TestNoProgressIsCountedFromTheIssue(t *testing.T) {
+func TestNoProgressCheckCountsFromTheRequest(t *testing.T) {
 	r := newRun(t).issues(c1, "a").hears(c1, "a", "a")
 	late := trace.New(trace.Note, c2)
 	late.At, late.Note, late.Value = 900_000, r.v(trace.Proposes), r.v("b")
@@ -176,7 +176,7 @@ func TestNoProgressIsCountedFromTheIssue(t *testing.T) {
 	require.Equal(t, Holds, r.j.NoProgress(3, 0).Status)
 }
 
-func TestAClientThatProposesItselfWaitsForAChoiceAlone(t *testing.T) {
+func TestProposingClientProgressesOnceAValueIsChosen(t *testing.T) {
 	r := newRun(t)
 	c := config(&r.log)
 	c.Proposers = c.Clients
@@ -187,12 +187,12 @@ func TestAClientThatProposesItselfWaitsForAChoiceAlone(t *testing.T) {
 	require.Equal(t, Breaks, r.j.NoProgress(1, 0).Status)
 }
 
-func TestTheNodeThatWaitsLongestIsBlocked(t *testing.T) {
+func TestBlockedCheckReportsTheLongestWaitingNode(t *testing.T) {
 	r := newRun(t).note(s1, trace.Waits, "t").note(s2, trace.Waits, "t").end(true)
 	require.Equal(t, 0, r.j.Blocked(1).Event)
 }
 
-func TestLatencyOfAProposalEndsWhenItIsFirstLearnt(t *testing.T) {
+func TestProposalLatencyEndsWhenFirstLearned(t *testing.T) {
 	r := newRun(t).issues(s1, "v").learns(s1, single, "v").learns(s2, single, "v")
 	us, _ := r.j.Latency(r.v("v"))
 	require.EqualValues(t, 1000, us)

@@ -64,7 +64,7 @@ func pastOf(t *testing.T, checks []string, quorum int, all []deed, deeds []int) 
 // The model checker treats two histories as equal if they have the same set of records, violated
 // properties and AppendMemory output. Such histories must still be equal after any further action.
 // This shows that AppendMemory captures every effect of the order of actions.
-func TestWhatIsRememberedAndTheSetAreAllThatMatters(t *testing.T) {
+func TestEquivalentHistoriesStayEquivalentAfterAnyAction(t *testing.T) {
 	configures := func(slot int64, members string) deed {
 		return func(r *run) *run {
 			rec := trace.New(trace.Configure, s1)

@@ -8,7 +8,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-func TestServersThatExecuteInDifferentOrdersBreakOrderAndPrefix(t *testing.T) {
+func TestOrderAndPrefixChecksFailOnDifferentOrders(t *testing.T) {
 	r := newRun(t).without().issues(c1, "m1").issues(c2, "m2").
 		executes(s1, "m1").executes(s2, "m2").
 		executes(s1, "m1", "m2").executes(s2, "m2", "m1").
@@ -27,7 +27,7 @@ func TestServersThatExecuteInDifferentOrdersBreakOrderAndPrefix(t *testing.T) {
 	require.Equal(t, 2, r.j.RolledBack())
 }
 
-func TestAServerThatLagsBehindBreaksNothing(t *testing.T) {
+func TestLaggingServerViolatesNoProperty(t *testing.T) {
 	r := newRun(t).without().issues(c2, "m2").executes(s1, "m2").hears(c2, "m2", "m2").
 		issues(c1, "m1").executes(s1, "m2", "m1").hears(c1, "m1", "m2", "m1").
 		executes(s2, "m2").hears(c2, "m2", "m2").end(true)
@@ -36,7 +36,7 @@ func TestAServerThatLagsBehindBreaksNothing(t *testing.T) {
 	require.Zero(t, r.j.RolledBack())
 }
 
-func TestAServerThatContradictsItselfAfterARestartBreaksStableOnly(t *testing.T) {
+func TestStableCheckFailsOnADifferentHistoryAfterRestart(t *testing.T) {
 	r := newRun(t).without().executes(s1, "m1").does(trace.Crash, s1).does(trace.Restart, s1).
 		executes(s1, "m2")
 	r.breaks("stable", 3, 0)
@@ -44,68 +44,68 @@ func TestAServerThatContradictsItselfAfterARestartBreaksStableOnly(t *testing.T)
 	r.executes(s2, "m1").breaks("order", 4, 3)
 }
 
-func TestExecutingFromTheStartAgainAfterARestartIsStable(t *testing.T) {
+func TestStableCheckAllowsReplayAfterRestart(t *testing.T) {
 	r := newRun(t).without().issues(c1, "a").issues(c1, "b").
 		executes(s1, "a").executes(s1, "a", "b").
 		does(trace.Crash, s1).does(trace.Restart, s1).executes(s1, "a").executes(s1, "a", "b")
 	r.is(Holds, "stable", "once", "order")
 }
 
-func TestASequenceThatShrinksWhileTheServerIsUpBreaksStable(t *testing.T) {
+func TestStableCheckFailsWhenALiveServersHistoryShrinks(t *testing.T) {
 	newRun(t).without().executes(s1, "a").executes(s1, "a", "b").executes(s1, "a").
 		breaks("stable", 2, 1)
 }
 
-func TestWhatACrashedServerExecutedCountsForOrder(t *testing.T) {
+func TestOrderCheckIncludesCrashedServers(t *testing.T) {
 	newRun(t).without().executes(s2, "m1").does(trace.Crash, s2).executes(s3, "m2").
 		breaks("order", 2, 0)
 }
 
-func TestACommandExecutedTwiceBreaksOnce(t *testing.T) {
+func TestOnceCheckFailsOnDuplicateExecution(t *testing.T) {
 	newRun(t).without().executes(s1, "x").executes(s1, "x", "y").executes(s1, "x", "y", "x").
 		breaks("once", 2, 0)
 }
 
-func TestACommandThatARestoredStateHoldsBreaksOnce(t *testing.T) {
+func TestOnceCheckIncludesCommandsInRestoredState(t *testing.T) {
 	newRun(t).without().executes(s1, "c").executes(s1, "c", "d").does(trace.Crash, s2).
 		does(trace.Restart, s2).executes(s2, "c", "d", "c").breaks("once", 4, 0)
 }
 
-func TestOnceIsJudgedWhereServersHaveDiverged(t *testing.T) {
+func TestOnceCheckStillAppliesAfterServersDiverge(t *testing.T) {
 	newRun(t).without().executes(s1, "a").executes(s2, "b").executes(s2, "b", "c").
 		executes(s2, "b", "c", "b").breaks("once", 3, -1)
 }
 
-func TestAnExecutionThatForgetsAShownStateBreaksReplyDurable(t *testing.T) {
+func TestReplyDurableCheckFailsOnAConflictingExecution(t *testing.T) {
 	r := newRun(t).without().executes(s1, "m1").hears(c1, "m1", "m1").does(trace.Crash, s1)
 	r.is(Holds, "reply-durable")
 	r.executes(s2, "m2").breaks("reply-durable", 3, 1)
 }
 
-func TestAnAnswerThatForgetsAShownStateBreaksReplyDurable(t *testing.T) {
+func TestReplyDurableCheckFailsOnAConflictingReply(t *testing.T) {
 	r := newRun(t).without().hears(c1, "m1", "m1").hears(c2, "m2", "m2")
 	r.breaks("reply-durable", 1, 0)
 	r.breaks("prefix", 1, 0)
 }
 
-func TestAnUnheardExecutionMayBeForgotten(t *testing.T) {
+func TestUnacknowledgedExecutionMayBeLost(t *testing.T) {
 	newRun(t).without().executes(s1, "m1").does(trace.Crash, s1).executes(s2, "m2").
 		hears(c2, "m2", "m2").end(true).is(Holds, "reply-durable")
 }
 
-func TestAServerLeftWithAnotherStateBreaksReplyDurableAtTheEnd(t *testing.T) {
+func TestReplyDurableCheckFailsOnAConflictingFinalState(t *testing.T) {
 	r := newRun(t).without().executes(s2, "m2").executes(s1, "m1").hears(c1, "m1", "m1")
 	r.is(Holds, "reply-durable")
 	r.end(true).breaks("reply-durable", 0, 2)
 }
 
-func TestTwoHoldersBreakLock(t *testing.T) {
+func TestLockCheckFailsWithTwoHolders(t *testing.T) {
 	r := newRun(t).without().issues(c1, "C1:acquire").issues(c2, "C2:acquire").
 		told(c1, "C1:acquire", "granted").told(c2, "C2:acquire", "granted")
 	require.Equal(t, "C1 and C2 both hold the lock", r.breaks("lock", 3, 2).Detail)
 }
 
-func TestTheLockIsFreeOnceAReleaseIsSent(t *testing.T) {
+func TestLockIsFreeOnceAReleaseIsSent(t *testing.T) {
 	r := newRun(t).without().issues(c1, "C1:acquire").issues(c2, "acquire(C2)").
 		told(c1, "C1:acquire", "granted").sends(c1, "C1:release").
 		told(c1, "C1:acquire", "granted"). // a delayed duplicate of the first grant
@@ -113,7 +113,7 @@ func TestTheLockIsFreeOnceAReleaseIsSent(t *testing.T) {
 	r.is(Holds, "lock")
 }
 
-func TestALateGrantGivesNothingToAClientThatSentARelease(t *testing.T) {
+func TestLockCheckIgnoresALateGrantAfterRelease(t *testing.T) {
 	r := newRun(t).without().issues(c1, "C1:acquire").issues(c1, "C1:release").
 		sends(c1, "C1:release").told(c1, "C1:release", "released").
 		told(c1, "C1:acquire", "granted"). // a slow server's grant arrives after the release
@@ -123,13 +123,13 @@ func TestALateGrantGivesNothingToAClientThatSentARelease(t *testing.T) {
 	require.Equal(t, "C2 and C1 both hold the lock", r.breaks("lock", 8, 6).Detail)
 }
 
-func TestTheLockIsFreeOnceReleasedIsHeard(t *testing.T) {
+func TestLockIsFreeOnceReleaseIsAcknowledged(t *testing.T) {
 	newRun(t).told(c1, "a", "granted").told(c1, "r", "released").told(c2, "b", "granted").
 		is(Holds, "lock")
 	newRun(t).told(c1, "a", "busy").is(NotApplicable, "lock")
 }
 
-func TestReleaseIsKnownByItsName(t *testing.T) {
+func TestReleaseCommandIsRecognizedByName(t *testing.T) {
 	for _, text := range []string{"release", "release(C1)", "C1:release", "C1:release(x)"} {
 		require.True(t, release([]byte(text)), text)
 	}
@@ -138,26 +138,26 @@ func TestReleaseIsKnownByItsName(t *testing.T) {
 	}
 }
 
-func TestTwoPrimariesAtOnceBreakOnePrimary(t *testing.T) {
+func TestOnePrimaryCheckFailsOnConcurrentPrimaries(t *testing.T) {
 	r := newRun(t).leads(s1, single).leads(s2, single)
 	r.breaks("one-primary", 1, 0)
 	require.Equal(t, SetOf(s1, s2), r.j.Leaders())
 }
 
-func TestAPrimaryThatSteppedDownOrCrashedMayBeFollowed(t *testing.T) {
+func TestOnePrimaryCheckAllowsSuccessorAfterStepDownOrCrash(t *testing.T) {
 	r := newRun(t).leads(s1, single).does(trace.StepDown, s1).leads(s2, single).
 		does(trace.Crash, s2).leads(s3, single).leads(s3, single)
 	r.is(Holds, "one-primary")
 	require.Equal(t, SetOf(s3), r.j.Leaders())
 }
 
-func TestTwoPrimariesOfOneViewBreakOnePrimary(t *testing.T) {
+func TestOnePrimaryCheckFailsOnTwoPrimariesInOneView(t *testing.T) {
 	r := newRun(t).leads(s1, 1).leads(s2, 2).does(trace.Crash, s1)
 	r.is(Holds, "one-primary")
 	r.leads(s3, 1).breaks("one-primary", 3, 0)
 }
 
-func TestACommitBesideAnAbortBreaksAtomic(t *testing.T) {
+func TestAtomicCheckFailsOnMixedCommitAndAbort(t *testing.T) {
 	r := newRun(t).note(s1, trace.Commits, "t1").note(s2, trace.Aborts, "t2")
 	r.is(Holds, "atomic")
 	require.Equal(t, "S1 committed t1, S3 aborts t1",
@@ -165,7 +165,7 @@ func TestACommitBesideAnAbortBreaksAtomic(t *testing.T) {
 	newRun(t).note(s1, trace.Aborts, "t").note(s2, trace.Commits, "t").breaks("atomic", 1, 0)
 }
 
-func TestAReadOfAnOldStateBreaksLinearizable(t *testing.T) {
+func TestStaleReadViolatesLinearizability(t *testing.T) {
 	r := newRun(t).issues(c1, "a").hears(c1, "a", "a").issues(c2, "get").hears(c2, "get")
 	r.is(Holds, "linearizable")
 	r = newRun(t).issues(c1, "a").issues(c1, "b").hears(c1, "a", "a").hears(c1, "b", "a", "b").
@@ -174,28 +174,28 @@ func TestAReadOfAnOldStateBreaksLinearizable(t *testing.T) {
 	r.is(Holds, "prefix", "reply-durable")
 }
 
-func TestAReadIssuedBeforeMayShowTheOldState(t *testing.T) {
+func TestConcurrentReadMayReturnTheOldState(t *testing.T) {
 	newRun(t).issues(c2, "get").issues(c1, "a").issues(c1, "b").hears(c1, "a", "a").
 		hears(c1, "b", "a", "b").hears(c2, "get", "a").is(Holds, "linearizable")
 }
 
-func TestACommandBeforeAnAnsweredOneBreaksLinearizable(t *testing.T) {
+func TestReorderingAcknowledgedCommandsViolatesLinearizability(t *testing.T) {
 	newRun(t).issues(c1, "a").hears(c1, "a", "a").issues(c2, "b").hears(c2, "b", "b", "a").
 		breaks("linearizable", 3, 1)
 	r := newRun(t).issues(c1, "a").hears(c1, "a", "z", "a").issues(c2, "z")
 	r.hears(c2, "z", "z", "a").breaks("linearizable", 3, 1)
 }
 
-func TestACommandShownTwiceBreaksLinearizable(t *testing.T) {
+func TestDuplicateCommandViolatesLinearizability(t *testing.T) {
 	newRun(t).issues(c1, "x").hears(c1, "x", "x", "y", "x").breaks("linearizable", 1, 1)
 }
 
-func TestPrefixNamesTheAnswerThatTheSameClientHeard(t *testing.T) {
+func TestPrefixViolationCitesAReplyToTheSameClient(t *testing.T) {
 	r := newRun(t).hears(c1, "a", "a").hears(c2, "a", "a").hears(c1, "a", "a").hears(c2, "b", "b")
 	r.breaks("prefix", 3, 1)
 }
 
-func TestADuplicateThatChangesNothingIsNoExecution(t *testing.T) {
+func TestOnceCheckIgnoresDuplicatesWithoutEffect(t *testing.T) {
 	newRun(t).issues(c1, "a").executes(s1, "b", "a").executes(s1, "b", "a").is(Holds, "once")
 	r := newRun(t).executes(s1, "a").executes(s1, "a", "b")
 	again := trace.New(trace.Execute, s1)
@@ -203,16 +203,16 @@ func TestADuplicateThatChangesNothingIsNoExecution(t *testing.T) {
 	r.add(again).is(Holds, "once")
 }
 
-func TestAClientMayGetTheLockThatItHolds(t *testing.T) {
+func TestLockHolderMayBeGrantedTheLockAgain(t *testing.T) {
 	newRun(t).issues(c1, "a").issues(c1, "b").told(c1, "a", "granted").told(c1, "b", "granted").
 		is(Holds, "lock")
 }
 
-func TestAPrimaryMayTellOfItsViewTwice(t *testing.T) {
+func TestPrimaryMayAnnounceItsViewTwice(t *testing.T) {
 	newRun(t).leads(s1, 1).leads(s1, 1).is(Holds, "one-primary")
 }
 
-func TestAServerThatIsDownHasNoStateAtTheEnd(t *testing.T) {
+func TestFinalStateCheckIgnoresCrashedServers(t *testing.T) {
 	newRun(t).executes(s2, "m2").executes(s1, "m1").hears(c1, "m1", "m1").does(trace.Crash, s2).
 		end(true).is(Holds, "reply-durable")
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-func TestATableAnswersAsAMapWould(t *testing.T) {
+func TestTableBehavesLikeAMap(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		var got table
 		want := map[[2]int64]int{}
@@ -32,7 +32,7 @@ func TestATableAnswersAsAMapWould(t *testing.T) {
 	})
 }
 
-func TestASetHoldsItsNodes(t *testing.T) {
+func TestNodeSetOperations(t *testing.T) {
 	s := SetOf(0, 63, trace.NoNode)
 	require.Equal(t, 2, s.Len())
 	require.True(t, s.Has(63))
@@ -42,7 +42,7 @@ func TestASetHoldsItsNodes(t *testing.T) {
 	require.Equal(t, trace.NoNode, Set(0).first())
 }
 
-func TestAPrefixChainKeepsTheLongestOfComparableSequences(t *testing.T) {
+func TestPrefixChainKeepsTheLongestOfComparableSequences(t *testing.T) {
 	var log trace.Histories
 	var s prefixChain
 	a := log.Then(0, 1)

@@ -22,7 +22,7 @@ func laid(s *story, sent int) (*Diagram, Arrow) {
 	return d, Arrow{Send: 1 << 31}
 }
 
-func TestAMessageTakesAVisibleWhileEvenIfItTakesNoTime(t *testing.T) {
+func TestInstantMessageStillHasAVisibleArrow(t *testing.T) {
 	s := newStory("S1", "S2", "S3")
 	m := s.send(0, 2, accept)
 	s.deliver(m)
@@ -33,7 +33,7 @@ func TestAMessageTakesAVisibleWhileEvenIfItTakesNoTime(t *testing.T) {
 	require.EqualValues(t, whole, a.Reach)
 }
 
-func TestABroadcastLeavesFromOnePointWithOneLabel(t *testing.T) {
+func TestBroadcastLeavesFromOnePointWithOneLabel(t *testing.T) {
 	s := newStory("S1", "S2", "S3", "S4")
 	sent := s.all(0, nodes(1, 2, 3), accept, s.ballot(1))
 	other := s.send(0, 1, chosen, s.ballot(1))
@@ -50,7 +50,7 @@ func TestABroadcastLeavesFromOnePointWithOneLabel(t *testing.T) {
 	require.GreaterOrEqual(t, a.LabelX, first.LabelX+d.labelRoom(trace.Value(first.Label)))
 }
 
-func TestALabelStandsWhereItsArrowsDoNot(t *testing.T) {
+func TestLabelIsPlacedClearOfItsArrows(t *testing.T) {
 	s := newStory("S1", "S2", "S3")
 	down := s.send(1, 2, accept)
 	s.now = 50_000
@@ -68,7 +68,7 @@ func TestALabelStandsWhereItsArrowsDoNot(t *testing.T) {
 	require.Equal(t, Self|Fan|Below, a.Flags, "the loop is on the other side")
 }
 
-func TestALostMessageEndsWhereItWasLost(t *testing.T) {
+func TestLostMessageEndsWhereItWasLost(t *testing.T) {
 	s := newStory("S1", "S2")
 	away := s.send(0, 1, accept)
 	s.lose(away)
@@ -91,7 +91,7 @@ func TestALostMessageEndsWhereItWasLost(t *testing.T) {
 	}
 }
 
-func TestACopyIsDeliveredByItself(t *testing.T) {
+func TestDuplicatedMessageHasItsOwnDelivery(t *testing.T) {
 	s := newStory("S1", "S2")
 	m := s.send(0, 1, accept)
 	s.now = 1000
@@ -107,7 +107,7 @@ func TestACopyIsDeliveredByItself(t *testing.T) {
 	}
 }
 
-func TestWhatIsOnItsWayHasNoEnd(t *testing.T) {
+func TestArrowOfAMessageInFlightHasNoEnd(t *testing.T) {
 	s := newStory("S1", "S2")
 	m := s.send(0, 1, accept)
 	s.Records[s.about(trace.Note, 0, m)].Note = s.Names.Of(trace.Holds)
@@ -118,7 +118,7 @@ func TestWhatIsOnItsWayHasNoEnd(t *testing.T) {
 	require.Equal(t, Held|Corrupt, a.Flags)
 }
 
-func TestATraceWithoutCausesFindsMessagesByTheirIdentity(t *testing.T) {
+func TestMessagesAreMatchedByIDInATraceWithoutCauses(t *testing.T) {
 	s := newStory("S1", "S2")
 	m := s.send(0, 1, accept)
 	s.send(0, 1, accept)
@@ -128,7 +128,7 @@ func TestATraceWithoutCausesFindsMessagesByTheirIdentity(t *testing.T) {
 	require.EqualValues(t, end, a.End)
 }
 
-func TestAColourIsWhoseBallotItIs(t *testing.T) {
+func TestArrowColourIdentifiesTheBallotOwner(t *testing.T) {
 	s := newStory("P1", "P2", "A1", "C1")
 	v := s.value("red")
 	r := s.send(3, 0, request, v)
@@ -149,7 +149,7 @@ func TestAColourIsWhoseBallotItIs(t *testing.T) {
 	require.NotEqual(t, one.Hue, two.Hue)
 }
 
-func TestTheSentenceOfAViolationIsNobodysCommand(t *testing.T) {
+func TestViolationMarkGetsNoCommandColour(t *testing.T) {
 	s := newStory("A1")
 	s.event(trace.Violation, 0, s.value("A1 breaks its promise"))
 	var d Diagram
@@ -160,7 +160,7 @@ func TestTheSentenceOfAViolationIsNobodysCommand(t *testing.T) {
 
 // Two proposers may pick the same ballot number (scenario E-30). A message with that number then
 // belongs to the proposer that sends or receives it.
-func TestANumberThatTwoBeganBelongsToTheOneAtWhoseEndItIs(t *testing.T) {
+func TestSharedBallotBelongsToTheSendingOrReceivingProposer(t *testing.T) {
 	s := newStory("u1", "u2", "s1")
 	s.note(trace.Round, 0, s.ballot(1))
 	s.note(trace.Round, 1, s.ballot(1))
@@ -172,7 +172,7 @@ func TestANumberThatTwoBeganBelongsToTheOneAtWhoseEndItIs(t *testing.T) {
 	require.EqualValues(t, 1, a.Owner)
 }
 
-func TestKindsDifferInDashOrHead(t *testing.T) {
+func TestMessageKindsHaveDistinctArrowStyles(t *testing.T) {
 	kinds := slices.Clone(paxosKinds)
 	for len(kinds) < int(dashes*heads) {
 		kinds = append(kinds, "kind"+strconv.Itoa(len(kinds)))
@@ -189,7 +189,7 @@ func TestKindsDifferInDashOrHead(t *testing.T) {
 	}
 }
 
-func TestLabelsSpeakTheWordsOfTheReader(t *testing.T) {
+func TestLabelsUseTheSelectedNotation(t *testing.T) {
 	s := newStory("S1", "S2")
 	m := s.send(0, 1, promise, s.ballot(11), s.before(trace.NoNumber, ""))
 	z := s.send(0, 1, accepted, s.ballot(0), s.value("v"), func(r *trace.Record) { r.Slot = 3 })
@@ -212,13 +212,13 @@ func TestLabelsSpeakTheWordsOfTheReader(t *testing.T) {
 	require.False(t, ok)
 }
 
-func TestTheLabelOfABatchSaysThatThereIsMoreThanItsFirstValue(t *testing.T) {
+func TestBatchLabelCountsTheRemainingValues(t *testing.T) {
 	s := newStory("S1", "S2")
 	batch := s.send(0, 1, accept, s.value("e725"), s.noting("5 slots"))
 	require.Equal(t, "accept(e725 and 4 more)", string(AppendLabel(nil, s.Log, nil, batch)))
 }
 
-func TestALongLabelIsCutBetweenCharacters(t *testing.T) {
+func TestLongLabelIsTruncatedAtACharacterBoundary(t *testing.T) {
 	s := newStory("S1", "S2")
 	for _, v := range []string{strings.Repeat("ä", 200), strings.Repeat("\xff", 200)} {
 		m := s.send(0, 1, request, s.value(v))

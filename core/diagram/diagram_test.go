@@ -47,7 +47,7 @@ func each(t *testing.T, claim func(t *testing.T, s *story, opt *Options)) {
 	}
 }
 
-func TestRecordsHaveThePlacesThatReadersOutsideRelyOn(t *testing.T) {
+func TestRecordSizesAndOffsetsAreStable(t *testing.T) {
 	var a Arrow
 	require.EqualValues(t, 32, unsafe.Sizeof(a))
 	places := []uintptr{0, 4, 8, 12, 16, 20, 24, 25, 26, 27, 28, 29, 30, 31}
@@ -74,7 +74,7 @@ func TestRecordsHaveThePlacesThatReadersOutsideRelyOn(t *testing.T) {
 	require.EqualValues(t, 16, unsafe.Sizeof(Tick{}))
 }
 
-func TestLayingOutInPiecesGivesTheSameAsAtOnce(t *testing.T) {
+func TestIncrementalLayoutMatchesFullLayout(t *testing.T) {
 	each(t, func(t *testing.T, s *story, opt *Options) {
 		var once Diagram
 		once.Layout(s.Log, opt)
@@ -99,7 +99,7 @@ func visible(d *Diagram) []any {
 		string(text), slices.Clone(ends), d.Width, d.Lanes}
 }
 
-func TestALogThatGotShorterAndOtherOptionsBeginAnew(t *testing.T) {
+func TestLayoutRestartsOnAShorterLogOrNewOptions(t *testing.T) {
 	var d, fresh Diagram
 	d.Layout(steady(300).Log, nil)
 	d.Layout(lecture().Log, &Options{Words: karp})
@@ -113,7 +113,7 @@ func TestALogThatGotShorterAndOtherOptionsBeginAnew(t *testing.T) {
 	require.Equal(t, visible(&fresh), visible(&d))
 }
 
-func TestLaterEventsNeverStandFurtherLeft(t *testing.T) {
+func TestLaterEventsAreNeverDrawnFurtherLeft(t *testing.T) {
 	each(t, func(t *testing.T, s *story, opt *Options) {
 		var d Diagram
 		d.Layout(s.Log, opt)
@@ -130,7 +130,7 @@ func TestLaterEventsNeverStandFurtherLeft(t *testing.T) {
 	})
 }
 
-func TestAllArraysAreSortedAlongTime(t *testing.T) {
+func TestLayoutArraysAreSortedByTime(t *testing.T) {
 	each(t, func(t *testing.T, s *story, opt *Options) {
 		var d Diagram
 		d.Layout(s.Log, opt)
@@ -201,7 +201,7 @@ func TestNoTwoTextsOverlap(t *testing.T) {
 	require.Greater(t, placed, 1000)
 }
 
-func TestEventsAtOneNodeKeepADistance(t *testing.T) {
+func TestMarksOnOneNodeKeepAMinimumDistance(t *testing.T) {
 	each(t, func(t *testing.T, s *story, opt *Options) {
 		var d Diagram
 		d.Layout(s.Log, opt)
@@ -215,7 +215,7 @@ func TestEventsAtOneNodeKeepADistance(t *testing.T) {
 	})
 }
 
-func TestAPointerFindsTheLastEventLeftOfIt(t *testing.T) {
+func TestEventAtFindsTheLastEventLeftOfAPosition(t *testing.T) {
 	var d Diagram
 	d.Layout(duel().Log, nil)
 	require.Equal(t, -1, d.EventAt(-1))
@@ -227,7 +227,7 @@ func TestAPointerFindsTheLastEventLeftOfIt(t *testing.T) {
 	}
 }
 
-func TestSilenceIsFoldedAndSaysHowLongItWas(t *testing.T) {
+func TestIdleTimeIsFoldedAndLabeledWithItsDuration(t *testing.T) {
 	s := newStory("S1", "S2")
 	s.event(trace.Lead, 0)
 	s.now = 3_600_000_000
@@ -241,7 +241,7 @@ func TestSilenceIsFoldedAndSaysHowLongItWas(t *testing.T) {
 	require.Greater(t, d.X[2]-d.X[1], int32(80), "ten milliseconds are to scale")
 }
 
-func TestTimesAtTheEndsOfTheirRangeAreFoldedToo(t *testing.T) {
+func TestLayoutFoldsExtremeTimestamps(t *testing.T) {
 	s := newStory("S1")
 	for _, at := range []int64{trace.NoNumber, -1, 5, 3, 1<<63 - 1} {
 		s.now = at
@@ -265,7 +265,7 @@ func turns(n int) *story {
 	return s
 }
 
-func TestSortingMovesNothingFar(t *testing.T) {
+func TestLayoutSortMovesItemsABoundedDistance(t *testing.T) {
 	require.Positive(t, farthest(crowd(100_000)), "that log is meant to be out of order")
 	for _, s := range []*story{crowd(100_000), turns(20_000)} {
 		require.Less(t, farthest(s), 4000, "what one column holds")
@@ -290,7 +290,7 @@ func farthest(s *story) (far int) {
 	return far
 }
 
-func TestALaidOutLogCostsNothingMore(t *testing.T) {
+func TestRepeatedLayoutAllocatesNothing(t *testing.T) {
 	s := steady(5000)
 	opt := &Options{Words: karp}
 	var d Diagram

@@ -48,7 +48,7 @@ func TestNotesThatShowElsewhereHaveNoMark(t *testing.T) {
 	require.Empty(t, d.Marks)
 }
 
-func TestACrashIsAGapUntilTheRestart(t *testing.T) {
+func TestCrashIsDrawnAsAGapUntilRestart(t *testing.T) {
 	s := newStory("S1", "S2")
 	s.event(trace.Crash, 0)
 	s.event(trace.Crash, 1)
@@ -62,7 +62,7 @@ func TestACrashIsAGapUntilTheRestart(t *testing.T) {
 	require.Greater(t, d.X[2], int32(80))
 }
 
-func TestAGapThatWasSortedAsideStillEnds(t *testing.T) {
+func TestCrashGapEndsEvenAfterGapsAreReordered(t *testing.T) {
 	s := newStory("S1", "S2")
 	s.event(trace.Write, 0)
 	s.event(trace.Crash, 0)
@@ -75,7 +75,7 @@ func TestAGapThatWasSortedAsideStillEnds(t *testing.T) {
 		{X1: d.X[1], X2: d.X[3], Event: 1, Kind: Down, Row: 0}}, d.Gaps)
 }
 
-func TestACrashEndsAPause(t *testing.T) {
+func TestCrashEndsAPause(t *testing.T) {
 	s := newStory("S1")
 	s.note(trace.Pauses, 0)
 	s.now = 10_000
@@ -101,7 +101,7 @@ func TestLinksAreCutOneDirectionAtATime(t *testing.T) {
 	require.EqualValues(t, []uint8{1, 0}, []uint8{d.Gaps[1].Row, d.Gaps[1].To})
 }
 
-func TestTheSameIsNotSaidTwiceAtOnce(t *testing.T) {
+func TestSimultaneousMarksDoNotRepeatALabel(t *testing.T) {
 	s := newStory("S1")
 	s.event(trace.Chosen, 0, s.value("m1"))
 	s.event(trace.Execute, 0, s.value("m1"))
@@ -114,7 +114,7 @@ func TestTheSameIsNotSaidTwiceAtOnce(t *testing.T) {
 	require.NotEqual(t, NoPlace, d.Marks[2].LabelX)
 }
 
-func TestWhatConcernsTheRunStandsInTheHeader(t *testing.T) {
+func TestRunWideNotesAreDrawnInTheHeader(t *testing.T) {
 	s := newStory("S1")
 	for range 5 {
 		s.note("a sentence", trace.NoNode)
@@ -133,7 +133,7 @@ func TestWhatConcernsTheRunStandsInTheHeader(t *testing.T) {
 	require.Equal(t, NoRow, d.Marks[0].Row)
 }
 
-func TestAReplyShowsTheAnswerThatTheClientHeard(t *testing.T) {
+func TestReplyMarkShowsTheAnswerTheClientReceived(t *testing.T) {
 	s := newStory("C1")
 	s.event(trace.Reply, 0, s.value("acquire"), s.shown("acquire"),
 		s.before(trace.NoNumber, "granted"))
@@ -144,7 +144,7 @@ func TestAReplyShowsTheAnswerThatTheClientHeard(t *testing.T) {
 	require.Equal(t, "m1 m2", d.Labels.Text(trace.Value(d.Marks[1].Label)))
 }
 
-func TestWhereTimeRunsDownASentenceStandsBetweenWhatWasAndWhatComes(t *testing.T) {
+func TestVerticalLayoutPlacesANoteBetweenEvents(t *testing.T) {
 	s := newStory("S1", "S2")
 	s.event(trace.Chosen, 0, s.value("m1"))
 	s.event(trace.Execute, 0, s.value("m1"))

@@ -54,7 +54,7 @@ func told(d *Diagram, log *trace.Log, detail Detail) (events []int) {
 	return events
 }
 
-func TestAStoryHasTheHeartbeatThatWasMissedAndNoOther(t *testing.T) {
+func TestStoryViewShowsOnlyTheMissedHeartbeat(t *testing.T) {
 	s, missed := patience()
 	var d Diagram
 	var kinds []trace.Kind
@@ -72,7 +72,7 @@ func TestAStoryHasTheHeartbeatThatWasMissedAndNoOther(t *testing.T) {
 	require.Greater(t, d.Head[len(d.Head)-1], d.Folds[2].X)
 }
 
-func TestMessagesLeaveOutTimersAndWrites(t *testing.T) {
+func TestMessagesViewOmitsTimersAndWrites(t *testing.T) {
 	s, _ := patience()
 	var d Diagram
 	events := told(&d, s.Log, Messages)
@@ -82,7 +82,7 @@ func TestMessagesLeaveOutTimersAndWrites(t *testing.T) {
 	require.Empty(t, d.Left)
 }
 
-func TestSuspicionTellsWhatWasMissed(t *testing.T) {
+func TestSuspicionShowsTheMissedHeartbeat(t *testing.T) {
 	s := newStory("S1", "S2")
 	s.Kinds = append(slices.Clone(paxosKinds), "beat")
 	first := s.send(0, 1, beat)
@@ -95,7 +95,7 @@ func TestSuspicionTellsWhatWasMissed(t *testing.T) {
 	require.Equal(t, []int{first, 2, late}, told(&d, s.Log, Story), "it came too late")
 }
 
-func TestAWriteThatACrashTakesIsTold(t *testing.T) {
+func TestStoryViewShowsAWriteLostInACrash(t *testing.T) {
 	s := newStory("S1")
 	s.event(trace.Write, 0)
 	s.event(trace.Sync, 0)
@@ -106,7 +106,7 @@ func TestAWriteThatACrashTakesIsTold(t *testing.T) {
 }
 
 // This test lays out a log as it grows. Only the end of the log shows which heartbeat was missed.
-func TestPiecesOfASilenceGiveTheSamePicture(t *testing.T) {
+func TestIncrementalLayoutFindsTheSameMissedHeartbeat(t *testing.T) {
 	s, _ := patience()
 	for _, detail := range []Detail{Messages, Story} {
 		var whole, pieces Diagram
@@ -123,7 +123,7 @@ func TestPiecesOfASilenceGiveTheSamePicture(t *testing.T) {
 	}
 }
 
-func TestAPictureSaysHowManyHeartbeatsItLeavesOut(t *testing.T) {
+func TestSVGCountsOmittedHeartbeats(t *testing.T) {
 	s, _ := patience()
 	var d Diagram
 	picture := AppendSVG(nil, &d, s.Log, &Options{Detail: Story, Beats: 1 << (beat - 1)}, nil)

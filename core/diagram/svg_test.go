@@ -36,7 +36,7 @@ func draw(s *story, opt *Options, svg *SVG) []byte {
 	return AppendSVG(nil, new(Diagram), s.Log, opt, svg)
 }
 
-func TestEveryPictureIsWellFormedAndNeedsNothingFromOutside(t *testing.T) {
+func TestSVGIsWellFormedAndSelfContained(t *testing.T) {
 	each(t, func(t *testing.T, s *story, opt *Options) {
 		for _, svg := range []*SVG{nil, {Title: "T", About: "A", Link: "https://h/#s=1.a&b"},
 			{From: 3, To: 40, Theme: ThemeDark}, {From: 1 << 40, To: -1, Max: -1}} {
@@ -54,7 +54,7 @@ func TestEveryPictureIsWellFormedAndNeedsNothingFromOutside(t *testing.T) {
 	})
 }
 
-func TestEveryShapeThatIsUsedIsDefined(t *testing.T) {
+func TestSVGDefinesEveryShapeItUses(t *testing.T) {
 	each(t, func(t *testing.T, s *story, opt *Options) {
 		ids, used := map[string]bool{}, map[string]bool{}
 		elements, _ := read(t, draw(s, opt, nil))
@@ -75,7 +75,7 @@ func TestEveryShapeThatIsUsedIsDefined(t *testing.T) {
 	})
 }
 
-func TestHostileTextIsOnlyText(t *testing.T) {
+func TestSVGEscapesHostileText(t *testing.T) {
 	const hostile = "</text><script>alert(1)</script>'\"&\x00\x1b\u202e]]>"
 	s := newStory(hostile, "S2")
 	s.Kinds = []string{hostile}
@@ -94,7 +94,7 @@ func TestHostileTextIsOnlyText(t *testing.T) {
 	require.NotContains(t, string(out), "\u202e")
 }
 
-func TestALinkIsALinkOnlyIfItOpensAPage(t *testing.T) {
+func TestSVGLinksOnlyToSafeURLs(t *testing.T) {
 	for link, is := range map[string]bool{"https://h/#s=1.x": true, "http://localhost/": true,
 		"#s=1.x": true, "javascript:alert(1)": false, " https://h": false,
 		"data:text/html,x": false, "": false} {
@@ -108,14 +108,14 @@ func TestALinkIsALinkOnlyIfItOpensAPage(t *testing.T) {
 	}
 }
 
-func TestAPictureIsReadAloudAsASummary(t *testing.T) {
+func TestSVGHasASummaryForScreenReaders(t *testing.T) {
 	_, text := read(t, draw(handover(), nil, &SVG{Title: "Title", About: "About."}))
 	require.Contains(t, text, "Title")
 	require.Contains(t, text, "About. Space-time diagram of 4 nodes and 46 events. "+
 		"7 messages, 2 of them lost. Event 23 breaks prefix.")
 }
 
-func TestAPictureOfALongRunIsBoundedAndSaysWhatItLeavesOut(t *testing.T) {
+func TestSVGOfALongRunIsTruncatedWithANotice(t *testing.T) {
 	s := steady(100_000)
 	out := draw(s, &Options{Words: karp}, nil)
 	require.Less(t, len(out), 400_000)
@@ -128,7 +128,7 @@ func TestAPictureOfALongRunIsBoundedAndSaysWhatItLeavesOut(t *testing.T) {
 	require.NotContains(t, text, "m300")
 }
 
-func TestACutBetweenAllOfTwoGroupsIsAPartition(t *testing.T) {
+func TestFullCutBetweenTwoGroupsIsLabeledAsAPartition(t *testing.T) {
 	_, text := read(t, draw(handover(), nil, nil))
 	require.Contains(t, text, "partition C1 S1 | S2 C2")
 	s := newStory("S1", "S2", "S3")
@@ -140,7 +140,7 @@ func TestACutBetweenAllOfTwoGroupsIsAPartition(t *testing.T) {
 	require.Contains(t, text, "cut S3 → S1")
 }
 
-func TestTimesAreWrittenAsPeopleReadThem(t *testing.T) {
+func TestTimesAreFormattedInReadableUnits(t *testing.T) {
 	for us, want := range map[int64]string{0: "0", 1: "1 µs", 999: "999 µs", 1000: "1 ms",
 		12_500: "12.5 ms", 100_050: "100.05 ms", 1_250_000: "1.25 s", -1500: "-1.5 ms",
 		3_600_000_000: "3600 s", 1_000_001: "1 s"} {
@@ -150,7 +150,7 @@ func TestTimesAreWrittenAsPeopleReadThem(t *testing.T) {
 	}
 }
 
-func TestThousandthsAreWrittenShort(t *testing.T) {
+func TestThousandthsAreFormattedWithoutTrailingZeros(t *testing.T) {
 	for n, want := range map[int32]string{0: "0", 1000: "1", -500: "-0.5", 7: "0.007"} {
 		p := pen{}
 		p.milli(n)
@@ -158,7 +158,7 @@ func TestThousandthsAreWrittenShort(t *testing.T) {
 	}
 }
 
-func TestTextsAreCutToTheirRoom(t *testing.T) {
+func TestTextIsTruncatedToTheAvailableWidth(t *testing.T) {
 	require.Equal(t, "short", cut("short", 100))
 	long := cut(strings.Repeat("wide ", 100), 100)
 	require.True(t, strings.HasSuffix(long, "…"))
@@ -166,7 +166,7 @@ func TestTextsAreCutToTheirRoom(t *testing.T) {
 	require.Equal(t, "…", cut("anything", 1))
 }
 
-func TestTheRootIsThatOfIntegers(t *testing.T) {
+func TestIntegerSquareRootRoundsDown(t *testing.T) {
 	for _, n := range []int64{0, 1, 2, 3, 4, 8, 9, 99, 100, 1 << 40, math.MaxInt64 / 4} {
 		r := root(n)
 		require.True(t, r*r <= n && (r+1)*(r+1) > n, "%d", n)
@@ -190,7 +190,7 @@ func luminance(t *testing.T, colour string) float64 {
 	return sum
 }
 
-func TestAllTextsStandOutFromTheirBackgroundByAAContrast(t *testing.T) {
+func TestTextColoursMeetAAContrast(t *testing.T) {
 	for dark, k := range map[bool]*ink{false: &lightInk, true: &darkInk} {
 		colours := Palette(dark)
 		for _, back := range []string{k.paper, k.tint} {

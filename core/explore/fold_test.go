@@ -16,7 +16,7 @@ func unfolded(s *explore.Search, f *explore.Fold) (states int) {
 	return states
 }
 
-func TestTheAgentsThatShipHaveTheOrbitsOfPaxosTLA(t *testing.T) {
+func TestSymmetryReducedStateCountsMatchPaxosTLA(t *testing.T) {
 	for _, use := range []string{"paxos", "textbook"} {
 		for _, x := range []struct {
 			acceptors, numbers     int
@@ -42,7 +42,7 @@ func TestTheAgentsThatShipHaveTheOrbitsOfPaxosTLA(t *testing.T) {
 	}
 }
 
-func TestAFoldWithAttemptsOrLearnersKeepsEveryState(t *testing.T) {
+func TestSymmetryReductionLosesNoStateWithAttemptsOrLearners(t *testing.T) {
 	for _, x := range []struct {
 		use    string
 		change func(*explore.Scene)
@@ -74,7 +74,7 @@ func learns(s *explore.Scene, n int) {
 	}
 }
 
-func TestAFoldFindsOutThatAcceptorsDiffer(t *testing.T) {
+func TestSymmetryReductionDetectsAsymmetricAcceptors(t *testing.T) {
 	for _, differ := range []func(w *sim.World){
 		func(w *sim.World) { w.Take(sim.Choice{Kind: sim.ChooseCrash, Node: 1}) },
 		func(w *sim.World) { w.Cut(0, 2) },

@@ -59,7 +59,7 @@ func (m *watched) path(s *explore.Search, i int) string {
 }
 
 // This test checks the small example in the package comment (doc.go).
-func TestTheGuidesSmallSearchIsAsItSays(t *testing.T) {
+func TestPackageDocExampleIsAccurate(t *testing.T) {
 	scene := numbered(cast(t, 2, 1, "paxos", "chosen-once"), 2)
 	scene.Values = scene.Values[:1]
 	m := &watched{Actors: explore.NewActors(scene), scene: scene,

@@ -9,7 +9,7 @@ import (
 
 // However the unused bits are distributed, the fields are wide enough, do not overlap, and need no
 // more words than before the distribution.
-func TestPlacesHaveRoomAndLieApart(t *testing.T) {
+func TestStateBitFieldsAreWideEnoughAndDisjoint(t *testing.T) {
 	rng := rand.New(rand.NewSource(7))
 	for range 20_000 {
 		l := layout{locals: make([]place, 1+rng.Intn(6)), begun: make([]place, rng.Intn(60))}

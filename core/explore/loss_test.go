@@ -34,16 +34,16 @@ func requireLost(t *testing.T, use string, numbers, crashes int, counts [3]int) 
 	require.Equal(t, counts, [3]int{r.Distinct, r.Generated, r.Depth})
 }
 
-func TestWhatACrashTakesFromTheDiskBreaksNothing(t *testing.T) {
+func TestLosingUnsyncedWritesIsSafe(t *testing.T) {
 	requireLost(t, "paxos", 2, 0, [3]int{30175, 174375, 24})
 	requireLost(t, "paxos", 1, 2, [3]int{6639, 40609, 16})
 	requireLost(t, "paxos", 2, 1, [3]int{253985, 1677131, 26})
 	requireLost(t, "textbook", 2, 0, [3]int{30175, 174375, 24})
 }
 
-// TestThreeNumbersWithoutWhatACrashTakes runs the larger cases of the previous test. It takes about
-// ten minutes and 4 GB.
-func TestThreeNumbersWithoutWhatACrashTakes(t *testing.T) {
+// TestLosingUnsyncedWritesIsSafeWithThreeBallots runs the larger cases of the previous test. It
+// takes about ten minutes and 4 GB.
+func TestLosingUnsyncedWritesIsSafeWithThreeBallots(t *testing.T) {
 	testenv.Soak(t)
 	requireLost(t, "paxos", 2, 2, [3]int{945018, 6942115, 27})
 	requireLost(t, "paxos", 3, 0, [3]int{1798302, 12741427, 34})
@@ -53,7 +53,7 @@ func TestThreeNumbersWithoutWhatACrashTakes(t *testing.T) {
 
 // A slow disk only delays messages. The reachable sets of messages are exactly those of Lamport's
 // specification, Paxos.tla, which has no disk.
-func TestASlowDiskPutsNothingElseOnTheWire(t *testing.T) {
+func TestSlowDiskOnlyDelaysMessages(t *testing.T) {
 	fast := wires(t, numbered(cast(t, 1, 3, "paxos", "chosen-once"), 2))
 	require.Len(t, fast, 3921)
 	require.Equal(t, fast, wires(t, slow(t, "paxos", 2, 0, "chosen-once")))
@@ -77,7 +77,7 @@ func wires(t *testing.T, s *explore.Scene) map[string]bool {
 	return found
 }
 
-func TestAnAnswerBeforeItsRecordIsFoundAtItsShortestLength(t *testing.T) {
+func TestReplyBeforeSyncYieldsShortestCounterexample(t *testing.T) {
 	for goal, shortest := range map[string]int{"promise": 5, "chosen-once": 13} {
 		search, r := searched(t, explore.NewSoup(slow(t, "textbook answers=early", 2, 1, goal)))
 		require.NotZero(t, r.Violation, goal)

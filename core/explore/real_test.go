@@ -74,7 +74,7 @@ func searched(t testing.TB, m explore.Real) (*explore.Search, explore.Result) {
 	return s, s.Result()
 }
 
-func TestTheAgentsThatShipGiveLamportsCounts(t *testing.T) {
+func TestProductionPaxosStateCountMatchesPaxosTLA(t *testing.T) {
 	for _, use := range []string{"paxos", "textbook"} {
 		_, r := searched(t, explore.NewSoup(numbered(cast(t, 1, 3, use, "chosen-once"), 2)))
 		require.Equal(t, []int{3921, 23563, 17}, []int{r.Distinct, r.Generated, r.Depth})
@@ -85,7 +85,7 @@ func TestTheAgentsThatShipGiveLamportsCounts(t *testing.T) {
 	}
 }
 
-func TestEachWrongRuleIsFoundAtItsShortestLength(t *testing.T) {
+func TestWrongRulesYieldShortestCounterexamples(t *testing.T) {
 	for _, x := range []struct {
 		use                          string
 		proposers, acceptors, number int

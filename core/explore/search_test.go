@@ -19,7 +19,7 @@ func run(m explore.Model, limits explore.Limits, slice int) *explore.Search {
 
 func two() *models.Paxos { return &models.Paxos{Acceptors: 3, Ballots: 2, Values: 2} }
 
-func TestASearchInSlicesIsTheSearch(t *testing.T) {
+func TestIncrementalSearchMatchesASingleRun(t *testing.T) {
 	whole := run(two(), explore.Limits{}, 1<<30).Result()
 	require.Equal(t, whole, run(two(), explore.Limits{}, 1).Result())
 	require.Equal(t, 3921, whole.Distinct)
@@ -27,7 +27,7 @@ func TestASearchInSlicesIsTheSearch(t *testing.T) {
 	require.True(t, explore.New(two(), explore.Limits{}).Result().Distinct == 0)
 }
 
-func TestALimitIsReportedAsTheBound(t *testing.T) {
+func TestSearchReportsWhichLimitStoppedIt(t *testing.T) {
 	r := run(two(), explore.Limits{States: 1000}, 100).Result()
 	require.Equal(t, 1000, r.Distinct)
 	require.Equal(t, explore.BoundedStates, r.Bounded)
@@ -38,7 +38,7 @@ func TestALimitIsReportedAsTheBound(t *testing.T) {
 	require.Equal(t, explore.BoundedMemory, r.Bounded)
 }
 
-func TestALimitOfDepthLooksIntoItsLastLevel(t *testing.T) {
+func TestDepthLimitedSearchExaminesItsLastLevel(t *testing.T) {
 	r := run(two(), explore.Limits{Depth: 16}, 100).Result()
 	require.Equal(t, explore.BoundedDepth, r.Bounded)
 	require.Equal(t, 16, r.Depth)
@@ -51,7 +51,7 @@ func TestALimitOfDepthLooksIntoItsLastLevel(t *testing.T) {
 	require.Equal(t, 23563, r.Generated)
 }
 
-func TestALimitThatIsJustEnoughIsNoBound(t *testing.T) {
+func TestSearchCompletesExactlyAtItsStateLimit(t *testing.T) {
 	r := run(two(), explore.Limits{States: 3921}, 100).Result()
 	require.Empty(t, r.Bounded)
 	require.True(t, r.Settled)
@@ -118,7 +118,7 @@ func (m trap) Next(state []uint64, emit func(explore.Action, []uint64)) {
 	emit(3, state)
 }
 
-func TestStatesThatNothingCanDecideAnyMoreAreStuck(t *testing.T) {
+func TestStatesThatCannotReachADecisionAreStuck(t *testing.T) {
 	r := run(trap{10}, explore.Limits{}, 3).Result()
 	require.True(t, r.Settled)
 	require.Equal(t, 3, r.Stuck)
@@ -200,7 +200,7 @@ type plain struct {
 	explore.Grower
 }
 
-func TestStatesGrowWhereTheyAre(t *testing.T) {
+func TestSearchSurvivesWideningOfTheStateEncoding(t *testing.T) {
 	m := &widening{top: 300, width: 4}
 	s := run(plain{m, m}, explore.Limits{}, 100)
 	require.Equal(t, 301*301, s.Result().Distinct)
@@ -220,7 +220,7 @@ func (roomy) States(words int) []uint64 { return make([]uint64, 2*words+words/2+
 func (roomy) Table(slots int) []uint32  { return make([]uint32, slots, 8*slots) }
 
 // A table that repeatedly grows in place gives the same result as one that is copied.
-func TestMemoryThatGivesMoreIsUsed(t *testing.T) {
+func TestTableGrownInPlaceMatchesACopiedTable(t *testing.T) {
 	fresh := func() explore.Model { return &models.Paxos{Acceptors: 3, Ballots: 3, Values: 2} }
 	plain := run(fresh(), explore.Limits{}, 1<<20)
 	s := explore.New(fresh(), explore.Limits{})
@@ -242,7 +242,7 @@ type heavy struct{ *models.Paxos }
 
 func (heavy) Kept() int { return 1 << 30 }
 
-func TestWhatAModelKeepsCountsAgainstTheLimitOfMemory(t *testing.T) {
+func TestModelMemoryCountsAgainstTheMemoryLimit(t *testing.T) {
 	require.Empty(t, run(two(), explore.Limits{Bytes: 1 << 29}, 100).Result().Bounded)
 	require.Equal(t, explore.BoundedMemory,
 		run(heavy{two()}, explore.Limits{Bytes: 1 << 29}, 100).Result().Bounded)
@@ -253,7 +253,7 @@ type empty struct{ *models.Paxos }
 
 func (empty) Start(func([]uint64)) {}
 
-func TestAModelWithoutStatesIsSearchedToo(t *testing.T) {
+func TestSearchOfAnEmptyModelCompletes(t *testing.T) {
 	r := run(empty{two()}, explore.Limits{}, 10).Result()
 	require.True(t, r.Settled)
 	require.Zero(t, r.Distinct+r.Generated+r.Stuck)

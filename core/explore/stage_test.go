@@ -8,7 +8,7 @@ import (
 )
 
 // The memory limit relies on these size constants, so they must match the real sizes.
-func TestThePartsOfTheTablesTakeWhatIsCounted(t *testing.T) {
+func TestTableSizeConstantsMatchTheRealSizes(t *testing.T) {
 	require.EqualValues(t, unsafe.Sizeof(history{}), historyBytes)
 	require.EqualValues(t, unsafe.Sizeof(cell{}), cellBytes)
 	require.EqualValues(t, unsafe.Sizeof(consed{}), consedBytes)

@@ -69,7 +69,7 @@ func (c *cluster) propose() {
 	c.vote(0, first, red)
 }
 
-func TestACorrectChangeOfLeaderBreaksNoInvariant(t *testing.T) {
+func TestCorrectChangeOfLeaderBreaksNoInvariant(t *testing.T) {
 	c := newCluster(t)
 	c.propose()
 	c.vote(2, first, red)
@@ -79,7 +79,7 @@ func TestACorrectChangeOfLeaderBreaksNoInvariant(t *testing.T) {
 	require.Empty(t, c.Violation())
 }
 
-func TestEmptyAcceptedIsNoPromise(t *testing.T) {
+func TestEmptyAcceptedMessageImpliesNoPromise(t *testing.T) {
 	c := newCluster(t)
 	c.Believe(disk(2), &paxos.Message{Kind: paxos.Accepted, Ballot: second})
 	c.SentByWitness(disk(2), &paxos.Message{Kind: paxos.Accepted, Ballot: first, Span: slotOne})

@@ -22,7 +22,7 @@ func relive(t *rapid.T, s *Store) *Store {
 	return s
 }
 
-func TestTheStoreAnswersLikeAMapForEachRevision(t *testing.T) {
+func TestStoreMatchesTheReferenceModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, m := New(Limits{}), newModel()
 		for range rapid.IntRange(1, 60).Draw(t, "commands") {
@@ -36,7 +36,7 @@ func TestTheStoreAnswersLikeAMapForEachRevision(t *testing.T) {
 	})
 }
 
-func TestAWatchTellsWhatAMapForEachRevisionTells(t *testing.T) {
+func TestWatchMatchesTheReferenceModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, m := New(Limits{}), newModel()
 		for range rapid.IntRange(1, 40).Draw(t, "commands") {
@@ -83,7 +83,7 @@ func checkBatch(t *rapid.T, w *Watch, at, next Position, events []Event, most in
 	require.True(t, w.Fragment || next.Sub == 0)
 }
 
-func TestReplicasAgreeHoweverTheyCameToTheirState(t *testing.T) { // B-32, B-35
+func TestReplicasAgreeAfterCloneOrRestore(t *testing.T) { // B-32, B-35
 	limits := Limits{Sessions: 3, Window: 4, ReplyBytes: 40}
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := New(limits), New(limits)

@@ -21,7 +21,7 @@ func alarmedStore(t *testing.T, on Alarms) *Store {
 	return s
 }
 
-func TestAnAlarmRefusesWhatEtcdRefuses(t *testing.T) {
+func TestAlarmsRefuseTheSameRequestsAsEtcd(t *testing.T) {
 	mayPut := txn(Txn{
 		Compare: []Compare{{Key: raw("k"), Target: CompareMod}},
 		Success: []Request{txn(Txn{Success: []Request{put("a", "1")}})},
@@ -46,7 +46,7 @@ func TestAnAlarmRefusesWhatEtcdRefuses(t *testing.T) {
 	}
 }
 
-func TestAnAlarmIsOnUntilItIsCleared(t *testing.T) {
+func TestAlarmIsOnUntilItIsCleared(t *testing.T) {
 	s := alarmedStore(t, Alarms{NoSpace: 0b1010, Corrupt: 1})
 	hash := s.Hash()
 	do(t, s, alarm(Alarms{}, Alarms{NoSpace: 0b0110, Corrupt: 1}))
@@ -71,12 +71,12 @@ func TestReadListsTheAlarmsAtAnyLevel(t *testing.T) {
 
 // A transaction that contains an OpAlarm must be refused as Malformed, even if it also has another
 // error. Releases that do not know OpAlarm respond that way, and all replicas must agree.
-func TestATransactionWithAnAlarmIsNoCommand(t *testing.T) {
+func TestAlarmInsideATransactionIsMalformed(t *testing.T) {
 	r := txn(Txn{Success: []Request{put("", ""), {Op: OpAlarm}}})
 	require.Equal(t, Malformed, do(t, New(Limits{}), r).Code)
 }
 
-func TestPutBytesAreThoseOfTheLargerBranch(t *testing.T) {
+func TestPutBytesCountsTheLargerTransactionBranch(t *testing.T) {
 	r := txn(Txn{
 		Success: []Request{
 			put("ab", "c"), get("x", "y"), txn(Txn{Failure: []Request{put("a", "b")}}),

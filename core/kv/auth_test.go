@@ -43,7 +43,7 @@ func login(s *Store, id string, now, expires int64) AuthChange {
 		Token: Token{ID: id, User: "ann", Epoch: s.Auth().User("ann").Epoch, Expires: expires}}
 }
 
-func TestUsersWaitForTheirLevel(t *testing.T) {
+func TestAuthCommandsRequireTheirFeatureLevel(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, level(1))
 	add := Request{Op: OpAuth, Auth: &AuthChange{Action: AddRole, Role: "x"}}
@@ -53,7 +53,7 @@ func TestUsersWaitForTheirLevel(t *testing.T) {
 	require.Equal(t, Malformed, do(t, guardedStore(t), by(driver, level(9))).Code)
 }
 
-func TestACommandNeedsPermissionForAllThatItMayDo(t *testing.T) {
+func TestCommandNeedsPermissionForEveryPossibleEffect(t *testing.T) {
 	s := guardedStore(t, allow("x", MayRead, "r", ""), allow("y", MayWrite, "w", ""))
 	for _, r := range []Request{grant(1, 9), under(1, put("r", "v")), grant(2, 9),
 		under(2, put("w", "v"))} {
@@ -87,7 +87,7 @@ func TestACommandNeedsPermissionForAllThatItMayDo(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(10, func() { s.Permits(&r) }))
 }
 
-func TestARangeIsPermittedIfEachOfItsKeysIs(t *testing.T) {
+func TestRangeIsPermittedIfEachOfItsKeysIs(t *testing.T) {
 	// Ranges start and end at these bounds. The test also checks a key in each gap between two
 	// bounds, and a key after the last bound.
 	bounds := []string{"a", "a\x00", "b", "c", "c\x00", "d"}
@@ -116,7 +116,7 @@ func TestARangeIsPermittedIfEachOfItsKeysIs(t *testing.T) {
 	})
 }
 
-func TestAnOldPasswordProvesNothing(t *testing.T) {
+func TestOldPasswordNoLongerAuthenticates(t *testing.T) {
 	for _, changes := range [][]AuthChange{
 		{{Action: ChangePassword, User: "ann"}},
 		{{Action: DeleteUser, User: "ann"}, {Action: AddUser, User: "ann", Password: raw("hash")}},
@@ -131,7 +131,7 @@ func TestAnOldPasswordProvesNothing(t *testing.T) {
 	}
 }
 
-func TestTokensEndByTimeByNumberAndWithAuthentication(t *testing.T) {
+func TestTokensEndOnExpiryEvictionOrAuthDisable(t *testing.T) {
 	s := guardedStore(t)
 	administer(t, s, login(s, "a", 0, 5), login(s, "b", 0, 7), login(s, "c", 6, 9))
 	require.Nil(t, s.Auth().Token("a"))

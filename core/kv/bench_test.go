@@ -140,14 +140,14 @@ func BenchmarkRestore(b *testing.B) {
 	}
 }
 
-func TestAPutAllocatesOnce(t *testing.T) {
+func TestPutAllocatesOnce(t *testing.T) {
 	p := newPutter()
 	command := p.command
 	allocs := testing.AllocsPerRun(2000, func() { p.answer = p.s.Apply(command, p.answer[:0]) })
 	require.LessOrEqual(t, allocs, 1.0, "one for the version, few for trees")
 }
 
-func TestAReadAllocatesNothing(t *testing.T) {
+func TestReadAllocatesNothing(t *testing.T) {
 	p := newPutter()
 	r := Request{Op: OpRange, Range: Range{Key: p.command[5:21], End: []byte{0}, Limit: 10}}
 	command := AppendRequest(nil, &r)

@@ -44,7 +44,7 @@ func churn(s *Store, round int, seed uint64) string {
 
 var churnLimits = Limits{Sessions: 4, Window: 4000, ReplyBytes: 300}
 
-func TestAnswersHashesAndSnapshotsAreThoseOfEarlierPrograms(t *testing.T) {
+func TestResponsesHashesAndSnapshotsMatchEarlierVersions(t *testing.T) {
 	s := New(churnLimits)
 	var got []string
 	for round := range 4 {
@@ -55,7 +55,7 @@ func TestAnswersHashesAndSnapshotsAreThoseOfEarlierPrograms(t *testing.T) {
 	}, got)
 }
 
-func TestAStoreAndItsClonesAreWrittenAtTheSameTime(t *testing.T) {
+func TestStoreAndItsClonesAllowConcurrentWrites(t *testing.T) {
 	s := New(churnLimits)
 	for round := range 3 {
 		state, clone := s.AppendState(nil), s.Clone()
@@ -74,7 +74,7 @@ func TestAStoreAndItsClonesAreWrittenAtTheSameTime(t *testing.T) {
 	}
 }
 
-func TestALargeValueIsFreedThoughItsKeyHasManyVersions(t *testing.T) {
+func TestLargeValueIsFreedThoughItsKeyHasManyVersions(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, put("hot", string(make([]byte, 1<<16))))
 	large := weak.Make(s.keys.find(raw("hot")).head)

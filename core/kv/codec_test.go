@@ -42,7 +42,7 @@ func sampleRequests() []Request {
 	}
 }
 
-func TestARequestDecodesToItself(t *testing.T) {
+func TestRequestEncodingRoundTrips(t *testing.T) {
 	for _, r := range sampleRequests() {
 		var back Request
 		require.NoError(t, DecodeRequest(AppendRequest(nil, &r), &back))
@@ -67,7 +67,7 @@ func TestEveryTruncationAndEveryExtraByteIsRefused(t *testing.T) {
 	}
 }
 
-func TestAnErrorTellsWhereAndWhatWasWanted(t *testing.T) {
+func TestDecodeErrorGivesOffsetAndExpectation(t *testing.T) {
 	deep := strings.Repeat("\x04\x00\x01", MaxTxnDepth+1)
 	for command, want := range map[string]string{
 		"":                          "kv: request: byte 0: want a format version from 1 to 4",
@@ -143,7 +143,7 @@ func sampleResponses() []Response {
 	}
 }
 
-func TestAResponseDecodesToItself(t *testing.T) {
+func TestResponseEncodingRoundTrips(t *testing.T) {
 	for _, r := range sampleResponses() {
 		var back Response
 		encoded := AppendResponse([]byte("front"), &r)
@@ -167,7 +167,7 @@ func FuzzDecodeResponse(f *testing.F) {
 	})
 }
 
-func TestEveryCodeHasAText(t *testing.T) {
+func TestEveryResultCodeHasAMessage(t *testing.T) {
 	for c := OK; c < codes; c++ {
 		require.NotEmpty(t, c.String())
 	}

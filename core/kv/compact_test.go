@@ -19,7 +19,7 @@ func TestCompactionRefusesReadsBelowItAndKeepsThoseAtIt(t *testing.T) {
 	require.EqualValues(t, 9, s.Stats().Revision, "a compaction is no revision")
 }
 
-func TestCompactionsGoForwardOnlyAndNotBeyondNow(t *testing.T) {
+func TestCompactionRefusesCompactedAndFutureRevisions(t *testing.T) {
 	s := shelf(t)
 	for _, c := range []struct {
 		rev  int64
@@ -33,7 +33,7 @@ func TestCompactionsGoForwardOnlyAndNotBeyondNow(t *testing.T) {
 	}
 }
 
-func TestCompactionFreesWhatNobodyCanRead(t *testing.T) {
+func TestCompactionFreesUnreachableVersions(t *testing.T) {
 	s := New(Limits{})
 	for range 1000 {
 		do(t, s, put("hot", "0123456789"))
@@ -56,7 +56,7 @@ func TestCompactionFreesWhatNobodyCanRead(t *testing.T) {
 	require.Len(t, versionsIn(&s.keys, nil), 2)
 }
 
-func TestSweepingIsSpreadOverTheCommandsThatFollow(t *testing.T) {
+func TestCompactionCleanupIsSpreadOverLaterCommands(t *testing.T) {
 	s := New(Limits{})
 	for range 10 * sweepChanges {
 		do(t, s, put("hot", "1"))
@@ -66,7 +66,7 @@ func TestSweepingIsSpreadOverTheCommandsThatFollow(t *testing.T) {
 	require.Equal(t, 9*sweepChanges+1, s.changes.Len())
 }
 
-func TestSweepingChangesNoAnswer(t *testing.T) {
+func TestCompactionCleanupChangesNoResponse(t *testing.T) {
 	s := New(Limits{})
 	for round := range 3 {
 		for i := range byte(100) {
@@ -94,7 +94,7 @@ func TestSweepingChangesNoAnswer(t *testing.T) {
 }
 
 // Deleting and then compacting is how an operator frees space after a NoSpace alarm.
-func TestADeletionThatIsCompactedGivesItsRoomBack(t *testing.T) {
+func TestCompactionFreesTheSpaceOfDeletedKeys(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, level(1))
 	for i := range byte(200) {
@@ -124,7 +124,7 @@ func TestADeletionThatIsCompactedGivesItsRoomBack(t *testing.T) {
 	require.EqualValues(t, 1, s.Stats().Versions)
 }
 
-func TestWhatACompactedRevisionWroteIsFreedByTheNextCompaction(t *testing.T) {
+func TestNextCompactionFreesVersionsKeptByThePreviousOne(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, put("a", "1"))
 	do(t, s, put("b", "1"))

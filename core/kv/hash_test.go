@@ -43,13 +43,13 @@ func longHistory(t require.TestingT) *Store {
 
 // The expected numbers depend only on the format and the digests, not on the machine. The same test
 // also runs under WebAssembly.
-func TestTheHashAndTheStateAreTheSameOnEveryMachine(t *testing.T) { // B-32
+func TestHashAndSnapshotArePlatformIndependent(t *testing.T) { // B-32
 	s := longHistory(t)
 	require.Equal(t, uint64(0x62190e080185dfd9), s.Hash())
 	require.Equal(t, uint64(0xfc81434aef8c1cb4), responseDigest(s.AppendState(nil)))
 }
 
-func TestTheHashTellsStatesApart(t *testing.T) {
+func TestHashDistinguishesDifferentStates(t *testing.T) {
 	seen := map[uint64]string{}
 	for name, change := range map[string]func(*Store){
 		"nothing":               func(*Store) {},
@@ -80,7 +80,7 @@ func TestTheHashTellsStatesApart(t *testing.T) {
 	}
 }
 
-func TestTheHashIsOfTheStateNotOfTheWayThere(t *testing.T) {
+func TestHashDependsOnlyOnTheState(t *testing.T) {
 	a, b := New(Limits{}), New(Limits{})
 	for _, s := range []*Store{a, b} {
 		do(t, s, put("x", "1"))
@@ -97,7 +97,7 @@ func TestTheHashIsOfTheStateNotOfTheWayThere(t *testing.T) {
 	require.Equal(t, a.AppendState(nil), b.AppendState(nil))
 }
 
-func TestADigestTellsWordsAndLengthsApart(t *testing.T) {
+func TestDigestDistinguishesContentAndLength(t *testing.T) {
 	seen := map[digest]bool{}
 	for _, b := range []string{
 		"", "\x00", "\x00\x00", "a", "a\x00", "\x00\x00\x00\x00\x00\x00\x00\x00",

@@ -43,7 +43,7 @@ func visible(t require.TestingT, s *Store) (out [][]byte) {
 	return out
 }
 
-func TestAStoreMadeOfAHistoryAnswersAlike(t *testing.T) {
+func TestStoreRebuiltFromHistoryMatchesTheOriginal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := New(Limits{})
 		for range rapid.IntRange(0, 60).Draw(t, "commands") {
@@ -68,7 +68,7 @@ func TestAStoreMadeOfAHistoryAnswersAlike(t *testing.T) {
 	})
 }
 
-func TestAHistoryDoesNotDependOnWhatWasFreed(t *testing.T) {
+func TestHistoryIsIndependentOfCompactionCleanup(t *testing.T) {
 	s := New(Limits{})
 	for range 300 {
 		do(t, s, put("a", "1"))
@@ -97,7 +97,7 @@ func TestAHistoryDoesNotDependOnWhatWasFreed(t *testing.T) {
 	}))
 }
 
-func TestABuilderRefusesWhatIsNoHistory(t *testing.T) {
+func TestBuilderRefusesAnInvalidHistory(t *testing.T) {
 	change := func(mod int64) (Position, Event) {
 		return Position{Revision: mod}, Event{KV: &KeyValue{Key: []byte("a"), Mod: mod, Create: 2,
 			Version: 1}}
@@ -139,7 +139,7 @@ func TestABuilderRefusesWhatIsNoHistory(t *testing.T) {
 	require.Equal(t, TooManyLeases, b.Lease(Lease{ID: 2, TTL: 5}))
 }
 
-func TestAPairOfALeaseThatEndedStaysWithoutIt(t *testing.T) {
+func TestBuilderKeepsAKeyWhoseLeaseHasEnded(t *testing.T) {
 	b := NewBuilder(Limits{})
 	for mod := int64(2); mod < 4; mod++ {
 		e := Event{KV: &KeyValue{Key: []byte("a"), Mod: mod, Create: 2, Version: mod - 1, Lease: 7}}

@@ -26,7 +26,7 @@ func awkwardKey(r *rand.Rand, n int) string {
 		strconv.Itoa(i/20) + []string{"", "\x00", "/a long way/1", "/a long way/2"}[i/5%4]
 }
 
-func TestTheIndexAndItsCopiesHoldWhatAMapHolds(t *testing.T) {
+func TestIndexAndItsCopiesBehaveLikeAMap(t *testing.T) {
 	r, o := rand.New(rand.NewPCG(1, 2)), newOwner()
 	x, want := index{}, map[string]*version{}
 	check := func(x index, want map[string]*version) {

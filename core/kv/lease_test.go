@@ -44,7 +44,7 @@ func text(keys [][]byte) (out []string) {
 	return out
 }
 
-func TestALeaseIsGrantedOnce(t *testing.T) {
+func TestLeaseIsGrantedOnce(t *testing.T) {
 	s := New(Limits{})
 	out := do(t, s, grant(7, 60))
 	require.Equal(t, []Lease{{ID: 7, TTL: 60, Renewal: 1}}, out.Leases)
@@ -54,7 +54,7 @@ func TestALeaseIsGrantedOnce(t *testing.T) {
 	require.Equal(t, []Lease{{ID: 7, TTL: 9, Renewal: 2}}, do(t, s, grant(7, 9)).Leases)
 }
 
-func TestTheStoreChoosesIDsThatNobodyHas(t *testing.T) {
+func TestGeneratedLeaseIDsAreUnused(t *testing.T) {
 	s, twin := New(Limits{}), New(Limits{})
 	first := do(t, s, grant(0, 60)).Leases[0]
 	require.Equal(t, first, do(t, twin, grant(0, 60)).Leases[0], "replicas choose the same")
@@ -66,7 +66,7 @@ func TestTheStoreChoosesIDsThatNobodyHas(t *testing.T) {
 	require.NotContains(t, []int64{first.ID, next}, third.ID)
 }
 
-func TestATimeToLiveIsRaisedOrRefusedOutsideItsBounds(t *testing.T) {
+func TestLeaseTTLOutOfBoundsIsRaisedOrRefused(t *testing.T) {
 	s := New(Limits{})
 	for id, ttl := range []int64{1: -5, 2: 0, 3: 1, 4: 2} {
 		if id > 0 {
@@ -94,7 +94,7 @@ func TestLeasesAreBounded(t *testing.T) {
 	require.Equal(t, TooManyLeases, many.Check())
 }
 
-func TestAPairUnderALeaseNeedsTheLease(t *testing.T) {
+func TestPutWithAnUnknownLeaseIsRefused(t *testing.T) {
 	s := New(Limits{})
 	require.Equal(t, LeaseNotFound, do(t, s, under(7, put("a", "1"))).Code)
 	inTxn := txn(Txn{Success: []Request{put("b", "1"), under(7, put("a", "1"))}})
@@ -104,7 +104,7 @@ func TestAPairUnderALeaseNeedsTheLease(t *testing.T) {
 	require.EqualValues(t, 7, do(t, s, get("a", "")).KVs[0].Lease)
 }
 
-func TestARevocationDeletesThePairsInOneRevision(t *testing.T) {
+func TestLeaseRevokeDeletesItsKeysInOneRevision(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, grant(7, 60))
 	do(t, s, grant(8, 60))
@@ -127,7 +127,7 @@ func TestARevocationDeletesThePairsInOneRevision(t *testing.T) {
 	require.Equal(t, "-a -b -c", told(events))
 }
 
-func TestTheEndOfALeaseWithoutPairsIsNoRevision(t *testing.T) {
+func TestRevokingAnEmptyLeaseKeepsTheRevision(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, grant(7, 60))
 	do(t, s, under(7, put("a", "1")))
@@ -136,7 +136,7 @@ func TestTheEndOfALeaseWithoutPairsIsNoRevision(t *testing.T) {
 	require.Zero(t, s.Stats().Leases)
 }
 
-func TestALaterPutDecidesWhichLeaseAPairLivesBy(t *testing.T) {
+func TestLatestPutDeterminesTheLeaseOfAKey(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, grant(7, 60))
 	do(t, s, grant(8, 60))
@@ -152,7 +152,7 @@ func TestALaterPutDecidesWhichLeaseAPairLivesBy(t *testing.T) {
 	require.Equal(t, "ab", keys(do(t, s, get("a", "\x00"))))
 }
 
-func TestAnExpiryEndsWhatWasNotRenewedSinceAllInOneRevision(t *testing.T) { // B-36
+func TestExpiryEndsUnrenewedLeasesInOneRevision(t *testing.T) { // B-36
 	s := New(Limits{})
 	var due []Lease
 	for id := int64(1); id <= 4; id++ {
@@ -179,7 +179,7 @@ func TestAnExpiryEndsWhatWasNotRenewedSinceAllInOneRevision(t *testing.T) { // B
 	require.Equal(t, renewed, do(t, s, expire(renewed...)).Leases)
 }
 
-func TestAnExpiryThatNamesALeaseTwiceEndsItOnce(t *testing.T) {
+func TestExpiryThatNamesALeaseTwiceEndsItOnce(t *testing.T) {
 	s := New(Limits{})
 	l := do(t, s, grant(1, 60)).Leases[0]
 	do(t, s, under(1, put("a", "1")))
@@ -188,7 +188,7 @@ func TestAnExpiryThatNamesALeaseTwiceEndsItOnce(t *testing.T) {
 	require.EqualValues(t, 1, out.Count)
 }
 
-func TestARenewalOfNoLeaseSaysSo(t *testing.T) {
+func TestKeepAliveOfAnUnknownLeaseReturnsZeroTTL(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, grant(5, 60))
 	hash := s.Hash()
@@ -198,7 +198,7 @@ func TestARenewalOfNoLeaseSaysSo(t *testing.T) {
 		do(t, s, keepAlive(9, 5)).Leases)
 }
 
-func TestTimeToLiveAndTheListTellWhatIsThere(t *testing.T) {
+func TestTimeToLiveAndLeaseListReportCurrentLeases(t *testing.T) {
 	s := New(Limits{})
 	require.Equal(t, []Lease{{ID: 9, TTL: -1}}, do(t, s, timeToLive(9)).Leases)
 	require.Empty(t, do(t, s, Request{Op: OpLeases}).Leases)
@@ -225,7 +225,7 @@ func TestTimeToLiveAndTheListTellWhatIsThere(t *testing.T) {
 	require.False(t, found)
 }
 
-func TestADriverLearnsOfEachRenewalSinceTheLastItSaw(t *testing.T) {
+func TestLeasesRenewedAfterListsOnlyNewerRenewals(t *testing.T) {
 	s := New(Limits{})
 	since := func(renewal uint64) (ids []int64) {
 		for l := range s.LeasesRenewedAfter(renewal) {
@@ -248,7 +248,7 @@ func TestADriverLearnsOfEachRenewalSinceTheLastItSaw(t *testing.T) {
 	}
 }
 
-func TestLeaseOperationsMayNotStandInATransaction(t *testing.T) {
+func TestLeaseOperationsAreRefusedInATransaction(t *testing.T) {
 	for op := OpLeaseGrant; op < ops; op++ {
 		r := txn(Txn{Success: []Request{{Op: op}}})
 		require.Equal(t, Malformed, r.Check())

@@ -9,7 +9,7 @@ import (
 func level(n uint16) Request { return Request{Op: OpLevel, Level: n} }
 
 // This test must not run in parallel with others, because it modifies levelNeeded.
-func TestAnOperationWaitsForItsLevel(t *testing.T) {
+func TestOperationRequiresItsFeatureLevel(t *testing.T) {
 	levelNeeded[OpAlarm] = 2
 	defer func() { levelNeeded[OpAlarm] = 1 }()
 	s := New(Limits{})
@@ -23,7 +23,7 @@ func TestAnOperationWaitsForItsLevel(t *testing.T) {
 	require.Equal(t, uint16(2), s.Level(), "a level is never lowered")
 }
 
-func TestASnapshotHoldsTheLevelOnlyIfThereIsOne(t *testing.T) {
+func TestSnapshotStoresTheFeatureLevelOnlyIfRaised(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, put("k", "v"))
 	plain, hash := s.AppendState(nil), s.Hash()
@@ -47,7 +47,7 @@ func TestASnapshotHoldsTheLevelOnlyIfThereIsOne(t *testing.T) {
 }
 
 // This test simulates a snapshot of a later release, with unknown data after the header.
-func TestALoaderTellsTheLevelOfWhatItCannotRead(t *testing.T) {
+func TestLoaderReportsTheFeatureLevelOfANewerSnapshot(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, level(9))
 	p := s.Snapshot()
@@ -58,7 +58,7 @@ func TestALoaderTellsTheLevelOfWhatItCannotRead(t *testing.T) {
 	require.Equal(t, uint16(9), l.Level())
 }
 
-func TestALevelIsRaisedByOneCommandAlone(t *testing.T) {
+func TestOnlyTheLevelCommandRaisesTheFeatureLevel(t *testing.T) {
 	r := level(0x1234)
 	b := AppendRequest(nil, &r)
 	require.True(t, RaisesLevel(b))

@@ -58,7 +58,7 @@ func TestLargeCommandsWaitForTheirFeatureLevel(t *testing.T) {
 	}
 }
 
-func TestACommandInPartsTakesEffectAtOnceWhateverComesBetween(t *testing.T) {
+func TestMultipartCommandAppliesAtomically(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	value := strings.Repeat("v", 3<<20)
 	s, parts := atLargeLevel(t), partsOf(7, large(put("big", value)), 300_000)
@@ -79,7 +79,7 @@ func TestACommandInPartsTakesEffectAtOnceWhateverComesBetween(t *testing.T) {
 	require.Equal(t, map[uint64]int{7: last * 300_000}, before.Unfinished())
 }
 
-func TestACommandThatLacksAPartHasNoEffect(t *testing.T) {
+func TestCommandThatLacksAPartHasNoEffect(t *testing.T) {
 	parts := partsOf(7, large(put("key", "some value")), 5)
 	discard := Request{Op: OpPart, Part: &Part{Command: 7}}
 	last := len(parts) - 1
@@ -100,7 +100,7 @@ func TestACommandThatLacksAPartHasNoEffect(t *testing.T) {
 	}
 }
 
-func TestUnfinishedCommandsAreBoundedAndTheOldestGoesFirst(t *testing.T) {
+func TestUnfinishedMultipartCommandsAreEvictedOldestFirst(t *testing.T) {
 	for _, c := range []struct{ bytes, fit int }{{1, maxHeldParts},
 		{MaxPartBytes, maxHeldBytes / MaxPartBytes}} {
 		s, data := atLargeLevel(t), make([]byte, c.bytes)
@@ -112,7 +112,7 @@ func TestUnfinishedCommandsAreBoundedAndTheOldestGoesFirst(t *testing.T) {
 	}
 }
 
-func TestAMillionLeasesFitAtTheLargeLevel(t *testing.T) {
+func TestMillionLeasesFitAtTheLargeLevel(t *testing.T) {
 	s := atLargeLevel(t)
 	var command, response []byte
 	for id := range int64(1_000_000) {
@@ -128,7 +128,7 @@ func TestAMillionLeasesFitAtTheLargeLevel(t *testing.T) {
 
 // The stored snapshot uses the features of level 4. It holds three leases although the limit is
 // two, a key longer than MaxKeyBytes, and the first of the two parts of a large put.
-func TestAStoredSnapshotOfTheLargeLevelStillOpens(t *testing.T) {
+func TestStoredSnapshotOfTheLargeLevelStillOpens(t *testing.T) {
 	s, parts := atLargeLevel(t), partsOf(7, large(put("key", "some value")), 12)
 	for _, r := range []Request{grant(1, 60), grant(2, 60), grant(3, 60), parts[0],
 		large(put(strings.Repeat("k", MaxKeyBytes+1), "v"))} {

@@ -38,7 +38,7 @@ func shelf(t *testing.T) *Store {
 	return s
 }
 
-func TestRangesHoldTheKeysTheyName(t *testing.T) {
+func TestRangeReturnsTheKeysWithinItsBounds(t *testing.T) {
 	s := shelf(t)
 	for _, c := range []struct{ key, end, want string }{
 		{"a", "", "a"},
@@ -58,7 +58,7 @@ func TestRangesHoldTheKeysTheyName(t *testing.T) {
 	}
 }
 
-func TestAPrefixIsTheRangeToThePrefixPlusOne(t *testing.T) {
+func TestPrefixRangeReturnsAllKeysWithThePrefix(t *testing.T) {
 	s := New(Limits{})
 	for _, k := range []string{"ab", "b", "ba", "b\xff", "c"} {
 		do(t, s, put(k, "1"))
@@ -66,7 +66,7 @@ func TestAPrefixIsTheRangeToThePrefixPlusOne(t *testing.T) {
 	require.Equal(t, "bbab\xff", keys(do(t, s, get("b", "c"))))
 }
 
-func TestSortsAreStableAndInBothDirections(t *testing.T) {
+func TestRangeSortIsStableInBothDirections(t *testing.T) {
 	s := shelf(t)
 	for _, c := range []struct {
 		target SortTarget
@@ -91,7 +91,7 @@ func TestSortsAreStableAndInBothDirections(t *testing.T) {
 	}
 }
 
-func TestALimitCutsTheSortedPairsAndCountsAll(t *testing.T) {
+func TestRangeLimitAppliesAfterSortingAndKeepsTheCount(t *testing.T) {
 	s := shelf(t)
 	for _, c := range []struct {
 		limit int64
@@ -112,7 +112,7 @@ func TestALimitCutsTheSortedPairsAndCountsAll(t *testing.T) {
 	}
 }
 
-func TestBoundsOnRevisionsFilterThePairsNotTheCount(t *testing.T) {
+func TestRangeRevisionFiltersDoNotAffectTheCount(t *testing.T) {
 	s := shelf(t)
 	for _, c := range []struct {
 		minMod, maxMod, minCreate, maxCreate int64
@@ -130,7 +130,7 @@ func TestBoundsOnRevisionsFilterThePairsNotTheCount(t *testing.T) {
 	}
 }
 
-func TestKeysOnlyLeavesValuesAndCountOnlyPairsOut(t *testing.T) {
+func TestKeysOnlyOmitsValuesAndCountOnlyOmitsKeys(t *testing.T) {
 	s := shelf(t)
 	out := do(t, s, with(get("\x00", "\x00"), func(r *Request) { r.Range.KeysOnly = true }))
 	require.Equal(t, "abcd", keys(out))
@@ -141,7 +141,7 @@ func TestKeysOnlyLeavesValuesAndCountOnlyPairsOut(t *testing.T) {
 	require.Equal(t, "3", string(do(t, s, get("a", "")).KVs[0].Value), "the store keeps its values")
 }
 
-func TestPastRevisionsAreReadAsTheyWere(t *testing.T) {
+func TestRangeReadsPastRevisions(t *testing.T) {
 	s := shelf(t)
 	for rev, want := range map[int64]string{
 		1: "", 2: "a", 5: "abcd", 6: "abc", 8: "abc", 9: "abcd",
@@ -154,7 +154,7 @@ func TestPastRevisionsAreReadAsTheyWere(t *testing.T) {
 	require.Equal(t, []KeyValue{pair("b", "0", 3, 7, 2)}, out.KVs)
 }
 
-func TestSortOptionsOfNoKindAreRefused(t *testing.T) {
+func TestInvalidSortOptionsAreRefused(t *testing.T) {
 	for _, q := range []Range{
 		{Key: []byte("a"), Order: SortDescend + 1}, {Key: []byte("a"), Target: SortByValue + 1},
 	} {
@@ -165,7 +165,7 @@ func TestSortOptionsOfNoKindAreRefused(t *testing.T) {
 
 // Store.Range must return the same result as the equivalent command, for every combination of
 // options.
-func TestARangeWithoutACommandAnswersTheSame(t *testing.T) {
+func TestRangeMethodMatchesTheRangeCommand(t *testing.T) {
 	s := shelf(t)
 	do(t, s, Request{Op: OpCompact, Revision: 6})
 	rng := rand.New(rand.NewSource(1))

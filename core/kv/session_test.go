@@ -21,7 +21,7 @@ func next(t require.TestingT, s *Store, client, seq uint64, r Request) Response 
 	return out
 }
 
-func TestARepeatedCommandIsAnsweredNotExecuted(t *testing.T) { // B-31
+func TestRetriedCommandGetsTheCachedReply(t *testing.T) { // B-31
 	s := New(Limits{})
 	ask := with(put("a", "1"), func(r *Request) { r.Put.PrevKV = true })
 	first := once(t, s, 7, 1, ask)
@@ -32,7 +32,7 @@ func TestARepeatedCommandIsAnsweredNotExecuted(t *testing.T) { // B-31
 	require.Equal(t, "2", string(do(t, s, get("a", "")).KVs[0].Value))
 }
 
-func TestARefusalIsRepeatedToo(t *testing.T) {
+func TestRetriedCommandGetsTheCachedError(t *testing.T) {
 	s := New(Limits{})
 	keep := with(put("a", ""), func(r *Request) { r.Put.IgnoreValue = true })
 	require.Equal(t, KeyNotFound, once(t, s, 7, 1, keep).Code)
@@ -50,7 +50,7 @@ func TestOutstandingCommandsExecuteInAnyOrderEachOnce(t *testing.T) { // B-27
 	require.Equal(t, "3", string(do(t, s, get("k", "")).KVs[0].Value))
 }
 
-func TestASequenceNumberThatLeftTheWindowIsNeverExecuted(t *testing.T) {
+func TestSequenceNumberThatLeftTheWindowIsNeverExecuted(t *testing.T) {
 	s := New(Limits{Window: 4})
 	once(t, s, 7, 1, put("a", "1"))
 	once(t, s, 7, 5, put("a", "5"))
@@ -64,7 +64,7 @@ func TestASequenceNumberThatLeftTheWindowIsNeverExecuted(t *testing.T) {
 	require.EqualValues(t, 5, s.Stats().Revision)
 }
 
-func TestTheTableIsBounded(t *testing.T) {
+func TestSessionTableIsBounded(t *testing.T) {
 	s := New(Limits{Sessions: 3, Window: 5})
 	for seq := uint64(1); seq < 50; seq++ {
 		for client := uint64(1); client < 20; client++ {
@@ -75,7 +75,7 @@ func TestTheTableIsBounded(t *testing.T) {
 	require.LessOrEqual(t, countReplies(s), 3*5)
 }
 
-func TestAnEvictedClientIsRefusedForEver(t *testing.T) { // B-36
+func TestEvictedClientIsRefusedForEver(t *testing.T) { // B-36
 	s := New(Limits{Sessions: 2})
 	once(t, s, 10, 1, put("a", "1"))
 	once(t, s, 20, 1, put("a", "2"))
@@ -90,7 +90,7 @@ func TestAnEvictedClientIsRefusedForEver(t *testing.T) { // B-36
 	require.Equal(t, OK, once(t, s, 21, 1, put("a", "5")).Code)
 }
 
-func TestARepetitionCountsAsUse(t *testing.T) {
+func TestRetryProtectsASessionFromEviction(t *testing.T) {
 	s := New(Limits{Sessions: 2})
 	once(t, s, 10, 1, put("a", "1"))
 	once(t, s, 20, 1, put("a", "2"))
@@ -100,7 +100,7 @@ func TestARepetitionCountsAsUse(t *testing.T) {
 	require.Equal(t, SessionExpired, once(t, s, 20, 1, put("a", "2")).Code)
 }
 
-func TestALongAnswerIsForgottenTheExecutionIsNot(t *testing.T) {
+func TestOversizedReplyIsDroppedButNotReexecuted(t *testing.T) {
 	s := New(Limits{ReplyBytes: 64})
 	long := put("a", string(make([]byte, 100)))
 	long.Put.PrevKV = true
@@ -115,14 +115,14 @@ func TestALongAnswerIsForgottenTheExecutionIsNot(t *testing.T) {
 	require.Equal(t, before, s.Stats().Revision)
 }
 
-func TestNoClientIsNoSession(t *testing.T) {
+func TestZeroClientOrSequenceNumberIsMalformed(t *testing.T) {
 	s := New(Limits{})
 	require.Equal(t, Malformed, once(t, s, 0, 1, put("a", "1")).Code)
 	require.Equal(t, Malformed, once(t, s, 1, 0, put("a", "1")).Code)
 	require.EqualValues(t, 1, s.Stats().Revision)
 }
 
-func TestARestoredStoreRemembersWhatItAnswered(t *testing.T) { // B-35
+func TestRestoredStoreKeepsCachedReplies(t *testing.T) { // B-35
 	s := New(Limits{})
 	first := once(t, s, 7, 5, put("a", "1"))
 	restored, err := Restore(s.AppendState(nil))
@@ -131,7 +131,7 @@ func TestARestoredStoreRemembersWhatItAnswered(t *testing.T) { // B-35
 	require.EqualValues(t, 2, restored.Stats().Revision)
 }
 
-func TestCommandsInOrderAreExecutedInOrder(t *testing.T) { // B-27
+func TestOrderedSessionRefusesOutOfOrderCommands(t *testing.T) { // B-27
 	s := New(Limits{})
 	hash := s.Hash()
 	require.Equal(t, OutOfOrder, next(t, s, 7, 2, put("a", "2")).Code)
@@ -145,7 +145,7 @@ func TestCommandsInOrderAreExecutedInOrder(t *testing.T) { // B-27
 	require.Equal(t, "3", string(do(t, s, get("a", "")).KVs[0].Value))
 }
 
-func TestTheLastSequenceNumberOfAllIsANumberLikeOthers(t *testing.T) {
+func TestSessionHandlesTheMaximumSequenceNumber(t *testing.T) {
 	s := New(Limits{Window: 2})
 	const last = math.MaxUint64
 	first := once(t, s, last, last, put("a", "1"))

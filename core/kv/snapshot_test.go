@@ -46,7 +46,7 @@ func largeState(t require.TestingT) *Store {
 	return s
 }
 
-func TestASnapshotIsWrittenAndReadInPieces(t *testing.T) {
+func TestSnapshotIsWrittenAndReadInPieces(t *testing.T) {
 	for _, s := range []*Store{New(Limits{}), sampleState(t), largeState(t)} {
 		whole := s.AppendState(nil)
 		var pieces []byte
@@ -76,7 +76,7 @@ func TestASnapshotIsWrittenAndReadInPieces(t *testing.T) {
 	}
 }
 
-func TestEachKindOfALargeStateTakesSeveralChunks(t *testing.T) {
+func TestLargeSnapshotSplitsEachSectionIntoChunks(t *testing.T) {
 	kinds := map[byte]int{}
 	p := largeState(t).Snapshot()
 	for more := true; more; {
@@ -94,7 +94,7 @@ func TestEachKindOfALargeStateTakesSeveralChunks(t *testing.T) {
 	require.Equal(t, 1, kinds[kindEnd])
 }
 
-func TestASnapshotOfACloneIsWrittenWhileTheOriginalGoesOn(t *testing.T) {
+func TestSnapshotOfACloneIgnoresWritesToTheOriginal(t *testing.T) {
 	s := largeState(t)
 	want, p := s.AppendState(nil), s.Clone().Snapshot()
 	var got []byte
@@ -106,7 +106,7 @@ func TestASnapshotOfACloneIsWrittenWhileTheOriginalGoesOn(t *testing.T) {
 	require.True(t, bytes.Equal(want, got))
 }
 
-func TestADamagedStateIsRefused(t *testing.T) {
+func TestDamagedSnapshotIsRefused(t *testing.T) {
 	state := sampleState(t).AppendState(nil)
 	for n := range state {
 		_, err := Restore(state[:n])
@@ -124,7 +124,7 @@ func TestADamagedStateIsRefused(t *testing.T) {
 	}
 }
 
-func TestAnErrorOfALoaderStays(t *testing.T) {
+func TestLoaderErrorIsSticky(t *testing.T) {
 	l := NewLoader()
 	_, err := l.Write([]byte{9})
 	require.EqualError(t, err, "kv: state: byte 0: want format version 2 or 3")
@@ -140,7 +140,7 @@ func TestAnErrorOfALoaderStays(t *testing.T) {
 	require.EqualError(t, err, "kv: state: byte 3: want more bytes")
 }
 
-func TestChunksComeInTheirTurnAndFull(t *testing.T) {
+func TestSnapshotChunksMustBeOrderedAndFull(t *testing.T) {
 	head := New(Limits{}).AppendState(nil)
 	head = head[:3+head[2]]
 	for name, c := range map[string]struct{ chunks, want string }{
@@ -158,7 +158,7 @@ func TestChunksComeInTheirTurnAndFull(t *testing.T) {
 	}
 }
 
-func TestAChunkThatIsMoreThanFullIsRefused(t *testing.T) {
+func TestOversizedSnapshotChunkIsRefused(t *testing.T) {
 	p := largeState(t).Snapshot()
 	state, _ := p.Append(nil)
 	head := len(state)
@@ -176,7 +176,7 @@ func TestAChunkThatIsMoreThanFullIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "want the end of a full chunk")
 }
 
-func TestAStateThatNoStoreComesToIsRefused(t *testing.T) {
+func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
 	for name, bend := range map[string]func(*Store){
 		"compacted in the future":   func(s *Store) { s.compacted = s.revision + 1 },
 		"compacted but not swept":   func(s *Store) { s.changes.PopMin() },
@@ -219,7 +219,7 @@ func TestAStateThatNoStoreComesToIsRefused(t *testing.T) {
 	}
 }
 
-func TestAReplyOfNobodyIsRefused(t *testing.T) {
+func TestSnapshotReplyOfAnUnknownSessionIsRefused(t *testing.T) {
 	head, _ := New(Limits{}).Snapshot().Append(nil)
 	_, err := Restore(appendBytes(append(head, kindReply), []byte{99, 1, 0, 0}))
 	require.ErrorContains(t, err, "of a known session")

@@ -44,14 +44,14 @@ func pair(key, value string, create, mod, version int64) KeyValue {
 	return KeyValue{Key: raw(key), Value: raw(value), Create: create, Mod: mod, Version: version}
 }
 
-func TestAnEmptyStoreIsAtRevision1(t *testing.T) {
+func TestEmptyStoreIsAtRevision1(t *testing.T) {
 	s := New(Limits{})
 	require.EqualValues(t, 1, s.Stats().Revision)
 	require.EqualValues(t, -1, s.Stats().CompactRevision)
 	require.EqualValues(t, 1, do(t, s, get("a", "")).Revision)
 }
 
-func TestAPutRaisesTheRevisionAndVersionAndKeepsCreate(t *testing.T) {
+func TestPutRaisesRevisionAndVersionButNotCreateRevision(t *testing.T) {
 	s := New(Limits{})
 	require.EqualValues(t, 2, do(t, s, put("a", "1")).Revision)
 	require.EqualValues(t, 3, do(t, s, put("b", "x")).Revision)
@@ -62,7 +62,7 @@ func TestAPutRaisesTheRevisionAndVersionAndKeepsCreate(t *testing.T) {
 	require.EqualValues(t, 4, out.Revision)
 }
 
-func TestAPutAnswersThePreviousPairOnlyIfAsked(t *testing.T) {
+func TestPutReturnsPrevKVOnlyIfRequested(t *testing.T) {
 	s := New(Limits{})
 	ask := with(put("a", "2"), func(r *Request) { r.Put.PrevKV = true })
 	require.Empty(t, do(t, s, ask).KVs)
@@ -70,7 +70,7 @@ func TestAPutAnswersThePreviousPairOnlyIfAsked(t *testing.T) {
 	require.Empty(t, do(t, s, put("a", "3")).KVs)
 }
 
-func TestAPutThatIgnoresTheValueKeepsIt(t *testing.T) {
+func TestPutWithIgnoreValueKeepsTheValue(t *testing.T) {
 	s := New(Limits{})
 	keep := with(put("a", ""), func(r *Request) { r.Put.IgnoreValue = true })
 	require.Equal(t, KeyNotFound, do(t, s, keep).Code)
@@ -81,7 +81,7 @@ func TestAPutThatIgnoresTheValueKeepsIt(t *testing.T) {
 	require.Equal(t, ValueProvided, do(t, s, keep).Code)
 }
 
-func TestAPutThatIgnoresTheLeaseNeedsThePair(t *testing.T) {
+func TestPutWithIgnoreLeaseRequiresAnExistingKey(t *testing.T) {
 	s := New(Limits{})
 	keep := with(put("a", "1"), func(r *Request) { r.Put.IgnoreLease = true })
 	require.Equal(t, KeyNotFound, do(t, s, keep).Code)
@@ -91,7 +91,7 @@ func TestAPutThatIgnoresTheLeaseNeedsThePair(t *testing.T) {
 	require.Equal(t, LeaseProvided, do(t, s, keep).Code)
 }
 
-func TestARefusedCommandChangesNothing(t *testing.T) {
+func TestRefusedCommandChangesNothing(t *testing.T) {
 	leased, late := put("a", "1"), get("a", "")
 	leased.Put.Lease, late.Range.Revision = 9, 3
 	cases := map[string]struct {
@@ -124,7 +124,7 @@ func TestARefusedCommandChangesNothing(t *testing.T) {
 	}
 }
 
-func TestBytesThatAreNoCommandAreRefusedAlike(t *testing.T) {
+func TestMalformedCommandsAreRefusedWithoutEffect(t *testing.T) {
 	s := New(Limits{})
 	before := s.Hash()
 	for _, command := range []string{"", "\x00", "\x01", "\x01\x0d", "\x01\x02\x00\x00\x05a"} {
@@ -135,7 +135,7 @@ func TestBytesThatAreNoCommandAreRefusedAlike(t *testing.T) {
 	require.Equal(t, before, s.Hash())
 }
 
-func TestWhatIsLongerThanItsBoundIsRefused(t *testing.T) {
+func TestOversizedKeysAndValuesAreRefused(t *testing.T) {
 	long := string(make([]byte, MaxKeyBytes+1))
 	for name, r := range map[string]Request{
 		"put":         put(long, ""),
@@ -160,7 +160,7 @@ func TestWhatIsLongerThanItsBoundIsRefused(t *testing.T) {
 	require.Equal(t, TooLarge, out.Code)
 }
 
-func TestAFullStoreTakesNothingInUntilSomethingLeft(t *testing.T) {
+func TestFullStoreRefusesPutsUntilSpaceIsFreed(t *testing.T) {
 	s := New(Limits{Bytes: 40})
 	ten := "0123456789"
 	do(t, s, put("a", ten))
@@ -179,13 +179,13 @@ func TestAFullStoreTakesNothingInUntilSomethingLeft(t *testing.T) {
 	require.Equal(t, OK, do(t, s, put("e", ten)).Code)
 }
 
-func TestLimitsAreFilledInAndBounded(t *testing.T) {
+func TestLimitsHaveDefaultsAndMaximums(t *testing.T) {
 	require.Equal(t, Limits{64, 1024, 1024, 65536, 2 << 30}, New(Limits{}).Limits())
 	huge := Limits{1 << 40, 1 << 40, 1 << 40, 1 << 40, 1 << 40}
 	require.Equal(t, Limits{1 << 16, 1 << 20, 1 << 20, 1 << 24, 1 << 40}, New(huge).Limits())
 }
 
-func TestADeleteAnswersWhatItRemoved(t *testing.T) {
+func TestDeleteReturnsTheRemovedKeys(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, put("a", "1"))
 	do(t, s, put("b", "2"))
@@ -198,7 +198,7 @@ func TestADeleteAnswersWhatItRemoved(t *testing.T) {
 	require.Equal(t, []KeyValue{pair("c", "3", 4, 4, 1)}, do(t, s, get("\x00", "\x00")).KVs)
 }
 
-func TestADeleteOfNothingIsNoRevision(t *testing.T) {
+func TestDeleteOfMissingKeysKeepsTheRevision(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, put("a", "1"))
 	out := do(t, s, del("b", "\x00"))
@@ -206,7 +206,7 @@ func TestADeleteOfNothingIsNoRevision(t *testing.T) {
 	require.EqualValues(t, 2, out.Revision)
 }
 
-func TestAKeyPutAfterItsDeletionIsNew(t *testing.T) {
+func TestRecreatedKeyStartsAtVersion1(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, put("a", "1"))
 	do(t, s, put("a", "2"))
@@ -229,7 +229,7 @@ func TestReadAnswersWithoutChangingTheState(t *testing.T) {
 	require.Equal(t, before, s.Hash())
 }
 
-func TestApplyAppendsAndKeepsNothingOfTheCommand(t *testing.T) {
+func TestApplyAppendsItsResponseAndCopiesTheCommand(t *testing.T) {
 	s := New(Limits{})
 	r := put("key", "value")
 	command := AppendRequest(nil, &r)
@@ -239,7 +239,7 @@ func TestApplyAppendsAndKeepsNothingOfTheCommand(t *testing.T) {
 	require.Equal(t, []KeyValue{pair("key", "value", 2, 2, 1)}, do(t, s, get("key", "")).KVs)
 }
 
-func TestACloneStaysAsItWas(t *testing.T) {
+func TestCloneIsUnaffectedByLaterWrites(t *testing.T) {
 	s := New(Limits{})
 	for _, k := range []string{"a", "b", "c"} {
 		do(t, s, put(k, "1"))
@@ -255,7 +255,7 @@ func TestACloneStaysAsItWas(t *testing.T) {
 	require.Equal(t, []KeyValue{pair("b", "1", 3, 3, 1)}, do(t, c, get("b", "")).KVs)
 }
 
-func TestACloneIsEncodedWhileTheOriginalGoesOn(t *testing.T) {
+func TestCloneCanBeEncodedDuringConcurrentWrites(t *testing.T) {
 	s := New(Limits{})
 	for i := range 500 {
 		once(t, s, 7, uint64(i+1), put(string(rune('a'+i)), "1"))

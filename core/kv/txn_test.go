@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestATransactionIsOneRevision(t *testing.T) {
+func TestTransactionWritesInOneRevision(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, put("old", "1"))
 	out := do(t, s, txn(Txn{Success: []Request{
@@ -20,7 +20,7 @@ func TestATransactionIsOneRevision(t *testing.T) {
 	require.EqualValues(t, 3, out.Responses[3].Revision)
 }
 
-func TestATransactionThatWritesNothingIsNoRevision(t *testing.T) {
+func TestTransactionWithoutWritesKeepsTheRevision(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, put("a", "1"))
 	for _, ops := range [][]Request{nil, {get("a", "")}, {del("b", "c")}} {
@@ -28,7 +28,7 @@ func TestATransactionThatWritesNothingIsNoRevision(t *testing.T) {
 	}
 }
 
-func TestOperationsSeeTheWritesBeforeThem(t *testing.T) {
+func TestTransactionOperationsSeeEarlierWrites(t *testing.T) {
 	s := New(Limits{})
 	out := do(t, s, txn(Txn{Success: []Request{get("a", ""), put("a", "1"), get("a", "")}}))
 	require.EqualValues(t, 1, out.Responses[0].Revision)
@@ -36,7 +36,7 @@ func TestOperationsSeeTheWritesBeforeThem(t *testing.T) {
 	require.Equal(t, []KeyValue{pair("a", "1", 2, 2, 1)}, out.Responses[2].KVs)
 }
 
-func TestComparesJudgeEveryTargetAndResult(t *testing.T) {
+func TestCompareSupportsEveryTargetAndOperator(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, put("x", "0"))
 	do(t, s, put("k", "m")) // create revision 3
@@ -62,7 +62,7 @@ func TestComparesJudgeEveryTargetAndResult(t *testing.T) {
 	}
 }
 
-func TestAMissingKeyComparesAsZeroButHasNoValue(t *testing.T) {
+func TestMissingKeyComparesAsZeroButHasNoValue(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, put("gone", "1"))
 	do(t, s, del("gone", ""))
@@ -80,7 +80,7 @@ func TestAMissingKeyComparesAsZeroButHasNoValue(t *testing.T) {
 	}
 }
 
-func TestACompareOfARangeMustHoldForEachKey(t *testing.T) {
+func TestCompareOfARangeMustHoldForEachKey(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, put("a", "1"))
 	do(t, s, put("b", "2"))
@@ -96,7 +96,7 @@ func TestACompareOfARangeMustHoldForEachKey(t *testing.T) {
 	require.False(t, do(t, s, above("0", "a")).Succeeded, "no key, so no value")
 }
 
-func TestAllComparesMustHoldElseFailureRuns(t *testing.T) {
+func TestFailureBranchRunsIfAnyCompareFails(t *testing.T) {
 	s := New(Limits{})
 	do(t, s, put("a", "1"))
 	exists := Compare{Key: []byte("a"), Target: CompareVersion, Result: Greater}
@@ -134,7 +134,7 @@ func TestNestedComparesSeeTheStateBeforeTheWholeTransaction(t *testing.T) {
 	require.EqualValues(t, 2, s.Stats().Revision)
 }
 
-func TestAKeyMayBeWrittenOnceInATransaction(t *testing.T) {
+func TestKeyMayBeWrittenOnceInATransaction(t *testing.T) {
 	then := func(ops ...Request) Request { return txn(Txn{Success: ops}) }
 	orElse := func(ops ...Request) Request { return txn(Txn{Failure: ops}) }
 	either := func(a, b Request) Request {

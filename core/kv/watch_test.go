@@ -41,7 +41,7 @@ func history(t *testing.T) *Store {
 	return s
 }
 
-func TestAWatchTellsTheEventsOfItsKeysInOrder(t *testing.T) {
+func TestWatchDeliversEventsForItsKeysInOrder(t *testing.T) {
 	s := history(t)
 	for _, c := range []struct {
 		w    Watch
@@ -69,7 +69,7 @@ func TestAWatchTellsTheEventsOfItsKeysInOrder(t *testing.T) {
 	}
 }
 
-func TestAnEventTellsThePairAndTheOneBefore(t *testing.T) {
+func TestWatchEventHasCurrentAndPreviousValues(t *testing.T) {
 	s := history(t)
 	events, _, _ := s.Watch(&everything, Position{Revision: 4}, 1<<20, nil)
 	prev := func(p KeyValue) *KeyValue { return &p }
@@ -86,7 +86,7 @@ func TestAnEventTellsThePairAndTheOneBefore(t *testing.T) {
 	}
 }
 
-func TestAWatchBeginsAtTheCompactedRevisionAndNotBefore(t *testing.T) {
+func TestWatchBeginsAtTheCompactedRevisionAndNotBefore(t *testing.T) {
 	for sweeps := range 3 { // number of commands that clean up after the compaction
 		s := history(t)
 		do(t, s, Request{Op: OpCompact, Revision: 4})
@@ -106,7 +106,7 @@ func TestAWatchBeginsAtTheCompactedRevisionAndNotBefore(t *testing.T) {
 	}
 }
 
-func TestAWatchOfTheFutureWaits(t *testing.T) {
+func TestWatchWaitsForAFutureRevision(t *testing.T) {
 	s := history(t)
 	for _, from := range []Position{{7, 0}, {9, 0}} {
 		events, next, code := s.Watch(&everything, from, 1<<20, nil)
@@ -120,7 +120,7 @@ func TestAWatchOfTheFutureWaits(t *testing.T) {
 	require.Equal(t, Position{Revision: 8}, next)
 }
 
-func TestAWatchOfNothingIsRefused(t *testing.T) {
+func TestWatchOfAnEmptyOrOversizedKeyIsRefused(t *testing.T) {
 	long := make([]byte, MaxLargeBytes+1)
 	for want, w := range map[Code]Watch{EmptyKey: {}, TooLarge: {Key: raw("a"), End: long}} {
 		require.Equal(t, want, w.Check())
@@ -144,7 +144,7 @@ func batches(t require.TestingT, s *Store, w Watch, from int64, most int) string
 	return strings.Join(all, " | ")
 }
 
-func TestABatchEndsWithARevisionUnlessItMayBeSplit(t *testing.T) {
+func TestWatchBatchSplitsARevisionOnlyIfAllowed(t *testing.T) {
 	s, w := history(t), Watch{Key: raw("\x00"), End: raw("\x00")}
 	const one = eventBytes + 2 // an event of a key and a value of one byte each
 	for most, want := range map[int]string{
@@ -169,13 +169,13 @@ func TestABatchEndsWithARevisionUnlessItMayBeSplit(t *testing.T) {
 	require.Equal(t, Position{Revision: 4, Sub: 2}, next)
 }
 
-func TestAWatchAppendsAndItsBoundIsForWhatItAppends(t *testing.T) {
+func TestWatchLimitAppliesOnlyToAppendedEvents(t *testing.T) {
 	s, w := history(t), Watch{Key: raw("a")}
 	events, _, _ := s.Watch(&w, Position{}, 1, make([]Event, 2, 8))
 	require.Len(t, events, 3)
 }
 
-func TestAWatchOfRareKeysReturnsNowAndThen(t *testing.T) {
+func TestWatchScansBoundedHistoryPerCall(t *testing.T) {
 	s := New(Limits{})
 	for range 2*watchChanges + 5 {
 		do(t, s, put("often", "1"))
@@ -199,7 +199,7 @@ func TestAWatchOfRareKeysReturnsNowAndThen(t *testing.T) {
 	}
 }
 
-func TestAWatchOfOneKeyHearsWhatAWatchOfARangeHearsOfIt(t *testing.T) {
+func TestSingleKeyWatchMatchesRangeWatch(t *testing.T) {
 	s := New(Limits{})
 	for i := range 300 {
 		key := string(rune('a' + i%3))
@@ -229,7 +229,7 @@ func TestAWatchOfOneKeyHearsWhatAWatchOfARangeHearsOfIt(t *testing.T) {
 	}
 }
 
-func TestEventsStayAsTheyWere(t *testing.T) {
+func TestWatchEventsAreUnaffectedByLaterWrites(t *testing.T) {
 	s := history(t)
 	events, _, _ := s.Watch(&everything, Position{}, 1<<20, nil)
 	before := make([]KeyValue, len(events))

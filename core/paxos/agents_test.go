@@ -71,7 +71,7 @@ func value(client, seq uint64, data string) Entry {
 	return Entry{Kind: Value, Client: client, Seq: seq, Data: []byte(data)}
 }
 
-func TestAValueIsChosenByAnAcceptQuorum(t *testing.T) {
+func TestValueIsChosenByAnAcceptQuorum(t *testing.T) {
 	w := newSingleDecree(t, 3)
 	p := w.proposer(0)
 	require.True(t, w.prepare(p, 1, 0, 1))
@@ -88,7 +88,7 @@ func TestAValueIsChosenByAnAcceptQuorum(t *testing.T) {
 
 // B-25: of the values that the promises report, a proposer must propose the one with the highest
 // ballot.
-func TestTheReportedValueOfTheHighestBallotIsAdopted(t *testing.T) {
+func TestReportedValueOfTheHighestBallotIsAdopted(t *testing.T) {
 	w := newSingleDecree(t, 3)
 	p0, p1, p2 := w.proposer(0), w.proposer(1), w.proposer(2)
 	require.True(t, w.prepare(p0, 1, 0, 1))
@@ -121,7 +121,7 @@ func TestAcceptRaisesThePromise(t *testing.T) {
 }
 
 // B-18: an acceptor repeats a lost promise, but only until it has accepted an entry at that ballot.
-func TestARepeatedPrepareIsAnsweredAlikeUntilSomethingIsAcceptedAtItsBallot(t *testing.T) {
+func TestAcceptorRepeatsAPromiseUntilItAcceptsAtThatBallot(t *testing.T) {
 	w := newSingleDecree(t, 3)
 	p0, p1 := w.proposer(0), w.proposer(1)
 	require.True(t, w.prepare(p0, 1, 0, 1))
@@ -145,7 +145,7 @@ func TestARepeatedPrepareIsAnsweredAlikeUntilSomethingIsAcceptedAtItsBallot(t *t
 }
 
 // B-16, B-21: a delayed promise for an older ballot or another incarnation does not count.
-func TestAPromiseOfAnotherBallotOrIncarnationDoesNotCount(t *testing.T) {
+func TestPromiseOfAnotherBallotOrIncarnationDoesNotCount(t *testing.T) {
 	w := newSingleDecree(t, 3)
 	p := w.proposer(0)
 	require.False(t, w.prepare(p, 1, 1))
@@ -171,7 +171,7 @@ func TestAPromiseOfAnotherBallotOrIncarnationDoesNotCount(t *testing.T) {
 }
 
 // B-17: a quorum counts distinct acceptors, not messages.
-func TestADuplicateAnswerIsCountedOnce(t *testing.T) {
+func TestDuplicateAnswerIsCountedOnce(t *testing.T) {
 	w := newSingleDecree(t, 5)
 	p := w.proposer(0)
 	require.True(t, p.Begin(NewBallot(1, 1, 0), 0))
@@ -202,7 +202,7 @@ func TestPromisedAndAcceptedBallotsAreReportedSeparately(t *testing.T) {
 }
 
 // B-15: a proposer never begins the same ballot twice.
-func TestABallotIsBegunOnce(t *testing.T) {
+func TestProposerNeverReusesABallot(t *testing.T) {
 	w := newSingleDecree(t, 3)
 	p := w.proposer(0)
 	require.True(t, p.Begin(NewBallot(3, 1, 0), 0))
@@ -213,7 +213,7 @@ func TestABallotIsBegunOnce(t *testing.T) {
 }
 
 // B-05, B-06: an Accepted record implies the promise, so no separate Promised record is needed.
-func TestAnAcceptorIsRestoredFromItsRecords(t *testing.T) {
+func TestAcceptorIsRestoredFromItsRecords(t *testing.T) {
 	a, err := NewAcceptor(0, 1, OneSlot(16))
 	require.NoError(t, err)
 	b := NewBallot(4, 1, 2)
@@ -234,7 +234,7 @@ func TestAnAcceptorIsRestoredFromItsRecords(t *testing.T) {
 	require.Error(t, a.Restore(&rec), "below what was promised: the stream is out of order")
 }
 
-func TestAMalformedAcceptIsRefused(t *testing.T) {
+func TestMalformedAcceptIsRefused(t *testing.T) {
 	a, err := NewAcceptor(0, 1, OneSlot(4))
 	require.NoError(t, err)
 	b := NewBallot(1, 1, 1)
@@ -281,7 +281,7 @@ func TestPrepareAndAcceptQuorumsMustOverlap(t *testing.T) {
 }
 
 // B-11: a vote counts only if the configuration lists the sender with that incarnation.
-func TestAVoteOfAnotherIncarnationDoesNotCount(t *testing.T) {
+func TestVoteOfAnotherIncarnationDoesNotCount(t *testing.T) {
 	members, err := Majority(Member{Node: 0, Life: 1}, Member{Node: 1, Life: 2},
 		Member{Node: 2, Life: 1})
 	require.NoError(t, err)
@@ -307,7 +307,7 @@ func TestAVoteOfAnotherIncarnationDoesNotCount(t *testing.T) {
 
 // B-20: votes are counted separately for each slot and ballot. Two acceptors that vote for the same
 // value at different ballots are not a quorum.
-func TestALearnerDoesNotAddVotesOfDifferentBallots(t *testing.T) {
+func TestLearnerDoesNotAddVotesOfDifferentBallots(t *testing.T) {
 	members, err := Founders(3)
 	require.NoError(t, err)
 	l, err := NewLearner(members, OneSlot(8))
@@ -331,7 +331,7 @@ func TestALearnerDoesNotAddVotesOfDifferentBallots(t *testing.T) {
 
 // B-28: a Chosen message without entries confirms only the entries accepted at its ballot. A Chosen
 // message with entries needs no ballot.
-func TestChosenCertifiesOnlyWhatWasAcceptedAtItsBallot(t *testing.T) {
+func TestChosenMessageConfirmsOnlyEntriesOfItsBallot(t *testing.T) {
 	members, err := Founders(3)
 	require.NoError(t, err)
 	limits := Limits{Window: 4, EntryBytes: 8, WindowBytes: 64, BatchEntries: 4, BatchBytes: 32}
@@ -351,7 +351,7 @@ func TestChosenCertifiesOnlyWhatWasAcceptedAtItsBallot(t *testing.T) {
 
 // B-24: a promise may be split into several messages. It counts once they cover all requested slots
 // without a gap.
-func TestAPromiseCountsWhenItsPartsCoverAllThatWasAsked(t *testing.T) {
+func TestSplitPromiseCountsOnceAllSlotsAreCovered(t *testing.T) {
 	limits := Limits{Window: 8, EntryBytes: 8, WindowBytes: 64, BatchEntries: 2, BatchBytes: 16}
 	members, err := Founders(1)
 	require.NoError(t, err)
@@ -395,7 +395,7 @@ func TestAPromiseCountsWhenItsPartsCoverAllThatWasAsked(t *testing.T) {
 }
 
 // B-33: an acceptor never reports chosen slots as empty, even if it has discarded their entries.
-func TestACandidateThatIsBehindGetsOnlyTheChosenPrefix(t *testing.T) {
+func TestCandidateThatIsBehindGetsOnlyTheChosenPrefix(t *testing.T) {
 	limits := Limits{Window: 4, EntryBytes: 8, WindowBytes: 64, BatchEntries: 4, BatchBytes: 32}
 	members, err := Founders(1)
 	require.NoError(t, err)
@@ -420,7 +420,7 @@ func TestACandidateThatIsBehindGetsOnlyTheChosenPrefix(t *testing.T) {
 
 // An Accepted reply covers only consecutive slots at exactly its ballot. A slot that arrived early
 // is not acknowledged until the gap before it is filled.
-func TestACumulativeAcknowledgementEndsAtAGap(t *testing.T) {
+func TestCumulativeAcknowledgementEndsAtAGap(t *testing.T) {
 	limits := Limits{Window: 8, EntryBytes: 8, WindowBytes: 64, BatchEntries: 4, BatchBytes: 32}
 	a, err := NewAcceptor(0, 1, limits)
 	require.NoError(t, err)
@@ -441,10 +441,10 @@ func TestACumulativeAcknowledgementEndsAtAGap(t *testing.T) {
 	require.Equal(t, Span{1, 6}, send(high, 2))
 }
 
-// TestAgentsAgreeWhateverTheNetworkAndDiskDo checks that single-decree Paxos chooses at most one
-// value. It runs many seeds with message loss, duplication and reordering, and with restarts that
-// lose unsynced writes.
-func TestAgentsAgreeWhateverTheNetworkAndDiskDo(t *testing.T) {
+// TestSingleDecreeNodesAgreeUnderNetworkAndDiskFaults checks that single-decree Paxos chooses at
+// most one value. It runs many seeds with message loss, duplication and reordering, and with
+// restarts that lose unsynced writes.
+func TestSingleDecreeNodesAgreeUnderNetworkAndDiskFaults(t *testing.T) {
 	decided := 0
 	first, seeds := seedRange(4000)
 	for seed := first; seed < first+seeds; seed++ {
@@ -553,7 +553,7 @@ func runAgents(t *testing.T, seed int64) bool {
 	return len(chosen) == 1
 }
 
-func TestAgentsAllocateNothing(t *testing.T) {
+func TestAcceptorProposerAndLearnerAllocateNothing(t *testing.T) {
 	members, err := Founders(1)
 	require.NoError(t, err)
 	a, err := NewAcceptor(0, 1, OneSlot(16))

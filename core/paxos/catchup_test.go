@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestReceiveAsksForAMessageAgainIfADrainMayMakeSpace(t *testing.T) {
+func TestReceiveRequestsARetryIfDrainMayFreeSpace(t *testing.T) {
 	s := withRules(t, 1)
 	again := func(lo, chosen Slot) bool {
 		m := s.accept(1, NewBallot(1, 1, 1), lo, chosen, "a", "b", "c", "d")
@@ -21,7 +21,7 @@ func TestReceiveAsksForAMessageAgainIfADrainMayMakeSpace(t *testing.T) {
 	require.False(t, again(30, 8), "no Drain makes space for slots so far ahead")
 }
 
-func TestAReplicaKeepsFetchingFromThePeerThatAnswers(t *testing.T) {
+func TestReplicaKeepsFetchingFromThePeerThatAnswers(t *testing.T) {
 	s := withRules(t, 1)
 	askedAfter := func(from NodeID, prefix Slot) NodeID {
 		next := s.r.Prefix() + 1
@@ -39,7 +39,7 @@ func TestAReplicaKeepsFetchingFromThePeerThatAnswers(t *testing.T) {
 	require.Equal(t, NodeID(1), askedAfter(1, 60), "node 2 has fallen silent")
 }
 
-func TestAReplicaThatIsNotStartedCanAskForLostEntries(t *testing.T) {
+func TestReplicaThatIsNotStartedCanAskForLostEntries(t *testing.T) {
 	peer, b := withRules(t, 1), NewBallot(1, 1, 2)
 	peer.step(peer.accept(2, b, 1, 0, "chosen", "open"))
 	c := configOf(3, 1, roomyLimits(), 1)

@@ -29,7 +29,7 @@ func genSpan(t *rapid.T, entries int) Span {
 	return Span{Slot(lo), Slot(lo + uint64(entries) + rapid.Uint64Range(0, 9).Draw(t, "more"))}
 }
 
-func TestAMessageIsDecodedAsItWasEncoded(t *testing.T) {
+func TestMessageEncodingRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		entries := genEntries(t)
 		m := Message{
@@ -59,7 +59,7 @@ func TestAMessageIsDecodedAsItWasEncoded(t *testing.T) {
 	})
 }
 
-func TestARecordIsDecodedAsItWasEncoded(t *testing.T) {
+func TestRecordEncodingRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		entries := genEntries(t)
 		rec := Record{

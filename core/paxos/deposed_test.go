@@ -6,11 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAnOvertakenLeaderThatFetchesCertifiesNothingWrong(t *testing.T) {
+func TestDeposedLeaderCommitsNoStaleEntryAfterFetching(t *testing.T) {
 	overtake(t, func(a *solo) { a.chosen(3, value(2, 1, "chosen")) })
 }
 
-func TestAnOvertakenLeaderThatInstallsASnapshotCertifiesNothingWrong(t *testing.T) {
+func TestDeposedLeaderCommitsNoStaleEntryAfterASnapshot(t *testing.T) {
 	overtake(t, func(a *solo) { require.NoError(t, a.r.Installed(firstSlotSnapshot(t))) })
 }
 
@@ -27,7 +27,7 @@ func firstSlotSnapshot(t *testing.T) *Record {
 
 // B-57: a leader steps down if it installs a snapshot of slots that it did not propose. Another
 // leader must have filled those slots, and may have used later ones too.
-func TestAnIdleLeaderThatInstallsASnapshotStepsDown(t *testing.T) {
+func TestIdleLeaderThatInstallsASnapshotStepsDown(t *testing.T) {
 	a := newSolo(t, 5, 0)
 	a.campaign()
 	a.promise(1, a.emptyPromise())
@@ -40,7 +40,7 @@ func TestAnIdleLeaderThatInstallsASnapshotStepsDown(t *testing.T) {
 
 // B-56: a leader that hands over leadership must not announce slots that it learned to be chosen
 // after stepping down. Its successor would wrongly treat its own votes in those slots as chosen.
-func TestATransferAnnouncesNoPrefixThatWasLearnedAfterSteppingDown(t *testing.T) {
+func TestTransferOmitsSlotsLearnedAfterSteppingDown(t *testing.T) {
 	a := newSolo(t, 3, 0)
 	a.elect(1)
 	a.offer(1)
@@ -57,7 +57,7 @@ func TestATransferAnnouncesNoPrefixThatWasLearnedAfterSteppingDown(t *testing.T)
 
 // B-58: if a membership change takes effect while a read waits, the read index must cover all slots
 // of the old configuration. A quorum of the new members proves nothing about those slots.
-func TestAReadThatWaitsThroughAMembershipChangeCoversAllOldSlots(t *testing.T) {
+func TestReadDuringAMembershipChangeCoversAllOldSlots(t *testing.T) {
 	s := newRoomy(t)
 	s.reconfigure(members(t, 0))
 	s.offer(7) // slots 2 to 8; the new configuration begins with 9

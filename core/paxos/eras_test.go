@@ -27,7 +27,7 @@ func (s *solo) reconfigure(m Members) {
 
 // B-44f: if two membership changes replace the same configuration, the second one to be chosen is a
 // no-op on every node, and its proposer is told so. Otherwise the first change would be lost.
-func TestTheSecondConfigurationOnOneBaseIsANoOpEverywhere(t *testing.T) {
+func TestSecondConflictingMembershipChangeIsANoOp(t *testing.T) {
 	s := newRoomy(t)
 	first, second := members(t, 0, 1, 3), members(t, 0, 1, 4)
 	for i, m := range []Members{first, second} {
@@ -53,7 +53,7 @@ func TestTheSecondConfigurationOnOneBaseIsANoOpEverywhere(t *testing.T) {
 
 // B-44a, B-44g: a configuration chosen in slot i takes effect at slot i + Limits.Window. Each slot
 // is chosen by a quorum of its own configuration, even if newer ones are known.
-func TestASlotIsChosenByTheQuorumOfItsOwnConfiguration(t *testing.T) {
+func TestSlotIsChosenByTheQuorumOfItsOwnConfiguration(t *testing.T) {
 	begin := func() *solo {
 		s := newRoomy(t)
 		s.reconfigure(members(t, 0, 3, 4))
@@ -77,7 +77,7 @@ func TestASlotIsChosenByTheQuorumOfItsOwnConfiguration(t *testing.T) {
 
 // B-44: no Accept message or record spans two configurations, because their voters differ. An
 // acceptor rejects a message that does.
-func TestNoAcceptAndNoRecordCrossesAConfigurationsBoundary(t *testing.T) {
+func TestAcceptsAndRecordsNeverSpanTwoConfigurations(t *testing.T) {
 	s := newRoomy(t)
 	s.reconfigure(members(t, 0, 3, 4))
 	s.promise(3, s.emptyPromise())
@@ -134,7 +134,7 @@ func TestNoAcceptAndNoRecordCrossesAConfigurationsBoundary(t *testing.T) {
 
 // B-44a: a configuration chosen in slot i takes effect at slot i+α, where α is Limits.Window. A
 // leader therefore does not propose in slot i+α until it has applied slot i.
-func TestSlotIPlusAlphaWaitsForSlotI(t *testing.T) {
+func TestLeaderProposesAtMostOneWindowAheadOfApply(t *testing.T) {
 	for _, alpha := range []int{1, 2, 4} {
 		limits := roomyLimits()
 		limits.Window, limits.BatchEntries = alpha, 1
@@ -161,7 +161,7 @@ func TestSlotIPlusAlphaWaitsForSlotI(t *testing.T) {
 }
 
 // B-44b: phase 1 needs a prepare quorum in every configuration that governs an undecided slot.
-func TestPhase1NeedsAPrepareQuorumInEveryConfigurationOfTheRing(t *testing.T) {
+func TestPhase1NeedsAQuorumInEveryActiveConfiguration(t *testing.T) {
 	for _, order := range [][]NodeID{{1, 2, 3}, {3, 4, 2}} {
 		s := soloOf(t, 3, configOf(3, 0, roomyLimits(), 1))
 		s.chosen(1, configuration(1, members(t, 0, 3, 4)))
@@ -180,7 +180,7 @@ func TestPhase1NeedsAPrepareQuorumInEveryConfigurationOfTheRing(t *testing.T) {
 // B-44b: an established leader also needs a prepare quorum in a new configuration before it uses
 // that configuration. It requests the promises immediately, and meanwhile keeps proposing in the
 // slots of the old one.
-func TestASittingLeaderPreparesBeforeItUsesANewConfiguration(t *testing.T) {
+func TestLeaderRunsPhase1BeforeUsingANewConfiguration(t *testing.T) {
 	s := newRoomy(t)
 	m := members(t, 0, 3, 4)
 	_, ref := s.r.Reconfigure(1, &m)
@@ -206,7 +206,7 @@ func TestASittingLeaderPreparesBeforeItUsesANewConfiguration(t *testing.T) {
 
 // If a member of a new configuration reports an accepted entry, the leader proposes that entry
 // again instead of a new command.
-func TestWhatANewMemberReportsIsProposedAgain(t *testing.T) {
+func TestEntryReportedByANewMemberIsProposedAgain(t *testing.T) {
 	s := newRoomy(t)
 	s.reconfigure(members(t, 0, 3, 4))
 	s.offer(7)
@@ -245,7 +245,7 @@ func TestAtMostSixConfigurationsArePending(t *testing.T) {
 
 // B-11, B-47: an incarnation belongs to one disk forever, even if the node was removed in between.
 // A wiped disk is therefore never mistaken for the disk that cast the earlier votes.
-func TestAnIncarnationBelongsToOneDiskForever(t *testing.T) {
+func TestIncarnationBelongsToOneDiskForever(t *testing.T) {
 	disk := func(b ...byte) (d DiskID) { copy(d[:], b); return d }
 	old, fresh := disk(3), disk(3, 1)
 	rest := []Member{{0, 1, disk(1)}, {1, 1, disk(2)}}
@@ -283,7 +283,7 @@ func TestAnIncarnationBelongsToOneDiskForever(t *testing.T) {
 
 // Nodes that differ in any limit or in their quorum sizes belong to different clusters. Their
 // cluster IDs differ, and neither can replay the other's log.
-func TestNodesThatDifferInAlphaAreNotOfOneCluster(t *testing.T) {
+func TestDifferentLimitsOrQuorumsGiveDifferentClusterIDs(t *testing.T) {
 	write := func(c Config) (ClusterID, Record) {
 		r, err := Open(&c)
 		require.NoError(t, err)
@@ -316,7 +316,7 @@ func TestNodesThatDifferInAlphaAreNotOfOneCluster(t *testing.T) {
 
 // A new member that is short of memory cannot vote in the slots before its configuration. Sending
 // it a later slot after each reply would only get the same reply again.
-func TestAFullPeerGetsNoRetransmissionBeforeItsConfigurationBegins(t *testing.T) {
+func TestFullPeerGetsNoResendBeforeItsConfigurationBegins(t *testing.T) {
 	s := newRoomy(t)
 	s.reconfigure(members(t, 0, 3, 4))
 	s.promise(3, s.emptyPromise())

@@ -8,7 +8,7 @@ import (
 
 // A record holds only consecutive slots. If it spanned a gap, it would claim a vote for the missing
 // slot.
-func TestARecordHoldsOnlyConsecutiveSlots(t *testing.T) {
+func TestRecordHoldsOnlyConsecutiveSlots(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	b := NewBallot(1, 1, 1)
 	for _, slot := range []Slot{1, 2, 4} {
@@ -24,7 +24,7 @@ func TestARecordHoldsOnlyConsecutiveSlots(t *testing.T) {
 
 // Slot s reuses the memory of slot s - Limits.Window. If no record says yet that the older slot is
 // chosen, such a record must be written first, or the log could not be replayed.
-func TestASlotIsLoggedAsChosenBeforeItsCellIsReused(t *testing.T) {
+func TestSlotIsLoggedAsChosenBeforeItsMemoryIsReused(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	b := NewBallot(1, 1, 1)
 	var log []Record

@@ -25,7 +25,7 @@ func (s *solo) ask(round uint64) bool {
 // B-43: an acceptor that has confirmed a leader refuses promises to other nodes for one lease
 // period after its reply. It does the same after a restart, because it has forgotten who holds the
 // lease.
-func TestAnAcceptorKeepsTheLeaseThatItGranted(t *testing.T) {
+func TestAcceptorHonorsTheLeaseItGranted(t *testing.T) {
 	s := newLeased(t, 0)
 	require.False(t, s.ask(1), "it may have granted a lease before it started")
 	s.now = testLease
@@ -48,7 +48,7 @@ func (s *solo) grant(b Ballot) {
 }
 
 // B-60: neither a grant to node 2 nor its release ends an earlier grant.
-func TestGrantsAccumulate(t *testing.T) {
+func TestLeaseGrantDoesNotEndAnEarlierGrant(t *testing.T) {
 	for name, earlier := range map[string]func(*solo){
 		"restart":      func(*solo) {},
 		"other leader": func(s *solo) { s.now = testLease; s.grant(NewBallot(1, 1, 1)) },
@@ -74,7 +74,7 @@ func TestGrantsAccumulate(t *testing.T) {
 	}
 }
 
-func TestAnElectionTimeoutDoesNotOverrideAGrant(t *testing.T) {
+func TestElectionTimeoutDoesNotOverrideALeaseGrant(t *testing.T) {
 	s := newLeased(t, 0)
 	s.now = testLease - 1
 	for _, want := range []Role{Follower, Candidate} {
@@ -85,7 +85,7 @@ func TestAnElectionTimeoutDoesNotOverrideAGrant(t *testing.T) {
 	}
 }
 
-func TestAGrantStopsAPromiseThatIsNotSentYet(t *testing.T) {
+func TestLeaseGrantBlocksAnUnsentPromise(t *testing.T) {
 	s := newLeased(t, 0)
 	s.now = testLease
 	s.step(Message{Kind: Prepare, From: 2, Life: 1, Ballot: NewBallot(1, 1, 2),
@@ -94,7 +94,7 @@ func TestAGrantStopsAPromiseThatIsNotSentYet(t *testing.T) {
 	require.Zero(t, s.kinds(Promise))
 }
 
-func TestALeaseIsRenewedWhileReadsUseIt(t *testing.T) {
+func TestLeaseIsRenewedWhileReadsUseIt(t *testing.T) {
 	s := newLeased(t, 0)
 	s.elected()
 	for end := s.now + 2*testLease; s.now < end; {
@@ -139,7 +139,7 @@ func (s *solo) readOnce() []Confirmed {
 	return s.out.Reads
 }
 
-func TestALeaderReadsWithoutARoundUntilItsLeaseEnds(t *testing.T) {
+func TestLeaderReadsLocallyUntilItsLeaseEnds(t *testing.T) {
 	s := newLeased(t, 0)
 	s.elected()
 	until := s.now + testLease - 10*millisecond
@@ -152,7 +152,7 @@ func TestALeaderReadsWithoutARoundUntilItsLeaseEnds(t *testing.T) {
 	require.Equal(t, 2, s.kinds(Read))
 }
 
-func TestALeaseEndsWithLeadership(t *testing.T) {
+func TestLeaseEndsWithLeadership(t *testing.T) {
 	s := newLeased(t, 0)
 	s.elected()
 	require.Len(t, s.readOnce(), 1)
@@ -165,7 +165,7 @@ func TestALeaseEndsWithLeadership(t *testing.T) {
 
 // B-43, B-44: the members of a new configuration have not granted the lease, and could elect
 // another leader immediately.
-func TestANewConfigurationEndsTheLease(t *testing.T) {
+func TestNewConfigurationEndsTheLease(t *testing.T) {
 	c := configOf(3, 0, roomyLimits(), 1)
 	c.Lease, c.Drift = testLease, 10*millisecond
 	s := soloOf(t, 3, c)
@@ -176,14 +176,14 @@ func TestANewConfigurationEndsTheLease(t *testing.T) {
 	require.Len(t, s.sent(Read, 3), 1, "the leader sends a Read instead")
 }
 
-func TestALeaseMustOutlastTwoHeartbeats(t *testing.T) {
+func TestLeaseMustOutlastTwoHeartbeats(t *testing.T) {
 	c := configOf(3, 0, smallLimits(), 1)
 	c.Lease = 2 * c.Beat
 	_, err := Open(&c)
 	require.ErrorIs(t, err, errConfigLease)
 }
 
-func TestAnElectionInMillisecondsIsRefused(t *testing.T) {
+func TestElectionTimeoutInTheWrongUnitIsRefused(t *testing.T) {
 	for election, want := range map[Time]error{150: errConfigUnit, 999: errConfigUnit, 1000: nil,
 		-150: errConfigTime} {
 		c := configOf(3, 0, smallLimits(), 1)

@@ -68,7 +68,7 @@ func failOver(t *testing.T, seed int64) (r, took Time) {
 // A cluster recovers from the loss of its leader however slow its disks and links are. Let R be the
 // time that they need for one election and one commit. Every run must recover within 10 election
 // timeouts + 3R, and 90% of the runs within 3 election timeouts + R.
-func TestALeaderComesBackOnSlowDisksAndLinks(t *testing.T) {
+func TestClusterElectsANewLeaderOnSlowDisksAndLinks(t *testing.T) {
 	first, seeds := seedRange(120)
 	soon := 0
 	for seed := first; seed < first+seeds; seed++ {
@@ -83,7 +83,7 @@ func TestALeaderComesBackOnSlowDisksAndLinks(t *testing.T) {
 // After the leader is partitioned, another node takes over within 1.25 election timeouts on
 // average. If the old leader can still send but not receive, the average may be up to 2.3 timeouts,
 // because the followers keep following it until it steps down.
-func TestALeaderThatIsCutOffIsSucceededSoon(t *testing.T) {
+func TestPartitionedLeaderIsReplacedQuickly(t *testing.T) {
 	const runs = 100
 	for heard, most := range map[bool]Time{false: 125 * millisecond, true: 230 * millisecond} {
 		sum := Time(0)
@@ -106,7 +106,7 @@ func TestALeaderThatIsCutOffIsSucceededSoon(t *testing.T) {
 
 // A disk that needs more than an election timeout for a write does not cause repeated elections.
 // The candidate keeps its ballot until the promise is durable, and then becomes leader.
-func TestASlowDiskBeginsOneBallot(t *testing.T) {
+func TestSlowDiskCausesNoRepeatedElections(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		for seed := range int64(20) {
 			w := newNetwork(t, n, smallLimits(), seed)
@@ -125,7 +125,7 @@ func TestASlowDiskBeginsOneBallot(t *testing.T) {
 
 // Each reported entry crosses a slow link only once, however often the candidate repeats its
 // Prepare.
-func TestAPromiseCrossesALinkOnce(t *testing.T) {
+func TestPromisedEntriesAreSentOnceOverASlowLink(t *testing.T) {
 	first, seeds := seedRange(20)
 	for seed := first; seed < first+seeds; seed++ {
 		limits := Limits{Window: 64, EntryBytes: 4096, WindowBytes: 64 << 10, BatchEntries: 16,
@@ -164,7 +164,7 @@ func TestAPromiseCrossesALinkOnce(t *testing.T) {
 
 // A leader takes only as many commands as its links can transfer in half an election timeout, but
 // always at least one. If the link speed is unknown, only the cluster's fixed Limits apply.
-func TestALeaderTakesWhatItsLinksCarry(t *testing.T) {
+func TestLeaderLimitsProposalsToLinkBandwidth(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	taken := func() (n int) {
@@ -200,7 +200,7 @@ func TestALeaderTakesWhatItsLinksCarry(t *testing.T) {
 
 // A promise that arrives after phase 1 is complete may report a different entry. The leader must
 // still send the entry that it has already proposed.
-func TestALatePromiseDoesNotSilenceTheLeader(t *testing.T) {
+func TestLeaderStillSendsItsProposalAfterALatePromise(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.campaign()
 	s.promise(1, Message{Span: Span{1, Forever}, VBallot: NewBallot(0, 1, 1),
@@ -216,7 +216,7 @@ func TestALatePromiseDoesNotSilenceTheLeader(t *testing.T) {
 // B-23: a node accepts an implausibly high ballot if a quorum uses it, or if one peer keeps sending
 // it while there is no leader. A single message is not enough, and neither is a single peer while
 // there is a leader.
-func TestAVeryHighBallotIsAcceptedIfItIsInUse(t *testing.T) {
+func TestVeryHighBallotIsAcceptedIfItIsInUse(t *testing.T) {
 	far := NewBallot(5*maxJump, 1, 1)
 	s := newSolo(t, 3, 0)
 	heartbeat := func(from NodeID, b Ballot) {
@@ -294,7 +294,7 @@ func (s *solo) wait(long Time, flags status, each func()) (campaigned Time) {
 
 // After promising to a candidate, a node postpones its own election only for as long as the promise
 // needs to cross the link. It does not wait for the link to become idle, which may never happen.
-func TestAPromiseThatCrossedKeepsNobodyWaiting(t *testing.T) {
+func TestDeliveredPromiseNoLongerDelaysElections(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.step(s.accept(1, NewBallot(1, 1, 1), 1, 0, "a", "b"))
 	s.persist()
@@ -311,7 +311,7 @@ func TestAPromiseThatCrossedKeepsNobodyWaiting(t *testing.T) {
 
 // A candidate that lacks chosen entries is told so once, and not in reply to every Prepare. Other
 // nodes do not postpone their elections for it.
-func TestACandidateThatIsBehindKeepsNobodyWaiting(t *testing.T) {
+func TestLaggingCandidateDoesNotDelayOtherElections(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.chosen(1, value(9, 1, "a"), value(9, 2, "b"))
 	told := 0
@@ -332,7 +332,7 @@ func TestACandidateThatIsBehindKeepsNobodyWaiting(t *testing.T) {
 
 // A leader restarts its progress timeout whenever another peer accepts the first undecided slot,
 // because the remaining replies may be queued on slower links.
-func TestALeaderWaitsForTheSlowerOnesOfAQuorum(t *testing.T) {
+func TestLeaderWaitsForSlowQuorumMembers(t *testing.T) {
 	s := newSolo(t, 5, 0)
 	s.campaign()
 	s.promise(1, s.emptyPromise())
@@ -348,7 +348,7 @@ func TestALeaderWaitsForTheSlowerOnesOfAQuorum(t *testing.T) {
 }
 
 // A request is not repeated while the previous one is still queued on the link.
-func TestARequestInFlightIsNotRepeated(t *testing.T) {
+func TestRequestInFlightIsNotRepeated(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.campaign()
 	count := func(kind Kind) (slow, quick int) {
@@ -376,7 +376,7 @@ func TestARequestInFlightIsNotRepeated(t *testing.T) {
 
 // A learner is not reminded that it is behind while its link is busy, because the entries that it
 // has fetched need the bandwidth.
-func TestALearnerOnABusyLinkIsNotToldAgain(t *testing.T) {
+func TestLearnerOnABusyLinkGetsNoCatchUpReminder(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.chosen(1, value(9, 1, "a"))
 	for queued, told := range []int{1, 0} {
@@ -389,7 +389,7 @@ func TestALearnerOnABusyLinkIsNotToldAgain(t *testing.T) {
 
 // A follower behind a slow link learns of chosen slots from heartbeats before their Accept messages
 // arrive, and fetches again after each Accept. Answering every time would keep the link saturated.
-func TestAFetchIsNotAnsweredWhileTheLastAnswerIsQueued(t *testing.T) {
+func TestFetchIsNotAnsweredWhileTheLastAnswerIsQueued(t *testing.T) {
 	s := newFollower(t, 0)
 	s.chosen(2, value(1, 1, "a"), value(1, 2, "b"), value(1, 3, "c"))
 	s.persist()
@@ -409,7 +409,7 @@ func TestAFetchIsNotAnsweredWhileTheLastAnswerIsQueued(t *testing.T) {
 	require.Zero(t, answers(3), "the answer may still be in flight")
 }
 
-func TestAnAcceptThatIsStillQueuedIsNotRetransmitted(t *testing.T) {
+func TestAcceptThatIsStillQueuedIsNotRetransmitted(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	s.r.Carries(1, 1000, 1000)
@@ -429,7 +429,7 @@ func TestAnAcceptThatIsStillQueuedIsNotRetransmitted(t *testing.T) {
 
 // A leader's timeouts grow with the time that its last slots took. That time must not include the
 // node's whole life as a follower, just because it fetched an entry during its election.
-func TestALeaderThatCaughtUpAsACandidateStepsDownWhenItStalls(t *testing.T) {
+func TestStalledLeaderStepsDownAfterCatchingUpAsCandidate(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.now = 3_600_000 * millisecond
 	s.campaign()

@@ -129,7 +129,7 @@ func TestCandidateWithALostVoteCountsOnlyCurrentReports(t *testing.T) {
 	require.Equal(t, Candidate, s.r.Role(), "node 1 may have voted since it reported slot 2")
 }
 
-func TestCandidateWithALostVoteIgnoresReportsThatItHasNotAdopted(t *testing.T) {
+func TestCandidateWithALostVoteIgnoresUnadoptedReports(t *testing.T) {
 	s := damagedSolo(t, 2)
 	s.campaign()
 	s.promise(1, Message{Span: Span{2, Forever}, Chosen: 1, VBallot: lostBallot,

@@ -74,7 +74,7 @@ func TestReplicasAgreeWithEveryPairOfQuorums(t *testing.T) {
 
 // A configuration is invalid if it is empty, lists a node twice, or has incarnation 0 or an
 // out-of-range node ID.
-func TestAVoterNeedsAUniqueIDAndAnIncarnation(t *testing.T) {
+func TestVoterNeedsAUniqueIDAndAnIncarnation(t *testing.T) {
 	for name, voters := range map[string][]Member{
 		"twice":      {{1, 1, DiskID{1}}, {1, 2, DiskID{2}}},
 		"life 0":     {{1, 1, DiskID{1}}, {2, 0, DiskID{2}}},
@@ -96,7 +96,7 @@ func (w *network) joinedBy(n int) *network {
 }
 
 // B-44: even the largest configuration fits in an entry, however small the limit on commands is.
-func TestAClusterOfSmallCommandsChangesItsMembers(t *testing.T) {
+func TestMembershipChangeFitsUnderASmallCommandLimit(t *testing.T) {
 	for _, limits := range []Limits{OneSlot(16), smallLimits(), roomyLimits()} {
 		w := newNetwork(t, 3, limits, 5).joinedBy(MaxNodes)
 		all := make([]NodeID, MaxNodes)
@@ -119,7 +119,7 @@ func TestAClusterOfSmallCommandsChangesItsMembers(t *testing.T) {
 	}
 }
 
-func TestAnUnannouncedLearnerFindsTheLeader(t *testing.T) {
+func TestUnannouncedLearnerFindsTheLeader(t *testing.T) {
 	w := newNetwork(t, 3, roomyLimits(), 3).joinedBy(4)
 	lead, learner := w.lead(), w.nodes[3]
 	w.commit(3)
@@ -133,7 +133,7 @@ func TestAnUnannouncedLearnerFindsTheLeader(t *testing.T) {
 
 // B-44c: a new configuration takes effect Limits.Window slots after it is chosen. An idle cluster
 // fills those slots with no-ops, so that the change need not wait for clients to write.
-func TestAnIdleClusterFillsUpToANewConfigurationWithNoops(t *testing.T) {
+func TestIdleClusterActivatesANewConfigurationWithNoOps(t *testing.T) {
 	w := newNetwork(t, 3, roomyLimits(), 3).joinedBy(4)
 	lead := w.lead()
 	require.Equal(t, Taken, w.reconfigure(lead, 3, 2, 0, 1, 2, 3))
@@ -148,7 +148,7 @@ func TestAnIdleClusterFillsUpToANewConfigurationWithNoops(t *testing.T) {
 
 // B-44d: a leader that removes itself keeps leading until its last slot is chosen, and then
 // transfers leadership. Afterwards it refuses reads and continues as a learner.
-func TestALeaderRemovesItself(t *testing.T) {
+func TestLeaderCanRemoveItself(t *testing.T) {
 	for seed := range int64(10) {
 		w := newNetwork(t, 3, roomyLimits(), seed)
 		lead := w.lead()
@@ -177,7 +177,7 @@ func TestALeaderRemovesItself(t *testing.T) {
 
 // Nodes that were removed during a partition do not disrupt the cluster when they return, and they
 // learn that they were removed.
-func TestARemovedNodeCannotDisturbAndLearnsThatItIsOut(t *testing.T) {
+func TestRemovedNodeLearnsOfItsRemovalWithoutDisruption(t *testing.T) {
 	for seed := range int64(10) {
 		w := newNetwork(t, 5, roomyLimits(), seed)
 		lead := w.lead()
@@ -206,7 +206,7 @@ func TestARemovedNodeCannotDisturbAndLearnsThatItIsOut(t *testing.T) {
 
 // A replica ignores the requests of a non-member. It only replies with its chosen prefix, once per
 // Drain, so that the sender can catch up.
-func TestANonMemberGetsOnlyTheChosenPrefix(t *testing.T) {
+func TestNonMemberGetsOnlyTheChosenPrefix(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.chosen(1, value(9, 1, "a"))
 	s.persist()
@@ -237,7 +237,7 @@ func TestANonMemberGetsOnlyTheChosenPrefix(t *testing.T) {
 
 // B-44b: a series of overlapping membership changes moves the cluster to entirely different nodes
 // while commands continue. The cluster keeps working after the original nodes are shut down.
-func TestAClusterMovesToOtherMachines(t *testing.T) {
+func TestClusterMovesToOtherMachines(t *testing.T) {
 	for seed := range int64(10) {
 		w := newNetwork(t, 3, roomyLimits(), seed).joinedBy(6)
 		w.commit(3)
@@ -264,7 +264,7 @@ func TestAClusterMovesToOtherMachines(t *testing.T) {
 // The new configuration can elect a leader at a lower ballot than the old one used, because none of
 // its members need have promised that ballot. A member that only followed the old leader must still
 // end up with a leader, or its clients would get no answer.
-func TestANewMemberFindsALeaderBelowTheBallotThatItFollowed(t *testing.T) {
+func TestNewMemberFollowsANewLeaderWithALowerBallot(t *testing.T) {
 	w := newStage(t, 3, 4, roomyLimits(), func(c *Config) {
 		if c.Node == 3 {
 			c.Delay = 10_000 * millisecond // leave the election to node 0

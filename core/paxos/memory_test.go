@@ -57,7 +57,7 @@ func (l *syncCluster) reconfigure(m *Members) {
 
 // After Open, no node allocates memory for commands, heartbeats, reads, snapshots or membership
 // changes.
-func TestNothingIsAllocatedWhateverACommandIs(t *testing.T) {
+func TestReplicaAllocatesNothingAfterOpen(t *testing.T) {
 	for _, n := range []int{3, 5} {
 		limits := benchLimits(16)
 		limits.Window = 16
@@ -103,7 +103,7 @@ func TestNothingIsAllocatedWhateverACommandIs(t *testing.T) {
 
 // A reopened replica has the same state and capacities as a new one, whatever its limits were
 // before. Reopen allocates only if the new limits need more memory.
-func TestAReplicaThatIsReopenedIsAsNew(t *testing.T) {
+func TestReopenedReplicaEqualsANewOne(t *testing.T) {
 	worn := newSyncCluster(t, 3, benchLimits(16))
 	for range 5 {
 		worn.commit(8)
@@ -176,7 +176,7 @@ func TestCatchingUpAllocatesNothing(t *testing.T) {
 
 // A renewed acceptor, proposer, learner or outbox has the same state and capacities as a new one.
 // Renew allocates only if the new limits need more memory.
-func TestAgentsThatAreRenewedAreAsNew(t *testing.T) {
+func TestRenewResetsAcceptorProposerLearnerAndOutbox(t *testing.T) {
 	w := newSingleDecree(t, 3)
 	p, a := w.proposer(0), w.acceptors[0]
 	require.True(t, w.prepare(p, 1, 0, 1))

@@ -14,7 +14,7 @@ import (
 
 // The model checker exercises Acceptor.Prepare and Acceptor.Accept, whereas a real node runs a
 // Replica. This test parses the source to verify that both use the same checks.
-func TestTheReplicaAndTheSearchAskOneAcceptor(t *testing.T) {
+func TestReplicaAndModelCheckerShareAcceptorRules(t *testing.T) {
 	calls := map[string][]string{} // the callers of each method
 	var raises []string            // the functions that assign the promised ballot
 	files, err := filepath.Glob("*.go")

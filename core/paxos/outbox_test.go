@@ -8,7 +8,7 @@ import (
 
 // B-01: no reply is released before its record is durable. The reply to a repeated request waits
 // for the record of the first request.
-func TestAnAnswerWaitsForTheRecordThatMadeIt(t *testing.T) {
+func TestOutboxHoldsAReplyUntilItsRecordIsDurable(t *testing.T) {
 	b, err := NewOutbox(3, 1, 8)
 	require.NoError(t, err)
 	var m Message
@@ -28,7 +28,7 @@ func TestAnAnswerWaitsForTheRecordThatMadeIt(t *testing.T) {
 	require.True(t, b.Next(&m))
 }
 
-func TestAnOutboxKeepsItsOwnCopy(t *testing.T) {
+func TestOutboxCopiesHeldMessages(t *testing.T) {
 	b, err := NewOutbox(1, 1, 8)
 	require.NoError(t, err)
 	data := []byte("red")
@@ -43,7 +43,7 @@ func TestAnOutboxKeepsItsOwnCopy(t *testing.T) {
 	require.Equal(t, "red", string(m.Entries[0].Data))
 }
 
-func TestAFullOutboxRefuses(t *testing.T) {
+func TestFullOutboxRefusesMessages(t *testing.T) {
 	b, err := NewOutbox(1, 1, 2)
 	require.NoError(t, err)
 	require.False(t, b.Hold(&Message{Entries: make([]Entry, 2)}, 1))

@@ -20,7 +20,7 @@ func displaced(t *testing.T) *solo {
 
 // A command's outcome depends only on its own slot. A command with the same identity that is chosen
 // in another slot does not count as success.
-func TestAnOutcomeDependsOnlyOnTheCommandsOwnSlot(t *testing.T) {
+func TestOutcomeDependsOnlyOnTheCommandsOwnSlot(t *testing.T) {
 	s := displaced(t)
 	s.chosen(2, value(8, 1, "other"), value(1, 1, "elsewhere"))
 	require.Equal(t, []Fate{{Value, 1, 1, 1, Lost}, {Value, 1, 2, 2, Lost}}, s.drain().Fates)
@@ -29,14 +29,14 @@ func TestAnOutcomeDependsOnlyOnTheCommandsOwnSlot(t *testing.T) {
 }
 
 // B-26: a command is also lost if a no-op is chosen in its slot.
-func TestACommandWhoseSlotGotANoopIsLost(t *testing.T) {
+func TestCommandWhoseSlotGotANoopIsLost(t *testing.T) {
 	s := displaced(t)
 	s.chosen(2, Entry{Kind: Noop})
 	require.Equal(t, []Fate{{Value, 1, 1, 1, Lost}}, s.drain().Fates)
 }
 
 // A command is never mistaken for a configuration, even if Client and Seq are the same.
-func TestACommandWithAConfigurationsNumbersIsNotTheConfiguration(t *testing.T) {
+func TestCommandIsNotMistakenForAConfigurationWithItsID(t *testing.T) {
 	s := newRoomy(t)
 	m := members(t, 0, 1, 3)
 	slot, ref := s.r.Reconfigure(1, &m)
@@ -53,7 +53,7 @@ func TestACommandWithAConfigurationsNumbersIsNotTheConfiguration(t *testing.T) {
 
 // An outcome is reported no earlier than the chosen entry, so a client that is notified can read
 // its own write.
-func TestAnOutcomeIsReportedWithItsEntry(t *testing.T) {
+func TestOutcomeIsReportedWithItsEntry(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	s.offer(2)

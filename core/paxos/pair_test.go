@@ -55,7 +55,7 @@ func TestLeaderSharesEachDurableVoteOnce(t *testing.T) {
 	require.Equal(t, Span{1, 3}, s.sent(Voted, 1)[0].Span)
 }
 
-func TestLeaderKeepsTheLastSlotOfItsWindowToItself(t *testing.T) {
+func TestLeaderSharesNoVoteForTheLastSlotOfItsWindow(t *testing.T) {
 	s := sharing(newSolo(t, 3, 0))
 	window := s.r.log.limits.Window
 	for range window - 1 {
@@ -104,7 +104,7 @@ func TestFollowerStopsCountingAfterAHigherPromise(t *testing.T) {
 	require.Empty(t, s.drain().Chosen)
 }
 
-func TestFollowerPairsOnlyInAStableQuorumOfTwo(t *testing.T) {
+func TestFollowerUsesSharedVotesOnlyInAStableQuorumOfTwo(t *testing.T) {
 	roomy := func() *solo { return soloOf(t, 3, configOf(3, 0, roomyLimits(), 1)) }
 	change := configuration(1, members(t, 0, 1, 2, 3, 4))
 	pending, proposed := roomy(), roomy()
@@ -166,7 +166,7 @@ func TestLeaderFetchesFromAFollowerThatIsAhead(t *testing.T) {
 	require.Equal(t, Leader, s.r.Role())
 }
 
-func TestVouchFollowsThePromise(t *testing.T) {
+func TestVouchReturnsThePromisedBallot(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	require.Zero(t, s.r.Vouch())
 	s.step(s.accept(1, pairBallot, 1, 0, "a"))
@@ -213,7 +213,7 @@ func TestReadForNeedsAnotherVoterAtTheLeadersBallot(t *testing.T) {
 	refuses(2, 1, s.r.Ballot(), "slot 1 may have been chosen at the earlier ballot")
 }
 
-func TestPairAllocatesNothing(t *testing.T) {
+func TestVoteSharingAllocatesNothing(t *testing.T) {
 	leader, follower := newSolo(t, 3, 0), newSolo(t, 3, 1)
 	leader.r.ShareVotes(allNodes)
 	leader.elect(1)

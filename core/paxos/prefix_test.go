@@ -68,7 +68,7 @@ func (l *logged) heartbeat() int {
 	return l.sync()
 }
 
-func TestAnIdleReplicaWritesItsPrefixOnceAndABusyOneNever(t *testing.T) {
+func TestChosenPrefixRecordIsWrittenOnceAndOnlyWhenIdle(t *testing.T) {
 	l := newLogged(t)
 	for s := Slot(1); s <= 5; s++ {
 		l.choose(s)
@@ -126,7 +126,7 @@ func TestVotesBelowAnInstalledSnapshotAreNeverReplayedAsChosen(t *testing.T) {
 	}
 }
 
-func TestALogDoesNotDependOnASnapshotOfItsOwnEntries(t *testing.T) {
+func TestLogReplaysWithOrWithoutItsOwnSnapshot(t *testing.T) {
 	l := newLogged(t)
 	l.choose(1)
 	own := l.checkpoint()
@@ -137,7 +137,7 @@ func TestALogDoesNotDependOnASnapshotOfItsOwnEntries(t *testing.T) {
 	require.EqualValues(t, 1, l.r.Prefix())
 }
 
-func TestAGapInTheLogLeavesThePrefixWhereItWas(t *testing.T) {
+func TestLogGapDoesNotAdvanceTheChosenPrefix(t *testing.T) {
 	l := newLogged(t)
 	l.step(l.accept(1, NewBallot(1, 1, 1), 1, 0, "lost"))
 	l.sync()
@@ -146,7 +146,7 @@ func TestAGapInTheLogLeavesThePrefixWhereItWas(t *testing.T) {
 	require.Zero(t, l.r.Prefix())
 }
 
-func TestALogMayBeginWithAHeaderMadeRightAfterAnInstall(t *testing.T) {
+func TestLogMayBeginRightAfterASnapshotInstall(t *testing.T) {
 	snapshot := snapshotOf(t, value(9, 1, "a"))
 	l := newLogged(t)
 	require.NoError(t, l.r.Installed(&snapshot))

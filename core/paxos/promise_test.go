@@ -9,7 +9,7 @@ import (
 // B-24: a promise that is split into several messages counts only when they cover all requested
 // slots. The first message says nothing about later slots, where the acceptor may hold a chosen
 // value.
-func TestAPromiseIsNotCountedAfterItsFirstPart(t *testing.T) {
+func TestPromiseIsNotCountedAfterItsFirstPart(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.campaign()
 	b := NewBallot(0, 1, 2)
@@ -31,7 +31,7 @@ func TestAPromiseIsNotCountedAfterItsFirstPart(t *testing.T) {
 }
 
 // B-24: if one message of a promise is missing, the later ones do not complete the promise.
-func TestAPartBeyondAGapDoesNotCompleteAPromise(t *testing.T) {
+func TestPartBeyondAGapDoesNotCompleteAPromise(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.campaign()
 	s.promise(1, Message{Span: Span{3, Forever}})
@@ -81,7 +81,7 @@ func TestMissingPromisePartsAreRequestedImmediately(t *testing.T) {
 
 // A promise may report an entry that is too far ahead for the candidate to store. That entry is
 // never silently dropped: the promise counts only after the candidate has caught up far enough.
-func TestAReportBeyondTheWindowCountsOnlyAfterCatchingUp(t *testing.T) {
+func TestReportBeyondTheWindowCountsOnlyAfterCatchingUp(t *testing.T) {
 	s := newSolo(t, 3, 0) // it can hold slots 1 to 16
 	s.campaign()
 	far := Message{Span: Span{17, Forever}, VBallot: NewBallot(0, 1, 1),
@@ -101,7 +101,7 @@ func TestAReportBeyondTheWindowCountsOnlyAfterCatchingUp(t *testing.T) {
 
 // B-16, B-17, B-21: a promise counts only if it comes from a voter and replies to exactly the
 // current Prepare.
-func TestAPromiseForAnotherPrepareDoesNotCount(t *testing.T) {
+func TestPromiseForAnotherPrepareDoesNotCount(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.campaign()
 	first := s.r.Ballot()
@@ -135,7 +135,7 @@ func TestAPromiseForAnotherPrepareDoesNotCount(t *testing.T) {
 // B-18, B-13: a repeated Prepare gets an identical reply until an entry is accepted at its ballot,
 // and no reply afterwards. It also gets no reply while the first one may still be in flight, unless
 // the candidate reports a lost part.
-func TestARepeatedPrepareIsAnsweredAlikeOrNotAtAll(t *testing.T) {
+func TestRepeatedPrepareGetsTheSameReplyOrNone(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.step(s.accept(1, NewBallot(1, 1, 1), 1, 0, "a", "b"))
 	s.persist()
@@ -175,7 +175,7 @@ func TestARepeatedPrepareIsAnsweredAlikeOrNotAtAll(t *testing.T) {
 
 // B-15: a restarted leader remembers its old ballot only as a promise. It ignores replies to that
 // ballot, and campaigns with a higher one.
-func TestARestartedLeaderDoesNotResumeItsBallot(t *testing.T) {
+func TestRestartedLeaderDoesNotResumeItsBallot(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	old := s.r.Ballot()
@@ -203,7 +203,7 @@ func TestARestartedLeaderDoesNotResumeItsBallot(t *testing.T) {
 
 // An Accepted reply covers only consecutive slots at exactly its ballot. Acknowledging slots 1 to
 // 16 while slot 7 has an older ballot would let the leader count a vote that was never cast.
-func TestAnAckUpToSixteenStopsAtASlotHeldAtAnOlderBallot(t *testing.T) {
+func TestAcknowledgmentStopsAtASlotWithAnOlderBallot(t *testing.T) {
 	limits := smallLimits()
 	limits.BatchEntries = 16
 	s := soloOf(t, 3, configOf(3, 0, limits, 1))
@@ -224,7 +224,7 @@ func TestAnAckUpToSixteenStopsAtASlotHeldAtAnOlderBallot(t *testing.T) {
 // The leader counts an acknowledgment only if its slots directly follow those that the acceptor has
 // already acknowledged, or start at the first undecided slot. An acknowledgment of slots 3 and 4
 // says nothing about slots 1 and 2.
-func TestARunThatLeavesAGapIsNotCounted(t *testing.T) {
+func TestAcknowledgmentAfterAGapIsNotCounted(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	s.offer(4)
@@ -240,7 +240,7 @@ func TestARunThatLeavesAGapIsNotCounted(t *testing.T) {
 
 // B-28: when a leader announces its chosen prefix (commit index), a follower marks as chosen only
 // the consecutive entries that it accepted at exactly that leader's ballot.
-func TestAPrefixCertifiesOnlyWhatWasAcceptedAtThatBallot(t *testing.T) {
+func TestCommitIndexConfirmsOnlyEntriesOfTheLeadersBallot(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	old, b := NewBallot(1, 1, 1), NewBallot(2, 1, 2)
 	s.step(s.accept(1, old, 2, 0, "old"))
@@ -255,7 +255,7 @@ func TestAPrefixCertifiesOnlyWhatWasAcceptedAtThatBallot(t *testing.T) {
 }
 
 // A candidate that must catch up first asks about the same slots until it has done so.
-func TestACandidateThatIsBehindGetsNoReplyToAnImmediateRepeat(t *testing.T) {
+func TestLaggingCandidateGetsNoReplyToAnImmediateRetry(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.chosen(1, value(1, 1, "a"))
 	s.persist()

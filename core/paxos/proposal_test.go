@@ -39,7 +39,7 @@ func proposeEach(r *Replica, all []Entry) (taken int, ref Refusal) {
 // Two leaders get the same commands, one through ProposeAll and one through Propose. Their results,
 // states and outputs must be identical, even with full windows, full records and membership
 // changes.
-func TestCommandsThatAreProposedTogetherAreProposedEach(t *testing.T) {
+func TestProposeAllMatchesRepeatedPropose(t *testing.T) {
 	refused, eras := map[Refusal]int{}, 0
 	for seed := range int64(150) {
 		rng := rand.New(rand.NewSource(seed))
@@ -83,7 +83,7 @@ func TestCommandsThatAreProposedTogetherAreProposedEach(t *testing.T) {
 	require.Greater(t, eras, 2)
 }
 
-func TestAFollowerTakesNoneOfManyCommands(t *testing.T) {
+func TestFollowerRefusesProposeAll(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	_, n, ref := s.r.ProposeAll([]Entry{value(1, 1, "x")})
 	require.Zero(t, n)

@@ -85,7 +85,7 @@ func (w *network) others(not ...*node) (ids []NodeID) {
 // B-51, quorum loss: all links are cut except those of one follower, the hub. The leader reaches
 // only the hub and cannot get anything chosen. The hub must take over, even though it still hears
 // the leader.
-func TestTheOnlyNodeThatReachesAQuorumTakesOver(t *testing.T) {
+func TestSoleNodeThatReachesAQuorumTakesOver(t *testing.T) {
 	for seed := range int64(20) {
 		w := newNetwork(t, 5, smallLimits(), seed)
 		old := w.lead()
@@ -101,7 +101,7 @@ func TestTheOnlyNodeThatReachesAQuorumTakesOver(t *testing.T) {
 	}
 }
 
-func TestANodeIsLedAsLongAsItHearsOfALeader(t *testing.T) {
+func TestLedIsTrueWhileANodeHearsOfALeader(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 1)
 	lead := w.lead()
 	ends := w.others(lead)
@@ -120,7 +120,7 @@ func TestANodeIsLedAsLongAsItHearsOfALeader(t *testing.T) {
 
 // B-51, constrained election: only one node is connected to a quorum, and its log is outdated. It
 // can still be elected, and catches up during phase 1.
-func TestTheOnlyNodeThatReachesAQuorumMayHaveAnOldLog(t *testing.T) {
+func TestSoleNodeThatReachesAQuorumWinsDespiteAnOldLog(t *testing.T) {
 	for seed := range int64(20) {
 		w := newNetwork(t, 5, smallLimits(), seed)
 		old := w.lead()
@@ -142,7 +142,7 @@ func TestTheOnlyNodeThatReachesAQuorumMayHaveAnOldLog(t *testing.T) {
 
 // B-51, chained: each node hears only its neighbors in a chain. The node at the far end must not
 // depose the leader, because it knows about the leader from the node in the middle.
-func TestAChainDoesNotLeapfrog(t *testing.T) {
+func TestLeaderIsStableInAChainTopology(t *testing.T) {
 	for seed := range int64(20) {
 		w := newNetwork(t, 3, smallLimits(), seed)
 		lead := w.lead()
@@ -166,7 +166,7 @@ func TestAChainDoesNotLeapfrog(t *testing.T) {
 }
 
 // B-51: a leader that is the hub of a star topology stays leader.
-func TestAHubThatLeadsStays(t *testing.T) {
+func TestLeaderIsStableAtTheHubOfAStarTopology(t *testing.T) {
 	for seed := range int64(10) {
 		w := newNetwork(t, 5, smallLimits(), seed)
 		lead := w.lead()
@@ -178,7 +178,7 @@ func TestAHubThatLeadsStays(t *testing.T) {
 
 // B-52: a one-way link counts as down. A leader that cannot receive steps down, and a leader that
 // cannot send is replaced. A follower that cannot send or receive does not disrupt the cluster.
-func TestALinkThatWorksOneWayCountsForNone(t *testing.T) {
+func TestOneWayLinkCountsAsDown(t *testing.T) {
 	for name, cut := range map[string]func(lead, other NodeID) func(a, b NodeID) bool{
 		"the leader hears nobody": func(l, _ NodeID) func(a, b NodeID) bool {
 			return func(_, to NodeID) bool { return to == l }
@@ -219,7 +219,7 @@ func TestALinkThatWorksOneWayCountsForNone(t *testing.T) {
 
 // B-52: a candidate that cannot receive messages gives up. Otherwise its Prepare messages would
 // keep the other nodes waiting forever.
-func TestACandidateThatHearsNobodyGivesUp(t *testing.T) {
+func TestCandidateThatCannotReceiveGivesUp(t *testing.T) {
 	for seed := range int64(10) {
 		w := newNetwork(t, 3, smallLimits(), seed)
 		lead := w.lead()
@@ -239,7 +239,7 @@ func TestACandidateThatHearsNobodyGivesUp(t *testing.T) {
 
 // B-52: a node that can receive but not send never campaigns. It could not win, and its higher
 // ballot would depose the leader once the link recovered.
-func TestANodeThatNobodyHearsDoesNotCampaign(t *testing.T) {
+func TestNodeThatCannotSendDoesNotCampaign(t *testing.T) {
 	for seed := range int64(20) {
 		w := newNetwork(t, 3, smallLimits(), seed)
 		mute := w.nodes[seed%3]
@@ -255,7 +255,7 @@ func TestANodeThatNobodyHearsDoesNotCampaign(t *testing.T) {
 
 // B-23: a partitioned node never raises its ballot, however long the partition lasts. When it
 // returns, it follows the existing leader.
-func TestAnIsolatedNodeRaisesNoBallotAndUnseatsNobody(t *testing.T) {
+func TestIsolatedNodeRejoinsWithoutDeposingTheLeader(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 2)
 	lead := w.lead()
 	w.run(200 * millisecond)
@@ -273,7 +273,7 @@ func TestAnIsolatedNodeRaisesNoBallotAndUnseatsNobody(t *testing.T) {
 // With five voters, a prepare quorum of 2 and an accept quorum of 4, two nodes could elect a leader
 // that can get nothing chosen. A node therefore campaigns only if it reaches both quorums, and a
 // leader steps down if it no longer does.
-func TestANodeCampaignsOnlyIfItReachesBothQuorums(t *testing.T) {
+func TestNodeCampaignsOnlyIfItReachesBothQuorums(t *testing.T) {
 	w := newNetworkOn(t, clusterSpec{founders: 5, limits: smallLimits(), prepare: 2, accept: 4}, 3)
 	lead := w.lead()
 	w.commit(3)
@@ -294,7 +294,7 @@ func TestANodeCampaignsOnlyIfItReachesBothQuorums(t *testing.T) {
 
 // A leader with a stalled disk keeps sending heartbeats, but must not block the cluster. If the
 // other nodes form an accept quorum, entries are chosen without its vote. Otherwise it steps down.
-func TestALeaderWithAStalledDiskDoesNotStopTheCluster(t *testing.T) {
+func TestLeaderWithAStalledDiskDoesNotStopTheCluster(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 5)
 	lead := w.lead()
 	w.commit(2)
@@ -344,7 +344,7 @@ func TestOnlyTheSuccessorCampaignsAfterATransfer(t *testing.T) {
 
 // A takeover request is valid only from the owner of the current ballot. A delayed request, or one
 // from another node, is ignored.
-func TestALateTakeoverRequestIsIgnored(t *testing.T) {
+func TestLateTakeoverRequestIsIgnored(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.step(s.accept(1, NewBallot(5, 1, 1), 1, 0, "x"))
 	s.persist()
@@ -365,7 +365,7 @@ func TestALateTakeoverRequestIsIgnored(t *testing.T) {
 }
 
 // A node with Config.Delay becomes leader only if no other node can.
-func TestADelayedNodeLeadsOnlyIfNoOtherCan(t *testing.T) {
+func TestDelayedNodeLeadsOnlyIfNoOtherCan(t *testing.T) {
 	for seed := range int64(20) {
 		w := newNetwork(t, 3, smallLimits(), seed)
 		w.nodes, w.queue = nil, nil

@@ -29,7 +29,7 @@ func (s *solo) answers(m Message) []Confirmed {
 
 // B-40: a read is confirmed only by a leadership check (a round of Read messages) that began after
 // the read arrived. Another leader may have chosen an entry between an earlier round and the read.
-func TestAReadIsConfirmedOnlyByARoundBegunAfterIt(t *testing.T) {
+func TestReadIsConfirmedOnlyByARoundBegunAfterIt(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	first := s.read()
@@ -45,7 +45,7 @@ func TestAReadIsConfirmedOnlyByARoundBegunAfterIt(t *testing.T) {
 
 // B-40, B-21: a ReadOK counts only if its ballot, its round and both incarnations match, and its
 // sender has promised exactly that ballot.
-func TestAReplyForAnotherRoundBallotOrIncarnationConfirmsNothing(t *testing.T) {
+func TestReadIgnoresRepliesOfAnotherRoundBallotOrIncarnation(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	round := s.read()
@@ -80,7 +80,7 @@ func TestAReplyForAnotherRoundBallotOrIncarnationConfirmsNothing(t *testing.T) {
 
 // B-40: a leader that steps down first fails all pending reads, including those whose round has not
 // begun.
-func TestAStepDownFailsReadsFirst(t *testing.T) {
+func TestLeaderFailsPendingReadsWhenSteppingDown(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	asked := s.read()
@@ -102,7 +102,7 @@ func TestAStepDownFailsReadsFirst(t *testing.T) {
 
 // B-39: a new leader serves no reads until the entries reported in phase 1 are chosen again. Before
 // that, its chosen prefix may be too old to use as the read index.
-func TestANewLeaderAnswersNoReadBeforeWhatItAdoptedIsChosen(t *testing.T) {
+func TestNewLeaderServesNoReadUntilAdoptedEntriesAreChosen(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1, Message{Span: Span{1, Forever}, VBallot: NewBallot(0, 1, 1),
 		Entries: []Entry{value(9, 1, "old")}})
@@ -118,7 +118,7 @@ func TestANewLeaderAnswersNoReadBeforeWhatItAdoptedIsChosen(t *testing.T) {
 
 // B-41: each round of leadership checks has its own read index, which is the chosen prefix (commit
 // index) at the start of the round.
-func TestAReadsIndexIsWhatWasChosenWhenItsRoundBegan(t *testing.T) {
+func TestReadIndexIsTheCommitIndexAtTheStartOfItsRound(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	first := s.read()
@@ -132,7 +132,7 @@ func TestAReadsIndexIsWhatWasChosenWhenItsRoundBegan(t *testing.T) {
 // B-42, B-50: a read needs an accept quorum, because that overlaps every prepare quorum. A majority
 // is not enough. Here a prepare quorum is 2 of 5 nodes, so even if three nodes confirm the read,
 // the remaining two may have elected a new leader.
-func TestAReadNeedsAnAcceptQuorumAndNotAMajority(t *testing.T) {
+func TestReadNeedsAnAcceptQuorumAndNotAMajority(t *testing.T) {
 	c := configOf(5, 0, smallLimits(), 1)
 	c.Genesis.Prepare, c.Genesis.Accept = 2, 4
 	s := soloOf(t, 5, c)
@@ -146,7 +146,7 @@ func TestAReadNeedsAnAcceptQuorumAndNotAMajority(t *testing.T) {
 
 // B-01: a follower confirms a read only once its promise is durable, and rejects the read if it has
 // promised a higher ballot.
-func TestAReadIsAnsweredWhenThePromiseIsDurable(t *testing.T) {
+func TestReadIsAnsweredWhenThePromiseIsDurable(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	b := NewBallot(3, 1, 1)
 	ask := Message{Kind: Read, From: 1, To: 0, Life: 1, Era: 1, Ballot: b, Round: 7}
@@ -172,7 +172,7 @@ func TestAReadIsAnsweredWhenThePromiseIsDurable(t *testing.T) {
 // B-44b: a new configuration suspends all reads, including pending ones, until phase 1 is complete
 // in it. After that, a read needs accept quorums of both configurations. Otherwise a leader elected
 // by the new members alone may already have chosen entries.
-func TestANewConfigurationSuspendsReads(t *testing.T) {
+func TestNewConfigurationSuspendsReads(t *testing.T) {
 	s := soloOf(t, 3, configOf(3, 0, roomyLimits(), 1))
 	s.elect(1)
 	m := members(t, 0, 3, 4)
@@ -196,7 +196,7 @@ func TestANewConfigurationSuspendsReads(t *testing.T) {
 
 // B-38, B-44: a partitioned leader serves no stale read while the rest of the cluster elects
 // another leader and replaces all members. Neither does any of the new leaders.
-func TestALeaderServesNoStaleReadAcrossAConfigurationChange(t *testing.T) {
+func TestLeaderServesNoStaleReadAcrossAConfigurationChange(t *testing.T) {
 	w := newNetwork(t, 3, roomyLimits(), 4)
 	for range 3 {
 		w.start(w.add(DiskID{byte(len(w.nodes) + 1)}))

@@ -12,7 +12,7 @@ import (
 // This test compares the ring buffer with a plain map while slots are stored, replaced and released
 // in random order. No unreleased slot may be lost or changed, and there must always be space for
 // the first unreleased slot.
-func TestARingKeepsEverySlotInItsWindow(t *testing.T) {
+func TestRingKeepsEverySlotInItsWindow(t *testing.T) {
 	for seed := int64(0); seed < 60; seed++ {
 		rng := rand.New(rand.NewSource(seed))
 		l := Limits{Window: 16, EntryBytes: 50, WindowBytes: 200, BatchEntries: 4, BatchBytes: 60}
@@ -61,7 +61,7 @@ func TestARingKeepsEverySlotInItsWindow(t *testing.T) {
 }
 
 // This test checks that putAll has the same effect as calling put for each entry.
-func TestARunIsPutAsEachOfItsEntriesWouldBe(t *testing.T) {
+func TestRingPutAllMatchesRepeatedPut(t *testing.T) {
 	l := Limits{Window: 8, EntryBytes: 9, WindowBytes: 30, BatchEntries: 8, BatchBytes: 30}
 	partial := 0
 	for seed := int64(0); seed < 3000; seed++ {
@@ -106,7 +106,7 @@ func TestARunIsPutAsEachOfItsEntriesWouldBe(t *testing.T) {
 
 // This test compares two ring buffers, which must behave alike. One allocates its payload memory in
 // small chunks and sometimes releases them. The other allocates it all up front.
-func TestAChunkedArenaBehavesLikeAContiguousOne(t *testing.T) {
+func TestChunkedArenaBehavesLikeAContiguousOne(t *testing.T) {
 	l := Limits{Window: 16, EntryBytes: 50, WindowBytes: 200, BatchEntries: 8, BatchBytes: 60}
 	most := 0
 	for seed := int64(0); seed < 100; seed++ {
@@ -173,7 +173,7 @@ func TestEntriesOfALockedRingStayValidUntilUnlock(t *testing.T) {
 	require.True(t, fill(b))
 }
 
-func TestARecordThatIsNotSealedIsNotOverwritten(t *testing.T) {
+func TestRingKeepsEntriesOfAnUnsealedRecord(t *testing.T) {
 	l := Limits{Window: 4, EntryBytes: 10, WindowBytes: 20, BatchEntries: 1, BatchBytes: 10}
 	g := reuseRing(nil, &l)
 	require.True(t, g.put(1, 1, 1, &Entry{Kind: Noop}))
@@ -192,7 +192,7 @@ func TestStructSizesMatchTheMemoryEstimate(t *testing.T) {
 
 // Slots that are far apart can share a position in the ring buffer. The older one must not evict
 // the newer one if it arrives late.
-func TestAnOlderSlotDoesNotDisplaceANewerOne(t *testing.T) {
+func TestOlderSlotDoesNotDisplaceANewerOne(t *testing.T) {
 	l := Limits{Window: 4, EntryBytes: 10, WindowBytes: 20, BatchEntries: 1, BatchBytes: 10}
 	g := reuseRing(nil, &l)
 	g.release(1)

@@ -43,7 +43,7 @@ func TestNoReplyIsSentBeforeItsRecordIsDurable(t *testing.T) {
 }
 
 // B-01: a node's own vote counts only after its own sync (etcd #14370 is this bug).
-func TestTheOwnVoteCountsOnlyWhenDurable(t *testing.T) {
+func TestOwnVoteCountsOnlyWhenDurable(t *testing.T) {
 	s := newSolo(t, 1, 0)
 	s.r.Tick(s.now + 1)
 	s.persist()
@@ -59,7 +59,7 @@ func TestTheOwnVoteCountsOnlyWhenDurable(t *testing.T) {
 	require.Equal(t, []Fate{{Value, 1, 1, 1, Decided}}, s.out.Fates)
 }
 
-func TestTheOwnPromiseIsDurableBeforeTheFirstPrepareLeaves(t *testing.T) {
+func TestOwnPromiseIsDurableBeforeTheFirstPrepareLeaves(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.now = 300 * millisecond
 	s.heartbeats(0)
@@ -75,7 +75,7 @@ func TestTheOwnPromiseIsDurableBeforeTheFirstPrepareLeaves(t *testing.T) {
 }
 
 // B-15: after a restart, a node leads only at ballots higher than any that it has used before.
-func TestARestartedNodeNeverLeadsAtAnOldBallot(t *testing.T) {
+func TestRestartedNodeNeverLeadsAtAnOldBallot(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 5)
 	seen := map[Ballot]int{}
 	for range 20 {
@@ -94,7 +94,7 @@ func TestARestartedNodeNeverLeadsAtAnOldBallot(t *testing.T) {
 }
 
 // An acknowledgment covers only consecutive slots that are durable at exactly its ballot.
-func TestAnAcknowledgementEndsAtAGapAndAtWhatIsNotDurable(t *testing.T) {
+func TestAcknowledgmentCoversOnlyConsecutiveDurableSlots(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	low, high := NewBallot(1, 1, 1), NewBallot(2, 1, 2)
 	s.step(s.accept(1, low, 1, 0, "a", "b", "c"))
@@ -113,7 +113,7 @@ func TestAnAcknowledgementEndsAtAGapAndAtWhatIsNotDurable(t *testing.T) {
 
 // B-13: if a leader's heartbeat shows that it has missed an acknowledgment, the follower repeats
 // it. The leader need not resend the entries.
-func TestALostAcknowledgmentIsRepeatedAtTheNextHeartbeat(t *testing.T) {
+func TestLostAcknowledgmentIsRepeatedAtTheNextHeartbeat(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	b := NewBallot(1, 1, 1)
 	s.step(s.accept(1, b, 1, 0, "a", "b"))
@@ -130,7 +130,7 @@ func TestALostAcknowledgmentIsRepeatedAtTheNextHeartbeat(t *testing.T) {
 
 // Entries that a peer has not acknowledged for a whole heartbeat interval are resent at the same
 // ballot. Chosen entries are not resent, because the peer can fetch them.
-func TestAnUnansweredAcceptIsResentAfterAHeartbeat(t *testing.T) {
+func TestUnansweredAcceptIsResentAfterAHeartbeat(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	s.offer(2)
@@ -155,7 +155,7 @@ func TestAnUnansweredAcceptIsResentAfterAHeartbeat(t *testing.T) {
 
 // B-11, B-21: a vote is dropped if it comes from another incarnation or a non-member, or is
 // addressed to another incarnation.
-func TestAVoteOfAnotherIncarnationIsDropped(t *testing.T) {
+func TestVoteOfAnotherIncarnationIsDropped(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	e := value(1, 1, "x")
@@ -179,7 +179,7 @@ func TestAVoteOfAnotherIncarnationIsDropped(t *testing.T) {
 
 // B-11: an initial member whose disk was wiped cannot be opened with its old incarnation. With a
 // new incarnation that no configuration lists, it learns chosen entries but never votes.
-func TestAWipedDiskIsALearner(t *testing.T) {
+func TestNodeWithAWipedDiskLearnsButNeverVotes(t *testing.T) {
 	c := configOf(3, 2, smallLimits(), 1)
 	c.Disk = DiskID{77}
 	_, err := Open(&c)
@@ -214,7 +214,7 @@ func TestAWipedDiskIsALearner(t *testing.T) {
 
 // B-33: a promise from a node with a longer chosen prefix does not count until the candidate has
 // fetched the missing entries.
-func TestACandidateWhoIsBehindFetchesBeforeItLeads(t *testing.T) {
+func TestLaggingCandidateCatchesUpBeforeLeading(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.campaign()
 	promise := Message{Kind: Promise, From: 1, To: 0, Life: 1, Echo: 1, Era: 1,
@@ -236,7 +236,7 @@ func TestACandidateWhoIsBehindFetchesBeforeItLeads(t *testing.T) {
 
 // B-28: a leader's chosen prefix confirms only entries accepted at that leader's ballot. An entry
 // from an older ballot is replaced by fetching the chosen one.
-func TestAStaleEntryIsNotTakenForTheChosenOne(t *testing.T) {
+func TestStaleEntryIsNotMistakenForTheChosenOne(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	old, b := NewBallot(2, 1, 1), NewBallot(3, 1, 2)
 	s.step(s.accept(1, old, 1, 0, "stale"))
@@ -256,7 +256,7 @@ func TestAStaleEntryIsNotTakenForTheChosenOne(t *testing.T) {
 }
 
 // B-29: chosen entries that arrive out of order or twice are ignored.
-func TestChosenEntriesAreTakenInOrderOnly(t *testing.T) {
+func TestChosenEntriesOutOfOrderAreIgnored(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	bring := func(slot Slot, v string) int {
 		s.step(Message{Kind: Chosen, From: 1, To: 0, Life: 1, Echo: 1, Span: Span{slot, slot + 1},
@@ -274,7 +274,7 @@ func TestChosenEntriesAreTakenInOrderOnly(t *testing.T) {
 
 // B-23: a round more than maxJump above all rounds seen is dropped and counted. A round within that
 // limit is accepted.
-func TestABallotFarAboveAllSeenIsDropped(t *testing.T) {
+func TestImplausiblyHighBallotIsDropped(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	ask := Message{Kind: Prepare, From: 1, To: 0, Life: 1, Span: Span{1, Forever}}
 	ask.Ballot = NewBallot(maxJump+1, 1, 1)
@@ -287,7 +287,7 @@ func TestABallotFarAboveAllSeenIsDropped(t *testing.T) {
 }
 
 // Only the owner of a ballot may use it.
-func TestABallotIsUsedByItsOwnerAlone(t *testing.T) {
+func TestBallotIsUsedByItsOwnerAlone(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	for _, b := range []Ballot{NewBallot(1, 1, 2), NewBallot(1, 2, 1)} {
 		s.step(s.accept(1, b, 1, 0, "x"))
@@ -298,7 +298,7 @@ func TestABallotIsUsedByItsOwnerAlone(t *testing.T) {
 
 // B-25, B-26: a new leader proposes the reported entries again at its own ballot, fills the gaps
 // with no-ops, and puts new commands after them.
-func TestANewLeaderProposesWhatWasReportedAndNoopsInTheGaps(t *testing.T) {
+func TestNewLeaderReproposesEntriesAndFillsGapsWithNoOps(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.step(s.accept(1, NewBallot(1, 1, 1), 1, 0, "low"))
 	s.persist()
@@ -326,7 +326,7 @@ func TestANewLeaderProposesWhatWasReportedAndNoopsInTheGaps(t *testing.T) {
 }
 
 // Propose returns a distinct Refusal for each reason, and a refused command has no effect.
-func TestEachRefusalIsAValue(t *testing.T) {
+func TestProposeReturnsADistinctRefusalForEachReason(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	propose := func(e Entry) Refusal {
 		_, ref := s.r.Propose(&e)
@@ -357,7 +357,7 @@ func TestEachRefusalIsAValue(t *testing.T) {
 }
 
 // B-22: a command that a new leader has overwritten gets the outcome Lost once its slot is chosen.
-func TestADisplacedCommandIsLost(t *testing.T) {
+func TestOverwrittenCommandIsReportedAsLost(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.elect(1)
 	e := value(1, 1, "mine")
@@ -376,7 +376,7 @@ func TestADisplacedCommandIsLost(t *testing.T) {
 
 // A node that needs entries which are no longer in memory catches up from its peers' logs, starting
 // at slot 1.
-func TestANodeThatWasAwayCatchesUpFromTheFirstSlot(t *testing.T) {
+func TestNodeThatWasAwayCatchesUpFromTheFirstSlot(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 3)
 	w.crash(w.nodes[2])
 	w.nodes[2].log, w.nodes[2].durable = nil, 0 // as if it had never started
@@ -396,7 +396,7 @@ func TestANodeThatWasAwayCatchesUpFromTheFirstSlot(t *testing.T) {
 // B-13: all nodes repeatedly crash after writing their records, possibly before they send the
 // replies. The cluster must still make progress, because repeated requests are answered from the
 // restored state.
-func TestARestartSwallowsNoAnswerForEver(t *testing.T) {
+func TestClusterProgressesDespiteCrashesBeforeReplies(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 8)
 	for range 30 {
 		w.run(130 * millisecond)
@@ -409,7 +409,7 @@ func TestARestartSwallowsNoAnswerForEver(t *testing.T) {
 	w.heal()
 }
 
-func TestALogOfAnotherDiskIsRefused(t *testing.T) {
+func TestLogOfAnotherDiskIsRefused(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 1)
 	w.run(1000 * millisecond)
 	w.propose(w.leader())
@@ -445,7 +445,7 @@ func TestALogOfAnotherDiskIsRefused(t *testing.T) {
 }
 
 // An Output does not change before the next Drain, whatever messages arrive.
-func TestAnOutputStaysValidUntilTheNextDrain(t *testing.T) {
+func TestOutputStaysValidUntilTheNextDrain(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	b := NewBallot(1, 1, 1)
 	next := Slot(1)
@@ -523,7 +523,7 @@ func TestMessagesPerDecision(t *testing.T) {
 	require.Equal(t, 100*(2*64+2+2), l.messages)
 }
 
-func TestTheSteadyStateAllocatesNothing(t *testing.T) {
+func TestSteadyStateAllocatesNothing(t *testing.T) {
 	for _, n := range []int{1, 3, 5} {
 		l := newSyncCluster(t, n, benchLimits(64))
 		for _, each := range []bool{false, true} {
@@ -551,7 +551,7 @@ func TestBytesEstimatesTheMemoryThatOpenAllocates(t *testing.T) {
 	}
 }
 
-func TestTheClusterIDIsTheHashOfTheGenesis(t *testing.T) {
+func TestClusterIDIsTheHashOfTheGenesis(t *testing.T) {
 	g := genesisOf(3, smallLimits())
 	h := fnv.New128a()
 	h.Write(g.AppendTo(nil))

@@ -8,7 +8,7 @@ import (
 
 // Each of these tests needs one rare order of events among several real replicas.
 
-func TestAHandOverWaitsForTheLeaseOfAThirdNode(t *testing.T) {
+func TestLeadershipTransferWaitsForAThirdNodesLease(t *testing.T) {
 	const A, B, C, X = 0, 1, 2, 3
 	l := smallLimits()
 	l.Window, l.BatchEntries = 1, 1
@@ -55,7 +55,7 @@ func TestAHandOverWaitsForTheLeaseOfAThirdNode(t *testing.T) {
 	require.GreaterOrEqual(t, a.reads[0].Index, executed)
 }
 
-func TestFetchedEntriesJoinThePrefixThoughACrashLostTheLastRecord(t *testing.T) {
+func TestFetchedEntriesCommitAfterACrashLosesTheLastRecord(t *testing.T) {
 	const A, B, C = 0, 1, 2
 	w := newStage(t, 3, 3, smallLimits(), func(c *Config) {
 		if c.Node == B {
@@ -125,7 +125,7 @@ func readAcrossShrinking(t *testing.T, rounds int) {
 	require.NotEmpty(t, a.reads, "no round ended")
 }
 
-func TestReadsEndThoughNoPeerIsLeftToAnswer(t *testing.T) {
+func TestPendingReadsFinishWhenTheClusterShrinksToOne(t *testing.T) {
 	readAcrossShrinking(t, 1)
 	readAcrossShrinking(t, maxRounds)
 }
@@ -154,7 +154,7 @@ func campaignWithFullOutbox(t *testing.T, reads int) {
 	require.Equal(t, Leader, b.r.Role())
 }
 
-func TestANodeWithAFullOutboxLeadsOnceItsDiskRecovers(t *testing.T) {
+func TestNodeWithAFullOutboxLeadsOnceItsDiskRecovers(t *testing.T) {
 	campaignWithFullOutbox(t, 5)
 	campaignWithFullOutbox(t, 100)
 }
@@ -162,7 +162,7 @@ func TestANodeWithAFullOutboxLeadsOnceItsDiskRecovers(t *testing.T) {
 // When the leader fails, each of its two followers holds the maximum amount of undecided data, in
 // different slots. The new leader cannot hold both at once, and must still get all the entries
 // chosen within ten heartbeats.
-func TestFullWindowsAreRecoveredInPiecesAndAtThePaceOfTheNetwork(t *testing.T) {
+func TestNewLeaderRecoversFullWindowsAtNetworkSpeed(t *testing.T) {
 	const each = 60
 	l := Limits{Window: 128, EntryBytes: 1000, WindowBytes: 61_000, BatchEntries: 8,
 		BatchBytes: 8000}
@@ -186,7 +186,7 @@ func TestFullWindowsAreRecoveredInPiecesAndAtThePaceOfTheNetwork(t *testing.T) {
 	require.Equal(t, Taken, w.put(1, 1))
 }
 
-func TestALateAcceptOfADeposedLeaderRaisesNoAlarm(t *testing.T) {
+func TestLateAcceptOfADeposedLeaderRaisesNoAlarm(t *testing.T) {
 	s := newSolo(t, 5, 1)
 	s.chosen(3, value(2, 1, "chosen"))
 	s.drain()
@@ -195,7 +195,7 @@ func TestALateAcceptOfADeposedLeaderRaisesNoAlarm(t *testing.T) {
 	require.Zero(t, s.r.Counter(Contradictions))
 }
 
-func TestALeaderLeadsOnOnlyIfItFetchesItsOwnProposal(t *testing.T) {
+func TestLeaderStepsDownOnFetchingAnEntryItDidNotPropose(t *testing.T) {
 	own := value(1, 1, "own")
 	for role, fetched := range map[Role][]Entry{
 		Leader:   {own},

@@ -30,7 +30,7 @@ func snapshotOf(t *testing.T, entries ...Entry) Record {
 
 // B-35, B-44: a snapshot includes configurations that are chosen but not yet in effect. A node that
 // starts from the snapshot needs them to know the voters of later slots.
-func TestASnapshotIncludesPendingConfigurations(t *testing.T) {
+func TestSnapshotIncludesPendingConfigurations(t *testing.T) {
 	s := newFollower(t, 0)
 	s.chosen(1, configuration(1, members(t, 0, 3, 4)), value(9, 2, "x"))
 	s.drain()
@@ -55,7 +55,7 @@ func TestASnapshotIncludesPendingConfigurations(t *testing.T) {
 
 // A snapshot excludes configurations that were chosen after its last slot, even if the node already
 // knows them.
-func TestASnapshotExcludesConfigurationsOfLaterSlots(t *testing.T) {
+func TestSnapshotExcludesConfigurationsOfLaterSlots(t *testing.T) {
 	s := newFollower(t, 0)
 	s.chosen(1, value(9, 1, "x"))
 	s.drain()
@@ -71,7 +71,7 @@ func TestASnapshotExcludesConfigurationsOfLaterSlots(t *testing.T) {
 
 // B-34: installing a snapshot keeps the votes above it, which may have been acknowledged. It drops
 // the votes below it, which may differ from the chosen entries.
-func TestAnInstallKeepsWhatIsAboveItAndDropsWhatIsBelow(t *testing.T) {
+func TestSnapshotInstallKeepsOnlyVotesAboveIt(t *testing.T) {
 	rec := snapshotOf(t, value(9, 1, "a"), value(9, 2, "b"))
 	s := newFollower(t, 2)
 	b := NewBallot(1, 1, 1)
@@ -95,7 +95,7 @@ func TestAnInstallKeepsWhatIsAboveItAndDropsWhatIsBelow(t *testing.T) {
 
 // A follower may have installed a snapshot that is ahead of the leader. It must still accept the
 // later slots of an Accept that starts below the snapshot.
-func TestAnAcceptMayStartBelowASnapshot(t *testing.T) {
+func TestAcceptMayStartBelowASnapshot(t *testing.T) {
 	rec := snapshotOf(t, value(9, 1, "a"), value(9, 2, "b"))
 	s := newFollower(t, 2)
 	require.NoError(t, s.r.Installed(&rec))
@@ -110,7 +110,7 @@ func TestAnAcceptMayStartBelowASnapshot(t *testing.T) {
 
 // B-34: below an installed snapshot, the log may hold votes that were never chosen. If a peer
 // fetches those slots, it must get the snapshot and never the log's entries, even after a restart.
-func TestNothingIsSuppliedFromBelowAnInstalledSnapshot(t *testing.T) {
+func TestLogEntriesBelowAnInstalledSnapshotAreNeverServed(t *testing.T) {
 	snapshot := snapshotOf(t, value(9, 1, "chosen"), value(9, 2, "b"))
 	s := newFollower(t, 2)
 	b := NewBallot(1, 1, 1)
@@ -151,7 +151,7 @@ func TestNothingIsSuppliedFromBelowAnInstalledSnapshot(t *testing.T) {
 }
 
 // B-37: installing an outdated or inconsistent snapshot changes nothing.
-func TestAnOlderOrUnsoundSnapshotChangesNothing(t *testing.T) {
+func TestOutdatedOrInconsistentSnapshotIsIgnored(t *testing.T) {
 	s := newFollower(t, 0)
 	s.chosen(1, value(9, 1, "a"))
 	s.drain()
@@ -185,7 +185,7 @@ func TestAnOlderOrUnsoundSnapshotChangesNothing(t *testing.T) {
 }
 
 // A snapshot covers only executed slots, so Checkpoint fails until all delivered slots are applied.
-func TestACheckpointWaitsUntilAllIsApplied(t *testing.T) {
+func TestCheckpointWaitsUntilAllIsApplied(t *testing.T) {
 	s := newFollower(t, 0)
 	var rec Record
 	require.False(t, s.r.Checkpoint(&rec), "nothing is delivered yet")
@@ -201,7 +201,7 @@ func TestACheckpointWaitsUntilAllIsApplied(t *testing.T) {
 
 // B-05: a promise survives the deletion of the segment that held its record, even if the records
 // after the header have lower ballots.
-func TestAPromiseSurvivesTheEndOfItsSegment(t *testing.T) {
+func TestPromiseSurvivesDeletionOfItsLogSegment(t *testing.T) {
 	s := newFollower(t, 0)
 	low, high := NewBallot(2, 1, 1), NewBallot(9, 1, 2)
 	s.step(s.accept(1, low, 1, 0, "a"))
@@ -234,7 +234,7 @@ func TestAPromiseSurvivesTheEndOfItsSegment(t *testing.T) {
 
 // B-33: an acceptor never reports discarded slots as empty. Its promise carries the chosen prefix
 // and the oldest slot that it can still send.
-func TestAnAcceptorNeverReportsDiscardedSlotsAsEmpty(t *testing.T) {
+func TestAcceptorNeverReportsDiscardedSlotsAsEmpty(t *testing.T) {
 	s := newFollower(t, 0)
 	s.chosen(1, value(9, 1, "a"), value(9, 2, "b"), value(9, 3, "c"))
 	s.drain()
@@ -257,7 +257,7 @@ func TestAnAcceptorNeverReportsDiscardedSlotsAsEmpty(t *testing.T) {
 
 // B-22: if a snapshot skips the slot of a command in flight, the command may or may not have been
 // chosen. Its only outcome is Unknown.
-func TestACommandBelowAnInstalledSnapshotEndsUnknown(t *testing.T) {
+func TestCommandSkippedByASnapshotHasAnUnknownOutcome(t *testing.T) {
 	source := newFollower(t, 2)
 	source.chosen(1, value(7, 1, "theirs"), value(7, 2, "theirs"))
 	source.drain()
@@ -276,7 +276,7 @@ func TestACommandBelowAnInstalledSnapshotEndsUnknown(t *testing.T) {
 
 // B-47: a node that joins after the logs were truncated receives a snapshot, including the
 // configurations. It keeps voting after all original nodes are gone.
-func TestANewMemberStartsFromASnapshotAndOutlivesItsMakers(t *testing.T) {
+func TestNewMemberJoinsBySnapshotAndOutlivesOriginalNodes(t *testing.T) {
 	w := newNetwork(t, 3, roomyLimits(), 6)
 	w.commit(40)
 	for _, nd := range w.nodes {

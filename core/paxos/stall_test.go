@@ -41,7 +41,7 @@ func (p *beatingPeers) heartbeat() {
 	p.Persisted(p.Written())
 }
 
-func TestANodeThatIsBehindDoesNotAskOneUnhelpfulPeerForEver(t *testing.T) {
+func TestLaggingNodeFetchesFromAnotherPeerIfOneStalls(t *testing.T) {
 	p := newBeatingPeers(t)
 	p.prefix = 5
 	for range 10 {
@@ -50,7 +50,7 @@ func TestANodeThatIsBehindDoesNotAskOneUnhelpfulPeerForEver(t *testing.T) {
 	require.True(t, p.asked.Has(1) && p.asked.Has(2), "it asked only %b", p.asked)
 }
 
-func TestALeaderWaitsLongerForVotesAfterItGaveUpOnThem(t *testing.T) {
+func TestLeaderWaitsLongerForVotesAfterATimeout(t *testing.T) {
 	p := newBeatingPeers(t)
 	term := func() (beats int) {
 		for p.Role() != Leader {
@@ -69,7 +69,7 @@ func TestALeaderWaitsLongerForVotesAfterItGaveUpOnThem(t *testing.T) {
 	}
 }
 
-func TestANodeWaitsATimeoutAfterItsSlowPromiseHasArrived(t *testing.T) {
+func TestNodeWaitsATimeoutAfterItsSlowPromiseHasArrived(t *testing.T) {
 	p := newBeatingPeers(t)
 	p.Step(0, &Message{Kind: Prepare, From: 1, Life: 1, Ballot: NewBallot(1, 1, 1),
 		Span: Span{1, Forever}})

@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestEachFieldIsPartOfTheState modifies each field of a busy replica in turn, and requires that
-// the output of AppendState changes too. Otherwise a search could treat two replicas as equal
-// although they behave differently.
-func TestEachFieldIsPartOfTheState(t *testing.T) {
+// TestAppendStateCoversEveryReplicaField modifies each field of a busy replica in turn, and
+// requires that the output of AppendState changes too. Otherwise a search could treat two replicas
+// as equal although they behave differently.
+func TestAppendStateCoversEveryReplicaField(t *testing.T) {
 	eachFieldChanges(t, func(r *Replica) []byte { return r.AppendState(nil) })
 }
 

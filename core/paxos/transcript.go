@@ -73,7 +73,7 @@ const (
 // behavior is a fingerprint of how this version of the replica responds to its inputs, and each
 // recording stores it. A program that does not know its own version, such as the browser build,
 // uses it to recognize a recording made by another version. It must equal the hash in
-// TestARunHasThisHashOnEveryMachine.
+// TestRunHashIsPlatformIndependent.
 const behavior uint64 = 0x7f655022ad1dc0a2
 
 const eventHeaderBytes = 5

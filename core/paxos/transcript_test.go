@@ -9,7 +9,7 @@ import (
 // Replaying the transcript of a run with faults produces the same outputs, whether it is fed to the
 // Player at once or in pieces. The recorded replica ran in reused memory, and the replayed one runs
 // in fresh memory.
-func TestATranscriptPlaysBackToTheSameBytes(t *testing.T) {
+func TestTranscriptReplayProducesIdenticalOutput(t *testing.T) {
 	for seed := int64(0); seed < 24; seed++ {
 		w := newNetwork(t, 3, roomyLimits(), seed)
 		w.record = true
@@ -45,7 +45,7 @@ func TestATranscriptPlaysBackToTheSameBytes(t *testing.T) {
 	}
 }
 
-func TestABadTranscriptIsRefused(t *testing.T) {
+func TestBadTranscriptIsRefused(t *testing.T) {
 	c := configOf(3, 0, smallLimits(), 1)
 	var good Transcript
 	good.Open(&c)
@@ -91,7 +91,7 @@ func FuzzPlay(f *testing.F) {
 
 // The same run must produce the same bytes on amd64, arm64 and wasm. Any change to the replica's
 // outputs changes this hash, so it cannot happen unnoticed.
-func TestARunHasThisHashOnEveryMachine(t *testing.T) {
+func TestRunHashIsPlatformIndependent(t *testing.T) {
 	require.Equal(t, uint64(0xec6c790da1af4076), hashOfRun(newNetwork(t, 3, smallLimits(), 1)),
 		"with rules 0 and no leases, the replica must behave as in release 0.3")
 	w := newNetwork(t, 3, smallLimits(), 7) // all nodes have rules 1

@@ -15,7 +15,7 @@ func replaced(t *testing.T) Members {
 
 // B-11, B-47: the votes of node 1's new disk count only in the configuration that lists that disk,
 // and not in earlier ones.
-func TestAnAcceptOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
+func TestAcceptOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
 	s := newRoomy(t)
 	s.promise(2, s.emptyPromise())
 	s.reconfigure(replaced(t))
@@ -28,7 +28,7 @@ func TestAnAcceptOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) 
 	require.EqualValues(t, 9, s.r.Prefix(), "the new disk's vote counts in slot 9")
 }
 
-func TestAPromiseOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
+func TestPromiseOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
 	s := soloOf(t, 3, configOf(3, 0, roomyLimits(), 1))
 	s.chosen(1, configuration(1, replaced(t)))
 	require.Equal(t, Taken, s.r.Campaign())
@@ -45,7 +45,7 @@ func TestAPromiseOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) 
 
 // B-11, B-24: a complete promise from the old disk does not complete a partial promise from the new
 // disk.
-func TestAPromiseOfAReplacedDiskIsNotItsSuccessors(t *testing.T) {
+func TestPromisePartsOfOldAndNewDisksAreNotCombined(t *testing.T) {
 	s := soloOf(t, 3, configOf(3, 0, roomyLimits(), 1))
 	next, err := Majority(
 		Member{0, 1, DiskID{1}}, Member{1, 2, DiskID{2, 1}}, Member{3, 1, DiskID{4}})
@@ -61,7 +61,7 @@ func TestAPromiseOfAReplacedDiskIsNotItsSuccessors(t *testing.T) {
 	require.Equal(t, Leader, s.r.Role())
 }
 
-func TestAReadOKOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
+func TestReadOKOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
 	s := newRoomy(t)
 	s.promise(2, s.emptyPromise())
 	s.reconfigure(replaced(t))
@@ -76,7 +76,7 @@ func TestAReadOKOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
 // B-11: an initial member that lost its disk before, during or after bootstrap never votes, even if
 // it is restarted with the same flags. The replica detects this by comparing its disk ID with the
 // one in the cluster's initial configuration.
-func TestAWipedFounderStartedWithTheSameFlagsNeverVotes(t *testing.T) {
+func TestWipedInitialMemberNeverVotesAfterRestart(t *testing.T) {
 	whole := configOf(3, 2, smallLimits(), 1)
 	wiped := whole
 	wiped.Disk = DiskID{3, 1}
@@ -126,7 +126,7 @@ func TestAWipedFounderStartedWithTheSameFlagsNeverVotes(t *testing.T) {
 
 // A node cannot become a voter just by claiming an incarnation. The configuration must list its
 // disk with that incarnation.
-func TestAClaimedIncarnationDoesNotVote(t *testing.T) {
+func TestNodeCannotVoteWithAnUnlistedIncarnation(t *testing.T) {
 	c := configOf(3, 1, roomyLimits(), 1)
 	c.Life, c.Disk = 2, DiskID{2, 7}
 	s := soloOf(t, 3, c)
@@ -141,7 +141,7 @@ func TestAClaimedIncarnationDoesNotVote(t *testing.T) {
 
 // A new disk learns its incarnation from the log. It sends no promise until that incarnation is
 // durable, so that it still knows after a restart that it is a voter.
-func TestANewDiskWritesItsIncarnationBeforeItVotes(t *testing.T) {
+func TestNewDiskWritesItsIncarnationBeforeItVotes(t *testing.T) {
 	c := configOf(3, 1, roomyLimits(), 1)
 	c.Life, c.Disk = 0, DiskID{2, 1}
 	s := soloOf(t, 3, c)
@@ -170,7 +170,7 @@ func TestANewDiskWritesItsIncarnationBeforeItVotes(t *testing.T) {
 
 // B-11: three of five disks are lost one after the other, and each is replaced before the next one
 // fails. No chosen entry is lost.
-func TestDisksAreReplacedOneAfterTheOther(t *testing.T) {
+func TestSuccessiveDiskReplacementsLoseNoEntry(t *testing.T) {
 	w := newNetwork(t, 5, roomyLimits(), 11)
 	w.commit(5)
 	for id := NodeID(0); id < 3; id++ {

@@ -47,7 +47,7 @@ func oneAccept(b Ballot, s Slot) Message {
 		Entries: []Entry{value(1, uint64(s), "x")}}
 }
 
-func TestEachVoteOfAWitnessWritesAndBindsIt(t *testing.T) {
+func TestWitnessPersistsAndHonorsEachVote(t *testing.T) {
 	low, high := NewBallot(1, 1, 0), NewBallot(2, 1, 1)
 	for answer, m := range map[Kind]Message{Accepted: oneAccept(high, 1),
 		Promise: {Kind: Prepare, Ballot: high, Span: Span{1, Forever}},
@@ -63,7 +63,7 @@ func TestEachVoteOfAWitnessWritesAndBindsIt(t *testing.T) {
 	}
 }
 
-func TestAWitnessLimitsItsStorageAndNeverReportsDeletedVotes(t *testing.T) {
+func TestWitnessLimitsItsStorageAndNeverReportsDeletedVotes(t *testing.T) {
 	w := &witnessTable{t: t}
 	for s := Slot(30); s < 40; s++ {
 		require.Equal(t, Span{s, s + 1}, w.ask(oneAccept(NewBallot(1, 1, 0), s))[0].Span)
@@ -84,7 +84,7 @@ func TestAWitnessLimitsItsStorageAndNeverReportsDeletedVotes(t *testing.T) {
 	require.ErrorIs(t, err, errWitnessRow)
 }
 
-func TestTheHigherVoteOfMachineAndWitnessIsTheChosenOne(t *testing.T) {
+func TestHigherOfReplicaAndWitnessVotesIsChosen(t *testing.T) {
 	for round, want := range map[uint64]string{1: "own", 3: "its"} {
 		s := withWitness(t, 0)
 		s.step(s.accept(1, NewBallot(2, 1, 1), 1, 0, "own", "gap"))
@@ -98,7 +98,7 @@ func TestTheHigherVoteOfMachineAndWitnessIsTheChosenOne(t *testing.T) {
 	}
 }
 
-func TestANewDiskLearnsNothingFromTheVotesOfAWitness(t *testing.T) {
+func TestNewDiskLearnsNothingFromTheVotesOfAWitness(t *testing.T) {
 	c := withWitness(t, 0).r.config
 	c.Disk, c.Life = DiskID{99}, 0
 	s := soloOf(t, 3, c)
@@ -107,7 +107,7 @@ func TestANewDiskLearnsNothingFromTheVotesOfAWitness(t *testing.T) {
 	require.Zero(t, s.r.Prefix(), "the two machines may have chosen another value since")
 }
 
-func TestAWitnessNeitherLeadsNorGrantsALeaseNorDecidesAlone(t *testing.T) {
+func TestWitnessNeitherLeadsNorGrantsALeaseNorDecidesAlone(t *testing.T) {
 	s := withWitness(t, 200*millisecond)
 	s.elect(1)
 	require.Equal(t, Malformed, s.r.Transfer(2))
@@ -125,7 +125,7 @@ func TestAWitnessNeitherLeadsNorGrantsALeaseNorDecidesAlone(t *testing.T) {
 	require.Equal(t, Malformed, refusal)
 }
 
-func TestAReplicaThatSendsHeartbeatsButNoVotesActivatesTheWitness(t *testing.T) {
+func TestWitnessIsUsedWhenALiveReplicaStopsVoting(t *testing.T) {
 	s := withWitness(t, 0)
 	s.elect(1)
 	s.offer(1)
@@ -141,7 +141,7 @@ func TestAReplicaThatSendsHeartbeatsButNoVotesActivatesTheWitness(t *testing.T) 
 }
 
 // Each read round costs the witness a write, and could not earn the leader a lease.
-func TestALeaderWithAWitnessStartsNoReadRoundsOfItsOwn(t *testing.T) {
+func TestLeaderWithAWitnessStartsNoReadRoundsOfItsOwn(t *testing.T) {
 	s := withWitness(t, 200*millisecond)
 	s.elect(1)
 	s.persist()
@@ -154,7 +154,7 @@ func TestALeaderWithAWitnessStartsNoReadRoundsOfItsOwn(t *testing.T) {
 }
 
 // A witness answers each Prepare with all of its votes, which could fill a slow link.
-func TestACandidateAsksAWitnessLessAndLessOften(t *testing.T) {
+func TestCandidateBacksOffPreparesToAWitness(t *testing.T) {
 	s := withWitness(t, 0)
 	s.campaign()
 	var askedAt []Time
@@ -173,7 +173,7 @@ func TestACandidateAsksAWitnessLessAndLessOften(t *testing.T) {
 
 // A replica with a new disk cannot use the witness's votes, and so repeats its Fetch forever. That
 // must not keep the other replica from catching up.
-func TestAWitnessPacesItsAnswersForEachReplicaSeparately(t *testing.T) {
+func TestWitnessPacesItsAnswersForEachReplicaSeparately(t *testing.T) {
 	table := &witnessTable{t: t}
 	table.ask(oneAccept(NewBallot(1, 1, 0), 1))
 	table.ask(oneAccept(NewBallot(1, 1, 0), 2))
@@ -224,7 +224,7 @@ func witnessRecovery(t *testing.T, rules uint8, own Slot) (phase1, phase2 Time) 
 		until(func() bool { return r.Prefix() >= own })
 }
 
-func TestACandidateDoesNotBackOffFromAWitnessThatReportsNewVotes(t *testing.T) {
+func TestCandidateDoesNotBackOffFromAWitnessThatReportsNewVotes(t *testing.T) {
 	slow, _ := witnessRecovery(t, 0, 0)
 	fast, _ := witnessRecovery(t, 1, 0)
 	t.Logf("%d ms with rules 0, %d ms with rules 1", slow/millisecond, fast/millisecond)
@@ -232,7 +232,7 @@ func TestACandidateDoesNotBackOffFromAWitnessThatReportsNewVotes(t *testing.T) {
 	require.LessOrEqual(t, fast, 140*millisecond, "a heartbeat interval for each batch")
 }
 
-func TestAWitnessWithAFullWindowGetsEachSlotWithoutAPause(t *testing.T) {
+func TestWitnessWithAFullWindowGetsEachSlotWithoutAPause(t *testing.T) {
 	_, slow := witnessRecovery(t, 0, 14)
 	_, fast := witnessRecovery(t, 1, 14)
 	t.Logf("%d ms with rules 0, %d ms with rules 1", slow/millisecond, fast/millisecond)

@@ -53,7 +53,7 @@ func count(w *sim.World, kind trace.Kind, message uint8) (n int) {
 	return n
 }
 
-func TestAnIdenticalReplyIsSuppressed(t *testing.T) {
+func TestIdenticalReplyIsSuppressed(t *testing.T) {
 	p := placeOf("log", nil)
 	w, _ := clientWorld(false, p)
 	v := p.Log.Names.Of("m1")
@@ -63,7 +63,7 @@ func TestAnIdenticalReplyIsSuppressed(t *testing.T) {
 	require.Equal(t, 1, count(w, trace.Reply, 0))
 }
 
-func TestAClientThatGoesOneAtATimeQueuesTheRest(t *testing.T) {
+func TestSequentialClientQueuesLaterRequests(t *testing.T) {
 	p := placeOf("log", nil)
 	w, _ := clientWorld(true, p)
 	a, b := p.Log.Names.Of("a"), p.Log.Names.Of("b")
@@ -78,7 +78,7 @@ func TestAClientThatGoesOneAtATimeQueuesTheRest(t *testing.T) {
 	require.Equal(t, 2, count(free, trace.Send, kindRequest+1))
 }
 
-func TestOnlyWhatIsUnansweredIsSentAgain(t *testing.T) {
+func TestClientRetriesOnlyUnansweredRequests(t *testing.T) {
 	p := placeOf("log", nil)
 	p.Retry = sim.Range{Lo: 1000, Hi: 1000}
 	p.RetryTo = sim.RetryNext
@@ -96,7 +96,7 @@ func TestOnlyWhatIsUnansweredIsSentAgain(t *testing.T) {
 	require.NotEmpty(t, w.Do(2, sim.Input{Kind: sim.Resend}), "nothing is unanswered")
 }
 
-func TestClientsThatHeardTheSameAreEqual(t *testing.T) {
+func TestClientsWithTheSameRepliesHaveEqualState(t *testing.T) {
 	state := func(n int, swap bool) string {
 		p := placeOf("log", nil)
 		w, c := clientWorld(false, p)

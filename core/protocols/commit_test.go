@@ -44,12 +44,12 @@ expect *.locks = free
 expect not P1.state = committed
 `
 
-func TestNoCrashSplitsTwoPhaseCommitAndEveryRestartFreesItsLocks(t *testing.T) { // K-02, E-18
+func TestTwoPhaseCommitStaysAtomicAndUnlocksAfterCrashes(t *testing.T) { // K-02, E-18
 	meets(t, "protocol two-phase-commit retransmit=70ms\n"+
 		strings.NewReplacer("SAYS", "canCommit doCommit", "ANSWERS", "vote ack").Replace(crashes))
 }
 
-func TestNoCrashSplitsThreePhaseCommitIfTheDetectorIsRight(t *testing.T) { // T-02
+func TestThreePhaseCommitIsAtomicWithAnAccurateDetector(t *testing.T) { // T-02
 	text := "protocol three-phase-commit\ndetector accurate 50ms\n" + strings.NewReplacer(
 		"SAYS", "canCommit preCommit doCommit", "ANSWERS", "vote ack").Replace(crashes)
 	meets(t, text)
@@ -71,7 +71,7 @@ expect *.locks = free
 `)
 }
 
-func TestNobodyWaitsForASuspectedSite(t *testing.T) {
+func TestThreePhaseCommitDoesNotWaitForASuspectedNode(t *testing.T) {
 	passes(t, `protocol three-phase-commit
 detector accurate 50ms
 coordinator X
@@ -84,7 +84,7 @@ expect P2.state = committed
 `)
 }
 
-func TestASiteThatHoldsItsLocksVotesNo(t *testing.T) {
+func TestParticipantHoldingLocksVotesNo(t *testing.T) {
 	passes(t, `protocol two-phase-commit
 schedule by-hand
 coordinator X
@@ -101,7 +101,7 @@ expect P.locks = held
 `)
 }
 
-func TestWhatACommitProtocolCannotDoIsRefusedInWords(t *testing.T) {
+func TestCommitProtocolsExplainUnsupportedSteps(t *testing.T) {
 	for step, why := range map[string]string{
 		"P proposes t1":                     "only the coordinator starts a transaction",
 		"X proposes":                        "a transaction needs a name",
@@ -127,7 +127,7 @@ func TestWhatACommitProtocolCannotDoIsRefusedInWords(t *testing.T) {
 	}
 }
 
-func TestEqualSitesHaveEqualBytes(t *testing.T) {
+func TestTwoPhaseCommitStateIsIndependentOfVoteOrder(t *testing.T) {
 	passes(t, `protocol two-phase-commit
 schedule by-hand
 coordinator X
@@ -144,7 +144,7 @@ expect same-state X with case one
 `)
 }
 
-func TestNoForgedMessageStopsASite(t *testing.T) {
+func TestCommitProtocolsSurviveForgedMessages(t *testing.T) {
 	for _, protocol := range []string{"two-phase-commit retransmit=50ms", "three-phase-commit"} {
 		var b strings.Builder
 		b.WriteString("protocol " + protocol + "\ncoordinator X\nparticipants P Q\nclients C\n" +

@@ -26,7 +26,7 @@ func answers(p *sim.Place, m machine, client string, commands ...string) []strin
 	return got
 }
 
-func TestTheMachinesAnswer(t *testing.T) {
+func TestStateMachinesReturnTheExpectedResults(t *testing.T) {
 	for _, c := range []struct {
 		machine  string
 		start    []sim.Setting
@@ -53,7 +53,7 @@ func TestTheMachinesAnswer(t *testing.T) {
 	}
 }
 
-func TestTheStoreThatShipsAnswersInWords(t *testing.T) {
+func TestKVMachineReturnsReadableResults(t *testing.T) {
 	p := placeOf("kv", []string{"k", "j"})
 	m := newMachine(p, 0)
 	require.Equal(t, []string{"nothing", "ok", "v", "ok", "nothing", "refused"},
@@ -77,7 +77,7 @@ func TestBanksWithEqualBalancesAreEqual(t *testing.T) {
 	require.NotEqual(t, a.appendState(nil), b.appendState(nil))
 }
 
-func TestDiceDifferByNodeAndRepeatBySeed(t *testing.T) {
+func TestDiceMachineDiffersByNodeAndRepeatsBySeed(t *testing.T) {
 	roll := func(n sim.Node) string {
 		p := placeOf("dice", nil)
 		m := newMachine(p, n)
@@ -88,7 +88,7 @@ func TestDiceDifferByNodeAndRepeatBySeed(t *testing.T) {
 	require.NotEqual(t, roll(0), roll(1))
 }
 
-func TestWhatACommandNamesIsItsKey(t *testing.T) {
+func TestKeysExtractsTheKeysOfACommand(t *testing.T) {
 	require.Equal(t, []string{"k"}, Keys("kv", "put(k,v)"))
 	require.Equal(t, []string{"A", "B"}, Keys("bank", "transfer(A,B,5)"))
 	require.Equal(t, []string{"A"}, Keys("bank", "deposit(A,5)"))
@@ -96,7 +96,7 @@ func TestWhatACommandNamesIsItsKey(t *testing.T) {
 	require.Empty(t, Keys("kv", "nonsense"))
 }
 
-func TestEachMachineHasItsRows(t *testing.T) {
+func TestStateMachinesHaveTheExpectedTableRows(t *testing.T) {
 	for name, want := range map[string]int{"log": 0, "register": 1, "lock": 1, "dice": 1,
 		"kv": 2, "bank": 3} {
 		p := placeOf(name, []string{"k", "j"}, sim.Setting{Name: "x"})

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-func TestScenariosCanUseWhatANativeNodeUses(t *testing.T) {
+func TestScenariosSupportNativeNodeFeatures(t *testing.T) {
 	const cluster = "servers S1..S4\nclients C1\nmachine kv\nnetwork delay 1ms\n" +
 		"run 200ms\ntry S1 leads\nrun 50ms\n"
 	for name, text := range map[string]string{
@@ -39,7 +39,7 @@ func TestScenariosCanUseWhatANativeNodeUses(t *testing.T) {
 	}
 }
 
-func TestOtherProtocolsRefuseATransfer(t *testing.T) {
+func TestOnlyMultiPaxosSupportsLeadershipTransfer(t *testing.T) {
 	for _, p := range protocols.All {
 		text := "protocol " + p.Name + "\nservers S1 S2 S3\ntransfer S1 to S2"
 		file, err := scenario.Parse(p.Name, text, scenario.Known())

@@ -2,13 +2,13 @@ package protocols_test
 
 import "testing"
 
-func TestAServerThatMissedManyLargeCommandsCatchesUp(t *testing.T) {
+func TestServerThatMissedManyLargeCommandsCatchesUp(t *testing.T) {
 	requirePassed(t, "protocol multi-paxos window=16\nservers S1 S2 S3\nclients C1\n"+
 		"at 5ms S1 leads\nat 300ms cut S1 S2 -> S3\nat 310ms C1 sends a1..a40 of 16KiB\n"+
 		"at 2s mend S1 S2 -> S3\nuntil 5s\nexpect C1 has heard a40\nexpect S3 has executed a40\n")
 }
 
-func TestWhatClientsRepeatLeavesRoomOnTheLinks(t *testing.T) {
+func TestClientRetriesDoNotSaturateLinks(t *testing.T) {
 	requirePassed(t, "protocol multi-paxos\nservers S1 S2 S3\nclients C1 C2 C3\n"+
 		"timeout 100ms..200ms\nnetwork bandwidth 1310kbit\n"+
 		"link C1 C2 C3 <-> S1..S3 bandwidth 100gbit\nretry 200ms next\nat 5ms S1 leads\n"+

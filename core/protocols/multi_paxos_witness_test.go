@@ -22,7 +22,7 @@ at 500ms C1 sends a1..a20 to S1
 `
 }
 
-func TestAWitnessGetsNoMessageWhileBothMachinesAnswer(t *testing.T) {
+func TestWitnessIsIdleWhileBothReplicasRespond(t *testing.T) {
 	// A few heartbeats do reach the witness, because the servers use it at startup until one
 	// timeout after they have first heard from each other.
 	requirePassed(t, witnessed("")+`until 10s
@@ -34,7 +34,7 @@ expect sent beat S2 -> S3 < 10
 `)
 }
 
-func TestMachinesThatAreCutFromEachOtherDoNotDuelForTheWitness(t *testing.T) {
+func TestPartitionedReplicasDoNotCompeteForTheWitness(t *testing.T) {
 	requirePassed(t, witnessed("")+`at 1s cut S1 -> S2
 at 1s cut S2 -> S1
 at 1s C1 sends b1..b20 to S1
@@ -55,12 +55,12 @@ at 2s restart S2
 at 2s C2 sends c to S2
 `
 
-func TestAMachineCatchesUpWithTheWitnessAlone(t *testing.T) {
+func TestReplicaCatchesUpFromTheWitnessAlone(t *testing.T) {
 	requirePassed(t, witnessed("")+inTurn+"until 5s\nexpect C2 has heard c\n"+
 		"expect S2.executed = 41\nexpect order\n")
 }
 
-func TestAMachineWaitsForWhatTheWitnessHasForgotten(t *testing.T) {
+func TestReplicaWaitsForEntriesTheWitnessDiscarded(t *testing.T) {
 	requirePassed(t, witnessed("keep=300")+inTurn+`at 4s expect S2.executed < 21
 at 4s expect rounds < 2
 at 4s restart S1
@@ -70,13 +70,13 @@ expect same-state S1 S2
 `)
 }
 
-func TestAWitnessIsTheThirdOfThreeServers(t *testing.T) {
+func TestWitnessMustBeTheLastOfThreeServers(t *testing.T) {
 	_, err := scenario.RunFile(parsed(t, "", "protocol multi-paxos witness=S1\n"+slowly),
 		scenario.Choice{})
 	require.ErrorContains(t, err, "the last of three servers")
 }
 
-func TestNoOrderOfEventsLetsAWitnessHelpToChooseTwice(t *testing.T) {
+func TestWitnessIsSafeInEveryEventOrder(t *testing.T) {
 	const cut = `
 servers S1 S2 S3
 clients C1 C2

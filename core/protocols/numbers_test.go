@@ -20,7 +20,7 @@ func scheme(t require.TestingT, name string, nodes int) *numbering {
 	return s
 }
 
-func TestTheNumbersOfTheDocuments(t *testing.T) {
+func TestBallotNumberingMatchesTheSourceDocuments(t *testing.T) {
 	karp := scheme(t, "karp", 5)
 	require.Equal(t, int64(11), karp.above(0, 1), "K-15: node 1 begins with 11")
 	require.Equal(t, int64(23), karp.above(karp.ballot(14, 4), 3), "K-33")
@@ -42,7 +42,7 @@ func TestTheNumbersOfTheDocuments(t *testing.T) {
 	require.Contains(t, plain.refusal(10, 1), "numbers must be unique")
 }
 
-func TestANumberOfAnotherProposerIsSkipped(t *testing.T) {
+func TestBallotNumberUsedByAnotherProposerIsSkipped(t *testing.T) {
 	s := scheme(t, "plain", 2)
 	require.Empty(t, s.refusal(2, 0), "A is told to use 2, which would be B's first")
 	require.Equal(t, int64(4), s.next(0, 1))
@@ -50,7 +50,7 @@ func TestANumberOfAnotherProposerIsSkipped(t *testing.T) {
 	require.Equal(t, sim.Node(0), s.owner(2, 1))
 }
 
-func TestNumbersKeepTheOrderOfBallots(t *testing.T) {
+func TestDisplayedNumbersPreserveBallotOrder(t *testing.T) {
 	for _, name := range []string{"plain", "karp", "modular"} {
 		rapid.Check(t, func(t *rapid.T) {
 			s := scheme(t, name, rapid.IntRange(1, 10).Draw(t, "nodes"))
@@ -71,7 +71,7 @@ func TestNumbersKeepTheOrderOfBallots(t *testing.T) {
 	}
 }
 
-func TestNumbersOutOfBoundsAreRefused(t *testing.T) {
+func TestBallotNumbersOutOfBoundsAreRefused(t *testing.T) {
 	for _, name := range []string{"plain", "karp", "modular"} {
 		s := scheme(t, name, 3)
 		require.NotEmpty(t, s.refusal(-1, 0), name)
@@ -82,7 +82,7 @@ func TestNumbersOutOfBoundsAreRefused(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestTimesOfOptionsAreRead(t *testing.T) {
+func TestDelayOptionsAreParsed(t *testing.T) {
 	require.Equal(t, delay{}, parseDelay("never"))
 	require.Equal(t, sim.Range{Lo: 5000, Hi: 5000}, parseDelay("5ms").forNode(3))
 	require.Equal(t, sim.Range{Lo: 0, Hi: 100_000}, parseDelay("0ms..100ms").forNode(3))
@@ -90,7 +90,7 @@ func TestTimesOfOptionsAreRead(t *testing.T) {
 	require.Equal(t, sim.Range{Lo: 2_000_000, Hi: 2_000_000}, parseDelay("2s").forNode(0))
 }
 
-func TestAViewIsAText(t *testing.T) {
+func TestViewTextRoundTrips(t *testing.T) {
 	p := &sim.Place{Nodes: []string{"0", "1", "2"}}
 	text := viewText(p, 3, []sim.Node{1, 2})
 	require.Equal(t, "{3,{1,2}}", text)

@@ -2,7 +2,7 @@ package protocols_test
 
 import "testing"
 
-func TestAServerThatComesBackAsksForThePrimary(t *testing.T) {
+func TestRestartedServerAsksForThePrimary(t *testing.T) {
 	passes(t, `protocol primary-backup
 servers 0..2
 timeout 50ms
@@ -14,7 +14,7 @@ at 60ms expect leader 0
 `)
 }
 
-func TestABackupPassesOnWhatWasSentToTheWrongServer(t *testing.T) {
+func TestBackupForwardsRequestsToThePrimary(t *testing.T) {
 	passes(t, `protocol primary-backup
 servers 0..2
 clients C1
@@ -27,7 +27,7 @@ expect once
 `)
 }
 
-func TestOnlyThePrimaryIsObeyed(t *testing.T) {
+func TestBackupIgnoresUpdatesFromNonPrimaries(t *testing.T) {
 	passes(t, `protocol primary-backup
 servers 0..2
 clients C1
@@ -39,7 +39,7 @@ expect 2 executed m1
 `)
 }
 
-func TestThePongsOfASecondRoundAreCountedAnew(t *testing.T) { // K-08
+func TestPingRepliesAreCountedPerRound(t *testing.T) { // K-08
 	passes(t, `protocol primary-backup
 servers 0..2
 timeout 50ms
@@ -52,7 +52,7 @@ expect leader 1
 `)
 }
 
-func TestAClaimIsRefusedWhileThePrimaryIsTrusted(t *testing.T) { // K-11
+func TestTakeoverIsRefusedWhileThePrimaryIsTrusted(t *testing.T) { // K-11
 	passes(t, `protocol primary-backup majority=yes
 servers 0..2
 timeout 50ms

@@ -34,7 +34,7 @@ func runText(text string) (*scenario.Verdict, error) {
 	return scenario.RunFile(f, scenario.Choice{})
 }
 
-func TestForgedMessagesNeverStopALeaderOrItsFollowers(t *testing.T) {
+func TestLeaderBasedProtocolsSurviveForgedMessages(t *testing.T) {
 	forged := forgeries{}
 	for _, protocol := range ordered {
 		for _, kind := range []string{"prepare", "promise", "accept", "accepted", "chosen", "claim",
@@ -58,7 +58,7 @@ func TestForgedMessagesNeverStopALeaderOrItsFollowers(t *testing.T) {
 
 // No matter when a crash, a message loss or a second leader occurs, the correct variants of the
 // rounds protocol keep commands in order and never choose two values.
-func TestNoTimeOfALossOrATakeoverBreaksTheRepairedSystems(t *testing.T) {
+func TestCorrectRoundsVariantsAreSafeForAnyFaultTiming(t *testing.T) {
 	for _, protocol := range []string{"rounds learn=all-to-all", "rounds learn=commit", "rounds"} {
 		n := 5
 		if protocol == "rounds" {
@@ -81,7 +81,7 @@ func TestNoTimeOfALossOrATakeoverBreaksTheRepairedSystems(t *testing.T) {
 	}
 }
 
-func TestNoTimeOfOneFailureBreaksWaitForLearn(t *testing.T) { // M-33
+func TestWaitForLearnIsSafeForAnySingleFaultTiming(t *testing.T) { // M-33
 	for _, failure := range []string{"crash $a", "partition $a | $b $c"} {
 		v, err := runText("protocol wait-for-learn\nservers S1 S2 S3\nclients C1 C2\n" +
 			"network delay 1ms..15ms\ntimeout 70ms\ndetector pings 10ms\nretry 60ms next\n" +
@@ -98,7 +98,7 @@ func TestNoTimeOfOneFailureBreaksWaitForLearn(t *testing.T) { // M-33
 	}
 }
 
-func TestAPromiseReportsEverySlotThatTheLeaderHasNotExecuted(t *testing.T) { // M-49
+func TestPromiseReportsEverySlotThatTheLeaderHasNotExecuted(t *testing.T) { // M-49
 	v, err := runText("protocol rounds learn=commit\nservers S1 S2 S3\nclients C1\nwords meling\n" +
 		"cut S1 -> S3\nlose every Commit\nC1 sends m1 m2\nrun until S2 accepted m2\n" +
 		"S3 leads with 3\nrun until S3 leads\nexpect sent Prom(3,2,{(1,1,m1)(2,1,m2)}) = 0\n" +

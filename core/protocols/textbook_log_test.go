@@ -33,7 +33,7 @@ at 600ms S2 leads
 at 900ms S3 leads
 `
 
-func TestTheTextbookLogAgreesUnderAnyFaults(t *testing.T) {
+func TestTextbookLogAgreesUnderAnyFaults(t *testing.T) {
 	for _, right := range []string{"", " elect=timeout taken=snapshot joiner=learns"} {
 		v, err := scenario.RunFile(parsed(t, "", "protocol textbook-log"+right+"\n"+leaders+
 			"expect order\nexpect agree\nexpect chosen-once\nexpect promise\nexpect unique\n"+
@@ -47,7 +47,7 @@ func TestTheTextbookLogAgreesUnderAnyFaults(t *testing.T) {
 	}
 }
 
-func TestEveryWrongRuleOfALogShowsUnderSomeFaults(t *testing.T) {
+func TestEachWrongLogRuleFailsUnderSomeFaults(t *testing.T) {
 	for _, wrong := range []struct{ rule, breaks string }{{"parts=first", "chosen-once"},
 		{"gaps=compact", "chosen-once"}, {"commit=any", "agree"}, {"execute=each", "order"},
 		{"join=drop", "chosen-once"}, {"snapshot=no-votes", "chosen-once"},
@@ -60,7 +60,7 @@ func TestEveryWrongRuleOfALogShowsUnderSomeFaults(t *testing.T) {
 	}
 }
 
-func TestServersThatStandByThemselvesFindALeader(t *testing.T) { // B-52
+func TestTextbookLogElectsALeaderByTimeout(t *testing.T) { // B-52
 	v, err := scenario.RunFile(parsed(t, "", `protocol textbook-log elect=timeout
 servers S1 S2 S3
 clients C1
@@ -124,7 +124,7 @@ func TestReadsWithoutASlotAreLinearizableUnderAnyFaults(t *testing.T) { // B-40,
 	}
 }
 
-func TestForgedMessagesNeverStopTheTextbook(t *testing.T) {
+func TestTextbookProtocolsSurviveForgedMessages(t *testing.T) {
 	forged := forgeries{}
 	for _, protocol := range []string{"textbook", "textbook refuse=nack learn=all count-nack=yes",
 		"textbook believe=yes stale=counted tally=messages", "textbook-log",

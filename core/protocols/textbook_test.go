@@ -78,7 +78,7 @@ func finished(t require.TestingT, f *scenario.File, c, run int, finals *scenario
 	return r
 }
 
-func TestTheTextbookDoesWhatTheShippingAgentsDoInEveryScenarioOfTheLibrary(t *testing.T) {
+func TestTextbookMatchesProductionPaxosInTheLibrary(t *testing.T) {
 	testenv.Soak(t)
 	texts := 0
 	for _, e := range library.All() {
@@ -90,7 +90,7 @@ func TestTheTextbookDoesWhatTheShippingAgentsDoInEveryScenarioOfTheLibrary(t *te
 	require.Greater(t, texts, 20)
 }
 
-func TestTheTextbookDoesWhatTheShippingAgentsDoInTheExamples(t *testing.T) {
+func TestTextbookMatchesProductionPaxosInTheExamples(t *testing.T) {
 	paths, err := filepath.Glob("../scenario/testdata/examples/*.synod")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
@@ -129,7 +129,7 @@ at 75ms wipe S5
 at 80ms restart S4 S5
 `
 
-func TestTheTextbookDoesWhatTheShippingAgentsDoUnderAnyFaults(t *testing.T) {
+func TestTextbookMatchesProductionPaxosUnderFaults(t *testing.T) {
 	for _, options := range []string{
 		"numbers=plain restart=timeout",
 		"numbers=plain restart=timeout learn=all refuse=nack",
@@ -144,7 +144,7 @@ func TestTheTextbookDoesWhatTheShippingAgentsDoUnderAnyFaults(t *testing.T) {
 	}
 }
 
-func TestTheTextbookDoesWhatTheShippingAgentsDoWhateverOneDoes(t *testing.T) {
+func TestTextbookMatchesProductionPaxosInRandomScenarios(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { requireSameRuns(t, "", anyScenario(t)) })
 }
 

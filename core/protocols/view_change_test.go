@@ -53,7 +53,7 @@ func TestViewsWithoutAMajorityOfAllDivergeUnderSomeFaults(t *testing.T) { // K-1
 	}
 }
 
-func TestAPromiseOutlivesARestart(t *testing.T) { // K-33, K-35
+func TestViewChangePromiseSurvivesARestart(t *testing.T) { // K-33, K-35
 	passes(t, `protocol view-change
 servers 0..2
 schedule by-hand
@@ -84,7 +84,7 @@ expect 1.n_h = -1
 `)
 }
 
-func TestAServerThatIsBehindHearsTheViewInUse(t *testing.T) {
+func TestLaggingServerLearnsTheCurrentView(t *testing.T) {
 	passes(t, `protocol view-change
 servers 0..2
 schedule by-hand
@@ -121,7 +121,7 @@ expect leader %s
 expect %s.primary = %[4]s
 `
 
-func TestAMajorityThatCanBeReachedMakesTheNextViewEvenIfSomeMissedTheLast(t *testing.T) { // K-37
+func TestMajorityFormsTheNextViewEvenIfSomeMissedTheLast(t *testing.T) { // K-37
 	for _, missed := range []string{"1", "4", "2 3", "3 4"} {
 		for down, next := range map[string][2]string{"1": {"0", "4"}, "0": {"1", "4"},
 			"0 1": {"2", "4"}, "2 4": {"0", "3"}, "3 4": {"0", "2"}} {
@@ -135,7 +135,7 @@ func TestAMajorityThatCanBeReachedMakesTheNextViewEvenIfSomeMissedTheLast(t *tes
 	}
 }
 
-func TestAServerThatMissedAViewAsksForItBeforeItVotes(t *testing.T) { // K-38
+func TestServerThatMissedAViewAsksForItBeforeItVotes(t *testing.T) { // K-38
 	passes(t, `protocol view-change
 servers 0 1 2
 words karp
@@ -159,7 +159,7 @@ expect 0.n_h = 12
 `)
 }
 
-func TestTheNextViewHoldsEveryServerThatCanBePinged(t *testing.T) { // K-16
+func TestNextViewIncludesEveryReachableServer(t *testing.T) { // K-16
 	passes(t, `protocol view-change
 servers 0..4
 1 suspects 0 3 4
@@ -170,7 +170,7 @@ expect *.value = {2,{0,2,3,4}}
 `)
 }
 
-func TestAServerThatWasLeftOutBeginsIfNoParticipantIsLeft(t *testing.T) { // K-37
+func TestExcludedServerStartsAViewChangeIfAllMembersFail(t *testing.T) { // K-37
 	passes(t, `protocol view-change
 servers 0..4
 1 suspects 0 3 4
@@ -182,7 +182,7 @@ expect *.value = {2,{0,3,4}} _ _ {2,{0,3,4}} {2,{0,3,4}}
 `)
 }
 
-func TestWhatViewChangeCannotDoIsRefusedInWords(t *testing.T) {
+func TestViewChangeExplainsUnsupportedSteps(t *testing.T) {
 	for step, why := range map[string]string{
 		"0 proposes v":             "the proposed value is always the next view",
 		"0 leads with 11":          "11 does not end in the digit of node 0",
@@ -196,7 +196,7 @@ func TestWhatViewChangeCannotDoIsRefusedInWords(t *testing.T) {
 	}
 }
 
-func TestNoForgedMessageStopsAServer(t *testing.T) {
+func TestViewChangeAndPrimaryBackupSurviveForgedMessages(t *testing.T) {
 	forged := forgeries{}
 	for _, protocol := range []string{"view-change majority=view", "view-change agree=local",
 		"primary-backup", "primary-backup majority=yes"} {
@@ -219,7 +219,7 @@ func TestNoForgedMessageStopsAServer(t *testing.T) {
 	require.Greater(t, len(forged), 100)
 }
 
-func TestANumberIsOnDiskBeforeItIsUsed(t *testing.T) { // K-17, B-15
+func TestViewChangeBallotIsDurableBeforeUse(t *testing.T) { // K-17, B-15
 	passes(t, `protocol view-change
 servers 0..2
 words karp
@@ -236,7 +236,7 @@ expect 0.n = 20
 `)
 }
 
-func TestAServerThatMissedAViewHearsOfItWithTheNextOperation(t *testing.T) { // K-13
+func TestServerLearnsAMissedViewFromTheNextOperation(t *testing.T) { // K-13
 	const missed = `protocol view-change
 servers 0..4
 clients C1

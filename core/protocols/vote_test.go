@@ -28,7 +28,7 @@ func meets(t *testing.T, text string) *scenario.Verdict {
 	return v
 }
 
-func TestAVoterWithADiskSticksAcrossARestart(t *testing.T) {
+func TestVoterKeepsItsVoteAcrossARestart(t *testing.T) {
 	passes(t, `protocol vote
 servers S1 S2 S3
 schedule by-hand
@@ -44,7 +44,7 @@ expect *.value = nil red red
 `)
 }
 
-func TestAVoteThatIsNotDurableIsNotCounted(t *testing.T) {
+func TestVoteThatIsNotDurableIsNotCounted(t *testing.T) {
 	passes(t, `protocol vote
 disk sync 10ms
 proposers P
@@ -61,7 +61,7 @@ expect chosen red
 `)
 }
 
-func TestAVoterWithANewDiskVotesNoMore(t *testing.T) { // B-11
+func TestVoterWithAWipedDiskStopsVoting(t *testing.T) { // B-11
 	passes(t, `protocol vote
 servers S1 S2 S3
 schedule by-hand
@@ -78,7 +78,7 @@ expect chosen-once
 `)
 }
 
-func TestAMinorityOfAnswersIsNotEnoughToPropose(t *testing.T) { // L-15
+func TestMinorityOfAnswersIsNotEnoughToPropose(t *testing.T) { // L-15
 	passes(t, `protocol vote mode=adopt
 proposers P
 acceptors A1 A2 A3 A4
@@ -93,7 +93,7 @@ expect sent accept(red) P -> * = 4
 `)
 }
 
-func TestTheOrderOfVotesLeavesNoTrace(t *testing.T) {
+func TestStateIsIndependentOfVoteOrder(t *testing.T) {
 	passes(t, `protocol vote mode=many
 proposers P Q
 acceptors A1 A2
@@ -113,7 +113,7 @@ expect same-state L with case one
 `)
 }
 
-func TestNoForgedMessageHarmsAVoter(t *testing.T) {
+func TestVotersSurviveForgedMessages(t *testing.T) {
 	numbers := []string{"0", "3", "4294967296", "4294967297", "9223372036854775807"}
 	for _, mode := range []string{"stick", "many", "adopt"} {
 		var b strings.Builder

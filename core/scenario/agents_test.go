@@ -32,7 +32,7 @@ at 75ms wipe S5
 at 80ms restart S4 S5
 `
 
-func TestTheShippingAgentsAgreeInAnyWeather(t *testing.T) {
+func TestProductionPaxosAgreesUnderRandomFaults(t *testing.T) {
 	for _, options := range []string{
 		"numbers=plain restart=timeout",
 		"numbers=modular refuse=nack backoff=5ms..50ms learn=all",
@@ -46,7 +46,7 @@ func TestTheShippingAgentsAgreeInAnyWeather(t *testing.T) {
 	}
 }
 
-func TestANumberIsDurableBeforeItIsSaid(t *testing.T) {
+func TestBallotIsDurableBeforeItIsSent(t *testing.T) {
 	by := decree + "schedule by-hand\ndisk sync 2ms\nP1 proposes red\n"
 	requirePassed(t, by+"crash P1\nrestart P1\nP1 proposes blue\nsync P1\n"+
 		"expect sent prepare(1) = 3")
@@ -54,14 +54,14 @@ func TestANumberIsDurableBeforeItIsSaid(t *testing.T) {
 		"expect sent prepare(3) = 3")
 }
 
-func TestARepeatedQuestionWaitsForTheFirstOnesWrite(t *testing.T) {
+func TestDuplicatePrepareWaitsForTheFirstOnesSync(t *testing.T) {
 	requirePassed(t, decree+"schedule by-hand\ndisk sync 2ms\nP1 proposes red\nsync P1\n"+
 		"duplicate prepare P1 -> A1\n"+
 		"deliver prepare P1 -> A1\ndeliver prepare P1 -> A1\nexpect sent promise = 0\nsync A1\n"+
 		"expect sent promise A1 -> P1 = 2\nexpect promise")
 }
 
-func TestAnElectedLeaderIsAskedAndNobodyElse(t *testing.T) {
+func TestProposalsAreForwardedToTheElectedLeader(t *testing.T) {
 	requirePassed(t, "protocol paxos leader=elected\nservers S1 S2 S3\nclients C1\n"+
 		"S2 proposes red\nrun\n"+
 		"expect sent forward S2 -> S1 = 1\nexpect chosen red\nexpect leader S1\n"+
@@ -69,21 +69,21 @@ func TestAnElectedLeaderIsAskedAndNobodyElse(t *testing.T) {
 		"expect C1 heard red")
 }
 
-func TestNodesThatTakeEachOtherForTheLeaderDoNotForwardForEver(t *testing.T) {
+func TestForwardingDoesNotLoopWhenNodesDisagreeOnTheLeader(t *testing.T) {
 	v := requirePassed(t, "protocol paxos leader=elected\nservers S1 S2 S3\nclients C1\n"+
 		"S1 suspects S1\n"+
 		"C1 sends m1 to S1\nexpect C1 heard m1")
 	require.Less(t, v.First.Events, 200)
 }
 
-func TestAfterARefusalItTriesAgainWithAHigherNumber(t *testing.T) {
+func TestProposerRetriesWithAHigherBallotAfterANack(t *testing.T) {
 	requirePassed(t, "protocol paxos numbers=modular refuse=nack backoff=5ms\nproposers P1 P2\n"+
 		"acceptors A1 A2 A3\nP2 proposes blue\nafter 15ms P1 proposes red with 1\n"+
 		"expect sent nack > 0\n"+
 		"expect P1.n > 2\nexpect decides\nexpect agree")
 }
 
-func TestACommandThatComesDuringARoundWaitsForIt(t *testing.T) {
+func TestCommandThatComesDuringARoundWaitsForIt(t *testing.T) {
 	requirePassed(t, "protocol paxos\nservers S1 S2 S3\nclients C1 C2\nC1 sends m1\nC2 sends m2\n"+
 		"expect rounds = 1\nexpect C1 heard m1\nexpect C2 heard m1")
 }

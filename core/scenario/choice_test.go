@@ -33,9 +33,9 @@ func deeds(l *trace.Log) []string {
 	return all
 }
 
-// TestAListOfChoicesIsAScenario checks that the simulator's scheduling choices can be printed as
-// scenario steps, and that those steps reproduce the same run.
-func TestAListOfChoicesIsAScenario(t *testing.T) {
+// TestSchedulerChoicesReplayAsAScenario checks that the simulator's scheduling choices can be
+// printed as scenario steps, and that those steps reproduce the same run.
+func TestSchedulerChoicesReplayAsAScenario(t *testing.T) {
 	for name, text := range map[string]string{
 		"paxos": decree + "schedule by-hand\ndisk sync 1ms\nP1 proposes red with 7\n" +
 			"P2 proposes blue with 11\n",

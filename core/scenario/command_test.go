@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWhatTheCommandsOfARunMayHoldIsLimited(t *testing.T) {
+func TestTotalCommandSizeOfARunIsLimited(t *testing.T) {
 	f, err := Parse("", "protocol single-server\nservers S1\nclients C1\n"+
 		"C1 sends a1..a64 of 1MiB\ntry C1 sends b of 1B\nC1 sends b of 1B\n", nil)
 	require.NoError(t, err)

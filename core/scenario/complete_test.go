@@ -16,7 +16,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-func TestOnlyWhatFitsThereIsOffered(t *testing.T) {
+func TestCompletionOffersOnlyValidWords(t *testing.T) {
 	const head = "title T\nprotocol multi-paxos\nservers S1..S3\nclients C1\n"
 	for _, c := range []struct {
 		typed string
@@ -43,7 +43,7 @@ func TestOnlyWhatFitsThereIsOffered(t *testing.T) {
 	}
 }
 
-func TestNothingIsOfferedWhereAnyWordFits(t *testing.T) {
+func TestCompletionOffersNothingInFreeText(t *testing.T) {
 	const head = "protocol paxos\nproposers P1\nacceptors A1\n"
 	for _, typed := range []string{"title ", "about the pro", "# cr", "note \"cr", "servers S",
 		"P1 proposes r", "at 4", "crash nobody ", "zzz"} {
@@ -51,7 +51,7 @@ func TestNothingIsOfferedWhereAnyWordFits(t *testing.T) {
 	}
 }
 
-func TestNamesAreThoseOfTheCase(t *testing.T) {
+func TestCompletionOffersNodesOfTheCurrentCase(t *testing.T) {
 	const begun = "protocol paxos\ncase a\nservers A1\ncase b\nservers B1\ncrash "
 	got := scenario.Complete(begun, "\nclients B2\ncase c\nservers X1\n", scenario.Known())
 	require.Equal(t, []string{"B1", "B2", "leader"}, got)
@@ -66,7 +66,7 @@ func BenchmarkComplete(b *testing.B) {
 	}
 }
 
-func TestAnOfferSaysWhatItsWordMeans(t *testing.T) {
+func TestCompletionDescribesItsSuggestions(t *testing.T) {
 	const head = "protocol paxos\nproposers P1 P2\nacceptors A1..A3\nP1 proposes red\n"
 	for line, want := range map[string]scenario.Offer{
 		"protocol multi": {Word: "multi-paxos", Means: "Multi-Paxos, the production replica"},
@@ -93,7 +93,7 @@ func TestAnOfferSaysWhatItsWordMeans(t *testing.T) {
 	}
 }
 
-func TestEveryOfferOfAWordOfTheLanguageIsExplained(t *testing.T) {
+func TestCompletionDescribesEveryKeyword(t *testing.T) {
 	const head = "protocol paxos\nservers S1\nclients C1\n"
 	for _, line := range []string{"", "S1 ", "expect ", "network ", "crash S1 ", "explore ",
 		"disk S1 ", "words ", "detector ", "expect S1 is "} {
@@ -103,7 +103,7 @@ func TestEveryOfferOfAWordOfTheLanguageIsExplained(t *testing.T) {
 	}
 }
 
-func TestALineEndsWhereTheParserLetsIt(t *testing.T) {
+func TestCompletionKnowsWhereALineMayEnd(t *testing.T) {
 	const head = "protocol paxos\nproposers P1\nacceptors A1\n"
 	for line, ends := range map[string]bool{"": true, "title A b ": true, "crash ": false,
 		"crash P1 ": true, "crash P1 be": true, "crash P1 before ": false, "P1 ": false,
@@ -115,9 +115,9 @@ func TestALineEndsWhereTheParserLetsIt(t *testing.T) {
 	require.True(t, json.Valid(scenario.AppendReference(nil)))
 }
 
-// TestNoMessageNamesACommand scans the source for messages that name a shell command, because a
-// browser shows these messages too.
-func TestNoMessageNamesACommand(t *testing.T) {
+// TestMessagesMentionNoShellCommand scans the source for messages that name a shell command,
+// because a browser shows these messages too.
+func TestMessagesMentionNoShellCommand(t *testing.T) {
 	command := regexp.MustCompile("synod [a-z]+|--[a-z]")
 	read := 0
 	for _, folder := range []string{".", "internal/syntax", "link", "address", "../protocols",

@@ -8,14 +8,14 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-func TestARecordThatNeverComesFailsTheRun(t *testing.T) {
+func TestRunFailsIfAnAwaitedRecordIsNeverWritten(t *testing.T) {
 	v := verdictOf(t, decree+"crash A1 after writing accepted #9\nP1 proposes red\n")
 	require.False(t, v.Passed)
 	require.Contains(t, v.Cases[0].Expectations[0].Detail, "no such record was written")
 	requirePassed(t, decree+"try crash A1 after writing accepted #9\nP1 proposes red\n")
 }
 
-func TestWhatADiskHasNotCannotBeSelected(t *testing.T) {
+func TestDiskFaultOnAMissingRecordIsRefused(t *testing.T) {
 	for line, why := range map[string]string{
 		"crash A1 keeping 1 record":                        "its disk has no such record",
 		"crash A1 losing accepted":                         "its disk has no such record",
@@ -30,7 +30,7 @@ func TestWhatADiskHasNotCannotBeSelected(t *testing.T) {
 	}
 }
 
-func TestARecordOfTheShippingCoreIsCalledByItsKind(t *testing.T) {
+func TestPaxosRecordIsNamedByItsKind(t *testing.T) {
 	record := paxos.AppendRecord(nil, &paxos.Record{Kind: paxos.Promised, LSN: 1, Ballot: 1 << 40})
 	require.Equal(t, "promised", streamed(record))
 	require.Empty(t, streamed([]byte{1, 2}), "it is no record")

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestThePackageDocumentsNameFilesThatExist(t *testing.T) {
+func TestPackageDocsNameFilesThatExist(t *testing.T) {
 	for _, dir := range []string{".", "internal/syntax"} {
 		text, err := os.ReadFile(filepath.Join(dir, "doc.go"))
 		require.NoError(t, err)

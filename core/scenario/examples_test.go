@@ -22,7 +22,7 @@ func examples(t testing.TB) map[string]string {
 	return texts
 }
 
-func TestEveryExampleIsMet(t *testing.T) {
+func TestEveryExampleMeetsItsExpectations(t *testing.T) {
 	for name, text := range examples(t) {
 		f, err := Parse(name, text, Known())
 		require.NoError(t, err)

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestThereIsAlwaysALeaderAgain runs clusters whose disks, links and batches take about as long as
-// the election timeout.
-func TestThereIsAlwaysALeaderAgain(t *testing.T) {
+// TestClusterRegainsALeaderOnSlowDisksAndLinks runs clusters whose disks, links and batches take
+// about as long as the election timeout.
+func TestClusterRegainsALeaderOnSlowDisksAndLinks(t *testing.T) {
 	names, err := filepath.Glob("testdata/faults/*.synod")
 	require.NoError(t, err)
 	require.NotEmpty(t, names)

@@ -20,7 +20,7 @@ func warnings(t *testing.T, text string) []string {
 	return told
 }
 
-func TestOneMessageForAStarIsWarnedOf(t *testing.T) {
+func TestWildcardThatSelectsOneMessageGivesAWarning(t *testing.T) {
 	const script = "protocol paxos\nproposers P1\nacceptors A1..A3\nschedule by-hand\n" +
 		"P1 proposes red with 1\n"
 	require.Equal(t, []string{"6:1: `*` matches any one node, not every node: this step affects " +
@@ -32,7 +32,7 @@ func TestOneMessageForAStarIsWarnedOf(t *testing.T) {
 	}
 }
 
-func TestWhereNoMessageIsFoundThoseThatAreThereAreNamed(t *testing.T) {
+func TestUnmatchedMessageErrorListsMessagesInFlight(t *testing.T) {
 	const script = "protocol paxos\nproposers P1\nacceptors A1..A3\nschedule by-hand\n" +
 		"P1 proposes red with 1\n"
 	for line, wants := range map[string]string{

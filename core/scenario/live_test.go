@@ -16,7 +16,7 @@ until 5s
 C1 sends put(x,1) put(y,2) to leader every 100ms
 `
 
-func TestASeriesSendsItsCommandsInTurnOnceThereIsALeader(t *testing.T) {
+func TestRepeatingSendCyclesCommandsOnceALeaderExists(t *testing.T) {
 	r := finished(t, busy)
 	require.True(t, r.Verdict().Passed)
 	require.Greater(t, len(r.commands), 20)
@@ -25,13 +25,13 @@ func TestASeriesSendsItsCommandsInTurnOnceThereIsALeader(t *testing.T) {
 	}
 }
 
-func TestASeriesWaitsForItsAnswer(t *testing.T) {
+func TestRepeatingSendWaitsForEachReply(t *testing.T) {
 	text := strings.Replace(busy, "leader", "S1", 1) + "crash S2 S3\n"
 	require.Len(t, finished(t, text).commands, 1)
 	require.Greater(t, len(finished(t, text+"at 3s restart S2\n").commands), 3)
 }
 
-func TestASeriesNeedsAClockAndAPause(t *testing.T) {
+func TestRepeatingSendNeedsATimedScheduleAndAnInterval(t *testing.T) {
 	byHand := "protocol multi-paxos\nservers S1\nclients C1\nschedule by-hand\n"
 	require.Contains(t, refusedWith(t, byHand+"C1 sends m1 to S1 every 1s\n"),
 		"needs a timed schedule")
@@ -39,7 +39,7 @@ func TestASeriesNeedsAClockAndAPause(t *testing.T) {
 	require.ErrorContains(t, err, "must be positive")
 }
 
-func TestEveryIsStillACommandBeforeTo(t *testing.T) {
+func TestSendWithoutATargetReadsEveryAsACommandName(t *testing.T) {
 	r := finished(t, "protocol single-server\nservers S1\nclients C1\nC1 sends m1 every 5s\n")
 	require.Len(t, r.commands, 3)
 }
@@ -50,7 +50,7 @@ func lastStep(t *testing.T, text string) *Step {
 	return body[len(body)-1].(*Step)
 }
 
-func TestALiveRunIsTheRunOfItsText(t *testing.T) {
+func TestLiveRunMatchesAReplayOfItsScenario(t *testing.T) {
 	// `S1 leads` is due at the same time as the first command of the repeating send in busy.
 	text := busy + "S1 leads\n"
 	live := begun(t, text)
@@ -74,7 +74,7 @@ func TestALiveRunIsTheRunOfItsText(t *testing.T) {
 	require.Equal(t, whole.cost, live.cost)
 }
 
-func TestALiveRunRefusesAStepInItsPast(t *testing.T) {
+func TestLiveRunRefusesAStepInItsPast(t *testing.T) {
 	live := begun(t, busy)
 	live.AdvanceTo(Second)
 	require.Error(t, live.Append(lastStep(t, busy+"at 999ms crash S1\n")))

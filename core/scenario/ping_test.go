@@ -11,9 +11,9 @@ import (
 
 const pinged = "servers S1 S2 S3\nclients C1\ntimeout 50ms\ndetector pings 10ms\n"
 
-// TestTheDetectorsPingsAreMessagesLikeAnyOther checks that a scenario can drop, hold, count and
+// TestDetectorPingsBehaveLikeOtherMessages checks that a scenario can drop, hold, count and
 // wait for the failure detector's pings.
-func TestTheDetectorsPingsAreMessagesLikeAnyOther(t *testing.T) {
+func TestDetectorPingsBehaveLikeOtherMessages(t *testing.T) {
 	for _, protocol := range []string{"paxos", "view-change", "multi-paxos", "primary-backup"} {
 		for _, steps := range []string{
 			"lose every ping S1 -> S2\nuntil 1s\nexpect S2 suspects S1\n" +
@@ -34,12 +34,12 @@ func TestTheDetectorsPingsAreMessagesLikeAnyOther(t *testing.T) {
 		"at 300ms expect S2 suspects S1\nuntil 400ms\n")
 }
 
-func TestAPingThatNobodySendsIsRefused(t *testing.T) {
+func TestPingStepWithoutAPingDetectorIsRefused(t *testing.T) {
 	_, err := Parse("", "protocol paxos\nservers S1 S2\nlose every ping S1 -> S2\n", Known())
 	require.ErrorContains(t, err, "`detector pings 10ms`")
 }
 
-func TestAPersonLosesThePingThatWasMeant(t *testing.T) {
+func TestDropActionDropsTheSelectedPing(t *testing.T) {
 	r := begun(t, "protocol primary-backup\n"+pinged+"S2 suspects S1\nuntil 25ms\n")
 	require.NoError(t, r.Finish())
 	lost := 0
@@ -69,8 +69,9 @@ func step(t *testing.T, text string) *Move {
 	return s.Body[len(s.Body)-1].(*Step).Action.(*Move)
 }
 
-// TestEveryMessageCanBeNamed checks that each message type can be selected by each of its names.
-func TestEveryMessageCanBeNamed(t *testing.T) {
+// TestEveryMessageTypeIsSelectableByName checks that each message type can be selected by each of
+// its names.
+func TestEveryMessageTypeIsSelectableByName(t *testing.T) {
 	others := map[string]string{"single-server": "servers S1\nclients S2\n",
 		"leader-ids":       "servers S1 S2 S3\n",
 		"two-phase-commit": "coordinator S1\nparticipants S2\n",

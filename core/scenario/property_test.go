@@ -66,7 +66,7 @@ var form = regexp.MustCompile(`(^|=)[\d#]|/|^[A-Z]-\d`)
 
 // This test places the cursor in each scenario of the library, and compares the completions there
 // with the words that the parser accepts. The positions are random, but the same in every test run.
-func TestOfferedIsWhatTheParserTakes(t *testing.T) {
+func TestCompletionMatchesWhatTheParserAccepts(t *testing.T) {
 	rng := rand.New(rand.NewPCG(12, 12))
 	v := scenario.Known()
 	closed := 0
@@ -110,7 +110,7 @@ func TestOfferedIsWhatTheParserTakes(t *testing.T) {
 	require.Greater(t, closed, 30)
 }
 
-func TestAVariableThatStartsEmptyIsOfferedOnlyWhereANodeFits(t *testing.T) {
+func TestCompletionOffersAnEmptyVariableOnlyAsANode(t *testing.T) {
 	const above = "protocol paxos\nservers A B\neach down in sets of 0..1 from A B\n"
 	require.Contains(t, scenario.Complete(above+"crash ", "\n", scenario.Known()), "$down")
 	require.NotContains(t, scenario.Complete(above+"open ", "\n", scenario.Known()), "$down")

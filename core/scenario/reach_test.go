@@ -13,7 +13,7 @@ const race = "protocol two-servers\nservers S1 S2\nclients C1 C2\nschedule by-ha
 
 // A `reachable` claim finds a matching state anywhere in a run, by the shortest path, and the
 // reported scenario leads to that state.
-func TestAStateIsReachableOrNot(t *testing.T) {
+func TestReachableClaimFindsTheShortestPath(t *testing.T) {
 	const paxos = "protocol paxos\n" + three + "explore numbers 0..1 values red blue\n"
 	for _, x := range []struct {
 		text, claim string
@@ -49,7 +49,7 @@ func TestAStateIsReachableOrNot(t *testing.T) {
 	}
 }
 
-func TestWhatASearchDidNotReachIsNotUnreachable(t *testing.T) {
+func TestIncompleteSearchDoesNotProveUnreachability(t *testing.T) {
 	f, err := scenario.Parse("", "protocol paxos\n"+three+"explore numbers 0..1 values red blue\n"+
 		"expect unreachable chosen blue\nexpect reachable chosen blue\n", scenario.Known())
 	require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestWhatASearchDidNotReachIsNotUnreachable(t *testing.T) {
 }
 
 // One `explore` line can answer both `reachable` claims and claims about all states.
-func TestASearchForAStateStandsBesideOneForViolations(t *testing.T) {
+func TestOneSearchChecksReachabilityAndSafety(t *testing.T) {
 	v := searchedFile(t, "protocol paxos\n"+three+"explore numbers 0..1 values red blue\n"+
 		"expect safe\nexpect states 3921\nexpect reachable P1.value = red\n"+
 		"expect some end chosen red\n")
@@ -68,7 +68,7 @@ func TestASearchForAStateStandsBesideOneForViolations(t *testing.T) {
 	require.Len(t, v.First.Searches, 2)
 }
 
-func TestWhatNoStateTellsCannotBeAskedFor(t *testing.T) {
+func TestReachableClaimRefusesUnobservableConditions(t *testing.T) {
 	const text = "protocol paxos\n" + three + "explore numbers 0..1 values red\nexpect reachable "
 	for claim, problem := range map[string]string{
 		"A1.n = 1":                "`A1` has no state variable `n`",

@@ -24,7 +24,7 @@ func eventOf(t *testing.T, r *Run, parts ...string) int {
 	return -1
 }
 
-func TestADeedIsAStatementAndTheStatementDoesIt(t *testing.T) {
+func TestUserActionIsRecordedAsAReplayableStatement(t *testing.T) {
 	text := two + "C1 sends m1\nC2 sends m2\nexpect S1 has executed m2"
 	r := finished(t, text)
 	sent := eventOf(t, r, `"kind":"send"`, `"message":"request"`, `"from":"C2"`, `"to":"S1"`)
@@ -46,7 +46,7 @@ func TestADeedIsAStatementAndTheStatementDoesIt(t *testing.T) {
 	require.False(t, branch.Verdict().Passed, "the expectation is about the end still")
 }
 
-func TestADeedIsDoneAtItsEventWhateverTheTextWaitsFor(t *testing.T) {
+func TestUserActionRunsAtItsEventDespiteWaitingSteps(t *testing.T) {
 	text := two + "C1 sends m1\nrun until C1 heard m1\nC2 sends m2\nrun until C2 heard m2\n"
 	r := finished(t, text)
 	sent := eventOf(t, r, `"kind":"send"`, `"message":"request"`, `"from":"C1"`)
@@ -56,7 +56,7 @@ func TestADeedIsDoneAtItsEventWhateverTheTextWaitsFor(t *testing.T) {
 	require.InDelta(t, sent+1, crashed, 1)
 }
 
-func TestADeedToANodeDependsOnHowItIs(t *testing.T) {
+func TestUserActionsDependOnTheNodeState(t *testing.T) {
 	r := finished(t, one+"C1 sends m1\nat 5ms pause S1\nat 20ms resume S1\nat 50ms crash S1\n"+
 		"at 60ms restart S1")
 	paused := eventOf(t, r, `"note":"pauses"`)
@@ -73,7 +73,7 @@ func TestADeedToANodeDependsOnHowItIs(t *testing.T) {
 	require.Empty(t, r.Statement(DeedCrash, end, 77))
 }
 
-func TestANodeThatOnlyAsksAcceptsOrLearnsIsNotMadeToLead(t *testing.T) {
+func TestLeadActionIsNotOfferedToNonProposers(t *testing.T) {
 	header := "protocol paxos\nproposers P\nacceptors A B P\nlearners L B\nclients C\n"
 	said := string(begun(t, header+"P proposes x\n").AppendDescription(nil))
 	for node, leads := range map[string]bool{"P": true, "A": false, "B": false, "L": false,
@@ -86,7 +86,7 @@ func TestANodeThatOnlyAsksAcceptsOrLearnsIsNotMadeToLead(t *testing.T) {
 		`{"name":"S3","roles":["server"],"leads":true}`)
 }
 
-func TestADeedToADiskOrAClockIsAStatementToo(t *testing.T) {
+func TestDiskAndClockActionsAreRecordedAsStatements(t *testing.T) {
 	r := finished(t, decree+"disk A1 sync 5ms\nP1 proposes red\nrun\ndisk A2 backup\ncrash A1\n")
 	last := len(r.Log.Records) - 1
 	for d, want := range map[Deed]string{DeedStall: "disk A1 sync never", DeedLie: "disk A1 lies",

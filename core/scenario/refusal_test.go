@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/core/check"
 )
 
-func TestAStepThatCannotBeDoneIsBadInputWithItsPlace(t *testing.T) {
+func TestImpossibleStepIsRefusedWithItsPosition(t *testing.T) {
 	for name, c := range map[string]struct{ text, wants string }{
 		"no such message": {one + "schedule by-hand\n" +
 			"deliver request", "test:5:1: this step is not possible: no such message is in flight"},
@@ -53,7 +53,7 @@ func TestAStepThatCannotBeDoneIsBadInputWithItsPlace(t *testing.T) {
 	}
 }
 
-func TestAfterTryItIsNoError(t *testing.T) {
+func TestTryIgnoresAnImpossibleStep(t *testing.T) {
 	requirePassed(t, one+"schedule by-hand\ntry deliver request\ntry timeout C1\ntry crash S1\n"+
 		"try crash S1\n"+
 		"try resume S1\ntry lose request\nexpect S1 executed nothing")
@@ -61,7 +61,7 @@ func TestAfterTryItIsNoError(t *testing.T) {
 		"when S1 executed m9 try crash S1\nexpect C1 heard m1")
 }
 
-func TestATurnThatNeverComesFailsTheRun(t *testing.T) {
+func TestRunFailsIfAStepIsNeverTriggered(t *testing.T) {
 	for name, c := range map[string]struct {
 		text string
 		line int
@@ -91,7 +91,7 @@ func TestATurnThatNeverComesFailsTheRun(t *testing.T) {
 	}
 }
 
-func TestAnUnclaimedViolationFailsARun(t *testing.T) {
+func TestUnexpectedViolationFailsTheRun(t *testing.T) {
 	race := two + "schedule by-hand\nC1 sends m1\nC2 sends m2\ndeliver request C1 C2 -> S1\n" +
 		"deliver request C2 C1 -> S2\nexpect S1 executed m1 m2\n"
 	v := verdictOf(t, race)
@@ -101,7 +101,7 @@ func TestAnUnclaimedViolationFailsARun(t *testing.T) {
 	requirePassed(t, race+"expect breaks order\n")
 }
 
-func TestExpectingWhatHadNothingToJudgeIsUnmet(t *testing.T) {
+func TestExpectationOnAnInapplicableCheckFails(t *testing.T) {
 	v := verdictOf(t, one+"expect order")
 	require.False(t, v.Passed)
 	require.Contains(t, v.Cases[0].Expectations[0].Detail, "not-applicable")
@@ -136,7 +136,7 @@ func TestUnmetExpectationsSayWhatWasFoundInstead(t *testing.T) {
 	require.Equal(t, "not by the deadline; nothing is chosen", v.Cases[0].Expectations[0].Detail)
 }
 
-func TestAControlSkipsWhatCannotBeDoneThereMessageByMessage(t *testing.T) {
+func TestControlRunSkipsImpossibleDeliveriesIndividually(t *testing.T) {
 	v := requirePassed(t, two+"schedule by-hand\nC1 sends m1\nC2 sends m2\n"+
 		"deliver request C1 C2 -> S1\n"+
 		"deliver request C2 C1 -> S2\nexpect breaks order\ncontrol paxos\nrun\nexpect agree\n")
@@ -148,7 +148,7 @@ func TestAControlSkipsWhatCannotBeDoneThereMessageByMessage(t *testing.T) {
 	}
 }
 
-func TestOfAStepThatWasDoneInPartItIsSaidWhichPartWasNot(t *testing.T) {
+func TestPartlyExecutedStepReportsTheSkippedPart(t *testing.T) {
 	const whole = "schedule by-hand\nC1 sends m1\ndeliver request C1 -> S2\n"
 	for steps, want := range map[string][]Skip{
 		"schedule by-hand\nC1 sends m1\ndeliver request C1 -> S2 S1\n": {{Part: true,
@@ -167,18 +167,18 @@ func TestOfAStepThatWasDoneInPartItIsSaidWhichPartWasNot(t *testing.T) {
 	}
 }
 
-func TestAControlsOwnStepsAreNotSkipped(t *testing.T) {
+func TestControlRunNeverSkipsItsOwnSteps(t *testing.T) {
 	text := two + "schedule by-hand\nC1 sends m1\ncontrol paxos\ndeliver reply\nexpect agree\n"
 	require.Contains(t, refusedWith(t, text), "test:7:1: this step is not possible")
 }
 
-func TestAControlGoesOnWithoutAStepThatHoldsBackInVain(t *testing.T) {
+func TestControlRunSkipsAWaitThatNeverEnds(t *testing.T) {
 	v := requirePassed(t, two+"C1 sends m1\nrun until S2 received request\nC1 sends m2\nrun\n"+
 		"control paxos\nC1 sends m3\nrun\nexpect C1 has heard m3\n")
 	require.NotEmpty(t, v.Controls[0].Skipped)
 }
 
-func TestAnotherProtocolIsShownByItsChecks(t *testing.T) {
+func TestProtocolOverrideDropsExpectationsAndSkipsSteps(t *testing.T) {
 	f, err := Parse("test", two+"schedule by-hand\nC1 sends m1\nC2 sends m2\n"+
 		"deliver request C1 C2 -> S1\n"+
 		"deliver request C2 C1 -> S2\nexpect S1 executed m1 m2\nexpect breaks order", Known())
@@ -201,7 +201,7 @@ func TestOneCaseRunsAloneEvenIfItComparesItselfWithAnother(t *testing.T) {
 	require.Len(t, v.Cases, 1)
 }
 
-func TestACaseThatIsNotThereIsRefused(t *testing.T) {
+func TestUnknownCaseIsRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		one + "heal":                   "unknown case `ab`; expected no case name",
 		one + "case fab\nheal\ncase x": "expected one of `fab` `x`; did you mean `fab`?",
@@ -213,7 +213,7 @@ func TestACaseThatIsNotThereIsRefused(t *testing.T) {
 	}
 }
 
-func TestARunThatIsNeverQuietEndsAfterAMinuteAndSaysSo(t *testing.T) {
+func TestEndlessRunStopsAfterAVirtualMinuteWithANotice(t *testing.T) {
 	v := requirePassed(t, one+"retry 500ms\ncut C1 -> S1\nC1 sends m1\nexpect not quiet\n")
 	require.False(t, v.First.Quiet)
 	require.EqualValues(t, 60*Second, v.First.Virtual)
@@ -223,7 +223,7 @@ func TestARunThatIsNeverQuietEndsAfterAMinuteAndSaysSo(t *testing.T) {
 
 // Each of these texts would evaluate billions of conditions and take minutes, so the cost limit
 // must stop it. To keep the test fast, each run starts with most of its budget spent.
-func TestLinesThatWaitAreBounded(t *testing.T) {
+func TestConditionEvaluationCostIsLimitedPerRun(t *testing.T) {
 	busy := one + "retry 100us\ncrash S1\nC1 sends m1\nuntil 1s\n"
 	require.NoError(t, nearlyWeary(t, busy+"when C1 sent request heal\n"))
 	for _, line := range []string{
@@ -250,7 +250,7 @@ func nearlyWeary(t *testing.T, text string) error {
 	return r.Finish()
 }
 
-func TestLinesThatWaitInManyRunsAreBounded(t *testing.T) {
+func TestConditionEvaluationCostIsLimitedPerFile(t *testing.T) {
 	f, err := Parse("test", one+"each seed in 1..9\nC1 sends m1\n", Known())
 	require.NoError(t, err)
 	s, err := f.Expand(0, 0)
@@ -259,12 +259,12 @@ func TestLinesThatWaitInManyRunsAreBounded(t *testing.T) {
 	require.ErrorContains(t, err, "these runs have too many pending steps")
 }
 
-func TestFiftyLinesMayWaitThroughALongRun(t *testing.T) {
+func TestCostLimitAllowsFiftyConditionsInALongRun(t *testing.T) {
 	requirePassed(t, one+"retry 100us\ncrash S1\nC1 sends m1\nuntil 10s\n"+
 		strings.Repeat("whenever S1 executed m1 heal\nexpect not C1 heard m1\n", 50))
 }
 
-func TestARunThatClaimsThatNothingBreaksFailsAtWhatBreaks(t *testing.T) {
+func TestRunThatExpectsNoViolationFailsOnOne(t *testing.T) {
 	broken := two + "schedule by-hand\nC1 sends m1\nC2 sends m2\n" +
 		"deliver request C1 C2 -> S1\ndeliver request C2 C1 -> S2\n"
 	require.True(t, verdictOf(t, broken+"expect breaks order").Passed)
@@ -274,7 +274,7 @@ func TestARunThatClaimsThatNothingBreaksFailsAtWhatBreaks(t *testing.T) {
 		func(c check.Result) bool { return c.Name == "order" }))
 }
 
-func TestWhatFollowsAWheneverThatNeverCameIsSaid(t *testing.T) {
+func TestStepsAfterAnUntriggeredWheneverAreReportedSkipped(t *testing.T) {
 	v := requirePassed(t, one+"whenever C1 heard m1 crash S1\nC1 sends m1\nexpect nothing chosen\n")
 	require.Len(t, v.First.Skipped, 1)
 	require.Equal(t, 5, v.First.Skipped[0].Line)
@@ -282,7 +282,7 @@ func TestWhatFollowsAWheneverThatNeverCameIsSaid(t *testing.T) {
 	require.Empty(t, v.First.Skipped)
 }
 
-func TestALatencyIsToldWithItsUnit(t *testing.T) {
+func TestLatencyIsReportedWithItsUnit(t *testing.T) {
 	for us, want := range map[Micros]string{0: "0ms", 7: "7us", 1500: "1500us", 20_000: "20ms",
 		1_500_000: "1500ms", 3_000_000: "3s"} {
 		require.Equal(t, want, us.String())
@@ -304,7 +304,7 @@ func TestOnlyARunThatIsShownIsHashed(t *testing.T) {
 		verdictOf(t, one+"C1 sends m1\n").First.TraceHash)
 }
 
-func TestPastAMillionEventsThereIsARefusal(t *testing.T) {
+func TestRunOverAMillionEventsIsRefused(t *testing.T) {
 	for _, text := range []string{
 		one + "link C1 <-> S1 delay 0us\nretry 1us\nC1 sends m1\nlose every request",
 		two + "deliver every request\ndeliver every reply\nC1 sends m1\n" +
@@ -315,7 +315,7 @@ func TestPastAMillionEventsThereIsARefusal(t *testing.T) {
 	}
 }
 
-func TestTheVerdictIsTheObjectThatTheLanguagePromises(t *testing.T) {
+func TestVerdictJSONHasTheDocumentedFields(t *testing.T) {
 	text := "title T\n" + two + "seed 9\nC1 sends m1\nexpect order\nmeasure sent request\n" +
 		"control paxos\nexpect agree"
 	out, ran := RunJSON(nil, "test", text)

@@ -21,7 +21,7 @@ func begun(t *testing.T, text string) *Run {
 
 // A counterexample must reproduce the state in which the search began, whether the steps above the
 // search are timed or scheduled by hand.
-func TestARestedRunIsWhereASearchBegins(t *testing.T) {
+func TestCounterexampleReproducesTheSearchStartState(t *testing.T) {
 	const servers = "servers S1 S2 S3\nclients C1 C2\n"
 	for _, steps := range []string{
 		"protocol two-servers\nservers S1 S2\nclients C1 C2\nnetwork delay 5ms..20ms loss 20%\n" +
@@ -63,7 +63,7 @@ func flights(r *Run) (all []string) {
 	return all
 }
 
-func TestNothingMovesByItselfBelowRest(t *testing.T) {
+func TestRestStatementStopsAutomaticScheduling(t *testing.T) {
 	r := begun(t, "protocol single-server\nservers S1\nclients C1\nC1 sends m1\nrun 5ms\nrest\n"+
 		"C1 sends m2\ndeliver request C1 -> S1\nexpect S1 executed m1\nrun 25ms\nstep 1\n"+
 		"expect S1 executed m1 m2\nexpect nothing chosen\n")
@@ -73,7 +73,7 @@ func TestNothingMovesByItselfBelowRest(t *testing.T) {
 	require.True(t, v.Expectations[1].Met, v.Expectations[1].Detail)
 }
 
-func TestAStepThatRestLeavesUndoneFailsTheRun(t *testing.T) {
+func TestStepStillPendingAtARestStatementFailsTheRun(t *testing.T) {
 	r := begun(t, "protocol single-server\nservers S1\nclients C1\ndeliver reply S1 -> C1\nrest\n"+
 		"C1 sends m1\n")
 	require.NoError(t, r.Finish())
@@ -82,7 +82,7 @@ func TestAStepThatRestLeavesUndoneFailsTheRun(t *testing.T) {
 	require.Contains(t, v.Expectations[0].Detail, "no such message was sent")
 }
 
-func TestBelowRestThereAreNoTimes(t *testing.T) {
+func TestTimedStepsAreRefusedAfterARestStatement(t *testing.T) {
 	_, err := Parse("", "protocol single-server\nservers S1\nclients C1\nrun 5ms\nrest\n"+
 		"at 40ms C1 sends m1\n", Known())
 	require.ErrorContains(t, err, "`at` needs a timed schedule")
@@ -93,7 +93,7 @@ func TestBelowRestThereAreNoTimes(t *testing.T) {
 
 // `at event N rest` switches to manual scheduling after event N. It must run before other steps
 // that are due at the same time, and cancel the steps in progress.
-func TestARestAfterAnEventCutsTheRunThere(t *testing.T) {
+func TestRestAtAnEventSwitchesToManualScheduling(t *testing.T) {
 	const timed = "protocol single-server\nservers S1\nclients C1 C2\nC1 sends m1\nC2 sends m2\n" +
 		"run until C2 heard m2\ncrash S1\n"
 	const byHand = "protocol single-server\nschedule by-hand\nservers S1\nclients C1 C2\n" +

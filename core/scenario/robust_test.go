@@ -50,7 +50,7 @@ func dare(text string) bool {
 	return ran
 }
 
-func TestTextsMixedAtRandomAreRunOrRefused(t *testing.T) {
+func TestShuffledScenariosRunOrAreRefused(t *testing.T) {
 	all := texts(t)
 	var lines []string
 	for _, text := range all {
@@ -90,7 +90,7 @@ func FuzzAnyTextIsRunOrRefused(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) { dare(text) })
 }
 
-func TestTheSameRunInAnyStepsIsTheSame(t *testing.T) {
+func TestRunIsIndependentOfAdvanceStepSize(t *testing.T) {
 	compared := 0
 	var spare *Run
 	for _, text := range texts(t) {
@@ -122,7 +122,7 @@ func TestTheSameRunInAnyStepsIsTheSame(t *testing.T) {
 	require.Greater(t, compared, 90)
 }
 
-func TestForgedMessagesAreJudgedAndNeverPanic(t *testing.T) {
+func TestForgedMessagesAreCheckedAndNeverPanic(t *testing.T) {
 	for _, options := range []string{"numbers=plain", "numbers=modular leader=elected",
 		"numbers=karp learn=all refuse=nack"} {
 		violations := 0
@@ -171,7 +171,7 @@ func runForged(t *testing.T, options, message string) (RunVerdict, error) {
 	return r.Verdict(), nil
 }
 
-func TestAForgedCommandThatTheMachineDoesNotKnowChangesNothing(t *testing.T) {
+func TestForgedUnknownCommandChangesNoState(t *testing.T) {
 	for _, machine := range []string{"register", "lock", "bank", "kv", "dice", "log"} {
 		requirePassed(t, one+"machine "+machine+"\nforge request(nonsense) C1 -> S1\n"+
 			"expect S1 has executed nonsense")
@@ -194,7 +194,7 @@ func BenchmarkALongRun(b *testing.B) {
 	}
 }
 
-func TestAFamilyIsMeasured(t *testing.T) {
+func TestMeasureSummarizesAllRuns(t *testing.T) {
 	s := sample{text: "rounds"}
 	for n := range int64(200) {
 		s.values = append(s.values, 199-n)

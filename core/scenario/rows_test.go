@@ -11,7 +11,7 @@ import (
 
 // The state table is the same whether it is filled after each event, as in the browser, or only
 // once.
-func TestATableDoesNotDependOnHowOftenItIsLookedAt(t *testing.T) {
+func TestStateTableIsIndependentOfRefreshFrequency(t *testing.T) {
 	faults := "at 400ms crash S1\nat 700ms restart S1\nat 700ms crash S3 while writing accepted\n" +
 		"at 1150ms restart S3\nat 1200ms partition S2 | S1 S3\nat 1500ms heal\n"
 	for _, header := range []string{"", " snapshot=1", " snapshot=5", " apply=30ms slow=S3"} {

@@ -32,7 +32,7 @@ func details(v *scenario.Verdict) (all string) {
 
 const three = "proposers P1 P2\nacceptors A1 A2 A3\n"
 
-func TestEachViolationIsToldAsAScenarioThatShowsIt(t *testing.T) {
+func TestViolationIsReportedAsAReproducingScenario(t *testing.T) {
 	for _, text := range []string{
 		"protocol textbook quorum=2\nacceptors A1..A4\nproposers P1 P2\n" +
 			"explore numbers 0..1 values red blue\n" +
@@ -96,7 +96,7 @@ func TestEachViolationIsToldAsAScenarioThatShowsIt(t *testing.T) {
 	}
 }
 
-func TestAnExploreLineGivesLamportsCounts(t *testing.T) {
+func TestExploreStateCountMatchesPaxosTLA(t *testing.T) {
 	for _, protocol := range []string{"paxos", "textbook"} {
 		v := searchedFile(t, "protocol "+protocol+"\n"+three+
 			"explore numbers 0..1 values red blue\nexpect safe\nexpect states 3921\n"+
@@ -108,7 +108,7 @@ func TestAnExploreLineGivesLamportsCounts(t *testing.T) {
 	}
 }
 
-func TestASearchSaysWhichNumbersNobodyMayStart(t *testing.T) {
+func TestSearchReportsBallotsThatNoProposerCanStart(t *testing.T) {
 	for nodes, options := range map[string]string{
 		"servers S1 S2 S3\n": "numbers=modular", three: "numbers=modular restart=timeout",
 	} {
@@ -125,13 +125,13 @@ func TestASearchSaysWhichNumbersNobodyMayStart(t *testing.T) {
 
 // If an acceptor accepts only ballots that it has promised, it does not matter whether accepting
 // raises the promise.
-func TestAcceptingWhatWasPromisedRaisesNothing(t *testing.T) {
+func TestRaiseOnAcceptIsRedundantForPromisedBallots(t *testing.T) {
 	v := searchedFile(t, "protocol textbook accept=equal raises=no\n"+three+
 		"explore numbers 0..2 values red blue\nexpect safe\nexpect states 71465\n")
 	require.True(t, v.Passed, details(v))
 }
 
-func TestEveryEndOfARoundWithoutFailuresDecides(t *testing.T) {
+func TestFaultFreeRoundAlwaysChoosesAValue(t *testing.T) {
 	v := searchedFile(t, "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\n"+
 		"explore messages once\nexpect safe\nexpect states 144\nexpect every end chosen red\n"+
 		"expect every end S2.value = red\n")
@@ -148,7 +148,7 @@ func TestEveryEndOfARoundWithoutFailuresDecides(t *testing.T) {
 
 // Two clients send to two servers without any ordering. For some arrival orders of the four
 // requests, the servers end in different states (E-10).
-func TestSomeEndsOfTwoServersDiffer(t *testing.T) {
+func TestSearchFindsDivergenceOfTwoUnorderedServers(t *testing.T) {
 	const common = "protocol two-servers\nservers S1 S2\nclients C1 C2\nmachine register x=0\n" +
 		"schedule by-hand\nC1 sends add(1)\nC2 sends mul(2)\nexplore messages once\n"
 	v := searchedFile(t, common+"expect violation order\nexpect shortest 2\n")
@@ -157,7 +157,7 @@ func TestSomeEndsOfTwoServersDiffer(t *testing.T) {
 	require.True(t, v.Passed, details(v))
 }
 
-func TestAControlSearchesWhatTheScenarioSearches(t *testing.T) {
+func TestControlRunRepeatsTheScenariosSearch(t *testing.T) {
 	v := searchedFile(t, "protocol textbook quorum=2\nacceptors A1..A4\nproposers P1 P2\n"+
 		"explore numbers 0..1 values red blue\nexpect violation chosen-once\n"+
 		"control textbook\nexpect safe\nexpect states 20609\ncontrol textbook quorum=3\n")
@@ -167,7 +167,7 @@ func TestAControlSearchesWhatTheScenarioSearches(t *testing.T) {
 	require.Empty(t, v.Controls[1].Searches, "nothing is claimed of it")
 }
 
-func TestEachCheckThatIsClaimedIsFoundAtItsOwnLength(t *testing.T) {
+func TestEachExpectedViolationGetsItsOwnShortestPath(t *testing.T) {
 	const broken = "protocol textbook adopt=none\n" + three +
 		"explore numbers 0..1 values red blue\n"
 	v := searchedFile(t, broken+"expect violation chosen-once\nexpect shortest 12\n"+
@@ -195,7 +195,7 @@ func metIn(v *scenario.Verdict) (met []bool) {
 	return met
 }
 
-func TestWhatASearchDidNotLookAtCountsAgainstAClaim(t *testing.T) {
+func TestIncompleteSearchDoesNotProveSafety(t *testing.T) {
 	const claim = "protocol paxos\n" + three + "explore numbers 0..2 values red blue\n" +
 		"expect in no run violation chosen-once\n"
 	f, err := scenario.Parse("", claim, scenario.Known())
@@ -208,7 +208,7 @@ func TestWhatASearchDidNotLookAtCountsAgainstAClaim(t *testing.T) {
 	require.Contains(t, details(v), "there is nothing to check for lock")
 }
 
-func TestASearchSaysWhatIsJudged(t *testing.T) {
+func TestSearchListsTheCheckedProperties(t *testing.T) {
 	const common = "protocol paxos\n" + three + "explore numbers 0..1 values red blue\n"
 	v := searchedFile(t, common+"expect safe\n")
 	require.Contains(t, v.First.Searches[0].Text(),
@@ -233,7 +233,7 @@ func TestExecutingAgainAfterACrashIsNoViolation(t *testing.T) {
 
 // After one more delivery, the reply that C1 receives contradicts the commands that S2 has already
 // executed. The search must find this although S2 takes no further step.
-func TestWhatIsJudgedAtTheEndOfARunIsJudgedInEveryState(t *testing.T) {
+func TestSearchAppliesEndOfRunChecksInEveryState(t *testing.T) {
 	v := searchedFile(t, "protocol two-servers\nservers S1 S2\nclients C1 C2\n"+
 		"schedule by-hand\nC1 sends m1 to S1\nC2 sends m2 to S2\ndeliver request C1 -> S1\n"+
 		"deliver request C2 -> S2\nlose reply S2 -> C2\nexpect breaks order\n"+
@@ -243,7 +243,7 @@ func TestWhatIsJudgedAtTheEndOfARunIsJudgedInEveryState(t *testing.T) {
 	require.True(t, shown.Passed, details(shown))
 }
 
-func TestOnlyWhatTheClaimedChecksNeedIsPartOfAState(t *testing.T) {
+func TestSearchStateTracksOnlyWhatItsChecksNeed(t *testing.T) {
 	const attempts = "protocol textbook numbers=counter accept-to=responders accept=equal\n" +
 		"proposers u1 u2\nacceptors s1 s2 s3\nexplore attempts 2 values c1 c2\n"
 	for claims, states := range map[string]string{
@@ -255,21 +255,21 @@ func TestOnlyWhatTheClaimedChecksNeedIsPartOfAState(t *testing.T) {
 	}
 }
 
-func TestAViolationThatNobodySpeaksOfFails(t *testing.T) {
+func TestUnexpectedViolationFailsTheSearch(t *testing.T) {
 	v := searchedFile(t, "protocol textbook adopt=none\n"+three+
 		"explore numbers 0..1 values red blue\n")
 	require.False(t, v.Passed)
 	require.NotEmpty(t, v.First.Searches[0].Breaks)
 }
 
-func TestASearchThatLookedForNothingDoesNotSayThatItIsSafe(t *testing.T) {
+func TestSearchWithoutChecksDoesNotReportSafe(t *testing.T) {
 	v := searchedFile(t, "protocol paxos\n"+three+
 		"explore numbers 0..1 values red blue\nexpect states 3921\n")
 	require.True(t, v.Passed, details(v))
 	require.NotContains(t, v.First.Searches[0].Text(), "safe")
 }
 
-func TestABoundIsSaidToBeOne(t *testing.T) {
+func TestBoundedSearchReportsItsBound(t *testing.T) {
 	v := searchedFile(t, "protocol paxos\n"+three+
 		"explore numbers 0..2 values red blue depth 9\nexpect safe\n")
 	require.True(t, v.Passed, details(v))
@@ -285,7 +285,7 @@ func TestABoundIsSaidToBeOne(t *testing.T) {
 		`"complete":false,"stopped":false,"settled":false,"bounded":"states"`)
 }
 
-func TestASearchThatCannotBeIsRefusedWithItsLine(t *testing.T) {
+func TestInvalidSearchIsRefusedWithItsLine(t *testing.T) {
 	for text, wanted := range map[string]string{
 		"protocol paxos\n" + three + "explore numbers 0..1": "no values to propose",
 		"protocol paxos\n" + three +
@@ -303,7 +303,7 @@ func TestASearchThatCannotBeIsRefusedWithItsLine(t *testing.T) {
 	}
 }
 
-func TestASearchThatIsStoppedSaysWhatItFoundByThen(t *testing.T) {
+func TestStoppedSearchReportsPartialResults(t *testing.T) {
 	f, err := scenario.Parse("", "protocol paxos\n"+three+
 		"explore numbers 0..2 values red blue\nexpect safe\n", scenario.Known())
 	require.NoError(t, err)
@@ -328,7 +328,7 @@ func TestASearchThatIsStoppedSaysWhatItFoundByThen(t *testing.T) {
 }
 
 // The playground advances a run incrementally, and that includes its searches.
-func TestASearchGoesOnInSlices(t *testing.T) {
+func TestSearchAdvancesIncrementally(t *testing.T) {
 	f, err := scenario.Parse("", "protocol paxos\n"+three+
 		"explore numbers 0..2 values red blue\nexpect safe\nexpect states 185369\n",
 		scenario.Known())
@@ -366,7 +366,7 @@ const ends = "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes re
 	"explore messages once losses 2\nexpect safe\nexpect some end S2.value = red\n" +
 	"expect every end S1.value != blue\n"
 
-func TestWhatFollowsFromTheStatesIsJudgedInSlices(t *testing.T) {
+func TestSearchResultsAreAnalyzedIncrementally(t *testing.T) {
 	r := beginSearch(t, ends)
 	slices := map[string]int{}
 	last, lastAsked := "", 0
@@ -400,7 +400,7 @@ func TestWhatFollowsFromTheStatesIsJudgedInSlices(t *testing.T) {
 	require.Greater(t, slices["whether a decision can still be reached"], 10)
 }
 
-func TestASearchThatIsStoppedWhileItsEndsAreJudgedIsComplete(t *testing.T) {
+func TestSearchStoppedDuringAnalysisCountsAsComplete(t *testing.T) {
 	for what, said := range map[string]string{
 		"whether a decision can still be reached": "safe within messages once losses 2",
 		"which states are end states":             "true at 0 of 0 end states",
@@ -423,7 +423,7 @@ func TestASearchThatIsStoppedWhileItsEndsAreJudgedIsComplete(t *testing.T) {
 	}
 }
 
-func TestASearchTellsItsBoundsAndWhatIsClaimedOfIt(t *testing.T) {
+func TestSearchReportsItsBoundsAndExpectations(t *testing.T) {
 	r := beginSearch(t, "protocol paxos\n"+three+
 		"explore numbers 0..2 values red blue crashes 1 losing promised depth 9\n"+
 		"expect safe\nexpect depth 9\n")
@@ -437,7 +437,7 @@ func TestASearchTellsItsBoundsAndWhatIsClaimedOfIt(t *testing.T) {
 
 // These are complete searches of the production replica. The documentation of package explore cites
 // them.
-func TestWhatShipsIsSafeInAllThatMayHappen(t *testing.T) {
+func TestProductionReplicaIsSafeInExhaustiveSearches(t *testing.T) {
 	const gap = "protocol multi-paxos\nservers S1 S2 S3\nclients C1\nschedule by-hand\n" +
 		"S1 leads\nrun 50ms\nC1 sends m1 m2 to S1\ndeliver request C1 -> S1\n" +
 		"deliver request C1 -> S1\nlose accept #1 S1 -> S2\nlose accept #1 S1 -> S3\n" +
@@ -465,7 +465,7 @@ func TestWhatShipsIsSafeInAllThatMayHappen(t *testing.T) {
 	}
 }
 
-func TestWhoCrashesComesBackUnlessNoRestartIsNamed(t *testing.T) {
+func TestSearchRestartsCrashedNodesByDefault(t *testing.T) {
 	const text = `protocol paxos
 proposers P1
 acceptors A1
@@ -482,7 +482,7 @@ explore numbers 0..0 values red crashes 1`
 }
 
 // Each ballot is started only once, so nothing is chosen if its proposer crashes before phase 2.
-func TestAnEndIsThatOfTheNodesAsTheyAre(t *testing.T) {
+func TestSearchEndStatesAccountForCrashedProposers(t *testing.T) {
 	v := searchedFile(t, "protocol paxos\nproposers P1\nacceptors A1 A2 A3\n"+
 		"explore numbers 0..0 values red crashes 1\nexpect safe\nexpect some end chosen red\n"+
 		"expect some end nothing chosen\nexpect some end P1.value = red\n")

@@ -83,7 +83,7 @@ func semantics(t testing.TB) (claims, texts []string) {
 	return claims, texts
 }
 
-func TestEachSentenceOfTheSemanticsIsSo(t *testing.T) {
+func TestEverySemanticsExamplePasses(t *testing.T) {
 	claims, texts := semantics(t)
 	require.Greater(t, len(claims), 110)
 	for i, claim := range claims {

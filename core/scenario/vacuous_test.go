@@ -7,7 +7,7 @@ import (
 )
 
 // A claim that holds in every possible run is rejected, because it can never fail.
-func TestAClaimAboutWhatNeverHappensIsRefused(t *testing.T) {
+func TestVacuousExpectationIsRefused(t *testing.T) {
 	headers := map[string]string{
 		"log":  "protocol two-servers\nservers S1 S2\nclients C1\nC1 sends m1\n",
 		"site": "protocol two-phase-commit\ncoordinator TC\nparticipants S1\nTC proposes t1\n",
@@ -38,7 +38,7 @@ func TestAClaimAboutWhatNeverHappensIsRefused(t *testing.T) {
 	}
 }
 
-func TestWhatIsLearntIsExecutedWhereThereIsNoStateMachine(t *testing.T) {
+func TestLearnedValueCountsAsExecutedWithoutAStateMachine(t *testing.T) {
 	for _, protocol := range []string{"paxos", "textbook", "vote"} {
 		text := "protocol " + protocol + "\nservers S1..S3\nS1 proposes red\n" +
 			"when S2 executed red note \"it has\"\nrun\nexpect S2 executed red\n" +
@@ -49,7 +49,7 @@ func TestWhatIsLearntIsExecutedWhereThereIsNoStateMachine(t *testing.T) {
 	}
 }
 
-func TestASearchKnowsWhoExecutedAValue(t *testing.T) {
+func TestSearchTracksWhichNodeExecutedAValue(t *testing.T) {
 	const text = "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nlearners L1\n" +
 		"P1 proposes red\nexplore messages once\n"
 	requirePassed(t, text+"expect reachable L1 executed red\nexpect unreachable A1 executed red\n"+
@@ -61,7 +61,7 @@ func TestASearchKnowsWhoExecutedAValue(t *testing.T) {
 	require.ErrorContains(t, err, "no node executes anything")
 }
 
-func TestWhoLearnsAgainExecutesOnce(t *testing.T) {
+func TestRelearnedValueIsExecutedOnce(t *testing.T) {
 	requirePassed(t, `protocol textbook disk=n_h,n_a,v_a
 servers S1 S2 S3
 S1 proposes red
@@ -73,7 +73,7 @@ expect S1 executed red
 `)
 }
 
-func TestARowThatNobodyHasIsNeitherOneThingNorItsContrary(t *testing.T) {
+func TestClaimOnAMissingVariableFailsEvenWhenNegated(t *testing.T) {
 	const text = "protocol paxos\nservers S1 S2 S3\nmachine register x=0\nS1 proposes red\n"
 	for _, claim := range []string{"*.x = 0", "not *.x = 0"} {
 		require.False(t, verdictOf(t, text+"expect "+claim+"\n").Passed, claim)

@@ -115,7 +115,7 @@ func known(v *scenario.Verdict, checks []string) bool {
 
 // A search that models proposers by their messages must give the same answer as one that tracks
 // their full state, for any protocol options, initial steps and bounds.
-func TestBothWaysOfSearchingGiveOneAnswer(t *testing.T) {
+func TestAbstractAndFullProposerSearchesAgree(t *testing.T) {
 	draws, seed, most := 60, 0, 4_000
 	if s := os.Getenv("SYNOD_DRAWS"); s != "" { // has the form COUNT/FIRST_SEED
 		n, from, _ := strings.Cut(s, "/")
@@ -154,7 +154,7 @@ func TestBothWaysOfSearchingGiveOneAnswer(t *testing.T) {
 
 // A proposer that proceeds with a single promise also sends its accept to acceptors that promise
 // late, so two values are chosen.
-func TestWhoPromisesLateIsAskedToAccept(t *testing.T) {
+func TestSearchSendsAcceptsToAcceptorsThatPromiseLate(t *testing.T) {
 	const text = "protocol textbook prepare-quorum=1 accept-to=responders\n" + three +
 		"explore numbers 0..1 values red blue\nexpect violation chosen-once\nexpect shortest 14\n" +
 		"expect violation safe-proposal\nexpect shortest 10\n"
@@ -167,7 +167,7 @@ func TestWhoPromisesLateIsAskedToAccept(t *testing.T) {
 }
 
 // A proposer that does not store its ballot on disk may reuse it with another value.
-func TestAForgottenNumberIsStartedAgain(t *testing.T) {
+func TestSearchReusesABallotThatWasNotPersisted(t *testing.T) {
 	const text = "protocol textbook disk=n_h,n_a,v_a echo=no\n" + three +
 		"explore numbers 0..0 values red blue restarts 1\nexpect violation unique\n" +
 		"expect violation chosen-once\n"

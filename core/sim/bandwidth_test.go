@@ -25,7 +25,7 @@ func arrivals(w *World, kind uint8) (at []Micros) {
 	return at
 }
 
-func TestMessagesWaitForEachOtherOnANarrowLink(t *testing.T) {
+func TestMessagesQueueOnALowBandwidthLink(t *testing.T) {
 	w := pair(Settings{Delay: Range{Lo: 2000, Hi: 2000}, Bits: 800_000})
 	for range 3 {
 		w.Convey(thousand(0))
@@ -40,7 +40,7 @@ func TestMessagesWaitForEachOtherOnANarrowLink(t *testing.T) {
 	require.Equal(t, []Micros{22_000, 32_000, 32_000}, arrivals(w, 0), "still in order")
 }
 
-func TestSignsOfLifeDoNotWaitForData(t *testing.T) {
+func TestHeartbeatsDoNotQueueBehindData(t *testing.T) {
 	w := pair(Settings{Bits: 800_000})
 	w.signs |= 1 << 1
 	w.Convey(thousand(0))
@@ -51,7 +51,7 @@ func TestSignsOfLifeDoNotWaitForData(t *testing.T) {
 	require.Equal(t, []Micros{10_000, 40_000}, arrivals(w, 0), "their bytes count")
 }
 
-func TestWhatASenderHasNoRoomForIsLost(t *testing.T) {
+func TestFullSendQueueDropsMessages(t *testing.T) {
 	w := pair(Settings{Bits: 800_000, Queue: 2500})
 	for range 9 {
 		w.Convey(thousand(0))
@@ -70,7 +70,7 @@ func (m *minder) Carries(to Node, rate uint64, queued int) {
 	m.rate, m.queued = rate, append(m.queued, queued)
 }
 
-func TestASenderIsToldWhatWaits(t *testing.T) {
+func TestSenderIsNotifiedOfQueuedBytes(t *testing.T) {
 	w := pair(Settings{})
 	m := &minder{player: player{ball{self: 0}}}
 	w.boot = func(Node) Process { return m }
@@ -83,7 +83,7 @@ func TestASenderIsToldWhatWaits(t *testing.T) {
 	require.Equal(t, 1000, m.queued[0])
 }
 
-func TestWhatWaitsForALinkIsState(t *testing.T) {
+func TestLinkBacklogIsPartOfTheState(t *testing.T) {
 	a, b := pair(Settings{Bits: 800_000}), pair(Settings{Bits: 800_000})
 	for i, w := range []*World{a, b} {
 		m := thousand(0)

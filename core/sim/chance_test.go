@@ -6,12 +6,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestChanceIsThatOfTheTestVector(t *testing.T) {
+func TestRandomDrawMatchesTheTestVector(t *testing.T) {
 	require.Equal(t, uint64(0xd8616aaa788dc2b5), draw(7, purposeDelay, 0, 1, 0))
 	require.Equal(t, draw(7, purposeOwn, 3, 4, 5), Own(7, 3, 4, 5))
 }
 
-func TestATimeIsDrawnFromItsWholeRange(t *testing.T) {
+func TestRandomTimeCoversItsWholeRange(t *testing.T) {
 	r := Range{Lo: 5, Hi: 8}
 	seen := map[Micros]int{}
 	for k := range uint64(4000) {
@@ -26,7 +26,7 @@ func TestATimeIsDrawnFromItsWholeRange(t *testing.T) {
 	require.Equal(t, Micros(8), r.In(7))
 }
 
-func TestAShareHitsThatOften(t *testing.T) {
+func TestRandomEventsOccurAtTheConfiguredRate(t *testing.T) {
 	hits := 0
 	for k := range uint64(10_000) {
 		if Share(20_000).hit(draw(1, purposeLoss, 0, 1, k)) {

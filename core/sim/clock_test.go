@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestAClockRunsAndJumpsAsItIsTold(t *testing.T) {
+func TestClockFollowsRateChangesAndJumps(t *testing.T) {
 	w := pair(Settings{})
 	w.Now = 1000
 	require.EqualValues(t, 1000, w.Clock(0))
@@ -27,7 +27,7 @@ func TestAClockRunsAndJumpsAsItIsTold(t *testing.T) {
 }
 
 // A timer must fire at the first moment when its node's clock has reached the deadline.
-func TestATimerFiresWhenItsNodesClockShowsItsTime(t *testing.T) {
+func TestTimerFiresByItsNodesClock(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := clock{shows: Micros(rapid.IntRange(0, 10_000).Draw(t, "shows")),
 			since: Micros(rapid.IntRange(0, 10_000).Draw(t, "since")),
@@ -45,7 +45,7 @@ func TestATimerFiresWhenItsNodesClockShowsItsTime(t *testing.T) {
 
 // Resetting a timer leaves its old entry in the event queue. If that entry comes due too early, it
 // must be rescheduled rather than fire the timer.
-func TestATimerThatIsSetAgainAndAgainFiresOnceWhenItIsDue(t *testing.T) {
+func TestRepeatedlyResetTimerFiresOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := pair(Settings{Delay: Range{Lo: 1 << 40, Hi: 1 << 40}})
 		due := Micros(-1)

@@ -15,7 +15,7 @@ func streamed(d *Disk) []string {
 	return all
 }
 
-func TestAWriteIsThereOnceItIsDurable(t *testing.T) {
+func TestDiskWriteIsVisibleOnceSynced(t *testing.T) {
 	var d Disk
 	d.write(1, 0, []byte("a"))
 	require.Nil(t, d.Field(0))
@@ -31,7 +31,7 @@ func TestAWriteIsThereOnceItIsDurable(t *testing.T) {
 	require.NotNil(t, d.Field(1), "an empty record is not none")
 }
 
-func TestACrashLosesWhatIsPendingAndPositionsGoOn(t *testing.T) {
+func TestCrashLosesPendingWritesWithoutReusingLSNs(t *testing.T) {
 	var d Disk
 	d.write(1, Stream, []byte("a"))
 	d.sync(1)
@@ -44,7 +44,7 @@ func TestACrashLosesWhatIsPendingAndPositionsGoOn(t *testing.T) {
 		"a write begun before a crash never ends after it")
 }
 
-func TestATrimWaitsForWhatIsWrittenBeforeIt(t *testing.T) {
+func TestTrimWaitsForEarlierWritesToSync(t *testing.T) {
 	var d Disk
 	d.write(1, Stream, []byte("a"))
 	d.write(2, Stream, []byte("b"))
@@ -59,7 +59,7 @@ func TestATrimWaitsForWhatIsWrittenBeforeIt(t *testing.T) {
 	require.Empty(t, d.pending)
 }
 
-func TestAWipedDiskIsEmptyAndKnowsIt(t *testing.T) {
+func TestWipeEmptiesTheDiskAndIsCounted(t *testing.T) {
 	var d Disk
 	d.write(1, 0, []byte("a"))
 	d.write(2, Stream, []byte("b"))
@@ -72,7 +72,7 @@ func TestAWipedDiskIsEmptyAndKnowsIt(t *testing.T) {
 	require.NotEqual(t, before, string(d.appendState(nil)))
 }
 
-func TestADiskThatLiesForgetsOneField(t *testing.T) {
+func TestDiskCanLoseASingleField(t *testing.T) {
 	var d Disk
 	d.write(1, 0, []byte("a"))
 	d.write(2, 1, []byte("b"))
@@ -84,7 +84,7 @@ func TestADiskThatLiesForgetsOneField(t *testing.T) {
 	require.Nil(t, d.Field(9))
 }
 
-func TestDisksThatAProcessCannotTellApartHaveEqualBytes(t *testing.T) {
+func TestEquivalentDisksHaveEqualStateEncodings(t *testing.T) {
 	var a, b Disk
 	a.write(1, Stream, []byte("x"))
 	a.sync(1)

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestTheQueueIsASortedList(t *testing.T) {
+func TestEventQueueBehavesLikeASortedList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var q queue
 		var list []item

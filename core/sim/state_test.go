@@ -9,7 +9,7 @@ import (
 
 func state(w *World) string { return string(w.AppendState(nil)) }
 
-func TestTheOrderOfWhatRestsIsNoState(t *testing.T) {
+func TestStateIgnoresMessageOrderInAManualSchedule(t *testing.T) {
 	a, b := pair(Settings{ByHand: true}), pair(Settings{ByHand: true})
 	for i, w := range []*World{a, b} {
 		one, two := Message{Kind: 1, To: 1, Seq: 1}, Message{Kind: 1, To: 1, Seq: 2}
@@ -26,7 +26,7 @@ func TestTheOrderOfWhatRestsIsNoState(t *testing.T) {
 	require.NotEqual(t, state(a), state(b), "a second one like it counts")
 }
 
-func TestInAMovingWorldOrderAndTimeAreState(t *testing.T) {
+func TestStateIncludesOrderAndTimeInATimedSchedule(t *testing.T) {
 	a, b := pair(Settings{Delay: Range{Lo: 5, Hi: 5}}), pair(Settings{Delay: Range{Lo: 5, Hi: 5}})
 	a.Forge(Message{Kind: 1, From: 0, To: 1})
 	b.Forge(Message{Kind: 1, From: 0, To: 1})
@@ -37,7 +37,7 @@ func TestInAMovingWorldOrderAndTimeAreState(t *testing.T) {
 
 // Each test case makes one change to one of two equal simulations, after which their encodings must
 // differ.
-func TestEverythingThatCanMatterLaterIsState(t *testing.T) {
+func TestStateEncodingReflectsEveryRelevantChange(t *testing.T) {
 	for name, do := range map[string]func(w *World){
 		"a message is held":      func(w *World) { w.Hold(int(w.first)) },
 		"a message is corrupt":   func(w *World) { w.Corrupt(int(w.first)) },
@@ -71,7 +71,7 @@ func TestEverythingThatCanMatterLaterIsState(t *testing.T) {
 
 // The model checker treats simulations with equal encodings as one state, so they must continue in
 // the same way.
-func TestWorldsOfEqualStateOfferEqualChoices(t *testing.T) {
+func TestEqualStatesOfferEqualSchedulingChoices(t *testing.T) {
 	statements := func(w *World) []string {
 		var all []string
 		for _, c := range w.Choices(nil) {
@@ -94,7 +94,7 @@ func TestWorldsOfEqualStateOfferEqualChoices(t *testing.T) {
 	})
 }
 
-func TestASearchOnAWarmWorldAllocatesNothing(t *testing.T) {
+func TestChoicesAndAppendStateAllocateNothingAfterWarmUp(t *testing.T) {
 	w := pair(Settings{ByHand: true, Sync: 5})
 	for range 3 {
 		serve(w)
@@ -108,7 +108,7 @@ func TestASearchOnAWarmWorldAllocatesNothing(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(20, look))
 }
 
-func TestACopyIsNoChoiceBesideItsOriginal(t *testing.T) {
+func TestDuplicateMessageAddsNoSchedulingChoice(t *testing.T) {
 	w := pair(Settings{ByHand: true})
 	w.Forge(Message{Kind: 1, From: 0, To: 1})
 	before := w.Choices(nil)

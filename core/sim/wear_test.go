@@ -15,14 +15,14 @@ func records(d *Disk, kept ...bool) []string {
 	return streamed(d)
 }
 
-func TestAStreamThatACrashCutsEndsAtItsFirstHole(t *testing.T) {
+func TestCrashTruncatesTheLogAtTheFirstLostRecord(t *testing.T) {
 	require.Equal(t, []string{"a", "b"}, records(&Disk{}, true, true, false))
 	require.Equal(t, []string{"a"}, records(&Disk{}, true, false, true))
 	require.Empty(t, records(&Disk{}, false, true, true))
 	require.Equal(t, []string{"a", "b", "c"}, records(&Disk{}, true, true, true))
 }
 
-func TestAnySubsetOfFieldsMaySurvive(t *testing.T) {
+func TestAnySubsetOfUnsyncedFieldsMaySurviveACrash(t *testing.T) {
 	var d Disk
 	d.write(1, 0, []byte("a"))
 	d.write(2, 1, []byte("b"))
@@ -36,7 +36,7 @@ func TestAnySubsetOfFieldsMaySurvive(t *testing.T) {
 	require.Equal(t, LSN(3), d.Last(), "positions go on")
 }
 
-func TestATrimSurvivesOnlyWithAllThatWasWrittenBeforeIt(t *testing.T) {
+func TestTrimSurvivesACrashOnlyWithAllEarlierWrites(t *testing.T) {
 	for kept, want := range map[bool]int{true: 1, false: 1} {
 		var d Disk
 		d.write(1, Stream, []byte("a"))
@@ -50,7 +50,7 @@ func TestATrimSurvivesOnlyWithAllThatWasWrittenBeforeIt(t *testing.T) {
 	}
 }
 
-func TestADiskThatLiesGivesBackWhatItTrulyHolds(t *testing.T) {
+func TestLyingDiskLosesAcknowledgedWritesInACrash(t *testing.T) {
 	w := pair(Settings{})
 	serve(w)
 	before := w.nodes[0].disk.image.copy()
@@ -70,7 +70,7 @@ func TestADiskThatLiesGivesBackWhatItTrulyHolds(t *testing.T) {
 	require.EqualValues(t, 2, getUint64(w.nodes[0].disk.Field(0)), "one more, and this one stays")
 }
 
-func TestAnOldDiskIsTheOneThatItWas(t *testing.T) {
+func TestRestoredDiskMatchesItsBackup(t *testing.T) {
 	w := pair(Settings{})
 	d := &w.nodes[0].disk
 	require.NotEqual(t, "", w.Restore(0))
@@ -88,7 +88,7 @@ func TestAnOldDiskIsTheOneThatItWas(t *testing.T) {
 	require.Equal(t, 2, d.Wipes(), "a disk that was never there before")
 }
 
-func TestADamagedDiskStartsNoProcess(t *testing.T) {
+func TestDamagedDiskPreventsRestart(t *testing.T) {
 	w := pair(Settings{})
 	serve(w)
 	require.NotEqual(t, "", w.Damage(0, []bool{false}), "nothing is selected")
@@ -109,7 +109,7 @@ type salvager struct{ player }
 
 func (*salvager) Salvages() bool { return true }
 
-func TestASalvagerStartsWithWhatIsWhole(t *testing.T) {
+func TestSalvagingProcessStartsOnADamagedDisk(t *testing.T) {
 	w := pair(Settings{})
 	w.boot = func(n Node) Process { return &salvager{player{ball{self: n}}} }
 	serve(w)
@@ -119,7 +119,7 @@ func TestASalvagerStartsWithWhatIsWhole(t *testing.T) {
 	require.Zero(t, w.nodes[0].proc.(*salvager).count)
 }
 
-func TestADamagedRecordOfAStreamStandsThereAsNil(t *testing.T) {
+func TestDamagedLogRecordReadsAsNil(t *testing.T) {
 	var d Disk
 	records(&d, true, true, true)
 	d.damage(2)
@@ -134,7 +134,7 @@ func TestADamagedRecordOfAStreamStandsThereAsNil(t *testing.T) {
 	require.Empty(t, streamed(&d))
 }
 
-func TestADiskIsAsFastAsTheLastStepSays(t *testing.T) {
+func TestDiskSyncTimeFollowsTheLatestSetting(t *testing.T) {
 	w := pair(Settings{Sync: 100, Delay: Range{Lo: 1_000_000, Hi: 1_000_000}})
 	serve(w)
 	require.Equal(t, "", w.SetSync(0, 30))
@@ -153,7 +153,7 @@ func TestADiskIsAsFastAsTheLastStepSays(t *testing.T) {
 	require.True(t, w.Writing(0))
 }
 
-func TestATornWriteIsAskedForOnceForEachRecord(t *testing.T) {
+func TestTornWriteHookIsCalledOncePerRecord(t *testing.T) {
 	for tear, want := range map[Tear]uint64{TearBefore: 1, TearWithin: 1, TearAfter: 2} {
 		w := pair(Settings{Sync: 100})
 		serve(w)
@@ -181,7 +181,7 @@ type heir struct {
 
 func (h *heir) Inherit(old Process) { h.old = old }
 
-func TestAnHeirIsHandedWhatRanBefore(t *testing.T) {
+func TestRestartedProcessReceivesItsPredecessor(t *testing.T) {
 	w := pair(Settings{})
 	serve(w)
 	first := w.nodes[0].proc

@@ -73,7 +73,7 @@ func pair(settings Settings) *World {
 
 func serve(w *World) { w.Do(0, Input{Kind: Propose, N: NoNumber}) }
 
-func TestAWarmWorldAllocatesNothing(t *testing.T) {
+func TestSimulatorAllocatesNothingAfterWarmUp(t *testing.T) {
 	for name, s := range map[string]Settings{
 		"plain":  {Delay: Range{Lo: 5000, Hi: 20000}},
 		"disk":   {Delay: Range{Lo: 5000, Hi: 20000}, Sync: 2000},
@@ -126,7 +126,7 @@ func TestEqualChoicesGiveEqualTraces(t *testing.T) {
 	require.Equal(t, hash(false), hash(true), "rows are beside the trace")
 }
 
-func TestAWorldAtRestMovesNothing(t *testing.T) {
+func TestManualScheduleRunsNothingAutomatically(t *testing.T) {
 	w := pair(Settings{Delay: Range{Lo: 10, Hi: 10}, Sync: 5, ByHand: true})
 	serve(w)
 	_, due := w.Due()
@@ -142,7 +142,7 @@ func TestAWorldAtRestMovesNothing(t *testing.T) {
 	}
 }
 
-func TestAMessageIsOneOfAKindWhereverItsPlaceWas(t *testing.T) {
+func TestMessageIDStaysUniqueWhenItsStorageIsReused(t *testing.T) {
 	w := pair(Settings{ByHand: true})
 	serve(w)
 	at, id := int(w.first), w.flights[w.first].Message.ID
@@ -170,7 +170,7 @@ func (f *fool) Step(in *Input, out *Out) string {
 	return f.player.Step(in, out)
 }
 
-func TestADamagedMessageIsLostButToWhoBelievesIt(t *testing.T) { // B-55
+func TestCorruptMessageIsDroppedUnlessTheReceiverOptsIn(t *testing.T) { // B-55
 	w := pair(Settings{Delay: Range{Lo: 10, Hi: 10}, ByHand: true})
 	serve(w)
 	w.Corrupt(int(w.first))
@@ -189,7 +189,7 @@ func TestADamagedMessageIsLostButToWhoBelievesIt(t *testing.T) { // B-55
 	require.Equal(t, int64(2^1), f.got[0].Seq, "the second ball, in another slot")
 }
 
-func TestASecondRestartDoesNotDoubleThePings(t *testing.T) {
+func TestSecondRestartDoesNotDoubleThePings(t *testing.T) {
 	w := pair(Settings{Delay: Range{Lo: 1000, Hi: 1000}, Detector: DetectPings, Every: 10_000})
 	for range 5 {
 		w.Restart(0, nil)
@@ -206,7 +206,7 @@ func TestASecondRestartDoesNotDoubleThePings(t *testing.T) {
 	require.InDelta(t, 51, sent, 6)
 }
 
-func TestACrashBetweenEffectsTakesTheRest(t *testing.T) {
+func TestCrashBetweenEffectsDiscardsTheRemainingOnes(t *testing.T) {
 	w := pair(Settings{Sync: 100})
 	w.Hooks.Cut = func(m *Message, sent bool) bool { return sent }
 	serve(w)
@@ -222,7 +222,7 @@ func TestACrashBetweenEffectsTakesTheRest(t *testing.T) {
 	require.Equal(t, uint64(1), w.nodes[0].proc.(*player).count)
 }
 
-func TestATimerSetAgainWhileItsNodeWasPausedFiresOnce(t *testing.T) {
+func TestTimerSetAgainWhileItsNodeWasPausedFiresOnce(t *testing.T) {
 	w := pair(Settings{Delay: Range{Lo: 1_500_000, Hi: 3_000_000}})
 	serve(w)
 	require.Equal(t, "", w.Pause(0))
@@ -248,7 +248,7 @@ func BenchmarkHundredThousandEvents(b *testing.B) {
 	}
 }
 
-func TestQuietIsWhenNothingMovesByItself(t *testing.T) {
+func TestSimulatorIsQuietOnlyWithoutPendingWork(t *testing.T) {
 	w := pair(Settings{Delay: Range{Lo: 10, Hi: 10}, Sync: 5})
 	require.True(t, w.Quiet())
 	serve(w)
@@ -274,7 +274,7 @@ func TestQuietIsWhenNothingMovesByItself(t *testing.T) {
 	require.True(t, w.Quiet())
 }
 
-func TestPingsAreBeats(t *testing.T) {
+func TestPingsDoNotPreventQuiescence(t *testing.T) {
 	w := pair(Settings{Delay: Range{Lo: 10, Hi: 10}, Detector: DetectPings, Every: 100})
 	for range 50 {
 		w.Next()
@@ -283,7 +283,7 @@ func TestPingsAreBeats(t *testing.T) {
 }
 
 // This test checks that the linked lists are consistent with the messages in flight.
-func TestALaneKeepsItsOrder(t *testing.T) {
+func TestMessageListsMatchTheMessagesInFlight(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := pair(Settings{Delay: Range{Lo: 10, Hi: 5000}})
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
@@ -348,7 +348,7 @@ func (c *chatter) Step(in *Input, out *Out) string {
 	return ""
 }
 
-func TestWhereMessagesAreKeptAnEqualOneWaitsOnce(t *testing.T) {
+func TestEqualMessagesAwaitingSyncAreMergedInKeepMode(t *testing.T) {
 	for _, kept := range []bool{false, true} {
 		w := pair(Settings{Sync: 1000, ByHand: true})
 		w.boot = func(n Node) Process { return &chatter{player{ball{self: n}}} }
@@ -387,7 +387,7 @@ func (e *echo) Step(in *Input, out *Out) string {
 	return ""
 }
 
-func TestWhatADiskWithheldIsSentFirstThoughItsNodeWasPaused(t *testing.T) {
+func TestMessagesAwaitingSyncAreSentFirstAfterAPause(t *testing.T) {
 	w := pair(Settings{ByHand: true, Sync: 1000})
 	w.boot = func(n Node) Process { return &echo{ball{self: n}} }
 	w.Restart(0, nil)
@@ -425,7 +425,7 @@ func (p *promiser) Step(in *Input, out *Out) string {
 	return ""
 }
 
-func TestACrashTracesEachDurablePromiseOnce(t *testing.T) {
+func TestCrashTracesEachDurablePromiseOnce(t *testing.T) {
 	for name, crash := range map[string]func(w *World){
 		"while the node is paused": func(w *World) {
 			w.Pause(0)

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestNumbersAreReadInAnySpellingOrReported(t *testing.T) {
+func TestReaderParsesAnyNumberFormatOrReportsIt(t *testing.T) {
 	read := func(fields string) string {
 		r := NewReader()
 		r.Take([]byte(`{"event":0,"node":"A1","kind":"promise",` + fields + "}\n"))

@@ -25,7 +25,7 @@ func read(text string, nodes ...string) *Reader {
 	return r
 }
 
-func TestALogThatIsWrittenAndReadIsTheSame(t *testing.T) {
+func TestTraceRoundTripsThroughJSON(t *testing.T) {
 	l := sample()
 	l.Records[0].Line, l.Records[0].Slot, l.Records[1].VBallot = 7, 0, Parts(3, 1, 2)
 	long := History(0)
@@ -53,7 +53,7 @@ func TestALogThatIsWrittenAndReadIsTheSame(t *testing.T) {
 	}
 }
 
-func TestWhatOtherProgramsMakeOfALogIsRead(t *testing.T) {
+func TestReaderAcceptsTracesReformattedByOtherTools(t *testing.T) {
 	r := read("\ufeff" + `{ "kind" : "accept", "at": 5, "node": 2, "ballot": "2.1.3", ` +
 		`"of": {"a": [1, "}"]}, "value": "\u00fc \ud83d\ude00", "slot": null, "event": 70}` +
 		"\r\n\r\n" + `{"status":{"node":1}}` + "\nnot JSON\n" + `{"kind":"new"}` + "\n" +
@@ -65,7 +65,7 @@ func TestWhatOtherProgramsMakeOfALogIsRead(t *testing.T) {
 `, written(r.Log))
 }
 
-func TestNodesOfAFileStandByTheirNamesNotByTheirFirstEvent(t *testing.T) {
+func TestReaderSortsNodesByName(t *testing.T) {
 	var text strings.Builder
 	for i, name := range []string{"P1", "A2", "A10", "A1", "P2", "L1"} {
 		const line = `{"event":%d,"at":%d,"node":%q,"kind":"chosen","value":"x"}` + "\n"
@@ -109,7 +109,7 @@ func exchange(a, b *node, id int, at int64, about string) {
 	message(b, a, id+1, at+way+20, "accepted")
 }
 
-func TestEventsOfNodesWhoseClocksDifferComeIntoACausalOrder(t *testing.T) {
+func TestReaderOrdersEventsCausallyDespiteClockSkew(t *testing.T) {
 	for _, ahead := range []int64{0, 100, 250, 5_000_000, -3_600_000_000} {
 		nodes := []*node{{name: "1"}, {name: "2", ahead: ahead}, {name: "3", ahead: -ahead / 2}}
 		for i := range 50 {
@@ -150,7 +150,7 @@ func TestEventsOfNodesWhoseClocksDifferComeIntoACausalOrder(t *testing.T) {
 	}
 }
 
-func TestOfABusyClusterWholeCommandsAreLeftOut(t *testing.T) {
+func TestReaderSamplesWholeCommandsOfABusyCluster(t *testing.T) {
 	a, b := &node{name: "1"}, &node{name: "2"}
 	for i := range 8000 {
 		about := fmt.Sprintf(`"slot":%d,"value":"0123456789abcdef/%d"`, i, i)
@@ -193,7 +193,7 @@ func TestOfABusyClusterWholeCommandsAreLeftOut(t *testing.T) {
 	require.Contains(t, written(r.Log), "1 of 64 commands is drawn from here on")
 }
 
-func TestWhatWasForgottenLeavesTheTableAndTheArrows(t *testing.T) {
+func TestDiscardingOldEventsKeepsTableAndArrowsConsistent(t *testing.T) {
 	a, b := &node{name: "1"}, &node{name: "2"}
 	a.tell(0, `"kind":"promise","ballot":"1.1.1"`)
 	for i := range 100 {
@@ -215,7 +215,7 @@ func TestWhatWasForgottenLeavesTheTableAndTheArrows(t *testing.T) {
 	require.Contains(t, all, `"value":"v99"`)
 }
 
-func TestAnEventWaitsUntilAllNodesHaveToldOfItsTime(t *testing.T) {
+func TestMergeHoldsAnEventUntilAllNodesReachItsTime(t *testing.T) {
 	a, b := &node{name: "1"}, &node{name: "2"}
 	for i := range 10 {
 		a.tell(int64(i)*second, `"kind":"chosen","slot":%d`, i)
@@ -233,7 +233,7 @@ func TestAnEventWaitsUntilAllNodesHaveToldOfItsTime(t *testing.T) {
 	require.Len(t, r.Log.Records, 12)
 }
 
-func TestALogBeginsWhenAllNodesTell(t *testing.T) {
+func TestMergedTraceBeginsOnceAllNodesReport(t *testing.T) {
 	a, b := &node{name: "1"}, &node{name: "2", count: 70}
 	for i := range 10 {
 		exchange(a, b, 1+2*i, int64(i)*second, fmt.Sprintf(`"slot":%d`, i))
@@ -255,7 +255,7 @@ func TestMessagesToANodeThatIsDownAreForgotten(t *testing.T) {
 	require.Less(t, len(r.sights), 1<<13)
 }
 
-func TestANodeThatGivesNoAnswerHasAGapUntilItIsHeardAgain(t *testing.T) {
+func TestUnresponsiveNodeHasAGapUntilItReportsAgain(t *testing.T) {
 	a, b := &node{name: "1"}, &node{name: "2"}
 	r := NewReader("1", "2")
 	r.Lose("2") // no node has reported anything yet
@@ -278,7 +278,7 @@ func TestANodeThatGivesNoAnswerHasAGapUntilItIsHeardAgain(t *testing.T) {
 		"2 lead "}, after)
 }
 
-func TestAReaderHoldsAgainstAnything(t *testing.T) {
+func TestReaderSurvivesCorruptInput(t *testing.T) {
 	l := sample()
 	seed := written(l)
 	random := rand.New(rand.NewPCG(1, 2))

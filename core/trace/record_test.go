@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestRecordsHaveTheSizesThatReadersOutsideRelyOn(t *testing.T) {
+func TestRecordSizesAreStable(t *testing.T) {
 	require.EqualValues(t, 72, unsafe.Sizeof(Record{}))
 	require.EqualValues(t, 16, unsafe.Sizeof(Change{}))
 }
@@ -31,7 +31,7 @@ func sample() *Log {
 	return l
 }
 
-func TestALineIsJSONAndKeepsZeroNumbersApartFromAbsentOnes(t *testing.T) {
+func TestJSONLineDistinguishesZeroFromAbsent(t *testing.T) {
 	l := sample()
 	var got map[string]any
 	require.NoError(t, json.Unmarshal(l.AppendJSON(nil, 0), &got))
@@ -44,7 +44,7 @@ func TestALineIsJSONAndKeepsZeroNumbersApartFromAbsentOnes(t *testing.T) {
 	require.EqualValues(t, 0, got["cause"])
 }
 
-func TestTheHashIsFNV1aOfTheFileWithoutItsLines(t *testing.T) {
+func TestTraceHashIsFNV1aWithoutLineNumbers(t *testing.T) {
 	l := sample()
 	l.Records[0].Line = 7
 	placed, h := fnv.New64a(), fnv.New64a()
@@ -60,7 +60,7 @@ func TestTheHashIsFNV1aOfTheFileWithoutItsLines(t *testing.T) {
 	require.Equal(t, h.Sum64(), l.Hash())
 }
 
-func TestEqualSequencesAreOneHistoryAndPrefixesAreFound(t *testing.T) {
+func TestHistoriesInternSequencesAndFindPrefixes(t *testing.T) {
 	var h Histories
 	a := h.Then(0, 1)
 	ab := h.Then(a, 2)
@@ -73,7 +73,7 @@ func TestEqualSequencesAreOneHistoryAndPrefixesAreFound(t *testing.T) {
 	require.Equal(t, []Value{2, 1}, h.Append(nil, ba))
 }
 
-func TestACellHoldsANumberATextOrNothing(t *testing.T) {
+func TestCellHoldsANumberATextOrNothing(t *testing.T) {
 	n, ok := NumberCell(-1).Number()
 	require.True(t, ok)
 	require.EqualValues(t, -1, n)
@@ -99,7 +99,7 @@ func TestAppendingToAWarmLogAllocatesNothing(t *testing.T) {
 
 // Templates may use only placeholders that name a field of a record. Any other placeholder would
 // appear literally in the sentence.
-func TestEveryKindOfEventHasASentence(t *testing.T) {
+func TestEveryEventKindHasAValidSentenceTemplate(t *testing.T) {
 	known := regexp.MustCompile(`\{(\*|node|from|to|message|ballot|vBallot|slot|value|state|note)` +
 		`(\|[a-z ]+)?\}`)
 	all := slices.Collect(maps.Values(NoteSentences))

@@ -36,7 +36,7 @@ func requestOf(cluster string, entryBytes int) []byte {
 	return g.AppendTo([]byte{0: version, 8: 0})
 }
 
-func TestStorageKeepsItsNameAndItsCluster(t *testing.T) {
+func TestWitnessStorageKeepsItsDiskIDAndCluster(t *testing.T) {
 	rows := table{}
 	for random := range uint64(2) {
 		answer, err := rows.ask(random, requestOf("a", 8))

@@ -36,7 +36,7 @@ func (c counts) require(t *testing.T, m explore.Model) {
 	require.Empty(t, r.Bounded)
 }
 
-func TestPaxosHasTheStatesThatTLCFinds(t *testing.T) {
+func TestPaxosStateCountMatchesTLC(t *testing.T) {
 	for _, c := range []struct {
 		acceptors, ballots, values int
 		counts                     counts
@@ -57,7 +57,7 @@ func TestPaxosHasTheStatesThatTLCFinds(t *testing.T) {
 	}
 }
 
-func TestSymmetryIsTrulyCanonical(t *testing.T) {
+func TestSymmetryReductionIsCanonical(t *testing.T) {
 	for _, c := range []struct {
 		acceptors, ballots, values, byAcceptors, byValues, byBoth int
 	}{
@@ -74,14 +74,14 @@ func TestSymmetryIsTrulyCanonical(t *testing.T) {
 	}
 }
 
-func TestSimplifiedPaxosHasTheStatesThatTLCFinds(t *testing.T) {
+func TestSimplifiedPaxosStateCountMatchesTLC(t *testing.T) {
 	counts{1207, 13290, 22, -1}.require(t, &models.Paxos{
 		Acceptors: 4, Ballots: 2, Values: 3, Prepare: 3, Accept: 3, Decision: true,
 		SortAcceptors: true, SortValues: true,
 	})
 }
 
-func TestVotingHasTheStatesThatTLCFinds(t *testing.T) {
+func TestVotingStateCountMatchesTLC(t *testing.T) {
 	counts{77, -1, 11, -1}.require(t, &models.Voting{
 		Acceptors: 3, Ballots: 2, Values: 2, Sorted: true})
 	counts{599, -1, 11, -1}.require(t, &models.Voting{Acceptors: 3, Ballots: 2, Values: 2})
@@ -93,7 +93,7 @@ func TestVotingHasTheStatesThatTLCFinds(t *testing.T) {
 	counts{4, 4, 2, 3}.require(t, models.Consensus{Values: 3})
 }
 
-func TestTwoPhaseCommitHasTheStatesThatTLCFinds(t *testing.T) {
+func TestTwoPhaseCommitStateCountMatchesTLC(t *testing.T) {
 	counts{288, 1146, 11, -1}.require(t, &models.TwoPhase{Managers: 3})
 	counts{8832, 58146, 17, -1}.require(t, &models.TwoPhase{Managers: 5})
 	counts{50816, 402306, 20, -1}.require(t, &models.TwoPhase{Managers: 6})
@@ -103,9 +103,9 @@ func TestTwoPhaseCommitHasTheStatesThatTLCFinds(t *testing.T) {
 	counts{34, 94, 7, -1}.require(t, models.TCommit{Managers: 3})
 }
 
-// TestFourBallots takes about ten seconds and 400 MB. The Spin model checker finds the same number
-// of states for this specification.
-func TestFourBallots(t *testing.T) {
+// TestPaxosStateCountWithFourBallotsMatchesSpin takes about ten seconds and 400 MB. The Spin model
+// checker finds the same number of states for this specification.
+func TestPaxosStateCountWithFourBallotsMatchesSpin(t *testing.T) {
 	testenv.Soak(t)
 	counts{8220065, 70696917, 33, 567168}.require(t,
 		&models.Paxos{Acceptors: 3, Ballots: 4, Values: 2})

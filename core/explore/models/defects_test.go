@@ -37,7 +37,7 @@ func requireShortest(t *testing.T, length int, m explore.Model) {
 	require.Equal(t, r.Violation, m.Judge(end))
 }
 
-func TestEachDefectIsFoundInAsFewActionsAsCanBe(t *testing.T) {
+func TestPaxosDefectsYieldShortestCounterexamples(t *testing.T) {
 	for _, c := range []struct {
 		length int
 		model  *models.Paxos
@@ -68,7 +68,7 @@ func TestEachDefectIsFoundInAsFewActionsAsCanBe(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoDefectIsFoundSafe(t *testing.T) {
+func TestHarmlessPaxosVariantsAreSafe(t *testing.T) {
 	counts{71465, -1, -1, -1}.require(t, paxos(3, 3, 2, models.AcceptEqual))
 	counts{-1, -1, -1, -1}.require(t, paxos(3, 3, 2, models.AcceptHighest))
 	counts{30753, -1, -1, -1}.require(t, paxos(3, 2, 2, models.PrepareAgain))
@@ -81,7 +81,7 @@ func TestWhatIsNoDefectIsFoundSafe(t *testing.T) {
 	counts{-1, -1, -1, -1}.require(t, even)
 }
 
-func TestTheSearchSeesThatNothingCanBeChosen(t *testing.T) {
+func TestSearchDetectsThatNothingCanBeChosen(t *testing.T) {
 	_, r := search(paxos(3, 3, 2, models.AcceptAbove))
 	require.Equal(t, 10715, r.Distinct)
 	require.Equal(t, r.Distinct, r.Stuck)
@@ -94,7 +94,7 @@ func TestTheSearchSeesThatNothingCanBeChosen(t *testing.T) {
 
 // A learner that adds up votes across ballots is safe with three ballots, so a search needs four to
 // find the defect.
-func TestVotesAcrossBallotsNeedFourBallots(t *testing.T) {
+func TestCrossBallotCountingDefectNeedsFourBallots(t *testing.T) {
 	m := paxos(3, 4, 2, models.CountAcross)
 	m.SortAcceptors, m.SortValues = true, true
 	requireShortest(t, 20, m)

@@ -14,7 +14,7 @@ import (
 
 // The actions that a protocol declares must be exactly those that its nodes perform somewhere in
 // the library.
-func TestTheNodesOfAProtocolDoWhatItSays(t *testing.T) {
+func TestProtocolsDeclareExactlyTheActionsTheyPerform(t *testing.T) {
 	shown := map[*protocols.Protocol]protocols.Acts{}
 	for _, e := range library.All() {
 		var steps []string

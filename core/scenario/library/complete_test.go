@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-func TestEveryIDOfTheDocumentsHasAScenario(t *testing.T) {
+func TestEveryCatalogedIDHasAScenario(t *testing.T) {
 	ids := library.IDs()
 	require.Len(t, ids, 59+40+24+12+42+20+60)
 	for _, id := range ids {
@@ -26,7 +26,7 @@ var isTested = map[string]bool{"B-09": true}
 // failure has no fix, or another `case` block in the same file shows the fix.
 var endsHere = []string{"K-38", "E-04", "E-29", "E-38", "E-42", "T-04"}
 
-func TestEveryFailureHasARepair(t *testing.T) {
+func TestEveryFailingScenarioLinksToAFix(t *testing.T) {
 	for _, c := range index(t) {
 		if c.Document == "pitfalls" || slices.Contains(endsHere, c.ID) {
 			continue // a scenario in pitfalls contains its own fix
@@ -35,7 +35,7 @@ func TestEveryFailureHasARepair(t *testing.T) {
 	}
 }
 
-func TestTheLadderLeadsFromScenarioToScenario(t *testing.T) {
+func TestNextAndPreviousLinksNameExistingScenarios(t *testing.T) {
 	for _, c := range index(t) {
 		for _, id := range slices.Concat(c.Next, c.Previous) {
 			_, ok := library.Find(id)

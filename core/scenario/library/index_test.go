@@ -17,7 +17,7 @@ func index(t *testing.T) []library.Card {
 	return cards
 }
 
-func TestTheIndexSaysOfEachScenarioWhatItShows(t *testing.T) {
+func TestIndexDescribesEveryScenario(t *testing.T) {
 	for _, c := range index(t) {
 		require.NotEmpty(t, c.Title, c.ID)
 		require.NotEmpty(t, c.Source, c.ID)
@@ -28,7 +28,7 @@ func TestTheIndexSaysOfEachScenarioWhatItShows(t *testing.T) {
 	}
 }
 
-func TestTheIndexLinksAFailureToItsFix(t *testing.T) {
+func TestIndexLinksAFailureToItsFix(t *testing.T) {
 	cards := index(t)
 	at := func(id string) library.Card {
 		return cards[slices.IndexFunc(cards, func(c library.Card) bool { return c.ID == id })]
@@ -51,7 +51,7 @@ func TestNoTitleIsUsedTwice(t *testing.T) {
 	}
 }
 
-func TestEveryFolderIsADocument(t *testing.T) {
+func TestLibraryIncludesEveryScenarioFile(t *testing.T) {
 	files, err := filepath.Glob("*/*.synod")
 	require.NoError(t, err)
 	require.Len(t, library.All(), len(files))

@@ -53,7 +53,7 @@ func firstRuns(t *testing.T, f *scenario.File) []*scenario.Run {
 	return runs
 }
 
-func TestEveryScenarioIsCanonical(t *testing.T) {
+func TestEveryScenarioIsCanonicallyFormatted(t *testing.T) {
 	each(t, func(t *testing.T, e library.Entry, f *scenario.File) {
 		require.Equal(t, e.Text, scenario.Format(f))
 	})
@@ -106,7 +106,7 @@ func unmet(outcomes []scenario.Outcome) []string {
 	return lines
 }
 
-func TestEveryScenarioSaysWhatItIs(t *testing.T) {
+func TestEveryScenarioHasADescriptiveHeader(t *testing.T) {
 	id := regexp.MustCompile(`^[A-Z]-[0-9]{2}$`)
 	each(t, func(t *testing.T, e library.Entry, f *scenario.File) {
 		s, err := f.Expand(0, 0)
@@ -154,7 +154,7 @@ func TestEveryLinkIsShort(t *testing.T) {
 }
 
 // Each run must be reproducible, even when it reuses the memory of a different run.
-func TestEveryRunGoesTheSameWayTwice(t *testing.T) {
+func TestEveryRunIsReproducible(t *testing.T) {
 	var second *scenario.Run
 	each(t, func(t *testing.T, _ library.Entry, f *scenario.File) {
 		var finals scenario.Finals
@@ -172,7 +172,7 @@ func TestEveryRunGoesTheSameWayTwice(t *testing.T) {
 	})
 }
 
-func TestAnEntryIsFoundByItsIdInAnyCase(t *testing.T) {
+func TestFindIgnoresTheCaseOfAnID(t *testing.T) {
 	for _, e := range library.All() {
 		found, ok := library.Find(strings.ToLower(e.ID))
 		require.True(t, ok)
@@ -196,7 +196,7 @@ func TestBothClientsOfDivergedServersAreReported(t *testing.T) { // M-05
 	require.Contains(t, shown, "C1 was shown m1, C1 is shown m2 m1")
 }
 
-func TestNoIdIsTakenTwice(t *testing.T) {
+func TestScenarioIDsAreUnique(t *testing.T) {
 	taken := map[string]string{}
 	for _, e := range library.All() {
 		require.NotContains(t, taken, e.ID)

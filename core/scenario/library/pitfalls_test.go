@@ -35,7 +35,7 @@ const notAScenario = "| B-09 | Log files are deleted in the wrong order | A cras
 	"[crash_test.go](../../../../native/disk/crash_test.go) crashes at every step. | |\n"
 
 // pitfalls/README.md is generated from the scenarios. SYNOD_PAGES=1 regenerates it.
-func TestThePageOfThePitfallsSaysWhatTheScenariosSay(t *testing.T) {
+func TestPitfallsPageIsUpToDate(t *testing.T) {
 	var page strings.Builder
 	page.WriteString(pitfallsPage)
 	files := map[string]string{}
@@ -72,7 +72,7 @@ func cell(s string) string {
 var pitfall = regexp.MustCompile(`\bB-[0-9][0-9]\b`)
 
 // Every pitfall ID that the code cites must be listed in pitfalls/README.md.
-func TestEveryPitfallThatTheCodeCitesIsOnThePage(t *testing.T) {
+func TestPitfallsPageListsEveryCitedPitfall(t *testing.T) {
 	page, err := os.ReadFile("pitfalls/README.md")
 	require.NoError(t, err)
 	cited := 0

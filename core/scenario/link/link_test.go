@@ -28,7 +28,7 @@ func pack(t *testing.T, text []byte) []byte {
 
 func linkOf(packed []byte) string { return "#s=1." + base64.RawURLEncoding.EncodeToString(packed) }
 
-func TestEveryExampleSurvivesItsLink(t *testing.T) {
+func TestEveryExampleRoundTripsThroughALink(t *testing.T) {
 	paths, err := filepath.Glob("../testdata/examples/*.synod")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
@@ -42,7 +42,7 @@ func TestEveryExampleSurvivesItsLink(t *testing.T) {
 	}
 }
 
-func TestALinkIsReadWithOrWithoutItsURL(t *testing.T) {
+func TestLinkIsReadWithOrWithoutItsURL(t *testing.T) {
 	link := Encode("servers S1\n")
 	forms := []string{link, link[1:], "https://example.org/play" + link, " " + link + "\n"}
 	for _, form := range forms {
@@ -52,7 +52,7 @@ func TestALinkIsReadWithOrWithoutItsURL(t *testing.T) {
 	}
 }
 
-func TestTheViewIsKept(t *testing.T) {
+func TestLinkPreservesViewParameters(t *testing.T) {
 	l := Link{Text: "heal\n",
 		View: View{HasAt: true, At: 57, Run: 2, Case: 3, HasControl: true, Name: "ring",
 			Hash: "0123abcd"}}
@@ -70,7 +70,7 @@ func TestTheViewIsKept(t *testing.T) {
 		Name: "story"}, back.View)
 }
 
-func TestADamagedViewIsRefused(t *testing.T) {
+func TestInvalidViewParametersAreRefused(t *testing.T) {
 	for _, view := range []string{
 		"&", "&at=", "&at=x", "&at=-2", "&at=--1", "&at=+1", "&at=1&at=2",
 		"&case=0", "&case=a", "&control=-1", "&control=", "&run=0", "&run=1.5", "&view=",
@@ -81,7 +81,7 @@ func TestADamagedViewIsRefused(t *testing.T) {
 	}
 }
 
-func TestADamagedLinkIsRefused(t *testing.T) {
+func TestDamagedLinkIsRefused(t *testing.T) {
 	whole := pack(t, []byte("title A text that is long enough to be cut\n"))
 	cases := map[string]error{
 		"":                                      ErrNoScenario,
@@ -109,7 +109,7 @@ func TestADamagedLinkIsRefused(t *testing.T) {
 	}
 }
 
-func TestABombIsRefusedAtItsLimit(t *testing.T) {
+func TestDecompressionBombIsRefused(t *testing.T) {
 	_, err := Decode(linkOf(pack(t, bytes.Repeat([]byte("a"), MaxTextBytes))))
 	require.NoError(t, err)
 	_, err = Decode(linkOf(pack(t, bytes.Repeat([]byte("a"), MaxTextBytes+1))))
@@ -118,7 +118,7 @@ func TestABombIsRefusedAtItsLimit(t *testing.T) {
 	require.ErrorIs(t, err, ErrTooLong)
 }
 
-func TestATextThatCannotBeCompressedFits(t *testing.T) {
+func TestIncompressibleTextFitsInALink(t *testing.T) {
 	text := make([]rune, MaxTextBytes/4)
 	for i := range text {
 		text[i] = 0x10000 + rand.Int32N(0xfffff)

@@ -23,7 +23,7 @@ func wrap(text, end string, width int) string {
 	return strings.Join(append(lines, text), end)
 }
 
-func TestALinkSurvivesMailAndChat(t *testing.T) {
+func TestLinkSurvivesMailAndChat(t *testing.T) {
 	view := "&at=12&run=3&case=1&view=story&h=0123abcd"
 	want := Link{sample,
 		View{HasAt: true, At: 12, Run: 3, Case: 1, Name: "story", Hash: "0123abcd"}}
@@ -52,7 +52,7 @@ func TestALinkSurvivesMailAndChat(t *testing.T) {
 	}
 }
 
-func TestAWrappedLinkEndsWhereItsTextEnds(t *testing.T) {
+func TestLineWrappedLinkIgnoresTrailingText(t *testing.T) {
 	for width := 20; width < 90; width++ {
 		for _, words := range []string{"", "\nThanks", "\nA", "\nsee you tomorrow", " and more"} {
 			text, err := Decode(wrap(Encode(sample), "\n", width) + words)
@@ -62,7 +62,7 @@ func TestAWrappedLinkEndsWhereItsTextEnds(t *testing.T) {
 	}
 }
 
-func TestASentenceBelowALinkIsNoPartOfIt(t *testing.T) {
+func TestSentenceAfterALinkIsIgnored(t *testing.T) {
 	view := "&at=12&h=0123abcd"
 	for _, words := range []string{"a run that breaks", "add a node", "3 nodes fail", "bad"} {
 		got, err := Parse(Encode(sample) + view + "\n" + words)
@@ -79,7 +79,7 @@ func TestASentenceBelowALinkIsNoPartOfIt(t *testing.T) {
 
 // A link that is truncated, or has an extra or changed character in its view, must open the same
 // run or be rejected.
-func TestADamagedLinkNeverOpensAnotherRun(t *testing.T) {
+func TestDamagedLinkNeverOpensAnotherRun(t *testing.T) {
 	whole := Encode(sample) + "&at=12&run=34&case=5&h=0123abcd"
 	random := rand.New(rand.NewPCG(1, 2))
 	text := len(Encode(sample))
@@ -97,7 +97,7 @@ func TestADamagedLinkNeverOpensAnotherRun(t *testing.T) {
 	}
 }
 
-func TestAScenarioThatNamesALinkIsNoLink(t *testing.T) {
+func TestScenarioThatMentionsALinkIsNotReadAsALink(t *testing.T) {
 	l := "https://example.org/" + Encode(sample)
 	for _, text := range []string{
 		"",

@@ -12,7 +12,7 @@ import (
 )
 
 // The playground's tests also read testdata/sealed.txt, so both must compute the same checksums.
-func TestTheChecksumIsThatOfThePage(t *testing.T) {
+func TestLinkChecksumMatchesThePlayground(t *testing.T) {
 	table, err := os.ReadFile("testdata/sealed.txt")
 	require.NoError(t, err)
 	links := strings.Fields(string(table))
@@ -44,7 +44,7 @@ func opensNoOther(t *testing.T, l Link, damaged string) {
 	require.True(t, same, "%s\nopens %+v", damaged, got)
 }
 
-func TestNoExchangedCharacterOpensAnotherRun(t *testing.T) {
+func TestLinkWithAChangedCharacterNeverOpensAnotherRun(t *testing.T) {
 	l, whole := sealed(t)
 	for i := range whole {
 		for c := byte(' '); c <= '~'; c++ {
@@ -54,7 +54,7 @@ func TestNoExchangedCharacterOpensAnotherRun(t *testing.T) {
 	}
 }
 
-func TestNoMissingStretchOpensAnotherRun(t *testing.T) {
+func TestLinkWithMissingCharactersNeverOpensAnotherRun(t *testing.T) {
 	for _, l := range []Link{{Text: sample}, {sample, View{Run: 34}},
 		{sample, View{HasControl: true}},
 		{sample, View{HasAt: true, At: 12, Run: 34, Case: 5, Hash: "01234567"}}} {
@@ -73,7 +73,7 @@ func TestNoMissingStretchOpensAnotherRun(t *testing.T) {
 }
 
 // Swapping two characters, or repeating one, must not open a different run either.
-func TestNoMovedCharacterOpensAnotherRun(t *testing.T) {
+func TestLinkWithSwappedCharactersNeverOpensAnotherRun(t *testing.T) {
 	l, whole := sealed(t)
 	random := rand.New(rand.NewPCG(3, 4))
 	for range 5000 {
@@ -85,7 +85,7 @@ func TestNoMovedCharacterOpensAnotherRun(t *testing.T) {
 	}
 }
 
-func TestTheChecksumTellsWhatBelongsToAWrappedLink(t *testing.T) {
+func TestChecksumDelimitsALineWrappedLink(t *testing.T) {
 	l, whole := sealed(t)
 	for i := len("#s=1."); i < len(whole); i++ {
 		for _, gap := range []string{"\n", "\r\n> ", " "} {
@@ -99,7 +99,7 @@ func TestTheChecksumTellsWhatBelongsToAWrappedLink(t *testing.T) {
 	}
 }
 
-func TestWhatIsPutBehindTheChecksumIsRead(t *testing.T) {
+func TestParametersAfterTheChecksumAreParsed(t *testing.T) {
 	whole := Link{Text: sample}.String()
 	got, err := Parse(whole + "&at=3&run=2&theme=dark")
 	require.NoError(t, err)
@@ -110,7 +110,7 @@ func TestWhatIsPutBehindTheChecksumIsRead(t *testing.T) {
 
 // Links without a checksum, from both the command and the playground, are in use and must still
 // open.
-func TestALinkWithoutAChecksumOpens(t *testing.T) {
+func TestLinkWithoutAChecksumOpens(t *testing.T) {
 	const text = "title Kept\nprotocol paxos\nproposers P1\nacceptors A1 A2 A3\n" +
 		"P1 proposes red with 10\nexpect chosen red\n"
 	for _, packed := range []string{
@@ -133,7 +133,7 @@ func TestALinkWithoutAChecksumOpens(t *testing.T) {
 	}
 }
 
-func TestFieldsBehindABracketAreRefused(t *testing.T) {
+func TestLinkParametersAfterABracketAreRefused(t *testing.T) {
 	for _, view := range []string{"&run=3)&case=5", "&run=3<&case=5", "&at=1((a=1"} {
 		_, err := Parse(Encode(sample) + view)
 		require.ErrorIs(t, err, ErrView, view)

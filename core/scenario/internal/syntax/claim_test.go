@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestEachClaimSaysWhatItSays(t *testing.T) {
+func TestParserReadsEveryKindOfClaim(t *testing.T) {
 	cases := map[string]Claim{
 		"agree":         &CheckIs{Check: "agree"},
 		"breaks prefix": &CheckIs{Check: "prefix", Breaks: true},
@@ -59,7 +59,7 @@ func TestEachClaimSaysWhatItSays(t *testing.T) {
 	}
 }
 
-func TestAFigureMayBeAboutMessages(t *testing.T) {
+func TestParserReadsMessageCountClaims(t *testing.T) {
 	c := single(t, "expect delivered q1(11) S1 -> * = 2").(*Expect).Claim.(*FigureIs)
 	require.Equal(t, &FigureIs{Op: Equal, N: 2, Figure: Figure{Name: "delivered", HasMessage: true,
 		Message: Selector{Pos: Pos{4, 18}, Kind: "q1", Fields: []Field{{"", "11"}}, Ends: true,
@@ -69,7 +69,7 @@ func TestAFigureMayBeAboutMessages(t *testing.T) {
 		Message: Selector{Pos: Pos{4, 14}, Kind: "accept"}}, m.Figure)
 }
 
-func TestOneConditionMayComeBeforeAnother(t *testing.T) {
+func TestParserReadsBeforeClaims(t *testing.T) {
 	c := single(t, "expect S1 sent accept #2 before S1 executed m1").(*Expect).Claim
 	require.Equal(t, &Before{
 		First: Condition{Pos: Pos{4, 8}, Kind: Sent, Node: "S1",
@@ -79,7 +79,7 @@ func TestOneConditionMayComeBeforeAnother(t *testing.T) {
 	require.True(t, single(t, "expect not quiet before S1 leads").(*Expect).Claim.(*Before).Not)
 }
 
-func TestAnExpectationMayHaveATimeAndAFamily(t *testing.T) {
+func TestParserReadsExpectationTimesAndQuantifiers(t *testing.T) {
 	agree := &CheckIs{Check: "agree"}
 	cases := map[string]Expect{
 		"at 200ms expect agree":             {HasAt: true, At: 200 * Millisecond},
@@ -97,7 +97,7 @@ func TestAnExpectationMayHaveATimeAndAFamily(t *testing.T) {
 	}
 }
 
-func TestASearchHasBoundsAndClaims(t *testing.T) {
+func TestParserReadsSearchBoundsAndClaims(t *testing.T) {
 	f, err := Parse("", head+"explore numbers 0..2 values red blue crashes 1 "+
 		"losing promised messages once\n"+
 		"expect safe\nexpect violation chosen-once\nexpect shortest 17\n"+
@@ -121,7 +121,7 @@ func TestASearchHasBoundsAndClaims(t *testing.T) {
 	require.False(t, Searches(&CheckIs{}))
 }
 
-func TestABoundThatIsMistypedIsNoValue(t *testing.T) {
+func TestMisspelledSearchBoundIsNotParsedAsAValue(t *testing.T) {
 	for line, like := range map[string]string{
 		"explore values red blue crash 1":         "crashes",
 		"explore values red restart 1 crashes 1":  "restarts",
@@ -138,7 +138,7 @@ func TestABoundThatIsMistypedIsNoValue(t *testing.T) {
 	}
 }
 
-func TestAnExpectationWithAStepBelowIsJudgedThere(t *testing.T) {
+func TestExpectationBeforeAStepIsCheckedAtThatPoint(t *testing.T) {
 	f, err := Parse("", head+"expect agree\nheal\nexpect valid\ncase a\nexpect once\n"+
 		"expect order\nheal\nexpect learn\ncontrol textbook\nexpect lock\nheal\n"+
 		"expect safe-proposal\n", nil)

@@ -11,7 +11,7 @@ import (
 
 // Each line of testdata/errors.txt holds an input to append to head, and the complete expected
 // error.
-func TestAnErrorSaysWhatIsWrongWhatWasExpectedAndWhatWasMeant(t *testing.T) {
+func TestParseErrorsGiveCauseExpectationAndSuggestion(t *testing.T) {
 	table, err := os.ReadFile("testdata/errors.txt")
 	require.NoError(t, err)
 	for line := range strings.SplitSeq(strings.TrimSpace(string(table)), "\n") {
@@ -24,7 +24,7 @@ func TestAnErrorSaysWhatIsWrongWhatWasExpectedAndWhatWasMeant(t *testing.T) {
 	}
 }
 
-func TestAnErrorRepeatsLittleOfALongWord(t *testing.T) {
+func TestParseErrorTruncatesLongWords(t *testing.T) {
 	for _, word := range []string{strings.Repeat("9", 60_000), strings.Repeat("é", 30_000),
 		"{" + strings.Repeat("9 ", 30_000) + "}"} {
 		why := refused(t, head+"S1 proposes red with "+word+"\n")
@@ -36,20 +36,20 @@ func TestAnErrorRepeatsLittleOfALongWord(t *testing.T) {
 	}
 }
 
-func TestTheRestOfATextIsJudgedBesideAnError(t *testing.T) {
+func TestParserContinuesAfterAnError(t *testing.T) {
 	_, err := Parse("", head+"hael\nexpect agre\nnote \"\nS9 leads\n", nil)
 	lines := strings.Split(err.Error(), "\n")
 	require.Len(t, lines, 3, "the nodes are not judged beside a line that is lost")
 	require.Contains(t, lines[2], "6:6: the quoted text is not closed")
 }
 
-func TestANodeIsJudgedByTheRolesOfItsCase(t *testing.T) {
+func TestNodeNamesAreValidatedPerCase(t *testing.T) {
 	text := "protocol paxos\nP1 proposes red\ncase a\nproposers P1\ncase b\nproposers P2\n"
 	require.Equal(t, "2:1: unknown node `P1`; expected `P2`; did you mean `P2`?",
 		refused(t, text))
 }
 
-func TestAProtocolIsNeededOnceThereIsSomethingToDo(t *testing.T) {
+func TestStepsRequireADeclaredProtocol(t *testing.T) {
 	_, err := Parse("", "title Nothing yet\nservers S1\n", nil)
 	require.NoError(t, err)
 	require.Equal(t,
@@ -57,7 +57,7 @@ func TestAProtocolIsNeededOnceThereIsSomethingToDo(t *testing.T) {
 		refused(t, "servers S1\ncrash S1\n"))
 }
 
-func TestByHandKnowsNoTimedSteps(t *testing.T) {
+func TestManualScheduleRefusesTimedSteps(t *testing.T) {
 	timed := []string{"at 5ms heal", "after 5ms heal", "when quiet heal", "at 5ms expect agree"}
 	for _, line := range timed {
 		require.Contains(t, refused(t, head+"schedule by-hand\n"+line+"\n"), "5:1: `"+line[:2])
@@ -68,14 +68,14 @@ func TestByHandKnowsNoTimedSteps(t *testing.T) {
 	}
 }
 
-func TestACaseComparesWithAnEarlierOneOnly(t *testing.T) {
+func TestCaseComparesWithAnEarlierOneOnly(t *testing.T) {
 	text := head + "heal\ncase a\nexpect same-chosen with case b\n" +
 		"case b\nexpect same-chosen with case a\n"
 	require.Contains(t, refused(t, text), "6:30: no earlier case is named `b`")
 	require.Contains(t, refused(t, head+"case a\ncase a\n"), "5:6: case `a` is already defined")
 }
 
-func TestALateRunOfAFamilyIsJudgedToo(t *testing.T) {
+func TestLaterRunsOfAnEachLoopAreValidated(t *testing.T) {
 	text := head + "each n in 1..9\ncrash S$n\n"
 	require.Contains(t, refused(t, text), "unknown node `S9`")
 	text = head + "each n in 1 9 2\ncrash S$n\n"
@@ -87,7 +87,7 @@ func TestALateRunOfAFamilyIsJudgedToo(t *testing.T) {
 
 // Each line of testdata/vocabulary.txt holds an input to append to head, and a part of the expected
 // error.
-func TestAVocabularyJudgesTheWordsOfTheProtocol(t *testing.T) {
+func TestProtocolWordsAreValidatedAgainstTheVocabulary(t *testing.T) {
 	table, err := os.ReadFile("testdata/vocabulary.txt")
 	require.NoError(t, err)
 	for line := range strings.SplitSeq(strings.TrimSpace(string(table)), "\n") {
@@ -108,7 +108,7 @@ func TestAVocabularyJudgesTheWordsOfTheProtocol(t *testing.T) {
 	}
 }
 
-func TestSynonymsMeanOneKind(t *testing.T) {
+func TestMessageKindSynonymsAreEquivalent(t *testing.T) {
 	require.True(t, SameKind("prepare", "Q1"))
 	require.True(t, SameKind("lrn", "success"))
 	require.True(t, SameKind("accept", "accept?"))

@@ -22,7 +22,7 @@ func examples(t testing.TB) map[string]string {
 	return texts
 }
 
-func TestEveryExampleIsCanonical(t *testing.T) {
+func TestEveryExampleIsCanonicallyFormatted(t *testing.T) {
 	for name, text := range examples(t) {
 		f, err := Parse(name, text, nil)
 		require.NoError(t, err)

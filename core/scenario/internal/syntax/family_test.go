@@ -20,39 +20,39 @@ func family(t *testing.T, each ...string) (notes []string) {
 	return notes
 }
 
-func TestTheFirstEachLineIsOutermost(t *testing.T) {
+func TestEachLoopsNestInOrder(t *testing.T) {
 	require.Equal(t, words("1a", "1b", "2a", "2b"),
 		family(t, "each n in 1..2", "each w in a b", `note "$n$w"`))
 }
 
-func TestAnEachLineMayUseTheOnesAbove(t *testing.T) {
+func TestEachLoopMayUseOuterVariables(t *testing.T) {
 	require.Equal(t, words("1 1", "2 1", "2 2"),
 		family(t, "each n in 0..2", "each k in 1..$n", `note "$n $k"`))
 }
 
-func TestSeveralNamesTakeTheirValuesTogether(t *testing.T) {
+func TestEachLoopBindsSeveralVariablesTogether(t *testing.T) {
 	require.Equal(t, words("3ms of 1", "4ms of 2"),
 		family(t, "each t n in 3/1 4/2", `note "${t}ms of $n"`))
 }
 
-func TestSetsGoBySizeAndThenByPlace(t *testing.T) {
+func TestSubsetsAreEnumeratedBySizeThenPosition(t *testing.T) {
 	require.Equal(t, words("", "c", "a", "b", "c a", "c b", "a b"),
 		family(t, "each s in sets of 0..2 from c a b", `note "$s"`))
 	require.Len(t, family(t, "each s in sets of 2 from 0..4", `note "$s"`), 10)
 }
 
-func TestSplitsGoByNumberOfGroupsAndThenByGroup(t *testing.T) {
+func TestSplitsAreEnumeratedByGroupCountThenGroup(t *testing.T) {
 	require.Equal(t, words("a b | c", "a c | b", "a | b c", "a | b | c"),
 		family(t, "each s in splits of a b c into 2..3", `note "$s"`))
 	require.Len(t, family(t, "each s in splits of S1..S5 into 2..3", `note "$s"`), 15+25)
 }
 
-func TestOrdersGoByPlace(t *testing.T) {
+func TestPermutationsAreEnumeratedByPosition(t *testing.T) {
 	require.Equal(t, words("c a b", "c b a", "a c b", "a b c", "b c a", "b a c"),
 		family(t, "each s in orders of c a b", `note "$s"`))
 }
 
-func TestAValueOfSeveralWordsIsAList(t *testing.T) {
+func TestMultiWordVariableExpandsToAList(t *testing.T) {
 	text := head + "each down in sets of 0..2 from S1..S2\n" +
 		"crash $down\ndeliver request $down -> S3\n" +
 		"each p in splits of S1 S2 into 2\npartition $p\nC1 sends $down\n$down suspects S3\n" +
@@ -72,13 +72,13 @@ func TestAValueOfSeveralWordsIsAList(t *testing.T) {
 	require.Equal(t, "expect leader $down", both.Body[5].Source().Raw)
 }
 
-func TestEachSeedSetsTheSeed(t *testing.T) {
+func TestLoopVariableNamedSeedSetsTheSeed(t *testing.T) {
 	s := expanded(t, head+"seed 3\neach seed in 10..13\nheal\n", 0, 2)
 	require.Equal(t, uint64(12), s.Header.Seed)
 	require.Contains(t, refused(t, head+"each seed in 1 x\nheal\n"), "4:1: `x` is not a valid seed")
 }
 
-func TestTheFamiliesOfACaseAndOfTheCommonPartMultiply(t *testing.T) {
+func TestCaseLoopsMultiplyWithCommonLoops(t *testing.T) {
 	text := head + "each a in 1 2\ncase x\neach b in 3 4\nnote \"$a$b\"\ncase y\n"
 	f, err := Parse("", text, nil)
 	require.NoError(t, err)
@@ -107,7 +107,7 @@ func TestRangesCountUpwardsAndMayBeEmpty(t *testing.T) {
 	require.False(t, ok)
 }
 
-func TestOnlyVariablesAreReplaced(t *testing.T) {
+func TestExpansionReplacesOnlyDeclaredVariables(t *testing.T) {
 	s := expanded(t, "title costs $5, $n of $other\neach n in 3\nprotocol paxos\nservers S$n\n"+
 		"crash S${n}\n", 0, 0)
 	require.Equal(t, "costs $5, 3 of $other", s.Header.Title)

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-func TestEachFaultSaysWhatItSays(t *testing.T) {
+func TestParserReadsEveryKindOfFault(t *testing.T) {
 	one := words("S1")
 	picks := func(p ...Pick) Records { return Records{Picks: p} }
 	cases := map[string]Action{
@@ -49,7 +49,7 @@ func TestEachFaultSaysWhatItSays(t *testing.T) {
 	}
 }
 
-func TestANodesStateAndAlarmAreConditions(t *testing.T) {
+func TestParserReadsNodeStateAndAlarmConditions(t *testing.T) {
 	for line, want := range map[string]Condition{
 		"S1 is down":   {Kind: Is, Node: "S1", State: "down"},
 		"S1 is paused": {Kind: Is, Node: "S1", State: "paused"},
@@ -64,7 +64,7 @@ func TestANodesStateAndAlarmAreConditions(t *testing.T) {
 	}
 }
 
-func TestTheNewWordsAreReadInAnyCaseAndPrintedInTheirs(t *testing.T) {
+func TestFaultKeywordsIgnoreCaseAndPrintCanonically(t *testing.T) {
 	for line, want := range map[string]string{
 		"Disk S1 SYNC never":               "disk S1 sync never",
 		"CLOCK S1 Jumps BACK 5ms":          "clock S1 jumps back 5ms",
@@ -82,9 +82,9 @@ func TestTheNewWordsAreReadInAnyCaseAndPrintedInTheirs(t *testing.T) {
 	}
 }
 
-// TestANodeMayBearAnyWordThatIsNotReserved checks that a node may be named after an unreserved
+// TestNodeMayBeNamedAfterAnUnreservedKeyword checks that a node may be named after an unreserved
 // keyword, such as `clock`. Older scenarios may use such names.
-func TestANodeMayBearAnyWordThatIsNotReserved(t *testing.T) {
+func TestNodeMayBeNamedAfterAnUnreservedKeyword(t *testing.T) {
 	free := "clock topology calm keeping while rate jumps back lies behaves corrupts backup " +
 		"records writing chained hub is alarmed up down paused"
 	header := "protocol paxos\nservers " + free + "\n"
@@ -108,7 +108,7 @@ func TestANodeMayBearAnyWordThatIsNotReserved(t *testing.T) {
 	require.Equal(t, &Crash{Nodes: words("clock", "keeping")}, s.Body[0].(*Step).Action)
 }
 
-func TestTheKindsOfRecordsAreTheCores(t *testing.T) {
+func TestRecordKeywordsCoverPaxosRecordKinds(t *testing.T) {
 	for _, kind := range []paxos.Kind{paxos.Format, paxos.Promised, paxos.Accepted, paxos.Chosen,
 		paxos.Snapshot} {
 		require.Contains(t, recordWords, kind.String())

@@ -87,9 +87,9 @@ func checkText(t *testing.T, text string) {
 	require.Equal(t, headers, headersAgain)
 }
 
-// TestTextsMadeOfExamplesKeepTheirMeaning mixes lines and words of the examples. Many of the
-// resulting texts are valid, which is rarely true after random byte changes.
-func TestTextsMadeOfExamplesKeepTheirMeaning(t *testing.T) {
+// TestShuffledExamplesKeepTheirMeaningWhenFormatted mixes lines and words of the examples. Many of
+// the resulting texts are valid, which is rarely true after random byte changes.
+func TestShuffledExamplesKeepTheirMeaningWhenFormatted(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	var texts, lines, all []string
 	for _, text := range examples(t) {

@@ -17,13 +17,13 @@ func expanded(t *testing.T, text string, c, run int) *Scenario {
 	return s
 }
 
-func TestAnEmptyTextHasTheDefaults(t *testing.T) {
+func TestEmptyScenarioHasTheDefaultHeader(t *testing.T) {
 	require.Equal(t, Header{Version: 1, Machine: Machine{Name: "log"}, Words: "lamport", Seed: 1,
 		Network: Network{Delay: Span{10 * Millisecond, 10 * Millisecond}},
 		Timeout: Span{100 * Millisecond, 200 * Millisecond}}, expanded(t, "", 0, 0).Header)
 }
 
-func TestEachHeaderLineIsRead(t *testing.T) {
+func TestParserReadsEveryHeaderLine(t *testing.T) {
 	got := expanded(t, `synod 1
 title Crash and partition, #1 of 2
 about one
@@ -76,7 +76,7 @@ until 2s
 	require.Nil(t, got.Protocol.Get("quorum"))
 }
 
-func TestTheChoicesOfDetectorAndRetry(t *testing.T) {
+func TestParserReadsDetectorAndRetryOptions(t *testing.T) {
 	require.Equal(t, Detector{DetectorAccurate, 50 * Millisecond},
 		expanded(t, "detector accurate 50ms", 0, 0).Header.Detector)
 	require.Equal(t, Detector{}, expanded(t, "detector none", 0, 0).Header.Detector)
@@ -88,7 +88,7 @@ func TestTheChoicesOfDetectorAndRetry(t *testing.T) {
 	}
 }
 
-func TestACaseOverridesTheCommonPart(t *testing.T) {
+func TestCaseOverridesTheCommonPart(t *testing.T) {
 	text := `protocol paxos
 servers S1 S2
 clients C1
@@ -161,7 +161,7 @@ expect C1 heard a, b c
 `, Format(f))
 }
 
-func TestRolesBehindAVariableRoleKeepTheirOrder(t *testing.T) {
+func TestRolesAfterAVariableRoleKeepTheirOrder(t *testing.T) {
 	text := "protocol paxos\neach n in 1 2\nservers S1..S$n\nclients C1\nheal\n"
 	f, err := Parse("", text, nil)
 	require.NoError(t, err)
@@ -169,14 +169,14 @@ func TestRolesBehindAVariableRoleKeepTheirOrder(t *testing.T) {
 	require.Equal(t, words("S1", "S2", "C1"), expanded(t, text, 0, 1).Header.Nodes)
 }
 
-func TestAHeaderLineBelowAControlBelongsToItsPart(t *testing.T) {
+func TestHeaderLineAfterAControlAppliesToTheScenario(t *testing.T) {
 	s := expanded(t, head+"heal\ncontrol textbook\nheal\nseed 9\n", 0, 0)
 	require.Equal(t, uint64(9), s.Header.Seed)
 	require.Len(t, s.Controls[0].Body, 1)
 	require.Equal(t, "textbook", s.Controls[0].Protocol.Name)
 }
 
-func TestTimeoutIsAHeaderLineBeforeATimeAndAStepBeforeANode(t *testing.T) {
+func TestTimeoutParsesAsHeaderOrStepByItsArgument(t *testing.T) {
 	text := head + "each t in 5ms 10ms\neach n in S1 S2\ntimeout $t\ntimeout $n\ntimeout ${n}\n"
 	s := expanded(t, text, 0, 3)
 	require.Equal(t, Span{10000, 10000}, s.Header.Timeout)
@@ -186,7 +186,7 @@ func TestTimeoutIsAHeaderLineBeforeATimeAndAStepBeforeANode(t *testing.T) {
 		expanded(t, head+"each t in 7\ntimeout ${t}ms\n", 0, 0).Header.Timeout)
 }
 
-func TestTheLanguagesWordsAreReadInAnyCase(t *testing.T) {
+func TestKeywordsAreCaseInsensitive(t *testing.T) {
 	f, err := Parse("", "PROTOCOL Paxos\nServers s1 S1\n"+
 		"When S1 Sent Accept TO s1 Crash S1\nEXPECT Breaks AGREE\n", nil)
 	require.NoError(t, err)
@@ -197,7 +197,7 @@ func TestTheLanguagesWordsAreReadInAnyCase(t *testing.T) {
 	require.Equal(t, "expect breaks agree", s.Body[1].Source().Raw)
 }
 
-func TestNaturalNamesAreNotReserved(t *testing.T) {
+func TestCommonNodeNamesAreNotReserved(t *testing.T) {
 	names := strings.Fields("v w red t1 m1 S1 A B X TC u1 0 17 P' s_1 a-b client server primary N")
 	require.Equal(t, names, expanded(t, "servers "+strings.Join(names, " "), 0, 0).Header.Nodes)
 }

@@ -17,7 +17,7 @@ func refused(t *testing.T, text string) string {
 	return err.(Errors)[0].Error()
 }
 
-func TestATextHasLimits(t *testing.T) {
+func TestParserEnforcesSizeLimits(t *testing.T) {
 	_, err := Parse("", strings.Repeat("#", MaxTextBytes), nil)
 	require.NoError(t, err)
 	_, err = Parse("", strings.Repeat("\n", MaxLines), nil)
@@ -43,14 +43,14 @@ func TestATextHasLimits(t *testing.T) {
 		"1:8: the line contains an invisible character")
 }
 
-func TestTheRunsOfAllCasesCount(t *testing.T) {
+func TestRunLimitCountsAllCases(t *testing.T) {
 	text := head + "each seed in 1..5000\nheal\ncase a\ncase b\n"
 	_, err := Parse("", text, nil)
 	require.NoError(t, err)
 	require.Contains(t, refused(t, text+"case c\n"), "too many runs")
 }
 
-func TestAtMostTwentyErrorsAreToldInTheOrderOfTheText(t *testing.T) {
+func TestParserReportsAtMostTwentyErrorsInOrder(t *testing.T) {
 	_, err := Parse("x.synod", head+strings.Repeat("hael\n", 50)+"expect agre\n", nil)
 	errs := err.(Errors)
 	require.Len(t, errs, 20)
@@ -102,7 +102,7 @@ func hostile() map[string]string {
 }
 
 // The one-minute limit is not a speed test. It only detects work that grows explosively.
-func TestAHostileTextDoesNotExplode(t *testing.T) {
+func TestHostileInputParsesInBoundedTime(t *testing.T) {
 	for name, text := range hostile() {
 		require.LessOrEqual(t, len(text), MaxTextBytes, name)
 		start := time.Now()

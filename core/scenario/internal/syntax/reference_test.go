@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestEachLineOfTheReferenceIsOneOfTheLanguage checks that every example line in the language
+// TestEveryExampleInTheReferenceParses checks that every example line in the language
 // reference parses.
-func TestEachLineOfTheReferenceIsOneOfTheLanguage(t *testing.T) {
+func TestEveryExampleInTheReferenceParses(t *testing.T) {
 	for _, c := range sections {
 		for _, s := range c.examples {
 			text := head + s.line + "\n"
@@ -31,7 +31,7 @@ func TestEachLineOfTheReferenceIsOneOfTheLanguage(t *testing.T) {
 	}
 }
 
-func TestTheReferenceHoldsEveryWordOfTheParser(t *testing.T) {
+func TestReferenceListsEveryKeyword(t *testing.T) {
 	said := map[string]bool{}
 	for _, w := range strings.FieldsFunc(Reference(), func(r rune) bool {
 		return strings.ContainsRune(" \n`;,:()…", r)
@@ -49,7 +49,7 @@ func TestTheReferenceHoldsEveryWordOfTheParser(t *testing.T) {
 	}
 }
 
-func TestTheReferenceFitsInAHundredColumns(t *testing.T) {
+func TestReferenceFitsInAHundredColumns(t *testing.T) {
 	for line := range strings.Lines(Reference()) {
 		require.LessOrEqual(t, utf8.RuneCountInString(strings.TrimRight(line, "\n")), 100, line)
 	}

@@ -25,7 +25,7 @@ func single(t *testing.T, line string) Statement {
 
 func words(list ...string) []string { return list }
 
-func TestEachStepSaysWhatItSays(t *testing.T) {
+func TestParserReadsEveryKindOfStep(t *testing.T) {
 	one, two := words("S1"), words("S2")
 	commands := func(texts ...string) (list []Command) {
 		for _, text := range texts {
@@ -90,7 +90,7 @@ func TestEachStepSaysWhatItSays(t *testing.T) {
 	}
 }
 
-func TestAMessageIsSelectedByKindWordsNumberAndEnds(t *testing.T) {
+func TestParserReadsMessageSelectors(t *testing.T) {
 	cases := map[string]Selector{
 		"accept":  {Kind: "accept"},
 		"accept?": {Kind: "accept?"},
@@ -112,7 +112,7 @@ func TestAMessageIsSelectedByKindWordsNumberAndEnds(t *testing.T) {
 	}
 }
 
-func TestEachVerbOfAMessageReachesOneAllOrEvery(t *testing.T) {
+func TestParserReadsMessageActionsWithAllAndEvery(t *testing.T) {
 	m := Selector{Kind: "accept"}
 	quiet := Condition{Pos: Pos{4, 25}, Kind: Quiet}
 	cases := map[string]*Move{
@@ -138,7 +138,7 @@ func TestEachVerbOfAMessageReachesOneAllOrEvery(t *testing.T) {
 	}
 }
 
-func TestACrashMayCutAtASending(t *testing.T) {
+func TestParserReadsCrashBeforeOrAfterSending(t *testing.T) {
 	got := single(t, "crash S1 before sending accept").(*Step).Action
 	require.Equal(t, &Crash{Nodes: words("S1"), Sending: BeforeSending,
 		Message: Selector{Pos: Pos{4, 25}, Kind: "accept"}}, got)
@@ -147,13 +147,13 @@ func TestACrashMayCutAtASending(t *testing.T) {
 		Message: Selector{Pos: Pos{4, 24}, Kind: "accept", N: 2, Ends: true, To: words("S3")}}, got)
 }
 
-func TestAForgedMessageHasBothEnds(t *testing.T) {
+func TestForgedMessageHasASenderAndAReceiver(t *testing.T) {
 	got := single(t, "forge promise(n=2) S1 -> C1").(*Step).Action
 	require.Equal(t, &Forge{Selector{Pos: Pos{4, 7}, Kind: "promise", Fields: []Field{{"n", "2"}},
 		Ends: true, From: words("S1"), To: words("C1")}}, got)
 }
 
-func TestAStepMayWait(t *testing.T) {
+func TestParserReadsStepTriggers(t *testing.T) {
 	cases := map[string]When{
 		"at 40ms heal":     {Kind: At, Time: 40 * Millisecond},
 		"after 5us heal":   {Kind: After, Time: 5},
@@ -172,7 +172,7 @@ func TestAStepMayWait(t *testing.T) {
 	require.Equal(t, &Propose{Nodes: words("S1"), Value: "blue"}, s.Action)
 }
 
-func TestEachConditionEndsWhereItsStepBegins(t *testing.T) {
+func TestParserSeparatesAConditionFromItsStep(t *testing.T) {
 	sent := Selector{Pos: Pos{4, 14}, Kind: "accept"}
 	toS3, second, fromS2 := sent, sent, sent
 	toS3.Ends, toS3.To = true, words("S3")

@@ -21,7 +21,7 @@ func warnings(t *testing.T, text string) []string {
 	return told
 }
 
-func TestNoErrorProposesTheVeryWordThatItBlames(t *testing.T) {
+func TestErrorNeverSuggestsTheRejectedWord(t *testing.T) {
 	words := slices.Concat(checkWords, claimWords, nodeVerbs, actionWords, partWords, headerWords,
 		whenWords, faultWords, networkWords, []string{"S1", "S2", "C1", "m1", "->", "=", "1", "5ms",
 			"prepare", "accept", "all", "leader", "a", "Node"})
@@ -41,7 +41,7 @@ func TestNoErrorProposesTheVeryWordThatItBlames(t *testing.T) {
 	}
 }
 
-func TestADeclaredNodeIsANodeWhateverItResembles(t *testing.T) {
+func TestDeclaredNodeIsNotMistakenForAMisspelledKeyword(t *testing.T) {
 	for _, node := range []string{"B", "A", "node", "server", "proposer", "master", "holt"} {
 		why := refused(t, "protocol paxos\nservers "+node+" q r\n"+node+" crashes\n")
 		require.Contains(t, why, "`crashes` is not valid here; expected an action of `"+node+"`")
@@ -49,7 +49,7 @@ func TestADeclaredNodeIsANodeWhateverItResembles(t *testing.T) {
 	}
 }
 
-func TestANameThatLooksLikeARangeIsWarnedOf(t *testing.T) {
+func TestNameThatLooksLikeARangeGivesAWarning(t *testing.T) {
 	const acceptors = "protocol paxos\nproposers P1\nacceptors A1-A3\n"
 	require.Equal(t,
 		[]string{"3:11: `A1-A3` is read as a single node name; did you mean `A1..A3`?"},
@@ -62,7 +62,7 @@ func TestANameThatLooksLikeARangeIsWarnedOf(t *testing.T) {
 		"2:16: `and` is read as a single node name")
 }
 
-func TestAWordThatCannotBeANameSaysWhichNamesAreInIt(t *testing.T) {
+func TestMalformedNodeListGetsASuggestion(t *testing.T) {
 	for list, meant := range map[string]string{
 		"A1 - A3": "A1..A3", "A1 – A3": "A1..A3", "A1 .. A3": "A1..A3", "A1–3": "A1..A3",
 		"A1..3": "A1..A3", "A1; A2": "A1", "A1/A2/A3": "A1 A2 A3", "[A1 A2]": "A1",
@@ -73,7 +73,7 @@ func TestAWordThatCannotBeANameSaysWhichNamesAreInIt(t *testing.T) {
 	require.Contains(t, refused(t, head+"crash S1.\n"), "did you mean `S1`?")
 }
 
-func TestALineBrokenInTwoIsReadAsOne(t *testing.T) {
+func TestLineBrokenInTwoIsReadAsOne(t *testing.T) {
 	const whole = "protocol paxos\nproposers P1 P2\nacceptors A1..A3\nP1 proposes red with 10\n" +
 		"when chosen red P2 proposes blue with 11\nexpect sent prepare P1 -> A1 A2 A3 = 3\n"
 	clean, err := Parse("", whole, vocabulary)
@@ -97,7 +97,7 @@ func TestALineBrokenInTwoIsReadAsOne(t *testing.T) {
 	require.Contains(t, why, "or the line above was wrapped")
 }
 
-func TestWhatStandsAroundAScenarioIsToldApart(t *testing.T) {
+func TestTextAroundAScenarioIsIgnoredWithAWarning(t *testing.T) {
 	const text = "protocol paxos\nservers S1..S3\nS1 proposes red\n"
 	f, err := Parse("", "Look:\n```\n"+text+"```\n", nil)
 	require.NoError(t, err)
