@@ -38,7 +38,7 @@ const (
 	requestMax = 5 * time.Minute
 )
 
-func TestTheWorkerInWorkerdAnswersAsTheNativeProgram(t *testing.T) {
+func TestWorkerInWorkerdMatchesTheNativeHandler(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the worker and starts workerd")
 	}
@@ -209,7 +209,7 @@ func fetch(client *http.Client, origin, method, path, kind, body string) (answer
 	return answered{response.StatusCode, response.Header.Get("Content-Type"), string(text)}, err
 }
 
-func TestTheWorkersLoaderIsGosButForTheContext(t *testing.T) {
+func TestWorkerLoaderMatchesGoLoaderExceptForContext(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs the assets generator")
 	}

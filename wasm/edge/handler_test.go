@@ -21,7 +21,7 @@ func ask(judge func(string) ([]byte, bool), r *http.Request) *httptest.ResponseR
 
 func echo(text string) ([]byte, bool) { return []byte(text), true }
 
-func TestAScenarioOfTheGreatestLengthIsJudgedAndALongerOneRefused(t *testing.T) {
+func TestHandlerEnforcesTheScenarioSizeLimit(t *testing.T) {
 	text := strings.Repeat("#", bodyMax)
 	w := ask(echo, httptest.NewRequest("POST", "/run", strings.NewReader(text)))
 	require.Equal(t, http.StatusOK, w.Code)
@@ -33,7 +33,7 @@ func TestAScenarioOfTheGreatestLengthIsJudgedAndALongerOneRefused(t *testing.T) 
 	require.JSONEq(t, `{"errors":[{"line":0,"col":0,"text":"`+wrong+`"}]}`, w.Body.String())
 }
 
-func TestWhatIsNotAScenarioIsRefusedWithItsPlace(t *testing.T) {
+func TestInvalidScenarioIsRefusedWithItsPosition(t *testing.T) {
 	wrong := func(string) ([]byte, bool) {
 		return []byte(`{"errors":[{"line":3,"col":7,"text":"no"}]}`), false
 	}
@@ -61,7 +61,7 @@ func TestOtherMethodsAndPathsAreRefused(t *testing.T) {
 	}
 }
 
-func TestAPanicOfTheCoreIsAnAnswer(t *testing.T) {
+func TestPanicBecomesAnInternalServerError(t *testing.T) {
 	panics := func(string) ([]byte, bool) { panic("broken") }
 	w := ask(panics, httptest.NewRequest("POST", "/run", strings.NewReader("x")))
 	require.Equal(t, http.StatusInternalServerError, w.Code)
@@ -69,7 +69,7 @@ func TestAPanicOfTheCoreIsAnAnswer(t *testing.T) {
 	require.JSONEq(t, `{"errors":[{"line":0,"col":0,"text":"`+want+`"}]}`, w.Body.String())
 }
 
-func TestALinkIsJSONOrRefused(t *testing.T) {
+func TestInvalidJSONBodyIsRefused(t *testing.T) {
 	for _, body := range []string{"", "{", `{"link":7}`, `[]`} {
 		r := httptest.NewRequest("POST", "/run", strings.NewReader(body))
 		r.Header.Set("Content-Type", "application/json; charset=utf-8")
@@ -77,7 +77,7 @@ func TestALinkIsJSONOrRefused(t *testing.T) {
 	}
 }
 
-func TestATextOrALinkIsReadHoweverItIsSent(t *testing.T) {
+func TestHandlerReadsAScenarioOrLinkInAnyEncoding(t *testing.T) {
 	const text = "title Grüße\nprotocol paxos\n"
 	wide := "\xff\xfe"
 	for _, unit := range utf16.Encode([]rune(text)) {

@@ -119,7 +119,7 @@ func TestEachKindOfLinkHasItsPicture(t *testing.T) {
 		"a narrow picture shows the whole sentence, as its description does")
 }
 
-func TestEveryScenarioOfTheLibraryHasACard(t *testing.T) {
+func TestEveryLibraryScenarioHasAPreviewCard(t *testing.T) {
 	for _, entry := range library.All() {
 		w := get("/d/" + entry.ID + ".svg?card")
 		require.Equal(t, http.StatusOK, w.Code, "%s: %s", entry.ID, w.Body)
@@ -127,7 +127,7 @@ func TestEveryScenarioOfTheLibraryHasACard(t *testing.T) {
 	}
 }
 
-func TestALinkWithoutAPictureIsRefusedWithTheReason(t *testing.T) {
+func TestLinkWithoutAPictureIsRefusedWithTheReason(t *testing.T) {
 	for _, c := range []struct {
 		fragment string
 		status   int
@@ -172,7 +172,7 @@ func reasonOf(t *testing.T, w *httptest.ResponseRecorder) string {
 	return strings.Join(texts, "\n")
 }
 
-func TestAPageNamesItsPictureAndLeadsToThePlayground(t *testing.T) {
+func TestPreviewPageLinksToItsImageAndThePlayground(t *testing.T) {
 	tags := tagsOf(t, get("https://edge.example/r/L-08&at=12.").Body.String())
 	require.Equal(t, "Livelock: two proposers preempt each other forever", tags["og:title"])
 	require.Contains(t, tags["og:description"], "Each proposer completes phase 1")
@@ -190,7 +190,7 @@ func TestAPageNamesItsPictureAndLeadsToThePlayground(t *testing.T) {
 	}
 }
 
-func TestAStrangersTextStaysText(t *testing.T) {
+func TestPreviewEscapesUntrustedText(t *testing.T) {
 	fragment := fragmentOf(hostile)
 	require.Contains(t, textsOf(t, "/d/"+fragment+".svg"), injected)
 	w := get("/r/" + fragment)
@@ -206,7 +206,7 @@ func TestAStrangersTextStaysText(t *testing.T) {
 	}
 }
 
-func TestABodyIsDrawnAsItsLinkIs(t *testing.T) {
+func TestPostedBodyIsDrawnLikeItsLink(t *testing.T) {
 	post := func(body string) *httptest.ResponseRecorder {
 		return ask(judge, httptest.NewRequest("POST", "/draw", strings.NewReader(body)))
 	}

@@ -31,7 +31,7 @@ type tab struct {
 	instance api.Module
 }
 
-func TestTheTabAnswersAsTheNativeProgram(t *testing.T) {
+func TestBrowserWasmMatchesTheNativeBuild(t *testing.T) {
 	testenv.Soak(t)
 	if testing.Short() {
 		t.Skip("builds and compiles the tab's program")

@@ -11,14 +11,14 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-func TestGroupsOnTheModel(t *testing.T) {
+func TestReplicatedGroupsWorkOnTheSimulatedPlatform(t *testing.T) {
 	t.Parallel()
 	testdata, err := filepath.Abs("testdata")
 	require.NoError(t, err)
 	runScript(t, project(t), "groups", testdata)
 }
 
-func TestGroupsMixedWithTheReleasedPackage(t *testing.T) {
+func TestGroupsInteroperateWithTheReleasedPackage(t *testing.T) {
 	t.Parallel()
 	testenv.Soak(t)
 	dir := project(t)
@@ -27,7 +27,7 @@ func TestGroupsMixedWithTheReleasedPackage(t *testing.T) {
 	run(t, dir, "node", "mixed.js")
 }
 
-func TestTheTutorialWorksAsWritten(t *testing.T) {
+func TestTutorialWorksAsWritten(t *testing.T) {
 	t.Parallel()
 	dir, manual := project(t), string(testenv.ReadFile(t, "REPLICATED-tutorial.md"))
 	files := map[string]string{}
@@ -58,7 +58,7 @@ func TestTheTutorialWorksAsWritten(t *testing.T) {
 	}
 }
 
-func TestAWrappedObjectCanBeOperatedInWorkerd(t *testing.T) {
+func TestWrappedObjectCanBeOperatedInWorkerd(t *testing.T) {
 	t.Parallel()
 	dir := project(t)
 	script(t, dir, "wrapped", packageName)

@@ -29,7 +29,7 @@ func size(t testing.TB, path ...string) int {
 	return int(info.Size())
 }
 
-func TestThePackageIsSmallAndWorksInNode(t *testing.T) {
+func TestPackageIsSmallAndWorksInNode(t *testing.T) {
 	t.Parallel()
 	dir := project(t)
 	packed, _ := tarball()
@@ -40,7 +40,7 @@ func TestThePackageIsSmallAndWorksInNode(t *testing.T) {
 	requireProcess(t, dir, "node")
 }
 
-func TestThePackageWorksInDeno(t *testing.T) {
+func TestPackageWorksInDeno(t *testing.T) {
 	testenv.Soak(t)
 	found, _ := filepath.Glob("deno/node_modules/@deno/*/deno")
 	require.NotEmpty(t, found, "run .ci/setup npm wasm/npm/deno")
@@ -65,7 +65,7 @@ func requireProcess(t *testing.T, dir, runtime string, args ...string) {
 	}
 }
 
-func TestTheTypesFitTheSuiteAndWhatTheCommandPrints(t *testing.T) {
+func TestTypeDeclarationsMatchTheTestsAndCLIOutput(t *testing.T) {
 	t.Parallel()
 	tsc, dir := testenv.Program(t, root+"/playground/node_modules/.bin/tsc"), project(t)
 	require.NoError(t, os.CopyFS(dir, os.DirFS("tests")))
@@ -82,7 +82,7 @@ func TestTheTypesFitTheSuiteAndWhatTheCommandPrints(t *testing.T) {
 		"suite.ts", "subclasses.ts", "verdicts.ts")
 }
 
-func TestThePackageWorksInWorkerd(t *testing.T) {
+func TestPackageWorksInWorkerd(t *testing.T) {
 	t.Parallel()
 	dir := project(t)
 	script(t, dir, "worker", packageName)
@@ -127,7 +127,7 @@ func worker(t *testing.T, dir, name string) (post func(body string) string) {
 	}
 }
 
-func TestThePackageAndItsElementWorkInAPage(t *testing.T) {
+func TestPackageAndItsElementWorkInAPage(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	dir := project(t)

@@ -52,7 +52,7 @@ func publicNames(t *testing.T) (names []string) {
 	return names
 }
 
-func TestTheReleasedNamesAreStillThere(t *testing.T) {
+func TestReleasedExportedNamesStillExist(t *testing.T) {
 	missing := releasedNames.Lines(t)
 	for _, name := range publicNames(t) {
 		delete(missing, name)

@@ -139,7 +139,7 @@ func (d *durable) awaitSilence() (u usage) {
 	return u
 }
 
-func TestTheManualLeadsToALockService(t *testing.T) {
+func TestLockServiceInTheManualWorks(t *testing.T) {
 	t.Parallel()
 	manual, err := os.ReadFile("REPLICATED.md")
 	require.NoError(t, err)
@@ -233,7 +233,7 @@ func TestNoAcknowledgedCommandIsLostOrAppliedTwice(t *testing.T) {
 	require.Len(t, counts, must[int](d, "/read/total"), "a command was applied twice")
 }
 
-func TestAnIdleGroupIsSilentAndWakesWithoutItsLeader(t *testing.T) {
+func TestIdleGroupIsSilentAndWakesWithoutItsLeader(t *testing.T) {
 	t.Parallel()
 	d := newCounters(t)
 	must[int](d, "/read/total")

@@ -69,7 +69,7 @@ func runScript(t testing.TB, dir, name string, args ...string) string {
 	return run(t, dir, "node", append([]string{name + ".js"}, args...)...)
 }
 
-func TestTheModelBehavesLikeThePlatform(t *testing.T) {
+func TestSimulatedPlatformBehavesLikeTheRealOne(t *testing.T) {
 	t.Parallel()
 	runScript(t, project(t), "platform")
 }
@@ -91,12 +91,12 @@ func TestSimulatedGroupsLoseNothing(t *testing.T) {
 	t.Log(runScript(t, dir, "simulation", args...))
 }
 
-func TestTheKitFindsMistakes(t *testing.T) {
+func TestSimulationKitFindsPlantedBugs(t *testing.T) {
 	t.Parallel()
 	runScript(t, project(t), "kit")
 }
 
-func TestTheExampleOfTheKitPasses(t *testing.T) {
+func TestSimulationKitExamplePasses(t *testing.T) {
 	t.Parallel()
 	dir, manual := project(t), testenv.ReadFile(t, "TESTING.md")
 	example := regexp.MustCompile("(?s)```js\n(.*?)\n```").FindSubmatch(manual)[1]
@@ -104,7 +104,7 @@ func TestTheExampleOfTheKitPasses(t *testing.T) {
 	require.Regexp(t, `commands: [1-9]`, run(t, dir, "node", "example.js"))
 }
 
-func TestReplicasShareOneInstance(t *testing.T) {
+func TestReplicasShareOneWasmInstance(t *testing.T) {
 	t.Parallel()
 	runScript(t, project(t), "pool")
 }

@@ -41,10 +41,10 @@ func program(t *testing.T, variable string, args ...string) (file string) {
 	return file
 }
 
-// TestWhatThreeProcessesDidIsTheSameInWasm records a real cluster while clients write to it. It
-// replays each node's recording with both the command and synod.wasm, and requires the same hash
-// from both (B-32).
-func TestWhatThreeProcessesDidIsTheSameInWasm(t *testing.T) {
+// TestRealClusterRecordingReplaysIdenticallyInWasm records a real cluster while clients write to
+// it. It replays each node's recording with both the command and synod.wasm, and requires the same
+// hash from both (B-32).
+func TestRealClusterRecordingReplaysIdenticallyInWasm(t *testing.T) {
 	dir := t.TempDir()
 	synod := program(t, "SYNOD_COMMAND", "-C", "../../native/synod", "build", "-o")
 	wasm := program(t, "SYNOD_WASM", "run", "./pack", "-o")

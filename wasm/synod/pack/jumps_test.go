@@ -152,8 +152,9 @@ func work(n uint32) uint64 {
 }
 `
 
-// TestJumpsForwardAreBranches fails if the compiler changes the dispatch loop that jumps looks for.
-func TestJumpsForwardAreBranches(t *testing.T) {
+// TestForwardJumpsAreRewrittenAsBranches fails if the compiler changes the dispatch loop that jumps
+// looks for.
+func TestForwardJumpsAreRewrittenAsBranches(t *testing.T) {
 	m, err := read(built(t, crooked))
 	require.NoError(t, err)
 	before := rounds(t, m)
@@ -177,7 +178,7 @@ func rounds(t *testing.T, m *module) (n int) {
 	return n
 }
 
-func TestCodeThatUsesItsPlaceOtherwiseStays(t *testing.T) {
+func TestCodeWithOtherProgramCounterUsesIsNotRewritten(t *testing.T) {
 	frame := func(place ...byte) []instruction {
 		b := []byte{0, opLoop, 0x40, opBlock, 0x40, opBlock, 0x40, opGet, 0,
 			opTable, 1, 0, 1, opEnd, opConst32, 1, opSet, 0, opBranch, 1, opEnd}

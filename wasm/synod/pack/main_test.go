@@ -54,7 +54,7 @@ func fall(n uint32) {
 }
 `
 
-func TestAPackedProgramDoesTheSameWithoutAnyPass(t *testing.T) {
+func TestPackedProgramBehavesTheSameWithEachPassDisabled(t *testing.T) {
 	testenv.Soak(t)
 	program := built(t, crooked)
 	want, fell, err := call(t, program, "work", 200)
@@ -68,9 +68,9 @@ func TestAPackedProgramDoesTheSameWithoutAnyPass(t *testing.T) {
 	}
 }
 
-// TestAPackedProgramCollectsAndItsPanicNamesFunctions checks that the runtime can still unwind the
+// TestPackedProgramSupportsGCAndStackTraces checks that the runtime can still unwind the
 // stack of a packed program, both for garbage collection and for a panic.
-func TestAPackedProgramCollectsAndItsPanicNamesFunctions(t *testing.T) {
+func TestPackedProgramSupportsGCAndStackTraces(t *testing.T) {
 	program := built(t, small)
 	_, stack, err := call(t, program, "fall", 3)
 	require.Error(t, err)
@@ -86,9 +86,9 @@ func TestAPackedProgramCollectsAndItsPanicNamesFunctions(t *testing.T) {
 	require.NotContains(t, stack, "runtime.?")
 }
 
-// TestAnUnknownReleaseGivesALargerProgramAndASentence checks that pack skips the lines pass with a
+// TestUnknownGoReleaseSkipsTheLinesPassWithAWarning checks that pack skips the lines pass with a
 // warning, both for a future Go release and for a function table with an unknown magic number.
-func TestAnUnknownReleaseGivesALargerProgramAndASentence(t *testing.T) {
+func TestUnknownGoReleaseSkipsTheLinesPassWithAWarning(t *testing.T) {
 	program := built(t, small)
 	strange := bytes.Replace(program, magic, []byte{0xef, 0xff, 0xff, 0xff, 0, 0, 1, 8}, 1)
 	for _, c := range []struct {
@@ -127,7 +127,7 @@ func (w *writer) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func TestWhatIsNoModuleIsRefused(t *testing.T) {
+func TestInvalidWasmModuleIsRefused(t *testing.T) {
 	for _, b := range []string{
 		"", "\x00asm", "\x00asm\x01\x00\x00\x00\x0b", "\x7fELF\x01\x00\x00\x00",
 		"\x00asm\x01\x00\x00\x00\x0b\x06\x01\x00\x41\xff\xff\xff", // a truncated address

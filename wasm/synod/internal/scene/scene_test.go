@@ -119,7 +119,7 @@ func TestTimersRunDownOnlyWithoutALeader(t *testing.T) {
 	}
 }
 
-func TestTheSentenceSaysWhyNothingIsChosen(t *testing.T) {
+func TestCaptionExplainsWhyNothingIsChosen(t *testing.T) {
 	f := watch(t, cluster+"at 5s crash S3..S5\n").at(6000)
 	require.True(t, f.Stalled)
 	require.Equal(t, "Only 2 of 5 servers are up. A write needs 3.", f.Sentence)
@@ -127,7 +127,7 @@ func TestTheSentenceSaysWhyNothingIsChosen(t *testing.T) {
 	require.False(t, watch(t, cluster+"at 5s partition S1 S2 | S3..S5\n").at(6000).Stalled)
 }
 
-func TestASpareAppearsWhenItStartsAndRaisesTheQuorumWhenItJoins(t *testing.T) {
+func TestSpareAppearsOnStartAndRaisesTheQuorumOnJoin(t *testing.T) {
 	w := watch(t, cluster+"at 5s restart S6\njoin S6\nat 30s crash S4..S6\n")
 	require.True(t, w.at(5000).Nodes[5].Hidden)
 	require.Equal(t, "learner", w.at(5001).Nodes[5].Role)
@@ -135,7 +135,7 @@ func TestASpareAppearsWhenItStartsAndRaisesTheQuorumWhenItJoins(t *testing.T) {
 	require.True(t, w.at(30_001).Stalled)
 }
 
-func TestAServerThatCatchesUpFromASnapshotShowsTheSameLog(t *testing.T) {
+func TestServerThatCatchesUpFromASnapshotShowsTheSameLog(t *testing.T) {
 	f := watch(t, cluster+"at 2s App sends put(a,1) to S1\nat 3s crash S5\n"+
 		"at 5s restart S6\njoin S6\nat 20s leave S6\nat 35s join S6\nat 50s leave S6\n"+
 		"at 65s App sends put(b,2) to S1\nat 70s restart S5\n"+
@@ -143,7 +143,7 @@ func TestAServerThatCatchesUpFromASnapshotShowsTheSameLog(t *testing.T) {
 	require.Equal(t, f.Nodes[0].Log, f.Nodes[4].Log)
 }
 
-func TestAHeldMessageStaysWhereItWas(t *testing.T) {
+func TestHeldMessageStaysWhereItWas(t *testing.T) {
 	w := watch(t, cluster+"at 200ms hold every prepare #1 S1 -> S2 until 3s\n")
 	before, held := w.at(200).Messages[0], w.at(2900).Messages[0]
 	require.True(t, held.Held)
