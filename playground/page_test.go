@@ -40,7 +40,7 @@ func body(t *testing.T, r *http.Response) string {
 	return string(data)
 }
 
-func TestTheSmallestFormThatAClientTakesIsServed(t *testing.T) {
+func TestHandlerServesTheSmallestAcceptedEncoding(t *testing.T) {
 	h := New(site(), Options{})
 	for accepts, want := range map[string]string{
 		"": "plain", "gzip": "gzip", "gzip, deflate, br": "brotli", "br;q=0, gzip": "gzip",
@@ -50,7 +50,7 @@ func TestTheSmallestFormThatAClientTakesIsServed(t *testing.T) {
 	}
 }
 
-func TestWhatAClientHasIsNotSentAgain(t *testing.T) {
+func TestHandlerReturnsNotModifiedForACachedFile(t *testing.T) {
 	h := New(site(), Options{})
 	for _, accepts := range []string{"", "br"} {
 		first := get(h, "/main.js", "Accept-Encoding", accepts)
@@ -61,17 +61,17 @@ func TestWhatAClientHasIsNotSentAgain(t *testing.T) {
 	}
 }
 
-func TestTheCoreIsServedAsWebAssembly(t *testing.T) {
+func TestWasmFileHasTheWasmContentType(t *testing.T) {
 	r := get(New(site(), Options{}), "/synod.wasm")
 	require.Equal(t, "application/wasm", r.Header.Get("Content-Type"))
 }
 
-func TestTheIndexIsNeverServedFromAStaleTwin(t *testing.T) {
+func TestIndexIsNeverServedFromAStaleCompressedCopy(t *testing.T) {
 	r := get(New(site(), Options{}), "/", "Accept-Encoding", "gzip")
 	require.Contains(t, body(t, r), "<head>")
 }
 
-func TestOnlyNamedOriginsMayBeConnectedTo(t *testing.T) {
+func TestContentSecurityPolicyAllowsOnlyListedOrigins(t *testing.T) {
 	o := Options{Connect: []string{"ws://127.0.0.1:2391", "x; script-src *", "'unsafe-eval'"}}
 	r := get(New(site(), o), "/")
 	policy := r.Header.Get("Content-Security-Policy")
@@ -84,12 +84,12 @@ func TestOnlyNamedOriginsMayBeConnectedTo(t *testing.T) {
 	require.Contains(t, policy, "connect-src 'self' wss: wss://n4:2381;")
 }
 
-func TestThePublicAddressIsEscaped(t *testing.T) {
+func TestPublicAddressIsEscaped(t *testing.T) {
 	r := get(New(site(), Options{PublicURL: `https://x/"><script>`}), "/")
 	require.Contains(t, body(t, r), `content="https://x/&#34;&gt;&lt;script&gt;"`)
 }
 
-func TestNothingButFilesOfThePageIsServed(t *testing.T) {
+func TestHandlerServesOnlyPlaygroundFiles(t *testing.T) {
 	h := New(site(), Options{})
 	for _, path := range []string{"/main.js.br", "/../page.go", "/nothing", "/main.js/main.js"} {
 		require.Equal(t, http.StatusNotFound, get(h, path).StatusCode, path)
@@ -100,7 +100,7 @@ func TestNothingButFilesOfThePageIsServed(t *testing.T) {
 	require.Equal(t, http.StatusMethodNotAllowed, w.Code)
 }
 
-func TestEveryBinaryHoldsAPage(t *testing.T) {
+func TestEmbeddedPlaygroundIsServed(t *testing.T) {
 	h := Handler(Options{})
 	for path, kind := range map[string]string{
 		"/": "text/html; charset=utf-8", "/main.js": "text/javascript; charset=utf-8",
@@ -127,7 +127,7 @@ func TestEveryBinaryHoldsAPage(t *testing.T) {
 	require.True(t, strings.HasPrefix(body(t, get(h, "/synod.wasm")), "\x00asm"))
 }
 
-func TestTheLicensesOfWhatThePageHoldsAreThere(t *testing.T) {
+func TestLicensesCoverBundledDependencies(t *testing.T) {
 	text, err := Licenses()
 	require.NoError(t, err)
 	for _, name := range []string{"lit-html", "@codemirror/view", "@lezer/common"} {
@@ -135,7 +135,7 @@ func TestTheLicensesOfWhatThePageHoldsAreThere(t *testing.T) {
 	}
 }
 
-func TestAFileThatCannotBeUnpackedIsNotServed(t *testing.T) {
+func TestFileThatCannotBeUnpackedIsNotServed(t *testing.T) {
 	h := New(fstest.MapFS{"main.js.br": {Data: []byte("no brotli")}}, Options{})
 	require.Equal(t, http.StatusInternalServerError, get(h, "/main.js").StatusCode)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestThePageKnowsTheNumbersOfThisCore(t *testing.T) {
+func TestGeneratedBindingsAreUpToDate(t *testing.T) {
 	want, err := generate("../..")
 	require.NoError(t, err)
 	have, err := os.ReadFile("../src/engine/core.gen.ts")

@@ -21,7 +21,7 @@ import (
 	"github.com/synodlab/synod/playground"
 )
 
-func TestTheHashIsOfAllThatThePageIsMadeOf(t *testing.T) {
+func TestPageHashCoversAllSourceFiles(t *testing.T) {
 	tree := fstest.MapFS{}
 	for _, top := range made {
 		if filepath.Ext(top) == "" {
@@ -49,7 +49,7 @@ func TestTheHashIsOfAllThatThePageIsMadeOf(t *testing.T) {
 	}
 }
 
-func TestOnlyAFileThatIsUnchangedIsTakenFromAnEarlierArchive(t *testing.T) {
+func TestArchiveReusesOnlyUnchangedFiles(t *testing.T) {
 	text := []byte(strings.Repeat("a long text, ", 1000))
 	var loose bytes.Buffer // compressed differently than writeArchive would do it
 	w := brotli.NewWriterLevel(&loose, brotli.BestSpeed)
@@ -78,7 +78,7 @@ func TestOnlyAFileThatIsUnchangedIsTakenFromAnEarlierArchive(t *testing.T) {
 	}
 }
 
-func TestOnePageMakesOneArchiveThatIsServed(t *testing.T) {
+func TestPageArchiveIsReproducibleAndServable(t *testing.T) {
 	dir := t.TempDir()
 	site := filepath.Join(dir, "site")
 	long := strings.Repeat("a long text, ", 1000)
@@ -106,7 +106,7 @@ func TestOnePageMakesOneArchiveThatIsServed(t *testing.T) {
 	require.Equal(t, long, string(text))
 }
 
-func TestADirectoryForStaticServersHoldsEachLargeFilePackedTwice(t *testing.T) {
+func TestStaticSiteHasGzipAndBrotliCopiesOfLargeFiles(t *testing.T) {
 	site := t.TempDir()
 	long := strings.Repeat("a long text, ", 1000)
 	require.NoError(t, os.WriteFile(filepath.Join(site, "index.html"), []byte("<p>"), 0o644))

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestASiteNamesOneVersionOfAllItsFiles(t *testing.T) {
+func TestSiteUsesOneVersionForAllItsFiles(t *testing.T) {
 	files := map[string]string{
 		indexFile: `<head><link href="style.css"></head><script src="main.js"></script>`,
 		"main.js": `import{a}from"./chunk-a-B1.js"`, "style.css": "a{}", offlineScript: "keep()",
@@ -52,7 +52,7 @@ func TestASiteNamesOneVersionOfAllItsFiles(t *testing.T) {
 	require.Len(t, versions, 2+len(files))
 }
 
-func TestThePageGetsTitlesApartFromTexts(t *testing.T) {
+func TestLibraryIndexIsBundledSeparatelyFromScenarioTexts(t *testing.T) {
 	dir := t.TempDir()
 	library := filepath.Join(dir, "library.json")
 	require.NoError(t, os.WriteFile(library, []byte(`[{"id": "L-08", "title": "A duel",

@@ -90,7 +90,7 @@ func TestConclusionIsDrawnOnlyWhenItsExpectationsHold(t *testing.T) {
 	})
 }
 
-func TestMistakeIsReportedAtItsLine(t *testing.T) {
+func TestLessonErrorIsReportedAtItsLine(t *testing.T) {
 	const watch = "```watch\nnote \"Now.\"\nwhen quiet note \"Later.\"\n"
 	for _, c := range []struct {
 		old, edited string

@@ -62,7 +62,7 @@ func guessingScore(paths []Path, rate cue, best func([]int) int) float64 {
 	return 100 * score / questions
 }
 
-func TestGuessingByFormScoresWithinTenPointsOfChance(t *testing.T) {
+func TestQuizAnswersCannotBeGuessedFromTheirForm(t *testing.T) {
 	paths, err := All()
 	require.NoError(t, err)
 	chance := guessingScore(paths, func(Page, string) int { return 0 }, slices.Min)

@@ -39,7 +39,7 @@ func TestEveryReleasedPageNumberStillOpensOnePage(t *testing.T) {
 	require.Equal(t, "promises", page.Name)
 }
 
-func TestAPathInTheReleasedFormatStillReads(t *testing.T) {
+func TestLessonInTheReleasedFormatStillParses(t *testing.T) {
 	path, err := parse("7-x.md", "# X\n\n## 1. A page!\n\nText.\n\nDo: Crash it.\n\n"+
 		"```run\nprotocol single-server\nservers S1\n```\n\n```deed\ncrash S1\n```\n")
 	require.NoError(t, err)
@@ -47,7 +47,7 @@ func TestAPathInTheReleasedFormatStillReads(t *testing.T) {
 	require.Equal(t, []string{"a-page", "crash S1"}, []string{page.Name, page.Deed})
 }
 
-func TestAFileSavedOnWindowsReadsTheSame(t *testing.T) {
+func TestFileSavedOnWindowsReadsTheSame(t *testing.T) {
 	clean, err := parse("1-x.md", example(t))
 	require.NoError(t, err)
 	saved, err := parse("1-x.md", "\uFEFF"+strings.ReplaceAll(example(t), "\n", "\r\n"))
@@ -55,7 +55,7 @@ func TestAFileSavedOnWindowsReadsTheSame(t *testing.T) {
 	require.Equal(t, clean, saved)
 }
 
-func TestFileOfTheCourseIsNamedInItsErrors(t *testing.T) {
+func TestLessonErrorsNameTheFile(t *testing.T) {
 	_, err := parse("1-x.md", example(t)+strings.Replace(example(t), "server\n", "server!\n", 1))
 	require.ErrorContains(t, err, "1-x.md:36:1: an earlier page is also named")
 	_, err = parse("x.md", "# X\n")

@@ -46,7 +46,7 @@ func TestLessonLinkHoldsTheRunOfItsPage(t *testing.T) {
 	require.ErrorContains(t, err, "needs a `run` block")
 }
 
-func TestOtherTextsAreNoLinks(t *testing.T) {
+func TestOrdinaryTextIsNotMistakenForALink(t *testing.T) {
 	for _, text := range []string{"my.synod", "L-08", "protocol paxos\n#L-08\n",
 		"protocol paxos\nnote https://edge.test/r/L-08\n", "# paxos"} {
 		require.False(t, Holds(text), text)

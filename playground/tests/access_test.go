@@ -24,7 +24,7 @@ func (p *tab) axe() []string {
 			v.id + ": " + n.target.join(" ") + ": " + (n.failureSummary ?? ""))))`)
 }
 
-func TestAxeFindsNothingWrongWithASearch(t *testing.T) {
+func TestSearchPanelPassesAccessibilityAudit(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, {390, 844, true}} {

@@ -101,7 +101,7 @@ func (p *tab) fillOf(selector string) color.Color {
 	return color.RGBA{c[0], c[1], c[2], 255}
 }
 
-func TestAPhoneSavesAClipWithCaptions(t *testing.T) {
+func TestPhoneSavesAClipWithCaptions(t *testing.T) {
 	t.Parallel()
 	v := view{shortPhone.width, shortPhone.height, true}
 	text := "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nP1 proposes \"<b>&</svg>\" with 1\n"
@@ -119,7 +119,7 @@ func TestAPhoneSavesAClipWithCaptions(t *testing.T) {
 	p.wait(`!document.querySelector("dialog")`)
 }
 
-func TestAClipReportsProgressAndFailure(t *testing.T) {
+func TestClipReportsProgressAndFailure(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#learn")
@@ -147,7 +147,7 @@ func TestAClipReportsProgressAndFailure(t *testing.T) {
 	p.shows("dialog [role=alert]", "nothing has happened yet")
 }
 
-func TestAPNGShowsThePictureOnScreen(t *testing.T) {
+func TestPNGShowsThePictureOnScreen(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	dark := view{desk.width, desk.height, true}

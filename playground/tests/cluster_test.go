@@ -45,7 +45,7 @@ func cluster(t *testing.T, visits *atomic.Int32) string {
 	return server.URL
 }
 
-func TestALiveClusterIsShownAndReconnectedTo(t *testing.T) {
+func TestPageShowsALiveClusterAndReconnects(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	var visits atomic.Int32
@@ -70,7 +70,7 @@ func TestALiveClusterIsShownAndReconnectedTo(t *testing.T) {
 	p.shows(".tabs [aria-selected=true]", "Inspect")
 }
 
-func TestThePastOfANodeThatAnswersLateIsDrawnInItsPlace(t *testing.T) {
+func TestLateEventsOfANodeAreDrawnInOrder(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	mux := http.NewServeMux()
@@ -101,7 +101,7 @@ func TestThePastOfANodeThatAnswersLateIsDrawnInItsPlace(t *testing.T) {
 	require.Regexp(t, `(?s)slot 3.*slot 2.*slot 1`, p.text(".log"), "the newest is first")
 }
 
-func TestFilesOpenByWhatTheyHold(t *testing.T) {
+func TestDroppedFilesAreRecognizedByContent(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	p.drop("mine.synod", `"\ufeff" + `+"`"+strings.ReplaceAll(half, "\n", "\r\n")+"`")
@@ -120,7 +120,7 @@ func TestFilesOpenByWhatTheyHold(t *testing.T) {
 	p.shows("#story", "Half of four")
 }
 
-func TestAStaticSiteShowsNoCluster(t *testing.T) {
+func TestStaticSiteShowsNoCluster(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	p.wait(`performance.getEntriesByName(new URL("cluster.json", location.href).href).length === 1`)

@@ -49,7 +49,7 @@ func TestTwoRunsAreComparedAndOnePlayheadMovesBoth(t *testing.T) {
 	p.shows(".parting", "crashes")
 }
 
-func TestTheSecondRunFollowsTheFirst(t *testing.T) {
+func TestComparedRunFollowsEditsToTheFirst(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#M-20")

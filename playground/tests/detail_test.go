@@ -12,7 +12,7 @@ import (
 // pressed is an expression for the detail level that is selected above the diagram.
 const pressed = `document.querySelector("#detail [aria-pressed=true]").textContent.trim()`
 
-func TestStepsTellTheStoryWithoutHeartbeats(t *testing.T) {
+func TestKeyEventsViewSkipsHeartbeats(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#M-55")
@@ -34,7 +34,7 @@ func TestStepsTellTheStoryWithoutHeartbeats(t *testing.T) {
 		eval[string](p, `document.querySelector("table.events").getAttribute("aria-rowcount")`))
 }
 
-func TestALinkHoldsWhatIsShownOfTheRun(t *testing.T) {
+func TestLinkPreservesTheDetailLevel(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#M-55&at=202") // this link points to a heartbeat

@@ -15,7 +15,7 @@ const lines = `document.querySelectorAll(".listing .line").length`
 // fingerprint is a regular expression that matches a trace hash.
 const fingerprint = `^[0-9a-f]{16,}$`
 
-func TestADroppedMessageIsOneLineMoreAndItsLinkReopensTheRun(t *testing.T) {
+func TestDroppingAMessageUpdatesTheScenarioAndItsLink(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")
@@ -51,7 +51,7 @@ func TestADroppedMessageIsOneLineMoreAndItsLinkReopensTheRun(t *testing.T) {
 	require.Equal(t, at, again.position())
 }
 
-func TestADeedAnswersAndIsUndoneAndOutlivesAReload(t *testing.T) {
+func TestActionGivesFeedbackCanBeUndoneAndSurvivesReload(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -90,7 +90,7 @@ func TestADeedAnswersAndIsUndoneAndOutlivesAReload(t *testing.T) {
 	p.shows(".happening", "restarts")
 }
 
-func TestARedoOutlivesAReloadThatComesAtOnce(t *testing.T) {
+func TestRedoSurvivesAnImmediateReload(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -111,7 +111,7 @@ func TestARedoOutlivesAReloadThatComesAtOnce(t *testing.T) {
 	require.Equal(t, position, p.position())
 }
 
-func TestWhatWasTypedIsThereWhereverOneWentMeanwhile(t *testing.T) {
+func TestEditorTextSurvivesNavigation(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -141,7 +141,7 @@ func TestWhatWasTypedIsThereWhereverOneWentMeanwhile(t *testing.T) {
 	require.NotContains(t, p.text(".about"), "Typed")
 }
 
-func TestWhatWasTypedIsKeptWhileItStillRuns(t *testing.T) {
+func TestEditorTextIsKeptWhileItsRunIsPending(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -163,7 +163,7 @@ func TestWhatWasTypedIsKeptWhileItStillRuns(t *testing.T) {
 	p.shows(".about", "Typed just now.")
 }
 
-func TestABranchKeepsTheRunThatItLeft(t *testing.T) {
+func TestBranchingKeepsTheOriginalRun(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -181,7 +181,7 @@ func TestABranchKeepsTheRunThatItLeft(t *testing.T) {
 	require.Equal(t, 2, p.position())
 }
 
-func TestAnEditRunsAgainAndAMistakeIsShownAtItsLine(t *testing.T) {
+func TestEditorRerunsOnEditAndMarksErrorLines(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")
@@ -201,7 +201,7 @@ func TestAnEditRunsAgainAndAMistakeIsShownAtItsLine(t *testing.T) {
 const mistaken = "title broken\nprotocol two-servers\nservers S1 S2\nclients C1\n" +
 	"C1 sendz m1\nS9 crash\n"
 
-func TestATextThatCannotRunIsShownWithItsMistakesAndHasALink(t *testing.T) {
+func TestInvalidScenarioShowsItsErrorsAndHasALink(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, phone} {
@@ -253,7 +253,7 @@ const (
 	firstLine = content + `.firstElementChild.textContent`
 )
 
-func TestTheMenuOfANodeOffersWhatCanBeDone(t *testing.T) {
+func TestNodeMenuOffersTheAvailableActions(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	p.do(`const c = document.querySelector("#diagram"), b = c.getBoundingClientRect();

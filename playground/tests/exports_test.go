@@ -42,7 +42,7 @@ func (p *tab) saves(entry string) (name, text string) {
 	return file[0], file[1]
 }
 
-func TestARunLeavesInManyFormats(t *testing.T) {
+func TestRunIsExportedInEachFormat(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	useClipboard(t)
@@ -104,7 +104,7 @@ func TestARunLeavesInManyFormats(t *testing.T) {
 	p.settle()
 }
 
-func TestAnAddressOfTheEdgeOpensWhenItIsPastedOrDropped(t *testing.T) {
+func TestEdgeWorkerURLOpensWhenPastedOrDropped(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	fragment := func(title string) string {

@@ -52,7 +52,7 @@ func (p *tab) find(cursor string) (x, y float64) {
 	return place[0], place[1]
 }
 
-func TestHandsOnTheNetworkAreStatements(t *testing.T) {
+func TestNetworkActionsAreRecordedAsStatements(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := "protocol paxos\nproposers P1 P2\nacceptors A1 A2 A3\nlearners L1\n" +
@@ -82,7 +82,7 @@ func TestHandsOnTheNetworkAreStatements(t *testing.T) {
 	p.states(`^at event \d+ P1 proposes blue$`)
 }
 
-func TestALeaderThatCrashesAtTheEndIsReplaced(t *testing.T) {
+func TestLeaderThatCrashesAtTheEndIsReplaced(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := "protocol multi-paxos\nservers S1 S2 S3\nclients C1\nS1 leads\nuntil 1s\n"
@@ -97,7 +97,7 @@ func TestALeaderThatCrashesAtTheEndIsReplaced(t *testing.T) {
 	require.Regexp(t, `^S[23]$`, p.row("leader")[1])
 }
 
-func TestAnActionThatChangesNothingIsNotWritten(t *testing.T) {
+func TestActionThatChangesNothingIsNotWritten(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(twoProposers))+"&at=3")

@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-func TestPlayTheWorkbenchAndLearnWorkInFirefox(t *testing.T) {
+func TestAllThreeScreensWorkInFirefox(t *testing.T) {
 	testenv.Soak(t)
 	f := startFirefox(t)
 

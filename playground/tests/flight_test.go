@@ -65,7 +65,7 @@ func withAnotherDecision(b []byte) []byte {
 	return b
 }
 
-func TestTheTabNamesAnotherVersionAndDoesNotBlameTheNode(t *testing.T) {
+func TestRecordingOfAnotherVersionIsReportedAsAMismatch(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	read := func(name string) []byte {

@@ -29,7 +29,7 @@ func (p *tab) focuses(text string) {
 	p.wait(focused + ".startsWith(`" + text + "`)")
 }
 
-func TestWhatTakesThePlaceOfAButtonHasItsFocus(t *testing.T) {
+func TestFocusMovesToTheReplacementOfAButton(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
@@ -59,7 +59,7 @@ func TestWhatTakesThePlaceOfAButtonHasItsFocus(t *testing.T) {
 	p.wait(`document.activeElement.matches(".editor")`)
 }
 
-func TestSkippingToThePanelsLeavesTheRunWhereItIs(t *testing.T) {
+func TestSkipLinkKeepsTheCurrentRun(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -72,7 +72,7 @@ func TestSkippingToThePanelsLeavesTheRunWhereItIs(t *testing.T) {
 	require.Equal(t, link, eval[string](p, `location.hash`))
 }
 
-func TestTheWayFromAMistakeToItsTextKeepsTheFocus(t *testing.T) {
+func TestFocusFollowsFromAnErrorToTheScenarioTab(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(mistaken)))
@@ -80,7 +80,7 @@ func TestTheWayFromAMistakeToItsTextKeepsTheFocus(t *testing.T) {
 	p.focuses("Scenario")
 }
 
-func TestTheLibraryTakesTheFocusWhereItLiesOverThePage(t *testing.T) {
+func TestLibraryOverlayTakesTheFocus(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, phone, "")
@@ -99,7 +99,7 @@ func TestTheLibraryTakesTheFocusWhereItLiesOverThePage(t *testing.T) {
 	p.focuses("Library")
 }
 
-func TestTheKeyboardReachesTheNodesOfALesson(t *testing.T) {
+func TestKeyboardReachesTheNodesOfALesson(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#paxos.2")
 	p.calmly()
@@ -110,7 +110,7 @@ func TestTheKeyboardReachesTheNodesOfALesson(t *testing.T) {
 	p.wait(`document.querySelector(".lesson.met")`)
 }
 
-func TestTheKeyboardReachesTheArrowsOfALesson(t *testing.T) {
+func TestKeyboardReachesTheArrowsOfALesson(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, byKey := range []bool{true, false} {

@@ -27,7 +27,7 @@ const literal = "title Literal\nprotocol textbook accept=literal\nproposers P0 P
 const sound = "title Sound\nprotocol paxos\nproposers P1 P2\nacceptors A1\n" +
 	"schedule by-hand\nP1 proposes red\ndeliver prepare P1 -> A1\nopen here\nrun\n"
 
-func TestAnyRunCanBeAskedWhetherItCanGoWrong(t *testing.T) {
+func TestCanThisGoWrongButtonSearchesForViolations(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(literal)))
@@ -54,7 +54,7 @@ func TestAnyRunCanBeAskedWhetherItCanGoWrong(t *testing.T) {
 	p.shows(".doubt", "Can this go wrong?") // the answer applied only to the previous position
 }
 
-func TestALevelIsPlayedInThePicture(t *testing.T) {
+func TestGameLevelIsPlayedInThePicture(t *testing.T) {
 	t.Parallel()
 	level, err := os.ReadFile("../levels/04-answered-and-died.synod")
 	require.NoError(t, err)
@@ -75,7 +75,7 @@ func TestALevelIsPlayedInThePicture(t *testing.T) {
 	require.Contains(t, p.text(detailsOf("S1")), "stopped")
 }
 
-func TestALevelIsBrokenByHandAndItsLinkReplaysIt(t *testing.T) {
+func TestGameLevelIsSolvedAndItsLinkReplaysIt(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	useClipboard(t)

@@ -23,7 +23,7 @@ func (p *tab) openEntry(id string) string {
 	return p.text("h1")
 }
 
-func TestBackLeadsToTheRunBefore(t *testing.T) {
+func TestBackButtonReturnsToThePreviousRun(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -38,7 +38,7 @@ func TestBackLeadsToTheRunBefore(t *testing.T) {
 	p.shows(".entry[aria-current]", "K-15")
 }
 
-func TestAnotherRunIsShownFromItsTop(t *testing.T) {
+func TestOpeningARunScrollsToTheTop(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, phone, "")
@@ -48,7 +48,7 @@ func TestAnotherRunIsShownFromItsTop(t *testing.T) {
 	require.Zero(t, eval[float64](p, `scrollY`))
 }
 
-func TestBackAndForwardAtOnceLeadsNowhere(t *testing.T) {
+func TestQuickBackAndForwardKeepsTheCurrentRun(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -63,7 +63,7 @@ func TestBackAndForwardAtOnceLeadsNowhere(t *testing.T) {
 	require.Equal(t, link, eval[string](p, `location.hash`))
 }
 
-func TestACaseThatTheTextLacksIsSaidAndTheFirstIsShown(t *testing.T) {
+func TestLinkToAMissingCaseWarnsAndShowsTheFirst(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := "title whole\nprotocol two-servers\nservers S1 S2\nclients C1\nC1 sends m1\n"
@@ -75,7 +75,7 @@ func TestACaseThatTheTextLacksIsSaidAndTheFirstIsShown(t *testing.T) {
 	}
 }
 
-func TestWhatIsExpectedOfAllRunsIsNotJudgedByOne(t *testing.T) {
+func TestExpectationOverAllRunsIsNotCheckedOnOneRun(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -87,7 +87,7 @@ func TestWhatIsExpectedOfAllRunsIsNotJudgedByOne(t *testing.T) {
 		"expect in some run preempted > 3"}, idle)
 }
 
-func TestTheHelpKeepsTheFocusAndGivesItBack(t *testing.T) {
+func TestHelpDialogKeepsAndRestoresFocus(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -100,7 +100,7 @@ func TestTheHelpKeepsTheFocusAndGivesItBack(t *testing.T) {
 	p.wait(`!document.querySelector(".sheet") && document.activeElement.matches(".solid")`)
 }
 
-func TestALinkOfARunThatIsAnotherHereSaysSo(t *testing.T) {
+func TestLinkWithADifferentTraceHashShowsAWarning(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")

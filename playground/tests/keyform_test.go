@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-func TestThePageReadsAndWritesKeysOfItsCluster(t *testing.T) {
+func TestPageReadsAndWritesKeysOfItsCluster(t *testing.T) {
 	t.Parallel()
 	nodes, origin := realNodes(t, 1)
 	long := "<b>grün</b>" + strings.Repeat("x", 200)
@@ -32,7 +32,7 @@ func TestThePageReadsAndWritesKeysOfItsCluster(t *testing.T) {
 	p.shows(".keyform output", "There is no key “colour”.")
 }
 
-func TestTheFormAsksForAUserWhereTheClusterWantsOne(t *testing.T) {
+func TestKeyFormAsksForALoginWhenAuthIsEnabled(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	nodes, origin := realNodes(t, 1)

@@ -63,7 +63,7 @@ func (p *tab) begin(name string) {
 	p.wait(content)
 }
 
-func TestAScenarioFromNothingByItsCompletionAlone(t *testing.T) {
+func TestScenarioCanBeWrittenWithCompletionAlone(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -126,7 +126,7 @@ func TestEachTemplateRunsAndIsCanonical(t *testing.T) {
 	require.Empty(t, p.axe())
 }
 
-func TestTheReferenceFindsStatementsAndWritesThem(t *testing.T) {
+func TestReferencePanelFindsAndInsertsStatements(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, phone, "")

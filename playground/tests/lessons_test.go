@@ -30,7 +30,7 @@ func (p *tab) touch(v view, place []float64) {
 // detailsOf returns the selector for the text next to a node in the cluster view.
 func detailsOf(node string) string { return `#nodes .details[data-node=` + node + `]` }
 
-func TestAFirstVisitEndsInAnInsight(t *testing.T) {
+func TestFirstLessonCanBeCompletedOnAFirstVisit(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, {shortPhone.width, shortPhone.height, true}} {
@@ -80,7 +80,7 @@ func TestPlaybackStopsAtTheDecisiveEvent(t *testing.T) {
 	require.Equal(t, "chosenbonus", strings.Join(strings.Fields(p.text("#nodes .decision")), ""))
 }
 
-func TestAProposerSeesOnlyItsRepliesAndCanWatchAWrongChoiceGoWrong(t *testing.T) {
+func TestProposerLessonHidesUnseenStateAndPlaysAWrongChoice(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#paxos.highest-ballot")
@@ -101,7 +101,7 @@ func TestAProposerSeesOnlyItsRepliesAndCanWatchAWrongChoiceGoWrong(t *testing.T)
 	require.Empty(t, p.text("#nodes .decision.broken"))
 }
 
-func TestAnotherMoveCanBeTakenBack(t *testing.T) {
+func TestUnexpectedLessonMoveCanBeUndone(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#paxos.voting-again")
@@ -114,7 +114,7 @@ func TestAnotherMoveCanBeTakenBack(t *testing.T) {
 	p.wait(`location.hash === "#paxos.voting-again" && document.querySelector(".question.prompt")`)
 }
 
-func TestReleasedAddressesAndProgressStillCount(t *testing.T) {
+func TestReleasedLessonURLsAndSavedProgressStillWork(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#paxos.12")
 	require.Equal(t, "#paxos.discovery", eval[string](p, "location.hash"))

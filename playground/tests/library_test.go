@@ -16,7 +16,7 @@ func (p *tab) listed() []string {
 		.map((b) => b.textContent)`)
 }
 
-func TestTheLibraryIsGroupedByTopicAndFilteredByDocument(t *testing.T) {
+func TestLibraryIsGroupedByTopicAndFilteredByDocument(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	cards, err := library.Index()

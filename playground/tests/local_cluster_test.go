@@ -95,7 +95,7 @@ func (p playTab) write() {
 	}
 }
 
-func TestAClickKillsTheRealLeaderAndAnotherRestartsIt(t *testing.T) {
+func TestClickKillsTheRealLeaderAndAnotherRestartsIt(t *testing.T) {
 	t.Parallel()
 	p := openLocalCluster(t, desk)
 	old := p.leaderName()
@@ -128,7 +128,7 @@ func TestAClickKillsTheRealLeaderAndAnotherRestartsIt(t *testing.T) {
 	p.wait(server(old) + `.classList.contains("selected")`)
 }
 
-func TestThePageOfSynodPlayOutlivesAllNodesAndLinksToTheOtherScreens(t *testing.T) {
+func TestLocalClusterPageStillWorksWithAllNodesStopped(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := openLocalCluster(t, smallPhone, "--nodes=1")

@@ -131,7 +131,7 @@ const leads = `[...document.querySelectorAll("#tables tbody tr")]
 	.flatMap((r) => [...r.querySelectorAll("td")])
 	.findIndex((c) => c.textContent.trim() === "leads") + 1`
 
-func TestWhatRealNodesDoIsDrawnAndKept(t *testing.T) {
+func TestRealClusterTraceIsDrawnAndSaved(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	useClipboard(t)

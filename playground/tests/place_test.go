@@ -28,7 +28,7 @@ func linkOf(t testing.TB, text []byte) string {
 	return "#s=1." + base64.RawURLEncoding.EncodeToString(packed.Bytes())
 }
 
-func TestADamagedLinkIsRefusedWithItsReason(t *testing.T) {
+func TestDamagedLinkIsRefusedWithItsReason(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	whole := linkOf(t, []byte("title whole\nservers S1 S2\n"))
@@ -46,7 +46,7 @@ func TestADamagedLinkIsRefusedWithItsReason(t *testing.T) {
 	}
 }
 
-func TestALinkOpensAsMailLeavesIt(t *testing.T) {
+func TestLinkMangledByEmailStillOpens(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	whole := linkOf(t, []byte("title Sent by mail\nprotocol paxos\nservers S1 S2-S3\nS1 leads\n"))
@@ -68,7 +68,7 @@ var preloaded = regexp.MustCompile(`"modulepreload" href="([^"]+)"`)
 
 // The size includes the chunks that are preloaded for main.js, but not those that load after the
 // first diagram is drawn.
-func TestThePageIsSmallBeforeTheEditor(t *testing.T) {
+func TestInitialPageDownloadIsSmall(t *testing.T) {
 	t.Parallel()
 	var size int64
 	names := []string{"index.html", "main.js", "style.css", "worker.js"}
@@ -94,7 +94,7 @@ func TestThePageIsSmallBeforeTheEditor(t *testing.T) {
 	require.Less(t, size, int64(63<<10), "bytes, gzip")
 }
 
-func TestAHostileTextIsTextAndNothingElse(t *testing.T) {
+func TestHostileScenarioTextIsEscaped(t *testing.T) {
 	t.Parallel()
 	evil := "title <img src=x onerror=alert(1)><script>document.title='owned'</script>\n" +
 		"about <svg onload=alert(1)> ${alert(1)} javascript:alert(1)\n" +

@@ -172,7 +172,7 @@ func TestPhoneShowsClusterSentenceAndActionsTogether(t *testing.T) {
 	}
 }
 
-func TestLogTableAndServerMenuPassAxe(t *testing.T) {
+func TestLogTableAndServerMenuPassAccessibilityAudit(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, {width: 390, height: 664, dark: true}} {

@@ -15,7 +15,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-func TestThePlainAddressOpensARunningClusterWhoseLeaderStopsAtOneClick(t *testing.T) {
+func TestHomePageRunsAClusterWhoseLeaderStopsOnClick(t *testing.T) {
 	t.Parallel()
 	p := openPlay(t, desk, "")
 	p.wait(`document.querySelector(".message")`)
@@ -28,7 +28,7 @@ func TestThePlainAddressOpensARunningClusterWhoseLeaderStopsAtOneClick(t *testin
 	require.Regexp(t, `at \d+ms try crash S1\nat \d+ms try restart S1\n`, p.savedText("restart S1"))
 }
 
-func TestANewLeaderTakesOverWithinTenSecondsWheneverTheFirstOneStops(t *testing.T) {
+func TestPlayReplacesAStoppedLeaderWithinTenSeconds(t *testing.T) {
 	t.Parallel()
 	for at := 18_000; at < 60_000; at += 730 {
 		r := runText(t, playText(t, fmt.Sprintf("at %dms crash S1\n", at), at+10_000))
@@ -36,7 +36,7 @@ func TestANewLeaderTakesOverWithinTenSecondsWheneverTheFirstOneStops(t *testing.
 	}
 }
 
-func TestAPhoneCanWriteAndReadAKey(t *testing.T) {
+func TestPhoneCanWriteAndReadAKey(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := pausedPlay(t, smallPhone)
@@ -48,7 +48,7 @@ func TestAPhoneCanWriteAndReadAKey(t *testing.T) {
 	p.playUntil(answered("a is 42"))
 }
 
-func TestAKeyThatIsNoWordIsRefusedByTheForm(t *testing.T) {
+func TestFormRefusesAnInvalidKey(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := pausedPlay(t, desk)
@@ -60,7 +60,7 @@ func TestAKeyThatIsNoWordIsRefusedByTheForm(t *testing.T) {
 	require.NotContains(t, p.savedText("crash S3"), "You sends")
 }
 
-func TestAWriteWaitsForAMajorityAndThePageSaysWhy(t *testing.T) {
+func TestWriteWaitsForAMajorityAndThePageSaysWhy(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := pausedPlay(t, desk)
@@ -75,7 +75,7 @@ func TestAWriteWaitsForAMajorityAndThePageSaysWhy(t *testing.T) {
 	p.playUntil(answered("wrote a=42"))
 }
 
-func TestALinkCanBeCutAndTheNetworkSplitAndHealed(t *testing.T) {
+func TestLinkCanBeCutAndTheNetworkSplitAndHealed(t *testing.T) {
 	t.Parallel()
 	p := pausedPlay(t, desk)
 	p.tap(labelled("Cut the link between S3 and S4"))
@@ -88,7 +88,7 @@ func TestALinkCanBeCutAndTheNetworkSplitAndHealed(t *testing.T) {
 	p.playUntil(`!document.querySelector(".link.cut, .island, .track.expired")`)
 }
 
-func TestAMessageCanBeDelayedAndDropped(t *testing.T) {
+func TestMessageCanBeDelayedAndDropped(t *testing.T) {
 	t.Parallel()
 	for _, v := range []view{desk, smallPhone} {
 		p := pausedPlay(t, v)
@@ -106,7 +106,7 @@ func TestAMessageCanBeDelayedAndDropped(t *testing.T) {
 	}
 }
 
-func TestAServerCanBeAddedAndRemoved(t *testing.T) {
+func TestServerCanBeAddedAndRemoved(t *testing.T) {
 	t.Parallel()
 	p := pausedPlay(t, desk)
 	p.tap(labelled("Add a server"))
@@ -125,7 +125,7 @@ func TestAServerCanBeAddedAndRemoved(t *testing.T) {
 	p.playUntil(roleIs("S3", "follower"))
 }
 
-func TestActingInThePastStartsABranchAndBackReturnsToTheOldOne(t *testing.T) {
+func TestActionInThePastStartsABranchThatBackUndoes(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := openPlay(t, desk, playLink(t, playText(t, "at 20000ms try crash S1\n", 28_000)))
@@ -140,7 +140,7 @@ func TestActingInThePastStartsABranchAndBackReturnsToTheOldOne(t *testing.T) {
 	p.hasRole("S1", "stopped")
 }
 
-func TestASharedLinkOpensTheSameRunAtTheSameMoment(t *testing.T) {
+func TestSharedLinkOpensTheSameRunAtTheSameMoment(t *testing.T) {
 	t.Parallel()
 	p := openPlay(t, desk, playLink(t, playText(t, busyHour(0), 3_600_000)))
 	p.tap(playButton) // resume, so that the next action happens during playback
@@ -173,7 +173,7 @@ func TestASharedLinkOpensTheSameRunAtTheSameMoment(t *testing.T) {
 	require.Equal(t, events, shown)
 }
 
-func TestTwoHoursFitInARunWithOrWithoutActions(t *testing.T) {
+func TestTwoHoursOfPlayFitTheEventLimit(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	seventh := "at 1s restart S7\nat 1s join S7\n"
@@ -183,7 +183,7 @@ func TestTwoHoursFitInARunWithOrWithoutActions(t *testing.T) {
 	runText(t, playText(t, "", 7_200_000))
 }
 
-func TestAtALimitThePageSaysSoAndOffersANewCluster(t *testing.T) {
+func TestPlayOffersANewClusterOnReachingALimit(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := playText(t, "", midWrite)
@@ -202,7 +202,7 @@ func TestAtALimitThePageSaysSoAndOffersANewCluster(t *testing.T) {
 	}
 }
 
-func TestTimeStandsStillInAHiddenTab(t *testing.T) {
+func TestPlayPausesInAHiddenTab(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := openPlay(t, desk, "")
@@ -220,7 +220,7 @@ func TestTimeStandsStillInAHiddenTab(t *testing.T) {
 	p.wait(fmt.Sprint(playhead, " > ", at+100))
 }
 
-func TestADamagedPlayLinkSaysSoAndStartsANewCluster(t *testing.T) {
+func TestDamagedPlayLinkSaysSoAndStartsANewCluster(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	link := playLink(t, playText(t, "", midWrite))
@@ -262,7 +262,7 @@ func TestPlayWorksByKeyboardAndWithReducedMotion(t *testing.T) {
 	p.savedText("cut S1 <-> S3")
 }
 
-func TestPlayFitsItsWindowAndPassesAxe(t *testing.T) {
+func TestPlayFitsItsWindowAndPassesAccessibilityAudit(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, smallPhone} {
@@ -290,7 +290,7 @@ func TestPlayFitsItsWindowAndPassesAxe(t *testing.T) {
 	}
 }
 
-func TestTheHeaderLeadsBetweenPlayLearnAndWorkbench(t *testing.T) {
+func TestHeaderNavigatesBetweenPlayLearnAndWorkbench(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := pausedPlay(t, desk)
@@ -321,7 +321,7 @@ func (p playTab) leaveBy(element string) {
 	}, patience, patience/1000)
 }
 
-func TestPlayStartsWithoutANetworkOnceItWasVisited(t *testing.T) {
+func TestPlayWorksOfflineAfterTheFirstVisit(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	host := servePlain(t, makeSite(t), line{})

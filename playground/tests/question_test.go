@@ -10,7 +10,7 @@ import (
 
 const answerLine = ".doubt"
 
-func TestARunThatGoesWrongIsItsOwnAnswer(t *testing.T) {
+func TestCanThisGoWrongReportsTheRunsOwnViolation(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#B-02&at=0") // the violation needs a crash, which the first searches omit
 	p.click("#story", "Can this go wrong?")
@@ -45,7 +45,7 @@ func TestOnlyAFinishedSearchGetsACheckMark(t *testing.T) {
 	p.shows(answerLine+" .idle", "Unknown: you stopped the search")
 }
 
-func TestAViolationInTheScenariosOwnSearchIsNotIgnored(t *testing.T) {
+func TestViolationInTheScenariosOwnSearchIsNotIgnored(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte("protocol paxos\nproposers P1\nacceptors A1\n"+

@@ -21,7 +21,7 @@ func same(value string, n int) []string {
 	return row
 }
 
-func TestThePageOpensOnTheFirstLessonPausedAtItsMoment(t *testing.T) {
+func TestWorkbenchOpensTheDefaultScenarioPaused(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	require.Contains(t, p.text("h1"), "Paxos step by step")
@@ -30,7 +30,7 @@ func TestThePageOpensOnTheFirstLessonPausedAtItsMoment(t *testing.T) {
 	p.shows(".happening", "Everybody has promised 11, and nobody has accepted anything yet.")
 }
 
-func TestTheLastTablesAreThoseOfTheLecture(t *testing.T) {
+func TestStateTablesMatchTheLecture(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "")
 	p.key("Home")
@@ -47,7 +47,7 @@ func TestTheLastTablesAreThoseOfTheLecture(t *testing.T) {
 	require.Equal(t, same("T", 5), p.row("done"))
 }
 
-func TestAFrameDependsOnNothingButThePosition(t *testing.T) {
+func TestFrameDependsOnNothingButThePosition(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -70,7 +70,7 @@ func TestAFrameDependsOnNothingButThePosition(t *testing.T) {
 	require.Equal(t, frames[12], p.frame())
 }
 
-func TestAPersonWhoMovesWhileARunComesInIsLeftWhereHeIs(t *testing.T) {
+func TestPlayheadMovedDuringLoadingStaysInPlace(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -94,7 +94,7 @@ func TestAPersonWhoMovesWhileARunComesInIsLeftWhereHeIs(t *testing.T) {
 	require.Zero(t, p.position())
 }
 
-func TestWhatAnEventChangedIsLit(t *testing.T) {
+func TestValuesChangedByAnEventAreHighlighted(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -118,7 +118,7 @@ func TestPlayingReachesTheEndAndStops(t *testing.T) {
 	p.wait(`document.querySelector("[aria-label='Play (Space)']")`)
 }
 
-func TestTheWordsOfAnotherLectureAreShownAtOnce(t *testing.T) {
+func TestNotationChangeAppliesImmediately(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -130,7 +130,7 @@ func TestTheWordsOfAnotherLectureAreShownAtOnce(t *testing.T) {
 	require.NotContains(t, p.text("#tables"), "nh")
 }
 
-func TestTheSliderSaysWhereItIsInASentence(t *testing.T) {
+func TestSliderDescribesItsPositionInText(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -139,7 +139,7 @@ func TestTheSliderSaysWhereItIsInASentence(t *testing.T) {
 	require.True(t, strings.HasPrefix(said, "Event 3 of "+strconv.Itoa(p.count())), said)
 }
 
-func TestEveryEventStandsInTheTable(t *testing.T) {
+func TestEventTableListsEveryEvent(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -154,7 +154,7 @@ func TestEveryEventStandsInTheTable(t *testing.T) {
 	p.wait(`document.querySelector("#diagram").dataset.position === "2"`)
 }
 
-func TestTheStateOfAServerIsWhatItHasExecuted(t *testing.T) {
+func TestServerStateShowsItsExecutedCommands(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := "protocol two-servers\nservers S1 S2\nclients C1\nschedule by-hand\n" +

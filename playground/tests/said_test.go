@@ -60,7 +60,7 @@ func (p *tab) labels() string {
 	return strings.Join(all, "\n")
 }
 
-func TestArrowsBearTheNamesOfTheRulesThatAreShown(t *testing.T) {
+func TestArrowLabelsFollowTheProtocolVariant(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -74,7 +74,7 @@ func TestArrowsBearTheNamesOfTheRulesThatAreShown(t *testing.T) {
 	require.NotContains(t, changed, "nil, 1")
 }
 
-func TestTheTableShowsTheContradictionThatAChipLeadsTo(t *testing.T) {
+func TestPropertyChipJumpsToTheViolationInTheTable(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -86,7 +86,7 @@ func TestTheTableShowsTheContradictionThatAChipLeadsTo(t *testing.T) {
 	require.Equal(t, "m2", p.row("state")[1])
 }
 
-func TestTheWordsOfALinkAreThoseInWhichItWasRead(t *testing.T) {
+func TestLinkPreservesTheSelectedNotation(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -106,7 +106,7 @@ func TestTheWordsOfALinkAreThoseInWhichItWasRead(t *testing.T) {
 		eval[string](again, `document.querySelector("[aria-label=Notation]").value`))
 }
 
-func TestOnlyWhatFitsIsOfferedToWhoTypes(t *testing.T) {
+func TestEditorOffersOnlyValidCompletions(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -127,7 +127,7 @@ func TestOnlyWhatFitsIsOfferedToWhoTypes(t *testing.T) {
 	p.wait(offered + `.join() === "keeping"`)
 }
 
-func TestAScenarioIsFoundByWhatPeopleCallIt(t *testing.T) {
+func TestLibrarySearchFindsScenariosByCommonTerms(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -137,7 +137,7 @@ func TestAScenarioIsFoundByWhatPeopleCallIt(t *testing.T) {
 	require.Contains(t, p.text(".found"), "preempt each other forever")
 }
 
-func TestNoTimeStandsOnAnother(t *testing.T) {
+func TestTimeLabelsDoNotOverlap(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, phone} {
@@ -163,7 +163,7 @@ func TestNoTimeStandsOnAnother(t *testing.T) {
 	}
 }
 
-func TestASwipeOverAPictureThatEndsScrollsThePage(t *testing.T) {
+func TestSwipePastTheEndOfTheDiagramScrollsThePage(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, phone, "")
@@ -179,7 +179,7 @@ func TestASwipeOverAPictureThatEndsScrollsThePage(t *testing.T) {
 	require.Positive(t, eval[float64](p, `scrollY`))
 }
 
-func TestAMenuIsHeadedByWhatItIsAbout(t *testing.T) {
+func TestMenuHeadingNamesItsTarget(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := "protocol two-servers\nservers S1 S2\nclients C1\nC1 sends m1\n"
@@ -202,7 +202,7 @@ func TestAMenuIsHeadedByWhatItIsAbout(t *testing.T) {
 
 // When one node does not respond, the table marks it as unreachable and still shows all columns for
 // the other nodes.
-func TestANodeThatIsDownLeavesTheTableWhole(t *testing.T) {
+func TestClusterTableKeepsItsColumnsWhenANodeIsDown(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	var visits atomic.Int32

@@ -28,7 +28,7 @@ func TestEveryScreenHasTheSameHeader(t *testing.T) {
 	}
 }
 
-func TestAPhoneShowsTheClusterItsSentenceAndTheActions(t *testing.T) {
+func TestPhoneShowsTheClusterItsSentenceAndTheActions(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for screen, action := range map[string]string{"#learn": ".question", "#workbench": ".asks"} {
@@ -42,7 +42,7 @@ func TestAPhoneShowsTheClusterItsSentenceAndTheActions(t *testing.T) {
 	}
 }
 
-func TestTheWorkbenchUsesTheWordsOfTheCourse(t *testing.T) {
+func TestWorkbenchDefaultsToTheCourseNotation(t *testing.T) {
 	t.Parallel()
 	const notation = `document.querySelector("[aria-label=Notation]").value`
 	p := open(t, desk, "#workbench")
@@ -64,7 +64,7 @@ func TestTheWorkbenchUsesTheWordsOfTheCourse(t *testing.T) {
 	require.NotRegexp(t, `\b(number|round)\b`, p.text(".path")+p.text(".meaning"))
 }
 
-func TestTheLegendListsOnlyWhatIsOnScreen(t *testing.T) {
+func TestLegendListsOnlyWhatIsOnScreen(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(playText(t, "at 20500ms crash S1\n", 60_000))))

@@ -24,7 +24,7 @@ const half = "title Half of four\nprotocol textbook quorum=2\nacceptors A1..A4\n
 // events, and appear in the inspector otherwise.
 const searchSection = ".searches"
 
-func TestASearchSaysHowFarItIsAndStopEndsIt(t *testing.T) {
+func TestSearchShowsProgressAndCanBeStopped(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
@@ -49,7 +49,7 @@ const statesFound = `Number([...document.querySelectorAll(".searches dt")]
 	.find((d) => d.textContent === "states")?.nextElementSibling.textContent
 	.match(/[\d,]+/)[0].replaceAll(",", ""))`
 
-func TestAnotherRunEndsASearch(t *testing.T) {
+func TestOpeningAnotherRunCancelsTheSearch(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
@@ -59,7 +59,7 @@ func TestAnotherRunEndsASearch(t *testing.T) {
 	require.Positive(t, p.count())
 }
 
-func TestWhatASearchFoundIsSaidWithItsBounds(t *testing.T) {
+func TestSearchResultIsShownWithItsBounds(t *testing.T) {
 	t.Parallel()
 	text := "protocol paxos\n" + three + "explore numbers 0..1 values red blue\nexpect safe\n"
 	p := open(t, desk, linkOf(t, []byte(text)))
@@ -71,7 +71,7 @@ func TestWhatASearchFoundIsSaidWithItsBounds(t *testing.T) {
 	require.Equal(t, "1 of 1 expectations met", p.text(".expectations summary"))
 }
 
-func TestTheShortestCounterexampleIsARunThatBackLeadsBackFrom(t *testing.T) {
+func TestCounterexampleOpensAsARunAndBackReturns(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(half)))
@@ -98,7 +98,7 @@ func TestTheShortestCounterexampleIsARunThatBackLeadsBackFrom(t *testing.T) {
 }
 
 // Like a violation, a state found by `expect reachable` opens as the shortest run that leads to it.
-func TestTheShortestWayToAStateIsARunOfItsOwn(t *testing.T) {
+func TestReachableStateOpensAsItsShortestRun(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte("protocol paxos\n"+three+
@@ -113,7 +113,7 @@ func TestTheShortestWayToAStateIsARunOfItsOwn(t *testing.T) {
 	require.Equal(t, "2 of 2 expectations met", p.text(".expectations summary"))
 }
 
-func TestJudgingTheEndsOfASearchSaysHowFarItIsAndStopEndsIt(t *testing.T) {
+func TestSearchAnalysisShowsProgressAndCanBeStopped(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := openHeldSearch(t, desk)
@@ -129,7 +129,7 @@ func TestJudgingTheEndsOfASearchSaysHowFarItIsAndStopEndsIt(t *testing.T) {
 	require.Equal(t, "1 of 2 expectations met", p.text(".expectations summary"))
 }
 
-func TestASearchAloneStandsInThePlaceOfTheDiagram(t *testing.T) {
+func TestSearchWithoutARunReplacesTheDiagram(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, phone} {
@@ -157,7 +157,7 @@ func TestASearchAloneStandsInThePlaceOfTheDiagram(t *testing.T) {
 	}
 }
 
-func TestASearchAfterARunLeavesTheDiagramWhereItIs(t *testing.T) {
+func TestSearchAfterARunKeepsTheDiagram(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	text := "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\nrun\n" +
@@ -168,7 +168,7 @@ func TestASearchAfterARunLeavesTheDiagramWhereItIs(t *testing.T) {
 	p.shows("#story", "safe within")
 }
 
-func TestBackToASearchShowsAtOnceWhatItFound(t *testing.T) {
+func TestReturningToASearchShowsItsCachedResult(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := navigate(t, desk, address, linkOf(t, []byte(endless)))
@@ -189,7 +189,7 @@ func TestBackToASearchShowsAtOnceWhatItFound(t *testing.T) {
 	p.settle()
 }
 
-func TestAFailureOffersItsRepair(t *testing.T) {
+func TestFailingScenarioLinksToItsFix(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")

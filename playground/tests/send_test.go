@@ -55,7 +55,7 @@ func offer(name string) string {
 
 const copyButton = `document.querySelector("#top .solid")`
 
-func TestALinkIsCopiedAndSaysWhoCanOpenIt(t *testing.T) {
+func TestLinkIsCopiedAndSaysWhoCanOpenIt(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	useClipboard(t)
@@ -93,7 +93,7 @@ func TestALinkIsCopiedAndSaysWhoCanOpenIt(t *testing.T) {
 	p.shows(".rungs", "L-08, with one line added: at event ")
 }
 
-func TestALinkBeginsWhereOthersCanOpenIt(t *testing.T) {
+func TestSharedLinkUsesThePublicURL(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	useClipboard(t)
@@ -107,7 +107,7 @@ func TestALinkBeginsWhereOthersCanOpenIt(t *testing.T) {
 }
 
 // Safari allows 100 URL changes in 30 seconds, and throws an exception on the next one.
-func TestAnAddressThatTheBrowserRefusesIsWrittenLater(t *testing.T) {
+func TestURLUpdateIsRetriedWhenTheBrowserRefusesIt(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#L-08")

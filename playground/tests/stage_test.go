@@ -40,7 +40,7 @@ func (p *tab) hit(key string) {
 	require.NoError(p.t, chromedp.Do(p.ctx, chromedp.KeyEvent(key)))
 }
 
-func TestStageFillsTheScreen(t *testing.T) {
+func TestPresentationModeFillsTheScreen(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, view{width: 1280, height: 720}, linkOf(t, []byte(twoProposers))+"&at=9")
@@ -74,7 +74,7 @@ func TestStageFillsTheScreen(t *testing.T) {
 	require.NotContains(t, eval[string](p, `location.hash`), "view=")
 }
 
-func TestFrameIsAStage(t *testing.T) {
+func TestIframeOpensInPresentationMode(t *testing.T) {
 	t.Parallel()
 	p := open(t, view{width: 1280, height: 720}, "")
 	p.do(`const f = document.createElement("iframe"); f.title = "A run";
@@ -92,7 +92,7 @@ func TestFrameIsAStage(t *testing.T) {
 		"view=", "the whole page opens there")
 }
 
-func TestTheStageShowsTheClusterAndItsLinkKeepsIt(t *testing.T) {
+func TestPresentationShowsTheClusterViewAndLinksToIt(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	v := view{width: 1280, height: 720}

@@ -147,7 +147,7 @@ const pictured = `new Promise((seen) => {
 // This test counts the bytes needed for the first picture, which determine the load time on any
 // connection. Timing would be unreliable while other tests run, so `make bench-page` measures that
 // instead.
-func TestThePictureNeedsFewBytesFromAnyServer(t *testing.T) {
+func TestFirstPictureNeedsASmallDownloadFromAnyServer(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	dir := makeSite(t)
@@ -172,7 +172,7 @@ func (p *tab) reload() {
 // shown is an expression for the version of the loaded page.
 const shown = `document.querySelector("script[src]").src.split("?v=")[1]`
 
-func TestAStaticSiteIsKeptAsAWhole(t *testing.T) {
+func TestStaticSiteIsCachedAsOneVersion(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	first, second := makeSite(t), makeSite(t, "-public-url", "https://example.test/")

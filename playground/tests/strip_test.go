@@ -8,7 +8,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-func TestTheWholeRunIsSeenOverTheSlider(t *testing.T) {
+func TestOverviewStripShowsTheWholeRun(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#M-55")

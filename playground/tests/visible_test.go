@@ -48,7 +48,7 @@ const unanswered = `(() => {
 	return [tried, silent];
 })()`
 
-func TestEveryArrowAnswersThePointerWhereItIsDrawn(t *testing.T) {
+func TestEveryArrowRespondsToThePointerWhereItIsDrawn(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	// The scenario has messages that stay in flight, are lost, or are sent by a node to itself.
@@ -63,7 +63,7 @@ func TestEveryArrowAnswersThePointerWhereItIsDrawn(t *testing.T) {
 	}
 }
 
-func TestAPhoneShowsThePictureWithoutScrolling(t *testing.T) {
+func TestPhoneShowsThePictureWithoutScrolling(t *testing.T) {
 	t.Parallel()
 	for _, id := range []string{"#K-15", "#M-55"} {
 		require.GreaterOrEqual(t, eval[float64](open(t, shortPhone, id), pictureInSight), 0.4, id)
@@ -74,7 +74,7 @@ func TestAPhoneShowsThePictureWithoutScrolling(t *testing.T) {
 const pictureIsDark = `document.querySelector("#diagram").getContext("2d")
 	.getImageData(1, 1, 1, 1).data[0] < 128`
 
-func TestThePictureHasTheChosenThemeAtTheNextVisit(t *testing.T) {
+func TestPictureHasTheChosenThemeAtTheNextVisit(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
@@ -85,7 +85,7 @@ func TestThePictureHasTheChosenThemeAtTheNextVisit(t *testing.T) {
 	require.True(t, eval[bool](p, pictureIsDark))
 }
 
-func TestAMistakeInTheEditorIsShownWhole(t *testing.T) {
+func TestEditorErrorIsFullyVisible(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, shortPhone} {
@@ -113,7 +113,7 @@ const translate = `const walker = document.createTreeWalker(document.body, NodeF
 		text.replaceWith(font);
 	}`
 
-func TestATranslatedPageKeepsChanging(t *testing.T) {
+func TestPageKeepsUpdatingAfterBrowserTranslation(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#paxos.2")

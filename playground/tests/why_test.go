@@ -8,7 +8,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-func TestAPropertyExplainsItselfAndSaysWhy(t *testing.T) {
+func TestPropertyChipExplainsThePropertyAndItsViolation(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#M-20")
@@ -28,7 +28,7 @@ func TestAPropertyExplainsItselfAndSaysWhy(t *testing.T) {
 	require.NotContains(t, p.text(".focus"), "m1 ")
 }
 
-func TestWhyListsAnEarlierStateAndTheWholeQuorum(t *testing.T) {
+func TestWhyPanelListsAnEarlierStateAndTheWholeQuorum(t *testing.T) {
 	t.Parallel()
 	p := open(t, desk, "#B-14")
 	p.clickOn(`[...document.querySelectorAll(".chip")]
@@ -41,7 +41,7 @@ func TestWhyListsAnEarlierStateAndTheWholeQuorum(t *testing.T) {
 	}
 }
 
-func TestWhyListsALongPastInPages(t *testing.T) {
+func TestWhyPanelPaginatesALongHistory(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#B-08")
@@ -53,7 +53,7 @@ func TestWhyListsALongPastInPages(t *testing.T) {
 	p.wait(`document.querySelectorAll(".focus li").length > 40`)
 }
 
-func TestBallotsAndLogAreReadOffABoard(t *testing.T) {
+func TestBallotAndLogViewsShowQuorumsAndGaps(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, {390, 844, true}} {

@@ -14,9 +14,9 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// TestThePageStandsInEveryWindow runs all layout checks on a single page for each window size,
+// TestPageLayoutFitsEveryWindowSize runs all layout checks on a single page for each window size,
 // because opening a page is the slow part.
-func TestThePageStandsInEveryWindow(t *testing.T) {
+func TestPageLayoutFitsEveryWindowSize(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	for _, v := range []view{desk, phone, {1440, 900, true}, {390, 844, true},

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-func TestTheDiagramGetsMostOfTheWorkbench(t *testing.T) {
+func TestDiagramGetsMostOfTheWorkbench(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#L-08")
@@ -68,7 +68,7 @@ func TestNodesAreAddedAndHiddenWithTheMouse(t *testing.T) {
 	p.wait(columns + ` === "P1 P2 A1 A2 A3"`)
 }
 
-func TestANodeThatTheProtocolDoesNotAllowIsRefused(t *testing.T) {
+func TestNodeThatTheProtocolDoesNotAllowIsRefused(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte("protocol two-servers\nservers S1 S2\n")))
