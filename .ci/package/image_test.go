@@ -49,7 +49,7 @@ func follow(t *testing.T, files map[string][]byte, d descriptor, into any) {
 	}
 }
 
-func TestTheImageLeadsFromItsIndexToEachProcessorsCommand(t *testing.T) {
+func TestImageHasABinaryForEachArchitecture(t *testing.T) {
 	files := built(t)
 	var top, all index
 	require.NoError(t, json.Unmarshal(files["index.json"], &top))
@@ -69,6 +69,6 @@ func TestTheImageLeadsFromItsIndexToEachProcessorsCommand(t *testing.T) {
 	}
 }
 
-func TestOneReleaseMakesTheSameBytes(t *testing.T) {
+func TestImageBuildIsReproducible(t *testing.T) {
 	require.Equal(t, built(t), built(t))
 }

@@ -75,7 +75,7 @@ func TestProofFailsExactlyWhereTheModelIsWrong(t *testing.T) {
 	}
 }
 
-func TestOnlyTheExpectedAnswerPasses(t *testing.T) {
+func TestProofPassesOnlyOnTheExpectedSolverAnswer(t *testing.T) {
 	for commands, passes := range map[string]bool{"echo unsat": true, "echo unknown": false,
 		"echo timeout": false, "echo '(error)'; echo unsat": false, "echo unsat; exit 1": false} {
 		fake := filepath.Join(t.TempDir(), "z3")

@@ -42,7 +42,7 @@ var faults = map[string]func(c *cluster){
 	},
 }
 
-func TestEtcdsValidatorsFindNothing(t *testing.T) {
+func TestHistoriesPassEtcdRobustnessValidation(t *testing.T) {
 	profile := traffic.LowTraffic
 	profile.MinimalQPS = 1 // a low request rate on a busy machine is not a failure
 	for name, kind := range map[string]traffic.Traffic{

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAMissingProgramIsListedLocallyAndAnErrorInCI(t *testing.T) {
+func TestMissingProgramSkipsLocallyAndFailsInCI(t *testing.T) {
 	list := filepath.Join(t.TempDir(), "skipped")
 	t.Setenv("SKIPPED_TESTS", list)
 	t.Setenv("CI", "")
