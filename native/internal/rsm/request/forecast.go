@@ -69,9 +69,7 @@ func (f *forecast) executed(now, latency paxos.Time, work int) {
 		c.work += work
 	}
 	c.fastest = min(c.fastest, latency)
-	if latency < f.unloaded || f.unloaded == 0 {
-		f.unloaded = latency
-	}
+	f.unloaded = min(f.unloaded, latency)
 	finished := 0
 	f.standing = c.fastest
 	for i := range f.past {

@@ -195,6 +195,7 @@ func (k *Proposals) OnForwardResult(now paxos.Time, from paxos.NodeID, f *frame.
 	}
 	k.noteCrossed(p)
 	if f.Fate == frame.Busy {
+		k.noteMiss(p)
 		// If the command was resent, the first copy may still succeed.
 		if !p.doubtful {
 			k.end(p, nil, errOverloaded)

@@ -35,6 +35,8 @@ type load struct {
 	forwarding           slowStart
 	crossed              uint64 // the sequence number of the last bulky command that has ended
 	lastBulky, lastSmall progress
+	// A forwarded command with the timeout missedTimeout last ran out of time at missedAt.
+	missedAt, missedTimeout paxos.Time
 }
 
 // followProgress takes note of chosen commands and of a change of leader.
@@ -149,7 +151,15 @@ func (k *Proposals) timeNeeded(now paxos.Time) paxos.Time {
 // shed refuses a queued command that can no longer finish in time, and reports whether it did. The
 // argument needs is the result of timeNeeded.
 func (k *Proposals) shed(now paxos.Time, p *Proposal, needs paxos.Time) bool {
-	if !p.blocked || !p.sheddable() || needs == 0 {
+	if !p.blocked || !p.sheddable() {
+		return false
+	}
+	// A follower that forwards every command too late sees none executed, and so never measures the
+	// time that they need. After a miss, it therefore forwards only commands with time to spare.
+	if now < k.missedAt+k.missedTimeout && k.peers.Leader() != k.cfg.Node {
+		needs = max(needs, min(k.missedTimeout, k.dueAt(p)-p.arrivedAt)*2/3)
+	}
+	if needs == 0 {
 		return false
 	}
 	if p.fromPeer() {
@@ -176,14 +186,30 @@ func (k *Proposals) shed(now paxos.Time, p *Proposal, needs paxos.Time) bool {
 // measure records that a command of this node was executed.
 func (k *Proposals) measure(t *ticket) {
 	if now := k.turn.Now; t.work != 0 && t.arrivedAt > k.ledAt {
+		if k.forecast.unloaded == 0 {
+			// The first command may have met a queue already. A round trip is shorter than this.
+			k.forecast.unloaded = paxos.Time(k.cfg.Election) / 2
+		}
 		k.forecast.executed(now, now-t.arrivedAt, t.work)
 		k.forecast.relearn(now-t.arrivedAt, t.alone)
 		k.transit.observe(now, t.givenAt, now-t.givenAt)
 	}
 }
 
+// noteMiss records that a forwarded command has run out of time.
+func (k *Proposals) noteMiss(p *Proposal) {
+	now, timeout := k.turn.Now, k.dueAt(p)-p.arrivedAt
+	// The follower is to blame only if the command has waited in its queue for long.
+	if p.givenAt-p.arrivedAt > timeout/4 && now+timeout > k.missedAt+k.missedTimeout {
+		k.missedAt, k.missedTimeout = now, timeout
+	}
+}
+
 // abandon keeps a command in the forecast although it is about to end.
 func (k *Proposals) abandon(p *Proposal) {
+	if p.state == forwarded {
+		k.noteMiss(p)
+	}
 	if p.work != 0 && len(k.abandoned) < base.PendingCommands {
 		at := sort.Search(len(k.abandoned), func(i int) bool {
 			return k.abandoned[i].seq > p.id.Seq

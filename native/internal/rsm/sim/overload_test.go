@@ -119,6 +119,17 @@ func TestOverloadEndsIfRefusalsDoNotLowerTheLatency(t *testing.T) {
 	})
 }
 
+func TestOverloadThatBeginsWithoutALeaderKeepsTheRate(t *testing.T) {
+	runLoad(t, distant(slowLink), func(l *loadTest) {
+		l.offer(10, 16*time.Second, []paxos.NodeID{2}, 2*time.Second)
+		l.isolate(l.machines[2], 3*time.Second)
+		l.sleep(17 * time.Second)
+		if got := l.count(l.now-6*time.Second, l.now-time.Second); got.goodput < 0.9 {
+			t.Errorf("only %.2f of the capacity is acknowledged", got.goodput)
+		}
+	})
+}
+
 func TestOverloadHonorsALongDeadline(t *testing.T) {
 	b := bottleneck{impose: func(p *Plan) { p.ApplyTime = 12 * time.Second }}
 	runLoad(t, b, func(l *loadTest) {

@@ -1,0 +1,48 @@
+package request
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/frame"
+)
+
+func TestFollowerWithoutMeasurementsRefusesOldCommandsAfterAMiss(t *testing.T) {
+	const second = paxos.Time(time.Second)
+	k, late := oneForwarded()
+	k.turn.Now, late.givenAt = 7*second, 7*second
+	queued := func(since paxos.Time) *Proposal {
+		p := NewProposal(nil, NewCall())
+		p.arrivedAt, p.blocked = since, true
+		return p
+	}
+	require.False(t, k.shed(k.turn.Now, queued(second), 0))
+	k.OnForwardResult(k.turn.Now, 2, &frame.Frame{ID: late.id, Fate: frame.Busy})
+	require.ErrorIs(t, answerOf(k.clients, &late.request).err, base.ErrBusy)
+	require.True(t, k.shed(k.turn.Now, queued(second), 0))
+	require.False(t, k.shed(k.turn.Now, queued(6*second), 0))
+}
+
+func TestResentCommandIsNeverReportedAsRefused(t *testing.T) {
+	k, p := oneForwarded()
+	p.doubtful = true
+	k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Fate: frame.Busy})
+	require.Nil(t, answerOf(k.clients, &p.request))
+}
+
+func TestAdmissionAllocatesNothing(t *testing.T) {
+	k, p := oneForwarded()
+	require.Zero(t, testing.AllocsPerRun(1000, func() {
+		k.turn.Now += paxos.Time(time.Millisecond)
+		now := k.turn.Now
+		k.admit(now, p)
+		k.slowStart.noteSent(now, 1, 100)
+		k.slowStart.noteFinished(now, 0, 1)
+		k.measure(&p.ticket)
+		k.forecast.leave(now, p.work)
+	}))
+}
