@@ -130,7 +130,7 @@ func (w *World) inflict(m *Machine, l *loss, damage ...Damage) {
 
 // mustRecover reports whether the given machines must serve without an operator, and without the
 // other machines. They must if each entry that one of them needs is readable on another one, or if
-// those that need nothing are a majority of the voters.
+// those that need nothing are a majority of the voters. blocksElection is the one exception.
 func (w *World) mustRecover(machines []*Machine) bool {
 	var needs []need
 	var holders []*contents
@@ -158,7 +158,24 @@ func (w *World) mustRecover(machines []*Machine) bool {
 		}
 	}
 	return !slices.ContainsFunc(needs, func(n need) bool {
-		return !slices.ContainsFunc(holders, func(c *contents) bool { return c.holds(n) })
+		return !slices.ContainsFunc(holders, func(c *contents) bool { return c.holds(n) }) ||
+			w.blocksElection(n.slot, needs, holders, len(w.active())-len(machines))
+	})
+}
+
+// blocksElection reports whether too many votes in an undecided slot are lost for any candidate to
+// win, although a copy of the entry exists. A candidate can use that copy in place of its own vote,
+// but not of a peer's, because a promise does not give the ballot of a lost vote. This takes at
+// least five voters.
+func (w *World) blocksElection(s paxos.Slot, needs []need, holders []*contents, absent int) bool {
+	silent := absent - 1 // the candidate's own loss does not count
+	for _, n := range needs {
+		if n.slot == s {
+			silent++
+		}
+	}
+	return 2*silent > len(w.active()) && !slices.ContainsFunc(holders, func(c *contents) bool {
+		return s <= max(c.prefix, c.snapshot)
 	})
 }
 
