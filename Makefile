@@ -361,13 +361,19 @@ command-tests:
 	go test -parallel 4 -timeout 15m ./native/synod/...
 
 ## simulation: run fixed seeds of the simulators, and check how much of the code they reach
+# Packages backup and examine are mostly tools for stopped nodes, and have tests of their own.
+simulation: engine = $(shell go list ./native/internal/rsm/... | \
+	grep -vE '/(sim|backup|examine)$$' | paste -sd, -)
+simulation: whole = %/storesim %/sim %/rsmtest
 simulation:
-	go test -timeout 20m $(filter-out %/storesim,$(simulated))
+	go test -timeout 20m $(filter-out $(whole),$(simulated))
 	go run ./.ci/coverage
-	go test -timeout 20m ./native/internal/storesim \
-	  -coverpkg="$$(go list ./native/internal/rsm/... | grep -v '/sim$$' | paste -sd, -)" | \
-	  awk '{ sub(/ in github.*/, " in native/internal/rsm"); print } \
-	    sub(/.*coverage: /, "") && $$1 + 0 < 85 { print "at least 85% must be reached"; exit 1 }'
+	@mkdir -p bin
+	go test -timeout 20m -coverpkg=$(engine) -coverprofile=bin/engine.cover \
+	  $(filter $(whole),$(simulated)) | sed 's/.coverage: .*//'
+	go tool cover -func=bin/engine.cover | awk 'END { \
+	  print "the simulators reach " $$3 " of native/internal/rsm, and must reach 85%"; \
+	  exit $$3 + 0 < 85 }'
 
 ## wasm-tests: run `make wasm-core` and `make wasm-hosts`
 wasm-tests: wasm-core wasm-hosts

@@ -44,7 +44,8 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	}
 	if h.Unusable != nil {
 		return nil, mismatch(s.cfg, "%v. Use the machine's files that belong to this directory, "+
-			"or move these away. An emptied directory also needs `synod member replace`", h.Unusable)
+			"or move these away. An emptied directory also needs `synod member replace`",
+			h.Unusable)
 	}
 	return state, nil
 }
