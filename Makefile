@@ -78,7 +78,7 @@ picture: bin/page.zip
 
 ## reference: regenerate the manual's lists of flags, metrics and endpoints
 reference:
-	SYNOD_REFERENCE=1 go test -count=1 -run TestTheReferenceLists ./native/synod
+	SYNOD_REFERENCE=1 go test -count=1 -run TestReferenceLists ./native/synod
 
 released := go run ./playground/bundle -check playground/released/page.zip
 
@@ -350,7 +350,7 @@ unit: build
 ## race: run the tests of the node and its parts with the race detector
 race: concurrent = $(filter-out $(simulated),$(shell go list ./native/... | grep -v /native/synod))
 # These tests only scan the bytes of files, which takes minutes under the race detector.
-race: bytewise = TornAtAnyByte|AnyChangedByte|AmongFalseFrames|ReleasedNodesLeft|OfAReleasedNode
+race: bytewise = TornAtAnyByte|AnyChangedByte|AmongFalseFrames|OfAReleasedNode
 race:
 	CGO_ENABLED=1 go test -race -timeout 10m -skip '$(bytewise)' $(concurrent)
 	go test -timeout 10m -run '$(bytewise)' ./native/disk ./native/node

@@ -132,7 +132,7 @@ func (m *model) verify(t *testing.T, fs *crashFS, l *Log) bool {
 // Power fails at each step in turn, and no acknowledged record may be lost. Removing many segments
 // at once must not leave a gap in the log (B-10). The disk is also full at times, which may only
 // delay records.
-func TestWhatSyncReturnedForSurvivesPowerFailureAtEveryStep(t *testing.T) {
+func TestSyncedRecordsSurvivePowerFailureAtEveryStep(t *testing.T) {
 	for _, direct := range []bool{true, false} {
 		for name, tear := range tears {
 			t.Run(fmt.Sprintf("direct=%v/%s", direct, name), func(t *testing.T) {
@@ -198,7 +198,7 @@ func lastBatch(t *testing.T, m *model, sizes ...int) (before *crashFS, w pending
 	return before, w
 }
 
-func TestALastWriteTornAtAnyByteIsCut(t *testing.T) {
+func TestLastWriteTornAtAnyByteIsTruncated(t *testing.T) {
 	var m model
 	before, w := lastBatch(t, &m, 100, 700, 20, 1)
 	for n := range w.data {
@@ -209,7 +209,7 @@ func TestALastWriteTornAtAnyByteIsCut(t *testing.T) {
 	}
 }
 
-func TestALastWriteThatReachesAnySubsetOfItsSectorsIsCut(t *testing.T) {
+func TestLastWriteWithAnyMissingSectorsIsTruncated(t *testing.T) {
 	var m model
 	before, w := lastBatch(t, &m, 700, 512, 800, 600, 500)
 	sectors := len(w.data) / sectorBytes
@@ -230,7 +230,7 @@ func TestALastWriteThatReachesAnySubsetOfItsSectorsIsCut(t *testing.T) {
 // A crash tears record 2 but leaves record 3 of the same batch intact. If a new record 2 of the
 // same length is then written, the stale record 3 must not be read as its successor. Record 2 ends
 // at a block boundary here, so that writing it again does not overwrite record 3.
-func TestARecordBehindATearIsNotTakenForTheSuccessorOfANewOne(t *testing.T) {
+func TestStaleRecordAfterATornWriteIsNotReplayed(t *testing.T) {
 	var m model
 	const length = blockBytes - 320 - frameBytes
 	before, w := lastBatch(t, &m, length, 30)
@@ -258,7 +258,7 @@ func TestARecordBehindATearIsNotTakenForTheSuccessorOfANewOne(t *testing.T) {
 }
 
 // A client's value may imitate a record with the right length and LSN, but it fails the salted CRC.
-func TestAValueThatImitatesARecordIsNotOne(t *testing.T) {
+func TestValueCannotImitateARecord(t *testing.T) {
 	forged := make([]byte, frameBytes+4)
 	putFrame(forged, 0, 3, 0, []byte("evil"))
 	require.Equal(t, uint64(3), binary.LittleEndian.Uint64(forged[8:]))

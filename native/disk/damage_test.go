@@ -32,7 +32,7 @@ func load(fs FS) (int, error) {
 }
 
 // B-07: acknowledged records are never mistaken for a torn tail.
-func TestADamagedMiddleIsRefusedWithFileAndOffset(t *testing.T) {
+func TestDamageInsideTheLogIsReportedWithFileAndOffset(t *testing.T) {
 	const first, each = blockBytes, frameBytes + 4000
 	for name, offset := range map[string]int64{
 		segmentName(1): first + 50,          // in a sealed segment
@@ -51,14 +51,14 @@ func TestADamagedMiddleIsRefusedWithFileAndOffset(t *testing.T) {
 	}
 }
 
-func TestAZeroedBlockInTheMiddleIsRefused(t *testing.T) {
+func TestZeroedBlockInsideTheLogIsRefused(t *testing.T) {
 	fs := nine(t)
 	clear(fs.names[segmentName(3)].view[blockBytes : 2*blockBytes])
 	_, err := load(fs)
 	require.ErrorContains(t, err, "record 7 cannot be read, but record 9")
 }
 
-func TestAMissingFileIsRefused(t *testing.T) {
+func TestMissingFileIsRefused(t *testing.T) {
 	for name, want := range map[string]string{
 		segmentName(1): "log-00000001, byte 0: missing, but DISK lists segments 1 to 3",
 		segmentName(2): "log-00000002, byte 0: missing",
@@ -78,7 +78,7 @@ func TestAMissingFileIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "missing", "a directory that lost its log is not a new one")
 }
 
-func TestALostDescriptionBesideOneSegmentWithRecordsIsRefused(t *testing.T) {
+func TestSegmentWithRecordsButNoManifestIsRefused(t *testing.T) {
 	fs := newCrashFS(true)
 	l, _ := start(t, "mem", crashOptions(fs, 1))
 	put(t, l, "one")
@@ -87,7 +87,7 @@ func TestALostDescriptionBesideOneSegmentWithRecordsIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "DISK, byte 0: missing, but the directory has 1 segments")
 }
 
-func TestASegmentOfAnotherDiskIsRefused(t *testing.T) {
+func TestSegmentOfAnotherDiskIsRefused(t *testing.T) {
 	fs := nine(t)
 	other := newCrashFS(true)
 	l, _ := start(t, "mem", crashOptions(other, 77))
@@ -107,7 +107,7 @@ func TestASegmentOfAnotherDiskIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "log-00000008, byte 0: unexpected file")
 }
 
-func TestATruncatedSegmentIsRefused(t *testing.T) {
+func TestTruncatedSegmentIsRefused(t *testing.T) {
 	for _, n := range []int{0, 1, 100, blockBytes - 1, blockBytes, 2 * blockBytes} {
 		fs := nine(t)
 		node := fs.names[segmentName(2)]
@@ -128,7 +128,7 @@ func TestATruncatedSegmentIsRefused(t *testing.T) {
 
 // A misdirected write can put a record with a valid checksum at the wrong offset of its own
 // segment. Replay must ignore that record.
-func TestAValidRecordInTheWrongPlaceIsNotRead(t *testing.T) {
+func TestValidRecordInTheWrongPlaceIsNotRead(t *testing.T) {
 	fs := newCrashFS(true)
 	l, _ := start(t, "mem", crashOptions(fs, 1))
 	put(t, l, "one", "two")
@@ -140,7 +140,7 @@ func TestAValidRecordInTheWrongPlaceIsNotRead(t *testing.T) {
 	require.Equal(t, 2, n)
 }
 
-func TestTheRestOfABlockIsZero(t *testing.T) {
+func TestBlockPaddingIsZero(t *testing.T) {
 	fs := newCrashFS(true)
 	l, _ := start(t, "mem", crashOptions(fs, 1))
 	put(t, l, long(1)[0], long(1)[0][:200], "three")
@@ -152,7 +152,7 @@ func TestTheRestOfABlockIsZero(t *testing.T) {
 
 // After any single byte of any file is changed, either the log is refused or all records are read.
 // The exception is a byte in the last batch, which may look like a torn write.
-func TestAnyChangedByteIsFoundOrHarmless(t *testing.T) {
+func TestAnyChangedByteIsDetectedOrHarmless(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	origin := nine(t)
 	for range 3000 {

@@ -8,7 +8,7 @@ import (
 )
 
 // The files must never be written again.
-func TestStoredManifestsWithExternalStateKeepTheirMeaning(t *testing.T) {
+func TestStoredManifestsWithExternalStateStayReadable(t *testing.T) {
 	for name, damaged := range map[string]bool{"testdata/DISK-3": false, "testdata/DISK-4": true} {
 		want := manifest{id: ID{1, 2, 3}, oldest: 4, newest: 5, damaged: damaged, external: true}
 		stored, err := os.ReadFile(name)

@@ -82,7 +82,7 @@ func TestRecordsAreReadBackInOrderOnEveryKindOfFile(t *testing.T) {
 	}
 }
 
-func TestWhatWasNotSyncedIsLostAtClose(t *testing.T) {
+func TestUnsyncedRecordsAreLostAtClose(t *testing.T) {
 	dir := t.TempDir()
 	l, _ := start(t, dir, small(dir))
 	put(t, l, "one")
@@ -119,7 +119,7 @@ func TestEachSegmentRepeatsTheHeader(t *testing.T) {
 	require.Equal(t, "promise 7", string(l.Header()))
 }
 
-func TestTheSecondStartSaysWhoHoldsTheDirectory(t *testing.T) {
+func TestSecondOpenNamesTheHolderOfTheDirectoryLock(t *testing.T) {
 	dir := t.TempDir()
 	start(t, dir, small(dir))
 	_, err := Open(dir, small(dir))
@@ -129,7 +129,7 @@ func TestTheSecondStartSaysWhoHoldsTheDirectory(t *testing.T) {
 	require.ErrorContains(t, err, fmt.Sprintf("%s is in use by process %d", dir, os.Getpid()))
 }
 
-func TestADiskKeepsItsIDAndAWipedOneGetsAnother(t *testing.T) {
+func TestDiskIDPersistsUntilTheDiskIsWiped(t *testing.T) {
 	dir := t.TempDir()
 	l, _ := start(t, dir, small(dir))
 	id := l.ID()
@@ -142,7 +142,7 @@ func TestADiskKeepsItsIDAndAWipedOneGetsAnother(t *testing.T) {
 	require.NotEqual(t, id, l.ID())
 }
 
-func TestAppendComesAfterReplay(t *testing.T) {
+func TestAppendRequiresReplayFirst(t *testing.T) {
 	l, err := Open("mem", crashOptions(newCrashFS(true), 1))
 	require.NoError(t, err)
 	_, err = l.Append([]byte("x"))
@@ -165,7 +165,7 @@ func TestAppendComesAfterReplay(t *testing.T) {
 }
 
 // B-08: after a failed sync nothing is acknowledged, and the sync is not tried again.
-func TestAFailedSyncIsTheEndOfTheLog(t *testing.T) {
+func TestFailedSyncStopsTheLogPermanently(t *testing.T) {
 	fs := newCrashFS(false)
 	l, _ := start(t, "mem", crashOptions(fs, 1))
 	put(t, l, "one")
@@ -190,7 +190,7 @@ func TestAFailedSyncIsTheEndOfTheLog(t *testing.T) {
 	require.Equal(t, syncs, fs.syncs)
 }
 
-func TestReleasedSegmentsAreGoneAndOneIsUsedAgain(t *testing.T) {
+func TestReleasedSegmentsAreRemovedAndOneIsReused(t *testing.T) {
 	dir := t.TempDir()
 	l, _ := start(t, dir, small(dir))
 	all := long(18)
@@ -215,7 +215,7 @@ func TestReleasedSegmentsAreGoneAndOneIsUsedAgain(t *testing.T) {
 	require.LessOrEqual(t, len(files), 5)
 }
 
-func TestAReaderFindsEveryDurableRecord(t *testing.T) {
+func TestReaderFindsEveryDurableRecord(t *testing.T) {
 	dir := t.TempDir()
 	opt := small(dir)
 	opt.SegmentBytes = 256 << 10
@@ -265,7 +265,7 @@ func TestAReaderFindsEveryDurableRecord(t *testing.T) {
 	}
 }
 
-func TestAppendGoesOnWhileSyncWaits(t *testing.T) {
+func TestAppendDoesNotBlockDuringSync(t *testing.T) {
 	dir := t.TempDir()
 	opt := small(dir)
 	opt.BatchBytes = 64 << 10
@@ -303,7 +303,7 @@ func TestAppendGoesOnWhileSyncWaits(t *testing.T) {
 	require.Equal(t, fmt.Sprint(n), got[n-1])
 }
 
-func TestASyncIsOneWriteAndAllocatesNothing(t *testing.T) {
+func TestSyncIsOneWriteAndAllocatesNothing(t *testing.T) {
 	for _, direct := range []bool{true, false} {
 		dir := t.TempDir()
 		l, _ := start(t, dir, Options{Header: header, Buffered: !direct})
@@ -339,7 +339,7 @@ func TestASyncIsOneWriteAndAllocatesNothing(t *testing.T) {
 	require.Equal(t, 50, fs.writes-writes)
 }
 
-func TestTheLogSaysWhenItGoesThroughThePageCache(t *testing.T) {
+func TestLogReportsWhenItUsesThePageCache(t *testing.T) {
 	var out bytes.Buffer
 	dir := t.TempDir()
 	opt := small(dir)
@@ -351,7 +351,7 @@ func TestTheLogSaysWhenItGoesThroughThePageCache(t *testing.T) {
 	require.Contains(t, out.String(), "page cache")
 }
 
-func TestAFileThatIsNoDirectoryIsRefusedAsSuch(t *testing.T) {
+func TestOpenRefusesAPathThatIsNotADirectory(t *testing.T) {
 	var out bytes.Buffer
 	opt := small("")
 	opt.FS, opt.Logger = nil, slog.New(slog.NewTextHandler(&out, nil))
@@ -363,7 +363,7 @@ func TestAFileThatIsNoDirectoryIsRefusedAsSuch(t *testing.T) {
 	require.Empty(t, out.String())
 }
 
-func TestWhatCannotBeReservedIsNotLeftBehind(t *testing.T) {
+func TestFailedPreallocationLeavesNoFile(t *testing.T) {
 	dir := t.TempDir()
 	fs, _, err := openDir(dir, true)
 	require.NoError(t, err)

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestNodesThatStartTogetherMayShareANewFolder(t *testing.T) {
+func TestConcurrentNodesCanCreateTheSameParentDirectory(t *testing.T) {
 	for range 20 {
 		shared := filepath.Join(t.TempDir(), "a", "b", "c")
 		var nodes sync.WaitGroup

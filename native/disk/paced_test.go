@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAFileIsTheSameThroughTheCacheAndPastIt(t *testing.T) {
+func TestBufferedAndDirectIOWriteTheSameFile(t *testing.T) {
 	data := make([]byte, 2*paceBytes+5)
 	rand.Read(data)
 	for _, buffered := range []bool{false, true} {
@@ -48,7 +48,7 @@ func (f *failsOnce) Sync() error {
 	return nil
 }
 
-func TestASyncThatFailedOnTheWayFailsTheFile(t *testing.T) {
+func TestFailedIntermediateSyncFailsTheFile(t *testing.T) {
 	f := pacedFile{File: &failsOnce{}}
 	_, err := f.WriteAt(make([]byte, syncBytes), 0)
 	require.ErrorIs(t, err, syscall.EIO)

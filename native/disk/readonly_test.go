@@ -22,7 +22,7 @@ func contents(t *testing.T, dir string) map[string]string {
 	return out
 }
 
-func TestAReadOnlyLogLeavesItsDirectoryAlone(t *testing.T) {
+func TestReadOnlyLogDoesNotModifyItsDirectory(t *testing.T) {
 	dir := t.TempDir()
 	_, err := ReadOnly(dir)
 	require.ErrorIs(t, err, fs.ErrNotExist)

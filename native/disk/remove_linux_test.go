@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestARemovedFileStaysWholeForWhoeverStillHasIt(t *testing.T) {
+func TestRemovedFileStaysIntactWhileStillReferenced(t *testing.T) {
 	const size = 3 * shrinkBytes
 	f := &osFS{dir: t.TempDir()}
 	path := func(name string) string { return filepath.Join(f.dir, name) }

@@ -23,7 +23,7 @@ func spent(t *testing.T, l *Log, fs *crashFS) (record []byte, records int) {
 	}
 }
 
-func TestALogWaitsForRoomAndGoesOn(t *testing.T) {
+func TestLogWaitsForFreeSpaceAndResumes(t *testing.T) {
 	fs, opt := newCrashFS(true), small("mem")
 	opt.FS = fs
 	l, _ := start(t, "mem", opt)
@@ -58,7 +58,7 @@ func TestALogWaitsForRoomAndGoesOn(t *testing.T) {
 	put(t, l, string(record))
 }
 
-func TestALogLeavesTheRoomThatItIsToKeepFree(t *testing.T) {
+func TestLogKeepsTheReservedSpaceFree(t *testing.T) {
 	fs, opt := newCrashFS(true), small("mem")
 	opt.FS = fs
 	l, _ := start(t, "mem", opt)
@@ -72,8 +72,8 @@ func TestALogLeavesTheRoomThatItIsToKeepFree(t *testing.T) {
 	put(t, l, string(record))
 }
 
-// TestABatchThatHasNoRoomIsWrittenLater simulates a full copy-on-write file system.
-func TestABatchThatHasNoRoomIsWrittenLater(t *testing.T) {
+// TestBatchIsWrittenLaterIfTheDiskIsFull simulates a full copy-on-write file system.
+func TestBatchIsWrittenLaterIfTheDiskIsFull(t *testing.T) {
 	for _, direct := range []bool{true, false} {
 		fs, opt := newCrashFS(direct), small("mem")
 		opt.FS, fs.moves = fs, true
@@ -97,7 +97,7 @@ func TestABatchThatHasNoRoomIsWrittenLater(t *testing.T) {
 	}
 }
 
-func TestAFileSystemThatCannotBeBelievedTellsNothing(t *testing.T) {
+func TestFreeSpaceIsUnknownIfStatfsIsImplausible(t *testing.T) {
 	for _, c := range []struct {
 		all, free, available uint64
 		size                 int64
@@ -123,7 +123,7 @@ func TestAFileSystemThatCannotBeBelievedTellsNothing(t *testing.T) {
 	}
 }
 
-func TestASmallDiskHasSmallSegments(t *testing.T) {
+func TestSmallDiskHasSmallSegments(t *testing.T) {
 	for _, c := range []struct{ disk, segment int64 }{
 		{0, 64 << 20}, {64 << 20, 8 << 20}, {300 << 20, 9 << 20}, {1 << 30, 32 << 20},
 		{2 << 30, 64 << 20}, {1 << 40, 64 << 20},

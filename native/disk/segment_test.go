@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlyASmallBatchOnNewBlocksWritesZerosAheadAndNeverPastTheFile(t *testing.T) {
+func TestOnlySmallBatchesZeroFillAheadWithinTheFile(t *testing.T) {
 	s, b := &segment{size: 1 << 20}, &batch{start: blockBytes, n: 100}
 	require.Equal(t, 256<<10, s.zerosBehind(b, 0))
 	s.written = 2 * blockBytes

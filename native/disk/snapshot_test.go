@@ -87,7 +87,7 @@ func shoot(t *testing.T, fs *crashFS, seed, from, sure uint64, m *model) uint64 
 	return sure
 }
 
-func TestACommittedSnapshotSurvivesPowerFailureAtEveryStep(t *testing.T) {
+func TestCommittedSnapshotSurvivesPowerFailureAtEveryStep(t *testing.T) {
 	for name, tear := range tears {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -130,7 +130,7 @@ func whole(t *testing.T, fs *crashFS, sure uint64) {
 	}
 }
 
-func TestASnapshotIsReceivedByPiecesInAnyOrderOfBytesOnceWhole(t *testing.T) {
+func TestSnapshotReceivedInPiecesIsValidOnlyWhenComplete(t *testing.T) {
 	from := &Snapshots{fs: newCrashFS(false), begun: new(atomic.Int64)}
 	to := &Snapshots{fs: newCrashFS(false), begun: new(atomic.Int64)}
 	require.NoError(t, writeSnapshot(from, 5))
@@ -162,7 +162,7 @@ func TestASnapshotIsReceivedByPiecesInAnyOrderOfBytesOnceWhole(t *testing.T) {
 	require.True(t, Missing(err))
 }
 
-func TestASnapshotUnderAnotherNumberOrChangedAnywhereIsDamage(t *testing.T) {
+func TestRenamedOrModifiedSnapshotIsReportedAsCorrupt(t *testing.T) {
 	fs := newCrashFS(false)
 	s := &Snapshots{fs: fs, begun: new(atomic.Int64)}
 	require.NoError(t, writeSnapshot(s, 5))

@@ -81,7 +81,7 @@ func TestBadLastBlockHidesOnlyTheLastBatch(t *testing.T) {
 	require.Equal(t, Summary{8, []byte("trailer")}, trailer)
 }
 
-func TestNewerIntactCopyOfTheSummaryCounts(t *testing.T) {
+func TestNewestIntactCopyOfTheSummaryIsUsed(t *testing.T) {
 	for _, name := range summaryNames {
 		fs := summarized(t, 1, 2)
 		outdated := slices.Clone(fs.names[name].view)
@@ -274,7 +274,7 @@ func TestDamagedFilesAreSetAside(t *testing.T) {
 	require.Len(t, left, len(names)-len(aside))
 }
 
-func TestReplacementIsVerifiedBeforeADamagedSnapshotGoes(t *testing.T) {
+func TestDamagedSnapshotIsKeptUntilItsReplacementIsVerified(t *testing.T) {
 	fs := summarized(t, 1, 1)
 	l, _, _ := survey(t, fs)
 	s := l.Snapshots()
@@ -368,7 +368,7 @@ func TestReleasedSegmentOfADamagedLogIsSetAside(t *testing.T) {
 	}
 }
 
-func TestSpareLosesAnAbandonedHeaderBeforeItIsReused(t *testing.T) {
+func TestSpareSegmentLosesItsStaleHeaderBeforeReuse(t *testing.T) {
 	fs := summarized(t, 1, 1)
 	l, _, _ := survey(t, fs)
 	abandoned, err := l.newSegment(2, 2)

@@ -9,7 +9,7 @@ import (
 )
 
 // A file from another version is not damage: the error names its format and the next step.
-func TestADirectoryOfAnotherVersionSaysSo(t *testing.T) {
+func TestUnknownFormatVersionIsNotReportedAsDamage(t *testing.T) {
 	for begins, says := range map[string]string{
 		"synod disk 2\nnew yes\n": "DISK has format 2, and this program reads format 1: a newer",
 		"synod disk 12\n":         "DISK has format 12, and this program reads format 1: a newer",

@@ -71,7 +71,7 @@ func TestAlarmsAreRaisedListedAndCleared(t *testing.T) {
 	require.Equal(t, codes.InvalidArgument, status.Code(err))
 }
 
-func TestStatusTellsAlarmsAsEtcdDoes(t *testing.T) {
+func TestStatusReportsAlarmsAsEtcdDoes(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	node.mu.Lock()
@@ -84,7 +84,7 @@ func TestStatusTellsAlarmsAsEtcdDoes(t *testing.T) {
 	require.Positive(t, out.DbSize, "etcdctl divides by it")
 }
 
-func TestAMemberWhoseStoreIsWrongIsListedWhileTheOthersGoOn(t *testing.T) {
+func TestCorruptMemberIsListedWhileTheOthersKeepServing(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	node.mu.Lock()
@@ -101,7 +101,7 @@ func TestAMemberWhoseStoreIsWrongIsListedWhileTheOthersGoOn(t *testing.T) {
 	require.ErrorContains(t, nodeError(ErrAstray), "ask another node")
 }
 
-func TestCompactedSpaceIsFreeWhenAPhysicalCompactionOrADisarmReturns(t *testing.T) {
+func TestPhysicalCompactionAndDisarmWaitUntilSpaceIsFreed(t *testing.T) {
 	t.Parallel()
 	n := newReplica(t, nil)
 	client := serve(t, n)

@@ -8,7 +8,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-func TestAClientThatLogsInGoesOnWithout(t *testing.T) {
+func TestClientWithAPasswordWorksWhileAuthIsDisabled(t *testing.T) {
 	endpoint := serve(t, newMemoryNode()).Endpoints()[0]
 	client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}, Username: "root",
 		Password: "secret"})
@@ -18,7 +18,7 @@ func TestAClientThatLogsInGoesOnWithout(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestANodeThatIsNoAuthorityHasNoUsersAndRoles(t *testing.T) {
+func TestNodeWithoutAuthSupportHasNoUsersOrRoles(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	ctx := t.Context()
 	status, err := client.AuthStatus(ctx)

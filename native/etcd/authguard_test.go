@@ -103,7 +103,7 @@ func firstAnswer(ctx context.Context, conn *grpc.ClientConn, method string, requ
 	return string(answer.ProtoReflect().GetUnknown())
 }
 
-func TestEveryMethodOfEveryServerChecksWhoAsks(t *testing.T) {
+func TestEveryGRPCMethodChecksCredentials(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	ann, bob, key := u.as("ann"), u.as("bob"), []byte("bob")
@@ -153,7 +153,7 @@ func TestEveryMethodOfEveryServerChecksWhoAsks(t *testing.T) {
 	require.ErrorContains(t, err, "etcd.Authority")
 }
 
-func TestThePipelineAndTheGatewayCheckWhoAsks(t *testing.T) {
+func TestPipelineAndGatewayCheckCredentials(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	f, c, _ := servePipeline(t, u.node)
@@ -180,7 +180,7 @@ func TestThePipelineAndTheGatewayCheckWhoAsks(t *testing.T) {
 	g.post(200, "/v3/kv/put", ann, "Authorization", "Bearer "+u.token("ann"))
 }
 
-func TestAFeatureLevelIsRaisedOnlyAsFarAsNeeded(t *testing.T) {
+func TestFeatureLevelIsRaisedOnlyAsFarAsNeeded(t *testing.T) {
 	t.Parallel()
 	n, ctx := newReplica(t, nil), metadata.AppendToOutgoingContext(t.Context(), "token", "old")
 	u := &withUsers{serve(t, n), t, n}
@@ -201,7 +201,7 @@ func TestAFeatureLevelIsRaisedOnlyAsFarAsNeeded(t *testing.T) {
 	require.EqualValues(t, 2, level())
 }
 
-func TestAClientLogsInAgainAfterANewHash(t *testing.T) {
+func TestClientLogsInAgainAfterItsPasswordHashChanges(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	client, err := clientv3.New(clientv3.Config{Endpoints: u.Endpoints(), Logger: zap.NewNop(),
@@ -227,7 +227,7 @@ func TestAClientLogsInAgainAfterANewHash(t *testing.T) {
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthMgmt)
 }
 
-func TestATokenLastsWhileItIsUsed(t *testing.T) {
+func TestTokenStaysValidWhileItIsUsed(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	used, idle := u.as("ann"), u.as("ann")
@@ -265,7 +265,7 @@ func (l *lagging) Auth() *kv.Auth {
 	return l.Authority.Auth()
 }
 
-func TestANodeThatLagsJudgesAsTheOthers(t *testing.T) {
+func TestLaggingNodeMakesTheSameAuthDecisions(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	put := func(ctx context.Context, old *kv.Auth, times int64) error {
@@ -285,7 +285,7 @@ func TestANodeThatLagsJudgesAsTheOthers(t *testing.T) {
 	require.ErrorIs(t, put(ann, before, 99), rpctypes.ErrGRPCPermissionDenied)
 }
 
-func TestUsersWaitForTheirLocksSideBySide(t *testing.T) {
+func TestUsersWaitForLocksConcurrently(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	locks, root := v3lockpb.NewLockClient(u.ActiveConnection()), u.as("root")

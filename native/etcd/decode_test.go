@@ -48,7 +48,7 @@ func usualRequests() map[kv.Op][]marshaler {
 	return all
 }
 
-func TestDecoderTakesUsualRequestsWithoutAllocating(t *testing.T) {
+func TestDecoderParsesCommonRequestsWithoutAllocating(t *testing.T) {
 	var d decoder
 	var r kv.Request
 	for op, requests := range usualRequests() {

@@ -53,7 +53,7 @@ func (g *testGateway) post(code int, path, body string, headers ...string) strin
 	return string(text)
 }
 
-func TestTheGatewayAnswersInEtcdsJSON(t *testing.T) {
+func TestGatewayReturnsTheSameJSONAsEtcd(t *testing.T) {
 	t.Parallel()
 	g := newTestGateway(t, nil)
 	for _, method := range gatewayRoutes {
@@ -88,7 +88,7 @@ func TestTheGatewayAnswersInEtcdsJSON(t *testing.T) {
 	require.Empty(t, g.codec.answers.room, "the large answer gave its room back")
 }
 
-func TestAWebPageCannotUseTheGateway(t *testing.T) {
+func TestWebPageCannotUseTheGateway(t *testing.T) {
 	t.Parallel()
 	g := newTestGateway(t, nil)
 	for _, origin := range []string{"http://other.example", "http://any.example", "null"} {
@@ -106,7 +106,7 @@ func TestAWebPageCannotUseTheGateway(t *testing.T) {
 		"kvs")
 }
 
-func TestAStreamOfTheGatewayOutlivesTimeoutsAndEndsWithTheFrontend(t *testing.T) {
+func TestGatewayStreamOutlivesTimeoutsAndEndsAtShutdown(t *testing.T) {
 	t.Parallel()
 	g := newTestGateway(t, func(s *http.Server) {
 		// These timeouts expire before any handler starts.

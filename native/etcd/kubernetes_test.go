@@ -10,11 +10,11 @@ import (
 	"go.etcd.io/etcd/client/v3/kubernetes"
 )
 
-// TestKubernetesKeepsItsObjectsHere imitates a Kubernetes apiserver, using the same client. It
+// TestKubernetesStorageOperationsWork imitates a Kubernetes apiserver, using the same client. It
 // updates objects by compare-and-swap, lists them in pages, keeps a cache with a watch and progress
 // requests, and compacts as one of several apiservers. Kubernetes' own storage tests run in `make
 // soak`.
-func TestKubernetesKeepsItsObjectsHere(t *testing.T) {
+func TestKubernetesStorageOperationsWork(t *testing.T) {
 	t.Parallel()
 	c := serve(t, newReplica(t, nil))
 	k := kubernetes.Client{Client: c}

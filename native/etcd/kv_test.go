@@ -34,7 +34,7 @@ func fill(t *testing.T, client *clientv3.Client) {
 	}
 }
 
-func TestAPutIsReadBackWithItsRevisions(t *testing.T) {
+func TestPutIsReadBackWithItsRevisions(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	fill(t, client)
 	_, err := client.Put(t.Context(), "a", "again")
@@ -51,7 +51,7 @@ func TestAPutIsReadBackWithItsRevisions(t *testing.T) {
 	require.EqualValues(t, 7, out.Header.RaftTerm)
 }
 
-func TestThePreviousPairComesIfAsked(t *testing.T) {
+func TestPrevKVIsReturnedOnRequest(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	out, err := client.Put(t.Context(), "a", "1", clientv3.WithPrevKV())
 	require.NoError(t, err)
@@ -67,7 +67,7 @@ func TestThePreviousPairComesIfAsked(t *testing.T) {
 	require.Equal(t, "2", string(got.Kvs[0].Value))
 }
 
-func TestRangesTakeTheClientsOptions(t *testing.T) {
+func TestRangeHonorsClientOptions(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	fill(t, client)
 	_, err := client.Put(t.Context(), "b", "0")
@@ -111,7 +111,7 @@ func TestRangesTakeTheClientsOptions(t *testing.T) {
 	require.Empty(t, out.Kvs[0].Value)
 }
 
-func TestReadsPassTheLogByAndAreConfirmedUnlessTheyAreSerializable(t *testing.T) {
+func TestReadsBypassTheLogAndAreConfirmedUnlessSerializable(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	fill(t, client)
@@ -141,7 +141,7 @@ func TestReadsPassTheLogByAndAreConfirmedUnlessTheyAreSerializable(t *testing.T)
 	require.Equal(t, before+1, node.slots(), "what may write is a command, whatever it does")
 }
 
-func TestAReadThatNobodyConfirmsIsNotAnsweredFromAnOldState(t *testing.T) {
+func TestUnconfirmedReadDoesNotReturnStaleData(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	for fails, want := range map[error]error{
@@ -154,7 +154,7 @@ func TestAReadThatNobodyConfirmsIsNotAnsweredFromAnOldState(t *testing.T) {
 	}
 }
 
-func TestADeleteTellsWhatItRemoved(t *testing.T) {
+func TestDeleteReportsTheRemovedKeys(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	fill(t, client)
 	out, err := client.Delete(t.Context(), "b", clientv3.WithRange("d"), clientv3.WithPrevKV())
@@ -168,7 +168,7 @@ func TestADeleteTellsWhatItRemoved(t *testing.T) {
 	require.EqualValues(t, 6, out.Header.Revision)
 }
 
-func TestATransactionTakesOneBranch(t *testing.T) {
+func TestTransactionTakesOneBranch(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	fill(t, client)
 	run := func(cmp clientv3.Cmp) *clientv3.TxnResponse {
@@ -195,7 +195,7 @@ func TestATransactionTakesOneBranch(t *testing.T) {
 	require.EqualValues(t, 7, nested.Responses[0].GetResponsePut().Header.Revision)
 }
 
-func TestComparesCarryTheirTarget(t *testing.T) {
+func TestTxnComparesEachKindOfTarget(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	fill(t, client)
 	_, err := client.Put(t.Context(), "c", "3")
@@ -216,7 +216,7 @@ func TestComparesCarryTheirTarget(t *testing.T) {
 	require.False(t, holds(clientv3.Compare(clientv3.Value("a"), "<", "3").WithRange("d")))
 }
 
-func TestCompactionIsToldToReadersOfThePast(t *testing.T) {
+func TestReadOfACompactedRevisionFails(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	fill(t, client)
 	out, err := client.Compact(t.Context(), 4, clientv3.WithCompactPhysical())
@@ -232,7 +232,7 @@ func TestCompactionIsToldToReadersOfThePast(t *testing.T) {
 	require.Equal(t, rpctypes.ErrFutureRev, err)
 }
 
-func TestRefusalsAreTheOnesThatClientsKnow(t *testing.T) {
+func TestInvalidRequestsReturnEtcdErrors(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	ctx := t.Context()
@@ -279,7 +279,7 @@ func TestRefusalsAreTheOnesThatClientsKnow(t *testing.T) {
 	require.EqualValues(t, 2, node.slots(), "what can be judged here costs no slot")
 }
 
-func TestTheLargestRequestPasses(t *testing.T) {
+func TestLargestAllowedRequestSucceeds(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	value := string(make([]byte, 3<<19-100))
 	_, err := client.Put(t.Context(), "a", value)
@@ -289,7 +289,7 @@ func TestTheLargestRequestPasses(t *testing.T) {
 	require.Len(t, out.Kvs[0].Value, len(value))
 }
 
-func TestWhatIsNotServedSaysSo(t *testing.T) {
+func TestUnsupportedMethodsReturnAnExplanation(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	ctx := t.Context()
 	for want, run := range map[string]func() error{

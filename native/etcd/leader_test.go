@@ -23,7 +23,7 @@ func (n *memoryNode) setLeader(id uint64) {
 	n.status.LeaderID = id
 }
 
-func TestARequestThatRequiresALeaderIsRefusedWithoutOne(t *testing.T) {
+func TestRequestThatRequiresALeaderIsRefusedWithoutOne(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	_, err := client.Put(t.Context(), "a", "1")
@@ -46,7 +46,7 @@ type quietStream struct {
 
 func (s quietStream) Context() context.Context { return s.ctx }
 
-func TestAStreamThatRequiresALeaderWaitsForAnElectionAndNoLonger(t *testing.T) {
+func TestRequireLeaderStreamWaitsOnlyForOneElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newMemoryNode()
 		ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(
@@ -70,7 +70,7 @@ func TestAStreamThatRequiresALeaderWaitsForAnElectionAndNoLonger(t *testing.T) {
 	})
 }
 
-func TestAMemberThatIsNotReadyIsUnavailable(t *testing.T) {
+func TestMemberThatIsNotReadyIsUnavailable(t *testing.T) {
 	err := nodeError(ErrNotReady)
 	require.Equal(t, codes.Unavailable, status.Code(err))
 	require.ErrorContains(t, err, "not ready")

@@ -78,7 +78,7 @@ func TestLeasesAnswerAsEtcdDoes(t *testing.T) {
 	require.Empty(t, got.Kvs)
 }
 
-func TestTooManyLeasesAreNotTooManyRequests(t *testing.T) {
+func TestLeaseLimitHasItsOwnError(t *testing.T) {
 	t.Parallel()
 	few := newMemoryNode()
 	few.store = kv.New(kv.Limits{Leases: 1})
@@ -93,9 +93,9 @@ func TestTooManyLeasesAreNotTooManyRequests(t *testing.T) {
 	require.ErrorContains(t, err, "too many leases")
 }
 
-// TestAStreamOfRenewalsIsAnsweredToItsEnd sends more requests than one command can hold, and
-// immediately closes its side of the stream.
-func TestAStreamOfRenewalsIsAnsweredToItsEnd(t *testing.T) {
+// TestKeepAliveStreamAnswersAllRequestsAfterCloseSend sends more requests than one command can
+// hold, and immediately closes its side of the stream.
+func TestKeepAliveStreamAnswersAllRequestsAfterCloseSend(t *testing.T) {
 	t.Parallel()
 	node := newReplica(t, nil)
 	client := serve(t, node)
@@ -137,7 +137,7 @@ func TestAStreamOfRenewalsIsAnsweredToItsEnd(t *testing.T) {
 	require.Less(t, node.Status().Applied-before, uint64(many/8), "many share a command")
 }
 
-func TestWhatWaitsEndsWithItsNode(t *testing.T) {
+func TestOpenStreamsEndWhenTheNodeStops(t *testing.T) {
 	t.Parallel()
 	node := newReplica(t, nil).(replica)
 	client := serve(t, node)
@@ -205,7 +205,7 @@ func waitForLocks(t *testing.T, client *clientv3.Client, held int64) chan error 
 	return ended
 }
 
-func TestALeaseTakesItsKeysWithIt(t *testing.T) {
+func TestKeysAreDeletedWithTheirLease(t *testing.T) {
 	t.Parallel()
 	client := serve(t, newReplica(t, nil))
 	lease, err := client.Grant(t.Context(), 1)

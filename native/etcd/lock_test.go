@@ -138,7 +138,7 @@ func TestLocksAndElectionsAnswerAsEtcdDoes(t *testing.T) {
 	answersAsEtcd(t, "testdata/lock.txt", newReplica(t, nil), lockTranscript)
 }
 
-func TestAWaiterThatLostItsKeyWinsNeitherLockNorElection(t *testing.T) {
+func TestWaiterThatLostItsKeyWinsNeitherLockNorElection(t *testing.T) {
 	t.Parallel()
 	client, ctx := serve(t, newReplica(t, nil)), t.Context()
 	conn := client.ActiveConnection()
@@ -197,7 +197,7 @@ func TestAWaiterThatLostItsKeyWinsNeitherLockNorElection(t *testing.T) {
 	}
 }
 
-func TestAnObserverThatLosesItsPermissionHearsNoMore(t *testing.T) {
+func TestElectionObserverStopsWhenItLosesPermission(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	root := u.as("root")

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-func TestStatusTellsTheNodesStatus(t *testing.T) {
+func TestStatusReportsTheNodeState(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	fill(t, client)
@@ -49,9 +49,10 @@ func TestMembersAreListed(t *testing.T) {
 	require.EqualValues(t, 0xc1, out.Header.ClusterId)
 }
 
-// TestAListOfMembersIsConfirmedUnlessAnyWillDo matters to clients that replace their endpoints with
-// the member list. A stale list from a partitioned member might contain no working member.
-func TestAListOfMembersIsConfirmedUnlessAnyWillDo(t *testing.T) {
+// TestMemberListIsLinearizableUnlessSerializableIsSet matters to clients that replace their
+// endpoints with the member list. A stale list from a partitioned member might contain no working
+// member.
+func TestMemberListIsLinearizableUnlessSerializableIsSet(t *testing.T) {
 	node := newMemoryNode()
 	node.fail = func(context.Context, []byte) error { return ErrNoLeader }
 	client := serve(t, node)
@@ -62,7 +63,7 @@ func TestAListOfMembersIsConfirmedUnlessAnyWillDo(t *testing.T) {
 	require.Len(t, out.Members, 2)
 }
 
-func TestMembersArePromotedAndRemovedAndTheLeadMoves(t *testing.T) {
+func TestMemberPromoteRemoveAndMoveLeaderWork(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	out, err := client.MemberPromote(t.Context(), 0xb2)
 	require.NoError(t, err)
@@ -82,7 +83,7 @@ func TestMembersArePromotedAndRemovedAndTheLeadMoves(t *testing.T) {
 	require.EqualValues(t, 0xb2, tells.Leader)
 }
 
-func TestMembersWithTheSamePairsHaveTheSameHash(t *testing.T) {
+func TestMembersWithTheSameDataHaveTheSameHash(t *testing.T) {
 	a, b := serve(t, newMemoryNode()), serve(t, newMemoryNode())
 	fill(t, a)
 	fill(t, b)

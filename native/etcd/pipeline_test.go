@@ -33,7 +33,7 @@ func askPipeline(t *testing.T, c *pipeline.Client, m pipeline.Method,
 	return &answer
 }
 
-func TestThePipelineAnswersAsGRPCDoes(t *testing.T) {
+func TestPipelineAnswersAsGRPCDoes(t *testing.T) {
 	t.Parallel()
 	for _, n := range []Node{newReplica(t, nil), newMemoryNode()} {
 		_, c, _ := servePipeline(t, n)
@@ -61,7 +61,7 @@ func TestThePipelineAnswersAsGRPCDoes(t *testing.T) {
 	}
 }
 
-func TestMoreRequestsThanAreServedAtATimeWaitAndAreAnsweredOnce(t *testing.T) {
+func TestPipelineQueuesExcessRequestsAndAnswersEachOnce(t *testing.T) {
 	t.Parallel()
 	f, c, address := servePipeline(t, newReplica(t, nil))
 	put := &pb.PutRequest{Key: []byte("k")}

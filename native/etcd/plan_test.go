@@ -52,7 +52,7 @@ func TestUnstartedMembersAreAddedUpdatedAndRemovedAsInEtcd(t *testing.T) {
 	require.Equal(t, `ID:3 peerURLs:"http://d.test:1" isLearner:true `, list.Members[1].String())
 }
 
-func TestMembersThatAreAddedAtOnceEachGetANumber(t *testing.T) {
+func TestConcurrentlyAddedMembersGetDistinctIDs(t *testing.T) {
 	t.Parallel()
 	client := servePairs(t, 1, 1)
 	var callers sync.WaitGroup

@@ -43,7 +43,7 @@ func filled(pairs, bytes int) openNode {
 	return n
 }
 
-func TestALargeAnswerIsEncodedAsGRPCDoes(t *testing.T) {
+func TestLargeResponseIsEncodedAsGRPCDoes(t *testing.T) {
 	rng := rand.New(rand.NewSource(1))
 	bytes := func(most int) []byte {
 		b := make([]byte, max(rng.Intn(2*most)-most, 0))
@@ -73,7 +73,7 @@ func TestALargeAnswerIsEncodedAsGRPCDoes(t *testing.T) {
 
 // Building a response takes little memory if its values are large, because they are shared with the
 // store. If they are small, it takes at most a few times the size of the response.
-func TestAnAnswerTakesLittleMemoryBesidesTheStore(t *testing.T) {
+func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
 	for _, c := range []struct {
 		pairs, bytes int
 		most         float64 // bytes allocated for one byte of the answer
@@ -99,7 +99,7 @@ func TestAnAnswerTakesLittleMemoryBesidesTheStore(t *testing.T) {
 }
 
 // A transaction copies the values that it reads only once, even if it also writes.
-func TestAnAnswerWithinATransactionIsCopiedOnce(t *testing.T) {
+func TestRangeInATransactionCopiesValuesOnce(t *testing.T) {
 	node := filled(1000, 8000)
 	a := newAnswers()
 	server, codec := &kvServer{endpoint{node: node}, a}, newCodec(a)
@@ -141,7 +141,7 @@ func detectsRaces() bool {
 	return slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
 
-func TestLargeAnswersWaitForEachOther(t *testing.T) {
+func TestLargeResponsesWaitForEachOther(t *testing.T) {
 	a := newAnswers()
 	release, err := a.reserve(t.Context(), 10*roomBytes)
 	require.NoError(t, err, "the largest comes alone")
@@ -166,7 +166,7 @@ func TestLargeAnswersWaitForEachOther(t *testing.T) {
 		time.Millisecond)
 }
 
-func TestManyReadersOfManyPairsGetThemAll(t *testing.T) {
+func TestConcurrentLargeRangesReturnEveryKey(t *testing.T) {
 	const pairs = 3000
 	client := serve(t, filled(pairs, 1000))
 	all := []clientv3.OpOption{clientv3.WithPrefix(), clientv3.WithSerializable()}

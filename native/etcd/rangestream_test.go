@@ -45,7 +45,7 @@ func servePairs(t *testing.T, pairs, valueBytes int) *clientv3.Client {
 	return client
 }
 
-func TestTheChunksOfAStreamMergeToTheAnswerOfRange(t *testing.T) {
+func TestRangeStreamChunksAddUpToTheRangeResponse(t *testing.T) {
 	t.Parallel()
 	client := servePairs(t, 35, 3)
 	for _, c := range []struct {
@@ -82,7 +82,7 @@ func TestTheChunksOfAStreamMergeToTheAnswerOfRange(t *testing.T) {
 	}
 }
 
-func TestAStreamKeepsItsRevisionAndItsChunksAreBounded(t *testing.T) {
+func TestRangeStreamKeepsItsRevisionAndBoundsItsChunks(t *testing.T) {
 	t.Parallel()
 	const pairs, valueBytes = 24, 300 << 10
 	client := servePairs(t, pairs, valueBytes)

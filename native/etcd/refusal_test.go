@@ -14,7 +14,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-func TestAnUnknownOutcomeIsUnavailableAndSaysSo(t *testing.T) { // B-22
+func TestUnknownOutcomeIsReportedAsUnavailable(t *testing.T) { // B-22
 	node := newMemoryNode()
 	client := serve(t, node)
 	node.failWith(func(context.Context, []byte) error {
@@ -26,7 +26,7 @@ func TestAnUnknownOutcomeIsUnavailableAndSaysSo(t *testing.T) { // B-22
 	require.ErrorContains(t, err, "slot 9")
 }
 
-func TestAWriteOfUnknownOutcomeIsNotRetriedByTheClient(t *testing.T) {
+func TestWriteOfUnknownOutcomeIsNotRetriedByTheClient(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	tries := 0
@@ -39,7 +39,7 @@ func TestAWriteOfUnknownOutcomeIsNotRetriedByTheClient(t *testing.T) {
 	require.Equal(t, 1, tries)
 }
 
-func TestDefiniteRefusalsAreTheOnesThatClientsKnow(t *testing.T) {
+func TestDefiniteRefusalsMapToEtcdErrors(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	for refused, want := range map[error]error{
@@ -57,7 +57,7 @@ func TestDefiniteRefusalsAreTheOnesThatClientsKnow(t *testing.T) {
 	}
 }
 
-func TestTheCallersDeadlineIsReportedAsSuch(t *testing.T) {
+func TestCallerTimeoutIsReportedAsDeadlineExceeded(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	node.failWith(func(ctx context.Context, _ []byte) error {
@@ -70,14 +70,14 @@ func TestTheCallersDeadlineIsReportedAsSuch(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 }
 
-func TestAWaitThatTheServerEndsIsAnUnknownOutcome(t *testing.T) {
+func TestServerSideTimeoutIsAnUnknownOutcome(t *testing.T) {
 	node := newMemoryNode()
 	node.failWith(func(context.Context, []byte) error { return context.DeadlineExceeded })
 	_, err := endpoint{node: node}.ask(t.Context(), nil, false, false)
 	require.ErrorIs(t, err, ErrUnknownOutcome)
 }
 
-func TestAReadThatIsGivenUpHasNoOutcome(t *testing.T) {
+func TestCanceledReadIsNotAnUnknownOutcome(t *testing.T) {
 	node := newMemoryNode()
 	node.failWith(func(context.Context, []byte) error { return context.Canceled })
 	ctx, cancel := context.WithCancel(t.Context())
@@ -99,7 +99,7 @@ type babbler struct {
 
 func (b babbler) Do(context.Context, []byte) ([]byte, error) { return b.answer, nil }
 
-func TestAnAnswerThatIsNoneIsNotASuccess(t *testing.T) {
+func TestMalformedResponseIsAnInternalError(t *testing.T) {
 	for _, answer := range [][]byte{
 		nil, []byte("junk"), kv.AppendResponse(nil, &kv.Response{Op: kv.OpRange}),
 	} {
@@ -110,7 +110,7 @@ func TestAnAnswerThatIsNoneIsNotASuccess(t *testing.T) {
 	}
 }
 
-func TestEachCodeOfTheStateMachineHasItsError(t *testing.T) {
+func TestEveryStateMachineCodeMapsToAnError(t *testing.T) {
 	for code := kv.OK + 1; code.String() != "unknown code"; code++ {
 		require.NotEqual(t, codes.Internal, status.Code(refusal(code)), "%v", code)
 	}

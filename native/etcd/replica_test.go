@@ -27,7 +27,7 @@ func newReplica(t testing.TB, others map[paxos.NodeID]string) Node {
 	return FromNode(n)
 }
 
-func TestANodeIsAMemberInEtcdsTerms(t *testing.T) {
+func TestNodeIsReportedAsAnEtcdMember(t *testing.T) {
 	t.Parallel()
 	client := serve(t, newReplica(t, nil))
 	_, err := client.Put(t.Context(), "a", "1")
@@ -49,7 +49,7 @@ func TestANodeIsAMemberInEtcdsTerms(t *testing.T) {
 	require.Positive(t, tells.RaftAppliedIndex)
 }
 
-func TestAMemberThatIsNotThereIsNotFound(t *testing.T) {
+func TestUnknownMemberIsNotFound(t *testing.T) {
 	t.Parallel()
 	client := serve(t, newReplica(t, nil))
 	_, err := client.Put(t.Context(), "a", "1")
@@ -66,7 +66,7 @@ func TestAMemberThatIsNotThereIsNotFound(t *testing.T) {
 	require.Equal(t, rpctypes.ErrMemberNotLearner, err, "it is there, and votes")
 }
 
-func TestANodeThatHasMetNoClusterSaysThatItIsNotReady(t *testing.T) {
+func TestNodeIsNotReadyBeforeItJoinsACluster(t *testing.T) {
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

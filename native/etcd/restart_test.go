@@ -85,7 +85,7 @@ func watchFrom(revision int64) *pb.WatchRequest {
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("bob"), StartRevision: revision}}}
 }
 
-func TestARestartedNodeDecidesNothingLastingFromItsOldState(t *testing.T) {
+func TestRestartedNodeMakesNoFinalDecisionFromStaleState(t *testing.T) {
 	t.Parallel()
 	c := newTrio(t)
 	admin := serve(t, c.node(1))
@@ -138,7 +138,7 @@ type starting struct{ unconfirmed }
 
 func (starting) CaughtUp() bool { return false }
 
-func TestAWatchAtANodeThatCannotCatchUpMayBeTriedAgain(t *testing.T) {
+func TestWatchIsRetryableIfItsNodeCannotCatchUp(t *testing.T) {
 	t.Parallel()
 	n := newReplica(t, nil).(replica)
 	_, err := serve(t, n).Put(t.Context(), "a", "1")

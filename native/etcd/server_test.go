@@ -151,13 +151,13 @@ func serve(t *testing.T, node Node, opts ...grpc.ServerOption) *clientv3.Client 
 	return client
 }
 
-func TestAServerStopsWhileAClientIsConnected(t *testing.T) {
+func TestServerStopsWhileAClientIsConnected(t *testing.T) {
 	client := serve(t, newMemoryNode())
 	_, err := client.Put(t.Context(), "a", "1")
 	require.NoError(t, err)
 }
 
-func TestHealthFollowsTheLeader(t *testing.T) {
+func TestHealthDependsOnHavingALeader(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	health := healthpb.NewHealthClient(client.ActiveConnection())

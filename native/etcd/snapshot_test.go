@@ -15,7 +15,7 @@ import (
 	"github.com/synodlab/synod/native/snapfile"
 )
 
-func TestASnapshotHoldsWhatWasAcknowledged(t *testing.T) {
+func TestSnapshotContainsAcknowledgedWrites(t *testing.T) {
 	t.Parallel()
 	client := serve(t, newReplica(t, nil))
 	for _, key := range []string{"a", "b", "a"} {

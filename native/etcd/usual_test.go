@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-func TestReusedAnswersEqualFreshOnes(t *testing.T) {
+func TestReusedResponsesEqualFreshOnes(t *testing.T) {
 	found := []kv.KeyValue{{Key: []byte("a"), Value: []byte("b"), Create: 1, Mod: 2, Version: 3}}
 	all := []kv.Response{{Op: kv.OpPut, Revision: 7}, {Op: kv.OpPut, KVs: found},
 		{Op: kv.OpRange}, {Op: kv.OpRange, KVs: found, Count: 2, More: true}, {Op: kv.OpDelete}}

@@ -179,7 +179,7 @@ func (w watching) listen(watches map[int64]*history) {
 	}
 }
 
-func TestEveryWatchHearsWhatItAsksForOnceAndInOrder(t *testing.T) {
+func TestWatchReceivesMatchingEventsOnceAndInOrder(t *testing.T) {
 	t.Parallel()
 	node := newMemoryNode()
 	client := serve(t, node, WatchProgress(time.Millisecond))
@@ -252,7 +252,7 @@ func drawWatch(random *rand.Rand, key func(int) []byte, keys int, revisions int6
 	return r
 }
 
-func TestASlowClientMissesNothingAndDelaysNobody(t *testing.T) {
+func TestSlowWatcherMissesNoEventsAndDelaysNoOthers(t *testing.T) {
 	t.Parallel()
 	node := newMemoryNode()
 	client := serve(t, node)
@@ -279,7 +279,7 @@ func TestASlowClientMissesNothingAndDelaysNobody(t *testing.T) {
 	}
 }
 
-func TestAWatchHearsHowFarItIsWhileNothingHappens(t *testing.T) {
+func TestIdleWatchReceivesProgressNotifications(t *testing.T) {
 	t.Parallel()
 	node := newMemoryNode()
 	client := serve(t, node, WatchProgress(20*time.Millisecond))
@@ -313,7 +313,7 @@ func (n stoppable) Follow(ctx context.Context, tell func(*kv.Store)) error {
 	return ErrStopped
 }
 
-func TestAWatchEndsWithItsNodeAndMayGoOnElsewhere(t *testing.T) {
+func TestWatchEndsWithItsNodeAndCanResumeElsewhere(t *testing.T) {
 	t.Parallel()
 	node := stoppable{newMemoryNode(), make(chan struct{})}
 	w := openWatch(t, serve(t, node))
@@ -325,7 +325,7 @@ func TestAWatchEndsWithItsNodeAndMayGoOnElsewhere(t *testing.T) {
 	require.Equal(t, codes.Unavailable, status.Code(err))
 }
 
-func TestAClientThatAskedForAllMayListenOn(t *testing.T) {
+func TestWatchContinuesAfterCloseSend(t *testing.T) {
 	t.Parallel()
 	node := newMemoryNode()
 	w := openWatch(t, serve(t, node))
@@ -336,9 +336,9 @@ func TestAClientThatAskedForAllMayListenOn(t *testing.T) {
 	require.Contains(t, w.next(1), `PUT a="1"`)
 }
 
-// TestAGapInTheHistoryEndsTheWatchesThatItHits makes a node install another node's state, which is
+// TestHistoryGapCancelsTheAffectedWatches makes a node install another node's state, which is
 // compacted beyond this node's revision.
-func TestAGapInTheHistoryEndsTheWatchesThatItHits(t *testing.T) {
+func TestHistoryGapCancelsTheAffectedWatches(t *testing.T) {
 	store := kv.New(kv.Limits{})
 	apply := func(r kv.Request) { store.Apply(kv.AppendRequest(nil, &r), nil) }
 	put := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("a"), Value: []byte("1")}}
@@ -384,7 +384,7 @@ func TestAGapInTheHistoryEndsTheWatchesThatItHits(t *testing.T) {
 	require.Equal(t, map[int64]int{3: 3, 4: 1}, events, "the others go on")
 }
 
-func TestAWatchKnowsWhatItsClientKnows(t *testing.T) {
+func TestNewWatchSeesACompactionBeforeTheHubDoes(t *testing.T) {
 	store := kv.New(kv.Limits{})
 	apply := func(r kv.Request) { store.Apply(kv.AppendRequest(nil, &r), nil) }
 	for range 3 {

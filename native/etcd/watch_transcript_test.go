@@ -85,7 +85,7 @@ func watchTranscript(t *testing.T, client *clientv3.Client) string {
 	return all.String()
 }
 
-func TestAWatchIsAnsweredAsEtcdAnswersIt(t *testing.T) {
+func TestWatchResponsesMatchEtcd(t *testing.T) {
 	answersAsEtcd(t, "testdata/watch.txt", newMemoryNode(), watchTranscript)
 }
 

@@ -27,7 +27,7 @@ func (u *withUsers) watch(ctx context.Context, keys ...string) watching {
 	return w
 }
 
-func TestAWatchEndsWithItsPermissionAndOthersOnItsStreamContinue(t *testing.T) {
+func TestRevokedPermissionCancelsOnlyTheAffectedWatch(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	root := u.as("root")
@@ -40,7 +40,7 @@ func TestAWatchEndsWithItsPermissionAndOthersOnItsStreamContinue(t *testing.T) {
 	require.Contains(t, w.next(1), `PUT ann="public"`)
 }
 
-func TestAWatchStreamEndsWhenItsCallerIsNoLongerAValidUser(t *testing.T) {
+func TestWatchStreamEndsWhenItsCallerIsNoLongerAValidUser(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	ends := func(w watching, key string) {
@@ -62,7 +62,7 @@ func TestAWatchStreamEndsWhenItsCallerIsNoLongerAValidUser(t *testing.T) {
 	ends(w, "ann")
 }
 
-func TestAClientWithAPasswordKeepsItsWatchWhenAuthenticationIsEnabled(t *testing.T) {
+func TestWatchWithAPasswordSurvivesEnablingAuth(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
 	u.ok(u.AuthDisable(u.as("root")))
@@ -82,7 +82,7 @@ func TestAClientWithAPasswordKeepsItsWatchWhenAuthenticationIsEnabled(t *testing
 	require.ErrorContains(t, refused.Err(), rpctypes.ErrPermissionDenied.Error())
 }
 
-func TestAWatchFromNowSkipsTheWritesThatItsNodeHadMissed(t *testing.T) {
+func TestWatchFromNowSkipsTheWritesThatItsNodeHadMissed(t *testing.T) {
 	t.Parallel()
 	node := newMemoryNode()
 	w := openWatch(t, serve(t, pausedNode{node, t}))
@@ -103,7 +103,7 @@ func (n pausedNode) Read(ctx context.Context, command []byte) ([]byte, error) {
 	return n.memoryNode.Read(ctx, command)
 }
 
-func TestANodeThatLostItsLeaderAcceptsWatchesAndWaitsOnlyOnce(t *testing.T) {
+func TestNodeThatLostItsLeaderAcceptsWatchesAndWaitsOnlyOnce(t *testing.T) {
 	t.Parallel()
 	node := newMemoryNode()
 	node.setLeader(0)
@@ -116,7 +116,7 @@ func TestANodeThatLostItsLeaderAcceptsWatchesAndWaitsOnlyOnce(t *testing.T) {
 	require.Equal(t, 1, node.confirmations())
 }
 
-func TestANodeThatIsFarBehindSendsAWatchFromNowElsewhere(t *testing.T) {
+func TestNodeFarBehindRefusesAWatchFromNow(t *testing.T) {
 	t.Parallel()
 	node := newMemoryNode()
 	node.failWith(func(context.Context, []byte) error { return ErrBehind })

@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-func TestNoWatchIsSaidToBeFurtherThanItsEvents(t *testing.T) {
+func TestWatchProgressNeverOvertakesEvents(t *testing.T) {
 	t.Parallel()
 	store := kv.New(kv.Limits{})
 	const writes = 10_000 // enough that reading the history takes a while
@@ -54,7 +54,7 @@ func progressWhileItReads(t *testing.T, s *watchStream, watch *pb.WatchRequest, 
 	require.Len(t, messages[0].Events, 1, "it comes before any notice of progress")
 }
 
-func TestAWatchThatComesFromANodeThatIsFurtherIsNotSaidToBeBehind(t *testing.T) {
+func TestWatchProgressDoesNotGoBackOnALaggingNode(t *testing.T) {
 	t.Parallel()
 	store := kv.New(kv.Limits{})
 	h := newWatchHub(func() {})

@@ -126,7 +126,7 @@ func found(t *testing.T, protocol string) (*Plan, *Failure) {
 	return nil, nil
 }
 
-func TestABrokenServerIsFoundAndItsRunMadeShort(t *testing.T) {
+func TestBrokenServerIsDetectedAndItsRunIsShrunk(t *testing.T) {
 	if raced {
 		t.Skip("hundreds of runs, one at a time")
 	}
@@ -164,7 +164,7 @@ func doesNoHarm(t *testing.T, text string) {
 	require.True(t, v.Passed, "%+v", v.First.Checks)
 }
 
-func TestWhatChanceLosesIsSpeltOut(t *testing.T) {
+func TestShrinkingMakesRandomMessageLossExplicit(t *testing.T) {
 	p := byHand(Step{At: 0, Text: "S1 leads"}, Step{At: 200, Text: "C1 sends put(a,1) put(a,2)"},
 		Step{At: 300, Text: "C1 sends put(a,3) to S2"}, Step{At: 400, Text: "C1 sends get(a)"})
 	p.World = []Option{{Line: "network delay 5ms loss 40% duplicate 10%",

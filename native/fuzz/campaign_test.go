@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-func TestTheNumberOfWorkersChangesNothing(t *testing.T) {
+func TestCampaignResultIsIndependentOfWorkerCount(t *testing.T) {
 	count := uint64(24)
 	if raced {
 		count = 6
@@ -25,7 +25,7 @@ func TestTheNumberOfWorkersChangesNothing(t *testing.T) {
 	require.NotEqual(t, one.Fingerprint, other.Fingerprint)
 }
 
-func TestTheLowestSeedThatFailsIsFound(t *testing.T) {
+func TestLowestSeedThatFailsIsFound(t *testing.T) {
 	broken(t, "forgetful", func(s machined) sim.Process { return forgetful{s} })
 	c := Config{First: 1, Count: 40, Workers: 1, Shape: Shape{Protocol: "forgetful"}}
 	one := NewCampaign(c).Run(t.Context())
@@ -41,7 +41,7 @@ func TestTheLowestSeedThatFailsIsFound(t *testing.T) {
 	}
 }
 
-func TestACampaignEndsAtItsBounds(t *testing.T) {
+func TestCampaignStopsAtItsLimits(t *testing.T) {
 	c := NewCampaign(Config{First: 1, Events: 20_000, Workers: 1})
 	r := c.Run(t.Context())
 	require.GreaterOrEqual(t, r.Events, int64(20_000))

@@ -56,10 +56,10 @@ func histories(log *trace.Log) map[string][]porcupine.Operation {
 
 func notInAName(c rune) bool { return strings.ContainsRune("(,)", c) }
 
-// TestASearchFindsNoFaultWithTheWitness cross-checks the fuzzer's linearizability check, which
+// TestLinearizabilityCheckMatchesPorcupine cross-checks the fuzzer's linearizability check, which
 // trusts the order that the servers report, with porcupine's search, which uses only client
 // histories.
-func TestASearchFindsNoFaultWithTheWitness(t *testing.T) {
+func TestLinearizabilityCheckMatchesPorcupine(t *testing.T) {
 	if raced {
 		t.Skip("a search is slow enough")
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-func TestWhatIsDecidedTooLateIsAFailure(t *testing.T) {
+func TestLateDecisionIsAFailure(t *testing.T) {
 	p := byHand(Step{At: 0, Text: "S1 leads"}, Step{At: 100, Text: "partition S1 | S2 | S3"},
 		Step{At: 200, Text: "C1 sends put(a,1)"})
 	p.Recovers, p.Measured = true, true
@@ -30,7 +30,7 @@ func TestWhatIsDecidedTooLateIsAFailure(t *testing.T) {
 	require.True(t, o.Measured && o.Soon)
 }
 
-func TestRecoveryDeadlineStartsOnlyWithARequestThatNeedsADecision(t *testing.T) {
+func TestRecoveryDeadlineStartsOnlyWhenADecisionIsNeeded(t *testing.T) {
 	for request, starts := range map[string]bool{
 		"C1 sends put(a,2) to S1":   true,
 		"C1 resends put(a,1) to S1": false,
@@ -51,7 +51,7 @@ func TestRecoveryDeadlineStartsOnlyWithARequestThatNeedsADecision(t *testing.T) 
 
 // The recovery deadline must allow for sending the undecided commands, and for the data that is
 // queued on the slowest link when the last fault ends.
-func TestTheMeasureKnowsWhatLinksMustCarry(t *testing.T) {
+func TestRecoveryDeadlineAllowsForQueuedTraffic(t *testing.T) {
 	p := byHand(Step{At: 0, Text: "S1 leads"}, Step{At: 190, Text: "cut S2 S3 -> S1"},
 		Step{At: 200, Text: "C1 sends put(a,1) of 16KiB"},
 		Step{At: 212, Text: "mend S2 S3 -> S1"}, Step{At: 212, Text: "C1 sends put(a,2)"})
@@ -65,7 +65,7 @@ func TestTheMeasureKnowsWhatLinksMustCarry(t *testing.T) {
 	require.InDelta(t, 48+100+88, int(r.judge.recovery.worldDelay/1000), 20)
 }
 
-func TestTheMeasureAllowsForTheBacklogOfASlowLeader(t *testing.T) {
+func TestRecoveryDeadlineAllowsForASlowLeadersBacklog(t *testing.T) {
 	p := byHand(Step{At: 0, Text: "S1 leads"},
 		Step{At: 100, Text: "C1 sends" + strings.Repeat(" put(a,1)", 30)},
 		Step{At: 300, Text: "S2 leads"}, Step{At: 400, Text: "C1 sends put(a,2) to S2"})
@@ -85,13 +85,13 @@ func TestRequestThatDiesWithTheLeaderStartsNoDeadline(t *testing.T) {
 	require.Greater(t, r.judge.recovery.since, 400*scenario.Millisecond)
 }
 
-func TestNineOfTenRunsDecideSoon(t *testing.T) {
+func TestReportIsSlowUnlessNineOfTenRunsRecoverQuickly(t *testing.T) {
 	require.True(t, (&Report{Measured: 100, Soon: 89}).Slow())
 	require.False(t, (&Report{Measured: 100, Soon: 90}).Slow())
 	require.False(t, (&Report{Measured: 99}).Slow(), "few runs say nothing")
 }
 
-func TestSeedsDrawSlowLinksAndDisksAndBatches(t *testing.T) {
+func TestSeedsCoverSlowLinksSlowDisksAndBatches(t *testing.T) {
 	drawn := map[string]int{}
 	for seed := range uint64(200) {
 		text := Draw(seed, Shape{}).Text()

@@ -8,7 +8,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-func TestASeedIsAlwaysTheSamePlan(t *testing.T) {
+func TestSameSeedGeneratesTheSamePlan(t *testing.T) {
 	for seed := range uint64(50) {
 		require.Equal(t, Draw(seed, Shape{}), Draw(seed, Shape{}))
 		require.NotEqual(t, Draw(seed, Shape{}).Text(), Draw(seed+1, Shape{}).Text())
@@ -16,7 +16,7 @@ func TestASeedIsAlwaysTheSamePlan(t *testing.T) {
 	require.Equal(t, 5, Draw(9, Shape{Servers: 5}).Servers)
 }
 
-func TestEveryPlanIsAScenario(t *testing.T) {
+func TestEveryPlanIsAValidScenario(t *testing.T) {
 	known, seeds := scenario.Known(), uint64(300)
 	if raced {
 		seeds = 30
@@ -31,7 +31,7 @@ func TestEveryPlanIsAScenario(t *testing.T) {
 	}
 }
 
-func TestBothWaysToWriteAPlanAreOneRun(t *testing.T) {
+func TestBothPlanFormatsProduceTheSameRun(t *testing.T) {
 	for seed := range uint64(3) {
 		p := Draw(seed, Shape{Servers: 3})
 		chain, err := scenario.Parse("chain", p.Text(), scenario.Known())

@@ -19,7 +19,7 @@ func byHand(steps ...Step) *Plan {
 		World: []Option{{Line: "retry 300ms next"}, {Line: "disk sync 2ms"}}}
 }
 
-func TestTheCensusCountsWhatHappened(t *testing.T) {
+func TestRunStatisticsCountFaultsAndEvents(t *testing.T) {
 	r := NewRunner()
 	r.Matrix = &Matrix{}
 	p := byHand(
@@ -64,7 +64,7 @@ func TestTheCensusCountsWhatHappened(t *testing.T) {
 	require.Positive(t, empty)
 }
 
-func TestWhatIsNeverAnsweredIsAFailure(t *testing.T) {
+func TestUnansweredRequestIsAFailure(t *testing.T) {
 	p := byHand(
 		Step{At: 0, Text: "S1 leads"},
 		Step{At: 100, Text: "partition S1 | S2 | S3"},
@@ -89,7 +89,7 @@ func holds(t *testing.T, text string) {
 	require.True(t, v.Passed, "%+v", v.First.Expectations)
 }
 
-func TestAPlanThatCannotBeCarriedOutIsAFailure(t *testing.T) {
+func TestPlanThatCannotBeCarriedOutIsAFailure(t *testing.T) {
 	f := NewRunner().Run(byHand(Step{Text: "restart S9"}), false).Failure
 	require.Equal(t, Script, f.Name)
 	f = NewRunner().Run(byHand(Step{Text: "resume S1"}), false).Failure
@@ -97,7 +97,7 @@ func TestAPlanThatCannotBeCarriedOutIsAFailure(t *testing.T) {
 	require.Contains(t, f.Detail, "not paused")
 }
 
-func TestAWrongAnswerIsAFailure(t *testing.T) {
+func TestWrongAnswerIsAFailure(t *testing.T) {
 	log := &trace.Log{}
 	var a answers
 	a.begin()
@@ -150,7 +150,7 @@ func (b brittle) Step(in *sim.Input, out *sim.Out) string {
 	return b.machined.Step(in, out)
 }
 
-func TestWhatDoesNotRecoverIsAFailure(t *testing.T) {
+func TestRunThatDoesNotRecoverIsAFailure(t *testing.T) {
 	self := sim.Node(0)
 	for want, wrap := range map[string]func(machined) sim.Process{
 		Diverged: func(s machined) sim.Process { self++; return double{s, self} },
@@ -175,7 +175,7 @@ func TestWhatDoesNotRecoverIsAFailure(t *testing.T) {
 	}
 }
 
-func TestASeedThatOnceFailedFailsNoMore(t *testing.T) {
+func TestPreviouslyFailingSeedsPass(t *testing.T) {
 	texts, err := filepath.Glob("testdata/seeds/*.synod")
 	require.NoError(t, err)
 	require.NotEmpty(t, texts)

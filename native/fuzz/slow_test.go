@@ -8,7 +8,7 @@ import (
 
 // One server, or every server, is slow to execute commands. Slow servers fall behind, but must
 // recover from crashes like any other.
-func TestSlowServersRecoverToo(t *testing.T) {
+func TestSlowServersRecoverFromCrashes(t *testing.T) {
 	for _, protocol := range []string{"multi-paxos window=8 snapshot=5 apply=2ms slow=S1",
 		"multi-paxos apply=1ms"} {
 		runner := NewRunner()

@@ -58,7 +58,7 @@ func (c *cluster) startAlone(id paxos.NodeID, peers map[paxos.NodeID]string) {
 	c.peers = all
 }
 
-func TestARestartedNodeKnowsWhereMembersServeThatAreDown(t *testing.T) {
+func TestRestartedNodeRemembersAddressesOfOfflineMembers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, serving)
 	c.startAll()
@@ -77,7 +77,7 @@ func TestARestartedNodeKnowsWhereMembersServeThatAreDown(t *testing.T) {
 	}
 }
 
-func TestNodesFindEachOtherAgainWithoutBeingToldWhere(t *testing.T) {
+func TestNodesReconnectWithoutConfiguredAddresses(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, serving)
 	c.startAll()
@@ -97,7 +97,7 @@ func TestNodesFindEachOtherAgainWithoutBeingToldWhere(t *testing.T) {
 	do(t, c.nodes[c.leader()], put("a", "1"))
 }
 
-func TestANodeThatKnowsNoAddressSaysSoAndIsFound(t *testing.T) {
+func TestNodeWithoutPeerAddressesReportsItAndIsFound(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -118,7 +118,7 @@ func TestANodeThatKnowsNoAddressSaysSoAndIsFound(t *testing.T) {
 	c.eventually("the trouble to be over", func() bool { return c.troubles(1) == "" })
 }
 
-func TestADamagedFileOfAddressesIsToldAndWrittenAnew(t *testing.T) {
+func TestDamagedAddressFileIsReportedAndRewritten(t *testing.T) {
 	t.Parallel()
 	for _, damage := range []string{"", "\x00\x00\x00", `{"version":1,"nodes":[{"node":77}]}`,
 		`{"version":1,"nodes":[{"node":1,"peer":"nowhere"}]}`, `{"version":2,"nodes":[]}`,
@@ -140,7 +140,7 @@ func TestADamagedFileOfAddressesIsToldAndWrittenAnew(t *testing.T) {
 	}
 }
 
-func TestARemovedMemberVanishesFromTheAddresses(t *testing.T) {
+func TestRemovedMembersAddressIsForgotten(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, serving)
 	c.startAll()
@@ -150,7 +150,7 @@ func TestARemovedMemberVanishesFromTheAddresses(t *testing.T) {
 	c.remembered(1, 1, 2)
 }
 
-func TestTheConfigurationGoesBeforeTheAddressesOnDisk(t *testing.T) {
+func TestConfiguredAddressesOverrideStoredOnes(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, serving)
 	c.startAll()
@@ -169,7 +169,7 @@ func TestTheConfigurationGoesBeforeTheAddressesOnDisk(t *testing.T) {
 	c.leader()
 }
 
-func TestWhoWasToJoinDoesNotFoundAClusterOfItsOwn(t *testing.T) {
+func TestJoiningNodeDoesNotBootstrapItsOwnCluster(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	c.join(2) // node 1 is down
@@ -184,7 +184,7 @@ func TestWhoWasToJoinDoesNotFoundAClusterOfItsOwn(t *testing.T) {
 	})
 }
 
-func TestADamagedFileOfAddressesFoundsNoClusterOfOneNode(t *testing.T) {
+func TestDamagedAddressFileDoesNotBootstrapANewCluster(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.start(1) // the other initial members are down
@@ -202,7 +202,7 @@ func TestADamagedFileOfAddressesFoundsNoClusterOfOneNode(t *testing.T) {
 	c.leader()
 }
 
-func TestANodeLearnsWhereMembersServeThatItNeverMet(t *testing.T) {
+func TestNodeLearnsAddressesOfMembersItNeverMet(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, serving)
 	c.startAll()

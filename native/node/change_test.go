@@ -62,7 +62,7 @@ func (c *cluster) reaches(id, other paxos.NodeID) bool {
 
 func (c *cluster) voters(g paxos.Governed) string { return status.VotersText(&g.Members) }
 
-func TestANodeThatJoinsLearnsAndSaysSoUntilItIsAdded(t *testing.T) {
+func TestJoiningNodeIsALearnerUntilItIsAdded(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -98,7 +98,7 @@ func TestANodeThatJoinsLearnsAndSaysSoUntilItIsAdded(t *testing.T) {
 	require.True(t, c.nodes[4].Status().Votes, "its log says who it is")
 }
 
-func TestAWipedFounderComesBackByReplaceAlone(t *testing.T) {
+func TestWipedInitialMemberRejoinsThroughReplace(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -123,7 +123,7 @@ func TestAWipedFounderComesBackByReplaceAlone(t *testing.T) {
 	require.False(t, c.votes(wiped), "a third disk")
 }
 
-func TestARemovedNodeSaysThatItIsOutAndALeaderMayRemoveItself(t *testing.T) {
+func TestRemovedNodeReportsRemovalAndLeaderCanRemoveItself(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -146,7 +146,7 @@ func TestARemovedNodeSaysThatItIsOutAndALeaderMayRemoveItself(t *testing.T) {
 	require.ErrorContains(t, err, "era 2")
 }
 
-func TestALearnerServesItsClients(t *testing.T) {
+func TestLearnerServesItsClients(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -162,7 +162,7 @@ func TestALearnerServesItsClients(t *testing.T) {
 	require.EqualValues(t, 1, response(t, b).Count)
 }
 
-func TestAChangeThatCannotBeIsRefusedWithItsReason(t *testing.T) {
+func TestInvalidMembershipChangeIsRefusedWithAReason(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -193,7 +193,7 @@ func TestAChangeThatCannotBeIsRefusedWithItsReason(t *testing.T) {
 	require.ErrorContains(t, err, "only 1 of 2 voters are reachable")
 }
 
-func TestTheLeadIsTransferred(t *testing.T) {
+func TestLeadershipIsTransferred(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -229,7 +229,7 @@ func TestNodesThatWereAddedFindEachOther(t *testing.T) {
 	do(t, c.nodes[2], put("a", "1"))
 }
 
-func TestTwoDisksUnderOneNumberAreRefused(t *testing.T) {
+func TestTwoDisksWithTheSameNodeIDAreRefused(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -249,7 +249,7 @@ func TestTwoDisksUnderOneNumberAreRefused(t *testing.T) {
 	c.eventually("node 4 to vote", func() bool { return c.nodes[4].Status().Votes })
 }
 
-func TestTheOperationsAreThoseThatFramesHold(t *testing.T) {
+func TestMembershipOpsMatchTheirWireValues(t *testing.T) {
 	for op, same := range map[Op]member.Op{Add: member.Add, Promote: member.Promote,
 		Replace: member.Replace, Remove: member.Remove, Lead: member.Lead} {
 		require.Equal(t, same, member.Op(op), "%v", op)

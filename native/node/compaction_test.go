@@ -25,7 +25,7 @@ func compactedAt(s schedule, hours, leads int) map[int]int64 {
 	return asked
 }
 
-func TestTheHistoryOfAPeriodIsKeptAsInEtcd(t *testing.T) {
+func TestPeriodicCompactionKeepsHistoryAsEtcdDoes(t *testing.T) {
 	s := newSchedule(&Config{KeepFor: time.Hour}, 0)
 	require.Equal(t, map[int]int64{60: 1, 120: 61, 180: 121}, compactedAt(s, 4, 0),
 		"each hour, what was an hour ago")
@@ -38,14 +38,14 @@ func TestTheHistoryOfAPeriodIsKeptAsInEtcd(t *testing.T) {
 	require.Empty(t, compactedAt(newSchedule(&Config{}, 0), 9, 0))
 }
 
-func TestANumberOfRevisionsIsKept(t *testing.T) {
+func TestRevisionCompactionKeepsTheConfiguredCount(t *testing.T) {
 	s := newSchedule(&Config{KeepRevisions: 52}, 0)
 	require.Equal(t, map[int]int64{55: 4}, compactedAt(s, 1, 0))
 }
 
-// TestACompactionIsSweptWhileNobodyWrites compacts more old versions than the clients' commands
-// free as a side effect. The leader must propose commands to free the rest.
-func TestACompactionIsSweptWhileNobodyWrites(t *testing.T) {
+// TestCompactionFreesOldVersionsWithoutClientWrites compacts more old versions than the clients'
+// commands free as a side effect. The leader must propose commands to free the rest.
+func TestCompactionFreesOldVersionsWithoutClientWrites(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, func(c *Config) { c.KeepRevisions = 10 })
 	c.startAll()

@@ -11,14 +11,14 @@ import (
 
 // Nodes of all versions compare this digest. If it changed for the same limits, old and new nodes
 // would refuse each other.
-func TestTheDigestOfTheLimitsIsTheSameInEveryVersion(t *testing.T) {
+func TestLimitsDigestIsStableAcrossVersions(t *testing.T) {
 	c := base.Config{Limits: DefaultLimits(), Dialect: dialect()}
 	require.Equal(t, uint64(0x6672c58b7dce0ec9), c.Digest())
 	c.Limits = testLimits()
 	require.Equal(t, uint64(0x1f471de9686d006c), c.Digest())
 }
 
-func TestTheEngineAndTheStoreAgreeOnTheirLimitsAndLevels(t *testing.T) {
+func TestEngineAndTheStoreAgreeOnTheirLimitsAndLevels(t *testing.T) {
 	require.Equal(t, kv.MaxCommandBytes, DefaultLimits().EntryBytes)
 	require.Equal(t, kv.MaxMemoBytes, base.MaxMemoBytes)
 	d := dialect()

@@ -12,7 +12,7 @@ import (
 // differingStores is the log message for diverged stores.
 const differingStores = "the states of two nodes differ"
 
-func TestAStoreThatDiffersIsNoticedByAllWhoSayWhoseItIs(t *testing.T) {
+func TestDivergedStoreIsIdentifiedByEveryNode(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.astray = true
@@ -58,7 +58,7 @@ func TestAStoreThatDiffersIsNoticedByAllWhoSayWhoseItIs(t *testing.T) {
 	})
 }
 
-func TestWithoutAMajorityTheAlarmStopsAllWrites(t *testing.T) {
+func TestDivergenceWithoutAMajorityStopsAllWrites(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
 	c.astray = true

@@ -45,9 +45,9 @@ func examined(t *testing.T, dir string, verify bool) *Directory {
 	return d
 }
 
-// TestADirectoryOfAReleasedNodeTellsWhatItHolds compares Examine's results with the values that
+// TestExamineReportsTheContentsOfAReleasedNode compares Examine's results with the values that
 // release 0.1 reported when it was started on the same directories.
-func TestADirectoryOfAReleasedNodeTellsWhatItHolds(t *testing.T) {
+func TestExamineReportsTheContentsOfAReleasedNode(t *testing.T) {
 	t.Parallel()
 	c := newReleased(t)
 	for id, want := range map[paxos.NodeID]held{
@@ -89,7 +89,7 @@ func flipped(t *testing.T, name string, at int64, by byte) (back func()) {
 	return func() { change(); require.NoError(t, f.Close()) }
 }
 
-func TestAnyChangedByteOfADirectoryIsToldOrHarmless(t *testing.T) {
+func TestAnyChangedByteOfADirectoryIsReportedOrHarmless(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, tight)
 	c.startAll()
@@ -128,7 +128,7 @@ func TestAnyChangedByteOfADirectoryIsToldOrHarmless(t *testing.T) {
 	require.Greater(t, told, 8)
 }
 
-func TestWhatIsMissingOrAnotherStoreIsDamage(t *testing.T) {
+func TestExamineReportsMissingOrForeignDataAsDamage(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, tight)
 	c.startAll()
@@ -193,8 +193,9 @@ func TestWhatIsMissingOrAnotherStoreIsDamage(t *testing.T) {
 	}
 }
 
-// TestALogWithAGapIsSound examines a node whose log lacks the slots that came in a peer's snapshot.
-func TestALogWithAGapIsSound(t *testing.T) {
+// TestExamineAcceptsALogGapCoveredByASnapshot examines a node whose log lacks the slots that came
+// in a peer's snapshot.
+func TestExamineAcceptsALogGapCoveredByASnapshot(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, tight)
 	c.startAll()

@@ -12,7 +12,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
-func TestASnapshotThatCannotBeStoredIsFetchedAgainAfterAPauseThatGrows(t *testing.T) {
+func TestSnapshotFetchBacksOffWhenStoringFails(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, tight)
 	c.startAll()

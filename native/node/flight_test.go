@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/native/internal/flight"
 )
 
-func TestEachFileOfInputsReplaysByItself(t *testing.T) {
+func TestEachFlightInputFileReplaysIndependently(t *testing.T) {
 	size := int64(1 << 20)
 	c := newCluster(t, 3, func(c *Config) { c.FlightBytes = size })
 	c.startAll()

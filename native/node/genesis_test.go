@@ -30,7 +30,7 @@ func (c *cluster) votes(id paxos.NodeID) bool {
 	return s.Votes || s.Life != 0 || s.Promised != 0
 }
 
-func TestAFounderWipedAfterGenesisNeverVotesAgain(t *testing.T) {
+func TestMemberWipedAfterBootstrapNeverVotesAgain(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -53,7 +53,7 @@ func TestAFounderWipedAfterGenesisNeverVotesAgain(t *testing.T) {
 	require.False(t, c.votes(wiped))
 }
 
-func TestAFounderWipedBeforeGenesisFoundsWithItsNewDisk(t *testing.T) {
+func TestMemberWipedBeforeBootstrapUsesItsNewDisk(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.start(1, 3)
@@ -99,7 +99,7 @@ func (c *cluster) impostor(id paxos.NodeID, disk byte, dials ...paxos.NodeID) (s
 	}
 }
 
-func TestAFounderWipedDuringGenesisGivesNoQuorumToEitherDisk(t *testing.T) {
+func TestMemberWipedDuringBootstrapGivesNeitherDiskAQuorum(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	// Nodes 1 and 2 bootstrap the cluster with a disk of node 3 that then stays silent.
@@ -127,7 +127,7 @@ func TestAFounderWipedDuringGenesisGivesNoQuorumToEitherDisk(t *testing.T) {
 // A node that has not bootstrapped yet adopts the initial configuration of the first bootstrapped
 // peer that it meets, so there is only one cluster. If both nodes bootstrap before they meet, there
 // are two clusters, and neither has a quorum.
-func TestFoundersThatLearntDifferentDisksNeverVoteForEachOther(t *testing.T) {
+func TestNodesWithConflictingBootstrapsNeverVoteTogether(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	// Nodes 1 and 2 each see a different disk for node 3, at a different address.

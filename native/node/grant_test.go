@@ -31,7 +31,7 @@ func TestLeaseIDsDoNotRepeatInNewRestartedOrRestoredClusters(t *testing.T) {
 	}
 }
 
-func TestOnlyALeaseIDThatTheNodeChoseIsReplacedWhenItIsTaken(t *testing.T) {
+func TestLeaseIDCollisionIsRetriedOnlyForGeneratedIDs(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	c.start(1)

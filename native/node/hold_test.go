@@ -52,7 +52,7 @@ func (c *poweredCluster) cutPower() {
 
 func authChange(c kv.AuthChange) []byte { return encode(kv.Request{Op: kv.OpAuth, Auth: &c}) }
 
-func TestANodeEnforcesAccessRulesOnlyOnceTheySurviveAPowerCut(t *testing.T) {
+func TestAccessRulesAreEnforcedOnlyOnceDurable(t *testing.T) {
 	t.Parallel()
 	for name, learner := range map[string]bool{"follower": false, "learner": true} {
 		t.Run(name, func(t *testing.T) {
@@ -90,7 +90,7 @@ func TestANodeEnforcesAccessRulesOnlyOnceTheySurviveAPowerCut(t *testing.T) {
 	}
 }
 
-func TestEveryChangeOfRulesIsHeldButNoLoginOrWrite(t *testing.T) {
+func TestAuthChangesWaitForSyncButLoginsAndWritesDoNot(t *testing.T) {
 	for action := kv.EnableAuth; action <= kv.RenewToken; action++ {
 		command := authChange(kv.AuthChange{Action: action})
 		require.Equal(t, action < kv.AddToken, changesRules(command), action)
@@ -98,7 +98,7 @@ func TestEveryChangeOfRulesIsHeldButNoLoginOrWrite(t *testing.T) {
 	require.False(t, changesRules(put("a", "1")))
 }
 
-func TestARemovalThatReturnedSurvivesAPowerCut(t *testing.T) {
+func TestAcknowledgedRemovalSurvivesAPowerCut(t *testing.T) {
 	t.Parallel()
 	for name, removesLeader := range map[string]bool{"follower": false, "leader": true} {
 		t.Run(name, func(t *testing.T) {
@@ -116,7 +116,7 @@ func TestARemovalThatReturnedSurvivesAPowerCut(t *testing.T) {
 	}
 }
 
-func TestAStoppedNodeHasWrittenItsChosenPrefix(t *testing.T) {
+func TestStoppedNodeHasWrittenItsChosenPrefix(t *testing.T) {
 	t.Parallel()
 	// Make heartbeats so rare that the idle node does not record on disk which slots are chosen
 	// until it stops.

@@ -34,7 +34,7 @@ func requireRefused(t *testing.T, cfg Config, keys int64) {
 	requireSalvaging(t, cfg)
 }
 
-func TestVotesThatASnapshotOverruledAreNeverExecuted(t *testing.T) {
+func TestVotesSupersededByASnapshotAreNeverExecuted(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -105,7 +105,7 @@ func appendRecords(t *testing.T, dir string,
 	return first
 }
 
-func TestInstallsAreInferredInALogWithoutMarks(t *testing.T) {
+func TestSnapshotInstallsAreInferredInALogWithoutMarkers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()

@@ -30,9 +30,9 @@ func renew(ids ...int64) []byte {
 	return encode(r)
 }
 
-// TestALeaseEndsLateButNeverEarly renews leases at random times for hours, and compares each expiry
-// time with one computed from a full list of the renewals.
-func TestALeaseEndsLateButNeverEarly(t *testing.T) { // B-36, B-43
+// TestLeaseMayExpireLateButNeverEarly renews leases at random times for hours, and compares each
+// expiry time with one computed from a full list of the renewals.
+func TestLeaseMayExpireLateButNeverEarly(t *testing.T) { // B-36, B-43
 	t.Parallel()
 	draw := rand.New(rand.NewPCG(1, 1))
 	store, all := kv.New(kv.Limits{}), new(terms)
@@ -91,7 +91,7 @@ func endOf(all *terms, store *kv.Store, id int64) paxos.Time {
 	return all.end(0, &l) / second
 }
 
-func TestAnOutageExtendsLeasesByItsLengthAndLeavesAGrace(t *testing.T) {
+func TestOutageExtendsLeasesAndLeavesAGracePeriod(t *testing.T) {
 	store, all := leasesOf(2, 81, 100, kv.MaxLeaseTTL), new(terms)
 	all.learn(0, store)
 	all.excuse(90*second, 10*second)
@@ -101,7 +101,7 @@ func TestAnOutageExtendsLeasesByItsLengthAndLeavesAGrace(t *testing.T) {
 	require.EqualValues(t, kv.MaxLeaseTTL+10, endOf(all, store, 4))
 }
 
-func TestAFrozenProcessCountsAsOneOutage(t *testing.T) {
+func TestFrozenProcessCountsAsOneOutage(t *testing.T) {
 	k := &leases{}
 	require.Zero(t, k.outage(&base.View{Now: second / 2}))
 	require.Equal(t, 5*second, k.outage(&base.View{Now: 5*second + second/2, Unserved: 5 * second}))
@@ -109,7 +109,7 @@ func TestAFrozenProcessCountsAsOneOutage(t *testing.T) {
 	require.Equal(t, 3*second, k.outage(&base.View{Now: 9 * second, Unserved: 7 * second}))
 }
 
-func TestARestartedNodeLearnsTheAgesOfRenewalsFromAPeer(t *testing.T) {
+func TestRestartedNodeLearnsTheAgesOfRenewalsFromAPeer(t *testing.T) {
 	store, peer, restarted := leasesOf(300, 300), new(terms), new(terms)
 	peer.learn(1000*second, store)
 	store.Apply(renew(2), nil)
@@ -140,7 +140,7 @@ func FuzzANoteLeavesTheMarksInOrder(f *testing.F) {
 	})
 }
 
-func TestARestartedNodeKnowsHowLongALeaseHasLeft(t *testing.T) {
+func TestRestartedNodeKnowsHowLongALeaseHasLeft(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -156,8 +156,9 @@ func TestARestartedNodeKnowsHowLongALeaseHasLeft(t *testing.T) {
 	})
 }
 
-// TestLeasesAcrossFaults has a cluster of three lose its leader, and then its majority.
-func TestLeasesAcrossFaults(t *testing.T) {
+// TestLeasesSurviveLossOfLeaderAndQuorum has a cluster of three lose its leader, and then its
+// majority.
+func TestLeasesSurviveLossOfLeaderAndQuorum(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -209,7 +210,7 @@ func TestLeasesAcrossFaults(t *testing.T) {
 	require.Empty(t, response(t, must(n.ReadLocal(get("kept")))).KVs)
 }
 
-func TestALeaseOutlivesAFrozenLeader(t *testing.T) {
+func TestLeaseOutlivesAFrozenLeader(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	c.startAll()

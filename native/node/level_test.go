@@ -13,10 +13,10 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
-// TestAClusterUsesALevelWhenItNeedsItAndAllKnowIt mixes programs of two feature levels. A program
+// TestFeatureLevelRisesWhenNeededAndSupportedByAll mixes programs of two feature levels. A program
 // that is too old for the cluster's level is refused with a clear reason, both with its data
 // directory and with an empty one.
-func TestAClusterUsesALevelWhenItNeedsItAndAllKnowIt(t *testing.T) {
+func TestFeatureLevelRisesWhenNeededAndSupportedByAll(t *testing.T) {
 	t.Parallel()
 	const next = kv.Level + 1
 	knows := map[paxos.NodeID]uint16{1: next, 2: next, 3: kv.Level, 4: kv.Level}

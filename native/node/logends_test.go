@@ -63,7 +63,7 @@ func (c *cluster) goOn(by paxos.NodeID) {
 	})
 }
 
-func TestAnOldCopyOfADirectoryIsRefusedUntilTheDiskIsReplaced(t *testing.T) { // B-11
+func TestOldCopyOfADirectoryIsRefusedUntilTheDiskIsReplaced(t *testing.T) { // B-11
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.astray = true
@@ -102,9 +102,9 @@ func TestAnOldCopyOfADirectoryIsRefusedUntilTheDiskIsReplaced(t *testing.T) { //
 	c.sameState()
 }
 
-// TestWhoeverIsLeftNoticesThatAMajorityWentBack rolls back a majority, and lets its log grow past
+// TestRemainingNodeDetectsARolledBackMajority rolls back a majority, and lets its log grow past
 // its former end before the third node connects.
-func TestWhoeverIsLeftNoticesThatAMajorityWentBack(t *testing.T) {
+func TestRemainingNodeDetectsARolledBackMajority(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.astray = true
@@ -136,7 +136,7 @@ func TestWhoeverIsLeftNoticesThatAMajorityWentBack(t *testing.T) {
 	})
 }
 
-func TestADamagedFileOfWritersAccusesNobody(t *testing.T) {
+func TestDamagedWritersFileCausesNoFalseRollbackReport(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
 	c.startAll()

@@ -16,7 +16,7 @@ import (
 	"github.com/synodlab/synod/native/disk"
 )
 
-func TestACommandIsExecutedByAllNodesWhicheverWasAsked(t *testing.T) {
+func TestCommandSentToAnyNodeIsExecutedByAll(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -56,7 +56,7 @@ func (c *cluster) sameState() {
 	})
 }
 
-func TestManyCommandsAtOnceAreEachExecutedOnce(t *testing.T) {
+func TestConcurrentCommandsAreEachExecutedOnce(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -81,7 +81,7 @@ func TestManyCommandsAtOnceAreEachExecutedOnce(t *testing.T) {
 	require.LessOrEqual(t, revisions(), callers*each+open.Load(), "and only one")
 }
 
-func TestAClusterThatWasStoppedRemembersEverything(t *testing.T) {
+func TestClusterKeepsItsDataAcrossARestart(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -103,7 +103,7 @@ func TestAClusterThatWasStoppedRemembersEverything(t *testing.T) {
 	c.eventually("all keys", func() bool { return c.nodes[2].Status().Store.Keys == 100 })
 }
 
-func TestANodeThatMissedMoreThanTheWindowIsSuppliedFromTheLog(t *testing.T) {
+func TestNodeBehindTheWindowCatchesUpFromTheLog(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -125,7 +125,7 @@ func TestANodeThatMissedMoreThanTheWindowIsSuppliedFromTheLog(t *testing.T) {
 	})
 }
 
-func TestWithoutAQuorumACommandIsNotAnswered(t *testing.T) {
+func TestCommandIsNotAnsweredWithoutAQuorum(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -152,7 +152,7 @@ func TestWithoutAQuorumACommandIsNotAnswered(t *testing.T) {
 	}
 }
 
-func TestWhoeverIsLeftAloneKnowsOfNoLeaderAndRefusesForSure(t *testing.T) {
+func TestIsolatedNodeReportsNoLeaderAndRefusesCommands(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -175,7 +175,7 @@ func TestWhoeverIsLeftAloneKnowsOfNoLeaderAndRefusesForSure(t *testing.T) {
 	require.Contains(t, refused.Why, "no leader is known")
 }
 
-func TestBeforeGenesisACommandIsRefusedForSure(t *testing.T) {
+func TestCommandIsRefusedBeforeBootstrap(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.start(1)
@@ -186,7 +186,7 @@ func TestBeforeGenesisACommandIsRefusedForSure(t *testing.T) {
 	require.NotEmpty(t, s.Troubles)
 }
 
-func TestClosingAnswersWhatWaits(t *testing.T) {
+func TestCloseAnswersPendingRequests(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.start(1)
 	result := make(chan error, 1)
@@ -202,14 +202,14 @@ func TestClosingAnswersWhatWaits(t *testing.T) {
 	require.ErrorIs(t, err, ErrStopped)
 }
 
-func TestACommandAboveTheLimitIsRefused(t *testing.T) {
+func TestCommandAboveTheLimitIsRefused(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	_, err := c.nodes[1].Do(t.Context(), make([]byte, testLimits().EntryBytes+1))
 	require.ErrorIs(t, err, ErrTooLarge)
 }
 
-func TestOneNodeAloneIsACluster(t *testing.T) {
+func TestSingleNodeFormsACluster(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	do(t, c.nodes[1], put("a", "1"))
@@ -218,7 +218,7 @@ func TestOneNodeAloneIsACluster(t *testing.T) {
 	require.EqualValues(t, 1, do(t, c.nodes[1], get("a")).Count)
 }
 
-func TestASecondNodeOnOneDirectoryIsRefused(t *testing.T) {
+func TestSecondNodeOnOneDirectoryIsRefused(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	_, err := Open(c.config(1))
@@ -227,7 +227,7 @@ func TestASecondNodeOnOneDirectoryIsRefused(t *testing.T) {
 	require.Equal(t, os.Getpid(), locked.PID)
 }
 
-func TestADirectoryIsRefusedToAnyoneElse(t *testing.T) {
+func TestDirectoryOfAnotherNodeOrClusterIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -248,7 +248,7 @@ func TestADirectoryIsRefusedToAnyoneElse(t *testing.T) {
 	c.leader()
 }
 
-func TestAConfigurationThatCannotWorkIsRefusedBeforeAnythingIsWritten(t *testing.T) {
+func TestInvalidConfigIsRefusedBeforeAnythingIsWritten(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	for what, change := range map[string]func(*Config){
 		"no directory":    func(c *Config) { c.Dir = "" },
@@ -267,7 +267,7 @@ func TestAConfigurationThatCannotWorkIsRefusedBeforeAnythingIsWritten(t *testing
 	}
 }
 
-func TestAForgottenProcessGetsAnotherIDAndItsClientsSeeNothingOfIt(t *testing.T) {
+func TestSessionEvictionIsInvisibleToClients(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.start(1)
 	do(t, c.nodes[1], put("a", "1"))

@@ -30,7 +30,7 @@ func (c *cluster) awaitPlans(count int) {
 	}
 }
 
-func TestAPlannedVoterOutlastsRestartsAndItsVoteGoesToOneDisk(t *testing.T) {
+func TestPlannedVoterSurvivesRestartsAndBindsToOneDisk(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
 	c.startAll()
@@ -57,7 +57,7 @@ func TestAPlannedVoterOutlastsRestartsAndItsVoteGoesToOneDisk(t *testing.T) {
 	require.ErrorIs(t, err, ErrAddressInUse)
 }
 
-func TestNeitherAPlannedLearnerNorANodeFromElsewhereGetsAVoteByItself(t *testing.T) {
+func TestPlannedLearnerOrUnplannedNodeIsNotAutoPromoted(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	c.startAll()
@@ -87,7 +87,7 @@ func TestNeitherAPlannedLearnerNorANodeFromElsewhereGetsAVoteByItself(t *testing
 	c.awaitPlans(0)
 }
 
-func TestAFailedVoterThatWasRemovedCanBePlannedAgainAtOnce(t *testing.T) {
+func TestFailedVoterThatWasRemovedCanBePlannedAgainAtOnce(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()

@@ -14,9 +14,10 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// TestALeadersDeathLeavesNoClientInDoubt kills one leader after another under load. The clients of
-// the other nodes count their puts, and the counts must match the puts that the store executed.
-func TestALeadersDeathLeavesNoClientInDoubt(t *testing.T) {
+// TestLeaderCrashCausesNoUnknownOutcomeOnOtherNodes kills one leader after another under load. The
+// clients of the other nodes count their puts, and the counts must match the puts that the store
+// executed.
+func TestLeaderCrashCausesNoUnknownOutcomeOnOtherNodes(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -64,7 +65,7 @@ func TestALeadersDeathLeavesNoClientInDoubt(t *testing.T) {
 	}
 }
 
-func TestALargeAnswerIsNotKept(t *testing.T) {
+func TestLargeResponseBufferIsNotRetained(t *testing.T) {
 	t.Parallel()
 	m, execute := newStore()
 	large := kv.Put{Key: []byte("a"), Value: make([]byte, keptBytes), PrevKV: true}
@@ -73,7 +74,7 @@ func TestALargeAnswerIsNotKept(t *testing.T) {
 	require.LessOrEqual(t, cap(m.buf), keptBytes)
 }
 
-func TestTheStoreKeepsEveryAnswerThatACommandUnderWayMayNeed(t *testing.T) {
+func TestStoreKeepsResponsesForAllCommandsInFlight(t *testing.T) {
 	require.Greater(t, storeLimits.Window, base.PendingCommands)
 	s := kv.New(storeLimits)
 	for seq := uint64(1); seq <= base.PendingCommands+1; seq++ {

@@ -12,7 +12,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
-func TestAMemoryLimitLowersTheQuota(t *testing.T) {
+func TestMemoryLimitLowersTheQuota(t *testing.T) {
 	for _, c := range []struct{ configured, memory, want int64 }{
 		{2 << 30, 0, 2 << 30}, {-1, 0, -1}, {2 << 30, 16 << 30, 2 << 30},
 		{2 << 30, 1408 << 20, 512 << 20}, {-1, 1408 << 20, 512 << 20}, {2 << 30, 100 << 20,
@@ -24,7 +24,7 @@ func TestAMemoryLimitLowersTheQuota(t *testing.T) {
 	}
 }
 
-func TestSmallVersionsCountWithTheirOverheadUnlessAnEarlierVersionWroteThem(t *testing.T) {
+func TestQuotaCountsOverheadExceptForDataOfOlderReleases(t *testing.T) {
 	t.Parallel()
 	const quota = 20_000
 	limit := int64(quota)

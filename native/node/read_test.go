@@ -23,7 +23,7 @@ func read(t *testing.T, n *Node, command []byte) kv.Response {
 	return response(t, b)
 }
 
-func TestAReadAnywhereSeesWhatWasAnsweredElsewhereAndTakesNoSlot(t *testing.T) {
+func TestReadOnAnyNodeSeesAcknowledgedWritesAndUsesNoSlot(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -46,7 +46,7 @@ func TestAReadAnywhereSeesWhatWasAnsweredElsewhereAndTakesNoSlot(t *testing.T) {
 	}
 }
 
-func TestManyReadsAtOnceAreAllAnswered(t *testing.T) {
+func TestConcurrentReadsAreAllAnswered(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -70,7 +70,7 @@ func TestManyReadsAtOnceAreAllAnswered(t *testing.T) {
 	all.Wait()
 }
 
-func TestALeaderWithoutAQuorumAnswersNoRead(t *testing.T) {
+func TestLeaderWithoutAQuorumAnswersNoRead(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -88,7 +88,7 @@ func TestALeaderWithoutAQuorumAnswersNoRead(t *testing.T) {
 	require.Len(t, response(t, local).KVs, 1, "its own state it may tell")
 }
 
-func TestReadsGoOnWithTheNextLeader(t *testing.T) {
+func TestReadsContinueAfterALeaderChange(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -108,7 +108,7 @@ func TestReadsGoOnWithTheNextLeader(t *testing.T) {
 	}
 }
 
-func TestAReadEndsWithItsCallerAndWithTheNode(t *testing.T) {
+func TestReadEndsOnCancellationOrShutdown(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.start(1)

@@ -18,7 +18,7 @@ func (c *cluster) incomplete(dir string) bool {
 	return err == nil
 }
 
-func TestANodeThatNeverMetItsFoundersIsNotReady(t *testing.T) {
+func TestNodeIsNotReadyBeforeMeetingTheInitialMembers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.start(1)
@@ -36,7 +36,7 @@ func TestANodeThatNeverMetItsFoundersIsNotReady(t *testing.T) {
 	c.eventually("the disk to count as complete", func() bool { return !c.incomplete(c.dir(1)) })
 }
 
-func TestAWipedDiskIsNotReadyBeforeItHasCaughtUp(t *testing.T) {
+func TestWipedDiskIsNotReadyBeforeItHasCaughtUp(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -63,7 +63,7 @@ func TestAWipedDiskIsNotReadyBeforeItHasCaughtUp(t *testing.T) {
 	require.Len(t, response(t, b).KVs, 1, "ready means that it has what there was")
 }
 
-func TestADiskWithStateAnswersLocalReadsThoughNobodyLeads(t *testing.T) {
+func TestNodeWithDataServesLocalReadsWithoutALeader(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -82,7 +82,7 @@ func TestADiskWithStateAnswersLocalReadsThoughNobodyLeads(t *testing.T) {
 	require.Len(t, response(t, b).KVs, 1)
 }
 
-func TestARestartedNodeIsNotFollowedBeforeItHasCaughtUp(t *testing.T) {
+func TestRestartedNodeServesSubscribersOnlyAfterCatchingUp(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()

@@ -71,9 +71,9 @@ func holds(t *testing.T, n *Node) held {
 		n.Status().Store.Keys}
 }
 
-// TestWhatReleasedNodesLeftIsReadWhole compares the state with the values that release 0.1 reported
-// when it was started on the same directories.
-func TestWhatReleasedNodesLeftIsReadWhole(t *testing.T) {
+// TestDataOfAReleasedNodeIsReadCompletely compares the state with the values that release 0.1
+// reported when it was started on the same directories.
+func TestDataOfAReleasedNodeIsReadCompletely(t *testing.T) {
 	t.Parallel()
 	c := newReleased(t)
 	both := paxos.Slot(1485) // the first slot in which node 4 votes
@@ -101,9 +101,9 @@ func TestWhatReleasedNodesLeftIsReadWhole(t *testing.T) {
 	}
 }
 
-// TestReleasedNodesGoOnAsOneCluster starts a cluster from directories in which release 0.1 left
-// some slots undecided. All nodes must reach the same state that release 0.1 reached.
-func TestReleasedNodesGoOnAsOneCluster(t *testing.T) {
+// TestClusterResumesFromReleasedDataDirectories starts a cluster from directories in which release
+// 0.1 left some slots undecided. All nodes must reach the same state that release 0.1 reached.
+func TestClusterResumesFromReleasedDataDirectories(t *testing.T) {
 	t.Parallel()
 	c := newReleased(t)
 	c.startAll()
@@ -122,9 +122,9 @@ func TestReleasedNodesGoOnAsOneCluster(t *testing.T) {
 	require.Len(t, do(t, c.nodes[5], get("new")).KVs, 1)
 }
 
-// TestWhatReleasedNodesSayIsUnderstood decodes each message that release 0.1 sent, and checks that
-// encoding it again gives the same bytes.
-func TestWhatReleasedNodesSayIsUnderstood(t *testing.T) {
+// TestMessagesFromReleasedNodesRoundTrip decodes each message that release 0.1 sent, and checks
+// that encoding it again gives the same bytes.
+func TestMessagesFromReleasedNodesRoundTrip(t *testing.T) {
 	t.Parallel()
 	cfg := Config{Dir: "unused", Cluster: "golden", Node: 5,
 		Peers: map[paxos.NodeID]string{5: "127.0.0.1:1"}}

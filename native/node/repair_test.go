@@ -51,7 +51,7 @@ func (c *cluster) repairedAndWhole(id paxos.NodeID) {
 	require.EqualValues(c.t, 100, c.answer(id, countFill()).Count)
 }
 
-func TestARunningNodeFindsAndRepairsDamageInAnyOfItsFiles(t *testing.T) {
+func TestRunningNodeFindsAndRepairsDamageInAnyOfItsFiles(t *testing.T) {
 	t.Parallel()
 	for name, place := range map[string]struct {
 		prefix      string
@@ -71,7 +71,7 @@ func TestARunningNodeFindsAndRepairsDamageInAnyOfItsFiles(t *testing.T) {
 	}
 }
 
-func TestDamageInAFileThatTheNewestSnapshotCoversDoesNotPreventAStart(t *testing.T) {
+func TestDamageCoveredByASnapshotDoesNotPreventAStart(t *testing.T) {
 	t.Parallel()
 	for _, at := range []int{30, 4100, 100_000} {
 		c, d := scrubbed(t, time.Hour)
@@ -101,7 +101,7 @@ func markedAsDamaged(d *memfs.Disk) bool {
 	return bytes.HasPrefix(d.Stored("DISK"), []byte("synod disk 2\n"))
 }
 
-func TestASingleNodeSurvivesTheLossOfEveryLogHeader(t *testing.T) {
+func TestSingleNodeSurvivesTheLossOfEveryLogHeader(t *testing.T) {
 	t.Parallel()
 	c, d := scrubbed(t, time.Hour)
 	c.stop(1)

@@ -29,7 +29,7 @@ func elsewhere(t *testing.T) *kv.Store {
 	return s
 }
 
-func TestAClusterBeginsWithAStateAndGrows(t *testing.T) {
+func TestRestoredClusterKeepsItsStateAndGrows(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, tight)
 	state := elsewhere(t)
@@ -63,7 +63,7 @@ func TestAClusterBeginsWithAStateAndGrows(t *testing.T) {
 	require.Equal(t, got.KVs, do(t, c.nodes[1], get("a")).KVs)
 }
 
-func TestWithoutItsFirstStateADirectoryIsDamaged(t *testing.T) {
+func TestOpenFailsIfTheRestoredSnapshotIsMissing(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	require.NoError(t, Restore(t.Context(), c.config(1), elsewhere(t)))
 	files := c.snapshots(1)
@@ -96,7 +96,7 @@ func TestRestoredDirectoryIsNeverTakenForANewOne(t *testing.T) {
 	}
 }
 
-func TestSurvivorsHaveEveryWriteThatTheirDisksHave(t *testing.T) {
+func TestRecoveryKeepsEveryWriteOnTheSurvivingDisks(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, tight)
 	c.startAll()
@@ -161,7 +161,7 @@ func TestSurvivorsHaveEveryWriteThatTheirDisksHave(t *testing.T) {
 	require.NotEqual(t, old, n.Status().Cluster)
 }
 
-func TestASurvivorWithADamagedLogHasWhatStandsBefore(t *testing.T) {
+func TestRecoveryFromADamagedLogKeepsTheIntactPrefix(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	c.startAll()

@@ -85,7 +85,7 @@ func (c *cluster) makeRoom(id paxos.NodeID) {
 	})
 }
 
-func TestACommandAddsIfAnyOfItsBranchesMay(t *testing.T) {
+func TestCommandNeedsSpaceIfAnyBranchAddsData(t *testing.T) {
 	require.True(t, adds(put("k", "v")))
 	require.True(t, adds(encode(kv.Request{Op: kv.OpLeaseGrant, Lease: kv.Lease{TTL: 60}})))
 	within := &kv.Txn{Failure: []kv.Request{{Op: kv.OpPut, Put: kv.Put{Key: []byte("k")}}}}
@@ -95,7 +95,7 @@ func TestACommandAddsIfAnyOfItsBranchesMay(t *testing.T) {
 	require.False(t, adds(get("k")))
 }
 
-func TestAFullDiskRefusesWritesAndDeletionsMakeRoomAgain(t *testing.T) {
+func TestFullDiskRefusesWritesUntilDeletionsFreeSpace(t *testing.T) {
 	t.Parallel()
 	disk := memfs.New(2 << 20)
 	c := newCluster(t, 1, onDisks(map[paxos.NodeID]*memfs.Disk{1: disk}))
@@ -121,9 +121,9 @@ func TestAFullDiskRefusesWritesAndDeletionsMakeRoomAgain(t *testing.T) {
 	}
 }
 
-// TestDeletionsWithoutEndDoNotTakeTheRoomOfASnapshot grows the log by much more than the size of
+// TestRepeatedDeletionsLeaveSpaceForASnapshot grows the log by much more than the size of
 // the disk, while writes are refused and nothing is compacted.
-func TestDeletionsWithoutEndDoNotTakeTheRoomOfASnapshot(t *testing.T) {
+func TestRepeatedDeletionsLeaveSpaceForASnapshot(t *testing.T) {
 	t.Parallel()
 	const size = 3 << 20
 	c := newCluster(t, 1, onDisks(map[paxos.NodeID]*memfs.Disk{1: memfs.New(size)}))
@@ -137,7 +137,7 @@ func TestDeletionsWithoutEndDoNotTakeTheRoomOfASnapshot(t *testing.T) {
 	c.makeRoom(1)
 }
 
-func TestANodeWithoutAnyRoomWaitsWhileTheOthersGoOn(t *testing.T) {
+func TestNodeWithAFullDiskWaitsWhileOthersContinue(t *testing.T) {
 	t.Parallel()
 	const large = 64 << 20
 	disks := map[paxos.NodeID]*memfs.Disk{}
@@ -182,7 +182,7 @@ func TestANodeWithoutAnyRoomWaitsWhileTheOthersGoOn(t *testing.T) {
 	c.makeRoom(full)
 }
 
-func TestAFollowerWhoseDiskWasOverrunCatchesUpWhenTheOthersMadeRoom(t *testing.T) {
+func TestFollowerWithAFullDiskCatchesUpAfterSpaceIsFreed(t *testing.T) {
 	t.Parallel()
 	disks := map[paxos.NodeID]*memfs.Disk{}
 	for id := range paxos.NodeID(3) {

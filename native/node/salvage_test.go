@@ -70,7 +70,7 @@ func (c *cluster) requireAllKeys(ids ...paxos.NodeID) {
 	c.sameState()
 }
 
-func TestANodeFetchesRecordsThatItCannotReadAndVotesAgain(t *testing.T) {
+func TestNodeFetchesRecordsThatItCannotReadAndVotesAgain(t *testing.T) {
 	t.Parallel()
 	c := stoppedWithVotes(t)
 	c.erase(3, 10, 512)
@@ -84,7 +84,7 @@ func TestANodeFetchesRecordsThatItCannotReadAndVotesAgain(t *testing.T) {
 	require.Equal(t, kv.OK, c.answer(3, put("k", "needs the vote of node 3")).Code)
 }
 
-func TestAClusterWithDifferentDamageOnEveryNodeRecovers(t *testing.T) {
+func TestClusterWithDifferentDamageOnEveryNodeRecovers(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{1, 512} {
 		c := stoppedWithVotes(t)
@@ -96,7 +96,7 @@ func TestAClusterWithDifferentDamageOnEveryNodeRecovers(t *testing.T) {
 	}
 }
 
-func TestTheLeaderFillsTheSlotsInWhichAnUnidentifiedVoteMayHaveBeen(t *testing.T) {
+func TestLeaderFillsSlotsThatMayHaveHeldALostVote(t *testing.T) {
 	t.Parallel()
 	c := stoppedWithVotes(t)
 	var prefix paxos.Slot
@@ -131,7 +131,7 @@ func TestNodeRefusesToStartIfNoCopyOfItsPromiseIsLeft(t *testing.T) {
 	require.ErrorAs(t, err, new(*disk.CorruptError))
 }
 
-func TestANodeWithoutItsSnapshotsFetchesOne(t *testing.T) {
+func TestNodeWithoutItsSnapshotsFetchesOne(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, tight)
 	c.startAll()
@@ -146,7 +146,7 @@ func TestANodeWithoutItsSnapshotsFetchesOne(t *testing.T) {
 	c.sameState()
 }
 
-func TestADamagedListOfSegmentsIsWrittenAgainAtAStart(t *testing.T) {
+func TestDamagedSegmentListIsRewrittenAtStartup(t *testing.T) {
 	t.Parallel()
 	c, d := scrubbed(t, time.Hour)
 	c.stop(1)
@@ -155,7 +155,7 @@ func TestADamagedListOfSegmentsIsWrittenAgainAtAStart(t *testing.T) {
 	c.repairedAndWhole(1)
 }
 
-func TestALargeStoreIsDroppedBeforeASnapshotIsLoaded(t *testing.T) {
+func TestLargeStoreIsDroppedBeforeASnapshotIsLoaded(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, func(c *Config) { tight(c); c.largeBytes = 1 })
 	c.startAll()

@@ -22,9 +22,9 @@ import (
 // smallDisks is set in the child process that has a private mount namespace.
 const smallDisks = "SYNOD_TEST_SMALL_DISKS"
 
-// TestAClusterOnFullDisksIsLedOutOfIt runs three nodes on file systems of a few megabytes. It runs
+// TestClusterRecoversFromFullDisks runs three nodes on file systems of a few megabytes. It runs
 // itself again in a process with a private mount namespace.
-func TestAClusterOnFullDisksIsLedOutOfIt(t *testing.T) {
+func TestClusterRecoversFromFullDisks(t *testing.T) {
 	if os.Getenv(smallDisks) != "" {
 		leadOutOfFullDisks(t)
 		return

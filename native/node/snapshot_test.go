@@ -38,7 +38,7 @@ func (c *cluster) snapshots(id paxos.NodeID) []string {
 	return files
 }
 
-func TestALogEndsInSnapshotsAndANodeStartsFromThem(t *testing.T) {
+func TestSnapshotsTruncateTheLogAndAreLoadedAtRestart(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, tight)
 	c.startAll()
@@ -70,7 +70,7 @@ func TestALogEndsInSnapshotsAndANodeStartsFromThem(t *testing.T) {
 	}
 }
 
-func TestANodeThatWasAwayWhileTheLogsWereReleasedGetsASnapshot(t *testing.T) {
+func TestNodeBehindTheTruncatedLogGetsASnapshot(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, tight)
 	c.startAll()
@@ -103,7 +103,7 @@ func TestANodeThatWasAwayWhileTheLogsWereReleasedGetsASnapshot(t *testing.T) {
 	c.sameState()
 }
 
-func TestANodeThatJoinsLateGetsASnapshotAndVotes(t *testing.T) {
+func TestNodeThatJoinsLateGetsASnapshotAndVotes(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, tight)
 	c.startAll()
@@ -138,7 +138,7 @@ func slotsBetween(t *testing.T, files []string) int {
 	return slots[1] - slots[0]
 }
 
-func TestADamagedSnapshotIsPassedOverIfTheOneBeforeWillDo(t *testing.T) {
+func TestDamagedSnapshotFallsBackToThePreviousOne(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(c *Config) {
 		tight(c)
@@ -175,7 +175,7 @@ func TestADamagedSnapshotIsPassedOverIfTheOneBeforeWillDo(t *testing.T) {
 	require.ErrorAs(t, err, &corrupt, "nor does it start from nothing")
 }
 
-func TestAWholeSnapshotIsTornAtNoByteWithoutBeingNoticed(t *testing.T) {
+func TestTruncatedOrModifiedSnapshotIsDetected(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, tight)
 	c.start(1)
@@ -213,7 +213,7 @@ func TestAWholeSnapshotIsTornAtNoByteWithoutBeingNoticed(t *testing.T) {
 	}
 }
 
-func TestANodeThatIsRestartedOftenWritesSnapshotsToo(t *testing.T) {
+func TestFrequentlyRestartedNodeStillWritesSnapshots(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, tight)
 	c.start(1)

@@ -39,7 +39,7 @@ func someSnapshot(t testing.TB) []byte {
 	return b.Bytes()
 }
 
-func TestASnapshotIsReadBackAsItWasWritten(t *testing.T) {
+func TestSnapshotIsReadBackAsItWasWritten(t *testing.T) {
 	s, err := snapshot.Read(bytes.NewReader(someSnapshot(t)), loadStore)
 	require.NoError(t, err)
 	require.EqualValues(t, 7, s.Slot())

@@ -26,9 +26,9 @@ func putOf(key string, size int) kv.Request {
 		Key: []byte(key), Value: []byte(strings.Repeat("v", size))}}
 }
 
-// TestAQuotaThatIsUsedUpEndsWritesEverywhere gives the nodes different quotas. The node with the
+// TestExhaustedQuotaStopsWritesOnAllNodes gives the nodes different quotas. The node with the
 // smaller quota raises an alarm, which all nodes obey until it is cleared.
-func TestAQuotaThatIsUsedUpEndsWritesEverywhere(t *testing.T) {
+func TestExhaustedQuotaStopsWritesOnAllNodes(t *testing.T) {
 	t.Parallel()
 	quota := map[paxos.NodeID]int64{1: 11_000, 2: 0, 3: -1}
 	c := newCluster(t, 3, func(c *Config) { c.QuotaBytes = quota[c.Node] })
@@ -74,9 +74,9 @@ func TestAQuotaThatIsUsedUpEndsWritesEverywhere(t *testing.T) {
 	}
 }
 
-// TestAnAlarmOfTheLoopIsRaisedOnce reports diverged stores repeatedly, as the event loop does. The
-// node must propose the alarm only once.
-func TestAnAlarmOfTheLoopIsRaisedOnce(t *testing.T) {
+// TestRepeatedDivergenceRaisesOneAlarm reports diverged stores repeatedly, as the event loop does.
+// The node must propose the alarm only once.
+func TestRepeatedDivergenceRaisesOneAlarm(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, nil)
 	c.startAll()
@@ -106,9 +106,9 @@ func TestAnAlarmOfTheLoopIsRaisedOnce(t *testing.T) {
 	c.eventually("the lease to end", func() bool { return n.Status().Store.Leases == 0 })
 }
 
-// TestALargerQuotaThanTheStoresOwnNeedsALevel lowers the store's built-in limit, which is normally
-// 2 GiB and applies at feature level 0.
-func TestALargerQuotaThanTheStoresOwnNeedsALevel(t *testing.T) {
+// TestQuotaAboveTheBuiltInLimitNeedsAFeatureLevel lowers the store's built-in limit, which is
+// normally 2 GiB and applies at feature level 0.
+func TestQuotaAboveTheBuiltInLimitNeedsAFeatureLevel(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(c *Config) { c.QuotaBytes = 1 << 40 })
 	c.startAll()
@@ -121,14 +121,14 @@ func TestALargerQuotaThanTheStoresOwnNeedsALevel(t *testing.T) {
 	require.EqualValues(t, 1, n.level())
 }
 
-func TestTheTraceNamesAlarms(t *testing.T) {
+func TestTraceNamesAlarms(t *testing.T) {
 	some := kv.Alarms{NoSpace: 0b110, Corrupt: 1 << 9}
 	const text = "NOSPACE of node 1, NOSPACE of node 2, CORRUPT of node 9"
 	require.Equal(t, "raise "+text, describe(encode(kv.Request{Op: kv.OpAlarm, Raise: some})))
 	require.Equal(t, "clear "+text, describe(encode(kv.Request{Op: kv.OpAlarm, Clear: some})))
 }
 
-func TestTheLogIsWarnedOfTheSameOnceAMinute(t *testing.T) {
+func TestRepeatedWarningIsLoggedOnceAMinute(t *testing.T) {
 	var w lastWarning
 	require.True(t, w.isDue(1))
 	require.False(t, w.isDue(1+alarmWarnings))

@@ -12,7 +12,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-func TestWhoeverHoldsAStateLearnsThatTheNodeWentOn(t *testing.T) {
+func TestStateReturnsAStableCopyAndSignalsChanges(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.startAll()
 	n := c.nodes[1]
@@ -32,7 +32,7 @@ func TestWhoeverHoldsAStateLearnsThatTheNodeWentOn(t *testing.T) {
 	require.Equal(t, "new", string(response(t, after.Read(get("k"), nil)).KVs[0].Value))
 }
 
-func TestWhoFollowsANodeSeesWhatIsCompactedAtOnce(t *testing.T) {
+func TestSubscriberSeesEventsDespiteImmediateCompaction(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.startAll()
 	n := c.nodes[1]
@@ -68,7 +68,7 @@ func TestWhoFollowsANodeSeesWhatIsCompactedAtOnce(t *testing.T) {
 	}
 }
 
-func TestAFollowerSeesWhatWasExecutedBeforeASnapshotWasTakenOver(t *testing.T) {
+func TestSubscriberSeesWritesFromBeforeASnapshotInstall(t *testing.T) {
 	m, _ := newStore()
 	late := &follower{revision: m.store.Stats().Revision}
 	current := &follower{}
@@ -81,7 +81,7 @@ func TestAFollowerSeesWhatWasExecutedBeforeASnapshotWasTakenOver(t *testing.T) {
 	require.Empty(t, current.kept, "it has seen all that there was")
 }
 
-func TestOnlyACompactionThatEndsNewHistoryCostsACopy(t *testing.T) {
+func TestCompactionCopiesTheStoreOnlyForUnseenHistory(t *testing.T) {
 	m, execute := newStore()
 	f := &follower{revision: m.store.Stats().Revision}
 	m.followers = []*follower{f}

@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-func TestALeaderHandsOverAndGoesOnAnswering(t *testing.T) {
+func TestLeaderKeepsServingAfterHandOver(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.startAll()
@@ -28,7 +28,7 @@ func TestALeaderHandsOverAndGoesOnAnswering(t *testing.T) {
 	require.NoError(t, ctx.Err())
 }
 
-func TestNobodyWaitsWhereThereIsNoLeadToHandOver(t *testing.T) {
+func TestHandOverReturnsAtOnceIfThereIsNothingToTransfer(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	quick := func(what string, n *Node) {
@@ -58,7 +58,7 @@ func TestNobodyWaitsWhereThereIsNoLeadToHandOver(t *testing.T) {
 	do(t, alone.nodes[1], put("a", "1"))
 }
 
-func TestSettleWaitsForWhatIsUnderWay(t *testing.T) {
+func TestSettleWaitsForRequestsInFlight(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.start(1)

@@ -27,7 +27,7 @@ func (h *heard) Answer(response []byte, err error) { h.result = commandResult{re
 func (h *heard) Flush()                            { h.to <- h.result }
 func (h *heard) Gone() bool                        { return h.gone }
 
-func TestStartedCommandsThatFillTheWindowAreExecutedOnceAndNotSentAgain(t *testing.T) {
+func TestCommandsThatFillTheWindowRunOnceWithoutResending(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, func(c *Config) { c.Election = 2 * time.Second })
 	c.startAll()
@@ -64,7 +64,7 @@ func TestStartedCommandsThatFillTheWindowAreExecutedOnceAndNotSentAgain(t *testi
 	require.Less(t, metricOf(t, n, "synod_replica_total", paxos.Resent.String()), float64(windows))
 }
 
-func TestAWaiterIsAnsweredWhenItIsGoneAndWhenTheNodeStops(t *testing.T) {
+func TestWaiterIsAnsweredOnCancellationAndShutdown(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, nil)
 	c.start(1)

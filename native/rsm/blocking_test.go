@@ -25,7 +25,7 @@ func (c *cluster) commandEndsAtItsDeadline(node int) {
 	require.ErrorIs(c.t, err, ErrUnknownOutcome)
 }
 
-func TestASlowApplyBlocksNeitherHealthNorDeadlinesAndCausesNoElection(t *testing.T) {
+func TestSlowApplyDoesNotAffectHealthDeadlinesOrLeadership(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	var inside sync.WaitGroup
@@ -74,7 +74,7 @@ func TestASlowApplyBlocksNeitherHealthNorDeadlinesAndCausesNoElection(t *testing
 	require.Equal(t, elections, c.groups[leader].engine.Leaders())
 }
 
-func TestALeaderWithAStalledDiskSaysSoAndHandsOver(t *testing.T) {
+func TestLeaderReportsAStalledDiskAndHandsOver(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.disks = map[int]*memfs.Disk{1: memfs.New(1 << 30), 2: memfs.New(1 << 30),

@@ -237,7 +237,7 @@ func TestExportIsRemovedAfterUseAndAfterACrash(t *testing.T) {
 	require.Empty(t, r.files(1, "export-"))
 }
 
-func TestExportThatDoesNotFitIsReportedAndLeavesTheLogItsSpace(t *testing.T) {
+func TestOversizedExportIsReportedAndLeavesSpaceForTheLog(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 1)
 	l.file.Lines = []string{string(bytes.Repeat([]byte("x"), 1<<20))}

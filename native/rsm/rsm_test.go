@@ -89,7 +89,7 @@ func TestMembersAreAddedReplacedAndRemoved(t *testing.T) {
 	require.ErrorContains(t, c.groups[2].AddWitness(t.Context(), 4, "example.com"), "witness")
 }
 
-func TestWithTLSOnlyMonitoringNeedsNoCertificate(t *testing.T) {
+func TestTLSRequiresACertificateExceptForMonitoring(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	in := func(name string) string { return filepath.Join(c.dir, name) }
@@ -130,7 +130,7 @@ func TestWithTLSOnlyMonitoringNeedsNoCertificate(t *testing.T) {
 	require.GreaterOrEqual(t, code, 400)
 }
 
-func TestABadConfigurationIsNamedAndLeavesNoDirectory(t *testing.T) {
+func TestInvalidConfigIsReportedAndLeavesNoDirectory(t *testing.T) {
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -158,7 +158,7 @@ func TestABadConfigurationIsNamedAndLeavesNoDirectory(t *testing.T) {
 	require.ErrorContains(t, err, "directory")
 }
 
-func TestAMembersDirectoryIsNotOpenedWithoutPeers(t *testing.T) {
+func TestMembersDirectoryIsNotOpenedWithoutPeers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	c.start(1, 2)
@@ -170,7 +170,7 @@ func TestAMembersDirectoryIsNotOpenedWithoutPeers(t *testing.T) {
 	require.Len(t, c.read(1), 1)
 }
 
-func TestAGroupOfOneGrowsIntoACluster(t *testing.T) {
+func TestGroupOfOneGrowsIntoACluster(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2)
 	c.adjust = func(c *Config) { c.Peers = nil }
@@ -184,7 +184,7 @@ func TestAGroupOfOneGrowsIntoACluster(t *testing.T) {
 	require.Equal(t, "2", c.do(2, "second"))
 }
 
-func TestAnErrorSaysWhetherTheCommandMayTakeEffect(t *testing.T) {
+func TestErrorSaysWhetherTheCommandMayTakeEffect(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1)
 	c.start(1)

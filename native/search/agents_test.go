@@ -50,13 +50,13 @@ func agents(t *testing.T) *explore.Actors {
 
 // The model assigns IDs to node states and messages as it discovers them, and its state encoding
 // grows accordingly. The result must still be the same for any number of workers.
-func TestSeveralWorkersLearnWhatOneLearns(t *testing.T) {
+func TestParallelSearchDiscoversTheSameStatesAsSerial(t *testing.T) {
 	requireSame(t, func() explore.Model { return agents(t) }, explore.Limits{})
 }
 
 // More workers mean that the set of states is split into more shards, each of which allocates
 // memory. A search with 64 workers must still finish with the same result.
-func TestManyWorkersTakeNoMoreMemoryThanAMachineHas(t *testing.T) {
+func TestSearchWithManyWorkersFitsInMemory(t *testing.T) {
 	alone := explore.New(agents(t), explore.Limits{})
 	for !alone.Run(1 << 20) {
 	}
@@ -81,7 +81,7 @@ func (m strict) Fork() explore.Reader { return strict{m.Actors.Fork().(*explore.
 // If the transitions of a state are not cached yet, a parallel worker skips the state, and its
 // successors are generated later. The violations must still be found in the same order as with one
 // worker.
-func TestSeveralWorkersFindWhatIsWrongWhereOneFindsIt(t *testing.T) {
+func TestParallelSearchFindsTheSameViolationsAsSerial(t *testing.T) {
 	alone := explore.New(strict{agents(t)}, explore.Limits{})
 	alone.Seek(^uint32(0))
 	for !alone.Run(1 << 20) {

@@ -8,7 +8,7 @@ import (
 
 // The shards of the state set fill at the same rate and allocate in turn. The memory that a shard
 // gets must not depend on how much the others have allocated.
-func TestWhatShardsAreGivenIsInProportionToWhatTheyHold(t *testing.T) {
+func TestShardMemoryIsProportionalToItsContents(t *testing.T) {
 	const shards, page, pages = 16, 8192, 100
 	given, m := 0, memory{}
 	var room [shards]int
@@ -23,7 +23,7 @@ func TestWhatShardsAreGivenIsInProportionToWhatTheyHold(t *testing.T) {
 	}
 }
 
-func TestATableHasRoomThatAMachineCanPromise(t *testing.T) {
+func TestTableReservesBoundedSpareCapacity(t *testing.T) {
 	for slots := 1 << 10; slots <= 1<<26; slots *= 2 {
 		table := memory{}.Table(slots)
 		require.Len(t, table, slots)

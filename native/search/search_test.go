@@ -45,7 +45,7 @@ func equal(a, b []uint64) bool {
 	return len(a) == len(b)
 }
 
-func TestSeveralWorkersFindWhatOneFindsInTheSameOrder(t *testing.T) {
+func TestParallelSearchKeepsTheSerialOrder(t *testing.T) {
 	for name, fresh := range map[string]func() explore.Model{
 		"paxos":           func() explore.Model { return paxos(2, models.Sound) },
 		"a defect":        func() explore.Model { return paxos(2, models.AcceptAny) },
@@ -63,13 +63,13 @@ func TestSeveralWorkersFindWhatOneFindsInTheSameOrder(t *testing.T) {
 	}
 }
 
-func TestLimitsCutAtTheSameState(t *testing.T) {
+func TestLimitsStopParallelAndSerialSearchAtTheSameState(t *testing.T) {
 	fresh := func() explore.Model { return paxos(2, models.Sound) }
 	requireSame(t, fresh, explore.Limits{States: 1234})
 	requireSame(t, fresh, explore.Limits{Depth: 11})
 }
 
-func TestASearchCanBeCancelledAndKeepsWhatItFound(t *testing.T) {
+func TestCanceledSearchKeepsItsResults(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := explore.New(paxos(4, models.Sound), explore.Limits{})
 	told := 0

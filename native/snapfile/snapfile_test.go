@@ -67,7 +67,7 @@ func answers(s *kv.Store, revision int64) []byte {
 	return s.Read(kv.AppendRequest(nil, &r), nil)
 }
 
-func TestAStoreIsTheSameBehindItsFile(t *testing.T) {
+func TestStoreRoundTripsThroughASnapshotFile(t *testing.T) {
 	s := lived(t)
 	file := saved(t, s)
 	again, held, err := read(file, Options{})
@@ -91,9 +91,9 @@ func TestAStoreIsTheSameBehindItsFile(t *testing.T) {
 	require.Equal(t, kv.New(kv.Limits{}).Stats(), empty.Stats())
 }
 
-// TestWhatEtcdSavedIsRead reads files saved from real etcd servers, all after the same commands:
-// puts, deletions, a transaction, a lease, a compaction at revision 6, a role and a user.
-func TestWhatEtcdSavedIsRead(t *testing.T) {
+// TestSnapshotsSavedByEtcdAreReadable reads files saved from real etcd servers, all after the same
+// commands: puts, deletions, a transaction, a lease, a compaction at revision 6, a role and a user.
+func TestSnapshotsSavedByEtcdAreReadable(t *testing.T) {
 	files, err := filepath.Glob("testdata/etcd-*.db.gz")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
@@ -150,7 +150,7 @@ func unzipped(t testing.TB, name string) []byte {
 	return b
 }
 
-func TestARevisionIsRaisedAndCompacted(t *testing.T) {
+func TestRevisionCanBeBumpedAndMarkedCompacted(t *testing.T) {
 	s := lived(t)
 	revision := s.Stats().Revision
 	raised, _, err := read(saved(t, s), Options{BumpRevision: 1_000_000, MarkCompacted: true})
@@ -167,7 +167,7 @@ func TestARevisionIsRaisedAndCompacted(t *testing.T) {
 	require.Equal(t, stats, again.Stats())
 }
 
-func TestAFileThatIsNoSoundSnapshotIsRefused(t *testing.T) {
+func TestInvalidSnapshotFileIsRefused(t *testing.T) {
 	sound := saved(t, lived(t))
 	sealed := func(buckets ...bolt.Bucket) []byte {
 		f, err := bolt.NewFile(buckets)

@@ -38,9 +38,9 @@ func (c *processes) allowUsers(number int) {
 	})
 }
 
-// TestUsersOutliveDisksAndLeaders uses two client certificates: one for root, and one whose name is
-// not a user.
-func TestUsersOutliveDisksAndLeaders(t *testing.T) {
+// TestUsersSurviveDiskLossAndLeaderChanges uses two client certificates: one for root, and one
+// whose name is not a user.
+func TestUsersSurviveDiskLossAndLeaderChanges(t *testing.T) {
 	t.Parallel()
 	const password = "a password in the clear"
 	c, ctx := newCertified(t), t.Context()

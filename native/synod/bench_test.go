@@ -13,7 +13,7 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-func TestBenchCountsWhatTheClusterDidAndLeavesNoKeys(t *testing.T) {
+func TestBenchCountsOperationsAndLeavesNoKeys(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.start(1)

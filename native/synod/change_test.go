@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestNothingAcknowledgedIsLostWhileMembersComeAndGo replaces the disk of each node in turn, or
+// TestAcknowledgedWritesSurviveMembershipChanges replaces the disk of each node in turn, or
 // removes the node and adds it again. The leader may be killed in the middle of each change. The
 // clients' history must stay linearizable.
-func TestNothingAcknowledgedIsLostWhileMembersComeAndGo(t *testing.T) {
+func TestAcknowledgedWritesSurviveMembershipChanges(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, "--election", "400ms")
 	changes := soaked(clusterSize)

@@ -96,7 +96,7 @@ func accepted(line string) error {
 	return c.ValidateArgs(c.Flags().Args())
 }
 
-func TestTheCommandAcceptsEveryLineOfTheDocuments(t *testing.T) {
+func TestDocumentedCommandLinesAreAccepted(t *testing.T) {
 	id := regexp.MustCompile(`\b[A-Z]-[0-9][0-9]\b`)
 	seen := 0
 	for _, name := range manuals(t) {
@@ -122,7 +122,7 @@ func TestTheCommandAcceptsEveryLineOfTheDocuments(t *testing.T) {
 
 // The commands that operate a cluster are run by manual_test.go. This test runs those that need
 // only a scenario from the library.
-func TestTheScenarioCommandsOfTheDocumentsSucceed(t *testing.T) {
+func TestDocumentedScenarioCommandsSucceed(t *testing.T) {
 	t.Parallel()
 	selfContained := regexp.MustCompile(`^ (library|protocols|.* [A-Z]-[0-9][0-9])\b`)
 	var lines []string
@@ -159,7 +159,7 @@ var messageTable = regexp.MustCompile(`(?m)^\| Message \| What to do \|\n[-|]+\n
 
 // Operators search the manual for the exact text of a message, so every quotation must appear in
 // the source code.
-func TestTheManualQuotesMessagesThatExist(t *testing.T) {
+func TestManualQuotesMessagesThatExist(t *testing.T) {
 	var source strings.Builder
 	for _, dir := range []string{"../node", "../web", "../disk", "../wire", "../internal/certs",
 		"../internal/rsm/*", "internal/serve"} {

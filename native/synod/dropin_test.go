@@ -27,7 +27,7 @@ import (
 // These tests cover the features of etcd, other than its key-value API, that operators and programs
 // rely on.
 
-func TestEveryFlagOfEtcdIsOursOrGetsAdvice(t *testing.T) {
+func TestEveryEtcdFlagIsSupportedOrExplained(t *testing.T) {
 	t.Parallel()
 	serve, _, err := rootCommand().Find([]string{"serve"})
 	require.NoError(t, err)
@@ -66,7 +66,7 @@ func TestSettingsOfEtcdAreNeverIgnoredSilently(t *testing.T) {
 	require.NotRegexp(t, "secret|SERVICE|_PORT_", string(out))
 }
 
-func TestANodeListensOnEveryKindOfAddress(t *testing.T) {
+func TestNodeListensOnEveryKindOfAddress(t *testing.T) {
 	t.Parallel()
 	c := newCertified(t)
 	short, err := os.MkdirTemp("", "s") // socket paths are limited to about 100 bytes
@@ -100,7 +100,7 @@ func TestANodeListensOnEveryKindOfAddress(t *testing.T) {
 	}
 }
 
-func TestAProxyThatOffersBothProtocolsGetsHTTP2ForEveryPath(t *testing.T) {
+func TestProxyThatOffersBothProtocolsGetsHTTP2ForEveryPath(t *testing.T) {
 	t.Parallel()
 	c := newCertified(t)
 	c.start(1, append(c.with("node-1"), "--peers", "1="+c.places[0].peer)...)
@@ -152,7 +152,7 @@ func TestRevokingANodesCertificateEndsItsConnections(t *testing.T) {
 	require.NoError(t, c.try(c.clientConfig("node-2")))
 }
 
-func TestRaisedLimitsHoldOnAnExistingClusterAndSurviveABackup(t *testing.T) {
+func TestRaisedLimitsApplyToAnExistingClusterAndItsBackup(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()
@@ -208,7 +208,7 @@ func TestRaisedLimitsHoldOnAnExistingClusterAndSurviveABackup(t *testing.T) {
 	require.Contains(t, restore(packed.Bytes()), "--max-request-bytes 33MiB --max-txn-ops 16384")
 }
 
-func TestARemovedMemberIsOutUntilItIsAddedAgain(t *testing.T) {
+func TestRemovedMemberIsExcludedUntilAddedAgain(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()
@@ -241,7 +241,7 @@ func TestARemovedMemberIsOutUntilItIsAddedAgain(t *testing.T) {
 	put(t, c.client(3), "k", "after")
 }
 
-func TestANodeThatWasRemovedWhileItWasDownHearsOfIt(t *testing.T) {
+func TestNodeRemovedWhileDownLearnsOfItsRemoval(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()
@@ -255,7 +255,7 @@ func TestANodeThatWasRemovedWhileItWasDownHearsOfIt(t *testing.T) {
 	})
 }
 
-func TestTheTermNeverDecreases(t *testing.T) {
+func TestTermNeverDecreases(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()
@@ -290,7 +290,7 @@ func TestTheTermNeverDecreases(t *testing.T) {
 	check()
 }
 
-func TestAMillionLeasesSurviveARestart(t *testing.T) {
+func TestOneMillionLeasesSurviveARestart(t *testing.T) {
 	testenv.Soak(t)
 	c := newProcesses(t)
 	c.startAll()

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestEtcdctlWorksAsItIs runs etcd's own tool against a cluster.
-func TestEtcdctlWorksAsItIs(t *testing.T) {
+// TestEtcdctlWorksUnmodified runs etcd's own tool against a cluster.
+func TestEtcdctlWorksUnmodified(t *testing.T) {
 	t.Parallel()
 	tool := etcdctl(t)
 	// Use a long election timeout, because etcdctl does not retry if the leader changes.

@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-func TestExploreTellsAViolationAsAScenarioThatRuns(t *testing.T) {
+func TestExplorePrintsAViolationAsARunnableScenario(t *testing.T) {
 	t.Parallel()
 	half := file(t, `protocol textbook quorum=2
 acceptors A1..A4
@@ -42,7 +42,7 @@ expect shortest 12
 	}
 }
 
-func TestExploreSaysWhatItsBoundsLeaveOut(t *testing.T) {
+func TestExploreReportsWhatItsBoundsExclude(t *testing.T) {
 	t.Parallel()
 	safe := file(t, `protocol paxos
 proposers P1 P2
@@ -72,7 +72,7 @@ expect safe
 	}
 }
 
-func TestExploreCountsUpToSymmetryAndSaysSo(t *testing.T) {
+func TestExploreReportsSymmetryReduction(t *testing.T) {
 	t.Parallel()
 	bare := `protocol paxos
 proposers P1 P2
@@ -103,7 +103,7 @@ expect depth 17
 		"without symmetry (an expectation about end states names specific nodes or values)")
 }
 
-func TestExploreSaysThatThereIsNoSymmetry(t *testing.T) {
+func TestExploreReportsWhenThereIsNoSymmetry(t *testing.T) {
 	t.Parallel()
 	out, _, code := run(t, "explore", "--symmetry", file(t, `protocol paxos
 proposers P1 P2
@@ -118,7 +118,7 @@ expect safe
 		"its acceptors or its values are not alike, so symmetry does not apply")
 }
 
-func TestExploreAsksWhatCanGoWrongFromAMoment(t *testing.T) {
+func TestExploreSearchesFromAPointInAScenario(t *testing.T) {
 	t.Parallel()
 	out, log, code := run(t, "explore", "--from", "11", "M-20")
 	require.Equal(t, cli.ExitUnmet, code, log)
@@ -130,7 +130,7 @@ func TestExploreAsksWhatCanGoWrongFromAMoment(t *testing.T) {
 	require.Contains(t, log, "the run has already gone wrong")
 }
 
-func TestExploreSucceedsOnlyIfEverySearchFromAMomentFinishes(t *testing.T) {
+func TestExploreSucceedsOnlyIfEverySearchFinishes(t *testing.T) {
 	t.Parallel()
 	out, log, code := run(t, "explore", "--from", "-1", "K-02")
 	require.Zero(t, code, log)

@@ -224,7 +224,7 @@ func frame(t *testing.T, in io.Reader) string {
 	return string(text)
 }
 
-func TestWhatOthersReadOfTheReleasedProgramIsStillThere(t *testing.T) {
+func TestReleasedFlagsAndOutputFieldsStillExist(t *testing.T) {
 	t.Parallel()
 	wanted, today := fields{}, fields{}
 	for line := range releasedFields.Lines(t) {

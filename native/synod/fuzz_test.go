@@ -24,7 +24,7 @@ type fuzzed struct {
 	Passed            bool
 }
 
-func TestFuzzReportsWhatTheSeedsMet(t *testing.T) {
+func TestFuzzReportsTheCoverageOfItsSeeds(t *testing.T) {
 	t.Parallel()
 	out, log, code := run(t, "fuzz", "--seeds", "3..5", "--nodes", "3", "--json")
 	require.Zero(t, code, log)
@@ -47,7 +47,7 @@ func TestFuzzReportsWhatTheSeedsMet(t *testing.T) {
 	require.Contains(t, again, fmt.Sprintf("+ R of the last fault: %d of 3 runs", r.Soon))
 }
 
-func TestTheScenarioOfASeedIsTheSameRun(t *testing.T) {
+func TestScenarioOfAFuzzSeedReproducesItsRun(t *testing.T) {
 	t.Parallel()
 	out, _, code := run(t, "fuzz", "--seed", "5", "--nodes", "3", "--json")
 	require.Zero(t, code)

@@ -13,7 +13,7 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-func TestTheHelpTopicPrintsTheLanguage(t *testing.T) {
+func TestHelpPrintsTheScenarioLanguage(t *testing.T) {
 	var out bytes.Buffer
 	root := rootCommand()
 	root.SetOut(&out)
@@ -22,7 +22,7 @@ func TestTheHelpTopicPrintsTheLanguage(t *testing.T) {
 	require.Contains(t, out.String(), scenario.Reference())
 }
 
-func TestHelpAboutWhatThereIsNotIsRefused(t *testing.T) {
+func TestHelpRefusesAnUnknownTopic(t *testing.T) {
 	t.Parallel()
 	for args, expected := range map[string]string{
 		"help nope":           `unknown command or topic "nope"`,
@@ -43,7 +43,7 @@ func TestHelpAboutWhatThereIsNotIsRefused(t *testing.T) {
 	}
 }
 
-func TestAPublicURLThatIsNoneIsRefused(t *testing.T) {
+func TestInvalidPublicURLIsRefused(t *testing.T) {
 	t.Parallel()
 	for _, args := range []string{"run K-15", "link K-15", "fuzz --seeds 1"} {
 		_, log, code := run(t, append(strings.Fields(args), "--public-url", "there")...)
@@ -52,7 +52,7 @@ func TestAPublicURLThatIsNoneIsRefused(t *testing.T) {
 	}
 }
 
-func TestOutputThatDoesNotArriveIsNoSuccess(t *testing.T) {
+func TestCommandFailsIfItsOutputCannotBeWritten(t *testing.T) {
 	t.Parallel()
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {

@@ -193,9 +193,9 @@ func (h *history) answered() int {
 	return h.done
 }
 
-// TestNothingAcknowledgedIsLostWhileLeadersAreKilled checks the central guarantee: the clients'
+// TestAcknowledgedWritesSurviveLeaderKills checks the central guarantee: the clients'
 // history stays linearizable however often the leader is killed.
-func TestNothingAcknowledgedIsLostWhileLeadersAreKilled(t *testing.T) {
+func TestAcknowledgedWritesSurviveLeaderKills(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, "--election", "400ms")
 	judge(t, c, func(h *history) {
@@ -209,10 +209,10 @@ func TestNothingAcknowledgedIsLostWhileLeadersAreKilled(t *testing.T) {
 	})
 }
 
-// TestNothingAcknowledgedIsLostWhileTheLeadMovesAndLogsEndInSnapshots also writes large values, so
-// that every node takes snapshots and truncates its log. Nodes are killed at arbitrary moments, and
-// those that were down for long have to fetch a snapshot from a peer.
-func TestNothingAcknowledgedIsLostWhileTheLeadMovesAndLogsEndInSnapshots(t *testing.T) {
+// TestAcknowledgedWritesSurviveHandOversAndSnapshots also writes large values, so that every node
+// takes snapshots and truncates its log. Nodes are killed at arbitrary moments, and those that were
+// down for long have to fetch a snapshot from a peer.
+func TestAcknowledgedWritesSurviveHandOversAndSnapshots(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, "--election", "400ms", "--snapshot-mib", "1")
 	judge(t, c, func(*history) {
@@ -241,7 +241,7 @@ func TestNothingAcknowledgedIsLostWhileTheLeadMovesAndLogsEndInSnapshots(t *test
 	}
 }
 
-func TestANodeThatIsKilledAgainAndAgainWhileItFetchesASnapshotHasItInTheEnd(t *testing.T) {
+func TestSnapshotFetchCompletesDespiteRepeatedKills(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, "--election", "400ms", "--snapshot-mib", "4")
 	c.startAll()

@@ -21,7 +21,7 @@ func listedIDs(t *testing.T, flags ...string) (ids []string) {
 	return ids
 }
 
-func TestAPipeGetsOneScenarioPerLineInDocumentOrder(t *testing.T) {
+func TestPipedLibraryListsOneScenarioPerLineInOrder(t *testing.T) {
 	var all, karp []string
 	for _, e := range library.All() {
 		if all = append(all, e.ID); e.Document == "karp" {
@@ -50,7 +50,7 @@ func TestEveryScenarioIsListedUnderItsTopic(t *testing.T) {
 	require.Len(t, library.All(), rank)
 }
 
-func TestAnUnknownDocumentIsRefusedWithTheListOfDocuments(t *testing.T) {
+func TestUnknownDocumentIsRefusedWithTheListOfDocuments(t *testing.T) {
 	said, err := synod(t.Context(), "library", "--document", "raft").CombinedOutput()
 	require.Error(t, err)
 	for _, name := range []string{"raft", "meling", "pitfalls"} {

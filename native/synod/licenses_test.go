@@ -63,9 +63,9 @@ func terms(t *testing.T, p dependency) (texts []string) {
 	}
 }
 
-// TestTheLicensesOfAllThatIsLinkedAreThere checks that licenses.txt has the license of every module
+// TestLicensesCoverEveryLinkedModule checks that licenses.txt has the license of every module
 // that is linked into the command.
-func TestTheLicensesOfAllThatIsLinkedAreThere(t *testing.T) {
+func TestLicensesCoverEveryLinkedModule(t *testing.T) {
 	owners := map[string][]string{} // by text
 	add := func(text, owner string) {
 		if !slices.Contains(owners[text], owner) {
@@ -101,7 +101,7 @@ func TestTheLicensesOfAllThatIsLinkedAreThere(t *testing.T) {
 		"regenerate it with `go test ./native/synod -run Licenses -update`")
 }
 
-func TestTheCommandPrintsTheLicensesOfItsPartsAndOfThePage(t *testing.T) {
+func TestLicensesCommandCoversTheBinaryAndThePage(t *testing.T) {
 	t.Parallel()
 	out, _, code := run(t, "licenses")
 	require.Zero(t, code)

@@ -44,7 +44,7 @@ func serveCramped(t *testing.T, files string) (addresses []string, ended chan er
 	return regexp.MustCompile(`127\.0\.0\.1:\d+`).FindAllString(line, -1), ended
 }
 
-func TestACrowdOfConnectionsDoesNotKeepTheLogFromItsFiles(t *testing.T) {
+func TestConnectionFloodLeavesFileDescriptorsForTheLog(t *testing.T) {
 	t.Parallel()
 	addresses, ended := serveCramped(t, "256")
 	client, err := clientv3.New(clientv3.Config{Endpoints: addresses[:1], Logger: zap.NewNop()})

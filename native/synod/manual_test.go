@@ -95,9 +95,9 @@ const (
 	getGreeting = "etcdctl get greeting --print-value-only"
 )
 
-// TestTheManualIsFollowedByTheLetter sets up, repairs, moves, backs up and restores a cluster of
+// TestManualProceduresWorkAsWritten sets up, repairs, moves, backs up and restores a cluster of
 // three machines with the commands in native/docs.
-func TestTheManualIsFollowedByTheLetter(t *testing.T) {
+func TestManualProceduresWorkAsWritten(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it makes hosts")
 	}
@@ -170,9 +170,9 @@ func TestTheManualIsFollowedByTheLetter(t *testing.T) {
 	}
 }
 
-// TestTheManualUpgradesAReleasedClusterAndGoesBack follows the manual's steps to upgrade a cluster
+// TestDocumentedUpgradeAndDowngradeWork follows the manual's steps to upgrade a cluster
 // from release 0.1, and then to downgrade it again.
-func TestTheManualUpgradesAReleasedClusterAndGoesBack(t *testing.T) {
+func TestDocumentedUpgradeAndDowngradeWork(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it makes hosts, and builds another program")
 	}

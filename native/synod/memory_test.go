@@ -31,7 +31,7 @@ func residentMiB(t *testing.T, pid int) int {
 	return 0
 }
 
-func TestAnIdleNodeTakesLittleMemory(t *testing.T) {
+func TestIdleNodeTakesLittleMemory(t *testing.T) {
 	t.Parallel()
 	info, _ := debug.ReadBuildInfo()
 	for _, s := range info.Settings {

@@ -47,10 +47,10 @@ func buildReleasedTo(ctx context.Context, t *testing.T, commit, program string) 
 	}
 }
 
-// TestNothingAcknowledgedIsLostWhileReleasedNodesAreUpgraded starts with two nodes of an earlier
-// release and one of the current code, and upgrades them all. Along the way it kills leaders, and
-// downgrades one node on a directory that the current code has written.
-func TestNothingAcknowledgedIsLostWhileReleasedNodesAreUpgraded(t *testing.T) {
+// TestAcknowledgedWritesSurviveARollingUpgrade starts with two nodes of an earlier release and one
+// of the current code, and upgrades them all. Along the way it kills leaders, and downgrades one
+// node on a directory that the current code has written.
+func TestAcknowledgedWritesSurviveARollingUpgrade(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds another program")
 	}
@@ -98,7 +98,7 @@ func upgradeUnderLoad(t *testing.T, old string) {
 
 // A voter that runs release 0.2 supports neither large commands nor disconnecting removed nodes.
 // Both features must stay disabled until that voter is upgraded.
-func TestNewLimitsAndExclusionsWaitForTheLastReleasedVoter(t *testing.T) {
+func TestNewLimitsAndExclusionsWaitUntilAllVotersUpgrade(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds another program")
 	}

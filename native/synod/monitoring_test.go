@@ -45,7 +45,7 @@ func expressions(t *testing.T) (all []string) {
 }
 
 // This test relies on the manual's list of metrics, which another test compares with a real node.
-func TestTheDashboardAndTheAlertsAskForMetricsThatThereAre(t *testing.T) {
+func TestDashboardAndAlertsUseOnlyExistingMetrics(t *testing.T) {
 	there := []string{"process_resident_memory_bytes", "process_cpu_seconds_total"}
 	reference := document(t, referenceDir+"/metrics.md") +
 		document(t, referenceDir+"/etcd-metrics.md")

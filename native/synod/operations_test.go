@@ -65,7 +65,7 @@ func TestRemovedNodeClosesItsClientConnections(t *testing.T) {
 	}
 }
 
-func TestClusterBootstrappedWithARaisedLimitUsesItWhileANodeIsDown(t *testing.T) {
+func TestLimitRaisedAtBootstrapAppliesWhileANodeIsDown(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, "--max-txn-ops", "1024")
 	c.startAll()

@@ -23,7 +23,7 @@ func postAsPage(t *testing.T, page, path string) int {
 	return answer.StatusCode
 }
 
-func TestThePageStopsAndRestartsAllNodesAndTheyKeepTheirData(t *testing.T) {
+func TestPageStopsAndRestartsAllNodesAndTheyKeepTheirData(t *testing.T) {
 	t.Parallel()
 	p := startPlay(t)
 	put(t, p.client(t), "greeting", "hello")
@@ -61,7 +61,7 @@ func TestThePageStopsAndRestartsAllNodesAndTheyKeepTheirData(t *testing.T) {
 	}
 }
 
-func TestAnOrdinaryNodeHasNoControlsAndShowsNoValues(t *testing.T) {
+func TestOrdinaryNodeHasNoControlsAndShowsNoValues(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()

@@ -103,7 +103,7 @@ func fetch(t *testing.T, url string) string {
 	return string(body)
 }
 
-func TestPlayRunsThreeNodesUntilAnInterruptAndLeavesNothing(t *testing.T) {
+func TestPlayRunsThreeNodesAndCleansUpOnInterrupt(t *testing.T) {
 	t.Parallel()
 	p := startPlay(t)
 	require.Contains(t, fetch(t, p.page), "<html")
@@ -144,7 +144,7 @@ func TestPlayEndsWithItsTerminal(t *testing.T) {
 	require.NoDirExists(t, p.data)
 }
 
-func TestWhatIsInheritedMustBeSockets(t *testing.T) {
+func TestInheritedFileDescriptorsMustBeSockets(t *testing.T) {
 	t.Parallel()
 	_, log, code := run(t, "serve", "--inherit", "--data-dir", t.TempDir())
 	require.Equal(t, cli.ExitUnmet, code)
@@ -177,7 +177,7 @@ func upgrade(t *testing.T, url, origin string) int {
 	return answer.StatusCode
 }
 
-func TestPlayEndsByItselfAndKeepsTheDirectoryThatItWasGiven(t *testing.T) {
+func TestPlayExitsByItselfAndKeepsAnExplicitDirectory(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "mine")
 	p := startPlay(t, "--data-dir", dir, "--for", "1s")
@@ -187,7 +187,7 @@ func TestPlayEndsByItselfAndKeepsTheDirectoryThatItWasGiven(t *testing.T) {
 	}
 }
 
-func TestADataDirectoryKeepsItsNumberOfNodes(t *testing.T) {
+func TestPlayDirectoryKeepsItsNumberOfNodes(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "mine")
 	p := startPlay(t, "--data-dir", dir, "--nodes", "2")
@@ -217,7 +217,7 @@ func (p *playProcess) holds(t *testing.T, key, value string) {
 	}, patience, 50*time.Millisecond)
 }
 
-func TestADataDirectoryOfAnEarlierReleaseHasThreeNodes(t *testing.T) {
+func TestPlayDirectoryOfAnEarlierReleaseHasThreeNodes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "node2"), 0o700))
@@ -226,7 +226,7 @@ func TestADataDirectoryOfAnEarlierReleaseHasThreeNodes(t *testing.T) {
 	require.Contains(t, log, "created with --nodes 3")
 }
 
-func TestPlayReportsABusyPortThatYouAskedFor(t *testing.T) {
+func TestPlayReportsThatARequestedPortIsBusy(t *testing.T) {
 	t.Parallel()
 	busy, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -240,7 +240,7 @@ func TestPlayReportsABusyPortThatYouAskedFor(t *testing.T) {
 	require.NoDirExists(t, dir)
 }
 
-func TestPlaySaysWhenANodeEndsAndNoNodeOutlivesIt(t *testing.T) {
+func TestPlayReportsNodeExitsAndLeavesNoOrphans(t *testing.T) {
 	t.Parallel()
 	p := startPlay(t)
 	victim := nodePID(t, p.data, 2)

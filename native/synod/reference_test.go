@@ -67,7 +67,7 @@ func commandSections(c *cobra.Command) string {
 	return text
 }
 
-func TestTheReferenceListsEveryFlag(t *testing.T) {
+func TestReferenceListsEveryFlag(t *testing.T) {
 	pages := []struct{ file, title, commands string }{
 		{"flags.md", "Flags of a node", "serve"},
 		{"cluster-commands.md", "Commands for a running cluster", "bench member status trace"},
@@ -97,7 +97,7 @@ func TestTheReferenceListsEveryFlag(t *testing.T) {
 var metricHeader = regexp.MustCompile(`(?m)^# HELP (\w+) (.*)\n# TYPE \w+ (\w+)$`)
 
 // Some metrics exist only with TLS, a witness, a snapshot or a client, so the test uses each.
-func TestTheReferenceListsEveryMetric(t *testing.T) {
+func TestReferenceListsEveryMetric(t *testing.T) {
 	t.Parallel()
 	c := newNativelyWitnessed(t)
 	client := c.client(1)
@@ -137,7 +137,7 @@ were made for etcd keep working.
 var route = regexp.MustCompile(
 	`(?m)^func (?:\(.*?\) )?(\w+)|((?:^\t+// .*\n)*)\t+mux\.Handle(?:Func)?\("(?:GET )?([^"]+)"`)
 
-func TestTheReferenceListsEveryEndpoint(t *testing.T) {
+func TestReferenceListsEveryEndpoint(t *testing.T) {
 	portsOf := map[string]string{"probes": "HTTP, client, metrics", "Handler": "HTTP",
 		"ProbeServer": "client", "pipeline": "HTTP, client"}
 	rows := []string{tableRow("`"+wire.PeerPath+"`", "peer",

@@ -71,10 +71,10 @@ func recordings(t *testing.T) (files []string) {
 	return files
 }
 
-// TestARecordedRunHasOneHash replays the recordings of three real processes, one of which was
-// killed and restarted from its log. Each replay must be deterministic, and must make the progress
-// that the node made (B-32).
-func TestARecordedRunHasOneHash(t *testing.T) {
+// TestReplayOfARecordedRunIsDeterministic replays the recordings of three real processes, one of
+// which was killed and restarted from its log. Each replay must be deterministic, and must make the
+// progress that the node made (B-32).
+func TestReplayOfARecordedRunIsDeterministic(t *testing.T) {
 	t.Parallel()
 	files := recordings(t)
 	seen := map[string]bool{}
@@ -95,8 +95,8 @@ func TestARecordedRunHasOneHash(t *testing.T) {
 	require.Len(t, seen, len(files), "every run is another")
 }
 
-// TestARecordingOfAReleasedNodeIsPlayed replays a recording made by the oldest supported release.
-func TestARecordingOfAReleasedNodeIsPlayed(t *testing.T) {
+// TestRecordingOfAReleasedNodeIsReplayed replays a recording made by the oldest supported release.
+func TestRecordingOfAReleasedNodeIsReplayed(t *testing.T) {
 	t.Parallel()
 	packed, err := os.Open("../node/testdata/released/recording.gz")
 	require.NoError(t, err)
@@ -132,7 +132,7 @@ func excerpt(t *testing.T, program string, diverges bool) *paxos.Excerpt {
 	return &x
 }
 
-func TestAReplayNamesAnotherVersionAndBlamesOnlyItsOwn(t *testing.T) {
+func TestReplayMismatchIsABugOnlyForTheSameVersion(t *testing.T) {
 	t.Parallel()
 	const other, blame = "another version", "computed wrongly"
 	own := version.Get().Build()
@@ -178,7 +178,7 @@ func TestAReplayNamesAnotherVersionAndBlamesOnlyItsOwn(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoRecordingIsRefused(t *testing.T) {
+func TestReplayRefusesAnInvalidRecording(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	empty, garbage := filepath.Join(dir, "empty"), filepath.Join(dir, "garbage")

@@ -45,7 +45,7 @@ func holds(t *testing.T, dir, cluster string, id paxos.NodeID, key string) kv.Re
 	return out
 }
 
-func TestAClusterIsMadeOfASnapshotAndThenOfItsOnlyDisk(t *testing.T) {
+func TestClusterIsRestoredFromASnapshotThenFromOneDisk(t *testing.T) {
 	t.Parallel()
 	file, dir := etcdFile(t), filepath.Join(t.TempDir(), "new", "data")
 	out, log, code := run(t, "restore", file, "--data-dir", dir, "--node", "3",
@@ -84,7 +84,7 @@ func TestAClusterIsMadeOfASnapshotAndThenOfItsOnlyDisk(t *testing.T) {
 	require.EqualValues(t, 12+datadir.SurvivorBump, again.Revision, "no client sees one twice")
 }
 
-func TestWhatCannotBeRestoredIsRefusedWithItsReason(t *testing.T) {
+func TestRestoreRefusesInvalidInputWithAReason(t *testing.T) {
 	t.Parallel()
 	file, dir := etcdFile(t), filepath.Join(t.TempDir(), "data")
 	b, err := os.ReadFile(file)
@@ -120,9 +120,9 @@ func TestWhatCannotBeRestoredIsRefusedWithItsReason(t *testing.T) {
 	}
 }
 
-// TestARestoredDirectoryKnowsWhereTheOthersWillBe does not start the node, because it would dial
+// TestRestoredDirectoryStoresPeerAddresses does not start the node, because it would dial
 // the made-up peer addresses.
-func TestARestoredDirectoryKnowsWhereTheOthersWillBe(t *testing.T) {
+func TestRestoredDirectoryStoresPeerAddresses(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	root := rootCommand()

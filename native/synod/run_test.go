@@ -44,7 +44,7 @@ func file(t *testing.T, text string) string {
 	return name
 }
 
-func TestTheExitCodeSaysWhetherAllIsMet(t *testing.T) {
+func TestExitCodeReportsWhetherExpectationsAreMet(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]int{
 		whoops:                                    0,
@@ -60,7 +60,7 @@ func TestTheExitCodeSaysWhetherAllIsMet(t *testing.T) {
 	}
 }
 
-func TestTheTraceHashIsThatOfTheTracePrinted(t *testing.T) {
+func TestTraceHashMatchesThePrintedTrace(t *testing.T) {
 	t.Parallel()
 	name := file(t, whoops)
 	out, _, code := run(t, "run", "--json", name)
@@ -83,7 +83,7 @@ func TestTheTraceHashIsThatOfTheTracePrinted(t *testing.T) {
 	}
 }
 
-func TestThePictureIsWellFormed(t *testing.T) {
+func TestSVGOutputIsWellFormed(t *testing.T) {
 	t.Parallel()
 	out, _, code := run(t, "run", "--svg", file(t, whoops))
 	require.Zero(t, code)
@@ -97,7 +97,7 @@ func TestThePictureIsWellFormed(t *testing.T) {
 	}
 }
 
-func TestALinkHoldsTheCanonicalText(t *testing.T) {
+func TestLinkContainsTheCanonicalScenarioText(t *testing.T) {
 	t.Parallel()
 	name := file(t, whoops)
 	canonical, _, code := run(t, "fmt", name)
@@ -112,7 +112,7 @@ func TestALinkHoldsTheCanonicalText(t *testing.T) {
 	require.Equal(t, canonical, text)
 }
 
-func TestAReportSaysWhatNumbersAloneDoNot(t *testing.T) {
+func TestRunReportExplainsItsResults(t *testing.T) {
 	t.Parallel()
 	const one = "protocol single-server\nservers S1\nclients C1\n"
 	for text, want := range map[string]string{
@@ -128,7 +128,7 @@ func TestAReportSaysWhatNumbersAloneDoNot(t *testing.T) {
 	}
 }
 
-func TestAnotherProtocolSaysWhatItCannotDo(t *testing.T) {
+func TestProtocolOverrideReportsUnsupportedSteps(t *testing.T) {
 	t.Parallel()
 	out, _, code := run(t, "run", "--protocol", "multi-paxos", file(t, whoops))
 	require.Zero(t, code)
@@ -152,14 +152,14 @@ expect safe
 	require.Regexp(t, "case b\n.*line 8 skipped: explore .* cannot make any proposal", out)
 }
 
-func TestTheProtocolsAreListedWithArraysEvenOfNothing(t *testing.T) {
+func TestProtocolListUsesEmptyArraysInsteadOfNull(t *testing.T) {
 	out, _, code := run(t, "protocols", "--json")
 	require.Zero(t, code)
 	require.NotContains(t, out, "null")
 	require.True(t, json.Valid([]byte(out)))
 }
 
-func TestAFamilyWithoutACaseIsTitledByItsRuns(t *testing.T) {
+func TestUnnamedScenarioFamilyIsTitledByItsRunCount(t *testing.T) {
 	family := "protocol single-server\nservers S1\nclients C1\neach m in a b\nC1 sends $m\n"
 	for text, want := range map[string]string{
 		family:                     "2 runs\n",
@@ -171,7 +171,7 @@ func TestAFamilyWithoutACaseIsTitledByItsRuns(t *testing.T) {
 	}
 }
 
-func TestAFileMayBeNamedLikeALink(t *testing.T) {
+func TestFileMayBeNamedLikeALink(t *testing.T) {
 	for _, name := range []string{"1.synod", "s=1.synod", "a#s=b"} {
 		name = filepath.Join(t.TempDir(), name)
 		require.NoError(t, os.WriteFile(name, []byte(whoops), 0o600))
@@ -181,7 +181,7 @@ func TestAFileMayBeNamedLikeALink(t *testing.T) {
 	}
 }
 
-func TestAFileThatCannotBeWrittenBackStaysAsItWas(t *testing.T) {
+func TestFailedRewriteLeavesTheFileUnchanged(t *testing.T) {
 	t.Parallel()
 	name := file(t, "\n\n"+whoops)
 	c := exec.Command("sh", "-c", `ulimit -f 0; exec "$0" fmt -w "$1"`, os.Args[0], name)

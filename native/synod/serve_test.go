@@ -18,7 +18,7 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-func TestAWrongFlagIsRefusedWithWhatWasExpected(t *testing.T) {
+func TestInvalidFlagErrorNamesTheExpectedValue(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	for _, c := range []struct{ args, expected string }{
@@ -93,7 +93,7 @@ func TestAWrongFlagIsRefusedWithWhatWasExpected(t *testing.T) {
 	}
 }
 
-func TestASecondStartOnADirectoryIsRefusedAndNamesTheHolder(t *testing.T) {
+func TestSecondStartOnADirectoryIsRefusedAndNamesTheHolder(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.start(1)
@@ -104,7 +104,7 @@ func TestASecondStartOnADirectoryIsRefusedAndNamesTheHolder(t *testing.T) {
 	require.Contains(t, log, "process")
 }
 
-func TestAnAddressThatIsTakenIsTold(t *testing.T) {
+func TestAddressInUseIsReported(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -117,7 +117,7 @@ func TestAnAddressThatIsTakenIsTold(t *testing.T) {
 	require.NoDirExists(t, dir)
 }
 
-func TestTheServiceManagerHearsWhenANodeServesAndWhenItStops(t *testing.T) {
+func TestSystemdIsNotifiedOfReadinessAndShutdown(t *testing.T) {
 	t.Parallel()
 	dir, err := os.MkdirTemp("", "synod") // a socket's path must be short
 	require.NoError(t, err)
@@ -140,7 +140,7 @@ func TestTheServiceManagerHearsWhenANodeServesAndWhenItStops(t *testing.T) {
 	}
 }
 
-func TestAnAddressThatClientsCannotReachIsTold(t *testing.T) {
+func TestUnreachableClientAddressIsReported(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		listen, advertise string
@@ -159,7 +159,7 @@ func TestAnAddressThatClientsCannotReachIsTold(t *testing.T) {
 	}
 }
 
-func TestNodesRestartWithoutPeersAndSayWhomTheyLookFor(t *testing.T) {
+func TestNodesRestartWithoutPeersFlagAndNameMissingPeers(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()
@@ -189,7 +189,7 @@ func TestNodesRestartWithoutPeersAndSayWhomTheyLookFor(t *testing.T) {
 	put(t, c.client(1), "k", "v2")
 }
 
-func TestALeaderThatIsStoppedLeavesALeaderBehind(t *testing.T) {
+func TestLeaderHandsOverBeforeItStops(t *testing.T) {
 	t.Parallel()
 	// The election timeout is long, so a new leader right after the stop must come from a transfer.
 	// On a busy machine the transfer may be too slow, so try several times.
@@ -209,7 +209,7 @@ func TestALeaderThatIsStoppedLeavesALeaderBehind(t *testing.T) {
 	t.Fatal("nobody led when the leader had stopped")
 }
 
-func TestWhoConnectsAndSaysNothingDoesNotHoldUpAStop(t *testing.T) {
+func TestSilentConnectionDoesNotDelayShutdown(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()
@@ -249,7 +249,7 @@ func TestWhoConnectsAndSaysNothingDoesNotHoldUpAStop(t *testing.T) {
 	require.NoError(t, c.stop(1))
 }
 
-func TestAFirstStartSaysNothingButItsGreeting(t *testing.T) {
+func TestFirstStartPrintsOnlyTheGreeting(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	begin := time.Now()
@@ -272,7 +272,7 @@ func TestAFirstStartSaysNothingButItsGreeting(t *testing.T) {
 	}
 }
 
-func TestARecordingThatCannotBeWrittenIsToldAtTheStart(t *testing.T) {
+func TestUnwritableRecordingIsReportedAtStartup(t *testing.T) {
 	t.Parallel()
 	_, log, code := run(t, "serve", "--data-dir", t.TempDir(), "--client-listen", "127.0.0.1:0",
 		"--peer-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0",
@@ -284,7 +284,7 @@ func TestARecordingThatCannotBeWrittenIsToldAtTheStart(t *testing.T) {
 	require.Equal(t, 1, strings.Count(log, "\n"), log)
 }
 
-func TestADirectoryOfAnotherClusterIsRefused(t *testing.T) {
+func TestDirectoryOfAnotherClusterIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()
@@ -300,7 +300,7 @@ func TestADirectoryOfAnotherClusterIsRefused(t *testing.T) {
 	require.Contains(t, log, " 512")
 }
 
-func TestADamagedLogIsReportedWithFileAndOffsetAndRepaired(t *testing.T) {
+func TestDamagedLogIsReportedWithFileAndOffsetAndRepaired(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()
@@ -329,7 +329,7 @@ func TestADamagedLogIsReportedWithFileAndOffsetAndRepaired(t *testing.T) {
 	require.Regexp(t, `at (byte )?\d+|offset \d+|:\d+`, log)
 }
 
-func TestANodeEndsCleanlyWhenAsked(t *testing.T) {
+func TestNodeShutsDownCleanlyOnRequest(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()
@@ -369,7 +369,7 @@ func TestGarbageOnThePeerPortChangesNothing(t *testing.T) {
 	put(t, c.client(1), "k", "v")
 }
 
-func TestAFounderWithoutItsDiskLearnsAndSaysSoUntilItIsReplaced(t *testing.T) {
+func TestWipedInitialMemberIsALearnerUntilReplaced(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()
@@ -429,7 +429,7 @@ func TestMembersAreChangedFromTheCommandLine(t *testing.T) {
 	}
 }
 
-func TestAMemberThatCannotBeIsNotFound(t *testing.T) {
+func TestOutOfRangeMemberIDIsNotFound(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.startAll()
@@ -445,14 +445,14 @@ func TestAMemberThatCannotBeIsNotFound(t *testing.T) {
 	}
 }
 
-func TestAFounderAloneSaysThatThereIsNoClusterYet(t *testing.T) {
+func TestLoneInitialMemberReportsNoClusterYet(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	c.start(1)
 	require.Contains(t, c.member(1, "list"), "not in a cluster yet")
 }
 
-func TestAWrongMemberCommandIsRefusedWithWhatWasExpected(t *testing.T) {
+func TestInvalidMemberCommandErrorNamesTheExpectedInput(t *testing.T) {
 	t.Parallel()
 	for args, expected := range map[string]string{
 		"add":                    "one argument",

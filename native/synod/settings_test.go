@@ -39,7 +39,7 @@ func config(t *testing.T, text string) string {
 	return name
 }
 
-func TestAFlagGoesBeforeTheEnvironmentAndThatBeforeTheFile(t *testing.T) {
+func TestSettingsPrecedenceIsFlagThenEnvironmentThenFile(t *testing.T) {
 	t.Setenv("SYNOD_ELECTION", "3s")
 	t.Setenv("SYNOD_BEAT", "20ms")
 	t.Setenv("SYNOD_CLUSTER", "") // as if it was not set
@@ -56,7 +56,7 @@ func TestAFlagGoesBeforeTheEnvironmentAndThatBeforeTheFile(t *testing.T) {
 	}
 }
 
-func TestAFileMayComeFromAnyEditor(t *testing.T) {
+func TestConfigFileAcceptsCommonEncodingsAndYAMLStyles(t *testing.T) {
 	wide := []byte{0xff, 0xfe}
 	for _, c := range []byte("data-dir: /d\r\nnode: 3\r\n") {
 		wide = append(wide, c, 0)
@@ -77,7 +77,7 @@ func TestAFileMayComeFromAnyEditor(t *testing.T) {
 	}
 }
 
-func TestAFileThatIsWrongIsRefusedWithTheLineAndWhatWasMeant(t *testing.T) {
+func TestConfigFileErrorGivesTheLineAndASuggestion(t *testing.T) {
 	for text, expected := range map[string]string{
 		"data-dri: /d": `.yaml:1: "data-dri" is not a synod flag; did you mean data-dir?`,
 		"\nSYNOD_DATA_DIR: /d": `.yaml:2: "SYNOD_DATA_DIR" is not a synod flag; did ` +
@@ -104,7 +104,7 @@ func TestAFileThatIsWrongIsRefusedWithTheLineAndWhatWasMeant(t *testing.T) {
 	}
 }
 
-func TestAVariableThatNamesNoFlagIsTold(t *testing.T) {
+func TestUnknownEnvironmentVariableIsReported(t *testing.T) {
 	t.Setenv("SYNOD_DATADIR", "/d")
 	t.Setenv("SYNOD_FLAGS", "--node 1")              // set by the systemd unit
 	t.Setenv("SYNOD_PORT_2379_TCP_ADDR", "10.0.0.1") // set by Kubernetes

@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-func TestALinkOpensTheSameTextByArgumentFileAndInput(t *testing.T) {
+func TestLinkOpensTheSameTextFromArgumentFileOrStdin(t *testing.T) {
 	t.Parallel()
 	link, _, code := run(t, "link", file(t, whoops))
 	require.Zero(t, code)
@@ -35,7 +35,7 @@ func TestALinkOpensTheSameTextByArgumentFileAndInput(t *testing.T) {
 	}
 }
 
-func TestAShortLinkOpensTheScenarioThatItNames(t *testing.T) {
+func TestShortLinkOpensTheScenarioThatItNames(t *testing.T) {
 	t.Parallel()
 	want, _, code := run(t, "show", "L-08")
 	require.Zero(t, code)
@@ -46,7 +46,7 @@ func TestAShortLinkOpensTheScenarioThatItNames(t *testing.T) {
 	}
 }
 
-func TestALinkThatWasCutIsRefused(t *testing.T) {
+func TestTruncatedLinkIsRefused(t *testing.T) {
 	t.Parallel()
 	link, _, _ := run(t, "link", file(t, whoops))
 	link = strings.TrimSpace(link)
@@ -58,7 +58,7 @@ func TestALinkThatWasCutIsRefused(t *testing.T) {
 	}
 }
 
-func TestALinkToAnotherRunIsWarnedOf(t *testing.T) {
+func TestLinkWithADifferentTraceHashCausesAWarning(t *testing.T) {
 	t.Parallel()
 	link, _, _ := run(t, "link", file(t, whoops))
 	link = strings.TrimSpace(link)
@@ -72,7 +72,7 @@ func TestALinkToAnotherRunIsWarnedOf(t *testing.T) {
 	require.Contains(t, log, "differs from the one in the link (trace 01234567,")
 }
 
-func TestWhatIsNoScenarioIsToldAsWhatItIs(t *testing.T) {
+func TestNonScenarioInputIsIdentifiedInTheError(t *testing.T) {
 	t.Parallel()
 	recording := file(t, "\x12\x75\x01\x00\x80\x78\x0d\xf3\x00\x00")
 	for _, c := range []struct{ args, wants string }{
@@ -88,7 +88,7 @@ func TestWhatIsNoScenarioIsToldAsWhatItIs(t *testing.T) {
 	}
 }
 
-func TestFmtWritesBackAllThatItRead(t *testing.T) {
+func TestFmtPreservesAllOfItsInput(t *testing.T) {
 	t.Parallel()
 	clean, _, code := run(t, "fmt", file(t, whoops))
 	require.Zero(t, code)

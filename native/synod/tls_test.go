@@ -95,7 +95,7 @@ func (c *certified) try(cfg *tls.Config) error {
 	return err
 }
 
-func TestNodesAndClientsAreWhomTheirCertificatesName(t *testing.T) {
+func TestCertificatesIdentifyNodesAndClients(t *testing.T) {
 	t.Parallel()
 	c := newCertified(t)
 	_, log, code := run(t, append(c.arguments(3), c.with("node-2")...)...)

@@ -82,7 +82,7 @@ func traced(t *testing.T, wantCode int, args ...string) (r admin.TraceReport, li
 	return r, string(b)
 }
 
-func TestAKillAndAPartitionAreTracedAndReplayed(t *testing.T) {
+func TestKillAndAPartitionAreTracedAndReplayed(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t)
 	var apart atomic.Int32
@@ -157,7 +157,7 @@ func TestAKillAndAPartitionAreTracedAndReplayed(t *testing.T) {
 	}
 }
 
-func TestTraceSaysWhatIsWrongWithItsArguments(t *testing.T) {
+func TestTraceExplainsInvalidArguments(t *testing.T) {
 	dir := t.TempDir()
 	for want, args := range map[string][]string{
 		"no flight recorder events": {"trace", dir},

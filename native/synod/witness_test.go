@@ -80,7 +80,7 @@ func (c *witnessed) writeOn() (serves func(node int)) {
 	}
 }
 
-func TestOneNodeAndTheWitnessGoOnAndLoseNothing(t *testing.T) {
+func TestOneNodeAndTheWitnessKeepServingWithoutDataLoss(t *testing.T) {
 	t.Parallel()
 	c := newWitnessed(t, "400ms")
 	c.setSecret(witnessSecret + "-not")
@@ -131,7 +131,7 @@ func soakWitnessed(t *testing.T) *witnessed {
 	return c
 }
 
-func TestANodeThatLacksMoreThanTheWitnessKeepsWaitsAndSaysSo(t *testing.T) {
+func TestNodeBehindTheWitnessLogWaitsAndReportsIt(t *testing.T) {
 	c := soakWitnessed(t)
 	serves := c.writeOn()
 	c.kill(2)
@@ -161,7 +161,7 @@ func TestANodeThatLacksMoreThanTheWitnessKeepsWaitsAndSaysSo(t *testing.T) {
 	serves(2)
 }
 
-func TestAWipedWitnessHasNoVoteUntilItIsAddedAgain(t *testing.T) {
+func TestWipedWitnessHasNoVoteUntilItIsAddedAgain(t *testing.T) {
 	c := soakWitnessed(t)
 	c.refuses("never leads", "lead", "3")
 	serves := c.writeOn()
@@ -202,7 +202,7 @@ func TestAWipedWitnessHasNoVoteUntilItIsAddedAgain(t *testing.T) {
 	})
 }
 
-func TestOneNodeGoesOnWhicheverWayIsCut(t *testing.T) {
+func TestOneNodeKeepsServingWhicheverLinkIsCut(t *testing.T) {
 	c := soakWitnessed(t)
 	serves := c.writeOn()
 	takesWrites := func(node int) bool {
@@ -236,7 +236,7 @@ func TestOneNodeGoesOnWhicheverWayIsCut(t *testing.T) {
 	}
 }
 
-func TestAWitnessSleepsOnOpenConnectionsAndWakes(t *testing.T) {
+func TestWitnessSleepsOnOpenConnectionsAndWakes(t *testing.T) {
 	c := soakWitnessed(t)
 	c.eventually("the object to leave memory", func() bool {
 		time.Sleep(15 * time.Second) // poll rarely, because each request wakes the sleeping witness
@@ -300,7 +300,7 @@ func (c nativelyWitnessed) shows(metric string) {
 	c.eventually(metric, func() bool { return strings.Contains(c.page(1, "/metrics"), metric) })
 }
 
-func TestTheCommandIsAWitnessOverTLSAndItsAbsenceShows(t *testing.T) {
+func TestWitnessCommandServesTLSAndItsAbsenceIsReported(t *testing.T) {
 	t.Parallel()
 	c := newNativelyWitnessed(t)
 	put(t, c.client(2), "k", "known to both")

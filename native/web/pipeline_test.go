@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/native/etcd"
 )
 
-func TestNoForeignPageReachesTheKeys(t *testing.T) {
+func TestCrossOriginPageCannotAccessKeys(t *testing.T) {
 	o := Options{AnyHost: true, Hosts: []string{"node1.example"},
 		Pipeline: etcd.NewFrontend(nil).Pipeline()}
 	mux := http.NewServeMux()

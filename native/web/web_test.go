@@ -69,7 +69,7 @@ func ask(t *testing.T, address, host, path string) (int, http.Header, string) {
 	return res.StatusCode, res.Header, string(body)
 }
 
-func TestThePageIsToldOfTheNodesThatItMayWatch(t *testing.T) {
+func TestPageReceivesTheNodesThatItMayWatch(t *testing.T) {
 	address := served(t, nil)
 	code, header, body := ask(t, address, address, "/cluster.json")
 	require.Equal(t, http.StatusOK, code)
@@ -93,7 +93,7 @@ func TestThePageIsToldOfTheNodesThatItMayWatch(t *testing.T) {
 	require.Contains(t, header.Get("Content-Security-Policy"), "ws://127.0.0.1:1")
 }
 
-func TestANameThatIsNotThisServersIsRefused(t *testing.T) {
+func TestUnknownHostHeaderIsRefused(t *testing.T) {
 	address := served(t, nil)
 	_, port, err := net.SplitHostPort(address)
 	require.NoError(t, err)
@@ -136,7 +136,7 @@ func handshake(t *testing.T, address, host, origin string) int {
 	return res.StatusCode
 }
 
-func TestThePageMayWatchUnderEveryNameOfItsServerAndNoOtherMay(t *testing.T) {
+func TestOnlyTheServersOwnOriginsMayWatch(t *testing.T) {
 	address := served(t, nil)
 	for _, host := range []string{address, "localhost:8080", "[::1]:8080", "node1.example"} {
 		require.Equal(t, http.StatusSwitchingProtocols, handshake(t, address, host, "http://"+host))
@@ -148,13 +148,13 @@ func TestThePageMayWatchUnderEveryNameOfItsServerAndNoOtherMay(t *testing.T) {
 		"http://evil.example"))
 }
 
-func TestADefaultPortMayBeLeftOut(t *testing.T) {
+func TestDefaultPortMayBeLeftOut(t *testing.T) {
 	require.Contains(t, Names("node1.example:80"), "node1.example")
 	require.Contains(t, Names("127.0.0.1:80"), "[::1]")
 	require.NotContains(t, Names("127.0.0.1:8080"), "127.0.0.1")
 }
 
-func TestMetricsCountWhatHappened(t *testing.T) {
+func TestMetricsCountNodeActivity(t *testing.T) {
 	address := served(t, nil)
 	require.Eventually(t, func() bool {
 		_, _, body := ask(t, address, address, "/metrics")
@@ -168,7 +168,7 @@ func TestMetricsCountWhatHappened(t *testing.T) {
 	}, patience, 20*time.Millisecond)
 }
 
-func TestHealthSaysWhatIsMissing(t *testing.T) {
+func TestHealthReportsWhyANodeIsUnhealthy(t *testing.T) {
 	srv := httptest.NewUnstartedServer(nil)
 	address := srv.Listener.Addr().String()
 	n, err := node.Open(node.Config{Dir: t.TempDir(), Cluster: "test", Node: 1,
@@ -200,7 +200,7 @@ func TestHealthSaysWhatIsMissing(t *testing.T) {
 	require.Less(t, time.Since(began), 4*time.Second, "a read of a client waits that long")
 }
 
-func TestAnAlarmIsNoHealthUnlessItIsExcluded(t *testing.T) {
+func TestAlarmFailsTheHealthCheckUnlessExcluded(t *testing.T) {
 	var s node.Status
 	require.Empty(t, alarmOf(&s, nil))
 	s.Store.Alarms.NoSpace = 1 << 3
@@ -210,7 +210,7 @@ func TestAnAlarmIsNoHealthUnlessItIsExcluded(t *testing.T) {
 	require.Equal(t, "CORRUPT", alarmOf(&s, []string{"NOSPACE"}))
 }
 
-func TestProbesForEtcdGetEtcdsAnswers(t *testing.T) {
+func TestHealthProbesAnswerAsEtcdDoes(t *testing.T) {
 	address := served(t, nil)
 	for path, want := range map[string]string{
 		"/health":                   `{"health":"true","reason":""}`,
@@ -262,7 +262,7 @@ func watch(t *testing.T, address string, enough func(lines string) bool) {
 	}
 }
 
-func TestTheTraceShowsWhatANodeDidAndNoValue(t *testing.T) {
+func TestTraceShowsEventsButHidesValues(t *testing.T) {
 	address := served(t, nil)
 	watch(t, address, func(lines string) bool {
 		require.NotContains(t, lines, secret)
@@ -275,7 +275,7 @@ func TestTheTraceShowsWhatANodeDidAndNoValue(t *testing.T) {
 	})
 }
 
-func TestARequestMayNotLastForEverButATraceMay(t *testing.T) {
+func TestRequestsTimeOutButTraceStreamsDoNot(t *testing.T) {
 	n, err := node.Open(node.Config{Dir: t.TempDir(), Cluster: "test", Node: 1,
 		Peers: map[paxos.NodeID]string{1: "127.0.0.1:1"}, SegmentBytes: 8 << 20})
 	require.NoError(t, err)
@@ -304,14 +304,14 @@ func TestARequestMayNotLastForEverButATraceMay(t *testing.T) {
 	})
 }
 
-func TestTheTraceShowsValuesIfItIsTold(t *testing.T) {
+func TestTraceShowsValuesWhenEnabled(t *testing.T) {
 	address := served(t, func(c *node.Config) { c.TraceValues = true })
 	watch(t, address, func(lines string) bool {
 		return strings.Contains(lines, `"value":"put k=`+secret)
 	})
 }
 
-func TestWithCertificatesOnlyProbesComeWithoutOne(t *testing.T) {
+func TestOnlyProbesAreServedWithoutAClientCertificate(t *testing.T) {
 	t.Parallel()
 	o := Options{Certificates: true, TLS: true, AnyHost: true,
 		Peers: map[paxos.NodeID]string{2: "node2:2381"}}

@@ -18,7 +18,7 @@ func process(t *testing.T, incarnation uint64) (*node, chan string) {
 	}), out
 }
 
-func TestOfTwoProcessesWithOneDiskTheSecondTakesNoPart(t *testing.T) {
+func TestSecondProcessWithTheSameDiskIsExcluded(t *testing.T) {
 	b := newNode(t, 1, nil)
 	first, out := process(t, 1)
 	connect(t, first, 1, b)
@@ -38,7 +38,7 @@ func TestOfTwoProcessesWithOneDiskTheSecondTakesNoPart(t *testing.T) {
 	require.Empty(t, out)
 }
 
-func TestOfTwoProcessesTheOneThatIsDialedSecondTakesNoPartEither(t *testing.T) {
+func TestDuplicateProcessDialedSecondIsExcluded(t *testing.T) {
 	b := newNode(t, 1, nil)
 	first, _ := process(t, 1)
 	connect(t, first, 1, b)
@@ -49,7 +49,7 @@ func TestOfTwoProcessesTheOneThatIsDialedSecondTakesNoPartEither(t *testing.T) {
 }
 
 // When a machine dies, the connections of its process still look alive to the other end.
-func TestARestartIsNotTakenForASecondProcess(t *testing.T) {
+func TestRestartIsNotTakenForASecondProcess(t *testing.T) {
 	soon(t, 2*answerWait, func() time.Duration {
 		b := newNode(t, 1, nil)
 		h := helloOf(0)
@@ -71,7 +71,7 @@ func TestARestartIsNotTakenForASecondProcess(t *testing.T) {
 	})
 }
 
-func TestTwoProcessesOfVersion2AreToldApartByTheirConnections(t *testing.T) {
+func TestDuplicateVersion2ProcessesAreDetectedByConnection(t *testing.T) {
 	b := newNode(t, 1, nil)
 	first, second := newNode(t, 0, nil), newNode(t, 0, nil)
 	first.protocols, second.protocols = nil, nil
@@ -85,7 +85,7 @@ func TestTwoProcessesOfVersion2AreToldApartByTheirConnections(t *testing.T) {
 	until(t, "admission", func() bool { return second.up(1) })
 }
 
-func TestADiskThatIsPreferredTakesItsNumberBack(t *testing.T) {
+func TestPreferredDiskReclaimsItsNodeID(t *testing.T) {
 	b := newNode(t, 1, func(_ *Hello, c *Config) {
 		c.Prefers = func(h Hello) bool { return h.Disk == [16]byte{0} }
 	})

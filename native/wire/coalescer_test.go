@@ -27,7 +27,7 @@ func (c *counted) Write(b []byte) (int, error) {
 	return c.got.Write(b)
 }
 
-func TestAFrameIsOneWrite(t *testing.T) {
+func TestFrameIsSentInOneWrite(t *testing.T) {
 	under := &counted{}
 	g := &coalescer{Conn: under}
 	g.Write([]byte("a"))

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAHelloIsReadAsItWasWritten(t *testing.T) {
+func TestHelloEncodingRoundTrips(t *testing.T) {
 	h := helloOf(3)
 	h.Incarnation, h.Level, h.Purpose = 5, 6, ForBulk
 	h.Writers = [MaxWriters]Writer{{4, 0}, {5, 77}}
@@ -95,7 +95,7 @@ func FuzzAFrameIsExactOrRefused(f *testing.F) {
 	})
 }
 
-func TestARingForgetsTheOldestAndKeepsTheRestWhole(t *testing.T) {
+func TestRingDropsTheOldestMessagesAndKeepsTheRestIntact(t *testing.T) {
 	r := ring{buf: make([]byte, 50)}
 	var kept []string
 	for i := range 1000 {

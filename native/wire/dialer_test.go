@@ -69,7 +69,7 @@ func TestPeersSeeEachOthersCertificates(t *testing.T) {
 	}
 }
 
-func TestAPeerWithoutTLSIsDialedOnlyIfItMayBe(t *testing.T) {
+func TestPlaintextPeerIsDialedOnlyIfAllowed(t *testing.T) {
 	t.Parallel()
 	own := certified(t, t.TempDir(), 2).Peer()
 	a := newNode(t, 1, nil)

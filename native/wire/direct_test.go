@@ -11,7 +11,7 @@ import (
 
 // The receiver stalls, so that some frames are only partly written. Pings and large messages, which
 // go through the WebSocket library, must not corrupt or overtake those frames.
-func TestWhatGoesPastTheLibraryKeepsItsPlaceAmongTheRest(t *testing.T) {
+func TestDirectWritesStayInOrderWithWebSocketWrites(t *testing.T) {
 	often := func(_ *Hello, c *Config) { c.PingEvery = time.Millisecond }
 	a, b := newNode(t, 1, often), newNode(t, 2, often)
 	require.NoError(t, a.Connect(2, b.url()))

@@ -42,7 +42,7 @@ func lines(t *testing.T, c *Conn, n int) []string {
 	return out
 }
 
-func TestASubscriberGetsTheBacklogAndThenWhatComes(t *testing.T) {
+func TestSubscriberGetsTheBacklogThenLiveEvents(t *testing.T) {
 	f, url := newFeed(t, FeedOptions{})
 	for i := range 1500 {
 		require.NoError(t, f.Publish(fmt.Append(nil, i)))
@@ -60,7 +60,7 @@ func TestASubscriberGetsTheBacklogAndThenWhatComes(t *testing.T) {
 	require.ErrorIs(t, f.Publish(make([]byte, MaxEventBytes+1)), ErrEventSize)
 }
 
-func TestBinaryEventsAreMessagesOfTheirOwn(t *testing.T) {
+func TestBinaryEventsAreSentAsSeparateMessages(t *testing.T) {
 	f, url := newFeed(t, FeedOptions{Binary: true})
 	require.NoError(t, f.Publish([]byte{1, 2}))
 	require.NoError(t, f.Publish([]byte{3}))
@@ -86,7 +86,7 @@ func (f *Feed) overtakesSome() bool {
 	return f.Dropped() > 0
 }
 
-func TestASlowSubscriberIsDroppedAndToldSo(t *testing.T) {
+func TestSlowSubscriberIsDroppedWithAReason(t *testing.T) {
 	f, url := newFeed(t, FeedOptions{Backlog: 50})
 	slow, quick := watch(t, url), watch(t, url)
 	until(t, "subscribers", func() bool { return f.Subscribers() == 2 })
@@ -110,7 +110,7 @@ func TestASlowSubscriberIsDroppedAndToldSo(t *testing.T) {
 	require.Equal(t, []string{"still here"}, lines(t, quick, 1))
 }
 
-func TestAPageOfAnotherOriginIsRefused(t *testing.T) {
+func TestPageOfAnotherOriginIsRefused(t *testing.T) {
 	get := func(url, origin, host string) int {
 		req, err := http.NewRequest("GET", strings.Replace(url, "ws", "http", 1), nil)
 		require.NoError(t, err)
@@ -146,14 +146,14 @@ func TestAPageOfAnotherOriginIsRefused(t *testing.T) {
 		get(url, "http://node.example:2381", "node.example:2381"))
 }
 
-func TestASubscriberThatSpeaksIsCutOff(t *testing.T) {
+func TestSubscriberThatSendsDataIsDisconnected(t *testing.T) {
 	_, url := newFeed(t, FeedOptions{})
 	c := watch(t, url)
 	require.NoError(t, c.Write([]byte("hello?"), true))
 	require.Equal(t, CodeRefused, reason(t, c).Code)
 }
 
-func TestAFeedThatClosesSaysSo(t *testing.T) {
+func TestClosingAFeedNotifiesSubscribers(t *testing.T) {
 	soon(t, 3*time.Second, func() time.Duration {
 		f, url := newFeed(t, FeedOptions{})
 		c := watch(t, url)

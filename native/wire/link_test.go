@@ -9,7 +9,7 @@ import (
 )
 
 // Heartbeats never wait for data (scenario B-54).
-func TestWhatIsUrgentHasAConnectionOfItsOwn(t *testing.T) {
+func TestUrgentMessagesUseASeparateConnection(t *testing.T) {
 	hold, got := make(chan struct{}), make(chan string, 100)
 	b := newNode(t, 1, func(_ *Hello, c *Config) {
 		c.Receive = func(_ uint8, _ uint16, msg []byte) {
@@ -37,7 +37,7 @@ func TestWhatIsUrgentHasAConnectionOfItsOwn(t *testing.T) {
 	require.Zero(t, a.Backlog(7))
 }
 
-func TestBrokenConnectionIsRedialedWithoutTheOther(t *testing.T) {
+func TestBrokenConnectionIsRedialedIndependently(t *testing.T) {
 	a, b := newNode(t, 0, nil), newNode(t, 1, nil)
 	connect(t, a, 1, b)
 	// The accepting node counts a connection only after it has replied, so the dialer may see the
@@ -64,7 +64,7 @@ func TestBrokenConnectionIsRedialedWithoutTheOther(t *testing.T) {
 	until(t, "message", func() bool { return len(b.received()) == 1 })
 }
 
-func TestNodesOfVersion2AreSpokenToInTheirOwn(t *testing.T) {
+func TestVersion2PeersAreServedWithProtocolVersion2(t *testing.T) {
 	a, b := newNode(t, 0, nil), newNode(t, 1, nil)
 	a.protocols = nil
 	connect(t, a, 1, b)
@@ -90,7 +90,7 @@ func TestNodesOfVersion2AreSpokenToInTheirOwn(t *testing.T) {
 	until(t, "message", func() bool { return len(again.received()) == 1 })
 }
 
-func TestThePaceOfALinkIsThatOfTheTimeSpentWriting(t *testing.T) {
+func TestLinkRateCountsOnlyTimeSpentWriting(t *testing.T) {
 	var p throughput
 	require.Zero(t, p.perSecond())
 	for range 5 {

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlyWhatIsUnexpectedIsNews(t *testing.T) {
+func TestOnlyUnexpectedOutagesAreLogged(t *testing.T) {
 	dial := errors.New("connection refused")
 	away := &ClosedError{CodeAway, "repeating the handshake"}
 	refusal := func(why string) error { return &refusedError{by: "node 2", why: why} }
@@ -60,7 +60,7 @@ func TestOnlyWhatIsUnexpectedIsNews(t *testing.T) {
 	}
 }
 
-func TestOneWhoIsRefusedAgainAndAgainIsNewsOnce(t *testing.T) {
+func TestRefusedPeerIsLoggedOnce(t *testing.T) {
 	b := newNode(t, 1, nil)
 	a := newNode(t, 0, func(h *Hello, _ *Config) { h.Cluster = "other" })
 	require.NoError(t, b.Connect(0, a.url()))
@@ -76,7 +76,7 @@ func TestOneWhoIsRefusedAgainAndAgainIsNewsOnce(t *testing.T) {
 	require.Equal(t, 1, strings.Count(b.log.String(), told), b.log.String())
 }
 
-func TestConnectionsThatDoNotLastAreNotTriedWithoutPause(t *testing.T) {
+func TestShortLivedConnectionsAreRedialedWithBackoff(t *testing.T) {
 	b := newNode(t, 1, nil)
 	one, two := newNode(t, 0, nil), newNode(t, 0, nil) // one disk, two processes
 	connect(t, one, 1, b)
@@ -93,7 +93,7 @@ func TestConnectionsThatDoNotLastAreNotTriedWithoutPause(t *testing.T) {
 	require.NotContains(t, one.log.String()+two.log.String(), "WARN")
 }
 
-func TestWhyAPeerCannotBeDialedIsToldInOneLine(t *testing.T) {
+func TestDialFailureIsReportedInOneLine(t *testing.T) {
 	a := newNode(t, 0, nil)
 	closedPort := newNode(t, 1, nil)
 	url := closedPort.url()
@@ -104,7 +104,7 @@ func TestWhyAPeerCannotBeDialedIsToldInOneLine(t *testing.T) {
 	require.Equal(t, "wire: dial tcp "+address+": connect: connection refused", a.why(1))
 }
 
-func TestWhoWasToldOfAnOutageIsToldOfItsEndAtTheSameLevel(t *testing.T) {
+func TestOutageAndRecoveryAreLoggedAtTheSameLevel(t *testing.T) {
 	for name, c := range map[string]struct {
 		outage outage
 		lasts  time.Duration

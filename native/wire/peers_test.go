@@ -138,7 +138,7 @@ func soon(t *testing.T, most time.Duration, try func() time.Duration) {
 	require.Less(t, least, most)
 }
 
-func TestAPeerThatIsNotThereHasRefusedNobody(t *testing.T) {
+func TestUnreachablePeerIsNotReportedAsRefusing(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	require.NoError(t, silent.Close())
@@ -182,7 +182,7 @@ func (n *node) why(id uint8) string {
 	return ""
 }
 
-func TestThreeNodesHearEachOther(t *testing.T) {
+func TestThreeNodesExchangeMessages(t *testing.T) {
 	often := func(_ *Hello, c *Config) { c.PingEvery = 20 * time.Millisecond }
 	nodes := []*node{newNode(t, 0, often), newNode(t, 1, often), newNode(t, 2, often)}
 	for i, a := range nodes {
@@ -220,7 +220,7 @@ func TestThreeNodesHearEachOther(t *testing.T) {
 }
 
 // B-54: heartbeats never wait for data.
-func TestOverOneConnectionAllThatWaitsGoesInOneFrameUrgentFirst(t *testing.T) {
+func TestSingleConnectionBatchesMessagesUrgentFirst(t *testing.T) {
 	a, b := newNode(t, 0, nil), newNode(t, 1, nil)
 	a.protocols = nil // imitate a node with handshake version 2
 	connect(t, a, 1, b)
@@ -243,7 +243,7 @@ func TestOverOneConnectionAllThatWaitsGoesInOneFrameUrgentFirst(t *testing.T) {
 	until(t, "count", func() bool { return b.Stats().Frames == 1 && b.Stats().Messages == 102 })
 }
 
-func TestAPeerThatComesBackIsDialedAgain(t *testing.T) {
+func TestPeerThatComesBackIsDialedAgain(t *testing.T) {
 	a := newNode(t, 0, nil)
 	b := newNode(t, 1, nil)
 	// Keep the listener open across the restart, so that no other process gets its port.
@@ -274,7 +274,7 @@ func TestAPeerThatComesBackIsDialedAgain(t *testing.T) {
 	require.Contains(t, a.log.String(), "peer is down")
 }
 
-func TestAMismatchIsRefusedWithAReasonOnBothSides(t *testing.T) {
+func TestHandshakeMismatchIsReportedOnBothSides(t *testing.T) {
 	for want, change := range map[string]func(*Hello, *Config){
 		`cluster name \"other\", expected \"test\"`: func(h *Hello, _ *Config) {
 			h.Cluster = "other"
@@ -304,7 +304,7 @@ func TestAMismatchIsRefusedWithAReasonOnBothSides(t *testing.T) {
 	}
 }
 
-func TestTheOneWhoDialsMayRefuseToo(t *testing.T) {
+func TestDialerCanRefuseAHandshake(t *testing.T) {
 	a := newNode(t, 0, func(_ *Hello, c *Config) {
 		c.Judge = func(h Hello) error { return fmt.Errorf("node %d is not of us", h.Node) }
 	})
@@ -323,7 +323,7 @@ func TestTheOneWhoDialsMayRefuseToo(t *testing.T) {
 	})
 }
 
-func TestBeforeGenesisAnyClusterIDIsAdmittedAndRefreshTellsTheNewOne(t *testing.T) {
+func TestAnyClusterIDIsAcceptedUntilBootstrapAndRefresh(t *testing.T) {
 	var mu sync.Mutex
 	hello := helloOf(0)
 	hello.ClusterID = [32]byte{}
@@ -346,7 +346,7 @@ func TestBeforeGenesisAnyClusterIDIsAdmittedAndRefreshTellsTheNewOne(t *testing.
 	require.Equal(t, [32]byte{7}, b.greeted()[1].ClusterID)
 }
 
-func TestASecondNodeUnderTheSameNameIsRefused(t *testing.T) {
+func TestDuplicateNodeIDIsRefused(t *testing.T) {
 	b := newNode(t, 1, nil)
 	first := newNode(t, 0, nil)
 	connect(t, first, 1, b)
@@ -360,7 +360,7 @@ func TestASecondNodeUnderTheSameNameIsRefused(t *testing.T) {
 	until(t, "admission", func() bool { return second.up(1) })
 }
 
-func TestASecondNodeUnderTheSameNameIsRefusedWhoeverDials(t *testing.T) {
+func TestDuplicateNodeIDIsRefusedInBothDirections(t *testing.T) {
 	b := newNode(t, 1, nil)
 	first := newNode(t, 0, nil)
 	connect(t, first, 1, b)
@@ -373,7 +373,7 @@ func TestASecondNodeUnderTheSameNameIsRefusedWhoeverDials(t *testing.T) {
 	until(t, "connection", func() bool { return b.up(0) })
 }
 
-func TestANodeIsLookedForAtEachAddressInTurn(t *testing.T) {
+func TestDialerTriesEachAddressInTurn(t *testing.T) {
 	a, b, c := newNode(t, 0, nil), newNode(t, 1, nil), newNode(t, 2, nil)
 	require.NoError(t, a.Connect(1, "ws://127.0.0.1:1/nobody"))
 	require.NoError(t, a.Offer(1, c.url())) // another node answers there
@@ -448,7 +448,7 @@ func TestGarbageClosesTheConnectionWithAReason(t *testing.T) {
 	require.Equal(t, []string{"0/1 hi"}, b.received(), "and only this one")
 }
 
-func TestWhatIsNoHelloIsRefused(t *testing.T) {
+func TestInvalidHelloIsRefused(t *testing.T) {
 	b := newNode(t, 1, nil)
 	h, other := helloOf(0), helloOf(0)
 	other.ClusterID = [32]byte{1}
@@ -470,7 +470,7 @@ func TestWhatIsNoHelloIsRefused(t *testing.T) {
 	require.Equal(t, http.StatusUpgradeRequired, resp.StatusCode)
 }
 
-func TestAPeerThatIsSilentIsGivenUp(t *testing.T) {
+func TestSilentPeerIsDisconnected(t *testing.T) {
 	b := newNode(t, 1, func(_ *Hello, c *Config) {
 		c.PingEvery, c.Timeout = 20*time.Millisecond, 100*time.Millisecond
 	})
@@ -501,7 +501,7 @@ func TestAPeerThatIsSilentIsGivenUp(t *testing.T) {
 	require.Error(t, err, "a connection without hello ends")
 }
 
-func TestASlowPeerCostsABoundedQueueAndForgetsTheOldest(t *testing.T) {
+func TestSlowPeerQueueIsBoundedAndDropsTheOldest(t *testing.T) {
 	const each = 1000
 	a := newNode(t, 0, func(_ *Hello, c *Config) {
 		c.MaxMessageBytes, c.BulkBytes = 32<<10, 64<<10
@@ -572,7 +572,7 @@ func TestMessagesOutOfBoundsAreRefused(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestTooManyConnectionsAreTurnedAway(t *testing.T) {
+func TestExcessConnectionsAreRefused(t *testing.T) {
 	b := newNode(t, 1, nil)
 	for range maxInbound {
 		require.True(t, b.countIn())
@@ -585,7 +585,7 @@ func TestTooManyConnectionsAreTurnedAway(t *testing.T) {
 	}
 }
 
-func TestCloseEndsEverythingSoon(t *testing.T) {
+func TestCloseStopsEverythingPromptly(t *testing.T) {
 	soon(t, 3*time.Second, func() time.Duration {
 		a, b := newNode(t, 0, nil), newNode(t, 1, nil)
 		connect(t, a, 1, b)

@@ -33,7 +33,7 @@ func fakeWitness(t *testing.T, serve func(*Conn)) *Witness {
 	return w
 }
 
-func TestAHeartbeatToAWitnessOvertakesDataThatIsStuck(t *testing.T) {
+func TestHeartbeatToAWitnessOvertakesDataThatIsStuck(t *testing.T) {
 	var heard atomic.Bool
 	w := fakeWitness(t, func(c *Conn) {
 		// Read only the first message of each connection, and then stop reading.
@@ -53,7 +53,7 @@ func TestAHeartbeatToAWitnessOvertakesDataThatIsStuck(t *testing.T) {
 	require.Greater(t, w.Backlog().Bytes, 4<<20)
 }
 
-func TestAWitnessThatRefusesIsToldFromOneThatIsAway(t *testing.T) {
+func TestWitnessRefusalIsDistinguishedFromAnOutage(t *testing.T) {
 	w := fakeWitness(t, func(c *Conn) { c.Close(CodeRefused, "no more rows") })
 	until(t, "the refusal", func() bool { _, err := w.Status(); return WitnessRefused(err) })
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-func TestH2specPassesWhereverItDoesOnEtcd(t *testing.T) {
+func TestH2specPassesEveryCaseThatEtcdPasses(t *testing.T) {
 	testenv.Soak(t)
 	tools := t.TempDir()
 	run(t, "go", "build", "-modfile=h2spec.mod", "-o", tools, "tool")

@@ -21,17 +21,17 @@ func messagesPer(c cluster, s shape) float64 {
 	return float64(c.sent()-sent) / commands
 }
 
-func TestEtcdRaftTakesEightMessagesForACommandOfThreeNodes(t *testing.T) {
+func TestEtcdRaftSendsEightMessagesPerCommandOnThreeNodes(t *testing.T) {
 	require.InDelta(t, 8, messagesPer(newEtcd(3), shapes[0]), 0.01)
 	require.InDelta(t, 8, messagesPer(newEtcd(3), shapes[1]), 0.01)
 }
 
-func TestTheCoreTakesSixMessagesForACommandAndTwoInAPipeline(t *testing.T) {
+func TestCoreSendsSixMessagesPerCommandOrTwoWhenPipelined(t *testing.T) {
 	require.InDelta(t, 6, messagesPer(newPaxos(3), shapes[0]), 0.05)
 	require.LessOrEqual(t, messagesPer(newPaxos(3), shapes[1]), 2.0)
 }
 
-func TestTheCoreAllocatesNothingForACommand(t *testing.T) {
+func TestCoreAllocatesNothingPerCommand(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		c := newPaxos(size)
 		for _, s := range shapes {
@@ -53,7 +53,7 @@ func TestEveryClusterAppliesEveryCommandOnce(t *testing.T) {
 	}
 }
 
-func TestTheReportHasALineForEachShapeAndSize(t *testing.T) {
+func TestReportHasALineForEachShapeAndSize(t *testing.T) {
 	var out bytes.Buffer
 	report(&out, 1, time.Millisecond)
 	require.Equal(t, 2+2*len(shapes), strings.Count(out.String(), "\n"))

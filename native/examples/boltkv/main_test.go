@@ -79,7 +79,7 @@ func (l *load) check(nodes ...int) {
 	}
 }
 
-func TestAcknowledgedCommandsTakeEffectOnceThroughEveryDisaster(t *testing.T) {
+func TestAcknowledgedCommandsApplyOnceDespiteFailures(t *testing.T) {
 	testenv.Soak(t)
 	c := newCluster(t, 3)
 	l := &load{cluster: c}

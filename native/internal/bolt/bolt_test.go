@@ -71,7 +71,7 @@ func check(t require.TestingT, db *bbolt.DB) {
 	}))
 }
 
-func TestTheLibraryReadsAndChangesWhatIsWritten(t *testing.T) {
+func TestBboltCanReadAndModifyOurFiles(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "db")
 	random := rand.New(rand.NewPCG(1, 2))
 	// With these keys, a branch holds six children. The cases cover trees of one to five levels,
@@ -117,7 +117,7 @@ func TestTheLibraryReadsAndChangesWhatIsWritten(t *testing.T) {
 	}
 }
 
-func TestWhatTheLibraryWroteIsRead(t *testing.T) {
+func TestFilesWrittenByBboltAreReadable(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "db")
 	db, err := bbolt.Open(name, 0o600, &bbolt.Options{NoSync: true, PageSize: 8192})
 	require.NoError(t, err)
@@ -149,7 +149,7 @@ func TestWhatTheLibraryWroteIsRead(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestADamagedFileIsAnError(t *testing.T) {
+func TestDamagedFileIsAnError(t *testing.T) {
 	file := written(t, bucketOf("a", numbered(300, 30)))
 	branch := open(t, file).branch(t)
 	const leaf = 3*pageBytes + headBytes // offset of the first leaf's first element

@@ -45,7 +45,7 @@ func (p place) open(name string, log io.Writer) *Keeper {
 	return k
 }
 
-func TestACertificateBelongsToOneNode(t *testing.T) {
+func TestCertificateBelongsToOneNode(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	for i, cluster := range []string{"demo", "a b/c?%:é", strings.Repeat("x", 64)} {
@@ -67,7 +67,7 @@ func TestACertificateBelongsToOneNode(t *testing.T) {
 	}
 }
 
-func TestNoFileOfAnAuthorityIsOverwritten(t *testing.T) {
+func TestCAFilesAreNeverOverwritten(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	p.issue("a", Subject{Name: "a"})
@@ -101,7 +101,7 @@ func TestNoFileOfAnAuthorityIsOverwritten(t *testing.T) {
 	}
 }
 
-func TestARenewedCertificateIsTheSameButForItsEnd(t *testing.T) {
+func TestRenewalChangesOnlyTheCertificateExpiry(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	old := p.issue("a", Node("demo", 1, []string{"node1", "10.0.0.1"}))
@@ -119,7 +119,7 @@ func TestARenewedCertificateIsTheSameButForItsEnd(t *testing.T) {
 	require.ErrorContains(t, p.Renew(p.file("a.crt"), 2*AuthorityLife), "the CA expires on")
 }
 
-func TestHostsAreNamesAndAddresses(t *testing.T) {
+func TestHostsCanBeDNSNamesOrIPAddresses(t *testing.T) {
 	t.Parallel()
 	for _, host := range []string{"10.0.0.1", "::1", "node1", "a.b-c.example", "*.example"} {
 		require.True(t, IsHost(host), host)
@@ -130,7 +130,7 @@ func TestHostsAreNamesAndAddresses(t *testing.T) {
 	}
 }
 
-func TestFilesThatCannotBeUsedSayWhy(t *testing.T) {
+func TestUnusableCertificateFilesAreReportedWithTheCause(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	p.issue("a", Subject{Name: "a"})
@@ -168,7 +168,7 @@ func (b *buffer) String() string {
 	return b.b.String()
 }
 
-func TestTheNewestFilesThatCanBeUsedAreUsed(t *testing.T) {
+func TestNewestValidCertificateFilesAreUsed(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	p.issue("a", Subject{Name: "a"})
@@ -189,7 +189,7 @@ func TestTheNewestFilesThatCanBeUsedAreUsed(t *testing.T) {
 	require.Equal(t, "b", name())
 }
 
-func TestAListenerLetsInWhomItShould(t *testing.T) {
+func TestListenerAcceptsOnlyPermittedClients(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	p.issue("server", Node("demo", 1, nil))
@@ -233,7 +233,7 @@ func TestAListenerLetsInWhomItShould(t *testing.T) {
 	require.Equal(t, 1, strings.Count(log.String(), "a connection was refused"), log)
 }
 
-func TestACertificateThatEndsSoonIsWarnedOfOnceADay(t *testing.T) {
+func TestExpiringCertificateIsLoggedOnceADay(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	require.NoError(t, p.Issue("a", Subject{Name: "a"}, 100*24*time.Hour))

@@ -58,7 +58,7 @@ func shake(t *testing.T, server *Keeper, client *tls.Config) (atServer, atClient
 	return <-done, atClient
 }
 
-func TestARevokedCertificateIsRefusedInBothDirections(t *testing.T) {
+func TestRevokedCertificateIsRefusedInBothDirections(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	a, b, c := p.node("a", nil), p.node("b", nil), p.node("c", nil)
@@ -82,7 +82,7 @@ func TestARevokedCertificateIsRefusedInBothDirections(t *testing.T) {
 	require.ErrorContains(t, err, "was not issued by")
 }
 
-func TestEveryAuthorityOfAFileIsReadHoweverItWasSaved(t *testing.T) {
+func TestEveryCAInABundleIsReadDespiteFormatting(t *testing.T) {
 	t.Parallel()
 	p, other := newPlace(t), newPlace(t)
 	first, second := p.read("ca.crt"), other.read("ca.crt")
@@ -102,7 +102,7 @@ func TestEveryAuthorityOfAFileIsReadHoweverItWasSaved(t *testing.T) {
 	}
 }
 
-func TestAnExpiredCertificateDoesNotReplaceAValidOne(t *testing.T) {
+func TestExpiredCertificateDoesNotReplaceAValidOne(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	valid := p.issue("a", Subject{Name: "a"})
@@ -113,7 +113,7 @@ func TestAnExpiredCertificateDoesNotReplaceAValidOne(t *testing.T) {
 	require.True(t, k.Expires().After(valid.NotAfter))
 }
 
-func TestAPolicyRefusesOtherVersionsAndSuites(t *testing.T) {
+func TestTLSPolicyRefusesOtherVersionsAndCipherSuites(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t)
 	policy := func(version string, suites ...string) *Policy {

@@ -43,7 +43,7 @@ func (p *pair) merge(span time.Duration) *Trace {
 	return Merge([]*Recording{&p.nodes[0], &p.nodes[1]}, span)
 }
 
-func TestClocksAnHourApartGiveTheOrderThatHappened(t *testing.T) {
+func TestMergeOrdersEventsDespiteClockSkew(t *testing.T) {
 	var p pair
 	p.event(2, "lead", "") // earlier than every event of node 1
 	p.commands(1)
@@ -68,7 +68,7 @@ func TestClocksAnHourApartGiveTheOrderThatHappened(t *testing.T) {
 	require.NotContains(t, string(p.merge(time.Millisecond).Lines()), "lead")
 }
 
-func TestATraceHasTheCommandsThatAllKeptAndSaysSo(t *testing.T) {
+func TestMergedTraceHasOnlyCommandsSampledByAllNodes(t *testing.T) {
 	var p pair
 	p.commands(1)
 	p.event(1, "chosen", `,"slot":24`)
@@ -81,7 +81,7 @@ func TestATraceHasTheCommandsThatAllKeptAndSaysSo(t *testing.T) {
 	require.Regexp(t, `(?s)"slot":24.*node 2 are missing`, string(alone.Lines()))
 }
 
-func TestAnAbridgedTraceHasTheElectionAndWholeMessages(t *testing.T) {
+func TestAbridgedTraceHasTheElectionAndWholeMessages(t *testing.T) {
 	var p pair
 	p.commands(500)
 	p.message(2, "prepare", true)

@@ -28,7 +28,7 @@ func fill(t *testing.T, s *Store, files int, notable bool) string {
 	return names[len(names)-1]
 }
 
-func TestOldFilesGoButThoseOfAnElectionAndOfTheLastProcess(t *testing.T) {
+func TestRotationKeepsFilesOfElectionsAndThePreviousProcess(t *testing.T) {
 	dir := t.TempDir()
 	beforeKill := fill(t, open(t, dir, new(true)), 20, false)
 	s := open(t, dir, new(true))
@@ -47,7 +47,7 @@ func TestOldFilesGoButThoseOfAnElectionAndOfTheLastProcess(t *testing.T) {
 	require.NotContains(t, s.Names(), election)
 }
 
-func TestADiskWithoutRoomGetsAllBackAndNothingIsLost(t *testing.T) {
+func TestRecordingMovesToMemoryWhileTheDiskIsFull(t *testing.T) {
 	dir, room, want := t.TempDir(), true, ""
 	s := open(t, dir, &room)
 	for _, room = range []bool{true, false, false, true, true} {
@@ -61,7 +61,7 @@ func TestADiskWithoutRoomGetsAllBackAndNothingIsLost(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeWrittenIsKeptUntilItCan(t *testing.T) {
+func TestFailedWritesAreBufferedAndRetried(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "later")
 	s := open(t, dir, new(true))
 	name := fill(t, s, 40, false)
@@ -71,7 +71,7 @@ func TestWhatCannotBeWrittenIsKeptUntilItCan(t *testing.T) {
 	require.FileExists(t, filepath.Join(dir, name))
 }
 
-func TestTornEndsAreCutOff(t *testing.T) {
+func TestTornFileEndsAreTruncated(t *testing.T) {
 	const whole = "\x04\x01\x00\x00\x00x"
 	var r Recording
 	r.Add(Events.fileName(1), []byte("{}\n{\"ev"))

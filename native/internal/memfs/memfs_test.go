@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/native/disk"
 )
 
-func TestAPowerCutKeepsWhatWasSyncedAndMayLoseOrTearTheRest(t *testing.T) {
+func TestPowerCutKeepsSyncedDataAndMayTearTheRest(t *testing.T) {
 	d := New(1 << 20)
 	files := d.Mount()
 	f, err := files.Create("log", 0)
@@ -38,7 +38,7 @@ func TestAPowerCutKeepsWhatWasSyncedAndMayLoseOrTearTheRest(t *testing.T) {
 	}
 }
 
-func TestADiskFillsUpAndAKilledProcessChangesNothing(t *testing.T) {
+func TestDiskFillsUpAndAKilledProcessChangesNothing(t *testing.T) {
 	d := New(8 << 10)
 	files := d.Mount()
 	_, err := files.Create("large", 16<<10)
@@ -53,7 +53,7 @@ func TestADiskFillsUpAndAKilledProcessChangesNothing(t *testing.T) {
 	require.Contains(t, d.Names(), "small")
 }
 
-func TestASnapshotThatFindsNoSpaceAtItsEndLeavesNoFile(t *testing.T) {
+func TestSnapshotThatRunsOutOfSpaceLeavesNoFile(t *testing.T) {
 	d := New(1 << 20)
 	snapshots := disk.SnapshotsIn(d.Mount())
 	w, err := snapshots.Create(1)

@@ -58,7 +58,7 @@ func next[F http2.Frame](t *testing.T, f *http2.Framer) F {
 
 const abc = "\x00\x00\x00\x00\x03abc"
 
-func TestAnAnswerKeepsWithinAWindowThatChanges(t *testing.T) {
+func TestResponseRespectsAChangingFlowControlWindow(t *testing.T) {
 	f, _ := speak(t, newEchoes())
 	window := func(bytes uint32) {
 		require.NoError(t,
@@ -81,7 +81,7 @@ func TestAnAnswerKeepsWithinAWindowThatChanges(t *testing.T) {
 
 // A client retries every call whose stream ID is above the one in the last GOAWAY frame. If the
 // server had served such a call, a write would take effect twice.
-func TestTheLastGoAwayCoversEveryCallThatWasServed(t *testing.T) {
+func TestLastGoAwayCoversEveryCallThatWasServed(t *testing.T) {
 	e := newEchoes()
 	f, _ := speak(t, e)
 	next[*http2.SettingsFrame](t, f)
@@ -95,7 +95,7 @@ func TestTheLastGoAwayCoversEveryCallThatWasServed(t *testing.T) {
 	require.Equal(t, http2.ErrCodeRefusedStream, next[*http2.RSTStreamFrame](t, f).ErrCode)
 }
 
-func TestEveryPingIsAnsweredAndAProbeLast(t *testing.T) {
+func TestProbePingIsAnsweredAfterOtherPings(t *testing.T) {
 	f, c := speak(t, newEchoes())
 	var both bytes.Buffer
 	for _, ping := range [][8]byte{probePing, {}} {
@@ -107,7 +107,7 @@ func TestEveryPingIsAnsweredAndAProbeLast(t *testing.T) {
 	require.Equal(t, probePing, next[*http2.PingFrame](t, f).Data)
 }
 
-func TestAClientThatBreaksTheProtocolIsToldHow(t *testing.T) {
+func TestProtocolViolationsGetTheMatchingErrorCode(t *testing.T) {
 	for code, say := range map[http2.ErrCode]func(*http2.Framer){
 		http2.ErrCodeProtocol:    func(f *http2.Framer) { _ = beginCall(f, 2, "Echo") },
 		http2.ErrCodeFlowControl: func(f *http2.Framer) { _ = f.WriteWindowUpdate(0, 1<<31-1) },
@@ -130,7 +130,7 @@ func TestAClientThatBreaksTheProtocolIsToldHow(t *testing.T) {
 	}
 }
 
-func TestAClientThatNeverReadsIsNotReadFrom(t *testing.T) {
+func TestServerStopsReadingFromAClientThatNeverReads(t *testing.T) {
 	client, server := net.Pipe()
 	defer client.Close()
 	go newEchoes().ServeConn(server, []byte(http2.ClientPreface))

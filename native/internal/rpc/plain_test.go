@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOtherRequestsGoToTheHTTPHandler(t *testing.T) {
+func TestNonGRPCRequestsGoToTheHTTPHandler(t *testing.T) {
 	e := newEchoes()
 	e.HandleHTTP(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/abort" {

@@ -161,7 +161,7 @@ func TestCallsOfAllSizesShareAConnection(t *testing.T) {
 	}
 }
 
-func TestErrorsAndMetadataArriveAsTheyAre(t *testing.T) {
+func TestErrorsAndMetadataArriveUnchanged(t *testing.T) {
 	c := newEchoes().dial(t)
 	for _, text := range []string{" 100% größer\n ", strings.Repeat("ü", 2*frameBytes)} {
 		_, err := ask(t.Context(), c, "Fail", []byte(text))
@@ -182,7 +182,7 @@ func TestErrorsAndMetadataArriveAsTheyAre(t *testing.T) {
 	require.Equal(t, codes.ResourceExhausted, status.Code(s.RecvMsg(&large)))
 }
 
-func TestHandlersAndStartersLearnThatTheClientGaveUp(t *testing.T) {
+func TestClientCancellationReachesHandlers(t *testing.T) {
 	e := newEchoes()
 	c := e.dial(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
@@ -201,7 +201,7 @@ func TestHandlersAndStartersLearnThatTheClientGaveUp(t *testing.T) {
 	require.NoError(t, err, "the late answer did no harm")
 }
 
-func TestAStreamThatNobodyReadsHoldsUpNoOtherCall(t *testing.T) {
+func TestUnreadStreamDoesNotBlockOtherCalls(t *testing.T) {
 	c := newEchoes().dial(t, grpc.WithStaticStreamWindowSize(firstWindow))
 	s, b := openStream(t, c), make([]byte, largest)
 	for range 3 {
@@ -211,7 +211,7 @@ func TestAStreamThatNobodyReadsHoldsUpNoOtherCall(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestAGracefulStopWaitsForCallsUnderWay(t *testing.T) {
+func TestGracefulStopWaitsForCallsInFlight(t *testing.T) {
 	e := newEchoes()
 	c, answered, stopped := e.dial(t), make(chan []byte), make(chan struct{}, 1)
 	go func() {

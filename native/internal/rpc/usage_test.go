@@ -29,7 +29,7 @@ func outcome(t *testing.T, f *http2.Framer) (uint32, string) {
 	}
 }
 
-func TestARequestThatNeverArrivesWholeEndsAtItsDeadline(t *testing.T) {
+func TestIncompleteRequestEndsAtItsDeadline(t *testing.T) {
 	f, _ := speak(t, newEchoes())
 	require.NoError(t, beginCall(f, 1, "Echo"))
 	require.NoError(t, writeFields(f, 3, callFields("Echo", "20m")))
@@ -39,7 +39,7 @@ func TestARequestThatNeverArrivesWholeEndsAtItsDeadline(t *testing.T) {
 	require.Equal(t, "4", code)
 }
 
-func TestAnAnswerThatNobodyReadsEndsAtItsDeadline(t *testing.T) {
+func TestUnreadResponseEndsAtItsDeadline(t *testing.T) {
 	f, _ := speak(t, newEchoes())
 	require.NoError(t, f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 2}))
 	require.NoError(t, writeFields(f, 1, callFields("Echo", "200m")))
@@ -47,7 +47,7 @@ func TestAnAnswerThatNobodyReadsEndsAtItsDeadline(t *testing.T) {
 	require.Equal(t, http2.ErrCodeCancel, next[*http2.RSTStreamFrame](t, f).ErrCode)
 }
 
-func TestTheUnreadAnswersOfAConnectionAreBounded(t *testing.T) {
+func TestUnreadResponsesAreBoundedPerConnection(t *testing.T) {
 	e := newEchoes()
 	f, _ := speak(t, e)
 	answer := make([]byte, memoryBytes/4)
@@ -63,7 +63,7 @@ func TestTheUnreadAnswersOfAConnectionAreBounded(t *testing.T) {
 	require.Equal(t, "8", code)
 }
 
-func TestTheUnfinishedRequestsOfAConnectionAreBounded(t *testing.T) {
+func TestUnfinishedRequestsAreBoundedPerConnection(t *testing.T) {
 	f, _ := speak(t, newEchoes())
 	piece := binary.BigEndian.AppendUint32([]byte{0}, largest)
 	piece = append(piece, make([]byte, 16<<10-len(piece))...)

@@ -22,7 +22,7 @@ func connect(t *testing.T) (l net.Listener, here, there net.Conn) {
 	return l, here, Wrap(there)
 }
 
-func TestAWriteThatIsTriedNeverWaitsAndSaysWhatWasTaken(t *testing.T) {
+func TestTryWriteNeverBlocksAndReportsBytesWritten(t *testing.T) {
 	_, here, there := connect(t)
 	taken, b := 0, make([]byte, 100_000)
 	for n := 1; n > 0; taken += n {
@@ -36,7 +36,7 @@ func TestAWriteThatIsTriedNeverWaitsAndSaysWhatWasTaken(t *testing.T) {
 	require.Equal(t, taken, len(all))
 }
 
-func TestAReadEndsAsThatOfPackageNet(t *testing.T) {
+func TestReadReturnsTheSameErrorsAsPackageNet(t *testing.T) {
 	_, here, _ := connect(t)
 	require.NoError(t, here.SetReadDeadline(time.Now().Add(time.Millisecond)))
 	_, err := here.Read([]byte{0})
@@ -47,7 +47,7 @@ func TestAReadEndsAsThatOfPackageNet(t *testing.T) {
 	require.ErrorIs(t, err, net.ErrClosed)
 }
 
-func TestAConnectionBeyondTheLimitWaitsForAnotherToEnd(t *testing.T) {
+func TestConnectionBeyondTheLimitWaitsForAnotherToEnd(t *testing.T) {
 	l, first, _ := connect(t)
 	second, err := net.Dial("tcp", l.Addr().String())
 	require.NoError(t, err)

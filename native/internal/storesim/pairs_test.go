@@ -27,7 +27,7 @@ func comparePairs(t *testing.T, l sim.Layout) (before, after sim.Latencies, shar
 	return before, after, with.Actions["share"]
 }
 
-func TestPairsHalveTheLatencyOfDistantFollowers(t *testing.T) {
+func TestVoteSharingHalvesTheLatencyOfDistantFollowers(t *testing.T) {
 	before, after, _ := comparePairs(t,
 		sim.Layout{RoundTrip: 80 * time.Millisecond, Clients: []paxos.NodeID{1, 2, 3}})
 	for _, id := range []int{2, 3} {
@@ -37,20 +37,20 @@ func TestPairsHalveTheLatencyOfDistantFollowers(t *testing.T) {
 	assert.Less(t, after.Read[1], before.Read[1]+2*time.Millisecond)
 }
 
-func TestPairsDelayTheLeadersReadsByLessThanASync(t *testing.T) {
+func TestVoteSharingDelaysLeaderReadsByLessThanASync(t *testing.T) {
 	l := sim.Layout{RoundTrip: 80 * time.Millisecond, DiskTime: 10 * time.Millisecond,
 		Clients: []paxos.NodeID{1, 2, 3}}
 	before, after, _ := comparePairs(t, l)
 	assert.Less(t, after.Read[1], before.Read[1]+l.DiskTime)
 }
 
-func TestPairsCostNothingWhileOnlyTheLeaderHasClients(t *testing.T) {
+func TestVoteSharingCostsNothingIfOnlyTheLeaderHasClients(t *testing.T) {
 	_, _, shared := comparePairs(t,
 		sim.Layout{RoundTrip: 80 * time.Millisecond, Clients: []paxos.NodeID{1}})
 	assert.Zero(t, shared)
 }
 
-func TestPairsShareNoVotesOnALocalNetwork(t *testing.T) {
+func TestVoteSharingIsOffOnALocalNetwork(t *testing.T) {
 	before, after, shared := comparePairs(t,
 		sim.Layout{RoundTrip: 200 * time.Microsecond, Clients: []paxos.NodeID{1, 2, 3}})
 	assert.Zero(t, shared)

@@ -49,7 +49,7 @@ func TestSeedsWithMembershipChangesPass(t *testing.T) {
 	}
 }
 
-func TestATraceHasTheFaultsAndTheMessagesOfItsRun(t *testing.T) {
+func TestTraceHasTheFaultsAndTheMessagesOfItsRun(t *testing.T) {
 	r := Run(1, sim.Options{Nodes: 3, Trace: true})
 	lines := string(r.Trace.Lines())
 	require.Zero(t, r.Trace.Skipped)

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestFreeMemoryIsWhatMachineAndContainerLeave(t *testing.T) {
+func TestFreeMemoryRespectsHostAndContainerLimits(t *testing.T) {
 	const gib = "073741824"
 	for name, c := range map[string]struct {
 		files map[string]string
@@ -67,7 +67,7 @@ func TestFreeMemoryIsWhatMachineAndContainerLeave(t *testing.T) {
 	}
 }
 
-func TestTheLimitIsTheLowestOfAllGroupsAroundTheProcess(t *testing.T) {
+func TestMemoryLimitIsTheLowestOfAllEnclosingCgroups(t *testing.T) {
 	root := fstest.MapFS{}
 	require.Zero(t, limit(root))
 	for _, step := range []struct {

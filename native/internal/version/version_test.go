@@ -17,7 +17,7 @@ const commit = "03d592cc7e854b0c8ca7105b0789c059014a25a1"
 
 var made = time.Date(2026, 12, 22, 4, 17, 58, 0, time.UTC)
 
-func TestABuildInACloneNamesItsCommit(t *testing.T) {
+func TestBuildFromAGitCloneReportsItsCommit(t *testing.T) {
 	i := of(&debug.BuildInfo{GoVersion: "go1.26.8",
 		Main: debug.Module{Version: "v0.0.0-20261222041758-03d592cc7e85+dirty"},
 		Settings: []debug.BuildSetting{
@@ -31,7 +31,7 @@ func TestABuildInACloneNamesItsCommit(t *testing.T) {
 	require.Contains(t, i.String(), "commit "+commit+" with changes, go1.26.8, ")
 }
 
-func TestABuildOfAModuleTakesTheCommitFromItsPseudoVersion(t *testing.T) {
+func TestModuleBuildTakesTheCommitFromItsPseudoVersion(t *testing.T) {
 	for version, want := range map[string]string{
 		"v0.0.0-20261222041758-03d592cc7e85":      commit[:12],
 		"v1.2.4-0.20261222041758-03d592cc7e85":    commit[:12],
@@ -45,7 +45,7 @@ func TestABuildOfAModuleTakesTheCommitFromItsPseudoVersion(t *testing.T) {
 	}
 }
 
-func TestALogBeginsWithTheVersionUnlessItIsOfErrorsAlone(t *testing.T) {
+func TestVersionIsLoggedAtEveryLevelExceptError(t *testing.T) {
 	for level, told := range map[slog.Level]bool{
 		slog.LevelDebug: true, slog.LevelInfo: true, slog.LevelWarn: true, slog.LevelError: false,
 	} {

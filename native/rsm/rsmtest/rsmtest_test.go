@@ -123,7 +123,7 @@ func messageOf(t *testing.T, test func(testing.TB)) string {
 	return f.message
 }
 
-func TestACorrectMachinePasses(t *testing.T) {
+func TestCorrectMachinePasses(t *testing.T) {
 	t.Parallel()
 	rsmtest.Run(t, tallyWith(""), words)
 }
@@ -135,7 +135,7 @@ func TestCommandsMayBeLargerThanASimulatedEntry(t *testing.T) {
 	})
 }
 
-func TestEachKindOfBugIsNamed(t *testing.T) {
+func TestEachKindOfBugIsDiagnosed(t *testing.T) {
 	t.Parallel()
 	for bug, want := range map[string]string{
 		"clock in the state":      `(?s)not deterministic.*Stamp`,
@@ -156,7 +156,7 @@ func TestEachKindOfBugIsNamed(t *testing.T) {
 	}
 }
 
-func TestTheSeedInTheMessageRepeatsTheFailure(t *testing.T) {
+func TestReportedSeedReproducesTheFailure(t *testing.T) {
 	message := failureOf(t, "old state is kept")
 	seed := regexp.MustCompile(`RSMTEST_SEED=(\d+)`).FindStringSubmatch(message)[1]
 	t.Setenv("RSMTEST_SEED", seed)
@@ -170,7 +170,7 @@ func TestViewsLeaveOutFieldsThatMayDiffer(t *testing.T) {
 		func(m *tally) any { return m.Total })
 }
 
-func TestABadNumberOfSeedsIsReported(t *testing.T) {
+func TestBadNumberOfSeedsIsReported(t *testing.T) {
 	for _, name := range []string{"RSMTEST_SEEDS", "RSMTEST_SEED"} {
 		t.Setenv(name, "many")
 		require.Contains(t, failureOf(t, ""), name+` is "many"`)

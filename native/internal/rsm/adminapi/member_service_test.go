@@ -8,7 +8,7 @@ import (
 )
 
 // The command and the node may be of different versions, so the JSON must stay compatible.
-func TestRequestsAboutMembersAreTheSameInEveryVersion(t *testing.T) {
+func TestMemberRequestJSONIsStableAcrossVersions(t *testing.T) {
 	for _, c := range []struct {
 		value any
 		want  string

@@ -99,7 +99,7 @@ func TestRearrangedBackupIsRefused(t *testing.T) {
 	}
 }
 
-func TestOtherFilesAreRefusedWithTheirCause(t *testing.T) {
+func TestNonBackupFilesAreRefusedWithTheCause(t *testing.T) {
 	for _, file := range [][]byte{[]byte("{}"), []byte("synodsn1...."), gzipped([]byte("text"))} {
 		_, err := decode(file)
 		require.ErrorIs(t, err, ErrForeign)
@@ -111,7 +111,7 @@ func TestOtherFilesAreRefusedWithTheirCause(t *testing.T) {
 	require.NotErrorIs(t, err, ErrInvalid)
 }
 
-func TestFailedBackupHasNoEnd(t *testing.T) {
+func TestFailedBackupHasNoEndMarker(t *testing.T) {
 	var b bytes.Buffer
 	state := io.MultiReader(strings.NewReader("one"), iotest.ErrReader(io.ErrUnexpectedEOF))
 	require.Error(t, encode(&b, sampleHeader, state))

@@ -186,7 +186,7 @@ func TestFirstStartAfterRecoverySurvivesEveryCrash(t *testing.T) {
 	}
 }
 
-func TestRecoveryWaitsForTheMachineOfTheSurvivor(t *testing.T) {
+func TestRecoveryWaitsForTheSurvivorsStateMachine(t *testing.T) {
 	own, other, d := always(storedText{}), always(storedText{}), newDisk()
 	// Only the machine holds the command "a", because the log of a restored group starts after it.
 	first, old := newDisk(), newDisk()
@@ -205,7 +205,7 @@ func TestRecoveryWaitsForTheMachineOfTheSurvivor(t *testing.T) {
 	require.Equal(t, "abc", do(t, d, own(), "c"))
 }
 
-func TestRecoveryKeepsWhatEitherTheLogOrTheMachineHolds(t *testing.T) {
+func TestRecoveryKeepsDataFromBothLogAndStateMachine(t *testing.T) {
 	m := new(storedText)
 	newLog := oldGroup(t, func() plain.UserMachine { return m })
 	oldLog, oldMachine := newLog.Copy(), *m

@@ -53,7 +53,7 @@ func someMembers() paxos.Members {
 	return m
 }
 
-func TestAFrameSaysWhatWasSaid(t *testing.T) {
+func TestFrameEncodingRoundTrips(t *testing.T) {
 	all := someFrames()
 	f, err := Decode(all[0])
 	require.NoError(t, err)
@@ -114,7 +114,7 @@ func TestAFrameSaysWhatWasSaid(t *testing.T) {
 	require.Equal(t, someHolds, f.Holds)
 }
 
-func TestAFrameThatIsCutShortIsRefused(t *testing.T) {
+func TestTruncatedFrameIsRefused(t *testing.T) {
 	for i, whole := range someFrames() {
 		for n := range whole {
 			if f, err := Decode(whole[:n]); err == nil {
@@ -180,7 +180,7 @@ func FuzzFramesAreJudgedAndNeverPanic(f *testing.F) {
 }
 
 // During a rolling upgrade, nodes of different versions exchange these frames.
-func TestFramesAreTheSameBytesInEveryVersion(t *testing.T) {
+func TestFrameEncodingIsStableAcrossVersions(t *testing.T) {
 	text, err := os.ReadFile("testdata/frames.txt")
 	require.NoError(t, err)
 	want := strings.Fields(string(text))

@@ -47,7 +47,7 @@ func threeVoters(t *testing.T) (*Cluster, *replica) {
 	return c, r
 }
 
-func TestEachChangeLeadsToItsMembers(t *testing.T) {
+func TestMembershipChangesProduceTheExpectedMembers(t *testing.T) {
 	voters := func(ids ...paxos.NodeID) (s paxos.NodeSet) {
 		for _, id := range ids {
 			s = s.With(id)
@@ -73,7 +73,7 @@ func TestEachChangeLeadsToItsMembers(t *testing.T) {
 	}
 }
 
-func TestAWipedDiskIsReplacedAndTheOldOneVotesNoMore(t *testing.T) {
+func TestReplacingAWipedDiskRevokesTheOldDisksVote(t *testing.T) {
 	c, r := threeVoters(t)
 	replace := Change{Op: Replace, Node: 3}
 	_, _, err := c.Compose(now, &replace)
@@ -89,7 +89,7 @@ func TestAWipedDiskIsReplacedAndTheOldOneVotesNoMore(t *testing.T) {
 	require.Greater(t, m.Life(3), r.members.Life(3))
 }
 
-func TestANodeWaitsToVoteUntilItHasCaughtUp(t *testing.T) {
+func TestNodeWaitsToVoteUntilItHasCaughtUp(t *testing.T) {
 	add := &Change{Op: Add, Node: 4}
 	for why, change := range map[string]func(*Cluster, *replica){
 		"node 4 is not connected to node 1, which leads": func(c *Cluster, _ *replica) {
@@ -113,7 +113,7 @@ func TestANodeWaitsToVoteUntilItHasCaughtUp(t *testing.T) {
 
 // A log may grow so fast that a healthy node is more than Limits.Window slots behind at every
 // heartbeat.
-func TestANodeHasCaughtUpWithAFastLogIfItHasWhatWasChosenAMomentAgo(t *testing.T) {
+func TestCatchUpCheckAllowsForAFastGrowingLog(t *testing.T) {
 	c, r := threeVoters(t)
 	for range len(c.Peers.prefixes) {
 		c.Peers.NotePrefix(1000)

@@ -16,7 +16,7 @@ func keptAddresses() []byte {
 	return a.write()
 }
 
-func TestADamagedEndOfALogNeverHasASoundDiskRefused(t *testing.T) {
+func TestDamagedLogEndRecordNeverRejectsAHealthyDisk(t *testing.T) {
 	file := keptAddresses()
 	for i := bytes.Index(file, []byte(`"log"`)); i < len(file); i++ {
 		if file[i] < '0' || file[i] > '9' {

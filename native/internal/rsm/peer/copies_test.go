@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
-func TestStoresAreComparedAfterTheSameSlotOrNotAtAll(t *testing.T) {
+func TestStoreHashesAreComparedOnlyAtTheSameSlot(t *testing.T) {
 	p := noPeers()
 	k := &Copies{cfg: p.Config, peers: p, voters: paxos.NodeSet(0).With(1).With(2).With(3)}
 	tell := func(id paxos.NodeID, slot paxos.Slot, hash uint64) {
@@ -47,7 +47,7 @@ func TestStoresAreComparedAfterTheSameSlotOrNotAtAll(t *testing.T) {
 	require.Zero(t, k.other, "it is too long ago")
 }
 
-func TestOnlyWhatANodeComparedItselfMakesItLeaveItsClients(t *testing.T) {
+func TestDivergenceVerdictRequiresTheNodesOwnComparison(t *testing.T) {
 	p := noPeers()
 	k := &Copies{cfg: p.Config, peers: p, voters: paxos.NodeSet(0).With(1).With(2).With(3)}
 	k.heard[3].Same = paxos.NodeSet(0).With(2) // stale: node 3's state has changed since

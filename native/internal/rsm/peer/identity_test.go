@@ -13,7 +13,7 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-func TestANodeIsWhomItsCertificateNames(t *testing.T) {
+func TestPeerIdentityMustMatchItsCertificate(t *testing.T) {
 	t.Parallel()
 	named := &x509.Certificate{URIs: []*url.URL{{Scheme: "synod", Opaque: "test/node/2"}}}
 	hosted := &x509.Certificate{DNSNames: []string{"node3"}}

@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-func TestALinkIsCrowdedByWhatTakesHalfAnElectionTimeout(t *testing.T) {
+func TestLinkIsCongestedAtHalfAnElectionTimeoutOfBacklog(t *testing.T) {
 	p := noPeers()
 	l := &p.links[2]
 	*l = linkLoad{rate: 5 << 20, queued: 2 << 20}
@@ -21,7 +21,7 @@ func TestALinkIsCrowdedByWhatTakesHalfAnElectionTimeout(t *testing.T) {
 	require.False(t, p.Crowded(2), "its rate is not known")
 }
 
-func TestWhatIsLargeForALinkIsNotSentAgainSoon(t *testing.T) {
+func TestLargeMessageOnASlowLinkIsNotResentEarly(t *testing.T) {
 	p := noPeers()
 	require.Equal(t, paxos.Time(base.ResendAfter), p.Patience(2, 1<<20), "no limit is known")
 	p.links[2] = linkLoad{rate: 1 << 20}
@@ -32,7 +32,7 @@ func TestWhatIsLargeForALinkIsNotSentAgainSoon(t *testing.T) {
 	require.Greater(t, p.Patience(2, 0), paxos.Time(2*time.Second), "it has not left")
 }
 
-func TestTheRateOfALinkIsToldInThreeDigits(t *testing.T) {
+func TestLinkRateIsRoundedToThreeDigits(t *testing.T) {
 	for n, told := range map[uint64]uint64{
 		0: 0, 7: 7, 8: 8, 9: 8, 1000: 896, 1023: 896, 1024: 1024,
 	} {

@@ -19,7 +19,7 @@ func noPeers() *Peers {
 	return NewPeers(cfg, new(base.Turn), recording.New(nil), new(base.Counters), paxos.DiskID{1})
 }
 
-func TestOnlyABusyLeaderDelaysAndOnlyWhatNobodyWaitsFor(t *testing.T) {
+func TestOnlyABusyLeaderDelaysNonUrgentMessages(t *testing.T) {
 	var k Thrift
 	now := thriftTime
 	delays := func(kind paxos.Kind, to paxos.NodeID) bool {
@@ -38,7 +38,7 @@ func TestOnlyABusyLeaderDelaysAndOnlyWhatNobodyWaitsFor(t *testing.T) {
 	require.False(t, delays(paxos.Chosen, 2))
 }
 
-func TestARecordIsMissedOnlyIfItIsGoneForSure(t *testing.T) {
+func TestRecordIsReportedLostOnlyWhenCertain(t *testing.T) {
 	hello := func(writers ...wire.Writer) *wire.Hello {
 		h := &wire.Hello{Disk: [16]byte{1}}
 		copy(h.Writers[:], writers)

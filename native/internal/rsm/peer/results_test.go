@@ -19,7 +19,7 @@ func tell(from, to *Results) {
 	})
 }
 
-func TestBothNodesLearnTheFirstDifferentSlot(t *testing.T) {
+func TestBothNodesLearnTheFirstSlotWithDifferentResults(t *testing.T) {
 	const wrongFrom, lag = 2*resultSlots + 5, resultSlots / 2
 	a, b := newTestResults(1), newTestResults(2)
 	for s := paxos.Slot(1); s < wrongFrom+resultSlots; s++ {

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-func TestProposalIsNotRepeatedWhileItCrossesAThinLink(t *testing.T) {
+func TestProposalIsNotResentWhileItCrossesASlowLink(t *testing.T) {
 	var sent transit
 	for _, step := range []struct {
 		why        string

@@ -54,7 +54,7 @@ func restore(snapshot []byte) (*Machine, error) {
 	return m, m.Adopt(1, &image)
 }
 
-func TestNoCommandIsFreshTwiceAndOnlyOldOnesAreForgotten(t *testing.T) {
+func TestSessionsDetectDuplicatesAndForgetOnlyOldCommands(t *testing.T) {
 	for seed := range uint64(10) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		clients := uint64(maxSessions - 5 + seed) // some seeds overflow the table
@@ -80,7 +80,7 @@ func TestNoCommandIsFreshTwiceAndOnlyOldOnesAreForgotten(t *testing.T) {
 }
 
 // The file was written by the first version of the format, after the same three commands.
-func TestASnapshotOfFormat1HasTheSessionsTheMemoAndTheState(t *testing.T) {
+func TestFormat1SnapshotRestoresSessionsMemoAndState(t *testing.T) {
 	m, d := New(new(text)), Dialect()
 	apply(m, 7, 1, []byte("\x00hello"))
 	apply(m, 7, 3, d.SetMemo(nil, []byte("plans")))

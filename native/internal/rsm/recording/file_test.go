@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestNoStartWritesOverARecording(t *testing.T) {
+func TestRestartNeverOverwritesARecording(t *testing.T) {
 	dir := t.TempDir()
 	name := filepath.Join(dir, "run")
 	record := func(what string) {

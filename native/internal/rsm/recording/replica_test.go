@@ -118,7 +118,7 @@ func TestEveryInputIsRecordedAndPlaysBackToTheSameState(t *testing.T) {
 	}
 }
 
-func TestWhatIsAskedChangesNothing(t *testing.T) {
+func TestStateQueriesDoNotModifyTheReplica(t *testing.T) {
 	r := New(slog.New(slog.DiscardHandler))
 	require.NoError(t, r.RecordTo(filepath.Join(t.TempDir(), "run")))
 	inputs(t, r)

@@ -53,7 +53,7 @@ func execute(k *Proposals, p *Proposal, r base.Result) {
 	k.OnExecuted(&paxos.Entry{Client: p.id.Client, Seq: p.id.Seq}, &r)
 }
 
-func TestACommandThatDidNotEndWellAtItsLeaderIsGivenToAnother(t *testing.T) {
+func TestCommandIsRequeuedAfterFailedForwarding(t *testing.T) {
 	for fate, doubtful := range map[frame.Fate]bool{
 		frame.Refused: false, frame.Lost: false, frame.Unknown: true,
 	} {
@@ -65,7 +65,7 @@ func TestACommandThatDidNotEndWellAtItsLeaderIsGivenToAnother(t *testing.T) {
 	}
 }
 
-func TestOnlyACommandThatHasNoEffectForSureIsSaidToHaveNone(t *testing.T) { // B-22
+func TestCommandIsReportedAsNotAppliedOnlyWhenCertain(t *testing.T) { // B-22
 	for doubtful, want := range map[bool]error{
 		false: base.ErrNoLeader, true: base.ErrUnknownOutcome,
 	} {
@@ -86,7 +86,7 @@ func TestOnlyACommandThatHasNoEffectForSureIsSaidToHaveNone(t *testing.T) { // B
 	}
 }
 
-func TestWhatNobodyWaitsForIsNotSentAgain(t *testing.T) {
+func TestAbandonedCommandIsNotResent(t *testing.T) {
 	k, p := oneForwarded()
 	p.deadline = paxos.Never
 	p.waiter.(*Call).gone.Store(true)
@@ -94,7 +94,7 @@ func TestWhatNobodyWaitsForIsNotSentAgain(t *testing.T) {
 	require.Empty(t, k.own)
 }
 
-func TestACommandThatTheStoreRefusesForItsIdentityGetsAnother(t *testing.T) {
+func TestCommandWithAnExpiredSessionGetsANewID(t *testing.T) {
 	refusal := []byte("expired")
 
 	k, p := oneForwarded()
@@ -112,7 +112,7 @@ func TestACommandThatTheStoreRefusesForItsIdentityGetsAnother(t *testing.T) {
 	require.Empty(t, k.queue)
 }
 
-func TestWhatAnotherThanTheLeaderSaysOfACommandCountsForNothing(t *testing.T) {
+func TestForwardResultFromANonLeaderIsIgnored(t *testing.T) {
 	for _, f := range []frame.Fate{frame.Refused, frame.Lost, frame.Unknown} {
 		k, p := oneForwarded()
 		k.OnForwardResult(1, 3, &frame.Frame{ID: p.id, Fate: f})
@@ -121,7 +121,7 @@ func TestWhatAnotherThanTheLeaderSaysOfACommandCountsForNothing(t *testing.T) {
 	}
 }
 
-func TestACommandThatWasGivenUpAsLostIsStillAnsweredByItsExecution(t *testing.T) {
+func TestCommandPresumedLostIsAnsweredIfItExecutes(t *testing.T) {
 	k, p := oneForwarded()
 	k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Fate: frame.Lost})
 	execute(k, p, base.Result{Response: []byte("response")})
@@ -130,7 +130,7 @@ func TestACommandThatWasGivenUpAsLostIsStillAnsweredByItsExecution(t *testing.T)
 	require.Empty(t, k.queue, "it is not given out a second time")
 }
 
-func TestWhatWaitsIsBoundedInNumberAndInBytes(t *testing.T) {
+func TestPendingRequestsAreBoundedInCountAndBytes(t *testing.T) {
 	var n Clients
 	require.True(t, n.Admit(2*pendingBytes), "one is let in whatever its size")
 	require.False(t, n.Admit(1))
@@ -144,7 +144,7 @@ func TestWhatWaitsIsBoundedInNumberAndInBytes(t *testing.T) {
 	require.True(t, n.Admit(pendingBytes/base.PendingCommands))
 }
 
-func TestAClientIDIsAboveAllThatCameBefore(t *testing.T) {
+func TestNewClientIDExceedsAllEarlierOnes(t *testing.T) {
 	turn := noReads().peers.Turn
 	for _, highest := range []uint64{0, mint(turn, 0, 3), 1 << 63} {
 		id := mint(turn, highest, 3)
@@ -153,7 +153,7 @@ func TestAClientIDIsAboveAllThatCameBefore(t *testing.T) {
 	}
 }
 
-func TestRequestsWaitOnlyBehindABatchAndNotForLong(t *testing.T) {
+func TestBatchingDelaysRequestsBrieflyAndOnlyBehindABatch(t *testing.T) {
 	g := gather{sentAt: 100}
 	require.True(t, g.holds(101, 1, true))
 	require.False(t, g.holds(g.dueAt(), 1, true))
@@ -162,7 +162,7 @@ func TestRequestsWaitOnlyBehindABatchAndNotForLong(t *testing.T) {
 	require.Equal(t, paxos.Never, g.dueAt())
 }
 
-func TestADecidedChangeThatIsNotDurableInTimeIsNoSuccess(t *testing.T) {
+func TestDecidedChangeDoesNotSucceedUnlessDurableInTime(t *testing.T) {
 	c := &Change{state: changeDecided}
 	c.waiter = NewCall()
 	k := &Changes{cfg: new(base.Config), peers: new(peer.Peers), open: []*Change{c},
@@ -171,7 +171,7 @@ func TestADecidedChangeThatIsNotDurableInTimeIsNoSuccess(t *testing.T) {
 	require.ErrorIs(t, answerOf(k.clients, &c.request).err, base.ErrUnknownOutcome)
 }
 
-func TestAnAnswerThatIsThereCountsMoreThanAClientThatGaveUp(t *testing.T) {
+func TestAvailableResponseWinsOverClientCancellation(t *testing.T) {
 	var c base.Config
 	require.Error(t, c.Fill()) // it fails for lack of a directory, but sets Env
 	ctx, cancel := context.WithCancel(t.Context())
@@ -204,7 +204,7 @@ func TestUrgentCommandsGoFirstAndKeepTheirOrder(t *testing.T) {
 	require.Equal(t, []string{"!1", "!2", "a", "b"}, order)
 }
 
-func TestAForwardedCommandCarriesTheTimeThatItsClientHasLeft(t *testing.T) {
+func TestForwardedCommandCarriesItsRemainingTimeout(t *testing.T) {
 	k, p := oneForwarded()
 	p.deadline = 8 * paxos.Time(time.Second)
 	require.Equal(t, 8*time.Second, k.timeLeft(p))

@@ -27,7 +27,7 @@ func confirmed(process, number uint64) *frame.Frame {
 	return &frame.Frame{ID: frame.ID{Client: process, Seq: number}, Index: 5, Taken: true}
 }
 
-func TestOnlyTheAnswerToItsOwnOrALaterQuestionConfirmsARead(t *testing.T) {
+func TestReadIsConfirmedOnlyByItsOwnOrALaterRequest(t *testing.T) {
 	k, r := awayReads()
 	k.OnReadIndexResult(1, confirmed(k.process+1, 3))
 	k.OnReadIndexResult(1, confirmed(k.process, 2))
@@ -43,7 +43,7 @@ func TestOnlyTheAnswerToItsOwnOrALaterQuestionConfirmsARead(t *testing.T) {
 	require.False(t, k.Busy())
 }
 
-func TestAReadThatWasRefusedOrLostIsAskedAgain(t *testing.T) {
+func TestRefusedOrLostReadIsRetried(t *testing.T) {
 	k, r := awayReads()
 	k.OnReadIndexResult(1, &frame.Frame{ID: frame.ID{Client: k.process, Seq: 3}})
 	require.Equal(t, []*Read{r}, k.waiting)
@@ -52,7 +52,7 @@ func TestAReadThatWasRefusedOrLostIsAskedAgain(t *testing.T) {
 	require.Equal(t, []*Read{r}, k.waiting)
 }
 
-func TestReadsOfARoundThatFailedAreAskedAgainAndLaterOnesWait(t *testing.T) {
+func TestFailedReadRoundIsRetriedWhileLaterReadsWait(t *testing.T) {
 	k, _ := awayReads()
 	k.asked = nil
 	first, second := newRead(paxos.Never), newRead(paxos.Never)

@@ -16,11 +16,11 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
-func TestAnInterruptedTransferResumesWhereItStopped(t *testing.T) {
+func TestInterruptedTransferResumesWhereItStopped(t *testing.T) {
 	require.Less(t, interruptedTransfer(t, time.Millisecond), pieceBytes, "nothing is sent twice")
 }
 
-func TestTransferOnAThinLinkStopsAskingTwice(t *testing.T) {
+func TestTransferOnASlowLinkStopsDuplicatingRequests(t *testing.T) {
 	require.Less(t, interruptedTransfer(t, 1500*time.Millisecond), 2*base.MinInFlight)
 }
 

@@ -14,7 +14,7 @@ import (
 
 // Nodes may sample commands at different rates. A command that is sampled at the lowest of those
 // rates is sampled by all of the nodes.
-func TestABusyNodeShowsWholeCommandsAndAllAgain(t *testing.T) {
+func TestBusyNodeSamplesCommandsThenResumesFullTracing(t *testing.T) {
 	v := NewEvents(&base.Config{Feed: wire.NewFeed(wire.FeedOptions{})}, new(base.Turn))
 	v.choosePart(eventsPerRefill * 7)
 	require.EqualValues(t, 8, v.part)
@@ -41,7 +41,7 @@ func TestABusyNodeShowsWholeCommandsAndAllAgain(t *testing.T) {
 	}
 }
 
-func TestNoBudgetKeepsAnElectionOut(t *testing.T) {
+func TestElectionEventsAreTracedDespiteAnExhaustedBudget(t *testing.T) {
 	v := NewEvents(new(base.Config), new(base.Turn))
 	v.flight = new(Flight)
 	v.budget, v.part = 0, maxPart
@@ -60,7 +60,7 @@ func TestNoBudgetKeepsAnElectionOut(t *testing.T) {
 		string(v.flight.lines))
 }
 
-func TestOnlySoMuchOfARecordingWaitsForASlowDisk(t *testing.T) {
+func TestRecordingBufferIsBoundedOnASlowDisk(t *testing.T) {
 	f := Flight{Store: flight.Open("", 32<<10, nil, nil)}
 	require.True(t, f.queue(flight.Part{Bytes: make([]byte, 8<<10), Begins: true}))
 	require.False(t, f.queue(flight.Part{Bytes: []byte{1}}))

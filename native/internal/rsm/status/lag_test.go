@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-func TestANodeIsBehindUntilItKeepsUpAndAgainWhenItFallsBack(t *testing.T) {
+func TestLagStatusTracksCatchingUpAndFallingBehind(t *testing.T) {
 	var g lag
 	for i, step := range []struct {
 		ms                 int

@@ -12,7 +12,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-func TestTheLogSaysWhoLeadsAndAStormDoesNotFloodIt(t *testing.T) {
+func TestLeaderChangesAreLoggedWithARateLimit(t *testing.T) {
 	var out bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	var l lead

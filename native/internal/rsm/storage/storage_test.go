@@ -24,7 +24,7 @@ func keptWriters(t testing.TB) []byte {
 	return b
 }
 
-func TestADamagedListOfWritersNeverHasASoundDiskRefused(t *testing.T) {
+func TestDamagedWriterListNeverRejectsAHealthyDisk(t *testing.T) {
 	file := keptWriters(t)
 	known, err := parseWriters(file)
 	require.NoError(t, err)
@@ -56,7 +56,7 @@ func FuzzWritersAndHeadersThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
 	})
 }
 
-func TestADirectoryOfAnotherVersionOrMachineSaysSo(t *testing.T) {
+func TestDirectoryOfAnotherVersionOrStateMachineIsRefused(t *testing.T) {
 	c := base.Config{Dir: "data/1", Node: 1, Cluster: "a", Dialect: base.Dialect{Magic: magic}}
 	for header, says := range map[string]string{
 		"synodnd1\x01": "data directory data/1: the log's header has format 1, and this program " +
@@ -73,7 +73,7 @@ func TestADirectoryOfAnotherVersionOrMachineSaysSo(t *testing.T) {
 	}
 }
 
-func TestRecordsThatFindNoSpaceAreWrittenLaterInTheirOrder(t *testing.T) {
+func TestRecordsAreWrittenInOrderOnceSpaceIsFreed(t *testing.T) {
 	small := memfs.New(1 << 20)
 	c := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Files: small.Mount(),
 		Peers: map[paxos.NodeID]string{1: nowhere}, Dialect: base.Dialect{Magic: magic},

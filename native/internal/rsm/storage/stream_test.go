@@ -24,7 +24,7 @@ func (s *stream) fetch(now paxos.Time, lacks paxos.Slot, streams bool) (batches 
 	return batches
 }
 
-func TestAStreamDoublesInEachRoundTripUpToItsBound(t *testing.T) {
+func TestStreamWindowDoublesEachRoundTripUpToItsLimit(t *testing.T) {
 	var s stream
 	var sent []int
 	for trip := range paxos.Time(8) {
@@ -34,7 +34,7 @@ func TestAStreamDoublesInEachRoundTripUpToItsBound(t *testing.T) {
 	require.Equal(t, base.MaxInFlight, s.inFlight)
 }
 
-func TestAStreamSendsAgainOnlyWhenThePeerMakesNoProgress(t *testing.T) {
+func TestStreamResendsOnlyWhenThePeerMakesNoProgress(t *testing.T) {
 	var s stream
 	require.Equal(t, 8, s.fetch(0, 1, true))
 	require.Zero(t, s.fetch(100*ms, 1, true))
@@ -44,7 +44,7 @@ func TestAStreamSendsAgainOnlyWhenThePeerMakesNoProgress(t *testing.T) {
 	require.EqualValues(t, 101, s.next)
 }
 
-func TestAnOlderPeerGetsOneBatchForEachRequest(t *testing.T) {
+func TestOlderPeerGetsOneBatchForEachRequest(t *testing.T) {
 	var s stream
 	for _, lacks := range []paxos.Slot{1, 1, 11} {
 		require.Equal(t, 1, s.fetch(0, lacks, false))
@@ -52,7 +52,7 @@ func TestAnOlderPeerGetsOneBatchForEachRequest(t *testing.T) {
 	}
 }
 
-func TestASnapshotAndTheLogAfterItAreKeptWhileAPeerFetchesThem(t *testing.T) {
+func TestSnapshotAndLogAreKeptWhileAPeerFetchesThem(t *testing.T) {
 	var all pins
 	held := func(now paxos.Time) [2]paxos.Slot {
 		snapshots, after := all.held(now, 0)

@@ -89,7 +89,7 @@ func (h *handWritten) surveyWithout(lsn int) (*Survey, error) {
 	return h.survey()
 }
 
-func TestGapWithoutFactsIsAssumedToHaveHeldTheWorst(t *testing.T) {
+func TestLogGapWithoutMetadataAssumesTheWorstLoss(t *testing.T) {
 	for _, summarized := range []bool{false, true} {
 		h := newHandWritten(t)
 		h.vote(1, 1, 0)
@@ -122,7 +122,7 @@ func TestSingleLostRecordIsBoundedByItsSize(t *testing.T) {
 	require.EqualValues(t, 4, v.known.top, "a record with slot 2 cannot have held later votes")
 }
 
-func TestLostEndIsRefusedUnlessTheSummaryIsUpToDate(t *testing.T) {
+func TestLostLogTailIsRefusedUnlessTheSummaryIsCurrent(t *testing.T) {
 	for name, tc := range map[string]struct {
 		summary, summarized, truncated, starts bool
 		after                                  uint64
@@ -150,7 +150,7 @@ func TestLostEndIsRefusedUnlessTheSummaryIsUpToDate(t *testing.T) {
 	}
 }
 
-func TestGapWithoutFactsNeedsALaterPromise(t *testing.T) {
+func TestLogGapWithoutMetadataNeedsALaterPromise(t *testing.T) {
 	h := newHandWritten(t)
 	h.vote(1, 1, 0)
 	h.add(paxos.Record{Kind: paxos.Chosen, Span: paxos.Span{Lo: 1, Hi: 1}, Chosen: 1})
@@ -158,7 +158,7 @@ func TestGapWithoutFactsNeedsALaterPromise(t *testing.T) {
 	require.ErrorAs(t, err, new(*disk.CorruptError))
 }
 
-func TestFactsDoNotExplainRecordsThatAnEarlierReleaseRewrote(t *testing.T) {
+func TestMetadataIsIgnoredForRecordsAnOlderReleaseRewrote(t *testing.T) {
 	for _, grown := range []bool{false, true} {
 		h := newHandWritten(t)
 		h.vote(1, 1, 0)

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 )
 
-func TestWhoWaitsForANodeSeesHowFarItIs(t *testing.T) {
+func TestWaitingForANodeShowsItsProgress(t *testing.T) {
 	began := time.Unix(1e9, 0)
 	c := catchingUp{node: 4, began: began}
 	answer := func(up bool, behind ...int64) *adminapi.MemberAnswer {

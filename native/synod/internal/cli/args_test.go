@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWhatAShellWouldHaveCleanedFoundsNoCluster(t *testing.T) {
+func TestNamesWithUnexpandedShellSyntaxAreRefused(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, name := range []string{"~/synod", "~", `"data"`, "'data'", "“data”", "data\r", "data ",
 		" data", "$HOME/data", "${STATE}", "\ufeffdata", "data # of node 1"} {

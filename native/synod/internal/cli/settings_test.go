@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestANodeIsNumberedLikeItsHost(t *testing.T) {
+func TestNodeIDIsDerivedFromTheHostname(t *testing.T) {
 	for host, number := range map[string]int{"synod-2": 2, "synod-12.synod.default.svc": 12,
 		"db3": 3, "7": 7, "synod-0": 0, "synod": 0, "node1a": 0, "synod-2x.n3": 0} {
 		var n NodeNumber

@@ -13,7 +13,7 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-func TestASearchLeavesMemoryToOthers(t *testing.T) {
+func TestSearchDoesNotUseAllFreeMemory(t *testing.T) {
 	require.Equal(t, 12<<30, searchBytes(16<<30, true))
 	require.Equal(t, 64<<20, searchBytes(0, true))
 	require.Equal(t, 8<<30, searchBytes(0, false))
@@ -21,7 +21,7 @@ func TestASearchLeavesMemoryToOthers(t *testing.T) {
 
 // The test limits each search to one state, so the search itself finds nothing. The command can
 // answer "yes" only by noticing the violation in the scenario's own run.
-func TestExploreAnswersYesBeforeEveryViolationInTheLibrary(t *testing.T) {
+func TestExploreReportsEveryViolationInTheScenarioLibrary(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	broken := 0

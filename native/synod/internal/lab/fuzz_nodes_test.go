@@ -26,7 +26,7 @@ func fuzzWholeNodes(t *testing.T, args ...string) (string, error) {
 	return out.String(), err
 }
 
-func TestWholeNodesGiveTheSameReportWithAnyNumberOfWorkers(t *testing.T) {
+func TestNodeFuzzReportIsIndependentOfWorkerCount(t *testing.T) {
 	var reports [2]nodesReport
 	for i, workers := range []string{"1", "3"} {
 		out, err := fuzzWholeNodes(t, "--seeds", "4..9", "--json", "--workers", workers)
@@ -39,7 +39,7 @@ func TestWholeNodesGiveTheSameReportWithAnyNumberOfWorkers(t *testing.T) {
 	require.EqualValues(t, 9, reports[0].Last)
 }
 
-func TestAFailureOfWholeNodesLeavesATraceALogAndALink(t *testing.T) {
+func TestNodeFuzzFailureLeavesATraceALogAndALink(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Cleanup(func() { runNodes = storesim.Run })
 	runNodes = func(seed uint64, o sim.Options) *sim.Result {
@@ -63,7 +63,7 @@ func TestAFailureOfWholeNodesLeavesATraceALogAndALink(t *testing.T) {
 	}
 }
 
-func TestWholeNodesShowThePlanOfASeedAndRefuseOtherFuzzersFlags(t *testing.T) {
+func TestNodeFuzzPrintsASeedsPlanAndRefusesUnrelatedFlags(t *testing.T) {
 	out, err := fuzzWholeNodes(t, "--seed", "7", "--witness", "--show")
 	require.NoError(t, err)
 	require.Contains(t, out, "2 and a witness")

@@ -28,7 +28,7 @@ func (m mute) Step(in *sim.Input, out *sim.Out) string {
 }
 
 // This test changes the list of protocols, so it must not run beside the others.
-func TestAFailureIsPrintedAsAScenarioThatShowsIt(t *testing.T) {
+func TestFuzzFailureIsPrintedAsAReproducingScenario(t *testing.T) {
 	p := *protocols.Find(fuzz.Shipping)
 	open := p.Open
 	p.Name = "mute"
@@ -72,7 +72,7 @@ func TestAFailureIsPrintedAsAScenarioThatShowsIt(t *testing.T) {
 	require.Empty(t, log.String())
 }
 
-func TestProgressFollowsTheBoundThatComesFirst(t *testing.T) {
+func TestFuzzProgressTracksTheNearestLimit(t *testing.T) {
 	t.Parallel()
 	c := fuzz.Config{Count: 100, For: time.Minute}
 	line := progressLine(fuzz.Totals{Runs: 25, Events: 3e6, Failed: 2}, &c, 30*time.Second)

@@ -52,7 +52,7 @@ func TestOnlyThePageItselfMayStopANode(t *testing.T) {
 	require.Equal(t, "SAMEORIGIN", get(own+"/").Header().Get("X-Frame-Options"))
 }
 
-func TestWithoutTheFlagABusyPortIsReplacedByAFreeOne(t *testing.T) {
+func TestBusyDefaultPortIsReplacedByAFreeOne(t *testing.T) {
 	busy, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer busy.Close()

@@ -10,7 +10,7 @@ import (
 	"github.com/synodlab/synod/native/internal/certs"
 )
 
-func TestThePortOfClientsTellsGRPCAndHTTPApartAndLosesNoByte(t *testing.T) {
+func TestClientPortSeparatesGRPCFromHTTPWithoutLosingBytes(t *testing.T) {
 	for said, isRPC := range map[string]bool{
 		"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n": true,
 		"GET /health HTTP/1.1\r\n\r\n":     false,

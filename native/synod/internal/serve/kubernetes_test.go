@@ -89,7 +89,7 @@ func mounted(t *testing.T, set *manifest) string {
 	return folder
 }
 
-func TestEachPodOfTheStatefulSetIsANodeThatTheOthersFind(t *testing.T) {
+func TestStatefulSetPodsFindEachOther(t *testing.T) {
 	set := statefulSet(t)
 	container, certs := set.Spec.Template.Spec.Containers[0], mounted(t, set)
 	root := &cobra.Command{}

@@ -10,14 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTheLimitOfConnectionsFollowsThatOfFiles(t *testing.T) {
+func TestConnectionLimitFollowsTheOpenFileLimit(t *testing.T) {
 	for files, want := range map[int]int{64: 16, 1024: 672, 1 << 20: 1<<20 - 2176} {
 		_, most := newConnections(files, nil).clients.Count()
 		require.Equal(t, want, most, files)
 	}
 }
 
-func TestAFullClientPortSaysSoAndRecovers(t *testing.T) {
+func TestClientPortReportsItsConnectionLimitAndRecovers(t *testing.T) {
 	var log bytes.Buffer
 	c := newConnections(0, slog.New(slog.NewTextHandler(&log, nil)))
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestMemoryIsGivenBackOnceAfterMuchWork(t *testing.T) {
+func TestMemoryIsReleasedOnceAfterHeavyLoad(t *testing.T) {
 	given, trimmed, now := 0, 0, time.Unix(0, 0)
 	m := memory{trim: func() { trimmed++ }, give: func() { given++ }}
 	u := usage{}
@@ -37,7 +37,7 @@ func TestMemoryIsGivenBackOnceAfterMuchWork(t *testing.T) {
 	require.Greater(t, given, 3)
 }
 
-func TestASmallStoreIsCollectedNoMoreOftenThanALargeOne(t *testing.T) {
+func TestGCRunsNoMoreOftenForASmallStoreThanALargeOne(t *testing.T) {
 	for live, percent := range map[uint64]int{
 		0: 1600, 1 << 20: 1600, 16 << 20: 400, 100 << 20: 60, 500 << 20: 40, 1 << 30: 25,
 		4 << 30: 10,
@@ -46,7 +46,7 @@ func TestASmallStoreIsCollectedNoMoreOftenThanALargeOne(t *testing.T) {
 	}
 }
 
-func TestAStoreThatGrowsIsCollectedAsSeldomAsItsGarbageAllows(t *testing.T) {
+func TestGCRunsRarelyWhileTheStoreGrows(t *testing.T) {
 	const mib = 1 << 20
 	for kept, percent := range map[uint64]int{0: 40, 50: 80, 100: 128} {
 		require.Equal(t, percent, growthPercent(usage{live: (200 - kept) * mib},

@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-func TestAddressesThatOthersCannotUseAreTold(t *testing.T) {
+func TestUnreachableAdvertisedAddressesAreReported(t *testing.T) {
 	near := map[paxos.NodeID]string{1: "127.0.0.1:1", 2: "localhost:2"}
 	far := map[paxos.NodeID]string{1: "node1.example:2380", 2: "node2.example:2380"}
 	for _, c := range []struct {
