@@ -2,6 +2,7 @@ package rsm
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 	"sync"
@@ -17,15 +18,19 @@ import (
 // event loop waited for the blocked operation, the test would hang. No result therefore depends on
 // the speed of the computer.
 
-func (c *cluster) commandEndsAtItsDeadline(node int) {
+func (c *cluster) commandEndsByItsDeadline(node int) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 100*time.Millisecond)
 	defer cancel()
 	_, err := c.groups[node].Do(ctx, []byte("late"))
+	if errors.Is(err, ErrBusy) { // the node has foreseen that the command would be late
+		require.NotErrorIs(c.t, err, ErrUnknownOutcome)
+		return
+	}
 	require.ErrorIs(c.t, err, context.DeadlineExceeded)
 	require.ErrorIs(c.t, err, ErrUnknownOutcome)
 }
 
-func TestSlowApplyDoesNotAffectHealthDeadlinesOrLeadership(t *testing.T) {
+func TestStuckApplyEverywhereFailsHealthButKeepsTheLeader(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	var inside sync.WaitGroup
@@ -53,7 +58,7 @@ func TestSlowApplyDoesNotAffectHealthDeadlinesOrLeadership(t *testing.T) {
 	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); {
 		for node, g := range c.groups {
 			c.health(node)
-			c.commandEndsAtItsDeadline(node)
+			c.commandEndsByItsDeadline(node)
 
 			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 			err := g.Read(ctx, func() { t.Error("a read runs beside Apply, or too late") })
@@ -106,7 +111,7 @@ func TestRequestsEndAtTheirDeadlinesWhileAllDisksAreStalled(t *testing.T) {
 	resume := c.disks[1].Stall()
 	defer resume()
 	c.eventually(func() bool {
-		c.commandEndsAtItsDeadline(1)
+		c.commandEndsByItsDeadline(1)
 		status, body := c.health(1)
 		return status == http.StatusServiceUnavailable && strings.Contains(body,
 			"the disk has stalled")

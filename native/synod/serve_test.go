@@ -419,8 +419,11 @@ func TestMembersAreChangedFromTheCommandLine(t *testing.T) {
 	_, log, code = run(t, "member", "add", "3", "--endpoint", c.places[0].client)
 	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "not majorities")
-	require.Contains(t, c.member(3, "list"), "learner")
+	c.eventually("node 3 to report its removal", func() bool {
+		return strings.Contains(c.page(3, "/healthz"), "was removed")
+	})
 	c.member(1, "add", "3", "--quorums", "2/2", "--wait", "30s")
+	put(t, c.client(3), "k", "v") // waits until node 3 accepts clients again
 	for range 2 {
 		leader := c.leader()
 		heir := leader%clusterSize + 1

@@ -11,7 +11,7 @@ import (
 
 func TestEveryCatalogedIDHasAScenario(t *testing.T) {
 	ids := library.IDs()
-	require.Len(t, ids, 59+40+24+12+42+20+60)
+	require.Len(t, ids, 59+40+24+12+42+21+60)
 	for _, id := range ids {
 		if _, ok := library.Find(id); !ok && !isTested[id] {
 			t.Errorf("%s has no scenario", id)

@@ -99,6 +99,8 @@ func (c *clientTLS) connect(endpoint string) (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///"+address, opts...)
 }
 
+const closedHint = "the node closed the connection; if it was removed, its /healthz says so"
+
 // hints map parts of gRPC's error texts to advice about the flag that probably caused the error.
 // The first entry exists because a node with TLS answers a plaintext client in HTTP/1.
 var hints = []struct{ text, hint string }{
@@ -110,7 +112,8 @@ var hints = []struct{ text, hint string }{
 	{"signed by unknown authority", "--cacert must name the CA that signed the node's certificate"},
 	{"user name is empty", "authentication is enabled: log in with --user and --password"},
 	{"user name not found", "no user has the name in the certificate: log in with --user"},
-	{"server preface", "a removed node closes all client connections; see its /healthz"},
+	{"server preface", closedHint},
+	{"broken pipe", closedHint},
 	{"no application protocol", "this is not the node's client port"},
 	{"unexpected HTTP status code", "this is not the node's client port"},
 }
