@@ -413,17 +413,19 @@ func TestMembersAreChangedFromTheCommandLine(t *testing.T) {
 	out = c.member(2, "remove", "3", "--era", "1", "--quorums", "1/2")
 	require.Contains(t, out, "era 2")
 	require.Contains(t, out, "quorums of 1 to prepare, 2 to accept")
+	c.eventually("node 3 to close its client port", func() bool {
+		return get(t, c.places[2].client, "/version") == ""
+	})
+	put(t, c.client(1), "k", "v") // node 1 then knows of the removal too
 	_, log, code := run(t, "member", "add", "3", "--era", "1", "--endpoint", c.places[0].client)
 	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "era 2, not era 1")
 	_, log, code = run(t, "member", "add", "3", "--endpoint", c.places[0].client)
 	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "not majorities")
-	c.eventually("node 3 to report its removal", func() bool {
-		return strings.Contains(c.page(3, "/healthz"), "was removed")
-	})
+	put(t, c.client(3), "k", "v") // waits until node 3 accepts clients again, as a learner
+	require.Contains(t, c.member(3, "list"), "learner")
 	c.member(1, "add", "3", "--quorums", "2/2", "--wait", "30s")
-	put(t, c.client(3), "k", "v") // waits until node 3 accepts clients again
 	for range 2 {
 		leader := c.leader()
 		heir := leader%clusterSize + 1
