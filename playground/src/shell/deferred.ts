@@ -64,16 +64,18 @@ export function board(app: App): TemplateResult {
  */
 function onDemand<T>(name: string, load: () => Promise<T>): (app: App) => T | undefined {
   let loaded: T | undefined;
-  let request: Promise<void> | undefined;
+  let requested = false;
   return (app) => {
-    request ??= load().then(
+    if (requested) return loaded;
+    requested = true;
+    load().then(
       (code) => {
         loaded = code;
         app.store.changed();
       },
       () => app.session.toast(`${name} did not load. Please reload.`),
     );
-    return loaded;
+    return undefined;
   };
 }
 
