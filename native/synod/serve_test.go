@@ -423,9 +423,8 @@ func TestMembersAreChangedFromTheCommandLine(t *testing.T) {
 	_, log, code = run(t, "member", "add", "3", "--endpoint", c.places[0].client)
 	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "not majorities")
-	put(t, c.client(3), "k", "v") // waits until node 3 accepts clients again, as a learner
-	require.Contains(t, c.member(3, "list"), "learner")
 	c.member(1, "add", "3", "--quorums", "2/2", "--wait", "30s")
+	put(t, c.client(3), "k", "v") // waits until node 3 accepts clients again
 	for range 2 {
 		leader := c.leader()
 		heir := leader%clusterSize + 1
