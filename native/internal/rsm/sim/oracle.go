@@ -129,8 +129,8 @@ func (w *World) inflict(m *Machine, l *loss, damage ...Damage) {
 }
 
 // mustRecover reports whether the given machines must serve without an operator, and without the
-// other machines. They must if each entry that one of them needs is readable on another one, or if
-// those that need nothing are a majority of the voters. blocksElection is the one exception.
+// other machines. They must if each entry that one of them needs is readable on another one and one
+// of them can win an election, or if those that need nothing are a majority of the voters.
 func (w *World) mustRecover(machines []*Machine) bool {
 	var needs []need
 	var holders []*contents
@@ -158,25 +158,32 @@ func (w *World) mustRecover(machines []*Machine) bool {
 		}
 	}
 	return !slices.ContainsFunc(needs, func(n need) bool {
-		return !slices.ContainsFunc(holders, func(c *contents) bool { return c.holds(n) }) ||
-			w.blocksElection(n.slot, needs, holders, len(w.active())-len(machines))
+		return !slices.ContainsFunc(holders, func(c *contents) bool { return c.holds(n) })
+	}) && slices.ContainsFunc(machines, func(m *Machine) bool {
+		return w.canWinElection(m, machines, holders)
 	})
 }
 
-// blocksElection reports whether too many votes in an undecided slot are lost for any candidate to
-// win, although a copy of the entry exists. A candidate can use that copy in place of its own vote,
-// but not of a peer's, because a promise does not give the ballot of a lost vote. This takes at
-// least five voters.
-func (w *World) blocksElection(s paxos.Slot, needs []need, holders []*contents, absent int) bool {
-	silent := absent - 1 // the candidate's own loss does not count
-	for _, n := range needs {
-		if n.slot == s {
-			silent++
+// canWinElection reports whether a candidate gets enough reports on each undecided slot. It can use
+// a copy of an entry in place of its own lost vote, but not in place of a peer's, because a promise
+// does not give the ballot of a lost vote.
+func (w *World) canWinElection(candidate *Machine, machines []*Machine, holders []*contents) bool {
+	var decided paxos.Slot
+	for _, c := range holders {
+		decided = max(decided, c.prefix, c.snapshot)
+	}
+	voters, lostBy := len(w.active()), map[paxos.Slot]int{}
+	for _, m := range machines {
+		if m == candidate || m.loss == nil {
+			continue
+		}
+		for _, n := range m.loss.needs {
+			if lostBy[n.slot]++; n.slot > decided && 2*(len(machines)-lostBy[n.slot]) < voters {
+				return false
+			}
 		}
 	}
-	return 2*silent > len(w.active()) && !slices.ContainsFunc(holders, func(c *contents) bool {
-		return s <= max(c.prefix, c.snapshot)
-	})
+	return true
 }
 
 // isVoter reports whether the machine votes and is certain to remain a voter.
