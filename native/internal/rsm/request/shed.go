@@ -163,7 +163,7 @@ func (k *Proposals) shed(now paxos.Time, p *Proposal, needs paxos.Time) bool {
 		return false
 	}
 	if p.fromPeer() {
-		needs += k.slowStart.fastest // for the way here, and for the way back
+		needs += k.slowStart.fastest // the round trip between the follower and this node
 	}
 	if now+needs < k.dueAt(p) {
 		return false

@@ -129,8 +129,8 @@ func (w *World) inflict(m *Machine, l *loss, damage ...Damage) {
 }
 
 // mustRecover reports whether the given machines must serve without an operator, and without the
-// other machines. They must if each entry that one of them needs is readable on another one and one
-// of them can win an election, or if those that need nothing are a majority of the voters.
+// other machines. They must if the voters that have lost nothing are a majority. They also must if
+// every lost entry is readable on a peer and some candidate can win an election.
 func (w *World) mustRecover(machines []*Machine) bool {
 	var needs []need
 	var holders []*contents
