@@ -151,15 +151,23 @@ func tuple(all *types.Tuple) string {
 // ourName matches a type of this module in a line of the list.
 var ourName = regexp.MustCompile(`(core|native|playground)(/\w+)*\.\w+`)
 
-// mayRise lists the constants that hold the newest version of a format, and so may increase.
-var mayRise = []string{"native/wire.Version", "core/kv.Level"}
+// mayRise lists the constants that hold the newest version of something, and so may increase.
+var mayRise = []string{"native/wire.Version", "core/kv.Level", "core/release.Version"}
 
 // rose reports whether a constant has kept its type and has a greater value than before.
 func rose(was, is string) bool {
 	at := strings.LastIndexByte(was, ' ') + 1
-	before, _ := strconv.Atoi(was[at:])
-	now, err := strconv.Atoi(strings.TrimPrefix(is, was[:at]))
-	return err == nil && now > before
+	now, sameType := strings.CutPrefix(is, was[:at])
+	return sameType && slices.Compare(versionParts(now), versionParts(was[at:])) > 0
+}
+
+// versionParts returns the numbers in a constant such as 4 or "0.3.0".
+func versionParts(value string) (parts []int) {
+	for part := range strings.SplitSeq(strings.Trim(value, `"`), ".") {
+		n, _ := strconv.Atoi(part)
+		parts = append(parts, n)
+	}
+	return parts
 }
 
 func TestReleasedExportedNamesStillExist(t *testing.T) {
