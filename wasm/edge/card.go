@@ -20,23 +20,23 @@ const (
 
 	// These limits bound the PNG renderer's memory, which grows with the size of the SVG and with
 	// how far the arrows extend beyond the visible area.
-	cardBytesMax   = 40 << 10
+	maxCardBytes   = 40 << 10
 	cardOverhangPx = 150
 )
 
-// card returns the SVG from which the Worker renders a PNG preview. It shows the events just before
-// the position that the link selects.
-func (p *picture) card() ([]byte, error) {
+// cardSVG returns the SVG from which the Worker renders a PNG preview. It shows the events just
+// before the position that the link selects.
+func (p *picture) cardSVG() ([]byte, error) {
 	var d diagram.Diagram
 	d.Layout(p.log, &p.options)
 	sheet := p.sheet
 	sheet.Theme, sheet.Link = diagram.ThemeLight, ""
-	sheet.Title, sheet.About = shortened(sheet.Title), shortened(sheet.About)
+	sheet.Title, sheet.About = truncateForPreview(sheet.Title), truncateForPreview(sheet.About)
 	if sheet.To == 0 {
 		// The link selects no position. End the image at the first violation or, if there is none,
 		// at the scenario's `open here` line. Include later events too if they fit.
 		filled, _ := slices.BinarySearch(d.Head, cardSpanPx)
-		sheet.To = max(filled, cmp.Or(p.violation()+1, p.openAt+1))
+		sheet.To = max(filled, cmp.Or(p.firstViolation()+1, p.openAt+1))
 	}
 	if sheet.To > 0 {
 		end := d.Head[sheet.To-1]
@@ -45,11 +45,11 @@ func (p *picture) card() ([]byte, error) {
 	}
 	for {
 		if sheet.To > 0 {
-			d.Arrows = trimmed(d.Arrows, d.X[sheet.From], d.Head[sheet.To-1])
+			d.Arrows = clipArrows(d.Arrows, d.X[sheet.From], d.Head[sheet.To-1])
 		}
 		svg := diagram.AppendSVG(nil, &d, p.log, &p.options, &sheet)
-		if len(svg) <= cardBytesMax {
-			return resized(svg), nil
+		if len(svg) <= maxCardBytes {
+			return resizeToCard(svg), nil
 		}
 		if sheet.To-sheet.From <= 1 {
 			return nil, fmt.Errorf("%w: too many messages are in flight for a PNG; "+
@@ -59,9 +59,9 @@ func (p *picture) card() ([]byte, error) {
 	}
 }
 
-// trimmed returns a copy of arrows, clipped so that no arrow extends more than cardOverhangPx
+// clipArrows returns a copy of arrows, clipped so that no arrow extends more than cardOverhangPx
 // beyond the visible range from x0 to x1.
-func trimmed(arrows []diagram.Arrow, x0, x1 int32) []diagram.Arrow {
+func clipArrows(arrows []diagram.Arrow, x0, x1 int32) []diagram.Arrow {
 	arrows = slices.Clone(arrows)
 	for i := range arrows {
 		a := &arrows[i]
@@ -70,16 +70,16 @@ func trimmed(arrows []diagram.Arrow, x0, x1 int32) []diagram.Arrow {
 	return arrows
 }
 
-// resized sets the width and height of an SVG to those of a preview image. The SVG's viewBox then
-// centers the drawing and scales it to fit.
-func resized(svg []byte) []byte {
+// resizeToCard sets the width and height of an SVG to those of a preview image. The SVG's viewBox
+// then centers the drawing and scales it to fit.
+func resizeToCard(svg []byte) []byte {
 	before, rest, _ := bytes.Cut(svg, []byte(` width="`))
 	_, content, _ := bytes.Cut(rest, []byte(">"))
 	return fmt.Appendf(nil, `%s width="%d" height="%d">%s`, before, cardWidth, cardHeight, content)
 }
 
-// shortened truncates text to the length that a link preview can show.
-func shortened(text string) string {
+// truncateForPreview truncates text to the length that a link preview can show.
+func truncateForPreview(text string) string {
 	const most = 300
 	if runes := []rune(text); len(runes) > most {
 		return string(runes[:most]) + "…"

@@ -45,39 +45,40 @@ func TestWorkerInWorkerdMatchesTheNativeHandler(t *testing.T) {
 	t.Parallel()
 	requireWorkerd(t)
 	origin, _ := serve(t, build(t), "config.capnp")
-	native := handler(judge, playground)
+	native := handler(runScenario, playground)
 
-	for _, entry := range shown(t) {
+	for _, entry := range shownCards(t) {
 		t.Run(entry.ID, func(t *testing.T) {
-			got := same(t, origin, native, "POST", "/run", "text/plain", entry.Text)
+			got := requireSameResponse(t, origin, native, "POST", "/run", "text/plain", entry.Text)
 			require.Equal(t, http.StatusOK, got.status, got.body)
 			sameLink(t, origin, native, entry.Text, got.body)
 		})
 	}
 	t.Run("examples", func(t *testing.T) {
 		for _, text := range examples(t) {
-			same(t, origin, native, "POST", "/run", "text/plain", text)
+			requireSameResponse(t, origin, native, "POST", "/run", "text/plain", text)
 		}
 	})
 	t.Run("refusals", func(t *testing.T) {
 		for _, text := range refused {
-			got := same(t, origin, native, "POST", "/run", "text/plain", text)
+			got := requireSameResponse(t, origin, native, "POST", "/run", "text/plain", text)
 			require.GreaterOrEqual(t, got.status, 400)
 		}
-		same(t, origin, native, "POST", "/run", "application/json", `{"link":7}`)
-		same(t, origin, native, "POST", "/run", "application/json", `{"link":"#s=1.!"}`)
-		same(t, origin, native, "GET", "/run", "", "")
-		same(t, origin, native, "POST", "/", "", "")
-		same(t, origin, native, "GET", "/nowhere", "", "")
+		requireSameResponse(t, origin, native, "POST", "/run", "application/json", `{"link":7}`)
+		requireSameResponse(t, origin, native, "POST", "/run", "application/json",
+			`{"link":"#s=1.!"}`)
+		requireSameResponse(t, origin, native, "GET", "/run", "", "")
+		requireSameResponse(t, origin, native, "POST", "/", "", "")
+		requireSameResponse(t, origin, native, "GET", "/nowhere", "", "")
 	})
 	t.Run("pages", func(t *testing.T) {
-		same(t, origin, native, "GET", "/", "", "")
-		same(t, origin, native, "GET", "/healthz", "", "")
+		requireSameResponse(t, origin, native, "GET", "/", "", "")
+		requireSameResponse(t, origin, native, "GET", "/healthz", "", "")
 	})
 	t.Run("pictures", func(t *testing.T) {
 		for _, l := range []string{"L-08&at=12", "paxos.3", "Z-99", "s=2.AA", "%23K-15%26at%3D3",
 			fragmentOf(hostile), traceOf(t, "K-15")} {
-			same(t, origin, native, "GET", "/d/"+l+".svg", "", "")
+			requireSameResponse(t, origin, native, "GET", "/d/"+l+".svg", "", "")
 		}
 	})
 }
@@ -113,15 +114,15 @@ func build(t testing.TB) (dir string) {
 func command(t testing.TB, name string, args ...string) {
 	t.Helper()
 	cmd := exec.Command(name, args...)
-	said, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s: %s", name, said)
+	output, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s: %s", name, output)
 }
 
 // serve starts workerd on a free loopback port and waits until it listens. The process is killed
 // when the test ends.
 func serve(t testing.TB, dir, config string) (origin string, pid int) {
 	t.Helper()
-	said, err := os.CreateTemp(dir, "workerd.log")
+	output, err := os.CreateTemp(dir, "workerd.log")
 	require.NoError(t, err)
 	events, theirs, err := os.Pipe()
 	require.NoError(t, err)
@@ -130,24 +131,24 @@ func serve(t testing.TB, dir, config string) (origin string, pid int) {
 	ctx, stop := context.WithTimeout(context.Background(), lifeMax)
 	cmd := exec.CommandContext(ctx, program, "serve", config,
 		"--socket-addr=http=127.0.0.1:0", "--control-fd=3")
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = dir, said, said, []*os.File{theirs}
+	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = dir, output, output, []*os.File{theirs}
 	cmd.Env = append(os.Environ(), "PLAYGROUND_URL="+playground)
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		stop()
 		_ = cmd.Wait() // the process was killed, so its exit status is meaningless
 		_ = events.Close()
-		_ = said.Close()
-		if text, err := os.ReadFile(said.Name()); t.Failed() && err == nil {
+		_ = output.Close()
+		if text, err := os.ReadFile(output.Name()); t.Failed() && err == nil {
 			t.Logf("workerd said: %s", text)
 		}
 	})
 	require.NoError(t, theirs.Close())
-	return "http://127.0.0.1:" + strconv.Itoa(listening(t, events)), cmd.Process.Pid
+	return "http://127.0.0.1:" + strconv.Itoa(awaitPort(t, events)), cmd.Process.Pid
 }
 
-// listening reads workerd's control messages until one reports the listening port.
-func listening(t testing.TB, events *os.File) (port int) {
+// awaitPort reads workerd's control messages until one reports the listening port.
+func awaitPort(t testing.TB, events *os.File) (port int) {
 	t.Helper()
 	require.NoError(t, events.SetReadDeadline(time.Now().Add(startMax)))
 	lines := bufio.NewScanner(events)
@@ -165,48 +166,49 @@ func listening(t testing.TB, events *os.File) (port int) {
 	return 0
 }
 
-// answered holds the parts of a response that must be equal in the Worker and the native program.
-type answered struct {
+// httpResult holds the parts of a response that must be equal in the Worker and the native program.
+type httpResult struct {
 	status int
 	kind   string
 	body   string
 }
 
-// same sends one request to both workerd and the native handler, and requires equal responses. For
-// /run, this compares every hash in the verdict.
-func same(t *testing.T, origin string, native http.Handler, method, path, kind, body string,
-) answered {
+// requireSameResponse sends one request to both workerd and the native handler, and requires equal
+// responses. For /run, this compares every hash in the verdict.
+func requireSameResponse(t *testing.T, origin string, native http.Handler, method, path, kind,
+	body string,
+) httpResult {
 	t.Helper()
-	var theirs answered
+	var theirs httpResult
 	var theirErr error
 	var asked sync.WaitGroup
 	asked.Go(func() {
 		client := &http.Client{Timeout: requestMax}
 		theirs, theirErr = fetch(client, origin, method, path, kind, body)
 	})
-	ours, ourErr := fetch(&http.Client{Transport: within{native}}, "http://native", method, path,
-		kind, body)
+	ours, ourErr := fetch(&http.Client{Transport: handlerTransport{native}}, "http://native",
+		method, path, kind, body)
 	asked.Wait()
 	require.NoError(t, errors.Join(theirErr, ourErr))
 	require.Equal(t, ours, theirs, "%s %s %.200s", method, path, body)
 	return ours
 }
 
-func fetch(client *http.Client, origin, method, path, kind, body string) (answered, error) {
+func fetch(client *http.Client, origin, method, path, kind, body string) (httpResult, error) {
 	request, err := http.NewRequest(method, origin+path, strings.NewReader(body))
 	if err != nil {
-		return answered{}, err
+		return httpResult{}, err
 	}
 	if kind != "" {
 		request.Header.Set("Content-Type", kind)
 	}
 	response, err := client.Do(request)
 	if err != nil {
-		return answered{}, err
+		return httpResult{}, err
 	}
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
-	return answered{response.StatusCode, response.Header.Get("Content-Type"), string(text)}, err
+	return httpResult{response.StatusCode, response.Header.Get("Content-Type"), string(text)}, err
 }
 
 func TestWorkerLoaderMatchesGoLoaderExceptForContext(t *testing.T) {
@@ -272,7 +274,7 @@ func sameLink(t *testing.T, origin string, native http.Handler, text, verdict st
 	}
 	body, err := json.Marshal(map[string]string{"link": run.Link})
 	require.NoError(t, err)
-	again := same(t, origin, native, "POST", "/run", jsonType, string(body))
+	again := requireSameResponse(t, origin, native, "POST", "/run", jsonType, string(body))
 	require.Equal(t, verdict, again.body)
 }
 
@@ -282,8 +284,8 @@ var refused = []string{
 	"this is no scenario",
 	"title a\nprotocol no-such-protocol\nservers S1 S2\n",
 	"\xff\xfe",
-	strings.Repeat("#", bodyMax),
-	strings.Repeat("#", bodyMax+1),
+	strings.Repeat("#", maxBodyBytes),
+	strings.Repeat("#", maxBodyBytes+1),
 }
 
 // examples returns the example scenarios from the tests of the scenario language.
@@ -300,11 +302,11 @@ func examples(t *testing.T) (texts []string) {
 	return texts
 }
 
-// within is an http.RoundTripper that calls a handler in this process.
-type within struct{ to http.Handler }
+// handlerTransport is an http.RoundTripper that calls a handler in this process.
+type handlerTransport struct{ to http.Handler }
 
 // RoundTrip implements http.RoundTripper.
-func (in within) RoundTrip(r *http.Request) (*http.Response, error) {
+func (in handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	recorder := httptest.NewRecorder()
 	in.to.ServeHTTP(recorder, r)
 	return recorder.Result(), nil

@@ -110,9 +110,9 @@ func (in isolate) probe(t testing.TB) (found struct{ Starts, Bytes int }) {
 }
 
 // runAtOnce sends all texts to /run at the same time.
-func (in isolate) runAtOnce(t testing.TB, texts ...string) []answered {
+func (in isolate) runAtOnce(t testing.TB, texts ...string) []httpResult {
 	t.Helper()
-	answers, errs := make([]answered, len(texts)), make([]error, len(texts))
+	answers, errs := make([]httpResult, len(texts)), make([]error, len(texts))
 	client := &http.Client{Timeout: lifeMax, Transport: &http.Transport{DisableKeepAlives: true}}
 	var asked sync.WaitGroup
 	for i, text := range texts {
@@ -165,7 +165,7 @@ func (in isolate) makesOnce(t *testing.T) {
 	}
 	again, svg := in.do(t, "GET", path+"?utm_source=chat", "")
 	require.Equal(t, "HIT", again.Header.Get("CF-Cache-Status"))
-	require.Equal(t, policy, again.Header.Get("Content-Security-Policy"))
+	require.Equal(t, contentSecurityPolicy, again.Header.Get("Content-Security-Policy"))
 	require.Equal(t, get(path).Body.String(), svg)
 
 	tags := `"other", W/` + first.Header.Get("ETag")
@@ -209,7 +209,7 @@ func (in isolate) replacesItsProgram(t *testing.T) {
 	}
 	for range 10 {
 		for i, got := range in.runAtOnce(t, texts...) {
-			want, _ := judge(texts[i])
+			want, _ := runScenario(texts[i])
 			require.Equal(t, string(want), got.body)
 		}
 	}
@@ -222,10 +222,10 @@ func (in isolate) staysWithinMemory(t *testing.T) {
 	require.Equal(t, got[0], got[1])
 	require.Equal(t, http.StatusUnprocessableEntity, got[2].status, got[2].body)
 	require.Contains(t, got[2].body, "needs more memory")
-	want, _ := judge(small)
+	want, _ := runScenario(small)
 	require.Equal(t, string(want), got[3].body)
 	require.Equal(t, got[3:], in.runAtOnce(t, small), "it goes on afterwards")
-	for _, entry := range shown(t) {
+	for _, entry := range shownCards(t) {
 		card, _ := in.do(t, "GET", "/d/"+entry.ID+".png", "")
 		require.Equal(t, http.StatusOK, card.StatusCode, entry.ID)
 		if os.Getenv("SYNOD_SOAK") == "" {

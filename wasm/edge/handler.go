@@ -11,64 +11,65 @@ import (
 	"github.com/synodlab/synod/playground/links"
 )
 
-// bodyMax is the maximum length in bytes of the text sent to /run. It equals the scenario
+// maxBodyBytes is the maximum length in bytes of the text sent to /run. It equals the scenario
 // language's own limit, and also applies to links. The limit is checked after decoding, so a UTF-16
 // body may be twice as long, plus a byte order mark.
-const bodyMax = 64 << 10
+const maxBodyBytes = 64 << 10
 
 const jsonType = "application/json"
 
-// welcome is the response to GET /. It is kept in a file because src/front.ts serves it too.
+// welcomeResponse is the response to GET /. It is kept in a file because src/front.ts serves it
+// too.
 //
 //go:embed welcome.txt
-var welcome string
+var welcomeResponse string
 
-// A fault describes an error in a request, in the same JSON format as an error in a scenario. Line
-// and Col are 0, because the error has no position in a scenario's text.
-type fault struct {
+// A requestError describes an error in a request, in the same JSON format as an error in a
+// scenario. Line and Col are 0, because the error has no position in a scenario's text.
+type requestError struct {
 	Line int    `json:"line"`
 	Col  int    `json:"col"`
 	Text string `json:"text"`
 }
 
-// handler returns the handler for all of the Worker's routes. The judge function runs a scenario
+// handler returns the handler for all of the Worker's routes. The run function runs a scenario
 // and returns its verdict as JSON, or its errors as JSON if it could not be run. If playground is
 // not empty, diagrams and preview pages link to that URL.
-func handler(judge func(text string) (out []byte, ran bool), playground string) http.Handler {
+func handler(run func(text string) (out []byte, ran bool), playground string) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusOK, "text/plain; charset=utf-8", []byte(welcome))
+		writeResponse(w, http.StatusOK, "text/plain; charset=utf-8", []byte(welcomeResponse))
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		answer(w, http.StatusOK, jsonType, []byte("{\"ok\":true}\n"))
+		writeResponse(w, http.StatusOK, jsonType, []byte("{\"ok\":true}\n"))
 	})
 	mux.HandleFunc("POST /run", func(w http.ResponseWriter, r *http.Request) {
 		text, status, wrong := scenarioOf(r)
 		if wrong != "" {
-			refuse(w, status, wrong)
+			writeError(w, status, wrong)
 			return
 		}
-		out, ran := judge(text)
+		out, ran := run(text)
 		if !ran {
-			answer(w, http.StatusBadRequest, jsonType, out)
+			writeResponse(w, http.StatusBadRequest, jsonType, out)
 			return
 		}
-		answer(w, http.StatusOK, jsonType, out)
+		writeResponse(w, http.StatusOK, jsonType, out)
 	})
 	mux.HandleFunc("POST /draw", serveUpload)
-	v := previews{playground}
-	mux.HandleFunc("GET /d/{link...}", v.checked(v.serveDiagram))
-	mux.HandleFunc("GET /r/{link...}", v.checked(v.servePage))
-	return caught(mux)
+	v := previewServer{playground}
+	mux.HandleFunc("GET /d/{link...}", v.withLink(v.serveDiagram))
+	mux.HandleFunc("GET /r/{link...}", v.withLink(v.servePage))
+	return withRecovery(mux)
 }
 
-// caught wraps next so that a panic produces a 500 response. Otherwise the panic would end the Go
-// program, and the platform would report only an unresolved promise.
-func caught(next http.Handler) http.Handler {
+// withRecovery wraps next so that a panic produces a 500 response. Otherwise the panic would end
+// the Go program, and the platform would report only an unresolved promise.
+func withRecovery(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
 			if recover() != nil {
-				refuse(w, http.StatusInternalServerError, "internal error: the core panicked")
+				writeError(w, http.StatusInternalServerError, "internal error: the core panicked")
 			}
 		}()
 		next.ServeHTTP(w, r)
@@ -78,39 +79,39 @@ func caught(next http.Handler) http.Handler {
 // scenarioOf extracts the scenario's text from a request to /run. If the request is invalid, it
 // returns the HTTP status and the error message to respond with.
 func scenarioOf(r *http.Request) (text string, status int, wrong string) {
-	body, err := io.ReadAll(io.LimitReader(r.Body, 2*bodyMax+3))
+	body, err := io.ReadAll(io.LimitReader(r.Body, 2*maxBodyBytes+3))
 	if err != nil {
 		return "", http.StatusBadRequest, "cannot read the request body: " + err.Error()
 	}
-	if text = plain(body); len(text) > bodyMax {
+	if text = decodeBody(body); len(text) > maxBodyBytes {
 		return "", http.StatusRequestEntityTooLarge,
-			"the body is longer than " + strconv.Itoa(bodyMax) + " bytes"
+			"the body is longer than " + strconv.Itoa(maxBodyBytes) + " bytes"
 	}
 	kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if kind == jsonType {
-		return linked([]byte(text))
+		return scenarioFromJSON([]byte(text))
 	}
 	if links.Holds(text) || links.IsTrace(text) {
-		return unpacked(text)
+		return scenarioFromLink(text)
 	}
 	return text, 0, ""
 }
 
-// refuse sends an error response in the JSON format of scenario errors.
-func refuse(w http.ResponseWriter, status int, wrong string) {
+// writeError sends an error response in the JSON format of scenario errors.
+func writeError(w http.ResponseWriter, status int, wrong string) {
 	body, err := json.Marshal(struct {
-		Errors []fault `json:"errors"`
-	}{[]fault{{Text: wrong}}})
+		Errors []requestError `json:"errors"`
+	}{[]requestError{{Text: wrong}}})
 	if err != nil { // strings and integers always encode
 		panic(err)
 	}
-	answer(w, status, jsonType, append(body, '\n'))
+	writeResponse(w, status, jsonType, append(body, '\n'))
 }
 
-// answer sends a response in a single write, because each write in a Worker is a call into
+// writeResponse sends a response in a single write, because each write in a Worker is a call into
 // JavaScript. It does not set Content-Length, because the workers library would then deliver the
 // response through I/O, which src/program.ts must avoid.
-func answer(w http.ResponseWriter, status int, kind string, body []byte) {
+func writeResponse(w http.ResponseWriter, status int, kind string, body []byte) {
 	h := w.Header()
 	h.Set("Content-Type", kind)
 	h.Set("X-Content-Type-Options", "nosniff")

@@ -12,22 +12,22 @@ import (
 	"github.com/synodlab/synod/core/scenario/link"
 )
 
-// ask sends one request to a handler that runs scenarios with the given judge function.
-func ask(judge func(string) ([]byte, bool), r *http.Request) *httptest.ResponseRecorder {
+// serveRequest sends one request to a handler that runs scenarios with the given run function.
+func serveRequest(run func(string) ([]byte, bool), r *http.Request) *httptest.ResponseRecorder {
 	w := httptest.NewRecorder()
-	handler(judge, playground).ServeHTTP(w, r)
+	handler(run, playground).ServeHTTP(w, r)
 	return w
 }
 
 func echo(text string) ([]byte, bool) { return []byte(text), true }
 
 func TestHandlerEnforcesTheScenarioSizeLimit(t *testing.T) {
-	text := strings.Repeat("#", bodyMax)
-	w := ask(echo, httptest.NewRequest("POST", "/run", strings.NewReader(text)))
+	text := strings.Repeat("#", maxBodyBytes)
+	w := serveRequest(echo, httptest.NewRequest("POST", "/run", strings.NewReader(text)))
 	require.Equal(t, http.StatusOK, w.Code)
 	require.Equal(t, text, w.Body.String())
 
-	w = ask(echo, httptest.NewRequest("POST", "/run", strings.NewReader(text+"#")))
+	w = serveRequest(echo, httptest.NewRequest("POST", "/run", strings.NewReader(text+"#")))
 	require.Equal(t, http.StatusRequestEntityTooLarge, w.Code)
 	const wrong = "the body is longer than 65536 bytes"
 	require.JSONEq(t, `{"errors":[{"line":0,"col":0,"text":"`+wrong+`"}]}`, w.Body.String())
@@ -37,7 +37,7 @@ func TestInvalidScenarioIsRefusedWithItsPosition(t *testing.T) {
 	wrong := func(string) ([]byte, bool) {
 		return []byte(`{"errors":[{"line":3,"col":7,"text":"no"}]}`), false
 	}
-	w := ask(wrong, httptest.NewRequest("POST", "/run", strings.NewReader("x")))
+	w := serveRequest(wrong, httptest.NewRequest("POST", "/run", strings.NewReader("x")))
 	require.Equal(t, http.StatusBadRequest, w.Code)
 	require.Equal(t, "application/json", w.Header().Get("Content-Type"))
 	require.JSONEq(t, `{"errors":[{"line":3,"col":7,"text":"no"}]}`, w.Body.String())
@@ -56,14 +56,14 @@ func TestOtherMethodsAndPathsAreRefused(t *testing.T) {
 		{"GET", "/healthz", http.StatusOK},
 		{"GET", "/", http.StatusOK},
 	} {
-		w := ask(echo, httptest.NewRequest(c.method, c.path, nil))
+		w := serveRequest(echo, httptest.NewRequest(c.method, c.path, nil))
 		require.Equal(t, c.status, w.Code, "%s %s", c.method, c.path)
 	}
 }
 
 func TestPanicBecomesAnInternalServerError(t *testing.T) {
 	panics := func(string) ([]byte, bool) { panic("broken") }
-	w := ask(panics, httptest.NewRequest("POST", "/run", strings.NewReader("x")))
+	w := serveRequest(panics, httptest.NewRequest("POST", "/run", strings.NewReader("x")))
 	require.Equal(t, http.StatusInternalServerError, w.Code)
 	const want = "internal error: the core panicked"
 	require.JSONEq(t, `{"errors":[{"line":0,"col":0,"text":"`+want+`"}]}`, w.Body.String())
@@ -73,7 +73,7 @@ func TestInvalidJSONBodyIsRefused(t *testing.T) {
 	for _, body := range []string{"", "{", `{"link":7}`, `[]`} {
 		r := httptest.NewRequest("POST", "/run", strings.NewReader(body))
 		r.Header.Set("Content-Type", "application/json; charset=utf-8")
-		require.Equal(t, http.StatusBadRequest, ask(echo, r).Code, body)
+		require.Equal(t, http.StatusBadRequest, serveRequest(echo, r).Code, body)
 	}
 }
 
@@ -85,10 +85,11 @@ func TestHandlerReadsAScenarioOrLinkInAnyEncoding(t *testing.T) {
 	}
 	for _, body := range []string{text, wide, strings.ReplaceAll(text, "\n", "\r"),
 		"see https://example.org/" + link.Encode(text) + "."} {
-		w := ask(echo, httptest.NewRequest("POST", "/run", strings.NewReader(body)))
+		w := serveRequest(echo, httptest.NewRequest("POST", "/run", strings.NewReader(body)))
 		require.Equal(t, http.StatusOK, w.Code)
 		require.Equal(t, text, w.Body.String())
 	}
-	w := ask(echo, httptest.NewRequest("POST", "/run", strings.NewReader("https://x/#s=1.AAAA")))
+	w := serveRequest(echo,
+		httptest.NewRequest("POST", "/run", strings.NewReader("https://x/#s=1.AAAA")))
 	require.Equal(t, http.StatusBadRequest, w.Code)
 }

@@ -36,13 +36,13 @@ import (
 )
 
 func main() {
-	h := handler(judge, os.Getenv("PLAYGROUND_URL"))
+	h := handler(runScenario, os.Getenv("PLAYGROUND_URL"))
 	if runtime.GOOS != "js" {
 		workers.Serve(h)
 		return
 	}
 	// Serve would end the program after one request.
-	workers.ServeNonBlock(collected(h))
+	workers.ServeNonBlock(withHeapLimit(h))
 	workers.Ready()
 	select {}
 }

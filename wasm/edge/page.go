@@ -53,20 +53,20 @@ const openGraph markup = `<meta name="description" content="%[2]s">
 <meta name="twitter:card" content="summary_large_image">
 `
 
-// fill is like Sprintf, but escapes each string argument so that it is safe inside an element or a
-// quoted attribute.
-func fill(frame markup, values ...any) markup {
+// formatHTML is like Sprintf, but escapes each string argument so that it is safe inside an element
+// or a quoted attribute.
+func formatHTML(frame markup, values ...any) markup {
 	for i, v := range values {
 		if text, ok := v.(string); ok {
-			values[i] = html.EscapeString(strings.Map(visible, text))
+			values[i] = html.EscapeString(strings.Map(replaceControlChars, text))
 		}
 	}
 	return markup(fmt.Sprintf(string(frame), values...))
 }
 
-// visible replaces control characters with spaces. This includes bidirectional controls, which can
-// disguise a text by reordering it.
-func visible(r rune) rune {
+// replaceControlChars replaces control characters with spaces. This includes bidirectional
+// controls, which can disguise a text by reordering it.
+func replaceControlChars(r rune) rune {
 	if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
 		return ' '
 	}
@@ -77,24 +77,27 @@ func visible(r rune) rune {
 // path.
 func (p *picture) page(origin, path string) markup {
 	title, about := p.sheet.Title, p.sheet.About
-	tags := fill(openGraph, shortened(title), shortened(about), origin, path, cardWidth, cardHeight)
-	figure := fill(`<figure tabindex="0"><img src="/d/%s.svg" alt="Space-time diagram"></figure>`,
+	tags := formatHTML(openGraph, truncateForPreview(title), truncateForPreview(about), origin,
+		path, cardWidth, cardHeight)
+	figure := formatHTML(
+		`<figure tabindex="0"><img src="/d/%s.svg" alt="Space-time diagram"></figure>`,
 		path)
-	return fill(pageFrame, title, about, tags, wayOn(p.sheet.Link, path)+figure)
+	return formatHTML(pageFrame, title, about, tags, playgroundLink(p.sheet.Link, path)+figure)
 }
 
-// refusalPage returns a page that explains why a link cannot be drawn. The page still links to the
+// errorPage returns a page that explains why a link cannot be drawn. The page still links to the
 // playground, which may be able to open the link.
-func refusalPage(why error, target, path string) markup {
-	return fill(pageFrame, "This link cannot be drawn", why.Error(), "", wayOn(target, path))
+func errorPage(why error, target, path string) markup {
+	return formatHTML(pageFrame, "This link cannot be drawn", why.Error(), "",
+		playgroundLink(target, path))
 }
 
-// wayOn returns the paragraph that links to the playground. The page does not redirect there,
-// because some chat apps would follow the redirect and miss the Open Graph tags.
-func wayOn(target, path string) markup {
+// playgroundLink returns the paragraph that links to the playground. The page does not redirect
+// there, because some chat apps would follow the redirect and miss the Open Graph tags.
+func playgroundLink(target, path string) markup {
 	if target == "" {
-		return fill("<p>To step through this run, append <code>#%s</code> to the URL of a "+
+		return formatHTML("<p>To step through this run, append <code>#%s</code> to the URL of a "+
 			"playground. You can start one with <code>synod play</code>.</p>\n", path)
 	}
-	return fill("<p><a href=\"%s\">Open in the playground</a></p>\n", target)
+	return formatHTML("<p><a href=\"%s\">Open in the playground</a></p>\n", target)
 }

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	runEventsMax   = 100_000 // the longest run whose layout fits in the Worker's memory
-	drawnEventsMax = 2000    // the most events that one diagram shows
+	maxRunEvents   = 100_000 // the longest run whose layout fits in the Worker's memory
+	maxDrawnEvents = 2000    // the most events that one diagram shows
 )
 
 var errTooLarge = errors.New("too large to draw")
@@ -36,35 +36,35 @@ func pictureOf(fragment, target string) (*picture, error) {
 	if err != nil {
 		return nil, err
 	}
-	return draw(l, target)
+	return pictureFromLink(l, target)
 }
 
-// draw returns the picture for l, by running its scenario or reading its trace.
-func draw(l links.Target, target string) (*picture, error) {
-	from := fromScenario
+// pictureFromLink returns the picture for l, by running its scenario or reading its trace.
+func pictureFromLink(l links.Target, target string) (*picture, error) {
+	from := pictureFromScenario
 	if l.Events {
-		from = fromEvents
+		from = pictureFromTrace
 	}
-	words, detail := reading(l.View.Name)
+	words, detail := parseView(l.View.Name)
 	p, err := from(l.Link, words)
 	if err != nil {
 		return nil, err
 	}
 	p.options.Detail = detail
-	p.sheet.Link, p.sheet.Max, p.sheet.Uncut = target, drawnEventsMax, true
+	p.sheet.Link, p.sheet.Max, p.sheet.Uncut = target, maxDrawnEvents, true
 	// Position -1 is before the first event, where there is nothing to draw, so at=-1 is treated
 	// like a link without a position.
 	if l.View.HasAt {
 		p.sheet.To = int(min(l.View.At, int64(len(p.log.Records)-1))) + 1
-		p.sheet.From = max(0, p.sheet.To-drawnEventsMax)
+		p.sheet.From = max(0, p.sheet.To-maxDrawnEvents)
 	}
 	return p, nil
 }
 
-// reading parses the view field of a link. The field holds a tab's name and a hyphen, followed by a
-// vocabulary (one author's names for messages), a level of detail, or both. An unknown vocabulary
+// parseView parses the view field of a link. The field holds a tab's name and a hyphen, followed by
+// a vocabulary (one author's names for messages), a level of detail, or both. An unknown vocabulary
 // may come from a newer playground, and is replaced by the scenario's default.
-func reading(view string) (words string, detail diagram.Detail) {
+func parseView(view string) (words string, detail diagram.Detail) {
 	_, words, _ = strings.Cut(view, "-")
 	detail = diagram.Story
 	if before, found := strings.CutSuffix(words, "messages"); found {
@@ -78,16 +78,16 @@ func reading(view string) (words string, detail diagram.Detail) {
 	return words, detail
 }
 
-func fromScenario(l link.Link, words string) (*picture, error) {
-	r, err := begin(l)
+func pictureFromScenario(l link.Link, words string) (*picture, error) {
+	r, err := startScenario(l)
 	if err != nil {
 		return nil, err
 	}
 	// Stop before the searches, because they add no events to the diagram.
 	for !r.Ended() && !r.Searching() {
 		r.Advance(256)
-		if len(r.Log.Records) > runEventsMax {
-			return nil, fmt.Errorf("%w: the run has more than %d events", errTooLarge, runEventsMax)
+		if len(r.Log.Records) > maxRunEvents {
+			return nil, fmt.Errorf("%w: the run has more than %d events", errTooLarge, maxRunEvents)
 		}
 	}
 	if err := r.Err(); err != nil {
@@ -106,8 +106,9 @@ func fromScenario(l link.Link, words string) (*picture, error) {
 	return p, nil
 }
 
-// begin starts a link's scenario. If the scenario defines several runs, the link selects one.
-func begin(l link.Link) (*scenario.Run, error) {
+// startScenario starts a link's scenario. If the scenario defines several runs, the link selects
+// one.
+func startScenario(l link.Link) (*scenario.Run, error) {
 	file, err := scenario.Parse("", l.Text, scenario.Known())
 	if err != nil {
 		return nil, err
@@ -128,7 +129,7 @@ func begin(l link.Link) (*scenario.Run, error) {
 	return scenario.Begin(s, setup)
 }
 
-func fromEvents(l link.Link, words string) (*picture, error) {
+func pictureFromTrace(l link.Link, words string) (*picture, error) {
 	r := trace.NewReader()
 	r.Take([]byte(l.Text))
 	r.Finish()
@@ -143,23 +144,24 @@ func fromEvents(l link.Link, words string) (*picture, error) {
 
 // summary returns a one-sentence description for a run that has no `about` line.
 func (p *picture) summary() string {
-	said := counted(len(p.log.Records), "event") + " at " + counted(len(p.log.Nodes), "node")
-	if i := p.violation(); i >= 0 {
-		said += fmt.Sprintf("; %s is violated at event %d",
+	text := pluralize(len(p.log.Records), "event") + " at " + pluralize(len(p.log.Nodes), "node")
+	if i := p.firstViolation(); i >= 0 {
+		text += fmt.Sprintf("; %s is violated at event %d",
 			p.log.Names.Text(p.log.Records[i].Note), i)
 	}
-	return said + "."
+	return text + "."
 }
 
-func counted(n int, thing string) string {
+func pluralize(n int, thing string) string {
 	if n == 1 {
 		return "1 " + thing
 	}
 	return fmt.Sprintf("%d %ss", n, thing)
 }
 
-// violation returns the index of the first event that violates a check, or -1 if there is none.
-func (p *picture) violation() int {
+// firstViolation returns the index of the first event that violates a check, or -1 if there is
+// none.
+func (p *picture) firstViolation() int {
 	return slices.IndexFunc(p.log.Records,
 		func(r trace.Record) bool { return r.Kind == trace.Violation })
 }

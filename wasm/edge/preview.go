@@ -14,100 +14,104 @@ import (
 	"github.com/synodlab/synod/playground/links"
 )
 
-// policy is the Content-Security-Policy of diagrams and pages. It blocks scripts and external
-// resources, in case untrusted text ever ends up unescaped in the markup.
-const policy = "default-src 'none'; style-src 'unsafe-inline'; img-src 'self'; base-uri 'none'; " +
-	"form-action 'none'"
+// contentSecurityPolicy is the Content-Security-Policy of diagrams and pages. It blocks scripts and
+// external resources, in case untrusted text ever ends up unescaped in the markup.
+const contentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'; img-src 'self'; " +
+	"base-uri 'none'; form-action 'none'"
 
-// previews serves the diagrams and preview pages of links.
-type previews struct {
+// previewServer serves the diagrams and preview pages of links.
+type previewServer struct {
 	playground string // the playground's URL, or "" if none is configured
 }
 
-// checked returns a handler that calls serve with the link in the request's path. If the configured
-// playground URL is invalid, the handler responds with status 500 instead.
-func (v previews) checked(serve func(http.ResponseWriter, *http.Request, string)) http.HandlerFunc {
+// withLink returns a handler that calls serve with the link in the request's path. If the
+// configured playground URL is invalid, the handler responds with status 500 instead.
+func (v previewServer) withLink(
+	serve func(http.ResponseWriter, *http.Request, string),
+) http.HandlerFunc {
 	u, err := url.Parse(v.playground)
 	valid := v.playground == "" || err == nil && u.Host != "" &&
 		(u.Scheme == "https" || u.Scheme == "http") && !strings.Contains(v.playground, "#")
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !valid {
-			refuse(w, http.StatusInternalServerError, "this Worker's PLAYGROUND_URL is invalid; "+
-				"set it to a URL such as https://example.org/synod/")
+			writeError(w, http.StatusInternalServerError,
+				"this Worker's PLAYGROUND_URL is invalid; "+
+					"set it to a URL such as https://example.org/synod/")
 			return
 		}
-		w.Header().Set("Content-Security-Policy", policy)
+		w.Header().Set("Content-Security-Policy", contentSecurityPolicy)
 		serve(w, r, strings.TrimPrefix(r.PathValue("link"), "#"))
 	}
 }
 
-// target returns the URL that opens a link in the playground, or "" if no playground is configured.
-func (v previews) target(fragment string) string {
+// playgroundURL returns the URL that opens a link in the playground, or "" if no playground is
+// configured.
+func (v previewServer) playgroundURL(fragment string) string {
 	if v.playground == "" {
 		return ""
 	}
 	return v.playground + "#" + url.PathEscape(fragment)
 }
 
-func (v previews) serveDiagram(w http.ResponseWriter, r *http.Request, name string) {
+func (v previewServer) serveDiagram(w http.ResponseWriter, r *http.Request, name string) {
 	fragment, found := strings.CutSuffix(name, ".svg")
 	if !found {
-		refuse(w, http.StatusNotFound, "the path must be /d/LINK.svg or, in a Worker, "+
+		writeError(w, http.StatusNotFound, "the path must be /d/LINK.svg or, in a Worker, "+
 			"/d/LINK.png; LINK is the part of a playground link after the `#`")
 		return
 	}
 	var svg []byte
-	p, err := pictureOf(fragment, v.target(fragment))
+	p, err := pictureOf(fragment, v.playgroundURL(fragment))
 	switch {
 	case err != nil:
 	case r.URL.RawQuery == "card": // sent only by src/front.ts, which drops the client's query
-		svg, err = p.card()
+		svg, err = p.cardSVG()
 	default:
 		svg = p.svg()
 	}
 	if err != nil {
-		answer(w, statusOf(err), jsonType, scenario.AppendErrors(nil, err))
+		writeResponse(w, statusOf(err), jsonType, scenario.AppendErrors(nil, err))
 		return
 	}
-	answer(w, http.StatusOK, "image/svg+xml", svg)
+	writeResponse(w, http.StatusOK, "image/svg+xml", svg)
 }
 
 // serveUpload draws the request body, which may be a trace file, a scenario, or a link that is too
 // long for a URL.
 func serveUpload(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(io.LimitReader(r.Body, 2*bodyMax+1))
-	text := plain(body)
+	body, err := io.ReadAll(io.LimitReader(r.Body, 2*maxBodyBytes+1))
+	text := decodeBody(body)
 	l := links.Target{Link: link.Link{Text: text}, Events: links.IsTrace(text)}
-	if err == nil && len(body) > 2*bodyMax {
-		err = fmt.Errorf("%w: the body has more than %d bytes", errTooLarge, 2*bodyMax)
+	if err == nil && len(body) > 2*maxBodyBytes {
+		err = fmt.Errorf("%w: the body has more than %d bytes", errTooLarge, 2*maxBodyBytes)
 	} else if err == nil && !l.Events && links.Holds(text) {
 		l, err = links.Read(text)
 	}
 	var p *picture
 	if err == nil {
-		p, err = draw(l, "")
+		p, err = pictureFromLink(l, "")
 	}
 	if err != nil {
-		answer(w, statusOf(err), jsonType, scenario.AppendErrors(nil, err))
+		writeResponse(w, statusOf(err), jsonType, scenario.AppendErrors(nil, err))
 		return
 	}
-	w.Header().Set("Content-Security-Policy", policy)
-	answer(w, http.StatusOK, "image/svg+xml", p.svg())
+	w.Header().Set("Content-Security-Policy", contentSecurityPolicy)
+	writeResponse(w, http.StatusOK, "image/svg+xml", p.svg())
 }
 
-func (v previews) servePage(w http.ResponseWriter, r *http.Request, fragment string) {
+func (v previewServer) servePage(w http.ResponseWriter, r *http.Request, fragment string) {
 	const htmlType = "text/html; charset=utf-8"
 	// Drop trailing punctuation, which chat apps often mistake for part of the link.
 	fragment = strings.TrimRight(fragment, ".,;:!)>]")
-	target, path := v.target(fragment), url.PathEscape(fragment)
+	target, path := v.playgroundURL(fragment), url.PathEscape(fragment)
 	p, err := pictureOf(fragment, target)
 	if err != nil {
-		answer(w, statusOf(err), htmlType, []byte(refusalPage(err, target, path)))
+		writeResponse(w, statusOf(err), htmlType, []byte(errorPage(err, target, path)))
 		return
 	}
 	// In a Worker the request's URL is absolute, whereas a native server gets only the path.
 	origin := cmp.Or(r.URL.Scheme, "http") + "://" + cmp.Or(r.URL.Host, r.Host)
-	answer(w, http.StatusOK, htmlType, []byte(p.page(origin, path)))
+	writeResponse(w, http.StatusOK, htmlType, []byte(p.page(origin, path)))
 }
 
 func statusOf(err error) int {

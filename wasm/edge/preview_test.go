@@ -37,14 +37,14 @@ func fragmentOf(text string) string { return link.Link{Text: text}.String()[1:] 
 func traceOf(t testing.TB, id string) string {
 	t.Helper()
 	entry, _ := library.Find(id)
-	r, err := begin(link.Link{Text: entry.Text})
+	r, err := startScenario(link.Link{Text: entry.Text})
 	require.NoError(t, err)
 	require.NoError(t, r.Finish())
 	return "t" + fragmentOf(string(r.AppendTrace(nil)))[1:]
 }
 
 func get(path string) *httptest.ResponseRecorder {
-	return ask(judge, httptest.NewRequest("GET", path, nil))
+	return serveRequest(runScenario, httptest.NewRequest("GET", path, nil))
 }
 
 // textsOf returns all the text in the SVG at path. It checks that the SVG is well-formed XML and
@@ -163,7 +163,7 @@ func reasonOf(t *testing.T, w *httptest.ResponseRecorder) string {
 	if w.Header().Get("Content-Type") != jsonType {
 		return html.UnescapeString(w.Body.String())
 	}
-	var response struct{ Errors []fault }
+	var response struct{ Errors []requestError }
 	require.NoError(t, json.Unmarshal(w.Body.Bytes(), &response))
 	var texts []string
 	for _, e := range response.Errors {
@@ -185,7 +185,7 @@ func TestPreviewPageLinksToItsImageAndThePlayground(t *testing.T) {
 		"javascript:alert(1)": "PLAYGROUND_URL is invalid",
 		"example.org":         "PLAYGROUND_URL is invalid"} {
 		w := httptest.NewRecorder()
-		handler(judge, address).ServeHTTP(w, httptest.NewRequest("GET", "/r/K-15", nil))
+		handler(runScenario, address).ServeHTTP(w, httptest.NewRequest("GET", "/r/K-15", nil))
 		require.Contains(t, w.Body.String(), want)
 	}
 }
@@ -194,7 +194,7 @@ func TestPreviewEscapesUntrustedText(t *testing.T) {
 	fragment := fragmentOf(hostile)
 	require.Contains(t, textsOf(t, "/d/"+fragment+".svg"), injected)
 	w := get("/r/" + fragment)
-	require.Equal(t, policy, w.Header().Get("Content-Security-Policy"))
+	require.Equal(t, contentSecurityPolicy, w.Header().Get("Content-Security-Policy"))
 	tags := tagsOf(t, w.Body.String())
 	require.Equal(t, injected, tags["og:title"])
 	require.Equal(t, injected, tags["og:description"])
@@ -208,7 +208,8 @@ func TestPreviewEscapesUntrustedText(t *testing.T) {
 
 func TestPostedBodyIsDrawnLikeItsLink(t *testing.T) {
 	post := func(body string) *httptest.ResponseRecorder {
-		return ask(judge, httptest.NewRequest("POST", "/draw", strings.NewReader(body)))
+		return serveRequest(runScenario,
+			httptest.NewRequest("POST", "/draw", strings.NewReader(body)))
 	}
 	for _, fragment := range []string{traceOf(t, "K-15"), fragmentOf(small)} {
 		target, err := links.Read(fragment)

@@ -9,19 +9,20 @@ import (
 	"github.com/synodlab/synod/playground/links"
 )
 
-// search limits the searches of one request, because an isolate has only 128 MB of memory and a few
-// seconds of CPU time. A search that reaches these limits is reported as incomplete. The command
-// and the playground have higher limits.
-var search = scenario.Bounds{States: 250_000, Bytes: 40 << 20, Drive: drive}
+// searchLimits limits the searches of one request, because an isolate has only 128 MB of memory and
+// a few seconds of CPU time. A search that reaches these limits is reported as incomplete. The
+// command and the playground have higher limits.
+var searchLimits = scenario.Bounds{States: 250_000, Bytes: 40 << 20, Drive: runSearch}
 
-// judge runs a scenario like `synod run --json`, but with lower limits for searches. It returns the
-// verdict, including the scenario's link, or the errors if the scenario could not be run.
-func judge(text string) (out []byte, ran bool) {
+// runScenario runs a scenario like `synod run --json`, but with lower limits for searches. It
+// returns the verdict, including the scenario's link, or the errors if the scenario could not be
+// run.
+func runScenario(text string) (out []byte, ran bool) {
 	file, err := scenario.Parse("", text, scenario.Known())
 	if err != nil {
 		return scenario.AppendErrors(nil, err), false
 	}
-	verdict, err := scenario.RunFile(file, scenario.Choice{Search: search})
+	verdict, err := scenario.RunFile(file, scenario.Choice{Search: searchLimits})
 	if err != nil {
 		return scenario.AppendErrors(nil, err), false
 	}
@@ -29,20 +30,20 @@ func judge(text string) (out []byte, ran bool) {
 	return verdict.AppendJSON(nil), true
 }
 
-// linked returns the scenario's text from a request body of the form {"link":"…"}.
-func linked(body []byte) (text string, status int, wrong string) {
+// scenarioFromJSON returns the scenario's text from a request body of the form {"link":"…"}.
+func scenarioFromJSON(body []byte) (text string, status int, wrong string) {
 	var request struct {
 		Link string `json:"link"`
 	}
 	if err := json.Unmarshal(body, &request); err != nil {
 		return "", http.StatusBadRequest, `the body must have the form {"link":"…"}: ` + err.Error()
 	}
-	return unpacked(request.Link)
+	return scenarioFromLink(request.Link)
 }
 
-// plain decodes a request body with scenario.Decode. If decoding fails, it returns the body
+// decodeBody decodes a request body with scenario.Decode. If decoding fails, it returns the body
 // unchanged, so that the parser can report the error with its position.
-func plain(body []byte) string {
+func decodeBody(body []byte) string {
 	text, err := scenario.Decode(string(body))
 	if err != nil {
 		return string(body)
@@ -50,8 +51,8 @@ func plain(body []byte) string {
 	return text
 }
 
-// unpacked returns the text of the scenario in a link.
-func unpacked(packed string) (text string, status int, wrong string) {
+// scenarioFromLink returns the text of the scenario in a link.
+func scenarioFromLink(packed string) (text string, status int, wrong string) {
 	target, err := links.Read(packed)
 	switch {
 	case target.Events || links.IsTrace(packed):

@@ -15,7 +15,7 @@ func TestEdgeSearchStopsAtItsLimitAndReportsIt(t *testing.T) {
 			"explore numbers 0..2 values red blue\nexpect violation chosen-once\n": "states",
 		largeSearch: "memory",
 	} {
-		out, ran := judge(text)
+		out, ran := runScenario(text)
 		require.True(t, ran)
 		require.Contains(t, string(out), "not complete: reached its limit of "+limit)
 		require.Contains(t, string(out), `"passed":false`)

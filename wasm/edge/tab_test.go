@@ -38,7 +38,7 @@ func TestBrowserWasmMatchesTheNativeBuild(t *testing.T) {
 	}
 	t.Parallel()
 	open := tabs(t)
-	for _, entry := range shown(t) {
+	for _, entry := range shownCards(t) {
 		t.Run(entry.ID, func(t *testing.T) {
 			want, ran := scenario.RunJSON(nil, "", entry.Text)
 			require.True(t, ran, "%s", want)
@@ -54,11 +54,11 @@ func TestBrowserWasmMatchesTheNativeBuild(t *testing.T) {
 	}
 }
 
-// shown returns the library scenarios to test in WebAssembly, which is many times slower than
+// shownCards returns the library scenarios to test in WebAssembly, which is many times slower than
 // native code. For each protocol, it selects the shortest scenario with one run, the shortest with
 // many seeds, and the shortest with a search. It omits searches of multi-paxos, which take longer
 // than all the others together. If SYNOD_SOAK is set, it returns every scenario.
-func shown(t *testing.T) []library.Card {
+func shownCards(t *testing.T) []library.Card {
 	t.Helper()
 	cards, err := library.Index()
 	require.NoError(t, err)

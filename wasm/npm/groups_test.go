@@ -53,8 +53,8 @@ func TestTutorialWorksAsWritten(t *testing.T) {
 			d.deploy(entry)
 			continue
 		}
-		said, _ := d.ask("POST", step[2], "") // some steps show an error
-		require.Equal(t, step[3], said, step[2])
+		output, _ := d.request("POST", step[2], "") // some steps show an error
+		require.Equal(t, step[3], output, step[2])
 	}
 }
 
@@ -69,7 +69,7 @@ func TestWrappedObjectCanBeOperatedInWorkerd(t *testing.T) {
 		return result
 	}
 	require.EqualValues(t, 1, invoke("propose", `"later"`))
-	d.until("the alarm", func() bool { return must[int](d, "/peek") == 2 })
+	d.waitUntil("the alarm", func() bool { return must[int](d, "/peek") == 2 })
 
 	write(t, dir, "draw.js", `import { svg } from "`+packageName+`";
 		console.log(await svg(process.argv[2]));`)

@@ -63,7 +63,7 @@ func build(root, out string) (tarball string, err error) {
 		os.MkdirAll(out, 0o755)); err != nil {
 		return "", err
 	}
-	name, err := output(out, "npm", "pack", "--offline", "--no-update-notifier", stage)
+	name, err := commandOutput(out, "npm", "pack", "--offline", "--no-update-notifier", stage)
 	return filepath.Join(out, name), err
 }
 
@@ -89,8 +89,8 @@ func addScripts(src, stage string, constants map[string]string) error {
 // addProgram compiles the program in dir to file, and rewrites it to import its memory. It returns
 // the memory's minimum size in pages.
 func addProgram(root, dir, file string) (pages uint64, err error) {
-	if _, err := output(root, "go", "run", "./wasm/synod/pack", "-tags", "npm", "-program", dir,
-		"-o", file); err != nil {
+	if _, err := commandOutput(root, "go", "run", "./wasm/synod/pack", "-tags", "npm", "-program",
+		dir, "-o", file); err != nil {
 		return 0, err
 	}
 	program, err := os.ReadFile(file)
@@ -109,8 +109,8 @@ func addWitness(root, dir string) error {
 	build := exec.Command("go", "build", "-buildmode=c-shared", "-trimpath", "-buildvcs=false",
 		"-ldflags=-s -w", "-o", filepath.Join(dir, "build/witness.wasm"), "./wasm/witness")
 	build.Dir, build.Env = root, append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
-	if said, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w\n%s", build, err, said)
+	if output, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", build, err, output)
 	}
 	for _, name := range []string{"worker.mjs", "reactor.mjs", "config.capnp", "wrangler.toml"} {
 		text, err := os.ReadFile(filepath.Join(root, "wasm/witness", name))
@@ -177,8 +177,8 @@ func writeNotice(root, stage string) error {
 	return os.WriteFile(filepath.Join(stage, "NOTICE"), []byte(notice), 0o644)
 }
 
-// output runs a program in dir, and returns its standard output.
-func output(dir, program string, args ...string) (string, error) {
+// commandOutput runs a program in dir, and returns its standard output.
+func commandOutput(dir, program string, args ...string) (string, error) {
 	var complaint bytes.Buffer
 	c := exec.Command(program, args...)
 	c.Dir, c.Stderr = dir, &complaint

@@ -121,9 +121,9 @@ func worker(t *testing.T, dir, name string) (post func(body string) string) {
 			strings.NewReader(body))
 		require.NoError(t, err)
 		defer response.Body.Close()
-		said, err := io.ReadAll(response.Body)
+		output, err := io.ReadAll(response.Body)
 		require.NoError(t, err)
-		return string(said)
+		return string(output)
 	}
 }
 
@@ -135,10 +135,10 @@ func TestPackageAndItsElementWorkInAPage(t *testing.T) {
 	tab := visit(t, dir, examples(t, "html")[0])
 	requireSuite(t, func(task string) string {
 		write(t, dir, "task.json", task)
-		said, err := chromedp.Run(tab, chromedp.Evaluate[string](
+		output, err := chromedp.Run(tab, chromedp.Evaluate[string](
 			`import("/page.js").then((m) => m.page()).catch(String)`, chromedp.EvalAwaitPromise))
 		require.NoError(t, err)
-		return said
+		return output
 	})
 }
 

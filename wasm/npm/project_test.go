@@ -62,7 +62,7 @@ func project(t testing.TB) (dir string) {
 
 func run(t testing.TB, dir, program string, args ...string) string {
 	t.Helper()
-	out, err := output(dir, program, args...)
+	out, err := commandOutput(dir, program, args...)
 	require.NoError(t, err)
 	return out
 }
@@ -125,7 +125,7 @@ func askCommand() (task, error) {
 	var failed error
 	if synod == "" {
 		synod = filepath.Join(scratch, "synod")
-		_, failed = output(root, "go", "build", "-o", synod, "./native/synod")
+		_, failed = commandOutput(root, "go", "build", "-o", synod, "./native/synod")
 	}
 	ask := func(args ...string) (out []byte) {
 		if failed == nil {
@@ -158,14 +158,14 @@ func requireSuite(t *testing.T, runtime func(task string) (links string)) {
 	require.NoError(t, err)
 	text, err := json.Marshal(all)
 	require.NoError(t, err)
-	said := runtime(string(text))
-	links := strings.Split(said, "\n")
-	require.Equal(t, len(all.Printed), len(links), said)
+	output := runtime(string(text))
+	links := strings.Split(output, "\n")
+	require.Equal(t, len(all.Printed), len(links), output)
 	for i, p := range all.Printed {
 		var verdict struct{ Link string }
 		require.NoError(t, json.Unmarshal(p.Verdict, &verdict))
 		got, err := link.Parse(links[i])
-		require.NoError(t, err, said)
+		require.NoError(t, err, output)
 		require.Equal(t, verdict.Link, got.String(), p.ID)
 	}
 }

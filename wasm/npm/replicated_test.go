@@ -85,7 +85,7 @@ func (d *durable) kill() {
 	_ = d.cmd.Wait()
 }
 
-func (d *durable) ask(method, path, body string) (string, error) {
+func (d *durable) request(method, path, body string) (string, error) {
 	r, _ := http.NewRequest(method, fmt.Sprint("http://127.0.0.1:", d.port.Load(), path),
 		strings.NewReader(body))
 	response, err := (&http.Client{Timeout: time.Minute}).Do(r)
@@ -93,18 +93,18 @@ func (d *durable) ask(method, path, body string) (string, error) {
 		return "", err
 	}
 	defer response.Body.Close()
-	said, err := io.ReadAll(response.Body)
+	output, err := io.ReadAll(response.Body)
 	if err == nil && response.StatusCode != http.StatusOK {
-		err = errors.New(string(said))
+		err = errors.New(string(output))
 	}
-	return string(said), err
+	return string(output), err
 }
 
 // call posts to a path, and decodes the answer.
 func call[T any](d *durable, path, body string) (answer T, err error) {
-	said, err := d.ask("POST", path, body)
+	output, err := d.request("POST", path, body)
 	if err == nil {
-		err = json.Unmarshal([]byte(said), &answer)
+		err = json.Unmarshal([]byte(output), &answer)
 	}
 	return answer, err
 }
@@ -112,7 +112,7 @@ func call[T any](d *durable, path, body string) (answer T, err error) {
 // must is like call, but retries until the request succeeds.
 func must[T any](d *durable, path string) (answer T) {
 	d.t.Helper()
-	d.until(path, func() (ok bool) {
+	d.waitUntil(path, func() (ok bool) {
 		var err error
 		answer, err = call[T](d, path, "")
 		return err == nil
@@ -120,7 +120,7 @@ func must[T any](d *durable, path string) (answer T) {
 	return answer
 }
 
-func (d *durable) until(what string, is func() bool) {
+func (d *durable) waitUntil(what string, is func() bool) {
 	d.t.Helper()
 	for end := time.Now().Add(time.Minute); !is(); time.Sleep(50 * time.Millisecond) {
 		require.True(d.t, time.Now().Before(end), "timed out waiting for "+what)
@@ -131,7 +131,7 @@ type usage struct{ Requests, Messages, Rows, Timers, Sockets, Starts, Memory int
 
 // awaitSilence returns when nothing at all has happened for a second.
 func (d *durable) awaitSilence() (u usage) {
-	d.until("silence", func() bool {
+	d.waitUntil("silence", func() bool {
 		u = must[usage](d, "/used")
 		time.Sleep(time.Second)
 		return must[usage](d, "/used") == u
@@ -156,9 +156,9 @@ func TestLockServiceInTheManualWorks(t *testing.T) {
 		if step[1] != "" {
 			method = "POST"
 		}
-		said, err := d.ask(method, step[2], "")
+		output, err := d.request(method, step[2], "")
 		require.NoError(t, err)
-		require.Equal(t, step[3], said)
+		require.Equal(t, step[3], output)
 		d.kill()
 		d.start()
 	}
@@ -210,7 +210,7 @@ func TestNoAcknowledgedCommandIsLostOrAppliedTwice(t *testing.T) {
 	}
 	for _, fault := range append(faults, "/used") {
 		before, _ := progress()
-		d.until("commands", func() bool { count, _ := progress(); return count > before+90 })
+		d.waitUntil("commands", func() bool { count, _ := progress(); return count > before+90 })
 		if fault == "kill" {
 			d.kill()
 			d.start()
@@ -221,7 +221,7 @@ func TestNoAcknowledgedCommandIsLostOrAppliedTwice(t *testing.T) {
 	stopClients()
 
 	// The object that was wiped must vote again, or the group would not survive this.
-	d.until("all replicas to catch up", func() bool {
+	d.waitUntil("all replicas to catch up", func() bool {
 		return must[int](d, "/read/total") == must[int](d, "/total/2")
 	})
 	d.awaitSilence()
@@ -251,5 +251,5 @@ func TestIdleGroupIsSilentAndWakesWithoutItsLeader(t *testing.T) {
 	require.Zero(t, must[int](d, "/total/0"))
 	must[any](d, "/isolate/none")
 	must[int](d, "/read/total")
-	d.until("the replica to catch up", func() bool { return must[int](d, "/total/0") == total })
+	d.waitUntil("the replica to catch up", func() bool { return must[int](d, "/total/0") == total })
 }

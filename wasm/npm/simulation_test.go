@@ -29,11 +29,11 @@ var errNoHistory = errors.New("the git history lacks release 0.3; run git fetch 
 // releasedSource extracts release 0.3 from the git history, and returns its directory.
 var releasedSource = sync.OnceValues(func() (string, error) {
 	source := filepath.Join(scratch, "released")
-	if _, err := output(root, "git", "archive", "--prefix=released/", "--output", source+".tar",
-		releasedCommit); err != nil {
+	if _, err := commandOutput(root, "git", "archive", "--prefix=released/", "--output",
+		source+".tar", releasedCommit); err != nil {
 		return "", errors.Join(errNoHistory, err)
 	}
-	_, err := output(scratch, "tar", "-xf", source+".tar")
+	_, err := commandOutput(scratch, "tar", "-xf", source+".tar")
 	return source, err
 })
 
@@ -46,7 +46,7 @@ var releasedTarball = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return output(source, "go", "run", "-trimpath", "./wasm/npm", "-o", source)
+	return commandOutput(source, "go", "run", "-trimpath", "./wasm/npm", "-o", source)
 })
 
 // installReleased adds package 0.3 to a project, under the name synod-0.3.

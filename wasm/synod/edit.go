@@ -12,68 +12,69 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// record inserts a statement into a scenario, so that it takes effect after the given event, or at
-// the end if event is -1. If the scenario has `case` sections, c is the index of the section to
-// change. The input is the statement, a newline, and the scenario's text. The result is the new
-// text, as JSON. An action near the end of the run also extends the run.
+// insertStatement inserts a statement into a scenario, so that it takes effect after the given
+// event, or at the end if event is -1. If the scenario has `case` sections, c is the index of the
+// section to change. The input is the statement, a newline, and the scenario's text. The result is
+// the new text, as JSON. An action near the end of the run also extends the run.
 //
 //go:wasmexport record
-func record(n uint32, c, event int32) uint32 {
-	line, rest, _ := strings.Cut(text(n), "\n")
+func insertStatement(n uint32, c, event int32) uint32 {
+	line, rest, _ := strings.Cut(inputText(n), "\n")
 	longer, err := scenario.Record(rest, int(c), line, int(event))
 	if err == nil {
-		longer, err = extend(longer, int(c), int(event))
+		longer, err = extendScenario(longer, int(c), int(event))
 	}
 	if err != nil {
-		return fail(err)
+		return setError(err)
 	}
 	session.out = append(trace.AppendString(append(session.out[:0], `{"text":`...), longer), '}')
 	return 1
 }
 
-// choices lists every step that can happen next in the open run. The result has one scenario
+// listNextSteps lists every step that can happen next in the open run. The result has one scenario
 // statement per line.
 //
 //go:wasmexport choices
-func choices() uint32 {
+func listNextSteps() uint32 {
 	session.out = session.out[:0]
 	if session.run != nil {
 		session.out = append(session.out, strings.Join(session.run.Choices(), "\n")...)
 	}
-	return outlen()
+	return resultSize()
 }
 
-// complete lists the words that are valid at a cursor position in a scenario. The input is the text
-// before the cursor, a zero byte, and the text after the cursor. The result has one word per line.
+// completeWord lists the words that are valid at a cursor position in a scenario. The input is the
+// text before the cursor, a zero byte, and the text after the cursor. The result has one word per
+// line.
 //
 //go:wasmexport complete
-func complete(n uint32) uint32 {
-	begun, rest, _ := strings.Cut(text(n), "\x00")
+func completeWord(n uint32) uint32 {
+	begun, rest, _ := strings.Cut(inputText(n), "\x00")
 	words := scenario.Complete(begun, rest, scenario.Known())
 	session.out = append(session.out[:0], strings.Join(words, "\n")...)
-	return outlen()
+	return resultSize()
 }
 
-// offers is like complete, but also explains each word and gives examples of other valid input. The
-// result is the JSON written by scenario.AppendOffers.
+// explainCompletions is like completeWord, but also explains each word and gives examples of other
+// valid input. The result is the JSON written by scenario.AppendOffers.
 //
 //go:wasmexport offers
-func offers(n uint32) uint32 {
-	begun, rest, _ := strings.Cut(text(n), "\x00")
+func explainCompletions(n uint32) uint32 {
+	begun, rest, _ := strings.Cut(inputText(n), "\x00")
 	session.out = scenario.AppendOffers(session.out[:0], begun, rest, scenario.Known())
-	return outlen()
+	return resultSize()
 }
 
-// reference returns the scenario language's reference, as the JSON written by
+// languageReference returns the scenario language's reference, as the JSON written by
 // scenario.AppendReference.
 //
 //go:wasmexport reference
-func reference() uint32 {
+func languageReference() uint32 {
 	session.out = scenario.AppendReference(session.out[:0])
-	return outlen()
+	return resultSize()
 }
 
-// layoutFlags control the layout of the diagram. The bits from wordsShift upward select the
+// layoutFlags control the layout of the diagram. The bits from vocabularyShift upward select the
 // vocabulary, which is one author's names for messages. They hold its index plus 1, or 0 for the
 // scenario's default.
 type layoutFlags uint32
@@ -85,32 +86,33 @@ const (
 	layoutStory                            // omit timers, disk writes and heartbeats
 )
 
-// wordsShift is the bit position, within the layout flags, of the number that selects which
+// vocabularyShift is the bit position, within the layout flags, of the number that selects which
 // author's names the labels use.
-const wordsShift = 8
+const vocabularyShift = 8
 
-// layout adds the records that are new since the last call to the diagram. If the vocabulary has
-// changed, it lays out the whole diagram again, because the widths of the labels affect all
+// updateLayout adds the records that are new since the last call to the diagram. If the vocabulary
+// has changed, it lays out the whole diagram again, because the widths of the labels affect all
 // positions.
 //
 //go:wasmexport layout
-func layout(rowHeight, flags uint32) {
+func updateLayout(rowHeight, flags uint32) {
 	if session.run == nil && (session.feed == nil || len(session.feed.Log.Records) == 0) {
 		return // an external trace's labels depend on its source, which its first event reveals
 	}
-	if words := flags >> wordsShift & 255; words != session.words || session.options.Words == nil {
-		session.words = words
+	words := flags >> vocabularyShift & 255
+	if words != session.vocabulary || session.options.Words == nil {
+		session.vocabulary = words
 		vocabulary := ""
 		if words > 0 && int(words) <= len(protocols.Vocabularies) {
 			vocabulary = protocols.Vocabularies[words-1]
 		}
-		session.options.Words = wordsOf(vocabulary)
+		session.options.Words = messageLabels(vocabulary)
 		session.diagram.Reset()
 	}
 	session.options.RowHeight = int32(rowHeight)
 	session.options.Vertical = layoutFlags(flags)&layoutVertical != 0
 	session.options.NoLabels = layoutFlags(flags)&layoutNoLabels != 0
-	session.options.Beats, session.options.Detail = beats(), diagram.All
+	session.options.Beats, session.options.Detail = heartbeatKinds(), diagram.All
 	switch {
 	case layoutFlags(flags)&layoutStory != 0:
 		session.options.Detail = diagram.Story
@@ -131,74 +133,74 @@ const (
 	arrayGaps
 	arrayFolds
 	arrayTicks
-	arrayLabels    // the labels of all arrows and marks, concatenated
-	arrayLabelEnds // the end offset of each label
-	arrayLeft      // 1 for each record that is not drawn; empty if all are drawn
-	arrayFoldBeats // the number of heartbeats in each idle period that is skipped
+	arrayLabels         // the labels of all arrows and marks, concatenated
+	arrayLabelEnds      // the end offset of each label
+	arrayOmitted        // 1 for each record that is not drawn; empty if all are drawn
+	arrayFoldHeartbeats // the number of heartbeats in each idle period that is skipped
 )
 
-// array returns the address and the size in bytes of one of the diagram's arrays.
-func array(i layoutArray) (unsafe.Pointer, int) {
+// diagramArray returns the address and the size in bytes of one of the diagram's arrays.
+func diagramArray(i layoutArray) (unsafe.Pointer, int) {
 	d := &session.diagram
 	switch i {
 	case arrayX:
-		return memory(d.X)
+		return sliceMemory(d.X)
 	case arrayHead:
-		return memory(d.Head)
+		return sliceMemory(d.Head)
 	case arrayArrows:
-		return memory(d.Arrows)
+		return sliceMemory(d.Arrows)
 	case arrayMarks:
-		return memory(d.Marks)
+		return sliceMemory(d.Marks)
 	case arrayGaps:
-		return memory(d.Gaps)
+		return sliceMemory(d.Gaps)
 	case arrayFolds:
-		return memory(d.Folds)
+		return sliceMemory(d.Folds)
 	case arrayTicks:
-		return memory(d.Ticks)
-	case arrayLeft:
-		return memory(d.Left)
-	case arrayFoldBeats:
-		return memory(d.FoldBeats)
+		return sliceMemory(d.Ticks)
+	case arrayOmitted:
+		return sliceMemory(d.Left)
+	case arrayFoldHeartbeats:
+		return sliceMemory(d.FoldBeats)
 	}
 	texts, ends := d.Labels.Table()
 	switch i {
 	case arrayLabels:
-		return memory(texts)
+		return sliceMemory(texts)
 	case arrayLabelEnds:
-		return memory(ends)
+		return sliceMemory(ends)
 	}
 	return nil, 0
 }
 
-// memory returns the address and the size in bytes of a slice's elements.
-func memory[T any](items []T) (unsafe.Pointer, int) {
+// sliceMemory returns the address and the size in bytes of a slice's elements.
+func sliceMemory[T any](items []T) (unsafe.Pointer, int) {
 	var item T
 	return unsafe.Pointer(unsafe.SliceData(items)), len(items) * int(unsafe.Sizeof(item))
 }
 
 //go:wasmexport layoutarray
-func layoutarray(i uint32) unsafe.Pointer {
-	p, _ := array(layoutArray(i))
+func layoutArrayAddress(i uint32) unsafe.Pointer {
+	p, _ := diagramArray(layoutArray(i))
 	return p
 }
 
 //go:wasmexport layoutbytes
-func layoutbytes(i uint32) uint32 {
-	_, n := array(layoutArray(i))
+func layoutArrayBytes(i uint32) uint32 {
+	_, n := diagramArray(layoutArray(i))
 	return uint32(n)
 }
 
-// layoutFigure identifies one of the diagram's dimensions in calls from the page.
-type layoutFigure uint32
+// layoutDimension identifies one of the diagram's dimensions in calls from the page.
+type layoutDimension uint32
 
 const (
-	figureWidth layoutFigure = iota // the length of the time axis, in pixels
-	figureLanes                     // the number of lines of text above the lifelines
+	dimensionWidth layoutDimension = iota // the length of the time axis, in pixels
+	dimensionLanes                        // the number of lines of text above the lifelines
 )
 
 //go:wasmexport layoutfigure
-func figure(i uint32) uint32 {
-	if layoutFigure(i) == figureWidth {
+func diagramDimension(i uint32) uint32 {
+	if layoutDimension(i) == dimensionWidth {
 		return uint32(session.diagram.Width)
 	}
 	return uint32(session.diagram.Lanes)
@@ -210,17 +212,17 @@ func figure(i uint32) uint32 {
 //go:wasmexport svg
 func svg(n uint32) uint32 {
 	if session.run == nil && session.feed == nil {
-		return fail(missing("no run is open"))
+		return setError(notFoundError("no run is open"))
 	}
 	var d diagram.Diagram
 	options := diagram.Options{Words: session.options.Words, Detail: session.options.Detail,
 		Beats: session.options.Beats}
 	if options.Words == nil {
-		options.Words = wordsOf("")
+		options.Words = messageLabels("")
 	}
-	picture := &diagram.SVG{Link: text(n)}
+	picture := &diagram.SVG{Link: inputText(n)}
 	if session.run != nil {
-		picture = session.run.Picture(text(n))
+		picture = session.run.Picture(inputText(n))
 	}
 	session.out = diagram.AppendSVG(session.out[:0], &d, shownLog(), &options, picture)
 	return 1

@@ -9,16 +9,16 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// reactions is how long an extended run continues after the user's action, in multiples of
+// extensionFactor is how long an extended run continues after the user's action, in multiples of
 // reactionTime. The nodes need that time once to notice a leader's crash, and again if two
 // elections collide.
-const reactions = 3
+const extensionFactor = 3
 
-// extend postpones the end of a scenario, so that the user can see the consequences of an action.
-// The action happens after the given event of the open run. If the nodes already have enough time
-// to react, the text is returned unchanged. If the scenario has `case` sections, c is the index of
-// the section to change.
-func extend(text string, c, event int) (string, error) {
+// extendScenario postpones the end of a scenario, so that the user can see the consequences of an
+// action. The action happens after the given event of the open run. If the nodes already have
+// enough time to react, the text is returned unchanged. If the scenario has `case` sections, c is
+// the index of the section to change.
+func extendScenario(text string, c, event int) (string, error) {
 	r := session.run
 	if r == nil || r.Scenario.Header.ByHand || event < 0 || event >= len(r.Log.Records) {
 		return text, nil
@@ -38,7 +38,7 @@ func extend(text string, c, event int) (string, error) {
 	if end-now >= reaction {
 		return text, nil
 	}
-	return setUntil(text, c, roundedUp(now+reactions*reaction))
+	return setUntil(text, c, formatRoundedTime(now+extensionFactor*reaction))
 }
 
 // reactionTime estimates how long the nodes take to react to a fault: their timers expire, and two
@@ -53,8 +53,8 @@ func reactionTime(h *scenario.Header) scenario.Micros {
 	return max(h.Timeout.Hi+h.Detector.Time, h.Retry.Time) + 2*(2*delay+h.DiskSync)
 }
 
-// roundedUp writes a time in the scenario language, rounded up to 100 ms.
-func roundedUp(t scenario.Micros) string {
+// formatRoundedTime writes a time in the scenario language, rounded up to 100 ms.
+func formatRoundedTime(t scenario.Micros) string {
 	tenths := (int64(t) + 99_999) / 100_000
 	if tenths%10 == 0 {
 		return strconv.FormatInt(tenths/10, 10) + "s"

@@ -16,55 +16,56 @@ import (
 // nodes of a real cluster report. While a feed is open, the exports records, changes, names,
 // layout, describe, svg and verdict operate on it instead of on a run.
 
-// openfeed opens an empty feed, which is a trace that comes from a file or a real cluster. The
-// input lists the names of its nodes, one per line, and may be empty. The feed keeps at most `most`
-// events per second of a busy cluster, or all of them if most is 0.
+// openFeed opens an empty feed, which is a trace that comes from a file or a real cluster. The
+// input lists the names of its nodes, one per line, and may be empty. The feed keeps at most limit
+// events per second of a busy cluster, or all of them if limit is 0.
 //
 //go:wasmexport openfeed
-func openfeed(n, most uint32) {
+func openFeed(n, limit uint32) {
 	session.diagram.Reset()
-	session.shown = shown{diagram: session.diagram}
-	session.feed = trace.NewReader(strings.Fields(text(n))...)
-	session.feed.Most = int(most)
+	session.viewState = viewState{diagram: session.diagram}
+	session.feed = trace.NewReader(strings.Fields(inputText(n))...)
+	session.feed.Most = int(limit)
 }
 
-// feed adds the input, which is the next chunk of trace text, to the trace that openfeed opened.
-// Events from a file enter the log immediately, whereas events from live nodes are queued until
-// mergefeed is called.
+// appendFeed adds the input, which is the next chunk of trace text, to the trace that openFeed
+// opened. Events from a file enter the log immediately, whereas events from live nodes are queued
+// until mergeFeed is called.
 //
 //go:wasmexport feed
-func feed(n uint32) {
+func appendFeed(n uint32) {
 	if session.feed != nil {
-		session.feed.Take([]byte(text(n)))
+		session.feed.Take([]byte(inputText(n)))
 	}
 }
 
-// mergefeed moves queued events from live nodes into the log. An event is moved once every node has
+// mergeFeed moves queued events from live nodes into the log. An event is moved once every node has
 // reported a later time, or once it is more than lag microseconds older than the newest event. If
 // lag is 0, all events are moved.
 //
 //go:wasmexport mergefeed
-func mergefeed(lag uint32) {
+func mergeFeed(lag uint32) {
 	if session.feed != nil {
 		session.feed.Merge(int64(lag))
 	}
 }
 
-// endfeed signals that the whole file has been passed to feed.
+// endFeed signals that the whole file has been passed to appendFeed.
 //
 //go:wasmexport endfeed
-func endfeed() {
+func endFeed() {
 	if session.feed != nil {
 		session.feed.Finish()
-		session.pictures = nil // Finish renumbers the nodes
+		session.stepTimeline = nil // Finish renumbers the nodes
 	}
 }
 
-// forgetfeed drops the events that are older than the given number of milliseconds, and returns how
-// many it dropped. If it drops any, the remaining events are renumbered and the diagram is reset.
+// dropOldEvents drops the events that are older than the given number of milliseconds, and returns
+// how many it dropped. If it drops any, the remaining events are renumbered and the diagram is
+// reset.
 //
 //go:wasmexport forgetfeed
-func forgetfeed(milliseconds uint32) uint32 {
+func dropOldEvents(milliseconds uint32) uint32 {
 	if session.feed == nil {
 		return 0
 	}
@@ -75,53 +76,54 @@ func forgetfeed(milliseconds uint32) uint32 {
 	return uint32(dropped)
 }
 
-// losefeed records that the node named in the input has stopped responding. The node counts as
+// markNodeLost records that the node named in the input has stopped responding. The node counts as
 // unreachable until its next event arrives.
 //
 //go:wasmexport losefeed
-func losefeed(n uint32) {
+func markNodeLost(n uint32) {
 	if session.feed != nil {
-		session.feed.Lose(text(n))
+		session.feed.Lose(inputText(n))
 	}
 }
 
-// beatsfeed sets whether heartbeats in a trace from a file or a real cluster are kept from now on.
+// keepHeartbeats sets whether heartbeats in a trace from a file or a real cluster are kept from now
+// on.
 //
 //go:wasmexport beatsfeed
-func beatsfeed(on uint32) {
+func keepHeartbeats(on uint32) {
 	if session.feed != nil {
 		session.feed.Beats = on != 0
 	}
 }
 
-// lines exports the end of the open log as a trace file, with one event per line. The argument is
-// the length of that part in milliseconds, or 0 for the whole log.
+// exportTrace exports the end of the open log as a trace file, with one event per line. The
+// argument is the length of that part in milliseconds, or 0 for the whole log.
 //
 //go:wasmexport lines
-func lines(milliseconds uint32) uint32 {
+func exportTrace(milliseconds uint32) uint32 {
 	session.out = session.out[:0]
-	l := log()
+	l := currentLog()
 	for i := range l.Records {
 		since := l.Records[len(l.Records)-1].At - int64(milliseconds)*1000
 		if milliseconds == 0 || l.Records[i].At >= since {
 			session.out = l.AppendJSON(session.out, i)
 		}
 	}
-	return outlen()
+	return resultSize()
 }
 
-// wordsOf returns the message labels of the open run or trace in a vocabulary, which is one
+// messageLabels returns the message labels of the open run or trace in a vocabulary, which is one
 // author's names for messages. An empty vocabulary selects the default one.
-func wordsOf(vocabulary string) *diagram.Words {
+func messageLabels(vocabulary string) *diagram.Words {
 	if session.run != nil {
 		return session.run.Words(vocabulary)
 	}
 	return scenario.WordsOfTrace(session.feed, vocabulary)
 }
 
-// beats returns the set of message kinds that are heartbeats, in the format of
+// heartbeatKinds returns the set of message kinds that are heartbeats, in the format of
 // diagram.Options.Beats.
-func beats() uint64 {
+func heartbeatKinds() uint64 {
 	if session.run != nil {
 		return session.run.Beats()
 	}
@@ -136,31 +138,31 @@ func describeFeed(dst []byte, r *trace.Reader) []byte {
 	dst = append(dst, `{"title":"","about":[],"protocol":"","seed":0,"words":"`...)
 	dst = append(append(dst, protocols.Vocabularies[0]...), `","openAt":-1,"nodes":[`...)
 	for i, name := range r.Log.Nodes {
-		dst = trace.AppendString(append(comma(dst, i), `{"name":`...), name)
+		dst = trace.AppendString(append(appendComma(dst, i), `{"name":`...), name)
 		dst = append(dst, `,"roles":[],"leads":false}`...)
 	}
 	dst = append(dst, `],"vocabularies":[`...)
 	for i, name := range protocols.Vocabularies {
 		if !r.FromNodes() {
-			dst = trace.AppendString(comma(dst, i), name)
+			dst = trace.AppendString(appendComma(dst, i), name)
 		}
 	}
 	dst = append(dst, `],"tables":{},"rows":[`...)
 	for i, name := range trace.RowNames {
-		dst = trace.AppendString(append(comma(dst, i), `{"name":`...), name)
+		dst = trace.AppendString(append(appendComma(dst, i), `{"name":`...), name)
 		dst = append(dst, `,"nodes":[`...)
 		for n := range r.Log.Nodes {
-			dst = strconv.AppendInt(comma(dst, n), int64(n), 10)
+			dst = strconv.AppendInt(appendComma(dst, n), int64(n), 10)
 		}
 		dst = append(dst, `]}`...)
 	}
 	dst = strconv.AppendInt(append(dst, `],"initial":`...), int64(r.Initial), 10)
 	dst = strconv.AppendInt(append(dst, `,"part":`...), r.Part(), 10)
 	dst = strconv.AppendInt(append(dst, `,"skipped":`...), int64(r.Skipped), 10)
-	return append(session.recorded.appendComparison(dst), '}')
+	return append(session.converter.appendComparison(dst), '}')
 }
 
-func comma(dst []byte, i int) []byte {
+func appendComma(dst []byte, i int) []byte {
 	if i > 0 {
 		return append(dst, ',')
 	}

@@ -33,31 +33,31 @@ func main() {}
 var session struct {
 	in  []byte
 	out []byte
-	shown
+	viewState
 }
 
-// shown holds the open run and its diagram. In place of a run it may hold a feed, which is a trace
-// from a file or a real cluster. It is reset whenever another run or feed is opened.
-type shown struct {
-	run      *scenario.Run
-	feed     *trace.Reader
-	recorded recorded
-	timeline *scene.Timeline // set only for a live run
-	pictures *scene.Timeline // set for any other run, and for a feed once it is drawn
-	renamed  *trace.Log      // the trace to display, if it differs from that of the run
-	diagram  diagram.Diagram
-	options  diagram.Options
-	words    uint32 // selects the labels' names: a vocabulary's index plus 1, or 0
+// viewState holds the open run and its diagram. In place of a run it may hold a feed, which is a
+// trace from a file or a real cluster. It is reset whenever another run or feed is opened.
+type viewState struct {
+	run          *scenario.Run
+	feed         *trace.Reader
+	converter    recordingConverter
+	liveTimeline *scene.Timeline // set only for a live run
+	stepTimeline *scene.Timeline // set for any other run, and for a feed once it is drawn
+	displayLog   *trace.Log      // the trace to display, if it differs from that of the run
+	diagram      diagram.Diagram
+	options      diagram.Options
+	vocabulary   uint32 // selects the labels' names: a vocabulary's index plus 1, or 0
 }
 
 // maxInput is the maximum size of the input in bytes. It is more than the longest valid link.
 const maxInput = 1 << 20
 
-// input returns a buffer for an input of n bytes, limited to maxInput. The caller must truncate a
-// longer text, which the scenario parser then rejects as too long.
+// inputBuffer returns a buffer for an input of n bytes, limited to maxInput. The caller must
+// truncate a longer text, which the scenario parser then rejects as too long.
 //
 //go:wasmexport input
-func input(n uint32) unsafe.Pointer {
+func inputBuffer(n uint32) unsafe.Pointer {
 	if n > maxInput {
 		n = maxInput
 	}
@@ -65,96 +65,96 @@ func input(n uint32) unsafe.Pointer {
 	return unsafe.Pointer(&session.in[0])
 }
 
-// text returns the first n bytes of the input. It limits n to the size of the input buffer, because
-// the caller may pass a wrong length.
-func text(n uint32) string { return string(session.in[:min(int(n), len(session.in))]) }
+// inputText returns the first n bytes of the input. It limits n to the size of the input buffer,
+// because the caller may pass a wrong length.
+func inputText(n uint32) string { return string(session.in[:min(int(n), len(session.in))]) }
 
 //go:wasmexport out
-func out() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(session.out)) }
+func resultAddress() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(session.out)) }
 
 //go:wasmexport outlen
-func outlen() uint32 { return uint32(len(session.out)) }
+func resultSize() uint32 { return uint32(len(session.out)) }
 
-// fail stores err as the result, in JSON, and returns 0.
-func fail(err error) uint32 {
+// setError stores err as the result, in JSON, and returns 0.
+func setError(err error) uint32 {
 	session.out = scenario.AppendErrors(session.out[:0], err)
 	return 0
 }
 
-// parse parses the input as a scenario. The result is the parsed scenario, as JSON.
+// parseScenario parses the input as a scenario. The result is the parsed scenario, as JSON.
 //
 //go:wasmexport parse
-func parse(n uint32) uint32 {
-	f, err := scenario.Parse("", text(n), scenario.Known())
+func parseScenario(n uint32) uint32 {
+	f, err := scenario.Parse("", inputText(n), scenario.Known())
 	if err != nil {
-		return fail(err)
+		return setError(err)
 	}
 	session.out = f.AppendJSON(session.out[:0])
 	return 1
 }
 
-// format rewrites the input scenario in canonical form. It does not look up the protocol, so it can
-// also format a scenario whose protocol is unknown.
+// formatScenario rewrites the input scenario in canonical form. It does not look up the protocol,
+// so it can also format a scenario whose protocol is unknown.
 //
 //go:wasmexport format
-func format(n uint32) uint32 {
-	f, err := scenario.Parse("", text(n), nil)
+func formatScenario(n uint32) uint32 {
+	f, err := scenario.Parse("", inputText(n), nil)
 	if err != nil {
-		return fail(err)
+		return setError(err)
 	}
 	session.out = append(session.out[:0], scenario.Format(f)...)
 	return 1
 }
 
-// open starts a run of the input scenario. c is the index of one of its `case` sections. If that
+// openRun starts a run of the input scenario. c is the index of one of its `case` sections. If that
 // section has several runs, run selects one, counting from 0.
 //
 //go:wasmexport open
-func open(n uint32, c, run int32) uint32 { return begin(n, c, run, 0, 0) }
+func openRun(n uint32, c, run int32) uint32 { return beginRun(n, c, run, 0, 0) }
 
-// openControl is like open, but starts the run of a `control` line, which repeats the same steps
+// openControl is like openRun, but starts the run of a `control` line, which repeats the same steps
 // under another protocol. control is that line's index, counting from 0.
 //
 //go:wasmexport openControl
 func openControl(n uint32, c, run, control int32) uint32 {
-	return begin(n, c, run, control+1, 0)
+	return beginRun(n, c, run, control+1, 0)
 }
 
-func begin(n uint32, c, run, control, states int32) uint32 {
+func beginRun(n uint32, c, run, control, states int32) uint32 {
 	spare := session.run // the new run and diagram reuse the memory of the old ones
 	session.diagram.Reset()
-	session.shown = shown{diagram: session.diagram}
-	f, err := scenario.Parse("", text(n), scenario.Known())
+	session.viewState = viewState{diagram: session.diagram}
+	f, err := scenario.Parse("", inputText(n), scenario.Known())
 	if err != nil {
-		return fail(err)
+		return setError(err)
 	}
 	if c < 0 || int(c) >= f.CaseCount() || run < 0 || int(run) >= f.RunsOf(int(c)) {
-		return fail(missing("the scenario has no such case or run"))
+		return setError(notFoundError("the scenario has no such case or run"))
 	}
 	s, err := f.Expand(int(c), int(run))
 	if err != nil {
-		return fail(err)
+		return setError(err)
 	}
 	if control < 0 || int(control) > len(s.Controls) {
-		return fail(missing("the scenario has no such control"))
+		return setError(notFoundError("the scenario has no such control"))
 	}
-	finals, err := earlier(f, int(c))
+	finals, err := earlierCaseStates(f, int(c))
 	if err != nil {
-		return fail(err)
+		return setError(err)
 	}
 	setup := scenario.Setup{Control: int(control), Rows: true, Finals: finals, Spare: spare,
 		Search: scenario.Bounds{States: int(states)}}
 	if session.run, err = scenario.Begin(s, setup); err != nil {
-		return fail(err)
+		return setError(err)
 	}
-	session.pictures = scene.OfSteps(session.run)
+	session.stepTimeline = scene.OfSteps(session.run)
 	return 1
 }
 
-// earlier returns the final states of the `case` sections before section c, if section c compares
-// its own final state with any of them. It computes them by executing the first run of each
-// section.
-func earlier(f *scenario.File, c int) (*scenario.Finals, error) {
+// earlierCaseStates returns the final states of the `case` sections before section c, if section c
+// compares its own final state with any of them. It computes them by executing the first run of
+// each section.
+func earlierCaseStates(f *scenario.File, c int) (*scenario.Finals, error) {
 	finals := &scenario.Finals{}
 	if !f.Compares(c) {
 		return finals, nil
@@ -176,43 +176,43 @@ func earlier(f *scenario.File, c int) (*scenario.Finals, error) {
 	return finals, nil
 }
 
-type missing string
+type notFoundError string
 
-func (m missing) Error() string { return string(m) }
+func (m notFoundError) Error() string { return string(m) }
 
-// progress is the status of a run after a call to advance.
-type progress uint32
+// runStatus is the status of a run after a call to advanceRun.
+type runStatus uint32
 
 const (
-	running progress = iota
-	ended
-	failed
+	statusRunning runStatus = iota
+	statusEnded
+	statusFailed
 )
 
-// advance executes up to k events or steps of the open run, and returns the run's progress.
+// advanceRun executes up to k events or steps of the open run, and returns the run's progress.
 //
 //go:wasmexport advance
-func advance(k uint32) uint32 {
+func advanceRun(k uint32) uint32 {
 	if session.run == nil {
-		fail(missing("no run is open"))
-		return uint32(failed)
+		setError(notFoundError("no run is open"))
+		return uint32(statusFailed)
 	}
 	over := session.run.Advance(int(k))
 	if err := session.run.Err(); err != nil {
-		fail(err)
-		return uint32(failed)
+		setError(err)
+		return uint32(statusFailed)
 	}
 	if over {
 		// Only now is it known which notes are true, so the diagram may have to drop some.
 		if len(session.run.Words("").Withheld) > 0 {
 			session.options.Words = nil
 		}
-		return uint32(ended)
+		return uint32(statusEnded)
 	}
-	return uint32(running)
+	return uint32(statusRunning)
 }
 
-func log() *trace.Log {
+func currentLog() *trace.Log {
 	switch {
 	case session.run != nil:
 		return session.run.Log
@@ -223,59 +223,59 @@ func log() *trace.Log {
 }
 
 //go:wasmexport records
-func records() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(shownLog().Records)) }
+func recordsAddress() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(shownLog().Records)) }
 
 //go:wasmexport recordcount
-func recordcount() uint32 { return uint32(len(log().Records)) }
+func recordCount() uint32 { return uint32(len(currentLog().Records)) }
 
 //go:wasmexport changes
-func changes() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(shownLog().Changes)) }
+func changesAddress() unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(shownLog().Changes)) }
 
 //go:wasmexport changecount
-func changecount() uint32 { return uint32(len(log().Changes)) }
+func changeCount() uint32 { return uint32(len(currentLog().Changes)) }
 
 //go:wasmexport names
-func names() unsafe.Pointer {
-	texts, _ := log().Names.Table()
+func namesAddress() unsafe.Pointer {
+	texts, _ := currentLog().Names.Table()
 	return unsafe.Pointer(unsafe.SliceData(texts))
 }
 
 //go:wasmexport namesize
-func namesize() uint32 {
-	texts, _ := log().Names.Table()
+func namesSize() uint32 {
+	texts, _ := currentLog().Names.Table()
 	return uint32(len(texts))
 }
 
 //go:wasmexport nameends
-func nameends() unsafe.Pointer {
-	_, ends := log().Names.Table()
+func nameEndsAddress() unsafe.Pointer {
+	_, ends := currentLog().Names.Table()
 	return unsafe.Pointer(unsafe.SliceData(ends))
 }
 
 //go:wasmexport namecount
-func namecount() uint32 { return uint32(log().Names.Len()) }
+func nameCount() uint32 { return uint32(currentLog().Names.Len()) }
 
-// statetext formats a state of the replicated state machine as text. h is the number by which trace
+// stateText formats a state of the replicated state machine as text. h is the number by which trace
 // records refer to that state.
 //
 //go:wasmexport statetext
-func statetext(h uint32) uint32 {
-	session.out = append(session.out[:0], log().StateText(trace.History(h))...)
-	return outlen()
+func stateText(h uint32) uint32 {
+	session.out = append(session.out[:0], currentLog().StateText(trace.History(h))...)
+	return resultSize()
 }
 
-// describe describes the open run or external trace as JSON. The result includes the nodes, the
+// describeRun describes the open run or external trace as JSON. The result includes the nodes, the
 // scenario's `case` sections, the rows of the state table, and the event that the page should show
 // first.
 //
 //go:wasmexport describe
-func describe() uint32 {
+func describeRun() uint32 {
 	if session.feed != nil {
 		session.out = describeFeed(session.out[:0], session.feed)
 		return 1
 	}
 	if session.run == nil {
-		return fail(missing("no run is open"))
+		return setError(notFoundError("no run is open"))
 	}
 	session.out = session.run.AppendDescription(session.out[:0])
 	return 1
@@ -297,7 +297,7 @@ func verdict() uint32 {
 		return 1
 	}
 	if session.run == nil {
-		return fail(missing("no run is open"))
+		return setError(notFoundError("no run is open"))
 	}
 	first := session.run.Verdict()
 	title := session.run.Scenario.Header.Title
@@ -307,28 +307,28 @@ func verdict() uint32 {
 	return 1
 }
 
-// runfile runs the input scenario with all of its `case` sections and `control` lines. The result
+// runFile runs the input scenario with all of its `case` sections and `control` lines. The result
 // is the verdict, in the JSON format of `synod run --json`.
 //
 //go:wasmexport runfile
-func runfile(n uint32) uint32 {
+func runFile(n uint32) uint32 {
 	var ran bool
-	if session.out, ran = scenario.RunJSON(session.out[:0], "", text(n)); ran {
+	if session.out, ran = scenario.RunJSON(session.out[:0], "", inputText(n)); ran {
 		return 1
 	}
 	return 0
 }
 
-// statement builds the scenario line that performs an action (a scenario.Deed) on a message or node
-// after the given event. The page cannot write the line itself, because it knows nothing about
+// buildStatement builds the scenario line that performs an action (a scenario.Deed) on a message or
+// node after the given event. The page cannot write the line itself, because it knows nothing about
 // protocols.
 //
 //go:wasmexport statement
-func statement(deed, event, subject int32) uint32 {
+func buildStatement(action, event, subject int32) uint32 {
 	session.out = session.out[:0]
 	if session.run != nil {
-		s := session.run.Statement(scenario.Deed(deed), int(event), uint32(subject))
+		s := session.run.Statement(scenario.Deed(action), int(event), uint32(subject))
 		session.out = append(session.out, s...)
 	}
-	return outlen()
+	return resultSize()
 }

@@ -4,14 +4,15 @@ package main
 
 import "runtime/debug"
 
-// bounded reports whether the program's memory has a maximum size.
-var bounded bool
+// hasMemoryLimit reports whether the program's memory has a maximum size.
+var hasMemoryLimit bool
 
-// bound sets the garbage collector's memory limit, given the maximum size of the program's memory.
+// setMemoryLimit sets the garbage collector's memory limit, given the maximum size of the program's
+// memory.
 //
 //go:wasmexport bound
-func bound(bytes float64) {
-	bounded = true
+func setMemoryLimit(bytes float64) {
+	hasMemoryLimit = true
 	// Leave 40% for the program's static data and for the gaps left behind by growing arrays.
 	debug.SetMemoryLimit(int64(bytes * 0.6))
 }

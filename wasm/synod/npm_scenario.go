@@ -14,11 +14,11 @@ import (
 	"github.com/synodlab/synod/wasm/internal/heap"
 )
 
-// islink reports whether the input is a link rather than a scenario. It also recognizes links that
+// isLink reports whether the input is a link rather than a scenario. It also recognizes links that
 // an email or chat client has wrapped or escaped.
 //
 //go:wasmexport islink
-func islink(n uint32) bool { return links.Holds(text(n)) }
+func isLink(n uint32) bool { return links.Holds(inputText(n)) }
 
 // openLink decodes the link in the input. The result's first line is "t" for a trace or "s" for a
 // scenario, followed by the link's view fields. The remaining lines are the text of the trace or
@@ -29,13 +29,13 @@ func islink(n uint32) bool { return links.Holds(text(n)) }
 //
 //go:wasmexport openLink
 func openLink(n uint32) uint32 {
-	target, err := links.Read(text(n))
+	target, err := links.Read(inputText(n))
 	if errors.Is(err, links.ErrUnknown) {
 		what := strings.TrimPrefix(err.Error(), links.ErrUnknown.Error())
-		err = missing("the library has no" + what)
+		err = notFoundError("the library has no" + what)
 	}
 	if err != nil {
-		return fail(err)
+		return setError(err)
 	}
 	kind := "s"
 	if target.Events {
@@ -45,12 +45,12 @@ func openLink(n uint32) uint32 {
 	return 1
 }
 
-// sliceEvents is the number of events that one call to advanceFile executes. During a search, the
-// call explores as many states as take about the same time.
-const sliceEvents = 32
+// eventsPerSlice is the number of events that one call to advanceFile executes. During a search,
+// the call explores as many states as take about the same time.
+const eventsPerSlice = 32
 
 // nextSlice resumes the coroutine that openFile started, and lets it do a small amount of work.
-var nextSlice func() (progress, bool)
+var nextSlice func() (runStatus, bool)
 
 // openFile prepares to execute all runs of a scenario. The input is the optional name of one `case`
 // section to run, a zero byte, and the scenario's text. If the caller stops calling advanceFile
@@ -58,10 +58,10 @@ var nextSlice func() (progress, bool)
 //
 //go:wasmexport openFile
 func openFile(n, states, bytes uint32, actors, symmetry bool) uint32 {
-	name, rest, _ := strings.Cut(text(n), "\x00")
+	name, rest, _ := strings.Cut(inputText(n), "\x00")
 	f, err := scenario.Parse("", rest, scenario.Known())
 	if err != nil {
-		return fail(err)
+		return setError(err)
 	}
 	bounds := scenario.Bounds{States: int(states), Bytes: int(bytes), Actors: actors}
 	if symmetry {
@@ -71,47 +71,47 @@ func openFile(n, states, bytes uint32, actors, symmetry bool) uint32 {
 	}
 	// RunFile blocks until all runs have ended. Run it as a coroutine, so that control can return
 	// to JavaScript between slices.
-	nextSlice, _ = iter.Pull(func(yield func(progress) bool) {
+	nextSlice, _ = iter.Pull(func(yield func(runStatus) bool) {
 		advance := func(r *scenario.Run) {
 			session.run = r // lets the exported function searches report progress
-			for yield(running) && !r.Advance(sliceEvents) {
+			for yield(statusRunning) && !r.Advance(eventsPerSlice) {
 			}
 		}
 		v, err := scenario.RunFile(f, scenario.Choice{Case: name, Search: bounds, Advance: advance})
 		session.run = nil
 		if err != nil {
-			fail(err)
-			yield(failed)
+			setError(err)
+			yield(statusFailed)
 			return
 		}
 		session.out = v.AppendJSON(session.out[:0])
-		yield(ended)
+		yield(statusEnded)
 	})
 	return 1
 }
 
-// advanceFile executes a small part of the scenario and returns its progress, like advance. Once
+// advanceFile executes a small part of the scenario and returns its progress, like advanceRun. Once
 // the scenario has ended, the result is the verdict.
 //
 //go:wasmexport advanceFile
 func advanceFile() uint32 {
-	if bounded {
+	if hasMemoryLimit {
 		heap.Poll()
 	}
 	p, _ := nextSlice()
-	if p != running {
+	if p != statusRunning {
 		nextSlice() // lets the coroutine return
 	}
 	return uint32(p)
 }
 
-// draw renders the open run or external trace as SVG. It first executes a run to its end, skipping
-// any searches. The input is an optional vocabulary (the author whose names the labels use), a zero
-// byte, and the link to embed in the image.
+// renderSVG renders the open run or external trace as SVG. It first executes a run to its end,
+// skipping any searches. The input is an optional vocabulary (the author whose names the labels
+// use), a zero byte, and the link to embed in the image.
 //
 //go:wasmexport draw
-func draw(n, theme, detail uint32, spacing, from, to int32, vertical, heading bool) uint32 {
-	words, url, _ := strings.Cut(text(n), "\x00")
+func renderSVG(n, theme, detail uint32, spacing, from, to int32, vertical, heading bool) uint32 {
+	words, url, _ := strings.Cut(inputText(n), "\x00")
 	options := diagram.Options{RowHeight: spacing, Vertical: vertical,
 		Detail: [...]diagram.Detail{diagram.All, diagram.Messages, diagram.Story}[detail]}
 	picture := &diagram.SVG{Title: "A recorded run", Link: url}
@@ -123,15 +123,15 @@ func draw(n, theme, detail uint32, spacing, from, to int32, vertical, heading bo
 		}
 		r.StopSearches()
 		if err := r.Finish(); err != nil {
-			return fail(err)
+			return setError(err)
 		}
 		options.Words, options.Beats, picture = r.Words(words), r.Beats(), r.Picture(url)
 	}
-	if len(log().Records) == 0 && session.run == nil {
-		return fail(missing("the trace has no events; each line must be a JSON object"))
+	if len(currentLog().Records) == 0 && session.run == nil {
+		return setError(notFoundError("the trace has no events; each line must be a JSON object"))
 	}
-	if from > 0 && int(from) >= len(log().Records) {
-		return fail(missing("the option `from` is past the last event of the run"))
+	if from > 0 && int(from) >= len(currentLog().Records) {
+		return setError(notFoundError("the option `from` is past the last event of the run"))
 	}
 	if options.Detail == diagram.All {
 		options.Beats = 0
@@ -140,6 +140,7 @@ func draw(n, theme, detail uint32, spacing, from, to int32, vertical, heading bo
 		picture = &diagram.SVG{}
 	}
 	picture.Theme, picture.From, picture.To = diagram.Theme(theme), int(from), int(to)
-	session.out = diagram.AppendSVG(session.out[:0], &diagram.Diagram{}, log(), &options, picture)
+	session.out = diagram.AppendSVG(session.out[:0], &diagram.Diagram{}, currentLog(), &options,
+		picture)
 	return 1
 }

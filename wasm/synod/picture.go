@@ -10,38 +10,40 @@ import (
 	"github.com/synodlab/synod/wasm/synod/internal/scene"
 )
 
-// picture describes the cluster after `position` events of the open run or feed, as JSON. For the
-// present of a real cluster, the input has one word for each node, such as "leader:12". It gives
-// the node's condition (leader, up or down) and its last chosen slot. Otherwise the input is empty.
+// clusterPicture describes the cluster after `position` events of the open run or feed, as JSON.
+// For the present of a real cluster, the input has one word for each node, such as "leader:12". It
+// gives the node's condition (leader, up or down) and its last chosen slot. Otherwise the input is
+// empty.
 //
 //go:wasmexport picture
-func picture(n, position uint32) uint32 {
+func clusterPicture(n, position uint32) uint32 {
 	if session.feed != nil {
-		session.pictures = scene.OfFeed(session.feed, session.pictures)
+		session.stepTimeline = scene.OfFeed(session.feed, session.stepTimeline)
 	}
-	if session.pictures == nil {
-		return fail(missing("no run is open"))
+	if session.stepTimeline == nil {
+		return setError(notFoundError("no run is open"))
 	}
 	var reports []scene.Report
-	for _, word := range strings.Fields(text(n)) {
+	for _, word := range strings.Fields(inputText(n)) {
 		condition, slot, _ := strings.Cut(word, ":")
 		chosen, _ := strconv.ParseInt(slot, 10, 64) // an unreadable slot counts as an empty log
 		reports = append(reports,
 			scene.Report{Down: condition == "down", Leads: condition == "leader", Chosen: chosen})
 	}
-	session.out = session.pictures.AppendPicture(session.out[:0], int(position), reports)
+	session.out = session.stepTimeline.AppendPicture(session.out[:0], int(position), reports)
 	return 1
 }
 
-// rename names the changes of members in a run that has ended. If it returns 1, the records, the
-// changes and the diagram must be read again. The verdict and the exported trace stay the same.
+// labelMemberChanges names the changes of members in a run that has ended. If it returns 1, the
+// records, the changes and the diagram must be read again. The verdict and the exported trace stay
+// the same.
 //
 //go:wasmexport rename
-func rename() uint32 {
-	if session.pictures == nil {
+func labelMemberChanges() uint32 {
+	if session.stepTimeline == nil {
 		return 0
 	}
-	if session.renamed = session.pictures.Renamed(); session.renamed == nil {
+	if session.displayLog = session.stepTimeline.Renamed(); session.displayLog == nil {
 		return 0
 	}
 	session.diagram.Reset()
@@ -50,8 +52,8 @@ func rename() uint32 {
 
 // shownLog returns the trace as the page displays it.
 func shownLog() *trace.Log {
-	if session.renamed != nil {
-		return session.renamed
+	if session.displayLog != nil {
+		return session.displayLog
 	}
-	return log()
+	return currentLog()
 }

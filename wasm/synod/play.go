@@ -13,125 +13,125 @@ import (
 // The exports in this file drive a live run, which advances with the page's clock and applies the
 // user's actions as they happen. All times are in milliseconds.
 
-// liveRecords is the capacity of a live run's log. It has a margin, because the last step may
+// liveLogCapacity is the capacity of a live run's log. It has a margin, because the last step may
 // exceed the limit on the number of events.
-const liveRecords = scenario.MaxEvents + scenario.MaxEvents/16
+const liveLogCapacity = scenario.MaxEvents + scenario.MaxEvents/16
 
-// collectEvery is the number of frames between two garbage collections.
-const collectEvery = 2000
+// framesPerGC is the number of frames between two garbage collections.
+const framesPerGC = 2000
 
 var framesDrawn int
 
-// openlive begins a live run of a scenario.
+// openLive begins a live run of a scenario.
 //
 //go:wasmexport openlive
-func openlive(n uint32) uint32 {
+func openLive(n uint32) uint32 {
 	spare := session.run
-	session.shown = shown{}
+	session.viewState = viewState{}
 	s, err := firstScenario(n)
 	if err != nil {
-		return fail(err)
+		return setError(err)
 	}
 	if session.run, err = scenario.Begin(s, scenario.Setup{Spare: spare}); err != nil {
-		return fail(err)
+		return setError(err)
 	}
 	// Reserve the log's full capacity now. WebAssembly memory never shrinks, so growing the log by
 	// doubling would waste the space of all earlier copies. Reserved memory costs nothing until it
 	// is written.
-	if l := session.run.Log; cap(l.Records) < liveRecords {
-		l.Records = append(make([]trace.Record, 0, liveRecords), l.Records...)
+	if l := session.run.Log; cap(l.Records) < liveLogCapacity {
+		l.Records = append(make([]trace.Record, 0, liveLogCapacity), l.Records...)
 	}
-	session.timeline = scene.OfRun(session.run)
+	session.liveTimeline = scene.OfRun(session.run)
 	runtime.GC()
 	return 1
 }
 
 // firstScenario parses the input, and returns its first run.
 func firstScenario(n uint32) (*scenario.Scenario, error) {
-	f, err := scenario.Parse("", text(n), scenario.Known())
+	f, err := scenario.Parse("", inputText(n), scenario.Known())
 	if err != nil {
 		return nil, err
 	}
 	return f.Expand(0, 0)
 }
 
-// appendlive adds steps to the live run. The input is the scenario's whole text, in which the last
+// appendLive adds steps to the live run. The input is the scenario's whole text, in which the last
 // count statements are new.
 //
 //go:wasmexport appendlive
-func appendlive(n, count uint32) uint32 {
+func appendLive(n, count uint32) uint32 {
 	s, err := firstScenario(n)
 	if err != nil {
-		return fail(err)
+		return setError(err)
 	}
-	if session.timeline == nil || int(count) > len(s.Body) {
-		return fail(missing("no live run is open"))
+	if session.liveTimeline == nil || int(count) > len(s.Body) {
+		return setError(notFoundError("no live run is open"))
 	}
 	for _, statement := range s.Body[len(s.Body)-int(count):] {
 		step, ok := statement.(*scenario.Step)
 		if !ok {
-			return fail(missing("only steps can be added to a live run"))
+			return setError(notFoundError("only steps can be added to a live run"))
 		}
 		if err := session.run.Append(step); err != nil {
-			return fail(err)
+			return setError(err)
 		}
 	}
 	return 1
 }
 
-// advancelive executes all events that are due before the time `to`, and returns the run's
+// advanceLive executes all events that are due before the time `to`, and returns the run's
 // progress.
 //
 //go:wasmexport advancelive
-func advancelive(to uint32) uint32 {
-	if session.timeline == nil {
-		fail(missing("no live run is open"))
-		return uint32(failed)
+func advanceLive(to uint32) uint32 {
+	if session.liveTimeline == nil {
+		setError(notFoundError("no live run is open"))
+		return uint32(statusFailed)
 	}
 	if session.run.AdvanceTo(scenario.Micros(to) * scenario.Millisecond) {
-		return uint32(ended)
+		return uint32(statusEnded)
 	}
-	return uint32(running)
+	return uint32(statusRunning)
 }
 
-// eventtime returns the earliest time at which the result of frame includes the given event.
+// eventTime returns the earliest time at which the result of liveFrame includes the given event.
 //
 //go:wasmexport eventtime
-func eventtime(event uint32) uint32 {
-	records := log().Records
+func eventTime(event uint32) uint32 {
+	records := currentLog().Records
 	if len(records) == 0 {
 		return 0
 	}
 	return uint32(records[min(event, uint32(len(records)-1))].At/1000) + 1
 }
 
-// frame describes the cluster at the time `at`, and its history between the times `from` and `to`.
-// The result is JSON.
+// liveFrame describes the cluster at the time `at`, and its history between the times `from` and
+// `to`. The result is JSON.
 //
 //go:wasmexport frame
-func frame(at, from, to uint32) uint32 {
-	if session.timeline == nil {
-		return fail(missing("no live run is open"))
+func liveFrame(at, from, to uint32) uint32 {
+	if session.liveTimeline == nil {
+		return setError(notFoundError("no live run is open"))
 	}
-	session.out = session.timeline.AppendFrame(session.out[:0], int64(at)*1000, int64(from)*1000,
-		int64(to)*1000)
+	session.out = session.liveTimeline.AppendFrame(session.out[:0], int64(at)*1000,
+		int64(from)*1000, int64(to)*1000)
 	// Collect garbage explicitly. The collector counts the reserved log as live memory, so by
 	// default it would wait until the garbage was as large as that log.
-	if framesDrawn++; framesDrawn%collectEvery == 0 {
+	if framesDrawn++; framesDrawn%framesPerGC == 0 {
 		runtime.GC()
 	}
 	return 1
 }
 
-// conflict describes the two facts that made a check of the live run fail. The input is the name of
-// the check, and the result is JSON.
+// describeConflict describes the two facts that made a check of the live run fail. The input is the
+// name of the check, and the result is JSON.
 //
 //go:wasmexport conflict
-func conflict(n uint32) uint32 {
-	if session.timeline == nil || session.run == nil {
-		return fail(missing("no live run is open"))
+func describeConflict(n uint32) uint32 {
+	if session.liveTimeline == nil || session.run == nil {
+		return setError(notFoundError("no live run is open"))
 	}
-	failed := session.run.Judge.Result(text(n))
-	session.out = session.timeline.AppendConflict(session.out[:0], failed)
+	failed := session.run.Judge.Result(inputText(n))
+	session.out = session.liveTimeline.AppendConflict(session.out[:0], failed)
 	return 1
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// maxReplica limits the memory, in bytes, of the replica that replays a recording in the browser.
-const maxReplica = 256 << 20
+// maxReplicaBytes limits the memory, in bytes, of the replica that replays a recording in the
+// browser.
+const maxReplicaBytes = 256 << 20
 
 // recording is the state of the replay export. The field rest holds the start of an event whose
 // remaining bytes have not arrived yet.
@@ -27,13 +28,13 @@ var recording struct {
 func replay(n uint32) uint32 {
 	r := &recording
 	if n == 0 || r.player == nil {
-		r.player, r.rest = paxos.NewPlayer(maxReplica), nil
+		r.player, r.rest = paxos.NewPlayer(maxReplicaBytes), nil
 	}
-	r.rest = append(r.rest, text(n)...)
+	r.rest = append(r.rest, inputText(n)...)
 	played, err := r.player.Play(r.rest)
 	if err != nil {
 		r.player = nil
-		return fail(err)
+		return setError(err)
 	}
 	r.rest = r.rest[:copy(r.rest, r.rest[played:])]
 	b := session.out[:0]

@@ -36,8 +36,8 @@ func program(t *testing.T, variable string, args ...string) (file string) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	file = filepath.Join(t.TempDir(), "program")
-	said, err := exec.CommandContext(ctx, "go", append(args, file)...).CombinedOutput()
-	require.NoError(t, err, string(said))
+	output, err := exec.CommandContext(ctx, "go", append(args, file)...).CombinedOutput()
+	require.NoError(t, err, string(output))
 	return file
 }
 
@@ -54,17 +54,17 @@ func TestRealClusterRecordingReplaysIdenticallyInWasm(t *testing.T) {
 	tab := newTab(t, binary)
 	for i := range 3 {
 		file := filepath.Join(dir, fmt.Sprintf("node%d.transcript", i+1))
-		said, err := exec.CommandContext(t.Context(), synod, "replay", file).CombinedOutput()
-		require.NoError(t, err, string(said))
+		output, err := exec.CommandContext(t.Context(), synod, "replay", file).CombinedOutput()
+		require.NoError(t, err, string(output))
 		var hash string
 		var events, drains uint64
-		_, err = fmt.Sscanf(string(said), "%s %d events, %d drains", &hash, &events, &drains)
-		require.NoError(t, err, string(said))
+		_, err = fmt.Sscanf(string(output), "%s %d events, %d drains", &hash, &events, &drains)
+		require.NoError(t, err, string(output))
 		require.Greater(t, events, uint64(200))
 		recorded, err := os.ReadFile(file)
 		require.NoError(t, err)
 		require.Equal(t, fmt.Sprintf("%s %d %d", hash, events, drains), tab.replay(recorded))
-		t.Logf("node %d: %s", i+1, said)
+		t.Logf("node %d: %s", i+1, output)
 	}
 }
 
@@ -76,15 +76,15 @@ func recordCluster(t *testing.T, synod, dir string) {
 	out, err := c.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, c.Start())
-	var said strings.Builder
+	var output strings.Builder
 	r := bufio.NewReader(out)
-	for !strings.Contains(said.String(), "Ctrl-C") {
+	for !strings.Contains(output.String(), "Ctrl-C") {
 		line, err := r.ReadString('\n')
-		require.NoError(t, err, said.String())
-		said.WriteString(line)
+		require.NoError(t, err, output.String())
+		output.WriteString(line)
 	}
-	found := regexp.MustCompile(`--endpoints (\S+) `).FindStringSubmatch(said.String())
-	require.Len(t, found, 2, said.String())
+	found := regexp.MustCompile(`--endpoints (\S+) `).FindStringSubmatch(output.String())
+	require.Len(t, found, 2, output.String())
 	for _, endpoint := range strings.Split(found[1], ",") {
 		client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint},
 			Logger: zap.NewNop()})

@@ -16,9 +16,9 @@ const (
 )
 
 var (
-	polls int
-	live  uint64 // the heap size after the last collection
-	stats runtime.MemStats
+	polls     int
+	liveBytes uint64 // the heap size after the last collection
+	stats     runtime.MemStats
 )
 
 func size() uint64 {
@@ -36,9 +36,9 @@ func Poll() {
 // Exceeds reports whether more than limit bytes are in use. It collects garbage if that could
 // change the answer, or if the heap has grown enough since the last collection.
 func Exceeds(limit uint64) bool {
-	if size() > min(limit, live+max(garbageBytes, live/4)) {
+	if size() > min(limit, liveBytes+max(garbageBytes, liveBytes/4)) {
 		runtime.GC()
-		live = size()
+		liveBytes = size()
 	}
 	return stats.HeapAlloc > limit
 }

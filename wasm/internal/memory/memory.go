@@ -20,7 +20,7 @@ const (
 	importedMemory = "\x04edge\x06memory\x02\x00" // edge.memory, a memory, no maximum
 )
 
-var errModule = errors.New("not a WebAssembly module produced by the Go linker")
+var errBadModule = errors.New("not a WebAssembly module produced by the Go linker")
 
 type section struct {
 	id      byte
@@ -37,7 +37,7 @@ func Import(program []byte) (changed []byte, pages uint64, err error) {
 	}
 	own := slices.IndexFunc(sections, func(s section) bool { return s.id == memorySection })
 	if own < 0 || !bytes.HasPrefix(sections[own].content, []byte(ownMemory)) {
-		return nil, 0, errModule
+		return nil, 0, errBadModule
 	}
 	pages, _ = binary.Uvarint(sections[own].content[len(ownMemory):])
 	changed = []byte(header)
@@ -56,12 +56,12 @@ func Import(program []byte) (changed []byte, pages uint64, err error) {
 func sectionsOf(program []byte) (sections []section, err error) {
 	rest, found := bytes.CutPrefix(program, []byte(header))
 	if !found {
-		return nil, errModule
+		return nil, errBadModule
 	}
 	for len(rest) > 0 {
 		size, n := binary.Uvarint(rest[1:])
 		if n <= 0 || size > uint64(len(rest)-1-n) {
-			return nil, errModule
+			return nil, errBadModule
 		}
 		sections = append(sections, section{rest[0], rest[1+n:][:size]})
 		rest = rest[1+n:][size:]

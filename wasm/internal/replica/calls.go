@@ -14,8 +14,8 @@ const millisecond = 1_000_000
 
 func nanoseconds(ms float64) paxos.Time { return paxos.Time(ms * millisecond) }
 
-// disksOf decodes one disk ID per node from b, and returns the IDs and the remaining bytes.
-func disksOf(b []byte) (disks [paxos.MaxNodes]paxos.DiskID, rest []byte) {
+// decodeDiskIDs decodes one disk ID per node from b, and returns the IDs and the remaining bytes.
+func decodeDiskIDs(b []byte) (disks [paxos.MaxNodes]paxos.DiskID, rest []byte) {
 	for i := range disks {
 		b = b[copy(disks[i][:], b):]
 	}
@@ -28,7 +28,7 @@ func disksOf(b []byte) (disks [paxos.MaxNodes]paxos.DiskID, rest []byte) {
 //go:wasmexport replicaOpen
 func replicaOpen(id, n, node, contacts, window, entryBytes, seed uint32,
 	election float64) unsafe.Pointer {
-	return call(id, func(*replica) error {
+	return withReplica(id, func(*replica) error {
 		// Do not change these limits. They are fixed when a cluster is created, so existing logs
 		// would fail to open.
 		batch := max(int(entryBytes), 64<<10)
@@ -36,7 +36,7 @@ func replicaOpen(id, n, node, contacts, window, entryBytes, seed uint32,
 			WindowBytes: 8 * batch, BatchEntries: min(int(window), 64), BatchBytes: batch}
 		c := paxos.Config{Node: paxos.NodeID(node), Contacts: paxos.NodeSet(contacts),
 			Seed: uint64(seed), Election: nanoseconds(election), Rules: 1}
-		founders, rest := disksOf(input[:n])
+		founders, rest := decodeDiskIDs(input[:n])
 		name := rest[copy(c.Disk[:], rest):]
 		c.Genesis = paxos.Genesis{Name: string(name), Founders: founders, Limits: limits}
 		if founders[node] == c.Disk {
@@ -49,13 +49,13 @@ func replicaOpen(id, n, node, contacts, window, entryBytes, seed uint32,
 	})
 }
 
-var errTrailing = errors.New("the message or record has trailing bytes")
+var errTrailingBytes = errors.New("the message or record has trailing bytes")
 
 // inputRecord decodes the input, which must be exactly one record.
 func (r *replica) inputRecord(n uint32) (rec paxos.Record, err error) {
 	used, err := paxos.DecodeRecord(input[:n], &rec, r.arena)
 	if err == nil && used != int(n) {
-		err = errTrailing
+		err = errTrailingBytes
 	}
 	return rec, err
 }
@@ -64,7 +64,7 @@ func (r *replica) inputRecord(n uint32) (rec paxos.Record, err error) {
 //
 //go:wasmexport replicaReplay
 func replicaReplay(id, n uint32) unsafe.Pointer {
-	return call(id, func(r *replica) error {
+	return withReplica(id, func(r *replica) error {
 		rec, err := r.inputRecord(n)
 		if err == nil {
 			err = r.Replay(&rec)
@@ -72,14 +72,14 @@ func replicaReplay(id, n uint32) unsafe.Pointer {
 		if err != nil {
 			return err
 		}
-		answer(nil, lastSlot(&rec))
+		addAnswer(nil, lastSlot(&rec))
 		return nil
 	})
 }
 
 //go:wasmexport replicaStart
 func replicaStart(id uint32) unsafe.Pointer {
-	return call(id, func(r *replica) error {
+	return withReplica(id, func(r *replica) error {
 		r.Start(0)
 		return nil
 	})
@@ -87,7 +87,7 @@ func replicaStart(id uint32) unsafe.Pointer {
 
 //go:wasmexport replicaTick
 func replicaTick(id uint32, now float64) unsafe.Pointer {
-	return call(id, func(r *replica) error {
+	return withReplica(id, func(r *replica) error {
 		r.Tick(nanoseconds(now))
 		return nil
 	})
@@ -98,7 +98,7 @@ func replicaTick(id uint32, now float64) unsafe.Pointer {
 //
 //go:wasmexport replicaStep
 func replicaStep(id, n uint32, now float64) unsafe.Pointer {
-	return call(id, func(r *replica) error {
+	return withReplica(id, func(r *replica) error {
 		cluster := r.Cluster()
 		b, ours := bytes.CutPrefix(input[:n], cluster[:])
 		if !ours {
@@ -110,12 +110,12 @@ func replicaStep(id, n uint32, now float64) unsafe.Pointer {
 		case err != nil:
 			return err
 		case used != len(b):
-			return errTrailing
+			return errTrailingBytes
 		case m.To != r.Node():
 			return errors.New("the message is for another node")
 		}
 		if r.Receive(nanoseconds(now), &m) {
-			answer(nil)
+			addAnswer(nil)
 		}
 		return nil
 	})
@@ -123,26 +123,26 @@ func replicaStep(id, n uint32, now float64) unsafe.Pointer {
 
 //go:wasmexport replicaPersisted
 func replicaPersisted(id uint32, lsn float64) unsafe.Pointer {
-	return call(id, func(r *replica) error {
+	return withReplica(id, func(r *replica) error {
 		r.Persisted(paxos.LSN(lsn))
 		return nil
 	})
 }
 
-// offered sets the result to number, which is a slot or a read round, if the replica accepted the
-// request. Otherwise the result is the reason for the refusal, as text.
-func offered[N ~uint64](number N, refusal paxos.Refusal) {
+// answerIfAccepted sets the result to number, which is a slot or a read round, if the replica
+// accepted the request. Otherwise the result is the reason for the refusal, as text.
+func answerIfAccepted[N ~uint64](number N, refusal paxos.Refusal) {
 	if refusal == paxos.Taken {
-		answer(nil, uint64(number))
+		addAnswer(nil, uint64(number))
 	} else {
-		answer([]byte(refusal.String()))
+		addAnswer([]byte(refusal.String()))
 	}
 }
 
 //go:wasmexport replicaPropose
 func replicaPropose(id, n uint32, client, seq float64) unsafe.Pointer {
-	return call(id, func(r *replica) error {
-		offered(r.Propose(&paxos.Entry{Kind: paxos.Value, Client: uint64(client),
+	return withReplica(id, func(r *replica) error {
+		answerIfAccepted(r.Propose(&paxos.Entry{Kind: paxos.Value, Client: uint64(client),
 			Seq: uint64(seq), Data: input[:n]}))
 		return nil
 	})
@@ -150,8 +150,8 @@ func replicaPropose(id, n uint32, client, seq float64) unsafe.Pointer {
 
 //go:wasmexport replicaRead
 func replicaRead(id uint32, now float64) unsafe.Pointer {
-	return call(id, func(r *replica) error {
-		offered(r.Read(nanoseconds(now)))
+	return withReplica(id, func(r *replica) error {
+		answerIfAccepted(r.Read(nanoseconds(now)))
 		return nil
 	})
 }
@@ -160,8 +160,8 @@ func replicaRead(id uint32, now float64) unsafe.Pointer {
 //
 //go:wasmexport replicaReconfigure
 func replicaReconfigure(id, n, era uint32) unsafe.Pointer {
-	return call(id, func(r *replica) error {
-		disks, _ := disksOf(input[:n])
+	return withReplica(id, func(r *replica) error {
+		disks, _ := decodeDiskIDs(input[:n])
 		var voters []paxos.Member
 		for node, disk := range disks {
 			if disk != (paxos.DiskID{}) {
@@ -172,7 +172,7 @@ func replicaReconfigure(id, n, era uint32) unsafe.Pointer {
 		if err != nil {
 			return err
 		}
-		offered(r.Reconfigure(paxos.Era(era), &members))
+		answerIfAccepted(r.Reconfigure(paxos.Era(era), &members))
 		return nil
 	})
 }
@@ -183,15 +183,15 @@ func replicaReconfigure(id, n, era uint32) unsafe.Pointer {
 //
 //go:wasmexport replicaStatus
 func replicaStatus(id uint32) unsafe.Pointer {
-	return call(id, func(r *replica) error {
+	return withReplica(id, func(r *replica) error {
 		newest := r.Era()
-		encoded = encoded[:0]
+		itemBuffer = itemBuffer[:0]
 		for node := range paxos.NodeID(paxos.MaxNodes) {
 			disk := newest.Members.Disk(node)
-			encoded = append(encoded, disk[:]...)
+			itemBuffer = append(itemBuffer, disk[:]...)
 		}
-		answer(encoded, uint64(r.Role()), uint64(r.Leader()),
-			uint64(r.Prefix()), uint64(newest.Era), bit(r.Votes()))
+		addAnswer(itemBuffer, uint64(r.Role()), uint64(r.Leader()),
+			uint64(r.Prefix()), uint64(newest.Era), boolToNumber(r.Votes()))
 		return nil
 	})
 }
@@ -201,9 +201,9 @@ func replicaStatus(id uint32) unsafe.Pointer {
 // in a batch.
 //
 //go:wasmexport replicaSupply
-func replicaSupply(id, n, to, life uint32, first float64) unsafe.Pointer {
-	return call(id, func(r *replica) error {
-		s := paxos.Supply{To: paxos.NodeID(to), Life: paxos.Life(life),
+func replicaSupply(id, n, to, incarnation uint32, first float64) unsafe.Pointer {
+	return withReplica(id, func(r *replica) error {
+		s := paxos.Supply{To: paxos.NodeID(to), Life: paxos.Life(incarnation),
 			Span: paxos.Span{Lo: paxos.Slot(first), Hi: r.Prefix() + 1}}
 		var entries []paxos.Entry
 		var m paxos.Message
@@ -232,12 +232,12 @@ func replicaSupply(id, n, to, life uint32, first float64) unsafe.Pointer {
 //
 //go:wasmexport replicaCheckpoint
 func replicaCheckpoint(id uint32) unsafe.Pointer {
-	return call(id, func(r *replica) error {
+	return withReplica(id, func(r *replica) error {
 		var rec paxos.Record
 		if !r.Checkpoint(&rec) {
 			return errors.New("nothing is chosen yet")
 		}
-		answer(paxos.AppendRecord(nil, &rec), uint64(rec.Chosen))
+		addAnswer(paxos.AppendRecord(nil, &rec), uint64(rec.Chosen))
 		return nil
 	})
 }
@@ -247,7 +247,7 @@ func replicaCheckpoint(id uint32) unsafe.Pointer {
 //
 //go:wasmexport replicaHeader
 func replicaHeader(id uint32) unsafe.Pointer {
-	return call(id, func(r *replica) error {
+	return withReplica(id, func(r *replica) error {
 		var rec paxos.Record
 		r.Header(&rec)
 		addRecord(&rec)
@@ -257,7 +257,7 @@ func replicaHeader(id uint32) unsafe.Pointer {
 
 //go:wasmexport replicaSnapshotted
 func replicaSnapshotted(id uint32, slot float64) unsafe.Pointer {
-	return call(id, func(r *replica) error {
+	return withReplica(id, func(r *replica) error {
 		r.Snapshotted(paxos.Slot(slot))
 		return nil
 	})
@@ -268,7 +268,7 @@ func replicaSnapshotted(id uint32, slot float64) unsafe.Pointer {
 //
 //go:wasmexport replicaInstall
 func replicaInstall(id, n uint32) unsafe.Pointer {
-	return call(id, func(r *replica) error {
+	return withReplica(id, func(r *replica) error {
 		rec, err := r.inputRecord(n)
 		if err == nil {
 			err = r.Installed(&rec)
@@ -276,7 +276,7 @@ func replicaInstall(id, n uint32) unsafe.Pointer {
 		if err != nil {
 			return err
 		}
-		answer(nil, uint64(rec.Chosen))
+		addAnswer(nil, uint64(rec.Chosen))
 		return nil
 	})
 }

@@ -26,22 +26,22 @@ type item uint32
 
 // The comment on each kind lists its numbers and then, after a semicolon, its data.
 const (
-	itemAnswer item = iota // the return value of a call, as documented at that call
-	itemSend               // destination; the cluster ID followed by the message
-	itemWrite              // LSN, last slot; the record
-	itemChosen             // slot, is a command, client, seq, data length; a Chosen record
-	itemFate               // slot, outcome, client, seq
-	itemRead               // round, is confirmed
-	itemSupply             // destination, incarnation, first slot, last slot
-	itemWake               // the time of the next tick in milliseconds, the settled era
-	itemError              // ; why the call was refused
-	itemPanic              // ; why the replica has stopped
+	itemAnswer  item = iota // the return value of a call, as documented at that call
+	itemSend                // destination; the cluster ID followed by the message
+	itemWrite               // LSN, last slot; the record
+	itemChosen              // slot, is a command, client, seq, data length; a Chosen record
+	itemOutcome             // slot, outcome, client, seq
+	itemRead                // round, is confirmed
+	itemSupply              // destination, incarnation, first slot, last slot
+	itemWake                // the time of the next tick in milliseconds, the settled era
+	itemError               // ; why the call was refused
+	itemPanic               // ; why the replica has stopped
 )
 
-// encoded is a scratch buffer for the data of the item being built.
-var encoded []byte
+// itemBuffer is a scratch buffer for the data of the item being built.
+var itemBuffer []byte
 
-func add(kind item, data []byte, numbers ...uint64) {
+func addItem(kind item, data []byte, numbers ...uint64) {
 	order := binary.LittleEndian
 	b := order.AppendUint32(order.AppendUint32(result, uint32(kind)), uint32(len(data)))
 	var all [5]uint64
@@ -52,16 +52,16 @@ func add(kind item, data []byte, numbers ...uint64) {
 	result = append(b, data...)
 }
 
-// answer adds an itemAnswer to the result.
-func answer(data []byte, numbers ...uint64) { add(itemAnswer, data, numbers...) }
+// addAnswer adds an itemAnswer to the result.
+func addAnswer(data []byte, numbers ...uint64) { addItem(itemAnswer, data, numbers...) }
 
-// fail replaces all items of the result with one that reports a failure.
-func fail(kind item, text string) {
+// setFailure replaces all items of the result with one that reports a failure.
+func setFailure(kind item, text string) {
 	result = result[:lengthBytes]
-	add(kind, []byte(text))
+	addItem(kind, []byte(text))
 }
 
-func bit(set bool) uint64 {
+func boolToNumber(set bool) uint64 {
 	if set {
 		return 1
 	}
@@ -74,13 +74,13 @@ func lastSlot(rec *paxos.Record) uint64 { return uint64(max(rec.Span.Hi, 1) - 1)
 // because the user's transport has no handshake that would check it.
 func (r *replica) addMessage(m *paxos.Message) {
 	cluster := r.Cluster()
-	encoded = paxos.AppendMessage(append(encoded[:0], cluster[:]...), m)
-	add(itemSend, encoded, uint64(m.To))
+	itemBuffer = paxos.AppendMessage(append(itemBuffer[:0], cluster[:]...), m)
+	addItem(itemSend, itemBuffer, uint64(m.To))
 }
 
 func addRecord(rec *paxos.Record) {
-	encoded = paxos.AppendRecord(encoded[:0], rec)
-	add(itemWrite, encoded, uint64(rec.LSN), lastSlot(rec))
+	itemBuffer = paxos.AppendRecord(itemBuffer[:0], rec)
+	addItem(itemWrite, itemBuffer, uint64(rec.LSN), lastSlot(rec))
 }
 
 // replicaDrain stores all of the replica's pending output in the result. It marks chosen entries as
@@ -88,9 +88,9 @@ func addRecord(rec *paxos.Record) {
 //
 //go:wasmexport replicaDrain
 func replicaDrain(id uint32) unsafe.Pointer {
-	return call(id, func(r *replica) error {
+	return withReplica(id, func(r *replica) error {
 		heap.Poll()
-		r.trim()
+		r.trimBuffers()
 		for {
 			out := r.Drain()
 			r.addOutput(out)
@@ -98,7 +98,7 @@ func replicaDrain(id uint32) unsafe.Pointer {
 			if !out.More {
 				// Round up, because an early tick would do nothing and be due again immediately.
 				wakeAt := (uint64(out.WakeAt) + millisecond - 1) / millisecond
-				add(itemWake, nil, wakeAt, uint64(out.Settled))
+				addItem(itemWake, nil, wakeAt, uint64(out.Settled))
 				return nil
 			}
 		}
@@ -114,24 +114,25 @@ func (r *replica) addOutput(out *paxos.Output) {
 	}
 	for i, e := range out.Chosen {
 		slot := out.First + paxos.Slot(i)
-		encoded = paxos.AppendRecord(encoded[:0], &paxos.Record{Kind: paxos.Chosen,
+		itemBuffer = paxos.AppendRecord(itemBuffer[:0], &paxos.Record{Kind: paxos.Chosen,
 			Span: paxos.Span{Lo: slot, Hi: slot + 1}, Entries: out.Chosen[i : i+1]})
-		add(itemChosen, encoded, uint64(slot), bit(e.Kind == paxos.Value), e.Client, e.Seq,
-			uint64(len(e.Data)))
+		addItem(itemChosen, itemBuffer, uint64(slot), boolToNumber(e.Kind == paxos.Value), e.Client,
+			e.Seq, uint64(len(e.Data)))
 	}
 	for _, f := range out.Fates {
 		if f.Kind != paxos.Value {
 			// Clear these fields, so that a reconfiguration is not mistaken for a client's command.
 			f.Client, f.Seq = 0, 0
 		}
-		add(itemFate, nil, uint64(f.Slot), uint64(f.Outcome), f.Client, f.Seq)
+		addItem(itemOutcome, nil, uint64(f.Slot), uint64(f.Outcome), f.Client, f.Seq)
 	}
 	for _, r := range out.Reads {
-		add(itemRead, nil, r.Round, bit(r.Refusal == paxos.Taken))
+		addItem(itemRead, nil, r.Round, boolToNumber(r.Refusal == paxos.Taken))
 	}
 	// Supply.Snapshot can be ignored. It warns that the stored log may hold entries that were not
 	// chosen (scenario B-34), but the npm package sends a lagging peer only chosen entries.
 	for _, s := range out.Supply {
-		add(itemSupply, nil, uint64(s.To), uint64(s.Life), uint64(s.Span.Lo), uint64(s.Span.Hi-1))
+		addItem(itemSupply, nil, uint64(s.To), uint64(s.Life), uint64(s.Span.Lo),
+			uint64(s.Span.Hi-1))
 	}
 }

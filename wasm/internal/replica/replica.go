@@ -24,9 +24,10 @@ type replica struct {
 	trimAt paxos.Slot // the chosen prefix at which the next trim is due
 }
 
-// trim releases payload buffers, which even small commands would in time grow to 2 MiB. It does so
-// only once per window of slots, because a slot keeps its released buffer alive until it is reused.
-func (r *replica) trim() {
+// trimBuffers releases payload buffers, which even small commands would in time grow to 2 MiB. It
+// does so only once per window of slots, because a slot keeps its released buffer alive until it is
+// reused.
+func (r *replica) trimBuffers() {
 	if r.Prefix() >= r.trimAt {
 		r.Trim()
 		r.trimAt = r.Prefix() + r.window
@@ -54,26 +55,26 @@ func replicaClose(id uint32) { delete(replicas, id) }
 //go:wasmexport replicasExceed
 func replicasExceed(bytes uint32) bool { return heap.Exceeds(uint64(bytes)) }
 
-// call runs work on a replica, and returns the result that work has built. Replicas share no state,
-// so a panic ends only the replica that caused it.
-func call(id uint32, work func(r *replica) error) (address unsafe.Pointer) {
+// withReplica runs work on a replica, and returns the result that work has built. Replicas share no
+// state, so a panic ends only the replica that caused it.
+func withReplica(id uint32, work func(r *replica) error) (address unsafe.Pointer) {
 	result = append(result[:0], make([]byte, lengthBytes)...)
 	defer func() {
 		if cause := recover(); cause != nil {
 			replicaClose(id)
-			fail(itemPanic, describe(cause))
+			setFailure(itemPanic, panicText(cause))
 		}
 		binary.LittleEndian.PutUint32(result, uint32(len(result)))
 		address = unsafe.Pointer(&result[0])
 	}()
 	if err := work(replicas[id]); err != nil {
-		fail(itemError, err.Error())
+		setFailure(itemError, err.Error())
 	}
 	return
 }
 
-// describe returns the text of a panic. Package fmt would make the program much larger.
-func describe(cause any) string {
+// panicText returns the text of a panic. Package fmt would make the program much larger.
+func panicText(cause any) string {
 	if err, ok := cause.(error); ok {
 		return err.Error()
 	}

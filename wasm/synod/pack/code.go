@@ -4,40 +4,40 @@ import "encoding/binary"
 
 // The WebAssembly opcodes that this package needs to distinguish.
 const (
-	opBlock    = 0x02
-	opLoop     = 0x03
-	opIf       = 0x04
-	opEnd      = 0x0b
-	opBranch   = 0x0c
-	opBranchIf = 0x0d
-	opTable    = 0x0e
-	opCall     = 0x10
-	opIndirect = 0x11
-	opGet      = 0x20
-	opSet      = 0x21
-	opGlobal   = 0x24 // the last opcode that takes a variable index
-	opLoads    = 0x28
-	opStores   = 0x3e // the last load or store opcode
-	opGrow     = 0x40
-	opConst32  = 0x41
-	opConst64  = 0x42
-	opFloat32  = 0x43
-	opFloat64  = 0x44
-	opExtends  = 0xc4 // the last opcode without immediate operands
-	opBulk     = 0xfc
+	opBlock        = 0x02
+	opLoop         = 0x03
+	opIf           = 0x04
+	opEnd          = 0x0b
+	opBranch       = 0x0c
+	opBranchIf     = 0x0d
+	opBranchTable  = 0x0e
+	opCall         = 0x10
+	opCallIndirect = 0x11
+	opLocalGet     = 0x20
+	opLocalSet     = 0x21
+	opGlobal       = 0x24 // the last opcode that takes a variable index
+	opFirstLoad    = 0x28
+	opLastStore    = 0x3e // the last load or store opcode
+	opMemoryGrow   = 0x40
+	opConst32      = 0x41
+	opConst64      = 0x42
+	opFloat32      = 0x43
+	opFloat64      = 0x44
+	opLastExtend   = 0xc4 // the last opcode without immediate operands
+	opBulk         = 0xfc
 )
 
 // instruction is an opcode with its immediate operands.
 type instruction struct {
-	op  byte
-	x   int    // the first operand
-	raw []byte // the encoded instruction
+	op      byte
+	operand int    // the first operand
+	raw     []byte // the encoded instruction
 }
 
-func (in instruction) is(op byte, x int) bool { return in.op == op && in.x == x }
+func (in instruction) is(op byte, x int) bool { return in.op == op && in.operand == x }
 
-// numbered returns an instruction with one non-negative operand.
-func numbered(op byte, x int) instruction {
+// newInstruction returns an instruction with one non-negative operand.
+func newInstruction(op byte, x int) instruction {
 	return instruction{op, x, binary.AppendUvarint([]byte{op}, uint64(x))}
 }
 
@@ -49,33 +49,33 @@ func (r *reader) instruction() instruction {
 	switch op := in.op; {
 	case op == opBlock || op == opLoop || op == opIf:
 		r.take(1)
-	case op == opTable:
+	case op == opBranchTable:
 		for n := r.number(); n >= 0 && !r.bad; n-- {
 			r.number()
 		}
-	case op == opIndirect || op >= opLoads && op <= opStores:
-		in.x = r.number()
+	case op == opCallIndirect || op >= opFirstLoad && op <= opLastStore:
+		in.operand = r.number()
 		r.number()
-	case op == opBranch || op == opBranchIf || op == opCall || op >= opGet && op <= opConst64:
-		in.x = r.number()
+	case op == opBranch || op == opBranchIf || op == opCall || op >= opLocalGet && op <= opConst64:
+		in.operand = r.number()
 	case op == opFloat32:
 		r.take(4)
 	case op == opFloat64:
 		r.take(8)
 	case op == opBulk:
-		in.x = r.number()
-		r.take(map[int]int{10: 2, 11: 1}[in.x]) // memory.copy and memory.fill take memory indexes
-		r.bad = r.bad || in.x > 11 || in.x == 8 || in.x == 9
-	case op > opExtends:
+		in.operand = r.number()
+		r.take(map[int]int{10: 2, 11: 1}[in.operand]) // the indexes of memory.copy and .fill
+		r.bad = r.bad || in.operand > 11 || in.operand == 8 || in.operand == 9
+	case op > opLastExtend:
 		r.bad = true
 	}
 	in.raw = b[:len(b)-len(r.b)]
 	return in
 }
 
-// function decodes a function body into its local variable declarations and its instructions. The
-// result ok is false if the body contains an unknown instruction.
-func function(body []byte) (variables []byte, code []instruction, ok bool) {
+// decodeFunction decodes a function body into its local variable declarations and its instructions.
+// The result ok is false if the body contains an unknown instruction.
+func decodeFunction(body []byte) (variables []byte, code []instruction, ok bool) {
 	r := reader{b: body}
 	for n := r.number(); n > 0 && !r.bad; n-- {
 		r.number()

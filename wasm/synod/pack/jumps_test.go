@@ -155,11 +155,11 @@ func work(n uint32) uint64 {
 // TestForwardJumpsAreRewrittenAsBranches fails if the compiler changes the dispatch loop that jumps
 // looks for.
 func TestForwardJumpsAreRewrittenAsBranches(t *testing.T) {
-	m, err := read(built(t, crooked))
+	m, err := decodeModule(built(t, crooked))
 	require.NoError(t, err)
 	before := rounds(t, m)
 	require.Greater(t, before, 5000)
-	require.NoError(t, jumps(m))
+	require.NoError(t, rewriteJumps(m))
 	require.Less(t, rounds(t, m), before/4)
 }
 
@@ -167,10 +167,10 @@ func TestForwardJumpsAreRewrittenAsBranches(t *testing.T) {
 func rounds(t *testing.T, m *module) (n int) {
 	t.Helper()
 	for _, body := range m.bodies {
-		_, code, ok := function(body)
+		_, code, ok := decodeFunction(body)
 		require.True(t, ok)
 		for i := 2; i < len(code); i++ {
-			if code[i].op == opBranch && code[i-1].is(opSet, 0) && code[i-2].op == opConst32 {
+			if code[i].op == opBranch && code[i-1].is(opLocalSet, 0) && code[i-2].op == opConst32 {
 				n++
 			}
 		}
@@ -180,19 +180,20 @@ func rounds(t *testing.T, m *module) (n int) {
 
 func TestCodeWithOtherProgramCounterUsesIsNotRewritten(t *testing.T) {
 	frame := func(place ...byte) []instruction {
-		b := []byte{0, opLoop, 0x40, opBlock, 0x40, opBlock, 0x40, opGet, 0,
-			opTable, 1, 0, 1, opEnd, opConst32, 1, opSet, 0, opBranch, 1, opEnd}
-		_, code, ok := function(append(append(b, place...), opEnd, opEnd))
+		b := []byte{0, opLoop, 0x40, opBlock, 0x40, opBlock, 0x40, opLocalGet, 0,
+			opBranchTable, 1, 0, 1, opEnd, opConst32, 1, opLocalSet, 0, opBranch, 1, opEnd}
+		_, code, ok := decodeFunction(append(append(b, place...), opEnd, opEnd))
 		require.True(t, ok)
 		return code
 	}
-	require.Len(t, direct(frame()), len(frame())-2)
-	require.Nil(t, direct(frame(opGet, 0)))
+	require.Len(t, withDirectBranches(frame()), len(frame())-2)
+	require.Nil(t, withDirectBranches(frame(opLocalGet, 0)))
 }
 
 func FuzzNoCodeBreaksPack(f *testing.F) {
 	f.Add([]byte{0, opEnd})
-	f.Add([]byte{1, 1, 0x7f, opLoop, 0x40, opBlock, 0x40, opBlock, 0x40, opGet, 0,
-		opTable, 1, 0, 1, opEnd, opConst32, 1, opSet, 0, opBranch, 1, opEnd, opEnd, opEnd})
-	f.Fuzz(func(t *testing.T, body []byte) { _ = jumps(&module{bodies: [][]byte{body}}) })
+	f.Add([]byte{1, 1, 0x7f, opLoop, 0x40, opBlock, 0x40, opBlock, 0x40, opLocalGet, 0,
+		opBranchTable, 1, 0, 1, opEnd, opConst32, 1, opLocalSet, 0, opBranch, 1, opEnd, opEnd,
+		opEnd})
+	f.Fuzz(func(t *testing.T, body []byte) { _ = rewriteJumps(&module{bodies: [][]byte{body}}) })
 }

@@ -31,14 +31,14 @@ import (
 	"strings"
 )
 
-const ours = "github.com/synodlab/synod/"
+const synodPath = "github.com/synodlab/synod/"
 
 // passes lists the transformations of the compiled program, in the order in which they run.
 var passes = []struct {
 	name string
 	do   func(*module) error
 }{
-	{"jumps", jumps}, {"lines", lines}, {"segment", segment},
+	{"jumps", rewriteJumps}, {"lines", stripLineTables}, {"segment", mergeSegments},
 }
 
 func main() {
@@ -60,9 +60,9 @@ func build(dir, out, tags string, without []string) error {
 	args := []string{"build", "-buildmode=c-shared", "-trimpath", "-ldflags=-s -w", "-o", out,
 		"-tags=" + tags}
 	if !slices.Contains(without, "calls") {
-		args = append(args, calls()...)
+		args = append(args, noInlineFlags()...)
 	}
-	c := exec.Command("go", append(args, ours+dir)...)
+	c := exec.Command("go", append(args, synodPath+dir)...)
 	c.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
 	c.Stdout, c.Stderr = os.Stderr, os.Stderr
 	if err := c.Run(); err != nil {
@@ -85,22 +85,22 @@ func build(dir, out, tags string, without []string) error {
 // pack applies the passes to a program that was built by the given Go release. If a pass does not
 // support that release, pack skips the pass and writes a warning to user.
 func pack(program []byte, release string, without []string, user io.Writer) ([]byte, error) {
-	m, err := read(program)
+	m, err := decodeModule(program)
 	if err != nil {
 		return nil, err
 	}
-	m.release = strings.TrimSpace(release)
+	m.goRelease = strings.TrimSpace(release)
 	for _, pass := range passes {
 		if slices.Contains(without, pass.name) {
 			continue
 		}
 		switch err := pass.do(m); {
-		case errors.Is(err, errUnknown):
+		case errors.Is(err, errUnknownLayout):
 			fmt.Fprintf(user, "pack: the program is larger than it could be: "+
-				"the pass %q does not support %s yet\n", pass.name, m.release)
+				"the pass %q does not support %s yet\n", pass.name, m.goRelease)
 		case err != nil:
 			return nil, fmt.Errorf("%s: %w", pass.name, err)
 		}
 	}
-	return m.bytes(), nil
+	return m.encode(), nil
 }

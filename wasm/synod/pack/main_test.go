@@ -26,8 +26,8 @@ func built(t *testing.T, program string) []byte {
 	args := []string{"build", "-buildmode=c-shared", "-o", file, source}
 	c := exec.Command("go", args...)
 	c.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
-	said, err := c.CombinedOutput()
-	require.NoError(t, err, string(said))
+	output, err := c.CombinedOutput()
+	require.NoError(t, err, string(output))
 	module, err := os.ReadFile(file)
 	require.NoError(t, err)
 	return module
@@ -75,14 +75,14 @@ func TestPackedProgramSupportsGCAndStackTraces(t *testing.T) {
 	_, stack, err := call(t, program, "fall", 3)
 	require.Error(t, err)
 	require.Contains(t, stack, "main.go:")
-	var said bytes.Buffer
-	packed, err := pack(program, runtime.Version(), nil, &said)
+	var output bytes.Buffer
+	packed, err := pack(program, runtime.Version(), nil, &output)
 	require.NoError(t, err)
 	_, stack, err = call(t, packed, "fall", 3)
 	require.Error(t, err)
 	require.Contains(t, stack, "over the edge")
 	require.Contains(t, stack, "main.fall")
-	require.Equal(t, said.Len() > 0, strings.Contains(stack, "main.go:"))
+	require.Equal(t, output.Len() > 0, strings.Contains(stack, "main.go:"))
 	require.NotContains(t, stack, "runtime.?")
 }
 
@@ -95,12 +95,12 @@ func TestUnknownGoReleaseSkipsTheLinesPassWithAWarning(t *testing.T) {
 		program []byte
 		release string
 	}{{program, "go1.99.1"}, {program, "devel go1.99-abc"}, {strange, "go1.26.1 X:simd"}} {
-		var said bytes.Buffer
-		packed, err := pack(c.program, c.release, nil, &said)
+		var output bytes.Buffer
+		packed, err := pack(c.program, c.release, nil, &output)
 		require.NoError(t, err)
 		require.Equal(t, "pack: the program is larger than it could be: "+
-			`the pass "lines" does not support `+c.release+" yet\n", said.String())
-		want, err := pack(c.program, c.release, []string{"lines"}, &said)
+			`the pass "lines" does not support `+c.release+" yet\n", output.String())
+		want, err := pack(c.program, c.release, []string{"lines"}, &output)
 		require.NoError(t, err)
 		require.Equal(t, want, packed)
 	}
@@ -109,15 +109,15 @@ func TestUnknownGoReleaseSkipsTheLinesPassWithAWarning(t *testing.T) {
 // call calls an export of a module, and returns its results and its standard error output.
 func call(t *testing.T, module []byte, export string, n uint64) ([]uint64, string, error) {
 	t.Helper()
-	var said writer
+	var output writer
 	r := wazero.NewRuntime(t.Context())
 	defer func() { require.NoError(t, r.Close(t.Context())) }()
 	wasi_snapshot_preview1.MustInstantiate(t.Context(), r)
 	m, err := r.InstantiateWithConfig(t.Context(), module,
-		wazero.NewModuleConfig().WithStartFunctions("_initialize").WithStderr(&said))
+		wazero.NewModuleConfig().WithStartFunctions("_initialize").WithStderr(&output))
 	require.NoError(t, err)
 	result, err := m.ExportedFunction(export).Call(t.Context(), n)
-	return result, string(said), err
+	return result, string(output), err
 }
 
 type writer []byte
@@ -141,11 +141,11 @@ func TestInvalidWasmModuleIsRefused(t *testing.T) {
 
 func TestSparseDataStaysWithinTheLimitOnSegments(t *testing.T) {
 	const stride = 2 * linkerGap
-	m := &module{gap: linkerGap, memory: make([]byte, stride*(maxSegments+10))}
+	m := &module{segmentGap: linkerGap, memory: make([]byte, stride*(maxSegments+10))}
 	for at := 0; at < len(m.memory); at += stride {
 		m.memory[at] = 1
 	}
-	section := reader{b: m.data()}
+	section := reader{b: m.encodeData()}
 	require.EqualValues(t, maxSegments, section.number())
 	require.Equal(t, m.memory[len(m.memory)-10*stride:][:9*stride+1],
 		section.b[len(section.b)-9*stride-1:])

@@ -6,13 +6,10 @@ import (
 	"slices"
 )
 
-// The IDs of the module sections that this package decodes, and the two opcodes that enclose the
-// address of a data segment.
+// The IDs of the module sections that this package decodes.
 const (
 	codeSection = 10
 	dataSection = 11
-	i32Const    = 0x41
-	end         = 0x0b
 )
 
 // linkerGap is the number of consecutive zero bytes at which the Go linker starts a new data
@@ -22,29 +19,29 @@ const linkerGap = 10
 // maxImage is the maximum size, in bytes, of a module's initial memory contents.
 const maxImage = 64 << 20
 
-var errModule = errors.New("not a WebAssembly module produced by the Go linker")
+var errBadModule = errors.New("not a WebAssembly module produced by the Go linker")
 
 // module is a decoded WebAssembly module, which the passes modify in place.
 type module struct {
-	sections [dataSection + 1][]byte // by section ID; custom sections are dropped
-	bodies   [][]byte                // the function bodies
-	memory   []byte                  // the initial memory contents, from address 0
-	gap      int                     // a run of this many zeros ends a data segment
-	release  string                  // the Go release that built the module
+	sections   [dataSection + 1][]byte // by section ID; custom sections are dropped
+	bodies     [][]byte                // the function bodies
+	memory     []byte                  // the initial memory contents, from address 0
+	segmentGap int                     // a run of this many zeros ends a data segment
+	goRelease  string                  // the Go release that built the module
 }
 
-// read decodes a module. A module starts with 8 bytes of magic number and version, followed by
-// sections that each have an ID, a size and contents.
-func read(b []byte) (*module, error) {
+// decodeModule decodes a module. A module starts with 8 bytes of magic number and version, followed
+// by sections that each have an ID, a size and contents.
+func decodeModule(b []byte) (*module, error) {
 	if len(b) < 8 || string(b[:4]) != "\x00asm" {
-		return nil, errModule
+		return nil, errBadModule
 	}
-	m := &module{gap: linkerGap}
+	m := &module{segmentGap: linkerGap}
 	r := reader{b: b[8:]}
 	for len(r.b) > 0 {
 		id, content := int(r.take(1)[0]), r.take(r.number())
 		if id > dataSection {
-			return nil, errModule
+			return nil, errBadModule
 		}
 		m.sections[id] = content
 	}
@@ -52,18 +49,18 @@ func read(b []byte) (*module, error) {
 	code := reader{b: m.sections[codeSection]}
 	for range code.number() {
 		if m.bodies = append(m.bodies, code.take(code.number())); code.bad {
-			return nil, errModule
+			return nil, errBadModule
 		}
 	}
-	if r.bad || !m.fill() {
-		return nil, errModule
+	if r.bad || !m.decodeData() {
+		return nil, errBadModule
 	}
 	return m, nil
 }
 
-// fill decodes the data section into m.memory, and reports whether it was valid. The section is a
-// count followed by segments, each encoded as: 0, i32.const address, end, size, bytes.
-func (m *module) fill() bool {
+// decodeData decodes the data section into m.memory, and reports whether it was valid. The section
+// is a count followed by segments, each encoded as: 0, i32.const address, end, size, bytes.
+func (m *module) decodeData() bool {
 	r := reader{b: m.sections[dataSection]}
 	for range r.number() {
 		r.take(2)
@@ -81,13 +78,13 @@ func (m *module) fill() bool {
 	return !r.bad
 }
 
-// bytes encodes the module.
-func (m *module) bytes() []byte {
+// encode encodes the module.
+func (m *module) encode() []byte {
 	m.sections[codeSection] = binary.AppendUvarint(nil, uint64(len(m.bodies)))
 	for _, body := range m.bodies {
 		m.sections[codeSection] = appendSized(m.sections[codeSection], body)
 	}
-	m.sections[dataSection] = m.data()
+	m.sections[dataSection] = m.encodeData()
 	b := []byte("\x00asm\x01\x00\x00\x00")
 	for id, content := range m.sections {
 		if content != nil {
@@ -100,9 +97,9 @@ func (m *module) bytes() []byte {
 // maxSegments is the largest number of data segments that JavaScript engines accept.
 const maxSegments = 100_000
 
-// data encodes the data section. It starts a new segment after each run of at least m.gap zeros,
-// except that the last possible segment takes all the remaining data.
-func (m *module) data() []byte {
+// encodeData encodes the data section. It starts a new segment after each run of at least m.gap
+// zeros, except that the last possible segment takes all the remaining data.
+func (m *module) encodeData() []byte {
 	var segments []byte
 	count := uint64(0)
 	for at := 0; at < len(m.memory); at++ {
@@ -110,13 +107,13 @@ func (m *module) data() []byte {
 			continue
 		}
 		last, final := at, count == maxSegments-1
-		for next := at; next < len(m.memory) && (final || next-last <= m.gap); next++ {
+		for next := at; next < len(m.memory) && (final || next-last <= m.segmentGap); next++ {
 			if m.memory[next] != 0 {
 				last = next
 			}
 		}
-		segments = appendSigned(append(segments, 0, i32Const), at)
-		segments = appendSized(append(segments, end), m.memory[at:last+1])
+		segments = appendSigned(append(segments, 0, opConst32), at)
+		segments = appendSized(append(segments, opEnd), m.memory[at:last+1])
 		count, at = count+1, last
 	}
 	return append(binary.AppendUvarint(nil, count), segments...)

@@ -14,7 +14,7 @@ import (
 // _func in runtime.
 var knownReleases = []string{"go1.26", "go1.27"}
 
-var errUnknown = errors.New("unsupported Go release")
+var errUnknownLayout = errors.New("unsupported Go release")
 
 // These constants are the offsets of fields in a function's record in the function table.
 //
@@ -28,52 +28,52 @@ var errUnknown = errors.New("unsupported Go release")
 //	1 byte each:  id, flag, 0, FUNCDATA count
 //	4 bytes each: the offsets of the PCDATA tables, and then of the FUNCDATA entries
 const (
-	nameAt   = 4
-	spAt     = 16
-	fileAt   = 20
-	lineAt   = 24
-	countAt  = 28 // the number of PCDATA tables
-	unitAt   = 32
-	startAt  = 36
-	dataAt   = 43
-	tablesAt = 44
+	nameOffset          = 4
+	pcspOffset          = 16
+	pcfileOffset        = 20
+	pclineOffset        = 24
+	pcdataCountOffset   = 28 // the number of PCDATA tables
+	compileUnitOffset   = 32
+	startLineOffset     = 36
+	funcdataCountOffset = 43
+	tablesOffset        = 44
 )
 
 var magic = []byte{0xf1, 0xff, 0xff, 0xff, 0, 0, 1, 8}
 
-// table is the function table of a program.
-type table struct {
-	b     []byte // the memory from the start of the table
+// funcTable is the function table of a program.
+type funcTable struct {
+	data  []byte // the memory from the start of the table
 	count int    // the number of functions
 }
 
-// table locates the function table. It returns errUnknown if the table's layout is not known for
-// the module's Go release.
-func (m *module) table() (table, error) {
-	release, _, _ := strings.Cut(m.release, " ")
+// findFuncTable locates the function table. It returns errUnknownLayout if the table's layout is
+// not known for the module's Go release.
+func (m *module) findFuncTable() (funcTable, error) {
+	release, _, _ := strings.Cut(m.goRelease, " ")
 	at := bytes.Index(m.memory, magic)
 	if !slices.Contains(knownReleases, version.Lang(release)) || at < 0 {
-		return table{}, errUnknown
+		return funcTable{}, errUnknownLayout
 	}
-	t := table{b: m.memory[at:]}
-	if t.count = t.begin(1); t.count != len(m.bodies) {
-		return t, errUnknown
+	t := funcTable{data: m.memory[at:]}
+	if t.count = t.headerWord(1); t.count != len(m.bodies) {
+		return t, errUnknownLayout
 	}
 	return t, nil
 }
 
-// begin returns word i of the table's header.
-func (t table) begin(i int) int { return int(binary.LittleEndian.Uint64(t.b[8*i:])) }
+// headerWord returns word i of the table's header.
+func (t funcTable) headerWord(i int) int { return int(binary.LittleEndian.Uint64(t.data[8*i:])) }
 
 // functions returns the part of the table that holds the function index and records.
-func (t table) functions() []byte { return t.b[t.begin(8):] }
+func (t funcTable) functions() []byte { return t.data[t.headerWord(8):] }
 
 // name returns the name in the function record f, including its terminating zero byte.
-func (t table) name(f []byte) []byte {
-	name := t.b[t.begin(4)+get(f, nameAt):]
+func (t funcTable) name(f []byte) []byte {
+	name := t.data[t.headerWord(4)+getUint32(f, nameOffset):]
 	return name[:bytes.IndexByte(name, 0)+1]
 }
 
-func get(b []byte, at int) int { return int(binary.LittleEndian.Uint32(b[at:])) }
+func getUint32(b []byte, at int) int { return int(binary.LittleEndian.Uint32(b[at:])) }
 
-func set(b []byte, at, n int) { binary.LittleEndian.PutUint32(b[at:], uint32(n)) }
+func putUint32(b []byte, at, n int) { binary.LittleEndian.PutUint32(b[at:], uint32(n)) }

@@ -9,11 +9,13 @@ import (
 
 // clock is the local clock of a node. The zero value shows the true time.
 type clock struct {
-	shows, since int64 // the local time and the true time of the last adjustment
-	drift        int64 // its speed in percent, minus 100
+	localBase, trueBase int64 // the local time and the true time of the last adjustment
+	drift               int64 // its speed in percent, minus 100
 }
 
-func (c *clock) at(now int64) int64 { return c.shows + (now-c.since)*(100+c.drift)/100 }
+func (c *clock) localTime(now int64) int64 {
+	return c.localBase + (now-c.trueBase)*(100+c.drift)/100
+}
 
 // adjust applies a note of the simulator, and reports whether that note is about a clock.
 func (c *clock) adjust(note string, now int64) bool {
@@ -25,14 +27,14 @@ func (c *clock) adjust(note string, now int64) bool {
 	if err != nil {
 		return false
 	}
-	c.shows, c.since = c.at(now), now
+	c.localBase, c.trueBase = c.localTime(now), now
 	switch note[:space] {
 	case "clock runs at ":
 		c.drift = amount - 100
 	case "clock jumps ":
-		c.shows += amount
+		c.localBase += amount
 	case "clock jumps back ":
-		c.shows = max(c.shows-amount, 0)
+		c.localBase = max(c.localBase-amount, 0)
 	}
 	return true
 }
@@ -40,8 +42,8 @@ func (c *clock) adjust(note string, now int64) bool {
 // leaseLeft returns the holder of the lease that a node knows of, and the time that is left of it
 // on the node's own clock.
 func (t *Timeline) leaseLeft(s *state, id trace.Node) (holder trace.Node, left int64) {
-	status := t.reported(s, id)
-	return status.leaseHolder, max(status.leaseUntil-s.nodes[id].clock.at(s.now), 0)
+	status := t.reportedStatus(s, id)
+	return status.leaseHolder, max(status.leaseUntil-s.nodes[id].clock.localTime(s.now), 0)
 }
 
 // appendClock writes a server's clock and lease, if the run depends on clocks.
@@ -51,10 +53,10 @@ func (t *Timeline) appendClock(w *writer, s *state, id trace.Node) {
 		return
 	}
 	w.open("clock", '{')
-	w.time("now", n.clock.at(s.now))
-	w.number("rate", whole*(100+n.clock.drift)/100)
+	w.time("now", n.clock.localTime(s.now))
+	w.number("rate", linkLength*(100+n.clock.drift)/100)
 	w.close('}')
-	if t.leaseLength == 0 || t.reported(s, id).leaseUntil == 0 {
+	if t.leaseLength == 0 || t.reportedStatus(s, id).leaseUntil == 0 {
 		return
 	}
 	holder, left := t.leaseLeft(s, id)

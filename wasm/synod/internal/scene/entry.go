@@ -21,7 +21,7 @@ func (t *Timeline) membersIn(c cell) check.Set {
 	if p := (proposal{c.slot, c.ballot}); t.changes[p].members != 0 && !t.isSuperseded(p) {
 		return t.changes[p].members
 	}
-	if t.real || t.replicas != 0 {
+	if t.realCluster || t.replicas != 0 {
 		return 0 // only the textbook's log spells out the members
 	}
 	if list, ok := strings.CutPrefix(t.log.Names.Text(c.value), "members "); ok {
@@ -54,9 +54,9 @@ func (t *Timeline) kindOfEntry(c cell) string {
 	switch text := string(t.log.Names.Bytes(c.value)); {
 	case c.slot == 0 || t.clientOf(c.value) != trace.NoNode: // a command may have any name
 		return ""
-	case t.membersIn(c) != 0, t.real && text == "configure":
+	case t.membersIn(c) != 0, t.realCluster && text == "configure":
 		return membersEntry
-	case text == noOpText, t.real && text == "noop":
+	case text == noOpText, t.realCluster && text == "noop":
 		return noOpEntry
 	}
 	return ""
@@ -82,7 +82,7 @@ func (t *Timeline) cellText(c cell) string {
 		return "–"
 	case kind == membersEntry:
 		// There is no label if only a member's disk changes, or if the trace names no members.
-		return cmp.Or(t.labels[change{c.slot, t.membersIn(c)}], "members")
+		return cmp.Or(t.labels[memberChange{c.slot, t.membersIn(c)}], "members")
 	case c.value == 0 && c.chosen:
 		return "earlier entry"
 	}
@@ -95,7 +95,7 @@ func (t *Timeline) entryName(c cell) string {
 	case noOpEntry:
 		return "an empty entry"
 	case membersEntry:
-		label := t.labels[change{c.slot, t.membersIn(c)}]
+		label := t.labels[memberChange{c.slot, t.membersIn(c)}]
 		return strings.TrimSpace("the membership change " + label)
 	}
 	return t.shortValue(c.value)
@@ -105,8 +105,8 @@ func (t *Timeline) entryText(c cell) string {
 	return t.entryName(c) + " in slot " + strconv.FormatInt(c.slot, 10)
 }
 
-// carried returns the first entry in a message, or an empty cell.
-func (t *Timeline) carried(s *state, r *trace.Record) cell {
+// firstEntryIn returns the first entry in a message, or an empty cell.
+func (t *Timeline) firstEntryIn(s *state, r *trace.Record) cell {
 	c := cellOf(r)
 	switch kind := t.kindOf(r); {
 	case kind == "accept": // the trace omits the values of a batch, but not its ballot and slot
@@ -115,7 +115,7 @@ func (t *Timeline) carried(s *state, r *trace.Record) cell {
 	case kind == "chosen":
 		c.chosen = true
 	}
-	return t.credited(s, c)
+	return t.withChosenBallot(s, c)
 }
 
 // pendingChange returns a running node that is pursuing a change of members, and the members that
@@ -123,7 +123,7 @@ func (t *Timeline) carried(s *state, r *trace.Record) cell {
 func (t *Timeline) pendingChange(s *state) (asked trace.Node, wanted check.Set) {
 	for i := range s.nodes {
 		id := trace.Node(i)
-		set := t.reported(s, id).requested
+		set := t.reportedStatus(s, id).requestedMembers
 		// If several servers were asked, the leader is the one that can act.
 		if set != 0 && set != s.members && !s.nodes[i].down && (wanted == 0 || id == s.leader()) {
 			asked, wanted = id, set

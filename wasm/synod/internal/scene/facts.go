@@ -13,13 +13,13 @@ import (
 
 // facts holds what never changes once it is known, and is therefore not saved in checkpoints.
 type facts struct {
-	starters  map[int64]check.Set // by ballot; several only if a protocol shares its numbers
-	voters    map[vote]check.Set
-	decisions map[int64][]decision // by slot; several only if safety is violated
-	commands  map[trace.Value]command
-	labels    map[change]string
-	eras      []era
-	conflict  int64 // the first slot that has two decisions, or none
+	ballotOwners map[int64]check.Set // by ballot; several only if a protocol shares its numbers
+	voters       map[vote]check.Set
+	decisions    map[int64][]decision // by slot; several only if safety is violated
+	commands     map[trace.Value]command
+	labels       map[memberChange]string
+	eras         []era
+	conflictSlot int64 // the first slot that has two decisions, or none
 
 	// These describe the whole trace, so that the picture keeps its layout while it is played.
 	hasVotes, hasSlots, hasClocks, hasElection bool
@@ -47,8 +47,8 @@ type command struct {
 	reply  int // the record of the first reply, or none
 }
 
-// change is a log entry that changes the members.
-type change struct {
+// memberChange is a log entry that changes the members.
+type memberChange struct {
 	slot    int64
 	members check.Set
 }
@@ -59,12 +59,12 @@ type era struct {
 	members check.Set
 }
 
-// learn records the facts in r, which is the next record after state s.
-func (t *Timeline) learn(s *state, r *trace.Record) {
+// recordFacts records the facts in r, which is the next record after state s.
+func (t *Timeline) recordFacts(s *state, r *trace.Record) {
 	// Most records are messages in a ballot that their node already follows.
 	isRoutine := r.Type != 0 && r.Ballot == s.nodes[r.Node].ballot
 	if !isRoutine && r.Ballot != trace.NoNumber && r.Kind != trace.Configure {
-		t.learnStarter(r)
+		t.recordBallotOwner(r)
 	}
 	switch r.Kind {
 	case trace.Accept:
@@ -73,16 +73,17 @@ func (t *Timeline) learn(s *state, r *trace.Record) {
 		t.voters[v] = t.voters[v].With(r.Node)
 		// The checks mark the vote that completes a quorum, whatever the protocol's quorums are.
 		if string(t.log.Names.Bytes(r.Note)) == "chosen" {
-			t.decide(v.slot, decision{s.next, r.Value, r.Ballot, t.ownerIn(r), t.voters[v]})
+			t.recordDecision(v.slot,
+				decision{s.nextRecord, r.Value, r.Ballot, t.ballotOwnerIn(r), t.voters[v]})
 		}
-		t.learnEntry(s, r)
+		t.recordEntry(s, r)
 	case trace.Chosen:
-		t.learnChoice(s, r)
-		t.learnEntry(s, r)
+		t.recordChosen(s, r)
+		t.recordEntry(s, r)
 	case trace.Execute:
-		t.learnEntry(s, r)
+		t.recordEntry(s, r)
 	case trace.Configure:
-		t.learnEra(s, r)
+		t.recordEra(s, r)
 	case trace.Lead, trace.StepDown:
 		t.hasElection = true
 	case trace.Crash:
@@ -91,7 +92,7 @@ func (t *Timeline) learn(s *state, r *trace.Record) {
 		t.restarted = t.restarted.With(r.Node)
 	case trace.Reply:
 		if c, known := t.commands[r.Value]; known && c.client == r.Node && c.reply == none {
-			t.commands[r.Value] = command{r.Node, s.next}
+			t.commands[r.Value] = command{r.Node, s.nextRecord}
 		}
 	case trace.Note:
 		if t.isNote(r, trace.Proposes) && t.Clients.Has(r.Node) {
@@ -99,64 +100,64 @@ func (t *Timeline) learn(s *state, r *trace.Record) {
 		}
 		t.hasClocks = t.hasClocks || new(clock).adjust(t.log.Names.Text(r.Note), r.At)
 	case trace.Deliver:
-		if t.timed && r.Cause > 0 {
-			t.expect(r.Message, r.At-t.log.Records[r.Cause-1].At)
+		if t.clockDriven && r.Cause > 0 {
+			t.setTravelTime(r.Message, r.At-t.log.Records[r.Cause-1].At)
 		}
 	}
 }
 
-func (t *Timeline) learnStarter(r *trace.Record) {
-	known := t.starters[r.Ballot]
+func (t *Timeline) recordBallotOwner(r *trace.Record) {
+	known := t.ballotOwners[r.Ballot]
 	if id, named := trace.OwnerOf(r.Ballot); named {
 		if known == 0 {
-			t.starters[r.Ballot] = t.nodesIn(strconv.Itoa(int(id)))
+			t.ballotOwners[r.Ballot] = t.nodesIn(strconv.Itoa(int(id)))
 		}
 	} else if known == 0 || r.Kind == trace.Lead || t.isNote(r, trace.Round) {
-		t.starters[r.Ballot] = known.With(r.Node) // a ballot first appears where it is started
+		t.ballotOwners[r.Ballot] = known.With(r.Node) // a ballot first appears where it is started
 	}
 }
 
-// owner returns the node that started a ballot, or NoNode unless there is exactly one.
-func (t *Timeline) owner(ballot int64) trace.Node {
-	if set := t.starters[ballot]; set.Len() == 1 {
+// ballotOwner returns the node that started a ballot, or NoNode unless there is exactly one.
+func (t *Timeline) ballotOwner(ballot int64) trace.Node {
+	if set := t.ballotOwners[ballot]; set.Len() == 1 {
 		return trace.Node(bits.TrailingZeros64(uint64(set)))
 	}
 	return trace.NoNode
 }
 
-// ownerIn returns the node that started the ballot of r. If several nodes have used that number,
-// it is the one that takes part in the event.
-func (t *Timeline) ownerIn(r *trace.Record) trace.Node {
+// ballotOwnerIn returns the node that started the ballot of r. If several nodes have used that
+// number, it is the one that takes part in the event.
+func (t *Timeline) ballotOwnerIn(r *trace.Record) trace.Node {
 	asker := trace.NoNode
 	if r.Cause > 0 && t.log.Records[r.Cause-1].Ballot == r.Ballot {
 		asker = t.log.Records[r.Cause-1].From
 	}
-	starters := t.starters[r.Ballot]
+	starters := t.ballotOwners[r.Ballot]
 	for _, n := range [...]trace.Node{r.From, r.To, asker, r.Node} {
 		if starters.Has(n) {
 			return n
 		}
 	}
-	return t.owner(r.Ballot)
+	return t.ballotOwner(r.Ballot)
 }
 
-// learnChoice handles a node's report that a slot is chosen. It matters if the checks have seen no
+// recordChosen handles a node's report that a slot is chosen. It matters if the checks have seen no
 // quorum, either because the nodes are real or because the node has counted the wrong votes.
-func (t *Timeline) learnChoice(s *state, r *trace.Record) {
+func (t *Timeline) recordChosen(s *state, r *trace.Record) {
 	if r.Slot <= 0 {
 		return
 	}
 	n := &s.nodes[r.Node]
-	d := decision{record: s.next, value: r.Value, ballot: trace.NoNumber, owner: trace.NoNode}
+	d := decision{record: s.nextRecord, value: r.Value, ballot: trace.NoNumber, owner: trace.NoNode}
 	// Only a leader counts votes, and it counts those of its own ballot.
 	voters := t.voters[vote{proposal{r.Slot, n.ballot}, r.Value}]
 	if n.role == leader && voters != 0 {
 		d.ballot, d.owner, d.voters = n.ballot, r.Node, voters
 	}
-	t.decide(r.Slot, d)
+	t.recordDecision(r.Slot, d)
 }
 
-func (t *Timeline) decide(slot int64, d decision) {
+func (t *Timeline) recordDecision(slot int64, d decision) {
 	if old := t.decisionFor(slot, d.value, d.record); old != nil {
 		if old.ballot == trace.NoNumber {
 			old.ballot, old.owner, old.voters = d.ballot, d.owner, d.voters
@@ -164,8 +165,8 @@ func (t *Timeline) decide(slot int64, d decision) {
 		return
 	}
 	t.decisions[slot] = append(t.decisions[slot], d)
-	if len(t.decisions[slot]) > 1 && t.conflict == none {
-		t.conflict = slot
+	if len(t.decisions[slot]) > 1 && t.conflictSlot == none {
+		t.conflictSlot = slot
 	}
 }
 
@@ -183,29 +184,29 @@ func (t *Timeline) decisionFor(slot int64, v trace.Value, position int) *decisio
 	all := t.decisionsIn(slot, position)
 	for i := range all {
 		// One real node may report a command as text, and another as a digest.
-		if all[i].value == v || t.real {
+		if all[i].value == v || t.realCluster {
 			return &all[i]
 		}
 	}
 	return nil
 }
 
-// learnEntry labels the entry of r if it changes the members, and measures its label.
-func (t *Timeline) learnEntry(s *state, r *trace.Record) {
+// recordEntry labels the entry of r if it changes the members, and measures its label.
+func (t *Timeline) recordEntry(s *state, r *trace.Record) {
 	if r.Slot <= 0 && (r.Kind != trace.Execute || t.hasVotes) {
 		return // a single value is not drawn as a log
 	}
 	t.hasSlots = t.hasSlots || r.Slot > 0
 	c := cellOf(r)
-	if key := (change{c.slot, t.membersIn(c)}); key.members != 0 && t.labels[key] == "" {
+	if key := (memberChange{c.slot, t.membersIn(c)}); key.members != 0 && t.labels[key] == "" {
 		t.labels[key] = t.changeLabel(s.members, key.members)
 	}
-	if !t.timed && t.kindOfEntry(c) == "" { // the cells of Play have a fixed width
+	if !t.clockDriven && t.kindOfEntry(c) == "" { // the cells of Play have a fixed width
 		t.longestCell = max(t.longestCell, utf8.RuneCountInString(t.cellText(c)))
 	}
 }
 
-func (t *Timeline) learnEra(s *state, r *trace.Record) {
+func (t *Timeline) recordEra(s *state, r *trace.Record) {
 	if len(t.eras) > 0 {
 		// Every node reports each configuration. Protocols order them by number or by slot.
 		last := &t.log.Records[t.eras[len(t.eras)-1].record]
@@ -213,7 +214,7 @@ func (t *Timeline) learnEra(s *state, r *trace.Record) {
 			return
 		}
 	}
-	t.eras = append(t.eras, era{s.next, t.nodesIn(t.log.Names.Text(r.Value))})
+	t.eras = append(t.eras, era{s.nextRecord, t.nodesIn(t.log.Names.Text(r.Value))})
 }
 
 // nodesIn returns the nodes that a list names.

@@ -19,7 +19,7 @@ func (t *Timeline) AppendFrame(dst []byte, at, from, to int64) []byte {
 	w.text("sentence", sentence)
 	w.text("detail", detail)
 	w.open("broken", '[')
-	for _, i := range s.broken {
+	for _, i := range s.violations {
 		w.text("", t.log.Names.Text(t.log.Records[i].Note))
 	}
 	w.close(']')
@@ -38,7 +38,7 @@ func (t *Timeline) AppendFrame(dst []byte, at, from, to int64) []byte {
 
 // appendCluster writes the fields that every picture has.
 func (t *Timeline) appendCluster(w *writer, s *state) {
-	w.number("events", int64(s.next))
+	w.number("events", int64(s.nextRecord))
 	w.node("leader", s.leader())
 	w.flag("leases", t.leaseLength > 0)
 	w.open("nodes", '[')
@@ -59,24 +59,24 @@ func (t *Timeline) appendNode(w *writer, s *state, id trace.Node) {
 	w.text("name", t.log.Nodes[id])
 	w.text("role", role)
 	w.flag("member", s.members.Has(id))
-	w.flag("outsider", t.isOutsider(s, id))
-	w.flag("upper", t.asks(id) || t.Clients.Has(id))
-	w.flag("waiting", n.waiting > 0)
-	w.set("cut", n.cut)
-	if t.asks(id) || t.Clients.Has(id) && !t.timed {
+	w.flag("outsider", t.isNonMember(s, id))
+	w.flag("upper", t.isNonVoter(id) || t.Clients.Has(id))
+	w.flag("waiting", n.pendingCommands > 0)
+	w.set("cut", n.cutLinks)
+	if t.isNonVoter(id) || t.Clients.Has(id) && !t.clockDriven {
 		w.node("owner", id)
 	} else {
-		w.node("owner", n.owner)
+		w.node("owner", n.ballotOwner)
 	}
-	if t.timed {
+	if t.clockDriven {
 		w.text("status", t.statusOf(n, role, s.now))
-		w.flag("hidden", !s.shows(id))
+		w.flag("hidden", !s.isVisible(id))
 		t.appendProgress(w, s, n, role)
 	} else {
 		w.text("status", t.titleOf(s, id, role))
 	}
 	if !t.Clients.Has(id) {
-		w.optional("promised", ballotText(t.reported(s, id).promised))
+		w.optional("promised", ballotText(t.reportedStatus(s, id).promised))
 		t.appendClock(w, s, id)
 		t.appendDisk(w, s, id)
 	} else if n.reply != none {
@@ -89,9 +89,9 @@ func (t *Timeline) appendNode(w *writer, s *state, id trace.Node) {
 
 // appendProgress writes a follower's election timer, or the votes that a proposer has collected.
 func (t *Timeline) appendProgress(w *writer, s *state, n *node, role string) {
-	switch c := n.open(); {
+	switch c := n.firstUnchosen(); {
 	case role == "follower" && t.Timeout > 0:
-		w.number("timer", max(whole-whole*n.silence(s.now)/t.Timeout, 0))
+		w.number("timer", max(linkLength-linkLength*n.electionElapsed(s.now)/t.Timeout, 0))
 	case role == "candidate":
 		appendVotes(w, (n.promises & s.members).Len(), s.quorum())
 	case role == "leader" && c != nil:
@@ -99,8 +99,10 @@ func (t *Timeline) appendProgress(w *writer, s *state, n *node, role string) {
 	}
 }
 
-// silence returns how long the node's election timer has been running, on its own clock.
-func (n *node) silence(now int64) int64 { return max(n.clock.at(now)-n.heard, 0) }
+// electionElapsed returns how long the node's election timer has been running, on its own clock.
+func (n *node) electionElapsed(now int64) int64 {
+	return max(n.clock.localTime(now)-n.timerStart, 0)
+}
 
 func appendVotes(w *writer, have, need int) {
 	w.open("votes", '{')
@@ -109,8 +111,8 @@ func appendVotes(w *writer, have, need int) {
 	w.close('}')
 }
 
-// isOutsider reports whether a node is a server that has not joined yet, or has been removed.
-func (t *Timeline) isOutsider(s *state, id trace.Node) bool {
+// isNonMember reports whether a node is a server that has not joined yet, or has been removed.
+func (t *Timeline) isNonMember(s *state, id trace.Node) bool {
 	return ((t.Members | t.spares) &^ s.members).Has(id)
 }
 
@@ -123,16 +125,16 @@ func (t *Timeline) roleOf(s *state, id trace.Node) string {
 		return "paused"
 	case t.Clients.Has(id):
 		return "client"
-	case t.asks(id): // a proposer needs no crown, because its place and color identify it
+	case t.isNonVoter(id): // a proposer needs no crown, because its place and color identify it
 		return "server"
 	case n.role == leader:
 		return "leader"
 	// The trace does not record that a candidate has given up, so ask the node.
-	case n.role == candidate && (t.real || t.reported(s, id).campaigning):
+	case n.role == candidate && (t.realCluster || t.reportedStatus(s, id).campaigning):
 		return "candidate"
-	case t.isOutsider(s, id):
+	case t.isNonMember(s, id):
 		return "learner"
-	case t.timed || t.real:
+	case t.clockDriven || t.realCluster:
 		return "follower"
 	}
 	return "server"
@@ -143,23 +145,23 @@ func (t *Timeline) titleOf(s *state, id trace.Node, role string) string {
 	switch n := &s.nodes[id]; {
 	case role == "learner":
 		return "not a member"
-	case t.isOutsider(s, id):
+	case t.isNonMember(s, id):
 		return role + " · not a member"
 	case role == "server":
-		return t.jobs[id]
+		return t.roleNames[id]
 	case role != "client":
 		return role
-	case n.waiting > 0:
+	case n.pendingCommands > 0:
 		return "waiting"
-	case n.cut != 0:
-		return "reaches " + cmp.Or(t.names(^t.Clients&^n.cut), "nobody")
+	case n.cutLinks != 0:
+		return "reaches " + cmp.Or(t.names(^t.Clients&^n.cutLinks), "nobody")
 	}
 	return ""
 }
 
 // statusOf returns the line of text beside a node in Play.
 func (t *Timeline) statusOf(n *node, role string, at int64) string {
-	silence := n.silence(at)
+	silence := n.electionElapsed(at)
 	switch {
 	case role == "follower" && t.Timeout > 0 && silence >= t.Timeout:
 		return "follower · timed out"
@@ -170,9 +172,9 @@ func (t *Timeline) statusOf(n *node, role string, at int64) string {
 		return "not a member"
 	case (role == "leader" || role == "candidate") && n.ballot != trace.NoNumber:
 		return role + " · ballot " + ballotText(n.ballot)
-	case role == "client" && n.waiting > 1:
-		return strconv.Itoa(n.waiting) + " requests waiting"
-	case role == "client" && n.waiting > 0:
+	case role == "client" && n.pendingCommands > 1:
+		return strconv.Itoa(n.pendingCommands) + " requests waiting"
+	case role == "client" && n.pendingCommands > 0:
 		return t.commandText(t.log.Records[n.request].Value) + " …"
 	case role == "client" && n.reply != none:
 		r := &t.log.Records[n.reply]

@@ -16,13 +16,13 @@ type history struct {
 
 // arrow is a message in the history, given as the indexes of its records.
 type arrow struct {
-	sent  int32 // its Send record
-	ended int32 // its Deliver or Lose record, or none
+	sendRecord int32 // its Send record
+	endRecord  int32 // its Deliver or Lose record, or none
 }
 
-// longestArrow is a limit in microseconds. A message that was sent longer than this before the
+// maxArrowAge is a limit in microseconds. A message that was sent longer than this before the
 // visible time range is not drawn.
-const longestArrow = 15_000_000
+const maxArrowAge = 15_000_000
 
 // addToHistory adds r, the next record after state s, to the history diagram if it belongs there.
 func (t *Timeline) addToHistory(s *state, r *trace.Record) {
@@ -30,20 +30,20 @@ func (t *Timeline) addToHistory(s *state, r *trace.Record) {
 	switch r.Kind {
 	case trace.Send:
 		if !t.isHeartbeat(r) && t.isDrawn(s, r) {
-			h.arrows = append(h.arrows, arrow{int32(s.next), none})
+			h.arrows = append(h.arrows, arrow{int32(s.nextRecord), none})
 			h.rows = h.rows.With(r.From).With(r.To)
 		}
 	case trace.Deliver, trace.Lose:
 		sent := int32(r.Cause) - 1
-		i := sort.Search(len(h.arrows), func(i int) bool { return h.arrows[i].sent >= sent })
-		if i < len(h.arrows) && h.arrows[i].sent == sent {
-			h.arrows[i].ended = int32(s.next)
+		i := sort.Search(len(h.arrows), func(i int) bool { return h.arrows[i].sendRecord >= sent })
+		if i < len(h.arrows) && h.arrows[i].sendRecord == sent {
+			h.arrows[i].endRecord = int32(s.nextRecord)
 		}
 	case trace.Crash, trace.Restart, trace.Lead:
-		h.marks = append(h.marks, int32(s.next))
+		h.marks = append(h.marks, int32(s.nextRecord))
 	case trace.Chosen:
 		if slotOf(r) >= s.chosen {
-			h.marks = append(h.marks, int32(s.next))
+			h.marks = append(h.marks, int32(s.nextRecord))
 		}
 	}
 }
@@ -58,10 +58,10 @@ func (t *Timeline) appendHistory(w *writer, from, to int64) {
 
 	w.open("arrows", '[')
 	first := sort.Search(len(h.arrows), func(i int) bool {
-		return records[h.arrows[i].sent].At >= from-longestArrow
+		return records[h.arrows[i].sendRecord].At >= from-maxArrowAge
 	})
 	for _, a := range h.arrows[first:] {
-		if records[a.sent].At >= to {
+		if records[a.sendRecord].At >= to {
 			break
 		}
 		t.appendArrow(w, a)
@@ -81,18 +81,19 @@ func (t *Timeline) appendHistory(w *writer, from, to int64) {
 }
 
 func (t *Timeline) appendArrow(w *writer, a arrow) {
-	r := &t.log.Records[a.sent]
+	r := &t.log.Records[a.sendRecord]
 	w.open("", '{')
-	t.appendEnds(w, r)
+	t.appendEndpoints(w, r)
 	w.time("sent", r.At)
-	ends, position := r.At+t.travelOf(r.Message), int64(whole)
-	if a.ended != none {
-		end := &t.log.Records[a.ended]
+	ends, position := r.At+t.travelTime(r.Message), int64(linkLength)
+	if a.endRecord != none {
+		end := &t.log.Records[a.endRecord]
 		if end.Kind == trace.Lose {
 			w.flag("lost", true)
-			position = min(max(whole*(end.At-r.At)/t.travelOf(r.Message), cutAt), whole)
+			position = min(max(linkLength*(end.At-r.At)/t.travelTime(r.Message), cutPosition),
+				linkLength)
 		}
-		ends = max(end.At, r.At+t.travelOf(r.Message)*position/whole)
+		ends = max(end.At, r.At+t.travelTime(r.Message)*position/linkLength)
 	} else if now := t.log.Records[len(t.log.Records)-1].At; now > ends {
 		ends = now + t.Travel // it was held, and is still in flight
 	}
@@ -108,7 +109,7 @@ func (t *Timeline) appendMark(w *writer, r *trace.Record) {
 	w.time("at", r.At)
 	owner := r.Node
 	if r.Kind == trace.Chosen {
-		c := t.credited(&t.newest, cellOf(r))
+		c := t.withChosenBallot(&t.newestState, cellOf(r))
 		if owner = c.owner; t.kindOfEntry(c) != noOpEntry {
 			w.text("label", t.cellText(c))
 		}

@@ -42,31 +42,31 @@ type decreeNode interface {
 
 // status is the state that a node reported.
 type status struct {
-	promised    int64
-	leaseUntil  int64
-	requested   check.Set
-	stored      stored
-	leaseHolder trace.Node
-	campaigning bool
-	unsynced    bool
+	promised         int64
+	leaseUntil       int64
+	requestedMembers check.Set
+	disk             diskState
+	leaseHolder      trace.Node
+	campaigning      bool
+	unsynced         bool
 }
 
-// stored is the contents of a decreeNode's disk.
-type stored struct {
-	used, promised, accepted int64
-	value                    trace.Value
+// diskState is the contents of a decreeNode's disk.
+type diskState struct {
+	lastStarted, promised, accepted int64
+	value                           trace.Value
 }
 
 var (
-	emptyDisk = stored{trace.NoNumber, trace.NoNumber, trace.NoNumber, 0}
-	noStatus  = status{promised: trace.NoNumber, stored: emptyDisk}
+	emptyDisk = diskState{trace.NoNumber, trace.NoNumber, trace.NoNumber, 0}
+	noStatus  = status{promised: trace.NoNumber, disk: emptyDisk}
 )
 
-// sample is a status with the position and the time from which it holds.
-type sample struct {
+// statusSample is a status with the position and the time from which it holds.
+type statusSample struct {
 	status
 	position int
-	at       int64
+	time     int64
 }
 
 // recovery is the log with which a server restarted.
@@ -77,16 +77,16 @@ type recovery struct {
 
 // inspection holds everything that the nodes have reported.
 type inspection struct {
-	samples     [trace.MaxNodes][]sample
-	recoveries  map[int]recovery // by Restart record
-	changes     map[proposal]proposedChange
-	successors  map[int64][]proposal // by base: the changes that would replace it
-	mentions    map[mention]cell
-	mentioning  map[int]trace.Value // by element of Changes: its text, if it has mentions
-	leaseLength int64
-	logServers  check.Set
-	replicas    check.Set
-	decreeNodes check.Set
+	samples      [trace.MaxNodes][]statusSample
+	recoveries   map[int]recovery // by Restart record
+	changes      map[proposal]proposedChange
+	successors   map[int64][]proposal // by base: the changes that would replace it
+	mentions     map[mention]cell
+	mentionTexts map[int]trace.Value // by element of Changes: its text, if it has mentions
+	leaseLength  int64
+	logServers   check.Set
+	replicas     check.Set
+	decreeNodes  check.Set
 }
 
 // proposal identifies the entry that a ballot proposed in a slot.
@@ -121,15 +121,15 @@ func (t *Timeline) inspect(w *sim.World) {
 			}
 		}
 		seen, seenChanges = len(t.log.Records), len(t.log.Changes)
-		now, all := t.ask(n, p, d), t.samples[n]
+		now, all := t.queryStatus(n, p, d), t.samples[n]
 		if len(all) == 0 || all[len(all)-1].status != now {
-			t.samples[n] = append(all, sample{now, position, int64(w.Now)})
+			t.samples[n] = append(all, statusSample{now, position, int64(w.Now)})
 		}
 	}
 }
 
-// ask returns the current status of node n.
-func (t *Timeline) ask(n trace.Node, p sim.Process, d *sim.Disk) status {
+// queryStatus returns the current status of node n.
+func (t *Timeline) queryStatus(n trace.Node, p sim.Process, d *sim.Disk) status {
 	now := noStatus
 	now.unsynced = d.Durable() < d.Last()
 	if server, ok := p.(logServer); ok {
@@ -140,12 +140,12 @@ func (t *Timeline) ask(n trace.Node, p sim.Process, d *sim.Disk) status {
 	}
 	if server, ok := p.(replica); ok {
 		t.replicas = t.replicas.With(n)
-		now.requested = check.Set(server.RequestedMembers())
+		now.requestedMembers = check.Set(server.RequestedMembers())
 	}
 	if node, ok := p.(decreeNode); ok {
 		t.decreeNodes = t.decreeNodes.With(n)
-		s := &now.stored
-		s.used, s.promised, s.accepted, s.value = node.Stored(d)
+		s := &now.disk
+		s.lastStarted, s.promised, s.accepted, s.value = node.Stored(d)
 	}
 	return now
 }
@@ -170,15 +170,16 @@ func (t *Timeline) noteRecovery(restart int, p sim.Process) {
 	t.recoveries[restart] = recovery{prefix, cells}
 }
 
-// reported returns the status of a node in state s.
-func (t *Timeline) reported(s *state, n trace.Node) *status {
+// reportedStatus returns the status of a node in state s.
+func (t *Timeline) reportedStatus(s *state, n trace.Node) *status {
 	all := t.samples[n]
 	i := sort.Search(len(all), func(i int) bool {
 		// An event may leave no record, so the position alone does not say whether it is past.
-		return all[i].position > s.next || all[i].at > s.now || t.timed && all[i].at == s.now
+		return all[i].position > s.nextRecord || all[i].time > s.now ||
+			t.clockDriven && all[i].time == s.now
 	})
 	// A stopped node cannot report that its disk has been replaced.
-	if i == 0 || s.nodes[n].down && s.nodes[n].blank {
+	if i == 0 || s.nodes[n].down && s.nodes[n].diskBlank {
 		return &noStatus
 	}
 	return &all[i-1].status

@@ -26,10 +26,10 @@ func cellOf(r *trace.Record) cell {
 
 // cell returns the node's entry for a log slot, or nil if the slot is not kept.
 func (n *node) cell(slot int64) *cell {
-	if slot < n.bottom() {
+	if slot < n.firstKeptSlot() {
 		return nil
 	}
-	n.top = max(n.top, slot+1)
+	n.logEnd = max(n.logEnd, slot+1)
 	c := &n.cells[slot%keptSlots]
 	if c.slot != slot {
 		*c = cell{slot: slot}
@@ -37,13 +37,13 @@ func (n *node) cell(slot int64) *cell {
 	return c
 }
 
-// bottom returns the lowest slot that is kept. Logs begin at slot 1.
-func (n *node) bottom() int64 { return max(n.top-keptSlots, 1) }
+// firstKeptSlot returns the lowest slot that is kept. Logs begin at slot 1.
+func (n *node) firstKeptSlot() int64 { return max(n.logEnd-keptSlots, 1) }
 
-// open returns the node's lowest log slot whose value is not yet known to be chosen, or nil if
-// there is none.
-func (n *node) open() *cell {
-	for slot := n.bottom(); slot < n.top; slot++ {
+// firstUnchosen returns the node's lowest log slot whose value is not yet known to be chosen, or
+// nil if there is none.
+func (n *node) firstUnchosen() *cell {
+	for slot := n.firstKeptSlot(); slot < n.logEnd; slot++ {
 		if c := n.cell(slot); c.value != 0 && !c.chosen {
 			return c
 		}
@@ -51,36 +51,36 @@ func (n *node) open() *cell {
 	return nil
 }
 
-// credited returns c with the ballot that chose it, if it is chosen. The node's own vote does not
-// show that ballot, because a ballot that failed may have proposed the same value.
-func (t *Timeline) credited(s *state, c cell) cell {
+// withChosenBallot returns c with the ballot that chose it, if it is chosen. The node's own vote
+// does not show that ballot, because a ballot that failed may have proposed the same value.
+func (t *Timeline) withChosenBallot(s *state, c cell) cell {
 	if !c.chosen {
 		return c
 	}
 	c.ballot, c.owner = trace.NoNumber, trace.NoNode
-	if d := t.decisionFor(c.slot, c.value, s.next); d != nil {
+	if d := t.decisionFor(c.slot, c.value, s.nextRecord); d != nil {
 		c.ballot, c.owner = d.ballot, d.owner
 	}
 	return c
 }
 
-// accept applies an Accept record.
-func (t *Timeline) accept(s *state, r *trace.Record) {
+// applyAccept applies an Accept record.
+func (t *Timeline) applyAccept(s *state, r *trace.Record) {
 	n, c := &s.nodes[r.Node], cellOf(r)
-	c.owner, c.votes = t.ownerIn(r), check.SetOf(r.Node)
-	n.follow(r.Ballot, c.owner, r.At)
-	t.store(s, n, c)
+	c.owner, c.votes = t.ballotOwnerIn(r), check.SetOf(r.Node)
+	n.followBallot(r.Ballot, c.owner, r.At)
+	t.storeEntry(s, n, c)
 	// Below the highest slot that a promise reported, a leader proposes only reported values and
 	// no-ops. Announce the first such value.
-	if n.role == leader && r.Ballot == n.ballot && c.slot < n.inherited &&
+	if n.role == leader && r.Ballot == n.ballot && c.slot < n.inheritedEnd &&
 		t.kindOfEntry(c) != noOpEntry {
-		n.inherited = 0
-		s.news = news{record: s.next - 1, topic: inherits, entry: c}
+		n.inheritedEnd = 0
+		s.caption = captionEvent{record: s.nextRecord - 1, topic: topicInherited, entry: c}
 	}
 }
 
-// store puts an entry into a node's log.
-func (t *Timeline) store(s *state, n *node, c cell) {
+// storeEntry puts an entry into a node's log.
+func (t *Timeline) storeEntry(s *state, n *node, c cell) {
 	old := n.cell(c.slot)
 	if old == nil {
 		return
@@ -90,47 +90,48 @@ func (t *Timeline) store(s *state, n *node, c cell) {
 		return
 	}
 	// The trace has one name for no-ops and changes of members, so compare the members too.
-	if now := t.credited(s, c); old.value != 0 && !old.chosen && c.value != 0 &&
+	if now := t.withChosenBallot(s, c); old.value != 0 && !old.chosen && c.value != 0 &&
 		(old.value != c.value || t.membersIn(*old) != t.membersIn(now)) {
-		s.news = news{record: s.next - 1, topic: replaces, entry: now, old: *old}
+		s.caption = captionEvent{record: s.nextRecord - 1, topic: topicReplaced, entry: now,
+			old: *old}
 	}
 	*old = c
 }
 
 // chooseUpTo marks all slots of a node's log up to last as chosen.
 func (t *Timeline) chooseUpTo(s *state, n *node, last int64) {
-	n.top = max(n.top, last+1)
-	for slot := n.bottom(); slot <= last; slot++ {
+	n.logEnd = max(n.logEnd, last+1)
+	for slot := n.firstKeptSlot(); slot <= last; slot++ {
 		if n.cell(slot).chosen {
 			continue
 		}
 		c := cell{slot: slot, chosen: true}
-		if all := t.decisionsIn(slot, s.next); len(all) > 0 {
+		if all := t.decisionsIn(slot, s.nextRecord); len(all) > 0 {
 			c.value = all[len(all)-1].value
 		}
-		t.store(s, n, c)
+		t.storeEntry(s, n, c)
 	}
 }
 
 // recoverLog replaces the log of a node that has just restarted with the log on its disk.
 func (t *Timeline) recoverLog(s *state, n *node) {
-	found, known := t.recoveries[s.next-1]
+	found, known := t.recoveries[s.nextRecord-1]
 	if !known {
 		return
 	}
-	n.cells, n.top = [keptSlots]cell{}, 0
+	n.cells, n.logEnd = [keptSlots]cell{}, 0
 	t.chooseUpTo(s, n, found.prefix)
 	for _, c := range found.cells {
-		c.owner = t.owner(c.ballot)
-		t.store(s, n, c)
+		c.owner = t.ballotOwner(c.ballot)
+		t.storeEntry(s, n, c)
 	}
 }
 
 func (t *Timeline) appendLog(w *writer, s *state, n *node) {
 	w.open("log", '[')
-	for slot := n.bottom(); slot < n.top; slot++ {
+	for slot := n.firstKeptSlot(); slot < n.logEnd; slot++ {
 		if c := n.cell(slot); c.value != 0 || c.chosen {
-			t.appendCell(w, s, t.credited(s, *c))
+			t.appendCell(w, s, t.withChosenBallot(s, *c))
 		}
 	}
 	// Without slots, the order in which a server executed the commands takes the place of a log.
@@ -167,6 +168,6 @@ func (t *Timeline) appendCell(w *writer, s *state, c cell) {
 	w.optional("ballot", ballotText(c.ballot))
 	w.node("owner", c.owner)
 	w.flag("chosen", c.chosen)
-	w.flag("disputed", c.chosen && len(t.decisionsIn(c.slot, s.next)) > 1)
+	w.flag("disputed", c.chosen && len(t.decisionsIn(c.slot, s.nextRecord)) > 1)
 	w.close('}')
 }

@@ -35,8 +35,8 @@ func (t *Timeline) AppendPicture(dst []byte, position int, reports []Report) []b
 // appendQuorums writes the chosen values with their voters. Of a log, it writes only the first slot
 // that has more than one.
 func (t *Timeline) appendQuorums(w *writer, s *state) {
-	slot := max(t.conflict, 0)
-	all := t.decisionsIn(slot, s.next)
+	slot := max(t.conflictSlot, 0)
+	all := t.decisionsIn(slot, s.nextRecord)
 	if slot > 0 && len(all) < 2 {
 		return
 	}
@@ -60,7 +60,8 @@ func (t *Timeline) appendQuorums(w *writer, s *state) {
 
 // appendEras writes the newest sets of members, if the run changes them or could replace one.
 func (t *Timeline) appendEras(w *writer, s *state) {
-	if t.real || len(t.eras) == 0 && (t.logServers == 0 || t.spares|t.crashed&t.Members == 0) {
+	if t.realCluster ||
+		len(t.eras) == 0 && (t.logServers == 0 || t.spares|t.crashed&t.Members == 0) {
 		return
 	}
 	w.open("eras", '[')
@@ -93,7 +94,7 @@ func (t *Timeline) shownDisks() check.Set {
 
 // appendDisk writes the condition of a node's disk and, if they matter, its contents.
 func (t *Timeline) appendDisk(w *writer, s *state, id trace.Node) {
-	n, status := &s.nodes[id], t.reported(s, id)
+	n, status := &s.nodes[id], t.reportedStatus(s, id)
 	switch {
 	case status.unsynced && !n.down:
 		w.text("disk", "unsynced")
@@ -101,13 +102,13 @@ func (t *Timeline) appendDisk(w *writer, s *state, id trace.Node) {
 		w.text("disk", "wiped")
 	}
 	// An unreliable disk does not hold what its node reads from it.
-	if !t.shownDisks().Has(id) || n.forgetful {
+	if !t.shownDisks().Has(id) || n.lostWrites {
 		return
 	}
 	w.open("stored", '{')
-	w.optional("used", ballotText(status.stored.used))
-	w.optional("promised", ballotText(status.stored.promised))
-	w.optional("accepted", ballotText(status.stored.accepted))
-	w.optional("value", t.shortValue(status.stored.value))
+	w.optional("used", ballotText(status.disk.lastStarted))
+	w.optional("promised", ballotText(status.disk.promised))
+	w.optional("accepted", ballotText(status.disk.accepted))
+	w.optional("value", t.shortValue(status.disk.value))
 	w.close('}')
 }

@@ -11,15 +11,15 @@ func (s *state) leader() trace.Node {
 	for id := range s.nodes {
 		n := &s.nodes[id]
 		if n.role == leader &&
-			(best == trace.NoNode || rank(n.ballot) > rank(s.nodes[best].ballot)) {
+			(best == trace.NoNode || ballotRank(n.ballot) > ballotRank(s.nodes[best].ballot)) {
 			best = trace.Node(id)
 		}
 	}
 	return best
 }
 
-// running returns the members that are up.
-func (s *state) running() (set check.Set) {
+// runningMembers returns the members that are up.
+func (s *state) runningMembers() (set check.Set) {
 	for id := range s.nodes {
 		if !s.nodes[id].down {
 			set = set.With(trace.Node(id))
@@ -28,28 +28,31 @@ func (s *state) running() (set check.Set) {
 	return set & s.members
 }
 
-// linked returns the members that have a working link with a node in both directions. A member is
-// linked with itself.
-func (s *state) linked(from trace.Node) (set check.Set) {
+// linkedMembers returns the members that have a working link with a node in both directions. A
+// member is linked with itself.
+func (s *state) linkedMembers(from trace.Node) (set check.Set) {
 	for id := range s.nodes {
-		if to := trace.Node(id); !s.nodes[from].cut.Has(to) && !s.nodes[to].cut.Has(from) {
+		if to := trace.Node(id); !s.nodes[from].cutLinks.Has(to) &&
+			!s.nodes[to].cutLinks.Has(from) {
 			set = set.With(to)
 		}
 	}
 	return set & s.members
 }
 
-// reach returns the members that can answer a node.
-func (s *state) reach(from trace.Node) check.Set { return s.linked(from) & s.running() }
+// reachableMembers returns the members that can answer a node.
+func (s *state) reachableMembers(from trace.Node) check.Set {
+	return s.linkedMembers(from) & s.runningMembers()
+}
 
-// side returns the members that a node is connected to, directly or through other members.
-func (s *state) side(from trace.Node) check.Set {
-	set := s.linked(from)
+// partitionOf returns the members that a node is connected to, directly or through other members.
+func (s *state) partitionOf(from trace.Node) check.Set {
+	set := s.linkedMembers(from)
 	for before := check.Set(0); set != before; {
 		before = set
 		for id := range s.nodes {
 			if set.Has(trace.Node(id)) {
-				set |= s.linked(trace.Node(id))
+				set |= s.linkedMembers(trace.Node(id))
 			}
 		}
 	}
@@ -59,7 +62,8 @@ func (s *state) side(from trace.Node) check.Set {
 // hasQuorum reports whether any running member can reach a majority.
 func (s *state) hasQuorum() bool {
 	for id := range s.nodes {
-		if n := trace.Node(id); s.running().Has(n) && s.reach(n).Len() >= s.quorum() {
+		if n := trace.Node(id); s.runningMembers().Has(n) &&
+			s.reachableMembers(n).Len() >= s.quorum() {
 			return true
 		}
 	}

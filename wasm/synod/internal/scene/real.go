@@ -12,13 +12,13 @@ type Report struct {
 	Chosen int64 // it says that its log is chosen up to this slot
 }
 
-// aftermath is how long an election or a restart stays the subject of the caption if only reads
-// follow, in microseconds.
-const aftermath = 3_000_000
+// activityDuration is how long an election or a restart stays the subject of the caption if only
+// reads follow, in microseconds.
+const activityDuration = 3_000_000
 
-// followReal applies the facts that only the messages of real nodes reveal, and notes r if it is
-// worth describing.
-func (t *Timeline) followReal(s *state, r *trace.Record) {
+// applyRealRecord applies the facts that only the messages of real nodes reveal, and notes r if it
+// is worth describing.
+func (t *Timeline) applyRealRecord(s *state, r *trace.Record) {
 	n, notable := &s.nodes[r.Node], false
 	switch r.Kind {
 	case trace.Lead, trace.StepDown, trace.Crash, trace.Restart:
@@ -34,40 +34,41 @@ func (t *Timeline) followReal(s *state, r *trace.Record) {
 				n.campaign(r)
 			}
 		case "accept":
-			n.role, n.ballot, n.owner, notable = leader, r.Ballot, r.Node, true
+			n.role, n.ballot, n.ballotOwner, notable = leader, r.Ballot, r.Node, true
 		case "fetch":
 			notable = true
 		case "read":
 			last := &t.log.Records[max(s.activity, 0)]
-			notable = s.activity == none || last.Kind == trace.Chosen || r.At-last.At > aftermath
+			notable = s.activity == none || last.Kind == trace.Chosen ||
+				r.At-last.At > activityDuration
 		}
 	}
 	if notable {
-		s.activity = s.next - 1
+		s.activity = s.nextRecord - 1
 	}
 }
 
 // assumeLeader lets the trace begin with the reported leader, if it contains no election.
 func (t *Timeline) assumeLeader(reports []Report) {
-	t.read()
+	t.readNewRecords()
 	if t.hasElection || t.checkpoints[0].leader() != trace.NoNode {
 		return
 	}
 	for id, report := range reports {
 		if report.Leads {
 			*t = *newTimeline(t.log, t.Config)
-			for _, s := range []*state{&t.newest, &t.cursor, &t.checkpoints[0]} {
-				s.crown(trace.Node(id))
+			for _, s := range []*state{&t.newestState, &t.cursor, &t.checkpoints[0]} {
+				s.setLeader(trace.Node(id))
 			}
 			return
 		}
 	}
 }
 
-// crown makes one node the leader, and all others its followers.
-func (s *state) crown(id trace.Node) {
+// setLeader makes one node the leader, and all others its followers.
+func (s *state) setLeader(id trace.Node) {
 	for i := range s.nodes {
-		s.nodes[i].role, s.nodes[i].owner = follower, id
+		s.nodes[i].role, s.nodes[i].ballotOwner = follower, id
 	}
 	s.nodes[id].role = leader
 }
@@ -80,7 +81,7 @@ func (t *Timeline) withReports(s *state, reports []Report) *state {
 		if n.down = report.Down; n.down {
 			n.role = follower
 		} else if report.Leads {
-			c.crown(trace.Node(id))
+			c.setLeader(trace.Node(id))
 		}
 		t.chooseUpTo(&c, n, min(report.Chosen, maxSlot))
 	}

@@ -20,7 +20,7 @@ func (t *Timeline) noteMentions(server replica, first int) {
 		for i := first; i < len(t.log.Changes); i++ {
 			if t.log.Changes[i].Cell == trace.ValueCell(text) {
 				t.mentions[mention{i, nth}] = cell{slot: slot, ballot: ballot, chosen: chosen}
-				t.mentioning[i] = text
+				t.mentionTexts[i] = text
 			}
 		}
 	})
@@ -35,15 +35,15 @@ func (t *Timeline) Renamed() *trace.Log {
 	if len(t.changes) == 0 {
 		return nil
 	}
-	t.read()
+	t.readNewRecords()
 	names, shown := &t.log.Names, *t.log
 	noOp := names.Of(noOpText)
 	nameOf := func(c cell) string {
 		c.value = noOp
-		if c = t.credited(&t.newest, c); t.membersIn(c) == 0 {
+		if c = t.withChosenBallot(&t.newestState, c); t.membersIn(c) == 0 {
 			return noOpText
 		}
-		if label := t.labels[change{c.slot, t.membersIn(c)}]; label != "" {
+		if label := t.labels[memberChange{c.slot, t.membersIn(c)}]; label != "" {
 			return "members(" + label + ")"
 		}
 		return "members" // only a member's disk changes
@@ -52,17 +52,17 @@ func (t *Timeline) Renamed() *trace.Log {
 	for i := range shown.Records {
 		r := &shown.Records[i]
 		if r.Value == noOp {
-			r.Value = names.Of(nameOf(t.carried(&t.newest, r)))
+			r.Value = names.Of(nameOf(t.firstEntryIn(&t.newestState, r)))
 		}
 		if r.VValue == noOp { // a promise reports a vote
 			r.VValue = names.Of(nameOf(cell{slot: r.Slot, ballot: r.VBallot}))
 		}
 	}
 	for i := range shown.Changes {
-		if t.mentioning[i] == 0 {
+		if t.mentionTexts[i] == 0 {
 			continue
 		}
-		parts := strings.Split(names.Text(t.mentioning[i]), noOpText)
+		parts := strings.Split(names.Text(t.mentionTexts[i]), noOpText)
 		for nth := range len(parts) - 1 {
 			parts[nth] += nameOf(t.mentions[mention{i, nth}])
 		}

@@ -13,11 +13,11 @@ import (
 func OfRun(r *scenario.Run) *Timeline {
 	h, w := &r.Scenario.Header, r.World
 	t := OfSteps(r)
-	t.timed, t.Timeout, t.Travel = true, int64(h.Timeout.Lo), int64(h.Network.Delay.Hi)
+	t.clockDriven, t.Timeout, t.Travel = true, int64(h.Timeout.Lo), int64(h.Network.Delay.Hi)
 	applyRules := w.Hooks.Sent
 	w.Hooks.Sent = func(flight int) {
 		if due, moves := w.Arrival(flight); moves {
-			t.expect(w.Message(flight).ID, int64(due-w.Now))
+			t.setTravelTime(w.Message(flight).ID, int64(due-w.Now))
 		}
 		applyRules(flight)
 	}
@@ -28,10 +28,10 @@ func OfRun(r *scenario.Run) *Timeline {
 // it before the run is advanced.
 func OfSteps(r *scenario.Run) *Timeline {
 	h := &r.Scenario.Header
-	c := Config{beats: r.Beats()}
+	c := Config{heartbeatKinds: r.Beats()}
 	for _, role := range h.Roles {
 		for _, name := range role.Nodes {
-			c.assign(trace.Node(slices.Index(h.Nodes, name)), role.Name)
+			c.assignRole(trace.Node(slices.Index(h.Nodes, name)), role.Name)
 		}
 	}
 	t := newTimeline(r.Log, c)
@@ -39,8 +39,8 @@ func OfSteps(r *scenario.Run) *Timeline {
 	return t
 }
 
-// assign gives a node one of the roles of a scenario's header.
-func (c *Config) assign(n trace.Node, role string) {
+// assignRole gives a node one of the roles of a scenario's header.
+func (c *Config) assignRole(n trace.Node, role string) {
 	switch role {
 	case "clients":
 		c.Clients = c.Clients.With(n)
@@ -54,17 +54,18 @@ func (c *Config) assign(n trace.Node, role string) {
 	case "acceptors", "participants":
 		c.Members = c.Members.With(n)
 	}
-	if c.jobs[n] != "" {
-		c.jobs[n] += ", "
+	if c.roleNames[n] != "" {
+		c.roleNames[n] += ", "
 	}
-	c.jobs[n] += strings.TrimSuffix(role, "s")
+	c.roleNames[n] += strings.TrimSuffix(role, "s")
 }
 
 // OfFeed returns the timeline of a trace from a file or a real cluster. It returns old, which may
 // be nil, unless the reader has since dropped events or met new nodes or kinds of heartbeats.
 func OfFeed(r *trace.Reader, old *Timeline) *Timeline {
 	// Only a real cluster is drawn before it has any events.
-	c := Config{beats: scenario.BeatsOfTrace(r), real: r.FromNodes() || len(r.Log.Records) == 0}
+	c := Config{heartbeatKinds: scenario.BeatsOfTrace(r),
+		realCluster: r.FromNodes() || len(r.Log.Records) == 0}
 	for n := range r.Log.Nodes {
 		c.Members = c.Members.With(trace.Node(n))
 	}
@@ -74,5 +75,5 @@ func OfFeed(r *trace.Reader, old *Timeline) *Timeline {
 	return newTimeline(r.Log, c)
 }
 
-// asks reports whether a node only proposes, coordinates or learns.
-func (c *Config) asks(n trace.Node) bool { return !(c.Members | c.spares | c.Clients).Has(n) }
+// isNonVoter reports whether a node only proposes, coordinates or learns.
+func (c *Config) isNonVoter(n trace.Node) bool { return !(c.Members | c.spares | c.Clients).Has(n) }

@@ -24,11 +24,11 @@ type Config struct {
 	Timeout int64 // the shortest election timeout, in microseconds
 	Travel  int64 // the usual travel time of a message, in microseconds
 
-	spares check.Set
-	jobs   [trace.MaxNodes]string // such as "proposer", for a node that is not simply a server
-	beats  uint64                 // the kinds of messages that an idle cluster keeps sending
-	timed  bool                   // the run is watched by the clock, as in Play
-	real   bool                   // the events come from real nodes
+	spares         check.Set
+	roleNames      [trace.MaxNodes]string // such as "proposer", unless it is simply a server
+	heartbeatKinds uint64                 // the messages that an idle cluster keeps sending
+	clockDriven    bool                   // the run is watched by the clock, as in Play
+	realCluster    bool                   // the events come from real nodes
 }
 
 // Timeline follows a trace as it grows, and can describe the cluster at any moment of the trace.
@@ -36,43 +36,43 @@ type Timeline struct {
 	Config
 	log *trace.Log
 
-	newest      state   // the state after the last record that was read
+	newestState state   // the state after the last record that was read
 	checkpoints []state // the states before records 0, checkpointEvery, 2*checkpointEvery, …
 	cursor      state   // the state at the time of the last frame
 
 	facts
 	inspection
-	travel  []int32 // by message: its travel time, unless it is held or lost
-	history history
+	travelTimes []int32 // by message: its travel time, unless it is held or lost
+	history     history
 }
 
 // newTimeline returns the timeline of a log, which may still grow.
 func newTimeline(log *trace.Log, c Config) *Timeline {
 	t := &Timeline{Config: c, log: log}
-	t.facts = facts{starters: map[int64]check.Set{}, voters: map[vote]check.Set{},
+	t.facts = facts{ballotOwners: map[int64]check.Set{}, voters: map[vote]check.Set{},
 		decisions: map[int64][]decision{}, commands: map[trace.Value]command{},
-		labels: map[change]string{}, conflict: none}
+		labels: map[memberChange]string{}, conflictSlot: none}
 	t.recoveries, t.changes = map[int]recovery{}, map[proposal]proposedChange{}
 	t.successors = map[int64][]proposal{}
-	t.mentions, t.mentioning = map[mention]cell{}, map[int]trace.Value{}
-	t.newest = newState(len(log.Nodes), c.Members)
-	t.cursor = t.newest.clone()
-	t.checkpoints = []state{t.newest.clone()}
+	t.mentions, t.mentionTexts = map[mention]cell{}, map[int]trace.Value{}
+	t.newestState = newState(len(log.Nodes), c.Members)
+	t.cursor = t.newestState.clone()
+	t.checkpoints = []state{t.newestState.clone()}
 	return t
 }
 
-// read applies the records that were added to the log since the last call.
-func (t *Timeline) read() {
-	for s := &t.newest; s.next < len(t.log.Records); {
-		r := &t.log.Records[s.next]
+// readNewRecords applies the records that were added to the log since the last call.
+func (t *Timeline) readNewRecords() {
+	for s := &t.newestState; s.nextRecord < len(t.log.Records); {
+		r := &t.log.Records[s.nextRecord]
 		if t.isValid(r) {
-			t.learn(s, r)
+			t.recordFacts(s, r)
 		}
-		if t.timed {
+		if t.clockDriven {
 			t.addToHistory(s, r)
 		}
 		t.apply(s)
-		if s.next%checkpointEvery == 0 {
+		if s.nextRecord%checkpointEvery == 0 {
 			t.checkpoints = append(t.checkpoints, s.clone())
 		}
 	}
@@ -101,13 +101,13 @@ func (t *Timeline) seek(at int64) *state {
 
 // seekRecord returns the state after the first `end` records.
 func (t *Timeline) seekRecord(end int) *state {
-	t.read()
+	t.readNewRecords()
 	end = min(end, len(t.log.Records))
 	saved := &t.checkpoints[end/checkpointEvery]
-	if t.cursor.next > end || t.cursor.next < saved.next {
+	if t.cursor.nextRecord > end || t.cursor.nextRecord < saved.nextRecord {
 		t.cursor = saved.clone()
 	}
-	for t.cursor.next < end {
+	for t.cursor.nextRecord < end {
 		t.apply(&t.cursor)
 	}
 	if t.cursor.now = 0; end > 0 {
@@ -130,7 +130,7 @@ func (t *Timeline) isHeartbeat(r *trace.Record) bool {
 	if kind := t.kindOf(r); kind == "read" || kind == "readok" {
 		return t.leaseLength > 0
 	}
-	return r.Type > 0 && t.beats>>(r.Type-1)&1 == 1
+	return r.Type > 0 && t.heartbeatKinds>>(r.Type-1)&1 == 1
 }
 
 // isNote reports whether a record is an annotation (trace.Note) with the given text.

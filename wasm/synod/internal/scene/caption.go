@@ -8,22 +8,22 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// newsDuration is how long the sentence about an event stays on the screen, in microseconds.
-const newsDuration = 2_500_000
+// captionDuration is how long the sentence about an event stays on the screen, in microseconds.
+const captionDuration = 2_500_000
 
 // describe returns a caption that says what is happening, and a second sentence with details. The
 // caption changes rarely enough to be announced by a screen reader. The conditions below are tested
 // in order of importance.
 func (t *Timeline) describe(s *state, at int64) (sentence, detail string) {
-	if n := len(s.broken); n > 0 && at-t.log.Records[s.broken[n-1]].At < newsDuration {
-		r := &t.log.Records[s.broken[n-1]]
+	if n := len(s.violations); n > 0 && at-t.log.Records[s.violations[n-1]].At < captionDuration {
+		r := &t.log.Records[s.violations[n-1]]
 		return "The check “" + t.log.Names.Text(r.Note) + "” has failed.", t.log.Names.Text(r.Value)
 	}
 	if !s.hasQuorum() {
 		return t.describeStall(s)
 	}
-	if i := s.news.record; i != none && at-t.log.Records[i].At < newsDuration {
-		return t.describeNews(s, &t.log.Records[i])
+	if i := s.caption.record; i != none && at-t.log.Records[i].At < captionDuration {
+		return t.describeEvent(s, &t.log.Records[i])
 	}
 	if candidates := t.withRole(s, "candidate"); candidates != 0 {
 		return t.describeElection(s, candidates)
@@ -33,16 +33,16 @@ func (t *Timeline) describe(s *state, at int64) (sentence, detail string) {
 		return "There is no leader, so nothing can be written.",
 			"When a server's election timer runs out, it waits a random time and starts a ballot."
 	}
-	if s.reach(id).Len() < s.quorum() {
+	if s.reachableMembers(id).Len() < s.quorum() {
 		detail = "It cannot complete any writes, and steps down when its own timer runs out."
 		if holder, left := t.leaseLeft(s, id); holder == id && left > 0 {
 			detail = "By its own clock its lease has not expired, so it still answers reads."
 		}
 		return t.name(id) + " still acts as the leader, but it cannot reach a majority.", detail
 	}
-	if c := s.nodes[id].open(); c != nil {
+	if c := s.nodes[id].firstUnchosen(); c != nil {
 		return t.name(id) + " asks the others to accept " + t.entryText(*c) + ".",
-			progress(c.votes&s.members, s.quorum(), "votes")
+			progressText(c.votes&s.members, s.quorum(), "votes")
 	}
 	if asked, wanted := t.pendingChange(s); wanted != 0 {
 		return t.describePending(s, asked, wanted)
@@ -56,7 +56,7 @@ func (t *Timeline) describePending(
 ) (sentence, detail string) {
 	sentence = "The membership change " + t.changeLabel(s.members, wanted) + " is waiting."
 	switch joining := wanted &^ s.members; {
-	case s.nodes[asked].cut.Has(s.leader()) || s.nodes[s.leader()].cut.Has(asked):
+	case s.nodes[asked].cutLinks.Has(s.leader()) || s.nodes[s.leader()].cutLinks.Has(asked):
 		return sentence, t.name(asked) + " has the request, but is cut off from the leader."
 	case joining != 0:
 		return sentence, t.names(joining) + " must reach the leader and catch up first."
@@ -65,13 +65,13 @@ func (t *Timeline) describePending(
 }
 
 func (t *Timeline) describeStall(s *state) (sentence, detail string) {
-	up, need := s.running().Len(), strconv.Itoa(s.quorum())
+	up, need := s.runningMembers().Len(), strconv.Itoa(s.quorum())
 	of := " of " + strconv.Itoa(s.members.Len()) + " servers "
 	detail = "The cluster waits rather than risk two different logs."
 	switch {
 	case up == 0:
 		detail = "Their logs are safe on their disks."
-		if slices.ContainsFunc(s.nodes, func(n node) bool { return n.forgetful || n.blank }) {
+		if slices.ContainsFunc(s.nodes, func(n node) bool { return n.lostWrites || n.diskBlank }) {
 			detail = "Some of their disks cannot be trusted to hold the log."
 		}
 		return "All servers are stopped.", detail
@@ -83,14 +83,15 @@ func (t *Timeline) describeStall(s *state) (sentence, detail string) {
 	return "No server can reach a majority. A write needs " + need + of[:len(of)-1] + ".", detail
 }
 
-func (t *Timeline) describeNews(s *state, r *trace.Record) (sentence, detail string) {
+func (t *Timeline) describeEvent(s *state, r *trace.Record) (sentence, detail string) {
 	name := t.name(r.Node)
-	switch s.news.topic {
-	case inherits:
-		return name + " found " + t.entryName(s.news.entry) + " in a promise and must finish it.",
+	switch s.caption.topic {
+	case topicInherited:
+		return name + " found " + t.entryName(s.caption.entry) +
+				" in a promise and must finish it.",
 			"It is now the leader, and for all it knows, slot " +
-				strconv.FormatInt(s.news.entry.slot, 10) + " is already chosen."
-	case replaces:
+				strconv.FormatInt(s.caption.entry.slot, 10) + " is already chosen."
+	case topicReplaced:
 		return t.describeReplacement(s, name)
 	}
 	switch r.Kind {
@@ -104,7 +105,7 @@ func (t *Timeline) describeNews(s *state, r *trace.Record) (sentence, detail str
 		if !s.members.Has(r.Node) {
 			return name + " has started.", "It must catch up with the log before it can join."
 		}
-		if n := &s.nodes[r.Node]; n.forgetful || n.blank {
+		if n := &s.nodes[r.Node]; n.lostWrites || n.diskBlank {
 			return name + " restarts, but its disk has forgotten promises and votes.",
 				"The other servers may still rely on them."
 		}
@@ -136,10 +137,11 @@ func (t *Timeline) describeNews(s *state, r *trace.Record) (sentence, detail str
 
 // describeReplacement describes an accepted entry that has given way to another.
 func (t *Timeline) describeReplacement(s *state, name string) (sentence, detail string) {
-	old := s.news.old
-	replaced := " is replaced by " + t.entryText(s.news.entry) + "."
+	old := s.caption.old
+	replaced := " is replaced by " + t.entryText(s.caption.entry) + "."
 	// With a safeguard removed, even a chosen entry can be replaced.
-	if t.decisionFor(old.slot, old.value, s.next) != nil && old.value != s.news.entry.value {
+	if t.decisionFor(old.slot, old.value, s.nextRecord) != nil &&
+		old.value != s.caption.entry.value {
 		return name + "'s entry" + replaced,
 			"A majority had already chosen " + t.entryName(old) + "."
 	}
@@ -149,10 +151,10 @@ func (t *Timeline) describeReplacement(s *state, name string) (sentence, detail 
 
 // describeLinks describes the network after a link was cut or repaired.
 func (t *Timeline) describeLinks(s *state, r *trace.Record) (sentence, detail string) {
-	near, cuts := s.side(r.From), check.Set(0)
+	near, cuts := s.partitionOf(r.From), check.Set(0)
 	for id := range s.nodes {
-		if s.shows(trace.Node(id)) {
-			cuts |= s.nodes[id].cut & s.members
+		if s.isVisible(trace.Node(id)) {
+			cuts |= s.nodes[id].cutLinks & s.members
 		}
 	}
 	link := "The link between " + t.name(min(r.From, r.To)) + " and " + t.name(max(r.From, r.To))
@@ -185,31 +187,31 @@ func (t *Timeline) describeElection(s *state, candidates check.Set) (sentence, d
 			"The highest ballot wins: " + t.name(best) + " has ballot " + ballotText(n.ballot) + "."
 	}
 	starts := " has not heard from a leader, so it starts ballot "
-	if n.prompted || s.leader() != trace.NoNode {
+	if n.scriptedBallot || s.leader() != trace.NoNode {
 		starts = " times out and starts ballot "
 	}
 	return t.name(best) + starts + ballotText(n.ballot) + ".",
-		progress(n.promises&s.members, s.quorum(), "promises")
+		progressText(n.promises&s.members, s.quorum(), "promises")
 }
 
 // describeIdle describes a cluster whose leader has nothing to propose.
 func (t *Timeline) describeIdle(s *state, id trace.Node) (sentence, detail string) {
 	detail = t.name(id) + " leads, and sends heartbeats while it waits for the next write."
-	if apart := s.running() &^ s.reach(id); apart != 0 {
+	if apart := s.runningMembers() &^ s.reachableMembers(id); apart != 0 {
 		detail = t.names(apart) + " cannot hear the leader, but a majority can."
-	} else if s.running() != s.members {
+	} else if s.runningMembers() != s.members {
 		detail = t.majorityText(s)
 	}
-	if s.choice == none {
+	if s.lastChosenRecord == none {
 		return t.name(id) + " is the leader.", detail
 	}
-	r := &t.log.Records[s.choice]
-	entry := t.entryText(t.credited(s, cellOf(r)))
+	r := &t.log.Records[s.lastChosenRecord]
+	entry := t.entryText(t.withChosenBallot(s, cellOf(r)))
 	return "A majority has accepted " + entry + ", so it is chosen.", detail
 }
 
 func (t *Timeline) majorityText(s *state) string {
-	return strconv.Itoa(s.running().Len()) + " of " + strconv.Itoa(s.members.Len()) +
+	return strconv.Itoa(s.runningMembers().Len()) + " of " + strconv.Itoa(s.members.Len()) +
 		" servers are up, which is still a majority."
 }
 
@@ -217,7 +219,7 @@ func (t *Timeline) messageText(s *state, r *trace.Record) string {
 	return "The message “" + t.label(s, r) + "” from " + t.name(r.From) + " to " + t.name(r.To)
 }
 
-func progress(have check.Set, need int, of string) string {
+func progressText(have check.Set, need int, of string) string {
 	return "It has " + strconv.Itoa(min(have.Len(), need)) + " of the " + strconv.Itoa(need) + " " +
 		of + " it needs."
 }

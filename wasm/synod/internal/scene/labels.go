@@ -30,7 +30,7 @@ func (t *Timeline) readKey(v trace.Value) (string, bool) { return t.arguments(v,
 
 // shortValue returns the short form of a value, such as x=1 for put(x,1).
 func (t *Timeline) shortValue(v trace.Value) string {
-	if t.real {
+	if t.realCluster {
 		return strings.TrimPrefix(t.log.Names.Text(v), "put ")
 	}
 	if args, ok := t.arguments(v, "put"); ok {
@@ -68,7 +68,7 @@ const longestLabel = 24
 
 // label returns the text on a message.
 func (t *Timeline) label(s *state, r *trace.Record) string {
-	kind, rest, entry := t.kindOf(r), t.shortValue(r.Value), t.carried(s, r)
+	kind, rest, entry := t.kindOf(r), t.shortValue(r.Value), t.firstEntryIn(s, r)
 	switch {
 	case t.isHeartbeat(r):
 		return "heartbeat"
@@ -76,7 +76,7 @@ func (t *Timeline) label(s *state, r *trace.Record) string {
 		return kind + " " + t.cellText(entry)
 	case t.kindOfEntry(entry) == noOpEntry:
 		return kind + " no-op"
-	case t.real: // the page shortens long keys and values
+	case t.realCluster: // the page shortens long keys and values
 		return strings.TrimSpace(kind + " " + rest)
 	case kind == "request":
 		return t.commandText(r.Value)
