@@ -287,6 +287,9 @@ async function complete(
   const line = doc.lineAt(context.pos);
   const word = context.matchBefore(/\S+/);
   if (!context.explicit && !line.text.trim()) return null;
+  // Ask again if the user types before the core has answered. Otherwise, after an outdated answer
+  // of null, CodeMirror shows no list until the next keystroke.
+  context.addEventListener("abort", () => undefined, { onDocChange: true });
   const said = await page.offered(doc.sliceString(0, context.pos), doc.sliceString(context.pos));
   const whole = word ? said.offers.some((o) => o.word === word.text) : said.ends;
   if (!context.explicit && whole) return null;
