@@ -50,7 +50,6 @@ func TestTwoRunsAreComparedAndOnePlayheadMovesBoth(t *testing.T) {
 }
 
 func TestComparedRunFollowsEditsToTheFirst(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#M-20")
 	p.press("#story", "Compare")

@@ -43,7 +43,6 @@ func (p *tab) saves(entry string) (name, text string) {
 }
 
 func TestRunIsExportedInEachFormat(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	useClipboard(t)
 	const value = "\"red; #1 `x`\""

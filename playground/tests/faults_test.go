@@ -53,7 +53,6 @@ func (p *tab) find(cursor string) (x, y float64) {
 }
 
 func TestNetworkActionsAreRecordedAsStatements(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	text := "protocol paxos\nproposers P1 P2\nacceptors A1 A2 A3\nlearners L1\n" +
 		"P1 proposes red with 1\nuntil 100ms\n"

@@ -24,7 +24,6 @@ func (p *tab) openEntry(id string) string {
 }
 
 func TestBackButtonReturnsToThePreviousRun(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
 	first := p.text("h1")

@@ -127,7 +127,6 @@ func TestEachTemplateRunsAndIsCanonical(t *testing.T) {
 }
 
 func TestReferencePanelFindsAndInsertsStatements(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, phone, "")
 	p.press(".tabs", "Scenario")

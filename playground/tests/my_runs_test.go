@@ -27,7 +27,6 @@ func (p *tab) crash(node string) {
 const savedRuns = `document.querySelectorAll(".my-runs .open").length`
 
 func TestMyRunsKeepsAnEditedRunAcrossVisits(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(twoProposers))+"&at=3")
 	p.openLibrary()

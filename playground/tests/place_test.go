@@ -29,7 +29,6 @@ func linkOf(t testing.TB, text []byte) string {
 }
 
 func TestDamagedLinkIsRefusedWithItsReason(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	whole := linkOf(t, []byte("title whole\nservers S1 S2\n"))
 	for name, link := range map[string]string{

@@ -126,7 +126,6 @@ func TestServerCanBeAddedAndRemoved(t *testing.T) {
 }
 
 func TestActionInThePastStartsABranchThatBackUndoes(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	p := openPlay(t, desk, playLink(t, playText(t, "at 20000ms try crash S1\n", 28_000)))
 	p.hasRole("S1", "stopped")
@@ -321,15 +320,29 @@ func (p playTab) leaveBy(element string) {
 	}, patience, patience/1000)
 }
 
-func TestPlayWorksOfflineAfterTheFirstVisit(t *testing.T) {
-	testenv.Soak(t)
-	t.Parallel()
+// openPlayOffline visits Play on a static site, takes the site down, and opens Play again.
+func openPlayOffline(t *testing.T) playTab {
+	t.Helper()
 	host := servePlain(t, makeSite(t), line{})
 	p := playTab{navigate(t, desk, host.URL, ""), desk}
 	p.tap(labelled("Pause")) // a running cluster would only use CPU time during the wait
 	p.wait(`navigator.serviceWorker.controller`)
 	host.put(gone)
 	p.leaveBy(labelled("Synod, start page"))
+	return p
+}
+
+func TestPlayWorksOfflineAfterTheFirstVisit(t *testing.T) {
+	t.Parallel()
+	p := openPlayOffline(t)
+	p.tap(server("S1"))
+	p.hasRole("S1", "stopped")
+}
+
+func TestLazilyLoadedViewsOfPlayWorkOffline(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openPlayOffline(t)
 	p.tap(server("S1"))
 	p.hasRole("S1", "stopped")
 

@@ -140,7 +140,6 @@ func TestSliderDescribesItsPositionInText(t *testing.T) {
 }
 
 func TestEventTableListsEveryEvent(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
 	p.press("#detail", "All")

@@ -107,7 +107,6 @@ func TestLinkPreservesTheSelectedNotation(t *testing.T) {
 }
 
 func TestEditorOffersOnlyValidCompletions(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "")
 	p.press(".tabs", "Scenario")

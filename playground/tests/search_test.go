@@ -72,7 +72,6 @@ func TestSearchResultIsShownWithItsBounds(t *testing.T) {
 }
 
 func TestCounterexampleOpensAsARunAndBackReturns(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, linkOf(t, []byte(half)))
 	p.shows(searchSection, "chosen-once is violated after 12 actions, and no sooner")

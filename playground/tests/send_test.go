@@ -94,7 +94,6 @@ func TestLinkIsCopiedAndSaysWhoCanOpenIt(t *testing.T) {
 }
 
 func TestSharedLinkUsesThePublicURL(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	useClipboard(t)
 	server := httptest.NewServer(playground.New(site,

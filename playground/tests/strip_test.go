@@ -4,12 +4,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/synodlab/synod/.ci/testenv"
 )
 
 func TestOverviewStripShowsTheWholeRun(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desk, "#M-55")
 	ink := `(() => { const c = document.querySelector("#strip"); const d = c.getContext("2d")

@@ -38,7 +38,6 @@ func nodeBox(name string) string {
 }
 
 func TestNodesAreAddedAndHiddenWithTheMouse(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	text := "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nP1 proposes red\n"
 	p := open(t, desk, linkOf(t, []byte(text)))

@@ -1,0 +1,77 @@
+package playground_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// quickTests names, for each feature of the page, a browser test that `make test` must run.
+var quickTests = map[string]string{
+	"Play":              "TestHomePageRunsAClusterWhoseLeaderStopsOnClick",
+	"Play's challenges": "TestForgetfulDisksLetTwoValuesBeChosen",
+	"Play's links":      "TestSharedLinkOpensTheSameRunAtTheSameMoment",
+	"rewinding Play":    "TestActionInThePastStartsABranchThatBackUndoes",
+
+	"lessons":         "TestEveryLessonPageWorksByClickingWhatItHighlights",
+	"ballot exercise": "TestBallotExerciseIsFinishedOnlyWithoutMistakes",
+	"lesson editor":   "TestTeacherWritesALessonAndSendsItAsALink",
+	"presenting":      "TestClickerStepsThroughALessonAndBack",
+	"embedding":       "TestIframeOpensInPresentationMode",
+	"game":            "TestGameLevelIsPlayedInThePicture",
+	"library search":  "TestEnterOpensTheBestMatchOfTheFinder",
+
+	"playback":            "TestPlayingReachesTheEndAndStops",
+	"state table":         "TestStateTablesMatchTheLecture",
+	"ballot table":        "TestBallotTableShowsBothValuesOfAReusedBallot",
+	"event list":          "TestEventTableListsEveryEvent",
+	"overview strip":      "TestOverviewStripShowsTheWholeRun",
+	"notations":           "TestWorkbenchDefaultsToTheCourseNotation",
+	"message faults":      "TestDroppingAMessageUpdatesTheScenarioAndItsLink",
+	"partitions and undo": "TestNetworkActionsAreRecordedAsStatements",
+	"adding nodes":        "TestNodesAreAddedAndHiddenWithTheMouse",
+	"scenario editor":     "TestEditorRerunsOnEditAndMarksErrorLines",
+	"completion":          "TestEditorOffersOnlyValidCompletions",
+	"templates":           "TestReferencePanelFindsAndInsertsStatements",
+	"comparison":          "TestComparedRunFollowsEditsToTheFirst",
+	"exhaustive search":   "TestSearchResultIsShownWithItsBounds",
+	"counterexamples":     "TestCounterexampleOpensAsARunAndBackReturns",
+	"Can this go wrong?":  "TestCanThisGoWrongReportsTheRunsOwnViolation",
+	"Why?":                "TestWhyPanelListsAnEarlierStateAndTheWholeQuorum",
+
+	"browser history": "TestBackButtonReturnsToThePreviousRun",
+	"My runs":         "TestMyRunsKeepsAnEditedRunAcrossVisits",
+	"copying a link":  "TestSharedLinkUsesThePublicURL",
+	"damaged links":   "TestDamagedLinkIsRefusedWithItsReason",
+	"opening files":   "TestDroppedFilesAreRecognizedByContent",
+	"export":          "TestRunIsExportedInEachFormat",
+	"clips":           "TestPhoneSavesAClipWithCaptions",
+	"offline use":     "TestPlayWorksOfflineAfterTheFirstVisit",
+	"phones":          "TestPhoneShowsClusterSentenceAndActionsTogether",
+	"keyboard":        "TestPlayWorksByKeyboardAndWithReducedMotion",
+
+	"real cluster": "TestClickKillsTheRealLeaderAndAnotherRestartsIt",
+	"key form":     "TestPageReadsAndWritesKeysOfItsCluster",
+}
+
+func TestEveryFeatureHasABrowserTestOutsideTheSoak(t *testing.T) {
+	files, err := filepath.Glob("tests/*_test.go")
+	require.NoError(t, err)
+	var source strings.Builder
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		source.Write(text)
+	}
+	for feature, test := range quickTests {
+		_, rest, found := strings.Cut(source.String(), "\nfunc "+test+"(")
+		body, _, _ := strings.Cut(rest, "\n}\n")
+		assert.True(t, found, "%s: %s does not exist", feature, test)
+		assert.False(t, strings.Contains(body, "testenv.Soak("),
+			"%s: %s runs only in the soak", feature, test)
+	}
+}
