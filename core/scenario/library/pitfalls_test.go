@@ -22,7 +22,7 @@ The code cites a scenario where it enforces the rule. To look at one:
     go run ./native/synod link B-14             # print its link for the playground
 
 *Breaks* names the [properties](../../../check) that are violated. Where it is empty, nothing unsafe
-happens: the scenario shows a cluster that stops, or a client that is misled.
+happens: the scenario shows a cluster that stops, a client that is misled, or the rule at work.
 
 | Id | Scenario | What happens | Breaks |
 |---|---|---|---|
