@@ -17,7 +17,7 @@ import (
 func TestAlarmsAreRaisedListedAndCleared(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
-	server := &maintenanceServer{endpoint{node: node}}
+	server := &maintenanceServer{endpoint{node: newBackend(node)}}
 	ask := func(action pb.AlarmRequest_AlarmAction, member uint64, alarm pb.AlarmType) (
 		[]*pb.AlarmMember, error) {
 		out, err := server.Alarm(t.Context(), &pb.AlarmRequest{

@@ -15,7 +15,7 @@ import (
 type authServer struct{ endpoint }
 
 func (s *authServer) headerNow() *pb.ResponseHeader {
-	return s.header(briefStatus(s.node).Revision)
+	return s.header(s.node.briefStatus().Revision)
 }
 
 // read returns the users and roles, including every acknowledged change. The caller must be root

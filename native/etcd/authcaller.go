@@ -117,7 +117,7 @@ func (e endpoint) judgeCall(ctx context.Context, header func(string) string,
 		}
 		// If no leader is known, refuse without trying to catch up. The exception is an unknown
 		// token: waiting for an election is better then, because some clients cannot log in again.
-		if caughtUp || code != kv.InvalidToken && briefStatus(e.node).LeaderID == 0 {
+		if caughtUp || code != kv.InvalidToken && e.node.briefStatus().LeaderID == 0 {
 			return nobody, refusal(code)
 		}
 		if err := catchUp(e, ctx); err != nil {

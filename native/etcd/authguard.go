@@ -135,7 +135,7 @@ func (e endpoint) guard(ctx context.Context, method string, request any) (contex
 		}
 	// Synod's own gRPC methods expose data that has passed through the node. Refuse them until the
 	// node is ready, because it does not know before then whether authentication is enabled.
-	case strings.HasPrefix(method, "/synod.") && briefStatus(e.node).NotReady && !e.isAstray():
+	case strings.HasPrefix(method, "/synod.") && e.node.briefStatus().NotReady && !e.isAstray():
 		return ctx, nodeError(ErrNotReady)
 	case e.auth() != nil || !e.caughtUp(): // users may have been added while the node was down
 		e.catchUp(ctx)
@@ -172,7 +172,7 @@ func (e endpoint) refuseIfEnabled(ctx context.Context) error {
 // isAstray reports whether this node's store has diverged from the others. Such a node follows the
 // log but serves no reads.
 func (e endpoint) isAstray() bool {
-	s := briefStatus(e.node)
+	s := e.node.briefStatus()
 	return s.Astray>>s.MemberID&1 != 0
 }
 
@@ -181,7 +181,7 @@ func (e endpoint) isAstray() bool {
 func (e endpoint) confirmWithin(ctx context.Context, wait time.Duration) error {
 	const pause = 50 * time.Millisecond
 	// Allow at least a second, so that an existing leader has time to answer.
-	limit := max(cmp.Or(wait, stretch(e.node, requestTimeout)), stretch(e.node, time.Second))
+	limit := max(cmp.Or(wait, e.node.stretch(requestTimeout)), e.node.stretch(time.Second))
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	// A diverged node cannot catch up, but must still serve the request that replaces it.
@@ -202,8 +202,8 @@ func (e endpoint) confirmWithin(ctx context.Context, wait time.Duration) error {
 // catchUp tries to apply all acknowledged writes, and ignores failure. It is for calls that must
 // also work without a leader.
 func (e endpoint) catchUp(ctx context.Context) {
-	if briefStatus(e.node).LeaderID != 0 {
-		ctx, cancel := context.WithTimeout(ctx, stretch(e.node, time.Second))
+	if e.node.briefStatus().LeaderID != 0 {
+		ctx, cancel := context.WithTimeout(ctx, e.node.stretch(time.Second))
 		defer cancel()
 		_ = e.confirm(ctx) // on failure, use the state that this node has
 	}

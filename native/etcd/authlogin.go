@@ -64,8 +64,8 @@ type logins struct {
 }
 
 func newEndpoint(node Node, o Logins) endpoint {
-	e := endpoint{node: node}
-	if a, ok := node.(Authority); ok {
+	e := endpoint{node: newBackend(node)}
+	if a := e.node.authority; a != nil {
 		// Anyone may attempt to log in, so hashing may use only half of the processors.
 		e.logins = &logins{node: a, ttl: cmp.Or(o.TokenTTL, 5*time.Minute), now: time.Now,
 			openLists: o.OpenLists,

@@ -32,8 +32,8 @@ func (s *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest)
 // number with which the new node must be started.
 func (s *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 	*pb.MemberAddResponse, error) {
-	p, ok := s.node.(planner)
-	if !ok {
+	p := s.node.planner
+	if p == nil {
 		return nil, notServed("Cluster.MemberAdd", "start the node with `synod serve --join`, "+
 			"then make it a voter with `synod member add`")
 	}
@@ -58,8 +58,8 @@ func (s *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequ
 // MemberUpdate announces the peer URLs at which a member will be restarted.
 func (s *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequest) (
 	*pb.MemberUpdateResponse, error) {
-	p, ok := s.node.(planner)
-	if !ok {
+	p := s.node.planner
+	if p == nil {
 		return nil, notServed("Cluster.MemberUpdate", "a member advertises its own address: "+
 			"restart it with the new address in `synod serve --peers`")
 	}
@@ -94,7 +94,7 @@ func (s *clusterServer) MemberPromote(ctx context.Context, r *pb.MemberPromoteRe
 // the members that were added but have not started.
 func (s *clusterServer) members() (out []*pb.Member) {
 	all := s.node.Status().Members
-	if p, ok := s.node.(planner); ok {
+	if p := s.node.planner; p != nil {
 		all = p.members()
 	}
 	for i := range all {

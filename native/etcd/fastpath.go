@@ -39,15 +39,15 @@ type starter struct {
 }
 
 func newStarts(e endpoint, counts *callMetrics) starts {
-	r, ok := e.node.(replica)
-	if !ok {
+	r := e.node.own
+	if r == nil {
 		return starts{work: func() {}}
 	}
 	s := starts{work: r.Work, methods: map[string]*starter{}}
 	for name, op := range map[string]kv.Op{"Range": kv.OpRange, "Put": kv.OpPut,
 		"DeleteRange": kv.OpDelete, "Txn": kv.OpTxn} {
 		path := "/etcdserverpb.KV/" + name
-		s.methods[path] = &starter{e, r, op, counts.of("unary", path)}
+		s.methods[path] = &starter{e, *r, op, counts.of("unary", path)}
 	}
 	return s
 }
@@ -123,13 +123,13 @@ var _ node.Waiter = (*started)(nil)
 
 // Gone implements node.Waiter.
 func (w *started) Gone() bool {
-	return w.call.Err() != nil || time.Since(w.began) > stretch(w.node, requestTimeout)
+	return w.call.Err() != nil || time.Since(w.began) > w.node.stretch(requestTimeout)
 }
 
 // Deadline returns the time after which the node may drop the command from whichever queue it is
 // in.
 func (w *started) Deadline() (time.Time, bool) {
-	latest := w.began.Add(stretch(w.node, requestTimeout))
+	latest := w.began.Add(w.node.stretch(requestTimeout))
 	if call, ok := w.call.(*rpc.Call); ok {
 		if at, known := call.Deadline(); known && at.Before(latest) {
 			return at, true
@@ -219,7 +219,7 @@ func (w *started) reply(message any, err error) {
 
 // message converts a response to etcd's message, which is valid until Flush.
 func (w *started) message(r *kv.Response) any {
-	status := briefStatus(w.node)
+	status := w.node.briefStatus()
 	return w.answer.convert(r, statusHeader(&status, r.Revision))
 }
 

@@ -45,7 +45,7 @@ func TestIdleWatchesAndShortReadsDoNotMakePutsCopyTheStore(t *testing.T) {
 	watched := bytesPerPut(t, n, func() {})
 
 	read := bytesPerPut(t, n, func() {
-		_, err := queryNode(n.(stateNode), readOf([]byte("a"), []byte("z")))
+		_, err := newBackend(n).query(readOf([]byte("a"), []byte("z")))
 		require.NoError(t, err)
 	})
 	t.Logf("%d bytes alone, %d with idle watches, %d with a read", alone, watched, read)

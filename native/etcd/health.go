@@ -43,8 +43,8 @@ func (s *healthServer) state() healthpb.HealthCheckResponse_ServingStatus {
 func (s *healthServer) Watch(r *healthpb.HealthCheckRequest,
 	stream healthpb.Health_WatchServer) error {
 	var stopped <-chan struct{} // stays nil, and never fires, if the node has no Done method
-	if node, tells := s.node.(Lessor); tells {
-		stopped = node.Done()
+	if s.node.lessor != nil {
+		stopped = s.node.lessor.Done()
 	}
 	tick := time.NewTicker(healthPause)
 	defer tick.Stop()

@@ -16,8 +16,8 @@ type kvServer struct {
 
 func (s *kvServer) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	request := rangeRequest(r)
-	if node, ok := s.node.(stateNode); ok && !r.CountOnly {
-		return s.rangeOf(ctx, node, &request, r.Serializable)
+	if s.node.state != nil && !r.CountOnly {
+		return s.rangeOf(ctx, &request, r.Serializable)
 	}
 	return execute[pb.RangeResponse](ctx, s, &request, r.Serializable)
 }
@@ -41,8 +41,8 @@ func (s *kvServer) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, 
 	}
 	request := txnRequest(r)
 	local := serializable(r.Success) && serializable(r.Failure)
-	if node, ok := s.node.(stateNode); ok && request.ReadOnly() {
-		return s.readTxn(ctx, node, &request, local)
+	if s.node.state != nil && request.ReadOnly() {
+		return s.readTxn(ctx, &request, local)
 	}
 	return execute[pb.TxnResponse](ctx, s, &request, local)
 }
@@ -76,11 +76,10 @@ func (s *kvServer) Compact(ctx context.Context, r *pb.CompactionRequest) (
 
 // awaitCompaction waits until this member has freed the compacted history. It returns gRPC errors.
 func (e endpoint) awaitCompaction(ctx context.Context) error {
-	node, ok := e.node.(interface{ AwaitCompaction(context.Context) error })
-	if !ok {
+	if e.node.compactor == nil {
 		return nil
 	}
-	if err := node.AwaitCompaction(ctx); err != nil {
+	if err := e.node.compactor.AwaitCompaction(ctx); err != nil {
 		return callError(err, ctx.Err(), true)
 	}
 	return nil

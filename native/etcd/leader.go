@@ -25,20 +25,20 @@ func requiresLeader(header func(string) string) bool {
 }
 
 // lacksLeader reports whether a call requires a leader, and none is known or expected soon.
-func lacksLeader(node Node, header func(string) string) bool {
+func lacksLeader(node *backend, header func(string) string) bool {
 	if !requiresLeader(header) {
 		return false
 	}
 	// A hand-over must not fail any request, so the call then waits for the next leader.
-	if r, ok := node.(replica); ok {
-		s := r.Node.Status()
+	if node.own != nil {
+		s := node.own.Node.Status()
 		return s.Leader == paxos.NoNode && !s.Electing
 	}
 	return node.Status().LeaderID == 0
 }
 
 // unaryWithLeader refuses requests that require a leader while none is known.
-func unaryWithLeader(node Node) grpc.UnaryServerInterceptor {
+func unaryWithLeader(node *backend) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any,
 		error) {
 		if lacksLeader(node, headersOf(ctx)) {
@@ -53,7 +53,7 @@ func unaryWithLeader(node Node) grpc.UnaryServerInterceptor {
 // ErrGRPCNoLeader ends a client's watch permanently, and clients reconnect immediately to a member
 // that has just started. If there is still no leader after that time, the handler's context is
 // canceled, and the client receives the error regardless of the handler's result.
-func streamWithLeader(node Node) grpc.StreamServerInterceptor {
+func streamWithLeader(node *backend) grpc.StreamServerInterceptor {
 	return func(service any, s grpc.ServerStream, _ *grpc.StreamServerInfo,
 		next grpc.StreamHandler) error {
 		if !requiresLeader(headersOf(s.Context())) {
@@ -84,9 +84,9 @@ func (s contextStream) Context() context.Context { return s.ctx }
 
 // awaitLeader waits until a leader is known. It returns ErrGRPCNoLeader if that takes more than a
 // few seconds (see the constant leaderless).
-func awaitLeader(ctx context.Context, node Node) error {
+func awaitLeader(ctx context.Context, node *backend) error {
 	for began := time.Now(); node.Status().LeaderID == 0; {
-		if time.Since(began) > stretch(node, leaderless) {
+		if time.Since(began) > node.stretch(leaderless) {
 			return rpctypes.ErrGRPCNoLeader
 		}
 		select {
@@ -98,7 +98,7 @@ func awaitLeader(ctx context.Context, node Node) error {
 	return nil
 }
 
-func watchLeader(ctx context.Context, node Node, end context.CancelCauseFunc) {
+func watchLeader(ctx context.Context, node *backend, end context.CancelCauseFunc) {
 	tick := time.NewTicker(leaderCheck)
 	defer tick.Stop()
 	seen := time.Now()
@@ -109,7 +109,7 @@ func watchLeader(ctx context.Context, node Node, end context.CancelCauseFunc) {
 		case now := <-tick.C:
 			if node.Status().LeaderID != 0 {
 				seen = now
-			} else if now.Sub(seen) > stretch(node, leaderless) {
+			} else if now.Sub(seen) > node.stretch(leaderless) {
 				end(rpctypes.ErrGRPCNoLeader)
 				return
 			}

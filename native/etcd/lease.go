@@ -26,14 +26,11 @@ type Lessor interface {
 }
 
 // leaseServer serves the Lease service.
-type leaseServer struct {
-	endpoint
-	lessor Lessor
-}
+type leaseServer struct{ endpoint }
 
 func (s *leaseServer) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (
 	*pb.LeaseGrantResponse, error) {
-	ttl := max(r.TTL, s.lessor.MinLeaseTTL())
+	ttl := max(r.TTL, s.node.lessor.MinLeaseTTL())
 	response, err := s.do(ctx, &kv.Request{
 		Op: kv.OpLeaseGrant, Lease: kv.Lease{ID: r.ID, TTL: ttl},
 	}, false)
@@ -67,7 +64,7 @@ func (s *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLive
 	}
 	answer := &pb.LeaseTimeToLiveResponse{Header: s.header(response.Revision), ID: r.ID, TTL: -1}
 	if l := response.Leases[0]; l.TTL > 0 {
-		answer.TTL = int64(s.lessor.LeaseTimeLeft(l) / time.Second)
+		answer.TTL = int64(s.node.lessor.LeaseTimeLeft(l) / time.Second)
 		answer.GrantedTTL, answer.Keys = l.TTL, response.Keys
 	}
 	return answer, nil
@@ -129,7 +126,7 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 			}
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-s.lessor.Done(): // let the client move to another member, and this server stop
+		case <-s.node.lessor.Done(): // let the client move to another member, and this server stop
 			return nodeError(ErrStopped)
 		}
 	}
@@ -157,7 +154,7 @@ func withWaiting(id int64, queue <-chan int64) []int64 {
 // already deleted.
 func (s *leaseServer) keepAlive(stream pb.Lease_LeaseKeepAliveServer, ids []int64) error {
 	header := s.header(s.node.Status().Revision)
-	leases, err := s.lessor.KeepAlive(stream.Context(), ids)
+	leases, err := s.node.lessor.KeepAlive(stream.Context(), ids)
 	switch {
 	case stream.Context().Err() != nil:
 		return stream.Context().Err()

@@ -86,7 +86,7 @@ func (e endpoint) check(r *kv.Request) error {
 // enlarge sets r.Large, which makes the store apply higher size limits to r. It reports false if
 // the flag is already set, or if the node or the operation does not support large requests.
 func (e endpoint) enlarge(r *kv.Request) bool {
-	if _, ok := e.node.(replica); !ok || r.Large || r.Op > kv.OpTxn {
+	if e.node.own == nil || r.Large || r.Op > kv.OpTxn {
 		return false
 	}
 	r.Large = true

@@ -32,8 +32,9 @@ func registerLocks(s grpc.ServiceRegistrar, kv pb.KVServer, leases *leaseServer,
 		adapter.LeaseServerToLeaseClient(leases), c, time.Second)}
 	c.Watcher = trustedWatcher{
 		clientv3.NewWatchFromWatchClient(adapter.WatchServerToWatchClient(watches), c)}
-	lockServer{v3lock.NewLockServer(c), c, leases.lessor}.register(s)
-	electionServer{v3election.NewElectionServer(c), c, leases.lessor, leases.endpoint}.register(s)
+	lessor := leases.node.lessor
+	lockServer{v3lock.NewLockServer(c), c, lessor}.register(s)
+	electionServer{v3election.NewElectionServer(c), c, lessor, leases.endpoint}.register(s)
 }
 
 // lockServer and electionServer wrap etcd's services to cancel waiting calls when the node stops.

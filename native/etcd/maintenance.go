@@ -71,16 +71,11 @@ func (s *maintenanceServer) HashKV(ctx context.Context, r *pb.HashKVRequest) (
 	}, nil
 }
 
-// defragmenter is a Node that can release unused memory and disk space on request.
-type defragmenter interface {
-	Defragment(context.Context) error
-}
-
 // Defragment returns once this member has released its unused memory and disk space.
 func (s *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (
 	*pb.DefragmentResponse, error) {
 	var err error
-	if node, ok := s.node.(defragmenter); ok {
+	if node := s.node.defragmenter; node != nil {
 		s.catchUp(ctx) // a compaction may just have been requested at another member
 		err = node.Defragment(ctx)
 	}

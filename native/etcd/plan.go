@@ -26,7 +26,7 @@ type planner interface {
 }
 
 func (r replica) add(ctx context.Context, urls []string, learner bool) (Member, error) {
-	ctx, cancel := context.WithTimeout(ctx, stretch(r, requestTimeout))
+	ctx, cancel := context.WithTimeout(ctx, r.stretch(requestTimeout))
 	defer cancel()
 	p, err := r.PlanMember(ctx, peerAddresses(urls), learner)
 	return r.planned(&p), planError(err)
@@ -36,7 +36,7 @@ func (r replica) update(ctx context.Context, id uint64, urls []string) error {
 	if id >= paxos.MaxNodes {
 		return rpctypes.ErrGRPCMemberNotFound
 	}
-	ctx, cancel := context.WithTimeout(ctx, stretch(r, requestTimeout))
+	ctx, cancel := context.WithTimeout(ctx, r.stretch(requestTimeout))
 	defer cancel()
 	return planError(r.PlanAddress(ctx, paxos.NodeID(id), peerAddresses(urls)))
 }

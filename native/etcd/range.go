@@ -43,10 +43,10 @@ func (s *kvServer) readAsCaller(ctx context.Context, request *kv.Request, local 
 }
 
 // storeFor returns a copy of the node's store from which to answer a request, if it is permitted.
-func (s *kvServer) storeFor(ctx context.Context, node stateNode, request *kv.Request, local bool) (
+func (s *kvServer) storeFor(ctx context.Context, request *kv.Request, local bool) (
 	store *kv.Store, err error) {
 	err = s.readAsCaller(ctx, request, local, func() (err error) {
-		if store, _, err = node.State(); err != nil {
+		if store, _, err = s.node.state.State(); err != nil {
 			return nodeError(err)
 		}
 		if code := store.Permits(request); code != kv.OK {
@@ -58,10 +58,10 @@ func (s *kvServer) storeFor(ctx context.Context, node stateNode, request *kv.Req
 }
 
 // query executes a read-only request. The response shares its keys and values with the store.
-func (s *kvServer) query(ctx context.Context, node stateNode, request *kv.Request, local bool) (
+func (s *kvServer) query(ctx context.Context, request *kv.Request, local bool) (
 	response kv.Response, err error) {
 	err = s.readAsCaller(ctx, request, local, func() (err error) {
-		if response, err = queryNode(node, request); err != nil {
+		if response, err = s.node.query(request); err != nil {
 			return nodeError(err)
 		}
 		if response.Code != kv.OK {
@@ -72,12 +72,12 @@ func (s *kvServer) query(ctx context.Context, node stateNode, request *kv.Reques
 	return response, err
 }
 
-func queryNode(node stateNode, request *kv.Request) (kv.Response, error) {
+func (b *backend) query(request *kv.Request) (kv.Response, error) {
 	// A node of this module copies its store only for a long read.
-	if r, ok := node.(replica); ok && !request.Large {
-		return r.Query(kv.AppendRequest(nil, request))
+	if b.own != nil && !request.Large {
+		return b.own.Query(kv.AppendRequest(nil, request))
 	}
-	store, _, err := node.State()
+	store, _, err := b.state.State()
 	if err != nil {
 		return kv.Response{}, err
 	}
@@ -85,9 +85,9 @@ func queryNode(node stateNode, request *kv.Request) (kv.Response, error) {
 }
 
 // rangeOf answers a range request. The response shares its keys and values with the store.
-func (s *kvServer) rangeOf(ctx context.Context, node stateNode, request *kv.Request, local bool) (
+func (s *kvServer) rangeOf(ctx context.Context, request *kv.Request, local bool) (
 	*pb.RangeResponse, error) {
-	response, err := s.query(ctx, node, request, local)
+	response, err := s.query(ctx, request, local)
 	if err != nil {
 		return nil, err
 	}
@@ -126,9 +126,9 @@ func (s *kvServer) rangeOf(ctx context.Context, node stateNode, request *kv.Requ
 
 // readTxn answers a read-only transaction. Keys and values are copied only once, when the
 // response is encoded.
-func (s *kvServer) readTxn(ctx context.Context, node stateNode, request *kv.Request, local bool) (
+func (s *kvServer) readTxn(ctx context.Context, request *kv.Request, local bool) (
 	*pb.TxnResponse, error) {
-	response, err := s.query(ctx, node, request, local)
+	response, err := s.query(ctx, request, local)
 	if err != nil {
 		return nil, err
 	}

@@ -79,7 +79,8 @@ func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
 		most         float64 // bytes allocated for one byte of the answer
 	}{{1000, 8000, 0.1}, {4000, 1000, 0.5}, {20_000, 100, 4}} {
 		a := newAnswers()
-		server, codec := &kvServer{endpoint{node: filled(c.pairs, c.bytes)}, a}, newCodec(a)
+		node := newBackend(filled(c.pairs, c.bytes))
+		server, codec := &kvServer{endpoint{node: node}, a}, newCodec(a)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		answer, err := server.Range(t.Context(),
@@ -102,7 +103,7 @@ func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
 func TestRangeInATransactionCopiesValuesOnce(t *testing.T) {
 	node := filled(1000, 8000)
 	a := newAnswers()
-	server, codec := &kvServer{endpoint{node: node}, a}, newCodec(a)
+	server, codec := &kvServer{endpoint{node: newBackend(node)}, a}, newCodec(a)
 	read := func() *pb.RequestOp {
 		return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{
 			Key: []byte("f/"), RangeEnd: []byte("f0")}}}

@@ -56,9 +56,8 @@ func (s *kvServer) RangeStream(r *pb.RangeRequest,
 // storeToStream is like storeFor, but first refuses requests that cannot be answered in chunks.
 func (s *kvServer) storeToStream(ctx context.Context, r *kv.Request, local bool) (*kv.Store,
 	error) {
-	node, lends := s.node.(stateNode)
 	switch q := &r.Range; {
-	case !lends:
+	case s.node.state == nil:
 		return nil, notServed("KV.RangeStream", "use Range with a limit to read in pages")
 	case q.Target != kv.SortByKey || q.Order == kv.SortDescend:
 		return nil, status.Error(codes.Unimplemented,
@@ -67,7 +66,7 @@ func (s *kvServer) storeToStream(ctx context.Context, r *kv.Request, local bool)
 		return nil, status.Error(codes.Unimplemented,
 			"RangeStream does not support revision filters")
 	}
-	return s.storeFor(ctx, node, r, local)
+	return s.storeFor(ctx, r, local)
 }
 
 // chunkWriter collects pairs into chunks and sends them. It stops after the first error.

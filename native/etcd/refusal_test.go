@@ -73,7 +73,7 @@ func TestCallerTimeoutIsReportedAsDeadlineExceeded(t *testing.T) {
 func TestServerSideTimeoutIsAnUnknownOutcome(t *testing.T) {
 	node := newMemoryNode()
 	node.failWith(func(context.Context, []byte) error { return context.DeadlineExceeded })
-	_, err := endpoint{node: node}.ask(t.Context(), nil, false, false)
+	_, err := endpoint{node: newBackend(node)}.ask(t.Context(), nil, false, false)
 	require.ErrorIs(t, err, ErrUnknownOutcome)
 }
 
@@ -83,11 +83,11 @@ func TestCanceledReadIsNotAnUnknownOutcome(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	read := kv.Request{Op: kv.OpRange, Range: kv.Range{Key: []byte("a")}}
-	_, err := endpoint{node: node}.do(ctx, &read, false)
+	_, err := endpoint{node: newBackend(node)}.do(ctx, &read, false)
 	require.Equal(t, codes.Canceled, status.Code(err))
 	require.NotContains(t, err.Error(), "unknown outcome")
 	write := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("a")}}
-	_, err = endpoint{node: node}.do(ctx, &write, false)
+	_, err = endpoint{node: newBackend(node)}.do(ctx, &write, false)
 	require.ErrorContains(t, err, "unknown outcome")
 }
 

@@ -52,22 +52,8 @@ func (r replica) change(ctx context.Context, op node.Op, id uint64) error {
 	return err
 }
 
-// briefStatus returns a node's status, but may omit Members. It is cheap enough to call for the
-// header of every response.
-func briefStatus(n Node) Status {
-	if r, ok := n.(replica); ok {
-		s := r.Node.Status()
-		return withoutMembers(&s)
-	}
-	return n.Status()
-}
-
-// stretch adapts a wait for other members to the node's election timeout; see base.Stretch.
-func stretch(n Node, wait time.Duration) time.Duration {
-	if r, ok := n.(replica); ok {
-		return base.Stretch(wait, r.ElectionTimeout())
-	}
-	return wait
+func (r replica) stretch(wait time.Duration) time.Duration {
+	return base.Stretch(wait, r.ElectionTimeout())
 }
 
 func withoutMembers(s *node.Status) Status {

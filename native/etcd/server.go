@@ -83,8 +83,9 @@ func settingsOf(node Node, opts []grpc.ServerOption) settings {
 	e.limits = limits
 	set.endpoint = e
 	// The metrics interceptor comes first, so that it also counts calls that the others refuse.
-	set.unary = append(set.unary, set.counts.calls.unary, unaryWithLeader(node), e.guardUnary)
-	set.stream = append(set.stream, set.counts.calls.stream, streamWithLeader(node), e.guardStream)
+	set.unary = append(set.unary, set.counts.calls.unary, unaryWithLeader(e.node), e.guardUnary)
+	set.stream = append(set.stream, set.counts.calls.stream, streamWithLeader(e.node),
+		e.guardStream)
 	return set
 }
 
@@ -101,24 +102,21 @@ func Register(s *grpc.Server, node Node) {
 // is the memory budget of the server's codec, or nil if the server uses another codec.
 func register(s grpc.ServiceRegistrar, e endpoint, progress time.Duration, answers *answers) (
 	watches *watchServer) {
-	node := e.node
 	kvs := &kvServer{e, answers}
 	kvs.register(s)
 	(&maintenanceServer{e}).register(s)
 	(&clusterServer{e}).register(s)
 	(&authServer{e}).register(s)
 	healthpb.RegisterHealthServer(s, &healthServer{endpoint: e})
-	lessor, isLessor := node.(Lessor)
-	leases := &leaseServer{e, lessor}
-	if isLessor {
+	leases := &leaseServer{e}
+	if e.node.lessor != nil {
 		leases.register(s)
 	}
-	follower, isFollower := node.(Follower)
-	watches = &watchServer{endpoint: e, follower: follower, progress: progress}
-	if isFollower {
+	watches = &watchServer{endpoint: e, progress: progress}
+	if e.node.follower != nil {
 		watches.register(s)
 	}
-	if isLessor && isFollower {
+	if e.node.lessor != nil && e.node.follower != nil {
 		registerLocks(s, kvs, leases, watches)
 	}
 	return watches
@@ -126,14 +124,14 @@ func register(s grpc.ServiceRegistrar, e endpoint, progress time.Duration, answe
 
 // endpoint holds the state that all services share: the node, the limits and the logins.
 type endpoint struct {
-	node   Node
+	node   *backend
 	limits Limits
 	logins *logins // nil if the node does not support users
 }
 
 // header returns the header for a response at the given revision.
 func (e endpoint) header(revision int64) *pb.ResponseHeader {
-	status := briefStatus(e.node)
+	status := e.node.briefStatus()
 	return statusHeader(&status, revision)
 }
 
@@ -197,7 +195,7 @@ func (e endpoint) ask(ctx context.Context, command []byte, read, local bool) ([]
 	if len(command) > kv.MaxCommandBytes {
 		limit += time.Duration(len(command)>>20) * time.Second
 	}
-	limit = stretch(e.node, limit)
+	limit = e.node.stretch(limit)
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	do, late := e.node.Do, ErrUnknownOutcome
@@ -207,7 +205,7 @@ func (e endpoint) ask(ctx context.Context, command []byte, read, local bool) ([]
 	answer, err := do(bounded, command)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		// A node of this module waits this long only if it has a leader, but cannot keep up.
-		if _, own := e.node.(replica); own && read && briefStatus(e.node).LeaderID != 0 {
+		if e.node.own != nil && read && e.node.briefStatus().LeaderID != 0 {
 			late = ErrBehind
 		}
 		err = fmt.Errorf("%w: no answer within %v", late, limit)

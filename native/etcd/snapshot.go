@@ -30,8 +30,7 @@ func (e endpoint) confirm(ctx context.Context) error {
 // caughtUp reports whether the node has caught up at least once since it started. A Node without a
 // CaughtUp method is assumed to have done so.
 func (e endpoint) caughtUp() bool {
-	node, ok := e.node.(interface{ CaughtUp() bool })
-	return !ok || node.CaughtUp()
+	return e.node.startup == nil || e.node.startup.CaughtUp()
 }
 
 // confirmAfterStart calls confirm if the node has not caught up since it started, and otherwise
@@ -55,8 +54,8 @@ func readNothing(c kv.Caller) *kv.Request {
 // confirm that, it contains whatever this member has, which may be the only copy left.
 func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	stream pb.Maintenance_SnapshotServer) error {
-	node, ok := s.node.(stateNode)
-	if !ok {
+	node := s.node.state
+	if node == nil {
 		return notServed("Maintenance.Snapshot", "`etcdctl make-mirror` copies all keys")
 	}
 	ctx := stream.Context()

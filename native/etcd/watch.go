@@ -48,7 +48,6 @@ type watchProgress struct {
 // store and distributes them. The hub exists only while at least one stream is open.
 type watchServer struct {
 	endpoint
-	follower Follower
 	progress time.Duration
 
 	mu  sync.Mutex
@@ -67,7 +66,7 @@ func (s *watchServer) join() *watchStream {
 			h.authority = s.logins.node
 		}
 		s.hub = h
-		go h.run(ctx, s.follower)
+		go h.run(ctx, s.node)
 	}
 	return h.open()
 }

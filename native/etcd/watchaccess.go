@@ -56,7 +56,7 @@ func (s *watchStream) admit(ctx context.Context, e endpoint, r *pb.WatchCreateRe
 func (s *watchStream) confirmNow(ctx context.Context, e endpoint) error {
 	// A stream waits for an election once, not once for each of its watches.
 	if time.Since(s.confirmed) < confirmationReuse ||
-		s.cutOff && briefStatus(e.node).LeaderID == 0 {
+		s.cutOff && e.node.briefStatus().LeaderID == 0 {
 		return nil
 	}
 	err := e.confirm(ctx)

@@ -136,12 +136,12 @@ func TestWatchesShareASlowCheckWithTheLeader(t *testing.T) {
 			return nil
 		})
 		for range 30 {
-			require.NoError(t, stream.confirmNow(t.Context(), endpoint{node: node}))
+			require.NoError(t, stream.confirmNow(t.Context(), endpoint{node: newBackend(node)}))
 			time.Sleep(time.Millisecond)
 		}
 		require.Equal(t, 1, node.confirmations())
 		time.Sleep(confirmationReuse)
-		require.NoError(t, stream.confirmNow(t.Context(), endpoint{node: node}))
+		require.NoError(t, stream.confirmNow(t.Context(), endpoint{node: newBackend(node)}))
 		require.Equal(t, 2, node.confirmations())
 	})
 }

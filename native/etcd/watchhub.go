@@ -88,13 +88,13 @@ func (h *watchHub) isOver() bool {
 }
 
 // run subscribes to the node's store, and distributes its events until ctx is done.
-func (h *watchHub) run(ctx context.Context, node Follower) {
+func (h *watchHub) run(ctx context.Context, node *backend) {
 	defer close(h.over)
-	if r, ok := node.(replica); ok {
+	if r := node.own; r != nil {
 		h.source = r // no watcher reads this before the first call of advance
 		h.err = r.FollowEvents(ctx, h.advance, h.advanceBy)
 	} else {
-		h.err = node.Follow(ctx, h.advance)
+		h.err = node.follower.Follow(ctx, h.advance)
 	}
 }
 

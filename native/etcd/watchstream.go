@@ -105,7 +105,7 @@ func (s *watchStream) receive(stream pb.Watch_WatchServer, server *watchServer) 
 		if create := r.GetCreateRequest(); create != nil {
 			err = s.admit(stream.Context(), server.endpoint, create)
 		}
-		switch now := server.follower.Stats(); {
+		switch now := server.node.follower.Stats(); {
 		case err == nil:
 			s.handle(r, now)
 		// End the stream, so that the client tries another member.
