@@ -25,10 +25,10 @@ import (
 	"strings"
 )
 
-// leastShare is the percentage of the statements that must be reached.
-const leastShare = 97
+// minPercent is the percentage of the statements that must be reached.
+const minPercent = 97
 
-const measured = "core/paxos"
+const measuredDir = "core/paxos"
 
 //go:embed exempt.txt
 var exemptions string
@@ -76,19 +76,19 @@ func checkStatements(blocks []block, verbose bool) error {
 			reached += b.statements
 		default:
 			missed = append(missed,
-				fmt.Sprintf("%s/%s:%d: %s", measured, b.file, b.line, b.function))
+				fmt.Sprintf("%s/%s:%d: %s", measuredDir, b.file, b.line, b.function))
 		}
 		all += b.statements
 	}
-	enough := all > 0 && reached*100 >= all*leastShare
+	enough := all > 0 && reached*100 >= all*minPercent
 	if verbose || !enough {
 		fmt.Println(strings.Join(missed, "\n"))
 	}
 	fmt.Printf("the simulators reach %d of %d statements in %s (%.1f%%); %d more are exempt\n",
-		reached, all, measured, 100*float64(reached)/float64(all), exempt)
+		reached, all, measuredDir, 100*float64(reached)/float64(all), exempt)
 	if !enough {
 		return fmt.Errorf("coverage is below %d%%; extend native/fuzz to reach the lines above",
-			leastShare)
+			minPercent)
 	}
 	return nil
 }
@@ -126,17 +126,17 @@ func (b *block) isExempt() bool {
 
 // simulate runs the simulators in dir, and returns the blocks of the measured package.
 func simulate(dir string, situations []situation) ([]block, error) {
-	if err := mirror(dir); err != nil {
+	if err := mirrorRepository(dir); err != nil {
 		return nil, err
 	}
-	if err := addProbes(filepath.Join(dir, measured), situations); err != nil {
+	if err := addProbes(filepath.Join(dir, measuredDir), situations); err != nil {
 		return nil, err
 	}
 	profile := filepath.Join(dir, "profile")
 	for _, args := range [][]string{
 		// The main package must be instrumented too, or the program writes no counters.
 		// With -trimpath, the build cache works although dir changes.
-		{"run", "-trimpath", "-cover", "-coverpkg=./" + measured + ",./.ci/simulate",
+		{"run", "-trimpath", "-cover", "-coverpkg=./" + measuredDir + ",./.ci/simulate",
 			"./.ci/simulate"},
 		{"run", "cmd/covdata", "textfmt", "-i", dir, "-o", profile},
 	} {
@@ -158,7 +158,7 @@ func parseProfile(dir, text string) (blocks []block, err error) {
 	sources := map[string]*source{}
 	for line := range strings.Lines(text) {
 		name, numbers, _ := strings.Cut(line, ":")
-		if !strings.HasSuffix(path.Dir(name), measured) || path.Base(name) == probeFile {
+		if !strings.HasSuffix(path.Dir(name), measuredDir) || path.Base(name) == probeFile {
 			continue
 		}
 		b := block{file: path.Base(name)}
@@ -189,7 +189,7 @@ type source struct {
 }
 
 func readSource(dir, name string) (*source, error) {
-	text, unread := os.ReadFile(filepath.Join(dir, measured, name))
+	text, unread := os.ReadFile(filepath.Join(dir, measuredDir, name))
 	s := &source{lines: strings.Split(string(text), "\n"), positions: token.NewFileSet()}
 	var err error
 	s.file, err = parser.ParseFile(s.positions, name, text, 0)

@@ -30,17 +30,17 @@ func ` + probeCall + `line string, reached bool) {
 }
 `
 
-// mirror makes dir look like the repository. The measured package is copied, and everything else
-// is a symbolic link.
-func mirror(dir string) error {
+// mirrorRepository makes dir look like the repository. The measured package is copied, and
+// everything else is a symbolic link.
+func mirrorRepository(dir string) error {
 	root, err := os.Getwd()
 	if err != nil {
 		return err
 	}
-	if err := os.CopyFS(filepath.Join(dir, measured), os.DirFS(measured)); err != nil {
+	if err := os.CopyFS(filepath.Join(dir, measuredDir), os.DirFS(measuredDir)); err != nil {
 		return err
 	}
-	for _, parent := range []string{".", filepath.Dir(measured)} {
+	for _, parent := range []string{".", filepath.Dir(measuredDir)} {
 		entries, err := os.ReadDir(parent)
 		if err != nil {
 			return err
@@ -85,5 +85,5 @@ func addProbe(files []string, s situation) error {
 				text[:at[1]], probeCall, s.name+"\n", s.condition, text[at[1]:]), 0o600)
 		}
 	}
-	return fmt.Errorf("situations.txt: %s has no method %s", measured, s.method)
+	return fmt.Errorf("situations.txt: %s has no method %s", measuredDir, s.method)
 }

@@ -15,18 +15,18 @@ import (
 // Building the simulators takes longer than killing most mutants, so they are built only once, with
 // all mutants included. Each mutated function is added as a copy next to the original. The original
 // calls the copy when the environment variable named by selector holds the mutant's number.
-const selector = "SYNOD_MUTANT"
+const selectorEnv = "SYNOD_MUTANT"
 
 const selectorFile = `package %s
 
 import ("os"; "strconv")
 
-var selectedMutant, _ = strconv.Atoi(os.Getenv("` + selector + `"))
+var selectedMutant, _ = strconv.Atoi(os.Getenv("` + selectorEnv + `"))
 `
 
-// bundle builds a package with all the given mutants included, numbered from 1. It runs the go
+// buildBundle builds a package with all the given mutants included, numbered from 1. It runs the go
 // command with the arguments verb, and writes the binary to program, in a temporary directory.
-func bundle(program string, mutants []mutant, of string, verb ...string) error {
+func buildBundle(program string, mutants []mutant, of string, verb ...string) error {
 	files := map[string]string{}
 	for i, m := range mutants {
 		dir := filepath.Dir(m.file)
@@ -80,14 +80,15 @@ func (m *mutant) brokenFunction(suffix string) (header, call, broken string, err
 		if !ok || strings.Contains(string(original), source(f.Pos(), f.End())) {
 			continue
 		}
-		return source(f.Pos(), f.Body.Lbrace+1), callOf(f, suffix),
+		return source(f.Pos(), f.Body.Lbrace+1), callMutatedCopy(f, suffix),
 			source(f.Pos(), f.Name.End()) + suffix + source(f.Name.End(), f.End()), nil
 	}
 	return "", "", "", fmt.Errorf("the mutant changes no function in %s", m.file)
 }
 
-// callOf returns statements that call the mutated copy of f with f's arguments, and then return.
-func callOf(f *ast.FuncDecl, suffix string) string {
+// callMutatedCopy returns statements that call the mutated copy of f with f's arguments, and then
+// return.
+func callMutatedCopy(f *ast.FuncDecl, suffix string) string {
 	var args []string
 	for _, field := range f.Type.Params.List {
 		for _, name := range field.Names {

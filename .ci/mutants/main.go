@@ -42,16 +42,16 @@ var table string
 
 // mutant is one entry of the table.
 type mutant struct {
-	name       string
-	file       string
-	old, new   string
-	equivalent string // why no test can kill the mutant; if empty, a test must kill it
-	search     string // a scenario whose searches must kill the mutant on their own; optional
-	tests      string // the package whose tests must kill the mutant; defaults to that of file
-	only       string // a pattern that selects some of those tests; optional
-	cases      string // a pattern for the damage cases that must kill it instead; optional
-	script     string // the regression script that must kill it instead; optional
-	simulators string // the expected result with -simulators; see simulators.go
+	name        string
+	file        string
+	old, new    string
+	equivalent  string // why no test can kill the mutant; if empty, a test must kill it
+	search      string // a scenario whose searches must kill the mutant on their own; optional
+	tests       string // the package whose tests must kill the mutant; defaults to that of file
+	testPattern string // a pattern that selects some of those tests; optional
+	cases       string // a pattern for the damage cases that must kill it instead; optional
+	script      string // the regression script that must kill it instead; optional
+	simulators  string // the expected result with -simulators; see simulators.go
 }
 
 func main() {
@@ -137,7 +137,7 @@ func parse(file, text string) ([]mutant, error) {
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		if len(all) == 0 || !all[len(all)-1].take(line) {
+		if len(all) == 0 || !all[len(all)-1].parseLine(line) {
 			return nil, fmt.Errorf("%s:%d: expected ==, file:, equivalent:, search:, "+
 				"tests:, cases:, script:, simulators:, - or +", file, number+1)
 		}
@@ -145,14 +145,14 @@ func parse(file, text string) ([]mutant, error) {
 	return all, nil
 }
 
-func (m *mutant) take(line string) bool {
+func (m *mutant) parseLine(line string) bool {
 	switch {
 	case strings.HasPrefix(line, "file: "):
 		m.file = line[len("file: "):]
 	case strings.HasPrefix(line, "equivalent: "):
 		m.equivalent = line[len("equivalent: "):]
 	case strings.HasPrefix(line, "tests: "):
-		m.tests, m.only, _ = strings.Cut(line[len("tests: "):], " ")
+		m.tests, m.testPattern, _ = strings.Cut(line[len("tests: "):], " ")
 	case strings.HasPrefix(line, "cases: "):
 		m.cases, m.tests = line[len("cases: "):], storesim
 	case strings.HasPrefix(line, "script: "):
@@ -189,17 +189,18 @@ func (m *mutant) apply() (string, error) {
 // These are the timeouts for the first and second group of tests. A timeout counts as killing the
 // mutant. The first group normally takes seconds.
 const (
-	firstLimit = time.Minute
-	lastLimit  = 3 * time.Minute
+	firstGroupTimeout  = time.Minute
+	secondGroupTimeout = 3 * time.Minute
 )
 
-// seeded matches the tests that run in the second group. Randomized tests kill many mutants but are
-// slow. Examples can hang forever on a mutant, and they run even after an earlier test has failed.
-const seeded = "Agree|MatchesTheReferenceModel|TestTranscriptReplay|^Example"
+// seededTests matches the tests that run in the second group. Randomized tests kill many mutants
+// but are slow. Examples can hang forever on a mutant, and they run even after an earlier test has
+// failed.
+const seededTests = "Agree|MatchesTheReferenceModel|TestTranscriptReplay|^Example"
 
-// never matches the tests that are always skipped. They compare the hash of a run, which any
+// skippedTests matches the tests that are always skipped. They compare the hash of a run, which any
 // mutation changes, so they would kill every mutant without showing that its rule is tested.
-const never = "TestRunHashIsPlatformIndependent|TestHashAndSnapshotArePlatformIndependent"
+const skippedTests = "TestRunHashIsPlatformIndependent|TestHashAndSnapshotArePlatformIndependent"
 
 // test runs the tests with the mutated file contents, and reports whether the mutant survives.
 func (m *mutant) test(broken string) (lives bool, err error) {
@@ -212,10 +213,10 @@ func (m *mutant) test(broken string) (lives bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if err := m.searched(dir, overlay); err != nil {
+	if err := m.checkSearch(dir, overlay); err != nil {
 		return false, err
 	}
-	tests, err := m.build(dir, overlay, "./"+m.testedIn())
+	tests, err := m.build(dir, overlay, "./"+m.testPackage())
 	if err != nil {
 		return false, err
 	}
@@ -243,18 +244,19 @@ var failedCase = regexp.MustCompile(`-case (\S+: [^:]+)`)
 
 // firstFailure runs the tests, and returns the name of one that fails, or "" if all pass.
 func (m *mutant) firstFailure(tests string) (string, error) {
-	if m.only != "" {
-		return m.killer(tests, "-test.run="+m.only, lastLimit)
+	if m.testPattern != "" {
+		return m.findKillingTest(tests, "-test.run="+m.testPattern, secondGroupTimeout)
 	}
 	if m.cases == "" {
-		by, err := m.killer(tests, "-test.skip="+seeded+"|"+never, firstLimit)
+		by, err := m.findKillingTest(tests, "-test.skip="+seededTests+"|"+skippedTests,
+			firstGroupTimeout)
 		if err != nil || by != "" {
 			return by, err
 		}
-		return m.killer(tests, "-test.run="+seeded, lastLimit)
+		return m.findKillingTest(tests, "-test.run="+seededTests, secondGroupTimeout)
 	}
 	cmd := exec.Command(tests, "-test.run=TestAllDamage", "-cases", m.cases)
-	cmd.Dir, cmd.Env = m.testedIn(), append(os.Environ(), "SYNOD_SOAK=1")
+	cmd.Dir, cmd.Env = m.testPackage(), append(os.Environ(), "SYNOD_SOAK=1")
 	out, err := cmd.CombinedOutput()
 	if name := failedCase.FindSubmatch(out); name != nil {
 		return string(name[1]), nil
@@ -266,25 +268,25 @@ func (m *mutant) firstFailure(tests string) (string, error) {
 	return "", nil
 }
 
-func (m *mutant) testedIn() string { return cmp.Or(m.tests, filepath.Dir(m.file)) }
+func (m *mutant) testPackage() string { return cmp.Or(m.tests, filepath.Dir(m.file)) }
 
-// library is the package whose tests run the scenarios.
-const library = "./core/scenario/library"
+// scenarioPackage is the package whose tests run the scenarios.
+const scenarioPackage = "./core/scenario/library"
 
-// searched runs the mutant's search scenario, if it has one, and returns an error unless a search
-// finds a violation. The scenario could also fail because of its other expectations, so searched
-// looks for the search's message in the output instead of using the exit status.
-func (m *mutant) searched(dir, overlay string) error {
+// checkSearch runs the mutant's search scenario, if it has one, and returns an error unless a
+// search finds a violation. The scenario could also fail because of its other expectations, so
+// searched looks for the search's message in the output instead of using the exit status.
+func (m *mutant) checkSearch(dir, overlay string) error {
 	if m.search == "" {
 		return nil
 	}
-	tests, err := m.build(dir, overlay, library)
+	tests, err := m.build(dir, overlay, scenarioPackage)
 	if err != nil {
 		return err
 	}
 	cmd := exec.Command(tests, "-test.run=^TestEveryScenarioPasses$/^"+m.search+"$",
-		"-test.timeout", lastLimit.String())
-	cmd.Dir = library
+		"-test.timeout", secondGroupTimeout.String())
+	cmd.Dir = scenarioPackage
 	if out, _ := cmd.CombinedOutput(); !strings.Contains(string(out), " is violated after ") {
 		return fmt.Errorf("%s: the searches of %s found no violation:\n%s", m.name, m.search, out)
 	}
@@ -304,15 +306,15 @@ func (m *mutant) build(dir, overlay, of string) (string, error) {
 }
 
 var (
-	failed = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)`)
-	hung   = regexp.MustCompile(`(?m)^\s*running tests:\s*(\S+)`)
+	failedTest = regexp.MustCompile(`(?m)^\s*--- FAIL: (\S+)`)
+	hungTest   = regexp.MustCompile(`(?m)^\s*running tests:\s*(\S+)`)
 )
 
-// killer runs the tests selected by the flag which. It returns the name of the first test that
-// fails, or "" if all pass.
-func (m *mutant) killer(tests, which string, limit time.Duration) (string, error) {
+// findKillingTest runs the tests selected by the flag which. It returns the name of the first test
+// that fails, or "" if all pass.
+func (m *mutant) findKillingTest(tests, which string, limit time.Duration) (string, error) {
 	cmd := exec.Command(tests, which, "-test.failfast", "-test.timeout", limit.String())
-	cmd.Dir = m.testedIn()
+	cmd.Dir = m.testPackage()
 	out, err := cmd.CombinedOutput()
 	exit := (*exec.ExitError)(nil)
 	if err == nil {
@@ -321,10 +323,10 @@ func (m *mutant) killer(tests, which string, limit time.Duration) (string, error
 	if !errors.As(err, &exit) {
 		return "", err
 	}
-	if name := failed.FindSubmatch(out); name != nil {
+	if name := failedTest.FindSubmatch(out); name != nil {
 		return string(name[1]), nil
 	}
-	if name := hung.FindSubmatch(out); name != nil {
+	if name := hungTest.FindSubmatch(out); name != nil {
 		return string(name[1]) + " (timed out)", nil
 	}
 	return "a panic", nil

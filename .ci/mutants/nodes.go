@@ -20,9 +20,9 @@ var nodesTable string
 // storesim is the package whose tests run the whole-node simulation.
 const storesim = "native/internal/storesim"
 
-// leastFinds is how many of the fixed seeds must find a mutant. One find may be luck, which the
-// next change to the node would take away.
-const leastFinds = 3
+// minFindingSeeds is how many of the fixed seeds must find a mutant. One find may be luck, which
+// the next change to the node would take away.
+const minFindingSeeds = 3
 
 var (
 	passedScript = regexp.MustCompile(`--- PASS: (TestRegressions/\S+)`)
@@ -35,12 +35,12 @@ func runScripts(all []mutant, wanted *regexp.Regexp) error {
 	all = slices.DeleteFunc(slices.Clone(all), func(m mutant) bool {
 		return m.script == "" || !wanted.MatchString(m.name)
 	})
-	return killInNodes(all, judgeScript, func(m mutant) []string {
+	return killInNodes(all, checkScriptOutput, func(m mutant) []string {
 		return []string{"-test.v", "-test.run=^TestRegressions$/^" + m.script + "$"}
 	})
 }
 
-func judgeScript(out string) (found string, err error) {
+func checkScriptOutput(out string) (found string, err error) {
 	check := failedCheck.FindString(out)
 	if name := passedScript.FindStringSubmatch(out); name != nil {
 		return "", fmt.Errorf("%s passes", name[1])
@@ -56,15 +56,15 @@ func simulateNodes(all []mutant, wanted *regexp.Regexp) error {
 	all = slices.DeleteFunc(slices.Clone(all), func(m mutant) bool {
 		return m.simulators != wholeNode || !wanted.MatchString(m.name)
 	})
-	return killInNodes(all, judgeSeeds, func(mutant) []string {
+	return killInNodes(all, checkSeedOutput, func(mutant) []string {
 		return []string{"-test.run=^TestSeedsWithMembershipChangesPass$"}
 	})
 }
 
-func judgeSeeds(out string) (found string, err error) {
+func checkSeedOutput(out string) (found string, err error) {
 	finds := failedSeed.FindAllString(out, -1)
-	if len(finds) < leastFinds {
-		return "", fmt.Errorf("%d seeds find it, want at least %d", len(finds), leastFinds)
+	if len(finds) < minFindingSeeds {
+		return "", fmt.Errorf("%d seeds find it, want at least %d", len(finds), minFindingSeeds)
 	}
 	return fmt.Sprintf("%s, and %d more seeds", finds[0], len(finds)-1), nil
 }
@@ -82,13 +82,13 @@ func killInNodes(all []mutant, judge func(out string) (string, error),
 	}
 	defer os.RemoveAll(dir)
 	tests := filepath.Join(dir, "tests")
-	if err := bundle(tests, all, "./"+storesim, "test", "-c", "-vet=off"); err != nil {
+	if err := buildBundle(tests, all, "./"+storesim, "test", "-c", "-vet=off"); err != nil {
 		return err
 	}
 	run := func(m mutant, number int) ([]byte, error) {
 		cmd := exec.Command(tests, append(flags(m), "-test.timeout", simulationLimit.String())...)
 		cmd.Dir = storesim
-		cmd.Env = append(os.Environ(), "SYNOD_SOAK=1", fmt.Sprint(selector, "=", number))
+		cmd.Env = append(os.Environ(), "SYNOD_SOAK=1", fmt.Sprint(selectorEnv, "=", number))
 		return cmd.CombinedOutput()
 	}
 	var faults []error

@@ -44,7 +44,8 @@ func checkPins(root fs.FS, all []mutant) error {
 		for _, decl := range file.Decls {
 			f, _ := decl.(*ast.FuncDecl)
 			tied := f != nil && slices.ContainsFunc(all, func(m mutant) bool {
-				return m.tests == path.Dir(name) && m.only == f.Name.Name && m.equivalent == ""
+				return m.tests == path.Dir(name) && m.testPattern == f.Name.Name &&
+					m.equivalent == ""
 			})
 			if seeds := pinnedSeeds(decl); len(seeds) > 1 || len(seeds) == 1 && !tied {
 				faults = append(faults, fmt.Errorf("%s pins the seeds %v; store a scenario or a "+

@@ -8,7 +8,7 @@ import (
 )
 
 func TestPinnedSeedNeedsItsOwnMutant(t *testing.T) {
-	all := []mutant{{tests: "a", only: "TestTied"}, {tests: "b", only: "TestFree"}}
+	all := []mutant{{tests: "a", testPattern: "TestTied"}, {tests: "b", testPattern: "TestFree"}}
 	for source, allowed := range map[string]bool{
 		`func TestFree() { Run(1, o) }`:                              true,
 		`func TestFree() { for seed := range 200 { Run(seed, o) } }`: true,

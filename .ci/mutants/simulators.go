@@ -23,8 +23,9 @@ const (
 	wholeNode = "whole-node" // the random simulation of whole nodes must kill it; see nodes.go
 )
 
-// leastShare is the minimum percentage of safety-breaking mutants that the simulators must kill.
-const leastShare = 90
+// minKillPercent is the minimum percentage of safety-breaking mutants that the simulators must
+// kill.
+const minKillPercent = 90
 
 // simulationLimit is far longer than a normal simulation. A simulation that exceeds it is stuck in
 // an endless loop.
@@ -46,7 +47,7 @@ func simulateAll(all []mutant, wanted *regexp.Regexp) error {
 	}
 	defer os.RemoveAll(dir)
 	program := filepath.Join(dir, "simulate")
-	if err := bundle(program, all, "./.ci/simulate", "build"); err != nil {
+	if err := buildBundle(program, all, "./.ci/simulate", "build"); err != nil {
 		return err
 	}
 	if found, err := simulate(program, 0); err != nil || found != "" {
@@ -76,8 +77,8 @@ func simulateAll(all []mutant, wanted *regexp.Regexp) error {
 	}
 	fmt.Printf("killed %d of %d mutants that break safety, not counting the required ones\n",
 		killed, counted)
-	if wanted.String() == "" && killed*100 < counted*leastShare {
-		faults = append(faults, fmt.Errorf("the kill rate is below %d%%", leastShare))
+	if wanted.String() == "" && killed*100 < counted*minKillPercent {
+		faults = append(faults, fmt.Errorf("the kill rate is below %d%%", minKillPercent))
 	}
 	return errors.Join(faults...)
 }
@@ -88,7 +89,7 @@ func simulate(program string, mutant int) (found string, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), simulationLimit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, "-adversary=10000", "-search")
-	cmd.Env = append(os.Environ(), fmt.Sprint(selector, "=", mutant))
+	cmd.Env = append(os.Environ(), fmt.Sprint(selectorEnv, "=", mutant))
 	out, err := cmd.CombinedOutput()
 	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) {
 		return "", err

@@ -16,9 +16,9 @@ const (
 	layerType    = "application/vnd.oci.image.layer.v1.tar+gzip"
 )
 
-// nobody is the ID of the user that the container runs as. The user has no name, because the image
-// has no /etc/passwd.
-const nobody = 65532
+// containerUID is the ID of the user that the container runs as. The user has no name, because the
+// image has no /etc/passwd.
+const containerUID = 65532
 
 type platform struct {
 	Architecture string `json:"architecture"`
@@ -63,10 +63,10 @@ type config struct {
 	} `json:"rootfs"`
 }
 
-// old is an entry of Docker's legacy manifest.json. Podman, skopeo and Docker with the containerd
-// image store read the OCI index. Other Docker engines read manifest.json, which cannot describe
-// platforms, so it gives the image for each architecture a separate tag.
-type old struct {
+// legacyManifest is an entry of Docker's legacy manifest.json. Podman, skopeo and Docker with the
+// containerd image store read the OCI index. Other Docker engines read manifest.json, which cannot
+// describe platforms, so it gives the image for each architecture a separate tag.
+type legacyManifest struct {
 	Config   string
 	RepoTags []string
 	Layers   []string
@@ -77,40 +77,40 @@ type old struct {
 type image struct {
 	files  tarball
 	images []descriptor
-	old    []old
+	legacy []legacyManifest
 }
 
-// blob adds data to the layout as a file named after its digest, and returns its descriptor.
-func (i *image) blob(kind string, data []byte) descriptor {
+// addBlob adds data to the layout as a file named after its digest, and returns its descriptor.
+func (i *image) addBlob(kind string, data []byte) descriptor {
 	d := descriptor{MediaType: kind, Digest: digest(data), Size: len(data)}
-	i.files.file(place(d), 0o644, data)
+	i.files.addFile(blobPath(d), 0o644, data)
 	return d
 }
 
-func place(d descriptor) string { return "blobs/" + strings.Replace(d.Digest, ":", "/", 1) }
+func blobPath(d descriptor) string { return "blobs/" + strings.Replace(d.Digest, ":", "/", 1) }
 
-func (i *image) encoded(kind string, v any) (descriptor, error) {
+func (i *image) addJSON(kind string, v any) (descriptor, error) {
 	data, err := json.Marshal(v)
-	return i.blob(kind, data), err
+	return i.addBlob(kind, data), err
 }
 
 // add adds the image for one architecture. It contains the synod binary, /data for the node's data,
 // and /tmp for the temporary files of `synod play`.
 func (i *image) add(r *release, processor string, synod []byte) error {
 	var files tarball
-	files.file("synod", 0o755, synod)
-	files.folder("data", 0o700, nobody)
-	files.folder("tmp", 0o1777, 0)
-	plain, err := files.bytes(r.made)
+	files.addFile("synod", 0o755, synod)
+	files.addDir("data", 0o700, containerUID)
+	files.addDir("tmp", 0o1777, 0)
+	plain, err := files.bytes(r.commitTime)
 	if err != nil {
 		return err
 	}
-	packed, err := zipped(plain)
+	packed, err := gzipped(plain)
 	if err != nil {
 		return err
 	}
-	layer := i.blob(layerType, packed)
-	c := config{platform: platform{processor, "linux"}, Created: r.made}
+	layer := i.addBlob(layerType, packed)
+	c := config{platform: platform{processor, "linux"}, Created: r.commitTime}
 	c.Config.User = "65532:65532"
 	c.Config.ExposedPorts = map[string]struct{}{"2379/tcp": {}, "2380/tcp": {}, "2381/tcp": {}}
 	c.Config.Entrypoint = []string{"/synod"}
@@ -118,18 +118,19 @@ func (i *image) add(r *release, processor string, synod []byte) error {
 	c.Config.Volumes = map[string]struct{}{"/data": {}}
 	c.Config.Labels = r.labels()
 	c.RootFS.Type, c.RootFS.DiffIDs = "layers", []string{digest(plain)}
-	about, err := i.encoded(configType, c)
+	about, err := i.addJSON(configType, c)
 	if err != nil {
 		return err
 	}
-	m, err := i.encoded(manifestType, manifest{2, manifestType, about, []descriptor{layer}})
+	m, err := i.addJSON(manifestType, manifest{2, manifestType, about, []descriptor{layer}})
 	if err != nil {
 		return err
 	}
 	m.Platform = &c.platform
 	i.images = append(i.images, m)
-	i.old = append(i.old, old{place(about), []string{"synod:" + r.tag() + "-" + processor},
-		[]string{place(layer)}})
+	i.legacy = append(i.legacy, legacyManifest{blobPath(about),
+		[]string{"synod:" + r.tag() + "-" + processor},
+		[]string{blobPath(layer)}})
 	return nil
 }
 
@@ -145,7 +146,7 @@ func (r *release) tag() string { return strings.ReplaceAll(r.version, "+", "-") 
 
 // write writes the images for all architectures as one tar archive.
 func (i *image) write(r *release) error {
-	all, err := i.encoded(indexType, index{2, indexType, i.images})
+	all, err := i.addJSON(indexType, index{2, indexType, i.images})
 	if err != nil {
 		return err
 	}
@@ -157,17 +158,17 @@ func (i *image) write(r *release) error {
 	}{
 		{"oci-layout", map[string]string{"imageLayoutVersion": "1.0.0"}},
 		{"index.json", index{2, indexType, []descriptor{all}}},
-		{"manifest.json", i.old},
+		{"manifest.json", i.legacy},
 	} {
 		data, err := json.Marshal(file.v)
 		if err != nil {
 			return err
 		}
-		i.files.file(file.name, 0o644, data)
+		i.files.addFile(file.name, 0o644, data)
 	}
-	data, err := i.files.bytes(r.made)
+	data, err := i.files.bytes(r.commitTime)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(r.out, "synod_"+r.version+"_image.tar"), data, 0o644)
+	return os.WriteFile(filepath.Join(r.outDir, "synod_"+r.version+"_image.tar"), data, 0o644)
 }

@@ -16,13 +16,14 @@ import (
 // archive.
 func built(t *testing.T) map[string][]byte {
 	t.Helper()
-	r := &release{out: t.TempDir(), version: "1.2.3+dirty", commit: "c0ffee", made: time.Unix(9, 0)}
+	r := &release{outDir: t.TempDir(), version: "1.2.3+dirty", commit: "c0ffee",
+		commitTime: time.Unix(9, 0)}
 	var i image
-	for _, processor := range processors {
+	for _, processor := range architectures {
 		require.NoError(t, i.add(r, processor, []byte("the command for "+processor)))
 	}
 	require.NoError(t, i.write(r))
-	f, err := os.Open(filepath.Join(r.out, "synod_1.2.3+dirty_image.tar"))
+	f, err := os.Open(filepath.Join(r.outDir, "synod_1.2.3+dirty_image.tar"))
 	require.NoError(t, err)
 	defer f.Close()
 	files := map[string][]byte{}
@@ -41,7 +42,7 @@ func built(t *testing.T) map[string][]byte {
 // is nil.
 func follow(t *testing.T, files map[string][]byte, d descriptor, into any) {
 	t.Helper()
-	data := files[place(d)]
+	data := files[blobPath(d)]
 	require.Equal(t, d.Digest, digest(data))
 	require.Len(t, data, d.Size)
 	if into != nil {
@@ -56,15 +57,15 @@ func TestImageHasABinaryForEachArchitecture(t *testing.T) {
 	require.Equal(t, "1.2.3-dirty",
 		top.Manifests[0].Annotations["org.opencontainers.image.ref.name"])
 	follow(t, files, top.Manifests[0], &all)
-	require.Len(t, all.Manifests, len(processors))
+	require.Len(t, all.Manifests, len(architectures))
 	for i, d := range all.Manifests {
-		require.Equal(t, processors[i], d.Platform.Architecture)
+		require.Equal(t, architectures[i], d.Platform.Architecture)
 		var m manifest
 		follow(t, files, d, &m)
 		follow(t, files, m.Layers[0], nil)
 		var c config
 		follow(t, files, m.Config, &c)
-		require.Equal(t, processors[i], c.Architecture)
+		require.Equal(t, architectures[i], c.Architecture)
 		require.Equal(t, "65532:65532", c.Config.User)
 	}
 }

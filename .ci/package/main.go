@@ -21,23 +21,23 @@ import (
 	synod "github.com/synodlab/synod/core/release"
 )
 
-// processors lists the target architectures. The output directory has a subdirectory with the
+// architectures lists the target architectures. The output directory has a subdirectory with the
 // binary for each.
-var processors = []string{"amd64", "arm64"}
+var architectures = []string{"amd64", "arm64"}
 
 // release holds the information that all packages built from one commit share.
 type release struct {
-	out     string // the output directory
-	command string // a synod binary for this machine, used to generate the man pages
-	version string // without the leading "v"
-	commit  string
-	made    time.Time // when the commit was made
+	outDir     string // the output directory
+	command    string // a synod binary for this machine, used to generate the man pages
+	version    string // without the leading "v"
+	commit     string
+	commitTime time.Time // when the commit was made
 }
 
 func main() {
 	command := flag.String("command", "bin/synod", "path of a synod binary for this machine")
 	flag.Parse()
-	r := &release{out: flag.Arg(0), command: *command, version: synod.Version}
+	r := &release{outDir: flag.Arg(0), command: *command, version: synod.Version}
 	if err := r.write(); err != nil {
 		fmt.Fprintln(os.Stderr, "package:", err)
 		os.Exit(1)
@@ -45,17 +45,17 @@ func main() {
 }
 
 func (r *release) write() error {
-	if err := r.identify(); err != nil {
+	if err := r.readCommit(); err != nil {
 		return err
 	}
 	var image image
-	for _, processor := range processors {
+	for _, processor := range architectures {
 		dir := r.name(processor)
-		err := os.Rename(filepath.Join(r.out, processor), filepath.Join(r.out, dir))
+		err := os.Rename(filepath.Join(r.outDir, processor), filepath.Join(r.outDir, dir))
 		if err != nil {
 			return err
 		}
-		if err := r.fill(filepath.Join(r.out, dir)); err != nil {
+		if err := r.addSupportFiles(filepath.Join(r.outDir, dir)); err != nil {
 			return err
 		}
 		if err := r.tarball(dir); err != nil {
@@ -64,14 +64,14 @@ func (r *release) write() error {
 		if err := r.deb(dir, processor); err != nil {
 			return err
 		}
-		synod, err := os.ReadFile(filepath.Join(r.out, dir, "synod"))
+		synod, err := os.ReadFile(filepath.Join(r.outDir, dir, "synod"))
 		if err != nil {
 			return err
 		}
 		if err := image.add(r, processor, synod); err != nil {
 			return err
 		}
-		if err := os.RemoveAll(filepath.Join(r.out, dir)); err != nil {
+		if err := os.RemoveAll(filepath.Join(r.outDir, dir)); err != nil {
 			return err
 		}
 	}
@@ -82,19 +82,19 @@ func (r *release) name(processor string) string {
 	return "synod_" + r.version + "_linux_" + processor
 }
 
-// identify reads the commit hash and commit time from the build information of a binary.
-func (r *release) identify() error {
-	info, err := buildinfo.ReadFile(filepath.Join(r.out, processors[0], "synod"))
+// readCommit reads the commit hash and commit time from the build information of a binary.
+func (r *release) readCommit() error {
+	info, err := buildinfo.ReadFile(filepath.Join(r.outDir, architectures[0], "synod"))
 	if err != nil {
 		return err
 	}
-	r.made = time.Unix(0, 0).UTC()
+	r.commitTime = time.Unix(0, 0).UTC()
 	for _, s := range info.Settings {
 		switch s.Key {
 		case "vcs.revision":
 			r.commit = s.Value
 		case "vcs.time":
-			if r.made, err = time.Parse(time.RFC3339, s.Value); err != nil {
+			if r.commitTime, err = time.Parse(time.RFC3339, s.Value); err != nil {
 				return err
 			}
 		}
@@ -102,9 +102,9 @@ func (r *release) identify() error {
 	return nil
 }
 
-// fill adds the files that ship with the binary to dir: the systemd files, README, licenses, shell
-// completions and man pages.
-func (r *release) fill(dir string) error {
+// addSupportFiles adds the files that ship with the binary to dir: the systemd files, README,
+// licenses, shell completions and man pages.
+func (r *release) addSupportFiles(dir string) error {
 	const unit = ".ci/package/"
 	for to, from := range map[string]string{"synod.service": unit + "synod.service",
 		"synod.default": unit + "synod.default", "README.md": "README.md"} {
@@ -136,7 +136,7 @@ func (r *release) fill(dir string) error {
 
 func (r *release) tarball(dir string) error {
 	var t tarball
-	err := filepath.WalkDir(filepath.Join(r.out, dir), func(path string, d os.DirEntry,
+	err := filepath.WalkDir(filepath.Join(r.outDir, dir), func(path string, d os.DirEntry,
 		err error) error {
 		if err != nil || d.IsDir() {
 			return err
@@ -145,7 +145,7 @@ func (r *release) tarball(dir string) error {
 		if err != nil {
 			return err
 		}
-		name, err := filepath.Rel(r.out, path)
+		name, err := filepath.Rel(r.outDir, path)
 		if err != nil {
 			return err
 		}
@@ -153,21 +153,21 @@ func (r *release) tarball(dir string) error {
 		if d.Name() == "synod" {
 			mode = 0o755
 		}
-		t.file(filepath.ToSlash(name), mode, data)
+		t.addFile(filepath.ToSlash(name), mode, data)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	plain, err := t.bytes(r.made)
+	plain, err := t.bytes(r.commitTime)
 	if err != nil {
 		return err
 	}
-	packed, err := zipped(plain)
+	packed, err := gzipped(plain)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(r.out, dir+".tar.gz"), packed, 0o644)
+	return os.WriteFile(filepath.Join(r.outDir, dir+".tar.gz"), packed, 0o644)
 }
 
 // deb builds the Debian package with nfpm. It runs nfpm in dir, because the paths in nfpm.yaml are
@@ -180,9 +180,9 @@ func (r *release) deb(dir, processor string) error {
 	c := exec.Command("go", "tool", "-modfile="+filepath.Join(tools, "tools.mod"), "nfpm",
 		"package", "--config", filepath.Join(tools, "nfpm.yaml"), "--packager", "deb",
 		"--target", filepath.Join("..", dir+".deb"))
-	c.Dir = filepath.Join(r.out, dir)
+	c.Dir = filepath.Join(r.outDir, dir)
 	c.Env = append(os.Environ(), "ARCH="+processor, "VERSION="+r.version,
-		"SOURCE_DATE_EPOCH="+strconv.FormatInt(r.made.Unix(), 10))
+		"SOURCE_DATE_EPOCH="+strconv.FormatInt(r.commitTime.Unix(), 10))
 	return run(c)
 }
 

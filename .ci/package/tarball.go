@@ -15,12 +15,12 @@ type tarball struct {
 	bodies  [][]byte
 }
 
-func (t *tarball) file(name string, mode int64, data []byte) {
+func (t *tarball) addFile(name string, mode int64, data []byte) {
 	t.headers = append(t.headers, tar.Header{Name: name, Mode: mode, Size: int64(len(data))})
 	t.bodies = append(t.bodies, data)
 }
 
-func (t *tarball) folder(name string, mode int64, owner int) {
+func (t *tarball) addDir(name string, mode int64, owner int) {
 	t.headers = append(t.headers, tar.Header{Typeflag: tar.TypeDir, Name: name + "/", Mode: mode,
 		Uid: owner, Gid: owner})
 	t.bodies = append(t.bodies, nil)
@@ -43,7 +43,7 @@ func (t *tarball) bytes(made time.Time) ([]byte, error) {
 	return all.Bytes(), err
 }
 
-func zipped(data []byte) ([]byte, error) {
+func gzipped(data []byte) ([]byte, error) {
 	var small bytes.Buffer
 	w, err := gzip.NewWriterLevel(&small, gzip.BestCompression)
 	if err != nil {

@@ -110,5 +110,5 @@ func (c control) goal(text string) (goal, error) {
 	if broken == nil {
 		return goal{}, fmt.Errorf("the model has no invariant %s", c.breaks)
 	}
-	return goal{c.mistake + " breaks the proof", deny(step(m, a, small), broken), "sat"}, nil
+	return goal{c.mistake + " breaks the proof", negate(step(m, a, small), broken), "sat"}, nil
 }

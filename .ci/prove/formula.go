@@ -18,11 +18,11 @@ var precedence = map[string]int{
 	"!=": comparison, "<": comparison, "<=": comparison, "+": sum, "-": sum, "*": product,
 }
 
-// typed reads an expression of the given sort.
-func (p *parser) typed(want string) *expr { return p.as(want, p.binary(implication)) }
+// exprOfSort reads an expression of the given sort.
+func (p *parser) exprOfSort(want string) *expr { return p.checkSort(want, p.binary(implication)) }
 
-// as checks that e has the given sort. The literal none gets its sort here.
-func (p *parser) as(want string, e *expr) *expr {
+// checkSort checks that e has the given sort. The literal none gets its sort here.
+func (p *parser) checkSort(want string, e *expr) *expr {
 	if e.sort == "" && want != boolSort && want != timeSort {
 		e.sort = want
 	}
@@ -36,7 +36,7 @@ func (p *parser) as(want string, e *expr) *expr {
 func (p *parser) binary(least int) *expr {
 	left := p.operand()
 	for precedence[p.peek()] >= least {
-		op := p.take()
+		op := p.nextToken()
 		level := precedence[op]
 		tighter := level + 1
 		if level == implication {
@@ -50,7 +50,7 @@ func (p *parser) binary(least int) *expr {
 			operands, result = timeSort, timeSort
 		}
 		left = &expr{op: op, sort: result,
-			args: []*expr{p.as(operands, left), p.as(operands, right)}}
+			args: []*expr{p.checkSort(operands, left), p.checkSort(operands, right)}}
 		if op[0] == '<' && !p.isOrdered(operands) {
 			p.fail("the sort %s is not ordered", operands)
 		}
@@ -59,7 +59,7 @@ func (p *parser) binary(least int) *expr {
 }
 
 func (p *parser) operand() *expr {
-	switch word := p.take(); word {
+	switch word := p.nextToken(); word {
 	case "(":
 		e := p.binary(implication)
 		p.expect(")")
@@ -71,10 +71,10 @@ func (p *parser) operand() *expr {
 	case "none":
 		return &expr{op: word}
 	case "not":
-		return &expr{op: word, sort: boolSort, args: []*expr{p.as(boolSort, p.operand())}}
+		return &expr{op: word, sort: boolSort, args: []*expr{p.checkSort(boolSort, p.operand())}}
 	case "forall", "exists":
 		bound := p.variables(":")
-		body := p.typed(boolSort)
+		body := p.exprOfSort(boolSort)
 		p.scope = p.scope[:len(p.scope)-len(bound)]
 		return &expr{op: word, sort: boolSort, bound: bound, args: []*expr{body}}
 	default:
@@ -93,7 +93,7 @@ func (p *parser) call(name string) *expr {
 	e, separator := &expr{op: "call", symbol: s, sort: s.result}, "("
 	for _, param := range s.params {
 		p.expect(separator)
-		e.args, separator = append(e.args, p.typed(param.sort)), ","
+		e.args, separator = append(e.args, p.exprOfSort(param.sort)), ","
 	}
 	if len(s.params) > 0 {
 		p.expect(")")

@@ -41,7 +41,7 @@ func generate(m *model) ([]byte, error) {
 // action writes a method that performs a, or returns the first requirement that does not hold.
 func (g *generator) action(index int, a *action) {
 	g.printf("\nfunc (m *model) %s(%s) error {", a.name, goParams(a.params))
-	args := mapped(a.params, func(v variable) string { return v.name })
+	args := mapSlice(a.params, func(v variable) string { return v.name })
 	for _, c := range a.requirements {
 		g.printf("if !%s {\nreturn &rejection{%q, %q,\n%q,\n[]any{%s}}\n}", goExpr(c.formula),
 			a.name, strings.Join(args, " "), c.name, strings.Join(args, ", "))
@@ -57,7 +57,7 @@ func (g *generator) action(index int, a *action) {
 func goAssignment(a assignment) string {
 	name, value := a.target.symbol.name, goExpr(a.value)
 	text := fmt.Sprintf("m.%s = %s", name, value)
-	if args := mapped(a.target.args, goExpr); len(args) > 0 {
+	if args := mapSlice(a.target.args, goExpr); len(args) > 0 {
 		text = fmt.Sprintf("m.%s.set(%s, %s)", name, strings.Join(args, ", "), value)
 	}
 	if a.condition != nil {
@@ -76,17 +76,17 @@ func goStateType(f *symbol) string {
 	if len(f.params) == 0 {
 		return goType(f.result)
 	}
-	keys := mapped(f.params, func(v variable) string { return goType(v.sort) })
+	keys := mapSlice(f.params, func(v variable) string { return goType(v.sort) })
 	return fmt.Sprintf("table%d[%s, %s]", len(keys), strings.Join(keys, ", "), goType(f.result))
 }
 
 func goParams(all []variable) string {
-	params := mapped(all, func(v variable) string { return v.name + " " + goType(v.sort) })
+	params := mapSlice(all, func(v variable) string { return v.name + " " + goType(v.sort) })
 	return strings.Join(params, ", ")
 }
 
 func goExpr(e *expr) string {
-	args := mapped(e.args, goExpr)
+	args := mapSlice(e.args, goExpr)
 	switch e.op {
 	case "variable":
 		return e.name

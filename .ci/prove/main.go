@@ -30,7 +30,7 @@ var (
 	printOnly = flag.Bool("print", false, "print the goals as SMT-LIB instead of checking them")
 	write     = flag.Bool("generate", false, "write "+generatedFile)
 	solver    = flag.String("z3", "z3", "the `path` of z3")
-	limit     = flag.Duration("timeout", 5*time.Minute, "the time limit for each goal")
+	timeout   = flag.Duration("timeout", 5*time.Minute, "the time limit for each goal")
 )
 
 func main() {
@@ -85,7 +85,7 @@ func checkAll(all []goal) error {
 			continue
 		}
 		began := time.Now()
-		failures = append(failures, g.check(*solver, *limit))
+		failures = append(failures, g.check(*solver, *timeout))
 		answers[g.want]++
 		if *verbose {
 			fmt.Printf("%6.2f s  %s\n", time.Since(began).Seconds(), g.claim)

@@ -78,8 +78,8 @@ func (e *expr) uses(matches func(*symbol) bool) bool {
 	return slices.ContainsFunc(e.args, func(arg *expr) bool { return arg.uses(matches) })
 }
 
-// named returns the claims that have one of the given names.
-func named(all []claim, names ...string) []claim {
+// claimsNamed returns the claims that have one of the given names.
+func claimsNamed(all []claim, names ...string) []claim {
 	return slices.DeleteFunc(slices.Clone(all), func(c claim) bool {
 		return !slices.Contains(names, c.name)
 	})

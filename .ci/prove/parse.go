@@ -42,7 +42,7 @@ func parse(text string) (m *model, err error) {
 		p.declaration()
 	}
 	for _, c := range p.invariants {
-		if len(named(p.invariants, c.using...)) != len(c.using) {
+		if len(claimsNamed(p.invariants, c.using...)) != len(c.using) {
 			return nil, fmt.Errorf("%s uses an invariant that is not declared", c.name)
 		}
 	}
@@ -62,7 +62,7 @@ func (p *parser) peek() string {
 	return p.text[p.tokens[0][0]:p.tokens[0][1]]
 }
 
-func (p *parser) take() string {
+func (p *parser) nextToken() string {
 	word := p.peek()
 	if word == "" {
 		p.fail("the file ends too early")
@@ -72,17 +72,17 @@ func (p *parser) take() string {
 }
 
 // skip takes the next token if it is the given word, and reports whether it did.
-func (p *parser) skip(word string) bool { return p.peek() == word && p.take() == word }
+func (p *parser) skip(word string) bool { return p.peek() == word && p.nextToken() == word }
 
 func (p *parser) expect(word string) {
-	if found := p.take(); found != word {
+	if found := p.nextToken(); found != word {
 		p.fail("expected %q, but found %q", word, found)
 	}
 }
 
 // newName reads a name that is not in use, so that no name can hide another.
 func (p *parser) newName() string {
-	name := p.take()
+	name := p.nextToken()
 	if !identifier.MatchString(name) {
 		p.fail("expected a name, but found %q", name)
 	}
@@ -113,7 +113,7 @@ func (p *parser) isOrdered(name string) bool {
 
 func (p *parser) declaration() {
 	p.scope = nil
-	switch keyword := p.take(); keyword {
+	switch keyword := p.nextToken(); keyword {
 	case "ordered":
 		p.expect("sort")
 		p.sorts = append(p.sorts, sort{p.newName(), true})
@@ -123,9 +123,9 @@ func (p *parser) declaration() {
 		s := &symbol{kind: keyword, name: p.newName(), params: p.parameters(), result: boolSort}
 		if keyword == "define" {
 			p.expect("=")
-			s.body = p.typed(boolSort)
+			s.body = p.exprOfSort(boolSort)
 		} else if p.isSort(p.peek()) {
-			s.result = p.take()
+			s.result = p.nextToken()
 		}
 		p.symbols = append(p.symbols, s)
 	case "assume":
@@ -133,15 +133,15 @@ func (p *parser) declaration() {
 	case "invariant", "theorem":
 		p.invariants = append(p.invariants, p.claim())
 	case "action":
-		a := p.head()
+		a := p.actionHeader()
 		for !p.skip("}") {
 			a.assignments = append(a.assignments, p.assignment())
 		}
 		p.actions = append(p.actions, a)
 	case "lemma":
-		a := p.head()
+		a := p.actionHeader()
 		p.expect("show")
-		a.conclusion = p.typed(boolSort)
+		a.conclusion = p.exprOfSort(boolSort)
 		p.expect("}")
 		p.lemmas = append(p.lemmas, a)
 	default:
@@ -152,9 +152,9 @@ func (p *parser) declaration() {
 func (p *parser) claim() claim {
 	name := p.newName()
 	p.expect(":")
-	c := claim{name: name, formula: p.typed(boolSort)}
+	c := claim{name: name, formula: p.exprOfSort(boolSort)}
 	for more := p.skip("using"); more; more = p.skip(",") {
-		c.using = append(c.using, p.take())
+		c.using = append(c.using, p.nextToken())
 	}
 	return c
 }
@@ -184,7 +184,7 @@ func (p *parser) variables(closing string) []variable {
 		if p.peek() == "," {
 			continue
 		}
-		name := p.take()
+		name := p.nextToken()
 		if !p.isSort(name) {
 			p.fail("expected a sort, but found %q", name)
 		}
@@ -197,13 +197,13 @@ func (p *parser) variables(closing string) []variable {
 	}
 }
 
-// head reads an action or a lemma up to the end of its requirements.
-func (p *parser) head() *action {
+// actionHeader reads an action or a lemma up to the end of its requirements.
+func (p *parser) actionHeader() *action {
 	a := &action{name: p.newName(), params: p.parameters()}
 	p.expect("{")
 	for p.skip("require") {
 		start := p.end
-		formula := p.typed(boolSort)
+		formula := p.exprOfSort(boolSort)
 		if formula.uses((*symbol).ghost) {
 			p.fail("a requirement cannot read a ghost variable")
 		}
@@ -218,14 +218,14 @@ func (p *parser) assignment() (a assignment) {
 		a.bound = p.variables(":")
 	}
 	if p.skip("if") {
-		a.condition = p.typed(boolSort)
+		a.condition = p.exprOfSort(boolSort)
 		p.expect(":")
 	}
 	if a.target = p.operand(); a.target.symbol == nil || !a.target.symbol.mutable() {
 		p.fail("only a state or ghost variable can be assigned")
 	}
 	p.expect(":=")
-	a.value = p.typed(a.target.sort)
+	a.value = p.exprOfSort(a.target.sort)
 	p.scope = p.scope[:len(p.scope)-len(a.bound)]
 	p.checkAssignment(a)
 	return a

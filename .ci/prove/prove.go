@@ -24,7 +24,7 @@ func goals(m *model) (all []goal) {
 	start.assume(m.assumptions)
 	start.initialize()
 	for _, c := range m.invariants {
-		all = append(all, goal{c.name + " holds at the start", deny(start, c.formula), "unsat"})
+		all = append(all, goal{c.name + " holds at the start", negate(start, c.formula), "unsat"})
 	}
 	for _, a := range m.actions {
 		// An impossible action would preserve anything.
@@ -37,7 +37,7 @@ func goals(m *model) (all []goal) {
 	}
 	for _, a := range m.lemmas {
 		all = append(all, goal{a.name + " is possible", step(m, a, small).String(), "sat"},
-			goal{a.name + " holds", deny(step(m, a, unbounded), a.conclusion), "unsat"})
+			goal{a.name + " holds", negate(step(m, a, unbounded), a.conclusion), "unsat"})
 	}
 	return all
 }
@@ -47,13 +47,13 @@ func goals(m *model) (all []goal) {
 func preservation(m *model, a *action, i int) goal {
 	c, s := m.invariants[i], newScript(m, unbounded)
 	s.assume(m.assumptions)
-	s.assume(append(named(m.invariants, c.using...), c))
+	s.assume(append(claimsNamed(m.invariants, c.using...), c))
 	s.perform(a)
 	// Only the earlier invariants may be assumed after the step, or the proof would be circular.
-	s.assume(slices.DeleteFunc(named(m.invariants[:i], c.using...), func(used claim) bool {
+	s.assume(slices.DeleteFunc(claimsNamed(m.invariants[:i], c.using...), func(used claim) bool {
 		return !used.formula.uses(a.assigns)
 	}))
-	return goal{a.name + " preserves " + c.name, deny(s, c.formula), "unsat"}
+	return goal{a.name + " preserves " + c.name, negate(s, c.formula), "unsat"}
 }
 
 func (a *action) assigns(f *symbol) bool {
@@ -74,8 +74,8 @@ func step(m *model, a *action, size scale) *script {
 	return s
 }
 
-// deny returns a script that is satisfiable if the formula can be false at the end of s.
-func deny(s *script, formula *expr) string {
+// negate returns a script that is satisfiable if the formula can be false at the end of s.
+func negate(s *script, formula *expr) string {
 	return s.String() + apply("assert", apply("not", s.formula(formula))) + "\n"
 }
 

@@ -33,7 +33,7 @@ func newScript(m *model, size scale) *script {
 			s.define(f, f.params, s.formula(f.body))
 			continue
 		}
-		sorts := mapped(f.params, func(v variable) string { return v.sort })
+		sorts := mapSlice(f.params, func(v variable) string { return v.sort })
 		s.printf("(declare-fun %s (%s) %s)", s.name(f), strings.Join(sorts, " "), f.result)
 	}
 	return s
@@ -128,12 +128,12 @@ func (s *script) assign(a assignment) {
 		conditions = append(conditions, s.formula(a.condition))
 	}
 	f := a.target.symbol
-	old := apply(s.name(f), mapped(params, func(v variable) string { return v.name })...)
+	old := apply(s.name(f), mapSlice(params, func(v variable) string { return v.name })...)
 	s.set(f, params, apply("ite", apply("and", conditions...), s.formula(a.value), old))
 }
 
 func (s *script) formula(e *expr) string {
-	args := mapped(e.args, s.formula)
+	args := mapSlice(e.args, s.formula)
 	switch e.op {
 	case "variable":
 		return e.name
@@ -172,11 +172,11 @@ func apply(function string, args ...string) string {
 }
 
 func bindings(all []variable) string {
-	pairs := mapped(all, func(v variable) string { return apply(v.name, v.sort) })
+	pairs := mapSlice(all, func(v variable) string { return apply(v.name, v.sort) })
 	return "(" + strings.Join(pairs, " ") + ")"
 }
 
-func mapped[T any](all []T, f func(T) string) (texts []string) {
+func mapSlice[T any](all []T, f func(T) string) (texts []string) {
 	for _, x := range all {
 		texts = append(texts, f(x))
 	}

@@ -8,10 +8,10 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// agents returns a search model that runs the single-decree proposers and acceptors of core/paxos.
-// The model has two proposers, three acceptors and one value. numbers is how many different
-// proposal numbers the proposers may use. Each node has its own state.
-func agents(numbers int) explore.Real {
+// agentModel returns a search model that runs the single-decree proposers and acceptors of
+// core/paxos. The model has two proposers, three acceptors and one value. numbers is how many
+// different proposal numbers the proposers may use. Each node has its own state.
+func agentModel(numbers int) explore.Real {
 	paxos := protocols.Find("paxos")
 	options := paxos.Given(func(string) []string { return nil })
 	place := &sim.Place{
@@ -25,7 +25,7 @@ func agents(numbers int) explore.Real {
 	judged := paxos.Judged(place, options)
 	goals := []string{"chosen-once"}
 	return explore.NewActors(&explore.Scene{
-		Place: place, Goals: goals, Begin: beginning(paxos, place, options),
+		Place: place, Goals: goals, Begin: worldFactory(paxos, place, options),
 		Judge: check.Config{Log: place.Log, Checks: goals, Quorum: judged.Quorum,
 			Acceptors:  check.SetOf(judged.Acceptors...),
 			AcceptKind: judged.Accept, AcceptPromises: judged.AcceptPromises},
@@ -34,7 +34,7 @@ func agents(numbers int) explore.Real {
 	})
 }
 
-func beginning(
+func worldFactory(
 	paxos *protocols.Protocol, place *sim.Place, options protocols.Options,
 ) func(*sim.World) *sim.World {
 	return func(w *sim.World) *sim.World {

@@ -1,6 +1,6 @@
 // Command explore compares the exhaustive search of core/explore with the Spin model checker. Both
 // search the same state graph: all possible behaviors of the agents of core/paxos with a given
-// count of proposal numbers. Spin checks a hand-written model of the agents (agents.pml), while
+// count of proposal numbers. Spin checks a hand-written model of the agents (agentModel.pml), while
 // Synod runs the agents themselves. The command fails unless both find the same number of states.
 //
 // Each run is a separate process. The rounds are interleaved, and each ratio is the median of the
@@ -28,24 +28,24 @@ func main() {
 	if *file != "" {
 		defer profile.Into(*file)()
 		for range *rounds {
-			alone(*numbers, 1)
-			alone(*numbers, 2)
+			searchInProcess(*numbers, 1)
+			searchInProcess(*numbers, 2)
 		}
 		return
 	}
 	if *workers > 0 {
-		alone(*numbers, *workers)
+		searchInProcess(*numbers, *workers)
 		return
 	}
 	dir, err := os.MkdirTemp("", "bench-explore")
 	must(err)
 	defer os.RemoveAll(dir)
-	compare(built(dir, *numbers), *numbers, *rounds)
+	compare(buildSpinVerifier(dir, *numbers), *numbers, *rounds)
 }
 
-// table maps the count of proposal numbers to the flag that sizes Spin's hash table. The flag -wN
-// gives 2^N slots, the smallest power of two above the number of states.
-var table = map[int]string{2: "-w17", 3: "-w23"}
+// spinTableFlags maps the count of proposal numbers to the flag that sizes Spin's hash table. The
+// flag -wN gives 2^N slots, the smallest power of two above the number of states.
+var spinTableFlags = map[int]string{2: "-w17", 3: "-w23"}
 
 func compare(pan string, numbers, rounds int) {
 	self, err := os.Executable()
@@ -53,9 +53,9 @@ func compare(pan string, numbers, rounds int) {
 	n := "-numbers=" + strconv.Itoa(numbers)
 	var spin, one, two []run
 	for range rounds {
-		spin = append(spin, measured(pan, "-m10000", table[numbers]))
-		one = append(one, measured(self, n, "-alone=1"))
-		two = append(two, measured(self, n, "-alone=2"))
+		spin = append(spin, measureSearch(pan, "-m10000", spinTableFlags[numbers]))
+		one = append(one, measureSearch(self, n, "-alone=1"))
+		two = append(two, measureSearch(self, n, "-alone=2"))
 	}
 	for i := range rounds {
 		if spin[i].states != one[i].states || two[i].states != one[i].states {
@@ -71,7 +71,9 @@ func compare(pan string, numbers, rounds int) {
 	show("Synod, two threads", two)
 	fmt.Printf("\nSynod is %.2f times as fast as Spin, and uses %.2f times as much memory\n",
 		median(rounds, func(i int) float64 { return one[i].rate() / spin[i].rate() }),
-		median(rounds, func(i int) float64 { return one[i].perState() / spin[i].perState() }))
+		median(rounds, func(i int) float64 {
+			return one[i].bytesPerState() / spin[i].bytesPerState()
+		}))
 	fmt.Printf("two threads are %.2f times as fast as one\n",
 		median(rounds, func(i int) float64 {
 			return one[i].wall.Seconds() / two[i].wall.Seconds()
@@ -82,7 +84,7 @@ func show(name string, runs []run) {
 	n := len(runs)
 	fmt.Printf("| %-18s| %15.0f | %11.1f | %6.2f |\n", name,
 		median(n, func(i int) float64 { return runs[i].rate() }),
-		median(n, func(i int) float64 { return runs[i].perState() }),
+		median(n, func(i int) float64 { return runs[i].bytesPerState() }),
 		median(n, func(i int) float64 { return runs[i].wall.Seconds() }))
 }
 

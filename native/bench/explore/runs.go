@@ -31,12 +31,12 @@ type run struct {
 // rate returns the number of states per second of CPU time.
 func (r run) rate() float64 { return float64(r.states) / r.cpu.Seconds() }
 
-func (r run) perState() float64 { return float64(r.bytes) / float64(r.states) }
+func (r run) bytesPerState() float64 { return float64(r.bytes) / float64(r.states) }
 
-// alone runs Synod's search in this process. It prints the state count in Spin's format, so that
-// the function measured can parse the output of both programs.
-func alone(numbers, workers int) {
-	model := agents(numbers)
+// searchInProcess runs Synod's search in this process. It prints the state count in Spin's format,
+// so that the function measured can parse the output of both programs.
+func searchInProcess(numbers, workers int) {
+	model := agentModel(numbers)
 	s := explore.New(model, explore.Limits{})
 	must(search.Run(context.Background(), s, workers, nil))
 	if model.Full() != "" {
@@ -46,18 +46,18 @@ func alone(numbers, workers int) {
 	fmt.Printf("%d bytes used by the search itself\n", s.Bytes())
 }
 
-var stored = regexp.MustCompile(`(\d+) states, stored`)
+var storedStates = regexp.MustCompile(`(\d+) states, stored`)
 
-// measured runs a search program, and returns the state count from its output together with its
-// resource usage.
-func measured(program string, arguments ...string) run {
+// measureSearch runs a search program, and returns the state count from its output together with
+// its resource usage.
+func measureSearch(program string, arguments ...string) run {
 	command := exec.Command(program, arguments...)
 	var said bytes.Buffer
 	command.Stdout, command.Stderr = &said, os.Stderr
 	began := time.Now()
 	must(command.Run())
 	wall := time.Since(began)
-	found := stored.FindSubmatch(said.Bytes())
+	found := storedStates.FindSubmatch(said.Bytes())
 	if found == nil {
 		panic("no state count in the output: " + said.String())
 	}
@@ -68,9 +68,9 @@ func measured(program string, arguments ...string) run {
 	return run{states, wall, ended.UserTime() + ended.SystemTime(), int(used.Maxrss) << 10}
 }
 
-// built generates Spin's verifier for the model, compiles it with optimization, and returns its
-// path. The verifier stores exact states and uses no partial-order reduction.
-func built(dir string, numbers int) string {
+// buildSpinVerifier generates Spin's verifier for the model, compiles it with optimization, and
+// returns its path. The verifier stores exact states and uses no partial-order reduction.
+func buildSpinVerifier(dir string, numbers int) string {
 	must(os.WriteFile(filepath.Join(dir, "agents.pml"), promela, 0o600))
 	for _, words := range [][]string{
 		{"spin", "-DBALLOTS=" + strconv.Itoa(numbers), "-a", "agents.pml"},

@@ -22,8 +22,8 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// A shape describes the links and the write load.
-type shape struct {
+// A scenario describes the links and the write load.
+type scenario struct {
 	mbit    int           // Mbit/s of each peer connection, in each direction
 	delay   time.Duration // one-way delay
 	writers int
@@ -44,7 +44,7 @@ func main() {
 	keep := flag.String("logs", "",
 		"directory in which to keep the logs of the nodes (default: delete them)")
 	flag.Parse()
-	s := shape{*rate, *delay, *writers, *size << 10, *load}
+	s := scenario{*rate, *delay, *writers, *size << 10, *load}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	if err := compare(ctx, &s, *rounds, *port, *keep, *synod, *etcd); err != nil {
@@ -54,7 +54,7 @@ func main() {
 }
 
 // compare runs the rounds, and prints the result of each round and the medians.
-func compare(ctx context.Context, s *shape, rounds, port int, keep, synod, etcd string) error {
+func compare(ctx context.Context, s *scenario, rounds, port int, keep, synod, etcd string) error {
 	if rounds < 1 || s.mbit < 1 || s.writers < 1 || s.bytes < 1 {
 		return fmt.Errorf("rounds, rate, writers and size must be positive")
 	}
@@ -81,7 +81,7 @@ func compare(ctx context.Context, s *shape, rounds, port int, keep, synod, etcd 
 			if keep != "" {
 				logs = filepath.Join(keep, fmt.Sprintf("%s-%d", c.Name, round))
 			}
-			took, err := outage(ctx, c, s, port, logs)
+			took, err := measureOutage(ctx, c, s, port, logs)
 			if err != nil {
 				return fmt.Errorf("%s, round %d: %w", c.Name, round+1, err)
 			}

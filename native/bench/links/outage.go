@@ -13,12 +13,12 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// outageMost is the longest time to wait for an outage to end.
-const outageMost = 2 * time.Minute
+// maxOutage is the longest time to wait for an outage to end.
+const maxOutage = 2 * time.Minute
 
-// outage puts a cluster under load and kills its leader. It returns the time from the kill until a
-// newly started write succeeds.
-func outage(ctx context.Context, c *servers.Contender, s *shape, port int, dir string,
+// measureOutage puts a cluster under load and kills its leader. It returns the time from the kill
+// until a newly started write succeeds.
+func measureOutage(ctx context.Context, c *servers.Contender, s *scenario, port int, dir string,
 ) (time.Duration, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var work sync.WaitGroup
@@ -56,12 +56,12 @@ func outage(ctx context.Context, c *servers.Contender, s *shape, port int, dir s
 	if err := x.Processes[leader].Process.Kill(); err != nil {
 		return 0, err
 	}
-	return served(ctx, x, &work, leader)
+	return timeUntilServed(ctx, x, &work, leader)
 }
 
-// served starts a small write on each surviving node every 100 ms, and returns the time until the
-// first of those writes succeeds.
-func served(ctx context.Context, x *servers.Cluster, work *sync.WaitGroup, dead int,
+// timeUntilServed starts a small write on each surviving node every 100 ms, and returns the time
+// until the first of those writes succeeds.
+func timeUntilServed(ctx context.Context, x *servers.Cluster, work *sync.WaitGroup, dead int,
 ) (time.Duration, error) {
 	begin, done := time.Now(), make(chan time.Duration, 1)
 	tick := time.NewTicker(100 * time.Millisecond)
@@ -86,8 +86,8 @@ func served(ctx context.Context, x *servers.Cluster, work *sync.WaitGroup, dead 
 		case <-ctx.Done():
 			return 0, ctx.Err()
 		case <-tick.C:
-			if time.Since(begin) > outageMost {
-				return outageMost, nil
+			if time.Since(begin) > maxOutage {
+				return maxOutage, nil
 			}
 		}
 	}
@@ -95,7 +95,7 @@ func served(ctx context.Context, x *servers.Cluster, work *sync.WaitGroup, dead 
 
 // start starts a cluster whose nodes communicate over slow links, and waits until it accepts
 // writes.
-func start(ctx context.Context, c *servers.Contender, s *shape, port int, dir string) (
+func start(ctx context.Context, c *servers.Contender, s *scenario, port int, dir string) (
 	*servers.Cluster, error) {
 	x := &servers.Cluster{Contender: *c, Dir: dir, Port: port + servers.Nodes}
 	// Limit the rate of each connection separately, because the two programs differ in which node

@@ -54,8 +54,8 @@ func (b *bench) cluster(which int) *servers.Cluster {
 	return x
 }
 
-// with starts clusters, calls use, and then stops them and deletes their data.
-func (b *bench) with(ctx context.Context, n network, all []*servers.Cluster,
+// withClusters starts clusters, calls use, and then stops them and deletes their data.
+func (b *bench) withClusters(ctx context.Context, n network, all []*servers.Cluster,
 	use func() error) error {
 	for _, x := range all {
 		defer os.RemoveAll(x.Dir)
@@ -63,7 +63,7 @@ func (b *bench) with(ctx context.Context, n network, all []*servers.Cluster,
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	err := together(ctx, len(all), func(_ context.Context, i int) error {
+	err := parallel(ctx, len(all), func(_ context.Context, i int) error {
 		if err := b.start(ctx, n, all[i]); err != nil {
 			return fmt.Errorf("starting %s: %w", all[i].Program, err)
 		}
@@ -98,13 +98,13 @@ func (b *bench) start(ctx context.Context, n network, x *servers.Cluster) error 
 		return err
 	}
 	// Start waits only for a quorum.
-	return together(ctx, servers.Nodes, func(ctx context.Context, i int) error {
+	return parallel(ctx, servers.Nodes, func(ctx context.Context, i int) error {
 		return x.Write(ctx, i, readKey, smallValue, time.Minute)
 	})
 }
 
-// together runs n calls of f at once and waits for them. The first error cancels the others.
-func together(ctx context.Context, n int, f func(ctx context.Context, i int) error) error {
+// parallel runs n calls of f at once and waits for them. The first error cancels the others.
+func parallel(ctx context.Context, n int, f func(ctx context.Context, i int) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var all sync.WaitGroup
@@ -148,8 +148,8 @@ func get(ctx context.Context, x *servers.Cluster, i int, path string) ([]byte, e
 
 var mallocs = regexp.MustCompile(`\ngo_memstats_mallocs_total (\S+)`)
 
-// allocated returns the number of objects that all nodes together have allocated.
-func allocated(ctx context.Context, x *servers.Cluster) (sum float64, err error) {
+// totalAllocations returns the number of objects that all nodes together have allocated.
+func totalAllocations(ctx context.Context, x *servers.Cluster) (sum float64, err error) {
 	for i := range servers.Nodes {
 		metrics, err := get(ctx, x, i, "/metrics")
 		if err != nil {

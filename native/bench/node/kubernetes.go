@@ -39,8 +39,8 @@ type pod struct {
 	revision int64
 }
 
-// asKubernetes prepares a load of conditional updates. Its connections last until ctx is done.
-func (*bench) asKubernetes(ctx context.Context, x *servers.Cluster, l *load) (sender, error) {
+// prepareKubernetes prepares a load of conditional updates. Its connections last until ctx is done.
+func (*bench) prepareKubernetes(ctx context.Context, x *servers.Cluster, l *load) (sender, error) {
 	k := &kubernetes{load: l, value: make([]byte, objectBytes)}
 	rand.Read(k.value)
 	for i := range k.conns {
@@ -114,7 +114,7 @@ func (k *kubernetes) findPods(ctx context.Context, c *clientv3.Client) error {
 func (k *kubernetes) send(ctx context.Context, readers []func(context.Context) error) (
 	s sample, err error) {
 	began := time.Now()
-	err = together(ctx, len(readers)+1, func(ctx context.Context, i int) (err error) {
+	err = parallel(ctx, len(readers)+1, func(ctx context.Context, i int) (err error) {
 		if i < len(readers) {
 			return readers[i](ctx)
 		}

@@ -17,10 +17,10 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// large holds the measurements for a store with many keys.
-type large struct {
-	filled, rested int // resident bytes of the largest process, after filling and when idle
-	start, pause   time.Duration
+// largeResult holds the measurements for a store with many keys.
+type largeResult struct {
+	filledRSS, idleRSS int // resident bytes of the largest process, after filling and when idle
+	start, pause       time.Duration
 }
 
 func (b *bench) compareLarge(ctx context.Context) error {
@@ -29,16 +29,16 @@ func (b *bench) compareLarge(ctx context.Context) error {
 		{"The same, ten seconds later"},
 		{"Time from a restart after SIGKILL to the first read"},
 		{"Slowest put while snapshots are being written"}}
-	all := make([]large, len(b.contenders()))
+	all := make([]largeResult, len(b.contenders()))
 	for which := range all {
 		fmt.Fprintf(os.Stderr, "%d keys in %s\n", b.keys, contenderNames[which])
 		x, l := b.cluster(which), &all[which]
 		measure := func() error { return l.measure(ctx, x, b.keys) }
-		if err := b.with(ctx, network{}, []*servers.Cluster{x}, measure); err != nil {
+		if err := b.withClusters(ctx, network{}, []*servers.Cluster{x}, measure); err != nil {
 			return err
 		}
 		for i, cell := range []string{contenderNames[which],
-			fmt.Sprint(l.filled>>20, " MiB"), fmt.Sprint(l.rested>>20, " MiB"),
+			fmt.Sprint(l.filledRSS>>20, " MiB"), fmt.Sprint(l.idleRSS>>20, " MiB"),
 			fmt.Sprintf("%.1f s", l.start.Seconds()), fmt.Sprint(l.pause.Milliseconds(), " ms"),
 		} {
 			rows[i] = append(rows[i], cell)
@@ -46,15 +46,15 @@ func (b *bench) compareLarge(ctx context.Context) error {
 	}
 	printTable(fmt.Sprintf("large: %d keys of 100 bytes", b.keys), rows)
 	ours, theirs := &all[synod], &all[etcd]
-	less := goal{most: 1}
-	less.check("relative memory after filling", float64(ours.filled)/float64(theirs.filled))
-	less.check("relative memory at rest", float64(ours.rested)/float64(theirs.rested))
-	goal{most: 3}.check("restart (s)", ours.start.Seconds())
-	goal{most: 50}.check("slowest put (ms)", 1000*ours.pause.Seconds())
+	less := goal{max: 1}
+	less.check("relative memory after filling", float64(ours.filledRSS)/float64(theirs.filledRSS))
+	less.check("relative memory at rest", float64(ours.idleRSS)/float64(theirs.idleRSS))
+	goal{max: 3}.check("restart (s)", ours.start.Seconds())
+	goal{max: 50}.check("slowest put (ms)", 1000*ours.pause.Seconds())
 	return nil
 }
 
-func (l *large) measure(ctx context.Context, x *servers.Cluster, keys int) error {
+func (l *largeResult) measure(ctx context.Context, x *servers.Cluster, keys int) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	leader, err := x.Leader(ctx)
@@ -64,11 +64,11 @@ func (l *large) measure(ctx context.Context, x *servers.Cluster, keys int) error
 	if err := fill(ctx, x.Clients[leader], keys); err != nil {
 		return err
 	}
-	if _, l.filled, err = x.Usage(); err != nil {
+	if _, l.filledRSS, err = x.Usage(); err != nil {
 		return err
 	}
 	time.Sleep(10 * time.Second)
-	if _, l.rested, err = x.Usage(); err != nil {
+	if _, l.idleRSS, err = x.Usage(); err != nil {
 		return err
 	}
 	if l.start, err = restart(ctx, x, (leader+1)%servers.Nodes, key(keys-1)); err != nil {

@@ -20,7 +20,7 @@ type load struct {
 func (l load) String() string { return fmt.Sprintf("%s/%d", l.kind, l.clients) }
 
 // goals are bounds on Synod's figures divided by etcd's.
-type goals [figures]goal
+type goals [numFigures]goal
 
 // The kinds of load.
 const (
@@ -53,33 +53,33 @@ type sender func(context.Context) (sample, error)
 var (
 	costs  = []figure{rate, p99, cpu, allocations}
 	groups = []group{
-		{"plain", network{}, leaderLoads, costs, (*bench).atLeader},
-		{"tls", network{tls: true}, leaderLoads, costs, (*bench).atLeader},
-		{"kubernetes", network{}, kubernetesLoads, costs, (*bench).asKubernetes},
+		{"plain", network{}, leaderLoads, costs, (*bench).prepareAtLeader},
+		{"tls", network{tls: true}, leaderLoads, costs, (*bench).prepareAtLeader},
+		{"kubernetes", network{}, kubernetesLoads, costs, (*bench).prepareKubernetes},
 		{"regions", network{roundTrip: 80 * time.Millisecond}, followerLoads, []figure{p50, p99},
-			(*bench).atFollower},
+			(*bench).prepareAtFollower},
 	}
 
 	leaderLoads = []load{
-		{put, 1, 2000, goals{rate: {least: 1.5}, cpu: {most: 0.35}}},
-		{put, 10, 8000, goals{{least: 1.8}, {most: 0.5}, {most: 0.35}}},
-		{put, 100, 20_000, goals{{least: 1.8}, {most: 0.5}, {most: 0.15}}},
-		{put, 1000, 40_000, goals{{least: 1.8}, {most: 0.5}, {most: 0.15}}},
-		{read, 1, 4000, goals{rate: {least: 1.5}, cpu: {most: 0.5}}},
-		{read, 100, 25_000, goals{{least: 1.8}, {most: 0.5}, {most: 0.5}}},
-		{read, 1000, 50_000, goals{{least: 1.8}, {most: 0.4}, {most: 0.5}}},
-		{pipelined, 1000, 40_000, goals{{least: 10}, {most: 0.1}, {most: 0.1}}},
+		{put, 1, 2000, goals{rate: {min: 1.5}, cpu: {max: 0.35}}},
+		{put, 10, 8000, goals{{min: 1.8}, {max: 0.5}, {max: 0.35}}},
+		{put, 100, 20_000, goals{{min: 1.8}, {max: 0.5}, {max: 0.15}}},
+		{put, 1000, 40_000, goals{{min: 1.8}, {max: 0.5}, {max: 0.15}}},
+		{read, 1, 4000, goals{rate: {min: 1.5}, cpu: {max: 0.5}}},
+		{read, 100, 25_000, goals{{min: 1.8}, {max: 0.5}, {max: 0.5}}},
+		{read, 1000, 50_000, goals{{min: 1.8}, {max: 0.4}, {max: 0.5}}},
+		{pipelined, 1000, 40_000, goals{{min: 10}, {max: 0.1}, {max: 0.1}}},
 	}
-	kubernetesGoals = goals{rate: {least: 4}, cpu: {most: 0.15}}
+	kubernetesGoals = goals{rate: {min: 4}, cpu: {max: 0.15}}
 	kubernetesLoads = []load{
 		{update, 100, 15_000, kubernetesGoals},
 		{watched, 100, 15_000, kubernetesGoals},
 		{listed, 100, 15_000, kubernetesGoals},
 	}
 	followerLoads = []load{
-		{put, 1, 20, goals{p50: {most: 0.65}}},
-		{put, 10, 200, goals{p50: {most: 0.65}}},
-		{read, 1, 20, goals{p50: {most: 0.55}}},
-		{read, 10, 200, goals{p50: {most: 0.55}}},
+		{put, 1, 20, goals{p50: {max: 0.65}}},
+		{put, 10, 200, goals{p50: {max: 0.65}}},
+		{read, 1, 20, goals{p50: {max: 0.55}}},
+		{read, 10, 200, goals{p50: {max: 0.55}}},
 	}
 )

@@ -21,10 +21,10 @@ const (
 	cpu                       // microseconds per request, of all three servers together
 	allocations               // per request, of all three servers together
 	p50                       // latency in milliseconds
-	figures
+	numFigures
 )
 
-type sample [figures]float64
+type sample [numFigures]float64
 
 // A row holds the samples of a load, by round and contender.
 type row struct {
@@ -51,7 +51,7 @@ func (b *bench) compare(ctx context.Context, g group) error {
 		for which := range b.contenders() {
 			clusters = append(clusters, b.cluster(which))
 		}
-		err := b.with(ctx, g.network, clusters, func() (err error) {
+		err := b.withClusters(ctx, g.network, clusters, func() (err error) {
 			for i := 0; i < len(rows) && err == nil; i++ {
 				err = b.addRound(ctx, g, clusters, rows[i])
 			}
@@ -77,7 +77,7 @@ func (b *bench) addRound(ctx context.Context, g group, clusters []*servers.Clust
 	}
 	// Distant nodes wait for their links and leave the machine idle, so they need not take turns.
 	if g.roundTrip > 0 {
-		return together(ctx, len(clusters), measure)
+		return parallel(ctx, len(clusters), measure)
 	}
 	for i := range clusters {
 		if err := measure(ctx, (len(r.rounds)+i)%len(clusters)); err != nil {
@@ -94,7 +94,7 @@ func (b *bench) measure(ctx context.Context, g group, x *servers.Cluster, l load
 	if err != nil {
 		return sample{}, err
 	}
-	send = b.profile.during(x, send)
+	send = b.profile.wrapSender(x, send)
 	if !slices.Contains(g.columns, cpu) {
 		return send(ctx)
 	}
@@ -109,7 +109,7 @@ const settleTime = 150 * time.Millisecond
 func withCosts(ctx context.Context, x *servers.Cluster, requests int, send sender) (sample, error) {
 	var failed error
 	objects := func() float64 {
-		n, err := allocated(ctx, x)
+		n, err := totalAllocations(ctx, x)
 		failed = errors.Join(failed, err)
 		return n
 	}
@@ -137,7 +137,7 @@ func timeRequests(ctx context.Context, l *load,
 	request func(ctx context.Context, client, number int) error) (sample, error) {
 	millis := make([]float64, l.total)
 	var begun atomic.Int64
-	err := together(ctx, l.clients, func(ctx context.Context, client int) error {
+	err := parallel(ctx, l.clients, func(ctx context.Context, client int) error {
 		for {
 			number, began := int(begun.Add(1))-1, time.Now()
 			if number >= l.total {

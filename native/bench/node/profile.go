@@ -20,8 +20,8 @@ type profiler struct {
 
 func (p *profiler) enabled() bool { return p.output != "" }
 
-// during returns a sender that also records the CPU time of the nodes, if that is wanted.
-func (p *profiler) during(x *servers.Cluster, send sender) sender {
+// wrapSender returns a sender that also records the CPU time of the nodes, if that is wanted.
+func (p *profiler) wrapSender(x *servers.Cluster, send sender) sender {
 	if !p.enabled() || p.allocations {
 		return send
 	}
@@ -29,7 +29,7 @@ func (p *profiler) during(x *servers.Cluster, send sender) sender {
 		var sent atomic.Bool
 		recorded := make(chan error)
 		go func() {
-			recorded <- together(ctx, servers.Nodes, func(ctx context.Context, i int) (err error) {
+			recorded <- parallel(ctx, servers.Nodes, func(ctx context.Context, i int) (err error) {
 				// A node must be told the duration in advance, so record in steps.
 				for err == nil && !sent.Load() {
 					err = p.record(ctx, x, i, "profile?seconds=3")
@@ -48,7 +48,7 @@ func (p *profiler) finish(ctx context.Context, x *servers.Cluster) error {
 	if !p.enabled() || !p.allocations {
 		return nil
 	}
-	return together(ctx, servers.Nodes, func(ctx context.Context, i int) error {
+	return parallel(ctx, servers.Nodes, func(ctx context.Context, i int) error {
 		return p.record(ctx, x, i, "heap?gc=1") // the profile ends at the last collection
 	})
 }

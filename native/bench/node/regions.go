@@ -7,8 +7,8 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// atFollower prepares a load whose clients are all in the region of one follower.
-func (*bench) atFollower(ctx context.Context, x *servers.Cluster, l *load) (sender, error) {
+// prepareAtFollower prepares a load whose clients are all in the region of one follower.
+func (*bench) prepareAtFollower(ctx context.Context, x *servers.Cluster, l *load) (sender, error) {
 	leader, err := x.Leader(ctx)
 	follower := x.Clients[(leader+1)%servers.Nodes]
 	request := func(ctx context.Context, _, number int) (err error) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-var headings = [figures]string{rate: "Requests per second", p50: "Median latency (ms)",
+var headings = [numFigures]string{rate: "Requests per second", p50: "Median latency (ms)",
 	p99: "p99 latency (ms)", cpu: "CPU time (µs)", allocations: "Allocations"}
 
 // printGroup prints one table for each contender beside Synod, and the goals that were missed.
@@ -41,7 +41,7 @@ func table(g group, rows []*row, other int) [][]string {
 	column := func(heading string, value func(*row) float64) {
 		cells[0] = append(cells[0], heading)
 		for i, r := range rows {
-			cells[i+1] = append(cells[i+1], rounded(value(r)))
+			cells[i+1] = append(cells[i+1], formatFigure(value(r)))
 		}
 	}
 	for _, f := range g.columns {
@@ -68,8 +68,8 @@ func (r *row) median(value func(round []sample) float64) float64 {
 	return median(all)
 }
 
-// rounded formats a figure with about as many digits as a measurement can justify.
-func rounded(x float64) string {
+// formatFigure formats a figure with about as many digits as a measurement can justify.
+func formatFigure(x float64) string {
 	switch {
 	case x < 1.5:
 		return fmt.Sprintf("%.2f", x)
@@ -95,14 +95,14 @@ func printTable(title string, rows [][]string) {
 }
 
 // goal is a lower or upper bound for a figure. The zero value sets no bound.
-type goal struct{ least, most float64 }
+type goal struct{ min, max float64 }
 
 // check prints a line if a value misses the goal.
 func (g goal) check(name string, value float64) {
 	switch {
-	case g.least > 0 && value < g.least:
-		fmt.Printf("MISSED: %s is %.3g, and the goal is at least %g\n", name, value, g.least)
-	case g.most > 0 && value > g.most:
-		fmt.Printf("MISSED: %s is %.3g, and the goal is at most %g\n", name, value, g.most)
+	case g.min > 0 && value < g.min:
+		fmt.Printf("MISSED: %s is %.3g, and the goal is at least %g\n", name, value, g.min)
+	case g.max > 0 && value > g.max:
+		fmt.Printf("MISSED: %s is %.3g, and the goal is at most %g\n", name, value, g.max)
 	}
 }

@@ -13,23 +13,23 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// pipelinedTimes multiplies the number of requests sent through /kv, so that the faster load runs
+// pipelinedFactor multiplies the number of requests sent through /kv, so that the faster load runs
 // about as long as the others.
-const pipelinedTimes = 10
+const pipelinedFactor = 10
 
-// atLeader prepares a load that a command-line tool sends to the leader.
-func (b *bench) atLeader(ctx context.Context, x *servers.Cluster, l *load) (sender, error) {
+// prepareAtLeader prepares a load that a command-line tool sends to the leader.
+func (b *bench) prepareAtLeader(ctx context.Context, x *servers.Cluster, l *load) (sender, error) {
 	leader, err := x.Leader(ctx)
-	send := b.throughGRPC
+	send := b.sendGRPC
 	if l.kind == pipelined && x.Name == "synod" {
-		send, l.total = b.throughKV, l.total*pipelinedTimes
+		send, l.total = b.sendKV, l.total*pipelinedFactor
 	}
 	return func(ctx context.Context) (sample, error) { return send(ctx, x, leader, *l) }, err
 }
 
 var report = regexp.MustCompile(`(?s)Requests/sec:\s+(\S+).* 99% in (\S+) secs`)
 
-func (b *bench) throughGRPC(ctx context.Context, x *servers.Cluster, leader int,
+func (b *bench) sendGRPC(ctx context.Context, x *servers.Cluster, leader int,
 	l load) (s sample, err error) {
 	what := "put --key-size 8 --sequential-keys --key-space-size 100000 --val-size 256"
 	if l.kind == read {
@@ -51,7 +51,7 @@ func (b *bench) throughGRPC(ctx context.Context, x *servers.Cluster, leader int,
 	return s, err
 }
 
-func (b *bench) throughKV(ctx context.Context, x *servers.Cluster, leader int,
+func (b *bench) sendKV(ctx context.Context, x *servers.Cluster, leader int,
 	l load) (s sample, err error) {
 	out, err := output(ctx, b.synod, append([]string{"bench", "--json", "--keep",
 		"--keys", "100000", "--endpoint", x.Endpoint(leader), "--total", strconv.Itoa(l.total),

@@ -5,7 +5,7 @@ package main
 type cluster interface {
 	propose(commands int)      // makes a separate proposal for each command at the leader
 	proposeBatch(commands int) // makes one proposal with all the commands at the leader
-	turn()                     // lets each node process its pending input once
+	step()                     // lets each node process its pending input once
 	leaderApplied() uint64     // returns the number of commands that the leader has applied
 	allApplied() uint64        // returns the number of commands that every node has applied
 	sent() uint64              // returns the number of messages sent between nodes
@@ -17,21 +17,21 @@ const payloadBytes = 16
 // outstanding is the number of commands that the pipelined and batched loads keep in flight.
 const outstanding = 64
 
-// turnMax is how often cluster.turn may be called without progress before the run is aborted. Every
-// load needs less than a tenth of this.
-const turnMax = 1000
+// maxIdleSteps is how often cluster.step may be called without progress before the run is aborted.
+// Every load needs less than a tenth of this.
+const maxIdleSteps = 1000
 
-// A shape is a load pattern, together with its performance goals.
-type shape struct {
+// A workload is a load pattern, together with its performance goals.
+type workload struct {
 	name string
 	// commit proposes the given number of commands and runs the cluster until all nodes have
 	// applied them.
-	commit func(c cluster, commands int)
-	faster float64 // goal: the minimum speedup over etcd raft
-	floors float64 // goal: the maximum time, as a multiple of floorCluster's time
+	commit        func(c cluster, commands int)
+	minSpeedup    float64 // goal: the minimum speedup over etcd raft
+	maxFloorRatio float64 // goal: the maximum time, as a multiple of floorCluster's time
 }
 
-var shapes = []shape{
+var workloads = []workload{
 	{"one at a time", serially, 15, 3.5},
 	{"64 outstanding", pipelined, 30, 2},
 	{"batches of 64", inBatches, 8, 2},
@@ -66,8 +66,8 @@ func pipelined(c cluster, commands int) {
 			proposed += n
 			idle = 0
 		}
-		c.turn()
-		if idle > turnMax {
+		c.step()
+		if idle > maxIdleSteps {
 			panic("a pipelined cluster makes no progress")
 		}
 	}
@@ -77,9 +77,9 @@ func pipelined(c cluster, commands int) {
 // drain runs the cluster until every node has applied a total of until commands.
 func drain(c cluster, until uint64) {
 	for turns := 0; c.allApplied() < until; turns++ {
-		if turns > turnMax {
+		if turns > maxIdleSteps {
 			panic("a cluster makes no progress")
 		}
-		c.turn()
+		c.step()
 	}
 }

@@ -24,11 +24,11 @@ type etcdCluster struct {
 }
 
 type etcdNode struct {
-	raft    *raft.RawNode
-	log     *raft.MemoryStorage
-	applied uint64 // the number of commands applied
-	index   uint64 // the index of the last applied entry
-	cut     uint64 // index up to which the log was compacted
+	raft      *raft.RawNode
+	log       *raft.MemoryStorage
+	applied   uint64 // the number of commands applied
+	index     uint64 // the index of the last applied entry
+	compacted uint64 // index up to which the log was compacted
 }
 
 func newEtcd(size int) *etcdCluster {
@@ -46,13 +46,13 @@ func newEtcd(size int) *etcdCluster {
 	}
 	must(c.nodes[0].raft.Campaign())
 	for turns := 0; c.nodes[0].raft.BasicStatus().RaftState != raft.StateLeader; turns++ {
-		if turns > turnMax {
+		if turns > maxIdleSteps {
 			panic("etcd raft elected no leader")
 		}
-		c.turn()
+		c.step()
 	}
 	for range 4 { // replicate the new leader's empty entry to all nodes
-		c.turn()
+		c.step()
 	}
 	c.messages = 0
 	return c
@@ -74,7 +74,7 @@ func newEtcdNode(id uint64, voters []uint64) etcdNode {
 		Logger:          &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
 	})
 	must(err)
-	return etcdNode{raft: node, log: storage, index: 1, cut: 1}
+	return etcdNode{raft: node, log: storage, index: 1, compacted: 1}
 }
 
 func (c *etcdCluster) propose(commands int) {
@@ -91,17 +91,17 @@ func (c *etcdCluster) proposeBatch(commands int) {
 	must(c.nodes[0].raft.Step(pb.Message{Type: pb.MsgProp, From: 1, Entries: batch}))
 }
 
-func (c *etcdCluster) turn() {
+func (c *etcdCluster) step() {
 	for i := range c.nodes {
 		if n := &c.nodes[i]; n.raft.HasReady() {
-			c.act(n)
+			c.handleReady(n)
 		}
 	}
 	c.compact()
 }
 
-// act handles a node's Ready, in the order that the raft documentation requires.
-func (c *etcdCluster) act(n *etcdNode) {
+// handleReady handles a node's Ready, in the order that the raft documentation requires.
+func (c *etcdCluster) handleReady(n *etcdNode) {
 	ready := n.raft.Ready()
 	if !raft.IsEmptyHardState(ready.HardState) {
 		must(n.log.SetHardState(ready.HardState))
@@ -128,9 +128,9 @@ func (c *etcdCluster) compact() {
 		low = min(low, c.nodes[i].index)
 	}
 	for i := range c.nodes {
-		if n := &c.nodes[i]; low-n.cut >= compactEvery {
+		if n := &c.nodes[i]; low-n.compacted >= compactEvery {
 			must(n.log.Compact(low))
-			n.cut = low
+			n.compacted = low
 		}
 	}
 }

@@ -12,11 +12,11 @@ const (
 // acknowledgments are cumulative, and the commit index is carried by the next accept message. It is
 // not a usable protocol: it has one fixed ballot, and no timers, gaps or recovery.
 type floorCluster struct {
-	nodes    []floorNode
-	acked    []uint64 // for each follower, the first slot that it has not acknowledged
-	told     uint64   // the commit index last sent to the followers
-	next     floorSlot
-	messages uint64
+	nodes      []floorNode
+	acked      []uint64 // for each follower, the first slot that it has not acknowledged
+	sentCommit uint64   // the commit index last sent to the followers
+	next       floorSlot
+	messages   uint64
 }
 
 type floorNode struct {
@@ -72,7 +72,7 @@ func (c *floorCluster) broadcast(lo, hi, commit uint64) {
 	for i := 1; i < len(c.nodes); i++ {
 		c.send(floorMessage{to: uint64(i), ballot: 1, lo: lo, hi: hi, commit: commit})
 	}
-	c.told = commit
+	c.sentCommit = commit
 }
 
 func (c *floorCluster) send(m floorMessage) {
@@ -82,31 +82,31 @@ func (c *floorCluster) send(m floorMessage) {
 	c.messages++
 }
 
-func (c *floorCluster) turn() {
-	c.lead()
+func (c *floorCluster) step() {
+	c.stepLeader()
 	for i := 1; i < len(c.nodes); i++ {
-		c.follow(i)
+		c.stepFollower(i)
 	}
 }
 
-// lead processes the acknowledgments and applies the slots that a majority has stored. If no
+// stepLeader processes the acknowledgments and applies the slots that a majority has stored. If no
 // commands are in flight, it sends the new commit index to the followers in a separate message.
-func (c *floorCluster) lead() {
+func (c *floorCluster) stepLeader() {
 	leader := &c.nodes[0]
 	for ; leader.read < leader.written; leader.read++ {
 		m := &leader.mail[leader.read%floorMailbox]
 		c.acked[m.from] = m.hi
 	}
-	for leader.applied < leader.end && c.stored(leader.applied) {
+	for leader.applied < leader.end && c.majorityStored(leader.applied) {
 		leader.apply()
 	}
-	if leader.applied == leader.end && c.told < leader.applied {
+	if leader.applied == leader.end && c.sentCommit < leader.applied {
 		c.broadcast(leader.end, leader.end, leader.applied)
 	}
 }
 
-// stored reports whether a majority, including the leader, has stored the slot.
-func (c *floorCluster) stored(slot uint64) bool {
+// majorityStored reports whether a majority, including the leader, has stored the slot.
+func (c *floorCluster) majorityStored(slot uint64) bool {
 	copies := 1
 	for i := 1; i < len(c.nodes); i++ {
 		if c.acked[i] > slot {
@@ -116,7 +116,7 @@ func (c *floorCluster) stored(slot uint64) bool {
 	return copies > len(c.nodes)/2
 }
 
-func (c *floorCluster) follow(i int) {
+func (c *floorCluster) stepFollower(i int) {
 	n, leader := &c.nodes[i], &c.nodes[0]
 	before := n.end
 	for ; n.read < n.written; n.read++ {

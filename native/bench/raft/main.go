@@ -41,14 +41,15 @@ func main() {
 
 // The contenders, in the order of the columns.
 const (
-	theirs = iota // etcd raft
-	ours          // core/paxos
-	floor         // the baseline, which copies commands without a consensus protocol
+	etcdIndex  = iota // etcd raft
+	paxosIndex        // core/paxos
+	floorIndex        // the baseline, which copies commands without a consensus protocol
 	contenders
 )
 
 func clusters(size int) [contenders]cluster {
-	return [contenders]cluster{theirs: newEtcd(size), ours: newPaxos(size), floor: newFloor(size)}
+	return [contenders]cluster{etcdIndex: newEtcd(size), paxosIndex: newPaxos(size),
+		floorIndex: newFloor(size)}
 }
 
 func report(w io.Writer, rounds int, atLeast time.Duration) {
@@ -58,15 +59,15 @@ func report(w io.Writer, rounds int, atLeast time.Duration) {
 		"allocations", "messages", "faster (goal)", "floors (goal)")
 	for _, size := range []int{3, 5} {
 		all := clusters(size)
-		for _, s := range shapes {
-			costs := interleaved(all, s, rounds, atLeast)
+		for _, s := range workloads {
+			costs := measureInterleaved(all, s, rounds, atLeast)
 			fmt.Fprintf(w, "%-5d %-15s %s\n", size, s.name, row(costs, s))
 		}
 	}
 }
 
-// interleaved measures the clusters in turn, starting with a different one in each round.
-func interleaved(all [contenders]cluster, s shape, rounds int, atLeast time.Duration,
+// measureInterleaved measures the clusters in turn, starting with a different one in each round.
+func measureInterleaved(all [contenders]cluster, s workload, rounds int, atLeast time.Duration,
 ) (costs [contenders][]cost) {
 	for round := range rounds {
 		for k := range all {
@@ -77,12 +78,13 @@ func interleaved(all [contenders]cluster, s shape, rounds int, atLeast time.Dura
 	return costs
 }
 
-func row(costs [contenders][]cost, s shape) string {
+func row(costs [contenders][]cost, s workload) string {
 	return fmt.Sprintf("%s %s %s %8.1fx (>=%.0fx) %8.1fx (<=%.1fx)",
 		columns(costs, "%7.0f", func(c cost) float64 { return c.nanos }),
 		columns(costs, "%6.2f", func(c cost) float64 { return c.allocs }),
 		columns(costs, "%6.2f", func(c cost) float64 { return c.messages }),
-		ratio(costs[theirs], costs[ours]), s.faster, ratio(costs[ours], costs[floor]), s.floors)
+		ratio(costs[etcdIndex], costs[paxosIndex]), s.minSpeedup,
+		ratio(costs[paxosIndex], costs[floorIndex]), s.maxFloorRatio)
 }
 
 func columns(costs [contenders][]cost, format string, what func(cost) float64) string {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// chunk is the number of commands committed between two readings of the clock.
-const chunk = 16 * outstanding
+// commandsPerSample is the number of commands committed between two readings of the clock.
+const commandsPerSample = 16 * outstanding
 
 // A cost is the average cost of one chosen command.
 type cost struct {
@@ -18,16 +18,16 @@ type cost struct {
 
 // measure runs a load on a cluster until the stopwatch shows atLeast, and returns the cost per
 // command.
-func measure(c cluster, s shape, atLeast time.Duration) cost {
-	s.commit(c, chunk) // warm up caches, buffers and branch predictors
+func measure(c cluster, s workload, atLeast time.Duration) cost {
+	s.commit(c, commandsPerSample) // warm up caches, buffers and branch predictors
 	runtime.GC()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	sent, clock := c.sent(), start()
 	commands, elapsed := 0, time.Duration(0)
 	for elapsed < atLeast {
-		s.commit(c, chunk)
-		commands += chunk
+		s.commit(c, commandsPerSample)
+		commands += commandsPerSample
 		elapsed = clock.elapsed()
 	}
 	runtime.ReadMemStats(&after)

@@ -6,9 +6,9 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// turnTime is how far the virtual clock advances each time the nodes process their pending input.
+// stepTime is how far the virtual clock advances each time the nodes process their pending input.
 // It is large enough that a measurement includes some heartbeats, as it would on a real node.
-const turnTime paxos.Time = 1000
+const stepTime paxos.Time = 1000
 
 // window is the maximum number of slots in flight. It is large enough that no load ever fills it.
 const window = 4 * outstanding
@@ -58,9 +58,9 @@ func newPaxos(size int) *paxosCluster {
 // elect runs the cluster, advancing the clock by one millisecond at a time, until every node has
 // node 0 as its leader.
 func (c *paxosCluster) elect() {
-	for range 100 * turnMax {
+	for range 100 * maxIdleSteps {
 		c.now += 1e6
-		c.turn()
+		c.step()
 		if c.elected() {
 			c.messages = 0
 			return
@@ -106,8 +106,8 @@ func (c *paxosCluster) proposeBatch(commands int) {
 	leader.pending = true
 }
 
-func (c *paxosCluster) turn() {
-	c.now += turnTime
+func (c *paxosCluster) step() {
+	c.now += stepTime
 	nodes := c.nodes
 	for i := range nodes {
 		n := &nodes[i]
@@ -116,15 +116,15 @@ func (c *paxosCluster) turn() {
 			n.pending = true
 		}
 		if n.pending {
-			c.act(n)
+			c.handleOutput(n)
 		}
 	}
 }
 
-// act fetches a node's output with Drain (the counterpart of Raft's Ready) and handles it, until
-// the node has sent a message or has no work left. Each message is passed to the receiver's Step
-// immediately, but the replies are sent only when act is called for the receiver.
-func (c *paxosCluster) act(n *paxosNode) {
+// handleOutput fetches a node's output with Drain (the counterpart of Raft's Ready) and handles it,
+// until the node has sent a message or has no work left. Each message is passed to the receiver's
+// Step immediately, but the replies are sent only when act is called for the receiver.
+func (c *paxosCluster) handleOutput(n *paxosNode) {
 	for {
 		out := n.replica.Drain()
 		n.wakeAt = out.WakeAt

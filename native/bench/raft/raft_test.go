@@ -11,32 +11,32 @@ import (
 
 // commands is large enough that rare events, such as elections, heartbeats and compactions, do not
 // affect the average. A run still takes only a fraction of a second.
-const commands = 20 * chunk
+const commands = 20 * commandsPerSample
 
 // messagesPer returns the number of messages per command after a warm-up.
-func messagesPer(c cluster, s shape) float64 {
-	s.commit(c, chunk)
+func messagesPer(c cluster, s workload) float64 {
+	s.commit(c, commandsPerSample)
 	sent := c.sent()
 	s.commit(c, commands)
 	return float64(c.sent()-sent) / commands
 }
 
 func TestEtcdRaftSendsEightMessagesPerCommandOnThreeNodes(t *testing.T) {
-	require.InDelta(t, 8, messagesPer(newEtcd(3), shapes[0]), 0.01)
-	require.InDelta(t, 8, messagesPer(newEtcd(3), shapes[1]), 0.01)
+	require.InDelta(t, 8, messagesPer(newEtcd(3), workloads[0]), 0.01)
+	require.InDelta(t, 8, messagesPer(newEtcd(3), workloads[1]), 0.01)
 }
 
 func TestCoreSendsSixMessagesPerCommandOrTwoWhenPipelined(t *testing.T) {
-	require.InDelta(t, 6, messagesPer(newPaxos(3), shapes[0]), 0.05)
-	require.LessOrEqual(t, messagesPer(newPaxos(3), shapes[1]), 2.0)
+	require.InDelta(t, 6, messagesPer(newPaxos(3), workloads[0]), 0.05)
+	require.LessOrEqual(t, messagesPer(newPaxos(3), workloads[1]), 2.0)
 }
 
 func TestCoreAllocatesNothingPerCommand(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		c := newPaxos(size)
-		for _, s := range shapes {
-			s.commit(c, chunk)
-			require.Zero(t, testing.AllocsPerRun(10, func() { s.commit(c, chunk) }),
+		for _, s := range workloads {
+			s.commit(c, commandsPerSample)
+			require.Zero(t, testing.AllocsPerRun(10, func() { s.commit(c, commandsPerSample) }),
 				"%d nodes, %s", size, s.name)
 		}
 	}
@@ -44,7 +44,7 @@ func TestCoreAllocatesNothingPerCommand(t *testing.T) {
 
 func TestEveryClusterAppliesEveryCommandOnce(t *testing.T) {
 	for _, c := range clusters(5) {
-		for _, s := range shapes {
+		for _, s := range workloads {
 			before := c.allApplied()
 			s.commit(c, 1000)
 			require.Equal(t, before+1000, c.allApplied(), s.name)
@@ -56,5 +56,5 @@ func TestEveryClusterAppliesEveryCommandOnce(t *testing.T) {
 func TestReportHasALineForEachShapeAndSize(t *testing.T) {
 	var out bytes.Buffer
 	report(&out, 1, time.Millisecond)
-	require.Equal(t, 2+2*len(shapes), strings.Count(out.String(), "\n"))
+	require.Equal(t, 2+2*len(workloads), strings.Count(out.String(), "\n"))
 }

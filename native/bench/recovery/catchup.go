@@ -62,11 +62,11 @@ func (c catchUp) measure(ctx context.Context, x *cluster) ([]figure, error) {
 		return nil, err
 	}
 	x.setLinks(catchUpMbit, c.roundTrip)
-	before, started := x.into[follower].Carried(), time.Now()
+	before, started := x.inbound[follower].Carried(), time.Now()
 	if err := x.StartNode(ctx, follower); err != nil {
 		return nil, err
 	}
-	err = await(ctx, "the follower to answer", func() bool { return x.answers(ctx, follower) })
+	err = await(ctx, "the follower to answer", func() bool { return x.responds(ctx, follower) })
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func (c catchUp) measure(ctx context.Context, x *cluster) ([]figure, error) {
 		return err == nil && revision >= target
 	}) != nil
 	seconds, total := time.Since(answered).Seconds(), time.Since(started).Seconds()
-	received := float64(x.into[follower].Carried()-before) / (1 << 20)
+	received := float64(x.inbound[follower].Carried()-before) / (1 << 20)
 	b := exact
 	if late {
 		b, err = above, ctx.Err()
@@ -103,7 +103,7 @@ func fill(ctx context.Context, x *cluster, written *ledger, node, keys int) erro
 	for w := range errs {
 		writers.Go(func() {
 			for n := w; n < keys && errs[w] == nil; n += len(errs) {
-				errs[w] = written.put(ctx, x, node, n, valueBytes, patience)
+				errs[w] = written.put(ctx, x, node, n, valueBytes, nodeTimeout)
 			}
 		})
 	}
@@ -111,9 +111,9 @@ func fill(ctx context.Context, x *cluster, written *ledger, node, keys int) erro
 	return cmp.Or(errs[:]...)
 }
 
-// answers reports whether a node responds to HTTP, with any status. It uses the peer port for etcd,
-// because etcd serves no clients until it has caught up.
-func (x *cluster) answers(ctx context.Context, i int) bool {
+// responds reports whether a node responds to HTTP, with any status. It uses the peer port for
+// etcd, because etcd serves no clients until it has caught up.
+func (x *cluster) responds(ctx context.Context, i int) bool {
 	address, path := x.HTTP(i), "/healthz"
 	if x.Name == "etcd" {
 		address, path = x.Peer(i), "/version"

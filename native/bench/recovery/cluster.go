@@ -19,13 +19,13 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// patience bounds the wait for a node to stop, start or answer.
-const patience = 90 * time.Second
+// nodeTimeout bounds the wait for a node to stop, start or answer.
+const nodeTimeout = 90 * time.Second
 
 // A cluster is three nodes whose links can be slowed down while they run.
 type cluster struct {
 	servers.Cluster
-	into [servers.Nodes]forward.Wire // carries all peer traffic into a node
+	inbound [servers.Nodes]forward.Wire // carries all peer traffic into a node
 	// conns reconnect quickly and never retry a request, so that the client adds no pauses.
 	conns [servers.Nodes]*grpc.ClientConn
 }
@@ -33,14 +33,14 @@ type cluster struct {
 // start starts the nodes on unlimited links. Call stop afterwards, even if start fails.
 func (x *cluster) start(ctx context.Context) error {
 	const retry = 20 * time.Millisecond
-	reconnect := grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: patience,
+	reconnect := grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: nodeTimeout,
 		Backoff: backoff.Config{BaseDelay: retry, Multiplier: 1, MaxDelay: retry}})
 	for i := range servers.Nodes {
 		// Both programs may send data over a connection that the receiver opened. Therefore also
 		// limit the reverse direction, as part of the traffic into the node that dialed.
 		route := func(c net.Conn) (in, out *forward.Wire) {
 			if dialer, ok := x.Dialer(c); ok {
-				return &x.into[i], &x.into[dialer]
+				return &x.inbound[i], &x.inbound[dialer]
 			}
 			return nil, nil
 		}
@@ -77,8 +77,8 @@ func (x *cluster) stop() {
 
 // setLinks sets the rate into each node, in Mbit/s or 0 for no limit, and the round-trip time.
 func (x *cluster) setLinks(mbit int, roundTrip time.Duration) {
-	for i := range x.into {
-		x.into[i].Set(mbit, roundTrip/2)
+	for i := range x.inbound {
+		x.inbound[i].Set(mbit, roundTrip/2)
 	}
 }
 
@@ -93,10 +93,10 @@ func (x *cluster) terminate(i int) error {
 	if err := p.Process.Signal(syscall.SIGTERM); err != nil {
 		return err
 	}
-	kill := time.AfterFunc(patience, func() { _ = p.Process.Kill() })
+	kill := time.AfterFunc(nodeTimeout, func() { _ = p.Process.Kill() })
 	_ = p.Wait() // etcd exits by raising the signal again, which Wait reports as an error.
 	if !kill.Stop() {
-		return fmt.Errorf("node %d did not exit within %v of SIGTERM", i+1, patience)
+		return fmt.Errorf("node %d did not exit within %v of SIGTERM", i+1, nodeTimeout)
 	}
 	return nil
 }
@@ -151,8 +151,8 @@ func await(ctx context.Context, event string, done func() bool) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if time.Since(begin) > patience {
-			return fmt.Errorf("waited %v for %s; use -logs to keep the logs", patience, event)
+		if time.Since(begin) > nodeTimeout {
+			return fmt.Errorf("waited %v for %s; use -logs to keep the logs", nodeTimeout, event)
 		}
 	}
 	return nil

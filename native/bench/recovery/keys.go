@@ -39,7 +39,7 @@ func (l *ledger) put(ctx context.Context, x *cluster, node, n, size int, timeout
 // verify checks that a node has every acknowledged key. Unless linearizable is set, it reads the
 // node's local copy, so the node must already have caught up.
 func (l *ledger) verify(ctx context.Context, x *cluster, node int, linearizable bool) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
 	response, err := pb.NewKVClient(x.conns[node]).Range(ctx, &pb.RangeRequest{
 		Key: []byte("key/"), RangeEnd: []byte("key0"), KeysOnly: true, Serializable: !linearizable})
@@ -58,9 +58,9 @@ func (l *ledger) verify(ctx context.Context, x *cluster, node int, linearizable 
 	return nil
 }
 
-// offer calls request at a fixed interval until ctx is done, without waiting for earlier calls.
-// The calls are added to requests.
-func offer(ctx context.Context, requests *sync.WaitGroup, interval time.Duration,
+// sendOpenLoop calls request at a fixed interval until ctx is done, without waiting for earlier
+// calls. The calls are added to requests.
+func sendOpenLoop(ctx context.Context, requests *sync.WaitGroup, interval time.Duration,
 	request func(n int),
 ) {
 	begin := time.Now()

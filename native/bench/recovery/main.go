@@ -62,8 +62,8 @@ func main() {
 	}
 }
 
-// choose returns the measurements that are named in a comma-separated list.
-func choose(names string) ([]measurement, error) {
+// selectMeasurements returns the measurements that are named in a comma-separated list.
+func selectMeasurements(names string) ([]measurement, error) {
 	const near, far = 60 * time.Millisecond, 160 * time.Millisecond
 	all := []measurement{fromLog(near), fromLog(far), fromSnapshot(near), fromSnapshot(far),
 		rollingRestart(), overload(), sustained(1.3), sustained(4), sustained(10), peakMemory()}
@@ -82,7 +82,7 @@ func choose(names string) ([]measurement, error) {
 }
 
 func (b *bench) run(ctx context.Context) error {
-	chosen, err := choose(b.only)
+	chosen, err := selectMeasurements(b.only)
 	if err != nil {
 		return err
 	}
@@ -108,10 +108,10 @@ func (b *bench) run(ctx context.Context) error {
 	for n, m := range chosen {
 		fmt.Fprintf(os.Stderr, "%d of %d: %s\n", n+1, len(chosen), m.title)
 		r := result{title: m.title}
-		if r.etcd, err = b.once(ctx, n, m, "etcd", b.etcd); err != nil {
+		if r.etcd, err = b.runMeasurement(ctx, n, m, "etcd", b.etcd); err != nil {
 			return fmt.Errorf("etcd: %w", err)
 		}
-		if r.synod, err = b.once(ctx, n, m, "synod", b.synod); err != nil {
+		if r.synod, err = b.runMeasurement(ctx, n, m, "synod", b.synod); err != nil {
 			return fmt.Errorf("synod: %w", err)
 		}
 		results = append(results, r)
@@ -119,8 +119,8 @@ func (b *bench) run(ctx context.Context) error {
 	return nil
 }
 
-// once runs measurement number n on a new cluster of one program.
-func (b *bench) once(ctx context.Context, n int, m measurement, name, program string,
+// runMeasurement runs measurement number n on a new cluster of one program.
+func (b *bench) runMeasurement(ctx context.Context, n int, m measurement, name, program string,
 ) ([]figure, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -37,14 +37,14 @@ func measureMemory(ctx context.Context, x *cluster) ([]figure, error) {
 	if err := cmp.Or(rewrite(ctx, x, leader), rewrite(ctx, x, leader)); err != nil {
 		return nil, err
 	}
-	rewriting := max(x.peak(0), x.peak(1), x.peak(2))
+	rewriting := max(x.peakRSS(0), x.peakRSS(1), x.peakRSS(2))
 	if err := x.terminate(follower); err != nil {
 		return nil, err
 	}
 	if err := cmp.Or(rewrite(ctx, x, leader), rewrite(ctx, x, leader)); err != nil {
 		return nil, err
 	}
-	rewriting = max(rewriting, x.peak(leader))
+	rewriting = max(rewriting, x.peakRSS(leader))
 	target, err := x.revision(ctx, leader)
 	if err = cmp.Or(err, x.StartNode(ctx, follower)); err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func measureMemory(ctx context.Context, x *cluster) ([]figure, error) {
 		return nil, fmt.Errorf("node %d has caught up without a snapshot", follower+1)
 	}
 	return []figure{{name: "GiB while it is rewritten", value: rewriting, digits: 2},
-		{name: "GiB while it is installed", value: x.peak(follower), digits: 2}}, nil
+		{name: "GiB while it is installed", value: x.peakRSS(follower), digits: 2}}, nil
 }
 
 // rewrite writes every key once, and compacts the history as it goes.
@@ -91,8 +91,8 @@ func rewrite(ctx context.Context, x *cluster, node int) error {
 	return nil
 }
 
-// peak returns the peak resident memory of node i, in GiB.
-func (x *cluster) peak(i int) float64 {
+// peakRSS returns the peak resident memory of node i, in GiB.
+func (x *cluster) peakRSS(i int) float64 {
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", x.Processes[i].Process.Pid))
 	_, line, _ := strings.Cut(string(status), "VmHWM:")
 	var kib float64

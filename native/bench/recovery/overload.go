@@ -16,8 +16,9 @@ const (
 	overloadTime      = 10 * time.Second
 	overloadDeadline  = 2 * time.Second
 	recoveryCap       = 30 * time.Second
-	// streak is how many consecutive puts must be fast for the cluster to count as recovered.
-	streak = 6
+	// recoveryStreak is how many consecutive puts must be fast for the cluster to count as
+	// recovered.
+	recoveryStreak = 6
 )
 
 func overload() measurement {
@@ -50,7 +51,7 @@ func measureOverload(ctx context.Context, x *cluster) ([]figure, error) {
 	load, stop := context.WithTimeout(ctx, overloadTime)
 	defer stop()
 	const interval = 8 * overloadBytes * time.Microsecond / (overloadFactor * overloadMbit)
-	offer(load, &requests, interval, func(n int) {
+	sendOpenLoop(load, &requests, interval, func(n int) {
 		// Most of these writes are expected to fail.
 		_ = written.put(ctx, x, nodes[n%2], n, overloadBytes, overloadDeadline)
 	})
@@ -74,7 +75,7 @@ func idleLatency(probe func(int, time.Duration) error) (time.Duration, error) {
 	latencies := make([]time.Duration, 11)
 	for n := range latencies {
 		begin := time.Now()
-		if err := probe(n, patience); err != nil {
+		if err := probe(n, nodeTimeout); err != nil {
 			return 0, err
 		}
 		latencies[n] = time.Since(begin)
@@ -90,7 +91,7 @@ func recoveryTime(ctx context.Context, probe func(int, time.Duration) error, lim
 	const name = "seconds until a small put is fast again"
 	begin := time.Now()
 	var lastFailure time.Duration
-	for n, fast := 0, 0; fast < streak; n++ {
+	for n, fast := 0, 0; fast < recoveryStreak; n++ {
 		fast++
 		if probe(n, limit) != nil {
 			time.Sleep(20 * time.Millisecond)

@@ -12,8 +12,8 @@ import (
 const (
 	restartRoundTrip = 80 * time.Millisecond
 	writeInterval    = 10 * time.Millisecond
-	// settle is how long the load runs before the first restart and after the last one.
-	settle = 2 * time.Second
+	// loadMargin is how long the load runs before the first restart and after the last one.
+	loadMargin = 2 * time.Second
 )
 
 func rollingRestart() measurement {
@@ -33,16 +33,16 @@ func measureRestart(ctx context.Context, x *cluster) ([]figure, error) {
 	var requests sync.WaitGroup
 	load, stop := context.WithCancel(ctx)
 	requests.Go(func() {
-		offer(load, &requests, writeInterval, func(n int) {
+		sendOpenLoop(load, &requests, writeInterval, func(n int) {
 			// Writes to a stopped node are expected to fail.
 			_ = written.put(ctx, x, n%servers.Nodes, n, 64, 2*time.Second)
 		})
 	})
-	time.Sleep(settle)
+	time.Sleep(loadMargin)
 	begin := time.Now()
 	err = restartAll(ctx, x, leader)
 	took := time.Since(begin)
-	time.Sleep(settle)
+	time.Sleep(loadMargin)
 	end := time.Now()
 	stop()
 	requests.Wait()

@@ -47,7 +47,7 @@ func measureSustained(ctx context.Context, x *cluster, factor float64) ([]figure
 	load, stop := context.WithTimeout(ctx, onsetTime+steadyTime)
 	defer stop()
 	begin, interval := time.Now(), time.Duration(float64(writeTime)/factor)
-	offer(load, &requests, interval, func(n int) {
+	sendOpenLoop(load, &requests, interval, func(n int) {
 		err := written.put(ctx, x, n%servers.Nodes, n, overloadBytes, overloadDeadline)
 		mu.Lock()
 		defer mu.Unlock()
@@ -86,7 +86,7 @@ func measureSustained(ctx context.Context, x *cluster, factor float64) ([]figure
 
 // storedKeys waits until a node answers a linearizable read, and returns the keys of the load.
 func storedKeys(ctx context.Context, x *cluster, node int) (map[string]bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
 	stored := make(map[string]bool)
 	return stored, await(ctx, "a list of the keys", func() bool {

@@ -17,9 +17,9 @@ import (
 const (
 	clusterSize = 3
 
-	// patience limits the wait for an election, for the last commands of a load, and for the
+	// waitTimeout limits the wait for an election, for the last commands of a load, and for the
 	// followers to catch up.
-	patience = 20 * time.Second
+	waitTimeout = 20 * time.Second
 )
 
 // A library is one implementation of state machine replication.
@@ -48,7 +48,7 @@ type node interface {
 // A cluster is the running nodes of one library and their state machines.
 type cluster struct {
 	dir          string
-	hosts        [clusterSize]*handle
+	hosts        [clusterSize]*hostClient
 	acknowledged uint64 // the number of commands acknowledged since the cluster started
 }
 
@@ -104,7 +104,7 @@ func (c *cluster) stop() error {
 }
 
 // leader waits until a node is the leader and has proved it by committing a command.
-func (c *cluster) leader(ctx context.Context) (leader *handle, err error) {
+func (c *cluster) leader(ctx context.Context) (leader *hostClient, err error) {
 	err = retry(ctx, func(context.Context) (failures error) {
 		for _, leader = range c.hosts {
 			err := leader.Call("Host.Lead", None{}, nil)
@@ -160,7 +160,7 @@ func (c *cluster) cpuTime() (total time.Duration) {
 
 // retry calls try until it succeeds. If that takes too long, retry returns try's last error.
 func retry(ctx context.Context, try func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	for {
 		err := try(ctx)

@@ -44,7 +44,7 @@ func (h *Host) Lead(None, *None) error {
 	if !h.node.isLeader() {
 		return errors.New("no leader was elected")
 	}
-	ctx, cancel := context.WithTimeout(h.ctx, patience)
+	ctx, cancel := context.WithTimeout(h.ctx, waitTimeout)
 	defer cancel()
 	return h.node.submit(ctx, newCommand())
 }
@@ -84,19 +84,19 @@ func serveIfChild() {
 	os.Exit(0)
 }
 
-// A handle controls a Host.
-type handle struct {
+// A hostClient controls a Host.
+type hostClient struct {
 	*rpc.Client
 	pid  int
 	wait func() error
 }
 
-func startHost(ctx context.Context, ownProcess bool) (*handle, error) {
+func startHost(ctx context.Context, ownProcess bool) (*hostClient, error) {
 	if !ownProcess {
 		ours, theirs := net.Pipe()
 		done := make(chan error, 1)
 		go func() { done <- serve(ctx, theirs) }()
-		return &handle{rpc.NewClient(ours), os.Getpid(), func() error { return <-done }}, nil
+		return &hostClient{rpc.NewClient(ours), os.Getpid(), func() error { return <-done }}, nil
 	}
 	program, err := os.Executable()
 	if err != nil {
@@ -112,7 +112,7 @@ func startHost(ctx context.Context, ownProcess bool) (*handle, error) {
 	if err := child.Start(); err != nil {
 		return nil, err
 	}
-	return &handle{rpc.NewClient(pipes{out, in}), child.Process.Pid, child.Wait}, nil
+	return &hostClient{rpc.NewClient(pipes{out, in}), child.Process.Pid, child.Wait}, nil
 }
 
-func (h *handle) stop() error { return errors.Join(h.Close(), h.wait()) }
+func (h *hostClient) stop() error { return errors.Join(h.Close(), h.wait()) }

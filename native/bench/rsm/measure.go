@@ -114,7 +114,7 @@ func (h *Host) Summarize(_ None, s *Sample) error {
 func runClient(ctx context.Context, leader node, start time.Time, duration time.Duration) client {
 	// Each client has one context for all its commands. A context per command would add the cost
 	// of a timer, and a shared context would make the clients contend for its channel.
-	ctx, cancel := context.WithDeadline(ctx, start.Add(duration+patience))
+	ctx, cancel := context.WithDeadline(ctx, start.Add(duration+waitTimeout))
 	defer cancel()
 	var c client
 	command := newCommand()

@@ -78,13 +78,13 @@ func printRow(w io.Writer, r row, samples, divisors []Sample) {
 				values[i] /= figure(divisors[i])
 			}
 		}
-		fmt.Fprintf(w, " %s |", spread(values))
+		fmt.Fprintf(w, " %s |", formatSpread(values))
 	}
 	fmt.Fprintln(w)
 }
 
-// spread sorts the values in place, and formats their median and their range.
-func spread(values []float64) string {
+// formatSpread sorts the values in place, and formats their median and their range.
+func formatSpread(values []float64) string {
 	slices.Sort(values)
 	n := len(values)
 	median, decimals := (values[(n-1)/2]+values[n/2])/2, 0

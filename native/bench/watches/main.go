@@ -33,10 +33,10 @@ type load struct {
 
 // A cost holds the measurements of one server under one load.
 type cost struct {
-	typical, worst time.Duration // median and p99 time from the start of a write to its event
-	cpu            time.Duration // server CPU time per second of writing
-	watcher        int           // bytes of memory per watcher
-	events         int           // events received per second
+	p50, p99        time.Duration // median and p99 time from the start of a write to its event
+	cpu             time.Duration // server CPU time per second of writing
+	bytesPerWatcher int           // bytes of memory per watcher
+	events          int           // events received per second
 }
 
 func main() {
@@ -105,13 +105,14 @@ func (b *bench) compare(ctx context.Context, loads []load, synod, etcd string) e
 }
 
 // eachRound calls use with a new server of each kind, once for every round.
-func (b *bench) eachRound(ctx context.Context, use func(name string, server running) error) error {
+func (b *bench) eachRound(ctx context.Context, use func(name string, server process) error) error {
 	for round := range 2 * b.rounds {
 		name := "etcd"
 		if (round+round/2)%2 == 1 { // alternate which server goes first
 			name = "synod"
 		}
-		if err := b.with(ctx, name, func(s running) error { return use(name, s) }); err != nil {
+		err := b.withServer(ctx, name, func(s process) error { return use(name, s) })
+		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
@@ -124,7 +125,7 @@ func (b *bench) compareLive(ctx context.Context, loads []load) error {
 		l := &loads[i]
 		fmt.Printf("%d watchers, %s, %d writes per second:\n", l.watchers, l.name, l.rate)
 		costs := map[string][]cost{}
-		err := b.eachRound(ctx, func(name string, server running) error {
+		err := b.eachRound(ctx, func(name string, server process) error {
 			c, err := measure(ctx, server, l)
 			if err == nil {
 				costs[name] = append(costs[name], *c)
@@ -141,10 +142,10 @@ func (b *bench) compareLive(ctx context.Context, loads []load) error {
 			}
 			fmt.Printf("  %-5s median latency %v, p99 %v; %v of CPU per second; "+
 				"%d bytes per watcher; %d events per second\n", name,
-				span(func(c *cost) time.Duration { return c.typical }),
-				span(func(c *cost) time.Duration { return c.worst }),
+				span(func(c *cost) time.Duration { return c.p50 }),
+				span(func(c *cost) time.Duration { return c.p99 }),
 				span(func(c *cost) time.Duration { return c.cpu }),
-				median(all, func(c *cost) int { return c.watcher }),
+				median(all, func(c *cost) int { return c.bytesPerWatcher }),
 				median(all, func(c *cost) int { return c.events }))
 		}
 	}

@@ -33,14 +33,14 @@ func arguments(name, dir string, port int) []string {
 		"--initial-cluster", "default=http://" + at(1), "--log-level", "error"}
 }
 
-// running is a server that accepts writes.
-type running struct {
+// process is a server that accepts writes.
+type process struct {
 	*clientv3.Client
 	pid int
 }
 
-// with starts the named server in a new directory, calls use, and stops the server.
-func (b *bench) with(ctx context.Context, name string, use func(running) error) error {
+// withServer starts the named server in a new directory, calls use, and stops the server.
+func (b *bench) withServer(ctx context.Context, name string, use func(process) error) error {
 	dir, err := os.MkdirTemp(b.dir, name)
 	if err != nil {
 		return err
@@ -61,11 +61,11 @@ func (b *bench) with(ctx context.Context, name string, use func(running) error) 
 	if err := ready(ctx, client); err != nil {
 		return err
 	}
-	return use(running{client, server.Process.Pid})
+	return use(process{client, server.Process.Pid})
 }
 
 // measure opens the watches, runs the writes, and returns their cost.
-func measure(ctx context.Context, server running, l *load) (*cost, error) {
+func measure(ctx context.Context, server process, l *load) (*cost, error) {
 	client, pid := server.Client, server.pid
 	_, before, err := servers.Usage(pid)
 	if err != nil {
@@ -91,8 +91,8 @@ func measure(ctx context.Context, server running, l *load) (*cost, error) {
 	}
 	c := o.cost()
 	c.cpu = time.Duration(float64(used-cpu) / l.span.Seconds())
-	c.watcher = (after - before) / l.watchers
-	c.events = int(float64(len(o.took)) / l.span.Seconds())
+	c.bytesPerWatcher = (after - before) / l.watchers
+	c.events = int(float64(len(o.latencies)) / l.span.Seconds())
 	return c, nil
 }
 
@@ -111,9 +111,9 @@ func ready(ctx context.Context, client *clientv3.Client) error {
 
 // observer records when writes begin and when their events arrive.
 type observer struct {
-	mu   sync.Mutex
-	sent map[int64]time.Time // the start time of each write, keyed by the value written
-	took []time.Duration
+	mu        sync.Mutex
+	sent      map[int64]time.Time // the start time of each write, keyed by the value written
+	latencies []time.Duration
 }
 
 func key(i int) []byte { return fmt.Appendf(nil, "watched/%06d", i) }
@@ -179,7 +179,7 @@ func (o *observer) listen(stream pb.Watch_WatchClient) {
 		o.mu.Lock()
 		for _, e := range r.Events {
 			written, _ := strconv.ParseInt(string(e.Kv.Value), 10, 64)
-			o.took = append(o.took, now.Sub(o.sent[written]))
+			o.latencies = append(o.latencies, now.Sub(o.sent[written]))
 		}
 		o.mu.Unlock()
 	}
@@ -214,7 +214,7 @@ func (o *observer) write(ctx context.Context, client *clientv3.Client, l *load) 
 	}
 	for until := time.Now().Add(time.Minute); time.Now().Before(until); {
 		o.mu.Lock()
-		arrived := len(o.took)
+		arrived := len(o.latencies)
 		o.mu.Unlock()
 		if arrived == want {
 			return nil
@@ -225,10 +225,10 @@ func (o *observer) write(ctx context.Context, client *clientv3.Client, l *load) 
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
-	return fmt.Errorf("%d of %d events arrived", len(o.took), want)
+	return fmt.Errorf("%d of %d events arrived", len(o.latencies), want)
 }
 
 func (o *observer) cost() *cost {
-	slices.Sort(o.took)
-	return &cost{typical: o.took[len(o.took)/2], worst: o.took[len(o.took)*99/100]}
+	slices.Sort(o.latencies)
+	return &cost{p50: o.latencies[len(o.latencies)/2], p99: o.latencies[len(o.latencies)*99/100]}
 }

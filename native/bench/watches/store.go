@@ -23,7 +23,7 @@ const (
 
 // largeStore is a server with many keys and a long history.
 type largeStore struct {
-	running
+	process
 	halfway int64 // the revision at which half of the keys existed
 	filled  int64 // the revision at which all of them existed
 }
@@ -53,8 +53,8 @@ type jobCost struct{ cpu, elapsed time.Duration }
 // compareStores runs storeJobs on both servers, and prints a table of the medians.
 func (b *bench) compareStores(ctx context.Context) error {
 	costs := map[[2]string][]jobCost{}
-	err := b.eachRound(ctx, func(name string, server running) error {
-		s := &largeStore{running: server}
+	err := b.eachRound(ctx, func(name string, server process) error {
+		s := &largeStore{process: server}
 		if err := s.fill(ctx); err != nil {
 			return err
 		}

@@ -29,7 +29,7 @@ func BenchmarkLargeState(b *testing.B) {
 	for b.Loop() {
 		c := newCluster(b, 2)
 		both := c.peers
-		c.peers, c.patience = both[:1], 20*time.Minute
+		c.peers, c.timeout = both[:1], 20*time.Minute
 		c.start(2, 1)
 		c.ask(1, "POST", "ready", "")
 		var next atomic.Int64

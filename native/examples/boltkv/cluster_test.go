@@ -34,13 +34,13 @@ func TestMain(m *testing.M) {
 type cluster struct {
 	t            testing.TB
 	dir, command string
-	patience     time.Duration
+	timeout      time.Duration
 	peers, http  []string
 	running      map[int]*exec.Cmd
 }
 
 func newCluster(t testing.TB, size int) *cluster {
-	c := &cluster{t: t, dir: t.TempDir(), patience: time.Minute, running: map[int]*exec.Cmd{}}
+	c := &cluster{t: t, dir: t.TempDir(), timeout: time.Minute, running: map[int]*exec.Cmd{}}
 	if c.command = os.Getenv("SYNOD_COMMAND"); c.command == "" {
 		c.command = filepath.Join(c.dir, "synod")
 		out, err := exec.Command("go", "build", "-o", c.command, "../../synod").CombinedOutput()
@@ -152,6 +152,6 @@ func (c *cluster) ask(node int, method, key, body string) string {
 		if err == nil {
 			return answer
 		}
-		require.Less(c.t, time.Since(began), c.patience, "node %d: %v", node, err)
+		require.Less(c.t, time.Since(began), c.timeout, "node %d: %v", node, err)
 	}
 }

@@ -62,7 +62,7 @@ func (l *load) acknowledged() []string {
 func (l *load) check(nodes ...int) {
 	l.t.Helper()
 	before := len(l.acknowledged())
-	require.Eventually(l.t, func() bool { return len(l.acknowledged()) > before+20 }, l.patience,
+	require.Eventually(l.t, func() bool { return len(l.acknowledged()) > before+20 }, l.timeout,
 		5*time.Millisecond)
 	acked, previous := l.acknowledged(), ""
 	for _, node := range nodes {

@@ -36,7 +36,7 @@ func main() {
 	}
 	text, err := os.ReadFile("founders")
 	check(err)
-	founders, err := disks(string(text))
+	founders, err := parseDiskIDs(string(text))
 	check(err)
 	c.Genesis = paxos.Genesis{Name: "mylog", Founders: founders, Limits: limits}
 
@@ -66,8 +66,8 @@ func main() {
 	}
 }
 
-// disks parses lines in the format that -new prints, and returns the disk ID of each node.
-func disks(text string) (all [paxos.MaxNodes]paxos.DiskID, err error) {
+// parseDiskIDs parses lines in the format that -new prints, and returns the disk ID of each node.
+func parseDiskIDs(text string) (all [paxos.MaxNodes]paxos.DiskID, err error) {
 	for line := range strings.Lines(text) {
 		var node uint
 		var disk []byte

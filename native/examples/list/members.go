@@ -17,7 +17,7 @@ func init() { http.HandleFunc("POST /voters", setVoters) }
 // removed voters may be switched off, so the client must repeat the request until it succeeds.
 func setVoters(w http.ResponseWriter, r *http.Request) {
 	text, unread := io.ReadAll(r.Body)
-	all, unclear := disks(string(text))
+	all, unclear := parseDiskIDs(string(text))
 	mu.Lock()
 	defer mu.Unlock()
 	var voters []paxos.Member

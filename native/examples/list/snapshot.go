@@ -14,7 +14,7 @@ func init() {
 	http.HandleFunc("POST /cut", func(http.ResponseWriter, *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
-		cut()
+		compactLog()
 	})
 	receive("snapshot", install)
 }
@@ -30,9 +30,9 @@ func snapshot() []byte {
 	return append(paxos.AppendRecord(nil, &rec), m...)
 }
 
-// cut compacts the log. It replaces the records at the start of the log with a header and a
+// compactLog compacts the log. It replaces the records at the start of the log with a header and a
 // snapshot.
-func cut() {
+func compactLog() {
 	snap, at := snapshot(), replica.AppliedTo()
 	if snap == nil {
 		return
@@ -68,7 +68,7 @@ func install(b []byte) error {
 		return err
 	}
 	state = m
-	cut() // make the snapshot durable before drain sends any message that depends on it
+	compactLog() // make the snapshot durable before drain sends any message that depends on it
 	drain()
 	return nil
 }

@@ -13,9 +13,9 @@ import (
 const (
 	// pieceBytes is the maximum size of one read from a sender.
 	pieceBytes = 8 << 10
-	// pieces bounds the data in flight in one direction of a connection to 8 MiB. A link of
+	// maxPieces bounds the data in flight in one direction of a connection to 8 MiB. A link of
 	// 100 Mbit/s with a delay of 80 ms holds 1 MB.
-	pieces = 1024
+	maxPieces = 1024
 	// readAhead is how long before the simulated link becomes free the relay reads more data from a
 	// sender. Without this head start, the link would be idle whenever a sleep ends late, and would
 	// not reach its rate.
@@ -28,7 +28,7 @@ type Wire struct {
 	mu      sync.Mutex
 	mbit    int
 	delay   time.Duration
-	free    time.Time // when all accepted data will have been sent
+	idleAt  time.Time // when all accepted data will have been sent
 	carried int
 }
 
@@ -46,18 +46,18 @@ func (w *Wire) Carried() int {
 	return w.carried
 }
 
-// take accepts n bytes, and returns when they will have been sent and when they will arrive.
-func (w *Wire) take(n int) (sent, arrival time.Time) {
+// reserve accepts n bytes, and returns when they will have been sent and when they will arrive.
+func (w *Wire) reserve(n int) (sent, arrival time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if now := time.Now(); w.free.Before(now) {
-		w.free = now
+	if now := time.Now(); w.idleAt.Before(now) {
+		w.idleAt = now
 	}
 	if w.mbit > 0 {
-		w.free = w.free.Add(time.Duration(8*n) * time.Microsecond / time.Duration(w.mbit))
+		w.idleAt = w.idleAt.Add(time.Duration(8*n) * time.Microsecond / time.Duration(w.mbit))
 	}
 	w.carried += n
-	return w.free, w.free.Add(w.delay)
+	return w.idleAt, w.idleAt.Add(w.delay)
 }
 
 // A Route chooses the wires for an accepted connection: in carries data from the dialer, and out
@@ -79,13 +79,13 @@ func Listen(ctx context.Context, from, to string, route Route) error {
 			if err != nil {
 				return
 			}
-			go join(ctx, a, to, route)
+			go relayConnection(ctx, a, to, route)
 		}
 	}()
 	return nil
 }
 
-func join(ctx context.Context, a net.Conn, to string, route Route) {
+func relayConnection(ctx context.Context, a net.Conn, to string, route Route) {
 	defer a.Close()
 	var dialer net.Dialer
 	b, err := dialer.DialContext(ctx, "tcp", to)
@@ -100,8 +100,8 @@ func join(ctx context.Context, a net.Conn, to string, route Route) {
 	end := context.AfterFunc(ctx, func() { a.Close(); b.Close() })
 	defer end()
 	var both sync.WaitGroup
-	both.Go(func() { in.pass(a, b) })
-	both.Go(func() { out.pass(b, a) })
+	both.Go(func() { in.relay(a, b) })
+	both.Go(func() { out.relay(b, a) })
 	both.Wait()
 }
 
@@ -110,13 +110,13 @@ type piece struct {
 	arrival time.Time
 }
 
-// pass relays data from one connection to the other. It shrinks the socket's receive buffer, so
+// relay relays data from one connection to the other. It shrinks the socket's receive buffer, so
 // that the sender is slowed down to the wire's rate, as it would be on a real slow link.
-func (w *Wire) pass(from, to net.Conn) {
+func (w *Wire) relay(from, to net.Conn) {
 	if tcp, ok := from.(*net.TCPConn); ok {
 		_ = tcp.SetReadBuffer(32 << 10)
 	}
-	way := make(chan piece, pieces)
+	way := make(chan piece, maxPieces)
 	var arriving sync.WaitGroup
 	arriving.Go(func() {
 		defer from.Close()
@@ -134,7 +134,7 @@ func (w *Wire) pass(from, to net.Conn) {
 	for {
 		n, err := from.Read(buffer)
 		if n > 0 {
-			sent, arrival := w.take(n)
+			sent, arrival := w.reserve(n)
 			way <- piece{bytes.Clone(buffer[:n]), arrival}
 			time.Sleep(time.Until(sent) - readAhead)
 		}
