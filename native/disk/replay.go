@@ -143,6 +143,12 @@ func (r *replay) endOfChain(i int) (resumed bool, err error) {
 	if err := r.searchBehind(s); err != nil {
 		return false, err
 	}
+	// After a gap, replay may have followed a misdirected copy of a block. The original block can
+	// hold further records, which must not be mistaken for a torn write.
+	if s.damaged && len(r.behind) > 0 && r.behind[0].lsn == r.want {
+		r.resume(s)
+		return true, nil
+	}
 	end, proof := r.durableEnd(i)
 	if end <= r.want {
 		return false, r.cutTail(s)
@@ -157,7 +163,7 @@ func (r *replay) endOfChain(i int) (resumed bool, err error) {
 	if resumed = len(r.behind) > 0 && r.behind[0].lsn <= end; resumed {
 		f := r.behind[0]
 		g.Next, g.Bytes = f.lsn, max(f.off-r.off-int64(f.lsn-r.want)*frameBytes, -1)
-		r.off, r.batch, s.marks = f.off, f.off, append(s.marks, mark{f.lsn, f.off})
+		r.resume(s)
 	}
 	if !resumed && i+1 == len(r.log.segs) {
 		r.lostEnd = r.w.damage(s.name, r.off, s.size)
@@ -166,6 +172,14 @@ func (r *replay) endOfChain(i int) (resumed bool, err error) {
 		return true, nil
 	}
 	return resumed, r.gap(g)
+}
+
+// resume continues reading a segment at the next intact record. It tries each record only once,
+// because a failing disk may not return it a second time.
+func (r *replay) resume(s *segment) {
+	f := r.behind[0]
+	r.behind = r.behind[1:]
+	r.off, r.batch, s.marks = f.off, f.off, append(s.marks, mark{f.lsn, f.off})
 }
 
 // durableEnd returns the LSN after the last record of the i-th segment that is known to have been

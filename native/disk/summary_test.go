@@ -81,6 +81,27 @@ func TestBadLastBlockHidesOnlyTheLastBatch(t *testing.T) {
 	require.Equal(t, Summary{8, []byte("trailer")}, trailer)
 }
 
+// A misdirected write copies the last block to another place, and the log then keeps growing.
+func TestStaleCopyOfTheLastBlockHidesNoRecord(t *testing.T) {
+	for before := 12; before <= 35; before++ {
+		if before%10 == 1 {
+			continue // the last record begins in the previous block, so the copy could destroy it
+		}
+		for target := 1; target <= 5; target++ {
+			for after := range 4 {
+				fs := newCrashFS(true)
+				l, _, _ := survey(t, fs)
+				write(t, l, before)
+				copy(fs.block(1, target), fs.block(1, 1+(before-1)/10))
+				write(t, l, after)
+				l, _, _ = survey(t, fs.kill())
+				require.EqualValues(t, before+after, l.Status().Durable,
+					"copied to block %d after %d records", target, before)
+			}
+		}
+	}
+}
+
 func TestNewestIntactCopyOfTheSummaryIsUsed(t *testing.T) {
 	for _, name := range summaryNames {
 		fs := summarized(t, 1, 2)
