@@ -13,8 +13,8 @@ type Alarms struct {
 	Corrupt uint64
 }
 
-// alarmed returns the code with which an active alarm refuses r, or OK if none applies.
-func (s *Store) alarmed(r *Request) Code {
+// checkAlarms returns the code with which an active alarm refuses r, or OK if none applies.
+func (s *Store) checkAlarms(r *Request) Code {
 	switch {
 	case s.alarms == Alarms{}, r.Op == OpAlarm, r.Op == OpLevel, r.Op == OpLeaseKeepAlive:
 	case s.alarms.Corrupt != 0 && !r.ReadOnly():
@@ -55,6 +55,6 @@ func appendAlarms(dst []byte, a Alarms) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(dst, a.NoSpace), a.Corrupt)
 }
 
-func (c *cursor) alarms() Alarms {
+func (c *decoder) alarms() Alarms {
 	return Alarms{NoSpace: c.uvarint("members"), Corrupt: c.uvarint("members")}
 }

@@ -47,7 +47,7 @@ type Role struct {
 	Name        string
 	Permissions []Permission // ascending by key
 
-	spans [2][]span // merged key ranges of Permissions, indexed by MayRead and MayWrite
+	ranges [2][]keyRange // merged key ranges of Permissions, indexed by MayRead and MayWrite
 }
 
 // Access is the kind of access that a permission grants. The values match etcd's protocol.
@@ -89,10 +89,10 @@ func (a *Auth) Accounts() Accounts {
 }
 
 // User returns the user of that name, nil if there is none.
-func (a *Auth) User(name string) *User { return find(a.Accounts().Users, name) }
+func (a *Auth) User(name string) *User { return findByName(a.Accounts().Users, name) }
 
 // Role returns the role of that name, nil if there is none.
-func (a *Auth) Role(name string) *Role { return find(a.Accounts().Roles, name) }
+func (a *Auth) Role(name string) *Role { return findByName(a.Accounts().Roles, name) }
 
 // Token returns the token with the given id, or nil if there is none. The caller must check whether
 // the token has expired and whether its user's password has changed since.
@@ -100,7 +100,7 @@ func (a *Auth) Token(id string) *Token {
 	if a == nil {
 		return nil
 	}
-	return find(a.tokens, id)
+	return findByName(a.tokens, id)
 }
 
 // Accounts copies users and roles into the store and raises the feature level as they require. Call
@@ -110,16 +110,16 @@ func (b *Builder) Accounts(all Accounts) Code {
 	if len(all.Users)+len(all.Roles) == 0 && !all.Enabled {
 		return OK // keep the feature level, so that older releases can use the store
 	}
-	c := cursor{data: appendAuth(nil, &Auth{accounts: all})}
+	c := decoder{data: appendAuth(nil, &Auth{accounts: all})}
 	if len(c.data) > MaxAccountsBytes+1 { // +1 for the length of the empty token list
 		return TooLarge
 	}
 	a := c.auth()
-	if c.end() != nil {
+	if c.finish() != nil {
 		return Malformed
 	}
-	b.s.auth = a
-	b.s.raiseLevel(authLevel)
+	b.store.auth = a
+	b.store.raiseLevel(authLevel)
 	return OK
 }
 
@@ -131,23 +131,23 @@ func (u *User) name() string  { return u.Name }
 func (r *Role) name() string  { return r.Name }
 func (t *Token) name() string { return t.ID }
 
-func search[T named](list []T, name string) (int, bool) {
+func searchByName[T named](list []T, name string) (int, bool) {
 	return slices.BinarySearchFunc(list, name, func(e T, name string) int {
 		return strings.Compare(e.name(), name)
 	})
 }
 
-func find[T named](list []T, name string) (found T) {
-	if i, ok := search(list, name); ok {
+func findByName[T named](list []T, name string) (found T) {
+	if i, ok := searchByName(list, name); ok {
 		return list[i]
 	}
 	return found
 }
 
-// splice returns a copy of list in which the element called name is set to e, or removed if e is
-// omitted.
-func splice[T named](list []T, name string, e ...T) []T {
-	i, found := search(list, name)
+// replaceByName returns a copy of list in which the element called name is set to e, or removed if
+// e is omitted.
+func replaceByName[T named](list []T, name string, e ...T) []T {
+	i, found := searchByName(list, name)
 	rest := list[i:]
 	if found {
 		rest = rest[1:]
@@ -155,8 +155,8 @@ func splice[T named](list []T, name string, e ...T) []T {
 	return slices.Concat(list[:i], e, rest)
 }
 
-// span is the key range [from, to). If to is nil, the range has no upper bound.
-type span struct{ from, to []byte }
+// keyRange is the key range [from, to). If to is nil, the range has no upper bound.
+type keyRange struct{ from, to []byte }
 
 // newRole returns a role with the given permissions, and takes ownership of the slice. It merges
 // overlapping and adjacent key ranges for faster lookups.
@@ -166,27 +166,27 @@ func newRole(name string, permissions []Permission) *Role {
 	})
 	r := &Role{Name: name, Permissions: permissions}
 	for _, p := range permissions {
-		next := span{p.Key, p.End}
+		next := keyRange{p.Key, p.End}
 		switch {
 		case len(p.End) == 0:
 			next.to = append(slices.Clip(p.Key), 0)
-		case unbounded(p.End):
+		case isOpenEnd(p.End):
 			next.to = nil
 		case bytes.Compare(p.Key, p.End) >= 0: // old versions of etcd accepted empty ranges
 			continue
 		}
 		for access := range MayReadWrite {
 			if p.Access == access || p.Access == MayReadWrite {
-				r.spans[access] = joinSpan(r.spans[access], next)
+				r.ranges[access] = mergeRange(r.ranges[access], next)
 			}
 		}
 	}
 	return r
 }
 
-// joinSpan adds the key range next to the sorted list all. It merges next into the last range if
+// mergeRange adds the key range next to the sorted list all. It merges next into the last range if
 // the two overlap or are adjacent. next must not start before any range in the list.
-func joinSpan(all []span, next span) []span {
+func mergeRange(all []keyRange, next keyRange) []keyRange {
 	if len(all) == 0 || !all[len(all)-1].reaches(next.from) {
 		return append(all, next)
 	}
@@ -197,16 +197,16 @@ func joinSpan(all []span, next span) []span {
 }
 
 // reaches reports whether s ends at key or later.
-func (s *span) reaches(key []byte) bool { return s.to == nil || bytes.Compare(s.to, key) >= 0 }
+func (s *keyRange) reaches(key []byte) bool { return s.to == nil || bytes.Compare(s.to, key) >= 0 }
 
-// holding returns the key range that contains key and to which r has the given access, or nil if
-// there is none. r may be nil.
-func (r *Role) holding(access Access, key []byte) *span {
+// rangeContaining returns the key range that contains key and to which r has the given access, or
+// nil if there is none. r may be nil.
+func (r *Role) rangeContaining(access Access, key []byte) *keyRange {
 	if r == nil {
 		return nil
 	}
-	all := r.spans[access]
-	i, found := slices.BinarySearchFunc(all, key, func(s span, key []byte) int {
+	all := r.ranges[access]
+	i, found := slices.BinarySearchFunc(all, key, func(s keyRange, key []byte) int {
 		return bytes.Compare(s.from, key)
 	})
 	if !found {

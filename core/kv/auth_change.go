@@ -34,7 +34,7 @@ const (
 	AddToken                    // Token, Now
 	RenewToken                  // Token, Now
 
-	authActions // how many there are
+	numAuthActions // how many there are
 )
 
 // AuthChange is the argument of OpAuth: a change to users, roles or tokens.
@@ -64,7 +64,7 @@ func (a *Auth) With(c *AuthChange) (*Auth, Code) {
 		if a.Enabled() == (c.Action == EnableAuth) {
 			return a, OK
 		}
-		code = next.toggle()
+		code = next.toggleEnabled()
 	case AddUser:
 		code = next.addUser(c)
 	case DeleteUser, ChangePassword, GrantRole, RevokeRole:
@@ -77,7 +77,7 @@ func (a *Auth) With(c *AuthChange) (*Auth, Code) {
 	case GrantPermission, RevokePermission:
 		code = next.changePermissions(c)
 	case AddToken, RenewToken:
-		if code = next.keepToken(c); code == OK {
+		if code = next.storeToken(c); code == OK {
 			return &next, OK
 		}
 	}
@@ -95,7 +95,7 @@ func (a *Auth) With(c *AuthChange) (*Auth, Code) {
 	return &next, OK
 }
 
-func (a *Auth) toggle() Code {
+func (a *Auth) toggleEnabled() Code {
 	switch root := a.User(Root); {
 	case a.Enabled():
 		a.tokens, a.tokensSum = nil, 0
@@ -117,7 +117,7 @@ func (a *Auth) addUser(c *AuthChange) Code {
 	}
 	u := &User{Name: c.User, NoPassword: c.NoPassword}
 	a.setPassword(u, c.Password)
-	a.accounts.Users = splice(a.accounts.Users, u.Name, u)
+	a.accounts.Users = replaceByName(a.accounts.Users, u.Name, u)
 	return OK
 }
 
@@ -139,7 +139,7 @@ func (a *Auth) changeUser(c *AuthChange) Code {
 	u := *old
 	switch c.Action {
 	case DeleteUser:
-		a.accounts.Users = splice(a.accounts.Users, u.Name)
+		a.accounts.Users = replaceByName(a.accounts.Users, u.Name)
 		return OK
 	case ChangePassword:
 		a.setPassword(&u, c.Password)
@@ -153,13 +153,13 @@ func (a *Auth) changeUser(c *AuthChange) Code {
 		if !u.Has(c.Role) {
 			return RoleNotGranted
 		}
-		u = *old.without(c.Role)
+		u = *old.withoutRole(c.Role)
 	}
-	a.accounts.Users = splice(a.accounts.Users, u.Name, &u)
+	a.accounts.Users = replaceByName(a.accounts.Users, u.Name, &u)
 	return OK
 }
 
-func (u *User) without(role string) *User {
+func (u *User) withoutRole(role string) *User {
 	i := slices.Index(u.Roles, role)
 	if i < 0 {
 		return u
@@ -177,16 +177,16 @@ func (a *Auth) changeRoles(c *AuthChange) Code {
 	case adds && exists:
 		return RoleExists
 	case adds:
-		all.Roles = splice(all.Roles, c.Role, newRole(c.Role, nil))
+		all.Roles = replaceByName(all.Roles, c.Role, newRole(c.Role, nil))
 		return OK
 	case all.Enabled && c.Role == Root:
 		return InvalidAuthChange
 	case !exists:
 		return RoleNotFound
 	}
-	all.Roles, all.Users = splice(all.Roles, c.Role), slices.Clone(all.Users)
+	all.Roles, all.Users = replaceByName(all.Roles, c.Role), slices.Clone(all.Users)
 	for i, u := range all.Users {
-		all.Users[i] = u.without(c.Role)
+		all.Users[i] = u.withoutRole(c.Role)
 	}
 	return OK
 }
@@ -194,7 +194,7 @@ func (a *Auth) changeRoles(c *AuthChange) Code {
 func (a *Auth) changePermissions(c *AuthChange) Code {
 	p, role, grants := c.Permission, a.Role(c.Role), c.Action == GrantPermission
 	switch {
-	case grants && (len(p.Key) == 0 || !within(p.Key, p.Key, p.End) || p.Access > MayReadWrite):
+	case grants && (len(p.Key) == 0 || !keyInRange(p.Key, p.Key, p.End) || p.Access > MayReadWrite):
 		return InvalidAuthChange
 	case role == nil:
 		return RoleNotFound
@@ -207,11 +207,11 @@ func (a *Auth) changePermissions(c *AuthChange) Code {
 	} else if len(kept) == len(role.Permissions) {
 		return PermissionNotGranted
 	}
-	a.accounts.Roles = splice(a.accounts.Roles, c.Role, newRole(c.Role, kept))
+	a.accounts.Roles = replaceByName(a.accounts.Roles, c.Role, newRole(c.Role, kept))
 	return OK
 }
 
-func (a *Auth) keepToken(c *AuthChange) Code {
+func (a *Auth) storeToken(c *AuthChange) Code {
 	t := c.Token
 	old, u := a.Token(t.ID), a.User(t.User)
 	switch {
@@ -232,7 +232,7 @@ func (a *Auth) keepToken(c *AuthChange) Code {
 		})
 	}
 	a.tokensSum += t.digest()
-	a.tokens = slices.DeleteFunc(splice(a.tokens, t.ID, &t), func(t *Token) bool {
+	a.tokens = slices.DeleteFunc(replaceByName(a.tokens, t.ID, &t), func(t *Token) bool {
 		ends := t == evicted || t.Expires < c.Now
 		if ends {
 			a.tokensSum -= t.digest()

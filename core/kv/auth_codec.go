@@ -24,13 +24,13 @@ func appendText(dst []byte, text string) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
 }
 
-func (c *cursor) text(want string) string { return string(c.bytes(want)) }
+func (c *decoder) text(want string) string { return string(c.bytes(want)) }
 
 func appendCaller(dst []byte, c *Caller) []byte {
 	return binary.AppendUvarint(appendText(appendBool(dst, c.Trusted), c.User), c.Epoch)
 }
 
-func (c *cursor) caller(r *Request) {
+func (c *decoder) caller(r *Request) {
 	trusted, user := c.bool("trusted, 0 or 1"), c.bytes("a user")
 	// The name points into the command, as keys do. Copying it would cost an allocation per
 	// command.
@@ -51,9 +51,9 @@ func appendAuthChange(dst []byte, c *AuthChange) []byte {
 	return appendInt64(appendToken(appendPermission(dst, &c.Permission), &c.Token), c.Now)
 }
 
-func (c *cursor) authChange() *AuthChange {
+func (c *decoder) authChange() *AuthChange {
 	return &AuthChange{
-		Action: AuthAction(c.byte(byte(authActions-1), "an action")),
+		Action: AuthAction(c.byte(byte(numAuthActions-1), "an action")),
 		User:   c.text("a user"), Role: c.text("a role"),
 		Password: c.bytes("a password"), NoPassword: c.bool("no password, 0 or 1"),
 		Permission: c.permission(), Token: c.token(), Now: c.int64("a time"),
@@ -64,7 +64,7 @@ func appendPermission(dst []byte, p *Permission) []byte {
 	return appendBytes(appendBytes(append(dst, byte(p.Access)), p.Key), p.End)
 }
 
-func (c *cursor) permission() Permission {
+func (c *decoder) permission() Permission {
 	return Permission{Access: Access(c.byte(byte(MayReadWrite), "a kind of access")),
 		Key: c.bytes("a key"), End: c.bytes("a range end")}
 }
@@ -74,7 +74,7 @@ func appendToken(dst []byte, t *Token) []byte {
 	return appendInt64(binary.AppendUvarint(dst, t.Epoch), t.Expires)
 }
 
-func (c *cursor) token() Token {
+func (c *decoder) token() Token {
 	return Token{ID: c.text("a token"), User: c.text("a user"), Epoch: c.uvarint("an epoch"),
 		Expires: c.int64("a time")}
 }
@@ -111,55 +111,55 @@ func appendAuth(dst []byte, a *Auth) []byte {
 	return dst
 }
 
-// auth decodes the output of appendAuth. The result points into the cursor's data.
-func (c *cursor) auth() *Auth {
+// auth decodes the output of appendAuth. The result points into the decoder's data.
+func (c *decoder) auth() *Auth {
 	a := new(Auth)
 	all := &a.accounts
 	all.Enabled, all.Revision = c.bool("enabled, 0 or 1"), c.uvarint("a revision")
-	c.ascending(MaxAccountsBytes, func() string {
+	c.sortedList(MaxAccountsBytes, func() string {
 		u := c.user(all.Revision)
 		all.Users = append(all.Users, u)
 		return u.Name
 	})
-	c.ascending(MaxAccountsBytes, func() string {
+	c.sortedList(MaxAccountsBytes, func() string {
 		name := c.text("a role")
-		permissions := make([]Permission, c.count(MaxAccountsBytes, 3, "permissions"))
+		permissions := make([]Permission, c.listLen(MaxAccountsBytes, 3, "permissions"))
 		for i := range permissions {
 			permissions[i] = c.permission()
 		}
 		all.Roles = append(all.Roles, newRole(name, permissions))
 		return name
 	})
-	c.ascending(MaxTokens, func() string {
+	c.sortedList(MaxTokens, func() string {
 		t := c.token()
 		a.tokens, a.tokensSum = append(a.tokens, &t), a.tokensSum+t.digest()
 		return t.ID
 	})
-	if all.Revision > mostRevision || all.Enabled && !a.User(Root).Has(Root) {
+	if all.Revision > maxRevision || all.Enabled && !a.User(Root).Has(Root) {
 		c.fail("an auth revision of at most 2^62, and a root user if authentication is enabled")
 	}
 	a.accountsDigest = authDigest(appendAccounts(nil, all))
 	return a
 }
 
-func (c *cursor) user(revision uint64) *User {
+func (c *decoder) user(revision uint64) *User {
 	u := &User{Name: c.text("a user"), Password: c.bytes("a password"),
 		NoPassword: c.bool("no password, 0 or 1"), Epoch: c.uvarint("an epoch")}
 	if u.Epoch == 0 || u.Epoch > revision {
 		c.fail("a password epoch from 1 to the auth revision")
 	}
-	c.ascending(MaxAccountsBytes, func() string {
+	c.sortedList(MaxAccountsBytes, func() string {
 		u.Roles = append(u.Roles, c.text("a role"))
 		return u.Roles[len(u.Roles)-1]
 	})
 	return u
 }
 
-// ascending decodes a list and checks that its names are in strictly ascending order. The function
+// sortedList decodes a list and checks that its names are in strictly ascending order. The function
 // read decodes one element and returns its name.
-func (c *cursor) ascending(most int, read func() string) {
+func (c *decoder) sortedList(most int, read func() string) {
 	last := ""
-	for n := c.count(most, 2, "a number of names"); n > 0 && c.err == nil; n-- {
+	for n := c.listLen(most, 2, "a number of names"); n > 0 && c.err == nil; n-- {
 		name := read()
 		if name <= last {
 			c.fail("names in ascending order")
@@ -169,16 +169,16 @@ func (c *cursor) ascending(most int, read func() string) {
 }
 
 // readAuth decodes the users and roles after all their chunks have arrived. It reports errors on
-// end, the cursor of the snapshot's last chunk.
-func (l *Loader) readAuth(end *cursor) {
+// end, the decoder of the snapshot's last chunk.
+func (l *Loader) readAuth(end *decoder) {
 	if l.auth == nil {
 		return
 	}
-	c := cursor{data: l.auth}
-	if l.s.level < authLevel {
+	c := decoder{data: l.auth}
+	if l.store.level < authLevel {
 		c.fail("feature level 2 or higher")
 	}
-	if l.s.auth = c.auth(); c.end() != nil {
+	if l.store.auth = c.auth(); c.finish() != nil {
 		end.fail("valid users and roles: " + c.err.Want)
 	}
 }

@@ -125,7 +125,9 @@ func (s *Store) allowsTxn(u *User, t *Txn) bool {
 func (s *Store) coversLease(u *User, access Access, id int64) bool {
 	all := true
 	if id != 0 {
-		s.attachedTo(id, func(v *version) { all = all && s.auth.covers(u, access, v.key(), nil) })
+		s.eachLeasedKey(id, func(v *version) {
+			all = all && s.auth.covers(u, access, v.key(), nil)
+		})
 	}
 	return all
 }
@@ -135,11 +137,11 @@ func (a *Auth) covers(u *User, access Access, key, end []byte) bool {
 	for moved := u != nil; moved; {
 		moved = false
 		for _, name := range u.Roles {
-			s := a.Role(name).holding(access, key)
+			s := a.Role(name).rangeContaining(access, key)
 			if s == nil {
 				continue
 			}
-			if s.to == nil || !unbounded(end) && s.reaches(end) {
+			if s.to == nil || !isOpenEnd(end) && s.reaches(end) {
 				return true
 			}
 			key, moved = s.to, true // another role may cover the rest of the range
@@ -153,7 +155,7 @@ func (a *Auth) covers(u *User, access Access, key, end []byte) bool {
 func (s *Store) executePermitted(dst []byte) []byte {
 	r := &s.request
 	if code := s.Permits(r); code != OK {
-		return s.refuse(dst, code)
+		return s.appendRefusal(dst, code)
 	}
 	if r.Op == OpMemo {
 		return s.executeMemo(r.Memo, dst)

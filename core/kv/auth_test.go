@@ -104,9 +104,9 @@ func TestRangeIsPermittedIfEachOfItsKeysIs(t *testing.T) {
 		asked, want := draw.Draw(t, "asked"), OK
 		for i := range 2 * len(bounds) {
 			key := raw(bounds[i/2] + "z"[:i%2])
-			ok := !within(key, raw(asked[0]), raw(asked[1]))
+			ok := !keyInRange(key, raw(asked[0]), raw(asked[1]))
 			for _, g := range granted {
-				ok = ok || within(key, raw(g[0]), raw(g[1]))
+				ok = ok || keyInRange(key, raw(g[0]), raw(g[1]))
 			}
 			if !ok {
 				want = PermissionDenied

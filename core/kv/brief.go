@@ -1,12 +1,12 @@
 package kv
 
-// briefKeys is roughly the number of keys that a brief request may examine.
-const briefKeys = 2048
+// maxBriefKeys is roughly the number of keys that a brief request may examine.
+const maxBriefKeys = 2048
 
 // Brief reports whether r is a read that examines at most a few thousand keys, and takes no longer
 // than such a read to find out. A driver can pass a brief request to [Store.Query] between two
 // commands. That is cheaper than a [Store.Clone], after which writes have to copy tree nodes.
-func (s *Store) Brief(r *Request) bool { return s.budgetAfter(r, briefKeys) >= 0 }
+func (s *Store) Brief(r *Request) bool { return s.budgetAfter(r, maxBriefKeys) >= 0 }
 
 // budgetAfter subtracts the number of keys that r examines from budget. The result is negative if
 // the budget is too small, or if r is not a read whose cost is known.
@@ -39,8 +39,8 @@ func (s *Store) budgetAfterRange(q *Range, budget int) int {
 	switch {
 	case q.CountOnly:
 		n = 0
-	case q.Target == SortByKey && !q.filtered():
-		n = q.limited(n)
+	case q.Target == SortByKey && !q.hasFilters():
+		n = q.limitCount(n)
 	}
 	return left - int(n)
 }

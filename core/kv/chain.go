@@ -1,18 +1,18 @@
 package kv
 
-// chain holds the retained versions of one key, indexed from oldest to newest.
+// versionChain holds the retained versions of one key, indexed from oldest to newest.
 //
 // Clones of a store share the backing array of older, each with its own length. Elements are never
-// overwritten, and only the store that allocated the array appends to it; see node.ownedBy.
-type chain struct {
+// overwritten, and only the store that allocated the array appends to it; see node.cloneFor.
+type versionChain struct {
 	head  *version   // the newest
 	older []*version // the others, oldest first
 }
 
-func (c *chain) len() int { return len(c.older) + 1 }
+func (c *versionChain) len() int { return len(c.older) + 1 }
 
 // version returns the i-th oldest version, or nil if i is -1.
-func (c *chain) version(i int) *version {
+func (c *versionChain) version(i int) *version {
 	switch {
 	case i < 0:
 		return nil
@@ -22,8 +22,8 @@ func (c *chain) version(i int) *version {
 	return c.older[i]
 }
 
-// upTo counts the versions that were written at rev or before.
-func (c *chain) upTo(rev int64) int {
+// countUpTo counts the versions that were written at rev or before.
+func (c *versionChain) countUpTo(rev int64) int {
 	if c.head.mod <= rev {
 		return c.len()
 	}
@@ -44,27 +44,27 @@ func (c *chain) upTo(rev int64) int {
 	return lo
 }
 
-// at returns the version of the key at revision rev, or nil if the key did not exist then. c may be
-// nil.
-func (c *chain) at(rev int64) *version {
+// atRevision returns the version of the key at revision rev, or nil if the key did not exist then.
+// c may be nil.
+func (c *versionChain) atRevision(rev int64) *version {
 	if c == nil {
 		return nil
 	}
-	return c.version(c.upTo(rev) - 1).pair()
+	return c.version(c.countUpTo(rev) - 1).liveOrNil()
 }
 
 // push makes v the newest version.
-func (c *chain) push(v *version) { c.head, c.older = v, append(c.older, c.head) }
+func (c *versionChain) push(v *version) { c.head, c.older = v, append(c.older, c.head) }
 
 // remove takes out a version that is not the newest.
-func (c *chain) remove(i int) {
+func (c *versionChain) remove(i int) {
 	v, n := c.older[i], len(c.older)
 	// Removing the oldest version by reslicing is cheap, but the backing array keeps v alive.
 	// Copying the array frees v, but copying every time would make compacting a frequently written
 	// key quadratic. As a compromise, copy with probability size(v) / size(array). On average, the
 	// copying then costs as much as writing v did, and the removed versions that stay alive take no
 	// more memory than the array itself.
-	words := uint64(int64(versionBytes)+v.weight()) / 8
+	words := uint64(int64(versionBytes)+v.size()) / 8
 	if i == 0 && mix(uint64(v.mod))%uint64(n) >= words {
 		c.older = c.older[1:]
 		return

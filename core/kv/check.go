@@ -19,7 +19,7 @@ func (r *Request) Check() Code {
 	case OpPart:
 		return r.Part.check()
 	case OpAuth:
-		if r.Auth == nil || r.Auth.Action >= authActions {
+		if r.Auth == nil || r.Auth.Action >= numAuthActions {
 			return Malformed
 		}
 		return OK
@@ -31,11 +31,12 @@ func (r *Request) Check() Code {
 		}
 		return OK
 	}
-	total, b := 0, boundsOf(r.Large)
+	total, b := 0, commandLimitsFor(r.Large)
 	if code := r.checkOp(b, b.txnOps, 0, &total); code != OK {
 		return code
 	}
-	if r.Op != OpTxn || r.ReadOnly() || distinct(r.Txn.Success) && distinct(r.Txn.Failure) {
+	if r.Op != OpTxn || r.ReadOnly() ||
+		hasDistinctPuts(r.Txn.Success) && hasDistinctPuts(r.Txn.Failure) {
 		return OK
 	}
 	if _, ok := r.Txn.writes(nil); !ok {
@@ -63,9 +64,9 @@ func (r *Request) LongestKey() int {
 	return longest
 }
 
-// checkOp validates one operation at the given transaction depth. room is the part of MaxTxnOps
+// checkOp validates one operation at the given transaction depth. opsLeft is the part of MaxTxnOps
 // that the enclosing transactions have not used, and total is the running count for MaxTotalOps.
-func (r *Request) checkOp(b *bounds, room, depth int, total *int) Code {
+func (r *Request) checkOp(b *commandLimits, opsLeft, depth int, total *int) Code {
 	switch r.Op {
 	case OpRange:
 		return r.Range.check(b)
@@ -77,7 +78,7 @@ func (r *Request) checkOp(b *bounds, room, depth int, total *int) Code {
 		if r.Txn == nil {
 			return Malformed
 		}
-		return r.Txn.check(b, room, depth+1, total)
+		return r.Txn.check(b, opsLeft, depth+1, total)
 	case 0:
 		return KeyNotFound // etcd returns this error for an empty operation
 	}
@@ -85,7 +86,7 @@ func (r *Request) checkOp(b *bounds, room, depth int, total *int) Code {
 }
 
 // checkKeys validates a key and the end of its range.
-func (b *bounds) checkKeys(key, end []byte) Code {
+func (b *commandLimits) checkKeys(key, end []byte) Code {
 	switch {
 	case len(key) == 0:
 		return EmptyKey
@@ -95,7 +96,7 @@ func (b *bounds) checkKeys(key, end []byte) Code {
 	return OK
 }
 
-func (q *Range) check(b *bounds) Code {
+func (q *Range) check(b *commandLimits) Code {
 	code := b.checkKeys(q.Key, q.End)
 	if code == OK && (q.Order > SortDescend || q.Target > SortByValue) {
 		return InvalidSort
@@ -103,7 +104,7 @@ func (q *Range) check(b *bounds) Code {
 	return code
 }
 
-func (p *Put) check(b *bounds) Code {
+func (p *Put) check(b *commandLimits) Code {
 	switch {
 	case len(p.Key) == 0:
 		return EmptyKey
@@ -117,10 +118,10 @@ func (p *Put) check(b *bounds) Code {
 	return OK
 }
 
-func (t *Txn) check(b *bounds, room, depth int, total *int) Code {
+func (t *Txn) check(b *commandLimits, opsLeft, depth int, total *int) Code {
 	ops := max(len(t.Compare), len(t.Success), len(t.Failure))
 	*total += len(t.Compare) + len(t.Success) + len(t.Failure)
-	if ops > room || depth > b.depth || *total > b.totalOps {
+	if ops > opsLeft || depth > b.depth || *total > b.totalOps {
 		return TooManyOps
 	}
 	for i := range t.Compare {
@@ -130,7 +131,7 @@ func (t *Txn) check(b *bounds, room, depth int, total *int) Code {
 	}
 	for _, branch := range [2][]Request{t.Success, t.Failure} {
 		for i := range branch {
-			if code := branch[i].checkOp(b, room-ops, depth, total); code != OK {
+			if code := branch[i].checkOp(b, opsLeft-ops, depth, total); code != OK {
 				return code
 			}
 		}
@@ -138,7 +139,7 @@ func (t *Txn) check(b *bounds, room, depth int, total *int) Code {
 	return OK
 }
 
-func (c *Compare) check(b *bounds) Code {
+func (c *Compare) check(b *commandLimits) Code {
 	code := b.checkKeys(c.Key, c.End)
 	switch {
 	case code != OK:
@@ -151,9 +152,9 @@ func (c *Compare) check(b *bounds) Code {
 	return OK
 }
 
-// distinct reports whether branch is short, contains only reads and puts, and puts no key twice.
-// This is the common case, and it avoids sorting the writes to look for overlaps.
-func distinct(branch []Request) bool {
+// hasDistinctPuts reports whether branch is short, contains only reads and puts, and puts no key
+// twice. This is the common case, and it avoids sorting the writes to look for overlaps.
+func hasDistinctPuts(branch []Request) bool {
 	if len(branch) > MaxTxnOps {
 		return false
 	}
@@ -176,17 +177,18 @@ func distinct(branch []Request) bool {
 	return true
 }
 
-// within reports whether k is in the range given by key and end, which are interpreted as in Range.
-func within(k, key, end []byte) bool {
+// keyInRange reports whether k is in the range given by key and end, which are interpreted as in
+// Range.
+func keyInRange(k, key, end []byte) bool {
 	switch {
 	case len(end) == 0:
 		return bytes.Equal(k, key)
-	case unbounded(end):
+	case isOpenEnd(end):
 		return bytes.Compare(k, key) >= 0
 	}
 	return bytes.Compare(k, key) >= 0 && bytes.Compare(k, end) < 0
 }
 
-// unbounded reports whether end is a single zero byte, which etcd uses for a range without an upper
+// isOpenEnd reports whether end is a single zero byte, which etcd uses for a range without an upper
 // bound. Taken literally, that end would always give an empty range.
-func unbounded(end []byte) bool { return len(end) == 1 && end[0] == 0 }
+func isOpenEnd(end []byte) bool { return len(end) == 1 && end[0] == 0 }

@@ -168,8 +168,8 @@ func FuzzDecodeResponse(f *testing.F) {
 }
 
 func TestEveryResultCodeHasAMessage(t *testing.T) {
-	for c := OK; c < codes; c++ {
+	for c := OK; c < numCodes; c++ {
 		require.NotEmpty(t, c.String())
 	}
-	require.Equal(t, "unknown code", codes.String())
+	require.Equal(t, "unknown code", numCodes.String())
 }

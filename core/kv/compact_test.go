@@ -44,7 +44,7 @@ func TestCompactionFreesUnreachableVersions(t *testing.T) {
 	do(t, s, put("other", "1"))
 	do(t, s, Request{Op: OpCompact, Revision: s.Stats().Revision})
 	again := Request{Op: OpCompact, Revision: s.Stats().CompactRevision}
-	for range 1003 / sweepChanges {
+	for range 1003 / changesPerSweep {
 		require.True(t, s.Sweeping())
 		require.Equal(t, Compacted, do(t, s, again).Code)
 	}
@@ -58,12 +58,12 @@ func TestCompactionFreesUnreachableVersions(t *testing.T) {
 
 func TestCompactionCleanupIsSpreadOverLaterCommands(t *testing.T) {
 	s := New(Limits{})
-	for range 10 * sweepChanges {
+	for range 10 * changesPerSweep {
 		do(t, s, put("hot", "1"))
 	}
 	do(t, s, put("other", "1"))
 	do(t, s, Request{Op: OpCompact, Revision: s.Stats().Revision})
-	require.Equal(t, 9*sweepChanges+1, s.changes.Len())
+	require.Equal(t, 9*changesPerSweep+1, s.changes.Len())
 }
 
 func TestCompactionCleanupChangesNoResponse(t *testing.T) {

@@ -20,12 +20,12 @@ const (
 	kindPart // also precedes kindEnd in a snapshot
 )
 
-const golden = 0x9E3779B97F4A7C15 // 2^64 divided by the golden ratio
+const goldenRatio = 0x9E3779B97F4A7C15 // 2^64 divided by the golden ratio
 
 // word adds w to the hash: it XORs w in, multiplies by an odd constant, and folds the upper half
 // onto the lower half.
 func (h digest) word(w uint64) digest {
-	h = (h ^ digest(w)) * golden
+	h = (h ^ digest(w)) * goldenRatio
 	return h ^ h>>32
 }
 
@@ -57,7 +57,7 @@ func mix(u uint64) uint64 {
 
 func (v *version) digest() uint64 {
 	h := digest(kindVersion).bytes(v.key()).word(uint64(v.mod)).word(uint64(v.sub))
-	if !v.dead {
+	if !v.tombstone {
 		h = h.bytes(v.value()).word(uint64(v.create)).word(uint64(v.count)).word(uint64(v.lease))
 	}
 	return mix(uint64(h))
@@ -68,7 +68,7 @@ func (l *Lease) digest() uint64 {
 }
 
 func (k *session) digest() uint64 {
-	return mix(uint64(digest(kindSession).word(k.client).word(k.high).word(k.used)))
+	return mix(uint64(digest(kindSession).word(k.client).word(k.highestSeq).word(k.lastUsed)))
 }
 
 // sum returns the digest of a reply. It reuses the digest of the response, which is computed once
@@ -91,13 +91,13 @@ func responseDigest(response []byte) uint64 {
 // its digest.
 func (s *Store) Hash() uint64 {
 	h := digest(kindHead)
-	for _, n := range s.head() {
+	for _, n := range s.headerFields() {
 		h = h.word(n)
 	}
 	// Releases without feature levels do not hash these fields. At level 0, leave them out, so that
 	// the hash matches on replicas that run such a release.
 	if s.level != 0 {
-		for _, n := range s.levelHead() {
+		for _, n := range s.levelHeaderFields() {
 			h = h.word(n)
 		}
 	}
@@ -110,5 +110,5 @@ func (s *Store) Hash() uint64 {
 	if s.auth != nil {
 		h = h.word(s.auth.accountsDigest).word(s.auth.tokensSum)
 	}
-	return mix(uint64(h.word(s.sum)))
+	return mix(uint64(h.word(s.digestSum)))
 }

@@ -32,7 +32,7 @@ func longHistory(t require.TestingT) *Store {
 		case 5:
 			r = keepAlive(1, 2)
 		case 6:
-			r = expire(Lease{ID: 1, Renewal: s.renewed}, Lease{ID: 2, Renewal: s.renewed})
+			r = expire(Lease{ID: 1, Renewal: s.lastRenewal}, Lease{ID: 2, Renewal: s.lastRenewal})
 		case 7:
 			r = revoke(3)
 		}

@@ -12,7 +12,7 @@ func (s *Store) History() func(yield func(at Position, e Event) bool) {
 	return func(yield func(Position, Event) bool) {
 		var pairs pairSlab
 		versions(func(v *version) bool {
-			return yield(v.position(), Event{Delete: v.dead, KV: pairs.of(v)})
+			return yield(v.position(), Event{Delete: v.tombstone, KV: pairs.newPair(v)})
 		})
 	}
 }
@@ -34,8 +34,8 @@ func (s *Store) history() func(yield func(*version) bool) {
 // versions from s.changes.
 func (s *Store) compactedPairs() []*version {
 	var out []*version
-	s.keys.ascend(nil, func(c *chain) bool {
-		if v := c.at(s.compacted); v != nil && v.mod < s.compacted {
+	s.keys.ascend(nil, func(c *versionChain) bool {
+		if v := c.atRevision(s.compacted); v != nil && v.mod < s.compacted {
 			out = append(out, v)
 		}
 		return true
@@ -49,35 +49,35 @@ func (s *Store) compactedPairs() []*version {
 // input and validates it as strictly as a Loader validates a snapshot. Once a method has returned a
 // code other than OK, the store must not be used.
 type Builder struct {
-	s     *Store
-	next  Position // the earliest position that the next change may have
-	large bool
+	store      *Store
+	next       Position // the earliest position that the next change may have
+	allowLarge bool
 }
 
 // NewBuilder returns a builder of a store with these limits.
-func NewBuilder(limits Limits) *Builder { return &Builder{s: New(limits)} }
+func NewBuilder(limits Limits) *Builder { return &Builder{store: New(limits)} }
 
 // AllowLarge lets the builder accept more leases than Limits.Leases, and keys and values that
 // exceed MaxKeyBytes and MaxValueBytes. If the input needs this, the builder raises the store to
 // feature level 4.
-func (b *Builder) AllowLarge() { b.large = true }
+func (b *Builder) AllowLarge() { b.allowLarge = true }
 
 // needLarge raises the store to LargeLevel if needed is true and AllowLarge was called.
 func (b *Builder) needLarge(needed bool) {
-	if needed && b.large {
-		b.s.raiseLevel(LargeLevel)
+	if needed && b.allowLarge {
+		b.store.raiseLevel(LargeLevel)
 	}
 }
 
 // Compact records that the history is compacted at revision, which may be later than its last
 // change. Call it before adding the changes, so that compacted versions are freed as they arrive.
 func (b *Builder) Compact(revision int64) {
-	b.s.compacted = max(b.s.compacted, revision)
+	b.store.compacted = max(b.store.compacted, revision)
 	b.sweep()
 }
 
 // Revision returns the latest revision of the history added so far.
-func (b *Builder) Revision() int64 { return max(b.s.revision, b.s.compacted) }
+func (b *Builder) Revision() int64 { return max(b.store.revision, b.store.compacted) }
 
 // Add adds the leases, keys, history, compacted revision, users and roles of s. It leaves out the
 // state that belongs to the original cluster: sessions, tokens, alarms and the feature level. The
@@ -106,12 +106,12 @@ func (b *Builder) Lease(l Lease) Code {
 		code = LeaseNotFound
 	}
 	if code == OK {
-		b.needLarge(b.s.leases.Len() >= b.s.limits.Leases)
-		code = b.s.admitGrant(&l)
+		b.needLarge(b.store.leases.Len() >= b.store.limits.Leases)
+		code = b.store.admitGrant(&l)
 	}
 	if code == OK {
 		l.TTL = max(l.TTL, MinLeaseTTL)
-		b.s.renew(l)
+		b.store.renewLease(l)
 	}
 	return code
 }
@@ -126,7 +126,7 @@ func (b *Builder) Change(at Position, e Event) Code {
 		return EmptyKey
 	case len(p.Key)+len(p.Value) > MaxLargeBytes:
 		return TooLarge
-	case at.Sub != int64(subOf(at.Sub)):
+	case at.Sub != int64(clampSubRevision(at.Sub)):
 		return Malformed
 	case e.Delete:
 		p = &KeyValue{Key: p.Key}
@@ -134,29 +134,29 @@ func (b *Builder) Change(at Position, e Event) Code {
 		return Malformed
 	}
 	v := newVersion(p.Key, p.Value)
-	v.mod, v.sub, v.dead = at.Revision, int32(at.Sub), e.Delete
+	v.mod, v.sub, v.tombstone = at.Revision, int32(at.Sub), e.Delete
 	v.create, v.count, v.lease = p.Create, p.Version, p.Lease
 	return b.add(v)
 }
 
 // add adds a version, which may be shared with another store.
 func (b *Builder) add(v *version) Code {
-	s, at := b.s, v.position()
+	s, at := b.store, v.position()
 	large := v.keyBytes > MaxKeyBytes || v.valueBytes > MaxValueBytes
 	b.needLarge(large)
 	switch {
-	case large && !b.large:
+	case large && !b.allowLarge:
 		return TooLarge
-	case at.Revision <= 0 || at.Revision > mostRevision || at.Sub < 0 || at.Before(b.next):
+	case at.Revision <= 0 || at.Revision > maxRevision || at.Sub < 0 || at.Before(b.next):
 		return Malformed
-	case !v.dead && (v.create <= 0 || v.create > v.mod || v.count <= 0):
+	case !v.tombstone && (v.create <= 0 || v.create > v.mod || v.count <= 0):
 		return Malformed
 	}
-	c := s.keys.edit(s.owner, v.key(), v.mod)
+	c := s.keys.findMutable(s.owner, v.key(), v.mod)
 	if c != nil && c.head.mod == at.Revision {
 		return DuplicateKey
 	}
-	s.push(v, c)
+	s.pushVersion(v, c)
 	s.revision = at.Revision
 	b.next = Position{Revision: at.Revision, Sub: at.Sub + 1}
 	b.sweep()
@@ -166,14 +166,14 @@ func (b *Builder) add(v *version) Code {
 // sweep frees every version that the compaction made invisible. It need not work incrementally,
 // because no client is waiting.
 func (b *Builder) sweep() {
-	s := b.s
+	s := b.store
 	for {
 		v, ok := s.changes.Min()
 		if !ok || v.mod >= s.compacted {
 			return
 		}
 		s.changes.PopMin()
-		s.retire(v)
+		s.sweepChange(v)
 	}
 }
 
@@ -181,20 +181,20 @@ func (b *Builder) sweep() {
 // [Builder.Revision]. A key whose lease is missing is kept without a lease, and unleased counts
 // such keys.
 func (b *Builder) Store(revision int64) (s *Store, unleased int) {
-	s = b.s
+	s = b.store
 	s.revision = max(b.Revision(), revision)
 	var orphans []*version
-	s.attached.Scan(func(v *version) bool {
+	s.leasedKeys.Scan(func(v *version) bool {
 		if s.lease(v.lease) == nil {
 			orphans = append(orphans, v)
 		}
 		return true
 	})
 	for _, v := range orphans {
-		s.attached.Delete(v)
-		s.sum -= v.digest()
+		s.leasedKeys.Delete(v)
+		s.digestSum -= v.digest()
 		v.lease = 0 // v is not shared: versions shared by Add always come with their lease
-		s.sum += v.digest()
+		s.digestSum += v.digest()
 	}
 	return s, len(orphans)
 }

@@ -35,10 +35,10 @@ func visible(t require.TestingT, s *Store) (out [][]byte) {
 	for l := range s.LeasesRenewedAfter(0) {
 		r := Request{Op: OpLeaseTimeToLive, Lease: Lease{ID: l.ID}, Keys: true}
 		answer := s.Read(AppendRequest(nil, &r), nil)
-		var told Response
-		require.NoError(t, DecodeResponse(answer, &told))
-		told.Leases[0].Renewal = 0 // a rebuilt store renumbers its renewals
-		out = append(out, AppendResponse(nil, &told))
+		var decoded Response
+		require.NoError(t, DecodeResponse(answer, &decoded))
+		decoded.Leases[0].Renewal = 0 // a rebuilt store renumbers its renewals
+		out = append(out, AppendResponse(nil, &decoded))
 	}
 	return out
 }

@@ -21,17 +21,17 @@ const fanout = 32
 // than all keys in earlier children.
 type node struct {
 	owner owner
-	totals
+	subtreeStats
 	n        int
 	children *[fanout]*node // nil in a leaf
 	prefix   string         // common prefix of the keys of all entries
 	hints    [fanout]uint64 // first eight bytes of each key after the prefix, as a number
-	chains   [fanout]chain
+	chains   [fanout]versionChain
 }
 
-// hint returns the first eight bytes of b as a big-endian number, padded with zeros. If two hints
-// differ, they compare in the same way as their byte strings.
-func hint(b []byte) (h uint64) {
+// keyHint returns the first eight bytes of b as a big-endian number, padded with zeros. If two
+// hints differ, they compare in the same way as their byte strings.
+func keyHint(b []byte) (h uint64) {
 	if len(b) >= 8 {
 		return binary.BigEndian.Uint64(b)
 	}
@@ -42,7 +42,7 @@ func hint(b []byte) (h uint64) {
 }
 
 // find returns the chain of a key, or nil if there is none. The caller must not modify the chain.
-func (x *index) find(key []byte) *chain {
+func (x *index) find(key []byte) *versionChain {
 	for n := x.root; n != nil; {
 		i, found := n.search(key)
 		if found && n.children == nil {
@@ -53,18 +53,19 @@ func (x *index) find(key []byte) *chain {
 	return nil
 }
 
-// edit is like find, but copies shared nodes on the way so that o may modify the chain. rev is the
-// revision of the version that the caller is about to add, or 0 if it only removes old versions.
-func (x *index) edit(o owner, key []byte, rev int64) *chain {
+// findMutable is like find, but copies shared nodes on the way so that o may modify the chain. rev
+// is the revision of the version that the caller is about to add, or 0 if it only removes old
+// versions.
+func (x *index) findMutable(o owner, key []byte, rev int64) *versionChain {
 	if x.root == nil {
 		return nil
 	}
-	for n := own(o, &x.root); ; {
-		n.written = max(n.written, rev)
+	for n := mutableNode(o, &x.root); ; {
+		n.lastWrite = max(n.lastWrite, rev)
 		i, found := n.search(key)
 		switch {
 		case n.children != nil && i >= 0:
-			n = own(o, &n.children[i])
+			n = mutableNode(o, &n.children[i])
 		case found:
 			return &n.chains[i]
 		default:
@@ -74,24 +75,24 @@ func (x *index) edit(o owner, key []byte, rev int64) *chain {
 }
 
 // insert adds a chain. Its key must not be in the index.
-func (x *index) insert(o owner, c chain) {
+func (x *index) insert(o owner, c versionChain) {
 	if x.root == nil {
 		x.root = &node{owner: o}
 	}
-	left := own(o, &x.root)
+	left := mutableNode(o, &x.root)
 	if right := left.insert(c); right != nil {
 		x.root = &node{owner: o, children: new([fanout]*node)}
-		x.root.put(0, bound(left.key(0)), left)
-		x.root.put(1, bound(right.key(0)), right)
-		x.root.add(left.totals)
-		x.root.add(right.totals)
+		x.root.insertAt(0, newSeparator(left.key(0)), left)
+		x.root.insertAt(1, newSeparator(right.key(0)), right)
+		x.root.add(left.subtreeStats)
+		x.root.add(right.subtreeStats)
 	}
 }
 
 // delete removes the chain of a key, which must be in the index. Its newest version must be a
-// compacted deletion, so that the totals remain valid.
+// compacted deletion, so that the stats remain valid.
 func (x *index) delete(o owner, key []byte) {
-	own(o, &x.root).delete(key)
+	mutableNode(o, &x.root).delete(key)
 	for x.root.n == 1 && x.root.children != nil {
 		x.root = x.root.children[0]
 	}
@@ -101,12 +102,12 @@ func (x *index) delete(o owner, key []byte) {
 }
 
 // dropBefore removes the leaves that hold only keys below key. Afterwards the index may only be
-// read with ascend, because its totals are out of date.
+// read with ascend, because its stats are out of date.
 func (x *index) dropBefore(o owner, key []byte) {
 	for place := &x.root; *place != nil && (*place).children != nil; {
-		n := own(o, place)
+		n := mutableNode(o, place)
 		for i, _ := n.search(key); i > 0; i-- {
-			n.cut(0)
+			n.removeAt(0)
 		}
 		place = &n.children[0]
 	}
@@ -114,27 +115,27 @@ func (x *index) dropBefore(o owner, key []byte) {
 
 // ascend calls visit for each chain whose key is at least from, in key order, until visit returns
 // false.
-func (x *index) ascend(from []byte, visit func(*chain) bool) {
+func (x *index) ascend(from []byte, visit func(*versionChain) bool) {
 	if x.root != nil {
 		x.root.ascend(from, visit)
 	}
 }
 
-// bound returns a separator entry for an inner node. It copies the key, so that the separator does
-// not keep the key's value alive.
-func bound(key []byte) chain { return chain{head: newVersion(key, nil)} }
+// newSeparator returns a separator entry for an inner node. It copies the key, so that the
+// separator does not keep the key's value alive.
+func newSeparator(key []byte) versionChain { return versionChain{head: newVersion(key, nil)} }
 
-// own returns *place for writing. If the node belongs to another owner, it may be shared with a
-// clone, so own first replaces it with a copy.
-func own(o owner, place **node) *node {
+// mutableNode returns *place for writing. If the node belongs to another owner, it may be shared
+// with a clone, so own first replaces it with a copy.
+func mutableNode(o owner, place **node) *node {
 	if (*place).owner != o {
-		*place = (*place).ownedBy(o)
+		*place = (*place).cloneFor(o)
 	}
 	return *place
 }
 
-// ownedBy returns a copy of n that belongs to o, and that o may therefore modify in place.
-func (n *node) ownedBy(o owner) *node {
+// cloneFor returns a copy of n that belongs to o, and that o may therefore modify in place.
+func (n *node) cloneFor(o owner) *node {
 	c := *n
 	c.owner = o
 	if n.children != nil {
@@ -161,22 +162,22 @@ func (n *node) child(i int) *node {
 	return n.children[i]
 }
 
-// covers reports whether key begins with the node's prefix.
-func (n *node) covers(key []byte) bool {
+// matchesPrefix reports whether key begins with the node's prefix.
+func (n *node) matchesPrefix(key []byte) bool {
 	return n.prefix == "" || len(key) >= len(n.prefix) && string(key[:len(n.prefix)]) == n.prefix
 }
 
 // search returns the index of the last entry whose key is <= key, or -1 if there is none, and
 // reports whether that entry's key equals key.
 func (n *node) search(key []byte) (i int, found bool) {
-	if !n.covers(key) {
+	if !n.matchesPrefix(key) {
 		if string(key) < n.prefix {
 			return -1, false
 		}
 		return n.n - 1, false
 	}
 	// A linear scan beats binary search here, thanks to prefetching and branch prediction.
-	h, hints, lo := hint(key[len(n.prefix):]), n.hints[:n.n], 0
+	h, hints, lo := keyHint(key[len(n.prefix):]), n.hints[:n.n], 0
 	for lo+4 <= len(hints) && hints[lo+3] < h {
 		lo += 4
 	}
@@ -202,27 +203,27 @@ func (n *node) search(key []byte) (i int, found bool) {
 }
 
 // insert adds a chain to the subtree at n. If n had to be split, it returns the new right sibling.
-func (n *node) insert(c chain) (right *node) {
-	if c.len() == 1 && !c.head.dead {
+func (n *node) insert(c versionChain) (right *node) {
+	if c.len() == 1 && !c.head.tombstone {
 		n.record(c.head)
 	} else { // the chain comes from a snapshot or a backup
-		n.add(c.head.totals())
+		n.add(c.head.stats())
 	}
 	key := c.head.key()
 	i, _ := n.search(key)
 	var child *node
 	if n.children != nil {
 		if i < 0 {
-			i, n.chains[0] = 0, bound(key)
+			i, n.chains[0] = 0, newSeparator(key)
 			n.setHint(0)
 		}
-		if child = own(n.owner, &n.children[i]).insert(c); child == nil {
+		if child = mutableNode(n.owner, &n.children[i]).insert(c); child == nil {
 			return nil
 		}
-		c = bound(child.key(0))
+		c = newSeparator(child.key(0))
 	}
 	if i++; n.n < fanout {
-		n.put(i, c, child)
+		n.insertAt(i, c, child)
 		return nil
 	}
 	// Split near the insertion point. Keys often arrive in ascending order, and even splits would
@@ -232,12 +233,12 @@ func (n *node) insert(c chain) (right *node) {
 	if child != nil {
 		right.children = new([fanout]*node)
 	}
-	right.take(n, keep)
+	right.moveFrom(n, keep)
 	n.setHints()
 	if i <= keep {
-		n.put(i, c, child)
+		n.insertAt(i, c, child)
 	} else {
-		right.put(i-keep, c, child)
+		right.insertAt(i-keep, c, child)
 	}
 	right.recount(n.lastResize())
 	n.recount(n.lastResize())
@@ -248,26 +249,26 @@ func (n *node) insert(c chain) (right *node) {
 func (n *node) delete(key []byte) {
 	i, _ := n.search(key)
 	if n.children == nil {
-		n.cut(i)
+		n.removeAt(i)
 		return
 	}
-	child := own(n.owner, &n.children[i])
+	child := mutableNode(n.owner, &n.children[i])
 	if child.delete(key); child.n == 0 {
-		n.cut(i)
+		n.removeAt(i)
 		return
 	}
 	// Merge siblings only if the result has free space, or the next insert would split it again.
 	for j := max(i, 1); j <= i+1 && j < n.n; j++ {
 		if n.children[j-1].n+n.children[j].n <= fanout-fanout/4 {
-			own(n.owner, &n.children[j-1]).take(own(n.owner, &n.children[j]), 0)
-			n.children[j-1].add(n.children[j].totals)
-			n.cut(j)
+			mutableNode(n.owner, &n.children[j-1]).moveFrom(mutableNode(n.owner, &n.children[j]), 0)
+			n.children[j-1].add(n.children[j].subtreeStats)
+			n.removeAt(j)
 			return
 		}
 	}
 }
 
-func (n *node) ascend(from []byte, visit func(*chain) bool) bool {
+func (n *node) ascend(from []byte, visit func(*versionChain) bool) bool {
 	i, found := n.search(from)
 	if i < 0 || !found && n.children == nil {
 		i++
@@ -282,8 +283,8 @@ func (n *node) ascend(from []byte, visit func(*chain) bool) bool {
 	return true
 }
 
-// put inserts an entry at index i. The node must not be full.
-func (n *node) put(i int, c chain, child *node) {
+// insertAt inserts an entry at index i. The node must not be full.
+func (n *node) insertAt(i int, c versionChain, child *node) {
 	copy(n.hints[i+1:], n.hints[i:n.n])
 	copy(n.chains[i+1:], n.chains[i:n.n])
 	if child != nil {
@@ -295,20 +296,20 @@ func (n *node) put(i int, c chain, child *node) {
 	n.setHint(i)
 }
 
-// cut removes entry i.
-func (n *node) cut(i int) {
+// removeAt removes entry i.
+func (n *node) removeAt(i int) {
 	copy(n.hints[i:], n.hints[i+1:n.n])
 	copy(n.chains[i:], n.chains[i+1:n.n])
 	n.n--
-	n.chains[n.n] = chain{}
+	n.chains[n.n] = versionChain{}
 	if n.children != nil {
 		copy(n.children[i:], n.children[i+1:])
 		n.children[n.n] = nil
 	}
 }
 
-// take removes the entries at index i and above from other, and appends them to n.
-func (n *node) take(other *node, i int) {
+// moveFrom removes the entries at index i and above from other, and appends them to n.
+func (n *node) moveFrom(other *node, i int) {
 	if n.children != nil {
 		copy(n.children[n.n:], other.children[i:other.n])
 		clear(other.children[i:])
@@ -322,8 +323,8 @@ func (n *node) take(other *node, i int) {
 // setHint sets n.hints[i], the number that speeds up comparisons with the key of the new entry i.
 // If necessary, it recomputes the common prefix of the node's keys.
 func (n *node) setHint(i int) {
-	if key := n.key(i); n.n > 1 && n.covers(key) {
-		n.hints[i] = hint(key[len(n.prefix):])
+	if key := n.key(i); n.n > 1 && n.matchesPrefix(key) {
+		n.hints[i] = keyHint(key[len(n.prefix):])
 	} else {
 		n.setHints()
 	}
@@ -341,6 +342,6 @@ func (n *node) setHints() {
 	}
 	n.prefix = string(first[:same])
 	for i := range n.n {
-		n.hints[i] = hint(n.key(i)[same:])
+		n.hints[i] = keyHint(n.key(i)[same:])
 	}
 }

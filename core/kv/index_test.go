@@ -11,7 +11,7 @@ import (
 )
 
 func versionsIn(x *index, from []byte) (all []*version) {
-	x.ascend(from, func(c *chain) bool {
+	x.ascend(from, func(c *versionChain) bool {
 		all = append(append(all, c.older...), c.head)
 		return true
 	})
@@ -46,10 +46,10 @@ func TestIndexAndItsCopiesBehaveLikeAMap(t *testing.T) {
 			require.True(t, c == nil && want[key] == nil || c != nil && c.head == want[key], key)
 			switch v, insert := newVersion(raw(key), nil), r.IntN(100) < inserts; {
 			case insert && c == nil:
-				x.insert(o, chain{head: v})
+				x.insert(o, versionChain{head: v})
 				want[key] = v
 			case insert:
-				x.edit(o, raw(key), 0).head, want[key] = v, v
+				x.findMutable(o, raw(key), 0).head, want[key] = v, v
 			case c != nil:
 				x.delete(o, raw(key))
 				delete(want, key)

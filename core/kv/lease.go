@@ -29,7 +29,7 @@ func (l *Lease) check() Code {
 	return OK
 }
 
-func lowerID(a, b *Lease) bool       { return a.ID < b.ID }
+func lessByID(a, b *Lease) bool      { return a.ID < b.ID }
 func renewedBefore(a, b *Lease) bool { return a.Renewal < b.Renewal }
 
 // lease returns the lease of that id, nil if there is none.
@@ -94,30 +94,30 @@ func (s *Store) runGrant(l Lease, out *Response) {
 		l.ID = s.freeLeaseID()
 	}
 	l.TTL = max(l.TTL, MinLeaseTTL)
-	out.Leases = []Lease{s.renew(l)}
+	out.Leases = []Lease{s.renewLease(l)}
 }
 
 // freeLeaseID returns an unused lease id. The ids are pseudo-random, so they are very unlikely to
 // collide with the id of an ended lease or with the sequential ids that a client might choose.
 func (s *Store) freeLeaseID() int64 {
 	for {
-		s.granted++
-		if id := int64(mix(s.granted) >> 1); id != 0 && s.lease(id) == nil {
+		s.leaseIDCounter++
+		if id := int64(mix(s.leaseIDCounter) >> 1); id != 0 && s.lease(id) == nil {
 			return id
 		}
 	}
 }
 
-// renew stores l with the next renewal number, replacing any lease with the same id.
-func (s *Store) renew(l Lease) Lease {
+// renewLease stores l with the next renewal number, replacing any lease with the same id.
+func (s *Store) renewLease(l Lease) Lease {
 	if old := s.lease(l.ID); old != nil {
 		s.removeLease(old)
 	}
-	s.renewed++
-	l.Renewal = s.renewed
+	s.lastRenewal++
+	l.Renewal = s.lastRenewal
 	s.leases.Set(&l)
 	s.renewals.Load(&l)
-	s.sum += l.digest()
+	s.digestSum += l.digest()
 	return l
 }
 
@@ -125,7 +125,7 @@ func (s *Store) renew(l Lease) Lease {
 func (s *Store) removeLease(l *Lease) {
 	s.leases.Delete(l)
 	s.renewals.Delete(l)
-	s.sum -= l.digest()
+	s.digestSum -= l.digest()
 }
 
 // runKeepAlive renews those of the requested leases that exist.
@@ -134,7 +134,7 @@ func (s *Store) runKeepAlive(asked []Lease, out *Response) {
 	for i := range asked {
 		out.Leases[i].ID = asked[i].ID
 		if l := s.lease(asked[i].ID); l != nil {
-			out.Leases[i] = s.renew(*l)
+			out.Leases[i] = s.renewLease(*l)
 		}
 	}
 }
@@ -147,7 +147,7 @@ func (s *Store) runExpire(due []Lease, out *Response) {
 		// not seen the renewal when it proposed the expiry (B-36).
 		if l := s.lease(due[i].ID); l != nil && l.Renewal == due[i].Renewal {
 			out.Leases = append(out.Leases, *l)
-			s.attachedTo(l.ID, func(v *version) { s.matched = append(s.matched, v) })
+			s.eachLeasedKey(l.ID, func(v *version) { s.toDelete = append(s.toDelete, v) })
 			s.removeLease(l)
 		}
 	}
@@ -155,16 +155,16 @@ func (s *Store) runExpire(due []Lease, out *Response) {
 }
 
 func (s *Store) runRevoke(id int64, out *Response) {
-	s.attachedTo(id, func(v *version) { s.matched = append(s.matched, v) })
+	s.eachLeasedKey(id, func(v *version) { s.toDelete = append(s.toDelete, v) })
 	s.removeLease(s.lease(id))
 	out.Count = s.removeMatched()
 }
 
-// attachedTo calls visit with the current version of each key attached to a lease, in key order.
-func (s *Store) attachedTo(id int64, visit func(*version)) {
+// eachLeasedKey calls visit with the current version of each key attached to a lease, in key order.
+func (s *Store) eachLeasedKey(id int64, visit func(*version)) {
 	// The search value has an empty key, so the search begins at the lease's first key.
 	s.versionProbe.lease = id
-	s.attached.Ascend(&s.versionProbe, func(v *version) bool {
+	s.leasedKeys.Ascend(&s.versionProbe, func(v *version) bool {
 		if v.lease != id {
 			return false
 		}
@@ -181,7 +181,7 @@ func (s *Store) runTimeToLive(id int64, keys bool, out *Response) {
 	}
 	out.Leases = []Lease{*l}
 	if keys {
-		s.attachedTo(id, func(v *version) { out.Keys = append(out.Keys, v.key()) })
+		s.eachLeasedKey(id, func(v *version) { out.Keys = append(out.Keys, v.key()) })
 	}
 }
 

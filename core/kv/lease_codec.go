@@ -25,7 +25,7 @@ func appendLeaseOp(dst []byte, r *Request) []byte {
 	return dst
 }
 
-func (c *cursor) leaseOp(r *Request) {
+func (c *decoder) leaseOp(r *Request) {
 	switch r.Op {
 	case OpLeaseGrant:
 		r.Lease.ID = c.int64("a lease")
@@ -36,27 +36,28 @@ func (c *cursor) leaseOp(r *Request) {
 		r.Keys = c.bool("keys, 0 or 1")
 		r.Lease.ID = c.int64("a lease")
 	case OpLeaseKeepAlive:
-		r.Leases = c.list(MaxLeaseBatch, 1, "at most 1024 leases")
+		r.Leases = c.allocLeases(MaxLeaseBatch, 1, "at most 1024 leases")
 		for i := range r.Leases {
 			r.Leases[i].ID = c.int64("a lease")
 		}
 	case OpLeaseExpire:
-		r.Leases = c.list(MaxLeaseBatch, 2, "at most 1024 leases")
+		r.Leases = c.allocLeases(MaxLeaseBatch, 2, "at most 1024 leases")
 		for i := range r.Leases {
 			r.Leases[i] = Lease{ID: c.int64("a lease"), Renewal: c.uvarint("a renewal")}
 		}
 	}
 }
 
-// list reads the length of a list of leases, each of at least size bytes, and allocates the list.
-func (c *cursor) list(most, size int, want string) []Lease {
-	if n := c.count(most, size, want); n > 0 {
+// allocLeases reads the length of a list of leases, each of at least size bytes, and allocates the
+// list.
+func (c *decoder) allocLeases(most, size int, want string) []Lease {
+	if n := c.listLen(most, size, want); n > 0 {
 		return make([]Lease, n)
 	}
 	return nil
 }
 
-func appendLeaseAnswer(dst []byte, r *Response) []byte {
+func appendLeaseResult(dst []byte, r *Response) []byte {
 	switch r.Op {
 	case OpLeaseRevoke:
 		return appendInt64(dst, r.Count)
@@ -74,7 +75,7 @@ func appendLeaseAnswer(dst []byte, r *Response) []byte {
 	return dst
 }
 
-func (c *cursor) leaseAnswer(r *Response) {
+func (c *decoder) leaseResult(r *Response) {
 	switch r.Op {
 	case OpLeaseRevoke:
 		r.Count = c.int64("a count")
@@ -85,7 +86,7 @@ func (c *cursor) leaseAnswer(r *Response) {
 		r.Leases = c.leases()
 	case OpLeaseTimeToLive:
 		r.Leases = c.leases()
-		if n := c.count(len(c.data), 1, "a number of keys"); n > 0 {
+		if n := c.listLen(len(c.data), 1, "a number of keys"); n > 0 {
 			r.Keys = make([][]byte, n)
 		}
 		for i := range r.Keys {
@@ -94,8 +95,8 @@ func (c *cursor) leaseAnswer(r *Response) {
 	}
 }
 
-// leastLeaseBytes is the minimum size of an encoded lease.
-const leastLeaseBytes = 3
+// minLeaseBytes is the minimum size of an encoded lease.
+const minLeaseBytes = 3
 
 func appendLease(dst []byte, l *Lease) []byte {
 	dst = appendInt64(appendInt64(dst, l.ID), l.TTL)
@@ -110,14 +111,14 @@ func appendLeases(dst []byte, leases []Lease) []byte {
 	return dst
 }
 
-func (c *cursor) lease() Lease {
+func (c *decoder) lease() Lease {
 	return Lease{
 		ID: c.int64("a lease"), TTL: c.int64("seconds to live"), Renewal: c.uvarint("a renewal"),
 	}
 }
 
-func (c *cursor) leases() []Lease {
-	leases := c.list(len(c.data), leastLeaseBytes, "a number of leases")
+func (c *decoder) leases() []Lease {
+	leases := c.allocLeases(len(c.data), minLeaseBytes, "a number of leases")
 	for i := range leases {
 		leases[i] = c.lease()
 	}

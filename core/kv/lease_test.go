@@ -124,7 +124,7 @@ func TestLeaseRevokeDeletesItsKeysInOneRevision(t *testing.T) {
 	require.Equal(t, LeaseNotFound, do(t, s, revoke(7)).Code)
 
 	events, _, _ := s.Watch(&everything, Position{Revision: 7}, 1<<20, nil)
-	require.Equal(t, "-a -b -c", told(events))
+	require.Equal(t, "-a -b -c", formatEvents(events))
 }
 
 func TestRevokingAnEmptyLeaseKeepsTheRevision(t *testing.T) {
@@ -249,7 +249,7 @@ func TestLeasesRenewedAfterListsOnlyNewerRenewals(t *testing.T) {
 }
 
 func TestLeaseOperationsAreRefusedInATransaction(t *testing.T) {
-	for op := OpLeaseGrant; op < ops; op++ {
+	for op := OpLeaseGrant; op < numOps; op++ {
 		r := txn(Txn{Success: []Request{{Op: op}}})
 		require.Equal(t, Malformed, r.Check())
 		require.Equal(t, Malformed, do(t, New(Limits{}), r).Code)

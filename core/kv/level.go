@@ -14,7 +14,7 @@ const authLevel = 2
 // levelNeeded holds the feature level that each operation requires. Below that level the operation
 // is Malformed, just as it is for older releases that do not know it, so all replicas give the same
 // response whichever release they run.
-var levelNeeded = [ops]uint16{OpAlarm: 1, OpAuth: authLevel, OpMemo: memoLevel}
+var levelNeeded = [numOps]uint16{OpAlarm: 1, OpAuth: authLevel, OpMemo: memoLevel}
 
 // Level returns the feature level set by the commands applied so far. If it exceeds the constant
 // Level, the caller must stop applying commands, because this package cannot execute everything
@@ -34,7 +34,7 @@ func LevelNeeded(command []byte) uint16 {
 	if len(command) > 0 && command[0] == callerVersion {
 		return authLevel
 	}
-	if len(command) > 1 && command[0] == formatVersion && command[1] < byte(ops) {
+	if len(command) > 1 && command[0] == formatVersion && command[1] < byte(numOps) {
 		return levelNeeded[command[1]]
 	}
 	return 0
@@ -51,8 +51,8 @@ func RaisesLevel(command []byte) bool {
 // result exceeds the constant Level, any decoding errors mean only that this package is too old to
 // read the snapshot.
 func (l *Loader) Level() uint16 {
-	if l.s == nil {
+	if l.store == nil {
 		return 0
 	}
-	return l.s.level
+	return l.store.level
 }

@@ -72,6 +72,6 @@ func TestOnlyTheLevelCommandRaisesTheFeatureLevel(t *testing.T) {
 	require.Zero(t, LevelNeeded(AppendRequest(nil, &p)))
 	p = Request{Op: OpAlarm}
 	require.EqualValues(t, 1, LevelNeeded(AppendRequest(nil, &p)))
-	require.Zero(t, LevelNeeded([]byte{formatVersion, byte(ops)}))
+	require.Zero(t, LevelNeeded([]byte{formatVersion, byte(numOps)}))
 	require.Equal(t, Malformed, do(t, New(Limits{}), txn(Txn{Success: []Request{r}})).Code)
 }

@@ -12,24 +12,24 @@ import (
 // a peer. Invalid input results in an error, and memory use is proportional to the size of the
 // versions received, counted with their keys as in Stats.Bytes.
 type Loader struct {
-	s        *Store
-	buf      []byte // the start of an incomplete chunk
-	consumed int    // bytes of the snapshot before buf
-	kind     byte   // kind of the previous chunk; 0 before the first
-	hasLevel bool   // the snapshot's header includes a feature level
-	full     bool   // the previous chunk was full, so another of the same kind may follow
-	auth     []byte // concatenated bodies of the kindAuth chunks
-	ended    bool
-	discards bool // versions are verified but not kept; see NewVerifier
-	err      error
+	store         *Store
+	buf           []byte // the start of an incomplete chunk
+	consumed      int    // bytes of the snapshot before buf
+	kind          byte   // kind of the previous chunk; 0 before the first
+	hasLevel      bool   // the snapshot's header includes a feature level
+	lastChunkFull bool   // the previous chunk was full, so another of the same kind may follow
+	auth          []byte // concatenated bodies of the kindAuth chunks
+	ended         bool
+	verifyOnly    bool // versions are verified but not kept; see NewVerifier
+	err           error
 
 	// The last element read of each kind.
-	lease    Lease
-	chain    chain // not in the index yet
-	client   uint64
-	answered commandID
-	first    Position // the oldest change that compaction has not cleaned up; {0, 0} if none
-	changes  []change // the changes at or after first, in the order read
+	lastLease    Lease
+	chain        versionChain // not in the index yet
+	lastClient   uint64
+	lastReply    commandID
+	firstUnswept Position // the oldest change that compaction has not cleaned up; {0, 0} if none
+	changes      []change // the changes at or after first, in the order read
 }
 
 // NewLoader returns a Loader that is ready to read a snapshot from its first byte.
@@ -37,7 +37,7 @@ func NewLoader() *Loader { return &Loader{} }
 
 // NewVerifier returns a Loader that checks a snapshot against its hash without keeping its
 // versions, so it needs little memory. Only the Level, Limits and Stats of its Store may be used.
-func NewVerifier() *Loader { return &Loader{discards: true} }
+func NewVerifier() *Loader { return &Loader{verifyOnly: true} }
 
 // Restore returns the store that AppendState encoded. It copies state. The error is a *FormatError.
 func Restore(state []byte) (*Store, error) {
@@ -83,31 +83,31 @@ func (l *Loader) Store() (*Store, error) {
 	if l.err != nil {
 		return nil, l.err
 	}
-	return l.s, nil
+	return l.store, nil
 }
 
 // readChunk reads the chunk at the start of data and returns its size. It returns 0 if the chunk is
 // incomplete or its header is invalid.
 func (l *Loader) readChunk(data []byte) int {
-	c := cursor{what: "state", data: data, base: l.consumed}
-	if l.kind == 0 && l.s == nil && l.consumed == 0 {
+	c := decoder{subject: "state", data: data, base: l.consumed}
+	if l.kind == 0 && l.store == nil && l.consumed == 0 {
 		if c.byte(levelVersion, "format version 2 or 3") < stateVersion {
-			c.at = 0
+			c.offset = 0
 			c.fail("format version 2 or 3")
 		}
 		l.hasLevel = data[0] == levelVersion
 		l.err = c.failure()
-		return c.at
+		return c.offset
 	}
 	kind := c.byte(kindPart, "a chunk kind")
 	size, n := binary.Uvarint(data[1:])
 	switch {
 	case c.err != nil:
 	case l.ended || kind < max(l.kind, kindHead) && kind != kindEnd ||
-		kind > kindHead && l.s == nil || kind == l.kind && !l.full:
-		c.at--
+		kind > kindHead && l.store == nil || kind == l.kind && !l.lastChunkFull:
+		c.offset--
 		c.fail("chunks in the correct order")
-	case n < 0 || size > uint64(chunkBytes+l.bounds().commandBytes) ||
+	case n < 0 || size > uint64(chunkBytes+l.commandLimits().commandBytes) ||
 		size == 0 && n > 0 || n > 1 && data[n] == 0:
 		c.fail("a valid chunk length")
 	case n == 0 || size > uint64(len(data)-1-n):
@@ -121,11 +121,11 @@ func (l *Loader) readChunk(data []byte) int {
 	return 0
 }
 
-func (l *Loader) bounds() *bounds { return boundsOf(l.Level() >= LargeLevel) }
+func (l *Loader) commandLimits() *commandLimits { return commandLimitsFor(l.Level() >= LargeLevel) }
 
 // readBody reads the body of a chunk, which begins at byte base of the snapshot.
 func (l *Loader) readBody(data []byte, base int) {
-	c := cursor{what: "state", data: data, base: base}
+	c := decoder{subject: "state", data: data, base: base}
 	switch l.kind {
 	case kindHead:
 		l.readHead(&c)
@@ -139,13 +139,13 @@ func (l *Loader) readBody(data []byte, base int) {
 	default:
 		l.readElements(&c)
 	}
-	l.full = len(data) >= chunkBytes || l.kind == kindPart
+	l.lastChunkFull = len(data) >= chunkBytes || l.kind == kindPart
 	l.err = c.failure()
 }
 
-func (l *Loader) readElements(c *cursor) {
-	for start := true; c.at < len(c.data) && c.err == nil; start = false {
-		if c.at >= chunkBytes {
+func (l *Loader) readElements(c *decoder) {
+	for start := true; c.offset < len(c.data) && c.err == nil; start = false {
+		if c.offset >= chunkBytes {
 			c.fail("the end of a full chunk")
 			return
 		}
@@ -162,14 +162,14 @@ func (l *Loader) readElements(c *cursor) {
 	}
 }
 
-// mostRevision is the highest revision that a snapshot or backup may contain. It leaves ample
+// maxRevision is the highest revision that a snapshot or backup may contain. It leaves ample
 // headroom against overflow, and no real store comes near it because revisions increase by one.
-const mostRevision = 1 << 62
+const maxRevision = 1 << 62
 
-func (l *Loader) readHead(c *cursor) {
+func (l *Loader) readHead(c *decoder) {
 	limits := Limits{
-		Sessions: c.positive("the session limit"), Window: c.positive("the session window"),
-		ReplyBytes: c.positive("the reply size limit"), Leases: c.positive("the lease limit"),
+		Sessions: c.positiveInt("the session limit"), Window: c.positiveInt("the session window"),
+		ReplyBytes: c.positiveInt("the reply size limit"), Leases: c.positiveInt("the lease limit"),
 		Bytes: c.int64("the size limit"),
 	}
 	s := New(limits)
@@ -177,75 +177,78 @@ func (l *Loader) readHead(c *cursor) {
 		c.fail("limits within their bounds")
 	}
 	s.revision, s.compacted = c.int64("a revision"), c.int64("a revision")
-	if s.revision < firstRevision || s.revision > mostRevision ||
+	if s.revision < firstRevision || s.revision > maxRevision ||
 		s.compacted < neverCompacted || s.compacted > s.revision {
 		c.fail("a revision from 1 to 2^62, and a compaction revision no later than it")
 	}
-	l.first = Position{Revision: c.int64("a revision"), Sub: c.int64("a sub-revision")}
-	s.renewed, s.granted = c.uvarint("a renewal number"), c.uvarint("a number of leases")
-	s.floor, s.turn = c.uvarint("a client"), c.uvarint("a command count")
+	l.firstUnswept = Position{Revision: c.int64("a revision"), Sub: c.int64("a sub-revision")}
+	s.lastRenewal, s.leaseIDCounter = c.uvarint("a renewal number"), c.uvarint("a number of leases")
+	s.maxEvictedClient, s.sessionClock = c.uvarint("a client"), c.uvarint("a command count")
 	if l.hasLevel {
 		level := c.uvarint("a feature level")
 		if s.level = uint16(level & math.MaxUint16); level != uint64(s.level) || level == 0 {
 			c.fail("a feature level from 1 to 65535")
 		}
-		s.alarms, s.unveiled = c.alarms(), c.int64("a sub-revision")
+		s.alarms, s.sweptChanges = c.alarms(), c.int64("a sub-revision")
 	}
-	if s.level >= memoLevel && c.at < len(c.data) {
+	if s.level >= memoLevel && c.offset < len(c.data) {
 		if s.setMemo(c.memo()); s.memo == "" {
 			c.fail("a memo that is not empty")
 		}
 	}
-	if c.at != len(c.data) {
+	if c.offset != len(c.data) {
 		c.fail("the end of the header")
 	}
-	l.s, l.chain.head = s, &version{}
-	l.lease.ID = math.MinInt64
+	l.store, l.chain.head = s, &version{}
+	l.lastLease.ID = math.MinInt64
 }
 
-func (l *Loader) readLease(c *cursor) {
+func (l *Loader) readLease(c *decoder) {
 	next := c.lease()
 	switch {
 	case c.err != nil:
 		return
-	case next.ID <= l.lease.ID && l.s.leases.Len() > 0 || next.ID == 0:
+	case next.ID <= l.lastLease.ID && l.store.leases.Len() > 0 || next.ID == 0:
 		c.fail("nonzero lease ids in ascending order")
 	case next.TTL < MinLeaseTTL || next.TTL > MaxLeaseTTL:
 		c.fail("a lease TTL within its bounds")
-	case next.Renewal == 0 || next.Renewal > l.s.renewed:
+	case next.Renewal == 0 || next.Renewal > l.store.lastRenewal:
 		c.fail("a renewal number from 1 to the latest renewal")
-	case l.s.leases.Len() >= l.s.limits.Leases && l.s.level < LargeLevel:
+	case l.store.leases.Len() >= l.store.limits.Leases && l.store.level < LargeLevel:
 		c.fail("no more leases than the limit")
 	default:
 		kept := next
-		if _, twice := l.s.renewals.Set(&kept); twice {
+		if _, twice := l.store.renewals.Set(&kept); twice {
 			c.fail("a unique renewal number")
 		}
-		l.s.leases.Load(&kept)
-		l.s.sum += kept.digest()
-		l.lease = next
+		l.store.leases.Load(&kept)
+		l.store.digestSum += kept.digest()
+		l.lastLease = next
 	}
 }
 
-func (l *Loader) readSession(c *cursor) {
+func (l *Loader) readSession(c *decoder) {
 	client := c.uvarint("a client")
-	known := &session{high: c.uvarint("a sequence number"), used: c.uvarint("a command count")}
+	known := &session{
+		highestSeq: c.uvarint("a sequence number"), lastUsed: c.uvarint("a command count"),
+	}
 	switch {
 	case c.err != nil:
 		return
-	case client <= l.client || known.high == 0 || known.used == 0 || known.used > l.s.turn:
+	case client <= l.lastClient || known.highestSeq == 0 || known.lastUsed == 0 ||
+		known.lastUsed > l.store.sessionClock:
 		c.fail("sessions in ascending order, each with a valid sequence number and last use")
-	case l.s.sessions.Len() >= l.s.limits.Sessions:
+	case l.store.sessions.Len() >= l.store.limits.Sessions:
 		c.fail("no more sessions than the limit")
 	default:
-		known.owner, known.client = l.s.owner, client
-		l.s.sessions.Load(known)
-		l.s.sum += known.digest()
-		l.client = client
+		known.owner, known.client = l.store.owner, client
+		l.store.sessions.Load(known)
+		l.store.digestSum += known.digest()
+		l.lastClient = client
 	}
 }
 
-func (l *Loader) readReply(c *cursor) {
+func (l *Loader) readReply(c *decoder) {
 	client := c.uvarint("a client")
 	next := reply{seq: c.uvarint("a sequence number")}
 	if c.bool("kept, 0 or 1") {
@@ -254,24 +257,25 @@ func (l *Loader) readReply(c *cursor) {
 	} else {
 		next.digest = c.uvarint("a digest")
 	}
-	known, before := l.s.session(client), l.answered
+	known, before := l.store.session(client), l.lastReply
 	switch {
 	case c.err != nil:
 		return
-	case known == nil || next.seq > known.high || next.seq <= l.s.low(known.high) ||
-		len(next.response) > l.s.limits.ReplyBytes ||
-		client < before.client || client == before.client && next.seq <= before.seq:
+	case known == nil || next.seq > known.highestSeq ||
+		next.seq <= l.store.lastForgottenSeq(known.highestSeq) ||
+		len(next.response) > l.store.limits.ReplyBytes || client < before.client ||
+		client == before.client && next.seq <= before.seq:
 		c.fail("replies in ascending order, each within the limits of a known session")
 	default:
 		known.add(next)
-		l.s.sum += next.sum(client)
-		l.answered = commandID{client, next.seq}
+		l.store.digestSum += next.sum(client)
+		l.lastReply = commandID{client, next.seq}
 	}
 }
 
 // readVersion reads one version. start is true for the first version of a chunk, which always
 // includes its key.
-func (l *Loader) readVersion(c *cursor, start bool) {
+func (l *Loader) readVersion(c *decoder, start bool) {
 	flags := c.byte(1|2, "version flags")
 	key, order := l.chain.head.key(), 0
 	if flags&1 == 0 || start {
@@ -286,13 +290,13 @@ func (l *Loader) readVersion(c *cursor, start bool) {
 	if !dead {
 		value = c.bytes("a value")
 	}
-	if b := l.bounds(); len(key) == 0 || len(key) > b.keyBytes || len(value) > b.commandBytes ||
-		sub != int64(int32(sub)) {
+	if b := l.commandLimits(); len(key) == 0 || len(key) > b.keyBytes ||
+		len(value) > b.commandBytes || sub != int64(int32(sub)) {
 		c.fail("a key, value and sub-revision within their bounds")
 		return
 	}
 	v := newVersion(key, value)
-	if v.mod, v.sub, v.dead = mod, int32(sub), dead; !dead {
+	if v.mod, v.sub, v.tombstone = mod, int32(sub), dead; !dead {
 		v.create, v.count, v.lease = c.int64("a revision"), c.int64("a version"), c.int64("a lease")
 	}
 	if c.err == nil {
@@ -301,73 +305,73 @@ func (l *Loader) readVersion(c *cursor, start bool) {
 }
 
 // addVersion appends v to the current chain if sameKey is set, and otherwise starts a new chain.
-func (l *Loader) addVersion(c *cursor, v *version, sameKey bool) {
+func (l *Loader) addVersion(c *decoder, v *version, sameKey bool) {
 	if sameKey {
 		if v.mod <= l.chain.head.mod {
 			c.fail("the revisions of a key in ascending order")
 		}
-		if l.chain.push(v); l.discards {
-			l.chain = chain{head: v}
+		if l.chain.push(v); l.verifyOnly {
+			l.chain = versionChain{head: v}
 		}
 	} else {
 		l.finishKey(c)
-		l.chain = chain{head: v}
+		l.chain = versionChain{head: v}
 	}
-	swept := l.first == Position{} || v.position().Before(l.first)
+	swept := l.firstUnswept == Position{} || v.position().Before(l.firstUnswept)
 	switch {
-	case v.mod <= 0 || v.mod > l.s.revision || v.sub < 0:
+	case v.mod <= 0 || v.mod > l.store.revision || v.sub < 0:
 		c.fail("a revision from 1 to the store's revision")
-	case swept && v.mod >= l.s.compacted:
+	case swept && v.mod >= l.store.compacted:
 		c.fail("a change that is compacted, or no earlier than the first unswept change")
-	case !swept && (!l.discards || v.position() == l.first):
+	case !swept && (!l.verifyOnly || v.position() == l.firstUnswept):
 		if len(l.changes) == cap(l.changes) { // doubling leaves less garbage than append's growth
 			l.changes = append(make([]change, 0, 2*len(l.changes)+8), l.changes...)
 		}
 		l.changes = append(l.changes, change{v.position(), v})
 	}
-	l.s.added(v)
+	l.store.noteAdded(v)
 }
 
 // finishKey adds the most recently read key, with all its versions, to the index.
-func (l *Loader) finishKey(c *cursor) {
+func (l *Loader) finishKey(c *decoder) {
 	v := l.chain.head
 	if v.keyBytes == 0 {
 		return
 	}
-	if !l.discards {
-		l.s.keys.insert(l.s.owner, l.chain)
+	if !l.verifyOnly {
+		l.store.keys.insert(l.store.owner, l.chain)
 	}
-	if v.dead {
+	if v.tombstone {
 		return
 	}
-	l.s.live++
+	l.store.liveKeys++
 	if v.lease != 0 {
-		if l.s.lease(v.lease) == nil {
+		if l.store.lease(v.lease) == nil {
 			c.fail("the id of an existing lease")
 		}
-		if !l.discards {
-			l.s.attached.Set(v)
+		if !l.verifyOnly {
+			l.store.leasedKeys.Set(v)
 		}
 	}
 }
 
 // change is a version with a copy of its position, so that sorting need not follow pointers.
 type change struct {
-	at      Position
-	version *version
+	position Position
+	version  *version
 }
 
 // finishChanges builds the tree that orders the changes by revision. The changes arrived in key
 // order, and sorting them first is several times faster than inserting each at a random position.
-func (l *Loader) finishChanges(c *cursor) {
+func (l *Loader) finishChanges(c *decoder) {
 	slices.SortFunc(l.changes, func(a, b change) int {
-		if a.at.Revision != b.at.Revision {
-			return cmp.Compare(a.at.Revision, b.at.Revision)
+		if a.position.Revision != b.position.Revision {
+			return cmp.Compare(a.position.Revision, b.position.Revision)
 		}
-		return cmp.Compare(a.at.Sub, b.at.Sub)
+		return cmp.Compare(a.position.Sub, b.position.Sub)
 	})
 	for _, next := range l.changes {
-		if _, twice := l.s.changes.Load(next.version); twice {
+		if _, twice := l.store.changes.Load(next.version); twice {
 			c.fail("a distinct sub-revision for each change of a revision")
 		}
 	}
@@ -375,20 +379,20 @@ func (l *Loader) finishChanges(c *cursor) {
 }
 
 // readEnd reads the last chunk, and compares the hash of the snapshot with that of the store.
-func (l *Loader) readEnd(c *cursor) {
+func (l *Loader) readEnd(c *decoder) {
 	l.finishKey(c)
 	l.finishChanges(c)
-	if v, _ := l.s.changes.Min(); v != nil && v.position() != l.first ||
-		v == nil && l.first != (Position{}) {
+	if v, _ := l.store.changes.Min(); v != nil && v.position() != l.firstUnswept ||
+		v == nil && l.firstUnswept != (Position{}) {
 		c.fail("a first unswept change that matches the header")
 	}
-	if c.uvarint("a hash") != l.s.Hash() || c.at != len(c.data) {
+	if c.uvarint("a hash") != l.store.Hash() || c.offset != len(c.data) {
 		c.fail("a hash that matches the snapshot's contents")
 	}
 	l.ended = true
 }
 
-func (c *cursor) positive(want string) int {
+func (c *decoder) positiveInt(want string) int {
 	n := c.uvarint(want)
 	if n == 0 || n > math.MaxInt32 {
 		c.fail("a positive number for " + want)

@@ -30,7 +30,7 @@ func (s *Store) setMemo(memo []byte) {
 	s.memo, s.memoSum = string(memo), uint64(digest(kindHead).bytes(memo))
 }
 
-func (c *cursor) memo() []byte {
+func (c *decoder) memo() []byte {
 	b := c.bytes("a memo")
 	if len(b) > MaxMemoBytes {
 		c.fail("a memo of at most 32768 bytes")

@@ -33,7 +33,7 @@ func (m *model) revision() int64 { return int64(len(m.past)) }
 func (m *model) inRange(now map[string]KeyValue, key, end []byte) []KeyValue {
 	var out []KeyValue
 	for _, k := range slices.Sorted(maps.Keys(now)) {
-		if within([]byte(k), key, end) {
+		if keyInRange([]byte(k), key, end) {
 			out = append(out, now[k])
 		}
 	}
@@ -43,7 +43,7 @@ func (m *model) inRange(now map[string]KeyValue, key, end []byte) []KeyValue {
 // apply executes r. A refused request changes nothing.
 func (m *model) apply(r Request) Response {
 	now := maps.Clone(m.past[len(m.past)-1])
-	if code := m.judge(&r, now, false); code != OK {
+	if code := m.validate(&r, now, false); code != OK {
 		return Response{Code: code, Revision: m.revision()}
 	}
 	var wrote []string
@@ -54,7 +54,7 @@ func (m *model) apply(r Request) Response {
 	return out
 }
 
-func (m *model) judge(r *Request, now map[string]KeyValue, inTxn bool) Code {
+func (m *model) validate(r *Request, now map[string]KeyValue, inTxn bool) Code {
 	if r.Op == OpAlarm && m.level == 0 {
 		return Malformed
 	} else if overlapping(r) {
@@ -94,7 +94,7 @@ func (m *model) judge(r *Request, now map[string]KeyValue, inTxn bool) Code {
 			return FutureRevision
 		}
 	case OpTxn:
-		return m.judgeBranch(r.Txn, now)
+		return m.validateBranch(r.Txn, now)
 	}
 	return OK
 }
@@ -102,7 +102,7 @@ func (m *model) judge(r *Request, now map[string]KeyValue, inTxn bool) Code {
 // overlaps reports whether one of the two writes puts a key that the other also writes. It is a
 // simple reference implementation of the check in overlap.go.
 func (w *write) overlaps(x *write) bool {
-	return w.put && within(w.key, x.key, x.end) || x.put && within(x.key, w.key, w.end)
+	return w.isPut && keyInRange(w.key, x.key, x.end) || x.isPut && keyInRange(x.key, w.key, w.end)
 }
 
 // overlapping says whether r could put a key that it also writes elsewhere.
@@ -124,7 +124,7 @@ func (m *model) alarmed(r *Request) Code {
 		OpLeaseGrant, OpLeaseRevoke, OpLeaseExpire, OpCompact}, r.Op)
 	for _, way := range ways(r) {
 		for _, w := range way {
-			puts, writes = puts || w.put, true
+			puts, writes = puts || w.isPut, true
 		}
 	}
 	for name := range m.alarms {
@@ -161,14 +161,14 @@ func (m *model) runAlarm(r *Request, out *Response) {
 	}
 }
 
-func (m *model) judgeBranch(t *Txn, now map[string]KeyValue) Code {
+func (m *model) validateBranch(t *Txn, now map[string]KeyValue) Code {
 	ops := t.branch(m.holds(t, now))
 	for i := range ops {
 		var code Code
 		if ops[i].Op == OpTxn {
-			code = m.judgeBranch(ops[i].Txn, now)
+			code = m.validateBranch(ops[i].Txn, now)
 		} else {
-			code = m.judge(&ops[i], now, true)
+			code = m.validate(&ops[i], now, true)
 		}
 		if code != OK {
 			return code
@@ -181,7 +181,7 @@ func (m *model) judgeBranch(t *Txn, now map[string]KeyValue) Code {
 func ways(r *Request) [][]write {
 	switch r.Op {
 	case OpPut:
-		return [][]write{{{key: r.Put.Key, put: true}}}
+		return [][]write{{{key: r.Put.Key, isPut: true}}}
 	case OpDelete:
 		return [][]write{{{key: r.Delete.Key, end: r.Delete.End}}}
 	case OpTxn:
@@ -402,7 +402,8 @@ func (m *model) watch(w *Watch, from int64) []Event {
 			if old, found := before[key]; found && w.PrevKV && rev > m.compacted {
 				e.Prev = &old
 			}
-			if within([]byte(key), w.Key, w.End) && !(there && w.NoPut) && (there || !w.NoDelete) {
+			if keyInRange([]byte(key), w.Key, w.End) && !(there && w.NoPut) &&
+				(there || !w.NoDelete) {
 				events = append(events, e)
 			}
 		}

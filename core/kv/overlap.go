@@ -9,8 +9,8 @@ import (
 // write describes one write of a transaction: a key to put, or a range of keys to delete.
 type write struct {
 	key, end []byte
-	put      bool
-	from     int // index of its operation in the branch being checked
+	isPut    bool
+	opIndex  int // index of its operation in the branch being checked
 }
 
 // writes appends every write that t may perform to ws. It returns false if two writes overlap and
@@ -26,10 +26,10 @@ func (t *Txn) writes(ws []write) ([]write, bool) {
 				return ws, false
 			}
 			for j := before; j < len(ws); j++ {
-				ws[j].from = i
+				ws[j].opIndex = i
 			}
 		}
-		if len(branch) > 1 && overlap(ws[start:]) {
+		if len(branch) > 1 && writesOverlap(ws[start:]) {
 			return ws, false
 		}
 	}
@@ -39,7 +39,7 @@ func (t *Txn) writes(ws []write) ([]write, bool) {
 func (r *Request) writes(ws []write) ([]write, bool) {
 	switch r.Op {
 	case OpPut:
-		return append(ws, write{key: r.Put.Key, put: true}), true
+		return append(ws, write{key: r.Put.Key, isPut: true}), true
 	case OpDelete:
 		return append(ws, write{key: r.Delete.Key, end: r.Delete.End}), true
 	case OpTxn:
@@ -48,11 +48,11 @@ func (r *Request) writes(ws []write) ([]write, bool) {
 	return ws, true
 }
 
-// overlap reports whether a key is put by one operation, and put or deleted by another. Deleting a
-// key twice is harmless. It sorts ws.
-func overlap(ws []write) bool {
+// writesOverlap reports whether a key is put by one operation, and put or deleted by another.
+// Deleting a key twice is harmless. It sorts ws.
+func writesOverlap(ws []write) bool {
 	slices.SortFunc(ws, func(a, b write) int {
-		return cmp.Or(bytes.Compare(a.key, b.key), int(flag(a.put, 1))-int(flag(b.put, 1)))
+		return cmp.Or(bytes.Compare(a.key, b.key), int(flagIf(a.isPut, 1))-int(flagIf(b.isPut, 1)))
 	})
 	// Of the range deletions seen so far, first has the highest end, and second has the highest end
 	// among those from other operations. Two are needed because a deletion does not conflict with a
@@ -61,17 +61,18 @@ func overlap(ws []write) bool {
 	for i := range ws {
 		w := &ws[i]
 		switch {
-		case w.put:
-			if i > 0 && ws[i-1].put && ws[i-1].from != w.from && bytes.Equal(ws[i-1].key, w.key) ||
+		case w.isPut:
+			if i > 0 && ws[i-1].isPut && ws[i-1].opIndex != w.opIndex &&
+				bytes.Equal(ws[i-1].key, w.key) ||
 				first.deletes(w) || second.deletes(w) {
 				return true
 			}
 		case w.reachesBeyond(first):
-			if first != nil && first.from != w.from {
+			if first != nil && first.opIndex != w.opIndex {
 				second = first
 			}
 			first = w
-		case w.from != first.from && w.reachesBeyond(second):
+		case w.opIndex != first.opIndex && w.reachesBeyond(second):
 			second = w
 		}
 	}
@@ -81,13 +82,13 @@ func overlap(ws []write) bool {
 // deletes reports whether the deletion w covers the key of put and comes from a different
 // operation. It returns false if w is nil.
 func (w *write) deletes(put *write) bool {
-	return w != nil && w.from != put.from && within(put.key, w.key, w.end)
+	return w != nil && w.opIndex != put.opIndex && keyInRange(put.key, w.key, w.end)
 }
 
 // reachesBeyond reports whether a deletion ends after another one, which may be nil.
 func (w *write) reachesBeyond(other *write) bool {
-	if other == nil || unbounded(w.end) || unbounded(other.end) {
-		return other == nil || !unbounded(other.end)
+	if other == nil || isOpenEnd(w.end) || isOpenEnd(other.end) {
+		return other == nil || !isOpenEnd(other.end)
 	}
 	order := bytes.Compare(w.last(), other.last())
 	// a single key is inclusive, a range end is not

@@ -8,10 +8,10 @@ import (
 const (
 	// MaxPartBytes bounds the data of a Part.
 	MaxPartBytes = 1 << 20
-	// maxHeldBytes and maxHeldParts limit the buffered parts of all unfinished commands. When
-	// either is exceeded, the command with the oldest buffered part is discarded.
-	maxHeldBytes = 2 * MaxLargeBytes
-	maxHeldParts = 4096
+	// maxBufferedBytes and maxBufferedParts limit the buffered parts of all unfinished commands.
+	// When either is exceeded, the command with the oldest buffered part is discarded.
+	maxBufferedBytes = 2 * MaxLargeBytes
+	maxBufferedParts = 4096
 )
 
 // A Part is a piece of a Large put, delete or transaction that does not fit into one log entry.
@@ -28,8 +28,9 @@ type Part struct {
 	Last    bool
 }
 
-// heldPart is a buffered part of an unfinished command. It is immutable, because clones share it.
-type heldPart struct {
+// bufferedPart is a buffered part of an unfinished command. It is immutable, because clones share
+// it.
+type bufferedPart struct {
 	Part
 	digest uint64
 }
@@ -59,32 +60,32 @@ func (s *Store) Unfinished() (commands map[uint64]int) {
 func (s *Store) executePart(p *Part, dst []byte) []byte {
 	switch {
 	case p.check() != OK:
-		return s.refuse(dst, Malformed)
+		return s.appendRefusal(dst, Malformed)
 	case p.Last:
-		return s.executeWhole(p, dst)
+		return s.executeAssembled(p, dst)
 	case len(p.Data) == 0:
 		s.takeParts(p.Command)
 	default:
-		s.hold(p)
-		for len(s.parts) > maxHeldParts || s.partBytes > maxHeldBytes {
+		s.bufferPart(p)
+		for len(s.parts) > maxBufferedParts || s.partBytes > maxBufferedBytes {
 			s.takeParts(s.parts[0].Command)
 		}
 	}
 	return AppendResponse(dst, &Response{Op: OpPart, Revision: s.revision})
 }
 
-func (s *Store) executeWhole(last *Part, dst []byte) []byte {
+func (s *Store) executeAssembled(last *Part, dst []byte) []byte {
 	parts := s.takeParts(last.Command)
-	slices.SortStableFunc(parts, func(a, b *heldPart) int { return a.Offset - b.Offset })
+	slices.SortStableFunc(parts, func(a, b *bufferedPart) int { return a.Offset - b.Offset })
 	size := 0
 	for _, p := range parts {
 		if p.Offset != size {
-			return s.refuse(dst, PartsLost)
+			return s.appendRefusal(dst, PartsLost)
 		}
 		size += len(p.Data)
 	}
 	if size != last.Offset {
-		return s.refuse(dst, PartsLost)
+		return s.appendRefusal(dst, PartsLost)
 	}
 	command := make([]byte, 0, size+len(last.Data))
 	for _, p := range parts {
@@ -92,23 +93,23 @@ func (s *Store) executeWhole(last *Part, dst []byte) []byte {
 	}
 	command = append(command, last.Data...)
 	if op := OpOf(command); op < OpPut || op > OpTxn || s.decode(command) != OK {
-		return s.refuse(dst, Malformed)
+		return s.appendRefusal(dst, Malformed)
 	}
 	return s.executePermitted(dst)
 }
 
-// hold buffers a copy of p. It replaces the list instead of appending in place, because a clone may
-// share the list.
-func (s *Store) hold(p *Part) {
-	held := &heldPart{Part: *p}
+// bufferPart buffers a copy of p. It replaces the list instead of appending in place, because a
+// clone may share the list.
+func (s *Store) bufferPart(p *Part) {
+	held := &bufferedPart{Part: *p}
 	held.Data = slices.Clone(p.Data)
 	held.digest = uint64(digest(kindPart).word(p.Command).word(uint64(p.Offset)).bytes(p.Data))
 	s.setParts(append(slices.Clip(s.parts), held))
 }
 
 // takeParts removes the parts of a command, and returns them.
-func (s *Store) takeParts(command uint64) (taken []*heldPart) {
-	var kept []*heldPart
+func (s *Store) takeParts(command uint64) (taken []*bufferedPart) {
+	var kept []*bufferedPart
 	for _, p := range s.parts {
 		if p.Command == command {
 			taken = append(taken, p)
@@ -122,7 +123,7 @@ func (s *Store) takeParts(command uint64) (taken []*heldPart) {
 
 // setParts replaces the buffered parts and recomputes their size and hash. The hash covers their
 // order, because the order decides which command is discarded first.
-func (s *Store) setParts(parts []*heldPart) {
+func (s *Store) setParts(parts []*bufferedPart) {
 	s.parts, s.partBytes, s.partsSum = parts, 0, 0
 	for _, p := range parts {
 		s.partBytes += len(p.Data)
@@ -138,7 +139,7 @@ func appendPart(dst []byte, p *Part) []byte {
 	return appendBytes(binary.AppendUvarint(dst, uint64(p.Offset)), p.Data)
 }
 
-func (c *cursor) part() *Part {
+func (c *decoder) part() *Part {
 	p := &Part{Last: c.bool("last, 0 or 1"), Command: c.uvarint("a command")}
 	offset := c.uvarint("an offset")
 	if offset > MaxLargeBytes {
@@ -149,12 +150,12 @@ func (c *cursor) part() *Part {
 }
 
 // readPart reads a snapshot chunk that holds one buffered piece of an unfinished large command.
-func (l *Loader) readPart(c *cursor) {
-	s, p := l.s, c.part()
-	if c.end() != nil || s.level < LargeLevel || p.check() != OK || p.Last || len(p.Data) == 0 ||
-		len(s.parts) == maxHeldParts || s.partBytes+len(p.Data) > maxHeldBytes {
+func (l *Loader) readPart(c *decoder) {
+	s, p := l.store, c.part()
+	if c.finish() != nil || s.level < LargeLevel || p.check() != OK || p.Last || len(p.Data) == 0 ||
+		len(s.parts) == maxBufferedParts || s.partBytes+len(p.Data) > maxBufferedBytes {
 		c.fail("a part within the bounds of feature level 4")
 		return
 	}
-	s.hold(p)
+	s.bufferPart(p)
 }

@@ -101,8 +101,8 @@ func TestCommandThatLacksAPartHasNoEffect(t *testing.T) {
 }
 
 func TestUnfinishedMultipartCommandsAreEvictedOldestFirst(t *testing.T) {
-	for _, c := range []struct{ bytes, fit int }{{1, maxHeldParts},
-		{MaxPartBytes, maxHeldBytes / MaxPartBytes}} {
+	for _, c := range []struct{ bytes, fit int }{{1, maxBufferedParts},
+		{MaxPartBytes, maxBufferedBytes / MaxPartBytes}} {
 		s, data := atLargeLevel(t), make([]byte, c.bytes)
 		for command := range uint64(c.fit + 1) {
 			do(t, s, Request{Op: OpPart, Part: &Part{Command: command, Data: data}})

@@ -1,19 +1,19 @@
 package kv
 
-// quickOps is the length of the longest list in a quick transaction.
-const quickOps = 4
+// maxQuickOps is the length of the longest list in a quick transaction.
+const maxQuickOps = 4
 
 // Quick reports whether a command touches only a few keys, whatever the store holds. That is so for
 // an operation on a single key, and for a short transaction of such operations. Quick does not
 // allocate, and its result is meaningful only if the command is well-formed.
 func Quick(command []byte) bool {
 	const header = 2 // the format version and the operation
-	c, op := cursor{data: command, at: header}, OpOf(command)
+	c, op := decoder{data: command, offset: header}, OpOf(command)
 	if op != OpTxn {
 		return op == OpPut || c.singleKey(op)
 	}
 	compares := c.uvarint("")
-	if compares > quickOps {
+	if compares > maxQuickOps {
 		return false
 	}
 	for range compares {
@@ -26,18 +26,18 @@ func Quick(command []byte) bool {
 	return success && c.quickBranch()
 }
 
-func (c *cursor) quickBranch() bool {
+func (c *decoder) quickBranch() bool {
 	n := c.uvarint("")
-	for range min(n, quickOps) {
-		if !c.singleKey(Op(c.byte(byte(ops), ""))) {
+	for range min(n, maxQuickOps) {
+		if !c.singleKey(Op(c.byte(byte(numOps), ""))) {
 			return false
 		}
 	}
-	return n <= quickOps
+	return n <= maxQuickOps
 }
 
 // singleKey reads the arguments of an operation, and reports whether it touches only one key.
-func (c *cursor) singleKey(op Op) bool {
+func (c *decoder) singleKey(op Op) bool {
 	switch op {
 	case OpPut:
 		c.put(new(Put))

@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// readable returns OK if rev is neither compacted nor in the future. A rev of 0 or less means the
-// current revision.
-func (s *Store) readable(rev int64) Code {
+// checkRevision returns OK if rev is neither compacted nor in the future. A rev of 0 or less means
+// the current revision.
+func (s *Store) checkRevision(rev int64) Code {
 	switch {
 	case rev > s.revision:
 		return FutureRevision
@@ -24,7 +24,7 @@ func (s *Store) revisionOf(q *Range) int64 {
 	if q.Revision > 0 {
 		return q.Revision
 	}
-	return s.now()
+	return s.visibleRevision()
 }
 
 // scan calls visit with the version at revision rev of each key in the range of q, until visit
@@ -32,24 +32,24 @@ func (s *Store) revisionOf(q *Range) int64 {
 // versions before q.MinMod. visit must not modify the store.
 func (s *Store) scan(q *Range, rev int64, visit func(*version) bool) {
 	if len(q.End) == 0 {
-		if v := s.keys.find(q.Key).at(rev); v != nil {
+		if v := s.keys.find(q.Key).atRevision(rev); v != nil {
 			visit(v)
 		}
 		return
 	}
 	descending := q.Target == SortByKey && q.Order == SortDescend
-	s.keys.walk(q.Key, q.End, &walk{
+	s.keys.walk(q.Key, q.End, &rangeWalk{
 		descending: descending,
-		skip: func(t *totals, _ bool) bool {
+		skip: func(t *subtreeStats, _ bool) bool {
 			live, known := t.liveAt(rev)
-			return known && live == 0 || t.written < q.MinMod
+			return known && live == 0 || t.lastWrite < q.MinMod
 		},
-		visit: func(chains []chain) bool {
+		visit: func(chains []versionChain) bool {
 			for i := range chains {
 				if descending {
 					i = len(chains) - 1 - i
 				}
-				if v := chains[i].at(rev); v != nil && !visit(v) {
+				if v := chains[i].atRevision(rev); v != nil && !visit(v) {
 					return false
 				}
 			}
@@ -62,8 +62,8 @@ func (s *Store) scan(q *Range, rev int64, visit func(*version) bool) {
 func (s *Store) runRange(q *Range, out *Response) {
 	s.eachPair(q, out, func(v *version) {
 		// Without filters, the size of the answer is known, so one allocation is enough.
-		if len(out.KVs) == 0 && !q.filtered() && q.limited(out.Count) > int64(cap(out.KVs)) {
-			out.KVs = make([]KeyValue, 0, q.limited(out.Count))
+		if len(out.KVs) == 0 && !q.hasFilters() && q.limitCount(out.Count) > int64(cap(out.KVs)) {
+			out.KVs = make([]KeyValue, 0, q.limitCount(out.Count))
 		}
 		out.KVs = append(out.KVs, v.keyValue())
 		// A query that is not in key order sees all pairs, but needs to keep only the best.
@@ -94,7 +94,7 @@ func (s *Store) eachPair(q *Range, out *Response, visit func(*version)) {
 		switch {
 		case q.CountOnly:
 			return false
-		case !q.admits(v):
+		case !q.passesFilters(v):
 		case q.Limit > 0 && visited == q.Limit && q.Target == SortByKey:
 			out.More = true
 			return false
@@ -113,7 +113,7 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 	r := Request{Op: OpRange, Range: *q}
 	code := r.Check()
 	if code == OK {
-		code = s.readable(q.Revision)
+		code = s.checkRevision(q.Revision)
 	}
 	out := Response{Code: code, Revision: s.revision}
 	if code != OK {
@@ -130,7 +130,7 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 	}
 	var pairs pairSlab
 	s.eachPair(q, &out, func(v *version) {
-		pair := pairs.of(v)
+		pair := pairs.newPair(v)
 		if q.KeysOnly {
 			pair.Value = nil
 		}
@@ -139,18 +139,18 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 	return out
 }
 
-// admits reports whether v passes q's filters on the create and mod revisions.
-func (q *Range) admits(v *version) bool {
+// passesFilters reports whether v passes q's filters on the create and mod revisions.
+func (q *Range) passesFilters(v *version) bool {
 	return (q.MinMod == 0 || v.mod >= q.MinMod) && (q.MaxMod == 0 || v.mod <= q.MaxMod) &&
 		(q.MinCreate == 0 || v.create >= q.MinCreate) &&
 		(q.MaxCreate == 0 || v.create <= q.MaxCreate)
 }
 
-// filtered reports whether q has a filter on the create or mod revision.
-func (q *Range) filtered() bool { return q.MinMod|q.MaxMod|q.MinCreate|q.MaxCreate != 0 }
+// hasFilters reports whether q has a filter on the create or mod revision.
+func (q *Range) hasFilters() bool { return q.MinMod|q.MaxMod|q.MinCreate|q.MaxCreate != 0 }
 
-// limited returns how many of n pairs fit within the limit of q.
-func (q *Range) limited(n int64) int64 {
+// limitCount returns how many of n pairs fit within the limit of q.
+func (q *Range) limitCount(n int64) int64 {
 	if q.Limit > 0 {
 		return min(n, q.Limit)
 	}
@@ -193,14 +193,14 @@ func (q *Range) compare(a, b *KeyValue) int {
 // freed more compacted versions than the other.
 func (s *Store) runHash(rev int64, out *Response) {
 	if rev <= 0 {
-		rev = s.now()
+		rev = s.visibleRevision()
 	}
-	s.keys.ascend(nil, func(c *chain) bool {
-		i := c.upTo(rev) - 1
+	s.keys.ascend(nil, func(c *versionChain) bool {
+		i := c.countUpTo(rev) - 1
 		for ; i >= 0 && c.version(i).mod > s.compacted; i-- {
 			out.Hash += c.version(i).digest()
 		}
-		if v := c.version(i).pair(); v != nil {
+		if v := c.version(i).liveOrNil(); v != nil {
 			out.Hash += v.digest()
 		}
 		return true

@@ -33,19 +33,23 @@ const (
 	MaxLargeDepth = 128
 )
 
-// bounds are the limits that apply to one command.
-type bounds struct{ commandBytes, keyBytes, txnOps, totalOps, depth int }
+// commandLimits are the limits that apply to one command.
+type commandLimits struct{ commandBytes, keyBytes, txnOps, totalOps, depth int }
 
 var (
-	usualBounds = bounds{MaxCommandBytes, MaxKeyBytes, MaxTxnOps, MaxTotalOps, MaxTxnDepth}
-	largeBounds = bounds{MaxLargeBytes, MaxLargeBytes, MaxLargeOps, MaxLargeOps, MaxLargeDepth}
+	defaultCommandLimits = commandLimits{
+		MaxCommandBytes, MaxKeyBytes, MaxTxnOps, MaxTotalOps, MaxTxnDepth,
+	}
+	largeCommandLimits = commandLimits{
+		MaxLargeBytes, MaxLargeBytes, MaxLargeOps, MaxLargeOps, MaxLargeDepth,
+	}
 )
 
-func boundsOf(large bool) *bounds {
+func commandLimitsFor(large bool) *commandLimits {
 	if large {
-		return &largeBounds
+		return &largeCommandLimits
 	}
-	return &usualBounds
+	return &defaultCommandLimits
 }
 
 // Op identifies the operation of a request or a response.
@@ -71,7 +75,7 @@ const (
 	OpMemo
 	OpPart
 
-	ops // one more than the last
+	numOps // one more than the last
 )
 
 // SortOrder is the direction in which a range is sorted. Its numbers are those of etcd's protocol.

@@ -34,19 +34,21 @@ import "encoding/binary"
 // passes Check decodes to an equal request, except that empty slices become nil. A request that
 // fails Check may not decode.
 func AppendRequest(dst []byte, r *Request) []byte {
-	large := flag(r.Large, largeVersions)
+	large := flagIf(r.Large, largeVersionOffset)
 	if r.Caller != (Caller{}) {
 		return appendCaller(appendOp(append(dst, callerVersion+large), r), &r.Caller)
 	}
 	return appendOp(append(dst, formatVersion+large), r)
 }
 
-// largeVersions is added to the format version, the first encoded byte, if Request.Large is set.
-const largeVersions = 2
+// largeVersionOffset is added to the format version, the first encoded byte, if Request.Large is
+// set.
+const largeVersionOffset = 2
 
 func isLarge(command []byte) bool {
 	return len(command) > 0 &&
-		(command[0] == formatVersion+largeVersions || command[0] == callerVersion+largeVersions)
+		(command[0] == formatVersion+largeVersionOffset ||
+			command[0] == callerVersion+largeVersionOffset)
 }
 
 func appendOp(dst []byte, r *Request) []byte {
@@ -85,7 +87,7 @@ func appendOp(dst []byte, r *Request) []byte {
 }
 
 func appendRange(dst []byte, q *Range) []byte {
-	dst = append(dst, flag(q.KeysOnly, 1)|flag(q.CountOnly, 2), byte(q.Order), byte(q.Target))
+	dst = append(dst, flagIf(q.KeysOnly, 1)|flagIf(q.CountOnly, 2), byte(q.Order), byte(q.Target))
 	dst = appendBytes(dst, q.Key)
 	dst = appendBytes(dst, q.End)
 	dst = appendInt64(dst, q.Limit)
@@ -97,7 +99,7 @@ func appendRange(dst []byte, q *Range) []byte {
 }
 
 func appendPut(dst []byte, p *Put) []byte {
-	dst = append(dst, flag(p.PrevKV, 1)|flag(p.IgnoreValue, 2)|flag(p.IgnoreLease, 4))
+	dst = append(dst, flagIf(p.PrevKV, 1)|flagIf(p.IgnoreValue, 2)|flagIf(p.IgnoreLease, 4))
 	dst = appendInt64(dst, p.Lease)
 	dst = appendBytes(dst, p.Key)
 	return appendBytes(dst, p.Value)
@@ -127,7 +129,7 @@ func appendCompare(dst []byte, c *Compare) []byte {
 	return appendInt64(dst, c.Number)
 }
 
-func flag(on bool, bit byte) byte {
+func flagIf(on bool, bit byte) byte {
 	if on {
 		return bit
 	}
@@ -151,32 +153,34 @@ func OpOf(command []byte) Op {
 // exactly one encoding, so AppendRequest reproduces the same bytes.
 func DecodeRequest(command []byte, r *Request) error { return decodeRequest(command, r, nil) }
 
-// decodeRequest is like DecodeRequest, but decodes a transaction into room, unless that is nil. The
-// lists of room must be empty, and their spare capacity must be zero values.
-func decodeRequest(command []byte, r *Request, room *Txn) error {
+// decodeRequest is like DecodeRequest, but decodes a transaction into scratch, unless that is nil.
+// The lists of scratch must be empty, and their spare capacity must be zero values.
+func decodeRequest(command []byte, r *Request, scratch *Txn) error {
 	*r = Request{Large: isLarge(command)}
-	c := cursor{what: "request", data: command, room: room, bounds: boundsOf(r.Large)}
-	if len(command) > c.bounds.commandBytes {
+	c := decoder{
+		subject: "request", data: command, scratchTxn: scratch, limits: commandLimitsFor(r.Large),
+	}
+	if len(command) > c.limits.commandBytes {
 		c.fail("at most 1572864 bytes, or 128 MiB of a large command")
 		return c.err
 	}
-	large := flag(r.Large, largeVersions)
+	large := flagIf(r.Large, largeVersionOffset)
 	hasCaller := len(command) > 0 && command[0] == callerVersion+large
 	if hasCaller {
-		c.at++
+		c.offset++
 	} else {
-		c.exact(formatVersion+large, "a format version from 1 to 4")
+		c.expectByte(formatVersion+large, "a format version from 1 to 4")
 	}
 	total := 0
 	c.operation(r, 0, &total)
 	if hasCaller {
 		c.caller(r)
 	}
-	return c.end()
+	return c.finish()
 }
 
-func (c *cursor) operation(r *Request, depth int, total *int) {
-	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 17"))
+func (c *decoder) operation(r *Request, depth int, total *int) {
+	r.Op = Op(c.byte(byte(numOps-1), "an operation from 1 to 17"))
 	switch r.Op {
 	case OpRange:
 		c.rangeOp(&r.Range)
@@ -185,11 +189,11 @@ func (c *cursor) operation(r *Request, depth int, total *int) {
 	case OpDelete:
 		c.deleteOp(&r.Delete)
 	case OpTxn:
-		if depth == c.bounds.depth {
+		if depth == c.limits.depth {
 			c.fail("fewer nested transactions")
 			return
 		}
-		if r.Txn, c.room = c.room, nil; r.Txn == nil {
+		if r.Txn, c.scratchTxn = c.scratchTxn, nil; r.Txn == nil {
 			r.Txn = new(Txn)
 		}
 		c.txn(r.Txn, depth+1, total)
@@ -221,7 +225,7 @@ func (c *cursor) operation(r *Request, depth int, total *int) {
 	}
 }
 
-func (c *cursor) rangeOp(q *Range) {
+func (c *decoder) rangeOp(q *Range) {
 	flags := c.byte(1|2, "range flags")
 	q.KeysOnly, q.CountOnly = flags&1 != 0, flags&2 != 0
 	q.Order = SortOrder(c.byte(byte(SortDescend), "a sort order"))
@@ -236,7 +240,7 @@ func (c *cursor) rangeOp(q *Range) {
 	q.MaxCreate = c.int64("a revision")
 }
 
-func (c *cursor) put(p *Put) {
+func (c *decoder) put(p *Put) {
 	flags := c.byte(1|2|4, "put flags")
 	p.PrevKV, p.IgnoreValue, p.IgnoreLease = flags&1 != 0, flags&2 != 0, flags&4 != 0
 	p.Lease = c.int64("a lease")
@@ -244,7 +248,7 @@ func (c *cursor) put(p *Put) {
 	p.Value = c.bytes("a value")
 }
 
-func (c *cursor) deleteOp(d *Delete) {
+func (c *decoder) deleteOp(d *Delete) {
 	d.PrevKV = c.bool("delete flags")
 	d.Key = c.bytes("a key")
 	d.End = c.bytes("a range end")
@@ -252,12 +256,12 @@ func (c *cursor) deleteOp(d *Delete) {
 
 // The minimum encoded sizes of list elements. They bound an allocation by the size of the input.
 const (
-	leastCompareBytes = 5 // target, result, and three empty fields
-	leastOpBytes      = 1 // OpLeases, which has no arguments
+	minCompareBytes = 5 // target, result, and three empty fields
+	minOpBytes      = 1 // OpLeases, which has no arguments
 )
 
-func (c *cursor) txn(t *Txn, depth int, total *int) {
-	n := c.members(leastCompareBytes, total, "fewer compares")
+func (c *decoder) txn(t *Txn, depth int, total *int) {
+	n := c.txnListLen(minCompareBytes, total, "fewer compares")
 	if n > cap(t.Compare) {
 		t.Compare = make([]Compare, n)
 	}
@@ -278,8 +282,8 @@ func (t *Txn) reset() {
 }
 
 // operations reads a list of operations, into ops if they fit.
-func (c *cursor) operations(ops []Request, depth int, total *int) []Request {
-	n := c.members(leastOpBytes, total, "fewer operations")
+func (c *decoder) operations(ops []Request, depth int, total *int) []Request {
+	n := c.txnListLen(minOpBytes, total, "fewer operations")
 	if n > cap(ops) {
 		ops = make([]Request, n)
 	}
@@ -290,17 +294,17 @@ func (c *cursor) operations(ops []Request, depth int, total *int) []Request {
 	return ops
 }
 
-// members reads the length of one list of a transaction and counts it towards MaxTotalOps.
-func (c *cursor) members(size int, total *int, want string) int {
-	n := c.count(c.bounds.txnOps, size, want)
-	if *total += n; *total > c.bounds.totalOps {
+// txnListLen reads the length of one list of a transaction and counts it towards MaxTotalOps.
+func (c *decoder) txnListLen(size int, total *int, want string) int {
+	n := c.listLen(c.limits.txnOps, size, want)
+	if *total += n; *total > c.limits.totalOps {
 		c.fail("fewer compares and operations in all")
 		return 0
 	}
 	return n
 }
 
-func (c *cursor) compare(p *Compare) {
+func (c *decoder) compare(p *Compare) {
 	p.Target = CompareTarget(c.byte(byte(CompareLease), "a compare target"))
 	p.Result = CompareResult(c.byte(byte(NotEqual), "a compare result"))
 	p.Key = c.bytes("a key")

@@ -94,10 +94,10 @@ const (
 	// PartsLost: some parts of a large command were discarded before its last part arrived.
 	PartsLost
 
-	codes // how many there are
+	numCodes // how many there are
 )
 
-var codeText = [codes]string{
+var codeText = [numCodes]string{
 	OK:             "ok",
 	Malformed:      "malformed command",
 	EmptyKey:       "key is not provided",
@@ -143,7 +143,7 @@ var codeText = [codes]string{
 
 // String describes the code in a few words.
 func (c Code) String() string {
-	if c >= codes {
+	if c >= numCodes {
 		return "unknown code"
 	}
 	return codeText[c]

@@ -32,10 +32,10 @@ func AppendResponse(dst []byte, r *Response) []byte {
 	if r.Code != OK {
 		return dst
 	}
-	return appendAnswer(dst, r)
+	return appendResult(dst, r)
 }
 
-func appendAnswer(dst []byte, r *Response) []byte {
+func appendResult(dst []byte, r *Response) []byte {
 	dst = append(dst, byte(r.Op))
 	switch r.Op {
 	case OpRange:
@@ -52,7 +52,7 @@ func appendAnswer(dst []byte, r *Response) []byte {
 		dst = binary.AppendUvarint(dst, uint64(len(r.Responses)))
 		for i := range r.Responses {
 			dst = appendInt64(dst, r.Responses[i].Revision)
-			dst = appendAnswer(dst, &r.Responses[i])
+			dst = appendResult(dst, &r.Responses[i])
 		}
 		return dst
 	case OpHash:
@@ -63,16 +63,16 @@ func appendAnswer(dst []byte, r *Response) []byte {
 	case OpAlarm:
 		return appendAlarms(dst, r.Alarms)
 	}
-	return appendLeaseAnswer(dst, r)
+	return appendLeaseResult(dst, r)
 }
 
-// morePairBytes is the maximum encoded size of a pair, excluding its key and value.
-const morePairBytes = 50
+// maxPairOverhead is the maximum encoded size of a pair, excluding its key and value.
+const maxPairOverhead = 50
 
 func appendPairs(dst []byte, kvs []KeyValue) []byte {
 	bytes := binary.MaxVarintLen64
 	for i := range kvs {
-		bytes += len(kvs[i].Key) + len(kvs[i].Value) + morePairBytes
+		bytes += len(kvs[i].Key) + len(kvs[i].Value) + maxPairOverhead
 	}
 	dst = slices.Grow(dst, bytes) // grow once; repeated growth wastes memory on a large range
 	dst = binary.AppendUvarint(dst, uint64(len(kvs)))
@@ -96,24 +96,24 @@ func appendPair(dst []byte, kv *KeyValue) []byte {
 // used after one.
 func DecodeResponse(response []byte, r *Response) error {
 	*r = Response{}
-	c := cursor{what: "response", data: response}
-	c.exact(formatVersion, "format version 1")
-	r.Code = Code(c.byte(byte(codes-1), "a code"))
+	c := decoder{subject: "response", data: response}
+	c.expectByte(formatVersion, "format version 1")
+	r.Code = Code(c.byte(byte(numCodes-1), "a code"))
 	r.Revision = c.int64("a revision")
 	if r.Code == OK && c.err == nil {
-		c.answer(r, 0)
+		c.result(r, 0)
 	}
-	return c.end()
+	return c.finish()
 }
 
 // The minimum encoded sizes of a pair and of one result within a transaction.
 const (
-	leastPairBytes   = 6
-	leastAnswerBytes = 2
+	minPairBytes   = 6
+	minResultBytes = 2
 )
 
-func (c *cursor) answer(r *Response, depth int) {
-	r.Op = Op(c.byte(byte(ops-1), "an operation from 1 to 17"))
+func (c *decoder) result(r *Response, depth int) {
+	r.Op = Op(c.byte(byte(numOps-1), "an operation from 1 to 17"))
 	switch r.Op {
 	case OpRange:
 		r.More = c.bool("more, 0 or 1")
@@ -125,7 +125,7 @@ func (c *cursor) answer(r *Response, depth int) {
 		r.Count = c.int64("a count")
 		r.KVs = c.pairs(math.MaxInt32)
 	case OpTxn:
-		c.txnAnswer(r, depth+1)
+		c.txnResult(r, depth+1)
 	case OpCompact:
 	case OpHash:
 		r.Hash = c.uvarint("a hash")
@@ -137,29 +137,29 @@ func (c *cursor) answer(r *Response, depth int) {
 	case 0:
 		c.fail("an operation from 1 to 17")
 	default:
-		c.leaseAnswer(r)
+		c.leaseResult(r)
 	}
 }
 
-func (c *cursor) txnAnswer(r *Response, depth int) {
+func (c *decoder) txnResult(r *Response, depth int) {
 	if depth > MaxLargeDepth {
 		c.fail("a transaction at most 128 deep")
 		return
 	}
 	r.Succeeded = c.bool("succeeded, 0 or 1")
-	n := c.count(MaxLargeOps, leastAnswerBytes, "a number of answers")
+	n := c.listLen(MaxLargeOps, minResultBytes, "a number of answers")
 	if n == 0 {
 		return
 	}
 	r.Responses = make([]Response, n)
 	for i := range r.Responses {
 		r.Responses[i].Revision = c.int64("a revision")
-		c.answer(&r.Responses[i], depth)
+		c.result(&r.Responses[i], depth)
 	}
 }
 
-func (c *cursor) pairs(most int) []KeyValue {
-	n := c.count(most, leastPairBytes, "a number of pairs")
+func (c *decoder) pairs(most int) []KeyValue {
+	n := c.listLen(most, minPairBytes, "a number of pairs")
 	if n == 0 {
 		return nil
 	}
@@ -170,7 +170,7 @@ func (c *cursor) pairs(most int) []KeyValue {
 	return kvs
 }
 
-func (c *cursor) pair(kv *KeyValue) {
+func (c *decoder) pair(kv *KeyValue) {
 	kv.Key = c.bytes("a key")
 	kv.Value = c.bytes("a value")
 	kv.Create = c.int64("a revision")

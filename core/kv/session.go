@@ -2,15 +2,15 @@ package kv
 
 // session is the state that the store keeps for one client in order to detect retries.
 type session struct {
-	owner  owner
-	client uint64
-	high   uint64  // the highest sequence number executed
-	used   uint64  // logical time of the client's last command (Store.turn)
-	pages  []*page // of its replies, ascending
-	spare  []byte  // memory for the next short replies, which only the owner may use
+	owner       owner
+	client      uint64
+	highestSeq  uint64       // the highest sequence number executed
+	lastUsed    uint64       // logical time of the client's last command (Store.sessionClock)
+	pages       []*replyPage // of its replies, ascending
+	replyBuffer []byte       // memory for the next short replies, which only the owner may use
 }
 
-func lowerClient(a, b *session) bool { return a.client < b.client }
+func lessByClient(a, b *session) bool { return a.client < b.client }
 
 // ApplyOnce executes the command identified by (client, seq) like Apply. If the command was already
 // executed, it appends the original response instead (B-31). A client may have several commands in
@@ -41,37 +41,37 @@ func (s *Store) ApplyNext(client, seq uint64, command, dst []byte) []byte {
 func (s *Store) apply(client, seq uint64, inOrder bool, command, dst []byte) []byte {
 	k, high := s.session(client), uint64(0)
 	if k != nil {
-		high = k.high
+		high = k.highestSeq
 	}
 	// Check for SessionExpired before OutOfOrder. The store has forgotten an evicted client's
 	// sequence number, so that client would otherwise get OutOfOrder forever.
 	switch {
 	case client == 0 || seq == 0:
-		return s.refuse(dst, Malformed)
-	case k == nil && client <= s.floor || seq <= s.low(high):
-		return s.refuse(dst, SessionExpired)
+		return s.appendRefusal(dst, Malformed)
+	case k == nil && client <= s.maxEvictedClient || seq <= s.lastForgottenSeq(high):
+		return s.appendRefusal(dst, SessionExpired)
 	case inOrder && seq-1 > high:
-		return s.refuse(dst, OutOfOrder)
+		return s.appendRefusal(dst, OutOfOrder)
 	}
 	// From here on, the command marks its session as recently used, even if it is then refused.
-	s.turn++
+	s.sessionClock++
 	if k == nil {
-		s.makeRoom()
+		s.evictSessionIfFull()
 		k = &session{client: client}
 	} else {
-		s.sum -= k.digest()
+		s.digestSum -= k.digest()
 	}
-	k = s.ownSession(k)
-	k.high, k.used = max(high, seq), s.turn
-	s.sum += k.digest()
+	k = s.mutableSession(k)
+	k.highestSeq, k.lastUsed = max(high, seq), s.sessionClock
+	s.digestSum += k.digest()
 	if seq <= high {
 		if old := k.replyFrom(seq); old != nil && old.seq == seq {
-			return s.repeat(old, command, dst)
+			return s.appendStoredReply(old, command, dst)
 		}
 	}
 	start := len(dst)
 	dst = s.Apply(command, dst)
-	s.remember(k, seq, dst[start:])
+	s.storeReply(k, seq, dst[start:])
 	return dst
 }
 
@@ -82,30 +82,30 @@ func (s *Store) session(client uint64) *session {
 	return k
 }
 
-// ownSession returns the session k for writing. If k may be shared with a clone of the store, it
-// first replaces k with a copy.
-func (s *Store) ownSession(k *session) *session {
+// mutableSession returns the session k for writing. If k may be shared with a clone of the store,
+// it first replaces k with a copy.
+func (s *Store) mutableSession(k *session) *session {
 	if k.owner == s.owner {
 		return k
 	}
 	c := *k
-	c.owner, c.pages = s.owner, append([]*page(nil), k.pages...)
-	c.spare = nil
+	c.owner, c.pages = s.owner, append([]*replyPage(nil), k.pages...)
+	c.replyBuffer = nil
 	s.sessions.Set(&c)
 	return &c
 }
 
-// low returns the highest sequence number that is too old to be remembered, given the highest
-// number that the session has executed. It returns 0 if no number is too old.
-func (s *Store) low(high uint64) uint64 {
+// lastForgottenSeq returns the highest sequence number that is too old to be remembered, given the
+// highest number that the session has executed. It returns 0 if no number is too old.
+func (s *Store) lastForgottenSeq(high uint64) uint64 {
 	if window := uint64(s.limits.Window); high > window {
 		return high - window
 	}
 	return 0
 }
 
-// repeat appends the response to a retry of a command that was already executed.
-func (s *Store) repeat(old *reply, command, dst []byte) []byte {
+// appendStoredReply appends the response to a retry of a command that was already executed.
+func (s *Store) appendStoredReply(old *reply, command, dst []byte) []byte {
 	if old.response != nil {
 		return append(dst, old.response...)
 	}
@@ -113,35 +113,36 @@ func (s *Store) repeat(old *reply, command, dst []byte) []byte {
 	if DecodeRequest(command, &s.request) == nil && s.request.ReadOnly() {
 		return s.executePermitted(dst)
 	}
-	return s.refuse(dst, ReplyGone)
+	return s.appendRefusal(dst, ReplyGone)
 }
 
-// remember stores a copy of the response to command seq, for retries. It drops the stored responses
-// that are no longer among the client's last Limits.Window sequence numbers.
-func (s *Store) remember(k *session, seq uint64, response []byte) {
+// storeReply stores a copy of the response to command seq, for retries. It drops the stored
+// responses that are no longer among the client's last Limits.Window sequence numbers.
+func (s *Store) storeReply(k *session, seq uint64, response []byte) {
 	given := reply{seq: seq, digest: responseDigest(response)}
 	if len(response) <= s.limits.ReplyBytes {
 		given.response = k.allocate(len(response))
 		copy(given.response, response)
 	}
 	k.add(given)
-	s.sum += given.sum(k.client) - k.forget(s.low(k.high))
+	s.digestSum += given.sum(k.client) - k.dropReplies(s.lastForgottenSeq(k.highestSeq))
 }
 
-// makeRoom evicts the least recently used session if the table is full. It raises s.floor to that
-// client's id, so that later retries from the client are refused instead of executed again.
-func (s *Store) makeRoom() {
+// evictSessionIfFull evicts the least recently used session if the table is full. It raises
+// s.maxEvictedClient to that client's id, so that later retries from the client are refused instead
+// of executed again.
+func (s *Store) evictSessionIfFull() {
 	if s.sessions.Len() < s.limits.Sessions {
 		return
 	}
 	var oldest *session
 	s.sessions.Scan(func(k *session) bool {
-		if oldest == nil || k.used < oldest.used {
+		if oldest == nil || k.lastUsed < oldest.lastUsed {
 			oldest = k
 		}
 		return true
 	})
-	s.sum -= oldest.digest() + s.ownSession(oldest).forget(oldest.high)
+	s.digestSum -= oldest.digest() + s.mutableSession(oldest).dropReplies(oldest.highestSeq)
 	s.sessions.Delete(oldest)
-	s.floor = max(s.floor, oldest.client)
+	s.maxEvictedClient = max(s.maxEvictedClient, oldest.client)
 }

@@ -212,7 +212,7 @@ func countReplies(s *Store) (n int) {
 
 func TestCloneDoesNotOverwriteStoredReplies(t *testing.T) {
 	s, write := New(Limits{}), conditionalUpdate()
-	for seq := uint64(1); seq < 2*pageReplies; seq++ {
+	for seq := uint64(1); seq < 2*repliesPerPage; seq++ {
 		clone := s.Clone()
 		answer := s.ApplyOnce(1, seq, write, nil)
 		clone.ApplyOnce(1, seq, []byte("malformed"), nil)

@@ -13,8 +13,8 @@ import (
 //
 //	snapshot  version(1)=2, or 3 if the feature level is not 0  chunks
 //	chunk     kind(1)  body bytes
-//	kind 1    the head: numbers, as Store.head lists them, and in version 3 those of
-//	          Store.levelHead; the first chunk
+//	kind 1    the head: numbers, as Store.headerFields lists them, and in version 3 those of
+//	          Store.levelHeaderFields; the first chunk
 //	          from level 2 on, unless it is empty: memo bytes
 //	kind 2    leases    id  ttl  renewal                   numbers, until the body ends
 //	kind 3    versions  flags(1: 1 key of the one before, 2 deleted)  key bytes unless flag 1
@@ -46,25 +46,25 @@ const (
 // Snapshot encodes the state of a store chunk by chunk. The store must not be modified meanwhile,
 // so take the snapshot of a Clone while the original keeps applying commands.
 type Snapshot struct {
-	s     *Store
-	kind  byte        // of the next chunk; 0 at the start
-	body  []byte      // of the chunk being built
-	auth  []byte      // encoded users and roles that are not yet written
-	parts []*heldPart // parts of unfinished commands that are not yet written
+	store *Store
+	kind  byte            // of the next chunk; 0 at the start
+	body  []byte          // of the chunk being built
+	auth  []byte          // encoded users and roles that are not yet written
+	parts []*bufferedPart // parts of unfinished commands that are not yet written
 
-	consumes bool // versions are dropped from the store once written; see IntoSnapshot
-	hash     uint64
-	head     [13]uint64
+	consumesStore bool // versions are dropped from the store once written; see IntoSnapshot
+	hash          uint64
+	head          [13]uint64
 
-	ahead   []*version // the versions to write next; points into the array below
-	room    [128]*version
-	fetched byte // result of the prefetch in readAhead, so that it is not optimized away
+	upcoming       []*version // the versions to write next; points into the array below
+	upcomingBuffer [128]*version
+	prefetchSink   byte // result of the prefetch in readAhead, so that it is not optimized away
 
 	// The last element written of each kind. The search for the next element starts there.
-	lease    *Lease
-	version  *version
-	client   uint64
-	answered commandID
+	lastLease   *Lease
+	lastVersion *version
+	lastClient  uint64
+	lastReply   commandID
 }
 
 // commandID names the command that a reply belongs to.
@@ -73,7 +73,8 @@ type commandID struct{ client, seq uint64 }
 // Snapshot returns an encoder for the current state of s.
 func (s *Store) Snapshot() *Snapshot {
 	return &Snapshot{
-		s: s, lease: &Lease{ID: math.MinInt64}, version: &version{}, hash: s.Hash(), head: s.head(),
+		store: s, lastLease: &Lease{ID: math.MinInt64}, lastVersion: &version{}, hash: s.Hash(),
+		head: s.headerFields(),
 	}
 }
 
@@ -82,7 +83,7 @@ func (s *Store) Snapshot() *Snapshot {
 // clone would otherwise keep alive the versions that the original store compacts in the meantime.
 func (s *Store) IntoSnapshot() *Snapshot {
 	p := s.Snapshot()
-	p.consumes, s.changes, s.attached = true, nil, nil
+	p.consumesStore, s.changes, s.leasedKeys = true, nil, nil
 	return p
 }
 
@@ -101,11 +102,11 @@ func (s *Store) AppendState(dst []byte) []byte {
 func (p *Snapshot) Append(dst []byte) (chunk []byte, more bool) {
 	if p.kind == 0 {
 		version := byte(stateVersion)
-		if p.s.level != 0 {
+		if p.store.level != 0 {
 			version = levelVersion
 		}
 		dst = append(dst, version)
-		p.kind, p.auth, p.parts = kindHead, appendAuth(nil, p.s.auth), p.s.parts
+		p.kind, p.auth, p.parts = kindHead, appendAuth(nil, p.store.auth), p.store.parts
 	}
 	p.body = p.body[:0]
 	kind := p.kind
@@ -118,28 +119,28 @@ func (p *Snapshot) Append(dst []byte) (chunk []byte, more bool) {
 			p.body, p.parts = appendPart(p.body, &p.parts[0].Part), p.parts[1:]
 			return appendBytes(append(dst, kindPart), p.body), true
 		}
-		if kind = p.kind; p.fill() {
+		if kind = p.kind; p.fillChunk() {
 			p.kind++
 		}
 	}
 	return appendBytes(append(dst, kind), p.body), p.kind <= kindEnd
 }
 
-// fill appends elements of the current kind to the body until it is full, and reports whether all
-// elements of that kind have been written.
-func (p *Snapshot) fill() (last bool) {
+// fillChunk appends elements of the current kind to the body until it is full, and reports whether
+// all elements of that kind have been written.
+func (p *Snapshot) fillChunk() (last bool) {
 	switch p.kind {
 	case kindHead:
 		for _, n := range p.head {
 			p.body = binary.AppendUvarint(p.body, n)
 		}
-		if p.s.level != 0 {
-			for _, n := range p.s.levelHead() {
+		if p.store.level != 0 {
+			for _, n := range p.store.levelHeaderFields() {
 				p.body = binary.AppendUvarint(p.body, n)
 			}
 		}
-		if p.s.memo != "" {
-			p.body = appendBytes(p.body, []byte(p.s.memo))
+		if p.store.memo != "" {
+			p.body = appendBytes(p.body, []byte(p.store.memo))
 		}
 	case kindLease:
 		return p.appendLeases()
@@ -155,12 +156,12 @@ func (p *Snapshot) fill() (last bool) {
 	return true
 }
 
-func (p *Snapshot) full() bool { return len(p.body) >= chunkBytes }
+func (p *Snapshot) chunkFull() bool { return len(p.body) >= chunkBytes }
 
-// head returns the limits and counters that form a snapshot's header. They include the position of
-// the oldest change that compaction has not cleaned up, or {0, 0} if there is none. A Loader uses
-// that position to decide which versions belong in the changes tree.
-func (s *Store) head() [13]uint64 {
+// headerFields returns the limits and counters that form a snapshot's header. They include the
+// position of the oldest change that compaction has not cleaned up, or {0, 0} if there is none. A
+// Loader uses that position to decide which versions belong in the changes tree.
+func (s *Store) headerFields() [13]uint64 {
 	var first Position
 	if v, ok := s.changes.Min(); ok {
 		first = v.position()
@@ -170,28 +171,28 @@ func (s *Store) head() [13]uint64 {
 		uint64(l.Sessions), uint64(l.Window), uint64(l.ReplyBytes), uint64(l.Leases),
 		uint64(l.Bytes),
 		uint64(s.revision), uint64(s.compacted), uint64(first.Revision), uint64(first.Sub),
-		s.renewed, s.granted, s.floor, s.turn,
+		s.lastRenewal, s.leaseIDCounter, s.maxEvictedClient, s.sessionClock,
 	}
 }
 
-// levelHead returns the additional header fields of a store above feature level 0.
-func (s *Store) levelHead() [4]uint64 {
+// levelHeaderFields returns the additional header fields of a store above feature level 0.
+func (s *Store) levelHeaderFields() [4]uint64 {
 	return [...]uint64{
-		uint64(s.level), s.alarms.NoSpace, s.alarms.Corrupt, uint64(s.unveiled),
+		uint64(s.level), s.alarms.NoSpace, s.alarms.Corrupt, uint64(s.sweptChanges),
 	}
 }
 
 func (p *Snapshot) appendLeases() (last bool) {
-	written := p.lease
+	written := p.lastLease
 	last = true
-	p.s.leases.Ascend(written, func(l *Lease) bool {
+	p.store.leases.Ascend(written, func(l *Lease) bool {
 		// The search begins at the last element written, which is not written again.
 		if l == written {
 			return true
 		}
-		if last = !p.full(); last {
+		if last = !p.chunkFull(); last {
 			p.body = appendLease(p.body, l)
-			p.lease = l
+			p.lastLease = l
 		}
 		return last
 	})
@@ -200,27 +201,27 @@ func (p *Snapshot) appendLeases() (last bool) {
 
 func (p *Snapshot) appendVersions() (last bool) {
 	for {
-		if len(p.ahead) == 0 {
+		if len(p.upcoming) == 0 {
 			p.readAhead()
 		}
-		if len(p.ahead) == 0 || p.full() {
-			return len(p.ahead) == 0
+		if len(p.upcoming) == 0 || p.chunkFull() {
+			return len(p.upcoming) == 0
 		}
-		p.appendVersion(p.ahead[0])
-		p.ahead = p.ahead[1:]
+		p.appendVersion(p.upcoming[0])
+		p.upcoming = p.upcoming[1:]
 	}
 }
 
 // readAhead finds the versions that follow the last one written.
 func (p *Snapshot) readAhead() {
-	written, ahead := p.version, p.room[:0]
-	if p.consumes {
-		p.s.keys.dropBefore(p.s.owner, written.key())
+	written, ahead := p.lastVersion, p.upcomingBuffer[:0]
+	if p.consumesStore {
+		p.store.keys.dropBefore(p.store.owner, written.key())
 	}
-	p.s.keys.ascend(written.key(), func(c *chain) bool {
+	p.store.keys.ascend(written.key(), func(c *versionChain) bool {
 		i := 0
 		if len(ahead) == 0 && bytes.Equal(c.head.key(), written.key()) {
-			i = c.upTo(written.mod)
+			i = c.countUpTo(written.mod)
 		}
 		for ; i < c.len() && len(ahead) < cap(ahead); i++ {
 			ahead = append(ahead, c.version(i))
@@ -240,37 +241,37 @@ func (p *Snapshot) readAhead() {
 			sum += value[i]
 		}
 	}
-	p.ahead, p.fetched = ahead, sum
+	p.upcoming, p.prefetchSink = ahead, sum
 }
 
 func (p *Snapshot) appendVersion(v *version) {
-	same := len(p.body) > 0 && bytes.Equal(p.version.key(), v.key())
-	p.body = append(p.body, flag(same, 1)|flag(v.dead, 2))
+	same := len(p.body) > 0 && bytes.Equal(p.lastVersion.key(), v.key())
+	p.body = append(p.body, flagIf(same, 1)|flagIf(v.tombstone, 2))
 	if !same {
 		p.body = appendBytes(p.body, v.key())
 	}
 	p.body = appendInt64(appendInt64(p.body, v.mod), int64(v.sub))
-	if !v.dead {
+	if !v.tombstone {
 		p.body = appendBytes(p.body, v.value())
 		p.body = appendInt64(p.body, v.create)
 		p.body = appendInt64(p.body, v.count)
 		p.body = appendInt64(p.body, v.lease)
 	}
-	p.version = v
+	p.lastVersion = v
 }
 
 func (p *Snapshot) appendSessions() (last bool) {
-	written := p.client
+	written := p.lastClient
 	last = true
-	p.s.sessions.Ascend(&session{client: written}, func(known *session) bool {
+	p.store.sessions.Ascend(&session{client: written}, func(known *session) bool {
 		if known.client == written { // no client is 0
 			return true
 		}
-		if last = !p.full(); last {
+		if last = !p.chunkFull(); last {
 			p.body = binary.AppendUvarint(p.body, known.client)
-			p.body = binary.AppendUvarint(p.body, known.high)
-			p.body = binary.AppendUvarint(p.body, known.used)
-			p.client = known.client
+			p.body = binary.AppendUvarint(p.body, known.highestSeq)
+			p.body = binary.AppendUvarint(p.body, known.lastUsed)
+			p.lastClient = known.client
 		}
 		return last
 	})
@@ -278,9 +279,9 @@ func (p *Snapshot) appendSessions() (last bool) {
 }
 
 func (p *Snapshot) appendReplies() (last bool) {
-	written := p.answered
+	written := p.lastReply
 	last = true
-	p.s.sessions.Ascend(&session{client: written.client}, func(k *session) bool {
+	p.store.sessions.Ascend(&session{client: written.client}, func(k *session) bool {
 		if k.client != written.client {
 			written.seq = 0
 		}
@@ -290,7 +291,7 @@ func (p *Snapshot) appendReplies() (last bool) {
 				if page.replies[i].seq <= written.seq {
 					continue
 				}
-				if last = !p.full(); !last {
+				if last = !p.chunkFull(); !last {
 					return false
 				}
 				p.appendReply(k.client, &page.replies[i])
@@ -310,5 +311,5 @@ func (p *Snapshot) appendReply(client uint64, r *reply) {
 	} else {
 		p.body = binary.AppendUvarint(p.body, r.digest)
 	}
-	p.answered = commandID{client, r.seq}
+	p.lastReply = commandID{client, r.seq}
 }

@@ -182,7 +182,7 @@ func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
 		"compacted but not swept":   func(s *Store) { s.changes.PopMin() },
 		"revision out of bounds":    func(s *Store) { s.revision = math.MaxInt64 },
 		"version in the future":     func(s *Store) { s.revision -= 2 },
-		"session used in future":    func(s *Store) { s.turn-- },
+		"session used in future":    func(s *Store) { s.sessionClock-- },
 		"more sessions than fit":    func(s *Store) { s.limits.Sessions = 1 },
 		"reply above the highest":   func(s *Store) { s.session(5).add(reply{seq: 10}) },
 		"reply below the window":    func(s *Store) { s.limits.Window = 1 },
@@ -190,12 +190,14 @@ func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
 		"no window":                 func(s *Store) { s.limits.Window = 0 },
 		"bytes beyond measure":      func(s *Store) { s.limits.Bytes = -1 },
 		"pair of an ended lease":    func(s *Store) { s.removeLease(s.lease(7)) },
-		"renewal in the future":     func(s *Store) { s.renewed-- },
+		"renewal in the future":     func(s *Store) { s.lastRenewal-- },
 		"more leases than fit":      func(s *Store) { s.limits.Leases = 1 },
-		"lease for too long":        func(s *Store) { s.renew(Lease{ID: 1, TTL: MaxLeaseTTL + 1}) },
-		"lease of no id":            func(s *Store) { s.renew(Lease{TTL: 60}) },
+		"lease for too long": func(s *Store) {
+			s.renewLease(Lease{ID: 1, TTL: MaxLeaseTTL + 1})
+		},
+		"lease of no id": func(s *Store) { s.renewLease(Lease{TTL: 60}) },
 		"two of one renewal": func(s *Store) {
-			s.leases.Set(&Lease{ID: 1, TTL: 60, Renewal: s.renewed})
+			s.leases.Set(&Lease{ID: 1, TTL: 60, Renewal: s.lastRenewal})
 		},
 		"key too long": func(s *Store) {
 			s.write(newVersion(make([]byte, MaxKeyBytes+1), nil), nil)
@@ -205,7 +207,7 @@ func TestSnapshotOfAnImpossibleStateIsRefused(t *testing.T) {
 			v, _ := s.changes.Max()
 			twin := newVersion(raw("z"), nil)
 			twin.mod, twin.sub = v.mod, v.sub
-			s.keys.insert(s.owner, chain{head: twin})
+			s.keys.insert(s.owner, versionChain{head: twin})
 		},
 	} {
 		s := sampleState(t)
@@ -241,10 +243,10 @@ func FuzzRestore(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, chunks []byte) {
 		l := NewLoader()
-		if _, err := l.Write(chunks); err != nil || l.s == nil || len(l.buf) > 0 || l.ended {
+		if _, err := l.Write(chunks); err != nil || l.store == nil || len(l.buf) > 0 || l.ended {
 			return
 		}
-		state := appendBytes(append(bytes.Clone(chunks), kindEnd), encodedHash(l.s))
+		state := appendBytes(append(bytes.Clone(chunks), kindEnd), encodedHash(l.store))
 		s, err := Restore(state)
 		if err != nil {
 			return

@@ -26,18 +26,18 @@ type Limits struct {
 	Bytes int64
 }
 
-func (l Limits) filled() Limits {
+func (l Limits) withDefaults() Limits {
 	return Limits{
-		Sessions:   limit(l.Sessions, 64, 1<<16),
-		Window:     limit(l.Window, 1024, 1<<20),
-		ReplyBytes: limit(l.ReplyBytes, 1024, 1<<20),
-		Leases:     limit(l.Leases, 1<<16, 1<<24),
-		Bytes:      limit(l.Bytes, 2<<30, 1<<62),
+		Sessions:   clampLimit(l.Sessions, 64, 1<<16),
+		Window:     clampLimit(l.Window, 1024, 1<<20),
+		ReplyBytes: clampLimit(l.ReplyBytes, 1024, 1<<20),
+		Leases:     clampLimit(l.Leases, 1<<16, 1<<24),
+		Bytes:      clampLimit(l.Bytes, 2<<30, 1<<62),
 	}
 }
 
-// limit returns usual if n is not positive, and otherwise n capped at most.
-func limit[N int | int64](n, usual, most N) N {
+// clampLimit returns usual if n is not positive, and otherwise n capped at most.
+func clampLimit[N int | int64](n, usual, most N) N {
 	if n <= 0 {
 		return usual
 	}
@@ -53,15 +53,15 @@ const (
 
 // Store is the replicated state. It is not safe for concurrent use; see [Store.Clone].
 type Store struct {
-	limits    Limits
-	level     uint16 // feature level of the cluster
-	alarms    Alarms // none at level 0
-	auth      *Auth  // none below level 2
-	memo      string // empty below level 2
-	memoSum   uint64 // its digest
-	revision  int64
-	compacted int64 // reads before this revision are refused, and older versions are freed
-	unveiled  int64 // how many changes at the compacted revision have been cleaned up
+	limits       Limits
+	level        uint16 // feature level of the cluster
+	alarms       Alarms // none at level 0
+	auth         *Auth  // none below level 2
+	memo         string // empty below level 2
+	memoSum      uint64 // its digest
+	revision     int64
+	compacted    int64 // reads before this revision are refused, and older versions are freed
+	sweptChanges int64 // how many changes at the compacted revision have been cleaned up
 
 	owner owner // marks the state that this store may modify in place
 
@@ -69,59 +69,59 @@ type Store struct {
 	versions int64                   // number of versions in keys
 	changes  *btree.BTreeG[*version] // changes in write order, until compaction frees them
 	bytes    int64                   // total size of the keys and values of all versions
-	live     int64                   // number of keys that currently have a value
+	liveKeys int64                   // number of keys that currently have a value
 
-	leases   *btree.BTreeG[*Lease]   // ordered by lowerID
-	renewals *btree.BTreeG[*Lease]   // the same leases, ordered by renewedBefore
-	attached *btree.BTreeG[*version] // pairs that have a lease, ordered by lowerOfLease
-	renewed  uint64                  // the number of the latest grant or renewal
-	granted  uint64                  // counts the lease ids that the store has generated
+	leases         *btree.BTreeG[*Lease]   // ordered by lessByID
+	renewals       *btree.BTreeG[*Lease]   // the same leases, ordered by renewedBefore
+	leasedKeys     *btree.BTreeG[*version] // pairs that have a lease, ordered by lessByLease
+	lastRenewal    uint64                  // the number of the latest grant or renewal
+	leaseIDCounter uint64                  // counts the lease ids that the store has generated
 
-	sessions *btree.BTreeG[*session] // ordered by lowerClient
-	floor    uint64                  // the highest client id that was ever evicted
-	turn     uint64                  // logical clock for session eviction; counts commands
+	sessions         *btree.BTreeG[*session] // ordered by lessByClient
+	maxEvictedClient uint64                  // the highest client id that was ever evicted
+	sessionClock     uint64                  // logical clock for session eviction; counts commands
 
-	parts     []*heldPart // of unfinished commands, in the order of their arrival
+	parts     []*bufferedPart // of unfinished commands, in the order of their arrival
 	partBytes int
 	partsSum  uint64
 
-	sum uint64 // of the digests of all versions, leases, sessions and replies; see Hash
+	digestSum uint64 // of the digests of all versions, leases, sessions and replies; see Hash
 
 	sweptAt int64 // the last compaction whose cleanup is complete; saves a search per command
 
 	// The remaining fields are scratch space for one command, and not part of the replicated state.
-	request      Request
-	txn          Txn // reused for request.Txn
-	response     Response
-	changed      int64      // number of writes that the command has made so far
-	incoming     int64      // bytes that the puts will add
-	outcomes     []bool     // whether the compares held, for each transaction that runs
-	nextOutcome  int        // index in outcomes
-	answers      []Response // zeroed space for the responses of a transaction
-	matched      []*version // pairs that the command deletes
-	versionProbe version    // key of a search in a tree of versions
-	leaseProbe   Lease      // key of a search in a tree of leases
-	sessionProbe session    // key of a search in the tree of sessions
+	request        Request
+	txn            Txn // reused for request.Txn
+	response       Response
+	writeCount     int64      // number of writes that the command has made so far
+	incomingBytes  int64      // bytes that the puts will add
+	compareResults []bool     // whether the compares held, for each transaction that runs
+	nextCompare    int        // index in compareResults
+	txnResponses   []Response // zeroed space for the responses of a transaction
+	toDelete       []*version // pairs that the command deletes
+	versionProbe   version    // key of a search in a tree of versions
+	leaseProbe     Lease      // key of a search in a tree of leases
+	sessionProbe   session    // key of a search in the tree of sessions
 }
 
 // New returns an empty store at revision 1.
 func New(limits Limits) *Store {
 	return &Store{
-		limits:    limits.filled(),
-		revision:  firstRevision,
-		compacted: neverCompacted,
-		owner:     newOwner(),
-		changes:   tree(changedBefore),
-		leases:    tree(lowerID),
-		renewals:  tree(renewedBefore),
-		attached:  tree(lowerOfLease),
-		sessions:  tree(lowerClient),
+		limits:     limits.withDefaults(),
+		revision:   firstRevision,
+		compacted:  neverCompacted,
+		owner:      newOwner(),
+		changes:    newTree(changedBefore),
+		leases:     newTree(lessByID),
+		renewals:   newTree(renewedBefore),
+		leasedKeys: newTree(lessByLease),
+		sessions:   newTree(lessByClient),
 	}
 }
 
-// tree returns an empty tree. All trees hold pointers so that they share one instantiation of the
-// generic code, which keeps the WebAssembly download small.
-func tree[T any](before func(a, b *T) bool) *btree.BTreeG[*T] {
+// newTree returns an empty tree. All trees hold pointers so that they share one instantiation of
+// the generic code, which keeps the WebAssembly download small.
+func newTree[T any](before func(a, b *T) bool) *btree.BTreeG[*T] {
 	return btree.NewBTreeGOptions(before, btree.Options{NoLocks: true})
 }
 
@@ -133,9 +133,9 @@ func (s *Store) Clone() *Store {
 	s.owner.clones++
 	c.owner = newOwner()
 	c.changes, c.sessions = s.changes.Copy(), s.sessions.Copy()
-	c.leases, c.renewals, c.attached = s.leases.Copy(), s.renewals.Copy(), s.attached.Copy()
+	c.leases, c.renewals, c.leasedKeys = s.leases.Copy(), s.renewals.Copy(), s.leasedKeys.Copy()
 	c.request, c.txn, c.response = Request{}, Txn{}, Response{}
-	c.outcomes, c.matched, c.answers = nil, nil, nil
+	c.compareResults, c.toDelete, c.txnResponses = nil, nil, nil
 	return &c
 }
 
@@ -158,7 +158,7 @@ type Stats struct {
 func (s *Store) Stats() Stats {
 	return Stats{
 		Revision: s.revision, CompactRevision: s.compacted,
-		Keys: s.live, Versions: s.versions, Bytes: s.bytes,
+		Keys: s.liveKeys, Versions: s.versions, Bytes: s.bytes,
 		Sessions: s.sessions.Len(), Leases: s.leases.Len(), Alarms: s.alarms,
 	}
 }
@@ -177,7 +177,7 @@ func (s *Store) Apply(command, dst []byte) []byte {
 // Commands that need feature level 2 or higher are Malformed.
 func (s *Store) ApplyWithoutUsers(command, dst []byte) []byte {
 	if s.auth != nil || LevelNeeded(command) >= authLevel {
-		return s.refuse(dst, Malformed)
+		return s.appendRefusal(dst, Malformed)
 	}
 	return s.applyWith((*Store).execute, command, dst)
 }
@@ -188,11 +188,11 @@ func (s *Store) applyWith(execute func(*Store, []byte) []byte, command, dst []by
 		code = Malformed
 	}
 	if code != OK {
-		return s.refuse(dst, code)
+		return s.appendRefusal(dst, code)
 	}
 	dst = execute(s, dst)
 	if s.request.Large { // release the large buffers instead of reusing them
-		s.request, s.answers, s.outcomes = Request{}, nil, nil
+		s.request, s.txnResponses, s.compareResults = Request{}, nil, nil
 	}
 	s.sweep()
 	return dst
@@ -203,10 +203,10 @@ func (s *Store) applyWith(execute func(*Store, []byte) []byte, command, dst []by
 // only the commands applied to this store so far, so it may be stale.
 func (s *Store) Read(command, dst []byte) []byte {
 	if code := s.decode(command); code != OK {
-		return s.refuse(dst, code)
+		return s.appendRefusal(dst, code)
 	}
 	if !s.request.ReadOnly() {
-		return s.refuse(dst, NotReadOnly)
+		return s.appendRefusal(dst, NotReadOnly)
 	}
 	return s.executePermitted(dst)
 }
@@ -221,7 +221,7 @@ func (s *Store) Query(r *Request) Response {
 		return Response{Code: code, Revision: s.revision}
 	}
 	s.request = *r
-	out := Response{Code: s.perform(), Revision: s.revision}
+	out := Response{Code: s.checkAndRun(), Revision: s.revision}
 	if out.Code == OK {
 		out = s.response
 	}
@@ -231,84 +231,84 @@ func (s *Store) Query(r *Request) Response {
 
 // decode reads command into s.request.
 func (s *Store) decode(command []byte) Code {
-	if len(command) > boundsOf(isLarge(command)).commandBytes {
+	if len(command) > commandLimitsFor(isLarge(command)).commandBytes {
 		return TooLarge
 	}
 	// Reuse the memory of the previous transaction's operations. This is worthwhile because a
 	// decoded operation takes several times as much memory as a typical key and value.
-	room := &s.txn
-	room.reset()
+	scratch := &s.txn
+	scratch.reset()
 	if isLarge(command) { // its lists may be too long to keep
-		room = nil
+		scratch = nil
 	}
-	if decodeRequest(command, &s.request, room) != nil {
+	if decodeRequest(command, &s.request, scratch) != nil {
 		return Malformed
 	}
 	return OK
 }
 
-func (s *Store) refuse(dst []byte, code Code) []byte {
+func (s *Store) appendRefusal(dst []byte, code Code) []byte {
 	return AppendResponse(dst, &Response{Code: code, Revision: s.revision})
 }
 
 // execute runs s.request, and appends the encoded response to dst.
 func (s *Store) execute(dst []byte) []byte {
-	if code := s.perform(); code != OK {
-		return s.refuse(dst, code)
+	if code := s.checkAndRun(); code != OK {
+		return s.appendRefusal(dst, code)
 	}
 	dst = AppendResponse(dst, &s.response)
 	s.dropScratch()
 	return dst
 }
 
-// perform runs s.request in four steps: it validates the request, evaluates all its compares,
+// checkAndRun runs s.request in four steps: it validates the request, evaluates all its compares,
 // checks it against the state, and then writes. A refused command has therefore written nothing. If
 // the result is OK, the response is in s.response.
-func (s *Store) perform() Code {
+func (s *Store) checkAndRun() Code {
 	r, out := &s.request, &s.response
 	code := r.Check()
 	if code == OK {
-		code = s.alarmed(r)
+		code = s.checkAlarms(r)
 	}
 	if code == OK {
-		s.outcomes = s.decide(r, s.outcomes[:0])
-		s.nextOutcome, s.incoming = 0, 0
+		s.compareResults = s.evalCompares(r, s.compareResults[:0])
+		s.nextCompare, s.incomingBytes = 0, 0
 		code = s.admit(r)
 	}
 	if code != OK {
 		return code
 	}
 	*out = Response{KVs: out.KVs[:0]}
-	s.nextOutcome = 0
+	s.nextCompare = 0
 	s.run(r, out)
 	// As in etcd, all writes of a command share one revision, and a command without writes creates
 	// none.
-	if s.changed > 0 {
+	if s.writeCount > 0 {
 		s.revision++
-		s.changed = 0
+		s.writeCount = 0
 	}
 	return OK
 }
 
-// scratchPairs is the maximum number of key-value pairs in a scratch buffer that is kept for the
+// maxScratchPairs is the maximum number of key-value pairs in a scratch buffer that is kept for the
 // next command. Without this limit, one large range would hold on to its memory forever.
-const scratchPairs = 64
+const maxScratchPairs = 64
 
 // dropScratch clears the scratch buffers' references to the keys and values of the last command.
 // Otherwise they could not be garbage collected after a later compaction.
 func (s *Store) dropScratch() {
-	kvs, found := s.response.KVs, s.matched
-	if cap(kvs) > scratchPairs {
+	kvs, found := s.response.KVs, s.toDelete
+	if cap(kvs) > maxScratchPairs {
 		s.response.KVs = nil
 	} else if len(kvs) > 0 {
 		clear(kvs[:cap(kvs)])
 	}
 	if answers := s.response.Responses; answers != nil {
 		clear(answers)
-		s.answers, s.response.Responses = answers, nil
+		s.txnResponses, s.response.Responses = answers, nil
 	}
-	if cap(found) > scratchPairs {
-		s.matched = nil
+	if cap(found) > maxScratchPairs {
+		s.toDelete = nil
 	}
 }
 
@@ -317,11 +317,11 @@ func (s *Store) dropScratch() {
 func (s *Store) admit(r *Request) Code {
 	switch r.Op {
 	case OpRange:
-		return s.readable(r.Range.Revision)
+		return s.checkRevision(r.Range.Revision)
 	case OpPut:
 		return s.admitPut(&r.Put)
 	case OpTxn:
-		ops := r.Txn.branch(s.outcome())
+		ops := r.Txn.branch(s.nextCompareResult())
 		for i := range ops {
 			if code := s.admit(&ops[i]); code != OK {
 				return code
@@ -330,7 +330,7 @@ func (s *Store) admit(r *Request) Code {
 	case OpCompact:
 		return s.admitCompact(r.Revision)
 	case OpHash:
-		return s.readable(r.Revision)
+		return s.checkRevision(r.Revision)
 	case OpLeaseGrant:
 		return s.admitGrant(&r.Lease)
 	case OpLeaseRevoke:
@@ -354,7 +354,7 @@ func (s *Store) run(r *Request, out *Response) {
 	case OpTxn:
 		s.runTxn(r.Txn, out)
 	case OpCompact:
-		s.compacted, s.unveiled = r.Revision, 0
+		s.compacted, s.sweptChanges = r.Revision, 0
 	case OpHash:
 		s.runHash(r.Revision, out)
 	case OpLevel:
@@ -364,13 +364,13 @@ func (s *Store) run(r *Request, out *Response) {
 	default:
 		s.runLeaseOp(r, out)
 	}
-	out.Revision = s.now()
+	out.Revision = s.visibleRevision()
 }
 
-// now returns the revision that an operation sees. Once the current command has written something,
-// that is the revision being created.
-func (s *Store) now() int64 {
-	if s.changed > 0 {
+// visibleRevision returns the revision that an operation sees. Once the current command has written
+// something, that is the revision being created.
+func (s *Store) visibleRevision() int64 {
+	if s.writeCount > 0 {
 		return s.revision + 1
 	}
 	return s.revision

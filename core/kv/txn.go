@@ -13,43 +13,43 @@ func (t *Txn) branch(holds bool) []Request {
 	return t.Failure
 }
 
-// decide evaluates the compares of every transaction that r will run, and appends the outcomes to
-// path in execution order (each transaction before those nested in it). This happens before any
-// write, because all compares must see the state before the command.
-func (s *Store) decide(r *Request, path []bool) []bool {
+// evalCompares evaluates the compares of every transaction that r will run, and appends the
+// outcomes to path in execution order (each transaction before those nested in it). This happens
+// before any write, because all compares must see the state before the command.
+func (s *Store) evalCompares(r *Request, path []bool) []bool {
 	if r.Op != OpTxn {
 		return path
 	}
 	holds := true
 	for i := range r.Txn.Compare {
-		if holds = s.holds(&r.Txn.Compare[i]); !holds {
+		if holds = s.compareHolds(&r.Txn.Compare[i]); !holds {
 			break
 		}
 	}
 	path = append(path, holds)
 	ops := r.Txn.branch(holds)
 	for i := range ops {
-		path = s.decide(&ops[i], path)
+		path = s.evalCompares(&ops[i], path)
 	}
 	return path
 }
 
-// outcome reports whether the compares of the next transaction hold. The results were computed in
-// advance by Store.decide, and each call consumes one.
-func (s *Store) outcome() bool {
-	holds := s.outcomes[s.nextOutcome]
-	s.nextOutcome++
+// nextCompareResult reports whether the compares of the next transaction hold. The results were
+// computed in advance by Store.evalCompares, and each call consumes one.
+func (s *Store) nextCompareResult() bool {
+	holds := s.compareResults[s.nextCompare]
+	s.nextCompare++
 	return holds
 }
 
 func (s *Store) runTxn(t *Txn, out *Response) {
-	out.Succeeded = s.outcome()
+	out.Succeeded = s.nextCompareResult()
 	ops := t.branch(out.Succeeded)
 	if len(ops) == 0 {
 		return
 	}
-	if len(ops) <= cap(s.answers) {
-		out.Responses, s.answers = s.answers[:len(ops)], nil
+	if len(ops) <= cap(s.txnResponses) {
+		out.Responses, s.txnResponses = s.txnResponses[:len(ops)], nil
 	} else {
 		out.Responses = make([]Response, len(ops))
 	}
@@ -58,9 +58,9 @@ func (s *Store) runTxn(t *Txn, out *Response) {
 	}
 }
 
-// holds reports whether c is true for every pair in its range. An empty range is compared as one
-// pair whose fields are all zero, except that a comparison of values is always false.
-func (s *Store) holds(c *Compare) bool {
+// compareHolds reports whether c is true for every pair in its range. An empty range is compared as
+// one pair whose fields are all zero, except that a comparison of values is always false.
+func (s *Store) compareHolds(c *Compare) bool {
 	all, some := true, false
 	s.scan(&Range{Key: c.Key, End: c.End}, s.revision, func(v *version) bool {
 		some = true

@@ -21,14 +21,14 @@ type version struct {
 	sub        int32 // index of the write within that revision, from 0
 	valueBytes uint32
 	keyBytes   uint32
-	dead       bool // a deletion marker; only the key, mod and sub are valid
+	tombstone  bool // a deletion marker; only the key, mod and sub are valid
 }
 
 const versionBytes = int(unsafe.Sizeof(version{}))
 
-// subOf clamps a sub-revision (the index of a change within its revision) to an int32 for a tree
-// search. Clamping is safe because no revision has 2^31 changes.
-func subOf(sub int64) int32 { return int32(min(max(sub, -1), math.MaxInt32)) }
+// clampSubRevision clamps a sub-revision (the index of a change within its revision) to an int32
+// for a tree search. Clamping is safe because no revision has 2^31 changes.
+func clampSubRevision(sub int64) int32 { return int32(min(max(sub, -1), math.MaxInt32)) }
 
 // newVersion returns a version with copies of key and value. The caller must have checked their
 // sizes.
@@ -41,11 +41,11 @@ func newVersion(key, value []byte) *version {
 	return v
 }
 
-func (v *version) key() []byte   { return v.behind(0, int(v.keyBytes)) }
-func (v *version) value() []byte { return v.behind(int(v.keyBytes), int(v.valueBytes)) }
+func (v *version) key() []byte   { return v.trailingBytes(0, int(v.keyBytes)) }
+func (v *version) value() []byte { return v.trailingBytes(int(v.keyBytes), int(v.valueBytes)) }
 
-// behind returns n bytes at the given offset in the data that follows the struct.
-func (v *version) behind(offset, n int) []byte {
+// trailingBytes returns n bytes at the given offset in the data that follows the struct.
+func (v *version) trailingBytes(offset, n int) []byte {
 	if n == 0 { // avoid creating a pointer past the end of the allocation
 		return nil
 	}
@@ -58,15 +58,15 @@ func (v *version) keyValue() KeyValue {
 		Lease: v.lease}
 }
 
-// weight returns the combined size of the version's key and value.
-func (v *version) weight() int64 { return int64(v.keyBytes) + int64(v.valueBytes) }
+// size returns the combined size of the version's key and value.
+func (v *version) size() int64 { return int64(v.keyBytes) + int64(v.valueBytes) }
 
 // leased reports whether v is attached to a lease and is not a deletion marker.
-func (v *version) leased() bool { return !v.dead && v.lease != 0 }
+func (v *version) leased() bool { return !v.tombstone && v.lease != 0 }
 
-// pair returns v, or nil if v is nil or a deletion marker.
-func (v *version) pair() *version {
-	if v == nil || v.dead {
+// liveOrNil returns v, or nil if v is nil or a deletion marker.
+func (v *version) liveOrNil() *version {
+	if v == nil || v.tombstone {
 		return nil
 	}
 	return v
@@ -87,8 +87,8 @@ func compareChanges(a, b *version) int {
 	return cmp.Compare(a.sub, b.sub)
 }
 
-// lowerOfLease orders pairs by lease and then by key. It is the order of Store.attached.
-func lowerOfLease(a, b *version) bool {
+// lessByLease orders pairs by lease and then by key. It is the order of Store.leasedKeys.
+func lessByLease(a, b *version) bool {
 	if order := cmp.Compare(a.lease, b.lease); order != 0 {
 		return order < 0
 	}
@@ -98,7 +98,7 @@ func lowerOfLease(a, b *version) bool {
 // pairSlab allocates KeyValues in batches of up to 64, for callers that may keep pointers to them.
 type pairSlab []KeyValue
 
-func (p *pairSlab) of(v *version) *KeyValue {
+func (p *pairSlab) newPair(v *version) *KeyValue {
 	if len(*p) == cap(*p) {
 		*p = make(pairSlab, 0, min(2*cap(*p)+1, 64))
 	}

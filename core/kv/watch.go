@@ -2,9 +2,9 @@ package kv
 
 import "slices"
 
-// watchChanges is roughly the maximum number of changes that one call of Watch examines, so that a
-// watch that matches few of them does not block its caller for long.
-const watchChanges = 1 << 14
+// maxChangesPerWatch is roughly the maximum number of changes that one call of Watch examines, so
+// that a watch that matches few of them does not block its caller for long.
+const maxChangesPerWatch = 1 << 14
 
 // eventBytes is the overhead that Event.Bytes adds to the size of an event's keys and values.
 const eventBytes = 64
@@ -19,7 +19,7 @@ type Watch struct {
 }
 
 // Check validates the key range of w. It returns OK, EmptyKey or TooLarge.
-func (w *Watch) Check() Code { return largeBounds.checkKeys(w.Key, w.End) }
+func (w *Watch) Check() Code { return largeCommandLimits.checkKeys(w.Key, w.End) }
 
 // Event is one change of one key. Its pairs share immutable memory with the store: the caller may
 // keep them but must not modify them.
@@ -54,13 +54,13 @@ func (p Position) Before(q Position) bool {
 
 // Wants reports whether w selects e. A server with many up-to-date watches can read the new events
 // once, with a watch on all keys, and then call Wants for each watch.
-func (w *Watch) Wants(e *Event) bool { return w.wants(e.KV.Key, e.Delete) }
+func (w *Watch) Wants(e *Event) bool { return w.matches(e.KV.Key, e.Delete) }
 
-func (w *Watch) wants(key []byte, deleted bool) bool {
+func (w *Watch) matches(key []byte, deleted bool) bool {
 	if deleted && w.NoDelete || !deleted && w.NoPut {
 		return false
 	}
-	return within(key, w.Key, w.End)
+	return keyInRange(key, w.Key, w.End)
 }
 
 // Watch appends to dst the events that w selects, in order, starting at position from. It returns
@@ -86,7 +86,7 @@ func (s *Store) Watch(w *Watch, from Position, most int, dst []Event) ([]Event, 
 	if from.Revision > s.revision {
 		return dst, from, OK
 	}
-	b := batch{events: dst, start: len(dst), room: most}
+	b := eventBatch{events: dst, start: len(dst), bytesLeft: most}
 	b.next = Position{Revision: s.revision + 1}
 	visit := func(v *version) bool { return b.visit(s, w, v) }
 	if len(w.End) == 0 {
@@ -105,7 +105,7 @@ func (s *Store) changesOf(key []byte, from Position, visit func(*version) bool) 
 	if c == nil {
 		return
 	}
-	for i := c.upTo(from.Revision - 1); i < c.len(); i++ {
+	for i := c.countUpTo(from.Revision - 1); i < c.len(); i++ {
 		if v := c.version(i); !v.position().Before(from) && !visit(v) {
 			return
 		}
@@ -122,8 +122,9 @@ func (s *Store) changesIn(w *Watch, from Position, visit func(*version) bool) {
 	const firstTry, growth, budgetPerMiss = 32, 4, 3
 	var rest []*version
 	missed, tryAt, found := 0, firstTry, false
-	s.changes.Ascend(&version{mod: from.Revision, sub: subOf(from.Sub)}, func(v *version) bool {
-		if !within(v.key(), w.Key, w.End) {
+	pivot := &version{mod: from.Revision, sub: clampSubRevision(from.Sub)}
+	s.changes.Ascend(pivot, func(v *version) bool {
+		if !keyInRange(v.key(), w.Key, w.End) {
 			missed++
 		}
 		if missed == tryAt {
@@ -143,15 +144,15 @@ func (s *Store) changesIn(w *Watch, from Position, visit func(*version) bool) {
 // them in order. It reports false if that takes more than budget steps.
 func (s *Store) indexedChanges(w *Watch, from Position, budget int) (found []*version, ok bool) {
 	const stepsPerChange = 4 // a change must also be sorted
-	ok = s.keys.walk(w.Key, w.End, &walk{
-		skip: func(t *totals, _ bool) bool {
+	ok = s.keys.walk(w.Key, w.End, &rangeWalk{
+		skip: func(t *subtreeStats, _ bool) bool {
 			budget--
-			return t.written < from.Revision
+			return t.lastWrite < from.Revision
 		},
-		visit: func(chains []chain) bool {
+		visit: func(chains []versionChain) bool {
 			for i := range chains {
 				c := &chains[i]
-				first := c.upTo(from.Revision - 1)
+				first := c.countUpTo(from.Revision - 1)
 				if budget -= 1 + stepsPerChange*(c.len()-first); budget < 0 {
 					return false
 				}
@@ -182,7 +183,7 @@ func (s *Store) Changes(after int64, visit func(deleted bool, pair, prev KeyValu
 		if old := s.replacedBy(v); old != nil {
 			prev = old.keyValue()
 		}
-		return visit(v.dead, v.keyValue(), prev)
+		return visit(v.tombstone, v.keyValue(), prev)
 	})
 }
 
@@ -191,46 +192,46 @@ func (s *Store) replacedBy(v *version) *version {
 	if v.count == 1 || v.mod <= s.compacted {
 		return nil
 	}
-	return s.keys.find(v.key()).at(v.mod - 1)
+	return s.keys.find(v.key()).atRevision(v.mod - 1)
 }
 
-// batch collects the events of one call of Watch.
-type batch struct {
-	events   []Event
-	pairs    pairSlab
-	start    int // length of events before the call
-	room     int // bytes left
-	seen     int // changes looked at
-	revision int64
-	first    int      // index in events of the first event of revision
-	next     Position // position at which to resume
+// eventBatch collects the events of one call of Watch.
+type eventBatch struct {
+	events      []Event
+	pairs       pairSlab
+	start       int // length of events before the call
+	bytesLeft   int // bytes left
+	changesSeen int // changes looked at
+	revision    int64
+	first       int      // index in events of the first event of revision
+	next        Position // position at which to resume
 }
 
 // visit examines one change and reports whether to continue.
-func (b *batch) visit(s *Store, w *Watch, v *version) bool {
+func (b *eventBatch) visit(s *Store, w *Watch, v *version) bool {
 	if v.mod != b.revision {
 		b.revision, b.first = v.mod, len(b.events)
 		// Check the limit only at the start of a revision, so that the events of one revision stay
 		// in one batch.
-		if b.seen >= watchChanges {
+		if b.changesSeen >= maxChangesPerWatch {
 			b.next = v.position()
 			return false
 		}
 	}
-	b.seen++
-	if !w.wants(v.key(), v.dead) {
+	b.changesSeen++
+	if !w.matches(v.key(), v.tombstone) {
 		return true
 	}
-	e := Event{Delete: v.dead, KV: b.pairs.of(v)}
+	e := Event{Delete: v.tombstone, KV: b.pairs.newPair(v)}
 	if w.PrevKV {
 		if prev := s.replacedBy(v); prev != nil {
-			e.Prev = b.pairs.of(prev)
+			e.Prev = b.pairs.newPair(prev)
 		}
 	}
-	b.room -= e.Bytes()
+	b.bytesLeft -= e.Bytes()
 	switch {
 	// The first event is taken whatever its size: otherwise the watch would never get past it.
-	case b.room >= 0 || len(b.events) == b.start:
+	case b.bytesLeft >= 0 || len(b.events) == b.start:
 	case w.Fragment:
 		b.next = v.position()
 		return false

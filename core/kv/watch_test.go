@@ -9,8 +9,8 @@ import (
 
 var everything = Watch{Key: []byte{0}, End: []byte{0}, PrevKV: true}
 
-// told formats events as "+key" and "-key".
-func told(events []Event) string {
+// formatEvents formats events as "+key" and "-key".
+func formatEvents(events []Event) string {
 	var words []string
 	for _, e := range events {
 		sign := "+"
@@ -61,7 +61,7 @@ func TestWatchDeliversEventsForItsKeysInOrder(t *testing.T) {
 	} {
 		events, next, code := s.Watch(&c.w, Position{Revision: c.from}, 1<<20, nil)
 		require.Equal(t, OK, code)
-		require.Equal(t, c.want, told(events), "%+v from %d", c.w, c.from)
+		require.Equal(t, c.want, formatEvents(events), "%+v from %d", c.w, c.from)
 		require.Equal(t, Position{Revision: 7}, next)
 		for _, e := range events {
 			require.Nil(t, e.Prev, "nobody asked")
@@ -98,7 +98,7 @@ func TestWatchBeginsAtTheCompactedRevisionAndNotBefore(t *testing.T) {
 		require.Equal(t, Position{Revision: 3}, next)
 		events, _, code := s.Watch(&everything, Position{Revision: 4}, 1<<20, nil)
 		require.Equal(t, OK, code)
-		require.Equal(t, "-a +c +b +a -a -b -c", told(events), "the deletion at 4 too")
+		require.Equal(t, "-a +c +b +a -a -b -c", formatEvents(events), "the deletion at 4 too")
 		for _, e := range events[:3] {
 			require.Nil(t, e.Prev, "what was before 4 cannot be read")
 		}
@@ -116,7 +116,7 @@ func TestWatchWaitsForAFutureRevision(t *testing.T) {
 	}
 	do(t, s, put("z", "1"))
 	events, next, _ := s.Watch(&everything, Position{Revision: 7}, 1<<20, nil)
-	require.Equal(t, "+z", told(events))
+	require.Equal(t, "+z", formatEvents(events))
 	require.Equal(t, Position{Revision: 8}, next)
 }
 
@@ -138,7 +138,7 @@ func batches(t require.TestingT, s *Store, w Watch, from int64, most int) string
 		require.Equal(t, OK, code)
 		require.True(t, at.Before(next), "from %v to %v", at, next)
 		if at = next; len(events) > 0 {
-			all = append(all, told(events))
+			all = append(all, formatEvents(events))
 		}
 	}
 	return strings.Join(all, " | ")
@@ -177,7 +177,7 @@ func TestWatchLimitAppliesOnlyToAppendedEvents(t *testing.T) {
 
 func TestWatchScansBoundedHistoryPerCall(t *testing.T) {
 	s := New(Limits{})
-	for range 2*watchChanges + 5 {
+	for range 2*maxChangesPerWatch + 5 {
 		do(t, s, put("often", "1"))
 	}
 	do(t, s, put("rare", "1"))
@@ -195,7 +195,7 @@ func TestWatchScansBoundedHistoryPerCall(t *testing.T) {
 			events, at, _ = s.Watch(w, at, 1<<20, events)
 		}
 		require.Equal(t, want, calls)
-		require.Equal(t, "-rare", told(events))
+		require.Equal(t, "-rare", formatEvents(events))
 	}
 }
 

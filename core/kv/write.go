@@ -4,12 +4,12 @@ func (s *Store) admitPut(p *Put) Code {
 	// Match etcd's error precedence: a missing lease is reported before a missing key in a plain
 	// put, but after it within a transaction.
 	unknown := p.Lease != 0 && s.lease(p.Lease) == nil
-	if unknown && len(s.outcomes) == 0 {
+	if unknown && len(s.compareResults) == 0 {
 		return LeaseNotFound
 	}
 	grown := int64(len(p.Key) + len(p.Value))
 	if p.IgnoreValue || p.IgnoreLease {
-		old := s.keys.find(p.Key).at(s.revision)
+		old := s.keys.find(p.Key).atRevision(s.revision)
 		if old == nil {
 			return KeyNotFound
 		}
@@ -22,7 +22,7 @@ func (s *Store) admitPut(p *Put) Code {
 	}
 	// Limits.Bytes applies only at feature level 0. At higher levels, each node checks its own
 	// quota, and the store refuses puts only while the NoSpace alarm is active.
-	if s.incoming += grown; s.level == 0 && s.incoming > s.limits.Bytes-s.bytes {
+	if s.incomingBytes += grown; s.level == 0 && s.incomingBytes > s.limits.Bytes-s.bytes {
 		return NoSpace
 	}
 	return OK
@@ -30,8 +30,8 @@ func (s *Store) admitPut(p *Put) Code {
 
 // runPut executes a put. It copies the key and the value.
 func (s *Store) runPut(p *Put, out *Response) {
-	c := s.keys.edit(s.owner, p.Key, s.revision+1)
-	old, value := c.at(s.revision), p.Value
+	c := s.keys.findMutable(s.owner, p.Key, s.revision+1)
+	old, value := c.atRevision(s.revision), p.Value
 	if p.PrevKV && old != nil {
 		out.KVs = append(out.KVs, old.keyValue())
 	}
@@ -52,71 +52,72 @@ func (s *Store) runPut(p *Put, out *Response) {
 // runDelete deletes a range of keys. It collects them first, because a tree must not be modified
 // during an iteration.
 func (s *Store) runDelete(d *Delete, out *Response) {
-	s.matched = s.matched[:0]
-	s.scan(&Range{Key: d.Key, End: d.End}, s.now(), func(v *version) bool {
-		s.matched = append(s.matched, v)
+	s.toDelete = s.toDelete[:0]
+	s.scan(&Range{Key: d.Key, End: d.End}, s.visibleRevision(), func(v *version) bool {
+		s.toDelete = append(s.toDelete, v)
 		return true
 	})
 	if d.PrevKV {
-		for _, v := range s.matched {
+		for _, v := range s.toDelete {
 			out.KVs = append(out.KVs, v.keyValue())
 		}
 	}
 	out.Count = s.removeMatched()
 }
 
-// removeMatched deletes the keys whose current versions are in s.matched, and returns their number.
+// removeMatched deletes the keys whose current versions are in s.toDelete, and returns their
+// number.
 func (s *Store) removeMatched() int64 {
-	n := int64(len(s.matched))
-	for _, v := range s.matched {
+	n := int64(len(s.toDelete))
+	for _, v := range s.toDelete {
 		gone := newVersion(v.key(), nil)
-		gone.dead = true
-		s.write(gone, s.keys.edit(s.owner, v.key(), s.revision+1))
+		gone.tombstone = true
+		s.write(gone, s.keys.findMutable(s.owner, v.key(), s.revision+1))
 	}
-	clear(s.matched)
-	s.matched = s.matched[:0]
+	clear(s.toDelete)
+	s.toDelete = s.toDelete[:0]
 	return n
 }
 
 // write gives v the revision that the current command is creating and the next index within that
 // revision. It then makes v the newest version of its key.
-func (s *Store) write(v *version, c *chain) {
-	v.mod, v.sub = s.revision+1, int32(s.changed)
-	s.changed++
-	s.push(v, c)
+func (s *Store) write(v *version, c *versionChain) {
+	v.mod, v.sub = s.revision+1, int32(s.writeCount)
+	s.writeCount++
+	s.pushVersion(v, c)
 }
 
-// push makes v the newest version of its key. c holds the key's existing versions and must come
-// from index.edit. It is nil for a new key.
-func (s *Store) push(v *version, c *chain) {
+// pushVersion makes v the newest version of its key. c holds the key's existing versions and must
+// come from index.findMutable. It is nil for a new key.
+func (s *Store) pushVersion(v *version, c *versionChain) {
 	if c == nil {
-		s.keys.insert(s.owner, chain{head: v})
+		s.keys.insert(s.owner, versionChain{head: v})
 	} else {
 		if c.head.mod >= v.mod {
 			// Check refuses transactions that write a key twice, and revisions only rise.
 			panic("kv: a key was written twice in one revision")
 		}
-		if !c.head.dead {
-			s.live--
+		if !c.head.tombstone {
+			s.liveKeys--
 		}
 		if c.head.leased() {
-			s.attached.Delete(c.head)
+			s.leasedKeys.Delete(c.head)
 		}
 		s.keys.push(c, v)
 	}
 	s.changes.Load(v)
-	if !v.dead {
-		s.live++
+	if !v.tombstone {
+		s.liveKeys++
 	}
 	if v.leased() {
-		s.attached.Set(v)
+		s.leasedKeys.Set(v)
 	}
-	s.added(v)
+	s.noteAdded(v)
 }
 
-// added updates the counters and the hash for a version that was added to the index.
-func (s *Store) added(v *version) {
+// noteAdded updates the counters and the hash for a version that was added to the index.
+func (s *Store) noteAdded(v *version) {
 	s.versions++
-	s.bytes += v.weight()
-	s.sum += v.digest()
+	s.bytes += v.size()
+	s.digestSum += v.digest()
 }

@@ -4,22 +4,22 @@ package paxos
 // and a Replica share this code. A Replica also records its votes in the journal, and makes further
 // checks in onAccept.
 
-// A verdict is the result of checking a Prepare or Accept message.
-type verdict uint8
+// A checkResult is the result of checking a Prepare or Accept message.
+type checkResult uint8
 
 const (
-	acceptable       verdict = iota
-	belowPromise             // a higher ballot has been promised
-	alreadyVoted             // repeated Prepare, but an entry has since been accepted at its ballot
-	malformed                // the message is inconsistent or exceeds the limits
-	otherValueChosen         // a different value is already chosen in one of the slots
-	conflictingVote          // a different value was accepted at the same ballot
+	acceptable       checkResult = iota
+	belowPromise                 // a higher ballot has been promised
+	alreadyVoted                 // repeated Prepare, but an entry was since accepted at its ballot
+	malformed                    // the message is inconsistent or exceeds the limits
+	otherValueChosen             // a different value is already chosen in one of the slots
+	conflictingVote              // a different value was accepted at the same ballot
 )
 
 // checkAccept decides whether the acceptor may accept the entries of an Accept message (phase 2a).
 // It checks the ballot first, so that a deposed leader learns about the higher ballot even if its
 // message is also malformed.
-func (a *Acceptor) checkAccept(m *Message) verdict {
+func (a *Acceptor) checkAccept(m *Message) checkResult {
 	switch {
 	// The owner of the promised ballot relies on this acceptor's report being final. A vote at a
 	// lower ballot could get a value chosen that the new leader does not know about.
@@ -52,8 +52,8 @@ func (a *Acceptor) Accept(m, out *Message) bool {
 	out.From = a.node
 	out.Chosen = a.log.prefix
 	// If the ballots differ, all of m's slots were already chosen and no vote was cast.
-	if a.voted == m.Ballot {
-		out.Span = a.run
+	if a.highestVoted == m.Ballot {
+		out.Span = a.voteRun
 	}
 	return true
 }
@@ -65,7 +65,7 @@ func (a *Acceptor) Accept(m, out *Message) bool {
 func (a *Acceptor) accept(m *Message) (to Slot, again bool) {
 	for i := 0; i < len(m.Entries); i++ {
 		s := m.Span.Lo + Slot(i)
-		if s <= a.log.high && a.skipAccepted(s, m.Ballot) {
+		if s <= a.log.highestSlot && a.skipAccepted(s, m.Ballot) {
 			again = true
 			continue
 		}
@@ -83,7 +83,7 @@ func (a *Acceptor) accept(m *Message) (to Slot, again bool) {
 // be chosen or was already accepted at b or higher. b must be at least the promised ballot.
 //
 // A leader repeats an Accept when it has missed the acknowledgment. The acceptor acknowledges only
-// one range of slots, a.run, and after a restart that range may start above s. In that case
+// one range of slots, a.voteRun, and after a restart that range may start above s. In that case
 // skipAccepted extends the range down to s, or the leader would retransmit forever.
 func (a *Acceptor) skipAccepted(s Slot, b Ballot) bool {
 	if s <= a.log.prefix {
@@ -93,7 +93,7 @@ func (a *Acceptor) skipAccepted(s Slot, b Ballot) bool {
 	if c == nil || c.ballot < b {
 		return false
 	}
-	if c.ballot == b && s < a.run.Lo {
+	if c.ballot == b && s < a.voteRun.Lo {
 		a.extendRun(b, s)
 	}
 	return true
@@ -101,12 +101,12 @@ func (a *Acceptor) skipAccepted(s Slot, b Ballot) bool {
 
 // checkValues checks that the entries of m do not conflict with stored entries that can no longer
 // change: those that are chosen, and those accepted at the same ballot.
-func (a *Acceptor) checkValues(m *Message) verdict {
-	for s := m.Span.Lo; s < m.Span.Hi && s <= a.log.high; s++ {
+func (a *Acceptor) checkValues(m *Message) checkResult {
+	for s := m.Span.Lo; s < m.Span.Hi && s <= a.log.highestSlot; s++ {
 		c := a.log.cell(s)
 		final := c != nil && (c.ballot == m.Ballot || c.ballot == Certain || s <= a.log.prefix)
 		switch {
-		case !final || a.log.same(s, &m.Entries[s-m.Span.Lo]):
+		case !final || a.log.entryEquals(s, &m.Entries[s-m.Span.Lo]):
 		case c.ballot == m.Ballot:
 			return conflictingVote
 		default:
@@ -121,24 +121,24 @@ func (a *Acceptor) checkValues(m *Message) verdict {
 // there is no space.
 func (a *Acceptor) vote(b Ballot, s Slot, e *Entry) bool {
 	if a.journal == nil {
-		return a.store(b, s, e, 0)
+		return a.storeVote(b, s, e, 0)
 	}
 	lsn := a.journal.nextLSN(b, s, len(e.Data))
-	if lsn == 0 || !a.store(b, s, e, lsn) {
+	if lsn == 0 || !a.storeVote(b, s, e, lsn) {
 		return false
 	}
 	a.journal.put(Accepted, b, s, len(e.Data), lsn)
 	return true
 }
 
-// store saves e in slot s as accepted at ballot b, in the record with the given LSN. It returns
+// storeVote saves e in slot s as accepted at ballot b, in the record with the given LSN. It returns
 // false if the entry does not fit.
-func (a *Acceptor) store(b Ballot, s Slot, e *Entry, lsn LSN) bool {
+func (a *Acceptor) storeVote(b Ballot, s Slot, e *Entry, lsn LSN) bool {
 	if s <= a.log.base || !a.log.put(s, b, lsn, e) {
 		return false
 	}
 	if a.appendsToRun(b, s) {
-		a.run.Hi++
+		a.voteRun.Hi++
 	} else {
 		// Accepting also raises the promise. Otherwise a delayed Accept at a lower ballot could
 		// overwrite this vote, which may be part of the quorum that chose the value (B-14).
@@ -149,10 +149,10 @@ func (a *Acceptor) store(b Ballot, s Slot, e *Entry, lsn LSN) bool {
 }
 
 // appendsToRun reports whether slot s, just accepted at ballot b, is the highest slot in use and
-// directly follows a.run, the consecutive slots accepted at b. In this common case, a.run simply
-// grows by one.
+// directly follows a.voteRun, the consecutive slots accepted at b. In this common case, a.voteRun
+// simply grows by one.
 func (a *Acceptor) appendsToRun(b Ballot, s Slot) bool {
-	return b == a.voted && s == a.run.Hi && s == a.log.high
+	return b == a.highestVoted && s == a.voteRun.Hi && s == a.log.highestSlot
 }
 
 // acceptAll accepts entries in the slots starting at s, which must all belong to one configuration.
@@ -173,14 +173,14 @@ func (a *Acceptor) acceptAll(b Ballot, s Slot, entries []Entry) int {
 func (a *Acceptor) extendRecord(b Ballot, s Slot, entries []Entry) int {
 	more, bytes, lsn := entries, 0, LSN(0)
 	if a.journal != nil {
-		more, bytes = a.journal.fitting(s, entries)
+		more, bytes = a.journal.entriesThatFit(s, entries)
 		lsn = a.journal.lsn
 	} else {
 		bytes = dataBytes(entries)
 	}
 	n := a.log.putAll(s, b, lsn, more, bytes)
-	if a.run.Hi == s {
-		a.run.Hi += Slot(n)
+	if a.voteRun.Hi == s {
+		a.voteRun.Hi += Slot(n)
 		a.joinRun(b)
 	}
 	if a.journal != nil {
@@ -216,22 +216,22 @@ func (r *Replica) onAccept(m *Message) {
 	if e := &r.eras; (e.n > 1 || e.list[0].Era != m.Era) && !r.mayVoteOn(m) {
 		// Do not vote under an unknown configuration, because this node cannot tell whether it is a
 		// member (B-46). It can still learn from m which slots are chosen.
-		r.certify(m)
+		r.followPrefix(m)
 		return
 	}
-	if m.Span.Lo <= r.log.high && r.refusesValues(m) {
+	if m.Span.Lo <= r.log.highestSlot && r.refusesValues(m) {
 		return
 	}
-	prev := r.acceptor.run.Hi
+	prev := r.acceptor.voteRun.Hi
 	to, again := r.acceptor.accept(m)
 	if to < m.Span.Hi {
 		r.counts[DropWindow]++
 	}
-	if again || r.acceptor.run.Hi <= prev {
+	if again || r.acceptor.voteRun.Hi <= prev {
 		r.ackPending = true // there is no new write to wait for, so acknowledge immediately
 	}
 	r.scheduleAck(m)
-	r.certify(m)
+	r.followPrefix(m)
 }
 
 // refusesValues reports whether m conflicts with the stored entries, and if so counts the reason.

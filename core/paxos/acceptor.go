@@ -13,19 +13,19 @@ package paxos
 // that it depends on are durable (B-01). An Acceptor can be used on its own, and every Replica
 // contains one.
 type Acceptor struct {
-	node          NodeID
-	incarnation   Life
-	promised      Ballot
-	promiseLSN    LSN    // the record that stores the promise
-	firstSupplied Slot   // oldest slot whose entry this node can still send to a peer
-	voted         Ballot // highest ballot of any accepted entry; never above promised
-	run           Span   // consecutive slots accepted at the highest ballot (a.voted)
-	durable       Slot   // the votes in a.run are durable below this slot
-	log           *ring
-	reportBuffer  []Entry  // backs the entries that Report returns
-	journal       *journal // records the votes; nil for a standalone acceptor
+	node           NodeID
+	incarnation    Life
+	promised       Ballot
+	promiseLSN     LSN    // the record that stores the promise
+	firstAvailable Slot   // oldest slot whose entry this node can still send to a peer
+	highestVoted   Ballot // highest ballot of any accepted entry; never above promised
+	voteRun        Span   // consecutive slots accepted at the highest ballot (a.highestVoted)
+	durableEnd     Slot   // the votes in a.voteRun are durable below this slot
+	log            *ring
+	reportBuffer   []Entry  // backs the entries that Report returns
+	journal        *journal // records the votes; nil for a standalone acceptor
 
-	lost *lostVotes // nil unless the disk has lost votes
+	lostVotes *lostVotes // nil unless the disk has lost votes
 }
 
 // NewAcceptor returns an acceptor that has made no promise and accepted no entry. It allocates the
@@ -52,8 +52,8 @@ func (a *Acceptor) Renew(node NodeID, life Life, limits Limits) error {
 // which must be empty.
 func (a *Acceptor) init(node NodeID, life Life, log *ring) {
 	*a = Acceptor{
-		node: node, incarnation: life, log: log, firstSupplied: 1,
-		reportBuffer: reuse(a.reportBuffer, log.limits.BatchEntries),
+		node: node, incarnation: life, log: log, firstAvailable: 1,
+		reportBuffer: reuseSlice(a.reportBuffer, log.limits.BatchEntries),
 	}
 }
 
@@ -62,7 +62,7 @@ func (a *Acceptor) init(node NodeID, life Life, log *ring) {
 func (a *Acceptor) Promised() Ballot { return a.promised }
 
 // Voted returns the highest ballot at which an entry was accepted, or 0 if there is none.
-func (a *Acceptor) Voted() Ballot { return a.voted }
+func (a *Acceptor) Voted() Ballot { return a.highestVoted }
 
 // Accepted returns the ballot at which slot s was accepted, or 0 if the slot is empty. It stores
 // the entry in e, whose Data is valid until the next call on the acceptor.
@@ -96,7 +96,7 @@ func (a *Acceptor) Prepare(m, out *Message) bool {
 // checkPrepare decides whether the acceptor may promise the ballot of a Prepare (phase 1a). It
 // checks the ballot first, so that an outdated candidate learns about the higher ballot even if its
 // message is also malformed.
-func (a *Acceptor) checkPrepare(m *Message) verdict {
+func (a *Acceptor) checkPrepare(m *Message) checkResult {
 	switch {
 	case m.Ballot < a.promised:
 		// A higher ballot has this acceptor's promise, and its owner relies on the acceptor taking
@@ -104,7 +104,7 @@ func (a *Acceptor) checkPrepare(m *Message) verdict {
 		return belowPromise
 	case m.Kind != Prepare || m.Ballot == 0 || m.Span.Lo == 0 || m.Span.Lo >= m.Span.Hi:
 		return malformed
-	case m.Ballot == a.promised && a.voted == a.promised:
+	case m.Ballot == a.promised && a.highestVoted == a.promised:
 		// The acceptor has accepted entries at this ballot since it promised, so a second promise
 		// would report different entries than the first one did (B-18).
 		return alreadyVoted
@@ -127,7 +127,7 @@ func (a *Acceptor) promise(b Ballot, lsn LSN) {
 func (a *Acceptor) Report(m *Message, from Slot, out *Message) {
 	m.initReply(Promise, a.incarnation, out)
 	out.From = a.node
-	out.Chosen, out.Round = a.log.prefix, uint64(a.firstSupplied)
+	out.Chosen, out.Round = a.log.prefix, uint64(a.firstAvailable)
 	// The entries of chosen slots may have been discarded. Reporting such a slot as empty would let
 	// the candidate propose a different value in it (B-33).
 	if from <= a.log.prefix {
@@ -139,7 +139,7 @@ func (a *Acceptor) Report(m *Message, from Slot, out *Message) {
 		from++
 	}
 	out.Entries, out.VBallot = a.report(from, m.Span.Hi)
-	end := min(a.log.top(), m.Span.Hi)
+	end := min(a.log.windowEnd(), m.Span.Hi)
 	hi := from + Slot(len(out.Entries))
 	for hi < end && a.log.cell(hi) == nil && a.lostBallot(hi) == 0 {
 		hi++
@@ -160,7 +160,7 @@ func (a *Acceptor) report(s, end Slot) ([]Entry, Ballot) {
 		if c == nil || n > 0 && c.ballot != b {
 			break
 		}
-		if bytes += a.log.size(s); n > 0 && bytes > a.log.limits.BatchBytes {
+		if bytes += a.log.payloadSize(s); n > 0 && bytes > a.log.limits.BatchBytes {
 			break
 		}
 		b = c.ballot
@@ -170,41 +170,41 @@ func (a *Acceptor) report(s, end Slot) ([]Entry, Ballot) {
 	return a.reportBuffer[:n:n], b
 }
 
-// extendRun adds slot s, accepted at ballot b, to a.run, the range of consecutive slots that the
-// acceptor acknowledges to the leader. It starts a new range at s in three cases: b is a new
+// extendRun adds slot s, accepted at ballot b, to a.voteRun, the range of consecutive slots that
+// the acceptor acknowledges to the leader. It starts a new range at s in three cases: b is a new
 // ballot, s is below the range, or the whole range is already chosen and s does not directly follow
 // it.
 func (a *Acceptor) extendRun(b Ballot, s Slot) {
-	if b != a.voted || s < a.run.Lo || a.run.Hi < s && a.run.Hi <= a.log.prefix {
-		a.voted = b
-		a.run = Span{s, s}
-		a.durable = s
+	if b != a.highestVoted || s < a.voteRun.Lo || a.voteRun.Hi < s && a.voteRun.Hi <= a.log.prefix {
+		a.highestVoted = b
+		a.voteRun = Span{s, s}
+		a.durableEnd = s
 	}
-	if a.run.Hi == s {
-		a.run.Hi++
+	if a.voteRun.Hi == s {
+		a.voteRun.Hi++
 	}
 	a.joinRun(b)
 }
 
-// joinRun extends a.run, the range of slots to acknowledge, over the directly following slots that
-// are already accepted at ballot b. Such slots exist if Accept messages arrived out of order.
+// joinRun extends a.voteRun, the range of slots to acknowledge, over the directly following slots
+// that are already accepted at ballot b. Such slots exist if Accept messages arrived out of order.
 func (a *Acceptor) joinRun(b Ballot) {
-	for a.run.Hi <= a.log.high && a.heldAt(a.run.Hi, b) {
-		a.run.Hi++
+	for a.voteRun.Hi <= a.log.highestSlot && a.acceptedAt(a.voteRun.Hi, b) {
+		a.voteRun.Hi++
 	}
 }
 
-// heldAt reports whether slot s was accepted at exactly ballot b. An entry accepted at another
+// acceptedAt reports whether slot s was accepted at exactly ballot b. An entry accepted at another
 // ballot may be a different value, so it must not count as a vote for b's proposal (B-19).
-func (a *Acceptor) heldAt(s Slot, b Ballot) bool {
+func (a *Acceptor) acceptedAt(s Slot, b Ballot) bool {
 	c := a.log.cell(s)
 	return c != nil && c.ballot == b
 }
 
-// heldTo returns the highest slot, at most to, such that every slot from s+1 up to it was accepted
-// at exactly ballot b. It returns s if there is no such slot.
-func (a *Acceptor) heldTo(s, to Slot, b Ballot) Slot {
-	for s < to && a.heldAt(s+1, b) {
+// acceptedThrough returns the highest slot, at most to, such that every slot from s+1 up to it was
+// accepted at exactly ballot b. It returns s if there is no such slot.
+func (a *Acceptor) acceptedThrough(s, to Slot, b Ballot) Slot {
+	for s < to && a.acceptedAt(s+1, b) {
 		s++
 	}
 	return s
@@ -218,29 +218,29 @@ func (a *Acceptor) Nack(m, out *Message) {
 	out.VBallot, out.Chosen = a.promised, a.log.prefix
 }
 
-// acknowledged returns the slots that the acceptor may acknowledge, given that its log is durable
-// up to lsn. All of them were accepted at a.voted, the highest ballot at which it has voted.
-func (a *Acceptor) acknowledged(lsn LSN) Span {
-	// Chosen slots need no more votes. If the whole range to acknowledge (a.run) is chosen, start a
-	// new range at the first undecided slot.
-	if a.run.Hi <= a.log.prefix {
-		a.run = Span{a.log.prefix + 1, a.log.prefix + 1}
-		a.durable = a.run.Lo
-		a.joinRun(a.voted)
+// ackSpan returns the slots that the acceptor may acknowledge, given that its log is durable
+// up to lsn. All of them were accepted at a.highestVoted, the highest ballot at which it has voted.
+func (a *Acceptor) ackSpan(lsn LSN) Span {
+	// Chosen slots need no more votes. If the whole range to acknowledge (a.voteRun) is chosen,
+	// start a new range at the first undecided slot.
+	if a.voteRun.Hi <= a.log.prefix {
+		a.voteRun = Span{a.log.prefix + 1, a.log.prefix + 1}
+		a.durableEnd = a.voteRun.Lo
+		a.joinRun(a.highestVoted)
 	}
 	if lsn >= a.log.lastLSN {
-		a.durable = max(a.durable, a.run.Hi)
+		a.durableEnd = max(a.durableEnd, a.voteRun.Hi)
 	}
-	for a.durable < a.run.Hi {
-		c := a.log.cell(a.durable)
+	for a.durableEnd < a.voteRun.Hi {
+		c := a.log.cell(a.durableEnd)
 		// Stop at the first vote that is not durable. If the leader counted it and this node then
 		// crashed, a chosen value could be lost (B-01).
 		if c != nil && c.lsn > lsn {
 			break
 		}
-		a.durable++
+		a.durableEnd++
 	}
-	return Span{a.run.Lo, a.durable}
+	return Span{a.voteRun.Lo, a.durableEnd}
 }
 
 // Restore replays one Promised or Accepted record after a restart. Pass the records in the order in
@@ -258,10 +258,11 @@ func (a *Acceptor) Restore(rec *Record) error {
 	case rec.Span.Lo == 0 || rec.Span.Len() != uint64(len(rec.Entries)):
 		return errRecordSpan
 	}
-	a.log.sealed = max(a.log.sealed, rec.LSN)
+	a.log.sealedLSN = max(a.log.sealedLSN, rec.LSN)
 	for i := range rec.Entries {
 		e := &rec.Entries[i]
-		if !a.log.limits.admits(e) || !a.store(rec.Ballot, rec.Span.Lo+Slot(i), e, rec.LSN) {
+		if !a.log.limits.validEntry(e) ||
+			!a.storeVote(rec.Ballot, rec.Span.Lo+Slot(i), e, rec.LSN) {
 			return errRecordSlot
 		}
 	}

@@ -5,18 +5,18 @@ import "encoding/binary"
 // AppendState appends a canonical encoding of the acceptor's state. Acceptors with equal encodings
 // respond identically to the same inputs.
 func (a *Acceptor) AppendState(dst []byte) []byte {
-	dst = appendWords(dst, uint64(a.promised), uint64(a.voted), uint64(a.run.Lo), uint64(a.run.Hi),
-		uint64(a.durable))
+	dst = appendWords(dst, uint64(a.promised), uint64(a.highestVoted), uint64(a.voteRun.Lo),
+		uint64(a.voteRun.Hi), uint64(a.durableEnd))
 	return a.log.appendState(dst)
 }
 
 // AppendState appends a canonical encoding of the proposer's state.
 func (p *Proposer) AppendState(dst []byte) []byte {
-	dst = appendWords(dst, uint64(p.ballot), flag(p.ready), uint64(p.phase1From), uint64(p.prefix),
-		uint64(p.behind), uint64(p.promised), uint64(p.reported), uint64(p.next), uint64(p.chosen),
-		uint64(p.limit))
-	if p.horizon != Forever {
-		dst = appendWords(dst, uint64(p.horizon))
+	dst = appendWords(dst, uint64(p.ballot), boolToWord(p.ready), uint64(p.phase1From),
+		uint64(p.prefix), uint64(p.peerPrefix), uint64(p.promised), uint64(p.lastReported),
+		uint64(p.next), uint64(p.chosen), uint64(p.preparedEnd))
+	if p.firstDropped != Forever {
+		dst = appendWords(dst, uint64(p.firstDropped))
 	}
 	for i := range p.covered {
 		if p.eras.voters(0).Has(NodeID(i)) {
@@ -34,7 +34,7 @@ func (l *Learner) AppendState(dst []byte) []byte {
 			dst = appendWords(dst, uint64(i), uint64(t.slot), uint64(t.ballot), uint64(t.from))
 		}
 	}
-	for i, s := range l.marks {
+	for i, s := range l.chosenSlots {
 		if s != 0 {
 			dst = appendWords(dst, uint64(i), uint64(s))
 		}
@@ -48,7 +48,7 @@ func (b *Outbox) AppendState(dst []byte) []byte {
 	for i := range b.n {
 		h := &b.held[(b.first+i)%len(b.held)]
 		dst = appendWords(dst, uint64(h.lsn-min(h.lsn, b.durable)))
-		dst = AppendMessage(dst, &h.m)
+		dst = AppendMessage(dst, &h.message)
 	}
 	return dst
 }
@@ -57,7 +57,7 @@ func (b *Outbox) AppendState(dst []byte) []byte {
 // must keep. It leaves out the older entries, which are only cached.
 func (g *ring) appendState(dst []byte) []byte {
 	dst = appendWords(dst, uint64(g.base), uint64(g.prefix))
-	for s := g.base + 1; s < g.top(); s++ {
+	for s := g.base + 1; s < g.windowEnd(); s++ {
 		c := g.cell(s)
 		if c == nil {
 			continue
@@ -77,7 +77,7 @@ func appendWords(dst []byte, words ...uint64) []byte {
 	return dst
 }
 
-func flag(b bool) uint64 {
+func boolToWord(b bool) uint64 {
 	if b {
 		return 1
 	}

@@ -1,24 +1,24 @@
 package paxos
 
-// An arenaHalf is one of the two buffers in which the in-memory log stores the payloads of its
+// A payloadBuffer is one of the two buffers in which the in-memory log stores the payloads of its
 // entries. It grows on demand, one chunk at a time.
-type arenaHalf struct {
+type payloadBuffer struct {
 	chunks [][]byte
 	next   int // index of the first unused chunk
 }
 
 // init resets h to a single chunk of the given size.
-func (h *arenaHalf) init(bytes int) {
+func (h *payloadBuffer) init(bytes int) {
 	if len(h.chunks) == 0 {
 		h.chunks = make([][]byte, 1)
 	}
 	clear(h.chunks[1:])
 	h.chunks = h.chunks[:1]
-	h.chunks[0] = reuse(h.chunks[0], bytes)
+	h.chunks[0] = reuseSlice(h.chunks[0], bytes)
 }
 
 // nextChunk returns the next unused chunk, with length 0 and at least the given capacity.
-func (h *arenaHalf) nextChunk(bytes int) []byte {
+func (h *payloadBuffer) nextChunk(bytes int) []byte {
 	if h.next == len(h.chunks) {
 		h.chunks = append(h.chunks, nil)
 	}
@@ -30,27 +30,28 @@ func (h *arenaHalf) nextChunk(bytes int) []byte {
 	return (*p)[:0]
 }
 
-// begin empties the active payload buffer, so that new payloads are stored from its start. The
+// resetArena empties the active payload buffer, so that new payloads are stored from its start. The
 // caller must no longer need the buffer's contents.
-func (g *ring) begin() {
-	g.used, g.active.next = 0, 0
-	g.arena = g.active.nextChunk(0)
+func (g *ring) resetArena() {
+	g.usedBytes, g.activeBuffer.next = 0, 0
+	g.arena = g.activeBuffer.nextChunk(0)
 }
 
-// trim shrinks each of the two payload buffers to a single chunk. Payloads in the released chunks
-// stay valid, because the garbage collector keeps a chunk for as long as an entry points to it.
-func (g *ring) trim() {
-	if len(g.active.chunks) > 1 {
-		g.active = arenaHalf{chunks: [][]byte{g.arena[:cap(g.arena)]}, next: 1}
+// shrinkBuffers shrinks each of the two payload buffers to a single chunk. Payloads in the released
+// chunks stay valid, because the garbage collector keeps a chunk for as long as an entry points to
+// it.
+func (g *ring) shrinkBuffers() {
+	if len(g.activeBuffer.chunks) > 1 {
+		g.activeBuffer = payloadBuffer{chunks: [][]byte{g.arena[:cap(g.arena)]}, next: 1}
 	}
-	if len(g.spare.chunks) > 1 {
-		g.spare = arenaHalf{chunks: [][]byte{g.spare.chunks[0]}}
+	if len(g.spareBuffer.chunks) > 1 {
+		g.spareBuffer = payloadBuffer{chunks: [][]byte{g.spareBuffer.chunks[0]}}
 	}
 }
 
 // Trim releases the extra memory that a burst of commands, or large commands, made the replica
 // allocate. It does not affect the replica's behavior, and earlier results stay valid.
 func (r *Replica) Trim() {
-	r.log.trim()
-	r.proposer.adopted.trim()
+	r.log.shrinkBuffers()
+	r.proposer.adopted.shrinkBuffers()
 }

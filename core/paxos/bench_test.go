@@ -37,11 +37,11 @@ func newSyncCluster(t testing.TB, n int, limits Limits) *syncCluster {
 		l.inbox = append(l.inbox, make([]Message, 0, 1024))
 		l.stepped = append(l.stepped, true)
 	}
-	l.settle()
+	l.runUntilIdle()
 	l.now = 500 * millisecond
 	l.nodes[0].Campaign()
 	l.stepped[0] = true
-	l.settle()
+	l.runUntilIdle()
 	require.Equal(t, Leader, l.nodes[0].Role())
 	return l
 }
@@ -73,8 +73,8 @@ func (l *syncCluster) drain(i int) bool {
 	return o.More
 }
 
-// settle runs the cluster until no node has any work left.
-func (l *syncCluster) settle() {
+// runUntilIdle runs the cluster until no node has any work left.
+func (l *syncCluster) runUntilIdle() {
 	for busy := true; busy; {
 		busy = false
 		l.step()
@@ -102,7 +102,7 @@ func (l *syncCluster) commit(n int) {
 			l.step()
 		}
 	}
-	l.settle()
+	l.runUntilIdle()
 }
 
 // step delivers the messages in flight. Their entries point into the sender's memory, and are valid

@@ -46,10 +46,11 @@ func (r *Replica) campaign() {
 	}
 	r.counts[Campaigns]++
 	e.round = round
-	e.following, e.leader = b, NoNode
-	e.promiseDurable, e.lostParts, e.incomplete, e.coveredAtAsk = false, 0, 0, [MaxNodes]Slot{}
-	e.repeatAt, e.reachedAt = r.now+r.config.Beat, r.now
-	e.begunAt, e.progressAt, e.retries = r.now, r.now, [MaxNodes]retry{}
+	e.leaderBallot, e.leader = b, NoNode
+	e.promiseDurable, e.lostParts, e.partialPromises = false, 0, 0
+	e.coveredAtPrepare = [MaxNodes]Slot{}
+	e.prepareRetryAt, e.quorumSeenAt = r.now+r.config.Beat, r.now
+	e.campaignStart, e.progressAt, e.retries = r.now, r.now, [MaxNodes]retryTimer{}
 	// Send a heartbeat soon, so that the peers wait for this candidate while it writes its promise.
 	e.heartbeatAt = min(e.heartbeatAt, r.now+r.config.Beat)
 	r.role = Candidate
@@ -67,13 +68,13 @@ func (r *Replica) onOwnPromise(b Ballot) {
 	}
 	e := &r.elector
 	e.promiseDurable, e.prepareTo, e.progressAt = true, r.peers, r.now
-	e.writeTime = r.now - e.begunAt
+	e.writeTime = r.now - e.campaignStart
 	var ask, part Message
 	r.proposer.Prepare(r.config.Node, &ask)
 	for s := ask.Span.Lo; s != Forever; s = part.Span.Hi {
 		r.acceptor.Report(&ask, s, &part)
 		if r.proposer.Promise(&part) {
-			r.lead()
+			r.becomeLeader()
 		}
 	}
 }
@@ -84,13 +85,13 @@ func (r *Replica) onOwnPromise(b Ballot) {
 func (r *Replica) repeatPrepare() {
 	e := &r.elector
 	if r.reachesQuorums() {
-		e.reachedAt = r.now
+		e.quorumSeenAt = r.now
 	}
-	if r.now-e.reachedAt > r.config.Election {
+	if r.now-e.quorumSeenAt > r.config.Election {
 		r.stepDown()
 		return
 	}
-	e.repeatAt = r.now + r.config.Beat
+	e.prepareRetryAt = r.now + r.config.Beat
 	for n := r.peers.Next(0); e.promiseDurable && n != NoNode; n = r.peers.Next(n + 1) {
 		// Skip a peer if the previous Prepare may still be in flight.
 		due := r.now >= e.retries[n].notBefore
@@ -110,7 +111,7 @@ func (r *Replica) repeatPrepare() {
 // lasts. A candidate that must first fetch chosen entries does not count as making progress.
 func (r *Replica) makesProgress() bool {
 	e := &r.elector
-	return r.role == Candidate && r.proposer.behind == 0 &&
+	return r.role == Candidate && r.proposer.peerPrefix == 0 &&
 		r.now-e.progressAt <= 2*r.config.Election+4*e.writeTime
 }
 
@@ -119,7 +120,7 @@ func (r *Replica) makesProgress() bool {
 // before.
 func (r *Replica) onPromise(m *Message) {
 	if m.Ballot == 0 && r.standby.witnesses.Has(m.From) {
-		r.onVotes(m)
+		r.onWitnessVotes(m)
 		return
 	}
 	if r.role == Follower || m.Ballot != r.proposer.ballot {
@@ -128,7 +129,7 @@ func (r *Replica) onPromise(m *Message) {
 	}
 	covered := r.proposer.covered[m.From]
 	ready := r.proposer.Promise(m)
-	if !ready && r.role == Candidate && r.acceptor.lost != nil {
+	if !ready && r.role == Candidate && r.acceptor.lostVotes != nil {
 		ready = r.countBySlot(m)
 	}
 	if r.proposer.covered[m.From] > covered {
@@ -136,13 +137,13 @@ func (r *Replica) onPromise(m *Message) {
 		if r.config.Rules > 0 && r.role == Candidate && r.standby.witnesses.Has(m.From) {
 			// A witness reports only one batch for each Prepare, so do not back off from it while
 			// its replies bring new votes.
-			r.elector.retries[m.From] = retry{}
+			r.elector.retries[m.From] = retryTimer{}
 		}
 	}
 	if ready && r.role == Candidate {
-		r.lead()
+		r.becomeLeader()
 	} else if r.role == Leader {
-		r.reproposeTo = max(r.reproposeTo, r.proposer.reported)
+		r.reproposeTo = max(r.reproposeTo, r.proposer.lastReported)
 	}
 	if m.Chosen > r.log.prefix {
 		r.scheduleFetch(m.From, m.Chosen, 0)
@@ -159,13 +160,13 @@ func (r *Replica) onPromise(m *Message) {
 func (r *Replica) requestMissingParts(m *Message) {
 	e, n := &r.elector, m.From
 	if m.Span.Hi == Forever {
-		e.incomplete = e.incomplete.With(n)
+		e.partialPromises = e.partialPromises.With(n)
 	}
 	switch covered := r.proposer.covered[n]; {
 	case covered == Forever:
-		e.incomplete, e.coveredAtAsk[n] = e.incomplete.Without(n), 0
-	case e.incomplete.Has(n) && covered > e.coveredAtAsk[n]:
-		e.incomplete, e.coveredAtAsk[n] = e.incomplete.Without(n), covered
+		e.partialPromises, e.coveredAtPrepare[n] = e.partialPromises.Without(n), 0
+	case e.partialPromises.Has(n) && covered > e.coveredAtPrepare[n]:
+		e.partialPromises, e.coveredAtPrepare[n] = e.partialPromises.Without(n), covered
 		e.prepareTo, e.lostParts, r.workPending = e.prepareTo.With(n), e.lostParts.With(n), true
 	}
 }
@@ -180,22 +181,23 @@ func (r *Replica) onNack(m *Message) {
 	r.stepDown()
 }
 
-// lead makes this node the leader and begins phase 2. The entries reported in phase 1 may already
-// be chosen, so the leader first proposes them again at its own ballot, and fills the gaps between
-// them with no-ops (B-25, B-26).
-func (r *Replica) lead() {
+// becomeLeader makes this node the leader and begins phase 2. The entries reported in phase 1 may
+// already be chosen, so the leader first proposes them again at its own ballot, and fills the gaps
+// between them with no-ops (B-25, B-26).
+func (r *Replica) becomeLeader() {
 	r.counts[Leads]++
 	r.role, r.workPending = Leader, true
 	e := &r.elector
 	e.leader = r.config.Node
 	e.prepareTo, e.heartbeatPending = 0, true
 	e.heartbeatAt = r.now + r.config.Beat
-	e.reachedAt, e.movedAt, e.askedAt = r.now, r.now, r.now
-	e.choiceTime = max(e.choiceTime, r.now-e.begunAt) // expect phase 2 to take as long as phase 1
-	e.matchAtHeartbeat, e.nextAtHeartbeat, e.retries = r.proposer.match, 0, [MaxNodes]retry{}
+	e.quorumSeenAt, e.lastChosenAt, e.eraPrepareAt = r.now, r.now, r.now
+	// Expect phase 2 to take as long as phase 1.
+	e.choiceTime = max(e.choiceTime, r.now-e.campaignStart)
+	e.matchAtHeartbeat, e.nextAtHeartbeat, e.retries = r.proposer.match, 0, [MaxNodes]retryTimer{}
 	r.updateBudget()
-	r.announced, r.pairing.shared = 0, 0
-	r.reproposeTo = r.proposer.reported
+	r.announcedPrefix, r.sharing.lastShared = 0, 0
+	r.reproposeTo = r.proposer.lastReported
 	r.repropose()
 }
 
@@ -207,9 +209,9 @@ func (r *Replica) reproposing() bool { return r.proposer.next <= r.reproposeTo }
 // when it runs out of space, or at a slot for which phase 1 is not complete.
 func (r *Replica) repropose() {
 	p := &r.proposer
-	// Stop at p.horizon, the first slot whose entries from phase 1 did not fit in memory. The slots
-	// from there on look empty, but a no-op there could replace a chosen value (B-59).
-	for r.reproposing() && p.next < min(p.limit, p.horizon) {
+	// Stop at p.firstDropped, the first slot whose entries from phase 1 did not fit in memory. The
+	// slots from there on look empty, but a no-op there could replace a chosen value (B-59).
+	for r.reproposing() && p.next < min(p.preparedEnd, p.firstDropped) {
 		var entry Entry
 		p.Adopted(p.next, &entry)
 		if !r.acceptor.vote(p.ballot, p.next, &entry) {

@@ -3,40 +3,40 @@ package paxos
 // catchup holds the state for fetching chosen entries from peers, and for serving their fetches.
 // Chosen entries never change, so they may be fetched from any node.
 type catchup struct {
-	from              NodeID            // a peer with a longer chosen prefix, or NoNode
-	to                Slot              // the chosen prefix of that peer
-	at                Time              // when the next fetch is due
-	unansweredFetches int               // fetches sent since entries last arrived
-	requesters        NodeSet           // peers whose fetch has not been served yet
-	requests          [MaxNodes]request // the last fetch of each peer
-	snapshotSlot      Slot              // slots up to here came from a snapshot, not from the log
-	hints             NodeSet           // non-voters that should be told that they are behind
-	hinted            [MaxNodes]Life    // the incarnation of each node in hints
-	source            source
+	peer              NodeID                 // a peer with a longer chosen prefix, or NoNode
+	peerPrefix        Slot                   // the chosen prefix of that peer
+	fetchAt           Time                   // when the next fetch is due
+	unansweredFetches int                    // fetches sent since entries last arrived
+	requesters        NodeSet                // peers whose fetch has not been served yet
+	requests          [MaxNodes]fetchRequest // the last fetch of each peer
+	snapshotSlot      Slot                   // slots up to here came from a snapshot, not the log
+	hintTo            NodeSet                // non-voters that should be told that they are behind
+	hintIncarnations  [MaxNodes]Life         // the incarnation of each node in hintTo
+	source            fetchSource
 }
 
-// A source is the peer that is sending chosen entries to this node. A peer may stream many batches
-// in reply to one Fetch, so asking a second peer would transfer the same entries twice.
-type source struct {
-	node   NodeID
-	prefix Slot // its chosen prefix
-	at     Time // when its last entries arrived
+// A fetchSource is the peer that is sending chosen entries to this node. A peer may stream many
+// batches in reply to one Fetch, so asking a second peer would transfer the same entries twice.
+type fetchSource struct {
+	node    NodeID
+	prefix  Slot // its chosen prefix
+	heardAt Time // when its last entries arrived
 }
 
-// sourceOr returns the source while it responds and has more to send, and otherwise n.
-func (r *Replica) sourceOr(n NodeID) NodeID {
-	if s := &r.catchup.source; s.prefix > r.log.prefix && r.now-s.at < r.config.Election {
+// fetchSourceOr returns the source while it responds and has more to send, and otherwise n.
+func (r *Replica) fetchSourceOr(n NodeID) NodeID {
+	if s := &r.catchup.source; s.prefix > r.log.prefix && r.now-s.heardAt < r.config.Election {
 		return s.node
 	}
 	return n
 }
 
-// A request is a peer's most recent Fetch, and the state of the reply.
-type request struct {
+// A fetchRequest is a peer's most recent Fetch, and the state of the reply.
+type fetchRequest struct {
 	incarnation Life
 	span        Span
-	sent        Slot // first slot of the entries that were last sent
-	retry       retry
+	sentFrom    Slot // first slot of the entries that were last sent
+	retry       retryTimer
 }
 
 // A Supply asks the driver (the program that does the replica's I/O) to send a peer the chosen
@@ -68,23 +68,24 @@ func (r *Replica) onNonMember(m *Message) {
 	case m.Chosen > r.log.prefix:
 		r.scheduleFetch(m.From, m.Chosen, r.config.Beat/4)
 	case m.Chosen < r.log.prefix:
-		r.catchup.hints = r.catchup.hints.With(m.From)
-		r.catchup.hinted[m.From] = m.Life
+		r.catchup.hintTo = r.catchup.hintTo.With(m.From)
+		r.catchup.hintIncarnations[m.From] = m.Life
 	}
 }
 
-// sendHints tells the non-members that are behind how far the log is chosen, so that they start
-// fetching the missing entries.
-func (r *Replica) sendHints() {
+// sendCatchupHints tells the non-members that are behind how far the log is chosen, so that they
+// start fetching the missing entries.
+func (r *Replica) sendCatchupHints() {
 	c := &r.catchup
-	for n := c.hints.Next(0); n != NoNode; n = c.hints.Next(n + 1) {
+	for n := c.hintTo.Next(0); n != NoNode; n = c.hintTo.Next(n + 1) {
 		if r.links[n].queued > 0 {
 			continue // the link is busy, and heartbeats carry the same information
 		}
-		*r.out.message() = Message{Kind: Chosen, To: n, Echo: c.hinted[n], Chosen: r.log.prefix}
+		*r.out.message() = Message{Kind: Chosen, To: n, Echo: c.hintIncarnations[n],
+			Chosen: r.log.prefix}
 		r.send()
 	}
-	c.hints = 0
+	c.hintTo = 0
 }
 
 // scheduleFetch schedules a request to node n for the chosen entries up to slot to, unless this
@@ -95,12 +96,12 @@ func (r *Replica) scheduleFetch(n NodeID, to Slot, wait Time) {
 	switch {
 	case to <= r.log.prefix:
 		return
-	case c.from == NoNode || c.to <= r.log.prefix:
-		c.at, c.unansweredFetches = r.now+wait, 0
-	case to < c.to && c.unansweredFetches == 0:
+	case c.peer == NoNode || c.peerPrefix <= r.log.prefix:
+		c.fetchAt, c.unansweredFetches = r.now+wait, 0
+	case to < c.peerPrefix && c.unansweredFetches == 0:
 		return // the current source has more entries and is still responding
 	}
-	c.from, c.to = n, to
+	c.peer, c.peerPrefix = n, to
 	r.workPending = true
 }
 
@@ -108,24 +109,24 @@ func (r *Replica) scheduleFetch(n NodeID, to Slot, wait Time) {
 // request at most once per heartbeat interval.
 func (r *Replica) sendFetch() {
 	c := &r.catchup
-	if c.from == NoNode {
+	if c.peer == NoNode {
 		return
 	}
-	if c.to <= r.log.prefix {
-		c.from = NoNode
+	if c.peerPrefix <= r.log.prefix {
+		c.peer = NoNode
 		return
 	}
-	if r.now < c.at {
+	if r.now < c.fetchAt {
 		return
 	}
 	if c.unansweredFetches >= maxUnansweredFetches {
 		r.rotateSource()
 	}
-	c.at = r.now + r.config.Beat + r.links[c.from].transferTime(r.links[c.from].queued)
+	c.fetchAt = r.now + r.config.Beat + r.links[c.peer].transferTime(r.links[c.peer].queued)
 	c.unansweredFetches++
 	r.counts[Fetches]++
-	*r.out.message() = r.FetchMessage(r.sourceOr(c.from), c.to+1, 0)
-	r.queue()
+	*r.out.message() = r.FetchMessage(r.fetchSourceOr(c.peer), c.peerPrefix+1, 0)
+	r.queueMessage()
 }
 
 // FetchMessage returns a request to node to for the chosen entries after this node's chosen prefix
@@ -162,7 +163,7 @@ func (r *Replica) rotateSource() {
 	for range r.catchup.unansweredFetches % ahead.Len() {
 		ahead = ahead.rest()
 	}
-	r.catchup.from = ahead.first()
+	r.catchup.peer = ahead.first()
 }
 
 // onFetch records a peer's request for chosen entries. The next Drain serves it.
@@ -182,8 +183,8 @@ func (r *Replica) onFetch(m *Message) {
 		// again. Entries that are not in memory are exempt, because the driver paces them itself.
 		return
 	}
-	if w.incarnation != m.Life || w.sent != m.Span.Lo {
-		*w = request{incarnation: m.Life, sent: m.Span.Lo}
+	if w.incarnation != m.Life || w.sentFrom != m.Span.Lo {
+		*w = fetchRequest{incarnation: m.Life, sentFrom: m.Span.Lo}
 	}
 	w.span = m.Span
 	// Ignore a repeated request while the previous reply may still be in flight.
@@ -206,7 +207,7 @@ func (r *Replica) answerFetches() {
 		if span.Lo >= span.Hi {
 			continue
 		}
-		entries := r.lendRecent(span)
+		entries := r.cachedEntries(span)
 		if entries == nil {
 			// Slots that came from a snapshot must not be read from the log, which may hold votes
 			// that were never chosen (B-34).
@@ -223,10 +224,10 @@ func (r *Replica) answerFetches() {
 			r.send()
 			c.requests[n].retry.schedule(r, n, dataBytes(entries))
 			span.Lo += Slot(len(entries))
-			if r.budget != 0 || span.Lo >= span.Hi { // send only one batch over a slow link
+			if r.byteBudget != 0 || span.Lo >= span.Hi { // send only one batch over a slow link
 				break
 			}
-			if entries = r.lendRecent(span); entries == nil {
+			if entries = r.cachedEntries(span); entries == nil {
 				break
 			}
 		}
@@ -234,20 +235,20 @@ func (r *Replica) answerFetches() {
 	c.requesters = 0
 }
 
-// lendRecent returns up to one batch of entries starting at slot span.Lo, or nil if they are not in
-// memory. The entries are valid until the next Drain.
-func (r *Replica) lendRecent(span Span) []Entry {
+// cachedEntries returns up to one batch of entries starting at slot span.Lo, or nil if they are not
+// in memory. The entries are valid until the next Drain.
+func (r *Replica) cachedEntries(span Span) []Entry {
 	hi, bytes := span.Lo, 0
 	for hi < span.Hi && hi-span.Lo < Slot(r.log.limits.BatchEntries) {
 		if r.log.cell(hi) == nil {
 			break
 		}
-		if bytes += r.log.size(hi); hi > span.Lo && bytes > r.log.limits.BatchBytes {
+		if bytes += r.log.payloadSize(hi); hi > span.Lo && bytes > r.log.limits.BatchBytes {
 			break
 		}
 		hi++
 	}
-	return r.view(Span{span.Lo, hi})
+	return r.viewEntries(Span{span.Lo, hi})
 }
 
 // Supplied builds a message for a peer that requested old entries, and stores it in out for the
@@ -257,7 +258,7 @@ func (r *Replica) lendRecent(span Span) []Entry {
 // the replica retains nothing. Supplied may also be called before Start.
 func (r *Replica) Supplied(s *Supply, entries []Entry, out *Message) bool {
 	hi := s.Span.Lo + Slot(len(entries))
-	if len(entries) == 0 || s.Snapshot || hi > s.Span.Hi || !r.log.limits.batch(entries) {
+	if len(entries) == 0 || s.Snapshot || hi > s.Span.Hi || !r.log.limits.validBatch(entries) {
 		return false
 	}
 	*out = Message{
@@ -277,27 +278,28 @@ func (r *Replica) onChosen(m *Message) {
 	if m.Ballot >= r.acceptor.promised && r.elector.heardLeader(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
-	r.certify(m)
+	r.followPrefix(m)
 }
 
-// certify advances this node's chosen prefix (its commit index) toward m.Chosen, the leader's. A
-// local entry is known to be chosen only if it was accepted at exactly that leader's ballot. An
+// followPrefix advances this node's chosen prefix (its commit index) toward m.Chosen, the leader's.
+// A local entry is known to be chosen only if it was accepted at exactly that leader's ballot. An
 // entry from another ballot may be a value that lost (B-28), so such slots are fetched instead.
-func (r *Replica) certify(m *Message) {
+func (r *Replica) followPrefix(m *Message) {
 	if m.Chosen > r.log.prefix {
-		r.learnCertified(m)
+		r.learnAnnounced(m)
 	}
 }
 
-// learnCertified does the work of certify when the leader has announced newly chosen slots. It is a
-// separate function so that certify, which runs for every message from a leader, can be inlined.
-func (r *Replica) learnCertified(m *Message) {
+// learnAnnounced does the work of followPrefix when the leader has announced newly chosen slots. It
+// is a separate function so that followPrefix, which runs for every message from a leader, can be
+// inlined.
+func (r *Replica) learnAnnounced(m *Message) {
 	a, p := &r.acceptor, r.log.prefix
-	if m.Ballot == a.voted && a.run.Has(p+1) {
-		p = min(m.Chosen, a.run.Hi-1)
+	if m.Ballot == a.highestVoted && a.voteRun.Has(p+1) {
+		p = min(m.Chosen, a.voteRun.Hi-1)
 	}
 	if p < m.Chosen {
-		p = a.heldTo(p, m.Chosen, m.Ballot)
+		p = a.acceptedThrough(p, m.Chosen, m.Ballot)
 	}
 	if p > r.log.prefix {
 		r.advancePrefix(p)
@@ -314,16 +316,16 @@ func (r *Replica) onEntries(m *Message) {
 	case m.Echo != r.incarnation:
 		r.counts[DropLife]++
 	case len(m.Entries) > 0:
-		r.takeChosen(m)
+		r.learnEntries(m)
 	default:
 		r.scheduleFetch(m.From, m.Chosen, 0)
 	}
 }
 
-// takeChosen stores the chosen entries in m that directly follow the chosen prefix. They replace
+// learnEntries stores the chosen entries in m that directly follow the chosen prefix. They replace
 // any entries that this node accepted in those slots. The replacement survives a restart, because
 // its record comes later in the log (B-12).
-func (r *Replica) takeChosen(m *Message) {
+func (r *Replica) learnEntries(m *Message) {
 	if !r.log.limits.fillsSpan(m) {
 		r.counts[DropMalformed]++
 		return
@@ -337,22 +339,22 @@ func (r *Replica) takeChosen(m *Message) {
 			break
 		}
 	}
-	if r.config.Rules > 0 && r.sourceOr(m.From) == m.From {
-		r.catchup.source = source{m.From, m.Chosen, r.now}
+	if r.config.Rules > 0 && r.fetchSourceOr(m.From) == m.From {
+		r.catchup.source = fetchSource{m.From, m.Chosen, r.now}
 	}
 	r.fetchMore(m, prev)
 }
 
-// onVotes handles a witness's reply to a Fetch. A witness is only an acceptor, and does not know
-// the chosen entries. It sends its votes in the chosen slots instead, and this node works out the
-// entries from them.
+// onWitnessVotes handles a witness's reply to a Fetch. A witness is only an acceptor, and does not
+// know the chosen entries. It sends its votes in the chosen slots instead, and this node works out
+// the entries from them.
 //
 // That is possible if every accept quorum includes the witness or this node. Then one of the two
 // voted at the ballot that chose the value, and Paxos guarantees that every vote at that ballot or
 // a higher one is for the same value. Of the witness's vote and this node's vote, the one with the
 // higher ballot is therefore the chosen entry.
-func (r *Replica) onVotes(m *Message) {
-	if !r.log.limits.batch(m.Entries) {
+func (r *Replica) onWitnessVotes(m *Message) {
+	if !r.log.limits.validBatch(m.Entries) {
 		r.counts[DropMalformed]++
 		return
 	}
@@ -389,8 +391,8 @@ func (r *Replica) onVotes(m *Message) {
 // chosen prefix before that reply.
 func (r *Replica) fetchMore(m *Message, prev Slot) {
 	if r.log.prefix > prev {
-		r.catchup.at, r.catchup.unansweredFetches = r.now, 0
-		if r.role == Candidate && r.elector.promiseDurable && r.proposer.behind == 0 {
+		r.catchup.fetchAt, r.catchup.unansweredFetches = r.now, 0
+		if r.role == Candidate && r.elector.promiseDurable && r.proposer.peerPrefix == 0 {
 			r.elector.prepareTo = r.peers
 		}
 	}
@@ -404,9 +406,10 @@ func (r *Replica) fetchMore(m *Message, prev Slot) {
 func (r *Replica) storeChosen(s Slot, e *Entry) bool {
 	// A leader may keep leading only if e is its own proposal. Otherwise its next announcement
 	// would tell followers that a proposal which lost was chosen (B-28).
-	proposed := r.role == Leader && r.acceptor.heldAt(s, r.proposer.ballot) && r.log.same(s, e)
+	proposed := r.role == Leader && r.acceptor.acceptedAt(s, r.proposer.ballot) &&
+		r.log.entryEquals(s, e)
 	lsn := r.journal.recordFor(Chosen, 0, s, len(e.Data))
-	if lsn == 0 || !r.log.open(s) || !r.log.put(s, Certain, lsn, e) {
+	if lsn == 0 || !r.log.inWindow(s) || !r.log.put(s, Certain, lsn, e) {
 		return false
 	}
 	r.journal.put(Chosen, 0, s, len(e.Data), lsn)

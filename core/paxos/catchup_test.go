@@ -42,7 +42,7 @@ func TestReplicaKeepsFetchingFromThePeerThatAnswers(t *testing.T) {
 func TestReplicaThatIsNotStartedCanAskForLostEntries(t *testing.T) {
 	peer, b := withRules(t, 1), NewBallot(1, 1, 2)
 	peer.step(peer.accept(2, b, 1, 0, "chosen", "open"))
-	c := configOf(3, 1, roomyLimits(), 1)
+	c := configOf(3, 1, largeLimits(), 1)
 	r, err := Open(&c)
 	require.NoError(t, err)
 	peer.step(r.FetchMessage(0, 2, b))

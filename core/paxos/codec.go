@@ -22,20 +22,20 @@ var (
 	errMoreSlots = errors.New("paxos: decode: more entries than the span has slots")
 )
 
-var order = binary.LittleEndian
+var byteOrder = binary.LittleEndian
 
 // AppendMessage appends the canonical encoding of m to dst.
 func AppendMessage(dst []byte, m *Message) []byte {
 	dst = append(dst, byte(m.Kind), byte(m.From), byte(m.To))
-	dst = order.AppendUint16(dst, uint16(m.Life))
-	dst = order.AppendUint16(dst, uint16(m.Echo))
-	dst = order.AppendUint32(dst, uint32(m.Era))
-	dst = order.AppendUint64(dst, uint64(m.Ballot))
-	dst = order.AppendUint64(dst, uint64(m.VBallot))
-	dst = order.AppendUint64(dst, uint64(m.Span.Lo))
-	dst = order.AppendUint64(dst, uint64(m.Span.Hi))
-	dst = order.AppendUint64(dst, uint64(m.Chosen))
-	dst = order.AppendUint64(dst, m.Round)
+	dst = byteOrder.AppendUint16(dst, uint16(m.Life))
+	dst = byteOrder.AppendUint16(dst, uint16(m.Echo))
+	dst = byteOrder.AppendUint32(dst, uint32(m.Era))
+	dst = byteOrder.AppendUint64(dst, uint64(m.Ballot))
+	dst = byteOrder.AppendUint64(dst, uint64(m.VBallot))
+	dst = byteOrder.AppendUint64(dst, uint64(m.Span.Lo))
+	dst = byteOrder.AppendUint64(dst, uint64(m.Span.Hi))
+	dst = byteOrder.AppendUint64(dst, uint64(m.Chosen))
+	dst = byteOrder.AppendUint64(dst, m.Round)
 	return appendEntries(dst, m.Entries)
 }
 
@@ -49,14 +49,14 @@ func DecodeMessage(b []byte, m *Message, arena []Entry) (n int, err error) {
 	}
 	*m = Message{
 		Kind: Kind(b[0]), From: NodeID(b[1]), To: NodeID(b[2]),
-		Life: Life(order.Uint16(b[3:])), Echo: Life(order.Uint16(b[5:])),
-		Era:    Era(order.Uint32(b[7:])),
-		Ballot: Ballot(order.Uint64(b[11:])), VBallot: Ballot(order.Uint64(b[19:])),
-		Span:   Span{Slot(order.Uint64(b[27:])), Slot(order.Uint64(b[35:]))},
-		Chosen: Slot(order.Uint64(b[43:])), Round: order.Uint64(b[51:]),
+		Life: Life(byteOrder.Uint16(b[3:])), Echo: Life(byteOrder.Uint16(b[5:])),
+		Era:    Era(byteOrder.Uint32(b[7:])),
+		Ballot: Ballot(byteOrder.Uint64(b[11:])), VBallot: Ballot(byteOrder.Uint64(b[19:])),
+		Span:   Span{Slot(byteOrder.Uint64(b[27:])), Slot(byteOrder.Uint64(b[35:]))},
+		Chosen: Slot(byteOrder.Uint64(b[43:])), Round: byteOrder.Uint64(b[51:]),
 	}
 	switch {
-	case !m.Kind.ofMessage():
+	case !m.Kind.isMessage():
 		return 0, errKind
 	case m.From >= MaxNodes || m.To >= MaxNodes:
 		return 0, errNode
@@ -76,11 +76,11 @@ func DecodeMessage(b []byte, m *Message, arena []Entry) (n int, err error) {
 // AppendRecord appends the canonical encoding of rec to dst.
 func AppendRecord(dst []byte, rec *Record) []byte {
 	dst = append(dst, byte(rec.Kind))
-	dst = order.AppendUint64(dst, uint64(rec.LSN))
-	dst = order.AppendUint64(dst, uint64(rec.Ballot))
-	dst = order.AppendUint64(dst, uint64(rec.Span.Lo))
-	dst = order.AppendUint64(dst, uint64(rec.Span.Hi))
-	dst = order.AppendUint64(dst, uint64(rec.Chosen))
+	dst = byteOrder.AppendUint64(dst, uint64(rec.LSN))
+	dst = byteOrder.AppendUint64(dst, uint64(rec.Ballot))
+	dst = byteOrder.AppendUint64(dst, uint64(rec.Span.Lo))
+	dst = byteOrder.AppendUint64(dst, uint64(rec.Span.Hi))
+	dst = byteOrder.AppendUint64(dst, uint64(rec.Chosen))
 	return appendEntries(dst, rec.Entries)
 }
 
@@ -91,12 +91,13 @@ func DecodeRecord(b []byte, rec *Record, arena []Entry) (n int, err error) {
 		return 0, errShort
 	}
 	*rec = Record{
-		Kind: Kind(b[0]), LSN: LSN(order.Uint64(b[1:])), Ballot: Ballot(order.Uint64(b[9:])),
-		Span:   Span{Slot(order.Uint64(b[17:])), Slot(order.Uint64(b[25:]))},
-		Chosen: Slot(order.Uint64(b[33:])),
+		Kind: Kind(b[0]), LSN: LSN(byteOrder.Uint64(b[1:])),
+		Ballot: Ballot(byteOrder.Uint64(b[9:])),
+		Span:   Span{Slot(byteOrder.Uint64(b[17:])), Slot(byteOrder.Uint64(b[25:]))},
+		Chosen: Slot(byteOrder.Uint64(b[33:])),
 	}
 	switch {
-	case !rec.Kind.ofRecord():
+	case !rec.Kind.isRecord():
 		return 0, errKind
 	case rec.Span.Hi < rec.Span.Lo:
 		return 0, errSpan
@@ -113,13 +114,13 @@ func DecodeRecord(b []byte, rec *Record, arena []Entry) (n int, err error) {
 
 // appendEntries appends the number of entries, followed by the entries.
 func appendEntries(dst []byte, entries []Entry) []byte {
-	dst = order.AppendUint32(dst, uint32(len(entries)))
+	dst = byteOrder.AppendUint32(dst, uint32(len(entries)))
 	for i := range entries {
 		e := &entries[i]
 		dst = append(dst, byte(e.Kind))
-		dst = order.AppendUint64(dst, e.Client)
-		dst = order.AppendUint64(dst, e.Seq)
-		dst = order.AppendUint32(dst, uint32(len(e.Data)))
+		dst = byteOrder.AppendUint64(dst, e.Client)
+		dst = byteOrder.AppendUint64(dst, e.Seq)
+		dst = byteOrder.AppendUint32(dst, uint32(len(e.Data)))
 		dst = append(dst, e.Data...)
 	}
 	return dst
@@ -131,7 +132,7 @@ func decodeEntries(b []byte, arena []Entry) ([]Entry, int, error) {
 	if len(b) < 4 {
 		return nil, 0, errShort
 	}
-	count := order.Uint32(b)
+	count := byteOrder.Uint32(b)
 	at := 4
 	if uint64(count) > uint64(len(arena)) {
 		return nil, 0, errCount
@@ -140,9 +141,9 @@ func decodeEntries(b []byte, arena []Entry) ([]Entry, int, error) {
 		if len(b)-at < EntryHeaderBytes {
 			return nil, 0, errShort
 		}
-		e, size := &arena[i], order.Uint32(b[at+17:])
+		e, size := &arena[i], byteOrder.Uint32(b[at+17:])
 		e.Kind = Kind(b[at])
-		e.Client, e.Seq = order.Uint64(b[at+1:]), order.Uint64(b[at+9:])
+		e.Client, e.Seq = byteOrder.Uint64(b[at+1:]), byteOrder.Uint64(b[at+9:])
 		at += EntryHeaderBytes
 		if uint64(size) > uint64(len(b)-at) {
 			return nil, 0, errShort
@@ -150,7 +151,7 @@ func decodeEntries(b []byte, arena []Entry) ([]Entry, int, error) {
 		end := at + int(size)
 		e.Data = b[at:end:end]
 		at = end
-		if !e.Kind.ofEntry() {
+		if !e.Kind.isEntry() {
 			return nil, 0, errKind
 		}
 		if e.Kind == Noop && (e.Client != 0 || e.Seq != 0 || size != 0) {

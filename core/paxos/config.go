@@ -112,14 +112,14 @@ func (c *Config) Bytes() int {
 	perSlot := 64 + 64 + 48*2 + 24 + 8 + 24
 	fixed := 64 << 10
 	return fixed + l.Window*perSlot + ringBytes(l) + ringBytes(adoptedLimits(l)) +
-		maxWaiting(l)*(2*72+MaxNodes*88) + sparePerDrain*l.BatchEntries*48
+		maxWaitingRecords(l)*(2*72+MaxNodes*88) + extraBatchesPerDrain*l.BatchEntries*48
 }
 
-// format appends the payload of a Format record, which identifies the owner of a log. It holds the
-// node ID, the incarnation, the disk ID and the cluster's initial configuration.
-func (c *Config) format(dst []byte) []byte {
+// appendFormat appends the payload of a Format record, which identifies the owner of a log. It
+// holds the node ID, the incarnation, the disk ID and the cluster's initial configuration.
+func (c *Config) appendFormat(dst []byte) []byte {
 	dst = append(dst, byte(c.Node))
-	dst = order.AppendUint16(dst, uint16(c.Life))
+	dst = byteOrder.AppendUint16(dst, uint16(c.Life))
 	dst = append(dst, c.Disk[:]...)
 	return c.Genesis.AppendTo(dst)
 }

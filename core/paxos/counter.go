@@ -40,10 +40,10 @@ const (
 	// prove that a disk has lost durable data, for example because it was restored from an old
 	// copy.
 	Contradictions
-	counters
+	numCounters
 )
 
-var counterNames = [counters]string{
+var counterNames = [numCounters]string{
 	"drop_address", "drop_life", "drop_kind", "drop_malformed", "drop_owner", "drop_jump",
 	"drop_stale", "drop_repeated", "drop_learner", "drop_era", "drop_window", "drop_busy",
 	"drop_early", "nacked", "campaigns", "leads", "resent", "fetches", "supplies",
@@ -53,11 +53,11 @@ var counterNames = [counters]string{
 }
 
 // Counters returns the number of counters. Every valid Counter is less than this number.
-func Counters() int { return int(counters) }
+func Counters() int { return int(numCounters) }
 
 // String returns the counter's name in snake case, or "?" if the counter is unknown.
 func (c Counter) String() string {
-	if c >= counters {
+	if c >= numCounters {
 		return "?"
 	}
 	return counterNames[c]
@@ -65,7 +65,7 @@ func (c Counter) String() string {
 
 // Counter returns the value of counter c. All counters start at zero when the replica is opened.
 func (r *Replica) Counter(c Counter) uint64 {
-	if c >= counters {
+	if c >= numCounters {
 		return 0
 	}
 	return r.counts[c]

@@ -151,24 +151,24 @@
 //	postpone a promise                                          promise.go      onPrepare
 //	raise the promised ballot                                   acceptor.go     promise
 //	accept or reject a proposal                                 accept.go       onAccept
-//	collect the entries accepted at lower ballots               proposer.go     adopt
+//	collect the entries accepted at lower ballots               proposer.go     adoptReported
 //	handle reported entries that do not fit in memory           proposer.go     storeReport
 //	propose the reported entries again                          campaign.go     repropose
 //	admit or refuse a command                                   proposal.go     checkCommand
 //	decide that a slot is chosen                                proposer.go     advanceChosen
 //	hold a reply until its record is durable                    outbox.go       Hold
-//	confirm a read                                              reader.go       confirm
+//	confirm a read                                              reader.go       confirmReads
 //	learn a slot from the leader's vote and one's own           pair.go         countPair
 //	keep a lease that was granted                               lease.go        grantLease
 //	put a chosen configuration into effect                      eras.go         apply
-//	decide when a removed voter may be switched off             settle.go       settle
-//	distinguish a replacement disk from the old one             eras.go         mayFollow
+//	decide when a removed voter may be switched off             transition.go   advanceTransition
+//	distinguish a replacement disk from the old one             eras.go         validSuccessor
 //	start an election                                           elector.go      campaignIfDue
 //	step down for lack of a quorum or of progress               elector.go      checkLeadership
 //	step down after another leader's entry was chosen           replica.go      advancePrefix
 //	fetch missed entries from a peer                            catchup.go      scheduleFetch
-//	keep fetching from the same peer                            catchup.go      sourceOr
-//	derive missed entries from the votes of a witness           catchup.go      onVotes
+//	keep fetching from the same peer                            catchup.go      fetchSourceOr
+//	derive missed entries from the votes of a witness           catchup.go      onWitnessVotes
 //	decide when to contact a witness                            standby.go      needsWitnesses
 //	delete old votes from a witness                             witness.go      save
 //	leave a lost vote out of a promise                          acceptor.go     Report

@@ -8,42 +8,42 @@ package paxos
 // therefore does not raise its ballot, and does not disrupt the cluster when it returns (B-23).
 type elector struct {
 	leader           NodeID         // the current leader; NoNode if unknown
-	following        Ballot         // ballot of the newest known leader or candidate
+	leaderBallot     Ballot         // ballot of the newest known leader or candidate
 	round            uint64         // highest round seen from a voter
-	heard            Time           // when the leader was last heard directly
+	leaderHeardAt    Time           // when the leader was last heard directly
 	lastContact      Time           // when the election timeout was last reset
 	electionTimeout  Time           // time after lastContact at which to campaign
 	heartbeatAt      Time           // when the next heartbeat is due
-	repeatAt         Time           // when a candidate repeats its Prepare messages
-	reachedAt        Time           // when a leader or candidate last reached its quorums
-	movedAt          Time           // when a slot was last chosen, or the leader was last idle
+	prepareRetryAt   Time           // when a candidate repeats its Prepare messages
+	quorumSeenAt     Time           // when a leader or candidate last reached its quorums
+	lastChosenAt     Time           // when a slot was last chosen, or the leader was last idle
 	choiceTime       Time           // recent duration of phase 1 or of choosing a slot
-	begunAt          Time           // when the current ballot began
+	campaignStart    Time           // when the current ballot began
 	writeTime        Time           // how long the candidate's own promise took to write
 	progressAt       Time           // when new promises or votes last arrived
-	askedAt          Time           // when the leader began phase 1 for a new configuration
+	eraPrepareAt     Time           // when the leader began phase 1 for a new configuration
 	promiseDurable   bool           // the candidate's own promise is durable
 	heartbeatPending bool           // the next Drain sends heartbeats
 	transferTo       NodeID         // target of a leadership transfer; NoNode if none
 	prepareTo        NodeSet        // peers to which the next Drain sends a Prepare
 	lostParts        NodeSet        // peers in prepareTo whose promise was partly lost
-	incomplete       NodeSet        // peers whose promise has ended but lacks a message
-	coveredAtAsk     [MaxNodes]Slot // end of each peer's promised slots when it was last asked
+	partialPromises  NodeSet        // peers whose promise has ended but lacks a message
+	coveredAtPrepare [MaxNodes]Slot // end of each peer's promised slots when it was last asked
 	resendTo         NodeSet        // peers to which the next Drain retransmits Accepts
 	fullPeers        NodeSet        // peers with space for the first undecided slot only
 	matchAtHeartbeat [MaxNodes]Slot // each peer's acknowledged slots at the last heartbeat
-	retries          [MaxNodes]retry
+	retries          [MaxNodes]retryTimer
 	nextAtHeartbeat  Slot // first slot without a proposal at the last heartbeat
 	random           splitMix
 	peers            [MaxNodes]peer
 }
 
-// awaitLeader restarts the election timer. The timeout is a quarter of Config.Election, plus
+// resetElectionTimer restarts the election timer. The timeout is a quarter of Config.Election, plus
 // Config.Delay and a random jitter. A quarter is enough, because the timer keeps being reset until
 // the leader's last heartbeat expires, which takes the other three quarters (heartbeatTTL). The
 // jitter is at most five heartbeat intervals, because heartbeats quickly tell the other nodes about
 // a new candidate.
-func (r *Replica) awaitLeader() {
+func (r *Replica) resetElectionTimer() {
 	e := &r.elector
 	e.lastContact = r.now
 	jitter := uint64(min(r.config.Election, 5*r.config.Beat))
@@ -53,16 +53,16 @@ func (r *Replica) awaitLeader() {
 // heardLeader resets the election timer if b is the ballot of the current leader. It reports
 // whether b is higher than that ballot, in which case the caller must follow the new leader.
 func (e *elector) heardLeader(b Ballot, now Time) (newer bool) {
-	if b == e.following {
-		e.leader, e.heard, e.lastContact = b.Node(), now, now
+	if b == e.leaderBallot {
+		e.leader, e.leaderHeardAt, e.lastContact = b.Node(), now, now
 	}
-	return b > e.following
+	return b > e.leaderBallot
 }
 
 // followBallot makes this node a follower of the leader at ballot b.
 func (r *Replica) followBallot(b Ballot) {
 	r.stepDown()
-	r.elector.following = b
+	r.elector.leaderBallot = b
 	r.elector.heardLeader(b, r.now)
 }
 
@@ -80,7 +80,7 @@ func (r *Replica) stepDown() {
 	r.elector.prepareTo = 0
 	r.elector.resendTo, r.elector.fullPeers = 0, 0
 	r.workPending = true
-	r.awaitLeader()
+	r.resetElectionTimer()
 }
 
 // Transfer makes this leader step down and tells node to to start an election immediately. It
@@ -99,13 +99,13 @@ func (r *Replica) Transfer(to NodeID) Refusal {
 		// If the target is down, the cluster would have no leader until an election timeout passed.
 		return Malformed
 	}
-	r.abdicate(to)
+	r.resignLeadership(to)
 	return Taken
 }
 
-// abdicate gives up leadership. Unless to is NoNode, that node is told to campaign immediately. The
-// other nodes wait for their election timeouts.
-func (r *Replica) abdicate(to NodeID) {
+// resignLeadership gives up leadership. Unless to is NoNode, that node is told to campaign
+// immediately. The other nodes wait for their election timeouts.
+func (r *Replica) resignLeadership(to NodeID) {
 	e := &r.elector
 	r.counts[Abdications]++
 	r.stepDown()
@@ -129,7 +129,7 @@ func (r *Replica) tick() {
 			// its leader's last heartbeat expires, because its peers will not start an election
 			// while it still reports a leader.
 			e.heartbeatAt += r.config.Beat
-			if silence := e.heard + r.heartbeatTTL(); silence > r.now {
+			if silence := e.leaderHeardAt + r.heartbeatTTL(); silence > r.now {
 				e.heartbeatAt = min(e.heartbeatAt, silence)
 			}
 		}
@@ -137,13 +137,13 @@ func (r *Replica) tick() {
 	if r.standby.witnesses != 0 {
 		r.wakeWitnesses()
 	}
-	if r.role == Candidate && r.now >= e.repeatAt {
+	if r.role == Candidate && r.now >= e.prepareRetryAt {
 		r.repeatPrepare()
 	}
 	if r.role != Leader && r.voter {
 		r.campaignIfDue()
 	}
-	if r.incarnation < r.namedIncarnation() {
+	if r.incarnation < r.assignedIncarnation() {
 		r.updateMembership()
 	}
 }
@@ -177,31 +177,31 @@ func (r *Replica) campaignIfDue() {
 func (r *Replica) checkLeadership() {
 	e, p := &r.elector, &r.proposer
 	if r.reachesQuorums() {
-		e.reachedAt = r.now
+		e.quorumSeenAt = r.now
 	}
 	if p.next <= r.log.prefix+1 {
-		e.movedAt = r.now
+		e.lastChosenAt = r.now
 	}
 	r.updateBudget()
 	timeout := r.config.Election
 	choiceTimeout := timeout + r.expectedChoiceTime()
-	if r.journal.durable < r.journal.sealed || r.anyPeerReports(diskBusy) {
+	if r.journal.durable < r.journal.sealedLSN || r.anyPeerReports(diskBusy) {
 		choiceTimeout = max(choiceTimeout, diskTimeouts*timeout)
 	}
 	r.findStalledPeers()
-	if r.now-e.reachedAt > timeout {
-		r.abdicate(NoNode)
+	if r.now-e.quorumSeenAt > timeout {
+		r.resignLeadership(NoNode)
 		return
 	}
-	if waited := r.now - max(e.movedAt, e.progressAt); waited > choiceTimeout {
+	if waited := r.now - max(e.lastChosenAt, e.progressAt); waited > choiceTimeout {
 		// Step down, because nothing was chosen in time. The cause may be a backlog of Accept
 		// messages from earlier leaders, which each new leader would make worse. So also raise the
 		// estimate of how long a slot takes, to make this node more patient if it leads again.
 		e.choiceTime = min(waited, diskTimeouts/2*timeout)
-		r.abdicate(NoNode)
+		r.resignLeadership(NoNode)
 		return
 	}
-	if r.log.prefix+1 >= p.horizon {
+	if r.log.prefix+1 >= p.firstDropped {
 		// The entries reported in phase 1 did not all fit in memory. Those that did fit are now
 		// chosen, so phase 1 must run again for the rest. That needs a higher ballot, because an
 		// acceptor that has voted at a ballot no longer replies to a Prepare at that ballot (B-18).
@@ -220,7 +220,7 @@ func (r *Replica) findStalledPeers() {
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
 		switch {
 		case p.match[n] != e.matchAtHeartbeat[n]:
-			e.retries[n] = retry{}
+			e.retries[n] = retryTimer{}
 			if e.matchAtHeartbeat[n] <= p.chosen && p.match[n] > p.chosen {
 				// Another peer has accepted the first undecided slot. That counts as progress,
 				// since the rest of the quorum may just be slower.
@@ -229,7 +229,7 @@ func (r *Replica) findStalledPeers() {
 		case p.match[n] < e.nextAtHeartbeat:
 			// When a peer first stalls on a busy link, the original Accept may still be queued. In
 			// that case only start the retry timer, which allows for the queue.
-			queued := e.retries[n].pause == 0 && r.links[n].queued > 0
+			queued := e.retries[n].backoff == 0 && r.links[n].queued > 0
 			if r.retryDue(&e.retries[n], n, 0) && !queued {
 				e.resendTo = e.resendTo.With(n)
 			}
@@ -252,6 +252,6 @@ func (r *Replica) expectedChoiceTime() Time {
 
 // noteChosen records that a slot was chosen, and updates the estimate of how long that takes.
 func (e *elector) noteChosen(now Time) {
-	e.choiceTime = max(e.choiceTime/4*3, now-e.movedAt)
-	e.movedAt = now
+	e.choiceTime = max(e.choiceTime/4*3, now-e.lastChosenAt)
+	e.lastChosenAt = now
 }

@@ -30,22 +30,22 @@ type eras struct {
 // a member.
 type era struct {
 	Governed
-	lives [MaxNodes]Life   // each node's highest incarnation up to this configuration
-	disks [MaxNodes]DiskID // the disks of those incarnations
+	incarnations [MaxNodes]Life   // each node's highest incarnation up to this configuration
+	disks        [MaxNodes]DiskID // the disks of those incarnations
 }
 
 const (
-	// maxPending is the maximum number of configurations that are chosen but not yet in effect. The
-	// limit depends only on the log, so all nodes reject the same configurations.
-	maxPending = 6
+	// maxPendingEras is the maximum number of configurations that are chosen but not yet in effect.
+	// The limit depends only on the log, so all nodes reject the same configurations.
+	maxPendingEras = 6
 	// maxEras is the maximum number of configurations that a replica holds: that of the last
 	// executed slot, and all later ones. The later ones were chosen within 2 × Limits.Window slots,
-	// and any Limits.Window consecutive slots add at most maxPending of them.
-	maxEras = 2*maxPending + 2
+	// and any Limits.Window consecutive slots add at most maxPendingEras of them.
+	maxEras = 2*maxPendingEras + 2
 
-	maxConfigBytes = 4 + maxMembersBytes
-	maxErasBytes   = 1 + maxEras*(8+4+maxMembersBytes+lastBytes)
-	lastBytes      = MaxNodes * (2 + 16)
+	maxConfigBytes   = 4 + maxMembersBytes
+	maxErasBytes     = 1 + maxEras*(8+4+maxMembersBytes+latestDisksBytes)
+	latestDisksBytes = MaxNodes * (2 + 16)
 )
 
 var errEras = errors.New("paxos: snapshot: the configurations are truncated, or inconsistent " +
@@ -55,7 +55,7 @@ var errEras = errors.New("paxos: snapshot: the configurations are truncated, or 
 // of slots after which a later configuration takes effect.
 func firstEra(m *Members, alpha Slot) eras {
 	e := eras{n: 1, alpha: alpha}
-	e.list[0] = era{Governed{From: 1, Era: 1, Members: *m}, m.lives, m.disks}
+	e.list[0] = era{Governed{From: 1, Era: 1, Members: *m}, m.incarnations, m.disks}
 	return e
 }
 
@@ -85,12 +85,12 @@ func (e *eras) end(i int) Slot {
 	return Forever
 }
 
-// starts reports whether a new configuration takes effect at slot s.
-func (e *eras) starts(s Slot) bool { return e.n > 1 && e.governing(s).From == s }
+// startsAt reports whether a new configuration takes effect at slot s.
+func (e *eras) startsAt(s Slot) bool { return e.n > 1 && e.governing(s).From == s }
 
-// names reports whether the given incarnation of node n is a voter in the configuration of slot s
-// or in a later one.
-func (e *eras) names(n NodeID, life Life, s Slot) bool {
+// hasVoter reports whether the given incarnation of node n is a voter in the configuration of slot
+// s or in a later one.
+func (e *eras) hasVoter(n NodeID, life Life, s Slot) bool {
 	for i := e.n - 1; ; i-- {
 		if g := &e.list[i]; g.Members.Names(n, life) {
 			return true
@@ -100,8 +100,9 @@ func (e *eras) names(n NodeID, life Life, s Slot) bool {
 	}
 }
 
-// life returns the incarnation of node n in the newest configuration that includes it, or 0.
-func (e *eras) life(n NodeID) Life {
+// incarnationOf returns the incarnation of node n in the newest configuration that includes it, or
+// 0.
+func (e *eras) incarnationOf(n NodeID) Life {
 	for i := e.n - 1; i >= 0; i-- {
 		if life := e.list[i].Members.Life(n); life != 0 {
 			return life
@@ -110,9 +111,9 @@ func (e *eras) life(n NodeID) Life {
 	return 0
 }
 
-// first returns the first slot at or after s in which the given incarnation of node n is a voter,
-// or Forever if there is none.
-func (e *eras) first(n NodeID, life Life, s Slot) Slot {
+// firstVotingSlot returns the first slot at or after s in which the given incarnation of node n is
+// a voter, or Forever if there is none.
+func (e *eras) firstVotingSlot(n NodeID, life Life, s Slot) Slot {
 	list := e.governingFrom(s)
 	for i := range list {
 		if list[i].Members.Names(n, life) {
@@ -131,30 +132,30 @@ func (e *eras) voters(s Slot) (all NodeSet) {
 	return all
 }
 
-// mayFollow reports whether m is a valid successor of the newest configuration. Each voter must
-// either keep both its previous disk and incarnation, or have a different disk and a higher
+// validSuccessor reports whether m is a valid successor of the newest configuration. Each voter
+// must either keep both its previous disk and incarnation, or have a different disk and a higher
 // incarnation. An incarnation thus belongs to one disk forever, and a wiped disk can never be
 // mistaken for the disk that cast the earlier votes (B-11, B-47).
-func (e *eras) mayFollow(m *Members) bool {
+func (e *eras) validSuccessor(m *Members) bool {
 	base := e.newest()
 	for n := m.voters.Next(0); n != NoNode; n = m.voters.Next(n + 1) {
 		same := m.disks[n] == base.disks[n]
 		switch {
-		case m.disks[n] == (DiskID{}), same && m.lives[n] != base.lives[n],
-			!same && m.lives[n] <= base.lives[n]:
+		case m.disks[n] == (DiskID{}), same && m.incarnations[n] != base.incarnations[n],
+			!same && m.incarnations[n] <= base.incarnations[n]:
 			return false
 		}
 	}
 	return true
 }
 
-// full reports whether a configuration chosen in slot s would exceed maxPending.
+// full reports whether a configuration chosen in slot s would exceed maxPendingEras.
 func (e *eras) full(s Slot) bool {
 	pending := 0
 	for i := e.n - 1; i >= 0 && e.list[i].From > s; i-- {
 		pending++
 	}
-	return pending >= maxPending
+	return pending >= maxPendingEras
 }
 
 // apply processes the membership change chosen in slot s, and reports whether it takes effect. It
@@ -164,18 +165,18 @@ func (e *eras) apply(s Slot, data []byte) bool {
 	if len(data) < 4 {
 		return false
 	}
-	base := Era(order.Uint32(data))
+	base := Era(byteOrder.Uint32(data))
 	m, err := DecodeMembers(data[4:])
 	// A change based on an outdated configuration would silently undo the change that came in
 	// between (B-44).
-	if err != nil || base != e.newest().Era || e.full(s) || !e.mayFollow(&m) {
+	if err != nil || base != e.newest().Era || e.full(s) || !e.validSuccessor(&m) {
 		return false
 	}
 	// The configuration takes effect only e.alpha slots later. A leader may already have proposed
 	// in the slots before that, and counted their votes under the old configuration (B-45).
-	next := era{Governed{s + e.alpha, base + 1, m}, e.newest().lives, e.newest().disks}
+	next := era{Governed{s + e.alpha, base + 1, m}, e.newest().incarnations, e.newest().disks}
 	for n := m.voters.Next(0); n != NoNode; n = m.voters.Next(n + 1) {
-		next.lives[n], next.disks[n] = m.lives[n], m.disks[n]
+		next.incarnations[n], next.disks[n] = m.incarnations[n], m.disks[n]
 	}
 	e.list[e.n] = next
 	e.n++
@@ -202,11 +203,11 @@ func (e *eras) appendTo(dst []byte, s Slot) []byte {
 	dst = append(dst, byte(last-first+1))
 	for i := first; i <= last; i++ {
 		g := &e.list[i]
-		dst = order.AppendUint64(dst, uint64(g.From))
-		dst = order.AppendUint32(dst, uint32(g.Era))
+		dst = byteOrder.AppendUint64(dst, uint64(g.From))
+		dst = byteOrder.AppendUint32(dst, uint32(g.Era))
 		dst = g.Members.AppendTo(dst)
-		for _, life := range g.lives {
-			dst = order.AppendUint16(dst, uint16(life))
+		for _, life := range g.incarnations {
+			dst = byteOrder.AppendUint16(dst, uint16(life))
 		}
 		for i := range g.disks {
 			dst = append(dst, g.disks[i][:]...)
@@ -227,21 +228,21 @@ func (e *eras) decode(b []byte, s Slot) error {
 		if len(b) < 12 {
 			return errEras
 		}
-		g.From, g.Era = Slot(order.Uint64(b)), Era(order.Uint32(b[8:]))
+		g.From, g.Era = Slot(byteOrder.Uint64(b)), Era(byteOrder.Uint32(b[8:]))
 		m, n, err := decodeMembers(b[12:])
-		if b = b[min(12+n, len(b)):]; err != nil || len(b) < lastBytes {
+		if b = b[min(12+n, len(b)):]; err != nil || len(b) < latestDisksBytes {
 			return errEras
 		}
 		g.Members = m
-		for n := range g.lives {
-			g.lives[n] = Life(order.Uint16(b[2*n:]))
+		for n := range g.incarnations {
+			g.incarnations[n] = Life(byteOrder.Uint16(b[2*n:]))
 			copy(g.disks[n][:], b[2*MaxNodes+16*n:])
-			named := m.lives[n] != 0
-			if named && (g.lives[n] != m.lives[n] || g.disks[n] != m.disks[n]) {
+			named := m.incarnations[n] != 0
+			if named && (g.incarnations[n] != m.incarnations[n] || g.disks[n] != m.disks[n]) {
 				return errEras
 			}
 		}
-		b = b[lastBytes:]
+		b = b[latestDisksBytes:]
 	}
 	if len(b) != 0 || !e.valid(s) {
 		return errEras
@@ -261,8 +262,8 @@ func (e *eras) valid(s Slot) bool {
 			cur.Era != prev.Era+1 {
 			return false
 		}
-		for n := range cur.lives {
-			if cur.lives[n] < prev.lives[n] {
+		for n := range cur.incarnations {
+			if cur.incarnations[n] < prev.incarnations[n] {
 				return false
 			}
 		}

@@ -6,10 +6,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// newRoomy returns the leader of a three-node cluster with generous entry sizes. The cluster allows
-// 8 undecided slots, so a membership change takes effect 8 slots after it is chosen.
-func newRoomy(t *testing.T) *solo {
-	s := soloOf(t, 3, configOf(3, 0, roomyLimits(), 1))
+// newLargeSolo returns the leader of a three-node cluster with generous entry sizes. The cluster
+// allows 8 undecided slots, so a membership change takes effect 8 slots after it is chosen.
+func newLargeSolo(t *testing.T) *solo {
+	s := soloOf(t, 3, configOf(3, 0, largeLimits(), 1))
 	s.elect(1)
 	return s
 }
@@ -28,7 +28,7 @@ func (s *solo) reconfigure(m Members) {
 // B-44f: if two membership changes replace the same configuration, the second one to be chosen is a
 // no-op on every node, and its proposer is told so. Otherwise the first change would be lost.
 func TestSecondConflictingMembershipChangeIsANoOp(t *testing.T) {
-	s := newRoomy(t)
+	s := newLargeSolo(t)
 	first, second := members(t, 0, 1, 3), members(t, 0, 1, 4)
 	for i, m := range []Members{first, second} {
 		slot, ref := s.r.Reconfigure(1, &m)
@@ -43,7 +43,7 @@ func TestSecondConflictingMembershipChangeIsANoOp(t *testing.T) {
 		s.out.Fates)
 	want := Governed{From: 1 + 8, Era: 2, Members: first}
 	require.Equal(t, want, s.r.Era())
-	other := soloOf(t, 3, configOf(3, 2, roomyLimits(), 1))
+	other := soloOf(t, 3, configOf(3, 2, largeLimits(), 1))
 	other.chosen(0, s.out.Chosen...)
 	require.Equal(t, want, other.r.Era())
 	require.EqualValues(t, 1, other.r.Counter(Superseding))
@@ -55,7 +55,7 @@ func TestSecondConflictingMembershipChangeIsANoOp(t *testing.T) {
 // is chosen by a quorum of its own configuration, even if newer ones are known.
 func TestSlotIsChosenByTheQuorumOfItsOwnConfiguration(t *testing.T) {
 	begin := func() *solo {
-		s := newRoomy(t)
+		s := newLargeSolo(t)
 		s.reconfigure(members(t, 0, 3, 4))
 		s.promise(3, s.emptyPromise())
 		s.offer(8) // slots 2 to 9; the new configuration begins with 9
@@ -78,7 +78,7 @@ func TestSlotIsChosenByTheQuorumOfItsOwnConfiguration(t *testing.T) {
 // B-44: no Accept message or record spans two configurations, because their voters differ. An
 // acceptor rejects a message that does.
 func TestAcceptsAndRecordsNeverSpanTwoConfigurations(t *testing.T) {
-	s := newRoomy(t)
+	s := newLargeSolo(t)
 	s.reconfigure(members(t, 0, 3, 4))
 	s.promise(3, s.emptyPromise())
 	s.offer(5)
@@ -106,7 +106,7 @@ func TestAcceptsAndRecordsNeverSpanTwoConfigurations(t *testing.T) {
 		require.EqualValues(t, 1+to/3, got[0].Era)
 	}
 
-	acceptor := soloOf(t, 3, configOf(3, 1, roomyLimits(), 1))
+	acceptor := soloOf(t, 3, configOf(3, 1, largeLimits(), 1))
 	acceptor.chosen(0, configuration(1, members(t, 0, 1, 3)))
 	for name, corrupt := range map[string]func(m *Message){
 		"across": func(m *Message) {},
@@ -120,23 +120,23 @@ func TestAcceptsAndRecordsNeverSpanTwoConfigurations(t *testing.T) {
 		m := acceptor.accept(0, NewBallot(5, 1, 0), 8, 1, "x", "y")
 		corrupt(&m)
 		acceptor.step(m)
-		require.Zero(t, acceptor.r.acceptor.voted, name)
+		require.Zero(t, acceptor.r.acceptor.highestVoted, name)
 	}
 	require.EqualValues(t, 3, acceptor.r.Counter(DropEra))
-	removed := soloOf(t, 3, configOf(3, 2, roomyLimits(), 1))
+	removed := soloOf(t, 3, configOf(3, 2, largeLimits(), 1))
 	removed.chosen(0, configuration(1, members(t, 0, 1, 3)))
 	removed.persist()
 	m := removed.accept(0, NewBallot(5, 1, 0), 9, 1, "x")
 	m.Era = 2
 	removed.step(m)
-	require.Zero(t, removed.r.acceptor.voted, "a non-member must not vote")
+	require.Zero(t, removed.r.acceptor.highestVoted, "a non-member must not vote")
 }
 
 // B-44a: a configuration chosen in slot i takes effect at slot i+α, where α is Limits.Window. A
 // leader therefore does not propose in slot i+α until it has applied slot i.
 func TestLeaderProposesAtMostOneWindowAheadOfApply(t *testing.T) {
 	for _, alpha := range []int{1, 2, 4} {
-		limits := roomyLimits()
+		limits := largeLimits()
 		limits.Window, limits.BatchEntries = alpha, 1
 		s := soloOf(t, 3, configOf(3, 0, limits, 1))
 		s.elect(1)
@@ -163,7 +163,7 @@ func TestLeaderProposesAtMostOneWindowAheadOfApply(t *testing.T) {
 // B-44b: phase 1 needs a prepare quorum in every configuration that governs an undecided slot.
 func TestPhase1NeedsAQuorumInEveryActiveConfiguration(t *testing.T) {
 	for _, order := range [][]NodeID{{1, 2, 3}, {3, 4, 2}} {
-		s := soloOf(t, 3, configOf(3, 0, roomyLimits(), 1))
+		s := soloOf(t, 3, configOf(3, 0, largeLimits(), 1))
 		s.chosen(1, configuration(1, members(t, 0, 3, 4)))
 		require.Equal(t, Taken, s.r.Campaign())
 		s.persist()
@@ -181,7 +181,7 @@ func TestPhase1NeedsAQuorumInEveryActiveConfiguration(t *testing.T) {
 // that configuration. It requests the promises immediately, and meanwhile keeps proposing in the
 // slots of the old one.
 func TestLeaderRunsPhase1BeforeUsingANewConfiguration(t *testing.T) {
-	s := newRoomy(t)
+	s := newLargeSolo(t)
 	m := members(t, 0, 3, 4)
 	_, ref := s.r.Reconfigure(1, &m)
 	require.Equal(t, Taken, ref)
@@ -207,7 +207,7 @@ func TestLeaderRunsPhase1BeforeUsingANewConfiguration(t *testing.T) {
 // If a member of a new configuration reports an accepted entry, the leader proposes that entry
 // again instead of a new command.
 func TestEntryReportedByANewMemberIsProposedAgain(t *testing.T) {
-	s := newRoomy(t)
+	s := newLargeSolo(t)
 	s.reconfigure(members(t, 0, 3, 4))
 	s.offer(7)
 	s.step(s.accepted(2, 2, 5))
@@ -226,9 +226,9 @@ func TestEntryReportedByANewMemberIsProposedAgain(t *testing.T) {
 // The number of pending configurations is limited. A leader refuses to propose another one, and one
 // that is chosen anyway is a no-op on every node.
 func TestAtMostSixConfigurationsArePending(t *testing.T) {
-	s := newRoomy(t)
+	s := newLargeSolo(t)
 	sets := []Members{members(t, 0, 1, 2), members(t, 0, 1, 2, 3)}
-	for i := range maxPending {
+	for i := range maxPendingEras {
 		s.reconfigure(sets[i%2])
 	}
 	require.EqualValues(t, 7, s.r.Era().Era)
@@ -254,11 +254,11 @@ func TestIncarnationBelongsToOneDiskForever(t *testing.T) {
 		require.NoError(t, err)
 		return m
 	}
-	s := newRoomy(t)
+	s := newLargeSolo(t)
 	check := func(when string, want map[Member]Refusal) {
 		for member, ref := range want {
 			m := with(member)
-			require.Equal(t, ref == Taken, s.r.eras.mayFollow(&m), "%s: %v", when, member)
+			require.Equal(t, ref == Taken, s.r.eras.validSuccessor(&m), "%s: %v", when, member)
 			_, got := s.r.Reconfigure(s.r.Era().Era, &m)
 			require.Equal(t, ref, got, "%s: %v", when, member)
 		}
@@ -317,7 +317,7 @@ func TestDifferentLimitsOrQuorumsGiveDifferentClusterIDs(t *testing.T) {
 // A new member that is short of memory cannot vote in the slots before its configuration. Sending
 // it a later slot after each reply would only get the same reply again.
 func TestFullPeerGetsNoResendBeforeItsConfigurationBegins(t *testing.T) {
-	s := newRoomy(t)
+	s := newLargeSolo(t)
 	s.reconfigure(members(t, 0, 3, 4))
 	s.promise(3, s.emptyPromise())
 	s.offer(8) // slots 2 to 9; the new configuration begins with 9

@@ -44,58 +44,59 @@ func (x *Excerpt) Take() []byte {
 // Resume records the current state of r, which must have been started. Call it before recording any
 // input. epoch is the wall-clock time of the replica's time 0, in microseconds since 1970.
 func (x *Excerpt) Resume(r *Replica, epoch int64) {
-	at := x.begin(eventResume)
+	at := x.beginEvent(eventResume)
 	x.Transcript = appendWords(x.Transcript, 0, uint64(epoch))
 	x.Open(&r.config)
-	m := image{b: x.Transcript}
+	m := stateCodec{buf: x.Transcript}
 	m.replica(r)
-	x.Transcript = m.b
-	order.PutUint64(m.b[at:], digestBytes(m.b[at+8:]))
-	x.end(at)
+	x.Transcript = m.buf
+	byteOrder.PutUint64(m.buf[at:], digestBytes(m.buf[at+8:]))
+	x.endEvent(at)
 }
 
 // Step records a received message.
 func (x *Excerpt) Step(now Time, m *Message) {
-	at, head := x.begin(eventBareStep), *m
+	at, head := x.beginEvent(eventBareStep), *m
 	head.Entries = nil
-	b := AppendMessage(order.AppendUint64(x.Transcript, uint64(now)), &head)
-	x.Transcript = appendAllBare(b, m.Entries)
-	x.end(at)
+	b := AppendMessage(byteOrder.AppendUint64(x.Transcript, uint64(now)), &head)
+	x.Transcript = appendEntryHeaders(b, m.Entries)
+	x.endEvent(at)
 }
 
 // Propose records a call to Propose, whether or not the command was taken.
 func (x *Excerpt) Propose(e *Entry) {
 	if x.proposeTo == 0 || x.proposeTo != len(x.Transcript) {
-		x.proposeFrom, x.last = x.begin(eventBarePropose), Entry{}
+		x.proposeFrom, x.last = x.beginEvent(eventBarePropose), Entry{}
 	}
-	x.Transcript = appendBare(x.Transcript, e, &x.last)
+	x.Transcript = appendEntryHeader(x.Transcript, e, &x.last)
 	x.proposeTo = len(x.Transcript)
-	x.end(x.proposeFrom)
+	x.endEvent(x.proposeFrom)
 }
 
 // Supplied records a call to [Replica.Supplied]: the entries that were read from disk for a peer,
 // and the message that the replica built from them. made is nil if it built no message.
 func (x *Excerpt) Supplied(s *Supply, entries []Entry, made *Message) {
-	at, digest := x.begin(eventBareSupplied), uint64(0)
+	at, digest := x.beginEvent(eventBareSupplied), uint64(0)
 	if made != nil {
 		digest = made.digest(0)
 	}
-	x.Transcript = appendAllBare(s.appendTo(order.AppendUint64(x.Transcript, digest)), entries)
-	x.end(at)
+	x.Transcript = appendEntryHeaders(s.appendTo(byteOrder.AppendUint64(x.Transcript, digest)),
+		entries)
+	x.endEvent(at)
 }
 
 // Drain records a digest of the output of a Drain.
-func (x *Excerpt) Drain(o *Output) { x.number(eventCheckedDrain, o.digest()) }
+func (x *Excerpt) Drain(o *Output) { x.appendNumberEvent(eventCheckedDrain, o.digest()) }
 
-func appendAllBare(dst []byte, entries []Entry) []byte {
+func appendEntryHeaders(dst []byte, entries []Entry) []byte {
 	var last Entry
 	for i := range entries {
-		dst = appendBare(dst, &entries[i], &last)
+		dst = appendEntryHeader(dst, &entries[i], &last)
 	}
 	return dst
 }
 
-func appendBare(dst []byte, e, last *Entry) []byte {
+func appendEntryHeader(dst []byte, e, last *Entry) []byte {
 	size := uint64(len(e.Data)) << 1
 	if last.Seq++; e.Kind == Value && e.Client == last.Client && e.Seq == last.Seq {
 		return binary.AppendUvarint(dst, size)
@@ -110,23 +111,23 @@ func appendBare(dst []byte, e, last *Entry) []byte {
 	return dst
 }
 
-// bare decodes an entry that appendBare encoded without its payload. It gives a command a payload
-// of the original length, filled with zeros.
-func (m *image) bare(e *Entry) {
+// entryHeader decodes an entry that appendEntryHeader encoded without its payload. It gives a
+// command a payload of the original length, filled with zeros.
+func (m *stateCodec) entryHeader(e *Entry) {
 	p, head := m.player, m.word(0)
-	*e = Entry{Kind: Value, Client: m.last.Client, Seq: m.last.Seq + 1}
+	*e = Entry{Kind: Value, Client: m.lastEntry.Client, Seq: m.lastEntry.Seq + 1}
 	if head&1 != 0 {
-		walk(m, &e.Kind)
-		walk(m, &e.Client, &e.Seq)
+		codeInts(m, &e.Kind)
+		codeInts(m, &e.Client, &e.Seq)
 	}
-	m.last = *e
+	m.lastEntry = *e
 	switch size := head >> 1; {
 	case e.Kind != Configure:
 		e.Data = p.zeros[:min(size, uint64(len(p.zeros)))] // an oversized command stays oversized
-	case size <= uint64(len(m.b)):
-		e.Data, m.b = m.b[:size], m.b[size:]
+	case size <= uint64(len(m.buf)):
+		e.Data, m.buf = m.buf[:size], m.buf[size:]
 	default:
-		m.bad = true
+		m.invalid = true
 	}
 }
 
@@ -141,49 +142,50 @@ type Comparison struct {
 }
 
 // Comparison returns the result of comparing the decisions replayed so far.
-func (p *Player) Comparison() Comparison { return p.compared }
+func (p *Player) Comparison() Comparison { return p.comparison }
 
 var errImage = errors.New("paxos: transcript: the image of the replica is damaged")
 
-func (p *Player) resume(b []byte) error {
+func (p *Player) playResume(b []byte) error {
 	const fixed = 8 + 8 + eventHeaderBytes
-	if len(b) < fixed || order.Uint64(b) != digestBytes(b[8:]) {
+	if len(b) < fixed || byteOrder.Uint64(b) != digestBytes(b[8:]) {
 		return errImage
 	}
-	end := fixed + uint64(order.Uint32(b[fixed-4:]))
+	end := fixed + uint64(byteOrder.Uint32(b[fixed-4:]))
 	if end > uint64(len(b)) {
 		return errImage
 	}
 	kind := b[fixed-eventHeaderBytes]
-	if err := p.open(kind, b[fixed:end]); err != nil {
+	if err := p.playOpen(kind, b[fixed:end]); err != nil {
 		return err
 	}
-	p.compared.Images++
-	p.compared.Epoch = int64(order.Uint64(b[8:]))
-	p.zeros = reuse(p.zeros, p.replica.log.limits.largest()+1)
-	m := image{b: b[end:], player: p, old: kind != eventOpen6}
-	if m.replica(p.replica); m.bad || len(m.b) > 0 {
+	p.comparison.Images++
+	p.comparison.Epoch = int64(byteOrder.Uint64(b[8:]))
+	p.zeros = reuseSlice(p.zeros, p.replica.log.limits.maxPayload()+1)
+	m := stateCodec{buf: b[end:], player: p, oldFormat: kind != eventOpen6}
+	if m.replica(p.replica); m.invalid || len(m.buf) > 0 {
 		return errImage
 	}
 	p.now = p.replica.now
 	return nil
 }
 
-// bareEntries decodes all of b as the entries of one message, recorded without their payloads.
-func (p *Player) bareEntries(b []byte) ([]Entry, error) {
-	m, n := image{b: b, player: p}, 0
-	for ; len(m.b) > 0 && n < len(p.arena); n++ {
-		m.bare(&p.arena[n])
+// decodeEntryHeaders decodes all of b as the entries of one message, recorded without their
+// payloads.
+func (p *Player) decodeEntryHeaders(b []byte) ([]Entry, error) {
+	m, n := stateCodec{buf: b, player: p}, 0
+	for ; len(m.buf) > 0 && n < len(p.arena); n++ {
+		m.entryHeader(&p.arena[n])
 	}
-	if m.bad || len(m.b) > 0 {
+	if m.invalid || len(m.buf) > 0 {
 		return nil, errEventBody
 	}
 	return p.arena[:n], nil
 }
 
-func (p *Player) barePropose(b []byte) error {
-	for m := (image{b: b, player: p}); len(m.b) > 0; {
-		if m.bare(&p.arena[0]); m.bad {
+func (p *Player) playBarePropose(b []byte) error {
+	for m := (stateCodec{buf: b, player: p}); len(m.buf) > 0; {
+		if m.entryHeader(&p.arena[0]); m.invalid {
 			return errEventBody
 		}
 		p.replica.Propose(&p.arena[0])
@@ -191,11 +193,11 @@ func (p *Player) barePropose(b []byte) error {
 	return nil
 }
 
-func (p *Player) bareSupplied(b []byte) error {
+func (p *Player) playBareSupplied(b []byte) error {
 	if len(b) < 8+supplyBytes {
 		return errEventBody
 	}
-	entries, err := p.bareEntries(b[8+supplyBytes:])
+	entries, err := p.decodeEntryHeaders(b[8+supplyBytes:])
 	if err != nil {
 		return err
 	}
@@ -204,12 +206,12 @@ func (p *Player) bareSupplied(b []byte) error {
 	if p.replica.Supplied(&s, entries, &m) {
 		digest = m.digest(0)
 	}
-	p.compare(digest, order.Uint64(b))
+	p.compareDigests(digest, byteOrder.Uint64(b))
 	return nil
 }
 
-func (p *Player) compare(played, recorded uint64) {
-	c := &p.compared
+func (p *Player) compareDigests(played, recorded uint64) {
+	c := &p.comparison
 	c.Decisions++
 	if played != recorded {
 		if c.Different++; c.First == 0 {
@@ -219,6 +221,6 @@ func (p *Player) compare(played, recorded uint64) {
 			p.foreign.Different++
 		}
 	}
-	p.buf = order.AppendUint64(p.buf[:0], played)
-	p.sum()
+	p.buf = byteOrder.AppendUint64(p.buf[:0], played)
+	p.updateHash()
 }

@@ -10,9 +10,9 @@ import (
 )
 
 func imageOf(r *Replica) []byte {
-	var m image
+	var m stateCodec
 	m.replica(r)
-	return m.b
+	return m.buf
 }
 
 // excerpts replays a complete recording of a replica, and records it again as a series of Excerpts
@@ -29,7 +29,7 @@ func excerpts(t *testing.T, script []byte, events int, each func([]byte, *Replic
 		}
 	}
 	for i, begun := 0, false; len(script) > 0; i++ {
-		event := script[:eventHeaderBytes+order.Uint32(script[1:])]
+		event := script[:eventHeaderBytes+byteOrder.Uint32(script[1:])]
 		script = script[len(event):]
 		_, err := p.Play(event)
 		require.NoError(t, err)
@@ -59,7 +59,7 @@ func excerpts(t *testing.T, script []byte, events int, each func([]byte, *Replic
 
 // faultyRun returns the transcripts of all nodes in a run with faults or membership changes.
 func faultyRun(t *testing.T, seed int64) (scripts []Transcript) {
-	w := newNetwork(t, 3, roomyLimits(), seed)
+	w := newNetwork(t, 3, largeLimits(), seed)
 	w.record = true
 	for len(w.nodes) < 5 {
 		w.add(DiskID{byte(len(w.nodes) + 1)})
@@ -113,7 +113,7 @@ func TestExcerptsOfEarlierVersionsStillReplay(t *testing.T) {
 		require.Positive(t, p.Comparison().Decisions)
 		require.Zero(t, p.Comparison().Different)
 		require.Zero(t, p.Foreign().Abandoned)
-		require.Equal(t, version == "5", p.Replica().acceptor.lost != nil)
+		require.Equal(t, version == "5", p.Replica().acceptor.lostVotes != nil)
 	}
 }
 
@@ -171,13 +171,13 @@ func TestCorruptStateImageNeitherCrashesNorHangs(t *testing.T) {
 	refused := 0
 	for _, b := range byRole {
 		const open = eventHeaderBytes + 16
-		end := eventHeaderBytes + int(order.Uint32(b[1:]))
-		for at := open + eventHeaderBytes + int(order.Uint32(b[open+1:])); at < end; {
+		end := eventHeaderBytes + int(byteOrder.Uint32(b[1:]))
+		for at := open + eventHeaderBytes + int(byteOrder.Uint32(b[open+1:])); at < end; {
 			_, size := binary.Uvarint(b[at:])
 			size = max(size, 1)
 			wrong := slices.Concat(b[:at], binary.AppendUvarint(nil, 1<<50+77), b[at+size:end])
-			order.PutUint32(wrong[1:], uint32(len(wrong)-eventHeaderBytes))
-			order.PutUint64(wrong[eventHeaderBytes:], digestBytes(wrong[eventHeaderBytes+8:]))
+			byteOrder.PutUint32(wrong[1:], uint32(len(wrong)-eventHeaderBytes))
+			byteOrder.PutUint64(wrong[eventHeaderBytes:], digestBytes(wrong[eventHeaderBytes+8:]))
 			if _, err := NewPlayer(1 << 20).Play(append(wrong, b[end:]...)); err != nil {
 				require.ErrorIs(t, err, errImage)
 				refused++

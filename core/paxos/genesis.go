@@ -97,7 +97,7 @@ func (g *Genesis) AppendTo(dst []byte) []byte {
 	for _, n := range [...]int{
 		l.Window, l.EntryBytes, l.WindowBytes, l.BatchEntries, l.BatchBytes,
 	} {
-		dst = order.AppendUint64(dst, uint64(n))
+		dst = byteOrder.AppendUint64(dst, uint64(n))
 	}
 	return dst
 }
@@ -121,7 +121,7 @@ func DecodeGenesis(b []byte, g *Genesis) (int, error) {
 	g.Prepare, g.Accept = int(b[0]), int(b[1])
 	var limits [5]int
 	for i := range limits {
-		v := order.Uint64(b[2+8*i:])
+		v := byteOrder.Uint64(b[2+8*i:])
 		if v > maxWindowBytes {
 			return 0, errGenesisEncoding
 		}

@@ -67,7 +67,7 @@ func (w *network) reconfigure(nd *node, prepare, accept int, ids ...NodeID) Refu
 	return ref
 }
 
-func (w *network) fate(nd *node, f Fate) {
+func (w *network) recordOutcome(nd *node, f Fate) {
 	id := f.Seq
 	if f.Kind == Configure {
 		id = f.Seq<<32 | f.Client
@@ -152,8 +152,8 @@ func (w *network) describe() string {
 			"next %d refill %d match %v "+
 			"catchup %d..%d unanswered %d lsn %d/%d",
 			nd.id, r.Role(), r.Ballot(), r.Promised(), r.Prefix(), nd.executed, r.proposer.next,
-			r.reproposeTo, r.proposer.match[:len(w.nodes)], r.catchup.from,
-			r.catchup.to, r.catchup.unansweredFetches, r.Durable(), r.Written())
+			r.reproposeTo, r.proposer.match[:len(w.nodes)], r.catchup.peer,
+			r.catchup.peerPrefix, r.catchup.unansweredFetches, r.Durable(), r.Written())
 	}
 	return s
 }

@@ -66,7 +66,7 @@ func (w *network) wipe(nd *node) {
 
 func (w *network) crash(nd *node) {
 	nd.up = false
-	nd.life++
+	nd.restarts++
 	keep := nd.durable
 	// some records may have reached the disk without being reported as durable
 	if len(nd.log) > keep {
@@ -108,7 +108,7 @@ func (w *network) supply(nd *node, s *Supply) {
 		}
 		w.must(found != nil, "the log lacks chosen slot %d", slot)
 		entries = append(entries, *found)
-		if !w.limits.batch(entries) {
+		if !w.limits.validBatch(entries) {
 			entries = entries[:len(entries)-1]
 			break
 		}
@@ -118,7 +118,7 @@ func (w *network) supply(nd *node, s *Supply) {
 	if w.record {
 		nd.script.Supplied(s, entries)
 		nd.hash.buf = AppendMessage(nd.hash.buf[:0], &m)
-		nd.hash.sum()
+		nd.hash.updateHash()
 	}
 	w.post(&m)
 }

@@ -35,44 +35,44 @@ func configOf(n int, id NodeID, limits Limits, seed uint64) Config {
 // from their logs. Whenever a node executes a slot, the network checks that slots are executed in
 // order and that all nodes agree on the entry.
 type network struct {
-	t           testing.TB
-	seed        int64
-	rng         *rand.Rand
-	now         Time
-	limits      Limits
-	spec        clusterSpec
-	n           int
-	nodes       []*node
-	queue       []event
-	log         [][]byte // the agreed log, indexed by slot-1
-	acked       map[uint64]Slot
-	taken       map[uint64]bool
-	loss        int // percent
-	dup         int
-	spread      Time                        // maximum message delay
-	sync        Time                        // maximum duration of a disk sync
-	rate        uint64                      // link throughput in bytes per second; 0 is unlimited
-	busy        [MaxNodes][MaxNodes]Time    // when each link's send queue will be empty
-	told        [MaxNodes][MaxNodes]int     // queue length last reported to each node for each link
-	spy         func(m *Message)            // called for every message sent
-	fifo        bool                        // connections deliver messages in order
-	last        [MaxNodes][MaxNodes][2]Time // arrival time of each connection's last message
-	cut         func(from, to NodeID) bool
-	sent        map[Kind]int
-	seq         uint64
-	delay       [MaxNodes]Time // Config.Delay of each node
-	stalled     NodeSet        // nodes whose disk writes never finish
-	clockFaults bool           // enables clock jumps, pauses and one-way links
-	longest     int            // maximum command size
-	tamper      func(m *Message)
-	record      bool
-	eras        map[Era]Governed // each chosen configuration, as first reported by any node
-	offers      []Governed       // proposed configurations; Era names the one that each replaces
-	wiped       int              // number of disks wiped
-	reads       int              // number of confirmed reads
-	leased      int              // number of reads confirmed by a lease
-	lease       Time
-	events      int // deliveries, syncs and ticks
+	t             testing.TB
+	seed          int64
+	rng           *rand.Rand
+	now           Time
+	limits        Limits
+	spec          clusterSpec
+	n             int
+	nodes         []*node
+	queue         []event
+	log           [][]byte // the agreed log, indexed by slot-1
+	acked         map[uint64]Slot
+	taken         map[uint64]bool
+	loss          int // percent
+	dup           int
+	spread        Time                        // maximum message delay
+	sync          Time                        // maximum duration of a disk sync
+	rate          uint64                      // link throughput in bytes per second; 0 is unlimited
+	busy          [MaxNodes][MaxNodes]Time    // when each link's send queue will be empty
+	reportedQueue [MaxNodes][MaxNodes]int     // queue lengths last reported to each node
+	spy           func(m *Message)            // called for every message sent
+	fifo          bool                        // connections deliver messages in order
+	last          [MaxNodes][MaxNodes][2]Time // arrival time of each connection's last message
+	cut           func(from, to NodeID) bool
+	sent          map[Kind]int
+	seq           uint64
+	delay         [MaxNodes]Time // Config.Delay of each node
+	stalled       NodeSet        // nodes whose disk writes never finish
+	clockFaults   bool           // enables clock jumps, pauses and one-way links
+	longest       int            // maximum command size
+	tamper        func(m *Message)
+	record        bool
+	eras          map[Era]Governed // each chosen configuration, as first reported by any node
+	offers        []Governed       // proposed configurations; Era names the one that each replaces
+	wiped         int              // number of disks wiped
+	reads         int              // number of confirmed reads
+	leased        int              // number of reads confirmed by a lease
+	lease         Time
+	events        int // deliveries, syncs and ticks
 }
 
 // A clusterSpec describes the cluster that a simulation starts with: the number of members, the
@@ -89,7 +89,7 @@ type node struct {
 	up          bool
 	log         []Record // the durable records, followed by the unsynced ones
 	durable     int
-	life        int // number of restarts
+	restarts    int // number of restarts
 	executed    Slot
 	wakeAt      Time
 	out         *Output
@@ -112,12 +112,12 @@ type pendingRead struct {
 }
 
 type event struct {
-	at   Time
-	to   NodeID
-	life int // for a sync, the node's restart count when it began
-	lsn  LSN
-	msg  []byte
-	snap *Record // a snapshot to install
+	at       Time
+	to       NodeID
+	restarts int // for a sync, the node's restart count when it began
+	lsn      LSN
+	msg      []byte
+	snap     *Record // a snapshot to install
 }
 
 func newNetwork(t testing.TB, n int, limits Limits, seed int64) *network {
@@ -151,7 +151,7 @@ func (w *network) must(ok bool, what string, args ...any) {
 }
 
 func (w *network) start(nd *node) {
-	c := configOf(w.n, nd.id, w.limits, uint64(w.seed)+uint64(nd.life)*7919)
+	c := configOf(w.n, nd.id, w.limits, uint64(w.seed)+uint64(nd.restarts)*7919)
 	c.Genesis.Prepare, c.Genesis.Accept = w.spec.prepare, w.spec.accept
 	c.Disk = nd.disk
 	if c.Disk != c.Genesis.Founders[nd.id] || c.Disk == (DiskID{}) {
@@ -206,13 +206,13 @@ func (w *network) drain(nd *node) {
 	for {
 		w.must(nd.r.workPending || !nd.r.hasWork(),
 			"node %d has work, but workPending is not set", nd.id)
-		w.carries(nd)
+		w.reportLinks(nd)
 		nd.out = nd.r.Drain()
 		o := nd.out
 		if w.record {
 			nd.script.Drain()
 			nd.hash.buf = o.AppendTo(nd.hash.buf[:0])
-			nd.hash.sum()
+			nd.hash.updateHash()
 		}
 		for i := range o.Send {
 			w.post(&o.Send[i])
@@ -224,7 +224,7 @@ func (w *network) drain(nd *node) {
 			nd.log = append(nd.log, rec)
 		}
 		if o.Sync {
-			w.push(event{at: w.now + w.after(w.sync), to: nd.id, life: nd.life,
+			w.push(event{at: w.now + w.after(w.sync), to: nd.id, restarts: nd.restarts,
 				lsn: nd.log[len(nd.log)-1].LSN})
 		}
 		for i := range o.Chosen {
@@ -237,7 +237,7 @@ func (w *network) drain(nd *node) {
 			nd.r.Applied(nd.executed)
 		}
 		for _, f := range o.Fates {
-			w.fate(nd, f)
+			w.recordOutcome(nd, f)
 		}
 		for i := range o.Reads {
 			w.answer(nd, &o.Reads[i])
@@ -287,7 +287,7 @@ func (w *network) post(m *Message) {
 		if w.rng.Intn(100) >= w.loss {
 			at := w.crossed(m, len(b)) + w.after(w.spread)
 			if w.fifo {
-				last := &w.last[m.From][m.To][flag(m.isControl())]
+				last := &w.last[m.From][m.To][boolToWord(m.isControl())]
 				at = max(at, *last+1)
 				*last = at
 			}
@@ -313,12 +313,12 @@ func (w *network) crossed(m *Message, bytes int) Time {
 	return *busy
 }
 
-// carries tells the replica of nd how many bytes are queued on each of its outgoing links.
-func (w *network) carries(nd *node) {
+// reportLinks tells the replica of nd how many bytes are queued on each of its outgoing links.
+func (w *network) reportLinks(nd *node) {
 	for n := range w.nodes {
 		queued := int(uint64(max(w.busy[nd.id][n]-w.now, 0)) * w.rate / 1_000_000_000)
-		if told := &w.told[nd.id][n]; queued != *told {
-			*told = queued
+		if reported := &w.reportedQueue[nd.id][n]; queued != *reported {
+			*reported = queued
 			if w.record {
 				nd.script.Carries(NodeID(n), w.rate, queued)
 			}
@@ -397,7 +397,7 @@ func (w *network) handle(e event) {
 		w.install(nd, e.snap)
 		return
 	}
-	if !nd.up || e.snap != nil || e.msg == nil && e.life != nd.life {
+	if !nd.up || e.snap != nil || e.msg == nil && e.restarts != nd.restarts {
 		return
 	}
 	if e.msg == nil && w.stalled.Has(nd.id) {

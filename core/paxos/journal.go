@@ -4,13 +4,13 @@ package paxos
 // between two calls to Drain are merged into one record, up to the batch limits.
 type journal struct {
 	lsn           LSN // LSN of the newest record
-	sealed        LSN // LSN of the last record that Drain returned
+	sealedLSN     LSN // LSN of the last record that Drain returned
 	durable       LSN
 	waiting       []Record // records for the next Drain, which fills in Chosen and Entries
 	bytes         int      // payload size of the last waiting record
 	loggedPrefix  Slot     // the chosen prefix stored in the last record
 	delivered     Slot     // the last slot that Drain delivered
-	floor         Ballot   // the promise in a segment header; later records may have lower ballots
+	headerPromise Ballot   // the promise in a segment header; later records may have lower ballots
 	idle          bool     // Drain has returned no record since the last heartbeat
 	formatted     bool
 	format        [2][]Entry // this disk's identity; two buffers, as the caller may still use one
@@ -19,26 +19,29 @@ type journal struct {
 	eras          *eras
 }
 
-// maxWaiting returns the maximum number of records that can wait for a Drain.
-func maxWaiting(l *Limits) int { return 2*(l.Window/l.BatchEntries) + 32 }
+// maxWaitingRecords returns the maximum number of records that can wait for a Drain.
+func maxWaitingRecords(l *Limits) int { return 2*(l.Window/l.BatchEntries) + 32 }
 
 // init resets j to the journal of an empty log.
 func (j *journal) init(c *Config, all *eras) {
 	*j = journal{
-		waiting: reuse(j.waiting, maxWaiting(&c.Genesis.Limits))[:0],
+		waiting: reuseSlice(j.waiting, maxWaitingRecords(&c.Genesis.Limits))[:0],
 		format:  j.format,
 		limits:  c.Genesis.Limits,
 		eras:    all,
 	}
 	for i := range j.format {
-		e := reuse(j.format[i], 1)
-		e[0] = Entry{Kind: Configure, Data: c.format(reuse(e[0].Data, maxFormatBytes)[:0])}
+		e := reuseSlice(j.format[i], 1)
+		e[0] = Entry{
+			Kind: Configure, Data: c.appendFormat(reuseSlice(e[0].Data, maxFormatBytes)[:0]),
+		}
 		j.format[i] = e
 	}
 }
 
-// formatLife is the offset of the incarnation in a Format record's payload, after the node ID.
-const formatLife = 1
+// incarnationOffset is the offset of the incarnation in a Format record's payload, after the node
+// ID.
+const incarnationOffset = 1
 
 // formatEntries returns the single entry of a Format record, which holds this disk's identity.
 func (j *journal) formatEntries() []Entry { return j.format[j.currentFormat] }
@@ -47,7 +50,7 @@ func (j *journal) formatEntries() []Entry { return j.format[j.currentFormat] }
 func (j *journal) setIncarnation(life Life) {
 	from, to := j.formatEntries()[0].Data, j.format[1-j.currentFormat][0].Data
 	copy(to, from)
-	order.PutUint16(to[formatLife:], uint16(life))
+	byteOrder.PutUint16(to[incarnationOffset:], uint16(life))
 	j.currentFormat = 1 - j.currentFormat
 }
 
@@ -95,7 +98,7 @@ func (j *journal) recordFor(k Kind, b Ballot, s Slot, bytes int) LSN {
 		// Never extend a record that covers no slots. Such a record only states the chosen prefix
 		// or that a snapshot was installed (see Record.Mark), and adding entries would erase that
 		// meaning.
-		if p.Kind == k && (k == Chosen || !j.eras.starts(s)) && p.Ballot == b && p.Span.Hi == s &&
+		if p.Kind == k && (k == Chosen || !j.eras.startsAt(s)) && p.Ballot == b && p.Span.Hi == s &&
 			p.Span.Lo < s &&
 			p.Span.Len() < uint64(j.limits.BatchEntries) && j.bytes+bytes <= j.limits.BatchBytes {
 			return p.LSN
@@ -122,10 +125,10 @@ func (j *journal) put(k Kind, b Ballot, s Slot, bytes int, lsn LSN) {
 	p.Ballot, p.Span, j.bytes = b, Span{s, s + 1}, bytes
 }
 
-// fitting returns the leading entries that still fit in the last waiting record, and their total
-// size. The entries are for the slots starting at s, which must directly follow that record and
-// belong to the same configuration.
-func (j *journal) fitting(s Slot, entries []Entry) (taken []Entry, bytes int) {
+// entriesThatFit returns the leading entries that still fit in the last waiting record, and their
+// total size. The entries are for the slots starting at s, which must directly follow that record
+// and belong to the same configuration.
+func (j *journal) entriesThatFit(s Slot, entries []Entry) (taken []Entry, bytes int) {
 	p := &j.waiting[len(j.waiting)-1]
 	slotsLeft := min(j.limits.BatchEntries-int(p.Span.Len()),
 		int(j.loggedPrefix+Slot(j.limits.Window)+1-s))
@@ -186,7 +189,7 @@ func (r *Replica) Replay(rec *Record) error {
 		return err
 	}
 	j.lsn = max(j.lsn, rec.LSN)
-	j.sealed, j.durable, r.log.sealed = j.lsn, j.lsn, j.lsn
+	j.sealedLSN, j.durable, r.log.sealedLSN = j.lsn, j.lsn, j.lsn
 	r.outbox.Persisted(j.lsn)
 	if rec.Kind == Chosen && len(rec.Entries) > 0 {
 		// Advance the chosen prefix over these entries even if rec.Chosen is lower. When several
@@ -229,19 +232,20 @@ func (r *Replica) replayFormat(rec *Record) error {
 	if len(rec.Entries) != 1 {
 		return errFormat
 	}
-	const after = formatLife + 2
+	const after = incarnationOffset + 2
 	own, data := j.formatEntries()[0].Data, rec.Entries[0].Data
-	if len(data) != len(own) || string(data[:formatLife]) != string(own[:formatLife]) ||
+	if len(data) != len(own) ||
+		string(data[:incarnationOffset]) != string(own[:incarnationOffset]) ||
 		string(data[after:]) != string(own[after:]) {
 		return errFormat
 	}
-	switch life := Life(order.Uint16(data[formatLife:])); {
+	switch life := Life(byteOrder.Uint16(data[incarnationOffset:])); {
 	case life < r.config.Life:
 		return errFormat
 	case life > r.incarnation: // the disk was assigned an incarnation after it was created
 		r.setIncarnation(life)
 	}
-	j.floor = max(j.floor, rec.Ballot)
+	j.headerPromise = max(j.headerPromise, rec.Ballot)
 	j.formatted = true
 	return nil
 }
@@ -260,7 +264,7 @@ func (r *Replica) replayEntries(rec *Record) error {
 		// A vote implies a promise, which may have no record of its own. Without this, the node
 		// could accept a lower ballot after the restart (B-06).
 		r.acceptor.promise(rec.Ballot, rec.LSN)
-		r.acceptor.voted = max(r.acceptor.voted, rec.Ballot)
+		r.acceptor.highestVoted = max(r.acceptor.highestVoted, rec.Ballot)
 	}
 	for i := range rec.Entries {
 		s, e := rec.Span.Lo+Slot(i), &rec.Entries[i]

@@ -47,8 +47,8 @@ func TestSlotIsLoggedAsChosenBeforeItsMemoryIsReused(t *testing.T) {
 	require.Zero(t, log[len(log)-1].Chosen, "a longer prefix alone needs no record")
 	s.step(s.accept(1, b, 17, 16, "e"))
 	keep()
-	told := log[len(log)-2]
-	require.Equal(t, Record{Kind: Chosen, LSN: told.LSN, Chosen: 16, Entries: told.Entries}, told)
+	mark := log[len(log)-2]
+	require.Equal(t, Record{Kind: Chosen, LSN: mark.LSN, Chosen: 16, Entries: mark.Entries}, mark)
 	require.Equal(t, Span{17, 18}, log[len(log)-1].Span)
 
 	c := configOf(3, 0, smallLimits(), 1)

@@ -8,10 +8,10 @@ package paxos
 // It counts votes for up to four ballots per slot, and forgets the lowest ballot if there are more.
 // That can delay learning, but cannot lead to a wrong result.
 type Learner struct {
-	members Members
-	log     *ring
-	tallies []tally
-	marks   []Slot // holds s at index s % len(marks) if slot s is chosen and its entry is in log
+	members     Members
+	log         *ring
+	tallies     []tally
+	chosenSlots []Slot // a ring buffer that holds s if slot s is chosen and its entry is in log
 }
 
 // A tally is the set of acceptors that voted in one slot at one ballot.
@@ -43,13 +43,13 @@ func (l *Learner) Renew(members Members, limits Limits) error {
 		return errNoVoters
 	}
 	*l = Learner{
-		members: members,
-		log:     reuseRing(l.log, &limits),
-		tallies: reuse(l.tallies, limits.Window*talliesPerSlot),
-		marks:   reuse(l.marks, limits.Window),
+		members:     members,
+		log:         reuseRing(l.log, &limits),
+		tallies:     reuseSlice(l.tallies, limits.Window*talliesPerSlot),
+		chosenSlots: reuseSlice(l.chosenSlots, limits.Window),
 	}
 	clear(l.tallies)
-	clear(l.marks)
+	clear(l.chosenSlots)
 	return nil
 }
 
@@ -61,7 +61,7 @@ func (l *Learner) Prefix() Slot { return l.log.prefix }
 // below the prefix.
 func (l *Learner) Chosen(s Slot, e *Entry) bool {
 	c := l.log.cell(s)
-	if c == nil || s > l.log.prefix && l.marks[s&l.log.mask] != s {
+	if c == nil || s > l.log.prefix && l.chosenSlots[s&l.log.mask] != s {
 		return false
 	}
 	*e = *l.log.entry(s)
@@ -77,32 +77,32 @@ func (l *Learner) Learn(m *Message) (prefix Slot) {
 	case carries && !l.log.limits.fillsSpan(m), m.Span.Lo == 0, m.Span.Hi < m.Span.Lo:
 		return l.log.prefix
 	case m.Kind == Accepted && m.Ballot != 0 && l.members.Names(m.From, m.Life):
-		l.accepted(m, carries)
+		l.onAccepted(m, carries)
 	case m.Kind == Chosen && carries:
 		for i := range m.Entries {
 			l.store(m.Span.Lo+Slot(i), Certain, &m.Entries[i])
 		}
 	case m.Kind == Chosen:
-		l.certify(m)
+		l.markChosen(m)
 	}
-	l.advance()
+	l.advancePrefix()
 	return l.log.prefix
 }
 
-// accepted counts the votes in one Accepted message.
-func (l *Learner) accepted(m *Message, carries bool) {
-	end := min(m.Span.Hi, l.log.top())
+// onAccepted counts the votes in one Accepted message.
+func (l *Learner) onAccepted(m *Message, carries bool) {
+	end := min(m.Span.Hi, l.log.windowEnd())
 	for s := max(m.Span.Lo, l.log.base+1); s < end; s++ {
 		if carries {
 			l.store(s, m.Ballot, &m.Entries[s-m.Span.Lo])
 		}
-		if l.count(s, m.Ballot, m.From) < l.members.Accept() {
+		if l.countVote(s, m.Ballot, m.From) < l.members.Accept() {
 			continue
 		}
 		// A quorum has voted at this ballot. Any entry accepted at this ballot or a higher one is
 		// the chosen value, but an entry from a lower ballot may not be.
 		if c := l.log.cell(s); c != nil && c.ballot >= m.Ballot {
-			l.marks[s&l.log.mask] = s
+			l.chosenSlots[s&l.log.mask] = s
 		}
 	}
 }
@@ -110,7 +110,7 @@ func (l *Learner) accepted(m *Message, carries bool) {
 // store saves e for slot s unless the slot has an entry with an equal or higher ballot. If b is
 // Certain, it also marks the slot as chosen.
 func (l *Learner) store(s Slot, b Ballot, e *Entry) {
-	if !l.log.open(s) {
+	if !l.log.inWindow(s) {
 		return
 	}
 	if c := l.log.cell(s); c == nil || c.ballot < b {
@@ -119,12 +119,12 @@ func (l *Learner) store(s Slot, b Ballot, e *Entry) {
 		}
 	}
 	if b == Certain {
-		l.marks[s&l.log.mask] = s
+		l.chosenSlots[s&l.log.mask] = s
 	}
 }
 
-// count adds a vote and returns how many acceptors have voted in slot s at ballot b.
-func (l *Learner) count(s Slot, b Ballot, from NodeID) int {
+// countVote adds a vote and returns how many acceptors have voted in slot s at ballot b.
+func (l *Learner) countVote(s Slot, b Ballot, from NodeID) int {
 	i := int(s&l.log.mask) * talliesPerSlot
 	row := l.tallies[i : i+talliesPerSlot]
 	low := &row[0]
@@ -150,20 +150,20 @@ func (l *Learner) count(s Slot, b Ballot, from NodeID) int {
 	return 1
 }
 
-// certify marks as chosen the slots in m.Span whose entries were accepted at exactly m's ballot. An
-// entry from another ballot may differ from the chosen one (B-28).
-func (l *Learner) certify(m *Message) {
-	end := min(m.Span.Hi, l.log.top())
+// markChosen marks as chosen the slots in m.Span whose entries were accepted at exactly m's ballot.
+// An entry from another ballot may differ from the chosen one (B-28).
+func (l *Learner) markChosen(m *Message) {
+	end := min(m.Span.Hi, l.log.windowEnd())
 	for s := max(m.Span.Lo, l.log.base+1); s < end; s++ {
 		if c := l.log.cell(s); c != nil && c.ballot == m.Ballot {
-			l.marks[s&l.log.mask] = s
+			l.chosenSlots[s&l.log.mask] = s
 		}
 	}
 }
 
-// advance moves the chosen prefix over the consecutive slots that are marked as chosen.
-func (l *Learner) advance() {
-	for s := l.log.prefix + 1; l.marks[s&l.log.mask] == s; s++ {
+// advancePrefix moves the chosen prefix over the consecutive slots that are marked as chosen.
+func (l *Learner) advancePrefix() {
+	for s := l.log.prefix + 1; l.chosenSlots[s&l.log.mask] == s; s++ {
 		l.log.prefix = s
 	}
 	l.log.release(l.log.prefix)

@@ -20,16 +20,16 @@ package paxos
 // An acceptor forgets its grants when it restarts, so it starts with a grant to an unknown node. A
 // new configuration ends the leader's lease, because its members have not granted it.
 type lease struct {
-	until    Time   // when this leader's lease expires; 0 if it has none
-	answered uint64 // the last read round that this leader confirmed under its lease
+	expiresAt      Time   // when this leader's lease expires; 0 if it has none
+	confirmedRound uint64 // the last read round that this leader confirmed under its lease
 
-	holder       Ballot // the ballot to which this acceptor last granted a lease; 0 if unknown
-	grantedUntil Time   // this acceptor promises only to the holder's node until this time
-	earlierUntil Time   // it promises to no node until this time, when all earlier grants end
+	holder         Ballot // the ballot to which this acceptor last granted a lease; 0 if unknown
+	grantedUntil   Time   // this acceptor promises only to the holder's node until this time
+	oldGrantsUntil Time   // it promises to no node until this time, when all earlier grants end
 }
 
-// bindsAgainst reports whether the latest grant is unexpired, and is not to the owner of b.
-func (l *lease) bindsAgainst(b Ballot, now Time) bool {
+// blocksBallot reports whether the latest grant is unexpired, and is not to the owner of b.
+func (l *lease) blocksBallot(b Ballot, now Time) bool {
 	return now < l.grantedUntil && (l.holder.Node() != b.Node() || l.holder.Life() != b.Life())
 }
 
@@ -39,8 +39,8 @@ func (r *Replica) grantLease(b Ballot) {
 		return
 	}
 	l := &r.lease
-	if l.bindsAgainst(b, r.now) {
-		l.earlierUntil = l.grantedUntil
+	if l.blocksBallot(b, r.now) {
+		l.oldGrantsUntil = l.grantedUntil
 	}
 	l.holder, l.grantedUntil = b, r.now+r.config.Lease
 }
@@ -48,7 +48,7 @@ func (r *Replica) grantLease(b Ballot) {
 // leasedToOther reports whether a node other than the owner of b may hold an unexpired grant from
 // this acceptor. If so, the acceptor must not promise b yet.
 func (r *Replica) leasedToOther(b Ballot) bool {
-	return r.now < r.lease.earlierUntil || r.lease.bindsAgainst(b, r.now)
+	return r.now < r.lease.oldGrantsUntil || r.lease.blocksBallot(b, r.now)
 }
 
 // releaseLease cancels the lease granted to the leader at ballot b, which has transferred its
@@ -67,7 +67,7 @@ func (r *Replica) usesLeases() bool { return r.config.Lease > 0 && r.standby.wit
 // expires. The round asks the acceptors even though the lease is still running.
 func (r *Replica) renewLease() {
 	if r.usesLeases() && r.reader.n == 0 && r.knowsAllChosen() {
-		r.reader.readsWaiting, r.reader.askPending = true, true
+		r.reader.readsWaiting, r.reader.sendPending = true, true
 	}
 }
 
@@ -77,11 +77,11 @@ func (r *Replica) extendLease(began Time) {
 	if r.usesLeases() {
 		// Measure from the start of the round and subtract the drift, so that the lease expires
 		// here before it expires on any acceptor (B-43).
-		r.lease.until = max(r.lease.until, began+r.config.Lease-r.config.Drift)
+		r.lease.expiresAt = max(r.lease.expiresAt, began+r.config.Lease-r.config.Drift)
 	}
 }
 
 // holdsLease reports whether this leader may answer reads without contacting the acceptors.
 func (r *Replica) holdsLease() bool {
-	return r.config.Lease > 0 && r.now < r.lease.until && r.knowsAllChosen()
+	return r.config.Lease > 0 && r.now < r.lease.expiresAt && r.knowsAllChosen()
 }

@@ -156,17 +156,17 @@ func TestLeaseEndsWithLeadership(t *testing.T) {
 	s := newLeased(t, 0)
 	s.elected()
 	require.Len(t, s.readOnce(), 1)
-	s.r.lease.until = Never - 1
+	s.r.lease.expiresAt = Never - 1
 	s.step(Message{Kind: Nack, From: 1, To: 0, Life: 1, Echo: 1, Ballot: s.r.Ballot(),
 		VBallot: NewBallot(9, 1, 1)})
 	require.Equal(t, Follower, s.r.Role())
-	require.Zero(t, s.r.lease.until)
+	require.Zero(t, s.r.lease.expiresAt)
 }
 
 // B-43, B-44: the members of a new configuration have not granted the lease, and could elect
 // another leader immediately.
 func TestNewConfigurationEndsTheLease(t *testing.T) {
-	c := configOf(3, 0, roomyLimits(), 1)
+	c := configOf(3, 0, largeLimits(), 1)
 	c.Lease, c.Drift = testLease, 10*millisecond
 	s := soloOf(t, 3, c)
 	s.elected()

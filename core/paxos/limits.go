@@ -67,39 +67,39 @@ func (l *Limits) check() error {
 	return nil
 }
 
-// largest returns the maximum Data size of any entry, whether command or configuration.
-func (l *Limits) largest() int { return max(l.EntryBytes, maxConfigBytes) }
+// maxPayload returns the maximum Data size of any entry, whether command or configuration.
+func (l *Limits) maxPayload() int { return max(l.EntryBytes, maxConfigBytes) }
 
-// admits reports whether e is a valid entry: its kind is known, it is not too large, and if it is a
-// Noop, it has no identity or data.
-func (l *Limits) admits(e *Entry) bool {
+// validEntry reports whether e is a valid entry: its kind is known, it is not too large, and if it
+// is a Noop, it has no identity or data.
+func (l *Limits) validEntry(e *Entry) bool {
 	switch e.Kind {
 	case Noop:
 		return e.Client == 0 && e.Seq == 0 && len(e.Data) == 0
 	// A configuration may exceed EntryBytes. Otherwise a cluster with a small limit could never
 	// change its membership.
 	case Configure:
-		return len(e.Data) <= l.largest()
+		return len(e.Data) <= l.maxPayload()
 	}
-	return e.Kind.ofEntry() && len(e.Data) <= l.EntryBytes
+	return e.Kind.isEntry() && len(e.Data) <= l.EntryBytes
 }
 
 // fillsSpan reports whether m has exactly one entry for each slot in m.Span, and the entries are
 // within the limits.
 func (l *Limits) fillsSpan(m *Message) bool {
 	return m.Span.Lo != 0 && m.Span.Hi >= m.Span.Lo && m.Span.Len() == uint64(len(m.Entries)) &&
-		l.batch(m.Entries)
+		l.validBatch(m.Entries)
 }
 
-// batch reports whether the entries are valid and fit in one batch. A single valid entry always
-// fits.
-func (l *Limits) batch(entries []Entry) bool {
+// validBatch reports whether the entries are valid and fit in one batch. A single valid entry
+// always fits.
+func (l *Limits) validBatch(entries []Entry) bool {
 	if len(entries) > l.BatchEntries {
 		return false
 	}
 	bytes := 0
 	for i := range entries {
-		if !l.admits(&entries[i]) {
+		if !l.validEntry(&entries[i]) {
 			return false
 		}
 		bytes += len(entries[i].Data)

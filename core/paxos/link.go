@@ -75,7 +75,7 @@ func (r *Replica) updateBudget() {
 		need--
 	}
 	left := r.heardWithin(r.config.Election) & m.voters
-	r.bottleneck, r.budget = NoNode, 0
+	r.bottleneck, r.byteBudget = NoNode, 0
 	if left.Len() < need {
 		return // no quorum is reachable, so link speed is irrelevant
 	}
@@ -93,35 +93,35 @@ func (r *Replica) updateBudget() {
 		return
 	}
 	if b := r.links[r.bottleneck].capacity(r.config.Election / 2); b != unlimited {
-		r.budget = max(b, 1)
+		r.byteBudget = max(b, 1)
 	}
 }
 
 // exceedsBudget reports whether proposing this many more bytes would exceed the limit set by the
 // bottleneck link. One command is always allowed, whatever its size.
 func (r *Replica) exceedsBudget(bytes int) bool {
-	return r.budget != 0 && r.log.openBytes > 0 && r.log.openBytes+bytes > r.budget
+	return r.byteBudget != 0 && r.log.openBytes > 0 && r.log.openBytes+bytes > r.byteBudget
 }
 
-// A retry schedules the retransmission of an unanswered message. It waits until the link has had
-// time to send the message, plus a pause that doubles with each attempt. The backoff matters
+// A retryTimer schedules the retransmission of an unanswered message. It waits until the link has
+// had time to send the message, plus a pause that doubles with each attempt. The backoff matters
 // because the reply may be waiting for a slow disk, which retransmissions would slow down further.
 // The pause is capped at one election timeout, so that a real loss is repaired promptly.
-type retry struct{ notBefore, pause Time }
+type retryTimer struct{ notBefore, backoff Time }
 
 // retryDue reports whether it is time to retransmit to node n. If so, it also schedules the next
 // attempt.
-func (r *Replica) retryDue(t *retry, n NodeID, minPause Time) bool {
+func (r *Replica) retryDue(t *retryTimer, n NodeID, minPause Time) bool {
 	if r.now < t.notBefore {
 		return false
 	}
-	t.pause = min(max(2*t.pause, minPause, r.config.Beat), r.config.Election)
+	t.backoff = min(max(2*t.backoff, minPause, r.config.Beat), r.config.Election)
 	t.schedule(r, n, 0)
 	return true
 }
 
 // schedule sets the time of the next attempt, after the given number of bytes has been added to the
 // send queue for node n.
-func (t *retry) schedule(r *Replica, n NodeID, bytes int) {
-	t.notBefore = r.now + t.pause + r.links[n].transferTime(r.links[n].queued+bytes)
+func (t *retryTimer) schedule(r *Replica, n NodeID, bytes int) {
+	t.notBefore = r.now + t.backoff + r.links[n].transferTime(r.links[n].queued+bytes)
 }

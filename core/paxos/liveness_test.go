@@ -146,12 +146,12 @@ func TestPromisedEntriesAreSentOnceOverASlowLink(t *testing.T) {
 			b    Ballot
 			s    Slot
 		}
-		told := map[part]bool{}
+		sent := map[part]bool{}
 		w.spy = func(m *Message) {
 			for i := range m.Entries {
 				p := part{m.From, m.Ballot, m.Span.Lo + Slot(i)}
-				w.must(m.Kind != Promise || !told[p], "%+v was reported twice", p)
-				told[p] = m.Kind == Promise
+				w.must(m.Kind != Promise || !sent[p], "%+v was reported twice", p)
+				sent[p] = m.Kind == Promise
 			}
 		}
 		for w.leader() == nil {
@@ -217,7 +217,7 @@ func TestLeaderStillSendsItsProposalAfterALatePromise(t *testing.T) {
 // it while there is no leader. A single message is not enough, and neither is a single peer while
 // there is a leader.
 func TestVeryHighBallotIsAcceptedIfItIsInUse(t *testing.T) {
-	far := NewBallot(5*maxJump, 1, 1)
+	far := NewBallot(5*maxRoundJump, 1, 1)
 	s := newSolo(t, 3, 0)
 	heartbeat := func(from NodeID, b Ballot) {
 		m := s.heartbeat(from, followsLeader|leaderExpected)
@@ -278,7 +278,7 @@ func TestAnotherValueAtTheSameBallotIsRefused(t *testing.T) {
 // wait advances the time by up to long, in steps of 10 ms. In each step it delivers heartbeats with
 // the given flags, and then calls each. It returns the time at which the replica became a
 // candidate, or 0 if it did not.
-func (s *solo) wait(long Time, flags status, each func()) (campaigned Time) {
+func (s *solo) wait(long Time, flags peerStatus, each func()) (campaigned Time) {
 	for end := s.now + long; s.now < end; {
 		s.now += 10 * millisecond
 		s.heartbeats(flags)
@@ -314,20 +314,20 @@ func TestDeliveredPromiseNoLongerDelaysElections(t *testing.T) {
 func TestLaggingCandidateDoesNotDelayOtherElections(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.chosen(1, value(9, 1, "a"), value(9, 2, "b"))
-	told := 0
+	sent := 0
 	ask := func() {
 		s.r.Carries(2, 100, 25)
 		s.step(Message{Kind: Prepare, From: 2, To: 0, Life: 1, Ballot: NewBallot(2, 1, 2),
 			Span: Span{1, Forever}})
 		s.persist()
-		told += len(s.sent(Promise, 2))
+		sent += len(s.sent(Promise, 2))
 	}
 	ask()
-	require.Equal(t, 1, told)
+	require.Equal(t, 1, sent)
 	campaigned := s.wait(3000*millisecond, 0, ask)
 	require.Positive(t, campaigned)
 	require.Less(t, campaigned, 300*millisecond)
-	require.Less(t, told, 3)
+	require.Less(t, sent, 3)
 }
 
 // A leader restarts its progress timeout whenever another peer accepts the first undecided slot,
@@ -379,11 +379,11 @@ func TestRequestInFlightIsNotRepeated(t *testing.T) {
 func TestLearnerOnABusyLinkGetsNoCatchUpReminder(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.chosen(1, value(9, 1, "a"))
-	for queued, told := range []int{1, 0} {
+	for queued, sent := range []int{1, 0} {
 		s.r.Carries(5, 1000, queued)
 		s.step(s.heartbeat(5, 0))
 		s.drain()
-		require.Len(t, s.sent(Chosen, 5), told)
+		require.Len(t, s.sent(Chosen, 5), sent)
 	}
 }
 

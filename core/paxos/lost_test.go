@@ -248,5 +248,5 @@ func TestLostVotesSurviveAnExcerpt(t *testing.T) {
 	p := NewPlayer(1 << 20)
 	_, err := p.Play(x.Take())
 	require.NoError(t, err)
-	require.Equal(t, s.r.acceptor.lost, p.Replica().acceptor.lost)
+	require.Equal(t, s.r.acceptor.lostVotes, p.Replica().acceptor.lostVotes)
 }

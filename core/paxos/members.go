@@ -11,17 +11,18 @@ import (
 // accept quorum. Two quorums of the same kind need not overlap (B-50). Members contains no
 // pointers, and configurations can be compared with ==.
 type Members struct {
-	lives   [MaxNodes]Life   // each voter's incarnation; 0 for other nodes
-	disks   [MaxNodes]DiskID // each voter's disk
-	voters  NodeSet
-	prepare uint8
-	accept  uint8
+	incarnations  [MaxNodes]Life   // each voter's incarnation; 0 for other nodes
+	disks         [MaxNodes]DiskID // each voter's disk
+	voters        NodeSet
+	prepareQuorum uint8
+	acceptQuorum  uint8
 }
 
 var (
-	errNoVoters      = errors.New("paxos: members: no voters; at least one is required")
-	errBadNode       = errors.New("paxos: members: node IDs must be less than MaxNodes (16)")
-	errBadLife       = errors.New("paxos: members: a voter's incarnation (Life) must be at least 1")
+	errNoVoters       = errors.New("paxos: members: no voters; at least one is required")
+	errBadNode        = errors.New("paxos: members: node IDs must be less than MaxNodes (16)")
+	errBadIncarnation = errors.New(
+		"paxos: members: a voter's incarnation (Life) must be at least 1")
 	errDuplicateNode = errors.New("paxos: members: a node is listed twice")
 	errQuorum        = errors.New("paxos: members: each quorum size must be between 1 and " +
 		"the number of voters")
@@ -43,12 +44,12 @@ func NewMembers(prepare, accept int, voters ...Member) (Members, error) {
 		case v.Node >= MaxNodes:
 			return Members{}, errBadNode
 		case v.Life == 0:
-			return Members{}, errBadLife
+			return Members{}, errBadIncarnation
 		case m.voters.Has(v.Node):
 			return Members{}, errDuplicateNode
 		}
 		m.voters = m.voters.With(v.Node)
-		m.lives[v.Node], m.disks[v.Node] = v.Life, v.Disk
+		m.incarnations[v.Node], m.disks[v.Node] = v.Life, v.Disk
 	}
 	n := len(voters)
 	if prepare < 1 || accept < 1 || prepare > n || accept > n {
@@ -59,7 +60,7 @@ func NewMembers(prepare, accept int, voters ...Member) (Members, error) {
 	if prepare+accept <= n {
 		return Members{}, errDisjoint
 	}
-	m.prepare, m.accept = uint8(prepare), uint8(accept)
+	m.prepareQuorum, m.acceptQuorum = uint8(prepare), uint8(accept)
 	return m, nil
 }
 
@@ -90,7 +91,7 @@ func (m *Members) Life(n NodeID) Life {
 	if n >= MaxNodes {
 		return 0
 	}
-	return m.lives[n]
+	return m.incarnations[n]
 }
 
 // Names reports whether exactly this incarnation of node n is a voter.
@@ -108,10 +109,10 @@ func (m *Members) Disk(n NodeID) DiskID {
 func (m *Members) Member(n NodeID) Member { return Member{n, m.Life(n), m.Disk(n)} }
 
 // Prepare returns the size of a phase 1 quorum.
-func (m *Members) Prepare() int { return int(m.prepare) }
+func (m *Members) Prepare() int { return int(m.prepareQuorum) }
 
 // Accept returns the size of a phase 2 quorum.
-func (m *Members) Accept() int { return int(m.accept) }
+func (m *Members) Accept() int { return int(m.acceptQuorum) }
 
 // highestReached returns the highest x in (floor, top] such that an accept quorum of voters has
 // values[n] >= x, or floor if there is none. This is the computation by which Raft derives the
@@ -120,32 +121,32 @@ func (m *Members) Accept() int { return int(m.accept) }
 func (m *Members) highestReached(values *[MaxNodes]Slot, lives *[MaxNodes]Life,
 	floor, top Slot) Slot {
 	switch {
-	case m.quorum(values, lives, top):
+	case m.quorumReaches(values, lives, top):
 		return top
-	case top <= floor+1 || !m.quorum(values, lives, floor+1):
+	case top <= floor+1 || !m.quorumReaches(values, lives, floor+1):
 		return floor
 	}
 	for all := m.voters; all != 0; all = all.rest() {
 		v := all.first()
-		if at := values[v]; at > floor && at < top && m.quorum(values, lives, at) {
+		if at := values[v]; at > floor && at < top && m.quorumReaches(values, lives, at) {
 			floor = at
 		}
 	}
 	return floor
 }
 
-// quorum reports whether the voters v with values[v] >= to form an accept quorum.
-func (m *Members) quorum(values *[MaxNodes]Slot, lives *[MaxNodes]Life, to Slot) bool {
+// quorumReaches reports whether the voters v with values[v] >= to form an accept quorum.
+func (m *Members) quorumReaches(values *[MaxNodes]Slot, lives *[MaxNodes]Life, to Slot) bool {
 	n := 0
 	for all := m.voters; all != 0; all = all.rest() {
 		v := all.first()
 		// A value from another incarnation does not count, because that disk will not be part of
 		// this configuration's prepare quorums (B-11).
-		if values[v] >= to && lives[v] == m.lives[v] {
+		if values[v] >= to && lives[v] == m.incarnations[v] {
 			n++
 		}
 	}
-	return n >= int(m.accept)
+	return n >= int(m.acceptQuorum)
 }
 
 const (
@@ -156,11 +157,11 @@ const (
 // AppendTo appends the canonical little-endian encoding of m to dst: the sixteen incarnations, the
 // set of voters, the two quorum sizes, and the disk ID of each voter.
 func (m *Members) AppendTo(dst []byte) []byte {
-	for _, life := range m.lives {
+	for _, life := range m.incarnations {
 		dst = binary.LittleEndian.AppendUint16(dst, uint16(life))
 	}
 	dst = binary.LittleEndian.AppendUint16(dst, uint16(m.voters))
-	dst = append(dst, m.prepare, m.accept)
+	dst = append(dst, m.prepareQuorum, m.acceptQuorum)
 	for n := m.voters.Next(0); n != NoNode; n = m.voters.Next(n + 1) {
 		dst = append(dst, m.disks[n][:]...)
 	}
@@ -187,20 +188,21 @@ func decodeMembers(b []byte) (Members, int, error) {
 	if len(b) < membersBytes {
 		return m, 0, errMembersEncoding
 	}
-	for i := range m.lives {
-		m.lives[i] = Life(binary.LittleEndian.Uint16(b[2*i:]))
-		if m.lives[i] != 0 {
+	for i := range m.incarnations {
+		m.incarnations[i] = Life(binary.LittleEndian.Uint16(b[2*i:]))
+		if m.incarnations[i] != 0 {
 			m.voters = m.voters.With(NodeID(i))
 		}
 	}
-	m.prepare, m.accept = b[membersBytes-2], b[membersBytes-1]
+	m.prepareQuorum, m.acceptQuorum = b[membersBytes-2], b[membersBytes-1]
 	n := m.voters.Len()
 	switch {
 	case NodeSet(binary.LittleEndian.Uint16(b[2*MaxNodes:])) != m.voters || n == 0:
 		return m, 0, errMembersEncoding
-	case m.prepare < 1 || m.accept < 1 || int(m.prepare) > n || int(m.accept) > n:
+	case m.prepareQuorum < 1 || m.acceptQuorum < 1 || int(m.prepareQuorum) > n ||
+		int(m.acceptQuorum) > n:
 		return m, 0, errQuorum
-	case int(m.prepare)+int(m.accept) <= n:
+	case int(m.prepareQuorum)+int(m.acceptQuorum) <= n:
 		return m, 0, errDisjoint
 	case len(b) < membersBytes+16*n:
 		return m, 0, errMembersEncoding

@@ -29,9 +29,9 @@ func TestExactlyTheOverlappingQuorumsAreAllowed(t *testing.T) {
 				}
 				require.Error(t, err, "%d voters, %d and %d", n, prepare, accept)
 				if prepare >= 0 && accept >= 0 {
-					forged := Members{lives: m.lives, voters: m.voters}
+					forged := Members{incarnations: m.incarnations, voters: m.voters}
 					forged, _ = NewMembers(n, n, voters...)
-					forged.prepare, forged.accept = uint8(prepare), uint8(accept)
+					forged.prepareQuorum, forged.acceptQuorum = uint8(prepare), uint8(accept)
 					_, err = DecodeMembers(forged.AppendTo(nil))
 					require.Error(t, err, "nor decoded")
 				}
@@ -97,7 +97,7 @@ func (w *network) joinedBy(n int) *network {
 
 // B-44: even the largest configuration fits in an entry, however small the limit on commands is.
 func TestMembershipChangeFitsUnderASmallCommandLimit(t *testing.T) {
-	for _, limits := range []Limits{OneSlot(16), smallLimits(), roomyLimits()} {
+	for _, limits := range []Limits{OneSlot(16), smallLimits(), largeLimits()} {
 		w := newNetwork(t, 3, limits, 5).joinedBy(MaxNodes)
 		all := make([]NodeID, MaxNodes)
 		for i := range all {
@@ -120,7 +120,7 @@ func TestMembershipChangeFitsUnderASmallCommandLimit(t *testing.T) {
 }
 
 func TestUnannouncedLearnerFindsTheLeader(t *testing.T) {
-	w := newNetwork(t, 3, roomyLimits(), 3).joinedBy(4)
+	w := newNetwork(t, 3, largeLimits(), 3).joinedBy(4)
 	lead, learner := w.lead(), w.nodes[3]
 	w.commit(3)
 	w.run(500 * millisecond)
@@ -134,7 +134,7 @@ func TestUnannouncedLearnerFindsTheLeader(t *testing.T) {
 // B-44c: a new configuration takes effect Limits.Window slots after it is chosen. An idle cluster
 // fills those slots with no-ops, so that the change need not wait for clients to write.
 func TestIdleClusterActivatesANewConfigurationWithNoOps(t *testing.T) {
-	w := newNetwork(t, 3, roomyLimits(), 3).joinedBy(4)
+	w := newNetwork(t, 3, largeLimits(), 3).joinedBy(4)
 	lead := w.lead()
 	require.Equal(t, Taken, w.reconfigure(lead, 3, 2, 0, 1, 2, 3))
 	w.run(500 * millisecond)
@@ -150,7 +150,7 @@ func TestIdleClusterActivatesANewConfigurationWithNoOps(t *testing.T) {
 // transfers leadership. Afterwards it refuses reads and continues as a learner.
 func TestLeaderCanRemoveItself(t *testing.T) {
 	for seed := range int64(10) {
-		w := newNetwork(t, 3, roomyLimits(), seed)
+		w := newNetwork(t, 3, largeLimits(), seed)
 		lead := w.lead()
 		w.commit(2)
 		require.Equal(t, Taken, w.reconfigure(lead, 2, 1, w.others(lead)...))
@@ -179,7 +179,7 @@ func TestLeaderCanRemoveItself(t *testing.T) {
 // learn that they were removed.
 func TestRemovedNodeLearnsOfItsRemovalWithoutDisruption(t *testing.T) {
 	for seed := range int64(10) {
-		w := newNetwork(t, 5, roomyLimits(), seed)
+		w := newNetwork(t, 5, largeLimits(), seed)
 		lead := w.lead()
 		w.commit(2)
 		away := w.others(lead)[:2]
@@ -239,7 +239,7 @@ func TestNonMemberGetsOnlyTheChosenPrefix(t *testing.T) {
 // while commands continue. The cluster keeps working after the original nodes are shut down.
 func TestClusterMovesToOtherMachines(t *testing.T) {
 	for seed := range int64(10) {
-		w := newNetwork(t, 3, roomyLimits(), seed).joinedBy(6)
+		w := newNetwork(t, 3, largeLimits(), seed).joinedBy(6)
 		w.commit(3)
 		for _, ids := range [][]NodeID{{0, 1, 2, 3}, {1, 2, 3, 4}, {2, 3, 4, 5}, {3, 4, 5}} {
 			for w.reconfigure(w.lead(), len(ids)/2+1, len(ids)/2+1, ids...) != Taken {
@@ -265,7 +265,7 @@ func TestClusterMovesToOtherMachines(t *testing.T) {
 // its members need have promised that ballot. A member that only followed the old leader must still
 // end up with a leader, or its clients would get no answer.
 func TestNewMemberFollowsANewLeaderWithALowerBallot(t *testing.T) {
-	w := newStage(t, 3, 4, roomyLimits(), func(c *Config) {
+	w := newStage(t, 3, 4, largeLimits(), func(c *Config) {
 		if c.Node == 3 {
 			c.Delay = 10_000 * millisecond // leave the election to node 0
 		}
@@ -280,7 +280,7 @@ func TestNewMemberFollowsANewLeaderWithALowerBallot(t *testing.T) {
 	require.Equal(t, old, w.n[3].r.Ballot())
 
 	w.allow = func(m *Message) bool {
-		takesOver := m.Kind == Beat && status(m.Round)&takeOver != 0
+		takesOver := m.Kind == Beat && peerStatus(m.Round)&takeOver != 0
 		return m.From != 0 && m.To != 0 &&
 			(m.To != 3 || m.Kind != Prepare && m.Kind != Accept && !takesOver)
 	}

@@ -9,7 +9,7 @@ type memory struct {
 	outbox        Outbox
 	pending       pendingCommands
 	journal       journal
-	out           outputs
+	out           outputBuffers
 	configBuffer  []byte   // the encoded configuration that Reconfigure proposes
 	snapshotEntry [1]Entry // backs the record that Checkpoint returns
 }
@@ -29,14 +29,14 @@ func (m *memory) init(c *Config, all *eras) {
 	m.journal.init(c, all)
 	m.acceptor.journal = &m.journal
 	m.out.init(l)
-	m.configBuffer = reuse(m.configBuffer, maxConfigBytes)[:0]
-	data := reuse(m.snapshotEntry[0].Data, maxErasBytes)[:0]
+	m.configBuffer = reuseSlice(m.configBuffer, maxConfigBytes)[:0]
+	data := reuseSlice(m.snapshotEntry[0].Data, maxErasBytes)[:0]
 	m.snapshotEntry[0] = Entry{Kind: Configure, Data: data}
 }
 
-// reuse returns a slice of length n, using the memory of old if it is large enough. The elements
-// are not cleared.
-func reuse[T any](old []T, n int) []T {
+// reuseSlice returns a slice of length n, using the memory of old if it is large enough. The
+// elements are not cleared.
+func reuseSlice[T any](old []T, n int) []T {
 	if cap(old) < n {
 		return make([]T, n)
 	}

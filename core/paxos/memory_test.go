@@ -15,7 +15,7 @@ func (l *syncCluster) tick() {
 		r.Tick(l.now)
 		l.stepped[i] = true
 	}
-	l.settle()
+	l.runUntilIdle()
 }
 
 // read makes the leader confirm one read.
@@ -24,7 +24,7 @@ func (l *syncCluster) read() {
 		panic("read: " + ref.String())
 	}
 	l.stepped[0] = true
-	l.settle()
+	l.runUntilIdle()
 	l.reads++
 }
 
@@ -46,7 +46,7 @@ func (l *syncCluster) reconfigure(m *Members) {
 		panic("reconfigure: " + ref.String())
 	}
 	l.stepped[0] = true
-	l.settle()
+	l.runUntilIdle()
 	for range 20 {
 		if l.tick(); l.nodes[0].log.prefix >= l.nodes[0].Era().From {
 			break
@@ -120,10 +120,10 @@ func TestReopenedReplicaEqualsANewOne(t *testing.T) {
 		require.Equal(t, fresh.AppendState(nil), r.AppendState(nil))
 		require.Equal(t, cap(fresh.journal.waiting), cap(r.journal.waiting))
 		require.Equal(t, cap(fresh.out.Send), cap(r.out.Send))
-		require.Equal(t, cap(fresh.out.lentEntries), cap(r.out.lentEntries))
+		require.Equal(t, cap(fresh.out.entryBuffer), cap(r.out.entryBuffer))
 		require.Equal(t, cap(fresh.log.arena), cap(r.log.arena))
 		require.Equal(t, fresh.proposer.adopted.capacity, r.proposer.adopted.capacity)
-		require.Equal(t, fresh.proposer.adopted.spare, r.proposer.adopted.spare)
+		require.Equal(t, fresh.proposer.adopted.spareBuffer, r.proposer.adopted.spareBuffer)
 	}
 	c := configOf(3, 0, smallLimits(), 1)
 	require.Zero(t, testing.AllocsPerRun(10, func() {

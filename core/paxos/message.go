@@ -56,9 +56,9 @@ func (k Kind) isReply() bool {
 	return 1<<(k%32)&all != 0
 }
 
-func (k Kind) ofMessage() bool { return k >= Beat && k <= Voted }
-func (k Kind) ofEntry() bool   { return k >= Noop && k <= Configure }
-func (k Kind) ofRecord() bool {
+func (k Kind) isMessage() bool { return k >= Beat && k <= Voted }
+func (k Kind) isEntry() bool   { return k >= Noop && k <= Configure }
+func (k Kind) isRecord() bool {
 	return k == Accepted || k == Chosen || (k >= Format && k <= Unreadable)
 }
 

@@ -10,17 +10,17 @@ import "errors"
 // Replies are released in the order in which they were added. A crash loses the held replies, which
 // is safe because no other node has seen them.
 type Outbox struct {
-	held    []held
-	first   int // position of the oldest message in held
-	n       int // number of messages in held
-	durable LSN
-	entries int // capacity of each message, in entries
-	bytes   int
+	held       []heldMessage
+	first      int // position of the oldest message in held
+	n          int // number of messages in held
+	durable    LSN
+	maxEntries int // capacity of each message, in entries
+	maxBytes   int
 }
 
-type held struct {
+type heldMessage struct {
 	lsn     LSN
-	m       Message
+	message Message
 	entries []Entry
 	data    []byte
 }
@@ -50,8 +50,8 @@ func (b *Outbox) Renew(messages, entries, bytes int) error {
 
 // init empties the outbox and sets its capacity.
 func (b *Outbox) init(messages, entries, bytes int) {
-	same := len(b.held) == messages && b.entries == entries && b.bytes == bytes
-	*b = Outbox{held: reuse(b.held, messages), entries: entries, bytes: bytes}
+	same := len(b.held) == messages && b.maxEntries == entries && b.maxBytes == bytes
+	*b = Outbox{held: reuseSlice(b.held, messages), maxEntries: entries, maxBytes: bytes}
 	if same || entries == 0 && bytes == 0 {
 		return
 	}
@@ -66,24 +66,24 @@ func (b *Outbox) init(messages, entries, bytes int) {
 // is durable. The LSN may be durable already. Hold returns false and stores nothing if there is no
 // space, which is harmless because the peer repeats its request.
 func (b *Outbox) Hold(m *Message, lsn LSN) bool {
-	if b.n == len(b.held) || len(m.Entries) > b.entries {
+	if b.n == len(b.held) || len(m.Entries) > b.maxEntries {
 		return false
 	}
 	bytes := 0
 	for i := range m.Entries {
 		bytes += len(m.Entries[i].Data)
 	}
-	if bytes > b.bytes {
+	if bytes > b.maxBytes {
 		return false
 	}
 	h := &b.held[(b.first+b.n)%len(b.held)]
-	h.lsn, h.m = lsn, *m
+	h.lsn, h.message = lsn, *m
 	if len(m.Entries) > 0 {
-		h.m.Entries = h.entries[:copy(h.entries, m.Entries)]
+		h.message.Entries = h.entries[:copy(h.entries, m.Entries)]
 	}
 	at := 0
-	for i := range h.m.Entries {
-		e := &h.m.Entries[i]
+	for i := range h.message.Entries {
+		e := &h.message.Entries[i]
 		end := at + copy(h.data[at:], e.Data)
 		e.Data = h.data[at:end:end]
 		at = end
@@ -102,7 +102,7 @@ func (b *Outbox) Next(out *Message) bool {
 	if b.n == 0 || b.held[b.first].lsn > b.durable {
 		return false
 	}
-	*out = b.held[b.first].m
+	*out = b.held[b.first].message
 	b.first = (b.first + 1) % len(b.held)
 	b.n--
 	return true
@@ -110,7 +110,7 @@ func (b *Outbox) Next(out *Message) bool {
 
 // At returns the i-th held message, where 0 is the oldest. The message is valid until the next call
 // to Hold, and must not be modified.
-func (b *Outbox) At(i int) *Message { return &b.held[(b.first+i)%len(b.held)].m }
+func (b *Outbox) At(i int) *Message { return &b.held[(b.first+i)%len(b.held)].message }
 
 // Len returns the number of held messages.
 func (b *Outbox) Len() int { return b.n }

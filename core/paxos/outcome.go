@@ -52,12 +52,12 @@ type Fate struct {
 
 // pendingCommands tracks this node's commands in flight, indexed by slot and by identity.
 type pendingCommands struct {
-	bySlot []pendingCommand
-	mask   Slot
-	index  []uint32 // hash table by identity, with linear probing; holds 1 + position in bySlot
-	count  int      // number of commands in flight
-	ended  []Fate   // outcomes found since the last Drain
-	lent   []Fate   // outcomes that the last Drain returned
+	bySlot   []pendingCommand
+	mask     Slot
+	index    []uint32 // hash table by identity, with linear probing; holds 1 + position in bySlot
+	count    int      // number of commands in flight
+	outcomes []Fate   // outcomes found since the last Drain
+	drained  []Fate   // outcomes that the last Drain returned
 }
 
 type pendingCommand struct {
@@ -70,9 +70,9 @@ type pendingCommand struct {
 // init empties f and sizes it for the given maximum number of commands in flight.
 func (f *pendingCommands) init(window int) {
 	*f = pendingCommands{
-		bySlot: reuse(f.bySlot, window), mask: Slot(window - 1),
-		index: reuse(f.index, 2*window),
-		ended: reuse(f.ended, window)[:0], lent: reuse(f.lent, window)[:0],
+		bySlot: reuseSlice(f.bySlot, window), mask: Slot(window - 1),
+		index:    reuseSlice(f.index, 2*window),
+		outcomes: reuseSlice(f.outcomes, window)[:0], drained: reuseSlice(f.drained, window)[:0],
 	}
 	clear(f.bySlot)
 	clear(f.index)
@@ -98,11 +98,11 @@ func (f *pendingCommands) has(e *Entry) bool {
 	return false
 }
 
-// free reports whether there is space to track a command in slot s.
-func (f *pendingCommands) free(s Slot) bool { return f.bySlot[s&f.mask].slot == 0 }
+// slotIsFree reports whether there is space to track a command in slot s.
+func (f *pendingCommands) slotIsFree(s Slot) bool { return f.bySlot[s&f.mask].slot == 0 }
 
-// begin starts tracking e, which was assigned the free slot s.
-func (f *pendingCommands) begin(s Slot, e *Entry) {
+// track starts tracking e, which was assigned the free slot s.
+func (f *pendingCommands) track(s Slot, e *Entry) {
 	m := &f.bySlot[s&f.mask]
 	i := f.bucket(e.Client, e.Seq)
 	m.slot, m.client, m.seq, m.bucket, m.kind = s, e.Client, e.Seq, i, e.Kind
@@ -143,42 +143,42 @@ func (f *pendingCommands) endUnknown(s Slot) {
 	}
 }
 
-// end records the outcome of m and stops tracking it. f.ended cannot overflow, because at most
+// end records the outcome of m and stops tracking it. f.outcomes cannot overflow, because at most
 // Limits.Window commands can end between two calls to Drain, and each ends only once.
 func (f *pendingCommands) end(m *pendingCommand, o Outcome) {
-	n := len(f.ended)
-	f.ended = f.ended[:n+1]
-	fate := &f.ended[n]
+	n := len(f.outcomes)
+	f.outcomes = f.outcomes[:n+1]
+	fate := &f.outcomes[n]
 	fate.Kind, fate.Client, fate.Seq = m.kind, m.client, m.seq
 	fate.Slot, fate.Outcome = m.slot, o
-	f.drop(m)
+	f.untrack(m)
 }
 
 // cancel stops tracking the command in slot s without reporting an outcome. It is used when a
 // reserved slot could not be filled.
-func (f *pendingCommands) cancel(s Slot) { f.drop(&f.bySlot[s&f.mask]) }
+func (f *pendingCommands) cancel(s Slot) { f.untrack(&f.bySlot[s&f.mask]) }
 
-// drop stops tracking m.
-func (f *pendingCommands) drop(m *pendingCommand) {
+// untrack stops tracking m.
+func (f *pendingCommands) untrack(m *pendingCommand) {
 	s := m.slot
 	m.slot = 0
 	f.count--
-	f.remove(s, m.bucket)
+	f.removeFromIndex(s, m.bucket)
 }
 
-// takeEnded returns the outcomes recorded since the previous call. The result is valid until the
+// takeOutcomes returns the outcomes recorded since the previous call. The result is valid until the
 // next call.
-func (f *pendingCommands) takeEnded() []Fate {
-	if len(f.ended) == 0 {
+func (f *pendingCommands) takeOutcomes() []Fate {
+	if len(f.outcomes) == 0 {
 		return nil // no buffer is returned, so there is no need to swap them
 	}
-	f.ended, f.lent = f.lent[:0], f.ended
-	return f.lent
+	f.outcomes, f.drained = f.drained[:0], f.outcomes
+	return f.drained
 }
 
-// remove deletes slot s from the hash table, starting the search at bucket. It shifts later
-// elements back so that the probe sequence has no gap.
-func (f *pendingCommands) remove(s Slot, bucket uint32) {
+// removeFromIndex deletes slot s from the hash table, starting the search at bucket. It shifts
+// later elements back so that the probe sequence has no gap.
+func (f *pendingCommands) removeFromIndex(s Slot, bucket uint32) {
 	index, mask := f.index, f.indexMask()
 	p, gap := 1+uint32(s&f.mask), bucket
 	for index[gap] != p {

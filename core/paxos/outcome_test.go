@@ -37,7 +37,7 @@ func TestCommandWhoseSlotGotANoopIsLost(t *testing.T) {
 
 // A command is never mistaken for a configuration, even if Client and Seq are the same.
 func TestCommandIsNotMistakenForAConfigurationWithItsID(t *testing.T) {
-	s := newRoomy(t)
+	s := newLargeSolo(t)
 	m := members(t, 0, 1, 3)
 	slot, ref := s.r.Reconfigure(1, &m)
 	require.Equal(t, Taken, ref)

@@ -22,45 +22,45 @@ type Output struct {
 	Settled Era
 }
 
-// sparePerDrain is the number of extra batches of entries that one Output can hold, in addition to
-// the entries of its log records.
-const sparePerDrain = 8
+// extraBatchesPerDrain is the number of extra batches of entries that one Output can hold, in
+// addition to the entries of its log records.
+const extraBatchesPerDrain = 8
 
 // partsPerDrain is the maximum number of messages that one Drain sends for a promise that is too
 // large for a single message.
 const partsPerDrain = 2
 
-// outputs holds the Output and its buffers. Messages and records are built directly in these
+// outputBuffers holds the Output and its buffers. Messages and records are built directly in these
 // buffers, because copying them would cost as much as all the rest of their processing.
-type outputs struct {
+type outputBuffers struct {
 	Output              // Send has one spare element, in which the next message is built
-	lentEntries []Entry // backs the entries of messages and records until the next Drain
+	entryBuffer []Entry // backs the entries of messages and records until the next Drain
 }
 
 // init empties o and sizes it for the largest output of one Drain.
-func (o *outputs) init(l *Limits) {
-	*o = outputs{
+func (o *outputBuffers) init(l *Limits) {
+	*o = outputBuffers{
 		Output: Output{
-			Send:   reuse(o.Send, MaxNodes*(maxWaiting(l)+8)+1)[:0],
-			Write:  reuse(o.Write, maxWaiting(l))[:0],
-			Chosen: reuse(o.Chosen, l.Window)[:0],
-			Supply: reuse(o.Supply, MaxNodes)[:0],
+			Send:   reuseSlice(o.Send, MaxNodes*(maxWaitingRecords(l)+8)+1)[:0],
+			Write:  reuseSlice(o.Write, maxWaitingRecords(l))[:0],
+			Chosen: reuseSlice(o.Chosen, l.Window)[:0],
+			Supply: reuseSlice(o.Supply, MaxNodes)[:0],
 		},
-		lentEntries: reuse(o.lentEntries, l.Window+sparePerDrain*l.BatchEntries)[:0],
+		entryBuffer: reuseSlice(o.entryBuffer, l.Window+extraBatchesPerDrain*l.BatchEntries)[:0],
 	}
 }
 
 // reset empties o for the next Drain.
-func (o *outputs) reset() {
+func (o *outputBuffers) reset() {
 	o.Send, o.Write, o.Chosen = o.Send[:0], o.Write[:0], o.Chosen[:0]
 	o.Fates, o.Reads, o.Supply = o.Fates[:0], o.Reads[:0], o.Supply[:0]
-	o.lentEntries = o.lentEntries[:0]
+	o.entryBuffer = o.entryBuffer[:0]
 	o.More = false
 }
 
 // message returns the buffer in which to build the next message before calling send. The buffer
 // exists even if Send is full.
-func (o *outputs) message() *Message { return &o.Send[:len(o.Send)+1][len(o.Send)] }
+func (o *outputBuffers) message() *Message { return &o.Send[:len(o.Send)+1][len(o.Send)] }
 
 // Drain returns the work that has accumulated since the previous call, and invalidates the previous
 // Output. A leader sends a separate Chosen message only if it has no proposals in flight. Otherwise
@@ -70,31 +70,31 @@ func (r *Replica) Drain() *Output {
 	r.log.unlock()
 	o.reset()
 	if r.workPending {
-		r.resume()
+		r.resumeBlockedWork()
 	}
 	if len(r.journal.waiting) > 0 && r.started {
 		r.writeRecords()
 	}
 	if r.workPending {
-		r.sendOther()
+		r.sendSlowPath()
 	}
-	if r.role == Leader && r.announced < r.log.prefix && r.log.prefix+1 == r.proposer.next {
+	if r.role == Leader && r.announcedPrefix < r.log.prefix && r.log.prefix+1 == r.proposer.next {
 		r.sendChosen()
 	}
 	if r.ackTo != 0 && (r.ackPending || r.workPending) {
 		r.sendAccepted()
 	}
-	if r.pairing.with != 0 && r.role == Leader {
+	if r.sharing.peers != 0 && r.role == Leader {
 		r.sendVoted()
 	}
-	if r.pairing.votes.Hi > r.log.prefix+1 {
+	if r.sharing.votes.Hi > r.log.prefix+1 {
 		r.countPair()
 	}
 	if r.delivered < r.log.prefix {
-		r.deliver()
+		r.deliverChosen()
 	}
-	if len(r.pending.ended) > 0 {
-		o.Fates = r.pending.takeEnded()
+	if len(r.pending.outcomes) > 0 {
+		o.Fates = r.pending.takeOutcomes()
 	}
 	o.Sync = len(o.Write) > 0
 	o.First = r.delivered + 1 - Slot(len(o.Chosen))
@@ -103,17 +103,17 @@ func (r *Replica) Drain() *Output {
 		r.sendFetch()
 		r.answerFetches()
 		o.Reads = r.reader.takeFinished()
-		o.WakeAt = r.wakeOther(o.WakeAt)
+		o.WakeAt = r.nextRetryAt(o.WakeAt)
 		r.workPending = r.hasWork()
 	}
-	if r.standby.witnesses != 0 && r.now >= r.standby.until {
+	if r.standby.witnesses != 0 && r.now >= r.standby.activeUntil {
 		r.dropWitnessMessages()
 	}
 	return &o.Output
 }
 
-// resume continues the work that was waiting for the disk or for free space.
-func (r *Replica) resume() {
+// resumeBlockedWork continues the work that was waiting for the disk or for free space.
+func (r *Replica) resumeBlockedWork() {
 	r.releaseReplies()
 	if r.role == Leader && r.reproposing() {
 		r.repropose()
@@ -123,7 +123,7 @@ func (r *Replica) resume() {
 		r.out.More = r.reproposing() && (len(r.journal.waiting) > 0 || r.delivered < r.log.prefix)
 	}
 	if r.config.Rules > 0 {
-		r.settle()
+		r.advanceTransition()
 	}
 }
 
@@ -132,10 +132,10 @@ func (r *Replica) resume() {
 func (r *Replica) hasWork() bool {
 	e, c, d := &r.elector, &r.catchup, &r.reader
 	switch {
-	case !r.started, r.role == Candidate, r.out.More, r.outbox.n > 0, !r.endIsDurable():
+	case !r.started, r.role == Candidate, r.out.More, r.outbox.n > 0, !r.eraEndIsDurable():
 	case r.role == Leader && r.reproposing():
-	case r.sendingPromise|e.prepareTo|e.resendTo|c.hints|c.requesters != 0, c.from != NoNode:
-	case e.heartbeatPending, d.readsWaiting, d.askPending, d.n > 0, d.ended > 0:
+	case r.sendingPromise|e.prepareTo|e.resendTo|c.hintTo|c.requesters != 0, c.peer != NoNode:
+	case e.heartbeatPending, d.readsWaiting, d.sendPending, d.n > 0, d.numResults > 0:
 	default:
 		return false
 	}
@@ -154,19 +154,19 @@ func (r *Replica) writeRecords() {
 		if rec.Kind == Format {
 			rec.Entries = j.formatEntries()
 		} else {
-			rec.Entries = r.view(rec.Span)
+			rec.Entries = r.viewEntries(rec.Span)
 		}
 		if rec.Kind == Accepted && r.role == Leader && rec.Ballot == r.proposer.ballot {
 			e := r.eras.governing(rec.Span.Lo)
 			r.proposeTo((e.Members.voters &^ r.congested).Without(r.config.Node), e.Era,
 				rec.Span.Lo, rec.Entries)
-			r.announced = r.log.prefix
+			r.announcedPrefix = r.log.prefix
 		}
 	}
 	j.loggedPrefix = r.log.prefix // this record or an earlier one holds each chosen slot
 	write[len(write)-1].Chosen = j.loggedPrefix
 	r.formatPending, j.idle = false, false
-	j.sealed, r.log.sealed = j.lsn, j.lsn
+	j.sealedLSN, r.log.sealedLSN = j.lsn, j.lsn
 }
 
 // proposeTo sends each of the nodes an Accept message for the slots starting at lo. era is the
@@ -178,9 +178,9 @@ func (r *Replica) proposeTo(nodes NodeSet, era Era, lo Slot, entries []Entry) {
 	}
 }
 
-// sendOther adds the remaining messages to the output: phase 1, retransmissions, reads and
+// sendSlowPath adds the remaining messages to the output: phase 1, retransmissions, reads and
 // heartbeats.
-func (r *Replica) sendOther() {
+func (r *Replica) sendSlowPath() {
 	r.sendPromises()
 	e, d := &r.elector, &r.reader
 	if e.prepareTo != 0 {
@@ -189,21 +189,21 @@ func (r *Replica) sendOther() {
 	if r.role == Leader {
 		r.resendAccepts()
 		if d.readsWaiting {
-			r.beginRound()
+			r.beginReadRound()
 		}
-		if e.heartbeatPending || r.pairing.shared != 0 {
+		if e.heartbeatPending || r.sharing.lastShared != 0 {
 			// A membership change may have changed the quorums that pending reads need, or their
 			// index may have been chosen, so check them even though no new reply has arrived.
-			r.confirm()
+			r.confirmReads()
 		}
-		if d.askPending || d.n > 0 && e.heartbeatPending {
+		if d.sendPending || d.n > 0 && e.heartbeatPending {
 			r.sendReadRound()
 		}
 	}
 	if e.heartbeatPending {
 		r.sendHeartbeats()
 	}
-	r.sendHints()
+	r.sendCatchupHints()
 }
 
 // sendPromises continues sending the promises that are durable; a large promise takes several
@@ -215,7 +215,7 @@ func (r *Replica) sendPromises() {
 		p := &r.promises[n]
 		ask := Message{
 			Kind: Prepare, From: n, To: r.config.Node, Life: p.echo, Ballot: p.ballot,
-			Span: Span{p.from, Forever},
+			Span: Span{p.nextSlot, Forever},
 		}
 		bytes := 0
 		for range partsPerDrain {
@@ -229,8 +229,8 @@ func (r *Replica) sendPromises() {
 				break
 			}
 			part := r.out.message()
-			r.acceptor.Report(&ask, p.from, part)
-			if !r.lend(part) {
+			r.acceptor.Report(&ask, p.nextSlot, part)
+			if !r.copyToOutput(part) {
 				break
 			}
 			r.send()
@@ -244,16 +244,16 @@ func (r *Replica) sendPromises() {
 	r.out.More = r.out.More || r.sendingPromise&^waits != 0
 }
 
-// lend copies m's entries into the output buffer, where they stay valid until the next Drain. It
-// returns false if they do not fit.
-func (r *Replica) lend(m *Message) bool {
-	at := len(r.out.lentEntries)
-	if at+len(m.Entries) > cap(r.out.lentEntries) {
+// copyToOutput copies m's entries into the output buffer, where they stay valid until the next
+// Drain. It returns false if they do not fit.
+func (r *Replica) copyToOutput(m *Message) bool {
+	at := len(r.out.entryBuffer)
+	if at+len(m.Entries) > cap(r.out.entryBuffer) {
 		return false
 	}
-	r.out.lentEntries = append(r.out.lentEntries, m.Entries...)
+	r.out.entryBuffer = append(r.out.entryBuffer, m.Entries...)
 	if len(m.Entries) > 0 {
-		m.Entries = r.out.lentEntries[at:len(r.out.lentEntries):len(r.out.lentEntries)]
+		m.Entries = r.out.entryBuffer[at:len(r.out.entryBuffer):len(r.out.entryBuffer)]
 	}
 	return true
 }
@@ -263,13 +263,13 @@ func (r *Replica) sendPrepare() {
 	to := r.elector.prepareTo & r.peers
 	r.elector.prepareTo = 0
 	for n := to.Next(0); n != NoNode; n = to.Next(n + 1) {
-		if r.proposer.promised.Has(n) && r.proposer.incarnations[n] == r.eras.life(n) {
+		if r.proposer.promised.Has(n) && r.proposer.incarnations[n] == r.eras.incarnationOf(n) {
 			continue
 		}
 		m := r.out.message()
 		r.proposer.Prepare(n, m)
 		if r.elector.lostParts.Has(n) {
-			m.Round = lostPart
+			m.Round = lostPartFlag
 		}
 		r.send()
 		if r.links[n].queued > 0 {
@@ -281,7 +281,7 @@ func (r *Replica) sendPrepare() {
 
 // sendChosen announces the chosen prefix to the peers.
 func (r *Replica) sendChosen() {
-	r.announced = r.log.prefix
+	r.announcedPrefix = r.log.prefix
 	m := r.out.message()
 	*m = Message{}
 	m.Kind, m.Era = Chosen, r.eras.newest().Era
@@ -295,7 +295,7 @@ func (r *Replica) resendAccepts() {
 	e := &r.elector
 	for n := e.resendTo.Next(0); n != NoNode; n = e.resendTo.Next(n + 1) {
 		lo := max(r.proposer.match[n], r.log.prefix+1)
-		lo = max(lo, r.eras.first(n, r.eras.life(n), lo))
+		lo = max(lo, r.eras.firstVotingSlot(n, r.eras.incarnationOf(n), lo))
 		if lo >= r.proposer.next {
 			continue
 		}
@@ -304,7 +304,7 @@ func (r *Replica) resendAccepts() {
 		if e.fullPeers.Has(n) {
 			end = lo + 1
 		}
-		if entries := r.lendRecent(Span{lo, end}); entries != nil {
+		if entries := r.cachedEntries(Span{lo, end}); entries != nil {
 			r.counts[Resent]++
 			r.proposeTo(NodeSet(0).With(n), r.eras.list[i].Era, lo, entries)
 			e.retries[n].schedule(r, n, dataBytes(entries))
@@ -324,11 +324,11 @@ func (r *Replica) sendAccepted() {
 		ack := &r.acks[n]
 		var held Span
 		waits := false
-		if ack.ballot == a.voted {
+		if ack.ballot == a.highestVoted {
 			// Acknowledge only durable votes. A vote that a crash can erase must not count toward a
 			// quorum (B-01).
-			held = a.acknowledged(r.journal.durable)
-			waits = held.Hi < a.run.Hi
+			held = a.ackSpan(r.journal.durable)
+			waits = held.Hi < a.voteRun.Hi
 		}
 		if held.Lo == held.Hi {
 			held = Span{}
@@ -344,11 +344,11 @@ func (r *Replica) sendAccepted() {
 			*m = Message{}
 			m.Kind, m.To, m.Echo, m.Ballot = Accepted, n, ack.echo, ack.ballot
 			m.Era, m.Span, m.Chosen = r.eras.newest().Era, held, r.log.prefix
-			if !waits && max(held.Hi, r.log.prefix+1) <= r.log.high && r.log.nearlyFull() {
+			if !waits && max(held.Hi, r.log.prefix+1) <= r.log.highestSlot && r.log.nearlyFull() {
 				m.Round = windowFull
 			}
-			r.stamp(m)
-			r.queue()
+			r.setSender(m)
+			r.queueMessage()
 		}
 	}
 }
@@ -359,16 +359,16 @@ func (r *Replica) sendAccepted() {
 func (r *Replica) send() {
 	m := r.out.message()
 	m.Era = r.eras.newest().Era
-	r.stamp(m)
-	r.queue()
+	r.setSender(m)
+	r.queueMessage()
 }
 
-// stamp fills in the sender of m.
-func (r *Replica) stamp(m *Message) { m.From, m.Life = r.config.Node, r.incarnation }
+// setSender fills in the sender of m.
+func (r *Replica) setSender(m *Message) { m.From, m.Life = r.config.Node, r.incarnation }
 
-// queue appends the message built in out.message() to the output. It drops the message if that
-// would leave no spare element for building the next one.
-func (r *Replica) queue() {
+// queueMessage appends the message built in out.message() to the output. It drops the message if
+// that would leave no spare element for building the next one.
+func (r *Replica) queueMessage() {
 	o := &r.out
 	if n := len(o.Send) + 1; n < cap(o.Send) {
 		o.Send = o.Send[:n]
@@ -379,10 +379,10 @@ func (r *Replica) queue() {
 
 // broadcast sends m, which must have been built in out.message(), to each of the nodes.
 func (r *Replica) broadcast(nodes NodeSet, m *Message) {
-	r.stamp(m)
+	r.setSender(m)
 	for nodes != 0 {
 		m.To = nodes.first()
-		r.queue()
+		r.queueMessage()
 		if nodes = nodes.rest(); nodes == 0 {
 			return
 		}
@@ -393,26 +393,26 @@ func (r *Replica) broadcast(nodes NodeSet, m *Message) {
 	}
 }
 
-// view returns the entries of a range of slots, which must be in memory. They are valid until the
-// next Drain. It returns nil if they do not fit in the output buffer.
-func (r *Replica) view(span Span) []Entry {
+// viewEntries returns the entries of a range of slots, which must be in memory. They are valid
+// until the next Drain. It returns nil if they do not fit in the output buffer.
+func (r *Replica) viewEntries(span Span) []Entry {
 	o, n := &r.out, uint(span.Len())
-	at := uint(len(o.lentEntries))
-	if n == 0 || n > uint(cap(o.lentEntries))-at {
+	at := uint(len(o.entryBuffer))
+	if n == 0 || n > uint(cap(o.entryBuffer))-at {
 		return nil
 	}
-	v := o.lentEntries[at : at+n : at+n]
-	o.lentEntries = o.lentEntries[:at+n]
-	r.log.lend(span.Lo, v)
+	v := o.entryBuffer[at : at+n : at+n]
+	o.entryBuffer = o.entryBuffer[:at+n]
+	r.log.viewEntries(span.Lo, v)
 	return v
 }
 
-// deliver adds the newly chosen entries to the output, in order and without gaps (B-29). Their
-// memory may then be reused for later slots.
-func (r *Replica) deliver() {
+// deliverChosen adds the newly chosen entries to the output, in order and without gaps (B-29).
+// Their memory may then be reused for later slots.
+func (r *Replica) deliverChosen() {
 	o, to := &r.out, r.log.prefix
 	o.Chosen = o.Chosen[:to-r.delivered]
-	r.log.lend(r.delivered+1, o.Chosen)
+	r.log.viewEntries(r.delivered+1, o.Chosen)
 	r.log.releaseEntries(to, o.Chosen)
 	r.delivered, r.journal.delivered = to, to
 	if r.eras.n > 1 {
@@ -432,16 +432,16 @@ func (r *Replica) wakeAt() Time {
 	return at
 }
 
-// wakeOther returns the earliest of at, the next Prepare retransmission and the next fetch.
-func (r *Replica) wakeOther(at Time) Time {
+// nextRetryAt returns the earliest of at, the next Prepare retransmission and the next fetch.
+func (r *Replica) nextRetryAt(at Time) Time {
 	if !r.started {
 		return Never
 	}
 	if r.role == Candidate {
-		at = min(at, r.elector.repeatAt)
+		at = min(at, r.elector.prepareRetryAt)
 	}
-	if r.catchup.from != NoNode {
-		at = min(at, r.catchup.at)
+	if r.catchup.peer != NoNode {
+		at = min(at, r.catchup.fetchAt)
 	}
 	return at
 }

@@ -13,11 +13,11 @@ package paxos
 // of that leader covers the votes that it has shared. Later leaders need not know of these rules,
 // because an ordinary quorum has voted in such a slot, and phase 1 finds its entry.
 
-// pairing holds the votes that this node has shared as a leader, or received as a follower.
-type pairing struct {
-	with   NodeSet // see ShareVotes
-	told   NodeSet // the peers that were sent the votes up to shared
-	shared Slot    // the last slot whose vote this leader has shared at its current ballot
+// voteSharing holds the votes that this node has shared as a leader, or received as a follower.
+type voteSharing struct {
+	peers      NodeSet // see ShareVotes
+	sentTo     NodeSet // the peers that were sent the votes up to shared
+	lastShared Slot    // the last slot whose vote this leader has shared at its current ballot
 
 	ballot Ballot // the ballot of the newest Voted message
 	votes  Span   // the slots in which the owner of that ballot has durable votes
@@ -29,13 +29,13 @@ type pairing struct {
 // A peer that forms an accept quorum with the leader then learns that a slot is chosen one round
 // trip sooner. In return, a read at the leader waits until the shared slots are chosen, even under
 // a lease. Nothing is shared during a membership change, or while this node has lost votes.
-func (r *Replica) ShareVotes(peers NodeSet) { r.pairing.with = peers }
+func (r *Replica) ShareVotes(peers NodeSet) { r.sharing.peers = peers }
 
 // pairsWith reports whether this node and the given incarnation of node n may act as a pair.
 func (r *Replica) pairsWith(n NodeID, life Life) bool {
 	// Two nodes that are a quorum now need not be one in the next configuration.
 	changing := r.eras.n > 1 || r.log.lastConfig > r.log.prefix
-	repairing := r.acceptor.lost != nil && r.acceptor.lost.top > r.log.prefix
+	repairing := r.acceptor.lostVotes != nil && r.acceptor.lostVotes.highestSlot > r.log.prefix
 	m := &r.eras.list[0].Members
 	return !changing && !repairing && m.Accept() <= 2 &&
 		r.voter && n != r.config.Node && m.Names(n, life)
@@ -43,19 +43,19 @@ func (r *Replica) pairsWith(n NodeID, life Life) bool {
 
 // sendVoted tells the peers in ShareVotes about this leader's durable votes in undecided slots.
 func (r *Replica) sendVoted() {
-	p := &r.pairing
+	p := &r.sharing
 	// Leave out the last slot of the window. A read needs a quorum for the slot after its index,
 	// and the voters of that slot would not be known yet.
 	end := min(r.proposer.match[r.config.Node], r.log.prefix+Slot(r.log.limits.Window))
 	if end <= r.log.prefix+1 {
 		return
 	}
-	if end-1 > p.shared {
-		p.told = 0
+	if end-1 > p.lastShared {
+		p.sentTo = 0
 	}
-	for set := p.with & r.peers &^ (p.told | r.standby.witnesses); set != 0; set = set.rest() {
+	for set := p.peers & r.peers &^ (p.sentTo | r.standby.witnesses); set != 0; set = set.rest() {
 		if n := set.first(); r.pairsWith(n, r.incarnations[n]) {
-			p.shared, p.told = end-1, p.told.With(n)
+			p.lastShared, p.sentTo = end-1, p.sentTo.With(n)
 			*r.out.message() = Message{Kind: Voted, To: n, Ballot: r.proposer.ballot,
 				Span: Span{r.log.prefix + 1, end}, Chosen: r.log.prefix}
 			r.send()
@@ -67,7 +67,7 @@ func (r *Replica) sendVoted() {
 // A lost message is not repeated, because the leader still announces every chosen slot.
 func (r *Replica) onVoted(m *Message) {
 	r.onChosen(m)
-	if p := &r.pairing; m.Ballot > p.ballot || m.Ballot == p.ballot && m.Span.Hi > p.votes.Hi {
+	if p := &r.sharing; m.Ballot > p.ballot || m.Ballot == p.ballot && m.Span.Hi > p.votes.Hi {
 		p.ballot, p.votes = m.Ballot, m.Span
 	}
 }
@@ -76,7 +76,7 @@ func (r *Replica) onVoted(m *Message) {
 // have a durable vote. It must run after those votes have been acknowledged, because an acceptor
 // does not acknowledge chosen slots, and the leader would have to fetch them.
 func (r *Replica) countPair() {
-	p, s := &r.pairing, r.log.prefix+1
+	p, s := &r.sharing, r.log.prefix+1
 	// Counting would still be safe after a higher promise. But a candidate cannot use the promise
 	// of a node that is ahead of it, so it would delay the election.
 	if p.ballot != r.acceptor.promised || !r.pairsWith(p.ballot.Node(), p.ballot.Life()) {
@@ -84,7 +84,8 @@ func (r *Replica) countPair() {
 	}
 	// A vote at another ballot may be for another value (B-16), and one that a crash can erase does
 	// not count yet (B-01).
-	for p.votes.Has(s) && r.acceptor.heldAt(s, p.ballot) && r.log.cell(s).lsn <= r.journal.durable {
+	for p.votes.Has(s) && r.acceptor.acceptedAt(s, p.ballot) &&
+		r.log.cell(s).lsn <= r.journal.durable {
 		s++
 	}
 	if s-1 > r.log.prefix {
@@ -93,7 +94,7 @@ func (r *Replica) countPair() {
 }
 
 // readIndex returns the last slot that any node can know to be chosen at this leader's ballot.
-func (r *Replica) readIndex() Slot { return max(r.log.prefix, r.pairing.shared) }
+func (r *Replica) readIndex() Slot { return max(r.log.prefix, r.sharing.lastShared) }
 
 // Vouch returns the highest ballot that this node has promised, if this node and the owner of that
 // ballot form an accept quorum. Otherwise it returns 0. Send the result to the leader with a

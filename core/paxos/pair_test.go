@@ -67,7 +67,7 @@ func TestLeaderSharesNoVoteForTheLastSlotOfItsWindow(t *testing.T) {
 
 func TestLeaderSharesNoVotesWithAWitness(t *testing.T) {
 	s := withWitness(t, 0)
-	s.r.standby.until = Never
+	s.r.standby.activeUntil = Never
 	sharing(s)
 	require.Len(t, s.sent(Voted, 1), 1)
 	require.Empty(t, s.sent(Voted, 2))
@@ -105,7 +105,7 @@ func TestFollowerStopsCountingAfterAHigherPromise(t *testing.T) {
 }
 
 func TestFollowerUsesSharedVotesOnlyInAStableQuorumOfTwo(t *testing.T) {
-	roomy := func() *solo { return soloOf(t, 3, configOf(3, 0, roomyLimits(), 1)) }
+	roomy := func() *solo { return soloOf(t, 3, configOf(3, 0, largeLimits(), 1)) }
 	change := configuration(1, members(t, 0, 1, 2, 3, 4))
 	pending, proposed := roomy(), roomy()
 	pending.chosen(1, change)
@@ -176,13 +176,13 @@ func TestVouchReturnsThePromisedBallot(t *testing.T) {
 }
 
 func TestRemovedOrUnstartedNodeDoesNotVouch(t *testing.T) {
-	s := soloOf(t, 3, configOf(3, 0, roomyLimits(), 1))
+	s := soloOf(t, 3, configOf(3, 0, largeLimits(), 1))
 	require.True(t, s.ask(6))
 	s.r.started = false
 	require.Zero(t, s.r.Vouch(), "the rest of its log may hold a higher promise")
 	s.r.started = true
 	s.chosen(1, configuration(1, members(t, 1, 2, 3)))
-	for range roomyLimits().Window {
+	for range largeLimits().Window {
 		s.persist()
 		s.chosen(1, Entry{Kind: Noop})
 	}

@@ -16,7 +16,7 @@ package paxos
 func (r *Replica) WritePrefix() LSN {
 	j := &r.journal
 	if r.started && j.loggedPrefix < r.log.prefix && len(j.waiting) == 0 {
-		j.writeMark(0)
+		j.writePrefixRecord(0)
 	}
 	return j.lsn
 }
@@ -40,15 +40,15 @@ func (r *Replica) writePrefixIfIdle() {
 // this record is durable.
 func (r *Replica) writeInstall() {
 	if j, at := &r.journal, r.catchup.snapshotSlot; r.started && j.loggedPrefix < at {
-		j.writeMark(at)
+		j.writePrefixRecord(at)
 		j.loggedPrefix = at
 	}
 }
 
-// writeMark adds a Chosen record without entries. If snapshot is not 0, the record says that the
-// log can be replayed further only with a snapshot that covers that slot. The caller has checked
-// that there is space.
-func (j *journal) writeMark(snapshot Slot) {
+// writePrefixRecord adds a Chosen record without entries. If snapshot is not 0, the record says
+// that the log can be replayed further only with a snapshot that covers that slot. The caller has
+// checked that there is space.
+func (j *journal) writePrefixRecord(snapshot Slot) {
 	j.lsn++
 	j.add(Chosen, j.lsn).Span = Span{snapshot + 1, snapshot + 1}
 }

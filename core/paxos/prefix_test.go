@@ -32,7 +32,7 @@ func (l *logged) sync() int {
 
 // restart reopens the replica and replays its log, together with the snapshot if it is not nil.
 func (l *logged) restart(snapshot *Record) error {
-	c := configOf(3, 2, roomyLimits(), 1)
+	c := configOf(3, 2, largeLimits(), 1)
 	r, err := Open(&c)
 	require.NoError(l.t, err)
 	l.solo = &solo{t: l.t, n: 3, r: r}

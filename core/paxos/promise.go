@@ -47,11 +47,11 @@ func (r *Replica) onPrepare(m *Message) {
 	}
 	if m.Ballot > r.acceptor.promised {
 		r.promise(m.Ballot)
-		if r.elector.following < m.Ballot {
+		if r.elector.leaderBallot < m.Ballot {
 			// Having promised a higher ballot, this node must stop leading or following the old
 			// one.
 			r.stepDown()
-			r.elector.following = m.Ballot
+			r.elector.leaderBallot = m.Ballot
 		}
 		r.elector.lastContact = r.now
 	}
@@ -107,7 +107,7 @@ func (r *Replica) releaseReplies() {
 			g := &r.promises[m.To]
 			// Skip the promise if a newer Prepare from this candidate has replaced it.
 			if g.ballot == m.Ballot && g.echo == m.Echo {
-				g.from, g.waitsForDisk = m.Span.Lo, false
+				g.nextSlot, g.waitsForDisk = m.Span.Lo, false
 				r.sendingPromise = r.sendingPromise.With(m.To)
 			}
 		}
@@ -121,16 +121,16 @@ func (r *Replica) releaseReplies() {
 type sentPromise struct {
 	ballot       Ballot
 	echo         Life
-	from         Slot // first slot that has not been sent yet
-	at           Time // when the Prepare arrived or the latest part was sent
+	nextSlot     Slot // first slot that has not been sent yet
+	updatedAt    Time // when the Prepare arrived or the latest part was sent
 	linkBytes    int  // length of the send queue at that time, including the part
 	waitsForDisk bool // the promise is not durable yet
-	retry        retry
+	retry        retryTimer
 }
 
-// lostPart is a flag in the Round field of a Prepare. It says that the candidate has received the
-// last message of a promise that was split into several, but not an earlier one.
-const lostPart = 1
+// lostPartFlag is a flag in the Round field of a Prepare. It says that the candidate has received
+// the last message of a promise that was split into several, but not an earlier one.
+const lostPartFlag = 1
 
 // needsReply reports whether the valid Prepare m should get a reply. It should if it is a new
 // request, if it asks about slots that have not been reported yet, or if the earlier replies appear
@@ -141,18 +141,18 @@ func (g *sentPromise) needsReply(r *Replica, m *Message) bool {
 		return true
 	case g.waitsForDisk:
 		return false
-	case m.Round == lostPart:
+	case m.Round == lostPartFlag:
 		return true
 	case r.sendingPromise.Has(m.From):
 		return false
 	}
-	return m.Span.Lo > g.from || r.retryDue(&g.retry, m.From, 0)
+	return m.Span.Lo > g.nextSlot || r.retryDue(&g.retry, m.From, 0)
 }
 
 // notePrepare records that m will get a reply as soon as the promise is durable.
 func (g *sentPromise) notePrepare(now Time, m *Message) {
 	if g.ballot != m.Ballot || g.echo != m.Life {
-		*g = sentPromise{ballot: m.Ballot, echo: m.Life, at: now}
+		*g = sentPromise{ballot: m.Ballot, echo: m.Life, updatedAt: now}
 	}
 	g.waitsForDisk = true
 }
@@ -161,12 +161,13 @@ func (g *sentPromise) notePrepare(now Time, m *Message) {
 // messages just sent. It returns true if there is nothing more to send, either because the promise
 // is complete or because the candidate must first fetch chosen entries.
 func (g *sentPromise) noteSent(r *Replica, to Slot, bytes int) bool {
-	all := to == Forever || to == g.from
-	if to != g.from {
-		g.from, g.at, g.linkBytes = to, r.now, r.links[g.ballot.Node()%MaxNodes].queued+bytes
+	all := to == Forever || to == g.nextSlot
+	if to != g.nextSlot {
+		g.nextSlot, g.updatedAt = to, r.now
+		g.linkBytes = r.links[g.ballot.Node()%MaxNodes].queued + bytes
 	}
 	if all {
-		g.retry.pause = max(g.retry.pause, r.config.Election/2)
+		g.retry.backoff = max(g.retry.backoff, r.config.Election/2)
 		g.retry.schedule(r, g.ballot.Node()%MaxNodes, bytes)
 	}
 	return all
@@ -179,11 +180,11 @@ func (r *Replica) promiseInFlight() bool {
 	b := r.acceptor.promised
 	n := b.Node() % MaxNodes
 	g := &r.promises[n]
-	if b == 0 || g.ballot != b || r.now-g.at > diskTimeouts*r.config.Election {
+	if b == 0 || g.ballot != b || r.now-g.updatedAt > diskTimeouts*r.config.Election {
 		return false
 	}
 	return g.waitsForDisk || r.sendingPromise.Has(n) ||
-		r.links[n].mayStillBeQueued(g.linkBytes, r.now-g.at)
+		r.links[n].mayStillBeQueued(g.linkBytes, r.now-g.updatedAt)
 }
 
 // diskTimeouts is the number of election timeouts for which nodes wait for a slow disk write. Real

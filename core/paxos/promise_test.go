@@ -160,7 +160,7 @@ func TestRepeatedPrepareGetsTheSameReplyOrNone(t *testing.T) {
 	s.step(ask)
 	require.Empty(t, promised(), "the first reply may be in flight")
 	lost := ask
-	lost.Round = lostPart
+	lost.Round = lostPartFlag
 	s.step(lost)
 	require.Equal(t, first, promised())
 	s.now += s.r.config.Election

@@ -36,7 +36,7 @@ func (r *Replica) ProposeAll(entries []Entry) (first Slot, taken int, ref Refusa
 // must not be empty.
 func (r *Replica) assignSlots(entries []Entry) (took int, ref Refusal) {
 	s := r.proposer.next
-	began, ref, counter := r.reserve(entries)
+	began, ref, counter := r.reserveSlots(entries)
 	if began > 0 {
 		took = r.acceptor.acceptAll(r.proposer.ballot, s, entries[:began])
 		ref, counter = Full, RefusedFull
@@ -52,11 +52,11 @@ func (r *Replica) assignSlots(entries []Entry) (took int, ref Refusal) {
 	return 0, ref
 }
 
-// reserve reserves slots for the leading entries, and advances the proposer's next slot. It stops
-// at the limit on undecided slots, at the end of the current configuration, or at the byte limit
-// for slow links. It returns the number of reserved slots, and the reason for refusing the next
-// entry.
-func (r *Replica) reserve(entries []Entry) (n int, ref Refusal, counter Counter) {
+// reserveSlots reserves slots for the leading entries, and advances the proposer's next slot. It
+// stops at the limit on undecided slots, at the end of the current configuration, or at the byte
+// limit for slow links. It returns the number of reserved slots, and the reason for refusing the
+// next entry.
+func (r *Replica) reserveSlots(entries []Entry) (n int, ref Refusal, counter Counter) {
 	// Slot s may be used only after slot s - Limits.Window has been applied, because only then are
 	// its voters known. An Accept message names one configuration, so a batch also ends where the
 	// next configuration begins.
@@ -71,11 +71,11 @@ func (r *Replica) reserve(entries []Entry) (n int, ref Refusal, counter Counter)
 		bytes += len(e.Data)
 		// The entries reserved in this loop are not stored yet, so pass their total size to
 		// exceedsBudget.
-		if r.proposer.next >= end || !r.pending.free(r.proposer.next) ||
-			r.budget != 0 && n > 0 && bytes > r.budget || r.exceedsBudget(bytes) {
+		if r.proposer.next >= end || !r.pending.slotIsFree(r.proposer.next) ||
+			r.byteBudget != 0 && n > 0 && bytes > r.byteBudget || r.exceedsBudget(bytes) {
 			return n, Full, RefusedFull
 		}
-		r.pending.begin(r.proposer.next, e)
+		r.pending.track(r.proposer.next, e)
 		r.proposer.next++
 		n++
 	}
@@ -86,13 +86,13 @@ func (r *Replica) reserve(entries []Entry) (n int, ref Refusal, counter Counter)
 func (r *Replica) assignSlot(e *Entry) (Slot, Refusal) {
 	s := r.proposer.next
 	// The voters of slot s are known only once slot s - Limits.Window has been applied (B-44).
-	if s > r.applied+r.log.mask+1 || r.exceedsBudget(len(e.Data)) || !r.pending.free(s) ||
+	if s > r.applied+r.log.mask+1 || r.exceedsBudget(len(e.Data)) || !r.pending.slotIsFree(s) ||
 		!r.acceptor.vote(r.proposer.ballot, s, e) {
 		r.counts[RefusedFull]++
 		return 0, Full
 	}
 	r.proposer.next = s + 1
-	r.pending.begin(s, e)
+	r.pending.track(s, e)
 	return s, Taken
 }
 
@@ -117,7 +117,7 @@ func (r *Replica) checkCommand(e *Entry) (Refusal, Counter) {
 // new command could take the slot of a value that is already chosen.
 func (r *Replica) mayPropose() (Refusal, Counter) {
 	switch {
-	case r.role == Leader && !r.reproposing() && r.proposer.next < r.proposer.limit:
+	case r.role == Leader && !r.reproposing() && r.proposer.next < r.proposer.preparedEnd:
 		return Taken, 0
 	case r.role == Follower && r.elector.leader != NoNode:
 		return NotLeader, RefusedNotLeader
@@ -144,7 +144,7 @@ func (r *Replica) onAccepted(m *Message) {
 	} else if m.Round == witnessFull && r.config.Rules > 0 {
 		r.onWindowFull(m, m.Span.Lo-1)
 	}
-	if chosen := r.proposer.count(m.From, m.Life, m.Span); chosen.Hi > chosen.Lo {
+	if chosen := r.proposer.countVotes(m.From, m.Life, m.Span); chosen.Hi > chosen.Lo {
 		r.advancePrefix(chosen.Hi - 1)
 	}
 	if m.Chosen > r.log.prefix {
@@ -188,14 +188,15 @@ func (r *Replica) resendToFullPeers(peers NodeSet) {
 // Drain sends the replies that were waiting for these records. A leader counts its own votes only
 // at this point, because a crash could still have erased them before (B-01).
 func (r *Replica) Persisted(to LSN) {
-	if to <= r.journal.durable || to > r.journal.sealed {
+	if to <= r.journal.durable || to > r.journal.sealedLSN {
 		return // the LSN is already durable, or Drain has not returned it yet
 	}
 	r.journal.durable, r.ackPending = to, r.ackTo != 0
 	r.outbox.Persisted(to)
-	if r.role == Leader && r.acceptor.voted == r.proposer.ballot {
-		run := r.acceptor.acknowledged(to)
-		if chosen := r.proposer.count(r.config.Node, r.incarnation, run); chosen.Hi > chosen.Lo {
+	if r.role == Leader && r.acceptor.highestVoted == r.proposer.ballot {
+		run := r.acceptor.ackSpan(to)
+		chosen := r.proposer.countVotes(r.config.Node, r.incarnation, run)
+		if chosen.Hi > chosen.Lo {
 			r.advancePrefix(chosen.Hi - 1)
 		}
 	}

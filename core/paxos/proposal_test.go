@@ -43,7 +43,7 @@ func TestProposeAllMatchesRepeatedPropose(t *testing.T) {
 	refused, eras := map[Refusal]int{}, 0
 	for seed := range int64(150) {
 		rng := rand.New(rand.NewSource(seed))
-		together, each := newRoomy(t), newRoomy(t)
+		together, each := newLargeSolo(t), newLargeSolo(t)
 		both := [2]*solo{together, each}
 		seq := uint64(0)
 		for range 60 {

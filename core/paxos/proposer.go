@@ -23,15 +23,15 @@ type Proposer struct {
 
 	ballot       Ballot
 	ready        bool
-	limit        Slot           // phase 1 is complete for the slots below this one
+	preparedEnd  Slot           // phase 1 is complete for the slots below this one
 	phase1From   Slot           // first slot that phase 1 covers
 	prefix       Slot           // every slot up to this one is known to be chosen
-	behind       Slot           // a longer chosen prefix that a promise revealed, or 0
+	peerPrefix   Slot           // a longer chosen prefix that a promise revealed, or 0
 	incarnations [MaxNodes]Life // incarnation of each node that the other arrays refer to
 	covered      [MaxNodes]Slot // end of the slots that each node's promise covers so far
 	promised     NodeSet
-	reported     Slot // highest slot that any promise reported
-	horizon      Slot // first slot whose reports were dropped for lack of space, or Forever
+	lastReported Slot // highest slot that any promise reported
+	firstDropped Slot // first slot whose reports were dropped for lack of space, or Forever
 	adopted      *ring
 
 	next        Slot // first slot without a proposal
@@ -70,7 +70,7 @@ func (p *Proposer) Renew(node NodeID, life Life, members Members, limits Limits)
 
 // init resets the proposer to have no ballot.
 func (p *Proposer) init(node NodeID, life Life, all *eras, limits *Limits) {
-	*p = Proposer{node: node, incarnation: life, eras: all, horizon: Forever,
+	*p = Proposer{node: node, incarnation: life, eras: all, firstDropped: Forever,
 		adopted: reuseRing(p.adopted, adoptedLimits(limits))}
 }
 
@@ -78,7 +78,7 @@ func (p *Proposer) init(node NodeID, life Life, all *eras, limits *Limits) {
 // buffer is larger than an acceptor's, so that the reports of several acceptors almost always fit.
 func adoptedLimits(l *Limits) *Limits {
 	wide := *l
-	wide.WindowBytes += max(wide.WindowBytes/2, wide.largest())
+	wide.WindowBytes += max(wide.WindowBytes/2, wide.maxPayload())
 	return &wide
 }
 
@@ -89,9 +89,9 @@ func (p *Proposer) Begin(b Ballot, prefix Slot) bool {
 	if b.Node() != p.node || b.Life() != p.incarnation || b <= p.ballot {
 		return false
 	}
-	p.ballot, p.ready, p.limit = b, false, 0
-	p.phase1From, p.prefix, p.behind = prefix+1, prefix, 0
-	p.promised, p.reported, p.horizon = 0, 0, Forever
+	p.ballot, p.ready, p.preparedEnd = b, false, 0
+	p.phase1From, p.prefix, p.peerPrefix = prefix+1, prefix, 0
+	p.promised, p.lastReported, p.firstDropped = 0, 0, Forever
 	p.next, p.chosen = 0, 0
 	for i := range p.covered {
 		p.covered[i] = p.phase1From
@@ -111,16 +111,16 @@ func (p *Proposer) Ready() bool { return p.ready }
 func (p *Proposer) Promises() NodeSet { return p.promised }
 
 // Reported returns the highest slot for which any promise reported an entry, or 0 if none did.
-func (p *Proposer) Reported() Slot { return p.reported }
+func (p *Proposer) Reported() Slot { return p.lastReported }
 
 // Horizon returns the first slot whose reported entries did not fit in memory, or Forever if all of
 // them fit. At this ballot, the proposer cannot propose in that slot or any later one.
-func (p *Proposer) Horizon() Slot { return p.horizon }
+func (p *Proposer) Horizon() Slot { return p.firstDropped }
 
 // Behind returns the chosen prefix of an acceptor that is ahead of this proposer, or 0 if no
 // promise has revealed one. That acceptor's promise does not count until the caller has fetched the
 // missing entries and called Learned.
-func (p *Proposer) Behind() Slot { return p.behind }
+func (p *Proposer) Behind() Slot { return p.peerPrefix }
 
 // Prepare stores in out the Prepare message (phase 1a) for node to. The message requests a promise
 // for the slots that the node's earlier replies have not covered.
@@ -145,11 +145,11 @@ func (p *Proposer) Learned(prefix Slot) {
 		p.chosen = max(p.chosen, prefix+1)
 		p.next = max(p.next, prefix+1)
 	}
-	if p.behind <= prefix {
-		p.behind = 0
+	if p.peerPrefix <= prefix {
+		p.peerPrefix = 0
 	}
-	if p.limit != Forever || p.eras.n > 1 {
-		p.updateLimit()
+	if p.preparedEnd != Forever || p.eras.n > 1 {
+		p.updatePreparedEnd()
 	}
 }
 
@@ -168,13 +168,13 @@ func (p *Proposer) Promise(m *Message) (ready bool) {
 	// An acceptor does not report entries for slots that it knows to be chosen. The proposer must
 	// fetch those first, or it would mistake the slots for empty ones (B-33).
 	if m.Chosen > p.prefix {
-		p.behind = max(p.behind, m.Chosen)
+		p.peerPrefix = max(p.peerPrefix, m.Chosen)
 		return false
 	}
-	if !p.validPart(m) {
+	if !p.validPromise(m) {
 		return false
 	}
-	p.adopt(m)
+	p.adoptReported(m)
 	// The message counts only if it continues where the sender's earlier messages ended. The slots
 	// in a gap may hold a chosen value that the proposer has not seen (B-24).
 	if m.Span.Lo <= max(p.covered[m.From], p.prefix+1) {
@@ -185,40 +185,40 @@ func (p *Proposer) Promise(m *Message) (ready bool) {
 	if p.covered[m.From] != Forever {
 		return false
 	}
-	return p.complete(NodeSet(0).With(m.From))
+	return p.completePromises(NodeSet(0).With(m.From))
 }
 
-// complete counts the promises of the given nodes as complete, and reports whether that has
+// completePromises counts the promises of the given nodes as complete, and reports whether that has
 // completed phase 1.
-func (p *Proposer) complete(nodes NodeSet) bool {
+func (p *Proposer) completePromises(nodes NodeSet) bool {
 	p.promised |= nodes
-	return p.updateLimit()
+	return p.updatePreparedEnd()
 }
 
-// updateLimit recomputes limit, the first slot whose configuration still lacks a prepare quorum. It
-// returns true if this call completed phase 1 for all slots.
-func (p *Proposer) updateLimit() bool {
-	prev := p.limit
-	p.limit = Forever
+// updatePreparedEnd recomputes limit, the first slot whose configuration still lacks a prepare
+// quorum. It returns true if this call completed phase 1 for all slots.
+func (p *Proposer) updatePreparedEnd() bool {
+	prev := p.preparedEnd
+	p.preparedEnd = Forever
 	// Each configuration of an undecided slot needs its own prepare quorum. A quorum of one
 	// configuration need not overlap the quorum that chose a value in another (B-44).
 	for i := p.eras.index(p.prefix + 1); i < p.eras.n; i++ {
 		if p.promisedIn(&p.eras.list[i].Members).Len() < p.eras.list[i].Members.Prepare() {
-			p.limit = p.eras.list[i].From
+			p.preparedEnd = p.eras.list[i].From
 			break
 		}
 	}
 	switch {
-	case p.limit != Forever && !p.ready:
-		p.limit = 0 // a new ballot proposes nothing until phase 1 is complete for all slots
-	case p.limit == Forever && !p.ready && p.ballot != 0:
+	case p.preparedEnd != Forever && !p.ready:
+		p.preparedEnd = 0 // a new ballot proposes nothing until phase 1 is complete for all slots
+	case p.preparedEnd == Forever && !p.ready && p.ballot != 0:
 		p.ready = true
 		p.chosen, p.next = p.prefix+1, p.prefix+1
 		for i := range p.match {
 			p.match[i] = p.chosen
 		}
 	}
-	return p.limit == Forever && prev != Forever
+	return p.preparedEnd == Forever && prev != Forever
 }
 
 // promisedIn returns the members of m that have made a complete promise. A promise from another
@@ -236,7 +236,7 @@ func (p *Proposer) promisedIn(m *Members) (set NodeSet) {
 // incarnation. A reply to an older ballot promises nothing about the current one (B-16).
 func (p *Proposer) isCurrentReply(m *Message) bool {
 	return m.Ballot == p.ballot && p.ballot != 0 && m.To == p.node && m.Echo == p.incarnation &&
-		m.From < MaxNodes && p.eras.names(m.From, m.Life, p.prefix+1)
+		m.From < MaxNodes && p.eras.hasVoter(m.From, m.Life, p.prefix+1)
 }
 
 // checkIncarnation reports whether life is the newest known incarnation of node n. A new
@@ -251,9 +251,9 @@ func (p *Proposer) checkIncarnation(n NodeID, life Life) bool {
 	return life == p.incarnations[n]
 }
 
-// validPart reports whether a Promise message is well formed. Its entries must be in slots that the
-// proposer can hold, and must have been accepted at a lower ballot or be known to be chosen.
-func (p *Proposer) validPart(m *Message) bool {
+// validPromise reports whether a Promise message is well formed. Its entries must be in slots that
+// the proposer can hold, and must have been accepted at a lower ballot or be known to be chosen.
+func (p *Proposer) validPromise(m *Message) bool {
 	n := Slot(len(m.Entries))
 	if m.Span.Lo == 0 || m.Span.Hi < m.Span.Lo || Slot(m.Span.Len()) < n {
 		return false
@@ -264,12 +264,12 @@ func (p *Proposer) validPart(m *Message) bool {
 	if m.VBallot == 0 || m.VBallot >= p.ballot && m.VBallot != Certain {
 		return false
 	}
-	return m.Span.Lo+n <= p.adopted.top() && p.adopted.limits.batch(m.Entries)
+	return m.Span.Lo+n <= p.adopted.windowEnd() && p.adopted.limits.validBatch(m.Entries)
 }
 
-// adopt stores the entries that the promise m reports, which the proposer must propose again. For
-// each slot, it keeps the entry with the highest ballot, as far as memory allows.
-func (p *Proposer) adopt(m *Message) {
+// adoptReported stores the entries that the promise m reports, which the proposer must propose
+// again. For each slot, it keeps the entry with the highest ballot, as far as memory allows.
+func (p *Proposer) adoptReported(m *Message) {
 	for i := range m.Entries {
 		s := m.Span.Lo + Slot(i)
 		// Skip slots that are chosen or already have a proposal at this ballot. That proposal was
@@ -277,7 +277,7 @@ func (p *Proposer) adopt(m *Message) {
 		if s <= p.prefix || p.ready && s < p.next {
 			continue
 		}
-		p.reported = max(p.reported, s)
+		p.lastReported = max(p.lastReported, s)
 		// If a value was chosen in this slot, it is the one reported with the highest ballot.
 		// Keeping any other could replace the chosen value (B-25).
 		if c := p.adopted.cell(s); c == nil || c.ballot < m.VBallot {
@@ -287,12 +287,12 @@ func (p *Proposer) adopt(m *Message) {
 }
 
 // storeReport stores an entry that a promise reported for slot s. If there is not enough space, it
-// drops the highest slots until the entry fits, and sets p.horizon to the first dropped slot. The
-// first undecided slot always fits, so every ballot can get at least one entry chosen.
+// drops the highest slots until the entry fits, and sets p.firstDropped to the first dropped slot.
+// The first undecided slot always fits, so every ballot can get at least one entry chosen.
 func (p *Proposer) storeReport(s Slot, b Ballot, e *Entry) {
-	for s < p.horizon && !p.adopted.put(s, b, 0, e) {
-		p.horizon = min(p.horizon-1, p.reported)
-		p.adopted.remove(p.horizon)
+	for s < p.firstDropped && !p.adopted.put(s, b, 0, e) {
+		p.firstDropped = min(p.firstDropped-1, p.lastReported)
+		p.adopted.remove(p.firstDropped)
 	}
 }
 
@@ -317,16 +317,17 @@ func (p *Proposer) Adopted(s Slot, e *Entry) Ballot {
 // to entries without copying them.
 func (p *Proposer) Accept(to NodeID, lo Slot, entries []Entry, out *Message) bool {
 	if !p.ready || lo == 0 || lo > p.next || len(entries) == 0 ||
-		lo+Slot(len(entries)) > min(p.limit, p.horizon) {
+		lo+Slot(len(entries)) > min(p.preparedEnd, p.firstDropped) {
 		return false
 	}
 	for i := range entries {
 		s := lo + Slot(i)
-		if s > p.reported {
+		if s > p.lastReported {
 			break
 		}
 		// The adopted entry may already be chosen, so no other entry may be proposed here.
-		if c := p.adopted.cell(s); c != nil && s > p.prefix && !p.adopted.same(s, &entries[i]) {
+		c := p.adopted.cell(s)
+		if c != nil && s > p.prefix && !p.adopted.entryEquals(s, &entries[i]) {
 			return false
 		}
 	}
@@ -346,12 +347,12 @@ func (p *Proposer) Accepted(m *Message) (chosen Span) {
 	if m.Kind != Accepted || !p.isCurrentReply(m) || !p.ready || m.Span.Hi > p.next {
 		return Span{p.chosen, p.chosen}
 	}
-	return p.count(m.From, m.Life, m.Span)
+	return p.countVotes(m.From, m.Life, m.Span)
 }
 
-// count records that the given incarnation of node n has accepted the slots in run, and returns the
-// newly chosen slots. The caller has already validated the reply.
-func (p *Proposer) count(n NodeID, life Life, run Span) (chosen Span) {
+// countVotes records that the given incarnation of node n has accepted the slots in run, and
+// returns the newly chosen slots. The caller has already validated the reply.
+func (p *Proposer) countVotes(n NodeID, life Life, run Span) (chosen Span) {
 	prev := p.chosen
 	n %= MaxNodes
 	if run.Lo == 0 || life != p.incarnations[n] && !p.checkIncarnation(n, life) ||
@@ -361,7 +362,7 @@ func (p *Proposer) count(n NodeID, life Life, run Span) (chosen Span) {
 	// p.match[n] claims that node n has voted in every undecided slot below it. Advancing it across
 	// a gap would therefore count votes that the node never cast (B-19). A gap is harmless only if
 	// its slots are chosen, or belong to configurations in which the node does not vote.
-	if run.Lo > max(p.match[n], prev) && run.Lo > p.eras.first(n, life, prev) {
+	if run.Lo > max(p.match[n], prev) && run.Lo > p.eras.firstVotingSlot(n, life, prev) {
 		return Span{prev, prev}
 	}
 	p.match[n] = run.Hi

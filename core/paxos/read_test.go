@@ -173,7 +173,7 @@ func TestReadIsAnsweredWhenThePromiseIsDurable(t *testing.T) {
 // in it. After that, a read needs accept quorums of both configurations. Otherwise a leader elected
 // by the new members alone may already have chosen entries.
 func TestNewConfigurationSuspendsReads(t *testing.T) {
-	s := soloOf(t, 3, configOf(3, 0, roomyLimits(), 1))
+	s := soloOf(t, 3, configOf(3, 0, largeLimits(), 1))
 	s.elect(1)
 	m := members(t, 0, 3, 4)
 	_, ref := s.r.Reconfigure(1, &m)
@@ -197,7 +197,7 @@ func TestNewConfigurationSuspendsReads(t *testing.T) {
 // B-38, B-44: a partitioned leader serves no stale read while the rest of the cluster elects
 // another leader and replaces all members. Neither does any of the new leaders.
 func TestLeaderServesNoStaleReadAcrossAConfigurationChange(t *testing.T) {
-	w := newNetwork(t, 3, roomyLimits(), 4)
+	w := newNetwork(t, 3, largeLimits(), 4)
 	for range 3 {
 		w.start(w.add(DiskID{byte(len(w.nodes) + 1)}))
 	}

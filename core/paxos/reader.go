@@ -10,26 +10,26 @@ package paxos
 // phase 1 found those entries and they have been chosen again.
 type reader struct {
 	readsWaiting bool // reads have arrived since the last round began
-	askPending   bool // the next Drain sends Read messages
+	sendPending  bool // the next Drain sends Read messages
 	round        uint64
-	first        int                  // position of the oldest round in waiting
-	n            int                  // number of rounds in waiting
-	waiting      [maxRounds]Confirmed // rounds that have no quorum yet
-	startedAt    [maxRounds]Time
-	answered     [MaxNodes]Slot         // highest round that each node has confirmed
-	incarnations [MaxNodes]Life         // incarnation of each node when it confirmed
-	done         [2][maxEnded]Confirmed // finished rounds; the last Output may use one buffer
-	doneIndex    int                    // the buffer in done that is being filled
-	ended        int                    // number of rounds in that buffer
+	first        int                      // position of the oldest round in waiting
+	n            int                      // number of rounds in waiting
+	waiting      [maxReadRounds]Confirmed // rounds that have no quorum yet
+	startedAt    [maxReadRounds]Time
+	ackedRounds  [MaxNodes]Slot               // highest round that each node has confirmed
+	incarnations [MaxNodes]Life               // incarnation of each node when it confirmed
+	results      [2][maxReadResults]Confirmed // finished rounds; the last Output may use one buffer
+	resultsIndex int                          // the buffer in done that is being filled
+	numResults   int                          // number of rounds in that buffer
 }
 
-// maxRounds is the maximum number of read rounds in flight. Further reads wait and share the next
-// round.
-const maxRounds = 16
+// maxReadRounds is the maximum number of read rounds in flight. Further reads wait and share the
+// next round.
+const maxReadRounds = 16
 
-// maxEnded is the maximum number of read results between two calls to Drain. If there are more,
-// some reads fail and must be retried.
-const maxEnded = 8
+// maxReadResults is the maximum number of read results between two calls to Drain. If there are
+// more, some reads fail and must be retried.
+const maxReadResults = 8
 
 // Confirmed is the result of a round of leadership checks for linearizable reads. It applies to the
 // reads of that round and of all earlier rounds. If Refusal is Taken, the check succeeded. Any node
@@ -69,15 +69,15 @@ func (r *Replica) Read(now Time) (round uint64, ref Refusal) {
 // ballot. That is the case once phase 1 is complete in every configuration, and all reported
 // entries have been chosen again.
 func (r *Replica) knowsAllChosen() bool {
-	return r.proposer.limit == Forever && r.log.prefix >= r.proposer.reported
+	return r.proposer.preparedEnd == Forever && r.log.prefix >= r.proposer.lastReported
 }
 
-// beginRound starts a round of leadership checks for the waiting reads. If the leader holds a
+// beginReadRound starts a round of leadership checks for the waiting reads. If the leader holds a
 // lease and the read index is chosen, the reads are confirmed immediately, and the acceptors are
 // asked only for a renewal.
-func (r *Replica) beginRound() {
+func (r *Replica) beginReadRound() {
 	d := &r.reader
-	if d.n == maxRounds {
+	if d.n == maxReadRounds {
 		return
 	}
 	d.readsWaiting = false
@@ -86,22 +86,22 @@ func (r *Replica) beginRound() {
 	// leader had taken over when the index was taken (B-40).
 	c := Confirmed{Round: d.round, Index: r.readIndex(), Until: Never}
 	if r.holdsLease() && c.Index == r.log.prefix {
-		d.finish(Confirmed{Round: c.Round, Index: c.Index, Until: r.lease.until})
-		r.lease.answered = d.round
-		if !d.askPending {
+		d.finish(Confirmed{Round: c.Round, Index: c.Index, Until: r.lease.expiresAt})
+		r.lease.confirmedRound = d.round
+		if !d.sendPending {
 			return
 		}
 	}
-	d.askPending = true
-	at := (d.first + d.n) % maxRounds
+	d.sendPending = true
+	at := (d.first + d.n) % maxReadRounds
 	d.waiting[at], d.startedAt[at] = c, r.now
 	d.n++
-	r.confirm()
+	r.confirmReads()
 }
 
 // sendReadRound asks every voting peer to confirm that this node is still the leader.
 func (r *Replica) sendReadRound() {
-	r.reader.askPending = false
+	r.reader.sendPending = false
 	m := Message{Kind: Read, Ballot: r.proposer.ballot, Chosen: r.log.prefix,
 		Round: r.reader.round}
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
@@ -152,45 +152,45 @@ func (r *Replica) onReadOK(m *Message) {
 		return
 	}
 	if d.incarnations[m.From] != m.Life {
-		d.incarnations[m.From], d.answered[m.From] = m.Life, 0
+		d.incarnations[m.From], d.ackedRounds[m.From] = m.Life, 0
 	}
 	// A reply confirms only its own round and earlier ones. It may have been sent before the reads
 	// of a later round arrived (B-40).
-	d.answered[m.From] = max(d.answered[m.From], Slot(m.Round))
-	r.confirm()
+	d.ackedRounds[m.From] = max(d.ackedRounds[m.From], Slot(m.Round))
+	r.confirmReads()
 }
 
-// confirm finishes the read rounds that an accept quorum has confirmed. It requires a quorum in the
-// configuration of every undecided slot, including configurations that were chosen while the round
-// was waiting, because any of them could have elected another leader.
-func (r *Replica) confirm() {
+// confirmReads finishes the read rounds that an accept quorum has confirmed. It requires a quorum
+// in the configuration of every undecided slot, including configurations that were chosen while the
+// round was waiting, because any of them could have elected another leader.
+func (r *Replica) confirmReads() {
 	d := &r.reader
 	if d.n == 0 || !r.knowsAllChosen() {
 		return
 	}
 	if r.acceptor.promised == r.proposer.ballot {
-		d.answered[r.config.Node], d.incarnations[r.config.Node] = Slot(d.round), r.incarnation
+		d.ackedRounds[r.config.Node], d.incarnations[r.config.Node] = Slot(d.round), r.incarnation
 		r.grantLease(r.proposer.ballot)
 	}
 	list := r.eras.governingFrom(r.log.prefix + 1)
 	to := Slot(d.round)
 	for i := range list {
-		to = list[i].Members.highestReached(&d.answered, &d.incarnations, 0, to)
+		to = list[i].Members.highestReached(&d.ackedRounds, &d.incarnations, 0, to)
 	}
 	// Raise the read index to cover two kinds of slots that the confirmations say nothing about
 	// (B-58). The first kind belongs to a configuration that ended while the reads were waiting.
 	// The second kind was reported by a promise that arrived after the round began. Another leader
 	// may have chosen entries in either.
-	r.endRounds(to, max(list[0].From-1, r.proposer.reported))
+	r.endReadRounds(to, max(list[0].From-1, r.proposer.lastReported))
 }
 
-// endRounds confirms the rounds up to and including to, with a read index of at least floor. It
+// endReadRounds confirms the rounds up to and including to, with a read index of at least floor. It
 // reports only the last of these rounds, whose index is also valid for the earlier ones. Rounds
 // that were already confirmed under the lease only extend the lease.
-func (r *Replica) endRounds(to, floor Slot) {
+func (r *Replica) endReadRounds(to, floor Slot) {
 	d := &r.reader
 	var last Confirmed
-	for d.n > 0 && Slot(d.waiting[d.first].Round) <= to && d.ended < maxEnded {
+	for d.n > 0 && Slot(d.waiting[d.first].Round) <= to && d.numResults < maxReadResults {
 		if d.waiting[d.first].Index > r.log.prefix {
 			// The index covers a shared vote. If this leader failed now, the slot could stay empty,
 			// and a confirmed read would wait forever. A pending one fails and is retried.
@@ -198,10 +198,10 @@ func (r *Replica) endRounds(to, floor Slot) {
 		}
 		last = d.waiting[d.first]
 		r.extendLease(d.startedAt[d.first])
-		d.first = (d.first + 1) % maxRounds
+		d.first = (d.first + 1) % maxReadRounds
 		d.n--
 	}
-	if last.Round > r.lease.answered {
+	if last.Round > r.lease.confirmedRound {
 		last.Index = max(last.Index, floor)
 		d.finish(last)
 	}
@@ -216,31 +216,31 @@ func (r *Replica) failReads() {
 		d.round++
 		d.n++
 	}
-	if d.n > 0 && d.round > r.lease.answered {
+	if d.n > 0 && d.round > r.lease.confirmedRound {
 		d.finish(Confirmed{Round: d.round, Refusal: NotLeader})
 	}
-	d.n, d.askPending = 0, false
-	r.lease.until = 0
-	clear(d.answered[:])
+	d.n, d.sendPending = 0, false
+	r.lease.expiresAt = 0
+	clear(d.ackedRounds[:])
 }
 
 // finish records the result of a round, which also applies to all earlier rounds.
 func (d *reader) finish(c Confirmed) {
-	if d.ended == maxEnded { // the buffer is full, so fail these reads, which is always safe
-		d.ended--
+	if d.numResults == maxReadResults { // the buffer is full, and failing reads is always safe
+		d.numResults--
 		c.Refusal = NotLeader
 	}
-	d.done[d.doneIndex][d.ended] = c
-	d.ended++
+	d.results[d.resultsIndex][d.numResults] = c
+	d.numResults++
 }
 
 // takeFinished returns the results recorded since the previous call. They are valid until the next
 // call.
 func (d *reader) takeFinished() []Confirmed {
-	if d.ended == 0 {
+	if d.numResults == 0 {
 		return nil
 	}
-	ended := d.done[d.doneIndex][:d.ended]
-	d.doneIndex, d.ended = 1-d.doneIndex, 0
+	ended := d.results[d.resultsIndex][:d.numResults]
+	d.resultsIndex, d.numResults = 1-d.resultsIndex, 0
 	return ended
 }

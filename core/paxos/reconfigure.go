@@ -18,10 +18,10 @@ func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 	case ref != Taken:
 	case base != r.eras.newest().Era:
 		// The caller based m on an outdated configuration, so m's quorums need not overlap those of
-		// the newest one (B-48). Check this first, because mayFollow compares m with the newest
-		// configuration.
+		// the newest one (B-48). Check this first, because validSuccessor compares m with the
+		// newest configuration.
 		ref, counter = Stale, RefusedStale
-	case !r.eras.mayFollow(m):
+	case !r.eras.validSuccessor(m):
 		ref, counter = Malformed, RefusedMalformed
 	case !m.validWitnesses():
 		ref, counter = Malformed, RefusedMalformed
@@ -33,7 +33,7 @@ func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 		r.counts[counter]++
 		return 0, ref
 	}
-	r.configBuffer = m.AppendTo(order.AppendUint32(r.configBuffer[:0], uint32(base)))
+	r.configBuffer = m.AppendTo(byteOrder.AppendUint32(r.configBuffer[:0], uint32(base)))
 	e := Entry{Kind: Configure, Client: uint64(r.proposer.ballot), Seq: uint64(r.proposer.next),
 		Data: r.configBuffer}
 	return r.assignSlot(&e)
@@ -57,7 +57,8 @@ func (r *Replica) updateMembership() {
 	if !r.started {
 		return
 	}
-	if life := r.namedIncarnation(); life > r.incarnation && !r.journal.full() && !r.formatPending {
+	if life := r.assignedIncarnation(); life > r.incarnation && !r.journal.full() &&
+		!r.formatPending {
 		r.setIncarnation(life)
 		r.formatPending = true
 		r.journal.writeFormat()
@@ -65,12 +66,12 @@ func (r *Replica) updateMembership() {
 	}
 	switch {
 	case r.role == Leader && !r.voter:
-		r.abdicate(r.bestSuccessor())
+		r.resignLeadership(r.bestSuccessor())
 	case r.role == Candidate && !r.voter:
 		r.stepDown()
-	case r.role == Leader && r.proposer.limit != Forever && r.elector.prepareTo == 0:
+	case r.role == Leader && r.proposer.preparedEnd != Forever && r.elector.prepareTo == 0:
 		r.elector.prepareTo = r.peers
-		r.elector.askedAt = r.now
+		r.elector.eraPrepareAt = r.now
 	}
 }
 
@@ -78,7 +79,7 @@ func (r *Replica) updateMembership() {
 func (r *Replica) findVoters() {
 	open := r.log.prefix + 1
 	r.peers = r.eras.voters(open).Without(r.config.Node)
-	r.incarnations = r.eras.newest().Members.lives
+	r.incarnations = r.eras.newest().Members.incarnations
 	r.voter, r.standby.witnesses = false, 0
 	list := r.eras.governingFrom(open)
 	for i := range list {
@@ -90,13 +91,13 @@ func (r *Replica) findVoters() {
 			m.Disk(r.config.Node) == r.config.Disk
 	}
 	if r.standby.witnesses == 0 {
-		r.standby = standby{}
+		r.standby = witnessStandby{}
 	}
 }
 
-// namedIncarnation returns the highest incarnation that the configurations of the undecided slots
-// assign to this node's disk, or 0 if none of them lists the disk.
-func (r *Replica) namedIncarnation() (life Life) {
+// assignedIncarnation returns the highest incarnation that the configurations of the undecided
+// slots assign to this node's disk, or 0 if none of them lists the disk.
+func (r *Replica) assignedIncarnation() (life Life) {
 	list := r.eras.governingFrom(r.log.prefix + 1)
 	for i := range list {
 		if m := &list[i].Members; m.Disk(r.config.Node) == r.config.Disk {
@@ -130,8 +131,8 @@ func (r *Replica) bestSuccessor() NodeID {
 // configuration with no-ops, so that the change takes effect even in an idle cluster (B-44).
 func (r *Replica) prepareNextEra() {
 	e, p := &r.elector, &r.proposer
-	if p.limit != Forever {
-		if r.now-e.askedAt > r.config.Election/2+r.expectedChoiceTime() {
+	if p.preparedEnd != Forever {
+		if r.now-e.eraPrepareAt > r.config.Election/2+r.expectedChoiceTime() {
 			// An acceptor that has voted at this ballot no longer replies to a Prepare for it
 			// (B-18). If the new quorum needs such acceptors, only a higher ballot can get their
 			// promises.
@@ -163,9 +164,9 @@ func (r *Replica) Voter(n NodeID, disk DiskID) Member {
 		return Member{Node: n}
 	}
 	if last.disks[n] == disk {
-		return Member{n, last.lives[n], disk}
+		return Member{n, last.incarnations[n], disk}
 	}
-	return Member{n, last.lives[n] + 1, disk}
+	return Member{n, last.incarnations[n] + 1, disk}
 }
 
 // Heard returns the highest chosen prefix that peer n has sent, and whether a message from the peer

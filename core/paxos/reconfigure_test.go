@@ -16,7 +16,7 @@ func TestReplicasAgreeThroughEveryReconfiguration(t *testing.T) {
 	first, seeds := seedRange(300)
 	var sum totals
 	for seed := first; seed < first+seeds; seed++ {
-		w := newNetwork(t, 1+seed%4, roomyLimits(), int64(seed))
+		w := newNetwork(t, 1+seed%4, largeLimits(), int64(seed))
 		if seed%3 == 2 {
 			w.lease = 150 * millisecond
 			w.restart()

@@ -51,20 +51,20 @@ func (r Role) String() string {
 // use. It is deterministic: the same inputs produce the same output bytes on every machine.
 type Replica struct {
 	// The fields that every event uses come first, so that they share cache lines.
-	now         Time
-	started     bool
-	workPending bool // Drain must also handle elections, reads and catch-up
-	ackPending  bool // Drain may have new votes to acknowledge
-	voter       bool // this incarnation is a voter for some undecided slot
-	role        Role
-	incarnation Life    // of this node's disk; a configuration may assign it
-	ackTo       NodeSet // nodes that are waiting for an Accepted reply
-	peers       NodeSet // the other voters of the undecided slots
-	reproposeTo Slot    // a leader must fill the slots up to here before it takes commands
-	announced   Slot    // the chosen prefix that the leader last sent to its peers
-	delivered   Slot    // the last slot returned in Output.Chosen
-	applied     Slot
-	pairing     pairing
+	now             Time
+	started         bool
+	workPending     bool // Drain must also handle elections, reads and catch-up
+	ackPending      bool // Drain may have new votes to acknowledge
+	voter           bool // this incarnation is a voter for some undecided slot
+	role            Role
+	incarnation     Life    // of this node's disk; a configuration may assign it
+	ackTo           NodeSet // nodes that are waiting for an Accepted reply
+	peers           NodeSet // the other voters of the undecided slots
+	reproposeTo     Slot    // a leader must fill the slots up to here before it takes commands
+	announcedPrefix Slot    // the chosen prefix that the leader last sent to its peers
+	delivered       Slot    // the last slot returned in Output.Chosen
+	applied         Slot
+	sharing         voteSharing
 	memory
 
 	config       Config
@@ -81,12 +81,12 @@ type Replica struct {
 	links          [MaxNodes]link
 	congested      NodeSet // peers that get no Accepts until their send queue shrinks
 	bottleneck     NodeID  // peer whose link limits the commit rate; NoNode if unknown
-	budget         int     // limit on undecided bytes, set by that link; 0 means no limit
+	byteBudget     int     // limit on undecided bytes, set by that link; 0 means no limit
 	catchup        catchup
 	formatPending  bool // a Format record with a new incarnation awaits the next Drain
-	counts         [counters]uint64
-	standby        standby
-	transition     transition
+	counts         [numCounters]uint64
+	standby        witnessStandby
+	transition     eraTransition
 }
 
 // An ackState identifies the leader that an Accepted reply is for, and records how many slots have
@@ -136,7 +136,7 @@ func (r *Replica) Reopen(c *Config) error {
 	r.memory.init(&r.config, &r.eras)
 	r.log.replaying = true
 	r.elector = elector{leader: NoNode, transferTo: NoNode, random: splitMix(c.Seed)}
-	r.catchup.from, r.bottleneck = NoNode, NoNode
+	r.catchup.peer, r.bottleneck = NoNode, NoNode
 	r.workPending = true
 	r.findVoters()
 	return nil
@@ -153,7 +153,7 @@ func (r *Replica) Start(now Time) {
 	r.now = now
 	// Restore the promise from the segment header. The record that first stored the promise may
 	// have been deleted with an older segment (B-05).
-	r.acceptor.promise(r.journal.floor, 0)
+	r.acceptor.promise(r.journal.headerPromise, 0)
 	r.elector.round = max(r.elector.round, r.acceptor.promised.Round())
 	if !r.journal.formatted {
 		r.journal.writeFormat()
@@ -162,7 +162,7 @@ func (r *Replica) Start(now Time) {
 	// This node may have granted a lease just before it restarted. To honor that lease, it promises
 	// nothing for one full lease period (B-43).
 	r.lease.grantedUntil = now + r.config.Lease
-	r.awaitLeader()
+	r.resetElectionTimer()
 	r.updateMembership()
 	if r.peers == 0 {
 		r.elector.electionTimeout = 0 // a single node need not wait for another leader
@@ -209,13 +209,13 @@ func (r *Replica) step(m *Message) {
 	case m.To != r.config.Node || m.From == r.config.Node || m.From >= MaxNodes:
 		r.counts[DropAddress]++
 	case m.Kind == Fetch:
-		r.stepOther(m) // any node may fetch chosen entries, including a learner
+		r.stepSlowPath(m) // any node may fetch chosen entries, including a learner
 	case m.Kind == Chosen && (len(m.Entries) > 0 || m.Ballot == 0):
 		// Chosen entries never change, so they are accepted from any node, whatever its
 		// incarnation.
 		r.onEntries(m)
 	case (m.Life == 0 || m.Life != r.incarnations[m.From]) &&
-		!r.eras.names(m.From, m.Life, r.log.prefix+1):
+		!r.eras.hasVoter(m.From, m.Life, r.log.prefix+1):
 		// The sender's disk is not a voter. It may be a wiped disk that has forgotten its promises,
 		// so it must not count toward a quorum (B-11). It may still learn.
 		r.counts[DropLife]++
@@ -241,7 +241,7 @@ func (r *Replica) step(m *Message) {
 		case m.Kind == Voted:
 			r.onVoted(m)
 		default:
-			r.stepOther(m)
+			r.stepSlowPath(m)
 		}
 	}
 }
@@ -253,8 +253,8 @@ func (m *Message) atOwnBallot() bool {
 		(m.Kind == Beat || m.Ballot.Node() == m.From && m.Ballot.Life() == m.Life)
 }
 
-// stepOther dispatches the messages that are not part of phase 2.
-func (r *Replica) stepOther(m *Message) {
+// stepSlowPath dispatches the messages that are not part of phase 2.
+func (r *Replica) stepSlowPath(m *Message) {
 	r.workPending = true
 	switch m.Kind {
 	case Beat:
@@ -319,7 +319,7 @@ func (r *Replica) advancePrefix(p Slot) {
 	// The members of a new configuration have not granted the lease, and could elect another leader
 	// while this one still serves reads (B-43).
 	if configured {
-		r.lease.until = 0
+		r.lease.expiresAt = 0
 	}
 	if configured || r.eras.n > 1 {
 		r.updateMembership()
@@ -327,7 +327,7 @@ func (r *Replica) advancePrefix(p Slot) {
 	if r.role == Candidate && r.proposer.ready {
 		// The candidate lacked a quorum only in a configuration whose slots are now all chosen, so
 		// phase 1 is complete.
-		r.lead()
+		r.becomeLeader()
 	}
 }
 
@@ -378,16 +378,16 @@ func (r *Replica) Leader() NodeID { return r.elector.leader }
 func (r *Replica) Led() bool {
 	e := &r.elector
 	return r.role == Leader || e.leader != NoNode &&
-		(r.now-e.heard <= r.config.Election || r.anyPeerReports(followsLeader))
+		(r.now-e.leaderHeardAt <= r.config.Election || r.anyPeerReports(followsLeader))
 }
 
 // Ballot returns the ballot of the most recent leader or candidate that this node knows of, which
 // may be its own.
-func (r *Replica) Ballot() Ballot { return r.elector.following }
+func (r *Replica) Ballot() Ballot { return r.elector.leaderBallot }
 
 // Promised returns the highest ballot that this node has promised. The promise may not be durable
 // yet.
-func (r *Replica) Promised() Ballot { return max(r.acceptor.promised, r.journal.floor) }
+func (r *Replica) Promised() Ballot { return max(r.acceptor.promised, r.journal.headerPromise) }
 
 // Prefix returns the chosen prefix, which corresponds to Raft's commit index. Every slot up to it
 // is chosen and known to this node.

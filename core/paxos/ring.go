@@ -7,32 +7,32 @@ package paxos
 //
 // The arena has two halves. Payloads are appended to the active half. When that is full, the ring
 // flips: it copies the payloads that are still needed to the other half, which becomes active.
-// Slices that point into the old half stay intact until the next flip. A locked ring flips at most
+// Slices that point into the old half stay intact until the next swap. A locked ring swaps at most
 // once between two calls to unlock, so all entries that it returns in between stay valid.
 //
 // Each half consists of chunks. The first chunk is allocated up front, and the others on demand.
 type ring struct {
-	cells     []cell
-	entries   []Entry // one per cell; Data points into the payload buffers
-	mask      Slot
-	arena     []byte    // the used part of the current chunk
-	active    arenaHalf // the payload buffer that is being appended to
-	spare     arenaHalf
-	used      int // bytes used in the active payload buffer
-	capacity  int // maximum bytes in one payload buffer
-	openBytes int // total payload size of the slots above base
+	cells        []cell
+	entries      []Entry // one per cell; Data points into the payload buffers
+	mask         Slot
+	arena        []byte        // the used part of the current chunk
+	activeBuffer payloadBuffer // the payload buffer that is being appended to
+	spareBuffer  payloadBuffer
+	usedBytes    int // bytes used in the active payload buffer
+	capacity     int // maximum bytes in one payload buffer
+	openBytes    int // total payload size of the slots above base
 
-	base       Slot // the slots above base must be kept
-	prefix     Slot // the chosen prefix: every slot up to it is known to be chosen
-	sealed     LSN  // cells with a higher LSN are waiting to be written, and must not change
-	lastLSN    LSN  // the highest LSN of any cell
-	lastConfig Slot // the highest slot that has ever held a configuration
-	high       Slot // the highest slot that has ever been stored or skipped
+	base        Slot // the slots above base must be kept
+	prefix      Slot // the chosen prefix: every slot up to it is known to be chosen
+	sealedLSN   LSN  // cells with a higher LSN are waiting to be written, and must not change
+	lastLSN     LSN  // the highest LSN of any cell
+	lastConfig  Slot // the highest slot that has ever held a configuration
+	highestSlot Slot // the highest slot that has ever been stored or skipped
 
 	limits    Limits
 	replaying bool // set before Start; relaxes the size limit so that logged entries always fit
 	locked    bool // returned entries must stay intact until unlock
-	flipped   bool // the payload buffers have been swapped since the last unlock
+	swapped   bool // the payload buffers have been swapped since the last unlock
 }
 
 type cell struct {
@@ -55,17 +55,17 @@ func reuseRing(old *ring, l *Limits) *ring {
 func (g *ring) init(l *Limits) {
 	n := arenaBytes(l)
 	*g = ring{
-		cells:    reuse(g.cells, l.Window),
-		entries:  reuse(g.entries, l.Window),
-		mask:     Slot(l.Window - 1),
-		active:   g.active,
-		spare:    g.spare,
-		capacity: n,
-		limits:   *l,
+		cells:        reuseSlice(g.cells, l.Window),
+		entries:      reuseSlice(g.entries, l.Window),
+		mask:         Slot(l.Window - 1),
+		activeBuffer: g.activeBuffer,
+		spareBuffer:  g.spareBuffer,
+		capacity:     n,
+		limits:       *l,
 	}
-	g.active.init(min(n, chunkBytes))
-	g.spare.init(min(n, chunkBytes))
-	g.begin()
+	g.activeBuffer.init(min(n, chunkBytes))
+	g.spareBuffer.init(min(n, chunkBytes))
+	g.resetArena()
 	clear(g.cells)
 	clear(g.entries)
 }
@@ -75,7 +75,7 @@ func (g *ring) init(l *Limits) {
 // undelivered slots, up to WindowBytes / 4 of cached older payloads, and some free space. Replay
 // can need up to twice WindowBytes: the slots that were undecided when a record was written, plus
 // those that were chosen since the previous record.
-func arenaBytes(l *Limits) int { return 2*(l.WindowBytes-l.EntryBytes) + 3*l.largest() }
+func arenaBytes(l *Limits) int { return 2*(l.WindowBytes-l.EntryBytes) + 3*l.maxPayload() }
 
 func ringBytes(l *Limits) int { return l.Window*(24+48) + 2*arenaBytes(l) }
 
@@ -91,15 +91,15 @@ func (g *ring) cell(s Slot) *cell {
 // the ring buffer's own memory.
 func (g *ring) entry(s Slot) *Entry { return &g.entries[s&g.mask] }
 
-// size returns the payload size of slot s, which must be present.
-func (g *ring) size(s Slot) int { return len(g.entries[s&g.mask].Data) }
+// payloadSize returns the payload size of slot s, which must be present.
+func (g *ring) payloadSize(s Slot) int { return len(g.entries[s&g.mask].Data) }
 
-// open reports whether slot s is one of the Limits.Window slots after g.base, which the ring buffer
-// can store and must keep.
-func (g *ring) open(s Slot) bool { return s > g.base && s-g.base <= g.mask+1 }
+// inWindow reports whether slot s is one of the Limits.Window slots after g.base, which the ring
+// buffer can store and must keep.
+func (g *ring) inWindow(s Slot) bool { return s > g.base && s-g.base <= g.mask+1 }
 
-// top returns the first slot that is too far ahead for the ring buffer to store.
-func (g *ring) top() Slot { return g.base + g.mask + 2 }
+// windowEnd returns the first slot that is too far ahead for the ring buffer to store.
+func (g *ring) windowEnd() Slot { return g.base + g.mask + 2 }
 
 // payloadLimit returns the maximum total payload size of the slots above g.base. It excludes the
 // extra space that is reserved for the first of those slots.
@@ -107,7 +107,7 @@ func (g *ring) payloadLimit() int { return g.limits.WindowBytes - g.limits.Entry
 
 // nearlyFull reports whether the memory for payloads is so full that a maximum-size entry would fit
 // only in slot g.base+1, which has reserved space.
-func (g *ring) nearlyFull() bool { return g.openBytes+g.limits.largest() > g.payloadLimit() }
+func (g *ring) nearlyFull() bool { return g.openBytes+g.limits.maxPayload() > g.payloadLimit() }
 
 // fits reports whether an entry of the given size may be stored in slot s, whose cell is c. Space
 // for one maximum-size entry is reserved for slot g.base+1, the oldest that must be kept. All
@@ -119,13 +119,13 @@ func (g *ring) fits(c *cell, s Slot, size int) bool {
 		return true // the entry fits without using the reserved space
 	}
 	if c.slot == s && s > g.base {
-		live -= g.size(s)
+		live -= g.payloadSize(s)
 	}
 	if g.replaying {
-		return live+g.limits.largest() <= g.capacity
+		return live+g.limits.maxPayload() <= g.capacity
 	}
 	if s <= g.base+1 {
-		return live <= g.payloadLimit()+g.limits.largest()
+		return live <= g.payloadLimit()+g.limits.maxPayload()
 	}
 	return live <= g.payloadLimit()
 }
@@ -133,7 +133,7 @@ func (g *ring) fits(c *cell, s Slot, size int) bool {
 // makeSpace reports whether an entry of the given size fits in slot s, whose cell is c. If
 // necessary, it frees space by moving the live payloads to the ring's other buffer.
 func (g *ring) makeSpace(c *cell, s Slot, size int) bool {
-	return g.fits(c, s, size) && (g.hasSpace(size) || g.flip())
+	return g.fits(c, s, size) && (g.hasSpace(size) || g.swapBuffers())
 }
 
 // put copies e into slot s. It returns false and changes nothing if the slot is too far ahead,
@@ -144,7 +144,7 @@ func (g *ring) put(s Slot, b Ballot, lsn LSN, e *Entry) bool {
 	// Do not overwrite an entry that is still waiting to be written to disk. Drain reads it from
 	// this buffer, and would write the wrong entry to the log (B-12). Do not let an older slot
 	// evict a newer one either.
-	if c.lsn > g.sealed || c.slot > s || s >= g.top() {
+	if c.lsn > g.sealedLSN || c.slot > s || s >= g.windowEnd() {
 		return false
 	}
 	if (g.openBytes+size > g.payloadLimit() || !g.hasSpace(size)) && !g.makeSpace(c, s, size) {
@@ -156,7 +156,7 @@ func (g *ring) put(s Slot, b Ballot, lsn LSN, e *Entry) bool {
 		}
 		g.openBytes += size
 	}
-	g.lastLSN, g.high = max(g.lastLSN, lsn), max(g.high, s)
+	g.lastLSN, g.highestSlot = max(g.lastLSN, lsn), max(g.highestSlot, s)
 	if e.Kind == Configure {
 		g.lastConfig = max(g.lastConfig, s)
 	}
@@ -170,9 +170,9 @@ func (g *ring) put(s Slot, b Ballot, lsn LSN, e *Entry) bool {
 // slots must be above base. It stops at a slot that already has an entry with ballot b or higher,
 // or where put fails, and returns how many entries it stored.
 func (g *ring) putAll(s Slot, b Ballot, lsn LSN, entries []Entry, bytes int) (n int) {
-	if s+Slot(len(entries)) <= g.top() && g.openBytes+bytes <= g.payloadLimit() &&
+	if s+Slot(len(entries)) <= g.windowEnd() && g.openBytes+bytes <= g.payloadLimit() &&
 		g.hasSpace(bytes) {
-		n = g.fill(s, b, lsn, entries)
+		n = g.putAllFast(s, b, lsn, entries)
 	}
 	for ; n < len(entries); n++ {
 		at := s + Slot(n)
@@ -183,14 +183,14 @@ func (g *ring) putAll(s Slot, b Ballot, lsn LSN, entries []Entry, bytes int) (n 
 	return n
 }
 
-// fill is the fast path of putAll, for entries that are known to fit in the payload buffer. It
-// stops at an occupied slot, at a cell that cannot be overwritten yet, or when the buffer's current
-// chunk is full. It returns how many entries it stored.
-func (g *ring) fill(s Slot, b Ballot, lsn LSN, entries []Entry) (n int) {
+// putAllFast is the fast path of putAll, for entries that are known to fit in the payload buffer.
+// It stops at an occupied slot, at a cell that cannot be overwritten yet, or when the buffer's
+// current chunk is full. It returns how many entries it stored.
+func (g *ring) putAllFast(s Slot, b Ballot, lsn LSN, entries []Entry) (n int) {
 	prev, arena := len(g.arena), g.arena
 	for n < len(entries) {
 		c, e := &g.cells[s&g.mask], &entries[n]
-		if c.slot >= s || c.lsn > g.sealed {
+		if c.slot >= s || c.lsn > g.sealedLSN {
 			break
 		}
 		if len(arena)+len(e.Data) > cap(arena) {
@@ -210,33 +210,33 @@ func (g *ring) fill(s Slot, b Ballot, lsn LSN, entries []Entry) (n int) {
 		n++
 	}
 	if n > 0 {
-		g.lastLSN, g.high = max(g.lastLSN, lsn), max(g.high, s-1)
+		g.lastLSN, g.highestSlot = max(g.lastLSN, lsn), max(g.highestSlot, s-1)
 	}
 	g.arena = arena
-	g.used += len(arena) - prev
+	g.usedBytes += len(arena) - prev
 	g.openBytes += len(arena) - prev
 	return n
 }
 
 // hasSpace reports whether the given number of bytes can be appended to the active payload buffer.
-func (g *ring) hasSpace(bytes int) bool { return g.used+bytes <= g.capacity }
+func (g *ring) hasSpace(bytes int) bool { return g.usedBytes+bytes <= g.capacity }
 
 // copyData copies data into the active payload buffer and points e.Data at the copy. The caller has
 // checked that there is space.
 func (g *ring) copyData(e *Entry, data []byte) {
 	if len(g.arena)+len(data) > cap(g.arena) {
-		g.arena = g.active.nextChunk(len(data))
+		g.arena = g.activeBuffer.nextChunk(len(data))
 	}
-	g.used += len(data)
+	g.usedBytes += len(data)
 	at, end := len(g.arena), len(g.arena)+len(data)
 	g.arena = g.arena[:end]
 	e.Data = g.arena[at:end:end]
 	copy(e.Data, data)
 }
 
-// lend fills entries from the slots starting at lo, which must be present. The payloads are not
-// copied, and point into the ring buffer's own memory.
-func (g *ring) lend(lo Slot, entries []Entry) {
+// viewEntries fills entries from the slots starting at lo, which must be present. The payloads are
+// not copied, and point into the ring buffer's own memory.
+func (g *ring) viewEntries(lo Slot, entries []Entry) {
 	if at := lo & g.mask; len(entries) == 1 {
 		entries[0] = g.entries[at]
 	} else {
@@ -245,8 +245,8 @@ func (g *ring) lend(lo Slot, entries []Entry) {
 	}
 }
 
-// same reports whether the entry in slot s, which must be present, is equal to e.
-func (g *ring) same(s Slot, e *Entry) bool {
+// entryEquals reports whether the entry in slot s, which must be present, is equal to e.
+func (g *ring) entryEquals(s Slot, e *Entry) bool {
 	own := g.entry(s)
 	return own.Kind == e.Kind && own.Client == e.Client && own.Seq == e.Seq &&
 		string(own.Data) == string(e.Data)
@@ -257,7 +257,7 @@ func (g *ring) same(s Slot, e *Entry) bool {
 func (g *ring) release(s Slot) {
 	for n := g.base + 1; n <= s && g.openBytes > 0; n++ {
 		if g.cells[n&g.mask].slot == n {
-			g.openBytes -= g.size(n)
+			g.openBytes -= g.payloadSize(n)
 		}
 	}
 	g.base = max(g.base, s)
@@ -272,7 +272,7 @@ func (g *ring) releaseEntries(s Slot, entries []Entry) {
 // remove deletes slot s if it is present. s must not have been released (s > g.base).
 func (g *ring) remove(s Slot) {
 	if c := g.cell(s); c != nil {
-		g.openBytes -= g.size(s)
+		g.openBytes -= g.payloadSize(s)
 		*c = cell{}
 	}
 }
@@ -287,36 +287,36 @@ func (g *ring) forgetUpTo(s Slot) {
 			continue
 		}
 		if c.slot > g.base {
-			g.openBytes -= g.size(c.slot)
+			g.openBytes -= g.payloadSize(c.slot)
 		}
 		*c = cell{}
 	}
-	g.base, g.prefix, g.high = max(g.base, s), max(g.prefix, s), max(g.high, s)
+	g.base, g.prefix, g.highestSlot = max(g.base, s), max(g.prefix, s), max(g.highestSlot, s)
 }
 
 // unlock allows the ring to overwrite the payloads of the entries that it has returned so far.
-func (g *ring) unlock() { g.flipped = false }
+func (g *ring) unlock() { g.swapped = false }
 
 // reset empties the ring buffer, so that it holds the slots after s from now on.
 func (g *ring) reset(s Slot) {
 	clear(g.cells)
 	g.base, g.openBytes = s, 0
-	g.begin()
+	g.resetArena()
 }
 
-// flip frees space by switching to the other payload buffer. It copies over the payloads that must
-// be kept and the newest cached ones. It returns false if that would overwrite payloads that the
-// last Output may still refer to.
-func (g *ring) flip() bool {
-	if g.locked && g.flipped {
+// swapBuffers frees space by switching to the other payload buffer. It copies over the payloads
+// that must be kept and the newest cached ones. It returns false if that would overwrite payloads
+// that the last Output may still refer to.
+func (g *ring) swapBuffers() bool {
+	if g.locked && g.swapped {
 		return false
 	}
-	g.flipped = true
-	g.active, g.spare = g.spare, g.active
-	g.begin()
-	for s := g.base + 1; s < g.top(); s++ {
+	g.swapped = true
+	g.activeBuffer, g.spareBuffer = g.spareBuffer, g.activeBuffer
+	g.resetArena()
+	for s := g.base + 1; s < g.windowEnd(); s++ {
 		if c := g.cell(s); c != nil {
-			g.move(s)
+			g.movePayload(s)
 		}
 	}
 	g.moveHistory()
@@ -326,23 +326,23 @@ func (g *ring) flip() bool {
 // moveHistory copies the payloads of the newest cached slots to the active payload buffer, up to a
 // quarter of WindowBytes. It deletes the older cached slots.
 func (g *ring) moveHistory() {
-	limit := g.used + g.limits.WindowBytes/4
+	limit := g.usedBytes + g.limits.WindowBytes/4
 	full := false
 	for i, s := Slot(0), g.base; i <= g.mask && s > 0; i, s = i+1, s-1 {
 		c := &g.cells[s&g.mask]
 		if c.slot > g.base {
 			continue
 		}
-		full = full || c.slot != 0 && g.used+g.size(c.slot) > limit
+		full = full || c.slot != 0 && g.usedBytes+g.payloadSize(c.slot) > limit
 		if full || c.slot != s {
 			*c = cell{}
 			continue
 		}
-		g.move(s)
+		g.movePayload(s)
 	}
 }
 
-func (g *ring) move(s Slot) {
+func (g *ring) movePayload(s Slot) {
 	e := g.entry(s)
 	g.copyData(e, e.Data)
 }

@@ -17,7 +17,7 @@ func TestRingKeepsEverySlotInItsWindow(t *testing.T) {
 		rng := rand.New(rand.NewSource(seed))
 		l := Limits{Window: 16, EntryBytes: 50, WindowBytes: 200, BatchEntries: 4, BatchBytes: 60}
 		g := reuseRing(nil, &l)
-		g.sealed = 1
+		g.sealedLSN = 1
 		model := map[Slot][]byte{}
 		for range 400 {
 			s := g.base + 1 + Slot(rng.Intn(18))
@@ -40,7 +40,7 @@ func TestRingKeepsEverySlotInItsWindow(t *testing.T) {
 				g.release(g.base + 1)
 			}
 			live := 0
-			for s := g.base + 1; s < g.top(); s++ {
+			for s := g.base + 1; s < g.windowEnd(); s++ {
 				want, have := model[s]
 				c := g.cell(s)
 				if have != (c != nil) {
@@ -80,7 +80,7 @@ func TestRingPutAllMatchesRepeatedPut(t *testing.T) {
 			}
 		}
 		sealed := LSN(rng.Intn(6))
-		together.sealed, apart.sealed = sealed, sealed
+		together.sealedLSN, apart.sealedLSN = sealed, sealed
 		s, b, run := together.base+1+Slot(rng.Intn(4)), Ballot(1+rng.Intn(4)), []Entry{}
 		for range rng.Intn(9) {
 			run = append(run, entry())
@@ -112,10 +112,10 @@ func TestChunkedArenaBehavesLikeAContiguousOne(t *testing.T) {
 	for seed := int64(0); seed < 100; seed++ {
 		rng := rand.New(rand.NewSource(seed))
 		whole, chunks := reuseRing(nil, &l), reuseRing(nil, &l)
-		chunks.active, chunks.spare = arenaHalf{}, arenaHalf{}
-		chunks.active.init(40)
-		chunks.spare.init(40)
-		chunks.begin()
+		chunks.activeBuffer, chunks.spareBuffer = payloadBuffer{}, payloadBuffer{}
+		chunks.activeBuffer.init(40)
+		chunks.spareBuffer.init(40)
+		chunks.resetArena()
 		whole.locked, chunks.locked = true, true
 		for range 300 {
 			s, run := whole.base+1+Slot(rng.Intn(6)), make([]Entry, rng.Intn(5))
@@ -130,8 +130,8 @@ func TestChunkedArenaBehavesLikeAContiguousOne(t *testing.T) {
 			was := string(lent.Data)
 			switch rng.Intn(8) {
 			case 0:
-				chunks.trim()
-				require.Len(t, chunks.active.chunks, 1)
+				chunks.shrinkBuffers()
+				require.Len(t, chunks.activeBuffer.chunks, 1)
 			case 1:
 				whole.unlock()
 				chunks.unlock()
@@ -146,8 +146,8 @@ func TestChunkedArenaBehavesLikeAContiguousOne(t *testing.T) {
 			}
 			require.Equal(t, was, string(lent.Data))
 			require.Equal(t, whole.appendState(nil), chunks.appendState(nil), "seed %d", seed)
-			require.Equal(t, whole.used, chunks.used)
-			most = max(most, len(chunks.active.chunks))
+			require.Equal(t, whole.usedBytes, chunks.usedBytes)
+			most = max(most, len(chunks.activeBuffer.chunks))
 		}
 	}
 	require.Greater(t, most, 5)
@@ -178,7 +178,7 @@ func TestRingKeepsEntriesOfAnUnsealedRecord(t *testing.T) {
 	g := reuseRing(nil, &l)
 	require.True(t, g.put(1, 1, 1, &Entry{Kind: Noop}))
 	require.False(t, g.put(1, 2, 2, &Entry{Kind: Noop}))
-	g.sealed = 1
+	g.sealedLSN = 1
 	require.True(t, g.put(1, 2, 2, &Entry{Kind: Noop}))
 }
 

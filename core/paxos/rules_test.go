@@ -272,16 +272,16 @@ func TestChosenEntriesOutOfOrderAreIgnored(t *testing.T) {
 	require.EqualValues(t, 3, s.r.Prefix())
 }
 
-// B-23: a round more than maxJump above all rounds seen is dropped and counted. A round within that
-// limit is accepted.
+// B-23: a round more than maxRoundJump above all rounds seen is dropped and counted. A round within
+// that limit is accepted.
 func TestImplausiblyHighBallotIsDropped(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	ask := Message{Kind: Prepare, From: 1, To: 0, Life: 1, Span: Span{1, Forever}}
-	ask.Ballot = NewBallot(maxJump+1, 1, 1)
+	ask.Ballot = NewBallot(maxRoundJump+1, 1, 1)
 	s.step(ask)
 	require.Zero(t, s.r.Promised())
 	require.EqualValues(t, 1, s.r.Counter(DropJump))
-	ask.Ballot = NewBallot(maxJump, 1, 1)
+	ask.Ballot = NewBallot(maxRoundJump, 1, 1)
 	s.step(ask)
 	require.Equal(t, ask.Ballot, s.r.Promised())
 }
@@ -464,7 +464,7 @@ func TestOutputStaysValidUntilTheNextDrain(t *testing.T) {
 		s.drain()
 		s.r.Applied(s.r.Prefix())
 		next = s.r.Prefix() + 1
-		for s.r.acceptor.heldAt(next, b) {
+		for s.r.acceptor.acceptedAt(next, b) {
 			next++
 		}
 	}

@@ -116,7 +116,7 @@ func readAcrossShrinking(t *testing.T, rounds int) {
 	require.EqualValues(t, 0, a.r.peers)
 	w.allow = nil
 	w.run(5000)
-	if rounds == maxRounds {
+	if rounds == maxReadRounds {
 		_, ref := a.r.Read(w.now)
 		require.Equal(t, Taken, ref)
 		w.run(5000)
@@ -127,7 +127,7 @@ func readAcrossShrinking(t *testing.T, rounds int) {
 
 func TestPendingReadsFinishWhenTheClusterShrinksToOne(t *testing.T) {
 	readAcrossShrinking(t, 1)
-	readAcrossShrinking(t, maxRounds)
+	readAcrossShrinking(t, maxReadRounds)
 }
 
 func campaignWithFullOutbox(t *testing.T, reads int) {

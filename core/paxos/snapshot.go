@@ -13,7 +13,7 @@ import "errors"
 // The record's LSN is that of the last record that Drain returned. If older segments have been
 // deleted, pass this record to Replay first. rec.Entries is valid until the next call.
 func (r *Replica) Header(rec *Record) {
-	*rec = Record{Kind: Format, LSN: r.journal.sealed, Ballot: r.acceptor.promised,
+	*rec = Record{Kind: Format, LSN: r.journal.sealedLSN, Ballot: r.acceptor.promised,
 		Entries: r.journal.formatEntries()}
 }
 
@@ -37,7 +37,7 @@ func (r *Replica) Checkpoint(rec *Record) bool {
 // You may then delete the log records that mention no later slot. From then on, the replica's
 // Promise messages tell candidates that it can send those slots only as a snapshot.
 func (r *Replica) Snapshotted(to Slot) {
-	r.acceptor.firstSupplied = max(r.acceptor.firstSupplied, min(to, r.delivered)+1)
+	r.acceptor.firstAvailable = max(r.acceptor.firstAvailable, min(to, r.delivered)+1)
 }
 
 var errSnapshot = errors.New("paxos: snapshot: not a Snapshot record, or an inconsistent one")
@@ -74,7 +74,7 @@ func (r *Replica) Installed(rec *Record) error {
 	r.log.forgetUpTo(at)
 	r.delivered, r.applied = at, at
 	r.journal.delivered = at
-	r.acceptor.firstSupplied = max(r.acceptor.firstSupplied, at+1)
+	r.acceptor.firstAvailable = max(r.acceptor.firstAvailable, at+1)
 	r.catchup.snapshotSlot = at
 	r.writeInstall()
 	r.updateMembership()

@@ -15,7 +15,7 @@ func (s *solo) checkpoint() Record {
 }
 
 func newFollower(t *testing.T, id NodeID) *solo {
-	return soloOf(t, 3, configOf(3, id, roomyLimits(), 1))
+	return soloOf(t, 3, configOf(3, id, largeLimits(), 1))
 }
 
 // snapshotOf returns the snapshot of a node that has executed the given entries, starting at slot
@@ -38,7 +38,7 @@ func TestSnapshotIncludesPendingConfigurations(t *testing.T) {
 	rec := s.checkpoint()
 	require.Equal(t, Span{1, 3}, rec.Span)
 	for _, started := range []bool{true, false} {
-		c := configOf(3, 2, roomyLimits(), 1)
+		c := configOf(3, 2, largeLimits(), 1)
 		r, err := Open(&c)
 		require.NoError(t, err)
 		if started {
@@ -122,7 +122,7 @@ func TestLogEntriesBelowAnInstalledSnapshotAreNeverServed(t *testing.T) {
 	require.NoError(t, s.r.Installed(&snapshot))
 	s.chosen(1, value(9, 3, "c"))
 
-	c := configOf(3, 2, roomyLimits(), 1)
+	c := configOf(3, 2, largeLimits(), 1)
 	r, err := Open(&c)
 	require.NoError(t, err)
 	var header Record
@@ -215,7 +215,7 @@ func TestPromiseSurvivesDeletionOfItsLogSegment(t *testing.T) {
 	s.r.Header(&header)
 	header.LSN = record.LSN - 1 // the segment begins before the accept
 
-	c := configOf(3, 0, roomyLimits(), 1)
+	c := configOf(3, 0, largeLimits(), 1)
 	r, err := Open(&c)
 	require.NoError(t, err)
 	require.NoError(t, r.Replay(&header))
@@ -251,7 +251,7 @@ func TestAcceptorNeverReportsDiscardedSlotsAsEmpty(t *testing.T) {
 	require.EqualValues(t, 3, got[0].Chosen)
 	require.EqualValues(t, 3, got[0].Round)
 	s.r.Snapshotted(99)
-	require.EqualValues(t, 4, s.r.acceptor.firstSupplied,
+	require.EqualValues(t, 4, s.r.acceptor.firstAvailable,
 		"a snapshot cannot cover undelivered slots")
 }
 
@@ -263,7 +263,7 @@ func TestCommandSkippedByASnapshotHasAnUnknownOutcome(t *testing.T) {
 	source.drain()
 	source.execute()
 	rec := source.checkpoint()
-	s := newRoomy(t)
+	s := newLargeSolo(t)
 	s.offer(3)
 	b := s.r.Ballot()
 	s.step(Message{Kind: Nack, From: 2, To: 0, Life: 1, Echo: 1, Ballot: b, VBallot: b + 1<<24})
@@ -277,7 +277,7 @@ func TestCommandSkippedByASnapshotHasAnUnknownOutcome(t *testing.T) {
 // B-47: a node that joins after the logs were truncated receives a snapshot, including the
 // configurations. It keeps voting after all original nodes are gone.
 func TestNewMemberJoinsBySnapshotAndOutlivesOriginalNodes(t *testing.T) {
-	w := newNetwork(t, 3, roomyLimits(), 6)
+	w := newNetwork(t, 3, largeLimits(), 6)
 	w.commit(40)
 	for _, nd := range w.nodes {
 		w.checkpoint(nd)

@@ -87,7 +87,7 @@ func (s *solo) campaign() {
 }
 
 // heartbeats delivers a heartbeat with the given flags from each of the other initial members.
-func (s *solo) heartbeats(flags status) {
+func (s *solo) heartbeats(flags peerStatus) {
 	for n := range NodeID(s.n) {
 		if n != s.r.Node() {
 			s.step(s.heartbeat(n, flags))
@@ -96,9 +96,9 @@ func (s *solo) heartbeats(flags status) {
 }
 
 // heartbeat returns a heartbeat with the given flags from a node that hears all other nodes.
-func (s *solo) heartbeat(from NodeID, flags status) Message {
+func (s *solo) heartbeat(from NodeID, flags peerStatus) Message {
 	return Message{Kind: Beat, From: from, To: s.r.Node(), Life: 1, Era: 1,
-		Round: uint64(flags | status(1<<MaxNodes-1)<<hearsShift)}
+		Round: uint64(flags | peerStatus(1<<MaxNodes-1)<<hearsShift)}
 }
 
 func (s *solo) accept(from NodeID, b Ballot, lo Slot, chosen Slot, vs ...string) Message {
@@ -163,9 +163,9 @@ func members(t *testing.T, nodes ...NodeID) Members {
 // configuration returns a membership change entry that replaces configuration number base with m.
 func configuration(base Era, m Members) Entry {
 	return Entry{Kind: Configure, Client: 1, Seq: uint64(base),
-		Data: m.AppendTo(order.AppendUint32(nil, uint32(base)))}
+		Data: m.AppendTo(byteOrder.AppendUint32(nil, uint32(base)))}
 }
 
-func roomyLimits() Limits {
+func largeLimits() Limits {
 	return Limits{Window: 8, EntryBytes: 160, WindowBytes: 1024, BatchEntries: 4, BatchBytes: 320}
 }

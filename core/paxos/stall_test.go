@@ -6,27 +6,27 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// beatingPeers drives node 0 of a three-node cluster. Its peers send heartbeats but never reply to
-// anything.
-type beatingPeers struct {
+// heartbeatPeers drives node 0 of a three-node cluster. Its peers send heartbeats but never reply
+// to anything.
+type heartbeatPeers struct {
 	*Replica
 	clock  Time
 	prefix Slot    // the chosen prefix that the peers announce
 	asked  NodeSet // peers that were sent a Fetch
 }
 
-// newBeatingPeers gives the cluster a prepare quorum of one, so that node 0 can lead by itself.
-func newBeatingPeers(t *testing.T) *beatingPeers {
+// newHeartbeatPeers gives the cluster a prepare quorum of one, so that node 0 can lead by itself.
+func newHeartbeatPeers(t *testing.T) *heartbeatPeers {
 	g := Genesis{Name: "test", Prepare: 1, Accept: 3, Limits: OneSlot(64)}
 	g.Founders[0], g.Founders[1], g.Founders[2] = DiskID{1}, DiskID{2}, DiskID{3}
 	r, err := Open(&Config{Genesis: g, Life: 1, Disk: DiskID{1}})
 	require.NoError(t, err)
 	r.Start(0)
-	return &beatingPeers{Replica: r}
+	return &heartbeatPeers{Replica: r}
 }
 
 // heartbeat advances the time by one heartbeat interval. Node 2 is always heard last.
-func (p *beatingPeers) heartbeat() {
+func (p *heartbeatPeers) heartbeat() {
 	p.clock += p.config.Beat
 	for n := NodeID(1); n <= 2; n++ {
 		p.Step(p.clock, &Message{Kind: Beat, From: n, Life: 1, Chosen: p.prefix,
@@ -42,7 +42,7 @@ func (p *beatingPeers) heartbeat() {
 }
 
 func TestLaggingNodeFetchesFromAnotherPeerIfOneStalls(t *testing.T) {
-	p := newBeatingPeers(t)
+	p := newHeartbeatPeers(t)
 	p.prefix = 5
 	for range 10 {
 		p.heartbeat()
@@ -51,7 +51,7 @@ func TestLaggingNodeFetchesFromAnotherPeerIfOneStalls(t *testing.T) {
 }
 
 func TestLeaderWaitsLongerForVotesAfterATimeout(t *testing.T) {
-	p := newBeatingPeers(t)
+	p := newHeartbeatPeers(t)
 	term := func() (beats int) {
 		for p.Role() != Leader {
 			p.heartbeat()
@@ -70,7 +70,7 @@ func TestLeaderWaitsLongerForVotesAfterATimeout(t *testing.T) {
 }
 
 func TestNodeWaitsATimeoutAfterItsSlowPromiseHasArrived(t *testing.T) {
-	p := newBeatingPeers(t)
+	p := newHeartbeatPeers(t)
 	p.Step(0, &Message{Kind: Prepare, From: 1, Life: 1, Ballot: NewBallot(1, 1, 1),
 		Span: Span{1, Forever}})
 	p.Carries(1, 0, 1) // the link to the candidate stays busy, at an unknown rate

@@ -1,13 +1,13 @@
 package paxos
 
-// standby decides when a replica contacts its witnesses, the acceptor-only nodes that vote only
-// while another replica does not respond. This affects only liveness, because a withheld message is
-// the same as one that the network lost.
-type standby struct {
-	witnesses NodeSet // the witnesses among the voters of the undecided slots
-	until     Time    // witnesses receive messages until this time
-	mark      Slot    // the leader expects all replicas to store the slots below this one
-	markedAt  Time    // when mark was set
+// witnessStandby decides when a replica contacts its witnesses, the acceptor-only nodes that vote
+// only while another replica does not respond. This affects only liveness, because a withheld
+// message is the same as one that the network lost.
+type witnessStandby struct {
+	witnesses   NodeSet // the witnesses among the voters of the undecided slots
+	activeUntil Time    // witnesses receive messages until this time
+	targetSlot  Slot    // the leader expects all replicas to store the slots below this one
+	targetSetAt Time    // when mark was set
 }
 
 // wakeWitnesses runs at every tick, and starts using the witnesses if they are needed. They stay in
@@ -15,22 +15,22 @@ type standby struct {
 // cluster every time that it drops out.
 func (r *Replica) wakeWitnesses() {
 	s, e := &r.standby, &r.elector
-	if r.role != Leader || r.replicasReached(s.mark) {
-		s.mark, s.markedAt = r.proposer.next, r.now
+	if r.role != Leader || r.replicasReached(s.targetSlot) {
+		s.targetSlot, s.targetSetAt = r.proposer.next, r.now
 	}
-	asleep := r.now >= s.until
+	asleep := r.now >= s.activeUntil
 	if asleep {
 		e.resendTo &^= s.witnesses
 	}
 	if !r.voter || !r.needsWitnesses() {
 		return
 	}
-	s.until = r.now + r.config.Election
+	s.activeUntil = r.now + r.config.Election
 	if asleep && r.role == Leader {
 		// The witnesses have none of the undecided entries. Send those now, and reset the
 		// retransmission backoff, which grew while the witnesses were not being contacted.
 		e.resendTo |= s.witnesses
-		e.retries, e.progressAt = [MaxNodes]retry{}, r.now
+		e.retries, e.progressAt = [MaxNodes]retryTimer{}, r.now
 	}
 }
 
@@ -51,8 +51,8 @@ func (r *Replica) replicasReached(s Slot) bool {
 func (r *Replica) needsWitnesses() bool {
 	patience := max(r.config.Election/2, r.config.Beat/2*3)
 	late, d := r.now-patience, &r.reader
-	return r.standby.markedAt < late || d.n > 0 && d.startedAt[d.first] < late ||
-		r.role == Candidate && r.elector.begunAt < late ||
+	return r.standby.targetSetAt < late || d.n > 0 && d.startedAt[d.first] < late ||
+		r.role == Candidate && r.elector.campaignStart < late ||
 		!r.formsQuorums(r.heardWithin(patience)&^r.standby.witnesses)
 }
 

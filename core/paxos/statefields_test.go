@@ -28,7 +28,7 @@ func eachFieldChanges(t *testing.T, bytesOf func(*Replica) []byte, but ...string
 	for _, path := range but {
 		seen[path] = true
 	}
-	look := func(r *Replica) {
+	visit := func(r *Replica) {
 		was := string(bytesOf(r))
 		fields(reflect.ValueOf(r).Elem(), "", func(path string, v reflect.Value) {
 			if seen[path] {
@@ -48,12 +48,12 @@ func eachFieldChanges(t *testing.T, bytesOf func(*Replica) []byte, but ...string
 		require.Equal(t, was, string(bytesOf(r)))
 	}
 	for _, r := range betweenDrains(t) {
-		look(r)
+		visit(r)
 	}
-	atWork(t, look)
-	look(withWitness(t, 0).r)
-	look(newLeased(t, 0).r)
-	look(damagedSolo(t, 3).r)
+	forEachBusyReplica(t, visit)
+	visit(withWitness(t, 0).r)
+	visit(newLeased(t, 0).r)
+	visit(damagedSolo(t, 3).r)
 	var missing []string
 	for path, changed := range seen {
 		if !changed {
@@ -67,71 +67,71 @@ func eachFieldChanges(t *testing.T, bytesOf func(*Replica) []byte, but ...string
 // excludedFields lists the fields that the encoding may omit, each with the reason. Excluding a
 // field also excludes everything inside it.
 var excludedFields = map[string]string{
-	".config":                             "never changes",
-	".cluster":                            "derived from .config",
-	".counts":                             "never affects behavior",
-	".memory.acceptor.log":                "points to .memory.log",
-	".memory.acceptor.journal":            "points to .memory.journal",
-	".memory.proposer.eras":               "points to .eras",
-	".memory.journal.eras":                "points to .eras",
-	".memory.journal.format":              "derived from the disk and its incarnation",
-	".incarnations":                       "derived from .eras",
-	".voter":                              "derived from .eras",
-	".eras.alpha":                         "equal to the window size",
-	".reader.doneIndex":                   "selects one of two equivalent buffers",
-	".memory.journal.waiting.Chosen":      "filled in by Drain",
-	".reader.waiting.Refusal":             "set when the round ends",
-	".reader.waiting.Until":               "set when the round ends",
-	".memory.snapshotEntry":               "rewritten for each Snapshot record",
-	".memory.acceptor.reportBuffer":       "rewritten for each report",
-	".memory.acceptor.node":               "copied from .config",
-	".memory.acceptor.incarnation":        "equal to .incarnation",
-	".memory.proposer.node":               "copied from .config",
-	".memory.proposer.incarnation":        "equal to .incarnation",
-	".memory.proposer.aboveChosen":        "derived from match and chosen",
-	".memory.pending.lent":                "already returned to the driver",
-	".memory.pending.index":               "derived from .memory.pending.bySlot",
-	".memory.pending.mask":                "derived from the window size",
-	".memory.pending.bySlot.bucket":       "derived from the command's identity",
-	".memory.outbox.durable":              "the held LSNs are encoded relative to it",
-	".memory.outbox.first":                "only a position in a ring buffer",
-	".memory.outbox.bytes":                "a fixed capacity",
-	".memory.outbox.entries":              "a fixed capacity",
-	".memory.journal.limits":              "copied from .config",
-	".memory.journal.currentFormat":       "selects one of two equivalent buffers",
-	".memory.journal.formatted":           "always true after Start",
-	".memory.journal.floor":               "merged into the promise by Start",
-	".memory.journal.bytes":               "derived from the entries of the last record",
-	".memory.log.limits":                  "copied from .config",
-	".memory.log.replaying":               "always false after Start",
-	".memory.log.locked":                  "always true after Start",
-	".memory.log.flipped":                 "affects only where payloads are stored",
-	".memory.log.active":                  "affects only where payloads are stored",
-	".memory.log.spare":                   "affects only where payloads are stored",
-	".memory.log.used":                    "affects only where payloads are stored",
-	".memory.log.capacity":                "derived from the limits",
-	".memory.log.openBytes":               "derived from the entries",
-	".memory.log.high":                    "derived from the entries",
-	".memory.log.lastConfig":              "derived from the entries",
-	".memory.log.lastLSN":                 "derived from the cells",
-	".memory.log.sealed":                  "copied from the journal",
-	".memory.proposer.adopted.arena":      "affects only where payloads are stored",
-	".memory.proposer.adopted.active":     "see .memory.log",
-	".memory.proposer.adopted.spare":      "see .memory.log",
-	".memory.proposer.adopted.used":       "see .memory.log",
-	".memory.proposer.adopted.capacity":   "see .memory.log",
-	".memory.proposer.adopted.limits":     "see .memory.log",
-	".memory.proposer.adopted.replaying":  "see .memory.log",
-	".memory.proposer.adopted.locked":     "see .memory.log",
-	".memory.proposer.adopted.flipped":    "see .memory.log",
-	".memory.proposer.adopted.openBytes":  "see .memory.log",
-	".memory.proposer.adopted.high":       "see .memory.log",
-	".memory.proposer.adopted.lastConfig": "see .memory.log",
-	".memory.proposer.adopted.lastLSN":    "see .memory.log",
-	".memory.proposer.adopted.sealed":     "see .memory.log",
-	".memory.proposer.adopted.cells.lsn":  "always 0, because a proposer writes no records",
-	".memory.proposer.adopted.mask":       "see .memory.log",
-	".memory.out":                         "rewritten by each Drain",
+	".config":                               "never changes",
+	".cluster":                              "derived from .config",
+	".counts":                               "never affects behavior",
+	".memory.acceptor.log":                  "points to .memory.log",
+	".memory.acceptor.journal":              "points to .memory.journal",
+	".memory.proposer.eras":                 "points to .eras",
+	".memory.journal.eras":                  "points to .eras",
+	".memory.journal.format":                "derived from the disk and its incarnation",
+	".incarnations":                         "derived from .eras",
+	".voter":                                "derived from .eras",
+	".eras.alpha":                           "equal to the window size",
+	".reader.resultsIndex":                  "selects one of two equivalent buffers",
+	".memory.journal.waiting.Chosen":        "filled in by Drain",
+	".reader.waiting.Refusal":               "set when the round ends",
+	".reader.waiting.Until":                 "set when the round ends",
+	".memory.snapshotEntry":                 "rewritten for each Snapshot record",
+	".memory.acceptor.reportBuffer":         "rewritten for each report",
+	".memory.acceptor.node":                 "copied from .config",
+	".memory.acceptor.incarnation":          "equal to .incarnation",
+	".memory.proposer.node":                 "copied from .config",
+	".memory.proposer.incarnation":          "equal to .incarnation",
+	".memory.proposer.aboveChosen":          "derived from match and chosen",
+	".memory.pending.drained":               "already returned to the driver",
+	".memory.pending.index":                 "derived from .memory.pending.bySlot",
+	".memory.pending.mask":                  "derived from the window size",
+	".memory.pending.bySlot.bucket":         "derived from the command's identity",
+	".memory.outbox.durable":                "the held LSNs are encoded relative to it",
+	".memory.outbox.first":                  "only a position in a ring buffer",
+	".memory.outbox.maxBytes":               "a fixed capacity",
+	".memory.outbox.maxEntries":             "a fixed capacity",
+	".memory.journal.limits":                "copied from .config",
+	".memory.journal.currentFormat":         "selects one of two equivalent buffers",
+	".memory.journal.formatted":             "always true after Start",
+	".memory.journal.headerPromise":         "merged into the promise by Start",
+	".memory.journal.bytes":                 "derived from the entries of the last record",
+	".memory.log.limits":                    "copied from .config",
+	".memory.log.replaying":                 "always false after Start",
+	".memory.log.locked":                    "always true after Start",
+	".memory.log.swapped":                   "affects only where payloads are stored",
+	".memory.log.activeBuffer":              "affects only where payloads are stored",
+	".memory.log.spareBuffer":               "affects only where payloads are stored",
+	".memory.log.usedBytes":                 "affects only where payloads are stored",
+	".memory.log.capacity":                  "derived from the limits",
+	".memory.log.openBytes":                 "derived from the entries",
+	".memory.log.highestSlot":               "derived from the entries",
+	".memory.log.lastConfig":                "derived from the entries",
+	".memory.log.lastLSN":                   "derived from the cells",
+	".memory.log.sealedLSN":                 "copied from the journal",
+	".memory.proposer.adopted.arena":        "affects only where payloads are stored",
+	".memory.proposer.adopted.activeBuffer": "see .memory.log",
+	".memory.proposer.adopted.spareBuffer":  "see .memory.log",
+	".memory.proposer.adopted.usedBytes":    "see .memory.log",
+	".memory.proposer.adopted.capacity":     "see .memory.log",
+	".memory.proposer.adopted.limits":       "see .memory.log",
+	".memory.proposer.adopted.replaying":    "see .memory.log",
+	".memory.proposer.adopted.locked":       "see .memory.log",
+	".memory.proposer.adopted.swapped":      "see .memory.log",
+	".memory.proposer.adopted.openBytes":    "see .memory.log",
+	".memory.proposer.adopted.highestSlot":  "see .memory.log",
+	".memory.proposer.adopted.lastConfig":   "see .memory.log",
+	".memory.proposer.adopted.lastLSN":      "see .memory.log",
+	".memory.proposer.adopted.sealedLSN":    "see .memory.log",
+	".memory.proposer.adopted.cells.lsn":    "always 0, because a proposer writes no records",
+	".memory.proposer.adopted.mask":         "see .memory.log",
+	".memory.out":                           "rewritten by each Drain",
 }
 
 func isExcluded(path string) bool {
@@ -186,10 +186,11 @@ func change(v reflect.Value) {
 	}
 }
 
-// atWork calls look with each replica of a cluster at many points in a run. The run includes
-// commands, reads, membership changes, message loss, restarts, and disk and network delays.
-func atWork(t *testing.T, look func(*Replica)) {
-	w := newNetwork(t, 3, roomyLimits(), 7).joinedBy(4)
+// forEachBusyReplica calls visit with each replica of a cluster at many points in a run. The run
+// includes commands, reads, membership changes, message loss, restarts, and disk and network
+// delays.
+func forEachBusyReplica(t *testing.T, visit func(*Replica)) {
+	w := newNetwork(t, 3, largeLimits(), 7).joinedBy(4)
 	w.loss = 10
 	for i := range 150 {
 		w.run(3 * millisecond)
@@ -212,7 +213,7 @@ func atWork(t *testing.T, look func(*Replica)) {
 				w.start(nd)
 			}
 			if nd.up && i%3 == 0 {
-				look(nd.r)
+				visit(nd.r)
 			}
 		}
 	}
@@ -231,7 +232,7 @@ func betweenDrains(t *testing.T) []*Replica {
 	candidate.campaign()
 	candidate.promise(2, Message{Span: Span{1, 2}, VBallot: NewBallot(1, 1, 0),
 		Entries: []Entry{value(9, 1, "adopted")}})
-	require.NotZero(t, candidate.r.proposer.reported)
+	require.NotZero(t, candidate.r.proposer.lastReported)
 	leader := newSolo(t, 3, 1)
 	leader.elect(2)
 	leader.offer(1)

@@ -57,7 +57,7 @@ const (
 	eventReconfigure
 	eventSnapshotted
 	eventInstalled
-	eventCarries
+	eventLinkSpeed
 	eventOpen2
 	eventResume
 	eventBareStep
@@ -70,134 +70,136 @@ const (
 	eventShareVotes
 )
 
-// behavior is a fingerprint of how this version of the replica responds to its inputs, and each
-// recording stores it. A program that does not know its own version, such as the browser build,
-// uses it to recognize a recording made by another version. It must equal the hash in
+// behaviorFingerprint is a fingerprint of how this version of the replica responds to its inputs,
+// and each recording stores it. A program that does not know its own version, such as the browser
+// build, uses it to recognize a recording made by another version. It must equal the hash in
 // TestRunHashIsPlatformIndependent.
-const behavior uint64 = 0x7f655022ad1dc0a2
+const behaviorFingerprint uint64 = 0x7f655022ad1dc0a2
 
 const eventHeaderBytes = 5
 
-// begin appends an event header and returns the offset of the event's body.
-func (t *Transcript) begin(kind byte) int {
+// beginEvent appends an event header and returns the offset of the event's body.
+func (t *Transcript) beginEvent(kind byte) int {
 	*t = append(*t, kind, 0, 0, 0, 0)
 	return len(*t)
 }
 
-// end fills in the length of the event whose body starts at the given offset.
-func (t *Transcript) end(at int) { order.PutUint32((*t)[at-4:], uint32(len(*t)-at)) }
+// endEvent fills in the length of the event whose body starts at the given offset.
+func (t *Transcript) endEvent(at int) { byteOrder.PutUint32((*t)[at-4:], uint32(len(*t)-at)) }
 
-func (t *Transcript) number(kind byte, n uint64) {
-	at := t.begin(kind)
-	*t = order.AppendUint64(*t, n)
-	t.end(at)
+func (t *Transcript) appendNumberEvent(kind byte, n uint64) {
+	at := t.beginEvent(kind)
+	*t = byteOrder.AppendUint64(*t, n)
+	t.endEvent(at)
 }
 
 // Origin records the version of the program that makes the recording. Call it right before Open,
 // and before each [Excerpt.Resume].
 func (t *Transcript) Origin(program string) {
-	at := t.begin(eventOrigin)
-	*t = append(order.AppendUint64(*t, behavior), program...)
-	t.end(at)
+	at := t.beginEvent(eventOrigin)
+	*t = append(byteOrder.AppendUint64(*t, behaviorFingerprint), program...)
+	t.endEvent(at)
 }
 
 // Open records the replica's Config. Call it before recording any input.
 func (t *Transcript) Open(c *Config) {
-	at := t.begin(eventOpen6)
+	at := t.beginEvent(eventOpen6)
 	*t = append(*t, byte(c.Node))
-	*t = order.AppendUint16(*t, uint16(c.Life))
+	*t = byteOrder.AppendUint16(*t, uint16(c.Life))
 	*t = append(*t, c.Disk[:]...)
 	*t = appendWords(*t, c.Seed, uint64(c.Election), uint64(c.Beat), uint64(c.Delay),
 		uint64(c.Lease), uint64(c.Drift))
-	*t = order.AppendUint16(*t, uint16(c.Contacts))
+	*t = byteOrder.AppendUint16(*t, uint16(c.Contacts))
 	*t = append(c.Genesis.AppendTo(*t), c.Rules)
-	t.end(at)
+	t.endEvent(at)
 }
 
 // Replay records a call to [Replica.Replay].
 func (t *Transcript) Replay(rec *Record) {
-	at := t.begin(eventReplay)
+	at := t.beginEvent(eventReplay)
 	*t = AppendRecord(*t, rec)
-	t.end(at)
+	t.endEvent(at)
 }
 
 // Start records a call to [Replica.Start].
-func (t *Transcript) Start(now Time) { t.number(eventStart, uint64(now)) }
+func (t *Transcript) Start(now Time) { t.appendNumberEvent(eventStart, uint64(now)) }
 
 // Tick records a call to [Replica.Tick].
-func (t *Transcript) Tick(now Time) { t.number(eventTick, uint64(now)) }
+func (t *Transcript) Tick(now Time) { t.appendNumberEvent(eventTick, uint64(now)) }
 
 // Step records a call to [Replica.Step] or [Replica.Receive].
 func (t *Transcript) Step(now Time, m *Message) {
-	at := t.begin(eventStep)
-	*t = AppendMessage(order.AppendUint64(*t, uint64(now)), m)
-	t.end(at)
+	at := t.beginEvent(eventStep)
+	*t = AppendMessage(byteOrder.AppendUint64(*t, uint64(now)), m)
+	t.endEvent(at)
 }
 
 // Persisted records a call to [Replica.Persisted].
-func (t *Transcript) Persisted(to LSN) { t.number(eventPersisted, uint64(to)) }
+func (t *Transcript) Persisted(to LSN) { t.appendNumberEvent(eventPersisted, uint64(to)) }
 
 // Propose records a call to [Replica.Propose], whether or not the command is taken.
 func (t *Transcript) Propose(e *Entry) {
-	at := t.begin(eventPropose)
+	at := t.beginEvent(eventPropose)
 	*t = appendEntries(*t, []Entry{*e})
-	t.end(at)
+	t.endEvent(at)
 }
 
 // Applied records a call to [Replica.Applied].
-func (t *Transcript) Applied(to Slot) { t.number(eventApplied, uint64(to)) }
+func (t *Transcript) Applied(to Slot) { t.appendNumberEvent(eventApplied, uint64(to)) }
 
 // Supplied records a call to [Replica.Supplied].
 func (t *Transcript) Supplied(s *Supply, entries []Entry) {
-	at := t.begin(eventSupplied)
+	at := t.beginEvent(eventSupplied)
 	*t = appendEntries(s.appendTo(*t), entries)
-	t.end(at)
+	t.endEvent(at)
 }
 
 // Drain records a call to [Replica.Drain].
-func (t *Transcript) Drain() { t.end(t.begin(eventDrain)) }
+func (t *Transcript) Drain() { t.endEvent(t.beginEvent(eventDrain)) }
 
 // Campaign records a call to [Replica.Campaign].
-func (t *Transcript) Campaign() { t.end(t.begin(eventCampaign)) }
+func (t *Transcript) Campaign() { t.endEvent(t.beginEvent(eventCampaign)) }
 
 // WritePrefix records a call to [Replica.WritePrefix].
-func (t *Transcript) WritePrefix() { t.end(t.begin(eventWritePrefix)) }
+func (t *Transcript) WritePrefix() { t.endEvent(t.beginEvent(eventWritePrefix)) }
 
 // Read records a call to [Replica.Read].
-func (t *Transcript) Read(now Time) { t.number(eventRead, uint64(now)) }
+func (t *Transcript) Read(now Time) { t.appendNumberEvent(eventRead, uint64(now)) }
 
 // ShareVotes records a call to [Replica.ShareVotes].
-func (t *Transcript) ShareVotes(peers NodeSet) { t.number(eventShareVotes, uint64(peers)) }
+func (t *Transcript) ShareVotes(peers NodeSet) {
+	t.appendNumberEvent(eventShareVotes, uint64(peers))
+}
 
 // Snapshotted records a call to [Replica.Snapshotted].
-func (t *Transcript) Snapshotted(to Slot) { t.number(eventSnapshotted, uint64(to)) }
+func (t *Transcript) Snapshotted(to Slot) { t.appendNumberEvent(eventSnapshotted, uint64(to)) }
 
 // Transfer records a call to [Replica.Transfer].
 func (t *Transcript) Transfer(to NodeID) {
-	at := t.begin(eventTransfer)
+	at := t.beginEvent(eventTransfer)
 	*t = append(*t, byte(to))
-	t.end(at)
+	t.endEvent(at)
 }
 
 // Reconfigure records a call to [Replica.Reconfigure], whether or not the change is taken.
 func (t *Transcript) Reconfigure(base Era, m *Members) {
-	at := t.begin(eventReconfigure)
-	*t = m.AppendTo(order.AppendUint32(*t, uint32(base)))
-	t.end(at)
+	at := t.beginEvent(eventReconfigure)
+	*t = m.AppendTo(byteOrder.AppendUint32(*t, uint32(base)))
+	t.endEvent(at)
 }
 
 // Installed records a call to [Replica.Installed].
 func (t *Transcript) Installed(rec *Record) {
-	at := t.begin(eventInstalled)
+	at := t.beginEvent(eventInstalled)
 	*t = AppendRecord(*t, rec)
-	t.end(at)
+	t.endEvent(at)
 }
 
 // Carries records a call to [Replica.Carries].
 func (t *Transcript) Carries(to NodeID, rate uint64, queued int) {
-	at := t.begin(eventCarries)
+	at := t.beginEvent(eventLinkSpeed)
 	*t = appendWords(append(*t, byte(to)), rate, uint64(queued))
-	t.end(at)
+	t.endEvent(at)
 }
 
 var (
@@ -219,23 +221,23 @@ type Player struct {
 	// fingerprints of the replica's behavior are compared.
 	Program string
 
-	now      Time
-	maxBytes int
-	replica  *Replica
-	arena    []Entry
-	buf      []byte
-	hash     uint64
-	events   uint64
-	drains   uint64
-	compared Comparison
-	zeros    []byte // substitutes for the payloads that a recording omits
+	now        Time
+	maxBytes   int
+	replica    *Replica
+	arena      []Entry
+	buf        []byte
+	hash       uint64
+	events     uint64
+	drains     uint64
+	comparison Comparison
+	zeros      []byte // substitutes for the payloads that a recording omits
 
 	// A node may be upgraded during a recording, so each run of the replica may come from a
 	// different version.
-	announced bool // an origin event precedes the next open or resume event
-	isForeign bool // the current run was recorded by another version
-	abandoned bool // the rest of the current run is skipped
-	foreign   Foreign
+	sawOrigin   bool // an origin event precedes the next open or resume event
+	isForeign   bool // the current run was recorded by another version
+	skippingRun bool // the rest of the current run is skipped
+	foreign     Foreign
 }
 
 // Foreign describes the parts of a recording that were made by another version of the program. A
@@ -280,7 +282,7 @@ func (p *Player) Replica() *Replica { return p.replica }
 // used.
 func (p *Player) Play(b []byte) (n int, err error) {
 	for len(b)-n >= eventHeaderBytes {
-		size := uint64(order.Uint32(b[n+1:]))
+		size := uint64(byteOrder.Uint32(b[n+1:]))
 		if size > uint64(len(b)-n-eventHeaderBytes) {
 			break
 		}
@@ -303,79 +305,79 @@ func (p *Player) play(kind byte, b []byte) (err error) {
 			return errEventBody
 		}
 		program := string(b[8:])
-		p.beginPart(program,
-			order.Uint64(b) != behavior || p.Program != "" && p.Program != program)
-		p.announced = true
+		p.beginRun(program,
+			byteOrder.Uint64(b) != behaviorFingerprint || p.Program != "" && p.Program != program)
+		p.sawOrigin = true
 		return nil
 	case eventOpen, eventOpen2, eventOpen6, eventResume:
-		if !p.announced {
-			p.beginPart("", true)
+		if !p.sawOrigin {
+			p.beginRun("", true)
 		}
-		p.announced = false
+		p.sawOrigin = false
 	}
-	if p.abandoned {
+	if p.skippingRun {
 		return nil
 	}
 	// A replica validates its inputs but trusts its own state. An excerpt loads that state from a
 	// file, so a damaged file or one from another version may cause an out-of-range panic. Turn the
 	// panic into an error.
 	defer func() {
-		if p.compared.Images > 0 && recover() != nil {
+		if p.comparison.Images > 0 && recover() != nil {
 			if err = errImage; kind != eventResume {
-				err = p.refused(err)
+				err = p.handleError(err)
 			}
 		}
 	}()
-	return p.event(kind, b)
+	return p.dispatchEvent(kind, b)
 }
 
 const maxOriginBytes = 8 + 255
 
-// beginPart notes which version recorded the replica run that starts here.
-func (p *Player) beginPart(program string, isForeign bool) {
-	p.isForeign, p.abandoned = isForeign, false
+// beginRun notes which version recorded the replica run that starts here.
+func (p *Player) beginRun(program string, isForeign bool) {
+	p.isForeign, p.skippingRun = isForeign, false
 	if isForeign {
 		p.foreign.Parts++
 		p.foreign.Program = program
 	}
 }
 
-// refused handles the error err from replaying an event. If this version made the recording, it
+// handleError handles the error err from replaying an event. If this version made the recording, it
 // returns err. If another version did, the error only means that the replay has diverged, so
-// refused returns nil and the player skips to the next open or resume event.
-func (p *Player) refused(err error) error {
+// it returns nil and the player skips to the next open or resume event.
+func (p *Player) handleError(err error) error {
 	if err == nil || !p.isForeign {
 		return err
 	}
-	if p.abandoned = true; p.foreign.Abandoned == 0 {
+	if p.skippingRun = true; p.foreign.Abandoned == 0 {
 		p.foreign.Abandoned = p.events + 1
 	}
 	return nil
 }
 
-func (p *Player) event(kind byte, b []byte) error {
+func (p *Player) dispatchEvent(kind byte, b []byte) error {
 	if kind == eventResume {
-		return p.resume(b)
+		return p.playResume(b)
 	}
 	if (kind == eventOpen || kind == eventOpen2 || kind == eventOpen6) != (p.replica == nil) {
 		return errNotOpen
 	}
 	switch kind {
 	case eventOpen, eventOpen2, eventOpen6:
-		return p.open(kind, b)
-	case eventCarries:
+		return p.playOpen(kind, b)
+	case eventLinkSpeed:
 		if len(b) != 17 {
 			return errEventBody
 		}
-		p.replica.Carries(NodeID(b[0]), order.Uint64(b[1:]), int(order.Uint64(b[9:])))
+		p.replica.Carries(NodeID(b[0]), byteOrder.Uint64(b[1:]), int(byteOrder.Uint64(b[9:])))
 	case eventReplay, eventInstalled:
-		return p.record(kind, b)
+		return p.playRecord(kind, b)
 	case eventStep, eventBareStep:
-		return p.step(kind, b)
+		return p.playStep(kind, b)
 	case eventBarePropose:
-		return p.barePropose(b)
+		return p.playBarePropose(b)
 	case eventBareSupplied:
-		return p.bareSupplied(b)
+		return p.playBareSupplied(b)
 	case eventPropose:
 		entries, n, err := decodeEntries(b, p.arena[:1])
 		if err = checkConsumed(n, b, err); err != nil || len(entries) != 1 {
@@ -383,14 +385,14 @@ func (p *Player) event(kind byte, b []byte) error {
 		}
 		p.replica.Propose(&entries[0])
 	case eventSupplied:
-		return p.supplied(b)
+		return p.playSupplied(b)
 	case eventTransfer:
 		if len(b) != 1 {
 			return errEventBody
 		}
 		p.replica.Transfer(NodeID(b[0]))
 	case eventReconfigure:
-		return p.reconfigure(b)
+		return p.playReconfigure(b)
 	case eventWritePrefix:
 		if len(b) != 0 {
 			return errEventBody
@@ -404,15 +406,15 @@ func (p *Player) event(kind byte, b []byte) error {
 			p.replica.Campaign()
 			return nil
 		}
-		p.buf = p.drain().AppendTo(p.buf[:0])
-		p.sum()
+		p.buf = p.playDrain().AppendTo(p.buf[:0])
+		p.updateHash()
 	default:
-		return p.number(kind, b)
+		return p.playNumberEvent(kind, b)
 	}
 	return nil
 }
 
-func (p *Player) drain() *Output {
+func (p *Player) playDrain() *Output {
 	p.drains++
 	out := p.replica.Drain()
 	if p.Watch != nil {
@@ -421,20 +423,20 @@ func (p *Player) drain() *Output {
 	return out
 }
 
-// record replays a replay or installed event, whose body is one record.
-func (p *Player) record(kind byte, b []byte) error {
+// playRecord replays a replay or installed event, whose body is one record.
+func (p *Player) playRecord(kind byte, b []byte) error {
 	var rec Record
 	n, err := DecodeRecord(b, &rec, p.arena)
 	if err = checkConsumed(n, b, err); err != nil {
 		return err
 	}
 	if kind == eventReplay {
-		return p.refused(p.replica.Replay(&rec))
+		return p.handleError(p.replica.Replay(&rec))
 	}
-	return p.refused(p.replica.Installed(&rec))
+	return p.handleError(p.replica.Installed(&rec))
 }
 
-func (p *Player) reconfigure(b []byte) error {
+func (p *Player) playReconfigure(b []byte) error {
 	if len(b) < 4 {
 		return errEventBody
 	}
@@ -442,19 +444,19 @@ func (p *Player) reconfigure(b []byte) error {
 	if err != nil {
 		return err
 	}
-	p.replica.Reconfigure(Era(order.Uint32(b)), &m)
+	p.replica.Reconfigure(Era(byteOrder.Uint32(b)), &m)
 	return nil
 }
 
-// number replays an event whose body is a single 64-bit number.
-func (p *Player) number(kind byte, b []byte) error {
+// playNumberEvent replays an event whose body is a single 64-bit number.
+func (p *Player) playNumberEvent(kind byte, b []byte) error {
 	if len(b) != 8 {
 		if kind > eventShareVotes {
 			return errEventKind
 		}
 		return errEventBody
 	}
-	n := order.Uint64(b)
+	n := byteOrder.Uint64(b)
 	switch kind {
 	case eventStart:
 		p.now = Time(n)
@@ -469,7 +471,7 @@ func (p *Player) number(kind byte, b []byte) error {
 	case eventRead:
 		p.replica.Read(Time(n))
 	case eventCheckedDrain:
-		p.compare(p.drain().digest(), n)
+		p.compareDigests(p.playDrain().digest(), n)
 	case eventShareVotes:
 		p.replica.ShareVotes(NodeSet(n))
 	case eventSnapshotted:
@@ -480,17 +482,17 @@ func (p *Player) number(kind byte, b []byte) error {
 	return nil
 }
 
-func (p *Player) open(kind byte, b []byte) error {
+func (p *Player) playOpen(kind byte, b []byte) error {
 	const fixed = 1 + 2 + 16 + 6*8 + 2
 	if len(b) <= fixed {
 		return errEventBody
 	}
 	c := Config{
-		Node: NodeID(b[0]), Life: Life(order.Uint16(b[1:])), Disk: DiskID(b[3:19]),
-		Seed: order.Uint64(b[19:]), Election: Time(order.Uint64(b[27:])),
-		Beat: Time(order.Uint64(b[35:])), Delay: Time(order.Uint64(b[43:])),
-		Lease: Time(order.Uint64(b[51:])), Drift: Time(order.Uint64(b[59:])),
-		Contacts: NodeSet(order.Uint16(b[67:])),
+		Node: NodeID(b[0]), Life: Life(byteOrder.Uint16(b[1:])), Disk: DiskID(b[3:19]),
+		Seed: byteOrder.Uint64(b[19:]), Election: Time(byteOrder.Uint64(b[27:])),
+		Beat: Time(byteOrder.Uint64(b[35:])), Delay: Time(byteOrder.Uint64(b[43:])),
+		Lease: Time(byteOrder.Uint64(b[51:])), Drift: Time(byteOrder.Uint64(b[59:])),
+		Contacts: NodeSet(byteOrder.Uint16(b[67:])),
 	}
 	if kind == eventOpen6 {
 		c.Rules, b = b[len(b)-1], b[:len(b)-1]
@@ -509,20 +511,20 @@ func (p *Player) open(kind byte, b []byte) error {
 	return nil
 }
 
-func (p *Player) step(kind byte, b []byte) error {
+func (p *Player) playStep(kind byte, b []byte) error {
 	if len(b) < 8 {
 		return errEventBody
 	}
 	var m Message
 	n, err := DecodeMessage(b[8:], &m, p.arena)
 	if err == nil && kind == eventBareStep {
-		m.Entries, err = p.bareEntries(b[8+n:])
+		m.Entries, err = p.decodeEntryHeaders(b[8+n:])
 		n = len(b) - 8
 	}
 	if err = checkConsumed(n, b[8:], err); err != nil {
 		return err
 	}
-	p.now = Time(order.Uint64(b))
+	p.now = Time(byteOrder.Uint64(b))
 	if p.Watch != nil {
 		p.Watch(p.now, &m, nil)
 	}
@@ -534,13 +536,13 @@ const supplyBytes = 1 + 2 + 16 + 1
 
 func decodeSupply(b []byte) Supply {
 	return Supply{
-		To: NodeID(b[0]), Life: Life(order.Uint16(b[1:])),
-		Span:     Span{Slot(order.Uint64(b[3:])), Slot(order.Uint64(b[11:]))},
+		To: NodeID(b[0]), Life: Life(byteOrder.Uint16(b[1:])),
+		Span:     Span{Slot(byteOrder.Uint64(b[3:])), Slot(byteOrder.Uint64(b[11:]))},
 		Snapshot: b[19] != 0,
 	}
 }
 
-func (p *Player) supplied(b []byte) error {
+func (p *Player) playSupplied(b []byte) error {
 	if len(b) < supplyBytes {
 		return errEventBody
 	}
@@ -552,13 +554,13 @@ func (p *Player) supplied(b []byte) error {
 	var m Message
 	if p.replica.Supplied(&s, entries, &m) {
 		p.buf = AppendMessage(p.buf[:0], &m)
-		p.sum()
+		p.updateHash()
 	}
 	return nil
 }
 
-// sum adds the contents of p.buf to the hash.
-func (p *Player) sum() {
+// updateHash adds the contents of p.buf to the hash.
+func (p *Player) updateHash() {
 	h := p.hash
 	for _, c := range p.buf {
 		h = (h ^ uint64(c)) * fnvPrime

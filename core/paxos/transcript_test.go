@@ -11,7 +11,7 @@ import (
 // in fresh memory.
 func TestTranscriptReplayProducesIdenticalOutput(t *testing.T) {
 	for seed := int64(0); seed < 24; seed++ {
-		w := newNetwork(t, 3, roomyLimits(), seed)
+		w := newNetwork(t, 3, largeLimits(), seed)
 		w.record = true
 		for len(w.nodes) < 5 {
 			w.add(DiskID{byte(len(w.nodes) + 1)})
@@ -96,7 +96,8 @@ func TestRunHashIsPlatformIndependent(t *testing.T) {
 		"with rules 0 and no leases, the replica must behave as in release 0.3")
 	w := newNetwork(t, 3, smallLimits(), 7) // all nodes have rules 1
 	w.lease = 150 * millisecond
-	require.Equal(t, behavior, hashOfRun(w), "the replica's behavior changed: update the constant")
+	require.Equal(t, behaviorFingerprint, hashOfRun(w),
+		"the replica's behavior changed: update the constant")
 }
 
 // hashOfRun runs w with faults, and returns a hash of the outputs of all nodes.
@@ -111,6 +112,6 @@ func hashOfRun(w *network) uint64 {
 	for _, nd := range w.nodes {
 		all.buf = appendWords(all.buf, nd.hash.Hash())
 	}
-	all.sum()
+	all.updateHash()
 	return all.Hash()
 }

@@ -16,7 +16,7 @@ func replaced(t *testing.T) Members {
 // B-11, B-47: the votes of node 1's new disk count only in the configuration that lists that disk,
 // and not in earlier ones.
 func TestAcceptOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
-	s := newRoomy(t)
+	s := newLargeSolo(t)
 	s.promise(2, s.emptyPromise())
 	s.reconfigure(replaced(t))
 	s.offer(8)
@@ -29,7 +29,7 @@ func TestAcceptOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
 }
 
 func TestPromiseOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
-	s := soloOf(t, 3, configOf(3, 0, roomyLimits(), 1))
+	s := soloOf(t, 3, configOf(3, 0, largeLimits(), 1))
 	s.chosen(1, configuration(1, replaced(t)))
 	require.Equal(t, Taken, s.r.Campaign())
 	s.persist()
@@ -46,7 +46,7 @@ func TestPromiseOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
 // B-11, B-24: a complete promise from the old disk does not complete a partial promise from the new
 // disk.
 func TestPromisePartsOfOldAndNewDisksAreNotCombined(t *testing.T) {
-	s := soloOf(t, 3, configOf(3, 0, roomyLimits(), 1))
+	s := soloOf(t, 3, configOf(3, 0, largeLimits(), 1))
 	next, err := Majority(
 		Member{0, 1, DiskID{1}}, Member{1, 2, DiskID{2, 1}}, Member{3, 1, DiskID{4}})
 	require.NoError(t, err)
@@ -62,7 +62,7 @@ func TestPromisePartsOfOldAndNewDisksAreNotCombined(t *testing.T) {
 }
 
 func TestReadOKOfAReplacedDiskDoesNotCountInTheOldConfiguration(t *testing.T) {
-	s := newRoomy(t)
+	s := newLargeSolo(t)
 	s.promise(2, s.emptyPromise())
 	s.reconfigure(replaced(t))
 	round := s.read()
@@ -127,7 +127,7 @@ func TestWipedInitialMemberNeverVotesAfterRestart(t *testing.T) {
 // A node cannot become a voter just by claiming an incarnation. The configuration must list its
 // disk with that incarnation.
 func TestNodeCannotVoteWithAnUnlistedIncarnation(t *testing.T) {
-	c := configOf(3, 1, roomyLimits(), 1)
+	c := configOf(3, 1, largeLimits(), 1)
 	c.Life, c.Disk = 2, DiskID{2, 7}
 	s := soloOf(t, 3, c)
 	s.chosen(0, configuration(1, replaced(t))) // lists a different disk for incarnation 2
@@ -142,7 +142,7 @@ func TestNodeCannotVoteWithAnUnlistedIncarnation(t *testing.T) {
 // A new disk learns its incarnation from the log. It sends no promise until that incarnation is
 // durable, so that it still knows after a restart that it is a voter.
 func TestNewDiskWritesItsIncarnationBeforeItVotes(t *testing.T) {
-	c := configOf(3, 1, roomyLimits(), 1)
+	c := configOf(3, 1, largeLimits(), 1)
 	c.Life, c.Disk = 0, DiskID{2, 1}
 	s := soloOf(t, 3, c)
 	s.chosen(0, configuration(1, replaced(t)))
@@ -171,7 +171,7 @@ func TestNewDiskWritesItsIncarnationBeforeItVotes(t *testing.T) {
 // B-11: three of five disks are lost one after the other, and each is replaced before the next one
 // fails. No chosen entry is lost.
 func TestSuccessiveDiskReplacementsLoseNoEntry(t *testing.T) {
-	w := newNetwork(t, 5, roomyLimits(), 11)
+	w := newNetwork(t, 5, largeLimits(), 11)
 	w.commit(5)
 	for id := NodeID(0); id < 3; id++ {
 		w.wipe(w.nodes[id])

@@ -2,20 +2,20 @@ package paxos
 
 import "errors"
 
-// witnessMark is the suffix of a witness's disk ID. It lets a configuration identify its witnesses
-// without a change to the configuration format.
-const witnessMark = "\x00witness"
+// witnessDiskSuffix is the suffix of a witness's disk ID. It lets a configuration identify its
+// witnesses without a change to the configuration format.
+const witnessDiskSuffix = "\x00witness"
 
 // WitnessDisk returns a disk ID for a witness. Call it with a new random number whenever the
 // witness starts with empty storage.
 func WitnessDisk(random uint64) (d DiskID) {
-	order.PutUint64(d[:], random)
-	copy(d[8:], witnessMark)
+	byteOrder.PutUint64(d[:], random)
+	copy(d[8:], witnessDiskSuffix)
 	return d
 }
 
 // IsWitness reports whether d was created by WitnessDisk.
-func (d DiskID) IsWitness() bool { return string(d[8:]) == witnessMark }
+func (d DiskID) IsWitness() bool { return string(d[8:]) == witnessDiskSuffix }
 
 // Witnesses returns the voters that are witnesses rather than full replicas.
 func (m *Members) Witnesses() (set NodeSet) {
@@ -32,7 +32,7 @@ func (m *Members) Witnesses() (set NodeSet) {
 // replica, and a replica can catch up from the witness alone.
 func (m *Members) validWitnesses() bool {
 	n := m.Witnesses().Len()
-	return n == 0 || n == 1 && m.prepare == 2 && m.accept == 2
+	return n == 0 || n == 1 && m.prepareQuorum == 2 && m.acceptQuorum == 2
 }
 
 // WitnessStorage is the ordered table in which a witness keeps its state. Row s holds the Accepted
@@ -70,9 +70,9 @@ type Witness struct {
 	// The following fields affect only liveness, and are not stored. With them, the witness tells
 	// one replica that the other is leading or campaigning. Two replicas that cannot reach each
 	// other would otherwise keep deposing each other.
-	active   NodeID // the replica that most recently led or campaigned
-	status   status // whether that replica is a leader or a candidate
-	activeAt Time
+	activeReplica NodeID     // the replica that most recently led or campaigned
+	status        peerStatus // whether that replica is a leader or a candidate
+	activeAt      Time
 
 	// Each replica has its own entry, or one replica's requests could suppress every answer to the
 	// other's.
@@ -86,21 +86,21 @@ type Witness struct {
 // repeat their requests at every heartbeat, and answering each one would fill a slow link with
 // duplicates.
 type sentReport struct {
-	ballot    Ballot
-	from      Slot
-	at, pause Time
+	ballot          Ballot
+	from            Slot
+	sentAt, backoff Time
 }
 
 // due reports whether the entries that m requests should be sent now. If so, it schedules the
 // earliest time at which they may be sent again.
 func (r *sentReport) due(now, election Time, m *Message) bool {
 	switch {
-	case r.ballot != m.Ballot || r.from != m.Span.Lo || now < r.at:
+	case r.ballot != m.Ballot || r.from != m.Span.Lo || now < r.sentAt:
 		*r = sentReport{m.Ballot, m.Span.Lo, now, election / 2}
-	case now-r.at < r.pause:
+	case now-r.sentAt < r.backoff:
 		return false
 	default:
-		r.at, r.pause = now, min(2*r.pause, 2*election)
+		r.sentAt, r.backoff = now, min(2*r.backoff, 2*election)
 	}
 	return true
 }
@@ -128,10 +128,10 @@ func OpenWitness(limits Limits, keepBytes int, storage WitnessStorage) (*Witness
 	if at != 0 || len(head) != witnessHeadBytes {
 		return nil, errWitnessRow
 	}
-	a.promise(Ballot(order.Uint64(head)), 0)
-	a.voted = Ballot(order.Uint64(head[8:]))
-	a.log.forgetUpTo(Slot(order.Uint64(head[16:])))
-	a.firstSupplied, w.bytes = Slot(order.Uint64(head[24:])), int(order.Uint64(head[32:]))
+	a.promise(Ballot(byteOrder.Uint64(head)), 0)
+	a.highestVoted = Ballot(byteOrder.Uint64(head[8:]))
+	a.log.forgetUpTo(Slot(byteOrder.Uint64(head[16:])))
+	a.firstAvailable, w.bytes = Slot(byteOrder.Uint64(head[24:])), int(byteOrder.Uint64(head[32:]))
 	a.log.replaying = true
 	for s, b := w.nextVote(a.log.prefix + 1); s != Forever; s, b = w.nextVote(s + 1) {
 		if b == 0 || !a.log.put(s, b, 0, &w.entry[0]) {
@@ -161,11 +161,11 @@ func (w *Witness) Promised() Ballot { return w.acceptor.promised }
 
 // AppendState appends a canonical encoding of the witness's state that is not kept in storage.
 func (w *Witness) AppendState(dst []byte) []byte {
-	dst = appendWords(dst, uint64(w.active), uint64(w.status), uint64(w.activeAt))
+	dst = appendWords(dst, uint64(w.activeReplica), uint64(w.status), uint64(w.activeAt))
 	for n, r := range w.reports {
 		if r != (sentReport{}) {
-			dst = appendWords(dst, uint64(n), uint64(r.ballot), uint64(r.from), uint64(r.at),
-				uint64(r.pause))
+			dst = appendWords(dst, uint64(n), uint64(r.ballot), uint64(r.from), uint64(r.sentAt),
+				uint64(r.backoff))
 		}
 	}
 	return append(dst, MaxNodes) // ends the list
@@ -180,7 +180,7 @@ func (w *Witness) Step(now, election Time, m *Message, send func(*Message)) {
 	}
 	a.node = m.To
 	if m.Chosen > a.log.prefix {
-		w.advance(m.Chosen)
+		w.advancePrefix(m.Chosen)
 	}
 	if m.Kind == Beat {
 		w.onHeartbeat(now, election, m, send)
@@ -201,14 +201,14 @@ func (w *Witness) Step(now, election Time, m *Message, send func(*Message)) {
 	case m.Kind == Prepare:
 		w.onPrepare(now, election, m, send)
 	default:
-		w.active, w.status, w.activeAt = m.From, followsLeader|leaderExpected, now
+		w.activeReplica, w.status, w.activeAt = m.From, followsLeader|leaderExpected, now
 		w.onLeader(m, send)
 	}
 }
 
-// advance records that all slots up to prefix are chosen, and drops their votes from memory. prefix
-// may be any distance ahead.
-func (w *Witness) advance(prefix Slot) {
+// advancePrefix records that all slots up to prefix are chosen, and drops their votes from memory.
+// prefix may be any distance ahead.
+func (w *Witness) advancePrefix(prefix Slot) {
 	g := w.acceptor.log
 	g.forgetUpTo(prefix)
 	// Release the memory of the deleted slots. Both payload buffers would otherwise grow to their
@@ -218,7 +218,7 @@ func (w *Witness) advance(prefix Slot) {
 			g.entries[i] = Entry{}
 		}
 	}
-	g.trim()
+	g.shrinkBuffers()
 	w.save()
 }
 
@@ -230,15 +230,15 @@ func (w *Witness) advance(prefix Slot) {
 func (w *Witness) save() {
 	a := &w.acceptor
 	for w.bytes > w.keepBytes {
-		s, row := w.storage.Next(a.firstSupplied)
+		s, row := w.storage.Next(a.firstAvailable)
 		if row == nil || s > a.log.prefix {
 			break
 		}
-		w.bytes, a.firstSupplied = w.bytes-len(row), s+1
+		w.bytes, a.firstAvailable = w.bytes-len(row), s+1
 		w.storage.Put(s, nil)
 	}
-	w.row = appendWords(w.row[:0], uint64(a.promised), uint64(a.voted), uint64(a.log.prefix),
-		uint64(a.firstSupplied), uint64(w.bytes))
+	w.row = appendWords(w.row[:0], uint64(a.promised), uint64(a.highestVoted), uint64(a.log.prefix),
+		uint64(a.firstAvailable), uint64(w.bytes))
 	w.storage.Put(0, w.row)
 }
 
@@ -248,11 +248,13 @@ func (w *Witness) save() {
 // an election.
 func (w *Witness) onHeartbeat(now, election Time, m *Message, send func(*Message)) {
 	a := &w.acceptor
-	out := Message{Kind: Beat, From: m.To, To: m.From, Span: Span{a.firstSupplied, a.firstSupplied}}
-	if m.Chosen+1 >= a.firstSupplied {
+	out := Message{
+		Kind: Beat, From: m.To, To: m.From, Span: Span{a.firstAvailable, a.firstAvailable},
+	}
+	if m.Chosen+1 >= a.firstAvailable {
 		out.Chosen, out.Round = a.log.prefix, 1<<(hearsShift+m.From)
 	}
-	if ago := now - w.activeAt; m.From != w.active && ago >= 0 && ago < election/4*3 {
+	if ago := now - w.activeAt; m.From != w.activeReplica && ago >= 0 && ago < election/4*3 {
 		out.Round |= uint64(w.status)
 	}
 	send(&out)
@@ -265,14 +267,15 @@ func (w *Witness) onPrepare(now, election Time, m *Message, send func(*Message))
 	var out Message
 	// Ignore a candidate that is too far behind to catch up from this witness. It could not lead,
 	// and would only depose the replica that can.
-	if m.Chosen+1 < a.firstSupplied || !a.Prepare(m, &out) {
+	if m.Chosen+1 < a.firstAvailable || !a.Prepare(m, &out) {
 		return
 	}
 	if m.Chosen == a.log.prefix {
-		w.active, w.status, w.activeAt = m.From, leaderExpected, now
+		w.activeReplica, w.status, w.activeAt = m.From, leaderExpected, now
 	}
 	w.save()
-	if out.Span.Len() > 0 && a.log.high >= m.Span.Lo && !w.reports[m.From].due(now, election, m) {
+	if out.Span.Len() > 0 && a.log.highestSlot >= m.Span.Lo &&
+		!w.reports[m.From].due(now, election, m) {
 		return
 	}
 	for bytes := 0; ; a.Report(m, out.Span.Hi, &out) {
@@ -298,11 +301,11 @@ func (w *Witness) onLeader(m *Message, send func(*Message)) {
 			w.storeVotes(m)
 		}
 		m.initReply(Accepted, 0, &out)
-		out.Span = Span{a.log.prefix + 1, a.heldTo(a.log.prefix, Forever, m.Ballot) + 1}
+		out.Span = Span{a.log.prefix + 1, a.acceptedThrough(a.log.prefix, Forever, m.Ballot) + 1}
 		if m.Kind == Beat && out.Span.Len() == 0 {
 			return
 		}
-		if out.Span.Hi <= a.log.high && a.log.nearlyFull() {
+		if out.Span.Hi <= a.log.highestSlot && a.log.nearlyFull() {
 			out.Round = witnessFull
 		}
 	default:
@@ -316,7 +319,7 @@ func (w *Witness) onLeader(m *Message, send func(*Message)) {
 func (w *Witness) storeVotes(m *Message) {
 	for i := range m.Entries {
 		s := m.Span.Lo + Slot(i)
-		if !w.acceptor.heldAt(s, m.Ballot) {
+		if !w.acceptor.acceptedAt(s, m.Ballot) {
 			continue
 		}
 		w.row = AppendRecord(w.row[:0], &Record{Kind: Accepted, Ballot: m.Ballot,
@@ -333,13 +336,13 @@ func (w *Witness) storeVotes(m *Message) {
 }
 
 // onFetch sends the witness's votes in chosen slots, in a Promise message with ballot 0.
-// Replica.onVotes derives the chosen entries from them.
+// Replica.onWitnessVotes derives the chosen entries from them.
 func (w *Witness) onFetch(m *Message, send func(*Message)) {
 	a := &w.acceptor
 	lo, end := m.Span.Lo, min(m.Span.Hi, a.log.prefix+1)
 	// Do not reply about deleted votes. The replica would conclude that the witness never voted
 	// there, and could treat its own outdated vote as chosen.
-	if lo < a.firstSupplied || lo >= end {
+	if lo < a.firstAvailable || lo >= end {
 		return
 	}
 	out := Message{Kind: Promise, From: m.To, To: m.From, Echo: m.Life, Chosen: a.log.prefix,

@@ -1,11 +1,12 @@
 package paxos
 
-// maxJump is the largest increase in the ballot round that a node accepts from a single peer.
+// maxRoundJump is the largest increase in the ballot round that a node accepts from a single peer.
 // Without a limit, one damaged or malicious message could use up all rounds (B-23).
-const maxJump = 1 << 20
+const maxRoundJump = 1 << 20
 
-// A claim records that a peer has sent a round more than maxJump above all rounds seen so far.
-type claim struct {
+// A roundClaim records that a peer has sent a round more than maxRoundJump above all rounds seen so
+// far.
+type roundClaim struct {
 	round       uint64
 	since, last Time // first and last time in the current series of such messages
 }
@@ -14,7 +15,7 @@ type claim struct {
 // implausibly high. If it is not, it becomes the highest round seen.
 func (r *Replica) roundTooHigh(from NodeID, b Ballot) bool {
 	e, round := &r.elector, b.Round()
-	if round > e.round+maxJump && !r.confirmsRound(from, round) {
+	if round > e.round+maxRoundJump && !r.confirmsRound(from, round) {
 		r.counts[DropJump]++
 		return true
 	}
@@ -36,7 +37,7 @@ func (r *Replica) confirmsRound(from NodeID, round uint64) bool {
 	m := &r.eras.governing(r.log.prefix + 1).Members
 	n := 0
 	for v := r.peers.Next(0); v != NoNode; v = r.peers.Next(v + 1) {
-		if m.voters.Has(v) && r.elector.peers[v].claim.round+maxJump >= round {
+		if m.voters.Has(v) && r.elector.peers[v].claim.round+maxRoundJump >= round {
 			n++
 		}
 	}

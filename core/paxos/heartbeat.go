@@ -6,7 +6,7 @@ package paxos
 // therefore counts as down, and a leader that can send but not receive steps down (B-51, B-52).
 // This affects only liveness, never safety.
 
-// A status is the sender's view of the cluster, which a heartbeat carries in Message.Round:
+// A peerStatus is the sender's view of the cluster, which a heartbeat carries in Message.Round:
 //
 //	bit  0       followsLeader: the sender is the leader, or hears the leader directly
 //	bit  1       leaderExpected: the sender or a peer that it hears has a leader, or the sender
@@ -14,10 +14,10 @@ package paxos
 //	bit  2       takeOver: the sender has stepped down, and the recipient should campaign
 //	bit  3       diskBusy: the sender has records that are not durable yet
 //	bits 16..31  the nodes that the sender hears
-type status uint64
+type peerStatus uint64
 
 const (
-	followsLeader status = 1 << iota
+	followsLeader peerStatus = 1 << iota
 	leaderExpected
 	takeOver
 	diskBusy
@@ -25,18 +25,18 @@ const (
 
 const hearsShift = 16
 
-func (p status) hears() NodeSet { return NodeSet(p >> hearsShift) }
+func (p peerStatus) hears() NodeSet { return NodeSet(p >> hearsShift) }
 
 // A peer holds the information gathered from another node's messages.
 type peer struct {
 	heardAt     Time // when its last message arrived
 	incarnation Life
-	known       bool   // it has been heard since Start
-	status      status // the status in its last heartbeat
-	prefix      Slot   // the highest chosen prefix that it has sent
-	claim       claim
+	known       bool       // it has been heard since Start
+	status      peerStatus // the status in its last heartbeat
+	prefix      Slot       // the highest chosen prefix that it has sent
+	claim       roundClaim
 
-	heartbeatPrefix Slot // the highest chosen prefix in its heartbeats; see transition
+	heartbeatPrefix Slot // the highest chosen prefix in its heartbeats; see eraTransition
 }
 
 // noteHeard records that a message has arrived from m's sender. If the sender has a new
@@ -52,7 +52,7 @@ func (r *Replica) noteHeard(m *Message) {
 		if r.role == Leader {
 			// A peer that is catching up counts as progress, because the undecided slots may be
 			// waiting for its vote.
-			r.elector.movedAt = r.now
+			r.elector.lastChosenAt = r.now
 		}
 	}
 }
@@ -103,13 +103,13 @@ func (r *Replica) formsQuorums(hears NodeSet) bool {
 }
 
 // status returns the status to send in this node's heartbeats.
-func (r *Replica) status() status {
+func (r *Replica) status() peerStatus {
 	e := &r.elector
-	p := status(r.heardWithin(r.config.Election)) << hearsShift
-	if r.journal.durable < r.journal.sealed {
+	p := peerStatus(r.heardWithin(r.config.Election)) << hearsShift
+	if r.journal.durable < r.journal.sealedLSN {
 		p |= diskBusy
 	}
-	if r.role == Leader || e.leader != NoNode && r.now-e.heard < r.heartbeatTTL() {
+	if r.role == Leader || e.leader != NoNode && r.now-e.leaderHeardAt < r.heartbeatTTL() {
 		return p | followsLeader | leaderExpected
 	}
 	if r.anyPeerReports(followsLeader) || r.makesProgress() || r.promiseInFlight() {
@@ -119,7 +119,7 @@ func (r *Replica) status() status {
 }
 
 // anyPeerReports reports whether the last heartbeat of any reachable peer has one of these flags.
-func (r *Replica) anyPeerReports(flags status) bool {
+func (r *Replica) anyPeerReports(flags peerStatus) bool {
 	hears := r.heardWithin(r.heartbeatTTL())
 	for n := hears.Next(0); n != NoNode; n = hears.Next(n + 1) {
 		if r.elector.peers[n].status&flags != 0 {
@@ -134,7 +134,7 @@ func (r *Replica) anyPeerReports(flags status) bool {
 // again, because the first acknowledgment may have been lost.
 func (r *Replica) onHeartbeat(m *Message) {
 	e := &r.elector
-	flags := status(m.Round)
+	flags := peerStatus(m.Round)
 	from := &e.peers[m.From]
 	from.status, from.heartbeatPrefix = flags, max(from.heartbeatPrefix, m.Chosen)
 	if m.From == e.leader && flags&followsLeader == 0 {
@@ -151,16 +151,16 @@ func (r *Replica) onHeartbeat(m *Message) {
 		return
 	}
 	if !r.voter { // a learner follows any leader, since its old promises no longer matter
-		e.leader, e.following, e.heard, e.lastContact = m.From, m.Ballot, r.now, r.now
-		r.certify(m)
+		e.leader, e.leaderBallot, e.leaderHeardAt, e.lastContact = m.From, m.Ballot, r.now, r.now
+		r.followPrefix(m)
 		return
 	}
-	if r.acceptor.promised <= m.Ballot && m.Ballot < e.following && !r.journal.full() {
+	if r.acceptor.promised <= m.Ballot && m.Ballot < e.leaderBallot && !r.journal.full() {
 		// This node has followed a higher ballot without promising it, for example as a learner.
 		// After a membership change, no other voter may know of that ballot, so the sender could
 		// lead forever while this node ignores it. Promising the higher ballot is always safe, and
 		// the Nack below then makes the sender campaign above it.
-		r.promise(e.following)
+		r.promise(e.leaderBallot)
 	}
 	if m.Ballot < r.acceptor.promised {
 		r.nack(m)
@@ -169,10 +169,10 @@ func (r *Replica) onHeartbeat(m *Message) {
 	if r.elector.heardLeader(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
-	if r.acceptor.voted == m.Ballot && r.acceptor.run.Hi > m.Chosen+1 {
+	if r.acceptor.highestVoted == m.Ballot && r.acceptor.voteRun.Hi > m.Chosen+1 {
 		r.scheduleAck(m)
 	}
-	r.certify(m)
+	r.followPrefix(m)
 	if flags&takeOver != 0 && r.voter {
 		r.releaseLease(m.Ballot)
 		// This node has just released the old leader's lease. Campaign still refuses if the node
@@ -201,9 +201,9 @@ func (r *Replica) sendHeartbeats() {
 	m := Message{Kind: Beat, Chosen: r.heartbeatPrefix(), Round: uint64(r.status())}
 	if r.role == Leader {
 		m.Ballot = r.proposer.ballot
-		r.announced = max(r.announced, m.Chosen)
+		r.announcedPrefix = max(r.announcedPrefix, m.Chosen)
 	} else if e.leader != NoNode {
-		m.Ballot = e.following
+		m.Ballot = e.leaderBallot
 	}
 	all := (r.peers | r.config.Contacts | r.heardNodes()).Without(r.config.Node)
 	for n := all.Next(0); n != NoNode; n = all.Next(n + 1) {

@@ -8,7 +8,7 @@ import (
 
 // withRules returns node 0 of a cluster of three.
 func withRules(t *testing.T, rules uint8) *solo {
-	c := configOf(3, 0, roomyLimits(), 1)
+	c := configOf(3, 0, largeLimits(), 1)
 	c.Rules = rules
 	return soloOf(t, 3, c)
 }

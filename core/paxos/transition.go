@@ -1,32 +1,32 @@
 package paxos
 
-// A transition tracks when the voters of earlier configurations stop being needed.
+// An eraTransition tracks when the voters of earlier configurations stop being needed.
 //
 // A node learns that a slot is chosen before its log says so. If the new voters forgot in a power
 // failure that the last slots of the old configuration are chosen, they would need a quorum of the
 // old voters to choose them again. Those may be gone for good. So a node logs the end of a
 // configuration at once, and its heartbeats report that slot only when the record is durable. The
 // new configuration is settled when enough of its voters have reported the slot.
-type transition struct {
-	lsn     LSN  // the record that logs the end of the last configuration
-	before  Slot // the chosen prefix that heartbeats report until that record is durable
-	settled Era  // see Output.Settled
+type eraTransition struct {
+	lsn            LSN  // the record that logs the end of the last configuration
+	previousPrefix Slot // the chosen prefix that heartbeats report until that record is durable
+	settled        Era  // see Output.Settled
 }
 
-// endIsDurable reports whether a restart would recover the end of every finished configuration.
-func (r *Replica) endIsDurable() bool { return r.journal.durable >= r.transition.lsn }
+// eraEndIsDurable reports whether a restart would recover the end of every finished configuration.
+func (r *Replica) eraEndIsDurable() bool { return r.journal.durable >= r.transition.lsn }
 
-// settle logs the end of a configuration if this Drain delivers its last slot, and checks whether
-// the configuration that is in effect has become settled.
-func (r *Replica) settle() {
+// advanceTransition logs the end of a configuration if this Drain delivers its last slot, and
+// checks whether the configuration that is in effect has become settled.
+func (r *Replica) advanceTransition() {
 	t, g := &r.transition, &r.eras.governing(r.log.prefix+1).Governed
 	if g.From-1 > r.delivered {
-		if r.endIsDurable() {
-			t.before = r.delivered
+		if r.eraEndIsDurable() {
+			t.previousPrefix = r.delivered
 		}
 		t.lsn = r.WritePrefix()
 	}
-	if t.settled < g.Era && r.endIsDurable() && (g.Era == 1 || r.quorumReached(g)) {
+	if t.settled < g.Era && r.eraEndIsDurable() && (g.Era == 1 || r.quorumReached(g)) {
 		t.settled = g.Era
 	}
 }
@@ -53,8 +53,8 @@ func (r *Replica) quorumReached(g *Governed) bool {
 // reports all of it. Its report is not counted, and if it was the leader, its successor must learn
 // of every slot that it knows to be chosen.
 func (r *Replica) heartbeatPrefix() Slot {
-	if r.voter && !r.endIsDurable() {
-		return r.transition.before
+	if r.voter && !r.eraEndIsDurable() {
+		return r.transition.previousPrefix
 	}
 	return r.log.prefix
 }

@@ -9,7 +9,7 @@ import (
 // Two of three nodes use ballots far above any that the third node has seen. The third node must
 // accept those ballots, because it is needed for a quorum once the leader crashes.
 func TestNewNodeAcceptsBallotsFarAboveItsOwn(t *testing.T) {
-	for _, round := range []uint64{100, maxJump - 10, maxJump + 1000, 5 * maxJump} {
+	for _, round := range []uint64{100, maxRoundJump - 10, maxRoundJump + 1000, 5 * maxRoundJump} {
 		w := newNetwork(t, 3, smallLimits(), 1)
 		w.run(100 * millisecond)
 		for _, nd := range w.nodes[:2] {

@@ -43,9 +43,9 @@ func randomRange(r *rand.Rand, s *Store) Range {
 // naiveRange answers q by looking at every key.
 func naiveRange(s *Store, q *Range) Response {
 	out := Response{Op: OpRange, Revision: s.revision}
-	s.keys.ascend(nil, func(c *chain) bool {
-		if v := c.at(s.revisionOf(q)); v != nil && within(v.key(), q.Key, q.End) {
-			if out.Count++; q.admits(v) && !q.CountOnly {
+	s.keys.ascend(nil, func(c *versionChain) bool {
+		if v := c.atRevision(s.revisionOf(q)); v != nil && keyInRange(v.key(), q.Key, q.End) {
+			if out.Count++; q.passesFilters(v) && !q.CountOnly {
 				out.KVs = append(out.KVs, v.keyValue())
 			}
 		}
@@ -86,7 +86,7 @@ func checkRandomWatch(t *testing.T, r *rand.Rand, s *Store) {
 	at := Position{Revision: max(q.Revision, s.compacted)}
 	var want, got []Event
 	s.Changes(at.Revision-1, func(deleted bool, pair, prev KeyValue) bool {
-		if w.wants(pair.Key, deleted) {
+		if w.matches(pair.Key, deleted) {
 			e := Event{Delete: deleted, KV: new(pair)}
 			if prev.Key != nil {
 				e.Prev = new(prev)
@@ -111,7 +111,7 @@ func writeAtRandom(t *testing.T, r *rand.Rand, s *Store) {
 	case n < 10: // a range sees the earlier writes of its transaction
 		count := with(get("\x00", "\x00"), func(r *Request) { r.Range.CountOnly = true })
 		out := do(t, s, txn(Txn{Success: []Request{del(key, key+"\xff"), count}}))
-		require.Equal(t, s.live, out.Responses[1].Count)
+		require.Equal(t, s.liveKeys, out.Responses[1].Count)
 	case n < 200:
 		do(t, s, del(key, ""))
 	default:
@@ -170,7 +170,7 @@ func TestCountExaminesFewKeysAfterAllWereUpdated(t *testing.T) {
 }
 
 func TestBriefAcceptsOnlyReadsOfFewKeys(t *testing.T) {
-	s, all := numbered(t, 2*briefKeys), get("k", "l")
+	s, all := numbered(t, 2*maxBriefKeys), get("k", "l")
 	page := with(all, func(r *Request) { r.Range.Limit = 500 })
 	for i, r := range []Request{
 		get("k", ""), get("k0001", "k0002"), page, txn(Txn{Success: []Request{page}}),

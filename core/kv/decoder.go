@@ -20,36 +20,36 @@ func (e *FormatError) Error() string {
 	return "kv: " + e.What + ": byte " + strconv.Itoa(e.Offset) + ": want " + e.Want
 }
 
-// cursor decodes fields from the front of data. After the first error, every further field decodes
+// decoder decodes fields from the front of data. After the first error, every further field decodes
 // as zero, so a decoder needs to check for errors only at the end and before it allocates.
-type cursor struct {
-	what string
-	data []byte
-	base int // offset of data within the whole input, for error messages
-	at   int
-	err  *FormatError
+type decoder struct {
+	subject string
+	data    []byte
+	base    int // offset of data within the whole input, for error messages
+	offset  int
+	err     *FormatError
 
 	// These fields are used only for requests.
-	room   *Txn // reusable space for the outermost transaction; see decodeRequest
-	bounds *bounds
+	scratchTxn *Txn // reusable space for the outermost transaction; see decodeRequest
+	limits     *commandLimits
 }
 
-func (c *cursor) fail(want string) {
+func (c *decoder) fail(want string) {
 	if c.err == nil {
-		c.err = &FormatError{What: c.what, Offset: c.base + c.at, Want: want}
+		c.err = &FormatError{What: c.subject, Offset: c.base + c.offset, Want: want}
 	}
 }
 
-// end returns the first decoding error. Unread trailing bytes are also an error.
-func (c *cursor) end() error {
-	if c.at != len(c.data) {
+// finish returns the first decoding error. Unread trailing bytes are also an error.
+func (c *decoder) finish() error {
+	if c.offset != len(c.data) {
 		c.fail("the end")
 	}
 	return c.failure()
 }
 
 // failure returns the first decoding error, or nil.
-func (c *cursor) failure() error {
+func (c *decoder) failure() error {
 	if c.err != nil {
 		return c.err
 	}
@@ -57,55 +57,55 @@ func (c *cursor) failure() error {
 }
 
 // byte reads one byte, whose value must not exceed most.
-func (c *cursor) byte(most uint8, want string) uint8 {
-	if c.err != nil || c.at >= len(c.data) || c.data[c.at] > most {
+func (c *decoder) byte(most uint8, want string) uint8 {
+	if c.err != nil || c.offset >= len(c.data) || c.data[c.offset] > most {
 		c.fail(want)
 		return 0
 	}
-	b := c.data[c.at]
-	c.at++
+	b := c.data[c.offset]
+	c.offset++
 	return b
 }
 
-// exact reads one byte, which must equal value.
-func (c *cursor) exact(value uint8, want string) {
-	if c.err == nil && (c.at >= len(c.data) || c.data[c.at] != value) {
+// expectByte reads one byte, which must equal value.
+func (c *decoder) expectByte(value uint8, want string) {
+	if c.err == nil && (c.offset >= len(c.data) || c.data[c.offset] != value) {
 		c.fail(want)
 		return
 	}
-	c.at++
+	c.offset++
 }
 
-func (c *cursor) bool(want string) bool { return c.byte(1, want) == 1 }
+func (c *decoder) bool(want string) bool { return c.byte(1, want) == 1 }
 
 // uvarint reads a varint. It accepts only the shortest form, so that each command has exactly one
 // encoding.
-func (c *cursor) uvarint(want string) uint64 {
+func (c *decoder) uvarint(want string) uint64 {
 	if c.err != nil {
 		return 0
 	}
-	u, n := binary.Uvarint(c.data[c.at:])
-	if n <= 0 || n > 1 && c.data[c.at+n-1] == 0 {
+	u, n := binary.Uvarint(c.data[c.offset:])
+	if n <= 0 || n > 1 && c.data[c.offset+n-1] == 0 {
 		c.fail(want)
 		return 0
 	}
-	c.at += n
+	c.offset += n
 	return u
 }
 
-func (c *cursor) int64(want string) int64 { return int64(c.uvarint(want)) }
+func (c *decoder) int64(want string) int64 { return int64(c.uvarint(want)) }
 
-// count reads the length of a list whose elements take at least size bytes each. It fails if the
+// listLen reads the length of a list whose elements take at least size bytes each. It fails if the
 // length exceeds most or if the elements cannot fit in the remaining data, so the size of the input
 // bounds the caller's allocation.
-func (c *cursor) count(most, size int, want string) int {
-	start := c.at
+func (c *decoder) listLen(most, size int, want string) int {
+	start := c.offset
 	n := c.uvarint(want)
 	if c.err != nil {
 		return 0
 	}
-	if n > uint64(most) || n > uint64((len(c.data)-c.at)/size) {
-		c.at = start
+	if n > uint64(most) || n > uint64((len(c.data)-c.offset)/size) {
+		c.offset = start
 		c.fail(want)
 		return 0
 	}
@@ -113,13 +113,13 @@ func (c *cursor) count(most, size int, want string) int {
 }
 
 // bytes reads a length-prefixed byte string without copying it. It returns nil for an empty string.
-func (c *cursor) bytes(want string) []byte {
-	n := c.count(len(c.data), 1, want)
+func (c *decoder) bytes(want string) []byte {
+	n := c.listLen(len(c.data), 1, want)
 	if n == 0 {
 		return nil
 	}
-	b := c.data[c.at : c.at+n : c.at+n]
-	c.at += n
+	b := c.data[c.offset : c.offset+n : c.offset+n]
+	c.offset += n
 	return b
 }
 
