@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/notice"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
@@ -48,7 +49,8 @@ func (r *Reporter) LogStanding() {
 	}
 	r.standing = text
 	if text == "" {
-		text = "this node is a voter now"
+		notice.Log(r.cfg.Logger, "this node is a voter now")
+		return
 	}
 	r.cfg.Logger.Warn(text)
 }
