@@ -53,6 +53,8 @@ type Status struct {
 	// Term is the ballot round of the newest leader that this node has followed, the equivalent of
 	// a Raft term. It never decreases, even across restarts.
 	Term uint64
+	// Level is the cluster's feature level (see package kv) at the slot Applied.
+	Level uint16
 	// Updated is when the node last refreshed this status, which it does twice a second at least.
 	Updated time.Time
 }
@@ -89,7 +91,7 @@ func (n *Node) Status() Status {
 		Members: s.Members, OtherStores: s.OtherStores, WrongStores: s.WrongStores,
 		Troubles: s.Troubles, PeerTLS: n.cfg.PeerTLS != nil,
 		Behind: s.Behind, Stalled: s.Stalled, Full: s.Full, Updated: s.Updated,
-		Removed: s.Removed, Term: s.Term, Electing: s.Electing,
+		Removed: s.Removed, Term: s.Term, Electing: s.Electing, Level: s.Level,
 	}
 }
 

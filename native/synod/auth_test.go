@@ -111,6 +111,9 @@ func TestUsersSurviveDiskLossAndLeaderChanges(t *testing.T) {
 	require.Contains(t, member("client", "replace", "3", "--wait", "1m"), "no user has the name")
 	holdsAt(3)
 	require.Contains(t, member("root", "lead", "1", "--user", "ann:"+password), "permission denied")
+	require.Contains(t, command("level", "root", "raise", "4", "--user", "ann:"+password),
+		"permission denied")
+	require.Contains(t, command("level", "root", "--user", "ann:"+password), "feature level 2;")
 	require.Contains(t, member("root", "replace", "3", "--wait", "1m"), "era 2")
 
 	dir := filepath.Join(t.TempDir(), "data")

@@ -56,6 +56,7 @@ cluster. To get started:
 		admin.StatusCommand(),
 		admin.TraceCommand(),
 		admin.MemberCommand(),
+		admin.LevelCommand(),
 		admin.BackupCommand(),
 		datadir.RestoreCommand(),
 		admin.BenchCommand(),

@@ -113,6 +113,8 @@ func TestNewLimitsAndExclusionsWaitUntilAllVotersUpgrade(t *testing.T) {
 	put(t, client, "k", "v")
 	_, err := client.Put(t.Context(), "large", large)
 	require.ErrorContains(t, err, "node 2")
+	c.awaitLevelOutput(1, "node 2 runs an older version", "raise", "4")
+	c.awaitLevelOutput(2, "release 0.3 or earlier", "raise", "4")
 
 	c.member(1, "remove", "3")
 	put(t, c.client(3), "k", "as a learner")

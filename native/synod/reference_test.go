@@ -70,7 +70,8 @@ func commandSections(c *cobra.Command) string {
 func TestReferenceListsEveryFlag(t *testing.T) {
 	pages := []struct{ file, title, commands string }{
 		{"flags.md", "Flags of a node", "serve"},
-		{"cluster-commands.md", "Commands for a running cluster", "bench member status trace"},
+		{"cluster-commands.md", "Commands for a running cluster",
+			"bench level member status trace"},
 		{"setup-commands.md", "Commands for setup and recovery",
 			"backup cert disk licenses play restore version witness"},
 		{"scenario-commands.md", "Commands for scenarios and testing",

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/member"
 	"github.com/synodlab/synod/native/internal/rsm/request"
 	"github.com/synodlab/synod/native/internal/version"
@@ -19,7 +20,10 @@ import (
 // know.
 const MemberMethod = "/synod.Members/Ask"
 
-// MemberRequest asks for the member list or for a membership change.
+// RaiseLevel is the operation that raises the feature level to MemberRequest.Level.
+const RaiseLevel = "raise level"
+
+// MemberRequest asks for the member list, a membership change or a higher feature level.
 type MemberRequest struct {
 	Op      string `json:"op"`
 	Node    uint8  `json:"node,omitempty"`
@@ -29,6 +33,7 @@ type MemberRequest struct {
 	WaitMS  int64  `json:"wait_ms,omitempty"`
 	Witness string `json:"witness,omitempty"`
 	Address string `json:"address,omitempty"`
+	Level   uint16 `json:"level,omitempty"`
 }
 
 // MemberAnswer describes the newest configuration and the nodes that are connected.
@@ -61,6 +66,10 @@ type NodeState struct {
 	NoStore bool `json:"no_store,omitempty"`
 	// ElectionMS is the election timeout. Releases up to 0.3 do not report it.
 	ElectionMS int64 `json:"election_ms,omitempty"`
+	// Level is the store's feature level, and MaxLevel the highest that the node supports. Releases
+	// up to 0.3 and nodes without a store report neither.
+	Level    uint16 `json:"level,omitempty"`
+	MaxLevel uint16 `json:"max_level,omitempty"`
 }
 
 // MemberLine describes one member in a MemberAnswer.
@@ -106,8 +115,11 @@ var memberOps = map[string]member.Op{"add": member.Add, "promote": member.Promot
 
 // do makes the requested change, if there is one, and returns the member list.
 func (r *MemberRequest) do(ctx context.Context, n Backend) (*MemberAnswer, error) {
-	if r.Op == "list" {
+	switch r.Op {
+	case "list":
 		return list(n, nil), nil
+	case RaiseLevel:
+		return raiseLevel(ctx, n, r.Level)
 	}
 	op, known := memberOps[r.Op]
 	if !known {
@@ -123,6 +135,21 @@ func (r *MemberRequest) do(ctx context.Context, n Backend) (*MemberAnswer, error
 		return nil, &Error{Unavailable, err.Error()}
 	}
 	return list(n, &governed), nil
+}
+
+func raiseLevel(ctx context.Context, n Backend, level uint16) (*MemberAnswer, error) {
+	if level > n.View().Self.MaxLevel {
+		return nil, &Error{InvalidArgument,
+			fmt.Sprintf("this node does not support feature level %d", level)}
+	}
+	switch err := n.UseLevel(ctx, level); {
+	case errors.Is(err, base.ErrOlderNode):
+		return nil, &Error{FailedPrecondition,
+			fmt.Sprintf("the level was not raised: %v; start or upgrade that node", err)}
+	case err != nil:
+		return nil, &Error{Unavailable, err.Error()}
+	}
+	return list(n, nil), nil
 }
 
 // list returns the members that a node knows. After a membership change, the caller also passes the

@@ -88,7 +88,7 @@ if a flag is invalid.`,
 	return c
 }
 
-// define adds the flags that `synod member`, `synod status` and `synod trace` share.
+// define adds the flags that `synod member`, `level`, `status` and `trace` share.
 func (f *memberFlags) define(flags *pflag.FlagSet) {
 	flags.StringVar(&f.endpoint, "endpoint", "127.0.0.1:2379",
 		"client address of any node, as `HOST:PORT` or as an http, https, unix or unixs URL")

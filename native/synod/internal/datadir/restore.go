@@ -215,8 +215,7 @@ func (f *restoreFlags) fromFile(c *cobra.Command, name string) error {
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	err = f.make(c, func(ctx context.Context) error { return node.Restore(ctx, config, s) })
-	if err != nil {
+	if err := f.writeStore(c, config, s); err != nil {
 		return err
 	}
 	out := c.OutOrStdout()
@@ -276,6 +275,17 @@ func (f *restoreFlags) config(limits paxos.Limits) (node.Config, error) {
 		return c, fmt.Errorf("--peers does not include this node, %d; list all nodes", f.node)
 	}
 	return c, nil
+}
+
+// writeStore creates the data directory of a new cluster that holds s.
+func (f *restoreFlags) writeStore(c *cobra.Command, config node.Config, s *kv.Store) error {
+	return f.make(c, func(ctx context.Context) error {
+		if err := node.Restore(ctx, config, s); err != nil {
+			return err
+		}
+		// The feature level also depends on the limits, which only `synod serve` is given.
+		return cli.MarkRestored(f.dir)
+	})
 }
 
 // make calls write to fill the data directory. If that fails, it removes everything written.

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -50,8 +49,7 @@ func (f *restoreFlags) fromSurvivor(c *cobra.Command) error {
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	err = f.make(c, func(ctx context.Context) error { return node.Restore(ctx, config, state) })
-	if err != nil {
+	if err := f.writeStore(c, config, state); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "\n%s holds %s\n", f.dir, contents(state))

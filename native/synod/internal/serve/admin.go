@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 	"github.com/synodlab/synod/native/internal/rsm/member"
@@ -51,7 +52,7 @@ func (n adminBackend) View() adminapi.View {
 	self := adminapi.NodeState{Node: uint8(s.Node), Ready: s.Ready, Chosen: uint64(s.Chosen),
 		Applied: uint64(s.Applied), Revision: s.Store.Revision, Compacted: s.Store.CompactRevision,
 		Keys: s.Store.Keys, Bytes: s.Store.Bytes, Quota: s.Quota, Troubles: s.Troubles,
-		ElectionMS: n.ElectionTimeout().Milliseconds()}
+		ElectionMS: n.ElectionTimeout().Milliseconds(), Level: s.Level, MaxLevel: kv.Level}
 	if s.Store.Alarms.NoSpace != 0 {
 		self.Alarms = append(self.Alarms, "NOSPACE")
 	}

@@ -51,9 +51,9 @@ func (s *server) closeWhileRemoved(ctx context.Context) {
 	}
 }
 
-// bootstrapAtLevel raises the feature level if this node, which has started with an empty
-// directory, bootstraps a cluster. All voters are running at that time, whereas the first request
-// that needs the level may come while one is down.
+// bootstrapAtLevel raises the feature level if this node, which has started with an empty or a newly
+// restored directory, bootstraps a cluster. All voters are running at that time, whereas the first
+// request that needs the level may come while one is down.
 func (s *server) bootstrapAtLevel(ctx context.Context, level uint16, election time.Duration) {
 	if !s.awaitStatus(ctx, func(now node.Status) bool { return now.Ready }) {
 		return

@@ -105,7 +105,7 @@ func (p *serverConfig) start(ctx context.Context) (*server, error) {
 	}
 	s.serve(p)
 	go s.closeWhileRemoved(ctx)
-	if isNew && p.level > 0 {
+	if restored := cli.ClearRestored(p.node.Dir); (isNew || restored) && p.level > 0 {
 		go s.bootstrapAtLevel(ctx, p.level, p.node.Election)
 	}
 	if files := p.security.peers; files != nil {
