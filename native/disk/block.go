@@ -6,19 +6,19 @@ import "unsafe"
 // and buffers. It suits devices with 512-byte and 4096-byte sectors.
 const blockBytes = 4096
 
-// aligned returns n zero bytes whose address is a multiple of blockBytes.
-func aligned(n int) []byte { return alignedTo(n, blockBytes) }
+// alignedBuffer returns n zero bytes whose address is a multiple of blockBytes.
+func alignedBuffer(n int) []byte { return bufferAlignedTo(n, blockBytes) }
 
-// alignedTo returns n zero bytes whose address is a multiple of unit, a power of two. The alignment
-// lasts because Go never moves heap objects.
-func alignedTo(n, unit int) []byte {
+// bufferAlignedTo returns n zero bytes whose address is a multiple of unit, a power of two. The
+// alignment lasts because Go never moves heap objects.
+func bufferAlignedTo(n, unit int) []byte {
 	b := make([]byte, n+unit)
 	skip := -int(uintptr(unsafe.Pointer(unsafe.SliceData(b)))) & (unit - 1)
 	return b[skip : skip+n : skip+n]
 }
 
-// blockDown rounds n down to a multiple of blockBytes.
-func blockDown[T int | int64](n T) T { return n &^ (blockBytes - 1) }
+// roundDownToBlock rounds n down to a multiple of blockBytes.
+func roundDownToBlock[T int | int64](n T) T { return n &^ (blockBytes - 1) }
 
-// blockUp rounds n up to a multiple of blockBytes.
-func blockUp[T int | int64](n T) T { return (n + blockBytes - 1) &^ (blockBytes - 1) }
+// roundUpToBlock rounds n up to a multiple of blockBytes.
+func roundUpToBlock[T int | int64](n T) T { return (n + blockBytes - 1) &^ (blockBytes - 1) }

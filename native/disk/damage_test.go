@@ -145,7 +145,7 @@ func TestBlockPaddingIsZero(t *testing.T) {
 	l, _ := start(t, "mem", crashOptions(fs, 1))
 	put(t, l, long(1)[0], long(1)[0][:200], "three")
 	end := blockBytes + 4000 + 200 + 5 + 3*frameBytes
-	for _, b := range fs.names[segmentName(1)].view[end:blockUp(end)] {
+	for _, b := range fs.names[segmentName(1)].view[end:roundUpToBlock(end)] {
 		require.Zero(t, b)
 	}
 }

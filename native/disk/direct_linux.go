@@ -29,9 +29,9 @@ func openDirect(path string, flags int) (*os.File, error) {
 func directBuffer(n int) []byte {
 	const hugePageBytes = 2 << 20
 	if n < hugePageBytes {
-		return aligned(n)
+		return alignedBuffer(n)
 	}
-	b := alignedTo(n, hugePageBytes)
+	b := bufferAlignedTo(n, hugePageBytes)
 	_ = unix.Madvise(b[:hugePageBytes], unix.MADV_HUGEPAGE) // ordinary pages work too
 	return b
 }

@@ -57,6 +57,6 @@ func (e *CorruptError) Finding() string {
 	return fmt.Sprintf("%s, byte %d: %s", e.File, e.Offset, e.What)
 }
 
-func corrupt(file string, offset int64, format string, args ...any) error {
+func newCorruptError(file string, offset int64, format string, args ...any) error {
 	return &CorruptError{File: file, Offset: offset, What: fmt.Sprintf(format, args...)}
 }

@@ -9,7 +9,7 @@ const exportPrefix = "export-"
 
 // Exports gives access to a second, temporary set of snapshots. The next Open removes them.
 func (l *Log) Exports() *Snapshots {
-	return &Snapshots{fs: exportFS{l.fs}, begun: new(atomic.Int64)}
+	return &Snapshots{fs: exportFS{l.fs}, writtenBytes: new(atomic.Int64)}
 }
 
 // exportFS adds exportPrefix to the names in the operations that Snapshots uses.

@@ -43,7 +43,8 @@ func getFrame(b []byte) frame {
 	}
 }
 
-// intact reports whether the CRC in b is correct. b must hold exactly one frame and its record.
-func intact(b []byte, salt uint32) bool {
+// frameCRCValid reports whether the CRC in b is correct. b must hold exactly one frame and its
+// record.
+func frameCRCValid(b []byte, salt uint32) bool {
 	return binary.LittleEndian.Uint32(b) == crc32.Update(salt, castagnoli, b[4:])
 }

@@ -16,14 +16,14 @@ func (f *osFS) Free() (int64, error) {
 	if err := syscall.Statfs(f.dir, &s); err != nil {
 		return 0, err
 	}
-	return freeOf(uint64(s.Blocks), uint64(s.Bfree), uint64(s.Bavail), int64(s.Bsize),
+	return blocksToFreeBytes(uint64(s.Blocks), uint64(s.Bfree), uint64(s.Bavail), int64(s.Bsize),
 		os.Geteuid() == 0)
 }
 
-// freeOf converts a file system's block counts to free bytes, and rejects implausible counts. An
-// unlimited tmpfs and some virtual file systems report no blocks at all, and others report more
-// free blocks than total blocks.
-func freeOf(all, free, available uint64, blockSize int64, root bool) (int64, error) {
+// blocksToFreeBytes converts a file system's block counts to free bytes, and rejects implausible
+// counts. An unlimited tmpfs and some virtual file systems report no blocks at all, and others
+// report more free blocks than total blocks.
+func blocksToFreeBytes(all, free, available uint64, blockSize int64, root bool) (int64, error) {
 	if all == 0 || free > all || blockSize <= 0 {
 		return 0, errors.ErrUnsupported
 	}

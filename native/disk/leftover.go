@@ -27,7 +27,7 @@ func (l leftover) end() int64 { return l.off + frameBytes + int64(l.length) }
 // can be derived from the running CRCs at its start and at its end, so two passes check all
 // candidates.
 func (r *replay) leftovers(s *segment) ([]leftover, error) {
-	found, err := r.framesBehind(s)
+	found, err := r.scanLaterFrames(s)
 	if err != nil {
 		return nil, err
 	}
@@ -35,8 +35,8 @@ func (r *replay) leftovers(s *segment) ([]leftover, error) {
 	whole, sum, off := found[:0], uint32(0), r.off
 	for _, l := range found {
 		for off < l.end() {
-			n := min(l.end(), blockDown(off)+blockBytes) - off
-			b, err := r.w.at(off, int(n))
+			n := min(l.end(), roundDownToBlock(off)+blockBytes) - off
+			b, err := r.w.bytesAt(off, int(n))
 			if err != nil {
 				return nil, err
 			}
@@ -50,30 +50,30 @@ func (r *replay) leftovers(s *segment) ([]leftover, error) {
 	return whole, nil
 }
 
-// framesBehind returns everything that looks like a record header from r.off on, where replay could
-// not read the next record. It also notes the newest trailer that it passes.
-func (r *replay) framesBehind(s *segment) (found []leftover, err error) {
+// scanLaterFrames returns everything that looks like a record header from r.off on, where replay
+// could not read the next record. It also notes the newest trailer that it passes.
+func (r *replay) scanLaterFrames(s *segment) (found []leftover, err error) {
 	const crcBytes = 4 // size of a frame's CRC field, which the CRC does not cover
 	sum := uint32(0)   // running CRC of the bytes from r.off up to off
 	for off := r.off; off+frameBytes < s.size; {
-		b, err := r.w.at(off, int(blockDown(off)+windowBytes-off)) // up to the end of a block
+		b, err := r.w.bytesAt(off, int(roundDownToBlock(off)+windowBytes-off)) // to a block's end
 		if err != nil || len(b) < frameBytes {
 			return found, err
 		}
-		for at := int(blockUp(off) - off); at < len(b); at += blockBytes {
+		for at := int(roundUpToBlock(off) - off); at < len(b); at += blockBytes {
 			if t := getTrailer(b[at:], s.salt); t.LSN > r.trailer.LSN {
 				r.trailer = t
 			}
 		}
 		for len(b) >= frameBytes {
-			at, ok := seek(b, r.want, uint64(s.size))
+			at, ok := findFrameOffset(b, r.nextLSN, uint64(s.size))
 			if !ok {
 				at = len(b) - frameBytes
 			} else if f := getFrame(b[at:]); f.plausible(s, off+int64(at)) {
 				before := crc32.Update(sum, castagnoli, b[:at+crcBytes])
 				own := binary.LittleEndian.Uint32(b[at:])
 				found = append(found, leftover{frame: f, off: off + int64(at),
-					sum: own ^ carry(before^s.salt, frameBytes-crcBytes+f.length)})
+					sum: own ^ shiftCRC(before^s.salt, frameBytes-crcBytes+f.length)})
 			}
 			sum = crc32.Update(sum, castagnoli, b[:at+1])
 			b, off = b[at+1:], off+int64(at+1)
@@ -82,9 +82,9 @@ func (r *replay) framesBehind(s *segment) (found []leftover, err error) {
 	return found, nil
 }
 
-// seek returns the first offset in b that could hold a frame with an LSN in [from, from+n). from
-// must not be 0.
-func seek(b []byte, from, n uint64) (at int, found bool) {
+// findFrameOffset returns the first offset in b that could hold a frame with an LSN in [from,
+// from+n). from must not be 0.
+func findFrameOffset(b []byte, from, n uint64) (at int, found bool) {
 	for i := 0; i+frameBytes <= len(b); i++ {
 		lsn := binary.LittleEndian.Uint64(b[i+8:])
 		if lsn-from < n {
@@ -97,19 +97,20 @@ func seek(b []byte, from, n uint64) (at int, found bool) {
 	return 0, false
 }
 
-// carry returns the XOR of two CRCs of the same n bytes, given the XOR d of their initial values.
-// The result is d times x^(8n), modulo the CRC polynomial.
-func carry(d uint32, n int) uint32 {
-	for power := uint32(1) << (31 - 8); n > 0; n, power = n/2, times(power, power) {
+// shiftCRC returns the XOR of two CRCs of the same n bytes, given the XOR d of their initial
+// values. The result is d times x^(8n), modulo the CRC polynomial.
+func shiftCRC(d uint32, n int) uint32 {
+	for power := uint32(1) << (31 - 8); n > 0; n, power = n/2, multiplyPoly(power, power) {
 		if n%2 == 1 {
-			d = times(d, power)
+			d = multiplyPoly(d, power)
 		}
 	}
 	return d
 }
 
-// times multiplies two polynomials modulo the CRC-32C polynomial. The highest bit represents x^0.
-func times(a, b uint32) (product uint32) {
+// multiplyPoly multiplies two polynomials modulo the CRC-32C polynomial. The highest bit represents
+// x^0.
+func multiplyPoly(a, b uint32) (product uint32) {
 	for ; a != 0; a <<= 1 {
 		product ^= b * (a >> 31)
 		b = b>>1 ^ crc32.Castagnoli*(b&1)

@@ -36,9 +36,9 @@ func TestWholeRecordsAreFoundAmongFalseFramesInTwoPasses(t *testing.T) {
 		}
 		b := frame(at, at)
 		le.PutUint32(b, crc32.Update(s.salt, castagnoli, b[4:]))
-		require.True(t, intact(b, s.salt))
+		require.True(t, frameCRCValid(b, s.salt))
 
-		r := replay{want: 999, off: tail, w: window{file: file, size: size}}
+		r := replay{nextLSN: 999, off: tail, w: readWindow{file: file, size: size}}
 		found, err := r.leftovers(s)
 		require.NoError(t, err)
 		require.Len(t, found, 1)

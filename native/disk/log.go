@@ -61,63 +61,64 @@ type Options struct {
 // methods. One goroutine may append and release while another syncs. Each goroutine that reads
 // needs its own Reader.
 type Log struct {
-	dir     string
-	fs      FS
-	lock    io.Closer
-	opt     Options
-	mode    string // human-readable description of how writes are made durable
-	created bool
-	maxHead int64
-	skipped error // damage that Open skipped
-	gaps    error // damage that the last replay skipped
-	ignored error // the damage in a newest segment that Open took to be empty
-	id      ID
+	dir           string
+	fs            FS
+	lock          io.Closer
+	opt           Options
+	syncMode      string // human-readable description of how writes are made durable
+	created       bool
+	maxHead       int64
+	skippedDamage error // damage that Open skipped
+	gaps          error // damage that the last replay skipped
+	ignoredDamage error // the damage in a newest segment that Open took to be empty
+	id            ID
 
 	summaries    summaries
 	foundTrailer Summary       // the newest trailer that the last replay found
 	damaged      *damagedFiles // nil unless Options.KeepSummary is set
 
-	// io is held while a file is written and while the set of segments changes. The lock order is
-	// io, then files, then mu.
-	io   sync.Mutex
-	disk manifest
-	dead error // set with io and mu held; read with either
+	// ioMu is held while a file is written and while the set of segments changes. The lock order is
+	// ioMu, then filesMu, then mu.
+	ioMu     sync.Mutex
+	manifest manifest
+	fatalErr error // set with ioMu and mu held; read with either
 
-	// unnamed is set if the disk was too full to add the newest segment to the manifest file, DISK.
-	unnamed bool
-	trailer Summary // follows each batch, if it has any data
-	ballast bool    // the small file that reserves space for a full disk exists
+	// manifestStale is set if the disk was too full to add the newest segment to the manifest file,
+	// DISK.
+	manifestStale bool
+	trailer       Summary // follows each batch, if it has any data
+	hasBallast    bool    // the small file that reserves space for a full disk exists
 
-	floor atomic.Int64 // bytes that must remain free after a new segment is created
-	begun atomic.Int64 // bytes already written of the snapshot in progress; they count toward floor
+	minFreeBytes  atomic.Int64 // bytes that must remain free after a new segment is created
+	snapshotBytes atomic.Int64 // written so far of a new snapshot; they count toward minFreeBytes
 
-	// files is read-locked while a Reader reads, and write-locked while segments are added or
+	// filesMu is read-locked while a Reader reads, and write-locked while segments are added or
 	// removed.
-	files sync.RWMutex
-	segs  []*segment // ascending; changed with io, files and mu held
+	filesMu sync.RWMutex
+	segs    []*segment // ascending; changed with ioMu, filesMu and mu held
 
-	mu       sync.Mutex
-	replayed bool
-	fill     *batch // receives appended records
-	idle     *batch // is being written, or is waiting to replace fill
-	next     uint64 // LSN of the next record
-	durable  uint64
-	late     bool // a full disk rejected the batch in idle; it must be written first
-	spare    bool // a discarded segment's file is ready for reuse; changed with io and mu held
-	stats    Stats
-	cut      Cut
-	lostEnd  error
+	mu           sync.Mutex
+	replayed     bool
+	active       *batch // receives appended records
+	flushing     *batch // is being written, or is waiting to replace active
+	nextLSN      uint64 // LSN of the next record
+	durableLSN   uint64
+	retryPending bool // a full disk rejected the batch in flushing; it must be written first
+	hasSpare     bool // a discarded segment's file can be reused; changed with ioMu and mu held
+	stats        Stats
+	cut          Cut
+	lostEnd      error
 }
 
 // Open opens the log in dir, or creates the directory and an empty log. It returns a *LockedError
 // if another process has the log open, and a *CorruptError if a file is missing or has a damaged
 // header.
 func Open(dir string, opt Options) (*Log, error) {
-	if err := opt.fill(); err != nil {
+	if err := opt.setDefaults(); err != nil {
 		return nil, err
 	}
-	l := &Log{dir: dir, fs: opt.FS, opt: opt, mode: "the caller's file layer", next: 1}
-	l.maxHead = min(blockDown(opt.SegmentBytes/4), maxHeaderBytes)
+	l := &Log{dir: dir, fs: opt.FS, opt: opt, syncMode: "the caller's file layer", nextLSN: 1}
+	l.maxHead = min(roundDownToBlock(opt.SegmentBytes/4), maxHeaderBytes)
 	if opt.KeepSummary {
 		l.damaged = &damagedFiles{names: map[string]bool{}}
 	}
@@ -136,12 +137,12 @@ func Open(dir string, opt Options) (*Log, error) {
 		return nil, err
 	}
 	direct := l.Status().Direct
-	l.fill, l.idle = newBatch(opt.BatchBytes, direct), newBatch(opt.BatchBytes, direct)
+	l.active, l.flushing = newBatch(opt.BatchBytes, direct), newBatch(opt.BatchBytes, direct)
 	return l, nil
 }
 
-// fill sets defaults for unset options and validates the result.
-func (o *Options) fill() error {
+// setDefaults sets defaults for unset options and validates the result.
+func (o *Options) setDefaults() error {
 	if o.SegmentBytes == 0 {
 		o.SegmentBytes = DefaultSegmentBytes
 	}
@@ -172,9 +173,9 @@ func (l *Log) openOS() error {
 	if err != nil {
 		return err
 	}
-	l.fs, l.mode = dir, "O_DIRECT|O_DSYNC"
+	l.fs, l.syncMode = dir, "O_DIRECT|O_DSYNC"
 	if refused != "" {
-		l.mode = "pwrite and fdatasync (" + refused + ")"
+		l.syncMode = "pwrite and fdatasync (" + refused + ")"
 		l.opt.Logger.Warn("log writes go through the page cache", "dir", l.dir, "why", refused)
 	}
 	return nil
@@ -205,23 +206,23 @@ func (l *Log) Append(record []byte) (lsn uint64, err error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.ready(); err != nil {
+	if err := l.checkWritable(); err != nil {
 		return 0, err
 	}
 	need := frameBytes + len(record)
 	if !l.fits(need) {
-		l.mu.Unlock() // makeRoom locks io, which must be taken before mu
-		err := l.makeRoom(need)
+		l.mu.Unlock() // flushAndRoll locks ioMu, which must be taken before mu
+		err := l.flushAndRoll(need)
 		l.mu.Lock()
 		if err != nil {
 			return 0, err
 		}
 	}
 	seg := l.segs[len(l.segs)-1]
-	lsn = l.next
-	l.next++
-	seg.addMark(lsn, l.fill.end())
-	l.fill.add(seg.salt, lsn, record)
+	lsn = l.nextLSN
+	l.nextLSN++
+	seg.addToIndex(lsn, l.active.end())
+	l.active.add(seg.salt, lsn, record)
 	l.stats.Records++
 	return lsn, nil
 }
@@ -229,16 +230,16 @@ func (l *Log) Append(record []byte) (lsn uint64, err error) {
 // fits reports whether both the batch and the last segment have space for another need bytes. The
 // caller holds io or mu.
 func (l *Log) fits(need int) bool {
-	b, seg := l.fill, l.segs[len(l.segs)-1]
-	return b.n+need+blockBytes <= len(b.buf) && !seg.damaged &&
+	b, seg := l.active, l.segs[len(l.segs)-1]
+	return b.used+need+blockBytes <= len(b.buf) && !seg.damaged &&
 		b.end()+int64(need)+l.trailerBytes() <= seg.size
 }
 
-// makeRoom writes the current batch. It then starts a new segment if the current one has fewer than
-// need bytes left.
-func (l *Log) makeRoom(need int) error {
-	l.io.Lock()
-	defer l.io.Unlock()
+// flushAndRoll writes the current batch. It then starts a new segment if the current one has fewer
+// than need bytes left.
+func (l *Log) flushAndRoll(need int) error {
+	l.ioMu.Lock()
+	defer l.ioMu.Unlock()
 	if err := l.flush(); err != nil {
 		return err
 	}
@@ -249,7 +250,7 @@ func (l *Log) makeRoom(need int) error {
 	if errors.Is(err, ErrNoRoom) {
 		return err
 	}
-	return l.die(err)
+	return l.fail(err)
 }
 
 // Sync makes all records appended before the call durable with one write, and returns the highest
@@ -257,28 +258,28 @@ func (l *Log) makeRoom(need int) error {
 // unusable. Only one goroutine may sync. If it is not the appending goroutine, Append can continue
 // while Sync waits for the disk.
 func (l *Log) Sync() (to uint64, err error) {
-	l.io.Lock()
-	defer l.io.Unlock()
+	l.ioMu.Lock()
+	defer l.ioMu.Unlock()
 	err = l.flush()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.durable, err
+	return l.durableLSN, err
 }
 
-// flush writes the current batch unless it is empty. The caller holds io.
+// flush writes the current batch unless it is empty. The caller holds ioMu.
 func (l *Log) flush() error {
 	for {
 		l.mu.Lock()
-		if err := l.ready(); err != nil || l.fill.empty() && !l.late {
+		if err := l.checkWritable(); err != nil || l.active.empty() && !l.retryPending {
 			l.mu.Unlock()
 			return err
 		}
-		if !l.late {
+		if !l.retryPending {
 			// Swap the batches, so that Append can fill one while the other is written.
-			l.idle.follow(l.fill)
-			l.fill, l.idle = l.idle, l.fill
+			l.flushing.resetAfter(l.active)
+			l.active, l.flushing = l.flushing, l.active
 		}
-		b, seg, late := l.idle, l.segs[len(l.segs)-1], l.late
+		b, seg, late := l.flushing, l.segs[len(l.segs)-1], l.retryPending
 		l.mu.Unlock()
 		if err := l.writeBatch(b, seg); err != nil || !late {
 			return err
@@ -290,9 +291,9 @@ func (l *Log) flush() error {
 // preallocated file, in which case the next flush writes the batch again.
 func (l *Log) writeBatch(b *batch, seg *segment) error {
 	trailer := int(l.trailerBytes())
-	blocks := b.blocks(trailer + seg.zerosBehind(b, trailer))
+	blocks := b.blocks(trailer + seg.zeroFillBytes(b, trailer))
 	if trailer > 0 && l.trailer.Data != nil {
-		putTrailer(blocks[blockUp(b.n):], seg.salt, l.trailer)
+		putTrailer(blocks[roundUpToBlock(b.used):], seg.salt, l.trailer)
 	}
 	_, err := seg.file.WriteAt(blocks, b.start)
 	full := Full(err)
@@ -300,14 +301,14 @@ func (l *Log) writeBatch(b *batch, seg *segment) error {
 		err = seg.file.Sync() // never retried; see writeDurable
 	}
 	if err != nil && !full {
-		return l.die(err)
+		return l.fail(err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.late = full; full {
-		return noRoom(err)
+	if l.retryPending = full; full {
+		return wrapDiskFull(err)
 	}
-	l.durable, seg.written = b.last, max(seg.written, b.start+int64(len(blocks)))
+	l.durableLSN, seg.writtenEnd = b.last, max(seg.writtenEnd, b.start+int64(len(blocks)))
 	l.stats.Writes++
 	l.stats.Bytes += uint64(len(blocks))
 	return nil
@@ -325,25 +326,25 @@ func writeDurable(f File, b []byte, off int64) error {
 	return f.Sync()
 }
 
-// die marks the log as permanently failed with err. It does nothing if err is nil. The caller holds
-// io.
-func (l *Log) die(err error) error {
+// fail marks the log as permanently failed with err. It does nothing if err is nil. The caller
+// holds ioMu.
+func (l *Log) fail(err error) error {
 	if err == nil {
 		return nil
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.dead == nil {
-		l.dead = fmt.Errorf("%w: %s: %w", ErrDead, l.dir, err)
+	if l.fatalErr == nil {
+		l.fatalErr = fmt.Errorf("%w: %s: %w", ErrDead, l.dir, err)
 		l.opt.Logger.Error("the log is unusable after a failed write", "dir", l.dir, "err", err)
 	}
-	return l.dead
+	return l.fatalErr
 }
 
-// ready returns an error if the log cannot accept appends. The caller holds mu.
-func (l *Log) ready() error {
-	if l.dead != nil {
-		return l.dead
+// checkWritable returns an error if the log cannot accept appends. The caller holds mu.
+func (l *Log) checkWritable() error {
+	if l.fatalErr != nil {
+		return l.fatalErr
 	}
 	if !l.replayed {
 		return ErrNotReplayed
@@ -354,16 +355,16 @@ func (l *Log) ready() error {
 // Close closes the files and unlocks the directory. Records that were not synced are lost. All
 // Readers must have stopped before the call.
 func (l *Log) Close() error {
-	l.io.Lock()
-	defer l.io.Unlock()
-	l.files.Lock()
-	defer l.files.Unlock()
+	l.ioMu.Lock()
+	defer l.ioMu.Unlock()
+	l.filesMu.Lock()
+	defer l.filesMu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if errors.Is(l.dead, ErrClosed) {
+	if errors.Is(l.fatalErr, ErrClosed) {
 		return nil
 	}
-	l.dead = ErrClosed
+	l.fatalErr = ErrClosed
 	var err error
 	for _, s := range l.segs {
 		err = errors.Join(err, s.file.Close())

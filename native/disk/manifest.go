@@ -54,16 +54,19 @@ func (m manifest) format() string {
 // text returns the contents of the file, with a CRC-32C in the last line.
 func (m manifest) text() []byte {
 	b := fmt.Appendf(nil, "%s\nid %s\noldest %d\nnewest %d\n", m.format(), m.id, m.oldest, m.newest)
-	return seal(b)
+	return appendCRCLine(b)
 }
 
-// seal appends a line with the CRC-32C of b. Every version of the manifest ends with this line.
-func seal(b []byte) []byte { return fmt.Appendf(b, "crc %08x\n", crc32.Checksum(b, castagnoli)) }
+// appendCRCLine appends a line with the CRC-32C of b. Every version of the manifest ends with this
+// line.
+func appendCRCLine(b []byte) []byte {
+	return fmt.Appendf(b, "crc %08x\n", crc32.Checksum(b, castagnoli))
+}
 
-// sealed reports whether the CRC in the last line of b matches the preceding bytes.
-func sealed(b []byte) bool {
+// hasValidCRCLine reports whether the CRC in the last line of b matches the preceding bytes.
+func hasValidCRCLine(b []byte) bool {
 	last := bytes.LastIndex(b, []byte("crc "))
-	return last > 0 && bytes.Equal(b, seal(bytes.Clone(b[:last])))
+	return last > 0 && bytes.Equal(b, appendCRCLine(bytes.Clone(b[:last])))
 }
 
 // parseManifest parses the output of manifest.text, and rejects anything else. It accepts the
@@ -72,7 +75,7 @@ func parseManifest(b []byte, readsSummary bool) (manifest, error) {
 	is := func(format string) bool { return bytes.HasPrefix(b, []byte(format+"\n")) }
 	m := manifest{damaged: readsSummary && (is(damagedFormat) || is(damagedExternalFormat)),
 		external: is(externalFormat) || is(damagedExternalFormat)}
-	if err := CheckVersion(manifestName, string(b), m.format()); err != nil && sealed(b) {
+	if err := CheckVersion(manifestName, string(b), m.format()); err != nil && hasValidCRCLine(b) {
 		return manifest{}, err
 	}
 	var id []byte
@@ -83,14 +86,14 @@ func parseManifest(b []byte, readsSummary bool) (manifest, error) {
 		m.id = ID(id)
 	}
 	if err != nil || !bytes.Equal(b, m.text()) || m.oldest == 0 || m.newest < m.oldest {
-		return manifest{}, corrupt(manifestName, 0, "not a valid disk manifest")
+		return manifest{}, newCorruptError(manifestName, 0, "not a valid disk manifest")
 	}
 	return m, nil
 }
 
 // readManifest reads the manifest, if there is one.
 func readManifest(dir FS, readsSummary bool) (m manifest, found bool, err error) {
-	b, err := readSmall(dir, manifestName)
+	b, err := readSmallFile(dir, manifestName)
 	if errors.Is(err, fs.ErrNotExist) {
 		return m, false, nil
 	}
@@ -102,14 +105,14 @@ func readManifest(dir FS, readsSummary bool) (m manifest, found bool, err error)
 }
 
 // write replaces the manifest durably.
-func (m manifest) write(dir FS) error { return replace(dir, manifestName, m.text()) }
+func (m manifest) write(dir FS) error { return replaceFile(dir, manifestName, m.text()) }
 
 // MarkExternalState records for good that the snapshots depend on data outside the directory. Every
 // release up to 0.3 then refuses the directory with a *VersionError.
 func (l *Log) MarkExternalState() error {
-	l.io.Lock()
-	defer l.io.Unlock()
-	m := l.disk
+	l.ioMu.Lock()
+	defer l.ioMu.Unlock()
+	m := l.manifest
 	if m.external {
 		return nil
 	}
@@ -119,7 +122,7 @@ func (l *Log) MarkExternalState() error {
 
 // HasExternalState reports whether MarkExternalState was ever called on this directory.
 func (l *Log) HasExternalState() bool {
-	l.io.Lock()
-	defer l.io.Unlock()
-	return l.disk.external
+	l.ioMu.Lock()
+	defer l.ioMu.Unlock()
+	return l.manifest.external
 }

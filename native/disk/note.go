@@ -10,12 +10,12 @@ func (l *Log) ReadFile(name string) ([]byte, error) { return l.fs.ReadFile(name)
 // failure, the file has either its old or its new contents. WriteFile may run concurrently with any
 // method except Close, but not with another WriteFile for the same name.
 func (l *Log) WriteFile(name string, b []byte) error {
-	err := replace(l.fs, name, b)
+	err := replaceFile(l.fs, name, b)
 	if !Full(err) {
 		return err
 	}
-	l.io.Lock()
-	defer l.io.Unlock()
+	l.ioMu.Lock()
+	defer l.ioMu.Unlock()
 	return l.replaceSmall(name, b)
 }
 
@@ -27,8 +27,8 @@ func (l *Log) RemoveFile(name string) error {
 	return l.fs.SyncDir()
 }
 
-// replace writes a file under a temporary name, syncs it, and then renames it into place.
-func replace(dir FS, name string, b []byte) error {
+// replaceFile writes a file under a temporary name, syncs it, and then renames it into place.
+func replaceFile(dir FS, name string, b []byte) error {
 	f, err := dir.Create(name+".new", 0)
 	if err != nil {
 		return err

@@ -27,10 +27,10 @@ func (l *Log) openFiles() error {
 	if isNew {
 		return l.create(present)
 	}
-	l.id = l.disk.id
+	l.id = l.manifest.id
 	// Power may have failed after a new segment was renamed but before the manifest listed it.
-	if l.unnamed = slices.Contains(present, l.disk.newest+1); l.unnamed {
-		l.disk.newest++
+	if l.manifestStale = slices.Contains(present, l.manifest.newest+1); l.manifestStale {
+		l.manifest.newest++
 	}
 	if err := l.openSegments(summary); err != nil {
 		return err
@@ -39,19 +39,21 @@ func (l *Log) openFiles() error {
 		return err
 	}
 	l.findSpare()
-	if l.unnamed && l.skipped == nil {
-		if err := l.writeManifest(l.disk); err != nil && !errors.Is(err, ErrNoRoom) {
+	if l.manifestStale && l.skippedDamage == nil {
+		if err := l.writeManifest(l.manifest); err != nil && !errors.Is(err, ErrNoRoom) {
 			return err
 		}
 	}
-	l.keepBallast()
+	l.ensureBallast()
 	return nil
 }
 
-// skip records damage that does not prevent Open from succeeding.
-func (l *Log) skip(damage error) { l.skipped = errors.Join(l.skipped, l.damaged.note(damage)) }
+// skipDamage records damage that does not prevent Open from succeeding.
+func (l *Log) skipDamage(damage error) {
+	l.skippedDamage = errors.Join(l.skippedDamage, l.damaged.addFromError(damage))
+}
 
-// findSegments sets l.disk to the range of segments that must exist, and returns the summary if
+// findSegments sets l.manifest to the range of segments that must exist, and returns the summary if
 // there is one. It reports isNew if the directory holds no log yet.
 func (l *Log) findSegments(present []uint64) (summary *summaryFile, isNew bool, err error) {
 	m, found, damage := readManifest(l.fs, l.opt.KeepSummary)
@@ -67,10 +69,10 @@ func (l *Log) findSegments(present []uint64) (summary *summaryFile, isNew bool, 
 		}
 	}
 	if damage == nil && !found {
-		if isNew, err = l.unfinished(present); err != nil || isNew && summary == nil {
-			return nil, isNew, cmp.Or(err, l.skipped)
+		if isNew, err = l.isUninitialized(present); err != nil || isNew && summary == nil {
+			return nil, isNew, cmp.Or(err, l.skippedDamage)
 		}
-		damage = corrupt(manifestName, 0, "missing, but the directory has %d segments",
+		damage = newCorruptError(manifestName, 0, "missing, but the directory has %d segments",
 			len(present))
 	}
 	switch {
@@ -83,37 +85,37 @@ func (l *Log) findSegments(present []uint64) (summary *summaryFile, isNew bool, 
 	default:
 		return nil, false, damage
 	}
-	if l.disk = m; l.opt.KeepSummary {
-		damage = cmp.Or(damage, l.updateOutdated(present, summary))
+	if l.manifest = m; l.opt.KeepSummary {
+		damage = cmp.Or(damage, l.updateSegmentRange(present, summary))
 	}
-	l.skip(damage)
+	l.skipDamage(damage)
 	return summary, false, nil
 }
 
-// updateOutdated moves the range in l.disk forward if the other files show that it is out of date.
-// It returns that finding as a *CorruptError.
-func (l *Log) updateOutdated(present []uint64, summary *summaryFile) error {
-	m := l.disk
+// updateSegmentRange moves the range in l.manifest forward if the other files show that it is out
+// of date. It returns that finding as a *CorruptError.
+func (l *Log) updateSegmentRange(present []uint64, summary *summaryFile) error {
+	m := l.manifest
 	if n := len(present); n > 0 && present[n-1] > m.newest+1 {
-		l.disk.newest = present[n-1]
+		l.manifest.newest = present[n-1]
 	}
 	if summary != nil {
-		l.disk.oldest = max(m.oldest, summary.oldest)
+		l.manifest.oldest = max(m.oldest, summary.oldest)
 		// The summary lists a new segment before the manifest does, which is not damage.
 		if seq := summary.newest(); seq > m.newest+1 || !slices.Contains(present, seq) {
-			l.disk.newest = max(l.disk.newest, seq)
+			l.manifest.newest = max(l.manifest.newest, seq)
 		}
 	}
-	if l.disk == m {
+	if l.manifest == m {
 		return nil
 	}
-	return corrupt(manifestName, 0, "it lists segments %d to %d instead of %d to %d", m.oldest,
-		m.newest, l.disk.oldest, l.disk.newest)
+	return newCorruptError(manifestName, 0, "it lists segments %d to %d instead of %d to %d",
+		m.oldest, m.newest, l.manifest.oldest, l.manifest.newest)
 }
 
-// openSegments opens the segments that l.disk lists. summary may be nil.
+// openSegments opens the segments that l.manifest lists. summary may be nil.
 func (l *Log) openSegments(summary *summaryFile) error {
-	for seq := l.disk.oldest; seq <= l.disk.newest; seq++ {
+	for seq := l.manifest.oldest; seq <= l.manifest.newest; seq++ {
 		s, damage := l.openSegment(seq)
 		l.segs = append(l.segs, s)
 		if damage == nil {
@@ -122,15 +124,15 @@ func (l *Log) openSegments(summary *summaryFile) error {
 		if !errors.As(damage, new(*CorruptError)) {
 			return damage
 		}
-		p, placed := summary.placeOf(seq)
-		switch newest := seq == l.disk.newest; {
+		p, placed := summary.infoOf(seq)
+		switch newest := seq == l.manifest.newest; {
 		case l.opt.KeepSummary && s.head != nil: // only the size of the file is wrong
 		case placed:
-			s.first, s.size, s.data, s.salt = p.First, p.Size, p.Data, p.Salt
-		case newest && l.unnamed && summary != nil:
+			s.first, s.size, s.dataOffset, s.salt = p.First, p.Size, p.Data, p.Salt
+		case newest && l.manifestStale && summary != nil:
 			// The summary lists a segment before its first record, so this one was most likely
 			// empty. The next segment will take its name.
-			l.disk.newest, l.unnamed, l.ignored = seq-1, false, damage
+			l.manifest.newest, l.manifestStale, l.ignoredDamage = seq-1, false, damage
 			l.segs = l.segs[:len(l.segs)-1]
 			_ = s.file.Close() // nothing was written to it
 		case newest || !l.opt.KeepSummary && !l.opt.SkipDamagedHeads:
@@ -142,7 +144,7 @@ func (l *Log) openSegments(summary *summaryFile) error {
 			l.segs = nil
 		}
 		s.damaged = true
-		l.skip(damage)
+		l.skipDamage(damage)
 	}
 	for i, s := range slices.Backward(l.segs) {
 		// A segment about which nothing is known counts as empty. Its records then look like the
@@ -150,7 +152,7 @@ func (l *Log) openSegments(summary *summaryFile) error {
 		if s.first == 0 {
 			s.first = l.segs[i+1].first
 		}
-		s.reserve()
+		s.allocateIndex()
 	}
 	return nil
 }
@@ -158,21 +160,21 @@ func (l *Log) openSegments(summary *summaryFile) error {
 // openSegment opens a segment's file and checks that it belongs to this disk. It returns a segment
 // even with an error, which has a header only if that is intact.
 func (l *Log) openSegment(seq uint64) (*segment, error) {
-	s := &segment{name: segmentName(seq), seq: seq, file: absent{}}
+	s := &segment{name: segmentName(seq), seq: seq, file: missingFile{}}
 	file, err := l.fs.Open(s.name)
 	if Missing(err) {
-		return s, corrupt(s.name, 0, "missing, but DISK lists segments %d to %d", l.disk.oldest,
-			l.disk.newest)
+		return s, newCorruptError(s.name, 0, "missing, but DISK lists segments %d to %d",
+			l.manifest.oldest, l.manifest.newest)
 	}
 	if err != nil {
 		return s, asDamage(s.name, 0, err)
 	}
-	evict(file)
+	evictPages(file)
 	s.file = file
 	id, err := s.readHead()
 	if s.head != nil && l.id != (ID{}) && id != l.id {
 		*s = segment{name: s.name, seq: seq, file: file}
-		err = corrupt(s.name, 8, "belongs to disk %s, but this is disk %s", id, l.id)
+		err = newCorruptError(s.name, 8, "belongs to disk %s, but this is disk %s", id, l.id)
 	}
 	return s, err
 }
@@ -187,7 +189,7 @@ func (l *Log) findSpare() {
 		case nextName, snapshotNew, snapshotPart:
 			_ = l.fs.Remove(name) // if this fails, the file is overwritten later
 		case ballastName:
-			l.ballast = true
+			l.hasBallast = true
 		}
 		if strings.HasPrefix(name, exportPrefix) {
 			_ = l.fs.Remove(name) // if this fails, the next Open tries again
@@ -195,9 +197,9 @@ func (l *Log) findSpare() {
 	}
 	if f, err := l.fs.Open(spareName); err == nil {
 		size, err := f.Size()
-		l.spare = err == nil && size == l.opt.SegmentBytes
+		l.hasSpare = err == nil && size == l.opt.SegmentBytes
 		f.Close()
-		if !l.spare {
+		if !l.hasSpare {
 			_ = l.fs.Remove(spareName) // it was made for a different segment size
 		}
 	}
@@ -229,26 +231,26 @@ func (l *Log) create(present []uint64) error {
 			return err
 		}
 	}
-	if _, err := io.ReadFull(l.opt.Rand, l.disk.id[:]); err != nil {
+	if _, err := io.ReadFull(l.opt.Rand, l.manifest.id[:]); err != nil {
 		return fmt.Errorf("disk: generating an ID for %s: %w", l.dir, err)
 	}
-	l.id, l.disk.oldest, l.disk.newest = l.disk.id, 1, 1
+	l.id, l.manifest.oldest, l.manifest.newest = l.manifest.id, 1, 1
 	seg, err := l.newSegment(1, 1)
 	if err != nil {
 		return err
 	}
 	l.segs = []*segment{seg}
 	l.created = true
-	if err := l.disk.write(l.fs); err != nil {
+	if err := l.manifest.write(l.fs); err != nil {
 		return err
 	}
-	l.keepBallast()
+	l.ensureBallast()
 	return nil
 }
 
-// unfinished reports whether a directory without a manifest is new, or holds only the empty first
-// segment of an interrupted creation. Anything else means that the manifest was lost.
-func (l *Log) unfinished(present []uint64) (bool, error) {
+// isUninitialized reports whether a directory without a manifest is new, or holds only the empty
+// first segment of an interrupted creation. Anything else means that the manifest was lost.
+func (l *Log) isUninitialized(present []uint64) (bool, error) {
 	if len(present) != 1 || present[0] != 1 {
 		return len(present) == 0, nil
 	}
@@ -262,10 +264,10 @@ func (l *Log) unfinished(present []uint64) (bool, error) {
 	}
 	defer s.file.Close()
 	// The file was created with zeros, so any other byte belongs to a record.
-	w := window{file: s.file, size: s.size}
-	for at := s.data; at < s.size; at += blockBytes {
-		b, err := w.at(at, blockBytes)
-		if err != nil || len(w.lost) > 0 || slices.Max(b) != 0 {
+	w := readWindow{file: s.file, size: s.size}
+	for at := s.dataOffset; at < s.size; at += blockBytes {
+		b, err := w.bytesAt(at, blockBytes)
+		if err != nil || len(w.unreadable) > 0 || slices.Max(b) != 0 {
 			return false, err
 		}
 	}

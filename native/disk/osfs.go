@@ -18,8 +18,8 @@ type osFS struct {
 	dir    string
 	direct bool // segments bypass the page cache, and each write is durable when it returns
 
-	shrinking sync.Mutex   // held while the blocks of a removed file are freed
-	owed      atomic.Int64 // total size of the removed files whose blocks are still being freed
+	shrinkMu     sync.Mutex   // held while the blocks of a removed file are freed
+	freeingBytes atomic.Int64 // total size of the removed files whose blocks are still being freed
 }
 
 // openDir durably creates the directory if it is missing, and checks whether its file system
@@ -32,7 +32,7 @@ func openDir(dir string, buffered bool) (*osFS, string, error) {
 	if buffered {
 		return f, "requested by the caller", nil
 	}
-	err := f.probe()
+	err := f.probeDirectIO()
 	if Full(err) {
 		err = f.probeSegment()
 	}
@@ -78,15 +78,15 @@ func makeDir(dir string) error {
 	return syncPath(parent)
 }
 
-// probe tests direct writes by writing one block to a temporary file.
-func (f *osFS) probe() error {
+// probeDirectIO tests direct writes by writing one block to a temporary file.
+func (f *osFS) probeDirectIO() error {
 	path := filepath.Join(f.dir, "probe")
 	file, err := openDirect(path, os.O_CREATE)
 	if err != nil {
 		os.Remove(path)
 		return err
 	}
-	_, err = file.WriteAt(aligned(blockBytes), 0)
+	_, err = file.WriteAt(alignedBuffer(blockBytes), 0)
 	file.Close()
 	return errors.Join(err, os.Remove(path))
 }
@@ -103,7 +103,7 @@ func (f *osFS) probeSegment() error {
 		return err
 	}
 	defer file.Close()
-	_, err = file.ReadAt(aligned(blockBytes), 0)
+	_, err = file.ReadAt(alignedBuffer(blockBytes), 0)
 	return err
 }
 

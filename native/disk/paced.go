@@ -38,7 +38,7 @@ type appender struct {
 	pacedFile
 	direct File   // the same file, opened for direct writes; nil if they are not used
 	buf    []byte // aligned buffer of the bytes waiting for the next direct write
-	at     int64  // number of bytes written so far
+	offset int64  // number of bytes written so far
 }
 
 func newAppender(dir FS, name string) (*appender, error) {
@@ -51,7 +51,7 @@ func newAppender(dir FS, name string) (*appender, error) {
 		if a.direct, err = dir.Open(name); err != nil {
 			return nil, errors.Join(err, file.Close())
 		}
-		a.buf = aligned(paceBytes)[:0]
+		a.buf = alignedBuffer(paceBytes)[:0]
 	}
 	return a, nil
 }
@@ -73,8 +73,8 @@ func (a *appender) add(b []byte) error {
 }
 
 func (a *appender) write(to File, b []byte) error {
-	n, err := to.WriteAt(b, a.at)
-	a.at += int64(n)
+	n, err := to.WriteAt(b, a.offset)
+	a.offset += int64(n)
 	return err
 }
 

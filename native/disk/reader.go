@@ -13,9 +13,9 @@ import (
 // A Reader opens the files by name and bypasses the page cache, so it reads what a restart would.
 type Reader struct {
 	log  *Log
-	w    window
-	seg  *segment // the segment that w reads from
-	next mark     // position of the record after the one that was read last
+	w    readWindow
+	seg  *segment   // the segment that w reads from
+	next indexEntry // position of the record after the one that was read last
 }
 
 // NewReader returns a Reader. Its buffer holds 256 KiB, and grows to fit larger records.
@@ -32,20 +32,20 @@ func (l *Log) First() uint64 {
 // error wraps ErrReleased if the record has been discarded and ErrNotDurable if it is not durable
 // yet, and is a *CorruptError if the record is damaged.
 func (r *Reader) Read(lsn uint64) ([]byte, error) {
-	r.log.files.RLock()
-	defer r.log.files.RUnlock()
+	r.log.filesMu.RLock()
+	defer r.log.filesMu.RUnlock()
 	seg, at, err := r.find(lsn)
 	if err != nil {
 		return nil, err
 	}
 	if seg != r.seg {
-		r.w.open(byName{r.log.fs, seg.name}, seg.size)
+		r.w.open(reopeningReader{r.log.fs, seg.name}, seg.size)
 		r.seg = seg
 	}
 	for fresh := false; ; {
-		f, b, ok, err := r.w.record(seg, at.at, at.lsn)
+		f, b, ok, err := r.w.readRecord(seg, at.offset, at.lsn)
 		if err != nil {
-			return nil, fmt.Errorf("disk: reading %s at %d: %w", seg.name, at.at, err)
+			return nil, fmt.Errorf("disk: reading %s at %d: %w", seg.name, at.offset, err)
 		}
 		if !ok && !fresh {
 			// The read buffer may have been filled before this record was written, so discard it
@@ -54,10 +54,10 @@ func (r *Reader) Read(lsn uint64) ([]byte, error) {
 			continue
 		}
 		if !ok {
-			return nil, r.log.damaged.note(corrupt(seg.name, at.at, "record %d cannot be read",
-				at.lsn))
+			return nil, r.log.damaged.addFromError(newCorruptError(seg.name, at.offset,
+				"record %d cannot be read", at.lsn))
 		}
-		at = mark{at.lsn + 1, at.at + int64(len(b))}
+		at = indexEntry{at.lsn + 1, at.offset + int64(len(b))}
 		if f.lsn == lsn {
 			r.next = at
 			return b[frameBytes:], nil
@@ -67,23 +67,24 @@ func (r *Reader) Read(lsn uint64) ([]byte, error) {
 
 // find returns the segment that holds a record, and a position at or before the record from which
 // to scan.
-func (r *Reader) find(lsn uint64) (*segment, mark, error) {
+func (r *Reader) find(lsn uint64) (*segment, indexEntry, error) {
 	l := r.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.dead == ErrClosed {
-		return nil, mark{}, ErrClosed
+	if l.fatalErr == ErrClosed {
+		return nil, indexEntry{}, ErrClosed
 	}
 	if lsn < l.segs[0].first {
-		return nil, mark{}, fmt.Errorf("%w: %d, the oldest is %d", ErrReleased, lsn,
+		return nil, indexEntry{}, fmt.Errorf("%w: %d, the oldest is %d", ErrReleased, lsn,
 			l.segs[0].first)
 	}
-	if lsn > l.durable {
-		return nil, mark{}, fmt.Errorf("%w: %d, the newest is %d", ErrNotDurable, lsn, l.durable)
+	if lsn > l.durableLSN {
+		return nil, indexEntry{},
+			fmt.Errorf("%w: %d, the newest is %d", ErrNotDurable, lsn, l.durableLSN)
 	}
 	i := sort.Search(len(l.segs), func(i int) bool { return l.segs[i].first > lsn }) - 1
 	seg := l.segs[i]
-	at := seg.markBefore(lsn)
+	at := seg.indexEntryBefore(lsn)
 	if seg == r.seg && r.next.lsn <= lsn && r.next.lsn > at.lsn {
 		at = r.next
 	}

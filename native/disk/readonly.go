@@ -32,7 +32,7 @@ func ReadOnly(dir string) (FS, error) {
 }
 
 // SnapshotsIn gives access to the snapshots of a directory whose log may be damaged.
-func SnapshotsIn(dir FS) *Snapshots { return &Snapshots{fs: dir, begun: new(atomic.Int64)} }
+func SnapshotsIn(dir FS) *Snapshots { return &Snapshots{fs: dir, writtenBytes: new(atomic.Int64)} }
 
 // HeaderIn returns the disk ID and the header record of the first segment whose header is readable,
 // or a nil record if there is none. It identifies the owner of a log that cannot be opened.
@@ -62,10 +62,10 @@ func (f *readOnlyFS) Open(name string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return unwritten{file}, nil
+	return discardFile{file}, nil
 }
 
-func (f *readOnlyFS) Create(string, int64) (File, error) { return unwritten{}, nil }
+func (f *readOnlyFS) Create(string, int64) (File, error) { return discardFile{}, nil }
 
 func (f *readOnlyFS) Rename(_, _ string) error { return nil }
 
@@ -93,18 +93,18 @@ func (f *readOnlyFS) Lock() (io.Closer, error) {
 	return file, nil
 }
 
-// unwritten is a file that discards all writes. Its File is nil when it comes from Create.
-type unwritten struct{ File }
+// discardFile is a file that discards all writes. Its File is nil when it comes from Create.
+type discardFile struct{ File }
 
-func (u unwritten) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
+func (u discardFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
 
-func (u unwritten) Sync() error { return nil }
+func (u discardFile) Sync() error { return nil }
 
-func (u unwritten) Durable() bool { return true }
+func (u discardFile) Durable() bool { return true }
 
-func (u unwritten) Evict() { evict(u.File) }
+func (u discardFile) Evict() { evictPages(u.File) }
 
-func (u unwritten) Close() error {
+func (u discardFile) Close() error {
 	if u.File == nil {
 		return nil
 	}

@@ -9,10 +9,10 @@ import (
 const (
 	// shrinkBytes is how much of a removed file is freed in one step.
 	shrinkBytes = 4 << 20
-	// ampleBytes decides whether the blocks of removed files are freed gradually or at once. They
-	// are freed gradually only if the free space is at least ampleBytes plus four times the size of
-	// those files.
-	ampleBytes = 1 << 30
+	// ampleFreeBytes decides whether the blocks of removed files are freed gradually or at once.
+	// They are freed gradually only if the free space is at least ampleFreeBytes plus four times
+	// the size of those files.
+	ampleFreeBytes = 1 << 30
 )
 
 // remove unlinks a file at once, but frees the blocks of a large file in the background. On a file
@@ -24,7 +24,7 @@ func (f *osFS) remove(path string) error {
 		return os.Remove(path)
 	}
 	size := info.Size()
-	if free, err := f.Free(); err != nil || free < ampleBytes+4*(size+f.owed.Load()) {
+	if free, err := f.Free(); err != nil || free < ampleFreeBytes+4*(size+f.freeingBytes.Load()) {
 		return os.Remove(path)
 	}
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
@@ -35,21 +35,21 @@ func (f *osFS) remove(path string) error {
 		file.Close()
 		return err
 	}
-	f.owed.Add(size)
+	f.freeingBytes.Add(size)
 	go func() {
-		defer f.owed.Add(-size)
-		f.shrinking.Lock()
-		defer f.shrinking.Unlock()
-		shrink(file, size)
+		defer f.freeingBytes.Add(-size)
+		f.shrinkMu.Lock()
+		defer f.shrinkMu.Unlock()
+		freeGradually(file, size)
 	}()
 	return nil
 }
 
-// shrink gradually frees the blocks of an unlinked file, and closes it. If a step fails, closing
-// the file frees the rest.
-func shrink(file *os.File, size int64) {
+// freeGradually gradually frees the blocks of an unlinked file, and closes it. If a step fails,
+// closing the file frees the rest.
+func freeGradually(file *os.File, size int64) {
 	defer file.Close()
-	if !unshared(file) {
+	if !isUnshared(file) {
 		return
 	}
 	for size -= shrinkBytes; size > 0; size -= shrinkBytes {
@@ -63,9 +63,9 @@ func shrink(file *os.File, size int64) {
 	}
 }
 
-// unshared reports whether no other process can read the file. A backup may have a hard link to it
-// or be copying it. The kernel grants a write lease only if no other process has the file open.
-func unshared(file *os.File) bool {
+// isUnshared reports whether no other process can read the file. A backup may have a hard link to
+// it or be copying it. The kernel grants a write lease only if no other process has the file open.
+func isUnshared(file *os.File) bool {
 	lease := func(kind uintptr) bool {
 		_, _, errno := syscall.Syscall(syscall.SYS_FCNTL, file.Fd(), syscall.F_SETLEASE, kind)
 		return errno == 0

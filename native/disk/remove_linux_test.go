@@ -26,7 +26,8 @@ func TestRemovedFileStaysIntactWhileStillReferenced(t *testing.T) {
 		require.NoError(t, f.Remove(name))
 		require.NoFileExists(t, path(name))
 	}
-	require.Eventually(t, func() bool { return f.owed.Load() == 0 }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return f.freeingBytes.Load() == 0 }, time.Minute,
+		time.Millisecond)
 	info, err := reader.Stat()
 	require.NoError(t, err)
 	require.EqualValues(t, size, info.Size())

@@ -10,26 +10,27 @@ import (
 // changed since it was written. Writes to the log wait during the check. It does not check records;
 // use a Reader for that.
 func (l *Log) CheckHeads() error {
-	l.io.Lock()
-	defer l.io.Unlock()
-	if l.dead != nil {
+	l.ioMu.Lock()
+	defer l.ioMu.Unlock()
+	if l.fatalErr != nil {
 		return nil // there is nothing left to repair
 	}
 	m, _, err := readManifest(l.fs, l.opt.KeepSummary)
 	if err != nil {
 		return err
 	}
-	if m.id != l.id || m != l.disk && !l.unnamed {
-		return corrupt(manifestName, 0, "the file is missing, or has changed since it was written")
+	if m.id != l.id || m != l.manifest && !l.manifestStale {
+		return newCorruptError(manifestName, 0,
+			"the file is missing, or has changed since it was written")
 	}
 	for _, s := range l.segs {
 		again, err := l.openSegment(s.seq)
 		again.file.Close()
 		if err == nil && (again.salt != s.salt || !bytes.Equal(again.head, s.head)) {
-			err = corrupt(s.name, 0, "the header has changed since it was written")
+			err = newCorruptError(s.name, 0, "the header has changed since it was written")
 		}
 		if err != nil {
-			return l.damaged.note(err)
+			return l.damaged.addFromError(err)
 		}
 	}
 	return l.checkSummaries()
@@ -39,12 +40,12 @@ func (l *Log) CheckHeads() error {
 // While it does, Open fails with a *VersionError unless Options.KeepSummary is set, and so does
 // every release up to 0.3. If the error wraps ErrNoRoom, the call may be retried.
 func (l *Log) MarkDamaged(damaged bool) error {
-	l.io.Lock()
-	defer l.io.Unlock()
+	l.ioMu.Lock()
+	defer l.ioMu.Unlock()
 	if !damaged {
 		l.damaged.forget()
 	}
-	m := l.disk
+	m := l.manifest
 	if m.damaged == damaged {
 		return nil
 	}
@@ -57,15 +58,15 @@ func (l *Log) MarkDamaged(damaged bool) error {
 // record. Only the appending goroutine may call it. If the error wraps ErrNoRoom, the call may be
 // retried.
 func (l *Log) Roll() (first uint64, err error) {
-	l.io.Lock()
-	defer l.io.Unlock()
+	l.ioMu.Lock()
+	defer l.ioMu.Unlock()
 	if err := l.flush(); err != nil {
 		return 0, err
 	}
 	if err := l.roll(); errors.Is(err, ErrNoRoom) {
 		return 0, err
 	} else if err != nil {
-		return 0, l.die(err)
+		return 0, l.fail(err)
 	}
 	return l.segs[len(l.segs)-1].first, nil
 }

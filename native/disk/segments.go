@@ -13,14 +13,15 @@ import (
 // reported as damage. If the log keeps a summary and is damaged, the old segments are set aside.
 func (l *Log) removeReleased(present []uint64) error {
 	for _, seq := range present {
-		if seq > l.disk.newest && !l.opt.KeepSummary {
-			return corrupt(segmentName(seq), 0, "unexpected file: DISK lists segments %d to %d",
-				l.disk.oldest, l.disk.newest)
+		if seq > l.manifest.newest && !l.opt.KeepSummary {
+			return newCorruptError(segmentName(seq), 0,
+				"unexpected file: DISK lists segments %d to %d",
+				l.manifest.oldest, l.manifest.newest)
 		}
-		if seq < l.disk.oldest {
+		if seq < l.manifest.oldest {
 			// In a damaged directory, the file may hold the only data that is left.
-			if l.skipped != nil || l.disk.damaged {
-				l.NoteDamage(corrupt(segmentName(seq), 0, "it was released"))
+			if l.skippedDamage != nil || l.manifest.damaged {
+				l.NoteDamage(newCorruptError(segmentName(seq), 0, "it was released"))
 			}
 			if err := l.damaged.discard(l.fs, segmentName(seq)); err != nil {
 				return err
@@ -36,8 +37,8 @@ func (l *Log) removeReleased(present []uint64) error {
 func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 	s := &segment{name: segmentName(seq), seq: seq, first: first, size: l.opt.SegmentBytes}
 	s.head = l.opt.Header(nil)
-	s.data = headBytes(len(s.head))
-	if s.data > l.maxHead {
+	s.dataOffset = headBytes(len(s.head))
+	if s.dataOffset > l.maxHead {
 		return nil, fmt.Errorf("disk: the header record has %d bytes, but the limit is %d",
 			len(s.head), l.maxHead)
 	}
@@ -57,7 +58,7 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 		err = s.file.Sync()
 	}
 	if err == nil {
-		_, err = l.damaged.setAside(l.fs, s.name)
+		_, err = l.damaged.quarantine(l.fs, s.name)
 	}
 	if err == nil {
 		err = l.fs.Rename(name, s.name)
@@ -68,14 +69,14 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 	if Full(err) {
 		// Nothing refers to this file yet. Remove it and create a new one on the next attempt,
 		// because its contents are unknown after a failed sync.
-		err = noRoom(errors.Join(err, s.file.Close()))
+		err = wrapDiskFull(errors.Join(err, s.file.Close()))
 		_, _ = l.fs.Remove(name), l.fs.Remove(s.name) // it has one of these names
 		return nil, err
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.file.Close())
 	}
-	s.reserve()
+	s.allocateIndex()
 	return s, nil
 }
 
@@ -84,7 +85,7 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 func (l *Log) openBlank(s *segment) (name string, err error) {
 	if s.file, err = l.fs.Open(spareName); err == nil {
 		if size, err := s.file.Size(); err == nil && size == s.size && s.eraseAbandoned() == nil {
-			s.written = size
+			s.writtenEnd = size
 			return spareName, nil
 		}
 		s.file.Close()
@@ -101,37 +102,37 @@ func (s *segment) eraseAbandoned() error {
 	if _, _ = old.readHead(); old.head == nil { // the error only says why there is no such header
 		return nil
 	}
-	if _, err := s.file.WriteAt(aligned(blockBytes), 0); err != nil {
+	if _, err := s.file.WriteAt(alignedBuffer(blockBytes), 0); err != nil {
 		return err
 	}
 	return s.file.Sync()
 }
 
-// roll starts the next segment. The batch must be empty, and the caller holds io. If the error
+// roll starts the next segment. The batch must be empty, and the caller holds ioMu. If the error
 // wraps ErrNoRoom, the call may be retried.
 func (l *Log) roll() error {
-	if l.unnamed { // Open tolerates only one segment that the manifest does not list
-		if err := l.writeManifest(l.disk); err != nil {
+	if l.manifestStale { // Open tolerates only one segment that the manifest does not list
+		if err := l.writeManifest(l.manifest); err != nil {
 			return err
 		}
 	}
 	last := l.segs[len(l.segs)-1]
-	s, err := l.newSegment(last.seq+1, l.next)
+	s, err := l.newSegment(last.seq+1, l.nextLSN)
 	if err != nil {
 		return err
 	}
-	l.files.Lock()
+	l.filesMu.Lock()
 	l.mu.Lock()
 	l.segs = append(l.segs, s)
-	l.spare = false
-	l.fill.reset(s.data, nil)
+	l.hasSpare = false
+	l.active.reset(s.dataOffset, nil)
 	l.stats.Segments++
 	l.mu.Unlock()
-	l.files.Unlock()
+	l.filesMu.Unlock()
 
-	l.listSegments()
-	l.disk.newest, l.unnamed = s.seq, true
-	if err := l.writeManifest(l.disk); !errors.Is(err, ErrNoRoom) {
+	l.refreshSummary()
+	l.manifest.newest, l.manifestStale = s.seq, true
+	if err := l.writeManifest(l.manifest); !errors.Is(err, ErrNoRoom) {
 		return err
 	}
 	return nil
@@ -163,10 +164,10 @@ func (l *Log) Segments() []Segment {
 // Only the appending goroutine may call Release. If the disk is too full to update the manifest,
 // the error wraps ErrNoRoom and the log is unchanged.
 func (l *Log) Release(below uint64) error {
-	l.io.Lock()
-	defer l.io.Unlock()
+	l.ioMu.Lock()
+	defer l.ioMu.Unlock()
 	l.mu.Lock()
-	err := l.ready()
+	err := l.checkWritable()
 	l.mu.Unlock()
 	n := 0
 	for err == nil && n+1 < len(l.segs) && l.segs[n+1].first <= below {
@@ -177,27 +178,28 @@ func (l *Log) Release(below uint64) error {
 	}
 	// Update the manifest first, so that a crash can leave unused files behind, but never a missing
 	// segment.
-	named := l.disk
+	named := l.manifest
 	named.oldest = l.segs[n].seq
 	if err := l.writeManifest(named); errors.Is(err, ErrNoRoom) {
 		return err
 	} else if err != nil {
-		return l.die(err)
+		return l.fail(err)
 	}
-	if err := l.drop(n); err != nil || l.skipped == nil {
-		return l.die(err)
+	if err := l.dropSegments(n); err != nil || l.skippedDamage == nil {
+		return l.fail(err)
 	}
 	present, err := l.segmentNumbers() // segments that Open skipped are not in l.segs
 	if err == nil {
 		err = l.removeReleased(present)
 	}
-	return l.die(err)
+	return l.fail(err)
 }
 
-// drop removes the first n segments from l.segs and from the directory. The caller holds io.
-func (l *Log) drop(n int) error {
-	l.files.Lock()
-	defer l.files.Unlock()
+// dropSegments removes the first n segments from l.segs and from the directory. The caller holds
+// ioMu.
+func (l *Log) dropSegments(n int) error {
+	l.filesMu.Lock()
+	defer l.filesMu.Unlock()
 	l.mu.Lock()
 	gone := slices.Clone(l.segs[:n])
 	l.segs = slices.Delete(l.segs, 0, n)
@@ -206,15 +208,15 @@ func (l *Log) drop(n int) error {
 		if err := s.file.Close(); err != nil {
 			return err
 		}
-		aside, err := l.damaged.setAside(l.fs, s.name)
+		aside, err := l.damaged.quarantine(l.fs, s.name)
 		switch {
 		case aside || err != nil:
 		// Never rename over an existing spare file: the rename would block until that file's blocks
 		// are freed.
-		case !l.spare && s.size == l.opt.SegmentBytes:
+		case !l.hasSpare && s.size == l.opt.SegmentBytes:
 			err = l.fs.Rename(s.name, spareName)
 			l.mu.Lock()
-			l.spare = err == nil
+			l.hasSpare = err == nil
 			l.mu.Unlock()
 		default:
 			err = l.fs.Remove(s.name)

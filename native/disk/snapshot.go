@@ -41,13 +41,13 @@ const (
 // Snapshots manages the snapshots in a log's directory. It may be used concurrently with the log.
 // At any time, at most one snapshot may be being written and at most one being received.
 type Snapshots struct {
-	fs      FS
-	begun   *atomic.Int64 // bytes written so far of the snapshot in progress
-	damaged *damagedFiles
+	fs           FS
+	writtenBytes *atomic.Int64 // bytes written so far of the snapshot in progress
+	damaged      *damagedFiles
 }
 
 // Snapshots gives access to the snapshots in the directory of the log.
-func (l *Log) Snapshots() *Snapshots { return &Snapshots{l.fs, &l.begun, l.damaged} }
+func (l *Log) Snapshots() *Snapshots { return &Snapshots{l.fs, &l.snapshotBytes, l.damaged} }
 
 // SnapshotName returns the file name of the snapshot with the given number.
 func SnapshotName(number uint64) string { return fmt.Sprintf("%s%020d", snapshotPrefix, number) }
@@ -130,7 +130,7 @@ func (s *Snapshots) Create(number uint64) (*SnapshotWriter, error) {
 func (w *SnapshotWriter) put(b []byte) {
 	if w.err == nil {
 		w.err = w.file.add(b)
-		w.s.begun.Store(w.file.at)
+		w.s.writtenBytes.Store(w.file.offset)
 	}
 }
 
@@ -166,7 +166,7 @@ func (w *SnapshotWriter) Commit() error {
 	total := binary.LittleEndian.AppendUint64(nil, w.total)
 	b := binary.LittleEndian.AppendUint32(make([]byte, 4), crc32.Update(w.crc, castagnoli, total))
 	w.put(append(b, total...))
-	defer w.s.begun.Store(0)
+	defer w.s.writtenBytes.Store(0)
 	return w.s.commit(w.file, snapshotNew, w.number, w.err)
 }
 
@@ -180,7 +180,7 @@ func (s *Snapshots) commit(file File, name string, number uint64, err error) err
 	// files are still in place.
 	if err = errors.Join(err, file.Close()); err == nil && s.damaged.any() {
 		if err = s.verify(name, number); err == nil {
-			_, err = s.damaged.setAside(s.fs, SnapshotName(number))
+			_, err = s.damaged.quarantine(s.fs, SnapshotName(number))
 		}
 	}
 	if err != nil {
@@ -199,7 +199,7 @@ func (s *Snapshots) commit(file File, name string, number uint64, err error) err
 	all, err := s.List()
 	for _, n := range all {
 		if n < number && err == nil {
-			_, err = s.damaged.setAside(s.fs, SnapshotName(n))
+			_, err = s.damaged.quarantine(s.fs, SnapshotName(n))
 		}
 	}
 	return err
@@ -207,7 +207,7 @@ func (s *Snapshots) commit(file File, name string, number uint64, err error) err
 
 // Abort discards the unfinished snapshot.
 func (w *SnapshotWriter) Abort() error {
-	defer w.s.begun.Store(0)
+	defer w.s.writtenBytes.Store(0)
 	return errors.Join(w.file.Close(), w.s.fs.Remove(snapshotNew))
 }
 

@@ -45,10 +45,10 @@ func readSnapshot(s *Snapshots, number uint64) ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-// shoot writes snapshots until power fails. After each snapshot it truncates the log and removes
-// all but the last two snapshots. It returns the number of the newest snapshot that is known to be
-// committed, or the argument sure if it commits none.
-func shoot(t *testing.T, fs *crashFS, seed, from, sure uint64, m *model) uint64 {
+// cycleSnapshots writes snapshots until power fails. After each snapshot it truncates the log and
+// removes all but the last two snapshots. It returns the number of the newest snapshot that is
+// known to be committed, or the argument sure if it commits none.
+func cycleSnapshots(t *testing.T, fs *crashFS, seed, from, sure uint64, m *model) uint64 {
 	l, err := Open("mem", crashOptions(fs, seed))
 	if fs.failed {
 		return sure
@@ -95,7 +95,7 @@ func TestCommittedSnapshotSurvivesPowerFailureAtEveryStep(t *testing.T) {
 				rng := rand.New(rand.NewPCG(1, uint64(failAt)))
 				fs, m := newCrashFS(failAt%2 == 0), &model{}
 				fs.failAt = failAt
-				sure := shoot(t, fs, 1, 0, 0, m)
+				sure := cycleSnapshots(t, fs, 1, 0, 0, m)
 				if !fs.failed {
 					return
 				}
@@ -106,7 +106,7 @@ func TestCommittedSnapshotSurvivesPowerFailureAtEveryStep(t *testing.T) {
 				}
 				whole(t, fs, sure)
 				fs.failAt = rng.IntN(40) // cut the power again after the restart
-				sure = shoot(t, fs, 2, 10, sure, m)
+				sure = cycleSnapshots(t, fs, 2, 10, sure, m)
 				whole(t, fs.crash(rng, tear), sure)
 			}
 		})
@@ -116,7 +116,7 @@ func TestCommittedSnapshotSurvivesPowerFailureAtEveryStep(t *testing.T) {
 // whole checks that every snapshot with a final name can be read, and that the newest is no older
 // than sure, the last one known to be committed.
 func whole(t *testing.T, fs *crashFS, sure uint64) {
-	s := &Snapshots{fs: fs, begun: new(atomic.Int64)}
+	s := &Snapshots{fs: fs, writtenBytes: new(atomic.Int64)}
 	all, err := s.List()
 	require.NoError(t, err)
 	for _, n := range all {
@@ -131,8 +131,8 @@ func whole(t *testing.T, fs *crashFS, sure uint64) {
 }
 
 func TestSnapshotReceivedInPiecesIsValidOnlyWhenComplete(t *testing.T) {
-	from := &Snapshots{fs: newCrashFS(false), begun: new(atomic.Int64)}
-	to := &Snapshots{fs: newCrashFS(false), begun: new(atomic.Int64)}
+	from := &Snapshots{fs: newCrashFS(false), writtenBytes: new(atomic.Int64)}
+	to := &Snapshots{fs: newCrashFS(false), writtenBytes: new(atomic.Int64)}
 	require.NoError(t, writeSnapshot(from, 5))
 	part, err := to.Receive(5)
 	require.NoError(t, err)
@@ -164,7 +164,7 @@ func TestSnapshotReceivedInPiecesIsValidOnlyWhenComplete(t *testing.T) {
 
 func TestRenamedOrModifiedSnapshotIsReportedAsCorrupt(t *testing.T) {
 	fs := newCrashFS(false)
-	s := &Snapshots{fs: fs, begun: new(atomic.Int64)}
+	s := &Snapshots{fs: fs, writtenBytes: new(atomic.Int64)}
 	require.NoError(t, writeSnapshot(s, 5))
 	good := fs.names[SnapshotName(5)]
 	fs.names[SnapshotName(6)] = good

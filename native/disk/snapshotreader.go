@@ -9,14 +9,14 @@ import (
 
 // SnapshotReader reads a snapshot and checks it as it goes. It holds one chunk in memory.
 type SnapshotReader struct {
-	file  File
-	name  string
-	at    int64
-	crc   uint32
-	total uint64
-	chunk []byte // unread part of the current chunk
-	buf   []byte
-	ended bool
+	file   File
+	name   string
+	offset int64
+	crc    uint32
+	total  uint64
+	chunk  []byte // unread part of the current chunk
+	buf    []byte
+	ended  bool
 
 	damaged *damagedFiles
 }
@@ -30,12 +30,12 @@ func (s *Snapshots) Open(number uint64) (*SnapshotReader, error) {
 func (s *Snapshots) open(name string, number uint64) (*SnapshotReader, error) {
 	file, err := s.fs.OpenBuffered(name)
 	if err != nil {
-		return nil, s.damaged.note(asDamage(name, 0, err))
+		return nil, s.damaged.addFromError(asDamage(name, 0, err))
 	}
-	evict(file)
+	evictPages(file)
 	r := &SnapshotReader{file: file, name: name, damaged: s.damaged}
 	if err := r.readHead(number); err != nil {
-		return nil, errors.Join(s.damaged.note(err), file.Close())
+		return nil, errors.Join(s.damaged.addFromError(err), file.Close())
 	}
 	return r, nil
 }
@@ -56,12 +56,12 @@ func (r *SnapshotReader) readHead(number uint64) error {
 	if err != nil {
 		return err
 	}
-	r.at, r.crc = snapshotHead, crc32.Checksum(b[:snapshotHead-4], castagnoli)
+	r.offset, r.crc = snapshotHead, crc32.Checksum(b[:snapshotHead-4], castagnoli)
 	if string(b[:8]) != snapshotMagic || binary.LittleEndian.Uint32(b[16:]) != r.crc {
-		return corrupt(r.name, 0, "no valid snapshot header")
+		return newCorruptError(r.name, 0, "no valid snapshot header")
 	}
 	if n := binary.LittleEndian.Uint64(b[8:]); n != number {
-		return corrupt(r.name, 8, "the file holds snapshot %d instead of %d", n, number)
+		return newCorruptError(r.name, 8, "the file holds snapshot %d instead of %d", n, number)
 	}
 	return nil
 }
@@ -76,7 +76,8 @@ func (r *SnapshotReader) fetch(at int64, n int) ([]byte, error) {
 		return r.buf[:n], nil
 	}
 	if err == nil || errors.Is(err, io.EOF) {
-		err = corrupt(r.name, at+int64(got), "the file ends at least %d bytes too early", n-got)
+		err = newCorruptError(r.name, at+int64(got), "the file ends at least %d bytes too early",
+			n-got)
 	}
 	return nil, asDamage(r.name, at, err)
 }
@@ -88,7 +89,7 @@ func (r *SnapshotReader) Read(b []byte) (int, error) {
 			return 0, io.EOF
 		}
 		if err := r.next(); err != nil {
-			return 0, r.damaged.note(err)
+			return 0, r.damaged.addFromError(err)
 		}
 	}
 	n := copy(b, r.chunk)
@@ -98,7 +99,7 @@ func (r *SnapshotReader) Read(b []byte) (int, error) {
 
 // next reads and checks the next chunk, or the trailer that ends the file.
 func (r *SnapshotReader) next() error {
-	head, err := r.fetch(r.at, chunkHead)
+	head, err := r.fetch(r.offset, chunkHead)
 	if err != nil {
 		return err
 	}
@@ -108,23 +109,25 @@ func (r *SnapshotReader) next() error {
 		size = 8
 	}
 	if n > maxChunkBytes {
-		return corrupt(r.name, r.at, "a chunk has %d bytes, but the limit is %d", n, maxChunkBytes)
+		return newCorruptError(r.name, r.offset, "a chunk has %d bytes, but the limit is %d", n,
+			maxChunkBytes)
 	}
-	b, err := r.fetch(r.at+chunkHead, size)
+	b, err := r.fetch(r.offset+chunkHead, size)
 	if err != nil {
 		return err
 	}
 	if r.crc = crc32.Update(r.crc, castagnoli, b); r.crc != want {
-		return corrupt(r.name, r.at, "CRC-32C mismatch in a chunk")
+		return newCorruptError(r.name, r.offset, "CRC-32C mismatch in a chunk")
 	}
-	r.at += int64(chunkHead + size)
+	r.offset += int64(chunkHead + size)
 	if n > 0 {
 		r.chunk, r.total = b, r.total+uint64(n)
 		return nil
 	}
 	r.ended = true
 	if total := binary.LittleEndian.Uint64(b); total != r.total {
-		return corrupt(r.name, r.at, "the chunks hold %d bytes instead of %d", r.total, total)
+		return newCorruptError(r.name, r.offset, "the chunks hold %d bytes instead of %d", r.total,
+			total)
 	}
 	return nil
 }
@@ -137,7 +140,7 @@ func (r *SnapshotReader) Close() error { return r.file.Close() }
 // exist, and is a *CorruptError if a chunk that overlaps the piece is damaged.
 func (s *Snapshots) Piece(number uint64, at int64, b []byte) (n int, size int64, err error) {
 	r := SnapshotReader{name: SnapshotName(number)}
-	defer func() { err = s.damaged.note(asDamage(r.name, at, err)) }()
+	defer func() { err = s.damaged.addFromError(asDamage(r.name, at, err)) }()
 	if r.file, err = s.fs.OpenBuffered(r.name); err != nil {
 		return 0, 0, err
 	}
@@ -163,13 +166,13 @@ func (r *SnapshotReader) checkRange(number uint64, lo, hi, size int64) error {
 	err := r.readHead(number)
 	if skipped := (min(lo, size-ending-1) - snapshotHead) / stride; err == nil && skipped > 0 {
 		var previous []byte
-		if previous, err = r.fetch(r.at+(skipped-1)*stride, chunkHead); err != nil {
+		if previous, err = r.fetch(r.offset+(skipped-1)*stride, chunkHead); err != nil {
 			return err
 		}
-		r.at, r.total = r.at+skipped*stride, uint64(skipped*chunkBytes)
+		r.offset, r.total = r.offset+skipped*stride, uint64(skipped*chunkBytes)
 		r.crc = binary.LittleEndian.Uint32(previous[4:])
 	}
-	for err == nil && !r.ended && (r.at < hi || hi >= size) {
+	for err == nil && !r.ended && (r.offset < hi || hi >= size) {
 		err = r.next()
 	}
 	return err

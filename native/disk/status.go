@@ -40,9 +40,9 @@ func (l *Log) Status() Status {
 	defer l.mu.Unlock()
 	os, _ := l.fs.(*osFS)
 	return Status{
-		Dir: l.dir, Mode: l.mode, Direct: os != nil && os.direct, Created: l.created,
-		Files: len(l.segs), First: l.segs[0].first, Durable: l.durable, Next: l.next,
-		Cut: l.cut, Stats: l.stats, Err: l.dead, LostEnd: l.lostEnd,
+		Dir: l.dir, Mode: l.syncMode, Direct: os != nil && os.direct, Created: l.created,
+		Files: len(l.segs), First: l.segs[0].first, Durable: l.durableLSN, Next: l.nextLSN,
+		Cut: l.cut, Stats: l.stats, Err: l.fatalErr, LostEnd: l.lostEnd,
 	}
 }
 

@@ -29,14 +29,14 @@ var summaryNames = [2]string{"SUMMARY-1", "SUMMARY-2"}
 // summaryFile is the content of one copy of the summary.
 type summaryFile struct {
 	Summary
-	id     ID
-	writes uint64 // counts the versions of the file, so that the newer copy is known
-	oldest uint64 // the number of the segment that places[0] describes
-	places []place
+	id         ID
+	generation uint64 // counts the versions of the file, so that the newer copy is known
+	oldest     uint64 // the number of the segment that segments[0] describes
+	segments   []segmentInfo
 }
 
-// place repeats the fields of a segment's header that are needed to read its records.
-type place struct {
+// segmentInfo repeats the fields of a segment's header that are needed to read its records.
+type segmentInfo struct {
 	First      uint64
 	Size, Data int64
 	Salt       uint32
@@ -51,32 +51,32 @@ type summaryHead struct {
 
 // summaries is the state of a log's summary files.
 type summaries struct {
-	mu     sync.Mutex // held while they are read or written; taken after Log.io and before Log.mu
-	latest summaryFile
-	first  int  // the copy to write first, because the other is known to be intact
-	intact bool // both copies were written, so a bad one is damage and not a torn write
+	mu        sync.Mutex // held while they are read or written; taken after Log.ioMu, before Log.mu
+	latest    summaryFile
+	firstCopy int  // the copy to write first, because the other is known to be intact
+	intact    bool // both copies were written, so a bad one is damage and not a torn write
 }
 
-func (f *summaryFile) newest() uint64 { return f.oldest + uint64(len(f.places)) - 1 }
+func (f *summaryFile) newest() uint64 { return f.oldest + uint64(len(f.segments)) - 1 }
 
-// placeOf returns the description of a segment. f may be nil.
-func (f *summaryFile) placeOf(seq uint64) (p place, known bool) {
+// infoOf returns the description of a segment. f may be nil.
+func (f *summaryFile) infoOf(seq uint64) (p segmentInfo, known bool) {
 	if f == nil || seq < f.oldest || seq > f.newest() {
 		return p, false
 	}
-	return f.places[seq-f.oldest], true
+	return f.segments[seq-f.oldest], true
 }
 
 // encode returns the file's contents in an aligned buffer of whole blocks.
 func (f *summaryFile) encode() []byte {
 	le := binary.LittleEndian
 	// Append cannot fail, because both types have a fixed size.
-	b, _ := binary.Append([]byte(summaryMagic), le, summaryHead{f.id, f.writes, f.LSN, f.oldest,
-		uint32(len(f.places)), uint32(len(f.Data))})
-	b, _ = binary.Append(b, le, f.places)
+	b, _ := binary.Append([]byte(summaryMagic), le, summaryHead{f.id, f.generation, f.LSN, f.oldest,
+		uint32(len(f.segments)), uint32(len(f.Data))})
+	b, _ = binary.Append(b, le, f.segments)
 	b = append(b, f.Data...)
 	b = le.AppendUint32(b, crc32.Checksum(b, castagnoli))
-	blocks := aligned(blockUp(len(b)))
+	blocks := alignedBuffer(roundUpToBlock(len(b)))
 	copy(blocks, b)
 	return blocks
 }
@@ -90,14 +90,14 @@ func parseSummary(b []byte) *summaryFile {
 	if !known || err != nil || h.Oldest == 0 || h.Places == 0 {
 		return nil
 	}
-	data := int64(len(summaryMagic)+n) + int64(h.Places)*int64(binary.Size(place{}))
+	data := int64(len(summaryMagic)+n) + int64(h.Places)*int64(binary.Size(segmentInfo{}))
 	end := data + int64(h.DataBytes)
 	if end+4 > int64(len(b)) || le.Uint32(b[end:]) != crc32.Checksum(b[:end], castagnoli) {
 		return nil
 	}
 	f := &summaryFile{Summary{h.LSN, b[data:end:end]}, h.ID, h.Writes, h.Oldest,
-		make([]place, h.Places)}
-	_, _ = binary.Decode(rest[n:], le, f.places) // the length was checked above
+		make([]segmentInfo, h.Places)}
+	_, _ = binary.Decode(rest[n:], le, f.segments) // the length was checked above
 	return f
 }
 
@@ -106,7 +106,7 @@ func parseSummary(b []byte) *summaryFile {
 func (l *Log) readSummary(id ID) (newer *summaryFile, err error) {
 	var unreadable []error
 	for i, name := range summaryNames {
-		b, err := readSmall(l.fs, name)
+		b, err := readSmallFile(l.fs, name)
 		if Missing(err) {
 			continue
 		}
@@ -115,14 +115,15 @@ func (l *Log) readSummary(id ID) (newer *summaryFile, err error) {
 		}
 		switch f := parseSummary(b); {
 		case f == nil:
-			unreadable = append(unreadable, corrupt(name, 0, "not a valid summary of the log"))
-		case (id == ID{} || f.id == id) && (newer == nil || f.writes > newer.writes):
-			newer, l.summaries.latest, l.summaries.first = f, *f, 1-i
+			unreadable = append(unreadable,
+				newCorruptError(name, 0, "not a valid summary of the log"))
+		case (id == ID{} || f.id == id) && (newer == nil || f.generation > newer.generation):
+			newer, l.summaries.latest, l.summaries.firstCopy = f, *f, 1-i
 		}
 	}
 	// A power failure can tear one copy, but the other is then intact.
 	if newer == nil {
-		l.skip(errors.Join(unreadable...))
+		l.skipDamage(errors.Join(unreadable...))
 	}
 	return newer, nil
 }
@@ -152,22 +153,22 @@ func (l *Log) writeSummaries() error {
 	k := &l.summaries
 	f := &k.latest
 	l.mu.Lock()
-	f.id, f.writes, f.oldest, f.places = l.id, f.writes+1, l.segs[0].seq, nil
+	f.id, f.generation, f.oldest, f.segments = l.id, f.generation+1, l.segs[0].seq, nil
 	for _, s := range l.segs {
-		f.places = append(f.places, place{s.first, s.size, s.data, s.salt})
+		f.segments = append(f.segments, segmentInfo{s.first, s.size, s.dataOffset, s.salt})
 	}
 	l.mu.Unlock()
 	b := f.encode()
 	k.intact = false
-	for _, i := range [...]int{k.first, 1 - k.first} {
+	for _, i := range [...]int{k.firstCopy, 1 - k.firstCopy} {
 		// Overwriting needs no free space and changes no metadata. It fails if the file is missing
 		// or lies on bad blocks, and a new file solves both problems.
 		if overwrite(l.fs, summaryNames[i], b) == nil {
 			continue
 		}
-		if err := replace(l.fs, summaryNames[i], b); err != nil {
-			k.first = i
-			return noRoom(err)
+		if err := replaceFile(l.fs, summaryNames[i], b); err != nil {
+			k.firstCopy = i
+			return wrapDiskFull(err)
 		}
 	}
 	k.intact = true
@@ -182,9 +183,9 @@ func overwrite(dir FS, name string, b []byte) error {
 	return errors.Join(writeDurable(f, b, 0), f.Close())
 }
 
-// listSegments rewrites the summary after a new segment was started. Without that, damage to the
+// refreshSummary rewrites the summary after a new segment was started. Without that, damage to the
 // segment's header would hide all of its records.
-func (l *Log) listSegments() {
+func (l *Log) refreshSummary() {
 	l.summaries.mu.Lock()
 	defer l.summaries.mu.Unlock()
 	if l.summaries.latest.Data != nil {
@@ -201,12 +202,12 @@ func (l *Log) checkSummaries() error {
 		return nil
 	}
 	for _, name := range summaryNames {
-		b, err := readSmall(l.fs, name)
+		b, err := readSmallFile(l.fs, name)
 		if err != nil && !Missing(err) {
 			return err
 		}
-		if f := parseSummary(b); f == nil || f.id != l.id || f.writes != k.latest.writes {
-			return corrupt(name, 0, "the file has changed since it was written")
+		if f := parseSummary(b); f == nil || f.id != l.id || f.generation != k.latest.generation {
+			return newCorruptError(name, 0, "the file has changed since it was written")
 		}
 	}
 	return nil
@@ -215,8 +216,8 @@ func (l *Log) checkSummaries() error {
 // SetTrailer sets the summary that the following batches carry in their trailers. It copies s.Data,
 // and ignores a summary of more than 4,000 bytes. Only the syncing goroutine may call it.
 func (l *Log) SetTrailer(s Summary) {
-	l.io.Lock()
-	defer l.io.Unlock()
+	l.ioMu.Lock()
+	defer l.ioMu.Unlock()
 	if len(s.Data) <= 4000 {
 		l.trailer = Summary{s.LSN, append(l.trailer.Data[:0], s.Data...)}
 	}

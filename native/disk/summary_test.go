@@ -158,13 +158,13 @@ func TestNewestSegmentIsRefusedIfNothingDescribesIt(t *testing.T) {
 
 func TestUnlistedSegmentWithoutAHeaderIsKept(t *testing.T) {
 	fs := summarized(t, 1, 1)
-	require.NoError(t, replace(fs, segmentName(2), []byte("unknown")))
+	require.NoError(t, replaceFile(fs, segmentName(2), []byte("unknown")))
 	l, _, _ := survey(t, fs)
 	require.ErrorContains(t, l.Status().LostEnd, segmentName(2))
 	require.Contains(t, fs.names, segmentName(2))
 	_, err := l.Roll()
 	require.NoError(t, err)
-	require.Contains(t, fs.names, asidePrefix+segmentName(2))
+	require.Contains(t, fs.names, quarantinePrefix+segmentName(2))
 }
 
 // badBlock is a directory in which one block of the first segment cannot be read.
@@ -287,7 +287,7 @@ func TestDamagedFilesAreSetAside(t *testing.T) {
 	first, err := l.Roll()
 	require.NoError(t, err)
 	require.NoError(t, l.Release(first))
-	aside := []string{asidePrefix + segmentName(1), asidePrefix + SnapshotName(7)}
+	aside := []string{quarantinePrefix + segmentName(1), quarantinePrefix + SnapshotName(7)}
 	names, _ := fs.List()
 	require.Subset(t, names, aside)
 	require.NoError(t, l.RemoveDamaged())
@@ -382,10 +382,10 @@ func TestReleasedSegmentOfADamagedLogIsSetAside(t *testing.T) {
 		require.NoError(t, l.Release(65))
 		require.NoError(t, l.WriteSummary(Summary{65, []byte("newer")}))
 		for file, b := range earlier {
-			require.NoError(t, replace(fs, file, b))
+			require.NoError(t, replaceFile(fs, file, b))
 		}
 		survey(t, fs)
-		require.Contains(t, fs.names, asidePrefix+segmentName(1), name)
+		require.Contains(t, fs.names, quarantinePrefix+segmentName(1), name)
 	}
 }
 

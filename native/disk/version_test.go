@@ -17,7 +17,7 @@ func TestUnknownFormatVersionIsNotReportedAsDamage(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		name := filepath.Join(dir, manifestName)
-		require.NoError(t, os.WriteFile(name, seal([]byte(begins)), 0o600))
+		require.NoError(t, os.WriteFile(name, appendCRCLine([]byte(begins)), 0o600))
 		_, err := Open(dir, Options{Header: func(dst []byte) []byte { return dst }})
 		var other *VersionError
 		require.ErrorAs(t, err, &other)

@@ -35,40 +35,40 @@ type adversary struct {
 	run     *scenario.Run
 	failure *Failure
 	bytes   int // total size of the lines so far
-	style
+	strategy
 }
 
-// play lets the adversary schedule one run for a seed. It returns the steps that the adversary
-// chose, as a plan, and the outcome.
-func (r *Runner) play(seed uint64, shape Shape, whole bool) (*Plan, *Outcome) {
+// runAdversary lets the adversary schedule one run for a seed. It returns the steps that the
+// adversary chose, as a plan, and the outcome.
+func (r *Runner) runAdversary(seed uint64, shape Shape, whole bool) (*Plan, *Outcome) {
 	p, s := drawCluster(seed, shape)
-	return p, r.runByHand(p, whole, func(a *adversary) {
-		a.style = s
+	return p, r.runManually(p, whole, func(a *adversary) {
+		a.strategy = s
 		a.replay()
-		a.attack()
+		a.runTactics()
 	})
 }
 
-// runByHand starts a manually scheduled run, and calls moves to execute its steps. It then checks
+// runManually starts a manually scheduled run, and calls moves to execute its steps. It then checks
 // that the cluster recovers.
-func (r *Runner) runByHand(p *Plan, whole bool, moves func(*adversary)) (o *Outcome) {
+func (r *Runner) runManually(p *Plan, whole bool, moves func(*adversary)) (o *Outcome) {
 	o, p.ending = &Outcome{}, nil
-	var header writer
+	var header planWriter
 	header.header(p)
 	// These lines are never executed. They are added to the header so that the simulator is set up
 	// for large commands, wiped disks and joins, which later steps may use.
-	header.line("C1 sends get(k)", ofSize(p.largestCommand()), "\nwipe S1\njoin S1")
+	header.line("C1 sends get(k)", sizeClause(p.largestCommand()), "\nwipe S1\njoin S1")
 	run, err := r.begin(header.b.String())
 	if err != nil {
 		o.Failure = &Failure{Name: Script, Detail: err.Error(), Event: -1}
 		return o
 	}
-	r.judge.begin(run, p, r.Matrix)
+	r.checker.begin(run, p, r.Matrix)
 	a := &adversary{runner: r, plan: p, run: run}
 	defer func() {
 		o.Failure = a.failure
 		if p := recover(); p != nil {
-			o.Failure = r.judge.failure(Panic, fmt.Sprintf("%v\n%s", p, debug.Stack()))
+			o.Failure = r.checker.failure(Panic, fmt.Sprintf("%v\n%s", p, debug.Stack()))
 		}
 		r.finish(run, o, false)
 		if whole {
@@ -117,15 +117,15 @@ func (a *adversary) execute(line string) {
 	if err == nil {
 		err = a.run.Do(step)
 	}
-	if a.failure = a.runner.judge.observe(); err != nil {
-		a.failure = a.runner.judge.failure(Script, err.Error())
+	if a.failure = a.runner.checker.observe(); err != nil {
+		a.failure = a.runner.checker.failure(Script, err.Error())
 	}
 }
 
 // parse returns the step for "try " followed by line. It caches the result, because the adversary
 // uses the same few thousand lines in all its runs.
 func (r *Runner) parse(line string) (*scenario.Step, error) {
-	if step := r.parsed[line]; step != nil {
+	if step := r.parsedMoves[line]; step != nil {
 		return step, nil
 	}
 	header := "protocol " + Shipping + "\nservers S1..S" + strconv.Itoa(MaxAdversaryNodes)
@@ -133,11 +133,11 @@ func (r *Runner) parse(line string) (*scenario.Step, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(r.parsed) >= 1<<16 {
-		clear(r.parsed)
+	if len(r.parsedMoves) >= 1<<16 {
+		clear(r.parsedMoves)
 	}
-	r.parsed[line] = s.Body[0].(*scenario.Step)
-	return r.parsed[line], nil
+	r.parsedMoves[line] = s.Body[0].(*scenario.Step)
+	return r.parsedMoves[line], nil
 }
 
 // A cluster must answer lastCommand within recoveryTimeouts election timeouts, not counting the
@@ -151,7 +151,7 @@ const (
 // cluster to answer a command. It depends only on the plan, so it also works for a shrunk plan.
 func (a *adversary) recoverCluster() {
 	p := a.plan
-	down, possible := p.downForGood()
+	down, possible := p.permanentlyDown()
 	if !possible {
 		return
 	}
@@ -168,7 +168,7 @@ func (a *adversary) recoverCluster() {
 			end("lose all " + kind)
 		}
 	}
-	for n := range p.all() {
+	for n := range p.serverCount() {
 		switch up := a.run.World.Up(sim.Node(n)); {
 		case up && down.has(n):
 			end("crash " + server(n+1))
@@ -178,32 +178,33 @@ func (a *adversary) recoverCluster() {
 			end("resume " + server(n+1))
 		}
 	}
-	to := " to " + a.everyone().String()
+	to := " to " + a.allServers().String()
 	end("C1 sends " + lastCommand + to)
 	v := a.run.Log.Names.Of(lastCommand)
 	for waited := 0; waited < recoveryTimeouts; {
-		before := a.runner.judge.answered()
+		before := a.runner.checker.answeredCount()
 		end("run " + (2 * adversaryTimeout).String())
-		if a.failure != nil || a.runner.judge.command(v).answered {
+		if a.failure != nil || a.runner.checker.command(v).answered {
 			return
 		}
 		// The command may be queued behind many others, and a tiny window passes them slowly. Time
 		// in which the cluster answers those does not count.
-		if a.runner.judge.answered() == before {
+		if a.runner.checker.answeredCount() == before {
 			waited += 2
 		}
 		end("C1 resends " + lastCommand + to)
 	}
 	if a.failure == nil {
-		a.failure = a.runner.judge.failure(Unanswered, fmt.Sprintf("a quorum is up and connected, "+
-			"but does not answer a command within %d election timeouts", recoveryTimeouts))
+		a.failure = a.runner.checker.failure(Unanswered,
+			fmt.Sprintf("a quorum is up and connected, "+
+				"but does not answer a command within %d election timeouts", recoveryTimeouts))
 		a.failure.Claim = "not C1 has heard " + lastCommand
 	}
 }
 
-// downForGood returns the servers that stay down during the recovery. It reports false if the
+// permanentlyDown returns the servers that stay down during the recovery. It reports false if the
 // cluster cannot be expected to recover.
-func (p *Plan) downForGood() (down nodeSet, possible bool) {
+func (p *Plan) permanentlyDown() (down nodeSet, possible bool) {
 	changes := false
 	for _, s := range p.Steps {
 		switch verb, name, _ := strings.Cut(s.Text, " "); verb {
@@ -217,31 +218,31 @@ func (p *Plan) downForGood() (down nodeSet, possible bool) {
 	switch {
 	case !strings.HasPrefix(p.Protocol, Shipping):
 		return 0, false // this protocol does not serve clients
-	case changes && p.option("witness") != "" && p.option("keep") != keepsAll:
+	case changes && p.option("witness") != "" && p.option("keep") != keepAllBytes:
 		// A witness that has discarded votes can only help if both other nodes are there, and one
 		// of them may have left the cluster.
 		return 0, false
-	case changes || p.option("witness") != "" && (down != 0 || p.option("keep") != keepsAll):
+	case changes || p.option("witness") != "" && (down != 0 || p.option("keep") != keepAllBytes):
 		// Any server may be needed, for a quorum or for the votes that a witness has forgotten.
 		return 0, down == 0
 	}
 	// Leave only a bare quorum up. Take down the most recent leaders first, because they know the
 	// most.
 	for _, s := range slices.Backward(p.Steps) {
-		if name, ok := strings.CutSuffix(s.Text, " leads"); ok && down.len() < p.mayLose() {
+		if name, ok := strings.CutSuffix(s.Text, " leads"); ok && down.len() < p.faultTolerance() {
 			n, _ := strconv.Atoi(name[1:])
 			down = down.with(n - 1)
 		}
 	}
-	return down, down.len() <= p.mayLose()
+	return down, down.len() <= p.faultTolerance()
 }
 
 // node returns the state of server n, counted from 0, as observed in the trace.
-func (a *adversary) node(n int) *nodeState { return &a.runner.judge.nodes[trace.Node(n)] }
+func (a *adversary) node(n int) *nodeState { return &a.runner.checker.nodes[trace.Node(n)] }
 
-func (a *adversary) everyone() nodeSet { return 1<<a.plan.all() - 1 }
+func (a *adversary) allServers() nodeSet { return 1<<a.plan.serverCount() - 1 }
 
-func (a *adversary) founders() nodeSet { return 1<<a.plan.Servers - 1 }
+func (a *adversary) initialMembers() nodeSet { return 1<<a.plan.Servers - 1 }
 
 func (a *adversary) witnesses() nodeSet {
 	if a.plan.option("witness") == "" {
@@ -252,26 +253,26 @@ func (a *adversary) witnesses() nodeSet {
 
 // shrinkMoves minimizes a failing plan that the adversary produced.
 func (s *shrinker) shrinkMoves() *Shrunk {
-	for s.progress(func() {
-		s.fewerKinds()
-		s.fewerSteps()
-		s.fewerNodes()
-		s.simplerWorld()
-		s.fewerCommands()
-		s.fewerNames()
+	for s.shrinkOnce(func() {
+		s.dropStepKinds()
+		s.dropSteps()
+		s.dropNodes()
+		s.simplifyHeader()
+		s.dropCommands()
+		s.shrinkNodeLists()
 	}) {
 	}
 	s.best.dropNeedlessTries()
 	return s.result()
 }
 
-// fewerNames tries to remove individual nodes from the node lists in steps.
-func (s *shrinker) fewerNames() {
+// shrinkNodeLists tries to remove individual nodes from the node lists in steps.
+func (s *shrinker) shrinkNodeLists() {
 	for i := range s.best.Steps {
-		for _, name := range nodeName.FindAllString(s.best.Steps[i].Text, -1) {
+		for _, name := range nodeNamePattern.FindAllString(s.best.Steps[i].Text, -1) {
 			// Leave clock jumps alone, because leases are safe only if all clocks jump together.
-			if x := s.best.Steps[i]; x.without(name) && x.kind() != "clock jumps" {
-				s.alter(func(p *Plan) { p.Steps[i].Text = without(x.Text, name) })
+			if x := s.best.Steps[i]; x.removeNode(name) && x.kind() != "clock jumps" {
+				s.tryChange(func(p *Plan) { p.Steps[i].Text = withoutNode(x.Text, name) })
 			}
 		}
 	}

@@ -2,37 +2,37 @@ package fuzz
 
 // This file contains the tactics that fill a replica's buffers, or keep its requests unanswered.
 
-// churn lets several leaders in a row fill the window, while few slots are chosen. The acceptors
-// end up with votes of many ballots and sizes, so promises are long. They also replace votes in a
-// full window, which makes them move the payloads.
-func (a *adversary) churn() {
+// churnLeaders lets several leaders in a row fill the window, while few slots are chosen. The
+// acceptors end up with votes of many ballots and sizes, so promises are long. They also replace
+// votes in a full window, which makes them move the payloads.
+func (a *adversary) churnLeaders() {
 	for range a.within(2, 5) {
-		n := a.challenger()
-		a.hides = a.oneIn(2)
-		a.win(n, a.quorum(n, preparing, 0), 2)
-		a.propose(n, a.audience(n), min(a.window(), 8))
+		n := a.pickCandidate()
+		a.hidesBallots = a.oneIn(2)
+		a.runElection(n, a.quorum(n, preparePhase, 0), 2)
+		a.propose(n, a.pickRecipients(n), min(a.window(), 8))
 		if a.oneIn(3) {
-			a.talk(n, a.audience(n), a.within(1, 3), a.someKinds()...)
+			a.exchangeWith(n, a.pickRecipients(n), a.within(1, 3), a.randomKinds()...)
 		}
 	}
-	a.compete()
+	a.makeRivalMoves()
 }
 
-// rewrite lets leader after leader propose the same full window. One acceptor replaces all its
-// votes except one, whose payload must survive while both payload buffers are reused.
-func (a *adversary) rewrite() {
-	a.reunite()
-	n, slots := a.rival(), min(a.window(), 8)
-	x := a.prefer(a.voters(n) &^ (1 << n))
-	size := min(a.largest, a.largest*(a.plan.number("capacity")-1)/slots)
-	a.send(n, slots, ofSize(size))
-	a.ask(n, a.everyone(), "accept")
+// reproposeWindow lets leader after leader propose the same full window. One acceptor replaces all
+// its votes except one, whose payload must survive while both payload buffers are reused.
+func (a *adversary) reproposeWindow() {
+	a.reconnectAll()
+	n, slots := a.pickLeader(), min(a.window(), 8)
+	x := a.pickPreferring(a.voters(n) &^ (1 << n))
+	size := min(a.maxCommand, a.maxCommand*(a.plan.numericOption("capacity")-1)/slots)
+	a.sendPuts(n, slots, sizeClause(size))
+	a.deliverRequests(n, a.allServers(), "accept")
 	kept := pick(&a.random, 0, slots-1, a.below(slots))
 	for range a.within(4, 10) {
 		a.move("restart", name(n))
 		a.move("lose all accept")
 		a.move("lose all accepted")
-		a.win(n, a.quorum(n, preparing, 1<<x), 1)
+		a.runElection(n, a.quorum(n, preparePhase, 1<<x), 1)
 		for slot := range slots {
 			verb := "deliver accept"
 			if slot == kept {
@@ -40,33 +40,34 @@ func (a *adversary) rewrite() {
 			}
 			a.move(verb, name(n), "->", name(x))
 		}
-		a.finish(x)
+		a.finishLocalWork(x)
 	}
-	a.win(x, a.quorum(x, preparing, 1<<n), 1)
-	a.compete()
+	a.runElection(x, a.quorum(x, preparePhase, 1<<n), 1)
+	a.makeRivalMoves()
 }
 
-// interrupt makes the acceptors send long promises, and disturbs them before they have finished.
-func (a *adversary) interrupt() {
-	old := a.rival()
-	a.commit(old, a.everyone())
-	a.send(old, min(a.window(), 8), ofSize(a.largest))
-	a.ask(old, a.everyone(), "accept")
-	n := a.challenger()
+// interruptPromises makes the acceptors send long promises, and disturbs them before they have
+// finished.
+func (a *adversary) interruptPromises() {
+	old := a.pickLeader()
+	a.commit(old, a.allServers())
+	a.sendPuts(old, min(a.window(), 8), sizeClause(a.maxCommand))
+	a.deliverRequests(old, a.allServers(), "accept")
+	n := a.pickCandidate()
 	a.awaitLease(n)
 	a.move("lose all accepted")
 	for range a.within(2, 3) {
-		a.ask(n, a.everyone(), "prepare")
+		a.deliverRequests(n, a.allServers(), "prepare")
 		a.move(name(n), "leads")
-		a.finish(n)
+		a.finishLocalWork(n)
 	}
 	// Links have queues only while the clock runs. It stops when the last promise is still waiting
 	// for the first one to leave the link.
 	a.move("run", pick[Millis](&a.random, 20, 30, 60).String())
 	for range a.within(3, 8) {
-		set := a.audience(n)
+		set := a.pickRecipients(n)
 		if a.oneIn(3) {
-			a.stalled = a.subset(set &^ (1 << n))
+			a.stalled = a.randomSubset(set &^ (1 << n))
 		}
 		switch a.below(6) {
 		case 0, 1:
@@ -76,71 +77,72 @@ func (a *adversary) interrupt() {
 			a.move("deliver all promise", set.String(), "->", name(n))
 		case 3:
 			a.move("deliver promise", set.String(), "->", name(n))
-			a.pass(set, adversaryTimeout/2)
+			a.advanceClocks(set, adversaryTimeout/2)
 			a.tick(n)
 		case 4:
-			a.commit(n, set, a.someKinds()...)
+			a.commit(n, set, a.randomKinds()...)
 		default:
 			a.moves.pick(&a.random)(a)
 		}
-		a.ask(n, set, "prepare")
+		a.deliverRequests(n, set, "prepare")
 	}
-	a.talk(n, a.everyone(), 4)
-	a.compete()
+	a.exchangeWith(n, a.allServers(), 4)
+	a.makeRivalMoves()
 }
 
-// starve leaves a server behind while the leader changes, and then drops its fetches until it asks
-// its peers in turn. Some of those know fewer slots than it asks for, and hold votes that lost.
-func (a *adversary) starve() {
-	old := a.rival()
-	x := a.prefer(a.everyone() &^ a.witnesses() &^ (1 << old))
-	others := a.everyone() &^ (1 << x)
+// starveFetches leaves a server behind while the leader changes, and then drops its fetches until
+// it asks its peers in turn. Some of those know fewer slots than it asks for, and hold votes that
+// lost.
+func (a *adversary) starveFetches() {
+	old := a.pickLeader()
+	x := a.pickPreferring(a.allServers() &^ a.witnesses() &^ (1 << old))
+	others := a.allServers() &^ (1 << x)
 	a.commit(old, others)
-	a.send(old, a.within(1, 2), a.someSize())
-	a.finish(old)
-	n := a.prefer(a.candidates() & others &^ (1 << old))
-	a.win(n, a.quorum(n, preparing, 1<<old), 2)
-	a.commit(n, a.quorum(n, accepting, 1<<old), "fetch")
+	a.sendPuts(old, a.within(1, 2), a.randomSizeClause())
+	a.finishLocalWork(old)
+	n := a.pickPreferring(a.candidates() & others &^ (1 << old))
+	a.runElection(n, a.quorum(n, preparePhase, 1<<old), 2)
+	a.commit(n, a.quorum(n, acceptPhase, 1<<old), "fetch")
 
 	// A server asks for as many slots as the last heartbeat has announced.
-	peers := a.byPrefix(others)
+	peers := a.sortByPrefix(others)
 	for round := range a.within(6, 8) {
-		a.pass(a.everyone(), adversaryTimeout/4)
+		a.advanceClocks(a.allServers(), adversaryTimeout/4)
 		for _, peer := range peers {
 			a.tick(peer)
-			a.fire(peer, "batch")
+			a.fireTimer(peer, "batch")
 			a.move("deliver all beat", name(peer), "->", name(x))
 		}
 		a.move("lose all beat")
 		a.tick(x)
-		a.finish(x)
+		a.finishLocalWork(x)
 		if round < 4 {
 			a.move("lose all fetch", name(x), "->", "*")
 		} else {
-			a.ask(x, others, "fetch")
+			a.deliverRequests(x, others, "fetch")
 		}
 	}
-	a.talk(x, a.subset(others), 4)
-	a.compete()
+	a.exchangeWith(x, a.randomSubset(others), 4)
+	a.makeRivalMoves()
 }
 
-// overload fills a server's queue of records or of replies. The requests of a leader with a higher
-// ballot then arrive before the server can empty the queue.
-func (a *adversary) overload() {
-	n := a.challenger()
-	x := a.prefer(a.candidates() &^ (1 << n))
-	set := a.quorum(n, preparing, 1<<x)
+// overloadQueues fills a server's queue of records or of replies. The requests of a leader with a
+// higher ballot then arrive before the server can empty the queue.
+func (a *adversary) overloadQueues() {
+	n := a.pickCandidate()
+	x := a.pickPreferring(a.candidates() &^ (1 << n))
+	set := a.quorum(n, preparePhase, 1<<x)
 	const ballots = 44 // more than the journal has records, unless batches are tiny
 	a.awaitLease(n)
 	for range ballots {
 		a.move(name(n), "leads")
-		a.finish(n)
+		a.finishLocalWork(n)
 	}
 	a.move("lose all prepare", name(n), "->", "*")
-	a.win(n, set, 2)
-	a.commit(n, a.everyone()&^(1<<x))
+	a.runElection(n, set, 2)
+	a.commit(n, a.allServers()&^(1<<x))
 	a.get(n)
-	a.finish(n)
+	a.finishLocalWork(n)
 	if a.oneIn(2) {
 		a.move("restart", name(x)) // a leader would start no ballot
 		a.awaitLease(x)
@@ -154,5 +156,5 @@ func (a *adversary) overload() {
 		a.move("deliver all read", name(n), "->", name(x))
 	}
 	a.deliverAllTo(x)
-	a.compete()
+	a.makeRivalMoves()
 }

@@ -17,10 +17,11 @@ func pairsOption(r *random, servers int) string {
 	return option[:len(option)-1]
 }
 
-// outrun lets a follower learn of chosen slots before its leader does, and then uses that lead.
-func (a *adversary) outrun() {
-	n := a.rival()
-	ahead := a.prefer(a.everyone() &^ (1 << n))
+// learnBeforeLeader lets a follower learn of chosen slots before its leader does, and then uses
+// that lead.
+func (a *adversary) learnBeforeLeader() {
+	n := a.pickLeader()
+	ahead := a.pickPreferring(a.allServers() &^ (1 << n))
 	for range a.within(1, 3) {
 		// Without the Accept, the follower may hold an older vote when it hears of the leader's.
 		a.commit(n, 1<<ahead, "accepted", "beat", pick(&a.random, "fetch", "fetch", "accept"))
@@ -30,16 +31,16 @@ func (a *adversary) outrun() {
 	}
 	switch a.below(5) {
 	case 0:
-		a.move("transfer", name(n), "to", name(a.anyone()))
-		a.touch(n)
+		a.move("transfer", name(n), "to", name(a.randomServer()))
+		a.afterInput(n)
 	case 1:
-		a.challenge()
+		a.electRival()
 	case 2:
 		a.tick(ahead) // its heartbeat makes the others fetch from it
-		a.talk(ahead, a.everyone(), 4, "accepted")
+		a.exchangeWith(ahead, a.allServers(), 4, "accepted")
 	case 3:
 		a.get(n)
-		a.talk(n, a.everyone(), 2, "accept", "accepted")
+		a.exchangeWith(n, a.allServers(), 2, "accept", "accepted")
 	}
 	a.readAtFollower()
 }
@@ -47,12 +48,12 @@ func (a *adversary) outrun() {
 // readAtFollower sends a read to any server. Another move may happen while the request to the
 // leader is in flight.
 func (a *adversary) readAtFollower() {
-	n := a.anyone()
+	n := a.randomServer()
 	a.get(n)
 	if a.oneIn(3) {
 		a.moves.pick(&a.random)(a)
 	}
 	a.move("deliver all forward", name(n), "-> *")
 	a.move("deliver all index * ->", name(n))
-	a.touch(n)
+	a.afterInput(n)
 }

@@ -31,12 +31,12 @@ func (c *observations) onConfigure(r *trace.Record) {
 	c.changes = append(c.changes, next)
 }
 
-func (a *adversary) window() int { return a.plan.number("window") }
+func (a *adversary) window() int { return a.plan.numericOption("window") }
 
-// governing returns the configurations of the slots that server n considers undecided.
-func (a *adversary) governing(n int) []configuration {
-	all, prefix := []configuration{{1, a.founders()}}, a.node(n).prefix
-	for _, c := range a.runner.judge.changes {
+// activeConfigs returns the configurations of the slots that server n considers undecided.
+func (a *adversary) activeConfigs(n int) []configuration {
+	all, prefix := []configuration{{1, a.initialMembers()}}, a.node(n).prefix
+	for _, c := range a.runner.checker.changes {
 		if c.from <= prefix+1 {
 			all[0] = c
 		} else if c.from <= prefix+int64(a.window()) {
@@ -48,7 +48,7 @@ func (a *adversary) governing(n int) []configuration {
 
 // voters returns the servers that server n considers voters.
 func (a *adversary) voters(n int) (set nodeSet) {
-	for _, c := range a.governing(n) {
+	for _, c := range a.activeConfigs(n) {
 		set |= c.voters
 	}
 	return set
@@ -56,40 +56,41 @@ func (a *adversary) voters(n int) (set nodeSet) {
 
 // candidates returns the running replicas that consider themselves voters.
 func (a *adversary) candidates() (set nodeSet) {
-	for n := range (a.up() &^ a.witnesses()).all {
+	for n := range (a.upServers() &^ a.witnesses()).all {
 		set |= a.voters(n) & (1 << n)
 	}
 	return set
 }
 
-// byPrefix returns the servers in set, starting with the one that knows the fewest chosen slots.
-func (a *adversary) byPrefix(set nodeSet) []int {
+// sortByPrefix returns the servers in set, starting with the one that knows the fewest chosen
+// slots.
+func (a *adversary) sortByPrefix(set nodeSet) []int {
 	return slices.SortedStableFunc(set.all, func(i, j int) int {
 		return cmp.Compare(a.node(i).prefix, a.node(j).prefix)
 	})
 }
 
-// prefer returns a random server from the first set that is not empty, or else any server.
-func (a *adversary) prefer(sets ...nodeSet) int {
-	return a.member(cmp.Or(cmp.Or(sets...), a.everyone()))
+// pickPreferring returns a random server from the first set that is not empty, or else any server.
+func (a *adversary) pickPreferring(sets ...nodeSet) int {
+	return a.pickFrom(cmp.Or(cmp.Or(sets...), a.allServers()))
 }
 
-// subset returns a random subset of set, which may be empty.
-func (a *adversary) subset(set nodeSet) nodeSet { return nodeSet(a.next()) & set }
+// randomSubset returns a random subset of set, which may be empty.
+func (a *adversary) randomSubset(set nodeSet) nodeSet { return nodeSet(a.next()) & set }
 
 // A phase is one of the two phases of Paxos, whose quorums may differ in size.
 type phase uint8
 
 const (
-	preparing phase = iota
-	accepting
+	preparePhase phase = iota
+	acceptPhase
 )
 
 func (a *adversary) quorumSize(voters nodeSet, p phase) int {
-	switch accept := min(a.plan.number("accept-quorum"), voters.len()); {
+	switch accept := min(a.plan.numericOption("accept-quorum"), voters.len()); {
 	case accept == 0:
 		return voters.len()/2 + 1
-	case p == preparing:
+	case p == preparePhase:
 		return voters.len() + 1 - accept
 	default:
 		return accept
@@ -101,27 +102,27 @@ func (a *adversary) quorumSize(voters nodeSet, p phase) int {
 func (a *adversary) quorum(n int, p phase, avoid nodeSet) nodeSet {
 	leaders, _ := a.leaders()
 	set := nodeSet(0).with(n)
-	for _, c := range a.governing(n) {
+	for _, c := range a.activeConfigs(n) {
 		for (set & c.voters).len() < a.quorumSize(c.voters, p) {
 			rest := c.voters &^ set
-			set = set.with(a.prefer(rest&^avoid&^leaders, rest&^avoid, rest&^leaders, rest))
+			set = set.with(a.pickPreferring(rest&^avoid&^leaders, rest&^avoid, rest&^leaders, rest))
 		}
 	}
 	return set
 }
 
-// audience returns the servers with which server n takes its next step. They are often a bare
+// pickRecipients returns the servers with which server n takes its next step. They are often a bare
 // quorum. Otherwise they are a set that a faulty leader could mistake for one.
-func (a *adversary) audience(n int) nodeSet {
+func (a *adversary) pickRecipients(n int) nodeSet {
 	switch a.below(8) {
 	case 0:
-		return a.subset(a.everyone()).with(n)
+		return a.randomSubset(a.allServers()).with(n)
 	case 1:
-		return pick(&a.random, a.governing(n)...).voters.with(n)
+		return pick(&a.random, a.activeConfigs(n)...).voters.with(n)
 	case 2:
-		return (a.everyone() &^ pick(&a.random, a.governing(n)...).voters).with(n)
+		return (a.allServers() &^ pick(&a.random, a.activeConfigs(n)...).voters).with(n)
 	case 3:
-		return a.everyone()
+		return a.allServers()
 	}
-	return a.quorum(n, accepting, 0)
+	return a.quorum(n, acceptPhase, 0)
 }

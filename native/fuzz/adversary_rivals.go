@@ -4,11 +4,11 @@ package fuzz
 // All other messages stay in flight, and a leader's timers rarely fire, so several leaders stay
 // active and their old requests can arrive at any time.
 
-// compete makes a few random moves. While several servers lead, it often reads from all of them,
-// which exposes a lease that is no longer valid.
-func (a *adversary) compete() {
+// makeRivalMoves makes a few random moves. While several servers lead, it often reads from all of
+// them, which exposes a lease that is no longer valid.
+func (a *adversary) makeRivalMoves() {
 	for range a.within(3, 12) {
-		a.hides = !a.oneIn(12)
+		a.hidesBallots = !a.oneIn(12)
 		a.moves.pick(&a.random)(a)
 		if all, _ := a.leaders(); all.len() > 1 && (a.lease || a.oneIn(4)) {
 			a.readAtLeaders()
@@ -22,43 +22,43 @@ func (a *adversary) readAtLeaders() {
 	all, _ := a.leaders()
 	for n := range all.all {
 		a.get(n)
-		a.fire(n, "batch")
+		a.fireTimer(n, "batch")
 	}
 }
 
-// reunite lets all servers hear each other.
-func (a *adversary) reunite() {
-	a.hides = false
-	a.calm()
-	a.calm()
-	a.hides = true
+// reconnectAll lets all servers hear each other.
+func (a *adversary) reconnectAll() {
+	a.hidesBallots = false
+	a.stabilize()
+	a.stabilize()
+	a.hidesBallots = true
 }
 
-// rival returns one of the leaders. If there is none, it tries to elect one.
-func (a *adversary) rival() int {
+// pickLeader returns one of the leaders. If there is none, it tries to elect one.
+func (a *adversary) pickLeader() int {
 	all, _ := a.leaders()
 	if all == 0 {
-		a.challenge()
+		a.electRival()
 		all, _ = a.leaders()
 	}
-	return a.prefer(all)
+	return a.pickPreferring(all)
 }
 
-// talk lets server n exchange messages with the servers in set, except for the muted kinds. Those
-// servers do not hear each other.
-func (a *adversary) talk(n int, set nodeSet, hops int, muted ...string) {
+// exchangeWith lets server n exchange messages with the servers in set, except for the muted kinds.
+// Those servers do not hear each other.
+func (a *adversary) exchangeWith(n int, set nodeSet, hops int, muted ...string) {
 	for i := range a.held {
 		a.held[i] = ^nodeSet(1 << n)
 	}
-	a.held[n], a.muted = 0, muted
-	a.settle(set.with(n), hops)
+	a.held[n], a.mutedKinds = 0, muted
+	a.deliverRounds(set.with(n), hops)
 	clear(a.held[:])
-	a.muted = nil
+	a.mutedKinds = nil
 }
 
-// someKinds returns random kinds of messages to hold back. It often includes the kinds that tell a
-// follower which of its votes are chosen, because a promise reports only the other votes.
-func (a *adversary) someKinds() (kinds []string) {
+// randomKinds returns random kinds of messages to hold back. It often includes the kinds that tell
+// a follower which of its votes are chosen, because a promise reports only the other votes.
+func (a *adversary) randomKinds() (kinds []string) {
 	if a.oneIn(2) {
 		kinds = append(kinds, "chosen", "beat", "voted")
 	}
@@ -72,54 +72,54 @@ func (a *adversary) someKinds() (kinds []string) {
 // wakeWitness lets enough time pass for server n to start using the witness, if set includes it.
 func (a *adversary) wakeWitness(n int, set nodeSet) {
 	for i := 0; i < 3 && set&a.witnesses() != 0; i++ {
-		a.pass(set, adversaryTimeout/4)
+		a.advanceClocks(set, adversaryTimeout/4)
 		a.tick(n)
-		a.ask(n, a.witnesses(), "beat")
+		a.deliverRequests(n, a.witnesses(), "beat")
 		a.move("deliver all beat", a.witnesses().String(), "->", name(n))
-		a.finish(n)
+		a.finishLocalWork(n)
 	}
 }
 
-// win makes server n start the given number of ballots, and runs phase 1 of the last one with the
-// servers in set. It leaves the new leader's proposals in flight.
-func (a *adversary) win(n int, set nodeSet, ballots int) {
-	defer func(hides bool) { a.hides = hides }(a.hides)
-	a.hides = false // set may include a leader
+// runElection makes server n start the given number of ballots, and runs phase 1 of the last one
+// with the servers in set. It leaves the new leader's proposals in flight.
+func (a *adversary) runElection(n int, set nodeSet, ballots int) {
+	defer func(hides bool) { a.hidesBallots = hides }(a.hidesBallots)
+	a.hidesBallots = false // set may include a leader
 	a.awaitLease(n)
 	a.wakeWitness(n, set)
 	for range ballots {
 		a.move(name(n), "leads")
 	}
 	for i := 0; i < 4 && (i == 0 || a.node(n).role == Candidate); i++ {
-		a.talk(n, set, 2, "accept", "read", "beat")
+		a.exchangeWith(n, set, 2, "accept", "read", "beat")
 	}
 }
 
-// challenger returns a server that could become an additional leader.
-func (a *adversary) challenger() int {
+// pickCandidate returns a server that could become an additional leader.
+func (a *adversary) pickCandidate() int {
 	leaders, _ := a.leaders()
-	return a.prefer(a.candidates()&^leaders, a.candidates())
+	return a.pickPreferring(a.candidates()&^leaders, a.candidates())
 }
 
-// challenge elects another leader with a bare quorum.
-func (a *adversary) challenge() {
+// electRival elects another leader with a bare quorum.
+func (a *adversary) electRival() {
 	if a.lease && a.oneIn(2) {
-		a.usurp()
+		a.electAfterLease()
 		return
 	}
-	n := a.challenger()
-	a.win(n, a.quorum(n, preparing, 0), a.within(1, 3))
+	n := a.pickCandidate()
+	a.runElection(n, a.quorum(n, preparePhase, 0), a.within(1, 3))
 }
 
 // commit lets leader n try to get a command chosen by the servers in set.
 func (a *adversary) commit(n int, set nodeSet, muted ...string) {
-	a.send(n, 1, a.someSize())
-	a.talk(n, set, 6, muted...)
+	a.sendPuts(n, 1, a.randomSizeClause())
+	a.exchangeWith(n, set, 6, muted...)
 }
 
 func (a *adversary) commitAny() {
-	n := a.rival()
-	a.commit(n, a.audience(n), a.someKinds()...)
+	n := a.pickLeader()
+	a.commit(n, a.pickRecipients(n), a.randomKinds()...)
 }
 
 // propose gives leader n commands of different sizes. Each proposal reaches a different subset of
@@ -127,9 +127,9 @@ func (a *adversary) commitAny() {
 func (a *adversary) propose(n int, set nodeSet, commands int) {
 	set &^= 1 << n
 	for range commands {
-		a.send(n, 1, a.someSize())
-		a.fire(n, "batch")
-		some := a.subset(set)
+		a.sendPuts(n, 1, a.randomSizeClause())
+		a.fireTimer(n, "batch")
+		some := a.randomSubset(set)
 		if some != 0 {
 			a.move("deliver accept", name(n), "->", some.String())
 		}
@@ -140,61 +140,63 @@ func (a *adversary) propose(n int, set nodeSet, commands int) {
 			a.move("lose accept", name(n), "->", rest.String())
 		}
 	}
-	a.settle(set, 0)
+	a.deliverRounds(set, 0)
 }
 
 func (a *adversary) proposeAny() {
-	n := a.rival()
-	a.propose(n, a.audience(n), a.within(1, min(a.window(), 8)))
+	n := a.pickLeader()
+	a.propose(n, a.pickRecipients(n), a.within(1, min(a.window(), 8)))
 }
 
-// confirmAny starts a read, and runs none, half or all of its round.
-func (a *adversary) confirmAny() {
-	n := a.rival()
+// startPartialRead starts a read, and runs none, half or all of its round.
+func (a *adversary) startPartialRead() {
+	n := a.pickLeader()
 	a.get(n)
-	a.talk(n, a.audience(n), pick(&a.random, 0, 1, 2, 2), "accept", "prepare", "chosen", "beat")
+	a.exchangeWith(n, a.pickRecipients(n), pick(&a.random, 0, 1, 2, 2), "accept", "prepare",
+		"chosen", "beat")
 }
 
-// resumeAny delivers some of the messages that were held between a leader and other servers.
-func (a *adversary) resumeAny() {
-	n := a.target()
-	a.talk(n, a.audience(n), a.within(1, 4), a.someKinds()...)
+// deliverSomeHeld delivers some of the messages that were held between a leader and other servers.
+func (a *adversary) deliverSomeHeld() {
+	n := a.pickTarget()
+	a.exchangeWith(n, a.pickRecipients(n), a.within(1, 4), a.randomKinds()...)
 }
 
-// tickAny lets a leader send heartbeats and repeat its requests.
-func (a *adversary) tickAny() {
-	n := a.rival()
-	set := a.audience(n)
-	a.pass(set, adversaryTimeout/4)
-	a.greet(n, set)
+// tickAnyLeader lets a leader send heartbeats and repeat its requests.
+func (a *adversary) tickAnyLeader() {
+	n := a.pickLeader()
+	set := a.pickRecipients(n)
+	a.advanceClocks(set, adversaryTimeout/4)
+	a.sendHeartbeatsTo(n, set)
 	a.tick(n)
 	a.wakeWitness(n, set)
-	a.talk(n, set, a.below(4), a.someKinds()...)
+	a.exchangeWith(n, set, a.below(4), a.randomKinds()...)
 }
 
-// greet sends server n a heartbeat from each follower in set, so that n considers it reachable.
-func (a *adversary) greet(n int, set nodeSet) {
+// sendHeartbeatsTo sends server n a heartbeat from each follower in set, so that n considers it
+// reachable.
+func (a *adversary) sendHeartbeatsTo(n int, set nodeSet) {
 	leaders, _ := a.leaders()
 	if set &^= leaders.with(n); set == 0 {
 		return
 	}
 	for x := range set.all {
 		a.tick(x)
-		a.fire(x, "batch")
+		a.fireTimer(x, "batch")
 	}
 	a.move("deliver all beat", set.String(), "->", name(n))
 }
 
-// teach lets the servers in set fetch chosen entries from server n and from each other.
-func (a *adversary) teach(n int, set nodeSet, rounds int) {
+// catchUpFrom lets the servers in set fetch chosen entries from server n and from each other.
+func (a *adversary) catchUpFrom(n int, set nodeSet, rounds int) {
 	clear(a.held[:])
-	a.muted = []string{"prepare", "accept", "read"}
+	a.mutedKinds = []string{"prepare", "accept", "read"}
 	for ; rounds > 0 && a.anyBehind(set, n); rounds-- {
-		a.pass(set.with(n), adversaryTimeout/4)
-		a.greet(n, set)
-		a.settle(set.with(n), 12)
+		a.advanceClocks(set.with(n), adversaryTimeout/4)
+		a.sendHeartbeatsTo(n, set)
+		a.deliverRounds(set.with(n), 12)
 	}
-	a.muted = nil
+	a.mutedKinds = nil
 }
 
 // anyBehind reports whether a replica in set knows fewer chosen slots than server n.
@@ -207,32 +209,34 @@ func (a *adversary) anyBehind(set nodeSet, n int) bool {
 	return false
 }
 
-func (a *adversary) teachAny() { a.teach(a.target(), a.subset(a.everyone()), 2) }
+func (a *adversary) catchUpFromAny() {
+	a.catchUpFrom(a.pickTarget(), a.randomSubset(a.allServers()), 2)
+}
 
-// transfer makes leader n hand over, and leaves the message to its successor in flight.
-func (a *adversary) transfer(n, to int) {
-	a.greet(n, 1<<to)
+// startTransfer makes leader n hand over, and leaves the message to its successor in flight.
+func (a *adversary) startTransfer(n, to int) {
+	a.sendHeartbeatsTo(n, 1<<to)
 	a.move("transfer", name(n), "to", name(to))
 }
 
 // transferAny makes a leader hand over, and usually lets its successor get a command chosen.
 func (a *adversary) transferAny() {
-	n := a.rival()
-	to := a.prefer(a.voters(n) &^ (1 << n))
-	a.transfer(n, to)
+	n := a.pickLeader()
+	to := a.pickPreferring(a.voters(n) &^ (1 << n))
+	a.startTransfer(n, to)
 	if !a.oneIn(4) {
-		a.talk(n, 1<<to, 1)
-		a.commit(to, a.audience(to), a.someKinds()...)
+		a.exchangeWith(n, 1<<to, 1)
+		a.commit(to, a.pickRecipients(to), a.randomKinds()...)
 	}
 }
 
 // reboot restarts a server, which is usually a follower.
 func (a *adversary) reboot() {
 	leaders, _ := a.leaders()
-	n := pick(&a.random, a.anyone(), a.prefer(a.everyone()&^leaders))
+	n := pick(&a.random, a.randomServer(), a.pickPreferring(a.allServers()&^leaders))
 	a.move("crash", name(n)+pick(&a.random, "", "", " keeping 1 record", " keeping all"))
 	a.move("restart", name(n))
 }
 
 // stallDisk makes one disk complete no writes for the next few moves.
-func (a *adversary) stallDisk() { a.stalled = 1 << a.anyone() }
+func (a *adversary) stallDisk() { a.stalled = 1 << a.randomServer() }

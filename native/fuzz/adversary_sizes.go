@@ -5,25 +5,25 @@ import (
 	"strings"
 )
 
-// defaultLargest is a simulated replica's limit on the size of a command, in bytes. A scenario
+// defaultMaxCommand is a simulated replica's limit on the size of a command, in bytes. A scenario
 // raises the limit by sending a larger command.
-const defaultLargest = 1024
+const defaultMaxCommand = 1024
 
-// ofSize returns the words that give the commands of a step their size.
-func ofSize(bytes int) string { return " of " + strconv.Itoa(bytes) + "B" }
+// sizeClause returns the words that give the commands of a step their size.
+func sizeClause(bytes int) string { return " of " + strconv.Itoa(bytes) + "B" }
 
-// someSize returns the words for a random size. The payload of a command starts with its name in
-// the trace, so payloads differ even if their sizes are equal.
-func (a *adversary) someSize() string {
+// randomSizeClause returns the words for a random size. The payload of a command starts with its
+// name in the trace, so payloads differ even if their sizes are equal.
+func (a *adversary) randomSizeClause() string {
 	if a.oneIn(3) {
 		return ""
 	}
-	return ofSize(a.largest / pick(&a.random, 1, 1, 1, 2, 3, 5, 11))
+	return sizeClause(a.maxCommand / pick(&a.random, 1, 1, 1, 2, 3, 5, 11))
 }
 
 // largestCommand returns the limit on the size of a command in one of the adversary's plans.
 func (p *Plan) largestCommand() int {
-	largest := defaultLargest
+	largest := defaultMaxCommand
 	for _, s := range p.Steps {
 		if _, size, ok := strings.Cut(s.Text, " of "); ok {
 			size, _, _ = strings.Cut(size, "B")

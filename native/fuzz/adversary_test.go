@@ -12,7 +12,7 @@ import (
 func TestAdversaryRunReplaysAsAScenario(t *testing.T) {
 	r := NewRunner()
 	for seed := range uint64(30) {
-		p, played := r.play(seed, Shape{Adversary: true}, false)
+		p, played := r.runAdversary(seed, Shape{Adversary: true}, false)
 		require.Nil(t, played.Failure, seed)
 		require.Equal(t, played.Fingerprint, r.Run(p, false).Fingerprint, seed)
 

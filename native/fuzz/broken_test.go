@@ -117,7 +117,7 @@ func found(t *testing.T, protocol string) (*Plan, *Failure) {
 	r := NewRunner()
 	for seed := uint64(1); seed <= budgetSeeds; seed++ {
 		p := Draw(seed, Shape{Protocol: protocol})
-		if o := r.Run(p, false); o.Failure != nil && o.Failure.Name != rejected {
+		if o := r.Run(p, false); o.Failure != nil && o.Failure.Name != rejectedByModel {
 			t.Log("seed", seed, o.Failure.Name, firstLine(o.Failure.Detail))
 			return p, o.Failure
 		}
@@ -127,7 +127,7 @@ func found(t *testing.T, protocol string) (*Plan, *Failure) {
 }
 
 func TestBrokenServerIsDetectedAndItsRunIsShrunk(t *testing.T) {
-	if raced {
+	if raceEnabled {
 		t.Skip("hundreds of runs, one at a time")
 	}
 	for name, wrap := range map[string]func(machined) sim.Process{
@@ -165,7 +165,8 @@ func doesNoHarm(t *testing.T, text string) {
 }
 
 func TestShrinkingMakesRandomMessageLossExplicit(t *testing.T) {
-	p := byHand(Step{At: 0, Text: "S1 leads"}, Step{At: 200, Text: "C1 sends put(a,1) put(a,2)"},
+	p := manualPlan(Step{At: 0, Text: "S1 leads"},
+		Step{At: 200, Text: "C1 sends put(a,1) put(a,2)"},
 		Step{At: 300, Text: "C1 sends put(a,3) to S2"}, Step{At: 400, Text: "C1 sends get(a)"})
 	p.World = []Option{{Line: "network delay 5ms loss 40% duplicate 10%",
 		Simpler: []string{"", "network delay 1ms"}}} // the client never retries a lost request

@@ -90,15 +90,15 @@ func (c *Campaign) Run(ctx context.Context) *Report {
 	return r
 }
 
-// minMeasured is the fewest runs for which Report.Slow computes the share of slow recoveries. With
-// fewer measured runs, the share would not be meaningful.
-const minMeasured = 100
+// minMeasuredRuns is the fewest runs for which Report.Slow computes the share of slow recoveries.
+// With fewer measured runs, the share would not be meaningful.
+const minMeasuredRuns = 100
 
 // Slow reports whether too many runs recovered slowly. Nine out of ten runs must decide a command
 // within 3 election timeouts + R of their last fault, where R is the delay of the simulated disks
 // and network (see the package comment). A run that takes more than 10 timeouts + 3 R is a failure
 // on its own.
-func (r *Report) Slow() bool { return r.Measured >= minMeasured && r.Soon*10 < r.Measured*9 }
+func (r *Report) Slow() bool { return r.Measured >= minMeasuredRuns && r.Soon*10 < r.Measured*9 }
 
 func (r *Report) add(part *Report) {
 	r.Last = max(r.Last, part.Last)

@@ -12,7 +12,7 @@ import (
 
 func TestCampaignResultIsIndependentOfWorkerCount(t *testing.T) {
 	count := uint64(24)
-	if raced {
+	if raceEnabled {
 		count = 6
 	}
 	one := NewCampaign(Config{First: 1, Count: count, Workers: 1}).Run(t.Context())
@@ -32,7 +32,7 @@ func TestLowestSeedThatFailsIsFound(t *testing.T) {
 	require.Len(t, one.Found, 1)
 	c.Workers = 3
 	require.Equal(t, one.Found, NewCampaign(c).Run(t.Context()).Found)
-	if !raced {
+	if !raceEnabled {
 		c.KeepGoing = true
 		all := NewCampaign(c).Run(t.Context())
 		require.EqualValues(t, 40, all.Runs)

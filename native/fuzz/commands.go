@@ -2,12 +2,12 @@ package fuzz
 
 import "strconv"
 
-// commands generates the clients' commands and their times: a trickle, with occasional bursts that
-// exceed the leader's limit on slots in flight.
-func (w *generator) commands() {
+// addCommands generates the clients' commands and their times: a trickle, with occasional bursts
+// that exceed the leader's limit on slots in flight.
+func (w *generator) addCommands() {
 	keys := w.within(1, 6)
 	gap := max(1, int(w.timeout)/pick(&w.random, 1, 4, 16))
-	for at := Millis(0); at < w.end; at += Millis(w.within(1, 2*gap)) {
+	for at := Millis(0); at < w.faultsEnd; at += Millis(w.within(1, 2*gap)) {
 		n := 1
 		if w.oneIn(16) {
 			n = w.within(2, w.maxBurst) // possibly more commands than may be in flight at once
@@ -15,12 +15,12 @@ func (w *generator) commands() {
 		if w.commandCount+n > w.maxCommands {
 			return
 		}
-		w.ask(at, n, keys)
+		w.issueCommands(at, n, keys)
 	}
 }
 
-// ask lets a client issue n commands at once.
-func (w *generator) ask(at Millis, n, keys int) {
+// issueCommands lets a client issue n commands at once.
+func (w *generator) issueCommands(at Millis, n, keys int) {
 	text := client(w.plan.Clients[w.below(len(w.plan.Clients))]) + " sends"
 	for range n {
 		text += " " + w.commandOn("k"+strconv.Itoa(w.within(1, keys)))

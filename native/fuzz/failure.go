@@ -25,7 +25,7 @@ const (
 	Runaway    = "runaway"    // the run exceeded the limit on events
 	Script     = "script"     // the plan has an impossible step, which is a bug in the fuzzer
 
-	rejected = "model" // the run is not a run of the proved model
+	rejectedByModel = "model" // the run is not a run of the proved model
 )
 
 // Alike reports whether two failures probably have the same cause. Any two safety violations are
@@ -40,12 +40,12 @@ func (f *Failure) Alike(other *Failure) bool {
 	case f.Name != other.Name:
 		return false
 	}
-	return f.Name != Panic || panicPlace(f.Detail) == panicPlace(other.Detail)
+	return f.Name != Panic || panicPrefix(f.Detail) == panicPrefix(other.Detail)
 }
 
-// panicPlace returns the text of a panic up to its first digit or line break. This prefix is the
+// panicPrefix returns the text of a panic up to its first digit or line break. This prefix is the
 // same for all panics from one place in the code.
-func panicPlace(text string) string {
+func panicPrefix(text string) string {
 	if i := strings.IndexAny(text, "0123456789\n"); i >= 0 {
 		return text[:i]
 	}

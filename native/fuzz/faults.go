@@ -9,32 +9,35 @@ import (
 // and, usually, the steps that end it.
 type fault func(w *generator, at Millis)
 
-// kinds lists the faults from which each seed picks a few. Changing their order changes the plan of
-// every seed.
-var kinds = []fault{(*generator).crashes, (*generator).powerCut, (*generator).crashAtMessage,
-	(*generator).pauses, (*generator).splits, (*generator).isolates, (*generator).cutsOneWay,
-	(*generator).campaigns, (*generator).losesKind, (*generator).holdsKind, (*generator).delays,
-	(*generator).corrupts, (*generator).crashKeeping, (*generator).crashAtRecord,
-	(*generator).slowDisk, (*generator).damagesDisk, (*generator).changesClock,
-	(*generator).topologies, (*generator).wipes}
+// faultGenerators lists the faults from which each seed picks a few. Changing their order changes
+// the plan of every seed.
+var faultGenerators = []fault{(*generator).addCrash, (*generator).powerCut,
+	(*generator).crashAtMessage,
+	(*generator).addPause, (*generator).addPartition, (*generator).addIsolation,
+	(*generator).addOneWayCut,
+	(*generator).addElection, (*generator).addMessageLoss, (*generator).addMessageHold,
+	(*generator).addDelay,
+	(*generator).addCorruption, (*generator).crashKeepingWrites, (*generator).crashAtRecord,
+	(*generator).slowDisk, (*generator).addDiskDamage, (*generator).addClockFault,
+	(*generator).addPartialNetwork, (*generator).addWipe}
 
-// faults picks the kinds of faults for this seed, and schedules them at random intervals.
-func (w *generator) faults() {
-	mine := slices.Clone(kinds)
+// addFaults picks the kinds of faults for this seed, and schedules them at random intervals.
+func (w *generator) addFaults() {
+	mine := slices.Clone(faultGenerators)
 	shuffle(&w.random, mine)
 	mine = mine[:w.within(1, 6)]
 	if w.changesMembers {
-		mine = append(mine, (*generator).changes, (*generator).changes)
+		mine = append(mine, (*generator).addMemberChange, (*generator).addMemberChange)
 	}
 	gap := int(w.timeout) * pick(&w.random, 1, 2, 4) / 2
-	for at := Millis(w.below(2 * gap)); at < w.end; at += Millis(w.within(1, 2*gap)) {
+	for at := Millis(w.below(2 * gap)); at < w.faultsEnd; at += Millis(w.within(1, 2*gap)) {
 		mine[w.below(len(mine))](w, at)
 	}
 }
 
-// faultTime picks the duration of a fault: usually up to three election timeouts, sometimes much
-// longer.
-func (w *generator) faultTime() Millis {
+// faultDuration picks the duration of a fault: usually up to three election timeouts, sometimes
+// much longer.
+func (w *generator) faultDuration() Millis {
 	if w.oneIn(8) {
 		return w.timeout * Millis(w.within(4, 12))
 	}
@@ -51,20 +54,20 @@ func (w *generator) victim() int {
 
 func (w *generator) crash(at Millis, n int) {
 	w.try(at, "crash "+server(n))
-	back := at + w.faultTime()
+	back := at + w.faultDuration()
 	if w.oneIn(3) {
 		back = at + Millis(w.below(3)) // at once
 	}
-	if w.down[n] = back >= w.end; !w.down[n] {
+	if w.down[n] = back >= w.faultsEnd; !w.down[n] {
 		w.step(back, "restart "+server(n))
 	}
 }
 
-func (w *generator) crashes(at Millis) { w.crash(at, w.victim()) }
+func (w *generator) addCrash(at Millis) { w.crash(at, w.victim()) }
 
 // powerCut crashes several servers at once, perhaps all of them.
 func (w *generator) powerCut(at Millis) {
-	for n := 1; n <= w.plan.all(); n++ {
+	for n := 1; n <= w.plan.serverCount(); n++ {
 		if !w.oneIn(3) {
 			w.crash(at, n)
 		}
@@ -84,8 +87,8 @@ func (w *generator) mayStayDown(n int) bool {
 			others++
 		}
 	}
-	return !w.asksOneServer && !w.changesMembers && !w.forgetful && n <= w.plan.Servers &&
-		others < w.plan.mayLose()
+	return !w.stickyClients && !w.changesMembers && !w.witnessDropsVotes && n <= w.plan.Servers &&
+		others < w.plan.faultTolerance()
 }
 
 // crashAt schedules a crash that waits for the given moment, such as " before sending accept". The
@@ -98,7 +101,7 @@ func (w *generator) crashAt(at Millis, moment string) {
 	}
 	w.mayBeDown[n] = true
 	w.try(at, "crash "+server(n)+moment)
-	w.step(at+w.faultTime(), "restart "+server(n))
+	w.step(at+w.faultDuration(), "restart "+server(n))
 }
 
 // crashAtMessage crashes a server just before or after it sends a message of some kind.
@@ -107,16 +110,16 @@ func (w *generator) crashAtMessage(at Millis) {
 	w.crashAt(at, moment+messageKinds[w.below(len(messageKinds))])
 }
 
-func (w *generator) pauses(at Millis) {
+func (w *generator) addPause(at Millis) {
 	n := server(w.victim())
 	w.try(at, "pause "+n)
-	w.try(at+w.faultTime(), "resume "+n)
+	w.try(at+w.faultDuration(), "resume "+n)
 }
 
-// splits partitions the servers, and sometimes the clients, into two or three groups.
-func (w *generator) splits(at Millis) {
+// addPartition partitions the servers, and sometimes the clients, into two or three groups.
+func (w *generator) addPartition(at Millis) {
 	groups := make([][]string, pick(&w.random, 2, 2, 2, 3))
-	for n := 1; n <= w.plan.all(); n++ {
+	for n := 1; n <= w.plan.serverCount(); n++ {
 		g := w.below(len(groups))
 		groups[g] = append(groups[g], server(n))
 	}
@@ -136,16 +139,17 @@ func (w *generator) splits(at Millis) {
 	}
 	w.step(at, "partition "+strings.Join(sides, " | "))
 	if !w.oneIn(4) {
-		w.step(at+w.faultTime(), "heal")
+		w.step(at+w.faultDuration(), "heal")
 	}
 }
 
-// isolates cuts one server off from all others, either in both directions or in only one (B-52).
-func (w *generator) isolates(at Millis) {
+// addIsolation cuts one server off from all others, either in both directions or in only one
+// (B-52).
+func (w *generator) addIsolation(at Millis) {
 	n := w.victim()
-	others := w.others(n)
+	others := w.otherServers(n)
 	me := server(n)
-	back := at + w.faultTime()
+	back := at + w.faultDuration()
 	hears, heard := true, true
 	switch w.below(3) {
 	case 0:
@@ -163,9 +167,9 @@ func (w *generator) isolates(at Millis) {
 	}
 }
 
-func (w *generator) others(n int) string {
+func (w *generator) otherServers(n int) string {
 	var others []string
-	for i := 1; i <= w.plan.all(); i++ {
+	for i := 1; i <= w.plan.serverCount(); i++ {
 		if i != n {
 			others = append(others, server(i))
 		}
@@ -173,50 +177,50 @@ func (w *generator) others(n int) string {
 	return strings.Join(others, " ")
 }
 
-func (w *generator) cutsOneWay(at Millis) {
+func (w *generator) addOneWayCut(at Millis) {
 	a, b := w.server(), w.server()
 	if a == b {
 		return
 	}
 	link := server(a) + " -> " + server(b)
 	w.try(at, "cut "+link)
-	w.try(at+w.faultTime(), "mend "+link)
+	w.try(at+w.faultDuration(), "mend "+link)
 }
 
-// topologies gives the network a shape in which not every server reaches every other one (B-51,
-// B-52).
-func (w *generator) topologies(at Millis) {
-	order := make([]string, w.plan.all())
+// addPartialNetwork gives the network a shape in which not every server reaches every other one
+// (B-51, B-52).
+func (w *generator) addPartialNetwork(at Millis) {
+	order := make([]string, w.plan.serverCount())
 	for i := range order {
 		order[i] = server(i + 1)
 	}
 	shuffle(&w.random, order)
 	w.step(at, "topology "+pick(&w.random, "chained", "hub", "constrained", "ring", "deaf", "mute")+
 		" "+strings.Join(order, " "))
-	w.step(at+w.faultTime(), "heal")
+	w.step(at+w.faultDuration(), "heal")
 }
 
-// campaigns makes a server start an election, even if another server is the leader.
-func (w *generator) campaigns(at Millis) { w.try(at, server(w.victim())+" leads") }
+// addElection makes a server start an election, even if another server is the leader.
+func (w *generator) addElection(at Millis) { w.try(at, server(w.victim())+" leads") }
 
-// message generates a message selector: a kind, a sender and a receiver.
-func (w *generator) message() string {
+// messageSelector generates a message selector: a kind, a sender and a receiver.
+func (w *generator) messageSelector() string {
 	return messageKinds[w.below(len(messageKinds))] + " " + server(w.victim()) + " -> " +
 		pick(&w.random, "*", server(w.server()))
 }
 
-func (w *generator) losesKind(at Millis) {
-	w.try(at, "lose every "+w.message()+" until "+(at+w.faultTime()).String())
+func (w *generator) addMessageLoss(at Millis) {
+	w.try(at, "lose every "+w.messageSelector()+" until "+(at+w.faultDuration()).String())
 }
 
-// holdsKind holds back messages of one kind, so that they arrive after newer messages or after
+// addMessageHold holds back messages of one kind, so that they arrive after newer messages or after
 // restarts.
-func (w *generator) holdsKind(at Millis) {
-	w.try(at, "hold every "+w.message()+" until "+(at+w.faultTime()).String())
+func (w *generator) addMessageHold(at Millis) {
+	w.try(at, "hold every "+w.messageSelector()+" until "+(at+w.faultDuration()).String())
 }
 
-func (w *generator) delays(at Millis) {
-	w.try(at, "delay "+w.message()+" by "+w.faultTime().String())
+func (w *generator) addDelay(at Millis) {
+	w.try(at, "delay "+w.messageSelector()+" by "+w.faultDuration().String())
 }
 
-func (w *generator) corrupts(at Millis) { w.try(at, "corrupt "+w.message()) }
+func (w *generator) addCorruption(at Millis) { w.try(at, "corrupt "+w.messageSelector()) }

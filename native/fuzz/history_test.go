@@ -60,7 +60,7 @@ func notInAName(c rune) bool { return strings.ContainsRune("(,)", c) }
 // trusts the order that the servers report, with porcupine's search, which uses only client
 // histories.
 func TestLinearizabilityCheckMatchesPorcupine(t *testing.T) {
-	if raced {
+	if raceEnabled {
 		t.Skip("a search is slow enough")
 	}
 	checked := 0

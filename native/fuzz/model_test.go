@@ -17,7 +17,7 @@ func TestRunsTakeEveryActionOfTheModel(t *testing.T) {
 		before := total["count"]
 		for seed := range seeds {
 			require.Nil(t, r.runSeed(seed, shape, false).Failure)
-			total.Add(r.judge.model.Steps())
+			total.Add(r.checker.model.Steps())
 		}
 		require.Greater(t, total["count"], before, "%+v is not checked", shape)
 	}
@@ -41,7 +41,7 @@ func TestRunThatTheModelRejectsIsShrunk(t *testing.T) {
 	}
 	failure := NewRunner().Run(p, false).Failure
 	require.NotNil(t, failure)
-	require.Equal(t, rejected, failure.Name)
+	require.Equal(t, rejectedByModel, failure.Name)
 
 	shrunk := Shrink(p, failure, Budget{Runs: 100})
 	require.Less(t, len(shrunk.Plan.Steps), len(p.Steps))
@@ -61,8 +61,8 @@ at 42ms C2 sends get(k2)
 at 49ms disk S3 corrupts #1
 until 53ms`)
 	require.NoError(t, err)
-	for !run.Advance(stepsAtOnce) {
+	for !run.Advance(stepsPerCheck) {
 	}
-	require.NoError(t, r.judge.model.Err())
-	require.Positive(t, r.judge.model.Steps()["count"])
+	require.NoError(t, r.checker.model.Err())
+	require.Positive(t, r.checker.model.Steps()["count"])
 }

@@ -2,4 +2,4 @@
 
 package fuzz
 
-const raced = false
+const raceEnabled = false

@@ -6,7 +6,7 @@ import "strings"
 // commands of many sizes. It uses separate random number generators, so that the rest of a plan
 // does not depend on it.
 
-func (w *generator) overlaps() {
+func (w *generator) addOverlaps() {
 	defer func(shared random) { w.random = shared }(w.random)
 	w.random = random{state: mix(w.plan.Seed + 1<<62)}
 	if !strings.HasPrefix(w.plan.Protocol, Shipping) || w.oneIn(2) {
@@ -14,8 +14,8 @@ func (w *generator) overlaps() {
 	}
 	for range w.within(1, 4) {
 		add := pick(&w.random, w.overlapReads, w.delayPromises, w.loseFetches)
-		at := Millis(w.below(int(w.end)))
-		add(at, min(at+w.faultTime(), w.end))
+		at := Millis(w.below(int(w.faultsEnd)))
+		add(at, min(at+w.faultDuration(), w.faultsEnd))
 	}
 }
 
@@ -38,8 +38,8 @@ func (w *generator) delayPromises(from, to Millis) {
 	}
 	held := pick(&w.random, "prepare", "promise * -> leader")
 	w.try(from, "hold every "+held+" until "+to.String())
-	w.changes(from)
-	w.campaigns((from + to) / 2)
+	w.addMemberChange(from)
+	w.addElection((from + to) / 2)
 }
 
 // loseFetches leaves a server behind, and drops its fetches from the leader so that it asks others.
@@ -51,7 +51,7 @@ func (w *generator) loseFetches(from, to Millis) {
 
 // varySizes gives random sizes to half of the commands that have none, unless the links are slow.
 func (w *generator) varySizes() {
-	if w.largeTime > 0 || !strings.HasPrefix(w.plan.Protocol, Shipping) {
+	if w.largeSendTime > 0 || !strings.HasPrefix(w.plan.Protocol, Shipping) {
 		return
 	}
 	own := &random{state: mix(w.plan.Seed + 1<<61)}
@@ -59,7 +59,7 @@ func (w *generator) varySizes() {
 		x := &w.plan.Steps[i]
 		unsized := strings.Contains(x.Text, " sends ") && !strings.Contains(x.Text, " of ")
 		if unsized && own.oneIn(2) {
-			x.setSize(ofSize(own.within(1, defaultLargest)))
+			x.setSize(sizeClause(own.within(1, defaultMaxCommand)))
 		}
 	}
 }

@@ -47,9 +47,9 @@ type Step struct {
 	Try  bool // skip the step if it is impossible at that time
 }
 
-// restText is the text of the trace annotation that is written when the cluster must have
+// deadlineNote is the text of the trace annotation that is written when the cluster must have
 // recovered. It is part of the trace, so changing it changes the trace hash of every seed.
-const restText = "what is up must hold the same now"
+const deadlineNote = "what is up must hold the same now"
 
 // Text returns the plan as the scenario that the fuzzer runs. Each step's time is written relative
 // to the previous step.
@@ -59,7 +59,7 @@ func (p *Plan) Text() string { return p.text(false) }
 func (p *Plan) Shown() string { return p.text(true) }
 
 func (p *Plan) text(shown bool) string {
-	w := &writer{shown: shown, byHand: p.ByHand}
+	w := &planWriter{shown: shown, manual: p.ByHand}
 	w.header(p)
 	for i := range p.Steps {
 		w.step(&p.Steps[i])
@@ -71,22 +71,22 @@ func (p *Plan) text(shown bool) string {
 	return w.b.String()
 }
 
-// writer writes a plan as a scenario.
-type writer struct {
+// planWriter writes a plan as a scenario.
+type planWriter struct {
 	b      strings.Builder
 	now    Millis
 	shown  bool
-	byHand bool
+	manual bool
 }
 
-func (w *writer) line(parts ...string) {
+func (w *planWriter) line(parts ...string) {
 	for _, part := range parts {
 		w.b.WriteString(part)
 	}
 	w.b.WriteByte('\n')
 }
 
-func (w *writer) header(p *Plan) {
+func (w *planWriter) header(p *Plan) {
 	if p.Title != "" {
 		w.line("title ", p.Title)
 	}
@@ -96,10 +96,10 @@ func (w *writer) header(p *Plan) {
 	w.line("protocol ", p.Protocol)
 	w.line("servers S1..S", strconv.Itoa(p.Servers))
 	if p.Spares > 0 {
-		w.line("spares ", server(p.Servers+1), "..", server(p.all()))
+		w.line("spares ", server(p.Servers+1), "..", server(p.serverCount()))
 	}
 	if len(p.Clients) > 0 {
-		w.line("clients ", names("C", p.Clients))
+		w.line("clients ", nodeNames("C", p.Clients))
 	}
 	w.line("machine kv")
 	w.line("seed ", strconv.FormatUint(p.Seed, 10))
@@ -112,15 +112,15 @@ func (w *writer) header(p *Plan) {
 			w.line(o.Line)
 		}
 		if strings.HasPrefix(o.Line, "network bandwidth") && len(p.Clients) > 0 {
-			w.line("link ", names("C", p.Clients), " <-> S1..", server(p.all()),
+			w.line("link ", nodeNames("C", p.Clients), " <-> S1..", server(p.serverCount()),
 				" bandwidth 100gbit") // only the links between servers are slow
 		}
 	}
 }
 
-func (w *writer) step(s *Step) {
+func (w *planWriter) step(s *Step) {
 	switch {
-	case w.byHand:
+	case w.manual:
 	case w.shown:
 		w.b.WriteString("at " + s.At.String() + " ")
 	case s.At > w.now:
@@ -135,7 +135,7 @@ func (w *writer) step(s *Step) {
 
 // ending writes the lines that end the run. It ends either at a fixed time, or some time after the
 // cluster has gone quiet, so that followers can learn about the last command.
-func (w *writer) ending(p *Plan) {
+func (w *planWriter) ending(p *Plan) {
 	if p.ByHand {
 		for _, line := range p.ending {
 			w.line(line)
@@ -144,7 +144,7 @@ func (w *writer) ending(p *Plan) {
 	}
 	if p.Recovers && p.Rest > 0 {
 		w.line("run")
-		w.line("after ", p.Rest.String(), " note \"", restText, "\"")
+		w.line("after ", p.Rest.String(), " note \"", deadlineNote, "\"")
 	}
 	w.line("until ", p.Until.String())
 }
@@ -152,8 +152,8 @@ func (w *writer) ending(p *Plan) {
 // String formats m as in the scenario language, such as "20ms".
 func (m Millis) String() string { return strconv.Itoa(int(m)) + "ms" }
 
-// names returns a space-separated list of node names, such as "S1 S3".
-func names(letter string, numbers []int) string {
+// nodeNames returns a space-separated list of node names, such as "S1 S3".
+func nodeNames(letter string, numbers []int) string {
 	var b strings.Builder
 	for i, n := range numbers {
 		if i > 0 {
@@ -164,8 +164,8 @@ func names(letter string, numbers []int) string {
 	return b.String()
 }
 
-// all returns the number of servers, including those that are not members at first.
-func (p *Plan) all() int { return p.Servers + p.Spares }
+// serverCount returns the number of servers, including those that are not members at first.
+func (p *Plan) serverCount() int { return p.Servers + p.Spares }
 
 // option returns the value of an option of the protocol, or "" if the plan does not set it.
 func (p *Plan) option(name string) string {
@@ -174,15 +174,16 @@ func (p *Plan) option(name string) string {
 	return value
 }
 
-// number returns the value of a numeric option of the protocol, or 0 if the plan does not set it.
-func (p *Plan) number(name string) int {
+// numericOption returns the value of a numeric option of the protocol, or 0 if the plan does not
+// set it.
+func (p *Plan) numericOption(name string) int {
 	n, _ := strconv.Atoi(p.option(name))
 	return n
 }
 
-// mayLose returns how many initial members can be down while the rest still form both a prepare and
-// an accept quorum.
-func (p *Plan) mayLose() int {
+// faultTolerance returns how many initial members can be down while the rest still form both a
+// prepare and an accept quorum.
+func (p *Plan) faultTolerance() int {
 	if accept, err := strconv.Atoi(p.option("accept-quorum")); err == nil {
 		return min(p.Servers-accept, accept-1)
 	}

@@ -18,7 +18,7 @@ func TestSameSeedGeneratesTheSamePlan(t *testing.T) {
 
 func TestEveryPlanIsAValidScenario(t *testing.T) {
 	known, seeds := scenario.Known(), uint64(300)
-	if raced {
+	if raceEnabled {
 		seeds = 30
 	}
 	for seed := range seeds {

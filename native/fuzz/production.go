@@ -51,7 +51,7 @@ func (w *generator) productionPaths() {
 	}
 	if w.oneIn(2) {
 		for range w.within(1, 6) {
-			w.troubleLeader(Millis(w.below(int(w.end))))
+			w.addLeaderFault(Millis(w.below(int(w.faultsEnd))))
 		}
 	}
 	if w.oneIn(4) {
@@ -75,14 +75,14 @@ func (w *generator) fillWindows() {
 		for range w.within(capacity, 2*capacity) {
 			text += " " + w.command()
 		}
-		w.step(Millis(w.below(int(w.end))), text+" of "+size+" to leader")
+		w.step(Millis(w.below(int(w.faultsEnd))), text+" of "+size+" to leader")
 		w.plan.Steps[len(w.plan.Steps)-1].Try = true
 	}
 }
 
-// troubleLeader aims a fault at whichever server leads at that time.
-func (w *generator) troubleLeader(at Millis) {
-	all, back := w.others(0), min(at+w.faultTime(), w.end)
+// addLeaderFault aims a fault at whichever server leads at that time.
+func (w *generator) addLeaderFault(at Millis) {
+	all, back := w.otherServers(0), min(at+w.faultDuration(), w.faultsEnd)
 	switch w.below(6) {
 	case 0, 1:
 		w.try(at, "transfer leader to "+server(w.server()))
@@ -108,17 +108,17 @@ func (w *generator) troubleLeader(at Millis) {
 // restartWhenIdle adds a last operation, lets the cluster go idle, and restarts some servers, which
 // then lose any state that they had only in memory.
 func (w *generator) restartWhenIdle() {
-	last := w.end + w.timeout
-	w.step(w.end, "heal")
+	last := w.faultsEnd + w.timeout
+	w.step(w.faultsEnd, "heal")
 	if w.changesMembers && w.oneIn(2) {
-		w.changes(last)
+		w.addMemberChange(last)
 	} else {
-		w.ask(last, 1, 1)
+		w.issueCommands(last, 1, 1)
 	}
-	w.end = last + w.timeout*Millis(w.within(1, 8))
-	for n := 1; n <= w.plan.all(); n++ {
+	w.faultsEnd = last + w.timeout*Millis(w.within(1, 8))
+	for n := 1; n <= w.plan.serverCount(); n++ {
 		if w.oneIn(2) {
-			w.step(w.end, "restart "+server(n))
+			w.step(w.faultsEnd, "restart "+server(n))
 		}
 	}
 }

@@ -2,6 +2,6 @@
 
 package fuzz
 
-// raced reports whether the race detector is on. It makes the simulation ten times slower although
-// nothing in it is concurrent, so long tests are shortened or skipped.
-const raced = true
+// raceEnabled reports whether the race detector is on. It makes the simulation ten times slower
+// although nothing in it is concurrent, so long tests are shortened or skipped.
+const raceEnabled = true

@@ -6,12 +6,12 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// fewerTries removes the prefix `try`, which skips an impossible step, from each step, as long as
-// the plan still fails in the same way.
-func (s *shrinker) fewerTries() {
+// dropTryPrefixes removes the prefix `try`, which skips an impossible step, from each step, as long
+// as the plan still fails in the same way.
+func (s *shrinker) dropTryPrefixes() {
 	for i := range s.best.Steps {
 		if s.best.Steps[i].Try {
-			s.alter(func(p *Plan) { p.Steps[i].Try = false })
+			s.tryChange(func(p *Plan) { p.Steps[i].Try = false })
 		}
 	}
 }
@@ -30,12 +30,12 @@ func (s *shrinker) result() *Shrunk {
 		p.About = append(p.About, "The scenario language has no expectation for this failure: "+
 			firstLine(s.failure.Detail))
 	}
-	return &Shrunk{Plan: p, Failure: s.failure, Tries: s.tries, Text: canonical(p)}
+	return &Shrunk{Plan: p, Failure: s.failure, Tries: s.tries, Text: canonicalText(p)}
 }
 
-// canonical returns the formatted scenario. It prefers the readable form with absolute times, but
-// that form may behave differently, so it falls back to the exact text that failed.
-func canonical(p *Plan) string {
+// canonicalText returns the formatted scenario. It prefers the readable form with absolute times,
+// but that form may behave differently, so it falls back to the exact text that failed.
+func canonicalText(p *Plan) string {
 	for _, text := range []string{p.Shown(), p.Text()} {
 		file, err := scenario.Parse("shrunk", text, scenario.Known())
 		if err != nil {

@@ -12,40 +12,40 @@ import (
 
 // Runner runs plans one at a time, each until its first failure. It is not safe for concurrent use.
 type Runner struct {
-	Matrix *Matrix // collects message outcomes; may be nil
-	known  *scenario.Vocabulary
-	spare  *scenario.Run // the previous run, whose memory the next run reuses
-	judge  judge
-	parsed map[string]*scenario.Step // the adversary's moves, by their text
+	Matrix      *Matrix // collects message outcomes; may be nil
+	vocabulary  *scenario.Vocabulary
+	previousRun *scenario.Run // the previous run, whose memory the next run reuses
+	checker     runChecker
+	parsedMoves map[string]*scenario.Step // the adversary's moves, by their text
 }
 
 // Outcome is the result of one run.
 type Outcome struct {
-	Failure     *Failure // nil if nothing went wrong
-	Events      int      // number of trace records
-	Virtual     scenario.Micros
-	Fingerprint uint64        // a fast hash for comparing runs; not the trace hash
-	TraceHash   uint64        // as `synod run` prints it; set only if Run's argument whole is true
-	Faults      Faults        // the faults that happened
-	Measured    bool          // there was a command to decide after the last fault
-	Soon        bool          // it was decided in time; see Report.Slow
-	byChance    []chanceEvent // messages that were randomly lost or duplicated
+	Failure      *Failure // nil if nothing went wrong
+	Events       int      // number of trace records
+	Virtual      scenario.Micros
+	Fingerprint  uint64        // a fast hash for comparing runs; not the trace hash
+	TraceHash    uint64        // as `synod run` prints it; set only if Run's argument whole is true
+	Faults       Faults        // the faults that happened
+	Measured     bool          // there was a command to decide after the last fault
+	Soon         bool          // it was decided in time; see Report.Slow
+	randomFaults []randomFault // messages that were randomly lost or duplicated
 }
 
 // NewRunner returns a new Runner.
 func NewRunner() *Runner {
-	return &Runner{known: scenario.Known(), parsed: map[string]*scenario.Step{}}
+	return &Runner{vocabulary: scenario.Known(), parsedMoves: map[string]*scenario.Step{}}
 }
 
-// stepsAtOnce is how many steps are simulated between two checks of the trace.
-const stepsAtOnce = 1 << 10
+// stepsPerCheck is how many steps are simulated between two checks of the trace.
+const stepsPerCheck = 1 << 10
 
 // Run runs a plan until it fails or nothing is left to check, which may be before the plan's end.
 // If whole is set, Run always continues to the end and computes the trace hash, as `synod run`
 // does.
 func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 	if p.ByHand {
-		return r.runByHand(p, whole, (*adversary).replay)
+		return r.runManually(p, whole, (*adversary).replay)
 	}
 	o = &Outcome{}
 	run, err := r.begin(p.Text())
@@ -53,22 +53,22 @@ func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 		o.Failure = &Failure{Name: Script, Detail: err.Error(), Event: -1}
 		return o
 	}
-	r.judge.begin(run, p, r.Matrix)
+	r.checker.begin(run, p, r.Matrix)
 	defer func() {
 		if p := recover(); p != nil {
-			o.Failure = r.judge.failure(Panic, fmt.Sprintf("%v\n%s", p, debug.Stack()))
+			o.Failure = r.checker.failure(Panic, fmt.Sprintf("%v\n%s", p, debug.Stack()))
 		}
 		r.finish(run, o, whole)
 	}()
 	for over := false; !over; {
-		over = run.Advance(r.judge.recovery.steps())
-		if f := r.judge.observe(); o.Failure == nil {
+		over = run.Advance(r.checker.recovery.stepsUntilCheck())
+		if f := r.checker.observe(); o.Failure == nil {
 			o.Failure = f
 		}
-		over = over || !whole && (o.Failure != nil || r.judge.atRest())
+		over = over || !whole && (o.Failure != nil || r.checker.isQuiescent())
 	}
 	if o.Failure == nil {
-		o.Failure = r.judge.end(run.Err())
+		o.Failure = r.checker.checkFinished(run.Err())
 	}
 	return o
 }
@@ -76,21 +76,21 @@ func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 // runSeed runs the plan of a seed.
 func (r *Runner) runSeed(seed uint64, shape Shape, whole bool) *Outcome {
 	if shape.Adversary {
-		_, o := r.play(seed, shape, whole)
+		_, o := r.runAdversary(seed, shape, whole)
 		return o
 	}
 	return r.Run(Draw(seed, shape), whole)
 }
 
 func (r *Runner) begin(text string) (*scenario.Run, error) {
-	s, err := expand(text, r.known)
+	s, err := expand(text, r.vocabulary)
 	if err != nil {
 		return nil, err
 	}
-	spare := r.spare
-	r.spare = nil
-	r.judge.model = new(conform.Monitor)
-	return scenario.Begin(s, scenario.Setup{File: "plan", Spare: spare, Observer: r.judge.model})
+	spare := r.previousRun
+	r.previousRun = nil
+	r.checker.model = new(conform.Monitor)
+	return scenario.Begin(s, scenario.Setup{File: "plan", Spare: spare, Observer: r.checker.model})
 }
 
 func expand(text string, known *scenario.Vocabulary) (*scenario.Scenario, error) {
@@ -104,14 +104,15 @@ func expand(text string, known *scenario.Vocabulary) (*scenario.Scenario, error)
 func (r *Runner) finish(run *scenario.Run, o *Outcome, hash bool) {
 	o.Events, o.Virtual = len(run.Log.Records), scenario.Micros(run.World.Now)
 	o.Fingerprint = fingerprint(run.Log)
-	o.Measured = r.judge.recovery.state == decided || r.judge.recovery.late(r.judge.unanswered())
-	o.Soon = r.judge.recovery.soon()
-	o.Faults, o.byChance = r.judge.faults, slices.Clone(r.judge.byChance)
+	o.Measured = r.checker.recovery.state == decided ||
+		r.checker.recovery.missedDeadline(r.checker.hasWaitingClient())
+	o.Soon = r.checker.recovery.metTypicalDeadline()
+	o.Faults, o.randomFaults = r.checker.faults, slices.Clone(r.checker.randomFaults)
 	if hash {
 		o.TraceHash = run.Hash()
 	}
 	if o.Failure == nil || o.Failure.Name != Panic {
-		r.spare = run
+		r.previousRun = run
 	}
 }
 
@@ -120,18 +121,18 @@ func fingerprint(log *trace.Log) uint64 {
 	h := uint64(len(log.Records))
 	for i := range log.Records {
 		x := &log.Records[i]
-		h = fold(h, uint64(x.At), uint64(x.Ballot), uint64(x.VBallot), uint64(x.Slot))
-		h = fold(h, uint64(x.Message)<<32|uint64(x.Value), uint64(x.VValue)<<32|uint64(x.State),
+		h = foldHash(h, uint64(x.At), uint64(x.Ballot), uint64(x.VBallot), uint64(x.Slot))
+		h = foldHash(h, uint64(x.Message)<<32|uint64(x.Value), uint64(x.VValue)<<32|uint64(x.State),
 			uint64(x.Note)<<32|uint64(x.Line), uint64(x.Cause)<<32|uint64(x.Node)<<24|
 				uint64(x.From)<<16|uint64(x.To)<<8|uint64(x.Kind), uint64(x.Type))
 	}
 	text, ends := log.Names.Table()
 	names := trace.NewHash()
 	names.Write(text)
-	return fold(h, uint64(names), uint64(len(ends)))
+	return foldHash(h, uint64(names), uint64(len(ends)))
 }
 
-func fold(h uint64, words ...uint64) uint64 {
+func foldHash(h uint64, words ...uint64) uint64 {
 	for _, x := range words {
 		h = (h ^ x) * 0x9e3779b97f4a7c15
 		h ^= h >> 29

@@ -12,8 +12,8 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// byHand returns a handwritten plan with three servers, one client and no random faults.
-func byHand(steps ...Step) *Plan {
+// manualPlan returns a handwritten plan with three servers, one client and no random faults.
+func manualPlan(steps ...Step) *Plan {
 	return &Plan{Seed: 1, Protocol: Shipping, Servers: 3, Clients: []int{1}, Until: 4000,
 		Patience: 2000, Steps: steps,
 		World: []Option{{Line: "retry 300ms next"}, {Line: "disk sync 2ms"}}}
@@ -22,7 +22,7 @@ func byHand(steps ...Step) *Plan {
 func TestRunStatisticsCountFaultsAndEvents(t *testing.T) {
 	r := NewRunner()
 	r.Matrix = &Matrix{}
-	p := byHand(
+	p := manualPlan(
 		Step{At: 0, Text: "S1 leads"},
 		Step{At: 200, Text: "C1 sends put(a,1)"},
 		Step{At: 215, Text: "lose accept S1 -> S2", Try: true},
@@ -65,7 +65,7 @@ func TestRunStatisticsCountFaultsAndEvents(t *testing.T) {
 }
 
 func TestUnansweredRequestIsAFailure(t *testing.T) {
-	p := byHand(
+	p := manualPlan(
 		Step{At: 0, Text: "S1 leads"},
 		Step{At: 100, Text: "partition S1 | S2 | S3"},
 		Step{At: 200, Text: "C1 sends put(a,1)"},
@@ -90,16 +90,16 @@ func holds(t *testing.T, text string) {
 }
 
 func TestPlanThatCannotBeCarriedOutIsAFailure(t *testing.T) {
-	f := NewRunner().Run(byHand(Step{Text: "restart S9"}), false).Failure
+	f := NewRunner().Run(manualPlan(Step{Text: "restart S9"}), false).Failure
 	require.Equal(t, Script, f.Name)
-	f = NewRunner().Run(byHand(Step{Text: "resume S1"}), false).Failure
+	f = NewRunner().Run(manualPlan(Step{Text: "resume S1"}), false).Failure
 	require.Equal(t, Script, f.Name)
 	require.Contains(t, f.Detail, "not paused")
 }
 
 func TestWrongAnswerIsAFailure(t *testing.T) {
 	log := &trace.Log{}
-	var a answers
+	var a responseChecker
 	a.begin()
 	state := trace.History(0)
 	record := func(command, answer string) *trace.Record {
@@ -110,13 +110,13 @@ func TestWrongAnswerIsAFailure(t *testing.T) {
 	}
 	for _, c := range [][2]string{{"get(a)", "nothing"}, {"put(a,1)", "ok"}, {"C2:get(a)", "1"},
 		{"C2:get(a)#3", "1"}, {"delete(a)", "ok"}, {"C1:get(a)", "nothing"}} {
-		require.Empty(t, a.wrong(log, record(c[0], c[1])), c[0])
+		require.Empty(t, a.mismatch(log, record(c[0], c[1])), c[0])
 	}
 	put := record("put(a,2)", "ok")
-	require.Empty(t, a.wrong(log, put))
-	require.Contains(t, a.wrong(log, record("C3:get(a)", "1")), "must be 2")
+	require.Empty(t, a.mismatch(log, put))
+	require.Contains(t, a.mismatch(log, record("C3:get(a)", "1")), "must be 2")
 	put.VValue = log.Names.Of("no")
-	require.Contains(t, a.wrong(log, put), "must be ok", "also when another node says it")
+	require.Contains(t, a.mismatch(log, put), "must be ok", "also when another node says it")
 }
 
 // double is a server whose state differs from that of every other server.
@@ -159,7 +159,7 @@ func TestRunThatDoesNotRecoverIsAFailure(t *testing.T) {
 	} {
 		t.Run(want, func(t *testing.T) {
 			broken(t, want, wrap)
-			p := byHand(Step{At: 0, Text: "S1 leads"}, Step{At: 99, Text: "C1 sends put(a,1)"})
+			p := manualPlan(Step{At: 0, Text: "S1 leads"}, Step{At: 99, Text: "C1 sends put(a,1)"})
 			p.Protocol, p.Recovers, p.Rest = want, true, 500
 			f := NewRunner().Run(p, false).Failure
 			require.NotNil(t, f)

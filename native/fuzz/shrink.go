@@ -31,7 +31,7 @@ type Budget struct {
 // choices, and a real bug rarely depends on the exact choices.
 func Shrink(p *Plan, f *Failure, b Budget) *Shrunk {
 	s := &shrinker{runner: NewRunner(), best: p.clone(), seed: p.Seed, failure: f,
-		wanted: f, runs: b.Runs}
+		originalFailure: f, maxTries: b.Runs}
 	if b.For > 0 {
 		s.deadline = time.Now().Add(b.For)
 	}
@@ -39,25 +39,25 @@ func Shrink(p *Plan, f *Failure, b Budget) *Shrunk {
 		return s.shrinkMoves()
 	}
 	s.endAtFailure()
-	for s.progress(s.round) {
+	for s.shrinkOnce(s.round) {
 	}
-	if s.nameChance() {
-		for s.progress(s.round) {
+	if s.makeFaultsExplicit() {
+		for s.shrinkOnce(s.round) {
 		}
 	}
-	s.fewerTries()
+	s.dropTryPrefixes()
 	return s.result()
 }
 
 type shrinker struct {
-	runner   *Runner
-	best     *Plan
-	seed     uint64   // seed of the original plan
-	failure  *Failure // failure of best
-	wanted   *Failure // failure of the original plan
-	tries    int
-	runs     int       // limit on tries; 0 means no limit
-	deadline time.Time // zero means no deadline
+	runner          *Runner
+	best            *Plan
+	seed            uint64   // seed of the original plan
+	failure         *Failure // failure of best
+	originalFailure *Failure // failure of the original plan
+	tries           int
+	maxTries        int       // limit on tries; 0 means no limit
+	deadline        time.Time // zero means no deadline
 }
 
 // try runs a plan and keeps it if it fails in the same way.
@@ -67,41 +67,44 @@ func (s *shrinker) try(p *Plan) bool {
 	}
 	s.tries++
 	o := s.runner.Run(p, false)
-	if !o.Failure.Alike(s.wanted) {
+	if !o.Failure.Alike(s.originalFailure) {
 		return false
 	}
 	s.best, s.failure = p, o.Failure
 	return true
 }
 
-// lasting matches the steps that may leave a server permanently down or without its vote.
-var lasting = regexp.MustCompile(`^(wipe|crash|disk) (S[0-9]+)($| before| after| while| corrupts)`)
+// permanentFaultPattern matches the steps that may leave a server permanently down or without its
+// vote.
+var permanentFaultPattern = regexp.MustCompile(
+	`^(wipe|crash|disk) (S[0-9]+)($| before| after| while| corrupts)`)
 
 // mayRecover reports whether it is fair to expect recovery from p, which requires that permanent
 // faults affect only a minority. It also returns true if p does not have to recover.
 func (p *Plan) mayRecover() bool {
 	var hit []string
 	for i := range p.Steps {
-		m := lasting.FindStringSubmatch(p.Steps[i].Text)
+		m := permanentFaultPattern.FindStringSubmatch(p.Steps[i].Text)
 		if m != nil && (m[1] == "wipe") == (m[3] == "") && !slices.Contains(hit, m[2]) {
 			hit = append(hit, m[2])
 		}
 	}
-	return !p.Recovers || len(hit) <= p.mayLose()
+	return !p.Recovers || len(hit) <= p.faultTolerance()
 }
 
 // budgetSpent reports whether the limit on runs or the deadline has been reached.
 func (s *shrinker) budgetSpent() bool {
-	return s.runs > 0 && s.tries >= s.runs ||
+	return s.maxTries > 0 && s.tries >= s.maxTries ||
 		!s.deadline.IsZero() && !time.Now().Before(s.deadline)
 }
 
-// alter applies change to a copy of the best plan, and keeps the copy if it fails in the same way.
-func (s *shrinker) alter(change func(p *Plan)) bool { return s.alterWith(0, change) }
+// tryChange applies change to a copy of the best plan, and keeps the copy if it fails in the same
+// way.
+func (s *shrinker) tryChange(change func(p *Plan)) bool { return s.tryChangeWith(0, change) }
 
-// alterWith is like alter, but if the changed plan does not fail in the same way, it retries the
-// plan with other simulator seeds. seeds is how many to try.
-func (s *shrinker) alterWith(seeds int, change func(p *Plan)) bool {
+// tryChangeWith is like tryChange, but if the changed plan does not fail in the same way, it
+// retries the plan with other simulator seeds. seeds is how many to try.
+func (s *shrinker) tryChangeWith(seeds int, change func(p *Plan)) bool {
 	p := s.best.clone()
 	change(p)
 	if s.try(p) {
@@ -119,9 +122,9 @@ func (s *shrinker) alterWith(seeds int, change func(p *Plan)) bool {
 	return false
 }
 
-// progress calls round, which makes one pass of shrinking, and reports whether the plan became
+// shrinkOnce calls round, which makes one pass of shrinking, and reports whether the plan became
 // smaller.
-func (s *shrinker) progress(round func()) bool {
+func (s *shrinker) shrinkOnce(round func()) bool {
 	before := s.best.size()
 	round()
 	return s.best.size() < before
@@ -129,7 +132,7 @@ func (s *shrinker) progress(round func()) bool {
 
 // size returns the measure that shrinking minimizes.
 func (p *Plan) size() int {
-	size := 100*p.all() + 50*len(p.Clients) + int(p.Until) + len(p.Protocol)
+	size := 100*p.serverCount() + 50*len(p.Clients) + int(p.Until) + len(p.Protocol)
 	for _, o := range p.World {
 		size += len(o.Line)
 	}
@@ -140,40 +143,40 @@ func (p *Plan) size() int {
 }
 
 func (s *shrinker) round() {
-	s.fewerKinds()
-	s.fewerSteps()
-	s.fewerNodes()
-	s.simplerWorld()
-	s.fewerCommands()
-	s.shorterTimes()
+	s.dropStepKinds()
+	s.dropSteps()
+	s.dropNodes()
+	s.simplifyHeader()
+	s.dropCommands()
+	s.shortenTimes()
 }
 
 // endAtFailure tries to end the run right after the failure. If the failure is that the cluster
 // does not recover, the run gets a fixed end time instead, because its messages may never stop.
 func (s *shrinker) endAtFailure() {
-	if !s.isOfRecovery() {
+	if !s.isRecoveryFailure() {
 		at := s.failure.At + 1
-		s.alter(func(p *Plan) {
+		s.tryChange(func(p *Plan) {
 			p.Recovers, p.Until = false, at
 			p.Steps = slices.DeleteFunc(p.Steps, func(x Step) bool { return x.At > at })
 		})
 		return
 	}
-	s.alter(func(p *Plan) { p.Rest, p.Until = 0, p.minUntil() })
+	s.tryChange(func(p *Plan) { p.Rest, p.Until = 0, p.minUntil() })
 }
 
-// isOfRecovery reports whether the failure is a failure to recover, as opposed to a safety
+// isRecoveryFailure reports whether the failure is a failure to recover, as opposed to a safety
 // violation.
-func (s *shrinker) isOfRecovery() bool {
-	switch s.wanted.Name {
+func (s *shrinker) isRecoveryFailure() bool {
+	switch s.originalFailure.Name {
 	case Unanswered, Diverged, Restless, "all-execute":
 		return true
 	}
 	return false
 }
 
-// fewerKinds leaves out all steps of one kind, each kind in turn.
-func (s *shrinker) fewerKinds() {
+// dropStepKinds leaves out all steps of one kind, each kind in turn.
+func (s *shrinker) dropStepKinds() {
 	var kinds []string
 	for i := range s.best.Steps {
 		if kind := s.best.Steps[i].kind(); !slices.Contains(kinds, kind) {
@@ -181,7 +184,7 @@ func (s *shrinker) fewerKinds() {
 		}
 	}
 	for _, kind := range kinds {
-		s.alterWith(3, func(p *Plan) {
+		s.tryChangeWith(3, func(p *Plan) {
 			p.drop(func(i int) bool { return p.Steps[i].kind() == kind })
 		})
 	}
@@ -192,7 +195,7 @@ func (s *shrinker) fewerKinds() {
 func (x *Step) kind() string {
 	var words []string
 	for _, word := range strings.Fields(x.Text) {
-		if !nodeName.MatchString(word) {
+		if !nodeNamePattern.MatchString(word) {
 			words = append(words, word)
 		}
 	}
@@ -205,14 +208,14 @@ func (x *Step) kind() string {
 	return words[0]
 }
 
-// fewerSteps tries to remove ranges of steps: halves, then quarters, and so on down to single
+// dropSteps tries to remove ranges of steps: halves, then quarters, and so on down to single
 // steps.
-func (s *shrinker) fewerSteps() {
+func (s *shrinker) dropSteps() {
 	for part := max(1, len(s.best.Steps)/2); ; part /= 2 {
 		for from := 0; from < len(s.best.Steps); {
 			to := min(from+part, len(s.best.Steps))
 			before := len(s.best.Steps)
-			ok := s.alterWith(4, func(p *Plan) {
+			ok := s.tryChangeWith(4, func(p *Plan) {
 				p.drop(func(i int) bool { return i >= from && i < to })
 			})
 			if !ok || len(s.best.Steps) == before {
@@ -232,7 +235,7 @@ func (p *Plan) drop(dropped func(i int) bool) {
 	for i, x := range p.Steps {
 		if !dropped(i) {
 			kept = append(kept, x)
-		} else if p.Recovers && x.Text == calm && p.chancy() {
+		} else if p.Recovers && x.Text == reliableNetworkStep && p.hasRandomFaults() {
 			kept = append(kept, x)
 		} else if p.Recovers && x.heals() {
 			ends = append(ends, x)
@@ -247,20 +250,20 @@ func (p *Plan) drop(dropped func(i int) bool) {
 	p.sort()
 }
 
-// chancy reports whether the network randomly loses or duplicates messages.
-func (p *Plan) chancy() bool {
+// hasRandomFaults reports whether the network randomly loses or duplicates messages.
+func (p *Plan) hasRandomFaults() bool {
 	return slices.ContainsFunc(p.World, func(o Option) bool {
 		return strings.Contains(o.Line, " loss ") || strings.Contains(o.Line, " duplicate ")
 	})
 }
 
-// endedBy maps each kind of step that ends faults to the kinds of faults that it ends.
-var endedBy = map[string][]string{"heal": {"cut", "partition", "topology"}, "mend": {"cut"},
+// faultsEndedBy maps each kind of step that ends faults to the kinds of faults that it ends.
+var faultsEndedBy = map[string][]string{"heal": {"cut", "partition", "topology"}, "mend": {"cut"},
 	"resume": {"pause"}, "restart": {"crash", "wipe"}, "disk behaves": {"disk sync"},
 	"clock steady": {"clock rate"}}
 
 // heals reports whether a step ends faults.
-func (x *Step) heals() bool { return endedBy[x.kind()] != nil }
+func (x *Step) heals() bool { return faultsEndedBy[x.kind()] != nil }
 
 // needed reports whether x must stay in the plan, because it ends a fault that one of the given
 // steps causes. A step that restores links is not needed if a later `heal` restores them anyway.
@@ -272,35 +275,35 @@ func (x *Step) needed(steps []Step) bool {
 		return false
 	}
 	for i := range steps {
-		if !slices.Contains(endedBy[x.kind()], steps[i].kind()) {
+		if !slices.Contains(faultsEndedBy[x.kind()], steps[i].kind()) {
 			continue
 		}
 		if link || mentions(steps[i].Text, "leader") ||
-			mentions(steps[i].Text, nodeName.FindString(x.Text)) {
+			mentions(steps[i].Text, nodeNamePattern.FindString(x.Text)) {
 			return true
 		}
 	}
 	return false
 }
 
-// fewerNodes leaves out clients and servers, with every step that names them.
-func (s *shrinker) fewerNodes() {
+// dropNodes leaves out clients and servers, with every step that names them.
+func (s *shrinker) dropNodes() {
 	for i := len(s.best.Clients) - 1; i >= 0 && len(s.best.Clients) > 1; i-- {
-		s.alterWith(2, func(p *Plan) {
+		s.tryChangeWith(2, func(p *Plan) {
 			p.dropNode(client(p.Clients[i]))
 			p.Clients = slices.Delete(p.Clients, i, i+1)
 		})
 	}
-	for n := s.best.all(); n >= 1; n-- {
+	for n := s.best.serverCount(); n >= 1; n-- {
 		if n <= s.best.Servers && s.best.Servers == 1 {
 			break
 		}
-		s.alterWith(3, func(p *Plan) { p.dropServer(n) })
+		s.tryChangeWith(3, func(p *Plan) { p.dropServer(n) })
 	}
 }
 
-// nodeName matches the name of a server or client.
-var nodeName = regexp.MustCompile(`\b[SC][0-9]+\b`)
+// nodeNamePattern matches the name of a server or client.
+var nodeNamePattern = regexp.MustCompile(`\b[SC][0-9]+\b`)
 
 // dropServer removes server n, and renumbers the servers after it.
 func (p *Plan) dropServer(n int) {
@@ -311,7 +314,7 @@ func (p *Plan) dropServer(n int) {
 		p.Spares--
 	}
 	rename := func(line string) string {
-		return nodeName.ReplaceAllStringFunc(line, func(name string) string {
+		return nodeNamePattern.ReplaceAllStringFunc(line, func(name string) string {
 			if i, _ := strconv.Atoi(name[1:]); name[0] == 'S' && i > n {
 				return server(i - 1)
 			}
@@ -328,21 +331,21 @@ func (p *Plan) dropServer(n int) {
 
 // dropNode removes a node from every list, and removes the steps and header lines that need it.
 func (p *Plan) dropNode(name string) {
-	p.Steps = slices.DeleteFunc(p.Steps, func(x Step) bool { return !x.without(name) })
+	p.Steps = slices.DeleteFunc(p.Steps, func(x Step) bool { return !x.removeNode(name) })
 	for i := range p.Steps {
-		p.Steps[i].Text = without(p.Steps[i].Text, name)
+		p.Steps[i].Text = withoutNode(p.Steps[i].Text, name)
 	}
 	p.World = slices.DeleteFunc(p.World, func(o Option) bool { return mentions(o.Line, name) })
 }
 
 func mentions(line, name string) bool { return slices.Contains(strings.Fields(line), name) }
 
-// without reports whether the step still makes sense after the named node is removed from it.
-func (x *Step) without(name string) bool {
+// removeNode reports whether the step still makes sense after the named node is removed from it.
+func (x *Step) removeNode(name string) bool {
 	if !mentions(x.Text, name) {
 		return true
 	}
-	rest := without(x.Text, name)
+	rest := withoutNode(x.Text, name)
 	switch verb, _, _ := strings.Cut(x.Text, " "); verb {
 	case "partition":
 		return strings.Contains(rest, "|")
@@ -351,16 +354,17 @@ func (x *Step) without(name string) bool {
 	case "topology":
 		return len(strings.Fields(rest)) > 3
 	case "clock":
-		return nodeName.MatchString(rest)
+		return nodeNamePattern.MatchString(rest)
 	case "cut", "mend", "deliver":
 		from, to, _ := strings.Cut(rest, "->")
-		return nodeName.MatchString(from) && nodeName.MatchString(to)
+		return nodeNamePattern.MatchString(from) && nodeNamePattern.MatchString(to)
 	}
 	return false
 }
 
-// without removes a node's name from a line, along with any side of a partition that becomes empty.
-func without(line, name string) string {
+// withoutNode removes a node's name from a line, along with any side of a partition that becomes
+// empty.
+func withoutNode(line, name string) string {
 	words := slices.DeleteFunc(strings.Fields(line), func(w string) bool { return w == name })
 	line = strings.Join(words, " ")
 	if verb, rest, _ := strings.Cut(line, " "); verb == "partition" {
@@ -374,33 +378,33 @@ func without(line, name string) string {
 	return line
 }
 
-// simplerWorld tries to remove each protocol option, to remove or simplify each header line, and to
-// remove each kind of random network fault.
-func (s *shrinker) simplerWorld() {
+// simplifyHeader tries to remove each protocol option, to remove or simplify each header line, and
+// to remove each kind of random network fault.
+func (s *shrinker) simplifyHeader() {
 	for _, option := range strings.Fields(s.best.Protocol)[1:] {
-		s.alterWith(1, func(p *Plan) {
+		s.tryChangeWith(1, func(p *Plan) {
 			p.Protocol = strings.Replace(p.Protocol, " "+option, "", 1)
 		})
 	}
 	for i := range s.best.World {
 		for _, simpler := range s.best.World[i].Simpler {
 			if s.best.World[i].Line == simpler ||
-				s.alterWith(1, func(p *Plan) { p.World[i].Line = simpler }) {
+				s.tryChangeWith(1, func(p *Plan) { p.World[i].Line = simpler }) {
 				break
 			}
 		}
-		for _, share := range shares.FindAllString(s.best.World[i].Line, -1) {
-			s.alterWith(2, func(p *Plan) {
+		for _, share := range randomFaultPattern.FindAllString(s.best.World[i].Line, -1) {
+			s.tryChangeWith(2, func(p *Plan) {
 				p.World[i].Line = strings.Replace(p.World[i].Line, share, "", 1)
 			})
 		}
 	}
 }
 
-var shares = regexp.MustCompile(` (loss|duplicate) [0-9]+%| reorder`)
+var randomFaultPattern = regexp.MustCompile(` (loss|duplicate) [0-9]+%| reorder`)
 
-// fewerCommands tries to remove commands from the steps that send several.
-func (s *shrinker) fewerCommands() {
+// dropCommands tries to remove commands from the steps that send several.
+func (s *shrinker) dropCommands() {
 	for i := range s.best.Steps {
 		for part := 32; part > 0; part /= 2 {
 			for from := 2; ; {
@@ -410,7 +414,7 @@ func (s *shrinker) fewerCommands() {
 					break
 				}
 				fewer := strings.Join(slices.Delete(words, from, to), " ")
-				if !s.alter(func(p *Plan) { p.Steps[i].Text = fewer }) {
+				if !s.tryChange(func(p *Plan) { p.Steps[i].Text = fewer }) {
 					from++
 				}
 			}
@@ -418,10 +422,10 @@ func (s *shrinker) fewerCommands() {
 	}
 }
 
-// shorterTimes tries to end the run earlier, and to shorten the gaps between steps.
-func (s *shrinker) shorterTimes() {
+// shortenTimes tries to end the run earlier, and to shorten the gaps between steps.
+func (s *shrinker) shortenTimes() {
 	for _, by := range []Millis{2, 4, 10} {
-		s.alter(func(p *Plan) {
+		s.tryChange(func(p *Plan) {
 			p.Until = max(p.minUntil(), p.Until-p.Until/by)
 		})
 	}
@@ -432,7 +436,7 @@ func (s *shrinker) shorterTimes() {
 		}
 		gap := s.best.Steps[i].At - before
 		for _, less := range []Millis{gap, gap / 2} {
-			if less > 0 && s.alter(func(p *Plan) { p.advance(i, less) }) {
+			if less > 0 && s.tryChange(func(p *Plan) { p.shiftEarlier(i, less) }) {
 				break
 			}
 		}
@@ -451,8 +455,8 @@ func (p *Plan) minUntil() Millis {
 	return last + 1
 }
 
-// advance moves step i and all later steps earlier by the given time.
-func (p *Plan) advance(i int, by Millis) {
+// shiftEarlier moves step i and all later steps earlier by the given time.
+func (p *Plan) shiftEarlier(i int, by Millis) {
 	for ; i < len(p.Steps); i++ {
 		p.Steps[i].At -= by
 	}

@@ -19,7 +19,7 @@ func TestTwoMachinesAndAWitnessAreSafeAndRecover(t *testing.T) {
 
 // The recovery check relies on such a witness while a replica stays down.
 func TestWitnessThatKeepsAllVotesHasSpaceForTheLargestCommands(t *testing.T) {
-	keep, err := strconv.Atoi(keepsAll)
+	keep, err := strconv.Atoi(keepAllBytes)
 	require.NoError(t, err)
 	const commands = 500 // more than any plan sends
 	require.Greater(t, keep, commands*scenario.MaxCommandBytes)

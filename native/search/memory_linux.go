@@ -6,8 +6,8 @@ import (
 	"unsafe"
 )
 
-// hugeBytes is the minimum size of an allocation that uses 2 MB huge pages.
-const hugeBytes = 4 << 20
+// minHugePageAlloc is the minimum size of an allocation that uses 2 MB huge pages.
+const minHugePageAlloc = 4 << 20
 
 // spareBytes limits the capacity that is reserved for a hash table to grow into, because the kernel
 // may refuse to overcommit memory. A large table always gets enough capacity to double once, even
@@ -26,11 +26,11 @@ type memory struct{}
 // large enough for huge pages. Each shard of the state set asks for a sixteenth of its current
 // size, so such an allocation doubles the shard's storage.
 func (memory) States(words int) []uint64 {
-	if 8*16*words >= hugeBytes {
+	if 8*16*words >= minHugePageAlloc {
 		words *= 16
 	}
 	piece := make([]uint64, words)
-	advise(unsafe.Pointer(unsafe.SliceData(piece)), 8*words)
+	adviseHugePages(unsafe.Pointer(unsafe.SliceData(piece)), 8*words)
 	return piece
 }
 
@@ -38,21 +38,21 @@ func (memory) States(words int) []uint64 {
 // memory to the system, because old tables would otherwise increase the memory in use by about 50%.
 func (memory) Table(slots int) []uint32 {
 	room := slots
-	if 4*slots >= hugeBytes {
+	if 4*slots >= minHugePageAlloc {
 		room = min(16*slots, max(2*slots, spareBytes/4))
 		debug.FreeOSMemory()
 	}
 	piece := make([]uint32, slots, room)
-	advise(unsafe.Pointer(unsafe.SliceData(piece)), 4*room)
+	adviseHugePages(unsafe.Pointer(unsafe.SliceData(piece)), 4*room)
 	return piece
 }
 
-// advise requests huge pages for a large allocation. It ignores errors, because a refusal only
-// makes the search slower.
-func advise(piece unsafe.Pointer, bytes int) {
+// adviseHugePages requests huge pages for a large allocation. It ignores errors, because a refusal
+// only makes the search slower.
+func adviseHugePages(piece unsafe.Pointer, bytes int) {
 	page := uintptr(syscall.Getpagesize())
 	skip := -uintptr(piece) & (page - 1)
-	if bytes >= hugeBytes {
+	if bytes >= minHugePageAlloc {
 		whole := unsafe.Slice((*byte)(piece), bytes)[skip:]
 		_ = syscall.Madvise(whole[:len(whole)&^int(page-1)], syscall.MADV_HUGEPAGE)
 	}

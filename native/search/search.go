@@ -26,10 +26,11 @@ func Run(
 ) error {
 	s.Keep(memory{})
 	others := s.Share(workers) - 1
-	p := pool{search: s, begin: make(chan struct{}, others), done: make(chan struct{}, others)}
+	p := workerPool{search: s, begin: make(chan struct{}, others),
+		done: make(chan struct{}, others)}
 	// Spin only if each worker has its own processor, or spinning would slow down the busy workers.
 	if others < runtime.GOMAXPROCS(0) {
-		p.spins = spins
+		p.spins = maxSpins
 	}
 	for other := range others {
 		go p.work(other + 1)
@@ -45,26 +46,27 @@ func Run(
 		if tasks == 0 {
 			return nil
 		}
-		p.do(tasks)
+		p.runPhase(tasks)
 	}
 	return ctx.Err()
 }
 
-// A pool is the group of goroutines that run a search. The goroutine that called Run is worker 0.
-type pool struct {
-	search *explore.Search
-	begin  chan struct{} // each token starts one worker on the current phase; closed at the end
-	done   chan struct{} // a worker sends a token when no tasks are left
-	spins  int           // how many times a worker polls for a token before it blocks
-	tasks  int64         // number of tasks in the current phase
-	next   atomic.Int64  // the next unclaimed task
+// A workerPool is the group of goroutines that run a search. The goroutine that called Run is
+// worker 0.
+type workerPool struct {
+	search   *explore.Search
+	begin    chan struct{} // each token starts one worker on the current phase; closed at the end
+	done     chan struct{} // a worker sends a token when no tasks are left
+	spins    int           // how many times a worker polls for a token before it blocks
+	tasks    int64         // number of tasks in the current phase
+	nextTask atomic.Int64  // the next unclaimed task
 }
 
-// do runs all tasks of one phase. It uses no more workers than tasks, so a phase with a single task
-// wakes no other goroutine.
-func (p *pool) do(tasks int) {
+// runPhase runs all tasks of one phase. It uses no more workers than tasks, so a phase with a
+// single task wakes no other goroutine.
+func (p *workerPool) runPhase(tasks int) {
 	p.tasks = int64(tasks)
-	p.next.Store(0)
+	p.nextTask.Store(0)
 	others := min(cap(p.begin), tasks-1)
 	for range others {
 		p.begin <- struct{}{}
@@ -76,20 +78,20 @@ func (p *pool) do(tasks int) {
 }
 
 // work is the main loop of every worker except worker 0.
-func (p *pool) work(worker int) {
+func (p *workerPool) work(worker int) {
 	for p.receive(p.begin) {
 		p.takeTasks(worker)
 		p.done <- struct{}{}
 	}
 }
 
-// spins is how many times a worker polls for work before it blocks. Polling that often takes a few
-// times as long as waking a goroutine, and the next phase of the search usually starts before the
-// polling ends.
-const spins = 50_000
+// maxSpins is how many times a worker polls for work before it blocks. Polling that often takes a
+// few times as long as waking a goroutine, and the next phase of the search usually starts before
+// the polling ends.
+const maxSpins = 50_000
 
 // receive waits for a token, and reports false if the channel is closed.
-func (p *pool) receive(tokens chan struct{}) (ok bool) {
+func (p *workerPool) receive(tokens chan struct{}) (ok bool) {
 	for range p.spins {
 		select {
 		case _, ok = <-tokens:
@@ -102,9 +104,9 @@ func (p *pool) receive(tokens chan struct{}) (ok bool) {
 }
 
 // takeTasks runs tasks until none are left.
-func (p *pool) takeTasks(worker int) {
+func (p *workerPool) takeTasks(worker int) {
 	for {
-		task := p.next.Add(1) - 1
+		task := p.nextTask.Add(1) - 1
 		if task >= p.tasks {
 			return
 		}

@@ -72,15 +72,15 @@ func TestLimitsStopParallelAndSerialSearchAtTheSameState(t *testing.T) {
 func TestCanceledSearchKeepsItsResults(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := explore.New(paxos(4, models.Sound), explore.Limits{})
-	told := 0
+	reported := 0
 	err := search.Run(ctx, s, 2, func(r explore.Result) {
-		told++
+		reported++
 		require.Positive(t, r.Distinct)
 		require.Positive(t, r.Depth)
 		cancel()
 	})
 	require.ErrorIs(t, err, context.Canceled)
-	require.Equal(t, 1, told)
+	require.Equal(t, 1, reported)
 	require.Positive(t, s.Result().Distinct)
 	require.Positive(t, s.Result().Frontier)
 }

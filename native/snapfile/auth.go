@@ -111,8 +111,8 @@ func (a *accounts) readRole(name, value []byte) error {
 	return nil
 }
 
-// accounts loads the users and roles into the store.
-func (l *loader) accounts() error {
+// loadAccounts loads the users and roles into the store.
+func (l *loader) loadAccounts() error {
 	a := accounts{Revision: 1}
 	if err := errors.Join(l.db.Pairs(authBucket, a.readSetting),
 		l.db.Pairs(usersBucket, a.readUser), l.db.Pairs(rolesBucket, a.readRole)); err != nil {

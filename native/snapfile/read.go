@@ -61,10 +61,10 @@ func Read(r io.ReaderAt, size int64, o Options, b *kv.Builder) (*kv.Store, *Cont
 	if !summed && !o.SkipHashCheck {
 		return nil, nil, ErrNoSum
 	}
-	c := &counting{r: r, total: size, report: o.Progress}
+	c := &progressReader{r: r, total: size, report: o.Progress}
 	if !o.SkipHashCheck {
 		c.total *= 2
-		if err := checkSum(c, size); err != nil {
+		if err := verifyChecksum(c, size); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -77,7 +77,7 @@ func Read(r io.ReaderAt, size int64, o Options, b *kv.Builder) (*kv.Store, *Cont
 	return s, l.contents, err
 }
 
-func checkSum(r io.ReaderAt, size int64) error {
+func verifyChecksum(r io.ReaderAt, size int64) error {
 	sum, want := sha256.New(), make([]byte, sha256.Size)
 	if _, err := io.CopyBuffer(struct{ io.Writer }{sum}, io.NewSectionReader(r, 0, size),
 		make([]byte, 1<<20)); err != nil {
@@ -92,14 +92,14 @@ func checkSum(r io.ReaderAt, size int64) error {
 	return nil
 }
 
-// counting is an io.ReaderAt that reports progress as it reads.
-type counting struct {
+// progressReader is an io.ReaderAt that reports progress as it reads.
+type progressReader struct {
 	r           io.ReaderAt
 	done, total int64
 	report      func(float64)
 }
 
-func (c *counting) ReadAt(b []byte, at int64) (int, error) {
+func (c *progressReader) ReadAt(b []byte, at int64) (int, error) {
 	n, err := c.r.ReadAt(b, at)
 	const step = 4 << 20
 	before := c.done
@@ -127,7 +127,7 @@ func (l *loader) load(o *Options) (*kv.Store, error) {
 	for _, b := range [...]struct {
 		name  string
 		visit func(key, value []byte) error
-	}{{metaBucket, l.meta}, {leaseBucket, l.lease}, {keyBucket, l.version}} {
+	}{{metaBucket, l.loadMeta}, {leaseBucket, l.loadLease}, {keyBucket, l.loadVersion}} {
 		if err := l.db.Pairs(b.name, b.visit); err != nil {
 			return nil, err
 		}
@@ -136,28 +136,29 @@ func (l *loader) load(o *Options) (*kv.Store, error) {
 	if o.MarkCompacted {
 		l.b.Compact(revision)
 	}
-	if err := l.accounts(); err != nil {
+	if err := l.loadAccounts(); err != nil {
 		return nil, err
 	}
 	s, unleased := l.b.Store(revision)
 	l.contents.Store = s.Stats()
 	if unleased > 0 {
-		l.leaveOut("%d pairs referred to an expired lease, and are kept without a lease", unleased)
+		l.noteOmitted("%d pairs referred to an expired lease, and are kept without a lease",
+			unleased)
 	}
 	return s, nil
 }
 
-func (l *loader) leaveOut(format string, args ...any) {
+func (l *loader) noteOmitted(format string, args ...any) {
 	l.contents.LeftOut = append(l.contents.LeftOut, fmt.Sprintf(format, args...))
 }
 
-func (l *loader) meta(key, value []byte) error {
+func (l *loader) loadMeta(key, value []byte) error {
 	switch string(key) {
 	case storageVersion:
 		l.contents.Version = string(value)
 	case finishedCompact, scheduledCompact:
 		// A scheduled compaction already applies to readers, even if etcd had not finished it.
-		at, _, err := parsePlace(value)
+		at, _, err := parseRevisionKey(value)
 		if err != nil {
 			return fmt.Errorf("%s: %w", key, err)
 		}
@@ -166,7 +167,7 @@ func (l *loader) meta(key, value []byte) error {
 	return nil
 }
 
-func (l *loader) lease(_, value []byte) error {
+func (l *loader) loadLease(_, value []byte) error {
 	lease, err := parseLease(value)
 	if err != nil {
 		return fmt.Errorf("a lease: %w", err)
@@ -177,8 +178,8 @@ func (l *loader) lease(_, value []byte) error {
 	return nil
 }
 
-func (l *loader) version(place, value []byte) error {
-	at, deleted, err := parsePlace(place)
+func (l *loader) loadVersion(place, value []byte) error {
+	at, deleted, err := parseRevisionKey(place)
 	if err != nil {
 		return err
 	}

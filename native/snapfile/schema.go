@@ -35,38 +35,38 @@ const (
 const Version = "3.6.0"
 
 const (
-	placeBytes = 8 + 1 + 8
-	deletion   = 't'
+	revisionKeyBytes = 8 + 1 + 8
+	tombstoneMark    = 't'
 )
 
-// appendPlace appends the database key under which etcd stores the version written at the given
-// position.
-func appendPlace(dst []byte, at kv.Position, deleted bool) []byte {
+// appendRevisionKey appends the database key under which etcd stores the version written at the
+// given position.
+func appendRevisionKey(dst []byte, at kv.Position, deleted bool) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(at.Revision))
 	dst = append(dst, '_')
 	dst = binary.BigEndian.AppendUint64(dst, uint64(at.Sub))
 	if deleted {
-		dst = append(dst, deletion)
+		dst = append(dst, tombstoneMark)
 	}
 	return dst
 }
 
-// errPlace deliberately omits the invalid bytes, because they might be a user's private data.
-var errPlace = errors.New("the file is damaged: it contains an invalid revision")
+// errRevisionKey deliberately omits the invalid bytes, because they might be a user's private data.
+var errRevisionKey = errors.New("the file is damaged: it contains an invalid revision")
 
-// mostRevision is the highest revision accepted. It leaves space to bump the revision and keep
+// maxRevision is the highest revision accepted. It leaves space to bump the revision and keep
 // counting without overflow. No real history comes close to it.
-const mostRevision = 1 << 61
+const maxRevision = 1 << 61
 
-// parsePlace decodes a key that appendPlace has encoded.
-func parsePlace(b []byte) (at kv.Position, deleted bool, err error) {
-	deleted = len(b) == placeBytes+1 && b[placeBytes] == deletion
-	if len(b) != placeBytes && !deleted || b[8] != '_' {
-		return at, false, errPlace
+// parseRevisionKey decodes a key that appendRevisionKey has encoded.
+func parseRevisionKey(b []byte) (at kv.Position, deleted bool, err error) {
+	deleted = len(b) == revisionKeyBytes+1 && b[revisionKeyBytes] == tombstoneMark
+	if len(b) != revisionKeyBytes && !deleted || b[8] != '_' {
+		return at, false, errRevisionKey
 	}
 	main, sub := binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[9:])
-	if main > mostRevision || sub > math.MaxInt64 {
-		return at, false, errPlace
+	if main > maxRevision || sub > math.MaxInt64 {
+		return at, false, errRevisionKey
 	}
 	return kv.Position{Revision: int64(main), Sub: int64(sub)}, deleted, nil
 }

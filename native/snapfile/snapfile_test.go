@@ -29,8 +29,8 @@ func put(key, value string, lease int64) kv.Request {
 		Lease: lease}}
 }
 
-// lived returns a store with every kind of data that a file can hold.
-func lived(t testing.TB) *kv.Store {
+// populatedStore returns a store with every kind of data that a file can hold.
+func populatedStore(t testing.TB) *kv.Store {
 	s := kv.New(kv.Limits{})
 	for _, id := range []int64{300, -5, 7} {
 		apply(t, s, kv.Request{Op: kv.OpLeaseGrant, Lease: kv.Lease{ID: id, TTL: 60 + id%7}})
@@ -68,7 +68,7 @@ func answers(s *kv.Store, revision int64) []byte {
 }
 
 func TestStoreRoundTripsThroughASnapshotFile(t *testing.T) {
-	s := lived(t)
+	s := populatedStore(t)
 	file := saved(t, s)
 	again, held, err := read(file, Options{})
 	require.NoError(t, err)
@@ -151,7 +151,7 @@ func unzipped(t testing.TB, name string) []byte {
 }
 
 func TestRevisionCanBeBumpedAndMarkedCompacted(t *testing.T) {
-	s := lived(t)
+	s := populatedStore(t)
 	revision := s.Stats().Revision
 	raised, _, err := read(saved(t, s), Options{BumpRevision: 1_000_000, MarkCompacted: true})
 	require.NoError(t, err)
@@ -168,7 +168,7 @@ func TestRevisionCanBeBumpedAndMarkedCompacted(t *testing.T) {
 }
 
 func TestInvalidSnapshotFileIsRefused(t *testing.T) {
-	sound := saved(t, lived(t))
+	sound := saved(t, populatedStore(t))
 	sealed := func(buckets ...bolt.Bucket) []byte {
 		f, err := bolt.NewFile(buckets)
 		require.NoError(t, err)
@@ -183,8 +183,8 @@ func TestInvalidSnapshotFileIsRefused(t *testing.T) {
 			return put(key, value)
 		}}
 	}
-	place := appendPlace(nil, kv.Position{Revision: 5}, false)
-	last := appendPlace(nil, kv.Position{Revision: math.MaxInt64}, false)
+	place := appendRevisionKey(nil, kv.Position{Revision: 5}, false)
+	last := appendRevisionKey(nil, kv.Position{Revision: math.MaxInt64}, false)
 	damaged := bytes.Clone(sound)
 	damaged[len(damaged)/2]++
 	keys, compact := with(keyBucket, place, nil), []byte(finishedCompact)
@@ -194,7 +194,7 @@ func TestInvalidSnapshotFileIsRefused(t *testing.T) {
 		"does not end with a SHA-256": nil,
 		bolt.ErrNotBolt.Error():       make([]byte, 512+32),
 		ErrNotEtcd.Error():            sealed(with("other", place, place)),
-		errPlace.Error():              sealed(with(keyBucket, []byte("x"), nil)),
+		errRevisionKey.Error():        sealed(with(keyBucket, []byte("x"), nil)),
 		"invalid revision":            sealed(with(keyBucket, last, nil)),
 		"CompactRev: the file is dam": sealed(keys, with(metaBucket, compact, last)),
 		"revision 5":                  sealed(with(keyBucket, place, []byte("\xff"))),

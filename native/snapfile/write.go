@@ -77,7 +77,7 @@ func (c *content) putVersions(put func(key, value []byte) error) (err error) {
 		if _, err = pair.MarshalToSizedBuffer(value); err != nil {
 			return err
 		}
-		place = appendPlace(place[:0], at, e.Delete)
+		place = appendRevisionKey(place[:0], at, e.Delete)
 		if err = put(place, value); err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func (c *content) putLeases(put func(key, value []byte) error) error {
 
 func (c *content) putMeta(put func(key, value []byte) error) error {
 	if c.compacted >= 0 {
-		rev := appendPlace(nil, kv.Position{Revision: c.compacted}, false)
+		rev := appendRevisionKey(nil, kv.Position{Revision: c.compacted}, false)
 		for _, key := range [...]string{finishedCompact, scheduledCompact} {
 			if err := put([]byte(key), rev); err != nil {
 				return err

@@ -7,23 +7,23 @@ import (
 	"strings"
 )
 
-// hosts lists the host names under which the page may be requested, in lower case and without
-// ports.
+// allowedHosts lists the host names under which the page may be requested, in lower case and
+// without ports.
 //
 // The list guards against DNS rebinding, in which an attacker points a web page's host name at this
 // server so that the browser lets the page read its responses. Only the name matters for that
 // attack, so the port is ignored, and may belong to a tunnel or proxy. IP addresses and localhost
 // cannot be rebound, and are always allowed.
-type hosts []string
+type allowedHosts []string
 
-func (o *Options) hosts() (out hosts) {
+func (o *Options) allowedHosts() (out allowedHosts) {
 	for _, host := range append([]string{o.Address}, o.Hosts...) {
 		out = append(out, hostName(host))
 	}
 	return out
 }
 
-func (h hosts) has(host string) bool {
+func (h allowedHosts) has(host string) bool {
 	name := hostName(host)
 	return name == "localhost" || strings.HasSuffix(name, ".localhost") ||
 		net.ParseIP(name) != nil ||
@@ -36,10 +36,10 @@ func hostName(host string) string {
 	return strings.ToLower(strings.TrimSuffix(name, "."))
 }
 
-// public reports whether a path is served under any host name. Monitoring systems and load
+// isPublicPath reports whether a path is served under any host name. Monitoring systems and load
 // balancers use names that a node cannot know. A foreign web page that reads these paths sees
 // counters and states, but no keys or values, and cannot change anything.
-func public(path string) bool {
+func isPublicPath(path string) bool {
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	switch first {
 	case "health", "healthz", "livez", "readyz", "version", "metrics":

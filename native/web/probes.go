@@ -23,77 +23,77 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-// probeWait is the timeout of a health check's read, as in etcd.
-const probeWait = 7 * time.Second
+// probeTimeout is the timeout of a health check's read, as in etcd.
+const probeTimeout = 7 * time.Second
 
 // ProbeServer returns an http.Server for the client port. It serves the monitoring endpoints that
 // etcd has on that port, the JSON gateway and /kv, but not the page.
 func ProbeServer(o Options) *http.Server {
 	mux := http.NewServeMux()
-	o.probes(mux)
+	o.registerProbes(mux)
 	if o.Gateway != nil {
 		// Serves the etcd API as JSON over HTTP.
 		mux.Handle("/v3/", o.Gateway)
 		// Serves the same API under the prefix that older etcd clients use.
 		mux.Handle("/v3beta/", o.Gateway)
 	}
-	o.pipeline(mux)
-	return server(mux)
+	o.registerPipeline(mux)
+	return newServer(mux)
 }
 
-// probes registers the monitoring endpoints: those that etcd has, and /healthz. In this package,
-// the comment above each route is its description in the manual; see `make reference`.
-func (o *Options) probes(mux *http.ServeMux) {
+// registerProbes registers the monitoring endpoints: those that etcd has, and /healthz. In this
+// package, the comment above each route is its description in the manual; see `make reference`.
+func (o *Options) registerProbes(mux *http.ServeMux) {
 	// Returns 200 and the leader's number if this node can serve clients. Returns 503 and the
 	// reasons if it knows no leader, is catching up, has a stalled or full disk, has a store that
 	// differs from the others, was removed, or has no free client connections.
-	mux.HandleFunc("GET /healthz", o.healthz)
+	mux.HandleFunc("GET /healthz", o.serveHealthz)
 	// Reports health as JSON, as etcd does. With `?serializable=true`, it checks only this node and
 	// does not need a leader.
-	mux.HandleFunc("GET /health", o.health)
+	mux.HandleFunc("GET /health", o.serveHealth)
 	// Returns 200 unless the disk has stalled or the node has stopped working. Use it as a liveness
 	// probe. It does not fail while the node is catching up or its disk is full.
-	mux.HandleFunc("GET /livez", o.checks("/livez", o.alive()))
+	mux.HandleFunc("GET /livez", o.checksHandler("/livez", o.livenessChecks()))
 	// Runs one of the liveness checks.
-	mux.HandleFunc("GET /livez/{check}", o.checks("/livez", o.alive()))
+	mux.HandleFunc("GET /livez/{check}", o.checksHandler("/livez", o.livenessChecks()))
 	// Returns 200 if clients can be sent to this node. `?verbose` lists the checks, and
 	// `?exclude=non_learner` skips the named check.
-	mux.HandleFunc("GET /readyz", o.checks("/readyz", o.ready()))
+	mux.HandleFunc("GET /readyz", o.checksHandler("/readyz", o.readinessChecks()))
 	// Runs one of the readiness checks.
-	mux.HandleFunc("GET /readyz/{check}", o.checks("/readyz", o.ready()))
+	mux.HandleFunc("GET /readyz/{check}", o.checksHandler("/readyz", o.readinessChecks()))
 	// Returns the version of the etcd API and the release of Synod, as JSON.
-	mux.HandleFunc("GET /version", o.version)
+	mux.HandleFunc("GET /version", o.serveVersion)
 	// Returns the metrics in the Prometheus format.
-	mux.Handle("GET /metrics", o.metrics())
+	mux.Handle("GET /metrics", o.serveMetrics())
 }
 
-// healthz reports whether this node can serve clients.
-func (o *Options) healthz(w http.ResponseWriter, r *http.Request) {
-	s := o.status()
-	if err := o.checkRoom(r.Context()); err != nil {
+// serveHealthz reports whether this node can serve clients.
+func (o *Options) serveHealthz(w http.ResponseWriter, r *http.Request) {
+	s := o.serveStatus()
+	if err := o.checkSpace(r.Context()); err != nil {
 		s.Crowded, s.Troubles = true, append(slices.Clip(s.Troubles), err.Error())
 	}
 	s.WriteHealth(w, time.Now())
 }
 
-func (o *Options) checkRoom(context.Context) error {
+func (o *Options) checkSpace(context.Context) error {
 	if o.Crowded == nil {
 		return nil
 	}
 	return o.Crowded()
 }
 
-func (o *Options) status() *status.Status {
+func (o *Options) serveStatus() *status.Status {
 	s := o.Node.Status()
 	return &status.Status{Node: s.Node, Leader: s.Leader, Ready: s.Ready, Behind: s.Behind,
 		Stalled: s.Stalled, Full: s.Full, Updated: s.Updated, WrongStores: s.WrongStores,
 		Troubles: s.Troubles, Removed: s.Removed}
 }
 
-// health serves /health like etcd. The node is healthy if no alarm is active, apart from those
+// serveHealth serves /health like etcd. The node is healthy if no alarm is active, apart from those
 // named in ?exclude=, and a read succeeds. The read is linearizable unless ?serializable=true is
 // given.
-func (o *Options) health(w http.ResponseWriter, r *http.Request) {
+func (o *Options) serveHealth(w http.ResponseWriter, r *http.Request) {
 	answer := struct {
 		Health string `json:"health"`
 		Reason string `json:"reason"`
@@ -101,13 +101,13 @@ func (o *Options) health(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	local := query.Get("serializable") == "true"
 	s := o.Node.Status()
-	if alarm := alarmOf(&s, query["exclude"]); alarm != "" {
+	if alarm := activeAlarm(&s, query["exclude"]); alarm != "" {
 		answer.Health, answer.Reason = "false", "ALARM "+alarm
 	} else if !local && s.Leader == paxos.NoNode {
 		answer.Health, answer.Reason = "false", "RAFT NO LEADER"
-	} else if err := o.checkRoom(r.Context()); err != nil && !local {
+	} else if err := o.checkSpace(r.Context()); err != nil && !local {
 		answer.Health, answer.Reason = "false", err.Error()
-	} else if err := o.read(r.Context(), local); err != nil {
+	} else if err := o.testRead(r.Context(), local); err != nil {
 		answer.Health, answer.Reason = "false", "RANGE ERROR:"+err.Error()
 	}
 	code := http.StatusOK
@@ -117,8 +117,8 @@ func (o *Options) health(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, code, answer)
 }
 
-// alarmOf returns the name of an active alarm that is not excluded, or "" if there is none.
-func alarmOf(s *node.Status, excluded []string) string {
+// activeAlarm returns the name of an active alarm that is not excluded, or "" if there is none.
+func activeAlarm(s *node.Status, excluded []string) string {
 	switch a := s.Store.Alarms; {
 	case a.Corrupt != 0 && !slices.Contains(excluded, "CORRUPT"):
 		return "CORRUPT"
@@ -135,10 +135,10 @@ func writeJSON(w http.ResponseWriter, code int, v any) {
 	_ = json.NewEncoder(w).Encode(v) // it fails only if the client has gone
 }
 
-// read performs a test read, whose result is ignored. It fails immediately if the node's status
+// testRead performs a test read, whose result is ignored. It fails immediately if the node's status
 // shows that the read cannot succeed, because a health check that times out gives its caller no
 // reason.
-func (o *Options) read(ctx context.Context, local bool) error {
+func (o *Options) testRead(ctx context.Context, local bool) error {
 	command := kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
 		Range: kv.Range{Key: []byte("health"), Limit: 1, CountOnly: true}})
 	if local {
@@ -153,24 +153,25 @@ func (o *Options) read(ctx context.Context, local bool) error {
 	case s.Leader == paxos.NoNode:
 		return node.ErrNoLeader
 	}
-	ctx, cancel := context.WithTimeout(ctx, base.Stretch(probeWait, o.Node.ElectionTimeout()))
+	ctx, cancel := context.WithTimeout(ctx, base.Stretch(probeTimeout, o.Node.ElectionTimeout()))
 	defer cancel()
 	_, err := o.Node.Read(ctx, command)
 	return err
 }
 
-// check is one of the checks of /livez and /readyz. Checks that etcd also has use etcd's names.
-type check struct {
+// healthCheck is one of the checks of /livez and /readyz. Checks that etcd also has use etcd's
+// names.
+type healthCheck struct {
 	name string
 	run  func(context.Context) error
 }
 
-// alive returns the checks for /livez, which fail only if a restart might help. A node that is
-// catching up, has a full disk or has a diverged store counts as alive, because a restart would
-// only make it start over.
-func (o *Options) alive() []check {
-	return []check{{"serializable_read", func(ctx context.Context) error {
-		err := o.read(ctx, true)
+// livenessChecks returns the checks for /livez, which fail only if a restart might help. A node
+// that is catching up, has a full disk or has a diverged store counts as alive, because a restart
+// would only make it start over.
+func (o *Options) livenessChecks() []healthCheck {
+	return []healthCheck{{"serializable_read", func(ctx context.Context) error {
+		err := o.testRead(ctx, true)
 		if errors.Is(err, node.ErrNotReady) || errors.Is(err, node.ErrAstray) ||
 			errors.Is(err, node.ErrRemoved) {
 			return nil
@@ -180,7 +181,7 @@ func (o *Options) alive() []check {
 }
 
 func (o *Options) checkNotStalled(context.Context) error {
-	switch s := o.status(); {
+	switch s := o.serveStatus(); {
 	case s.Stalled:
 		return errors.New("the disk has stalled")
 	case s.LoopStalled(time.Now()):
@@ -189,9 +190,9 @@ func (o *Options) checkNotStalled(context.Context) error {
 	return nil
 }
 
-// ready returns the checks for /readyz, which pass if clients may be sent to this node.
-func (o *Options) ready() []check {
-	return []check{
+// readinessChecks returns the checks for /readyz, which pass if clients may be sent to this node.
+func (o *Options) readinessChecks() []healthCheck {
+	return []healthCheck{
 		{"data_corruption", func(context.Context) error {
 			switch s := o.Node.Status(); {
 			case s.Store.Alarms.Corrupt != 0:
@@ -201,8 +202,8 @@ func (o *Options) ready() []check {
 			}
 			return nil
 		}},
-		{"serializable_read", func(ctx context.Context) error { return o.read(ctx, true) }},
-		{"linearizable_read", func(ctx context.Context) error { return o.read(ctx, false) }},
+		{"serializable_read", func(ctx context.Context) error { return o.testRead(ctx, true) }},
+		{"linearizable_read", func(ctx context.Context) error { return o.testRead(ctx, false) }},
 		{"non_learner", func(context.Context) error {
 			if s := o.Node.Status(); !s.Votes {
 				return errors.New("this node does not vote")
@@ -210,9 +211,9 @@ func (o *Options) ready() []check {
 			return nil
 		}},
 		{"not_stalled", o.checkNotStalled},
-		{"connections", o.checkRoom},
+		{"connections", o.checkSpace},
 		{"caught_up", func(context.Context) error {
-			switch s := o.status(); {
+			switch s := o.serveStatus(); {
 			case s.Full:
 				return errors.New("the disk is full")
 			case s.Behind:
@@ -223,10 +224,10 @@ func (o *Options) ready() []check {
 	}
 }
 
-// checks returns a handler that runs the checks. It responds with "ok" or, if any check fails, with
-// the result of each. ?verbose always lists the results, ?exclude=NAME skips a check, and the path
-// may name a single check.
-func (o *Options) checks(path string, all []check) http.HandlerFunc {
+// checksHandler returns a handler that runs the checks. It responds with "ok" or, if any check
+// fails, with the result of each. ?verbose always lists the results, ?exclude=NAME skips a check,
+// and the path may name a single check.
+func (o *Options) checksHandler(path string, all []healthCheck) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		only, excluded := r.PathValue("check"), r.URL.Query()["exclude"]
 		var text strings.Builder
@@ -259,8 +260,8 @@ func (o *Options) checks(path string, all []check) http.HandlerFunc {
 	}
 }
 
-// version reports the emulated etcd version in etcd's fields, and this program's own version.
-func (o *Options) version(w http.ResponseWriter, _ *http.Request) {
+// serveVersion reports the emulated etcd version in etcd's fields, and this program's own version.
+func (o *Options) serveVersion(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, struct {
 		Server  string `json:"etcdserver"`
 		Cluster string `json:"etcdcluster"`
@@ -269,7 +270,7 @@ func (o *Options) version(w http.ResponseWriter, _ *http.Request) {
 	}{etcd.ServerVersion, etcd.APIVersion, etcd.APIVersion, version.Get().Version})
 }
 
-func (o *Options) metrics() http.Handler {
+func (o *Options) serveMetrics() http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(o.Node, prom.Collector(version.Get().Collect),
 		collectors.NewGoCollector(),

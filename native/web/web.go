@@ -85,9 +85,9 @@ type Options struct {
 }
 
 // Server returns an http.Server that serves Handler(o) with suitable timeouts.
-func Server(o Options) *http.Server { return server(Handler(o)) }
+func Server(o Options) *http.Server { return newServer(Handler(o)) }
 
-func server(h http.Handler) *http.Server {
+func newServer(h http.Handler) *http.Server {
 	return &http.Server{Handler: h, ReadHeaderTimeout: headerTimeout,
 		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: headerBytes}
@@ -97,12 +97,12 @@ func server(h http.Handler) *http.Server {
 func Handler(o Options) http.Handler {
 	mux := http.NewServeMux()
 	// Serves the playground, which shows this cluster.
-	mux.Handle("/", playground.Handler(playground.Options{Connect: o.origins(),
+	mux.Handle("/", playground.Handler(playground.Options{Connect: o.peerOrigins(),
 		PublicURL: o.PublicURL}))
 	// Returns the list of nodes, and the status and build of this node, as JSON.
-	mux.HandleFunc("GET /cluster.json", o.cluster)
-	o.probes(mux)
-	o.pipeline(mux)
+	mux.HandleFunc("GET /cluster.json", o.serveCluster)
+	o.registerProbes(mux)
+	o.registerPipeline(mux)
 	if o.Trace != nil {
 		// Streams this node's protocol events over a WebSocket, as one JSON object per line.
 		mux.Handle("GET /trace", o.Trace)
@@ -132,19 +132,20 @@ func Names(address string) []string {
 	return slices.Compact(names)
 }
 
-const unknownName = "this server does not accept that host name; allow it with " +
+const unknownHostText = "this server does not accept that host name; allow it with " +
 	"`synod serve --http-host NAME`"
 
 // guard refuses requests for unknown host names or without a required certificate. It also sets
 // headers that prevent other sites from embedding or reading the responses.
 func (o *Options) guard(next http.Handler) http.Handler {
-	known := o.hosts()
+	known := o.allowedHosts()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !o.AnyHost && !public(r.URL.Path) && !known.has(r.Host) {
-			http.Error(w, unknownName, http.StatusMisdirectedRequest)
+		if !o.AnyHost && !isPublicPath(r.URL.Path) && !known.has(r.Host) {
+			http.Error(w, unknownHostText, http.StatusMisdirectedRequest)
 			return
 		}
-		if o.Certificates && !public(r.URL.Path) && r.TLS != nil && len(r.TLS.VerifiedChains) == 0 {
+		if o.Certificates && !isPublicPath(r.URL.Path) && r.TLS != nil &&
+			len(r.TLS.VerifiedChains) == 0 {
 			http.Error(w, "a client certificate is required; `synod cert client NAME` creates "+
 				"one, which also works in browsers", http.StatusForbidden)
 			return
@@ -158,27 +159,27 @@ func (o *Options) guard(next http.Handler) http.Handler {
 	})
 }
 
-// origins returns the origins of the other nodes' traces, which the page may connect to in addition
-// to its own server.
-func (o *Options) origins() []string {
+// peerOrigins returns the origins of the other nodes' traces, which the page may connect to in
+// addition to its own server.
+func (o *Options) peerOrigins() []string {
 	var out []string
 	for _, address := range o.Peers {
-		out = append(out, o.webSocket(address))
+		out = append(out, o.webSocketOrigin(address))
 	}
 	slices.Sort(out)
 	return out
 }
 
-// webSocket returns the WebSocket origin of another node's listener.
-func (o *Options) webSocket(address string) string {
+// webSocketOrigin returns the WebSocket origin of another node's listener.
+func (o *Options) webSocketOrigin(address string) string {
 	if o.TLS {
 		return "wss://" + address
 	}
 	return "ws://" + address
 }
 
-// view is the content of /cluster.json.
-type view struct {
+// clusterView is the content of /cluster.json.
+type clusterView struct {
 	Nodes []viewNode `json:"nodes"`
 }
 
@@ -190,12 +191,12 @@ type viewNode struct {
 	Build  *version.Info   `json:"build,omitempty"`
 }
 
-// cluster serves /cluster.json, which lists the nodes and the URL of each one's trace. It lists
-// only the nodes that were configured at startup, because the page's content security policy allows
-// no others.
-func (o *Options) cluster(w http.ResponseWriter, _ *http.Request) {
+// serveCluster serves /cluster.json, which lists the nodes and the URL of each one's trace. It
+// lists only the nodes that were configured at startup, because the page's content security policy
+// allows no others.
+func (o *Options) serveCluster(w http.ResponseWriter, _ *http.Request) {
 	s, build := o.Node.Status(), version.Get()
-	v := view{Nodes: []viewNode{{
+	v := clusterView{Nodes: []viewNode{{
 		Name: strconv.Itoa(int(s.Node)), Trace: "trace", Status: s.AppendJSON(nil), Build: &build,
 	}}}
 	if o.Pipeline != nil {
@@ -204,7 +205,7 @@ func (o *Options) cluster(w http.ResponseWriter, _ *http.Request) {
 	for id, address := range o.Peers {
 		if id != s.Node {
 			v.Nodes = append(v.Nodes, viewNode{
-				Name: strconv.Itoa(int(id)), Trace: o.webSocket(address) + "/trace",
+				Name: strconv.Itoa(int(id)), Trace: o.webSocketOrigin(address) + "/trace",
 			})
 		}
 	}

@@ -49,7 +49,7 @@ func served(t *testing.T, change func(*node.Config)) string {
 		require.NoError(t, n.Close())
 	})
 	put := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("k"), Value: []byte(secret)}}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	_, err = n.Do(ctx, kv.AppendRequest(nil, &put))
 	require.NoError(t, err)
@@ -165,7 +165,7 @@ func TestMetricsCountNodeActivity(t *testing.T) {
 			strings.Contains(body, "synod_dropped_total{reason=\"replica_life\"} 0") &&
 			strings.Contains(body, "synod_refused_total{reason=\"full\"} 0") &&
 			strings.Contains(body, "synod_store_keys 1")
-	}, patience, 20*time.Millisecond)
+	}, testTimeout, 20*time.Millisecond)
 }
 
 func TestHealthReportsWhyANodeIsUnhealthy(t *testing.T) {
@@ -183,7 +183,7 @@ func TestHealthReportsWhyANodeIsUnhealthy(t *testing.T) {
 		code, _, body := ask(t, address, address, "/healthz")
 		return code == http.StatusServiceUnavailable &&
 			strings.Contains(body, "not bootstrapped yet") && strings.Contains(body, "not ready")
-	}, patience, 20*time.Millisecond)
+	}, testTimeout, 20*time.Millisecond)
 	began := time.Now()
 	for path, want := range map[string]string{
 		"/health":                   `503 {"health":"false","reason":"RAFT NO LEADER"}`,
@@ -202,12 +202,12 @@ func TestHealthReportsWhyANodeIsUnhealthy(t *testing.T) {
 
 func TestAlarmFailsTheHealthCheckUnlessExcluded(t *testing.T) {
 	var s node.Status
-	require.Empty(t, alarmOf(&s, nil))
+	require.Empty(t, activeAlarm(&s, nil))
 	s.Store.Alarms.NoSpace = 1 << 3
-	require.Equal(t, "NOSPACE", alarmOf(&s, []string{"CORRUPT"}))
-	require.Empty(t, alarmOf(&s, []string{"NOSPACE"}))
+	require.Equal(t, "NOSPACE", activeAlarm(&s, []string{"CORRUPT"}))
+	require.Empty(t, activeAlarm(&s, []string{"NOSPACE"}))
 	s.Store.Alarms.Corrupt = 1 << 2
-	require.Equal(t, "CORRUPT", alarmOf(&s, []string{"NOSPACE"}))
+	require.Equal(t, "CORRUPT", activeAlarm(&s, []string{"NOSPACE"}))
 }
 
 func TestHealthProbesAnswerAsEtcdDoes(t *testing.T) {
@@ -233,13 +233,13 @@ func TestHealthProbesAnswerAsEtcdDoes(t *testing.T) {
 	require.NotEmpty(t, version["synod"])
 }
 
-// patience is the timeout for expected events. It is generous because the machine may be busy.
-const patience = time.Minute
+// testTimeout is the timeout for expected events. It is generous because the machine may be busy.
+const testTimeout = time.Minute
 
 // watch reads /trace until enough returns true for the lines received so far.
 func watch(t *testing.T, address string, enough func(lines string) bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	c, err := wire.Dial(ctx, "ws://"+address+"/trace", wire.DialOptions{ReadLimit: 1 << 20})
 	// retry: a server with short timeouts may drop the handshake
@@ -336,5 +336,5 @@ func TestOnlyProbesAreServedWithoutAClientCertificate(t *testing.T) {
 		h.ServeHTTP(w, r)
 		require.Equal(t, s.code, w.Code, s.path)
 	}
-	require.Equal(t, []string{"wss://node2:2381"}, o.origins())
+	require.Equal(t, []string{"wss://node2:2381"}, o.peerOrigins())
 }

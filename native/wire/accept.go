@@ -11,13 +11,13 @@ import (
 
 // ServeHTTP accepts a connection from another node, and returns when the connection ends.
 func (t *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !t.countIn() {
-		t.count.full.Add(1)
+	if !t.acquireInbound() {
+		t.counters.full.Add(1)
 		http.Error(w, "too many connections, or the node is stopping",
 			http.StatusServiceUnavailable)
 		return
 	}
-	defer t.countOut()
+	defer t.releaseInbound()
 	c, err := Accept(w, r, AcceptOptions{ReadLimit: maxHelloBytes, Protocols: t.protocols})
 	if err != nil {
 		t.cfg.Logger.Info("cannot accept a peer connection", "remote", r.RemoteAddr, "why", err)
@@ -30,44 +30,44 @@ func (t *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer t.untrack(c)
 	for i := range t.peers {
 		if p := t.peers[i].Load(); p != nil && versionOf(c.protocol()) > firstVersion {
-			p.expect()
+			p.dialEagerly()
 		}
 	}
 	hello, ok := t.handshake(c, r.RemoteAddr)
 	if !ok {
 		return
 	}
-	defer t.forget(&hello, c)
+	defer t.unregisterInbound(&hello, c)
 	var beside sync.WaitGroup
-	beside.Go(func() { t.ping(c, hello.Purpose, func(time.Duration) {}) })
-	err = t.read(c, hello)
+	beside.Go(func() { t.pingLoop(c, hello.Purpose, func(time.Duration) {}) })
+	err = t.readLoop(c, hello)
 	c.cancel()
 	beside.Wait()
-	if said := (*ClosedError)(nil); errors.As(err, &said) && said.Code == CodeRefused {
-		t.count.rejected.Add(1)
+	if closeErr := (*ClosedError)(nil); errors.As(err, &closeErr) && closeErr.Code == CodeRefused {
+		t.counters.rejected.Add(1)
 	}
 	t.cfg.Logger.Info("peer disconnected", "peer", hello.Node, "remote", r.RemoteAddr, "why", err)
 }
 
-// countIn registers an inbound connection. It reports false if the limit is reached or this node no
-// longer accepts connections.
-func (t *Peers) countIn() bool {
+// acquireInbound registers an inbound connection. It reports false if the limit is reached or this
+// node no longer accepts connections.
+func (t *Peers) acquireInbound() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closing || t.withdrawn != "" || t.inboundCount == maxInbound {
+	if t.closing || t.withdrawReason != "" || t.inboundCount == maxInbound {
 		return false
 	}
 	t.inboundCount++
-	t.work.Add(1)
+	t.goroutines.Add(1)
 	return true
 }
 
-// countOut unregisters an inbound connection that countIn registered.
-func (t *Peers) countOut() {
+// releaseInbound unregisters an inbound connection that acquireInbound registered.
+func (t *Peers) releaseInbound() {
 	t.mu.Lock()
 	t.inboundCount--
 	t.mu.Unlock()
-	t.work.Done()
+	t.goroutines.Done()
 }
 
 // handshake performs the accepting side of the handshake.
@@ -84,10 +84,10 @@ func (t *Peers) handshake(c *Conn, remote string) (Hello, bool) {
 	mine.Version, mine.Purpose = hello.Version, hello.Purpose
 	hello.Certificate = c.certificate
 	if err == nil {
-		err = t.judge(&mine, &hello)
+		err = t.checkHello(&mine, &hello)
 	}
 	if err == nil {
-		err = t.admit(c, hello)
+		err = t.registerInbound(c, hello)
 	}
 	if err != nil {
 		t.refuse(c, remote, hello, err)
@@ -95,12 +95,12 @@ func (t *Peers) handshake(c *Conn, remote string) (Hello, bool) {
 	}
 	c.setReadLimit(t.maxFrame)
 	if err := c.Write(mine.AppendTo(nil), false); err != nil {
-		t.forget(&hello, c)
+		t.unregisterInbound(&hello, c)
 		return Hello{}, false
 	}
-	t.count.accepted.Add(1)
+	t.counters.accepted.Add(1)
 	if p := t.peers[hello.Node].Load(); p != nil {
-		p.noteCall()
+		p.noteInbound()
 	}
 	if t.cfg.OnHello != nil && hello.Purpose != ForBulk {
 		t.cfg.OnHello(hello)
@@ -108,8 +108,8 @@ func (t *Peers) handshake(c *Conn, remote string) (Hello, bool) {
 	return hello, true
 }
 
-// judge checks the peer's Hello, and returns an error if the peer must be refused.
-func (t *Peers) judge(mine, theirs *Hello) error {
+// checkHello checks the peer's Hello, and returns an error if the peer must be refused.
+func (t *Peers) checkHello(mine, theirs *Hello) error {
 	if err := mine.Check(theirs); err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (t *Peers) judge(mine, theirs *Hello) error {
 // node keeps redialing, so only a new reason is logged as a warning. Data that is not a Hello at
 // all, as from a port scan, never causes a warning.
 func (t *Peers) refuse(c *Conn, remote string, hello Hello, why error) {
-	t.count.refused.Add(1)
+	t.counters.refused.Add(1)
 	level := slog.LevelDebug
 	if errors.Is(why, errHello) {
 		level = slog.LevelInfo
@@ -153,16 +153,16 @@ func (t *Peers) isNewRefusal(node uint8, why string) bool {
 	return true
 }
 
-// admit registers c as the inbound connection of its node. A node that redials replaces its own old
-// connection. It cannot replace a connection from another disk or process, because two nodes would
-// then share one number.
-func (t *Peers) admit(c *Conn, hello Hello) error {
-	if err := t.claim(c, &hello, false); err != nil {
+// registerInbound registers c as the inbound connection of its node. A node that redials replaces
+// its own old connection. It cannot replace a connection from another disk or process, because two
+// nodes would then share one number.
+func (t *Peers) registerInbound(c *Conn, hello Hello) error {
+	if err := t.claimNode(c, &hello, false); err != nil {
 		return err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	name := inbound{hello.Node, hello.Purpose}
+	name := inboundKey{hello.Node, hello.Purpose}
 	// The peer redialed because it abandoned the old connection, which this end may not have
 	// noticed yet.
 	if old, found := t.inbound[name]; found {
@@ -173,19 +173,20 @@ func (t *Peers) admit(c *Conn, hello Hello) error {
 	return nil
 }
 
-// forget undoes admit, but keeps any newer connection that the node has made since.
-func (t *Peers) forget(hello *Hello, c *Conn) {
-	t.unclaim(hello.Node, c)
+// unregisterInbound undoes registerInbound, but keeps any newer connection that the node has made
+// since.
+func (t *Peers) unregisterInbound(hello *Hello, c *Conn) {
+	t.releaseClaim(hello.Node, c)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if name := (inbound{hello.Node, hello.Purpose}); t.inbound[name] == c {
+	if name := (inboundKey{hello.Node, hello.Purpose}); t.inbound[name] == c {
 		delete(t.inbound, name)
 	}
 }
 
-// read delivers the messages that arrive on a connection until it ends. An invalid frame closes the
-// connection, because after corruption the boundaries of later frames cannot be trusted.
-func (t *Peers) read(c *Conn, hello Hello) error {
+// readLoop delivers the messages that arrive on a connection until it ends. An invalid frame closes
+// the connection, because after corruption the boundaries of later frames cannot be trusted.
+func (t *Peers) readLoop(c *Conn, hello Hello) error {
 	defer c.cancel()
 	deliver := func(msg []byte) { t.cfg.Receive(hello.Node, hello.Life, msg) }
 	var buf []byte
@@ -193,8 +194,8 @@ func (t *Peers) read(c *Conn, hello Hello) error {
 		var text bool
 		var err error
 		if buf, text, err = c.Read(buf); err != nil {
-			if said := (*ClosedError)(nil); errors.As(err, &said) {
-				t.onClosed(said)
+			if closeErr := (*ClosedError)(nil); errors.As(err, &closeErr) {
+				t.onClosed(closeErr)
 			}
 			return err
 		}
@@ -203,14 +204,14 @@ func (t *Peers) read(c *Conn, hello Hello) error {
 			err = fmt.Errorf("%w: text message instead of binary", errFrame)
 		}
 		if err != nil {
-			t.count.garbage.Add(1)
+			t.counters.garbage.Add(1)
 			t.cfg.Logger.Warn("invalid frame from peer", "peer", hello.Node, "why", err)
 			c.Close(CodeGarbage, err.Error())
 			return err
 		}
-		t.count.frames.Add(1)
-		t.count.messages.Add(uint64(count))
-		t.count.bytes.Add(uint64(len(buf)))
+		t.counters.frames.Add(1)
+		t.counters.messages.Add(uint64(count))
+		t.counters.bytes.Add(uint64(len(buf)))
 		eachMessage(buf, deliver)
 		if t.cfg.OnFrame != nil {
 			t.cfg.OnFrame(hello.Purpose)
@@ -218,10 +219,10 @@ func (t *Peers) read(c *Conn, hello Hello) error {
 	}
 }
 
-// ping pings the peer periodically until the connection ends or a ping times out. On a data
+// pingLoop pings the peer periodically until the connection ends or a ping times out. On a data
 // connection the pong may be queued after a large message, so there any traffic also proves that
 // the peer is alive.
-func (t *Peers) ping(c *Conn, purpose Purpose, measured func(time.Duration)) error {
+func (t *Peers) pingLoop(c *Conn, purpose Purpose, measured func(time.Duration)) error {
 	every := time.NewTicker(t.cfg.PingEvery)
 	defer every.Stop()
 	for {

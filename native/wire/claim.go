@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// answerWait is how long a connected process has to answer a ping when another process claims the
-// same node number. It is also the longest delay for a node that reconnects after being killed.
+// claimPingTimeout is how long a connected process has to answer a ping when another process claims
+// the same node number. It is also the longest delay for a node that reconnects after being killed.
 // Two round trips are added, or a copy could displace a process that is merely far away.
-const answerWait = time.Second
+const claimPingTimeout = time.Second
 
-// claim records which disk and process currently use a node number, together with their connections
-// in both directions.
-type claim struct {
+// nodeClaim records which disk and process currently use a node number, together with their
+// connections in both directions.
+type nodeClaim struct {
 	disk        [16]byte
 	incarnation uint64
 	address     string // the address that the process advertises
@@ -31,25 +31,26 @@ func (e *duplicateError) Error() string {
 		e.node, e.address)
 }
 
-// claim registers a connection of a node, and ensures that only one process uses each node number:
+// claimNode registers a connection of a node, and ensures that only one process uses each node
+// number:
 //
 //   - A different disk would be a second node with the same number. It is refused unless
 //     Config.Prefers chooses it.
 //   - A different process with the same disk is either the restarted node or a second node running
 //     on a copy of the data directory, in which case two processes would share one vote. If the
 //     earlier process still answers pings, the new one is a copy and is refused.
-func (t *Peers) claim(c *Conn, h *Hello, dialed bool) error {
+func (t *Peers) claimNode(c *Conn, h *Hello, dialed bool) error {
 	for {
 		older, err := t.addConn(c, h, dialed)
 		if err == nil && len(older.conns) == 0 && t.cfg.Admit != nil {
 			if err = t.cfg.Admit(*h); err != nil {
-				t.unclaim(h.Node, c)
+				t.releaseClaim(h.Node, c)
 			}
 		}
 		if err != nil || len(older.conns) == 0 {
 			return err
 		}
-		if older.answers(answerWait + 2*t.roundTripTo(h.Node)) {
+		if older.answersPing(claimPingTimeout + 2*t.roundTripTo(h.Node)) {
 			return &duplicateError{h.Node, older.address}
 		}
 		t.dropConns(h.Node, older.conns)
@@ -70,7 +71,7 @@ func (t *Peers) roundTripTo(node uint8) time.Duration {
 // addConn adds c to the connections of the process that uses h's node number. If another process
 // already uses that number, addConn instead returns that process's connections, which must be
 // closed first.
-func (t *Peers) addConn(c *Conn, h *Hello, dialed bool) (older claim, err error) {
+func (t *Peers) addConn(c *Conn, h *Hello, dialed bool) (older nodeClaim, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	has := t.claims[h.Node]
@@ -89,7 +90,7 @@ func (t *Peers) addConn(c *Conn, h *Hello, dialed bool) (older claim, err error)
 		return has, nil
 	}
 	if len(has.conns) == 0 {
-		has = claim{h.Disk, h.Incarnation, h.Address, map[*Conn]Purpose{}}
+		has = nodeClaim{h.Disk, h.Incarnation, h.Address, map[*Conn]Purpose{}}
 	}
 	has.conns[c] = h.Purpose
 	t.claims[h.Node] = has
@@ -99,21 +100,22 @@ func (t *Peers) addConn(c *Conn, h *Hello, dialed bool) (older claim, err error)
 // connsOfOther returns the connections in has that belong to a process other than the sender of h.
 // Peers with handshake version 2 do not identify their process. However, each of them dials only
 // one connection, so an existing inbound connection is treated as another process's.
-func (t *Peers) connsOfOther(has claim, h *Hello, dialed bool) map[*Conn]Purpose {
+func (t *Peers) connsOfOther(has nodeClaim, h *Hello, dialed bool) map[*Conn]Purpose {
 	out := map[*Conn]Purpose{}
 	if has.incarnation != h.Incarnation {
 		for c, purpose := range has.conns {
 			out[c] = purpose
 		}
-	} else if c := t.inbound[inbound{h.Node, ForAll}]; c != nil && h.Incarnation == 0 && !dialed {
+	} else if c := t.inbound[inboundKey{h.Node, ForAll}]; c != nil && h.Incarnation == 0 &&
+		!dialed {
 		out[c] = ForAll
 	}
 	return out
 }
 
-// answers reports whether the process that uses the node number answers a ping on any of its
+// answersPing reports whether the process that uses the node number answers a ping on any of its
 // connections.
-func (a *claim) answers(wait time.Duration) bool {
+func (a *nodeClaim) answersPing(wait time.Duration) bool {
 	answers := make(chan bool, len(a.conns))
 	for c := range a.conns {
 		go func() { answers <- c.roundTrip(wait) == nil }()
@@ -132,14 +134,14 @@ func (t *Peers) dropConns(node uint8, conns map[*Conn]Purpose) {
 	defer t.mu.Unlock()
 	for c, purpose := range conns {
 		delete(t.claims[node].conns, c)
-		if t.inbound[inbound{node, purpose}] == c {
-			delete(t.inbound, inbound{node, purpose})
+		if t.inbound[inboundKey{node, purpose}] == c {
+			delete(t.inbound, inboundKey{node, purpose})
 		}
 		c.cancel()
 	}
 }
 
-func (t *Peers) unclaim(node uint8, c *Conn) {
+func (t *Peers) releaseClaim(node uint8, c *Conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.claims[node].conns, c)
@@ -149,14 +151,14 @@ func (t *Peers) unclaim(node uint8, c *Conn) {
 // same disk. Two such processes would promise and accept as one acceptor, and could undo
 // acknowledged writes. The withdrawal is permanent, because the other process may have made
 // promises that exist only on its own copy of the disk.
-func (t *Peers) onClosed(said *ClosedError) {
-	if said.Code != CodeDuplicate {
+func (t *Peers) onClosed(closeErr *ClosedError) {
+	if closeErr.Code != CodeDuplicate {
 		return
 	}
 	t.mu.Lock()
-	first := t.withdrawn == ""
+	first := t.withdrawReason == ""
 	if first {
-		t.withdrawn = said.Reason
+		t.withdrawReason = closeErr.Reason
 	}
 	t.mu.Unlock()
 	if !first {
@@ -167,11 +169,11 @@ func (t *Peers) onClosed(said *ClosedError) {
 			p.stop()
 		}
 	}
-	for _, c := range t.open() {
+	for _, c := range t.openConns() {
 		c.cancel()
 	}
-	t.cfg.Logger.Error("this node has stopped taking part in the cluster", "why", said.Reason)
+	t.cfg.Logger.Error("this node has stopped taking part in the cluster", "why", closeErr.Reason)
 	if t.cfg.OnDuplicate != nil {
-		t.cfg.OnDuplicate(said.Reason)
+		t.cfg.OnDuplicate(closeErr.Reason)
 	}
 }

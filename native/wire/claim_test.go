@@ -31,7 +31,7 @@ func TestSecondProcessWithTheSameDiskIsExcluded(t *testing.T) {
 	require.Contains(t, b.log.String(), why)
 	require.ErrorIs(t, second.Connect(2, elsewhere.url()), ErrClosed)
 	require.NoError(t, elsewhere.Connect(0, second.url()))
-	until(t, "it to turn others away", func() bool {
+	waitUntil(t, "it to turn others away", func() bool {
 		return strings.Contains(elsewhere.why(0), "503")
 	})
 	require.True(t, first.up(1))
@@ -50,7 +50,7 @@ func TestDuplicateProcessDialedSecondIsExcluded(t *testing.T) {
 
 // When a machine dies, the connections of its process still look alive to the other end.
 func TestRestartIsNotTakenForASecondProcess(t *testing.T) {
-	soon(t, 2*answerWait, func() time.Duration {
+	soon(t, 2*claimPingTimeout, func() time.Duration {
 		b := newNode(t, 1, nil)
 		h := helloOf(0)
 		h.Version, h.Incarnation = Version, 1
@@ -78,11 +78,13 @@ func TestDuplicateVersion2ProcessesAreDetectedByConnection(t *testing.T) {
 	connect(t, first, 1, b)
 	connect(t, b, 0, first)
 	require.NoError(t, second.Connect(1, b.url()))
-	until(t, "refusal", func() bool { return strings.Contains(second.why(1), "another process") })
+	waitUntil(t, "refusal", func() bool {
+		return strings.Contains(second.why(1), "another process")
+	})
 	require.Contains(t, second.why(1), "refused by node 1")
 	require.True(t, first.up(1))
 	first.Close()
-	until(t, "admission", func() bool { return second.up(1) })
+	waitUntil(t, "admission", func() bool { return second.up(1) })
 }
 
 func TestPreferredDiskReclaimsItsNodeID(t *testing.T) {
@@ -93,7 +95,7 @@ func TestPreferredDiskReclaimsItsNodeID(t *testing.T) {
 	connect(t, other, 1, b)
 	first := newNode(t, 0, nil)
 	connect(t, first, 1, b)
-	until(t, "the other to be turned away", func() bool {
+	waitUntil(t, "the other to be turned away", func() bool {
 		return strings.Contains(other.why(1), "node 0 is connected from another disk")
 	})
 	require.True(t, first.up(1))

@@ -8,43 +8,43 @@ import (
 	"github.com/synodlab/synod/native/internal/socket"
 )
 
-// coalescer is a network connection that combines all writes between hold and flush into one. The
-// WebSocket library masks a client's data through a 4 KiB buffer and writes it whenever it fills,
-// so a large frame would otherwise take many system calls.
+// coalescer is a network connection that combines all writes between startBuffering and flush into
+// one. The WebSocket library masks a client's data through a 4 KiB buffer and writes it whenever it
+// fills, so a large frame would otherwise take many system calls.
 type coalescer struct {
 	net.Conn
 	throughput *throughput // measures the writes; nil if they are not measured
 	mu         sync.Mutex
-	holding    bool
+	buffering  bool
 	buf        []byte
 }
 
 func (g *coalescer) Write(b []byte) (int, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.holding && len(g.buf) == 0 {
+	if !g.buffering && len(g.buf) == 0 {
 		return g.Conn.Write(b)
 	}
 	g.buf = append(g.buf, b...)
 	// If tryDirect wrote only part of a frame, buf starts with the rest, which must be sent first.
-	if !g.holding {
+	if !g.buffering {
 		return len(b), g.write()
 	}
 	return len(b), nil
 }
 
-// hold starts buffering writes until the next flush. Pings and pongs are buffered too.
-func (g *coalescer) hold() {
+// startBuffering starts buffering writes until the next flush. Pings and pongs are buffered too.
+func (g *coalescer) startBuffering() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.holding = true
+	g.buffering = true
 }
 
 // flush writes the buffered data and stops buffering.
 func (g *coalescer) flush() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.holding = false
+	g.buffering = false
 	return g.write()
 }
 
@@ -55,9 +55,9 @@ func (g *coalescer) measure(t *throughput) {
 	g.throughput = t
 }
 
-// wholeBytes returns the size of the largest message that is written without being fragmented.
-func (g *coalescer) wholeBytes() int {
-	if g.throughput != nil && g.throughput.perSecond() >= quickRate {
+// maxUnfragmented returns the size of the largest message that is written without being fragmented.
+func (g *coalescer) maxUnfragmented() int {
+	if g.throughput != nil && g.throughput.perSecond() >= fastLinkRate {
 		return directBytes
 	}
 	return fragmentBytes
@@ -90,7 +90,7 @@ func (g *coalescer) tryDirect(next func() []byte) bool {
 	g.buf = appendDirect(g.buf, msg)
 	begin := time.Now()
 	n := w.TryWrite(g.buf)
-	g.throughput.took(n, time.Since(begin))
+	g.throughput.record(n, time.Since(begin))
 	g.buf = g.buf[:copy(g.buf, g.buf[n:])]
 	return len(g.buf) == 0
 }
@@ -103,7 +103,7 @@ func (g *coalescer) write() error {
 	begin := time.Now()
 	n, err := g.Conn.Write(g.buf)
 	if g.throughput != nil {
-		g.throughput.took(n, time.Since(begin))
+		g.throughput.record(n, time.Since(begin))
 	}
 	g.buf = g.buf[:0]
 	return err

@@ -65,15 +65,15 @@ func FuzzAFrameIsExactOrRefused(f *testing.F) {
 	q.open(Bulk)
 	q.add(Bulk, []byte("one"))
 	q.add(Urgent, []byte("two"))
-	frame, _ := q.take(nil, 1000, ForAll)
+	frame, _ := q.takeFrame(nil, 1000, ForAll)
 	f.Add(frame)
-	f.Add(frame[frameFixed:])
+	f.Add(frame[frameHeaderBytes:])
 	f.Add([]byte{3, 0, 0, 0, 'a', 'b'})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		// Try the input as it is, and with the header that a correct sender would add.
 		for _, frame := range [][]byte{b, append(beginFrame(nil), b...)} {
 			for announced := range 4 {
-				if announced > 0 && len(frame) >= frameFixed {
+				if announced > 0 && len(frame) >= frameHeaderBytes {
 					sealFrame(frame, announced)
 				}
 				count, err := checkFrame(frame)
@@ -128,7 +128,7 @@ func TestQueueingAndFramingAllocateNothing(t *testing.T) {
 			q.add(Bulk, msg)
 		}
 		q.add(Urgent, msg)
-		frame, _ = q.take(frame, DefaultFrameBytes, ForAll)
+		frame, _ = q.takeFrame(frame, DefaultFrameBytes, ForAll)
 		if _, err := checkFrame(frame); err != nil {
 			t.Fatal(err)
 		}

@@ -64,14 +64,14 @@ func (e *ClosedError) Error() string {
 // Conn is a WebSocket connection. One goroutine may read, and any goroutine may write. Pings from
 // the other end are only answered during a Read, so some goroutine must always be reading.
 type Conn struct {
-	ws       *websocket.Conn
-	out      *coalescer    // set only on the dialing end
-	in       *directReader // set only on the accepting end, and may be nil even there
-	limit    int           // maximum size of an incoming message
-	sender   sync.Mutex    // held while a message is written; pings may go between its fragments
-	activity atomic.Uint64 // incremented for each part of a message that is read or written
-	ctx      context.Context
-	cancel   context.CancelFunc
+	ws        *websocket.Conn
+	out       *coalescer    // set only on the dialing end
+	in        *directReader // set only on the accepting end, and may be nil even there
+	readLimit int           // maximum size of an incoming message
+	sendMu    sync.Mutex    // held while a message is written; pings may go between its fragments
+	activity  atomic.Uint64 // incremented for each part of a message that is read or written
+	ctx       context.Context
+	cancel    context.CancelFunc
 	// certificate is the other end's certificate. It is nil without TLS, or if a client presented
 	// none.
 	certificate *x509.Certificate
@@ -98,7 +98,7 @@ func dial(ctx context.Context, url string, opt DialOptions, protocols []string) 
 	d := dialer{opt: opt}
 	client := &http.Client{
 		Transport: &http.Transport{
-			DialContext: d.plain, DialTLSContext: d.secure, DisableKeepAlives: true,
+			DialContext: d.dialPlain, DialTLSContext: d.dialTLS, DisableKeepAlives: true,
 		},
 		CheckRedirect: func(*http.Request, []*http.Request) error {
 			return http.ErrUseLastResponse
@@ -112,12 +112,12 @@ func dial(ctx context.Context, url string, opt DialOptions, protocols []string) 
 		HTTPClient: client, Subprotocols: protocols, HTTPHeader: header,
 	})
 	if err != nil && resp != nil && resp.Body != nil {
-		said, _ := io.ReadAll(io.LimitReader(resp.Body, 200))
+		body, _ := io.ReadAll(io.LimitReader(resp.Body, 200))
 		if resp.StatusCode == http.StatusUpgradeRequired {
-			return nil, &refusedError{by: resp.Request.URL.Host,
-				why: strings.TrimSpace(string(said))}
+			return nil, &refusedError{refuser: resp.Request.URL.Host,
+				reason: strings.TrimSpace(string(body))}
 		}
-		return nil, fmt.Errorf("wire: dialing %s: %w: %q", url, err, said)
+		return nil, fmt.Errorf("wire: dialing %s: %w: %q", url, err, body)
 	}
 	if d.certificate != nil && err != nil {
 		err = refusedByTLS(d.out.RemoteAddr().String(), err)
@@ -163,7 +163,7 @@ func Accept(w http.ResponseWriter, r *http.Request, opt AcceptOptions) (*Conn, e
 	}
 	origins := make([]string, len(opt.Origins))
 	for i, host := range opt.Origins {
-		origins[i] = literal(host)
+		origins[i] = escapeBrackets(host)
 	}
 	upgrade := &directUpgrade{ResponseWriter: w}
 	ws, err := websocket.Accept(upgrade, r, &websocket.AcceptOptions{
@@ -185,9 +185,9 @@ func Accept(w http.ResponseWriter, r *http.Request, opt AcceptOptions) (*Conn, e
 	return c, nil
 }
 
-// literal escapes the brackets of an IPv6 address, which path.Match would read as a character
-// class.
-func literal(host string) string {
+// escapeBrackets escapes the brackets of an IPv6 address, which path.Match would read as a
+// character class.
+func escapeBrackets(host string) string {
 	address, port, found := strings.Cut(strings.TrimPrefix(host, "["), "]")
 	if !found || net.ParseIP(address) == nil {
 		return host
@@ -209,7 +209,7 @@ func (c *Conn) protocol() string { return c.ws.Subprotocol() }
 
 // setReadLimit sets the maximum size of later incoming messages.
 func (c *Conn) setReadLimit(bytes int) {
-	c.limit = bytes
+	c.readLimit = bytes
 	c.ws.SetReadLimit(int64(bytes))
 }
 
@@ -218,14 +218,14 @@ func (c *Conn) setReadLimit(bytes int) {
 // sent a close frame.
 func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
 	if c.in != nil {
-		if msg, taken, err := c.in.take(buf, c.limit); taken {
+		if msg, taken, err := c.in.readMessage(buf, c.readLimit); taken {
 			c.activity.Add(1)
-			return msg, false, closed(err)
+			return msg, false, wrapCloseError(err)
 		}
 	}
 	typ, r, err := c.ws.Reader(c.ctx)
 	if err != nil {
-		return buf[:0], false, closed(err)
+		return buf[:0], false, wrapCloseError(err)
 	}
 	if cap(buf) < smallestBuffer {
 		buf = make([]byte, smallestBuffer)
@@ -242,7 +242,7 @@ func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
 			return buf, typ == websocket.MessageText, nil
 		}
 		if err != nil {
-			return buf[:0], false, closed(err)
+			return buf[:0], false, wrapCloseError(err)
 		}
 	}
 }
@@ -254,22 +254,22 @@ func (c *Conn) Write(msg []byte, text bool) error {
 		typ = websocket.MessageText
 	}
 	if c.out == nil {
-		return closed(c.ws.Write(c.ctx, typ, msg))
+		return wrapCloseError(c.ws.Write(c.ctx, typ, msg))
 	}
-	c.sender.Lock()
-	defer c.sender.Unlock()
-	if len(msg) > c.out.wholeBytes() {
-		return closed(c.writeFragments(typ, msg))
+	c.sendMu.Lock()
+	defer c.sendMu.Unlock()
+	if len(msg) > c.out.maxUnfragmented() {
+		return wrapCloseError(c.writeFragments(typ, msg))
 	}
 	if !text {
 		c.activity.Add(1)
-		return closed(c.out.writeDirect(msg))
+		return wrapCloseError(c.out.writeDirect(msg))
 	}
-	c.out.hold()
+	c.out.startBuffering()
 	err := c.ws.Write(c.ctx, typ, msg)
 	err = errors.Join(err, c.out.flush())
 	c.activity.Add(1)
-	return closed(err)
+	return wrapCloseError(err)
 }
 
 // writeFragments writes a message as several WebSocket fragments.
@@ -277,7 +277,7 @@ func (c *Conn) writeFragments(typ websocket.MessageType, msg []byte) error {
 	w, err := c.ws.Writer(c.ctx, typ)
 	for err == nil && len(msg) > 0 {
 		n := min(len(msg), fragmentBytes)
-		c.out.hold()
+		c.out.startBuffering()
 		_, err = w.Write(msg[:n])
 		if msg = msg[n:]; err == nil && len(msg) == 0 {
 			err = w.Close()
@@ -301,7 +301,7 @@ func (c *Conn) Ping(wait time.Duration) error {
 func (c *Conn) roundTrip(wait time.Duration) error {
 	ctx, cancel := context.WithTimeout(c.ctx, wait)
 	defer cancel()
-	return closed(c.ws.Ping(ctx))
+	return wrapCloseError(c.ws.Ping(ctx))
 }
 
 // Close sends a close frame with the code and reason, and closes the connection. It returns within
@@ -310,7 +310,7 @@ func (c *Conn) roundTrip(wait time.Duration) error {
 func (c *Conn) Close(code Code, reason string) {
 	timer := time.AfterFunc(closeGrace, c.cancel)
 	defer timer.Stop()
-	c.ws.Close(websocket.StatusCode(code), shorten(reason, maxReasonBytes))
+	c.ws.Close(websocket.StatusCode(code), truncateUTF8(reason, maxReasonBytes))
 	c.cancel()
 }
 
@@ -324,9 +324,9 @@ func (c *Conn) Cut() {
 // dies.
 var errHungUp = errors.New("wire: the other end hung up")
 
-// closed converts the library's close error to a *ClosedError, and an abrupt disconnect to
+// wrapCloseError converts the library's close error to a *ClosedError, and an abrupt disconnect to
 // errHungUp. It returns other errors unchanged.
-func closed(err error) error {
+func wrapCloseError(err error) error {
 	if ce, ok := errors.AsType[websocket.CloseError](err); ok {
 		return &ClosedError{Code(ce.Code), ce.Reason}
 	}
@@ -336,8 +336,8 @@ func closed(err error) error {
 	return err
 }
 
-// shorten truncates s to at most n bytes without splitting a UTF-8 character.
-func shorten(s string, n int) string {
+// truncateUTF8 truncates s to at most n bytes without splitting a UTF-8 character.
+func truncateUTF8(s string, n int) string {
 	if len(s) <= n {
 		return s
 	}

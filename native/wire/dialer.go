@@ -19,8 +19,8 @@ type dialer struct {
 	certificate *x509.Certificate // the other end's certificate; nil without TLS
 }
 
-// plain dials without TLS.
-func (d *dialer) plain(ctx context.Context, network, addr string) (net.Conn, error) {
+// dialPlain dials without TLS.
+func (d *dialer) dialPlain(ctx context.Context, network, addr string) (net.Conn, error) {
 	if d.opt.Socket != "" {
 		network, addr = "unix", d.opt.Socket
 	}
@@ -28,15 +28,15 @@ func (d *dialer) plain(ctx context.Context, network, addr string) (net.Conn, err
 	if err != nil {
 		return nil, err
 	}
-	leaveQueued(c)
+	limitSendBuffer(c)
 	d.out = &coalescer{Conn: socket.Wrap(c)}
 	return d.out, nil
 }
 
-// secure dials with TLS. Small writes are combined above the TLS layer, so that they are also
+// dialTLS dials with TLS. Small writes are combined above the TLS layer, so that they are also
 // encrypted together.
-func (d *dialer) secure(ctx context.Context, network, addr string) (net.Conn, error) {
-	c, err := d.plain(ctx, network, addr)
+func (d *dialer) dialTLS(ctx context.Context, network, addr string) (net.Conn, error) {
+	c, err := d.dialPlain(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -54,9 +54,9 @@ func (d *dialer) secure(ctx context.Context, network, addr string) (net.Conn, er
 			return nil, refusedByTLS(addr, err)
 		}
 		if d.opt.PlainToo {
-			return d.plain(ctx, network, addr)
+			return d.dialPlain(ctx, network, addr)
 		}
-		return nil, &refusedError{why: addr + ": it does not use TLS"}
+		return nil, &refusedError{reason: addr + ": it does not use TLS"}
 	}
 	d.certificate = secure.ConnectionState().PeerCertificates[0]
 	d.out = &coalescer{Conn: secure}
@@ -67,7 +67,7 @@ func (d *dialer) secure(ctx context.Context, network, addr string) (net.Conn, er
 // not go away on retry. It returns other errors unchanged.
 func refusedByTLS(addr string, err error) error {
 	if why := certs.Why(err); why != "" {
-		return &refusedError{why: addr + ": " + why}
+		return &refusedError{reason: addr + ": " + why}
 	}
 	return err
 }

@@ -44,12 +44,12 @@ func TestPeersSeeEachOthersCertificates(t *testing.T) {
 
 	b := newNode(t, 2, func(_ *Hello, c *Config) { c.TLS = own.Peer() })
 	require.NoError(t, b.Connect(1, url))
-	until(t, "both to have met", func() bool { return len(a.greeted())*len(b.greeted()) > 0 })
+	waitUntil(t, "both to have met", func() bool { return len(a.greeted())*len(b.greeted()) > 0 })
 	require.Equal(t, "node 1 of test", a.greeted()[0].Certificate.Subject.CommonName)
 	require.Equal(t, "node 2 of test", b.greeted()[0].Certificate.Subject.CommonName)
 	large := strings.Repeat("x", 3<<20)
 	require.NoError(t, b.Send(1, Bulk, []byte(large)))
-	until(t, "a message", func() bool { return len(a.received()) == 1 })
+	waitUntil(t, "a message", func() bool { return len(a.received()) == 1 })
 	require.Equal(t, "2/1 "+large, a.received()[0])
 
 	for why, dials := range map[string]func(*Config){
@@ -63,7 +63,7 @@ func TestPeersSeeEachOthersCertificates(t *testing.T) {
 	} {
 		c := newNode(t, 3, func(_ *Hello, c *Config) { dials(c) })
 		require.NoError(t, c.Connect(1, url))
-		until(t, why, func() bool {
+		waitUntil(t, why, func() bool {
 			return c.Status()[0].Refused && strings.Contains(c.Status()[0].Why, why)
 		})
 	}
@@ -77,12 +77,12 @@ func TestPlaintextPeerIsDialedOnlyIfAllowed(t *testing.T) {
 	for _, may := range []bool{false, true} {
 		b := newNode(t, 2, func(_ *Hello, c *Config) { c.TLS, c.PlainToo = own, may })
 		require.NoError(t, b.Connect(1, url))
-		until(t, "an outcome", func() bool {
+		waitUntil(t, "an outcome", func() bool {
 			s := b.Status()[0]
 			return may && s.Up || !may && s.Refused && strings.HasSuffix(s.Why, "does not use TLS")
 		})
 		b.stop()
 	}
-	until(t, "the greeting", func() bool { return len(a.greeted()) > 0 })
+	waitUntil(t, "the greeting", func() bool { return len(a.greeted()) > 0 })
 	require.Nil(t, a.greeted()[0].Certificate)
 }

@@ -22,26 +22,26 @@ import (
 
 const (
 	directBytes = DefaultFrameBytes
-	// quickRate is the link speed, in bytes per second, above which a message of directBytes does
-	// not delay pings noticeably.
-	quickRate = 32 << 20
+	// fastLinkRate is the link speed, in bytes per second, above which a message of directBytes
+	// does not delay pings noticeably.
+	fastLinkRate = 32 << 20
 
-	wholeBinary   = 0x82
-	masked        = 0x80
-	lengthInTwo   = 126
-	lengthInEight = 127
-	keyBytes      = 4
+	finalBinaryFrame = 0x82
+	maskBit          = 0x80
+	length16         = 126
+	length64         = 127
+	maskKeyBytes     = 4
 )
 
 // appendDirect appends the WebSocket frame of a message.
 func appendDirect(dst, msg []byte) []byte {
 	switch n := len(msg); {
-	case n < lengthInTwo:
-		dst = append(dst, wholeBinary, masked|byte(n))
+	case n < length16:
+		dst = append(dst, finalBinaryFrame, maskBit|byte(n))
 	case n <= math.MaxUint16:
-		dst = append(dst, wholeBinary, masked|lengthInTwo, byte(n>>8), byte(n))
+		dst = append(dst, finalBinaryFrame, maskBit|length16, byte(n>>8), byte(n))
 	default:
-		dst = append(dst, wholeBinary, masked|lengthInEight)
+		dst = append(dst, finalBinaryFrame, maskBit|length64)
 		dst = binary.BigEndian.AppendUint64(dst, uint64(n))
 	}
 	key := rand.Uint32() // Go's global generator is ChaCha8, seeded by the operating system
@@ -53,7 +53,7 @@ func appendDirect(dst, msg []byte) []byte {
 // mask applies the WebSocket XOR mask to b in place. Applying it twice restores the original.
 func mask(b []byte, key uint32) {
 	var keys [512]byte
-	for i := 0; i < min(len(keys), len(b)); i += keyBytes {
+	for i := 0; i < min(len(keys), len(b)); i += maskKeyBytes {
 		binary.LittleEndian.PutUint32(keys[i:], key)
 	}
 	for len(b) > 0 {
@@ -77,15 +77,15 @@ func (d *directReader) peek() (header []byte, length uint64, err error) {
 	if header, err = d.in.Peek(2); err != nil {
 		return nil, 0, err
 	}
-	length, more, key := uint64(header[1]&^masked), 0, 0
+	length, more, key := uint64(header[1]&^maskBit), 0, 0
 	switch length {
-	case lengthInTwo:
+	case length16:
 		length, more = 0, 2
-	case lengthInEight:
+	case length64:
 		length, more = 0, 8
 	}
-	if header[1]&masked != 0 {
-		key = keyBytes
+	if header[1]&maskBit != 0 {
+		key = maskKeyBytes
 	}
 	if header, err = d.in.Peek(2 + more + key); err != nil {
 		return nil, 0, err
@@ -112,21 +112,21 @@ func (d *directReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// take waits for the next frame. If it is an unfragmented binary message within limit, take
+// readMessage waits for the next frame. If it is an unfragmented binary message within limit, it
 // consumes it and returns the message in buf or a larger buffer. It leaves all other frames to the
 // library.
-func (d *directReader) take(buf []byte, limit int) (msg []byte, taken bool, err error) {
+func (d *directReader) readMessage(buf []byte, limit int) (msg []byte, taken bool, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.left > 0 {
 		return nil, false, nil
 	}
 	header, length, err := d.peek()
-	if err != nil || header[0] != wholeBinary || header[1]&masked == 0 ||
+	if err != nil || header[0] != finalBinaryFrame || header[1]&maskBit == 0 ||
 		length > uint64(min(limit, directBytes)) {
 		return nil, false, nil // on an error, the library will hit and report the same one
 	}
-	key := binary.LittleEndian.Uint32(header[len(header)-keyBytes:])
+	key := binary.LittleEndian.Uint32(header[len(header)-maskKeyBytes:])
 	_, _ = d.in.Discard(len(header)) // cannot fail, because the header is already buffered
 	msg = slices.Grow(buf[:0], int(length))[:length]
 	if _, err := io.ReadFull(d.in, msg); err != nil {

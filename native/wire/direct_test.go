@@ -15,7 +15,7 @@ func TestDirectWritesStayInOrderWithWebSocketWrites(t *testing.T) {
 	often := func(_ *Hello, c *Config) { c.PingEvery = time.Millisecond }
 	a, b := newNode(t, 1, often), newNode(t, 2, often)
 	require.NoError(t, a.Connect(2, b.url()))
-	until(t, "a connection for data", func() bool { return a.Status()[0].Data })
+	waitUntil(t, "a connection for data", func() bool { return a.Status()[0].Data })
 	hold := make(chan struct{})
 	b.mu.Lock()
 	b.hold = hold
@@ -33,11 +33,11 @@ func TestDirectWritesStayInOrderWithWebSocketWrites(t *testing.T) {
 	}
 	close(hold)
 	for i := range 40 {
-		until(t, "all so far", func() bool { return len(b.received()) == len(want) })
+		waitUntil(t, "all so far", func() bool { return len(b.received()) == len(want) })
 		send(fragmentBytes<<(i%4) - i)
 	}
 	send(5 * directBytes)
-	until(t, "all", func() bool { return len(b.received()) == len(want) })
+	waitUntil(t, "all", func() bool { return len(b.received()) == len(want) })
 	for i, got := range b.received() {
 		require.True(t, got == want[i], "message %d", i)
 	}

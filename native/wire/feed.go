@@ -41,9 +41,9 @@ type FeedOptions struct {
 // overwritten, it is disconnected, with a reason that includes the number of missed events. A
 // subscriber therefore never sees a gap.
 type Feed struct {
-	opt     FeedOptions
-	dropped atomic.Uint64
-	work    sync.WaitGroup
+	opt        FeedOptions
+	dropped    atomic.Uint64
+	goroutines sync.WaitGroup
 
 	mu     sync.Mutex
 	ring   [][]byte
@@ -110,7 +110,7 @@ func (f *Feed) Close() {
 	}
 	f.mu.Unlock()
 	done.Wait()
-	f.work.Wait()
+	f.goroutines.Wait()
 }
 
 // ServeHTTP accepts a subscriber, and returns when it disconnects.
@@ -127,7 +127,7 @@ func (f *Feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer f.unsubscribe(s)
-	go s.listen()
+	go s.awaitDisconnect()
 	go s.ping()
 	if err := f.serve(s); err != nil {
 		f.opt.Logger.Info("subscriber disconnected", "remote", r.RemoteAddr, "why", err)
@@ -146,7 +146,7 @@ func (f *Feed) subscribe(c *Conn) (*subscriber, bool) {
 		s.pos = f.next - n
 	}
 	f.subs[s] = struct{}{}
-	f.work.Add(1)
+	f.goroutines.Add(1)
 	return s, true
 }
 
@@ -154,7 +154,7 @@ func (f *Feed) unsubscribe(s *subscriber) {
 	f.mu.Lock()
 	delete(f.subs, s)
 	f.mu.Unlock()
-	f.work.Done()
+	f.goroutines.Done()
 }
 
 // serve sends events to a subscriber until it disconnects or falls too far behind.
@@ -214,9 +214,9 @@ func (f *Feed) nextMessage(s *subscriber, buf []byte) (_ []byte, missed uint64) 
 	return buf, 0
 }
 
-// listen waits for the subscriber to disconnect. Subscribers must not send anything, so an incoming
-// message also ends the connection.
-func (s *subscriber) listen() {
+// awaitDisconnect waits for the subscriber to disconnect. Subscribers must not send anything, so an
+// incoming message also ends the connection.
+func (s *subscriber) awaitDisconnect() {
 	if _, _, err := s.conn.Read(nil); err == nil {
 		s.conn.Close(CodeRefused, "this feed does not accept messages")
 	}

@@ -55,7 +55,7 @@ func TestSubscriberGetsTheBacklogThenLiveEvents(t *testing.T) {
 	require.Equal(t, []string{"new"}, lines(t, c, 1))
 	require.Equal(t, 1, f.Subscribers())
 	c.Close(CodeNormal, "seen enough")
-	until(t, "leave", func() bool { return f.Subscribers() == 0 })
+	waitUntil(t, "leave", func() bool { return f.Subscribers() == 0 })
 	require.ErrorIs(t, f.Publish(nil), ErrEventSize)
 	require.ErrorIs(t, f.Publish(make([]byte, MaxEventBytes+1)), ErrEventSize)
 }
@@ -89,7 +89,7 @@ func (f *Feed) overtakesSome() bool {
 func TestSlowSubscriberIsDroppedWithAReason(t *testing.T) {
 	f, url := newFeed(t, FeedOptions{Backlog: 50})
 	slow, quick := watch(t, url), watch(t, url)
-	until(t, "subscribers", func() bool { return f.Subscribers() == 2 })
+	waitUntil(t, "subscribers", func() bool { return f.Subscribers() == 2 })
 	event := make([]byte, MaxEventBytes)
 	for i := range event {
 		event[i] = 'e'
@@ -102,9 +102,9 @@ func TestSlowSubscriberIsDroppedWithAReason(t *testing.T) {
 		require.NoError(t, f.Publish(event))
 		lines(t, quick, 1)
 	}
-	said := reason(t, slow)
-	require.Equal(t, CodeTryLater, said.Code)
-	require.Contains(t, said.Reason, "too slow")
+	output := reason(t, slow)
+	require.Equal(t, CodeTryLater, output.Code)
+	require.Contains(t, output.Reason, "too slow")
 	require.Equal(t, uint64(1), f.Dropped())
 	require.NoError(t, f.Publish([]byte("still here")))
 	require.Equal(t, []string{"still here"}, lines(t, quick, 1))
@@ -157,13 +157,13 @@ func TestClosingAFeedNotifiesSubscribers(t *testing.T) {
 	soon(t, 3*time.Second, func() time.Duration {
 		f, url := newFeed(t, FeedOptions{})
 		c := watch(t, url)
-		until(t, "subscriber", func() bool { return f.Subscribers() == 1 })
+		waitUntil(t, "subscriber", func() bool { return f.Subscribers() == 1 })
 		begin := time.Now()
 		go f.Close()
-		said := reason(t, c)
+		output := reason(t, c)
 		took := time.Since(begin)
-		require.Equal(t, CodeAway, said.Code)
-		until(t, "end", func() bool { return f.Subscribers() == 0 })
+		require.Equal(t, CodeAway, output.Code)
+		waitUntil(t, "end", func() bool { return f.Subscribers() == 0 })
 		require.Equal(t, CodeTryLater, reason(t, watch(t, url)).Code)
 		return took
 	})

@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	frameMagic  = "SYN1"
-	frameFixed  = 12
-	lengthBytes = 4
+	frameMagic       = "SYN1"
+	frameHeaderBytes = 12
+	lengthBytes      = 4
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -33,14 +33,14 @@ func sealFrame(b []byte, count int) {
 // messages is delivered.
 func checkFrame(b []byte) (count int, err error) {
 	le := binary.LittleEndian
-	if len(b) < frameFixed || string(b[:4]) != frameMagic {
+	if len(b) < frameHeaderBytes || string(b[:4]) != frameMagic {
 		return 0, fmt.Errorf("%w: %d bytes that begin with %q", errFrame, len(b),
 			b[:min(len(b), 4)])
 	}
 	if got, want := crc32.Checksum(b[8:], castagnoli), le.Uint32(b[4:]); got != want {
 		return 0, fmt.Errorf("%w: CRC-32C %08x, expected %08x", errFrame, got, want)
 	}
-	rest := b[frameFixed:]
+	rest := b[frameHeaderBytes:]
 	for len(rest) > 0 {
 		if len(rest) < lengthBytes {
 			return 0, fmt.Errorf("%w: %d bytes left over", errFrame, len(rest))
@@ -53,15 +53,15 @@ func checkFrame(b []byte) (count int, err error) {
 		rest = rest[lengthBytes+n:]
 		count++
 	}
-	if said := le.Uint32(b[8:]); count == 0 || uint32(count) != said {
-		return 0, fmt.Errorf("%w: %d messages, but the header says %d", errFrame, count, said)
+	if declared := le.Uint32(b[8:]); count == 0 || uint32(count) != declared {
+		return 0, fmt.Errorf("%w: %d messages, but the header says %d", errFrame, count, declared)
 	}
 	return count, nil
 }
 
 // eachMessage calls do for each message in a frame that has passed checkFrame, in order.
 func eachMessage(b []byte, do func(msg []byte)) {
-	for rest := b[frameFixed:]; len(rest) > 0; {
+	for rest := b[frameHeaderBytes:]; len(rest) > 0; {
 		n := lengthBytes + int(binary.LittleEndian.Uint32(rest))
 		do(rest[lengthBytes:n])
 		rest = rest[n:]

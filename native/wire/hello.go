@@ -14,8 +14,8 @@ const (
 	// firstVersion is the oldest handshake version, which every node supports.
 	firstVersion = 2
 
-	helloMagic = "SYNH"
-	helloFixed = 72
+	helloMagic      = "SYNH"
+	helloFixedBytes = 72
 	// maxNameBytes is the maximum length of the cluster name and of the address.
 	maxNameBytes = 255
 	// maxHelloBytes is the size limit of a Hello. It leaves space for fields of future versions.
@@ -112,7 +112,7 @@ var errHello = errors.New("wire: invalid handshake")
 // truncated to 255 bytes.
 func (h *Hello) AppendTo(dst []byte) []byte {
 	le := binary.LittleEndian
-	name, address := shorten(h.Cluster, maxNameBytes), shorten(h.Address, maxNameBytes)
+	name, address := truncateUTF8(h.Cluster, maxNameBytes), truncateUTF8(h.Address, maxNameBytes)
 	version := max(h.Version, firstVersion)
 	dst = append(dst, helloMagic...)
 	dst = le.AppendUint16(dst, version)
@@ -162,10 +162,10 @@ func DecodeHello(b []byte) (Hello, error) {
 		return Hello{}, fmt.Errorf("%w: protocol version %d, but this node supports %d to %d",
 			errHello, version, firstVersion, Version)
 	}
-	if len(b) < helloFixed || len(b) < helloFixed+int(b[9])+int(b[10]) || b[11] != 0 {
+	if len(b) < helloFixedBytes || len(b) < helloFixedBytes+int(b[9])+int(b[10]) || b[11] != 0 {
 		return Hello{}, fmt.Errorf("%w: wrong length %d", errHello, len(b))
 	}
-	texts := helloFixed + int(b[9])
+	texts := helloFixedBytes + int(b[9])
 	fields := texts + int(b[10])
 	h := Hello{
 		Version:   version,
@@ -175,7 +175,7 @@ func DecodeHello(b []byte) (Hello, error) {
 		Limits:    le.Uint64(b[16:]),
 		Disk:      [16]byte(b[24:]),
 		ClusterID: [32]byte(b[40:]),
-		Cluster:   string(b[helloFixed:texts]),
+		Cluster:   string(b[helloFixedBytes:texts]),
 		Address:   string(b[texts:fields]),
 	}
 	if version == firstVersion && len(b) > fields || !h.decodeFields(b[fields:]) {

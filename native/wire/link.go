@@ -13,7 +13,7 @@ import (
 // link maintains one outgoing connection to a peer, and redials it whenever it breaks.
 type link struct {
 	peer   *peer
-	data   bool // this is the peer's second connection, which carries data
+	isData bool // this is the peer's second connection, which carries data
 	outage outage
 }
 
@@ -22,51 +22,51 @@ type link struct {
 // would do so forever without a pause.
 func (l *link) run(wanted func() bool) {
 	p := l.peer
-	wait, afterBrief := backoffLeast, backoffLeast
+	wait, afterBrief := minBackoff, minBackoff
 	for p.ctx.Err() == nil && wanted() {
 		began := time.Now()
 		connected, err := l.session()
 		var lasted time.Duration
 		if connected {
 			lasted = time.Since(began)
-			wait, afterBrief = afterBrief, min(2*afterBrief, backoffMost)
+			wait, afterBrief = afterBrief, min(2*afterBrief, maxBackoff)
 		}
 		if lasted >= steadyTime {
-			wait, afterBrief = backoffLeast, backoffLeast
+			wait, afterBrief = minBackoff, minBackoff
 		}
-		l.down(err, lasted)
-		if !connected && !l.data {
-			p.failed()
+		l.markDown(err, lasted)
+		if !connected && !l.isData {
+			p.rotateAddress()
 		}
 		// If the dial failed, an incoming connection from the peer ends the pause early. If a
 		// connection was established and then broke, wait for the whole pause, to prevent a
 		// reconnect loop.
 		var called <-chan struct{}
-		if !connected && l.data {
-			called = p.called[1]
+		if !connected && l.isData {
+			called = p.inboundSeen[1]
 		} else if !connected {
-			called = p.called[0]
+			called = p.inboundSeen[0]
 		}
 		select {
 		case <-p.ctx.Done():
 		case <-called:
 		case <-time.After(wait/2 + rand.N(wait/2)):
 		}
-		wait = min(2*wait, backoffMost)
+		wait = min(2*wait, maxBackoff)
 	}
 }
 
-// down records and logs why the connection is down. lasted is how long it was up, or 0 if it was
-// never established.
-func (l *link) down(err error, lasted time.Duration) {
+// markDown records and logs why the connection is down. lasted is how long it was up, or 0 if it
+// was never established.
+func (l *link) markDown(err error, lasted time.Duration) {
 	p := l.peer
 	url := p.address()
-	same := p.lost(l.data, err)
+	same := p.onDisconnected(l.isData, err)
 	if p.ctx.Err() != nil {
 		return
 	}
 	text, level := "peer is down", slog.LevelInfo
-	if l.data {
+	if l.isData {
 		// When the peer dies, both connections break. Leave the warning to the heartbeat
 		// connection.
 		text = "data connection is down"
@@ -75,7 +75,7 @@ func (l *link) down(err error, lasted time.Duration) {
 		}
 		lasted = 0
 	}
-	if l.outage.isNews(time.Now(), lasted, err) {
+	if l.outage.shouldWarn(time.Now(), lasted, err) {
 		level = slog.LevelWarn
 	} else if same {
 		level = slog.LevelDebug
@@ -83,12 +83,12 @@ func (l *link) down(err error, lasted time.Duration) {
 	p.peers.cfg.Logger.Log(p.ctx, level, text, "peer", p.node, "url", url, "why", err)
 }
 
-// up logs that the connection is established, and returns a function to call when it ends. If the
-// outage was logged as a warning, the recovery is logged as a warning too, but only once the
+// markUp logs that the connection is established, and returns a function to call when it ends. If
+// the outage was logged as a warning, the recovery is logged as a warning too, but only once the
 // connection has lasted for steadyTime.
-func (l *link) up(hello Hello, url string) (ended func()) {
+func (l *link) markUp(hello Hello, url string) (ended func()) {
 	text := "peer is up"
-	if l.data {
+	if l.isData {
 		text = "data connection is up"
 	}
 	log := func(level slog.Level) {
@@ -126,9 +126,9 @@ func (l *link) session() (connected bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	defer t.unclaim(hello.Node, c)
-	p.connected(hello)
-	defer l.up(hello, url)()
+	defer t.releaseClaim(hello.Node, c)
+	p.onConnected(hello)
+	defer l.markUp(hello, url)()
 	return true, l.serve(c, hello)
 }
 
@@ -142,11 +142,11 @@ func (l *link) handshake(c *Conn, url string) (Hello, error) {
 	mine := t.cfg.Hello()
 	mine.Version = versionOf(c.protocol())
 	switch {
-	case mine.Version == firstVersion && l.data:
+	case mine.Version == firstVersion && l.isData:
 		return Hello{}, errOneConnection
 	case mine.Version == firstVersion:
 		mine.Purpose = ForAll
-	case l.data:
+	case l.isData:
 		mine.Purpose = ForBulk
 	default:
 		mine.Purpose = ForUrgent
@@ -157,11 +157,13 @@ func (l *link) handshake(c *Conn, url string) (Hello, error) {
 		return Hello{}, fmt.Errorf("wire: sending hello: %w", err)
 	}
 	b, _, err := c.Read(nil)
-	said := (*ClosedError)(nil)
-	if errors.As(err, &said) && (said.Code == CodeRefused || said.Code == CodeDuplicate) {
-		t.count.rejected.Add(1)
-		t.onClosed(said)
-		return Hello{}, &refusedError{by: fmt.Sprintf("node %d", p.node), why: said.Reason}
+	closeErr := (*ClosedError)(nil)
+	if errors.As(err, &closeErr) &&
+		(closeErr.Code == CodeRefused || closeErr.Code == CodeDuplicate) {
+		t.counters.rejected.Add(1)
+		t.onClosed(closeErr)
+		return Hello{},
+			&refusedError{refuser: fmt.Sprintf("node %d", p.node), reason: closeErr.Reason}
 	}
 	if err != nil {
 		return Hello{}, fmt.Errorf("wire: waiting for hello: %w", err)
@@ -172,14 +174,14 @@ func (l *link) handshake(c *Conn, url string) (Hello, error) {
 	}
 	if err == nil {
 		hello.Purpose, hello.Certificate = mine.Purpose, c.certificate
-		err = t.judge(&mine, &hello)
+		err = t.checkHello(&mine, &hello)
 	}
 	if err == nil {
-		err = t.claim(c, &hello, true)
+		err = t.claimNode(c, &hello, true)
 	}
 	if err != nil {
 		t.refuse(c, url, hello, err)
-		return Hello{}, &refusedError{why: err.Error(), logged: true}
+		return Hello{}, &refusedError{reason: err.Error(), logged: true}
 	}
 	c.setReadLimit(t.maxFrame)
 	return hello, nil
@@ -191,14 +193,15 @@ func (l *link) serve(c *Conn, hello Hello) error {
 	t := l.peer.peers
 	var beside sync.WaitGroup
 	var readErr, pingErr error
-	beside.Go(func() { readErr = t.read(c, hello) })
-	beside.Go(func() { pingErr = t.ping(c, hello.Purpose, l.measured) })
+	beside.Go(func() { readErr = t.readLoop(c, hello) })
+	beside.Go(func() { pingErr = t.pingLoop(c, hello.Purpose, l.recordRTT) })
 	writeErr := (&writer{peer: l.peer, conn: c, purpose: hello.Purpose}).run()
 	c.cancel()
 	beside.Wait()
 	// Prefer the peer's close reason or a frame error, which explain more than a failed write to a
 	// closed connection.
-	if said := (*ClosedError)(nil); errors.As(readErr, &said) || errors.Is(readErr, errFrame) {
+	if closeErr := (*ClosedError)(nil); errors.As(readErr, &closeErr) ||
+		errors.Is(readErr, errFrame) {
 		return readErr
 	}
 	// The first goroutine to fail canceled the others, so return the error that is not a
@@ -211,10 +214,10 @@ func (l *link) serve(c *Conn, hello Hello) error {
 	return readErr
 }
 
-// measured records a ping's round-trip time. It ignores the data connection, where a ping may have
+// recordRTT records a ping's round-trip time. It ignores the data connection, where a ping may have
 // waited behind large messages.
-func (l *link) measured(rtt time.Duration) {
-	if l.data {
+func (l *link) recordRTT(rtt time.Duration) {
+	if l.isData {
 		return
 	}
 	if l.peer.peers.cfg.OnPing != nil {

@@ -21,7 +21,7 @@ func TestUrgentMessagesUseASeparateConnection(t *testing.T) {
 	})
 	a := newNode(t, 0, nil)
 	connect(t, a, 1, b)
-	until(t, "the connection for data", func() bool { return a.Status()[0].Data })
+	waitUntil(t, "the connection for data", func() bool { return a.Status()[0].Data })
 	for range 10 {
 		require.NoError(t, a.Send(1, Bulk, bytes.Repeat([]byte("data"), 250<<10)))
 	}
@@ -32,7 +32,7 @@ func TestUrgentMessagesUseASeparateConnection(t *testing.T) {
 	for range 10 {
 		require.Equal(t, "data", <-got)
 	}
-	until(t, "nothing to wait", func() bool { return a.Backlog(1).Bytes == 0 })
+	waitUntil(t, "nothing to wait", func() bool { return a.Backlog(1).Bytes == 0 })
 	require.Positive(t, a.Backlog(1).PerSecond)
 	require.Zero(t, a.Backlog(7))
 }
@@ -43,7 +43,7 @@ func TestBrokenConnectionIsRedialedIndependently(t *testing.T) {
 	// The accepting node counts a connection only after it has replied, so the dialer may see the
 	// connection first. Wait for both ends.
 	settled := func(connections uint64, greetings int) {
-		until(t, "both connections", func() bool {
+		waitUntil(t, "both connections", func() bool {
 			return b.Stats().Accepted >= connections && len(b.greeted()) >= greetings &&
 				a.up(1) && a.Status()[0].Data
 		})
@@ -53,7 +53,7 @@ func TestBrokenConnectionIsRedialedIndependently(t *testing.T) {
 	cut := func(purpose Purpose) {
 		b.Peers.mu.Lock()
 		defer b.Peers.mu.Unlock()
-		b.inbound[inbound{0, purpose}].cancel()
+		b.inbound[inboundKey{0, purpose}].cancel()
 	}
 	settled(2, 1)
 	cut(ForBulk)
@@ -61,7 +61,7 @@ func TestBrokenConnectionIsRedialedIndependently(t *testing.T) {
 	cut(ForUrgent)
 	settled(4, 2)
 	require.NoError(t, a.Send(1, Bulk, []byte("data")))
-	until(t, "message", func() bool { return len(b.received()) == 1 })
+	waitUntil(t, "message", func() bool { return len(b.received()) == 1 })
 }
 
 func TestVersion2PeersAreServedWithProtocolVersion2(t *testing.T) {
@@ -77,24 +77,24 @@ func TestVersion2PeersAreServedWithProtocolVersion2(t *testing.T) {
 		require.NoError(t, n.Send(uint8(1-i), Urgent, []byte("beat")))
 	}
 	for _, n := range []*node{a, b} {
-		until(t, "messages", func() bool { return len(n.received()) == 2 })
+		waitUntil(t, "messages", func() bool { return len(n.received()) == 2 })
 		require.Equal(t, uint64(1), n.Stats().Accepted)
 	}
 	a.Close()
 	again := newNode(t, 0, nil)
 	require.NoError(t, b.Offer(0, again.url()))
-	until(t, "two connections to the node after its upgrade", func() bool {
+	waitUntil(t, "two connections to the node after its upgrade", func() bool {
 		return b.Status()[0].Hello.Version == Version && b.Status()[0].Data
 	})
 	require.NoError(t, b.Send(0, Bulk, []byte("more")))
-	until(t, "message", func() bool { return len(again.received()) == 1 })
+	waitUntil(t, "message", func() bool { return len(again.received()) == 1 })
 }
 
 func TestLinkRateCountsOnlyTimeSpentWriting(t *testing.T) {
 	var p throughput
 	require.Zero(t, p.perSecond())
 	for range 5 {
-		p.took(1000, 10*time.Millisecond)
+		p.record(1000, 10*time.Millisecond)
 	}
 	require.InDelta(t, 100_000, p.perSecond(), 1000)
 }

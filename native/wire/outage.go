@@ -9,9 +9,9 @@ import (
 const (
 	// steadyTime is how long a connection must last to count as established. A connection that
 	// breaks sooner counts as a failed attempt.
-	steadyTime = backoffMost
-	// outagePatience is how long a peer may be unreachable before a warning is always logged.
-	outagePatience = 10 * time.Second
+	steadyTime = maxBackoff
+	// outageWarnAfter is how long a peer may be unreachable before a warning is always logged.
+	outageWarnAfter = 10 * time.Second
 )
 
 // outage decides when a peer's absence deserves a warning. A healthy cluster should log no
@@ -24,10 +24,10 @@ type outage struct {
 	refusal string // the most recently logged refusal
 }
 
-// isNews records a failed attempt to connect, or the end of a connection that was up for the
+// shouldWarn records a failed attempt to connect, or the end of a connection that was up for the
 // duration lasted. It reports whether to log a warning, which it does for a new refusal, for a
-// connection that broke unannounced, and for an absence longer than outagePatience.
-func (o *outage) isNews(now time.Time, lasted time.Duration, why error) bool {
+// connection that broke unannounced, and for an absence longer than outageWarnAfter.
+func (o *outage) shouldWarn(now time.Time, lasted time.Duration, why error) bool {
 	if lasted >= steadyTime || o.since.IsZero() {
 		*o = outage{since: now}
 	}
@@ -37,9 +37,9 @@ func (o *outage) isNews(now time.Time, lasted time.Duration, why error) bool {
 		o.refusal = why.Error()
 		return !known
 	}
-	said := (*ClosedError)(nil)
-	announced := errors.As(why, &said) && said.Code == CodeAway
-	if o.logged || now.Sub(o.since) < outagePatience && (announced || lasted < steadyTime) {
+	closeErr := (*ClosedError)(nil)
+	announced := errors.As(why, &closeErr) && closeErr.Code == CodeAway
+	if o.logged || now.Sub(o.since) < outageWarnAfter && (announced || lasted < steadyTime) {
 		return false
 	}
 	o.logged = true
@@ -51,14 +51,14 @@ func (o *outage) wasLogged() bool { return o.logged || o.refusal != "" }
 
 // refusedError reports that one end of a connection refused the other.
 type refusedError struct {
-	by     string // the node that refused; "" means this node
-	why    string
-	logged bool // the refusal has already been logged
+	refuser string // the node that refused; "" means this node
+	reason  string
+	logged  bool // the refusal has already been logged
 }
 
 func (e *refusedError) Error() string {
-	if e.by == "" {
-		return "wire: refused: " + e.why
+	if e.refuser == "" {
+		return "wire: refused: " + e.reason
 	}
-	return fmt.Sprintf("wire: refused by %s: %s", e.by, e.why)
+	return fmt.Sprintf("wire: refused by %s: %s", e.refuser, e.reason)
 }

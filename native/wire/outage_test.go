@@ -15,7 +15,7 @@ import (
 func TestOnlyUnexpectedOutagesAreLogged(t *testing.T) {
 	dial := errors.New("connection refused")
 	away := &ClosedError{CodeAway, "repeating the handshake"}
-	refusal := func(why string) error { return &refusedError{by: "node 2", why: why} }
+	refusal := func(why string) error { return &refusedError{refuser: "node 2", reason: why} }
 	type step struct {
 		at, lasted time.Duration
 		why        error
@@ -48,13 +48,14 @@ func TestOnlyUnexpectedOutagesAreLogged(t *testing.T) {
 			{0, 0, refusal("x"), true}, {1, 0, refusal("x"), false}, {2, 0, refusal("y"), true},
 		},
 		"a refusal by this end, which it has told": {
-			{0, 0, &refusedError{why: "x", logged: true}, false},
+			{0, 0, &refusedError{reason: "x", logged: true}, false},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var o outage
 			for i, s := range steps {
-				require.Equal(t, s.news, o.isNews(time.Unix(1e9, 0).Add(s.at), s.lasted, s.why), i)
+				require.Equal(t, s.news, o.shouldWarn(time.Unix(1e9, 0).Add(s.at), s.lasted, s.why),
+					i)
 			}
 		})
 	}
@@ -66,7 +67,7 @@ func TestRefusedPeerIsLoggedOnce(t *testing.T) {
 	require.NoError(t, b.Connect(0, a.url()))
 	require.NoError(t, a.Connect(1, b.url()))
 	const told = "WARN msg=\"peer refused\""
-	until(t, "four refusals", func() bool {
+	waitUntil(t, "four refusals", func() bool {
 		return b.Stats().Refused >= 4 && strings.Contains(b.log.String(), told)
 	})
 	require.Equal(t, 1, strings.Count(b.log.String(), told), b.log.String())
@@ -87,7 +88,7 @@ func TestShortLivedConnectionsAreRedialedWithBackoff(t *testing.T) {
 	// seconds.
 	most := 20 + 2*time.Since(begin)/time.Second
 	require.Less(t, b.Stats().Accepted, uint64(most))
-	until(t, "the first to be displaced", func() bool {
+	waitUntil(t, "the first to be displaced", func() bool {
 		return strings.Contains(one.log.String(), errHungUp.Error())
 	})
 	require.NotContains(t, one.log.String()+two.log.String(), "WARN")
@@ -99,7 +100,7 @@ func TestDialFailureIsReportedInOneLine(t *testing.T) {
 	url := closedPort.url()
 	closedPort.stop()
 	require.NoError(t, a.Connect(1, url))
-	until(t, "failure", func() bool { return strings.Contains(a.why(1), "connection refused") })
+	waitUntil(t, "failure", func() bool { return strings.Contains(a.why(1), "connection refused") })
 	address := strings.TrimSuffix(strings.TrimPrefix(url, "ws://"), PeerPath)
 	require.Equal(t, "wire: dial tcp "+address+": connect: connection refused", a.why(1))
 }
@@ -119,7 +120,7 @@ func TestOutageAndRecoveryAreLoggedAtTheSameLevel(t *testing.T) {
 			var log bytes.Buffer
 			l := link{outage: c.outage, peer: &peer{ctx: t.Context(), peers: &Peers{cfg: Config{
 				Logger: slog.New(slog.NewTextHandler(&log, nil))}}}}
-			ended := l.up(Hello{Node: 2}, "ws://there")
+			ended := l.markUp(Hello{Node: 2}, "ws://there")
 			time.Sleep(c.lasts)
 			synctest.Wait()
 			ended()

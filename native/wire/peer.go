@@ -11,46 +11,46 @@ import (
 
 // peer is another node that this node dials and sends messages to.
 type peer struct {
-	peers      *Peers
-	node       uint8
-	ctx        context.Context
-	stop       context.CancelFunc
-	queue      *queue
-	throughput throughput    // measures the connection that carries data
-	sending    atomic.Int64  // bytes of data that have left the queue and are being written
-	dataWanted chan struct{} // signaled when the data connection should be dialed
-	// called is signaled when the peer connects to this node, which shows that it is up, so the
-	// backoff can be skipped. There is one channel for the heartbeat link and one for the data
+	peers        *Peers
+	node         uint8
+	ctx          context.Context
+	stop         context.CancelFunc
+	queue        *queue
+	throughput   throughput    // measures the connection that carries data
+	sendingBytes atomic.Int64  // bytes of data that have left the queue and are being written
+	dataWanted   chan struct{} // signaled when the data connection should be dialed
+	// inboundSeen is signaled when the peer connects to this node, which shows that it is up, so
+	// the backoff can be skipped. There is one channel for the heartbeat link and one for the data
 	// link.
-	called [2]chan struct{}
+	inboundSeen [2]chan struct{}
 
 	writer atomic.Pointer[writer] // writer of the separate data connection, if there is one
 
-	mu         sync.Mutex
-	urls       []string // candidate addresses; the first is in use or will be dialed next
-	up         bool
-	data       bool // the separate data connection is up
-	hello      Hello
-	rtt        time.Duration
-	why        string
-	whyData    string
-	expectedAt time.Time // when expect last triggered a dial
-	expected   bool      // the data connection may be dialed before the heartbeat one is up
-	refused    bool      // the last failure, in the field why, was a refusal
-	stats      PeerStats // guarded by queue.mu
+	mu             sync.Mutex
+	urls           []string // candidate addresses; the first is in use or will be dialed next
+	up             bool
+	dataUp         bool // the separate data connection is up
+	hello          Hello
+	rtt            time.Duration
+	downReason     string
+	dataDownReason string
+	eagerDialAt    time.Time // when dialEagerly last triggered a dial
+	eagerDial      bool      // the data connection may be dialed before the heartbeat one is up
+	refused        bool      // the last failure, in downReason, was a refusal
+	stats          PeerStats // guarded by queue.mu
 }
 
 func newPeer(t *Peers, node uint8, url string) *peer {
-	p := &peer{peers: t, node: node, urls: []string{url}, why: "not dialed yet",
-		dataWanted: make(chan struct{}, 1),
-		called:     [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}}
+	p := &peer{peers: t, node: node, urls: []string{url}, downReason: "not dialed yet",
+		dataWanted:  make(chan struct{}, 1),
+		inboundSeen: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}}
 	p.ctx, p.stop = context.WithCancel(t.ctx)
 	p.queue = newQueue(t.cfg.UrgentBytes, t.cfg.BulkBytes, &p.stats)
 	return p
 }
 
-func (p *peer) noteCall() {
-	for _, c := range p.called {
+func (p *peer) noteInbound() {
+	for _, c := range p.inboundSeen {
 		select {
 		case c <- struct{}{}:
 		default:
@@ -58,19 +58,19 @@ func (p *peer) noteCall() {
 	}
 }
 
-// expect dials both connections to the peer immediately. It is called when an unidentified node
-// connects, because that node may be this peer coming back. Dialing before its handshake then saves
-// three round trips. expect acts at most once per backoffMost, since two nodes that refuse each
-// other would otherwise trigger each other's dials forever.
-func (p *peer) expect() {
+// dialEagerly dials both connections to the peer immediately. It is called when an unidentified
+// node connects, because that node may be this peer coming back. Dialing before its handshake then
+// saves three round trips. It acts at most once per maxBackoff, since two nodes that refuse
+// each other would otherwise trigger each other's dials forever.
+func (p *peer) dialEagerly() {
 	p.mu.Lock()
-	due := !p.up && !p.refused && time.Since(p.expectedAt) > backoffMost
+	due := !p.up && !p.refused && time.Since(p.eagerDialAt) > maxBackoff
 	if due {
-		p.expected, p.expectedAt = true, time.Now()
+		p.eagerDial, p.eagerDialAt = true, time.Now()
 	}
 	p.mu.Unlock()
 	if due {
-		p.noteCall()
+		p.noteInbound()
 		p.wantData()
 	}
 }
@@ -89,10 +89,10 @@ func (p *peer) status() PeerStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := PeerStatus{Node: p.node, URL: p.urls[0], Up: p.up, Hello: p.hello, RTT: p.rtt,
-		Why: p.why, Refused: !p.up && p.refused, Stats: stats,
-		Data: p.up && (p.data || p.hello.Purpose == ForAll)}
+		Why: p.downReason, Refused: !p.up && p.refused, Stats: stats,
+		Data: p.up && (p.dataUp || p.hello.Purpose == ForAll)}
 	if s.Up && !s.Data {
-		s.Why = p.whyData
+		s.Why = p.dataDownReason
 	}
 	return s
 }
@@ -100,9 +100,9 @@ func (p *peer) status() PeerStatus {
 // maxURLs is the maximum number of candidate addresses for one peer.
 const maxURLs = 4
 
-// offer adds a candidate address, to be tried after the current one. If the list is full, the last
-// address is dropped.
-func (p *peer) offer(url string) {
+// addAddress adds a candidate address, to be tried after the current one. If the list is full, the
+// last address is dropped.
+func (p *peer) addAddress(url string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if slices.Contains(p.urls, url) {
@@ -121,8 +121,8 @@ func (p *peer) address() string {
 	return p.urls[0]
 }
 
-// failed moves the address that was just dialed to the end of the list.
-func (p *peer) failed() {
+// rotateAddress moves the address that was just dialed to the end of the list.
+func (p *peer) rotateAddress() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.urls = append(p.urls[1:len(p.urls):len(p.urls)], p.urls[0])
@@ -139,34 +139,34 @@ func (p *peer) run() {
 }
 
 func (p *peer) runData() {
-	l := link{peer: p, data: true}
+	l := link{peer: p, isData: true}
 	for {
 		select {
 		case <-p.ctx.Done():
 			return
 		case <-p.dataWanted:
-			l.run(p.takesData)
+			l.run(p.shouldDialData)
 		}
 	}
 }
 
-// takesData reports whether to dial the separate data connection. It does so if the peer is up and
-// supports such a connection, or if the peer seems to be reconnecting (see expect).
-func (p *peer) takesData() bool {
+// shouldDialData reports whether to dial the separate data connection. It does so if the peer is up
+// and supports such a connection, or if the peer seems to be reconnecting (see dialEagerly).
+func (p *peer) shouldDialData() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	expected := p.expected
-	p.expected = false
+	expected := p.eagerDial
+	p.eagerDial = false
 	return expected || p.up && p.hello.Purpose == ForUrgent
 }
 
-// connected records a successful handshake. The queue for data messages opens as soon as the
+// onConnected records a successful handshake. The queue for data messages opens as soon as the
 // heartbeat connection is up, so that they are queued rather than dropped while the data connection
 // is dialed.
-func (p *peer) connected(hello Hello) {
+func (p *peer) onConnected(hello Hello) {
 	p.mu.Lock()
 	if hello.Purpose == ForBulk {
-		p.data = true
+		p.dataUp = true
 	} else {
 		p.up, p.hello = true, hello
 	}
@@ -187,21 +187,21 @@ func (p *peer) connected(hello Hello) {
 	}
 }
 
-// lost records that a connection ended or could not be established, and reports whether the
-// previous attempt failed for the same reason. It drops the queued messages that no remaining
+// onDisconnected records that a connection ended or could not be established, and reports whether
+// the previous attempt failed for the same reason. It drops the queued messages that no remaining
 // connection can carry.
-func (p *peer) lost(data bool, why error) (known bool) {
+func (p *peer) onDisconnected(data bool, why error) (known bool) {
 	p.mu.Lock()
 	if data {
-		known = !p.data && p.whyData == why.Error()
-		p.data, p.whyData = false, why.Error()
+		known = !p.dataUp && p.dataDownReason == why.Error()
+		p.dataUp, p.dataDownReason = false, why.Error()
 	} else {
-		known = !p.up && p.why == why.Error()
-		p.up, p.hello, p.why = false, Hello{}, why.Error()
+		known = !p.up && p.downReason == why.Error()
+		p.up, p.hello, p.downReason = false, Hello{}, why.Error()
 		var refused *refusedError
 		p.refused = errors.As(why, &refused)
 	}
-	closeBulk := !p.data && !(p.up && p.hello.Purpose == ForAll)
+	closeBulk := !p.dataUp && !(p.up && p.hello.Purpose == ForAll)
 	p.mu.Unlock()
 	if !data {
 		p.queue.close(Urgent)

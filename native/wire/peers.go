@@ -28,8 +28,8 @@ const (
 	// DefaultTimeout is the default for Config.Timeout.
 	DefaultTimeout = 5 * time.Second
 
-	backoffLeast = 50 * time.Millisecond
-	backoffMost  = 2 * time.Second
+	minBackoff = 50 * time.Millisecond
+	maxBackoff = 2 * time.Second
 
 	// maxInbound is the maximum number of simultaneous inbound connections.
 	maxInbound = 64
@@ -100,29 +100,29 @@ type Config struct {
 // Peers manages a node's connections to all its peers. It dials the nodes passed to Connect. It is
 // also an http.Handler, which must be served at PeerPath to accept connections from other nodes.
 type Peers struct {
-	cfg      Config
-	maxFrame int
-	ctx      context.Context
-	cancel   context.CancelFunc
-	work     sync.WaitGroup
-	count    counters
-	peers    [256]atomic.Pointer[peer] // indexed by node number, so that Send needs no lock
+	cfg        Config
+	maxFrame   int
+	ctx        context.Context
+	cancel     context.CancelFunc
+	goroutines sync.WaitGroup
+	counters   counters
+	peers      [256]atomic.Pointer[peer] // indexed by node number, so that Send needs no lock
 	// protocols is normally the package's list. Tests replace it to imitate an older node.
 	protocols []string
 
 	mu           sync.Mutex
 	closing      bool
 	conns        map[*Conn]struct{}
-	inbound      map[inbound]*Conn
-	claims       map[uint8]claim
+	inbound      map[inboundKey]*Conn
+	claims       map[uint8]nodeClaim
 	inboundCount int // inbound connections, including those still in the handshake
 
-	refusals  map[uint8]string // each node's latest refusal reason, until it is admitted
-	withdrawn string           // why this process has withdrawn from the cluster, or ""
+	refusals       map[uint8]string // each node's latest refusal reason, until it is admitted
+	withdrawReason string           // why this process has withdrawn from the cluster, or ""
 }
 
-// inbound identifies a connection that a peer has made to this node.
-type inbound struct {
+// inboundKey identifies a connection that a peer has made to this node.
+type inboundKey struct {
 	node    uint8
 	purpose Purpose
 }
@@ -132,20 +132,19 @@ func NewPeers(cfg Config) (*Peers, error) {
 	if cfg.Hello == nil || cfg.Receive == nil {
 		return nil, errors.New("wire: Config.Hello and Config.Receive are required")
 	}
-	cfg.fill()
+	cfg.setDefaults()
 	if cfg.BulkBytes < cfg.MaxMessageBytes+lengthBytes {
 		return nil, fmt.Errorf("wire: a bulk lane of %d bytes cannot hold a message of %d bytes",
 			cfg.BulkBytes, cfg.MaxMessageBytes)
 	}
-	t := &Peers{cfg: cfg, conns: map[*Conn]struct{}{}, inbound: map[inbound]*Conn{},
-		claims:   map[uint8]claim{},
-		refusals: map[uint8]string{}, protocols: protocols}
-	t.maxFrame = max(cfg.FrameBytes, frameFixed+lengthBytes+cfg.MaxMessageBytes)
+	t := &Peers{cfg: cfg, conns: map[*Conn]struct{}{}, inbound: map[inboundKey]*Conn{},
+		claims: map[uint8]nodeClaim{}, refusals: map[uint8]string{}, protocols: protocols}
+	t.maxFrame = max(cfg.FrameBytes, frameHeaderBytes+lengthBytes+cfg.MaxMessageBytes)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t, nil
 }
 
-func (c *Config) fill() {
+func (c *Config) setDefaults() {
 	setInt := func(v *int, otherwise int) {
 		if *v <= 0 {
 			*v = otherwise
@@ -171,13 +170,13 @@ func (c *Config) fill() {
 // addresses.
 func (t *Peers) Connect(node uint8, url string) error {
 	t.mu.Lock()
-	if t.closing || t.withdrawn != "" {
+	if t.closing || t.withdrawReason != "" {
 		t.mu.Unlock()
 		return ErrClosed
 	}
 	p := newPeer(t, node, url)
 	old := t.peers[node].Swap(p)
-	t.work.Go(p.run)
+	t.goroutines.Go(p.run)
 	t.mu.Unlock()
 	if old != nil {
 		old.stop()
@@ -189,7 +188,7 @@ func (t *Peers) Connect(node uint8, url string) error {
 // another candidate address. The addresses are tried in turn whenever the connection is down.
 func (t *Peers) Offer(node uint8, url string) error {
 	if p := t.peers[node].Load(); p != nil {
-		p.offer(url)
+		p.addAddress(url)
 		return nil
 	}
 	return t.Connect(node, url)
@@ -226,7 +225,7 @@ func (t *Peers) Flush(to uint8) {
 	if p == nil {
 		return
 	}
-	if w := p.writer.Load(); w == nil || !w.try() {
+	if w := p.writer.Load(); w == nil || !w.trySend() {
 		p.queue.wake(Bulk)
 	}
 }
@@ -247,7 +246,7 @@ func (t *Peers) add(p *peer, to uint8, lane Lane, msg []byte) error {
 // after bootstrap, once the cluster ID is known.
 func (t *Peers) Refresh() {
 	var done sync.WaitGroup
-	for _, c := range t.open() {
+	for _, c := range t.openConns() {
 		done.Go(func() { c.Close(CodeAway, "repeating the handshake") })
 	}
 	done.Wait()
@@ -260,17 +259,17 @@ func (t *Peers) Close() {
 	t.mu.Unlock()
 	t.cancel()
 	var done sync.WaitGroup
-	for _, c := range t.open() {
+	for _, c := range t.openConns() {
 		done.Go(func() { c.Close(CodeAway, "the node is stopping") })
 	}
 	done.Wait()
-	t.work.Wait()
+	t.goroutines.Wait()
 }
 
 // Status returns the state of each peer that is dialed, in the order of their numbers.
 func (t *Peers) Status() []PeerStatus {
 	t.mu.Lock()
-	withdrawn := t.withdrawn
+	withdrawn := t.withdrawReason
 	t.mu.Unlock()
 	var out []PeerStatus
 	for i := range t.peers {
@@ -292,14 +291,14 @@ func (t *Peers) Backlog(to uint8) Backlog {
 	if p == nil {
 		return Backlog{}
 	}
-	return Backlog{p.queue.bytes() + int(p.sending.Load()), p.throughput.perSecond()}
+	return Backlog{p.queue.bytes() + int(p.sendingBytes.Load()), p.throughput.perSecond()}
 }
 
 // Stats returns counters that cover all connections.
-func (t *Peers) Stats() Stats { return t.count.stats() }
+func (t *Peers) Stats() Stats { return t.counters.stats() }
 
-// open returns all open connections.
-func (t *Peers) open() []*Conn {
+// openConns returns all open connections.
+func (t *Peers) openConns() []*Conn {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	out := make([]*Conn, 0, len(t.conns))
@@ -314,7 +313,7 @@ func (t *Peers) open() []*Conn {
 func (t *Peers) track(c *Conn) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closing || t.withdrawn != "" {
+	if t.closing || t.withdrawReason != "" {
 		return false
 	}
 	t.conns[c] = struct{}{}

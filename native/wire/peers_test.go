@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// patience is the timeout for expected events. It is generous because the machine may be busy.
-const patience = time.Minute
+// testTimeout is the timeout for expected events. It is generous because the machine may be busy.
+const testTimeout = time.Minute
 
 // node is a Peers together with its HTTP server.
 type node struct {
@@ -64,8 +64,8 @@ func newNode(t *testing.T, id uint8, change func(*Hello, *Config)) *node {
 		Receive:   n.receive,
 		OnHello:   n.onHello,
 		Logger:    slog.New(slog.NewTextHandler(&n.log, nil)),
-		PingEvery: patience,
-		Timeout:   patience,
+		PingEvery: testTimeout,
+		Timeout:   testTimeout,
 	}
 	if change != nil {
 		change(&h, &cfg)
@@ -88,7 +88,7 @@ func (n *node) stop() {
 
 func (n *node) url() string { return "ws" + strings.TrimPrefix(n.srv.URL, "http") + PeerPath }
 
-func (n *node) receive(from uint8, life uint16, msg []byte) {
+func (n *node) receive(from uint8, lifetime uint16, msg []byte) {
 	n.mu.Lock()
 	hold := n.hold
 	n.mu.Unlock()
@@ -97,7 +97,7 @@ func (n *node) receive(from uint8, life uint16, msg []byte) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.got = append(n.got, fmt.Sprintf("%d/%d %s", from, life, msg))
+	n.got = append(n.got, fmt.Sprintf("%d/%d %s", from, lifetime, msg))
 }
 
 func (n *node) onHello(h Hello) {
@@ -118,10 +118,10 @@ func (n *node) greeted() []Hello {
 	return append([]Hello(nil), n.hellos...)
 }
 
-// until waits for something to become true.
-func until(t *testing.T, what string, ok func() bool) {
+// waitUntil waits for something to become true.
+func waitUntil(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	require.Eventually(t, ok, patience, time.Millisecond, what)
+	require.Eventually(t, ok, testTimeout, time.Millisecond, what)
 }
 
 // soon calls try a few times, and requires that at least one call reports less than most. Several
@@ -144,7 +144,7 @@ func TestUnreachablePeerIsNotReportedAsRefusing(t *testing.T) {
 	require.NoError(t, silent.Close())
 	a := newNode(t, 0, nil)
 	require.NoError(t, a.Connect(1, "ws://"+silent.Addr().String()+PeerPath))
-	until(t, "failure", func() bool { return strings.Contains(a.why(1), "connection refused") })
+	waitUntil(t, "failure", func() bool { return strings.Contains(a.why(1), "connection refused") })
 	require.False(t, a.Status()[0].Refused)
 }
 
@@ -152,7 +152,7 @@ func TestUnreachablePeerIsNotReportedAsRefusing(t *testing.T) {
 func connect(t *testing.T, a *node, id uint8, b *node) {
 	t.Helper()
 	require.NoError(t, a.Connect(id, b.url()))
-	until(t, "connection", func() bool { return a.up(id) })
+	waitUntil(t, "connection", func() bool { return a.up(id) })
 }
 
 func (n *node) up(id uint8) bool {
@@ -206,14 +206,14 @@ func TestThreeNodesExchangeMessages(t *testing.T) {
 				want = append(want, fmt.Sprintf("%d/1 to %d", j, i))
 			}
 		}
-		until(t, "messages", func() bool { return len(a.received()) == 2 })
+		waitUntil(t, "messages", func() bool { return len(a.received()) == 2 })
 		require.ElementsMatch(t, want, a.received())
-		until(t, "two as dialer, two as dialed", func() bool { return len(a.greeted()) == 4 })
-		until(t, "from each, one for beats and one for data", func() bool {
+		waitUntil(t, "two as dialer, two as dialed", func() bool { return len(a.greeted()) == 4 })
+		waitUntil(t, "from each, one for beats and one for data", func() bool {
 			return a.Stats().Accepted == 4
 		})
 	}
-	until(t, "a ping", func() bool { return nodes[0].Status()[0].RTT > 0 })
+	waitUntil(t, "a ping", func() bool { return nodes[0].Status()[0].RTT > 0 })
 	want := helloOf(1)
 	want.Version, want.Purpose = Version, ForUrgent
 	require.Equal(t, want, nodes[0].Status()[0].Hello)
@@ -236,11 +236,11 @@ func TestSingleConnectionBatchesMessagesUrgentFirst(t *testing.T) {
 	q.mu.Unlock()
 	require.NoError(t, a.Send(1, Bulk, []byte("bulk 100")))
 	want = append(want, "0/1 bulk 100")
-	until(t, "messages", func() bool { return len(b.received()) == len(want) })
+	waitUntil(t, "messages", func() bool { return len(b.received()) == len(want) })
 	require.Equal(t, want, b.received())
 	require.Equal(t, uint64(1), a.Status()[0].Stats.Frames)
 	require.Equal(t, uint64(102), a.Status()[0].Stats.Messages)
-	until(t, "count", func() bool { return b.Stats().Frames == 1 && b.Stats().Messages == 102 })
+	waitUntil(t, "count", func() bool { return b.Stats().Frames == 1 && b.Stats().Messages == 102 })
 }
 
 func TestPeerThatComesBackIsDialedAgain(t *testing.T) {
@@ -257,18 +257,18 @@ func TestPeerThatComesBackIsDialedAgain(t *testing.T) {
 		srv.Close()
 	})
 	require.NoError(t, a.Connect(1, "ws"+strings.TrimPrefix(srv.URL, "http")+PeerPath))
-	until(t, "connection", func() bool { return a.up(1) })
+	waitUntil(t, "connection", func() bool { return a.up(1) })
 	b.Close()
-	until(t, "loss of both connections", func() bool { return !a.up(1) && !a.takesBulk(1) })
-	until(t, "reason", func() bool { return strings.Contains(a.log.String(), "is stopping") })
+	waitUntil(t, "loss of both connections", func() bool { return !a.up(1) && !a.takesBulk(1) })
+	waitUntil(t, "reason", func() bool { return strings.Contains(a.log.String(), "is stopping") })
 	require.NoError(t, a.Send(1, Bulk, []byte("lost")))
 	require.Equal(t, uint64(1), a.Status()[0].Stats.LostDown)
 
 	b = newNode(t, 1, nil)
 	here.Store(b.Peers)
-	until(t, "second connection", func() bool { return a.up(1) })
+	waitUntil(t, "second connection", func() bool { return a.up(1) })
 	require.NoError(t, a.Send(1, Bulk, []byte("back")))
-	until(t, "message", func() bool { return len(b.received()) == 1 })
+	waitUntil(t, "message", func() bool { return len(b.received()) == 1 })
 	require.Equal(t, []string{"0/1 back"}, b.received())
 	require.Equal(t, uint64(2), a.Status()[0].Stats.Connects)
 	require.Contains(t, a.log.String(), "peer is down")
@@ -292,7 +292,7 @@ func TestHandshakeMismatchIsReportedOnBothSides(t *testing.T) {
 			a, b := newNode(t, 0, change), newNode(t, 1, nil)
 			require.NoError(t, a.Connect(1, b.url()))
 			plain := strings.ReplaceAll(want, `\"`, `"`)
-			until(t, "refusal", func() bool { return strings.Contains(a.why(1), plain) })
+			waitUntil(t, "refusal", func() bool { return strings.Contains(a.why(1), plain) })
 			require.Contains(t, a.why(1), "refused by node 1")
 			require.True(t, a.Status()[0].Refused)
 			require.Contains(t, b.log.String(), want)
@@ -310,15 +310,15 @@ func TestDialerCanRefuseAHandshake(t *testing.T) {
 	})
 	b := newNode(t, 1, nil)
 	require.NoError(t, a.Connect(1, b.url()))
-	until(t, "the other end to note it", func() bool {
+	waitUntil(t, "the other end to note it", func() bool {
 		return strings.Contains(b.log.String(), "node 1 is not of us")
 	})
 	require.NotZero(t, b.Stats().Rejected)
-	until(t, "reason", func() bool { return strings.Contains(a.why(1), "node 1 is not of us") })
+	waitUntil(t, "reason", func() bool { return strings.Contains(a.why(1), "node 1 is not of us") })
 	require.False(t, a.up(1))
 
 	require.NoError(t, a.Connect(2, b.url()))
-	until(t, "refusal", func() bool {
+	waitUntil(t, "refusal", func() bool {
 		return strings.Contains(a.why(2), "node 1 answered instead of node 2")
 	})
 }
@@ -336,13 +336,13 @@ func TestAnyClusterIDIsAcceptedUntilBootstrapAndRefresh(t *testing.T) {
 	})
 	b := newNode(t, 1, nil)
 	connect(t, a, 1, b)
-	until(t, "first handshake", func() bool { return len(b.greeted()) == 1 })
+	waitUntil(t, "first handshake", func() bool { return len(b.greeted()) == 1 })
 	require.Zero(t, b.greeted()[0].ClusterID)
 	mu.Lock()
 	hello.ClusterID = [32]byte{7}
 	mu.Unlock()
 	a.Refresh()
-	until(t, "second handshake", func() bool { return len(b.greeted()) == 2 })
+	waitUntil(t, "second handshake", func() bool { return len(b.greeted()) == 2 })
 	require.Equal(t, [32]byte{7}, b.greeted()[1].ClusterID)
 }
 
@@ -352,12 +352,12 @@ func TestDuplicateNodeIDIsRefused(t *testing.T) {
 	connect(t, first, 1, b)
 	second := newNode(t, 0, func(h *Hello, _ *Config) { h.Disk = [16]byte{99} })
 	require.NoError(t, second.Connect(1, b.url()))
-	until(t, "refusal", func() bool {
+	waitUntil(t, "refusal", func() bool {
 		return strings.Contains(second.why(1), "node 0 is connected from another disk")
 	})
 	require.True(t, first.up(1))
 	first.Close()
-	until(t, "admission", func() bool { return second.up(1) })
+	waitUntil(t, "admission", func() bool { return second.up(1) })
 }
 
 func TestDuplicateNodeIDIsRefusedInBothDirections(t *testing.T) {
@@ -366,11 +366,11 @@ func TestDuplicateNodeIDIsRefusedInBothDirections(t *testing.T) {
 	connect(t, first, 1, b)
 	second := newNode(t, 0, func(h *Hello, _ *Config) { h.Disk = [16]byte{99} })
 	require.NoError(t, b.Connect(0, second.url()))
-	until(t, "refusal", func() bool {
+	waitUntil(t, "refusal", func() bool {
 		return strings.Contains(b.why(0), "node 0 is connected from another disk")
 	})
 	require.NoError(t, b.Connect(0, first.url()))
-	until(t, "connection", func() bool { return b.up(0) })
+	waitUntil(t, "connection", func() bool { return b.up(0) })
 }
 
 func TestDialerTriesEachAddressInTurn(t *testing.T) {
@@ -378,9 +378,9 @@ func TestDialerTriesEachAddressInTurn(t *testing.T) {
 	require.NoError(t, a.Connect(1, "ws://127.0.0.1:1/nobody"))
 	require.NoError(t, a.Offer(1, c.url())) // another node answers there
 	require.NoError(t, a.Offer(1, b.url()))
-	until(t, "connection", func() bool { return a.up(1) })
+	waitUntil(t, "connection", func() bool { return a.up(1) })
 	require.NoError(t, a.Offer(2, c.url()))
-	until(t, "connection to one that was not dialed yet", func() bool { return a.up(2) })
+	waitUntil(t, "connection to one that was not dialed yet", func() bool { return a.up(2) })
 	for range 2 * maxURLs {
 		require.NoError(t, a.Offer(1, fmt.Sprint("ws://127.0.0.1:1/", time.Now().UnixNano())))
 	}
@@ -407,9 +407,9 @@ func reason(t *testing.T, c *Conn) *ClosedError {
 	t.Helper()
 	for {
 		if _, _, err := c.Read(nil); err != nil {
-			var said *ClosedError
-			require.ErrorAs(t, err, &said)
-			return said
+			var closeErr *ClosedError
+			require.ErrorAs(t, err, &closeErr)
+			return closeErr
 		}
 	}
 }
@@ -429,9 +429,9 @@ func TestGarbageClosesTheConnectionWithAReason(t *testing.T) {
 	} {
 		c := raw(t, b, h.AppendTo(nil))
 		require.NoError(t, c.Write(frame, false))
-		said := reason(t, c)
-		require.Equal(t, CodeGarbage, said.Code)
-		require.Contains(t, said.Reason, want)
+		closeErr := reason(t, c)
+		require.Equal(t, CodeGarbage, closeErr.Code)
+		require.Contains(t, closeErr.Reason, want)
 	}
 	c := raw(t, b, h.AppendTo(nil))
 	require.NoError(t, c.Write(good, true))
@@ -444,7 +444,7 @@ func TestGarbageClosesTheConnectionWithAReason(t *testing.T) {
 
 	c = raw(t, b, h.AppendTo(nil))
 	require.NoError(t, c.Write(good, false))
-	until(t, "message", func() bool { return len(b.received()) == 1 })
+	waitUntil(t, "message", func() bool { return len(b.received()) == 1 })
 	require.Equal(t, []string{"0/1 hi"}, b.received(), "and only this one")
 }
 
@@ -459,9 +459,9 @@ func TestInvalidHelloIsRefused(t *testing.T) {
 		"expected 0700000000000000":   other.AppendTo(nil),
 		`cluster name "", expected "`: (&Hello{}).AppendTo(nil),
 	} {
-		said := reason(t, raw(t, b, hello))
-		require.Equal(t, CodeRefused, said.Code)
-		require.Contains(t, said.Reason, want)
+		closeErr := reason(t, raw(t, b, hello))
+		require.Equal(t, CodeRefused, closeErr.Code)
+		require.Contains(t, closeErr.Reason, want)
 	}
 	require.Equal(t, CodeTooBig, reason(t, raw(t, b, make([]byte, maxHelloBytes+2))).Code)
 	resp, err := http.Get(b.srv.URL + PeerPath)
@@ -489,8 +489,8 @@ func TestSilentPeerIsDisconnected(t *testing.T) {
 		_, _, err = c.Read(nil)
 		return err
 	}
-	until(t, "handshake", func() bool { return greet() == nil })
-	until(t, "end", func() bool {
+	waitUntil(t, "handshake", func() bool { return greet() == nil })
+	waitUntil(t, "end", func() bool {
 		return strings.Contains(b.log.String(), "peer disconnected")
 	})
 
@@ -534,7 +534,7 @@ func TestSlowPeerQueueIsBoundedAndDropsTheOldest(t *testing.T) {
 	b.hold = nil
 	b.mu.Unlock()
 	close(hold)
-	until(t, "all that was kept", func() bool {
+	waitUntil(t, "all that was kept", func() bool {
 		return uint64(len(b.received()))+lost() == uint64(sent)+1
 	})
 	got := b.received()
@@ -563,7 +563,7 @@ func TestMessagesOutOfBoundsAreRefused(t *testing.T) {
 	require.ErrorIs(t, a.Send(9, Bulk, make([]byte, DefaultMaxMessageBytes+1)), ErrMessageSize)
 	require.ErrorIs(t, a.Send(9, Urgent, make([]byte, DefaultUrgentBytes)), ErrMessageSize)
 	require.NoError(t, a.Send(9, Bulk, make([]byte, DefaultMaxMessageBytes)))
-	until(t, "failure", func() bool { return strings.Contains(a.why(9), "refused") })
+	waitUntil(t, "failure", func() bool { return strings.Contains(a.why(9), "refused") })
 	a.Disconnect(9)
 	require.ErrorIs(t, a.Send(9, Bulk, []byte("x")), ErrNoPeer)
 	a.Close()
@@ -575,13 +575,13 @@ func TestMessagesOutOfBoundsAreRefused(t *testing.T) {
 func TestExcessConnectionsAreRefused(t *testing.T) {
 	b := newNode(t, 1, nil)
 	for range maxInbound {
-		require.True(t, b.countIn())
+		require.True(t, b.acquireInbound())
 	}
 	_, err := Dial(context.Background(), b.url(), DialOptions{})
 	require.ErrorContains(t, err, "503")
 	require.Equal(t, uint64(1), b.Stats().Full)
 	for range maxInbound {
-		b.countOut()
+		b.releaseInbound()
 	}
 }
 

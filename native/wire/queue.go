@@ -12,7 +12,7 @@ type Lane uint8
 const (
 	Urgent Lane = iota // heartbeats and elections, which are small and are sent first
 	Bulk               // everything else
-	lanes
+	laneCount
 )
 
 // ring is a fixed-size ring buffer of length-prefixed messages.
@@ -40,8 +40,8 @@ func (r *ring) appendTo(dst []byte, n int) []byte {
 	return append(dst, r.buf[:n-first]...)
 }
 
-// oldest returns the size of the oldest message, including its length prefix.
-func (r *ring) oldest() int {
+// oldestSize returns the size of the oldest message, including its length prefix.
+func (r *ring) oldestSize() int {
 	var b [lengthBytes]byte
 	return lengthBytes + int(binary.LittleEndian.Uint32(r.appendTo(b[:0], lengthBytes)))
 }
@@ -49,7 +49,7 @@ func (r *ring) oldest() int {
 // put adds a message, dropping the oldest messages if necessary, and returns how many it dropped.
 func (r *ring) put(msg []byte) (forgotten int) {
 	for r.free() < lengthBytes+len(msg) {
-		r.head += uint64(r.oldest())
+		r.head += uint64(r.oldestSize())
 		forgotten++
 	}
 	var b [lengthBytes]byte
@@ -63,8 +63,8 @@ func (r *ring) put(msg []byte) (forgotten int) {
 // receives one message, whatever its size.
 func (r *ring) take(dst []byte, limit int) (_ []byte, count int) {
 	for !r.empty() {
-		n := r.oldest()
-		if len(dst) > frameFixed && len(dst)+n > limit {
+		n := r.oldestSize()
+		if len(dst) > frameHeaderBytes && len(dst)+n > limit {
 			break
 		}
 		dst = r.appendTo(dst, n)
@@ -90,7 +90,7 @@ type laneQueue struct {
 // data. Any goroutine may add messages, but only one at a time may take from each lane.
 type queue struct {
 	mu    sync.Mutex
-	lanes [lanes]laneQueue
+	lanes [laneCount]laneQueue
 	stats *PeerStats // guarded by mu
 }
 
@@ -130,27 +130,27 @@ func (q *queue) wake(l Lane) {
 func (q *queue) takeSmall(b []byte, limit int) []byte {
 	q.mu.Lock()
 	lane := &q.lanes[Bulk]
-	if lane.empty() || frameFixed+len(lane.buf)-lane.free() > limit {
+	if lane.empty() || frameHeaderBytes+len(lane.buf)-lane.free() > limit {
 		q.mu.Unlock()
 		return nil
 	}
 	b, count := lane.take(beginFrame(b), limit)
-	q.count(b, count)
+	q.countFrame(b, count)
 	q.mu.Unlock()
 	sealFrame(b, count)
 	return b
 }
 
-// count adds a frame with the given number of messages to the statistics. The caller holds mu.
-func (q *queue) count(frame []byte, messages int) {
+// countFrame adds a frame with the given number of messages to the statistics. The caller holds mu.
+func (q *queue) countFrame(frame []byte, messages int) {
 	q.stats.Frames++
 	q.stats.Messages += uint64(messages)
 	q.stats.Bytes += uint64(len(frame))
 }
 
-// take builds one frame from the queued messages that a connection of the given purpose may carry,
-// urgent messages first. count is 0 if no message is waiting.
-func (q *queue) take(b []byte, limit int, of Purpose) (frame []byte, count int) {
+// takeFrame builds one frame from the queued messages that a connection of the given purpose may
+// carry, urgent messages first. count is 0 if no message is waiting.
+func (q *queue) takeFrame(b []byte, limit int, of Purpose) (frame []byte, count int) {
 	b = beginFrame(b)
 	q.mu.Lock()
 	for i := range q.lanes {
@@ -161,7 +161,7 @@ func (q *queue) take(b []byte, limit int, of Purpose) (frame []byte, count int) 
 		}
 	}
 	if count > 0 {
-		q.count(b, count)
+		q.countFrame(b, count)
 	}
 	q.mu.Unlock()
 	if count > 0 {
@@ -170,9 +170,9 @@ func (q *queue) take(b []byte, limit int, of Purpose) (frame []byte, count int) 
 	return b, count
 }
 
-// wakes returns one channel for each send queue, which signals that messages are waiting. The
-// channel is nil if a connection of the given purpose does not serve that queue.
-func (q *queue) wakes(of Purpose) (wakes [lanes]chan struct{}) {
+// wakeChannels returns one channel for each send queue, which signals that messages are waiting.
+// The channel is nil if a connection of the given purpose does not serve that queue.
+func (q *queue) wakeChannels(of Purpose) (wakes [laneCount]chan struct{}) {
 	for i := range q.lanes {
 		if of.carries(Lane(i)) {
 			wakes[i] = q.lanes[i].wake
@@ -195,7 +195,7 @@ func (q *queue) close(l Lane) {
 	lane := &q.lanes[l]
 	lane.open = false
 	for ; !lane.empty(); q.stats.LostDown++ {
-		lane.head += uint64(lane.oldest())
+		lane.head += uint64(lane.oldestSize())
 	}
 }
 

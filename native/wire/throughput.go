@@ -12,21 +12,21 @@ const halfLife = 2 * time.Second
 // throughput estimates a link's speed with a decaying average. It counts only the time spent
 // writing, so that a mostly idle link does not appear slow.
 type throughput struct {
-	mu    sync.Mutex
-	bytes float64
-	busy  time.Duration
-	at    time.Time
+	mu        sync.Mutex
+	bytes     float64
+	busy      time.Duration
+	updatedAt time.Time
 }
 
-// took records that writing the given number of bytes took the time busy.
-func (p *throughput) took(bytes int, busy time.Duration) {
+// record records that writing the given number of bytes took the time busy.
+func (p *throughput) record(bytes int, busy time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	fade := math.Exp2(-float64(now.Sub(p.at)) / float64(halfLife)) // 0 the first time
+	fade := math.Exp2(-float64(now.Sub(p.updatedAt)) / float64(halfLife)) // 0 the first time
 	p.bytes = p.bytes*fade + float64(bytes)
 	p.busy = time.Duration(float64(p.busy)*fade) + max(busy, 1)
-	p.at = now
+	p.updatedAt = now
 }
 
 // perSecond returns the bytes per second, 0 if nothing was measured yet.

@@ -51,7 +51,7 @@ type WitnessConfig struct {
 type Witness struct {
 	cfg        WitnessConfig
 	throughput throughput // measures the data connection
-	receiving  sync.Mutex
+	receiveMu  sync.Mutex
 
 	mu    sync.Mutex // guards both queues and their state
 	lanes [2]witnessLane
@@ -102,16 +102,16 @@ func (w *Witness) setStatus(lane Lane, disk [16]byte, err error) {
 }
 
 // Send queues a copy of a message for the data connection. It never blocks.
-func (w *Witness) Send(msg []byte) { w.queue(Bulk, msg) }
+func (w *Witness) Send(msg []byte) { w.enqueue(Bulk, msg) }
 
 // SendUrgent is like Send, but uses the connection for urgent messages. It is for messages that
 // must not wait for data and whose responses are small.
-func (w *Witness) SendUrgent(msg []byte) { w.queue(Urgent, msg) }
+func (w *Witness) SendUrgent(msg []byte) { w.enqueue(Urgent, msg) }
 
-// queue appends a message to the last request that is waiting for the given connection, or to a new
-// request if that one is full. With a nil message it queues an empty request, which tests whether
-// the witness still works.
-func (w *Witness) queue(lane Lane, msg []byte) {
+// enqueue appends a message to the last request that is waiting for the given connection, or to a
+// new request if that one is full. With a nil message it queues an empty request, which tests
+// whether the witness still works.
+func (w *Witness) enqueue(lane Lane, msg []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	l := &w.lanes[lane]
@@ -150,12 +150,12 @@ func (w *Witness) Run(ctx context.Context) {
 }
 
 func (w *Witness) run(ctx context.Context, lane Lane) {
-	for pause := backoffLeast; ; {
+	for pause := minBackoff; ; {
 		c, disk, err := w.connect(ctx)
 		if began := time.Now(); err == nil {
 			w.setStatus(lane, disk, nil)
-			if err = w.serve(ctx, lane, c); time.Since(began) > backoffMost {
-				pause = backoffLeast
+			if err = w.serve(ctx, lane, c); time.Since(began) > maxBackoff {
+				pause = minBackoff
 			}
 		}
 		w.setStatus(lane, [16]byte{}, err)
@@ -167,7 +167,7 @@ func (w *Witness) run(ctx context.Context, lane Lane) {
 		if pause *= 2; WitnessRefused(err) {
 			pause = min(pause, witnessRefusedPause)
 		} else {
-			pause = min(pause, backoffMost)
+			pause = min(pause, maxBackoff)
 		}
 	}
 }
@@ -175,8 +175,8 @@ func (w *Witness) run(ctx context.Context, lane Lane) {
 // WitnessRefused reports whether an error from Witness.Status means that the witness was reached
 // but refused a request.
 func WitnessRefused(err error) bool {
-	said, ok := errors.AsType[*ClosedError](err)
-	return ok && said.Code == CodeRefused
+	closeErr, ok := errors.AsType[*ClosedError](err)
+	return ok && closeErr.Code == CodeRefused
 }
 
 // connect dials the witness, and sends an empty request to learn its storage ID.
@@ -225,7 +225,7 @@ func (w *Witness) serve(ctx context.Context, lane Lane, c *Conn) error {
 	}
 	answered := make(chan struct{}, 1)
 	work.Go(func() { end(w.write(ctx, lane, c)) })
-	work.Go(func() { end(w.check(ctx, lane, c, answered)) })
+	work.Go(func() { end(w.healthLoop(ctx, lane, c, answered)) })
 	work.Go(func() { end(w.read(c, answered)) })
 	<-ctx.Done()
 	return context.Cause(ctx)
@@ -241,15 +241,17 @@ func (w *Witness) read(c *Conn, answered chan<- struct{}) error {
 		case answered <- struct{}{}:
 		default:
 		}
-		w.receiving.Lock()
+		w.receiveMu.Lock()
 		w.cfg.Receive(disk, messages)
-		w.receiving.Unlock()
+		w.receiveMu.Unlock()
 	}
 }
 
-// check pings the witness periodically. On the connection for urgent messages, it also sends an
-// occasional empty request, to verify that the witness can write to its storage and so could vote.
-func (w *Witness) check(ctx context.Context, lane Lane, c *Conn, answered <-chan struct{}) error {
+// healthLoop pings the witness periodically. On the connection for urgent messages, it also sends
+// an occasional empty request, to verify that the witness can write to its storage and so could
+// vote.
+func (w *Witness) healthLoop(ctx context.Context, lane Lane, c *Conn,
+	answered <-chan struct{}) error {
 	patience := max(witnessPingEvery, w.cfg.Timeout)
 	for probed := time.Now(); ; {
 		select {
@@ -270,7 +272,7 @@ func (w *Witness) check(ctx context.Context, lane Lane, c *Conn, answered <-chan
 		default:
 		}
 		probed = time.Now()
-		w.queue(Urgent, nil)
+		w.enqueue(Urgent, nil)
 		select {
 		case <-ctx.Done():
 		case <-answered:

@@ -34,26 +34,26 @@ func fakeWitness(t *testing.T, serve func(*Conn)) *Witness {
 }
 
 func TestHeartbeatToAWitnessOvertakesDataThatIsStuck(t *testing.T) {
-	var heard atomic.Bool
+	var received atomic.Bool
 	w := fakeWitness(t, func(c *Conn) {
 		// Read only the first message of each connection, and then stop reading.
 		if b, _, _ := c.Read(nil); string(b) == "\x01beat" {
-			heard.Store(true)
+			received.Store(true)
 		}
 		<-t.Context().Done()
 	})
-	until(t, "both connections", func() bool { disk, _ := w.Status(); return disk[0] != 0 })
+	waitUntil(t, "both connections", func() bool { disk, _ := w.Status(); return disk[0] != 0 })
 	w.Send([]byte("first"))
-	until(t, "it to leave", func() bool { return w.Backlog().Bytes == 0 })
+	waitUntil(t, "it to leave", func() bool { return w.Backlog().Bytes == 0 })
 	for range 16 {
 		w.Send(make([]byte, 1<<20))
 	}
 	w.SendUrgent([]byte("beat"))
-	until(t, "the heartbeat", heard.Load)
+	waitUntil(t, "the heartbeat", received.Load)
 	require.Greater(t, w.Backlog().Bytes, 4<<20)
 }
 
 func TestWitnessRefusalIsDistinguishedFromAnOutage(t *testing.T) {
 	w := fakeWitness(t, func(c *Conn) { c.Close(CodeRefused, "no more rows") })
-	until(t, "the refusal", func() bool { _, err := w.Status(); return WitnessRefused(err) })
+	waitUntil(t, "the refusal", func() bool { _, err := w.Status(); return WitnessRefused(err) })
 }

@@ -25,7 +25,7 @@ func (w *writer) run() error {
 		p.writer.Store(w)
 		defer p.writer.Store(nil)
 	}
-	wakes := p.queue.wakes(w.purpose)
+	wakes := p.queue.wakeChannels(w.purpose)
 	for {
 		select {
 		case <-w.conn.ctx.Done():
@@ -42,9 +42,9 @@ func (w *writer) run() error {
 func (w *writer) sendAll() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	err := closed(w.conn.out.flush()) // finish any frame that the try method wrote only in part
+	err := wrapCloseError(w.conn.out.flush()) // finish any frame that trySend wrote only in part
 	for count := 0; err == nil; err = w.send() {
-		w.frame, count = w.peer.queue.take(w.frame, w.peer.peers.cfg.FrameBytes, w.purpose)
+		w.frame, count = w.peer.queue.takeFrame(w.frame, w.peer.peers.cfg.FrameBytes, w.purpose)
 		if count == 0 {
 			break
 		}
@@ -56,21 +56,21 @@ func (w *writer) sendAll() error {
 // backlog.
 func (w *writer) send() error {
 	if w.purpose.carries(Bulk) {
-		w.peer.sending.Store(int64(len(w.frame)))
-		defer w.peer.sending.Store(0)
+		w.peer.sendingBytes.Store(int64(len(w.frame)))
+		defer w.peer.sendingBytes.Store(0)
 	}
 	return w.conn.Write(w.frame, false)
 }
 
-// try sends the queued data without blocking, and reports whether it sent everything. If not, the
-// caller must wake the goroutine that executes the run method.
-func (w *writer) try() bool {
+// trySend sends the queued data without blocking, and reports whether it sent everything. If not,
+// the caller must wake the goroutine that executes the run method.
+func (w *writer) trySend() bool {
 	if !w.mu.TryLock() {
 		return false
 	}
 	defer w.mu.Unlock()
 	return w.conn.out.tryDirect(func() []byte {
-		limit := min(w.conn.out.wholeBytes(), w.peer.peers.cfg.FrameBytes)
+		limit := min(w.conn.out.maxUnfragmented(), w.peer.peers.cfg.FrameBytes)
 		frame := w.peer.queue.takeSmall(w.frame, limit)
 		if frame != nil {
 			w.frame = frame

@@ -192,7 +192,7 @@ func TestDamagedFileIsAnError(t *testing.T) {
 
 // branch returns the root page of the first bucket.
 func (d *DB) branch(t *testing.T) uint64 {
-	p, err := d.read(d.meta.root, nil)
+	p, err := d.readPage(d.meta.root, nil)
 	require.NoError(t, err)
 	_, _, value, _ := p.leaf(0, 0)
 	return le.Uint64(value)
@@ -201,7 +201,7 @@ func (d *DB) branch(t *testing.T) uint64 {
 func TestKeysMustAscend(t *testing.T) {
 	for _, pairs := range [][]pair{{{}}, {{key: []byte("b")}, {key: []byte("a")}}} {
 		_, err := NewFile([]Bucket{bucketOf("a", pairs)})
-		require.ErrorIs(t, err, errOrder)
+		require.ErrorIs(t, err, errKeyOrder)
 	}
 	n := 0
 	f, err := NewFile([]Bucket{{Name: "a", Pairs: func(put func(key, value []byte) error) error {
@@ -220,8 +220,8 @@ func FuzzOpen(f *testing.F) {
 	f.Add(written(f), uint8(3))
 	f.Fuzz(func(t *testing.T, b []byte, root uint8) {
 		if len(b) > headBytes+metaBytes {
-			m := meta{pageBytes: pageBytes, root: uint64(root), free: freeList,
-				pages: uint64(len(b)) / pageBytes, writes: 1}
+			m := meta{pageBytes: pageBytes, root: uint64(root), freeListPage: freeList,
+				pages: uint64(len(b)) / pageBytes, txID: 1}
 			copy(b[headBytes:], m.appendTo(nil))
 		}
 		db, err := Open(bytes.NewReader(b), int64(len(b)))

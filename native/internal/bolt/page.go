@@ -27,11 +27,11 @@ const (
 
 // meta is the content of a meta page, which describes the file.
 type meta struct {
-	pageBytes uint32
-	root      uint64 // root page of the bucket that contains all other buckets
-	free      uint64 // page that holds the free list
-	pages     uint64 // number of pages in the file
-	writes    uint64
+	pageBytes    uint32
+	root         uint64 // root page of the bucket that contains all other buckets
+	freeListPage uint64 // page that holds the free list
+	pages        uint64 // number of pages in the file
+	txID         uint64
 }
 
 func (m *meta) appendTo(b []byte) []byte {
@@ -39,7 +39,7 @@ func (m *meta) appendTo(b []byte) []byte {
 	for _, n := range [...]uint32{metaMagic, metaVersion, m.pageBytes, 0} {
 		b = le.AppendUint32(b, n)
 	}
-	for _, n := range [...]uint64{m.root, 0, m.free, m.pages, m.writes} {
+	for _, n := range [...]uint64{m.root, 0, m.freeListPage, m.pages, m.txID} {
 		b = le.AppendUint64(b, n)
 	}
 	return le.AppendUint64(b, checksum(b[start:]))
@@ -51,8 +51,9 @@ func parseMeta(b []byte) (m meta, ok bool) {
 		le.Uint64(b[metaBytes-8:]) != checksum(b[:metaBytes-8]) {
 		return m, false
 	}
-	return meta{pageBytes: le.Uint32(b[8:]), root: le.Uint64(b[16:]), free: le.Uint64(b[32:]),
-		pages: le.Uint64(b[40:]), writes: le.Uint64(b[48:])}, true
+	return meta{pageBytes: le.Uint32(b[8:]), root: le.Uint64(b[16:]),
+		freeListPage: le.Uint64(b[32:]),
+		pages:        le.Uint64(b[40:]), txID: le.Uint64(b[48:])}, true
 }
 
 func checksum(b []byte) uint64 {

@@ -35,7 +35,7 @@ func Open(r io.ReaderAt, size int64) (*DB, error) {
 		}
 		m, ok := parseMeta(b[headBytes:])
 		sound := m.pageBytes >= 1024 && m.pageBytes <= 1<<16 && m.pageBytes&(m.pageBytes-1) == 0
-		if ok && sound && (!found || m.writes > d.meta.writes) {
+		if ok && sound && (!found || m.txID > d.meta.txID) {
 			d.meta, found = m, true
 		}
 	}
@@ -69,15 +69,15 @@ type page struct {
 	b      []byte
 }
 
-func (d *DB) damaged(number uint64, what string) error {
+func (d *DB) damageError(number uint64, what string) error {
 	return fmt.Errorf("bolt: the file is damaged: page %d: %s", number, what)
 }
 
-// read reads a page into buf.
-func (d *DB) read(number uint64, buf []byte) (page, error) {
+// readPage reads a page into buf.
+func (d *DB) readPage(number uint64, buf []byte) (page, error) {
 	size := uint64(d.meta.pageBytes)
 	if number < 2 || number >= d.meta.pages {
-		return page{}, d.damaged(number, "there is no such page")
+		return page{}, d.damageError(number, "there is no such page")
 	}
 	buf = append(buf[:0], make([]byte, size)...)
 	if _, err := d.r.ReadAt(buf, int64(number*size)); err != nil {
@@ -85,7 +85,7 @@ func (d *DB) read(number uint64, buf []byte) (page, error) {
 	}
 	more := uint64(le.Uint32(buf[12:]))
 	if more >= d.meta.pages-number || (more+1)*size > maxSpanBytes {
-		return page{}, d.damaged(number, "it extends past the end of the file, or is too large")
+		return page{}, d.damageError(number, "it extends past the end of the file, or is too large")
 	}
 	if more > 0 {
 		buf = append(buf, make([]byte, more*size)...)
@@ -96,17 +96,17 @@ func (d *DB) read(number uint64, buf []byte) (page, error) {
 	p := page{number: le.Uint64(buf), kind: le.Uint16(buf[8:]), count: int(le.Uint16(buf[10:])),
 		b: buf}
 	if p.number != number {
-		return page{}, d.damaged(number, "its header has a different page number")
+		return page{}, d.damageError(number, "its header has a different page number")
 	}
-	return p, d.check(&p)
+	return p, d.checkPage(&p)
 }
 
-func (d *DB) check(p *page) error {
+func (d *DB) checkPage(p *page) error {
 	if p.kind != leafPage && p.kind != branchPage {
-		return d.damaged(p.number, "it is neither branch nor leaf")
+		return d.damageError(p.number, "it is neither branch nor leaf")
 	}
 	if headBytes+elemBytes*p.count > len(p.b) {
-		return d.damaged(p.number, "its elements do not fit into it")
+		return d.damageError(p.number, "its elements do not fit into it")
 	}
 	return nil
 }
@@ -128,29 +128,29 @@ func (p *page) leaf(i, from int) (flags uint32, key, value []byte, end int) {
 	return le.Uint32(e), b[:k:k], b[k:], int(start + k + v)
 }
 
-// walk visits the pairs of one tree.
-type walk struct {
-	d     *DB
-	visit func(flags uint32, key, value []byte) error
-	bufs  [maxDepth][]byte
-	left  uint64 // how many more pages may be visited; this stops cycles in a damaged tree
-	last  []byte // the previous key
+// treeWalker visits the pairs of one tree.
+type treeWalker struct {
+	d         *DB
+	visit     func(flags uint32, key, value []byte) error
+	bufs      [maxDepth][]byte
+	pagesLeft uint64 // how many more pages may be visited; this stops cycles in a damaged tree
+	lastKey   []byte // the previous key
 }
 
-func (w *walk) tree(number uint64, depth int) error {
+func (w *treeWalker) tree(number uint64, depth int) error {
 	if depth == maxDepth {
-		return w.d.damaged(number, "the tree contains a cycle")
+		return w.d.damageError(number, "the tree contains a cycle")
 	}
-	p, err := w.d.read(number, w.bufs[depth])
+	p, err := w.d.readPage(number, w.bufs[depth])
 	if err != nil {
 		return err
 	}
 	w.bufs[depth] = p.b
 	pages := uint64(len(p.b)) / uint64(w.d.meta.pageBytes)
-	if pages > w.left {
-		return w.d.damaged(number, "the tree contains a cycle")
+	if pages > w.pagesLeft {
+		return w.d.damageError(number, "the tree contains a cycle")
 	}
-	w.left -= pages
+	w.pagesLeft -= pages
 	if p.kind == leafPage {
 		return w.leaf(&p)
 	}
@@ -162,17 +162,17 @@ func (w *walk) tree(number uint64, depth int) error {
 	return nil
 }
 
-func (w *walk) leaf(p *page) error {
+func (w *treeWalker) leaf(p *page) error {
 	end := 0
 	for i := range p.count {
 		flags, key, value, to := p.leaf(i, end)
 		if end = to; key == nil {
-			return w.d.damaged(p.number, "a key-value pair is out of bounds")
+			return w.d.damageError(p.number, "a key-value pair is out of bounds")
 		}
-		if w.last != nil && bytes.Compare(key, w.last) <= 0 {
-			return w.d.damaged(p.number, "its keys are out of order")
+		if w.lastKey != nil && bytes.Compare(key, w.lastKey) <= 0 {
+			return w.d.damageError(p.number, "its keys are out of order")
 		}
-		w.last = append(w.last[:0], key...)
+		w.lastKey = append(w.lastKey[:0], key...)
 		if err := w.visit(flags, key, value); err != nil {
 			return err
 		}
@@ -182,18 +182,19 @@ func (w *walk) leaf(p *page) error {
 
 // Has reports whether there is a bucket of that name.
 func (d *DB) Has(bucket string) (bool, error) {
-	b, err := d.find(bucket)
+	b, err := d.findBucket(bucket)
 	return b != nil, err
 }
 
-// find returns a bucket's entry in the root bucket, or nil if the bucket does not exist.
-func (d *DB) find(bucket string) (found []byte, err error) {
-	w := walk{d: d, left: d.meta.pages, visit: func(flags uint32, key, value []byte) error {
-		if flags&bucketFlag != 0 && string(key) == bucket {
-			found = append([]byte{}, value...)
-		}
-		return nil
-	}}
+// findBucket returns a bucket's entry in the root bucket, or nil if the bucket does not exist.
+func (d *DB) findBucket(bucket string) (found []byte, err error) {
+	w := treeWalker{d: d, pagesLeft: d.meta.pages,
+		visit: func(flags uint32, key, value []byte) error {
+			if flags&bucketFlag != 0 && string(key) == bucket {
+				found = append([]byte{}, value...)
+			}
+			return nil
+		}}
 	err = w.tree(d.meta.root, 0)
 	if err == nil && found != nil && len(found) < bucketBytes {
 		err = fmt.Errorf("bolt: the file is damaged: bucket %q is truncated", bucket)
@@ -204,11 +205,11 @@ func (d *DB) find(bucket string) (found []byte, err error) {
 // Pairs calls visit for each pair of a bucket, in ascending key order. A missing bucket is treated
 // as empty. visit must not retain its arguments.
 func (d *DB) Pairs(bucket string, visit func(key, value []byte) error) error {
-	found, err := d.find(bucket)
+	found, err := d.findBucket(bucket)
 	if err != nil || found == nil {
 		return err
 	}
-	w := walk{d: d, left: d.meta.pages, visit: func(_ uint32, key, value []byte) error {
+	w := treeWalker{d: d, pagesLeft: d.meta.pages, visit: func(_ uint32, key, value []byte) error {
 		return visit(key, value)
 	}}
 	if root := le.Uint64(found); root != 0 {
@@ -219,7 +220,7 @@ func (d *DB) Pairs(bucket string, visit func(key, value []byte) error) error {
 		return fmt.Errorf("bolt: the file is damaged: bucket %q has no valid inline page", bucket)
 	}
 	p := page{kind: leafPage, count: int(le.Uint16(small[10:])), b: small}
-	if err := d.check(&p); err != nil {
+	if err := d.checkPage(&p); err != nil {
 		return err
 	}
 	return w.leaf(&p)

@@ -24,9 +24,9 @@ type File struct {
 // everything after it.
 func NewFile(buckets []Bucket) (*File, error) {
 	f := &File{buckets: buckets}
-	w := writer{to: io.Discard}
-	err := w.file(f)
-	f.meta = meta{pageBytes: pageBytes, root: w.root, free: freeList, pages: w.next}
+	w := writer{out: io.Discard}
+	err := w.writeFile(f)
+	f.meta = meta{pageBytes: pageBytes, root: w.root, freeListPage: freeList, pages: w.nextPage}
 	return f, err
 }
 
@@ -37,12 +37,12 @@ var errChanged = errors.New("bolt: the buckets have changed since the file was l
 
 // WriteTo writes the whole file. It holds one page of each level of a tree in memory.
 func (f *File) WriteTo(to io.Writer) (int64, error) {
-	w := writer{to: to, meta: f.meta}
-	err := w.file(f)
-	if err == nil && (w.root != f.meta.root || w.next != f.meta.pages) {
+	w := writer{out: to, meta: f.meta}
+	err := w.writeFile(f)
+	if err == nil && (w.root != f.meta.root || w.nextPage != f.meta.pages) {
 		err = errChanged
 	}
-	return int64(w.next) * pageBytes, err
+	return int64(w.nextPage) * pageBytes, err
 }
 
 // freeList is the page number of the free list, which follows the two meta pages and is always
@@ -52,32 +52,32 @@ const freeList = 2
 // writer writes pages sequentially. It writes each page before its parent, so that the parent can
 // refer to the child's page number.
 type writer struct {
-	to   io.Writer
-	meta meta
-	next uint64 // number of the next page
-	root uint64 // root page of the bucket that contains all other buckets
-	buf  []byte
+	out      io.Writer
+	meta     meta
+	nextPage uint64 // number of the next page
+	root     uint64 // root page of the bucket that contains all other buckets
+	buf      []byte
 }
 
-func (w *writer) file(f *File) error {
+func (w *writer) writeFile(f *File) error {
 	for range 2 {
-		if err := w.page(metaPage, 0, w.meta.appendTo(nil)); err != nil {
+		if err := w.writePage(metaPage, 0, w.meta.appendTo(nil)); err != nil {
 			return err
 		}
-		w.meta.writes++
+		w.meta.txID++
 	}
-	if err := w.page(freePage, 0, nil); err != nil {
+	if err := w.writePage(freePage, 0, nil); err != nil {
 		return err
 	}
-	buckets := tree{w: w}
+	buckets := treeWriter{w: w}
 	for i := range f.buckets {
 		b := &f.buckets[i]
-		t := tree{w: w}
+		t := treeWriter{w: w}
 		err := b.Pairs(func(key, value []byte) error { return t.put(0, key, value, 0) })
 		if err != nil {
 			return err
 		}
-		root, err := t.end()
+		root, err := t.finish()
 		if err != nil {
 			return err
 		}
@@ -87,28 +87,28 @@ func (w *writer) file(f *File) error {
 		}
 	}
 	var err error
-	w.root, err = buckets.end()
+	w.root, err = buckets.finish()
 	return err
 }
 
-// page writes a page, with as many overflow pages as its body needs.
-func (w *writer) page(kind, count uint16, body []byte) error {
+// writePage writes a page, with as many overflow pages as its body needs.
+func (w *writer) writePage(kind, count uint16, body []byte) error {
 	more := (headBytes + len(body) - 1) / pageBytes
-	w.buf = appendHead(w.buf[:0], w.next, kind, count, uint32(more))
+	w.buf = appendHead(w.buf[:0], w.nextPage, kind, count, uint32(more))
 	w.buf = append(w.buf, body...)
 	w.buf = append(w.buf, make([]byte, (more+1)*pageBytes-len(w.buf))...)
-	w.next += uint64(more) + 1
-	_, err := w.to.Write(w.buf)
+	w.nextPage += uint64(more) + 1
+	_, err := w.out.Write(w.buf)
 	return err
 }
 
-// tree writes the pages of one bucket. levels holds the page being filled on each level of the
-// tree, starting with the leaves.
-type tree struct {
-	w      *writer
-	levels []level
-	buf    []byte
-	last   []byte // the previous key
+// treeWriter writes the pages of one bucket. levels holds the page being filled on each level of
+// the tree, starting with the leaves.
+type treeWriter struct {
+	w       *writer
+	levels  []level
+	buf     []byte
+	lastKey []byte // the previous key
 }
 
 // level collects the elements of the next page on one level of a tree.
@@ -119,23 +119,24 @@ type level struct {
 }
 
 type elem struct {
-	key, value int // lengths
-	flags      uint32
-	below      uint64 // child page number; only used in a branch
+	keyLen, valueLen int // lengths
+	flags            uint32
+	childPage        uint64 // child page number; only used in a branch
 }
 
-var errOrder = errors.New("bolt: the keys of a bucket must be nonempty and in ascending order")
+var errKeyOrder = errors.New("bolt: the keys of a bucket must be nonempty and in ascending order")
 
-func (t *tree) put(flags uint32, key, value []byte, below uint64) error {
-	if string(key) <= string(t.last) {
-		return errOrder
+func (t *treeWriter) put(flags uint32, key, value []byte, below uint64) error {
+	if string(key) <= string(t.lastKey) {
+		return errKeyOrder
 	}
-	t.last = append(t.last[:0], key...)
-	return t.add(0, elem{key: len(key), value: len(value), flags: flags, below: below}, key, value)
+	t.lastKey = append(t.lastKey[:0], key...)
+	return t.add(0, elem{keyLen: len(key), valueLen: len(value), flags: flags, childPage: below},
+		key, value)
 }
 
 // add adds an element to a level, and writes that level's page first if it is full.
-func (t *tree) add(at int, e elem, key, value []byte) error {
+func (t *treeWriter) add(at int, e elem, key, value []byte) error {
 	if at == len(t.levels) {
 		t.levels = append(t.levels, level{})
 	}
@@ -158,9 +159,9 @@ func (t *tree) add(at int, e elem, key, value []byte) error {
 }
 
 // flush writes the first n elements of a level as a page, and adds that page to the level above.
-func (t *tree) flush(at, n int) error {
+func (t *treeWriter) flush(at, n int) error {
 	l := &t.levels[at]
-	kind, page := uint16(leafPage), t.w.next
+	kind, page := uint16(leafPage), t.w.nextPage
 	if at > 0 {
 		kind = branchPage
 	}
@@ -168,37 +169,37 @@ func (t *tree) flush(at, n int) error {
 	for i, e := range l.elems[:n] {
 		to := uint32(elemBytes*(n-i) + offset) // from the element to its key
 		if at > 0 {
-			b = le.AppendUint32(le.AppendUint32(b, to), uint32(e.key))
-			b = le.AppendUint64(b, e.below)
+			b = le.AppendUint32(le.AppendUint32(b, to), uint32(e.keyLen))
+			b = le.AppendUint64(b, e.childPage)
 		} else {
 			b = le.AppendUint32(le.AppendUint32(b, e.flags), to)
-			b = le.AppendUint32(le.AppendUint32(b, uint32(e.key)), uint32(e.value))
+			b = le.AppendUint32(le.AppendUint32(b, uint32(e.keyLen)), uint32(e.valueLen))
 		}
-		offset += e.key + e.value
+		offset += e.keyLen + e.valueLen
 	}
 	t.buf = append(b, l.data[:offset]...)
-	if err := t.w.page(kind, uint16(n), t.buf); err != nil {
+	if err := t.w.writePage(kind, uint16(n), t.buf); err != nil {
 		return err
 	}
 	var first []byte
 	if n > 0 {
-		first = append(first, l.data[:l.elems[0].key]...)
+		first = append(first, l.data[:l.elems[0].keyLen]...)
 	}
 	l.elems = append(l.elems[:0], l.elems[n:]...)
 	l.data = append(l.data[:0], l.data[offset:]...)
 	l.flushed = true
-	return t.add(at+1, elem{key: len(first), below: page}, first, nil)
+	return t.add(at+1, elem{keyLen: len(first), childPage: page}, first, nil)
 }
 
-// end writes the remaining pages, and returns the page number of the tree's root.
-func (t *tree) end() (root uint64, err error) {
+// finish writes the remaining pages, and returns the page number of the tree's root.
+func (t *treeWriter) finish() (root uint64, err error) {
 	if len(t.levels) == 0 {
 		t.levels = append(t.levels, level{}) // an empty bucket has an empty leaf
 	}
 	for at := 0; ; at++ {
 		l := &t.levels[at]
 		if at > 0 && !l.flushed && len(l.elems) == 1 {
-			return l.elems[0].below, nil
+			return l.elems[0].childPage, nil
 		}
 		if err := t.flush(at, len(l.elems)); err != nil {
 			return 0, err

@@ -93,7 +93,7 @@ func OpenAuthority(dir string) (*Authority, error) {
 
 // Issue creates a certificate and its key as FILE.crt and FILE.key in the CA's directory. It never
 // overwrites existing files.
-func (a *Authority) Issue(file string, s Subject, life time.Duration) error {
+func (a *Authority) Issue(file string, s Subject, lifetime time.Duration) error {
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: s.Name}, URIs: s.URIs,
 		KeyUsage:    x509.KeyUsageDigitalSignature,
@@ -109,16 +109,16 @@ func (a *Authority) Issue(file string, s Subject, life time.Duration) error {
 			template.DNSNames = append(template.DNSNames, host)
 		}
 	}
-	return a.write(file, template, life)
+	return a.write(file, template, lifetime)
 }
 
 // write generates a key, signs a certificate for it, and writes both to files.
-func (a *Authority) write(file string, template *x509.Certificate, life time.Duration) error {
+func (a *Authority) write(file string, template *x509.Certificate, lifetime time.Duration) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
 	}
-	cert, err := a.sign(template, key.Public(), key, life)
+	cert, err := a.sign(template, key.Public(), key, lifetime)
 	if err != nil {
 		return err
 	}
@@ -130,10 +130,10 @@ func (a *Authority) write(file string, template *x509.Certificate, life time.Dur
 	if _, err := os.Lstat(path + certSuffix); err == nil {
 		return fmt.Errorf("%s already exists and will not be overwritten", path+certSuffix)
 	}
-	if err := create(path+keySuffix, "PRIVATE KEY", secret, 0o600); err != nil {
+	if err := createPEM(path+keySuffix, "PRIVATE KEY", secret, 0o600); err != nil {
 		return err
 	}
-	if err := create(path+certSuffix, certBlock, cert, 0o644); err != nil {
+	if err := createPEM(path+certSuffix, certBlock, cert, 0o644); err != nil {
 		return errors.Join(err, os.Remove(path+keySuffix))
 	}
 	return nil
@@ -142,9 +142,9 @@ func (a *Authority) write(file string, template *x509.Certificate, life time.Dur
 // sign creates a certificate for key. If the CA has no certificate yet, the result is self-signed
 // with the private key own.
 func (a *Authority) sign(template *x509.Certificate, key crypto.PublicKey, own crypto.Signer,
-	life time.Duration) ([]byte, error) {
+	lifetime time.Duration) ([]byte, error) {
 	now := time.Now()
-	template.NotBefore, template.NotAfter = now.Add(-clockSkew), now.Add(life)
+	template.NotBefore, template.NotAfter = now.Add(-clockSkew), now.Add(lifetime)
 	parent, signer := a.cert, a.key
 	if parent == nil {
 		parent, signer = template, own
@@ -156,8 +156,8 @@ func (a *Authority) sign(template *x509.Certificate, key crypto.PublicKey, own c
 	return x509.CreateCertificate(rand.Reader, template, parent, key, signer)
 }
 
-// create writes a PEM file, and fails if the file already exists.
-func create(path, kind string, data []byte, mode os.FileMode) error {
+// createPEM writes a PEM file, and fails if the file already exists.
+func createPEM(path, kind string, data []byte, mode os.FileMode) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, os.ErrExist) {
 		return fmt.Errorf("%s already exists and will not be overwritten", path)
@@ -170,7 +170,7 @@ func create(path, kind string, data []byte, mode os.FileMode) error {
 
 // Renew replaces a certificate issued by this CA with one that has the same public key and names
 // but a new validity period. Its private key is not needed.
-func (a *Authority) Renew(path string, life time.Duration) error {
+func (a *Authority) Renew(path string, lifetime time.Duration) error {
 	old, err := Read(path)
 	if err != nil {
 		return err
@@ -186,17 +186,17 @@ func (a *Authority) Renew(path string, life time.Duration) error {
 		Subject: old[0].Subject, URIs: old[0].URIs, DNSNames: old[0].DNSNames,
 		IPAddresses: old[0].IPAddresses, KeyUsage: old[0].KeyUsage, ExtKeyUsage: old[0].ExtKeyUsage,
 	}
-	cert, err := a.sign(template, old[0].PublicKey, nil, life)
+	cert, err := a.sign(template, old[0].PublicKey, nil, lifetime)
 	if err != nil {
 		return err
 	}
-	return replace(path, certBlock, cert)
+	return replacePEM(path, certBlock, cert)
 }
 
-// replace replaces a PEM file atomically, because a node may read it at any time.
-func replace(path, kind string, data []byte) error {
+// replacePEM replaces a PEM file atomically, because a node may read it at any time.
+func replacePEM(path, kind string, data []byte) error {
 	next := path + ".new"
-	if err := create(next, kind, data, 0o644); err != nil {
+	if err := createPEM(next, kind, data, 0o644); err != nil {
 		return err
 	}
 	return os.Rename(next, path)

@@ -175,7 +175,7 @@ func TestNewestValidCertificateFilesAreUsed(t *testing.T) {
 	p.issue("b", Subject{Name: "b"})
 	log := new(buffer)
 	k := p.open("a", log)
-	name := func() string { return k.now().cert.Leaf.Subject.CommonName }
+	name := func() string { return k.reload().cert.Leaf.Subject.CommonName }
 	require.Equal(t, "a", name())
 	// In practice, the two files are never replaced at the same moment.
 	require.NoError(t, os.Rename(p.file("b.crt"), p.file("a.crt")))
@@ -246,7 +246,7 @@ func TestExpiringCertificateIsLoggedOnceADay(t *testing.T) {
 		text  string
 	}{{0, 0, ""}, {85, 0, ""}, {87, 1, "expires soon"}, {87.5, 1, ""}, {88.1, 2, ""},
 		{101, 3, "has expired"}} {
-		k.warnOfEnd(now.Add(time.Duration(s.day * 24 * float64(time.Hour))))
+		k.warnOfExpiry(now.Add(time.Duration(s.day * 24 * float64(time.Hour))))
 		require.Equal(t, s.warns, strings.Count(log.String(), "\n"), s.day)
 		require.Contains(t, log.String(), s.text)
 	}

@@ -44,44 +44,44 @@ type Keeper struct {
 	check func(*x509.Certificate) error
 	log   *slog.Logger
 
-	mu      sync.Mutex
-	read    [4][]byte
-	using   *material
-	refused string // why the current files are unusable; "" if they are in use
-	warned  time.Time
+	mu           sync.Mutex
+	fileContents [4][]byte
+	current      *credentials
+	loadError    string // why the current files are unusable; "" if they are in use
+	warnedAt     time.Time
 }
 
 const (
-	// lastDays is how long before a certificate expires the warnings start. For a short-lived
-	// certificate, they start in the last third of its validity period instead.
-	lastDays = 14 * 24 * time.Hour
+	// expiryWarningPeriod is how long before a certificate expires the warnings start. For a
+	// short-lived certificate, they start in the last third of its validity period instead.
+	expiryWarningPeriod = 14 * 24 * time.Hour
 	// warnEvery is the time between two such warnings.
 	warnEvery = 24 * time.Hour
 )
 
-// warnOfEnd logs a warning if the certificate has expired or expires soon. It runs on each
+// warnOfExpiry logs a warning if the certificate has expired or expires soon. It runs on each
 // handshake. No timer is needed, because monitoring systems connect regularly.
-func (k *Keeper) warnOfEnd(now time.Time) {
-	cert := k.using.cert
-	if cert == nil || now.Sub(k.warned) < warnEvery {
+func (k *Keeper) warnOfExpiry(now time.Time) {
+	cert := k.current.cert
+	if cert == nil || now.Sub(k.warnedAt) < warnEvery {
 		return
 	}
 	begin, end := cert.Leaf.NotBefore, cert.Leaf.NotAfter
 	switch left := end.Sub(now); {
 	case left < 0:
 		k.log.Error("the certificate has expired; peers and clients will refuse it", "file",
-			k.files.Cert, "ended", stamp(end))
-	case left < min(lastDays, end.Sub(begin)/3):
+			k.files.Cert, "ended", formatTime(end))
+	case left < min(expiryWarningPeriod, end.Sub(begin)/3):
 		k.log.Warn("the certificate expires soon; renew it with `synod cert renew`",
-			"file", k.files.Cert, "ends", stamp(end))
+			"file", k.files.Cert, "ends", formatTime(end))
 	default:
 		return
 	}
-	k.warned = now
+	k.warnedAt = now
 }
 
-// material holds the parsed certificates and revocation lists that a handshake needs.
-type material struct {
+// credentials holds the parsed certificates and revocation lists that a handshake needs.
+type credentials struct {
 	cert    *tls.Certificate // nil for a client that has none
 	pool    *x509.CertPool   // nil means the system's CAs
 	revoked *revocations     // nil if there is no revocation list
@@ -95,11 +95,11 @@ func Open(files Files, log *slog.Logger, check func(*x509.Certificate) error) (*
 	if err != nil {
 		return nil, err
 	}
-	k.read = read
-	if k.using, err = k.parse(read, new(material)); err != nil {
+	k.fileContents = read
+	if k.current, err = k.parse(read, new(credentials)); err != nil {
 		return nil, err
 	}
-	k.warnOfEnd(time.Now())
+	k.warnOfExpiry(time.Now())
 	return k, nil
 }
 
@@ -117,7 +117,7 @@ func (f *Files) read() (out [4][]byte, err error) {
 // parse parses the contents of the certificate, key, CA and revocation files. If a file is
 // unusable, parse keeps its previous value from the argument before, and returns an error. The
 // other files still take effect, because a broken certificate must not delay a revocation.
-func (k *Keeper) parse(read [4][]byte, before *material) (*material, error) {
+func (k *Keeper) parse(read [4][]byte, before *credentials) (*credentials, error) {
 	m, f := *before, &k.files
 	var failed []error
 	if f.CA != "" {
@@ -154,8 +154,8 @@ func (k *Keeper) parsePair(chain, key []byte, before *tls.Certificate) (*tls.Cer
 			"remove it with `openssl pkey -in FILE -out NEW`")
 	case err != nil:
 	case before != nil && validAt(before.Leaf, now) && !validAt(cert.Leaf, now):
-		err = fmt.Errorf("the certificate is valid only from %s to %s", stamp(cert.Leaf.NotBefore),
-			stamp(cert.Leaf.NotAfter))
+		err = fmt.Errorf("the certificate is valid only from %s to %s",
+			formatTime(cert.Leaf.NotBefore), formatTime(cert.Leaf.NotAfter))
 	case k.check != nil:
 		err = k.check(cert.Leaf)
 	}
@@ -177,45 +177,45 @@ func cleanPEM(text []byte) []byte {
 var pemLines = strings.NewReplacer("\r\n", "\n", "\r", "\n", "-----BEGIN ", "\n-----BEGIN ",
 	"-----END ", "\n-----END ")
 
-// now rereads the files and returns their contents, keeping the previous contents of any file that
-// is unusable.
-func (k *Keeper) now() *material {
+// reload rereads the files and returns their contents, keeping the previous contents of any file
+// that is unusable.
+func (k *Keeper) reload() *credentials {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	defer func() { k.warnOfEnd(time.Now()) }()
+	defer func() { k.warnOfExpiry(time.Now()) }()
 	read, err := k.files.read()
-	if err == nil && slices.EqualFunc(read[:], k.read[:], bytes.Equal) {
-		return k.using
+	if err == nil && slices.EqualFunc(read[:], k.fileContents[:], bytes.Equal) {
+		return k.current
 	}
 	if err == nil {
-		k.using, err = k.parse(read, k.using)
+		k.current, err = k.parse(read, k.current)
 	}
 	if err != nil {
-		k.read = [4][]byte{} // some files may have taken effect, so parse again next time
-		if why := err.Error(); why != k.refused {
+		k.fileContents = [4][]byte{} // some files may have taken effect, so parse again next time
+		if why := err.Error(); why != k.loadError {
 			k.log.Warn("new certificates cannot be used; keeping the previous ones", "why", why)
-			k.refused = why
+			k.loadError = why
 		}
-		return k.using
+		return k.current
 	}
-	k.read, k.warned = read, time.Time{}
+	k.fileContents, k.warnedAt = read, time.Time{}
 	k.log.Info("certificates were replaced", "file", k.files.Cert)
-	k.settle("the new certificates are in use")
-	return k.using
+	k.logRecovery("the new certificates are in use")
+	return k.current
 }
 
-// settle logs that an earlier problem with the files is resolved. It uses level warn, so that every
-// log that shows the problem also shows its resolution.
-func (k *Keeper) settle(text string) {
-	if k.refused != "" {
+// logRecovery logs that an earlier problem with the files is resolved. It uses level warn, so that
+// every log that shows the problem also shows its resolution.
+func (k *Keeper) logRecovery(text string) {
+	if k.loadError != "" {
 		k.log.Warn(text, "file", k.files.Cert)
-		k.refused = ""
+		k.loadError = ""
 	}
 }
 
 // Expires returns the expiry time of the certificate in use, or the zero time if there is none.
 func (k *Keeper) Expires() time.Time {
-	if m := k.now(); m.cert != nil {
+	if m := k.reload(); m.cert != nil {
 		return m.cert.Leaf.NotAfter
 	}
 	return time.Time{}
@@ -225,7 +225,7 @@ func (k *Keeper) Expires() time.Time {
 // protocols lists the ALPN protocols in order of preference.
 func (k *Keeper) Server(ask tls.ClientAuthType, protocols ...string) *tls.Config {
 	return &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		m := k.now()
+		m := k.reload()
 		return k.files.Policy.apply(&tls.Config{
 			Certificates: []tls.Certificate{*m.cert}, ClientCAs: m.pool, ClientAuth: ask,
 			NextProtos: protocols,
@@ -244,7 +244,7 @@ func (k *Keeper) Server(ask tls.ClientAuthType, protocols ...string) *tls.Config
 func (k *Keeper) Peer() *tls.Config {
 	return k.files.Policy.apply(&tls.Config{
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			return k.now().cert, nil
+			return k.reload().cert, nil
 		},
 		NextProtos: []string{"http/1.1"},
 		// Skip the standard verification, which would check the host name and use a fixed set of
@@ -255,7 +255,7 @@ func (k *Keeper) Peer() *tls.Config {
 			for _, cert := range c.PeerCertificates[1:] {
 				between.AddCert(cert)
 			}
-			m := k.now()
+			m := k.reload()
 			chains, err := c.PeerCertificates[0].Verify(x509.VerifyOptions{
 				Roots: m.pool, Intermediates: between})
 			if err != nil {
@@ -269,7 +269,7 @@ func (k *Keeper) Peer() *tls.Config {
 // Client returns a TLS configuration for short-lived tools. It does not pick up later changes to
 // the files.
 func (k *Keeper) Client() *tls.Config {
-	m := k.now()
+	m := k.reload()
 	c := &tls.Config{RootCAs: m.pool, MinVersion: tls.VersionTLS12}
 	if m.cert != nil {
 		// Always present the certificate, even if the server asks for another CA, so that the

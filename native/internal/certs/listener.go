@@ -12,14 +12,14 @@ import (
 	"time"
 )
 
-// handshakeWait is how long a client may take to complete the TLS handshake.
-const handshakeWait = 10 * time.Second
+// handshakeTimeout is how long a client may take to complete the TLS handshake.
+const handshakeTimeout = 10 * time.Second
 
-// farewellWait and farewellBytes limit how long and how much the listener reads from a refused
+// drainTimeout and drainBytes limit how long and how much the listener reads from a refused
 // client before closing the connection.
 const (
-	farewellWait  = time.Second
-	farewellBytes = 64 << 10
+	drainTimeout = time.Second
+	drainBytes   = 64 << 10
 )
 
 // ListenOptions configure a TLS listener.
@@ -36,8 +36,8 @@ type ListenOptions struct {
 // concurrently and finish before Accept returns the connection, so a slow or silent client does not
 // delay others.
 func Listen(plain net.Listener, o ListenOptions) net.Listener {
-	l := &listener{Listener: plain, opt: o, accepted: make(chan accepted),
-		told: map[refusal]time.Time{}}
+	l := &listener{Listener: plain, opt: o, accepted: make(chan acceptResult),
+		loggedAt: map[refusal]time.Time{}}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	go l.run()
 	return l
@@ -46,15 +46,15 @@ func Listen(plain net.Listener, o ListenOptions) net.Listener {
 type listener struct {
 	net.Listener
 	opt      ListenOptions
-	accepted chan accepted
+	accepted chan acceptResult
 	ctx      context.Context
 	cancel   context.CancelFunc
 
-	mu   sync.Mutex
-	told map[refusal]time.Time // when each refusal was last logged as a warning
+	mu       sync.Mutex
+	loggedAt map[refusal]time.Time // when each refusal was last logged as a warning
 }
 
-type accepted struct {
+type acceptResult struct {
 	conn net.Conn
 	err  error
 }
@@ -84,14 +84,14 @@ func (l *listener) run() {
 		}
 		// Pass the error to the caller of Accept, which decides what to do, such as waiting when
 		// too many files are open.
-		if !l.hand(accepted{err: err}) || errors.Is(err, net.ErrClosed) {
+		if !l.deliver(acceptResult{err: err}) || errors.Is(err, net.ErrClosed) {
 			return
 		}
 	}
 }
 
-// hand passes a result to Accept. It reports false if the listener was closed first.
-func (l *listener) hand(a accepted) bool {
+// deliver passes a result to Accept. It reports false if the listener was closed first.
+func (l *listener) deliver(a acceptResult) bool {
 	select {
 	case l.accepted <- a:
 		return true
@@ -105,27 +105,27 @@ func (l *listener) hand(a accepted) bool {
 func (l *listener) handshake(c net.Conn) {
 	ended := context.AfterFunc(l.ctx, func() { _ = c.Close() })
 	defer ended()
-	_ = c.SetDeadline(time.Now().Add(handshakeWait))
-	ready, err := l.secure(c)
+	_ = c.SetDeadline(time.Now().Add(handshakeTimeout))
+	ready, err := l.negotiateTLS(c)
 	if err != nil {
-		l.report(c.RemoteAddr(), err)
+		l.logFailure(c.RemoteAddr(), err)
 		// Drain the input first. Closing a socket with unread data resets the connection, which can
 		// discard the error that was just sent to the client.
-		_ = c.SetDeadline(time.Now().Add(farewellWait))
-		_, _ = io.CopyN(io.Discard, c, farewellBytes)
+		_ = c.SetDeadline(time.Now().Add(drainTimeout))
+		_, _ = io.CopyN(io.Discard, c, drainBytes)
 		_ = c.Close()
 		return
 	}
 	_ = c.SetDeadline(time.Time{})
-	if !l.hand(accepted{conn: ready}) {
+	if !l.deliver(acceptResult{conn: ready}) {
 		_ = c.Close()
 	}
 }
 
-// errPlain is the reason for refusing a plaintext client.
-var errPlain = errors.New("it does not use TLS, which this port requires")
+// errPlaintext is the reason for refusing a plaintext client.
+var errPlaintext = errors.New("it does not use TLS, which this port requires")
 
-func (l *listener) secure(c net.Conn) (net.Conn, error) {
+func (l *listener) negotiateTLS(c net.Conn) (net.Conn, error) {
 	first := make([]byte, 1)
 	if _, err := io.ReadFull(c, first); err != nil {
 		return nil, err
@@ -144,85 +144,87 @@ func (l *listener) secure(c net.Conn) (net.Conn, error) {
 	_, _ = io.WriteString(c, "HTTP/1.1 426 Upgrade Required\r\nUpgrade: TLS/1.2, HTTP/1.1\r\n"+
 		"Connection: Upgrade, close\r\nContent-Type: text/plain\r\n\r\n"+
 		"this port requires TLS: use https://\n")
-	return nil, errPlain
+	return nil, errPlaintext
 }
 
 // Begun returns a connection that yields first and then continues with the data from c. It puts
 // back bytes that were read to detect the protocol.
 func Begun(c net.Conn, first []byte) net.Conn {
 	if secure, ok := c.(*tls.Conn); ok {
-		return &begunTLS{begun{c, first}, secure}
+		return &prefixedTLSConn{prefixedConn{c, first}, secure}
 	}
-	return &begun{c, first}
+	return &prefixedConn{c, first}
 }
 
-type begunTLS struct {
-	begun
-	secure *tls.Conn
+type prefixedTLSConn struct {
+	prefixedConn
+	tlsConn *tls.Conn
 }
 
 // ConnectionState returns the TLS state, which http.Server uses to set Request.TLS.
-func (b *begunTLS) ConnectionState() tls.ConnectionState { return b.secure.ConnectionState() }
+func (b *prefixedTLSConn) ConnectionState() tls.ConnectionState {
+	return b.tlsConn.ConnectionState()
+}
 
-type begun struct {
+type prefixedConn struct {
 	net.Conn
-	first []byte
+	prefix []byte
 }
 
 // Read implements net.Conn.
-func (b *begun) Read(p []byte) (int, error) {
-	if len(b.first) == 0 {
+func (b *prefixedConn) Read(p []byte) (int, error) {
+	if len(b.prefix) == 0 {
 		return b.Conn.Read(p)
 	}
-	n := copy(p, b.first)
-	b.first = b.first[n:]
+	n := copy(p, b.prefix)
+	b.prefix = b.prefix[n:]
 	return n, nil
 }
 
-// broke reports whether err means that the connection simply ended, rather than being refused by
-// either end. That is normal: port scanners and load balancers only check that the port is open,
-// and clients abandon a connection once they have another.
-func broke(err error) bool {
+// isDisconnect reports whether err means that the connection simply ended, rather than being
+// refused by either end. That is normal: port scanners and load balancers only check that the port
+// is open, and clients abandon a connection once they have another.
+func isDisconnect(err error) bool {
 	var op *net.OpError
 	return errors.Is(err, io.EOF) || errors.As(err, &op) && Why(err) == ""
 }
 
 // refusal identifies a refused host and the reason.
-type refusal struct{ host, why string }
+type refusal struct{ host, reason string }
 
 const (
-	// remindAfter is the minimum time between two warnings about the same refusal.
-	remindAfter = 10 * time.Minute
-	// maxTold is the maximum number of refusals that are remembered.
-	maxTold = 256
+	// refusalLogInterval is the minimum time between two warnings about the same refusal.
+	refusalLogInterval = 10 * time.Minute
+	// maxLoggedRefusals is the maximum number of refusals that are remembered.
+	maxLoggedRefusals = 256
 )
 
-// report logs a failed handshake. Most clients retry forever, so the same refusal is logged as a
-// warning only once per remindAfter.
-func (l *listener) report(from net.Addr, err error) {
+// logFailure logs a failed handshake. Most clients retry forever, so the same refusal is logged as
+// a warning only once per refusalLogInterval.
+func (l *listener) logFailure(from net.Addr, err error) {
 	if l.ctx.Err() != nil {
 		return
 	}
 	level := slog.LevelDebug
 	why := cmp.Or(Why(err), err.Error())
 	host, _, _ := net.SplitHostPort(from.String())
-	if r := (refusal{host, why}); !broke(err) && l.isNews(r) {
+	if r := (refusal{host, why}); !isDisconnect(err) && l.shouldWarn(r) {
 		level = slog.LevelWarn
 	}
 	l.opt.Logger.Log(l.ctx, level, "a connection was refused", "port", l.opt.Name, "remote", from,
 		"why", why)
 }
 
-func (l *listener) isNews(r refusal) bool {
+func (l *listener) shouldWarn(r refusal) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
-	if last, known := l.told[r]; known && now.Sub(last) < remindAfter {
+	if last, known := l.loggedAt[r]; known && now.Sub(last) < refusalLogInterval {
 		return false
 	}
-	if len(l.told) == maxTold {
-		clear(l.told)
+	if len(l.loggedAt) == maxLoggedRefusals {
+		clear(l.loggedAt)
 	}
-	l.told[r] = now
+	l.loggedAt[r] = now
 	return true
 }

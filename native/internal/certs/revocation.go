@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	listBlock = "X509 CRL"
-	// listFile is the name of the revocation list in an Authority's directory.
-	listFile = "revoked.crl"
-	// listPeriod is how often WatchRevocations reads the files.
-	listPeriod = time.Second
+	crlBlock = "X509 CRL"
+	// crlFile is the name of the revocation list in an Authority's directory.
+	crlFile = "revoked.crl"
+	// crlPollInterval is how often WatchRevocations reads the files.
+	crlPollInterval = time.Second
 )
 
 var errRevoked = errors.New("its certificate has been revoked")
@@ -29,24 +29,24 @@ var errRevoked = errors.New("its certificate has been revoked")
 // so, as in etcd, its signature and dates are not checked.
 type revocations struct {
 	file    []byte
-	serials map[issued]bool
+	serials map[certID]bool
 }
 
-// issued identifies a certificate.
-type issued struct{ issuer, serial string }
+// certID identifies a certificate.
+type certID struct{ issuer, serial string }
 
 // parseRevocations reads one list in DER, or any number of them in PEM.
 func parseRevocations(file []byte) (*revocations, error) {
 	var lists [][]byte
 	for block, rest := pem.Decode(cleanPEM(file)); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == listBlock {
+		if block.Type == crlBlock {
 			lists = append(lists, block.Bytes)
 		}
 	}
 	if lists == nil {
 		lists = [][]byte{file}
 	}
-	r := &revocations{file: file, serials: map[issued]bool{}}
+	r := &revocations{file: file, serials: map[certID]bool{}}
 	for _, der := range lists {
 		//lint:ignore SA1019 Its successor refuses version 1, which `openssl ca -gencrl` may write.
 		list, err := x509.ParseDERCRL(der)
@@ -58,7 +58,7 @@ func parseRevocations(file []byte) (*revocations, error) {
 		issuer.FillFromRDNSequence(&list.TBSCertList.Issuer)
 		name := issuer.String()
 		for _, entry := range list.TBSCertList.RevokedCertificates {
-			r.serials[issued{name, entry.SerialNumber.String()}] = true
+			r.serials[certID{name, entry.SerialNumber.String()}] = true
 		}
 	}
 	return r, nil
@@ -67,7 +67,7 @@ func parseRevocations(file []byte) (*revocations, error) {
 // check returns an error if any certificate of the chains is revoked. r may be nil.
 func (r *revocations) check(chains [][]*x509.Certificate) error {
 	if r != nil && slices.ContainsFunc(slices.Concat(chains...), func(c *x509.Certificate) bool {
-		return r.serials[issued{c.Issuer.String(), c.SerialNumber.String()}]
+		return r.serials[certID{c.Issuer.String(), c.SerialNumber.String()}]
 	}) {
 		return errRevoked
 	}
@@ -77,13 +77,13 @@ func (r *revocations) check(chains [][]*x509.Certificate) error {
 // WatchRevocations calls revoked whenever a certificate is added to the revocation list, until ctx
 // is done.
 func (k *Keeper) WatchRevocations(ctx context.Context, revoked func()) {
-	for known := k.now().revoked; known != nil; {
+	for known := k.reload().revoked; known != nil; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(listPeriod):
+		case <-time.After(crlPollInterval):
 		}
-		current := k.now().revoked
+		current := k.reload().revoked
 		for id := range current.serials {
 			if !known.serials[id] {
 				revoked()
@@ -97,8 +97,8 @@ func (k *Keeper) WatchRevocations(ctx context.Context, revoked func()) {
 // Revoke adds the certificates in the given files to the CA's revocation list, which it creates if
 // necessary. It returns the path of the list.
 func (a *Authority) Revoke(paths []string) (string, error) {
-	file, now := filepath.Join(a.dir, listFile), time.Now()
-	list, err := readList(file)
+	file, now := filepath.Join(a.dir, crlFile), time.Now()
+	list, err := readCRL(file)
 	if err != nil {
 		return "", err
 	}
@@ -125,11 +125,11 @@ func (a *Authority) Revoke(paths []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return file, replace(file, listBlock, der)
+	return file, replacePEM(file, crlBlock, der)
 }
 
-// readList returns the list that Revoke has written, or an empty one.
-func readList(file string) (*x509.RevocationList, error) {
+// readCRL returns the list that Revoke has written, or an empty one.
+func readCRL(file string) (*x509.RevocationList, error) {
 	text, err := os.ReadFile(file)
 	if errors.Is(err, os.ErrNotExist) {
 		return &x509.RevocationList{Number: new(big.Int)}, nil

@@ -31,14 +31,14 @@ func (p place) node(name string, policy *Policy) *Keeper {
 	_, err := p.Revoke(nil)
 	require.NoError(p.t, err)
 	k, err := Open(Files{Cert: p.file(name + ".crt"), Key: p.file(name + ".key"),
-		CA: p.file("ca.crt"), CRL: p.file(listFile), Policy: policy},
+		CA: p.file("ca.crt"), CRL: p.file(crlFile), Policy: policy},
 		slog.New(slog.DiscardHandler), nil)
 	require.NoError(p.t, err)
 	return k
 }
 
-// shake returns the errors of the two ends of a handshake.
-func shake(t *testing.T, server *Keeper, client *tls.Config) (atServer, atClient error) {
+// handshake returns the errors of the two ends of a handshake.
+func handshake(t *testing.T, server *Keeper, client *tls.Config) (atServer, atClient error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
@@ -64,16 +64,16 @@ func TestRevokedCertificateIsRefusedInBothDirections(t *testing.T) {
 	a, b, c := p.node("a", nil), p.node("b", nil), p.node("c", nil)
 	_, err := p.Revoke([]string{p.file("b.crt")})
 	require.NoError(t, err)
-	list := p.read(listFile)
+	list := p.read(crlFile)
 	der, _ := pem.Decode([]byte(list))
 	p.write("a.key", "a broken key must not hold up the list")
 	for _, text := range []string{list, string(der.Bytes), "\ufeff" + list, "no list at all"} {
-		p.write(listFile, text)
-		atServer, _ := shake(t, a, b.Peer())
+		p.write(crlFile, text)
+		atServer, _ := handshake(t, a, b.Peer())
 		require.Equal(t, errRevoked.Error(), Why(atServer))
-		_, atClient := shake(t, b, a.Peer())
+		_, atClient := handshake(t, b, a.Peer())
 		require.Equal(t, errRevoked.Error(), Why(atClient))
-		atServer, _ = shake(t, a, c.Peer())
+		atServer, _ = handshake(t, a, c.Peer())
 		require.NoError(t, atServer)
 	}
 	_, err = p.Revoke(nil)
@@ -98,7 +98,7 @@ func TestEveryCAInABundleIsReadDespiteFormatting(t *testing.T) {
 		p.write("both.crt", text)
 		k, err := Open(Files{CA: p.file("both.crt")}, nil, nil)
 		require.NoError(t, err, name)
-		require.True(t, want.Equal(k.now().pool), name)
+		require.True(t, want.Equal(k.reload().pool), name)
 	}
 }
 
@@ -126,7 +126,7 @@ func TestTLSPolicyRefusesOtherVersionsAndCipherSuites(t *testing.T) {
 	old.MaxVersion = tls.VersionTLS12
 	for name, server := range map[string]*Policy{"same": chacha, "newer": policy("TLS1.3"),
 		"other": policy("TLS1.2", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256")} {
-		err, _ := shake(t, p.node(name, server), old)
+		err, _ := handshake(t, p.node(name, server), old)
 		require.Equal(t, name == "same", err == nil, name)
 	}
 	for _, wrong := range [][]string{{"1.3"}, {"TLS1.2", "RC4"},

@@ -26,7 +26,7 @@ func (d *disk) addWrite(rec *paxos.Record) {
 
 // Persisted reports that a replica has just been told that its records up to lsn are durable.
 func (m *Monitor) Persisted(id paxos.DiskID, now paxos.Time, lsn paxos.LSN) {
-	d := m.enter(id, now)
+	d := m.beginEvent(id, now)
 	if d == nil {
 		return
 	}
@@ -34,13 +34,13 @@ func (m *Monitor) Persisted(id paxos.DiskID, now paxos.Time, lsn paxos.LSN) {
 		m.onDurable(d, d.writes[0])
 	}
 	// For a leader, a sync has the effect of an Accepted message from itself.
-	m.follow(d, d.node, &paxos.Message{Kind: paxos.Accepted})
+	m.followReplica(d, d.node, &paxos.Message{Kind: paxos.Accepted})
 }
 
 func (m *Monitor) onDurable(d *disk, w write) {
 	switch {
 	case w.slot != 0:
-		m.touch(d, w.slot)
+		m.touchSlot(d, w.slot)
 		m.must(m.accept(d.node, w.ballot, w.slot, w.value))
 		if w.ballot == m.leading.get(d.node) {
 			m.must(m.acknowledge(d.node, w.ballot, w.slot))
@@ -55,33 +55,33 @@ func (m *Monitor) onDurable(d *disk, w write) {
 
 // Replayed reports a record that a replica has replayed before it starts.
 func (m *Monitor) Replayed(id paxos.DiskID, rec *paxos.Record) {
-	if d := m.enter(id, 0); d != nil && rec.Kind == paxos.Unreadable {
+	if d := m.beginEvent(id, 0); d != nil && rec.Kind == paxos.Unreadable {
 		d.unreadable = append(d.unreadable, *rec)
 	}
 }
 
 // Started reports that r, which was opened with c, has replayed its log and started.
 func (m *Monitor) Started(c *paxos.Config, r *paxos.Replica) {
-	d := m.enter(c.Disk, 0)
+	d := m.beginEvent(c.Disk, 0)
 	if d == nil {
 		return
 	}
 	if m.window == 0 {
-		m.found(c)
+		m.initCluster(c)
 	}
 	d.name, d.replica, d.now, d.reads = c.Node, r, 0, nil
 	// Some writes may have reached the disk although the replica was never told.
 	for _, w := range d.writes {
-		if b, _ := d.held(w.slot); w.slot != 0 && b == w.ballot {
+		if b, _ := d.entryInMemory(w.slot); w.slot != 0 && b == w.ballot {
 			m.onDurable(d, w)
 		}
 	}
 	d.writes = nil
 	m.must(m.restart(d.node, r.Promised()))
-	for s := d.known + 1; s <= r.Prefix() && m.must(m.discard(d.node, s)); s++ {
-		m.touch(d, s)
+	for s := d.chosenPrefix + 1; s <= r.Prefix() && m.must(m.discard(d.node, s)); s++ {
+		m.touchSlot(d, s)
 	}
-	d.known = r.Prefix()
+	d.chosenPrefix = r.Prefix()
 	m.replayVotes(d)
 	m.loadConfigs(d)
 }
@@ -92,12 +92,12 @@ func (m *Monitor) replayVotes(d *disk) {
 	for _, rec := range d.unreadable {
 		for s := rec.Span.Lo; s < rec.Span.Hi; s++ {
 			lost[s] = rec.Ballot
-			m.touch(d, s)
+			m.touchSlot(d, s)
 		}
 	}
 	d.unreadable, d.damaged = nil, len(lost) > 0
-	for s := d.known + 1; s <= d.top; s++ {
-		if b, v := d.held(s); b == 0 && lost[s] != 0 {
+	for s := d.chosenPrefix + 1; s <= d.highestSlot; s++ {
+		if b, v := d.entryInMemory(s); b == 0 && lost[s] != 0 {
 			m.must(m.loseVote(d.node, s, lost[s]))
 		} else {
 			m.must(m.replay(d.node, s, b, v))
@@ -105,8 +105,9 @@ func (m *Monitor) replayVotes(d *disk) {
 	}
 }
 
-// held returns the entry that the replica has in memory for slot s, or zeros if it has none.
-func (d *disk) held(s slot) (ballot, value) {
+// entryInMemory returns the entry that the replica has in memory for slot s, or zeros if it has
+// none.
+func (d *disk) entryInMemory(s slot) (ballot, value) {
 	var e paxos.Entry
 	if b := d.replica.Accepted(s, &e); b != 0 {
 		return b, valueOf(&e)

@@ -10,20 +10,20 @@ import (
 
 // An inbox holds the replies that have reached the owner of one ballot.
 type inbox struct {
-	parts   []part
-	votes   map[slot]nodes
-	answers map[node]round
-	askedAt map[round]time // when the owner first sent each round
+	parts       []promisePart
+	votes       map[slot]nodes
+	answers     map[node]round
+	roundSentAt map[round]time // when the owner first sent each round
 }
 
-// A part is a range of slots that one node's promise covers.
-type part struct {
+// A promisePart is a range of slots that one node's promise covers.
+type promisePart struct {
 	from node
 	span paxos.Span
 }
 
 func (in *inbox) addPart(from node, lo, hi slot) {
-	if p := (part{from, paxos.Span{Lo: lo, Hi: hi}}); !slices.Contains(in.parts, p) {
+	if p := (promisePart{from, paxos.Span{Lo: lo, Hi: hi}}); !slices.Contains(in.parts, p) {
 		in.parts = append(in.parts, p)
 	}
 }
@@ -44,20 +44,20 @@ func (d *disk) campaignsAt(b ballot) bool {
 
 // onCampaign translates a candidate's own promise, which never appears as a message.
 func (m *Monitor) onCampaign(d *disk, b ballot) {
-	in := &inbox{votes: map[slot]nodes{}, answers: map[node]round{}, askedAt: map[round]time{}}
+	in := &inbox{votes: map[slot]nodes{}, answers: map[node]round{}, roundSentAt: map[round]time{}}
 	m.inboxes.set(b, in)
 	m.everyBallot, d.nextProposal = append(m.everyBallot, b), 0
-	m.must(m.campaign(d.node, b, d.known))
+	m.must(m.campaign(d.node, b, d.chosenPrefix))
 	m.joinBallot(d, b)
-	for s := d.known + 1; s <= d.top; s++ {
+	for s := d.chosenPrefix + 1; s <= d.highestSlot; s++ {
 		if a := m.vote.get(d.node, s); m.lost.get(d.node, s) == 0 {
 			m.must(m.report(d.node, b, s, a, m.proposal.get(a, s)))
 		} else {
 			m.must(m.reportLost(d.node, b, s))
 		}
 	}
-	m.reportEmptyFrom(d, b, d.top+1)
-	in.addPart(d.node, d.known+1, paxos.Forever)
+	m.reportEmptyFrom(d, b, d.highestSlot+1)
+	in.addPart(d.node, d.chosenPrefix+1, paxos.Forever)
 }
 
 // onReply records a message at the ballot of its recipient, d.
@@ -69,7 +69,7 @@ func (m *Monitor) onReply(d *disk, from node, msg *paxos.Message) {
 			in.addPart(from, m.beyondWindow(msg), paxos.Forever)
 		}
 	case paxos.Accepted:
-		for s := max(msg.Span.Lo, d.known+1); s < msg.Span.Hi; s++ {
+		for s := max(msg.Span.Lo, d.chosenPrefix+1); s < msg.Span.Hi; s++ {
 			in.votes[s] |= from.set()
 		}
 	case paxos.ReadOK:
@@ -85,12 +85,12 @@ func (m *Monitor) followLeader(d *disk, b ballot) {
 		if d.replica.Accepted(s, &e) == b {
 			m.onProposal(b, s, valueOf(&e))
 			d.nextProposal = s + 1
-		} else if s > d.known {
+		} else if s > d.chosenPrefix {
 			break
 		}
 	}
 	var err error
-	for s := m.prefix.get(b) + 1; s <= d.known && err == nil; s++ {
+	for s := m.prefix.get(b) + 1; s <= d.chosenPrefix && err == nil; s++ {
 		err = m.advance(b, s)
 	}
 	// A replica that has stepped down may have done so at any of these slots. If it announces more
@@ -115,7 +115,7 @@ func (m *Monitor) onProposal(b ballot, s slot, v value) {
 
 // reportedAtMost returns the nodes that have told b's owner of no vote above ballot a in slot s.
 func (m *Monitor) reportedAtMost(b ballot, s slot, a ballot) nodes {
-	return m.inboxes.get(b).reporters(s).where(func(n node) bool {
+	return m.inboxes.get(b).reporters(s).filter(func(n node) bool {
 		return m.reportedVote.get(n, b, s) <= a
 	})
 }

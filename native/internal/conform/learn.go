@@ -2,19 +2,19 @@ package conform
 
 import "github.com/synodlab/synod/core/paxos"
 
-// follow translates the changes in a replica's state since its previous event. cause is the message
-// that the replica has just processed, and is empty if there was none.
-func (m *Monitor) follow(d *disk, sender node, cause *paxos.Message) {
+// followReplica translates the changes in a replica's state since its previous event. cause is the
+// message that the replica has just processed, and is empty if there was none.
+func (m *Monitor) followReplica(d *disk, sender node, cause *paxos.Message) {
 	installed := false
-	for d.known < d.replica.Prefix() && !m.stopped {
-		d.known++
-		if a, v := d.held(d.known); a == 0 {
+	for d.chosenPrefix < d.replica.Prefix() && !m.stopped {
+		d.chosenPrefix++
+		if a, v := d.entryInMemory(d.chosenPrefix); a == 0 {
 			installed = true // only a snapshot advances the prefix without the entry
 		} else if m.must(m.learn(d, a, v, sender, cause)) {
-			m.applyEntry(d, d.known, v)
+			m.applyEntry(d, d.chosenPrefix, v)
 		}
-		m.touch(d, d.known)
-		m.must(m.discard(d.node, d.known))
+		m.touchSlot(d, d.chosenPrefix)
+		m.must(m.discard(d.node, d.chosenPrefix))
 	}
 	if installed {
 		m.loadConfigs(d)
@@ -24,10 +24,11 @@ func (m *Monitor) follow(d *disk, sender node, cause *paxos.Message) {
 	}
 }
 
-// learn takes the action by which d has learned v, which it holds at ballot a in slot d.known. Each
-// kind of message allows only one action, so it is not enough that the value is the chosen one.
+// learn takes the action by which d has learned v, which it holds at ballot a in slot
+// d.chosenPrefix. Each kind of message allows only one action, so it is not enough that the value
+// is the chosen one.
 func (m *Monitor) learn(d *disk, a ballot, v value, sender node, cause *paxos.Message) error {
-	s, b := d.known, m.leading.get(d.node)
+	s, b := d.chosenPrefix, m.leading.get(d.node)
 	switch {
 	case cause.Kind == 0 && a != paxos.Certain:
 		return m.learnFromPair(d, a, v)
@@ -38,7 +39,7 @@ func (m *Monitor) learn(d *disk, a ballot, v value, sender node, cause *paxos.Me
 		}
 		return m.count(b, s, v, m.configAt(s), voters)
 	case cause.Kind == paxos.Promise:
-		testimony, _ := reportIn(cause, s)
+		testimony, _ := reportedVote(cause, s)
 		// The replica has overwritten its own vote, so try the best one that it can have had.
 		var best ballot
 		for _, other := range m.everyBallot {

@@ -4,20 +4,20 @@ import "github.com/synodlab/synod/core/paxos"
 
 // This file translates the configurations that the replicas compute.
 
-// found sets up the model for a new cluster.
-func (m *Monitor) found(c *paxos.Config) {
+// initCluster sets up the model for a new cluster.
+func (m *Monitor) initCluster(c *paxos.Config) {
 	founders, err := c.Genesis.Members()
 	m.must(err)
 	m.window, m.lease, m.drift = slot(c.Genesis.Limits.Window), c.Lease, c.Drift
-	m.genesis = m.intern(&paxos.Governed{From: 1, Era: 1, Members: founders})
+	m.genesis = m.internConfig(&paxos.Governed{From: 1, Era: 1, Members: founders})
 	for s := range m.window + 1 {
 		m.configOf = append(m.configOf, m.genesis)
 		m.must(m.bootstrap(s))
 	}
 }
 
-// intern returns the same number for equal configurations.
-func (m *Monitor) intern(g *paxos.Governed) config {
+// internConfig returns the same number for equal configurations.
+func (m *Monitor) internConfig(g *paxos.Governed) config {
 	for i := len(m.configs) - 1; i >= 0; i-- {
 		if m.configs[i].Governed == *g {
 			return config(i)
@@ -41,20 +41,20 @@ func (m *Monitor) intern(g *paxos.Governed) config {
 // which the model then rejects.
 func (m *Monitor) configAt(s slot) config { return m.configOf[min(s, slot(len(m.configOf)-1))] }
 
-// computed returns the configuration that d's replica has for the undecided slot s.
-func (m *Monitor) computed(d *disk, s slot) config {
+// replicaConfig returns the configuration that d's replica has for the undecided slot s.
+func (m *Monitor) replicaConfig(d *disk, s slot) config {
 	m.governing = d.replica.Governing(m.governing[:0])
 	i := len(m.governing) - 1
 	for i > 0 && m.governing[i].From > s {
 		i--
 	}
-	return m.intern(&m.governing[i])
+	return m.internConfig(&m.governing[i])
 }
 
 // applyEntry translates the effect that v, which d has just learned in slot s, has on the members.
 func (m *Monitor) applyEntry(d *disk, s slot, v value) {
 	t := s + m.window
-	c := m.computed(d, t)
+	c := m.replicaConfig(d, t)
 	if t == slot(len(m.configOf)) {
 		m.configOf = append(m.configOf, c)
 	}
@@ -64,10 +64,10 @@ func (m *Monitor) applyEntry(d *disk, s slot, v value) {
 // loadConfigs checks the configurations that d has from a snapshot or a replay. A configuration
 // includes its first slot, so it is enough to check where each one begins and where the last ends.
 func (m *Monitor) loadConfigs(d *disk) {
-	first, last := d.known+1, d.known+m.window
+	first, last := d.chosenPrefix+1, d.chosenPrefix+m.window
 	for _, g := range d.replica.Governing(nil) {
 		for _, s := range [...]slot{max(g.From-1, first), max(g.From, first), last} {
-			m.must(m.loadConfig(m.computed(d, s), s))
+			m.must(m.loadConfig(m.replicaConfig(d, s), s))
 		}
 	}
 }

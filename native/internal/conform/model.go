@@ -31,8 +31,8 @@ func (n node) set() nodes { return 1 << n }
 func (q nodes) String() string { return fmt.Sprintf("%#b", uint64(q)) }
 func (v value) String() string { return fmt.Sprintf("%#x", uint64(v)) }
 
-// where returns the members of q that pass a test.
-func (q nodes) where(test func(node) bool) (subset nodes) {
+// filter returns the members of q that pass a test.
+func (q nodes) filter(test func(node) bool) (subset nodes) {
 	for ; q != 0; q &= q - 1 {
 		if n := node(bits.TrailingZeros64(uint64(q))); test(n) {
 			subset |= n.set()

@@ -38,19 +38,19 @@ type disk struct {
 	replica *paxos.Replica // nil for a witness
 	now     time
 
-	known        slot // the replica's chosen prefix at its previous event
-	top          slot // the highest slot about which the model knows anything at this node
+	chosenPrefix slot // the replica's chosen prefix at its previous event
+	highestSlot  slot // the highest slot about which the model knows anything at this node
 	nextProposal slot
 	writes       []write
 	unreadable   []paxos.Record // the lost votes of the replay that is in progress
 	damaged      bool           // the replica has started with lost votes
 
-	reads     []read                      // the reads that have no result yet
-	heardRead table2[ballot, round, time] // when each Read first arrived
-	grants    map[ballot]time             // when the latest grant that was sent began
+	reads        []read                      // the reads that have no result yet
+	readArrivals table2[ballot, round, time] // when each Read first arrived
+	grants       map[ballot]time             // when the latest grant that was sent began
 
-	heardVoted  table1[ballot, slot] // the end of the leader's votes that have arrived
-	vouchedRead table1[ballot, read] // the latest read for which this node has vouched
+	leaderVotesEnd table1[ballot, slot] // the end of the leader's votes that have arrived
+	vouchedRead    table1[ballot, read] // the latest read for which this node has vouched
 }
 
 // Err returns the first step that the model has rejected, or nil.
@@ -99,9 +99,9 @@ func (m *Monitor) disk(id paxos.DiskID) *disk {
 	return d
 }
 
-// enter begins an event of a node at the given time, which may be 0 if it is unknown. It returns
-// nil if the Monitor has stopped.
-func (m *Monitor) enter(id paxos.DiskID, now time) *disk {
+// beginEvent begins an event of a node at the given time, which may be 0 if it is unknown. It
+// returns nil if the Monitor has stopped.
+func (m *Monitor) beginEvent(id paxos.DiskID, now time) *disk {
 	if m.stopped {
 		return nil
 	}
@@ -110,9 +110,9 @@ func (m *Monitor) enter(id paxos.DiskID, now time) *disk {
 	return m.current
 }
 
-// touch notes that d has state in slot s.
-func (m *Monitor) touch(d *disk, s slot) {
-	d.top = max(d.top, s)
+// touchSlot notes that d has state in slot s.
+func (m *Monitor) touchSlot(d *disk, s slot) {
+	d.highestSlot = max(d.highestSlot, s)
 	for slot(len(m.everySlot)) < s {
 		m.everySlot = append(m.everySlot, slot(len(m.everySlot))+1)
 	}
@@ -120,7 +120,7 @@ func (m *Monitor) touch(d *disk, s slot) {
 
 // Stepped reports that a replica has just processed a message from the given disk.
 func (m *Monitor) Stepped(id, from paxos.DiskID, now paxos.Time, msg *paxos.Message) {
-	d := m.enter(id, now)
+	d := m.beginEvent(id, now)
 	if d == nil {
 		return
 	}
@@ -129,22 +129,22 @@ func (m *Monitor) Stepped(id, from paxos.DiskID, now paxos.Time, msg *paxos.Mess
 	case msg.Kind == paxos.Read:
 		m.onRead(d, msg)
 	case msg.Kind == paxos.Voted:
-		d.heardVoted.set(msg.Ballot, max(d.heardVoted.get(msg.Ballot), msg.Span.Hi))
+		d.leaderVotesEnd.set(msg.Ballot, max(d.leaderVotesEnd.get(msg.Ballot), msg.Span.Hi))
 	case isHandOver(msg):
 		m.onHandOver(d, msg.Ballot)
 	case msg.Ballot != 0 && msg.Ballot == m.leading.get(d.node):
 		m.onReply(d, sender, msg)
 	}
-	m.follow(d, sender, msg)
+	m.followReplica(d, sender, msg)
 }
 
 // Drained reports the output of a started replica.
 func (m *Monitor) Drained(id paxos.DiskID, now paxos.Time, o *paxos.Output) {
-	d := m.enter(id, now)
+	d := m.beginEvent(id, now)
 	if d == nil {
 		return
 	}
-	m.follow(d, d.node, &paxos.Message{})
+	m.followReplica(d, d.node, &paxos.Message{})
 	for i := range o.Write {
 		d.addWrite(&o.Write[i])
 	}
@@ -164,7 +164,7 @@ func (m *Monitor) Drained(id paxos.DiskID, now paxos.Time, o *paxos.Output) {
 // Witnessed reports one step of a witness, once its writes are durable. votes are the rows that it
 // has stored for slots, promised is its promise after the step, and replies are encoded messages.
 func (m *Monitor) Witnessed(id paxos.DiskID, votes [][]byte, promised ballot, replies []byte) {
-	d := m.enter(id, 0)
+	d := m.beginEvent(id, 0)
 	if d == nil {
 		return
 	}

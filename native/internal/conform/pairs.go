@@ -13,8 +13,8 @@ func (m *Monitor) onShare(msg *paxos.Message) {
 
 // learnFromPair takes the action by which d has learned v, its vote at ballot b, during a Drain.
 func (m *Monitor) learnFromPair(d *disk, b ballot, v value) error {
-	s, voters := d.known, d.node.set()
-	if s < d.heardVoted.get(b) {
+	s, voters := d.chosenPrefix, d.node.set()
+	if s < d.leaderVotesEnd.get(b) {
 		voters |= m.owner(b).set()
 	}
 	return m.countPair(d.node, b, s-1, s, v, m.configAt(s), voters)
@@ -22,7 +22,7 @@ func (m *Monitor) learnFromPair(d *disk, b ballot, v value) error {
 
 // Vouched reports that Replica.Vouch has just returned b, which is not 0.
 func (m *Monitor) Vouched(id paxos.DiskID, b paxos.Ballot) {
-	d := m.enter(id, 0)
+	d := m.beginEvent(id, 0)
 	if d == nil {
 		return
 	}
@@ -35,7 +35,7 @@ func (m *Monitor) Vouched(id paxos.DiskID, b paxos.Ballot) {
 // ReadFor reports that Replica.ReadFor has just returned an index for the disk asker. The index is
 // checked for the latest read that the asker has vouched for, which needs the highest index.
 func (m *Monitor) ReadFor(id, asker paxos.DiskID, vouched paxos.Ballot, index paxos.Slot) {
-	d := m.enter(id, 0)
+	d := m.beginEvent(id, 0)
 	if d == nil {
 		return
 	}

@@ -6,7 +6,7 @@ import "github.com/synodlab/synod/core/paxos"
 
 // Read reports that Replica.Read has just taken a read, and has returned round k.
 func (m *Monitor) Read(id paxos.DiskID, k uint64) {
-	d := m.enter(id, 0)
+	d := m.beginEvent(id, 0)
 	if d == nil {
 		return
 	}
@@ -15,9 +15,9 @@ func (m *Monitor) Read(id paxos.DiskID, k uint64) {
 	m.must(m.beginRead(m.lastRead, d.replica.Ballot(), round(k)))
 }
 
-func (m *Monitor) onAsk(d *disk, b ballot, k round) {
+func (m *Monitor) onReadSent(d *disk, b ballot, k round) {
 	if in := m.inboxes.get(b); in != nil && k > m.asked.get(b) {
-		in.askedAt[k] = d.now
+		in.roundSentAt[k] = d.now
 	}
 	m.must(m.ask(b, k))
 }
@@ -34,18 +34,18 @@ func (m *Monitor) onRead(d *disk, msg *paxos.Message) {
 	if _, granted := d.grants[b]; !granted {
 		d.grants[b] = d.now - m.lease
 	}
-	if d.heardRead.get(b, k) == 0 {
-		d.heardRead.set(b, k, d.now)
+	if d.readArrivals.get(b, k) == 0 {
+		d.readArrivals.set(b, k, d.now)
 	}
 }
 
-// onAnswer translates a ReadOK message, from which on the leader may rely on the grant.
-func (m *Monitor) onAnswer(d *disk, b ballot, k round) {
+// onReadOK translates a ReadOK message, from which on the leader may rely on the grant.
+func (m *Monitor) onReadOK(d *disk, b ballot, k round) {
 	if m.answered.get(d.node, b) < k {
 		m.must(m.answer(d.node, b, k)) // a witness decides and replies in one step
 	}
 	if began, granted := d.grants[b]; granted {
-		d.grants[b] = max(began, d.heardRead.get(b, k))
+		d.grants[b] = max(began, d.readArrivals.get(b, k))
 	}
 }
 
@@ -74,13 +74,13 @@ func (m *Monitor) onConfirmed(d *disk, result paxos.Confirmed) {
 	for len(d.reads) > 0 && m.readRound.get(d.reads[0]) <= round(result.Round) && !m.stopped {
 		// The driver must drop a read whose lease has run out.
 		if result.Refusal == paxos.Taken && d.now < result.Until {
-			m.must(m.serve(d, d.reads[0], result))
+			m.must(m.serveRead(d, d.reads[0], result))
 		}
 		d.reads = d.reads[1:]
 	}
 }
 
-func (m *Monitor) serve(d *disk, r read, result paxos.Confirmed) error {
+func (m *Monitor) serveRead(d *disk, r read, result paxos.Confirmed) error {
 	b, s := m.readBallot.get(r), result.Index+1
 	in, answered, leased := m.inboxes.get(b), d.node.set(), d.node.set()
 	for n, k := range in.answers {
@@ -88,7 +88,7 @@ func (m *Monitor) serve(d *disk, r read, result paxos.Confirmed) error {
 			answered |= n.set()
 		}
 		// The driver may answer the read at any time before result.Until.
-		m.grantAges[n] = result.Until - 1 - in.askedAt[k]
+		m.grantAges[n] = result.Until - 1 - in.roundSentAt[k]
 		if m.leased.get(n, b) && m.leaseIsRunning(m.grantAges[n]) {
 			leased |= n.set()
 		}

@@ -26,9 +26,9 @@ func (m *Monitor) onSend(d *disk, msg *paxos.Message) {
 	case paxos.Voted:
 		m.onShare(msg)
 	case paxos.Read:
-		m.onAsk(d, b, round(msg.Round))
+		m.onReadSent(d, b, round(msg.Round))
 	case paxos.ReadOK:
-		m.onAnswer(d, b, round(msg.Round))
+		m.onReadOK(d, b, round(msg.Round))
 	}
 }
 
@@ -36,15 +36,16 @@ func atOwnBallot(msg *paxos.Message) bool {
 	return msg.Ballot != 0 && msg.Ballot.Node() == msg.From && msg.Ballot.Life() == msg.Life
 }
 
-// takeOver is the flag in a heartbeat that tells its recipient to campaign.
-const takeOver = 1 << 2
+// takeOverFlag is the flag in a heartbeat that tells its recipient to campaign.
+const takeOverFlag = 1 << 2
 
 func isHandOver(msg *paxos.Message) bool {
-	return msg.Kind == paxos.Beat && msg.Round&takeOver != 0 && atOwnBallot(msg)
+	return msg.Kind == paxos.Beat && msg.Round&takeOverFlag != 0 && atOwnBallot(msg)
 }
 
-// reportIn returns the vote that a Promise message reports in slot s, or zeros if there is none.
-func reportIn(msg *paxos.Message, s slot) (ballot, value) {
+// reportedVote returns the vote that a Promise message reports in slot s, or zeros if there is
+// none.
+func reportedVote(msg *paxos.Message, s slot) (ballot, value) {
 	if i := s - msg.Span.Lo; i < slot(len(msg.Entries)) {
 		return msg.VBallot, valueOf(&msg.Entries[i])
 	}
@@ -53,7 +54,7 @@ func reportIn(msg *paxos.Message, s slot) (ballot, value) {
 
 func (m *Monitor) onTestimony(d *disk, msg *paxos.Message) {
 	for s := msg.Span.Lo; s < msg.Span.Hi && !m.stopped; s++ {
-		a, v := reportIn(msg, s)
+		a, v := reportedVote(msg, s)
 		m.must(m.testify(d.node, s, a, v))
 	}
 }
@@ -70,7 +71,7 @@ func (m *Monitor) onPromise(d *disk, msg *paxos.Message) {
 		m.reportEmptyFrom(d, b, m.beyondWindow(msg))
 	}
 	for s := msg.Span.Lo; s < end && !m.stopped; s++ {
-		a, v := reportIn(msg, s)
+		a, v := reportedVote(msg, s)
 		m.must(m.report(d.node, b, s, a, v))
 	}
 }

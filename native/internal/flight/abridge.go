@@ -17,7 +17,7 @@ const maxAbridged = 4096
 // fit.
 func (t *Trace) Abridge(fits func(lines []byte) bool) (lines []byte, missing int) {
 	records := t.Log.Records
-	ranked := t.ranked()
+	ranked := t.byPriority()
 	first := func(n int) (lines []byte, missing int) {
 		taken := make([]bool, len(records))
 		for _, i := range ranked[:n] {
@@ -42,9 +42,10 @@ func (t *Trace) Abridge(fits func(lines []byte) bool) (lines []byte, missing int
 	}))
 }
 
-// ranked returns the indexes of the records in the order in which Abridge selects them. It omits
-// records that have a Cause, such as deliveries, because they are kept or dropped with their cause.
-func (t *Trace) ranked() (ranked []int) {
+// byPriority returns the indexes of the records in the order in which Abridge selects them. It
+// omits records that have a Cause, such as deliveries, because they are kept or dropped with their
+// cause.
+func (t *Trace) byPriority() (ranked []int) {
 	records := t.Log.Records
 	distance := make([]int, len(records))
 	for i, next := len(records)-1, len(records); i >= 0; i-- {

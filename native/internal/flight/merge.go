@@ -28,18 +28,19 @@ type Summary struct {
 	Ahead time.Duration
 	Every int // at its busiest, the node recorded only one command out of this many
 
-	parts []part // sampling periods, timed by the node's own clock
+	periods []samplingPeriod // sampling periods, timed by the node's own clock
 }
 
-// part is a period in which a node recorded commands at a fixed sampling rate. The period starts at
-// the time from. The node recorded one command in N, where N is the field every.
-type part struct {
+// samplingPeriod is a period in which a node recorded commands at a fixed sampling rate. The period
+// starts at the time from. The node recorded one command in N, where N is the field every.
+type samplingPeriod struct {
 	from  int64
 	every int
 }
 
-// head holds the fields of an event line that this package reads. Package trace reads the rest.
-type head struct {
+// eventHeader holds the fields of an event line that this package reads. Package trace reads the
+// rest.
+type eventHeader struct {
 	At    int64  `json:"at"`
 	Node  string `json:"node"`
 	Kind  string `json:"kind"`
@@ -49,7 +50,7 @@ type head struct {
 // Node returns the number of the node that made the recording, or 0 if no event names it.
 func (r *Recording) Node() uint8 {
 	for line := range bytes.Lines(r.Events) {
-		var h head
+		var h eventHeader
 		if json.Unmarshal(line, &h) == nil {
 			n, _ := strconv.ParseUint(h.Node, 10, 8)
 			return uint8(n)
@@ -69,7 +70,7 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 	r.Whole = true
 	t := new(Trace)
 	for _, rec := range recordings {
-		t.Nodes = append(t.Nodes, rec.tell(r, span))
+		t.Nodes = append(t.Nodes, rec.feedTo(r, span))
 	}
 	r.Merge(0)
 	t.Log, t.Began, t.Skipped = r.Log, time.UnixMicro(r.Began()), r.Skipped
@@ -85,24 +86,25 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 	if span > 0 {
 		since = max(end.Add(-span).Sub(t.Began).Microseconds(), 0)
 	}
-	t.settle(since)
+	t.prune(since)
 	if n := len(t.Log.Records); n > 0 {
 		// Mention the nodes without a recording, which would otherwise seem idle.
 		for _, name := range t.Log.Nodes[len(t.Nodes):] {
-			t.Log.Append(t.note(t.Log.Records[n-1].At, "the events of node "+name+" are missing"))
+			t.Log.Append(t.noteRecord(t.Log.Records[n-1].At,
+				"the events of node "+name+" are missing"))
 		}
 	}
 	return t
 }
 
-// tell feeds the recording's events to a trace reader. If span is not 0, it skips events that are
+// feedTo feeds the recording's events to a trace reader. If span is not 0, it skips events that are
 // more than that much older than the last one. A killed process cannot record its own crash, so
 // tell inserts a crash event after that process's last event.
-func (r *Recording) tell(to *trace.Reader, span time.Duration) Summary {
-	var heads []head
+func (r *Recording) feedTo(to *trace.Reader, span time.Duration) Summary {
+	var heads []eventHeader
 	var lines [][]byte
 	for line := range bytes.Lines(r.Events) {
-		var h head
+		var h eventHeader
 		if json.Unmarshal(line, &h) != nil {
 			to.Skipped++
 			continue
@@ -117,8 +119,8 @@ func (r *Recording) tell(to *trace.Reader, span time.Duration) Summary {
 		if s.To, s.Every = time.UnixMicro(h.At), max(s.Every, h.Every); s.From.IsZero() {
 			s.From = s.To
 		}
-		if n := len(s.parts); n == 0 || s.parts[n-1].every != h.Every {
-			s.parts = append(s.parts, part{h.At, h.Every})
+		if n := len(s.periods); n == 0 || s.periods[n-1].every != h.Every {
+			s.periods = append(s.periods, samplingPeriod{h.At, h.Every})
 		}
 		to.Take(lines[i])
 		ends := r.Dead
@@ -140,34 +142,35 @@ func (t *Trace) covers(n trace.Node, at int64) bool {
 	return int(n) < len(t.Nodes) && !when.Before(t.Nodes[n].From) && !when.After(t.Nodes[n].To)
 }
 
-// every returns the largest sampling interval among the nodes that were up at the given time. A
-// busy node records only some commands. A result of N means that all of these nodes recorded the
-// command in every Nth slot.
-func (t *Trace) every(at int64, down map[trace.Node]bool) int64 {
+// samplingInterval returns the largest sampling interval among the nodes that were up at the given
+// time. A busy node records only some commands. A result of N means that all of these nodes
+// recorded the command in every Nth slot.
+func (t *Trace) samplingInterval(at int64, down map[trace.Node]bool) int64 {
 	every := 1
 	for n := range trace.Node(len(t.Nodes)) {
 		s := &t.Nodes[n]
 		own := t.Began.UnixMicro() + at + s.Ahead.Microseconds()
-		i := sort.Search(len(s.parts), func(i int) bool { return s.parts[i].from > own })
+		i := sort.Search(len(s.periods), func(i int) bool { return s.periods[i].from > own })
 		if i > 0 && !down[n] && t.covers(n, at) {
-			every = max(every, s.parts[i-1].every)
+			every = max(every, s.periods[i-1].every)
 		}
 	}
 	return int64(every)
 }
 
-// note returns a trace record that holds a remark for the reader, such as that events are missing.
-func (t *Trace) note(at int64, text string) trace.Record {
+// noteRecord returns a trace record that holds a remark for the reader, such as that events are
+// missing.
+func (t *Trace) noteRecord(at int64, text string) trace.Record {
 	x := trace.New(trace.Note, trace.NoNode)
 	x.At, x.Note = at, t.Log.Names.Of(text)
 	return x
 }
 
-// settle drops the records that are older than since. It also handles messages for which only the
+// prune drops the records that are older than since. It also handles messages for which only the
 // send or only the delivery was recorded. An undelivered message is shown as lost if it belongs to
 // an election, or if its receiver was down or suspected that the sender was down. Other such
 // messages are dropped, because a busy node may simply not have recorded them.
-func (t *Trace) settle(since int64) {
+func (t *Trace) prune(since int64) {
 	l := t.Log
 	arrived := make([]bool, len(l.Records)+1) // indexed by the Cause value that refers to the send
 	for _, x := range l.Records {
@@ -177,7 +180,7 @@ func (t *Trace) settle(since int64) {
 	down, deaf := map[trace.Node]bool{}, map[[2]trace.Node]bool{}
 	moved := make([]uint32, len(l.Records)+1) // maps old Cause values to new ones
 	var kept []trace.Record
-	told := int64(1)
+	reported := int64(1)
 	for i, x := range l.Records {
 		lost, leftOut := false, false
 		switch {
@@ -195,9 +198,9 @@ func (t *Trace) settle(since int64) {
 		case x.Kind == trace.Accept, x.Kind == trace.Chosen, x.Kind == trace.Execute:
 			// Drop a command if some node did not record it because of sampling. It would seem to
 			// be chosen without a quorum.
-			every := t.every(x.At, down)
-			if leftOut = x.Slot%every != 0; !leftOut && every != told && x.At >= since {
-				told, kept = every, append(kept, t.note(x.At, trace.PartText(every)))
+			every := t.samplingInterval(x.At, down)
+			if leftOut = x.Slot%every != 0; !leftOut && every != reported && x.At >= since {
+				reported, kept = every, append(kept, t.noteRecord(x.At, trace.PartText(every)))
 			}
 		case x.Kind == trace.Deliver && x.Cause == 0:
 			leftOut = t.covers(x.From, x.At) && !t.notable(&x)

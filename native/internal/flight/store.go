@@ -26,13 +26,13 @@ const (
 type Store struct {
 	dir        string
 	trackBytes int
-	hasRoom    func() bool
+	hasSpace   func() bool
 	logger     *slog.Logger
 
-	io     sync.Mutex // held while files are read or written
-	tracks [2][]*file // each track's files, oldest first
-	number uint64     // number of the newest file
-	warned bool       // a failed write has been logged
+	ioMu       sync.Mutex // held while files are read or written
+	tracks     [2][]*file // each track's files, oldest first
+	lastNumber uint64     // lastNumber of the newest file
+	warned     bool       // a failed write has been logged
 }
 
 // A Part is a chunk of data to append to one of the recorded streams (tracks).
@@ -44,22 +44,22 @@ type Part struct {
 }
 
 type file struct {
-	name    string
-	size    int
-	notable bool
-	held    bool // the file is in memory instead of on the disk
-	memory  []byte
-	open    *os.File // set while the file is open for appending
-	broken  bool     // the file could not be read back in full, so appending to it is useless
+	name     string
+	size     int
+	notable  bool
+	inMemory bool // the file is in memory instead of on the disk
+	memory   []byte
+	handle   *os.File // set while the file is open for appending
+	broken   bool     // the file could not be read back in full, so appending to it is useless
 }
 
 // Open returns a Store that manages the recorder files in dir, and limits their total size to
-// bytes. hasRoom reports whether the disk can spare that much. If dir is "", the files are kept
+// bytes. hasSpace reports whether the disk can spare that much. If dir is "", the files are kept
 // only in memory.
 func Open(dir string, bytes int, hasRoom func() bool, logger *slog.Logger) *Store {
-	s := &Store{dir: dir, trackBytes: bytes / 2, hasRoom: hasRoom, logger: logger}
+	s := &Store{dir: dir, trackBytes: bytes / 2, hasSpace: hasRoom, logger: logger}
 	if dir == "" {
-		s.hasRoom = func() bool { return false }
+		s.hasSpace = func() bool { return false }
 		return s
 	}
 	names, _ := List(dir) // the first write will report any problem with the directory
@@ -68,7 +68,7 @@ func Open(dir string, bytes int, hasRoom func() bool, logger *slog.Logger) *Stor
 		if info, err := os.Stat(filepath.Join(dir, name)); err == nil {
 			s.tracks[t] = append(s.tracks[t], &file{name: name, size: int(info.Size())})
 		}
-		s.number = max(s.number, number)
+		s.lastNumber = max(s.lastNumber, number)
 	}
 	// Protect the last two files of inputs from early deletion, because they show how the previous
 	// process ended. The last file alone may be almost empty.
@@ -87,22 +87,22 @@ func (s *Store) MaxWriteBytes() int { return s.trackBytes / 2 }
 
 // Close closes the files. They can still be read.
 func (s *Store) Close() {
-	s.io.Lock()
-	defer s.io.Unlock()
-	for _, f := range s.all() {
+	s.ioMu.Lock()
+	defer s.ioMu.Unlock()
+	for _, f := range s.allFiles() {
 		f.close()
 	}
 }
 
-func (s *Store) all() []*file { return slices.Concat(s.tracks[:]...) }
+func (s *Store) allFiles() []*file { return slices.Concat(s.tracks[:]...) }
 
 func (s *Store) path(f *file) string { return filepath.Join(s.dir, f.name) }
 
 // Names returns the names of the files, oldest first within each track.
 func (s *Store) Names() (names []string) {
-	s.io.Lock()
-	defer s.io.Unlock()
-	for _, f := range s.all() {
+	s.ioMu.Lock()
+	defer s.ioMu.Unlock()
+	for _, f := range s.allFiles() {
 		names = append(names, f.name)
 	}
 	return names
@@ -111,12 +111,12 @@ func (s *Store) Names() (names []string) {
 // Read returns the contents of a file listed by Names. If the file has since been deleted, the
 // error is fs.ErrNotExist.
 func (s *Store) Read(name string) ([]byte, error) {
-	s.io.Lock()
-	defer s.io.Unlock()
-	for _, f := range s.all() {
+	s.ioMu.Lock()
+	defer s.ioMu.Unlock()
+	for _, f := range s.allFiles() {
 		switch {
 		case f.name != name:
-		case f.held:
+		case f.inMemory:
 			return slices.Clone(f.memory), nil
 		default:
 			return os.ReadFile(s.path(f))
@@ -127,34 +127,34 @@ func (s *Store) Read(name string) ([]byte, error) {
 
 // Write appends parts to their tracks. It does not retain their bytes.
 func (s *Store) Write(parts ...Part) {
-	s.io.Lock()
-	defer s.io.Unlock()
-	room := s.hasRoom()
+	s.ioMu.Lock()
+	defer s.ioMu.Unlock()
+	room := s.hasSpace()
 	if !room {
-		for _, f := range s.all() {
-			s.hold(f)
+		for _, f := range s.allFiles() {
+			s.moveToMemory(f)
 		}
 	}
 	for _, p := range parts {
 		if p.Begins {
-			s.number++
+			s.lastNumber++
 			s.tracks[p.Track] = append(s.tracks[p.Track],
-				&file{name: p.Track.fileName(s.number), held: true})
+				&file{name: p.Track.fileName(s.lastNumber), inMemory: true})
 		}
 		files := s.evict(s.tracks[p.Track], len(p.Bytes))
 		s.tracks[p.Track] = files
 		last := files[len(files)-1]
 		for _, f := range files {
 			// After a failed write, try the disk again only when a new file starts.
-			if f.held && room && (p.Begins || !s.warned) {
-				s.release(f)
+			if f.inMemory && room && (p.Begins || !s.warned) {
+				s.moveToDisk(f)
 			}
 			if f != last {
 				f.close()
 			}
 		}
 		last.notable = last.notable || p.Notable
-		s.extend(last, p.Bytes)
+		s.appendToFile(last, p.Bytes)
 	}
 }
 
@@ -182,47 +182,48 @@ func (s *Store) evict(files []*file, more int) []*file {
 	return files
 }
 
-func (s *Store) extend(f *file, b []byte) {
-	if !f.held {
-		if _, err := f.open.Write(b); err != nil {
+func (s *Store) appendToFile(f *file, b []byte) {
+	if !f.inMemory {
+		if _, err := f.handle.Write(b); err != nil {
 			s.warn(err)
-			s.hold(f)
+			s.moveToMemory(f)
 		}
 	}
 	if f.broken {
 		return
 	}
-	if f.size += len(b); f.held {
+	if f.size += len(b); f.inMemory {
 		f.memory = append(f.memory, b...)
 	}
 }
 
-// hold moves a file from the disk into memory.
-func (s *Store) hold(f *file) {
-	if f.held {
+// moveToMemory moves a file from the disk into memory.
+func (s *Store) moveToMemory(f *file) {
+	if f.inMemory {
 		return
 	}
 	b, _ := os.ReadFile(s.path(f)) // an error shows up as a short read below
 	f.broken, f.size = len(b) < f.size, min(len(b), f.size)
-	f.held, f.memory = true, b[:f.size]
+	f.inMemory, f.memory = true, b[:f.size]
 	s.remove(f)
 }
 
-// release moves a file from memory to the disk.
-func (s *Store) release(f *file) {
+// moveToDisk moves a file from memory to the disk.
+func (s *Store) moveToDisk(f *file) {
 	if f.broken {
 		return
 	}
 	var err error
-	if f.open, err = os.OpenFile(s.path(f), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600); err == nil {
-		_, err = f.open.Write(f.memory)
+	f.handle, err = os.OpenFile(s.path(f), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err == nil {
+		_, err = f.handle.Write(f.memory)
 	}
 	if err != nil {
 		s.warn(err)
 		s.remove(f)
 		return
 	}
-	f.held, f.memory = false, nil
+	f.inMemory, f.memory = false, nil
 }
 
 func (s *Store) remove(f *file) {
@@ -244,8 +245,8 @@ func (s *Store) warn(err error) {
 }
 
 func (f *file) close() {
-	if f.open != nil {
-		_ = f.open.Close() // the files need not be durable, so the error does not matter
-		f.open = nil
+	if f.handle != nil {
+		_ = f.handle.Close() // the files need not be durable, so the error does not matter
+		f.handle = nil
 	}
 }

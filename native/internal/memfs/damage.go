@@ -14,9 +14,9 @@ const BlockBytes = 4096
 
 // A block holds the state of one block of a file. Writing to the block resets it.
 type block struct {
-	write      *overwritten // the last write to the block
-	stored     []byte       // the damaged contents on the device, until the page is evicted
-	unreadable bool         // the device cannot read the block; reads fail once stored is nil
+	lastWrite  *undoRecord // the last write to the block
+	onDevice   []byte      // the damaged contents on the device, until the page is evicted
+	unreadable bool        // the device cannot read the block; reads fail once stored is nil
 }
 
 // blocksOf returns the numbers of the blocks that hold n bytes at an offset.
@@ -38,9 +38,9 @@ func page(data []byte, i int64) []byte {
 
 func (f *inode) evict() {
 	for i, b := range f.blocks {
-		if b.stored != nil {
-			copy(page(f.data, i), b.stored)
-			b.stored = nil
+		if b.onDevice != nil {
+			copy(page(f.data, i), b.onDevice)
+			b.onDevice = nil
 			f.blocks[i] = b
 		}
 	}
@@ -48,32 +48,32 @@ func (f *inode) evict() {
 
 func (f *inode) readError(at int64, n int) error {
 	for i := range blocksOf(at, min(n, len(f.data)-int(at))) {
-		if b := f.blocks[i]; b.unreadable && b.stored == nil {
+		if b := f.blocks[i]; b.unreadable && b.onDevice == nil {
 			return syscall.EIO
 		}
 	}
 	return nil
 }
 
-// stored returns a copy of the contents on the device.
-func (f *inode) stored() []byte {
+// deviceContents returns a copy of the contents on the device.
+func (f *inode) deviceContents() []byte {
 	data := slices.Clone(f.data)
 	for i, b := range f.blocks {
-		copy(page(data, i), b.stored)
+		copy(page(data, i), b.onDevice)
 	}
 	return data
 }
 
 // corrupt changes bytes on the device. It skips dirty pages, which are about to be written again.
 func (f *inode) corrupt(at int64, with []byte, unreadable bool) {
-	data := f.stored()
+	data := f.deviceContents()
 	n := copy(data[min(at, int64(len(data))):], with)
 	for i := range blocksOf(at, n) {
-		dirty := slices.ContainsFunc(f.unsynced, func(w overwritten) bool {
-			return slices.Contains(slices.Collect(blocksOf(w.at, len(w.old))), i)
+		dirty := slices.ContainsFunc(f.unsynced, func(w undoRecord) bool {
+			return slices.Contains(slices.Collect(blocksOf(w.offset, len(w.old))), i)
 		})
 		if b := f.blocks[i]; !dirty {
-			f.blocks[i] = block{b.write, page(data, i), b.unreadable || unreadable}
+			f.blocks[i] = block{b.lastWrite, page(data, i), b.unreadable || unreadable}
 		}
 	}
 }
@@ -117,7 +117,7 @@ func (d *Disk) DropCache() {
 // Stored returns the contents that a file would have without the page cache. Unreadable blocks hold
 // garbage.
 func (d *Disk) Stored(name string) (contents []byte) {
-	d.withFile(name, func(f *inode) { contents = f.stored() })
+	d.withFile(name, func(f *inode) { contents = f.deviceContents() })
 	return contents
 }
 
@@ -126,15 +126,15 @@ func (d *Disk) Stored(name string) (contents []byte) {
 func (d *Disk) LastWrite(name string, at int64) (from int64, old []byte) {
 	d.withFile(name, func(f *inode) {
 		i := at / BlockBytes
-		w := f.blocks[i].write
+		w := f.blocks[i].lastWrite
 		if w == nil {
 			return
 		}
-		from = max(w.at, i*BlockBytes)
-		for f.blocks[i].write == w {
+		from = max(w.offset, i*BlockBytes)
+		for f.blocks[i].lastWrite == w {
 			i++
 		}
-		old = w.old[from-w.at : min(i*BlockBytes-w.at, int64(len(w.old)))]
+		old = w.old[from-w.offset : min(i*BlockBytes-w.offset, int64(len(w.old)))]
 	})
 	return from, old
 }

@@ -20,7 +20,7 @@ import (
 
 // Disk is a simulated disk that holds one directory. It is safe for concurrent use.
 type Disk struct {
-	stall sync.RWMutex // read-locked by every change, and write-locked by Stall
+	stallMu sync.RWMutex // read-locked by every change, and write-locked by Stall
 
 	mu       sync.Mutex
 	capacity int64
@@ -35,14 +35,14 @@ type directory map[string]*inode
 type inode struct {
 	data []byte // the contents as read through the page cache
 	// unsynced holds the bytes that each write since the last sync replaced, oldest first.
-	unsynced []overwritten
+	unsynced []undoRecord
 	blocks   map[int64]block // by number; has an entry for each block that was written or damaged
 }
 
 func newInode(data []byte) *inode { return &inode{data: data, blocks: map[int64]block{}} }
 
-type overwritten struct {
-	at      int64
+type undoRecord struct {
+	offset  int64
 	old     []byte // zeros where the file has grown
 	oldSize int
 }
@@ -73,8 +73,8 @@ func (d *Disk) used() (bytes int64) {
 
 // Stall makes every change block until resume is called. Calling resume again does nothing.
 func (d *Disk) Stall() (resume func()) {
-	d.stall.Lock()
-	return sync.OnceFunc(d.stall.Unlock)
+	d.stallMu.Lock()
+	return sync.OnceFunc(d.stallMu.Unlock)
 }
 
 // Copy returns a disk with the same contents, including what is not durable yet.
@@ -132,11 +132,11 @@ func (d *Disk) Synced() bool {
 	return len(d.history) == 0
 }
 
-func (f *inode) undo(w overwritten, random *rand.Rand) {
-	if w.at >= int64(len(f.data)) {
+func (f *inode) undo(w undoRecord, random *rand.Rand) {
+	if w.offset >= int64(len(f.data)) {
 		return // undoing a later write has already truncated this one away
 	}
-	written := f.data[w.at:min(int(w.at)+len(w.old), len(f.data))]
+	written := f.data[w.offset:min(int(w.offset)+len(w.old), len(f.data))]
 	// Most of a write to the log is padding, so a tear is placed among the bytes that have changed.
 	lo, hi := 0, len(written)
 	for lo < hi && written[lo] == w.old[lo] {
@@ -174,8 +174,8 @@ type FS struct {
 	// These are guarded by the disk's lock.
 	dead    bool
 	changes int // number of changes so far
-	fuse    int // number of the change at which the process dies
-	onFuse  func()
+	killAt  int // number of the change at which the process dies
+	onKill  func()
 }
 
 // Mount returns a view of the disk for a new simulated process.
@@ -193,7 +193,7 @@ func (p *FS) Kill() {
 func (p *FS) KillAt(n int, died func()) {
 	p.disk.mu.Lock()
 	defer p.disk.mu.Unlock()
-	p.fuse, p.onFuse = p.changes+n, died
+	p.killAt, p.onKill = p.changes+n, died
 }
 
 // Changes returns the number of changes that the process has attempted.
@@ -206,13 +206,13 @@ func (p *FS) Changes() int {
 // change runs f with the disk locked, unless the process is dead.
 func (p *FS) change(f func(*Disk) error) error {
 	d := p.disk
-	d.stall.RLock()
-	defer d.stall.RUnlock()
+	d.stallMu.RLock()
+	defer d.stallMu.RUnlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if p.changes++; p.changes == p.fuse && !p.dead {
+	if p.changes++; p.changes == p.killAt && !p.dead {
 		p.dead = true
-		p.onFuse()
+		p.onKill()
 	}
 	if p.dead {
 		return syscall.EIO
@@ -220,8 +220,8 @@ func (p *FS) change(f func(*Disk) error) error {
 	return f(d)
 }
 
-// remember saves the state of the directory before a change, so that CutPower can restore it.
-func (d *Disk) remember() { d.history = append(d.history, maps.Clone(d.files)) }
+// saveDirectory saves the state of the directory before a change, so that CutPower can restore it.
+func (d *Disk) saveDirectory() { d.history = append(d.history, maps.Clone(d.files)) }
 
 // Free returns the free space on the disk in bytes.
 func (p *FS) Free() (int64, error) {
@@ -261,7 +261,7 @@ func (p *FS) OpenBuffered(name string) (disk.File, error) { return p.Open(name) 
 func (p *FS) Create(name string, bytes int64) (disk.File, error) {
 	f := newInode(nil)
 	err := p.change(func(d *Disk) error {
-		d.remember()
+		d.saveDirectory()
 		if delete(d.files, name); bytes > 0 && d.used()+bytes > d.capacity {
 			return syscall.ENOSPC
 		}
@@ -281,7 +281,7 @@ func (p *FS) Rename(old, new string) error {
 		if f == nil {
 			return fs.ErrNotExist
 		}
-		d.remember()
+		d.saveDirectory()
 		delete(d.files, old)
 		d.files[new] = f
 		return nil
@@ -294,7 +294,7 @@ func (p *FS) Remove(name string) error {
 		if d.files[name] == nil {
 			return fs.ErrNotExist
 		}
-		d.remember()
+		d.saveDirectory()
 		delete(d.files, name)
 		return nil
 	})
@@ -339,10 +339,10 @@ func (f file) WriteAt(b []byte, at int64) (n int, err error) {
 			}
 			f.data = append(f.data, make([]byte, end-size)...)
 		}
-		w := overwritten{at, slices.Clone(f.data[at:end]), size}
+		w := undoRecord{at, slices.Clone(f.data[at:end]), size}
 		f.unsynced = append(f.unsynced, w)
 		for i := range blocksOf(at, len(b)) {
-			f.blocks[i] = block{write: &w}
+			f.blocks[i] = block{lastWrite: &w}
 		}
 		n = copy(f.data[at:], b)
 		return nil

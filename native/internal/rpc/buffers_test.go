@@ -19,9 +19,10 @@ func (s *sized) Size() int                                  { return len(*s) }
 func (s *sized) MarshalToSizedBuffer(b []byte) (int, error) { return copy(b, *s), nil }
 
 func TestInputReturnsItsBorrowedBuffer(t *testing.T) {
-	data := make([]byte, 3*largeBytes)
+	data := make([]byte, 3*largeBufferBytes)
 	rand.Read(data)
-	in := &input{unread: data[:5], source: bytes.NewReader(data[5:]), own: make([]byte, readBytes)}
+	in := &input{unread: data[:5], source: bytes.NewReader(data[5:]),
+		ownBuf: make([]byte, readBufferBytes)}
 	require.NoError(t, iotest.TestReader(in, data))
 	require.Equal(t, io.EOF, in.err)
 	require.Nil(t, in.borrowed)
@@ -37,12 +38,12 @@ func TestAnswersAreSentWithoutAllocating(t *testing.T) {
 	short := make(sized, 100)
 	long := mem.BufferSlice{mem.SliceBuffer(make([]byte, 3*frameBytes))}
 	require.Zero(t, testing.AllocsPerRun(200, func() {
-		c.window = firstWindow
-		*call = Call{conn: c, id: 1, window: firstWindow, requested: true}
+		c.window = initialWindow
+		*call = Call{conn: c, id: 1, window: initialWindow, requestDone: true}
 		call.message.set(long)
 		c.send(call)
 		require.True(t, call.TryAnswer(&short))
 		call.Flush()
 	}))
-	require.LessOrEqual(t, cap(c.buf)+cap(c.spare)+cap(c.own), keptBytes)
+	require.LessOrEqual(t, cap(c.buf)+cap(c.spare)+cap(c.ownBuf), maxKeptBytes)
 }

@@ -21,26 +21,26 @@ type Call struct {
 	fields   []hpack.HeaderField
 	deadline time.Time
 	gzip     bool        // the request's messages may be gzip-compressed
-	gone     atomic.Bool // the call has ended and was removed from the connection
+	removed  atomic.Bool // the call has ended and was removed from the connection
 
 	// The rest is guarded by the connection's mu.
-	stream    *stream      // nil unless a handler goroutine serves the call
-	body      []byte       // request bytes that have arrived but were not consumed yet
-	taken     int          // consumed bytes not yet added back to the flow-control window
-	requested bool         // the client has sent its whole request
-	announced int64        // bytes still due according to content-length, or -1
-	plain     *plainAnswer // nil for gRPC
+	stream       *stream        // nil unless a handler goroutine serves the call
+	body         []byte         // request bytes that have arrived but were not consumed yet
+	windowCredit int            // consumed bytes not yet added back to the flow-control window
+	requestDone  bool           // the client has sent its whole request
+	contentLeft  int64          // bytes still due according to content-length, or -1
+	plain        *plainResponse // nil for gRPC
 
 	requestBytes, answerBytes int // this call's share of the connection's memory usage
 	reserved                  int // see Reserve
 
-	begun      bool // the response headers have been queued
-	scheduled  bool // the call is in the connection's ready list
-	finished   bool // err holds the final status
-	message    outgoing
-	window     int64 // the stream's flow-control window for sending
-	httpStatus int   // 0 means 200
-	err        error
+	headersSent bool // the response headers have been queued
+	scheduled   bool // the call is in the connection's ready list
+	finished    bool // err holds the final status
+	message     outgoingMessage
+	window      int64 // the stream's flow-control window for sending
+	httpStatus  int   // 0 means 200
+	err         error
 }
 
 // start begins to serve a unary call. It first tries the method's Starter, a fast path that needs
@@ -48,10 +48,10 @@ type Call struct {
 // goroutine.
 func (call *Call) start(m message) {
 	c := call.conn
-	request, err := call.open(m)
+	request, err := call.decompress(m)
 	if m.compressed {
 		c.mu.Lock()
-		if err == nil && !call.gone.Load() && !c.holdRequest(call, len(request)) {
+		if err == nil && !call.removed.Load() && !c.holdRequest(call, len(request)) {
 			err = errManyRequests
 		}
 		c.mu.Unlock()
@@ -61,13 +61,13 @@ func (call *Call) start(m message) {
 		return
 	}
 	if start := call.method.start; start != nil && start(call, request) {
-		c.started = true
+		c.starterUsed = true
 		return
 	}
 	request = bytes.Clone(request)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !call.gone.Load() {
+	if !call.removed.Load() {
 		go newStream(call).serveUnary(request)
 	}
 }
@@ -94,7 +94,7 @@ func (call *Call) Err() error {
 	switch {
 	case !call.deadline.IsZero() && time.Until(call.deadline) <= 0:
 		return context.DeadlineExceeded
-	case call.gone.Load():
+	case call.removed.Load():
 		return context.Canceled
 	}
 	return nil
@@ -113,7 +113,7 @@ func (call *Call) Answer(message any, err error) {
 	defer c.mu.Unlock()
 	c.answers.Release(call.reserved)
 	call.reserved = 0
-	if call.gone.Load() {
+	if call.removed.Load() {
 		parts.Free()
 		return
 	}
@@ -125,7 +125,7 @@ func (call *Call) Answer(message any, err error) {
 		call.message.set(parts)
 		c.send(call)
 	}
-	c.finish(call, err)
+	c.finishCall(call, err)
 }
 
 // Sized is a message that can encode itself into a buffer of exactly its size.
@@ -142,11 +142,11 @@ func (call *Call) TryAnswer(m Sized) bool {
 	n := prefixBytes + size
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if call.gone.Load() || call.reserved > 0 || len(c.ready) > 0 || !c.hasRoom() ||
+	if call.removed.Load() || call.reserved > 0 || len(c.ready) > 0 || !c.hasSpace() ||
 		int64(n) > min(call.window, c.window, frameBytes) {
 		return false
 	}
-	c.begin(call)
+	c.queueHeaders(call)
 	before := len(c.buf)
 	c.frameHeader(http2.FrameData, 0, call.id, n)
 	b := slices.Grow(binary.BigEndian.AppendUint32(append(c.buf, 0), uint32(size)), size)
@@ -155,8 +155,8 @@ func (call *Call) TryAnswer(m Sized) bool {
 		c.buf = c.buf[:before]
 		return false
 	}
-	c.spend(call, n)
-	c.finish(call, nil)
+	c.accountForData(call, n)
+	c.finishCall(call, nil)
 	return true
 }
 

@@ -17,19 +17,19 @@ import (
 )
 
 const (
-	// frameBytes and firstWindow are HTTP/2's default frame size and initial window size.
-	frameBytes  = 16 << 10
-	firstWindow = 65535
+	// frameBytes and initialWindow are HTTP/2's default frame size and initial window size.
+	frameBytes    = 16 << 10
+	initialWindow = 65535
 	// connWindow is the connection's flow-control window for receiving. It is replenished as data
 	// arrives rather than as it is consumed, so that one stream cannot block another.
 	connWindow = 16 << 20
 	// maxStreams limits the concurrent calls on one connection. Clients queue any further calls.
 	maxStreams = 1 << 17
-	// prefaceWait is how long a client may take to send the HTTP/2 preface.
-	prefaceWait = 30 * time.Second
-	// closeWait is how long a client has to read the last frames and disconnect. Closing a socket
-	// while data is still arriving resets it, which can discard data that was already sent.
-	closeWait = time.Second
+	// prefaceTimeout is how long a client may take to send the HTTP/2 preface.
+	prefaceTimeout = 30 * time.Second
+	// closeTimeout is how long a client has to read the last frames and disconnect. Closing a
+	// socket while data is still arriving resets it, which can discard data that was already sent.
+	closeTimeout = time.Second
 )
 
 // conn is one HTTP/2 connection. One goroutine reads from it, and any goroutine may write.
@@ -39,18 +39,18 @@ type conn struct {
 	ctx    context.Context // carries the peer
 
 	// Only the reading goroutine uses these fields.
-	in      *input
-	headers headerReader
-	taken   int  // received bytes not yet added back to the flow-control window
-	started bool // a Starter has accepted a call since the last read from the socket
+	in           *input
+	headers      headerReader
+	windowCredit int  // received bytes not yet added back to the flow-control window
+	starterUsed  bool // a Starter has accepted a call since the last read from the socket
 
-	mu           sync.Mutex
-	calls        map[uint32]*Call
-	highest      uint32 // highest stream ID that the client has opened
-	highestReset uint32 // highest stream ID that the server has reset
-	canceled     uint32 // ID of the stream that the client reset most recently
-	admitted     uint32 // highest stream ID that the server has accepted
-	state        connState
+	mu              sync.Mutex
+	calls           map[uint32]*Call
+	highestOpened   uint32 // highestOpened stream ID that the client has opened
+	highestReset    uint32 // highest stream ID that the server has reset
+	lastCanceled    uint32 // ID of the stream that the client reset most recently
+	highestAccepted uint32 // highest stream ID that the server has accepted
+	state           connState
 	output
 	probe heldProbe
 	usage
@@ -59,16 +59,16 @@ type conn struct {
 type connState uint8
 
 const (
-	greeting connState = iota // the client's preface has not come yet
-	open
-	warned   // the first GOAWAY was sent, but the client may not have received it yet
-	draining // the final GOAWAY was sent, and new calls are refused
-	closed
+	stateAwaitPreface connState = iota // the client's preface has not come yet
+	stateOpen
+	stateGoAwaySent // the first GOAWAY was sent, but the client may not have received it yet
+	stateDraining   // the final GOAWAY was sent, and new calls are refused
+	stateClosed
 )
 
 func newConn(s *Server, socket net.Conn, first []byte) *conn {
 	c := &conn{server: s, socket: socket, calls: map[uint32]*Call{}}
-	c.in = &input{source: c, unread: first, own: make([]byte, readBytes)}
+	c.in = &input{source: c, unread: first, ownBuf: make([]byte, readBufferBytes)}
 	c.headers.init()
 	c.output.init(&c.mu)
 	return c
@@ -78,35 +78,35 @@ func newConn(s *Server, socket net.Conn, first []byte) *conn {
 // the maximum size, so that a whole message can arrive even while half of the window has not been
 // replenished yet.
 func (c *conn) streamWindow() int {
-	return max(2*(c.server.opt.MaxMessageBytes+prefixBytes), firstWindow)
+	return max(2*(c.server.opt.MaxMessageBytes+prefixBytes), initialWindow)
 }
 
 // Read reads from the socket. It is called only after all buffered frames have been processed, and
 // may block. It therefore first submits the calls that those frames started, as one batch, and
 // sends any pending output.
 func (c *conn) Read(b []byte) (int, error) {
-	c.tellStarted()
+	c.notifyStarted()
 	c.mu.Lock()
 	c.flush()
-	for len(c.buf) > backlogBytes && c.state != closed {
-		c.room.Wait()
+	for len(c.buf) > backlogBytes && c.state != stateClosed {
+		c.spaceFreed.Wait()
 	}
 	c.mu.Unlock()
 	n, err := c.socket.Read(b)
-	c.server.received.Add(uint64(n))
+	c.server.bytesReceived.Add(uint64(n))
 	return n, err
 }
 
-func (c *conn) tellStarted() {
-	if c.started {
-		c.started = false
+func (c *conn) notifyStarted() {
+	if c.starterUsed {
+		c.starterUsed = false
 		c.server.opt.Started()
 	}
 }
 
 // serve reads frames until the connection ends.
 func (c *conn) serve() {
-	if !c.greet() {
+	if !c.exchangePrefaces() {
 		return
 	}
 	frames := http2.NewFramer(nil, c.in)
@@ -119,14 +119,14 @@ func (c *conn) serve() {
 		} else if err == nil {
 			err = c.onFrame(f)
 		}
-		if err != nil && !c.survives(err) {
+		if err != nil && !c.handleError(err) {
 			return
 		}
 	}
 }
 
-// greet sends the server's preface, and reads the client's.
-func (c *conn) greet() bool {
+// exchangePrefaces sends the server's preface, and reads the client's.
+func (c *conn) exchangePrefaces() bool {
 	var settings []byte
 	for _, s := range [...]http2.Setting{
 		{ID: http2.SettingInitialWindowSize, Val: uint32(c.streamWindow())},
@@ -137,10 +137,10 @@ func (c *conn) greet() bool {
 	}
 	c.mu.Lock()
 	c.frame(http2.FrameSettings, 0, 0, settings)
-	c.numbers(http2.FrameWindowUpdate, 0, connWindow-firstWindow)
+	c.uint32Frame(http2.FrameWindowUpdate, 0, connWindow-initialWindow)
 	c.mu.Unlock()
 
-	_ = c.socket.SetReadDeadline(time.Now().Add(prefaceWait)) // the read reports a broken socket
+	_ = c.socket.SetReadDeadline(time.Now().Add(prefaceTimeout)) // the read reports a broken socket
 	preface := make([]byte, len(http2.ClientPreface))
 	if _, err := io.ReadFull(c.in, preface); err != nil || string(preface) != http2.ClientPreface {
 		return false
@@ -149,7 +149,7 @@ func (c *conn) greet() bool {
 	c.ctx = peer.NewContext(context.Background(), peerOf(c.socket))
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.state = max(c.state, open)
+	c.state = max(c.state, stateOpen)
 	return true
 }
 
@@ -165,13 +165,13 @@ func peerOf(socket net.Conn) *peer.Peer {
 	return p
 }
 
-// survives reports err to the client, and returns true if the connection can still be used.
-func (c *conn) survives(err error) bool {
-	c.tellStarted()
+// handleError reports err to the client, and returns true if the connection can still be used.
+func (c *conn) handleError(err error) bool {
+	c.notifyStarted()
 	if one, ok := errors.AsType[http2.StreamError](err); ok {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.reset(one.StreamID, one.Code)
+		c.resetStream(one.StreamID, one.Code)
 		return true
 	}
 	if errors.Is(err, http2.ErrFrameTooLarge) {
@@ -179,9 +179,9 @@ func (c *conn) survives(err error) bool {
 	}
 	if code, ok := errors.AsType[http2.ConnectionError](err); ok {
 		c.mu.Lock()
-		c.numbers(http2.FrameGoAway, 0, c.admitted, uint32(code))
+		c.uint32Frame(http2.FrameGoAway, 0, c.highestAccepted, uint32(code))
 		c.mu.Unlock()
-		_ = c.socket.SetDeadline(time.Now().Add(closeWait))
+		_ = c.socket.SetDeadline(time.Now().Add(closeTimeout))
 		_, _ = io.Copy(io.Discard, c.in) // drain the input; each read also flushes the output
 	}
 	return false
@@ -196,28 +196,28 @@ var drainPing = [8]byte{'d', 'r', 'a', 'i', 'n'}
 func (c *conn) drain() {
 	c.mu.Lock()
 	was := c.state
-	if was == open {
-		c.state = warned
-		c.numbers(http2.FrameGoAway, 0, math.MaxInt32, uint32(http2.ErrCodeNo))
+	if was == stateOpen {
+		c.state = stateGoAwaySent
+		c.uint32Frame(http2.FrameGoAway, 0, math.MaxInt32, uint32(http2.ErrCodeNo))
 		c.frame(http2.FramePing, 0, 0, drainPing[:])
 		c.flush()
-		time.AfterFunc(closeWait, func() { // in case the client is frozen and never acknowledges
+		time.AfterFunc(closeTimeout, func() { // in case the client is frozen and never acknowledges
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			c.admitNoMore()
+			c.sendFinalGoAway()
 		})
 	}
 	c.mu.Unlock()
-	if was == greeting {
+	if was == stateAwaitPreface {
 		c.close()
 	}
 }
 
-// admitNoMore sends the final GOAWAY, which names the last accepted call. The caller holds mu.
-func (c *conn) admitNoMore() {
-	if c.state == warned {
-		c.state = draining
-		c.numbers(http2.FrameGoAway, 0, c.admitted, uint32(http2.ErrCodeNo))
+// sendFinalGoAway sends the final GOAWAY, which names the last accepted call. The caller holds mu.
+func (c *conn) sendFinalGoAway() {
+	if c.state == stateGoAwaySent {
+		c.state = stateDraining
+		c.uint32Frame(http2.FrameGoAway, 0, c.highestAccepted, uint32(http2.ErrCodeNo))
 		c.flush()
 	}
 }
@@ -225,22 +225,22 @@ func (c *conn) admitNoMore() {
 // closeIfDrained sets a short read deadline, which ends the connection, once it is draining and has
 // no calls left. The caller holds mu.
 func (c *conn) closeIfDrained() {
-	if c.state == draining && len(c.calls) == 0 {
-		_ = c.socket.SetReadDeadline(time.Now().Add(closeWait))
+	if c.state == stateDraining && len(c.calls) == 0 {
+		_ = c.socket.SetReadDeadline(time.Now().Add(closeTimeout))
 	}
 }
 
 // close ends the connection and its calls.
 func (c *conn) close() {
 	c.mu.Lock()
-	c.state = closed
+	c.state = stateClosed
 	for _, call := range c.calls {
-		c.forget(call)
+		c.removeCall(call)
 	}
 	if c.expiry != nil {
 		c.expiry.Stop()
 	}
-	c.room.Broadcast()
+	c.spaceFreed.Broadcast()
 	c.mu.Unlock()
 	_ = c.socket.Close() // there is no one to report an error to
 }

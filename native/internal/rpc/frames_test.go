@@ -15,8 +15,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// speak connects a client that writes its frames by hand.
-func speak(t *testing.T, e *echoes) (*http2.Framer, net.Conn) {
+// dialRaw connects a client that writes its frames by hand.
+func dialRaw(t *testing.T, e *echoes) (*http2.Framer, net.Conn) {
 	c, err := net.Dial("tcp", e.listen(t))
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
@@ -59,7 +59,7 @@ func next[F http2.Frame](t *testing.T, f *http2.Framer) F {
 const abc = "\x00\x00\x00\x00\x03abc"
 
 func TestResponseRespectsAChangingFlowControlWindow(t *testing.T) {
-	f, _ := speak(t, newEchoes())
+	f, _ := dialRaw(t, newEchoes())
 	window := func(bytes uint32) {
 		require.NoError(t,
 			f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: bytes}))
@@ -83,7 +83,7 @@ func TestResponseRespectsAChangingFlowControlWindow(t *testing.T) {
 // server had served such a call, a write would take effect twice.
 func TestLastGoAwayCoversEveryCallThatWasServed(t *testing.T) {
 	e := newEchoes()
-	f, _ := speak(t, e)
+	f, _ := dialRaw(t, e)
 	next[*http2.SettingsFrame](t, f)
 	require.True(t, next[*http2.SettingsFrame](t, f).IsAck())
 	go e.GracefulStop()
@@ -96,7 +96,7 @@ func TestLastGoAwayCoversEveryCallThatWasServed(t *testing.T) {
 }
 
 func TestProbePingIsAnsweredAfterOtherPings(t *testing.T) {
-	f, c := speak(t, newEchoes())
+	f, c := dialRaw(t, newEchoes())
 	var both bytes.Buffer
 	for _, ping := range [][8]byte{probePing, {}} {
 		require.NoError(t, http2.NewFramer(&both, nil).WritePing(false, ping))
@@ -124,7 +124,7 @@ func TestProtocolViolationsGetTheMatchingErrorCode(t *testing.T) {
 			}
 		},
 	} {
-		f, _ := speak(t, newEchoes())
+		f, _ := dialRaw(t, newEchoes())
 		say(f)
 		require.Equal(t, code, next[*http2.GoAwayFrame](t, f).ErrCode)
 	}

@@ -21,16 +21,16 @@ import (
 
 const (
 	// maxHeaderBytes limits the size of a request's headers, both before and after decompression.
-	maxHeaderBytes = 1 << 20
-	tableBytes     = 4096 // HTTP/2's initial size of the HPACK table
-	contentType    = "application/grpc"
+	maxHeaderBytes  = 1 << 20
+	hpackTableBytes = 4096 // HTTP/2's initial size of the HPACK table
+	contentType     = "application/grpc"
 )
 
 // headerReader decodes the headers of a connection's requests, one request at a time.
 type headerReader struct {
-	decoder   *hpack.Decoder
-	last      []hpack.HeaderField // the previous request's metadata, which calls share
-	lastValid bool
+	decoder    *hpack.Decoder
+	lastFields []hpack.HeaderField // the previous request's metadata, which calls share
+	lastValid  bool
 	request
 }
 
@@ -39,18 +39,18 @@ type request struct {
 	verb, scheme, authority, path, contentType, encoding, timeout string
 	contentLength                                                 int64 // -1 if it is absent
 
-	trailers  bool // the headers are trailers of an existing stream
-	regular   bool // a field other than a pseudo-header has been seen
-	malformed bool // as defined in RFC 9113, 8.1.1
+	trailers   bool // the headers are trailers of an existing stream
+	sawRegular bool // a field other than a pseudo-header has been seen
+	malformed  bool // as defined in RFC 9113, 8.1.1
 
-	fields      []hpack.HeaderField // the metadata
-	deadline    time.Time           // zero if there is none
-	endsStream  bool
-	packed, all int // size of the headers before and after decompression
+	fields                     []hpack.HeaderField // the metadata
+	deadline                   time.Time           // zero if there is none
+	endsStream                 bool
+	encodedBytes, decodedBytes int // size of the headers before and after decompression
 }
 
 func (h *headerReader) init() {
-	h.decoder = hpack.NewDecoder(tableBytes, h.onField)
+	h.decoder = hpack.NewDecoder(hpackTableBytes, h.onField)
 	h.decoder.SetMaxStringLength(maxHeaderBytes)
 	h.lastValid = true
 }
@@ -67,19 +67,20 @@ func (h *headerReader) read(fragment []byte, last bool) error {
 	if err != nil {
 		return http2.ConnectionError(http2.ErrCodeCompression)
 	}
-	if h.packed += frameHeaderBytes + len(fragment); max(h.packed, h.all) > maxHeaderBytes {
+	h.encodedBytes += frameHeaderBytes + len(fragment)
+	if max(h.encodedBytes, h.decodedBytes) > maxHeaderBytes {
 		return http2.ConnectionError(http2.ErrCodeEnhanceYourCalm)
 	}
 	return nil
 }
 
 func (h *headerReader) onField(f hpack.HeaderField) {
-	h.all += int(f.Size())
+	h.decodedBytes += int(f.Size())
 	if f.IsPseudo() {
 		h.onPseudoField(f)
 		return
 	}
-	switch h.regular = true; f.Name {
+	switch h.sawRegular = true; f.Name {
 	case "te":
 		h.malformed = h.malformed || f.Value != "trailers"
 	case "content-length":
@@ -113,7 +114,7 @@ func (h *headerReader) onPseudoField(f hpack.HeaderField) {
 	case ":path":
 		value = &h.path
 	}
-	if value == nil || *value != "" || h.regular || h.trailers ||
+	if value == nil || *value != "" || h.sawRegular || h.trailers ||
 		f.Value == "" && value != &h.authority {
 		h.malformed = true
 		return
@@ -121,18 +122,18 @@ func (h *headerReader) onPseudoField(f hpack.HeaderField) {
 	*value = f.Value
 }
 
-// shared returns the request's metadata, which the caller may keep but not modify, and the amount
-// of newly allocated memory. Most requests repeat the previous request's metadata, which is then
-// reused without being validated again.
-func (h *headerReader) shared() (fields []hpack.HeaderField, bytes int) {
-	if slices.Equal(h.fields, h.last) {
-		return h.last, 0
+// sharedMetadata returns the request's metadata, which the caller may keep but not modify, and the
+// amount of newly allocated memory. Most requests repeat the previous request's metadata, which is
+// then reused without being validated again.
+func (h *headerReader) sharedMetadata() (fields []hpack.HeaderField, bytes int) {
+	if slices.Equal(h.fields, h.lastFields) {
+		return h.lastFields, 0
 	}
-	h.last, h.lastValid = slices.Clone(h.fields), validFields(h.fields)
-	return h.last, h.all
+	h.lastFields, h.lastValid = slices.Clone(h.fields), validFields(h.fields)
+	return h.lastFields, h.decodedBytes
 }
 
-// wellFormed reports whether the headers form a valid HTTP/2 request. Call shared first.
+// wellFormed reports whether the headers form a valid HTTP/2 request. Call sharedMetadata first.
 func (h *headerReader) wellFormed() bool {
 	return !h.malformed && h.lastValid && h.verb != "" && h.scheme != "" && h.path != "" &&
 		(!h.endsStream || h.contentLength <= 0) && validValue(h.authority) &&
@@ -158,9 +159,9 @@ func validValue(v string) bool {
 	return httpguts.ValidHeaderFieldValue(v) && len(strings.Trim(v, " \t")) == len(v)
 }
 
-// judge checks that the request is a gRPC request that the server supports. If not, it returns the
-// HTTP status and the gRPC error to respond with.
-func (r *request) judge() (httpStatus int, err error) {
+// validate checks that the request is a gRPC request that the server supports. If not, it returns
+// the HTTP status and the gRPC error to respond with.
+func (r *request) validate() (httpStatus int, err error) {
 	subtype, isRPC := strings.CutPrefix(r.contentType, contentType)
 	switch {
 	case !isRPC || subtype != "" && subtype[0] != '+' && subtype[0] != ';':
@@ -232,7 +233,7 @@ func (o *output) metadataFields(md metadata.MD) {
 
 // headerFields adds the response headers to the current header block.
 func (o *output) headerFields(call *Call) {
-	if call.begun = true; call.plain != nil {
+	if call.headersSent = true; call.plain != nil {
 		o.plainFields(call.plain)
 		return
 	}

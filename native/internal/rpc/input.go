@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	errProtocol = http2.ConnectionError(http2.ErrCodeProtocol)
-	errWindow   = http2.ConnectionError(http2.ErrCodeFlowControl)
+	errProtocol    = http2.ConnectionError(http2.ErrCodeProtocol)
+	errFlowControl = http2.ConnectionError(http2.ErrCodeFlowControl)
 )
 
 // onFrame handles one incoming frame. It returns the error types of package http2.
@@ -20,8 +20,8 @@ func (c *conn) onFrame(f http2.Frame) error {
 	case *http2.HeadersFrame:
 		c.headers.begin(f.StreamEnded())
 		c.headers.malformed = f.HasPriority() && f.Priority.StreamDep == f.StreamID
-		// Reading c.highest needs no lock, because only this goroutine sets it.
-		c.headers.trailers = f.StreamID <= c.highest
+		// Reading c.highestOpened needs no lock, because only this goroutine sets it.
+		c.headers.trailers = f.StreamID <= c.highestOpened
 		return c.onHeaders(f.StreamID, f.HeaderBlockFragment(), f.HeadersEnded())
 	case *http2.ContinuationFrame:
 		return c.onHeaders(f.StreamID, f.HeaderBlockFragment(), f.HeadersEnded())
@@ -38,12 +38,12 @@ func (c *conn) onFrame(f http2.Frame) error {
 	case *http2.SettingsFrame:
 		return c.onSettings(f)
 	case *http2.RSTStreamFrame:
-		if f.StreamID > c.highest {
+		if f.StreamID > c.highestOpened {
 			return errProtocol
 		}
-		c.canceled = f.StreamID
+		c.lastCanceled = f.StreamID
 		if call := c.calls[f.StreamID]; call != nil {
-			c.forget(call)
+			c.removeCall(call)
 		}
 	case *http2.PriorityFrame:
 		if f.StreamDep == f.StreamID {
@@ -69,34 +69,34 @@ func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.highest = id
-	if c.state >= draining || len(c.calls) == maxStreams {
+	c.highestOpened = id
+	if c.state >= stateDraining || len(c.calls) == maxStreams {
 		return http2.StreamError{StreamID: id, Code: http2.ErrCodeRefusedStream}
 	}
-	fields, fieldBytes := h.shared()
+	fields, fieldBytes := h.sharedMetadata()
 	if !h.wellFormed() {
 		return http2.StreamError{StreamID: id, Code: http2.ErrCodeProtocol}
 	}
 	call := &Call{conn: c, id: id, method: c.server.methods[h.path], fields: fields,
 		deadline: h.deadline, gzip: h.encoding == "gzip", window: c.peerWindow,
-		requested: h.endsStream, announced: h.contentLength}
-	c.calls[id], c.admitted = call, id
+		requestDone: h.endsStream, contentLeft: h.contentLength}
+	c.calls[id], c.highestAccepted = call, id
 	c.watchDeadline(call.deadline)
-	httpStatus, err := h.judge()
+	httpStatus, err := h.validate()
 	switch {
 	case !c.holdRequest(call, fieldBytes):
-		c.finish(call, errManyRequests)
+		c.finishCall(call, errManyRequests)
 	case httpStatus == http.StatusUnsupportedMediaType && c.server.http != nil:
 		return c.beginPlain(call, &h.request)
 	case err != nil:
 		call.httpStatus = httpStatus
-		c.finish(call, err)
+		c.finishCall(call, err)
 	case call.method == nil:
-		c.finish(call, c.server.opt.Unknown(h.path))
+		c.finishCall(call, c.server.opt.Unknown(h.path))
 	case call.method.stream != nil:
 		go newStream(call).serveStream()
-	case call.requested:
-		c.finish(call, errNoMessage)
+	case call.requestDone:
+		c.finishCall(call, errNoMessage)
 	}
 	return nil
 }
@@ -111,7 +111,8 @@ func (c *conn) onTrailers(id uint32) error {
 	switch {
 	case call == nil && !wasReset:
 		return http2.ConnectionError(http2.ErrCodeStreamClosed)
-	case call != nil && !call.requested && (!h.endsStream || h.malformed || !validFields(h.fields)):
+	case call != nil && !call.requestDone &&
+		(!h.endsStream || h.malformed || !validFields(h.fields)):
 		return http2.StreamError{StreamID: id, Code: http2.ErrCodeProtocol}
 	}
 	return c.onData(id, nil, 0, true)
@@ -134,37 +135,37 @@ func (c *conn) onData(id uint32, data []byte, length int, last bool) error {
 func (c *conn) takeData(id uint32, body []byte, length int, last bool) (*Call, message, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.taken += length; c.taken >= connWindow/4 {
-		c.numbers(http2.FrameWindowUpdate, 0, uint32(c.taken))
-		c.taken = 0
+	if c.windowCredit += length; c.windowCredit >= connWindow/4 {
+		c.uint32Frame(http2.FrameWindowUpdate, 0, uint32(c.windowCredit))
+		c.windowCredit = 0
 	}
 	call, size := c.calls[id], int64(len(body))
 	fail := func(code http2.ErrCode) (*Call, message, error) {
 		return nil, message{}, http2.StreamError{StreamID: id, Code: code}
 	}
 	switch {
-	case id > c.highest:
+	case id > c.highestOpened:
 		return nil, message{}, errProtocol
-	case call == nil && !c.wasReset(id), call != nil && call.requested:
+	case call == nil && !c.wasReset(id), call != nil && call.requestDone:
 		return fail(http2.ErrCodeStreamClosed)
 	case call == nil || call.finished:
 		return nil, message{}, nil // the frame was in flight when the call ended
-	case len(call.body)+call.taken+length > c.streamWindow():
+	case len(call.body)+call.windowCredit+length > c.streamWindow():
 		return fail(http2.ErrCodeFlowControl)
-	case call.announced >= 0 && (size > call.announced || last && size < call.announced):
+	case call.contentLeft >= 0 && (size > call.contentLeft || last && size < call.contentLeft):
 		return fail(http2.ErrCodeProtocol)
-	case call.announced >= 0:
-		call.announced -= size
+	case call.contentLeft >= 0:
+		call.contentLeft -= size
 	}
-	call.requested = last
+	call.requestDone = last
 	if !c.holdRequest(call, len(body)) {
 		if call.plain != nil || call.message.left > 0 {
 			return fail(http2.ErrCodeEnhanceYourCalm)
 		}
-		c.finish(call, errManyRequests)
+		c.finishCall(call, errManyRequests)
 		return nil, message{}, nil
 	}
-	c.giveBack(call, length-len(body)) // padding counts as consumed immediately
+	c.replenishWindow(call, length-len(body)) // padding counts as consumed immediately
 	// Most requests fit into one frame and need no copy. Buffer the others.
 	if len(call.body) > 0 || !last || call.stream != nil {
 		call.body = append(call.body, body...)
@@ -179,7 +180,7 @@ func (c *conn) takeData(id uint32, body []byte, length int, last bool) (*Call, m
 		err = errNoMessage
 	}
 	if err != nil {
-		c.finish(call, err)
+		c.finishCall(call, err)
 	} else if last {
 		call.body = nil
 		return call, m, nil
@@ -189,7 +190,7 @@ func (c *conn) takeData(id uint32, body []byte, length int, last bool) (*Call, m
 
 // wasReset reports whether the server may have reset a stream while the client was still sending.
 // Late frames for such a stream are ignored (RFC 9113, 5.1). The caller holds mu.
-func (c *conn) wasReset(id uint32) bool { return id <= c.highestReset && id != c.canceled }
+func (c *conn) wasReset(id uint32) bool { return id <= c.highestReset && id != c.lastCanceled }
 
 // consume discards request bytes that the handler has read. The caller holds mu.
 func (c *conn) consume(call *Call, bytes int) {
@@ -197,26 +198,26 @@ func (c *conn) consume(call *Call, bytes int) {
 		call.body = nil // an idle stream holds no memory
 	}
 	c.holdRequest(call, -bytes)
-	c.giveBack(call, bytes)
+	c.replenishWindow(call, bytes)
 }
 
-// giveBack returns consumed bytes to a stream's flow-control window, so that the client can send
-// more. The caller holds mu.
-func (c *conn) giveBack(call *Call, bytes int) {
-	if call.taken += bytes; call.taken >= c.streamWindow()/4 && !call.requested {
-		c.numbers(http2.FrameWindowUpdate, call.id, uint32(call.taken))
-		call.taken = 0
+// replenishWindow returns consumed bytes to a stream's flow-control window, so that the client can
+// send more. The caller holds mu.
+func (c *conn) replenishWindow(call *Call, bytes int) {
+	if call.windowCredit += bytes; call.windowCredit >= c.streamWindow()/4 && !call.requestDone {
+		c.uint32Frame(http2.FrameWindowUpdate, call.id, uint32(call.windowCredit))
+		call.windowCredit = 0
 		c.flushSoon()
 	}
 }
 
 func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 	switch call := c.calls[f.StreamID]; {
-	case f.StreamID > c.highest:
+	case f.StreamID > c.highestOpened:
 		return errProtocol
 	case f.StreamID == 0:
 		if c.window += int64(f.Increment); c.window > math.MaxInt32 {
-			return errWindow
+			return errFlowControl
 		}
 	case call != nil:
 		if call.window += int64(f.Increment); call.window > math.MaxInt32 {
@@ -224,7 +225,7 @@ func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 		}
 		c.schedule(call)
 	}
-	c.fill()
+	c.fillOutput()
 	return nil
 }
 
@@ -249,11 +250,11 @@ func (c *conn) onSettings(f *http2.SettingsFrame) error {
 	if c.peerWindow != was {
 		for _, call := range c.calls {
 			if call.window += c.peerWindow - was; call.window > math.MaxInt32 {
-				return errWindow
+				return errFlowControl
 			}
 			c.schedule(call)
 		}
-		c.fill()
+		c.fillOutput()
 	}
 	return nil
 }

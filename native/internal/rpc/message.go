@@ -42,12 +42,12 @@ func cutMessage(b []byte, most int) (m message, rest []byte, err error) {
 	return message{b[:n:n], format == 1}, b[n:], nil
 }
 
-// unzippers pools *gzip.Reader values, which take 40 KiB each.
-var unzippers = sync.Pool{New: func() any { return new(gzip.Reader) }}
+// gzipReaders pools *gzip.Reader values, which take 40 KiB each.
+var gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
 
-// open returns a message's content, decompressed if necessary. The error is a status to send to the
-// client.
-func (call *Call) open(m message) ([]byte, error) {
+// decompress returns a message's content, decompressed if necessary. The error is a status to send
+// to the client.
+func (call *Call) decompress(m message) ([]byte, error) {
 	if !m.compressed {
 		return m.data, nil
 	}
@@ -55,8 +55,8 @@ func (call *Call) open(m message) ([]byte, error) {
 		return nil, status.Error(codes.Internal,
 			"grpc: compressed flag set with identity or empty encoding")
 	}
-	z, most := unzippers.Get().(*gzip.Reader), call.conn.server.opt.MaxMessageBytes
-	defer unzippers.Put(z)
+	z, most := gzipReaders.Get().(*gzip.Reader), call.conn.server.opt.MaxMessageBytes
+	defer gzipReaders.Put(z)
 	var content []byte
 	err := z.Reset(bytes.NewReader(m.data))
 	if err == nil {
@@ -72,8 +72,8 @@ func (call *Call) open(m message) ([]byte, error) {
 	return content, nil
 }
 
-// outgoing is a message that is being sent. The zero value means that there is no message.
-type outgoing struct {
+// outgoingMessage is a message that is being sent. The zero value means that there is no message.
+type outgoingMessage struct {
 	prefix [prefixBytes]byte
 	parts  mem.BufferSlice
 	part   []byte // unsent bytes of the prefix or of parts[next-1]
@@ -81,18 +81,18 @@ type outgoing struct {
 	left   int // total number of unsent bytes
 }
 
-func (m *outgoing) set(parts mem.BufferSlice) {
+func (m *outgoingMessage) set(parts mem.BufferSlice) {
 	n := parts.Len()
-	*m = outgoing{parts: parts, left: prefixBytes + n}
+	*m = outgoingMessage{parts: parts, left: prefixBytes + n}
 	binary.BigEndian.PutUint32(m.prefix[1:], uint32(n))
 	m.part = m.prefix[:]
 }
 
 // setPlain is like set, for raw HTTP body bytes that have no gRPC prefix.
-func (m *outgoing) setPlain(b []byte) { *m = outgoing{part: b, left: len(b)} }
+func (m *outgoingMessage) setPlain(b []byte) { *m = outgoingMessage{part: b, left: len(b)} }
 
 // take appends the next n bytes to dst.
-func (m *outgoing) take(dst []byte, n int) []byte {
+func (m *outgoingMessage) take(dst []byte, n int) []byte {
 	for m.left -= n; n > len(m.part); m.next++ {
 		dst, n = append(dst, m.part...), n-len(m.part)
 		m.part = m.parts[m.next].ReadOnlyData()
@@ -104,9 +104,9 @@ func (m *outgoing) take(dst []byte, n int) []byte {
 	return dst
 }
 
-func (m *outgoing) free() {
+func (m *outgoingMessage) free() {
 	m.parts.Free()
-	*m = outgoing{}
+	*m = outgoingMessage{}
 }
 
 func (s *Server) encode(v any) (mem.BufferSlice, error) {

@@ -26,21 +26,21 @@ const (
 // this file require the connection's mu.
 type output struct {
 	buf, spare []byte // buf collects frames; spare replaces it while it is being written
-	own        []byte // the buffer that a borrowed one has replaced
+	ownBuf     []byte // the buffer that a borrowed one has replaced
 	writing    bool   // a goroutine is writing, and will continue until buf is empty
-	room       sync.Cond
+	spaceFreed sync.Cond
 
 	ready      []*Call // calls that flow control allows to send, served round-robin
 	window     int64   // the connection's flow-control window for sending
 	peerWindow int64   // the initial sending window of each new stream
 
-	encoder *hpack.Encoder
-	block   bytes.Buffer // receives the encoder's output
+	encoder     *hpack.Encoder
+	headerBlock bytes.Buffer // receives the encoder's output
 }
 
 func (o *output) init(mu *sync.Mutex) {
-	o.room.L, o.window, o.peerWindow = mu, firstWindow, firstWindow
-	o.encoder = hpack.NewEncoder(&o.block)
+	o.spaceFreed.L, o.window, o.peerWindow = mu, initialWindow, initialWindow
+	o.encoder = hpack.NewEncoder(&o.headerBlock)
 }
 
 func (o *output) frameHeader(kind http2.FrameType, flags http2.Flags, id uint32, length int) {
@@ -54,8 +54,8 @@ func (o *output) frame(kind http2.FrameType, flags http2.Flags, id uint32, paylo
 	o.buf = append(o.buf, payload...)
 }
 
-// numbers queues a frame whose payload is a list of 32-bit numbers.
-func (o *output) numbers(kind http2.FrameType, id uint32, numbers ...uint32) {
+// uint32Frame queues a frame whose payload is a list of 32-bit numbers.
+func (o *output) uint32Frame(kind http2.FrameType, id uint32, numbers ...uint32) {
 	o.frameHeader(kind, 0, id, 4*len(numbers))
 	for _, n := range numbers {
 		o.buf = binary.BigEndian.AppendUint32(o.buf, n)
@@ -65,17 +65,17 @@ func (o *output) numbers(kind http2.FrameType, id uint32, numbers ...uint32) {
 // headerFrames queues the current header block as one or more frames.
 func (o *output) headerFrames(id uint32, flags http2.Flags) {
 	kind := http2.FrameHeaders
-	for o.block.Len() > frameBytes {
-		o.frame(kind, flags, id, o.block.Next(frameBytes))
+	for o.headerBlock.Len() > frameBytes {
+		o.frame(kind, flags, id, o.headerBlock.Next(frameBytes))
 		kind, flags = http2.FrameContinuation, 0
 	}
-	o.frame(kind, flags|http2.FlagHeadersEndHeaders, id, o.block.Bytes())
-	o.block.Reset()
+	o.frame(kind, flags|http2.FlagHeadersEndHeaders, id, o.headerBlock.Bytes())
+	o.headerBlock.Reset()
 }
 
-// begin queues the response headers, unless they have already been queued.
-func (o *output) begin(call *Call) {
-	if !call.begun {
+// queueHeaders queues the response headers, unless they have already been queued.
+func (o *output) queueHeaders(call *Call) {
+	if !call.headersSent {
 		o.headerFields(call)
 		o.headerFrames(call.id, 0)
 	}
@@ -83,15 +83,15 @@ func (o *output) begin(call *Call) {
 
 // send starts sending call.message, as far as the output buffer and flow control allow.
 func (c *conn) send(call *Call) {
-	c.begin(call)
-	if len(c.ready) == 0 && c.hasRoom() {
+	c.queueHeaders(call)
+	if len(c.ready) == 0 && c.hasSpace() {
 		c.sendFrame(call)
 	}
 	c.schedule(call)
-	c.fill()
+	c.fillOutput()
 }
 
-func (o *output) hasRoom() bool { return o.window > 0 && len(o.buf) < bufferBytes }
+func (o *output) hasSpace() bool { return o.window > 0 && len(o.buf) < bufferBytes }
 
 // schedule adds a call to the ready list if it has data to send and flow control allows sending.
 func (o *output) schedule(call *Call) {
@@ -100,14 +100,14 @@ func (o *output) schedule(call *Call) {
 		o.ready = append(o.ready, call)
 	}
 	if len(o.ready) > 2*maxStreams { // ended calls pile up if a client cancels but never reads
-		o.ready = slices.DeleteFunc(o.ready, func(call *Call) bool { return call.gone.Load() })
+		o.ready = slices.DeleteFunc(o.ready, func(call *Call) bool { return call.removed.Load() })
 	}
 }
 
-// fill fills the buffer with one frame from each ready call in turn, so that a large response does
-// not delay the others.
-func (c *conn) fill() {
-	for len(c.ready) > 0 && c.hasRoom() {
+// fillOutput fills the buffer with one frame from each ready call in turn, so that a large response
+// does not delay the others.
+func (c *conn) fillOutput() {
+	for len(c.ready) > 0 && c.hasSpace() {
 		call := c.ready[0]
 		c.ready[0] = nil
 		if len(c.ready) == 1 {
@@ -129,7 +129,7 @@ func (c *conn) sendFrame(call *Call) {
 	}
 	c.frameHeader(http2.FrameData, 0, call.id, int(n))
 	c.buf = call.message.take(c.buf, int(n))
-	c.spend(call, int(n))
+	c.accountForData(call, int(n))
 	if call.message.left > 0 {
 		return
 	}
@@ -140,16 +140,16 @@ func (c *conn) sendFrame(call *Call) {
 	}
 }
 
-// spend accounts for a data frame that has been queued.
-func (c *conn) spend(call *Call, bytes int) {
+// accountForData accounts for a data frame that has been queued.
+func (c *conn) accountForData(call *Call, bytes int) {
 	call.window -= int64(bytes)
 	c.window -= int64(bytes)
 	c.countForProbe(bytes)
 }
 
-// finish ends a call with a status, which is sent after any message in progress.
-func (c *conn) finish(call *Call, err error) {
-	if call.gone.Load() {
+// finishCall ends a call with a status, which is sent after any message in progress.
+func (c *conn) finishCall(call *Call, err error) {
+	if call.removed.Load() {
 		return
 	}
 	call.finished, call.err = true, err
@@ -160,35 +160,35 @@ func (c *conn) finish(call *Call, err error) {
 
 func (c *conn) sendTrailers(call *Call) {
 	if call.plain != nil {
-		c.begin(call)
+		c.queueHeaders(call)
 		c.frame(http2.FrameData, http2.FlagDataEndStream, call.id, nil)
 	} else {
-		if !call.begun {
+		if !call.headersSent {
 			c.headerFields(call)
 		}
 		c.trailerFields(call)
 		c.headerFrames(call.id, http2.FlagHeadersEndStream)
 	}
-	if !call.requested { // the client may stop sending (RFC 9113, 8.1)
-		c.numbers(http2.FrameRSTStream, call.id, uint32(http2.ErrCodeNo))
+	if !call.requestDone { // the client may stop sending (RFC 9113, 8.1)
+		c.uint32Frame(http2.FrameRSTStream, call.id, uint32(http2.ErrCodeNo))
 		c.highestReset = max(c.highestReset, call.id)
 	}
-	c.forget(call)
+	c.removeCall(call)
 }
 
-// reset ends a stream without a status.
-func (c *conn) reset(id uint32, code http2.ErrCode) {
-	c.numbers(http2.FrameRSTStream, id, uint32(code))
-	c.highestReset = max(c.highestReset, min(id, c.highest))
+// resetStream ends a stream without a status.
+func (c *conn) resetStream(id uint32, code http2.ErrCode) {
+	c.uint32Frame(http2.FrameRSTStream, id, uint32(code))
+	c.highestReset = max(c.highestReset, min(id, c.highestOpened))
 	if call := c.calls[id]; call != nil {
-		c.forget(call)
+		c.removeCall(call)
 	}
 }
 
-// forget removes a call from the connection and frees its resources. Every call ends here.
-func (c *conn) forget(call *Call) {
+// removeCall removes a call from the connection and frees its resources. Every call ends here.
+func (c *conn) removeCall(call *Call) {
 	delete(c.calls, call.id)
-	call.gone.Store(true)
+	call.removed.Store(true)
 	call.message.free()
 	c.releaseAnswer(call)
 	c.holdRequest(call, -call.requestBytes)
@@ -205,9 +205,9 @@ func (c *conn) flush() {
 	}
 	if w, ok := c.socket.(socket.TryWriter); ok && len(c.buf) > 0 {
 		n := w.TryWrite(c.buf)
-		c.server.sent.Add(uint64(n))
+		c.server.bytesSent.Add(uint64(n))
 		c.buf = c.buf[:copy(c.buf, c.buf[n:])]
-		c.fill()
+		c.fillOutput()
 	}
 	c.flushSoon()
 }
@@ -216,18 +216,18 @@ func (c *conn) flush() {
 // into the same write.
 func (c *conn) flushSoon() {
 	switch {
-	case c.writing || c.state == closed:
+	case c.writing || c.state == stateClosed:
 	case len(c.buf) > 0:
 		c.writing = true
 		go c.write()
 	default:
-		c.rest()
+		c.onOutputEmpty()
 	}
 }
 
-// rest runs when the output buffer is empty. It frees large buffers. If the connection is shutting
-// down and has no calls left, rest also lets it close.
-func (c *conn) rest() {
+// onOutputEmpty runs when the output buffer is empty. It frees large buffers. If the connection is
+// shutting down and has no calls left, it is also allowed to close.
+func (c *conn) onOutputEmpty() {
 	if len(c.ready) == 0 {
 		c.buf, c.spare = c.shrink(c.buf), c.shrink(c.spare)
 	}
@@ -242,19 +242,19 @@ func (c *conn) write() {
 	for len(c.buf) > 0 {
 		b := c.buf
 		c.buf = c.spare[:0]
-		c.room.Broadcast()
+		c.spaceFreed.Broadcast()
 		c.mu.Unlock()
 		n, err := c.socket.Write(b)
-		c.server.sent.Add(uint64(n))
+		c.server.bytesSent.Add(uint64(n))
 		if err != nil {
 			c.close()
 			return
 		}
 		c.mu.Lock()
 		c.spare = b
-		c.fill()
+		c.fillOutput()
 	}
 	c.writing = false
-	c.rest()
+	c.onOutputEmpty()
 	c.mu.Unlock()
 }

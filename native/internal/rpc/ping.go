@@ -14,7 +14,7 @@ import (
 var probePing = [8]byte{2, 4, 16, 16, 9, 14, 7, 7}
 
 const (
-	probeBytes = firstWindow / 4
+	probeBytes = initialWindow / 4
 	probeWait  = 250 * time.Millisecond
 )
 
@@ -30,7 +30,7 @@ func (c *conn) onPing(f *http2.PingFrame) {
 	switch {
 	case f.IsAck():
 		if f.Data == drainPing {
-			c.admitNoMore()
+			c.sendFinalGoAway()
 		}
 	case f.Data == probePing && !c.probe.pending:
 		c.holdProbe()

@@ -25,17 +25,17 @@ import (
 // This file serves plain HTTP requests, meaning those that are not gRPC.
 
 const (
-	// plainWait is the timeout of a plain request, unless its handler changes the deadline.
-	plainWait = 2 * time.Minute
+	// plainTimeout is the timeout of a plain request, unless its handler changes the deadline.
+	plainTimeout = 2 * time.Minute
 	// plainBufferBytes is how much of a response is buffered before it is sent.
 	plainBufferBytes = 32 << 10
 )
 
-// plainAnswer implements http.ResponseWriter. Only the handler's goroutine uses its first group of
-// fields.
-type plainAnswer struct {
+// plainResponse implements http.ResponseWriter. Only the handler's goroutine uses its first group
+// of fields.
+type plainResponse struct {
 	*stream
-	head    bool // this is a HEAD request, so the body is discarded
+	isHead  bool // this is a HEAD request, so the body is discarded
 	header  http.Header
 	status  int // 0 until the handler has set one
 	pending []byte
@@ -51,14 +51,14 @@ func (c *conn) beginPlain(call *Call, h *request) error {
 	if err != nil {
 		return http2.StreamError{StreamID: call.id, Code: http2.ErrCodeProtocol}
 	}
-	w := &plainAnswer{head: h.verb == http.MethodHead, header: http.Header{}}
+	w := &plainResponse{isHead: h.verb == http.MethodHead, header: http.Header{}}
 	call.plain, call.deadline = w, time.Time{}
 	w.stream = newStream(call)
-	call.deadline = time.Now().Add(plainWait)
+	call.deadline = time.Now().Add(plainTimeout)
 	c.watchDeadline(call.deadline)
 	r := &http.Request{Method: h.verb, URL: target, RequestURI: h.path, Proto: "HTTP/2.0",
 		ProtoMajor: 2, Header: http.Header{}, Body: plainBody{w}, ContentLength: h.contentLength}
-	if call.requested {
+	if call.requestDone {
 		r.Body, r.ContentLength = http.NoBody, 0
 	}
 	for _, f := range call.fields {
@@ -80,7 +80,7 @@ func (c *conn) beginPlain(call *Call, h *request) error {
 	return nil
 }
 
-func (w *plainAnswer) serve(r *http.Request) {
+func (w *plainResponse) serve(r *http.Request) {
 	c := w.call.conn
 	defer func() {
 		// As in package http, a handler that panics ends only its own request.
@@ -90,10 +90,10 @@ func (w *plainAnswer) serve(r *http.Request) {
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if p != nil && !w.call.gone.Load() {
-			c.reset(w.call.id, http2.ErrCodeInternal)
+		if p != nil && !w.call.removed.Load() {
+			c.resetStream(w.call.id, http2.ErrCodeInternal)
 		}
-		c.finish(w.call, nil)
+		c.finishCall(w.call, nil)
 		c.flush()
 	}()
 	c.server.http.ServeHTTP(w, r)
@@ -101,10 +101,10 @@ func (w *plainAnswer) serve(r *http.Request) {
 }
 
 // Header implements http.ResponseWriter.
-func (w *plainAnswer) Header() http.Header { return w.header }
+func (w *plainResponse) Header() http.Header { return w.header }
 
 // WriteHeader implements http.ResponseWriter.
-func (w *plainAnswer) WriteHeader(status int) {
+func (w *plainResponse) WriteHeader(status int) {
 	if w.status != 0 || status < http.StatusOK {
 		return
 	}
@@ -115,9 +115,9 @@ func (w *plainAnswer) WriteHeader(status int) {
 }
 
 // Write implements http.ResponseWriter.
-func (w *plainAnswer) Write(b []byte) (int, error) {
+func (w *plainResponse) Write(b []byte) (int, error) {
 	w.WriteHeader(http.StatusOK)
-	if !w.head {
+	if !w.isHead {
 		w.pending = append(w.pending, b...)
 	}
 	if len(w.pending) < plainBufferBytes {
@@ -127,11 +127,11 @@ func (w *plainAnswer) Write(b []byte) (int, error) {
 }
 
 // Flush implements http.Flusher.
-func (w *plainAnswer) Flush() { _ = w.FlushError() } // the next Write reports the error
+func (w *plainResponse) Flush() { _ = w.FlushError() } // the next Write reports the error
 
 // FlushError supports http.ResponseController. It first waits until the previously flushed data has
 // been sent.
-func (w *plainAnswer) FlushError() error {
+func (w *plainResponse) FlushError() error {
 	w.WriteHeader(http.StatusOK)
 	call, c := w.call, w.call.conn
 	c.mu.Lock()
@@ -140,11 +140,11 @@ func (w *plainAnswer) FlushError() error {
 		if call.message.left > 0 {
 			continue
 		}
-		if !call.begun && w.sent["Content-Type"] == nil && len(w.pending) > 0 {
+		if !call.headersSent && w.sent["Content-Type"] == nil && len(w.pending) > 0 {
 			w.sent.Set("Content-Type", http.DetectContentType(w.pending))
 		}
 		if !c.holdAnswer(call, mem.BufferSlice{mem.SliceBuffer(w.pending)}) {
-			c.reset(call.id, http2.ErrCodeEnhanceYourCalm)
+			c.resetStream(call.id, http2.ErrCodeEnhanceYourCalm)
 			c.flushSoon()
 			break
 		}
@@ -158,7 +158,7 @@ func (w *plainAnswer) FlushError() error {
 }
 
 // plainFields adds the response headers of a plain request to the current header block.
-func (o *output) plainFields(w *plainAnswer) {
+func (o *output) plainFields(w *plainResponse) {
 	o.field(":status", strconv.Itoa(cmp.Or(w.status, http.StatusOK)))
 	for _, name := range slices.Sorted(maps.Keys(w.sent)) {
 		for _, value := range w.sent[name] {
@@ -171,7 +171,7 @@ func (o *output) plainFields(w *plainAnswer) {
 }
 
 // SetWriteDeadline supports http.ResponseController. The deadline applies to the whole request.
-func (w *plainAnswer) SetWriteDeadline(at time.Time) error {
+func (w *plainResponse) SetWriteDeadline(at time.Time) error {
 	c := w.call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -181,7 +181,7 @@ func (w *plainAnswer) SetWriteDeadline(at time.Time) error {
 }
 
 // SetReadDeadline supports http.ResponseController. Only a deadline in the past has any effect.
-func (w *plainAnswer) SetReadDeadline(at time.Time) error {
+func (w *plainResponse) SetReadDeadline(at time.Time) error {
 	c := w.call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -192,10 +192,10 @@ func (w *plainAnswer) SetReadDeadline(at time.Time) error {
 
 // EnableFullDuplex supports http.ResponseController. It does nothing, because HTTP/2 is always full
 // duplex.
-func (w *plainAnswer) EnableFullDuplex() error { return nil }
+func (w *plainResponse) EnableFullDuplex() error { return nil }
 
 // plainBody is the body of a plain request.
-type plainBody struct{ w *plainAnswer }
+type plainBody struct{ w *plainResponse }
 
 // Read implements io.Reader.
 func (b plainBody) Read(p []byte) (int, error) {
@@ -211,7 +211,7 @@ func (b plainBody) Read(p []byte) (int, error) {
 			n := copy(p, call.body)
 			c.consume(call, n)
 			return n, nil
-		case call.requested:
+		case call.requestDone:
 			return 0, io.EOF
 		}
 	}

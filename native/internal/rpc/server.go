@@ -32,10 +32,10 @@ type Starter func(call *Call, request []byte) bool
 // Server serves gRPC connections. Register all services and starters before serving the first
 // connection.
 type Server struct {
-	opt            Options
-	methods        map[string]*method // by path: /package.Service/Method
-	http           http.Handler       // nil if only gRPC is served
-	received, sent atomic.Uint64
+	opt                      Options
+	methods                  map[string]*method // by path: /package.Service/Method
+	http                     http.Handler       // nil if only gRPC is served
+	bytesReceived, bytesSent atomic.Uint64
 
 	mu      sync.Mutex
 	conns   map[*conn]struct{}
@@ -78,7 +78,9 @@ func (s *Server) RegisterStarter(path string, start Starter) { s.methods[path].s
 func (s *Server) HandleHTTP(h http.Handler) { s.http = h }
 
 // Traffic returns the total number of bytes received and sent on all connections.
-func (s *Server) Traffic() (received, sent uint64) { return s.received.Load(), s.sent.Load() }
+func (s *Server) Traffic() (received, sent uint64) {
+	return s.bytesReceived.Load(), s.bytesSent.Load()
+}
 
 // ServeConn serves a connection until it ends, and then closes it. first holds any bytes that the
 // caller has already read from the connection.

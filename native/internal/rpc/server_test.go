@@ -139,7 +139,7 @@ func openStream(t *testing.T, c *grpc.ClientConn) grpc.ClientStream {
 
 func TestCallsOfAllSizesShareAConnection(t *testing.T) {
 	for _, window := range []grpc.DialOption{grpc.EmptyDialOption{},
-		grpc.WithStaticStreamWindowSize(firstWindow)} {
+		grpc.WithStaticStreamWindowSize(initialWindow)} {
 		c := newEchoes().dial(t, window)
 		var all sync.WaitGroup
 		for seed := range 16 {
@@ -202,7 +202,7 @@ func TestClientCancellationReachesHandlers(t *testing.T) {
 }
 
 func TestUnreadStreamDoesNotBlockOtherCalls(t *testing.T) {
-	c := newEchoes().dial(t, grpc.WithStaticStreamWindowSize(firstWindow))
+	c := newEchoes().dial(t, grpc.WithStaticStreamWindowSize(initialWindow))
 	s, b := openStream(t, c), make([]byte, largest)
 	for range 3 {
 		require.NoError(t, s.SendMsg(&b))

@@ -61,7 +61,7 @@ func (s *stream) serveStream() {
 	s.cancel() // stop any goroutines that the handler left running
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.finish(s.call, err)
+	c.finishCall(s.call, err)
 	c.flushSoon()
 }
 
@@ -115,7 +115,7 @@ func (s *stream) RecvMsg(v any) error {
 	if err != nil {
 		return err
 	}
-	content, err := s.call.open(m)
+	content, err := s.call.decompress(m)
 	if err != nil {
 		return err
 	}
@@ -134,9 +134,9 @@ func (s *stream) receive() (message, error) {
 		case m.data != nil:
 			c.consume(call, len(call.body)-len(rest))
 			return m, nil
-		case call.requested && len(call.body) > 0:
+		case call.requestDone && len(call.body) > 0:
 			return m, status.Error(codes.Internal, "grpc: the stream ends with a partial message")
-		case call.requested:
+		case call.requestDone:
 			return m, io.EOF
 		}
 	}
@@ -153,11 +153,11 @@ func (s *stream) addHeader(md metadata.MD, send bool) error {
 	c := s.call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s.call.begun || s.call.gone.Load() {
+	if s.call.headersSent || s.call.removed.Load() {
 		return status.Error(codes.Internal, "grpc: headers were already sent or the call has ended")
 	}
 	if s.header = metadata.Join(s.header, md); send {
-		c.begin(s.call)
+		c.queueHeaders(s.call)
 		c.flushSoon()
 	}
 	return nil

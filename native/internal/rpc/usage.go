@@ -14,12 +14,12 @@ import (
 // otherwise, its functions require the connection's mu.
 
 const (
-	// memoryBytes limits the memory of a connection's requests and, separately, of its unsent
+	// maxConnMemory limits the memory of a connection's requests and, separately, of its unsent
 	// responses. A single message is always allowed, whatever its size.
-	memoryBytes = 256 << 20
-	// expiryStep is the grace period after a call's deadline. It gives the handler time to report a
-	// more precise outcome, and limits how often the calls are scanned for expiry.
-	expiryStep = 100 * time.Millisecond
+	maxConnMemory = 256 << 20
+	// expiryGrace is the grace period after a call's deadline. It gives the handler time to report
+	// a more precise outcome, and limits how often the calls are scanned for expiry.
+	expiryGrace = 100 * time.Millisecond
 )
 
 var (
@@ -48,7 +48,7 @@ type usage struct {
 func (u *usage) holdRequest(call *Call, bytes int) bool {
 	call.requestBytes += bytes
 	u.requestBytes += bytes
-	return u.requestBytes <= memoryBytes || u.requestBytes == call.requestBytes
+	return u.requestBytes <= maxConnMemory || u.requestBytes == call.requestBytes
 }
 
 // Unsent counts the memory of a connection's unsent responses. It is not safe for concurrent use.
@@ -59,7 +59,7 @@ type Unsent struct{ bytes int }
 func (u *Unsent) Hold(bytes int) error {
 	// Always allow small responses. They use less memory than the call itself, and must not fail
 	// because of another call's large response.
-	if bytes > frameBytes/16 && u.bytes > 0 && u.bytes+bytes > memoryBytes {
+	if bytes > frameBytes/16 && u.bytes > 0 && u.bytes+bytes > maxConnMemory {
 		return errManyAnswers
 	}
 	u.bytes += bytes
@@ -115,19 +115,19 @@ func (c *conn) watchDeadline(deadline time.Time) {
 		return
 	}
 	c.expiresAt = deadline
-	if wait := min(time.Until(deadline), time.Hour) + expiryStep; c.expiry == nil {
-		c.expiry = time.AfterFunc(wait, c.expire)
+	if wait := min(time.Until(deadline), time.Hour) + expiryGrace; c.expiry == nil {
+		c.expiry = time.AfterFunc(wait, c.expireCalls)
 	} else {
 		c.expiry.Reset(wait)
 	}
 }
 
-// expire ends the calls whose deadlines have passed. It is called without mu.
-func (c *conn) expire() {
+// expireCalls ends the calls whose deadlines have passed. It is called without mu.
+func (c *conn) expireCalls() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var next time.Time
-	overdue := time.Now().Add(-expiryStep / 2)
+	overdue := time.Now().Add(-expiryGrace / 2)
 	for _, call := range c.calls {
 		switch at := call.deadline; {
 		case at.IsZero():
@@ -136,9 +136,9 @@ func (c *conn) expire() {
 				next = at
 			}
 		case call.message.left > 0 || call.plain != nil: // a status cannot follow a partial message
-			c.reset(call.id, http2.ErrCodeCancel)
+			c.resetStream(call.id, http2.ErrCodeCancel)
 		default:
-			c.finish(call, Status(context.DeadlineExceeded).Err())
+			c.finishCall(call, Status(context.DeadlineExceeded).Err())
 		}
 	}
 	c.expiresAt = time.Time{}

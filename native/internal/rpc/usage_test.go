@@ -17,7 +17,7 @@ import (
 // outcome returns the stream and the gRPC status of the next call that ends.
 func outcome(t *testing.T, f *http2.Framer) (uint32, string) {
 	if f.ReadMetaHeaders == nil {
-		f.ReadMetaHeaders = hpack.NewDecoder(tableBytes, nil)
+		f.ReadMetaHeaders = hpack.NewDecoder(hpackTableBytes, nil)
 	}
 	for {
 		h := next[*http2.MetaHeadersFrame](t, f)
@@ -30,7 +30,7 @@ func outcome(t *testing.T, f *http2.Framer) (uint32, string) {
 }
 
 func TestIncompleteRequestEndsAtItsDeadline(t *testing.T) {
-	f, _ := speak(t, newEchoes())
+	f, _ := dialRaw(t, newEchoes())
 	require.NoError(t, beginCall(f, 1, "Echo"))
 	require.NoError(t, writeFields(f, 3, callFields("Echo", "20m")))
 	require.NoError(t, f.WriteData(3, false, []byte(abc[:6])))
@@ -40,7 +40,7 @@ func TestIncompleteRequestEndsAtItsDeadline(t *testing.T) {
 }
 
 func TestUnreadResponseEndsAtItsDeadline(t *testing.T) {
-	f, _ := speak(t, newEchoes())
+	f, _ := dialRaw(t, newEchoes())
 	require.NoError(t, f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 2}))
 	require.NoError(t, writeFields(f, 1, callFields("Echo", "200m")))
 	require.NoError(t, f.WriteData(1, true, []byte(abc)))
@@ -49,8 +49,8 @@ func TestUnreadResponseEndsAtItsDeadline(t *testing.T) {
 
 func TestUnreadResponsesAreBoundedPerConnection(t *testing.T) {
 	e := newEchoes()
-	f, _ := speak(t, e)
-	answer := make([]byte, memoryBytes/4)
+	f, _ := dialRaw(t, e)
+	answer := make([]byte, maxConnMemory/4)
 	for id := uint32(1); id <= 9; id += 2 {
 		require.NoError(t, beginCall(f, id, "Held"))
 		require.NoError(t, f.WriteData(id, true, []byte(abc)))
@@ -64,10 +64,10 @@ func TestUnreadResponsesAreBoundedPerConnection(t *testing.T) {
 }
 
 func TestUnfinishedRequestsAreBoundedPerConnection(t *testing.T) {
-	f, _ := speak(t, newEchoes())
+	f, _ := dialRaw(t, newEchoes())
 	piece := binary.BigEndian.AppendUint32([]byte{0}, largest)
 	piece = append(piece, make([]byte, 16<<10-len(piece))...)
-	const calls = memoryBytes/largest + 1
+	const calls = maxConnMemory/largest + 1
 	for id := uint32(1); id < 2*calls; id += 2 {
 		require.NoError(t, beginCall(f, id, "Echo"))
 		for range largest / len(piece) {
@@ -84,7 +84,7 @@ func TestMalformedHeadersEndOnlyTheirStream(t *testing.T) {
 	with := func(name, value string) [][2]string {
 		return append(slices.Clone(good), [2]string{name, value})
 	}
-	f, _ := speak(t, newEchoes())
+	f, _ := dialRaw(t, newEchoes())
 	id := uint32(1)
 	for _, fields := range [][][2]string{
 		with("Upper", "x"), with("connection", "close"), with("te", "gzip"), with("a", "b\n"),

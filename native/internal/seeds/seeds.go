@@ -20,9 +20,9 @@ type Range struct {
 	Workers   int           // number of parallel runs; 0 means one per core
 	KeepGoing bool          // continue after a run has failed
 
-	mu     sync.Mutex
-	begun  uint64
-	totals Totals
+	mu          sync.Mutex
+	startedRuns uint64
+	totals      Totals
 }
 
 // An Outcome is the part of a run's result that counts toward the limits and the totals.
@@ -73,12 +73,12 @@ func (r *Range) Totals() Totals {
 func (r *Range) next() (seed uint64, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.Count != 0 && r.begun == r.Count || r.Events != 0 && r.totals.Events >= r.Events ||
+	if r.Count != 0 && r.startedRuns == r.Count || r.Events != 0 && r.totals.Events >= r.Events ||
 		!r.KeepGoing && r.totals.Failed > 0 {
 		return 0, false
 	}
-	r.begun++
-	return r.First + r.begun - 1, true
+	r.startedRuns++
+	return r.First + r.startedRuns - 1, true
 }
 
 func (r *Range) add(o Outcome) {

@@ -9,23 +9,23 @@ import (
 	"syscall"
 )
 
-// calls holds the state for making raw read and write system calls on one connection.
-type calls struct {
+// rawIO holds the state for making raw read and write system calls on one connection.
+type rawIO struct {
 	raw     syscall.RawConn // nil if the connection is not TCP
-	reading sync.Mutex
-	in, out call
+	readMu  sync.Mutex
+	in, out syscallArgs
 }
 
-// call holds the arguments and results of a system call, so that each call does not have to
+// syscallArgs holds the arguments and results of a system call, so that each call does not have to
 // allocate a closure.
-type call struct {
+type syscallArgs struct {
 	do  func(fd uintptr) (done bool)
 	buf []byte
 	n   int
 	err error
 }
 
-func (c *calls) init(raw syscall.RawConn) {
+func (c *rawIO) init(raw syscall.RawConn) {
 	c.raw = raw
 	c.in.do = func(fd uintptr) bool {
 		for {
@@ -45,8 +45,8 @@ func (c *conn) Read(b []byte) (int, error) {
 	if c.raw == nil || len(b) == 0 {
 		return c.Conn.Read(b)
 	}
-	c.reading.Lock()
-	defer c.reading.Unlock()
+	c.readMu.Lock()
+	defer c.readMu.Unlock()
 	c.in.buf = b
 	err := c.raw.Read(c.in.do)
 	c.in.buf = nil

@@ -4,6 +4,6 @@ package socket
 
 import "syscall"
 
-type calls struct{}
+type rawIO struct{}
 
-func (calls) init(syscall.RawConn) {}
+func (rawIO) init(syscall.RawConn) {}

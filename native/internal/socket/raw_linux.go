@@ -11,10 +11,10 @@ import (
 // Notifying it would wake the runtime's monitor thread whenever the process was idle, which costs
 // more than the call itself.
 
-func read(fd uintptr, b []byte) (int, error)  { return raw(syscall.SYS_READ, fd, b) }
-func write(fd uintptr, b []byte) (int, error) { return raw(syscall.SYS_WRITE, fd, b) }
+func read(fd uintptr, b []byte) (int, error)  { return rawSyscall(syscall.SYS_READ, fd, b) }
+func write(fd uintptr, b []byte) (int, error) { return rawSyscall(syscall.SYS_WRITE, fd, b) }
 
-func raw(trap, fd uintptr, b []byte) (int, error) {
+func rawSyscall(trap, fd uintptr, b []byte) (int, error) {
 	n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)))
 	if errno != 0 {
 		return 0, errno

@@ -20,8 +20,8 @@ type TryWriter interface {
 // conn wraps a TCP connection. It implements TryWriter on operating systems that support it.
 type conn struct {
 	net.Conn
-	calls
-	closed func() // may be called several times
+	rawIO
+	onClose func() // may be called several times
 }
 
 // Wrap returns a connection that implements TryWriter, if c is a TCP connection and the operating
@@ -38,33 +38,33 @@ func wrap(c net.Conn, closed func()) net.Conn {
 	if tcp, ok := c.(*net.TCPConn); ok {
 		raw, _ = tcp.SyscallConn() // on failure, fall back to the connection's own methods
 	}
-	wrapped := &conn{Conn: c, closed: closed}
+	wrapped := &conn{Conn: c, onClose: closed}
 	wrapped.init(raw)
 	return wrapped
 }
 
 // Close implements net.Conn.
 func (c *conn) Close() error {
-	defer c.closed()
+	defer c.onClose()
 	return c.Conn.Close()
 }
 
 // A Limiter limits the total number of open connections across one or more listeners.
 type Limiter struct {
-	open    chan struct{} // semaphore with one entry per open connection
-	reached func()
-	conns   sync.Map // the open connections, as keys
-	refuses atomic.Bool
+	semaphore chan struct{} // semaphore with one entry per open connection
+	onLimit   func()
+	conns     sync.Map // the open connections, as keys
+	refuses   atomic.Bool
 }
 
 // NewLimiter returns a Limiter for the given maximum number of open connections. It calls reached
 // whenever a new connection has to wait.
 func NewLimiter(most int, reached func()) *Limiter {
-	return &Limiter{open: make(chan struct{}, most), reached: reached}
+	return &Limiter{semaphore: make(chan struct{}, most), onLimit: reached}
 }
 
 // Count returns the number of open connections, and the limit.
-func (m *Limiter) Count() (open, most int) { return len(m.open), cap(m.open) }
+func (m *Limiter) Count() (open, most int) { return len(m.semaphore), cap(m.semaphore) }
 
 // Refuse sets whether new connections are closed as soon as they arrive.
 func (m *Limiter) Refuse(on bool) { m.refuses.Store(on) }
@@ -81,7 +81,7 @@ func (m *Limiter) CloseAll() {
 func (m *Limiter) Limit(l net.Listener) net.Listener {
 	done := make(chan struct{})
 	return &listener{Listener: l, Limiter: m, done: done,
-		end: sync.OnceFunc(func() { close(done) })}
+		closeDone: sync.OnceFunc(func() { close(done) })}
 }
 
 // Limit returns a listener that allows at most the given number of open connections.
@@ -90,8 +90,8 @@ func Limit(l net.Listener, most int) net.Listener { return NewLimiter(most, func
 type listener struct {
 	net.Listener
 	*Limiter
-	done chan struct{}
-	end  func()
+	done      chan struct{}
+	closeDone func()
 }
 
 // Accept implements net.Listener.
@@ -106,14 +106,14 @@ func (l *listener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	if open, most := l.Count(); open == most {
-		l.reached()
+		l.onLimit()
 	}
 	select {
-	case l.open <- struct{}{}:
+	case l.semaphore <- struct{}{}:
 		l.conns.Store(c, nil)
 		return wrap(c, sync.OnceFunc(func() {
 			l.conns.Delete(c)
-			<-l.open
+			<-l.semaphore
 		})), nil
 	case <-l.done:
 		_ = c.Close() // nothing was sent on it
@@ -123,6 +123,6 @@ func (l *listener) Accept() (net.Conn, error) {
 
 // Close implements net.Listener.
 func (l *listener) Close() error {
-	l.end()
+	l.closeDone()
 	return l.Listener.Close()
 }

@@ -21,8 +21,8 @@ func Limit() int64 { return limit(os.DirFS("/")) }
 func limit(root fs.FS) (lowest int64) {
 	const none = 1 << 60 // cgroup v1 represents "no limit" as a number near the maximum
 	lowest = none
-	for v, dir := range groups(root) {
-		if limit := number(root, dir+"/"+v.limit, ""); limit > 0 {
+	for v, dir := range cgroupDirs(root) {
+		if limit := readNumber(root, dir+"/"+v.limit, ""); limit > 0 {
 			lowest = min(lowest, limit)
 		}
 	}
@@ -31,40 +31,41 @@ func limit(root fs.FS) (lowest int64) {
 
 // freeMemory implements Free, reading /proc and /sys from root.
 func freeMemory(root fs.FS) (bytes int, known bool) {
-	free := number(root, "proc/meminfo", "MemAvailable:")
+	free := readNumber(root, "proc/meminfo", "MemAvailable:")
 	if free < 0 {
 		return 0, false
 	}
 	free <<= 10 // /proc/meminfo counts in KiB
-	for v, dir := range groups(root) {
-		limit, used := number(root, dir+"/"+v.limit, ""), number(root, dir+"/"+v.used, "")
+	for v, dir := range cgroupDirs(root) {
+		limit, used := readNumber(root, dir+"/"+v.limit, ""), readNumber(root, dir+"/"+v.used, "")
 		if limit >= 0 && used >= 0 {
 			// Inactive file cache can be reclaimed, so it does not count as used.
-			used -= max(number(root, dir+"/memory.stat", v.cache), 0)
+			used -= max(readNumber(root, dir+"/memory.stat", v.cache), 0)
 			free = min(free, limit-max(used, 0))
 		}
 	}
 	return int(max(min(free, math.MaxInt), 0)), true
 }
 
-// version holds the file and field names of cgroup v1 or v2.
-type version struct{ controller, mount, limit, used, cache string }
+// cgroupLayout holds the file and field names of cgroup v1 or v2.
+type cgroupLayout struct{ controller, mount, limit, used, cache string }
 
-var versions = [...]version{
+var cgroupLayouts = [...]cgroupLayout{
 	{"", "sys/fs/cgroup", "memory.max", "memory.current", "inactive_file"},
 	{"memory", "sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes",
 		"total_inactive_file"},
 }
 
-// groups yields the directories of this process's control groups and of their ancestors. Inside a
-// container, a group's own directory may be missing, and the mount point then represents the group.
-func groups(root fs.FS) iter.Seq2[version, string] {
-	return func(yield func(version, string) bool) {
+// cgroupDirs yields the directories of this process's control groups and of their ancestors. Inside
+// a container, a group's own directory may be missing, and the mount point then represents the
+// group.
+func cgroupDirs(root fs.FS) iter.Seq2[cgroupLayout, string] {
+	return func(yield func(cgroupLayout, string) bool) {
 		text, _ := fs.ReadFile(root, "proc/self/cgroup")
 		for line := range strings.Lines(string(text)) {
 			// A line is number:controllers:path. Version 2 has neither number nor controllers.
 			parts := strings.SplitN(strings.TrimSpace(line), ":", 3)
-			for _, v := range versions {
+			for _, v := range cgroupLayouts {
 				if len(parts) < 3 || !strings.Contains(","+parts[1]+",", ","+v.controller+",") {
 					continue
 				}
@@ -79,9 +80,9 @@ func groups(root fs.FS) iter.Seq2[version, string] {
 	}
 }
 
-// number returns the number that follows name at the start of a line in file, or -1 if there is
+// readNumber returns the number that follows name at the start of a line in file, or -1 if there is
 // none. With an empty name, it reads a line that starts with a number.
-func number(root fs.FS, file, name string) int64 {
+func readNumber(root fs.FS, file, name string) int64 {
 	text, err := fs.ReadFile(root, file)
 	if err != nil {
 		return -1

@@ -38,16 +38,16 @@ var Get = sync.OnceValue(func() Info {
 	if !ok {
 		build = &debug.BuildInfo{GoVersion: runtime.Version()}
 	}
-	return of(build)
+	return fromBuildInfo(build)
 })
 
-// untagged matches the version that Go gives to a commit without a tag.
-var untagged = regexp.MustCompile(`[.-](\d{14})-([0-9a-f]{12})(\+\w+)?$`)
+// pseudoVersion matches the version that Go gives to a commit without a tag.
+var pseudoVersion = regexp.MustCompile(`[.-](\d{14})-([0-9a-f]{12})(\+\w+)?$`)
 
-func of(build *debug.BuildInfo) Info {
+func fromBuildInfo(build *debug.BuildInfo) Info {
 	i := Info{Version: release.Version, Go: build.GoVersion,
 		Platform: runtime.GOOS + "/" + runtime.GOARCH}
-	if parts := untagged.FindStringSubmatch(build.Main.Version); parts != nil {
+	if parts := pseudoVersion.FindStringSubmatch(build.Main.Version); parts != nil {
 		i.Commit = parts[2]
 		i.Time, _ = time.Parse("20060102150405", parts[1]) // an invalid time stays unknown
 	}

@@ -18,7 +18,7 @@ const commit = "03d592cc7e854b0c8ca7105b0789c059014a25a1"
 var made = time.Date(2026, 12, 22, 4, 17, 58, 0, time.UTC)
 
 func TestBuildFromAGitCloneReportsItsCommit(t *testing.T) {
-	i := of(&debug.BuildInfo{GoVersion: "go1.26.8",
+	i := fromBuildInfo(&debug.BuildInfo{GoVersion: "go1.26.8",
 		Main: debug.Module{Version: "v0.0.0-20261222041758-03d592cc7e85+dirty"},
 		Settings: []debug.BuildSetting{
 			{Key: "vcs.revision", Value: commit}, {Key: "vcs.modified", Value: "true"},
@@ -38,7 +38,7 @@ func TestModuleBuildTakesTheCommitFromItsPseudoVersion(t *testing.T) {
 		"v1.2.3-rc.0.20261222041758-03d592cc7e85": commit[:12],
 		"v1.2.3": "", "v1.2.3-20261222": "", "(devel)": "", "": "",
 	} {
-		i := of(&debug.BuildInfo{Main: debug.Module{Version: version}})
+		i := fromBuildInfo(&debug.BuildInfo{Main: debug.Module{Version: version}})
 		require.Equal(t, want, i.Commit, version)
 		require.Equal(t, want != "", i.Time.Equal(made), version)
 		require.Equal(t, release.Version, i.Version)
@@ -46,13 +46,13 @@ func TestModuleBuildTakesTheCommitFromItsPseudoVersion(t *testing.T) {
 }
 
 func TestVersionIsLoggedAtEveryLevelExceptError(t *testing.T) {
-	for level, told := range map[slog.Level]bool{
+	for level, reported := range map[slog.Level]bool{
 		slog.LevelDebug: true, slog.LevelInfo: true, slog.LevelWarn: true, slog.LevelError: false,
 	} {
 		var out bytes.Buffer
 		log := slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: level}))
 		Info{Version: "v1.2.3", Commit: commit, Go: "go1.26.8"}.Log(log.With("node", 1), "starting")
-		require.Equal(t, told, strings.HasSuffix(out.String(), "msg=starting node=1 "+
+		require.Equal(t, reported, strings.HasSuffix(out.String(), "msg=starting node=1 "+
 			"version=v1.2.3 commit="+commit+" modified=false go=go1.26.8\n"), "%v: %s", level, &out)
 	}
 }

@@ -46,10 +46,10 @@ func describeProtocol(w io.Writer, p *protocols.Protocol) {
 	tw.Flush()
 	for _, k := range p.Kinds {
 		fields := strings.Join(k.Fields, ", ")
-		fmt.Fprintf(w, "  message %s(%s)%s\n", k.Name, fields, others(k.Name, k.Words))
+		fmt.Fprintf(w, "  message %s(%s)%s\n", k.Name, fields, alternativeNames(k.Name, k.Words))
 	}
 	for _, r := range p.Rows {
-		fmt.Fprintf(w, "  row %s%s\n", r.Name, others(r.Name, r.Words))
+		fmt.Fprintf(w, "  row %s%s\n", r.Name, alternativeNames(r.Name, r.Words))
 	}
 	if len(p.Timers) > 0 {
 		fmt.Fprintf(w, "  timers %s\n", strings.Join(p.Timers, " "))
@@ -64,9 +64,9 @@ func describeProtocol(w io.Writer, p *protocols.Protocol) {
 	fmt.Fprintln(w)
 }
 
-// others lists the alternative names of a message or variable. Authors of Paxos papers and lectures
-// use different notations, and each name is labeled with its notation.
-func others(name string, words protocols.Words) string {
+// alternativeNames lists the alternative names of a message or variable. Authors of Paxos papers
+// and lectures use different notations, and each name is labeled with its notation.
+func alternativeNames(name string, words protocols.Words) string {
 	var also []string
 	for i, v := range protocols.Vocabularies {
 		if word := words.In(i); word != name {
@@ -114,14 +114,15 @@ type rowJSON struct {
 func protocolsJSON() []protocolJSON {
 	var all []protocolJSON
 	for _, p := range protocols.All {
-		x := protocolJSON{Name: p.Name, Title: p.Title, Seeds: p.Seeds, Timers: words(p.Timers),
-			Disk: words(p.Fields), Checks: p.Checks, To: p.To, Nodes: p.MaxNodes,
+		x := protocolJSON{Name: p.Name, Title: p.Title, Seeds: p.Seeds,
+			Timers: nonNilCopy(p.Timers),
+			Disk:   nonNilCopy(p.Fields), Checks: p.Checks, To: p.To, Nodes: p.MaxNodes,
 			Options: []optionJSON{}}
 		for _, o := range p.Options {
 			x.Options = append(x.Options, optionJSON{o.Name, o.Values, o.List, o.Doc})
 		}
 		for _, k := range p.Kinds {
-			x.Kinds = append(x.Kinds, kindJSON{k.Name, wordsJSON(k.Words), words(k.Fields)})
+			x.Kinds = append(x.Kinds, kindJSON{k.Name, wordsJSON(k.Words), nonNilCopy(k.Fields)})
 		}
 		for _, r := range p.Rows {
 			x.Rows = append(x.Rows, rowJSON{r.Name, wordsJSON(r.Words)})
@@ -131,8 +132,9 @@ func protocolsJSON() []protocolJSON {
 	return all
 }
 
-// words returns a non-nil copy of list, so that JSON encodes an empty list as [] and not as null.
-func words(list []string) []string { return append([]string{}, list...) }
+// nonNilCopy returns a non-nil copy of list, so that JSON encodes an empty list as [] and not as
+// null.
+func nonNilCopy(list []string) []string { return append([]string{}, list...) }
 
 func wordsJSON(w protocols.Words) map[string]string {
 	m := map[string]string{}

@@ -26,13 +26,13 @@ const maxWorkers = 1024
 
 // exploreFlags are the flags of `synod explore`.
 type exploreFlags struct {
-	json     bool
-	symmetry bool
-	caseName string
-	from     int
-	asks     bool // --from was given
-	workers  int
-	bounds   scenario.Bounds
+	json      bool
+	symmetry  bool
+	caseName  string
+	from      int
+	fromGiven bool // --from was given
+	workers   int
+	bounds    scenario.Bounds
 }
 
 // ExploreCommand returns `synod explore`.
@@ -107,7 +107,7 @@ The exit code is 0 if all expectations are met and no check fails unexpectedly, 
   synod explore --json my.synod | jq '.explorations[].counterexample'`,
 		Args: cli.OneArg("a file, a link, a library ID, or -"),
 		RunE: func(c *cobra.Command, args []string) error {
-			f.asks = c.Flags().Changed("from")
+			f.fromGiven = c.Flags().Changed("from")
 			return f.run(c.Context(), c.OutOrStdout(), c.ErrOrStderr(), args[0])
 		},
 	}
@@ -141,7 +141,7 @@ func (f *exploreFlags) run(ctx context.Context, out, log io.Writer, arg string) 
 		return err
 	}
 	if f.bounds.Bytes == 0 {
-		f.bounds.Bytes = searchBytes(search.FreeMemory())
+		f.bounds.Bytes = searchMemoryLimit(search.FreeMemory())
 	}
 	cut := false // whether a search hit the memory limit
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
@@ -159,8 +159,8 @@ func (f *exploreFlags) run(ctx context.Context, out, log io.Writer, arg string) 
 		cut = cut || graph.Result().Bounded == explore.BoundedMemory
 		return err == nil
 	}
-	if f.asks {
-		return f.ask(ctx, out, log, file)
+	if f.fromGiven {
+		return f.searchFromEvent(ctx, out, log, file)
 	}
 	return f.search(out, log, file, &cut)
 }
@@ -173,7 +173,7 @@ func (f *exploreFlags) search(out, log io.Writer, file *scenario.File, cut *bool
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	warn(v.Warnings[len(file.Warnings):])
+	printWarnings(v.Warnings[len(file.Warnings):])
 	if f.json {
 		fmt.Fprintln(out, string(v.AppendJSON(nil)))
 		out = log // keep standard output valid JSON
@@ -190,9 +190,9 @@ func (f *exploreFlags) search(out, log io.Writer, file *scenario.File, cut *bool
 	return nil
 }
 
-// searchBytes returns the memory limit of a search, given the free memory. The remainder is left
-// for growing the search's tables and for other programs.
-func searchBytes(free int, known bool) int {
+// searchMemoryLimit returns the memory limit of a search, given the free memory. The remainder is
+// left for growing the search's tables and for other programs.
+func searchMemoryLimit(free int, known bool) int {
 	const least, unknown = 64 << 20, 8 << 30
 	if !known {
 		return min(unknown, math.MaxInt)

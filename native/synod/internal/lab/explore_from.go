@@ -10,9 +10,10 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// ask implements `synod explore --from`. It searches for a safety violation that can be reached
-// from the state after the given event of the scenario's run.
-func (f *exploreFlags) ask(ctx context.Context, out, log io.Writer, file *scenario.File) error {
+// searchFromEvent implements `synod explore --from`. It searches for a safety violation that can be
+// reached from the state after the given event of the scenario's run.
+func (f *exploreFlags) searchFromEvent(ctx context.Context, out, log io.Writer,
+	file *scenario.File) error {
 	r, err := f.runSteps(file)
 	if err != nil {
 		return cli.BadInput(err)
@@ -44,7 +45,7 @@ func (f *exploreFlags) ask(ctx context.Context, out, log io.Writer, file *scenar
 			return cli.BadInput(err)
 		}
 		fmt.Fprintf(prose, "Search %d of %d: %s.\n", effort+1, scenario.Efforts, words)
-		v, err := f.runQuestion(file.Name, text)
+		v, err := f.runGeneratedSearch(file.Name, text)
 		if err != nil {
 			return cli.BadInput(err)
 		}
@@ -98,9 +99,9 @@ func (f *exploreFlags) runSteps(file *scenario.File) (*scenario.Run, error) {
 	return r, r.Err()
 }
 
-// runQuestion runs the search for a violation that scenario.Run.Question has generated. text is
-// that search, written as a scenario.
-func (f *exploreFlags) runQuestion(name, text string) (*scenario.Verdict, error) {
+// runGeneratedSearch runs the search for a violation that scenario.Run.Question has generated. text
+// is that search, written as a scenario.
+func (f *exploreFlags) runGeneratedSearch(name, text string) (*scenario.Verdict, error) {
 	file, err := scenario.Parse(name, text, scenario.Known())
 	if err != nil {
 		return nil, err

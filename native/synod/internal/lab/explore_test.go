@@ -14,9 +14,9 @@ import (
 )
 
 func TestSearchDoesNotUseAllFreeMemory(t *testing.T) {
-	require.Equal(t, 12<<30, searchBytes(16<<30, true))
-	require.Equal(t, 64<<20, searchBytes(0, true))
-	require.Equal(t, 8<<30, searchBytes(0, false))
+	require.Equal(t, 12<<30, searchMemoryLimit(16<<30, true))
+	require.Equal(t, 64<<20, searchMemoryLimit(0, true))
+	require.Equal(t, 8<<30, searchMemoryLimit(0, false))
 }
 
 // The test limits each search to one state, so the search itself finds nothing. The command can
@@ -43,7 +43,7 @@ func TestExploreReportsEveryViolationInTheScenarioLibrary(t *testing.T) {
 		broken++
 		for _, f.from = range []int{-1, at / 2, at - 1} {
 			var out strings.Builder
-			err := f.ask(t.Context(), &out, &out, file)
+			err := f.searchFromEvent(t.Context(), &out, &out, file)
 			require.Equal(t, &cli.Exit{Code: cli.ExitUnmet}, err, "%s from %d", e.ID, f.from)
 			require.Regexp(t, `\nYes: .*\n$`, out.String(), "%s from %d", e.ID, f.from)
 		}

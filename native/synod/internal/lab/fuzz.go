@@ -24,16 +24,16 @@ import (
 type fuzzFlags struct {
 	seed            uint64
 	seeds           string
-	length          time.Duration
+	duration        time.Duration
 	events          int64
 	nodes, workers  int
 	json, keepGoing bool
 	show, witness   bool
 	adversary       bool
 	wholeNode       bool
-	budget          fuzz.Budget // for shrinking a failure
+	shrinkBudget    fuzz.Budget // for shrinking a failure
 	publicURL       string
-	one             bool   // --seed was given
+	seedGiven       bool   // --seed was given
 	protocol        string // only tests set it
 }
 
@@ -86,7 +86,7 @@ and 2 for invalid input.`,
   synod fuzz --seed 43 --show > 43.synod`,
 		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			f.one = c.Flags().Changed("seed")
+			f.seedGiven = c.Flags().Changed("seed")
 			if f.wholeNode && (f.adversary || c.Flags().Changed("shrink")) {
 				return cli.BadInput(errors.New("--adversary and --shrink work on scenarios, " +
 					"so they cannot be used with --whole-node"))
@@ -97,7 +97,7 @@ and 2 for invalid input.`,
 	flags := c.Flags()
 	flags.Uint64Var(&f.seed, "seed", 0, "run only `SEED`, to the end, and print its trace hash")
 	flags.StringVar(&f.seeds, "seeds", "", "run the seeds `A..B`; a single number N means 1..N")
-	flags.DurationVar(&f.length, "for", 0, "stop after this `DURATION`, like 10m")
+	flags.DurationVar(&f.duration, "for", 0, "stop after this `DURATION`, like 10m")
 	flags.Int64Var(&f.events, "events", 0, "stop after about `N` events")
 	flags.IntVar(&f.nodes, "nodes", 0,
 		"`NUMBER` of servers in each cluster (default: chosen by the seed)")
@@ -111,7 +111,7 @@ and 2 for invalid input.`,
 	flags.BoolVar(&f.json, "json", false, "print the report as one JSON object")
 	flags.BoolVar(&f.keepGoing, "keep-going", false, "continue after the first failure")
 	flags.BoolVar(&f.show, "show", false, "print the scenario of --seed instead of running it")
-	flags.DurationVar(&f.budget.For, "shrink", time.Minute,
+	flags.DurationVar(&f.shrinkBudget.For, "shrink", time.Minute,
 		"spend at most this `DURATION` shrinking each failure")
 	flags.StringVar(&f.publicURL, "public-url", "", "`URL` of a playground, to prefix the links")
 	c.MarkFlagsMutuallyExclusive("seed", "seeds")
@@ -124,13 +124,13 @@ func (f *fuzzFlags) shape() fuzz.Shape {
 		Adversary: f.adversary}
 }
 
-// maxFuzzed is the largest number of servers that can be fuzzed. It stays below a scenario's limit
-// on nodes, which also counts clients.
-const maxFuzzed = 12
+// maxFuzzNodes is the largest number of servers that can be fuzzed. It stays below a scenario's
+// limit on nodes, which also counts clients.
+const maxFuzzNodes = 12
 
 // config validates the flags and returns the fuzzer's configuration.
 func (f *fuzzFlags) config() (c fuzz.Config, err error) {
-	c = fuzz.Config{First: 1, For: f.length, Events: f.events, Workers: f.workers,
+	c = fuzz.Config{First: 1, For: f.duration, Events: f.events, Workers: f.workers,
 		KeepGoing: f.keepGoing, Shape: f.shape()}
 	if err := cli.CheckURL("--public-url", f.publicURL); err != nil {
 		return c, err
@@ -139,22 +139,22 @@ func (f *fuzzFlags) config() (c fuzz.Config, err error) {
 	case f.wholeNode && (f.nodes < 0 || f.nodes > sim.MaxNodes):
 		return c, fmt.Errorf("--nodes %d: with --whole-node, use 1 to %d nodes", f.nodes,
 			sim.MaxNodes)
-	case f.nodes < 0 || f.nodes > maxFuzzed:
-		return c, fmt.Errorf("--nodes %d: must be from 1 to %d", f.nodes, maxFuzzed)
+	case f.nodes < 0 || f.nodes > maxFuzzNodes:
+		return c, fmt.Errorf("--nodes %d: must be from 1 to %d", f.nodes, maxFuzzNodes)
 	case f.adversary && f.nodes != 0 && (f.nodes < 3 || f.nodes > fuzz.MaxAdversaryNodes):
 		return c, fmt.Errorf("--nodes %d: with --adversary, use 3 to %d nodes", f.nodes,
 			fuzz.MaxAdversaryNodes)
-	case f.length < 0 || f.events < 0 || f.workers < 0 || f.budget.For < 0:
+	case f.duration < 0 || f.events < 0 || f.workers < 0 || f.shrinkBudget.For < 0:
 		return c, errors.New("--for, --events, --workers and --shrink cannot be negative")
 	case f.show && f.json && f.wholeNode:
 		return c, errors.New("--show prints text, so it cannot be used with --json")
-	case f.show && !f.one:
+	case f.show && !f.seedGiven:
 		return c, errors.New("--show requires --seed")
-	case f.one:
+	case f.seedGiven:
 		c.First, c.Count, c.Whole = f.seed, 1, true
 	case f.seeds != "":
 		c.First, c.Count, err = seedRange(f.seeds)
-	case f.length > 0:
+	case f.duration > 0:
 		c.First = uint64(time.Now().Unix()) * 1_000_000
 	case f.events == 0:
 		c.Count = 200
@@ -202,7 +202,7 @@ func (f *fuzzFlags) run(ctx context.Context, out, log io.Writer) error {
 	bar := newProgress(log, campaign.Totals, &config)
 	report := campaign.Run(ctx)
 	bar.end()
-	failures := f.shrunk(ctx, report, log)
+	failures := f.shrinkFailures(ctx, report, log)
 	if f.json {
 		if err := f.printJSON(out, report, failures); err != nil {
 			return err
@@ -216,18 +216,20 @@ func (f *fuzzFlags) run(ctx context.Context, out, log io.Writer) error {
 	return nil
 }
 
-// shrunk returns the failures in r. It minimizes only the first few, because each may take as long
-// as --shrink allows.
-func (f *fuzzFlags) shrunk(ctx context.Context, r *fuzz.Report, log io.Writer) []fuzzFailure {
+// shrinkFailures returns the failures in r. It minimizes only the first few, because each may take
+// as long as --shrink allows.
+func (f *fuzzFlags) shrinkFailures(ctx context.Context, r *fuzz.Report,
+	log io.Writer) []fuzzFailure {
 	const few = 3
 	var all []fuzzFailure
 	for i := range r.Found {
 		x := fuzzFailure{Found: r.Found[i], command: f.repeatCommand(r.Found[i].Seed)}
 		if i < few && ctx.Err() == nil && x.Failure.Name != fuzz.Script {
 			if cli.IsTerminal(log) {
-				fmt.Fprintf(log, "shrinking seed %d, for at most %v …\n", x.Seed, f.budget.For)
+				fmt.Fprintf(log, "shrinking seed %d, for at most %v …\n", x.Seed,
+					f.shrinkBudget.For)
 			}
-			x.shrunk = fuzz.Shrink(fuzz.Draw(x.Seed, f.shape()), x.Failure, f.budget)
+			x.shrunk = fuzz.Shrink(fuzz.Draw(x.Seed, f.shape()), x.Failure, f.shrinkBudget)
 		}
 		all = append(all, x)
 	}

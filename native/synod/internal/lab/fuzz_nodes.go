@@ -84,7 +84,7 @@ func (f *fuzzFlags) runWholeNodes(ctx context.Context, c *fuzz.Config, out, log 
 		r.Failures = append(r.Failures, failure)
 	}
 	if !f.json {
-		r.print(out, rate(total, elapsed))
+		r.print(out, formatRate(total, elapsed))
 	} else if err := json.NewEncoder(out).Encode(&r); err != nil {
 		return err
 	}

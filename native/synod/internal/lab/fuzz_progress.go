@@ -61,15 +61,16 @@ func progressLine(t fuzz.Totals, c *fuzz.Config, since time.Duration) string {
 	}
 	full := min(width, int(share*width))
 	text := fmt.Sprintf("[%s%s] %d seeds, %s", strings.Repeat("█", full),
-		strings.Repeat("·", width-full), t.Runs, rate(t, since))
+		strings.Repeat("·", width-full), t.Runs, formatRate(t, since))
 	if t.Failed > 0 {
 		text += fmt.Sprintf(", %d FAILED", t.Failed)
 	}
 	return text
 }
 
-// rate formats the number of events, the events per second, and the ratio of virtual to real time.
-func rate(t fuzz.Totals, since time.Duration) string {
+// formatRate formats the number of events, the events per second, and the ratio of virtual to real
+// time.
+func formatRate(t fuzz.Totals, since time.Duration) string {
 	seconds := max(since.Seconds(), 1e-9)
 	return fmt.Sprintf("%.2f M events, %.2f M/s, %.0f times faster than real time",
 		float64(t.Events)/1e6, float64(t.Events)/1e6/seconds, float64(t.Virtual)/1e6/seconds)

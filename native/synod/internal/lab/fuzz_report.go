@@ -25,13 +25,13 @@ func (f *fuzzFlags) print(w io.Writer, r *fuzz.Report, failures []fuzzFailure) {
 	printMatrix(w, &r.Matrix)
 	fmt.Fprintf(w, "faults: %s\n", strings.Join(faultsOf(r), ", "))
 	fmt.Fprintf(w, "seeds %d..%d: %d runs, %s, in %v\n", r.First, r.Last, r.Runs,
-		rate(r.Totals, r.Elapsed), r.Elapsed.Round(time.Millisecond))
+		formatRate(r.Totals, r.Elapsed), r.Elapsed.Round(time.Millisecond))
 	if r.Measured > 0 {
 		fmt.Fprintf(w, "decided again within 3 election timeouts + R of the last fault: "+
 			"%d of %d runs\n", r.Soon, r.Measured)
 	}
 	fmt.Fprintf(w, "fingerprint %016x", r.Fingerprint)
-	if f.one {
+	if f.seedGiven {
 		fmt.Fprintf(w, ", trace %016x", r.TraceHash)
 	}
 	fmt.Fprintln(w)
@@ -143,7 +143,7 @@ func (f *fuzzFlags) printJSON(w io.Writer, r *fuzz.Report, failures []fuzzFailur
 		Passed:      len(failures) == 0 && !r.Slow(),
 		Fingerprint: fmt.Sprintf("%016x", r.Fingerprint), Faults: map[string]int64{},
 		Measured: r.Measured, Soon: r.Soon, Failures: []failureJSON{}}
-	if f.one {
+	if f.seedGiven {
 		o.TraceHash = fmt.Sprintf("%016x", r.TraceHash)
 	}
 	for k := range fuzz.FaultKinds {

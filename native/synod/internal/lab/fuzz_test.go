@@ -41,7 +41,7 @@ func TestFuzzFailureIsPrintedAsAReproducingScenario(t *testing.T) {
 	t.Cleanup(func() { protocols.All = before })
 
 	f := fuzzFlags{seeds: "20", nodes: 3, json: true, protocol: "mute",
-		budget: fuzz.Budget{Runs: 200}}
+		shrinkBudget: fuzz.Budget{Runs: 200}}
 	var out, log bytes.Buffer
 	err := f.run(t.Context(), &out, &log)
 	var e *cli.Exit
@@ -62,7 +62,7 @@ func TestFuzzFailureIsPrintedAsAReproducingScenario(t *testing.T) {
 		require.NoError(t, (&runFlags{}).run(&bytes.Buffer{}, source))
 	}
 
-	f.json, f.budget.Runs = false, 1
+	f.json, f.shrinkBudget.Runs = false, 1
 	out.Reset()
 	require.Error(t, f.run(t.Context(), &out, &log))
 	require.Contains(t, out.String(), "FAILED seed 1 at ")

@@ -38,7 +38,7 @@ description of its document (source), its section there (place), the checks that
 				return err
 			}
 			if document != "" {
-				if entries, err = fromDocument(entries, document); err != nil {
+				if entries, err = scenariosFromDocument(entries, document); err != nil {
 					return cli.BadInput(err)
 				}
 			}
@@ -64,9 +64,9 @@ description of its document (source), its section there (place), the checks that
 	return c
 }
 
-// fromDocument returns the library's scenarios that come from the named source document, such as a
-// paper or a lecture. The error lists the documents that exist.
-func fromDocument(entries []EntryJSON, name string) ([]EntryJSON, error) {
+// scenariosFromDocument returns the library's scenarios that come from the named source document,
+// such as a paper or a lecture. The error lists the documents that exist.
+func scenariosFromDocument(entries []EntryJSON, name string) ([]EntryJSON, error) {
 	var found []EntryJSON
 	var known []string
 	for _, e := range entries {
@@ -131,16 +131,17 @@ func catalogue() ([]EntryJSON, error) {
 	entries := make([]EntryJSON, len(cards))
 	for i, c := range cards {
 		entries[i] = EntryJSON{ID: c.ID, Title: c.Title, About: c.About, Document: c.Document,
-			Place: c.Place, Protocol: c.Protocol, Checks: some(c.Checks), Breaks: some(c.Breaks),
-			Outcome: string(c.Outcome), Control: c.Control, Previous: some(c.Previous),
-			Next: some(c.Next), Cites: c.Cites, Link: link.Link{Text: c.Canonical}.String(),
+			Place: c.Place, Protocol: c.Protocol, Checks: emptyIfNil(c.Checks),
+			Breaks:  emptyIfNil(c.Breaks),
+			Outcome: string(c.Outcome), Control: c.Control, Previous: emptyIfNil(c.Previous),
+			Next: emptyIfNil(c.Next), Cites: c.Cites, Link: link.Link{Text: c.Canonical}.String(),
 			Text: c.Text, Topic: c.Topic, Rank: c.Rank, Source: c.Source}
 	}
 	return entries, nil
 }
 
-// some returns list, or an empty list if it is nil, which JSON would encode as null.
-func some(list []string) []string {
+// emptyIfNil returns list, or an empty list if it is nil, which JSON would encode as null.
+func emptyIfNil(list []string) []string {
 	if list == nil {
 		return []string{}
 	}

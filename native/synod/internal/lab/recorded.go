@@ -61,9 +61,9 @@ func (s *source) traceLink() (string, error) {
 	return links.Target{Link: link.Link{Text: string(lines)}, Events: true}.String(), nil
 }
 
-// recorded implements `synod run` for a trace, which can be printed or drawn, but not run or
+// showTrace implements `synod run` for a trace, which can be printed or drawn, but not run or
 // checked.
-func (f *runFlags) recorded(w io.Writer, s *source) error {
+func (f *runFlags) showTrace(w io.Writer, s *source) error {
 	if f.json || f.protocol != "" || f.caseName != "" {
 		return cli.BadInputf("%s is a trace: --json, --protocol and --case need a scenario", s.name)
 	}

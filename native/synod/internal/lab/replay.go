@@ -13,8 +13,8 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// replayBytes limits the memory of the replica that is created for a replay.
-const replayBytes = 1 << 30
+// maxReplayBytes limits the memory of the replica that is created for a replay.
+const maxReplayBytes = 1 << 30
 
 // ReplayCommand returns `synod replay`.
 func ReplayCommand() *cobra.Command {
@@ -98,7 +98,7 @@ func recordedBy(f paxos.Foreign) string {
 // PlayBack reads a node's recorded inputs from r in chunks, and feeds them to a new replica.
 func PlayBack(r io.Reader) (*paxos.Player, error) {
 	const piece = 1 << 20
-	p := paxos.NewPlayer(replayBytes)
+	p := paxos.NewPlayer(maxReplayBytes)
 	p.Program = version.Get().Build()
 	var b []byte
 	for at := 0; ; {

@@ -37,7 +37,7 @@ func report(w io.Writer, name string, v *scenario.Verdict, other bool) {
 		verdict = "FAILED"
 	}
 	first := &v.First
-	end := virtual(first.Virtual)
+	end := formatVirtualTime(first.Virtual)
 	if first.NotQuiet {
 		end += ", not quiet"
 	}
@@ -45,7 +45,7 @@ func report(w io.Writer, name string, v *scenario.Verdict, other bool) {
 		first.Protocol, first.Seed, first.Events, end, first.TraceHash)
 }
 
-func virtual(at scenario.Micros) string {
+func formatVirtualTime(at scenario.Micros) string {
 	return fmt.Sprintf("%d.%03d ms", at/1000, at%1000)
 }
 
@@ -72,15 +72,16 @@ func reportCase(w io.Writer, c *scenario.CaseVerdict, named bool) {
 	}
 	for _, m := range c.Measures {
 		fmt.Fprintf(w, "%s· %s: min %s, median %s, p99 %s, max %s, in %d runs\n", indent, m.Text,
-			figure(&m, m.Min), figure(&m, m.Median), figure(&m, m.P99), figure(&m, m.Max), m.Runs)
+			formatMeasurement(&m, m.Min), formatMeasurement(&m, m.Median),
+			formatMeasurement(&m, m.P99), formatMeasurement(&m, m.Max), m.Runs)
 	}
 	for i := range c.Controls {
 		reportControl(w, &c.Controls[i])
 	}
 }
 
-// figure formats a measured value as a count or as a duration.
-func figure(m *scenario.Measured, n int64) string {
+// formatMeasurement formats a measured value as a count or as a duration.
+func formatMeasurement(m *scenario.Measured, n int64) string {
 	if m.Times {
 		return scenario.Micros(n).String()
 	}

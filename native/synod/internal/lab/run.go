@@ -64,12 +64,12 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 	if err := cli.CheckURL("--public-url", f.publicURL); err != nil {
 		return cli.BadInput(err)
 	}
-	s, err := read(arg)
+	s, err := readSource(arg)
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	if s.events {
-		return f.recorded(w, &s)
+	if s.isTrace {
+		return f.showTrace(w, &s)
 	}
 	file, err := s.parse()
 	if err != nil {
@@ -77,7 +77,7 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 	}
 	choice := scenario.Choice{Case: f.caseName}
 	if f.caseName == "" && f.protocol == "" {
-		choice.First = s.compare
+		choice.First = s.warnIfHashDiffers
 	}
 	if f.protocol != "" {
 		if choice.Protocol, err = scenario.ParseProtocol(f.protocol, scenario.Known()); err != nil {
@@ -91,13 +91,13 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 		}
 	}
 	if f.svg || f.trace {
-		return f.first(w, file, &choice)
+		return f.runOnce(w, file, &choice)
 	}
 	v, err := scenario.RunFile(file, choice)
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	warn(v.Warnings[len(file.Warnings):])
+	printWarnings(v.Warnings[len(file.Warnings):])
 	v.Link = f.publicURL + link.Link{Text: scenario.Format(file)}.String()
 	if f.json {
 		fmt.Fprintln(w, string(v.AppendJSON(nil)))
@@ -110,9 +110,9 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 	return nil
 }
 
-// first runs the scenario once, or its chosen variant, and prints the run as a list of events or as
-// an SVG diagram.
-func (f *runFlags) first(w io.Writer, file *scenario.File, choice *scenario.Choice) error {
+// runOnce runs the scenario once, or its chosen variant, and prints the run as a list of events or
+// as an SVG diagram.
+func (f *runFlags) runOnce(w io.Writer, file *scenario.File, choice *scenario.Choice) error {
 	r, err := scenario.First(file, *choice)
 	if err != nil {
 		return cli.BadInput(err)

@@ -21,15 +21,16 @@ const maxSourceBytes, maxTraceBytes = 1 << 20, 256 << 20
 
 // source is the text of a scenario or trace, with a name for error messages.
 type source struct {
-	events bool // the text is a trace
-	name   string
-	text   string
-	saved  string // the raw contents of the file, before decoding
-	hash   string // the start of the expected trace hash, if a link included it
+	isTrace bool // the text is a trace
+	name    string
+	text    string
+	raw     string // the raw contents of the file, before decoding
+	hash    string // the start of the expected trace hash, if a link included it
 }
 
-// read loads a scenario or a trace. arg is a file, a link, a library ID, or `-` for standard input.
-func read(arg string) (source, error) {
+// readSource loads a scenario or a trace. arg is a file, a link, a library ID, or `-` for standard
+// input.
+func readSource(arg string) (source, error) {
 	if arg == "-" {
 		return readAll("-", os.Stdin)
 	}
@@ -40,22 +41,22 @@ func read(arg string) (source, error) {
 		return readAll(arg, file)
 	case links.Holds(arg) && !filepath.IsAbs(arg) || strings.Contains(arg, "://") ||
 		strings.Contains(arg, "#s="):
-		return linked(arg)
+		return sourceFromLink(arg)
 	case !errors.Is(err, os.ErrNotExist):
 		return source{}, err
 	}
 	if e, ok := library.Find(arg); ok {
 		return source{name: e.ID + ".synod", text: e.Text}, nil
 	}
-	if s, err := linked(arg); err == nil {
+	if s, err := sourceFromLink(arg); err == nil {
 		return s, nil
 	}
 	return source{}, fmt.Errorf("%q is not an existing file, a link, or an ID that "+
 		"`synod library` lists", arg)
 }
 
-// linked returns the scenario or trace that a link contains or refers to.
-func linked(text string) (source, error) {
+// sourceFromLink returns the scenario or trace that a link contains or refers to.
+func sourceFromLink(text string) (source, error) {
 	l, err := links.Read(text)
 	if errors.Is(err, links.ErrNoLink) {
 		err = link.ErrNoScenario // ErrNoLink's message would mention unrelated URL paths
@@ -63,7 +64,7 @@ func linked(text string) (source, error) {
 	if err != nil {
 		return source{}, fmt.Errorf("the link cannot be read: %w", err)
 	}
-	s := source{name: "link", text: l.Text, events: l.Events}
+	s := source{name: "link", text: l.Text, isTrace: l.Events}
 	if l.ID != "" {
 		s.name = l.ID + ".synod"
 	}
@@ -81,7 +82,7 @@ func readAll(name string, r io.Reader) (source, error) {
 		if len(b)+len(rest) > maxTraceBytes {
 			err = errors.New("the trace is longer than 256 MiB")
 		}
-		return source{name: name, text: fromUTF16(append(b, rest...)), events: true}, err
+		return source{name: name, text: fromUTF16(append(b, rest...)), isTrace: true}, err
 	}
 	if err == nil && len(b) > maxSourceBytes {
 		err = errors.New("the input is longer than 1 MiB; a scenario has at most 64 KiB")
@@ -95,14 +96,14 @@ func readAll(name string, r io.Reader) (source, error) {
 		place.File = name
 	}
 	if err == nil && links.Holds(text) {
-		return linked(text)
+		return sourceFromLink(text)
 	}
-	return source{name: name, text: text, saved: string(b)}, err
+	return source{name: name, text: text, raw: string(b)}, err
 }
 
 // parse reads and parses a scenario, using the vocabulary of all known protocols.
 func parse(arg string) (*scenario.File, error) {
-	s, err := read(arg)
+	s, err := readSource(arg)
 	if err != nil {
 		return nil, cli.BadInput(err)
 	}
@@ -110,7 +111,7 @@ func parse(arg string) (*scenario.File, error) {
 }
 
 func (s *source) parse() (*scenario.File, error) {
-	if s.events {
+	if s.isTrace {
 		return nil, cli.BadInputf("%s is a trace, not a scenario; draw it with `synod run --svg`",
 			s.name)
 	}
@@ -118,12 +119,12 @@ func (s *source) parse() (*scenario.File, error) {
 	if err != nil {
 		return nil, cli.BadInput(err)
 	}
-	warn(f.Warnings)
+	printWarnings(f.Warnings)
 	return f, nil
 }
 
-// compare warns if the run's trace hash differs from the hash in the link.
-func (s *source) compare(r *scenario.Run) {
+// warnIfHashDiffers warns if the run's trace hash differs from the hash in the link.
+func (s *source) warnIfHashDiffers(r *scenario.Run) {
 	if s.hash != "" && !r.IsOf(s.hash) {
 		fmt.Fprintf(os.Stderr, "synod: warning: this run differs from the one in the link "+
 			"(trace %s, here %016x); the link is damaged, or was made by another version\n",
@@ -131,8 +132,8 @@ func (s *source) compare(r *scenario.Run) {
 	}
 }
 
-// warn prints a scenario's warnings to standard error.
-func warn(warnings scenario.Errors) {
+// printWarnings prints a scenario's warnings to standard error.
+func printWarnings(warnings scenario.Errors) {
 	for _, w := range warnings {
 		fmt.Fprintln(os.Stderr, "synod: warning: "+w.Error())
 	}

@@ -23,7 +23,7 @@ func FmtCommand() *cobra.Command {
 		Short: "Print a scenario in canonical form",
 		Args:  cli.OneArg("a file, a link, a library ID, or -"),
 		RunE: func(c *cobra.Command, args []string) error {
-			s, err := read(args[0])
+			s, err := readSource(args[0])
 			if err != nil {
 				return cli.BadInput(err)
 			}
@@ -31,7 +31,7 @@ func FmtCommand() *cobra.Command {
 			if err != nil {
 				return cli.BadInput(err)
 			}
-			warn(f.Warnings)
+			printWarnings(f.Warnings)
 			text := scenario.Format(f)
 			if !write {
 				fmt.Fprint(c.OutOrStdout(), text)
@@ -40,22 +40,22 @@ func FmtCommand() *cobra.Command {
 			if s.name != args[0] || s.name == "-" {
 				return cli.BadInputf("-w rewrites a file, but %q is not a file", args[0])
 			}
-			if text == s.saved {
+			if text == s.raw {
 				return nil
 			}
 			if err := f.Omitted(); err != nil {
 				return cli.BadInput(err)
 			}
-			return cli.BadInput(rewrite(s.name, text))
+			return cli.BadInput(replaceFile(s.name, text))
 		},
 	}
 	c.Flags().BoolVarP(&write, "write", "w", false, "rewrite the file instead of printing it")
 	return c
 }
 
-// rewrite atomically replaces the contents of a file. On failure, such as a full disk, the file is
-// unchanged.
-func rewrite(name, text string) (err error) {
+// replaceFile atomically replaces the contents of a file. On failure, such as a full disk, the file
+// is unchanged.
+func replaceFile(name, text string) (err error) {
 	if name, err = filepath.EvalSymlinks(name); err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ a checksum (c=…), so a damaged or truncated link is rejected instead of openin
 			if err != nil {
 				return err
 			}
-			if edgeURL != "" && len(edgeURL)+len(fragment) > maxEdgeAddress {
+			if edgeURL != "" && len(edgeURL)+len(fragment) > maxEdgeURLBytes {
 				return cli.BadInputf("the link has %d characters, but Cloudflare accepts only "+
 					"16 KB; leave out --edge-url", len(fragment))
 			}
@@ -117,17 +117,17 @@ a checksum (c=…), so a damaged or truncated link is rejected instead of openin
 	return c
 }
 
-// maxEdgeAddress is slightly below Cloudflare's URL limit of 16 KB, to allow for the rest of the
+// maxEdgeURLBytes is slightly below Cloudflare's URL limit of 16 KB, to allow for the rest of the
 // path.
-const maxEdgeAddress = 16_000
+const maxEdgeURLBytes = 16_000
 
 // linkOf returns the URL fragment of a link to a scenario or a trace.
 func linkOf(arg string) (string, error) {
-	s, err := read(arg)
+	s, err := readSource(arg)
 	if err != nil {
 		return "", cli.BadInput(err)
 	}
-	if s.events {
+	if s.isTrace {
 		return s.traceLink()
 	}
 	f, err := s.parse()
@@ -144,7 +144,7 @@ func ShowCommand() *cobra.Command {
 		Short: "Print the text of a scenario from a link, a file or the library",
 		Args:  cli.OneArg("a link, a file, a library ID, or -"),
 		RunE: func(c *cobra.Command, args []string) error {
-			s, err := read(args[0])
+			s, err := readSource(args[0])
 			if err != nil {
 				return cli.BadInput(err)
 			}

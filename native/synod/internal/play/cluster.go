@@ -33,7 +33,7 @@ const (
 type localCluster struct {
 	flags *playFlags
 	dir   string
-	log   *lines
+	log   *lineWriter
 	nodes []*localNode
 
 	ctx      context.Context // canceling it shuts down all processes
@@ -57,7 +57,7 @@ type localNode struct {
 type nodeAddresses struct{ client, peer, http string }
 
 func newLocalCluster(f *playFlags, dir string, log io.Writer) *localCluster {
-	c := &localCluster{flags: f, dir: dir, log: &lines{w: log}}
+	c := &localCluster{flags: f, dir: dir, log: &lineWriter{w: log}}
 	c.ctx, c.shutDown = context.WithCancel(context.Background())
 	for i := range f.nodes {
 		c.nodes = append(c.nodes, &localNode{number: i + 1})
@@ -164,7 +164,7 @@ func (c *localCluster) start(n *localNode) error {
 	}
 	cmd := exec.CommandContext(c.ctx, self, c.arguments(n)...)
 	cmd.Env = cli.WithoutSettings(os.Environ())
-	cmd.Stderr = &prefixed{lines: c.log, prefix: fmt.Sprintf("node %d: ", n.number)}
+	cmd.Stderr = &prefixWriter{lines: c.log, prefix: fmt.Sprintf("node %d: ", n.number)}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = shutdownTimeout
 	cmd.ExtraFiles = n.sockets
@@ -176,7 +176,8 @@ func (c *localCluster) start(n *localNode) error {
 	}
 	n.process, n.exited = cmd.Process, make(chan struct{})
 	if restart {
-		c.log.line(fmt.Sprintf("node %d has restarted as process %d", n.number, cmd.Process.Pid))
+		c.log.writeLine(fmt.Sprintf("node %d has restarted as process %d", n.number,
+			cmd.Process.Pid))
 	}
 	c.running.Go(func() { c.reap(n, cmd) })
 	return nil
@@ -189,7 +190,7 @@ func (c *localCluster) reap(n *localNode, cmd *exec.Cmd) {
 	defer c.mu.Unlock()
 	// A clean exit is not reported, because Ctrl-C in a terminal may reach the nodes first.
 	if err != nil && c.ctx.Err() == nil {
-		c.log.line(fmt.Sprintf("node %d has stopped: %v", n.number, err))
+		c.log.writeLine(fmt.Sprintf("node %d has stopped: %v", n.number, err))
 	}
 	n.process = nil
 	close(n.exited)
@@ -243,7 +244,7 @@ func (c *localCluster) arguments(n *localNode) []string {
 		"--cluster", "play", "--data-dir", nodeDir(c.dir, n.number),
 		"--peers", strings.Join(peers, ","), "--http-peers", strings.Join(pages, ","),
 		"--client-listen", n.client, "--peer-listen", n.peer, "--http-listen", n.http,
-		"--log-level", c.flags.level, "--segment-mib", playSegmentMiB}
+		"--log-level", c.flags.logLevel, "--segment-mib", playSegmentMiB}
 	if c.flags.record != "" {
 		args = append(args, "--record", filepath.Join(c.flags.record, "node"+number+".transcript"))
 	}
@@ -266,34 +267,34 @@ func healthy(ctx context.Context, address string) bool {
 	return answer.StatusCode == http.StatusOK
 }
 
-// lines lets several goroutines write whole lines.
-type lines struct {
+// lineWriter lets several goroutines write whole lines.
+type lineWriter struct {
 	mu sync.Mutex
 	w  io.Writer
 }
 
-func (l *lines) line(text string) {
+func (l *lineWriter) writeLine(text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	fmt.Fprintln(l.w, text)
 }
 
-// prefixed puts a prefix before each line that is written to it.
-type prefixed struct {
-	lines  *lines
-	prefix string
-	rest   []byte
+// prefixWriter puts a prefix before each line that is written to it.
+type prefixWriter struct {
+	lines       *lineWriter
+	prefix      string
+	partialLine []byte
 }
 
 // Write implements io.Writer. It holds back an incomplete line.
-func (p *prefixed) Write(b []byte) (int, error) {
-	p.rest = append(p.rest, b...)
+func (p *prefixWriter) Write(b []byte) (int, error) {
+	p.partialLine = append(p.partialLine, b...)
 	for {
-		n, line, err := bufio.ScanLines(p.rest, false)
+		n, line, err := bufio.ScanLines(p.partialLine, false)
 		if err != nil || n == 0 {
 			return len(b), nil
 		}
-		p.lines.line(p.prefix + string(line))
-		p.rest = p.rest[n:]
+		p.lines.writeLine(p.prefix + string(line))
+		p.partialLine = p.partialLine[n:]
 	}
 }

@@ -23,8 +23,8 @@ func playHandler(c *localCluster) http.Handler {
 		proxy := http.StripPrefix(prefix, proxyTo(n))
 		mux.Handle("GET "+prefix+"/trace", proxy)
 		mux.Handle("GET "+prefix+"/kv", proxy)
-		mux.Handle("POST "+prefix+"/stop", control(func() error { return c.kill(n) }))
-		mux.Handle("POST "+prefix+"/restart", control(func() error { return c.start(n) }))
+		mux.Handle("POST "+prefix+"/stop", controlHandler(func() error { return c.kill(n) }))
+		mux.Handle("POST "+prefix+"/restart", controlHandler(func() error { return c.start(n) }))
 	}
 	// Forward these paths to node 1, because programs expect a node's endpoints at the address that
 	// `synod play` prints.
@@ -75,9 +75,9 @@ func proxyTo(n *localNode) http.Handler {
 	}
 }
 
-// control returns a handler that runs action. It accepts requests only from the page of `synod
-// play`, and not from other sites.
-func control(action func() error) http.HandlerFunc {
+// controlHandler returns a handler that runs action. It accepts requests only from the page of
+// `synod play`, and not from other sites.
+func controlHandler(action func() error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		// A browser sets the Origin and Sec-Fetch-Site headers, and scripts cannot change them.
 		// Only old browsers omit Sec-Fetch-Site. A page on another port of this machine also counts

@@ -32,15 +32,15 @@ const (
 	portsPerNode = 100
 	// lastListener is the index of the last of a node's three consecutive ports.
 	lastListener = 2
-	// sizeFile is the name of the file that records how many nodes a data directory was created
-	// for.
-	sizeFile = "NODES"
+	// nodeCountFile is the name of the file that records how many nodes a data directory was
+	// created for.
+	nodeCountFile = "NODES"
 )
 
 // playFlags are the flags of `synod play`.
 type playFlags struct {
-	dir, record, level    string
-	length                time.Duration
+	dir, record, logLevel string
+	duration              time.Duration
 	values                bool
 	nodes, basePort       int
 	nodesGiven, portGiven bool
@@ -85,23 +85,23 @@ Ctrl-C stops all nodes. Their data is then deleted, unless you set --data-dir.`,
 		"`PORT` of the page; the ports of the nodes follow it. 0 picks free ports")
 	flags.StringVar(&f.dir, "data-dir", "",
 		"keep the data of the nodes in `DIR` instead of a temporary directory")
-	flags.DurationVar(&f.length, "for", 0,
+	flags.DurationVar(&f.duration, "for", 0,
 		"stop after this `DURATION`, such as 10m; 0 runs until you interrupt it")
 	flags.StringVar(&f.record, "record", "",
 		"record the inputs of each node in `DIR`, which must exist, for 'synod replay'")
 	flags.BoolVar(&f.values, "trace-values", true,
 		"show keys and values in the page and in traces; =false shows digests instead")
-	flags.StringVar(&f.level, "log-level", "error",
+	flags.StringVar(&f.logLevel, "log-level", "error",
 		"lowest `LEVEL` that the nodes log: debug, info, warn or error")
 	return c
 }
 
 // check validates the flags, and takes the number of nodes from an existing data directory.
 func (f *playFlags) check() error {
-	if f.length < 0 {
-		return fmt.Errorf("--for %v: the duration must not be negative", f.length)
+	if f.duration < 0 {
+		return fmt.Errorf("--for %v: the duration must not be negative", f.duration)
 	}
-	if _, err := cli.ParseLogLevel(f.level); err != nil {
+	if _, err := cli.ParseLogLevel(f.logLevel); err != nil {
 		return err
 	}
 	if f.nodes < 1 || f.nodes > maxPlayNodes {
@@ -110,7 +110,7 @@ func (f *playFlags) check() error {
 	if err := cli.CheckNewPath(f.dir); err != nil {
 		return err
 	}
-	switch stored, err := storedSize(f.dir); {
+	switch stored, err := readNodeCount(f.dir); {
 	case err != nil:
 		return err
 	case stored == 0:
@@ -128,12 +128,12 @@ func (f *playFlags) check() error {
 	return nil
 }
 
-// storedSize returns how many nodes a data directory was created for, or 0 if it is new.
-func storedSize(dir string) (int, error) {
+// readNodeCount returns how many nodes a data directory was created for, or 0 if it is new.
+func readNodeCount(dir string) (int, error) {
 	if dir == "" {
 		return 0, nil
 	}
-	name := filepath.Join(dir, sizeFile)
+	name := filepath.Join(dir, nodeCountFile)
 	text, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		// Releases 0.1 and 0.2 wrote no such file, and always ran three nodes.
@@ -155,15 +155,16 @@ func storedSize(dir string) (int, error) {
 	return size, nil
 }
 
-// storeSize creates the data directory and records its number of nodes, unless it already has one.
-func storeSize(dir string, size int) error {
-	if stored, err := storedSize(dir); stored != 0 || err != nil {
+// writeNodeCount creates the data directory and records its number of nodes, unless it already has
+// one.
+func writeNodeCount(dir string, size int) error {
+	if stored, err := readNodeCount(dir); stored != 0 || err != nil {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, sizeFile), fmt.Appendln(nil, size), 0o600)
+	return os.WriteFile(filepath.Join(dir, nodeCountFile), fmt.Appendln(nil, size), 0o600)
 }
 
 func nodeDir(dir string, number int) string {
@@ -210,7 +211,7 @@ func (f *playFlags) run(ctx context.Context, out, log io.Writer) (err error) {
 	if err := cluster.openPorts(); err != nil {
 		return err
 	}
-	if err := storeSize(dir, f.nodes); err != nil {
+	if err := writeNodeCount(dir, f.nodes); err != nil {
 		return err
 	}
 	if err := cluster.startAll(ctx); err != nil || ctx.Err() != nil {
@@ -223,8 +224,8 @@ func (f *playFlags) run(ctx context.Context, out, log io.Writer) (err error) {
 	go func() { served <- server.Serve(page) }()
 	fmt.Fprint(out, playGreeting(cluster, page.Addr()))
 	var timeUp <-chan time.Time
-	if f.length > 0 {
-		timeUp = time.After(f.length)
+	if f.duration > 0 {
+		timeUp = time.After(f.duration)
 	}
 	select {
 	case <-ctx.Done():

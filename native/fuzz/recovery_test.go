@@ -10,7 +10,7 @@ import (
 )
 
 func TestLateDecisionIsAFailure(t *testing.T) {
-	p := byHand(Step{At: 0, Text: "S1 leads"}, Step{At: 100, Text: "partition S1 | S2 | S3"},
+	p := manualPlan(Step{At: 0, Text: "S1 leads"}, Step{At: 100, Text: "partition S1 | S2 | S3"},
 		Step{At: 200, Text: "C1 sends put(a,1)"})
 	p.Recovers, p.Measured = true, true
 	o := NewRunner().Run(p, false)
@@ -23,7 +23,7 @@ func TestLateDecisionIsAFailure(t *testing.T) {
 	require.False(t, o.Soon)
 	holds(t, Shrink(p, o.Failure, Budget{Runs: 50}).Text)
 
-	p = byHand(Step{At: 0, Text: "S1 leads"}, Step{At: 200, Text: "C1 sends put(a,1)"})
+	p = manualPlan(Step{At: 0, Text: "S1 leads"}, Step{At: 200, Text: "C1 sends put(a,1)"})
 	p.Recovers, p.Measured = true, true
 	o = NewRunner().Run(p, false)
 	require.Nil(t, o.Failure)
@@ -38,13 +38,13 @@ func TestRecoveryDeadlineStartsOnlyWhenADecisionIsNeeded(t *testing.T) {
 		"C1 sends put(a,2) to S3":   false,
 	} {
 		t.Run(request, func(t *testing.T) {
-			p := byHand(Step{At: 0, Text: "S1 leads"}, Step{At: 100, Text: "C1 sends put(a,1)"},
+			p := manualPlan(Step{At: 0, Text: "S1 leads"}, Step{At: 100, Text: "C1 sends put(a,1)"},
 				Step{At: 500, Text: request})
 			p.Protocol += " reads=index witness=S3"
 			p.Recovers, p.Measured, p.Until = true, true, 700 // before the client retries
 			r := NewRunner()
 			require.Nil(t, r.Run(p, false).Failure)
-			require.Equal(t, starts, r.judge.recovery.state != faulty)
+			require.Equal(t, starts, r.checker.recovery.state != faultsActive)
 		})
 	}
 }
@@ -52,7 +52,7 @@ func TestRecoveryDeadlineStartsOnlyWhenADecisionIsNeeded(t *testing.T) {
 // The recovery deadline must allow for sending the undecided commands, and for the data that is
 // queued on the slowest link when the last fault ends.
 func TestRecoveryDeadlineAllowsForQueuedTraffic(t *testing.T) {
-	p := byHand(Step{At: 0, Text: "S1 leads"}, Step{At: 190, Text: "cut S2 S3 -> S1"},
+	p := manualPlan(Step{At: 0, Text: "S1 leads"}, Step{At: 190, Text: "cut S2 S3 -> S1"},
 		Step{At: 200, Text: "C1 sends put(a,1) of 16KiB"},
 		Step{At: 212, Text: "mend S2 S3 -> S1"}, Step{At: 212, Text: "C1 sends put(a,2)"})
 	p.World = append(p.World, Option{Line: "network bandwidth 1310kbit"})
@@ -62,27 +62,28 @@ func TestRecoveryDeadlineAllowsForQueuedTraffic(t *testing.T) {
 	require.Nil(t, o.Failure)
 	require.True(t, o.Measured)
 	// Sending the undecided entry takes 100 ms, and 88 ms of the accept are still queued.
-	require.InDelta(t, 48+100+88, int(r.judge.recovery.worldDelay/1000), 20)
+	require.InDelta(t, 48+100+88, int(r.checker.recovery.hardwareDelay/1000), 20)
 }
 
 func TestRecoveryDeadlineAllowsForASlowLeadersBacklog(t *testing.T) {
-	p := byHand(Step{At: 0, Text: "S1 leads"},
+	p := manualPlan(Step{At: 0, Text: "S1 leads"},
 		Step{At: 100, Text: "C1 sends" + strings.Repeat(" put(a,1)", 30)},
 		Step{At: 300, Text: "S2 leads"}, Step{At: 400, Text: "C1 sends put(a,2) to S2"})
 	p.Protocol += " window=8 apply=100ms slow=S2"
 	p.Recovers, p.Measured, p.Rest = true, true, 10_000
 	r := NewRunner()
 	require.Nil(t, r.Run(p, false).Failure)
-	require.Greater(t, r.judge.recovery.took, 1144*scenario.Millisecond, "the limit without it")
+	require.Greater(t, r.checker.recovery.elapsed, 1144*scenario.Millisecond,
+		"the limit without it")
 }
 
 func TestRequestThatDiesWithTheLeaderStartsNoDeadline(t *testing.T) {
-	p := byHand(Step{At: 0, Text: "S1 leads"}, Step{At: 300, Text: "crash S1"},
+	p := manualPlan(Step{At: 0, Text: "S1 leads"}, Step{At: 300, Text: "crash S1"},
 		Step{At: 300, Text: "C1 sends put(a,1) to S2"})
 	p.Recovers, p.Measured, p.Rest = true, true, 10_000
 	r := NewRunner()
 	require.True(t, r.Run(p, false).Measured)
-	require.Greater(t, r.judge.recovery.since, 400*scenario.Millisecond)
+	require.Greater(t, r.checker.recovery.startedAt, 400*scenario.Millisecond)
 }
 
 func TestReportIsSlowUnlessNineOfTenRunsRecoverQuickly(t *testing.T) {

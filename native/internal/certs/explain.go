@@ -20,9 +20,9 @@ func Why(err error) string {
 	var invalid x509.CertificateInvalidError
 	if errors.As(err, &invalid) && invalid.Reason == x509.Expired {
 		if begin := invalid.Cert.NotBefore; time.Now().Before(begin) {
-			return "its certificate is not valid before " + stamp(begin)
+			return "its certificate is not valid before " + formatTime(begin)
 		}
-		return "its certificate expired on " + stamp(invalid.Cert.NotAfter)
+		return "its certificate expired on " + formatTime(invalid.Cert.NotAfter)
 	}
 	var untrusted *tls.CertificateVerificationError
 	var authority x509.UnknownAuthorityError
@@ -38,4 +38,4 @@ func Why(err error) string {
 	return ""
 }
 
-func stamp(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" }
+func formatTime(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" }

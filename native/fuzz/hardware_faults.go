@@ -4,12 +4,12 @@ import "strconv"
 
 // This file contains the disk and clock faults.
 
-// crashKeeping crashes a server so that some of its unsynced writes survive on the disk.
-func (w *generator) crashKeeping(at Millis) {
+// crashKeepingWrites crashes a server so that some of its unsynced writes survive on the disk.
+func (w *generator) crashKeepingWrites(at Millis) {
 	n := w.victim()
 	w.try(at, "crash "+server(n)+pick(&w.random, " keeping all", " keeping 1 record",
 		" keeping 2 records", " losing 1 record"))
-	w.step(at+w.faultTime(), "restart "+server(n))
+	w.step(at+w.faultDuration(), "restart "+server(n))
 }
 
 // crashAtRecord crashes a server before it writes a record, during the write, or after the record
@@ -20,9 +20,9 @@ func (w *generator) crashAtRecord(at Millis) {
 		" after writing 1 record", " after writing "+strconv.Itoa(w.within(2, 9))+" records"))
 }
 
-// wipes erases a server's disk. The server restarts with a new identity, and cannot vote until it
+// addWipe erases a server's disk. The server restarts with a new identity, and cannot vote until it
 // has joined again (B-11).
-func (w *generator) wipes(at Millis) {
+func (w *generator) addWipe(at Millis) {
 	n := w.victim()
 	if !w.mayStayDown(n) {
 		w.crash(at, n)
@@ -30,10 +30,10 @@ func (w *generator) wipes(at Millis) {
 	}
 	w.mayBeDown[n] = true
 	w.step(at, "wipe "+server(n))
-	back := at + w.faultTime()
+	back := at + w.faultDuration()
 	w.step(back, "restart "+server(n))
 	if w.oneIn(2) {
-		w.try(back+w.faultTime(), "join "+server(n))
+		w.try(back+w.faultDuration(), "join "+server(n))
 	}
 }
 
@@ -46,11 +46,11 @@ func (w *generator) slowDisk(at Millis) {
 		takes = "never"
 	}
 	w.try(at, "disk "+server(n)+" sync "+takes)
-	w.try(at+w.faultTime(), "disk "+server(n)+" behaves")
+	w.try(at+w.faultDuration(), "disk "+server(n)+" behaves")
 }
 
-// damagesDisk corrupts records on a server's disk. The server must then refuse to restart (B-07).
-func (w *generator) damagesDisk(at Millis) {
+// addDiskDamage corrupts records on a server's disk. The server must then refuse to restart (B-07).
+func (w *generator) addDiskDamage(at Millis) {
 	n := w.victim()
 	if !w.mayStayDown(n) {
 		w.slowDisk(at)
@@ -62,8 +62,8 @@ func (w *generator) damagesDisk(at Millis) {
 	w.crash(at, n)
 }
 
-// changesClock makes the clock of a server run fast or slow for a while, or jump.
-func (w *generator) changesClock(at Millis) {
+// addClockFault makes the clock of a server run fast or slow for a while, or jump.
+func (w *generator) addClockFault(at Millis) {
 	n := w.victim()
 	if w.hasLease { // leases are safe only if clocks drift little, so change the rate only slightly
 		w.impaired[n] = true
@@ -79,5 +79,5 @@ func (w *generator) changesClock(at Millis) {
 	w.impaired[n] = true
 	w.try(at, "clock "+server(n)+" rate "+pick(&w.random, "10%", "50%", "90%", "110%", "200%",
 		"500%"))
-	w.try(at+w.faultTime(), "clock "+server(n)+" rate 100%")
+	w.try(at+w.faultDuration(), "clock "+server(n)+" rate 100%")
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// spent fills the log's last segment on a full disk, and returns the first record that does not
-// fit.
-func spent(t *testing.T, l *Log, fs *crashFS) (record []byte, records int) {
+// fillLastSegment fills the log's last segment on a full disk, and returns the first record that
+// does not fit.
+func fillLastSegment(t *testing.T, l *Log, fs *crashFS) (record []byte, records int) {
 	fs.fill(true)
 	record = []byte(long(1)[0])
 	for ; ; records++ {
@@ -27,7 +27,7 @@ func TestLogWaitsForFreeSpaceAndResumes(t *testing.T) {
 	fs, opt := newCrashFS(true), small("mem")
 	opt.FS = fs
 	l, _ := start(t, "mem", opt)
-	record, n := spent(t, l, fs)
+	record, n := fillLastSegment(t, l, fs)
 	require.Positive(t, n)
 	require.NoError(t, l.Status().Err, "a full disk is no reason to end")
 	_, err := l.NewReader().Read(1)
@@ -45,14 +45,14 @@ func TestLogWaitsForFreeSpaceAndResumes(t *testing.T) {
 	fs.fill(true)
 	fs.room = opt.SegmentBytes
 	put(t, l, string(record))
-	require.True(t, l.unnamed || l.disk.newest == 2)
+	require.True(t, l.manifestStale || l.manifest.newest == 2)
 	require.NoError(t, l.Close())
 	l, got = start(t, "mem", opt)
 	require.Len(t, got, n+1)
 
 	require.NoError(t, l.Release(l.segs[1].first), "DISK has room")
 	require.True(t, l.HasSpare())
-	_, _ = spent(t, l, fs)
+	_, _ = fillLastSegment(t, l, fs)
 	require.False(t, l.HasSpare())
 	fs.fill(false)
 	put(t, l, string(record))
@@ -62,7 +62,7 @@ func TestLogKeepsTheReservedSpaceFree(t *testing.T) {
 	fs, opt := newCrashFS(true), small("mem")
 	opt.FS = fs
 	l, _ := start(t, "mem", opt)
-	record, _ := spent(t, l, fs)
+	record, _ := fillLastSegment(t, l, fs)
 	fs.fill(true)
 	fs.room = 3 * opt.SegmentBytes
 	l.KeepFree(2*opt.SegmentBytes + 1)
@@ -113,7 +113,7 @@ func TestFreeSpaceIsUnknownIfStatfsIsImplausible(t *testing.T) {
 		{math.MaxUint64, math.MaxUint64, 1, 4096, true, -1},
 		{100, 50, math.MaxUint64, 4096, false, 50 * 4096}, // available is negative, as on FreeBSD
 	} {
-		got, err := freeOf(c.all, c.free, c.available, c.size, c.root)
+		got, err := blocksToFreeBytes(c.all, c.free, c.available, c.size, c.root)
 		if c.want < 0 {
 			require.Error(t, err, "%+v", c)
 			continue

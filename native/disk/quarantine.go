@@ -6,9 +6,9 @@ import (
 	"sync"
 )
 
-// asidePrefix begins the name of a damaged file that has been replaced. No release reads such a
-// file, but an operator may still be able to recover data from it.
-const asidePrefix = "damaged-"
+// quarantinePrefix begins the name of a damaged file that has been replaced. No release reads such
+// a file, but an operator may still be able to recover data from it.
+const quarantinePrefix = "damaged-"
 
 // damagedFiles lists the files in which damage was found, so that they are set aside instead of
 // being deleted. A nil pointer lists nothing.
@@ -17,8 +17,8 @@ type damagedFiles struct {
 	names map[string]bool
 }
 
-// note lists the file that err reports as damaged, if there is one, and returns err.
-func (d *damagedFiles) note(err error) error {
+// addFromError lists the file that err reports as damaged, if there is one, and returns err.
+func (d *damagedFiles) addFromError(err error) error {
 	if err == nil || d == nil {
 		return err
 	}
@@ -47,8 +47,8 @@ func (d *damagedFiles) forget() {
 	}
 }
 
-// setAside renames a file if it is damaged, and reports whether the file is gone as a result.
-func (d *damagedFiles) setAside(dir FS, name string) (gone bool, err error) {
+// quarantine renames a file if it is damaged, and reports whether the file is gone as a result.
+func (d *damagedFiles) quarantine(dir FS, name string) (gone bool, err error) {
 	if d == nil {
 		return false, nil
 	}
@@ -57,7 +57,7 @@ func (d *damagedFiles) setAside(dir FS, name string) (gone bool, err error) {
 	if !d.names[name] {
 		return false, nil
 	}
-	if err := dir.Rename(name, asidePrefix+name); err != nil && !Missing(err) {
+	if err := dir.Rename(name, quarantinePrefix+name); err != nil && !Missing(err) {
 		if Full(err) {
 			return false, nil // there is no space to keep the file
 		}
@@ -70,7 +70,7 @@ func (d *damagedFiles) setAside(dir FS, name string) (gone bool, err error) {
 // discard removes a file that is no longer needed, or sets it aside if it is damaged. The file may
 // be missing.
 func (d *damagedFiles) discard(dir FS, name string) error {
-	gone, err := d.setAside(dir, name)
+	gone, err := d.quarantine(dir, name)
 	if err == nil && !gone {
 		err = dir.Remove(name)
 	}
@@ -83,14 +83,14 @@ func (d *damagedFiles) discard(dir FS, name string) error {
 // NoteDamage tells a log that keeps a summary about a *CorruptError that the caller has found. The
 // file is then set aside instead of being deleted, and new snapshots are verified before they
 // replace anything. NoteDamage may wait for a rename.
-func (l *Log) NoteDamage(err error) { _ = l.damaged.note(err) }
+func (l *Log) NoteDamage(err error) { _ = l.damaged.addFromError(err) }
 
 // RemoveDamaged deletes the damaged files that were set aside after they had been replaced. Call it
 // when space is short.
 func (l *Log) RemoveDamaged() error {
 	names, err := l.fs.List()
 	for _, name := range names {
-		if strings.HasPrefix(name, asidePrefix) {
+		if strings.HasPrefix(name, quarantinePrefix) {
 			err = errors.Join(err, l.fs.Remove(name))
 		}
 	}

@@ -10,71 +10,71 @@ import (
 // observations counts the faults in a run, and the messages that each fault affected. It uses only
 // the trace, so a fault that was planned but did not happen is not counted.
 type observations struct {
-	log       *trace.Log
-	matrix    *Matrix
-	faults    Faults
-	rested    bool
-	notes     map[trace.Value]note // cache of noteFor; never iterated
-	nodes     [trace.MaxNodes]nodeState
-	links     []linkState    // by sender and receiver
-	messages  []messageState // by message ID
-	commands  []commandState // by value
-	lastReply [trace.MaxNodes]int64
-	sent      trace.Record // the most recent Send record
-	byChance  []chanceEvent
-	changes   []configuration // the membership changes that were chosen, oldest first
+	log            *trace.Log
+	matrix         *Matrix
+	faults         Faults
+	deadlinePassed bool
+	notes          map[trace.Value]noteKind // cache of classifyNote; never iterated
+	nodes          [trace.MaxNodes]nodeState
+	links          []linkState    // by sender and receiver
+	messages       []messageState // by message ID
+	commands       []commandState // by value
+	lastReply      [trace.MaxNodes]int64
+	lastSend       trace.Record // the most recent Send record
+	randomFaults   []randomFault
+	changes        []configuration // the membership changes that were chosen, oldest first
 }
 
 // nodeState is the state of a node, as observed in the trace.
 type nodeState struct {
-	crashes uint8 // crashes so far
-	role    Role
-	ballot  int64 // ballot of the last round that the node started
-	prefix  int64 // highest slot that the node knows to be chosen
-	down    bool  // if set, role holds the role before the crash
-	resumed int64 // time at which it resumed after a pause, plus 1
-	unsaved int   // writes that are not durable
+	crashes   uint8 // crashes so far
+	role      Role
+	ballot    int64 // ballot of the last round that the node started
+	prefix    int64 // highest slot that the node knows to be chosen
+	down      bool  // if set, role holds the role before the crash
+	resumedAt int64 // time at which it resumed after a pause, plus 1
+	unsynced  int   // writes that are not durable
 }
 
 // linkState is the observed state of the link from one node to another.
 type linkState struct {
-	cut  bool
-	last uint32 // ID of the newest message that has arrived
-	sent [32]uint32
+	cut         bool
+	lastArrived uint32 // ID of the newest message that has arrived
+	sent        [32]uint32
 }
 
 // messageState is the observed state of a message in flight.
 type messageState struct {
-	from, to uint8 // crash counts of the sender and the receiver when it was sent
-	copied   bool
-	held     bool
-	nth      uint32 // its position among the messages of its kind on its link
+	senderCrashes, receiverCrashes uint8 // the counts when it was sent
+	duplicated                     bool
+	held                           bool
+	nth                            uint32 // its position among the messages of its kind on its link
 }
 
 // commandState records when and by whom a command was issued, and whether it was answered.
 type commandState struct {
-	at              int64
-	by              trace.Node
-	asked, answered bool
+	issuedAt         int64
+	client           trace.Node
+	issued, answered bool
 }
 
-// chanceEvent identifies a message that the network randomly lost or duplicated, as the nth message
+// randomFault identifies a message that the network randomly lost or duplicated, as the nth message
 // of its kind on its link.
-type chanceEvent struct {
-	from, to trace.Node
-	kind     uint8
-	nth      uint32
-	copied   bool
+type randomFault struct {
+	from, to   trace.Node
+	kind       uint8
+	nth        uint32
+	duplicated bool
 }
 
-// A note classifies a free-text annotation in the trace, such as one that reports a cut link or a
-// wiped disk.
-type note uint8
+// A noteKind classifies a free-text annotation in the trace, such as one that reports a cut link or
+// a wiped disk.
+type noteKind uint8
 
 const (
-	noteOther note = iota
+	noteOther noteKind = iota
 	noteCuts
-	noteMends
+	noteRepairs
 	noteHolds
 	noteCorrupts
 	notePauses
@@ -82,7 +82,7 @@ const (
 	noteWiped
 	noteProposes
 	noteRound
-	noteRested
+	noteDeadline
 	noteKeeps
 	noteTears
 	noteSlows
@@ -90,33 +90,35 @@ const (
 	noteAlarms
 )
 
-var noteOf = map[string]note{trace.Cuts: noteCuts, trace.Mends: noteMends, trace.Holds: noteHolds,
+var notesByText = map[string]noteKind{trace.Cuts: noteCuts, trace.Mends: noteRepairs,
+	trace.Holds:    noteHolds,
 	trace.Corrupts: noteCorrupts, trace.Pauses: notePauses, trace.Resumes: noteResumes,
 	trace.Wiped: noteWiped, trace.Proposes: noteProposes, trace.Round: noteRound,
-	restText: noteRested, "torn record": noteTears, "disk stalls": noteSlows,
+	deadlineNote: noteDeadline, "torn record": noteTears, "disk stalls": noteSlows,
 	trace.Alarm: noteAlarms}
 
-// noteBefore classifies the trace annotations that end in a number, by the text before the number.
-var noteBefore = map[string]note{"disk sync ": noteSlows, "disk keeps ": noteKeeps,
+// notesByPrefix classifies the trace annotations that end in a number, by the text before the
+// number.
+var notesByPrefix = map[string]noteKind{"disk sync ": noteSlows, "disk keeps ": noteKeeps,
 	"clock ": noteDrifts}
 
-// noteFor classifies the text of a trace annotation.
-func noteFor(text string) note {
-	for before, n := range noteBefore {
+// classifyNote classifies the text of a trace annotation.
+func classifyNote(text string) noteKind {
+	for before, n := range notesByPrefix {
 		if strings.HasPrefix(text, before) {
 			return n
 		}
 	}
-	return noteOf[text]
+	return notesByText[text]
 }
 
 func (c *observations) begin(log *trace.Log, m *Matrix) {
 	links := slices.Grow(c.links[:0], len(log.Nodes)*len(log.Nodes))
 	links = links[:len(log.Nodes)*len(log.Nodes)]
 	clear(links)
-	*c = observations{log: log, matrix: m, notes: map[trace.Value]note{}, links: links,
+	*c = observations{log: log, matrix: m, notes: map[trace.Value]noteKind{}, links: links,
 		messages: append(c.messages[:0], messageState{}), commands: c.commands[:0],
-		byChance: c.byChance[:0]}
+		randomFaults: c.randomFaults[:0]}
 	if m != nil {
 		m.Kinds = log.Kinds[:len(log.Kinds)-1] // omit the last kind, the failure detector's ping
 	}
@@ -134,9 +136,9 @@ func (c *observations) observe(r *trace.Record) {
 	case trace.Duplicate:
 		c.onDuplicate(r)
 	case trace.Write:
-		c.nodes[r.Node].unsaved++
+		c.nodes[r.Node].unsynced++
 	case trace.Sync:
-		c.nodes[r.Node].unsaved = max(0, c.nodes[r.Node].unsaved-1)
+		c.nodes[r.Node].unsynced = max(0, c.nodes[r.Node].unsynced-1)
 	case trace.Crash:
 		c.onCrash(r.Node)
 	case trace.Restart:
@@ -168,31 +170,31 @@ func (c *observations) link(from, to trace.Node) *linkState {
 }
 
 func (c *observations) onSend(r *trace.Record) {
-	c.sent = *r
+	c.lastSend = *r
 	l := c.link(r.From, r.To)
 	l.sent[r.Type&31]++
-	c.messages = append(c.messages, messageState{from: c.nodes[r.From].crashes,
-		to: c.nodes[r.To].crashes, nth: l.sent[r.Type&31]})
+	c.messages = append(c.messages, messageState{senderCrashes: c.nodes[r.From].crashes,
+		receiverCrashes: c.nodes[r.To].crashes, nth: l.sent[r.Type&31]})
 }
 
 func (c *observations) onDeliver(r *trace.Record) {
 	n, m, l := &c.nodes[r.Node], c.message(r.Message), c.link(r.From, r.To)
 	met := Plain
 	switch {
-	case n.resumed == r.At+1:
+	case n.resumedAt == r.At+1:
 		met = Paused
-	case m.to != n.crashes:
+	case m.receiverCrashes != n.crashes:
 		met = Reborn
-	case m.from != c.nodes[r.From].crashes:
+	case m.senderCrashes != c.nodes[r.From].crashes:
 		met = Orphan
-	case m.copied && r.Message <= l.last:
+	case m.duplicated && r.Message <= l.lastArrived:
 		met = Copied
 	case m.held:
 		met = Held
-	case r.Message < l.last:
+	case r.Message < l.lastArrived:
 		met = Overtaken
 	}
-	l.last = max(l.last, r.Message)
+	l.lastArrived = max(l.lastArrived, r.Message)
 	if met == Overtaken || met == Copied {
 		c.faults[Reordered]++
 	}
@@ -218,23 +220,25 @@ func (c *observations) onLose(r *trace.Record) {
 	default:
 		c.faults[Lost]++
 		c.count(r, Gone)
-		c.noteChance(r, false)
+		c.recordRandomFault(r, false)
 	}
 }
 
 func (c *observations) onDuplicate(r *trace.Record) {
 	c.faults[Duplicated]++
-	c.message(r.Message).copied = true
-	c.noteChance(r, true)
+	c.message(r.Message).duplicated = true
+	c.recordRandomFault(r, true)
 }
 
-// noteChance records a random loss or duplication, so that shrinking can replace it with an
+// recordRandomFault records a random loss or duplication, so that shrinking can replace it with an
 // explicit step. A fault counts as random if it affects the message that was just sent, and no step
 // of the scenario caused it.
-func (c *observations) noteChance(r *trace.Record, copied bool) {
-	if r.Message == c.sent.Message && r.Line == c.sent.Line && r.Node == r.From && r.Type > 0 {
-		c.byChance = append(c.byChance, chanceEvent{from: r.From, to: r.To, kind: r.Type - 1,
-			nth: c.message(r.Message).nth, copied: copied})
+func (c *observations) recordRandomFault(r *trace.Record, copied bool) {
+	if r.Message == c.lastSend.Message && r.Line == c.lastSend.Line && r.Node == r.From &&
+		r.Type > 0 {
+		c.randomFaults = append(c.randomFaults,
+			randomFault{from: r.From, to: r.To, kind: r.Type - 1,
+				nth: c.message(r.Message).nth, duplicated: copied})
 	}
 }
 
@@ -254,7 +258,7 @@ func (c *observations) roleOf(n trace.Node) Role {
 func (c *observations) onCrash(node trace.Node) {
 	n := &c.nodes[node]
 	c.faults[Crashes]++
-	if n.unsaved > 0 {
+	if n.unsynced > 0 {
 		c.faults[Unsaved]++
 	}
 	*n = nodeState{crashes: n.crashes + 1, down: true, role: n.role}
@@ -267,8 +271,8 @@ func (c *observations) command(v trace.Value) *commandState {
 	return &c.commands[v]
 }
 
-// answered returns the number of commands that have been answered.
-func (c *observations) answered() (n int) {
+// answeredCount returns the number of commands that have been answered.
+func (c *observations) answeredCount() (n int) {
 	for i := range c.commands {
 		if c.commands[i].answered {
 			n++
@@ -282,14 +286,14 @@ func (c *observations) answered() (n int) {
 func (c *observations) onNote(r *trace.Record) {
 	what, known := c.notes[r.Note]
 	if !known {
-		what = noteFor(c.log.Names.Text(r.Note))
+		what = classifyNote(c.log.Names.Text(r.Note))
 		c.notes[r.Note] = what
 	}
 	switch what {
 	case noteCuts:
 		c.faults[Cuts]++
 		c.link(r.From, r.To).cut = true
-	case noteMends:
+	case noteRepairs:
 		c.link(r.From, r.To).cut = false
 	case noteHolds:
 		c.faults[Holds]++
@@ -299,17 +303,17 @@ func (c *observations) onNote(r *trace.Record) {
 	case notePauses:
 		c.faults[Pauses]++
 	case noteResumes:
-		c.nodes[r.Node].resumed = r.At + 1
+		c.nodes[r.Node].resumedAt = r.At + 1
 	case noteWiped:
 		c.faults[Wipes]++
 	case noteProposes:
 		x := c.command(r.Value)
-		x.at, x.by, x.asked = r.At, r.Node, true
+		x.issuedAt, x.client, x.issued = r.At, r.Node, true
 	case noteRound:
 		c.faults[Rounds]++
 		c.nodes[r.Node].role, c.nodes[r.Node].ballot = Candidate, r.Ballot
-	case noteRested:
-		c.rested = true
+	case noteDeadline:
+		c.deadlinePassed = true
 	case noteKeeps:
 		c.faults[Kept]++
 	case noteTears:

@@ -5,35 +5,36 @@ import (
 	"strconv"
 )
 
-// A style holds the adversary's parameters for one seed, and the faults that it currently applies.
-type style struct {
+// A strategy holds the adversary's parameters for one seed, and the faults that it currently
+// applies.
+type strategy struct {
 	random
-	tactics   repertoire
-	moves     repertoire // drawn from rivalMoves; nil if the seed uses networkTactics
-	traits    trait
-	largest   int  // size of the largest command, in bytes
-	shuffles  bool // messages of different kinds overtake each other
-	patience  int  // chance, in percent, that a server delays an input to batch it
-	turns     int  // how many tactics to apply
-	lease     bool
-	commands  int                        // number of commands sent so far
-	held      [MaxAdversaryNodes]nodeSet // by sender: the receivers whose messages are held
-	hides     bool                       // withhold messages that would depose a leader
-	muted     []string                   // kinds of messages that are held on all links
-	unaware   nodeSet                    // servers that see no ballot from secret on
-	secret    int64
-	drifted   nodeSet // servers whose clock may drift no further
-	stalled   nodeSet // disks that currently complete no writes
-	wiped     bool
-	inFlight  []flow // reusable buffer for the result of the flows method
-	oneDecree bool   // the nodes run single-decree Paxos instead of the replica
+	tactics      tacticPool
+	moves        tacticPool // drawn from rivalMoves; nil if the seed uses networkTactics
+	traits       trait
+	maxCommand   int  // size of the largest command, in bytes
+	reorders     bool // messages of different kinds overtake each other
+	batchPercent int  // chance, in percent, that a server delays an input to batch it
+	turns        int  // how many tactics to apply
+	lease        bool
+	commands     int                        // number of commands sent so far
+	held         [MaxAdversaryNodes]nodeSet // by sender: the receivers whose messages are held
+	hidesBallots bool                       // withhold messages that would depose a leader
+	mutedKinds   []string                   // kinds of messages that are held on all links
+	hiddenFrom   nodeSet                    // servers that see no ballot from hiddenBallot on
+	hiddenBallot int64
+	drifted      nodeSet // servers whose clock may drift no further
+	stalled      nodeSet // disks that currently complete no writes
+	wiped        bool
+	inFlight     []messageFlow // reusable buffer for the result of the flows method
+	singleDecree bool          // the nodes run single-decree Paxos instead of the replica
 }
 
 // drawCluster generates the cluster and the adversary's parameters for a seed. It keeps the window
 // (the limit on slots in flight) small, so that a few steps are enough to fill it or to make a
 // membership change take effect.
-func drawCluster(seed uint64, shape Shape) (*Plan, style) {
-	s := style{random: random{state: mix(seed)}}
+func drawCluster(seed uint64, shape Shape) (*Plan, strategy) {
+	s := strategy{random: random{state: mix(seed)}}
 	r := &s.random
 	p := &Plan{Seed: seed, ByHand: true, Protocol: Shipping, Clients: []int{1},
 		Servers: pick(r, 3, 3, 3, 4, 5, 5, 5, 7)}
@@ -45,63 +46,63 @@ func drawCluster(seed uint64, shape Shape) (*Plan, style) {
 	} else if shape.Servers != 0 {
 		p.Servers = shape.Servers
 	}
-	s.oneDecree = !witness && r.oneIn(24)
-	if s.largest = defaultLargest; s.oneDecree || r.oneIn(2) {
-		s.tactics = s.drawRepertoire(networkTactics)
+	s.singleDecree = !witness && r.oneIn(24)
+	if s.maxCommand = defaultMaxCommand; s.singleDecree || r.oneIn(2) {
+		s.tactics = s.drawTactics(networkTactics)
 	} else {
-		s.drawRivalry(p, witness)
+		s.drawQuorumParams(p, witness)
 	}
-	if r.oneIn(2) || s.uses(raceSnapshots|slowDisks) {
+	if r.oneIn(2) || s.hasTrait(raceSnapshots|slowDisks) {
 		p.World = append(p.World, Option{Line: "disk sync 1ms", Simpler: []string{""}})
 	}
-	if s.oneDecree {
+	if s.singleDecree {
 		p.Protocol = "paxos refuse=" + pick(r, "silent", "nack") + " learn=" +
 			pick(r, "leader", "acceptors", "all")
 	} else {
 		s.drawOptions(p, witness)
 	}
-	if s.uses(changeMembers) {
+	if s.hasTrait(changeMembers) {
 		p.Spares = min(MaxAdversaryNodes-p.Servers, r.within(1, 3))
 	}
 	return p, s
 }
 
-// drawRivalry draws the parameters of a seed that uses quorumTactics.
-func (s *style) drawRivalry(p *Plan, witness bool) {
+// drawQuorumParams draws the parameters of a seed that uses quorumTactics.
+func (s *strategy) drawQuorumParams(p *Plan, witness bool) {
 	r := &s.random
-	s.tactics, s.moves = s.drawRepertoire(quorumTactics), s.drawRepertoire(rivalMoves)
+	s.tactics, s.moves = s.drawTactics(quorumTactics), s.drawTactics(rivalMoves)
 	if witness {
-		s.tactics = append(s.tactics, s.drawRepertoire(witnessTactics)...)
+		s.tactics = append(s.tactics, s.drawTactics(witnessTactics)...)
 	}
-	s.turns, s.shuffles = pick(r, 1, 2, 3, 6), r.oneIn(2)
+	s.turns, s.reorders = pick(r, 1, 2, 3, 6), r.oneIn(2)
 	if r.oneIn(4) {
-		s.traits |= leases
+		s.traits |= withLeases
 	}
-	if s.uses(slowLinks) {
+	if s.hasTrait(slowLinks) {
 		p.World = append(p.World, Option{Simpler: []string{""},
 			Line: "network bandwidth " + pick(r, "200kbit", "800kbit")})
 	}
-	if s.uses(slowLinks) || r.oneIn(3) {
+	if s.hasTrait(slowLinks) || r.oneIn(3) {
 		// With commands of this size, a window no longer fits in one message.
-		s.largest *= 4
-		p.Steps = []Step{{Text: "C1 sends get(k)" + ofSize(s.largest), Try: true}}
+		s.maxCommand *= 4
+		p.Steps = []Step{{Text: "C1 sends get(k)" + sizeClause(s.maxCommand), Try: true}}
 	}
 }
 
-// keepsAll is a value of the keep option, in bytes, at which a witness never forgets a vote.
-const keepsAll = "1000000000"
+// keepAllBytes is a value of the keep option, in bytes, at which a witness never forgets a vote.
+const keepAllBytes = "1000000000"
 
-func (s *style) drawOptions(p *Plan, witness bool) {
+func (s *strategy) drawOptions(p *Plan, witness bool) {
 	r := &s.random
 	option := func(name string, value int) { p.Protocol += " " + name + "=" + strconv.Itoa(value) }
 	switch {
-	case s.uses(fillWindows):
+	case s.hasTrait(fillWindows):
 		option("window", 16) // so that the byte limit is reached before the slot limit
 		option("capacity", pick(r, 2, 4, 5, 6))
-	case s.uses(wideWindow):
+	case s.hasTrait(wideWindow):
 		option("window", pick(r, 8, 16))
 		option("capacity", 16)
-	case s.uses(slowLinks | singleEntries):
+	case s.hasTrait(slowLinks | singleEntries):
 		option("window", pick(r, 2, 4, 8))
 		option("capacity", r.within(3, 6))
 	case s.moves != nil:
@@ -111,22 +112,22 @@ func (s *style) drawOptions(p *Plan, witness bool) {
 		option("window", pick(r, 1, 1, 1, 2, 2, 4, 8))
 		option("capacity", pick(r, 2, 4, 16))
 	}
-	if s.uses(singleEntries) {
+	if s.hasTrait(singleEntries) {
 		option("entries", 1)
 	} else if r.oneIn(2) {
 		option("entries", r.within(1, 4))
 	}
-	if r.oneIn(2) || s.uses(raceSnapshots) {
+	if r.oneIn(2) || s.hasTrait(raceSnapshots) {
 		option("snapshot", pick(r, 1, 1, 2, 5))
 	}
 	p.Protocol += " reads=index"
-	if s.lease = r.oneIn(10) || s.uses(leases); s.lease {
+	if s.lease = r.oneIn(10) || s.hasTrait(withLeases); s.lease {
 		p.Protocol += " lease=" + adversaryLease.String()
 	}
-	if s.patience = pick(r, 0, 30, 80); s.uses(batches) {
-		s.patience = max(s.patience, 30)
+	if s.batchPercent = pick(r, 0, 30, 80); s.hasTrait(batchedInputs) {
+		s.batchPercent = max(s.batchPercent, 30)
 	}
-	if s.patience > 0 {
+	if s.batchPercent > 0 {
 		p.Protocol += " batch=1ms"
 	}
 	if r.oneIn(8) {
@@ -134,14 +135,14 @@ func (s *style) drawOptions(p *Plan, witness bool) {
 	}
 	switch {
 	case witness:
-		p.Protocol += " witness=S3 keep=" + pick(r, "1", "500", keepsAll, keepsAll)
+		p.Protocol += " witness=S3 keep=" + pick(r, "1", "500", keepAllBytes, keepAllBytes)
 	case r.oneIn(5):
 		option("accept-quorum", r.within(1, p.Servers))
 	}
 	if r.oneIn(2) {
 		option("rules", 1)
 	}
-	if r.oneIn(3) || s.uses(pairs) {
+	if r.oneIn(3) || s.hasTrait(withPairs) {
 		p.Protocol += pairsOption(r, p.Servers)
 	}
 }
@@ -170,7 +171,7 @@ var setNames = func() (all [1 << MaxAdversaryNodes]string) {
 				numbers = append(numbers, n+1)
 			}
 		}
-		all[s] = names("S", numbers)
+		all[s] = nodeNames("S", numbers)
 	}
 	return all
 }()

@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// recoveryTime measures how long a cluster takes to decide a command after its last fault has
+// recoveryTimer measures how long a cluster takes to decide a command after its last fault has
 // ended.
 //
 // The allowed time depends on R, the delay that the simulated hardware causes. R includes 4 disk
@@ -20,16 +20,16 @@ import (
 // receive those commands in promises and resend them in accepts. Finally, R includes the backlog of
 // a slow state machine, because a leader may propose only a limited number of slots beyond the last
 // one that it has executed.
-type recoveryTime struct {
-	run        *scenario.Run
-	state      measuring
-	since      scenario.Micros // when recovery began; see needsDecision
-	took       scenario.Micros // time from since to the first decision
-	worldDelay scenario.Micros // the hardware delay R, sampled at time since
-	slot       int64           // the highest decided slot
-	undecided  [trace.MaxNodes][]vote
-	limit      limits
-	slow       slowMachine
+type recoveryTimer struct {
+	run           *scenario.Run
+	state         recoveryPhase
+	startedAt     scenario.Micros // when recovery began; see needsDecision
+	elapsed       scenario.Micros // time from startedAt to the first decision
+	hardwareDelay scenario.Micros // the hardware delay R, sampled at time startedAt
+	slot          int64           // the highest decided slot
+	undecided     [trace.MaxNodes][]vote
+	timing        timingParams
+	slow          slowMachine
 
 	command        trace.Value     // the request with which recovery began
 	unnoticedUntil scenario.Micros // followers may not know of the last crash until then
@@ -52,20 +52,20 @@ func (s *slowMachine) backlog(now scenario.Micros, slot int64) scenario.Micros {
 	return max(s.busyUntil-now, 0) + scenario.Micros(slot-s.slot)*s.perSlot
 }
 
-type measuring uint8
+type recoveryPhase uint8
 
 const (
-	notMeasured measuring = iota
-	faulty                // faults are still happening
-	recovering            // the faults have ended, and nothing has been decided since
+	notMeasured  recoveryPhase = iota
+	faultsActive               // faults are still happening
+	recovering                 // the faults have ended, and nothing has been decided since
 	decided
 )
 
-// limits holds the timing parameters of a run.
-type limits struct {
-	timeout scenario.Micros // the minimum election timeout
-	fixed   scenario.Micros // the time for 4 disk writes and 4 network delays
-	bits    int64           // bandwidth of the slowest link, in bit/s; 0 means unlimited
+// timingParams holds the timing parameters of a run.
+type timingParams struct {
+	timeout       scenario.Micros // the minimum election timeout
+	fixedDelay    scenario.Micros // the time for 4 disk writes and 4 network delays
+	bitsPerSecond int64           // bandwidth of the slowest link, in bit/s; 0 means unlimited
 }
 
 // vote is a slot that a server has accepted and does not know to be chosen.
@@ -75,28 +75,28 @@ type vote struct {
 }
 
 // These are the deadlines for a decision after the last fault, as multiples of the election timeout
-// and of the hardware delay R (see recoveryTime). Nine out of ten runs must meet the "soon"
+// and of the hardware delay R (see recoveryTimer). Nine out of ten runs must meet the "soon"
 // deadline, and every run must meet the "most" deadline.
 const (
-	soonTimeouts, soonDelays = 3, 1
-	mostTimeouts, mostDelays = 10, 3
+	typicalTimeouts, typicalDelays = 3, 1
+	maxTimeouts, maxDelays         = 10, 3
 )
 
 // These are the trace's message types for client requests, and for those that a server forwards.
-const requests, forwards = 1, 11
+const requestKind, forwardKind = 1, 11
 
-func (m *recoveryTime) begin(run *scenario.Run, p *Plan) {
-	*m = recoveryTime{run: run}
+func (m *recoveryTimer) begin(run *scenario.Run, p *Plan) {
+	*m = recoveryTimer{run: run}
 	if p.Recovers && p.Measured {
-		m.state, m.since = faulty, scenario.Micros(p.healed())*scenario.Millisecond
-		m.limit, m.chosen = limitsOf(&run.Scenario.Header), map[trace.Value]bool{}
+		m.state, m.startedAt = faultsActive, scenario.Micros(p.healedAt())*scenario.Millisecond
+		m.timing, m.chosen = timingOf(&run.Scenario.Header), map[trace.Value]bool{}
 		m.witness, m.readsByIndex = p.option("witness"), p.option("reads") == "index"
 		ms, _ := strconv.Atoi(strings.TrimSuffix(p.option("apply"), "ms"))
 		m.slow.name, m.slow.perSlot = p.option("slow"), scenario.Micros(ms)*scenario.Millisecond
 	}
 }
 
-func limitsOf(h *scenario.Header) limits {
+func timingOf(h *scenario.Header) timingParams {
 	delay, bits := h.Network.Delay.Hi, int64(h.Network.Bandwidth)
 	for i := range h.Links {
 		l := &h.Links[i]
@@ -107,21 +107,22 @@ func limitsOf(h *scenario.Header) limits {
 			bits = b
 		}
 	}
-	return limits{timeout: h.Timeout.Lo, fixed: 4*h.DiskSync + 4*delay, bits: bits}
+	return timingParams{timeout: h.Timeout.Lo, fixedDelay: 4*h.DiskSync + 4*delay,
+		bitsPerSecond: bits}
 }
 
-// steps returns how many steps to simulate before the next check. With limited bandwidth it returns
-// fewer while faults are happening. The recovery deadline depends on the link queues at the moment
-// when recovery begins, and those change quickly.
-func (m *recoveryTime) steps() int {
-	if m.state == faulty && m.limit.bits > 0 {
-		return stepsAtOnce / 64
+// stepsUntilCheck returns how many steps to simulate before the next check. With limited bandwidth
+// it returns fewer while faults are happening. The recovery deadline depends on the link queues at
+// the moment when recovery begins, and those change quickly.
+func (m *recoveryTimer) stepsUntilCheck() int {
+	if m.state == faultsActive && m.timing.bitsPerSecond > 0 {
+		return stepsPerCheck / 64
 	}
-	return stepsAtOnce
+	return stepsPerCheck
 }
 
 // observe processes one trace record.
-func (m *recoveryTime) observe(r *trace.Record) {
+func (m *recoveryTimer) observe(r *trace.Record) {
 	if m.state == notMeasured || m.state == decided {
 		return
 	}
@@ -133,7 +134,7 @@ func (m *recoveryTime) observe(r *trace.Record) {
 		m.undecided[r.Node] = slices.DeleteFunc(m.undecided[r.Node],
 			func(v vote) bool { return v.slot <= r.Slot })
 		if r.Slot > m.slot && m.state == recovering {
-			m.state, m.took = decided, at-m.since
+			m.state, m.elapsed = decided, at-m.startedAt
 		}
 		m.slot, m.chosen[r.Value] = max(m.slot, r.Slot), true
 		if s := &m.slow; r.Slot > s.slot && m.run.Log.Nodes[r.Node] == s.name {
@@ -141,19 +142,20 @@ func (m *recoveryTime) observe(r *trace.Record) {
 		}
 	// A crash that waits for a certain message or disk write may happen later than planned.
 	case trace.Crash:
-		m.state, m.since = faulty, max(m.since, at)
-		m.unnoticedUntil = at + m.limit.timeout
+		m.state, m.startedAt = faultsActive, max(m.startedAt, at)
+		m.unnoticedUntil = at + m.timing.timeout
 	// A follower forwards commands to a crashed leader until it notices the crash. The cluster then
 	// has nothing to decide until the client tries again.
 	case trace.Lose:
-		if r.Type == forwards && r.Value == m.command && at < m.unnoticedUntil {
-			m.state = faulty
+		if r.Type == forwardKind && r.Value == m.command && at < m.unnoticedUntil {
+			m.state = faultsActive
 		}
 	case trace.Deliver:
-		if m.state == faulty && at >= m.since && r.Type == requests && m.needsDecision(r) {
-			m.state, m.since, m.worldDelay = recovering, at, m.currentWorldDelay()
+		if m.state == faultsActive && at >= m.startedAt && r.Type == requestKind &&
+			m.needsDecision(r) {
+			m.state, m.startedAt, m.hardwareDelay = recovering, at, m.currentHardwareDelay()
 			m.command = r.Value
-			m.worldDelay += m.slow.backlog(at, m.slot)
+			m.hardwareDelay += m.slow.backlog(at, m.slot)
 		}
 	}
 }
@@ -161,15 +163,15 @@ func (m *recoveryTime) observe(r *trace.Record) {
 // needsDecision reports whether a delivered request gives the cluster something to decide. The
 // deadline must not start with any other request, because a client may take several election
 // timeouts to send the next one.
-func (m *recoveryTime) needsDecision(r *trace.Record) bool {
+func (m *recoveryTimer) needsDecision(r *trace.Record) bool {
 	log := m.run.Log
 	isRead := m.readsByIndex && strings.Contains(log.Names.Text(r.Value), "get(")
 	return !isRead && !m.chosen[r.Value] && log.Nodes[r.Node] != m.witness
 }
 
 // onAccept records a server's vote, replacing its earlier vote in the same slot.
-func (m *recoveryTime) onAccept(r *trace.Record) {
-	if m.limit.bits == 0 {
+func (m *recoveryTimer) onAccept(r *trace.Record) {
+	if m.timing.bitsPerSecond == 0 {
 		return
 	}
 	v, open := vote{r.Slot, m.run.World.Size(r.Value)}, m.undecided[r.Node]
@@ -180,10 +182,11 @@ func (m *recoveryTime) onAccept(r *trace.Record) {
 	}
 }
 
-// currentWorldDelay returns the delay that the disks and the network currently add to a recovery.
-func (m *recoveryTime) currentWorldDelay() scenario.Micros {
-	if m.limit.bits == 0 {
-		return m.limit.fixed
+// currentHardwareDelay returns the delay that the disks and the network currently add to a
+// recovery.
+func (m *recoveryTimer) currentHardwareDelay() scenario.Micros {
+	if m.timing.bitsPerSecond == 0 {
+		return m.timing.fixedDelay
 	}
 	accepted, queued := 0, 0
 	for n := range m.run.Log.Nodes {
@@ -196,36 +199,38 @@ func (m *recoveryTime) currentWorldDelay() scenario.Micros {
 			queued = max(queued, m.run.World.Queued(sim.Node(n), sim.Node(to)))
 		}
 	}
-	return m.limit.fixed + scenario.Micros(int64(accepted+queued)*8_000_000/m.limit.bits)
+	return m.timing.fixedDelay +
+		scenario.Micros(int64(accepted+queued)*8_000_000/m.timing.bitsPerSecond)
 }
 
-// within returns a time limit: the given number of election timeouts, plus the simulated hardware's
-// delay multiplied by paces.
-func (m *recoveryTime) within(timeouts, paces int) scenario.Micros {
-	return scenario.Micros(timeouts)*m.limit.timeout + scenario.Micros(paces)*m.worldDelay
+// timeLimit returns a time limit: the given number of election timeouts, plus the simulated
+// hardware's delay multiplied by paces.
+func (m *recoveryTimer) timeLimit(timeouts, paces int) scenario.Micros {
+	return scenario.Micros(timeouts)*m.timing.timeout + scenario.Micros(paces)*m.hardwareDelay
 }
 
-// soon reports whether the decision met the deadline that applies to nine out of ten runs.
-func (m *recoveryTime) soon() bool {
-	return m.state == decided && m.took <= m.within(soonTimeouts, soonDelays)
+// metTypicalDeadline reports whether the decision met the deadline that applies to nine out of ten
+// runs.
+func (m *recoveryTimer) metTypicalDeadline() bool {
+	return m.state == decided && m.elapsed <= m.timeLimit(typicalTimeouts, typicalDelays)
 }
 
-// late reports whether the cluster has missed the deadline that applies to every run. waits says
-// whether a client is waiting for an answer; if none is, no decision is required.
-func (m *recoveryTime) late(waits bool) bool {
-	switch most := m.within(mostTimeouts, mostDelays); m.state {
+// missedDeadline reports whether the cluster has missed the deadline that applies to every run.
+// waits says whether a client is waiting for an answer; if none is, no decision is required.
+func (m *recoveryTimer) missedDeadline(waits bool) bool {
+	switch most := m.timeLimit(maxTimeouts, maxDelays); m.state {
 	case recovering:
-		return waits && scenario.Micros(m.run.World.Now)-m.since > most
+		return waits && scenario.Micros(m.run.World.Now)-m.startedAt > most
 	case decided:
-		return m.took > most
+		return m.elapsed > most
 	}
 	return false
 }
 
-// complaint describes a missed deadline.
-func (m *recoveryTime) complaint() string {
+// describeMiss describes a missed deadline.
+func (m *recoveryTimer) describeMiss() string {
 	return fmt.Sprintf("nothing was decided for %d ms after the last fault ended at %d ms; "+
 		"expected a decision within %d election timeouts + %d R, where R is %d ms",
-		m.within(mostTimeouts, mostDelays)/scenario.Millisecond, m.since/scenario.Millisecond,
-		mostTimeouts, mostDelays, m.worldDelay/scenario.Millisecond)
+		m.timeLimit(maxTimeouts, maxDelays)/scenario.Millisecond, m.startedAt/scenario.Millisecond,
+		maxTimeouts, maxDelays, m.hardwareDelay/scenario.Millisecond)
 }

@@ -13,51 +13,51 @@ import (
 	"github.com/synodlab/synod/native/internal/conform"
 )
 
-// judge checks one run while it executes, in addition to the checks that are part of every
+// runChecker checks one run while it executes, in addition to the checks that are part of every
 // scenario.
-type judge struct {
-	run      *scenario.Run
-	plan     *Plan
-	judged   int // number of trace records checked so far
-	model    *conform.Monitor
-	answers  answers
-	recovery recoveryTime
+type runChecker struct {
+	run            *scenario.Run
+	plan           *Plan
+	checkedRecords int // number of trace records checked so far
+	model          *conform.Monitor
+	responses      responseChecker
+	recovery       recoveryTimer
 	observations
 }
 
-func (w *judge) begin(run *scenario.Run, p *Plan, m *Matrix) {
-	w.run, w.plan, w.judged = run, p, 0
-	w.answers.begin()
+func (w *runChecker) begin(run *scenario.Run, p *Plan, m *Matrix) {
+	w.run, w.plan, w.checkedRecords = run, p, 0
+	w.responses.begin()
 	w.observations.begin(run.Log, m)
 	w.recovery.begin(run, p)
 }
 
 // observe checks the trace records added since the last call, and returns the first failure.
-func (w *judge) observe() *Failure {
+func (w *runChecker) observe() *Failure {
 	log := w.run.Log
-	for ; w.judged < len(log.Records); w.judged++ {
-		r := &log.Records[w.judged]
+	for ; w.checkedRecords < len(log.Records); w.checkedRecords++ {
+		r := &log.Records[w.checkedRecords]
 		w.observations.observe(r)
 		w.recovery.observe(r)
 		switch r.Kind {
 		case trace.Violation:
 			f := w.failure(log.Names.Text(r.Note), log.Names.Text(r.Value))
 			f.Claim = "breaks " + f.Name
-			w.judged++
+			w.checkedRecords++
 			return f
 		case trace.Execute, trace.Reply:
-			if wrong := w.answers.wrong(log, r); wrong != "" {
+			if wrong := w.responses.mismatch(log, r); wrong != "" {
 				f := w.failure(Answers, wrong)
-				w.judged++
+				w.checkedRecords++
 				return f
 			}
 		}
 	}
 	if err := w.model.Err(); err != nil {
-		return w.failure(rejected, err.Error())
+		return w.failure(rejectedByModel, err.Error())
 	}
-	if w.recovery.late(w.unanswered()) {
-		f := w.failure(Unanswered, w.recovery.complaint())
+	if w.recovery.missedDeadline(w.hasWaitingClient()) {
+		f := w.failure(Unanswered, w.recovery.describeMiss())
 		f.Claim = w.noProgressClaim()
 		return f
 	}
@@ -68,8 +68,8 @@ func (w *judge) observe() *Failure {
 // first tries the missed deadline as the duration, and halves it until the expectation holds. A
 // shorter duration may be needed because the scenario language also counts it as progress when a
 // server learns an earlier decision.
-func (w *judge) noProgressClaim() string {
-	for ticks := int(w.recovery.within(mostTimeouts, mostDelays) / 10_000); ticks > 0; ticks /= 2 {
+func (w *runChecker) noProgressClaim() string {
+	for ticks := int(w.recovery.timeLimit(maxTimeouts, maxDelays) / 10_000); ticks > 0; ticks /= 2 {
 		if w.run.Judge.NoProgress(ticks, 0).Status == check.Holds {
 			return "no-progress " + strconv.Itoa(ticks)
 		}
@@ -77,39 +77,40 @@ func (w *judge) noProgressClaim() string {
 	return ""
 }
 
-// unanswered reports whether a client is waiting for an answer. Only then is a decision required.
-func (w *judge) unanswered() bool {
+// hasWaitingClient reports whether a client is waiting for an answer. Only then is a decision
+// required.
+func (w *runChecker) hasWaitingClient() bool {
 	return slices.ContainsFunc(w.commands,
-		func(c commandState) bool { return c.asked && !c.answered })
+		func(c commandState) bool { return c.issued && !c.answered })
 }
 
 // failure returns a Failure at the current event and time.
-func (w *judge) failure(name, detail string) *Failure {
+func (w *runChecker) failure(name, detail string) *Failure {
 	now := Millis((w.run.World.Now + 999) / 1000)
-	return &Failure{Name: name, Detail: detail, Event: w.judged, At: now}
+	return &Failure{Name: name, Detail: detail, Event: w.checkedRecords, At: now}
 }
 
-// end checks a finished run. err is the error that stopped the run, if any.
-func (w *judge) end(err error) *Failure {
+// checkFinished checks a finished run. err is the error that stopped the run, if any.
+func (w *runChecker) checkFinished(err error) *Failure {
 	switch {
 	case err != nil && len(w.run.Log.Records) > scenario.MaxEvents:
 		return w.failure(Runaway, err.Error())
 	case err != nil:
 		return w.failure(Script, err.Error())
 	case w.plan.Recovers:
-		return w.judgeRecovery()
+		return w.checkRecovery()
 	}
 	return nil
 }
 
-// atRest reports whether the recovery deadline has passed and the cluster is quiet, so that the
-// rest of the run would only let time pass.
-func (w *judge) atRest() bool { return w.rested && w.run.World.Quiet() }
+// isQuiescent reports whether the recovery deadline has passed and the cluster is quiet, so that
+// the rest of the run would only let time pass.
+func (w *runChecker) isQuiescent() bool { return w.deadlinePassed && w.run.World.Quiet() }
 
-// judgeRecovery checks a cluster after its faults have ended. Every command must be answered, and
+// checkRecovery checks a cluster after its faults have ended. Every command must be answered, and
 // all running servers must have executed the same commands and have the same state.
-func (w *judge) judgeRecovery() *Failure {
-	if f, busy := w.unansweredForLong(); f != nil || busy {
+func (w *runChecker) checkRecovery() *Failure {
+	if f, busy := w.checkStarvation(); f != nil || busy {
 		return f
 	}
 	if r := w.run.Judge.Result("all-execute"); r.Status == check.Breaks {
@@ -117,7 +118,7 @@ func (w *judge) judgeRecovery() *Failure {
 		f.Claim = "breaks " + r.Name
 		return f
 	}
-	if f := w.diverged(); f != nil {
+	if f := w.checkDivergence(); f != nil {
 		return f
 	}
 	if !w.run.World.Quiet() {
@@ -128,32 +129,32 @@ func (w *judge) judgeRecovery() *Failure {
 	return nil
 }
 
-// unansweredForLong returns a failure if a client has an unanswered command and has received no
+// checkStarvation returns a failure if a client has an unanswered command and has received no
 // answer at all for longer than the plan's Patience. A client that is still getting answers slowly
 // is not a failure. In that case busy is true, and the cluster's final state cannot be checked.
-func (w *judge) unansweredForLong() (f *Failure, busy bool) {
+func (w *runChecker) checkStarvation() (f *Failure, busy bool) {
 	for v := range w.commands {
 		x := &w.commands[v]
-		if !x.asked || x.answered {
+		if !x.issued || x.answered {
 			continue
 		}
 		busy = true
-		silence := int64(w.run.World.Now) - max(x.at, w.lastReply[x.by])
+		silence := int64(w.run.World.Now) - max(x.issuedAt, w.lastReply[x.client])
 		if silence < int64(w.plan.Patience)*1000 {
 			continue
 		}
 		log := w.run.Log
-		name := log.Nodes[x.by]
+		name := log.Nodes[x.client]
 		f := w.failure(Unanswered, log.Names.Text(trace.Value(v))+" of "+name+
-			", issued at "+scenario.Micros(x.at).String()+", is never answered")
+			", issued at "+scenario.Micros(x.issuedAt).String()+", is never answered")
 		f.Claim = fmt.Sprintf("no-progress %d for %s", max(1, silence/10_000), name)
 		return f, true
 	}
 	return nil, busy
 }
 
-// diverged compares the state machines of the servers that are up.
-func (w *judge) diverged() *Failure {
+// checkDivergence compares the state machines of the servers that are up.
+func (w *runChecker) checkDivergence() *Failure {
 	var first, other []byte
 	var has bool
 	who := trace.NoNode

@@ -20,8 +20,8 @@ func Full(err error) bool {
 		errors.Is(err, syscall.EDQUOT) || errors.Is(err, errDiskFull)
 }
 
-// noRoom wraps a disk-full error in ErrNoRoom, and returns any other error unchanged.
-func noRoom(err error) error {
+// wrapDiskFull wraps a disk-full error in ErrNoRoom, and returns any other error unchanged.
+func wrapDiskFull(err error) error {
 	if !Full(err) || errors.Is(err, ErrNoRoom) {
 		return err
 	}
@@ -30,15 +30,15 @@ func noRoom(err error) error {
 
 // Free returns the free space on the disk in bytes. known is false if the file system does not
 // report it.
-func (l *Log) Free() (bytes int64, known bool) { return free(l.fs) }
+func (l *Log) Free() (bytes int64, known bool) { return freeBytes(l.fs) }
 
 // Free returns the free space on the disk, like [Log.Free].
-func (s *Snapshots) Free() (bytes int64, known bool) { return free(s.fs) }
+func (s *Snapshots) Free() (bytes int64, known bool) { return freeBytes(s.fs) }
 
 // Begun returns how many bytes of the snapshot in progress have been written.
-func (s *Snapshots) Begun() int64 { return s.begun.Load() }
+func (s *Snapshots) Begun() int64 { return s.writtenBytes.Load() }
 
-func free(dir FS) (bytes int64, known bool) {
+func freeBytes(dir FS) (bytes int64, known bool) {
 	d, ok := dir.(interface{ Free() (int64, error) })
 	if !ok {
 		return 0, false
@@ -67,13 +67,13 @@ func (l *Log) Taken() (bytes int64) {
 // less than the given number of bytes free. Bytes already written of a snapshot in progress count
 // as free. KeepFree has no effect if the file system does not report its free space. Any goroutine
 // may call it.
-func (l *Log) KeepFree(bytes int64) { l.floor.Store(bytes) }
+func (l *Log) KeepFree(bytes int64) { l.minFreeBytes.Store(bytes) }
 
 // HasSpare reports whether a released segment's file is available for reuse as the next segment.
 func (l *Log) HasSpare() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.spare
+	return l.hasSpare
 }
 
 // SegmentBytesFor returns a suitable segment size for a log in dir. This is the default size,
@@ -89,7 +89,7 @@ func segmentBytesFor(all int64) int64 {
 
 // createSegment creates and preallocates the file for a new segment.
 func (l *Log) createSegment() (File, error) {
-	floor := max(l.floor.Load()-l.begun.Load(), 0)
+	floor := max(l.minFreeBytes.Load()-l.snapshotBytes.Load(), 0)
 	need := l.opt.SegmentBytes + floor
 	free, known := l.Free()
 	tooFew := known && free < need
@@ -107,46 +107,46 @@ func (l *Log) createSegment() (File, error) {
 		return nil, fmt.Errorf("%w in %s: the next log file needs %d MiB, but only %d MiB are "+
 			"free", ErrNoRoom, l.dir, (need+1<<20-1)>>20, free>>20)
 	}
-	return nil, noRoom(err)
+	return nil, wrapDiskFull(err)
 }
 
 // writeManifest replaces the manifest file. If the disk is full, it deletes the ballast file, which
 // exists to reserve space for this. If the disk is still too full, the old manifest stays in place.
-// The caller holds io.
+// The caller holds ioMu.
 func (l *Log) writeManifest(m manifest) error {
 	err := l.replaceSmall(manifestName, m.text())
 	if err == nil {
-		l.disk, l.unnamed = m, false
+		l.manifest, l.manifestStale = m, false
 	}
 	return err
 }
 
 // replaceSmall replaces a small file. If the disk is full, it deletes the ballast file to free some
-// space, and tries again. The caller holds io.
+// space, and tries again. The caller holds ioMu.
 func (l *Log) replaceSmall(name string, b []byte) error {
-	err := replace(l.fs, name, b)
+	err := replaceFile(l.fs, name, b)
 	if Full(err) && l.fs.Remove(ballastName) == nil {
-		l.ballast = false
+		l.hasBallast = false
 		// Some file systems free the blocks only once the removal is durable.
 		if err = l.fs.SyncDir(); err == nil {
-			err = replace(l.fs, name, b)
+			err = replaceFile(l.fs, name, b)
 		}
 	}
 	if err != nil {
-		return noRoom(err)
+		return wrapDiskFull(err)
 	}
-	l.keepBallast()
+	l.ensureBallast()
 	return nil
 }
 
-// keepBallast creates the ballast file, which reserves a few blocks for a full disk, if it is
+// ensureBallast creates the ballast file, which reserves a few blocks for a full disk, if it is
 // missing. If the disk is too full for that, a later call tries again.
-func (l *Log) keepBallast() {
-	if l.ballast {
+func (l *Log) ensureBallast() {
+	if l.hasBallast {
 		return
 	}
-	size := max(4*blockBytes, blockDown(l.opt.SegmentBytes/256))
+	size := max(4*blockBytes, roundDownToBlock(l.opt.SegmentBytes/256))
 	if f, err := l.fs.Create(ballastName, size); err == nil {
-		l.ballast = f.Close() == nil
+		l.hasBallast = f.Close() == nil
 	}
 }

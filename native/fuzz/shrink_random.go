@@ -1,0 +1,67 @@
+package fuzz
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/synodlab/synod/core/protocols"
+)
+
+// maxExplicitFaults limits how many explicit steps may replace the random loss and duplication of
+// messages. A longer list would be harder to understand than a loss rate.
+const maxExplicitFaults = 200
+
+// makeFaultsExplicit replaces random message loss and duplication with one explicit step per
+// affected message, and reports whether the plan still fails in the same way.
+func (s *shrinker) makeFaultsExplicit() bool {
+	words := randomFaultPattern.FindAllString(strings.Join(s.best.worldLines(), "\n"), -1)
+	if len(words) == 0 || len(words) == 1 && words[0] == " reorder" {
+		return false
+	}
+	o := s.runner.Run(s.best, false)
+	if len(o.randomFaults) > maxExplicitFaults {
+		return false
+	}
+	return s.tryChange(func(p *Plan) {
+		for i := range p.World {
+			reorder := strings.Contains(p.World[i].Line, " reorder")
+			p.World[i].Line = randomFaultPattern.ReplaceAllString(p.World[i].Line, "")
+			if reorder {
+				p.World[i].Line += " reorder"
+			}
+		}
+		var steps []Step
+		for i := range o.randomFaults {
+			steps = append(steps, Step{Text: p.explicitStep(&o.randomFaults[i]), Try: true})
+		}
+		p.Steps = append(steps, p.Steps...)
+	})
+}
+
+func (p *Plan) worldLines() []string {
+	var lines []string
+	for _, o := range p.World {
+		lines = append(lines, o.Line)
+	}
+	return lines
+}
+
+// explicitStep returns the step that explicitly loses or duplicates the message in x.
+func (p *Plan) explicitStep(x *randomFault) string {
+	verb := "lose "
+	if x.duplicated {
+		verb = "duplicate "
+	}
+	name, _, _ := strings.Cut(p.Protocol, " ")
+	kind := protocols.Find(name).Kinds[x.kind].Name
+	return verb + kind + " #" + strconv.Itoa(int(x.nth)) + " " + p.node(int(x.from)) + " -> " +
+		p.node(int(x.to))
+}
+
+// node returns the name of the node with the given index in the run: servers first, then clients.
+func (p *Plan) node(index int) string {
+	if index < p.serverCount() {
+		return server(index + 1)
+	}
+	return client(p.Clients[index-p.serverCount()])
+}
