@@ -149,7 +149,7 @@ func (s *logServer) Entries(yield func(slot, ballot int64, v sim.Value, chosen b
 }
 
 func (t *textbookNode) Stored(d *sim.Disk) (used, promised, accepted int64, v sim.Value) {
-	restarted := textbookNode{textbookRun: t.textbookRun}
+	restarted := textbookNode{decreeNode: decreeNode{decreeRun: t.decreeRun}, rules: t.rules}
 	restarted.restoreAcceptor(d)
 	used = sim.NoNumber
 	if b := d.Field(fieldNumber); b != nil {

@@ -103,26 +103,22 @@ const (
 // maxValueBytes is the maximum size of a value, which is a single word in a scenario.
 const maxValueBytes = 1024
 
-// paxosRun holds the state that all nodes of one run share.
-type paxosRun struct {
-	decreeRun
-	members paxos.Members
-}
-
 func openPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	var d paxosRun
-	var err error
-	if d.decreeRun, err = newDecreeRun("paxos", p, o); err != nil {
+	d, err := newDecreeRun("paxos", p, o)
+	if err != nil {
 		return nil, err
 	}
 	var voters []paxos.Member
 	for _, n := range d.acceptors {
 		voters = append(voters, paxos.Member{Node: paxos.NodeID(n), Life: firstIncarnation})
 	}
-	if d.members, err = paxos.Majority(voters...); err != nil {
+	members, err := paxos.Majority(voters...)
+	if err != nil {
 		return nil, err
 	}
 	return d.constructor(func(n sim.Node) sim.Process {
-		return &paxosNode{paxosRun: &d, self: n}
+		a := &paxosNode{members: &members}
+		a.decreeNode = decreeNode{decreeRun: &d, self: n, rounds: a}
+		return a
 	}), nil
 }

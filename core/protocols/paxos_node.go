@@ -9,27 +9,23 @@ import (
 // proposer and a learner of core/paxos, and writes their state to disk. Every acceptor reply and
 // every prepare waits in the outbox until the record that it depends on is durable (B-01).
 type paxosNode struct {
-	*paxosRun
-	self      sim.Node
+	decreeNode
+	members   *paxos.Members
 	acceptor  *paxos.Acceptor // nil if the node is not an acceptor
 	proposer  *paxos.Proposer
 	learner   *paxos.Learner
 	outbox    *paxos.Outbox
 	answerLSN sim.LSN // record that must be durable before the acceptor answers
 
-	ownValue        sim.Value // the value that it was given to propose
-	proposed        sim.Value // the value proposed in its current ballot
-	entry           paxos.Entry
-	askedToAccept   paxos.NodeSet // acceptors that were sent an accept in this ballot
-	highestSeen     paxos.Ballot  // highest ballot of any message
-	highestUsed     paxos.Ballot  // highest ballot that it has used, even before a restart
-	leading         bool
-	learnt          sim.Value // the chosen value; 0: unknown
-	suspected       uint64
-	waitingCommands []sim.Value // client requests that it has yet to answer
-	arena           [1]paxos.Entry
-	buffer          []byte
-	previous        *paxosNode // a node of an earlier run whose memory is reused, or nil
+	proposed      sim.Value // the value proposed in its current ballot
+	entry         paxos.Entry
+	askedToAccept paxos.NodeSet // acceptors that were sent an accept in this ballot
+	highestSeen   paxos.Ballot  // highest ballot of any message
+	highestUsed   paxos.Ballot  // highest ballot that it has used, even before a restart
+	leading       bool
+	arena         [1]paxos.Entry
+	buffer        []byte
+	previous      *paxosNode // a node of an earlier run whose memory is reused, or nil
 }
 
 // anyClient is the client ID in every entry, so that two entries are equal whenever their values
@@ -58,18 +54,18 @@ func (a *paxosNode) createAgents() {
 	}
 	if role&sim.Proposer != 0 {
 		if a.proposer = old.proposer; a.proposer == nil {
-			a.proposer = must(paxos.NewProposer(self, firstIncarnation, a.members, limits))
+			a.proposer = must(paxos.NewProposer(self, firstIncarnation, *a.members, limits))
 		} else {
-			mustSucceed(a.proposer.Renew(self, firstIncarnation, a.members, limits))
+			mustSucceed(a.proposer.Renew(self, firstIncarnation, *a.members, limits))
 		}
 	}
 	messages := 4 * len(a.place.Nodes)
 	if a.learner, a.outbox, a.buffer = old.learner, old.outbox, old.buffer; a.learner == nil {
-		a.learner = must(paxos.NewLearner(a.members, limits))
+		a.learner = must(paxos.NewLearner(*a.members, limits))
 		a.outbox = must(paxos.NewOutbox(messages, 1, maxValueBytes))
 		return
 	}
-	mustSucceed(a.learner.Renew(a.members, limits))
+	mustSucceed(a.learner.Renew(*a.members, limits))
 	mustSucceed(a.outbox.Renew(messages, 1, maxValueBytes))
 }
 
@@ -109,7 +105,7 @@ func (a *paxosNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	case sim.Deliver:
 		a.deliver(in.Message, out)
 	case sim.Fired:
-		refusal = a.onTimer(in.Timer, out)
+		a.onTimer(in.Timer, out)
 	case sim.Durable:
 		a.outbox.Persisted(paxos.LSN(in.LSN))
 	case sim.Propose, sim.Lead:

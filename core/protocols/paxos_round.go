@@ -7,52 +7,26 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// This file decides when a node starts a round, what it proposes, when it retries, and what it does
-// with the chosen value. Most of that affects only liveness. Safety requires two things. A proposal
-// number must be on disk before it is sent, so that no later incarnation reuses it (B-15). And a
-// proposer must propose the highest-numbered value that the promises reported, which core/paxos
-// ensures.
+// This file runs the rounds of a paxosNode. Safety requires two things. A proposal number must be
+// on disk before it is sent, so that no later incarnation reuses it (B-15). And a proposer must
+// propose the highest-numbered value that the promises reported, which core/paxos ensures.
 
-// onLead starts a round at the scenario's request.
-func (a *paxosNode) onLead(in *sim.Input, out *sim.Out) string {
-	if a.proposer == nil {
-		return "the node is not a proposer"
-	}
-	if in.N != sim.NoNumber {
-		if in.N >= 0 && in.N <= maxNumber && a.numbers.ballot(in.N, a.self) <= a.highestUsed {
-			return "the node has already used a number at least this high; every attempt needs a " +
-				"higher one"
-		}
-		if why := a.numbers.refusal(in.N, a.self); why != "" {
-			return why
-		}
-	}
-	if in.Value != 0 {
-		out.Note(sim.Proposes, in.Value)
-		a.setOwnValue(in.Value)
-	}
-	if in.Kind == sim.Propose && a.electsLeader && a.leader() != a.self {
-		m := sim.NewMessage(kindForward)
-		m.V = a.ownValue
-		out.Send(a.leader(), m)
-		return ""
-	}
-	a.beginRound(in.N, out)
-	return ""
+func (a *paxosNode) canPropose() bool { return a.proposer != nil }
+
+func (a *paxosNode) roundInProgress() bool {
+	return a.proposer.Ballot() != 0 && a.proposer.Ballot() >= a.highestSeen
 }
 
-// setOwnValue sets the value that this node wants to propose.
-func (a *paxosNode) setOwnValue(v sim.Value) { a.ownValue = v }
-
-// leader returns the distinguished proposer: the first that this node does not suspect (T-11).
-func (a *paxosNode) leader() sim.Node {
-	for _, n := range a.proposers {
-		if a.suspected>>n&1 == 0 {
-			return n
-		}
-	}
-	return a.self
+func (a *paxosNode) hasProposedOrVoted() bool {
+	var e paxos.Entry
+	return a.highestUsed != 0 || a.acceptor != nil && a.acceptor.Accepted(1, &e) != 0
 }
+
+func (a *paxosNode) hasUsedAtLeast(n int64) bool {
+	return a.numbers.ballot(n, a.self) <= a.highestUsed
+}
+
+func (a *paxosNode) numberRefusal(n int64) string { return a.numbers.refusal(n, a.self) }
 
 // beginRound starts phase 1 with proposal number n. If n is sim.NoNumber, it uses this node's next
 // number above all that it has seen.
@@ -82,14 +56,6 @@ func (a *paxosNode) beginRound(n int64, out *sim.Out) {
 	a.startRoundTimer(out)
 }
 
-// startRoundTimer starts the timeout for a round in which this node takes part. If the timer fires,
-// the node starts a round of its own (K-21).
-func (a *paxosNode) startRoundTimer(out *sim.Out) {
-	if a.restartsRounds && a.proposer != nil && a.learnt == 0 {
-		out.Set(timerPhase, a.place.Timeout)
-	}
-}
-
 // onPromise counts a promise, and sends the accepts once a majority has promised (phase 2a).
 func (a *paxosNode) onPromise(m *paxos.Message, out *sim.Out) {
 	switch {
@@ -109,7 +75,9 @@ func (a *paxosNode) propose(out *sim.Out) {
 	// A value reported in a promise may already be chosen, so the proposer may use its own value
 	// only if none was reported (K-19).
 	if a.proposer.Adopted(1, &e) == 0 {
-		e = a.freeValue(out)
+		v := a.freeValue(out)
+		e = paxos.Entry{Kind: paxos.Value, Client: anyClient, Seq: 1,
+			Data: a.place.Log.Names.Bytes(v)}
 	}
 	// A proposer that has seen a higher number does not count as the leader, but it continues
 	// because a quorum may still accept.
@@ -137,26 +105,6 @@ func (a *paxosNode) sendAccept(to sim.Node, out *sim.Out) {
 	}
 	a.askedToAccept = a.askedToAccept.With(paxos.NodeID(to))
 	a.send(out, to, &m)
-}
-
-// freeValue returns the entry to propose if no promise reported a value. That is normally the value
-// that the node was given. If it has none, or if the run decides on membership, it is a view: a
-// list of the nodes that seem alive.
-func (a *paxosNode) freeValue(out *sim.Out) paxos.Entry {
-	v := a.ownValue
-	if v == 0 || a.proposesViews {
-		v = a.place.Log.Names.Of(viewText(a.place, 1, a.pingable()))
-		out.Note(sim.Proposes, v)
-	}
-	return paxos.Entry{Kind: paxos.Value, Client: anyClient, Seq: 1,
-		Data: a.place.Log.Names.Bytes(v)}
-}
-
-// pingable returns the acceptors that this node does not suspect (K-16).
-func (a *paxosNode) pingable() []sim.Node {
-	return slices.DeleteFunc(slices.Clone(a.acceptors), func(n sim.Node) bool {
-		return a.suspected>>n&1 == 1
-	})
 }
 
 // onAccepted counts an acceptor's vote (phase 2b), both as the proposer of that ballot and as a
@@ -209,77 +157,10 @@ func (a *paxosNode) onChoice(m *paxos.Message, out *sim.Out) {
 
 // learn records the chosen value in memory and on disk (L-20), and answers the waiting clients.
 func (a *paxosNode) learn(v sim.Value, out *sim.Out) {
-	if a.learnt != 0 {
-		return
+	if a.learnt == 0 {
+		out.Write(fieldValue, a.place.Log.Names.Bytes(v))
+		a.setChosen(v, out)
 	}
-	a.learnt = v
-	out.Write(fieldValue, a.place.Log.Names.Bytes(v))
-	out.Chosen(sim.NoNumber, v)
-	out.Stop(timerPhase)
-	out.Stop(timerBackoff)
-	out.Stop(timerStart)
-	for _, w := range a.waitingCommands {
-		a.replyChosen(w, out)
-	}
-	a.waitingCommands = nil
-}
-
-// onRequest handles a client's command. If a value has been chosen, the node answers with it.
-// Otherwise it proposes the command or forwards it to the leader.
-func (a *paxosNode) onRequest(v sim.Value, out *sim.Out) {
-	switch {
-	case a.learnt != 0:
-		a.replyChosen(v, out)
-	case a.proposer == nil || a.electsLeader && a.leader() != a.self:
-		if a.leader() == a.self {
-			// This node cannot propose, and suspects every node that can. The client will retry.
-			return
-		}
-		m := sim.NewMessage(kindForward)
-		m.V = v
-		out.Send(a.leader(), m)
-	default:
-		a.proposeCommand(v, out)
-	}
-}
-
-// onForward handles a value that another node forwarded. The value is never forwarded again,
-// because two nodes that each consider the other the leader would pass it back and forth forever.
-func (a *paxosNode) onForward(v sim.Value, out *sim.Out) {
-	switch {
-	case a.learnt != 0:
-		a.replyChosen(v, out)
-	case a.proposer != nil:
-		a.proposeCommand(v, out)
-	}
-}
-
-// proposeCommand proposes v, and remembers to answer its client.
-func (a *paxosNode) proposeCommand(v sim.Value, out *sim.Out) {
-	again := slices.Contains(a.waitingCommands, v)
-	if client, _ := a.place.Command(v); client != sim.NoNode && !again {
-		a.waitingCommands = append(a.waitingCommands, v)
-	}
-	// A round in progress will answer all waiting commands, and a second round would only interrupt
-	// it. But if the client resends a command, that round has probably failed.
-	underWay := a.proposer.Ballot() != 0 && a.proposer.Ballot() >= a.highestSeen
-	if !underWay || a.ownValue == 0 {
-		a.setOwnValue(v)
-	}
-	if again || !underWay {
-		a.beginRound(sim.NoNumber, out)
-	}
-}
-
-// replyChosen answers the client of command v. The reply's history holds only the chosen value.
-func (a *paxosNode) replyChosen(v sim.Value, out *sim.Out) {
-	client, _ := a.place.Command(v)
-	if client == sim.NoNode {
-		return
-	}
-	m := sim.NewMessage(kindReply)
-	m.V, m.H = v, a.place.Log.Histories.Then(0, a.learnt)
-	out.Send(client, m)
 }
 
 // onNack handles a rejection. The node may retry later with a higher number (L-18). It does not
@@ -290,49 +171,5 @@ func (a *paxosNode) onNack(m *paxos.Message, out *sim.Out) {
 	}
 	if a.backoff.given {
 		out.Set(timerBackoff, a.backoff.forNode(a.self))
-	}
-}
-
-// onTimer starts a new round, either because the previous one timed out or because the delay after
-// a rejection or a suspicion has passed.
-func (a *paxosNode) onTimer(timer uint8, out *sim.Out) string {
-	if a.proposer != nil && a.learnt == 0 && (timer == timerStart || a.hasReasonToStart()) {
-		a.beginRound(sim.NoNumber, out)
-	}
-	return ""
-}
-
-// hasReasonToStart reports whether this node may start a round on its own. It may if it has a value
-// to propose, has accepted one, has started a round before, or proposes views, and in any scenario
-// without clients. When clients supply the values, a node that has only seen a prepare has nothing
-// to propose.
-func (a *paxosNode) hasReasonToStart() bool {
-	var e paxos.Entry
-	return a.ownValue != 0 || a.proposesViews || a.highestUsed != 0 ||
-		len(a.place.With(sim.Client)) == 0 || a.acceptor != nil && a.acceptor.Accepted(1, &e) != 0
-}
-
-// onDetector handles a report from the failure detector.
-func (a *paxosNode) onDetector(in *sim.Input, out *sim.Out) {
-	led := a.leader()
-	for _, p := range in.Peers {
-		if in.Kind == sim.Suspect {
-			a.suspected |= 1 << p
-		} else {
-			a.suspected &^= 1 << p
-		}
-	}
-	if a.proposer == nil || a.learnt != 0 || in.Kind == sim.Trust {
-		return
-	}
-	takesOver := a.electsLeader && led != a.self && a.leader() == a.self
-	switch {
-	case a.electsLeader && !takesOver:
-		// Start no round, because this node has not just become the leader. Two active proposers
-		// would preempt each other (L-10).
-	case a.startDelay.given:
-		out.Set(timerStart, a.startDelay.forNode(a.self))
-	case takesOver && a.hasReasonToStart():
-		a.beginRound(sim.NoNumber, out)
 	}
 }

@@ -66,7 +66,8 @@
 //
 //	paxos.go               the production proposer, acceptor and learner; paxos_node.go is one
 //	                       node, paxos_round.go runs its rounds, and decree.go and numbers.go hold
-//	                       the state that all nodes share
+//	                       the state that all nodes share; decree_node.go handles clients, timers
+//	                       and suspicion, for this protocol and the next
 //	textbook.go            a separate implementation of the same algorithm, in
 //	                       textbook_acceptor.go, textbook_proposer.go and textbook_learner.go; the
 //	                       options in textbook_rules.go break its rules

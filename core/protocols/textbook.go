@@ -52,37 +52,21 @@ func textbookHabits() []Option {
 	return habits
 }
 
-// textbookRun holds the state that all nodes of one run share.
-type textbookRun struct {
-	rules
-	decreeRun
-}
-
 func openTextbook(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	var b textbookRun
-	var err error
-	if b.decreeRun, err = newDecreeRun("textbook", p, o); err != nil {
+	d, err := newDecreeRun("textbook", p, o)
+	if err != nil {
 		return nil, err
 	}
-	n := len(b.acceptors)
-	b.rules = parseRules(o, n)
-	if min(b.prepareQuorum, b.acceptQuorum) < 1 || max(b.prepareQuorum, b.acceptQuorum) > n {
+	n := len(d.acceptors)
+	r := parseRules(o, n)
+	if min(r.prepareQuorum, r.acceptQuorum) < 1 || max(r.prepareQuorum, r.acceptQuorum) > n {
 		return nil, Error("a quorum must be between 1 and the " + strconv.Itoa(n) + " acceptors")
 	}
-	return b.constructor(func(n sim.Node) sim.Process {
-		return &textbookNode{textbookRun: &b, self: n}
+	return d.constructor(func(n sim.Node) sim.Process {
+		t := &textbookNode{rules: &r}
+		t.decreeNode = decreeNode{decreeRun: &d, self: n, rounds: t}
+		return t
 	}), nil
-}
-
-// nextNumber returns the number for a new round: the node's lowest number that is higher than seen.
-func (b *textbookRun) nextNumber(seen int64, self sim.Node) int64 {
-	// With numbers=counter, every proposer counts 1, 2, 3, so two of them may use the same number.
-	// That is safe only because an acceptor promises each number to a single proposer (E-30).
-	// Scenario B-18 shows what happens otherwise.
-	if b.countsTickets {
-		return max(seen, 0) + 1
-	}
-	return b.numbers.nextAbove(seen, self)
 }
 
 // nextAbove returns the lowest number of node self that is higher than seen, or its first number if

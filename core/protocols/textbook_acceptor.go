@@ -65,7 +65,7 @@ func (t *textbookNode) onPrepare(m *sim.Message, out *sim.Out) {
 	if !t.isAcceptor {
 		return
 	}
-	if !a.mayPromise(&t.rules, m.N, from) {
+	if !a.mayPromise(t.rules, m.N, from) {
 		t.refuse(m, out)
 		return
 	}
@@ -98,7 +98,7 @@ func (t *textbookNode) onAccept(m *sim.Message, out *sim.Out) {
 	if !t.isAcceptor || m.V == 0 {
 		return
 	}
-	if !a.mayAccept(&t.rules, m.N) {
+	if !a.mayAccept(t.rules, m.N) {
 		t.refuse(m, out)
 		return
 	}

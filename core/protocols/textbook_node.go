@@ -1,8 +1,6 @@
 package protocols
 
 import (
-	"slices"
-
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/core/sim"
 )
@@ -11,23 +9,19 @@ import (
 // proposer and a learner. Its methods have the same names as those of paxosNode, so that the two
 // can be read side by side.
 type textbookNode struct {
-	*textbookRun
-	self       sim.Node
+	decreeNode
+	*rules
 	isAcceptor bool // its role and its disk allow it to promise and accept
 	acceptor
 	isProposer bool // its role and its disk allow it to propose
 	proposer
-	tallies []tally   // votes counted as a learner
-	learnt  sim.Value // the chosen value; 0: unknown
+	tallies []tally // votes counted as a learner
 
-	ownValue           sim.Value // the value that it was given to propose
-	highestSeen        int64     // highest number of any message
-	highestUsed        int64     // highest number that it remembers having used
-	incarnation        uint64    // differs after each restart
-	incarnationWritten bool      // this incarnation has been recorded on disk
+	highestSeen        int64  // highest number of any message
+	highestUsed        int64  // highest number that it remembers having used
+	incarnation        uint64 // differs after each restart
+	incarnationWritten bool   // this incarnation has been recorded on disk
 	leading            bool
-	suspected          uint64
-	waitingCommands    []sim.Value // client requests that it has yet to answer
 
 	outbox     []heldMessage
 	durableLSN sim.LSN
@@ -57,9 +51,7 @@ func (t *textbookNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	case sim.Deliver:
 		t.deliver(in.Message, out)
 	case sim.Fired:
-		if t.isProposer && t.learnt == 0 && (in.Timer == timerStart || t.hasReasonToStart()) {
-			t.beginRound(sim.NoNumber, out)
-		}
+		t.onTimer(in.Timer, out)
 	case sim.Durable:
 		t.durableLSN = max(t.durableLSN, in.LSN)
 	case sim.Propose, sim.Lead:
@@ -192,39 +184,4 @@ func incarnationOf(m *sim.Message) uint64 {
 		return 0
 	}
 	return getUint64(m.Body)
-}
-
-// startRoundTimer starts the timeout for a round in which this node takes part. If the timer fires,
-// the node starts a round of its own (K-21).
-func (t *textbookNode) startRoundTimer(out *sim.Out) {
-	if t.restartsRounds && t.isProposer && t.learnt == 0 {
-		out.Set(timerPhase, t.place.Timeout)
-	}
-}
-
-// leader returns the distinguished proposer: the first that this node does not suspect (T-11).
-func (t *textbookNode) leader() sim.Node {
-	i := slices.IndexFunc(t.proposers, func(n sim.Node) bool { return t.suspected>>n&1 == 0 })
-	if i < 0 {
-		return t.self
-	}
-	return t.proposers[i]
-}
-
-// freeValue returns the value to propose if no promise reported one. That is normally the value
-// that the node was given. Otherwise it is a view: a list of the nodes that seem alive.
-func (t *textbookNode) freeValue(out *sim.Out) sim.Value {
-	if t.ownValue != 0 && !t.proposesViews {
-		return t.ownValue
-	}
-	v := t.place.Log.Names.Of(viewText(t.place, 1, t.pingable()))
-	out.Note(sim.Proposes, v)
-	return v
-}
-
-// pingable returns the acceptors that this node does not suspect (K-16).
-func (t *textbookNode) pingable() []sim.Node {
-	return slices.DeleteFunc(slices.Clone(t.acceptors), func(n sim.Node) bool {
-		return t.suspected>>n&1 == 1
-	})
 }

@@ -15,11 +15,39 @@ type proposer struct {
 	proposedValue sim.Value
 }
 
+func (t *textbookNode) canPropose() bool { return t.isProposer }
+
+func (t *textbookNode) roundInProgress() bool { return t.n != sim.NoNumber && t.n >= t.highestSeen }
+
+func (t *textbookNode) hasProposedOrVoted() bool {
+	return t.highestUsed != sim.NoNumber || t.isAcceptor && t.accepted != sim.NoNumber
+}
+
+func (t *textbookNode) hasUsedAtLeast(n int64) bool { return n <= t.highestUsed }
+
+func (t *textbookNode) numberRefusal(n int64) string {
+	if t.countsTickets && n == 0 {
+		return "ticket numbers start at 1"
+	}
+	return t.numbers.refusal(n, t.self)
+}
+
+// nextNumber returns the number for a new round: the node's lowest number that is higher than seen.
+func (t *textbookNode) nextNumber(seen int64) int64 {
+	// With numbers=counter, every proposer counts 1, 2, 3, so two of them may use the same number.
+	// That is safe only because an acceptor promises each number to a single proposer (E-30).
+	// Scenario B-18 shows what happens otherwise.
+	if t.countsTickets {
+		return max(seen, 0) + 1
+	}
+	return t.numbers.nextAbove(seen, t.self)
+}
+
 // beginRound starts phase 1 with proposal number n. If n is sim.NoNumber, it uses this node's next
 // number above all that it has seen.
 func (t *textbookNode) beginRound(n int64, out *sim.Out) {
 	if n == sim.NoNumber {
-		n = t.nextNumber(max(t.highestSeen, t.highestUsed), t.self)
+		n = t.nextNumber(max(t.highestSeen, t.highestUsed))
 	}
 	if t.leading {
 		t.leading = false
