@@ -15,15 +15,15 @@ import (
 	"github.com/andybalholm/brotli"
 )
 
-// forms holds a file's contents by encoding: "" for uncompressed, "br" or "gzip".
-type forms map[string][]byte
+// encodedBodies holds a file's contents by encoding: "" for uncompressed, "br" or "gzip".
+type encodedBodies map[string][]byte
 
-// endings maps the extensions of compressed files to their content encodings.
-var endings = map[string]string{".br": "br", ".gz": "gzip"}
+// encodingByExt maps the extensions of compressed files to their content encodings.
+var encodingByExt = map[string]string{".br": "br", ".gz": "gzip"}
 
-// kinds maps extensions to content types. It overrides the operating system's table, which may be
-// wrong, because a browser refuses to run a script that is served as plain text.
-var kinds = map[string]string{
+// contentTypes maps extensions to content types. It overrides the operating system's table, which
+// may be wrong, because a browser refuses to run a script that is served as plain text.
+var contentTypes = map[string]string{
 	".css": "text/css; charset=utf-8", ".html": "text/html; charset=utf-8",
 	".js": "text/javascript; charset=utf-8", ".json": "application/json",
 	".png": "image/png", ".svg": "image/svg+xml", ".txt": "text/plain; charset=utf-8",
@@ -33,31 +33,31 @@ var kinds = map[string]string{
 // file is one file of the page. The embedded archive holds large files only in Brotli form, which
 // browsers accept on loopback and over TLS. The other encodings are computed on first use.
 type file struct {
-	kind, etag string
-	found      forms
-	plain      func() ([]byte, error)
-	gzip       func() ([]byte, error)
+	contentType, etag string
+	stored            encodedBodies
+	plain             func() ([]byte, error)
+	gzip              func() ([]byte, error)
 }
 
-// readForms reads all files in folder, and groups the encodings of each file under its name.
-func readForms(folder fs.FS) map[string]*file {
+// readEncodedFiles reads all files in folder, and groups the encodings of each file under its name.
+func readEncodedFiles(folder fs.FS) map[string]*file {
 	entries, err := fs.ReadDir(folder, ".")
 	if err != nil {
 		return nil // every request then gets 404 Not Found
 	}
-	found := map[string]forms{}
+	found := map[string]encodedBodies{}
 	for _, e := range entries {
 		data, err := fs.ReadFile(folder, e.Name())
 		if err != nil || e.IsDir() {
 			continue
 		}
-		encoding := endings[path.Ext(e.Name())]
+		encoding := encodingByExt[path.Ext(e.Name())]
 		name := e.Name()
 		if encoding != "" {
 			name = strings.TrimSuffix(name, path.Ext(name))
 		}
 		if found[name] == nil {
-			found[name] = forms{}
+			found[name] = encodedBodies{}
 		}
 		found[name][encoding] = data
 	}
@@ -68,27 +68,27 @@ func readForms(folder fs.FS) map[string]*file {
 	return files
 }
 
-func newFile(name string, found forms) *file {
+func newFile(name string, found encodedBodies) *file {
 	hash := sha256.New()
 	for _, encoding := range []string{"", "br", "gzip"} {
 		hash.Write(found[encoding])
 	}
-	f := &file{found: found, kind: kinds[path.Ext(name)],
+	f := &file{stored: found, contentType: contentTypes[path.Ext(name)],
 		etag: `"` + hex.EncodeToString(hash.Sum(nil)[:12]) + `"`}
-	if f.kind == "" {
-		f.kind = mime.TypeByExtension(path.Ext(name))
+	if f.contentType == "" {
+		f.contentType = mime.TypeByExtension(path.Ext(name))
 	}
-	f.plain = sync.OnceValues(f.unpack)
-	f.gzip = sync.OnceValues(f.pack)
+	f.plain = sync.OnceValues(f.decompress)
+	f.gzip = sync.OnceValues(f.compressGzip)
 	return f
 }
 
-// encoded returns the best encoding of f that an Accept-Encoding header allows, and its body.
-func (f *file) encoded(accepts string) (encoding string, body []byte, err error) {
-	if packed := f.found["br"]; packed != nil && takes(accepts, "br") {
+// bestEncoding returns the best encoding of f that an Accept-Encoding header allows, and its body.
+func (f *file) bestEncoding(accepts string) (encoding string, body []byte, err error) {
+	if packed := f.stored["br"]; packed != nil && acceptsEncoding(accepts, "br") {
 		return "br", packed, nil
 	}
-	if (f.found["br"] != nil || f.found["gzip"] != nil) && takes(accepts, "gzip") {
+	if (f.stored["br"] != nil || f.stored["gzip"] != nil) && acceptsEncoding(accepts, "gzip") {
 		body, err = f.gzip()
 		return "gzip", body, err
 	}
@@ -96,22 +96,22 @@ func (f *file) encoded(accepts string) (encoding string, body []byte, err error)
 	return "", body, err
 }
 
-func (f *file) unpack() ([]byte, error) {
-	if plain, found := f.found[""]; found {
+func (f *file) decompress() ([]byte, error) {
+	if plain, found := f.stored[""]; found {
 		return plain, nil
 	}
-	if packed, found := f.found["br"]; found {
+	if packed, found := f.stored["br"]; found {
 		return io.ReadAll(brotli.NewReader(bytes.NewReader(packed)))
 	}
-	r, err := gzip.NewReader(bytes.NewReader(f.found["gzip"]))
+	r, err := gzip.NewReader(bytes.NewReader(f.stored["gzip"]))
 	if err != nil {
 		return nil, err
 	}
 	return io.ReadAll(r)
 }
 
-func (f *file) pack() ([]byte, error) {
-	if packed, found := f.found["gzip"]; found {
+func (f *file) compressGzip() ([]byte, error) {
+	if packed, found := f.stored["gzip"]; found {
 		return packed, nil
 	}
 	plain, err := f.plain()

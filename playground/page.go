@@ -22,10 +22,10 @@ import (
 	"strings"
 )
 
-// released is the archive that playground/bundle writes. `go build -overlay` can replace it.
+// releasedArchive is the archive that playground/bundle writes. `go build -overlay` can replace it.
 //
 //go:embed released/page.zip
-var released []byte
+var releasedArchive []byte
 
 const indexFile = "index.html"
 
@@ -52,7 +52,7 @@ func Handler(o Options) http.Handler {
 }
 
 func archive() *zip.Reader {
-	files, err := zip.NewReader(bytes.NewReader(released), int64(len(released)))
+	files, err := zip.NewReader(bytes.NewReader(releasedArchive), int64(len(releasedArchive)))
 	if err != nil {
 		panic("playground/released/page.zip was damaged before this was compiled: " + err.Error())
 	}
@@ -61,17 +61,17 @@ func archive() *zip.Reader {
 
 // Licenses returns the licenses of the npm packages that are bundled in the embedded page.
 func Licenses() (string, error) {
-	text, err := readForms(archive())["licenses.txt"].plain()
+	text, err := readEncodedFiles(archive())["licenses.txt"].plain()
 	return string(text), err
 }
 
 // New is like Handler, but serves the page from files. Each file may be present uncompressed, as
 // NAME.br, as NAME.gz, or in several of these forms. New reads all files before it returns.
 func New(files fs.FS, o Options) http.Handler {
-	p := &page{files: readForms(files), policy: policy(o)}
+	p := &page{files: readEncodedFiles(files), policy: securityPolicy(o)}
 	if index := p.files[indexFile]; index != nil {
 		if text, err := index.plain(); err == nil {
-			p.files[indexFile] = newFile(indexFile, forms{"": placed(text, o)})
+			p.files[indexFile] = newFile(indexFile, encodedBodies{"": indexWithOptions(text, o)})
 		}
 	}
 	return p
@@ -83,13 +83,13 @@ type page struct {
 	policy string
 }
 
-// placed returns index.html with the options applied: the extra origins in its Content Security
-// Policy, and the public URL in a meta element.
-func placed(index []byte, o Options) []byte {
+// indexWithOptions returns index.html with the options applied: the extra origins in its Content
+// Security Policy, and the public URL in a meta element.
+func indexWithOptions(index []byte, o Options) []byte {
 	text := string(index)
 	if len(o.Connect) > 0 {
 		own := "connect-src 'self'"
-		text = strings.Replace(text, own, own+" "+html.EscapeString(sources(o)), 1)
+		text = strings.Replace(text, own, own+" "+html.EscapeString(connectSources(o)), 1)
 	}
 	if o.PublicURL != "" {
 		meta := `<meta name="public-url" content="` + html.EscapeString(o.PublicURL) + `">`
@@ -115,12 +115,12 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	p.headers(w.Header(), f)
+	p.setHeaders(w.Header(), f)
 	f.send(w, r)
 }
 
-func (p *page) headers(h http.Header, f *file) {
-	h.Set("Content-Type", f.kind)
+func (p *page) setHeaders(h http.Header, f *file) {
+	h.Set("Content-Type", f.contentType)
 	h.Set("Content-Security-Policy", p.policy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
@@ -132,7 +132,7 @@ func (p *page) headers(h http.Header, f *file) {
 // send writes f in the smallest encoding that the client accepts, or 304 Not Modified if the client
 // already has it.
 func (f *file) send(w http.ResponseWriter, r *http.Request) {
-	encoding, body, err := f.encoded(r.Header.Get("Accept-Encoding"))
+	encoding, body, err := f.bestEncoding(r.Header.Get("Accept-Encoding"))
 	if err != nil {
 		http.Error(w, "this file is damaged: "+err.Error(), http.StatusInternalServerError)
 		return
@@ -155,8 +155,8 @@ func (f *file) send(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(body) // an error only means that the client has gone away
 }
 
-// takes reports whether an Accept-Encoding header names encoding and does not refuse it.
-func takes(accepts, encoding string) bool {
+// acceptsEncoding reports whether an Accept-Encoding header names encoding and does not refuse it.
+func acceptsEncoding(accepts, encoding string) bool {
 	for part := range strings.SplitSeq(accepts, ",") {
 		name, weight, _ := strings.Cut(part, ";")
 		weight = strings.ReplaceAll(strings.ToLower(weight), " ", "")
@@ -167,19 +167,19 @@ func takes(accepts, encoding string) bool {
 	return false
 }
 
-func policy(o Options) string {
+func securityPolicy(o Options) string {
 	return strings.Join([]string{
 		"default-src 'self'", "script-src 'self' 'wasm-unsafe-eval'", "style-src 'self'",
-		"img-src 'self' data: blob:", "connect-src 'self' " + sources(o), "worker-src 'self'",
-		"object-src 'none'", "base-uri 'none'", "form-action 'none'",
+		"img-src 'self' data: blob:", "connect-src 'self' " + connectSources(o),
+		"worker-src 'self'", "object-src 'none'", "base-uri 'none'", "form-action 'none'",
 		"require-trusted-types-for 'script'", "trusted-types lit-html synod",
 	}, "; ")
 }
 
-// sources formats o.Connect for a Content Security Policy. It drops origins that contain white
-// space, quotes, semicolons or commas. A policy cannot name an IPv6 address, so such an origin is
-// replaced by its scheme.
-func sources(o Options) string {
+// connectSources formats o.Connect for a Content Security Policy. It drops origins that contain
+// white space, quotes, semicolons or commas. A policy cannot name an IPv6 address, so such an
+// origin is replaced by its scheme.
+func connectSources(o Options) string {
 	var fit []string
 	for _, origin := range o.Connect {
 		if scheme, host, _ := strings.Cut(origin, "//"); strings.HasPrefix(host, "[") {

@@ -9,17 +9,17 @@ import (
 // client is the client that most protocols use. It numbers its commands, resends those that are not
 // answered in time, and ignores duplicate answers.
 type client struct {
-	place        *sim.Place
-	servers      []sim.Node // possible targets of a retry, in order
-	initial      []sim.Node // default targets of a command
-	firstOnly    bool       // send only to the first unsuspected server in initial
-	oneAtATime   bool       // waits for an answer before it sends the next command
-	sendsNumbers bool       // a request carries the number of the command (E-07)
-	commands     []command  // oldest first
-	firstOpen    int        // index of the oldest unanswered command
-	answers      []heardAnswer
-	seen         map[heardAnswer]bool // answers as a set, for lookups
-	lastAnswer   heardAnswer
+	place           *sim.Place
+	servers         []sim.Node // possible targets of a retry, in order
+	initialTargets  []sim.Node // default targets of a command
+	firstTargetOnly bool       // send only to the first unsuspected initial target
+	oneAtATime      bool       // waits for an answer before it sends the next command
+	sendsNumbers    bool       // a request carries the number of the command (E-07)
+	commands        []command  // oldest first
+	firstUnanswered int        // index of the oldest unanswered command
+	answers         []receivedAnswer
+	seenAnswers     map[receivedAnswer]bool // answers as a set, for lookups
+	lastAnswer      receivedAnswer
 
 	suspected uint64 // set of servers that the scenario has told this client to suspect
 }
@@ -31,7 +31,7 @@ type command struct {
 	answered bool
 }
 
-type heardAnswer struct {
+type receivedAnswer struct {
 	value sim.Value
 	state sim.History
 	text  sim.Value
@@ -42,7 +42,8 @@ func newClient(p *sim.Place, initial []sim.Node) *client {
 	if len(servers) == 0 {
 		servers = initial
 	}
-	return &client{place: p, servers: servers, initial: initial, seen: map[heardAnswer]bool{}}
+	return &client{place: p, servers: servers, initialTargets: initial,
+		seenAnswers: map[receivedAnswer]bool{}}
 }
 
 // Step implements sim.Process.
@@ -76,22 +77,22 @@ func (c *client) onRequest(in *sim.Input, out *sim.Out) {
 	c.commands = append(c.commands, command{value: in.Value, targets: to})
 	// With oneAtATime, a command is held until the previous one is answered, so that commands are
 	// executed in the order in which the client issued them (B-27).
-	if !c.oneAtATime || c.firstOpen == len(c.commands)-1 {
+	if !c.oneAtATime || c.firstUnanswered == len(c.commands)-1 {
 		c.send(out, &c.commands[len(c.commands)-1])
 	}
 }
 
 // defaultTargets returns the servers to which a command goes if the scenario names none.
 func (c *client) defaultTargets() []sim.Node {
-	if !c.firstOnly {
-		return c.initial
+	if !c.firstTargetOnly {
+		return c.initialTargets
 	}
-	for i, n := range c.initial {
+	for i, n := range c.initialTargets {
 		if c.suspected>>n&1 == 0 {
-			return c.initial[i : i+1]
+			return c.initialTargets[i : i+1]
 		}
 	}
-	return c.initial[:1]
+	return c.initialTargets[:1]
 }
 
 // onDetector records which servers the scenario makes this client suspect or trust.
@@ -121,7 +122,7 @@ func (c *client) send(out *sim.Out, x *command) {
 // onResend resends a command at the scenario's request. If the scenario names a command, it is
 // resent even if it was answered. Otherwise the oldest unanswered command is resent.
 func (c *client) onResend(in *sim.Input, out *sim.Out) string {
-	x := c.find(in.Value)
+	x := c.findCommand(in.Value)
 	if x == nil {
 		return "the client has no such unanswered command"
 	}
@@ -133,9 +134,9 @@ func (c *client) onResend(in *sim.Input, out *sim.Out) string {
 	return ""
 }
 
-func (c *client) find(v sim.Value) *command {
-	if v == 0 && c.firstOpen < len(c.commands) {
-		return &c.commands[c.firstOpen]
+func (c *client) findCommand(v sim.Value) *command {
+	if v == 0 && c.firstUnanswered < len(c.commands) {
+		return &c.commands[c.firstUnanswered]
 	}
 	for i := range c.commands {
 		if v != 0 && c.commands[i].value == v {
@@ -147,7 +148,7 @@ func (c *client) find(v sim.Value) *command {
 
 // retry resends every command that was sent and has not been answered.
 func (c *client) retry(out *sim.Out) {
-	for i := c.firstOpen; i < len(c.commands); i++ {
+	for i := c.firstUnanswered; i < len(c.commands); i++ {
 		if x := &c.commands[i]; x.sent && !x.answered {
 			x.targets = c.retryTargets(x.targets)
 			out.Note(sim.Resends, x.value)
@@ -171,17 +172,17 @@ func (c *client) retryTargets(last []sim.Node) []sim.Node {
 // onReply handles a server's answer.
 func (c *client) onReply(m *sim.Message, out *sim.Out) {
 	c.markAnswered(m.V, out)
-	c.noteAnswer(heardAnswer{value: m.V, state: m.H, text: m.VA}, out)
+	c.noteAnswer(receivedAnswer{value: m.V, state: m.H, text: m.VA}, out)
 }
 
 // noteAnswer records an answer in the trace, unless this client has already received an identical
 // one. Duplicates occur because several servers answer the same command, and because the network
 // duplicates messages.
-func (c *client) noteAnswer(h heardAnswer, out *sim.Out) {
-	if c.seen[h] {
+func (c *client) noteAnswer(h receivedAnswer, out *sim.Out) {
+	if c.seenAnswers[h] {
 		return
 	}
-	c.seen[h] = true
+	c.seenAnswers[h] = true
 	c.answers = append(c.answers, h)
 	c.lastAnswer = h
 	out.Hear(h.value, h.state, h.text)
@@ -189,20 +190,20 @@ func (c *client) noteAnswer(h heardAnswer, out *sim.Out) {
 
 // markAnswered marks command v as answered and, if commands go one at a time, sends the next.
 func (c *client) markAnswered(v sim.Value, out *sim.Out) {
-	for i := c.firstOpen; i < len(c.commands); i++ {
+	for i := c.firstUnanswered; i < len(c.commands); i++ {
 		if c.commands[i].value == v {
 			c.commands[i].answered = true
 			break
 		}
 	}
-	// Answers can arrive in any order, so advance firstOpen past all answered commands.
-	for c.firstOpen < len(c.commands) && c.commands[c.firstOpen].answered {
-		c.firstOpen++
+	// Answers can arrive in any order, so advance firstUnanswered past all answered commands.
+	for c.firstUnanswered < len(c.commands) && c.commands[c.firstUnanswered].answered {
+		c.firstUnanswered++
 	}
-	if c.firstOpen == len(c.commands) {
+	if c.firstUnanswered == len(c.commands) {
 		out.Stop(timerRetry)
-	} else if c.oneAtATime && !c.commands[c.firstOpen].sent {
-		c.send(out, &c.commands[c.firstOpen])
+	} else if c.oneAtATime && !c.commands[c.firstUnanswered].sent {
+		c.send(out, &c.commands[c.firstUnanswered])
 	}
 }
 
@@ -233,7 +234,7 @@ func (c *client) AppendState(dst []byte) []byte {
 
 // append appends the encoding of answer h to dst. An answer includes the list of commands that the
 // server had executed. If seen is not nil, that list is encoded as an extension of a list in seen.
-func (h heardAnswer) append(dst []byte, log *sim.Log, seen map[sim.History]int) []byte {
+func (h receivedAnswer) append(dst []byte, log *sim.Log, seen map[sim.History]int) []byte {
 	dst = append(append(dst, log.Names.Bytes(h.value)...), '=')
 	dst = append(append(dst, log.Names.Bytes(h.text)...), ':')
 	if seen == nil {

@@ -95,7 +95,7 @@ func (s *ackServer) Rows(cells []sim.Cell) {
 // acknowledged it (E-08). It resends the command only to servers that have not yet done so.
 type ackClient struct {
 	tableClient
-	earlyAnswers []heardAnswer // answers held until the last server acknowledges the command
+	earlyAnswers []receivedAnswer // answers held until the last server acknowledges the command
 }
 
 // Step implements sim.Process.
@@ -116,14 +116,14 @@ func (c *ackClient) Step(in *sim.Input, out *sim.Out) string {
 // resendCommand resends a command at the scenario's request, possibly to only some of the servers.
 // The client still waits for acknowledgments from the other servers.
 func (c *ackClient) resendCommand(in *sim.Input, out *sim.Out) string {
-	x := c.find(in.Value)
+	x := c.findCommand(in.Value)
 	if x == nil {
 		return c.client.Step(in, out)
 	}
-	owed := x.targets
+	unacked := x.targets
 	why := c.client.Step(in, out)
 	if !x.answered {
-		x.targets = owed
+		x.targets = unacked
 	}
 	return why
 }
@@ -131,19 +131,19 @@ func (c *ackClient) resendCommand(in *sim.Input, out *sim.Out) string {
 // onAck handles an acknowledgment. It reports whether the command is complete, which is true for
 // the last outstanding acknowledgment and for any duplicate after that.
 func (c *ackClient) onAck(m *sim.Message, out *sim.Out) bool {
-	x := c.find(m.V)
+	x := c.findCommand(m.V)
 	if m.V == 0 || x == nil {
 		return false
 	}
 	if x.answered {
 		return true
 	}
-	owed := without(x.targets, m.From)
-	if len(owed) > 0 {
-		if len(owed) < len(x.targets) {
-			c.earlyAnswers = append(c.earlyAnswers, heardAnswer{m.V, m.H, m.VA})
+	unacked := withoutNode(x.targets, m.From)
+	if len(unacked) > 0 {
+		if len(unacked) < len(x.targets) {
+			c.earlyAnswers = append(c.earlyAnswers, receivedAnswer{m.V, m.H, m.VA})
 		}
-		x.targets = owed
+		x.targets = unacked
 		return false
 	}
 	kept := c.earlyAnswers[:0]
@@ -159,8 +159,8 @@ func (c *ackClient) onAck(m *sim.Message, out *sim.Out) bool {
 	return true
 }
 
-// without returns a copy of nodes with the given node removed.
-func without(nodes []sim.Node, one sim.Node) []sim.Node {
+// withoutNode returns a copy of nodes with the given node removed.
+func withoutNode(nodes []sim.Node, one sim.Node) []sim.Node {
 	var rest []sim.Node
 	for _, n := range nodes {
 		if n != one {

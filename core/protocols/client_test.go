@@ -9,12 +9,12 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// mute is a server that never answers.
-type mute struct{}
+// silentProcess is a server that never answers.
+type silentProcess struct{}
 
-func (mute) Step(*sim.Input, *sim.Out) string { return "" }
-func (mute) AppendState(dst []byte) []byte    { return dst }
-func (mute) Rows([]sim.Cell)                  {}
+func (silentProcess) Step(*sim.Input, *sim.Out) string { return "" }
+func (silentProcess) AppendState(dst []byte) []byte    { return dst }
+func (silentProcess) Rows([]sim.Cell)                  {}
 
 func clientWorld(oneByOne bool, p *sim.Place) (*sim.World, *client) {
 	c := newClient(p, p.With(sim.Server)[:1])
@@ -25,7 +25,7 @@ func clientWorld(oneByOne bool, p *sim.Place) (*sim.World, *client) {
 		if p.Roles[n] == sim.Client {
 			return &tableClient{c, 0}
 		}
-		return mute{}
+		return silentProcess{}
 	})
 	w.Start()
 	return w, c
@@ -107,7 +107,7 @@ func TestClientsWithTheSameRepliesHaveEqualState(t *testing.T) {
 		for i := range n {
 			v := p.Log.Names.Of(string(rune('a' + i)))
 			h = p.Log.Histories.Then(h, v)
-			c.answers = append(c.answers, heardAnswer{value: v, state: h})
+			c.answers = append(c.answers, receivedAnswer{value: v, state: h})
 		}
 		_ = w
 		return string(c.AppendState(nil))

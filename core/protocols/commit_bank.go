@@ -7,7 +7,7 @@ import "github.com/synodlab/synod/core/sim"
 // the other. A bank with insufficient funds votes no.
 
 // openingBalance returns the initial balance of this site's account.
-func (s *site) openingBalance() int64 {
+func (s *commitSite) openingBalance() int64 {
 	for _, start := range s.place.Machine.Start {
 		if s.place.Machine.Name == "bank" && start.Name == s.place.Nodes[s.self] {
 			return start.Value
@@ -17,7 +17,7 @@ func (s *site) openingBalance() int64 {
 }
 
 // balanceChange returns how transaction v changes the account of this site if it commits.
-func (s *site) balanceChange(v sim.Value) (sum int64) {
+func (s *commitSite) balanceChange(v sim.Value) (sum int64) {
 	text := s.place.Log.Names.Text(v)
 	if s.place.Machine.Name != "bank" || CheckCommand(&s.place.Machine, text) != "" {
 		return 0
@@ -28,25 +28,25 @@ func (s *site) balanceChange(v sim.Value) (sum int64) {
 		args = []string{"", args[0], args[1]}
 	}
 	if args[0] == s.place.Nodes[s.self] {
-		sum -= number(args[2])
+		sum -= parseNumber(args[2])
 	}
 	if args[1] == s.place.Nodes[s.self] {
-		sum += number(args[2])
+		sum += parseNumber(args[2])
 	}
 	return sum
 }
 
 // Rows implements sim.Process.
-func (s *site) Rows(cells []sim.Cell) {
+func (s *commitSite) Rows(cells []sim.Cell) {
 	role, names := s.place.Roles[s.self], &s.place.Log.Names
 	if role&(sim.Coordinator|sim.Participant) == 0 {
 		return
 	}
-	now, locks := initial, "free"
+	now, locks := phaseInitial, "free"
 	if len(s.log) > 0 {
 		now = s.log[len(s.log)-1].phase
 	}
-	if t := s.undecided(); t != nil {
+	if t := s.undecidedTransaction(); t != nil {
 		now, locks = t.phase, "held"
 	}
 	cells[rowCommitState] = sim.ValueCell(names.Of(s.phaseName(now)))
@@ -62,12 +62,12 @@ func (s *site) Rows(cells []sim.Cell) {
 }
 
 // AppendState implements sim.Process.
-func (s *site) AppendState(dst []byte) []byte {
+func (s *commitSite) AppendState(dst []byte) []byte {
 	for _, t := range s.log {
 		dst = append(append(dst, s.place.Log.Names.Bytes(t.value)...), 0, byte(t.phase))
 	}
-	dst = appendUint64(appendUint64(append(dst, 0, 0), s.pending), s.suspected)
-	if s.coordinates {
+	dst = appendUint64(appendUint64(append(dst, 0, 0), s.awaitedSites), s.suspected)
+	if s.isCoordinator {
 		dst = append(dst, 'l')
 	}
 	if s.votesNo {

@@ -12,7 +12,7 @@ type decreeRun struct {
 	learners       []sim.Node // nodes that are notified of the chosen value
 	sendsNacks     bool       // an acceptor answers a rejected request with a nack
 	acceptToAll    bool       // accepts also go to acceptors that have not promised
-	learning       string     // who announces the chosen value: leader, acceptors or all
+	learnRule      string     // who announces the chosen value: leader, acceptors or all
 	proposesViews  bool       // by default, propose a new member list (a view)
 	electsLeader   bool       // only the distinguished proposer proposes
 	restartsRounds bool       // a round that times out is restarted
@@ -28,7 +28,7 @@ func newDecreeRun(protocol string, p *sim.Place, o Options) (decreeRun, error) {
 		learners:       p.With(sim.Learner | sim.Proposer),
 		sendsNacks:     o.Word("refuse") == "nack",
 		acceptToAll:    o.Word("accept-to") == "all",
-		learning:       o.Word("learn"),
+		learnRule:      o.Word("learn"),
 		proposesViews:  o.Word("value") == "view",
 		electsLeader:   o.Word("leader") == "elected",
 		restartsRounds: o.Word("restart") == "timeout",
@@ -50,17 +50,17 @@ func (d *decreeRun) constructor(part func(sim.Node) sim.Process) func(sim.Node) 
 	return func(n sim.Node) sim.Process {
 		if d.place.Roles[n]&(sim.Proposer|sim.Acceptor|sim.Learner) == 0 {
 			c := newClient(d.place, d.proposers)
-			c.firstOnly = true
+			c.firstTargetOnly = true
 			return &tableClient{c, rowPaxosAnswer}
 		}
 		return part(n)
 	}
 }
 
-// mayAsk reports whether the sender of m is allowed to send this kind of message. Only proposers
-// may send prepares and accepts, because a proposal number is unique only if no node but its owner
-// uses it (E-38).
-func (d *decreeRun) mayAsk(m *sim.Message) bool {
+// senderAllowed reports whether the sender of m is allowed to send this kind of message. Only
+// proposers may send prepares and accepts, because a proposal number is unique only if no node but
+// its owner uses it (E-38).
+func (d *decreeRun) senderAllowed(m *sim.Message) bool {
 	return m.Kind != kindPrepare && m.Kind != kindAccept ||
 		d.place.Roles[m.From]&sim.Proposer != 0
 }

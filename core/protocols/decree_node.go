@@ -14,7 +14,7 @@ type decreeNode struct {
 	self            sim.Node
 	rounds          roundRunner // the node that embeds this one
 	ownValue        sim.Value   // the value that it was given to propose
-	learnt          sim.Value   // the chosen value; 0: unknown
+	chosenValue     sim.Value   // the chosen value; 0: unknown
 	suspected       uint64
 	waitingCommands []sim.Value // client requests that it has yet to answer
 }
@@ -75,7 +75,7 @@ func (d *decreeNode) leader() sim.Node {
 // startRoundTimer starts the timeout for a round in which this node takes part. If the timer fires,
 // the node starts a round of its own (K-21).
 func (d *decreeNode) startRoundTimer(out *sim.Out) {
-	if d.restartsRounds && d.rounds.canPropose() && d.learnt == 0 {
+	if d.restartsRounds && d.rounds.canPropose() && d.chosenValue == 0 {
 		out.Set(timerPhase, d.place.Timeout)
 	}
 }
@@ -83,7 +83,8 @@ func (d *decreeNode) startRoundTimer(out *sim.Out) {
 // onTimer starts a new round, either because the previous one timed out or because the delay after
 // a rejection or a suspicion has passed.
 func (d *decreeNode) onTimer(timer uint8, out *sim.Out) {
-	if d.rounds.canPropose() && d.learnt == 0 && (timer == timerStart || d.hasReasonToStart()) {
+	if d.rounds.canPropose() && d.chosenValue == 0 &&
+		(timer == timerStart || d.hasReasonToStart()) {
 		d.rounds.beginRound(sim.NoNumber, out)
 	}
 }
@@ -107,7 +108,7 @@ func (d *decreeNode) onDetector(in *sim.Input, out *sim.Out) {
 			d.suspected &^= 1 << p
 		}
 	}
-	if !d.rounds.canPropose() || d.learnt != 0 || in.Kind == sim.Trust {
+	if !d.rounds.canPropose() || d.chosenValue != 0 || in.Kind == sim.Trust {
 		return
 	}
 	takesOver := d.electsLeader && led != d.self && d.leader() == d.self
@@ -115,26 +116,26 @@ func (d *decreeNode) onDetector(in *sim.Input, out *sim.Out) {
 	case d.electsLeader && !takesOver:
 		// Start no round, because this node has not just become the leader. Two active proposers
 		// would preempt each other (L-10).
-	case d.startDelay.given:
+	case d.startDelay.enabled:
 		out.Set(timerStart, d.startDelay.forNode(d.self))
 	case takesOver && d.hasReasonToStart():
 		d.rounds.beginRound(sim.NoNumber, out)
 	}
 }
 
-// freeValue returns the value to propose if no promise reported one. That is normally the value
+// fallbackValue returns the value to propose if no promise reported one. That is normally the value
 // that the node was given. Otherwise it is a view: a list of the nodes that seem alive.
-func (d *decreeNode) freeValue(out *sim.Out) sim.Value {
+func (d *decreeNode) fallbackValue(out *sim.Out) sim.Value {
 	if d.ownValue != 0 && !d.proposesViews {
 		return d.ownValue
 	}
-	v := d.place.Log.Names.Of(viewText(d.place, 1, d.pingable()))
+	v := d.place.Log.Names.Of(viewText(d.place, 1, d.unsuspectedAcceptors()))
 	out.Note(sim.Proposes, v)
 	return v
 }
 
-// pingable returns the acceptors that this node does not suspect (K-16).
-func (d *decreeNode) pingable() []sim.Node {
+// unsuspectedAcceptors returns the acceptors that this node does not suspect (K-16).
+func (d *decreeNode) unsuspectedAcceptors() []sim.Node {
 	return slices.DeleteFunc(slices.Clone(d.acceptors), func(n sim.Node) bool {
 		return d.suspected>>n&1 == 1
 	})
@@ -144,7 +145,7 @@ func (d *decreeNode) pingable() []sim.Node {
 // Otherwise it proposes the command or forwards it to the leader.
 func (d *decreeNode) onRequest(v sim.Value, out *sim.Out) {
 	switch leader := d.leader(); {
-	case d.learnt != 0:
+	case d.chosenValue != 0:
 		d.replyChosen(v, out)
 	case d.rounds.canPropose() && (!d.electsLeader || leader == d.self):
 		d.proposeCommand(v, out)
@@ -158,7 +159,7 @@ func (d *decreeNode) onRequest(v sim.Value, out *sim.Out) {
 // onForward handles a value that another node forwarded. The value is never forwarded again,
 // because two nodes that each consider the other the leader would pass it back and forth forever.
 func (d *decreeNode) onForward(v sim.Value, out *sim.Out) {
-	if d.learnt != 0 {
+	if d.chosenValue != 0 {
 		d.replyChosen(v, out)
 	} else if d.rounds.canPropose() {
 		d.proposeCommand(v, out)
@@ -190,7 +191,7 @@ func (d *decreeNode) proposeCommand(v sim.Value, out *sim.Out) {
 
 // setChosen records the chosen value in memory, stops the timers, and answers the waiting clients.
 func (d *decreeNode) setChosen(v sim.Value, out *sim.Out) {
-	d.learnt = v
+	d.chosenValue = v
 	out.Chosen(sim.NoNumber, v)
 	out.Stop(timerPhase)
 	out.Stop(timerBackoff)
@@ -208,6 +209,6 @@ func (d *decreeNode) replyChosen(v sim.Value, out *sim.Out) {
 		return
 	}
 	m := sim.NewMessage(kindReply)
-	m.V, m.H = v, d.place.Log.Histories.Then(0, d.learnt)
+	m.V, m.H = v, d.place.Log.Histories.Then(0, d.chosenValue)
 	out.Send(client, m)
 }

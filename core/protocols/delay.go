@@ -10,7 +10,7 @@ import (
 // delay is the parsed value of a delay option: "never", a time or a range of times. A time or range
 // may be multiplied by the node's index.
 type delay struct {
-	given   bool // false for never
+	enabled bool // false for never
 	perNode bool // multiplied by the node's index
 	span    sim.Range
 }
@@ -20,7 +20,7 @@ func parseDelay(text string) delay {
 	if text == "never" {
 		return delay{}
 	}
-	w := delay{given: true}
+	w := delay{enabled: true}
 	text, w.perNode = strings.CutPrefix(text, "id*")
 	lo, hi, isRange := strings.Cut(text, "..")
 	w.span.Lo = parseMicros(lo)

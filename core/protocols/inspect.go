@@ -13,15 +13,15 @@ import (
 
 // observedOutput is the part of a replica's output that is kept only for inspection.
 type observedOutput struct {
-	leaseUntil     paxos.Time // the end of its own lease, as of the last confirmed read round
-	grantedUntil   paxos.Time
-	grantedTo      sim.Node
-	configurations []acceptedConfiguration
-	mentions       []mention
+	leaseUntil          paxos.Time // the end of its own lease, as of the last confirmed read round
+	grantedUntil        paxos.Time
+	grantedTo           sim.Node
+	configurations      []acceptedConfiguration
+	shownConfigurations []shownConfiguration
 }
 
-// mention is a change of members that the state table shows as the nth no-op in a text.
-type mention struct {
+// shownConfiguration is a change of members that the state table shows as the nth no-op in a text.
+type shownConfiguration struct {
 	text   sim.Value
 	nth    int
 	slot   paxos.Slot
@@ -94,14 +94,14 @@ func (m *replicaServer) Entries(yield func(slot, ballot int64, v sim.Value, chos
 	for s := prefix + 1; s < end; s++ {
 		var e paxos.Entry
 		if b := m.replica.Accepted(s, &e); b != 0 {
-			yield(int64(s), m.numbers.number(b), m.value(&e), b == paxos.Certain)
+			yield(int64(s), m.numbers.number(b), m.entryValue(&e), b == paxos.Certain)
 		}
 	}
 	return int64(prefix)
 }
 
 func (m *replicaServer) RequestedMembers() uint64 {
-	if m.change.kind == 0 {
+	if m.pendingChange.kind == 0 {
 		return 0
 	}
 	return uint64(m.wantedMembers())
@@ -117,19 +117,19 @@ func (m *replicaServer) TakeConfigurations(yield func(slot, ballot, base int64, 
 func (m *replicaServer) TakeMentions(
 	yield func(text sim.Value, nth int, slot, ballot int64, chosen bool),
 ) {
-	for _, x := range m.observed.mentions {
+	for _, x := range m.observed.shownConfigurations {
 		yield(x.text, x.nth, int64(x.slot), m.numbers.number(x.ballot), x.chosen)
 	}
-	m.observed.mentions = nil
+	m.observed.shownConfigurations = nil
 }
 
 func (s *logServer) Election() (promised int64, campaigning bool) {
-	return s.promised, s.number != sim.NoNumber && s.number == s.highestSeen && !s.ready
+	return s.promised, s.number != sim.NoNumber && s.number == s.highestSeen && !s.phase1Done
 }
 
 func (s *logServer) Lease() (holder sim.Node, until, length sim.Micros) {
 	switch {
-	case !s.leases():
+	case !s.usesLeases():
 		return sim.NoNode, 0, 0
 	case s.leaseUntil != 0:
 		return s.self, s.leaseUntil, leaseTime
@@ -157,7 +157,7 @@ func (t *textbookNode) Stored(d *sim.Disk) (used, promised, accepted int64, v si
 	}
 	a := &restarted.acceptor
 	// A vote implies a promise, but do not suggest that promises as such are written.
-	if !t.disk[diskPromised] {
+	if !t.durableFields[diskPromised] {
 		a.promised = sim.NoNumber
 	}
 	return used, a.promised, a.accepted, a.value

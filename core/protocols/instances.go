@@ -2,8 +2,8 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// instances runs single-value Paxos once for each command: the k-th instance decides the k-th
-// command, and every message carries its instance number. Any client may compete for the next
+// instancesProtocol runs single-value Paxos once for each command: the k-th instance decides the
+// k-th command, and every message carries its instance number. Any client may compete for the next
 // instance as soon as it knows the previous decision. A server that has missed decisions asks the
 // other servers for them.
 //
@@ -13,7 +13,7 @@ import "github.com/synodlab/synod/core/sim"
 //
 // The code follows Algorithm 1.13 in Wattenhofer's lecture notes (E-35, E-39, E-40), which call a
 // proposal number a ticket.
-var instances = Protocol{
+var instancesProtocol = Protocol{
 	Name:  "instances",
 	Title: "Paxos with one instance per command",
 	Seeds: []string{"A-E8"},
@@ -48,10 +48,10 @@ var instances = Protocol{
 		return func(n sim.Node) sim.Process {
 			if p.Roles[n]&sim.Server != 0 {
 				return &instanceServer{service: newService(p, n),
-					others: without(servers, n)}
+					others: withoutNode(servers, n)}
 			}
 			return &instanceClient{place: p, servers: servers, instance: 1,
-				seen: map[heardAnswer]bool{}}
+				seenAnswers: map[receivedAnswer]bool{}}
 		}, nil
 	},
 }
@@ -89,5 +89,5 @@ const (
 // number is ignored.
 const maxInstances = 1 << 16
 
-// maxTold is the maximum number of decisions sent in reply to one catch-up request.
-const maxTold = 64
+// maxCatchUpDecisions is the maximum number of decisions sent in reply to one catch-up request.
+const maxCatchUpDecisions = 64

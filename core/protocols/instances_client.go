@@ -12,19 +12,19 @@ type instanceClient struct {
 	queue    []sim.Value // the first command is in progress
 	diskLost bool        // the disk was wiped, so the tickets used so far are unknown
 
-	instance    int64
-	t           int64      // ticket number of this attempt
-	c           sim.Value  // command of this attempt, 0 in phase 1
-	oks         responders // the servers that accepted the ticket
-	adopted     sim.Value  // the reported command with the highest ticket
-	store       int64      // the ticket under which adopted was stored
-	asked       uint64     // set of servers that were sent the proposal
-	stored      responders // the servers that stored the command
-	awaitsReply bool       // its command is decided, and no server has answered it yet
+	instance       int64
+	ticket         int64      // ticket number of this attempt
+	command        sim.Value  // command of this attempt, 0 in phase 1
+	grantedBy      responders // the servers that accepted the ticket
+	adoptedCommand sim.Value  // the reported command with the highest ticket
+	adoptedTicket  int64      // the ticket under which adoptedCommand was stored
+	proposedTo     uint64     // set of servers that were sent the proposal
+	storedBy       responders // the servers that stored the command
+	awaitsReply    bool       // its command is decided, and no server has answered it yet
 
-	answers    []heardAnswer
-	seen       map[heardAnswer]bool // used only for lookups, never iterated
-	lastAnswer sim.Value
+	answers     []receivedAnswer
+	seenAnswers map[receivedAnswer]bool // used only for lookups, never iterated
+	lastAnswer  sim.Value
 }
 
 // Step implements sim.Process.
@@ -33,7 +33,7 @@ func (c *instanceClient) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Boot:
 		c.diskLost = in.Disk.Wipes() > 0
 		if b := in.Disk.Field(0); b != nil {
-			c.instance, c.t = int64(getUint64(b)), int64(getUint64(b[8:]))
+			c.instance, c.ticket = int64(getUint64(b)), int64(getUint64(b[8:]))
 		}
 	case sim.Durable, sim.Suspect, sim.Trust:
 	case sim.Request, sim.Propose:
@@ -80,16 +80,16 @@ func (c *instanceClient) onPropose(in *sim.Input, out *sim.Out) string {
 // beginAttempt starts phase 1 of the current instance by asking all servers to grant a new ticket
 // (proposal number). These are lines 1 and 2 of Wattenhofer's pseudocode for Paxos.
 func (c *instanceClient) beginAttempt(out *sim.Out) {
-	if len(c.queue) == 0 || c.t >= maxNumber {
+	if len(c.queue) == 0 || c.ticket >= maxNumber {
 		return
 	}
-	c.t++
-	c.c, c.adopted, c.store, c.asked, c.awaitsReply = 0, 0, 0, 0, false
-	c.oks, c.stored = responders{}, responders{}
-	out.Write(0, appendUint64(appendUint64(nil, uint64(c.instance)), uint64(c.t)))
-	out.Round(c.t)
+	c.ticket++
+	c.command, c.adoptedCommand, c.adoptedTicket, c.proposedTo, c.awaitsReply = 0, 0, 0, 0, false
+	c.grantedBy, c.storedBy = responders{}, responders{}
+	out.Write(0, appendUint64(appendUint64(nil, uint64(c.instance)), uint64(c.ticket)))
+	out.Round(c.ticket)
 	m := sim.NewMessage(kindInstanceAsk)
-	m.N, m.Seq = c.t, c.instance
+	m.N, m.Seq = c.ticket, c.instance
 	out.Broadcast(c.servers, m)
 	out.Set(timerAttempt, c.place.Timeout)
 }
@@ -107,13 +107,13 @@ func (c *instanceClient) deliver(m *sim.Message, out *sim.Out) {
 		return
 	}
 	// An answer counts only if it is for the current instance and ticket (B-16).
-	mine := m.Seq == c.instance && m.N == c.t && len(c.queue) > 0 && !c.awaitsReply
+	mine := m.Seq == c.instance && m.N == c.ticket && len(c.queue) > 0 && !c.awaitsReply
 	switch {
 	case m.Kind == kindReply:
 		c.onReply(m, out)
 	case m.Kind == kindInstanceOK && mine:
 		c.onOK(m, out)
-	case m.Kind == kindInstanceSuccess && mine && c.c != 0:
+	case m.Kind == kindInstanceSuccess && mine && c.command != 0:
 		c.onSuccess(m, out)
 	case m.Kind == kindInstanceExecute && m.Seq == c.instance && m.V != 0 && !c.awaitsReply:
 		c.onDecided(m.V, out)
@@ -124,23 +124,23 @@ func (c *instanceClient) deliver(m *sim.Message, out *sim.Out) {
 // that answers later is sent the proposal when its answer arrives. These are lines 7 to 13 of
 // Wattenhofer's pseudocode for Paxos.
 func (c *instanceClient) onOK(m *sim.Message, out *sim.Out) {
-	c.oks.add(m.From)
-	if c.c == 0 {
-		if m.VA != 0 && m.NA > c.store {
-			c.adopted, c.store = m.VA, m.NA
+	c.grantedBy.add(m.From)
+	if c.command == 0 {
+		if m.VA != 0 && m.NA > c.adoptedTicket {
+			c.adoptedCommand, c.adoptedTicket = m.VA, m.NA
 		}
-		if !c.oks.reached(len(c.servers)/2 + 1) {
+		if !c.grantedBy.hasAtLeast(len(c.servers)/2 + 1) {
 			return
 		}
-		if c.c = c.queue[0]; c.adopted != 0 {
-			c.c = c.adopted
+		if c.command = c.queue[0]; c.adoptedCommand != 0 {
+			c.command = c.adoptedCommand
 		}
 	}
 	proposal := sim.NewMessage(kindInstancePropose)
-	proposal.N, proposal.V, proposal.Seq = c.t, c.c, c.instance
+	proposal.N, proposal.V, proposal.Seq = c.ticket, c.command, c.instance
 	for _, n := range c.servers {
-		if (c.oks.nodes&^c.asked)>>n&1 == 1 {
-			c.asked |= 1 << n
+		if (c.grantedBy.nodes&^c.proposedTo)>>n&1 == 1 {
+			c.proposedTo |= 1 << n
 			out.Send(n, proposal)
 		}
 	}
@@ -149,12 +149,12 @@ func (c *instanceClient) onOK(m *sim.Message, out *sim.Out) {
 // onSuccess counts a server that has stored the command. The command is decided once a majority has
 // stored it. This is line 19 of Wattenhofer's pseudocode for Paxos.
 func (c *instanceClient) onSuccess(m *sim.Message, out *sim.Out) {
-	c.stored.add(m.From)
-	if !c.stored.reached(len(c.servers)/2 + 1) {
+	c.storedBy.add(m.From)
+	if !c.storedBy.hasAtLeast(len(c.servers)/2 + 1) {
 		return
 	}
-	c.sendExecute(c.c, out)
-	c.onDecided(c.c, out)
+	c.sendExecute(c.command, out)
+	c.onDecided(c.command, out)
 }
 
 // onDecided handles the decision of the current instance.
@@ -178,7 +178,7 @@ func (c *instanceClient) onDecided(v sim.Value, out *sim.Out) {
 // nextInstance moves on to the next instance. If another client's command was decided, the client
 // retries its own.
 func (c *instanceClient) nextInstance(out *sim.Out) {
-	c.instance, c.t, c.c, c.awaitsReply = c.instance+1, 0, 0, false
+	c.instance, c.ticket, c.command, c.awaitsReply = c.instance+1, 0, 0, false
 	out.Stop(timerAttempt)
 	c.beginAttempt(out)
 }
@@ -186,8 +186,8 @@ func (c *instanceClient) nextInstance(out *sim.Out) {
 // onReply records a server's answer unless it is a duplicate, and moves on if it answers the
 // current command.
 func (c *instanceClient) onReply(m *sim.Message, out *sim.Out) {
-	if h := (heardAnswer{m.V, m.H, m.VA}); !c.seen[h] {
-		c.seen[h] = true
+	if h := (receivedAnswer{m.V, m.H, m.VA}); !c.seenAnswers[h] {
+		c.seenAnswers[h] = true
 		c.answers = append(c.answers, h)
 		c.lastAnswer = m.VA
 		out.Hear(h.value, h.state, h.text)
@@ -200,14 +200,14 @@ func (c *instanceClient) onReply(m *sim.Message, out *sim.Out) {
 
 // AppendState implements sim.Process.
 func (c *instanceClient) AppendState(dst []byte) []byte {
-	for _, x := range [...]uint64{uint64(c.instance), uint64(c.t), c.oks.nodes, uint64(c.store),
-		c.asked, c.stored.nodes} {
+	for _, x := range [...]uint64{uint64(c.instance), uint64(c.ticket), c.grantedBy.nodes,
+		uint64(c.adoptedTicket), c.proposedTo, c.storedBy.nodes} {
 		dst = appendUint64(dst, x)
 	}
 	if c.awaitsReply {
 		dst = append(dst, '!')
 	}
-	for _, v := range append([]sim.Value{c.c, c.adopted}, c.queue...) {
+	for _, v := range append([]sim.Value{c.command, c.adoptedCommand}, c.queue...) {
 		dst = append(append(dst, c.place.Log.Names.Bytes(v)...), 0)
 	}
 	var seen map[sim.History]int
@@ -222,12 +222,12 @@ func (c *instanceClient) AppendState(dst []byte) []byte {
 
 // Rows implements sim.Process.
 func (c *instanceClient) Rows(cells []sim.Cell) {
-	own := c.c
+	own := c.command
 	if own == 0 && len(c.queue) > 0 {
 		own = c.queue[0]
 	}
 	cells[rowInstance] = sim.NumberCell(c.instance)
-	cells[rowInstanceNumber] = sim.NumberCell(c.t)
+	cells[rowInstanceNumber] = sim.NumberCell(c.ticket)
 	cells[rowInstanceOwn] = sim.ValueCell(own)
 	cells[rowInstanceAnswer] = sim.ValueCell(c.lastAnswer)
 }

@@ -11,16 +11,16 @@ type instanceServer struct {
 	executed  int64           // number of instances executed, all in order
 	fetchedTo int64           // instances below this one have been requested from the others
 	diskLost  bool            // its promises were lost with its disk, so it only learns (B-11)
-	bytes     []byte
+	buffer    []byte
 }
 
 // instanceState is a server's acceptor state for one Paxos instance. Wattenhofer's lecture notes
 // call the first three fields T_max, T_store and C.
 type instanceState struct {
-	max     int64     // highest ticket (proposal number) promised
-	stored  int64     // ticket under which value was stored; 0 if nothing is stored
-	value   sim.Value // the stored command
-	decided sim.Value // 0 if the decision is unknown
+	maxTicket    int64     // highest ticket (proposal number) promised
+	storedTicket int64     // ticket under which value was stored; 0 if nothing is stored
+	value        sim.Value // the stored command
+	decided      sim.Value // 0 if the decision is unknown
 }
 
 // Step implements sim.Process.
@@ -72,7 +72,7 @@ func (s *instanceServer) deliver(m *sim.Message, out *sim.Out) {
 	case kindInstanceExecute:
 		s.onExecute(d, m, out)
 	case kindCatchUp:
-		for i := m.Seq; i < m.Seq+maxTold && i <= int64(len(s.instances)); i++ {
+		for i := m.Seq; i < m.Seq+maxCatchUpDecisions && i <= int64(len(s.instances)); i++ {
 			if s.instances[i-1].decided != 0 {
 				s.sendDecision(m.From, i, out)
 			}
@@ -92,16 +92,16 @@ func (s *instanceServer) instance(i int64) *instanceState {
 // onAsk promises a ticket (proposal number) if it is higher than all earlier ones. These are lines
 // 3 to 6 of Wattenhofer's pseudocode for Paxos.
 func (s *instanceServer) onAsk(d *instanceState, m *sim.Message, out *sim.Out) {
-	if m.N <= d.max || m.N > maxNumber {
-		out.Refuse(m.From, m.N, d.max)
+	if m.N <= d.maxTicket || m.N > maxNumber {
+		out.Refuse(m.From, m.N, d.maxTicket)
 		return
 	}
-	d.max = m.N
+	d.maxTicket = m.N
 	s.writeRecord(m.Seq, d, out)
 	answer := sim.NewMessage(kindInstanceOK)
 	answer.N, answer.Seq = m.N, m.Seq
-	if d.stored > 0 {
-		answer.NA, answer.VA = d.stored, d.value
+	if d.storedTicket > 0 {
+		answer.NA, answer.VA = d.storedTicket, d.value
 	}
 	out.Promise(m.N, m.Seq)
 	out.Send(m.From, answer)
@@ -110,11 +110,11 @@ func (s *instanceServer) onAsk(d *instanceState, m *sim.Message, out *sim.Out) {
 // onPropose stores a command if it carries the ticket (proposal number) that this server promised
 // last. These are lines 14 to 18 of Wattenhofer's pseudocode for Paxos.
 func (s *instanceServer) onPropose(d *instanceState, m *sim.Message, out *sim.Out) {
-	if m.N != d.max || m.N < 1 || m.V == 0 {
-		out.Refuse(m.From, m.N, d.max)
+	if m.N != d.maxTicket || m.N < 1 || m.V == 0 {
+		out.Refuse(m.From, m.N, d.maxTicket)
 		return
 	}
-	d.value, d.stored = m.V, m.N
+	d.value, d.storedTicket = m.V, m.N
 	s.writeRecord(m.Seq, d, out)
 	answer := sim.NewMessage(kindInstanceSuccess)
 	answer.N, answer.Seq = m.N, m.Seq
@@ -173,7 +173,7 @@ func (s *instanceServer) fetchMissing(out *sim.Out) {
 	if missing < s.fetchedTo {
 		return
 	}
-	s.fetchedTo = missing + maxTold
+	s.fetchedTo = missing + maxCatchUpDecisions
 	m := sim.NewMessage(kindCatchUp)
 	m.Seq = missing
 	out.Broadcast(s.others, m)
@@ -183,20 +183,20 @@ func (s *instanceServer) fetchMissing(out *sim.Out) {
 // writeRecord writes the complete state of instance i to disk.
 func (s *instanceServer) writeRecord(i int64, d *instanceState, out *sim.Out) {
 	names := &s.place.Log.Names
-	s.bytes = s.bytes[:0]
-	for _, x := range [...]int64{i, d.max, d.stored} {
-		s.bytes = appendUint64(s.bytes, uint64(x))
+	s.buffer = s.buffer[:0]
+	for _, x := range [...]int64{i, d.maxTicket, d.storedTicket} {
+		s.buffer = appendUint64(s.buffer, uint64(x))
 	}
 	value := names.Bytes(d.value)
-	s.bytes = append(append(s.bytes, byte(len(value)), byte(len(value)>>8)), value...)
-	out.Write(sim.Stream, append(s.bytes, names.Bytes(d.decided)...))
+	s.buffer = append(append(s.buffer, byte(len(value)), byte(len(value)>>8)), value...)
+	out.Write(sim.Stream, append(s.buffer, names.Bytes(d.decided)...))
 }
 
 // readRecord restores the state of an instance from a disk record.
 func (s *instanceServer) readRecord(b []byte) {
 	names := &s.place.Log.Names
 	d := s.instance(int64(getUint64(b)))
-	d.max, d.stored = int64(getUint64(b[8:])), int64(getUint64(b[16:]))
+	d.maxTicket, d.storedTicket = int64(getUint64(b[8:])), int64(getUint64(b[16:]))
 	value := b[26:]
 	n := int(b[24]) | int(b[25])<<8
 	d.value, d.decided = names.OfBytes(value[:n]), names.OfBytes(value[n:])
@@ -211,7 +211,7 @@ func (s *instanceServer) AppendState(dst []byte) []byte {
 	}
 	for i := range s.instances {
 		d := &s.instances[i]
-		dst = appendUint64(appendUint64(dst, uint64(d.max)), uint64(d.stored))
+		dst = appendUint64(appendUint64(dst, uint64(d.maxTicket)), uint64(d.storedTicket))
 		dst = append(append(dst, names.Bytes(d.value)...), 0)
 		dst = append(append(dst, names.Bytes(d.decided)...), 0)
 	}
@@ -226,8 +226,8 @@ func (s *instanceServer) Rows(cells []sim.Cell) {
 		d = s.instances[s.executed]
 	}
 	cells[rowInstance] = sim.NumberCell(s.executed + 1)
-	cells[rowInstanceMax] = sim.NumberCell(d.max)
-	cells[rowInstanceStore] = sim.NumberCell(d.stored)
+	cells[rowInstanceMax] = sim.NumberCell(d.maxTicket)
+	cells[rowInstanceStore] = sim.NumberCell(d.storedTicket)
 	cells[rowInstanceCommand] = sim.ValueCell(d.value)
 	cells[rowInstanceState] = sim.HistoryCell(s.history)
 	s.machine.fillRows(cells[rowInstanceMachine:])

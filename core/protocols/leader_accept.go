@@ -105,7 +105,7 @@ func (s *acceptServer) deliver(m *sim.Message, out *sim.Out) {
 		s.log = append(s.log, m.V)
 		s.executeNext(out)
 		s.sendAccept(int64(len(s.log)), out)
-		if s.retransmitAfter.given && len(s.log) == 1 {
+		if s.retransmitAfter.enabled && len(s.log) == 1 {
 			out.Set(timerRetransmit, s.retransmitAfter.span)
 		}
 	case m.Kind == kindOrderedAccept && !s.isLeader() && m.V != 0:

@@ -6,16 +6,16 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// leaderIDs extends the protocol wait-for-learn by adding the leader's ID to each accept and each
-// acknowledgment. A new leader announces itself with a claim message, and the other servers then
-// ignore accepts from the old leader.
+// leaderIDsProtocol extends the protocol wait-for-learn by adding the leader's ID to each accept
+// and each acknowledgment. A new leader announces itself with a claim message, and the other
+// servers then ignore accepts from the old leader.
 //
 // The protocol fails when a server becomes leader a second time under the same ID, because a
 // delayed accept from its first term looks new (scenario M-39). The protocol named rounds fixes
 // this by giving every term its own number.
 //
 // The protocol comes from Meling's slides on Paxos (M-37 to M-39).
-var leaderIDs = Protocol{
+var leaderIDsProtocol = Protocol{
 	Name:  "leader-ids",
 	Title: "Accepts and learns identify their leader",
 	Seeds: []string{"A-M9"},
@@ -31,7 +31,7 @@ var leaderIDs = Protocol{
 		if len(p.With(sim.Server)) != 3 {
 			return nil, Error("leader-ids needs exactly three servers: servers S1 S2 S3")
 		}
-		return openLeaderServers(&leaderRun{namesLeader: true, takeover: true,
+		return openLeaderServers(&leaderRun{sendsLeaderID: true, takeover: true,
 			retransmitAfter: parseDelay(retransAccept.Options[0].Values[0]).span}, p), nil
 	},
 }
@@ -57,7 +57,7 @@ func (s *leaderServer) onLead(in *sim.Input, out *sim.Out) string {
 func (s *leaderServer) isFromLeader(m *sim.Message) bool {
 	// The ID does not distinguish a server's first term as leader from its second. A delayed accept
 	// from the first term therefore passes this check, as scenario M-39 shows.
-	return m.N == s.serverID(m.From) && (m.From == s.leader || s.followed>>m.From&1 == 0)
+	return m.N == s.serverID(m.From) && (m.From == s.leader || s.pastLeaders>>m.From&1 == 0)
 }
 
 // sendClaim notifies another server that this server has become the leader.
@@ -72,7 +72,7 @@ func (s *leaderServer) sendClaim(to sim.Node, out *sim.Out) {
 // onClaim handles a server's announcement that it is the new leader. This server always follows the
 // sender, so the announcement that arrives last wins.
 func (s *leaderServer) onClaim(m *sim.Message, out *sim.Out) {
-	if s.namesLeader && m.N == s.serverID(m.From) {
+	if s.sendsLeaderID && m.N == s.serverID(m.From) {
 		s.follow(m.From, out)
 	}
 }

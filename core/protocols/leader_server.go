@@ -13,23 +13,23 @@ import (
 type leaderServer struct {
 	*service
 	*leaderRun
-	self      sim.Node
-	leader    sim.Node // equal to self while this server leads
-	alone     bool     // it suspects the other server and continues without it
-	claimed   bool     // it took over, and announces that until each server has answered
-	suspected uint64   // set of nodes
-	followed  uint64   // set of nodes that it has ever followed
-	log       []sim.Value
-	executed  int         // length of the executed part of log
-	queue     []sim.Value // client requests that are not in the log yet
-	next      []int64     // leader only: by node, the lowest unacknowledged sequence number
+	self              sim.Node
+	leader            sim.Node // equal to self while this server leads
+	runsAlone         bool     // it suspects the other server and continues without it
+	announcesTakeover bool     // it took over, and announces that until each server has answered
+	suspected         uint64   // set of nodes
+	pastLeaders       uint64   // set of nodes that it has ever followed
+	log               []sim.Value
+	executed          int         // length of the executed part of log
+	queue             []sim.Value // client requests that are not in the log yet
+	nextSeq           []int64     // leader only: by node, the lowest unacknowledged sequence number
 }
 
 // leaderRun holds the settings that all servers of one run share.
 type leaderRun struct {
 	servers         []sim.Node
 	executesFirst   bool // the leader executes before any follower has the command (M-20)
-	namesLeader     bool // accepts and their acknowledgments carry the leader's ID
+	sendsLeaderID   bool // accepts and their acknowledgments carry the leader's ID
 	takeover        bool // a server takes over from a suspected leader
 	retransmitAfter sim.Range
 }
@@ -40,12 +40,12 @@ func openLeaderServers(rules *leaderRun, p *sim.Place) func(sim.Node) sim.Proces
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server == 0 {
 			c := newClient(p, rules.servers)
-			c.firstOnly = true
+			c.firstTargetOnly = true
 			return &tableClient{c, rowOrderedAnswer}
 		}
 		s := &leaderServer{service: newService(p, n), leaderRun: rules, self: n,
-			leader: rules.servers[0], followed: 1 << rules.servers[0],
-			next: make([]int64, len(p.Nodes))}
+			leader: rules.servers[0], pastLeaders: 1 << rules.servers[0],
+			nextSeq: make([]int64, len(p.Nodes))}
 		s.resetProgress()
 		return s
 	}
@@ -53,8 +53,8 @@ func openLeaderServers(rules *leaderRun, p *sim.Place) func(sim.Node) sim.Proces
 
 // resetProgress makes the leader resend its log to every follower from the beginning.
 func (s *leaderServer) resetProgress() {
-	for i := range s.next {
-		s.next[i] = 1
+	for i := range s.nextSeq {
+		s.nextSeq[i] = 1
 	}
 }
 
@@ -86,7 +86,7 @@ func (s *leaderServer) deliver(m *sim.Message, out *sim.Out) {
 	}
 	// A server that continues alone considers the other server dead. It ignores that server's
 	// messages, because the two logs may have diverged (M-28).
-	if !slices.Contains(s.servers, m.From) || m.From == s.self || s.alone {
+	if !slices.Contains(s.servers, m.From) || m.From == s.self || s.runsAlone {
 		return
 	}
 	switch m.Kind {
@@ -103,7 +103,7 @@ func (s *leaderServer) isLeader() bool { return s.leader == s.self }
 
 // leaderID returns this server's leader ID, or sim.NoNumber if the protocol has no leader IDs.
 func (s *leaderServer) leaderID() int64 {
-	if !s.namesLeader {
+	if !s.sendsLeaderID {
 		return sim.NoNumber
 	}
 	return s.serverID(s.self)
@@ -132,35 +132,36 @@ func (s *leaderServer) proposeNext(out *sim.Out) {
 		s.queue = s.queue[1:]
 		s.log = append(s.log, v)
 		for _, to := range s.servers {
-			if s.next[to] == int64(len(s.log)) {
+			if s.nextSeq[to] == int64(len(s.log)) {
 				s.sendAccept(to, out)
 			}
 		}
 		// With retrans-accept, the leader executes the command and answers the client before any
 		// other server has the command. M-20 shows why that is unsafe.
-		if s.executesFirst || s.alone {
+		if s.executesFirst || s.runsAlone {
 			s.executeTo(len(s.log), out)
 		}
 	}
 }
 
 func (s *leaderServer) isWaiting() bool {
-	return s.executed < len(s.log) || s.executesFirst && slices.ContainsFunc(s.servers, s.lags)
+	return s.executed < len(s.log) ||
+		s.executesFirst && slices.ContainsFunc(s.servers, s.followerLags)
 }
 
-// lags reports whether server n has not yet acknowledged the whole log.
-func (s *leaderServer) lags(n sim.Node) bool {
-	return n != s.self && !s.alone && s.next[n] <= int64(len(s.log))
+// followerLags reports whether server n has not yet acknowledged the whole log.
+func (s *leaderServer) followerLags(n sim.Node) bool {
+	return n != s.self && !s.runsAlone && s.nextSeq[n] <= int64(len(s.log))
 }
 
 // sendAccept sends a follower the first command that it has not acknowledged, and starts the
 // retransmission timer.
 func (s *leaderServer) sendAccept(to sim.Node, out *sim.Out) {
-	if !s.lags(to) {
+	if !s.followerLags(to) {
 		return
 	}
 	m := sim.NewMessage(kindOrderedAccept)
-	m.N, m.Seq = s.leaderID(), s.next[to]
+	m.N, m.Seq = s.leaderID(), s.nextSeq[to]
 	m.V = s.log[m.Seq-1]
 	out.Send(to, m)
 	out.Set(timerRetransmit, s.retransmitAfter)
@@ -168,7 +169,7 @@ func (s *leaderServer) sendAccept(to sim.Node, out *sim.Out) {
 
 func (s *leaderServer) retransmit(out *sim.Out) {
 	for _, to := range s.servers {
-		if s.claimed && s.next[to] == 1 {
+		if s.announcesTakeover && s.nextSeq[to] == 1 {
 			s.sendClaim(to, out)
 		}
 		s.sendAccept(to, out)
@@ -180,17 +181,18 @@ func (s *leaderServer) retransmit(out *sim.Out) {
 // command too.
 func (s *leaderServer) onAccept(m *sim.Message, out *sim.Out) {
 	// Discard a command that arrives early, because the leader will resend it (M-08).
-	if s.namesLeader && !s.isFromLeader(m) || m.V == 0 || m.Seq < 1 || m.Seq > int64(s.executed)+1 {
+	if s.sendsLeaderID && !s.isFromLeader(m) || m.V == 0 || m.Seq < 1 ||
+		m.Seq > int64(s.executed)+1 {
 		return
 	}
 	fresh := m.Seq > int64(s.executed)
 	// There may be two leaders. If the sender proposes a different command for a sequence number
 	// that this server has already executed, the sender is the stale leader. Do not answer: it then
 	// stays blocked and cannot execute a log with a gap (M-30).
-	if !s.namesLeader && !fresh && s.log[m.Seq-1] != m.V {
+	if !s.sendsLeaderID && !fresh && s.log[m.Seq-1] != m.V {
 		return
 	}
-	if s.namesLeader || fresh {
+	if s.sendsLeaderID || fresh {
 		s.follow(m.From, out)
 	}
 	if fresh {
@@ -211,9 +213,9 @@ func (s *leaderServer) follow(leader sim.Node, out *sim.Out) {
 	if s.isLeader() {
 		out.StepDown(s.leaderID())
 		out.Stop(timerRetransmit)
-		s.claimed = false
+		s.announcesTakeover = false
 	}
-	s.leader, s.followed = leader, s.followed|1<<leader
+	s.leader, s.pastLeaders = leader, s.pastLeaders|1<<leader
 	// No client has an answer to these commands, so their sequence numbers may change.
 	s.queue = slices.Concat(s.log[s.executed:], s.queue)
 	s.log = s.log[:s.executed]
@@ -224,15 +226,15 @@ func (s *leaderServer) follow(leader sim.Node, out *sim.Out) {
 func (s *leaderServer) onLearn(m *sim.Message, out *sim.Out) {
 	// A delayed acknowledgment may be for a different command with the same sequence number,
 	// proposed before a change of leader.
-	if !s.isLeader() || m.N != s.leaderID() || m.Seq != s.next[m.From] ||
+	if !s.isLeader() || m.N != s.leaderID() || m.Seq != s.nextSeq[m.From] ||
 		m.Seq > int64(len(s.log)) || m.V != s.log[m.Seq-1] {
 		return
 	}
-	s.next[m.From]++
+	s.nextSeq[m.From]++
 	s.executeTo(int(m.Seq), out)
 	s.sendAccept(m.From, out)
 	s.proposeNext(out)
-	if !slices.ContainsFunc(s.servers, s.lags) {
+	if !slices.ContainsFunc(s.servers, s.followerLags) {
 		out.Stop(timerRetransmit)
 	}
 }
@@ -250,19 +252,19 @@ func (s *leaderServer) executeTo(to int, out *sim.Out) {
 // AppendState implements sim.Process.
 func (s *leaderServer) AppendState(dst []byte) []byte {
 	dst = append(s.appendState(dst), byte(s.leader))
-	if s.alone {
+	if s.runsAlone {
 		dst = append(dst, 'a')
 	}
-	if s.claimed {
+	if s.announcesTakeover {
 		dst = append(dst, 'c')
 	}
-	dst = appendUint64(appendUint64(dst, s.suspected), s.followed)
+	dst = appendUint64(appendUint64(dst, s.suspected), s.pastLeaders)
 	dst = appendUint64(dst, uint64(s.executed))
 	dst = appendLog(dst, s.place, s.log, '+')
 	dst = appendLog(dst, s.place, s.queue, '?')
 	if s.isLeader() {
 		for _, n := range s.servers {
-			dst = appendUint64(dst, uint64(s.next[n]))
+			dst = appendUint64(dst, uint64(s.nextSeq[n]))
 		}
 	}
 	return dst

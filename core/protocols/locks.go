@@ -11,7 +11,7 @@ import "github.com/synodlab/synod/core/sim"
 // (E-16).
 //
 // The protocol is Algorithm 1.10 in Wattenhofer's lecture notes (E-14).
-var locks = Protocol{
+var locksProtocol = Protocol{
 	Name:  "locks",
 	Title: "The two-phase protocol, with locks",
 	Seeds: []string{"A-E4"},
@@ -71,7 +71,7 @@ func openLocks(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 		if p.Roles[n]&sim.Server != 0 {
 			return &lockServer{service: newService(p, n), holder: sim.NoNode}
 		}
-		return &lockClient{place: p, servers: servers, needed: needed,
+		return &lockClient{place: p, servers: servers, locksNeeded: needed,
 			keepsLocks: o.Word("failed") == "keep", retryDelay: parseDelay(o.Word("wait"))}
 	}, nil
 }

@@ -6,21 +6,21 @@ import "github.com/synodlab/synod/core/sim"
 // locks (phase 1) and then sends the command (phase 2). Line numbers in this file refer to
 // Wattenhofer's pseudocode, Algorithm 1.10 in his lecture notes.
 type lockClient struct {
-	place      *sim.Place
-	servers    []sim.Node
-	needed     int // how many locks it must hold to send its command
-	keepsLocks bool
-	retryDelay delay
+	place       *sim.Place
+	servers     []sim.Node
+	locksNeeded int // how many locks it must hold to send its command
+	keepsLocks  bool
+	retryDelay  delay
 
-	queue      []sim.Value // the first command is in progress
-	phase      lockPhase
-	attempt    int64      // number of this attempt at phase 1
-	held       responders // the servers whose locks it holds
-	refused    responders // the servers that refused in this attempt
-	acked      responders // the servers that have acknowledged the command
-	returning  uint64     // set of servers that have not acknowledged an unlock
-	answers    []heardAnswer
-	lastAnswer sim.Value
+	queue          []sim.Value // the first command is in progress
+	phase          lockPhase
+	attempt        int64      // number of this attempt at phase 1
+	heldLocks      responders // the servers whose locks it holds
+	refusedBy      responders // the servers that refused in this attempt
+	ackedBy        responders // the servers that have acknowledged the command
+	pendingUnlocks uint64     // set of servers that have not acknowledged an unlock
+	answers        []receivedAnswer
+	lastAnswer     sim.Value
 }
 
 type lockPhase uint8
@@ -64,15 +64,15 @@ func (c *lockClient) deliver(m *sim.Message, out *sim.Out) {
 		c.onGranted(m, out)
 	case kindRefused:
 		if c.phase == lockAsking && m.Seq == c.attempt {
-			c.refused.add(m.From)
+			c.refusedBy.add(m.From)
 			// Give up if the remaining servers cannot grant enough locks.
-			if len(c.servers)-c.refused.size() < c.needed {
+			if len(c.servers)-c.refusedBy.size() < c.locksNeeded {
 				c.endAttempt(out)
 			}
 		}
 	case kindReply:
 		if m.V == 0 {
-			c.returning &^= 1 << m.From
+			c.pendingUnlocks &^= 1 << m.From
 			c.stopIfIdle(out)
 		} else {
 			c.onAck(m, out)
@@ -90,7 +90,7 @@ func (c *lockClient) beginCommand(out *sim.Out) {
 // 1 of the pseudocode).
 func (c *lockClient) requestLocks(out *sim.Out) {
 	c.attempt++
-	c.phase, c.refused = lockAsking, responders{}
+	c.phase, c.refusedBy = lockAsking, responders{}
 	out.Round(c.attempt)
 	out.Set(timerPhase, c.place.Timeout)
 	c.resendUnanswered(out)
@@ -103,12 +103,12 @@ func (c *lockClient) resendUnanswered(out *sim.Out) {
 	ask.Seq, unlock.Seq = c.attempt, c.attempt
 	for _, n := range c.servers {
 		switch bit := uint64(1) << n; {
-		case c.phase == lockAsking && (c.held.nodes|c.refused.nodes)&bit == 0:
+		case c.phase == lockAsking && (c.heldLocks.nodes|c.refusedBy.nodes)&bit == 0:
 			out.Send(n, ask)
-		case c.phase == lockSending && c.acked.nodes&bit == 0:
+		case c.phase == lockSending && c.ackedBy.nodes&bit == 0:
 			command.V = c.queue[0]
 			out.Send(n, command)
-		case c.returning&bit != 0:
+		case c.pendingUnlocks&bit != 0:
 			out.Send(n, unlock)
 		}
 	}
@@ -121,16 +121,16 @@ func (c *lockClient) resendUnanswered(out *sim.Out) {
 func (c *lockClient) onGranted(m *sim.Message, out *sim.Out) {
 	switch {
 	case m.Seq == c.attempt && c.phase == lockSending:
-		c.held.add(m.From)
+		c.heldLocks.add(m.From)
 	case m.Seq == c.attempt && c.phase == lockAsking:
-		c.held.add(m.From)
-		if c.held.reached(c.needed) {
+		c.heldLocks.add(m.From)
+		if c.heldLocks.hasAtLeast(c.locksNeeded) {
 			c.sendCommand(out)
 		}
-	case c.phase != lockAsking && c.phase != lockSending && c.held.nodes>>m.From&1 == 0:
+	case c.phase != lockAsking && c.phase != lockSending && c.heldLocks.nodes>>m.From&1 == 0:
 		// The grant arrived after its attempt ended, and no new attempt has begun. Release the
 		// lock, which would otherwise block other clients.
-		c.returning |= 1 << m.From
+		c.pendingUnlocks |= 1 << m.From
 		c.resendUnanswered(out)
 	}
 }
@@ -138,7 +138,7 @@ func (c *lockClient) onGranted(m *sim.Message, out *sim.Out) {
 // sendCommand starts phase 2 once the client holds enough locks (lines 2 and 3 of the pseudocode).
 // The command is resent to each server until that server acknowledges it.
 func (c *lockClient) sendCommand(out *sim.Out) {
-	c.phase, c.acked = lockSending, responders{}
+	c.phase, c.ackedBy = lockSending, responders{}
 	out.Stop(timerPhase)
 	out.Lead(sim.NoNumber)
 	c.resendUnanswered(out)
@@ -147,14 +147,14 @@ func (c *lockClient) sendCommand(out *sim.Out) {
 // onAck records that a server has executed the command. Once all servers whose locks the client
 // holds have done so, it writes their answers to the trace and releases the locks.
 func (c *lockClient) onAck(m *sim.Message, out *sim.Out) {
-	if c.phase != lockSending || m.V != c.queue[0] || c.acked.nodes>>m.From&1 == 1 {
+	if c.phase != lockSending || m.V != c.queue[0] || c.ackedBy.nodes>>m.From&1 == 1 {
 		return
 	}
-	c.acked.add(m.From)
-	c.keepAnswer(heardAnswer{m.V, m.H, m.VA})
+	c.ackedBy.add(m.From)
+	c.keepAnswer(receivedAnswer{m.V, m.H, m.VA})
 	// Releasing a lock any earlier would let another client's command reach a server before this
 	// one (E-19).
-	if c.held.nodes&^c.acked.nodes != 0 {
+	if c.heldLocks.nodes&^c.ackedBy.nodes != 0 {
 		return
 	}
 	for _, h := range c.answers {
@@ -173,7 +173,7 @@ func (c *lockClient) onAck(m *sim.Message, out *sim.Out) {
 }
 
 // keepAnswer stores an answer unless it is a duplicate.
-func (c *lockClient) keepAnswer(h heardAnswer) {
+func (c *lockClient) keepAnswer(h receivedAnswer) {
 	for _, x := range c.answers {
 		if x == h {
 			return
@@ -196,13 +196,13 @@ func (c *lockClient) endAttempt(out *sim.Out) {
 
 // releaseLocks releases all locks that the client holds.
 func (c *lockClient) releaseLocks(out *sim.Out) {
-	c.returning, c.held = c.held.nodes, responders{}
+	c.pendingUnlocks, c.heldLocks = c.heldLocks.nodes, responders{}
 	c.resendUnanswered(out)
 }
 
 // stopIfIdle stops the retry timer if no message is waiting for an answer.
 func (c *lockClient) stopIfIdle(out *sim.Out) {
-	if c.returning == 0 && (c.phase == lockIdle || c.phase == lockWaiting) {
+	if c.pendingUnlocks == 0 && (c.phase == lockIdle || c.phase == lockWaiting) {
 		out.Stop(timerRetry)
 	}
 }
@@ -220,8 +220,8 @@ func (c *lockClient) onTimer(timer uint8, out *sim.Out) {
 
 // AppendState implements sim.Process.
 func (c *lockClient) AppendState(dst []byte) []byte {
-	for _, x := range [...]uint64{uint64(c.attempt), c.held.nodes, c.refused.nodes, c.acked.nodes,
-		c.returning} {
+	for _, x := range [...]uint64{uint64(c.attempt), c.heldLocks.nodes, c.refusedBy.nodes,
+		c.ackedBy.nodes, c.pendingUnlocks} {
 		dst = appendUint64(dst, x)
 	}
 	dst = append(dst, byte(c.phase))
@@ -237,6 +237,6 @@ func (c *lockClient) AppendState(dst []byte) []byte {
 // Rows implements sim.Process.
 func (c *lockClient) Rows(cells []sim.Cell) {
 	cells[rowLockAttempt] = sim.NumberCell(c.attempt)
-	cells[rowLocksHeld] = sim.NumberCell(int64(c.held.size()))
+	cells[rowLocksHeld] = sim.NumberCell(int64(c.heldLocks.size()))
 	cells[rowLockAnswer] = sim.ValueCell(c.lastAnswer)
 }

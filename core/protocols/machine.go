@@ -52,21 +52,21 @@ func machineRows(m *sim.Machine) []Row {
 func newMachine(p *sim.Place, self sim.Node) machine {
 	switch p.Machine.Name {
 	case "register":
-		r := &register{}
+		r := &registerMachine{}
 		for _, s := range p.Machine.Start {
 			r.x = s.Value
 		}
 		return r
 	case "lock":
-		return &lock{place: p}
+		return &lockMachine{place: p}
 	case "bank":
-		b := &bank{shownAccounts: accountNames(&p.Machine)}
+		b := &bankMachine{shownAccounts: accountNames(&p.Machine)}
 		for _, s := range p.Machine.Start {
 			b.accounts = append(b.accounts, account{s.Name, s.Value})
 		}
 		return b
 	case "dice":
-		return &dice{place: p, self: self}
+		return &diceMachine{place: p, self: self}
 	case "kv":
 		return newKV(p)
 	}
@@ -159,7 +159,7 @@ func isNumber(s string) bool {
 	return err == nil
 }
 
-func number(s string) int64 {
+func parseNumber(s string) int64 {
 	n, _ := strconv.ParseInt(s, 10, 32)
 	return n
 }
@@ -172,14 +172,14 @@ func (logMachine) execute(string, string) string { return "" }
 func (logMachine) appendState(dst []byte) []byte { return dst }
 func (logMachine) fillRows([]sim.Cell)           {}
 
-// register is a state machine with one integer, x. Commands such as x = x+1 and x = 2x give
+// registerMachine is a state machine with one integer, x. Commands such as x = x+1 and x = 2x give
 // different results in different orders (E-10).
-type register struct{ x int64 }
+type registerMachine struct{ x int64 }
 
-func (r *register) execute(command, _ string) string {
+func (r *registerMachine) execute(command, _ string) string {
 	var buffer arguments
 	name, args := buffer.split(command)
-	switch k := number(args[0]); name {
+	switch k := parseNumber(args[0]); name {
 	case "add":
 		r.x += k
 	case "mul":
@@ -190,17 +190,17 @@ func (r *register) execute(command, _ string) string {
 	return strconv.FormatInt(r.x, 10)
 }
 
-func (r *register) appendState(dst []byte) []byte { return strconv.AppendInt(dst, r.x, 10) }
-func (r *register) fillRows(cells []sim.Cell)     { cells[0] = sim.NumberCell(r.x) }
+func (r *registerMachine) appendState(dst []byte) []byte { return strconv.AppendInt(dst, r.x, 10) }
+func (r *registerMachine) fillRows(cells []sim.Cell)     { cells[0] = sim.NumberCell(r.x) }
 
-// lock is a state machine for a lock that one client holds at a time. Servers that execute commands
-// in different orders grant it to two clients (M-21).
-type lock struct {
+// lockMachine is a state machine for a lock that one client holds at a time. Servers that execute
+// commands in different orders grant it to two clients (M-21).
+type lockMachine struct {
 	place  *sim.Place
 	holder string
 }
 
-func (l *lock) execute(command, client string) string {
+func (l *lockMachine) execute(command, client string) string {
 	var buffer arguments
 	name, args := buffer.split(command)
 	if len(args) == 1 {
@@ -219,14 +219,14 @@ func (l *lock) execute(command, client string) string {
 	return "not-holder"
 }
 
-func (l *lock) appendState(dst []byte) []byte { return append(dst, l.holder...) }
-func (l *lock) fillRows(cells []sim.Cell) {
+func (l *lockMachine) appendState(dst []byte) []byte { return append(dst, l.holder...) }
+func (l *lockMachine) fillRows(cells []sim.Cell) {
 	cells[0] = sim.ValueCell(l.place.Log.Names.Of(l.holder))
 }
 
-// bank is a state machine that holds bank accounts. A transfer moves money between accounts and
-// preserves the total.
-type bank struct {
+// bankMachine is a state machine that holds bank accounts. A transfer moves money between accounts
+// and preserves the total.
+type bankMachine struct {
 	accounts      []account
 	shownAccounts []string // names of the accounts that have a row
 }
@@ -236,7 +236,7 @@ type account struct {
 	balance int64
 }
 
-func (b *bank) account(name string) *account {
+func (b *bankMachine) account(name string) *account {
 	for i := range b.accounts {
 		if b.accounts[i].name == name {
 			return &b.accounts[i]
@@ -246,7 +246,7 @@ func (b *bank) account(name string) *account {
 	return &b.accounts[len(b.accounts)-1]
 }
 
-func (b *bank) balance(name string) int64 {
+func (b *bankMachine) balance(name string) int64 {
 	for i := range b.accounts {
 		if b.accounts[i].name == name {
 			return b.accounts[i].balance
@@ -255,15 +255,15 @@ func (b *bank) balance(name string) int64 {
 	return 0
 }
 
-func (b *bank) execute(command, _ string) string {
+func (b *bankMachine) execute(command, _ string) string {
 	var buffer arguments
 	name, args := buffer.split(command)
 	if name == "deposit" {
 		to := b.account(args[0])
-		to.balance += number(args[1])
+		to.balance += parseNumber(args[1])
 		return strconv.FormatInt(to.balance, 10)
 	}
-	sum := number(args[2])
+	sum := parseNumber(args[2])
 	if b.balance(args[0]) < sum || sum < 0 {
 		return "refused"
 	}
@@ -272,7 +272,7 @@ func (b *bank) execute(command, _ string) string {
 	return "moved"
 }
 
-func (b *bank) appendState(dst []byte) []byte {
+func (b *bankMachine) appendState(dst []byte) []byte {
 	accounts := slices.Clone(b.accounts)
 	slices.SortFunc(accounts, func(x, y account) int { return strings.Compare(x.name, y.name) })
 	for _, a := range accounts {
@@ -286,26 +286,26 @@ func (b *bank) appendState(dst []byte) []byte {
 	return dst
 }
 
-func (b *bank) fillRows(cells []sim.Cell) {
+func (b *bankMachine) fillRows(cells []sim.Cell) {
 	for i := range cells {
 		cells[i] = sim.NumberCell(b.balance(b.shownAccounts[i]))
 	}
 }
 
-// dice is a deliberately nondeterministic machine: servers that execute the same log reach
+// diceMachine is a deliberately nondeterministic machine: servers that execute the same log reach
 // different states (M-04, B-32).
-type dice struct {
+type diceMachine struct {
 	place  *sim.Place
 	self   sim.Node
 	rolled uint64
 	total  int64 // base-6 number whose digits are the rolls so far
 }
 
-func (d *dice) execute(string, string) string {
+func (d *diceMachine) execute(string, string) string {
 	d.rolled++
 	d.total = d.total*6 + int64(sim.Own(d.place.Seed, d.self, 0, d.rolled)%6)
 	return strconv.FormatInt(d.total, 10)
 }
 
-func (d *dice) appendState(dst []byte) []byte { return strconv.AppendInt(dst, d.total, 10) }
-func (d *dice) fillRows(cells []sim.Cell)     { cells[0] = sim.NumberCell(d.total) }
+func (d *diceMachine) appendState(dst []byte) []byte { return strconv.AppendInt(dst, d.total, 10) }
+func (d *diceMachine) fillRows(cells []sim.Cell)     { cells[0] = sim.NumberCell(d.total) }

@@ -53,7 +53,7 @@ var multiPaxos = Protocol{
 
 // The message kinds of multi-paxos. Those that come from core/paxos are in the same order as there.
 const (
-	kindLogBeat uint8 = iota + kindReply + 1
+	kindLogHeartbeat uint8 = iota + kindReply + 1
 	kindLogPrepare
 	kindLogPromise
 	kindLogAccept
@@ -72,7 +72,7 @@ const (
 
 const (
 	timerElection = iota + timerRetry + 1
-	timerBeat
+	timerHeartbeat
 	timerApply
 	timerBatch
 )
@@ -90,25 +90,25 @@ const (
 
 // multiPaxosRun holds the state that all servers of one run share.
 type multiPaxosRun struct {
-	servers         []sim.Node
-	possibleMembers paxos.NodeSet // servers and spares
-	numbers         *numbering
-	genesis         paxos.Genesis
-	election, beat  paxos.Time
-	lease           paxos.Time // 0: there are no leases
-	rules           uint8      // see paxos.Config.Rules
-	readsSkipLog    bool
-	readsLocally    bool
-	hidesState      bool               // the reply to a read holds only the value
-	acceptQuorum    int                // 0: a majority
-	invariants      *invariant.Checker // not part of any server's state
-	snapshotEvery   paxos.Slot         // slots from one snapshot to the next; 0: no snapshots
-	applyTime       sim.Micros         // how long a slow server takes to execute a slot
-	slow            paxos.NodeSet
-	witnesses       paxos.NodeSet
-	paired          paxos.NodeSet
-	keepBytes       int        // how many bytes of votes a witness keeps
-	batchTime       sim.Micros // how long a server may collect messages into one batch
+	servers                    []sim.Node
+	possibleMembers            paxos.NodeSet // servers and spares
+	numbers                    *numbering
+	genesis                    paxos.Genesis
+	electionTimeout, heartbeat paxos.Time
+	lease                      paxos.Time // 0: there are no leases
+	rules                      uint8      // see paxos.Config.Rules
+	readsSkipLog               bool
+	readsLocally               bool
+	hidesState                 bool               // the reply to a read holds only the value
+	acceptQuorum               int                // 0: a majority
+	invariants                 *invariant.Checker // not part of any server's state
+	snapshotEvery              paxos.Slot         // slots between snapshots; 0: no snapshots
+	applyTime                  sim.Micros         // how long a slow server takes to execute a slot
+	slowServers                paxos.NodeSet
+	witnesses                  paxos.NodeSet
+	pairedServers              paxos.NodeSet
+	witnessBytes               int        // how many bytes of votes a witness keeps
+	batchTime                  sim.Micros // how long a server may collect messages into one batch
 	// padded entry data of each command that is declared larger than its text
 	largeData map[sim.Value][]byte
 
@@ -132,9 +132,9 @@ func openMultiPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 	e.readsSkipLog = o.Word("reads") != "log" && p.Machine.Name == "kv"
 	e.readsLocally, e.hidesState = o.Word("reads") == "local", o.Word("replies") == "value"
 	if text := o.Word("snapshot"); text != "never" {
-		e.snapshotEvery = paxos.Slot(max(number(text), 1))
+		e.snapshotEvery = paxos.Slot(max(parseNumber(text), 1))
 	}
-	if err := e.readSlow(p, o); err != nil {
+	if err := e.readSlowServers(p, o); err != nil {
 		return nil, err
 	}
 	if err := e.readPairs(p, o); err != nil {
@@ -153,14 +153,14 @@ func openMultiPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 	if p.Reborn {
 		// A node may restart with a wiped disk in this run, so give each incarnation of a node its
 		// own proposal numbers from the first round on.
-		e.numbers.wideFrom = 0
+		e.numbers.perIncarnationFrom = 0
 	}
 	for _, n := range e.numbers.proposers {
 		e.possibleMembers = e.possibleMembers.With(paxos.NodeID(n))
 	}
 	e.genesis = paxos.Genesis{Name: "scenario", Limits: limits}
 	for _, n := range e.servers {
-		e.genesis.Founders[n] = diskOf(n, 0)
+		e.genesis.Founders[n] = diskIDOf(n, 0)
 	}
 	if err := e.readWitness(p, o); err != nil {
 		return nil, err
@@ -188,9 +188,9 @@ func openMultiPaxos(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 	}, nil
 }
 
-// diskOf returns the ID of a node's disk after the given number of wipes. A wiped disk gets a new
+// diskIDOf returns the ID of a node's disk after the given number of wipes. A wiped disk gets a new
 // ID, because no node may rely on the promises that the old disk held (B-11).
-func diskOf(n sim.Node, wiped int) paxos.DiskID {
+func diskIDOf(n sim.Node, wiped int) paxos.DiskID {
 	return paxos.DiskID{0: byte(n) + 1, 8: byte(wiped), 9: byte(wiped >> 8), 10: byte(wiped >> 16)}
 }
 
@@ -205,18 +205,18 @@ type replicaServer struct {
 	role    paxos.Role
 	ballot  paxos.Ballot
 
-	era          paxos.Era                    // newest configuration recorded in the trace
-	disks        [paxos.MaxNodes]paxos.DiskID // by node: the disk ID that it last reported
-	change       memberChange                 // membership change that the scenario requested
-	snapshotSlot paxos.Slot                   // the log starts after this slot
-	records      []streamRecord               // log records on disk, oldest first
-	unsynced     []streamRecord               // records that are not durable yet
-	newest       storedSnapshot
+	era           paxos.Era                    // newest configuration recorded in the trace
+	diskIDs       [paxos.MaxNodes]paxos.DiskID // by node: the disk ID that it last reported
+	pendingChange memberChange                 // membership change that the scenario requested
+	snapshotSlot  paxos.Slot                   // the log starts after this slot
+	records       []streamRecord               // log records on disk, oldest first
+	unsynced      []streamRecord               // records that are not durable yet
+	snapshot      storedSnapshot
 
 	clientCommands  []sim.Value // client requests that this server has not executed
 	waitingCommands []sim.Value // the client commands that are not yet proposed
 	reads           []pendingRead
-	unreported      []unreportedVote // promises and votes that are not durable
+	unreportedVotes []unreportedVote // promises and votes that are not durable
 	chosenEntries   []paxos.Entry    // entries after snapshotSlot, for lagging peers
 	backlog         []delayedSlot    // slots that a slow server has not executed
 	arena           [batchEntries]paxos.Entry
@@ -227,7 +227,7 @@ type replicaServer struct {
 	links           [paxos.MaxNodes]linkLoad // by peer; used only if the link has limited bandwidth
 	// the replica has input whose output is not processed yet
 	drainPending bool
-	drainMatters bool // some of that input is more than idle traffic
+	drainHasWork bool // some of that input is more than idle traffic
 }
 
 // Step implements sim.Process. It passes the event to the replica, and then processes the replica's
@@ -245,14 +245,14 @@ func (m *replicaServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 		case timerApply:
 			m.executePostponed(out)
 		case timerBatch:
-			m.drainPending, m.drainMatters = false, false
+			m.drainPending, m.drainHasWork = false, false
 			m.drain(now, out)
 			return ""
 		default:
 			m.replica.Tick(now)
 		}
 	case sim.Durable:
-		m.persisted(in.LSN, now, out)
+		m.onDurable(in.LSN, now, out)
 		m.installIncoming(in.LSN, now, out)
 	case sim.Lead:
 		if in.N != sim.NoNumber {
@@ -289,11 +289,11 @@ func (m *replicaServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	return ""
 }
 
-// multiPaxosIdles reports whether an idle cluster keeps sending this kind of message. That is true
+// isIdleTraffic reports whether an idle cluster keeps sending this kind of message. That is true
 // of heartbeats, and of the messages with which a leader confirms its leadership to renew its
 // lease.
-func multiPaxosIdles(kind uint8) bool {
-	return kind == kindLogBeat || kind == kindLogRead || kind == kindLogReadOK
+func isIdleTraffic(kind uint8) bool {
+	return kind == kindLogHeartbeat || kind == kindLogRead || kind == kindLogReadOK
 }
 
 // scheduleDrain sets a timer for processing the replica's output later, so that messages that
@@ -302,13 +302,13 @@ func multiPaxosIdles(kind uint8) bool {
 func (m *replicaServer) scheduleDrain(in *sim.Input, out *sim.Out) {
 	// Heartbeats and their timers never stop. If the batch holds nothing else, use an idle timer,
 	// which does not keep the run from counting as finished (see World.Quiet).
-	idle := in.Kind == sim.Deliver && multiPaxosIdles(in.Message.Kind) ||
+	idle := in.Kind == sim.Deliver && isIdleTraffic(in.Message.Kind) ||
 		in.Kind == sim.Fired && in.Timer != timerApply && len(m.clientCommands) == 0
 	switch {
 	case !m.drainPending && idle:
 		out.SetIdle(timerBatch, sim.Range{Hi: m.batchTime})
-	case !m.drainPending || !idle && !m.drainMatters:
+	case !m.drainPending || !idle && !m.drainHasWork:
 		out.Set(timerBatch, sim.Range{Hi: m.batchTime})
 	}
-	m.drainPending, m.drainMatters = true, m.drainMatters || !idle
+	m.drainPending, m.drainHasWork = true, m.drainHasWork || !idle
 }

@@ -28,28 +28,30 @@ func (m *replicaServer) write(out *sim.Out, rec *paxos.Record) {
 	m.unsynced = append(m.unsynced, streamRecord{at, rec.LSN, rec.Span.Hi})
 	switch rec.Kind {
 	case paxos.Promised:
-		m.unreported = append(m.unreported, unreportedVote{lsn: rec.LSN, ballot: rec.Ballot})
+		m.unreportedVotes = append(m.unreportedVotes,
+			unreportedVote{lsn: rec.LSN, ballot: rec.Ballot})
 	case paxos.Accepted:
 		for i := range rec.Entries {
 			m.observed.noteVote(rec.Span.Lo+paxos.Slot(i), rec.Ballot, &rec.Entries[i])
-			m.unreported = append(m.unreported, unreportedVote{lsn: rec.LSN, ballot: rec.Ballot,
-				slot: rec.Span.Lo + paxos.Slot(i), value: m.value(&rec.Entries[i])})
+			m.unreportedVotes = append(m.unreportedVotes, unreportedVote{lsn: rec.LSN,
+				ballot: rec.Ballot, slot: rec.Span.Lo + paxos.Slot(i),
+				value: m.entryValue(&rec.Entries[i])})
 		}
 	}
 }
 
-// persisted notifies the replica and the trace that all records up to disk position to are durable.
-func (m *replicaServer) persisted(to sim.LSN, now paxos.Time, out *sim.Out) {
+// onDurable notifies the replica and the trace that all records up to disk position to are durable.
+func (m *replicaServer) onDurable(to sim.LSN, now paxos.Time, out *sim.Out) {
 	n := 0
 	for n < len(m.unsynced) && m.unsynced[n].position <= to {
 		n++
 	}
 	if n > 0 {
 		lsn := m.unsynced[n-1].lsn
-		m.invariants.Persisted(m.disks[m.self], lsn)
+		m.invariants.Persisted(m.diskIDs[m.self], lsn)
 		m.replica.Persisted(lsn)
 		if m.observer != nil {
-			m.observer.Persisted(m.disks[m.self], now, lsn)
+			m.observer.Persisted(m.diskIDs[m.self], now, lsn)
 		}
 		m.traceDurable(lsn, out)
 		m.unsynced = append(m.unsynced[:0], m.unsynced[n:]...)
@@ -60,8 +62,8 @@ func (m *replicaServer) persisted(to sim.LSN, now paxos.Time, out *sim.Out) {
 // traced earlier because a crash could still undo them (B-01).
 func (m *replicaServer) traceDurable(to paxos.LSN, out *sim.Out) {
 	n := 0
-	for n < len(m.unreported) && m.unreported[n].lsn <= to {
-		v := &m.unreported[n]
+	for n < len(m.unreportedVotes) && m.unreportedVotes[n].lsn <= to {
+		v := &m.unreportedVotes[n]
 		if v.value == 0 {
 			out.Promise(m.numbers.number(v.ballot), sim.NoNumber)
 		} else {
@@ -69,5 +71,5 @@ func (m *replicaServer) traceDurable(to paxos.LSN, out *sim.Out) {
 		}
 		n++
 	}
-	m.unreported = append(m.unreported[:0], m.unreported[n:]...)
+	m.unreportedVotes = append(m.unreportedVotes[:0], m.unreportedVotes[n:]...)
 }

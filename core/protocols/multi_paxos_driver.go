@@ -11,8 +11,8 @@ import (
 // boot opens the replica and restores its state from disk.
 func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 	config := paxos.Config{Genesis: m.genesis, Node: paxos.NodeID(m.self),
-		Disk: diskOf(m.self, d.Wipes()), Seed: sim.Own(m.place.Seed, m.self, 1, uint64(d.Last())),
-		Election: m.election, Beat: m.beat, Lease: m.lease, Drift: m.drift(),
+		Disk: diskIDOf(m.self, d.Wipes()), Seed: sim.Own(m.place.Seed, m.self, 1, uint64(d.Last())),
+		Election: m.electionTimeout, Beat: m.heartbeat, Lease: m.lease, Drift: m.maxClockDrift(),
 		Contacts: m.possibleMembers &^ m.witnesses, Rules: m.rules}
 	if m.genesis.Founders[m.self] == config.Disk {
 		// This is an initial member with its original disk, so it may vote at once. A node with any
@@ -24,9 +24,9 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 	} else {
 		mustSucceed(m.replica.Reopen(&config))
 	}
-	m.disks[m.self] = config.Disk
+	m.diskIDs[m.self] = config.Disk
 	if n := m.witnesses.Next(0); n != paxos.NoNode {
-		m.disks[n] = m.genesis.Founders[n] // a witness only replies, so it never announces its disk
+		m.diskIDs[n] = m.genesis.Founders[n] // a witness only replies, and announces no disk
 	}
 	replay := func(rec *paxos.Record) {
 		if err := m.replica.Replay(rec); err != nil {
@@ -49,8 +49,8 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 		return true
 	})
 	m.replica.Start(now)
-	if m.paired.Has(config.Node) {
-		m.replica.ShareVotes(m.paired)
+	if m.pairedServers.Has(config.Node) {
+		m.replica.ShareVotes(m.pairedServers)
 	}
 	m.observed.grantedTo, m.observed.grantedUntil = sim.NoNode, now+m.lease
 	m.invariants.Started(config.Disk, m.replica)
@@ -69,7 +69,8 @@ func (m *replicaServer) Inherit(old sim.Process) {
 	m.replica, o.replica = o.replica, nil
 	m.records, m.unsynced = o.records[:0], o.unsynced[:0]
 	m.clientCommands, m.waitingCommands = o.clientCommands[:0], o.waitingCommands[:0]
-	m.unreported, m.chosenEntries, m.buffer = o.unreported[:0], o.chosenEntries[:0], o.buffer[:0]
+	m.unreportedVotes, m.chosenEntries = o.unreportedVotes[:0], o.chosenEntries[:0]
+	m.buffer = o.buffer[:0]
 	m.answered = o.answered
 	clear(m.answered)
 }
@@ -104,16 +105,16 @@ func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
 		if err == nil && len(s.Body)-n == len(paxos.DiskID{}) {
 			// Each message ends with its sender's disk ID, because a membership change must specify
 			// each member's current disk.
-			m.disks[msg.From] = paxos.DiskID(s.Body[n:])
+			m.diskIDs[msg.From] = paxos.DiskID(s.Body[n:])
 			if m.witnesses.Has(msg.From) {
-				if msg.Life = m.witnessLife(msg.From); msg.Life == 0 {
+				if msg.Life = m.witnessIncarnation(msg.From); msg.Life == 0 {
 					return
 				}
 			}
 			if in.Conveyed || m.witnesses.Has(msg.From) {
-				m.invariants.Believe(m.disks[msg.From], &msg)
+				m.invariants.Believe(m.diskIDs[msg.From], &msg)
 			}
-			m.invariants.Received(m.disks[msg.From], &msg)
+			m.invariants.Received(m.diskIDs[msg.From], &msg)
 			m.step(now, &msg, out)
 		}
 	}
@@ -163,9 +164,9 @@ func (m *replicaServer) propose(v sim.Value) bool {
 	return r == paxos.Taken || r == paxos.Duplicate
 }
 
-// proposeTogether passes the first waiting commands to the replica in one call, as a real node
+// proposeBatch passes the first waiting commands to the replica in one call, as a real node
 // does. It returns how many of them are now proposed or already executed.
-func (m *replicaServer) proposeTogether() int {
+func (m *replicaServer) proposeBatch() int {
 	entries := m.proposals[:0]
 	for _, v := range m.waitingCommands {
 		if len(entries) == m.genesis.Limits.BatchEntries || m.hasExecuted(v) {
@@ -187,7 +188,7 @@ func (m *replicaServer) proposeTogether() int {
 func (m *replicaServer) entry(v sim.Value) paxos.Entry {
 	client, seq := m.place.Command(v)
 	return paxos.Entry{Kind: paxos.Value, Client: uint64(client) + 1, Seq: uint64(seq),
-		Data: m.data(v)}
+		Data: m.entryData(v)}
 }
 
 // proposeWaiting proposes the waiting commands in order, or forwards each of them once to the
@@ -204,7 +205,7 @@ func (m *replicaServer) proposeWaiting(out *sim.Out) {
 				return
 			}
 		default:
-			if done = m.proposeTogether(); done == 0 {
+			if done = m.proposeBatch(); done == 0 {
 				return
 			}
 		}
@@ -216,10 +217,10 @@ func (m *replicaServer) proposeWaiting(out *sim.Out) {
 func (m *replicaServer) drain(now paxos.Time, out *sim.Out) {
 	for {
 		m.proposeWaiting(out)
-		m.pursueChange(now, out)
+		m.retryMemberChange(now, out)
 		m.takeOutput()
 		if m.observer != nil {
-			m.observer.Drained(m.disks[m.self], now, m.output)
+			m.observer.Drained(m.diskIDs[m.self], now, m.output)
 		}
 		m.observeLeases(now)
 		m.traceRole(out)
@@ -230,12 +231,12 @@ func (m *replicaServer) drain(now paxos.Time, out *sim.Out) {
 			m.write(out, &m.output.Write[i])
 		}
 		for i := range m.output.Fates {
-			m.onFate(&m.output.Fates[i])
+			m.onOutcome(&m.output.Fates[i])
 		}
 		for i := range m.output.Reads {
 			m.onConfirmed(&m.output.Reads[i], now, out)
 		}
-		m.supply(out)
+		m.serveFetches(out)
 		chosen := len(m.output.Chosen)
 		m.executeChosen(out)
 		m.checkpoint(out)
@@ -260,7 +261,7 @@ func (m *replicaServer) reportViolation(out *sim.Out) {
 // takeOutput fetches the replica's output, and checks the invariants on it before it is used.
 func (m *replicaServer) takeOutput() {
 	m.output = m.replica.Drain()
-	m.invariants.Drained(m.disks[m.self], m.replica, m.output)
+	m.invariants.Drained(m.diskIDs[m.self], m.replica, m.output)
 }
 
 // executeChosen executes the chosen slots in the replica's output. A slow server adds them to its
@@ -270,16 +271,16 @@ func (m *replicaServer) executeChosen(out *sim.Out) {
 	for i := range m.output.Chosen {
 		slot := m.output.First + paxos.Slot(i)
 		e := &m.output.Chosen[i]
-		v := m.value(e)
+		v := m.entryValue(e)
 		m.chosenEntries = append(m.chosenEntries, *e)
 		if kept := &m.chosenEntries[len(m.chosenEntries)-1]; e.Kind == paxos.Value {
-			kept.Data = m.data(v)
+			kept.Data = m.entryData(v)
 		} else {
 			kept.Data = bytes.Clone(e.Data)
 		}
 		out.Chosen(int64(slot), v)
 		if late {
-			m.postpone(delayedSlot{slot, v, e.Kind == paxos.Value}, out)
+			m.postponeSlot(delayedSlot{slot, v, e.Kind == paxos.Value}, out)
 		} else if e.Kind == paxos.Value {
 			m.service.execute(out, v, int64(slot))
 			m.replyIfAsked(v, out)
@@ -298,9 +299,9 @@ func (m *replicaServer) replyIfAsked(v sim.Value, out *sim.Out) {
 	}
 }
 
-// onFate handles the outcome of a command that this server proposed. If the proposal was lost, the
-// command is proposed again.
-func (m *replicaServer) onFate(f *paxos.Fate) {
+// onOutcome handles the outcome of a command that this server proposed. If the proposal was lost,
+// the command is proposed again.
+func (m *replicaServer) onOutcome(f *paxos.Fate) {
 	if f.Outcome != paxos.Lost {
 		return
 	}
@@ -312,8 +313,8 @@ func (m *replicaServer) onFate(f *paxos.Fate) {
 	}
 }
 
-// supply answers peers that need entries that are no longer in the replica's memory.
-func (m *replicaServer) supply(out *sim.Out) {
+// serveFetches answers peers that need entries that are no longer in the replica's memory.
+func (m *replicaServer) serveFetches(out *sim.Out) {
 	for i := range m.output.Supply {
 		s := m.output.Supply[i]
 		var answer paxos.Message
@@ -322,15 +323,15 @@ func (m *replicaServer) supply(out *sim.Out) {
 			m.sendSnapshot(sim.Node(s.To), out)
 			continue
 		}
-		if m.replica.Supplied(&s, m.chosenIn(s.Span), &answer) {
-			m.invariants.Sent(m.disks[m.self], &answer)
+		if m.replica.Supplied(&s, m.chosenEntriesIn(s.Span), &answer) {
+			m.invariants.Sent(m.diskIDs[m.self], &answer)
 			m.send(out, &answer)
 		}
 	}
 }
 
-// chosenIn returns the executed entries from slot span.Lo on, as many as fit in one message.
-func (m *replicaServer) chosenIn(span paxos.Span) []paxos.Entry {
+// chosenEntriesIn returns the executed entries from slot span.Lo on, as many as fit in one message.
+func (m *replicaServer) chosenEntriesIn(span paxos.Span) []paxos.Entry {
 	l := &m.genesis.Limits
 	all := m.chosenEntries[span.Lo-m.snapshotSlot-1:]
 	all = all[:min(span.Len(), uint64(l.BatchEntries), uint64(len(all)))]
@@ -373,7 +374,7 @@ func (m *replicaServer) traceRole(out *sim.Out) {
 func (m *replicaServer) setTimers(now paxos.Time, out *sim.Out) {
 	// The trace names the timer after its purpose: heartbeats on a leader, and the election timeout
 	// on any other server.
-	timer, other := uint8(timerElection), uint8(timerBeat)
+	timer, other := uint8(timerElection), uint8(timerHeartbeat)
 	if m.role == paxos.Leader {
 		timer, other = other, timer
 	}
@@ -384,7 +385,8 @@ func (m *replicaServer) setTimers(now paxos.Time, out *sim.Out) {
 	}
 	after := sim.Micros((max(m.output.WakeAt-now, 0) + 999) / 1000)
 	wait := sim.Range{Lo: after, Hi: after}
-	if len(m.clientCommands) == 0 && m.replica.Leader() != paxos.NoNode && m.change.kind == 0 {
+	if len(m.clientCommands) == 0 && m.replica.Leader() != paxos.NoNode &&
+		m.pendingChange.kind == 0 {
 		out.SetIdle(timer, wait)
 	} else {
 		out.Set(timer, wait)
@@ -407,35 +409,35 @@ func (m *replicaServer) send(out *sim.Out, msg *paxos.Message) {
 		s.Seq = int64(msg.Span.Hi - 1) // the earlier slots were usually shared before
 	case paxos.Promise:
 		if len(msg.Entries) > 0 && msg.VBallot != paxos.Certain {
-			s.NA, s.VA = m.numbers.number(msg.VBallot), m.value(&msg.Entries[0])
+			s.NA, s.VA = m.numbers.number(msg.VBallot), m.entryValue(&msg.Entries[0])
 		}
 	case paxos.Accept, paxos.Chosen, paxos.Accepted:
 		if len(msg.Entries) == 1 {
-			s.V = m.value(&msg.Entries[0])
+			s.V = m.entryValue(&msg.Entries[0])
 		}
 	}
-	m.buffer = append(paxos.AppendMessage(m.buffer[:0], msg), m.disks[m.self][:]...)
+	m.buffer = append(paxos.AppendMessage(m.buffer[:0], msg), m.diskIDs[m.self][:]...)
 	s.Body = m.buffer
 	out.Send(sim.Node(msg.To), s)
 }
 
-var logKind = [...]uint8{paxos.Beat: kindLogBeat, paxos.Prepare: kindLogPrepare,
+var logKind = [...]uint8{paxos.Beat: kindLogHeartbeat, paxos.Prepare: kindLogPrepare,
 	paxos.Promise: kindLogPromise, paxos.Accept: kindLogAccept, paxos.Accepted: kindLogAccepted,
 	paxos.Nack: kindLogNack, paxos.Chosen: kindLogChosen, paxos.Fetch: kindLogFetch,
 	paxos.Read: kindLogRead, paxos.ReadOK: kindLogReadOK, paxos.Voted: kindLogVoted}
 
-// value returns the value of an entry: a command, or the no-op that fills a gap (B-26).
-func (m *replicaServer) value(e *paxos.Entry) sim.Value {
+// entryValue returns the value of an entry: a command, or the no-op that fills a gap (B-26).
+func (m *replicaServer) entryValue(e *paxos.Entry) sim.Value {
 	if e.Kind != paxos.Value {
 		return m.place.Log.Names.Of("no-op")
 	}
-	return m.place.Log.Names.OfBytes(m.text(e))
+	return m.place.Log.Names.OfBytes(m.entryText(e))
 }
 
 // AppendState implements sim.Process.
 func (m *replicaServer) AppendState(dst []byte) []byte {
-	dst = m.change.appendState(m.replica.AppendState(dst))
-	dst = append(dst, m.newest.bytes...)
+	dst = m.pendingChange.appendState(m.replica.AppendState(dst))
+	dst = append(dst, m.snapshot.bytes...)
 	if m.drainPending {
 		dst = append(dst, '+')
 	}

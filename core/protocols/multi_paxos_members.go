@@ -26,7 +26,7 @@ func (m *replicaServer) onChange(in *sim.Input) (refusal string) {
 	w := memberChange{kind: in.Kind, era: m.replica.Era().Era}
 	now := m.replica.Era().Members
 	self := paxos.NodeID(m.self)
-	switch member := now.Disk(self) == m.disks[self]; {
+	switch member := now.Disk(self) == m.diskIDs[self]; {
 	case in.Kind == sim.Join && member:
 		return "the node is already a member"
 	case in.Kind == sim.Leave && !member:
@@ -45,13 +45,13 @@ func (m *replicaServer) onChange(in *sim.Input) (refusal string) {
 	if in.Kind == sim.Members && w.members == 0 {
 		return "a cluster needs at least one member"
 	}
-	m.change = w
+	m.pendingChange = w
 	return ""
 }
 
-// pursueChange keeps asking the leader for the pending membership change until it is complete.
-func (m *replicaServer) pursueChange(now paxos.Time, out *sim.Out) {
-	w := &m.change
+// retryMemberChange keeps asking the leader for the pending membership change until it is complete.
+func (m *replicaServer) retryMemberChange(now paxos.Time, out *sim.Out) {
+	w := &m.pendingChange
 	if w.kind == 0 {
 		return
 	}
@@ -77,26 +77,26 @@ func (m *replicaServer) pursueChange(now paxos.Time, out *sim.Out) {
 // configuration.
 func (m *replicaServer) wantedMembers() paxos.NodeSet {
 	era := m.replica.Era()
-	switch m.change.kind {
+	switch m.pendingChange.kind {
 	case sim.Join:
 		return era.Members.Voters().With(paxos.NodeID(m.self))
 	case sim.Leave:
 		return era.Members.Voters().Without(paxos.NodeID(m.self))
 	}
-	return m.change.members
+	return m.pendingChange.members
 }
 
 // changeDone reports whether the newest configuration reflects the pending change.
 func (m *replicaServer) changeDone() bool {
 	now, self := m.replica.Era().Members, paxos.NodeID(m.self)
-	switch m.change.kind {
+	switch m.pendingChange.kind {
 	case sim.Join:
-		return now.Disk(self) == m.disks[self]
+		return now.Disk(self) == m.diskIDs[self]
 	case sim.Leave:
 		return !now.Voters().Has(self)
 	}
-	return now.Voters() == m.change.members && m.replica.Era().Era > m.change.era ||
-		m.isConfigured(m.change.members)
+	return now.Voters() == m.pendingChange.members && m.replica.Era().Era > m.pendingChange.era ||
+		m.isConfigured(m.pendingChange.members)
 }
 
 // isConfigured reports whether the newest configuration consists of exactly these nodes, with their
@@ -107,19 +107,19 @@ func (m *replicaServer) isConfigured(set paxos.NodeSet) bool {
 		return false
 	}
 	for n := set.Next(0); n != paxos.NoNode; n = set.Next(n + 1) {
-		if m.diskToName(n) != now.Disk(n) {
+		if m.diskIDForConfig(n) != now.Disk(n) {
 			return false
 		}
 	}
 	return true
 }
 
-// diskToName returns the disk ID that a new configuration should list for node n. It returns the
-// node's latest disk only if the node has nearly caught up, because the cluster would otherwise
+// diskIDForConfig returns the disk ID that a new configuration should list for node n. It returns
+// the node's latest disk only if the node has nearly caught up, because the cluster would otherwise
 // have to wait for its votes (B-44, B-47). Until then it returns the disk in the current
 // configuration, or zero if n is not a member.
-func (m *replicaServer) diskToName(n paxos.NodeID) paxos.DiskID {
-	if d := m.disks[n]; d != (paxos.DiskID{}) && (m.isCaughtUp(n) || n == paxos.NodeID(m.self)) {
+func (m *replicaServer) diskIDForConfig(n paxos.NodeID) paxos.DiskID {
+	if d := m.diskIDs[n]; d != (paxos.DiskID{}) && (m.isCaughtUp(n) || n == paxos.NodeID(m.self)) {
 		return d
 	}
 	now := m.replica.Era().Members
@@ -134,7 +134,7 @@ func (m *replicaServer) reconfigure(set paxos.NodeSet) {
 	}
 	var voters []paxos.Member
 	for n := set.Next(0); n != paxos.NoNode; n = set.Next(n + 1) {
-		disk := m.diskToName(n)
+		disk := m.diskIDForConfig(n)
 		if disk == (paxos.DiskID{}) {
 			return
 		}

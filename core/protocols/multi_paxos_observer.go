@@ -67,7 +67,7 @@ func (m *replicaServer) stepReplica(now paxos.Time, msg *paxos.Message) (again b
 	if m.observer != nil {
 		m.witnessSteps.report(m.observer)
 		observed := *msg // without this copy, every message would escape to the heap
-		m.observer.Stepped(m.disks[m.self], m.disks[msg.From], now, &observed)
+		m.observer.Stepped(m.diskIDs[m.self], m.diskIDs[msg.From], now, &observed)
 	}
 	return again
 }

@@ -61,7 +61,7 @@ const (
 // numberOr returns the value of a numeric option, or def if the scenario does not give a number.
 func numberOr(o Options, name string, def int) int {
 	if text := o.Word(name); text[0] >= '0' && text[0] <= '9' {
-		return int(number(text))
+		return int(parseNumber(text))
 	}
 	return def
 }
@@ -87,16 +87,17 @@ func logLimits(p *sim.Place, o Options) (l paxos.Limits, err error) {
 
 // readTiming reads the heartbeat interval and the lease.
 func (e *multiPaxosRun) readTiming(p *sim.Place, o Options) error {
-	e.election = paxos.Time(p.Timeout.Lo) * 1000
-	e.beat = e.election / 4
+	e.electionTimeout = paxos.Time(p.Timeout.Lo) * 1000
+	e.heartbeat = e.electionTimeout / 4
 	if text := o.Word("beat"); text != "TIME" {
-		if e.beat = paxos.Time(parseMicros(text)) * 1000; e.beat <= 0 || e.beat >= e.election {
+		e.heartbeat = paxos.Time(parseMicros(text)) * 1000
+		if e.heartbeat <= 0 || e.heartbeat >= e.electionTimeout {
 			return Error("beat must be positive, and shorter than the shortest timeout")
 		}
 	}
 	if text := o.Word("lease"); text != "none" {
 		e.lease = paxos.Time(parseMicros(text)) * 1000
-		if e.lease-e.drift() <= 2*e.beat || e.lease > 3600e9 {
+		if e.lease-e.maxClockDrift() <= 2*e.heartbeat || e.lease > 3600e9 {
 			return Error("seven eighths of the lease must be longer than two heartbeat " +
 				"intervals, and the lease at most an hour")
 		}
@@ -104,8 +105,8 @@ func (e *multiPaxosRun) readTiming(p *sim.Place, o Options) error {
 	return nil
 }
 
-// drift returns the maximum amount by which two clocks may diverge during a lease.
-func (e *multiPaxosRun) drift() paxos.Time { return e.lease / 8 }
+// maxClockDrift returns the maximum amount by which two clocks may diverge during a lease.
+func (e *multiPaxosRun) maxClockDrift() paxos.Time { return e.lease / 8 }
 
 // readQuorums reads the size of the accept quorum.
 func (e *multiPaxosRun) readQuorums(o Options) error {

@@ -16,7 +16,7 @@ func (e *multiPaxosRun) readPairs(p *sim.Place, o Options) error {
 	if o.Word("pairs") == "none" {
 		return nil
 	}
-	if e.paired = namedServers(p, o, "pairs"); e.paired == 0 {
+	if e.pairedServers = namedServers(p, o, "pairs"); e.pairedServers == 0 {
 		return Error("pairs must name a server of this run")
 	}
 	return nil
@@ -39,20 +39,20 @@ const voucherBytes = 8 + 2 + len(paxos.DiskID{})
 // voucher returns the body for a read that this server forwards now, or nil.
 func (m *replicaServer) voucher() []byte {
 	b := m.replica.Vouch()
-	if b == 0 || !m.paired.Has(paxos.NodeID(m.self)) || !m.paired.Has(b.Node()) {
+	if b == 0 || !m.pairedServers.Has(paxos.NodeID(m.self)) || !m.pairedServers.Has(b.Node()) {
 		return nil
 	}
 	if m.observer != nil {
-		m.observer.Vouched(m.disks[m.self], b)
+		m.observer.Vouched(m.diskIDs[m.self], b)
 	}
 	m.buffer = binary.LittleEndian.AppendUint64(m.buffer[:0], uint64(b))
 	m.buffer = binary.LittleEndian.AppendUint16(m.buffer, uint16(m.replica.Life()))
-	m.buffer = append(m.buffer, m.disks[m.self][:]...)
+	m.buffer = append(m.buffer, m.diskIDs[m.self][:]...)
 	return m.buffer
 }
 
-// vouchedIn returns the ballot of the voucher in s, or 0 if s has none.
-func vouchedIn(s *sim.Message) paxos.Ballot {
+// voucherBallot returns the ballot of the voucher in s, or 0 if s has none.
+func voucherBallot(s *sim.Message) paxos.Ballot {
 	if len(s.Body) != voucherBytes {
 		return 0
 	}
@@ -61,17 +61,17 @@ func vouchedIn(s *sim.Message) paxos.Ballot {
 
 // answerVouched sends the index for a forwarded read at once, and reports whether it could.
 func (m *replicaServer) answerVouched(s *sim.Message, out *sim.Out) bool {
-	b := vouchedIn(s)
+	b := voucherBallot(s)
 	if b == 0 {
 		return false
 	}
-	life := paxos.Life(binary.LittleEndian.Uint16(s.Body[8:]))
-	index, ok := m.replica.ReadFor(paxos.NodeID(s.From), life, b)
+	incarnation := paxos.Life(binary.LittleEndian.Uint16(s.Body[8:]))
+	index, ok := m.replica.ReadFor(paxos.NodeID(s.From), incarnation, b)
 	if !ok {
 		return false
 	}
 	if m.observer != nil {
-		m.observer.ReadFor(m.disks[m.self], paxos.DiskID(s.Body[10:]), b, index)
+		m.observer.ReadFor(m.diskIDs[m.self], paxos.DiskID(s.Body[10:]), b, index)
 	}
 	reply := sim.NewMessage(kindLogIndex)
 	reply.V, reply.Seq, reply.Body = s.V, int64(index), s.Body

@@ -16,10 +16,10 @@ import (
 // pendingRead is a read that is waiting for the leader's confirmation round, or for the log to be
 // executed up to its read index.
 type pendingRead struct {
-	value sim.Value
-	asker sim.Node // the server that answers the client
-	round uint64   // 0 once the index is known
-	index paxos.Slot
+	value  sim.Value
+	origin sim.Node // the server that answers the client
+	round  uint64   // 0 once the index is known
+	index  paxos.Slot
 
 	vouched paxos.Ballot // not 0 if the index came from Replica.ReadFor
 }
@@ -36,18 +36,18 @@ func (m *replicaServer) beginRead(v sim.Value, asker sim.Node, now paxos.Time, o
 		m.answerRead(v, out)
 		return
 	}
-	repeats := func(r pendingRead) bool { return r.value == v && r.asker == asker }
+	repeats := func(r pendingRead) bool { return r.value == v && r.origin == asker }
 	if slices.ContainsFunc(m.reads, repeats) {
 		return
 	}
 	round, refusal := m.replica.Read(now)
 	switch leader := m.replica.Leader(); {
 	case refusal == paxos.Taken:
-		m.invariants.Read(m.disks[m.self], m.replica, round)
+		m.invariants.Read(m.diskIDs[m.self], m.replica, round)
 		if m.observer != nil {
-			m.observer.Read(m.disks[m.self], round)
+			m.observer.Read(m.diskIDs[m.self], round)
 		}
-		m.reads = append(m.reads, pendingRead{value: v, asker: asker, round: round})
+		m.reads = append(m.reads, pendingRead{value: v, origin: asker, round: round})
 	case refusal == paxos.NotLeader && leader == paxos.NodeID(m.self):
 		// Forwarding the read to itself would never end.
 		panic("protocols: a follower reports itself as the leader")
@@ -65,12 +65,12 @@ func (m *replicaServer) onConfirmed(c *paxos.Confirmed, now paxos.Time, out *sim
 		case r.round == 0 || r.round > c.Round:
 			kept = append(kept, r)
 		case c.Refusal != paxos.Taken || now >= c.Until:
-		case r.asker == m.self:
-			kept = append(kept, pendingRead{value: r.value, asker: m.self, index: c.Index})
+		case r.origin == m.self:
+			kept = append(kept, pendingRead{value: r.value, origin: m.self, index: c.Index})
 		default:
 			s := sim.NewMessage(kindLogIndex)
 			s.V, s.Seq = r.value, int64(c.Index)
-			out.Send(r.asker, s)
+			out.Send(r.origin, s)
 		}
 	}
 	m.reads = kept
@@ -79,8 +79,8 @@ func (m *replicaServer) onConfirmed(c *paxos.Confirmed, now paxos.Time, out *sim
 // onIndex handles the leader's read index for a read that this server forwarded.
 func (m *replicaServer) onIndex(s *sim.Message) {
 	if m.isRead(s.V) && s.Seq >= 0 {
-		m.reads = append(m.reads, pendingRead{value: s.V, asker: m.self, index: paxos.Slot(s.Seq),
-			vouched: vouchedIn(s)})
+		m.reads = append(m.reads, pendingRead{value: s.V, origin: m.self, index: paxos.Slot(s.Seq),
+			vouched: voucherBallot(s)})
 	}
 }
 
@@ -108,7 +108,7 @@ func (m *replicaServer) answerRead(v sim.Value, out *sim.Out) {
 
 func (m *replicaServer) appendReads(dst []byte) []byte {
 	for _, r := range m.reads {
-		dst = appendUint64(appendUint64(append(dst, '<', byte(r.asker)), r.round), uint64(r.index))
+		dst = appendUint64(appendUint64(append(dst, '<', byte(r.origin)), r.round), uint64(r.index))
 		dst = append(dst, m.place.Log.Names.Bytes(r.value)...)
 		if r.vouched != 0 {
 			dst = appendUint64(dst, uint64(r.vouched))

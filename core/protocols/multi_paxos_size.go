@@ -10,8 +10,9 @@ import (
 // A scenario may declare a command to be larger than its text. The command's entry is then padded
 // to that size, both on disk and on the network.
 
-// data returns the entry data for command v, including any padding. The caller must not modify it.
-func (m *replicaServer) data(v sim.Value) []byte {
+// entryData returns the entry data for command v, including any padding. The caller must not modify
+// it.
+func (m *replicaServer) entryData(v sim.Value) []byte {
 	text, size := m.place.Log.Names.Bytes(v), m.place.Size(v)
 	if size == len(text) {
 		return text
@@ -28,8 +29,8 @@ func (m *replicaServer) data(v sim.Value) []byte {
 	return m.largeData[v]
 }
 
-// text returns the text of the command in an entry.
-func (m *replicaServer) text(e *paxos.Entry) []byte {
+// entryText returns the text of the command in an entry.
+func (m *replicaServer) entryText(e *paxos.Entry) []byte {
 	if m.place.Largest > 0 {
 		if end := bytes.IndexByte(e.Data, 0); end >= 0 {
 			return e.Data[:end]
@@ -38,8 +39,8 @@ func (m *replicaServer) text(e *paxos.Entry) []byte {
 	return e.Data
 }
 
-// linkLoad holds how many bytes may be queued on a link (room) and how many are queued now.
-type linkLoad struct{ room, queued int }
+// linkLoad holds how many bytes may be queued on a link and how many are queued now.
+type linkLoad struct{ capacity, queued int }
 
 // Carries implements sim.Sender. It records the bandwidth of the link to a peer, in bytes per
 // second, and the number of bytes queued on it.
@@ -55,7 +56,7 @@ func (m *replicaServer) Carries(to sim.Node, rate uint64, queued int) {
 // forwarding all of them would leave no bandwidth for the Paxos messages.
 func (m *replicaServer) forward(v sim.Value, leader sim.Node, out *sim.Out) bool {
 	w := &m.links[leader]
-	if w.room > 0 && w.queued >= w.room {
+	if w.capacity > 0 && w.queued >= w.capacity {
 		return false
 	}
 	f := sim.NewMessage(kindLogForward)

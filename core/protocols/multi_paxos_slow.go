@@ -16,14 +16,14 @@ type delayedSlot struct {
 	command bool // false for a no-op or a configuration
 }
 
-// readSlow reads which servers are slow, and how slow.
-func (e *multiPaxosRun) readSlow(p *sim.Place, o Options) error {
+// readSlowServers reads which servers are slow, and how slow.
+func (e *multiPaxosRun) readSlowServers(p *sim.Place, o Options) error {
 	text := o.Word("apply")
 	if text == "at-once" {
 		return nil
 	}
 	e.applyTime = parseMicros(text)
-	if e.slow = namedServers(p, o, "slow"); e.slow == 0 {
+	if e.slowServers = namedServers(p, o, "slow"); e.slowServers == 0 {
 		return Error("slow must name a server of this run")
 	}
 	return nil
@@ -32,11 +32,11 @@ func (e *multiPaxosRun) readSlow(p *sim.Place, o Options) error {
 // isSlow reports whether this server executes chosen slots with a delay. Slots that are replayed
 // from disk during a restart are never delayed.
 func (m *replicaServer) isSlow() bool {
-	return m.applyTime > 0 && m.started && m.slow.Has(paxos.NodeID(m.self))
+	return m.applyTime > 0 && m.started && m.slowServers.Has(paxos.NodeID(m.self))
 }
 
-// postpone puts a slot at the end of the backlog.
-func (m *replicaServer) postpone(x delayedSlot, out *sim.Out) {
+// postponeSlot puts a slot at the end of the backlog.
+func (m *replicaServer) postponeSlot(x delayedSlot, out *sim.Out) {
 	if len(m.backlog) == 0 {
 		out.Set(timerApply, sim.Range{Lo: m.applyTime, Hi: m.applyTime})
 	}

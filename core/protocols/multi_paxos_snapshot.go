@@ -25,29 +25,29 @@ type storedSnapshot struct {
 func (m *replicaServer) checkpoint(out *sim.Out) {
 	at := m.replica.AppliedTo()
 	var rec paxos.Record
-	if m.snapshotEvery == 0 || at < m.newest.upTo+m.snapshotEvery || m.newest.incoming != nil ||
+	if m.snapshotEvery == 0 || at < m.snapshot.upTo+m.snapshotEvery || m.snapshot.incoming != nil ||
 		!m.replica.Checkpoint(&rec) {
 		return
 	}
-	m.newest.upTo = at
-	m.newest.bytes = m.appendCommands(paxos.AppendRecord(m.newest.bytes[:0], &rec))
+	m.snapshot.upTo = at
+	m.snapshot.bytes = m.appendCommands(paxos.AppendRecord(m.snapshot.bytes[:0], &rec))
 	// Find the first record to keep. A record that holds any slot after the snapshot must stay,
 	// even if it also holds earlier slots, and so must all later records (B-34).
 	keep := 0
 	for keep < len(m.records)-1 && m.records[keep].slotsEnd <= at+1 {
 		keep++
 	}
-	m.store(out, m.newest.bytes, keep)
+	m.storeSnapshot(out, m.snapshot.bytes, keep)
 	m.replica.Snapshotted(at)
 	m.replica.Trim()
 	m.chosenEntries = append(m.chosenEntries[:0], m.chosenEntries[at-m.snapshotSlot:]...)
 	m.snapshotSlot = at
 }
 
-// store writes a snapshot, and drops the first keep log records once it is durable. Those records
-// may hold state that belongs to no slot, in particular the promised ballot. A header in front of
-// the snapshot preserves that state (B-05).
-func (m *replicaServer) store(out *sim.Out, snapshot []byte, keep int) sim.LSN {
+// storeSnapshot writes a snapshot, and drops the first keep log records once it is durable. Those
+// records may hold state that belongs to no slot, in particular the promised ballot. A header in
+// front of the snapshot preserves that state (B-05).
+func (m *replicaServer) storeSnapshot(out *sim.Out, snapshot []byte, keep int) sim.LSN {
 	var header paxos.Record
 	m.replica.Header(&header)
 	header.LSN = m.records[keep].lsn - 1
@@ -96,7 +96,7 @@ func (m *replicaServer) loadSnapshot(b []byte, replay func(*paxos.Record), out *
 	size := must(paxos.DecodeRecord(b[n:], &rec, m.arena[:1]))
 	m.executeSnapshot(b[n+size:], out)
 	replay(&rec)
-	m.newest = storedSnapshot{upTo: rec.Chosen, bytes: append([]byte(nil), b[n:]...)}
+	m.snapshot = storedSnapshot{upTo: rec.Chosen, bytes: append([]byte(nil), b[n:]...)}
 	m.snapshotSlot = rec.Chosen
 	return header.LSN
 }
@@ -104,7 +104,7 @@ func (m *replicaServer) loadSnapshot(b []byte, replay func(*paxos.Record), out *
 // sendSnapshot sends the newest snapshot.
 func (m *replicaServer) sendSnapshot(to sim.Node, out *sim.Out) {
 	s := sim.NewMessage(kindLogSnapshot)
-	s.Seq, s.Body = int64(m.newest.upTo), m.newest.bytes
+	s.Seq, s.Body = int64(m.snapshot.upTo), m.snapshot.bytes
 	out.Send(to, s)
 }
 
@@ -113,24 +113,24 @@ func (m *replicaServer) onSnapshot(b []byte, out *sim.Out) {
 	var rec paxos.Record
 	if _, err := paxos.DecodeRecord(b, &rec, m.arena[:1]); err != nil ||
 		rec.Kind != paxos.Snapshot || rec.Chosen <= m.replica.Prefix() ||
-		m.newest.incoming != nil || len(m.records) == 0 {
+		m.snapshot.incoming != nil || len(m.records) == 0 {
 		return
 	}
-	m.newest.incoming = append([]byte(nil), b...)
-	m.newest.incomingLSN = m.store(out, b, 0)
+	m.snapshot.incoming = append([]byte(nil), b...)
+	m.snapshot.incomingLSN = m.storeSnapshot(out, b, 0)
 }
 
 // installIncoming installs a peer's snapshot that has become durable.
 func (m *replicaServer) installIncoming(to sim.LSN, now paxos.Time, out *sim.Out) {
-	b := m.newest.incoming
-	if b == nil || to < m.newest.incomingLSN {
+	b := m.snapshot.incoming
+	if b == nil || to < m.snapshot.incomingLSN {
 		return
 	}
 	m.drain(now, out)
 	var rec paxos.Record
 	n := must(paxos.DecodeRecord(b, &rec, m.arena[:1]))
-	m.newest.incoming = nil
-	m.newest.upTo, m.newest.bytes = rec.Chosen, b
+	m.snapshot.incoming = nil
+	m.snapshot.upTo, m.snapshot.bytes = rec.Chosen, b
 	outdated := rec.Chosen <= m.replica.Prefix()
 	if err := m.replica.Installed(&rec); err != nil {
 		panic("protocols: cannot install a snapshot that this run wrote: " + err.Error())

@@ -39,11 +39,11 @@ type logCache struct {
 func (m *replicaServer) shownLog() sim.Value {
 	now := logCache{m.replica.Prefix(), m.snapshotSlot, m.replica.Written(), m.logCache.text}
 	if now != m.logCache {
-		known := len(m.observed.mentions)
+		known := len(m.observed.shownConfigurations)
 		m.buffer = m.appendLog(m.buffer[:0], now.prefix)
 		now.text = m.place.Log.Names.OfBytes(m.buffer)
-		for i := known; i < len(m.observed.mentions); i++ {
-			m.observed.mentions[i].text = now.text
+		for i := known; i < len(m.observed.shownConfigurations); i++ {
+			m.observed.shownConfigurations[i].text = now.text
 		}
 		m.logCache = now
 	}
@@ -63,10 +63,11 @@ func (m *replicaServer) appendLog(dst []byte, prefix paxos.Slot) []byte {
 		var e paxos.Entry
 		text := ""
 		if b := m.replica.Accepted(s, &e); b != 0 {
-			text = m.place.Log.Names.Text(m.value(&e))
+			text = m.place.Log.Names.Text(m.entryValue(&e))
 			if e.Kind == paxos.Configure {
-				m.observed.mentions = append(m.observed.mentions, mention{slot: s, ballot: b,
-					nth: bytes.Count(dst, []byte(text)), chosen: s <= prefix || b == paxos.Certain})
+				m.observed.shownConfigurations = append(m.observed.shownConfigurations,
+					shownConfiguration{slot: s, ballot: b, nth: bytes.Count(dst, []byte(text)),
+						chosen: s <= prefix || b == paxos.Certain})
 			}
 		}
 		if text == "" && s > prefix {

@@ -20,19 +20,19 @@ func (e *multiPaxosRun) readWitness(p *sim.Place, o Options) error {
 	}
 	e.witnesses = e.witnesses.With(paxos.NodeID(n))
 	e.genesis.Founders[n] = paxos.WitnessDisk(0)
-	e.keepBytes = 4 * e.genesis.Limits.WindowBytes
+	e.witnessBytes = 4 * e.genesis.Limits.WindowBytes
 	if text := o.Word("keep"); text != "N" {
-		e.keepBytes = int(number(text))
+		e.witnessBytes = int(parseNumber(text))
 	}
 	return nil
 }
 
-// witnessLife returns the incarnation number that an active configuration assigns to witness n, a
-// member that votes but executes nothing. It returns 0 if no active configuration lists the
+// witnessIncarnation returns the incarnation number that an active configuration assigns to witness
+// n, a member that votes but executes nothing. It returns 0 if no active configuration lists the
 // witness's current disk.
-func (m *replicaServer) witnessLife(n paxos.NodeID) paxos.Life {
+func (m *replicaServer) witnessIncarnation(n paxos.NodeID) paxos.Life {
 	for _, g := range m.replica.Governing(nil) {
-		if g.Members.Disk(n) == m.disks[n] {
+		if g.Members.Disk(n) == m.diskIDs[n] {
 			return g.Members.Life(n)
 		}
 	}
@@ -43,17 +43,17 @@ func (m *replicaServer) witnessLife(n paxos.NodeID) paxos.Life {
 // record. The simulator holds the witness's replies until that record is durable, as the runtime of
 // a Cloudflare Durable Object does.
 type witnessServer struct {
-	server  replicaServer // has no replica; used only to look up values and send messages
-	witness *paxos.Witness
-	rows    []byte // sorted by slot; each row is preceded by its slot and length, 4 bytes each
-	written bool
-	lsn     sim.LSN // of the last write
-	votes   []unreportedVote
-	stored  [][]byte // the rows of those votes
+	server   replicaServer // has no replica; used only to look up values and send messages
+	witness  *paxos.Witness
+	rows     []byte // sorted by slot; each row is preceded by its slot and length, 4 bytes each
+	written  bool
+	lsn      sim.LSN // of the last write
+	votes    []unreportedVote
+	voteRows [][]byte // the rows of those votes
 }
 
-// find returns the byte range and the slot of the first row whose slot is at least s.
-func (w *witnessServer) find(s paxos.Slot) (lo, hi int, at paxos.Slot) {
+// findRow returns the byte range and the slot of the first row whose slot is at least s.
+func (w *witnessServer) findRow(s paxos.Slot) (lo, hi int, at paxos.Slot) {
 	for ; lo < len(w.rows); lo = hi {
 		hi = lo + 8 + int(binary.LittleEndian.Uint32(w.rows[lo+4:]))
 		if at = paxos.Slot(binary.LittleEndian.Uint32(w.rows[lo:])); at >= s {
@@ -65,7 +65,7 @@ func (w *witnessServer) find(s paxos.Slot) (lo, hi int, at paxos.Slot) {
 
 // Next implements paxos.WitnessStorage.
 func (w *witnessServer) Next(s paxos.Slot) (paxos.Slot, []byte) {
-	lo, hi, at := w.find(s)
+	lo, hi, at := w.findRow(s)
 	if lo == hi {
 		return 0, nil
 	}
@@ -74,7 +74,7 @@ func (w *witnessServer) Next(s paxos.Slot) (paxos.Slot, []byte) {
 
 // Put implements paxos.WitnessStorage.
 func (w *witnessServer) Put(s paxos.Slot, row []byte) {
-	lo, hi, at := w.find(s)
+	lo, hi, at := w.findRow(s)
 	if at != s {
 		hi = lo
 	}
@@ -87,8 +87,8 @@ func (w *witnessServer) Put(s paxos.Slot, row []byte) {
 	var rec paxos.Record
 	var entry [1]paxos.Entry
 	if _, err := paxos.DecodeRecord(row, &rec, entry[:]); s != 0 && err == nil {
-		w.votes = append(w.votes, unreportedVote{0, rec.Ballot, s, w.server.value(&entry[0])})
-		w.stored = append(w.stored, rows[lo+8:])
+		w.votes = append(w.votes, unreportedVote{0, rec.Ballot, s, w.server.entryValue(&entry[0])})
+		w.voteRows = append(w.voteRows, rows[lo+8:])
 	}
 }
 
@@ -99,14 +99,14 @@ func (w *witnessServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	case sim.Boot:
 		m.witnessSteps.report(m.observer)
 		m.witnessSteps = witnessSteps{disk: in.Disk, wipes: in.Disk.Wipes()}
-		m.disks[m.self] = paxos.WitnessDisk(uint64(in.Disk.Wipes()))
+		m.diskIDs[m.self] = paxos.WitnessDisk(uint64(in.Disk.Wipes()))
 		w.rows = append([]byte(nil), in.Disk.Field(fieldSnapshot)...)
 		var err error
-		if w.witness, err = paxos.OpenWitness(m.genesis.Limits, m.keepBytes, w); err != nil {
+		if w.witness, err = paxos.OpenWitness(m.genesis.Limits, m.witnessBytes, w); err != nil {
 			panic("protocols: cannot open the witness from its stored rows: " + err.Error())
 		}
 	case sim.Deliver:
-		if k := in.Message.Kind; k >= kindLogBeat && k <= kindLogFetch || k == kindLogRead {
+		if k := in.Message.Kind; k >= kindLogHeartbeat && k <= kindLogFetch || k == kindLogRead {
 			w.deliver(in, out)
 		}
 	case sim.Durable:
@@ -139,15 +139,15 @@ func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
 	}
 	if m.observer != nil {
 		m.witnessSteps.pending = append(m.witnessSteps.pending,
-			witnessStep{w.rows, w.lsn, w.stored, w.witness.Promised(), answers})
+			witnessStep{w.rows, w.lsn, w.voteRows, w.witness.Promised(), answers})
 	}
-	w.written, w.votes, w.stored = false, w.votes[:0], nil
+	w.written, w.votes, w.voteRows = false, w.votes[:0], nil
 	for len(answers) > 0 {
 		n, err := paxos.DecodeMessage(answers, &msg, m.arena[:])
 		if err != nil {
 			panic("protocols: cannot decode a reply from the witness: " + err.Error())
 		}
-		m.invariants.SentByWitness(m.disks[m.self], &msg)
+		m.invariants.SentByWitness(m.diskIDs[m.self], &msg)
 		m.send(out, &msg)
 		answers = answers[n:]
 	}

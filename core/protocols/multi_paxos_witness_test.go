@@ -8,9 +8,9 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// witnessed returns a scenario in which two servers choose many slots without the vote of their
-// witness. There are more slots than may be in flight at once.
-func witnessed(options string) string {
+// witnessScenario returns a scenario in which two servers choose many slots without the vote of
+// their witness. There are more slots than may be in flight at once.
+func witnessScenario(options string) string {
 	return "protocol multi-paxos window=4 witness=S3 " + options + `
 servers S1 S2 S3
 clients C1 C2
@@ -25,7 +25,7 @@ at 500ms C1 sends a1..a20 to S1
 func TestWitnessIsIdleWhileBothReplicasRespond(t *testing.T) {
 	// A few heartbeats do reach the witness, because the servers use it at startup until one
 	// timeout after they have first heard from each other.
-	requirePassed(t, witnessed("")+`until 10s
+	requirePassed(t, witnessScenario("")+`until 10s
 expect C1 has heard a20
 expect sent accept S1 -> S3 = 0
 expect sent chosen S1 -> S3 = 0
@@ -35,7 +35,7 @@ expect sent beat S2 -> S3 < 10
 }
 
 func TestPartitionedReplicasDoNotCompeteForTheWitness(t *testing.T) {
-	requirePassed(t, witnessed("")+`at 1s cut S1 -> S2
+	requirePassed(t, witnessScenario("")+`at 1s cut S1 -> S2
 at 1s cut S2 -> S1
 at 1s C1 sends b1..b20 to S1
 until 5s
@@ -56,12 +56,12 @@ at 2s C2 sends c to S2
 `
 
 func TestReplicaCatchesUpFromTheWitnessAlone(t *testing.T) {
-	requirePassed(t, witnessed("")+inTurn+"until 5s\nexpect C2 has heard c\n"+
+	requirePassed(t, witnessScenario("")+inTurn+"until 5s\nexpect C2 has heard c\n"+
 		"expect S2.executed = 41\nexpect order\n")
 }
 
 func TestReplicaWaitsForEntriesTheWitnessDiscarded(t *testing.T) {
-	requirePassed(t, witnessed("keep=300")+inTurn+`at 4s expect S2.executed < 21
+	requirePassed(t, witnessScenario("keep=300")+inTurn+`at 4s expect S2.executed < 21
 at 4s expect rounds < 2
 at 4s restart S1
 until 8s
@@ -71,8 +71,8 @@ expect same-state S1 S2
 }
 
 func TestWitnessMustBeTheLastOfThreeServers(t *testing.T) {
-	_, err := scenario.RunFile(parsed(t, "", "protocol multi-paxos witness=S1\n"+slowly),
-		scenario.Choice{})
+	_, err := scenario.RunFile(parsed(t, "", "protocol multi-paxos witness=S1\n"+
+		slowServerScenario), scenario.Choice{})
 	require.ErrorContains(t, err, "the last of three servers")
 }
 

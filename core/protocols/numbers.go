@@ -23,11 +23,11 @@ type numbering struct {
 	owners       map[int64]sim.Node // plain: the owner of each number; never iterated
 	highestRound int64              // modular: highest round converted so far
 	// first round with separate numbers for each incarnation; -1 if none
-	wideFrom int64
+	perIncarnationFrom int64
 }
 
 // incarnationsPerRound is how many incarnations of a node get their own proposal numbers in each
-// round from numbering.wideFrom on.
+// round from numbering.perIncarnationFrom on.
 const incarnationsPerRound = 16
 
 const firstIncarnation paxos.Life = 1
@@ -38,7 +38,7 @@ const maxNumber = 1 << 32
 
 func newNumbering(p *sim.Place, scheme string) (*numbering, error) {
 	s := &numbering{place: p, scheme: scheme, proposers: p.With(sim.Proposer),
-		owners: map[int64]sim.Node{}, wideFrom: -1}
+		owners: map[int64]sim.Node{}, perIncarnationFrom: -1}
 	// The last digit identifies the node, so an eleventh node would share numbers with the first.
 	if scheme == "karp" && len(p.Nodes) > 10 {
 		return nil, Error("numbers=karp uses one digit for the node, so it allows at most 10 nodes")
@@ -70,27 +70,28 @@ func (s *numbering) number(b paxos.Ballot) int64 {
 		return round*10 + int64(b.Node())
 	case "modular":
 		incarnation := int64(min(b.Life(), incarnationsPerRound)) - 1
-		return s.modular(round, incarnation, int64(s.index(sim.Node(b.Node()))))
+		return s.modularNumber(round, incarnation, int64(s.index(sim.Node(b.Node()))))
 	}
 	return round
 }
 
-// modular converts a ballot to a proposal number in the scheme in which the nodes take turns (S1
-// uses 1, 4, 7, …). Ballots are ordered by round, then by incarnation (life), then by node.
+// modularNumber converts a ballot to a proposal number in the scheme in which the nodes take turns
+// (S1 uses 1, 4, 7, …). Ballots are ordered by round, then by incarnation, then by node.
 //
 // Two incarnations of a node must not share a number. So once a second incarnation of any node
 // appears, each incarnation gets its own numbers, starting with the highest round so far. The
 // numbers of earlier rounds do not change.
-func (s *numbering) modular(round, life, index int64) int64 {
+func (s *numbering) modularNumber(round, incarnation, index int64) int64 {
 	s.highestRound = max(s.highestRound, round)
-	if life > 0 && s.wideFrom < 0 {
-		s.wideFrom = s.highestRound
+	if incarnation > 0 && s.perIncarnationFrom < 0 {
+		s.perIncarnationFrom = s.highestRound
 	}
 	n := int64(len(s.proposers))
-	if s.wideFrom < 0 || round < s.wideFrom {
+	if s.perIncarnationFrom < 0 || round < s.perIncarnationFrom {
 		return round*n + index + 1
 	}
-	return s.wideFrom*n + (round-s.wideFrom)*incarnationsPerRound*n + life*n + index + 1
+	return s.perIncarnationFrom*n + (round-s.perIncarnationFrom)*incarnationsPerRound*n +
+		incarnation*n + index + 1
 }
 
 func (s *numbering) index(node sim.Node) int { return slices.Index(s.proposers, node) }
@@ -98,7 +99,7 @@ func (s *numbering) index(node sim.Node) int { return slices.Index(s.proposers, 
 // next returns node's lowest number that is higher than ballot b and that no other node has
 // claimed.
 func (s *numbering) next(b paxos.Ballot, node sim.Node) int64 {
-	n := s.above(b, node)
+	n := s.lowestAbove(b, node)
 	// A scenario may have assigned the number to another node. If two proposers shared a number,
 	// two values could be chosen under it (B-18).
 	if s.scheme == "plain" {
@@ -125,8 +126,8 @@ func (s *numbering) owner(n int64, node sim.Node) sim.Node {
 	return node
 }
 
-// above returns node's lowest number that is higher than ballot b.
-func (s *numbering) above(b paxos.Ballot, node sim.Node) int64 {
+// lowestAbove returns node's lowest number that is higher than ballot b.
+func (s *numbering) lowestAbove(b paxos.Ballot, node sim.Node) int64 {
 	seen := s.number(b)
 	switch s.scheme {
 	case "karp":

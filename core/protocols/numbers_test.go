@@ -22,8 +22,8 @@ func scheme(t require.TestingT, name string, nodes int) *numbering {
 
 func TestBallotNumberingMatchesTheSourceDocuments(t *testing.T) {
 	karp := scheme(t, "karp", 5)
-	require.Equal(t, int64(11), karp.above(0, 1), "K-15: node 1 begins with 11")
-	require.Equal(t, int64(23), karp.above(karp.ballot(14, 4), 3), "K-33")
+	require.Equal(t, int64(11), karp.lowestAbove(0, 1), "K-15: node 1 begins with 11")
+	require.Equal(t, int64(23), karp.lowestAbove(karp.ballot(14, 4), 3), "K-33")
 	require.Contains(t, karp.refusal(12, 1), "does not end in the digit")
 	modular := scheme(t, "modular", 3)
 	var mine []int64

@@ -25,24 +25,24 @@ type paxosNode struct {
 	leading       bool
 	arena         [1]paxos.Entry
 	buffer        []byte
-	previous      *paxosNode // a node of an earlier run whose memory is reused, or nil
+	recycled      *paxosNode // a node of an earlier run whose memory is reused, or nil
 }
 
 // anyClient is the client ID in every entry, so that two entries are equal whenever their values
 // are.
 const anyClient = 1
 
-// createAgents creates the proposer, acceptor and learner if they do not exist yet. They are
+// createRoles creates the proposer, acceptor and learner if they do not exist yet. They are
 // created lazily because an exhaustive search builds many simulated clusters, in which most nodes
 // never use them.
-func (a *paxosNode) createAgents() {
+func (a *paxosNode) createRoles() {
 	if a.learner != nil {
 		return
 	}
 	limits := paxos.OneSlot(maxValueBytes)
 	self, role := paxos.NodeID(a.self), a.place.Roles[a.self]
-	old := a.previous
-	if a.previous = nil; old == nil {
+	old := a.recycled
+	if a.recycled = nil; old == nil {
 		old = &paxosNode{}
 	}
 	if role&sim.Acceptor != 0 {
@@ -73,8 +73,8 @@ func (a *paxosNode) createAgents() {
 // learner. If old never created them, it reuses the memory that old had inherited.
 func (a *paxosNode) Inherit(old sim.Process) {
 	if x, ok := old.(*paxosNode); ok {
-		if a.previous = x; x.learner == nil {
-			a.previous = x.previous
+		if a.recycled = x; x.learner == nil {
+			a.recycled = x.recycled
 		}
 	}
 }
@@ -98,7 +98,7 @@ func (a *paxosNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 		// created later, when they are first needed.
 		return ""
 	}
-	a.createAgents()
+	a.createRoles()
 	switch in.Kind {
 	case sim.Boot:
 		a.boot(in.Disk)
@@ -136,7 +136,7 @@ func (a *paxosNode) boot(d *sim.Disk) {
 		a.highestUsed = paxos.Ballot(getUint64(b))
 		a.highestSeen = max(a.highestSeen, a.highestUsed)
 	}
-	a.learnt = a.place.Log.Names.OfBytes(d.Field(fieldValue))
+	a.chosenValue = a.place.Log.Names.OfBytes(d.Field(fieldValue))
 }
 
 // restoreAcceptor replays the acceptor's last promise and last accept in ballot order, which is the
@@ -178,7 +178,7 @@ func (a *paxosNode) deliver(m *sim.Message, out *sim.Out) {
 		return
 	}
 	var msg paxos.Message
-	if !a.mayAsk(m) || !a.decode(m, &msg) {
+	if !a.senderAllowed(m) || !a.decode(m, &msg) {
 		return
 	}
 	a.noteBallot(&msg, out)
@@ -312,8 +312,8 @@ func (a *paxosNode) sendAccepted(out *sim.Out, m *paxos.Message) {
 	for i := range a.place.Nodes {
 		n := sim.Node(i)
 		role := a.place.Roles[n]
-		hears := n == owner || a.learning == "acceptors" && role&sim.Learner != 0 ||
-			a.learning == "all" && role&(sim.Proposer|sim.Acceptor|sim.Learner) != 0
+		hears := n == owner || a.learnRule == "acceptors" && role&sim.Learner != 0 ||
+			a.learnRule == "all" && role&(sim.Proposer|sim.Acceptor|sim.Learner) != 0
 		if hears {
 			m.To = paxos.NodeID(n)
 			a.send(out, n, m)

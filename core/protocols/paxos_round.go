@@ -62,7 +62,8 @@ func (a *paxosNode) onPromise(m *paxos.Message, out *sim.Out) {
 	case a.proposer == nil:
 	case a.proposer.Promise(m):
 		a.propose(out)
-	case a.proposer.Ready() && m.Ballot == a.proposer.Ballot() && a.proposed != 0 && a.learnt == 0:
+	case a.proposer.Ready() && m.Ballot == a.proposer.Ballot() && a.proposed != 0 &&
+		a.chosenValue == 0:
 		// Phase 1 is already complete. With accept-to=responders, this acceptor has not been sent
 		// an accept yet, and its vote may be needed for a majority (K-20).
 		a.sendAccept(sim.Node(m.From), out)
@@ -75,7 +76,7 @@ func (a *paxosNode) propose(out *sim.Out) {
 	// A value reported in a promise may already be chosen, so the proposer may use its own value
 	// only if none was reported (K-19).
 	if a.proposer.Adopted(1, &e) == 0 {
-		v := a.freeValue(out)
+		v := a.fallbackValue(out)
 		e = paxos.Entry{Kind: paxos.Value, Client: anyClient, Seq: 1,
 			Data: a.place.Log.Names.Bytes(v)}
 	}
@@ -115,7 +116,7 @@ func (a *paxosNode) onAccepted(m *paxos.Message, out *sim.Out) {
 		a.announceChosen(m, out)
 	}
 	// With learn=leader the proposer has counted the vote above, and announces the choice.
-	if !mine || a.learning != "leader" {
+	if !mine || a.learnRule != "leader" {
 		a.countVote(m, out)
 	}
 }
@@ -125,7 +126,7 @@ func (a *paxosNode) onAccepted(m *paxos.Message, out *sim.Out) {
 func (a *paxosNode) announceChosen(m *paxos.Message, out *sim.Out) {
 	chosen := paxos.Message{Kind: paxos.Chosen, From: paxos.NodeID(a.self), Life: firstIncarnation,
 		Ballot: m.Ballot, Span: m.Span, Entries: m.Entries}
-	if a.learning != "leader" {
+	if a.learnRule != "leader" {
 		a.learn(a.place.Log.Names.OfBytes(m.Entries[0].Data), out)
 		return
 	}
@@ -140,7 +141,7 @@ func (a *paxosNode) announceChosen(m *paxos.Message, out *sim.Out) {
 
 // countVote passes a vote to the learner, if this node has that role or learn=all is set.
 func (a *paxosNode) countVote(m *paxos.Message, out *sim.Out) {
-	if a.place.Roles[a.self]&sim.Learner != 0 || a.learning == "all" {
+	if a.place.Roles[a.self]&sim.Learner != 0 || a.learnRule == "all" {
 		a.onChoice(m, out)
 	}
 }
@@ -157,7 +158,7 @@ func (a *paxosNode) onChoice(m *paxos.Message, out *sim.Out) {
 
 // learn records the chosen value in memory and on disk (L-20), and answers the waiting clients.
 func (a *paxosNode) learn(v sim.Value, out *sim.Out) {
-	if a.learnt == 0 {
+	if a.chosenValue == 0 {
 		out.Write(fieldValue, a.place.Log.Names.Bytes(v))
 		a.setChosen(v, out)
 	}
@@ -166,10 +167,10 @@ func (a *paxosNode) learn(v sim.Value, out *sim.Out) {
 // onNack handles a rejection. The node may retry later with a higher number (L-18). It does not
 // report a failure to the client, because the rejected value may still be chosen (B-22).
 func (a *paxosNode) onNack(m *paxos.Message, out *sim.Out) {
-	if a.proposer == nil || m.Ballot != a.proposer.Ballot() || a.learnt != 0 {
+	if a.proposer == nil || m.Ballot != a.proposer.Ballot() || a.chosenValue != 0 {
 		return
 	}
-	if a.backoff.given {
+	if a.backoff.enabled {
 		out.Set(timerBackoff, a.backoff.forNode(a.self))
 	}
 }

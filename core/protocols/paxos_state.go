@@ -24,7 +24,7 @@ const (
 // value that the node proposes. The rows for the accepted value (v_a) and its number (n_a) are
 // either both set or both empty (K-15).
 func (a *paxosNode) Rows(cells []sim.Cell) {
-	a.createAgents()
+	a.createRoles()
 	names := &a.place.Log.Names
 	if a.acceptor != nil {
 		var e paxos.Entry
@@ -40,12 +40,12 @@ func (a *paxosNode) Rows(cells []sim.Cell) {
 		cells[rowPaxosNumber] = sim.NumberCell(a.numbers.number(a.proposer.Ballot()))
 		cells[rowPaxosProposed] = sim.ValueCell(a.proposed)
 	}
-	learntRows(cells, names, a.learnt)
+	fillLearntRows(cells, names, a.chosenValue)
 }
 
-// learntRows fills the state table's rows for the learned value. If that value is a view (a
+// fillLearntRows fills the state table's rows for the learned value. If that value is a view (a
 // numbered list of members), it also fills the rows for the view's number and its primary.
-func learntRows(cells []sim.Cell, names *trace.Names, learnt sim.Value) {
+func fillLearntRows(cells []sim.Cell, names *trace.Names, learnt sim.Value) {
 	cells[rowPaxosDone] = sim.ValueCell(names.Of("F"))
 	if learnt != 0 {
 		cells[rowPaxosDone] = sim.ValueCell(names.Of("T"))
@@ -60,7 +60,7 @@ func learntRows(cells []sim.Cell, names *trace.Names, learnt sim.Value) {
 
 // AppendState implements sim.Process.
 func (a *paxosNode) AppendState(dst []byte) []byte {
-	a.createAgents()
+	a.createRoles()
 	names := &a.place.Log.Names
 	if a.acceptor != nil {
 		dst = a.acceptor.AppendState(dst)
@@ -74,7 +74,8 @@ func (a *paxosNode) AppendState(dst []byte) []byte {
 		uint64(a.askedToAccept), a.suspected} {
 		dst = appendUint64(dst, x)
 	}
-	for _, v := range append([]sim.Value{a.ownValue, a.proposed, a.learnt}, a.waitingCommands...) {
+	for _, v := range append([]sim.Value{a.ownValue, a.proposed, a.chosenValue},
+		a.waitingCommands...) {
 		dst = append(append(dst, names.Bytes(v)...), 0)
 	}
 	if a.leading {

@@ -38,10 +38,10 @@ var primaryBackup = Protocol{
 		return func(n sim.Node) sim.Process {
 			if p.Roles[n]&sim.Server == 0 {
 				c := newClient(p, servers)
-				c.firstOnly = true
+				c.firstTargetOnly = true
 				return &tableClient{c, rowBackupAnswer}
 			}
-			return &backupServer{sequencer: newSequencer(p, n, servers), majority: majority}
+			return &backupServer{sequencer: newSequencer(p, n, servers), needsMajority: majority}
 		}, nil
 	},
 }
@@ -70,13 +70,13 @@ const (
 // backupServer is one server: the primary or a backup.
 type backupServer struct {
 	sequencer
-	majority  bool // a primary needs the consent of a majority
-	suspected uint64
-	pinging   bool   // it waits for pongs
-	claiming  bool   // it waits for the consent of the others
-	live      uint64 // set of nodes that answered the pings, and itself
-	consent   uint64 // set of nodes that agreed to it as the primary
-	alarmed   bool   // it saw two live primaries
+	needsMajority   bool // a primary needs the consent of a majority
+	suspected       uint64
+	pinging         bool   // it waits for pongs
+	claiming        bool   // it waits for the consent of the others
+	liveNodes       uint64 // set of nodes that answered the pings, and itself
+	agreedNodes     uint64 // set of nodes that agreed to it as the primary
+	sawTwoPrimaries bool   // it saw two live primaries
 }
 
 // Step implements sim.Process.
@@ -126,8 +126,8 @@ func (b *backupServer) onDetector(in *sim.Input, out *sim.Out) {
 }
 
 func (b *backupServer) ping(out *sim.Out) {
-	b.pinging, b.claiming, b.live = true, false, 1<<b.self
-	if b.majority {
+	b.pinging, b.claiming, b.liveNodes = true, false, 1<<b.self
+	if b.needsMajority {
 		// Resign first, because a majority may agree to another primary while the pings are in
 		// flight (K-12).
 		b.resign(out)
@@ -145,24 +145,24 @@ func (b *backupServer) endPings(out *sim.Out) {
 	b.pinging = false
 	lowest := b.servers[0]
 	for _, n := range b.servers {
-		if b.live>>n&1 == 1 {
+		if b.liveNodes>>n&1 == 1 {
 			lowest = n
 			break
 		}
 	}
 	switch {
-	case b.majority && lowest == b.self:
-		b.claiming, b.consent, b.primary = true, 1<<b.self, sim.NoNode
+	case b.needsMajority && lowest == b.self:
+		b.claiming, b.agreedNodes, b.primary = true, 1<<b.self, sim.NoNode
 		b.sendToOthers(b.servers, sim.NewMessage(kindClaim), out)
 		b.leadIfAgreed(out)
-	case !b.majority:
+	case !b.needsMajority:
 		b.setPrimary(lowest, sim.NoNumber, out)
 	}
 }
 
 // leadIfAgreed makes this server primary once a majority has agreed.
 func (b *backupServer) leadIfAgreed(out *sim.Out) {
-	if b.claiming && b.isMajority(b.consent) {
+	if b.claiming && b.isMajority(b.agreedNodes) {
 		b.claiming = false
 		b.setPrimary(b.self, sim.NoNumber, out)
 	}
@@ -180,7 +180,7 @@ func (b *backupServer) onClaim(by sim.Node, out *sim.Out) {
 		// Two live servers both claim to be the primary. This server is in both majorities, and may
 		// be the only one that can detect the conflict (K-11).
 		answer.Kind = kindClaimNo
-		b.alarmed = true
+		b.sawTwoPrimaries = true
 		out.Note(sim.Alarm, 0)
 	} else {
 		b.setPrimary(by, sim.NoNumber, out)
@@ -201,11 +201,11 @@ func (b *backupServer) deliver(m *sim.Message, out *sim.Out) {
 	case kindPing:
 		out.Send(m.From, sim.NewMessage(kindPong))
 	case kindPong:
-		b.live |= 1 << m.From
+		b.liveNodes |= 1 << m.From
 	case kindClaim:
 		b.onClaim(m.From, out)
 	case kindClaimYes:
-		b.consent |= 1 << m.From
+		b.agreedNodes |= 1 << m.From
 		b.leadIfAgreed(out)
 	}
 }
@@ -213,10 +213,10 @@ func (b *backupServer) deliver(m *sim.Message, out *sim.Out) {
 // AppendState implements sim.Process.
 func (b *backupServer) AppendState(dst []byte) []byte {
 	dst = b.sequencer.appendState(dst)
-	for _, set := range [...]uint64{b.suspected, b.live, b.consent} {
+	for _, set := range [...]uint64{b.suspected, b.liveNodes, b.agreedNodes} {
 		dst = appendUint64(dst, set)
 	}
-	for _, is := range [...]bool{b.pinging, b.claiming, b.alarmed} {
+	for _, is := range [...]bool{b.pinging, b.claiming, b.sawTwoPrimaries} {
 		dst = appendBool(dst, is)
 	}
 	return dst
@@ -227,5 +227,5 @@ func (b *backupServer) Rows(cells []sim.Cell) {
 	cells[rowBackupPrimary] = b.primaryCell()
 	cells[rowBackupState] = sim.HistoryCell(b.history)
 	b.machine.fillRows(cells[rowBackupMachine:])
-	cells[rowBackupAlarm] = sim.ValueCell(b.place.Log.Names.Of(trueOrFalse(b.alarmed)))
+	cells[rowBackupAlarm] = sim.ValueCell(b.place.Log.Names.Of(trueOrFalse(b.sawTwoPrimaries)))
 }

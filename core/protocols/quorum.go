@@ -14,16 +14,16 @@ type responders struct {
 
 func (q *responders) add(from sim.Node) { q.nodes, q.messages = q.nodes|1<<from, q.messages+1 }
 
-// reached reports whether at least needed distinct nodes have answered.
-func (q *responders) reached(needed int) bool { return q.size() >= needed }
+// hasAtLeast reports whether at least needed distinct nodes have answered.
+func (q *responders) hasAtLeast(needed int) bool { return q.size() >= needed }
 
-// enough is like reached, but if byMessage is set it counts messages instead of nodes. That rule is
-// deliberately wrong: one node's answer and its duplicate can then form a majority (B-17).
-func (q *responders) enough(needed int, byMessage bool) bool {
+// hasQuorum is like hasAtLeast, but if byMessage is set it counts messages instead of nodes. That
+// rule is deliberately wrong: one node's answer and its duplicate can then form a majority (B-17).
+func (q *responders) hasQuorum(needed int, byMessage bool) bool {
 	if byMessage {
 		return q.messages >= needed
 	}
-	return q.reached(needed)
+	return q.hasAtLeast(needed)
 }
 
 // hasMajorityOf reports whether more than half of members have answered.

@@ -53,25 +53,25 @@ func (s *leaderServer) onDetector(in *sim.Input, out *sim.Out) {
 		return
 	}
 	if len(s.servers) == 2 {
-		s.goAlone(out)
+		s.continueAlone(out)
 	} else if !s.isLeader() && s.suspected>>s.leader&1 == 1 && s.successor() == s.self {
 		s.takeOver(out)
 	}
 }
 
-// goAlone makes this server continue without the other one. It stops sending accepts and waiting
-// for acknowledgments (M-16, M-24). That is unsafe if the other server is still alive (M-27).
-// Meling's slides on Paxos call this the Single Server Rule.
-func (s *leaderServer) goAlone(out *sim.Out) {
+// continueAlone makes this server continue without the other one. It stops sending accepts and
+// waiting for acknowledgments (M-16, M-24). That is unsafe if the other server is still alive
+// (M-27). Meling's slides on Paxos call this the Single Server Rule.
+func (s *leaderServer) continueAlone(out *sim.Out) {
 	other := s.servers[0] + s.servers[1] - s.self
-	if s.alone || s.suspected>>other&1 == 0 {
+	if s.runsAlone || s.suspected>>other&1 == 0 {
 		return
 	}
 	if !s.isLeader() {
 		s.leader = s.self
 		out.Lead(s.leaderID())
 	}
-	s.alone = true
+	s.runsAlone = true
 	out.Stop(timerRetransmit)
 	s.executeTo(len(s.log), out)
 	s.proposeNext(out)

@@ -94,11 +94,11 @@ func openRounds(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server == 0 {
 			c := newClient(p, r.servers)
-			c.firstOnly = true
+			c.firstTargetOnly = true
 			return &tableClient{c, rowRoundAnswer}
 		}
 		return &roundsServer{service: newService(p, n), roundsRun: r, self: n, promised: 1,
-			roundLead: roundLead{next: make([]int64, len(p.Nodes))}}
+			roundLeaderState: roundLeaderState{nextSeq: make([]int64, len(p.Nodes))}}
 	}, nil
 }
 
@@ -114,7 +114,7 @@ type roundsServer struct {
 	executed  int         // length of the executed part of log
 	queue     []sim.Value // client requests that this server has not executed
 	suspected uint64      // set of nodes
-	roundLead
+	roundLeaderState
 }
 
 // slotVotes is a server's state for one sequence number. Meling's slides on Paxos call its first
@@ -141,7 +141,7 @@ func (s *roundsServer) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Boot:
 		if s.self == s.servers[0] {
-			s.number, s.ready = 1, true
+			s.number, s.phase1Done = 1, true
 			s.resetProgress()
 			out.Lead(1)
 		}
@@ -188,14 +188,14 @@ func (s *roundsServer) deliver(m *sim.Message, out *sim.Out) {
 	case kindRoundCommit:
 		// A commit applies only to the value accepted in the leader's round. A server that accepted
 		// a different value must not execute it (B-28).
-		if l := s.at(m.Seq); l.rnd == m.N && l.value == m.V {
+		if l := s.slot(m.Seq); l.rnd == m.N && l.value == m.V {
 			s.learn(m.Seq, m.V, out)
 		}
 	}
 }
 
-// at returns the state of sequence number seq, which may be at most one past the end of the log.
-func (s *roundsServer) at(seq int64) *slotVotes {
+// slot returns the state of sequence number seq, which may be at most one past the end of the log.
+func (s *roundsServer) slot(seq int64) *slotVotes {
 	if seq > int64(len(s.log)) {
 		s.log = append(s.log, slotVotes{})
 	}
@@ -272,7 +272,7 @@ func (s *roundsServer) onAccept(m *sim.Message, out *sim.Out) {
 
 // accept records that this server has accepted v for sequence number seq in round n.
 func (s *roundsServer) accept(n, seq int64, v sim.Value, out *sim.Out) {
-	l := s.at(seq)
+	l := s.slot(seq)
 	again := l.rnd == n && l.value == v
 	if l.rnd, l.value = n, v; !again {
 		out.Accept(n, seq, v)
@@ -283,7 +283,7 @@ func (s *roundsServer) accept(n, seq int64, v sim.Value, out *sim.Out) {
 // countAccept records that server from has accepted v in round n. Only the highest round is
 // counted, because accepts from different rounds must not be added up (B-20).
 func (s *roundsServer) countAccept(seq, n int64, v sim.Value, from sim.Node) {
-	l := s.at(seq)
+	l := s.slot(seq)
 	if n > l.learnRound {
 		l.learnRound, l.learnValue, l.accepters = n, v, responders{}
 	}
@@ -306,7 +306,7 @@ func (s *roundsServer) onLearn(m *sim.Message, out *sim.Out) {
 // does this, unless learn=all-to-all is set (M-51). A server that has accepted nothing for seq
 // first waits for the accept.
 func (s *roundsServer) learnIfChosen(seq int64, out *sim.Out) {
-	l := s.at(seq)
+	l := s.slot(seq)
 	if s.isMajority(&l.accepters) && l.rnd != 0 && (s.isLeader() || s.learnRule == "all-to-all") {
 		s.learn(seq, l.learnValue, out)
 	}
@@ -315,7 +315,7 @@ func (s *roundsServer) learnIfChosen(seq int64, out *sim.Out) {
 // learn treats v as chosen for seq, then executes and answers all chosen commands up to the first
 // gap.
 func (s *roundsServer) learn(seq int64, v sim.Value, out *sim.Out) {
-	l := s.at(seq)
+	l := s.slot(seq)
 	if l.chosen != 0 {
 		return
 	}
@@ -358,7 +358,7 @@ func (s *roundsServer) AppendState(dst []byte) []byte {
 			dst = append(append(dst, names.Bytes(v)...), ' ')
 		}
 	}
-	return s.appendLead(appendLog(dst, s.place, s.queue, '?'))
+	return s.appendLeaderState(appendLog(dst, s.place, s.queue, '?'))
 }
 
 // Rows implements sim.Process.

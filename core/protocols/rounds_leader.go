@@ -7,15 +7,16 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// roundLead is the state of a roundsServer that is leading a round or collecting promises for it.
-type roundLead struct {
-	number      int64 // the round; 0 if the server has never started one
-	ready       bool  // a majority has promised
-	promises    responders
-	reported    []reportedVote // by sequence number: the vote from the highest reported round
-	proposals   []sim.Value    // by sequence number
-	next        []int64        // by node: lowest sequence number not acknowledged in this round
-	committedTo []int64        // by node: highest sequence number for which it was sent a commit
+// roundLeaderState is the state of a roundsServer that is leading a round or collecting promises
+// for it.
+type roundLeaderState struct {
+	number        int64 // the round; 0 if the server has never started one
+	phase1Done    bool  // a majority has promised
+	promises      responders
+	reportedVotes []reportedVote // by sequence number: the vote from the highest reported round
+	proposals     []sim.Value    // by sequence number
+	nextSeq       []int64        // by node: lowest sequence number not acknowledged in this round
+	committedTo   []int64        // by node: highest sequence number for which it was sent a commit
 }
 
 // reportedVote is one item of a promise: the last value accepted for a sequence number, and its
@@ -25,7 +26,7 @@ type reportedVote struct {
 	value sim.Value
 }
 
-func (s *roundsServer) isLeader() bool { return s.ready && s.number == s.promised }
+func (s *roundsServer) isLeader() bool { return s.phase1Done && s.number == s.promised }
 
 // onLead starts round n at the scenario's request, or this server's next round if n is
 // sim.NoNumber. A leader may restart its current round as long as it has not proposed anything in
@@ -87,7 +88,7 @@ func (s *roundsServer) onDetector(in *sim.Input, out *sim.Out) {
 // beyond this server's executed commands.
 func (s *roundsServer) beginRound(n int64, out *sim.Out) {
 	s.stepDown(out)
-	s.roundLead = roundLead{number: n, next: s.next}
+	s.roundLeaderState = roundLeaderState{number: n, nextSeq: s.nextSeq}
 	s.promised = n
 	s.resetProgress()
 	out.Round(n)
@@ -104,19 +105,19 @@ func (s *roundsServer) beginRound(n int64, out *sim.Out) {
 
 // resetProgress makes the leader resend its log to every follower from the beginning.
 func (s *roundsServer) resetProgress() {
-	s.committedTo = make([]int64, len(s.next))
-	for i := range s.next {
-		s.next[i] = 1
+	s.committedTo = make([]int64, len(s.nextSeq))
+	for i := range s.nextSeq {
+		s.nextSeq[i] = 1
 	}
 }
 
 // stepDown ends this server's leadership, or its attempt to lead, when a higher round starts.
 func (s *roundsServer) stepDown(out *sim.Out) {
-	if s.ready {
+	if s.phase1Done {
 		out.StepDown(s.number)
 	}
-	s.ready = false
-	s.roundLead = roundLead{number: s.number, next: s.next}
+	s.phase1Done = false
+	s.roundLeaderState = roundLeaderState{number: s.number, nextSeq: s.nextSeq}
 	out.Stop(timerRetransmit)
 }
 
@@ -159,11 +160,11 @@ func (s *roundsServer) onPromise(m *sim.Message, out *sim.Out) {
 	s.promises.add(m.From)
 	// Do not send accepts for commands that the sender has already executed.
 	executed := s.readReports(m)
-	s.next[m.From] = max(s.next[m.From], min(executed, int64(s.executed))+1)
-	if s.ready {
+	s.nextSeq[m.From] = max(s.nextSeq[m.From], min(executed, int64(s.executed))+1)
+	if s.phase1Done {
 		s.sendAccept(m.From, out)
 	} else if s.isMajority(&s.promises) {
-		s.lead(out)
+		s.becomeLeader(out)
 	}
 }
 
@@ -190,25 +191,25 @@ func (s *roundsServer) noteReport(seq, rnd int64, v sim.Value) {
 	if rnd < 1 || v == 0 || seq > maxSlots {
 		return
 	}
-	for int64(len(s.reported)) < seq {
-		s.reported = append(s.reported, reportedVote{})
+	for int64(len(s.reportedVotes)) < seq {
+		s.reportedVotes = append(s.reportedVotes, reportedVote{})
 	}
-	if r := &s.reported[seq-1]; rnd > r.rnd {
+	if r := &s.reportedVotes[seq-1]; rnd > r.rnd {
 		*r = reportedVote{rnd, v}
 	}
 }
 
-// lead starts phase 2. It first proposes the values that the promises reported, with their old
-// sequence numbers but in the new round, because any of them may already be chosen (M-45).
-func (s *roundsServer) lead(out *sim.Out) {
-	s.ready = true
+// becomeLeader starts phase 2. It first proposes the values that the promises reported, with their
+// old sequence numbers but in the new round, because any of them may already be chosen (M-45).
+func (s *roundsServer) becomeLeader(out *sim.Out) {
+	s.phase1Done = true
 	out.Lead(s.number)
 	// Propose the executed commands again too, because the other servers may lack them.
 	for i := range s.executed {
 		s.proposals = append(s.proposals, s.log[i].chosen)
 	}
-	for i := s.executed; i < len(s.reported) && s.reported[i].value != 0; i++ {
-		s.proposals = append(s.proposals, s.reported[i].value)
+	for i := s.executed; i < len(s.reportedVotes) && s.reportedVotes[i].value != 0; i++ {
+		s.proposals = append(s.proposals, s.reportedVotes[i].value)
 		s.accept(s.number, int64(i+1), s.proposals[i], out)
 	}
 	for _, to := range s.servers {
@@ -239,7 +240,7 @@ func (s *roundsServer) proposeNext(out *sim.Out) {
 	seq := int64(len(s.proposals))
 	s.accept(s.number, seq, s.queue[0], out)
 	for _, to := range s.servers {
-		if s.next[to] == seq {
+		if s.nextSeq[to] == seq {
 			s.sendAccept(to, out)
 		}
 	}
@@ -250,25 +251,25 @@ func (s *roundsServer) proposeNext(out *sim.Out) {
 // starts the retransmission timer. A follower that was cut off thus receives every command that it
 // missed (M-47).
 func (s *roundsServer) sendAccept(to sim.Node, out *sim.Out) {
-	if !s.lags(to) {
+	if !s.followerLags(to) {
 		return
 	}
 	m := sim.NewMessage(kindRoundAccept)
-	m.N, m.Seq = s.number, s.next[to]
+	m.N, m.Seq = s.number, s.nextSeq[to]
 	m.V = s.proposals[m.Seq-1]
 	out.Send(to, m)
 	out.Set(timerRetransmit, s.retransmitAfter)
 }
 
-func (s *roundsServer) lags(n sim.Node) bool {
-	return n != s.self && s.isLeader() && s.next[n] <= int64(len(s.proposals))
+func (s *roundsServer) followerLags(n sim.Node) bool {
+	return n != s.self && s.isLeader() && s.nextSeq[n] <= int64(len(s.proposals))
 }
 
 // retransmit resends the prepare to servers that have not promised, and the pending accept to
 // servers that have not acknowledged it.
 func (s *roundsServer) retransmit(out *sim.Out) {
 	for _, to := range s.servers {
-		if s.ready || s.number != s.promised || s.promises.nodes>>to&1 == 1 {
+		if s.phase1Done || s.number != s.promised || s.promises.nodes>>to&1 == 1 {
 			s.sendAccept(to, out)
 			continue
 		}
@@ -281,14 +282,14 @@ func (s *roundsServer) retransmit(out *sim.Out) {
 
 // onAnswered sends the next accept to a follower that has acknowledged the previous one.
 func (s *roundsServer) onAnswered(m *sim.Message, out *sim.Out) {
-	if !s.lags(m.From) || m.N != s.number || m.Seq != s.next[m.From] ||
+	if !s.followerLags(m.From) || m.N != s.number || m.Seq != s.nextSeq[m.From] ||
 		m.V != s.proposals[m.Seq-1] {
 		return
 	}
-	s.next[m.From]++
+	s.nextSeq[m.From]++
 	s.sendCommit(m.From, m.Seq, out)
 	s.sendAccept(m.From, out)
-	if !slices.ContainsFunc(s.servers, s.lags) {
+	if !slices.ContainsFunc(s.servers, s.followerLags) {
 		out.Stop(timerRetransmit)
 	}
 }
@@ -299,7 +300,7 @@ func (s *roundsServer) sendCommits(seq int64, out *sim.Out) {
 		return
 	}
 	for _, to := range s.servers {
-		if s.next[to] >= seq {
+		if s.nextSeq[to] >= seq {
 			s.sendCommit(to, seq, out)
 		}
 	}
@@ -307,7 +308,7 @@ func (s *roundsServer) sendCommits(seq int64, out *sim.Out) {
 
 // sendCommit sends a follower the commit for seq, at most once.
 func (s *roundsServer) sendCommit(to sim.Node, seq int64, out *sim.Out) {
-	v := s.at(seq).chosen
+	v := s.slot(seq).chosen
 	if s.learnRule != "commit" || to == s.self || v == 0 || s.committedTo[to] >= seq {
 		return
 	}
@@ -317,18 +318,18 @@ func (s *roundsServer) sendCommit(to sim.Node, seq int64, out *sim.Out) {
 	out.Send(to, m)
 }
 
-// appendLead appends the encoding of the server's roundLead state.
-func (s *roundsServer) appendLead(dst []byte) []byte {
+// appendLeaderState appends the encoding of the server's roundLeaderState state.
+func (s *roundsServer) appendLeaderState(dst []byte) []byte {
 	dst = appendUint64(appendUint64(dst, uint64(s.number)), s.promises.nodes)
-	for _, r := range s.reported {
+	for _, r := range s.reportedVotes {
 		dst = append(appendUint64(dst, uint64(r.rnd)), s.place.Log.Names.Bytes(r.value)...)
 	}
-	if !s.ready {
+	if !s.phase1Done {
 		return dst
 	}
 	dst = appendLog(append(dst, 'l'), s.place, s.proposals, '+')
 	for _, n := range s.servers {
-		dst = appendUint64(appendUint64(dst, uint64(s.next[n])), uint64(s.committedTo[n]))
+		dst = appendUint64(appendUint64(dst, uint64(s.nextSeq[n])), uint64(s.committedTo[n]))
 	}
 	return dst
 }

@@ -11,7 +11,7 @@ import "github.com/synodlab/synod/core/sim"
 //
 // The protocol is Algorithm 1.9 in Wattenhofer's lecture notes (E-12). Line numbers in this file
 // refer to that pseudocode.
-var serializer = Protocol{
+var serializerProtocol = Protocol{
 	Name:  "serializer",
 	Title: "State replication with a serializer",
 	Seeds: []string{"A-E3"},
@@ -77,7 +77,7 @@ func (s *serialServer) deliver(m *sim.Message, out *sim.Out) {
 	case m.Kind == kindSerialAck && m.Seq == s.seq && len(s.queue) > 0:
 		// The sequence number matches, so this is not a delayed acknowledgment of an earlier
 		// command.
-		if s.unacknowledged = without(s.unacknowledged, m.From); len(s.unacknowledged) == 0 {
+		if s.unacknowledged = withoutNode(s.unacknowledged, m.From); len(s.unacknowledged) == 0 {
 			s.finish(out)
 		}
 	}
@@ -110,7 +110,7 @@ func (s *serialServer) onRequest(v sim.Value, out *sim.Out) {
 // of the pseudocode).
 func (s *serialServer) forwardNext(out *sim.Out) {
 	s.seq++
-	s.unacknowledged = without(s.servers, s.self)
+	s.unacknowledged = withoutNode(s.servers, s.self)
 	s.execute(out, s.queue[0], sim.NoNumber)
 	if len(s.unacknowledged) == 0 {
 		s.finish(out)

@@ -2,11 +2,11 @@ package protocols
 
 import "slices"
 
-// beyondSpecification lists the options that make proposers or learners deviate from standard
+// nonstandardOptions lists the options that make proposers or learners deviate from standard
 // Paxos. A standard proposer only sends prepares, counts each acceptor's promise once, and sends
 // accepts. An exhaustive search can represent such a proposer by the messages that it has sent.
 // With any of these options, the search must track the proposer's full state.
-var beyondSpecification = [...]struct{ option, word string }{
+var nonstandardOptions = [...]struct{ option, word string }{
 	{"leader", "elected"}, // the proposer may forward its value to another proposer
 	{"believe", "yes"},    // it treats a value in a promise as chosen
 	{"tally", "messages"}, // it counts duplicate promises and votes
@@ -17,7 +17,7 @@ var beyondSpecification = [...]struct{ option, word string }{
 // AsSpecified reports whether the options leave proposers and learners as they are in standard
 // Paxos. It ignores the options that affect acceptors.
 func (o Options) AsSpecified() bool {
-	for _, x := range beyondSpecification {
+	for _, x := range nonstandardOptions {
 		if slices.Contains(o[x.option], x.word) {
 			return false
 		}
@@ -25,8 +25,8 @@ func (o Options) AsSpecified() bool {
 	return true
 }
 
-// equallySafe lists the non-default option values that are as safe as the default.
-var equallySafe = []string{"equal", "above", "once"}
+// safeOptionValues lists the non-default option values that are as safe as the default.
+var safeOptionValues = []string{"equal", "above", "once"}
 
 // Sound reports whether the options select only correct rules of Paxos, so that no order of events
 // can violate a safety property.
@@ -34,7 +34,7 @@ func (o Options) Sound() bool {
 	for _, x := range textbookRules {
 		word := x.Values[0]
 		given, ok := o[x.Name]
-		if ok && given[0] != word && !slices.Contains(equallySafe, given[0]) {
+		if ok && given[0] != word && !slices.Contains(safeOptionValues, given[0]) {
 			return false
 		}
 	}

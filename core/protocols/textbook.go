@@ -19,7 +19,7 @@ var textbookProtocol = Protocol{
 	Name:     "textbook",
 	Title:    "Textbook Paxos, with options that break its rules",
 	Seeds:    []string{"A-T1"},
-	Options:  slices.Concat(textbookHabits(), textbookRules),
+	Options:  slices.Concat(textbookBaseOptions(), textbookRules),
 	Kinds:    paxosProtocol.Kinds,
 	Rows:     paxosProtocol.Rows,
 	Tables:   paxosTables,
@@ -40,16 +40,17 @@ var textbookProtocol = Protocol{
 	Open: openTextbook,
 }
 
-// textbookHabits returns the options of the paxos protocol, and adds the value numbers=counter.
-// With that value, every proposer counts 1, 2, 3, so proposal numbers are not unique.
-func textbookHabits() []Option {
-	habits := slices.Clone(paxosProtocol.Options)
-	for i := range habits {
-		if habits[i].Name == "numbers" {
-			habits[i].Values = append(slices.Clone(habits[i].Values), "counter")
+// textbookBaseOptions returns the options of the paxos protocol, and adds the value
+// numbers=counter. With that value, every proposer counts 1, 2, 3, so proposal numbers are not
+// unique.
+func textbookBaseOptions() []Option {
+	options := slices.Clone(paxosProtocol.Options)
+	for i := range options {
+		if options[i].Name == "numbers" {
+			options[i].Values = append(slices.Clone(options[i].Values), "counter")
 		}
 	}
-	return habits
+	return options
 }
 
 func openTextbook(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {

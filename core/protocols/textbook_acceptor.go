@@ -7,19 +7,19 @@ import "github.com/synodlab/synod/core/sim"
 // the number under which the value was accepted (B-19). sim.NoNumber means none.
 type acceptor struct {
 	promised   int64
-	promisedTo proposerLife // the proposer that received the promise
-	accepted   int64        // number under which value was accepted
+	promisedTo proposerIncarnation // the proposer that received the promise
+	accepted   int64               // number under which value was accepted
 	value      sim.Value
 }
 
-// proposerLife identifies one incarnation of a proposer.
-type proposerLife struct {
+// proposerIncarnation identifies one incarnation of a proposer.
+type proposerIncarnation struct {
 	node        sim.Node
 	incarnation uint64
 }
 
 // mayPromise reports whether the acceptor answers prepare(n) (Phase1b).
-func (a *acceptor) mayPromise(r *rules, n int64, from proposerLife) bool {
+func (a *acceptor) mayPromise(r *rules, n int64, from proposerIncarnation) bool {
 	bound := a.promised
 	if r.comparesAccepted {
 		bound = a.accepted
@@ -61,7 +61,7 @@ func (a *acceptor) mayAccept(r *rules, n int64) bool {
 
 // onPrepare promises a number and reports the accepted value (phase 1b).
 func (t *textbookNode) onPrepare(m *sim.Message, out *sim.Out) {
-	a, from := &t.acceptor, proposerLife{m.From, incarnationOf(m)}
+	a, from := &t.acceptor, proposerIncarnation{m.From, incarnationOf(m)}
 	if !t.isAcceptor {
 		return
 	}
@@ -108,7 +108,7 @@ func (t *textbookNode) onAccept(m *sim.Message, out *sim.Out) {
 		// Accepting a proposal also promises its number. Otherwise a delayed accept with a lower
 		// number could replace a chosen value (B-14, T-12).
 		if t.acceptRaisesPromise && m.N > a.promised {
-			a.promised, a.promisedTo = m.N, proposerLife{m.From, incarnationOf(m)}
+			a.promised, a.promisedTo = m.N, proposerIncarnation{m.From, incarnationOf(m)}
 		}
 		t.writeAccepted(out)
 	}
@@ -137,7 +137,7 @@ func (t *textbookNode) holdAnswer(
 		lsn = 0
 	}
 	h := heldMessage{lsn: lsn, to: to, message: m, incarnation: incarnation,
-		nothingNew: nothingNew}
+		noNewPromise: nothingNew}
 	if !out.Kept() || !t.isHeld(&h) {
 		t.holdMessage(h)
 	}
@@ -148,7 +148,7 @@ func (t *textbookNode) isHeld(h *heldMessage) bool {
 	for i := range t.outbox {
 		o := &t.outbox[i]
 		a, b := &o.message, &h.message
-		if o.to == h.to && o.incarnation == h.incarnation && o.nothingNew == h.nothingNew &&
+		if o.to == h.to && o.incarnation == h.incarnation && o.noNewPromise == h.noNewPromise &&
 			a.Kind == b.Kind && a.N == b.N && a.NA == b.NA && a.Max == b.Max &&
 			a.V == b.V && a.VA == b.VA {
 			return true
@@ -160,7 +160,7 @@ func (t *textbookNode) isHeld(h *heldMessage) bool {
 // writePromised writes the promised number and its proposer to disk. Without this record, a
 // restarted acceptor would accept lower numbers again (B-02).
 func (t *textbookNode) writePromised(out *sim.Out) {
-	if t.disk[diskPromised] {
+	if t.durableFields[diskPromised] {
 		t.buffer = appendUint64(t.buffer[:0], uint64(t.promised))
 		t.buffer = append(appendUint64(t.buffer, t.promisedTo.incarnation), byte(t.promisedTo.node))
 		t.answerLSN = out.Write(fieldPromised, t.buffer)
@@ -171,7 +171,7 @@ func (t *textbookNode) writePromised(out *sim.Out) {
 // If the promise needed a second record, a crash between the two could keep the vote and lose the
 // promise (B-06).
 func (t *textbookNode) writeAccepted(out *sim.Out) {
-	if t.disk[diskAccepted] || t.disk[diskAcceptedValue] {
+	if t.durableFields[diskAccepted] || t.durableFields[diskAcceptedValue] {
 		t.buffer = appendUint64(t.buffer[:0], uint64(t.accepted))
 		t.buffer = append(t.buffer, t.place.Log.Names.Bytes(t.value)...)
 		t.answerLSN = out.Write(fieldAccepted, t.buffer)
@@ -184,13 +184,13 @@ func (t *textbookNode) restoreAcceptor(d *sim.Disk) {
 	*a = acceptor{promised: sim.NoNumber, accepted: sim.NoNumber}
 	if b := d.Field(fieldPromised); b != nil {
 		a.promised = int64(getUint64(b))
-		a.promisedTo = proposerLife{sim.Node(b[16]), getUint64(b[8:])}
+		a.promisedTo = proposerIncarnation{sim.Node(b[16]), getUint64(b[8:])}
 	}
 	if b := d.Field(fieldAccepted); b != nil {
-		if t.disk[diskAccepted] {
+		if t.durableFields[diskAccepted] {
 			a.accepted = int64(getUint64(b))
 		}
-		if t.disk[diskAcceptedValue] {
+		if t.durableFields[diskAcceptedValue] {
 			a.value = t.place.Log.Names.OfBytes(b[8:])
 		}
 	}

@@ -9,12 +9,12 @@ const maxTallies = 4
 // countVote counts a vote if this node is a learner, and learns the value once a quorum has voted
 // for it.
 func (t *textbookNode) countVote(m *sim.Message, out *sim.Out) {
-	isLearner := t.place.Roles[t.self]&sim.Learner != 0 || t.learning == "all"
+	isLearner := t.place.Roles[t.self]&sim.Learner != 0 || t.learnRule == "all"
 	if !isLearner || m.N == sim.NoNumber || m.V == 0 ||
 		t.place.Roles[m.From]&sim.Acceptor == 0 {
 		return
 	}
-	if v := t.addVote(m); v != nil && v.votes.enough(t.acceptQuorum, t.countsMessages) {
+	if v := t.addVote(m); v != nil && v.votes.hasQuorum(t.acceptQuorum, t.countsMessages) {
 		t.learn(v.value, out)
 	}
 }
@@ -50,10 +50,10 @@ func (t *textbookNode) addVote(m *sim.Message) *tally {
 
 // learn records the chosen value in memory and on disk (L-20), and answers the waiting clients.
 func (t *textbookNode) learn(v sim.Value, out *sim.Out) {
-	if t.learnt != 0 || v == 0 {
+	if t.chosenValue != 0 || v == 0 {
 		return
 	}
-	if t.disk[diskLearnt] {
+	if t.durableFields[diskLearnt] {
 		out.Write(fieldValue, t.place.Log.Names.Bytes(v))
 	}
 	t.setChosen(v, out)

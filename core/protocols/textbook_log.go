@@ -90,23 +90,23 @@ var textbookLog = Protocol{
 	Judged: func(p *sim.Place, _ Options) Judged {
 		servers := p.With(sim.Server)
 		return Judged{Acceptors: servers, Quorum: len(servers)/2 + 1,
-			Accept: kindBookAccept + 1, AcceptPromises: true}
+			Accept: kindTextbookAccept + 1, AcceptPromises: true}
 	},
 	Open: openTextbookLog,
 }
 
 // The message kinds of textbook-log.
 const (
-	kindBookPrepare uint8 = iota + kindReply + 1
-	kindBookPromise
-	kindBookAccept
-	kindBookAccepted
-	kindBookChosen
-	kindBookFetch
-	kindBookConfirm
-	kindBookConfirmed
-	kindBookSnapshot
-	kindBookBeat
+	kindTextbookPrepare uint8 = iota + kindReply + 1
+	kindTextbookPromise
+	kindTextbookAccept
+	kindTextbookAccepted
+	kindTextbookChosen
+	kindTextbookFetch
+	kindTextbookConfirm
+	kindTextbookConfirmed
+	kindTextbookSnapshot
+	kindTextbookHeartbeat
 )
 
 // maxSlots limits the length of the log. A forged message with a higher slot is ignored.
@@ -114,41 +114,42 @@ const maxSlots = 1 << 16
 
 // logRun holds the state that all servers of one run share.
 type logRun struct {
-	place           *sim.Place
-	servers         []sim.Node // includes the spares
-	founders        uint64     // set of the initial members
-	memberRule      string
-	standsOnTimeout bool // servers start elections on their own after a timeout
-	numbers         *numbering
-	partRule        string
-	gapRule         string
-	commitsAnyVote  bool // a chosen message commits a value from any round (B-28)
-	executesEarly   bool // a slot is executed without waiting for earlier slots (B-29)
-	onceRule        string
-	dropsVotes      bool // an acceptor discards its votes when it promises (B-12)
-	transferRule    string
-	snapshotLoss    string
-	readRule        string
-	skipsPromises   bool // a leader proposes without promises from a slot's members (B-46)
-	joinersLearn    bool // a new member catches up before it votes
-	startsDamaged   bool // a server boots with a damaged log, truncating it at the damage (B-07)
-	ignoresChecksum bool // corrupt messages are processed (B-55)
+	place              *sim.Place
+	servers            []sim.Node // includes the spares
+	initialMembers     uint64     // set of the initial members
+	memberRule         string
+	campaignsOnTimeout bool // servers start elections on their own after a timeout
+	numbers            *numbering
+	promisePartRule    string
+	gapRule            string
+	commitsAnyVote     bool // a chosen message commits a value from any round (B-28)
+	executesEarly      bool // a slot is executed without waiting for earlier slots (B-29)
+	dedupRule          string
+	dropsVotes         bool // an acceptor discards its votes when it promises (B-12)
+	transferRule       string
+	snapshotLoss       string
+	readRule           string
+	skipsPromises      bool // a leader proposes without promises from a slot's members (B-46)
+	joinersLearn       bool // a new member catches up before it votes
+	startsDamaged      bool // a server boots with a damaged log, truncating it at the damage (B-07)
+	ignoresChecksum    bool // corrupt messages are processed (B-55)
 }
 
 func openTextbookLog(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	b := &logRun{place: p, servers: p.With(sim.Server | sim.Spare), partRule: o.Word("parts"),
-		memberRule: o.Word("members"), standsOnTimeout: o.Word("elect") == "timeout",
+	b := &logRun{place: p, servers: p.With(sim.Server | sim.Spare),
+		promisePartRule: o.Word("parts"),
+		memberRule:      o.Word("members"), campaignsOnTimeout: o.Word("elect") == "timeout",
 		gapRule: o.Word("gaps"), commitsAnyVote: o.Word("commit") == "any",
-		executesEarly: o.Word("execute") == "each", onceRule: o.Word("once"),
+		executesEarly: o.Word("execute") == "each", dedupRule: o.Word("once"),
 		dropsVotes: o.Word("join") == "drop", snapshotLoss: o.Word("snapshot"),
 		readRule: o.Word("reads"), skipsPromises: o.Word("promises") == "first",
 		joinersLearn:  o.Word("joiner") == "learns",
 		startsDamaged: o.Word("damage") == "cut", transferRule: o.Word("taken"),
 		ignoresChecksum: o.Word("checksum") == "no"}
 	for _, n := range p.With(sim.Server) {
-		b.founders |= 1 << n
+		b.initialMembers |= 1 << n
 	}
-	if b.founders == 0 {
+	if b.initialMembers == 0 {
 		return nil, Error("textbook-log needs servers: servers S1 S2 S3")
 	}
 	var err error
@@ -166,7 +167,7 @@ func openTextbookLog(p *sim.Place, o Options) (func(sim.Node) sim.Process, error
 func newLogServer(b *logRun, self sim.Node) *logServer {
 	s := &logServer{logRun: b, service: newService(b.place, self), self: self,
 		promised: sim.NoNumber, highestSeen: sim.NoNumber}
-	s.executesRepeats = b.onceRule == "no"
+	s.executesRepeats = b.dedupRule == "no"
 	s.number = sim.NoNumber
 	return s
 }

@@ -7,16 +7,16 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// logLead is the state of a logServer that is leading or collecting promises.
-type logLead struct {
-	number   int64 // number of its last round; sim.NoNumber if it has never started one
-	ready    bool  // phase 1 is complete
-	leading  bool
-	promises responders
+// logLeaderState is the state of a logServer that is leading or collecting promises.
+type logLeaderState struct {
+	number     int64 // number of its last round; sim.NoNumber if it has never started one
+	phase1Done bool  // phase 1 is complete
+	leading    bool
+	promises   responders
 	// partsReceived lists, for each node, the slots for which a part of its promise has arrived.
 	// Slot 0 stands for a promise that reports nothing.
 	partsReceived    [][]int64
-	reported         []logSlot // by slot: the report with the highest number
+	reportedVotes    []logSlot // by slot: the report with the highest number
 	proposals        []proposal
 	waitingProposals []sim.Value // commands to propose after the reported slots
 }
@@ -40,11 +40,12 @@ func (s *logServer) campaign(n int64, out *sim.Out) string {
 		return "the node has already seen a number at least this high"
 	}
 	s.stepDown(out)
-	s.logLead = logLead{number: n, partsReceived: make([][]int64, len(s.logRun.place.Nodes))}
+	s.logLeaderState = logLeaderState{number: n,
+		partsReceived: make([][]int64, len(s.logRun.place.Nodes))}
 	s.highestSeen, s.promised = n, n
 	s.writeRecord(out, recordPromise, n, 0, 0)
 	out.Round(n)
-	m := sim.NewMessage(kindBookPrepare)
+	m := sim.NewMessage(kindTextbookPrepare)
 	m.N = n
 	out.Broadcast(s.servers, m)
 	return ""
@@ -82,19 +83,19 @@ func (s *logServer) onPromise(m *sim.Message, out *sim.Out) {
 	}
 	// Wait for all parts. A missing part may report a chosen value, whose slot would otherwise look
 	// free (B-24).
-	if s.partRule == "all" && uint64(len(*got)) < max(incarnationOf(m), 1) {
+	if s.promisePartRule == "all" && uint64(len(*got)) < max(incarnationOf(m), 1) {
 		return
 	}
 	s.promises.add(m.From)
 	switch {
-	case s.ready:
+	case s.phase1Done:
 		// Phase 1 is already complete, but this promise may come from a member of a later
 		// configuration. It may complete the majority that the leader needs to propose in that
 		// configuration's slots.
 		s.proposeNext(out)
 	case s.promises.hasMajorityOf(s.membersOf(int64(s.executed) + 1)):
-		s.ready = true
-		s.lead(out)
+		s.phase1Done = true
+		s.becomeLeader(out)
 	}
 }
 
@@ -107,20 +108,20 @@ func (s *logServer) noteReport(slot int64, m *sim.Message) {
 }
 
 func (s *logServer) reportedAt(slot int64) *logSlot {
-	for int64(len(s.reported)) < slot {
-		s.reported = append(s.reported, logSlot{n: sim.NoNumber})
+	for int64(len(s.reportedVotes)) < slot {
+		s.reportedVotes = append(s.reportedVotes, logSlot{n: sim.NoNumber})
 	}
-	return &s.reported[slot-1]
+	return &s.reportedVotes[slot-1]
 }
 
-// lead starts phase 2. It proposes each reported value again, in its old slot but under the new
-// number, because the value may have only a single vote (B-25). It fills the gaps with no-ops,
+// becomeLeader starts phase 2. It proposes each reported value again, in its old slot but under the
+// new number, because the value may have only a single vote (B-25). It fills the gaps with no-ops,
 // because no slot after a gap can be executed (B-26). It then proposes the waiting commands.
-func (s *logServer) lead(out *sim.Out) {
+func (s *logServer) becomeLeader(out *sim.Out) {
 	s.leading = s.highestSeen == s.number
 	if s.leading {
 		out.Lead(s.number)
-		s.sendBeat(out)
+		s.sendHeartbeat(out)
 	}
 	for i := range s.log {
 		if l := &s.log[i]; l.chosen {
@@ -130,7 +131,9 @@ func (s *logServer) lead(out *sim.Out) {
 	// Deliberately wrong: closing the gaps moves reported values to other slots, where they may be
 	// chosen a second time (B-26).
 	if s.gapRule == "compact" {
-		s.reported = slices.DeleteFunc(s.reported, func(l logSlot) bool { return l.value == 0 })
+		s.reportedVotes = slices.DeleteFunc(s.reportedVotes, func(l logSlot) bool {
+			return l.value == 0
+		})
 	}
 	s.waitingProposals = append(s.waitingProposals, s.waitingCommands...)
 	s.waitingCommands = nil
@@ -141,12 +144,12 @@ func (s *logServer) lead(out *sim.Out) {
 // and whether there is anything to propose. The value is 0 if the slot is left empty.
 func (s *logServer) nextProposal(slot int64) (sim.Value, bool) {
 	switch {
-	case slot > int64(len(s.reported)) && len(s.waitingProposals) > 0:
+	case slot > int64(len(s.reportedVotes)) && len(s.waitingProposals) > 0:
 		return s.waitingProposals[0], true
-	case slot > int64(len(s.reported)):
+	case slot > int64(len(s.reportedVotes)):
 		return 0, false
 	}
-	v := s.reported[slot-1].value
+	v := s.reportedVotes[slot-1].value
 	if v == 0 && s.gapRule != "leave" {
 		v = s.noOp()
 	}
@@ -155,7 +158,7 @@ func (s *logServer) nextProposal(slot int64) (sim.Value, bool) {
 
 // proposeNext proposes values until none are left or the next slot is blocked.
 func (s *logServer) proposeNext(out *sim.Out) {
-	for s.ready {
+	for s.phase1Done {
 		slot := int64(len(s.proposals) + 1)
 		may := s.mayPropose(slot)
 		// A slot that is known to be chosen needs no proposal. Its members may have left the
@@ -165,12 +168,12 @@ func (s *logServer) proposeNext(out *sim.Out) {
 		if !any || v != 0 && !may && !known {
 			return
 		}
-		if slot > int64(len(s.reported)) {
+		if slot > int64(len(s.reportedVotes)) {
 			s.waitingProposals = s.waitingProposals[1:]
 		}
 		s.proposals = append(s.proposals, proposal{value: v, chosen: !may})
 		if v != 0 && may {
-			m := sim.NewMessage(kindBookAccept)
+			m := sim.NewMessage(kindTextbookAccept)
 			m.N, m.V, m.Seq = s.number, v, slot
 			to := s.membersOf(slot)
 			if named, ok := s.parseConfig(v); ok && s.memberRule == "appended" {
@@ -183,7 +186,7 @@ func (s *logServer) proposeNext(out *sim.Out) {
 
 // onAccepted counts a vote for one slot (phase 2b), and announces the slot once it is chosen.
 func (s *logServer) onAccepted(m *sim.Message, out *sim.Out) {
-	if !s.ready || m.N != s.number || m.Seq > int64(len(s.proposals)) {
+	if !s.phase1Done || m.N != s.number || m.Seq > int64(len(s.proposals)) {
 		return
 	}
 	p := &s.proposals[m.Seq-1]
@@ -194,7 +197,7 @@ func (s *logServer) onAccepted(m *sim.Message, out *sim.Out) {
 	p.chosen = true
 	for _, to := range s.servers {
 		if to != s.self {
-			c := sim.NewMessage(kindBookChosen)
+			c := sim.NewMessage(kindTextbookChosen)
 			c.N, c.Seq = s.number, m.Seq
 			out.Send(to, c)
 		}
@@ -225,9 +228,9 @@ func (s *logServer) onRequest(v sim.Value, out *sim.Out) {
 }
 
 // appendState appends the encoding of every field that can affect a later step.
-func (l *logLead) appendState(dst []byte, names *trace.Names) []byte {
+func (l *logLeaderState) appendState(dst []byte, names *trace.Names) []byte {
 	dst = appendUint64(appendUint64(dst, uint64(l.number)), l.promises.nodes)
-	if l.ready {
+	if l.phase1Done {
 		dst = append(dst, 'r')
 	}
 	if l.leading {
@@ -239,9 +242,9 @@ func (l *logLead) appendState(dst []byte, names *trace.Names) []byte {
 			dst = appendUint64(dst, uint64(slot))
 		}
 	}
-	for i := range l.reported {
-		dst = appendUint64(append(dst, names.Bytes(l.reported[i].value)...),
-			uint64(l.reported[i].n))
+	for i := range l.reportedVotes {
+		dst = appendUint64(append(dst, names.Bytes(l.reportedVotes[i].value)...),
+			uint64(l.reportedVotes[i].n))
 	}
 	for i := range l.proposals {
 		p := &l.proposals[i]

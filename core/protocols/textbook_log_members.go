@@ -64,7 +64,7 @@ func (s *logServer) noteConfig(slot int64, v sim.Value) {
 // this server knows to be chosen in an earlier slot. The deliberately wrong variants use the newest
 // configuration regardless of its slot (B-47), or even one that is only accepted (B-45).
 func (s *logServer) membersOf(slot int64) uint64 {
-	members := s.founders
+	members := s.initialMembers
 	for _, at := range s.configs {
 		l := s.slot(at)
 		named, ok := s.parseConfig(l.value)
@@ -93,7 +93,7 @@ func (s *logServer) traceConfig(slot int64, v sim.Value, out *sim.Out) {
 // first have executed the configuration that adds it, because until then it may not know the slots
 // that were chosen without it (B-47).
 func (s *logServer) mayVote() bool {
-	if !s.joinersLearn || s.founders>>s.self&1 == 1 {
+	if !s.joinersLearn || s.initialMembers>>s.self&1 == 1 {
 		return true
 	}
 	for _, at := range s.configs {

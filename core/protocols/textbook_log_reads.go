@@ -32,9 +32,9 @@ type waitingRead struct {
 // any slot, so the read keeps waiting.
 const unknownIndex = maxSlots + 1
 
-// leases reports whether the read rule gives the leader a lease, during which it answers reads
+// usesLeases reports whether the read rule gives the leader a lease, during which it answers reads
 // without confirmation.
-func (s *logServer) leases() bool { return strings.HasSuffix(s.readRule, "lease") }
+func (s *logServer) usesLeases() bool { return strings.HasSuffix(s.readRule, "lease") }
 
 // holdsLease reports whether reads=checked-lease is set and this server holds a lease now. That
 // option is deliberately wrong: the server relies on this result during its next event, by which
@@ -74,14 +74,14 @@ func (s *logServer) onRead(v sim.Value, out *sim.Out) {
 		r.readIndex = s.lastAssigned()
 	}
 	s.waiting = append(s.waiting, r)
-	m := sim.NewMessage(kindBookConfirm)
+	m := sim.NewMessage(kindTextbookConfirm)
 	m.N, m.Seq = s.highestSeen, s.round
 	out.Broadcast(s.servers, m)
 }
 
 // lastAssigned returns the last slot for which this leader has a value.
 func (s *logServer) lastAssigned() int64 {
-	return int64(max(len(s.proposals), len(s.reported)) + len(s.waitingProposals))
+	return int64(max(len(s.proposals), len(s.reportedVotes)) + len(s.waitingProposals))
 }
 
 // onConfirm confirms that this server has promised nothing above the leader's number.
@@ -91,10 +91,10 @@ func (s *logServer) onConfirm(m *sim.Message, out *sim.Out) {
 	}
 	// The leader will now answer reads without confirmation, so this server must not promise
 	// another leader until the lease expires (B-43).
-	if s.leases() {
+	if s.usesLeases() {
 		s.grantedTo, s.grantedUntil = m.From, s.now+leaseTime
 	}
-	answer := sim.NewMessage(kindBookConfirmed)
+	answer := sim.NewMessage(kindTextbookConfirmed)
 	answer.N, answer.Seq = m.N, m.Seq
 	if s.leading && s.readsAnywhere() {
 		answer.Max = s.lastAssigned()
@@ -119,7 +119,7 @@ func (s *logServer) onConfirmed(m *sim.Message, out *sim.Out) {
 		if r.readIndex == unknownIndex && m.Max >= 0 {
 			r.readIndex = m.Max
 		}
-		if since := r.startedAt; s.leases() && s.isConfirmed(r) {
+		if since := r.startedAt; s.usesLeases() && s.isConfirmed(r) {
 			// late-lease is deliberately wrong: it starts the lease when the last confirmation
 			// arrives. The followers started their timers earlier, when they sent theirs (B-43).
 			if s.readRule == "late-lease" {
@@ -151,23 +151,24 @@ func (s *logServer) answerReads(out *sim.Out) {
 
 // executedCommand is an executed command and the time of its execution.
 type executedCommand struct {
-	value sim.Value
-	at    sim.Micros
+	value      sim.Value
+	executedAt sim.Micros
 }
 
-// remember records when v was executed, if once=clock is set.
-func (s *logServer) remember(v sim.Value) {
-	if s.onceRule == "clock" {
-		s.remembered = append(s.remembered, executedCommand{v, s.now})
+// recordExecution records when v was executed, if once=clock is set.
+func (s *logServer) recordExecution(v sim.Value) {
+	if s.dedupRule == "clock" {
+		s.recentCommands = append(s.recentCommands, executedCommand{v, s.now})
 	}
 }
 
-// forget removes old commands from the duplicate filter, using this server's own clock. Because
-// clocks differ, servers then disagree about whether a resent command is a duplicate (B-36).
-func (s *logServer) forget() {
-	for len(s.remembered) > 0 && s.now-s.remembered[0].at >= leaseTime {
-		delete(s.answered, s.remembered[0].value)
-		s.remembered = s.remembered[1:]
+// expireExecutions removes old commands from the duplicate filter, using this server's own clock.
+// Because clocks differ, servers then disagree about whether a resent command is a duplicate
+// (B-36).
+func (s *logServer) expireExecutions() {
+	for len(s.recentCommands) > 0 && s.now-s.recentCommands[0].executedAt >= leaseTime {
+		delete(s.answered, s.recentCommands[0].value)
+		s.recentCommands = s.recentCommands[1:]
 	}
 }
 
@@ -184,8 +185,8 @@ func (s *logServer) appendReads(dst []byte) []byte {
 		dst = append(append(appendUint64(dst, uint64(r.round)), '<'),
 			s.logRun.place.Log.Names.Bytes(r.value)...)
 	}
-	for _, e := range s.remembered {
-		dst = appendUint64(dst, uint64(e.at))
+	for _, e := range s.recentCommands {
+		dst = appendUint64(dst, uint64(e.executedAt))
 	}
 	return dst
 }

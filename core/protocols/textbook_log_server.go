@@ -19,12 +19,12 @@ type logServer struct {
 	log         []logSlot // by slot, from 1
 	configs     []int64   // slots that hold configurations, in order
 	executed    int       // number of executed slots, without a gap
-	logLead
+	logLeaderState
 	leaderReads
 	now             sim.Micros        // current time on this server's clock
 	grantedUntil    sim.Micros        // end of the lease it granted; no new promises until then
 	grantedTo       sim.Node          // holder of that lease, if known; used only for inspection
-	remembered      []executedCommand // with once=clock: executed commands, oldest first
+	recentCommands  []executedCommand // with once=clock: executed commands, oldest first
 	clientCommands  []sim.Value       // client requests that this server has not executed
 	waitingCommands []sim.Value       // client requests to propose once this server leads
 	buffer          []byte
@@ -57,11 +57,11 @@ func (s *logServer) Believes() bool { return s.ignoresChecksum }
 // Step implements sim.Process.
 func (s *logServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	s.leaseHeldBefore, s.now = s.holdsLease(), in.Now
-	s.forget()
+	s.expireExecutions()
 	switch in.Kind {
 	case sim.Boot:
 		s.boot(in.Disk, out)
-		s.awaitLeader(out)
+		s.resetElectionTimer(out)
 	case sim.Deliver:
 		s.deliver(in.Message, out)
 	case sim.Fired:
@@ -85,32 +85,32 @@ func (s *logServer) deliver(m *sim.Message, out *sim.Out) {
 	switch m.Kind {
 	case kindRequest:
 		s.onRequest(m.V, out)
-	case kindBookPrepare:
+	case kindTextbookPrepare:
 		s.onPrepare(m, out)
-	case kindBookPromise:
+	case kindTextbookPromise:
 		s.onPromise(m, out)
-	case kindBookBeat:
+	case kindTextbookHeartbeat:
 		if m.N != sim.NoNumber && m.N >= s.promised {
-			s.awaitLeader(out)
+			s.resetElectionTimer(out)
 		}
 	}
 	if m.Seq < 1 || m.Seq > maxSlots {
 		return
 	}
 	switch m.Kind {
-	case kindBookAccept:
+	case kindTextbookAccept:
 		s.onAccept(m, out)
-	case kindBookAccepted:
+	case kindTextbookAccepted:
 		s.onAccepted(m, out)
-	case kindBookChosen:
+	case kindTextbookChosen:
 		s.onChosen(m, out)
-	case kindBookFetch:
+	case kindTextbookFetch:
 		s.onFetch(m, out)
-	case kindBookConfirm:
+	case kindTextbookConfirm:
 		s.onConfirm(m, out)
-	case kindBookConfirmed:
+	case kindTextbookConfirmed:
 		s.onConfirmed(m, out)
-	case kindBookSnapshot:
+	case kindTextbookSnapshot:
 		s.onSnapshot(m, out)
 	}
 }
@@ -138,7 +138,7 @@ func (s *logServer) onPrepare(m *sim.Message, out *sim.Out) {
 		s.promised = m.N
 		s.writeRecord(out, recordPromise, m.N, 0, 0)
 	}
-	s.awaitLeader(out)
+	s.resetElectionTimer(out)
 	out.Promise(m.N, sim.NoNumber)
 	s.sendPromise(m, out)
 	// join=drop is deliberately wrong: it discards the reported votes, although the new leader may
@@ -158,12 +158,12 @@ func (s *logServer) sendPromise(m *sim.Message, out *sim.Out) {
 		if s.log[i].n == sim.NoNumber {
 			continue
 		}
-		part := sim.NewMessage(kindBookPromise)
+		part := sim.NewMessage(kindTextbookPromise)
 		part.N, part.NA, part.VA, part.Seq = m.N, s.log[i].n, s.log[i].value, int64(i+1)
 		parts = append(parts, part)
 	}
 	if len(parts) == 0 {
-		parts = append(parts, sim.NewMessage(kindBookPromise))
+		parts = append(parts, sim.NewMessage(kindTextbookPromise))
 		parts[0].N = m.N
 	}
 	for i := range parts {
@@ -190,7 +190,7 @@ func (s *logServer) onAccept(m *sim.Message, out *sim.Out) {
 	s.noteConfig(m.Seq, m.V)
 	s.writeRecord(out, recordVote, m.N, m.Seq, m.V)
 	out.Accept(m.N, m.Seq, m.V)
-	answer := sim.NewMessage(kindBookAccepted)
+	answer := sim.NewMessage(kindTextbookAccepted)
 	answer.N, answer.V, answer.Seq = m.N, m.V, m.Seq
 	out.Send(m.From, answer)
 }
@@ -221,7 +221,7 @@ func (s *logServer) onChosen(m *sim.Message, out *sim.Out) {
 
 // sendFetch asks the sender of the chosen message m for the value of m's slot.
 func (s *logServer) sendFetch(m *sim.Message, out *sim.Out) {
-	f := sim.NewMessage(kindBookFetch)
+	f := sim.NewMessage(kindTextbookFetch)
 	f.Seq = m.Seq
 	out.Send(m.From, f)
 }
@@ -233,7 +233,7 @@ func (s *logServer) onFetch(m *sim.Message, out *sim.Out) {
 		return
 	}
 	if l := s.slot(m.Seq); l.chosen {
-		answer := sim.NewMessage(kindBookChosen)
+		answer := sim.NewMessage(kindTextbookChosen)
 		answer.N, answer.V, answer.Seq = l.n, l.value, m.Seq
 		out.Send(m.From, answer)
 	}
@@ -271,7 +271,7 @@ func (s *logServer) executeSlot(slot int64, out *sim.Out) {
 	v := l.value
 	if s.isCommand(v) {
 		s.execute(out, v, slot)
-		s.remember(v)
+		s.recordExecution(v)
 		if at := slices.Index(s.clientCommands, v); at >= 0 {
 			s.clientCommands = slices.Delete(s.clientCommands, at, at+1)
 			s.reply(out, v)
@@ -313,7 +313,7 @@ func (s *logServer) boot(d *sim.Disk, out *sim.Out) {
 		}
 		// Granted leases are not stored on disk, so the server waits until any lease that it may
 		// have granted has expired (B-43).
-		if s.leases() && s.readRule != "lost-lease" {
+		if s.usesLeases() && s.readRule != "lost-lease" {
 			s.grantedTo, s.grantedUntil = sim.NoNode, s.now+leaseTime
 		}
 		s.replayRecord(b[0], int64(getUint64(b[1:])), int64(getUint64(b[9:])),
@@ -405,5 +405,5 @@ func (s *logServer) AppendState(dst []byte) []byte {
 	for _, v := range s.waitingCommands {
 		dst = append(append(dst, names.Bytes(v)...), '!')
 	}
-	return s.logLead.appendState(s.appendReads(dst), names)
+	return s.logLeaderState.appendState(s.appendReads(dst), names)
 }

@@ -13,7 +13,7 @@ func (s *logServer) sendsSnapshots() bool { return strings.HasSuffix(s.transferR
 
 // snapshotMessage returns a message with the executed values, slot by slot.
 func (s *logServer) snapshotMessage() sim.Message {
-	m := sim.NewMessage(kindBookSnapshot)
+	m := sim.NewMessage(kindTextbookSnapshot)
 	m.Seq = int64(s.executed)
 	s.buffer = s.buffer[:0]
 	for i := range s.executed {

@@ -31,16 +31,16 @@ type textbookNode struct {
 
 // heldMessage is an outgoing message that is waiting for a disk write to become durable.
 type heldMessage struct {
-	lsn         sim.LSN
-	to          sim.Node
-	message     sim.Message
-	incarnation uint64
-	nothingNew  bool // the reply makes no new promise, so none is recorded in the trace
+	lsn          sim.LSN
+	to           sim.Node
+	message      sim.Message
+	incarnation  uint64
+	noNewPromise bool // the reply makes no new promise, so none is recorded in the trace
 }
 
-// maxHeld limits the size of the outbox. A message that does not fit is dropped, as if the network
-// had lost it.
-const maxHeld = 4 * paxos.MaxNodes
+// maxHeldMessages limits the size of the outbox. A message that does not fit is dropped, as if the
+// network had lost it.
+const maxHeldMessages = 4 * paxos.MaxNodes
 
 // Step implements sim.Process.
 func (t *textbookNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
@@ -69,7 +69,7 @@ func (t *textbookNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 // it may still learn but must never vote or lead again (B-11).
 func (t *textbookNode) boot(d *sim.Disk) {
 	role := t.place.Roles[t.self]
-	whole := d.Wipes() == 0 || t.wipedVotes
+	whole := d.Wipes() == 0 || t.votesAfterWipe
 	t.isAcceptor, t.isProposer = whole && role&sim.Acceptor != 0, whole && role&sim.Proposer != 0
 	t.answerLSN, t.durableLSN = d.Last(), d.Last()
 	t.proposer = proposer{n: sim.NoNumber, adoptedNumber: sim.NoNumber}
@@ -83,7 +83,7 @@ func (t *textbookNode) boot(d *sim.Disk) {
 	for range d.Records {
 		t.incarnation++
 	}
-	t.learnt = t.place.Log.Names.OfBytes(d.Field(fieldValue))
+	t.chosenValue = t.place.Log.Names.OfBytes(d.Field(fieldValue))
 }
 
 // deliver handles one message.
@@ -96,7 +96,7 @@ func (t *textbookNode) deliver(m *sim.Message, out *sim.Out) {
 		t.onForward(m.V, out)
 		return
 	}
-	if !t.mayAsk(m) {
+	if !t.senderAllowed(m) {
 		return
 	}
 	m.N, m.NA, m.Max = validNumber(m.N), validNumber(m.NA), validNumber(m.Max)
@@ -128,7 +128,7 @@ func (t *textbookNode) noteNumber(m *sim.Message, out *sim.Out) {
 
 // holdMessage queues a message until the record that it depends on is durable.
 func (t *textbookNode) holdMessage(h heldMessage) {
-	if len(t.outbox) < maxHeld {
+	if len(t.outbox) < maxHeldMessages {
 		t.outbox = append(t.outbox, h)
 	}
 }
@@ -141,7 +141,7 @@ func (t *textbookNode) releaseMessages(out *sim.Out) {
 		h := &t.outbox[n]
 		switch m := &h.message; m.Kind {
 		case kindPromise:
-			if !h.nothingNew {
+			if !h.noNewPromise {
 				out.Promise(m.N, sim.NoNumber)
 			}
 			t.send(out, h.to, *m, h.incarnation)
@@ -161,18 +161,18 @@ func (t *textbookNode) releaseMessages(out *sim.Out) {
 func (t *textbookNode) sendAccepted(out *sim.Out, h *heldMessage) {
 	for i, role := range t.place.Roles {
 		n := sim.Node(i)
-		hears := n == h.to || t.learning == "acceptors" && role&sim.Learner != 0 ||
-			t.learning == "all" && role&(sim.Proposer|sim.Acceptor|sim.Learner) != 0
+		hears := n == h.to || t.learnRule == "acceptors" && role&sim.Learner != 0 ||
+			t.learnRule == "all" && role&(sim.Proposer|sim.Acceptor|sim.Learner) != 0
 		if hears {
 			t.send(out, n, h.message, h.incarnation)
 		}
 	}
 }
 
-// send sends m, tagged with life, the proposer's incarnation number. A reply carries the same tag
+// send sends m, tagged with the proposer's incarnation number. A reply carries the same tag
 // as its request, so that a restarted proposer can ignore replies to its earlier requests (B-21).
-func (t *textbookNode) send(out *sim.Out, to sim.Node, m sim.Message, life uint64) {
-	t.buffer = appendUint64(t.buffer[:0], life)
+func (t *textbookNode) send(out *sim.Out, to sim.Node, m sim.Message, incarnation uint64) {
+	t.buffer = appendUint64(t.buffer[:0], incarnation)
 	m.Body = t.buffer
 	out.Send(to, m)
 }

@@ -5,7 +5,7 @@ import "github.com/synodlab/synod/core/sim"
 // proposer is a proposer's state for one round: its number, the replies, and the value to propose.
 type proposer struct {
 	n             int64 // its number, sim.NoNumber if it never began a round
-	ready         bool  // phase 1 is complete
+	phase1Done    bool  // phase 1 is complete
 	chosen        bool  // phase 2 is complete
 	promises      responders
 	accepts       responders
@@ -72,10 +72,10 @@ func (t *textbookNode) beginRound(n int64, out *sim.Out) {
 // incarnation that sent the request.
 func (t *textbookNode) writeNumber(out *sim.Out) sim.LSN {
 	switch {
-	case t.disk[diskNumber]:
+	case t.durableFields[diskNumber]:
 		t.buffer = appendUint64(t.buffer[:0], uint64(t.highestUsed))
 		return out.Write(fieldNumber, t.buffer)
-	case t.answersNameLife && !t.incarnationWritten:
+	case t.checksIncarnation && !t.incarnationWritten:
 		t.incarnationWritten = true
 		return out.Write(sim.Stream, nil)
 	}
@@ -86,24 +86,24 @@ func (t *textbookNode) writeNumber(out *sim.Out) sim.LSN {
 // and match both the number (B-16) and the incarnation (B-21).
 func (t *textbookNode) answersRound(m *sim.Message, anyNumber bool) bool {
 	return t.isProposer && t.n != sim.NoNumber && (m.N == t.n || anyNumber) &&
-		(!t.answersNameLife || len(m.Body) == 0 || incarnationOf(m) == t.incarnation) &&
+		(!t.checksIncarnation || len(m.Body) == 0 || incarnationOf(m) == t.incarnation) &&
 		t.place.Roles[m.From]&sim.Acceptor != 0
 }
 
 // onPromise counts a promise, and sends the accepts once a quorum has promised (phase 2a).
 func (t *textbookNode) onPromise(m *sim.Message, out *sim.Out) {
-	if !t.answersRound(m, t.countsStale) || t.strict && m.NA >= t.n {
+	if !t.answersRound(m, t.countsStale) || t.strictPromises && m.NA >= t.n {
 		return
 	}
-	if t.believesReports {
+	if t.learnsFromPromises {
 		// Deliberately wrong: a reported value is treated as chosen, although it may have only a
 		// single vote (B-25).
 		t.learn(m.VA, out)
 	}
-	if !t.ready {
+	if !t.phase1Done {
 		t.adoptReport(m)
 		t.countPromise(m.From, out)
-	} else if t.proposedValue != 0 && t.learnt == 0 {
+	} else if t.proposedValue != 0 && t.chosenValue == 0 {
 		// With accept-to=responders, an acceptor that promises late has not been sent an accept
 		// yet, and its vote may be needed for a quorum (K-20).
 		t.sendAccept(m.From, out)
@@ -113,8 +113,8 @@ func (t *textbookNode) onPromise(m *sim.Message, out *sim.Out) {
 // countPromise counts a promise, and starts phase 2 once a quorum has promised.
 func (t *textbookNode) countPromise(from sim.Node, out *sim.Out) {
 	t.promises.add(from)
-	if t.promises.enough(t.prepareQuorum, t.countsMessages) {
-		t.ready = true
+	if t.promises.hasQuorum(t.prepareQuorum, t.countsMessages) {
+		t.phase1Done = true
 		t.propose(out)
 	}
 }
@@ -142,7 +142,7 @@ func (t *textbookNode) adoptReport(m *sim.Message) {
 func (t *textbookNode) propose(out *sim.Out) {
 	v := t.adoptedValue
 	if v == 0 {
-		v = t.freeValue(out)
+		v = t.fallbackValue(out)
 	}
 	// A proposer that has seen a higher number does not count as the leader, but it continues
 	// because a quorum may still accept.
@@ -173,11 +173,11 @@ func (t *textbookNode) sendAccept(to sim.Node, out *sim.Out) {
 // learner.
 func (t *textbookNode) onAccepted(m *sim.Message, out *sim.Out) {
 	mine := t.isProposer && t.n != sim.NoNumber && m.N == t.n
-	if mine && t.answersRound(m, false) && t.ready {
+	if mine && t.answersRound(m, false) && t.phase1Done {
 		t.countAccept(m.From, out)
 	}
 	// With learn=leader the proposer has counted the vote above, and announces the choice.
-	if !mine || t.learning != "leader" {
+	if !mine || t.learnRule != "leader" {
 		t.countVote(m, out)
 	}
 }
@@ -185,7 +185,7 @@ func (t *textbookNode) onAccepted(m *sim.Message, out *sim.Out) {
 // countAccept counts an acceptor's vote, and announces the value once a quorum has accepted it.
 func (t *textbookNode) countAccept(from sim.Node, out *sim.Out) {
 	t.accepts.add(from)
-	if !t.chosen && t.accepts.enough(t.acceptQuorum, t.countsMessages) {
+	if !t.chosen && t.accepts.hasQuorum(t.acceptQuorum, t.countsMessages) {
 		t.chosen = true
 		t.announceChosen(out)
 	}
@@ -194,27 +194,27 @@ func (t *textbookNode) countAccept(from sim.Node, out *sim.Out) {
 // announceChosen runs when the proposer knows that its value is chosen (phase 3). With
 // learn=leader, it notifies the learners.
 func (t *textbookNode) announceChosen(out *sim.Out) {
-	told := false
+	sentToSelf := false
 	for _, to := range t.learners {
-		if t.learning == "leader" {
+		if t.learnRule == "leader" {
 			m := sim.NewMessage(kindChosen)
 			m.N, m.V = t.n, t.proposedValue
 			t.send(out, to, m, t.incarnation)
-			told = told || to == t.self
+			sentToSelf = sentToSelf || to == t.self
 		}
 	}
-	if !told {
+	if !sentToSelf {
 		t.learn(t.proposedValue, out)
 	}
 }
 
 // onNack handles a rejection. The node may retry later with a higher number (L-18).
 func (t *textbookNode) onNack(m *sim.Message, out *sim.Out) {
-	if !t.isProposer || m.N != t.n || t.learnt != 0 {
+	if !t.isProposer || m.N != t.n || t.chosenValue != 0 {
 		return
 	}
 	switch {
-	case t.countsNacks && !t.ready:
+	case t.countsNacks && !t.phase1Done:
 		// Deliberately wrong: a rejection is counted as a promise, although it promises nothing and
 		// reports no accepted value (E-31).
 		t.countPromise(m.From, out)
@@ -225,7 +225,7 @@ func (t *textbookNode) onNack(m *sim.Message, out *sim.Out) {
 		// Deliberately wrong: the rejected value may still be chosen (B-22).
 		t.replyFailed(out)
 	}
-	if t.backoff.given {
+	if t.backoff.enabled {
 		out.Set(timerBackoff, t.backoff.forNode(t.self))
 	}
 }

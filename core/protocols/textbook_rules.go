@@ -95,26 +95,26 @@ type rules struct {
 	acceptRule          string
 	keepsHighest        bool
 	oneVariable         bool
-	disk                [5]bool // which fields are written to disk, indexed like diskWords
+	durableFields       [5]bool // which fields are written to disk, indexed like diskWords
 	restoresBoth        bool
-	wipedVotes          bool
+	votesAfterWipe      bool
 	adoptRule           string
-	believesReports     bool
+	learnsFromPromises  bool
 	prepareQuorum       int
 	acceptQuorum        int
 	countsMessages      bool
 	countsStale         bool
-	answersNameLife     bool
+	checksIncarnation   bool
 	countsNacks         bool
 	reportsFailure      bool
 	answersEarly        bool
 	countsTickets       bool
-	strict              bool // ignore promises that report a vote from the current round or later
+	strictPromises      bool // ignore promises that report a vote from the current round or later
 }
 
 var diskWords = [5]string{"n_h", "n_a", "v_a", "n", "value"}
 
-// Indices of rules.disk.
+// Indices of rules.durableFields.
 const (
 	diskPromised = iota
 	diskAccepted
@@ -130,19 +130,21 @@ func parseRules(o Options, acceptors int) rules {
 		prepareRule: o.Word("answer"), comparesAccepted: o.Word("answer-against") == "accepted",
 		acceptRule: o.Word("accept"), keepsHighest: o.Word("keep") == "highest",
 		oneVariable: o.Word("ballots") == "one", restoresBoth: o.Word("recall") == "both",
-		wipedVotes: o.Word("wiped") == "votes", adoptRule: o.Word("adopt"),
-		believesReports: o.Word("believe") == "yes",
-		countsMessages:  o.Word("tally") == "messages", countsStale: o.Word("stale") == "counted",
-		answersNameLife: o.Word("echo") == "yes", countsNacks: o.Word("count-nack") == "yes",
+		votesAfterWipe: o.Word("wiped") == "votes", adoptRule: o.Word("adopt"),
+		learnsFromPromises: o.Word("believe") == "yes",
+		countsMessages:     o.Word("tally") == "messages",
+		countsStale:        o.Word("stale") == "counted",
+		checksIncarnation:  o.Word("echo") == "yes", countsNacks: o.Word("count-nack") == "yes",
 		reportsFailure: o.Word("refused") == "failed", answersEarly: o.Word("answers") == "early",
 		countsTickets: o.Word("numbers") == "counter",
 	}
 	r.prepareQuorum, r.acceptQuorum = quorums(o, acceptors)
 	for i, word := range diskWords {
-		r.disk[i] = slices.Contains(o["disk"], word) || slices.Contains(o["disk"], "all")
+		r.durableFields[i] = slices.Contains(o["disk"], word) || slices.Contains(o["disk"], "all")
 	}
-	r.strict = r.acceptRaisesPromise && r.prepareRule != "at-least" && !r.comparesAccepted &&
-		!r.countsStale && r.disk == [5]bool{true, true, true, true, true}
+	r.strictPromises = r.acceptRaisesPromise && r.prepareRule != "at-least" &&
+		!r.comparesAccepted && !r.countsStale &&
+		r.durableFields == [5]bool{true, true, true, true, true}
 	return r
 }
 

@@ -13,7 +13,7 @@ func (t *textbookNode) Rows(cells []sim.Cell) {
 		cells[rowPaxosNumber] = sim.NumberCell(t.n)
 		cells[rowPaxosProposed] = sim.ValueCell(t.proposedValue)
 	}
-	learntRows(cells, &t.place.Log.Names, t.learnt)
+	fillLearntRows(cells, &t.place.Log.Names, t.chosenValue)
 }
 
 // AppendState implements sim.Process.
@@ -36,7 +36,7 @@ func (t *textbookNode) AppendState(dst []byte) []byte {
 	if t.countsMessages {
 		dst = append(dst, byte(t.promises.messages), byte(t.accepts.messages))
 	}
-	flags := [...]bool{t.isAcceptor, t.isProposer, t.ready, t.proposer.chosen,
+	flags := [...]bool{t.isAcceptor, t.isProposer, t.phase1Done, t.proposer.chosen,
 		t.incarnationWritten, t.leading}
 	for _, on := range flags {
 		if on {
@@ -45,7 +45,7 @@ func (t *textbookNode) AppendState(dst []byte) []byte {
 			dst = append(dst, 0)
 		}
 	}
-	for _, v := range append([]sim.Value{t.value, t.adoptedValue, t.proposedValue, t.learnt,
+	for _, v := range append([]sim.Value{t.value, t.adoptedValue, t.proposedValue, t.chosenValue,
 		t.ownValue}, t.waitingCommands...) {
 		dst = t.appendValue(dst, v)
 	}

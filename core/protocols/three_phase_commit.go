@@ -28,29 +28,29 @@ var threePhaseCommit = Protocol{
 
 // startWaitTimer starts the timeout for the next message in three-phase commit. Two-phase commit
 // has no timeout, because neither decision would be safe when it expired.
-func (s *site) startWaitTimer(out *sim.Out) {
+func (s *commitSite) startWaitTimer(out *sim.Out) {
 	if s.threePhase {
 		out.Set(timerWait, s.place.Timeout)
 	}
 }
 
 // onTimeout makes the site decide on its own, because the next message did not arrive in time.
-func (s *site) onTimeout(out *sim.Out) {
-	switch t := s.undecided(); {
+func (s *commitSite) onTimeout(out *sim.Out) {
+	switch t := s.undecidedTransaction(); {
 	case t == nil:
-	case t.phase == waiting:
+	case t.phase == phaseWaiting:
 		// No site can have committed, because this site has not yet confirmed the preCommit.
-		s.decide(out, t, aborted)
+		s.decide(out, t, phaseAborted)
 	default:
 		// All voted yes, so some site may have committed.
-		s.decide(out, t, committed)
+		s.decide(out, t, phaseCommitted)
 	}
 }
 
 // onDetector handles a report from the failure detector. If the coordinator is suspected, the first
 // unsuspected participant takes over and decides according to its own phase. With a perfect failure
 // detector, this makes three-phase commit correct.
-func (s *site) onDetector(in *sim.Input, out *sim.Out) {
+func (s *commitSite) onDetector(in *sim.Input, out *sim.Out) {
 	for _, n := range in.Peers {
 		if in.Kind == sim.Trust {
 			s.suspected &^= 1 << n
@@ -58,16 +58,16 @@ func (s *site) onDetector(in *sim.Input, out *sim.Out) {
 			s.suspected |= 1 << n
 		}
 	}
-	t := s.undecided()
+	t := s.undecidedTransaction()
 	if t == nil || !s.threePhase || in.Kind == sim.Trust {
 		return
 	}
 	// Stop waiting for suspected sites: a crashed site cannot acknowledge the preCommit.
-	if s.coordinates && t.phase == preCommitted {
-		s.pending &^= s.suspected
-		s.advance(out, t)
+	if s.isCoordinator && t.phase == phasePreCommitted {
+		s.awaitedSites &^= s.suspected
+		s.advancePhase(out, t)
 	}
-	if s.coordinates || s.suspected>>s.coordinator&1 == 0 {
+	if s.isCoordinator || s.suspected>>s.coordinator&1 == 0 {
 		return
 	}
 	s.startWaitTimer(out)
@@ -80,17 +80,17 @@ func (s *site) onDetector(in *sim.Input, out *sim.Out) {
 }
 
 // takeOver makes this site the coordinator of t.
-func (s *site) takeOver(out *sim.Out, t *transaction) {
-	s.coordinates, s.pending = true, s.others()&^s.suspected
-	if t.phase == waiting {
+func (s *commitSite) takeOver(out *sim.Out, t *transaction) {
+	s.isCoordinator, s.awaitedSites = true, s.otherSites()&^s.suspected
+	if t.phase == phaseWaiting {
 		// This site has not seen a preCommit, so no site has committed. Clearing pending makes
 		// decide send the abort to all sites.
-		s.pending = 0
-		s.decide(out, t, aborted)
+		s.awaitedSites = 0
+		s.decide(out, t, phaseAborted)
 		return
 	}
 	// Send the preCommit first, because the others may not know that every vote was yes. If this
 	// site committed and then crashed, they would abort.
 	s.sendPhase(out, t)
-	s.advance(out, t)
+	s.advancePhase(out, t)
 }

@@ -2,9 +2,9 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// tickets replaces locks with tickets. A ticket is a lock that can be reissued: the newest ticket
-// invalidates all earlier ones, so a crashed client blocks nobody (scenario E-21). A client that
-// holds tickets from a majority asks the servers to store its command, and then to execute it.
+// ticketsProtocol replaces locks with tickets. A ticket is a lock that can be reissued: the newest
+// ticket invalidates all earlier ones, so a crashed client blocks nobody (scenario E-21). A client
+// that holds tickets from a majority asks the servers to store its command, and then to execute it.
 //
 // The protocol fails if a slow client asks the servers to execute after one of them has stored
 // another command (E-23). It helps if clients adopt ("support") a stored command, but only if they
@@ -13,7 +13,7 @@ import "github.com/synodlab/synod/core/sim"
 //
 // The protocol is Algorithm 1.12 in Wattenhofer's lecture notes, and its options are the fixes that
 // lead from there to Paxos (E-20 to E-27).
-var tickets = Protocol{
+var ticketsProtocol = Protocol{
 	Name:  "tickets",
 	Title: "The naive ticket protocol",
 	Seeds: []string{"A-E5"},
@@ -40,7 +40,7 @@ var tickets = Protocol{
 	Acts:   Executes | Accepts | Promises | Rounds,
 	To:     "all servers",
 	Client: true,
-	Judged: judgedTickets,
+	Judged: ticketsCheckConfig,
 	Open:   openTickets,
 }
 
@@ -65,10 +65,10 @@ const (
 
 const timerTicketWait = 0
 
-// judgedTickets implements Protocol.Judged. A command counts as chosen when a majority stores it
-// under the same ticket number. With support=own, each client overwrites the stored command, so no
-// command ever counts as chosen.
-func judgedTickets(p *sim.Place, o Options) Judged {
+// ticketsCheckConfig implements Protocol.Judged. A command counts as chosen when a majority stores
+// it under the same ticket number. With support=own, each client overwrites the stored command, so
+// no command ever counts as chosen.
+func ticketsCheckConfig(p *sim.Place, o Options) Judged {
 	servers := p.With(sim.Server)
 	if o.Word("support") == "own" {
 		return Judged{Acceptors: servers}
@@ -91,7 +91,7 @@ func openTickets(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 		if p.Roles[n]&sim.Server != 0 {
 			return &ticketServer{service: newService(p, n), reports: tell}
 		}
-		return &ticketClient{place: p, servers: servers, support: support,
+		return &ticketClient{place: p, servers: servers, supportRule: support,
 			tickets: make([]int64, len(p.Nodes))}
 	}, nil
 }

@@ -6,20 +6,20 @@ import "github.com/synodlab/synod/core/sim"
 // servers, asks them to store a command, and then asks them to execute it. Line numbers in this
 // file refer to Wattenhofer's pseudocode, Algorithm 1.12 in his lecture notes.
 type ticketClient struct {
-	place   *sim.Place
-	servers []sim.Node
-	support string
+	place       *sim.Place
+	servers     []sim.Node
+	supportRule string
 
-	ownCommand     sim.Value  // the command that it wants to have executed
-	command        sim.Value  // the command to store in this attempt; 0 in phase 1
-	attempt        int64      // number of this attempt
-	tickets        []int64    // by server: the ticket received in this attempt, or 0
-	issuedBy       responders // the servers that issued a ticket
-	reported       sim.Value  // the reported command to adopt; 0 if none
-	reportedTicket int64      // the ticket with which that command was stored
-	storedBy       responders // the servers that stored the command
-	announced      bool       // it has asked the servers to execute (phase 3)
-	lastHeard      sim.Value
+	ownCommand      sim.Value  // the command that it wants to have executed
+	command         sim.Value  // the command to store in this attempt; 0 in phase 1
+	attempt         int64      // number of this attempt
+	tickets         []int64    // by server: the ticket received in this attempt, or 0
+	issuedBy        responders // the servers that issued a ticket
+	reportedCommand sim.Value  // the reported command to adopt; 0 if none
+	reportedTicket  int64      // the ticket with which that command was stored
+	storedBy        responders // the servers that stored the command
+	announced       bool       // it has asked the servers to execute (phase 3)
+	lastAnswer      sim.Value
 }
 
 // Step implements sim.Process.
@@ -61,7 +61,7 @@ func (c *ticketClient) beginAttempt(out *sim.Out) {
 	c.attempt++
 	clear(c.tickets)
 	c.issuedBy, c.storedBy = responders{}, responders{}
-	c.command, c.reported, c.reportedTicket = 0, 0, 0
+	c.command, c.reportedCommand, c.reportedTicket = 0, 0, 0
 	c.announced = false
 	out.Round(c.attempt)
 	ask := sim.NewMessage(kindAsk)
@@ -97,15 +97,16 @@ func (c *ticketClient) onTicket(m *sim.Message, out *sim.Out) {
 	case c.command != 0:
 		c.sendStore(m.From, out)
 		return
-	case m.VA != 0 && (c.reported == 0 || c.support == "largest" && m.NA > c.reportedTicket):
-		c.reported, c.reportedTicket = m.VA, m.NA
+	case m.VA != 0 &&
+		(c.reportedCommand == 0 || c.supportRule == "largest" && m.NA > c.reportedTicket):
+		c.reportedCommand, c.reportedTicket = m.VA, m.NA
 	}
-	if !c.issuedBy.reached(len(c.servers)/2 + 1) {
+	if !c.issuedBy.hasAtLeast(len(c.servers)/2 + 1) {
 		return
 	}
 	c.command = c.ownCommand
-	if c.support != "own" && c.reported != 0 {
-		c.command = c.reported
+	if c.supportRule != "own" && c.reportedCommand != 0 {
+		c.command = c.reportedCommand
 	}
 	for _, n := range c.servers {
 		if c.tickets[n] != 0 {
@@ -126,7 +127,7 @@ func (c *ticketClient) sendStore(to sim.Node, out *sim.Out) {
 // server may have stored a different command (E-23).
 func (c *ticketClient) onSuccess(m *sim.Message, out *sim.Out) {
 	c.storedBy.add(m.From)
-	if c.announced || !c.storedBy.reached(len(c.servers)/2+1) {
+	if c.announced || !c.storedBy.hasAtLeast(len(c.servers)/2+1) {
 		return
 	}
 	c.announced = true
@@ -139,12 +140,12 @@ func (c *ticketClient) onSuccess(m *sim.Message, out *sim.Out) {
 // commands that servers have already stored, the record also names the command that the client
 // believes to be chosen, so that the checks can verify it.
 func (c *ticketClient) noteOutcome(out *sim.Out) {
-	if c.lastHeard == c.command {
+	if c.lastAnswer == c.command {
 		return
 	}
-	c.lastHeard = c.command
+	c.lastAnswer = c.command
 	state := sim.History(0)
-	if c.support != "own" {
+	if c.supportRule != "own" {
 		state = c.place.Log.Histories.Then(0, c.command)
 	}
 	out.Hear(c.ownCommand, state, 0)
@@ -160,7 +161,7 @@ func (c *ticketClient) AppendState(dst []byte) []byte {
 	for _, n := range c.tickets {
 		dst = appendUint64(dst, uint64(n))
 	}
-	for _, v := range [...]sim.Value{c.ownCommand, c.command, c.reported, c.lastHeard} {
+	for _, v := range [...]sim.Value{c.ownCommand, c.command, c.reportedCommand, c.lastAnswer} {
 		dst = append(append(dst, names.Bytes(v)...), 0)
 	}
 	if c.announced {
@@ -176,5 +177,5 @@ func (c *ticketClient) Rows(cells []sim.Cell) {
 		own = c.ownCommand
 	}
 	cells[rowTicketOwn] = sim.ValueCell(own)
-	cells[rowTicketAnswer] = sim.ValueCell(c.lastHeard)
+	cells[rowTicketAnswer] = sim.ValueCell(c.lastAnswer)
 }

@@ -82,7 +82,7 @@ func openCommit(p *sim.Place, o Options, three bool) (func(sim.Node) sim.Process
 			"participant: coordinator TC, participants A B")
 	}
 	c.coordinator = coordinators[0]
-	return func(n sim.Node) sim.Process { return &site{commitRun: c, self: n} }, nil
+	return func(n sim.Node) sim.Process { return &commitSite{commitRun: c, self: n} }, nil
 }
 
 // phase is the progress of a transaction at one site. The order of the constants matters, because a
@@ -90,22 +90,22 @@ func openCommit(p *sim.Place, o Options, three bool) (func(sim.Node) sim.Process
 type phase uint8
 
 const (
-	initial      phase = iota // the site has not heard of the transaction
-	waiting                   // the coordinator asked for votes; a participant voted yes
-	preCommitted              // all sites have voted yes, but this one has not committed yet
-	committed
-	aborted
+	phaseInitial      phase = iota // the site has not heard of the transaction
+	phaseWaiting                   // the coordinator asked for votes; a participant voted yes
+	phasePreCommitted              // all sites have voted yes, but this one has not committed yet
+	phaseCommitted
+	phaseAborted
 )
 
-func (p phase) decided() bool { return p >= committed }
+func (p phase) decided() bool { return p >= phaseCommitted }
 
 // phaseMessage maps each phase to the kind of message that moves other sites to it.
-var phaseMessage = [...]uint8{waiting: kindCanCommit, preCommitted: kindPreCommit,
-	committed: kindDoCommit, aborted: kindAbort}
+var phaseMessage = [...]uint8{phaseWaiting: kindCanCommit, phasePreCommitted: kindPreCommit,
+	phaseCommitted: kindDoCommit, phaseAborted: kindAbort}
 
 // phaseName returns the name of phase p as the state table shows it for this site.
-func (s *site) phaseName(p phase) string {
-	if p == waiting && !s.threePhase && s.self != s.coordinator {
+func (s *commitSite) phaseName(p phase) string {
+	if p == phaseWaiting && !s.threePhase && s.self != s.coordinator {
 		return "prepared"
 	}
 	return [...]string{"initial", "waiting", "pre-committed", "committed", "aborted"}[p]

@@ -124,7 +124,7 @@ func (s *viewServer) beginRound(n int64, out *sim.Out) {
 // installAlone switches to a new view (member list) without asking the other servers. The view
 // consists of the servers that this one does not suspect.
 func (s *viewServer) installAlone(out *sim.Out) {
-	v := s.place.Log.Names.Of(viewText(s.place, s.nextView, s.pingable()))
+	v := s.place.Log.Names.Of(viewText(s.place, s.nextView, s.unsuspectedServers()))
 	out.Note(sim.Proposes, v)
 	s.installView(v, out)
 }
@@ -133,11 +133,11 @@ func (s *viewServer) installAlone(out *sim.Out) {
 // must include unreachable servers, so that any two majorities overlap. With majority=reachable it
 // does not, and each side of a partition has its own majority (K-38).
 func (s *viewServer) electorate() uint64 {
-	switch s.majority {
+	switch s.majorityRule {
 	case "view":
 		return setOf(s.members)
 	case "reachable":
-		return setOf(s.pingable())
+		return setOf(s.unsuspectedServers())
 	}
 	return setOf(s.servers)
 }
@@ -180,13 +180,13 @@ func (s *viewServer) onAgreement(m *sim.Message, out *sim.Out) {
 	s.openNextView()
 	switch m.Kind {
 	case kindPrepare:
-		s.onQ1(m, out)
+		s.onPrepare(m, out)
 	case kindPromise:
-		s.onR1(m, out)
+		s.onPromise(m, out)
 	case kindAccept:
-		s.onQ2(m, out)
+		s.onAccept(m, out)
 	case kindAccepted:
-		s.onR2(m, out)
+		s.onAccepted(m, out)
 	}
 }
 
@@ -218,8 +218,8 @@ func (s *viewServer) onFetch(m *sim.Message, out *sim.Out) {
 	}
 }
 
-// onQ1 answers a prepare (Q1) with a promise if its number is higher than the promised one.
-func (s *viewServer) onQ1(m *sim.Message, out *sim.Out) {
+// onPrepare answers a prepare (Q1) with a promise if its number is higher than the promised one.
+func (s *viewServer) onPrepare(m *sim.Message, out *sim.Out) {
 	if m.N <= s.promised {
 		// A duplicate of the promised prepare is not a conflict, so it is not traced as a
 		// rejection.
@@ -243,10 +243,10 @@ func (s *viewServer) startRoundTimer(out *sim.Out) {
 	out.Set(timerPhase, s.place.Timeout)
 }
 
-// onR1 counts a promise (R1). Once a majority has promised, it sends an accept (Q2) to those
+// onPromise counts a promise (R1). Once a majority has promised, it sends an accept (Q2) to those
 // servers. It proposes the reported value with the highest number or, if there is none, a new view
 // (K-19).
-func (s *viewServer) onR1(m *sim.Message, out *sim.Out) {
+func (s *viewServer) onPromise(m *sim.Message, out *sim.Out) {
 	from := uint64(1) << m.From & s.voters &^ s.promises
 	if m.N != s.number || from == 0 {
 		return
@@ -264,15 +264,15 @@ func (s *viewServer) onR1(m *sim.Message, out *sim.Out) {
 		return
 	}
 	if s.proposed = s.adoptedValue; s.proposed == 0 {
-		s.proposed = s.place.Log.Names.Of(viewText(s.place, s.nextView, s.pingable()))
+		s.proposed = s.place.Log.Names.Of(viewText(s.place, s.nextView, s.unsuspectedServers()))
 		out.Note(sim.Proposes, s.proposed)
 	}
 	s.send(kindAccept, s.promises, out)
 }
 
-// onQ2 accepts a proposal (Q2) unless a higher number has been promised. Accepting also promises
-// the proposal's number (K-20).
-func (s *viewServer) onQ2(m *sim.Message, out *sim.Out) {
+// onAccept accepts a proposal (Q2) unless a higher number has been promised. Accepting also
+// promises the proposal's number (K-20).
+func (s *viewServer) onAccept(m *sim.Message, out *sim.Out) {
 	if m.N < s.promised || m.V == 0 {
 		out.Refuse(m.From, m.N, s.promised)
 		return
@@ -286,8 +286,9 @@ func (s *viewServer) onQ2(m *sim.Message, out *sim.Out) {
 	out.Send(m.From, r)
 }
 
-// onR2 counts a vote (R2), and announces the view to all servers once a majority has accepted it.
-func (s *viewServer) onR2(m *sim.Message, out *sim.Out) {
+// onAccepted counts a vote (R2), and announces the view to all servers once a majority has accepted
+// it.
+func (s *viewServer) onAccepted(m *sim.Message, out *sim.Out) {
 	if m.N != s.number || s.proposed == 0 || s.announced {
 		return
 	}

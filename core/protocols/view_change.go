@@ -30,8 +30,9 @@ var viewChange = Protocol{
 		{Name: "start-delay", Values: []string{"id*30ms", "never", "RANGE", "id*RANGE"},
 			Doc: "how long a server waits after it suspects the leader before it tries to lead"},
 	},
-	Kinds: []Kind{requestKind, replyKind, inView(prepareKind, "n"),
-		inView(promiseKind, "n_a", "v_a"), inView(acceptKind, "n", "v"), acceptedKind, chosenKind,
+	Kinds: []Kind{requestKind, replyKind, withViewField(prepareKind, "n"),
+		withViewField(promiseKind, "n_a", "v_a"), withViewField(acceptKind, "n", "v"),
+		acceptedKind, chosenKind,
 		{Name: "forward", Words: Words{"forward"}, Fields: []string{"v", "seq", "n"}},
 		{Name: "fetch", Words: Words{"fetch"}, Fields: []string{"seq"}}},
 	Rows: []Row{rowPromised, rowAccepted, rowAcceptedValue, rowNumber, rowProposed, rowDone,
@@ -54,9 +55,10 @@ var viewChange = Protocol{
 	Open: openViewChange,
 }
 
-// inView returns message kind k with an extra field, seq, for the view number. The argument karp
-// lists the fields that labels show in the notation of Karp's lecture, which has no view number.
-func inView(k Kind, karp ...string) Kind {
+// withViewField returns message kind k with an extra field, seq, for the view number. The argument
+// karp lists the fields that labels show in the notation of Karp's lecture, which has no view
+// number.
+func withViewField(k Kind, karp ...string) Kind {
 	if !slices.Contains(k.Fields, "seq") {
 		k.Fields = append(slices.Clone(k.Fields), "seq")
 	}
@@ -97,7 +99,7 @@ const (
 type viewRun struct {
 	numbers      *numbering
 	decidesAlone bool   // each server decides on its next view alone
-	majority     string // the majority option: which servers vote on a view
+	majorityRule string // the majority option: which servers vote on a view
 	startDelay   delay
 }
 
@@ -106,7 +108,7 @@ func openViewChange(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 	if len(servers) == 0 {
 		return nil, Error("view-change needs servers: servers 0..4")
 	}
-	s := &viewRun{decidesAlone: o.Word("agree") == "local", majority: o.Word("majority"),
+	s := &viewRun{decidesAlone: o.Word("agree") == "local", majorityRule: o.Word("majority"),
 		startDelay: parseDelay(o.Word("start-delay"))}
 	var err error
 	if s.numbers, err = newNumbering(p, "karp"); err != nil {
@@ -115,7 +117,7 @@ func openViewChange(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server == 0 {
 			c := newClient(p, servers)
-			c.firstOnly = true
+			c.firstTargetOnly = true
 			return &tableClient{c, rowViewAnswer}
 		}
 		return &viewServer{viewRun: s, sequencer: newSequencer(p, n, servers)}
@@ -127,10 +129,10 @@ func openViewChange(p *sim.Place, o Options) (func(sim.Node) sim.Process, error)
 type viewServer struct {
 	*viewRun
 	sequencer
-	view      int64
-	members   []sim.Node // participants of the current view
-	suspected uint64
-	returned  uint64 // set of nodes that are reachable again but are not in the view
+	view           int64
+	members        []sim.Node // participants of the current view
+	suspected      uint64
+	reachableAgain uint64 // set of nodes that are reachable again but are not in the view
 	agreement
 	viewCampaign
 }
@@ -145,7 +147,7 @@ func (s *viewServer) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Suspect, sim.Trust:
 		s.onDetector(in, out)
 	case sim.Fired:
-		if in.Timer == timerPhase && !s.done || in.Timer == timerDelay && s.outdated() {
+		if in.Timer == timerPhase && !s.done || in.Timer == timerDelay && s.viewOutdated() {
 			s.beginRound(sim.NoNumber, out)
 		}
 	case sim.Deliver:
@@ -175,9 +177,9 @@ func (s *viewServer) followPrimary(out *sim.Out) { s.setPrimary(s.members[0], s.
 func (s *viewServer) onDetector(in *sim.Input, out *sim.Out) {
 	for _, n := range in.Peers {
 		if in.Kind == sim.Trust {
-			s.suspected, s.returned = s.suspected&^(1<<n), s.returned|1<<n
+			s.suspected, s.reachableAgain = s.suspected&^(1<<n), s.reachableAgain|1<<n
 		} else {
-			s.suspected, s.returned = s.suspected|1<<n, s.returned&^(1<<n)
+			s.suspected, s.reachableAgain = s.suspected|1<<n, s.reachableAgain&^(1<<n)
 		}
 	}
 	s.updateStartTimer(out)
@@ -187,28 +189,28 @@ func (s *viewServer) onDetector(in *sim.Input, out *sim.Out) {
 // Servers use different delays so that they do not compete.
 func (s *viewServer) updateStartTimer(out *sim.Out) {
 	switch {
-	case !s.outdated():
+	case !s.viewOutdated():
 		out.Stop(timerDelay)
-	case s.startDelay.given:
+	case s.startDelay.enabled:
 		out.Set(timerDelay, s.startDelay.forNode(s.self))
 	}
 }
 
-// outdated reports whether a new view is needed, because a participant is unreachable or an
+// viewOutdated reports whether a new view is needed, because a participant is unreachable or an
 // excluded server has become reachable again.
-func (s *viewServer) outdated() bool {
+func (s *viewServer) viewOutdated() bool {
 	in := setOf(s.members)
 	if in>>s.self&1 == 0 && in&^s.suspected != 0 {
 		// This server is not in the view, so it starts a view change only once it suspects all
 		// participants. Otherwise it and the participants could keep excluding each other.
 		return false
 	}
-	return in&s.suspected&^(1<<s.self) != 0 || s.returned&^in != 0
+	return in&s.suspected&^(1<<s.self) != 0 || s.reachableAgain&^in != 0
 }
 
-// pingable returns this server and all servers that it does not suspect, whether or not they are in
-// the current view.
-func (s *viewServer) pingable() (nodes []sim.Node) {
+// unsuspectedServers returns this server and all servers that it does not suspect, whether or not
+// they are in the current view.
+func (s *viewServer) unsuspectedServers() (nodes []sim.Node) {
 	set := setOf(s.servers)&^s.suspected | 1<<s.self
 	for _, n := range s.servers {
 		if set>>n&1 == 1 {
@@ -229,11 +231,11 @@ func (s *viewServer) installView(text sim.Value, out *sim.Out) {
 		s.agreement = newAgreement(view)
 	}
 	s.view, s.members, s.done = view, members, true
-	s.returned &^= setOf(members)
+	s.reachableAgain &^= setOf(members)
 	out.Write(fieldView, s.place.Log.Names.Bytes(text))
 	out.Chosen(view, text)
 	governs := sim.NoNumber
-	if s.majority == "view" {
+	if s.majorityRule == "view" {
 		governs = view + 1
 	}
 	out.Configure(governs, view, s.place.Log.Names.Of(s.nodeNames(members)))
@@ -306,7 +308,7 @@ func (s *viewServer) AppendState(dst []byte) []byte {
 	names := &s.place.Log.Names
 	dst = s.sequencer.appendState(dst)
 	for _, x := range [...]int64{s.view, s.nextView, s.promised, s.accepted, s.number,
-		s.highestUsed, s.adoptedNumber, int64(s.suspected), int64(s.returned),
+		s.highestUsed, s.adoptedNumber, int64(s.suspected), int64(s.reachableAgain),
 		int64(s.voters), int64(s.promises), int64(s.accepts)} {
 		dst = appendUint64(dst, uint64(x))
 	}

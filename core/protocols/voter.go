@@ -17,14 +17,14 @@ type voteNode struct {
 	isAcceptor bool
 	accepted   ballot // its last vote
 
-	own         ballot     // the value that it was given, with the number of its last attempt
+	ownBallot   ballot     // the value that it was given, with the number of its last attempt
 	responses   responders // the acceptors that answered that attempt
 	adopted     ballot     // the highest-numbered vote that they reported
 	proposed    ballot     // the ballot sent in its accept messages
 	highestSeen int64      // largest number that it has seen
 
-	tallies []tally // by number and value
-	learnt  sim.Value
+	tallies     []tally // by number and value
+	chosenValue sim.Value
 }
 
 // Step implements sim.Process.
@@ -47,16 +47,16 @@ func (t *voteNode) Step(in *sim.Input, out *sim.Out) string {
 // may have voted already (B-11).
 func (t *voteNode) boot(d *sim.Disk) {
 	t.isAcceptor = t.place.Roles[t.self]&sim.Acceptor != 0 && d.Wipes() == 0
-	t.accepted, t.own, t.adopted, t.proposed = noBallot, noBallot, noBallot, noBallot
+	t.accepted, t.ownBallot, t.adopted, t.proposed = noBallot, noBallot, noBallot, noBallot
 	if b := d.Field(voteFieldAccepted); b != nil {
 		t.accepted = ballot{int64(getUint64(b)), t.place.Log.Names.OfBytes(b[8:])}
 	}
 	t.highestSeen = t.accepted.n
 	if b := d.Field(voteFieldNumber); b != nil {
-		t.own.n = int64(getUint64(b))
-		t.highestSeen = max(t.highestSeen, t.own.n)
+		t.ownBallot.n = int64(getUint64(b))
+		t.highestSeen = max(t.highestSeen, t.ownBallot.n)
 	}
-	t.learnt = t.place.Log.Names.OfBytes(d.Field(voteFieldValue))
+	t.chosenValue = t.place.Log.Names.OfBytes(d.Field(voteFieldValue))
 }
 
 // onLead starts an attempt at the scenario's request.
@@ -64,13 +64,13 @@ func (t *voteNode) onLead(in *sim.Input, out *sim.Out) string {
 	if t.place.Roles[t.self]&sim.Proposer == 0 {
 		return "the node is not a proposer"
 	}
-	if in.Value == 0 && t.own.value == 0 {
+	if in.Value == 0 && t.ownBallot.value == 0 {
 		return "the node has no value to propose"
 	}
 	n := in.N
 	if n == sim.NoNumber {
-		n = t.numbers.nextAbove(max(t.highestSeen, t.own.n), t.self)
-	} else if n <= t.own.n {
+		n = t.numbers.nextAbove(max(t.highestSeen, t.ownBallot.n), t.self)
+	} else if n <= t.ownBallot.n {
 		return "the node has already used a number at least this high; every attempt needs a " +
 			"higher one"
 	} else if why := t.numbers.refusal(n, t.self); why != "" {
@@ -78,7 +78,7 @@ func (t *voteNode) onLead(in *sim.Input, out *sim.Out) string {
 	}
 	if in.Value != 0 {
 		out.Note(sim.Proposes, in.Value)
-		t.own.value = in.Value
+		t.ownBallot.value = in.Value
 	}
 	t.beginAttempt(n, out)
 	return ""
@@ -87,7 +87,7 @@ func (t *voteNode) onLead(in *sim.Input, out *sim.Out) string {
 // beginAttempt proposes immediately or, with mode=adopt, first asks the acceptors how they have
 // voted.
 func (t *voteNode) beginAttempt(n int64, out *sim.Out) {
-	t.own.n, t.highestSeen = n, max(t.highestSeen, n)
+	t.ownBallot.n, t.highestSeen = n, max(t.highestSeen, n)
 	t.responses, t.adopted, t.proposed = responders{}, noBallot, noBallot
 	out.Write(voteFieldNumber, appendUint64(nil, uint64(n)))
 	out.Round(n)
@@ -103,7 +103,7 @@ func (t *voteNode) beginAttempt(n int64, out *sim.Out) {
 // propose asks every acceptor to accept this node's own value or, if it has adopted a vote, that
 // vote's value under its original number.
 func (t *voteNode) propose(out *sim.Out) {
-	t.proposed = t.own
+	t.proposed = t.ownBallot
 	if t.adopted.value != 0 {
 		t.proposed = t.adopted
 	}
@@ -141,7 +141,8 @@ func (t *voteNode) onPrepare(m *sim.Message, out *sim.Out) {
 // onPromise waits for a majority, since a minority may not know the chosen value (L-15). It adopts
 // the vote with the largest number (L-04).
 func (t *voteNode) onPromise(m *sim.Message, out *sim.Out) {
-	if m.N != t.own.n || t.mode != "adopt" || t.proposed.value != 0 || t.own.value == 0 {
+	if m.N != t.ownBallot.n || t.mode != "adopt" || t.proposed.value != 0 ||
+		t.ownBallot.value == 0 {
 		return
 	}
 	// If proposers adopted an arbitrary vote instead of the highest-numbered one, they would rarely
@@ -150,7 +151,7 @@ func (t *voteNode) onPromise(m *sim.Message, out *sim.Out) {
 		t.adopted = ballot{m.NA, m.VA}
 	}
 	t.responses.add(m.From)
-	if t.responses.reached(len(t.acceptors)/2 + 1) {
+	if t.responses.hasAtLeast(len(t.acceptors)/2 + 1) {
 		t.propose(out)
 	}
 }
@@ -184,8 +185,8 @@ func (t *voteNode) countVote(m *sim.Message, out *sim.Out) {
 		return
 	}
 	x.votes.add(m.From)
-	if t.learnt == 0 && x.votes.reached(len(t.acceptors)/2+1) {
-		t.learnt = m.V
+	if t.chosenValue == 0 && x.votes.hasAtLeast(len(t.acceptors)/2+1) {
+		t.chosenValue = m.V
 		out.Write(voteFieldValue, t.place.Log.Names.Bytes(m.V))
 		out.Chosen(sim.NoNumber, m.V)
 	}
@@ -195,7 +196,7 @@ func (t *voteNode) countVote(m *sim.Message, out *sim.Out) {
 // kept sorted, so that a learner's state does not depend on the order in which votes arrive.
 func (t *voteNode) tally(m *sim.Message) *tally {
 	at := 0
-	for at < len(t.tallies) && t.isBelow(&t.tallies[at], m) {
+	for at < len(t.tallies) && t.ballotLess(&t.tallies[at], m) {
 		at++
 	}
 	if at < len(t.tallies) && t.tallies[at].n == m.N && t.tallies[at].value == m.V {
@@ -210,8 +211,8 @@ func (t *voteNode) tally(m *sim.Message) *tally {
 	return &t.tallies[at]
 }
 
-// isBelow reports whether the ballot of x comes before that of m: by number, then by value.
-func (t *voteNode) isBelow(x *tally, m *sim.Message) bool {
+// ballotLess reports whether the ballot of x comes before that of m: by number, then by value.
+func (t *voteNode) ballotLess(x *tally, m *sim.Message) bool {
 	return x.n < m.N || x.n == m.N && t.text(x.value) < t.text(m.V)
 }
 
@@ -219,8 +220,8 @@ func (t *voteNode) text(v sim.Value) string { return t.place.Log.Names.Text(v) }
 
 // AppendState implements sim.Process.
 func (t *voteNode) AppendState(dst []byte) []byte {
-	for _, b := range [...]ballot{t.accepted, t.own, t.adopted, t.proposed,
-		{t.highestSeen, t.learnt}} {
+	for _, b := range [...]ballot{t.accepted, t.ownBallot, t.adopted, t.proposed,
+		{t.highestSeen, t.chosenValue}} {
 		dst = append(append(appendUint64(dst, uint64(b.n)), t.text(b.value)...), 0)
 	}
 	dst = appendUint64(dst, t.responses.nodes)
@@ -251,8 +252,8 @@ func (t *voteNode) Rows(cells []sim.Cell) {
 		cells[rowVoteAcceptedValue] = sim.ValueCell(t.accepted.value)
 	}
 	if t.place.Roles[t.self]&sim.Proposer != 0 {
-		cells[rowVoteNumber] = sim.NumberCell(t.own.n)
+		cells[rowVoteNumber] = sim.NumberCell(t.ownBallot.n)
 		cells[rowVoteProposed] = sim.ValueCell(t.proposed.value)
 	}
-	cells[rowVoteValue] = sim.ValueCell(t.learnt)
+	cells[rowVoteValue] = sim.ValueCell(t.chosenValue)
 }

@@ -50,9 +50,9 @@ func (s *leaderServer) takeOver(out *sim.Out) {
 	// They acknowledge commands that they have already executed, too.
 	s.resetProgress()
 	out.Lead(s.leaderID())
-	s.claimed = s.namesLeader
+	s.announcesTakeover = s.sendsLeaderID
 	for _, to := range s.servers {
-		if s.claimed {
+		if s.announcesTakeover {
 			s.sendClaim(to, out)
 		}
 		s.sendAccept(to, out)

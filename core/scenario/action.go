@@ -11,9 +11,9 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// act performs the action of a step. An impossible action is an error, unless the step begins with
-// `try` or maySkip allows skipping it.
-func (r *Run) act(s *Step) {
+// performAction performs the action of a step. An impossible action is an error, unless the step
+// begins with `try` or maySkip allows skipping it.
+func (r *Run) performAction(s *Step) {
 	r.World.Line = uint32(s.Pos.Line)
 	defer func() { r.World.Line = 0 }()
 	// A repeating send (`every 5s`) looks up the leader before each command, so it can begin while
@@ -23,7 +23,7 @@ func (r *Run) act(s *Step) {
 		return
 	}
 	if s.NamesLeader && !r.findLeader() {
-		r.attempted(s, "there is no leader")
+		r.recordAttempt(s, "there is no leader")
 		return
 	}
 	switch a := s.Action.(type) {
@@ -35,26 +35,27 @@ func (r *Run) act(s *Step) {
 		r.propose(s, a)
 	case *Lead:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-			return r.input(n, sim.Input{Kind: sim.Lead, N: forced(a.HasNumber, a.Number)})
+			return r.deliverInput(n,
+				sim.Input{Kind: sim.Lead, N: explicitBallot(a.HasNumber, a.Number)})
 		})
 	case *Transfer:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-			return r.input(n, sim.Input{Kind: sim.Transfer, Peers: []sim.Node{r.node(a.To)}})
+			return r.deliverInput(n, sim.Input{Kind: sim.Transfer, Peers: []sim.Node{r.node(a.To)}})
 		})
 	case *Fire:
-		r.fire(s, a)
+		r.fireTimers(s, a)
 	case *Suspect:
 		kind := sim.Suspect
 		if a.Trusts {
 			kind = sim.Trust
 		}
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-			return r.input(n, sim.Input{Kind: kind, Peers: r.nodes(a.Others)})
+			return r.deliverInput(n, sim.Input{Kind: kind, Peers: r.nodes(a.Others)})
 		})
 	case *Vote:
 		r.vote(s, a)
 	case *Move:
-		r.move(s, a)
+		r.moveMessages(s, a)
 	case *Forge:
 		r.forge(s, a)
 	case *Note:
@@ -101,22 +102,22 @@ func (r *Run) changeNodes(s *Step) {
 		r.forEachLink(s, a.From, a.To, a.Both, w.Mend)
 	case *Join:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-			return r.input(n, sim.Input{Kind: sim.Join})
+			return r.deliverInput(n, sim.Input{Kind: sim.Join})
 		})
 	case *Leave:
 		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-			return r.input(n, sim.Input{Kind: sim.Leave})
+			return r.deliverInput(n, sim.Input{Kind: sim.Leave})
 		})
 	case *Members:
-		r.attempted(s, r.members(a))
+		r.recordAttempt(s, r.changeMembers(a))
 	default:
 		r.applyFault(s)
 	}
 }
 
-// input delivers an input to node n. It returns the reason if the node refuses it, and ""
+// deliverInput delivers an input to node n. It returns the reason if the node refuses it, and ""
 // otherwise.
-func (r *Run) input(n sim.Node, in sim.Input) string {
+func (r *Run) deliverInput(n sim.Node, in sim.Input) string {
 	// Only Propose and Lead carry a ballot. Mark it as absent in the others, because 0 is a valid
 	// ballot.
 	if in.Kind != sim.Propose && in.Kind != sim.Lead {
@@ -135,7 +136,7 @@ func (r *Run) findLeader() bool {
 		return true
 	}
 	for i := len(r.Log.Records) - 1; i >= 0 && leaders != 0; i-- {
-		r.cost += costOfGlance
+		r.cost += costOfPoll
 		if rec := &r.Log.Records[i]; rec.Kind == trace.Lead && leaders.Has(rec.Node) {
 			r.leader = rec.Node
 			return true
@@ -144,9 +145,9 @@ func (r *Run) findLeader() bool {
 	return false
 }
 
-// forced returns n, the ballot number from a step's `with` clause. If the step has no such clause,
-// has is false and the result is sim.NoNumber.
-func forced(has bool, n uint64) int64 {
+// explicitBallot returns n, the ballot number from a step's `with` clause. If the step has no such
+// clause, has is false and the result is sim.NoNumber.
+func explicitBallot(has bool, n uint64) int64 {
 	if !has {
 		return sim.NoNumber
 	}
@@ -160,7 +161,7 @@ func (r *Run) forEachNode(s *Step, nodes []string, do func(sim.Node) string) {
 		if reason != "" {
 			reason = r.place.Nodes[n] + ": " + reason
 		}
-		r.attempted(s, reason)
+		r.recordAttempt(s, reason)
 	}
 }
 
@@ -176,7 +177,7 @@ func (r *Run) forEachLink(s *Step, from, to []string, both bool, do func(a, b si
 			return
 		}
 		done[i] = true
-		r.attempted(s, do(a, b))
+		r.recordAttempt(s, do(a, b))
 	}
 	for _, a := range r.nodes(from) {
 		for _, b := range r.nodes(to) {
@@ -188,9 +189,9 @@ func (r *Run) forEachLink(s *Step, from, to []string, both bool, do func(a, b si
 	}
 }
 
-// attempted records the result of one action of step s. refusal is the reason why the action was
-// impossible, or "" if it succeeded.
-func (r *Run) attempted(s *Step, refusal string) {
+// recordAttempt records the result of one action of step s. refusal is the reason why the action
+// was impossible, or "" if it succeeded.
+func (r *Run) recordAttempt(s *Step, refusal string) {
 	switch {
 	case s.Try || r.err != nil:
 	case refusal == "":
@@ -198,7 +199,7 @@ func (r *Run) attempted(s *Step, refusal string) {
 	case r.maySkip(s):
 		r.skip(s, refusal)
 	default:
-		r.err = r.fault(s.Pos, "this step is not possible: "+refusal, "")
+		r.err = r.errorAt(s.Pos, "this step is not possible: "+refusal, "")
 	}
 }
 
@@ -211,25 +212,25 @@ func (r *Run) send(s *Step, a *Send) {
 		for i := range a.Commands {
 			// Check the event limit here, because one line can issue ten thousand commands before
 			// Advance checks it again.
-			if r.full() {
+			if r.overEventLimit() {
 				return
 			}
 			text := a.Commands[i].Text
 			if wrong := protocols.CheckCommand(&r.place.Machine, text); wrong != "" {
-				r.attempted(s, "`"+text+"` is not a command of the state machine "+
+				r.recordAttempt(s, "`"+text+"` is not a command of the state machine "+
 					r.place.Machine.Name+": "+wrong)
 				continue
 			}
 			if !r.Protocol.Client {
-				r.attempted(s, "`"+r.Protocol.Name+"` has no clients")
+				r.recordAttempt(s, "`"+r.Protocol.Name+"` has no clients")
 				continue
 			}
-			in := sim.Input{Kind: sim.Request, Peers: r.nodes(a.To), Value: r.issue(c, text)}
-			if refusal := r.sized(in.Value, a.Bytes); refusal != "" {
-				r.attempted(s, refusal)
+			in := sim.Input{Kind: sim.Request, Peers: r.nodes(a.To), Value: r.issueCommand(c, text)}
+			if refusal := r.recordSize(in.Value, a.Bytes); refusal != "" {
+				r.recordAttempt(s, refusal)
 				return
 			}
-			r.attempted(s, r.input(c, in))
+			r.recordAttempt(s, r.deliverInput(c, in))
 		}
 	}
 }
@@ -240,29 +241,30 @@ func (r *Run) resend(s *Step, a *Resend) {
 	}
 	for _, c := range r.nodes(a.Clients) {
 		if len(a.Commands) == 0 {
-			r.attempted(s, r.input(c, sim.Input{Kind: sim.Resend, Peers: r.nodes(a.To)}))
+			r.recordAttempt(s, r.deliverInput(c, sim.Input{Kind: sim.Resend, Peers: r.nodes(a.To)}))
 		}
 		for i := range a.Commands {
-			if r.full() {
+			if r.overEventLimit() {
 				return
 			}
 			v := r.issuedBy(c, a.Commands[i].Text)
 			if v == 0 {
-				r.attempted(s, r.place.Nodes[c]+" never sent "+a.Commands[i].Text)
+				r.recordAttempt(s, r.place.Nodes[c]+" never sent "+a.Commands[i].Text)
 				continue
 			}
-			r.attempted(s, r.input(c, sim.Input{Kind: sim.Resend, Value: v, Peers: r.nodes(a.To)}))
+			r.recordAttempt(s, r.deliverInput(c,
+				sim.Input{Kind: sim.Resend, Value: v, Peers: r.nodes(a.To)}))
 		}
 	}
 }
 
 func (r *Run) propose(s *Step, a *Propose) {
 	r.forEachNode(s, a.Nodes, func(n sim.Node) string {
-		in := sim.Input{Kind: sim.Propose, N: forced(a.HasNumber, a.Number)}
+		in := sim.Input{Kind: sim.Propose, N: explicitBallot(a.HasNumber, a.Number)}
 		if a.Value != "" {
 			in.Value = r.proposal(a.Value)
 		}
-		return r.input(n, in)
+		return r.deliverInput(n, in)
 	})
 }
 
@@ -271,11 +273,13 @@ func (r *Run) vote(s *Step, a *Vote) {
 	if a.Yes {
 		kind = sim.Agree
 	}
-	r.forEachNode(s, a.Nodes, func(n sim.Node) string { return r.input(n, sim.Input{Kind: kind}) })
+	r.forEachNode(s, a.Nodes, func(n sim.Node) string {
+		return r.deliverInput(n, sim.Input{Kind: kind})
+	})
 }
 
-// fire fires the named timer at each node of the step, or the next timer if none is named.
-func (r *Run) fire(s *Step, a *Fire) {
+// fireTimers fires the named timer at each node of the step, or the next timer if none is named.
+func (r *Run) fireTimers(s *Step, a *Fire) {
 	timer := -1
 	if a.Timer != "" {
 		for i, name := range r.Protocol.Timers {
@@ -284,23 +288,23 @@ func (r *Run) fire(s *Step, a *Fire) {
 			}
 		}
 		if timer < 0 {
-			r.attempted(s, "`"+r.Protocol.Name+"` has no timer `"+a.Timer+"`")
+			r.recordAttempt(s, "`"+r.Protocol.Name+"` has no timer `"+a.Timer+"`")
 			return
 		}
 	}
 	r.forEachNode(s, a.Nodes, func(n sim.Node) string { return r.World.Fire(n, timer) })
 }
 
-// field returns the index of the durable field with this name in any notation, or -1 if there is
-// none.
-func (r *Run) field(name string) int {
+// fieldIndex returns the index of the durable field with this name in any notation, or -1 if there
+// is none.
+func (r *Run) fieldIndex(name string) int {
 	for i, f := range r.Protocol.Fields {
 		if f == name {
 			return i
 		}
 	}
-	if row := r.row(name); row >= 0 && r.rows[row].Name != name {
-		return r.field(r.rows[row].Name)
+	if row := r.rowIndex(name); row >= 0 && r.rows[row].Name != name {
+		return r.fieldIndex(r.rows[row].Name)
 	}
 	return -1
 }
@@ -320,13 +324,13 @@ func (r *Run) sync(s *Step, a *Sync) {
 	}
 }
 
-// members offers the new membership to each node until one, the leader, accepts it. It returns the
-// last refusal if none does.
-func (r *Run) members(a *Members) string {
+// changeMembers offers the new membership to each node until one, the leader, accepts it. It
+// returns the last refusal if none does.
+func (r *Run) changeMembers(a *Members) string {
 	reason := "no node is running"
 	for i := range r.place.Nodes {
 		in := sim.Input{Kind: sim.Members, Peers: r.nodes(a.Nodes)}
-		if reason = r.input(sim.Node(i), in); reason == "" {
+		if reason = r.deliverInput(sim.Node(i), in); reason == "" {
 			return ""
 		}
 	}
@@ -337,7 +341,7 @@ func (r *Run) members(a *Members) string {
 func (r *Run) forge(s *Step, a *Forge) {
 	m, err := r.matcher(&a.Message)
 	if err != nil {
-		r.attempted(s, err.Problem)
+		r.recordAttempt(s, err.Problem)
 		return
 	}
 	kind := 0
@@ -348,11 +352,11 @@ func (r *Run) forge(s *Step, a *Forge) {
 		for _, to := range r.nodes(a.Message.To) {
 			msg := sim.NewMessage(uint8(kind))
 			msg.From, msg.To = from, to
-			if r.full() {
+			if r.overEventLimit() {
 				return
 			}
-			if reason := r.fill(&msg, a.Message.Fields); reason != "" {
-				r.attempted(s, reason)
+			if reason := r.fillForgedFields(&msg, a.Message.Fields); reason != "" {
+				r.recordAttempt(s, reason)
 				return
 			}
 			r.World.Forge(msg)
@@ -360,9 +364,9 @@ func (r *Run) forge(s *Step, a *Forge) {
 	}
 }
 
-// fill sets the fields of a forged message, and returns an error text or "". Unnamed fields are
-// assigned in the order in which the protocol lists them.
-func (r *Run) fill(m *sim.Message, fields []Field) string {
+// fillForgedFields sets the fields of a forged message, and returns an error text or "". Unnamed
+// fields are assigned in the order in which the protocol lists them.
+func (r *Run) fillForgedFields(m *sim.Message, fields []Field) string {
 	order := r.kind(m.Kind).Fields
 	for i, f := range fields {
 		name := f.Name
@@ -389,12 +393,12 @@ func (r *Run) fill(m *sim.Message, fields []Field) string {
 		case "max":
 			m.Max = x
 		case "v":
-			m.V = r.meant(f.Value)
+			m.V = r.resolveValue(f.Value)
 		case "v_a":
-			m.VA = r.meant(f.Value)
+			m.VA = r.resolveValue(f.Value)
 		case "state": // the commands executed so far; the reply is to the last one
 			for _, word := range strings.Fields(strings.Trim(f.Value, `"`)) {
-				m.V = r.meant(word)
+				m.V = r.resolveValue(word)
 				m.H = r.Log.Histories.Then(m.H, m.V)
 			}
 		}

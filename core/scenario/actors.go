@@ -14,9 +14,9 @@ import (
 // (explore.NewActors) holds the full state of every node. This file selects the actor graph
 // whenever the message graph could give an answer that is wrong for the running protocol.
 
-// searchesAt returns the exhaustive searches for the `explore` line x, which is r.body[at]. There
-// is usually one. If only some of the line's expectations need the full state of every node, they
-// get a second search, so that the others can use a smaller model.
+// searchesAt returns the exhaustive searches for the `explore` line x, which is r.body[expiresAt].
+// There is usually one. If only some of the line's expectations need the full state of every node,
+// they get a second search, so that the others can use a smaller model.
 func (r *Run) searchesAt(x *Explore, at int) (all []*Search, err error) {
 	s, err := r.searchOf(x, at, false)
 	if err != nil {
@@ -24,7 +24,7 @@ func (r *Run) searchesAt(x *Explore, at int) (all []*Search, err error) {
 	}
 	claims, further := r.claimsOf(at), 0
 	for _, c := range claims {
-		if !s.answers(c.Claim) {
+		if !s.handlesClaim(c.Claim) {
 			further++
 		}
 	}
@@ -40,9 +40,9 @@ func (r *Run) searchesAt(x *Explore, at int) (all []*Search, err error) {
 	return all, nil
 }
 
-// answers reports whether search s is responsible for the expectation c. One `explore` line may
-// start two searches, which divide its expectations between them.
-func (s *Search) answers(c Claim) bool {
+// handlesClaim reports whether search s is responsible for the expectation c. One `explore` line
+// may start two searches, which divide its expectations between them.
+func (s *Search) handlesClaim(c Claim) bool {
 	if _, ok := c.(*Reachable); ok {
 		return s.needsActors
 	}
@@ -52,7 +52,7 @@ func (s *Search) answers(c Claim) bool {
 	ends, ok := c.(*Ends)
 	b := &s.scene.Bounds
 	further := ok && s.messagesSuffice() &&
-		(!s.toldByVotes(&ends.Condition) || b.Attempts+b.Crashes+b.Restarts > 0)
+		(!s.decidableFromVotes(&ends.Condition) || b.Attempts+b.Crashes+b.Restarts > 0)
 	return further == s.needsActors
 }
 
@@ -61,14 +61,14 @@ func (s *Search) answers(c Claim) bool {
 func (s *Search) messagesSuffice() bool {
 	bare := *s.scene
 	bare.Whole = false
-	return explore.Pure(&bare) && !s.beyondMessages()
+	return explore.Pure(&bare) && !s.hasHiddenState()
 }
 
-// beyondMessages reports whether a proposer has state that cannot be derived from the messages that
+// hasHiddenState reports whether a proposer has state that cannot be derived from the messages that
 // it sends. That can be due to the protocol's options, or to messages that it exchanged before the
 // search began.
-func (s *Search) beyondMessages() bool {
-	if s.scene.Kinds == nil || !s.run.options.AsSpecified() || len(s.above()) == 0 {
+func (s *Search) hasHiddenState() bool {
+	if s.scene.Kinds == nil || !s.run.options.AsSpecified() || len(s.precedingSteps()) == 0 {
 		return s.scene.Kinds != nil && !s.run.options.AsSpecified()
 	}
 	// A proposer that has sent or received a message has state that the messages in flight do not
@@ -91,12 +91,12 @@ func (s *Search) inconclusive() bool {
 	// ignores late promises. That simplification is valid only if the protocol follows the rules of
 	// Paxos.
 	b := &s.scene.Bounds
-	return !s.Actors && (s.unconfirmed || b.Attempts > 0 && s.covers() &&
-		(!s.run.options.Sound() || len(b.Losing) > 0 || len(s.above()) > 0))
+	return !s.Actors && (s.unconfirmed || b.Attempts > 0 && s.exploredAll() &&
+		(!s.run.options.Sound() || len(b.Losing) > 0 || len(s.precedingSteps()) > 0))
 }
 
-// shows reports whether the run violates the named check.
-func (r *Run) shows(name string) bool {
+// violatesCheck reports whether the run violates the named check.
+func (r *Run) violatesCheck(name string) bool {
 	r.Judge.End(int64(r.World.Now), r.World.Quiet())
 	return r.Judge.Result(name).Status == check.Breaks
 }
@@ -104,6 +104,6 @@ func (r *Run) shows(name string) bool {
 // retryAsActors restarts the search, this time tracking the full state of every node.
 func (s *Search) retryAsActors() {
 	s.retriedAsActors, s.unconfirmed = true, false
-	s.real, s.graph, s.Breaks, s.reported = nil, nil, nil, 0
+	s.real, s.graph, s.Breaks, s.handledFindings = nil, nil, nil, 0
 	s.Result = explore.Result{}
 }

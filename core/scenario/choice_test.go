@@ -11,8 +11,8 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// deeds returns the events of a run, without their times and line numbers.
-func deeds(l *trace.Log) []string {
+// actionsOf returns the events of a run, without their times and line numbers.
+func actionsOf(l *trace.Log) []string {
 	var all []string
 	for i := range l.Records {
 		r := l.Records[i]
@@ -70,8 +70,8 @@ func requireSame(t *rapid.T, text string) {
 	again, err := First(mustParse(t, longer), Choice{})
 	require.NoError(t, err, longer)
 	require.GreaterOrEqual(t, len(r.Log.Records), before)
-	got := deeds(again.Log)
-	require.Equal(t, deeds(r.Log), got[:min(len(got), len(deeds(r.Log)))], longer)
+	got := actionsOf(again.Log)
+	require.Equal(t, actionsOf(r.Log), got[:min(len(got), len(actionsOf(r.Log)))], longer)
 	require.Equal(t, string(r.World.AppendState(nil)), string(again.World.AppendState(nil)), longer)
 }
 

@@ -12,16 +12,16 @@ import (
 // This file evaluates the assertions (claims) of a scenario's `expect` lines. Each function also
 // returns a text that describes what actually happened.
 
-// judgeCondition evaluates `[not] CONDITION`.
-func (r *Run) judgeCondition(o *Outcome, c *Holds) (met bool, detail string, err *Error) {
+// evalCondition evaluates `[not] CONDITION`.
+func (r *Run) evalCondition(o *Outcome, c *Holds) (met bool, detail string, err *Error) {
 	if o.first == nil {
-		if o.first, err = r.watch(&c.Condition); err != nil {
+		if o.first, err = r.newWatch(&c.Condition); err != nil {
 			o.first = nil
 			return false, "", err
 		}
 	}
 	w := o.first
-	if met = r.holds(w) != c.Not; met || r.early {
+	if met = r.conditionHolds(w) != c.Not; met || r.beforeDeadline {
 		return met, "", nil
 	}
 	return false, r.describeActual(w), nil
@@ -35,18 +35,18 @@ func (r *Run) describeActual(w *watch) string {
 	case c.Kind == RowIs:
 		return r.rowText(w.node, w.row, c.Row)
 	case c.Kind == Leads:
-		_, text := r.leadersAre(&LeadersAre{})
+		_, text := r.evalLeaders(&LeadersAre{})
 		return text
-	case c.Kind == Chosen && w.first < 0, c.Kind == NothingChosen:
+	case c.Kind == Chosen && w.firstTrueAt < 0, c.Kind == NothingChosen:
 		return r.chosenText()
-	case isNow(c):
+	case isStateCondition(c):
 		return "the condition is false"
-	case w.first >= 0:
-		return "it happened at event " + strconv.Itoa(w.first)
+	case w.firstTrueAt >= 0:
+		return "it happened at event " + strconv.Itoa(w.firstTrueAt)
 	case c.Kind == Executed:
-		return c.Node + " executed " + r.stateText(r.states[w.node])
+		return c.Node + " executed " + r.stateText(r.histories[w.node])
 	case c.Kind == Heard:
-		return r.heardText(w.node)
+		return r.repliesText(w.node)
 	}
 	return "it did not happen"
 }
@@ -56,23 +56,23 @@ func (r *Run) chosenText() string {
 	if r.Protocol.Judged == nil {
 		return "no node executed it"
 	}
-	if text := r.chosen(); text != "" {
+	if text := r.chosenValues(); text != "" {
 		return "chosen: " + text
 	}
 	return "nothing is chosen"
 }
 
-// judgeBefore evaluates `CONDITION before CONDITION`.
-func (r *Run) judgeBefore(o *Outcome, c *Before) (met bool, detail string, err *Error) {
+// evalBefore evaluates `CONDITION before CONDITION`.
+func (r *Run) evalBefore(o *Outcome, c *Before) (met bool, detail string, err *Error) {
 	for i, w := range [...]*watch{o.first, o.second} {
 		if w.cond.Kind != RowIs && w.cond.Kind != Quiet {
-			r.follow(w)
+			r.updateWatch(w)
 		}
-		if _, err = r.watch([...]*Condition{&c.First, &c.Second}[i]); err != nil {
+		if _, err = r.newWatch([...]*Condition{&c.First, &c.Second}[i]); err != nil {
 			return false, "", err
 		}
 	}
-	a, b := o.first.first, o.second.first
+	a, b := o.first.firstTrueAt, o.second.firstTrueAt
 	switch {
 	case a < 0:
 		detail = "the first condition never became true"
@@ -85,9 +85,9 @@ func (r *Run) judgeBefore(o *Outcome, c *Before) (met bool, detail string, err *
 	return met != c.Not, detail, nil
 }
 
-func (r *Run) executedIs(c *ExecutedIs) (met bool, detail string) {
-	state := r.states[r.node(c.Node)]
-	if r.early {
+func (r *Run) evalExecuted(c *ExecutedIs) (met bool, detail string) {
+	state := r.histories[r.node(c.Node)]
+	if r.beforeDeadline {
 		return r.stateIs(state, c.Commands), ""
 	}
 	return r.stateIs(state, c.Commands), c.Node + " executed " + r.stateText(state)
@@ -101,7 +101,7 @@ func (r *Run) stateIs(h sim.History, commands []string) bool {
 	// A history is a linked list that starts at its last command.
 	for i := len(commands) - 1; i >= 0; i-- {
 		var v sim.Value
-		if v, h = r.Log.Histories.Last(h); !r.means(commands[i], v) {
+		if v, h = r.Log.Histories.Last(h); !r.refersTo(commands[i], v) {
 			return false
 		}
 	}
@@ -115,53 +115,53 @@ func (r *Run) stateText(h sim.History) string {
 	return r.Log.StateText(h)
 }
 
-// heard tracks how far a client's replies have been compared with the expected ones, so that
-// heardIs examines each reply only once.
-type heard struct {
-	cursor int
-	n      int  // the number of replies so far
-	other  bool // whether any reply differed from the expectation
+// replyTracker tracks how far a client's replies have been compared with the expected ones, so that
+// evalReplies examines each reply only once.
+type replyTracker struct {
+	cursor   int
+	n        int  // the number of replies so far
+	mismatch bool // whether any reply differed from the expectation
 }
 
-// heardIs evaluates an expectation such as `C2 heard m2, m1 m2`. Each reply to the client lists the
-// commands executed so far, and these lists must match the expected ones. A reply without such a
-// list counts as a list of the one command that it answers. In the example, the comma separates two
-// replies.
-func (r *Run) heardIs(o *Outcome, c *HeardIs) (met bool, detail string) {
-	n, x := r.node(c.Node), &o.heard
+// evalReplies evaluates an expectation such as `C2 heard m2, m1 m2`. Each reply to the client lists
+// the commands executed so far, and these lists must match the expected ones. A reply without such
+// a list counts as a list of the one command that it answers. In the example, the comma separates
+// two replies.
+func (r *Run) evalReplies(o *Outcome, c *HeardIs) (met bool, detail string) {
+	n, x := r.node(c.Node), &o.replies
 	for ; x.cursor < len(r.Log.Records); x.cursor++ {
 		rec := &r.Log.Records[x.cursor]
 		if rec.Kind != trace.Reply || rec.Node != n {
 			continue
 		}
-		x.other = x.other || x.n >= len(c.States) || !r.showed(rec, c.States[x.n])
+		x.mismatch = x.mismatch || x.n >= len(c.States) || !r.replyMatches(rec, c.States[x.n])
 		x.n++
 	}
-	if met = !x.other && x.n == len(c.States); r.early {
+	if met = !x.mismatch && x.n == len(c.States); r.beforeDeadline {
 		return met, ""
 	}
-	return met, r.heardText(n)
+	return met, r.repliesText(n)
 }
 
-func (r *Run) showed(rec *trace.Record, commands []string) bool {
+func (r *Run) replyMatches(rec *trace.Record, commands []string) bool {
 	if rec.State == 0 {
-		return len(commands) == 1 && r.means(commands[0], rec.Value)
+		return len(commands) == 1 && r.refersTo(commands[0], rec.Value)
 	}
 	return r.stateIs(rec.State, commands)
 }
 
-// maxShown is the maximum number of states that a detail text lists.
-const maxShown = 12
+// maxShownStates is the maximum number of states that a detail text lists.
+const maxShownStates = 12
 
-// heardText describes the replies that client n received, each as a list of executed commands.
-func (r *Run) heardText(n sim.Node) string {
+// repliesText describes the replies that client n received, each as a list of executed commands.
+func (r *Run) repliesText(n sim.Node) string {
 	var shown []string
 	for i := range r.Log.Records {
 		rec := &r.Log.Records[i]
 		if rec.Kind != trace.Reply || rec.Node != n {
 			continue
 		}
-		if len(shown) == maxShown {
+		if len(shown) == maxShownStates {
 			shown = append(shown, "…")
 			break
 		}
@@ -177,11 +177,11 @@ func (r *Run) heardText(n sim.Node) string {
 	return r.place.Nodes[n] + " heard " + strings.Join(shown, ", ")
 }
 
-// rowsAre evaluates a claim about a state variable, at one node or at every node that has it.
-func (r *Run) rowsAre(c *RowsAre) (met bool, detail string, err *Error) {
-	row := r.row(c.Row)
+// evalRows evaluates a claim about a state variable, at one node or at every node that has it.
+func (r *Run) evalRows(c *RowsAre) (met bool, detail string, err *Error) {
+	row := r.rowIndex(c.Row)
 	if row < 0 {
-		return false, "", r.noRow(Pos{}, c.Row)
+		return false, "", r.unknownRowError(Pos{}, c.Row)
 	}
 	if !c.Every {
 		n := r.node(c.Node)
@@ -209,7 +209,7 @@ func (r *Run) rowsAre(c *RowsAre) (met bool, detail string, err *Error) {
 	return met != c.Not, c.Row + " is " + strings.Join(found, " "), nil
 }
 
-func (r *Run) leadersAre(c *LeadersAre) (met bool, detail string) {
+func (r *Run) evalLeaders(c *LeadersAre) (met bool, detail string) {
 	lead := r.Judge.Leaders()
 	var names []string
 	for i, name := range r.place.Nodes {

@@ -7,15 +7,15 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// maxSaidBytes limits the total declared size of the commands in a run.
-const maxSaidBytes = 64 << 20
+// maxDeclaredBytes limits the total declared size of the commands in a run.
+const maxDeclaredBytes = 64 << 20
 
 // queuedCommands is the capacity of the send queue of a slow link, as a multiple of the largest
 // command size. As in a real node, messages that do not fit in the queue are lost.
 const queuedCommands = 16
 
-// issued is a command that a client issued.
-type issued struct {
+// issuedCommand is a command that a client issued.
+type issuedCommand struct {
 	client sim.Node
 	seq    int64  // the client's sequence number, from 1
 	word   string // the command as the scenario writes it
@@ -23,33 +23,33 @@ type issued struct {
 	bytes  int // the declared size; 0 means the length of its text
 }
 
-// issue creates a unique value for a client's command, so that the commands of two clients differ
-// even if both send `acquire`. The value's name is normally the command's text, word. If that name
-// is taken, the client's name is added, and then a number if necessary.
-func (r *Run) issue(client sim.Node, word string) sim.Value {
-	r.numbers[client]++
-	seq := r.numbers[client]
+// issueCommand creates a unique value for a client's command, so that the commands of two clients
+// differ even if both send `acquire`. The value's name is normally the command's text, word. If
+// that name is taken, the client's name is added, and then a number if necessary.
+func (r *Run) issueCommand(client sim.Node, word string) sim.Value {
+	r.commandCounts[client]++
+	seq := r.commandCounts[client]
 	label := word
-	if r.taken[label] {
+	if r.usedNames[label] {
 		label = r.place.Nodes[client] + ":" + word
 	}
 	base := label
-	for k := seq; r.taken[label]; k++ {
+	for k := seq; r.usedNames[label]; k++ {
 		label = base + "#" + strconv.FormatInt(k, 10)
 	}
-	r.taken[label] = true
+	r.usedNames[label] = true
 	v := r.Log.Names.Of(label)
-	r.byValue[v] = len(r.commands)
-	if _, ok := r.byWord[word]; !ok {
-		r.byWord[word] = v
+	r.commandByValue[v] = len(r.commands)
+	if _, ok := r.commandByText[word]; !ok {
+		r.commandByText[word] = v
 	}
-	r.commands = append(r.commands, issued{client: client, seq: seq, word: word, value: v})
+	r.commands = append(r.commands, issuedCommand{client: client, seq: seq, word: word, value: v})
 	return v
 }
 
-// find returns the command with value v, or nil if v is not a command.
-func (r *Run) find(v sim.Value) *issued {
-	if i, ok := r.byValue[v]; ok {
+// findCommand returns the command with value v, or nil if v is not a command.
+func (r *Run) findCommand(v sim.Value) *issuedCommand {
+	if i, ok := r.commandByValue[v]; ok {
 		return &r.commands[i]
 	}
 	return nil
@@ -65,25 +65,25 @@ func (r *Run) issuedBy(c sim.Node, word string) sim.Value {
 	return 0
 }
 
-// meant returns the value that text refers to. That is an issued command if one matches, and
+// resolveValue returns the value that text refers to. That is an issued command if one matches, and
 // otherwise a value named text.
-func (r *Run) meant(text string) sim.Value {
+func (r *Run) resolveValue(text string) sim.Value {
 	if isNone(text) {
 		return 0
 	}
-	if v, ok := r.byWord[text]; ok {
+	if v, ok := r.commandByText[text]; ok {
 		return v
 	}
 	// `C1:acquire` picks one of several clients that sent `acquire`
 	if strings.Contains(text, ":") {
 		for i := range r.commands {
-			if r.means(text, r.commands[i].value) {
-				r.byWord[text] = r.commands[i].value
+			if r.refersTo(text, r.commands[i].value) {
+				r.commandByText[text] = r.commands[i].value
 				break
 			}
 		}
 	}
-	if v, ok := r.byWord[text]; ok {
+	if v, ok := r.commandByText[text]; ok {
 		return v
 	}
 	return r.Log.Names.Of(text)
@@ -92,37 +92,37 @@ func (r *Run) meant(text string) sim.Value {
 // proposal returns the value for a `proposes` step. It reserves the name, so that a later command
 // with the same text gets a different value.
 func (r *Run) proposal(text string) sim.Value {
-	r.taken[text] = true
+	r.usedNames[text] = true
 	return r.Log.Names.Of(text)
 }
 
 // command implements sim.Place.Command. It returns the client that issued v, and v's sequence
 // number.
 func (r *Run) command(v sim.Value) (client sim.Node, seq int64) {
-	if c := r.find(v); c != nil {
+	if c := r.findCommand(v); c != nil {
 		return c.client, c.seq
 	}
 	return sim.NoNode, 0
 }
 
-// word implements sim.Place.Word. It returns a command as the scenario writes it.
-func (r *Run) word(v sim.Value) string {
-	if c := r.find(v); c != nil {
+// commandText implements sim.Place.Word. It returns a command as the scenario writes it.
+func (r *Run) commandText(v sim.Value) string {
+	if c := r.findCommand(v); c != nil {
 		return c.word
 	}
 	return r.Log.Names.Text(v)
 }
 
-// means reports whether text refers to the value v. It may be the value's name (ignoring spaces),
-// the text of the command, or `CLIENT:COMMAND`.
-func (r *Run) means(text string, v sim.Value) bool {
+// refersTo reports whether text refers to the value v. It may be the value's name (ignoring
+// spaces), the text of the command, or `CLIENT:COMMAND`.
+func (r *Run) refersTo(text string, v sim.Value) bool {
 	if v == 0 {
 		return false
 	}
 	if sameText(text, r.Log.Names.Bytes(v)) {
 		return true
 	}
-	c := r.find(v)
+	c := r.findCommand(v)
 	if c == nil {
 		return false
 	}
@@ -153,8 +153,9 @@ func sameText(a string, b []byte) bool {
 	}
 }
 
-// largest returns the largest command size that any step declares, or 0 if none declares a size.
-func (r *Run) largest() int {
+// maxCommandSize returns the largest command size that any step declares, or 0 if none declares a
+// size.
+func (r *Run) maxCommandSize() int {
 	most := 0
 	for _, s := range r.body {
 		if step, ok := s.(*Step); ok {
@@ -166,19 +167,19 @@ func (r *Run) largest() int {
 	return most
 }
 
-// sized records the declared size of command v. It returns a refusal if the total exceeds
-// maxSaidBytes.
-func (r *Run) sized(v sim.Value, bytes int) (refusal string) {
-	if r.bytes += bytes; r.bytes > maxSaidBytes {
-		return "the commands exceed " + strconv.Itoa(maxSaidBytes>>20) + "MiB in total"
+// recordSize records the declared size of command v. It returns a refusal if the total exceeds
+// maxDeclaredBytes.
+func (r *Run) recordSize(v sim.Value, bytes int) (refusal string) {
+	if r.declaredBytes += bytes; r.declaredBytes > maxDeclaredBytes {
+		return "the commands exceed " + strconv.Itoa(maxDeclaredBytes>>20) + "MiB in total"
 	}
-	r.find(v).bytes = bytes
+	r.findCommand(v).bytes = bytes
 	return ""
 }
 
 // bytesOf implements sim.Place.Bytes. It returns the declared size of command v.
 func (r *Run) bytesOf(v sim.Value) int {
-	if c := r.find(v); c != nil {
+	if c := r.findCommand(v); c != nil {
 		return c.bytes
 	}
 	return 0

@@ -9,28 +9,28 @@ import (
 // evaluated by reading each trace record once. A condition about the current state ("S1 leads") is
 // evaluated on demand.
 type watch struct {
-	cond     *Condition
-	node     sim.Node
-	other    sim.Node
-	row      int
-	match    matcher
-	sends    counter // counts matching messages, to find the n-th
-	cursor   int     // the number of trace records read
-	hits     uint64  // how often the action has happened
-	answered uint64  // how many of those hits have triggered a `whenever`
-	first    int     // the first event at which the condition was true, or -1
-	wasTrue  bool    // the previous value of a condition about the current state
-	with     sim.History
-	// A reply carries the list of commands executed so far. with is the last such list that
-	// contained the condition's command, and without is the last one that did not. The next list
-	// usually extends one of them, so Run.shown can stop scanning there.
-	without sim.History
+	cond          *Condition
+	node          sim.Node
+	other         sim.Node
+	row           int
+	match         matcher
+	sends         sendCounter // counts matching messages, to find the n-th
+	cursor        int         // the number of trace records read
+	hits          uint64      // how often the action has happened
+	handledHits   uint64      // how many of those hits have triggered a `whenever`
+	firstTrueAt   int         // the first event at which the condition was true, or -1
+	wasTrue       bool        // the previous value of a condition about the current state
+	lastWithValue sim.History
+	// A reply carries the list of commands executed so far. lastWithValue is the last such list
+	// that contained the condition's command, and lastWithoutValue is the last one that did not.
+	// The next list usually extends one of them, so Run.replyReveals can stop scanning there.
+	lastWithoutValue sim.History
 }
 
-// watch starts to track a condition. It fails if the condition uses a name that the protocol does
-// not define.
-func (r *Run) watch(c *Condition) (*watch, *Error) {
-	w := &watch{cond: c, first: -1}
+// newWatch starts to track a condition. It fails if the condition uses a name that the protocol
+// does not define.
+func (r *Run) newWatch(c *Condition) (*watch, *Error) {
+	w := &watch{cond: c, firstTrueAt: -1}
 	if c.Node != "" {
 		w.node = r.node(c.Node)
 	}
@@ -48,16 +48,16 @@ func (r *Run) watch(c *Condition) (*watch, *Error) {
 			w.match.to = 1 << w.node
 		}
 	case RowIs:
-		if w.row = r.row(c.Row); w.row < 0 {
-			return w, r.noRow(c.Pos, c.Row)
+		if w.row = r.rowIndex(c.Row); w.row < 0 {
+			return w, r.unknownRowError(c.Pos, c.Row)
 		}
 	}
 	return w, nil
 }
 
-// isNow reports whether a condition describes the current state, and can therefore become false
-// again.
-func isNow(c *Condition) bool {
+// isStateCondition reports whether a condition describes the current state, and can therefore
+// become false again.
+func isStateCondition(c *Condition) bool {
 	switch c.Kind {
 	case Leads, Suspects, RowIs, Quiet, Is:
 		return true
@@ -65,10 +65,11 @@ func isNow(c *Condition) bool {
 	return false
 }
 
-// holds reports whether the watched action has happened, or the watched state is currently true.
-func (r *Run) holds(w *watch) bool {
+// conditionHolds reports whether the watched action has happened, or the watched state is currently
+// true.
+func (r *Run) conditionHolds(w *watch) bool {
 	c := w.cond
-	r.cost += costOfAsking
+	r.cost += costOfCondition
 	switch c.Kind {
 	case Leads:
 		return r.Judge.Leaders().Has(w.node)
@@ -79,61 +80,61 @@ func (r *Run) holds(w *watch) bool {
 	case Quiet:
 		return r.World.Quiet()
 	case Is:
-		return r.isIn(w.node, c.State)
+		return r.nodeInState(w.node, c.State)
 	}
-	r.follow(w)
+	r.updateWatch(w)
 	if c.Kind == NothingChosen {
-		return w.first < 0
+		return w.firstTrueAt < 0
 	}
-	return w.first >= 0
+	return w.firstTrueAt >= 0
 }
 
 // becameTrue reports whether the condition has become true since the last call. It reports every
 // occurrence of an action separately, even if two happen in one event.
 func (r *Run) becameTrue(w *watch) bool {
-	now := r.holds(w)
-	if isNow(w.cond) {
+	now := r.conditionHolds(w)
+	if isStateCondition(w.cond) {
 		rose := now && !w.wasTrue
 		w.wasTrue = now
 		return rose
 	}
-	if w.answered < w.hits {
-		w.answered++
+	if w.handledHits < w.hits {
+		w.handledHits++
 		return true
 	}
 	return false
 }
 
-// follow updates w from the trace records that it has not read yet.
-func (r *Run) follow(w *watch) {
-	r.cost += costOfAsking * (len(r.Log.Records) - w.cursor)
+// updateWatch updates w from the trace records that it has not read yet.
+func (r *Run) updateWatch(w *watch) {
+	r.cost += costOfCondition * (len(r.Log.Records) - w.cursor)
 	for ; w.cursor < len(r.Log.Records); w.cursor++ {
-		if !r.happensIn(w, &r.Log.Records[w.cursor]) {
+		if !r.matchesRecord(w, &r.Log.Records[w.cursor]) {
 			continue
 		}
 		w.hits++
-		if w.first < 0 {
-			w.first = w.cursor
+		if w.firstTrueAt < 0 {
+			w.firstTrueAt = w.cursor
 		}
 	}
 }
 
-// happensIn reports whether rec records the action that the condition describes.
-func (r *Run) happensIn(w *watch, rec *trace.Record) bool {
+// matchesRecord reports whether rec records the action that the condition describes.
+func (r *Run) matchesRecord(w *watch, rec *trace.Record) bool {
 	c := w.cond
 	switch c.Kind {
 	case Chosen, NothingChosen:
-		return r.choice(c, rec)
+		return r.isChoiceEvent(c, rec)
 	case Executed:
-		return rec.Node == w.node && r.Protocol.Acts.Executed(rec) && r.means(c.Value, rec.Value)
+		return rec.Node == w.node && r.Protocol.Acts.Executed(rec) && r.refersTo(c.Value, rec.Value)
 	case Accepted:
-		return rec.Kind == trace.Accept && rec.Node == w.node && r.means(c.Value, rec.Value)
+		return rec.Kind == trace.Accept && rec.Node == w.node && r.refersTo(c.Value, rec.Value)
 	case Promised:
 		return rec.Kind == trace.Promise && rec.Node == w.node && numberIs(rec.Ballot, c.Value)
 	case Heard:
-		return rec.Kind == trace.Reply && rec.Node == w.node && r.shown(w, rec)
+		return rec.Kind == trace.Reply && rec.Node == w.node && r.replyReveals(w, rec)
 	case Sent, Received:
-		return r.travelsIn(w, rec)
+		return r.matchesMessageEvent(w, rec)
 	case Leads:
 		return rec.Kind == trace.Lead && rec.Node == w.node
 	case Alarmed:
@@ -146,10 +147,10 @@ func (r *Run) happensIn(w *watch, rec *trace.Record) bool {
 	return false
 }
 
-// choice reports whether rec is the event at which the condition's value becomes chosen. In a
-// protocol with acceptors, that is the vote that completes a quorum; the safety checks annotate its
-// record with "chosen". In other protocols, it is the first execution by a server.
-func (r *Run) choice(c *Condition, rec *trace.Record) bool {
+// isChoiceEvent reports whether rec is the event at which the condition's value becomes chosen. In
+// a protocol with acceptors, that is the vote that completes a quorum; the safety checks annotate
+// its record with "chosen". In other protocols, it is the first execution by a server.
+func (r *Run) isChoiceEvent(c *Condition, rec *trace.Record) bool {
 	voted := rec.Kind == trace.Accept && rec.Note != 0 &&
 		string(r.Log.Names.Bytes(rec.Note)) == "chosen"
 	if !voted && !(rec.Kind == trace.Execute && r.Protocol.Judged == nil) {
@@ -158,36 +159,36 @@ func (r *Run) choice(c *Condition, rec *trace.Record) bool {
 	if c.Kind == NothingChosen {
 		return true
 	}
-	return r.means(c.Value, rec.Value) && (!c.HasSlot || rec.Slot == int64(c.Slot))
+	return r.refersTo(c.Value, rec.Value) && (!c.HasSlot || rec.Slot == int64(c.Slot))
 }
 
-// shown reports whether the reply rec reveals the condition's command to the client. It does if it
-// answers that command, or lists it among the commands executed so far.
-func (r *Run) shown(w *watch, rec *trace.Record) bool {
+// replyReveals reports whether the reply rec reveals the condition's command to the client. It does
+// if it answers that command, or lists it among the commands executed so far.
+func (r *Run) replyReveals(w *watch, rec *trace.Record) bool {
 	text := w.cond.Value
-	has := r.means(text, rec.Value)
-	for h := rec.State; h != 0 && h != w.without && !has; {
-		if h == w.with {
+	has := r.refersTo(text, rec.Value)
+	for h := rec.State; h != 0 && h != w.lastWithoutValue && !has; {
+		if h == w.lastWithValue {
 			has = true
 			break
 		}
 		var v sim.Value
 		v, h = r.Log.Histories.Last(h)
-		has = r.means(text, v)
-		r.cost += costOfAsking
+		has = r.refersTo(text, v)
+		r.cost += costOfCondition
 	}
 	if has {
-		w.with = rec.State
+		w.lastWithValue = rec.State
 	} else {
-		w.without = rec.State
+		w.lastWithoutValue = rec.State
 	}
 	return has
 }
 
-// travelsIn reports whether rec is the send or the delivery that the condition describes. With #n,
-// only the n-th matching message ever sent counts.
-func (r *Run) travelsIn(w *watch, rec *trace.Record) bool {
-	if r.counts(&w.match, trace.Send, rec) {
+// matchesMessageEvent reports whether rec is the send or the delivery that the condition describes.
+// With #n, only the n-th matching message ever sent counts.
+func (r *Run) matchesMessageEvent(w *watch, rec *trace.Record) bool {
+	if r.isMatchingEvent(&w.match, trace.Send, rec) {
 		if w.sends.n++; w.sends.n == w.match.n {
 			w.sends.id = rec.Message
 		}
@@ -196,5 +197,5 @@ func (r *Run) travelsIn(w *watch, rec *trace.Record) bool {
 	if w.cond.Kind == Received {
 		kind = trace.Deliver
 	}
-	return r.counts(&w.match, kind, rec) && (w.match.n == 0 || rec.Message == w.sends.id)
+	return r.isMatchingEvent(&w.match, kind, rec) && (w.match.n == 0 || rec.Message == w.sends.id)
 }

@@ -8,16 +8,16 @@ const (
 	maxCost     = 1_500_000_000 // per run
 	maxFileCost = 3_000_000_000 // for all runs of a file
 
-	costOfGlance = 3  // looking at one waiting statement
-	costOfAsking = 6  // evaluating a condition, or matching a message
-	costOfRow    = 30 // reading the state variables of one node
-	costOfClaim  = 30 // evaluating a claim, in addition to its conditions
+	costOfPoll      = 3  // looking at one waiting statement
+	costOfCondition = 6  // evaluating a condition, or matching a message
+	costOfRow       = 30 // reading the state variables of one node
+	costOfClaim     = 30 // evaluating a claim, in addition to its conditions
 )
 
 // overBudget reports whether the run has exceeded maxCost. If so, it ends the run with an error.
 func (r *Run) overBudget() bool {
 	if r.cost > maxCost && r.err == nil {
-		r.err = r.fault(Pos{Line: 1, Col: 1},
+		r.err = r.errorAt(Pos{Line: 1, Col: 1},
 			"this run has too many pending steps to check after every event",
 			"fewer pending steps, or fewer events")
 	}
@@ -27,7 +27,7 @@ func (r *Run) overBudget() bool {
 // chargeWaiting adds to r.cost the cost of one pass over everything that is rechecked after each
 // event: waiting statements, message rules, deadlines and conditions.
 func (r *Run) chargeWaiting() {
-	waiting := len(r.script.chains) + len(r.rules) + len(r.deadlines) + len(r.sampled)
-	r.cost += costOfGlance * waiting
-	r.glances++
+	waiting := len(r.script.chains) + len(r.rules) + len(r.deadlines) + len(r.polledWatches)
+	r.cost += costOfPoll * waiting
+	r.pollCount++
 }

@@ -15,9 +15,9 @@ import (
 // that it is possible. In the search a delivered message stays in the network, so a message that
 // the path needs twice is duplicated first.
 func (s *Search) writePath(state int) ([]string, *Run) {
-	path, last := s.walk(state)
+	path, last := s.transitionsTo(state)
 	t := pathWriter{search: s, steps: path}
-	t.order()
+	t.reorder()
 	for _, m := range s.real.Learnt(last) {
 		t.steps = append(t.steps, transition{Move: m})
 	}
@@ -37,16 +37,16 @@ func (s *Search) writePath(state int) ([]string, *Run) {
 // the network.
 type transition struct {
 	explore.Move
-	sent  []int32
-	needs []int // the indexes of the transitions that must precede it
+	sent         []int32
+	dependencies []int // the indexes of the transitions that must precede it
 	// its messages must be injected with `forge`, because no real proposer could send them here
 	forged bool
 	done   bool
 }
 
-// walk returns the transitions that lead to a state, and the state in which they end. With symmetry
-// reduction, that state may be a renaming of the requested one.
-func (s *Search) walk(state int) (path []transition, before []uint64) {
+// transitionsTo returns the transitions that lead to a state, and the state in which they end. With
+// symmetry reduction, that state may be a renaming of the requested one.
+func (s *Search) transitionsTo(state int) (path []transition, before []uint64) {
 	s.graph.Walk(state, func(a explore.Action, state []uint64) {
 		if before != nil {
 			p := transition{Move: s.real.Move(a, before)}
@@ -67,10 +67,10 @@ type pathWriter struct {
 	lines  []string
 }
 
-// order reorders the transitions so that real proposers can perform them. A real proposer works on
-// one ballot at a time, whereas the search may interleave a proposer's ballots freely. The order of
-// transitions at each acceptor is preserved.
-func (t *pathWriter) order() {
+// reorder reorders the transitions so that real proposers can perform them. A real proposer works
+// on one ballot at a time, whereas the search may interleave a proposer's ballots freely. The order
+// of transitions at each acceptor is preserved.
+func (t *pathWriter) reorder() {
 	if t.search.Actors {
 		return
 	}
@@ -78,14 +78,14 @@ func (t *pathWriter) order() {
 		p := &t.steps[i]
 		for j := range t.steps {
 			if j != i && t.mustFollow(i, j) {
-				p.needs = append(p.needs, j)
+				p.dependencies = append(p.dependencies, j)
 			}
 		}
 	}
 	var sorted []transition
 	for len(sorted) < len(t.steps) {
 		i := slices.IndexFunc(t.steps, func(p transition) bool {
-			return !p.done && t.needsDone(&p)
+			return !p.done && t.dependenciesDone(&p)
 		})
 		if i < 0 {
 			// The remaining transitions depend on each other in a cycle. Take the first one anyway.
@@ -102,9 +102,9 @@ func (t *pathWriter) order() {
 	t.steps = sorted
 }
 
-// needsDone reports whether all transitions that must precede p have been placed.
-func (t *pathWriter) needsDone(p *transition) bool {
-	return !slices.ContainsFunc(p.needs, func(j int) bool { return !t.steps[j].done })
+// dependenciesDone reports whether all transitions that must precede p have been placed.
+func (t *pathWriter) dependenciesDone(p *transition) bool {
+	return !slices.ContainsFunc(p.dependencies, func(j int) bool { return !t.steps[j].done })
 }
 
 // mustFollow reports whether transition i must come after transition j.
@@ -139,39 +139,39 @@ func (t *pathWriter) write(p *transition) {
 	w, name := t.world, t.search.run.place.Nodes[p.Node]
 	switch p.Kind {
 	case explore.MoveStart:
-		t.start(p, t.proposed(p))
+		t.start(p, t.valueToPropose(p))
 	case explore.MoveDeliver:
 		t.deliver(p.Messages[0])
 	case explore.MoveGather:
-		t.gather(p)
+		t.deliverQuorum(p)
 	case explore.MoveLose, explore.MoveCopy:
 		kind := sim.ChooseLose
 		if p.Kind == explore.MoveCopy {
 			kind = sim.ChooseCopy
 		}
-		if f := t.flight(p.Messages[0]); f >= 0 {
-			t.choose(sim.Choice{Kind: kind, Node: p.Node, Flight: f, ID: w.Message(f).ID})
+		if f := t.flightIndex(p.Messages[0]); f >= 0 {
+			t.performChoice(sim.Choice{Kind: kind, Node: p.Node, Flight: f, ID: w.Message(f).ID})
 		}
 	case explore.MoveFire:
-		t.choose(sim.Choice{Kind: sim.ChooseFire, Node: p.Node, Timer: p.Timer})
+		t.performChoice(sim.Choice{Kind: sim.ChooseFire, Node: p.Node, Timer: p.Timer})
 	case explore.MoveSuspect:
 		t.lines = append(t.lines, name+" suspects "+t.search.run.place.Nodes[p.Peer])
 		w.Do(p.Node, sim.Input{Kind: sim.Suspect, Peers: []sim.Node{p.Peer}})
 	case explore.MoveSync:
-		t.choose(sim.Choice{Kind: sim.ChooseSync, Node: p.Node})
+		t.performChoice(sim.Choice{Kind: sim.ChooseSync, Node: p.Node})
 	case explore.MoveCrash:
-		t.choose(sim.Choice{Kind: sim.ChooseCrash, Node: p.Node, Keep: p.Keep})
+		t.performChoice(sim.Choice{Kind: sim.ChooseCrash, Node: p.Node, Keep: p.Keep})
 	case explore.MoveRestart:
 		if p.Up && p.Keep > 0 {
-			t.choose(sim.Choice{Kind: sim.ChooseCrash, Node: p.Node, Keep: p.Keep})
+			t.performChoice(sim.Choice{Kind: sim.ChooseCrash, Node: p.Node, Keep: p.Keep})
 		}
 		t.restart(p.Node, name)
 	}
 }
 
-// choose performs one simulator action, such as a delivery, and appends the corresponding scenario
-// line.
-func (t *pathWriter) choose(c sim.Choice) {
+// performChoice performs one simulator action, such as a delivery, and appends the corresponding
+// scenario line.
+func (t *pathWriter) performChoice(c sim.Choice) {
 	t.lines = append(t.lines, string(t.world.AppendChoice(nil, c)))
 	t.world.Take(c)
 }
@@ -188,9 +188,9 @@ func (t *pathWriter) restart(n sim.Node, name string) {
 	t.world.Restart(n, t.search.scene.Losing)
 }
 
-// proposed returns the value to propose when transition p starts a round. The search may pick the
-// value only in phase 2, in which case it is taken from that later transition.
-func (t *pathWriter) proposed(p *transition) sim.Value {
+// valueToPropose returns the value to propose when transition p starts a round. The search may pick
+// the value only in phase 2, in which case it is taken from that later transition.
+func (t *pathWriter) valueToPropose(p *transition) sim.Value {
 	if t.search.Actors || t.search.scene.Attempts > 0 {
 		return p.Value
 	}
@@ -215,12 +215,12 @@ func (t *pathWriter) start(p *transition, v sim.Value) {
 	// In the search's simplified model, a prepare is sent at once. A real proposer may have to sync
 	// its ballot to disk first.
 	if !t.search.Actors && t.world.Writing(p.Node) {
-		t.choose(sim.Choice{Kind: sim.ChooseSync, Node: p.Node})
+		t.performChoice(sim.Choice{Kind: sim.ChooseSync, Node: p.Node})
 	}
 }
 
-// gather delivers the quorum of replies that a proposer needs to send its next message.
-func (t *pathWriter) gather(p *transition) {
+// deliverQuorum delivers the quorum of replies that a proposer needs to send its next message.
+func (t *pathWriter) deliverQuorum(p *transition) {
 	if p.forged {
 		for _, m := range p.sent {
 			t.forge(m)
@@ -236,50 +236,50 @@ func (t *pathWriter) gather(p *transition) {
 		t.deliver(m)
 	}
 	for _, m := range p.sent {
-		if x := t.search.real.Message(m); x.To == sim.NoNode && !t.learnt(x.V) {
-			t.letLearn(x)
+		if x := t.search.real.Message(m); x.To == sim.NoNode && !t.anyNodeLearnt(x.V) {
+			t.deliverChosen(x)
 		}
 	}
 }
 
-// learnt reports whether any node has learned v.
-func (t *pathWriter) learnt(v sim.Value) bool {
+// anyNodeLearnt reports whether any node has learned v.
+func (t *pathWriter) anyNodeLearnt(v sim.Value) bool {
 	return slices.ContainsFunc(t.world.Log.Records, func(r trace.Record) bool {
 		return r.Kind == trace.Chosen && r.Value == v
 	})
 }
 
-// letLearn delivers the messages in flight that announce the chosen value. This is needed if the
-// proposer has already learned another value, because a node learns only one.
-func (t *pathWriter) letLearn(executed *sim.Message) {
-	var told []sim.Choice
+// deliverChosen delivers the messages in flight that announce the chosen value. This is needed if
+// the proposer has already learned another value, because a node learns only one.
+func (t *pathWriter) deliverChosen(executed *sim.Message) {
+	var announcements []sim.Choice
 	t.world.Flights(func(i int, _ *sim.Flight) bool {
 		if m := t.world.Message(i); m.Kind == executed.Kind && m.V == executed.V {
-			told = append(told, sim.Choice{Node: m.To, Flight: i, ID: m.ID})
+			announcements = append(announcements, sim.Choice{Node: m.To, Flight: i, ID: m.ID})
 		}
 		return true
 	})
-	for _, c := range told {
-		t.choose(c)
+	for _, c := range announcements {
+		t.performChoice(c)
 	}
 }
 
 // deliver delivers message m. If the path needs m again, it duplicates the message first.
 func (t *pathWriter) deliver(m int32) {
-	f := t.flight(m)
+	f := t.flightIndex(m)
 	if f < 0 {
 		t.forge(m)
-		if f = t.flight(m); f < 0 {
+		if f = t.flightIndex(m); f < 0 {
 			return
 		}
 	}
 	c := sim.Choice{Node: t.world.Message(f).To, Flight: f, ID: t.world.Message(f).ID}
-	if !t.search.scene.Once && t.arrivesAgain(m) && t.copies(m) < 2 {
+	if !t.search.scene.Once && t.arrivesAgain(m) && t.countInFlight(m) < 2 {
 		c.Kind = sim.ChooseCopy
-		t.choose(c)
+		t.performChoice(c)
 		c.Kind = sim.ChooseDeliver
 	}
-	t.choose(c)
+	t.performChoice(c)
 }
 
 // arrivesAgain reports whether a message arrives more than once on the path.
@@ -295,11 +295,12 @@ func (t *pathWriter) arrivesAgain(m int32) bool {
 	return n > 1
 }
 
-// flight returns the index of message m among the messages in flight, or -1 if it is not in flight.
-func (t *pathWriter) flight(m int32) int {
+// flightIndex returns the index of message m among the messages in flight, or -1 if it is not in
+// flight.
+func (t *pathWriter) flightIndex(m int32) int {
 	at := -1
 	t.world.Flights(func(i int, _ *sim.Flight) bool {
-		if t.is(i, m) {
+		if t.flightEquals(i, m) {
 			at = i
 		}
 		return at < 0
@@ -307,10 +308,10 @@ func (t *pathWriter) flight(m int32) int {
 	return at
 }
 
-// copies returns how many copies of message m are in flight.
-func (t *pathWriter) copies(m int32) (n int) {
+// countInFlight returns how many copies of message m are in flight.
+func (t *pathWriter) countInFlight(m int32) (n int) {
 	t.world.Flights(func(i int, _ *sim.Flight) bool {
-		if t.is(i, m) {
+		if t.flightEquals(i, m) {
 			n++
 		}
 		return true
@@ -318,9 +319,9 @@ func (t *pathWriter) copies(m int32) (n int) {
 	return n
 }
 
-// is reports whether the message in flight at index i has the same content as m. Their IDs may
-// differ.
-func (t *pathWriter) is(i int, m int32) bool {
+// flightEquals reports whether the message in flight at index i has the same content as m. Their
+// IDs may differ.
+func (t *pathWriter) flightEquals(i int, m int32) bool {
 	a, b := t.world.Message(i), t.search.real.Message(m)
 	return a.Kind == b.Kind && a.From == b.From && a.To == b.To && a.N == b.N && a.NA == b.NA &&
 		a.Seq == b.Seq && a.Max == b.Max && a.V == b.V && a.VA == b.VA && a.H == b.H &&
@@ -337,8 +338,9 @@ func (t *pathWriter) forge(m int32) {
 	kind := &r.Protocol.Kinds[x.Kind]
 	var fields []string
 	for _, f := range kind.Fields {
-		text := map[string]string{"n": number(x.N), "n_a": number(x.NA), "seq": number(x.Seq),
-			"max": number(x.Max), "v": t.world.Log.Names.Text(x.V),
+		text := map[string]string{"n": formatNumber(x.N), "n_a": formatNumber(x.NA),
+			"seq": formatNumber(x.Seq), "max": formatNumber(x.Max),
+			"v":   t.world.Log.Names.Text(x.V),
 			"v_a": t.world.Log.Names.Text(x.VA)}[f]
 		if text != "" {
 			fields = append(fields, f+"="+text)
@@ -349,7 +351,7 @@ func (t *pathWriter) forge(m int32) {
 	t.world.Convey(x)
 }
 
-func number(n int64) string {
+func formatNumber(n int64) string {
 	if n == sim.NoNumber {
 		return ""
 	}

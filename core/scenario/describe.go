@@ -23,7 +23,7 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	dst = strconv.AppendUint(dst, h.Seed, 10)
 	dst = trace.AppendString(append(dst, `,"words":`...), h.Words)
 	dst = append(dst, `,"openAt":`...)
-	dst = strconv.AppendInt(dst, int64(r.opens()), 10)
+	dst = strconv.AppendInt(dst, int64(r.openingEvent()), 10)
 	dst = append(dst, `,"withheld":[`...)
 	for i, event := range r.withheldNotes() {
 		if i > 0 {
@@ -45,11 +45,11 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 		}
 		dst = trace.AppendString(append(dst, `{"name":`...), name)
 		dst = syntax.AppendStrings(append(dst, `,"roles":`...), r.roleNames(i))
-		dst = strconv.AppendBool(append(dst, `,"leads":`...), r.place.Roles[i]&leaders != 0)
+		dst = strconv.AppendBool(append(dst, `,"leads":`...), r.place.Roles[i]&leaderRoles != 0)
 		dst = append(dst, '}')
 	}
 	dst = syntax.AppendStrings(append(dst, `],"vocabularies":`...), protocols.Vocabularies)
-	dst = r.appendAbsent(append(dst, `,"absent":{`...))
+	dst = r.appendEmptySymbols(append(dst, `,"absent":{`...))
 	dst = r.appendKinds(append(dst, `},"kinds":[`...))
 	dst = r.appendRows(append(dst, `],"rows":[`...))
 	dst = append(dst, `],"tables":{`...)
@@ -76,8 +76,8 @@ func (r *Run) Variables() (names []string) {
 	return names
 }
 
-// leaders are the roles in which a node could lead: clients, acceptors and learners never lead.
-const leaders = sim.Server | sim.Proposer | sim.Coordinator | sim.Spare
+// leaderRoles are the roles in which a node could lead: clients, acceptors and learners never lead.
+const leaderRoles = sim.Server | sim.Proposer | sim.Coordinator | sim.Spare
 
 // roleNames returns the names of the roles of node n.
 func (r *Run) roleNames(n int) []string {
@@ -96,9 +96,9 @@ func (r *Run) roleNames(n int) []string {
 	return names
 }
 
-// opens returns the event at which the playground opens the run, or -1 if the scenario has no `open
-// here`.
-func (r *Run) opens() int {
+// openingEvent returns the event at which the playground opens the run, or -1 if the scenario has
+// no `open here`.
+func (r *Run) openingEvent() int {
 	next := r.OpenAt + 1
 	// If a `note` step directly follows `open here`, open after it, because its text explains that
 	// moment.
@@ -110,9 +110,9 @@ func (r *Run) opens() int {
 	return r.OpenAt
 }
 
-// appendAbsent appends, for each notation, the two symbols with which a promise says that nothing
-// was accepted: one for the ballot and one for the value.
-func (r *Run) appendAbsent(dst []byte) []byte {
+// appendEmptySymbols appends, for each notation, the two symbols with which a promise says that
+// nothing was accepted: one for the ballot and one for the value.
+func (r *Run) appendEmptySymbols(dst []byte) []byte {
 	for v, name := range protocols.Vocabularies {
 		if v > 0 {
 			dst = append(dst, ',')
@@ -252,7 +252,7 @@ func (r *Run) Table(all bool) Table {
 		}
 	}
 	for _, name := range names {
-		row := r.row(name)
+		row := r.rowIndex(name)
 		word := r.rows[row].Words.In(v)
 		cells := make([]string, len(t.Nodes))
 		there := false

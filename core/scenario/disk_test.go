@@ -32,6 +32,6 @@ func TestDiskFaultOnAMissingRecordIsRefused(t *testing.T) {
 
 func TestPaxosRecordIsNamedByItsKind(t *testing.T) {
 	record := paxos.AppendRecord(nil, &paxos.Record{Kind: paxos.Promised, LSN: 1, Ballot: 1 << 40})
-	require.Equal(t, "promised", streamed(record))
-	require.Empty(t, streamed([]byte{1, 2}), "it is no record")
+	require.Equal(t, "promised", logRecordKind(record))
+	require.Empty(t, logRecordKind([]byte{1, 2}), "it is no record")
 }

@@ -8,127 +8,127 @@ import (
 	"github.com/synodlab/synod/core/explore"
 )
 
-// ends tracks the end states of a search, in which nothing more can happen, and the claims about
-// them. End states are found and checked incrementally, like the search itself.
-type ends struct {
-	claims []endClaim
-	states []int // the end states found so far
-	looked int   // the number of states tested for being an end state
-	judged int   // the number of end states at which all claims have been evaluated
-	over   bool
+// endAnalysis tracks the end states of a search, in which nothing more can happen, and the claims
+// about them. End states are found and checked incrementally, like the search itself.
+type endAnalysis struct {
+	claims        []endClaim
+	states        []int // the end states found so far
+	scannedStates int   // the number of states tested for being an end state
+	checkedStates int   // the number of end states at which all claims have been evaluated
+	done          bool
 }
 
 // endClaim is an expectation about the end states of a search, in which nothing more can happen.
 type endClaim struct {
 	*Ends
-	holding int    // the number of end states at which it holds
-	byVotes bool   // it can be evaluated from the votes in a state, without replaying a run
-	refused string // why it cannot be evaluated, or ""
+	holdCount int    // the number of end states at which it holds
+	byVotes   bool   // it can be evaluated from the votes in a state, without replaying a run
+	refusal   string // why it cannot be evaluated, or ""
 }
 
-// toldByVotes reports whether a condition can be evaluated from the acceptors' votes in a state
-// alone.
-func (s *Search) toldByVotes(c *Condition) bool {
+// decidableFromVotes reports whether a condition can be evaluated from the acceptors' votes in a
+// state alone.
+func (s *Search) decidableFromVotes(c *Condition) bool {
 	return (c.Kind == Chosen || c.Kind == NothingChosen) && s.run.Protocol.Judged != nil &&
 		len(s.run.commands) == 0
 }
 
-// maxEnds limits the number of end states when a claim can be evaluated only by replaying a run to
-// each of them.
-const maxEnds = 5_000
+// maxEndStates limits the number of end states when a claim can be evaluated only by replaying a
+// run to each of them.
+const maxEndStates = 5_000
 
-// statesInEnd is the cost of replaying a run to one end state. It is expressed as the number of
+// endReplayCost is the cost of replaying a run to one end state. It is expressed as the number of
 // states that a search could visit in the same time.
-const statesInEnd = 512
+const endReplayCost = 512
 
-// openEnds prepares to evaluate the claims about end states.
-func (s *Search) openEnds() {
+// prepareEndClaims prepares to evaluate the claims about end states.
+func (s *Search) prepareEndClaims() {
 	// An incomplete search may have missed end states, so the claims cannot be evaluated.
-	if s.ends.over = !s.covers() || s.Result.Bounded != ""; s.ends.over {
+	if s.ends.done = !s.exploredAll() || s.Result.Bounded != ""; s.ends.done {
 		return
 	}
 	for _, o := range s.claims() {
 		if c, ok := o.Expect.Claim.(*Ends); ok {
 			s.ends.claims = append(s.ends.claims,
-				endClaim{Ends: c, byVotes: s.toldByVotes(&c.Condition)})
+				endClaim{Ends: c, byVotes: s.decidableFromVotes(&c.Condition)})
 		}
 	}
-	s.ends.over = len(s.ends.claims) == 0
+	s.ends.done = len(s.ends.claims) == 0
 }
 
-// judgeEnds continues to find end states, in which nothing more can happen, and to evaluate the
-// expectations about them. It does about as much work as visiting the given number of states.
-func (s *Search) judgeEnds(states int) {
+// checkEndStates continues to find end states, in which nothing more can happen, and to evaluate
+// the expectations about them. It does about as much work as visiting the given number of states.
+func (s *Search) checkEndStates(states int) {
 	e := &s.ends
-	for spent := 0; spent < states && !e.over; {
+	for spent := 0; spent < states && !e.done; {
 		switch {
-		case e.looked < s.Result.Distinct:
+		case e.scannedStates < s.Result.Distinct:
 			spent++
-			if s.terminal(e.looked) {
-				e.states = append(e.states, e.looked)
+			if s.isEndState(e.scannedStates) {
+				e.states = append(e.states, e.scannedStates)
 			}
-			e.looked++
-		case e.judged < len(e.states):
-			spent += s.judgeEnd(e.states[e.judged])
-			e.judged++
+			e.scannedStates++
+		case e.checkedStates < len(e.states):
+			spent += s.checkEndState(e.states[e.checkedStates])
+			e.checkedStates++
 		default:
-			e.over = true
+			e.done = true
 		}
 	}
 }
 
-// judgeEnd evaluates all expectations at one end state. It returns the work done, as the number of
-// states that a search could visit in the same time.
-func (s *Search) judgeEnd(state int) (states int) {
+// checkEndState evaluates all expectations at one end state. It returns the work done, as the
+// number of states that a search could visit in the same time.
+func (s *Search) checkEndState(state int) (states int) {
 	for i := range s.ends.claims {
 		c := &s.ends.claims[i]
 		holds, cost := false, 1
 		switch {
-		case c.refused != "":
+		case c.refusal != "":
 		case c.byVotes:
-			holds = s.choseAt(state, &c.Condition) != c.Not
-		case len(s.ends.states) > maxEnds:
+			holds = s.chosenInState(state, &c.Condition) != c.Not
+		case len(s.ends.states) > maxEndStates:
 			// Each end state would need a replay of its own, which takes too long.
-			c.refused = "there are more than " + grouped(maxEnds) + " end states"
+			c.refusal = "there are more than " + formatThousands(maxEndStates) + " end states"
 		default:
 			var err *Error
-			if holds, err = s.endIs(state, c.Ends); err != nil {
-				c.refused = err.Error()
+			if holds, err = s.holdsAtEnd(state, c.Ends); err != nil {
+				c.refusal = err.Error()
 			}
-			cost = statesInEnd
+			cost = endReplayCost
 		}
 		if holds {
-			c.holding++
+			c.holdCount++
 		}
 		states += cost
 	}
 	return states
 }
 
-// endsAre returns the result of `every end CONDITION` or `some end CONDITION`.
-func (s *Search) endsAre(claim *Ends) (met bool, detail string) {
+// evalEndClaim returns the result of `every end CONDITION` or `some end CONDITION`.
+func (s *Search) evalEndClaim(claim *Ends) (met bool, detail string) {
 	i := slices.IndexFunc(s.ends.claims, func(c endClaim) bool { return c.Ends == claim })
 	if i < 0 {
 		return false, s.Text()
 	}
 	c, all := &s.ends.claims[i], len(s.ends.states)
-	if c.refused != "" {
-		return false, c.refused
+	if c.refusal != "" {
+		return false, c.refusal
 	}
-	detail = "true at " + strconv.Itoa(c.holding) + " of "
-	if !s.ends.over {
-		return false, detail + strconv.Itoa(s.ends.judged) + " end states; " + s.Text()
+	detail = "true at " + strconv.Itoa(c.holdCount) + " of "
+	if !s.ends.done {
+		return false, detail + strconv.Itoa(s.ends.checkedStates) + " end states; " + s.Text()
 	}
 	detail += strconv.Itoa(all) + " end states; " + s.Text()
 	if c.Every {
 		// Without any end state the claim would be vacuously true, so it counts as unmet.
-		return c.holding == all && all > 0, detail
+		return c.holdCount == all && all > 0, detail
 	}
-	return c.holding > 0, detail
+	return c.holdCount > 0, detail
 }
 
-// choseAt evaluates a `chosen` or `nothing chosen` condition from the votes in a state.
-func (s *Search) choseAt(state int, c *Condition) bool {
+// chosenInState evaluates a `chosen` or `nothing chosen` condition from the votes in a state.
+func (s *Search) chosenInState(state int, c *Condition) bool {
 	chosen := s.real.Chosen(s.graph.State(state))
 	if c.Kind == NothingChosen {
 		return len(chosen) == 0
@@ -140,8 +140,8 @@ func (s *Search) choseAt(state int, c *Condition) bool {
 	})
 }
 
-// terminal reports whether a state is an end state, which means that no transition changes it.
-func (s *Search) terminal(state int) bool {
+// isEndState reports whether a state is an end state, which means that no transition changes it.
+func (s *Search) isEndState(state int) bool {
 	words, changes := s.graph.State(state), false
 	s.real.Next(words, func(_ explore.Action, next []uint64) {
 		changes = changes || !slices.Equal(next, words)
@@ -149,15 +149,15 @@ func (s *Search) terminal(state int) bool {
 	return !changes
 }
 
-// endIs replays a run to an end state, and evaluates the claim's condition there.
-func (s *Search) endIs(state int, c *Ends) (bool, *Error) {
+// holdsAtEnd replays a run to an end state, and evaluates the claim's condition there.
+func (s *Search) holdsAtEnd(state int, c *Ends) (bool, *Error) {
 	_, end := s.writePath(state)
 	if end == nil {
-		return false, s.run.fault(c.Condition.Pos,
+		return false, s.run.errorAt(c.Condition.Pos,
 			"no run reaches one of the end states that were found", "")
 	}
-	w, err := end.watch(&c.Condition)
-	if err != nil || end.holds(w) == c.Not {
+	w, err := end.newWatch(&c.Condition)
+	if err != nil || end.conditionHolds(w) == c.Not {
 		return false, err
 	}
 	if err = end.vacuousCondition(&c.Condition); err != nil {

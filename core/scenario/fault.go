@@ -8,9 +8,9 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// streamed returns the kind of an encoded log record, or "" if the bytes are not a valid record.
-// Only the production replica stores such a log; the other protocols store named fields.
-func streamed(record []byte) string {
+// logRecordKind returns the kind of an encoded log record, or "" if the bytes are not a valid
+// record. Only the production replica stores such a log; the other protocols store named fields.
+func logRecordKind(record []byte) string {
 	var rec paxos.Record
 	var arena [64]paxos.Entry
 	if _, err := paxos.DecodeRecord(record, &rec, arena[:]); err != nil {
@@ -33,7 +33,7 @@ func (r *Run) applyFault(s *Step) {
 			return r.World.Jump(n, sim.Micros(a.By))
 		})
 	case *Topology:
-		r.shape(a)
+		r.applyTopology(a)
 	case *Calm:
 		r.World.Calm()
 	}
@@ -52,7 +52,7 @@ func (r *Run) changeDisk(n sim.Node, a *Wear) (refusal string) {
 	case DiskBackup:
 		return w.Backup(n)
 	case DiskCorrupts:
-		which, refusal := r.records(&a.Records, w.Stored(nil, n), false)
+		which, refusal := r.selectRecords(&a.Records, w.Stored(nil, n), false)
 		if refusal != "" {
 			return refusal
 		}
@@ -61,10 +61,10 @@ func (r *Run) changeDisk(n sim.Node, a *Wear) (refusal string) {
 	return w.SetSync(n, sim.Micros(a.Sync))
 }
 
-// shape cuts links so that the named nodes form the given topology, such as a chain. If no nodes
-// are named, it uses the servers in declaration order. Without servers, it uses all nodes except
-// clients and spares.
-func (r *Run) shape(a *Topology) {
+// applyTopology cuts links so that the named nodes form the given topology, such as a chain. If no
+// nodes are named, it uses the servers in declaration order. Without servers, it uses all nodes
+// except clients and spares.
+func (r *Run) applyTopology(a *Topology) {
 	nodes := r.nodes(a.Nodes)
 	if !a.HasNodes {
 		if nodes = r.place.With(sim.Server); len(nodes) == 0 {
@@ -95,18 +95,18 @@ func (r *Run) crashSending(s *Step, a *Crash) {
 		sel.Ends, sel.From, sel.AnyFrom, sel.AnyTo = true, []string{n}, false, !a.Message.Ends
 		m, err := r.matcher(&sel)
 		if err != nil {
-			r.attempted(s, err.Problem)
+			r.recordAttempt(s, err.Problem)
 			continue
 		}
 		r.sendCrashes = append(r.sendCrashes,
-			&rule{step: s, match: m, after: a.Sending == AfterSending})
+			&rule{step: s, match: m, afterSend: a.Sending == AfterSending})
 	}
 }
 
 // crashKeeping crashes n so that some of its unsynced records survive, as the step specifies.
 func (r *Run) crashKeeping(n sim.Node, a *Crash) (refusal string) {
 	kinds := r.World.Unsynced(nil, n)
-	which, refusal := r.records(&a.Records, kinds, a.Keep == Keeping)
+	which, refusal := r.selectRecords(&a.Records, kinds, a.Keep == Keeping)
 	if refusal != "" {
 		return refusal
 	}
@@ -118,10 +118,10 @@ func (r *Run) crashKeeping(n sim.Node, a *Crash) (refusal string) {
 	return r.World.CrashKeeping(n, which)
 }
 
-// records reports, for each disk record, whether x selects it. kinds holds the kind of each record.
-// If x is a count, such as `2 records`, it selects the first records if first is set, and the last
-// records otherwise.
-func (r *Run) records(x *Records, kinds []string, first bool) (which []bool, refusal string) {
+// selectRecords reports, for each disk record, whether x selects it. kinds holds the kind of each
+// record. If x is a count, such as `2 records`, it selects the first records if first is set, and
+// the last records otherwise.
+func (r *Run) selectRecords(x *Records, kinds []string, first bool) (which []bool, refusal string) {
 	which = make([]bool, len(kinds))
 	switch {
 	case x.Count > len(kinds):
@@ -136,15 +136,15 @@ func (r *Run) records(x *Records, kinds []string, first bool) (which []bool, ref
 		}
 	}
 	for i := range x.Picks {
-		if !r.pick(which, kinds, &x.Picks[i]) {
+		if !r.markRecords(which, kinds, &x.Picks[i]) {
 			return nil, "its disk has no such record"
 		}
 	}
 	return which, ""
 }
 
-// pick marks the records that k selects, and reports whether there are any.
-func (r *Run) pick(which []bool, kinds []string, k *Pick) bool {
+// markRecords marks the records that k selects, and reports whether there are any.
+func (r *Run) markRecords(which []bool, kinds []string, k *Pick) bool {
 	found, nth := false, 0
 	for i, kind := range kinds {
 		if !r.isRecord(k.Kind, kind) {
@@ -162,7 +162,7 @@ func (r *Run) isRecord(word, kind string) bool {
 	if word == "" || word == kind {
 		return true
 	}
-	f := r.field(word)
+	f := r.fieldIndex(word)
 	return f >= 0 && r.Protocol.Fields[f] == kind
 }
 
@@ -170,9 +170,9 @@ func (r *Run) isRecord(word, kind string) bool {
 func (r *Run) restart(s *Step, a *Restart) {
 	var lost []uint8
 	for _, name := range a.Losing {
-		f := r.field(name)
+		f := r.fieldIndex(name)
 		if f < 0 {
-			r.attempted(s, "`"+r.Protocol.Name+"` does not store `"+name+"` on disk")
+			r.recordAttempt(s, "`"+r.Protocol.Name+"` does not store `"+name+"` on disk")
 			return
 		}
 		lost = append(lost, uint8(f))
@@ -193,12 +193,12 @@ func (r *Run) restart(s *Step, a *Restart) {
 
 // writeCrash is a pending crash that is triggered when a node writes a matching record.
 type writeCrash struct {
-	step  *Step
-	node  sim.Node
-	pick  Pick
-	tear  sim.Tear
-	seen  int // the number of matching records written since the step
-	spent bool
+	step       *Step
+	node       sim.Node
+	pick       Pick
+	tear       sim.Tear
+	matchCount int // the number of matching records written since the step
+	fired      bool
 }
 
 // crashWriting arranges for nodes to crash when they write a matching record.
@@ -216,23 +216,24 @@ func (r *Run) crashWriting(s *Step, a *Crash) {
 // crashesAtWrite implements sim.Hooks.Writes. It decides whether node n crashes at this record, and
 // how much of the record reaches the disk.
 func (r *Run) crashesAtWrite(n sim.Node, field uint8, record []byte) sim.Tear {
-	r.cost += costOfAsking * len(r.writeCrashes)
+	r.cost += costOfCondition * len(r.writeCrashes)
 	for _, x := range r.writeCrashes {
-		if x.spent || x.node != n || !r.isRecord(x.pick.Kind, r.World.RecordKind(field, record)) {
+		if x.fired || x.node != n || !r.isRecord(x.pick.Kind, r.World.RecordKind(field, record)) {
 			continue
 		}
-		if x.seen++; x.seen < x.pick.N {
+		if x.matchCount++; x.matchCount < x.pick.N {
 			continue
 		}
-		x.spent = true
+		x.fired = true
 		r.World.Line = uint32(x.step.Pos.Line)
 		return x.tear
 	}
 	return sim.NoTear
 }
 
-// isIn reports whether node n is in the given state: up, down or paused. A paused node is also up.
-func (r *Run) isIn(n sim.Node, state string) bool {
+// nodeInState reports whether node n is in the given state: up, down or paused. A paused node is
+// also up.
+func (r *Run) nodeInState(n sim.Node, state string) bool {
 	switch state {
 	case "up":
 		return r.World.Up(n)

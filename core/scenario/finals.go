@@ -10,10 +10,10 @@ import (
 
 // Finals stores the final state of the first run of each `case` block of a scenario. Expectations
 // in later blocks can compare against it.
-type Finals struct{ cases []final }
+type Finals struct{ cases []finalState }
 
-// final is the final state of one run.
-type final struct {
+// finalState is the final state of one run.
+type finalState struct {
 	name   string
 	names  []string
 	nodes  [][]byte // the encoded state of each node
@@ -22,15 +22,15 @@ type final struct {
 
 // Keep stores the final state of r under the name of its `case` block.
 func (f *Finals) Keep(r *Run) {
-	x := final{name: r.Scenario.Case, names: r.place.Nodes, chosen: r.chosen()}
+	x := finalState{name: r.Scenario.Case, names: r.place.Nodes, chosen: r.chosenValues()}
 	for i := range x.names {
 		x.nodes = append(x.nodes, r.World.AppendNode(nil, sim.Node(i)))
 	}
 	f.cases = append(f.cases, x)
 }
 
-// earlier returns the final state of the `case` block with the given name.
-func (r *Run) earlier(name string) (*final, *Error) {
+// finalStateOf returns the final state of the `case` block with the given name.
+func (r *Run) finalStateOf(name string) (*finalState, *Error) {
 	if r.finals != nil {
 		for i := range r.finals.cases {
 			if r.finals.cases[i].name == name {
@@ -38,7 +38,7 @@ func (r *Run) earlier(name string) (*final, *Error) {
 			}
 		}
 	}
-	return nil, r.fault(Pos{}, "case "+name+" has not run", "a case above this one")
+	return nil, r.errorAt(Pos{}, "case "+name+" has not run", "a case above this one")
 }
 
 // sameState evaluates `same-state` and `different-state`. It normally compares the nodes with each
@@ -49,7 +49,7 @@ func (r *Run) sameState(c *SameState) (met bool, detail string, err *Error) {
 		met, detail = r.sameMachines(r.nodes(c.Nodes))
 		return met != c.Different, detail, nil
 	}
-	old, err := r.earlier(c.Case)
+	old, err := r.finalStateOf(c.Case)
 	if err != nil {
 		return false, "", err
 	}
@@ -86,8 +86,8 @@ func (r *Run) sameMachines(nodes []sim.Node) (same bool, detail string) {
 	return true, "the states are equal"
 }
 
-// chosen returns the chosen values in slot order, separated by spaces.
-func (r *Run) chosen() string {
+// chosenValues returns the chosen values in slot order, separated by spaces.
+func (r *Run) chosenValues() string {
 	choices := slices.Clone(r.Judge.Chosen())
 	texts := make([]string, len(choices))
 	for i, c := range choices {
@@ -97,11 +97,11 @@ func (r *Run) chosen() string {
 }
 
 func (r *Run) sameChosen(c *SameChosen) (met bool, detail string, err *Error) {
-	old, err := r.earlier(c.Case)
+	old, err := r.finalStateOf(c.Case)
 	if err != nil {
 		return false, "", err
 	}
-	now := r.chosen()
+	now := r.chosenValues()
 	return now == old.chosen, "chosen here: [" + now + "]; in the other case: [" + old.chosen + "]",
 		nil
 }

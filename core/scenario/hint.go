@@ -9,8 +9,8 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// maxTold is the maximum number of messages that a hint lists.
-const maxTold = 5
+// maxHintMessages is the maximum number of messages that a hint lists.
+const maxHintMessages = 5
 
 // describeInFlight returns a hint for a step whose matcher m matched no message. It lists the
 // messages in flight between the same nodes or, failing that, those to the same receiver, or else
@@ -27,8 +27,8 @@ func (r *Run) describeInFlight(m *matcher, v Verb) string {
 		want, what = (*sim.Flight).Held, "held"
 	}
 	for _, wide := range [...]matcher{between, near, any} {
-		if told := r.listFlights(&wide, want); told != "" {
-			return what + ": " + told
+		if texts := r.listFlights(&wide, want); texts != "" {
+			return what + ": " + texts
 		}
 	}
 	return "nothing is " + what
@@ -36,28 +36,28 @@ func (r *Run) describeInFlight(m *matcher, v Verb) string {
 
 // listFlights lists the matching messages in flight, oldest first.
 func (r *Run) listFlights(m *matcher, want func(*sim.Flight) bool) string {
-	var told []string
+	var texts []string
 	more := 0
 	r.World.Flights(func(_ int, f *sim.Flight) bool {
-		r.cost += costOfGlance
-		x := inFlight(&f.Message)
+		r.cost += costOfPoll
+		x := messageFromFlight(&f.Message)
 		switch {
 		case !want(f) || !r.matches(m, &x):
-		case len(told) == maxTold:
+		case len(texts) == maxHintMessages:
 			more++
 		default:
-			told = append(told, r.nameOf(&x))
+			texts = append(texts, r.messageText(&x))
 		}
 		return true
 	})
 	if more > 0 {
-		told = append(told, strconv.Itoa(more)+" more")
+		texts = append(texts, strconv.Itoa(more)+" more")
 	}
-	return strings.Join(told, ", ")
+	return strings.Join(texts, ", ")
 }
 
-// nameOf formats a message the way a step would select it.
-func (r *Run) nameOf(m *message) string {
+// messageText formats a message the way a step would select it.
+func (r *Run) messageText(m *message) string {
 	kind := r.kind(m.kind).Name
 	return kind + " " + r.place.Nodes[m.from] + " -> " + r.place.Nodes[m.to]
 }
@@ -74,10 +74,10 @@ func (r *Run) warnOfWildcard(s *Step, a *Move, m *matcher) {
 			return
 		}
 	}
-	want, fit := eligible(a.Verb), 0
+	want, fit := flightFilter(a.Verb), 0
 	r.World.Flights(func(_ int, f *sim.Flight) bool {
-		r.cost += costOfGlance
-		if x := inFlight(&f.Message); want(f) && r.matches(m, &x) {
+		r.cost += costOfPoll
+		if x := messageFromFlight(&f.Message); want(f) && r.matches(m, &x) {
 			fit++
 		}
 		return true
@@ -85,18 +85,18 @@ func (r *Run) warnOfWildcard(s *Step, a *Move, m *matcher) {
 	if fit < 2 {
 		return
 	}
-	w := r.fault(s.Pos, "`*` matches any one node, not every node: this step affects one of "+
+	w := r.errorAt(s.Pos, "`*` matches any one node, not every node: this step affects one of "+
 		strconv.Itoa(fit)+" messages", "")
 	verb := a.Verb.String() + " "
 	w.Suggest = strings.Replace(s.Text, verb, verb+"all ", 1)
 	r.warnings = append(r.warnings, w)
 }
 
-// whyMissed explains why a step that waited for a message never ran.
-func (r *Run) whyMissed(x *rule) string {
-	before := x.match.n > 0 && r.identity(&x.match) != 0
+// explainMissed explains why a step that waited for a message never ran.
+func (r *Run) explainMissed(x *rule) string {
+	before := x.match.n > 0 && r.nthMessageID(&x.match) != 0
 	for i := 0; i < len(r.Log.Records) && x.match.n == 0 && !before; i++ {
-		before = r.counts(&x.match, trace.Send, &r.Log.Records[i])
+		before = r.isMatchingEvent(&x.match, trace.Send, &r.Log.Records[i])
 	}
 	if before {
 		return "a matching message was sent before this step was reached, but none after"

@@ -13,11 +13,11 @@ func warnings(t *testing.T, text string) []string {
 	require.NoError(t, err, text)
 	v, err := RunFile(f, Choice{})
 	require.NoError(t, err, text)
-	told := []string{}
+	texts := []string{}
 	for _, w := range v.Warnings {
-		told = append(told, w.Error())
+		texts = append(texts, w.Error())
 	}
-	return told
+	return texts
 }
 
 func TestWildcardThatSelectsOneMessageGivesAWarning(t *testing.T) {

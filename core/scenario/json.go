@@ -77,7 +77,7 @@ func (s *Search) AppendJSON(dst []byte) []byte {
 	dst = append(dst, `{"line":`...)
 	dst = strconv.AppendInt(dst, int64(s.Explore.Pos.Line), 10)
 	dst = trace.AppendString(append(dst, `,"text":`...), s.Explore.Text)
-	dst = s.appendAsked(dst)
+	dst = s.appendQuery(dst)
 	for _, f := range [...]struct {
 		name string
 		n    int
@@ -94,7 +94,7 @@ func (s *Search) AppendJSON(dst []byte) []byte {
 	}
 	dst = strconv.AppendBool(append(dst, `,"over":`...), s.Over)
 	dst = strconv.AppendBool(append(dst, `,"complete":`...), s.Complete())
-	cut := s.Full == stopped || s.unjudged != ""
+	cut := s.Full == stoppedByUser || s.skippedAnalysis != ""
 	dst = strconv.AppendBool(append(dst, `,"stopped":`...), cut)
 	dst = strconv.AppendBool(append(dst, `,"settled":`...), r.Settled)
 	dst = trace.AppendString(append(dst, `,"bounded":`...), r.Bounded)
@@ -136,11 +136,11 @@ func (b *Break) appendJSON(dst []byte) []byte {
 	return append(dst, '}')
 }
 
-// appendAsked appends the bounds of the search as name and value pairs, and the expectations about
+// appendQuery appends the bounds of the search as name and value pairs, and the expectations about
 // the search.
-func (s *Search) appendAsked(dst []byte) []byte {
+func (s *Search) appendQuery(dst []byte) []byte {
 	dst = append(dst, `,"bounds":[`...)
-	for i, term := range terms(s.Explore) {
+	for i, term := range describeBounds(s.Explore) {
 		if i > 0 {
 			dst = append(dst, ',')
 		}

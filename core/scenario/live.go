@@ -9,7 +9,7 @@ import "github.com/synodlab/synod/core/sim"
 // AdvanceTo executes all events and steps that are due before the given time, and reports whether
 // the run is over. As with Advance, the way the run is split into calls does not affect its result.
 func (r *Run) AdvanceTo(at Micros) (over bool) {
-	r.reached = max(r.reached, at)
+	r.advancedTo = max(r.advancedTo, at)
 	for !r.Ended() && !r.scriptDone && r.dueBefore(sim.Micros(at)) {
 		r.Advance(1)
 	}
@@ -30,8 +30,8 @@ func (r *Run) dueBefore(at sim.Micros) bool {
 // reached. The step cannot raise the largest command size or enable wiping disks, because the
 // original text determines both.
 func (r *Run) Append(s *Step) error {
-	if r.manual() || s.When.Kind != At || s.When.Time < r.reached || isBarrier(s) {
-		return r.fault(s.Pos, "this step cannot be added to a run in progress",
+	if r.isManual() || s.When.Kind != At || s.When.Time < r.advancedTo || isBarrier(s) {
+		return r.errorAt(s.Pos, "this step cannot be added to a run in progress",
 			"`at TIME`, with a time that the run has not passed")
 	}
 	c := &chain{items: []Statement{s}}
@@ -41,10 +41,10 @@ func (r *Run) Append(s *Step) error {
 		}
 	}
 	r.script.chains, r.script.idleUntil = append(r.script.chains, c), 0
-	r.arm()
+	r.startReadyChains()
 	// Replaying the final text would check after every event whether this step is due. Add that
 	// cost for the events so far, so that a live run stops before its text becomes too expensive to
 	// replay.
-	r.cost += costOfGlance * r.glances
+	r.cost += costOfPoll * r.pollCount
 	return nil
 }

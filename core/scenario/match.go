@@ -27,16 +27,16 @@ const (
 
 // matcher prepares a selector. It fails if the protocol has no such message type.
 func (r *Run) matcher(s *Selector) (matcher, *Error) {
-	m := matcher{kinds: r.kinds(s.Kind), fields: s.Fields, n: s.N, from: anyNode, to: anyNode}
+	m := matcher{kinds: r.kindSet(s.Kind), fields: s.Fields, n: s.N, from: anyNode, to: anyNode}
 	if m.kinds == 0 {
-		return m, r.fault(s.Pos, "`"+r.Protocol.Name+"` has no message `"+s.Kind+"`",
+		return m, r.errorAt(s.Pos, "`"+r.Protocol.Name+"` has no message `"+s.Kind+"`",
 			syntax.QuoteAll(kindNames(r.Protocol)))
 	}
 	if s.Ends && !s.AnyFrom {
-		m.from = r.set(s.From)
+		m.from = r.nodeSet(s.From)
 	}
 	if s.Ends && !s.AnyTo {
-		m.to = r.set(s.To)
+		m.to = r.nodeSet(s.To)
 	}
 	return m, nil
 }
@@ -49,7 +49,7 @@ func kindNames(p *protocols.Protocol) []string {
 	return names
 }
 
-func (r *Run) set(names []string) uint64 {
+func (r *Run) nodeSet(names []string) uint64 {
 	var set uint64
 	for _, name := range names {
 		set |= 1 << r.node(name)
@@ -57,10 +57,10 @@ func (r *Run) set(names []string) uint64 {
 	return set
 }
 
-// kinds returns the set of message types that word refers to. An exact name takes precedence over
+// kindSet returns the set of message types that word refers to. An exact name takes precedence over
 // synonyms and other notations. For example, `learn` is the message of that name if the protocol
 // has one, and `accepted` otherwise.
-func (r *Run) kinds(word string) uint64 {
+func (r *Run) kindSet(word string) uint64 {
 	var named, meant uint64
 	for i, k := range r.Protocol.Kinds {
 		if strings.EqualFold(k.Name, word) {
@@ -105,12 +105,12 @@ type message struct {
 	h          sim.History
 }
 
-func inFlight(m *sim.Message) message {
+func messageFromFlight(m *sim.Message) message {
 	return message{kind: m.Kind, from: m.From, to: m.To, n: m.N, na: m.NA, seq: m.Seq, max: m.Max,
 		v: m.V, va: m.VA, h: m.H}
 }
 
-func inTrace(r *trace.Record) message {
+func messageFromRecord(r *trace.Record) message {
 	return message{kind: r.Type - 1, from: r.From, to: r.To, n: r.Ballot, na: r.VBallot,
 		max: r.VBallot, seq: r.Slot, v: r.Value, va: r.VValue, h: r.State}
 }
@@ -132,7 +132,7 @@ func (r *Run) fieldFits(f *Field, m *message) bool {
 	if f.Value == "_" {
 		return true
 	}
-	r.cost += costOfAsking
+	r.cost += costOfCondition
 	for _, name := range r.kind(m.kind).Fields {
 		if (f.Name == "" || f.Name == name) && r.fieldIs(name, m, f.Value) {
 			return true
@@ -153,11 +153,11 @@ func (r *Run) fieldIs(name string, m *message, text string) bool {
 	case "max":
 		return numberIs(m.max, text)
 	case "v":
-		return m.v == 0 && isNone(text) || r.means(text, m.v)
+		return m.v == 0 && isNone(text) || r.refersTo(text, m.v)
 	case "v_a":
-		return m.va == 0 && isNone(text) || r.means(text, m.va)
+		return m.va == 0 && isNone(text) || r.refersTo(text, m.va)
 	case "state": // matches the state in a reply, or the command that it answers
-		return m.h == 0 && isNone(text) || r.means(text, m.v) || r.showsState(text, m.h)
+		return m.h == 0 && isNone(text) || r.refersTo(text, m.v) || r.showsState(text, m.h)
 	}
 	return false
 }
@@ -169,11 +169,11 @@ func (r *Run) showsState(text string, h sim.History) bool {
 	if h == 0 || int(r.Log.Histories.Len(h)) > len(text) {
 		return false
 	}
-	r.cost += costOfAsking*int(r.Log.Histories.Len(h)) + len(text)
+	r.cost += costOfCondition*int(r.Log.Histories.Len(h)) + len(text)
 	var names, words []byte
 	for _, v := range r.Log.Histories.Append(nil, h) {
 		names = append(names, r.Log.Names.Bytes(v)...)
-		words = append(words, r.word(v)...)
+		words = append(words, r.commandText(v)...)
 	}
 	return sameText(text, names) || sameText(text, words)
 }
@@ -188,35 +188,36 @@ func numberIs(n int64, text string) bool {
 
 func isNone(text string) bool { return text == "nil" || text == "⊥" || text == "none" }
 
-// counts reports whether rec is an event of the given kind for a matching message. A node's
-// messages to itself count only if the selector asks for exactly those, because a claim such as
-// `sent accept = 2` is normally about network traffic.
-func (r *Run) counts(s *matcher, kind trace.Kind, rec *trace.Record) bool {
+// isMatchingEvent reports whether rec is an event of the given kind for a matching message. A
+// node's messages to itself count only if the selector asks for exactly those, because a claim such
+// as `sent accept = 2` is normally about network traffic.
+func (r *Run) isMatchingEvent(s *matcher, kind trace.Kind, rec *trace.Record) bool {
 	if rec.Kind != kind || rec.From == rec.To && !s.toSelf() {
 		return false
 	}
-	m := inTrace(rec)
+	m := messageFromRecord(rec)
 	return r.matches(s, &m)
 }
 
 // hasKind reports whether rec concerns a message type that s selects. It is small enough to be
-// inlined, so scans of the whole trace call it before the more expensive Run.counts.
+// inlined, so scans of the whole trace call it before the more expensive Run.isMatchingEvent.
 func (s *matcher) hasKind(rec *trace.Record) bool { return s.kinds>>(rec.Type-1)&1 == 1 }
 
 // toSelf reports whether s selects the messages of one node to itself, and no others.
 func (s *matcher) toSelf() bool { return s.from == s.to && bits.OnesCount64(s.from) == 1 }
 
-// counter counts the matching messages sent so far, reading each trace record once.
-type counter struct {
+// sendCounter counts the matching messages sent so far, reading each trace record once.
+type sendCounter struct {
 	cursor int
 	n      uint64
 	id     uint32 // the ID of the selector's n-th message, or 0 if it has not been sent
 }
 
-func (r *Run) count(c *counter, s *matcher) uint64 {
-	r.cost += costOfAsking * (len(r.Log.Records) - c.cursor)
+func (r *Run) countSent(c *sendCounter, s *matcher) uint64 {
+	r.cost += costOfCondition * (len(r.Log.Records) - c.cursor)
 	for ; c.cursor < len(r.Log.Records); c.cursor++ {
-		if rec := &r.Log.Records[c.cursor]; s.hasKind(rec) && r.counts(s, trace.Send, rec) {
+		rec := &r.Log.Records[c.cursor]
+		if s.hasKind(rec) && r.isMatchingEvent(s, trace.Send, rec) {
 			if c.n++; c.n == s.n {
 				c.id = rec.Message
 			}
@@ -225,13 +226,13 @@ func (r *Run) count(c *counter, s *matcher) uint64 {
 	return c.n
 }
 
-// identity returns the ID of the s.n-th matching message ever sent, or 0 if it has not been sent
-// yet.
-func (r *Run) identity(s *matcher) uint32 {
+// nthMessageID returns the ID of the s.n-th matching message ever sent, or 0 if it has not been
+// sent yet.
+func (r *Run) nthMessageID(s *matcher) uint32 {
 	var n uint64
-	r.cost += costOfGlance * len(r.Log.Records)
+	r.cost += costOfPoll * len(r.Log.Records)
 	for i := range r.Log.Records {
-		if rec := &r.Log.Records[i]; s.hasKind(rec) && r.counts(s, trace.Send, rec) {
+		if rec := &r.Log.Records[i]; s.hasKind(rec) && r.isMatchingEvent(s, trace.Send, rec) {
 			if n++; n == s.n {
 				return rec.Message
 			}
@@ -240,19 +241,19 @@ func (r *Run) identity(s *matcher) uint32 {
 	return 0
 }
 
-// oldest returns the index of the oldest message in flight that matches s and satisfies want, or -1
-// if there is none.
-func (r *Run) oldest(s *matcher, want func(*sim.Flight) bool) int {
+// oldestInFlight returns the index of the oldest message in flight that matches s and satisfies
+// want, or -1 if there is none.
+func (r *Run) oldestInFlight(s *matcher, want func(*sim.Flight) bool) int {
 	id := uint32(0)
 	if s.n > 0 {
-		if id = r.identity(s); id == 0 {
+		if id = r.nthMessageID(s); id == 0 {
 			return -1
 		}
 	}
 	found := -1
 	r.World.Flights(func(i int, f *sim.Flight) bool {
-		r.cost += costOfGlance
-		m := inFlight(&f.Message)
+		r.cost += costOfPoll
+		m := messageFromFlight(&f.Message)
 		if (id == 0 || f.Message.ID == id) && want(f) && r.matches(s, &m) {
 			found = i
 			return false

@@ -40,7 +40,8 @@ func (r *Run) withheldNotes() (events []int) {
 		if e.Kind != trace.Note || e.Node != trace.NoNode {
 			continue
 		}
-		if step := notes[int(e.Line)]; step != nil && (i > trusted || replaced && !r.own[step]) {
+		step := notes[int(e.Line)]
+		if step != nil && (i > trusted || replaced && !r.controlSteps[step]) {
 			events = append(events, i)
 		}
 	}
@@ -59,7 +60,7 @@ func (r *Run) lastTrustedEvent(lastNote int) int {
 			acted = int(min(uint64(acted), s.(*Step).When.Event))
 		}
 	}
-	opening := r.opens()
+	opening := r.openingEvent()
 	switch {
 	case r.missesExpectation() && (opening >= 0 || acted == never):
 		// The notes up to `open here` set the scene, which is true however the run ends.

@@ -14,9 +14,9 @@ type Outcome struct {
 	Moot   bool   // the check did not apply, because the run gave it nothing to check
 	Detail string // what actually happened, or why the expectation is unmet
 
-	first, second *watch // track the conditions of the claim, if it has any
-	meter         meter  // counts messages for a claim about a metric
-	heard         heard  // tracks the replies for a `heard` claim
+	first, second *watch       // track the conditions of the claim, if it has any
+	meter         messageMeter // counts messages for a claim about a metric
+	replies       replyTracker // tracks the replies for a `heard` claim
 }
 
 // outcomeOf creates the Outcome for an expectation. For a `before` claim it starts to track both
@@ -24,34 +24,34 @@ type Outcome struct {
 func (r *Run) outcomeOf(x *Expect) *Outcome {
 	o := &Outcome{Expect: x}
 	if c, ok := x.Claim.(*Before); ok {
-		o.first, _ = r.watch(&c.First) // judgeBefore reports any error
-		o.second, _ = r.watch(&c.Second)
+		o.first, _ = r.newWatch(&c.First) // evalBefore reports any error
+		o.second, _ = r.newWatch(&c.Second)
 		for _, w := range [...]*watch{o.first, o.second} {
 			if w.cond.Kind == RowIs && w.row >= 0 || w.cond.Kind == Quiet {
-				r.sampled = append(r.sampled, w)
+				r.polledWatches = append(r.polledWatches, w)
 			}
 		}
 	}
 	return o
 }
 
-// judgeHere evaluates an expectation that is placed between steps or at a given time.
-func (r *Run) judgeHere(x *Expect) {
+// evalNow evaluates an expectation that is placed between steps or at a given time.
+func (r *Run) evalNow(x *Expect) {
 	r.Judge.End(int64(r.World.Now), r.World.Quiet())
 	r.runChecks()
 	for _, o := range r.outcomes {
 		if o.Expect == x {
-			r.judge(o)
+			r.evalExpectation(o)
 			return
 		}
 	}
 }
 
-// judgeEnd evaluates the remaining expectations at the end of the run.
-func (r *Run) judgeEnd() {
+// evalAtEnd evaluates the remaining expectations at the end of the run.
+func (r *Run) evalAtEnd() {
 	for _, o := range r.outcomes {
 		if !o.Judged && !r.overBudget() {
-			r.judge(o)
+			r.evalExpectation(o)
 		}
 	}
 }
@@ -68,9 +68,9 @@ func (r *Run) watchDeadlines() {
 			// These claims may hold now and fail later, so they are evaluated only at the deadline.
 			continue
 		}
-		r.early = true
-		r.judge(o)
-		r.early, o.Judged = false, o.Met
+		r.beforeDeadline = true
+		r.evalExpectation(o)
+		r.beforeDeadline, o.Judged = false, o.Met
 	}
 }
 
@@ -85,26 +85,27 @@ func (r *Run) closeDeadlines(next sim.Micros) {
 		// an unanswered command.
 		r.Judge.End(int64(o.Expect.By), r.World.Quiet())
 		r.runChecks()
-		if r.judge(o); !o.Met && o.Detail != "" {
+		if r.evalExpectation(o); !o.Met && o.Detail != "" {
 			o.Detail = "not by the deadline; " + o.Detail
 		}
 	}
 }
 
-// judge evaluates one expectation and stores the result in o.
-func (r *Run) judge(o *Outcome) {
+// evalExpectation evaluates one expectation and stores the result in o.
+func (r *Run) evalExpectation(o *Outcome) {
 	o.Judged = true
 	r.cost += costOfClaim + len(o.Expect.Text)
 	if Searches(o.Expect.Claim) {
-		o.Met, o.Detail = r.searched(o.Expect)
+		o.Met, o.Detail = r.evalSearchClaim(o.Expect)
 		return
 	}
 	var err *Error
-	o.Met, o.Moot, o.Detail, err = r.claim(o)
+	o.Met, o.Moot, o.Detail, err = r.evalClaim(o)
 	// If the expectation passed, make sure that it could have failed at all. `in no run` inverts an
 	// expectation, so it passes if o.Met is false. That result is not final before the deadline.
-	if none := o.Expect.Runs.Kind == NoRun; err == nil && o.Met != none && !(none && r.early) {
-		err = r.vacuous(o.Expect.Claim)
+	none := o.Expect.Runs.Kind == NoRun
+	if err == nil && o.Met != none && !(none && r.beforeDeadline) {
+		err = r.rejectVacuous(o.Expect.Claim)
 	}
 	if err != nil && r.err == nil && !r.otherProtocol {
 		if err.Pos.Line == 0 {
@@ -114,37 +115,37 @@ func (r *Run) judge(o *Outcome) {
 	}
 }
 
-// claim evaluates an expectation against the current state. moot is true if the expectation names a
-// property and nothing in the run was relevant to it.
-func (r *Run) claim(o *Outcome) (met, moot bool, detail string, err *Error) {
+// evalClaim evaluates an expectation against the current state. vacuous is true if the expectation
+// names a property and nothing in the run was relevant to it.
+func (r *Run) evalClaim(o *Outcome) (met, vacuous bool, detail string, err *Error) {
 	switch c := o.Expect.Claim.(type) {
 	case *CheckIs:
-		met, moot, detail = r.checkIs(c)
+		met, vacuous, detail = r.evalCheck(c)
 	case *Holds:
-		met, detail, err = r.judgeCondition(o, c)
+		met, detail, err = r.evalCondition(o, c)
 	case *Before:
-		met, detail, err = r.judgeBefore(o, c)
+		met, detail, err = r.evalBefore(o, c)
 	case *ExecutedIs:
-		met, detail = r.executedIs(c)
+		met, detail = r.evalExecuted(c)
 	case *HeardIs:
-		met, detail = r.heardIs(o, c)
+		met, detail = r.evalReplies(o, c)
 	case *RowsAre:
-		met, detail, err = r.rowsAre(c)
+		met, detail, err = r.evalRows(c)
 	case *LeadersAre:
-		met, detail = r.leadersAre(c)
+		met, detail = r.evalLeaders(c)
 	case *FigureIs:
-		met, detail, err = r.figureIs(o, c)
+		met, detail, err = r.evalMetric(o, c)
 	case *SameState:
 		met, detail, err = r.sameState(c)
 	case *SameChosen:
 		met, detail, err = r.sameChosen(c)
 	}
-	return met, moot, detail, err
+	return met, vacuous, detail, err
 }
 
-// checkIs evaluates an expectation about a named property, such as `agree`.
-func (r *Run) checkIs(c *CheckIs) (met, moot bool, detail string) {
-	res := r.result(c)
+// evalCheck evaluates an expectation about a named property, such as `agree`.
+func (r *Run) evalCheck(c *CheckIs) (met, vacuous bool, detail string) {
+	res := r.checkResult(c)
 	wanted := check.Holds
 	if c.Breaks {
 		wanted = check.Breaks
@@ -159,7 +160,7 @@ func (r *Run) checkIs(c *CheckIs) (met, moot bool, detail string) {
 	return res.Status == wanted, res.Status == check.NotApplicable, detail
 }
 
-func (r *Run) result(c *CheckIs) check.Result {
+func (r *Run) checkResult(c *CheckIs) check.Result {
 	n := max(c.N, 1)
 	switch c.Check {
 	case "decides":

@@ -54,7 +54,7 @@ func TestDropActionDropsTheSelectedPing(t *testing.T) {
 		}
 		m, err := r.matcher(&step(t, "protocol primary-backup\n"+pinged+line+"\n").Message)
 		require.Nil(t, err)
-		require.Equal(t, rec.Message, r.identity(&m), line)
+		require.Equal(t, rec.Message, r.nthMessageID(&m), line)
 		lost++
 	}
 	require.Greater(t, lost, 10)

@@ -14,8 +14,8 @@ import (
 // fewest faults, and the last the most.
 const Efforts = 4
 
-// effort describes one of the searches that Question offers, by the faults that it allows.
-type effort struct {
+// searchPreset describes one of the searches that Question offers, by the faults that it allows.
+type searchPreset struct {
 	bounds    string // the arguments of its `explore` line
 	allows    string // the bounds in English, as clauses separated by semicolons
 	omits     string // the most similar faults that it does not allow, in English
@@ -26,12 +26,12 @@ type effort struct {
 // Without `messages once`, a delivered message stays in the network. It may therefore arrive any
 // number of times, or never.
 const (
-	unreliable = "messages may be late, lost or duplicated"
-	oneCrash   = unreliable + "; one node may crash and restart"
+	unreliableText = "messages may be late, lost or duplicated"
+	oneCrashText   = unreliableText + "; one node may crash and restart"
 )
 
-// commandEfforts are the searches for protocols that serve commands of clients.
-var commandEfforts = [Efforts]effort{
+// commandPresets are the searches for protocols that serve commands of clients.
+var commandPresets = [Efforts]searchPreset{
 	{bounds: "messages once", allows: "messages may take any time",
 		omits: "crashes, timeouts, suspected failures, duplicated messages"},
 	{bounds: "messages once losses 1 timeouts 1 suspicions 1",
@@ -39,19 +39,19 @@ var commandEfforts = [Efforts]effort{
 			"one server may be suspected",
 		omits: "crashes, more timeouts or suspicions, duplicated messages"},
 	{bounds: "crashes 1 timeouts 1 suspicions 1", restarts: true,
-		allows: oneCrash + "; one timer may fire; one server may be suspected",
+		allows: oneCrashText + "; one timer may fire; one server may be suspected",
 		omits:  "more crashes, timeouts or suspicions"},
 	{bounds: "crashes 1 timeouts 2 suspicions 2", restarts: true,
-		allows: oneCrash + "; two timers may fire; two servers may be suspected",
+		allows: oneCrashText + "; two timers may fire; two servers may be suspected",
 		omits:  "more crashes, timeouts or suspicions"},
 }
 
-// decreeEfforts are the searches for protocols that choose a single value.
-var decreeEfforts = [Efforts]effort{
-	{allows: unreliable, omits: "crashes, timeouts"},
-	{allows: unreliable, omits: "crashes, timeouts", proposals: 1},
-	{bounds: "crashes 1", restarts: true, allows: oneCrash, omits: "more crashes, timeouts"},
-	{bounds: "crashes 1", restarts: true, allows: oneCrash, omits: "more crashes, timeouts",
+// decreePresets are the searches for protocols that choose a single value.
+var decreePresets = [Efforts]searchPreset{
+	{allows: unreliableText, omits: "crashes, timeouts"},
+	{allows: unreliableText, omits: "crashes, timeouts", proposals: 1},
+	{bounds: "crashes 1", restarts: true, allows: oneCrashText, omits: "more crashes, timeouts"},
+	{bounds: "crashes 1", restarts: true, allows: oneCrashText, omits: "more crashes, timeouts",
 		proposals: 1},
 }
 
@@ -73,7 +73,7 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 	}
 	for i := range past.Log.Records {
 		if x := &past.Log.Records[i]; x.Kind == trace.Violation {
-			return "", "", r.fault(Pos{Line: 1, Col: 1}, "the run has already gone wrong: `"+
+			return "", "", r.errorAt(Pos{Line: 1, Col: 1}, "the run has already gone wrong: `"+
 				past.Log.Names.Text(x.Note)+"` is violated", "")
 		}
 	}
@@ -85,9 +85,9 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 	if event >= 0 {
 		lines = append(append(lines, done...), "at event "+strconv.Itoa(event)+" rest")
 	}
-	x := commandEfforts[effort]
+	x := commandPresets[effort]
 	if r.Protocol.Decree != nil {
-		x = decreeEfforts[effort]
+		x = decreePresets[effort]
 		// A search from the start of the run makes its own proposals, in every order. Drop the
 		// scenario's proposals, and allow the search two more instead.
 		if event < 0 {
@@ -101,7 +101,8 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 			return "", "", err
 		}
 		if x.proposals = len(numbers); x.proposals > 0 {
-			x.bounds += " numbers " + number(numbers[0]) + ".." + number(numbers[len(numbers)-1]) +
+			x.bounds += " numbers " + formatNumber(numbers[0]) + ".." +
+				formatNumber(numbers[len(numbers)-1]) +
 				" values " + strings.Join(r.proposals(), " ")
 		}
 	}
@@ -110,12 +111,12 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 	if last := strings.LastIndex(words, ";"); last >= 0 {
 		words = strings.ReplaceAll(words[:last], ";", ",") + ", and" + words[last+1:]
 	}
-	return text, words + ". Left out: " + r.leftOut(&x, past), nil
+	return text, words + ". Left out: " + r.omittedFaults(&x, past), nil
 }
 
-// leftOut lists, in English, the faults and actions that search x does not try. past is the run up
-// to the event at which the search starts.
-func (r *Run) leftOut(x *effort, past *Run) string {
+// omittedFaults lists, in English, the faults and actions that search x does not try. past is the
+// run up to the event at which the search starts.
+func (r *Run) omittedFaults(x *searchPreset, past *Run) string {
 	w := past.World
 	var down, paused, cut, held bool
 	for a := range sim.Node(len(r.place.Nodes)) {
@@ -137,7 +138,7 @@ func (r *Run) leftOut(x *effort, past *Run) string {
 	add(r.Protocol.Decree != nil, "further proposals")
 	add(r.Protocol.Decree == nil, "further commands")
 	// Without learners, the search checks the acceptors' votes and does not deliver their replies.
-	add(r.Protocol.Decree != nil && r.having(sim.Learner) == 0, "learning the chosen value")
+	add(r.Protocol.Decree != nil && r.nodesWithRole(sim.Learner) == 0, "learning the chosen value")
 	add(down && !x.restarts, "restarting the nodes that are down")
 	add(paused, "resuming paused nodes")
 	add(cut, "healing cut links")
@@ -169,7 +170,7 @@ func (r *Run) freeNumbers(text string, n int) (numbers []int64, err error) {
 		highest = max(highest, start.Log.Records[i].Ballot)
 	}
 	w, value := start.World, start.Log.Names.Of(r.proposals()[0])
-	for next := highest + 1; next < highest+maxTimes && len(numbers) < n; next++ {
+	for next := highest + 1; next < highest+maxFaultBound && len(numbers) < n; next++ {
 		// The protocol decides which proposer owns a ballot, so try each proposer.
 		if slices.ContainsFunc(start.place.With(sim.Proposer), func(p sim.Node) bool {
 			in := sim.Input{Kind: sim.Propose, N: next, Value: value}
@@ -199,12 +200,12 @@ func (r *Run) doneSteps() (done, later []string) {
 		x := s.(*Step)
 		_, opens := x.Action.(*Open)
 		switch {
-		case opens && x.When.Kind == Next, idle(x.Action):
+		case opens && x.When.Kind == Next, hasNoNodes(x.Action):
 		case !executed[s]:
-			if text := laterText(x.Action); text != "" && text[0] != ' ' {
+			if text := untimedText(x.Action); text != "" && text[0] != ' ' {
 				later = append(later, "try "+text)
 			}
-		case !byHand && x.When.Kind == Next && i > 0 && (i == r.common || i == r.ownFrom):
+		case !byHand && x.When.Kind == Next && i > 0 && (i == r.commonCount || i == r.controlStart):
 			// The first step of a `case` or `control` block runs at time 0, not after the shared
 			// steps above it. The new text has no blocks, so state the time explicitly.
 			done = append(done, "at 0ms "+x.Text)
@@ -216,9 +217,9 @@ func (r *Run) doneSteps() (done, later []string) {
 	return done, later
 }
 
-// idle reports whether a step applies to an empty list of nodes. Such a step does nothing, and its
-// text is not a valid line.
-func idle(a Action) bool {
+// hasNoNodes reports whether a step applies to an empty list of nodes. Such a step does nothing,
+// and its text is not a valid line.
+func hasNoNodes(a Action) bool {
 	switch a := a.(type) {
 	case *Crash:
 		return len(a.Nodes) == 0
@@ -234,9 +235,9 @@ func idle(a Action) bool {
 	return false
 }
 
-// laterText returns the text of a step that sends commands or begins a round, without its timing.
+// untimedText returns the text of a step that sends commands or begins a round, without its timing.
 // For any other step it returns "".
-func laterText(a Action) string {
+func untimedText(a Action) string {
 	with := func(has bool, n uint64) string {
 		if !has {
 			return ""

@@ -19,12 +19,12 @@ type Reached struct {
 	Path     []string       // that path, as the lines of a manually scheduled scenario
 	Then     explore.Result // the statistics of the search when it found the state
 
-	search *Search
-	breaks []string // the checks that the path violates
+	search         *Search
+	violatedChecks []string // the checks that the path violates
 }
 
-// seek configures the search to look for the states that the Reachable claims describe.
-func (s *Search) seek(claims []*Expect) error {
+// setReachTargets configures the search to look for the states that the Reachable claims describe.
+func (s *Search) setReachTargets(claims []*Expect) error {
 	sub, err := s.replay(nil)
 	if err != nil {
 		return err
@@ -37,27 +37,29 @@ func (s *Search) seek(claims []*Expect) error {
 		}
 		var all explore.Condition
 		for i := range c.Parts {
-			p, err := sub.partOf(&c.Parts[i])
+			p, err := sub.searchPredicate(&c.Parts[i])
 			if err != nil {
 				return err
 			}
 			all = append(all, p)
 		}
-		s.sought, s.scene.Conditions = append(s.sought, c), append(s.scene.Conditions, all)
-		if parts += len(all); parts > explore.MaxParts || len(s.sought) > explore.MaxConditions {
-			return s.run.fault(x.Pos, "one search has too many `reachable` conditions",
+		s.reachClaims = append(s.reachClaims, c)
+		s.scene.Conditions = append(s.scene.Conditions, all)
+		parts += len(all)
+		if parts > explore.MaxParts || len(s.reachClaims) > explore.MaxConditions {
+			return s.run.errorAt(x.Pos, "one search has too many `reachable` conditions",
 				"another `explore` line for the rest")
 		}
 	}
 	return nil
 }
 
-// partOf translates a condition into a predicate that the search can evaluate. The predicate
-// examines either a node's current state or past events. To read a node's state, it points r.World
-// at the simulated cluster that the search is visiting.
-func (r *Run) partOf(x *Asked) (p explore.Part, err *Error) {
+// searchPredicate translates a condition into a predicate that the search can evaluate. The
+// predicate examines either a node's current state or past events. To read a node's state, it
+// points r.World at the simulated cluster that the search is visiting.
+func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
 	c := &x.Condition
-	w, err := r.watch(c)
+	w, err := r.newWatch(c)
 	p.Not, p.Node = x.Not, w.node
 	if err == nil {
 		err = r.vacuousCondition(c)
@@ -69,33 +71,33 @@ func (r *Run) partOf(x *Asked) (p explore.Part, err *Error) {
 		}
 		p.Local = func(world *sim.World) bool {
 			r.World = world
-			return r.holds(w)
+			return r.conditionHolds(w)
 		}
 	case Chosen, NothingChosen:
 		p.Not = x.Not != (c.Kind == NothingChosen)
 		if r.Protocol.Judged == nil {
-			p.Fact = func(rec *trace.Record) bool { return r.choice(c, rec) }
+			p.Fact = func(rec *trace.Record) bool { return r.isChoiceEvent(c, rec) }
 			break
 		}
 		p.Judged = func(j *check.Judge) bool {
 			return slices.ContainsFunc(j.Chosen(), func(x check.Choice) bool {
-				return c.Kind == NothingChosen || r.means(c.Value, x.Value) &&
+				return c.Kind == NothingChosen || r.refersTo(c.Value, x.Value) &&
 					(!c.HasSlot || x.Slot == int64(c.Slot))
 			})
 		}
 	case Leads:
 		p.Judged = func(j *check.Judge) bool { return j.Leaders().Has(w.node) }
 	case Executed, Accepted, Promised, Heard, Alarmed:
-		p.Fact = func(rec *trace.Record) bool { return r.happensIn(w, rec) }
+		p.Fact = func(rec *trace.Record) bool { return r.matchesRecord(w, rec) }
 	case Sent, Received:
 		kind := trace.Send
 		if c.Kind == Received {
 			kind = trace.Deliver
 		}
-		p.Fact = func(rec *trace.Record) bool { return r.counts(&w.match, kind, rec) }
+		p.Fact = func(rec *trace.Record) bool { return r.isMatchingEvent(&w.match, kind, rec) }
 	}
 	if err == nil && (p.Local == nil && p.Fact == nil && p.Judged == nil || c.Message.N > 0) {
-		err = r.fault(c.Pos, "a search cannot determine in which states `"+x.Text+"`",
+		err = r.errorAt(c.Pos, "a search cannot determine in which states `"+x.Text+"`",
 			"a state variable, like `S1.n = 2`, a chosen value, or something that a node did")
 	}
 	return p, err
@@ -110,7 +112,7 @@ func (r *Run) noSuchRow(c *Condition, n sim.Node) *Error {
 			has = append(has, r.rows[i].Name)
 		}
 	}
-	return r.fault(c.Pos, "`"+c.Node+"` has no state variable `"+c.Row+"`",
+	return r.errorAt(c.Pos, "`"+c.Node+"` has no state variable `"+c.Row+"`",
 		syntax.QuoteAll(has))
 }
 
@@ -119,11 +121,12 @@ func (s *Search) addReached(f *explore.Finding) {
 	way, sub := s.writePath(f.At)
 	x := Reached{Shortest: len(s.graph.Path(f.At)), Path: way, Then: f.Then, search: s}
 	if sub != nil {
-		x.breaks = slices.DeleteFunc(slices.Clone(s.run.Protocol.Checks), func(name string) bool {
-			return !check.Safety(name) || !sub.shows(name)
-		})
+		x.violatedChecks = slices.DeleteFunc(slices.Clone(s.run.Protocol.Checks),
+			func(name string) bool {
+				return !check.Safety(name) || !sub.violatesCheck(name)
+			})
 	}
-	for i, c := range s.sought {
+	for i, c := range s.reachClaims {
 		if f.Violation>>i&1 == 1 {
 			x.Claim = c
 			s.Reached = append(s.Reached, x)
@@ -131,8 +134,8 @@ func (s *Search) addReached(f *explore.Finding) {
 	}
 }
 
-// reaches returns the result of `reachable …` or `unreachable …`.
-func (s *Search) reaches(c *Reachable) (met bool, detail string) {
+// evalReachable returns the result of `reachable …` or `unreachable …`.
+func (s *Search) evalReachable(c *Reachable) (met bool, detail string) {
 	for i := range s.Reached {
 		if x := &s.Reached[i]; x.Claim == c {
 			return !c.Not, "yes: " + x.Text()
@@ -140,16 +143,16 @@ func (s *Search) reaches(c *Reachable) (met bool, detail string) {
 	}
 	// An incomplete search proves neither claim, so both are unmet.
 	if !s.Complete() {
-		return false, "unknown: " + s.remainder() + "; " + s.figures(&s.Result) + " so far"
+		return false, "unknown: " + s.summaryText() + "; " + s.sizeText(&s.Result) + " so far"
 	}
-	return c.Not, "no, within " + s.Bounds() + s.unjudgedText() + ": " + s.figures(&s.Result) +
-		", complete"
+	return c.Not, "no, within " + s.Bounds() + s.skippedAnalysisText() + ": " +
+		s.sizeText(&s.Result) + ", complete"
 }
 
-// unreached describes the requested conditions that no state satisfies.
-func (s *Search) unreached() string {
+// unreachedText describes the requested conditions that no state satisfies.
+func (s *Search) unreachedText() string {
 	var texts []string
-	for _, c := range s.sought {
+	for _, c := range s.reachClaims {
 		found := slices.ContainsFunc(s.Reached, func(x Reached) bool { return x.Claim == c })
 		if text := c.Text(); !found && !slices.Contains(texts, text) {
 			texts = append(texts, text)
@@ -169,7 +172,7 @@ func (x *Reached) Outcome() string {
 
 // Text returns Outcome followed by the size of the search at the time of the finding.
 func (x *Reached) Text() string {
-	return x.Outcome() + "; " + x.search.figures(&x.Then) + " by then"
+	return x.Outcome() + "; " + x.search.sizeText(&x.Then) + " by then"
 }
 
 // Way returns the text of a manually scheduled scenario that ends in the state.
@@ -178,7 +181,7 @@ func (x *Reached) Way() string {
 	for i := range x.Claim.Parts {
 		text += "expect " + x.Claim.Parts[i].Text + "\n"
 	}
-	for _, name := range x.breaks {
+	for _, name := range x.violatedChecks {
 		text += "expect breaks " + name + "\n"
 	}
 	return text

@@ -225,20 +225,20 @@ func TestEndlessRunStopsAfterAVirtualMinuteWithANotice(t *testing.T) {
 // must stop it. To keep the test fast, each run starts with most of its budget spent.
 func TestConditionEvaluationCostIsLimitedPerRun(t *testing.T) {
 	busy := one + "retry 100us\ncrash S1\nC1 sends m1\nuntil 1s\n"
-	require.NoError(t, nearlyWeary(t, busy+"when C1 sent request heal\n"))
+	require.NoError(t, runNearBudget(t, busy+"when C1 sent request heal\n"))
 	for _, line := range []string{
 		"expect by 900ms C1 heard m1", "expect by 900ms S1.state = m1", "when S1 executed m1 heal",
 		"when S1.state = m1 heal", "whenever S1 suspects C1 heal", "hold every request(x)",
 		"try lose request(x)", "expect by 900ms sent request(x) = 1",
 		"crash C1 after sending reply", "expect S1.state = m1 before S1.state = m2",
 	} {
-		require.ErrorContains(t, nearlyWeary(t, busy+strings.Repeat(line+"\n", 1500)),
+		require.ErrorContains(t, runNearBudget(t, busy+strings.Repeat(line+"\n", 1500)),
 			"this run has too many pending steps to check after every event; expected fewer "+
 				"pending steps", line)
 	}
 }
 
-func nearlyWeary(t *testing.T, text string) error {
+func runNearBudget(t *testing.T, text string) error {
 	t.Helper()
 	f, err := Parse("test", text, Known())
 	require.NoError(t, err)

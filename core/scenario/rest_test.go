@@ -44,14 +44,14 @@ func TestCounterexampleReproducesTheSearchStartState(t *testing.T) {
 		search := r.Searches()[0]
 		sub, err := search.replay(nil)
 		require.NoError(t, err)
-		told := begun(t, search.scenarioOf(nil))
-		require.NoError(t, told.Finish(), steps)
-		require.True(t, told.manual(), "%s\n%v", search.scenarioOf(nil), told.missed)
-		require.Equal(t, sub.World.StateHash(), told.World.StateHash(), search.scenarioOf(nil))
-		require.Equal(t, flights(sub), flights(told), steps)
+		replayed := begun(t, search.scenarioOf(nil))
+		require.NoError(t, replayed.Finish(), steps)
+		require.True(t, replayed.isManual(), "%s\n%v", search.scenarioOf(nil), replayed.missedSteps)
+		require.Equal(t, sub.World.StateHash(), replayed.World.StateHash(), search.scenarioOf(nil))
+		require.Equal(t, flights(sub), flights(replayed), steps)
 		require.Equal(t, 1, strings.Count(search.scenarioOf(nil), "rest\n"), steps)
-		require.Empty(t, told.rules)
-		require.Empty(t, told.missed)
+		require.Empty(t, replayed.rules)
+		require.Empty(t, replayed.missedSteps)
 	}
 }
 

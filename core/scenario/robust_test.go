@@ -21,9 +21,9 @@ func texts(t testing.TB) []string {
 	return all
 }
 
-// dare executes the first runs of an arbitrary text with a low event limit, and reports whether any
-// of them ran.
-func dare(text string) bool {
+// tryToRun executes the first runs of an arbitrary text with a low event limit, and reports whether
+// any of them ran.
+func tryToRun(text string) bool {
 	f, err := Parse("", text, Known())
 	if err != nil {
 		return false
@@ -39,7 +39,7 @@ func dare(text string) bool {
 			if err != nil {
 				continue
 			}
-			r.limit = 3000
+			r.eventLimit = 3000
 			if r.Finish() == nil {
 				ran = true
 				r.Verdict()
@@ -71,7 +71,7 @@ func TestShuffledScenariosRunOrAreRefused(t *testing.T) {
 				break
 			}
 		}
-		if dare(strings.Join(mixed, "\n")) {
+		if tryToRun(strings.Join(mixed, "\n")) {
 			ran++
 		}
 	}
@@ -87,7 +87,7 @@ func FuzzAnyTextIsRunOrRefused(f *testing.F) {
 		"forge promise(4294967296) A1 -> P1\nrun")
 	f.Add(one + "C1 sends a1..a9999\nhold every request until S1 received reply #9\n" +
 		"whenever quiet C1 resends")
-	f.Fuzz(func(t *testing.T, text string) { dare(text) })
+	f.Fuzz(func(t *testing.T, text string) { tryToRun(text) })
 }
 
 func TestRunIsIndependentOfAdvanceStepSize(t *testing.T) {
@@ -128,7 +128,7 @@ func TestForgedMessagesAreCheckedAndNeverPanic(t *testing.T) {
 		violations := 0
 		for _, kind := range []string{"prepare", "promise", "accept", "accepted", "chosen", "nack",
 			"forward", "request", "reply"} {
-			judged := 0
+			checked := 0
 			for _, args := range []string{"", "(9)", "(0)", "(-1,nil)", "(4294967296,v)",
 				"(99999999999999999,3,v)", "(v,7)", "(n=3,v=x)"} {
 				v, err := runForged(t, options, kind+args)
@@ -136,13 +136,13 @@ func TestForgedMessagesAreCheckedAndNeverPanic(t *testing.T) {
 					require.ErrorContains(t, err, "field", "%s: %s%s", options, kind, args)
 					continue
 				}
-				judged++
+				checked++
 				if v.Unclaimed {
 					violations++
 					require.False(t, v.Passed, "%s: %s%s", options, kind, args)
 				}
 			}
-			require.GreaterOrEqual(t, judged, 3, "%s: %s", options, kind)
+			require.GreaterOrEqual(t, checked, 3, "%s: %s", options, kind)
 		}
 		require.Positive(t, violations, "%s: no check noticed a forged value", options)
 	}
@@ -200,9 +200,9 @@ func TestMeasureSummarizesAllRuns(t *testing.T) {
 		s.values = append(s.values, 199-n)
 	}
 	require.Equal(t, Measured{Text: "rounds", Min: 0, Median: 99, P99: 197, Max: 199, Runs: 200},
-		s.measured())
+		s.summarize())
 	s.values = []int64{3, 1, 4, 2}
 	require.Equal(t, Measured{Text: "rounds", Min: 1, Median: 2, P99: 4, Max: 4, Runs: 4},
-		s.measured())
-	require.Equal(t, Measured{Text: "latency m1"}, (&sample{text: "latency m1"}).measured())
+		s.summarize())
+	require.Equal(t, Measured{Text: "latency m1"}, (&sample{text: "latency m1"}).summarize())
 }

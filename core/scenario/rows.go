@@ -9,9 +9,9 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// row returns the index of the state variable with this name in any notation, or -1 if there is
-// none.
-func (r *Run) row(name string) int {
+// rowIndex returns the index of the state variable with this name in any notation, or -1 if there
+// is none.
+func (r *Run) rowIndex(name string) int {
 	// Prefer an exact match, because C and c are different variables in the ETH notation.
 	for i := range r.rows {
 		if r.rows[i].Name == name {
@@ -31,13 +31,13 @@ func (r *Run) row(name string) int {
 	return -1
 }
 
-// noRow returns the error for a state variable that the protocol does not have.
-func (r *Run) noRow(at Pos, name string) *Error {
+// unknownRowError returns the error for a state variable that the protocol does not have.
+func (r *Run) unknownRowError(at Pos, name string) *Error {
 	names := make([]string, len(r.rows))
 	for i := range names {
 		names[i] = r.rows[i].Name
 	}
-	return r.fault(at, "`"+r.Protocol.Name+"` has no state variable `"+name+"`",
+	return r.errorAt(at, "`"+r.Protocol.Name+"` has no state variable `"+name+"`",
 		syntax.QuoteAll(names))
 }
 
@@ -86,23 +86,24 @@ func compare(x int64, op Op, y int64) bool {
 // cellIs reports whether the value c equals text. A text of several words may be enclosed in quotes
 // or braces.
 func (r *Run) cellIs(c sim.Cell, row int, name, text string) bool {
-	if r.cellSays(c, row, name, text) {
+	if r.cellMatches(c, row, name, text) {
 		return true
 	}
 	last := len(text) - 1
 	return last > 1 && (text[0] == '"' && text[last] == '"' ||
-		text[0] == '{' && text[last] == '}') && r.cellSays(c, row, name, text[1:last])
+		text[0] == '{' && text[last] == '}') && r.cellMatches(c, row, name, text[1:last])
 }
 
-func (r *Run) cellSays(c sim.Cell, row int, name, text string) bool {
+func (r *Run) cellMatches(c sim.Cell, row int, name, text string) bool {
 	if text == "_" {
 		return true
 	}
 	if c == trace.Empty {
-		return text == r.none(row, name) || isNone(text) || text == "nothing"
+		return text == r.emptySymbol(row, name) || isNone(text) || text == "nothing"
 	}
 	if v, ok := c.Value(); ok {
-		return r.means(text, v) || truth(text) != "" && truth(text) == r.Log.Names.Text(v)
+		return r.refersTo(text, v) ||
+			canonicalBool(text) != "" && canonicalBool(text) == r.Log.Names.Text(v)
 	}
 	if h, ok := c.History(); ok {
 		return r.showsState(text, h)
@@ -111,8 +112,8 @@ func (r *Run) cellSays(c sim.Cell, row int, name, text string) bool {
 	return strconv.FormatInt(x, 10) == text
 }
 
-// truth returns "T" or "F" if text is a spelling of true or false, and "" otherwise.
-func truth(text string) string {
+// canonicalBool returns "T" or "F" if text is a spelling of true or false, and "" otherwise.
+func canonicalBool(text string) string {
 	switch text {
 	case "T", "true", "yes", "1":
 		return "T"
@@ -122,9 +123,9 @@ func truth(text string) string {
 	return ""
 }
 
-// none returns the symbol for an empty value of a state variable. The symbol depends on the
+// emptySymbol returns the symbol for an empty value of a state variable. The symbol depends on the
 // notation, which is inferred from the name that the scenario uses for the variable.
-func (r *Run) none(row int, name string) string {
+func (r *Run) emptySymbol(row int, name string) string {
 	w := r.rows[row]
 	for i, word := range w.Words {
 		if word == name {
@@ -138,7 +139,7 @@ func (r *Run) cellNumber(c sim.Cell, row int, name string) (int64, bool) {
 	if x, ok := c.Number(); ok {
 		return x, true
 	}
-	x, err := strconv.ParseInt(r.none(row, name), 10, 64)
+	x, err := strconv.ParseInt(r.emptySymbol(row, name), 10, 64)
 	return x, c == trace.Empty && err == nil
 }
 
@@ -152,7 +153,7 @@ func (r *Run) rowText(n sim.Node, row int, name string) string {
 func (r *Run) cellText(c sim.Cell, row int, name string) string {
 	switch c {
 	case trace.Empty:
-		return r.none(row, name)
+		return r.emptySymbol(row, name)
 	case trace.Absent:
 		return "undefined"
 	}

@@ -11,9 +11,9 @@ import (
 
 // Limits of one run and of one file.
 const (
-	MaxEvents     = 1_000_000  // events in one run
-	MaxFileEvents = 20_000_000 // events in all runs of a file
-	virtualEnd    = 60 * Second
+	MaxEvents      = 1_000_000  // events in one run
+	MaxFileEvents  = 20_000_000 // events in all runs of a file
+	maxVirtualTime = 60 * Second
 )
 
 // Run is one run of a scenario: a simulated world, the script that drives it, and the checks that
@@ -26,56 +26,56 @@ type Run struct {
 	Judge    *check.Judge
 	OpenAt   int // the last event before `open here`, or -1
 
-	file          string
-	place         sim.Place
-	options       protocols.Options
-	use           Protocol        // the name and options of the protocol in use
-	rows          []protocols.Row // the state variables
-	commands      []issued        // in the order in which they were issued
-	body          []Statement     // the statements; those of a `control` block come last
-	common        int             // the number of statements above the first `case` line
-	ownFrom       int             // where the statements of a `control` block begin in body
-	outcomes      []*Outcome
-	deadlines     []*Outcome // those outcomes that have a deadline
-	skipped       []Skip
-	warnings      Errors         // steps that ran, but may not do what the author intended
-	partlyDone    map[*Step]bool // skippable steps of which at least one action succeeded
-	err           *Error
-	ended         bool
-	quiet         bool // nothing was left to happen at the end
-	lenient       bool // impossible steps are skipped; see maySkip
-	otherProtocol bool // Setup replaced the protocol, so errors in expectations are ignored
-	isControl     bool // a `control` block is running
-	rested        bool // a `rest` step has run
-	notQuiet      bool // the cluster was still busy at the time limit
-	finals        *Finals
-	script        script
-	rules         []*rule       // steps that apply to future messages
-	sendCrashes   []*rule       // crashes that wait for a message
-	writeCrashes  []*writeCrash // crashes that wait for a record
-	checked       int           // the number of trace records that the checks have read
-	limit         int           // the maximum number of events
-	scriptDone    bool          // all steps are done, and only searches remain
-	searches      []*Search
-	searchBounds  Bounds // the limits for each search
-	cost          int    // the work done between events; see cost.go
-	bytes         int    // the total declared size of the commands
-	glances       int    // the number of calls to chargeWaiting
-	reached       Micros // the latest time given to AdvanceTo
+	file             string
+	place            sim.Place
+	options          protocols.Options
+	protocolSpec     Protocol        // the name and options of the protocol in use
+	rows             []protocols.Row // the state variables
+	commands         []issuedCommand // in the order in which they were issued
+	body             []Statement     // the statements; those of a `control` block come last
+	commonCount      int             // the number of statements above the first `case` line
+	controlStart     int             // where the statements of a `control` block begin in body
+	outcomes         []*Outcome
+	deadlines        []*Outcome // those outcomes that have a deadline
+	skipped          []Skip
+	warnings         Errors         // steps that ran, but may not do what the author intended
+	partlyDone       map[*Step]bool // skippable steps of which at least one action succeeded
+	err              *Error
+	ended            bool
+	quiet            bool // nothing was left to happen at the end
+	lenient          bool // impossible steps are skipped; see maySkip
+	otherProtocol    bool // Setup replaced the protocol, so errors in expectations are ignored
+	isControl        bool // a `control` block is running
+	switchedToManual bool // a `rest` step has run
+	notQuiet         bool // the cluster was still busy at the time limit
+	finals           *Finals
+	script           script
+	rules            []*rule       // steps that apply to future messages
+	sendCrashes      []*rule       // crashes that wait for a message
+	writeCrashes     []*writeCrash // crashes that wait for a record
+	checkedRecords   int           // the number of trace records that the checks have read
+	eventLimit       int           // the maximum number of events
+	scriptDone       bool          // all steps are done, and only searches remain
+	searches         []*Search
+	searchBounds     Bounds // the limits for each search
+	cost             int    // the work done between events; see cost.go
+	declaredBytes    int    // the total declared size of the commands
+	pollCount        int    // the number of calls to chargeWaiting
+	advancedTo       Micros // the latest time given to AdvanceTo
 
 	// Never iterate over the maps below: their random order would make runs nondeterministic.
-	own          map[*Step]bool       // the steps of the `control` block, if one is running
-	missed       []Outcome            // steps that never ran
-	sampled      []*watch             // conditions to evaluate after each event
-	taken        map[string]bool      // the names of values that are in use
-	byValue      map[sim.Value]int    // indexes into commands
-	byWord       map[string]sim.Value // the first command with each text
-	numbers      []int64              // the number of commands that each client has issued
-	states       []sim.History        // the commands that each node has executed
-	cells        []sim.Cell           // scratch space for one node's state variables
-	suspectsNote sim.Value            // the interned text of the trace note for a suspicion
-	leader       sim.Node             // the node that the word `leader` means in the current step
-	early        bool                 // an expectation is being evaluated before its deadline
+	controlSteps   map[*Step]bool       // the steps of the `control` block, if one is running
+	missedSteps    []Outcome            // steps that never ran
+	polledWatches  []*watch             // conditions to evaluate after each event
+	usedNames      map[string]bool      // the names of values that are in use
+	commandByValue map[sim.Value]int    // indexes into commands
+	commandByText  map[string]sim.Value // the first command with each text
+	commandCounts  []int64              // the number of commands that each client has issued
+	histories      []sim.History        // the commands that each node has executed
+	cells          []sim.Cell           // scratch space for one node's state variables
+	suspectsNote   sim.Value            // the interned text of the trace note for a suspicion
+	leader         sim.Node             // the node that the word `leader` means in the current step
+	beforeDeadline bool                 // an expectation is being evaluated before its deadline
 }
 
 // Skip records a step that was skipped because it was impossible. This is allowed if the step was
@@ -126,20 +126,20 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 		r.body = slices.Concat(shared, c.Body)
 		for _, x := range c.Body {
 			if step, ok := x.(*Step); ok {
-				r.own[step] = true
+				r.controlSteps[step] = true
 			}
 		}
 	}
 	if setup.Protocol != nil {
 		use, r.lenient, r.otherProtocol = *setup.Protocol, true, true
 	}
-	r.use = use
+	r.protocolSpec = use
 	if err := r.buildWorld(&use, setup.Rows); err != nil {
 		return nil, err
 	}
 	r.searchBounds = setup.Search
-	r.common, r.ownFrom = common, own
-	r.prepare(common, own)
+	r.commonCount, r.controlStart = common, own
+	r.buildChains(common, own)
 	if err := r.searchesOf(); err != nil {
 		return nil, err
 	}
@@ -151,19 +151,20 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 // reset makes r an empty run of s, and reuses its memory.
 func (r *Run) reset(s *Scenario, setup *Setup) {
 	*r = Run{Scenario: s, Log: r.Log, World: r.World, Judge: r.Judge, OpenAt: -1,
-		file: setup.File, finals: setup.Finals, limit: MaxEvents, commands: r.commands[:0],
-		own: r.own, taken: r.taken, byValue: r.byValue, byWord: r.byWord}
+		file: setup.File, finals: setup.Finals, eventLimit: MaxEvents, commands: r.commands[:0],
+		controlSteps: r.controlSteps, usedNames: r.usedNames, commandByValue: r.commandByValue,
+		commandByText: r.commandByText}
 	r.place.Observer = setup.Observer
 	r.Log.Reset()
-	if r.own == nil {
-		r.own, r.taken = map[*Step]bool{}, map[string]bool{}
-		r.byValue, r.byWord = map[sim.Value]int{}, map[string]sim.Value{}
+	if r.controlSteps == nil {
+		r.controlSteps, r.usedNames = map[*Step]bool{}, map[string]bool{}
+		r.commandByValue, r.commandByText = map[sim.Value]int{}, map[string]sim.Value{}
 		return
 	}
-	clear(r.own)
-	clear(r.taken)
-	clear(r.byValue)
-	clear(r.byWord)
+	clear(r.controlSteps)
+	clear(r.usedNames)
+	clear(r.commandByValue)
+	clear(r.commandByText)
 }
 
 // stepsOf returns the steps and the searches of a body.
@@ -178,8 +179,8 @@ func stepsOf(body []Statement) []Statement {
 	return steps
 }
 
-// fault returns an error at a position in the scenario's text.
-func (r *Run) fault(at Pos, problem, wanted string) *Error {
+// errorAt returns an error at a position in the scenario's text.
+func (r *Run) errorAt(at Pos, problem, wanted string) *Error {
 	return &Error{File: r.file, Pos: at, Problem: problem, Wanted: wanted}
 }
 
@@ -207,8 +208,8 @@ func (r *Run) Advance(n int) (over bool) {
 			// does not take twice as long.
 			return i == 0 && r.explore(n)
 		}
-		if r.full() {
-			r.err = r.fault(Pos{Line: 1, Col: 1}, "the run has more than 1,000,000 events",
+		if r.overEventLimit() {
+			r.err = r.errorAt(Pos{Line: 1, Col: 1}, "the run has more than 1,000,000 events",
 				"an earlier `until`, or fewer messages")
 			return true
 		}
@@ -216,10 +217,10 @@ func (r *Run) Advance(n int) (over bool) {
 			return true
 		}
 		r.chargeWaiting()
-		if r.cutNow() {
+		if r.restIfEventReached() {
 			continue
 		}
-		if r.manual() {
+		if r.isManual() {
 			r.stepByHand()
 		} else {
 			r.stepTimed()
@@ -228,9 +229,11 @@ func (r *Run) Advance(n int) (over bool) {
 	return r.Ended()
 }
 
-// full reports whether the run has exceeded its event limit. It counts simulator events as well as
-// trace records, because some events leave no record.
-func (r *Run) full() bool { return len(r.Log.Records) > r.limit || r.World.Events > r.limit }
+// overEventLimit reports whether the run has exceeded its event limit. It counts simulator events
+// as well as trace records, because some events leave no record.
+func (r *Run) overEventLimit() bool {
+	return len(r.Log.Records) > r.eventLimit || r.World.Events > r.eventLimit
+}
 
 // Finish advances the run to its end.
 func (r *Run) Finish() error {
@@ -242,25 +245,25 @@ func (r *Run) Finish() error {
 // runChecks feeds the new trace records to the checks. Each violation is appended to the trace, and
 // is then fed to the checks too.
 func (r *Run) runChecks() {
-	for ; r.checked < len(r.Log.Records); r.checked++ {
-		if rec := &r.Log.Records[r.checked]; r.Protocol.Acts.Executed(rec) {
-			r.executed(rec)
+	for ; r.checkedRecords < len(r.Log.Records); r.checkedRecords++ {
+		if rec := &r.Log.Records[r.checkedRecords]; r.Protocol.Acts.Executed(rec) {
+			r.recordExecution(rec)
 		} else if rec.Kind == trace.Reply {
 			r.continueSeries(rec.Value)
 		}
-		r.Judge.Event(r.checked)
+		r.Judge.Event(r.checkedRecords)
 	}
 	if found := r.Judge.Violations(); len(found) > 0 {
 		for i := range found {
-			r.violated(&found[i])
+			r.recordViolation(&found[i])
 		}
 		r.runChecks()
 	}
 }
 
-// executed updates the list of commands that rec's node has executed.
-func (r *Run) executed(rec *trace.Record) {
-	state := &r.states[rec.Node]
+// recordExecution updates the list of commands that rec's node has executed.
+func (r *Run) recordExecution(rec *trace.Record) {
+	state := &r.histories[rec.Node]
 	// For a node without a state machine, learning a value counts as executing it. An immediate
 	// repetition is ignored, because the node may learn the same value again after a restart.
 	if rec.Kind == trace.Execute {
@@ -270,8 +273,8 @@ func (r *Run) executed(rec *trace.Record) {
 	}
 }
 
-// violated records the violation of a check in the trace.
-func (r *Run) violated(v *check.Violation) {
+// recordViolation records the violation of a check in the trace.
+func (r *Run) recordViolation(v *check.Violation) {
 	// A stale read of the empty state fails the run, but adds no record. Release 0.3 did not detect
 	// it, and the trace hashes in its links must still match. No such link has replies=value.
 	if v.Name == "linearizable" && r.Log.Records[v.Event].State == 0 &&
@@ -287,9 +290,9 @@ func (r *Run) violated(v *check.Violation) {
 	r.World.Record(rec)
 }
 
-// end finishes the scripted part of the run. The final expectations are evaluated now or, if there
-// are searches, after those.
-func (r *Run) end() {
+// endScript finishes the scripted part of the run. The final expectations are evaluated now or, if
+// there are searches, after those.
+func (r *Run) endScript() {
 	r.quiet = r.World.Quiet()
 	r.World.Line = 0
 	if r.notQuiet && !r.quiet {
@@ -310,6 +313,6 @@ func (r *Run) end() {
 func (r *Run) conclude() {
 	r.ended = true
 	if r.err == nil {
-		r.judgeEnd()
+		r.evalAtEnd()
 	}
 }

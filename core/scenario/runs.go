@@ -32,12 +32,12 @@ func RunFile(f *File, c Choice) (*Verdict, error) {
 	only := -1
 	if c.Case != "" {
 		if only = f.CaseIndex(c.Case); only < 0 {
-			return nil, noCase(f, c.Case)
+			return nil, unknownCaseError(f, c.Case)
 		}
 	}
 	all := &runner{file: f, choice: c, verdict: v}
 	if only >= 0 && f.Compares(only) {
-		if err := all.runAbove(only); err != nil {
+		if err := all.runEarlierCases(only); err != nil {
 			return nil, err
 		}
 	}
@@ -52,9 +52,9 @@ func RunFile(f *File, c Choice) (*Verdict, error) {
 	return v, nil
 }
 
-// runAbove executes the first run of each `case` block before the one with index c. The
+// runEarlierCases executes the first run of each `case` block before the one with index c. The
 // expectations in block c may refer to the final states of those runs.
-func (a *runner) runAbove(c int) error {
+func (a *runner) runEarlierCases(c int) error {
 	for i := range c {
 		s, err := a.file.Expand(i, 0)
 		if err != nil {
@@ -80,26 +80,26 @@ func caseNames(f *File) []string {
 
 // runner holds the state of one call to RunFile.
 type runner struct {
-	file    *File
-	choice  Choice
-	verdict *Verdict
-	finals  Finals
-	spare   *Run // the previous run, whose memory the next one reuses
-	events  int
-	cost    int64 // see cost.go
-	states  int   // the total over all searches
-	begun   bool  // the first run of the file is over
+	file         *File
+	choice       Choice
+	verdict      *Verdict
+	finals       Finals
+	recycledRun  *Run // the previous run, whose memory the next one reuses
+	events       int
+	cost         int64 // see cost.go
+	states       int   // the total over all searches
+	firstRunDone bool  // the first run of the file is over
 }
 
 // tally accumulates the results of all runs of one `case` block, such as its runs with different
 // seeds.
 type tally struct {
-	verdict *CaseVerdict
-	met     []int // for each expectation, the number of runs that met it
-	moot    []int // for each expectation, the number of runs with nothing to check
-	samples []sample
-	claimed bool      // some expectation claims that a check is violated
-	missed  []Outcome // the steps that never ran in some run, without duplicates
+	verdict          *CaseVerdict
+	metRuns          []int // for each expectation, the number of runs that met it
+	vacuousRuns      []int // for each expectation, the number of runs with nothing to check
+	samples          []sample
+	expectsViolation bool      // some expectation claims that a check is violated
+	missedSteps      []Outcome // the steps that never ran in some run, without duplicates
 }
 
 func (a *runner) runCase(c int) error {
@@ -128,14 +128,14 @@ func (a *runner) runOne(fam *tally, s *Scenario) error {
 	if err != nil {
 		return err
 	}
-	if !a.begun && a.choice.First != nil {
+	if !a.firstRunDone && a.choice.First != nil {
 		a.choice.First(r)
 	}
-	v := a.verdictOf(r, !a.begun)
+	v := a.verdictOf(r, !a.firstRunDone)
 	// The expectations were written for another protocol, so only the checks decide the verdict.
 	if a.choice.Protocol != nil {
 		v.Expectations, v.Passed = nil, !v.Unclaimed
-		r.outcomes, r.missed = nil, nil
+		r.outcomes, r.missedSteps = nil, nil
 	}
 	if s.Run == 0 && a.choice.Protocol == nil {
 		a.verdict.Warnings = append(a.verdict.Warnings, r.warnings...)
@@ -144,9 +144,9 @@ func (a *runner) runOne(fam *tally, s *Scenario) error {
 		a.finals.Keep(r)
 	}
 	fam.add(r, &v)
-	first := !a.begun
+	first := !a.firstRunDone
 	if first {
-		a.begun = true
+		a.firstRunDone = true
 		a.verdict.Title, a.verdict.First = s.Header.Title, v
 	}
 	if a.choice.Protocol != nil {
@@ -160,7 +160,7 @@ func (a *runner) runOne(fam *tally, s *Scenario) error {
 
 func (a *runner) runControls(fam *tally, s *Scenario, first bool) error {
 	for i := range s.Controls {
-		v, err := a.control(s, i)
+		v, err := a.runControl(s, i)
 		if err != nil {
 			return err
 		}
@@ -177,8 +177,8 @@ func (a *runner) runControls(fam *tally, s *Scenario, first bool) error {
 	return nil
 }
 
-// control runs the steps of s with the protocol of its i-th `control` block.
-func (a *runner) control(s *Scenario, i int) (RunVerdict, error) {
+// runControl runs the steps of s with the protocol of its i-th `control` block.
+func (a *runner) runControl(s *Scenario, i int) (RunVerdict, error) {
 	r, err := a.runToEnd(s, Setup{File: a.file.Name, Control: i + 1, Finals: &a.finals,
 		Search: a.choice.Search})
 	if err != nil {
@@ -190,16 +190,16 @@ func (a *runner) control(s *Scenario, i int) (RunVerdict, error) {
 // verdictOf returns the verdict of a run. The hashes and the state table are expensive, so they are
 // computed only if shown is set or the run failed.
 func (a *runner) verdictOf(r *Run, shown bool) RunVerdict {
-	v := r.judgement()
+	v := r.briefVerdict()
 	if shown || !v.Passed {
-		v.describe(r)
+		v.addHashesAndTable(r)
 	}
 	return v
 }
 
 // runToEnd runs a scenario, and counts what it cost against the limits of the file.
 func (a *runner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
-	setup.Spare, a.spare = a.spare, nil
+	setup.Spare, a.recycledRun = a.recycledRun, nil
 	r, err := Begin(s, setup)
 	if err != nil {
 		return nil, err
@@ -212,20 +212,20 @@ func (a *runner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 	}
 	// a run with searches cannot be reused, because their findings refer to it
 	if len(r.searches) == 0 {
-		a.spare = r
+		a.recycledRun = r
 	}
 	if a.events += len(r.Log.Records); a.events > MaxFileEvents {
-		return nil, r.fault(Pos{Line: 1, Col: 1}, "the file has more than 20,000,000 events",
+		return nil, r.errorAt(Pos{Line: 1, Col: 1}, "the file has more than 20,000,000 events",
 			"fewer runs, or shorter ones")
 	}
 	for _, s := range r.searches {
 		if a.states += s.Result.Distinct; a.states > maxFileStates && a.choice.Search.Drive == nil {
-			return nil, r.fault(s.Explore.Pos, "the searches of the file have more than "+
-				grouped(maxFileStates)+" states", "smaller bounds, or fewer searches")
+			return nil, r.errorAt(s.Explore.Pos, "the searches of the file have more than "+
+				formatThousands(maxFileStates)+" states", "smaller bounds, or fewer searches")
 		}
 	}
 	if a.cost += int64(r.cost); a.cost > maxFileCost {
-		return nil, r.fault(Pos{Line: 1, Col: 1},
+		return nil, r.errorAt(Pos{Line: 1, Col: 1},
 			"these runs have too many pending steps to check after every event",
 			"fewer pending steps, or fewer runs")
 	}
@@ -237,8 +237,8 @@ func (fam *tally) add(r *Run, v *RunVerdict) {
 	if fam.verdict.Searches == nil {
 		fam.verdict.Searches = v.Searches
 	}
-	if fam.met == nil {
-		fam.met, fam.moot = make([]int, len(r.outcomes)), make([]int, len(r.outcomes))
+	if fam.metRuns == nil {
+		fam.metRuns, fam.vacuousRuns = make([]int, len(r.outcomes)), make([]int, len(r.outcomes))
 		for _, o := range r.outcomes {
 			fam.verdict.Expectations = append(fam.verdict.Expectations, *o)
 		}
@@ -246,14 +246,14 @@ func (fam *tally) add(r *Run, v *RunVerdict) {
 	for i, o := range r.outcomes {
 		keep := &fam.verdict.Expectations[i]
 		if o.Met {
-			fam.met[i]++
+			fam.metRuns[i]++
 		} else if keep.Met {
 			*keep = *o
 		}
 		if o.Moot {
-			fam.moot[i]++
+			fam.vacuousRuns[i]++
 		}
-		fam.claimed = fam.claimed || claimsBreak(o.Expect)
+		fam.expectsViolation = fam.expectsViolation || expectsViolation(o.Expect)
 	}
 	for _, c := range v.Checks {
 		if c.Status == check.Breaks {
@@ -266,7 +266,7 @@ func (fam *tally) add(r *Run, v *RunVerdict) {
 			fam.addViolation(found, v.Seed)
 		}
 	}
-	for _, o := range r.missed {
+	for _, o := range r.missedSteps {
 		fam.addMissed(o, v.Seed)
 	}
 	fam.measure(r)
@@ -274,15 +274,15 @@ func (fam *tally) add(r *Run, v *RunVerdict) {
 
 // addMissed records a step that never ran, unless an earlier run already missed the same step.
 func (fam *tally) addMissed(o Outcome, seed uint64) {
-	for i := range fam.missed {
-		if fam.missed[i].Expect.Pos == o.Expect.Pos {
+	for i := range fam.missedSteps {
+		if fam.missedSteps[i].Expect.Pos == o.Expect.Pos {
 			return
 		}
 	}
 	if fam.verdict.Runs > 1 {
 		o.Detail += " (seed " + strconv.FormatUint(seed, 10) + ")"
 	}
-	fam.missed = append(fam.missed, o)
+	fam.missedSteps = append(fam.missedSteps, o)
 }
 
 // addViolation records a violated check, unless an earlier run already violated it.
@@ -306,9 +306,9 @@ func (fam *tally) measure(r *Run) {
 			continue
 		}
 		if i == len(fam.samples) {
-			fam.samples = append(fam.samples, sample{text: m.Raw, times: isTime(&m.Figure)})
+			fam.samples = append(fam.samples, sample{text: m.Raw, isDuration: isTime(&m.Figure)})
 		}
-		if n, known, err := r.figure(&meter{}, &m.Figure); known && err == nil {
+		if n, known, err := r.metricValue(&messageMeter{}, &m.Figure); known && err == nil {
 			fam.samples[i].values = append(fam.samples[i].values, n)
 		}
 		i++
@@ -320,39 +320,40 @@ func (fam *tally) close() {
 	v := fam.verdict
 	for i := range v.Expectations {
 		o := &v.Expectations[i]
-		o.Met = holdsIn(&o.Expect.Runs, fam.met[i], fam.moot[i], v.Runs)
+		o.Met = holdsInEnoughRuns(&o.Expect.Runs, fam.metRuns[i], fam.vacuousRuns[i], v.Runs)
 		if v.Runs > 1 {
 			o.Detail = fam.summary(i, o)
 		}
 		v.Passed = v.Passed && o.Met
 	}
-	v.Expectations = append(v.Expectations, fam.missed...)
-	v.Passed = v.Passed && len(fam.missed) == 0
+	v.Expectations = append(v.Expectations, fam.missedSteps...)
+	v.Passed = v.Passed && len(fam.missedSteps) == 0
 	// If the scenario expects a violation, violated checks do not fail it. Only its expectations
 	// count.
-	if fam.claimed {
+	if fam.expectsViolation {
 		v.Checks = nil
 	}
 	v.Passed = v.Passed && len(v.Checks) == 0
 	for i := range fam.samples {
-		v.Measures = append(v.Measures, fam.samples[i].measured())
+		v.Measures = append(v.Measures, fam.samples[i].summarize())
 	}
 }
 
 // summary says how many runs met expectation i. If the expectation fails, it adds the detail from
 // one run.
 func (fam *tally) summary(i int, o *Outcome) string {
-	text := "met in " + strconv.Itoa(fam.met[i]) + " of " + strconv.Itoa(fam.verdict.Runs) + " runs"
+	text := "met in " + strconv.Itoa(fam.metRuns[i]) + " of " + strconv.Itoa(fam.verdict.Runs) +
+		" runs"
 	if !o.Met && o.Detail != "" {
 		text += "; " + o.Detail
 	}
 	return text
 }
 
-// holdsIn reports whether an expectation held in as many runs as x requires, such as `in at least
-// 990 runs`. runs is the total number of runs, met is the number in which it held, and moot is the
-// number in which there was nothing to check.
-func holdsIn(x *Runs, met, moot, runs int) bool {
+// holdsInEnoughRuns reports whether an expectation held in as many runs as x requires, such as `in
+// at least 990 runs`. runs is the total number of runs, met is the number in which it held, and
+// vacuous is the number in which there was nothing to check.
+func holdsInEnoughRuns(x *Runs, met, vacuous, runs int) bool {
 	switch x.Kind {
 	case ExactRuns:
 		return met == x.N
@@ -364,7 +365,7 @@ func holdsIn(x *Runs, met, moot, runs int) bool {
 		return met == 0
 	}
 	// Runs with nothing to check are acceptable, as long as at least one run met the claim.
-	return met > 0 && met+moot >= runs
+	return met > 0 && met+vacuous >= runs
 }
 
 // First executes the first run of the file, or of the `case` block that c names, and returns the
@@ -373,7 +374,7 @@ func First(f *File, c Choice) (*Run, error) {
 	index := 0
 	if c.Case != "" {
 		if index = f.CaseIndex(c.Case); index < 0 {
-			return nil, noCase(f, c.Case)
+			return nil, unknownCaseError(f, c.Case)
 		}
 	}
 	finals := &Finals{}
@@ -394,10 +395,10 @@ func First(f *File, c Choice) (*Run, error) {
 		}
 		finals.Keep(r)
 	}
-	return nil, noCase(f, c.Case)
+	return nil, unknownCaseError(f, c.Case)
 }
 
-func noCase(f *File, name string) error {
+func unknownCaseError(f *File, name string) error {
 	names, wanted := caseNames(f), "no case name, because the scenario has no cases"
 	if len(f.Cases) > 0 {
 		wanted = syntax.QuoteAll(names)

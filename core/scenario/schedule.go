@@ -5,30 +5,30 @@ import "github.com/synodlab/synod/core/sim"
 // This file decides what happens next in a run. In a timed run, the virtual clock decides. In a
 // manually scheduled (by-hand) run, the scenario's steps decide, except during a `run` or `step`.
 
-// handOver starts a statement that lets time pass, such as `run 100ms` or `step 3`. The virtual
+// beginWait starts a statement that lets time pass, such as `run 100ms` or `step 3`. The virtual
 // clock drives the simulation until that statement ends.
-func (r *Run) handOver(c *chain, s *Step) {
-	g := &handover{chain: c, step: s, end: -1, left: -1, until: sim.Micros(virtualEnd)}
+func (r *Run) beginWait(c *chain, s *Step) {
+	g := &activeWait{chain: c, step: s, end: -1, eventsLeft: -1, until: sim.Micros(maxVirtualTime)}
 	switch a := s.Action.(type) {
 	case *Advance:
-		g.left = a.Events
+		g.eventsLeft = a.Events
 	case *Proceed:
 		switch a.Until {
 		case UntilTime:
 			g.end = r.World.Now + sim.Micros(a.For)
 		case UntilCondition:
 			var err *Error
-			if g.cond, err = r.watch(&a.Condition); err != nil {
+			if g.cond, err = r.newWatch(&a.Condition); err != nil {
 				r.unknownWord(s, err)
 				r.passBarrier(c)
 				r.scheduleNext(c)
-				r.arm()
+				r.startReadyChains()
 				return
 			}
 		}
 	}
-	r.script.handover = g
-	if r.manual() {
+	r.script.wait = g
+	if r.isManual() {
 		// In a manually scheduled run, make the time limit relative to the current time, and
 		// restart the timers, which were suspended.
 		g.until += r.World.Now
@@ -36,14 +36,14 @@ func (r *Run) handOver(c *chain, s *Step) {
 	}
 }
 
-// handoverDone reports whether g, a statement such as `run 100ms` or `step 3`, should end before
+// waitDone reports whether g, a statement such as `run 100ms` or `step 3`, should end before
 // the next event. any says whether there is a next event, and next is its time.
-func (r *Run) handoverDone(g *handover, next sim.Micros, any bool) bool {
+func (r *Run) waitDone(g *activeWait, next sim.Micros, any bool) bool {
 	switch {
-	case g.left >= 0:
-		return g.left == 0 || !any
+	case g.eventsLeft >= 0:
+		return g.eventsLeft == 0 || !any
 	case g.cond != nil:
-		return r.holds(g.cond)
+		return r.conditionHolds(g.cond)
 	case g.end >= 0:
 		return !any || next > g.end
 	}
@@ -51,17 +51,17 @@ func (r *Run) handoverDone(g *handover, next sim.Micros, any bool) bool {
 	return r.World.Quiet() || !any || next > g.until
 }
 
-// endHandover ends a statement such as `run 100ms` or `step 3`, and starts the statements that were
+// endWait ends a statement such as `run 100ms` or `step 3`, and starts the statements that were
 // waiting for it.
-func (r *Run) endHandover(g *handover) {
+func (r *Run) endWait(g *activeWait) {
 	r.advanceTo(max(r.World.Now, g.end))
-	r.script.handover = nil
-	if r.manual() {
+	r.script.wait = nil
+	if r.isManual() {
 		r.World.Rest()
 	}
 	r.passBarrier(g.chain)
 	r.scheduleNext(g.chain)
-	r.arm()
+	r.startReadyChains()
 	r.afterEvent()
 }
 
@@ -79,26 +79,26 @@ func (r *Run) stepByHand() {
 	// Triggered `at event` and `whenever` lines take priority over the next line of the text,
 	// because they react to the event that just happened.
 	for _, c := range r.script.chains {
-		if beginsChain(c.items[0]) && c.armed && !c.waits && !c.over() && !r.blocked(c) {
+		if beginsChain(c.items[0]) && c.started && !c.waits && !c.finished() && !r.chainBlocked(c) {
 			r.execute(c)
 			return
 		}
 	}
-	if g := r.script.handover; g != nil {
+	if g := r.script.wait; g != nil {
 		r.continueByHand(g)
 		return
 	}
 	for _, c := range r.script.chains {
-		if !beginsChain(c.items[0]) && c.armed && !c.over() {
+		if !beginsChain(c.items[0]) && c.started && !c.finished() {
 			_, isStep := c.items[c.next].(*Step)
 			r.execute(c)
-			if isStep && r.script.handover == nil {
+			if isStep && r.script.wait == nil {
 				r.advanceTo(r.World.Now + sim.Micros(Millisecond))
 			}
 			return
 		}
 	}
-	r.end()
+	r.endScript()
 }
 
 // Do executes one more step in a manually scheduled run, as if it were the next line of the text.
@@ -114,7 +114,7 @@ func (r *Run) Do(s *Step) error {
 		r.runFor(sim.Micros(a.For))
 		return r.Err()
 	}
-	r.act(s)
+	r.performAction(s)
 	r.afterEvent()
 	r.advanceTo(r.World.Now + sim.Micros(Millisecond))
 	return r.Err()
@@ -124,7 +124,8 @@ func (r *Run) Do(s *Step) error {
 func (r *Run) runFor(length sim.Micros) {
 	end := r.World.Now + length
 	r.World.Arm()
-	for next, any := r.World.Due(); any && next <= end && !r.full(); next, any = r.World.Due() {
+	next, any := r.World.Due()
+	for ; any && next <= end && !r.overEventLimit(); next, any = r.World.Due() {
 		r.nextEvent(next)
 	}
 	r.advanceTo(end)
@@ -134,22 +135,22 @@ func (r *Run) runFor(length sim.Micros) {
 
 // continueByHand executes the next event of g, a statement such as `run 100ms` or `step 3` in a
 // manually scheduled run. If g is complete, it ends g instead.
-func (r *Run) continueByHand(g *handover) {
+func (r *Run) continueByHand(g *activeWait) {
 	next, any := r.World.Due()
 	switch {
-	case r.handoverDone(g, next, any):
-		r.endHandover(g)
+	case r.waitDone(g, next, any):
+		r.endWait(g)
 	case g.cond != nil && (!any || next > g.until || r.World.Quiet()):
 		// Nothing is left that could make the condition true.
 		if g.step.Try || r.maySkip(g.step) {
-			r.miss(g.step, "its condition never became true")
-			r.endHandover(g)
+			r.recordMissed(g.step, "its condition never became true")
+			r.endWait(g)
 			return
 		}
-		r.end()
+		r.endScript()
 	default:
 		r.nextEvent(next)
-		g.left = max(g.left-1, -1)
+		g.eventsLeft = max(g.eventsLeft-1, -1)
 	}
 }
 
@@ -180,7 +181,7 @@ func (r *Run) stepTimed() {
 	}
 	step, steps := r.nextDue()
 	next, events := r.World.Due()
-	g := r.script.handover
+	g := r.script.wait
 	first, any := next, events
 	// A step runs before an event at the same time, so `at 5ms crash S1` prevents a delivery to S1
 	// at 5ms.
@@ -189,8 +190,8 @@ func (r *Run) stepTimed() {
 		first, any = step, true
 	}
 	switch {
-	case g != nil && r.handoverDone(g, first, any):
-		r.endHandover(g)
+	case g != nil && r.waitDone(g, first, any):
+		r.endWait(g)
 	case r.finished(first, any, steps):
 		if !r.startRest() && !r.skipBarrier() {
 			r.finishTimed()
@@ -199,8 +200,8 @@ func (r *Run) stepTimed() {
 		r.advanceTo(step)
 		r.expireRules()
 	default:
-		if g != nil && g.left > 0 {
-			g.left--
+		if g != nil && g.eventsLeft > 0 {
+			g.eventsLeft--
 		}
 		r.noteIdle(step, steps)
 		r.nextEvent(next)
@@ -212,7 +213,7 @@ func (r *Run) stepTimed() {
 func (r *Run) noteIdle(step sim.Micros, steps bool) {
 	// Any event may end a run without `until`, end a `run` statement, or satisfy a condition.
 	s, until := &r.script, sim.Micros(r.Scenario.Header.Until)
-	if until == 0 || s.handover != nil {
+	if until == 0 || s.wait != nil {
 		return
 	}
 	for _, c := range s.chains {
@@ -232,41 +233,41 @@ func (r *Run) finished(first sim.Micros, any, steps bool) bool {
 	if until > 0 {
 		return !any || first > until
 	}
-	if !any || first > sim.Micros(virtualEnd) {
+	if !any || first > sim.Micros(maxVirtualTime) {
 		return true
 	}
-	return !steps && r.script.handover == nil && !r.requiredWaits() && r.World.Quiet()
+	return !steps && r.script.wait == nil && !r.requiredStepWaiting() && r.World.Quiet()
 }
 
-// requiredWaits reports whether a step that must run is still waiting. In that case the run
+// requiredStepWaiting reports whether a step that must run is still waiting. In that case the run
 // continues even if the cluster is idle, because a timer may still trigger the step.
-func (r *Run) requiredWaits() bool {
+func (r *Run) requiredStepWaiting() bool {
 	for _, c := range r.script.chains {
-		if c.armed && c.waits && !c.over() && !c.repeats && !c.awaitsRest() &&
-			r.required(c.items[c.next]) {
+		if c.started && c.waits && !c.finished() && !c.repeats && !c.awaitsRest() &&
+			r.isRequired(c.items[c.next]) {
 			return true
 		}
 	}
 	for _, x := range r.rules {
-		if x.once && r.required(x.step) {
+		if x.once && r.isRequired(x.step) {
 			return true
 		}
 	}
 	for _, x := range r.sendCrashes {
-		if !x.spent && r.required(x.step) {
+		if !x.expired && r.isRequired(x.step) {
 			return true
 		}
 	}
 	for _, x := range r.writeCrashes {
-		if !x.spent && r.required(x.step) {
+		if !x.fired && r.isRequired(x.step) {
 			return true
 		}
 	}
 	return false
 }
 
-// required reports whether the run fails if s is never executed.
-func (r *Run) required(s Statement) bool {
+// isRequired reports whether the run fails if s is never executed.
+func (r *Run) isRequired(s Statement) bool {
 	x, ok := s.(*Step)
 	return ok && !x.Try && !r.maySkip(x)
 }
@@ -274,7 +275,7 @@ func (r *Run) required(s Statement) bool {
 // finishTimed ends a timed run.
 func (r *Run) finishTimed() {
 	r.notQuiet = r.advanceToEnd()
-	r.end()
+	r.endScript()
 }
 
 // advanceToEnd moves the clock to the end time of a finished timed run. It reports whether the
@@ -286,7 +287,7 @@ func (r *Run) advanceToEnd() (early bool) {
 		if !any || r.World.Quiet() {
 			return false
 		}
-		end, early = sim.Micros(virtualEnd), true
+		end, early = sim.Micros(maxVirtualTime), true
 	}
 	r.advanceTo(end)
 	return early

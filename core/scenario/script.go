@@ -14,12 +14,12 @@ import (
 // The statements that let time pass, `run` and `step`, are barriers: a chain that begins below a
 // barrier does not start until the barrier has finished.
 type script struct {
-	chains         []*chain
-	barriersPassed int        // the number of `run`, `step` and `rest` steps that have finished
-	handover       *handover  // the `run` or `step` in progress, or nil
-	deliver        []delivery // deliveries deferred until the current event is over
-	cut            *chain     // the chain of a pending `at event N rest`, or nil
-	idleUntil      sim.Micros // no statement can run before this time; 0 if that is not known
+	chains             []*chain
+	barriersPassed     int         // the number of finished `run`, `step` and `rest` steps
+	wait               *activeWait // the `run` or `step` in progress, or nil
+	deferredDeliveries []delivery  // deliveries deferred until the current event is over
+	restAtEvent        *chain      // the chain of a pending `at event N rest`, or nil
+	idleUntil          sim.Micros  // no statement can run before this time; 0 if that is not known
 }
 
 // chain is a sequence of statements that run one after another.
@@ -27,9 +27,9 @@ type chain struct {
 	items         []Statement
 	next          int        // the index of the next statement in items
 	barriersAbove int        // it starts once script.barriersPassed reaches this number
-	armed         bool       // the chain has started
+	started       bool       // the chain has started
 	waits         bool       // it waits for a condition, an event, or the steps above its `rest`
-	due           sim.Micros // when the next statement runs, unless waits is set
+	dueAt         sim.Micros // when the next statement runs, unless waits is set
 	cond          *watch
 	repeats       bool // it begins with `whenever`
 	triggered     bool // its condition has been true at least once
@@ -37,24 +37,24 @@ type chain struct {
 	series        *series
 }
 
-// handover is a statement in progress that lets time pass, such as `run 100ms` or `step 3`. The
+// activeWait is a statement in progress that lets time pass, such as `run 100ms` or `step 3`. The
 // virtual clock drives the simulation until the statement ends.
-type handover struct {
-	chain *chain
-	step  *Step
-	end   sim.Micros // the end time for `run 100ms`, or -1
-	left  int        // the remaining events for `step 3`, or -1
-	until sim.Micros // the time limit
-	cond  *watch     // the condition for `run until`, or nil
+type activeWait struct {
+	chain      *chain
+	step       *Step
+	end        sim.Micros // the end time for `run 100ms`, or -1
+	eventsLeft int        // the remaining events for `step 3`, or -1
+	until      sim.Micros // the time limit
+	cond       *watch     // the condition for `run until`, or nil
 }
 
-// prepare groups the statements into chains, which are sequences that run in order. common is the
-// index at which the statements of the `case` block begin, and own is the index at which those of a
-// `control` block begin. In a timed run, a new chain starts at each of those two indexes. In a
+// buildChains groups the statements into chains, which are sequences that run in order. common is
+// the index at which the statements of the `case` block begin, and own is the index at which those
+// of a `control` block begin. In a timed run, a new chain starts at each of those two indexes. In a
 // manually scheduled run, all lines without a prefix such as `at` form one chain.
-func (r *Run) prepare(common, own int) {
+func (r *Run) buildChains(common, own int) {
 	r.World.Hooks = sim.Hooks{Cut: r.crashesAtSend, Loses: r.losesMessage, Sent: r.applyToSent,
-		Copied: r.applyToCopy}
+		Copied: r.applyToDuplicate}
 	byHand := r.Scenario.Header.ByHand
 	var main *chain
 	barriers, part := 0, 0
@@ -70,11 +70,11 @@ func (r *Run) prepare(common, own int) {
 		}
 		// `rest` switches to manual scheduling. It is scheduled separately from the lines above it,
 		// and the lines below it wait for it.
-		if syntax.IsRest(s) && (!byHand || isCut(s)) {
+		if syntax.IsRest(s) && (!byHand || isRestAtEvent(s)) {
 			c := &chain{items: r.body[i : i+1]}
 			r.script.chains = append(r.script.chains, c)
-			if isCut(s) && r.script.cut == nil {
-				r.script.cut = c
+			if isRestAtEvent(s) && r.script.restAtEvent == nil {
+				r.script.restAtEvent = c
 			}
 			main, byHand = nil, true
 			barriers++
@@ -99,7 +99,7 @@ func (r *Run) prepare(common, own int) {
 			barriers++
 		}
 	}
-	r.arm()
+	r.startReadyChains()
 }
 
 // inScript reports whether statement s must be scheduled at a particular point of the run. If s is
@@ -146,12 +146,12 @@ func isBarrier(s Statement) bool {
 	return false
 }
 
-// arm starts each sequence of statements (chain) that is no longer waiting for an earlier `run` or
-// `step` statement to finish.
-func (r *Run) arm() {
+// startReadyChains starts each sequence of statements (chain) that is no longer waiting for an
+// earlier `run` or `step` statement to finish.
+func (r *Run) startReadyChains() {
 	for _, c := range r.script.chains {
-		if !c.armed && c.barriersAbove <= r.script.barriersPassed {
-			c.armed = true
+		if !c.started && c.barriersAbove <= r.script.barriersPassed {
+			c.started = true
 			r.startChain(c)
 		}
 	}
@@ -159,27 +159,27 @@ func (r *Run) arm() {
 
 // startChain schedules the first statement of the sequence c.
 func (r *Run) startChain(c *chain) {
-	c.due = r.World.Now
+	c.dueAt = r.World.Now
 	switch x := c.items[0].(type) {
 	case *Expect:
 		if x.HasAt {
-			c.due = sim.Micros(x.At)
+			c.dueAt = sim.Micros(x.At)
 		}
 	case *Step:
-		if c.waits = syntax.IsRest(x) && !r.manual(); c.waits {
+		if c.waits = syntax.IsRest(x) && !r.isManual(); c.waits {
 			return
 		}
 		switch x.When.Kind {
 		case At:
-			c.due = sim.Micros(x.When.Time)
+			c.dueAt = sim.Micros(x.When.Time)
 		case After:
-			c.due += sim.Micros(x.When.Time)
+			c.dueAt += sim.Micros(x.When.Time)
 		case Once, Whenever:
 			c.waits, c.repeats = true, x.When.Kind == Whenever
 			var err *Error
-			if c.cond, err = r.watch(&x.When.Condition); err != nil {
+			if c.cond, err = r.newWatch(&x.When.Condition); err != nil {
 				r.unknownWord(x, err)
-				r.abandon(c)
+				r.abandonChain(c)
 			}
 		case AtEvent:
 			c.waits = true
@@ -187,26 +187,26 @@ func (r *Run) startChain(c *chain) {
 	}
 }
 
-// over reports whether no statement of the chain is left.
-func (c *chain) over() bool { return c.next >= len(c.items) }
+// finished reports whether no statement of the chain is left.
+func (c *chain) finished() bool { return c.next >= len(c.items) }
 
 // dueChain returns the first sequence of statements whose next statement is due, or nil if there is
 // none.
 func (r *Run) dueChain() *chain {
 	for _, c := range r.script.chains {
-		if c.armed && !c.waits && !c.over() && c.due <= r.World.Now && !r.blocked(c) {
+		if c.started && !c.waits && !c.finished() && c.dueAt <= r.World.Now && !r.chainBlocked(c) {
 			return c
 		}
 	}
 	return nil
 }
 
-// blocked reports whether the statements in c must wait because a `run` or `step` statement is in
-// progress. They must if that statement belongs to c, or if the next statement of c is another
+// chainBlocked reports whether the statements in c must wait because a `run` or `step` statement is
+// in progress. They must if that statement belongs to c, or if the next statement of c is another
 // `run` or `step`.
-func (r *Run) blocked(c *chain) bool {
-	g := r.script.handover
-	return g != nil && (g.chain == c || !c.over() && isBarrier(c.items[c.next]))
+func (r *Run) chainBlocked(c *chain) bool {
+	g := r.script.wait
+	return g != nil && (g.chain == c || !c.finished() && isBarrier(c.items[c.next]))
 }
 
 // passBarrier records that c has finished a `run` or `step`, for which later statements may be
@@ -222,8 +222,9 @@ func (r *Run) passBarrier(c *chain) {
 func (r *Run) nextDue() (at sim.Micros, found bool) {
 	at, found = r.nextExpiry()
 	for _, c := range r.script.chains {
-		if c.armed && !c.waits && !c.over() && !r.blocked(c) && (!found || c.due < at) {
-			at, found = c.due, true
+		if c.started && !c.waits && !c.finished() && !r.chainBlocked(c) &&
+			(!found || c.dueAt < at) {
+			at, found = c.dueAt, true
 		}
 	}
 	return at, found
@@ -239,16 +240,16 @@ func (r *Run) execute(c *chain) {
 	c.next++
 	switch x := s.(type) {
 	case *Expect:
-		r.judgeHere(x)
+		r.evalNow(x)
 	case *Step:
 		if isBarrier(s) {
-			r.handOver(c, x)
+			r.beginWait(c, x)
 			return
 		}
 		if syntax.IsRest(x) {
-			r.rest(c)
+			r.switchToManual(c)
 		} else {
-			r.act(x)
+			r.performAction(x)
 		}
 		r.afterEvent()
 	}
@@ -257,8 +258,8 @@ func (r *Run) execute(c *chain) {
 
 // scheduleNext schedules the next statement of c, after one has finished.
 func (r *Run) scheduleNext(c *chain) {
-	c.due = r.World.Now
-	if c.over() {
+	c.dueAt = r.World.Now
+	if c.finished() {
 		if c.repeats {
 			c.next, c.waits = 0, true
 			// c begins with `whenever`, so it now waits for its condition again. Evaluate the
@@ -269,7 +270,7 @@ func (r *Run) scheduleNext(c *chain) {
 		return
 	}
 	if x, ok := c.items[c.next].(*Step); ok && x.When.Kind == After {
-		c.due += sim.Micros(x.When.Time)
+		c.dueAt += sim.Micros(x.When.Time)
 	}
 }
 
@@ -279,15 +280,15 @@ func (r *Run) afterEvent() {
 	// Run the checks first, because conditions rely on them to know the chosen values and the
 	// leaders.
 	r.runChecks()
-	r.deliveries()
+	r.deliverDeferred()
 	r.World.Line = 0
 	r.expireRules()
 	r.watchDeadlines()
 	// The trace records do not include state variables, so a condition on one must be sampled after
 	// every event to find when it first became true.
-	for _, w := range r.sampled {
-		if w.first < 0 && r.holds(w) {
-			w.first = max(len(r.Log.Records)-1, 0)
+	for _, w := range r.polledWatches {
+		if w.firstTrueAt < 0 && r.conditionHolds(w) {
+			w.firstTrueAt = max(len(r.Log.Records)-1, 0)
 		}
 	}
 }
@@ -297,19 +298,19 @@ func (r *Run) afterEvent() {
 func (r *Run) wakeChains() bool {
 	any := false
 	for _, c := range r.script.chains {
-		if c.armed && c.waits && !c.over() && r.conditionMet(c) {
+		if c.started && c.waits && !c.finished() && r.conditionMet(c) {
 			c.waits, c.triggered, any = false, true, true
-			c.due = r.World.Now
+			c.dueAt = r.World.Now
 		}
 	}
 	return any
 }
 
-// abandon ends a chain of statements that can never run. Any `run` or `step` in it counts as
+// abandonChain ends a chain of statements that can never run. Any `run` or `step` in it counts as
 // finished, because later statements would otherwise wait for it forever.
-func (r *Run) abandon(c *chain) {
+func (r *Run) abandonChain(c *chain) {
 	for _, s := range c.items[c.next:] {
-		if isBarrier(s) && !r.manual() {
+		if isBarrier(s) && !r.isManual() {
 			r.script.barriersPassed++
 		}
 	}
@@ -320,7 +321,7 @@ func (r *Run) abandon(c *chain) {
 func (r *Run) conditionMet(c *chain) bool {
 	x := c.items[0].(*Step)
 	if c.awaitsRest() {
-		return r.script.handover == nil && !r.pending(c)
+		return r.script.wait == nil && !r.hasPendingChain(c)
 	}
 	if x.When.Kind == AtEvent {
 		if uint64(len(r.Log.Records)) <= x.When.Event {
@@ -335,5 +336,5 @@ func (r *Run) conditionMet(c *chain) bool {
 	if c.repeats {
 		return r.becameTrue(c.cond)
 	}
-	return r.holds(c.cond)
+	return r.conditionHolds(c.cond)
 }

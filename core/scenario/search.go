@@ -43,8 +43,8 @@ const (
 	maxFileStates  = 40_000_000 // for all searches of a file
 )
 
-// stopped is the value of Search.Full for a search that the user stopped.
-const stopped = "stopped"
+// stoppedByUser is the value of Search.Full for a search that the user stopped.
+const stoppedByUser = "stopped"
 
 // Search is an exhaustive search that an `explore` line requests, and its results.
 type Search struct {
@@ -68,20 +68,20 @@ type Search struct {
 	real            explore.Real
 	graph           *explore.Search
 	explored        bool         // all states have been found; end states are being checked
-	sought          []*Reachable // the `reachable` and `unreachable` claims
+	reachClaims     []*Reachable // the `reachable` and `unreachable` claims
 	needsActors     bool         // it evaluates claims that need every node's full state
 	retriedAsActors bool         // it was restarted with Actors set
 	unconfirmed     bool         // it found a violation that a real run did not reproduce
-	ends            ends
-	reported        int    // the number of the graph's findings that addBreaks has handled
-	unjudged        string // the result of Judging when the user stopped the search
+	ends            endAnalysis
+	handledFindings int    // the number of the graph's findings that addFindings has handled
+	skippedAnalysis string // the result of Judging when the user stopped the search
 }
 
 // searchesOf prepares the searches of a run.
 func (r *Run) searchesOf() error {
 	for i, s := range r.body {
 		x, ok := s.(*Explore)
-		if !ok || !r.claimed(i) {
+		if !ok || !r.shouldSearch(i) {
 			continue
 		}
 		searches, err := r.searchesAt(x, i)
@@ -111,32 +111,32 @@ func (r *Run) searchOf(x *Explore, at int, whole bool) (*Search, error) {
 		return nil, err
 	}
 	if whole {
-		goals.checks, goals.named = nil, false
+		goals.checks, goals.explicit = nil, false
 	}
-	s.Named = goals.named
-	judging := r.judging(r.options)
-	judging.Log, judging.Checks = log, goals.checks
-	s.scene = &explore.Scene{Begin: s.begin, Place: &r.place, Judge: judging,
-		Goals: goals.checks, Wide: !goals.named}
+	s.Named = goals.explicit
+	config := r.checkConfig(r.options)
+	config.Log, config.Checks = log, goals.checks
+	s.scene = &explore.Scene{Begin: s.startWorld, Place: &r.place, Judge: config,
+		Goals: goals.checks, Wide: !goals.explicit}
 	if d := r.Protocol.Decree; d != nil {
 		s.scene.Kinds = &explore.Kinds{Prepare: d[0], Promise: d[1], Accept: d[2], Accepted: d[3],
 			Chosen: d[4]}
 	}
-	if err := s.bound(log); err != nil {
+	if err := s.applyBounds(log); err != nil {
 		return nil, err
 	}
-	s.scene.Whole = whole || s.beyondMessages()
+	s.scene.Whole = whole || s.hasHiddenState()
 	if whole {
-		return s, s.seek(r.claimsOf(at))
+		return s, s.setReachTargets(r.claimsOf(at))
 	}
 	return s, nil
 }
 
-// maxTimes is the maximum value of a bound such as `crashes` or `timeouts`.
-const maxTimes = 63
+// maxFaultBound is the maximum value of a bound such as `crashes` or `timeouts`.
+const maxFaultBound = 63
 
-// bound validates the bounds of the `explore` line and copies them into s.scene.
-func (s *Search) bound(log *trace.Log) *Error {
+// applyBounds validates the bounds of the `explore` line and copies them into s.scene.
+func (s *Search) applyBounds(log *trace.Log) *Error {
 	x, b := s.Explore, &s.scene.Bounds
 	for _, n := range []struct {
 		of   *int
@@ -144,26 +144,26 @@ func (s *Search) bound(log *trace.Log) *Error {
 	}{{&b.Attempts, x.Attempts}, {&b.Crashes, x.Crashes}, {&b.Restarts, x.Restarts},
 		{&b.Losses, x.Losses}, {&b.Duplicates, x.Duplicates}, {&b.Timeouts, x.Timeouts},
 		{&b.Suspicions, x.Suspicions}} {
-		if n.from > maxTimes {
-			return s.run.fault(x.Pos, "a bound of the search is too high", "at most 63")
+		if n.from > maxFaultBound {
+			return s.run.errorAt(x.Pos, "a bound of the search is too high", "at most 63")
 		}
 		*n.of = max(n.from, 0)
 	}
 	b.Stay = x.Restarts == 0
 	if x.Numbers != nil {
-		if x.Numbers.Hi-x.Numbers.Lo >= maxTimes {
-			return s.run.fault(x.Pos, "the search has too many numbers", "at most 63")
+		if x.Numbers.Hi-x.Numbers.Lo >= maxFaultBound {
+			return s.run.errorAt(x.Pos, "the search has too many numbers", "at most 63")
 		}
 		for n := x.Numbers.Lo; n <= x.Numbers.Hi; n++ {
 			b.Numbers = append(b.Numbers, int64(n))
 		}
 	}
 	if (b.Attempts > 0 || b.Numbers != nil) && len(x.Values) == 0 {
-		return s.run.fault(x.Pos, "the search has no values to propose",
+		return s.run.errorAt(x.Pos, "the search has no values to propose",
 			"a list of values, like `values red blue`")
 	}
 	if (b.Attempts > 0 || b.Numbers != nil) && len(s.run.place.With(sim.Proposer)) == 0 {
-		return s.run.fault(x.Pos, "the search needs a proposer",
+		return s.run.errorAt(x.Pos, "the search needs a proposer",
 			"a line like `proposers P1 P2`")
 	}
 	for _, v := range x.Values {
@@ -172,13 +172,14 @@ func (s *Search) bound(log *trace.Log) *Error {
 	if b.Attempts > 0 || b.Numbers != nil {
 		if refusal := s.whyNoProposal(b.Values[0]); refusal != "" {
 			what := "the search cannot make any proposal: " + refusal
-			return s.run.fault(x.Pos, what, "")
+			return s.run.errorAt(x.Pos, what, "")
 		}
 	}
 	for _, name := range x.Losing {
-		field := s.run.field(name)
+		field := s.run.fieldIndex(name)
 		if field < 0 {
-			return s.run.fault(x.Pos, "`"+s.run.Protocol.Name+"` does not store `"+name+"` on disk",
+			return s.run.errorAt(x.Pos,
+				"`"+s.run.Protocol.Name+"` does not store `"+name+"` on disk",
 				syntax.QuoteAll(s.run.Protocol.Fields))
 		}
 		b.Losing = append(b.Losing, uint8(field))
@@ -207,9 +208,9 @@ func (s *Search) whyNoProposal(value sim.Value) (refusal string) {
 	return refusal
 }
 
-// begin returns the simulated cluster in the state from which the search starts. It reuses the
+// startWorld returns the simulated cluster in the state from which the search starts. It reuses the
 // memory of old, which may be nil.
-func (s *Search) begin(old *sim.World) *sim.World {
+func (s *Search) startWorld(old *sim.World) *sim.World {
 	sub, err := s.replay(old)
 	if err != nil {
 		panic("scenario: cannot replay the steps above a search: " + err.Error())
@@ -223,12 +224,12 @@ func (s *Search) begin(old *sim.World) *sim.World {
 func (r *Run) replayer(at, until int, log *trace.Log) func(*sim.World) (*Run, error) {
 	steps, common, own := []Statement{}, 0, 0
 	for i, s := range r.body[:at] {
-		if x := stepOf(s); x != nil {
+		if x := replayStepOf(s); x != nil {
 			steps = append(steps, x)
-			if i < r.common {
+			if i < r.commonCount {
 				common++
 			}
-			if i < r.ownFrom {
+			if i < r.controlStart {
 				own++
 			}
 		}
@@ -239,9 +240,10 @@ func (r *Run) replayer(at, until int, log *trace.Log) func(*sim.World) (*Run, er
 		}
 		sub := &Run{Scenario: r.Scenario, Protocol: r.Protocol, Log: log, World: world,
 			Judge: &check.Judge{}, OpenAt: -1, file: r.file,
-			limit: MaxEvents, lenient: r.lenient, own: r.own, taken: map[string]bool{},
-			byValue: map[sim.Value]int{}, byWord: map[string]sim.Value{}, body: steps,
-			common: common, ownFrom: own, options: r.options}
+			eventLimit: MaxEvents, lenient: r.lenient, controlSteps: r.controlSteps,
+			usedNames:      map[string]bool{},
+			commandByValue: map[sim.Value]int{}, commandByText: map[string]sim.Value{}, body: steps,
+			commonCount: common, controlStart: own, options: r.options}
 		log.Records, log.Changes = log.Records[:0], log.Changes[:0]
 		// Forgets says whether a disk may lose durable records. Copy it, because it also depends on
 		// the `explore` line, which is not replayed.
@@ -251,9 +253,9 @@ func (r *Run) replayer(at, until int, log *trace.Log) func(*sim.World) (*Run, er
 	}
 }
 
-// stepOf returns the step that replaces statement s in a replay, or nil if s has no effect on the
-// run.
-func stepOf(s Statement) *Step {
+// replayStepOf returns the step that replaces statement s in a replay, or nil if s has no effect on
+// the run.
+func replayStepOf(s Statement) *Step {
 	switch x := s.(type) {
 	case *Step:
 		return x
@@ -278,11 +280,11 @@ func (r *Run) replaySteps(until int) error {
 	if err := r.openWorld(false); err != nil {
 		return err
 	}
-	r.Judge = check.New(r.judging(r.options))
-	r.prepare(r.common, r.ownFrom)
+	r.Judge = check.New(r.checkConfig(r.options))
+	r.buildChains(r.commonCount, r.controlStart)
 	r.World.Start()
 	r.runChecks()
-	for len(r.Log.Records) <= until && (until < MaxEvents || !r.stepped()) && !r.Advance(1) {
+	for len(r.Log.Records) <= until && (until < MaxEvents || !r.allStepsDone()) && !r.Advance(1) {
 	}
 	if r.err != nil {
 		return r.err
@@ -300,22 +302,22 @@ func (r *Run) replaySteps(until int) error {
 	return nil
 }
 
-// stepped reports whether all steps are done.
-func (r *Run) stepped() bool {
-	return r.script.handover == nil &&
-		!slices.ContainsFunc(r.script.chains, func(c *chain) bool { return !c.over() })
+// allStepsDone reports whether all steps are done.
+func (r *Run) allStepsDone() bool {
+	return r.script.wait == nil &&
+		!slices.ContainsFunc(r.script.chains, func(c *chain) bool { return !c.finished() })
 }
 
-// statesInEvent is the cost of simulating one event. It is expressed as the number of states that a
-// search could visit in the same time.
-const statesInEvent = 32
+// statesPerEvent is the cost of simulating one event. It is expressed as the number of states that
+// a search could visit in the same time.
+const statesPerEvent = 32
 
 // explore advances the first unfinished search by about as much work as the given number of events.
 // It reports whether the run is over.
 func (r *Run) explore(events int) (over bool) {
 	for _, s := range r.searches {
 		if !s.Over {
-			s.advance(events * statesInEvent)
+			s.advance(events * statesPerEvent)
 			return false
 		}
 	}
@@ -339,8 +341,8 @@ func (r *Run) StopSearches() {
 // stop ends the search.
 func (s *Search) stop() {
 	// A search that has found all states counts as complete, even if it was still analyzing them.
-	if s.unjudged, _, _ = s.Judging(); s.unjudged == "" {
-		s.Full = stopped
+	if s.skippedAnalysis, _, _ = s.Judging(); s.skippedAnalysis == "" {
+		s.Full = stoppedByUser
 	}
 	s.Over = true
 }
@@ -351,8 +353,8 @@ func (r *Run) Searches() []*Search { return r.searches }
 // advance continues the search for the given number of states.
 func (s *Search) advance(states int) {
 	if s.explored {
-		s.judgeEnds(states)
-		s.Over = s.ends.over
+		s.checkEndStates(states)
+		s.Over = s.ends.done
 		return
 	}
 	if s.real == nil {
@@ -360,10 +362,10 @@ func (s *Search) advance(states int) {
 	}
 	if s.graph == nil {
 		s.graph = explore.New(s.real, s.limits())
-		if goals := s.real.Goals(); len(s.sought) > 0 && s.claimsEnds() {
+		if goals := s.real.Goals(); len(s.reachClaims) > 0 && s.hasEndClaims() {
 			// Add a goal that can never be reached, so that the search visits all states.
 			s.graph.Seek(goals | 1<<explore.MaxConditions)
-		} else if s.Named || len(s.sought) > 0 {
+		} else if s.Named || len(s.reachClaims) > 0 {
 			s.graph.Seek(goals)
 		}
 	}
@@ -371,10 +373,10 @@ func (s *Search) advance(states int) {
 	if drive := s.run.searchBounds.Drive; drive == nil {
 		done = s.graph.Run(states)
 	} else if done = drive(s, s.graph); !done {
-		s.Full, s.Over = stopped, true
+		s.Full, s.Over = stoppedByUser, true
 	}
 	s.Result = s.graph.Result()
-	s.addBreaks()
+	s.addFindings()
 	switch {
 	case s.Over:
 	// Start over if the result may be an artifact of modeling proposers only by their messages.
@@ -397,18 +399,18 @@ func (s *Search) openGraph() {
 		s.real = explore.NewSoup(s.scene)
 	}
 	if s.run.searchBounds.Fold != nil {
-		s.fold(s.run.searchBounds.Fold)
+		s.reduceSymmetry(s.run.searchBounds.Fold)
 	}
 }
 
-// fold makes the search visit only one of all states that differ just by a renaming of nodes or
-// values. If that is not possible, it records the reason in s.Differs.
-func (s *Search) fold(fold func(*explore.Soup) Folded) {
+// reduceSymmetry makes the search visit only one of all states that differ just by a renaming of
+// nodes or values. If that is not possible, it records the reason in s.Differs.
+func (s *Search) reduceSymmetry(fold func(*explore.Soup) Folded) {
 	soup, pure := s.real.(*explore.Soup)
 	switch {
 	case !pure:
 		s.Differs = "nodes are not treated as interchangeable"
-	case s.claimsEnds():
+	case s.hasEndClaims():
 		s.Differs = "an expectation about end states names specific nodes or values"
 	default:
 		folded := fold(soup)
@@ -419,10 +421,10 @@ func (s *Search) fold(fold func(*explore.Soup) Folded) {
 	}
 }
 
-// unfolded returns the numbers of states and transitions that the search would have had without
-// merging states that differ only by a renaming. `expect states 3921` thus has the same result with
-// and without that optimization.
-func (s *Search) unfolded() (states, generated int) {
+// unreducedCounts returns the numbers of states and transitions that the search would have had
+// without merging states that differ only by a renaming. `expect states 3921` thus has the same
+// result with and without that optimization.
+func (s *Search) unreducedCounts() (states, generated int) {
 	folded, ok := s.real.(Folded)
 	if !ok {
 		return s.Result.Distinct, s.Result.Generated
@@ -454,8 +456,8 @@ func (s *Search) limits() explore.Limits {
 // states, in which nothing more can happen.
 func (s *Search) finish() {
 	s.explored = true
-	s.openEnds()
-	s.Over = s.ends.over
+	s.prepareEndClaims()
+	s.Over = s.ends.done
 }
 
 // Judging reports the progress of the analysis that follows once all states have been found. what
@@ -465,10 +467,10 @@ func (s *Search) Judging() (what string, asked, all int) {
 	e := &s.ends
 	switch {
 	case s.graph == nil || s.Over:
-	case s.explored && e.looked < s.Result.Distinct:
-		return "which states are end states", e.looked, s.Result.Distinct
+	case s.explored && e.scannedStates < s.Result.Distinct:
+		return "which states are end states", e.scannedStates, s.Result.Distinct
 	case s.explored:
-		return "the expectations about end states", e.judged, len(e.states)
+		return "the expectations about end states", e.checkedStates, len(e.states)
 	default:
 		if left, settling := s.graph.Settling(); settling {
 			return "whether a decision can still be reached", s.Result.Distinct - left,
@@ -480,19 +482,20 @@ func (s *Search) Judging() (what string, asked, all int) {
 
 // Complete reports whether the search has finished and visited every state within the bounds of its
 // `explore` line.
-func (s *Search) Complete() bool { return s.Over && s.covers() }
+func (s *Search) Complete() bool { return s.Over && s.exploredAll() }
 
-// covers is like Complete, but does not require the analysis of the end states to have finished.
-func (s *Search) covers() bool {
-	return s.Full == "" && !s.found() &&
+// exploredAll is like Complete, but does not require the analysis of the end states to have
+// finished.
+func (s *Search) exploredAll() bool {
+	return s.Full == "" && !s.foundAllTargets() &&
 		(s.Result.Bounded == "" || s.Result.Bounded == explore.BoundedDepth)
 }
 
-// found reports whether the search ended early because it had found everything that it was looking
-// for.
-func (s *Search) found() bool {
-	if len(s.sought) > 0 {
-		return len(s.Reached) == len(s.sought) && !s.claimsEnds()
+// foundAllTargets reports whether the search ended early because it had found everything that it
+// was looking for.
+func (s *Search) foundAllTargets() bool {
+	if len(s.reachClaims) > 0 {
+		return len(s.Reached) == len(s.reachClaims) && !s.hasEndClaims()
 	}
 	return len(s.Breaks) > 0 && (!s.Named || len(s.Breaks) == len(s.scene.Goals))
 }

@@ -88,11 +88,11 @@ func TestViolationIsReportedAsAReproducingScenario(t *testing.T) {
 	} {
 		v := searchedFile(t, text)
 		require.True(t, v.Passed, "%s\n%s", text, details(v))
-		told := v.First.Searches[0].Breaks[0].Counterexample()
-		require.NotContains(t, told, "forge", text)
-		shown := searchedFile(t, told)
-		require.True(t, shown.Passed, "%s\n%s\n%s", text, told, details(shown))
-		require.Equal(t, 1, strings.Count(told, "expect"))
+		output := v.First.Searches[0].Breaks[0].Counterexample()
+		require.NotContains(t, output, "forge", text)
+		shown := searchedFile(t, output)
+		require.True(t, shown.Passed, "%s\n%s\n%s", text, output, details(shown))
+		require.Equal(t, 1, strings.Count(output, "expect"))
 	}
 }
 
@@ -361,13 +361,13 @@ func beginSearch(t *testing.T, text string) *scenario.Run {
 	return r
 }
 
-// ends is a search with a few hundred end states, each of which needs a replayed run.
-const ends = "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\n" +
+// endAnalysis is a search with a few hundred end states, each of which needs a replayed run.
+const endAnalysis = "protocol paxos\nservers S1 S2 S3\nschedule by-hand\nS1 proposes red\n" +
 	"explore messages once losses 2\nexpect safe\nexpect some end S2.value = red\n" +
 	"expect every end S1.value != blue\n"
 
 func TestSearchResultsAreAnalyzedIncrementally(t *testing.T) {
-	r := beginSearch(t, ends)
+	r := beginSearch(t, endAnalysis)
 	slices := map[string]int{}
 	last, lastAsked := "", 0
 	for !r.Advance(1) {
@@ -387,7 +387,7 @@ func TestSearchResultsAreAnalyzedIncrementally(t *testing.T) {
 		require.Greater(t, slices[what], 10, what)
 	}
 	require.True(t, r.Verdict().Passed)
-	whole := searchedFile(t, ends)
+	whole := searchedFile(t, endAnalysis)
 	require.Equal(t, whole.First.Expectations[1].Detail, r.Verdict().Expectations[1].Detail)
 	r = beginSearch(t, "protocol paxos\n"+three+
 		"explore numbers 0..2 values red blue\nexpect safe\n")
@@ -406,7 +406,7 @@ func TestSearchStoppedDuringAnalysisCountsAsComplete(t *testing.T) {
 		"which states are end states":             "true at 0 of 0 end states",
 		"the expectations about end states":       "stopped before checking the expectations",
 	} {
-		r := beginSearch(t, ends)
+		r := beginSearch(t, endAnalysis)
 		for now := ""; now != what; now, _, _ = r.Searches()[0].Judging() {
 			require.False(t, r.Advance(1), what)
 		}
@@ -427,11 +427,11 @@ func TestSearchReportsItsBoundsAndExpectations(t *testing.T) {
 	r := beginSearch(t, "protocol paxos\n"+three+
 		"explore numbers 0..2 values red blue crashes 1 losing promised depth 9\n"+
 		"expect safe\nexpect depth 9\n")
-	told := string(r.AppendSearches(nil))
-	require.Contains(t, told, `"bounds":[["numbers","0 to 2"],["values","red, blue"],`+
+	output := string(r.AppendSearches(nil))
+	require.Contains(t, output, `"bounds":[["numbers","0 to 2"],["values","red, blue"],`+
 		`["crashes","at most 1"],["depth","at most 9"],["losing","promised"],`+
 		`["messages","may arrive again"]]`)
-	require.Contains(t, told, `"claims":[{"line":5,"text":"expect safe"},`+
+	require.Contains(t, output, `"claims":[{"line":5,"text":"expect safe"},`+
 		`{"line":6,"text":"expect depth 9"}]`)
 }
 

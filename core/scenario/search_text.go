@@ -10,9 +10,9 @@ import (
 
 // This file evaluates claims about searches, and describes the results of a search in English.
 
-// searched evaluates an expectation against the result of the preceding `explore` line.
-func (r *Run) searched(x *Expect) (met bool, detail string) {
-	s := r.above(x)
+// evalSearchClaim evaluates an expectation against the result of the preceding `explore` line.
+func (r *Run) evalSearchClaim(x *Expect) (met bool, detail string) {
+	s := r.precedingSearch(x)
 	if s == nil {
 		return false, "the search above it did not run"
 	}
@@ -22,12 +22,12 @@ func (r *Run) searched(x *Expect) (met bool, detail string) {
 	case *Violation:
 		return s.violates(c.Check, x.Runs.Kind == NoRun), s.Text()
 	case *Count:
-		n, known := s.count(c.What, r.claimedOf(s, x))
+		n, known := s.statistic(c.What, r.claimedCheck(s, x))
 		return known && n == c.N, s.Text()
 	case *Ends:
-		return s.endsAre(c)
+		return s.evalEndClaim(c)
 	case *Reachable:
-		return s.reaches(c)
+		return s.evalReachable(c)
 	}
 	return false, ""
 }
@@ -40,7 +40,7 @@ func (s *Search) safe(checks []string) bool {
 		return s.Complete() && len(s.Breaks) == 0
 	}
 	return !slices.ContainsFunc(checks, func(name string) bool {
-		return s.breakOf(name) != nil || slices.Contains(s.notApplicable(), name)
+		return s.violationOf(name) != nil || slices.Contains(s.notApplicable(), name)
 	})
 }
 
@@ -48,34 +48,34 @@ func (s *Search) safe(checks []string) bool {
 // scenario expects no such violation (`in no run violation …`). An inconclusive search must not
 // satisfy that expectation, so violates then returns true unless the search proved the property.
 func (s *Search) violates(check string, denied bool) bool {
-	return s.breakOf(check) != nil || denied && !s.safe([]string{check})
+	return s.violationOf(check) != nil || denied && !s.safe([]string{check})
 }
 
-// claimedOf returns the property that x, an expectation such as `shortest 17`, refers to. That is
-// the property in the last `expect violation` line above x. If there is no such line it returns "",
-// which stands for the first violation found.
-func (r *Run) claimedOf(s *Search, x *Expect) (check string) {
+// claimedCheck returns the property that x, an expectation such as `shortest 17`, refers to. That
+// is the property in the last `expect violation` line above x. If there is no such line it returns
+// "", which stands for the first violation found.
+func (r *Run) claimedCheck(s *Search, x *Expect) (check string) {
 	for _, o := range r.outcomes {
 		if o.Expect == x {
 			break
 		}
 		c, ok := o.Expect.Claim.(*Violation)
-		if ok && o.Expect.Runs.Kind != NoRun && r.above(o.Expect) == s {
+		if ok && o.Expect.Runs.Kind != NoRun && r.precedingSearch(o.Expect) == s {
 			check = c.Check
 		}
 	}
 	return check
 }
 
-// above returns the search that expectation x refers to, which belongs to the last `explore` line
-// before x.
-func (r *Run) above(x *Expect) (last *Search) {
+// precedingSearch returns the search that expectation x refers to, which belongs to the last
+// `explore` line before x.
+func (r *Run) precedingSearch(x *Expect) (last *Search) {
 	for _, s := range r.body {
 		switch s := s.(type) {
 		case *Explore:
 			last = nil
 			for _, search := range r.searches {
-				if search.Explore == s && search.answers(x.Claim) {
+				if search.Explore == s && search.handlesClaim(x.Claim) {
 					last = search
 				}
 			}
@@ -91,26 +91,26 @@ func (r *Run) above(x *Expect) (last *Search) {
 // claims returns the outcomes of the expectations about s.
 func (s *Search) claims() (claims []*Outcome) {
 	for _, o := range s.run.outcomes {
-		if Searches(o.Expect.Claim) && s.run.above(o.Expect) == s {
+		if Searches(o.Expect.Claim) && s.run.precedingSearch(o.Expect) == s {
 			claims = append(claims, o)
 		}
 	}
 	return claims
 }
 
-// claimsEnds reports whether any expectation concerns the end states of the search.
-func (s *Search) claimsEnds() bool {
+// hasEndClaims reports whether any expectation concerns the end states of the search.
+func (s *Search) hasEndClaims() bool {
 	return slices.ContainsFunc(s.claims(), func(o *Outcome) bool {
 		_, ends := o.Expect.Claim.(*Ends)
 		return ends
 	})
 }
 
-// count returns the statistic named by what. States and transitions are counted as if there were no
-// symmetry reduction. check is the violation that `shortest` refers to.
-func (s *Search) count(what, check string) (n uint64, known bool) {
+// statistic returns the statistic named by what. States and transitions are counted as if there
+// were no symmetry reduction. check is the violation that `shortest` refers to.
+func (s *Search) statistic(what, check string) (n uint64, known bool) {
 	if what == "shortest" {
-		if b := s.breakOf(check); b != nil {
+		if b := s.violationOf(check); b != nil {
 			return uint64(b.Shortest), true
 		}
 		return 0, false
@@ -119,7 +119,7 @@ func (s *Search) count(what, check string) (n uint64, known bool) {
 	if !s.Complete() {
 		return 0, false
 	}
-	states, generated := s.unfolded()
+	states, generated := s.unreducedCounts()
 	switch what {
 	case "depth":
 		return uint64(s.Result.Depth), true
@@ -142,25 +142,25 @@ func (s *Search) Said() (parts []string) {
 		parts = append(parts, s.Reached[i].Text())
 	}
 	switch {
-	case s.found():
+	case s.foundAllTargets():
 	case s.Complete():
-		parts = append(parts, s.remainder()+": "+s.figures(&s.Result)+", complete")
-		if n := s.Result.Stuck; s.Result.Settled && n > 0 && len(s.sought) == 0 {
-			parts = append(parts, "from "+grouped(n)+" states no decision can be reached")
+		parts = append(parts, s.summaryText()+": "+s.sizeText(&s.Result)+", complete")
+		if n := s.Result.Stuck; s.Result.Settled && n > 0 && len(s.reachClaims) == 0 {
+			parts = append(parts, "from "+formatThousands(n)+" states no decision can be reached")
 		}
 	default:
-		parts = append(parts, s.remainder(), s.figures(&s.Result)+" so far")
+		parts = append(parts, s.summaryText(), s.sizeText(&s.Result)+" so far")
 	}
-	if judged := s.Judged(); judged != "" {
-		parts = append(parts, judged)
+	if analysis := s.Judged(); analysis != "" {
+		parts = append(parts, analysis)
 	}
 	return parts
 }
 
-// figures describes the size of a search: its states, transitions and depth.
-func (s *Search) figures(r *explore.Result) string {
-	return grouped(r.Distinct) + " states" + s.symmetryText() + ", " + grouped(r.Generated) +
-		" generated, depth " + strconv.Itoa(r.Depth)
+// sizeText describes the size of a search: its states, transitions and depth.
+func (s *Search) sizeText(r *explore.Result) string {
+	return formatThousands(r.Distinct) + " states" + s.symmetryText() + ", " +
+		formatThousands(r.Generated) + " generated, depth " + strconv.Itoa(r.Depth)
 }
 
 // symmetryText describes the symmetry reduction that was applied, or why none was.
@@ -183,30 +183,31 @@ func (s *Search) Outcome() string {
 	for i := range s.Reached {
 		parts = append(parts, s.Reached[i].Outcome())
 	}
-	if !s.found() {
-		parts = append(parts, s.remainder())
+	if !s.foundAllTargets() {
+		parts = append(parts, s.summaryText())
 	}
 	return strings.Join(parts, "; ")
 }
 
-// remainder describes the result apart from the individual findings: either that the remaining
+// summaryText describes the result apart from the individual findings: either that the remaining
 // checks hold, or why the search is incomplete.
-func (s *Search) remainder() string {
+func (s *Search) summaryText() string {
 	switch {
-	case s.Full == stopped:
+	case s.Full == stoppedByUser:
 		return "stopped before it finished"
 	case s.Full == explore.Uneven:
 		return "not complete: " + s.Full + ", so symmetry does not apply"
 	case s.Full != "":
 		return "not complete: there are too many " + s.Full
-	case s.Complete() && len(s.sought) > 0:
-		return s.unreached() + " within " + s.Bounds() + s.unjudgedText()
+	case s.Complete() && len(s.reachClaims) > 0:
+		return s.unreachedText() + " within " + s.Bounds() + s.skippedAnalysisText()
 	case s.Complete() && len(s.scene.Goals) == 0:
-		return "all states visited, no property checked, within " + s.Bounds() + s.unjudgedText()
+		return "all states visited, no property checked, within " + s.Bounds() +
+			s.skippedAnalysisText()
 	case s.Complete() && s.Named:
-		return s.holdText() + " within " + s.Bounds() + s.unjudgedText()
+		return s.holdText() + " within " + s.Bounds() + s.skippedAnalysisText()
 	case s.Complete():
-		return "safe within " + s.Bounds() + s.unjudgedText()
+		return "safe within " + s.Bounds() + s.skippedAnalysisText()
 	case s.Over:
 		return "not complete: reached its limit of " + s.Result.Bounded
 	}
@@ -216,20 +217,20 @@ func (s *Search) remainder() string {
 // holdText says in English which of the searched properties hold, and for which there was nothing
 // to check.
 func (s *Search) holdText() (text string) {
-	moot := s.notApplicable()
+	vacuous := s.notApplicable()
 	kept := slices.DeleteFunc(slices.Clone(s.scene.Goals), func(name string) bool {
-		return s.breakOf(name) != nil || slices.Contains(moot, name)
+		return s.violationOf(name) != nil || slices.Contains(vacuous, name)
 	})
 	if len(kept) == 1 {
 		text = kept[0] + " holds"
 	} else if len(kept) > 1 {
 		text = strings.Join(kept, ", ") + " hold"
 	}
-	if len(moot) > 0 {
+	if len(vacuous) > 0 {
 		if text != "" {
 			text += ", and "
 		}
-		text += "there is nothing to check for " + strings.Join(moot, ", ")
+		text += "there is nothing to check for " + strings.Join(vacuous, ", ")
 	}
 	return text
 }
@@ -253,22 +254,22 @@ func (s *Search) Judged() string {
 	}
 	text := "checked every property that " + s.run.Protocol.Name + " must satisfy: " +
 		strings.Join(s.scene.Goals, ", ")
-	if moot := s.notApplicable(); len(moot) > 0 {
-		text += "; there was nothing to check for " + strings.Join(moot, ", ")
+	if vacuous := s.notApplicable(); len(vacuous) > 0 {
+		text += "; there was nothing to check for " + strings.Join(vacuous, ", ")
 	}
 	return text
 }
 
-// unjudgedText describes the analysis that was skipped because the user stopped the search.
-func (s *Search) unjudgedText() string {
-	if s.unjudged == "" {
+// skippedAnalysisText describes the analysis that was skipped because the user stopped the search.
+func (s *Search) skippedAnalysisText() string {
+	if s.skippedAnalysis == "" {
 		return ""
 	}
-	return "; stopped before checking " + s.unjudged
+	return "; stopped before checking " + s.skippedAnalysis
 }
 
-// unowned lists the ballots in the search's range that no proposer may use.
-func (s *Search) unowned() (text string) {
+// unownedBallots lists the ballots in the search's range that no proposer may use.
+func (s *Search) unownedBallots() (text string) {
 	if s.real == nil {
 		return ""
 	}
@@ -295,15 +296,15 @@ func (s *Search) Bounds() string {
 	if !s.Actors && x.Attempts > 0 {
 		text += "; each proposer has one value, and ignores late promises"
 	}
-	text += s.unowned()
+	text += s.unownedBallots()
 	if s.Result.Bounded == explore.BoundedDepth {
 		text += "; deeper states are not covered"
 	}
 	return text + ")"
 }
 
-// terms returns the bounds of an `explore` line as pairs of a name and a description.
-func terms(x *Explore) (terms [][2]string) {
+// describeBounds returns the bounds of an `explore` line as pairs of a name and a description.
+func describeBounds(x *Explore) (terms [][2]string) {
 	add := func(name, allows string) { terms = append(terms, [2]string{name, allows}) }
 	if n := x.Numbers; n != nil {
 		add("numbers", strconv.Itoa(n.Lo)+" to "+strconv.Itoa(n.Hi))
@@ -333,8 +334,8 @@ func terms(x *Explore) (terms [][2]string) {
 	return terms
 }
 
-// grouped formats n with commas as thousands separators.
-func grouped(n int) string {
+// formatThousands formats n with commas as thousands separators.
+func formatThousands(n int) string {
 	text := strconv.Itoa(n)
 	for i := len(text) - 3; i > 0; i -= 3 {
 		text = text[:i] + "," + text[i:]

@@ -14,16 +14,16 @@ import (
 // command. The chain counts as finished while the client waits, and restarts when the reply
 // arrives.
 type series struct {
-	commands []Command
-	pause    sim.Micros
-	sent     int       // how many commands were sent so far
-	awaited  sim.Value // the last command sent
+	commands    []Command
+	pause       sim.Micros
+	sent        int       // how many commands were sent so far
+	lastCommand sim.Value // the last command sent
 }
 
 // beginSeries starts a repeating send (`every 5s`) for each client that step s names.
 func (r *Run) beginSeries(s *Step, a *Send) {
-	if r.manual() {
-		r.attempted(s, "`every` needs a timed schedule, but this run is scheduled by hand")
+	if r.isManual() {
+		r.recordAttempt(s, "`every` needs a timed schedule, but this run is scheduled by hand")
 		return
 	}
 	if len(a.Commands) == 0 {
@@ -32,7 +32,7 @@ func (r *Run) beginSeries(s *Step, a *Send) {
 	for i := range a.Clients {
 		step, send := *s, *a
 		send.Clients, send.Every, step.Action = a.Clients[i:i+1], 0, &send
-		c := &chain{items: []Statement{&step}, armed: true, due: r.World.Now,
+		c := &chain{items: []Statement{&step}, started: true, dueAt: r.World.Now,
 			series: &series{commands: a.Commands, pause: sim.Micros(a.Every)}}
 		// Chains of statements that are due at the same time run in list order. Insert this one at
 		// the front, so that the order is the same whether the other steps were in the text or were
@@ -46,17 +46,17 @@ func (r *Run) beginSeries(s *Step, a *Send) {
 func (r *Run) sendNext(c *chain) {
 	x, step := c.series, c.items[0].(*Step)
 	send := step.Action.(*Send)
-	c.due = r.World.Now + x.pause
+	c.dueAt = r.World.Now + x.pause
 	if step.NamesLeader && !r.findLeader() || !r.World.Up(r.node(send.Clients[0])) {
 		return
 	}
 	send.Commands = x.commands[x.sent%len(x.commands):][:1]
 	before := len(r.commands)
-	r.act(step)
+	r.performAction(step)
 	x.sent++
 	c.next = 1
 	if len(r.commands) > before {
-		x.awaited = r.commands[before].value
+		x.lastCommand = r.commands[before].value
 	}
 	r.afterEvent()
 }
@@ -65,11 +65,11 @@ func (r *Run) sendNext(c *chain) {
 // schedules the next command.
 func (r *Run) continueSeries(v sim.Value) {
 	for _, c := range r.script.chains {
-		if c.series == nil || r.manual() {
+		if c.series == nil || r.isManual() {
 			return // repeating sends are at the front of the list
 		}
-		if c.over() && c.series.awaited == v {
-			c.next, c.due = 0, r.World.Now+c.series.pause
+		if c.finished() && c.series.lastCommand == v {
+			c.next, c.dueAt = 0, r.World.Now+c.series.pause
 			r.script.idleUntil = 0
 		}
 	}

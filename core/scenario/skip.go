@@ -9,21 +9,21 @@ import "math/bits"
 // starting. It reports whether there was one. Such a step may wait forever if the scenario runs
 // with a protocol that it was not written for.
 func (r *Run) skipBarrier() bool {
-	if g := r.script.handover; g != nil && !r.required(g.step) && r.anyUnarmed() {
-		r.miss(g.step, "its condition never became true")
-		r.endHandover(g)
+	if g := r.script.wait; g != nil && !r.isRequired(g.step) && r.anyChainUnstarted() {
+		r.recordMissed(g.step, "its condition never became true")
+		r.endWait(g)
 		return true
 	}
 	for _, c := range r.script.chains {
-		if c.over() || !c.armed || r.blocked(c) || !r.anyUnarmed() {
+		if c.finished() || !c.started || r.chainBlocked(c) || !r.anyChainUnstarted() {
 			continue
 		}
-		if x, ok := c.items[c.next].(*Step); ok && !r.required(x) {
+		if x, ok := c.items[c.next].(*Step); ok && !r.isRequired(x) {
 			before := r.script.barriersPassed
-			r.miss(x, "it was never reached")
-			r.abandon(c)
+			r.recordMissed(x, "it was never reached")
+			r.abandonChain(c)
 			if r.script.barriersPassed > before {
-				r.arm()
+				r.startReadyChains()
 				return true
 			}
 		}
@@ -31,10 +31,10 @@ func (r *Run) skipBarrier() bool {
 	return false
 }
 
-// anyUnarmed reports whether any chain of statements has yet to start.
-func (r *Run) anyUnarmed() bool {
+// anyChainUnstarted reports whether any chain of statements has yet to start.
+func (r *Run) anyChainUnstarted() bool {
 	for _, c := range r.script.chains {
-		if !c.armed {
+		if !c.started {
 			return true
 		}
 	}
@@ -43,7 +43,7 @@ func (r *Run) anyUnarmed() bool {
 
 // maySkip reports whether s is skipped if it is impossible. That applies if s was written for
 // another protocol, or if a user's action has changed the course of the run.
-func (r *Run) maySkip(s *Step) bool { return r.lenient && !r.own[s] }
+func (r *Run) maySkip(s *Step) bool { return r.lenient && !r.controlSteps[s] }
 
 // skip records that a step, or one of its actions, was skipped.
 func (r *Run) skip(s *Step, why string) {
@@ -90,24 +90,24 @@ func (r *Run) endName(set uint64) string {
 // unknownWord handles the error err for a step that uses a name that the protocol does not define.
 func (r *Run) unknownWord(s *Step, err *Error) {
 	if s.Try || r.maySkip(s) {
-		r.attempted(s, err.Problem)
+		r.recordAttempt(s, err.Problem)
 	} else if r.err == nil {
 		r.err = err
 	}
 }
 
-// miss records that step s never ran, which fails the run unless the step is optional. It is not
-// inlined, to keep the WebAssembly download small.
+// recordMissed records that step s never ran, which fails the run unless the step is optional. It
+// is not inlined, to keep the WebAssembly download small.
 //
 //go:noinline
-func (r *Run) miss(s *Step, why string) {
+func (r *Run) recordMissed(s *Step, why string) {
 	switch {
 	case s.Try || r.err != nil:
 	case r.maySkip(s):
 		r.skip(s, why)
 	default:
-		r.missed = append(r.missed, Outcome{Expect: &Expect{Origin: s.Origin}, Judged: true,
-			Detail: "this step never ran: " + why})
+		r.missedSteps = append(r.missedSteps, Outcome{Expect: &Expect{Origin: s.Origin},
+			Judged: true, Detail: "this step never ran: " + why})
 	}
 }
 
@@ -126,14 +126,14 @@ func (c *chain) skipUntriggered(r *Run) {
 // missRemaining is called at the end of the run. For each unfinished sequence of statements, it
 // reports that the next step never ran.
 func (s *script) missRemaining(r *Run) {
-	if g := s.handover; g != nil && g.cond != nil {
-		r.miss(g.step, "its condition never became true")
+	if g := s.wait; g != nil && g.cond != nil {
+		r.recordMissed(g.step, "its condition never became true")
 	}
 	for _, c := range s.chains {
 		c.skipUntriggered(r)
 		// If c is waiting for an unfinished `run until`, that step was already reported above.
-		told := s.handover != nil && s.handover.chain == c && s.handover.cond != nil
-		if c.over() || c.repeats || told {
+		reported := s.wait != nil && s.wait.chain == c && s.wait.cond != nil
+		if c.finished() || c.repeats || reported {
 			continue
 		}
 		s.missNext(r, c)
@@ -149,6 +149,6 @@ func (s *script) missNext(r *Run, c *chain) {
 		if c.waits {
 			why = "the event that it waits for did not happen"
 		}
-		r.miss(x, why)
+		r.recordMissed(x, why)
 	}
 }

@@ -16,7 +16,7 @@ import (
 func TestStateTableAgreesWithEachEvent(t *testing.T) {
 	cards, err := library.Index()
 	require.NoError(t, err)
-	judged := map[trace.Kind]int{}
+	checked := map[trace.Kind]int{}
 	for _, card := range cards {
 		f, err := scenario.Parse(card.ID, card.Text, scenario.Known())
 		require.NoError(t, err)
@@ -24,10 +24,10 @@ func TestStateTableAgreesWithEachEvent(t *testing.T) {
 		require.NoError(t, err)
 		shown := happened(t, s, true)
 		require.Equal(t, happened(t, s, false).Log.Hash(), shown.Log.Hash(), card.ID)
-		requireShown(t, card.ID, shown, judged)
+		requireShown(t, card.ID, shown, checked)
 	}
 	for _, kind := range []trace.Kind{trace.Promise, trace.Accept, trace.Execute} {
-		require.Greater(t, judged[kind], 500, kind.String())
+		require.Greater(t, checked[kind], 500, kind.String())
 	}
 }
 
@@ -65,7 +65,7 @@ func happened(t *testing.T, s *scenario.Scenario, rows bool) *scenario.Run {
 	return r
 }
 
-func requireShown(t *testing.T, id string, r *scenario.Run, judged map[trace.Kind]int) {
+func requireShown(t *testing.T, id string, r *scenario.Run, checked map[trace.Kind]int) {
 	type place struct {
 		node trace.Node
 		row  string
@@ -85,7 +85,7 @@ func requireShown(t *testing.T, id string, r *scenario.Run, judged map[trace.Kin
 		if !ok || cell == trace.Absent {
 			continue
 		}
-		judged[e.Kind]++
+		checked[e.Kind]++
 		if e.Kind == trace.Execute {
 			require.Equal(t, trace.HistoryCell(e.State), cell, "%s, event %d", id, i)
 			continue

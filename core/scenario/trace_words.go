@@ -15,7 +15,7 @@ func WordsOfTrace(r *trace.Reader, vocabulary string) *diagram.Words {
 		}
 		return w
 	}
-	return WordsOf(likely(r.Log), vocabulary, r.Log.Kinds)
+	return WordsOf(guessProtocol(r.Log), vocabulary, r.Log.Kinds)
 }
 
 // BeatsOfTrace is like [Run.Beats], but for a recorded trace.
@@ -29,9 +29,9 @@ func BeatsOfTrace(r *trace.Reader) uint64 {
 	return beats
 }
 
-// likely guesses the protocol of a trace by picking the one that defines the most of its message
-// types. Paxos wins a tie.
-func likely(l *trace.Log) *protocols.Protocol {
+// guessProtocol guesses the protocol of a trace by picking the one that defines the most of its
+// message types. Paxos wins a tie.
+func guessProtocol(l *trace.Log) *protocols.Protocol {
 	best, most := protocols.All[0], -1
 	for _, p := range append([]*protocols.Protocol{protocols.Find("paxos")}, protocols.All...) {
 		known := 0

@@ -6,10 +6,10 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// vacuous returns an error if a claim is about something that cannot happen in this run, because
-// such an expectation can never fail. For example, `S1 executed nothing` always holds in a protocol
-// that executes no commands.
-func (r *Run) vacuous(c Claim) *Error {
+// rejectVacuous returns an error if a claim is about something that cannot happen in this run,
+// because such an expectation can never fail. For example, `S1 executed nothing` always holds in a
+// protocol that executes no commands.
+func (r *Run) rejectVacuous(c Claim) *Error {
 	switch c := c.(type) {
 	case *Holds:
 		return r.vacuousCondition(&c.Condition)
@@ -38,7 +38,7 @@ func (r *Run) vacuous(c Claim) *Error {
 	return nil
 }
 
-// vacuousCondition is like vacuous, but for a single condition.
+// vacuousCondition is like rejectVacuous, but for a single condition.
 func (r *Run) vacuousCondition(c *Condition) *Error {
 	acts := r.Protocol.Acts
 	switch c.Kind {
@@ -54,7 +54,7 @@ func (r *Run) vacuousCondition(c *Condition) *Error {
 			return r.neverHappens(c.Pos, "no node executes anything")
 		}
 		if r.place.Roles[r.node(c.Node)] == sim.Client {
-			return r.fault(c.Pos, "`"+c.Node+"` is a client, which executes nothing",
+			return r.errorAt(c.Pos, "`"+c.Node+"` is a client, which executes nothing",
 				"a server, or `"+c.Node+" heard …`")
 		}
 	case Heard:
@@ -62,7 +62,7 @@ func (r *Run) vacuousCondition(c *Condition) *Error {
 			return r.neverHappens(c.Pos, "no client gets a reply")
 		}
 		if r.place.Roles[r.node(c.Node)]&sim.Client == 0 {
-			return r.fault(c.Pos, "`"+c.Node+"` is not a client, so it gets no replies",
+			return r.errorAt(c.Pos, "`"+c.Node+"` is not a client, so it gets no replies",
 				"a client, or `"+c.Node+" executed …`")
 		}
 	case Accepted:
@@ -90,6 +90,6 @@ func (r *Run) neverHappens(at Pos, why string) *Error {
 	for i := range names {
 		names[i] = r.rows[i].Name
 	}
-	return r.fault(at, "this expectation proves nothing: in `"+r.Protocol.Name+"` "+why,
+	return r.errorAt(at, "this expectation proves nothing: in `"+r.Protocol.Name+"` "+why,
 		"one of its state variables, "+syntax.QuoteAll(names))
 }

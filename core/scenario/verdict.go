@@ -69,40 +69,40 @@ type Measured struct {
 
 // Verdict returns the result of the run, which must have ended.
 func (r *Run) Verdict() RunVerdict {
-	v := r.judgement()
-	v.describe(r)
+	v := r.briefVerdict()
+	v.addHashesAndTable(r)
 	return v
 }
 
-// judgement is like Verdict, but omits the hashes and the table, which take as long to compute as
-// the run itself.
-func (r *Run) judgement() RunVerdict {
+// briefVerdict is like Verdict, but omits the hashes and the table, which take as long to compute
+// as the run itself.
+func (r *Run) briefVerdict() RunVerdict {
 	v := RunVerdict{Title: r.Scenario.Header.Title, Protocol: r.Protocol.Name,
 		Seed: r.place.Seed, Events: len(r.Log.Records), Virtual: Micros(r.World.Now),
 		Checks: r.Judge.Results(nil), Skipped: r.skippedSteps(), Searches: r.searches,
 		Quiet: r.quiet, NotQuiet: r.notQuiet,
 		Passed: r.Ended()}
-	v.settle(r)
+	v.decidePassed(r)
 	return v
 }
 
-// describe fills in the hashes and the state table.
-func (v *RunVerdict) describe(r *Run) {
+// addHashesAndTable fills in the hashes and the state table.
+func (v *RunVerdict) addHashesAndTable(r *Run) {
 	v.TraceHash, v.StateHash, v.Table = r.Log.Hash(), r.World.StateHash(), r.Table(false)
 }
 
-// settle decides whether the run passed.
-func (v *RunVerdict) settle(r *Run) {
+// decidePassed decides whether the run passed.
+func (v *RunVerdict) decidePassed(r *Run) {
 	claimed := false
 	for _, o := range r.outcomes {
 		v.Expectations = append(v.Expectations, *o)
-		claimed = claimed || claimsBreak(o.Expect)
+		claimed = claimed || expectsViolation(o.Expect)
 		// An expectation such as `in some run` concerns all runs together, so it cannot fail a
 		// single run.
 		v.Passed = v.Passed && (o.Met || o.Expect.Runs.Kind != AllRuns)
 	}
-	v.Expectations = append(v.Expectations, r.missed...)
-	v.Passed = v.Passed && len(r.missed) == 0
+	v.Expectations = append(v.Expectations, r.missedSteps...)
+	v.Passed = v.Passed && len(r.missedSteps) == 0
 	for _, s := range r.searches {
 		v.Passed = v.Passed && (len(s.Breaks) == 0 || len(s.claims()) > 0)
 	}
@@ -136,13 +136,13 @@ func (r *Run) IsOf(digits string) bool {
 
 // sample collects the values of one metric over the runs of a `case` block.
 type sample struct {
-	text   string
-	times  bool
-	values []int64
+	text       string
+	isDuration bool
+	values     []int64
 }
 
-func (s *sample) measured() Measured {
-	m := Measured{Text: s.text, Runs: len(s.values), Times: s.times}
+func (s *sample) summarize() Measured {
+	m := Measured{Text: s.text, Runs: len(s.values), Times: s.isDuration}
 	if len(s.values) == 0 {
 		return m
 	}
@@ -154,9 +154,9 @@ func (s *sample) measured() Measured {
 	return m
 }
 
-// claimsBreak reports whether x expects a property to be violated. `in no run breaks …` does not
-// count, because it expects the opposite.
-func claimsBreak(x *Expect) bool {
+// expectsViolation reports whether x expects a property to be violated. `in no run breaks …` does
+// not count, because it expects the opposite.
+func expectsViolation(x *Expect) bool {
 	c, ok := x.Claim.(*CheckIs)
 	return ok && c.Breaks && x.Runs.Kind != NoRun
 }

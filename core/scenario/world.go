@@ -16,7 +16,7 @@ import (
 func (r *Run) buildWorld(use *Protocol, rows bool) error {
 	h := &r.Scenario.Header
 	if use.Name == "" {
-		e := r.fault(Pos{Line: 1, Col: 1}, "the scenario declares no protocol",
+		e := r.errorAt(Pos{Line: 1, Col: 1}, "the scenario declares no protocol",
 			"a line like `protocol paxos`")
 		e.Topic = "protocols"
 		return e
@@ -25,7 +25,7 @@ func (r *Run) buildWorld(use *Protocol, rows bool) error {
 	words := &Vocabulary{}
 	// If the protocol is unknown, load all protocols, so that the error can suggest a similar name.
 	if r.Protocol != nil {
-		know(words, r.Protocol)
+		addVocabulary(words, r.Protocol)
 	} else {
 		words = Known()
 	}
@@ -34,7 +34,7 @@ func (r *Run) buildWorld(use *Protocol, rows bool) error {
 		return e
 	}
 	if r.Protocol == nil {
-		e := r.fault(use.Pos, "this version cannot run `"+use.Name+"` yet", "another protocol")
+		e := r.errorAt(use.Pos, "this version cannot run `"+use.Name+"` yet", "another protocol")
 		e.Topic = "protocols"
 		return e
 	}
@@ -43,9 +43,9 @@ func (r *Run) buildWorld(use *Protocol, rows bool) error {
 		return err
 	}
 	if err := r.openWorld(rows); err != nil {
-		return r.fault(use.Pos, "`"+use.Name+"` cannot run here: "+err.Error(), "")
+		return r.errorAt(use.Pos, "`"+use.Name+"` cannot run here: "+err.Error(), "")
 	}
-	r.Judge.Reset(r.judging(r.options))
+	r.Judge.Reset(r.checkConfig(r.options))
 	return nil
 }
 
@@ -59,13 +59,13 @@ func (r *Run) openWorld(rows bool) error {
 	}
 	r.rows = r.Protocol.AllRows(&r.place.Machine)
 	schema := r.Protocol.Schema(&r.place.Machine)
-	schema.Record = streamed
-	world := settings(h, rows)
+	schema.Record = logRecordKind
+	world := simSettings(h, rows)
 	world.Queue = queuedCommands * max(r.place.Largest, 1<<10)
 	r.World.Renew(&r.place, schema, world, boot)
-	r.links(h)
+	r.applyLinks(h)
 	if h.Network.Topology != "" {
-		r.shape(&Topology{Shape: h.Network.Topology})
+		r.applyTopology(&Topology{Shape: h.Network.Topology})
 	}
 	return nil
 }
@@ -74,34 +74,34 @@ func (r *Run) openWorld(rows bool) error {
 func Known() *Vocabulary {
 	v := &Vocabulary{}
 	for _, p := range protocols.All {
-		know(v, p)
+		addVocabulary(v, p)
 	}
 	return v
 }
 
-// know adds the names that protocol p defines to v.
-func know(v *Vocabulary, p *protocols.Protocol) {
+// addVocabulary adds the names that protocol p defines to v.
+func addVocabulary(v *Vocabulary, p *protocols.Protocol) {
 	w := ProtocolWords{Name: p.Name, Title: p.Title, Timers: p.Timers, MaxNodes: p.MaxNodes}
-	w.Disk = merge(w.Disk, p.Fields...)
+	w.Disk = appendMissing(w.Disk, p.Fields...)
 	for _, o := range p.Options {
 		w.Options = append(w.Options, OptionWords{Name: o.Name, Values: o.Values, List: o.List,
 			Doc: o.Doc})
 	}
 	for _, k := range p.Kinds {
-		w.Kinds = merge(merge(w.Kinds, k.Name), k.Words.All()...)
-		w.Fields = merge(w.Fields, k.Fields...)
+		w.Kinds = appendMissing(appendMissing(w.Kinds, k.Name), k.Words.All()...)
+		w.Fields = appendMissing(w.Fields, k.Fields...)
 	}
 	for _, r := range p.AllRows(&sim.Machine{}) {
-		w.Rows = merge(merge(w.Rows, r.Name), r.Words.All()...)
+		w.Rows = appendMissing(appendMissing(w.Rows, r.Name), r.Words.All()...)
 		if slices.Contains(p.Fields, r.Name) {
-			w.Disk = merge(w.Disk, r.Words.All()...)
+			w.Disk = appendMissing(w.Disk, r.Words.All()...)
 		}
 	}
 	v.Protocols = append(v.Protocols, w)
 }
 
-// merge appends the words that list does not already contain.
-func merge(list []string, words ...string) []string {
+// appendMissing appends the words that list does not already contain.
+func appendMissing(list []string, words ...string) []string {
 	for _, w := range words {
 		if !slices.Contains(list, w) {
 			list = append(list, w)
@@ -114,19 +114,20 @@ func merge(list []string, words ...string) []string {
 // state machine.
 func (r *Run) placeNodes(h *Header, at Pos) error {
 	if len(h.Nodes) == 0 {
-		return r.fault(at, "the scenario declares no nodes", "a line like `servers S1 S2 S3`")
+		return r.errorAt(at, "the scenario declares no nodes", "a line like `servers S1 S2 S3`")
 	}
 	if m := r.Protocol.MaxNodes; m > 0 && len(h.Nodes) > m {
-		return r.fault(at,
+		return r.errorAt(at,
 			"`"+r.Protocol.Name+"` takes at most "+strconv.Itoa(m)+" nodes; there are "+
 				strconv.Itoa(len(h.Nodes)), "")
 	}
 	r.place = sim.Place{Nodes: h.Nodes, Log: r.Log, Seed: h.Seed,
-		Forgets: r.place.Forgets || slices.ContainsFunc(r.body, forgets),
-		Timeout: span(h.Timeout), Command: r.command, Word: r.word, Observer: r.place.Observer}
+		Forgets: r.place.Forgets || slices.ContainsFunc(r.body, losesDurableState),
+		Timeout: simRange(h.Timeout), Command: r.command, Word: r.commandText,
+		Observer: r.place.Observer}
 	r.place.Roles = make([]sim.Role, len(h.Nodes))
-	r.numbers = make([]int64, len(h.Nodes))
-	r.states = make([]sim.History, len(h.Nodes))
+	r.commandCounts = make([]int64, len(h.Nodes))
+	r.histories = make([]sim.History, len(h.Nodes))
 	for _, role := range h.Roles {
 		for _, n := range role.Nodes {
 			r.place.Roles[slices.Index(h.Nodes, n)] |= roleOf[role.Name]
@@ -136,17 +137,17 @@ func (r *Run) placeNodes(h *Header, at Pos) error {
 		r.place.Retry = sim.Range{Lo: sim.Micros(h.Retry.Time), Hi: sim.Micros(h.Retry.Time)}
 		r.place.RetryTo = sim.RetryTo(h.Retry.Kind - RetrySame)
 	}
-	r.place.Reborn = r.reborn()
-	if r.place.Largest = r.largest(); r.place.Largest > 0 {
+	r.place.Reborn = r.mayRejoinWiped()
+	if r.place.Largest = r.maxCommandSize(); r.place.Largest > 0 {
 		r.place.Bytes = r.bytesOf
 	}
-	r.machine(h)
+	r.setUpMachine(h)
 	return nil
 }
 
-// reborn reports whether a node may rejoin as a new member with an empty disk. That requires a step
-// that wipes a disk and a step that adds members.
-func (r *Run) reborn() bool {
+// mayRejoinWiped reports whether a node may rejoin as a new member with an empty disk. That
+// requires a step that wipes a disk and a step that adds members.
+func (r *Run) mayRejoinWiped() bool {
 	wiped, taken := false, false
 	for _, s := range r.body {
 		if step, ok := s.(*Step); ok {
@@ -161,9 +162,9 @@ func (r *Run) reborn() bool {
 	return wiped && taken
 }
 
-// forgets reports whether a statement can make a node lose durable records and then keep using its
-// disk.
-func forgets(s Statement) bool {
+// losesDurableState reports whether a statement can make a node lose durable records and then keep
+// using its disk.
+func losesDurableState(s Statement) bool {
 	switch x := s.(type) {
 	case *Explore:
 		return len(x.Losing) > 0
@@ -177,22 +178,22 @@ func forgets(s Statement) bool {
 	return false
 }
 
-// machine sets up the state machine.
-func (r *Run) machine(h *Header) {
+// setUpMachine sets up the state machine.
+func (r *Run) setUpMachine(h *Header) {
 	r.place.Machine.Name = h.Machine.Name
 	for _, o := range h.Machine.Start {
 		n, _ := strconv.ParseInt(o.Values[0], 10, 32) // the parser has checked it
 		r.place.Machine.Start = append(r.place.Machine.Start, sim.Setting{Name: o.Key, Value: n})
 	}
-	r.keys()
+	r.registerKeys()
 }
 
 // maxKeys is the maximum number of keys of a state machine that are shown as state variables.
 const maxKeys = 32
 
-// keys finds the keys or accounts that the run's commands mention, and registers them with the
-// state machine. Each gets a row in the state table.
-func (r *Run) keys() {
+// registerKeys finds the keys or accounts that the run's commands mention, and registers them with
+// the state machine. Each gets a row in the state table.
+func (r *Run) registerKeys() {
 	m := &r.place.Machine
 	for _, s := range r.body {
 		step, _ := s.(*Step)
@@ -219,21 +220,21 @@ var roleOf = map[string]sim.Role{"servers": everyRole, "proposers": sim.Proposer
 	"acceptors": sim.Acceptor, "learners": sim.Learner, "clients": sim.Client,
 	"coordinator": sim.Coordinator, "participants": sim.Participant, "spares": sim.Spare}
 
-func span(s Span) sim.Range { return sim.Range{Lo: sim.Micros(s.Lo), Hi: sim.Micros(s.Hi)} }
+func simRange(s Span) sim.Range { return sim.Range{Lo: sim.Micros(s.Lo), Hi: sim.Micros(s.Hi)} }
 
-func share(percent int) sim.Share { return sim.Share(percent * 10_000) }
+func simShare(percent int) sim.Share { return sim.Share(percent * 10_000) }
 
-func settings(h *Header, rows bool) sim.Settings {
-	return sim.Settings{Delay: span(h.Network.Delay), Loss: share(h.Network.Loss),
-		Copies: share(h.Network.Duplicate), Reorder: h.Network.Reorder, Self: h.Network.Self,
+func simSettings(h *Header, rows bool) sim.Settings {
+	return sim.Settings{Delay: simRange(h.Network.Delay), Loss: simShare(h.Network.Loss),
+		Copies: simShare(h.Network.Duplicate), Reorder: h.Network.Reorder, Self: h.Network.Self,
 		Sync: sim.Micros(h.DiskSync), Detector: sim.Detector(h.Detector.Kind),
 		Every: sim.Micros(h.Detector.Time), ByHand: h.ByHand, Rows: rows,
 		Bits: int64(h.Network.Bandwidth)}
 }
 
-// links applies the scenario's `link` lines to the simulated network. A later line overrides an
-// earlier one.
-func (r *Run) links(h *Header) {
+// applyLinks applies the scenario's `link` lines to the simulated network. A later line overrides
+// an earlier one.
+func (r *Run) applyLinks(h *Header) {
 	for i := range h.Links {
 		l := &h.Links[i]
 		for _, from := range l.From {
@@ -249,13 +250,13 @@ func (r *Run) links(h *Header) {
 
 func (r *Run) setLink(h *Header, l *Link, from, to sim.Node) {
 	if l.Delay != nil {
-		r.World.SetDelay(from, to, span(*l.Delay))
+		r.World.SetDelay(from, to, simRange(*l.Delay))
 	}
 	if l.Loss >= 0 {
-		r.World.SetLoss(from, to, share(l.Loss))
+		r.World.SetLoss(from, to, simShare(l.Loss))
 	}
 	if l.Duplicate >= 0 {
-		r.World.SetCopies(from, to, share(l.Duplicate))
+		r.World.SetCopies(from, to, simShare(l.Duplicate))
 	}
 	if l.Reorder {
 		r.World.SetReorder(from, to)
@@ -281,12 +282,12 @@ func (r *Run) nodes(names []string) []sim.Node {
 	return nodes
 }
 
-// judging returns the configuration of the checks for this run.
-func (r *Run) judging(options protocols.Options) check.Config {
+// checkConfig returns the configuration of the checks for this run.
+func (r *Run) checkConfig(options protocols.Options) check.Config {
 	c := check.Config{Log: r.Log, TimeoutHi: int64(r.place.Timeout.Hi), Checks: r.Protocol.Checks,
-		Servers: r.having(sim.Server), Proposers: r.having(sim.Proposer),
-		Acceptors: r.having(sim.Acceptor), Learners: r.having(sim.Learner),
-		Clients: r.having(sim.Client)}
+		Servers: r.nodesWithRole(sim.Server), Proposers: r.nodesWithRole(sim.Proposer),
+		Acceptors: r.nodesWithRole(sim.Acceptor), Learners: r.nodesWithRole(sim.Learner),
+		Clients: r.nodesWithRole(sim.Client)}
 	if r.Protocol.Judged != nil {
 		j := r.Protocol.Judged(&r.place, options)
 		c.Acceptors = check.SetOf(j.Acceptors...)
@@ -297,8 +298,8 @@ func (r *Run) judging(options protocols.Options) check.Config {
 	return c
 }
 
-// having returns the nodes with a role.
-func (r *Run) having(role sim.Role) check.Set {
+// nodesWithRole returns the nodes with a role.
+func (r *Run) nodesWithRole(role sim.Role) check.Set {
 	var s check.Set
 	for i, has := range r.place.Roles {
 		if has&role != 0 {

@@ -17,13 +17,13 @@ const module = "github.com/synodlab/synod/"
 
 // loader type-checks packages as they are compiled for WebAssembly. It skips function bodies.
 type loader struct {
-	root   string
-	target build.Context
-	files  *token.FileSet
-	others types.Importer // imports packages from outside the module, as compiled for this machine
-	ours   map[string]*types.Package
-	docs   map[token.Pos]string // doc comments, by the position of the declared name
-	lists  map[string][]string  // variables declared as lists of strings, by name
+	root           string
+	target         build.Context
+	files          *token.FileSet
+	external       types.Importer // imports other modules, as compiled for this machine
+	modulePackages map[string]*types.Package
+	docs           map[token.Pos]string // doc comments, by the position of the declared name
+	lists          map[string][]string  // variables declared as lists of strings, by name
 }
 
 func newLoader(root string) *loader {
@@ -31,8 +31,9 @@ func newLoader(root string) *loader {
 	target.GOOS, target.GOARCH = "wasip1", "wasm"
 	files := token.NewFileSet()
 	return &loader{root: root, target: target, files: files,
-		others: importer.ForCompiler(files, "source", nil), ours: map[string]*types.Package{},
-		docs: map[token.Pos]string{}, lists: map[string][]string{}}
+		external:       importer.ForCompiler(files, "source", nil),
+		modulePackages: map[string]*types.Package{},
+		docs:           map[token.Pos]string{}, lists: map[string][]string{}}
 }
 
 // Import implements types.Importer.
@@ -40,12 +41,12 @@ func (l *loader) Import(path string) (*types.Package, error) {
 	if dir, found := strings.CutPrefix(path, module); found {
 		return l.load(dir)
 	}
-	return l.others.Import(path)
+	return l.external.Import(path)
 }
 
 // load returns the package in dir, which is relative to the repository root.
 func (l *loader) load(dir string) (*types.Package, error) {
-	if p, found := l.ours[dir]; found {
+	if p, found := l.modulePackages[dir]; found {
 		return p, nil
 	}
 	found, err := l.target.ImportDir(filepath.Join(l.root, dir), 0)
@@ -60,7 +61,7 @@ func (l *loader) load(dir string) (*types.Package, error) {
 			return nil, err
 		}
 		parsed = append(parsed, f)
-		ast.Inspect(f, l.read)
+		ast.Inspect(f, l.scanFile)
 	}
 	how := types.Config{Importer: l, IgnoreFuncBodies: true,
 		Sizes: types.SizesFor("gc", l.target.GOARCH)}
@@ -68,27 +69,27 @@ func (l *loader) load(dir string) (*types.Package, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
-	l.ours[dir] = p
+	l.modulePackages[dir] = p
 	return p, nil
 }
 
-// read records the comments of types, fields and constants, and the lists of strings.
-func (l *loader) read(n ast.Node) bool {
+// scanFile records the comments of types, fields and constants, and the lists of strings.
+func (l *loader) scanFile(n ast.Node) bool {
 	switch n := n.(type) {
 	case *ast.GenDecl:
 		if len(n.Specs) == 1 && n.Tok == token.TYPE {
-			l.keep(n.Specs[0].(*ast.TypeSpec).Name, n.Doc)
+			l.recordDoc(n.Specs[0].(*ast.TypeSpec).Name, n.Doc)
 		}
 	case *ast.TypeSpec:
-		l.keep(n.Name, n.Doc)
+		l.recordDoc(n.Name, n.Doc)
 	case *ast.ValueSpec:
 		for _, name := range n.Names {
-			l.keep(name, n.Doc, n.Comment)
+			l.recordDoc(name, n.Doc, n.Comment)
 		}
-		l.list(n)
+		l.recordList(n)
 	case *ast.Field:
 		for _, name := range n.Names {
-			l.keep(name, n.Doc, n.Comment)
+			l.recordDoc(name, n.Doc, n.Comment)
 		}
 	case *ast.FuncDecl:
 		return false
@@ -96,7 +97,7 @@ func (l *loader) read(n ast.Node) bool {
 	return true
 }
 
-func (l *loader) keep(name *ast.Ident, comments ...*ast.CommentGroup) {
+func (l *loader) recordDoc(name *ast.Ident, comments ...*ast.CommentGroup) {
 	for _, c := range comments {
 		if text := strings.Join(strings.Fields(c.Text()), " "); text != "" {
 			l.docs[name.Pos()] = text
@@ -104,8 +105,8 @@ func (l *loader) keep(name *ast.Ident, comments ...*ast.CommentGroup) {
 	}
 }
 
-// list records a variable if it is declared as a list of string literals.
-func (l *loader) list(n *ast.ValueSpec) {
+// recordList records a variable if it is declared as a list of string literals.
+func (l *loader) recordList(n *ast.ValueSpec) {
 	if len(n.Names) != 1 || len(n.Values) != 1 {
 		return
 	}

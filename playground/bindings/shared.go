@@ -2,11 +2,11 @@ package main
 
 // The packages whose declarations the page shares, relative to the repository root.
 const (
-	traces   = "core/trace"
-	diagrams = "core/diagram"
-	language = "core/scenario"
-	syntax   = "core/scenario/internal/syntax"
-	tab      = "wasm/synod" // the WebAssembly program that the page runs
+	traceDir    = "core/trace"
+	diagramDir  = "core/diagram"
+	scenarioDir = "core/scenario"
+	syntaxDir   = "core/scenario/internal/syntax"
+	tabDir      = "wasm/synod" // the WebAssembly program that the page runs
 )
 
 // enum describes one TypeScript enum. One of the fields typ, names and texts selects the Go
@@ -21,58 +21,60 @@ type enum struct {
 }
 
 var enums = []enum{
-	{name: "Kind", doc: "The kinds of event.", dir: traces, typ: "Kind"},
-	{name: "Note", doc: "The texts of notes that have a fixed meaning.", dir: traces, texts: true},
-	{name: "Mark", doc: "The kinds of mark on a lifeline.", dir: diagrams, typ: "MarkKind"},
-	{name: "Flag", doc: "The flags of an arrow.", dir: diagrams, typ: "Flags"},
-	{name: "GapKind", doc: "The kinds of outage of a node or link.", dir: diagrams, typ: "GapKind"},
-	{name: "Lane", doc: "The position of a label relative to its lifeline.", dir: diagrams,
+	{name: "Kind", doc: "The kinds of event.", dir: traceDir, typ: "Kind"},
+	{name: "Note", doc: "The texts of notes that have a fixed meaning.", dir: traceDir,
+		texts: true},
+	{name: "Mark", doc: "The kinds of mark on a lifeline.", dir: diagramDir, typ: "MarkKind"},
+	{name: "Flag", doc: "The flags of an arrow.", dir: diagramDir, typ: "Flags"},
+	{name: "GapKind", doc: "The kinds of outage of a node or link.", dir: diagramDir,
+		typ: "GapKind"},
+	{name: "Lane", doc: "The position of a label relative to its lifeline.", dir: diagramDir,
 		names: []string{"Before", "After", "FirstHeader", "NoLane"}},
-	{name: "Dash", doc: "The dash patterns of arrows.", dir: diagrams,
+	{name: "Dash", doc: "The dash patterns of arrows.", dir: diagramDir,
 		names: []string{"Solid", "LongDash", "Dots", "DashDot"}},
-	{name: "Head", doc: "The shapes of arrowheads.", dir: diagrams,
+	{name: "Head", doc: "The shapes of arrowheads.", dir: diagramDir,
 		names: []string{"Filled", "Angle", "Double", "Bar", "Diamond"}},
-	{name: "Deed", doc: "The actions that a user can apply to a run.", dir: language, typ: "Deed",
-		prefix: "Deed"},
-	{name: "Progress", doc: "The results of `advance`.", dir: tab, typ: "progress"},
-	{name: "LayoutFlag", doc: "The options of `layout`.", dir: tab, typ: "layoutFlags",
+	{name: "Deed", doc: "The actions that a user can apply to a run.", dir: scenarioDir,
+		typ: "Deed", prefix: "Deed"},
+	{name: "Progress", doc: "The results of `advance`.", dir: tabDir, typ: "progress"},
+	{name: "LayoutFlag", doc: "The options of `layout`.", dir: tabDir, typ: "layoutFlags",
 		prefix: "layout"},
-	{name: "LayoutArray", doc: "The arrays of a layout.", dir: tab, typ: "layoutArray",
+	{name: "LayoutArray", doc: "The arrays of a layout.", dir: tabDir, typ: "layoutArray",
 		prefix: "array"},
-	{name: "LayoutFigure", doc: "The sizes of a layout.", dir: tab, typ: "layoutFigure",
+	{name: "LayoutFigure", doc: "The sizes of a layout.", dir: tabDir, typ: "layoutFigure",
 		prefix: "figure"},
 }
 
-// constantOf describes a shared constant. It is called from in the Go package dir, and name in
-// TypeScript.
-type constantOf struct{ name, dir, from string }
+// sharedConstant describes a shared constant. It is called goName in the Go package dir, and name
+// in TypeScript.
+type sharedConstant struct{ name, dir, goName string }
 
-var constants = []constantOf{
-	{"NO_NODE", traces, "NoNode"},
-	{"NO_NUMBER", traces, "NoNumber"},
-	{"PARTS_FROM", traces, "PartsFrom"},
-	{"EMPTY", traces, "Empty"},
-	{"ABSENT", traces, "Absent"},
-	{"HISTORY_BIT", traces, "historyBit"},
-	{"NO_ROW", diagrams, "NoRow"},
-	{"WHOLE", diagrams, "whole"},
-	{"LOOP_DEPTH", diagrams, "loopDepth"},
-	{"WORDS_SHIFT", tab, "wordsShift"},
-	{"MAX_INPUT", tab, "maxInput"},
+var constants = []sharedConstant{
+	{"NO_NODE", traceDir, "NoNode"},
+	{"NO_NUMBER", traceDir, "NoNumber"},
+	{"PARTS_FROM", traceDir, "PartsFrom"},
+	{"EMPTY", traceDir, "Empty"},
+	{"ABSENT", traceDir, "Absent"},
+	{"HISTORY_BIT", traceDir, "historyBit"},
+	{"NO_ROW", diagramDir, "NoRow"},
+	{"WHOLE", diagramDir, "whole"},
+	{"LOOP_DEPTH", diagramDir, "loopDepth"},
+	{"WORDS_SHIFT", tabDir, "wordsShift"},
+	{"MAX_INPUT", tabDir, "maxInput"},
 }
 
-// records describes a TypeScript class that reads an array of Go structs. The class is called name,
-// and the struct is called from in the Go package dir.
-type records struct{ name, dir, from string }
+// recordArray describes a TypeScript class that reads an array of Go structs. The class is called
+// name, and the struct is called goName in the Go package dir.
+type recordArray struct{ name, dir, goName string }
 
-var arrays = []records{
-	{"Records", traces, "Record"},
-	{"Changes", traces, "Change"},
-	{"Arrows", diagrams, "Arrow"},
-	{"Marks", diagrams, "Mark"},
-	{"Gaps", diagrams, "Gap"},
-	{"Folds", diagrams, "Fold"},
-	{"Ticks", diagrams, "Tick"},
+var recordArrays = []recordArray{
+	{"Records", traceDir, "Record"},
+	{"Changes", traceDir, "Change"},
+	{"Arrows", diagramDir, "Arrow"},
+	{"Marks", diagramDir, "Mark"},
+	{"Gaps", diagramDir, "Gap"},
+	{"Folds", diagramDir, "Fold"},
+	{"Ticks", diagramDir, "Tick"},
 }
 
 // vocabulary is a set of keywords of the scenario language, used for syntax highlighting.

@@ -34,11 +34,11 @@ func writeArchive(to, site, sources string, earlier fs.FS) error {
 		if err != nil {
 			return err
 		}
-		if len(data) >= smallest {
+		if len(data) >= minCompressBytes {
 			name += ".br"
-			if packed := packedBefore(earlier, name, data); packed != nil {
+			if packed := previousCompressed(earlier, name, data); packed != nil {
 				data = packed
-			} else if data, err = byBrotli(data); err != nil {
+			} else if data, err = compressBrotli(data); err != nil {
 				return err
 			}
 		}
@@ -56,9 +56,9 @@ func writeArchive(to, site, sources string, earlier fs.FS) error {
 	return os.WriteFile(to, all.Bytes(), 0o644)
 }
 
-// packedBefore returns the compressed copy of the named file from an earlier archive. It returns
-// nil unless that copy decompresses to data.
-func packedBefore(archive fs.FS, name string, data []byte) []byte {
+// previousCompressed returns the compressed copy of the named file from an earlier archive. It
+// returns nil unless that copy decompresses to data.
+func previousCompressed(archive fs.FS, name string, data []byte) []byte {
 	packed, err := fs.ReadFile(archive, name)
 	if err != nil {
 		return nil
@@ -69,13 +69,14 @@ func packedBefore(archive fs.FS, name string, data []byte) []byte {
 	return packed
 }
 
-// errBehind reports that the archive is older than its sources. That is acceptable during
+// errStaleArchive reports that the archive is older than its sources. That is acceptable during
 // development, but the archive must be rebuilt before the commits are published.
-var errBehind = errors.New("the released page is older than its sources; " +
+var errStaleArchive = errors.New("the released page is older than its sources; " +
 	"run `make page` to rebuild it before you publish your commits")
 
-// check returns errBehind if the archive was built from different sources than the current ones.
-func check(archive string) error {
+// checkArchive returns errStaleArchive if the archive was built from different sources than the
+// current ones.
+func checkArchive(archive string) error {
 	r, err := zip.OpenReader(archive)
 	if err != nil {
 		return err
@@ -86,14 +87,14 @@ func check(archive string) error {
 		return err
 	}
 	if r.Comment != now {
-		return errBehind
+		return errStaleArchive
 	}
 	return nil
 }
 
-// made lists the directories and files from which the page is built. It includes go.mod, which pins
-// the versions of the bundler and the libraries.
-var made = []string{"core", "go.mod", "playground/bundle", "playground/icon.png",
+// sourcePaths lists the directories and files from which the page is built. It includes go.mod,
+// which pins the versions of the bundler and the libraries.
+var sourcePaths = []string{"core", "go.mod", "playground/bundle", "playground/icon.png",
 	"playground/icon.svg", "playground/index.html", "playground/lessons",
 	"playground/levels", "playground/package-lock.json", "playground/panels.css",
 	"playground/src", "playground/style.css", "wasm/synod"}
@@ -101,14 +102,14 @@ var made = []string{"core", "go.mod", "playground/bundle", "playground/icon.png"
 // hashSources returns a hash of the names and contents of the page's source files.
 func hashSources(root fs.FS) (string, error) {
 	hash := sha256.New()
-	for _, top := range made {
+	for _, top := range sourcePaths {
 		err := fs.WalkDir(root, top, func(name string, d fs.DirEntry, err error) error {
 			switch {
 			case err != nil:
 				return err
 			case d.IsDir() && d.Name() == "testdata":
 				return fs.SkipDir
-			case d.IsDir() || !source(name):
+			case d.IsDir() || !isSourceFile(name):
 				return nil
 			}
 			data, err := fs.ReadFile(root, name)
@@ -122,9 +123,9 @@ func hashSources(root fs.FS) (string, error) {
 	return "sources sha256:" + hex.EncodeToString(hash.Sum(nil)), nil
 }
 
-// source reports whether a file is a source of the page, as opposed to a test, a document or an
-// editor's backup file.
-func source(name string) bool {
+// isSourceFile reports whether a file is a source of the page, as opposed to a test, a document or
+// an editor's backup file.
+func isSourceFile(name string) bool {
 	switch path.Ext(name) {
 	case ".go":
 		return !strings.HasSuffix(name, "_test.go")

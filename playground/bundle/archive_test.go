@@ -23,7 +23,7 @@ import (
 
 func TestPageHashCoversAllSourceFiles(t *testing.T) {
 	tree := fstest.MapFS{}
-	for _, top := range made {
+	for _, top := range sourcePaths {
 		if filepath.Ext(top) == "" {
 			top += "/main.go"
 		}

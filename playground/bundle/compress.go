@@ -13,8 +13,8 @@ import (
 	"github.com/andybalholm/brotli"
 )
 
-// smallest is the size below which compression saves too little to be worthwhile.
-const smallest = 512
+// minCompressBytes is the size below which compression saves too little to be worthwhile.
+const minCompressBytes = 512
 
 // compressAll writes NAME.br and NAME.gz next to every file in out, where static servers look for
 // them. It keeps an existing NAME.br.
@@ -35,7 +35,7 @@ func compressAll(out string) error {
 		if _, missing := os.Stat(path + ".br"); missing != nil {
 			err = compress(path, data)
 		} else {
-			err = writePacked(path+".gz", data, byGzip)
+			err = writeCompressed(path+".gz", data, compressGzip)
 		}
 		if err != nil {
 			return err
@@ -46,16 +46,16 @@ func compressAll(out string) error {
 
 // compress writes the Brotli and gzip copies of a file, unless the file is too small.
 func compress(path string, data []byte) error {
-	if len(data) < smallest {
+	if len(data) < minCompressBytes {
 		return nil
 	}
-	if err := writePacked(path+".br", data, byBrotli); err != nil {
+	if err := writeCompressed(path+".br", data, compressBrotli); err != nil {
 		return err
 	}
-	return writePacked(path+".gz", data, byGzip)
+	return writeCompressed(path+".gz", data, compressGzip)
 }
 
-func writePacked(path string, data []byte, pack func([]byte) ([]byte, error)) error {
+func writeCompressed(path string, data []byte, pack func([]byte) ([]byte, error)) error {
 	packed, err := pack(data)
 	if err != nil {
 		return err
@@ -63,17 +63,17 @@ func writePacked(path string, data []byte, pack func([]byte) ([]byte, error)) er
 	return os.WriteFile(path, packed, 0o644)
 }
 
-// packedIn is the directory that caches compressed files by the hash of their content, or "" for no
+// cacheDir is the directory that caches compressed files by the hash of their content, or "" for no
 // cache. Compressing the core takes over a minute, and the core seldom changes.
-var packedIn string
+var cacheDir string
 
-// kept returns pack(data), using the cache in packedIn for large files.
-func kept(data []byte, ending string, pack func([]byte) ([]byte, error)) ([]byte, error) {
-	if packedIn == "" || len(data) < 1<<16 {
+// compressCached returns pack(data), using the cache in cacheDir for large files.
+func compressCached(data []byte, ending string, pack func([]byte) ([]byte, error)) ([]byte, error) {
+	if cacheDir == "" || len(data) < 1<<16 {
 		return pack(data)
 	}
 	sum := sha256.Sum256(data)
-	path := filepath.Join(packedIn, hex.EncodeToString(sum[:16])+ending)
+	path := filepath.Join(cacheDir, hex.EncodeToString(sum[:16])+ending)
 	if packed, err := os.ReadFile(path); err == nil {
 		return packed, nil
 	}
@@ -81,11 +81,11 @@ func kept(data []byte, ending string, pack func([]byte) ([]byte, error)) ([]byte
 	if err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(packedIn, 0o755); err != nil {
+	if err := os.MkdirAll(cacheDir, 0o755); err != nil {
 		return nil, err
 	}
 	// Other builds may read the cache concurrently, so create the file atomically.
-	whole, err := os.CreateTemp(packedIn, "new")
+	whole, err := os.CreateTemp(cacheDir, "new")
 	if err != nil {
 		return nil, err
 	}
@@ -96,9 +96,9 @@ func kept(data []byte, ending string, pack func([]byte) ([]byte, error)) ([]byte
 	return packed, err
 }
 
-// byBrotli compresses data at the highest quality. Its 16 MiB window, the largest that browsers
-// accept, covers the whole core.
-func byBrotli(data []byte) ([]byte, error) { return kept(data, ".br", brotliBest) }
+// compressBrotli compresses data at the highest quality. Its 16 MiB window, the largest that
+// browsers accept, covers the whole core.
+func compressBrotli(data []byte) ([]byte, error) { return compressCached(data, ".br", brotliBest) }
 
 func brotliBest(data []byte) ([]byte, error) {
 	var packed bytes.Buffer
@@ -115,7 +115,7 @@ func unbrotli(packed []byte) ([]byte, error) {
 	return io.ReadAll(brotli.NewReader(bytes.NewReader(packed)))
 }
 
-func byGzip(data []byte) ([]byte, error) { return kept(data, ".gz", gzipBest) }
+func compressGzip(data []byte) ([]byte, error) { return compressCached(data, ".gz", gzipBest) }
 
 func gzipBest(data []byte) ([]byte, error) {
 	var packed bytes.Buffer

@@ -11,8 +11,9 @@ import (
 	"strings"
 )
 
-// packages returns the directories of the npm packages that esbuild's metafiles list as bundled.
-func packages(metafiles []string) ([]string, error) {
+// bundledPackages returns the directories of the npm packages that esbuild's metafiles list as
+// bundled.
+func bundledPackages(metafiles []string) ([]string, error) {
 	found := map[string]bool{}
 	for _, text := range metafiles {
 		var account struct {

@@ -33,27 +33,27 @@ func main() {
 	released := flag.String("check", "", "only check that this archive matches the current sources")
 	public := flag.String("public-url", "", "base URL of shared links (default: the page's URL)")
 	edge := flag.String("edge-url", "", "URL of the edge Worker that renders previews of links")
-	flag.StringVar(&packedIn, "packed", "", "directory that caches compressed files between builds")
+	flag.StringVar(&cacheDir, "packed", "", "directory that caches compressed files between builds")
 	tests := flag.String("tests", "", "only bundle the unit tests in this directory, for Node")
 	flag.Parse()
 	switch {
 	case *tests != "":
-		exit(bundleTests(*tests, *out))
+		exitOnError(bundleTests(*tests, *out))
 	case *released != "":
-		exit(check(*released))
+		exitOnError(checkArchive(*released))
 	case *archive != "":
-		exit(buildArchive(*archive, *source, *wasm, *library))
+		exitOnError(buildArchive(*archive, *source, *wasm, *library))
 	case *page != "":
-		exit(unpackArchive(*page, *out))
-		exit(finishSite(*out, *public, *edge))
+		exitOnError(unpackArchive(*page, *out))
+		exitOnError(finishSite(*out, *public, *edge))
 	default:
-		exit(build(*source, *wasm, *library, *out))
-		exit(finishSite(*out, *public, *edge))
+		exitOnError(build(*source, *wasm, *library, *out))
+		exitOnError(finishSite(*out, *public, *edge))
 	}
 }
 
-// exit prints err and exits with status 1, unless err is nil.
-func exit(err error) {
+// exitOnError prints err and exits with status 1, unless err is nil.
+func exitOnError(err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bundle:", err)
 		os.Exit(1)
@@ -87,7 +87,7 @@ func buildArchive(to, source, wasm, library string) error {
 
 // build fills out with the files of the page as a node serves them.
 func build(source, wasm, library, out string) error {
-	if err := empty(out); err != nil {
+	if err := emptyDir(out); err != nil {
 		return err
 	}
 	bundled, err := bundle(source, out)
@@ -126,7 +126,7 @@ func build(source, wasm, library, out string) error {
 	if err := os.WriteFile(filepath.Join(out, "cluster.json"), none, 0o644); err != nil {
 		return err
 	}
-	head, err := preload(out)
+	head, err := preloadLinks(out)
 	if err != nil {
 		return err
 	}
@@ -162,8 +162,8 @@ func joinSheets(to, dir string, names []string) error {
 	return os.WriteFile(to, sheet.Code, 0o644)
 }
 
-// empty makes out an empty directory.
-func empty(out string) error {
+// emptyDir makes out an empty directory.
+func emptyDir(out string) error {
 	if err := os.RemoveAll(out); err != nil {
 		return err
 	}
@@ -179,15 +179,15 @@ func bundle(source, out string) ([]string, error) {
 	page.Plugins = []api.Plugin{{Name: "unindent", Setup: unindent}}
 	workers := options(source, out, "engine/worker.ts", "offline.ts")
 	workers.Format = api.FormatIIFE
-	metafiles, err := run(page, workers)
+	metafiles, err := runBuilds(page, workers)
 	if err != nil {
 		return nil, err
 	}
-	return packages(metafiles)
+	return bundledPackages(metafiles)
 }
 
-// asText lists the kinds of file that a script can import as a string.
-var asText = map[string]api.Loader{".synod": api.LoaderText, ".css": api.LoaderText,
+// textLoaders lists the kinds of file that a script can import as a string.
+var textLoaders = map[string]api.Loader{".synod": api.LoaderText, ".css": api.LoaderText,
 	".md": api.LoaderText}
 
 var indent = regexp.MustCompile(`\n[ \t]+`)
@@ -209,21 +209,21 @@ func bundleTests(dir, out string) error {
 	if err != nil {
 		return err
 	}
-	if err := empty(out); err != nil {
+	if err := emptyDir(out); err != nil {
 		return err
 	}
-	_, err = run(api.BuildOptions{
+	_, err = runBuilds(api.BuildOptions{
 		EntryPoints: tests, Outdir: out, Bundle: true, Write: true, Format: api.FormatESModule,
-		Loader:   asText,
+		Loader:   textLoaders,
 		Platform: api.PlatformNode, OutExtension: map[string]string{".js": ".mjs"},
 		Sourcemap: api.SourceMapInline, LogLevel: api.LogLevelSilent,
 	})
 	return err
 }
 
-// run builds each bundle and returns esbuild's errors, if any. Otherwise it returns each bundle's
-// metafile, which lists its inputs if the options request that.
-func run(bundles ...api.BuildOptions) (metafiles []string, err error) {
+// runBuilds builds each bundle and returns esbuild's errors, if any. Otherwise it returns each
+// bundle's metafile, which lists its inputs if the options request that.
+func runBuilds(bundles ...api.BuildOptions) (metafiles []string, err error) {
 	for _, o := range bundles {
 		result := api.Build(o)
 		if len(result.Errors) > 0 {
@@ -252,7 +252,7 @@ func options(source, out string, scripts ...string) api.BuildOptions {
 		MinifyIdentifiers: true,
 		Target:            api.ES2022,
 		LegalComments:     api.LegalCommentsNone,
-		Loader:            asText,
+		Loader:            textLoaders,
 		LogLevel:          api.LogLevelSilent,
 	}
 }

@@ -42,7 +42,7 @@ func unpackArchive(archive, out string) error {
 		return err
 	}
 	defer files.Close()
-	if err := empty(out); err != nil {
+	if err := emptyDir(out); err != nil {
 		return err
 	}
 	for _, f := range files.File {
@@ -96,16 +96,17 @@ func finishSite(out, public, edge string) error {
 	return listFiles(out, version)
 }
 
-// named matches the URLs in index.html to which the page's version is appended, as in ?v=1a2b.
-var named = regexp.MustCompile(`"(main\.js|style\.css)(\?v=[0-9a-f]+)?"`)
+// versionedURLs matches the URLs in index.html to which the page's version is appended, as in
+// ?v=1a2b.
+var versionedURLs = regexp.MustCompile(`"(main\.js|style\.css)(\?v=[0-9a-f]+)?"`)
 
-// imported matches the chunks that main.js imports statically.
-var imported = regexp.MustCompile(`from"\./(chunk-[\w-]+\.js)"`)
+// staticImports matches the chunks that main.js imports statically.
+var staticImports = regexp.MustCompile(`from"\./(chunk-[\w-]+\.js)"`)
 
-// preload returns the link elements that make the browser fetch main.js's imports in parallel.
-func preload(out string) (head string, err error) {
+// preloadLinks returns the link elements that make the browser fetch main.js's imports in parallel.
+func preloadLinks(out string) (head string, err error) {
 	script, err := os.ReadFile(filepath.Join(out, "main.js"))
-	for _, found := range imported.FindAllSubmatch(script, -1) {
+	for _, found := range staticImports.FindAllSubmatch(script, -1) {
 		head += fmt.Sprintf("<link rel=\"modulepreload\" href=\"%s\">\n", found[1])
 	}
 	return head, err
@@ -125,7 +126,8 @@ func stampIndex(out, head string) (version string, err error) {
 		return "", err
 	}
 	text = bytes.Replace(text, []byte("</head>"), []byte(head+"</head>"), 1)
-	if err := os.WriteFile(path, named.ReplaceAll(text, []byte(`"$1"`)), 0o644); err != nil {
+	unversioned := versionedURLs.ReplaceAll(text, []byte(`"$1"`))
+	if err := os.WriteFile(path, unversioned, 0o644); err != nil {
 		return "", err
 	}
 	sums, err := hashFiles(out)
@@ -137,7 +139,7 @@ func stampIndex(out, head string) (version string, err error) {
 		return "", err
 	}
 	version = fmt.Sprintf("%x", sha256.Sum256(all))[:12]
-	text = named.ReplaceAll(text, []byte(`"$1?v=`+version+`"`))
+	text = versionedURLs.ReplaceAll(text, []byte(`"$1?v=`+version+`"`))
 	return version, os.WriteFile(path, text, 0o644)
 }
 

@@ -23,7 +23,7 @@ func TestSiteUsesOneVersionForAllItsFiles(t *testing.T) {
 			}
 			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 		}
-		head, err := preload(dir)
+		head, err := preloadLinks(dir)
 		require.NoError(t, err)
 		_, err = stampIndex(dir, head)
 		require.NoError(t, err)

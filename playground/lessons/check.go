@@ -20,14 +20,14 @@ var (
 	errLongLesson = errors.New("the lesson takes too long to check; split it, or shorten its runs")
 )
 
-const needsOpening = "the run must reach an `open here` line, where the learner joins it"
+const needsOpeningText = "the run must reach an `open here` line, where the learner joins it"
 
 // A playthrough is the finished run of a script.
 type playthrough struct {
 	*scenario.Run
 	script script
-	// opening is the event that the learner sees first, or -1.
-	opening int
+	// openingEvent is the event that the learner sees first, or -1.
+	openingEvent int
 }
 
 // check runs every page of a document that has no errors so far, and reports the pages that do not
@@ -41,7 +41,7 @@ func (d *document) check() {
 	}
 }
 
-func (d *document) checkPage(p *source) {
+func (d *document) checkPage(p *pageSource) {
 	plain := d.playOrFail(p.run)
 	if plain == nil {
 		return
@@ -53,8 +53,8 @@ func (d *document) checkPage(p *source) {
 	if p.Goal == "" {
 		d.fail(p.heading, "the page needs a `Goal:` that says what has happened")
 	}
-	if plain.opening < 0 {
-		d.fail(p.lines["run"], needsOpening+", after at least one event")
+	if plain.openingEvent < 0 {
+		d.fail(p.lines["run"], needsOpeningText+", after at least one event")
 		return
 	}
 	if p.Deed == "" {
@@ -72,15 +72,15 @@ func (d *document) checkPage(p *source) {
 	}
 }
 
-func (d *document) checkMove(p *source, plain *playthrough) {
+func (d *document) checkMove(p *pageSource, plain *playthrough) {
 	move := line{p.lines["move"], p.Deed}
 	if len(plain.unmet()) == 0 {
 		d.fail(move.number, "the goal is met without this move; add an `expect` line that needs it")
 		return
 	}
-	s, err := p.run.withMove(move, plain.opening)
+	s, err := p.run.withMove(move, plain.openingEvent)
 	if err != nil {
-		d.failIn(script{move}, err)
+		d.reportScriptErrors(script{move}, err)
 		return
 	}
 	moved := d.playOrFail(s)
@@ -108,12 +108,12 @@ func (d *document) checkEnding(r *playthrough, block int, failure string) {
 	if len(r.expectations()) == 0 {
 		d.fail(block, "this block needs an `expect` line that confirms its conclusion")
 	}
-	if len(unmet) == 0 && !slices.ContainsFunc(r.Log.Records[r.opening+1:], isWrittenNote) {
+	if len(unmet) == 0 && !slices.ContainsFunc(r.Log.Records[r.openingEvent+1:], isWrittenNote) {
 		d.fail(block, "this block must reach a later `note`, at which playback stops")
 	}
 }
 
-func (d *document) checkNames(p *source, r *playthrough) {
+func (d *document) checkNames(p *pageSource, r *playthrough) {
 	known := r.Variables()
 	for _, name := range p.variables() {
 		if !slices.Contains(known, name) {
@@ -146,7 +146,7 @@ func (p Page) variables() (names []string) {
 func (d *document) playOrFail(s script) *playthrough {
 	r, err := d.play(s)
 	if err != nil {
-		d.failIn(s, err)
+		d.reportScriptErrors(s, err)
 	}
 	return r
 }
@@ -177,9 +177,9 @@ func (d *document) play(s script) (*playthrough, error) {
 	}
 	r := &playthrough{run, s, run.OpenAt}
 	// As in the playground, a note directly after `open here` is the caption of that moment.
-	if rest := run.Log.Records[r.opening+1:]; r.opening >= 0 && len(rest) > 0 {
+	if rest := run.Log.Records[r.openingEvent+1:]; r.openingEvent >= 0 && len(rest) > 0 {
 		if isWrittenNote(rest[0]) {
-			r.opening++
+			r.openingEvent++
 		}
 	}
 	return r, nil

@@ -56,7 +56,7 @@ func drawsConclusion(r *playthrough) bool {
 	var d diagram.Diagram
 	d.Layout(r.Log, &diagram.Options{Words: r.Words("")})
 	return slices.ContainsFunc(d.Marks, func(m diagram.Mark) bool {
-		return int(m.Event) > r.opening && isWrittenNote(r.Log.Records[m.Event])
+		return int(m.Event) > r.openingEvent && isWrittenNote(r.Log.Records[m.Event])
 	})
 }
 
@@ -77,12 +77,12 @@ func TestConclusionIsDrawnOnlyWhenItsExpectationsHold(t *testing.T) {
 				require.True(t, drawsConclusion(moved), "%s with its move", p.Name)
 			}
 			misses := 0
-			for _, move := range plain.moves() {
+			for _, move := range plain.possibleMoves() {
 				other, err := d.playMove(plain, move)
 				if err == nil && (len(other.unmet()) > 0 || p.Deed == "") {
 					misses++
 					require.False(t, drawsConclusion(other), "%s after `%s`", p.Name, move)
-					require.NotContains(t, other.Words("").Withheld, plain.opening, p.Name)
+					require.NotContains(t, other.Words("").Withheld, plain.openingEvent, p.Name)
 				}
 			}
 			require.Positive(t, misses, p.Name)

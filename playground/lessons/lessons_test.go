@@ -102,7 +102,7 @@ func FuzzParse(f *testing.F) {
 		}
 		require.Equal(t, path, r.Path)
 		for _, page := range path.Pages {
-			require.Regexp(t, "^title .*\nabout "+notInCourse+"\n", page.Run)
+			require.Regexp(t, "^title .*\nabout "+customLessonAbout+"\n", page.Run)
 		}
 	})
 }

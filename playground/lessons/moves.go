@@ -17,9 +17,9 @@ var (
 
 // checkOtherMoves tries every move that a learner can make in place of the page's own. Any move
 // that meets the expectations shows the conclusion, so it should end in the same picture.
-func (d *document) checkOtherMoves(p *source, plain, intended *playthrough) {
-	wanted := intended.facts(p.Page)
-	for _, move := range plain.moves() {
+func (d *document) checkOtherMoves(p *pageSource, plain, intended *playthrough) {
+	wanted := intended.finalState(p.Page)
+	for _, move := range plain.possibleMoves() {
 		// Leave enough steps for the checks that every page has to pass.
 		if d.steps > maxLessonSteps/2 {
 			d.warn(p.lines["move"], "the lesson is too long to try every other move on this page")
@@ -29,7 +29,7 @@ func (d *document) checkOtherMoves(p *source, plain, intended *playthrough) {
 		if err != nil || len(other.unmet()) > 0 {
 			continue
 		}
-		found := other.facts(p.Page)
+		found := other.finalState(p.Page)
 		for _, fact := range wanted {
 			if !slices.Contains(found, fact) {
 				d.warn(p.lines["move"], "`"+move+"` also shows the conclusion, although it does "+
@@ -41,18 +41,18 @@ func (d *document) checkOtherMoves(p *source, plain, intended *playthrough) {
 }
 
 func (d *document) playMove(plain *playthrough, move string) (*playthrough, error) {
-	s, err := plain.script.withMove(line{text: move}, plain.opening)
+	s, err := plain.script.withMove(line{text: move}, plain.openingEvent)
 	if err != nil {
 		return nil, err
 	}
 	return d.play(s)
 }
 
-// moves returns the statement for each action that is possible when the page opens.
-func (r *playthrough) moves() (all []string) {
+// possibleMoves returns the statement for each action that is possible when the page opens.
+func (r *playthrough) possibleMoves() (all []string) {
 	add := func(actions []scenario.Deed, subject uint32) {
 		for _, action := range actions {
-			if move := r.Statement(action, r.opening, subject); move != "" {
+			if move := r.Statement(action, r.openingEvent, subject); move != "" {
 				all = append(all, move)
 			}
 		}
@@ -60,7 +60,7 @@ func (r *playthrough) moves() (all []string) {
 	for node := range r.Nodes() {
 		add(nodeActions, uint32(node))
 	}
-	for _, e := range r.Log.Records[:r.opening+1] {
+	for _, e := range r.Log.Records[:r.openingEvent+1] {
 		if e.Kind == trace.Send {
 			add(messageActions, e.Message)
 		}
@@ -68,9 +68,9 @@ func (r *playthrough) moves() (all []string) {
 	return all
 }
 
-// facts describes the end of the run as the page draws it: which nodes are up, and the variables
-// beside those nodes.
-func (r *playthrough) facts(p Page) (all []string) {
+// finalState describes the end of the run as the page draws it: which nodes are up, and the
+// variables beside those nodes.
+func (r *playthrough) finalState(p Page) (all []string) {
 	for node, name := range r.Log.Nodes {
 		if !r.World.Up(trace.Node(node)) {
 			all = append(all, name+" is down")

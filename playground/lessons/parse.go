@@ -32,7 +32,7 @@ type line struct {
 type document struct {
 	title, about string
 	inCourse     bool
-	pages        []*source
+	pages        []*pageSource
 	errors       scenario.Errors
 	// warnings do not keep a teacher from sending a lesson. The course must have none.
 	warnings scenario.Errors
@@ -40,8 +40,8 @@ type document struct {
 	steps int
 }
 
-// A source is a page, together with the places in the text that its parts come from.
-type source struct {
+// A pageSource is a page, together with the places in the text that its parts come from.
+type pageSource struct {
 	Page
 	heading int
 	lines   map[string]int // by label or kind of block
@@ -86,7 +86,7 @@ func parseDocument(text string, inCourse bool) *document {
 		return d
 	}
 	title, about, _ := strings.Cut(strings.TrimSpace(script(sections[0]).text()), "\n")
-	d.title, d.about = strings.TrimPrefix(title, "# "), joined(about)
+	d.title, d.about = strings.TrimPrefix(title, "# "), joinLines(about)
 	for _, section := range sections[1:] {
 		d.parsePage(section)
 	}
@@ -108,8 +108,8 @@ func splitSections(text string) [][]line {
 }
 
 func (d *document) parsePage(lines []line) {
-	p := &source{heading: lines[0].number, lines: map[string]int{}}
-	p.Title = joined(strings.TrimPrefix(lines[0].text, "## "))
+	p := &pageSource{heading: lines[0].number, lines: map[string]int{}}
+	p.Title = joinLines(strings.TrimPrefix(lines[0].text, "## "))
 	p.Name = cmp.Or(nameOf(p.Title), "page-"+strconv.Itoa(len(d.pages)+1))
 	earlier := len(d.errors)
 	for rest := lines[1:]; len(rest) > 0; {
@@ -126,7 +126,7 @@ func (d *document) parsePage(lines []line) {
 			rest = rest[end+1:]
 		default:
 			end := paragraphLength(rest)
-			d.readParagraph(p, rest[0].number, joined(script(rest[:end]).text()))
+			d.readParagraph(p, rest[0].number, joinLines(script(rest[:end]).text()))
 			rest = rest[end:]
 		}
 	}
@@ -181,7 +181,7 @@ func endsParagraph(l line) bool {
 }
 
 // validate reports the parts that a page lacks.
-func (d *document) validate(p *source) {
+func (d *document) validate(p *pageSource) {
 	if p.Name == "" || p.Name[0] < 'a' || strings.ContainsFunc(p.Name, isNotInName) {
 		d.fail(p.lines["Name"], "a name begins with a letter, and has only small letters, "+
 			"digits and hyphens")
@@ -215,7 +215,7 @@ func (d *document) path(name string) (Path, error) {
 		return Path{}, d.errors
 	}
 	path := Path{Name: name, Title: d.title, About: d.about}
-	numbered := slices.ContainsFunc(d.pages, func(p *source) bool { return p.Numbers != nil })
+	numbered := slices.ContainsFunc(d.pages, func(p *pageSource) bool { return p.Numbers != nil })
 	for i, p := range d.pages {
 		path.Pages = append(path.Pages, p.Page)
 		// If the text gives no page a number, the pages are numbered in order.
@@ -236,5 +236,5 @@ func nameOf(title string) string {
 	return strings.TrimLeft(strings.Join(words, "-"), "0123456789-")
 }
 
-// joined returns a paragraph as one line.
-func joined(text string) string { return strings.Join(strings.Fields(text), " ") }
+// joinLines returns a paragraph as one line.
+func joinLines(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -10,21 +10,21 @@ import (
 var labels = []string{"Name", "Numbers", "Predict", "Choose", "Right", "Wrong", "Do", "Goal", "So",
 	"Rows", "Show", "Hidden"}
 
-// once records the line of a part that a page can have only once.
-func (d *document) once(p *source, part string, number int) {
+// recordUniquePart records the line of a part that a page can have only once.
+func (d *document) recordUniquePart(p *pageSource, part string, number int) {
 	if first, taken := p.lines[part]; taken {
 		d.fail(number, "the page already has its `"+part+"` in line "+strconv.Itoa(first))
 	}
 	p.lines[part] = number
 }
 
-func (d *document) readBlock(p *source, opening line, body script) {
+func (d *document) readBlock(p *pageSource, opening line, body script) {
 	switch kind := strings.Trim(opening.text, "` \t"); kind {
 	case "run":
-		d.once(p, "run", opening.number)
+		d.recordUniquePart(p, "run", opening.number)
 		p.run = body
 	case "move", "deed":
-		d.once(p, "move", opening.number+1)
+		d.recordUniquePart(p, "move", opening.number+1)
 		p.Deed = strings.TrimSpace(body.text())
 		if p.Deed == "" || strings.Contains(p.Deed, "\n") {
 			d.fail(opening.number, "a `move` block holds one statement, such as `crash Oslo`")
@@ -50,7 +50,7 @@ func (d *document) readBlock(p *source, opening line, body script) {
 	}
 }
 
-func (d *document) readRule(p *source, l line) {
+func (d *document) readRule(p *pageSource, l line) {
 	digits, rest, _ := strings.Cut(strings.TrimSpace(l.text), ". ")
 	number, err := strconv.ParseUint(digits, 10, 16)
 	rest, closed := strings.CutSuffix(rest, "]")
@@ -59,10 +59,10 @@ func (d *document) readRule(p *source, l line) {
 		d.fail(l.number, "a rule must look like `1. Text [send prepare]`")
 		return
 	}
-	p.Rules = append(p.Rules, Rule{int(number), rest[:bracket], list(rest[bracket+2:])})
+	p.Rules = append(p.Rules, Rule{int(number), rest[:bracket], splitList(rest[bracket+2:])})
 }
 
-func (d *document) readParagraph(p *source, number int, paragraph string) {
+func (d *document) readParagraph(p *pageSource, number int, paragraph string) {
 	label, text, found := strings.Cut(paragraph, ":")
 	text = strings.TrimSpace(text)
 	switch {
@@ -73,20 +73,20 @@ func (d *document) readParagraph(p *source, number int, paragraph string) {
 	case label == "Right" || label == "Wrong":
 		d.readAnswer(p, number, text, label == "Right")
 	case label == "Predict" || label == "Choose":
-		d.once(p, "question", number)
+		d.recordUniquePart(p, "question", number)
 		p.Question = &Question{Text: text, Prediction: label == "Predict"}
 	default:
-		d.once(p, label, number)
+		d.recordUniquePart(p, label, number)
 		d.readField(p, label, text)
 	}
 }
 
-func (d *document) readField(p *source, label, text string) {
+func (d *document) readField(p *pageSource, label, text string) {
 	switch label {
 	case "Name":
 		p.Name = text
 	case "Numbers":
-		for _, item := range list(text) {
+		for _, item := range splitList(text) {
 			number, err := strconv.Atoi(item)
 			if err != nil || number < 1 {
 				d.fail(p.lines[label], "`"+item+"` is not a page number")
@@ -100,11 +100,11 @@ func (d *document) readField(p *source, label, text string) {
 	case "So":
 		p.So = text
 	case "Rows":
-		p.Rows = list(text)
+		p.Rows = splitList(text)
 	case "Hidden":
-		p.Hidden = list(text)
+		p.Hidden = splitList(text)
 	case "Show":
-		p.Show = list(text)
+		p.Show = splitList(text)
 		for _, panel := range p.Show {
 			if panel != "ballots" && panel != "algorithm" && panel != "exercise" {
 				d.fail(p.lines[label], "unknown panel `"+panel+"`; use ballots or algorithm")
@@ -113,7 +113,7 @@ func (d *document) readField(p *source, label, text string) {
 	}
 }
 
-func (d *document) readAnswer(p *source, number int, text string, right bool) {
+func (d *document) readAnswer(p *pageSource, number int, text string, right bool) {
 	answer, because, explained := strings.Cut(text, " Because: ")
 	switch {
 	case p.Question == nil:
@@ -130,10 +130,10 @@ func (d *document) readAnswer(p *source, number int, text string, right bool) {
 
 // readProse adds a paragraph without a label to the conclusion if that has begun, and otherwise to
 // the introduction.
-func (d *document) readProse(p *source, number int, paragraph string) {
+func (d *document) readProse(p *pageSource, number int, paragraph string) {
 	word, _, found := strings.Cut(paragraph, ":")
 	meant := slices.IndexFunc(labels, func(label string) bool {
-		return resembles(strings.Trim(word, "* "), label)
+		return isMisspelling(strings.Trim(word, "* "), label)
 	})
 	switch {
 	case found && meant >= 0:
@@ -151,12 +151,12 @@ func (d *document) readProse(p *source, number int, paragraph string) {
 	}
 }
 
-// resembles reports whether a word is probably a misspelling of a label.
-func resembles(word, label string) bool {
+// isMisspelling reports whether a word is probably a misspelling of a label.
+func isMisspelling(word, label string) bool {
 	start := strings.ToLower(label[:min(3, len(label))])
 	return strings.HasPrefix(strings.ToLower(word), start) && len(word) <= len(label)+3 &&
 		!strings.Contains(word, " ")
 }
 
-// list splits a comma-separated list.
-func list(text string) []string { return strings.Split(strings.TrimSuffix(text, "."), ", ") }
+// splitList splits a comma-separated list.
+func splitList(text string) []string { return strings.Split(strings.TrimSuffix(text, "."), ", ") }

@@ -7,9 +7,9 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// notInCourse is the `about` line of every run that a teacher has written. It appears in exported
-// pictures, and tells a copy of a course page from the original.
-const notInCourse = "This lesson is not part of the Synod course."
+// customLessonAbout is the `about` line of every run that a teacher has written. It appears in
+// exported pictures, and tells a copy of a course page from the original.
+const customLessonAbout = "This lesson is not part of the Synod course."
 
 // A script is a scenario that is assembled from lines of a lesson. It keeps their numbers, so that
 // errors can point into the lesson.
@@ -41,8 +41,8 @@ func (s script) withMove(move line, event int) (script, error) {
 
 // completeRuns turns the page's blocks into complete scenarios. Each one begins with a `title` and
 // an `about` line, from which the playground can tell which page it belongs to.
-func (d *document) completeRuns(p *source) {
-	about := notInCourse
+func (d *document) completeRuns(p *pageSource) {
+	about := customLessonAbout
 	if d.inCourse {
 		about, _, _ = strings.Cut(p.Say, "\n")
 		about = strings.ReplaceAll(strings.ReplaceAll(about, "*", ""), "`", "")
@@ -52,7 +52,7 @@ func (d *document) completeRuns(p *source) {
 	head := script{{p.heading, "title " + title}, {p.heading, "about " + about}}
 	// The scenario for a wrong answer starts with the page's scenario up to `open here`.
 	past := p.run[:1+slices.IndexFunc(p.run, opensRun)]
-	if p.run, p.Run = d.complete(head, p.run); p.Run == "" {
+	if p.run, p.Run = d.completeScript(head, p.run); p.Run == "" {
 		return
 	}
 	for i, watch := range p.watches {
@@ -60,28 +60,28 @@ func (d *document) completeRuns(p *source) {
 			continue
 		}
 		if len(past) == 0 {
-			d.fail(p.lines["run"], needsOpening)
+			d.fail(p.lines["run"], needsOpeningText)
 			return
 		}
 		start := slices.Concat(head, past)
 		if slices.ContainsFunc(watch, opensRun) { // the answer needs a different past
 			start = head
 		}
-		p.watches[i], p.Question.Answers[i].Run = d.complete(start, watch)
+		p.watches[i], p.Question.Answers[i].Run = d.completeScript(start, watch)
 	}
 }
 
 func opensRun(l line) bool {
 	statement, _, _ := strings.Cut(l.text, "# ")
-	return strings.HasSuffix(joined(statement), "open here")
+	return strings.HasSuffix(joinLines(statement), "open here")
 }
 
-// complete appends a block to the start of a scenario. It also returns the canonical text of the
-// result, which is empty if the block has errors.
-func (d *document) complete(start, block script) (script, string) {
+// completeScript appends a block to the start of a scenario. It also returns the canonical text of
+// the result, which is empty if the block has errors.
+func (d *document) completeScript(start, block script) (script, string) {
 	s := slices.Concat(start, block)
 	for _, l := range block {
-		switch word, _, _ := strings.Cut(strings.ToLower(joined(l.text)), " "); word {
+		switch word, _, _ := strings.Cut(strings.ToLower(joinLines(l.text)), " "); word {
 		case "title", "about", "synod":
 			d.fail(l.number, "leave out the `"+word+"` line, which the page supplies")
 			return s, ""
@@ -92,14 +92,14 @@ func (d *document) complete(start, block script) (script, string) {
 	}
 	f, err := scenario.Parse("", s.text(), scenario.Known())
 	if err != nil {
-		d.failIn(s, err)
+		d.reportScriptErrors(s, err)
 		return s, ""
 	}
 	return s, scenario.Format(f)
 }
 
-// failIn reports the errors of a script at their lines in the lesson.
-func (d *document) failIn(s script, err error) {
+// reportScriptErrors reports the errors of a script at their lines in the lesson.
+func (d *document) reportScriptErrors(s script, err error) {
 	for _, e := range listErrors(err) {
 		d.fail(s.origin(e.Pos), e.Message())
 	}

@@ -32,11 +32,11 @@ var (
 	// ErrUnknown is wrapped by the error for a library scenario or lesson that does not exist.
 	ErrUnknown = errors.New("link: this release has no")
 
-	edgePath   = regexp.MustCompile(`(^|://[^\s()]*)/[rd]/`)
-	picture    = regexp.MustCompile(`\.(svg|png)\b`)
-	kindMarker = regexp.MustCompile(`(^\s*|#|%23)([tl])((=|%3[Dd]|=3D)\d+\.)`)
-	libraryID  = regexp.MustCompile(`^([A-Za-z]{1,2})-?([0-9]{1,4})(&.*)?$`)
-	lessonPage = regexp.MustCompile(`^([a-z]+)(?:\.([a-z0-9-]{1,80}))?$`)
+	edgePath       = regexp.MustCompile(`(^|://[^\s()]*)/[rd]/`)
+	picturePattern = regexp.MustCompile(`\.(svg|png)\b`)
+	kindMarker     = regexp.MustCompile(`(^\s*|#|%23)([tl])((=|%3[Dd]|=3D)\d+\.)`)
+	libraryID      = regexp.MustCompile(`^([A-Za-z]{1,2})-?([0-9]{1,4})(&.*)?$`)
+	lessonPage     = regexp.MustCompile(`^([a-z]+)(?:\.([a-z0-9-]{1,80}))?$`)
 )
 
 // A Target is the scenario or trace that a link contains or refers to.
@@ -100,7 +100,7 @@ func normalize(text string) (plain, kind string) {
 		return text, ""
 	}
 	if !strings.Contains(text, "#") && edgePath.MatchString(text) {
-		text = picture.ReplaceAllString(edgePath.ReplaceAllString(text, "$1#"), "")
+		text = picturePattern.ReplaceAllString(edgePath.ReplaceAllString(text, "$1#"), "")
 	}
 	if m := kindMarker.FindStringSubmatch(text); m != nil {
 		kind = m[2]

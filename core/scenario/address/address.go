@@ -66,7 +66,7 @@ func Read(text string) (Address, error) {
 		return Address{}, ErrTooLong
 	}
 	text = unescape(text)
-	begin := marker(text)
+	begin := scenarioFieldIndex(text)
 	if begin < 0 {
 		return Address{}, ErrNoScenario
 	}
@@ -77,18 +77,18 @@ func Read(text string) (Address, error) {
 	}
 	var a Address
 	var err error
-	if a.Packed, rest, err = packed(rest); err != nil {
+	if a.Packed, rest, err = splitEncoded(rest); err != nil {
 		return Address{}, err
 	}
 	fields := fieldsBefore(text[:begin])
 	fragment, clear := "s=1."+strings.Join(a.Packed, ""), true
 	if strings.HasPrefix(rest, "&") {
 		var behind string
-		behind, rest, clear = fieldsBehind(rest[1:])
+		behind, rest, clear = fieldsAfter(rest[1:])
 		fields, a.Whole = append(fields, strings.Split(behind, "&")...), true
 		fragment += "&" + behind
 	}
-	if other := marker(rest); other >= 0 && !strings.Contains(rest, a.Packed[0]) {
+	if other := scenarioFieldIndex(rest); other >= 0 && !strings.Contains(rest, a.Packed[0]) {
 		return Address{}, ErrSeveral
 	}
 	covered, sum, sealed := strings.Cut(fragment, "&c=")
@@ -137,14 +137,15 @@ func Holds(text string) bool {
 		case "title", "about", "case", "note", "#":
 			continue
 		}
-		linked = linked || len(line) > len("s=1.") && marker(unescape(line)) >= 0 &&
+		linked = linked || len(line) > len("s=1.") && scenarioFieldIndex(unescape(line)) >= 0 &&
 			(first[0] != '#' || strings.HasPrefix(unescape(first), "#s="))
 	}
 	return linked
 }
 
-// marker returns the offset of the `s=` field of a fragment in text, or -1 if there is none.
-func marker(text string) int {
+// scenarioFieldIndex returns the offset of the `s=` field of a fragment in text, or -1 if there is
+// none.
+func scenarioFieldIndex(text string) int {
 	hash := strings.IndexByte(text, '#')
 	for from := 0; ; {
 		i := strings.Index(text[from:], "s=")
@@ -184,43 +185,44 @@ var escapes = strings.NewReplacer("%25", "%", "%23", "#", "%3D", "=", "%3d", "="
 const (
 	digits  = "0123456789"
 	letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-	// behindLink lists the punctuation that may follow a link in a sentence.
-	behindLink = ".,;:!?)]}>\"'*|<(["
+	// trailingPunctuation lists the punctuation that may follow a link in a sentence.
+	trailingPunctuation = ".,;:!?)]}>\"'*|<(["
 )
 
-// packed splits the encoded text at the start of text into its wrapped pieces, and also returns the
-// input that follows them.
-func packed(text string) (pieces []string, rest string, err error) {
+// splitEncoded splits the encoded text at the start of text into its wrapped pieces, and also
+// returns the input that follows them.
+func splitEncoded(text string) (pieces []string, rest string, err error) {
 	for {
 		rest = strings.TrimLeft(text, letters+digits+"-_")
 		pieces = append(pieces, text[:len(text)-len(rest)])
-		next, wrapped := gap(rest)
-		if !wrapped || next == "" || !isIn(next[:1], letters+digits+"-_") {
+		next, wrapped := skipWrapGap(rest)
+		if !wrapped || next == "" || !consistsOf(next[:1], letters+digits+"-_") {
 			break
 		}
 		text = next
 	}
-	next, _ := gap(rest)
+	next, _ := skipWrapGap(rest)
 	if strings.HasPrefix(next, "&") {
 		return pieces, next, nil
 	}
-	if next == rest && rest != "" && rest[0] < utf8.RuneSelf && !isIn(rest[:1], behindLink) {
+	if next == rest && rest != "" && rest[0] < utf8.RuneSelf &&
+		!consistsOf(rest[:1], trailingPunctuation) {
 		return nil, "", ErrBase64
 	}
 	return pieces, next, nil
 }
 
-// gap skips the characters that line wrapping can insert between two pieces: white space, invisible
-// characters, and `>` quoting after a newline. wrapped reports whether there were any.
-func gap(text string) (rest string, wrapped bool) {
-	rest = strings.TrimLeftFunc(text, isAir)
+// skipWrapGap skips the characters that line wrapping can insert between two pieces: white space,
+// invisible characters, and `>` quoting after a newline. wrapped reports whether there were any.
+func skipWrapGap(text string) (rest string, wrapped bool) {
+	rest = strings.TrimLeftFunc(text, isSpacing)
 	if strings.Contains(text[:len(text)-len(rest)], "\n") {
-		rest = strings.TrimLeftFunc(rest, func(r rune) bool { return r == '>' || isAir(r) })
+		rest = strings.TrimLeftFunc(rest, func(r rune) bool { return r == '>' || isSpacing(r) })
 	}
 	return rest, len(rest) < len(text)
 }
 
-func isAir(r rune) bool {
+func isSpacing(r rune) bool {
 	switch r {
 	case ' ', '\t', '\r', '\n', '\u00a0', '\u00ad', '\u2060', '\u3000', '\ufeff':
 		return true
@@ -239,23 +241,23 @@ func fieldsBefore(text string) []string {
 	return strings.Split(fragment, "&")
 }
 
-// fieldsBehind parses the fields after the encoded text, and returns them together with the
+// fieldsAfter parses the fields after the encoded text, and returns them together with the
 // remaining input. It joins wrapped lines if the next line looks like a continuation. clear is
 // false if the end of the fields is ambiguous, in which case only a checksum can validate the link.
-func fieldsBehind(text string) (fields, rest string, clear bool) {
+func fieldsAfter(text string) (fields, rest string, clear bool) {
 	clear = true
 	for {
 		end := strings.IndexFunc(text, func(r rune) bool {
-			return isAir(r) || strings.ContainsRune(`<>"()[]{}`, r)
+			return isSpacing(r) || strings.ContainsRune(`<>"()[]{}`, r)
 		})
 		if end < 0 {
 			end = len(text)
 		}
 		fields += text[:end]
 		rest = text[end:]
-		next, _ := gap(rest)
+		next, _ := skipWrapGap(rest)
 		newLine := strings.Contains(rest[:len(rest)-len(next)], "\n")
-		more, sure := goesOn(fields, next, newLine)
+		more, sure := continuesFields(fields, next, newLine)
 		if more && (len(next) == len(rest) || len(fields) > maxFieldBytes) {
 			return fields, rest, false // a bracket interrupts the fields, or they are too long
 		}
@@ -268,13 +270,13 @@ func fieldsBehind(text string) (fields, rest string, clear bool) {
 	return strings.TrimRight(fields, ".,;:!?'*|"), rest, clear
 }
 
-// goesOn reports whether text is a continuation of a wrapped link's fields. It may hold another
-// field or, after a newline, the rest of the last value. clear is false if the answer is uncertain.
-// That is the case if a space splits the fields, which suggests a lost character. It is also the
-// case if text starts with digits, which could begin the next sentence.
-func goesOn(fields, text string, newLine bool) (more, clear bool) {
+// continuesFields reports whether text is a continuation of a wrapped link's fields. It may hold
+// another field or, after a newline, the rest of the last value. clear is false if the answer is
+// uncertain. That is the case if a space splits the fields, which suggests a lost character. It is
+// also the case if text starts with digits, which could begin the next sentence.
+func continuesFields(fields, text string, newLine bool) (more, clear bool) {
 	word := text
-	if end := strings.IndexFunc(text, isAir); end >= 0 {
+	if end := strings.IndexFunc(text, isSpacing); end >= 0 {
 		word = text[:end]
 	}
 	key, value, _ := strings.Cut(fields[strings.LastIndexByte(fields, '&')+1:], "=")
@@ -286,13 +288,13 @@ func goesOn(fields, text string, newLine bool) (more, clear bool) {
 	}
 	word = strings.TrimRight(word, ".,;:!?)>")
 	if key == "h" || key == "c" {
-		return (newLine || key == "c") && isIn(word, digits+"abcdef") &&
+		return (newLine || key == "c") && consistsOf(word, digits+"abcdef") &&
 			len(value)+len(word) <= hashDigits, true
 	}
-	return newLine && isIn(word, digits) && isIn(value, digits), false
+	return newLine && consistsOf(word, digits) && consistsOf(value, digits), false
 }
 
-// isIn reports whether text is not empty and consists only of the given characters.
-func isIn(text, characters string) bool {
+// consistsOf reports whether text is not empty and consists only of the given characters.
+func consistsOf(text, characters string) bool {
 	return text != "" && strings.Trim(text, characters) == ""
 }

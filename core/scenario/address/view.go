@@ -42,22 +42,22 @@ func (v *View) set(key, value string) bool {
 	case "at":
 		n, err := strconv.ParseInt(value, 10, 64)
 		v.HasAt, v.At = true, n
-		return err == nil && (isIn(value, digits) || value == "-1")
+		return err == nil && (consistsOf(value, digits) || value == "-1")
 	case "run":
-		return count(value, &v.Run) && v.Run > 0
+		return parseCount(value, &v.Run) && v.Run > 0
 	case "case":
-		return count(value, &v.Case) && v.Case > 0
+		return parseCount(value, &v.Case) && v.Case > 0
 	case "control":
 		v.HasControl = true
-		return count(value, &v.Control)
+		return parseCount(value, &v.Control)
 	case "view":
 		v.Name = value
-		return len(value) <= 64 && isIn(value, letters+digits+"-_")
+		return len(value) <= 64 && consistsOf(value, letters+digits+"-_")
 	case "h":
 		v.Hash = value
-		return len(value) == hashDigits && isIn(value, digits+"abcdef")
+		return len(value) == hashDigits && consistsOf(value, digits+"abcdef")
 	}
-	return isIn(key, letters) && !strings.Contains(value, "=") && !isMistyped(key)
+	return consistsOf(key, letters) && !strings.Contains(value, "=") && !isMistyped(key)
 }
 
 // isMistyped reports whether an unknown key is one edit away from a key that selects the run. Such
@@ -78,11 +78,11 @@ func isMistyped(key string) bool {
 	return false
 }
 
-// count parses a whole number below 2^31 into n, and reports whether value is valid.
-func count(value string, n *int) bool {
+// parseCount parses a whole number below 2^31 into n, and reports whether value is valid.
+func parseCount(value string, n *int) bool {
 	x, err := strconv.ParseUint(value, 10, 31)
 	*n = int(x)
-	return err == nil && isIn(value, digits)
+	return err == nil && consistsOf(value, digits)
 }
 
 // String returns the fields that are set, in the form `&at=…&run=…&case=…&control=…&view=…&h=…`.

@@ -95,17 +95,17 @@ func requireUnmet(t *testing.T, id string, lines []string, a *altered) {
 	}
 	v, err := scenario.RunFile(parse(t, id, text), scenario.Choice{Case: kase})
 	require.NoError(t, err)
-	judged := map[int]bool{}
+	checked := map[int]bool{}
 	for _, c := range v.Cases {
 		for _, o := range expectations(&c) {
 			i := o.Expect.Pos.Line - 1
 			if _, ok := a.lines[i]; ok {
-				judged[i] = true
+				checked[i] = true
 				require.False(t, o.Met, "met as well: %s", o.Expect.Text)
 			}
 		}
 	}
-	require.Len(t, judged, len(a.lines), "some of %v are judged nowhere", a.lines)
+	require.Len(t, checked, len(a.lines), "some of %v are checked nowhere", a.lines)
 }
 
 func expectations(c *scenario.CaseVerdict) []scenario.Outcome {

@@ -40,8 +40,8 @@ const (
 	Holds  Outcome = "holds"
 )
 
-// stops lists the checks that hold when a run makes no progress.
-var stops = []string{"no-progress", "livelock", "blocked"}
+// noProgressChecks lists the checks that hold when a run makes no progress.
+var noProgressChecks = []string{"no-progress", "livelock", "blocked"}
 
 // Index returns the card of every scenario, in the order of All. It fails if a text is invalid.
 func Index() ([]Card, error) {
@@ -52,17 +52,17 @@ func Index() ([]Card, error) {
 		if err != nil {
 			return nil, err
 		}
-		if cards[i], err = card(e, f); err != nil {
+		if cards[i], err = newCard(e, f); err != nil {
 			return nil, err
 		}
 	}
 	return cards, nil
 }
 
-func card(e Entry, f *scenario.File) (Card, error) {
+func newCard(e Entry, f *scenario.File) (Card, error) {
 	c := Card{Entry: e, Canonical: scenario.Format(f), Outcome: Holds}
 	c.Topic, c.Rank = topicOf(e.ID)
-	c.Source, c.Place = placeOf(e.ID)
+	c.Source, c.Place = sectionOf(e.ID)
 	c.Next, c.Previous = Repairs(e.ID)
 	for i := range f.CaseCount() {
 		s, err := f.Expand(i, 0)
@@ -72,14 +72,14 @@ func card(e Entry, f *scenario.File) (Card, error) {
 		if h := &s.Header; i == 0 {
 			c.Title, c.About, c.Protocol, c.Cites = h.Title, h.About, h.Protocol.Name, h.Cites
 		}
-		c.claims(s.Body)
+		c.addClaims(s.Body)
 		c.Control = c.Control || len(s.Controls) > 0
 	}
 	return c, nil
 }
 
-// claims records the checks that the expectations in body refer to.
-func (c *Card) claims(body []scenario.Statement) {
+// addClaims records the checks that the expectations in body refer to.
+func (c *Card) addClaims(body []scenario.Statement) {
 	for _, s := range body {
 		x, ok := s.(*scenario.Expect)
 		if !ok {
@@ -87,14 +87,14 @@ func (c *Card) claims(body []scenario.Statement) {
 		}
 		switch claim := x.Claim.(type) {
 		case *scenario.CheckIs:
-			c.claim(claim.Check, claim.Breaks && x.Runs.Kind != scenario.NoRun)
+			c.addClaim(claim.Check, claim.Breaks && x.Runs.Kind != scenario.NoRun)
 		case *scenario.Violation:
-			c.claim(claim.Check, x.Runs.Kind != scenario.NoRun)
+			c.addClaim(claim.Check, x.Runs.Kind != scenario.NoRun)
 		}
 	}
 }
 
-func (c *Card) claim(name string, breaks bool) {
+func (c *Card) addClaim(name string, breaks bool) {
 	if !slices.Contains(c.Checks, name) {
 		c.Checks = append(c.Checks, name)
 	}
@@ -104,7 +104,7 @@ func (c *Card) claim(name string, breaks bool) {
 		if !slices.Contains(c.Breaks, name) {
 			c.Breaks = append(c.Breaks, name)
 		}
-	case c.Outcome == Holds && slices.Contains(stops, name):
+	case c.Outcome == Holds && slices.Contains(noProgressChecks, name):
 		c.Outcome = Stops
 	}
 }

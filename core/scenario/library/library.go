@@ -43,13 +43,13 @@ func entriesOf(document string) []Entry {
 		if err != nil {
 			panic("library: an embedded file cannot be read: " + err.Error())
 		}
-		entries[i] = Entry{ID: id(path.Base(name)), Document: document, Text: string(text)}
+		entries[i] = Entry{ID: idOf(path.Base(name)), Document: document, Text: string(text)}
 	}
 	return entries
 }
 
-// id returns the id at the start of a file name, such as B-14.
-func id(name string) string {
+// idOf returns the id at the start of a file name, such as B-14.
+func idOf(name string) string {
 	letter, rest, _ := strings.Cut(strings.TrimSuffix(name, ".synod"), "-")
 	number, _, _ := strings.Cut(rest, "-")
 	return letter + "-" + number

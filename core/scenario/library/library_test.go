@@ -34,8 +34,8 @@ func parse(t *testing.T, name, text string) *scenario.File {
 	return f
 }
 
-// briefly ends searches early, for tests that check the run and not the result of its searches.
-var briefly = scenario.Bounds{States: 10_000}
+// smallBounds ends searches early, for tests that check the run and not the result of its searches.
+var smallBounds = scenario.Bounds{States: 10_000}
 
 // firstRuns executes the first run of each `case` block to its end.
 func firstRuns(t *testing.T, f *scenario.File) []*scenario.Run {
@@ -45,7 +45,7 @@ func firstRuns(t *testing.T, f *scenario.File) []*scenario.Run {
 	for c := range runs {
 		s, err := f.Expand(c, 0)
 		require.NoError(t, err)
-		runs[c], err = scenario.Begin(s, scenario.Setup{Finals: &finals, Search: briefly})
+		runs[c], err = scenario.Begin(s, scenario.Setup{Finals: &finals, Search: smallBounds})
 		require.NoError(t, err)
 		require.NoError(t, runs[c].Finish())
 		finals.Keep(runs[c])
@@ -71,26 +71,26 @@ func TestEveryScenarioPasses(t *testing.T) {
 			for _, control := range c.Controls {
 				require.Empty(t, unmet(control.Expectations), "%s: %s", c.Name, control.Protocol)
 			}
-			requireTold(t, &c)
+			requireCounterexamplesPass(t, &c)
 		}
 		require.True(t, v.Passed)
 	})
 }
 
-// requireTold replays each counterexample that the searches in c found as a scenario of its own,
-// and requires that scenario to pass.
-func requireTold(t *testing.T, c *scenario.CaseVerdict) {
+// requireCounterexamplesPass replays each counterexample that the searches in c found as a scenario
+// of its own, and requires that scenario to pass.
+func requireCounterexamplesPass(t *testing.T, c *scenario.CaseVerdict) {
 	t.Helper()
 	for _, s := range c.Searches {
 		for i := range s.Breaks {
-			told := s.Breaks[i].Counterexample()
-			if told == "" {
+			text := s.Breaks[i].Counterexample()
+			if text == "" {
 				continue
 			}
-			require.NotContains(t, told, "\nforge ", c.Name)
-			shown, err := scenario.RunFile(parse(t, c.Name, told), scenario.Choice{})
-			require.NoError(t, err, told)
-			require.True(t, shown.Passed, "case %s\n%s", c.Name, told)
+			require.NotContains(t, text, "\nforge ", c.Name)
+			shown, err := scenario.RunFile(parse(t, c.Name, text), scenario.Choice{})
+			require.NoError(t, err, text)
+			require.True(t, shown.Passed, "case %s\n%s", c.Name, text)
 		}
 	}
 }
@@ -161,7 +161,7 @@ func TestEveryRunIsReproducible(t *testing.T) {
 		for c, first := range firstRuns(t, f) {
 			s, err := f.Expand(c, 0)
 			require.NoError(t, err)
-			second, err = scenario.Begin(s, scenario.Setup{Finals: &finals, Search: briefly,
+			second, err = scenario.Begin(s, scenario.Setup{Finals: &finals, Search: smallBounds,
 				Spare: second})
 			require.NoError(t, err)
 			require.NoError(t, second.Finish())

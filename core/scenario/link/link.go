@@ -41,8 +41,8 @@ var (
 	ErrDamaged    = address.ErrDamaged
 )
 
-// announced holds the raw bytes that address.Announced encodes.
-const announced = "\x02\x08\x20\x80\x00"
+// announcedBytes holds the raw bytes that address.Announced encodes.
+const announcedBytes = "\x02\x08\x20\x80\x00"
 
 // Encode returns the fragment `#s=1.…` for a text, at the best compression and without a checksum.
 func Encode(text string) string { return encode("", text) }

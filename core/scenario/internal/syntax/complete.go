@@ -44,24 +44,24 @@ func Offers(begun, rest string, v *Vocabulary) []Offer {
 func offersAt(begun, rest string, v *Vocabulary) (offers []Offer, ends bool) {
 	above, line := cutLast(begun, "\n")
 	before, typed := cutLast(line, " \t")
-	c := &completer{before: before, typed: typed, start: runeLen(before) + 1,
+	c := &completer{linePrefix: before, typed: typed, start: runeLen(before) + 1,
 		words: strings.Fields(before)}
-	prose := len(c.words) > 0 && fold([]string{"title", "about"}, c.words[0]) != ""
+	prose := len(c.words) > 0 && findFold([]string{"title", "about"}, c.words[0]) != ""
 	if prose || len(begun)+len(rest) > MaxTextBytes {
 		return nil, true
 	}
-	c.read(above, rest, v)
-	c.open = c.takes(unknownWord)
-	c.nodes()
-	c.names()
-	c.protocols()
-	c.language()
-	c.examples()
-	slices.SortStableFunc(c.found, func(a, b ranked) int { return a.rank - b.rank })
-	for _, o := range c.found {
+	c.readContext(above, rest, v)
+	c.unknownClass = c.classify(unknownWord)
+	c.offerNodes()
+	c.offerNames()
+	c.offerProtocols()
+	c.offerKeywords()
+	c.offerExamples()
+	slices.SortStableFunc(c.offers, func(a, b rankedOffer) int { return a.rank - b.rank })
+	for _, o := range c.offers {
 		offers = append(offers, o.Offer)
 	}
-	return offers, len(c.words) == 0 || c.takes("") != unfit && !c.unended
+	return offers, len(c.words) == 0 || c.classify("") != classInvalid && !c.incomplete
 }
 
 // cutLast splits s after the last occurrence of any character in set.
@@ -72,45 +72,45 @@ func cutLast(s, set string) (before, after string) {
 
 // completer finds completions by trying candidate words at the end of a line.
 type completer struct {
-	before, typed string   // the line before the current word, and the typed part of the word
-	words         []string // the words of before
-	start         int      // the column of the current word
-	line          int
-	begun         bool     // whether an earlier line holds a statement
-	around        reader   // the lines above, and the header lines below
-	run           expander // the state of parsing the first run, up to the current line
-	own           *ProtocolWords
-	search        bool     // whether an `explore` line is above
-	values        []string // the values that the statements above mention
-	open          taken    // how the parser treats an unknown word at the cursor
-	wrong         bool     // the last candidate is invalid at the cursor
-	unended       bool     // the line is invalid if it ends with the last candidate
-	sort          useSort  // the kind of name that the last candidate is
-	found         []ranked
+	linePrefix, typed string   // the line before the current word, and the typed part of the word
+	words             []string // the words of linePrefix
+	start             int      // the column of the current word
+	line              int
+	afterStatement    bool     // whether an earlier line holds a statement
+	context           reader   // the lines above, and the header lines below
+	run               expander // the state of parsing the first run, up to the current line
+	protocolWords     *ProtocolWords
+	afterExplore      bool         // whether an `explore` line is above
+	values            []string     // the values that the statements above mention
+	unknownClass      wordClass    // how the parser treats an unknown word at the cursor
+	rejected          bool         // the last candidate is invalid at the cursor
+	incomplete        bool         // the line is invalid if it ends with the last candidate
+	category          nameCategory // the kind of name that the last candidate is
+	offers            []rankedOffer
 }
 
-// ranked is an offer with its sort key. Lower ranks are better.
-type ranked struct {
+// rankedOffer is an offer with its sort key. Lower ranks are better.
+type rankedOffer struct {
 	Offer
 	rank int
 }
 
-// read parses the surrounding text to collect the names that the current line can refer to.
-func (c *completer) read(above, rest string, v *Vocabulary) {
-	r := &c.around
+// readContext parses the surrounding text to collect the names that the current line can refer to.
+func (c *completer) readContext(above, rest string, v *Vocabulary) {
+	r := &c.context
 	r.file = &File{}
 	for line := range strings.Lines(above) {
 		c.line++
-		r.line(c.line, strings.TrimRight(line, "\r\n"))
+		r.readLine(c.line, strings.TrimRight(line, "\r\n"))
 	}
-	part, control := r.part(), Control{}
+	part, control := r.currentPart(), Control{}
 	body := len(part.Body)
 	if r.control != nil {
 		control = *r.control
 	}
 	c.line++
 	_, rest, _ = strings.Cut(rest, "\n")
-	c.begun = r.seen
+	c.afterStatement = r.sawStatement
 	n, cases, inCase := c.line, 0, len(r.file.Cases) > 0
 	for line := range strings.Lines(rest) {
 		n++
@@ -125,32 +125,33 @@ func (c *completer) read(above, rest string, v *Vocabulary) {
 		}
 		bound := first == "each" && (len(c.words) == 0 || !strings.EqualFold(c.words[0], "each"))
 		if bound || slices.Contains(headerWords, first) {
-			r.line(n, strings.TrimRight(line, "\r\n"))
+			r.readLine(n, strings.TrimRight(line, "\r\n"))
 		}
 	}
 	r.finish()
-	r.families()
-	c.run = expander{file: r.file, words: v, at: max(len(r.file.Cases)-1, 0), add: c.note}
-	if c.run.at < len(r.file.families) && len(r.file.families[c.run.at]) > 0 {
-		c.run.values.values = r.file.families[c.run.at][0]
+	r.expandFamilies()
+	c.run = expander{file: r.file, words: v, caseIndex: max(len(r.file.Cases)-1, 0),
+		addError: c.onError}
+	if c.run.caseIndex < len(r.file.families) && len(r.file.families[c.run.caseIndex]) > 0 {
+		c.run.values.values = r.file.families[c.run.caseIndex][0]
 	}
-	parts := r.file.parts(c.run.at)
+	parts := r.file.parts(c.run.caseIndex)
 	c.run.makeHeader(parts)
-	c.run.manual, c.run.broken = c.run.header.ByHand, false
-	c.own = v.find(c.run.header.Protocol.Name)
+	c.run.manual, c.run.headerInvalid = c.run.header.ByHand, false
+	c.protocolWords = v.find(c.run.header.Protocol.Name)
 	if len(parts) > 1 {
-		c.collect(parts[0].Body)
+		c.collectValues(parts[0].Body)
 	}
-	c.collect(part.Body[:body])
+	c.collectValues(part.Body[:body])
 	if len(control.Line.Words) > 1 {
-		c.own = v.find(control.Line.Words[1].Text)
-		c.collect(control.Body)
+		c.protocolWords = v.find(control.Line.Words[1].Text)
+		c.collectValues(control.Body)
 	}
 }
 
-// collect parses lines and remembers the commands and values that they mention.
-func (c *completer) collect(lines []Line) {
-	for _, s := range c.run.body(lines, c.own, &c.search) {
+// collectValues parses lines and remembers the commands and values that they mention.
+func (c *completer) collectValues(lines []Line) {
+	for _, s := range c.run.body(lines, c.protocolWords, &c.afterExplore) {
 		switch s := s.(type) {
 		case *Explore:
 			c.values = append(c.values, s.Values...)
@@ -167,59 +168,59 @@ func (c *completer) collect(lines []Line) {
 	}
 }
 
-// note receives each parse error, and records whether it concerns the current line and word.
-func (c *completer) note(e *Error) {
-	c.unended = c.unended || e.Pos.Line == c.line
-	c.wrong = c.wrong || e.Pos.Line == c.line && e.Pos.Col <= c.start
+// onError receives each parse error, and records whether it concerns the current line and word.
+func (c *completer) onError(e *Error) {
+	c.incomplete = c.incomplete || e.Pos.Line == c.line
+	c.rejected = c.rejected || e.Pos.Line == c.line && e.Pos.Col <= c.start
 }
 
-// taken classifies how the parser treats a candidate word.
-type taken uint8
+// wordClass classifies how the parser treats a candidate word.
+type wordClass uint8
 
 const (
-	unfit  taken = iota
-	free         // as free text, or as a literal such as a time
-	valued       // as a value
-	spoken       // as a keyword
-	named        // as a name that the text or the protocol defines
+	classInvalid  wordClass = iota
+	classFreeText           // as free text, or as a literal such as a time
+	classValue              // as a value
+	classKeyword            // as a keyword
+	className               // as a name that the text or the protocol defines
 )
 
-// takes returns how the parser treats word as the next word of the line.
-func (c *completer) takes(word string) taken {
-	words, _, commented, err := split(normalize(c.before+word, false))
+// classify returns how the parser treats word as the next word of the line.
+func (c *completer) classify(word string) wordClass {
+	words, _, commented, err := splitLine(normalize(c.linePrefix+word, false))
 	if err != nil || commented || len(words) == 0 {
-		return unfit
+		return classInvalid
 	}
 	l := Line{Pos: Pos{c.line, words[0].Col}, Words: words}
-	l.kind = c.around.kindOf(&l)
+	l.kind = c.context.kindOf(&l)
 	if l.kind == lineCase && len(words) == 1 {
-		return spoken
+		return classKeyword
 	} else if l.kind == lineCase {
-		return free
+		return classFreeText
 	}
-	run, search := c.run, c.search // copies, because parsing the line modifies them
-	c.wrong, c.unended = false, false
+	run, search := c.run, c.afterExplore // copies, because parsing the line modifies them
+	c.rejected, c.incomplete = false, false
 	p := run.parser(&l)
 	if p == nil {
-		return unfit
+		return classInvalid
 	}
 	switch l.kind {
 	case lineHeader:
-		if c.begun && strings.EqualFold(words[0].Text, "synod") {
-			return unfit // `synod` must be the first line of a text
+		if c.afterStatement && strings.EqualFold(words[0].Text, "synod") {
+			return classInvalid // `synod` must be the first line of a text
 		}
-		h := defaults()
+		h := defaultHeader()
 		p.headerLine(&h)
 		run.validateNamed(&h.Protocol)
 	case lineControl:
-		p.need("control")
+		p.require("control")
 		protocol := p.protocol()
 		run.validateNamed(&protocol)
 	case lineEach:
-		p.each(run.values.values, maxFamily)
+		p.parseEach(run.values.values, maxBindingWords)
 	default:
 		if len(c.words) == 0 && run.header.Protocol.Name == "" {
-			return unfit
+			return classInvalid
 		}
 		s := p.statement(&l)
 		// Skip validation if the line is just `at`. `at 5ms` is invalid in a manually scheduled
@@ -229,58 +230,60 @@ func (c *completer) takes(word string) taken {
 		}
 	}
 	if p.err != nil {
-		c.note(p.err)
+		c.onError(p.err)
 	}
 	for _, u := range p.uses {
-		run.validateUse(u, c.own)
+		run.validateUse(u, c.protocolWords)
 		if u.pos.Col == c.start {
-			c.sort = u.sort
+			c.category = u.category
 		}
 	}
 	switch {
-	case c.wrong:
-		return unfit
-	case p.spoken == len(p.words):
-		return spoken
+	case c.rejected:
+		return classInvalid
+	case p.afterKeyword == len(p.words):
+		return classKeyword
 	case len(p.uses) > 0 && p.uses[len(p.uses)-1].pos.Col == c.start:
-		return named
-	case p.valued == len(p.words) && l.kind != lineEach:
-		return valued
+		return className
+	case p.afterValue == len(p.words) && l.kind != lineEach:
+		return classValue
 	}
-	return free
+	return classFreeText
 }
 
 // validateNamed validates the protocol of a line, unless its name is still missing.
 func (e *expander) validateNamed(p *Protocol) {
 	if p.Name != "" {
-		e.addAny(ValidateProtocol(e.words, p))
+		e.addIfError(ValidateProtocol(e.words, p))
 	}
 }
 
-// continues reports whether word starts with the typed prefix and has not been offered yet.
-func (c *completer) continues(word string) bool {
+// isNewMatch reports whether word starts with the typed prefix and has not been offered yet.
+func (c *completer) isNewMatch(word string) bool {
 	return len(word) >= len(c.typed) && strings.EqualFold(word[:len(c.typed)], c.typed) &&
-		!slices.ContainsFunc(c.found, func(o ranked) bool { return o.Word == word })
+		!slices.ContainsFunc(c.offers, func(o rankedOffer) bool { return o.Word == word })
 }
 
 func (c *completer) offer(word, means string, rank int) {
-	c.found = append(c.found, ranked{Offer{Word: word, Means: means}, rank})
+	c.offers = append(c.offers, rankedOffer{Offer{Word: word, Means: means}, rank})
 }
 
-// nodes offers the nodes that the header declares.
-func (c *completer) nodes() {
+// offerNodes offers the nodes that the header declares.
+func (c *completer) offerNodes() {
 	h := &c.run.header
 	rank := 2
-	if len(c.words) > 0 && (h.Has(c.last()) || strings.EqualFold(c.last(), "expect")) {
+	if len(c.words) > 0 &&
+		(h.Has(c.previousWord()) || strings.EqualFold(c.previousWord(), "expect")) {
 		rank = 5 // a keyword is more likely here
 	}
 	for _, n := range h.Nodes {
-		if !c.continues(n) {
+		if !c.isNewMatch(n) {
 			continue
 		}
 		// Also try the node with another word after it, because `expect S1` alone is not parsed as
 		// a claim about a node.
-		if c.takes(n) != named && (c.open != unfit || c.takes(n+" "+unknownWord) == unfit) {
+		if c.classify(n) != className &&
+			(c.unknownClass != classInvalid || c.classify(n+" "+unknownWord) == classInvalid) {
 			continue
 		}
 		var roles []string
@@ -293,14 +296,14 @@ func (c *completer) nodes() {
 	}
 }
 
-// names offers the other defined names: cases, message types, timers, disk records, state variables
-// and `each` variables.
-func (c *completer) names() {
+// offerNames offers the other defined names: cases, message types, timers, disk records, state
+// variables and `each` variables.
+func (c *completer) offerNames() {
 	var names []string
-	for i := range c.run.at {
-		names = append(names, c.around.file.Cases[i].Name)
+	for i := range c.run.caseIndex {
+		names = append(names, c.context.file.Cases[i].Name)
 	}
-	if own := c.own; own != nil {
+	if own := c.protocolWords; own != nil {
 		names = slices.Concat(names, own.Kinds, own.Timers, own.Disk, recordWords)
 		if node, _, isRow := strings.Cut(c.typed, "."); isRow {
 			rows := []string{"x", "holder", "dice"}
@@ -313,17 +316,17 @@ func (c *completer) names() {
 		}
 	}
 	for _, w := range names {
-		if !c.continues(w) || c.takes(w) != named {
+		if !c.isNewMatch(w) || c.classify(w) != className {
 			continue
 		}
 		means, rank := [...]string{useKind: "a message", useTimer: "a timer", useCase: "a case",
 			useRow:  "a state variable",
-			useDisk: "a record on disk", useRecord: "a record on disk"}[c.sort], 2
-		if c.sort == useKind {
+			useDisk: "a record on disk", useRecord: "a record on disk"}[c.category], 2
+		if c.category == useKind {
 			same := func(kind string) bool { return SameKind(kind, w) }
-			i := slices.IndexFunc(c.own.Kinds, same)
-			if i >= 0 && c.own.Kinds[i] != w {
-				means, rank = "the same message as "+c.own.Kinds[i], 6
+			i := slices.IndexFunc(c.protocolWords.Kinds, same)
+			if i >= 0 && c.protocolWords.Kinds[i] != w {
+				means, rank = "the same message as "+c.protocolWords.Kinds[i], 6
 			}
 		}
 		c.offer(w, means, rank<<10)
@@ -337,34 +340,34 @@ func (c *completer) names() {
 		if nodes := c.run.header.Nodes; len(v.Words) == 0 && len(nodes) > 0 {
 			probe = nodes[0]
 		}
-		if c.continues(w) && c.open == unfit && c.takes(probe) != unfit {
+		if c.isNewMatch(w) && c.unknownClass == classInvalid && c.classify(probe) != classInvalid {
 			c.offer(w, "in the first run: "+strings.Join(v.Words, " "), 5<<10)
 		}
 	}
 }
 
-// protocols offers protocol names or, after a protocol name, the options of that protocol.
-func (c *completer) protocols() {
-	if len(c.words) == 0 || fold([]string{"protocol", "control"}, c.words[0]) == "" {
+// offerProtocols offers protocol names or, after a protocol name, the options of that protocol.
+func (c *completer) offerProtocols() {
+	if len(c.words) == 0 || findFold([]string{"protocol", "control"}, c.words[0]) == "" {
 		return
 	}
 	for i := range c.run.words.Protocols {
 		p := &c.run.words.Protocols[i]
-		if len(c.words) == 1 && c.continues(p.Name) {
+		if len(c.words) == 1 && c.isNewMatch(p.Name) {
 			rank := 3
-			if slices.Contains(following("protocol"), p.Name) {
+			if slices.Contains(wordsAfter("protocol"), p.Name) {
 				rank = 2
 			}
 			c.offer(p.Name, p.Title, rank<<10)
 		} else if len(c.words) > 1 && c.words[1] == p.Name {
-			c.options(p)
+			c.offerOptions(p)
 		}
 	}
 }
 
-// options offers each option of a protocol with each of its values. In a comma-separated list, it
-// completes the item after the last comma.
-func (c *completer) options(p *ProtocolWords) {
+// offerOptions offers each option of a protocol with each of its values. In a comma-separated list,
+// it completes the item after the last comma.
+func (c *completer) offerOptions(p *ProtocolWords) {
 	example := strings.NewReplacer("TIME", "10ms", "RANGE", "5ms..20ms", "N", "2")
 	for _, o := range p.Options {
 		begun, _ := cutLast(c.typed, ",")
@@ -372,50 +375,52 @@ func (c *completer) options(p *ProtocolWords) {
 			begun = o.Name + "="
 		}
 		for _, value := range o.Values {
-			if w := begun + example.Replace(value); c.continues(w) && c.takes(w) != unfit {
+			w := begun + example.Replace(value)
+			if c.isNewMatch(w) && c.classify(w) != classInvalid {
 				c.offer(w, o.Doc, 2<<10)
 			}
 		}
 	}
 }
 
-// often lists the keywords that most often begin a line of the body.
-var often = []string{"at", "when", "crash", "restart", "partition", "heal", "lose", "run", "expect"}
+// commonKeywords lists the keywords that most often begin a line of the body.
+var commonKeywords = []string{"at", "when", "crash", "restart", "partition", "heal", "lose", "run",
+	"expect"}
 
-// language offers the keywords, which it takes from the reference.
-func (c *completer) language() {
-	ready := c.own != nil && len(c.run.header.Nodes) > 0
-	for _, w := range tokens() {
-		if !c.continues(w) || c.takes(w) != spoken {
+// offerKeywords offers the keywords, which it takes from the reference.
+func (c *completer) offerKeywords() {
+	ready := c.protocolWords != nil && len(c.run.header.Nodes) > 0
+	for _, w := range allKeywords() {
+		if !c.isNewMatch(w) || c.classify(w) != classKeyword {
 			continue
 		}
 		rank := 3
 		switch header := slices.Contains(headerWords, w); {
 		case len(c.words) > 0:
-		case c.own == nil && w == "protocol":
+		case c.protocolWords == nil && w == "protocol":
 			rank = 0
 		case !ready && slices.Contains(roleWords, w):
 			rank = 1
-		case ready && slices.Contains(often, w):
+		case ready && slices.Contains(commonKeywords, w):
 			rank = 2
 		// prefer header lines until the header is complete, and steps after that
 		case ready == header:
 			rank = 6
 		}
-		if len(c.words) > 0 && c.idles(c.last(), w) {
+		if len(c.words) > 0 && c.isUnlikelyVerb(c.previousWord(), w) {
 			rank = 6
 		}
-		x, n := nearest(c.words, w)
-		if i := slices.Index(often, w); i >= 0 {
+		x, n := bestExample(c.words, w)
+		if i := slices.Index(commonKeywords, w); i >= 0 {
 			n = i
 		}
-		c.offer(w, x.means, rank<<10+n)
+		c.offer(w, x.explanation, rank<<10+n)
 	}
 }
 
-// idles reports whether verb is an unlikely action for node. Clients only send and resend, and
-// other nodes do neither.
-func (c *completer) idles(node, verb string) bool {
+// isUnlikelyVerb reports whether verb is an unlikely action for node. Clients only send and resend,
+// and other nodes do neither.
+func (c *completer) isUnlikelyVerb(node, verb string) bool {
 	client := false
 	for _, r := range c.run.header.Roles {
 		client = client || r.Name == "clients" && slices.Contains(r.Nodes, node)
@@ -423,34 +428,34 @@ func (c *completer) idles(node, verb string) bool {
 	return slices.Contains(nodeVerbs, verb) && client != strings.HasSuffix(verb, "sends")
 }
 
-// last returns the word before the one being typed.
-func (c *completer) last() string { return c.words[len(c.words)-1] }
+// previousWord returns the word before the one being typed.
+func (c *completer) previousWord() string { return c.words[len(c.words)-1] }
 
-// examples offers sample words at positions where many words are valid. It prefers values that the
-// text already uses, and falls back on those in the reference.
-func (c *completer) examples() {
+// offerExamples offers sample words at positions where many words are valid. It prefers values that
+// the text already uses, and falls back on those in the reference.
+func (c *completer) offerExamples() {
 	if len(c.words) == 0 {
 		return
 	}
-	examples, rank := following(c.last()), 4
-	if c.open == valued {
+	examples, rank := wordsAfter(c.previousWord()), 4
+	if c.unknownClass == classValue {
 		rank = 2
 		if len(c.values) > 0 {
 			examples = c.values
 		}
-		if strings.EqualFold(c.last(), "sends") {
+		if strings.EqualFold(c.previousWord(), "sends") {
 			machine := max(slices.Index(machineNames, c.run.header.Machine.Name), 0)
 			examples = append(strings.Fields(machineCommands[machine]), c.values...)
 		}
 	}
-	x, _ := nearest(c.words, "")
-	if c.open == valued {
-		x.means = ""
+	x, _ := bestExample(c.words, "")
+	if c.unknownClass == classValue {
+		x.explanation = ""
 	}
 	for _, w := range examples {
-		if how := c.takes(w); c.continues(w) && (how == free || how == valued) {
-			c.found = append(c.found, ranked{Offer{w, x.means, true}, rank << 10})
-			if c.open != valued {
+		if how := c.classify(w); c.isNewMatch(w) && (how == classFreeText || how == classValue) {
+			c.offers = append(c.offers, rankedOffer{Offer{w, x.explanation, true}, rank << 10})
+			if c.unknownClass != classValue {
 				return // one sample of a time or a number is enough
 			}
 		}

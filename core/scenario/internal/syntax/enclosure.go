@@ -14,11 +14,11 @@ type enclosure struct {
 	secondBlock int      // the index of the fence that opens a second code block, or -1
 }
 
-// enclosed finds the lines of the scenario in a text. This is unambiguous, because no statement
-// begins with `>` or with a code fence.
-func enclosed(lines []string) *enclosure {
+// findEnclosure finds the lines of the scenario in a text. This is unambiguous, because no
+// statement begins with `>` or with a code fence.
+func findEnclosure(lines []string) *enclosure {
 	e := &enclosure{lines: lines, to: len(lines), secondBlock: -1}
-	if slices.ContainsFunc(lines, func(l string) bool { return quotation(l) > 0 }) {
+	if slices.ContainsFunc(lines, func(l string) bool { return quotePrefixLen(l) > 0 }) {
 		e.unquote()
 	}
 	e.unfence()
@@ -33,7 +33,7 @@ func (e *enclosure) unquote() {
 	e.lines, e.quoteWidths = slices.Clone(written), make([]int, len(written))
 	e.from, e.to = -1, 0
 	for i, line := range written {
-		n := quotation(line)
+		n := quotePrefixLen(line)
 		e.lines[i], e.quoteWidths[i] = line[n:], runeLen(line[:n])
 		if n > 0 {
 			e.to = i + 1
@@ -69,9 +69,9 @@ func (e *enclosure) unfence() {
 	}
 }
 
-// outside returns the index of the first line of prose outside the scenario, or -1 if there is
-// none.
-func (e *enclosure) outside() int {
+// firstProseLine returns the index of the first line of prose outside the scenario, or -1 if there
+// is none.
+func (e *enclosure) firstProseLine() int {
 	for i, line := range e.lines {
 		if (i < e.from || i >= e.to) && !isEmpty(line) && !isFence(line) {
 			return i
@@ -80,11 +80,11 @@ func (e *enclosure) outside() int {
 	return -1
 }
 
-// quotation returns the length in bytes of the line's `>` quoting prefix.
-func quotation(line string) int {
+// quotePrefixLen returns the length in bytes of the line's `>` quoting prefix.
+func quotePrefixLen(line string) int {
 	rest := line
 	for {
-		behind, found := strings.CutPrefix(strings.TrimLeftFunc(rest, isAir), ">")
+		behind, found := strings.CutPrefix(strings.TrimLeftFunc(rest, isSpacing), ">")
 		if !found || strings.HasPrefix(behind, "=") { // a wrapped line may begin with `>=`
 			return len(line) - len(rest)
 		}
@@ -93,10 +93,10 @@ func quotation(line string) int {
 }
 
 func isFence(line string) bool {
-	line = strings.TrimLeftFunc(line, isAir)
+	line = strings.TrimLeftFunc(line, isSpacing)
 	return strings.HasPrefix(line, "```") || strings.HasPrefix(line, "~~~")
 }
 
-func isEmpty(line string) bool { return strings.TrimLeftFunc(line, isAir) == "" }
+func isEmpty(line string) bool { return strings.TrimLeftFunc(line, isSpacing) == "" }
 
-func isAir(r rune) bool { return isBlankSign(r) || isHidden(r) }
+func isSpacing(r rune) bool { return isBlankRune(r) || isHidden(r) }

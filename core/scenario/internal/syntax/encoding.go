@@ -33,7 +33,7 @@ func decode(text string) (string, *Error) {
 		text = newlines.Replace(text)
 	}
 	if !utf8.ValidString(text) {
-		return "", misread(text)
+		return "", invalidUTF8Error(text)
 	}
 	return text, nil
 }
@@ -71,7 +71,7 @@ func byteOrder(text string) (order byte, marked int) {
 // fromUTF16 converts text from UTF-16 to UTF-8.
 func fromUTF16(text string, order byte) (string, *Error) {
 	if len(text)/2 > MaxTextBytes { // each pair of bytes becomes one byte or more
-		return "", tooLong(len(text) / 2)
+		return "", tooLongError(len(text) / 2)
 	}
 	if len(text)%2 == 1 && (text[len(text)-1] == '\n' || text[len(text)-1] == 0) {
 		// another program appended a one-byte newline, or cut a newline in half
@@ -84,16 +84,16 @@ func fromUTF16(text string, order byte) (string, *Error) {
 	plain := make([]byte, 0, len(text)/2)
 	for i := 0; i < len(text); i += 2 {
 		if i+1 == len(text) {
-			return "", halfRead(plain)
+			return "", truncatedUTF16Error(plain)
 		}
 		r := rune(text[i+low]) | rune(text[i+high])<<8
 		if utf16.IsSurrogate(r) {
 			if i += 2; i+1 >= len(text) {
-				return "", halfRead(plain)
+				return "", truncatedUTF16Error(plain)
 			}
 			r = utf16.DecodeRune(r, rune(text[i+low])|rune(text[i+high])<<8)
 			if r == utf8.RuneError {
-				return "", halfRead(plain)
+				return "", truncatedUTF16Error(plain)
 			}
 		}
 		plain = utf8.AppendRune(plain, r)
@@ -101,19 +101,19 @@ func fromUTF16(text string, order byte) (string, *Error) {
 	return string(plain), nil
 }
 
-func halfRead(before []byte) *Error {
-	return &Error{Pos: placeBehind(string(before)),
+func truncatedUTF16Error(before []byte) *Error {
+	return &Error{Pos: posAfter(string(before)),
 		Problem: "the text is UTF-16, and ends in the middle of a character", Wanted: "UTF-8"}
 }
 
-func tooLong(bytes int) *Error {
+func tooLongError(bytes int) *Error {
 	return &Error{Pos: Pos{1, 1}, Problem: "the text has " + strconv.Itoa(bytes) + " bytes",
 		Wanted: "at most " + strconv.Itoa(MaxTextBytes)}
 }
 
-// misread returns an error that points at the first byte that is not valid UTF-8. It does not try
-// to convert the text, because the bytes do not identify the code page.
-func misread(text string) *Error {
+// invalidUTF8Error returns an error that points at the first byte that is not valid UTF-8. It does
+// not try to convert the text, because the bytes do not identify the code page.
+func invalidUTF8Error(text string) *Error {
 	at := 0
 	for at < len(text) {
 		r, size := utf8.DecodeRuneInString(text[at:])
@@ -123,20 +123,20 @@ func misread(text string) *Error {
 		at += size
 	}
 	if strings.IndexByte(text, 0) >= 0 {
-		return &Error{Pos: placeBehind(text[:at]),
+		return &Error{Pos: posAfter(text[:at]),
 			Problem: "this is not text: it contains zero bytes",
 			Wanted:  "a scenario", Topic: "recordings"}
 	}
 	const hex = "0123456789ABCDEF"
 	b := text[at]
-	return &Error{Pos: placeBehind(text[:at]),
+	return &Error{Pos: posAfter(text[:at]),
 		Problem: "the text is not UTF-8: the byte 0x" + string([]byte{hex[b>>4], hex[b&15]}) +
 			" comes from an older encoding, such as Windows-1252",
 		Wanted: "a file saved as UTF-8"}
 }
 
-// placeBehind returns the position just after the end of text.
-func placeBehind(text string) Pos {
+// posAfter returns the position just after the end of text.
+func posAfter(text string) Pos {
 	line := strings.LastIndexByte(text, '\n') + 1
 	return Pos{strings.Count(text, "\n") + 1, utf8.RuneCountInString(text[line:]) + 1}
 }

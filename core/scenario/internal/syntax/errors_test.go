@@ -39,7 +39,7 @@ func TestParseErrorTruncatesLongWords(t *testing.T) {
 func TestParserContinuesAfterAnError(t *testing.T) {
 	_, err := Parse("", head+"hael\nexpect agre\nnote \"\nS9 leads\n", nil)
 	lines := strings.Split(err.Error(), "\n")
-	require.Len(t, lines, 3, "the nodes are not judged beside a line that is lost")
+	require.Len(t, lines, 3, "the nodes are not checked beside a line that is lost")
 	require.Contains(t, lines[2], "6:6: the quoted text is not closed")
 }
 

@@ -11,36 +11,36 @@ import (
 // the Scenario. Expand is safe for concurrent use. The error is of type Errors.
 func (f *File) Expand(c, run int) (*Scenario, error) {
 	r := &reader{file: f}
-	e := &expander{file: f, add: r.add}
+	e := &expander{file: f, addError: r.addError}
 	e.values.values = f.families[c][run]
 	s := e.scenario(c, run)
 	if len(r.errs) > 0 {
-		return nil, r.sorted()
+		return nil, r.sortedErrors()
 	}
 	return s, nil
 }
 
 // expander builds the Scenario for one run of a file.
 type expander struct {
-	file        *File
-	words       *Vocabulary // if nil, protocol-specific names are not validated
-	parsing     bool        // set during Parse, when parsed statements are cached in their lines
-	add         func(*Error)
-	warn        func(*Error) // if nil, warnings are dropped
-	broken      bool         // a header line is invalid, so node names are not validated
-	values      replacer
-	linesParsed int  // the number of lines whose variables were substituted
-	listWords   int  // the number of words that lists have expanded to
-	over        bool // listWords exceeds its limit, so parsing stops
-	header      Header
-	lines       []string // the text of the header lines
-	manual      bool     // the following steps are scheduled by hand
-	at          int      // the index of the case
+	file          *File
+	words         *Vocabulary // if nil, protocol-specific names are not validated
+	parsing       bool        // set during Parse, when parsed statements are cached in their lines
+	addError      func(*Error)
+	warn          func(*Error) // if nil, warnings are dropped
+	headerInvalid bool         // a header line is invalid, so node names are not validated
+	values        replacer
+	linesParsed   int  // the number of lines whose variables were substituted
+	listWords     int  // the number of words that lists have expanded to
+	overLimit     bool // listWords exceeds its limit, so parsing stops
+	header        Header
+	lines         []string // the text of the header lines
+	manual        bool     // the following steps are scheduled by hand
+	caseIndex     int      // the index of the case
 }
 
 // scenario builds the given run of the `case` block with index c.
 func (e *expander) scenario(c, run int) *Scenario {
-	e.at = c
+	e.caseIndex = c
 	s := &Scenario{Run: run, Values: e.values.values}
 	if len(e.file.Cases) > 0 {
 		s.Case = e.file.Cases[c].Name
@@ -59,11 +59,11 @@ func (e *expander) scenario(c, run int) *Scenario {
 	}
 	for _, part := range parts {
 		for i := range part.Controls {
-			s.Controls = append(s.Controls, e.variant(&part.Controls[i], search))
+			s.Controls = append(s.Controls, e.parseControl(&part.Controls[i], search))
 		}
 	}
-	if e.header.Protocol.Name == "" && len(s.Body) > 0 && !e.broken {
-		e.add(&Error{Pos: s.Body[0].Source().Pos,
+	if e.header.Protocol.Name == "" && len(s.Body) > 0 && !e.headerInvalid {
+		e.addError(&Error{Pos: s.Body[0].Source().Pos,
 			Problem: "no protocol is declared above this line",
 			Wanted:  "a line like `protocol paxos`"})
 	}
@@ -79,7 +79,7 @@ func (e *expander) title(c *Case) string {
 	words, err := e.values.word(c.Title, true)
 	if err != nil {
 		err.Pos = c.Line.Pos
-		e.add(err)
+		e.addError(err)
 		return c.Title
 	}
 	return words[0]
@@ -88,7 +88,7 @@ func (e *expander) title(c *Case) string {
 // makeHeader parses the setup lines, such as `protocol` and `servers`. A line in a `case` block
 // overrides the same kind of line in the shared lines above the first block.
 func (e *expander) makeHeader(parts []*Part) {
-	e.header = defaults()
+	e.header = defaultHeader()
 	for _, part := range parts {
 		// The `about` lines of one block accumulate, but those of a `case` block replace the shared
 		// ones.
@@ -99,7 +99,7 @@ func (e *expander) makeHeader(parts []*Part) {
 			e.header.About = before
 		}
 	}
-	e.eachSeed()
+	e.applyEachSeed()
 	for _, role := range e.header.Roles {
 		for _, n := range role.Nodes {
 			if !e.header.Has(n) {
@@ -110,7 +110,7 @@ func (e *expander) makeHeader(parts []*Part) {
 	for i := range e.header.Links {
 		l := &e.header.Links[i]
 		for _, n := range slices.Concat(l.From, l.To) {
-			e.validateNode(use{useNode, n, l.Pos})
+			e.validateNode(nameUse{useNode, n, l.Pos})
 		}
 	}
 	e.validateHeader()
@@ -120,19 +120,19 @@ func (e *expander) makeHeader(parts []*Part) {
 func (e *expander) headerLine(l *Line) {
 	p := e.parser(l)
 	if p == nil {
-		e.broken = true
+		e.headerInvalid = true
 		return
 	}
 	p.headerLine(&e.header)
 	e.lines = append(e.lines, textOf(p.words))
 	if p.err != nil {
-		e.add(p.err)
-		e.broken = true
+		e.addError(p.err)
+		e.headerInvalid = true
 	}
 }
 
-// eachSeed sets the seed to the value of an `each seed` line.
-func (e *expander) eachSeed() {
+// applyEachSeed sets the seed to the value of an `each seed` line.
+func (e *expander) applyEachSeed() {
 	for _, v := range e.values.values {
 		if v.Name != "seed" {
 			continue
@@ -141,16 +141,16 @@ func (e *expander) eachSeed() {
 		text := strings.Join(v.Words, " ")
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			e.add(&Error{Pos: e.placeOfSeed(), Problem: "`" + text + "` is not a valid seed",
+			e.addError(&Error{Pos: e.seedPos(), Problem: "`" + text + "` is not a valid seed",
 				Wanted: "a whole number below 2^64"})
 		}
 		e.header.Seed = seed
 	}
 }
 
-// placeOfSeed returns the position of the `each seed` line.
-func (e *expander) placeOfSeed() Pos {
-	for _, part := range e.file.parts(e.at) {
+// seedPos returns the position of the `each seed` line.
+func (e *expander) seedPos() Pos {
+	for _, part := range e.file.parts(e.caseIndex) {
 		for _, l := range part.Each {
 			if slices.ContainsFunc(l.Words, func(w Word) bool { return w.Text == "seed" }) {
 				return l.Pos
@@ -166,23 +166,23 @@ func (e *expander) parser(l *Line) *lineParser {
 	e.linesParsed++
 	words, err := e.values.line(l)
 	if err != nil {
-		e.add(err)
+		e.addError(err)
 		return nil
 	}
 	return &lineParser{line: l, words: words, canonical: e.parsing, header: &e.header, warn: e.warn}
 }
 
-// variant parses a `control` block, which repeats the scenario's steps with another protocol.
-func (e *expander) variant(c *Control, search bool) Variant {
+// parseControl parses a `control` block, which repeats the scenario's steps with another protocol.
+func (e *expander) parseControl(c *Control, search bool) Variant {
 	v := Variant{Origin: Origin{Pos: c.Line.Pos}}
 	if p := e.parser(&c.Line); p != nil {
-		p.need("control")
+		p.require("control")
 		v.Protocol = p.protocol()
 		v.Origin = p.origin()
 		if p.err != nil {
-			e.add(p.err)
+			e.addError(p.err)
 		} else {
-			e.addAny(ValidateProtocol(e.words, &v.Protocol))
+			e.addIfError(ValidateProtocol(e.words, &v.Protocol))
 			e.validateNodeCount(&v.Protocol)
 		}
 	}
@@ -192,10 +192,10 @@ func (e *expander) variant(c *Control, search bool) Variant {
 	return v
 }
 
-// addAny adds an error, unless it is nil.
-func (e *expander) addAny(err *Error) {
+// addIfError adds an error, unless it is nil.
+func (e *expander) addIfError(err *Error) {
 	if err != nil {
-		e.add(err)
+		e.addError(err)
 	}
 }
 
@@ -204,7 +204,7 @@ func (e *expander) addAny(err *Error) {
 func (e *expander) body(lines []Line, words *ProtocolWords, search *bool) []Statement {
 	statements := make([]Statement, 0, len(lines))
 	for i := range lines {
-		if e.over {
+		if e.overLimit {
 			break
 		}
 		s, uses := e.statement(&lines[i])
@@ -222,9 +222,9 @@ func (e *expander) body(lines []Line, words *ProtocolWords, search *bool) []Stat
 
 // statement parses one line, and returns the statement and the names that still need validation. It
 // returns nil after an error.
-func (e *expander) statement(l *Line) (Statement, []use) {
+func (e *expander) statement(l *Line) (Statement, []nameUse) {
 	if l.parsed != nil {
-		return l.parsed, e.spend(l, l.uses, l.listWords)
+		return l.parsed, e.chargeListWords(l, l.uses, l.listWords)
 	}
 	p := e.parser(l)
 	if p == nil {
@@ -232,25 +232,25 @@ func (e *expander) statement(l *Line) (Statement, []use) {
 	}
 	s := p.statement(l)
 	if p.err != nil {
-		e.add(p.err)
+		e.addError(p.err)
 		return nil, nil
 	}
 	// Cache the result only during Parse. Afterwards, several goroutines may expand the file at
 	// once.
-	if e.parsing && l.concrete() {
+	if e.parsing && l.isConcrete() {
 		l.parsed, l.uses, l.listWords = s, p.uses, p.listWords
 		e.file.listWords += p.listWords
 	}
-	return s, e.spend(l, p.uses, p.listWords)
+	return s, e.chargeListWords(l, p.uses, p.listWords)
 }
 
-// spend adds cost, the number of words in a line's lists, to the total and reports an error if that
-// exceeds the limit. It returns uses unchanged.
-func (e *expander) spend(l *Line, uses []use, cost int) []use {
+// chargeListWords adds cost, the number of words in a line's lists, to the total and reports an
+// error if that exceeds the limit. It returns uses unchanged.
+func (e *expander) chargeListWords(l *Line, uses []nameUse, cost int) []nameUse {
 	e.listWords += cost
 	if e.listWords > maxListTotal || e.file.listWords > maxListTotal {
-		e.over = true
-		e.add(&Error{Pos: l.Pos, Problem: "the lists are too long",
+		e.overLimit = true
+		e.addError(&Error{Pos: l.Pos, Problem: "the lists are too long",
 			Wanted: "at most " + strconv.Itoa(maxListTotal) + " words in the lists of all lines"})
 	}
 	return uses
@@ -260,15 +260,15 @@ func (e *expander) spend(l *Line, uses []use, cost int) []use {
 func (p *lineParser) statement(l *Line) Statement {
 	switch l.kind {
 	case lineExpect:
-		x := p.expect()
-		x.Here, x.Origin = l.here, p.origin()
+		x := p.parseExpect()
+		x.Here, x.Origin = l.stepFollows, p.origin()
 		return x
 	case lineMeasure:
-		m := p.measure()
+		m := p.parseMeasure()
 		m.Origin = p.origin()
 		return m
 	case lineExplore:
-		x := p.explore()
+		x := p.parseExplore()
 		x.Origin = p.origin()
 		return x
 	}

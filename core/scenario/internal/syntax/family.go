@@ -45,7 +45,7 @@ func (f *File) RunsOf(c int) int { return len(f.families[c]) }
 // limits on their number and size.
 type familyMaker struct {
 	lines     []*Line     // the `each` lines that apply to the current case
-	made      [][]Binding // the values of each run
+	bindings  [][]Binding // the values of each run
 	canonical bool
 	runs      int // the number of runs, over all cases so far
 	words     int // the number of words in their values
@@ -55,27 +55,28 @@ type familyMaker struct {
 // make returns every combination of values for the variables of the given `each` lines. Each
 // combination becomes one run.
 func (m *familyMaker) make(lines []*Line) [][]Binding {
-	m.lines, m.made = lines, nil
-	if len(lines) > maxEach {
-		m.err = &Error{Pos: lines[maxEach].Pos, Problem: "too many `each` lines apply to one run",
-			Wanted: "at most " + strconv.Itoa(maxEach)}
+	m.lines, m.bindings = lines, nil
+	if len(lines) > maxEachLines {
+		m.err = &Error{Pos: lines[maxEachLines].Pos,
+			Problem: "too many `each` lines apply to one run",
+			Wanted:  "at most " + strconv.Itoa(maxEachLines)}
 		return nil
 	}
-	m.multiply(0, nil)
-	if m.err == nil && len(m.made) == 0 {
+	m.combine(0, nil)
+	if m.err == nil && len(m.bindings) == 0 {
 		m.err = &Error{Pos: lines[len(lines)-1].Pos, Problem: "this `each` line produces no runs",
 			Wanted: "at least one value"}
 	}
-	m.runs += len(m.made)
-	return m.made
+	m.runs += len(m.bindings)
+	return m.bindings
 }
 
-// multiply recursively generates the combinations of variable values, and appends them to m.made.
-// bound holds the values already picked for the `each` lines before index i.
-func (m *familyMaker) multiply(i int, bound []Binding) {
+// combine recursively generates the combinations of variable values, and appends them to
+// m.bindings. bound holds the values already picked for the `each` lines before index i.
+func (m *familyMaker) combine(i int, bound []Binding) {
 	if i == len(m.lines) {
-		m.made = append(m.made, bound)
-		m.tooMany(i, m.runs+len(m.made) > MaxRuns)
+		m.bindings = append(m.bindings, bound)
+		m.tooMany(i, m.runs+len(m.bindings) > MaxRuns)
 		return
 	}
 	for _, value := range m.values(m.lines[i], bound) {
@@ -83,11 +84,11 @@ func (m *familyMaker) multiply(i int, bound []Binding) {
 			m.words += len(b.Words) + 1
 		}
 		m.words += len(bound)
-		m.tooMany(i, m.words > maxFamily)
+		m.tooMany(i, m.words > maxBindingWords)
 		if m.err != nil {
 			return
 		}
-		m.multiply(i+1, append(slices.Clip(bound), value...))
+		m.combine(i+1, append(slices.Clip(bound), value...))
 	}
 }
 
@@ -109,7 +110,7 @@ func (m *familyMaker) values(l *Line, bound []Binding) [][]Binding {
 		return nil
 	}
 	p := &lineParser{line: l, words: words, canonical: m.canonical}
-	values := p.each(bound, maxFamily-m.words)
+	values := p.parseEach(bound, maxBindingWords-m.words)
 	if p.err != nil {
 		m.err = p.err
 		return nil
@@ -117,9 +118,9 @@ func (m *familyMaker) values(l *Line, bound []Binding) [][]Binding {
 	return values
 }
 
-// each parses an `each` line. Its values may have at most budget words in total.
-func (p *lineParser) each(bound []Binding, budget int) [][]Binding {
-	p.need("each")
+// parseEach parses an `each` line. Its values may have at most budget words in total.
+func (p *lineParser) parseEach(bound []Binding, budget int) [][]Binding {
+	p.require("each")
 	names := p.variables(bound)
 	l := &combiner{budget: budget}
 	if p.err != nil {
@@ -127,32 +128,32 @@ func (p *lineParser) each(bound []Binding, budget int) [][]Binding {
 	}
 	// `sets`, `splits` and `orders` are keywords only if `of` follows. Otherwise the line is a
 	// plain list, whose first value may be one of those words.
-	if fold([]string{"of"}, p.peek(1)) == "" {
+	if findFold([]string{"of"}, p.peek(1)) == "" {
 		return p.tuples(names)
 	}
 	if len(names) > 1 {
 		p.fail("sets, splits and orders take a single variable", "one variable before `in`")
 		return nil
 	}
-	switch p.needOne([]string{"sets", "splits", "orders"}) {
+	switch p.requireOneOf([]string{"sets", "splits", "orders"}) {
 	case "sets":
-		p.need("of")
-		lo, hi := p.sizes()
-		p.need("from")
-		l.list = p.listed()
-		l.sets(lo, hi)
+		p.require("of")
+		lo, hi := p.parseSizes()
+		p.require("from")
+		l.list = p.parseSourceList()
+		l.subsets(lo, hi)
 	case "splits":
-		p.need("of")
-		l.list = p.listed("into")
-		p.need("into")
-		lo, hi := p.sizes()
-		l.splits(lo, hi)
+		p.require("of")
+		l.list = p.parseSourceList("into")
+		p.require("into")
+		lo, hi := p.parseSizes()
+		l.partitions(lo, hi)
 	case "orders":
-		p.need("of")
-		l.list = p.listed()
-		l.orders()
+		p.require("of")
+		l.list = p.parseSourceList()
+		l.permutations()
 	}
-	p.end("the end of the line")
+	p.requireEnd("the end of the line")
 	if p.err == nil && l.budget < 0 {
 		p.failAt(p.line.Pos, "the line has too many values",
 			"at most "+strconv.Itoa(MaxRuns)+" runs")
@@ -226,8 +227,8 @@ func splitTuple(w string) []string {
 	return append(parts, w[start:])
 }
 
-// sizes parses `0..2` or `2`.
-func (p *lineParser) sizes() (lo, hi int) {
+// parseSizes parses `0..2` or `2`.
+func (p *lineParser) parseSizes() (lo, hi int) {
 	lo, hi, ok := parseRange(p.word())
 	if !ok {
 		p.unexpected("a size, or a range like `0..2`", nil)
@@ -237,8 +238,9 @@ func (p *lineParser) sizes() (lo, hi int) {
 	return lo, hi
 }
 
-// listed parses the list that sets, splits or orders are drawn from. It rejects duplicates.
-func (p *lineParser) listed(until ...string) []string {
+// parseSourceList parses the list that sets, splits or orders are drawn from. It rejects
+// duplicates.
+func (p *lineParser) parseSourceList(until ...string) []string {
 	pos := p.pos()
 	words := p.values(until...)
 	if len(words) == 0 && !p.hasEmptyVariable() {
@@ -265,53 +267,55 @@ type combiner struct {
 	budget int
 }
 
-// keep appends a value if the budget allows it, and reports whether it did.
-func (l *combiner) keep(words []string) bool {
+// addValue appends a value if the budget allows it, and reports whether it did.
+func (l *combiner) addValue(words []string) bool {
 	l.budget -= len(words) + 1
 	if l.budget >= 0 && len(l.values) < MaxRuns {
 		l.values = append(l.values, words)
 		return true
 	}
-	// A negative budget makes lineParser.each report that the line has too many values.
+	// A negative budget makes lineParser.parseEach report that the line has too many values.
 	l.budget = -1
 	return false
 }
 
-func (l *combiner) sets(lo, hi int) {
+func (l *combiner) subsets(lo, hi int) {
 	for size := lo; size <= min(hi, len(l.list)); size++ {
-		if !l.choose(nil, 0, size) {
+		if !l.extendSubset(nil, 0, size) {
 			return
 		}
 	}
 }
 
-// choose generates every set that extends chosen by size more words, picked from l.list[from:].
-func (l *combiner) choose(chosen []string, from, size int) bool {
+// extendSubset generates every set that extends chosen by size more words, picked from
+// l.list[from:].
+func (l *combiner) extendSubset(chosen []string, from, size int) bool {
 	if size == 0 {
-		return l.keep(slices.Clone(chosen))
+		return l.addValue(slices.Clone(chosen))
 	}
 	for i := from; i+size <= len(l.list); i++ {
-		if !l.choose(append(slices.Clip(chosen), l.list[i]), i+1, size-1) {
+		if !l.extendSubset(append(slices.Clip(chosen), l.list[i]), i+1, size-1) {
 			return false
 		}
 	}
 	return true
 }
 
-func (l *combiner) splits(lo, hi int) {
+func (l *combiner) partitions(lo, hi int) {
 	for groups := max(lo, 1); groups <= min(hi, len(l.list)); groups++ {
-		if !l.split(make([]int, 0, len(l.list)), 0, groups) {
+		if !l.extendPartition(make([]int, 0, len(l.list)), 0, groups) {
 			return
 		}
 	}
 }
 
-// split generates all partitions of l.list into the given number of groups. group holds the group
-// index of each word assigned so far, and used is the number of groups that those words occupy.
-func (l *combiner) split(group []int, used, groups int) bool {
+// extendPartition generates all partitions of l.list into the given number of groups. group holds
+// the group index of each word assigned so far, and used is the number of groups that those words
+// occupy.
+func (l *combiner) extendPartition(group []int, used, groups int) bool {
 	left := len(l.list) - len(group)
 	if left == 0 {
-		return l.keep(l.bars(group, groups))
+		return l.addValue(l.formatPartition(group, groups))
 	}
 	for g := 0; g <= min(used, groups-1); g++ {
 		now := max(used, g+1)
@@ -319,15 +323,15 @@ func (l *combiner) split(group []int, used, groups int) bool {
 		if groups-now > left-1 {
 			continue
 		}
-		if !l.split(append(group, g), now, groups) {
+		if !l.extendPartition(append(group, g), now, groups) {
 			return false
 		}
 	}
 	return true
 }
 
-// bars formats a split as the arguments of `partition`, with bars between the groups.
-func (l *combiner) bars(group []int, groups int) []string {
+// formatPartition formats a split as the arguments of `partition`, with bars between the groups.
+func (l *combiner) formatPartition(group []int, groups int) []string {
 	var words []string
 	for g := range groups {
 		if g > 0 {
@@ -342,19 +346,19 @@ func (l *combiner) bars(group []int, groups int) []string {
 	return words
 }
 
-func (l *combiner) orders() {
+func (l *combiner) permutations() {
 	if len(l.list) > 0 {
-		l.order(nil)
+		l.permute(nil)
 	}
 }
 
-// order generates every permutation of the list that starts with the given prefix.
-func (l *combiner) order(order []string) bool {
+// permute generates every permutation of the list that starts with the given prefix.
+func (l *combiner) permute(order []string) bool {
 	if len(order) == len(l.list) {
-		return l.keep(slices.Clone(order))
+		return l.addValue(slices.Clone(order))
 	}
 	for _, w := range l.list {
-		if !slices.Contains(order, w) && !l.order(append(slices.Clip(order), w)) {
+		if !slices.Contains(order, w) && !l.permute(append(slices.Clip(order), w)) {
 			return false
 		}
 	}

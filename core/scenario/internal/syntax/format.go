@@ -21,12 +21,12 @@ func Format(f *File) string {
 // scenario or a header line that a later line overrides. Otherwise it returns nil.
 func (f *File) Omitted() error {
 	switch {
-	case f.outside > 0:
-		return &Error{File: f.Name, Pos: Pos{f.outside, 1},
+	case f.firstProseLine > 0:
+		return &Error{File: f.Name, Pos: Pos{f.firstProseLine, 1},
 			Problem: "this line is outside the scenario, and would be lost",
 			Wanted:  "only the scenario"}
-	case f.replaced.Line > 0:
-		return &Error{File: f.Name, Pos: f.replaced,
+	case f.overriddenPos.Line > 0:
+		return &Error{File: f.Name, Pos: f.overriddenPos,
 			Problem: "this line is overridden by a later one, and would be lost",
 			Wanted:  "one of the two"}
 	}

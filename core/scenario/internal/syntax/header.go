@@ -160,8 +160,8 @@ type Retry struct {
 	Time Micros
 }
 
-// defaults returns the header of an empty text in version 1 of the language.
-func defaults() Header {
+// defaultHeader returns the header of an empty text in version 1 of the language.
+func defaultHeader() Header {
 	return Header{
 		Version: 1,
 		Machine: Machine{Name: "log"},

@@ -105,7 +105,7 @@ func AppendPlaced(dst []byte, list Errors) []byte {
 func AppendOffers(dst []byte, begun, rest string, v *Vocabulary) []byte {
 	_, line := cutLast(begun, "\n")
 	before, typed := cutLast(line, " \t")
-	_, at := nearest(strings.Fields(before), typed)
+	_, at := bestExample(strings.Fields(before), typed)
 	dst = strconv.AppendInt(append(dst, `{"at":`...), int64(at), 10)
 	offers, ends := offersAt(begun, rest, v)
 	dst = strconv.AppendBool(append(dst, `,"ends":`...), ends)
@@ -137,14 +137,14 @@ func AppendReference(dst []byte) []byte {
 			if j > 0 {
 				dst = append(dst, ',')
 			}
-			dst = AppendStrings(dst, []string{x.line, x.means})
+			dst = AppendStrings(dst, []string{x.line, x.explanation})
 		}
 		dst = append(dst, `],"lists":[`...)
-		for j, l := range listed(i) {
+		for j, l := range keywordLists(i) {
 			if j > 0 {
 				dst = append(dst, ',')
 			}
-			dst = AppendStrings(dst, append([]string{l.what}, l.words...))
+			dst = AppendStrings(dst, append([]string{l.label}, l.words...))
 		}
 		dst = append(dst, `]}`...)
 	}

@@ -40,8 +40,8 @@ var (
 	// countedChecks may be followed by a number.
 	countedChecks = []string{"decides", "no-progress", "livelock", "blocked", "all-execute"}
 
-	messageFigures = []string{"sent", "delivered", "lost"}
-	figureWords    = []string{
+	messageMetrics = []string{"sent", "delivered", "lost"}
+	metricWords    = []string{
 		"sent", "delivered", "lost", "rounds", "preempted", "rolled-back", "latency", "events",
 	}
 	searchCounts = []string{"shortest", "states", "depth", "generated"}
@@ -76,19 +76,19 @@ var (
 	Shapes      = []string{
 		"chained", "quorum-loss", "constrained", "hub", "ring", "deaf", "mute",
 	}
-	wearWords  = []string{"sync", "lies", "behaves", "corrupts", "backup"}
-	clockWords = []string{"rate", "jumps"}
-	crashWords = []string{"keeping", "while"}
-	faultWords = []string{"disk", "clock", "topology", "calm", "rest", "transfer"}
+	diskFaultWords = []string{"sync", "lies", "behaves", "corrupts", "backup"}
+	clockWords     = []string{"rate", "jumps"}
+	crashWords     = []string{"keeping", "while"}
+	faultWords     = []string{"disk", "clock", "topology", "calm", "rest", "transfer"}
 	// recordWords are the kinds of records that the production replica writes to its log.
 	recordWords = []string{"format", "promised", "accepted", "chosen", "snapshot"}
 	stateWords  = []string{"is", "alarmed"}
-	states      = []string{"up", "down", "paused"}
+	nodeStates  = []string{"up", "down", "paused"}
 
-	detectorWords   = []string{"accurate", "pings", "none"}
-	retryWords      = []string{"same", "next", "all"}
-	scheduleWords   = []string{"timed", "by-hand"}
-	kindsInOneSense = [][]string{
+	detectorWords = []string{"accurate", "pings", "none"}
+	retryWords    = []string{"same", "next", "all"}
+	scheduleWords = []string{"timed", "by-hand"}
+	kindSynonyms  = [][]string{
 		{"prepare", "q1", "prep", "ask"},
 		{"promise", "r1", "prom", "ok"},
 		{"accept", "q2", "acc", "accept?", "propose", "store"},
@@ -109,11 +109,11 @@ const (
 
 // reserved is the set of keywords that cannot be node names.
 var reserved = setOf(headerWords, actionWords, nodeVerbs, whenWords, partWords, checkWords,
-	figureWords, searchCounts, claimWords, nodeClaims, linkWords, networkWords)
+	metricWords, searchCounts, claimWords, nodeClaims, linkWords, networkWords)
 
-// freeCheck is the only property name that is not a reserved word, because older scenarios may use
-// it as a node name.
-const freeCheck = "invariants"
+// unreservedCheck is the only property name that is not a reserved word, because older scenarios
+// may use it as a node name.
+const unreservedCheck = "invariants"
 
 // Leader is the word by which a step refers to whichever node leads when the step runs.
 const Leader = "leader"
@@ -121,7 +121,7 @@ const Leader = "leader"
 func setOf(lists ...[]string) map[string]bool {
 	set := map[string]bool{}
 	for _, w := range slices.Concat(lists...) {
-		set[w] = w != freeCheck
+		set[w] = w != unreservedCheck
 	}
 	return set
 }
@@ -129,8 +129,8 @@ func setOf(lists ...[]string) map[string]bool {
 // isReserved reports whether w is a reserved keyword, ignoring case.
 func isReserved(w string) bool { return reserved[strings.ToLower(w)] }
 
-// fold returns the element of list that equals w when case is ignored, or "" if there is none.
-func fold(list []string, w string) string {
+// findFold returns the element of list that equals w when case is ignored, or "" if there is none.
+func findFold(list []string, w string) string {
 	for _, word := range list {
 		if strings.EqualFold(word, w) {
 			return word
@@ -146,8 +146,8 @@ func SameKind(kind, word string) bool {
 	if strings.EqualFold(kind, word) {
 		return true
 	}
-	for _, sense := range kindsInOneSense {
-		if fold(sense, kind) != "" && fold(sense, word) != "" {
+	for _, sense := range kindSynonyms {
+		if findFold(sense, kind) != "" && findFold(sense, word) != "" {
 			return true
 		}
 	}

@@ -9,11 +9,11 @@ const (
 )
 
 const (
-	maxEach       = 16      // `each` lines that apply to one run
-	maxListTotal  = 100_000 // words that lists expand to, per run and per file
-	maxFamily     = 200_000 // words in the variable bindings of all runs of a file
-	maxLineBytes  = 64 << 10
-	maxRunBytes   = 1 << 20 // the size of one run's lines after substitution
-	maxJudged     = 500_000 // lines that Parse expands to validate them; Expand validates the rest
-	maxKeptErrors = 1_000
+	maxEachLines      = 16      // `each` lines that apply to one run
+	maxListTotal      = 100_000 // words that lists expand to, per run and per file
+	maxBindingWords   = 200_000 // words in the variable bindings of all runs of a file
+	maxLineBytes      = 64 << 10
+	maxRunBytes       = 1 << 20 // the size of one run's lines after substitution
+	maxValidatedLines = 500_000 // lines that Parse expands and validates; Expand validates the rest
+	maxKeptErrors     = 1_000
 )

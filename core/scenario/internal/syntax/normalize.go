@@ -20,8 +20,8 @@ func normalize(written string, asIs bool) plainLine {
 	if asIs || isPlain(written) {
 		return plainLine{text: written}
 	}
-	m := &normalizer{written: written, col: 1}
-	for m.at < len(written) {
+	m := &normalizer{input: written, col: 1}
+	for m.offset < len(written) {
 		m.next()
 	}
 	return plainLine{string(m.text), append(m.cols, int32(m.col))}
@@ -48,18 +48,18 @@ func isPlain(written string) bool {
 
 // normalizer replaces typographic characters, from left to right.
 type normalizer struct {
-	written string
-	at      int // byte offset in written
-	col     int // the column of written[at]
-	text    []byte
-	cols    []int32
-	open    int    // the number of open brackets
-	words   int    // the number of complete words, counted up to 2
-	unended string // opening quotes known to have no closing quote, to avoid searching again
+	input          string
+	offset         int // byte offset in input
+	col            int // the column of input[offset]
+	text           []byte
+	cols           []int32
+	openBrackets   int    // the number of open brackets
+	words          int    // the number of complete words, counted up to 2
+	unclosedQuotes string // opening quotes known to have no closing quote, to avoid searching again
 }
 
-// put consumes the next n bytes of input, and outputs signs in their place.
-func (m *normalizer) put(signs string, n int) {
+// replace consumes the next n bytes of input, and outputs signs in their place.
+func (m *normalizer) replace(signs string, n int) {
 	for range len(signs) {
 		m.cols = append(m.cols, int32(m.col))
 	}
@@ -68,80 +68,80 @@ func (m *normalizer) put(signs string, n int) {
 }
 
 func (m *normalizer) skip(n int) {
-	m.col += utf8.RuneCountInString(m.written[m.at : m.at+n])
-	m.at += n
+	m.col += utf8.RuneCountInString(m.input[m.offset : m.offset+n])
+	m.offset += n
 }
 
-// keep copies the next n bytes, which are free text. It only replaces no-break spaces and removes
-// zero-width characters, because those were inserted by a program and not by the author.
-func (m *normalizer) keep(n int) {
-	for end := m.at + n; m.at < end; {
-		r, size := utf8.DecodeRuneInString(m.written[m.at:])
+// copyFreeText copies the next n bytes, which are free text. It only replaces no-break spaces and
+// removes zero-width characters, because those were inserted by a program and not by the author.
+func (m *normalizer) copyFreeText(n int) {
+	for end := m.offset + n; m.offset < end; {
+		r, size := utf8.DecodeRuneInString(m.input[m.offset:])
 		switch {
 		case r == '\u00ad' || r == '\u200b' || r == '\u2060' || r == '\ufeff':
 			m.skip(size)
-		case r >= utf8.RuneSelf && isBlankSign(r):
-			m.put(" ", size)
+		case r >= utf8.RuneSelf && isBlankRune(r):
+			m.replace(" ", size)
 		default:
-			m.put(m.written[m.at:m.at+size], size)
+			m.replace(m.input[m.offset:m.offset+size], size)
 		}
 	}
 }
 
 // next normalizes the next character, or the next unit such as an arrow or a quoted text.
 func (m *normalizer) next() {
-	rest := m.written[m.at:]
+	rest := m.input[m.offset:]
 	r, size := utf8.DecodeRuneInString(rest)
-	if sign, length := escaped(rest); length > 0 {
+	if sign, length := decodeEntity(rest); length > 0 {
 		r, size = sign, length
 	}
 	switch {
-	case isBlankSign(r):
-		m.blank(size)
+	case isBlankRune(r):
+		m.consumeSpace(size)
 	case isHidden(r):
 		m.skip(size)
 	case isQuote(r):
-		m.quoted(r, size)
-	case r == '#' && m.open == 0 && (m.begins() || !startsWithDigit(rest[size:])):
-		m.put("#", size)
-		m.keep(len(m.written) - m.at)
+		m.consumeQuoted(r, size)
+	case r == '#' && m.openBrackets == 0 && (m.atFirstWord() || !startsWithDigit(rest[size:])):
+		m.replace("#", size)
+		m.copyFreeText(len(m.input) - m.offset)
 	case isDash(r):
-		m.dashes()
+		m.consumeDashes()
 	case r == '.' || r == '…':
-		m.dots()
-	case r == '=' && strings.HasPrefix(rest, "==") && m.compares():
-		m.put("=", 2)
+		m.consumeDots()
+	case r == '=' && strings.HasPrefix(rest, "==") && m.allowsComparison():
+		m.replace("=", 2)
 	case r < utf8.RuneSelf:
-		m.count(r)
-		m.put(string(r), size)
+		m.countBrackets(r)
+		m.replace(string(r), size)
 	default:
-		sign := signFor(r)
+		sign := asciiFor(r)
 		if sign == "" {
 			sign = rest[:size]
 		} else {
-			m.count(rune(sign[0]))
+			m.countBrackets(rune(sign[0]))
 		}
-		m.put(sign, size)
+		m.replace(sign, size)
 	}
 }
 
-// begins reports whether the normalizer is at the start of the line's first word.
-func (m *normalizer) begins() bool { return m.words == 0 && m.word() == "" }
+// atFirstWord reports whether the normalizer is at the start of the line's first word.
+func (m *normalizer) atFirstWord() bool { return m.words == 0 && m.lastWord() == "" }
 
-func (m *normalizer) count(r rune) {
+func (m *normalizer) countBrackets(r rune) {
 	switch r {
 	case '(', '{':
-		m.open++
+		m.openBrackets++
 	case ')', '}':
-		m.open--
+		m.openBrackets--
 	}
 }
 
-// blank consumes a space. After `title`, `about` and `case NAME`, it copies the rest of the line as
-// free text.
-func (m *normalizer) blank(size int) {
+// consumeSpace consumes a space. After `title`, `about` and `case NAME`, it copies the rest of the
+// line as free text.
+func (m *normalizer) consumeSpace(size int) {
 	ended := len(m.text) > 0 && m.text[len(m.text)-1] != ' '
-	m.put(" ", size)
+	m.replace(" ", size)
 	if !ended || m.words > 1 {
 		return
 	}
@@ -150,37 +150,37 @@ func (m *normalizer) blank(size int) {
 	if first != "title" && first != "about" && (first != "case" || strings.Trim(more, " ") == "") {
 		return
 	}
-	m.keep(len(m.written) - m.at)
+	m.copyFreeText(len(m.input) - m.offset)
 }
 
-// quoted consumes a quoted text, and replaces its quotation marks by straight ones.
-func (m *normalizer) quoted(open rune, size int) {
-	rest := m.written[m.at+size:]
+// consumeQuoted consumes a quoted text, and replaces its quotation marks by straight ones.
+func (m *normalizer) consumeQuoted(open rune, size int) {
+	rest := m.input[m.offset+size:]
 	end := -1
-	if escape := m.written[m.at : m.at+size]; escape[0] == '&' {
+	if escape := m.input[m.offset : m.offset+size]; escape[0] == '&' {
 		end = strings.Index(rest, escape)
-	} else if !strings.ContainsRune(m.unended, open) {
-		if end = strings.IndexAny(rest, closers(open)); end < 0 {
-			m.unended += string(open)
+	} else if !strings.ContainsRune(m.unclosedQuotes, open) {
+		if end = strings.IndexAny(rest, closingQuotes(open)); end < 0 {
+			m.unclosedQuotes += string(open)
 		}
 	}
 	if end < 0 { // perhaps a program replaced only one of the two quotation marks
 		end = strings.IndexFunc(rest, isQuote)
 	}
-	m.put(`"`, size)
+	m.replace(`"`, size)
 	if end < 0 {
-		m.keep(len(m.written) - m.at)
+		m.copyFreeText(len(m.input) - m.offset)
 		return
 	}
-	m.keep(end)
-	if m.written[m.at] != '&' {
-		_, size = utf8.DecodeRuneInString(m.written[m.at:])
+	m.copyFreeText(end)
+	if m.input[m.offset] != '&' {
+		_, size = utf8.DecodeRuneInString(m.input[m.offset:])
 	}
-	m.put(`"`, size)
+	m.replace(`"`, size)
 }
 
-// closers returns the quotation marks that can close the opening mark open.
-func closers(open rune) string {
+// closingQuotes returns the quotation marks that can close the opening mark open.
+func closingQuotes(open rune) string {
 	switch open {
 	case '„':
 		return "“”"
@@ -194,95 +194,95 @@ func closers(open rune) string {
 	return "”"
 }
 
-// dashes consumes a run of dashes. Any number of dashes followed by `>` is an arrow. A long dash is
-// a range between two numbered words, as in `S1–S3`, and a hyphen between other words.
-func (m *normalizer) dashes() {
-	rest := m.written[m.at:]
+// consumeDashes consumes a run of dashes. Any number of dashes followed by `>` is an arrow. A long
+// dash is a range between two numbered words, as in `S1–S3`, and a hyphen between other words.
+func (m *normalizer) consumeDashes() {
+	rest := m.input[m.offset:]
 	behind := strings.TrimLeftFunc(rest, isDash)
 	n := len(rest) - len(behind)
 	_, first := utf8.DecodeRuneInString(rest)
-	if sign, length := escaped(behind); sign == '>' && length > 0 {
-		m.put("->", n+length)
+	if sign, length := decodeEntity(behind); sign == '>' && length > 0 {
+		m.replace("->", n+length)
 		return
 	}
 	if strings.HasPrefix(behind, ">") {
-		m.put("->", n+1)
+		m.replace("->", n+1)
 		return
 	}
 	if n != first || first == 1 { // several dashes, or an ASCII hyphen
-		m.keep(n)
+		m.copyFreeText(n)
 		return
 	}
 	r, _ := utf8.DecodeRuneInString(rest)
-	left, right := m.word(), wordAhead(behind)
+	left, right := m.lastWord(), wordAhead(behind)
 	switch {
 	case r < '‒' || r > '―': // a Unicode hyphen or a minus sign
-		m.put("-", n)
+		m.replace("-", n)
 	case isRange(left, right):
-		m.put("..", n)
-	case right != "" && (numberIn(left) < 0 || numberIn(right) < 0):
-		m.put("-", n)
+		m.replace("..", n)
+	case right != "" && (numberIndex(left) < 0 || numberIndex(right) < 0):
+		m.replace("-", n)
 	default: // the meaning is ambiguous
-		m.keep(n)
+		m.copyFreeText(n)
 	}
 }
 
-// dots consumes a dot or an ellipsis. An ellipsis between numbered words, as in `S1...S3`, is a
-// range.
-func (m *normalizer) dots() {
-	rest := m.written[m.at:]
+// consumeDots consumes a dot or an ellipsis. An ellipsis between numbered words, as in `S1...S3`,
+// is a range.
+func (m *normalizer) consumeDots() {
+	rest := m.input[m.offset:]
 	for _, dots := range [...]string{"...", "…"} {
 		behind, found := strings.CutPrefix(rest, dots)
-		if found && isRange(m.word(), wordAhead(behind)) {
-			m.put("..", len(dots))
+		if found && isRange(m.lastWord(), wordAhead(behind)) {
+			m.replace("..", len(dots))
 			return
 		}
 	}
 	_, size := utf8.DecodeRuneInString(rest)
-	m.keep(size)
+	m.copyFreeText(size)
 }
 
-// maxNumbered limits how many bytes of a word are examined to decide whether it starts or ends a
-// range such as S1..S3.
-const maxNumbered = 64
+// maxRangeWordBytes limits how many bytes of a word are examined to decide whether it starts or
+// ends a range such as S1..S3.
+const maxRangeWordBytes = 64
 
-// word returns the last, possibly empty, word of the output so far.
-func (m *normalizer) word() string {
-	text := string(m.text[max(0, len(m.text)-maxNumbered):])
+// lastWord returns the last, possibly empty, word of the output so far.
+func (m *normalizer) lastWord() string {
+	text := string(m.text[max(0, len(m.text)-maxRangeWordBytes):])
 	return text[strings.LastIndexFunc(text, endsWord)+1:]
 }
 
 func wordAhead(text string) string {
-	text = text[:min(len(text), maxNumbered)]
+	text = text[:min(len(text), maxRangeWordBytes)]
 	if end := strings.IndexFunc(text, endsWord); end >= 0 {
 		return text[:end]
 	}
 	return text
 }
 
-func endsWord(r rune) bool { return isBlankSign(r) || strings.ContainsRune("()|,#<>=", r) }
+func endsWord(r rune) bool { return isBlankRune(r) || strings.ContainsRune("()|,#<>=", r) }
 
-// compares reports whether a comparison operator may appear at this position. If so, the caller
-// accepts `==` as another spelling of `=`.
-func (m *normalizer) compares() bool {
-	w := m.word()
+// allowsComparison reports whether a comparison operator may appear at this position. If so, the
+// caller accepts `==` as another spelling of `=`.
+func (m *normalizer) allowsComparison() bool {
+	w := m.lastWord()
 	return w == "" || isRow(w)
 }
 
 // isRange reports whether a and b have the same prefix followed by a number, like S1 and S3, or 5ms
 // and 20ms.
 func isRange(a, b string) bool {
-	i, j := numberIn(a), numberIn(b)
+	i, j := numberIndex(a), numberIndex(b)
 	return i >= 0 && j >= 0 && a[:i] == b[:j]
 }
 
-func numberIn(w string) int { return strings.IndexAny(w, "0123456789$") }
+func numberIndex(w string) int { return strings.IndexAny(w, "0123456789$") }
 
 func startsWithDigit(text string) bool { return text != "" && '0' <= text[0] && text[0] <= '9' }
 
-// escaped decodes the HTML entity at the start of text, and returns its character and its length.
-// The length is 0 if there is no known entity.
-func escaped(text string) (sign rune, length int) {
+// decodeEntity decodes the HTML entity at the start of text, and returns its character and its
+// length. The length is 0 if there is no known entity.
+func decodeEntity(text string) (sign rune, length int) {
 	if !strings.HasPrefix(text, "&") {
 		return 0, 0
 	}
@@ -298,7 +298,7 @@ func escaped(text string) (sign rune, length int) {
 	return 0, 0
 }
 
-func isBlankSign(r rune) bool {
+func isBlankRune(r rune) bool {
 	return r == ' ' || r == '\t' || r >= utf8.RuneSelf && unicode.IsSpace(r)
 }
 
@@ -315,8 +315,8 @@ func isQuote(r rune) bool {
 
 func isDash(r rune) bool { return r == '-' || '\u2010' <= r && r <= '\u2015' || r == '−' }
 
-// signFor returns the ASCII replacement for a typographic character, or "" if there is none.
-func signFor(r rune) string {
+// asciiFor returns the ASCII replacement for a typographic character, or "" if there is none.
+func asciiFor(r rune) string {
 	switch r {
 	case '→', '⟶', '⇒', '➔', '➜', '➝', '➞', '\uf0e0': // the last is Word's Wingdings arrow
 		return "->"

@@ -34,33 +34,33 @@ func parse(name, text string, v *Vocabulary) (*File, Errors) {
 
 // parseAs parses a text. It replaces typographic characters by ASCII unless asIs is set.
 func parseAs(name, text string, v *Vocabulary, asIs bool) (*File, Errors) {
-	r := &reader{file: &File{Name: name}, keepSigns: asIs}
+	r := &reader{file: &File{Name: name}, keepTypography: asIs}
 	r.read(text)
-	r.families()
+	r.expandFamilies()
 	if len(r.errs) < MaxErrors {
 		r.validate(v)
 	}
 	if len(r.errs) > 0 {
-		return nil, r.sorted()
+		return nil, r.sortedErrors()
 	}
 	return r.file, nil
 }
 
 // reader builds a File from a text.
 type reader struct {
-	file       *File
-	errs       Errors
-	above      []string // comment lines to attach to the next statement
-	seen       bool     // whether any statement has been read
-	control    *Control // the `control` block being read; nil outside such a block
-	keepSigns  bool     // do not normalize typographic characters
-	quoteWidth int      // the width of the `>` quoting removed from the current line
-	broken     bool     // a line was unreadable, so node declarations may be missing
+	file            *File
+	errs            Errors
+	pendingComments []string // comment lines to attach to the next statement
+	sawStatement    bool     // whether any statement has been read
+	control         *Control // the `control` block being read; nil outside such a block
+	keepTypography  bool     // do not normalize typographic characters
+	quoteWidth      int      // the width of the `>` quoting removed from the current line
+	sawBadLine      bool     // a line was unreadable, so node declarations may be missing
 }
 
-// add records an error. It keeps only the first error at each position, because a second one is
-// usually a consequence of the first.
-func (r *reader) add(err *Error) {
+// addError records an error. It keeps only the first error at each position, because a second one
+// is usually a consequence of the first.
+func (r *reader) addError(err *Error) {
 	if err == nil || len(r.errs) >= maxKeptErrors {
 		return
 	}
@@ -80,8 +80,8 @@ func (r *reader) warn(w *Error) {
 	}
 }
 
-// sorted returns the first MaxErrors errors, ordered by position.
-func (r *reader) sorted() Errors {
+// sortedErrors returns the first MaxErrors errors, ordered by position.
+func (r *reader) sortedErrors() Errors {
 	slices.SortStableFunc(r.errs, func(a, b *Error) int {
 		if a.Pos.Line != b.Pos.Line {
 			return a.Pos.Line - b.Pos.Line
@@ -97,32 +97,33 @@ func (r *reader) read(text string) {
 	lines := strings.Count(strings.TrimSuffix(text, "\n"), "\n") + 1
 	switch {
 	case err != nil:
-		r.broken = true
-		r.add(err)
+		r.sawBadLine = true
+		r.addError(err)
 	case len(text) > MaxTextBytes:
-		r.broken = true
-		r.add(tooLong(len(text)))
+		r.sawBadLine = true
+		r.addError(tooLongError(len(text)))
 	case lines > MaxLines:
-		r.broken = true
-		r.add(&Error{Pos: Pos{1, 1}, Problem: "the text has too many lines",
+		r.sawBadLine = true
+		r.addError(&Error{Pos: Pos{1, 1}, Problem: "the text has too many lines",
 			Wanted: "at most " + strconv.Itoa(MaxLines)})
 	default:
-		r.lines(enclosed(strings.Split(strings.TrimSuffix(text, "\n"), "\n")))
-		r.file.Tail = r.above
+		r.readLines(findEnclosure(strings.Split(strings.TrimSuffix(text, "\n"), "\n")))
+		r.file.Tail = r.pendingComments
 		r.finish()
 	}
 }
 
-// lines reads the lines that belong to the scenario.
-func (r *reader) lines(e *enclosure) {
+// readLines reads the lines that belong to the scenario.
+func (r *reader) readLines(e *enclosure) {
 	if e.secondBlock >= 0 {
-		r.broken = true
-		r.add(&Error{Pos: Pos{e.secondBlock + 1, 1}, Problem: "a second code block starts here",
-			Wanted: "only one scenario"})
+		r.sawBadLine = true
+		r.addError(&Error{Pos: Pos{e.secondBlock + 1, 1},
+			Problem: "a second code block starts here",
+			Wanted:  "only one scenario"})
 		return
 	}
-	if i := e.outside(); i >= 0 {
-		r.file.outside = i + 1
+	if i := e.firstProseLine(); i >= 0 {
+		r.file.firstProseLine = i + 1
 		r.warn(&Error{Pos: Pos{i + 1, 1}, Wanted: "nothing else in the text",
 			Problem: "text outside the scenario is ignored"})
 	}
@@ -131,19 +132,19 @@ func (r *reader) lines(e *enclosure) {
 		if e.quoteWidths != nil {
 			r.quoteWidth = e.quoteWidths[i]
 		}
-		r.line(i+1, e.lines[i])
+		r.readLine(i+1, e.lines[i])
 	}
 }
 
-// line reads line n.
-func (r *reader) line(n int, text string) {
-	if at := forbidden(text); at >= 0 {
-		r.broken = true
-		r.add(&Error{Pos: Pos{n, r.quoteWidth + runeLen(text[:at]) + 1},
+// readLine reads line n.
+func (r *reader) readLine(n int, text string) {
+	if at := forbiddenIndex(text); at >= 0 {
+		r.sawBadLine = true
+		r.addError(&Error{Pos: Pos{n, r.quoteWidth + runeLen(text[:at]) + 1},
 			Problem: "the line contains an invisible character", Wanted: "words and spaces"})
 		return
 	}
-	words, comment, commented, err := split(normalize(text, r.keepSigns))
+	words, comment, commented, err := splitLine(normalize(text, r.keepTypography))
 	for i := range words {
 		words[i].Col += r.quoteWidth
 	}
@@ -151,24 +152,24 @@ func (r *reader) line(n int, text string) {
 	case err != nil:
 		err.Pos.Line = n
 		err.Pos.Col += r.quoteWidth
-		r.broken = true
-		r.add(err)
+		r.sawBadLine = true
+		r.addError(err)
 	case len(words) > 0:
-		l := Line{Pos: Pos{n, words[0].Col}, Words: words, Above: r.above}
+		l := Line{Pos: Pos{n, words[0].Col}, Words: words, Above: r.pendingComments}
 		if commented {
 			l.Beside = comment
 		}
-		r.above = nil
-		r.place(l)
-		r.seen = true
+		r.pendingComments = nil
+		r.addLine(l)
+		r.sawStatement = true
 	case commented:
-		r.above = append(r.above, comment)
+		r.pendingComments = append(r.pendingComments, comment)
 	}
 }
 
-// split splits a line into words and a comment. The text after `title`, `about` and `case NAME` is
-// a single word.
-func split(l plainLine) (words []Word, comment string, commented bool, err *Error) {
+// splitLine splits a line into words and a comment. The text after `title`, `about` and `case NAME`
+// is a single word.
+func splitLine(l plainLine) (words []Word, comment string, commented bool, err *Error) {
 	first := strings.TrimLeft(l.text, " \t")
 	if end := strings.IndexAny(first, " \t#"); end >= 0 {
 		first = first[:end]
@@ -185,27 +186,27 @@ func split(l plainLine) (words []Word, comment string, commented bool, err *Erro
 	return withoutCommas(words), comment, commented, err
 }
 
-// part returns the `case` block that is being read. Before the first `case` line, it returns the
-// block of shared lines.
-func (r *reader) part() *Part {
+// currentPart returns the `case` block that is being read. Before the first `case` line, it returns
+// the block of shared lines.
+func (r *reader) currentPart() *Part {
 	if n := len(r.file.Cases); n > 0 {
 		return &r.file.Cases[n-1].Part
 	}
 	return &r.file.Common
 }
 
-// place adds a line to the current block, or starts a new `case` or `control` block.
-func (r *reader) place(l Line) {
+// addLine adds a line to the current block, or starts a new `case` or `control` block.
+func (r *reader) addLine(l Line) {
 	l.kind = r.kindOf(&l)
-	part := r.part()
+	part := r.currentPart()
 	switch l.kind {
 	case lineHeader:
-		if strings.EqualFold(l.Words[0].Text, "synod") && r.seen {
-			r.add(&Error{Pos: l.Pos, Problem: "the version must come first",
+		if strings.EqualFold(l.Words[0].Text, "synod") && r.sawStatement {
+			r.addError(&Error{Pos: l.Pos, Problem: "the version must come first",
 				Wanted: "`synod 1` as the first line"})
 		}
-		if replaced := part.set(l); replaced.Line > 0 && r.file.replaced.Line == 0 {
-			r.file.replaced = replaced
+		if replaced := part.set(l); replaced.Line > 0 && r.file.overriddenPos.Line == 0 {
+			r.file.overriddenPos = replaced
 		}
 	case lineEach:
 		part.Each = append(part.Each, l)
@@ -270,8 +271,8 @@ func (r *reader) setsDisk(words []Word) bool {
 // isTime reports whether w is meant as a time. This distinguishes the header line `timeout 100ms`
 // from the step `timeout S1`. A variable is replaced by the first value of its `each` line.
 func (r *reader) isTime(w string) bool {
-	lines := slices.Concat(r.file.Common.Each, r.part().Each)
-	for range maxEach {
+	lines := slices.Concat(r.file.Common.Each, r.currentPart().Each)
+	for range maxEachLines {
 		at, size, found := cutVariable(w)
 		if !found {
 			break
@@ -315,13 +316,14 @@ func (r *reader) openCase(l Line) {
 	}
 	switch {
 	case c.Name == "":
-		r.add(&Error{Pos: l.Pos, Problem: "the case has no name", Wanted: "`case NAME [title]`"})
+		r.addError(&Error{Pos: l.Pos, Problem: "the case has no name",
+			Wanted: "`case NAME [title]`"})
 	case !isLabel(c.Name):
-		r.add(&Error{Pos: Pos{l.Pos.Line, l.Words[1].Col},
+		r.addError(&Error{Pos: Pos{l.Pos.Line, l.Words[1].Col},
 			Problem: "`" + c.Name + "` is not a valid case name",
 			Wanted:  "letters, digits, `_ - '`"})
 	case r.file.CaseIndex(c.Name) >= 0:
-		r.add(&Error{Pos: Pos{l.Pos.Line, l.Words[1].Col},
+		r.addError(&Error{Pos: Pos{l.Pos.Line, l.Words[1].Col},
 			Problem: "case `" + c.Name + "` is already defined", Wanted: "another name"})
 	}
 	r.file.Cases = append(r.file.Cases, c)
@@ -335,9 +337,9 @@ func (r *reader) finish() {
 	}
 }
 
-// families computes, for each `case` block, all combinations of values of its `each` lines. Each
-// combination becomes one run.
-func (r *reader) families() {
+// expandFamilies computes, for each `case` block, all combinations of values of its `each` lines.
+// Each combination becomes one run.
+func (r *reader) expandFamilies() {
 	m := &familyMaker{canonical: true}
 	for c := range r.file.CaseCount() {
 		var lines []*Line
@@ -348,12 +350,12 @@ func (r *reader) families() {
 		}
 		r.file.families = append(r.file.families, m.make(lines))
 		if m.err != nil {
-			r.add(m.err)
+			r.addError(m.err)
 			m.err = nil
 		}
 		// Stop, because every later case would report the same error.
-		if m.runs > MaxRuns || m.words > maxFamily {
-			r.broken = true
+		if m.runs > MaxRuns || m.words > maxBindingWords {
+			r.sawBadLine = true
 			return
 		}
 	}
@@ -365,11 +367,11 @@ func (r *reader) validate(v *Vocabulary) {
 	work := 0
 	for c, family := range r.file.families {
 		for _, run := range []int{0, len(family) - 1} {
-			if len(family) == 0 || work > maxJudged || len(r.errs) >= MaxErrors {
+			if len(family) == 0 || work > maxValidatedLines || len(r.errs) >= MaxErrors {
 				continue
 			}
-			e := &expander{file: r.file, words: v, parsing: true, add: r.add, warn: r.warn,
-				broken: r.broken}
+			e := &expander{file: r.file, words: v, parsing: true, addError: r.addError,
+				warn: r.warn, headerInvalid: r.sawBadLine}
 			e.values.values = family[run]
 			e.scenario(c, run)
 			work += e.linesParsed

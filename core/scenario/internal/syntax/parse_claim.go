@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// expect parses an `expect` line.
-func (p *lineParser) expect() *Expect {
+// parseExpect parses an `expect` line.
+func (p *lineParser) parseExpect() *Expect {
 	x := &Expect{}
 	if p.take("at") {
 		x.HasAt, x.At = true, p.time()
 	}
-	p.need("expect")
+	p.require("expect")
 	for p.err == nil {
 		if p.take("in") {
-			x.Runs = p.runs()
+			x.Runs = p.parseRuns()
 		} else if p.take("by") {
 			x.HasBy, x.By = true, p.time()
 		} else {
@@ -25,12 +25,12 @@ func (p *lineParser) expect() *Expect {
 	if p.err == nil {
 		x.Claim = p.claim()
 	}
-	p.end("the end of the line")
+	p.requireEnd("the end of the line")
 	return x
 }
 
-// runs parses `2 runs`, `at least 990 runs`, `some run` or `no run`.
-func (p *lineParser) runs() Runs {
+// parseRuns parses `2 runs`, `at least 990 runs`, `some run` or `no run`.
+func (p *lineParser) parseRuns() Runs {
 	var r Runs
 	switch {
 	case p.take("some"):
@@ -38,10 +38,11 @@ func (p *lineParser) runs() Runs {
 	case p.take("no"):
 		r.Kind = NoRun
 	case p.take("at"):
-		p.need("least")
-		r = Runs{AtLeastRuns, p.small("a number of runs")}
+		p.require("least")
+		r = Runs{AtLeastRuns, p.smallInt("a number of runs")}
 	default:
-		r = Runs{ExactRuns, p.small("a number of runs, `at least N runs`, `some run` or `no run`")}
+		r = Runs{ExactRuns,
+			p.smallInt("a number of runs,  `at least N runs`, `some run` or `no run`")}
 	}
 	if p.oneOf([]string{"runs", "run"}) == "" {
 		p.unexpected("`runs`", []string{"runs"})
@@ -53,8 +54,8 @@ func (p *lineParser) runs() Runs {
 func (p *lineParser) claim() Claim {
 	not := p.take("not")
 	switch {
-	case p.reaches():
-		return p.reachable(not)
+	case p.atReachKeyword():
+		return p.parseReachable(not)
 	// This case must precede the next one, which would parse `S1.n = 1 before quiet` as a
 	// comparison with three values.
 	case p.contains("before"):
@@ -66,56 +67,56 @@ func (p *lineParser) claim() Claim {
 	case not:
 		return p.conditions(true)
 	case p.take("breaks"):
-		return p.check(true)
-	case fold(checkWords, p.word()) != "" && !p.isNode(p.word()):
-		return p.check(false)
+		return p.parseCheck(true)
+	case findFold(checkWords, p.word()) != "" && !p.isNode(p.word()):
+		return p.parseCheck(false)
 	case p.take("nothing"):
-		p.need("chosen")
+		p.require("chosen")
 		return &Holds{Condition: Condition{Pos: p.lastPos(), Kind: NothingChosen}}
 	case p.take("leader"):
 		if p.take("nobody") {
 			return &LeadersAre{}
 		}
-		return &LeadersAre{Nodes: p.someNodes()}
-	case fold(figureWords, p.word()) != "":
-		return p.figureIs()
-	case p.is("chosen") || p.is("quiet"):
+		return &LeadersAre{Nodes: p.nonEmptyNodes()}
+	case findFold(metricWords, p.word()) != "":
+		return p.parseMetricClaim()
+	case p.nextIs("chosen") || p.nextIs("quiet"):
 		return &Holds{Condition: p.condition()}
 	}
-	return p.wideClaim()
+	return p.parseOtherClaim()
 }
 
-// wideClaim parses the remaining kinds of claims: comparisons of final states, results of a search,
-// and claims about one node.
-func (p *lineParser) wideClaim() Claim {
+// parseOtherClaim parses the remaining kinds of claims: comparisons of final states, results of a
+// search, and claims about one node.
+func (p *lineParser) parseOtherClaim() Claim {
 	switch p.oneOf([]string{"same-state", "different-state", "same-chosen", "safe", "violation"}) {
 	case "same-state":
 		return p.sameState(false)
 	case "different-state":
 		return p.sameState(true)
 	case "same-chosen":
-		p.need("with")
+		p.require("with")
 		return &SameChosen{Case: p.caseName()}
 	case "safe":
 		safe := &Safe{}
-		for fold(checkWords, p.word()) != "" {
-			safe.Checks = append(safe.Checks, p.needOne(checkWords))
+		for findFold(checkWords, p.word()) != "" {
+			safe.Checks = append(safe.Checks, p.requireOneOf(checkWords))
 		}
 		return safe
 	case "violation":
-		return &Violation{Check: p.needOne(checkWords)}
+		return &Violation{Check: p.requireOneOf(checkWords)}
 	}
 	if what := p.oneOf(searchCounts); what != "" {
 		return &Count{What: what, N: p.count("a number")}
 	}
 	if which := p.oneOf([]string{"every", "some"}); which != "" {
-		return p.endsOf(which == "every")
+		return p.parseEndClaim(which == "every")
 	}
 	if isName(p.word()) && !isReserved(p.word()) && p.peek(1) != "" {
 		return p.nodeClaim()
 	}
 	p.unexpected("a property, a condition, a state variable, a metric or another expectation",
-		slices.Concat(checkWords, claimWords, figureWords, searchCounts, reachWords))
+		slices.Concat(checkWords, claimWords, metricWords, searchCounts, reachWords))
 	return nil
 }
 
@@ -131,7 +132,7 @@ func (p *lineParser) contains(word string) bool {
 
 // conditions parses `CONDITION`, or `CONDITION before CONDITION`.
 func (p *lineParser) conditions(not bool) Claim {
-	if not && (p.is("breaks") || fold(checkWords, p.word()) != "" && p.peek(1) == "") {
+	if not && (p.nextIs("breaks") || findFold(checkWords, p.word()) != "" && p.peek(1) == "") {
 		p.fail("`not` applies to conditions, not to properties",
 			"`breaks PROPERTY`, or `in no run …`")
 		return nil
@@ -146,42 +147,42 @@ func (p *lineParser) conditions(not bool) Claim {
 // claimedCondition parses the condition of an `expect` line. Unlike other conditions, it may be
 // `nothing chosen` or contain `has`, as in `S1 has executed m1`.
 func (p *lineParser) claimedCondition() Condition {
-	if p.is("nothing") {
+	if p.nextIs("nothing") {
 		p.take("nothing")
-		p.need("chosen")
+		p.require("chosen")
 		return Condition{Pos: p.lastPos(), Kind: NothingChosen}
 	}
 	if !strings.EqualFold(p.peek(1), "has") {
 		return p.condition()
 	}
 	c := Condition{Pos: p.pos(), Node: p.node()}
-	p.has(&c)
+	p.parseHas(&c)
 	return c
 }
 
-// has parses `has executed m1` or `has heard m1`.
-func (p *lineParser) has(c *Condition) {
-	p.need("has")
-	if !p.is("executed") && !p.is("heard") {
+// parseHas parses `has executed m1` or `has heard m1`.
+func (p *lineParser) parseHas(c *Condition) {
+	p.require("has")
+	if !p.nextIs("executed") && !p.nextIs("heard") {
 		p.unexpected("`executed` or `heard`", []string{"executed", "heard"})
 		return
 	}
-	p.act(c)
+	p.parseNodeCondition(c)
 }
 
 // nodeClaim parses a claim about one node.
 func (p *lineParser) nodeClaim() Claim {
 	claims := slices.Concat(nodeClaims, stateWords)
-	switch verb := fold(claims, p.peek(1)); verb {
+	switch verb := findFold(claims, p.peek(1)); verb {
 	case "executed":
 		c := &ExecutedIs{Node: p.node()}
 		p.take("executed")
 		c.Commands = p.history()
 		return c
 	case "heard":
-		return p.heard()
+		return p.parseHeard()
 	case "":
-		begins := slices.Concat(checkWords, claimWords, figureWords, searchCounts, reachWords)
+		begins := slices.Concat(checkWords, claimWords, metricWords, searchCounts, reachWords)
 		known := p.isNode(p.word()) || Nearest(p.peek(1), claims) != ""
 		if !known && Nearest(p.word(), begins) != "" {
 			p.unexpected("an expectation", begins)
@@ -205,9 +206,9 @@ func (p *lineParser) history() []string {
 	return p.values()
 }
 
-// heard parses `C2 heard m2, m1 m2`. Each reply lists the commands executed so far, and commas
+// parseHeard parses `C2 heard m2, m1 m2`. Each reply lists the commands executed so far, and commas
 // separate the replies.
-func (p *lineParser) heard() Claim {
+func (p *lineParser) parseHeard() Claim {
 	c := &HeardIs{Node: p.node()}
 	p.take("heard")
 	if p.take("nothing") {
@@ -215,7 +216,7 @@ func (p *lineParser) heard() Claim {
 	}
 	var state []string
 	for p.err == nil {
-		word, ends := p.inState()
+		word, ends := p.parseReplyCommand()
 		words, ok := expandList(word)
 		p.listWords += len(words)
 		if !ok || word == "" || p.listWords > maxListWords {
@@ -235,13 +236,13 @@ func (p *lineParser) heard() Claim {
 	return c
 }
 
-// inState parses one command in a `heard` claim. ends reports whether a comma follows it, which
-// ends the list of commands for one reply.
-func (p *lineParser) inState() (word string, ends bool) {
+// parseReplyCommand parses one command in a `heard` claim. ends reports whether a comma follows it,
+// which ends the list of commands for one reply.
+func (p *lineParser) parseReplyCommand() (word string, ends bool) {
 	const wanted = "the commands of a state, or `nothing`"
 	if word, ends = strings.CutSuffix(p.word(), ","); ends {
 		p.i++
-		return squeeze(word), true
+		return stripSpaces(word), true
 	}
 	return p.value(wanted), false
 }
@@ -258,20 +259,20 @@ func (p *lineParser) rows(not bool) Claim {
 	return c
 }
 
-// check parses the name of a check, an optional number, and an optional `for NODES`.
-func (p *lineParser) check(breaks bool) Claim {
-	c := &CheckIs{Check: p.needOne(checkWords), Breaks: breaks}
+// parseCheck parses the name of a check, an optional number, and an optional `for NODES`.
+func (p *lineParser) parseCheck(breaks bool) Claim {
+	c := &CheckIs{Check: p.requireOneOf(checkWords), Breaks: breaks}
 	if _, isCount := parseCount(p.word()); isCount && slices.Contains(countedChecks, c.Check) {
-		c.HasN, c.N = true, p.small("a number")
+		c.HasN, c.N = true, p.smallInt("a number")
 	}
 	if p.take("for") {
-		c.For = p.someNodes()
+		c.For = p.nonEmptyNodes()
 	}
 	return c
 }
 
 func (p *lineParser) sameState(different bool) Claim {
-	c := &SameState{Different: different, Nodes: p.someNodes()}
+	c := &SameState{Different: different, Nodes: p.nonEmptyNodes()}
 	if p.take("with") {
 		c.Case = p.caseName()
 	} else if p.err == nil && len(c.Nodes) < 2 && !p.hasEmptyVariable() {
@@ -282,7 +283,7 @@ func (p *lineParser) sameState(different bool) Claim {
 
 // caseName parses `case NAME`.
 func (p *lineParser) caseName() string {
-	p.need("case")
+	p.require("case")
 	w := p.next("the name of a case")
 	if p.err == nil {
 		p.addUse(useCase, w)
@@ -290,16 +291,16 @@ func (p *lineParser) caseName() string {
 	return w
 }
 
-func (p *lineParser) endsOf(every bool) Claim {
-	p.need("end")
+func (p *lineParser) parseEndClaim(every bool) Claim {
+	p.require("end")
 	c := &Ends{Every: every, Not: p.take("not")}
 	c.Condition = p.claimedCondition()
 	return c
 }
 
-// figureIs parses a comparison of a metric with a number or a time.
-func (p *lineParser) figureIs() Claim {
-	c := &FigureIs{Figure: p.figure(), Op: p.op()}
+// parseMetricClaim parses a comparison of a metric with a number or a time.
+func (p *lineParser) parseMetricClaim() Claim {
+	c := &FigureIs{Figure: p.parseMetric(), Op: p.op()}
 	if c.Figure.Name == "latency" {
 		c.N = int64(p.time())
 	} else {
@@ -308,22 +309,22 @@ func (p *lineParser) figureIs() Claim {
 	return c
 }
 
-// figure parses the name of a metric, and the message or command that it applies to.
-func (p *lineParser) figure() Figure {
-	f := Figure{Name: p.needOne(figureWords)}
+// parseMetric parses the name of a metric, and the message or command that it applies to.
+func (p *lineParser) parseMetric() Figure {
+	f := Figure{Name: p.requireOneOf(metricWords)}
 	switch {
 	case f.Name == "latency":
 		f.Command = p.value("the command whose latency to measure")
-	case slices.Contains(messageFigures, f.Name) && !p.done() && !isMark(p.word()):
+	case slices.Contains(messageMetrics, f.Name) && !p.done() && !isOperator(p.word()):
 		f.HasMessage, f.Message = true, p.selector()
 	}
 	return f
 }
 
-// measure parses a `measure` line.
-func (p *lineParser) measure() *Measure {
-	p.need("measure")
-	m := &Measure{Figure: p.figure()}
-	p.end("the end of the line")
+// parseMeasure parses a `measure` line.
+func (p *lineParser) parseMeasure() *Measure {
+	p.require("measure")
+	m := &Measure{Figure: p.parseMetric()}
+	p.requireEnd("the end of the line")
 	return m
 }

@@ -13,12 +13,12 @@ var conditionVerbs = []string{
 // condition parses a condition, and leaves the rest of the line to the caller.
 func (p *lineParser) condition() Condition {
 	c := Condition{Pos: p.pos()}
-	p.acting = nil // the word `leader` is valid in an action, but not in a condition
+	p.currentStep = nil // the word `leader` is valid in an action, but not in a condition
 	switch {
 	case p.take("quiet"):
 		c.Kind = Quiet
 	case p.take("chosen"):
-		p.chosen(&c)
+		p.parseChosen(&c)
 	case strings.Contains(p.word(), ".") && !isListWord(p.word()):
 		c.Kind = RowIs
 		c.Node, c.Row = p.row(false)
@@ -26,17 +26,17 @@ func (p *lineParser) condition() Condition {
 		c.Value = p.value("a value")
 	case isName(p.word()) && !isReserved(p.word()):
 		c.Node = p.node()
-		p.act(&c)
+		p.parseNodeCondition(&c)
 	default:
 		p.unexpected(conditionForms, nil)
 	}
 	return c
 }
 
-func (p *lineParser) chosen(c *Condition) {
+func (p *lineParser) parseChosen(c *Condition) {
 	c.Kind = Chosen
 	c.Value = p.value("the chosen value")
-	if p.is("at") {
+	if p.nextIs("at") {
 		if _, ok := parseCount(p.peek(1)); ok {
 			p.take("at")
 			c.HasSlot, c.Slot = true, p.count("a slot")
@@ -44,9 +44,10 @@ func (p *lineParser) chosen(c *Condition) {
 	}
 }
 
-// act parses the verb and the arguments of a condition about a node, such as `executed m1`.
-func (p *lineParser) act(c *Condition) {
-	switch verb := p.needOne(conditionVerbs); verb {
+// parseNodeCondition parses the verb and the arguments of a condition about a node, such as
+// `executed m1`.
+func (p *lineParser) parseNodeCondition(c *Condition) {
+	switch verb := p.requireOneOf(conditionVerbs); verb {
 	case "executed":
 		c.Kind, c.Value = Executed, p.value("a command")
 	case "accepted":
@@ -59,28 +60,28 @@ func (p *lineParser) act(c *Condition) {
 		c.Kind, c.Message = Sent, p.kind()
 		if p.take("to") {
 			c.Message.Ends = true
-			c.Message.To, c.Message.AnyTo = p.oneEnd()
+			c.Message.To, c.Message.AnyTo = p.parseEndpoint()
 		}
 	case "received":
 		c.Kind, c.Message = Received, p.kind()
 		if p.take("from") {
 			c.Message.Ends = true
-			c.Message.From, c.Message.AnyFrom = p.oneEnd()
+			c.Message.From, c.Message.AnyFrom = p.parseEndpoint()
 		}
 	case "leads":
 		c.Kind = Leads
 	case "suspects":
 		c.Kind, c.Other = Suspects, p.node()
 	case "is":
-		c.Kind, c.State = Is, p.needOne(states)
+		c.Kind, c.State = Is, p.requireOneOf(nodeStates)
 	case "alarmed":
 		c.Kind = Alarmed
 	}
 }
 
-// oneEnd parses the sender or receiver of a message in a condition. It consumes a single word,
-// because the next word may be the node that starts a step.
-func (p *lineParser) oneEnd() (nodes []string, all bool) {
+// parseEndpoint parses the sender or receiver of a message in a condition. It consumes a single
+// word, because the next word may be the node that starts a step.
+func (p *lineParser) parseEndpoint() (nodes []string, all bool) {
 	if p.take("*") {
 		return nil, true
 	}

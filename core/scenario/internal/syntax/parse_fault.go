@@ -7,33 +7,35 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// isFreeWord reports whether the next word is the given unreserved keyword, and not the name of a
-// node.
-func (p *lineParser) isFreeWord(word string) bool { return p.is(word) && !p.isNode(p.word()) }
+// atUnreservedKeyword reports whether the next word is the given unreserved keyword, and not the
+// name of a node.
+func (p *lineParser) atUnreservedKeyword(word string) bool {
+	return p.nextIs(word) && !p.isNode(p.word())
+}
 
 // faultVerb parses a step that begins with one of faultWords. It returns nil if the next word is
 // not such a keyword.
 func (p *lineParser) faultVerb() Action {
 	switch {
-	case p.is("disk"):
+	case p.nextIs("disk"):
 		p.take("disk")
-		return p.wear()
-	case p.isFreeWord("clock"):
+		return p.parseDiskFault()
+	case p.atUnreservedKeyword("clock"):
 		p.take("clock")
 		return p.clock()
-	case p.isFreeWord("topology"):
+	case p.atUnreservedKeyword("topology"):
 		p.take("topology")
 		return p.topology()
-	case p.isFreeWord("calm"):
+	case p.atUnreservedKeyword("calm"):
 		p.take("calm")
 		return &Calm{}
-	case p.isFreeWord("rest"):
+	case p.atUnreservedKeyword("rest"):
 		p.take("rest")
 		return &Rest{}
-	case p.isFreeWord("transfer"):
+	case p.atUnreservedKeyword("transfer"):
 		p.take("transfer")
-		a := &Transfer{Nodes: p.someNodes()}
-		p.need("to")
+		a := &Transfer{Nodes: p.nonEmptyNodes()}
+		p.require("to")
 		a.To = p.node()
 		return a
 	}
@@ -44,7 +46,7 @@ func (p *lineParser) faultVerb() Action {
 // an ordinary list would treat them as node names.
 func (p *lineParser) nodesBefore(words []string) []string {
 	p.listStops = words
-	nodes := p.someNodes()
+	nodes := p.nonEmptyNodes()
 	p.listStops = nil
 	return nodes
 }
@@ -56,7 +58,7 @@ func (p *lineParser) listEnds() bool {
 	if len(p.listStops) == 0 || p.isNode(w) {
 		return false
 	}
-	if fold(p.listStops, w) != "" {
+	if findFold(p.listStops, w) != "" {
 		return true
 	}
 	near := Nearest(w, p.listStops)
@@ -68,10 +70,10 @@ func (p *lineParser) listEnds() bool {
 	return true
 }
 
-// wear parses the words after `disk`.
-func (p *lineParser) wear() Action {
-	a := &Wear{Nodes: p.nodesBefore(wearWords)}
-	switch p.needOne(wearWords) {
+// parseDiskFault parses the words after `disk`.
+func (p *lineParser) parseDiskFault() Action {
+	a := &Wear{Nodes: p.nodesBefore(diskFaultWords)}
+	switch p.requireOneOf(diskFaultWords) {
 	case "sync":
 		if p.take("never") {
 			a.Does = DiskStalls
@@ -96,7 +98,7 @@ func (p *lineParser) wear() Action {
 // clock parses the words after `clock`.
 func (p *lineParser) clock() Action {
 	a := &Clock{Nodes: p.nodesBefore(clockWords)}
-	if p.needOne(clockWords) == "rate" {
+	if p.requireOneOf(clockWords) == "rate" {
 		a.Rate = p.rate()
 		return a
 	}
@@ -125,7 +127,7 @@ func (p *lineParser) rate() int {
 
 // topology parses the words after `topology`.
 func (p *lineParser) topology() Action {
-	a := &Topology{Shape: p.needOne(Shapes)}
+	a := &Topology{Shape: p.requireOneOf(Shapes)}
 	start := p.i
 	a.Nodes = p.nodes()
 	a.HasNodes = p.i > start || p.hasEmptyVariable()
@@ -145,10 +147,10 @@ func (p *lineParser) records() Records {
 	case p.take("all"):
 		r.All = true
 	case isDigits(p.word()):
-		r.Count = p.counted()
+		r.Count = p.parseRecordCount()
 	default:
 		for p.err == nil && !p.done() {
-			r.Picks = append(r.Picks, p.pick())
+			r.Picks = append(r.Picks, p.parsePick())
 		}
 		if len(r.Picks) == 0 && !p.hasEmptyVariable() {
 			p.unexpected("records: `all`, `2 records`, a durable field or `#1`", nil)
@@ -157,9 +159,9 @@ func (p *lineParser) records() Records {
 	return r
 }
 
-// counted parses `2 records`.
-func (p *lineParser) counted() int {
-	n := p.small("a number of records")
+// parseRecordCount parses `2 records`.
+func (p *lineParser) parseRecordCount() int {
+	n := p.smallInt("a number of records")
 	if p.err == nil && n == 0 {
 		p.failAt(p.lastPos(), "`0 records` selects nothing", "a positive number")
 	}
@@ -169,8 +171,8 @@ func (p *lineParser) counted() int {
 	return n
 }
 
-// pick parses `accepted`, `accepted #2` or `#2`.
-func (p *lineParser) pick() Pick {
+// parsePick parses `accepted`, `accepted #2` or `#2`.
+func (p *lineParser) parsePick() Pick {
 	var k Pick
 	if isName(p.word()) {
 		k.Kind = p.next("")
@@ -191,11 +193,11 @@ func (p *lineParser) pick() Pick {
 	return k
 }
 
-// written parses the disk record that triggers a crash, after the word `writing`. It is given
-// either as a count, such as `2 records`, or by kind and position, such as `accepted #2`.
-func (p *lineParser) written() Pick {
+// parseCrashRecord parses the disk record that triggers a crash, after the word `writing`. It is
+// given either as a count, such as `2 records`, or by kind and position, such as `accepted #2`.
+func (p *lineParser) parseCrashRecord() Pick {
 	if isDigits(p.word()) {
-		return Pick{N: p.counted()}
+		return Pick{N: p.parseRecordCount()}
 	}
-	return p.pick()
+	return p.parsePick()
 }

@@ -10,7 +10,7 @@ import (
 func (p *lineParser) headerLine(h *Header) {
 	switch word := p.oneOf(headerWords); word {
 	case "synod":
-		if v := p.small("the version of the language"); p.err == nil && v != 1 {
+		if v := p.smallInt("the version of the language"); p.err == nil && v != 1 {
 			p.failAt(p.lastPos(), "unknown language version", "`synod 1`")
 		}
 	case "title":
@@ -18,7 +18,7 @@ func (p *lineParser) headerLine(h *Header) {
 	case "about":
 		h.About = append(h.About, p.next("a text"))
 	case "cites":
-		p.cites(h)
+		p.parseCites(h)
 	case "protocol":
 		h.Protocol = p.protocol()
 	case "seed":
@@ -31,38 +31,38 @@ func (p *lineParser) headerLine(h *Header) {
 	case "timeout":
 		h.Timeout = p.span()
 	default:
-		p.choice(h, word)
+		p.parseOtherSetting(h, word)
 	}
-	p.end("the end of the line")
+	p.requireEnd("the end of the line")
 }
 
-// choice parses the header lines that headerLine does not handle itself. word is the first word of
-// the line.
-func (p *lineParser) choice(h *Header, word string) {
+// parseOtherSetting parses the header lines that headerLine does not handle itself. word is the
+// first word of the line.
+func (p *lineParser) parseOtherSetting(h *Header, word string) {
 	switch word {
 	case "machine":
-		h.Machine = Machine{Name: p.needOne(machineNames), Start: p.start()}
+		h.Machine = Machine{Name: p.requireOneOf(machineNames), Start: p.parseInitialValues()}
 	case "words":
-		h.Words = p.needOne(displayWords)
+		h.Words = p.requireOneOf(displayWords)
 	case "network":
 		p.network(&h.Network)
 	case "link":
 		h.Links = append(h.Links, p.link())
 	case "disk":
-		p.need("sync")
+		p.require("sync")
 		h.DiskSync = p.time()
 	case "detector":
 		h.Detector = p.detector()
 	case "retry":
-		h.Retry = p.retry()
+		h.Retry = p.parseRetry()
 	case "schedule":
-		h.ByHand = p.needOne(scheduleWords) == "by-hand"
+		h.ByHand = p.requireOneOf(scheduleWords) == "by-hand"
 	default:
 		p.role(h, word)
 	}
 }
 
-func (p *lineParser) cites(h *Header) {
+func (p *lineParser) parseCites(h *Header) {
 	if p.done() {
 		p.unexpected("ids, like `M-34`", nil)
 	}
@@ -107,8 +107,9 @@ func (p *lineParser) options() []Option {
 	return options
 }
 
-// start parses the initial values of a state machine, such as `x=0`. Each must be an integer.
-func (p *lineParser) start() []Option {
+// parseInitialValues parses the initial values of a state machine, such as `x=0`. Each must be an
+// integer.
+func (p *lineParser) parseInitialValues() []Option {
 	first := p.i
 	options := p.options()
 	for i, o := range options {
@@ -142,7 +143,7 @@ func (p *lineParser) role(h *Header, name string) {
 		case isReserved(w):
 			p.fail("`"+w+"` is a reserved word", "another name for the node")
 		case !isListWord(w):
-			meant := p.nameIn(w)
+			meant := p.guessNodeNames(w)
 			p.fail("`"+w+"` is not a valid node name",
 				"a letter, then letters, digits, `_ - '`; or digits")
 			p.err.Suggest = meant
@@ -150,7 +151,7 @@ func (p *lineParser) role(h *Header, name string) {
 			p.failAt(pos, "the line names too many nodes", "at most "+strconv.Itoa(MaxNodes))
 		}
 		p.warnOfRange(pos, w, "node")
-		if p.warn != nil && fold([]string{"and", "or"}, w) != "" {
+		if p.warn != nil && findFold([]string{"and", "or"}, w) != "" {
 			p.warn(&Error{Pos: pos, Problem: "`" + w + "` is read as a single node name",
 				Wanted: "names separated by spaces"})
 		}
@@ -174,9 +175,9 @@ func (p *lineParser) role(h *Header, name string) {
 	h.Roles = append(h.Roles, r)
 }
 
-// nameIn guesses which node names the author meant by the invalid name w, such as `A1 A2` for
-// `[A1,A2]`. It returns "" if it has no suggestion.
-func (p *lineParser) nameIn(w string) string {
+// guessNodeNames guesses which node names the author meant by the invalid name w, such as `A1 A2`
+// for `[A1,A2]`. It returns "" if it has no suggestion.
+func (p *lineParser) guessNodeNames(w string) string {
 	if strings.Trim(w, "-–—.") == "" && p.i > 1 { // `A1 - A3`
 		return rangeOf(p.peek(-1) + "-" + p.peek(1))
 	}
@@ -205,19 +206,19 @@ func (p *lineParser) network(n *Network) {
 		p.unexpected(QuoteAll(slices.Concat(networkWords, networkOnly)), nil)
 	}
 	for p.err == nil && !p.done() {
-		switch p.needOne(slices.Concat(networkWords, networkOnly)) {
+		switch p.requireOneOf(slices.Concat(networkWords, networkOnly)) {
 		case "delay":
 			n.Delay = p.span()
 		case "loss":
-			n.Loss = p.share()
+			n.Loss = p.percent()
 		case "duplicate":
-			n.Duplicate = p.share()
+			n.Duplicate = p.percent()
 		case "self":
 			n.Self = true
 		case "reorder":
 			n.Reorder = true
 		case "topology":
-			n.Topology = p.needOne(Shapes)
+			n.Topology = p.requireOneOf(Shapes)
 		case "bandwidth":
 			n.Bandwidth = p.bandwidth()
 		}
@@ -231,14 +232,14 @@ func (p *lineParser) link() Link {
 		p.unexpected("`delay`, `loss`, `duplicate`, `reorder` or `bandwidth`", nil)
 	}
 	for p.err == nil && !p.done() {
-		switch p.needOne([]string{"delay", "loss", "duplicate", "reorder", "bandwidth"}) {
+		switch p.requireOneOf([]string{"delay", "loss", "duplicate", "reorder", "bandwidth"}) {
 		case "delay":
 			s := p.span()
 			l.Delay = &s
 		case "loss":
-			l.Loss = p.share()
+			l.Loss = p.percent()
 		case "duplicate":
-			l.Duplicate = p.share()
+			l.Duplicate = p.percent()
 		case "reorder":
 			l.Reorder = true
 		case "bandwidth":
@@ -249,7 +250,7 @@ func (p *lineParser) link() Link {
 }
 
 func (p *lineParser) detector() Detector {
-	switch p.needOne(detectorWords) {
+	switch p.requireOneOf(detectorWords) {
 	case "accurate":
 		return Detector{DetectorAccurate, p.time()}
 	case "pings":
@@ -262,7 +263,7 @@ func (p *lineParser) detector() Detector {
 	return Detector{}
 }
 
-func (p *lineParser) retry() Retry {
+func (p *lineParser) parseRetry() Retry {
 	if p.take("never") {
 		return Retry{}
 	}
@@ -272,7 +273,7 @@ func (p *lineParser) retry() Retry {
 			"a duration like `50ms`, or `never`")
 	}
 	if !p.done() {
-		r.Kind = RetryKind(slices.Index(retryWords, p.needOne(retryWords))) + RetrySame
+		r.Kind = RetryKind(slices.Index(retryWords, p.requireOneOf(retryWords))) + RetrySame
 	}
 	return r
 }

@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// use is a name that can only be validated against the header or the protocol, such as a node, a
-// message type, a timer, a state variable or a durable field. See validate.go.
-type use struct {
-	sort useSort
-	text string
-	pos  Pos
+// nameUse is a name that can only be validated against the header or the protocol, such as a node,
+// a message type, a timer, a state variable or a durable field. See validate.go.
+type nameUse struct {
+	category nameCategory
+	text     string
+	pos      Pos
 }
 
-type useSort uint8
+type nameCategory uint8
 
 const (
-	useNode useSort = iota
+	useNode nameCategory = iota
 	useKind
 	useField
 	useTimer
@@ -30,29 +30,29 @@ const (
 // lineParser parses one line word by word, after its variables have been substituted. It stops at
 // the first error.
 type lineParser struct {
-	line      *Line // the line as written
-	canonical bool  // whether to rewrite the keywords of line in canonical case
-	words     []concreteWord
-	i         int
-	header    *Header // identifies the node names; may be nil
-	uses      []use
-	warn      func(*Error)
-	listWords int      // the number of words that the line's lists expand to
-	listStops []string // unreserved keywords that also end a list of nodes
-	acting    *Step    // the step whose action is being parsed; `leader` is valid only there
-	err       *Error
+	line        *Line // the line as written
+	canonical   bool  // whether to rewrite the keywords of line in canonical case
+	words       []concreteWord
+	i           int
+	header      *Header // identifies the node names; may be nil
+	uses        []nameUse
+	warn        func(*Error)
+	listWords   int      // the number of words that the line's lists expand to
+	listStops   []string // unreserved keywords that also end a list of nodes
+	currentStep *Step    // the step whose action is being parsed; `leader` is valid only there
+	err         *Error
 
-	// spoken and valued are the values of i after the last keyword and after the last value.
-	// Completion uses them to classify a candidate word.
-	spoken, valued int
+	// afterKeyword and afterValue are the values of i after the last keyword and after the last
+	// value. Completion uses them to classify a candidate word.
+	afterKeyword, afterValue int
 }
 
-// concreteWord is a word after variable substitution. from is the index of the original word in the
-// line.
+// concreteWord is a word after variable substitution. sourceIndex is the index of the original word
+// in the line.
 type concreteWord struct {
-	text string
-	col  int
-	from int
+	text        string
+	col         int
+	sourceIndex int
 }
 
 func (p *lineParser) done() bool { return p.i >= len(p.words) }
@@ -93,8 +93,8 @@ func (p *lineParser) next(wanted string) string {
 	return p.words[p.i-1].text
 }
 
-// is reports whether the next word is the given keyword, ignoring case.
-func (p *lineParser) is(word string) bool { return strings.EqualFold(p.word(), word) }
+// nextIs reports whether the next word is the given keyword, ignoring case.
+func (p *lineParser) nextIs(word string) bool { return strings.EqualFold(p.word(), word) }
 
 // take consumes the next word if it is the given keyword, and reports whether it did.
 func (p *lineParser) take(word string) bool { return p.oneOf([]string{word}) != "" }
@@ -105,29 +105,30 @@ func (p *lineParser) oneOf(list []string) string {
 	if p.done() {
 		return ""
 	}
-	word := fold(list, p.word())
+	word := findFold(list, p.word())
 	if word == "" {
 		return ""
 	}
 	p.words[p.i].text = word
-	if from := p.words[p.i].from; p.canonical && strings.EqualFold(p.line.Words[from].Text, word) {
+	from := p.words[p.i].sourceIndex
+	if p.canonical && strings.EqualFold(p.line.Words[from].Text, word) {
 		p.line.Words[from].Text = word
 	}
 	p.i++
-	p.spoken = p.i
+	p.afterKeyword = p.i
 	return word
 }
 
-// need consumes the given keyword, and fails if the next word is anything else.
-func (p *lineParser) need(word string) {
+// require consumes the given keyword, and fails if the next word is anything else.
+func (p *lineParser) require(word string) {
 	if !p.take(word) {
 		p.unexpected("`"+word+"`", []string{word})
 	}
 }
 
-// needOne consumes and returns one of the keywords in list, and fails if the next word is anything
-// else.
-func (p *lineParser) needOne(list []string) string {
+// requireOneOf consumes and returns one of the keywords in list, and fails if the next word is
+// anything else.
+func (p *lineParser) requireOneOf(list []string) string {
 	word := p.oneOf(list)
 	if word == "" {
 		p.unexpected(QuoteAll(list), list)
@@ -135,8 +136,8 @@ func (p *lineParser) needOne(list []string) string {
 	return word
 }
 
-// end fails if the line has unparsed words left.
-func (p *lineParser) end(wanted string) {
+// requireEnd fails if the line has unparsed words left.
+func (p *lineParser) requireEnd(wanted string) {
 	if p.err == nil && !p.done() {
 		p.unexpected(wanted, nil)
 	}
@@ -186,8 +187,8 @@ func (p *lineParser) lastPos() Pos {
 
 // addUse records a name at the position of the last consumed word, so that it can be validated
 // later.
-func (p *lineParser) addUse(sort useSort, text string) {
-	p.uses = append(p.uses, use{sort, text, p.lastPos()})
+func (p *lineParser) addUse(sort nameCategory, text string) {
+	p.uses = append(p.uses, nameUse{sort, text, p.lastPos()})
 }
 
 // time parses a time.
@@ -222,9 +223,9 @@ func (p *lineParser) failTime(wanted string) {
 	}
 }
 
-// share parses a percentage.
-func (p *lineParser) share() int {
-	n, ok := parseShare(p.word())
+// percent parses a percentage.
+func (p *lineParser) percent() int {
+	n, ok := parsePercent(p.word())
 	if !ok {
 		p.unexpected("a percentage like `2%`, from 0% to 100%", nil)
 		return 0
@@ -244,8 +245,8 @@ func (p *lineParser) count(what string) uint64 {
 	return n
 }
 
-// small parses a whole number below 2^31.
-func (p *lineParser) small(what string) int {
+// smallInt parses a whole number below 2^31.
+func (p *lineParser) smallInt(what string) int {
 	pos := p.pos()
 	n := p.count(what)
 	if n >= 1<<31 {
@@ -258,8 +259,8 @@ func (p *lineParser) small(what string) int {
 // nodes parses a possibly empty list of node names and ranges.
 func (p *lineParser) nodes() []string {
 	var nodes []string
-	if p.acting != nil && p.take(Leader) {
-		p.acting.NamesLeader = true
+	if p.currentStep != nil && p.take(Leader) {
+		p.currentStep.NamesLeader = true
 		return []string{Leader}
 	}
 	for p.err == nil && isListWord(p.word()) && !isReserved(p.word()) && !p.bandwidthAhead() &&
@@ -280,9 +281,9 @@ func (p *lineParser) nodes() []string {
 	return nodes
 }
 
-// someNodes is like nodes, but fails on an empty list unless a variable in the line expanded to
+// nonEmptyNodes is like nodes, but fails on an empty list unless a variable in the line expanded to
 // nothing.
-func (p *lineParser) someNodes() []string {
+func (p *lineParser) nonEmptyNodes() []string {
 	start := p.i
 	nodes := p.nodes()
 	if p.i == start && !p.hasEmptyVariable() {
@@ -296,7 +297,7 @@ func (p *lineParser) someNodes() []string {
 func (p *lineParser) hasEmptyVariable() bool {
 	seen := 0
 	for i, w := range p.words {
-		if i == 0 || w.from != p.words[i-1].from {
+		if i == 0 || w.sourceIndex != p.words[i-1].sourceIndex {
 			seen++
 		}
 	}
@@ -318,18 +319,18 @@ func (p *lineParser) node() string {
 // value parses a value, which is any word except an arrow, a bar, a comparison operator, or a word
 // that ends in a comma.
 func (p *lineParser) value(wanted string) string {
-	if w := p.word(); w == "" || isMark(w) || strings.HasSuffix(w, ",") {
+	if w := p.word(); w == "" || isOperator(w) || strings.HasSuffix(w, ",") {
 		p.unexpected(wanted, nil)
 		return ""
 	}
-	p.valued = p.i + 1
-	return squeeze(p.next(wanted))
+	p.afterValue = p.i + 1
+	return stripSpaces(p.next(wanted))
 }
 
 // values parses values up to the end of the line or the first keyword in until. It expands ranges.
 func (p *lineParser) values(until ...string) []string {
 	var values []string
-	for p.err == nil && !p.done() && fold(until, p.word()) == "" {
+	for p.err == nil && !p.done() && findFold(until, p.word()) == "" {
 		pos := p.pos()
 		words, ok := expandList(p.value("a value"))
 		if len(values)+len(words) > maxListWords || !ok {
@@ -350,12 +351,12 @@ func (p *lineParser) op() Op {
 		return Equal
 	}
 	p.i++
-	p.spoken = p.i
+	p.afterKeyword = p.i
 	return Op(i)
 }
 
-// isMark reports whether w is an arrow, a bar or a comparison.
-func isMark(w string) bool {
+// isOperator reports whether w is an arrow, a bar or a comparison.
+func isOperator(w string) bool {
 	return w == "->" || w == "<->" || w == "|" || slices.Contains(opTexts[:], w)
 }
 

@@ -12,9 +12,9 @@ func (p *lineParser) selector() Selector {
 		return m
 	}
 	m.Ends = true
-	m.From, m.AnyFrom = p.side()
-	p.need("->")
-	m.To, m.AnyTo = p.side()
+	m.From, m.AnyFrom = p.parseArrowSide()
+	p.require("->")
+	m.To, m.AnyTo = p.parseArrowSide()
 	return m
 }
 
@@ -75,7 +75,7 @@ func (p *lineParser) fields(pos Pos, args string) []Field {
 		if name != "" {
 			p.addUse(useField, name)
 		}
-		fields = append(fields, Field{Name: name, Value: squeeze(value)})
+		fields = append(fields, Field{Name: name, Value: stripSpaces(value)})
 	}
 	return fields
 }
@@ -112,17 +112,17 @@ func (p *lineParser) arrowAhead() bool {
 		case w == "*" || isListWord(w) && !isReserved(w):
 		default:
 			// Also accept nodes without an arrow, so that the error reports the missing arrow.
-			return n > 0 && (w == "" || isMark(w))
+			return n > 0 && (w == "" || isOperator(w))
 		}
 	}
 }
 
-// side parses one side of an arrow: `*` or a list of nodes.
-func (p *lineParser) side() (nodes []string, all bool) {
+// parseArrowSide parses one side of an arrow: `*` or a list of nodes.
+func (p *lineParser) parseArrowSide() (nodes []string, all bool) {
 	if p.take("*") {
 		return nil, true
 	}
-	return p.someNodes(), false
+	return p.nonEmptyNodes(), false
 }
 
 // commandOf splits a command into its name and its arguments.

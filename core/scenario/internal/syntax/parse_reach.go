@@ -2,17 +2,17 @@ package syntax
 
 import "strings"
 
-// reaches reports whether the next word is the keyword `reachable` or `unreachable`, and not a node
-// with that name.
-func (p *lineParser) reaches() bool {
-	return fold(reachWords, p.word()) != "" && !p.isNode(p.word())
+// atReachKeyword reports whether the next word is the keyword `reachable` or `unreachable`, and not
+// a node with that name.
+func (p *lineParser) atReachKeyword() bool {
+	return findFold(reachWords, p.word()) != "" && !p.isNode(p.word())
 }
 
-// reachable parses `reachable CONDITION and CONDITION…` or its negation, `unreachable …`.
-func (p *lineParser) reachable(not bool) Claim {
-	c := &Reachable{Not: not != (p.needOne(reachWords) == "unreachable")}
+// parseReachable parses `reachable CONDITION and CONDITION…` or its negation, `unreachable …`.
+func (p *lineParser) parseReachable(not bool) Claim {
+	c := &Reachable{Not: not != (p.requireOneOf(reachWords) == "unreachable")}
 	for {
-		c.Parts = append(c.Parts, p.asked())
+		c.Parts = append(c.Parts, p.parseReachPart())
 		if !p.take("and") {
 			break
 		}
@@ -23,8 +23,8 @@ func (p *lineParser) reachable(not bool) Claim {
 	return c
 }
 
-// asked parses `[not] CONDITION`.
-func (p *lineParser) asked() Asked {
+// parseReachPart parses `[not] CONDITION`.
+func (p *lineParser) parseReachPart() Asked {
 	from := p.i
 	x := Asked{Not: p.take("not")}
 	x.Condition = p.claimedCondition()

@@ -1,8 +1,8 @@
 package syntax
 
-// explore parses an `explore` line.
-func (p *lineParser) explore() *Explore {
-	p.need("explore")
+// parseExplore parses an `explore` line.
+func (p *lineParser) parseExplore() *Explore {
+	p.require("explore")
 	x := &Explore{
 		Attempts: Unbounded, Crashes: Unbounded, Restarts: Unbounded, Losses: Unbounded,
 		Duplicates: Unbounded, Timeouts: Unbounded, Suspicions: Unbounded,
@@ -11,18 +11,18 @@ func (p *lineParser) explore() *Explore {
 	seen := map[string]bool{}
 	for p.err == nil && !p.done() {
 		pos := p.pos()
-		bound := p.needOne(boundWords)
+		bound := p.requireOneOf(boundWords)
 		if seen[bound] {
 			p.failAt(pos, "the bound `"+bound+"` is set twice", "each bound once")
 		}
 		seen[bound] = true
-		p.bound(x, bound)
+		p.parseBound(x, bound)
 	}
 	return x
 }
 
-// bound parses the argument of the named search bound into x.
-func (p *lineParser) bound(x *Explore, name string) {
+// parseBound parses the argument of the named search bound into x.
+func (p *lineParser) parseBound(x *Explore, name string) {
 	const number = "a number"
 	switch name {
 	case "numbers":
@@ -33,34 +33,34 @@ func (p *lineParser) bound(x *Explore, name string) {
 		if len(x.Values) == 0 {
 			p.unexpected("values", nil)
 		}
-		p.mistyped(from + 1)
+		p.rejectMistypedBound(from + 1)
 	case "losing":
-		x.Losing = p.losing(boundWords...)
+		x.Losing = p.parseLosing(boundWords...)
 	case "attempts":
-		x.Attempts = p.small(number)
+		x.Attempts = p.smallInt(number)
 	case "crashes":
-		x.Crashes = p.small(number)
+		x.Crashes = p.smallInt(number)
 	case "restarts":
-		x.Restarts = p.small(number)
+		x.Restarts = p.smallInt(number)
 	case "losses":
-		x.Losses = p.small(number)
+		x.Losses = p.smallInt(number)
 	case "duplicates":
-		x.Duplicates = p.small(number)
+		x.Duplicates = p.smallInt(number)
 	case "timeouts":
-		x.Timeouts = p.small(number)
+		x.Timeouts = p.smallInt(number)
 	case "suspicions":
-		x.Suspicions = p.small(number)
+		x.Suspicions = p.smallInt(number)
 	case "depth":
-		x.Depth = p.small(number)
+		x.Depth = p.smallInt(number)
 	case "messages":
-		x.Once = p.needOne([]string{"kept", "once"}) == "once"
+		x.Once = p.requireOneOf([]string{"kept", "once"}) == "once"
 	}
 }
 
-// mistyped fails if a value from index i on looks like a misspelled bound followed by a number.
-// Without this check, `values red crash 1` would propose "crash" and "1", and the search would
-// include no crashes.
-func (p *lineParser) mistyped(i int) {
+// rejectMistypedBound fails if a value from index i on looks like a misspelled bound followed by a
+// number. Without this check, `values red crash 1` would propose "crash" and "1", and the search
+// would include no crashes.
+func (p *lineParser) rejectMistypedBound(i int) {
 	for ; p.err == nil && i < p.i-1; i++ {
 		_, number := parseCount(p.words[i+1].text)
 		if number && Nearest(p.words[i].text, boundWords) != "" {

@@ -4,20 +4,20 @@ import "slices"
 
 // step parses a line that is a step.
 func (p *lineParser) step() *Step {
-	s := &Step{When: p.when()}
+	s := &Step{When: p.parseWhen()}
 	s.Try = p.take("try")
-	if p.is("expect") {
+	if p.nextIs("expect") {
 		p.fail("an expectation cannot have this prefix", "`at TIME expect …`, or `expect` alone")
 	}
 	if p.i > 0 {
 		p.rejectPrefix()
 	}
 	if p.err == nil {
-		p.acting = s
+		p.currentStep = s
 		s.Action = p.action()
-		p.acting = nil
+		p.currentStep = nil
 	}
-	p.end("the end of the line")
+	p.requireEnd("the end of the line")
 	return s
 }
 
@@ -25,15 +25,15 @@ func (p *lineParser) step() *Step {
 // step, such as `case`.
 func (p *lineParser) rejectPrefix() {
 	steps := slices.Concat(actionWords, faultWords)
-	w := fold(slices.Concat(partWords, headerWords), p.word())
-	if w != "" && fold(steps, w) == "" {
+	w := findFold(slices.Concat(partWords, headerWords), p.word())
+	if w != "" && findFold(steps, w) == "" {
 		p.fail("`"+w+"` is not a step, so it cannot have a prefix",
 			"a line that begins with `"+w+"`, or a step")
 	}
 }
 
-// when parses the prefix of a step, if there is one.
-func (p *lineParser) when() When {
+// parseWhen parses the prefix of a step, if there is one.
+func (p *lineParser) parseWhen() When {
 	switch {
 	case p.take("at"):
 		if p.take("event") {
@@ -82,7 +82,7 @@ func (p *lineParser) failUnknown(start int) {
 	switch near := Nearest(first, verbs); {
 	case first == "":
 		p.fail("the line is incomplete", "a step")
-	case isReserved(first) && fold(nodeVerbs, second) != "":
+	case isReserved(first) && findFold(nodeVerbs, second) != "":
 		p.fail("`"+first+"` is a reserved word", "the name of a node")
 	case p.isNode(first): // test this first, because a node name may resemble a keyword
 		p.i = start + 1
@@ -114,7 +114,7 @@ func (p *lineParser) nodeVerb(nodes []string, verb string) Action {
 			p.unexpected("a command, like `m1` or `add(1)`", nil)
 		}
 		a.Commands, a.Bytes = p.size(a.Commands)
-		a.To, a.HasTo = p.to()
+		a.To, a.HasTo = p.parseTo()
 		// `every` is a keyword only after the `to` clause. Before that, it is an ordinary command
 		// name.
 		if a.HasTo && p.take("every") {
@@ -125,40 +125,40 @@ func (p *lineParser) nodeVerb(nodes []string, verb string) Action {
 		return a
 	case "resends":
 		a := &Resend{Clients: nodes, Commands: p.commands("to")}
-		a.To, a.HasTo = p.to()
+		a.To, a.HasTo = p.parseTo()
 		return a
 	case "proposes":
-		return p.propose(nodes)
+		return p.parsePropose(nodes)
 	case "leads":
 		a := &Lead{Nodes: nodes}
-		a.Number, a.HasNumber = p.with()
+		a.Number, a.HasNumber = p.parseWith()
 		return a
 	case "votes":
-		return &Vote{Nodes: nodes, Yes: p.needOne([]string{"yes", "no"}) == "yes"}
+		return &Vote{Nodes: nodes, Yes: p.requireOneOf([]string{"yes", "no"}) == "yes"}
 	}
-	return &Suspect{Nodes: nodes, Others: p.someNodes(), Trusts: verb == "trusts"}
+	return &Suspect{Nodes: nodes, Others: p.nonEmptyNodes(), Trusts: verb == "trusts"}
 }
 
-func (p *lineParser) to() (nodes []string, has bool) {
+func (p *lineParser) parseTo() (nodes []string, has bool) {
 	if !p.take("to") {
 		return nil, false
 	}
-	return p.someNodes(), true
+	return p.nonEmptyNodes(), true
 }
 
-func (p *lineParser) with() (number uint64, has bool) {
+func (p *lineParser) parseWith() (number uint64, has bool) {
 	if !p.take("with") {
 		return 0, false
 	}
 	return p.count("a proposal number"), true
 }
 
-func (p *lineParser) propose(nodes []string) Action {
+func (p *lineParser) parsePropose(nodes []string) Action {
 	a := &Propose{Nodes: nodes}
-	if !p.done() && !p.is("with") {
+	if !p.done() && !p.nextIs("with") {
 		a.Value = p.value("a value")
 	}
-	a.Number, a.HasNumber = p.with()
+	a.Number, a.HasNumber = p.parseWith()
 	return a
 }
 
@@ -166,26 +166,26 @@ func (p *lineParser) propose(nodes []string) Action {
 func (p *lineParser) verb(verb string) Action {
 	switch verb {
 	case "crash":
-		return p.crash()
+		return p.parseCrash()
 	case "restart":
-		return p.restart()
+		return p.parseRestart()
 	case "timeout":
-		return p.fire()
+		return p.parseFire()
 	case "wipe":
-		return &Wipe{Nodes: p.someNodes()}
+		return &Wipe{Nodes: p.nonEmptyNodes()}
 	case "pause":
-		return &Pause{Nodes: p.someNodes()}
+		return &Pause{Nodes: p.nonEmptyNodes()}
 	case "resume":
-		return &Resume{Nodes: p.someNodes()}
+		return &Resume{Nodes: p.nonEmptyNodes()}
 	case "sync":
 		all := p.done() && !p.hasEmptyVariable()
 		return &Sync{All: all, Nodes: p.nodes()}
 	case "join":
-		return &Join{Nodes: p.someNodes()}
+		return &Join{Nodes: p.nonEmptyNodes()}
 	case "leave":
-		return &Leave{Nodes: p.someNodes()}
+		return &Leave{Nodes: p.nonEmptyNodes()}
 	case "members":
-		return &Members{Nodes: p.someNodes()}
+		return &Members{Nodes: p.nonEmptyNodes()}
 	}
 	return p.worldVerb(verb)
 }
@@ -194,7 +194,7 @@ func (p *lineParser) verb(verb string) Action {
 func (p *lineParser) worldVerb(verb string) Action {
 	switch verb {
 	case "partition":
-		return p.partition()
+		return p.parsePartition()
 	case "heal":
 		return &Heal{}
 	case "cut":
@@ -204,74 +204,74 @@ func (p *lineParser) worldVerb(verb string) Action {
 		from, to, both := p.direction()
 		return &Mend{From: from, To: to, Both: both}
 	case "forge":
-		return p.forge()
+		return p.parseForge()
 	case "run":
-		return p.proceed()
+		return p.parseProceed()
 	case "step":
-		return &Advance{Events: p.small("a number of events, like `step 3`")}
+		return &Advance{Events: p.smallInt("a number of events, like `step 3`")}
 	case "note":
 		return p.annotation()
 	case "open":
-		p.need("here")
+		p.require("here")
 		return &Open{}
 	}
-	return p.move(verb)
+	return p.parseMove(verb)
 }
 
-func (p *lineParser) crash() Action {
+func (p *lineParser) parseCrash() Action {
 	a := &Crash{Nodes: p.nodesBefore(crashWords)}
 	switch {
 	case p.take("before"):
-		p.crashAt(a, BeforeSending, BeforeWriting)
+		p.parseCrashAt(a, BeforeSending, BeforeWriting)
 	case p.take("after"):
-		p.crashAt(a, AfterSending, AfterWriting)
+		p.parseCrashAt(a, AfterSending, AfterWriting)
 	case p.take("while"):
-		p.need("writing")
-		a.Writing, a.Record = WhileWriting, p.written()
+		p.require("writing")
+		a.Writing, a.Record = WhileWriting, p.parseCrashRecord()
 	case p.take("keeping"):
 		a.Keep, a.Records = Keeping, p.records()
 	case p.take("losing"):
 		a.Keep, a.Records = Losing, p.records()
 	default:
-		p.end("`before sending KIND`, `after writing RECORD`, `keeping …`, `losing …` " +
+		p.requireEnd("`before sending KIND`, `after writing RECORD`, `keeping …`, `losing …` " +
 			"or the end of the line")
 	}
 	return a
 }
 
-// crashAt parses the message or record that triggers a crash.
-func (p *lineParser) crashAt(a *Crash, sending SendingKind, writing WritingKind) {
-	if p.needOne([]string{"sending", "writing"}) == "writing" {
-		a.Writing, a.Record = writing, p.written()
+// parseCrashAt parses the message or record that triggers a crash.
+func (p *lineParser) parseCrashAt(a *Crash, sending SendingKind, writing WritingKind) {
+	if p.requireOneOf([]string{"sending", "writing"}) == "writing" {
+		a.Writing, a.Record = writing, p.parseCrashRecord()
 		return
 	}
 	a.Sending, a.Message = sending, p.kind()
 	if p.take("to") {
 		a.Message.Ends = true
-		a.Message.To, a.Message.AnyTo = p.side()
+		a.Message.To, a.Message.AnyTo = p.parseArrowSide()
 	}
 }
 
-func (p *lineParser) restart() Action {
-	a := &Restart{Nodes: p.someNodes()}
+func (p *lineParser) parseRestart() Action {
+	a := &Restart{Nodes: p.nonEmptyNodes()}
 	switch {
 	case p.take("from"):
-		p.need("backup")
+		p.require("backup")
 		a.Backup = true
 	case p.take("losing"):
 		if isDigits(p.word()) {
-			a.Last = p.counted()
+			a.Last = p.parseRecordCount()
 		} else {
-			a.Losing = p.losing()
+			a.Losing = p.parseLosing()
 		}
 	}
 	return a
 }
 
-// losing parses durable fields up to the end of the line or the first keyword in until.
-func (p *lineParser) losing(until ...string) []string {
+// parseLosing parses durable fields up to the end of the line or the first keyword in until.
+func (p *lineParser) parseLosing(until ...string) []string {
 	var fields []string
-	for p.err == nil && isName(p.word()) && fold(until, p.word()) == "" {
+	for p.err == nil && isName(p.word()) && findFold(until, p.word()) == "" {
 		fields = append(fields, p.next(""))
 		p.addUse(useDisk, fields[len(fields)-1])
 	}
@@ -281,7 +281,7 @@ func (p *lineParser) losing(until ...string) []string {
 	return fields
 }
 
-func (p *lineParser) fire() Action {
+func (p *lineParser) parseFire() Action {
 	if _, isTime := parseSpan(p.word()); isTime {
 		p.fail("the setup line `timeout TIME` cannot have a prefix", "the name of a node")
 	}
@@ -289,7 +289,7 @@ func (p *lineParser) fire() Action {
 	if isName(p.word()) {
 		a.Nodes = []string{p.node()}
 	} else {
-		a.Nodes = p.someNodes()
+		a.Nodes = p.nonEmptyNodes()
 	}
 	if !p.done() && isName(p.word()) {
 		a.Timer = p.next("")
@@ -298,10 +298,10 @@ func (p *lineParser) fire() Action {
 	return a
 }
 
-func (p *lineParser) partition() Action {
-	a := &Partition{Groups: [][]string{p.someNodes()}}
+func (p *lineParser) parsePartition() Action {
+	a := &Partition{Groups: [][]string{p.nonEmptyNodes()}}
 	for p.take("|") {
-		pos, side := p.pos(), p.someNodes()
+		pos, side := p.pos(), p.nonEmptyNodes()
 		for _, other := range a.Groups {
 			i := slices.IndexFunc(side, func(n string) bool { return slices.Contains(other, n) })
 			if i >= 0 {
@@ -320,15 +320,15 @@ func (p *lineParser) partition() Action {
 
 // direction parses `FROM -> TO`, or `FROM <-> TO`.
 func (p *lineParser) direction() (from, to []string, both bool) {
-	from = p.someNodes()
+	from = p.nonEmptyNodes()
 	both = p.oneOf([]string{"->", "<->"}) == "<->"
-	if p.i > 0 && p.err == nil && !isMark(p.words[p.i-1].text) {
+	if p.i > 0 && p.err == nil && !isOperator(p.words[p.i-1].text) {
 		p.unexpected("`->` or `<->`", nil)
 	}
-	return from, p.someNodes(), both
+	return from, p.nonEmptyNodes(), both
 }
 
-func (p *lineParser) forge() Action {
+func (p *lineParser) parseForge() Action {
 	m := p.selector()
 	if p.err == nil && (!m.Ends || m.AnyFrom || m.AnyTo || m.N != 0) {
 		p.fail("a forged message needs a sender and a receiver",
@@ -337,7 +337,7 @@ func (p *lineParser) forge() Action {
 	return &Forge{Message: m}
 }
 
-func (p *lineParser) proceed() Action {
+func (p *lineParser) parseProceed() Action {
 	switch {
 	case p.done():
 		return &Proceed{}
@@ -363,8 +363,8 @@ func (p *lineParser) annotation() Action {
 	return &Note{Text: w[min(1, len(w)):max(len(w)-1, 0)]}
 }
 
-// move parses a step that acts on messages, such as `deliver` or `lose`.
-func (p *lineParser) move(verb string) Action {
+// parseMove parses a step that acts on messages, such as `deliver` or `lose`.
+func (p *lineParser) parseMove(verb string) Action {
 	a := &Move{Verb: Verb(slices.Index(moveVerbs, verb))}
 	switch p.oneOf([]string{"all", "every"}) {
 	case "all":
@@ -374,7 +374,7 @@ func (p *lineParser) move(verb string) Action {
 	}
 	a.Message = p.selector()
 	if a.Verb == DelayBy {
-		p.need("by")
+		p.require("by")
 		a.By = p.time()
 	}
 	if a.Reach != Every || !p.take("until") {

@@ -65,9 +65,9 @@ func (p *Part) finish() {
 	if len(p.Each) > 0 {
 		p.splitLate()
 	}
-	markHere(p.Body)
+	markStepFollows(p.Body)
 	for i := range p.Controls {
-		markHere(p.Controls[i].Body)
+		markStepFollows(p.Controls[i].Body)
 	}
 }
 
@@ -79,7 +79,7 @@ func (p *Part) splitLate() {
 	lateRoles := false
 	for _, l := range p.Settings {
 		isRole := slices.Contains(roleWords, l.Words[0].Text)
-		late := !l.concrete() || isRole && lateRoles
+		late := !l.isConcrete() || isRole && lateRoles
 		lateRoles = lateRoles || late && isRole
 		if late {
 			p.Late = append(p.Late, l)
@@ -90,11 +90,11 @@ func (p *Part) splitLate() {
 	p.Settings = early
 }
 
-// markHere sets Line.here on each line that has a step somewhere after it.
-func markHere(body []Line) {
+// markStepFollows sets Line.stepFollows on each line that has a step somewhere after it.
+func markStepFollows(body []Line) {
 	below := false
 	for i := len(body) - 1; i >= 0; i-- {
-		body[i].here = below
+		body[i].stepFollows = below
 		below = below || body[i].kind == lineStep
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 // example is an entry of the language reference: a sample line and its explanation. One test parses
 // every example, and another checks that the examples cover every keyword.
-type example struct{ line, means string }
+type example struct{ line, explanation string }
 
 // section is a titled group of examples in the reference.
 type section struct {
@@ -18,13 +18,13 @@ type section struct {
 
 // wordList is a labeled list of alternative keywords, such as the names of all roles.
 type wordList struct {
-	what  string
+	label string
 	words []string
 }
 
-// listed returns the keyword lists to print at the end of section i. They come from the parser's
-// own tables.
-func listed(i int) []wordList {
+// keywordLists returns the keyword lists to print at the end of section i. They come from the
+// parser's own tables.
+func keywordLists(i int) []wordList {
 	switch sections[i].title {
 	case headerTitle:
 		return []wordList{{"roles", roleWords}, {"machines", machineNames},
@@ -33,7 +33,7 @@ func listed(i int) []wordList {
 	case networkTitle:
 		return []wordList{{"shapes", Shapes}}
 	case conditionTitle:
-		return []wordList{{"states", states}}
+		return []wordList{{"states", nodeStates}}
 	case searchTitle:
 		return []wordList{{"bounds", boundWords}, {"counts", searchCounts}}
 	}
@@ -284,22 +284,22 @@ func Reference() string {
 		"`#` starts a comment.\nTimes are whole numbers of us, ms or s, and `S1..S3` is a list. " +
 		"A setup line may appear anywhere,\nand overrides an earlier one of the same kind. " +
 		"Keywords cannot be node names, except for these:\n")
-	fold100(&b, "    ", freeWords())
+	writeWrapped(&b, "    ", unreservedKeywords())
 	for i, c := range sections {
 		b.WriteString("\n" + c.title + "\n")
 		for _, s := range c.examples {
 			s.write(&b)
 		}
-		for _, l := range listed(i) {
-			fold100(&b, "    "+l.what+": ", l.words)
+		for _, l := range keywordLists(i) {
+			writeWrapped(&b, "    "+l.label+": ", l.words)
 		}
 	}
 	return b.String()
 }
 
-// tokens returns every keyword, starting with those that most often begin a step.
-func tokens() []string {
-	all := slices.Clone(often)
+// allKeywords returns every keyword, starting with those that most often begin a step.
+func allKeywords() []string {
+	all := slices.Clone(commonKeywords)
 	seen := map[string]bool{}
 	add := func(words []string) {
 		for _, w := range words {
@@ -312,19 +312,19 @@ func tokens() []string {
 	for i, c := range sections {
 		for _, x := range c.examples {
 			add(strings.Fields(x.line))
-			add(x.quoted())
+			add(x.quotedKeywords())
 		}
-		for _, l := range listed(i) {
+		for _, l := range keywordLists(i) {
 			add(l.words)
 		}
 	}
 	return append(all, "sets of", "splits of", "orders of", "<->", "kept")
 }
 
-// quoted returns the keywords that appear in backquotes in the example's explanation.
-func (x *example) quoted() []string {
+// quotedKeywords returns the keywords that appear in backquotes in the example's explanation.
+func (x *example) quotedKeywords() []string {
 	var words []string
-	for i, said := range strings.Split(x.means, "`") {
+	for i, said := range strings.Split(x.explanation, "`") {
 		if i%2 == 1 {
 			words = append(words, strings.Fields(said)...)
 		}
@@ -332,8 +332,8 @@ func (x *example) quoted() []string {
 	return words
 }
 
-// following returns the words that directly follow word in the examples.
-func following(word string) []string {
+// wordsAfter returns the words that directly follow word in the examples.
+func wordsAfter(word string) []string {
 	var found []string
 	for _, c := range sections {
 		for _, x := range c.examples {
@@ -346,12 +346,12 @@ func following(word string) []string {
 	return found
 }
 
-// nearest returns the example that best explains word when it follows the words in line, and the
-// index of that example. The index is -1 if no example is relevant.
-func nearest(line []string, word string) (best example, number int) {
+// bestExample returns the example that best explains word when it follows the words in line, and
+// the index of that example. The index is -1 if no example is relevant.
+func bestExample(line []string, word string) (best example, number int) {
 	most, n := 1, -1
 	number = -1
-	if len(line) > 1 && fold([]string{"at", "after"}, line[0]) != "" { // ignore a time prefix
+	if len(line) > 1 && findFold([]string{"at", "after"}, line[0]) != "" { // ignore a time prefix
 		line = line[2:]
 	}
 	for _, c := range sections {
@@ -373,7 +373,7 @@ func nearest(line []string, word string) (best example, number int) {
 			switch {
 			case at >= 0:
 				score += 3
-			case slices.Contains(x.quoted(), word):
+			case slices.Contains(x.quotedKeywords(), word):
 				score += 2
 			}
 			if at == 0 && len(line) == 0 {
@@ -387,22 +387,23 @@ func nearest(line []string, word string) (best example, number int) {
 	return best, number
 }
 
-// meansAt is the column at which the explanation of an example starts.
-const meansAt = 36
+// explanationColumn is the column at which the explanation of an example starts.
+const explanationColumn = 36
 
 func (s *example) write(b *strings.Builder) {
 	head := "  " + s.line
 	// A long example gets a line of its own, so that the explanations stay aligned.
-	if utf8.RuneCountInString(head)+2 > meansAt {
+	if utf8.RuneCountInString(head)+2 > explanationColumn {
 		b.WriteString(head + "\n")
 		head = ""
 	}
-	head += strings.Repeat(" ", meansAt-utf8.RuneCountInString(head))
-	fold100(b, head, strings.Fields(s.means))
+	head += strings.Repeat(" ", explanationColumn-utf8.RuneCountInString(head))
+	writeWrapped(b, head, strings.Fields(s.explanation))
 }
 
-// fold100 writes head followed by words, wrapped at 100 columns and indented by the width of head.
-func fold100(b *strings.Builder, head string, words []string) {
+// writeWrapped writes head followed by words, wrapped at 100 columns and indented by the width of
+// head.
+func writeWrapped(b *strings.Builder, head string, words []string) {
 	line := head
 	for _, w := range words {
 		if len(line)+len(w) > 100 {
@@ -414,8 +415,9 @@ func fold100(b *strings.Builder, head string, words []string) {
 	b.WriteString(strings.TrimRight(line, " ") + "\n")
 }
 
-// freeWords returns the keywords that may also be used as node names.
-func freeWords() []string {
-	all := slices.Concat(faultWords, crashWords, wearWords, clockWords, []string{freeCheck})
+// unreservedKeywords returns the keywords that may also be used as node names.
+func unreservedKeywords() []string {
+	all := slices.Concat(faultWords, crashWords, diskFaultWords, clockWords,
+		[]string{unreservedCheck})
 	return slices.DeleteFunc(all, isReserved)
 }

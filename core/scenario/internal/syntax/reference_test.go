@@ -39,9 +39,9 @@ func TestReferenceListsEveryKeyword(t *testing.T) {
 		said[w] = true
 	}
 	all := slices.Concat(headerWords, actionWords, nodeVerbs, whenWords, partWords, checkWords,
-		messageFigures, figureWords, searchCounts, claimWords, nodeClaims, linkWords,
-		machineNames, displayWords, boundWords, networkWords, networkOnly, Shapes, wearWords,
-		clockWords, crashWords, faultWords, stateWords, states, detectorWords, retryWords,
+		messageMetrics, metricWords, searchCounts, claimWords, nodeClaims, linkWords,
+		machineNames, displayWords, boundWords, networkWords, networkOnly, Shapes, diskFaultWords,
+		clockWords, crashWords, faultWords, stateWords, nodeStates, detectorWords, retryWords,
 		scheduleWords, reachWords, conditionVerbs, moveVerbs,
 		[]string{"writing", "records", "backup", "back"})
 	for _, w := range all {

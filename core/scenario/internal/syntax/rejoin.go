@@ -6,19 +6,19 @@ import (
 )
 
 const (
-	wrapAt      = 50 // a line with fewer characters is unlikely to have been wrapped
-	maxRejoined = 12 // the number of joins to try; each one parses the whole text again
+	minWrapWidth = 50 // a line with fewer characters is unlikely to have been wrapped
+	maxRejoined  = 12 // the number of joins to try; each one parses the whole text again
 )
 
 // rejoiner tries to fix the errors of a text by joining lines that a program, such as a mail
 // client, has wrapped.
 type rejoiner struct {
-	name  string
-	words *Vocabulary
-	lines []string // a joined line replaces its first part, and its other parts become empty
-	file  *File
-	errs  Errors
-	tried int // the number of joins tried so far
+	name     string
+	words    *Vocabulary
+	lines    []string // a joined line replaces its first part, and its other parts become empty
+	file     *File
+	errs     Errors
+	attempts int // the number of joins tried so far
 }
 
 // rejoin parses a text with errors again, on the assumption that some lines were wrapped. Lines
@@ -43,7 +43,7 @@ func rejoin(errs Errors, name, text string, v *Vocabulary) (*File, Errors) {
 		}
 	}
 	if len(w.errs) > 0 {
-		w.explain()
+		w.addHints()
 		return nil, w.errs
 	}
 	w.file.Warnings = append(joints, w.file.Warnings...)
@@ -58,7 +58,7 @@ func (w *rejoiner) hasError(line int) bool {
 // joined line. It returns 0 if joining does not fix the error, or if wrapping is not a plausible
 // cause.
 func (w *rejoiner) joinFrom(line int) (last int) {
-	short := runeLen(w.lines[line-1]) < wrapAt
+	short := runeLen(w.lines[line-1]) < minWrapWidth
 	for last := line + 1; last <= min(line+2, len(w.lines)); last++ {
 		// Programs normally wrap only long lines. Join a short line only with the next line, and
 		// only if that line is invalid too.
@@ -76,19 +76,19 @@ func (w *rejoiner) joinFrom(line int) (last int) {
 // join parses the text with the lines first to last joined. It returns nil if they cannot be joined
 // or the joined line is invalid too.
 func (w *rejoiner) join(first, last int) *rejoiner {
-	if w.tried == maxRejoined || isEmpty(w.lines[first-1]) {
+	if w.attempts == maxRejoined || isEmpty(w.lines[first-1]) {
 		return nil
 	}
 	lines := slices.Clone(w.lines)
 	for i := first; i < last; i++ {
-		below := w.unmarked(i)
+		below := w.unquotedLine(i)
 		if isEmpty(below) || strings.HasPrefix(below, "#") {
 			return nil
 		}
 		lines[first-1] += " " + below
 		lines[i] = ""
 	}
-	w.tried++
+	w.attempts++
 	joined := &rejoiner{lines: lines}
 	joined.file, joined.errs = parse(w.name, strings.Join(lines, "\n"), w.words)
 	for line := first; line <= last; line++ {
@@ -99,20 +99,20 @@ func (w *rejoiner) join(first, last int) *rejoiner {
 	return joined
 }
 
-// unmarked returns the line with index i, counted from 0, without its `>` quoting and surrounding
-// spaces.
-func (w *rejoiner) unmarked(i int) string {
-	return strings.TrimSpace(w.lines[i][quotation(w.lines[i]):])
+// unquotedLine returns the line with index i, counted from 0, without its `>` quoting and
+// surrounding spaces.
+func (w *rejoiner) unquotedLine(i int) string {
+	return strings.TrimSpace(w.lines[i][quotePrefixLen(w.lines[i]):])
 }
 
-// explain adds a hint to each remaining error that a wrapped line could have caused.
-func (w *rejoiner) explain() {
+// addHints adds a hint to each remaining error that a wrapped line could have caused.
+func (w *rejoiner) addHints() {
 	for i, e := range w.errs {
 		n := e.Pos.Line
 		if i > 0 && w.errs[i-1].Pos.Line == n || n > len(w.lines) {
 			continue
 		}
-		if n > 1 && !w.hasError(n-1) && e.Suggest == "" && runeLen(w.lines[n-2]) >= wrapAt {
+		if n > 1 && !w.hasError(n-1) && e.Suggest == "" && runeLen(w.lines[n-2]) >= minWrapWidth {
 			if w.join(n-1, n) != nil {
 				e.Wanted += "; or the line above was wrapped"
 				continue
@@ -129,7 +129,7 @@ func (w *rejoiner) explain() {
 // endsInFreeText reports whether a line ends in a title, a description or a comment. Joining
 // anything to such a line succeeds, so success is no evidence of wrapping.
 func (w *rejoiner) endsInFreeText(line int) bool {
-	first, _, _ := strings.Cut(w.unmarked(line-1), " ")
-	return fold([]string{"title", "about", "case"}, first) != "" ||
+	first, _, _ := strings.Cut(w.unquotedLine(line-1), " ")
+	return findFold([]string{"title", "about", "case"}, first) != "" ||
 		strings.Contains(w.lines[line-1], "#")
 }

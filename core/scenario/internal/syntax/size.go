@@ -49,7 +49,7 @@ func (p *lineParser) bandwidth() Bits {
 // follows, the word `bandwidth` is a node name.
 func (p *lineParser) bandwidthAhead() bool {
 	w := p.peek(1)
-	return p.is("bandwidth") && w != "" && '0' <= w[0] && w[0] <= '9' && !isDigits(w)
+	return p.nextIs("bandwidth") && w != "" && '0' <= w[0] && w[0] <= '9' && !isDigits(w)
 }
 
 // size removes a trailing size such as `of 4KiB` from commands, and returns the remaining commands

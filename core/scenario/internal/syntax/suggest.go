@@ -20,16 +20,17 @@ func Nearest(w string, list []string) string {
 		return ""
 	}
 	for _, word := range list {
-		if d := distance(strings.ToLower(w), strings.ToLower(word)); d <= limit && d < len(word) {
+		d := editDistance(strings.ToLower(w), strings.ToLower(word))
+		if d <= limit && d < len(word) {
 			best, limit = word, d-1
 		}
 	}
 	return best
 }
 
-// distance returns the edit distance between a and b, counting insertions, deletions, substitutions
-// and swaps of adjacent bytes.
-func distance(a, b string) int {
+// editDistance returns the edit distance between a and b, counting insertions, deletions,
+// substitutions and swaps of adjacent bytes.
+func editDistance(a, b string) int {
 	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range last {
 		last[j] = j

@@ -14,11 +14,11 @@ func warnings(t *testing.T, text string) []string {
 	t.Helper()
 	f, err := Parse("", text, vocabulary)
 	require.NoError(t, err, text)
-	told := []string{}
+	texts := []string{}
 	for _, w := range f.Warnings {
-		told = append(told, w.Error())
+		texts = append(texts, w.Error())
 	}
-	return told
+	return texts
 }
 
 func TestErrorNeverSuggestsTheRejectedWord(t *testing.T) {

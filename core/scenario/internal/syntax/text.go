@@ -19,10 +19,10 @@ type File struct {
 	// Warnings point out lines that are valid but may not mean what the author intended.
 	Warnings Errors
 
-	outside   int           // the first line of prose outside the scenario, or 0
-	replaced  Pos           // the position of a header line that a later one overrides, or zero
-	families  [][][]Binding // the variable bindings, indexed by case and then by run
-	listWords int           // the number of words that lists expand to, in lines without variables
+	firstProseLine int           // the first line of prose outside the scenario, or 0
+	overriddenPos  Pos           // of a header line that a later one overrides, or zero
+	families       [][][]Binding // the variable bindings, indexed by case and then by run
+	listWords      int           // words that lists expand to, in lines without variables
 }
 
 // Part holds the lines of one `case` block, or the shared lines above the first such block.
@@ -57,12 +57,12 @@ type Line struct {
 	Above  []string // the comment lines above it, without "#"
 	Beside string   // the comment at the end of the line, without "#"
 
-	kind lineKind
-	here bool // whether a step follows in the same block
+	kind        lineKind
+	stepFollows bool // whether a step follows in the same block
 
 	// A line without variables is parsed only once, and the result is cached here.
 	parsed    Statement
-	uses      []use
+	uses      []nameUse
 	listWords int
 }
 
@@ -97,8 +97,8 @@ func (l *Line) Text() string {
 	return b.String()
 }
 
-// concrete reports whether the line holds no variable.
-func (l *Line) concrete() bool {
+// isConcrete reports whether the line holds no variable.
+func (l *Line) isConcrete() bool {
 	for _, w := range l.Words {
 		if _, _, found := cutVariable(w.Text); found {
 			return false

@@ -10,10 +10,10 @@ import (
 // scanner splits one line into words and a comment.
 type scanner struct {
 	plainLine
-	at  int // byte offset
-	err *Error
+	offset int // byte offset
+	err    *Error
 
-	counted, col0 int // a cache for col: text[:counted] has col0 characters
+	cachedOffset, cachedCol int // a cache for col: text[:cachedOffset] has cachedCol characters
 }
 
 // scanLine splits a line into words and a comment. An error has its column set; the caller must set
@@ -21,23 +21,23 @@ type scanner struct {
 func scanLine(l plainLine) (words []Word, comment string, commented bool, err *Error) {
 	s, text := &scanner{plainLine: l}, l.text
 	for {
-		s.blanks()
-		if s.at == len(text) || s.err != nil {
+		s.skipBlanks()
+		if s.offset == len(text) || s.err != nil {
 			return words, "", false, s.err
 		}
 		// `#` followed by a digit is a message number, as in `accept #2`, except at the start of a
 		// line, where it is always a comment.
-		if text[s.at] == '#' && (len(words) == 0 || !s.digitAt(s.at+1)) {
-			return words, strings.TrimSpace(text[s.at+1:]), true, nil
+		if text[s.offset] == '#' && (len(words) == 0 || !s.digitAt(s.offset+1)) {
+			return words, strings.TrimSpace(text[s.offset+1:]), true, nil
 		}
-		if text[s.at] == ',' && takesComma(words) { // `m2 , m1` is `m2, m1`
+		if text[s.offset] == ',' && takesComma(words) { // `m2 , m1` is `m2, m1`
 			words[len(words)-1].Text += ","
-			s.at++
+			s.offset++
 			continue
 		}
-		col := s.col(s.at)
+		col := s.col(s.offset)
 		if w := s.word(); w != "" {
-			words = append(words, Word{Text: tidy(w), Col: col})
+			words = append(words, Word{Text: canonicalWord(w), Col: col})
 		}
 	}
 }
@@ -47,9 +47,9 @@ func takesComma(words []Word) bool {
 	return len(words) > 0 && !strings.HasSuffix(words[len(words)-1].Text, ",")
 }
 
-func (s *scanner) blanks() {
-	for s.at < len(s.text) && isBlank(s.text[s.at]) {
-		s.at++
+func (s *scanner) skipBlanks() {
+	for s.offset < len(s.text) && isBlank(s.text[s.offset]) {
+		s.offset++
 	}
 }
 
@@ -64,55 +64,56 @@ func (s *scanner) col(at int) int {
 	if s.cols != nil {
 		return int(s.cols[at])
 	}
-	if at < s.counted {
+	if at < s.cachedOffset {
 		return utf8.RuneCountInString(s.text[:at]) + 1
 	}
-	s.col0 += utf8.RuneCountInString(s.text[s.counted:at])
-	s.counted = at
-	return s.col0 + 1
+	s.cachedCol += utf8.RuneCountInString(s.text[s.cachedOffset:at])
+	s.cachedOffset = at
+	return s.cachedCol + 1
 }
 
 // word consumes and returns the next word.
 func (s *scanner) word() string {
-	if n := s.mark(s.at); n > 0 {
-		s.at += n
-		return s.text[s.at-n : s.at]
+	if n := s.operatorLen(s.offset); n > 0 {
+		s.offset += n
+		return s.text[s.offset-n : s.offset]
 	}
-	start := s.at
-	for s.at < len(s.text) && s.err == nil && !s.ends(start) {
-		switch c := s.text[s.at]; c {
+	start := s.offset
+	for s.offset < len(s.text) && s.err == nil && !s.wordEnds(start) {
+		switch c := s.text[s.offset]; c {
 		case '"':
-			s.quoted()
+			s.scanQuoted()
 		case '(', '{':
-			s.bracketed()
+			s.scanBracketed()
 		case ')', '}':
-			s.fail(s.at, "`"+string(c)+"` has no opening bracket", "an opening bracket before it")
+			s.fail(s.offset, "`"+string(c)+"` has no opening bracket",
+				"an opening bracket before it")
 		case ',':
-			s.at++
+			s.offset++
 			// a comma ends the word, except in `key=a,b`
-			if !strings.Contains(s.text[start:s.at], "=") {
-				return s.text[start:s.at]
+			if !strings.Contains(s.text[start:s.offset], "=") {
+				return s.text[start:s.offset]
 			}
 		default:
-			s.at++
+			s.offset++
 		}
 	}
-	return s.text[start:s.at]
+	return s.text[start:s.offset]
 }
 
-// ends reports whether the word that began at start ends before s.at.
-func (s *scanner) ends(start int) bool {
-	c := s.text[s.at]
+// wordEnds reports whether the word that began at start ends before s.offset.
+func (s *scanner) wordEnds(start int) bool {
+	c := s.text[s.offset]
 	switch {
-	case s.at == start:
+	case s.offset == start:
 		return false
 	case isBlank(c) || c == '#' || c == '|':
 		return true
 	// A hyphen belongs to a name, like `by-hand`, unless an arrow begins here.
-	case c == '-' || c == '<' && strings.HasPrefix(s.text[s.at:], "<->"):
-		return s.mark(s.at) > 0
+	case c == '-' || c == '<' && strings.HasPrefix(s.text[s.offset:], "<->"):
+		return s.operatorLen(s.offset) > 0
 	case c == '=' || c == '!' || c == '<' || c == '>': // `S1.n_h=11` is three words, `x=0` is one
-		return s.at-start <= maxRowBytes && isRow(s.text[start:s.at])
+		return s.offset-start <= maxRowBytes && isRow(s.text[start:s.offset])
 	}
 	return false
 }
@@ -121,8 +122,8 @@ func (s *scanner) ends(start int) bool {
 // `=` would take quadratic time.
 const maxRowBytes = 256
 
-// mark returns the length of the arrow, bar or comparison at offset i, 0 if there is none.
-func (s *scanner) mark(i int) int {
+// operatorLen returns the length of the arrow, bar or comparison at offset i, 0 if there is none.
+func (s *scanner) operatorLen(i int) int {
 	// Longer ones first: `<->` is not `<` and `->`.
 	for _, m := range [...]string{"<->", "->", "|", "!=", "<=", ">=", "=", "<", ">"} {
 		if strings.HasPrefix(s.text[i:], m) {
@@ -132,23 +133,24 @@ func (s *scanner) mark(i int) int {
 	return 0
 }
 
-func (s *scanner) quoted() {
-	end := strings.IndexByte(s.text[s.at+1:], '"')
+func (s *scanner) scanQuoted() {
+	end := strings.IndexByte(s.text[s.offset+1:], '"')
 	if end < 0 {
-		s.fail(s.at, "the quoted text is not closed", "a closing `\"` on this line")
+		s.fail(s.offset, "the quoted text is not closed", "a closing `\"` on this line")
 		return
 	}
-	s.at += end + 2
+	s.offset += end + 2
 }
 
-// bracketed consumes everything up to and including the bracket that closes the one at s.at.
-func (s *scanner) bracketed() {
-	open := s.at
+// scanBracketed consumes everything up to and including the bracket that closes the one at
+// s.offset.
+func (s *scanner) scanBracketed() {
+	open := s.offset
 	var closers []byte
-	for s.at < len(s.text) && s.err == nil {
-		switch c := s.text[s.at]; c {
+	for s.offset < len(s.text) && s.err == nil {
+		switch c := s.text[s.offset]; c {
 		case '"':
-			s.quoted()
+			s.scanQuoted()
 			continue
 		case '(':
 			closers = append(closers, ')')
@@ -157,13 +159,13 @@ func (s *scanner) bracketed() {
 		case ')', '}':
 			last := len(closers) - 1
 			if closers[last] != c {
-				s.fail(s.at, "`"+string(c)+"` has no opening bracket", "`"+string(closers[last])+
-					"`")
+				s.fail(s.offset, "`"+string(c)+"` has no opening bracket",
+					"`"+string(closers[last])+"`")
 				return
 			}
 			closers = closers[:last]
 		}
-		s.at++
+		s.offset++
 		if len(closers) == 0 {
 			return
 		}
@@ -176,12 +178,12 @@ func (s *scanner) bracketed() {
 
 func (s *scanner) fail(at int, problem, wanted string) {
 	s.err = &Error{Pos: Pos{Col: s.col(at)}, Problem: problem, Wanted: wanted}
-	s.at = len(s.text)
+	s.offset = len(s.text)
 }
 
-// tidy returns the canonical spelling of a word with arguments: `add( 1, 2 )` becomes `add(1,2)`.
-// Text in braces or quotes is left unchanged.
-func tidy(w string) string {
+// canonicalWord returns the canonical spelling of a word with arguments: `add( 1, 2 )` becomes
+// `add(1,2)`. Text in braces or quotes is left unchanged.
+func canonicalWord(w string) string {
 	open := strings.IndexByte(w, '(')
 	// `{(a, b)}` is a value with parentheses in it, not a command.
 	if open < 0 || strings.ContainsAny(w[:open], "\"{") {
@@ -195,7 +197,7 @@ func tidy(w string) string {
 			gap = true
 			continue
 		}
-		if gap && !joins(w[:i]) && !strings.ContainsRune(",)=(", rune(c)) {
+		if gap && !endsInSeparator(w[:i]) && !strings.ContainsRune(",)=(", rune(c)) {
 			b.WriteByte(',')
 		}
 		gap = false
@@ -212,15 +214,16 @@ func tidy(w string) string {
 	return b.String()
 }
 
-// joins reports whether s is empty or ends in `(`, `,` or `=`, ignoring spaces. A space after such
-// a prefix does not separate arguments.
-func joins(s string) bool {
+// endsInSeparator reports whether s is empty or ends in `(`, `,` or `=`, ignoring spaces. A space
+// after such a prefix does not separate arguments.
+func endsInSeparator(s string) bool {
 	s = strings.TrimRight(s, " \t")
 	return s == "" || strings.ContainsRune("(,=", rune(s[len(s)-1]))
 }
 
-// squeeze removes the spaces outside quotes from a value, so that `{1, {0,1}}` equals `{1,{0,1}}`.
-func squeeze(w string) string {
+// stripSpaces removes the spaces outside quotes from a value, so that `{1, {0,1}}` equals
+// `{1,{0,1}}`.
+func stripSpaces(w string) string {
 	if !strings.ContainsAny(w, " \t") {
 		return w
 	}
@@ -240,14 +243,15 @@ func squeeze(w string) string {
 // scanText splits a line of free text into its first n words, and the rest as one word.
 func scanText(l plainLine, n int) (words []Word, comment string, commented bool) {
 	s, text := &scanner{plainLine: l}, l.text
-	for s.blanks(); len(words) < n && s.at < len(text) && text[s.at] != '#'; s.blanks() {
-		start := s.at
-		for s.at < len(text) && !isBlank(text[s.at]) && text[s.at] != '#' {
-			s.at++
+	s.skipBlanks()
+	for ; len(words) < n && s.offset < len(text) && text[s.offset] != '#'; s.skipBlanks() {
+		start := s.offset
+		for s.offset < len(text) && !isBlank(text[s.offset]) && text[s.offset] != '#' {
+			s.offset++
 		}
-		words = append(words, Word{Text: text[start:s.at], Col: s.col(start)})
+		words = append(words, Word{Text: text[start:s.offset], Col: s.col(start)})
 	}
-	start, end := s.at, len(text)
+	start, end := s.offset, len(text)
 	quoted := false
 	for i := start; i < len(text); i++ {
 		switch {
@@ -268,10 +272,10 @@ func scanText(l plainLine, n int) (words []Word, comment string, commented bool)
 	return words, comment, commented
 }
 
-// forbidden returns the offset of the first forbidden character in line, or -1 if there is none.
-// Control characters other than tab, line separators and bidirectional overrides are forbidden,
-// because they can mislead a reader.
-func forbidden(line string) int {
+// forbiddenIndex returns the offset of the first forbidden character in line, or -1 if there is
+// none. Control characters other than tab, line separators and bidirectional overrides are
+// forbidden, because they can mislead a reader.
+func forbiddenIndex(line string) int {
 	for i, r := range line {
 		switch {
 		case r == '\t':
@@ -293,7 +297,7 @@ func withoutCommas(words []Word) []Word {
 	joined := false // whether this word continues an option value, as in `disk=n_h, n_a`
 	for _, w := range words {
 		text, comma := strings.CutSuffix(w.Text, ",")
-		option := joined || strings.Contains(text, "=") && isOptional(words[0].Text)
+		option := joined || strings.Contains(text, "=") && takesOptions(words[0].Text)
 		switch {
 		case !comma || text == "":
 			text = w.Text
@@ -310,7 +314,7 @@ func withoutCommas(words []Word) []Word {
 	return kept
 }
 
-// isOptional reports whether a line that begins with the word first can have `key=value` options.
-func isOptional(first string) bool {
-	return fold([]string{"protocol", "control", "machine"}, first) != ""
+// takesOptions reports whether a line that begins with the word first can have `key=value` options.
+func takesOptions(first string) bool {
+	return findFold([]string{"protocol", "control", "machine"}, first) != ""
 }

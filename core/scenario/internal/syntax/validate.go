@@ -11,11 +11,11 @@ import (
 // validateHeader checks the header as a whole.
 func (e *expander) validateHeader() {
 	h := &e.header
-	if e.broken {
+	if e.headerInvalid {
 		return
 	}
 	if h.Protocol.Name != "" {
-		e.addAny(ValidateProtocol(e.words, &h.Protocol))
+		e.addIfError(ValidateProtocol(e.words, &h.Protocol))
 	}
 	e.validateNodeCount(&h.Protocol)
 }
@@ -26,14 +26,15 @@ func (e *expander) validateNodeCount(p *Protocol) {
 	if words := e.words.find(p.Name); words != nil && words.MaxNodes > 0 {
 		most = words.MaxNodes
 	}
-	if n := len(e.header.Nodes); n > most && !e.broken {
-		e.add(&Error{Pos: p.place(), Problem: "the scenario declares " + strconv.Itoa(n) + " nodes",
-			Wanted: "at most " + strconv.Itoa(most)})
+	if n := len(e.header.Nodes); n > most && !e.headerInvalid {
+		e.addError(&Error{Pos: p.errorPos(),
+			Problem: "the scenario declares " + strconv.Itoa(n) + " nodes",
+			Wanted:  "at most " + strconv.Itoa(most)})
 	}
 }
 
-// place returns the position of the protocol line, or the start of the text if there is none.
-func (p *Protocol) place() Pos {
+// errorPos returns the position of the protocol line, or the start of the text if there is none.
+func (p *Protocol) errorPos() Pos {
 	if p.Name == "" {
 		return Pos{1, 1}
 	}
@@ -42,8 +43,8 @@ func (p *Protocol) place() Pos {
 
 // validateUse checks one name that a statement uses. words is nil if the protocol's vocabulary is
 // unknown.
-func (e *expander) validateUse(u use, words *ProtocolWords) {
-	switch u.sort {
+func (e *expander) validateUse(u nameUse, words *ProtocolWords) {
+	switch u.category {
 	case useNode:
 		e.validateNode(u)
 		return
@@ -54,7 +55,7 @@ func (e *expander) validateUse(u use, words *ProtocolWords) {
 	if words == nil {
 		return
 	}
-	switch u.sort {
+	switch u.category {
 	case useKind:
 		// Handle `ping` first, because the failure detector can send it in any protocol.
 		if strings.EqualFold(u.text, sim.Ping) && !slices.Contains(words.Kinds, sim.Ping) {
@@ -70,7 +71,7 @@ func (e *expander) validateUse(u use, words *ProtocolWords) {
 	case useTimer:
 		e.validateWord(u, words, words.Timers, "timer")
 	case useRow:
-		if !e.machineRow(u.text) {
+		if !e.isMachineRow(u.text) {
 			e.validateWord(u, words, words.Rows, "state variable")
 		}
 	case useDisk:
@@ -82,25 +83,26 @@ func (e *expander) validateUse(u use, words *ProtocolWords) {
 
 // validatePing checks a use of `ping` in a protocol that has no such message. It is valid only if
 // the failure detector sends pings.
-func (e *expander) validatePing(u use, words *ProtocolWords) {
+func (e *expander) validatePing(u nameUse, words *ProtocolWords) {
 	if e.header.Detector.Kind != DetectorPings {
-		e.add(&Error{Pos: u.pos, Problem: "no node sends a `ping` in `" + words.Name + "`",
+		e.addError(&Error{Pos: u.pos, Problem: "no node sends a `ping` in `" + words.Name + "`",
 			Wanted: "a detector that sends pings: `detector pings 10ms`"})
 	}
 }
 
 // validateWord checks that the name u is in list, unless list is empty. what describes the kind of
 // name in the error.
-func (e *expander) validateWord(u use, words *ProtocolWords, list []string, what string) {
+func (e *expander) validateWord(u nameUse, words *ProtocolWords, list []string, what string) {
 	if len(list) == 0 || slices.Contains(list, u.text) {
 		return
 	}
-	e.add(&Error{Pos: u.pos, Problem: "`" + words.Name + "` has no " + what + " `" + u.text + "`",
-		Wanted: QuoteAll(list), Suggest: Nearest(u.text, list)})
+	e.addError(&Error{Pos: u.pos,
+		Problem: "`" + words.Name + "` has no " + what + " `" + u.text + "`",
+		Wanted:  QuoteAll(list), Suggest: Nearest(u.text, list)})
 }
 
-// machineRow reports whether the state machine can have a state variable with that name.
-func (e *expander) machineRow(row string) bool {
+// isMachineRow reports whether the state machine can have a state variable with that name.
+func (e *expander) isMachineRow(row string) bool {
 	m := &e.header.Machine
 	switch m.Name {
 	case "bank", "kv":
@@ -115,8 +117,8 @@ func (e *expander) machineRow(row string) bool {
 }
 
 // validateNode checks that a role line declares the node u.
-func (e *expander) validateNode(u use) {
-	if e.broken || e.header.Has(u.text) {
+func (e *expander) validateNode(u nameUse) {
+	if e.headerInvalid || e.header.Has(u.text) {
 		return
 	}
 	wanted := "a role line, like `servers S1 S2 S3`"
@@ -129,32 +131,32 @@ func (e *expander) validateNode(u use) {
 	for _, n := range e.header.Nodes {
 		meant := rangeOf(n)
 		if words, _ := expandList(meant); meant != "" && slices.Contains(words, u.text) {
-			e.add(&Error{Pos: u.pos, Problem: problem + ": `" + n +
+			e.addError(&Error{Pos: u.pos, Problem: problem + ": `" + n +
 				"` is read as a single node name",
 				Wanted: "`" + meant + "` instead"})
 			return
 		}
 	}
-	e.add(&Error{Pos: u.pos, Problem: problem, Wanted: wanted,
+	e.addError(&Error{Pos: u.pos, Problem: problem, Wanted: wanted,
 		Suggest: Nearest(u.text, e.header.Nodes)})
 }
 
 // validateCase checks the name in an expectation such as `same-chosen with case a`. It must name an
 // earlier `case` block, because later blocks have not run yet.
-func (e *expander) validateCase(u use) {
-	if i := e.file.CaseIndex(u.text); i >= 0 && i < e.at {
+func (e *expander) validateCase(u nameUse) {
+	if i := e.file.CaseIndex(u.text); i >= 0 && i < e.caseIndex {
 		return
 	}
-	names := make([]string, 0, e.at)
-	for i := range min(e.at, len(e.file.Cases)) {
+	names := make([]string, 0, e.caseIndex)
+	for i := range min(e.caseIndex, len(e.file.Cases)) {
 		names = append(names, e.file.Cases[i].Name)
 	}
 	wanted := "a case above this one"
 	if len(names) > 0 {
 		wanted = QuoteAll(names)
 	}
-	e.add(&Error{Pos: u.pos, Problem: "no earlier case is named `" + u.text + "`", Wanted: wanted,
-		Suggest: Nearest(u.text, names)})
+	e.addError(&Error{Pos: u.pos, Problem: "no earlier case is named `" + u.text + "`",
+		Wanted: wanted, Suggest: Nearest(u.text, names)})
 }
 
 // validateStatement checks that a statement is allowed after the statements above it.
@@ -164,20 +166,20 @@ func (e *expander) validateStatement(s Statement, search *bool) {
 		*search = true
 	case *Expect:
 		if Searches(s.Claim) && !*search {
-			e.add(&Error{Pos: s.Pos, Wanted: "an `explore` line above it",
+			e.addError(&Error{Pos: s.Pos, Wanted: "an `explore` line above it",
 				Problem: "this expectation needs a search above it"})
 		}
 		if s.HasAt && e.manual {
-			e.byHand(s.Pos, "at")
+			e.rejectTimedPrefix(s.Pos, "at")
 		}
 	case *Step:
 		if name, timed := timedWords[s.When.Kind]; timed && e.manual {
-			e.byHand(s.Pos, name)
+			e.rejectTimedPrefix(s.Pos, name)
 		}
 		if IsRest(s) {
 			e.manual = true
 			if s.When.Kind != Next && s.When.Kind != AtEvent || s.Try {
-				e.add(&Error{Pos: s.Pos, Wanted: "no prefix, or `at event N`",
+				e.addError(&Error{Pos: s.Pos, Wanted: "no prefix, or `at event N`",
 					Problem: "`rest` cannot have this prefix"})
 			}
 		}
@@ -187,10 +189,10 @@ func (e *expander) validateStatement(s Statement, search *bool) {
 // timedWords maps the prefixes that need a timed schedule to their keywords.
 var timedWords = map[WhenKind]string{At: "at", After: "after", Once: "when"}
 
-// byHand reports the error for a timed prefix in a run that is scheduled by hand.
-func (e *expander) byHand(pos Pos, word string) {
-	if !e.broken {
-		e.add(&Error{Pos: pos, Problem: "`" + word + "` needs a timed schedule",
+// rejectTimedPrefix reports the error for a timed prefix in a run that is scheduled by hand.
+func (e *expander) rejectTimedPrefix(pos Pos, word string) {
+	if !e.headerInvalid {
+		e.addError(&Error{Pos: pos, Problem: "`" + word + "` needs a timed schedule",
 			Wanted: "no prefix under `schedule by-hand`, or `schedule timed`"})
 	}
 }

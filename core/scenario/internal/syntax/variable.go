@@ -69,7 +69,7 @@ func (r *replacer) line(l *Line) ([]concreteWord, *Error) {
 		if strings.IndexByte(w.Text, '$') < 0 {
 			words = append(words, concreteWord{w.Text, w.Col, i})
 			bytes += len(w.Text) + 1
-		} else if made, err = r.word(w.Text, l.freeText(i)); err == nil {
+		} else if made, err = r.word(w.Text, l.isFreeText(i)); err == nil {
 			for _, text := range made {
 				words = append(words, concreteWord{text, w.Col, i})
 				bytes += len(text) + 1
@@ -92,8 +92,8 @@ func (r *replacer) line(l *Line) ([]concreteWord, *Error) {
 	return words, nil
 }
 
-// freeText reports whether word i of the line is free text, such as a title.
-func (l *Line) freeText(i int) bool {
+// isFreeText reports whether word i of the line is free text, such as a title.
+func (l *Line) isFreeText(i int) bool {
 	switch strings.ToLower(l.Words[0].Text) {
 	case "title", "about":
 		return i > 0

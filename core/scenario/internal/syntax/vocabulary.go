@@ -88,7 +88,7 @@ func (w *ProtocolWords) validateOption(o *Option) *Error {
 		}
 		for _, value := range o.Values {
 			if !known.allows(value) {
-				return known.refuse(value)
+				return known.invalidValueError(value)
 			}
 		}
 		return nil
@@ -101,8 +101,8 @@ func (w *ProtocolWords) validateOption(o *Option) *Error {
 		Suggest: Nearest(o.Key, names)}
 }
 
-// refuse returns the error for an invalid value of the option.
-func (o *OptionWords) refuse(value string) *Error {
+// invalidValueError returns the error for an invalid value of the option.
+func (o *OptionWords) invalidValueError(value string) *Error {
 	err := &Error{Problem: "`" + o.Name + "` cannot be `" + value + "`",
 		Wanted: QuoteAll(o.Values), Suggest: Nearest(value, o.Values)}
 	if !o.List {
@@ -128,15 +128,15 @@ func (o *OptionWords) allows(value string) bool {
 			}
 			form = rest
 		}
-		if fits(form, v) {
+		if matchesForm(form, v) {
 			return true
 		}
 	}
 	return false
 }
 
-// fits reports whether value matches form, which is a literal word or a placeholder.
-func fits(form, value string) bool {
+// matchesForm reports whether value matches form, which is a literal word or a placeholder.
+func matchesForm(form, value string) bool {
 	ok := form == value
 	switch form {
 	case "TIME":

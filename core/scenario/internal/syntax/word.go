@@ -81,8 +81,8 @@ func parseSpan(w string) (Span, bool) {
 	return Span{a, b}, aOK && bOK && a <= b
 }
 
-// parseShare parses `2%`: a whole number of percent, 0..100.
-func parseShare(w string) (int, bool) {
+// parsePercent parses `2%`: a whole number of percent, 0..100.
+func parsePercent(w string) (int, bool) {
 	digits, found := strings.CutSuffix(w, "%")
 	n, ok := parseCount(digits)
 	return int(n), found && ok && n <= 100

@@ -6,16 +6,16 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// meter counts the messages for a metric incrementally, reading each trace record once.
-type meter struct {
+// messageMeter counts the messages for a metric incrementally, reading each trace record once.
+type messageMeter struct {
 	match  matcher
 	ready  bool // whether match has been initialized
 	cursor int
 	n      int64
 }
 
-func (r *Run) figureIs(o *Outcome, c *FigureIs) (met bool, detail string, err *Error) {
-	n, known, err := r.figure(&o.meter, &c.Figure)
+func (r *Run) evalMetric(o *Outcome, c *FigureIs) (met bool, detail string, err *Error) {
+	n, known, err := r.metricValue(&o.meter, &c.Figure)
 	if err != nil {
 		return false, "", err
 	}
@@ -32,16 +32,16 @@ func (r *Run) figureIs(o *Outcome, c *FigureIs) (met bool, detail string, err *E
 // isTime reports whether a metric is a duration rather than a count.
 func isTime(f *Figure) bool { return f.Name == "latency" }
 
-// figure returns the current value of a metric. known is false only for the latency of a command
-// that has not been answered.
-func (r *Run) figure(t *meter, f *Figure) (n int64, known bool, err *Error) {
+// metricValue returns the current value of a metric. known is false only for the latency of a
+// command that has not been answered.
+func (r *Run) metricValue(t *messageMeter, f *Figure) (n int64, known bool, err *Error) {
 	switch f.Name {
 	case "sent":
-		return r.messages(t, trace.Send, f)
+		return r.countMessages(t, trace.Send, f)
 	case "delivered":
-		return r.messages(t, trace.Deliver, f)
+		return r.countMessages(t, trace.Deliver, f)
 	case "lost":
-		return r.messages(t, trace.Lose, f)
+		return r.countMessages(t, trace.Lose, f)
 	case "rounds":
 		return int64(r.Judge.Rounds()), true, nil
 	case "preempted":
@@ -49,14 +49,17 @@ func (r *Run) figure(t *meter, f *Figure) (n int64, known bool, err *Error) {
 	case "rolled-back":
 		return int64(r.Judge.RolledBack()), true, nil
 	case "latency":
-		n, known = r.Judge.Latency(r.meant(f.Command))
+		n, known = r.Judge.Latency(r.resolveValue(f.Command))
 		return n, known, nil
 	}
 	return int64(len(r.Log.Records)), true, nil
 }
 
-// messages counts the trace events of the given kind whose message matches the metric's selector.
-func (r *Run) messages(t *meter, kind trace.Kind, f *Figure) (n int64, known bool, err *Error) {
+// countMessages counts the trace events of the given kind whose message matches the metric's
+// selector.
+func (r *Run) countMessages(
+	t *messageMeter, kind trace.Kind, f *Figure,
+) (n int64, known bool, err *Error) {
 	if !t.ready {
 		t.ready, t.match = true, matcher{kinds: anyKind, from: anyNode, to: anyNode}
 		if f.HasMessage {
@@ -66,9 +69,9 @@ func (r *Run) messages(t *meter, kind trace.Kind, f *Figure) (n int64, known boo
 			}
 		}
 	}
-	r.cost += costOfAsking * (len(r.Log.Records) - t.cursor)
+	r.cost += costOfCondition * (len(r.Log.Records) - t.cursor)
 	for ; t.cursor < len(r.Log.Records); t.cursor++ {
-		if r.counts(&t.match, kind, &r.Log.Records[t.cursor]) {
+		if r.isMatchingEvent(&t.match, kind, &r.Log.Records[t.cursor]) {
 			t.n++
 		}
 	}

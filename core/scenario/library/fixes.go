@@ -1,11 +1,12 @@
 package library
 
-// A rung pairs a scenario that shows a failure with the scenario that fixes it by a minimal change.
-// Introductions to Paxos commonly derive the algorithm through a series of such steps.
-type rung struct{ failure, repair string }
+// A fixPair pairs a scenario that shows a failure with the scenario that fixes it by a minimal
+// change. Introductions to Paxos commonly derive the algorithm through a series of such steps
+//
+type fixPair struct{ failure, repair string }
 
-// ladder lists all pairs of a failure and its fix, in teaching order.
-var ladder = []rung{
+// fixPairs lists all pairs of a failure and its fix, in teaching order.
+var fixPairs = []fixPair{
 	{"M-02", "M-03"}, {"M-05", "M-06"}, {"M-07", "M-08"}, {"M-08", "M-09"}, {"M-08", "M-10"},
 	{"M-11", "M-12"}, {"M-20", "M-22"}, {"M-21", "M-22"}, {"M-26", "M-42"}, {"M-27", "M-29"},
 	{"M-28", "M-29"},
@@ -26,7 +27,7 @@ var ladder = []rung{
 // Repairs returns the ids of the scenarios that fix the failure shown in id, and the ids of the
 // failures that id fixes.
 func Repairs(id string) (next, previous []string) {
-	for _, r := range ladder {
+	for _, r := range fixPairs {
 		switch id {
 		case r.failure:
 			next = append(next, r.repair)

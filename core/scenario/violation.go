@@ -19,15 +19,15 @@ type Break struct {
 	search *Search
 }
 
-// addBreaks processes the search's new findings. It adds violations to s.Breaks, and states that a
-// `reachable` expectation asked for to s.Reached.
-func (s *Search) addBreaks() {
+// addFindings processes the search's new findings. It adds violations to s.Breaks, and states that
+// a `reachable` expectation asked for to s.Reached.
+func (s *Search) addFindings() {
 	if s.real.Full() != "" {
 		return // a limit was exceeded, so paths can no longer be reconstructed
 	}
-	for ; s.reported < len(s.graph.Findings()); s.reported++ {
-		f := &s.graph.Findings()[s.reported]
-		if len(s.sought) > 0 {
+	for ; s.handledFindings < len(s.graph.Findings()); s.handledFindings++ {
+		f := &s.graph.Findings()[s.handledFindings]
+		if len(s.reachClaims) > 0 {
 			s.addReached(f)
 			continue
 		}
@@ -35,7 +35,7 @@ func (s *Search) addBreaks() {
 		way, shown := s.writePath(f.At)
 		b.Path = way
 		for i, name := range s.real.Broken(f.Violation) {
-			s.unconfirmed = s.unconfirmed || shown == nil || !s.Actors && !shown.shows(name)
+			s.unconfirmed = s.unconfirmed || shown == nil || !s.Actors && !shown.violatesCheck(name)
 			if b.Check = name; i == 0 || s.Named {
 				s.Breaks = append(s.Breaks, b)
 			}
@@ -43,9 +43,9 @@ func (s *Search) addBreaks() {
 	}
 }
 
-// breakOf returns the violation of the named check, or the first violation if check is "". It
+// violationOf returns the violation of the named check, or the first violation if check is "". It
 // returns nil if there is none.
-func (s *Search) breakOf(check string) *Break {
+func (s *Search) violationOf(check string) *Break {
 	for i := range s.Breaks {
 		if check == "" || s.Breaks[i].Check == check {
 			return &s.Breaks[i]
@@ -61,7 +61,7 @@ func (b *Break) Outcome() string {
 
 // Text returns Outcome followed by the size of the search at the time of the finding.
 func (b *Break) Text() string {
-	return b.Outcome() + "; " + b.search.figures(&b.Then) + " by then"
+	return b.Outcome() + "; " + b.search.sizeText(&b.Then) + " by then"
 }
 
 // Counterexample returns the text of a manually scheduled scenario that reproduces the violation.
@@ -84,12 +84,12 @@ func (s *Search) scenarioTo(what string, shortest int, path []string) string {
 // scenarioOf returns a scenario that consists of the steps before the `explore` line, followed by
 // the lines in way.
 func (s *Search) scenarioOf(way []string) string {
-	steps := s.above()
+	steps := s.precedingSteps()
 	timed := !s.run.Scenario.Header.ByHand && len(steps) > 0
 	lines := append(s.header(timed), steps...)
 	// The search began without random faults or pending steps, and so must this scenario. The step
 	// `calm` turns off random faults, and `rest` cancels pending steps.
-	if s.hasChance() {
+	if s.hasRandomFaults() {
 		lines = append(lines, "calm")
 	}
 	if len(steps) > 0 && s.stillActive() {
@@ -101,8 +101,8 @@ func (s *Search) scenarioOf(way []string) string {
 // header returns the header lines for a scenario that reproduces the start of the search.
 func (s *Search) header(timed bool) []string {
 	r := s.run
-	words := []string{"protocol " + r.use.Name}
-	for _, o := range r.use.Options {
+	words := []string{"protocol " + r.protocolSpec.Name}
+	for _, o := range r.protocolSpec.Options {
 		words = append(words, o.Key+"="+strings.Join(o.Values, ","))
 	}
 	lines := []string{strings.Join(words, " ")}
@@ -127,22 +127,22 @@ func (s *Search) header(timed bool) []string {
 	return lines
 }
 
-// above returns the text of the steps that precede the search's `explore` line.
-func (s *Search) above() (steps []string) {
+// precedingSteps returns the text of the steps that precede the search's `explore` line.
+func (s *Search) precedingSteps() (steps []string) {
 	for _, x := range s.run.body {
 		if x == s.Explore {
 			break
 		}
-		if step := stepOf(x); step != nil && !idle(step.Action) {
+		if step := replayStepOf(x); step != nil && !hasNoNodes(step.Action) {
 			steps = append(steps, step.Text)
 		}
 	}
 	return steps
 }
 
-// hasChance reports whether the run loses or duplicates messages at random, which the search does
-// not do.
-func (s *Search) hasChance() bool {
+// hasRandomFaults reports whether the run loses or duplicates messages at random, which the search
+// does not do.
+func (s *Search) hasRandomFaults() bool {
 	h := &s.run.Scenario.Header
 	return h.Network.Loss > 0 || h.Network.Duplicate > 0 ||
 		slices.ContainsFunc(h.Links, func(l Link) bool { return l.Loss > 0 || l.Duplicate > 0 })
@@ -153,6 +153,6 @@ func (s *Search) hasChance() bool {
 // or a disk write.
 func (s *Search) stillActive() bool {
 	sub, err := s.replay(nil)
-	return err == nil && (!sub.manual() || sub.pending(nil) ||
+	return err == nil && (!sub.isManual() || sub.hasPendingChain(nil) ||
 		len(sub.rules)+len(sub.sendCrashes)+len(sub.writeCrashes) > 0)
 }

@@ -15,14 +15,14 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// drawing generates random scenarios that can be searched with either model of the proposers: their
-// messages only, or their full state.
-type drawing struct{ *rand.Rand }
+// generator generates random scenarios that can be searched with either model of the proposers:
+// their messages only, or their full state.
+type generator struct{ *rand.Rand }
 
-func (d drawing) of(words ...string) string { return words[d.IntN(len(words))] }
+func (d generator) of(words ...string) string { return words[d.IntN(len(words))] }
 
 // rarely returns text with a probability of one in the given number, and "" otherwise.
-func (d drawing) rarely(times int, text string) string {
+func (d generator) rarely(times int, text string) string {
 	if d.IntN(times) == 0 {
 		return text
 	}
@@ -30,7 +30,7 @@ func (d drawing) rarely(times int, text string) string {
 }
 
 // use generates a single-decree protocol line with a few random options.
-func (d drawing) use() string {
+func (d generator) use() string {
 	p := protocols.Find(d.of("textbook", "textbook", "textbook", "paxos"))
 	text, given := p.Name, map[string]bool{"disk": d.IntN(4) > 0}
 	if !given["disk"] && p.Name == "textbook" {
@@ -57,7 +57,7 @@ func (d drawing) use() string {
 }
 
 // steps generates the steps before the search.
-func (d drawing) steps() (text string) {
+func (d generator) steps() (text string) {
 	for range 1 + d.IntN(5) {
 		text += "try " + d.of("P1 proposes red with 0", "P1 proposes red", "crash A1",
 			"deliver prepare P1 -> A1", "deliver promise A1 -> P1", "deliver accept P1 -> A1",
@@ -67,14 +67,14 @@ func (d drawing) steps() (text string) {
 	return text
 }
 
-func (d drawing) explore() string {
+func (d generator) explore() string {
 	return "explore " + d.of("numbers 0..0", "numbers 0..1", "numbers 0..1", "numbers 1..2",
 		"attempts 1", "attempts 2") + " values " + d.of("red", "red blue", "red blue") +
 		d.rarely(5, " restarts 1") + d.rarely(5, " crashes 1") +
 		d.rarely(9, " losing "+d.of("promised", "accepted", "n", "value")) + "\n"
 }
 
-func (d drawing) scenario() (text string, checks []string) {
+func (d generator) scenario() (text string, checks []string) {
 	use := d.use()
 	text = "protocol " + use + "\nproposers " + d.of("P1", "P1 P2", "P1 P2") +
 		"\nacceptors " + d.of("A1", "A1 A2", "A1 A2 A3", "A1 A2 A3") + "\n" +
@@ -126,7 +126,7 @@ func TestAbstractAndFullProposerSearchesAgree(t *testing.T) {
 	compared, reduced := 0, 0
 	for ; draws > 0; draws-- {
 		seed++
-		text, checks := drawing{rand.New(rand.NewPCG(uint64(seed), 0))}.scenario()
+		text, checks := generator{rand.New(rand.NewPCG(uint64(seed), 0))}.scenario()
 		real, err := searchedIn(text, scenario.Bounds{Actors: true, States: most})
 		if err != nil || !known(real, checks) {
 			continue // no proposer can start, or the search would take too long

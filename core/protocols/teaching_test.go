@@ -11,15 +11,15 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// chapter lists the simple protocols that lead up to Paxos in Wattenhofer's lecture notes, and
-// Paxos with one instance per command, each with the options to test.
-var chapter = []string{"client-server", "client-server ack=no seqno=no", "serializer", "locks",
-	"locks locks=majority failed=keep wait=5ms..20ms", "tickets",
+// teachingProtocols lists the simple protocols that lead up to Paxos in Wattenhofer's lecture
+// notes, and Paxos with one instance per command, each with the options to test.
+var teachingProtocols = []string{"client-server", "client-server ack=no seqno=no", "serializer",
+	"locks", "locks locks=majority failed=keep wait=5ms..20ms", "tickets",
 	"tickets tell=number support=largest", "instances"}
 
 func TestTeachingProtocolsSurviveForgedMessages(t *testing.T) {
 	forged := forgeries{}
-	for _, protocol := range chapter {
+	for _, protocol := range teachingProtocols {
 		for _, kind := range []string{"request", "reply", "forward", "ack", "command", "lock",
 			"granted", "refused", "unlock", "ask", "ok", "store", "success", "execute", "no",
 			"catch-up"} {

@@ -6,9 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// weather holds the random faults that every cluster in these tests suffers, with a different seed
-// in each run.
-const weather = `each seed in 1..60
+// randomFaults holds the random faults that every cluster in these tests suffers, with a different
+// seed in each run.
+const randomFaults = `each seed in 1..60
 network delay 1ms..20ms loss 10% duplicate 10% reorder
 disk sync 2ms
 timeout 40ms..90ms
@@ -39,7 +39,7 @@ func TestProductionPaxosAgreesUnderRandomFaults(t *testing.T) {
 		"numbers=karp restart=timeout accept-to=responders learn=acceptors",
 		"numbers=modular leader=elected restart=timeout",
 	} {
-		v := requirePassed(t, "protocol paxos "+options+"\ndetector pings 10ms\n"+weather+
+		v := requirePassed(t, "protocol paxos "+options+"\ndetector pings 10ms\n"+randomFaults+
 			"expect agree\nexpect chosen-once\nexpect promise\nexpect unique\n"+
 			"expect in at least 20 runs decides\n")
 		require.Equal(t, 60, v.Cases[0].Runs)

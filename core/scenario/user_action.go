@@ -34,15 +34,15 @@ const (
 	DeedDelay   // delays a message; the caller appends `by DURATION`
 )
 
-var messageDeeds = map[Deed]string{DeedLose: "lose", DeedDuplicate: "duplicate", DeedHold: "hold",
+var messageActions = map[Deed]string{DeedLose: "lose", DeedDuplicate: "duplicate", DeedHold: "hold",
 	DeedDeliver: "deliver", DeedDelay: "delay"}
 
-var nodeDeeds = map[Deed]string{DeedCrash: "crash ", DeedRestart: "restart ", DeedPause: "pause ",
+var nodeActions = map[Deed]string{DeedCrash: "crash ", DeedRestart: "restart ", DeedPause: "pause ",
 	DeedResume: "resume ", DeedWipe: "wipe "}
 
-// faultDeeds holds the actions on a node's disk or clock, which are possible whether the node is up
-// or down. Each entry is the text before and after the node's name.
-var faultDeeds = map[Deed][2]string{DeedStall: {"disk ", " sync never"},
+// faultActions holds the actions on a node's disk or clock, which are possible whether the node is
+// up or down. Each entry is the text before and after the node's name.
+var faultActions = map[Deed][2]string{DeedStall: {"disk ", " sync never"},
 	DeedLie: {"disk ", " lies"}, DeedCorrupt: {"disk ", " corrupts all"},
 	DeedBehave: {"disk ", " behaves"}, DeedBackup: {"disk ", " backup"},
 	DeedRestore: {"restart ", " from backup"}, DeedHasten: {"clock ", " rate 110%"},
@@ -53,7 +53,7 @@ var faultDeeds = map[Deed][2]string{DeedStall: {"disk ", " sync never"},
 // point, for example because the message is not in flight, the node is already up or down, or its
 // disk has no backup.
 func (r *Run) Statement(d Deed, event int, subject uint32) string {
-	if verb, ok := messageDeeds[d]; ok {
+	if verb, ok := messageActions[d]; ok {
 		if selector := r.selector(event, subject); selector != "" {
 			return verb + " " + selector
 		}
@@ -63,8 +63,8 @@ func (r *Run) Statement(d Deed, event int, subject uint32) string {
 		return ""
 	}
 	name := r.place.Nodes[subject]
-	if fault, ok := faultDeeds[d]; ok {
-		if d == DeedRestore && !r.copiedBefore(event, trace.Node(subject)) {
+	if fault, ok := faultActions[d]; ok {
+		if d == DeedRestore && !r.hadBackup(event, trace.Node(subject)) {
 			return ""
 		}
 		return fault[0] + name + fault[1]
@@ -79,7 +79,7 @@ func (r *Run) Statement(d Deed, event int, subject uint32) string {
 	case DeedKill:
 		return "crash " + name + " keeping all"
 	}
-	return nodeDeeds[d] + name
+	return nodeActions[d] + name
 }
 
 // Choices returns a scenario line for everything that could happen next in a run whose steps are
@@ -118,10 +118,10 @@ func (r *Run) selector(event int, id uint32) string {
 	}
 	sent := &records[first]
 	name := r.kind(sent.Type - 1).Name
-	alike := matcher{kinds: r.kinds(name), from: 1 << sent.From, to: 1 << sent.To}
+	alike := matcher{kinds: r.kindSet(name), from: 1 << sent.From, to: 1 << sent.To}
 	n := 0
 	for i := range records[:first+1] {
-		if rec := &records[i]; alike.hasKind(rec) && r.counts(&alike, trace.Send, rec) {
+		if rec := &records[i]; alike.hasKind(rec) && r.isMatchingEvent(&alike, trace.Send, rec) {
 			n++
 		}
 	}
@@ -145,8 +145,8 @@ func (r *Run) selector(event int, id uint32) string {
 		r.place.Nodes[sent.From] + " -> " + r.place.Nodes[sent.To]
 }
 
-// copiedBefore reports whether the disk of a node had a backup after an event.
-func (r *Run) copiedBefore(event int, n trace.Node) bool {
+// hadBackup reports whether the disk of a node had a backup after an event.
+func (r *Run) hadBackup(event int, n trace.Node) bool {
 	for i := range r.Log.Records[:min(event+1, len(r.Log.Records))] {
 		rec := &r.Log.Records[i]
 		if rec.Kind == trace.Note && rec.Node == n &&
