@@ -130,14 +130,14 @@ func (t *textbookNode) refuse(m *sim.Message, out *sim.Out) {
 
 // holdAnswer queues a reply until the records that it depends on are durable (B-01).
 func (t *textbookNode) holdAnswer(
-	out *sim.Out, to sim.Node, m sim.Message, incarnation uint64, nothingNew bool,
+	out *sim.Out, to sim.Node, m sim.Message, incarnation uint64, noNewPromise bool,
 ) {
 	lsn := t.answerLSN
 	if t.answersEarly {
 		lsn = 0
 	}
 	h := heldMessage{lsn: lsn, to: to, message: m, incarnation: incarnation,
-		noNewPromise: nothingNew}
+		noNewPromise: noNewPromise}
 	if !out.Kept() || !t.isHeld(&h) {
 		t.holdMessage(h)
 	}
