@@ -137,7 +137,7 @@ const second = new Diagram(
   (height, vertical) => loaded?.app.comparison.reshape(height, vertical),
 );
 diagram.walling = () => store.state.walling;
-diagram.judged = () => lessons.judged;
+diagram.shownChecks = () => lessons.shownChecks;
 diagram.compact = () => app.calm;
 diagram.onPaint = (scene) => render(loaded?.views.legend(app, scene), element("legend"));
 second.compact = () => true;
@@ -172,13 +172,13 @@ function hasBegun(): boolean {
  * scenario tab switches to the scenario's run. The other tabs keep the current run.
  */
 function show(tab: Tab): void {
-  if (tab === "cluster" && loaded?.app.cluster.present) look(loaded.app.cluster.run);
-  if (tab === "text") look(session.run);
+  if (tab === "cluster" && loaded?.app.cluster.present) showRun(loaded.app.cluster.run);
+  if (tab === "text") showRun(session.run);
   store.set({ tab });
 }
 
 /** Makes another run the one that the page shows. */
-function look(run: Run): void {
+function showRun(run: Run): void {
   if (run !== store.run && loaded?.app.comparison.open) loaded.app.comparison.close();
   store.run = run;
 }
@@ -205,7 +205,7 @@ async function openTrace(events: string | Uint8Array, name: string): Promise<voi
   }
   file?.core.close();
   file = next;
-  look(next.run);
+  showRun(next.run);
   show("inspect");
 }
 
@@ -226,7 +226,7 @@ async function openWriter(original: string): Promise<void> {
 
 /** Keeps the displayed run in the browser's history, and scrolls to the top for the next run. */
 function leave(): void {
-  look(session.run);
+  showRun(session.run);
   if (store.state.tab === "cluster") store.set({ tab: "inspect" });
   session.leave();
   address.leave();
@@ -387,9 +387,9 @@ function panels(): void {
 
 /** The latest notification, with its buttons. */
 function toast(): TemplateResult | typeof nothing {
-  const { toast: said, offers } = store.state;
-  if (!said) return nothing;
-  return html`${said}${offers.map(
+  const { toast: notice, offers } = store.state;
+  if (!notice) return nothing;
+  return html`${notice}${offers.map(
     ([name, act]) => html` <button class="jump" @click=${act}>${name}</button>`,
   )}`;
 }

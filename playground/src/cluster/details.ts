@@ -15,7 +15,7 @@ export function details(
 ): { box: Box; view: SVGTemplateResult } {
   const [node, place] = [cluster.nodes[n]!, g.places[n]!];
   const isClient = node.role === "client";
-  const lines = linesOf(node, g, Math.floor(place.room / g.text.width));
+  const lines = linesOf(node, g, Math.floor(place.space / g.text.width));
   const gauges = gaugesOf(cluster, node, g);
   const tiles = tilesOf(node.log, g);
   /** The number of lines above gauge i. */
@@ -23,7 +23,7 @@ export function details(
     gauges.slice(0, i).reduce((sum, gauge) => sum + gauge.lines, lines.length);
   const hasLog = !isClient && !node.upper;
   const height = detailsHeight(hasLog ? g : { ...g, cells: 0 }, above(gauges.length) - 1);
-  const gaugeWidth = Math.min(place.room - 4, g.compact ? 104 : node.stored ? 140 : 160);
+  const gaugeWidth = Math.min(place.space - 4, g.compact ? 104 : node.stored ? 140 : 160);
   const width = Math.max(
     widthOf(tiles, g),
     gauges.length ? gaugeWidth : 0,

@@ -19,7 +19,7 @@ export type Box = Point & Size;
 export interface Place extends Point {
   side: "left" | "right" | "above" | "below";
   /** The width that is available for the node's status, state and log. */
-  room: number;
+  space: number;
 }
 
 export interface Geometry extends Size {
@@ -95,15 +95,15 @@ export function arrange(cluster: Cluster, { width, height }: Size): Geometry {
   const label = cluster.longestCell ?? 0;
   const detailed = cluster.rows !== undefined;
   const cell = { width: cellWidth({ compact }, label), height: compact ? 18 : 26 };
-  const roomy = detailed && lower.length <= 4;
-  const wanted = compact ? (roomy ? 140 : 112) : roomy ? 210 : width < 900 ? 150 : 200;
-  const logRoom = Math.min(wanted, width / (inRing ? Math.ceil(widest) - 1 : lower.length) - 8);
+  const hasSpace = detailed && lower.length <= 4;
+  const wanted = compact ? (hasSpace ? 140 : 112) : hasSpace ? 210 : width < 900 ? 150 : 200;
+  const logSpace = Math.min(wanted, width / (inRing ? Math.ceil(widest) - 1 : lower.length) - 8);
   const stacked = !compact && label > 12;
   const fitting = stacked
     ? height / (inRing ? lower.length + 1 : 4) / cell.height
-    : logRoom / cell.width;
+    : logSpace / cell.width;
   const cells = cluster.longestCell === 0 ? 0 : clamp(Math.floor(fitting), 1, 4);
-  const logWidth = cells && detailed ? logRoom : cells * cell.width;
+  const logWidth = cells && detailed ? logSpace : cells * cell.width;
   const m = { width, height, compact, detailed, radius, text, cell, cells, logWidth, stacked };
   const lines = (cluster.rows ?? 0) + gaugeLines(cluster, lower);
   const places = inRing
@@ -125,7 +125,7 @@ function ring(
   lines: number,
 ): Map<FrameNode, Place> {
   const { width, height, compact, radius } = m;
-  const room = Math.max(
+  const space = Math.max(
     m.stacked ? m.cell.width + 30 : m.logWidth,
     lines ? (m.detailed || !compact ? 22 : 16) * m.text.width : 0,
     90,
@@ -136,7 +136,7 @@ function ring(
   // A small ring in a tall box can use the whole width if its details go below the nodes.
   const tall = !compact && m.detailed && servers.length <= 4 && height > 2 * outside + 130;
   const margin = {
-    x: compact ? room / 2 + 2 : tall ? room / 2 + 24 : radius + room + 40,
+    x: compact ? space / 2 + 2 : tall ? space / 2 + 24 : radius + space + 40,
     y: compact ? outside : level,
   };
   const bottom = tall && servers.length === 3 ? outside : margin.y;
@@ -152,13 +152,13 @@ function ring(
     const [dx, dy] = [Math.sin(angle(i)), -Math.cos(angle(i))];
     const wide = tall && Math.abs(dx) > 0.01 ? "below" : dx < -0.01 ? "left" : "right";
     const side = compact ? (dy < 0.01 ? "above" : "below") : wide;
-    places.set(node, { x: width / 2 + rx * dx, y: margin.y + ry * (1 + dy), side, room });
+    places.set(node, { x: width / 2 + rx * dx, y: margin.y + ry * (1 + dy), side, space });
   });
   const inset = compact ? (m.detailed ? 56 : 44) : 84;
   const pitch = m.detailed && !compact ? 96 : 64;
   clients.forEach((node, i) => {
     const [x, y] = [i % 2 ? width - inset : inset, (compact ? 22 : 48) + pitch * (i >> 1)];
-    places.set(node, { x, y, side: "below", room: 2 * inset });
+    places.set(node, { x, y, side: "below", space: 2 * inset });
   });
   return places;
 }
@@ -173,12 +173,12 @@ function rows(
   const { width, height, radius, text } = m;
   const places = new Map<FrameNode, Place>();
   const put = (row: FrameNode[], y: number, side: Place["side"]): void => {
-    const room = Math.min(width / row.length, 420);
+    const space = Math.min(width / row.length, 420);
     row.forEach((node, i) => {
-      const x = width / 2 + (i - (row.length - 1) / 2) * room;
+      const x = width / 2 + (i - (row.length - 1) / 2) * space;
       // In a narrow column, move the node left to make space for the details on its right.
-      const shift = Math.max(0, radius + 160 - room / 2);
-      const place = side === "right" ? { x: x - shift, room: 140 } : { x, room: room - 4 };
+      const shift = Math.max(0, radius + 160 - space / 2);
+      const place = side === "right" ? { x: x - shift, space: 140 } : { x, space: space - 4 };
       places.set(node, { ...place, y, side });
     });
   };

@@ -49,14 +49,14 @@ export function historyView(frame: Frame, size: Size, end: number): TemplateResu
     return `transform: translateX(${x}px)`;
   };
   const marks = history.marks.filter((m) => m.at >= origin && history.rows.includes(m.node));
-  const roomy = history.to - end > 200 * MS_PER_PIXEL;
+  const hasSpace = history.to - end > 200 * MS_PER_PIXEL;
   return html`<div class="history-view" aria-hidden="true">
     <svg width=${width} height=${size.height} translate="no" .style=${movedTo(origin)}>
       ${history.rows.map((n) => lifeline(history, n, scale, width))} ${arrows(history, scale)}
       ${marks.map((m) => mark(m, scale))} ${labels(marks, scale)}
     </svg>
     <div class="future" .style=${movedTo(frame.at)}></div>
-    <div class="unknown" .style=${movedTo(end)}>${roomy ? "History: drag to rewind" : nothing}</div>
+    <div class="unknown" .style=${movedTo(end)}>${hasSpace ? "History: drag to rewind" : nothing}</div>
     <div class="playhead" .style=${movedTo(frame.at)}></div>
     <svg class="names" width=${GUTTER} height=${size.height} translate="no">
       ${history.rows.map(

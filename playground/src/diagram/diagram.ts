@@ -73,7 +73,7 @@ export class Diagram {
   /** How many events this run shares with the run it is compared to; undefined if there is none. */
   common: () => number | undefined = () => undefined;
   /** The properties whose violations are drawn; undefined means all. */
-  judged: () => string[] | undefined = () => undefined;
+  shownChecks: () => string[] | undefined = () => undefined;
   /** Called with each scene that has been painted. */
   onPaint: (scene: Scene) => void = () => undefined;
   /** Counts repaints, so that tests can wait for one. */
@@ -109,8 +109,8 @@ export class Diagram {
   get scale(): number {
     if (this.fillsWorkbench) {
       const needed = this.header() + this.gaps() * ROW + FOOTER;
-      const roomy = innerHeight - WORKBENCH_CHROME >= needed * WORKBENCH_SCALE;
-      return roomy ? WORKBENCH_SCALE : 1;
+      const hasSpace = innerHeight - WORKBENCH_CHROME >= needed * WORKBENCH_SCALE;
+      return hasSpace ? WORKBENCH_SCALE : 1;
     }
     if (!this.staged()) return 1;
     const { clientWidth: width, clientHeight } = this.canvas.parentElement!;
@@ -196,7 +196,7 @@ export class Diagram {
       hover: this.hover,
       lit,
       captioned: this.run().state.playing || this.compact() ? -1 : position - 1,
-      judged: this.judged(),
+      shownChecks: this.shownChecks(),
       selectedSend: sent,
       selectedNode: selection?.is === "node" ? selection.node : -1,
       parts,
@@ -239,13 +239,13 @@ export class Diagram {
     const { scale } = this;
     if (this.vertical) return Math.floor((innerWidth / scale - SIDES) / gaps);
     if (this.staged()) {
-      const room = (this.canvas.parentElement!.clientHeight - KEYS) / scale - this.header();
-      return Math.max(STAGE_ROWS[0], Math.min(STAGE_ROWS[1], Math.floor(room / gaps)));
+      const space = (this.canvas.parentElement!.clientHeight - KEYS) / scale - this.header();
+      return Math.max(STAGE_ROWS[0], Math.min(STAGE_ROWS[1], Math.floor(space / gaps)));
     }
-    const [room, most] = this.fillsWorkbench
+    const [space, most] = this.fillsWorkbench
       ? [(innerHeight - WORKBENCH_CHROME) / scale - this.header() - FOOTER, WIDE_ROW]
       : [COMPACT_ROWS, this.common() === undefined ? ROW : HALF_ROW];
-    return Math.max(MIN_ROW, Math.min(most, Math.floor(room / gaps)));
+    return Math.max(MIN_ROW, Math.min(most, Math.floor(space / gaps)));
   }
 
   /** Returns the shape within `reach` pixels of a point. Touch input passes a larger reach. */
@@ -395,6 +395,6 @@ export class Diagram {
 }
 
 /** Returns the factor by which a short run is stretched to fill the available length. */
-function fill(room: number, length: number): number {
-  return Math.max(1, Math.min(2.6, (room - 60) / Math.max(1, length)));
+function fill(space: number, length: number): number {
+  return Math.max(1, Math.min(2.6, (space - 60) / Math.max(1, length)));
 }

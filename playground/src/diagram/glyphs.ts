@@ -90,12 +90,12 @@ export function markParts(kind: Mark): Shown[] {
 export function headParts(head: Head): Shown[] {
   return heads[head];
 }
-export function fateParts(fate: Fate): Shown[] {
-  return { lost, flying, held, corrupt }[fate];
+export function deliveryParts(delivery: Delivery): Shown[] {
+  return { lost, flying, held, corrupt }[delivery];
 }
 
 /** The state of a message that has not arrived intact. */
-export type Fate = "lost" | "flying" | "held" | "corrupt";
+export type Delivery = "lost" | "flying" | "held" | "corrupt";
 
 export function drawMark(
   c: Context,
@@ -120,15 +120,15 @@ export function drawHead(
   draw(c, heads[head], x, y, angle, hue, inks);
 }
 
-export function drawFate(
+export function drawDelivery(
   c: Context,
-  fate: Fate,
+  delivery: Delivery,
   x: number,
   y: number,
   hue: string,
   inks: Inks,
 ): void {
-  draw(c, fateParts(fate) as Glyph, x, y, 0, hue, inks);
+  draw(c, deliveryParts(delivery) as Glyph, x, y, 0, hue, inks);
 }
 
 type Context = CanvasRenderingContext2D;

@@ -68,10 +68,10 @@ function fitBetweenSymbols(c: Context, { text, x, y }: Label, symbols: Point[]):
   return truncated(c, text, Math.min(...covered.map(([a]) => a - 10 - x)));
 }
 
-/** Truncates a text to a width of `room` pixels. */
-export function truncated(c: Context, text: string, room: number): string {
-  if (c.measureText(text).width <= room) return text;
+/** Truncates a text to a width of `space` pixels. */
+export function truncated(c: Context, text: string, space: number): string {
+  if (c.measureText(text).width <= space) return text;
   let end = text.length - 1;
-  while (end > 0 && c.measureText(`${text.slice(0, end)}…`).width > room) end--;
+  while (end > 0 && c.measureText(`${text.slice(0, end)}…`).width > space) end--;
   return `${text.slice(0, end)}…`;
 }

@@ -47,7 +47,7 @@ export class Strip {
     c.scale(ratio, ratio);
     const nodes = describe?.nodes.length ?? 0;
     if (!nodes || !trace.count || !width) return;
-    const events = told(run);
+    const events = sliderStops(run);
     if (events.length > FEW) this.traffic(c, run, events, width, nodes, inks);
     events.forEach((event, i) => {
       marked.get(trace.kind(event))?.(c, ((i + 1) / events.length) * width, inks);
@@ -84,7 +84,7 @@ export class Strip {
 }
 
 /** Returns the events at which the slider can stop. */
-function told(run: Run): Uint32Array {
+function sliderStops(run: Run): Uint32Array {
   const { steps } = run;
   return Uint32Array.from({ length: steps.count }, (_, i) => steps.position(i + 1) - 1);
 }

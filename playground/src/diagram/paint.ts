@@ -5,7 +5,7 @@ import { Dash, Flag, GapKind, Lane, Mark, NO_ROW } from "../engine/core.gen";
 import type { Arrow, MarkItem } from "../engine/layout";
 import { time } from "../model/narration";
 import { drawDraft } from "./draft";
-import { drawFate, drawHead, drawMark } from "./glyphs";
+import { drawDelivery, drawHead, drawMark } from "./glyphs";
 import { drawLabels, type Label, truncated } from "./labels";
 import {
   AXIS,
@@ -120,7 +120,7 @@ function axis(c: Context, s: Sheet): void {
   }
   for (const fold of layout.folds) {
     if (fold.x < from || fold.x > to) continue;
-    foldMark(c, s, along(v, fold.x), fold.beats);
+    foldMark(c, s, along(v, fold.x), fold.heartbeats);
   }
 }
 
@@ -141,11 +141,11 @@ function parting(c: Context, { view: v, inks, parts }: Sheet): void {
 }
 
 /** Marks skipped time with a break in each lifeline, and counts the heartbeats that it hides. */
-function foldMark(c: Context, s: Sheet, t: number, beats: number): void {
+function foldMark(c: Context, s: Sheet, t: number, heartbeats: number): void {
   const { view: v, inks } = s;
-  if (beats) {
+  if (heartbeats) {
     // A phone has space only for the shorter word.
-    const text = `${beats} ${v.vertical ? "beat" : "heartbeat"}${beats === 1 ? "" : "s"}`;
+    const text = `${heartbeats} ${v.vertical ? "beat" : "heartbeat"}${heartbeats === 1 ? "" : "s"}`;
     const [x, y] = v.vertical ? [2, t + 4] : [t - c.measureText(text).width / 2, v.height - 5];
     queueText(c, s, { kind: "axis", text, x, y, ink: inks.muted });
   }
@@ -297,7 +297,7 @@ function arrow(c: Context, s: Sheet, a: Arrow, crowd: boolean): void {
   c.globalAlpha = over ? 1 : GHOST;
   endGlyph(c, s, a, from, to, hue);
   c.globalAlpha = 1;
-  if (sent && !over) drawFate(c, a.flags & Flag.Held ? "held" : "flying", ...tip, hue, inks);
+  if (sent && !over) drawDelivery(c, a.flags & Flag.Held ? "held" : "flying", ...tip, hue, inks);
 }
 
 /**
@@ -322,8 +322,8 @@ function fadedArrow(c: Context, s: Sheet, path: Point[]): void {
 /** Draws the end of an arrow: a glyph for a lost or corrupted message, otherwise its arrowhead. */
 function endGlyph(c: Context, s: Sheet, a: Arrow, from: Point, to: Point, hue: string): void {
   const [[x1, y1], [x2, y2]] = [from, to];
-  if (a.flags & Flag.Lost) return drawFate(c, "lost", x2, y2, hue, s.inks);
-  if (a.flags & Flag.Corrupt) return drawFate(c, "corrupt", x2, y2, hue, s.inks);
+  if (a.flags & Flag.Lost) return drawDelivery(c, "lost", x2, y2, hue, s.inks);
+  if (a.flags & Flag.Corrupt) return drawDelivery(c, "corrupt", x2, y2, hue, s.inks);
   if (a.end >= 0) drawHead(c, a.head, x2, y2, Math.atan2(y2 - y1, x2 - x1), hue, s.inks);
 }
 
@@ -370,7 +370,11 @@ function marks(c: Context, s: Sheet): void {
   if (visible.length > DENSE) return;
   for (const i of visible) {
     const m = s.layout.mark(i);
-    if (m.kind !== Mark.Violation || !s.judged || s.judged.some((name) => m.label.endsWith(name)))
+    if (
+      m.kind !== Mark.Violation ||
+      !s.shownChecks ||
+      s.shownChecks.some((name) => m.label.endsWith(name))
+    )
       mark(c, s, m);
   }
   c.globalAlpha = 1;
@@ -424,10 +428,10 @@ function headline(c: Context, s: Sheet, m: MarkItem, hit: Hit): void {
   const ink = bad ? inks.bad : inks.ink;
   if (!bad) c.font = `italic ${LABEL}`;
   const start = v.vertical ? 44 : along(v, m.labelX) + 5;
-  const room = v.width - start - 8;
+  const space = v.width - start - 8;
   // When time runs downward, hide future annotations, which would cover the columns.
-  const shown = v.vertical ? m.event < s.position : start > v.gutter && room > 60;
-  const text = truncated(c, m.label, room);
+  const shown = v.vertical ? m.event < s.position : start > v.gutter && space > 60;
+  const text = truncated(c, m.label, space);
   if (shown)
     queueText(c, s, { kind: "headline", text, x: start, y: y + (v.vertical ? -4 : 4), ink, hit });
   c.font = LABEL;

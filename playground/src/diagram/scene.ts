@@ -35,7 +35,7 @@ export interface Scene {
   /** The event whose sentence the page shows above the diagram, or -1. */
   captioned: number;
   /** The properties whose violations are drawn; undefined means all. */
-  judged: string[] | undefined;
+  shownChecks: string[] | undefined;
   /** The event that sent the selected message, or -1. */
   selectedSend: number;
   /** The selected node, or -1. */
@@ -107,10 +107,10 @@ export function extent(v: Viewport): number {
  * scrolling.
  */
 export function follow(v: Viewport, width: number, playhead: number): number {
-  const room = extent(v) - BEGIN - 30;
+  const space = extent(v) - BEGIN - 30;
   const whole = width * v.zoom;
-  if (whole <= room) return 0;
-  return Math.max(0, Math.min(playhead * v.zoom - room * 0.6, whole - room));
+  if (whole <= space) return 0;
+  return Math.max(0, Math.min(playhead * v.zoom - space * 0.6, whole - space));
 }
 
 /**

@@ -76,7 +76,7 @@ export function edit(
       EditorView.scrollMargins.of(covered),
       syntaxHighlighting(style),
       language(kind === "Lesson"),
-      look,
+      editorTheme,
       heard,
       autocompletion({
         override: [(c) => complete(c, page)],
@@ -211,7 +211,7 @@ const style = HighlightStyle.define([
   { tag: tags.operator, color: "var(--muted)" },
 ]);
 
-const look = EditorView.theme({
+const editorTheme = EditorView.theme({
   "&": { color: "var(--ink)", backgroundColor: "transparent", fontSize: "12.5px" },
   "&.cm-focused": { outline: "none" },
   ".cm-scroller": { fontFamily: "var(--mono)", lineHeight: "1.6" },
@@ -290,12 +290,15 @@ async function complete(
   // Ask again if the user types before the core has answered. Otherwise, after an outdated answer
   // of null, CodeMirror shows no list until the next keystroke.
   context.addEventListener("abort", () => undefined, { onDocChange: true });
-  const said = await page.offered(doc.sliceString(0, context.pos), doc.sliceString(context.pos));
-  const whole = word ? said.offers.some((o) => o.word === word.text) : said.ends;
+  const completion = await page.offered(
+    doc.sliceString(0, context.pos),
+    doc.sliceString(context.pos),
+  );
+  const whole = word ? completion.offers.some((o) => o.word === word.text) : completion.ends;
   if (!context.explicit && whole) return null;
   // At the end of a line, append a space so that the next word is suggested immediately.
   const behind = context.pos === line.to ? " " : "";
-  const options = said.offers.map((o) => ({
+  const options = completion.offers.map((o) => ({
     label: o.word,
     detail: o.means,
     apply: o.word + behind,

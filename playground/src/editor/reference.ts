@@ -16,7 +16,7 @@ export function reference(app: EditorApp): TemplateResult | typeof nothing {
   const wanted = sought.toLowerCase().split(/\s+/).filter(Boolean);
   const all = chapters.flatMap((c) => c.examples);
   const found = all.filter((x) =>
-    wanted.every((w) => x.some((said) => said.toLowerCase().includes(w))),
+    wanted.every((w) => x.some((phrase) => phrase.toLowerCase().includes(w))),
   );
   const here = all[at];
   return html`<section class="reference" aria-label="Language reference">
@@ -98,9 +98,9 @@ function runOf(library: Entry[], line: string): Entry | undefined {
   if (!runs.has(line)) {
     const words = line.split(/\s+/).filter((w) => FIRST_WORDS.has(w) || INNER_WORDS.has(w));
     const same = (other: string): boolean => {
-      const said = other.split(/\s+/);
-      return said[0] === line.split(" ")[0] || !FIRST_WORDS.has(line.split(" ")[0]!)
-        ? words.every((w) => said.includes(w))
+      const phrase = other.split(/\s+/);
+      return phrase[0] === line.split(" ")[0] || !FIRST_WORDS.has(line.split(" ")[0]!)
+        ? words.every((w) => phrase.includes(w))
         : false;
     };
     const has = (e: Entry): boolean => e.text.split("\n").some(same);

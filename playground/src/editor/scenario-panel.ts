@@ -85,11 +85,11 @@ function faults(app: EditorApp): TemplateResult | typeof nothing {
 /** Lists the warnings: lines that are valid but may not mean what their author intended. */
 function warnings(app: EditorApp): TemplateResult | typeof nothing {
   const { errors, parsed, verdict } = app.run.state;
-  const told = [...(parsed?.warnings ?? []), ...(verdict?.warnings ?? [])];
-  if (errors.length || !told.length) return nothing;
+  const allWarnings = [...(parsed?.warnings ?? []), ...(verdict?.warnings ?? [])];
+  if (errors.length || !allWarnings.length) return nothing;
   return html`<div class="messages" role="status">
     <ul class="faults warnings">
-      ${told.slice(0, 5).map(message)}
+      ${allWarnings.slice(0, 5).map(message)}
     </ul>
   </div>`;
 }
@@ -161,7 +161,7 @@ export class TextEditor {
       this.view = edit(place, session.text, {
         changed: (text) => session.onTyped(text),
         offered: (typed, rest) => session.core.offers(typed, rest),
-        moved: (typed, rest) => void this.tell(typed, rest),
+        moved: (typed, rest) => void this.onCursorMoved(typed, rest),
       });
       this.view.focus();
       if (!this.chapters.length) this.chapters = await session.core.reference();
@@ -174,7 +174,7 @@ export class TextEditor {
   }
 
   /** Shows the reference entry for the line at the cursor. */
-  private async tell(typed: string, rest: string): Promise<void> {
+  private async onCursorMoved(typed: string, rest: string): Promise<void> {
     const { core } = this.session;
     let { at, offers } = await core.offers(typed, rest);
     // If a word is only partly typed, look up its most likely completion instead.

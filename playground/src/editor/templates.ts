@@ -9,15 +9,20 @@ import type { EditorApp } from "./scenario-panel";
 
 export interface Template {
   name: string;
-  says: string;
+  summary: string;
   text: string;
   /** The words that are selected when the template opens. */
   first: string;
 }
 
-const template = (name: string, says: string, first: string, ...lines: string[]): Template => ({
+const template = (
+  name: string,
+  summary: string,
+  first: string,
+  ...lines: string[]
+): Template => ({
   name,
-  says,
+  summary,
   first,
   text: `${lines.join("\n")}\n`,
 });
@@ -165,7 +170,7 @@ export function newSheet(app: EditorApp): TemplateResult | typeof nothing {
                 begin(app, t);
               }}
             >
-              <b>${t.name}</b><small>${t.says}</small>
+              <b>${t.name}</b><small>${t.summary}</small>
             </button>
           </li>`,
       )}

@@ -256,4 +256,4 @@ export type Stream =
   | { stream: "searching"; run: number; describe: Describe | undefined; searching: Searching }
   | { stream: "ended"; run: number; describe: Describe; verdict: Verdict }
   | { stream: "failed"; run: number; errors: Fault[] }
-  | { stream: "broken"; run: number; said: string };
+  | { stream: "broken"; run: number; problem: string };

@@ -89,8 +89,8 @@ export class Core {
   }
 
   /** Sets whether heartbeats from a live cluster or a file are kept from now on. */
-  showBeats(on: boolean): Promise<void> {
-    return this.ask("showBeats", on);
+  showHeartbeats(on: boolean): Promise<void> {
+    return this.ask("showHeartbeats", on);
   }
 
   /** Streams the events received since the last call. See `Host.turnFeed` for the arguments. */

@@ -22,7 +22,7 @@ export class Cores {
     worker.onmessage = (event: MessageEvent<FromCore>) => {
       const data = event.data;
       if ("stream" in data) this.open.get(data.core)?.receive(data);
-      else this.settle(data);
+      else this.resolveAnswer(data);
     };
     worker.onerror = (event) =>
       this.rejectAll(new Error(event.message || "the worker of this page stopped"));
@@ -53,7 +53,7 @@ export class Cores {
     this.worker.postMessage(message);
   }
 
-  private settle(answer: Answer): void {
+  private resolveAnswer(answer: Answer): void {
     const waiting = this.waiting.get(answer.id);
     this.waiting.delete(answer.id);
     if (answer.error !== undefined) waiting?.reject(new Error(answer.error));

@@ -55,13 +55,13 @@ interface Search {
   began: number;
   reported: number;
   /** Whether the page has received the description of the finished run. */
-  told: boolean;
+  described: boolean;
 }
 
 export interface Surroundings {
   /** Returns the compiled core. It is called for every request, so a failed load is retried. */
   module(): Promise<WebAssembly.Module>;
-  say(message: Answer | Stream, moved?: Transferable[]): void;
+  post(message: Answer | Stream, moved?: Transferable[]): void;
   /** Schedules a function to run after the pending requests. The default uses a timer. */
   next?(turn: () => void): void;
   heavyBytes?: number;
@@ -83,14 +83,14 @@ export class Host {
 
   /** Answers a request from the page. */
   async answer(ask: Ask): Promise<void> {
-    const { say } = this.around;
+    const { post } = this.around;
     try {
       const operation = this.operations[ask.op];
       if (ask.op === "open") this.dropLargeInstance();
       if (!operation) throw new Error(`unknown operation ${ask.op}`);
-      say({ id: ask.id, value: operation(await this.core(), ...(ask.args as never[])) });
+      post({ id: ask.id, value: operation(await this.core(), ...(ask.args as never[])) });
     } catch (error) {
-      say({ id: ask.id, error: reason(error) });
+      post({ id: ask.id, error: reason(error) });
       if (!(error instanceof Broken)) return;
       // A run from a live cluster or a file cannot be replayed, because the core did not produce
       // its events.
@@ -138,7 +138,7 @@ export class Host {
     const describe = describeRun(core);
     // Changes that precede the first event are the initial values of the state tables.
     const initial = core.call("recordcount") === 0 ? core.call("changecount") : 0;
-    this.around.say({ stream: "opened", run, describe, initial });
+    this.around.post({ stream: "opened", run, describe, initial });
     const none = { events: 0, changes: 0, names: 0, laidOut: 0 };
     this.open = { run, which, shape, ...none, done: false, search: undefined };
     this.scheduleSlice(this.open);
@@ -192,7 +192,7 @@ export class Host {
       // especially at the start of a search.
       this.slice = 1;
       if (o.laidOut !== o.events) this.sendLayout(core, o);
-      o.search = { line: -1, began: now, reported: -Infinity, told: false };
+      o.search = { line: -1, began: now, reported: -Infinity, described: false };
     }
     if (now - o.search.reported < REPORT_MS) return false;
     o.search.reported = now;
@@ -203,9 +203,9 @@ export class Host {
     o.search.line = at?.line ?? -1;
     const ms = now - o.search.began;
     const rate = at && ms > 0 && !at.judging ? (1000 * at.states) / ms : 0;
-    const describe = o.search.told ? undefined : describeRun(core);
-    o.search.told = true;
-    this.around.say({
+    const describe = o.search.described ? undefined : describeRun(core);
+    o.search.described = true;
+    this.around.post({
       stream: "searching",
       run: o.run,
       describe,
@@ -245,9 +245,9 @@ export class Host {
     o.events = core.call("recordcount");
     o.changes = core.call("changecount");
     o.names += names.length;
-    const { say } = this.around;
+    const { post } = this.around;
     const moved = [records, changes];
-    say({ stream: "chunk", run: o.run, from, replaces, records, changes, names }, moved);
+    post({ stream: "chunk", run: o.run, from, replaces, records, changes, names }, moved);
     if (o.events >= 2 * o.laidOut) this.sendLayout(core, o);
   }
 
@@ -255,8 +255,8 @@ export class Host {
     const { arrays, figures } = readLayout(core, o.shape);
     o.laidOut = o.events;
     const moved = Object.values(arrays);
-    const { say } = this.around;
-    say({ stream: "layout", run: o.run, shape: o.shape, arrays, figures }, moved);
+    const { post } = this.around;
+    post({ stream: "layout", run: o.run, shape: o.shape, arrays, figures }, moved);
   }
 
   /**
@@ -268,18 +268,18 @@ export class Host {
     core.call("mergefeed", lag);
     const dropped = keep ? core.call("forgetfeed", keep) : 0;
     core.call("describe");
-    const said = core.out();
-    const describe = JSON.parse(said) as Describe & { initial: number };
+    const description = core.out();
+    const describe = JSON.parse(description) as Describe & { initial: number };
     if (dropped || o.laidOut < 0) {
       [o.events, o.changes, o.names] = [0, 0, 0];
       const { initial } = describe;
-      this.around.say({ stream: "opened", run: o.run, describe, initial, dropped });
+      this.around.post({ stream: "opened", run: o.run, describe, initial, dropped });
     } else if (core.call("recordcount") === o.events) return { describe: undefined };
     o.laidOut = Infinity; // keeps sendNew from sending the layout a second time
     this.sendNew(core, o);
     this.sendLayout(core, o);
-    const news = said !== o.described;
-    o.described = said;
+    const news = description !== o.described;
+    o.described = description;
     return { describe: news ? describe : undefined };
   }
 
@@ -288,7 +288,7 @@ export class Host {
     const { errors } = core.json() as { errors: [] };
     this.sendRenamed(core, o);
     this.sendLayout(core, o);
-    this.around.say({ stream: "failed", run: o.run, errors });
+    this.around.post({ stream: "failed", run: o.run, errors });
   }
 
   private end(core: Instance, o: Open): void {
@@ -303,13 +303,13 @@ export class Host {
     // An earlier layout may contain notes that have turned out not to apply.
     if (o.laidOut !== o.events || describe.withheld?.length) this.sendLayout(core, o);
     if (verdict.explorations.length) this.remember(o, verdict);
-    this.around.say({ stream: "ended", run: o.run, describe, verdict });
+    this.around.post({ stream: "ended", run: o.run, describe, verdict });
   }
 
   /** Discards the instance after the core threw. The page keeps the events that it has received. */
   private reportBroken(error: unknown, o: Open): void {
     this.instance = this.open = undefined;
-    this.around.say({ stream: "broken", run: o.run, said: reason(error) });
+    this.around.post({ stream: "broken", run: o.run, problem: reason(error) });
   }
 
   private operations: Record<string, Operation> = {
@@ -345,7 +345,7 @@ export class Host {
     loseNode(core, name: string) {
       core.call("losefeed", core.input(name));
     },
-    showBeats(core, on: boolean) {
+    showHeartbeats(core, on: boolean) {
       core.call("beatsfeed", Number(on));
     },
     turnFeed: (core, lag: number, keep: number) => this.turnFeed(core, this.open!, lag, keep),

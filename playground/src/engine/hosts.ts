@@ -11,8 +11,8 @@ export class Hosts {
   private hosts = new Map<number, Host>();
 
   constructor(
-    private around: Omit<Surroundings, "say">,
-    private say: (message: FromCore, moved?: Transferable[]) => void,
+    private around: Omit<Surroundings, "post">,
+    private post: (message: FromCore, moved?: Transferable[]) => void,
   ) {}
 
   receive(message: ToCore): void {
@@ -27,7 +27,7 @@ export class Hosts {
     if (known) return known;
     const host = new Host({
       ...this.around,
-      say: (message, moved) => this.say({ core, ...message }, moved),
+      post: (message, moved) => this.post({ core, ...message }, moved),
     });
     this.hosts.set(core, host);
     return host;

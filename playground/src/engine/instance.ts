@@ -54,8 +54,8 @@ export class Instance {
     try {
       return Number((f as (...a: number[]) => number | undefined)(...args) ?? 0) >>> 0;
     } catch (error) {
-      const said = this.wasi.said().split("\n")[0] ?? "";
-      throw new Broken(said || String(error), { cause: error });
+      const output = this.wasi.output().split("\n")[0] ?? "";
+      throw new Broken(output || String(error), { cause: error });
     }
   }
 

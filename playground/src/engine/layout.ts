@@ -97,7 +97,7 @@ export interface Tick {
 }
 export interface Fold extends Tick {
   /** How many heartbeats were sent during this stretch of time, which the diagram skips. */
-  beats: number;
+  heartbeats: number;
 }
 
 export class Layout {
@@ -117,7 +117,7 @@ export class Layout {
    * The positions at which playback can stop: after each visible event, and at the end. It is
    * undefined if no event is hidden.
    */
-  readonly told: Uint32Array | undefined;
+  readonly stops: Uint32Array | undefined;
   /** Whether the last event is hidden. */
   readonly endsInSilence: boolean;
   /**
@@ -144,7 +144,7 @@ export class Layout {
     this.gaps = readGaps(arrays.gaps);
     this.folds = readFolds(arrays.folds, new Uint32Array(arrays.foldBeats));
     const left = new Uint8Array(arrays.left);
-    this.told = readTold(left);
+    this.stops = readStops(left);
     this.endsInSilence = left.at(-1) === 1;
     this.ticks = readTicks(arrays.ticks);
     this.reach = this.blockMaxima();
@@ -282,23 +282,23 @@ function readGaps(array: ArrayBuffer): Gap[] {
   }));
 }
 
-function readTold(left: Uint8Array): Uint32Array | undefined {
+function readStops(left: Uint8Array): Uint32Array | undefined {
   if (!left.length) return undefined;
-  const told: number[] = [];
+  const stops: number[] = [];
   left.forEach((is, i) => {
-    if (!is || i === left.length - 1) told.push(i + 1);
+    if (!is || i === left.length - 1) stops.push(i + 1);
   });
-  return Uint32Array.from(told);
+  return Uint32Array.from(stops);
 }
 
-function readFolds(array: ArrayBuffer, beats: Uint32Array): Fold[] {
+function readFolds(array: ArrayBuffer, heartbeats: Uint32Array): Fold[] {
   const f = new Folds(new DataView(array));
   const count = array.byteLength / Folds.bytes;
   return each(count, (i) => ({
     us: f.micros(i),
     x: f.x(i),
     event: f.event(i),
-    beats: beats[i] ?? 0,
+    heartbeats: heartbeats[i] ?? 0,
   }));
 }
 

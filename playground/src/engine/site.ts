@@ -33,9 +33,9 @@ interface TrustedTypes {
   ): { createScriptURL(url: string): unknown };
 }
 
-/** Calls `tell` when the service worker has installed a newer version of the page. */
-export function onNewerVersion(tell: () => void): void {
-  if (workers?.controller) workers.addEventListener("controllerchange", tell);
+/** Calls `notify` when the service worker has installed a newer version of the page. */
+export function onNewerVersion(notify: () => void): void {
+  if (workers?.controller) workers.addEventListener("controllerchange", notify);
 }
 
 /**

@@ -8,7 +8,7 @@ export interface Wasi {
   imports: WebAssembly.Imports;
   attach(memory: WebAssembly.Memory): void;
   /** Returns the last 8 KiB written to standard output and standard error. */
-  said(): string;
+  output(): string;
 }
 
 export class Exited extends Error {}
@@ -17,7 +17,7 @@ export function wasi(): Wasi {
   let memory: WebAssembly.Memory | undefined;
   let now = 0n;
   let seed = 0x9e3779b9;
-  let said = "";
+  let output = "";
   const view = () => new DataView(memory!.buffer);
 
   const write = (fd: number, iovs: number, count: number, written: number): number => {
@@ -26,10 +26,10 @@ export function wasi(): Wasi {
     for (let i = 0; i < count; i++) {
       const at = view().getUint32(iovs + 8 * i, true);
       const size = view().getUint32(iovs + 8 * i + 4, true);
-      said += new TextDecoder().decode(new Uint8Array(memory!.buffer, at, size));
+      output += new TextDecoder().decode(new Uint8Array(memory!.buffer, at, size));
       total += size;
     }
-    said = said.slice(-8192);
+    output = output.slice(-8192);
     view().setUint32(written, total, true);
     return 0;
   };
@@ -74,6 +74,6 @@ export function wasi(): Wasi {
     attach(m) {
       memory = m;
     },
-    said: () => said,
+    output: () => output,
   };
 }

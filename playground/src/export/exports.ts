@@ -88,14 +88,14 @@ function linkInPicture(app: App): Promise<string> {
   return linkOf(app).catch(() => "");
 }
 
-async function give(app: App, text: string, said: string): Promise<void> {
-  if (await copy(text)) app.session.toast(said, 8000);
+async function give(app: App, text: string, notice: string): Promise<void> {
+  if (await copy(text)) app.session.toast(notice, 8000);
   else prompt("Your browser blocked the clipboard. Copy the text from here:", text);
 }
 
 async function copyFrame(app: App): Promise<void> {
-  const said = `Embed code copied. Paste it into your HTML. ${reach(app.address.base)}`;
-  await give(app, frame(await linkOf(app), titleOf(app) || "A Synod run"), said.trimEnd());
+  const notice = `Embed code copied. Paste it into your HTML. ${reach(app.address.base)}`;
+  await give(app, frame(await linkOf(app), titleOf(app) || "A Synod run"), notice.trimEnd());
 }
 
 /** Returns the URLs at which the edge Worker serves a preview page and an image of the run. */
@@ -107,8 +107,8 @@ async function atEdge(app: App): Promise<{ page: string; picture: string }> {
 }
 
 async function copyPreview(app: App): Promise<void> {
-  const said = "Link copied. Chats show it with a picture, so the server sees the run.";
-  await give(app, (await atEdge(app)).page, said);
+  const notice = "Link copied. Chats show it with a picture, so the server sees the run.";
+  await give(app, (await atEdge(app)).page, notice);
 }
 
 async function copyMarkdown(app: App): Promise<void> {

@@ -67,7 +67,7 @@ export function simulator(cores: Cores): Simulate {
         if (message.stream === "chunk")
           trace.append(message.records, message.changes, message.names, message.replaces);
         else if (message.stream === "failed") fail(message.errors[0]!.text);
-        else if (message.stream === "broken") fail(message.said);
+        else if (message.stream === "broken") fail(message.problem);
         else if (message.stream === "ended") {
           core.close();
           resolve({ trace, describe: message.describe });

@@ -120,8 +120,8 @@ export function game(app: GameApp): TemplateResult | undefined {
   if (!now) return undefined;
   const { level, steps } = now;
   // While a run is pending, `verdict` still belongs to the previous run.
-  const judged = pending ? undefined : verdict;
-  const broken = judged?.checks.some((c) => c.name === level.goal && c.status === "breaks");
+  const finalVerdict = pending ? undefined : verdict;
+  const broken = finalVerdict?.checks.some((c) => c.name === level.goal && c.status === "breaks");
   const { about, searches } = app.question;
   // A level with a correct protocol cannot be broken, so the player wins it by searching all its
   // states. Only the first of the searches must finish, because it covers all the moves that the
@@ -162,11 +162,11 @@ function heading(app: GameApp, level: Level): TemplateResult {
     ${levels.map((l, i) => {
       const done = app.game.record(l);
       const how = done === Infinity ? "" : done <= l.par || !l.goal ? "par" : "done";
-      const said = how === "par" ? ", solved at par" : how ? `, broken in ${done} steps` : "";
+      const caption = how === "par" ? ", solved at par" : how ? `, broken in ${done} steps` : "";
       return html`<button
         class=${how}
         aria-current=${l === level ? "step" : nothing}
-        aria-label="Level ${i + 1}: ${l.title}${said}"
+        aria-label="Level ${i + 1}: ${l.title}${caption}"
         title=${l.title}
         @click=${() => openLevel(app, l)}
       >
@@ -204,9 +204,9 @@ function result(app: GameApp, level: Level, steps: number): TemplateResult {
  * Renders a button that copies a sentence and a link. The link leads to a solution, or to the
  * unsolved level.
  */
-function share(app: GameApp, name: string, said: string, text: string): TemplateResult {
+function share(app: GameApp, name: string, caption: string, text: string): TemplateResult {
   const link = app.linkTo(text, played(text)?.steps.length ? { at: -1 } : {});
-  return press(name, () => app.copyText(`${said} ${link}`), !link);
+  return press(name, () => app.copyText(`${caption} ${link}`), !link);
 }
 
 const faults: [RegExp, string][] = [

@@ -53,9 +53,9 @@ function answer(app: App, a: Answer, prediction: boolean): TemplateResult {
   const picked = lessons.picked.includes(a);
   // A prediction is marked right or wrong only after the run. Then any answer can be clicked to see
   // its explanation.
-  const judged = lessons.done ? picked || a.right : picked && !prediction;
+  const revealed = lessons.done ? picked || a.right : picked && !prediction;
   const locked = prediction && !lessons.asking && !lessons.done;
-  const how = judged ? (a.right ? "right" : "wrong") : picked ? "picked" : "";
+  const how = revealed ? (a.right ? "right" : "wrong") : picked ? "picked" : "";
   const watch = html`<button class="jump" @click=${() => lessons.play(a.run!)}>
     Watch that happen
   </button>`;
@@ -63,7 +63,7 @@ function answer(app: App, a: Answer, prediction: boolean): TemplateResult {
     <button class="option" aria-pressed=${picked} aria-disabled=${locked}
       @click=${() => locked || lessons.answer(a)}>${marked(a.text)}</button>
     <div aria-live="polite">${
-      judged
+      revealed
         ? html`<p ${ref(lessons.done ? undefined : reveal)}>
             <b>${a.right ? "Right." : "No."}</b> ${marked(a.because)} ${a.run ? watch : nothing}
           </p>`

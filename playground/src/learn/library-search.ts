@@ -93,9 +93,9 @@ type Term = string[];
 function terms(question: string): Term[] {
   let left = stems(question);
   const found: Term[] = [];
-  const take = (said: string) => {
-    const others = senses.filter((s) => s.includes(said)).flat();
-    found.push([said, ...others.filter((o) => o !== said)]);
+  const take = (phrase: string) => {
+    const others = senses.filter((s) => s.includes(phrase)).flat();
+    found.push([phrase, ...others.filter((o) => o !== phrase)]);
   };
   const phrases = senses.flat().filter((s) => s.trim().includes(" "));
   for (const phrase of phrases.sort((a, b) => b.length - a.length))
@@ -136,12 +136,15 @@ export function find(all: Entry[], question: string): Results {
   const topic = all.filter((e) => e.topic.toLowerCase() === question.trim().toLowerCase());
   if (topic.length) return { found: topic.sort((a, b) => a.rank - b.rank), whole: true };
   const asked = terms(question);
-  const judged = all.map((entry) => ({ entry, by: asked.map((t) => match(fieldsOf(entry), t)) }));
+  const matched = all.map((entry) => ({
+    entry,
+    by: asked.map((t) => match(fieldsOf(entry), t)),
+  }));
   // A rare term says more about what the user wants, so it counts for more.
   const worth = asked.map((_, i) =>
-    Math.log(1 + all.length / judged.filter((j) => j.by[i]).length),
+    Math.log(1 + all.length / matched.filter((j) => j.by[i]).length),
   );
-  const scored = judged.map(({ entry, by }) => ({
+  const scored = matched.map(({ entry, by }) => ({
     entry,
     has: by.filter((m) => m > 0).length,
     score: by.reduce((sum, m, i) => sum + (m && m * worth[i]!), 0),

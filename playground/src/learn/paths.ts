@@ -13,10 +13,10 @@ import type { Entry } from "../state/store";
 export function inOrder(app: App): TemplateResult | typeof nothing {
   const { list, at } = shelfOf(app);
   if (at < 0) return nothing;
-  const step = (by: 1 | -1, said: string) =>
+  const step = (by: 1 | -1, caption: string) =>
     list[at + by]
       ? html`<button class="jump" title=${list[at + by]!.title} @click=${() => turn(app, by)}>
-          ${said}
+          ${caption}
         </button>`
       : nothing;
   return html`<p class="rungs">

@@ -9,7 +9,7 @@ import { entryButton } from "./related";
 export interface Changed {
   from: Entry;
   /** The description, as pieces of prose and quoted scenario lines. */
-  said: (string | { line: string })[];
+  summary: (string | { line: string })[];
 }
 
 /** The most added or removed lines that the description quotes. */
@@ -24,7 +24,11 @@ export function changedFrom(library: Entry[], text: string): Changed | undefined
   if (known?.text !== text || known.library !== library) {
     const lines = linesOf(text);
     const from = originOf(library, lines);
-    known = { text, library, changed: from && { from, said: differ(linesOf(from.text), lines) } };
+    known = {
+      text,
+      library,
+      changed: from && { from, summary: differ(linesOf(from.text), lines) },
+    };
   }
   return known.changed;
 }
@@ -65,13 +69,13 @@ function withoutProse(lines: string[]): string[] {
     .map((line) => line.replace(/^(case \S+) .*/, "$1"));
 }
 
-function differ(before: string[], after: string[]): Changed["said"] {
+function differ(before: string[], after: string[]): Changed["summary"] {
   const { added, removed } = compare(withoutProse(before), withoutProse(after));
   if (!added.length && !removed.length) return [", with different wording or layout"];
   if (added.length === removed.length && added.length === 1)
     return [", with ", { line: added[0]! }, " instead of ", { line: removed[0]! }];
-  const more = added.length ? [`, with ${count(added)} added`, ...told(added)] : [];
-  const less = removed.length ? [`, with ${count(removed)} removed`, ...told(removed)] : [];
+  const more = added.length ? [`, with ${count(added)} added`, ...quoteLines(added)] : [];
+  const less = removed.length ? [`, with ${count(removed)} removed`, ...quoteLines(removed)] : [];
   return [...more, ...less];
 }
 
@@ -79,7 +83,7 @@ function count(lines: string[]): string {
   return lines.length === 1 ? "one line" : `${lines.length} lines`;
 }
 
-function told(lines: string[]): Changed["said"] {
+function quoteLines(lines: string[]): Changed["summary"] {
   if (lines.length > TOLD) return [];
   return lines.flatMap((line, i) => [i ? ", " : ": ", { line }]);
 }
@@ -125,7 +129,7 @@ export function origin(app: App): TemplateResult | undefined {
   // No space may come between the id and the comma after it.
   return html`<span
     >Based on
-    ${entryButton(app, changed.from)}${changed.said.map((part) =>
+    ${entryButton(app, changed.from)}${changed.summary.map((part) =>
       typeof part === "string" ? part : html`<code>${part.line}</code>`,
     )}.</span
   >`;

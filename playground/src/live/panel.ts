@@ -78,7 +78,7 @@ function events(app: ClusterApp): TemplateResult {
   };
   const toggleHeartbeats = (): void => {
     cluster.showsHeartbeats = !cluster.showsHeartbeats;
-    void cluster.feed.core.showBeats(cluster.showsHeartbeats);
+    void cluster.feed.core.showHeartbeats(cluster.showsHeartbeats);
     store.changed();
   };
   return html`<section>

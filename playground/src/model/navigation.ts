@@ -22,7 +22,7 @@ export function move(
 ): number {
   const seek = (wanted: (i: number) => boolean): number => {
     let i = by > 0 ? position : position - 2;
-    for (; i >= 0 && i < trace.count; i += by) if (wanted(i) && steps.tells(i)) return i + 1;
+    for (; i >= 0 && i < trace.count; i += by) if (wanted(i) && steps.stopsAfter(i)) return i + 1;
     return by > 0 ? trace.count : 0;
   };
   switch (unit) {
@@ -45,13 +45,13 @@ function arrives(trace: Trace, i: number): boolean {
 /** Returns the position just before the next scenario line takes effect. */
 function nextLine(trace: Trace, position: number, steps: Steps): number {
   for (let i = position + 1; i < trace.count; i++)
-    if (begins(trace, i) && steps.settle(i) > position) return steps.settle(i);
+    if (begins(trace, i) && steps.snap(i) > position) return steps.snap(i);
   return trace.count;
 }
 
 function previousLine(trace: Trace, position: number, steps: Steps): number {
   for (let i = position - 1; i > 0; i--)
-    if (begins(trace, i) && steps.settle(i) < position) return steps.settle(i);
+    if (begins(trace, i) && steps.snap(i) < position) return steps.snap(i);
   return 0;
 }
 

@@ -12,7 +12,7 @@ import type { Trace } from "../model/trace";
 interface Vote {
   promised: number;
   /** The vote that the node's promise reported: its last accepted ballot and value. */
-  told: string;
+  reported: string;
   /** The values that the node accepted, each with its event. */
   accepted: Map<string, number>;
 }
@@ -68,7 +68,7 @@ export function ballotsOf(trace: Trace, position: number, slot: number): Ballot[
   };
   const vote = (i: number): Vote => {
     const { votes } = row(trace.ballot(i));
-    const found = votes.get(trace.node(i)) ?? { promised: -1, told: "", accepted: new Map() };
+    const found = votes.get(trace.node(i)) ?? { promised: -1, reported: "", accepted: new Map() };
     votes.set(trace.node(i), found);
     return found;
   };
@@ -89,7 +89,7 @@ export function ballotsOf(trace: Trace, position: number, slot: number): Ballot[
       if (asked.carrier === trace.type(i)) asked.proposes.add(trace.value(i));
     } else if (kind === Kind.Send && trace.vValue(i)) {
       const promised = ballots.get(trace.ballot(i))?.votes.get(trace.node(i))?.promised ?? -1;
-      if (promised >= 0) vote(i).told = `${trace.vBallot(i)}: ${trace.vValue(i)}`;
+      if (promised >= 0) vote(i).reported = `${trace.vBallot(i)}: ${trace.vValue(i)}`;
     }
   }
   return [...ballots.values()].sort((a, b) => a.number - b.number);
@@ -155,7 +155,7 @@ function proposal(value: string, chosen: boolean): TemplateResult {
 
 function cell(app: App, vote: Vote | undefined, chosen: Set<string>): TemplateResult {
   if (!vote) return html`<td></td>`;
-  const { accepted, promised, told } = vote;
+  const { accepted, promised, reported } = vote;
   const steps: [string, number][] = accepted.size ? [...accepted] : [["promised", promised]];
   const fresh = steps.some(([, event]) => event === app.run.state.position - 1) ? " fresh" : "";
   const inQuorum = [...chosen].some((value) => accepted.has(value));
@@ -165,7 +165,7 @@ function cell(app: App, vote: Vote | undefined, chosen: Set<string>): TemplateRe
       ([text, event]) =>
         html`<div><button class="jump" @click=${() => app.go(event + 1)}>${text}</button></div>`,
     )}
-    ${told ? html`<small>reported ${told}</small>` : nothing}
+    ${reported ? html`<small>reported ${reported}</small>` : nothing}
   </td>`;
 }
 

@@ -25,7 +25,7 @@ const LISTED = 9;
 interface Other {
   /** Identifies the other run across edits of the displayed run. */
   id: string;
-  said: string;
+  caption: string;
   /** Its scenario, or the library entry that has the scenario. */
   source: string | Entry;
   view: View;
@@ -34,7 +34,7 @@ interface Other {
 export class Comparison {
   run: Run;
   /** The description of the second run, or "" if no comparison is open. */
-  said = "";
+  caption = "";
   private id = "";
   private session: Session | undefined;
   /** The inputs that the second run was opened with, as JSON. */
@@ -50,12 +50,12 @@ export class Comparison {
   }
 
   get open(): boolean {
-    return this.said !== "";
+    return this.caption !== "";
   }
 
-  begin({ id, said }: Other): void {
+  begin({ id, caption }: Other): void {
     this.close();
-    [this.id, this.said] = [id, said];
+    [this.id, this.caption] = [id, caption];
     this.session = new Session(this.store, this.run, this.cores);
   }
 
@@ -80,7 +80,7 @@ export class Comparison {
   }
 
   close(): void {
-    this.said = this.opened = "";
+    this.caption = this.opened = "";
     this.session?.core.close();
     this.session = undefined;
     this.run = this.store.newRun();
@@ -162,18 +162,23 @@ function others(store: Store): Other[] {
     .sort((a, b) => Number(b.id === parent) - Number(a.id === parent))
     .map((b) => ({
       id: `branch ${b.id}`,
-      said: b.id === 0 ? "the original" : `the branch “${b.said}”`,
+      caption: b.id === 0 ? "the original" : `the branch “${b.said}”`,
       source: b.text,
       view: same,
     }));
   const controls = parsed?.cases?.[chosen]?.controls ?? [];
   const rules = ["the original protocol", ...controls.map(ruled)]
-    .map((said, i) => ({ id: said, said, source: text, view: { ...same, control: i - 1 } }))
+    .map((caption, i) => ({
+      id: caption,
+      caption,
+      source: text,
+      view: { ...same, control: i - 1 },
+    }))
     .filter(({ view }) => view.control !== control);
   const here = entryOf(library, branches[0]?.text ?? text);
   const related = library
     .filter((e) => here?.next.includes(e.id) || here?.previous.includes(e.id))
-    .map((e) => ({ id: e.id, said: `${e.id}, ${e.title}`, source: e, view: {} }));
+    .map((e) => ({ id: e.id, caption: `${e.id}, ${e.title}`, source: e, view: {} }));
   return [...texts, ...rules, ...related];
 }
 
@@ -192,7 +197,7 @@ export function compareButton(app: CompareApp): TemplateResult | typeof nothing 
   const open = (e: Event): void => {
     const button = e.currentTarget as HTMLElement;
     const box = button.getBoundingClientRect();
-    const items = all.map((o): Menu["items"][0] => [o.said, () => app.comparison.begin(o)]);
+    const items = all.map((o): Menu["items"][0] => [o.caption, () => app.comparison.begin(o)]);
     const title = (): string => "Compare this run with";
     app.store.set({ menu: { x: box.left, y: box.bottom + 4, title, items, from: button } });
   };
@@ -216,7 +221,7 @@ export function comparison(app: CompareApp): TemplateResult | typeof nothing {
   };
   return html`<div class="beneath">
     <p>
-      <span>Compared with <b>${c.said}</b></span>
+      <span>Compared with <b>${c.caption}</b></span>
       <button
         class="ghost square right"
         aria-label="Close the comparison"

@@ -118,7 +118,7 @@ function followPosition(app: App, box: HTMLElement): void {
   listing.position = position;
   queueMicrotask(() => {
     const { steps } = app.run;
-    const inside = steps.settle(position) !== position;
+    const inside = steps.snap(position) !== position;
     const top = (steps.to(position) - (inside ? 0 : 1)) * ROW;
     if (top < box.scrollTop + ROW || top > box.scrollTop + box.clientHeight - 2 * ROW) {
       box.scrollTop = Math.max(0, top - box.clientHeight / 2);

@@ -3,13 +3,19 @@
 
 import { html, nothing, type SVGTemplateResult, svg, type TemplateResult } from "lit-html";
 import type { App } from "../app";
-import { type Fate, fateParts, headParts, markParts, type Shown } from "../diagram/glyphs";
+import {
+  type Delivery,
+  deliveryParts,
+  headParts,
+  markParts,
+  type Shown,
+} from "../diagram/glyphs";
 import { DASHES, DENSE } from "../diagram/paint";
 import { arrowEnd, extent, type Scene, timeAt } from "../diagram/scene";
 import { type Dash, Flag, type Head, Mark } from "../engine/core.gen";
 import type { Arrow } from "../engine/layout";
 
-const FATE_NAMES: Record<Fate, string> = {
+const DELIVERY_NAMES: Record<Delivery, string> = {
   flying: "in flight",
   held: "held",
   lost: "lost",
@@ -60,13 +66,16 @@ export function legend(app: App, scene: Scene): TemplateResult {
     .filter((a) => arrowEnd(scene, a) >= from);
   const marks = collect((add) => layout.marksWithin(from, to, add)).map((i) => layout.mark(i));
   const kinds = [...new Set(marks.map((m) => m.kind))].filter((kind) => MARK_NAMES[kind]);
-  const fates = new Set(arrows.flatMap((a) => fatesOf(a, scene, inSight)));
+  const deliveries = new Set(arrows.flatMap((a) => deliveriesOf(a, scene, inSight)));
   const skips = layout.folds.some((fold) => inSight(fold.x));
   return html`<ul class="key" aria-label="Legend">
     ${owners(app, arrows)} ${styles(arrows)}
-    ${(Object.keys(FATE_NAMES) as Fate[])
-      .filter((fate) => fates.has(fate))
-      .map((fate) => html`<li>${onArrow(fateParts(fate))}${FATE_NAMES[fate]}</li>`)}
+    ${(Object.keys(DELIVERY_NAMES) as Delivery[])
+      .filter((delivery) => deliveries.has(delivery))
+      .map(
+        (delivery) =>
+          html`<li>${onArrow(deliveryParts(delivery))}${DELIVERY_NAMES[delivery]}</li>`,
+      )}
     ${kinds.sort((a, b) => a - b).map((m) => html`<li>${glyph(markParts(m))}${MARK_NAMES[m]}</li>`)}
     ${skips ? html`<li>${glyph(SKIPPED_TIME)}time skipped</li>` : nothing}
   </ul>`;
@@ -80,14 +89,15 @@ function collect(search: (add: (i: number) => void) => void): number[] {
 }
 
 /** Returns the visible glyphs of a message: one at the playhead, and one at its end. */
-function fatesOf(a: Arrow, scene: Scene, inSight: (x: number) => boolean): Fate[] {
+function deliveriesOf(a: Arrow, scene: Scene, inSight: (x: number) => boolean): Delivery[] {
   if (a.flags & Flag.Self) return [];
-  const fates: Fate[] = [];
+  const deliveries: Delivery[] = [];
   const inFlight = a.send < scene.position && (a.end < 0 || a.end >= scene.position);
-  if (inFlight && inSight(scene.playhead)) fates.push(a.flags & Flag.Held ? "held" : "flying");
+  if (inFlight && inSight(scene.playhead))
+    deliveries.push(a.flags & Flag.Held ? "held" : "flying");
   if (a.flags & (Flag.Lost | Flag.Corrupt) && inSight(a.x2))
-    fates.push(a.lost ? "lost" : "corrupt");
-  return fates;
+    deliveries.push(a.lost ? "lost" : "corrupt");
+  return deliveries;
 }
 
 /** Lists the nodes whose ballots or commands give the arrows their colors. */

@@ -58,7 +58,7 @@ function group(app: App, checks: Check[]): TemplateResult {
 
 function chip(app: App, check: Check, position: number): TemplateResult {
   const how = standing(check, position);
-  const says = {
+  const statusText = {
     holds: "holds",
     violated: `violated at event ${check.event + 1}`,
     later: `holds so far, violated at event ${check.event + 1}`,
@@ -67,8 +67,8 @@ function chip(app: App, check: Check, position: number): TemplateResult {
   const content = html`${icon(icons[how])}<span>${check.name}</span>${
     how === "violated" || how === "later" ? html`<small>@${check.event + 1}</small>` : nothing
   }`;
-  const title = `${check.name}: ${says}${check.detail ? `. ${explanation(check)}` : ""}`;
-  const said = html`${content}<span class="hidden">${says}</span>`;
+  const title = `${check.name}: ${statusText}${check.detail ? `. ${explanation(check)}` : ""}`;
+  const shownText = html`${content}<span class="hidden">${statusText}</span>`;
   const open = app.run.state.property === check.name;
   return html`<button
     class="chip ${how}"
@@ -76,7 +76,7 @@ function chip(app: App, check: Check, position: number): TemplateResult {
     aria-expanded=${open}
     @click=${() => (open ? app.run.set({ property: "" }) : visit(app, check))}
   >
-    ${said}
+    ${shownText}
   </button>`;
 }
 
@@ -136,7 +136,9 @@ function expectationOfMany(e: Expectation): TemplateResult {
 function whyUnmet({ text, detail = "" }: Expectation): string {
   return detail.replace(/\bbreaks: (.*)/, (_, violation: string) => {
     // The property is one of the expectation's words, and the other words change nothing.
-    const plain = text.split(" ").reduce((said, word) => plainViolation(word, said), violation);
+    const plain = text
+      .split(" ")
+      .reduce((shownText, word) => plainViolation(word, shownText), violation);
     return `violated: ${plain}`;
   });
 }

@@ -75,11 +75,11 @@ function roles(describe: Describe): [string, string][] {
   return [...by].map(([role, names]) => [role, names.join(" ")]);
 }
 
-function claims(x: Exploration, judged: Expectation[]): TemplateResult {
+function claims(x: Exploration, outcomes: Expectation[]): TemplateResult {
   if (!x.claims.length) return html`<p class="quiet">None.</p>`;
   return html`<ul class="claims">
     ${x.claims.map((c) => {
-      const e = judged.find((e) => e.line === c.line && e.text === c.text);
+      const e = outcomes.find((e) => e.line === c.line && e.text === c.text);
       const how = !e ? "idle" : e.met ? "holds" : "violated";
       return html`<li class=${how}>
         ${icon(!e ? "later" : e.met ? "holds" : "broken")}

@@ -20,7 +20,7 @@ export function tables(app: App): TemplateResult | typeof nothing {
     rows.some((r) => has(describe.rows[r]!.nodes, n)),
   );
   const names = rows.map((r) => speech.row(r));
-  const fit = (e?: Element) => e && room(e as HTMLElement, columns.length, names);
+  const fit = (e?: Element) => e && fitTable(e as HTMLElement, columns.length, names);
   return html`<div class="scroll" tabindex="0" role="region" aria-label="State of every node">
       <table class="state" translate="no" ${ref(fit)}>
         <caption class="hidden">
@@ -76,7 +76,7 @@ function more(app: App, shown: number): TemplateResult | typeof nothing {
 }
 
 /** Sets a minimum width at which all columns are readable. In a narrower box the table scrolls. */
-function room(table: HTMLElement, columns: number, names: string[]): void {
+function fitTable(table: HTMLElement, columns: number, names: string[]): void {
   const small = innerWidth <= PHONE;
   const longest = Math.max(...names.map((name) => printed(name).length));
   const first = Math.min(small ? 84 : 164, 16 + longest * (small ? 7 : 7.6));

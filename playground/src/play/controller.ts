@@ -58,7 +58,7 @@ export class Controller {
   constructor(
     core: Core,
     private draw: () => void,
-    readonly tell: (text: string) => void,
+    readonly notify: (text: string) => void,
   ) {
     this.run = new LiveRun(core);
     this.address = new Address(core, this.run);
@@ -100,16 +100,18 @@ export class Controller {
   async openAddress(): Promise<void> {
     this.reset();
     this.playing = !location.hash.includes("s=");
-    if (this.playing) return await this.settle(this.run.open());
+    if (this.playing) return await this.awaitRequest(this.run.open());
     try {
       await this.address.open();
       if (!this.conflict)
-        this.tell("This run is paused at the moment when it was shared. Press Play to continue.");
+        this.notify(
+          "This run is paused at the moment when it was shared. Press Play to continue.",
+        );
       this.changed();
     } catch (error) {
-      this.tell(`This link cannot be opened: ${reason(error)}. Here is a new cluster instead.`);
+      this.notify(`This link cannot be opened: ${reason(error)}. Here is a new cluster instead.`);
       this.playing = true;
-      await this.settle(this.run.open());
+      await this.awaitRequest(this.run.open());
     }
   }
 
@@ -117,9 +119,11 @@ export class Controller {
   async newCluster(script?: Script): Promise<void> {
     await this.leaveRun();
     this.showsLogs ||= script !== undefined && missingFrom(script) === forgetfulDisks;
-    await this.settle(this.run.open(script));
+    await this.awaitRequest(this.run.open(script));
     if (script) this.address.saveSoon();
-    this.tell(`This is a new cluster. ${this.missing?.effect ?? "All safeguards are in place."}`);
+    this.notify(
+      `This is a new cluster. ${this.missing?.effect ?? "All safeguards are in place."}`,
+    );
   }
 
   /** Plays the visitor's actions again, on a cluster that has the safeguard. */
@@ -127,7 +131,7 @@ export class Controller {
     const script = restored(safeguard, this.run.script);
     const [start, end] = [(script.actions[0]?.at ?? 0) - 1000, this.run.end + AFTERMATH_MS];
     await this.leaveRun();
-    await this.settle(Promise.all([this.run.open(script, end), this.run.seek(start)]));
+    await this.awaitRequest(Promise.all([this.run.open(script, end), this.run.seek(start)]));
     this.replayed = safeguard;
     this.address.saveSoon();
   }
@@ -164,12 +168,12 @@ export class Controller {
   /** Returns to the end of the run, and resumes playing. */
   returnToPresent(): void {
     this.playing = true;
-    void this.settle(this.run.seek(this.run.end));
+    void this.awaitRequest(this.run.seek(this.run.end));
   }
 
   /** Asks for the frame again, after the size of the history has changed. */
   refresh(): void {
-    if (this.run.frame && !this.run.busy) void this.settle(this.run.seek(this.run.at));
+    if (this.run.frame && !this.run.busy) void this.awaitRequest(this.run.seek(this.run.at));
   }
 
   select(selection: Selection | undefined): void {
@@ -194,18 +198,19 @@ export class Controller {
     this.selection = undefined;
     const branches = this.run.rewound;
     if (branches) await this.address.save();
-    if (branches && this.run.at > LONG_RUN_MS) this.tell("Replaying the run up to this moment…");
-    const refusal = await this.settle(
+    if (branches && this.run.at > LONG_RUN_MS)
+      this.notify("Replaying the run up to this moment…");
+    const refusal = await this.awaitRequest(
       this.run.act(choose).then((result) => {
         if (!result) this.replayed = undefined;
         return result;
       }),
     );
-    if (refusal) this.tell(refusal);
+    if (refusal) this.notify(refusal);
     if (refusal !== "") return false;
     if (branches) {
       history.pushState(null, "", location.href);
-      this.tell(
+      this.notify(
         "You have started a new branch. Your browser's Back button returns to the old one.",
       );
     }
@@ -221,7 +226,7 @@ export class Controller {
   async share(): Promise<void> {
     const link = await this.link();
     if (!(await copy(link))) return void prompt("Copy this link:", link);
-    this.tell(`Link copied. It opens this exact run at this moment. ${reach(link)}`);
+    this.notify(`Link copied. It opens this exact run at this moment. ${reach(link)}`);
   }
 
   async openInWorkbench(): Promise<void> {
@@ -252,7 +257,7 @@ export class Controller {
   /** Prepares to let time advance. If it cannot, this says so and returns false. */
   private continues(): boolean {
     if (!this.run.rewound) this.replayed = undefined;
-    if (this.exhausted) this.tell("This run has stopped. Rewind it, or start a new cluster.");
+    if (this.exhausted) this.notify("This run has stopped. Rewind it, or start a new cluster.");
     return !this.exhausted;
   }
 
@@ -273,7 +278,7 @@ export class Controller {
   }
 
   /** Waits for a request to the core, and shows its result. */
-  private async settle<T>(request: Promise<T>): Promise<T | undefined> {
+  private async awaitRequest<T>(request: Promise<T>): Promise<T | undefined> {
     try {
       return await request;
     } catch (error) {
@@ -290,7 +295,7 @@ export class Controller {
       if (frame && challenge.isMet(frame)) this.met.add(challenge);
     if (this.selection && !this.hasMenu) {
       this.selection = undefined;
-      this.tell("That message is no longer in flight. Try Catch a message.");
+      this.notify("That message is no longer in flight. Try Catch a message.");
     }
     // While the core is busy, a newer frame is coming, in which the message may have arrived.
     const caught = this.catching && !this.run.busy && frame?.messages.find(isCatchable);
@@ -327,7 +332,7 @@ export class Controller {
     this.lastTick = now;
     const to = wanted ?? run.at + elapsed * (this.pointing ? POINTING_SPEED : this.speed);
     if (to > run.end && !run.rewound && run.frame) this.resendChange(run.frame);
-    void this.settle(run.seek(this.replayed ? Math.min(to, run.end) : to));
+    void this.awaitRequest(run.seek(this.replayed ? Math.min(to, run.end) : to));
   }
 }
 

@@ -101,7 +101,7 @@ async function campaign(play: Controller, index: number): Promise<void> {
   const { name, role, lease } = play.run.frame!.nodes[index]!;
   if (role === "candidate") return;
   const until = lease?.left ? "until the lease that it granted has expired" : "yet";
-  play.tell(`${name} cannot start an election ${until}.`);
+  play.notify(`${name} cannot start an election ${until}.`);
 }
 
 /** Returns the state of a server, as pairs of a name and a text. */

@@ -49,7 +49,7 @@ class Screen {
     this.play = new Controller(
       core,
       () => this.draw(),
-      (text) => this.tell(text),
+      (text) => this.notify(text),
     );
   }
 
@@ -69,7 +69,7 @@ class Screen {
     await this.play.openAddress();
   }
 
-  private tell(text: string): void {
+  private notify(text: string): void {
     this.toast.textContent = text;
     clearTimeout(this.toastTimer);
     this.toastTimer = setTimeout(() => this.toast.replaceChildren(), TOAST_MS);
@@ -120,7 +120,7 @@ class Screen {
           screen: "play",
           toggleTheme: this.toggleTheme,
           copyLink: () => void play.share(),
-          share: (button) => openShare(play, button, (text) => this.tell(text)),
+          share: (button) => openShare(play, button, (text) => this.notify(text)),
         })}
       </header>
       <main data-at=${frame?.at ?? nothing} data-events=${frame?.events ?? nothing}>

@@ -13,7 +13,7 @@ const TITLE = "Synod cluster";
 export function openShare(
   play: Controller,
   button: HTMLElement,
-  tell: (text: string) => void,
+  notify: (text: string) => void,
 ): void {
   const resume = pause(play);
   const box = document.createElement("div");
@@ -24,7 +24,7 @@ export function openShare(
   };
   const attempt = (save: (play: Controller) => Promise<void>): void =>
     void save(play)
-      .catch((error: Error) => tell(`The export failed: ${error.message}.`))
+      .catch((error: Error) => notify(`The export failed: ${error.message}.`))
       .finally(pause(play));
   const items: Offer[] = [
     ["Copy link", () => void play.share()],

@@ -109,10 +109,10 @@ function fields(app: App, speech: Speech, i: number): TemplateResult {
 }
 
 /** Renders a value, with a button that highlights it throughout the run. */
-function value(app: App, said: string): TemplateResult | string {
-  if (!said || following(app.run.state.trace, said).size < 2) return said;
-  return html`${said}
-    <button class="jump" @click=${() => follow(app, said)}>Follow this value</button>`;
+function value(app: App, shownText: string): TemplateResult | string {
+  if (!shownText || following(app.run.state.trace, shownText).size < 2) return shownText;
+  return html`${shownText}
+    <button class="jump" @click=${() => follow(app, shownText)}>Follow this value</button>`;
 }
 
 function cause(app: App, event: number): TemplateResult | string {

@@ -52,7 +52,7 @@ function footage(app: App): Footage {
     async before(time) {
       if (app.run.state.trace !== trace) throw new Error("another run was opened");
       const playhead = end - time * PIXELS_PER_MS;
-      const position = time ? app.run.steps.settle(layout.positionAt(playhead)) : last;
+      const position = time ? app.run.steps.snap(layout.positionAt(playhead)) : last;
       const sentence = captionAt(app, time ? lastNotable(app, position) : last);
       return { cluster: await clusterAtMoment(app, position, playhead), caption: { sentence } };
     },

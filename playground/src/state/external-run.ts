@@ -78,7 +78,7 @@ export class ExternalRun {
       case "layout":
         return this.show(new Layout(s.arrays, s.figures, s.shape));
       case "broken":
-        return run.set({ broken: s.said });
+        return run.set({ broken: s.problem });
       case "searching":
       case "ended":
       case "failed":

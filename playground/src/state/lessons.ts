@@ -73,7 +73,7 @@ export class Lessons {
   }
 
   /** The properties that the lesson expects to be violated. Other violations are not drawn. */
-  get judged(): string[] | undefined {
+  get shownChecks(): string[] | undefined {
     if (!this.here || this.store.state.unfolded) return undefined;
     return [...this.store.run.state.text.matchAll(/^expect breaks (\S+)$/gm)].map((m) => m[1]!);
   }

@@ -81,7 +81,7 @@ export class Player {
     const { layout, cursor, position, trace, playing } = this.store.run.state;
     const next = (cursor ?? layout!.playhead(position)) + pixels;
     const passed = layout!.positionAt(next);
-    const reached = passed >= this.goal ? this.goal : this.store.run.steps.settle(passed);
+    const reached = passed >= this.goal ? this.goal : this.store.run.steps.snap(passed);
     const over = playing > 0 ? reached >= Math.min(this.goal, trace.count) : reached <= 0;
     this.store.run.set(
       over

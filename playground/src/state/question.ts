@@ -120,7 +120,7 @@ export class Question {
       this.core = this.cores.create((s) => {
         if (s.stream === "ended") resolve(s.verdict.explorations[0]!);
         else if (s.stream === "failed") resolve(s.errors[0]?.text ?? "");
-        else if (s.stream === "broken") resolve(s.said);
+        else if (s.stream === "broken") resolve(s.problem);
         else if (s.stream === "searching") {
           progress.states = s.searching.explorations[0]?.states ?? 0;
           this.store.changed();

@@ -462,9 +462,9 @@ export class Session {
     this.run.set({ ...ended, errors, pending: this.pending });
   }
 
-  private showBroken(said: string): void {
+  private showBroken(problem: string): void {
     this.incoming = undefined;
-    this.run.set({ ...ended, pending: this.pending, broken: said });
+    this.run.set({ ...ended, pending: this.pending, broken: problem });
   }
 
   /** Handles a streamed message. The previous run stays on screen until the next has a layout. */
@@ -494,7 +494,7 @@ export class Session {
         this.showErrors(s.errors);
         return this.land(true);
       case "broken":
-        return this.showBroken(s.said);
+        return this.showBroken(s.problem);
     }
   }
 
@@ -585,9 +585,9 @@ export class Session {
 
   private toasts = 0;
   /** Shows a toast for `ms` milliseconds, with optional buttons. */
-  toast(said: string, ms = 4000, offers: Offer[] = []): void {
+  toast(text: string, ms = 4000, offers: Offer[] = []): void {
     const number = ++this.toasts;
-    this.store.set({ toast: said, offers });
+    this.store.set({ toast: text, offers });
     const over = () => number === this.toasts && this.store.set({ toast: "", offers: [] });
     // Start the timer once the toast is drawn, which can be late in a busy or background tab.
     requestAnimationFrame(() => setTimeout(over, ms));

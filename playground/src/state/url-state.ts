@@ -288,13 +288,13 @@ export class Address {
     const hash = verdict.trace_hash.slice(0, DIGITS);
     if (hash === link.h) return;
     const event = link.at === undefined || link.at < 0 ? "" : `, and event ${link.at} in it,`;
-    const said =
+    const notice =
       `This scenario ran differently when the link was made (trace ${link.h}, now ${hash}). ` +
       `The run shown here${event} may differ from what was shared.`;
     // The core also recognizes the hashes of older releases, so ask it before warning.
     void this.session.core
       .isOf(link.h)
-      .then((same) => same || this.session.toast(said, REASON_MS));
+      .then((same) => same || this.session.toast(notice, REASON_MS));
   }
 
   /** Schedules an update of the URL, shortly after the last change of the state. */

@@ -9,7 +9,7 @@ import { download } from "./download";
 const LONG_LINK = 8000;
 
 /** How long the toast about a copied link stays on screen. */
-const TOLD_MS = 8000;
+const NOTICE_MS = 8000;
 
 /**
  * Copies the link to the displayed run. For an unchanged library scenario or lesson, it copies the
@@ -39,8 +39,8 @@ export async function copyLink(store: Store, session: Session, address: Address)
     if (fragment !== link) offers.push(["Copy the full link", () => void give(link)]);
     if (source === "text" && (fragment.length > LONG_LINK || isLoopback(base)))
       offers.push(["Save the scenario", () => download(session.text, run.state.describe?.title)]);
-    const said = [fragment === short ? opens(open) : holds(fragment.length), reach(base)];
-    session.toast(said.join(" ").trimEnd(), TOLD_MS, offers);
+    const notice = [fragment === short ? opens(open) : holds(fragment.length), reach(base)];
+    session.toast(notice.join(" ").trimEnd(), NOTICE_MS, offers);
   }
 }
 
@@ -49,9 +49,9 @@ function opens(id: string): string {
 }
 
 function holds(length: number): string {
-  const said = `Link copied. It holds the whole run in ${length.toLocaleString("en")} characters.`;
-  if (length <= LONG_LINK) return said;
-  return `${said} Some chat apps truncate links this long, so send the file instead.`;
+  const notice = `Link copied. It holds the whole run in ${length.toLocaleString("en")} characters.`;
+  if (length <= LONG_LINK) return notice;
+  return `${notice} Some chat apps truncate links this long, so send the file instead.`;
 }
 
 /** Returns a sentence on who can open links that begin with `base`, or "" if none is needed. */

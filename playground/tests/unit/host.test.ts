@@ -20,13 +20,13 @@ const shape = { width: 60, flags: 0 };
 
 /** Returns a host that counts its instances and records the messages that it sends. */
 function hosted(heavyBytes?: number) {
-  const said: (Answer | Stream)[] = [];
+  const posted: (Answer | Stream)[] = [];
   const made: Instance[] = [];
   let hears: () => void = () => undefined;
   const host = new Host({
     module: () => compiled,
-    say: (message) => {
-      said.push(message);
+    post: (message) => {
+      posted.push(message);
       hears();
     },
     create: (module) => made[made.push(new Instance(module)) - 1]!,
@@ -36,19 +36,19 @@ function hosted(heavyBytes?: number) {
   const ask = async (op: string, ...args: unknown[]): Promise<Answer> => {
     const id = ++asked;
     await host.answer({ id, op, args });
-    return said.find((m): m is Answer => "id" in m && m.id === id)!;
+    return posted.find((m): m is Answer => "id" in m && m.id === id)!;
   };
   const open = (run: number, text: string, anew = false) =>
     ask("open", run, { text, case: 0, run: 0, control: -1 }, shape, anew);
   const heard = async <S extends Stream["stream"]>(stream: S, run: number) => {
     for (;;) {
-      const found = said.find((m) => "stream" in m && m.stream === stream && m.run === run);
+      const found = posted.find((m) => "stream" in m && m.stream === stream && m.run === run);
       if (found) return found as Stream & { stream: S };
       await new Promise<void>((resolve) => (hears = resolve));
     }
   };
   const verdict = async (run: number): Promise<Verdict> => (await heard("ended", run)).verdict;
-  return { said, made, ask, open, heard, verdict };
+  return { posted, made, ask, open, heard, verdict };
 }
 
 const broken = (core: Instance) => {
@@ -89,7 +89,7 @@ test("the memory of a large search is freed", async () => {
   await h.verdict(2);
   assert.equal(h.made.length, 2);
   assert.ok(h.made[1]!.size <= 24 << 20);
-  assert.ok(!h.said.some((m) => "stream" in m && m.stream === "ended" && m.run === 1));
+  assert.ok(!h.posted.some((m) => "stream" in m && m.stream === "ended" && m.run === 1));
 });
 
 test("after the core threw, a new one answers the next question at the same place", async () => {
@@ -121,7 +121,7 @@ test("a run that broke down says so, and the next is opened in a new instance", 
   await h.open(1, search);
   await h.heard("searching", 1);
   broken(h.made[0]!);
-  assert.equal((await h.heard("broken", 1)).said, "it broke");
+  assert.equal((await h.heard("broken", 1)).problem, "it broke");
   await h.open(2, race);
   assert.ok((await h.verdict(2)).events > 0);
 });
@@ -129,7 +129,7 @@ test("a run that broke down says so, and the next is opened in a new instance", 
 test("a search result is reused when its run is opened again", async () => {
   const h = hosted();
   const searched = (run: number) =>
-    h.said.some((m) => "stream" in m && m.stream === "searching" && m.run === run);
+    h.posted.some((m) => "stream" in m && m.stream === "searching" && m.run === run);
   await h.open(1, search);
   const found = await h.verdict(1);
   assert.ok(found.passed && searched(1));
@@ -152,7 +152,7 @@ test("of the runs that were searched only the last are kept", async () => {
   const again = async (run: number, title: number) => {
     await h.open(run, `title ${title}\n${search.replace("0..1", "0..0").replace("3921", "51")}`);
     await h.verdict(run);
-    return h.said.some((m) => "stream" in m && m.stream === "searching" && m.run === run);
+    return h.posted.some((m) => "stream" in m && m.stream === "searching" && m.run === run);
   };
   assert.equal(await again(35, 34), false);
   assert.equal(await again(36, 1), true);
@@ -165,12 +165,12 @@ test("a run looks the same whichever run was open before", async () => {
     "control paxos\n";
   const lin = { width: 60, flags: words(2) };
   const shown = async (h: ReturnType<typeof hosted>, run: number, control: number, of: Shape) => {
-    const before = h.said.length;
+    const before = h.posted.length;
     const text = control < 0 ? log : `${race}control textbook\n`;
     await h.ask("open", run, { text, case: 0, run: 0, control }, of);
     const { verdict, describe } = await h.heard("ended", run);
-    const said = h.said.slice(before);
-    const layout = said.findLast((m) => "stream" in m && m.stream === "layout");
+    const posted = h.posted.slice(before);
+    const layout = posted.findLast((m) => "stream" in m && m.stream === "layout");
     const { value: svg } = await h.ask("svg", "");
     return { verdict, describe, layout: { ...layout, run: 0 }, svg };
   };
@@ -221,7 +221,7 @@ test("a live feed drops old events, and sends the rest again", async () => {
   );
   assert.equal((await take([5], 0)).describe, undefined);
   await take([6], 2500);
-  const told = h.said.flatMap((m) =>
+  const reports = h.posted.flatMap((m) =>
     !("stream" in m)
       ? []
       : m.stream === "opened"
@@ -230,7 +230,7 @@ test("a live feed drops old events, and sends the rest again", async () => {
           ? [`${m.records.byteLength / 72} from ${m.from}`]
           : [],
   );
-  assert.deepEqual(told, [
+  assert.deepEqual(reports, [
     "opened, 0 dropped",
     "4 from 0",
     "1 from 4",

@@ -14,7 +14,7 @@ const core = new Instance(new WebAssembly.Module(built("synod.wasm", "SYNOD_WASM
 const library = JSON.parse(built("library.json", "SYNOD_LIBRARY").toString()) as Entry[];
 
 /** Runs a scenario up to a limit on its events, and returns their sentences. */
-function told(text: string, events = 400, vocabulary = -1) {
+function narrated(text: string, events = 400, vocabulary = -1) {
   assert.equal(core.call("open", core.input(text), 0, 0), 1, core.out());
   while (core.call("recordcount") < events && core.call("advance", 100) === 0);
   core.call("describe");
@@ -38,7 +38,7 @@ test("an arrow bears the name that its message has in the sentence", () => {
   let compared = 0;
   for (const [i, entry] of library.entries()) {
     if (/^explore /m.test(entry.text)) continue;
-    const { sentences, layout } = told(entry.text, 400, i % 7 === 6 ? -1 : i % 7);
+    const { sentences, layout } = narrated(entry.text, 400, i % 7 === 6 ? -1 : i % 7);
     for (let a = 0; a < layout.arrowCount; a++) {
       const { label, send, end } = layout.arrow(a);
       for (const event of end < 0 ? [send] : [send, end]) {
@@ -52,14 +52,14 @@ test("an arrow bears the name that its message has in the sentence", () => {
 
 test("sentences omit empty fields, except for a promise that reports no vote", () => {
   const log = "protocol multi-paxos\nservers S1 S2 S3\nclients C1\nwords meling\nC1 sends m1\n";
-  const { sentences } = told(`${log}until 500ms\n`);
+  const { sentences } = narrated(`${log}until 500ms\n`);
   assert.ok(sentences.some((s) => /sends Commit/.test(s)));
   assert.deepEqual(
     sentences.filter((s) => /nil|–|⊥/.test(s) && !s.includes(" Prom(")),
     [],
   );
   const paxos = "protocol paxos\nproposers P1\nacceptors A1 A2 A3\nwords karp\nP1 proposes red\n";
-  assert.ok(told(paxos).sentences.some((s) => /sends R1\(-1, nil\)/.test(s)));
+  assert.ok(narrated(paxos).sentences.some((s) => /sends R1\(-1, nil\)/.test(s)));
 });
 
 test("an acceptor that refuses says what it has promised, higher or the same", () => {
@@ -67,7 +67,7 @@ test("an acceptor that refuses says what it has promised, higher or the same", (
     "protocol paxos\nproposers P1 P2\nacceptors A1\nschedule by-hand\n" +
     "P1 proposes red with 2\ndeliver prepare P1 -> A1\n" +
     "P2 proposes blue with 1\ndeliver prepare P2 -> A1\n";
-  const { sentences } = told(race);
+  const { sentences } = narrated(race);
   assert.ok(
     sentences.includes("A1 rejects ballot 1 from P2, because it has promised 2"),
     sentences.join("\n"),
@@ -78,14 +78,14 @@ test("a disk reports what it is asked for, and says no more than it knows", () =
   const slow =
     "protocol multi-paxos\nservers S1 S2 S3\nclients C1\ndisk sync 5ms\nC1 sends m1..m3\n" +
     "at 300ms disk S1 lies\nuntil 400ms\n";
-  const { sentences } = told(slow, 4000);
+  const { sentences } = narrated(slow, 4000);
   assert.ok(sentences.includes("The disk of S1 reports a write as durable"));
   assert.ok(sentences.includes("The disk of S1 lies"));
 });
 
 test("a change of many links is described by its effect on the network", () => {
   const lastOf = (steps: string) =>
-    told(`protocol paxos\nservers S1 S2 S3 S4\n${steps}\n`).sentences.at(-1);
+    narrated(`protocol paxos\nservers S1 S2 S3 S4\n${steps}\n`).sentences.at(-1);
   const split = "partition S1 S3 | S2 S4";
   assert.equal(lastOf(split), "The network is partitioned into S1 S3 | S2 S4");
   assert.equal(
@@ -100,7 +100,7 @@ test("a change of many links is described by its effect on the network", () => {
 
 test("a node that is named You is addressed in the second person", () => {
   const text = "protocol paxos\nproposers You\nacceptors A\nYou proposes x\nat 1s crash You\n";
-  const said = told(text).sentences.join("\n");
+  const said = narrated(text).sentences.join("\n");
   for (const sentence of [/^You send prepare/m, /^You crash$/m, /^A sends promise.* to you$/m])
     assert.match(said, sentence);
   assert.doesNotMatch(said, /^You \w+s\b/m);

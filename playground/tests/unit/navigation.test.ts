@@ -87,9 +87,9 @@ test("an action on a message happens while the message is in flight", () => {
  * Only the first `count` events are part of the layout.
  */
 function without(left: number[], count = run.count): Steps {
-  const told: number[] = [];
-  for (let i = 0; i < count; i++) if (!left.includes(i) || i === count - 1) told.push(i + 1);
-  return new Steps({ told: Uint32Array.from(told), count } as Layout, run.count);
+  const stops: number[] = [];
+  for (let i = 0; i < count; i++) if (!left.includes(i) || i === count - 1) stops.push(i + 1);
+  return new Steps({ stops: Uint32Array.from(stops), count } as Layout, run.count);
 }
 
 test("no step lands on a hidden event, except at the end", () => {
@@ -113,7 +113,7 @@ test("steps count positions both ways, also those of events that are not laid ou
     );
   }
   assert.deepEqual(
-    [1, 2, 4, 5].map((p) => without([1, 2, 3, 7]).settle(p)),
+    [1, 2, 4, 5].map((p) => without([1, 2, 3, 7]).snap(p)),
     [1, 1, 1, 5],
   );
 });

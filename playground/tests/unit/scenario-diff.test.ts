@@ -11,10 +11,10 @@ const library = [
 ] as Entry[];
 
 /** Returns the description of the changes as the page shows it. */
-function said(text: string): string {
+function summary(text: string): string {
   const changed = changedFrom(library, text);
   if (!changed) return "";
-  const parts = changed.said.map((part) =>
+  const parts = changed.summary.map((part) =>
     typeof part === "string" ? part : `\`${part.line}\``,
   );
   return changed.from.id + parts.join("");
@@ -34,24 +34,24 @@ test("an edited scenario says what was changed", () => {
       "L-08, with 2 lines added: `a`, `b`, with one line removed: `until 1s`",
     ],
   ];
-  for (const [text, what] of cases) assert.equal(said(text), what);
+  for (const [text, what] of cases) assert.equal(summary(text), what);
 });
 
 test("a link from a release that worded the scenario differently shows no changed steps", () => {
   const steps = `${duel}crash A1\nrestart A1\ncrash A2\nrestart A2\n`;
   const now = [{ id: "L-08", title: "A duel", text: `${steps}about New.\ncase one new\n` }];
   const old = `${steps.replace("A duel", "Old")}about Old.\ncase one old\n`;
-  assert.deepEqual(changedFrom(now as Entry[], old)?.said, [
+  assert.deepEqual(changedFrom(now as Entry[], old)?.summary, [
     ", with different wording or layout",
   ]);
 });
 
 test("an unrelated text is not attributed to a library scenario", () => {
-  assert.equal(said("title Mine\nprotocol paxos\nservers S1 S2\nrun\n"), "");
-  assert.equal(said(""), "");
+  assert.equal(summary("title Mine\nprotocol paxos\nservers S1 S2\nrun\n"), "");
+  assert.equal(summary(""), "");
 });
 
 test("a long text is compared in little time", () => {
   const lines = Array.from({ length: 3000 }, (_, i) => `note "${i}"`).join("\n");
-  assert.match(said(`${duel}${lines}`), /^L-08, with 3000 lines added$/);
+  assert.match(summary(`${duel}${lines}`), /^L-08, with 3000 lines added$/);
 });

@@ -11,7 +11,7 @@ test("a later ballot is bound to the value that its promises report", () => {
   assert.deepEqual([ten!.number, ...ten!.proposes, ...ten!.chosen], [10, "a", "a"]);
   assert.equal([...ten!.votes.values()].filter((v) => v.accepted.has("a")).length, 3);
   assert.deepEqual([eleven!.number, ...eleven!.proposes], [11, "a"]);
-  assert.ok([...eleven!.votes.values()].some((v) => v.told === "10: a"));
+  assert.ok([...eleven!.votes.values()].some((v) => v.reported === "10: a"));
   assert.deepEqual(ballotsOf(trace, 0, 0), []);
 });
 
@@ -48,7 +48,7 @@ deliver all accept
   const [first, second] = ballotsOf(trace, trace.count, 0);
   assert.deepEqual([[...first!.proposes], [...second!.proposes]], [["red"], []]);
   assert.deepEqual(
-    [...first!.votes.values()].map((v) => [v.accepted.size, v.told]),
+    [...first!.votes.values()].map((v) => [v.accepted.size, v.reported]),
     [[0, ""]],
   );
 });

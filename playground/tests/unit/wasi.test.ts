@@ -43,9 +43,9 @@ test("only the last 8 KiB of the core's output are kept", () => {
   view.setUint32(4, 15, true);
   assert.equal(functions.fd_write!(2, 0, 1, 16), 0);
   assert.equal(view.getUint32(16, true), 15);
-  assert.equal(w.said(), "panic: it broke");
+  assert.equal(w.output(), "panic: it broke");
   for (let i = 0; i < 1000; i++) functions.fd_write!(2, 0, 1, 16);
-  assert.equal(w.said().length, 8192);
+  assert.equal(w.output().length, 8192);
 });
 
 test("there are no files, and exiting throws an exception", () => {
