@@ -90,6 +90,8 @@ func TestConfigFileErrorGivesTheLineAndASuggestion(t *testing.T) {
 		"data-dir:/d":            "a space after the colon",
 		"- data-dir: /d":         "lines like `data-dir: /var/lib/synod`",
 		"node: 1\nnode: 2":       ".yaml:2: node is given twice",
+		"```yaml\nnode: 1\n```":  ".yaml:1: this line is a Markdown code fence",
+		"node: 1\n\n  ```":       ".yaml:3: this line is a Markdown code fence",
 		"node: one":              `.yaml:1: --node "one": must be a number from 1`,
 		"insecure: yes":          `--insecure "yes": must be true or false`,
 		"election: 5":            "a duration like 10s",

@@ -268,7 +268,11 @@ func readSettings(file string) (all []setting, err error) {
 	}
 	if i := notText(text); i >= 0 {
 		return nil, fmt.Errorf("%s:%d: invalid UTF-8; save the file with the UTF-8 encoding",
-			file, 1+bytes.Count(text[:i], []byte("\n")))
+			file, lineAt(text, i))
+	}
+	if at := fence.FindIndex(text); at != nil {
+		return nil, fmt.Errorf("%s:%d: this line is a Markdown code fence; remove it", file,
+			lineAt(text, at[0]))
 	}
 	var top yaml.Node
 	documents := yaml.NewDecoder(bytes.NewReader(hardSpace.ReplaceAll(text, []byte("$1 "))))
@@ -313,6 +317,12 @@ func readSettings(file string) (all []setting, err error) {
 	}
 	return all, nil
 }
+
+// lineAt returns the number of the line that contains an offset.
+func lineAt(text []byte, offset int) int { return 1 + bytes.Count(text[:offset], []byte("\n")) }
+
+// fence matches the first or last line of a code block that was copied from Markdown.
+var fence = regexp.MustCompile("(?m)^\ufeff?[ \t]*(```|~~~)")
 
 // hardSpace matches non-breaking spaces after a key, as in text copied from a web page or a word
 // processor.
