@@ -54,9 +54,7 @@ func TestRemovedNodeClosesItsClientConnections(t *testing.T) {
 	}
 	idle := dial()
 
-	// The node must still answer, if only to say that it was shut out before the leader replied.
-	_, log, code := run(t, "member", "remove", "3", "--endpoint", c.places[2].client, "--wait=1m")
-	require.True(t, code == 0 || strings.Contains(log, "this node has been removed"), log)
+	c.member(3, "remove", "3", "--wait=1m") // the node answers before it closes the connection
 	_, err := idle.Read(make([]byte, 1))
 	require.ErrorIs(t, err, io.EOF)
 	require.Empty(t, get(t, c.places[2].client, "/version"))

@@ -420,9 +420,14 @@ func TestMembersAreChangedFromTheCommandLine(t *testing.T) {
 	_, log, code := run(t, "member", "add", "3", "--era", "1", "--endpoint", c.places[0].client)
 	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "era 2, not era 1")
+	require.NotContains(t, c.member(1, "list"), "learner")
 	_, log, code = run(t, "member", "add", "3", "--endpoint", c.places[0].client)
 	require.Equal(t, cli.ExitUnmet, code)
 	require.Contains(t, log, "not majorities")
+	c.eventually("node 3 to stay removed", func() bool {
+		return !strings.Contains(c.member(1, "list"), "learner") &&
+			strings.Contains(c.page(3, "/healthz"), "was removed")
+	})
 	c.member(1, "add", "3", "--quorums", "2/2", "--wait", "30s")
 	put(t, c.client(3), "k", "v") // waits until node 3 accepts clients again
 	for range 2 {

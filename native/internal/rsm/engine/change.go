@@ -24,10 +24,12 @@ func (n *Node) Change(ctx context.Context, c member.Change,
 	switch {
 	case witness != "":
 		err = n.planWitness(ctx, &c, witness)
+	case c.Op == member.Add && c.Base != 0 && c.Base < n.Status().Era:
+		// The leader will refuse this outdated change, so do not admit the node as a learner.
 	case c.Op == member.Add && c.Address != "":
 		err = n.planLearner(ctx, c.Node, c.Address)
 	case c.Op == member.Add:
-		err = n.liftRemoval(ctx, c.Node)
+		return n.add(ctx, c)
 	case c.Op == member.Remove:
 		return n.remove(ctx, c)
 	}

@@ -44,6 +44,11 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 	// A node that was removed from the cluster may still send data to this node, but its requests
 	// are ignored.
 	if l.peers.Excluded.Has(p.from) && f.Kind != frame.SnapshotPiece && f.Kind != frame.Removed {
+		// It may have asked for its own removal, and lost the answer when the nodes reconnected at
+		// a new feature level.
+		if f.Kind == frame.Change {
+			l.changes.RepeatAnswer(p.from, f.ID)
+		}
 		return
 	}
 	switch f.Kind {

@@ -77,7 +77,8 @@ func (n *Node) awaitExclusion(ctx context.Context, id paxos.NodeID, era paxos.Er
 	defer cancel()
 	errPending := errors.New("pending")
 	check := func(c *request.Call) {
-		if l := n.loop; l.era < era || l.mayExclude(id) {
+		// If this node is excluded itself, it will never learn more.
+		if l := n.loop; !l.peers.Removed && (l.era < era || l.mayExclude(id)) {
 			c.Answer(nil, errPending)
 			return
 		}
@@ -104,26 +105,52 @@ func (n *Node) recordRemoval(r member.Removal) {
 	}
 }
 
+// add makes a node a voter. If the node was removed and the change is refused, it is excluded again.
+func (n *Node) add(ctx context.Context, c member.Change) (paxos.Governed, error) {
+	lifted, err := n.liftRemoval(ctx, c.Node)
+	if err != nil {
+		return paxos.Governed{}, err
+	}
+	governed, err := n.changeConfiguration(ctx, c)
+	// A node that only needs more time stays a learner, so that a retry finds it further ahead.
+	refused, ok := errors.AsType[*request.ChangeError](err)
+	if ok && !refused.Lags() && len(lifted) > 0 {
+		n.inbox.call(func() {
+			n.loop.followMemo() // a removal that still seems to be listed would be dropped
+			for _, r := range lifted {
+				n.loop.addPendingRemoval(r, 0)
+			}
+		})
+		n.awaitExclusion(ctx, c.Node, 0)
+	}
+	return governed, err
+}
+
 // liftRemoval lets a removed node receive data again, so that it can catch up and be added back. It
 // does nothing if a different disk is connected under that node number. The caller then means to
-// add that disk, and the removed one stays excluded.
-func (n *Node) liftRemoval(ctx context.Context, id paxos.NodeID) error {
+// add that disk, and the removed one stays excluded. It returns the removals that it has lifted.
+func (n *Node) liftRemoval(ctx context.Context, id paxos.NodeID) ([]member.Removal, error) {
 	for read := false; ; read = true {
 		s := n.Status()
-		all, removals := member.ParsePlans(s.Memo), member.ParseRemovals(s.Memo)
-		kept := slices.DeleteFunc(slices.Clone(removals), func(r member.Removal) bool {
-			return r.Node == id
-		})
-		if _, listed := nodeSets(&s); listed.Has(id) || len(kept) == len(removals) {
-			return nil
+		var kept, lifted []member.Removal
+		for _, r := range member.ParseRemovals(s.Memo) {
+			if r.Node == id {
+				lifted = append(lifted, r)
+			} else {
+				kept = append(kept, r)
+			}
+		}
+		if _, listed := nodeSets(&s); listed.Has(id) || len(lifted) == 0 {
+			return nil, nil
 		}
 		if read {
+			all := member.ParsePlans(s.Memo)
 			if set, err := n.setMemo(ctx, s.Memo, all.Memo(kept)); set || err != nil {
-				return err
+				return lifted, err
 			}
 		}
 		if err := n.Read(ctx, nil); err != nil {
-			return err
+			return nil, err
 		}
 	}
 }

@@ -166,16 +166,24 @@ func (k *Changes) OnChange(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
 			return // a duplicate of a change in progress
 		}
 	}
-	for i := range k.past {
-		if p := &k.past[i]; p.id == f.ID {
-			k.tell(from, p.id, &p.answer)
-			return
-		}
+	if k.RepeatAnswer(from, f.ID) {
+		return
 	}
 	c := &Change{Change: f.Change}
 	c.id, c.from = f.ID, from
 	c.deadline = now + paxos.Time(min(f.Change.Wait, maxChangeWait))
 	k.admit(c)
+}
+
+// RepeatAnswer sends a peer the answer to a change again. It reports false if it has no answer.
+func (k *Changes) RepeatAnswer(to paxos.NodeID, id frame.ID) bool {
+	for i := range k.past {
+		if p := &k.past[i]; p.id == id {
+			k.tell(to, id, &p.answer)
+			return true
+		}
+	}
+	return false
 }
 
 // Work advances each open change as far as possible. The leader can change at any step, so every
@@ -204,8 +212,8 @@ func (k *Changes) Work(now paxos.Time) {
 		case c.state == changeDecided && k.durable(&c.governed):
 			k.end(c, changeResult{governed: c.governed})
 		}
-		// Peers send a removed node no entries and ignore its requests. Wait only for an answer
-		// that is already in flight.
+		// Peers send a removed node no entries and ignore its new requests. Wait only for an answer
+		// that the leader has already given.
 		if k.peers.Removed && c.state != changeWaiting && c.state != changeTransferring {
 			c.deadline = min(c.deadline, now)
 		}

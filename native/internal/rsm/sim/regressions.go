@@ -37,6 +37,7 @@ func Regressions() []Regression {
 		{Name: "resent-to-restarted-leader", nodes: 3, steps: resendToRestartedLeader},
 		{Name: "read-index-never-chosen", nodes: 3, steps: readAtUnchosenIndex},
 		{Name: "excluded-before-answer", nodes: 3, steps: excludeBeforeAnswer},
+		{Name: "answer-after-exclusion", nodes: 3, steps: answerAfterExclusion},
 		{Name: "power-cut-after-removal", nodes: 2, steps: func(s *script) {
 			s.stallAtSwitch()
 			removeAndCutPower(s, 2)
@@ -133,11 +134,19 @@ func resendToRestartedLeader(s *script) {
 	s.requireRemoval(answer)
 }
 
-// excludeBeforeAnswer asks a follower to remove itself. It hears nothing until it is excluded.
+// excludeBeforeAnswer asks a follower to remove itself. It hears nothing until it is excluded, and
+// the leader's answer cannot reach it in time.
 func excludeBeforeAnswer(s *script) {
-	s.cut(1, 2, 2*time.Second)
+	s.cut(1, 2, 2*changeLimit)
 	s.cut(3, 2, 2*time.Second)
 	s.require(!isRefusal(s.beginRemoval(2, 2)()), "members", "a removal is refused")
+}
+
+// answerAfterExclusion asks a follower to remove itself. The leader's first answer is lost.
+func answerAfterExclusion(s *script) {
+	s.cut(1, 2, 2*time.Second)
+	s.cut(3, 2, 2*time.Second)
+	s.requireRemoval(s.beginRemoval(2, 2))
 }
 
 // removeAndCutPower removes one of two voters through node 1. As soon as that has returned, the

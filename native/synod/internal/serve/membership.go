@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/request"
 	"github.com/synodlab/synod/native/node"
 )
@@ -40,7 +41,8 @@ func (s *server) closeWhileRemoved(ctx context.Context) {
 		clients.Refuse(true)
 		s.grpc.Drain()
 		s.probes.SetKeepAlivesEnabled(false)
-		late := time.AfterFunc(removalGrace, clients.CloseAll)
+		late := time.AfterFunc(base.Stretch(removalGrace, s.node.ElectionTimeout()),
+			clients.CloseAll)
 
 		if !s.awaitStatus(ctx, func(now node.Status) bool { return !now.Removed }) {
 			return
