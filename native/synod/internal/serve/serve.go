@@ -285,6 +285,9 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 		return nil, err
 	}
 	version.Get().Log(p.log, "starting")
+	for _, warning := range f.etcdDifferences(p.ports) {
+		p.log.Warn(warning)
+	}
 	if f.peers == "" {
 		p.logKeptPeers()
 	}

@@ -103,6 +103,7 @@ func (p *serverConfig) start(ctx context.Context) (*server, error) {
 	if s.node, err = s.open(ctx, &p.node); err != nil {
 		return nil, errors.Join(err, s.unlisten())
 	}
+	warnOfLoweredQuota(p.log, p.node.QuotaBytes, s.node.Status().Quota)
 	s.serve(p)
 	go s.closeWhileRemoved(ctx)
 	if restored := cli.ClearRestored(p.node.Dir); (isNew || restored) && p.level > 0 {

@@ -16,7 +16,7 @@ import (
 )
 
 // spaceFlags limit the size of requests, of the store and of its history. They have the same names
-// and meanings as in etcd.
+// as in etcd.
 type spaceFlags struct {
 	quota, requestBytes cli.Size
 	txnOps              int

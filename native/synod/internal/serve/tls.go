@@ -19,7 +19,7 @@ type tlsFlags struct {
 	clientAuth     bool
 	minVersion     string
 	suites         []string
-	authSet        func() bool // --client-cert-auth was given
+	given          func(flag string) bool
 }
 
 func (f *tlsFlags) define(flags *pflag.FlagSet) {
@@ -46,13 +46,13 @@ func (f *tlsFlags) define(flags *pflag.FlagSet) {
 	flags.StringSliceVar(&f.suites, "cipher-suites", nil,
 		"allowed TLS 1.2 cipher suites for clients and nodes, as `NAME,NAME` (default: Go's "+
 			"default suites)")
-	f.authSet = func() bool { return flags.Changed("client-cert-auth") }
+	f.given = flags.Changed
 }
 
 // complete fills in the defaults, and checks that the combination of files is valid.
 func (f *tlsFlags) complete() error {
 	c, p := &f.clients, &f.peers
-	if !f.authSet() {
+	if !f.given("client-cert-auth") {
 		f.clientAuth = c.CA != ""
 	}
 	switch {
@@ -119,23 +119,7 @@ func (f *serveFlags) openSecurity(log *slog.Logger) (s security, err error) {
 	if f.insecure && (s.clients != nil || s.peers != nil) {
 		log.Warn("--insecure is set: accepting plaintext connections as well as TLS")
 	}
-	f.tls.warnOfDifferences(log)
 	return s, nil
-}
-
-// warnOfDifferences logs the settings that give clients more access than they would in etcd, from
-// whose configuration they may have been copied.
-func (f *tlsFlags) warnOfDifferences(log *slog.Logger) {
-	switch {
-	case f.clients.CA == "":
-	case !f.clientAuth:
-		log.Warn("--client-cert-auth=false admits clients without a certificate, and ignores " +
-			"--client-crl-file for them; etcd would require a certificate because " +
-			"--trusted-ca-file is set; use --client-cert-auth=true to require one")
-	case !f.authSet():
-		log.Warn("--trusted-ca-file turns on --client-cert-auth, unlike in etcd, so a " +
-			"certificate logs in as the user that it names; pass --client-cert-auth to confirm")
-	}
 }
 
 // ownCertificate rejects a certificate that names a different node, because all peers would reject
