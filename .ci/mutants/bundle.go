@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// Building the simulators takes longer than killing most mutants, so they are built only once, with
+// Building a program takes longer than killing most mutants, so it is built only once, with
 // all mutants included. Each mutated function is added as a copy next to the original. The original
 // calls the copy when the environment variable named by selector holds the mutant's number.
 const selectorEnv = "SYNOD_MUTANT"
@@ -80,10 +80,14 @@ func (m *mutant) brokenFunction(suffix string) (header, call, broken string, err
 		if !ok || strings.Contains(string(original), source(f.Pos(), f.End())) {
 			continue
 		}
+		if !strings.HasPrefix(string(original), source(file.FileStart, f.Body.Lbrace)) ||
+			!strings.HasSuffix(string(original), source(f.End(), file.FileEnd)) {
+			break // the copy would hold only a part of the mutation
+		}
 		return source(f.Pos(), f.Body.Lbrace+1), callMutatedCopy(f, suffix),
 			source(f.Pos(), f.Name.End()) + suffix + source(f.Name.End(), f.End()), nil
 	}
-	return "", "", "", fmt.Errorf("the mutant changes no function in %s", m.file)
+	return "", "", "", fmt.Errorf("the mutant must change exactly one function body in %s", m.file)
 }
 
 // callMutatedCopy returns statements that call the mutated copy of f with f's arguments, and then
