@@ -10,14 +10,14 @@ import "github.com/synodlab/synod/core/trace"
 // violates the property, because it acted on both (E-41). checkAgreeByPosition handles executions
 // without a slot.
 func (j *Judge) checkAgree(i int, r *trace.Record, key int64) {
-	if !j.applies(agree) {
+	if !j.markApplicable(propAgree) {
 		return
 	}
 	number := r.Slot
 	if key == viewKey {
 		number = r.Ballot
 	}
-	in := j.instances.of(number, key)
+	in := j.instances.getOrCreate(number, key)
 	if in.learntAt == 0 {
 		in.learnt, in.learntAt, in.learntBy = r.Value, int32(i)+1, r.Node
 		return
@@ -29,18 +29,19 @@ func (j *Judge) checkAgree(i int, r *trace.Record, key int64) {
 	if key == viewKey {
 		word = " for view "
 	}
-	j.breaks(agree, i, int(in.learntAt)-1, in.learntBy, " has ", in.learnt, ", ", r.Node, " has ",
-		r.Value, numbered(word, number))
+	j.addViolation(propAgree, i, int(in.learntAt)-1, in.learntBy, " has ", in.learnt, ", ", r.Node,
+		" has ", r.Value, withNumber(word, number))
 }
 
 // checkAgreeByPosition checks "agree" for executions without slots: all servers execute the same
 // k-th command. This includes protocols that execute only a single stored command (E-23, E-25). The
 // argument straight is true if state is consistent with all executions so far.
 func (j *Judge) checkAgreeByPosition(i int, r *trace.Record, straight bool, state trace.History) {
-	if !j.applies(agree) || straight {
+	if !j.markApplicable(propAgree) || straight {
 		return
 	}
 	event, by := j.executed.divergence(&j.log.Histories, state)
 	place, was, is := j.firstDifference(j.executed.tip(), state)
-	j.breaks(agree, i, event, "command ", place, " of ", by, " is ", was, ", of ", r.Node, " ", is)
+	j.addViolation(propAgree, i, event, "command ", place, " of ", by, " is ", was, ", of ", r.Node,
+		" ", is)
 }

@@ -56,58 +56,58 @@ type Violation struct {
 	Detail       string
 }
 
-// property identifies a check. It is an index into names.
+// property identifies a check. It is an index into propertyNames.
 type property uint8
 
 const (
-	agree property = iota
-	chosenOnce
-	valid
-	learn
-	stable
-	promise
-	unique
-	safeProposal
-	order
-	prefix
-	once
-	replyDurable
-	lock
-	onePrimary
-	atomic
-	linearizable
-	invariants
-	decides
-	noProgress
-	livelock
-	blocked
-	allExecute
-	properties
+	propAgree property = iota
+	propChosenOnce
+	propValid
+	propLearn
+	propStable
+	propPromise
+	propUnique
+	propSafeProposal
+	propOrder
+	propPrefix
+	propOnce
+	propReplyDurable
+	propLock
+	propOnePrimary
+	propAtomic
+	propLinearizable
+	propInvariants
+	propDecides
+	propNoProgress
+	propLivelock
+	propBlocked
+	propAllExecute
+	numProperties
 
-	lastSafety = invariants
+	lastSafety = propInvariants
 )
 
-var names = [properties]string{"agree", "chosen-once", "valid", "learn", "stable", "promise",
-	"unique", "safe-proposal", "order", "prefix", "once", "reply-durable", "lock", "one-primary",
-	"atomic", "linearizable", "invariants", "decides", "no-progress", "livelock", "blocked",
-	"all-execute"}
+var propertyNames = [numProperties]string{"agree", "chosen-once", "valid", "learn", "stable",
+	"promise", "unique", "safe-proposal", "order", "prefix", "once", "reply-durable", "lock",
+	"one-primary", "atomic", "linearizable", "invariants", "decides", "no-progress", "livelock",
+	"blocked", "all-execute"}
 
 // Names returns the names of all properties, in a fixed order, the safety properties first. The
 // caller may keep it.
-func Names() []string { return append([]string(nil), names[:]...) }
+func Names() []string { return append([]string(nil), propertyNames[:]...) }
 
 // Known reports whether name is the name of a property.
-func Known(name string) bool { return find(name) < properties }
+func Known(name string) bool { return findProperty(name) < numProperties }
 
 // Safety reports whether name is a safety property, one that stays violated once a record has
 // violated it. The other properties describe a run up to a given moment, and most take a parameter.
-func Safety(name string) bool { return find(name) <= lastSafety }
+func Safety(name string) bool { return findProperty(name) <= lastSafety }
 
-func find(name string) property {
-	for i, n := range names {
+func findProperty(name string) property {
+	for i, n := range propertyNames {
 		if n == name {
 			return property(i)
 		}
 	}
-	return properties
+	return numProperties
 }

@@ -4,17 +4,17 @@ import "github.com/synodlab/synod/core/trace"
 
 // command is a value that a client or a proposer issued.
 type command struct {
-	value    trace.Value
-	by       Set   // the nodes that issued it
-	issued   int32 // index of the record that first issued it
-	issuedAt int64
-	floor    int32 // longest command sequence in any reply before it was issued
-	settled  bool  // it was chosen or learned
-	answered bool  // a client received a reply to it
-	granted  bool  // its reply granted the lock
-	replied  int32 // index of the record of its first answer
-	replyAt  int64 // time of its first answer
-	chosenAt int64 // time when it was first chosen or learned
+	value       trace.Value
+	issuers     Set   // the nodes that issued it
+	issueEvent  int32 // index of the record that first issued it
+	issuedAt    int64
+	minStateLen int32 // longest command sequence in any reply before it was issued
+	chosen      bool  // it was chosen or learned
+	answered    bool  // a client received a reply to it
+	granted     bool  // its reply granted the lock
+	replyEvent  int32 // index of the record of its first answer
+	replyAt     int64 // time of its first answer
+	chosenAt    int64 // time when it was first chosen or learned
 }
 
 // commands holds all issued commands, indexed by value.
@@ -23,9 +23,9 @@ type commands struct {
 	byValue []int32 // the command's number in list, plus 1
 }
 
-// of returns the command v, or nil if no node issued it. The pointer is valid until the next call
+// get returns the command v, or nil if no node issued it. The pointer is valid until the next call
 // of issue.
-func (s *commands) of(v trace.Value) *command {
+func (s *commands) get(v trace.Value) *command {
 	if int(v) >= len(s.byValue) || s.byValue[v] == 0 {
 		return nil
 	}
@@ -38,45 +38,45 @@ func (s *commands) issue(i int, r *trace.Record, floor int) {
 	if r.Value == 0 {
 		return
 	}
-	if c := s.of(r.Value); c != nil {
-		c.by = c.by.With(r.Node)
+	if c := s.get(r.Value); c != nil {
+		c.issuers = c.issuers.With(r.Node)
 		return
 	}
-	s.list = append(s.list, command{value: r.Value, by: SetOf(r.Node), issued: int32(i),
-		issuedAt: r.At, floor: int32(floor)})
-	*entry(&s.byValue, int(r.Value)) = int32(len(s.list))
+	s.list = append(s.list, command{value: r.Value, issuers: SetOf(r.Node), issueEvent: int32(i),
+		issuedAt: r.At, minStateLen: int32(floor)})
+	*elementAt(&s.byValue, int(r.Value)) = int32(len(s.list))
 }
 
 // noteChosen records the time at which v was first chosen or learned.
 func (s *commands) noteChosen(v trace.Value, at int64) {
-	if c := s.of(v); c != nil && !c.settled {
-		c.settled, c.chosenAt = true, at
+	if c := s.get(v); c != nil && !c.chosen {
+		c.chosen, c.chosenAt = true, at
 	}
 }
 
 func (s *commands) reset() { s.list, s.byValue = s.list[:0], s.byValue[:0] }
 
 func (s *commands) copyFrom(o *commands) {
-	s.list, s.byValue = refill(s.list, o.list), refill(s.byValue, o.byValue)
+	s.list, s.byValue = copyInto(s.list, o.list), copyInto(s.byValue, o.byValue)
 }
 
 // noteAnswer records the time at which a client first receives a reply to c.
 func (j *Judge) noteAnswer(i int, r *trace.Record, c *command) {
 	if c != nil && !c.answered {
-		c.answered, c.replied, c.replyAt = true, int32(i), r.At
+		c.answered, c.replyEvent, c.replyAt = true, int32(i), r.At
 	}
 }
 
 // Latency returns the time, in microseconds, from when v was issued until a client first received a
 // reply. If there was no reply, it measures until v was chosen or learned.
 func (j *Judge) Latency(v trace.Value) (us int64, ok bool) {
-	c := j.commands.of(v)
+	c := j.commands.get(v)
 	switch {
 	case c == nil:
 		return 0, false
 	case c.answered:
 		return c.replyAt - c.issuedAt, true
-	case c.settled:
+	case c.chosen:
 		return c.chosenAt - c.issuedAt, true
 	}
 	return 0, false

@@ -5,14 +5,14 @@ import "github.com/synodlab/synod/core/trace"
 // instance is one consensus decision. It decides a slot of a log, a numbered view (configuration),
 // or the only value of a protocol without a log, whose slot is NoNumber.
 type instance struct {
-	learnt      trace.Value // the first value learned or executed in this instance
-	learntAt    int32       // 1 + index of the record that set learnt; 0 if none
-	learntBy    trace.Node
-	choice      int32 // first value chosen here: its index in votes.choices, plus 1
-	lowest      int64 // lowest number under which a value was chosen here
-	lowestValue trace.Value
-	lowestAt    int32 // 1 + index of the accept that chose lowestValue; 0 if none
-	proposals   int32 // last proposal made here: its index in proposals.list, plus 1
+	learnt       trace.Value // the first value learned or executed in this instance
+	learntAt     int32       // 1 + index of the record that set learnt; 0 if none
+	learntBy     trace.Node
+	choice       int32 // first value chosen here: its index in votes.choices, plus 1
+	lowestBallot int64 // lowest number under which a value was chosen here
+	lowestValue  trace.Value
+	lowestAt     int32 // 1 + index of the accept that chose lowestValue; 0 if none
+	lastProposal int32 // last proposal made here: its index in proposals.list, plus 1
 }
 
 // The kinds of instance numbers: slots and views.
@@ -24,12 +24,12 @@ const (
 // instances holds all consensus instances, indexed by slot or view number.
 type instances struct {
 	list  []instance
-	index table
+	index hashTable
 }
 
-// of returns the instance with the given number, and creates it if necessary. key is slotKey or
-// viewKey. The pointer is valid until another instance is added.
-func (s *instances) of(number, key int64) *instance {
+// getOrCreate returns the instance with the given number, and creates it if necessary. key is
+// slotKey or viewKey. The pointer is valid until another instance is added.
+func (s *instances) getOrCreate(number, key int64) *instance {
 	at := s.index.get(number, key)
 	if at < 0 {
 		at = len(s.list)
@@ -45,25 +45,25 @@ func (s *instances) reset() {
 }
 
 func (s *instances) copyFrom(o *instances) {
-	s.list = refill(s.list, o.list)
+	s.list = copyInto(s.list, o.list)
 	s.index.copyFrom(&o.index)
 }
 
-// learnings maps a pair of integers, such as a slot and a node, to an integer, such as the value
+// pairMap maps a pair of integers, such as a slot and a node, to an integer, such as the value
 // that the node learned in that slot. Each entry also holds the index of the record that set it.
-type learnings struct {
-	list  []learning
-	index table
+type pairMap struct {
+	list  []pairEntry
+	index hashTable
 }
 
-type learning struct {
+type pairEntry struct {
 	number int64
 	event  int32
 }
 
-// of returns the entry for (a, b), or nil if there is none. The pointer is valid until the next
+// get returns the entry for (a, b), or nil if there is none. The pointer is valid until the next
 // add.
-func (s *learnings) of(a, b int64) *learning {
+func (s *pairMap) get(a, b int64) *pairEntry {
 	if at := s.index.get(a, b); at >= 0 {
 		return &s.list[at]
 	}
@@ -71,17 +71,17 @@ func (s *learnings) of(a, b int64) *learning {
 }
 
 // add stores l for (a, b), which must not have an entry yet.
-func (s *learnings) add(a, b int64, l learning) {
+func (s *pairMap) add(a, b int64, l pairEntry) {
 	s.index.set(a, b, len(s.list))
 	s.list = append(s.list, l)
 }
 
-func (s *learnings) reset() {
+func (s *pairMap) reset() {
 	s.list = s.list[:0]
 	s.index.reset()
 }
 
-func (s *learnings) copyFrom(o *learnings) {
-	s.list = refill(s.list, o.list)
+func (s *pairMap) copyFrom(o *pairMap) {
+	s.list = copyInto(s.list, o.list)
 	s.index.copyFrom(&o.index)
 }

@@ -7,7 +7,7 @@ import "github.com/synodlab/synod/core/trace"
 // here. Instead, the code that runs the replica calls package core/invariant, and adds a record
 // such as r to the trace for each violation.
 func (j *Judge) checkInvariants(i int, r *trace.Record) {
-	if j.applies(invariants) {
-		j.breaks(invariants, i, -1, r.Node, " ", r.Value)
+	if j.markApplicable(propInvariants) {
+		j.addViolation(propInvariants, i, -1, r.Node, " ", r.Value)
 	}
 }

@@ -32,19 +32,19 @@ type Config struct {
 
 // Judge checks the properties of one run. It is not safe for concurrent use.
 type Judge struct {
-	cfg     Config
-	log     *trace.Log
-	judging uint32 // bit set of the properties to check
-	now     int64  // virtual time of the last record or End
-	last    int    // number of the last record, -1 before the first
-	quiet   bool   // the quiet argument of the last End
+	cfg       Config
+	log       *trace.Log
+	enabled   uint32 // bit set of the properties to check
+	now       int64  // virtual time of the last record or End
+	lastEvent int    // number of the last record, -1 before the first
+	quiet     bool   // the quiet argument of the last End
 
-	verdicts [properties]verdict
-	found    []Violation
-	reported int // number of entries of found that Violations has returned
+	verdicts   [numProperties]verdict
+	violations []Violation
+	reported   int // number of entries of found that Violations has returned
 
 	servers       [trace.MaxNodes]server
-	promised      [trace.MaxNodes]mark
+	promised      [trace.MaxNodes]ballotAt
 	commands      commands
 	instances     instances
 	votes         votes
@@ -52,12 +52,12 @@ type Judge struct {
 	executed      prefixChain // the longest sequence that the servers have executed
 	orderDiverged bool        // executions diverged while "order" was being checked
 	diverged      bool        // executions diverged at any time
-	shown         prefixChain // states that clients were shown
+	shownStates   prefixChain // states that clients were shown
 	staleValue    bool        // checkReadValue has found a violation
 	answers       answers
-	learnt        learnings
-	promises      learnings // per-slot promises, by slot and acceptor
-	holders       holders
+	learnt        pairMap
+	promises      pairMap // per-slot promises, by slot and acceptor
+	holders       lockHolders
 	leaders       leaders
 	outcomes      outcomes
 	rounds        rounds
@@ -68,14 +68,14 @@ type Judge struct {
 
 // verdict is the current result for one property.
 type verdict struct {
-	judged       bool // the property applied to some event of the run
-	broken       int  // number of violations
-	event, other int32
-	detail       string
+	applicable        bool // the property applied to some event of the run
+	violations        int  // number of violations
+	event, otherEvent int32
+	detail            string
 }
 
-// mark is a proposal number together with the record that set it.
-type mark struct {
+// ballotAt is a proposal number together with the record that set it.
+type ballotAt struct {
 	number int64
 	event  int32
 	set    bool
@@ -90,23 +90,23 @@ func New(c Config) *Judge {
 
 // Reset prepares j to check another run, reusing its memory.
 func (j *Judge) Reset(c Config) {
-	j.cfg, j.log, j.judging = c, c.Log, 0
+	j.cfg, j.log, j.enabled = c, c.Log, 0
 	if c.Acceptors == 0 {
 		j.cfg.Acceptors = ^Set(0)
 	}
 	for _, name := range c.Checks {
-		if p := find(name); p < properties {
-			j.judging |= 1 << p
+		if p := findProperty(name); p < numProperties {
+			j.enabled |= 1 << p
 		}
 	}
 	if c.Checks == nil {
-		j.judging = 1<<properties - 1
+		j.enabled = 1<<numProperties - 1
 	}
-	j.now, j.last, j.quiet = 0, -1, false
-	j.verdicts = [properties]verdict{}
-	j.servers, j.promised = [trace.MaxNodes]server{}, [trace.MaxNodes]mark{}
-	j.found, j.reported, j.orderDiverged, j.diverged = j.found[:0], 0, false, false
-	j.holders, j.leaders.acting, j.progress = holders{}, 0, progress{}
+	j.now, j.lastEvent, j.quiet = 0, -1, false
+	j.verdicts = [numProperties]verdict{}
+	j.servers, j.promised = [trace.MaxNodes]server{}, [trace.MaxNodes]ballotAt{}
+	j.violations, j.reported, j.orderDiverged, j.diverged = j.violations[:0], 0, false, false
+	j.holders, j.leaders.acting, j.progress = lockHolders{}, 0, progress{}
 	j.staleValue = false
 	j.resetTables()
 }
@@ -117,7 +117,7 @@ func (j *Judge) resetTables() {
 	j.votes.reset()
 	j.proposals.reset()
 	j.executed.reset()
-	j.shown.reset()
+	j.shownStates.reset()
 	j.answers.reset()
 	j.learnt.reset()
 	j.promises.reset()
@@ -131,10 +131,10 @@ func (j *Judge) resetTables() {
 // CopyFrom makes j a copy of o, reusing the memory of j, so that a search can continue from one
 // state in several directions. Both judges share the same log.
 func (j *Judge) CopyFrom(o *Judge) {
-	j.cfg, j.log, j.judging = o.cfg, o.log, o.judging
-	j.now, j.last, j.quiet = o.now, o.last, o.quiet
+	j.cfg, j.log, j.enabled = o.cfg, o.log, o.enabled
+	j.now, j.lastEvent, j.quiet = o.now, o.lastEvent, o.quiet
 	j.verdicts, j.servers, j.promised = o.verdicts, o.servers, o.promised
-	j.found, j.reported = refill(j.found, o.found), o.reported
+	j.violations, j.reported = copyInto(j.violations, o.violations), o.reported
 	j.orderDiverged, j.diverged, j.staleValue = o.orderDiverged, o.diverged, o.staleValue
 	j.holders, j.progress = o.holders, o.progress
 	j.commands.copyFrom(&o.commands)
@@ -142,7 +142,7 @@ func (j *Judge) CopyFrom(o *Judge) {
 	j.votes.copyFrom(&o.votes)
 	j.proposals.copyFrom(&o.proposals)
 	j.executed.copyFrom(&o.executed)
-	j.shown.copyFrom(&o.shown)
+	j.shownStates.copyFrom(&o.shownStates)
 	j.answers.copyFrom(&o.answers)
 	j.learnt.copyFrom(&o.learnt)
 	j.promises.copyFrom(&o.promises)
@@ -166,7 +166,7 @@ func (j *Judge) Event(i int) {
 // Observe checks r as record i, without reading the log's records. It reports whether r is an
 // accept that made its value chosen in its slot, which happens once for each slot and value.
 func (j *Judge) Observe(i int, r *trace.Record) (chosen bool) {
-	j.now, j.last = max(j.now, r.At), i
+	j.now, j.lastEvent = max(j.now, r.At), i
 	if (r.Kind == trace.Promise || r.Kind == trace.Accept) &&
 		(j.cfg.Witnesses & j.votes.wiped).Has(r.Node) {
 		return false
@@ -211,7 +211,7 @@ func (j *Judge) onSend(i int, r *trace.Record) {
 func (j *Judge) onAccept(i int, r *trace.Record) (chosen bool) {
 	j.checkValid(i, r)
 	j.checkPromise(i, r)
-	j.applies(invariants)
+	j.markApplicable(propInvariants)
 	if j.cfg.Quorum == 0 {
 		return false
 	}
@@ -270,12 +270,12 @@ func (j *Judge) onExecute(i int, r *trace.Record) {
 
 // onReply runs the checks for a client that receives a reply.
 func (j *Judge) onReply(i int, r *trace.Record) {
-	c := j.commands.of(r.Value)
+	c := j.commands.get(r.Value)
 	j.checkLock(i, r, c)
 	j.noteAnswer(i, r, c)
 	// A reply that shows no state reveals nothing about the order of commands.
 	if r.State != 0 {
-		straight := j.shown.add(&j.log.Histories, r.State, i, r.Node)
+		straight := j.shownStates.add(&j.log.Histories, r.State, i, r.Node)
 		j.checkPrefix(i, r, straight)
 		j.checkLinearizable(i, r, straight, c)
 	} else {
@@ -290,7 +290,7 @@ func (j *Judge) onChange(r *trace.Record) {
 	case trace.StepDown:
 		j.leaders.acting = j.leaders.acting.Without(r.Node)
 	case trace.Lose:
-		j.rounds.fault()
+		j.rounds.countFault()
 	case trace.Crash:
 		j.onCrash(r.Node)
 	case trace.Restart:
@@ -311,8 +311,8 @@ func (j *Judge) End(now int64, quiet bool) {
 // may report a stale value and then a stale state. The slice is valid until the next call of any
 // method.
 func (j *Judge) Violations() []Violation {
-	fresh := j.found[j.reported:]
-	j.reported = len(j.found)
+	fresh := j.violations[j.reported:]
+	j.reported = len(j.violations)
 	return fresh
 }
 
@@ -320,21 +320,21 @@ func (j *Judge) Violations() []Violation {
 // property that is not checked in this run is NotApplicable. A property that takes a parameter,
 // such as a number of rounds, is evaluated with the parameter's smallest value.
 func (j *Judge) Result(name string) Result {
-	p := find(name)
-	if p == properties || !j.isJudged(p) {
+	p := findProperty(name)
+	if p == numProperties || !j.isEnabled(p) {
 		return Result{Name: name, Event: -1, Other: -1}
 	}
 	switch p {
-	case decides:
+	case propDecides:
 		return j.Decides(0)
-	case noProgress:
+	case propNoProgress:
 		return j.NoProgress(1, 0)
-	case livelock:
+	case propLivelock:
 		return j.Livelock(1)
-	case blocked:
+	case propBlocked:
 		return j.Blocked(1)
-	case allExecute:
-		return j.allExecute()
+	case propAllExecute:
+		return j.checkAllExecute()
 	}
 	return j.verdicts[p].result(name)
 }
@@ -344,8 +344,8 @@ func (j *Judge) Result(name string) Result {
 // than the scenario.
 func (j *Judge) Results(dst []Result) []Result {
 	for p := range lastSafety + 1 {
-		if j.isJudged(p) && (p != invariants || j.verdicts[p].broken > 0) {
-			dst = append(dst, j.verdicts[p].result(names[p]))
+		if j.isEnabled(p) && (p != propInvariants || j.verdicts[p].violations > 0) {
+			dst = append(dst, j.verdicts[p].result(propertyNames[p]))
 		}
 	}
 	return dst
@@ -354,36 +354,37 @@ func (j *Judge) Results(dst []Result) []Result {
 func (v *verdict) result(name string) Result {
 	r := Result{Name: name, Event: -1, Other: -1}
 	switch {
-	case v.broken > 0:
-		r.Status, r.Event, r.Other, r.Detail = Breaks, int(v.event), int(v.other), v.detail
-	case v.judged:
+	case v.violations > 0:
+		r.Status, r.Event, r.Other, r.Detail = Breaks, int(v.event), int(v.otherEvent), v.detail
+	case v.applicable:
 		r.Status = Holds
 	}
 	return r
 }
 
-// isJudged reports whether p is checked in this run.
-func (j *Judge) isJudged(p property) bool { return j.judging>>p&1 == 1 }
+// isEnabled reports whether p is checked in this run.
+func (j *Judge) isEnabled(p property) bool { return j.enabled>>p&1 == 1 }
 
-// applies marks p as applicable to this run, and reports whether p still needs checking. Once a
-// record has violated a property, later records are not checked against it.
-func (j *Judge) applies(p property) bool {
-	if !j.isJudged(p) {
+// markApplicable marks p as applicable to this run, and reports whether p still needs checking.
+// Once a record has violated a property, later records are not checked against it.
+func (j *Judge) markApplicable(p property) bool {
+	if !j.isEnabled(p) {
 		return false
 	}
-	j.verdicts[p].judged = true
-	return j.verdicts[p].broken == 0
+	j.verdicts[p].applicable = true
+	return j.verdicts[p].violations == 0
 }
 
-// breaks records a violation of property p. event is the index of the violating record, and other
-// is the index of the record that it conflicts with, or -1. The parts of why are joined into the
-// explanation. That sentence becomes part of a scenario's trace, so rewording it invalidates the
-// trace hash in shared links.
-func (j *Judge) breaks(p property, event, other int, why ...any) {
+// addViolation records a violation of property p. event is the index of the violating record, and
+// other is the index of the record that it conflicts with, or -1. The parts of why are joined into
+// the explanation. That sentence becomes part of a scenario's trace, so rewording it invalidates
+// the trace hash in shared links.
+func (j *Judge) addViolation(p property, event, other int, why ...any) {
 	v, detail := &j.verdicts[p], j.sentence(why...)
-	if v.broken == 0 {
-		v.event, v.other, v.detail = int32(event), int32(other), detail
+	if v.violations == 0 {
+		v.event, v.otherEvent, v.detail = int32(event), int32(other), detail
 	}
-	v.broken++
-	j.found = append(j.found, Violation{Name: names[p], Event: event, Other: other, Detail: detail})
+	v.violations++
+	j.violations = append(j.violations,
+		Violation{Name: propertyNames[p], Event: event, Other: other, Detail: detail})
 }

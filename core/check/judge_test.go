@@ -122,7 +122,8 @@ func (r *run) step(t *rapid.T) {
 		words := []string{trace.Waits, trace.Settled, trace.Commits, trace.Aborts, trace.Wiped}
 		r.note(n, rapid.SampledFrom(words).Draw(t, "word"), value)
 	case 11:
-		r.told(client, value, rapid.SampledFrom([]string{"granted", "released"}).Draw(t, "answer"))
+		r.answered(client, value,
+			rapid.SampledFrom([]string{"granted", "released"}).Draw(t, "answer"))
 	}
 }
 

@@ -6,12 +6,12 @@ import "github.com/synodlab/synod/core/trace"
 // (scenario T-05). A quorum must already have accepted the value under one proposal number, in the
 // slot for which the node learns it.
 func (j *Judge) checkLearn(i int, r *trace.Record) {
-	if j.cfg.Quorum == 0 || !j.applies(learn) {
+	if j.cfg.Quorum == 0 || !j.markApplicable(propLearn) {
 		return
 	}
 	if _, ok := j.votes.choiceOf(r.Value, r.Slot); ok {
 		return
 	}
-	j.breaks(learn, i, -1, r.Node, " learns that ", r.Value, " is chosen",
-		numbered(" in slot ", r.Slot), "; no quorum has accepted it under one number")
+	j.addViolation(propLearn, i, -1, r.Node, " learns that ", r.Value, " is chosen",
+		withNumber(" in slot ", r.Slot), "; no quorum has accepted it under one number")
 }

@@ -19,25 +19,25 @@ func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *comm
 	}
 	t := &j.log.Histories
 	if !straight {
-		other, by := j.shown.divergence(t, r.State)
-		j.breaks(linearizable, i, other,
+		other, by := j.shownStates.divergence(t, r.State)
+		j.addViolation(propLinearizable, i, other,
 			"no order explains what ", by, " and ", r.Node, " were shown")
 		return
 	}
 	// Only a reply that extended the sequence can have added a duplicate command to it.
-	if r.State == j.shown.tip() && int(j.shown.event[j.shown.len()-1]) == i {
+	if r.State == j.shownStates.tip() && int(j.shownStates.event[j.shownStates.len()-1]) == i {
 		j.checkEffectOnce(i)
 	}
 	if c == nil || !j.checksStates() {
 		return
 	}
-	n, place := int(t.Len(r.State)), j.shown.placeOf(r.Value)
-	switch floor := int(c.floor); {
+	n, place := int(t.Len(r.State)), j.shownStates.positionOf(r.Value)
+	switch floor := int(c.minStateLen); {
 	case place > floor && place <= n, place == 0 && n >= floor, place > n && n >= floor:
 	default:
-		j.breaks(linearizable, i, int(j.shown.event[floor-1]),
+		j.addViolation(propLinearizable, i, int(j.shownStates.event[floor-1]),
 			r.Node, " is shown ", r.State, " for ", r.Value,
-			", which was issued when ", j.shown.at[floor-1], " had been shown")
+			", which was issued when ", j.shownStates.prefixes[floor-1], " had been shown")
 	}
 }
 
@@ -45,11 +45,12 @@ func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *comm
 // added to the longest sequence that clients have seen. There is no need to check that they follow
 // all previously seen commands, because the sequence grows only at its end.
 func (j *Judge) checkEffectOnce(i int) {
-	for d := j.shown.len() - 1; d >= 0 && int(j.shown.event[d]) == i; d-- {
-		v, _ := j.log.Histories.Last(j.shown.at[d])
-		place := j.shown.placeOf(v)
+	for d := j.shownStates.len() - 1; d >= 0 && int(j.shownStates.event[d]) == i; d-- {
+		v, _ := j.log.Histories.Last(j.shownStates.prefixes[d])
+		place := j.shownStates.positionOf(v)
 		if place != d+1 && !j.isNoOp(v) && j.checksStates() {
-			j.breaks(linearizable, i, int(j.shown.event[place-1]), v, " takes effect twice")
+			j.addViolation(propLinearizable, i, int(j.shownStates.event[place-1]), v,
+				" takes effect twice")
 		}
 	}
 }
@@ -57,5 +58,6 @@ func (j *Judge) checkEffectOnce(i int) {
 // checksStates reports whether the states in replies still need checking. A violation found by
 // checkReadValue does not end that, because the first stale state is part of a link's trace hash.
 func (j *Judge) checksStates() bool {
-	return j.applies(linearizable) || j.staleValue && j.verdicts[linearizable].broken == 1
+	return j.markApplicable(propLinearizable) ||
+		j.staleValue && j.verdicts[propLinearizable].violations == 1
 }

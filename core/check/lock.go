@@ -6,8 +6,9 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// holders tracks the clients that hold the lock of a lock service, and the replies that granted it.
-type holders struct {
+// lockHolders tracks the clients that hold the lock of a lock service, and the replies that granted
+// it.
+type lockHolders struct {
 	set      Set
 	since    [trace.MaxNodes]int32
 	released [trace.MaxNodes]int32 // 1 + index of the record that issued its latest release
@@ -28,7 +29,7 @@ func (j *Judge) checkLock(i int, r *trace.Record, c *command) {
 		}
 		if c != nil {
 			c.granted = true
-			if c.issued < j.holders.released[r.Node] {
+			if c.issueEvent < j.holders.released[r.Node] {
 				// The client had already sent a later release when this grant arrived.
 				return
 			}
@@ -36,28 +37,29 @@ func (j *Judge) checkLock(i int, r *trace.Record, c *command) {
 		others := j.holders.set.Without(r.Node)
 		j.holders.set = j.holders.set.With(r.Node)
 		j.holders.since[r.Node] = int32(i)
-		if j.applies(lock) && others != 0 {
+		if j.markApplicable(propLock) && others != 0 {
 			n := others.first()
-			j.breaks(lock, i, int(j.holders.since[n]), n, " and ", r.Node, " both hold the lock")
+			j.addViolation(propLock, i, int(j.holders.since[n]), n, " and ", r.Node,
+				" both hold the lock")
 		}
 	}
 }
 
 // onRelease ends a client's hold of the lock if the message that it sends is a release.
 func (j *Judge) onRelease(r *trace.Record) {
-	if r.Node >= trace.MaxNodes || !release(j.log.Names.Bytes(r.Value)) {
+	if r.Node >= trace.MaxNodes || !isRelease(j.log.Names.Bytes(r.Value)) {
 		return
 	}
 	j.holders.set = j.holders.set.Without(r.Node)
-	if c := j.commands.of(r.Value); c != nil {
+	if c := j.commands.get(r.Value); c != nil {
 		let := &j.holders.released[r.Node]
-		*let = max(*let, c.issued+1)
+		*let = max(*let, c.issueEvent+1)
 	}
 }
 
-// release reports whether text is a release command. It may have arguments, and may be prefixed by
-// the client's name and a colon.
-func release(text []byte) bool {
+// isRelease reports whether text is a release command. It may have arguments, and may be prefixed
+// by the client's name and a colon.
+func isRelease(text []byte) bool {
 	if at := bytes.IndexByte(text, ':'); at >= 0 && bytes.IndexByte(text[:at], '(') < 0 {
 		text = text[at+1:]
 	}

@@ -26,14 +26,14 @@ import (
 //	promise                the promises of acceptors that were readmitted with an empty disk
 func (j *Judge) AppendMemory(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(j.leaders.acting))
-	if j.isUnbroken(lock) {
+	if j.stillHolds(propLock) {
 		dst = binary.AppendUvarint(dst, uint64(j.holders.set))
 	}
-	if j.isUnbroken(linearizable) {
-		dst = j.appendFloors(dst)
+	if j.stillHolds(propLinearizable) {
+		dst = j.appendMinStateLens(dst)
 	}
-	if j.isUnbroken(stable) || j.isUnbroken(order) || j.isUnbroken(once) ||
-		j.isUnbroken(replyDurable) {
+	if j.stillHolds(propStable) || j.stillHolds(propOrder) || j.stillHolds(propOnce) ||
+		j.stillHolds(propReplyDurable) {
 		dst = j.appendExecuted(dst)
 	}
 	dst = j.appendVotes(dst)
@@ -46,16 +46,18 @@ func (j *Judge) AppendMemory(dst []byte) []byte {
 	return dst
 }
 
-// isUnbroken reports whether p is checked in this run and has not been violated.
-func (j *Judge) isUnbroken(p property) bool { return j.isJudged(p) && j.verdicts[p].broken == 0 }
+// stillHolds reports whether p is checked in this run and has not been violated.
+func (j *Judge) stillHolds(p property) bool {
+	return j.isEnabled(p) && j.verdicts[p].violations == 0
+}
 
-// appendFloors appends each command's floor field: the length of the longest sequence of executed
-// commands that any client had seen in a reply when the command was issued.
-func (j *Judge) appendFloors(dst []byte) []byte {
+// appendMinStateLens appends each command's floor field: the length of the longest sequence of
+// executed commands that any client had seen in a reply when the command was issued.
+func (j *Judge) appendMinStateLens(dst []byte) []byte {
 	for v := range j.commands.byValue {
-		if c := j.commands.of(trace.Value(v)); c != nil && c.floor > 0 {
+		if c := j.commands.get(trace.Value(v)); c != nil && c.minStateLen > 0 {
 			dst = binary.AppendUvarint(dst, uint64(v))
-			dst = binary.AppendUvarint(dst, uint64(c.floor))
+			dst = binary.AppendUvarint(dst, uint64(c.minStateLen))
 		}
 	}
 	return append(dst, 0)
@@ -95,10 +97,10 @@ func (j *Judge) appendVotes(dst []byte) []byte {
 		odd[at] = *v
 	}
 	for i := range odd {
-		v, in := &odd[i], j.instances.of(odd[i].slot, slotKey)
+		v, in := &odd[i], j.instances.getOrCreate(odd[i].slot, slotKey)
 		first := in.lowestAt != 0 && in.lowestValue == v.value
-		for _, x := range [...]int64{v.slot, v.ballot, int64(v.value), int64(v.by), bit(v.chosen),
-			bit(first)} {
+		for _, x := range [...]int64{v.slot, v.ballot, int64(v.value), int64(v.acceptors),
+			boolToInt(v.chosen), boolToInt(first)} {
 			dst = binary.AppendVarint(dst, x)
 		}
 	}
@@ -113,7 +115,7 @@ func (v *vote) isBelow(o *vote) bool {
 	return v.ballot < o.ballot || v.ballot == o.ballot && v.value < o.value
 }
 
-func bit(is bool) int64 {
+func boolToInt(is bool) int64 {
 	if is {
 		return 1
 	}

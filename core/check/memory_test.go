@@ -9,8 +9,8 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// deed is an action that may occur in a history any number of times.
-type deed func(r *run) *run
+// action is an action that may occur in a history any number of times.
+type action func(r *run) *run
 
 // passing is the set of record kinds that the model checker does not keep among a state's past
 // records. They affect later verdicts only through the output of AppendMemory.
@@ -19,13 +19,13 @@ const passing = 1<<trace.Crash | 1<<trace.Restart | 1<<trace.StepDown
 // past is a sequence of actions, together with the key by which the model checker would identify
 // the resulting state.
 type past struct {
-	deeds []int
-	key   string
+	actions []int
+	key     string
 }
 
 // pastOf runs the actions and returns the information that a search keeps: the set of records, the
 // violated properties, and the output of AppendMemory.
-func pastOf(t *testing.T, checks []string, quorum int, all []deed, deeds []int) past {
+func pastOf(t *testing.T, checks []string, quorum int, all []action, actions []int) past {
 	r := newRun(t)
 	c := config(&r.log)
 	c.Checks, c.Quorum = checks, quorum
@@ -39,7 +39,7 @@ func pastOf(t *testing.T, checks []string, quorum int, all []deed, deeds []int) 
 	}
 	set := map[trace.Record]bool{}
 	broken := ""
-	for _, d := range deeds {
+	for _, d := range actions {
 		all[d](r)
 		rec := r.log.Records[len(r.log.Records)-1]
 		rec.At = 0
@@ -58,44 +58,44 @@ func pastOf(t *testing.T, checks []string, quorum int, all []deed, deeds []int) 
 			broken += "in the end " + x.Name + " "
 		}
 	}
-	return past{deeds, fmt.Sprint(set, broken, r.j.AppendMemory(nil))}
+	return past{actions, fmt.Sprint(set, broken, r.j.AppendMemory(nil))}
 }
 
 // The model checker treats two histories as equal if they have the same set of records, violated
 // properties and AppendMemory output. Such histories must still be equal after any further action.
 // This shows that AppendMemory captures every effect of the order of actions.
 func TestEquivalentHistoriesStayEquivalentAfterAnyAction(t *testing.T) {
-	configures := func(slot int64, members string) deed {
+	configures := func(slot int64, members string) action {
 		return func(r *run) *run {
 			rec := trace.New(trace.Configure, s1)
 			rec.Slot, rec.Value = slot, r.v(members)
 			return r.add(rec)
 		}
 	}
-	executes := func(n trace.Node, commands ...string) deed {
+	executes := func(n trace.Node, commands ...string) action {
 		return func(r *run) *run { return r.executes(n, commands...) }
 	}
-	hears := func(n trace.Node, command string, state ...string) deed {
+	hears := func(n trace.Node, command string, state ...string) action {
 		return func(r *run) *run { return r.hears(n, command, state...) }
 	}
-	issues := func(n trace.Node, v string) deed {
+	issues := func(n trace.Node, v string) action {
 		return func(r *run) *run { return r.issues(n, v) }
 	}
-	grants := func(n trace.Node, v string) deed { // a reply needs a request first
+	grants := func(n trace.Node, v string) action { // a reply needs a request first
 		return func(r *run) *run {
-			if r.j.commands.of(r.v(v)) == nil {
+			if r.j.commands.get(r.v(v)) == nil {
 				return r.issues(n, v)
 			}
-			return r.told(n, v, "granted")
+			return r.answered(n, v, "granted")
 		}
 	}
-	does := func(k trace.Kind, n trace.Node) deed {
+	does := func(k trace.Kind, n trace.Node) action {
 		return func(r *run) *run { return r.does(k, n) }
 	}
-	accepts := func(n trace.Node, slot, ballot int64, v string) deed {
+	accepts := func(n trace.Node, slot, ballot int64, v string) action {
 		return func(r *run) *run { return r.acceptsIn(slot, n, ballot, v) }
 	}
-	proposes := func(n trace.Node, slot, ballot int64, v string) deed {
+	proposes := func(n trace.Node, slot, ballot int64, v string) action {
 		return func(r *run) *run {
 			rec := trace.New(trace.Send, n)
 			rec.Type, rec.Ballot, rec.Slot, rec.Value = acceptKind, ballot, slot, r.v(v)
@@ -103,50 +103,50 @@ func TestEquivalentHistoriesStayEquivalentAfterAnyAction(t *testing.T) {
 		}
 	}
 	for name, x := range map[string]struct {
-		checks []string
-		deeds  []deed
+		checks  []string
+		actions []action
 	}{
-		"lock": {[]string{"lock"}, []deed{
+		"lock": {[]string{"lock"}, []action{
 			grants(c1, "a"), grants(c2, "b"), grants(c2, "a"),
 			func(r *run) *run { return r.sends(c1, "release") },
-			func(r *run) *run { return r.told(c1, "c", "released") },
-			func(r *run) *run { return r.told(c2, "c", "released") },
+			func(r *run) *run { return r.answered(c1, "c", "released") },
+			func(r *run) *run { return r.answered(c2, "c", "released") },
 		}},
-		"linearizable": {[]string{"linearizable", "prefix"}, []deed{
+		"linearizable": {[]string{"linearizable", "prefix"}, []action{
 			issues(c1, "a"), issues(c2, "b"), issues(c2, "c"),
 			hears(c1, "a", "a"), hears(c2, "b", "a", "b"), hears(c2, "b", "b"),
 			hears(c2, "c", "a", "b", "c"), hears(c2, "c", "a"),
 		}},
-		"service": {[]string{"reply-durable", "order", "stable", "once", "agree"}, []deed{
+		"service": {[]string{"reply-durable", "order", "stable", "once", "agree"}, []action{
 			executes(s1, "a"), executes(s1, "a", "b"), executes(s1, "b"), executes(s2, "b"),
 			executes(s2, "a", "b"), does(trace.Crash, s1), does(trace.Restart, s1),
 			hears(c1, "a", "a"),
 		}},
-		"order alone": {[]string{"order"}, []deed{
+		"order alone": {[]string{"order"}, []action{
 			executes(s1, "a"), executes(s1, "a", "b"), executes(s1, "b"), executes(s2, "b"),
 			executes(s2, "a", "b"), does(trace.Crash, s1), does(trace.Crash, s2),
 			executes(s3, "b", "a"),
 		}},
-		"primary": {[]string{"one-primary"}, []deed{
+		"primary": {[]string{"one-primary"}, []action{
 			func(r *run) *run { return r.leads(s1, trace.NoNumber) },
 			func(r *run) *run { return r.leads(s2, trace.NoNumber) },
 			func(r *run) *run { return r.leads(s1, 1) },
 			func(r *run) *run { return r.leads(s2, 1) },
 			does(trace.StepDown, s1), does(trace.Crash, s2), does(trace.Restart, s1),
 		}},
-		"atomic": {[]string{"atomic"}, []deed{
+		"atomic": {[]string{"atomic"}, []action{
 			func(r *run) *run { return r.note(s1, trace.Commits, "a") },
 			func(r *run) *run { return r.note(s2, trace.Aborts, "a") },
 			func(r *run) *run { return r.note(s2, trace.Commits, "a") },
 			func(r *run) *run { return r.note(s2, trace.Aborts, "b") },
 		}},
-		"decree": {[]string{"chosen-once", "safe-proposal", "unique", "learn", "promise"}, []deed{
+		"decree": {[]string{"chosen-once", "safe-proposal", "unique", "learn", "promise"}, []action{
 			proposes(s1, 0, 1, "a"), proposes(s1, 0, 1, "b"), proposes(s2, 0, 2, "b"),
 			accepts(s1, 0, 1, "a"), accepts(s2, 0, 1, "a"), accepts(s1, 0, 1, "b"),
 			accepts(s2, 0, 1, "b"), accepts(s2, 0, 2, "b"),
 			func(r *run) *run { return r.learns(s3, 0, "a") },
 		}},
-		"members": {[]string{"chosen-once", "learn", "promise", "safe-proposal"}, []deed{
+		"members": {[]string{"chosen-once", "learn", "promise", "safe-proposal"}, []action{
 			configures(1, "S1 S2"), configures(2, "S1 S2 S3"),
 			accepts(s1, 1, 1, "a"), accepts(s2, 1, 1, "a"), accepts(s3, 1, 1, "a"),
 			accepts(s3, 1, 2, "b"), accepts(s2, 1, 2, "b"),
@@ -154,18 +154,18 @@ func TestEquivalentHistoriesStayEquivalentAfterAnyAction(t *testing.T) {
 			func(r *run) *run { return r.promises(s3, 2) },
 		}},
 	} {
-		t.Run(name, func(t *testing.T) { requireCongruent(t, x.checks, x.deeds) })
+		t.Run(name, func(t *testing.T) { requireCongruent(t, x.checks, x.actions) })
 	}
 }
 
 // requireCongruent requires that two action sequences with the same key still have equal keys after
 // any one further action. It explores breadth first, and extends only one sequence per key.
-func requireCongruent(t *testing.T, checks []string, all []deed) {
+func requireCongruent(t *testing.T, checks []string, all []action) {
 	const most = 400
 	begin := pastOf(t, checks, 2, all, nil)
 	next := func(p past) (after []past, keys []string) {
 		for d := range all {
-			q := pastOf(t, checks, 2, all, append(p.deeds[:len(p.deeds):len(p.deeds)], d))
+			q := pastOf(t, checks, 2, all, append(p.actions[:len(p.actions):len(p.actions)], d))
 			after, keys = append(after, q), append(keys, q.key)
 		}
 		return after, keys
@@ -177,7 +177,7 @@ func requireCongruent(t *testing.T, checks []string, all []deed) {
 		fresh = fresh[1:]
 		if was, met := known[p.key]; met {
 			orders++
-			require.Equal(t, was, keys, "%v after %s", p.deeds, p.key)
+			require.Equal(t, was, keys, "%v after %s", p.actions, p.key)
 			continue
 		}
 		known[p.key], fresh = keys, append(fresh, after...)

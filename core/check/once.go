@@ -9,23 +9,23 @@ import "github.com/synodlab/synod/core/trace"
 // unchanged, do not count.
 func (j *Judge) checkOnce(i int, r *trace.Record, s *server, straight bool,
 	state trace.History) {
-	if !j.applies(once) || j.isNoOp(r.Value) || state == s.state {
+	if !j.markApplicable(propOnce) || j.isNoOp(r.Value) || state == s.state {
 		return
 	}
 	t := &j.log.Histories
 	_, before := t.Last(state)
 	if straight {
-		place := j.executed.placeOf(r.Value)
+		place := j.executed.positionOf(r.Value)
 		if place < int(t.Len(state)) && place > 0 {
-			j.breaks(once, i, int(j.executed.event[place-1]), j.repetition(r, state))
+			j.addViolation(propOnce, i, int(j.executed.event[place-1]), j.describeRepeat(r, state))
 		}
 		return
 	}
 	if t.Has(before, r.Value) {
-		j.breaks(once, i, -1, j.repetition(r, state))
+		j.addViolation(propOnce, i, -1, j.describeRepeat(r, state))
 	}
 }
 
-func (j *Judge) repetition(r *trace.Record, state trace.History) string {
+func (j *Judge) describeRepeat(r *trace.Record, state trace.History) string {
 	return j.sentence(r.Node, " executes ", r.Value, " again: ", state)
 }

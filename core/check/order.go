@@ -9,14 +9,14 @@ import "github.com/synodlab/synod/core/trace"
 // A server that contradicts only itself violates the property "stable" instead. Both its longest
 // and its current sequence are then compared with those of the other servers.
 func (j *Judge) checkOrder(i int, r *trace.Record, straight bool, state trace.History) {
-	if !j.applies(order) || straight && !j.orderDiverged {
+	if !j.markApplicable(propOrder) || straight && !j.orderDiverged {
 		return
 	}
 	first := !j.orderDiverged
 	j.orderDiverged = true
 	for n := range trace.Node(trace.MaxNodes) {
 		s := &j.servers[n]
-		theirs, since := s.longest, int(s.longAt)
+		theirs, since := s.longest, int(s.longestAt)
 		if j.comparable(theirs, state) {
 			theirs, since = s.state, int(s.stateAt)
 		}
@@ -28,7 +28,7 @@ func (j *Judge) checkOrder(i int, r *trace.Record, straight bool, state trace.Hi
 			n, since = by, event
 		}
 		place, was, is := j.firstDifference(theirs, state)
-		j.breaks(order, i, since,
+		j.addViolation(propOrder, i, since,
 			"command ", place, " of ", n, " is ", was, ", of ", r.Node, " ", is)
 		return
 	}

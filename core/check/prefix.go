@@ -2,9 +2,9 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// shownPairs is the maximum number of conflicting pairs of replies that "prefix" reports. Scenario
-// M-05 needs two to show what went wrong.
-const shownPairs = 8
+// maxReportedPairs is the maximum number of conflicting pairs of replies that "prefix" reports.
+// Scenario M-05 needs two to show what went wrong.
+const maxReportedPairs = 8
 
 // answers holds the replies that showed a state to a client.
 type answers struct {
@@ -22,7 +22,7 @@ type answer struct {
 func (s *answers) reset() { *s = answers{list: s.list[:0], count: s.count[:0]} }
 
 func (s *answers) copyFrom(o *answers) {
-	s.list, s.count = refill(s.list, o.list), refill(s.count, o.count)
+	s.list, s.count = copyInto(s.list, o.list), copyInto(s.count, o.count)
 	s.diverged = o.diverged
 }
 
@@ -33,32 +33,33 @@ func (s *answers) copyFrom(o *answers) {
 func (j *Judge) checkPrefix(i int, r *trace.Record, straight bool) {
 	a := answer{state: r.State, event: int32(i), to: r.Node}
 	j.answers.diverged = j.answers.diverged || !straight
-	judged := j.isJudged(prefix)
+	judged := j.isEnabled(propPrefix)
 	if judged {
-		j.verdicts[prefix].judged = true
+		j.verdicts[propPrefix].applicable = true
 	}
-	seen := j.applies(replyDurable)
-	if j.answers.diverged && (judged && j.verdicts[prefix].broken < shownPairs || seen) {
-		j.breakPrefix(i, &a)
+	seen := j.markApplicable(propReplyDurable)
+	if j.answers.diverged &&
+		(judged && j.verdicts[propPrefix].violations < maxReportedPairs || seen) {
+		j.failPrefix(i, &a)
 	}
 	j.answers.list = append(j.answers.list, a)
-	*entry(&j.answers.count, int(r.State))++
+	*elementAt(&j.answers.count, int(r.State))++
 }
 
-// breakPrefix records a violation between reply a and an earlier reply that conflicts with it. It
+// failPrefix records a violation between reply a and an earlier reply that conflicts with it. It
 // prefers the latest conflicting reply to the same client, and otherwise uses the first conflicting
 // reply to any client.
-func (j *Judge) breakPrefix(i int, a *answer) {
+func (j *Judge) failPrefix(i int, a *answer) {
 	was := j.answers.contradictedBy(&j.log.Histories, a)
 	if was == nil {
 		return
 	}
-	if j.isJudged(prefix) && j.verdicts[prefix].broken < shownPairs {
-		j.breaks(prefix, i, int(was.event),
+	if j.isEnabled(propPrefix) && j.verdicts[propPrefix].violations < maxReportedPairs {
+		j.addViolation(propPrefix, i, int(was.event),
 			was.to, " was shown ", was.state, ", ", a.to, " is shown ", a.state)
 	}
-	if j.applies(replyDurable) {
-		j.breaks(replyDurable, i, int(was.event), was.to, " was shown ", was.state,
+	if j.markApplicable(propReplyDurable) {
+		j.addViolation(propReplyDurable, i, int(was.event), was.to, " was shown ", was.state,
 			", and the service now shows ", a.state)
 	}
 }

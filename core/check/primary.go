@@ -6,7 +6,7 @@ import "github.com/synodlab/synod/core/trace"
 type leaders struct {
 	acting Set
 	since  [trace.MaxNodes]int32
-	terms  learnings // by view or ballot: its first leader, and the record that shows it
+	terms  pairMap // by view or ballot: its first leader, and the record that shows it
 }
 
 func (s *leaders) reset() {
@@ -30,24 +30,24 @@ func (j *Judge) onLead(i int, r *trace.Record) {
 	others := j.leaders.acting.Without(r.Node)
 	j.leaders.acting = j.leaders.acting.With(r.Node)
 	j.leaders.since[r.Node] = int32(i)
-	if !j.applies(onePrimary) {
+	if !j.markApplicable(propOnePrimary) {
 		return
 	}
 	if r.Ballot == trace.NoNumber {
 		if others != 0 {
 			n := others.first()
-			j.breaks(onePrimary, i, int(j.leaders.since[n]),
+			j.addViolation(propOnePrimary, i, int(j.leaders.since[n]),
 				n, " and ", r.Node, " both act as primary")
 		}
 		return
 	}
-	term := j.leaders.terms.of(r.Ballot, 0)
+	term := j.leaders.terms.get(r.Ballot, 0)
 	if term == nil {
-		j.leaders.terms.add(r.Ballot, 0, learning{number: int64(r.Node), event: int32(i)})
+		j.leaders.terms.add(r.Ballot, 0, pairEntry{number: int64(r.Node), event: int32(i)})
 		return
 	}
 	if n := trace.Node(term.number); n != r.Node {
-		j.breaks(onePrimary, i, int(term.event),
+		j.addViolation(propOnePrimary, i, int(term.event),
 			n, " and ", r.Node, " both act as primary of ", r.Ballot)
 	}
 }

@@ -8,29 +8,29 @@ const tick = 10_000
 // progress tracks when a value was last chosen or executed, a transaction was last decided, or a
 // client last received a reply.
 type progress struct {
-	at      int64
-	event   int32 // 1 + index of the latest such record; 0 if none
-	nodes   [trace.MaxNodes]int64
-	moved   Set
-	decided int   // number of records that chose, learned, executed or decided something
-	first   int32 // the first such record, plus 1
-	rounds  int   // number of rounds started before that first record
+	lastAt     int64
+	event      int32 // 1 + index of the latest such record; 0 if none
+	nodes      [trace.MaxNodes]int64
+	progressed Set
+	decided    int   // number of records that chose, learned, executed or decided something
+	firstEvent int32 // the first such record, plus 1
+	rounds     int   // number of rounds started before that first record
 }
 
 // noteProgress records r as progress: a value is chosen, learned or executed, a transaction is
 // decided, or a client receives a reply.
 func (j *Judge) noteProgress(i int, r *trace.Record) {
 	p := &j.progress
-	p.at, p.event = r.At, int32(i)+1
+	p.lastAt, p.event = r.At, int32(i)+1
 	if r.Node < trace.MaxNodes {
-		p.nodes[r.Node], p.moved = r.At, p.moved.With(r.Node)
+		p.nodes[r.Node], p.progressed = r.At, p.progressed.With(r.Node)
 	}
 	// A reply only reports an earlier decision, so it does not count as one.
 	if r.Kind == trace.Reply {
 		return
 	}
 	if p.decided == 0 {
-		p.first, p.rounds = int32(i)+1, len(j.rounds.list)
+		p.firstEvent, p.rounds = int32(i)+1, len(j.rounds.list)
 	}
 	p.decided++
 }
@@ -44,7 +44,10 @@ func (j *Judge) decisions() int { return j.progress.decided }
 // or aborted (K-21, L-10, M-47). The result is NotApplicable if no command was issued and no round
 // was started. Event is the deciding record.
 func (j *Judge) Decides(n int) Result {
-	r := Result{Name: names[decides], Status: Breaks, Event: int(j.progress.first) - 1, Other: -1}
+	r := Result{
+		Name: propertyNames[propDecides], Status: Breaks, Event: int(j.progress.firstEvent) - 1,
+		Other: -1,
+	}
 	rounds := int64(j.progress.rounds)
 	switch {
 	case j.progress.decided == 0 && len(j.commands.list)+len(j.rounds.list) == 0:
@@ -71,18 +74,18 @@ func (j *Judge) Decides(n int) Result {
 // commands, only their commands count. The result is NotApplicable if nothing was issued. Its Event
 // is the record that issued the outstanding request.
 func (j *Judge) NoProgress(ticks int, nodes Set) Result {
-	r := Result{Name: names[noProgress], Event: -1, Other: -1}
+	r := Result{Name: propertyNames[propNoProgress], Event: -1, Other: -1}
 	if len(j.commands.list) == 0 {
 		return r
 	}
 	r.Status = Breaks
-	waiting := j.unanswered(nodes)
+	waiting := j.oldestUnanswered(nodes)
 	if waiting == nil {
 		r.Detail = "every request has been answered"
 		return r
 	}
-	since := max(j.lastMove(nodes), waiting.issuedAt)
-	r.Event = int(waiting.issued)
+	since := max(j.lastProgressAt(nodes), waiting.issuedAt)
+	r.Event = int(waiting.issueEvent)
 	switch {
 	case j.quiet:
 		r.Status, r.Detail = Holds, "a request is unanswered, and nothing more can happen"
@@ -94,19 +97,19 @@ func (j *Judge) NoProgress(ticks int, nodes Set) Result {
 	return r
 }
 
-// unanswered returns the oldest outstanding command, or nil if there is none. If any of the given
-// nodes has issued a command, only the commands of those nodes are considered.
-func (j *Judge) unanswered(nodes Set) *command {
+// oldestUnanswered returns the oldest outstanding command, or nil if there is none. If any of the
+// given nodes has issued a command, only the commands of those nodes are considered.
+func (j *Judge) oldestUnanswered(nodes Set) *command {
 	var issuers Set
 	for k := range j.commands.list {
-		issuers |= j.commands.list[k].by
+		issuers |= j.commands.list[k].issuers
 	}
 	if nodes&issuers != 0 {
 		issuers &= nodes
 	}
 	for k := range j.commands.list {
 		c := &j.commands.list[k]
-		if c.by&issuers != 0 && !j.isServed(c) {
+		if c.issuers&issuers != 0 && !j.isServed(c) {
 			return c
 		}
 	}
@@ -120,18 +123,18 @@ func (j *Judge) isServed(c *command) bool {
 	if c.answered {
 		return true
 	}
-	client := c.by & j.cfg.Clients &^ j.cfg.Proposers
+	client := c.issuers & j.cfg.Clients &^ j.cfg.Proposers
 	return client == 0 && j.progress.decided > 0
 }
 
-// lastMove returns the time of the latest progress at one of nodes, or at any node if nodes is
-// empty.
-func (j *Judge) lastMove(nodes Set) int64 {
+// lastProgressAt returns the time of the latest progress at one of nodes, or at any node if nodes
+// is empty.
+func (j *Judge) lastProgressAt(nodes Set) int64 {
 	if nodes == 0 {
-		return j.progress.at
+		return j.progress.lastAt
 	}
 	last := int64(0)
-	for moved := nodes & j.progress.moved; moved != 0; moved &= moved - 1 {
+	for moved := nodes & j.progress.progressed; moved != 0; moved &= moved - 1 {
 		last = max(last, j.progress.nodes[moved.first()])
 	}
 	return last

@@ -6,12 +6,13 @@ import "github.com/synodlab/synod/core/trace"
 // promises never decrease, even across restarts (scenarios B-02, B-05). A promise with a slot
 // applies to that slot alone (E-39), and a promise without a slot applies to all slots.
 func (j *Judge) onPromise(i int, r *trace.Record) {
-	if r.Node >= trace.MaxNodes || r.Ballot == trace.NoNumber || !j.applies(promise) {
+	if r.Node >= trace.MaxNodes || r.Ballot == trace.NoNumber || !j.markApplicable(propPromise) {
 		return
 	}
-	bound, at := j.bound(r)
+	bound, at := j.highestPromise(r)
 	if r.Ballot < bound {
-		j.breaks(promise, i, at, r.Node, " promises ", r.Ballot, " after it promised ", bound)
+		j.addViolation(propPromise, i, at, r.Node, " promises ", r.Ballot, " after it promised ",
+			bound)
 		return
 	}
 	j.notePromise(i, r, r.Slot)
@@ -20,18 +21,18 @@ func (j *Judge) onPromise(i int, r *trace.Record) {
 // checkPromise checks the property "promise" when an acceptor accepts: it never accepts a proposal
 // number below one that it has promised (scenarios K-20, K-35).
 func (j *Judge) checkPromise(i int, r *trace.Record) {
-	if r.Node >= trace.MaxNodes || r.Ballot == trace.NoNumber || !j.applies(promise) {
+	if r.Node >= trace.MaxNodes || r.Ballot == trace.NoNumber || !j.markApplicable(propPromise) {
 		return
 	}
-	bound, at := j.bound(r)
+	bound, at := j.highestPromise(r)
 	if r.Ballot < bound {
-		j.breaks(promise, i, at, r.Node, " accepts ", r.Value, " under number ", r.Ballot,
+		j.addViolation(propPromise, i, at, r.Node, " accepts ", r.Value, " under number ", r.Ballot,
 			" after it promised ", bound)
 		return
 	}
 	// Only in some protocols does accepting a number also promise it; see [Config].
 	if j.cfg.AcceptPromises {
-		j.notePromise(i, r, j.scope(r))
+		j.notePromise(i, r, j.promiseScope(r))
 	}
 }
 
@@ -40,30 +41,31 @@ func (j *Judge) checkPromise(i int, r *trace.Record) {
 // binds it (B-11).
 func (j *Judge) readmit(members Set) {
 	for again := members & j.votes.wiped; again != 0; again &= again - 1 {
-		j.promised[again.first()] = mark{}
+		j.promised[again.first()] = ballotAt{}
 	}
 	j.votes.readmitted |= members & j.votes.wiped
 	j.votes.wiped &^= members
 }
 
-// scope returns the slot for which accept r also counts as a promise. If this run's acceptors
-// promise slot by slot, that is r's own slot. Otherwise it is NoNumber, which means all slots. A
-// promise precedes every accept, so the promises seen so far show which of the two applies.
-func (j *Judge) scope(r *trace.Record) int64 {
+// promiseScope returns the slot for which accept r also counts as a promise. If this run's
+// acceptors promise slot by slot, that is r's own slot. Otherwise it is NoNumber, which means all
+// slots. A promise precedes every accept, so the promises seen so far show which of the two
+// applies.
+func (j *Judge) promiseScope(r *trace.Record) int64 {
 	if len(j.promises.list) > 0 {
 		return r.Slot
 	}
 	return trace.NoNumber
 }
 
-// bound returns the highest number that r.Node has promised for r.Slot or for all slots, and the
-// record of that promise.
-func (j *Judge) bound(r *trace.Record) (number int64, event int) {
+// highestPromise returns the highest number that r.Node has promised for r.Slot or for all slots,
+// and the record of that promise.
+func (j *Judge) highestPromise(r *trace.Record) (number int64, event int) {
 	number, event = trace.NoNumber, -1
 	if m := &j.promised[r.Node]; m.set {
 		number, event = m.number, int(m.event)
 	}
-	if l := j.promises.of(r.Slot, int64(r.Node)); l != nil && l.number > number {
+	if l := j.promises.get(r.Slot, int64(r.Node)); l != nil && l.number > number {
 		number, event = l.number, int(l.event)
 	}
 	return number, event
@@ -72,12 +74,12 @@ func (j *Judge) bound(r *trace.Record) (number int64, event int) {
 // notePromise records the promise that r makes for slot, or for all slots if slot is NoNumber.
 func (j *Judge) notePromise(i int, r *trace.Record, slot int64) {
 	if slot == trace.NoNumber {
-		j.promised[r.Node] = mark{number: r.Ballot, event: int32(i), set: true}
+		j.promised[r.Node] = ballotAt{number: r.Ballot, event: int32(i), set: true}
 		return
 	}
-	if l := j.promises.of(slot, int64(r.Node)); l != nil {
+	if l := j.promises.get(slot, int64(r.Node)); l != nil {
 		l.number, l.event = r.Ballot, int32(i)
 		return
 	}
-	j.promises.add(slot, int64(r.Node), learning{number: r.Ballot, event: int32(i)})
+	j.promises.add(slot, int64(r.Node), pairEntry{number: r.Ballot, event: int32(i)})
 }

@@ -6,21 +6,21 @@ import "github.com/synodlab/synod/core/trace"
 // proposal number and value.
 type proposals struct {
 	list  []proposal
-	index table // by slot and ballot: index in list of the latest proposal
+	index hashTable // by slot and ballot: index in list of the latest proposal
 }
 
 type proposal struct {
-	ballot int64
-	value  trace.Value
-	event  int32
-	same   int32 // 1 + index of the previous proposal with the same slot and number
-	before int32 // 1 + index of the previous proposal in the same slot
+	ballot       int64
+	value        trace.Value
+	event        int32
+	prevInBallot int32 // 1 + index of the previous proposal with the same slot and number
+	prevInSlot   int32 // 1 + index of the previous proposal in the same slot
 }
 
 // find returns the first proposal with the same slot and proposal number as r. known reports
 // whether r's value has already been proposed with that slot and number.
 func (s *proposals) find(r *trace.Record) (first *proposal, known bool) {
-	for at := s.index.get(r.Slot, r.Ballot); at >= 0; at = int(s.list[at].same) - 1 {
+	for at := s.index.get(r.Slot, r.Ballot); at >= 0; at = int(s.list[at].prevInBallot) - 1 {
 		first = &s.list[at]
 		known = known || first.value == r.Value
 	}
@@ -33,7 +33,7 @@ func (s *proposals) reset() {
 }
 
 func (s *proposals) copyFrom(o *proposals) {
-	s.list = refill(s.list, o.list)
+	s.list = copyInto(s.list, o.list)
 	s.index.copyFrom(&o.index)
 }
 
@@ -46,16 +46,16 @@ func (j *Judge) onPropose(i int, r *trace.Record) {
 	if known {
 		return
 	}
-	if j.applies(unique) && first != nil {
-		j.breaks(unique, i, int(first.event), first.value, " and ", r.Value,
-			" are both proposed under number ", r.Ballot, numbered(" in slot ", r.Slot))
+	if j.markApplicable(propUnique) && first != nil {
+		j.addViolation(propUnique, i, int(first.event), first.value, " and ", r.Value,
+			" are both proposed under number ", r.Ballot, withNumber(" in slot ", r.Slot))
 	}
-	in := j.instances.of(r.Slot, slotKey)
+	in := j.instances.getOrCreate(r.Slot, slotKey)
 	s := &j.proposals
 	s.list = append(s.list, proposal{ballot: r.Ballot, value: r.Value, event: int32(i),
-		same: int32(s.index.get(r.Slot, r.Ballot)) + 1, before: in.proposals})
+		prevInBallot: int32(s.index.get(r.Slot, r.Ballot)) + 1, prevInSlot: in.lastProposal})
 	s.index.set(r.Slot, r.Ballot, len(s.list)-1)
-	in.proposals = int32(len(s.list))
+	in.lastProposal = int32(len(s.list))
 	j.checkSafeProposal(i, r, in)
 }
 
@@ -64,26 +64,27 @@ func (j *Judge) onPropose(i int, r *trace.Record) {
 // have the same value. This is invariant P2b in Lamport's "Paxos Made Simple" (scenarios E-27,
 // E-33, K-26, M-45).
 func (j *Judge) checkSafeProposal(i int, r *trace.Record, in *instance) {
-	if in.lowestAt == 0 || !j.applies(safeProposal) {
+	if in.lowestAt == 0 || !j.markApplicable(propSafeProposal) {
 		return
 	}
-	if r.Ballot > in.lowest && r.Value != in.lowestValue {
-		j.breaks(safeProposal, i, int(in.lowestAt)-1,
-			j.unsafeProposal(in.lowestValue, in.lowest, r.Value, r.Ballot))
+	if r.Ballot > in.lowestBallot && r.Value != in.lowestValue {
+		j.addViolation(propSafeProposal, i, int(in.lowestAt)-1,
+			j.unsafeProposal(in.lowestValue, in.lowestBallot, r.Value, r.Ballot))
 	}
 }
 
 // checkEarlierProposals checks the property "safe-proposal" when the value of v becomes chosen.
 // Every proposal with a higher number must have the same value, even one that was sent earlier.
 func (j *Judge) checkEarlierProposals(i int, v *vote) {
-	in := j.instances.of(v.slot, slotKey)
-	if in.lowestAt == 0 || v.ballot < in.lowest {
-		in.lowest, in.lowestValue, in.lowestAt = v.ballot, v.value, int32(i)+1
+	in := j.instances.getOrCreate(v.slot, slotKey)
+	if in.lowestAt == 0 || v.ballot < in.lowestBallot {
+		in.lowestBallot, in.lowestValue, in.lowestAt = v.ballot, v.value, int32(i)+1
 	}
-	for at := in.proposals; at != 0 && j.applies(safeProposal); at = j.proposals.list[at-1].before {
+	at := in.lastProposal
+	for ; at != 0 && j.markApplicable(propSafeProposal); at = j.proposals.list[at-1].prevInSlot {
 		p := &j.proposals.list[at-1]
 		if p.ballot > v.ballot && p.value != v.value {
-			j.breaks(safeProposal, i, int(p.event),
+			j.addViolation(propSafeProposal, i, int(p.event),
 				j.unsafeProposal(v.value, v.ballot, p.value, p.ballot))
 		}
 	}

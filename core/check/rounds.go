@@ -5,7 +5,7 @@ import "github.com/synodlab/synod/core/trace"
 // rounds are the rounds of proposers and leaders, in the order in which they began.
 type rounds struct {
 	list      []round
-	index     table // by number and node: the last such round
+	index     hashTable // by number and node: the last such round
 	preempted int
 	faults    int // failures so far
 	cuts      int // links that are cut now
@@ -28,9 +28,9 @@ func (s *rounds) begin(i int, r *trace.Record, decisions int) {
 		clean: s.cuts == 0 && s.down == 0})
 }
 
-// refuse marks a round as preempted: acceptor r.Node has refused or ignored the number r.Ballot of
-// proposer r.To, because it has promised a higher number.
-func (s *rounds) refuse(r *trace.Record, decisions int) {
+// markPreempted marks a round as preempted: acceptor r.Node has refused or ignored the number
+// r.Ballot of proposer r.To, because it has promised a higher number.
+func (s *rounds) markPreempted(r *trace.Record, decisions int) {
 	at := s.index.get(r.Ballot, int64(r.To))
 	if at < 0 || s.list[at].preempted {
 		return
@@ -41,12 +41,12 @@ func (s *rounds) refuse(r *trace.Record, decisions int) {
 	s.preempted++
 }
 
-// fault counts a failure: a crash, a restart, a lost or damaged message, a cut link, a pause.
-func (s *rounds) fault() { s.faults++ }
+// countFault counts a failure: a crash, a restart, a lost or damaged message, a cut link, a pause.
+func (s *rounds) countFault() { s.faults++ }
 
-// link records that the link r.From -> r.To is cut, or works again.
-func (s *rounds) link(r *trace.Record, cut bool) {
-	s.fault()
+// setLinkCut records that the link r.From -> r.To is cut, or works again.
+func (s *rounds) setLinkCut(r *trace.Record, cut bool) {
+	s.countFault()
 	if r.From >= trace.MaxNodes {
 		return
 	}
@@ -68,7 +68,7 @@ func (s *rounds) reset() {
 }
 
 func (s *rounds) copyFrom(o *rounds) {
-	list, index := refill(s.list, o.list), s.index
+	list, index := copyInto(s.list, o.list), s.index
 	index.copyFrom(&o.index)
 	*s = *o
 	s.list, s.index = list, index
@@ -86,7 +86,7 @@ func (j *Judge) Preempted() int { return j.rounds.preempted }
 // message or cut link (scenarios L-08, T-10, E-16). The rounds may be anywhere in the run. In the
 // result, Event is the start of the last of them and Other is the start of the first.
 func (j *Judge) Livelock(n int) Result {
-	r := Result{Name: names[livelock], Event: -1, Other: -1}
+	r := Result{Name: propertyNames[propLivelock], Event: -1, Other: -1}
 	if len(j.rounds.list) == 0 {
 		return r
 	}

@@ -117,8 +117,8 @@ func (r *run) hears(n trace.Node, command string, state ...string) *run {
 	return r.add(rec)
 }
 
-// told appends a reply with a text result for client n.
-func (r *run) told(n trace.Node, command, answer string) *run {
+// answered appends a reply with a text result for client n.
+func (r *run) answered(n trace.Node, command, answer string) *run {
 	rec := trace.New(trace.Reply, n)
 	rec.Value, rec.VValue = r.v(command), r.v(answer)
 	return r.add(rec)

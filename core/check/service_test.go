@@ -101,40 +101,41 @@ func TestReplyDurableCheckFailsOnAConflictingFinalState(t *testing.T) {
 
 func TestLockCheckFailsWithTwoHolders(t *testing.T) {
 	r := newRun(t).without().issues(c1, "C1:acquire").issues(c2, "C2:acquire").
-		told(c1, "C1:acquire", "granted").told(c2, "C2:acquire", "granted")
+		answered(c1, "C1:acquire", "granted").answered(c2, "C2:acquire", "granted")
 	require.Equal(t, "C1 and C2 both hold the lock", r.breaks("lock", 3, 2).Detail)
 }
 
 func TestLockIsFreeOnceAReleaseIsSent(t *testing.T) {
 	r := newRun(t).without().issues(c1, "C1:acquire").issues(c2, "acquire(C2)").
-		told(c1, "C1:acquire", "granted").sends(c1, "C1:release").
-		told(c1, "C1:acquire", "granted"). // a delayed duplicate of the first grant
-		told(c2, "acquire(C2)", "granted")
+		answered(c1, "C1:acquire", "granted").sends(c1, "C1:release").
+		answered(c1, "C1:acquire", "granted"). // a delayed duplicate of the first grant
+		answered(c2, "acquire(C2)", "granted")
 	r.is(Holds, "lock")
 }
 
 func TestLockCheckIgnoresALateGrantAfterRelease(t *testing.T) {
 	r := newRun(t).without().issues(c1, "C1:acquire").issues(c1, "C1:release").
-		sends(c1, "C1:release").told(c1, "C1:release", "released").
-		told(c1, "C1:acquire", "granted"). // a slow server's grant arrives after the release
-		issues(c2, "C2:acquire").told(c2, "C2:acquire", "granted")
+		sends(c1, "C1:release").answered(c1, "C1:release", "released").
+		answered(c1, "C1:acquire", "granted"). // a slow server's grant arrives after the release
+		issues(c2, "C2:acquire").answered(c2, "C2:acquire", "granted")
 	r.is(Holds, "lock")
-	r.issues(c1, "C1:acquire#4").told(c1, "C1:acquire#4", "granted")
+	r.issues(c1, "C1:acquire#4").answered(c1, "C1:acquire#4", "granted")
 	require.Equal(t, "C2 and C1 both hold the lock", r.breaks("lock", 8, 6).Detail)
 }
 
 func TestLockIsFreeOnceReleaseIsAcknowledged(t *testing.T) {
-	newRun(t).told(c1, "a", "granted").told(c1, "r", "released").told(c2, "b", "granted").
+	newRun(t).answered(c1, "a", "granted").answered(c1, "r", "released").
+		answered(c2, "b", "granted").
 		is(Holds, "lock")
-	newRun(t).told(c1, "a", "busy").is(NotApplicable, "lock")
+	newRun(t).answered(c1, "a", "busy").is(NotApplicable, "lock")
 }
 
 func TestReleaseCommandIsRecognizedByName(t *testing.T) {
 	for _, text := range []string{"release", "release(C1)", "C1:release", "C1:release(x)"} {
-		require.True(t, release([]byte(text)), text)
+		require.True(t, isRelease([]byte(text)), text)
 	}
 	for _, text := range []string{"", "acquire", "released", "put(a:release,b)", "C1:acquire"} {
-		require.False(t, release([]byte(text)), text)
+		require.False(t, isRelease([]byte(text)), text)
 	}
 }
 
@@ -204,7 +205,8 @@ func TestOnceCheckIgnoresDuplicatesWithoutEffect(t *testing.T) {
 }
 
 func TestLockHolderMayBeGrantedTheLockAgain(t *testing.T) {
-	newRun(t).issues(c1, "a").issues(c1, "b").told(c1, "a", "granted").told(c1, "b", "granted").
+	newRun(t).issues(c1, "a").issues(c1, "b").answered(c1, "a", "granted").
+		answered(c1, "b", "granted").
 		is(Holds, "lock")
 }
 

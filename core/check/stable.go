@@ -5,17 +5,17 @@ import "github.com/synodlab/synod/core/trace"
 // checkStableValue checks the property "stable" for learned values: the value that a node has
 // learned for a slot never changes, even across a restart (M-58, L-20).
 func (j *Judge) checkStableValue(i int, r *trace.Record) {
-	if !j.applies(stable) {
+	if !j.markApplicable(propStable) {
 		return
 	}
-	was := j.learnt.of(r.Slot, int64(r.Node))
+	was := j.learnt.get(r.Slot, int64(r.Node))
 	if was == nil {
-		j.learnt.add(r.Slot, int64(r.Node), learning{number: int64(r.Value), event: int32(i)})
+		j.learnt.add(r.Slot, int64(r.Node), pairEntry{number: int64(r.Value), event: int32(i)})
 		return
 	}
 	if trace.Value(was.number) != r.Value {
-		j.breaks(stable, i, int(was.event), r.Node, " learnt ", trace.Value(was.number),
-			" and now ", r.Value, numbered(" in slot ", r.Slot))
+		j.addViolation(propStable, i, int(was.event), r.Node, " learnt ", trace.Value(was.number),
+			" and now ", r.Value, withNumber(" in slot ", r.Slot))
 	}
 }
 
@@ -24,16 +24,17 @@ func (j *Judge) checkStableValue(i int, r *trace.Record) {
 // same order as before (E-11, M-58). Losing state in a crash is not in itself a violation.
 func (j *Judge) checkStableState(i int, r *trace.Record, s *server, state trace.History) {
 	t := &j.log.Histories
-	defer s.lengthen(t, i, state)
-	if !j.applies(stable) {
+	defer s.updateLongest(t, i, state)
+	if !j.markApplicable(propStable) {
 		return
 	}
-	if s.state != 0 && !j.prefix(s.state, state) {
-		j.breaks(stable, i, int(s.stateAt), r.Node, " had executed ", s.state, " and now ", state)
+	if s.state != 0 && !j.isPrefix(s.state, state) {
+		j.addViolation(propStable, i, int(s.stateAt), r.Node, " had executed ", s.state,
+			" and now ", state)
 		return
 	}
 	if !j.comparable(s.longest, state) {
-		j.breaks(stable, i, int(s.longAt),
+		j.addViolation(propStable, i, int(s.longestAt),
 			r.Node, " once had executed ", s.longest, " and now ", state)
 	}
 }

@@ -6,68 +6,70 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// lookback is the number of commands that checkReadValue examines for one read. It keeps the cost
-// of a run with many reads from becoming quadratic.
-const lookback = 4096
+// readLookback is the number of commands that checkReadValue examines for one read. It keeps the
+// cost of a run with many reads from becoming quadratic.
+const readLookback = 4096
 
-// unset is the answer to a read of a key that has no value.
-var unset = []byte("nothing")
+// unsetValue is the answer to a read of a key that has no value.
+var unsetValue = []byte("nothing")
 
 // checkReadValue checks "linearizable" for a reply to get(k) that has an answer but no state. Its
 // server has either executed nothing, or does not reveal its state. The answer must come from the
 // last write of k that was confirmed before the read was issued, or from a later write.
 func (j *Judge) checkReadValue(i int, r *trace.Record, read *command) {
-	if read == nil || read.floor == 0 || r.VValue == 0 {
+	if read == nil || read.minStateLen == 0 || r.VValue == 0 {
 		return
 	}
 	name, key, _ := j.parseCommand(r.Value)
-	if string(name) != "get" || !j.applies(linearizable) {
+	if string(name) != "get" || !j.markApplicable(propLinearizable) {
 		return
 	}
 	write := j.lastConfirmedWrite(key, read)
-	if write == nil || j.mayHold(key, j.log.Names.Bytes(r.VValue), write) {
+	if write == nil || j.mayHaveValue(key, j.log.Names.Bytes(r.VValue), write) {
 		return
 	}
 	j.staleValue = true
-	j.breaks(linearizable, i, int(write.replied), r.Value, " returned ", r.VValue, " to ", r.Node,
-		", although ", write.value, " was confirmed before the read began")
+	j.addViolation(propLinearizable, i, int(write.replyEvent), r.Value, " returned ", r.VValue,
+		" to ", r.Node, ", although ", write.value, " was confirmed before the read began")
 }
 
 // lastConfirmedWrite returns the last write of a key, in the order of execution, that was answered
 // before a read was issued. It returns nil if there is none.
 func (j *Judge) lastConfirmedWrite(key []byte, read *command) *command {
-	for d := read.floor - 1; d >= max(read.floor-lookback, 0); d-- {
-		v, _ := j.log.Histories.Last(j.shown.at[d])
-		c := j.commands.of(v)
-		if c != nil && c.answered && c.replied < read.issued && j.written(v, key) != nil {
+	for d := read.minStateLen - 1; d >= max(read.minStateLen-readLookback, 0); d-- {
+		v, _ := j.log.Histories.Last(j.shownStates.prefixes[d])
+		c := j.commands.get(v)
+		if c != nil && c.answered && c.replyEvent < read.issueEvent &&
+			j.writtenValue(v, key) != nil {
 			return c
 		}
 	}
 	return nil
 }
 
-// mayHold reports whether a key can have a value at any time after the given write.
-func (j *Judge) mayHold(key, value []byte, write *command) bool {
-	all, from := j.commands.list, j.shown.placeOf(write.value)
-	for n := range min(len(all), lookback) {
+// mayHaveValue reports whether a key can have a value at any time after the given write.
+func (j *Judge) mayHaveValue(key, value []byte, write *command) bool {
+	all, from := j.commands.list, j.shownStates.positionOf(write.value)
+	for n := range min(len(all), readLookback) {
 		v := all[len(all)-1-n].value
 		// A command that no client has seen yet can only take effect after all those that one has.
-		place := j.shown.placeOf(v)
-		if (place == 0 || place >= from) && bytes.Equal(j.written(v, key), value) {
+		place := j.shownStates.positionOf(v)
+		if (place == 0 || place >= from) && bytes.Equal(j.writtenValue(v, key), value) {
 			return true
 		}
 	}
-	return len(all) > lookback // an older command may explain the value
+	return len(all) > readLookback // an older command may explain the value
 }
 
-// written returns the value that command v gives to a key, or nil if it does not write that key.
-func (j *Judge) written(v trace.Value, key []byte) []byte {
+// writtenValue returns the value that command v gives to a key, or nil if it does not write that
+// key.
+func (j *Judge) writtenValue(v trace.Value, key []byte) []byte {
 	switch name, k, value := j.parseCommand(v); {
 	case !bytes.Equal(k, key):
 	case string(name) == "put":
 		return value
 	case string(name) == "delete":
-		return unset
+		return unsetValue
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ func TestReadWithoutAStateIsCheckedByItsValue(t *testing.T) {
 			issues(c1, second).hears(c1, second, first, second)
 	}
 	read := func(r *run, command, answer string) *run {
-		return r.issues(c2, command).told(c2, command, answer)
+		return r.issues(c2, command).answered(c2, command, answer)
 	}
 	read(written(), "get(k)", "nothing").breaks("linearizable", 5, 3)
 	read(written(), "C2:get(k)#9", "1").breaks("linearizable", 5, 3)
@@ -24,7 +24,7 @@ func TestReadWithoutAStateIsCheckedByItsValue(t *testing.T) {
 
 func TestReadMayMissAWriteThatIsConfirmedAfterItBegan(t *testing.T) {
 	newRun(t).issues(c1, "a").hears(c1, "a", "a").issues(c1, "put(k,1)").issues(c2, "get(k)").
-		hears(c1, "put(k,1)", "a", "put(k,1)").told(c2, "get(k)", "nothing").
+		hears(c1, "put(k,1)", "a", "put(k,1)").answered(c2, "get(k)", "nothing").
 		is(Holds, "linearizable")
 }
 

@@ -1,87 +1,87 @@
 package check
 
-// table maps pairs of numbers to a number. It is a hash table with open addressing, which is
+// hashTable maps pairs of numbers to a number. It is a hash table with open addressing, which is
 // emptied and copied without allocating. Nothing iterates over it, so no result depends on its
 // order.
-type table struct {
+type hashTable struct {
 	cells []cell
 	used  int
 }
 
 type cell struct {
-	a, b int64
-	at   int32 // the stored value plus 1; 0 if the cell is free
+	a, b  int64
+	value int32 // the stored value plus 1; 0 if the cell is free
 }
 
 // get returns the value stored under the key (a, b), or -1 if there is none.
-func (t *table) get(a, b int64) int {
+func (t *hashTable) get(a, b int64) int {
 	if t.used == 0 {
 		return -1
 	}
-	return int(t.cell(a, b).at) - 1
+	return int(t.cell(a, b).value) - 1
 }
 
 // set stores the value at under the key (a, b).
-func (t *table) set(a, b int64, at int) {
+func (t *hashTable) set(a, b int64, at int) {
 	// Keep the table at most half full, so that probe sequences stay short.
 	if 2*(t.used+1) > len(t.cells) {
 		t.grow()
 	}
 	c := t.cell(a, b)
-	if c.at == 0 {
+	if c.value == 0 {
 		t.used++
 	}
-	*c = cell{a: a, b: b, at: int32(at) + 1}
+	*c = cell{a: a, b: b, value: int32(at) + 1}
 }
 
 // cell returns the cell that holds the key (a, b), or else the free cell in which to store it. The
 // loop ends because the table is never full.
-func (t *table) cell(a, b int64) *cell {
+func (t *hashTable) cell(a, b int64) *cell {
 	mask := uint64(len(t.cells) - 1)
-	for i := scramble(a, b) & mask; ; i = (i + 1) & mask {
+	for i := hashPair(a, b) & mask; ; i = (i + 1) & mask {
 		c := &t.cells[i]
-		if c.at == 0 || c.a == a && c.b == b {
+		if c.value == 0 || c.a == a && c.b == b {
 			return c
 		}
 	}
 }
 
-func (t *table) grow() {
+func (t *hashTable) grow() {
 	old := t.cells
 	t.cells = make([]cell, max(16, 2*len(old)))
 	for i := range old {
-		if old[i].at != 0 {
+		if old[i].value != 0 {
 			*t.cell(old[i].a, old[i].b) = old[i]
 		}
 	}
 }
 
-func (t *table) reset() {
+func (t *hashTable) reset() {
 	if t.used > 0 {
 		clear(t.cells)
 	}
 	t.used = 0
 }
 
-func (t *table) copyFrom(o *table) {
-	t.cells, t.used = refill(t.cells, o.cells), o.used
+func (t *hashTable) copyFrom(o *hashTable) {
+	t.cells, t.used = copyInto(t.cells, o.cells), o.used
 }
 
-// scramble hashes a pair of numbers with the finalizer of SplitMix64. Slots and ballots are
+// hashPair hashes a pair of numbers with the finalizer of SplitMix64. Slots and ballots are
 // sequential, and would otherwise cluster in neighboring cells.
-func scramble(a, b int64) uint64 {
+func hashPair(a, b int64) uint64 {
 	h := uint64(a) + 0x9e3779b97f4a7c15*uint64(b+1)
 	h = (h ^ h>>30) * 0xbf58476d1ce4e5b9
 	h = (h ^ h>>27) * 0x94d049bb133111eb
 	return h ^ h>>31
 }
 
-// refill returns a copy of src in the memory of dst.
-func refill[T any](dst, src []T) []T { return append(dst[:0], src...) }
+// copyInto returns a copy of src in the memory of dst.
+func copyInto[T any](dst, src []T) []T { return append(dst[:0], src...) }
 
-// entry returns a pointer to element i of *s, growing the slice if necessary. The pointer is valid
-// until the slice grows again.
-func entry[T any](s *[]T, i int) *T {
+// elementAt returns a pointer to element i of *s, growing the slice if necessary. The pointer is
+// valid until the slice grows again.
+func elementAt[T any](s *[]T, i int) *T {
 	for len(*s) <= i {
 		var zero T
 		*s = append(*s, zero)

@@ -11,7 +11,7 @@ import (
 
 func TestTableBehavesLikeAMap(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		var got table
+		var got hashTable
 		want := map[[2]int64]int{}
 		number := rapid.SampledFrom([]int64{trace.NoNumber, -1, 0, 1, 2, 3, 1 << 40})
 		for range rapid.IntRange(0, 80).Draw(rt, "steps") {
@@ -57,6 +57,6 @@ func TestPrefixChainKeepsTheLongestOfComparableSequences(t *testing.T) {
 	event, by := s.divergence(&log, ax)
 	require.Equal(t, 10, event)
 	require.EqualValues(t, 0, by)
-	require.Equal(t, 3, s.placeOf(3))
-	require.Zero(t, s.placeOf(9))
+	require.Equal(t, 3, s.positionOf(3))
+	require.Zero(t, s.positionOf(9))
 }

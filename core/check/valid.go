@@ -6,8 +6,8 @@ import "github.com/synodlab/synod/core/trace"
 // it was proposed (scenario L-22). Clients propose commands. A proposer proposes the value that a
 // scenario gave it, or a value that it created itself, such as a leader's new view (K-16).
 func (j *Judge) checkValid(i int, r *trace.Record) {
-	if !j.applies(valid) || j.commands.of(r.Value) != nil || j.isNoOp(r.Value) {
+	if !j.markApplicable(propValid) || j.commands.get(r.Value) != nil || j.isNoOp(r.Value) {
 		return
 	}
-	j.breaks(valid, i, -1, "nobody proposed ", r.Value, ", and ", r.Node, " has it")
+	j.addViolation(propValid, i, -1, "nobody proposed ", r.Value, ", and ", r.Node, " has it")
 }

@@ -14,10 +14,10 @@ type Choice struct {
 // independent of the nodes' own state, so a vote still counts after the acceptor has forgotten it.
 type votes struct {
 	list           []vote
-	index          table // by slot and ballot: index in list of the latest vote
+	index          hashTable // by slot and ballot: index in list of the latest vote
 	choices        []Choice
-	first          []int32 // by value: 1 + index of its first entry in choices; 0 if none
-	choiceIndex    table   // by slot and value: index in choices
+	firstChoice    []int32   // by value: 1 + index of its first entry in choices; 0 if none
+	choiceIndex    hashTable // by slot and value: index in choices
 	eras           []era
 	wiped          Set   // nodes that lost their disk and have not been readmitted yet
 	readmitted     Set   // wiped nodes that a later configuration named again
@@ -29,7 +29,7 @@ type votes struct {
 type vote struct {
 	slot, ballot int64
 	value        trace.Value
-	by           Set
+	acceptors    Set
 	chosen       bool
 	next         int32 // 1 + index of the previous vote with the same slot and number
 }
@@ -55,8 +55,8 @@ func (s *votes) add(acceptors Set, quorum int, i int, r *trace.Record) (done *vo
 		return nil, false
 	}
 	v := s.vote(r)
-	v.by = v.by.With(r.Node)
-	if v.chosen || (v.by&acceptors).Len() < quorum {
+	v.acceptors = v.acceptors.With(r.Node)
+	if v.chosen || (v.acceptors&acceptors).Len() < quorum {
 		return nil, false
 	}
 	v.chosen = true
@@ -66,7 +66,7 @@ func (s *votes) add(acceptors Set, quorum int, i int, r *trace.Record) (done *vo
 	}
 	s.choiceIndex.set(r.Slot, int64(r.Value), len(s.choices))
 	s.choices = append(s.choices, Choice{Slot: r.Slot, Ballot: r.Ballot, Value: r.Value, Event: i})
-	if f := entry(&s.first, int(r.Value)); *f == 0 {
+	if f := elementAt(&s.firstChoice, int(r.Value)); *f == 0 {
 		*f = int32(len(s.choices))
 	}
 	return v, true
@@ -93,15 +93,17 @@ func (s *votes) choiceOf(v trace.Value, slot int64) (choice int, ok bool) {
 }
 
 func (s *votes) reset() {
-	s.list, s.choices, s.first, s.eras = s.list[:0], s.choices[:0], s.first[:0], s.eras[:0]
+	s.list, s.choices = s.list[:0], s.choices[:0]
+	s.firstChoice, s.eras = s.firstChoice[:0], s.eras[:0]
 	s.wiped, s.readmitted, s.lastSlot, s.configuredLate = 0, 0, trace.NoNumber, false
 	s.index.reset()
 	s.choiceIndex.reset()
 }
 
 func (s *votes) copyFrom(o *votes) {
-	s.list, s.choices = refill(s.list, o.list), refill(s.choices, o.choices)
-	s.first, s.eras, s.wiped = refill(s.first, o.first), refill(s.eras, o.eras), o.wiped
+	s.list, s.choices = copyInto(s.list, o.list), copyInto(s.choices, o.choices)
+	s.firstChoice = copyInto(s.firstChoice, o.firstChoice)
+	s.eras, s.wiped = copyInto(s.eras, o.eras), o.wiped
 	s.readmitted, s.lastSlot, s.configuredLate = o.readmitted, o.lastSlot, o.configuredLate
 	s.index.copyFrom(&o.index)
 	s.choiceIndex.copyFrom(&o.choiceIndex)
@@ -113,10 +115,10 @@ func (j *Judge) Chosen() []Choice { return j.votes.choices }
 
 // ChosenValue returns the index of the accept record that first made v chosen, in any slot.
 func (j *Judge) ChosenValue(v trace.Value) (event int, ok bool) {
-	if int(v) >= len(j.votes.first) || j.votes.first[v] == 0 {
+	if int(v) >= len(j.votes.firstChoice) || j.votes.firstChoice[v] == 0 {
 		return -1, false
 	}
-	return j.votes.choices[j.votes.first[v]-1].Event, true
+	return j.votes.choices[j.votes.firstChoice[v]-1].Event, true
 }
 
 // ChosenAt returns the index of the accept record that made v chosen in the given slot.
@@ -141,7 +143,7 @@ func (j *Judge) onConfigure(i int, r *trace.Record) {
 	}
 	e := era{from: r.Slot}
 	named := 0
-	e.members, named = j.members(j.log.Names.Bytes(r.Value))
+	e.members, named = j.parseMembers(j.log.Names.Bytes(r.Value))
 	e.quorum = named/2 + 1
 	if r.VBallot != trace.NoNumber {
 		e.quorum = int(r.VBallot)
@@ -160,8 +162,8 @@ func (j *Judge) onConfigure(i int, r *trace.Record) {
 	j.readmit(e.members)
 }
 
-// members returns the nodes that text names, and how many names it has.
-func (j *Judge) members(text []byte) (members Set, named int) {
+// parseMembers returns the nodes that text names, and how many names it has.
+func (j *Judge) parseMembers(text []byte) (members Set, named int) {
 	for start := 0; start < len(text); {
 		end := start
 		for end < len(text) && text[end] != ' ' && text[end] != ',' {
@@ -169,14 +171,14 @@ func (j *Judge) members(text []byte) (members Set, named int) {
 		}
 		if end > start {
 			named++
-			members = members.With(j.named(text[start:end]))
+			members = members.With(j.nodeByName(text[start:end]))
 		}
 		start = end + 1
 	}
 	return members, named
 }
 
-func (j *Judge) named(text []byte) trace.Node {
+func (j *Judge) nodeByName(text []byte) trace.Node {
 	for n, name := range j.log.Nodes {
 		if name == string(text) {
 			return trace.Node(n)

@@ -5,9 +5,9 @@ import "github.com/synodlab/synod/core/trace"
 // waits tracks the nodes that are waiting for other nodes, either for a transaction's outcome or
 // while holding a lock.
 type waits struct {
-	list     []wait
-	any      bool // a node waited at some time
-	hopeless bool // no future event can end a wait
+	list       []wait
+	everWaited bool // a node waited at some time
+	stuck      bool // no future event can end a wait
 }
 
 type wait struct {
@@ -19,7 +19,7 @@ type wait struct {
 
 // begin records that r.Node starts waiting. r.Value is the transaction or lock concerned, or 0.
 func (s *waits) begin(i int, r *trace.Record) {
-	s.any = true
+	s.everWaited = true
 	for k := range s.list {
 		if s.list[k].node == r.Node && s.list[k].value == r.Value {
 			return
@@ -49,7 +49,7 @@ func (s *waits) drop(n trace.Node) {
 func (s *waits) reset() { *s = waits{list: s.list[:0]} }
 
 func (s *waits) copyFrom(o *waits) {
-	list := refill(s.list, o.list)
+	list := copyInto(s.list, o.list)
 	*s = *o
 	s.list = list
 }
@@ -63,8 +63,8 @@ func (s *waits) copyFrom(o *waits) {
 // The result is NotApplicable if no node ever waited. Its Event is the record at which the wait
 // began.
 func (j *Judge) Blocked(timeouts int) Result {
-	r := Result{Name: names[blocked], Event: -1, Other: -1}
-	if !j.waits.any {
+	r := Result{Name: propertyNames[propBlocked], Event: -1, Other: -1}
+	if !j.waits.everWaited {
 		return r
 	}
 	r.Status, r.Detail = Breaks, "no node is waiting"
@@ -79,7 +79,7 @@ func (j *Judge) Blocked(timeouts int) Result {
 	}
 	r.Event = int(w.event)
 	r.Detail = j.sentence(w.node, " has waited for ", j.now-w.since, " µs")
-	if j.quiet || j.waits.hopeless || j.now-w.since >= int64(timeouts)*j.cfg.TimeoutHi {
+	if j.quiet || j.waits.stuck || j.now-w.since >= int64(timeouts)*j.cfg.TimeoutHi {
 		r.Status = Holds
 	}
 	return r

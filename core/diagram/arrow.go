@@ -41,20 +41,20 @@ const (
 
 // Values of Arrow.Reach, in sixteenths of the distance between the two lifelines.
 const (
-	whole      = 16 // it arrived, or was lost at a node that is down
-	lostAway   = 9
-	lostAtDoor = 13
-	stubAway   = 6
+	reachFull         = 16 // it arrived, or was lost at a node that is down
+	reachLost         = 9
+	reachNearReceiver = 13
+	reachStub         = 6
 )
 
 // addSending adds the arrow for a Send or Duplicate record, and returns the record's X.
 func (d *Diagram) addSending(log *trace.Log, i int, r *trace.Record) int32 {
-	if !d.valid(r.From) || !d.valid(r.To) {
+	if !d.hasLifeline(r.From) || !d.hasLifeline(r.To) {
 		return d.column.base
 	}
 	a := Arrow{Send: uint32(i), End: -1, LabelX: NoPlace, From: uint8(r.From), To: uint8(r.To),
-		Type: r.Type, Style: d.styleOf(r.Type), Reach: stubAway}
-	a.Owner, a.Hue = d.owners.of(log, r)
+		Type: r.Type, Style: d.styleOf(r.Type), Reach: reachStub}
+	a.Owner, a.Hue = d.owners.ownerOf(log, r)
 	if r.From == r.To {
 		a.Flags |= Self
 	}
@@ -64,7 +64,7 @@ func (d *Diagram) addSending(log *trace.Log, i int, r *trace.Record) int32 {
 	} else {
 		d.placeSending(&a)
 	}
-	a.X2 = a.X1 + flight(a.From, a.To)*stubAway/whole
+	a.X2 = a.X1 + minArrowLength(a.From, a.To)*reachStub/reachFull
 	d.insertArrow(a)
 	return a.X1
 }
@@ -73,22 +73,22 @@ func (d *Diagram) addSending(log *trace.Log, i int, r *trace.Record) int32 {
 // node, the two arrows share one starting point and one label.
 func (d *Diagram) placeSending(a *Arrow) {
 	l := &d.lifelines[a.From]
-	f := &l.fan
+	f := &l.broadcast
 	// One message to several nodes leaves from one point, with one label.
-	if f.open && f.typ == a.Type && uint32(f.label) == a.Label && l.at == d.column.at &&
+	if f.open && f.typ == a.Type && uint32(f.label) == a.Label && l.lastTime == d.column.at &&
 		f.x >= d.column.base {
 		a.X1 = f.x
 		a.Flags |= Fan
-		d.joinFan(a)
+		d.joinBroadcast(a)
 		if k := d.arrowOf[f.first]; a.Flags&Self != 0 && k != 0 {
 			a.Flags |= d.Arrows[k-1].Flags & Below
 		}
 		return
 	}
-	a.X1 = d.earliest(trace.Node(a.From), true)
+	a.X1 = d.earliestX(trace.Node(a.From), true)
 	d.labelArrow(a)
-	d.occupy(trace.Node(a.From), a.X1)
-	*f = fan{open: true, typ: a.Type, label: trace.Value(a.Label), x: a.X1, first: a.Send}
+	d.setLastEvent(trace.Node(a.From), a.X1)
+	*f = broadcast{open: true, typ: a.Type, label: trace.Value(a.Label), x: a.X1, first: a.Send}
 }
 
 // labelArrow places the label of a on the side of the lifeline that the arrow does not cross.
@@ -119,25 +119,25 @@ func (d *Diagram) labelLane(a *Arrow) uint8 {
 	return Before
 }
 
-// joinFan adds arrow a to a broadcast, whose arrows share one label. If a points the opposite way
-// from the first arrow, it would cross that label, so the label is shifted along the time axis.
-func (d *Diagram) joinFan(a *Arrow) {
-	f := &d.lifelines[a.From].fan
+// joinBroadcast adds arrow a to a broadcast, whose arrows share one label. If a points the opposite
+// way from the first arrow, it would cross that label, so the label is shifted along the time axis.
+func (d *Diagram) joinBroadcast(a *Arrow) {
+	f := &d.lifelines[a.From].broadcast
 	k := d.arrowOf[f.first]
-	if k == 0 || f.mixed || d.opt.Vertical || a.Flags&Self != 0 {
+	if k == 0 || f.bothWays || d.opt.Vertical || a.Flags&Self != 0 {
 		return
 	}
 	first := &d.Arrows[k-1]
 	if first.LabelX == NoPlace || (a.To < a.From) == (first.Flags&Below != 0) {
 		return
 	}
-	f.mixed = true
+	f.bothWays = true
 	first.LabelX += mixedShift
 	lane := Before
 	if first.Flags&Below != 0 {
 		lane = After
 	}
-	d.lifelines[a.From].free[lane] += mixedShift
+	d.lifelines[a.From].laneEnds[lane] += mixedShift
 }
 
 // placeCopy sets the start of a, the arrow of a duplicated message. It links a to the original
@@ -163,21 +163,21 @@ func (d *Diagram) endArrow(log *trace.Log, i int, r *trace.Record) int32 {
 	if k < 0 {
 		return d.column.base
 	}
-	k = d.openCopy(k)
+	k = d.inFlightCopy(k)
 	a := &d.Arrows[k]
 	if a.End >= 0 {
 		return d.column.base
 	}
 	a.End = int32(i)
 	if r.Kind == trace.Deliver {
-		a.Reach = whole
-		a.X2 = max(d.earliest(trace.Node(a.To), false), a.X1+flight(a.From, a.To))
-		d.occupy(trace.Node(a.To), a.X2)
+		a.Reach = reachFull
+		a.X2 = max(d.earliestX(trace.Node(a.To), false), a.X1+minArrowLength(a.From, a.To))
+		d.setLastEvent(trace.Node(a.To), a.X2)
 		return a.X2
 	}
 	a.Flags |= Lost
 	a.Reach = d.lostReach(r)
-	a.X2 = max(d.column.base, a.X1+flight(a.From, a.To)*int32(a.Reach)/whole)
+	a.X2 = max(d.column.base, a.X1+minArrowLength(a.From, a.To)*int32(a.Reach)/reachFull)
 	return a.X2
 }
 
@@ -187,11 +187,11 @@ func (d *Diagram) endArrow(log *trace.Log, i int, r *trace.Record) int32 {
 func (d *Diagram) lostReach(r *trace.Record) uint8 {
 	switch {
 	case r.Node != r.To || r.From == r.To:
-		return lostAway
-	case d.lifelines[r.To].down != 0 || d.words.of(r.Note) == corrupts:
-		return whole
+		return reachLost
+	case d.lifelines[r.To].down != 0 || d.noteIDs.kindOf(r.Note) == noteCorrupts:
+		return reachFull
 	}
-	return lostAtDoor
+	return reachNearReceiver
 }
 
 // arrowIndex returns the index of the arrow for the message that r concerns, or -1 if there is
@@ -202,7 +202,7 @@ func (d *Diagram) arrowIndex(log *trace.Log, r *trace.Record) int {
 		log.Records[c].Message == r.Message {
 		return int(d.arrowOf[c]) - 1
 	}
-	for k := len(d.Arrows) - 1; k >= max(0, len(d.Arrows)-searchBack); k-- {
+	for k := len(d.Arrows) - 1; k >= max(0, len(d.Arrows)-arrowLookback); k-- {
 		a := &d.Arrows[k]
 		if log.Records[a.Send].Message == r.Message && r.Message != 0 && a.End < 0 {
 			return k
@@ -211,12 +211,12 @@ func (d *Diagram) arrowIndex(log *trace.Log, r *trace.Record) int {
 	return -1
 }
 
-// searchBack is the number of recent arrows that arrowIndex searches when a record has no Cause.
-const searchBack = 256
+// arrowLookback is the number of recent arrows that arrowIndex searches when a record has no Cause.
+const arrowLookback = 256
 
-// openCopy returns k if arrow k is still in flight. Otherwise it returns the index of the first
+// inFlightCopy returns k if arrow k is still in flight. Otherwise it returns the index of the first
 // duplicate of that message that is still in flight.
-func (d *Diagram) openCopy(k int) int {
+func (d *Diagram) inFlightCopy(k int) int {
 	at := d.Arrows[k].Send
 	for d.Arrows[k].End >= 0 && d.copyOf[at] != 0 {
 		at = uint32(d.copyOf[at] - 1)

@@ -28,9 +28,9 @@ func TestInstantMessageStillHasAVisibleArrow(t *testing.T) {
 	s.deliver(m)
 	d, a := laid(s, m)
 	require.EqualValues(t, 1, a.End)
-	require.Equal(t, flight(0, 2), a.X2-a.X1)
+	require.Equal(t, minArrowLength(0, 2), a.X2-a.X1)
 	require.Equal(t, a.X2, d.X[1])
-	require.EqualValues(t, whole, a.Reach)
+	require.EqualValues(t, reachFull, a.Reach)
 }
 
 func TestBroadcastLeavesFromOnePointWithOneLabel(t *testing.T) {
@@ -47,7 +47,7 @@ func TestBroadcastLeavesFromOnePointWithOneLabel(t *testing.T) {
 	}
 	_, a := laid(s, other)
 	require.Zero(t, a.Flags&Fan)
-	require.GreaterOrEqual(t, a.LabelX, first.LabelX+d.labelRoom(trace.Value(first.Label)))
+	require.GreaterOrEqual(t, a.LabelX, first.LabelX+d.labelExtent(trace.Value(first.Label)))
 }
 
 func TestLabelIsPlacedClearOfItsArrows(t *testing.T) {
@@ -81,7 +81,9 @@ func TestLostMessageEndsWhereItWasLost(t *testing.T) {
 	dead := s.send(0, 1, chosen)
 	s.now = 20_000
 	s.about(trace.Lose, 1, dead)
-	reaches := map[int]uint8{away: lostAway, door: lostAtDoor, damaged: whole, dead: whole}
+	reaches := map[int]uint8{
+		away: reachLost, door: reachNearReceiver, damaged: reachFull, dead: reachFull,
+	}
 	for m, reach := range reaches {
 		_, a := laid(s, m)
 		require.Equal(t, reach, a.Reach, "record %d", m)
@@ -114,7 +116,7 @@ func TestArrowOfAMessageInFlightHasNoEnd(t *testing.T) {
 	s.Records[s.about(trace.Note, 0, m)].Note = s.Names.Of(trace.Corrupts)
 	_, a := laid(s, m)
 	require.EqualValues(t, -1, a.End)
-	require.Less(t, a.Reach, uint8(whole))
+	require.Less(t, a.Reach, uint8(reachFull))
 	require.Equal(t, Held|Corrupt, a.Flags)
 }
 
@@ -174,15 +176,15 @@ func TestSharedBallotBelongsToTheSendingOrReceivingProposer(t *testing.T) {
 
 func TestMessageKindsHaveDistinctArrowStyles(t *testing.T) {
 	kinds := slices.Clone(paxosKinds)
-	for len(kinds) < int(dashes*heads) {
+	for len(kinds) < int(numDashes*numHeads) {
 		kinds = append(kinds, "kind"+strconv.Itoa(len(kinds)))
 	}
 	kinds = append(kinds, make([]string, 300)...)
 	seen := map[uint8]string{}
 	for k, style := range appendStyles(nil, kinds) {
-		require.Less(t, style&15, dashes)
-		require.Less(t, style>>4, heads)
-		if k < int(dashes*heads) {
+		require.Less(t, style&15, numDashes)
+		require.Less(t, style>>4, numHeads)
+		if k < int(numDashes*numHeads) {
 			require.Empty(t, seen[style], "%s", kinds[k])
 		}
 		seen[style] = kinds[k]

@@ -4,10 +4,10 @@ import "math"
 
 // Distances along the time axis, in px.
 const (
-	instantGap = 8   // minimum distance between two instants
-	foldFrom   = 220 // an idle interval longer than this is collapsed
-	foldTo     = 84  // width of a collapsed interval
-	columnMax  = 220 // simultaneous events that need more width start a new column
+	instantGap    = 8   // minimum distance between two instants
+	foldThreshold = 220 // an idle interval longer than this is collapsed
+	foldWidth     = 84  // width of a collapsed interval
+	columnMax     = 220 // simultaneous events that need more width start a new column
 
 	flightBase = 26 // minimum length of a message, plus flightRow for each row it crosses
 	flightRow  = 8
@@ -60,7 +60,7 @@ func (d *Diagram) moveTo(at int64, i int) {
 	default:
 		return
 	}
-	d.tick(at, i)
+	d.addTick(at, i)
 }
 
 // advance moves the current position on the time axis forward by dt microseconds, and at least past
@@ -68,22 +68,22 @@ func (d *Diagram) moveTo(at int64, i int) {
 // fixed width and recorded in Folds.
 func (d *Diagram) advance(dt uint64, i int) {
 	c, edge := &d.column, d.lastX()
-	px, most, beats := dt/uint64(d.opt.Scale), uint64(foldFrom), d.beats
-	if d.quiet {
-		most = foldTo * 3 / 2 // collapse sooner, so that the reader sees that records were omitted
+	px, most, beats := dt/uint64(d.opt.Scale), uint64(foldThreshold), d.omittedHeartbeats
+	if d.omittedRecord {
+		most = foldWidth * 3 / 2 // collapse sooner, to show that records were omitted
 	}
-	d.quiet, d.beats = false, 0
+	d.omittedRecord, d.omittedHeartbeats = false, 0
 	if px <= most+uint64(edge-c.base) {
 		c.base = max(c.base+int32(px), edge+instantGap)
 		return
 	}
-	c.base = edge + foldTo
-	d.Folds = append(d.Folds, Fold{Micros: int64(min(dt, math.MaxInt64)), X: edge + foldTo/2,
+	c.base = edge + foldWidth
+	d.Folds = append(d.Folds, Fold{Micros: int64(min(dt, math.MaxInt64)), X: edge + foldWidth/2,
 		Event: uint32(i)})
 	d.FoldBeats = append(d.FoldBeats, beats)
 }
 
-func (d *Diagram) tick(at int64, i int) {
+func (d *Diagram) addTick(at int64, i int) {
 	gap := int32(tickGap)
 	if d.opt.Vertical {
 		gap = tickGapVertical
@@ -94,8 +94,9 @@ func (d *Diagram) tick(at int64, i int) {
 	d.Ticks = append(d.Ticks, Tick{At: at, X: d.column.base, Event: uint32(i)})
 }
 
-// flight returns the minimum length along the time axis of a message between two rows, in px.
-func flight(from, to uint8) int32 {
+// minArrowLength returns the minimum length along the time axis of a message between two rows, in
+// px.
+func minArrowLength(from, to uint8) int32 {
 	rows := int32(to) - int32(from)
 	if rows < 0 {
 		rows = -rows

@@ -40,21 +40,22 @@ const (
 	defaultMinGap    = 18
 	defaultScale     = 110
 
-	// widest is the maximum RowHeight in pixels. It keeps sums of coordinates from overflowing.
-	widest = 1 << 10
+	// maxRowHeight is the maximum RowHeight in pixels. It keeps sums of coordinates from
+	// overflowing.
+	maxRowHeight = 1 << 10
 )
 
-func (o *Options) filled() (f Options) {
+func (o *Options) withDefaults() (f Options) {
 	if o != nil {
 		f = *o
 	}
-	f.RowHeight = between(f.RowHeight, 16, widest, defaultRowHeight)
-	f.MinGap = between(f.MinGap, 4, 64, defaultMinGap)
-	f.Scale = between(f.Scale, 1, 1<<30, defaultScale)
+	f.RowHeight = clampOption(f.RowHeight, 16, maxRowHeight, defaultRowHeight)
+	f.MinGap = clampOption(f.MinGap, 4, 64, defaultMinGap)
+	f.Scale = clampOption(f.Scale, 1, 1<<30, defaultScale)
 	return f
 }
 
-func between(n, lo, hi, absent int32) int32 {
+func clampOption(n, lo, hi, absent int32) int32 {
 	if n == 0 {
 		return absent
 	}
@@ -78,23 +79,23 @@ type Diagram struct {
 
 	FoldBeats []uint32 // by element of Folds: heartbeats hidden in that interval
 
-	opt        Options
-	begun      bool
-	column     column
-	lifelines  [trace.MaxNodes]lifeline
-	rows       int
-	headerEnds [headerLanes]int32 // by label row above the diagram: the first free px
-	textEnd    int32              // where the last text ends
-	cuts       map[link]int32
-	owners     owners
-	words      noteWords
-	arrowOf    []int32 // by record: index of the arrow that begins there, plus 1
-	copyOf     []int32 // by record: the Duplicate record that copied this one's message, plus 1
-	widths     []int32 // by label
-	styles     []uint8 // by kind of message
-	text       []byte
-	quiet      bool   // a record was omitted since the last visible instant
-	beats      uint32 // number of heartbeats omitted since then
+	opt               Options
+	begun             bool
+	column            column
+	lifelines         [trace.MaxNodes]lifeline
+	rows              int
+	headerEnds        [headerLanes]int32 // by label row above the diagram: the first free px
+	textEnd           int32              // where the last text ends
+	cuts              map[link]int32
+	owners            owners
+	noteIDs           noteIDs
+	arrowOf           []int32 // by record: index of the arrow that begins there, plus 1
+	copyOf            []int32 // by record: the Duplicate record that copied its message, plus 1
+	widths            []int32 // by label
+	styles            []uint8 // by kind of message
+	text              []byte
+	omittedRecord     bool   // a record was omitted since the last visible instant
+	omittedHeartbeats uint32 // number of heartbeats omitted since then
 }
 
 // Reset clears the layout, but keeps its memory for reuse.
@@ -111,33 +112,33 @@ func (d *Diagram) Reset() {
 // reusing the same log for another run. An invalid record, such as one with an unknown node or a
 // delivery without a send, gets an X but is not drawn.
 func (d *Diagram) Layout(log *trace.Log, opt *Options) {
-	filled := opt.filled()
+	filled := opt.withDefaults()
 	old := len(d.X)
 	if filled != d.opt || len(log.Records) < old || filled.Detail != All && len(log.Records) > old {
 		d.Reset()
 		d.opt = filled
 	}
 	d.rows = min(len(log.Nodes), trace.MaxNodes)
-	d.words.find(log)
+	d.noteIDs.find(log)
 	if len(d.styles) != len(log.Kinds) {
 		d.styles = appendStyles(d.styles[:0], log.Kinds)
 	}
 	if d.opt.Detail != All && len(d.X) == 0 {
-		d.findLeft(log)
+		d.markOmitted(log)
 	}
 	for i := len(d.X); i < len(log.Records); i++ {
 		if i < len(d.Left) && d.Left[i] {
-			d.leaveOut(log, i)
+			d.placeOmitted(log, i)
 		} else {
 			d.addRecord(log, i)
 		}
 	}
-	d.endSilence(log)
-	d.Width = max(d.lastX()+tail, d.textEnd+laneGap)
+	d.extendPastOmitted(log)
+	d.Width = max(d.lastX()+endMargin, d.textEnd+laneGap)
 }
 
-// tail is the margin after the last event, for an arrowhead and the ends of the lifelines.
-const tail = 56
+// endMargin is the margin after the last event, for an arrowhead and the ends of the lifelines.
+const endMargin = 56
 
 // EventAt returns the index of the last record that playback has reached when its cursor is at
 // position x on the time axis. It returns -1 if there is none.
@@ -171,15 +172,15 @@ func (d *Diagram) addRecord(log *trace.Log, i int) {
 	d.moveTo(r.At, i)
 	d.arrowOf = append(d.arrowOf, 0)
 	d.copyOf = append(d.copyOf, 0)
-	d.owners.learn(log, r, &d.words)
+	d.owners.observe(log, r, &d.noteIDs)
 	// The ballot's owner determines the color in which the record is drawn, so it must be known
 	// first. The ballot may appear in this record for the first time.
-	x := d.show(log, i, r)
+	x := d.placeRecord(log, i, r)
 	d.X = append(d.X, x)
 	d.Head = append(d.Head, max(x, d.lastX()))
 }
 
-func (d *Diagram) show(log *trace.Log, i int, r *trace.Record) int32 {
+func (d *Diagram) placeRecord(log *trace.Log, i int, r *trace.Record) int32 {
 	switch r.Kind {
 	case trace.Send, trace.Duplicate:
 		return d.addSending(log, i, r)
@@ -192,5 +193,5 @@ func (d *Diagram) show(log *trace.Log, i int, r *trace.Record) int32 {
 	}
 }
 
-// valid reports whether n has a lifeline.
-func (d *Diagram) valid(n trace.Node) bool { return int(n) < d.rows }
+// hasLifeline reports whether n has a lifeline.
+func (d *Diagram) hasLifeline(n trace.Node) bool { return int(n) < d.rows }

@@ -164,7 +164,7 @@ func texts(d *Diagram) (all []claimed) {
 		} else if d.opt.Vertical && lane == Before && row > 0 {
 			at = [2]int{int(row) - 1, int(After)}
 		}
-		all = append(all, claimed{at, x, x + d.labelRoom(trace.Value(label)) - laneGap})
+		all = append(all, claimed{at, x, x + d.labelExtent(trace.Value(label)) - laneGap})
 	}
 	for _, a := range d.Arrows {
 		lane := Before
@@ -236,7 +236,7 @@ func TestIdleTimeIsFoldedAndLabeledWithItsDuration(t *testing.T) {
 	s.event(trace.Lead, 1)
 	var d Diagram
 	d.Layout(s.Log, nil)
-	require.Equal(t, []Fold{{Micros: 3_600_000_000, X: foldTo / 2, Event: 1}}, d.Folds)
+	require.Equal(t, []Fold{{Micros: 3_600_000_000, X: foldWidth / 2, Event: 1}}, d.Folds)
 	require.Less(t, d.Width, int32(400))
 	require.Greater(t, d.X[2]-d.X[1], int32(80), "ten milliseconds are to scale")
 }

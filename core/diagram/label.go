@@ -83,7 +83,7 @@ func (w *Words) appendFields(dst []byte, log *trace.Log, r *trace.Record, fields
 	n := 0
 	for _, f := range fields {
 		start := len(dst)
-		dst = separate(dst, n)
+		dst = appendSeparator(dst, n)
 		open := len(dst)
 		if dst = appendField(dst, log, r, f); len(dst) == open {
 			// The field is empty. Omit it, unless it is a promise's accepted number or value. Those
@@ -119,7 +119,7 @@ func appendPresent(dst []byte, log *trace.Log, r *trace.Record) []byte {
 	n := 0
 	for _, f := range [...]Field{Number, Value, AcceptedNumber, AcceptedValue, Seq, State} {
 		start := len(dst)
-		dst = separate(dst, n)
+		dst = appendSeparator(dst, n)
 		open := len(dst)
 		if dst = appendField(dst, log, r, f); len(dst) == open {
 			dst = dst[:start]
@@ -133,7 +133,7 @@ func appendPresent(dst []byte, log *trace.Log, r *trace.Record) []byte {
 	return dst
 }
 
-func separate(dst []byte, n int) []byte {
+func appendSeparator(dst []byte, n int) []byte {
 	if n == 0 {
 		return append(dst, '(')
 	}
@@ -201,7 +201,7 @@ func (d *Diagram) addLabel(t []byte) trace.Value {
 	}
 	v := d.Labels.OfBytes(t)
 	if int(v) > len(d.widths) {
-		d.widths = append(d.widths, width(t))
+		d.widths = append(d.widths, textWidth(t))
 	}
 	return v
 }

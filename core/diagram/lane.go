@@ -20,16 +20,16 @@ const (
 
 // Dimensions of labels, in px.
 const (
-	lineRoom   = 14
+	lineHeight = 14
 	laneGap    = 9
 	gutterEdge = 10 // margin for a label between two vertical lifelines
 	mixedShift = 24 // how far a broadcast's label moves if its arrows go both up and down
 )
 
-// labelRoom returns the space that label v takes along the time axis, in px.
-func (d *Diagram) labelRoom(v trace.Value) int32 {
+// labelExtent returns the space that label v takes along the time axis, in px.
+func (d *Diagram) labelExtent(v trace.Value) int32 {
 	if d.opt.Vertical {
-		return lineRoom
+		return lineHeight
 	}
 	return d.widths[v-1] + laneGap
 }
@@ -39,8 +39,8 @@ func (d *Diagram) labelRoom(v trace.Value) int32 {
 func (d *Diagram) placeLabel(n trace.Node, lane uint8, v trace.Value, x int32) int32 {
 	free := d.laneEnd(n, lane)
 	x = max(x, *free)
-	*free = x + d.labelRoom(v)
-	d.extendTo(x + d.labelRoom(v))
+	*free = x + d.labelExtent(v)
+	d.extendTo(x + d.labelExtent(v))
 	return x
 }
 
@@ -50,22 +50,22 @@ func (d *Diagram) laneEnd(n trace.Node, lane uint8) *int32 {
 	if d.opt.Vertical && lane == Before && n > 0 {
 		n, lane = n-1, After
 	}
-	return &d.lifelines[n].free[lane]
+	return &d.lifelines[n].laneEnds[lane]
 }
 
 // placeAcross reserves a full-width line for label v in a vertical picture, below everything placed
 // so far. Later events are placed below that line.
 func (d *Diagram) placeAcross(v trace.Value, x int32) int32 {
 	if len(d.Head) > 0 {
-		x = max(x, d.lastX()+lineRoom+instantGap)
+		x = max(x, d.lastX()+lineHeight+instantGap)
 	}
 	for r := range d.rows {
-		x = max(x, d.lifelines[r].free[After]+instantGap)
+		x = max(x, d.lifelines[r].laneEnds[After]+instantGap)
 	}
 	x = max(x, d.headerEnds[0])
-	d.headerEnds[0] = x + d.labelRoom(v)
+	d.headerEnds[0] = x + d.labelExtent(v)
 	for r := range d.rows {
-		d.lifelines[r].free[After] = d.headerEnds[0]
+		d.lifelines[r].laneEnds[After] = d.headerEnds[0]
 	}
 	d.column.base = x + instantGap
 	d.Lanes = 1
@@ -80,7 +80,7 @@ func (d *Diagram) extendTo(x int32) { d.textEnd = max(d.textEnd, x) }
 // sooner. It prefers the side above.
 func (d *Diagram) placeBeside(n trace.Node, v trace.Value, x int32) (int32, uint8) {
 	lane, l := Before, &d.lifelines[n]
-	if l.free[Before] > x && l.free[After] < l.free[Before] {
+	if l.laneEnds[Before] > x && l.laneEnds[After] < l.laneEnds[Before] {
 		lane = After
 	}
 	return d.placeLabel(n, lane, v, x), lane
@@ -103,24 +103,24 @@ func (d *Diagram) placeInHeader(v trace.Value, x int32) (int32, uint8) {
 		}
 	}
 	x = max(x, d.headerEnds[best])
-	d.headerEnds[best] = x + d.labelRoom(v)
-	d.extendTo(x + d.labelRoom(v))
+	d.headerEnds[best] = x + d.labelExtent(v)
+	d.extendTo(x + d.labelExtent(v))
 	d.Lanes = max(d.Lanes, int32(best+1))
 	return x, FirstHeader + uint8(best)
 }
 
-// width estimates the width of text, in px, in an 11 px system font. It errs on the high side,
+// textWidth estimates the width of text, in px, in an 11 px system font. It errs on the high side,
 // because the actual font is unknown and labels must not overlap.
-func width(text []byte) int32 {
+func textWidth(text []byte) int32 {
 	tenths := int32(0)
 	for _, r := range string(text) {
-		tenths += advance(r)
+		tenths += runeWidth(r)
 	}
 	return (tenths + 9) / 10
 }
 
-// advance returns the width of r in tenths of a px.
-func advance(r rune) int32 {
+// runeWidth returns the width of r in tenths of a px.
+func runeWidth(r rune) int32 {
 	switch {
 	case r >= 0x1100 && r != '…':
 		return 120

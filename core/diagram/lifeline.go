@@ -5,50 +5,52 @@ import "github.com/synodlab/synod/core/trace"
 // lifeline is the layout state of one node.
 type lifeline struct {
 	x         int32       // position of its last event
-	at        int64       // time of its last event
-	used      bool        // it has an event
-	free      [2]int32    // first free px for labels above and below the line
-	fan       fan         // its latest broadcast, which the next arrow may join
+	lastTime  int64       // time of its last event
+	hasEvent  bool        // it has an event
+	laneEnds  [2]int32    // first free px for labels above and below the line
+	broadcast broadcast   // its latest broadcast, which the next arrow may join
 	lastIsBig bool        // its last event has a large symbol, such as a crash
 	lastLabel trace.Value // label of its last event symbol, until time advances
 	down      int32       // 1 + index in Gaps of its ongoing crash; 0 if none
 	paused    int32       // 1 + index in Gaps of its ongoing pause; 0 if none
 }
 
-// A fan is the drawing of a broadcast: several arrows that leave one point and share one label.
-type fan struct {
-	open  bool
-	mixed bool // its arrows go both up and down
-	typ   uint8
-	label trace.Value
-	x     int32
-	first uint32 // index of the Send record of its first arrow
+// A broadcast is the drawing of a broadcast: several arrows that leave one point and share one
+// label.
+type broadcast struct {
+	open     bool
+	bothWays bool // its arrows go both up and down
+	typ      uint8
+	label    trace.Value
+	x        int32
+	first    uint32 // index of the Send record of its first arrow
 }
 
-// earliest returns the earliest position for the next event of node n. effect says that the event
+// earliestX returns the earliest position for the next event of node n. effect says that the event
 // results from the node's previous event, in which case the two may be closer together.
-func (d *Diagram) earliest(n trace.Node, effect bool) int32 {
+func (d *Diagram) earliestX(n trace.Node, effect bool) int32 {
 	l, gap := &d.lifelines[n], d.opt.MinGap
-	if !l.used {
+	if !l.hasEvent {
 		return d.column.base
 	}
-	if effect && l.at == d.column.at {
+	if effect && l.lastTime == d.column.at {
 		gap = gap * 5 / 8
 	}
 	if l.lastIsBig {
-		gap += bigGlyph
+		gap += bigGlyphPadding
 	}
 	return max(d.column.base, l.x+gap)
 }
 
-// bigGlyph is the extra space that a large symbol, such as a crash, needs on each side, in px.
-const bigGlyph = 5
+// bigGlyphPadding is the extra space that a large symbol, such as a crash, needs on each side, in
+// px.
+const bigGlyphPadding = 5
 
-// occupy records x as the position of the last event of node n.
-func (d *Diagram) occupy(n trace.Node, x int32) {
+// setLastEvent records x as the position of the last event of node n.
+func (d *Diagram) setLastEvent(n trace.Node, x int32) {
 	l := &d.lifelines[n]
-	if l.at != d.column.at {
+	if l.lastTime != d.column.at {
 		l.lastLabel = 0
 	}
-	l.x, l.at, l.used, l.lastIsBig, l.fan.open = x, d.column.at, true, false, false
+	l.x, l.lastTime, l.hasEvent, l.lastIsBig, l.broadcast.open = x, d.column.at, true, false, false
 }

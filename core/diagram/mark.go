@@ -63,7 +63,7 @@ func markOf(k trace.Kind) MarkKind {
 // time axis. Messages and trace.Note records are handled elsewhere.
 func (d *Diagram) addEvent(log *trace.Log, i int, r *trace.Record) int32 {
 	kind := markOf(r.Kind)
-	if kind == NoMark || !d.valid(r.Node) && kind != Violation {
+	if kind == NoMark || !d.hasLifeline(r.Node) && kind != Violation {
 		return d.column.base
 	}
 	x := d.addMark(log, i, r, kind)
@@ -81,21 +81,21 @@ func (d *Diagram) addEvent(log *trace.Log, i int, r *trace.Record) int32 {
 func (d *Diagram) addMark(log *trace.Log, i int, r *trace.Record, kind MarkKind) int32 {
 	m := Mark{X: d.column.base, Event: uint32(i), LabelX: NoPlace, Row: NoRow, Kind: kind,
 		Lane: NoLane}
-	m.Owner, m.Hue = d.owners.of(log, r)
+	m.Owner, m.Hue = d.owners.ownerOf(log, r)
 	label := d.markText(log, r, kind)
 	m.Label = uint32(label)
-	if d.valid(r.Node) {
+	if d.hasLifeline(r.Node) {
 		m.Row = uint8(r.Node)
-		m.X = d.earliest(r.Node, kind != Timer)
-		if d.lifelines[r.Node].used && isBig(kind) {
-			m.X += bigGlyph
+		m.X = d.earliestX(r.Node, kind != Timer)
+		if d.lifelines[r.Node].hasEvent && isBig(kind) {
+			m.X += bigGlyphPadding
 		}
 	}
 	if label != 0 && !d.opt.NoLabels {
 		d.labelMark(r, &m, label)
 	}
 	if m.Row != NoRow {
-		d.occupy(r.Node, m.X)
+		d.setLastEvent(r.Node, m.X)
 		d.lifelines[r.Node].lastLabel = label
 		d.lifelines[r.Node].lastIsBig = isBig(kind)
 	}
@@ -114,7 +114,7 @@ func (d *Diagram) labelMark(r *trace.Record, m *Mark, label trace.Value) {
 	switch {
 	case m.Row == NoRow || m.Kind == Note || m.Kind == Violation || m.Kind == Alarm:
 		m.X, m.Lane = d.placeInHeader(label, m.X)
-	case d.lifelines[r.Node].at == r.At && d.lifelines[r.Node].lastLabel == label:
+	case d.lifelines[r.Node].lastTime == r.At && d.lifelines[r.Node].lastLabel == label:
 		// Omit the label if this node's previous event has the same label and time. That happens
 		// when a node learns a value and then executes it.
 		return
@@ -149,7 +149,7 @@ func (d *Diagram) markText(log *trace.Log, r *trace.Record, kind MarkKind) trace
 	case Chosen, Execute, Proposes:
 		t = append(t, log.Names.Bytes(r.Value)...)
 	case Reply:
-		t = appendShown(t, log, r)
+		t = appendReplyLabel(t, log, r)
 	case Note: // the label is the note's text, followed by the value if there is one
 		if t = append(t, log.Names.Bytes(r.Note)...); r.Value != 0 {
 			t = append(append(t, ' '), log.Names.Bytes(r.Value)...)
@@ -160,7 +160,7 @@ func (d *Diagram) markText(log *trace.Log, r *trace.Record, kind MarkKind) trace
 		t = append(append(t, "breaks "...), log.Names.Bytes(r.Note)...)
 	case Suspects, Trusts:
 		t = append(append(t, log.Names.Bytes(r.Note)...), ' ')
-		if d.valid(r.To) {
+		if d.hasLifeline(r.To) {
 			t = append(t, log.Nodes[r.To]...)
 		}
 	case Commits:
@@ -171,8 +171,8 @@ func (d *Diagram) markText(log *trace.Log, r *trace.Record, kind MarkKind) trace
 	return d.addLabel(t)
 }
 
-// appendShown appends the label of a reply: its result or state, or else the command.
-func appendShown(t []byte, log *trace.Log, r *trace.Record) []byte {
+// appendReplyLabel appends the label of a reply: its result or state, or else the command.
+func appendReplyLabel(t []byte, log *trace.Log, r *trace.Record) []byte {
 	if r.VValue != 0 || r.State != 0 {
 		return appendField(t, log, r, State)
 	}

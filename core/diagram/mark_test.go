@@ -152,6 +152,6 @@ func TestVerticalLayoutPlacesANoteBetweenEvents(t *testing.T) {
 	s.event(trace.Crash, 1)
 	var d Diagram
 	d.Layout(s.Log, &Options{Vertical: true, RowHeight: 70})
-	require.GreaterOrEqual(t, d.X[said], d.X[said-1]+lineRoom)
+	require.GreaterOrEqual(t, d.X[said], d.X[said-1]+lineHeight)
 	require.GreaterOrEqual(t, d.X[said+1], d.X[said]+instantGap)
 }

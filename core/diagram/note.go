@@ -6,67 +6,68 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// word identifies one of the standard annotations in a trace, such as "suspects".
-type word uint8
+// noteKind identifies one of the standard annotations in a trace, such as "suspects".
+type noteKind uint8
 
 const (
-	sentence word = iota // any other text
-	proposes
-	resends
-	round
-	refuses
-	suspects
-	trusts
-	waits
-	settled
-	commits
-	aborts
-	alarm
-	pauses
-	resumes
-	wiped
-	cuts
-	mends
-	holds
-	releases
-	corrupts
-	hopeless
-	notQuiet
-	wordCount
+	noteOther noteKind = iota // any other text
+	noteProposes
+	noteResends
+	noteRound
+	noteRefuses
+	noteSuspects
+	noteTrusts
+	noteWaits
+	noteSettled
+	noteCommits
+	noteAborts
+	noteAlarm
+	notePauses
+	noteResumes
+	noteWiped
+	noteCuts
+	noteHeals
+	noteHolds
+	noteReleases
+	noteCorrupts
+	noteStuck
+	noteNotQuiet
+	numNoteKinds
 )
 
-var wordTexts = [wordCount]string{"", trace.Proposes, trace.Resends, trace.Round, trace.Refuses,
+var noteTexts = [numNoteKinds]string{"", trace.Proposes, trace.Resends, trace.Round, trace.Refuses,
 	trace.Suspects, trace.Trusts, trace.Waits, trace.Settled, trace.Commits, trace.Aborts,
 	trace.Alarm, trace.Pauses, trace.Resumes, trace.Wiped, trace.Cuts, trace.Mends, trace.Holds,
 	trace.Releases, trace.Corrupts, trace.Hopeless, trace.NotQuiet}
 
-// noteWords maps each standard annotation, such as "suspects", to its ID in one trace. Annotations
+// noteIDs maps each standard annotation, such as "suspects", to its ID in one trace. Annotations
 // can then be compared as integers instead of strings.
-type noteWords [wordCount]trace.Value
+type noteIDs [numNoteKinds]trace.Value
 
-func (w *noteWords) find(log *trace.Log) {
-	for k := proposes; k < wordCount; k++ {
-		w[k], _ = log.Names.Find(wordTexts[k])
+func (w *noteIDs) find(log *trace.Log) {
+	for k := noteProposes; k < numNoteKinds; k++ {
+		w[k], _ = log.Names.Find(noteTexts[k])
 	}
 }
 
-func (w *noteWords) of(v trace.Value) word {
+func (w *noteIDs) kindOf(v trace.Value) noteKind {
 	if v == 0 {
-		return sentence
+		return noteOther
 	}
-	for k := proposes; k < wordCount; k++ {
+	for k := noteProposes; k < numNoteKinds; k++ {
 		if w[k] == v {
 			return k
 		}
 	}
-	return sentence
+	return noteOther
 }
 
 // noteMarks gives the symbol to draw for each kind of annotation in a trace. Annotations that are
 // not listed are drawn as an outage, are drawn on a message's arrow, or are not drawn at all.
-var noteMarks = [wordCount]MarkKind{sentence: Note, proposes: Proposes, resends: Proposes,
-	refuses: Refuses, suspects: Suspects, trusts: Trusts, waits: Waits, commits: Commits,
-	aborts: Aborts, alarm: Alarm, wiped: Note, hopeless: Note, notQuiet: Note}
+var noteMarks = [numNoteKinds]MarkKind{noteOther: Note, noteProposes: Proposes,
+	noteResends: Proposes, noteRefuses: Refuses, noteSuspects: Suspects, noteTrusts: Trusts,
+	noteWaits: Waits, noteCommits: Commits, noteAborts: Aborts, noteAlarm: Alarm, noteWiped: Note,
+	noteStuck: Note, noteNotQuiet: Note}
 
 // addNote lays out an annotation record, and returns its position on the time axis.
 func (d *Diagram) addNote(log *trace.Log, i int, r *trace.Record) int32 {
@@ -75,19 +76,19 @@ func (d *Diagram) addNote(log *trace.Log, i int, r *trace.Record) int32 {
 			return d.column.base
 		}
 	}
-	w := d.words.of(r.Note)
+	w := d.noteIDs.kindOf(r.Note)
 	switch w {
-	case holds, releases, corrupts:
+	case noteHolds, noteReleases, noteCorrupts:
 		d.flagArrow(log, r, w)
 		return d.column.base
-	case cuts, mends:
+	case noteCuts, noteHeals:
 		d.addCut(r, w, i)
 		return d.column.base
-	case pauses, resumes:
+	case notePauses, noteResumes:
 		return d.addPause(r, w, i)
 	}
 	kind := noteMarks[w]
-	if kind == NoMark || kind != Note && kind != Alarm && !d.valid(r.Node) {
+	if kind == NoMark || kind != Note && kind != Alarm && !d.hasLifeline(r.Node) {
 		return d.column.base
 	}
 	return d.addMark(log, i, r, kind)
@@ -95,38 +96,38 @@ func (d *Diagram) addNote(log *trace.Log, i int, r *trace.Record) int32 {
 
 // flagArrow handles a record r that says that a message was held or corrupted. It sets the
 // corresponding flag on the message's arrow.
-func (d *Diagram) flagArrow(log *trace.Log, r *trace.Record, w word) {
+func (d *Diagram) flagArrow(log *trace.Log, r *trace.Record, w noteKind) {
 	k := d.arrowIndex(log, r)
-	if k < 0 || w == releases {
+	if k < 0 || w == noteReleases {
 		return
 	}
-	if w == holds {
-		d.Arrows[d.openCopy(k)].Flags |= Held
+	if w == noteHolds {
+		d.Arrows[d.inFlightCopy(k)].Flags |= Held
 	} else {
-		d.Arrows[d.openCopy(k)].Flags |= Corrupt
+		d.Arrows[d.inFlightCopy(k)].Flags |= Corrupt
 	}
 }
 
-func (d *Diagram) addCut(r *trace.Record, w word, i int) {
+func (d *Diagram) addCut(r *trace.Record, w noteKind, i int) {
 	switch {
-	case !d.valid(r.From) || !d.valid(r.To):
-	case w == cuts:
+	case !d.hasLifeline(r.From) || !d.hasLifeline(r.To):
+	case w == noteCuts:
 		d.openGap(Cut, r.From, r.To, d.column.base, i)
 	default:
 		d.closeGap(Cut, r.From, r.To, d.column.base)
 	}
 }
 
-func (d *Diagram) addPause(r *trace.Record, w word, i int) int32 {
-	if !d.valid(r.Node) {
+func (d *Diagram) addPause(r *trace.Record, w noteKind, i int) int32 {
+	if !d.hasLifeline(r.Node) {
 		return d.column.base
 	}
-	x := d.earliest(r.Node, true)
-	if w == pauses {
+	x := d.earliestX(r.Node, true)
+	if w == notePauses {
 		d.openGap(Paused, r.Node, 0, x, i)
 	} else {
 		d.closeGap(Paused, r.Node, 0, x)
 	}
-	d.occupy(r.Node, x)
+	d.setLastEvent(r.Node, x)
 	return x
 }

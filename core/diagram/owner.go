@@ -23,8 +23,8 @@ type claim struct {
 	node   trace.Node
 }
 
-// learn records the owners of the ballot and the command of r, if they are new.
-func (o *owners) learn(log *trace.Log, r *trace.Record, words *noteWords) {
+// observe records the owners of the ballot and the command of r, if they are new.
+func (o *owners) observe(log *trace.Log, r *trace.Record, words *noteIDs) {
 	o.rows = min(len(log.Nodes), trace.MaxNodes)
 	at := r.Node
 	// The ballot of an arriving or lost message came from its sender.
@@ -34,12 +34,12 @@ func (o *owners) learn(log *trace.Log, r *trace.Record, words *noteWords) {
 	if int(at) >= o.rows {
 		return
 	}
-	w := sentence
+	w := noteOther
 	if r.Kind == trace.Note {
-		w = words.of(r.Note)
+		w = words.kindOf(r.Note)
 	}
 	if r.Ballot != trace.NoNumber {
-		o.noteBallot(log, r.Ballot, at, w == round || r.Kind == trace.Lead)
+		o.noteBallot(log, r.Ballot, at, w == noteRound || r.Kind == trace.Lead)
 	}
 	// The value of a violation is its explanation, not a command.
 	if _, known := o.issuers[r.Value]; r.Value != 0 && !known && r.Kind != trace.Violation {
@@ -83,8 +83,8 @@ func (o *owners) ownerNamed(log *trace.Log, ballot int64, n trace.Node) trace.No
 	return n
 }
 
-// of returns the owner of the ballot or command of r, and the owner's hue.
-func (o *owners) of(log *trace.Log, r *trace.Record) (owner, hue uint8) {
+// ownerOf returns the owner of the ballot or command of r, and the owner's hue.
+func (o *owners) ownerOf(log *trace.Log, r *trace.Record) (owner, hue uint8) {
 	n, known := o.ballotOwner(r)
 	if !known && r.Ballot == trace.NoNumber {
 		command := r.Value
@@ -98,10 +98,10 @@ func (o *owners) of(log *trace.Log, r *trace.Record) (owner, hue uint8) {
 	}
 	// A node's hue follows from its index, so that it is the same in every picture of a run. Beyond
 	// the palette, commands get no hue, because they would look like another node's ballots.
-	if n >= hues && r.Ballot == trace.NoNumber {
+	if n >= numHues && r.Ballot == trace.NoNumber {
 		return uint8(n), 0
 	}
-	return uint8(n), 1 + uint8(n)%hues
+	return uint8(n), 1 + uint8(n)%numHues
 }
 
 func (o *owners) ballotOwner(r *trace.Record) (trace.Node, bool) {

@@ -1,20 +1,20 @@
 package diagram
 
-// hues is the number of colors for owners.
-const hues = 7
+// numHues is the number of colors for owners.
+const numHues = 7
 
 // The palette of Okabe and Ito, which people with any kind of color vision can distinguish. Three
 // colors are adjusted for contrast with the background. Index 0 is for events without an owner.
 var (
-	lightHues = [1 + hues]string{"#3f444d", "#0072b2", "#bd4b00", "#007a56", "#a84a84", "#ad5c00",
-		"#1f78ad", "#756b00"}
-	darkHues = [1 + hues]string{"#b6bcc8", "#4aa8e8", "#ff8a4a", "#2fc493", "#e295bf", "#f0a732",
+	lightHues = [1 + numHues]string{"#3f444d", "#0072b2", "#bd4b00", "#007a56", "#a84a84",
+		"#ad5c00", "#1f78ad", "#756b00"}
+	darkHues = [1 + numHues]string{"#b6bcc8", "#4aa8e8", "#ff8a4a", "#2fc493", "#e295bf", "#f0a732",
 		"#9fd8f7", "#e6da5a"}
 )
 
 // Palette returns the colors of strokes and labels, indexed by hue, for a light or a dark
 // background.
-func Palette(dark bool) [1 + hues]string {
+func Palette(dark bool) [1 + numHues]string {
 	if dark {
 		return darkHues
 	}
@@ -28,7 +28,7 @@ const (
 	LongDash
 	Dots
 	DashDot
-	dashes
+	numDashes
 )
 
 // The heads of arrows.
@@ -38,7 +38,7 @@ const (
 	Double
 	Bar
 	Diamond
-	heads
+	numHeads
 )
 
 type kindStyle struct {
@@ -62,9 +62,9 @@ func appendStyles(dst []uint8, kinds []string) []uint8 {
 	for _, name := range kinds {
 		style, known := knownStyle(name)
 		for !known {
-			style = next%dashes | (next/dashes)%heads<<4
+			style = next%numDashes | (next/numDashes)%numHeads<<4
 			next++
-			known = !isKnownStyle(style) || next > dashes*heads
+			known = !isKnownStyle(style) || next > numDashes*numHeads
 		}
 		dst = append(dst, style)
 	}

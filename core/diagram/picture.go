@@ -9,7 +9,7 @@ import (
 // picture is one SVG rendering of a diagram. It holds the range of records to draw, and the
 // diagram's position within the image.
 type picture struct {
-	pen
+	svgWriter
 	d   *Diagram
 	log *trace.Log
 	svg *SVG
@@ -20,63 +20,63 @@ type picture struct {
 	x0, x1        int32 // the range of the time axis to draw, in px
 	left, top     int32 // position of the first lifeline at x0
 	width, height int32
-	foot          int32 // y where the legend begins
+	legendTop     int32 // y where the legend begins
 	legendUse     usedParts
 	cuts          bool // a link was cut at some time
 }
 
 // Dimensions of the SVG image, in px.
 const (
-	margin      = 20
-	titleRoom   = 30
-	aboutRoom   = 20
-	bandRoom    = 18
-	rowRoom     = 34 // above the first and below the last lifeline
-	axisRoom    = 26
-	foldRoom    = 13
-	headerLine  = 16
-	timeRoom    = 66 // left of a vertical picture
-	legendLine  = 22
-	leastWidth  = 520
-	leastNarrow = 320
+	margin         = 20
+	titleHeight    = 30
+	aboutHeight    = 20
+	bandHeight     = 18
+	rowMargin      = 34 // above the first and below the last lifeline
+	axisHeight     = 26
+	foldSpace      = 13
+	headerLine     = 16
+	timeAxisWidth  = 66 // left of a vertical picture
+	legendLine     = 22
+	minWidth       = 520
+	minNarrowWidth = 320
 )
 
 func (p *picture) measure() {
-	p.window()
+	p.selectRange()
 	p.legendUse, p.cuts = p.findUsed(), p.hasCuts()
 	d := p.d
 	along, across := p.x1-p.x0, d.opt.RowHeight*int32(max(d.rows-1, 0))
-	p.top = p.headingHeight() + rowRoom
+	p.top = p.headingHeight() + rowMargin
 	if d.opt.Vertical {
-		p.left = timeRoom + d.opt.RowHeight/2
-		p.width = max(p.left+across+d.opt.RowHeight/2+margin, leastNarrow)
-		p.foot = p.top + along + 8
+		p.left = timeAxisWidth + d.opt.RowHeight/2
+		p.width = max(p.left+across+d.opt.RowHeight/2+margin, minNarrowWidth)
+		p.legendTop = p.top + along + 8
 	} else {
-		p.left = margin + p.nameRoom() + 16
+		p.left = margin + p.nameWidth() + 16
 		p.top += d.Lanes * headerLine
 		if p.cuts {
-			p.top += bandRoom
+			p.top += bandHeight
 		}
-		p.width = max(p.left+along+margin, leastWidth)
-		if p.isUncut() {
-			p.makeRoom()
+		p.width = max(p.left+along+margin, minWidth)
+		if p.growsToFit() {
+			p.growToFit()
 		}
-		p.foot = p.top + across + rowRoom + axisRoom
+		p.legendTop = p.top + across + rowMargin + axisHeight
 		if len(d.Folds) > 0 {
-			p.foot += foldRoom
+			p.legendTop += foldSpace
 			if d.opt.Detail != All {
-				p.foot += foldRoom
+				p.legendTop += foldSpace
 			}
 		}
 	}
-	p.height = p.foot + p.legendHeight() + 14
+	p.height = p.legendTop + p.legendHeight() + 14
 	if p.from > 0 || p.to < len(p.log.Records) {
 		p.height += legendLine
 	}
 }
 
-// window sets the range of records to draw, and the part of the time axis that they cover.
-func (p *picture) window() {
+// selectRange sets the range of records to draw, and the part of the time axis that they cover.
+func (p *picture) selectRange() {
 	n := len(p.log.Records)
 	most := p.svg.Max
 	if most <= 0 {
@@ -93,32 +93,32 @@ func (p *picture) window() {
 		p.x0 = max(0, p.d.X[p.from]-2*instantGap)
 	}
 	if p.to < n && p.to > 0 {
-		p.x1 = p.d.Head[p.to-1] + tail/2
+		p.x1 = p.d.Head[p.to-1] + endMargin/2
 	}
-	p.x1 = max(p.x1, p.x0+tail)
+	p.x1 = max(p.x1, p.x0+endMargin)
 }
 
 func (p *picture) headingHeight() int32 {
 	h := int32(16)
 	if p.svg.Title != "" {
-		h += titleRoom
+		h += titleHeight
 	}
 	if p.svg.About != "" {
-		h += aboutRoom
+		h += aboutHeight
 	}
 	return h
 }
 
-func (p *picture) nameRoom() int32 {
-	room := int32(16)
+func (p *picture) nameWidth() int32 {
+	width := int32(16)
 	for _, name := range p.log.Nodes[:p.d.rows] {
-		room = max(room, width([]byte(cut(name, longestName)))*12/11)
+		width = max(width, textWidth([]byte(ellipsize(name, maxNameWidth)))*12/11)
 	}
-	return room
+	return width
 }
 
-// longestName is the maximum width of a node's name, in px.
-const longestName = 120
+// maxNameWidth is the maximum width of a node's name, in px.
+const maxNameWidth = 120
 
 // point converts a position in the diagram to SVG coordinates. along is the position on the time
 // axis, and across is the distance from the first lifeline, both in px.

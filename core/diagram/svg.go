@@ -39,39 +39,41 @@ func AppendSVG(dst []byte, d *Diagram, log *trace.Log, opt *Options, svg *SVG) [
 	if svg == nil {
 		svg = &SVG{}
 	}
-	p := picture{pen: pen{out: dst}, d: d, log: log, svg: svg, about: []string{svg.About}}
+	p := picture{
+		svgWriter: svgWriter{out: dst}, d: d, log: log, svg: svg, about: []string{svg.About},
+	}
 	p.measure()
-	p.open()
-	p.bands()
-	p.axis()
-	p.lifelines()
-	p.folds()
+	p.writeHeader()
+	p.drawCutBands()
+	p.drawAxis()
+	p.drawLifelines()
+	p.drawFolds()
 	const clipped = `<g clip-path="url(#synod-window)">`
 	p.raw(clipped)
-	p.hairlines()
-	p.arrows()
+	p.drawHairlines()
+	p.drawArrows()
 	// Draw labels over the lines, and crosses and marks over the labels, so that a label never
 	// hides an event.
-	if p.isUncut() {
+	if p.growsToFit() {
 		p.raw("</g>")
-		p.labels()
+		p.drawLabels()
 		p.raw(clipped)
 	} else {
-		p.labels()
+		p.drawLabels()
 	}
-	p.crosses()
-	p.marks()
+	p.drawCrosses()
+	p.drawMarks()
 	p.raw("</g>\n")
-	p.legend()
+	p.drawLegend()
 	p.raw("</svg>\n")
 	return p.out
 }
 
-// open writes everything before the diagram. Screen readers read title and desc.
-func (p *picture) open() {
+// writeHeader writes everything before the diagram. Screen readers read title and desc.
+func (p *picture) writeHeader() {
 	p.raw(`<svg xmlns="http://www.w3.org/2000/svg" role="img" aria-labelledby="synod-title ` +
 		`synod-desc" `)
-	p.f(`viewBox="0 0 % %" width="%" height="%">`, p.width, p.height, p.width, p.height)
+	p.printf(`viewBox="0 0 % %" width="%" height="%">`, p.width, p.height, p.width, p.height)
 	p.raw("\n<title id=\"synod-title\">")
 	p.text(p.title())
 	p.raw("</title>\n<desc id=\"synod-desc\">")
@@ -82,10 +84,10 @@ func (p *picture) open() {
 		p.text(p.svg.Link)
 		p.raw("</metadata>\n")
 	}
-	p.sheet()
+	p.writeStyleSheet()
 	p.defs()
-	p.f(`<rect class="paper" width="%" height="%"/>`, p.width, p.height)
-	p.heading()
+	p.printf(`<rect class="paper" width="%" height="%"/>`, p.width, p.height)
+	p.drawHeading()
 }
 
 func (p *picture) title() string {
@@ -95,8 +97,9 @@ func (p *picture) title() string {
 	return p.svg.Title
 }
 
-// heading writes the title, the sentence below it, and a footnote if only part of the run is drawn.
-func (p *picture) heading() {
+// drawHeading writes the title, the sentence below it, and a footnote if only part of the run is
+// drawn.
+func (p *picture) drawHeading() {
 	linked := isLinkable(p.svg.Link)
 	if linked {
 		p.raw(`<a href="`)
@@ -104,8 +107,8 @@ func (p *picture) heading() {
 		p.raw(`" target="_top">`)
 	}
 	if p.svg.Title != "" {
-		p.f(`<text class="title" x="%" y="30">`, margin)
-		p.text(cut(p.svg.Title, (p.width-2*margin)*10/14))
+		p.printf(`<text class="title" x="%" y="30">`, margin)
+		p.text(ellipsize(p.svg.Title, (p.width-2*margin)*10/14))
 		p.raw("</text>")
 	}
 	if linked {
@@ -114,15 +117,15 @@ func (p *picture) heading() {
 	if p.svg.About != "" {
 		for i, line := range p.about {
 			y := p.headingHeight() - 22 + int32(i)*headerLine
-			p.f(`<text class="about" x="%" y="%">`, margin, y)
-			p.text(cut(line, p.aboutWidth()))
+			p.printf(`<text class="about" x="%" y="%">`, margin, y)
+			p.text(ellipsize(line, p.aboutWidth()))
 			p.raw("</text>")
 		}
 	}
 	if p.from > 0 || p.to < len(p.log.Records) {
-		p.f(`<text class="tick" x="%" y="%">`, margin, p.height-12)
-		p.f("Events % to % of %; the others are left out.</text>", int32(p.from), int32(p.to-1),
-			int32(len(p.log.Records)))
+		p.printf(`<text class="tick" x="%" y="%">`, margin, p.height-12)
+		p.printf("Events % to % of %; the others are left out.</text>", int32(p.from),
+			int32(p.to-1), int32(len(p.log.Records)))
 	}
 	p.raw("\n")
 }
@@ -139,7 +142,7 @@ func (p *picture) describe() {
 		p.text(p.svg.About)
 		p.raw(" ")
 	}
-	p.f("Space-time diagram of % nodes and % events. ", int32(p.d.rows), int32(p.to-p.from))
+	p.printf("Space-time diagram of % nodes and % events. ", int32(p.d.rows), int32(p.to-p.from))
 	sent, lost := int32(0), int32(0)
 	for k := range p.arrowsShown() {
 		sent++
@@ -147,10 +150,10 @@ func (p *picture) describe() {
 			lost++
 		}
 	}
-	p.f("% messages, % of them lost.", sent, lost)
+	p.printf("% messages, % of them lost.", sent, lost)
 	for k := range p.marksShown() {
 		if m := &p.d.Marks[k]; m.Kind == Violation {
-			p.f(" Event % ", int32(m.Event))
+			p.printf(" Event % ", int32(m.Event))
 			p.text(p.d.Labels.Text(trace.Value(m.Label)))
 			p.raw(".")
 		}

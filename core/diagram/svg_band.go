@@ -15,9 +15,9 @@ func (p *picture) hasCuts() bool {
 	return false
 }
 
-// bands shades and labels the intervals in which links are cut. Links that are cut and restored at
-// the same time, as in a partition, share one band.
-func (p *picture) bands() {
+// drawCutBands shades and labels the intervals in which links are cut. Links that are cut and
+// restored at the same time, as in a partition, share one band.
+func (p *picture) drawCutBands() {
 	var set cutSet
 	var last *Gap
 	end := int32(-1)
@@ -27,45 +27,45 @@ func (p *picture) bands() {
 			continue
 		}
 		if last != nil && (g.X1 != last.X1 || g.X2 != last.X2) {
-			end = p.band(last, &set, end)
+			end = p.drawCutBand(last, &set, end)
 			set = cutSet{}
 		}
 		set[g.Row] |= 1 << g.To
 		last = g
 	}
 	if last != nil {
-		p.band(last, &set, end)
+		p.drawCutBand(last, &set, end)
 	}
 }
 
-// band shades one interval in which links are cut. It places the label no earlier than end, where
-// the previous interval's label ends, and returns the end of the new label.
-func (p *picture) band(g *Gap, set *cutSet, end int32) int32 {
+// drawCutBand shades one interval in which links are cut. It places the label no earlier than end,
+// where the previous interval's label ends, and returns the end of the new label.
+func (p *picture) drawCutBand(g *Gap, set *cutSet, end int32) int32 {
 	x1, x2, _ := p.clip(g.X1, g.X2)
-	half := int32(rowRoom)
+	half := int32(rowMargin)
 	if p.d.opt.Vertical {
 		half = p.d.opt.RowHeight / 2
 	}
 	ax, ay := p.point(x1, -half)
 	bx, by := p.point(x2, p.row(uint8(max(p.d.rows-1, 0)))+half)
-	p.f(`<path class="band" d="M% %H%V%H%z"/>`, ax, ay, bx, by, ax)
+	p.printf(`<path class="band" d="M% %H%V%H%z"/>`, ax, ay, bx, by, ax)
 	text := p.cutText(set)
 	at := max(x1, end)
 	x, y := p.point(at, -half)
 	if p.d.opt.Vertical {
-		p.f(`<text class="bandtext" x="%" y="%">`, x+4, y+12)
+		p.printf(`<text class="bandtext" x="%" y="%">`, x+4, y+12)
 	} else {
-		p.f(`<text class="bandtext" x="%" y="%">`, x+2, y-5)
+		p.printf(`<text class="bandtext" x="%" y="%">`, x+2, y-5)
 	}
 	p.text(text)
 	p.raw("</text>\n")
-	return at + width([]byte(text)) + laneGap
+	return at + textWidth([]byte(text)) + laneGap
 }
 
 // cutText returns the label for a set of cut links. If they form a partition, the label lists its
 // groups. Otherwise it lists the links.
 func (p *picture) cutText(set *cutSet) string {
-	group, n, whole := p.groups(set)
+	group, n, whole := p.partitionGroups(set)
 	if !whole {
 		return p.linkText(set)
 	}
@@ -83,9 +83,9 @@ func (p *picture) cutText(set *cutSet) string {
 	return text
 }
 
-// groups divides the nodes into n groups that can still communicate internally. whole reports
-// whether the cut links are exactly those between different groups, as in a partition.
-func (p *picture) groups(set *cutSet) (group [trace.MaxNodes]int, n int, whole bool) {
+// partitionGroups divides the nodes into n groups that can still communicate internally. whole
+// reports whether the cut links are exactly those between different groups, as in a partition.
+func (p *picture) partitionGroups(set *cutSet) (group [trace.MaxNodes]int, n int, whole bool) {
 	var firsts []int
 	for r := range p.d.rows {
 		if set[r] == 0 {
@@ -128,5 +128,5 @@ func (p *picture) linkText(set *cutSet) string {
 			text += " " + p.log.Nodes[a] + arrow + p.log.Nodes[b]
 		}
 	}
-	return cut(text, 300)
+	return ellipsize(text, 300)
 }

@@ -10,7 +10,7 @@ type usedParts struct {
 	marks    [len(glyphs)]bool
 	ballots  [trace.MaxNodes]bool // by node: whether its hue is used for ballots
 	lost     bool
-	underWay bool
+	inFlight bool
 }
 
 func (p *picture) findUsed() (u usedParts) {
@@ -18,7 +18,7 @@ func (p *picture) findUsed() (u usedParts) {
 		a := &p.d.Arrows[k]
 		u.kinds[a.Type], u.styles[a.Type] = true, a.Style
 		u.lost = u.lost || a.Flags&Lost != 0
-		u.underWay = u.underWay || a.End < 0
+		u.inFlight = u.inFlight || a.End < 0
 		u.useOwner(p, a.Owner, a.Hue, int(a.Send))
 	}
 	for k := range p.marksShown() {
@@ -39,8 +39,8 @@ func (u *usedParts) useOwner(p *picture, owner, hue uint8, record int) {
 	}
 }
 
-// key is one entry of the legend: a sample and its meaning.
-type key struct {
+// legendEntry is one entry of the legend: a sample and its meaning.
+type legendEntry struct {
 	kind  uint8 // what the entry explains, such as keyOwner
 	index int32
 	hue   uint8
@@ -60,42 +60,42 @@ const (
 	keyGap    = 18
 )
 
-func (k *key) room() int32 {
+func (k *legendEntry) width() int32 {
 	sample := int32(keySample)
 	if k.kind >= keyMark {
 		sample = keyGlyph
 	}
-	return sample + width([]byte(k.text)) + keyGap
+	return sample + textWidth([]byte(k.text)) + keyGap
 }
 
-func (p *picture) keys() (keys []key) {
+func (p *picture) legendEntries() (keys []legendEntry) {
 	u := &p.legendUse
 	for n, hue := range u.owners {
 		if hue != 0 {
-			keys = append(keys, key{keyOwner, 0, hue, p.ownerText(n)})
+			keys = append(keys, legendEntry{keyOwner, 0, hue, p.ownerText(n)})
 		}
 	}
 	for typ, there := range u.kinds {
 		if there {
-			keys = append(keys, key{keyArrow, int32(u.styles[typ]), 0, p.kindText(typ)})
+			keys = append(keys, legendEntry{keyArrow, int32(u.styles[typ]), 0, p.kindText(typ)})
 		}
 	}
 	if u.lost {
-		keys = append(keys, key{keyEnd, 0, 0, "lost"})
+		keys = append(keys, legendEntry{keyEnd, 0, 0, "lost"})
 	}
-	if u.underWay {
-		keys = append(keys, key{keyArrow, onItsWay << 4, 0, "in flight"})
+	if u.inFlight {
+		keys = append(keys, legendEntry{keyArrow, inFlightHead << 4, 0, "in flight"})
 	}
 	for kind, there := range u.marks {
 		if there && MarkKind(kind) != Note {
-			keys = append(keys, key{keyMark, int32(kind), 0, glyphs[kind].name})
+			keys = append(keys, legendEntry{keyMark, int32(kind), 0, glyphs[kind].name})
 		}
 	}
 	return keys
 }
 
 func (p *picture) ownerText(n int) string {
-	name := cut(p.log.Nodes[n], longestName)
+	name := ellipsize(p.log.Nodes[n], maxNameWidth)
 	if p.legendUse.ballots[n] {
 		return "ballot of " + name
 	}
@@ -104,61 +104,63 @@ func (p *picture) ownerText(n int) string {
 
 func (p *picture) kindText(typ int) string {
 	if w := p.d.opt.Words; w != nil && typ > 0 && typ <= len(w.Kinds) && w.Kinds[typ-1].Word != "" {
-		return cut(w.Kinds[typ-1].Word, longestName)
+		return ellipsize(w.Kinds[typ-1].Word, maxNameWidth)
 	}
 	if typ > 0 && typ <= len(p.log.Kinds) {
-		return cut(p.log.Kinds[typ-1], longestName)
+		return ellipsize(p.log.Kinds[typ-1], maxNameWidth)
 	}
 	return "message"
 }
 
-// placeKeys calls place with each entry and its position, and returns the height of the legend.
-func (p *picture) placeKeys(place func(k *key, x, y int32)) int32 {
-	x, y := int32(margin), p.foot+legendLine
-	keys := p.keys()
+// layoutLegend calls place with each entry and its position, and returns the height of the legend.
+func (p *picture) layoutLegend(place func(k *legendEntry, x, y int32)) int32 {
+	x, y := int32(margin), p.legendTop+legendLine
+	keys := p.legendEntries()
 	for i := range keys {
-		room := keys[i].room()
-		if x+room-keyGap > p.width-margin && x > margin {
+		width := keys[i].width()
+		if x+width-keyGap > p.width-margin && x > margin {
 			x, y = margin, y+legendLine
 		}
 		place(&keys[i], x, y)
-		x += room
+		x += width
 	}
 	if len(keys) == 0 {
 		return 0
 	}
-	return y - p.foot + 8
+	return y - p.legendTop + 8
 }
 
-func (p *picture) legendHeight() int32 { return p.placeKeys(func(*key, int32, int32) {}) }
+func (p *picture) legendHeight() int32 {
+	return p.layoutLegend(func(*legendEntry, int32, int32) {})
+}
 
 // headTip returns the x offset of an arrowhead's tip in the legend's sample arrow.
 func headTip(head int32) int32 {
-	if head == onItsWay {
+	if head == inFlightHead {
 		return 9
 	}
 	return 24
 }
 
-// legend explains the colors, dash patterns, arrowheads and event symbols of this picture.
-func (p *picture) legend() {
-	p.placeKeys(func(k *key, x, y int32) {
+// drawLegend explains the colors, dash patterns, arrowheads and event symbols of this picture.
+func (p *picture) drawLegend() {
+	p.layoutLegend(func(k *legendEntry, x, y int32) {
 		text := x + keySample
 		switch k.kind {
 		case keyOwner:
-			p.f(`<path class="m swatch o%" d="M% %h22"/>`, int32(k.hue), x, y)
+			p.printf(`<path class="m swatch o%" d="M% %h22"/>`, int32(k.hue), x, y)
 		case keyArrow:
 			tip := headTip(k.index >> 4)
-			p.f(`<path class="m o0 d%" d="M% %h%"/>`, k.index&15, x, y, tip-6)
-			p.f(`<use href="#synod-h%" class="o0" x="%" y="%"/>`, k.index>>4, x+tip, y)
+			p.printf(`<path class="m o0 d%" d="M% %h%"/>`, k.index&15, x, y, tip-6)
+			p.printf(`<use href="#synod-h%" class="o0" x="%" y="%"/>`, k.index>>4, x+tip, y)
 		case keyMark:
-			p.use(glyphs[k.index].name, 0, x+4, y)
+			p.useShape(glyphs[k.index].name, 0, x+4, y)
 			text = x + keyGlyph
 		default:
-			p.use("cross", 0, x+4, y)
+			p.useShape("cross", 0, x+4, y)
 			text = x + keyGlyph
 		}
-		p.f(`<text class="key" x="%" y="%">`, text, y+4)
+		p.printf(`<text class="key" x="%" y="%">`, text, y+4)
 		p.text(k.text)
 		p.raw("</text>")
 	})

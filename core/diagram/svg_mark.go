@@ -18,7 +18,7 @@ var glyphs = [...]struct{ name, shape string }{
 	Restart:   {"restart", `<path class="g e" d="M-4-6L6.5 0L-4 6Z"/>`},
 	Configure: {"configure", `<path class="s p" d="M-5 0L-2.5-4.4H2.5L5 0L2.5 4.4H-2.5Z"/>`},
 	Note:      {"note", `<circle class="q p" r="3"/>`},
-	Violation: {"violation", `<path class="v e" d="M0-8L8 0L0 8L-8 0Z"/>` + bang},
+	Violation: {"violation", `<path class="v e" d="M0-8L8 0L0 8L-8 0Z"/>` + exclamationMark},
 	Proposes:  {"proposes", `<circle class="f e" r="3.2"/>`},
 	Refuses:   {"refuses", `<circle class="s p" r="4.6"/><path class="s" d="M-3.2 3.2L3.2-3.2"/>`},
 	Suspects:  {"suspects", `<path class="q p" d="M0-4.5L4.5 0L0 4.5L-4.5 0Z"/>`},
@@ -26,18 +26,18 @@ var glyphs = [...]struct{ name, shape string }{
 	Waits:     {"waits", `<path class="s p" d="M-3.6-5H3.6L-3.6 5H3.6Z"/>`},
 	Commits:   {"commits", badge + `<path class="i" d="M-3.5 0.2L-1 2.9L3.6-2.7"/>`},
 	Aborts:    {"aborts", badge + `<path class="i" d="M-3-3L3 3M-3 3L3-3"/>`},
-	Alarm:     {"alarm", `<path class="v e" d="M0-8L7.5 5.5H-7.5Z"/>` + bang},
+	Alarm:     {"alarm", `<path class="v e" d="M0-8L7.5 5.5H-7.5Z"/>` + exclamationMark},
 }
 
 const (
-	badge = `<circle class="f e" r="7"/>`
-	bang  = `<path class="i" d="M0-3.5V1.2M0 3.4v.6"/>`
-	star  = "M0-6.8L1.7-2.3L6.5-2.1L2.7.9L4 5.5L0 2.8L-4 5.5L-2.7.9L-6.5-2.1L-1.7-2.3Z"
+	badge           = `<circle class="f e" r="7"/>`
+	exclamationMark = `<path class="i" d="M0-3.5V1.2M0 3.4v.6"/>`
+	star            = "M0-6.8L1.7-2.3L6.5-2.1L2.7.9L4 5.5L0 2.8L-4 5.5L-2.7.9L-6.5-2.1L-1.7-2.3Z"
 )
 
-// ends holds the SVG shapes of arrowheads, and of the symbols that are drawn on an arrow. Each
-// arrowhead has its tip at (0, 0) and points along the x axis.
-var ends = [...]struct{ name, shape string }{
+// arrowShapes holds the SVG shapes of arrowheads, and of the symbols that are drawn on an arrow.
+// Each arrowhead has its tip at (0, 0) and points along the x axis.
+var arrowShapes = [...]struct{ name, shape string }{
 	{"h0", `<path class="f" d="M-1 0L-9.5-3.6V3.6Z"/>`},
 	{"h1", `<path class="s" d="M-8.5-4L-1 0L-8.5 4"/>`},
 	{"h2", `<path class="f" d="M-1 0L-8.5-3.6V3.6ZM-7.5 0L-15-3.6V3.6Z"/>`},
@@ -50,63 +50,64 @@ var ends = [...]struct{ name, shape string }{
 	{"corrupt", `<circle class="p" r="6"/><path class="x" d="M-5 2L-2-3L1 3L4-3"/>`},
 }
 
-// onItsWay is the arrowhead for a message that is still in flight.
-const onItsWay = 5
+// inFlightHead is the arrowhead for a message that is still in flight.
+const inFlightHead = 5
 
 // defs defines the shapes that this picture uses.
 func (p *picture) defs() {
 	ax, ay := p.point(p.x0, 0)
 	p.raw(`<defs><clipPath id="synod-window">`)
 	if p.d.opt.Vertical {
-		p.f(`<rect x="0" y="%" width="%" height="%"/>`, ay-rowRoom, p.width, p.x1-p.x0+2*rowRoom)
+		p.printf(`<rect x="0" y="%" width="%" height="%"/>`, ay-rowMargin, p.width,
+			p.x1-p.x0+2*rowMargin)
 	} else {
-		p.f(`<rect x="%" y="0" width="%" height="%"/>`, ax-10, p.x1-p.x0+20, p.foot)
+		p.printf(`<rect x="%" y="0" width="%" height="%"/>`, ax-10, p.x1-p.x0+20, p.legendTop)
 	}
 	p.raw("</clipPath>")
-	for _, g := range ends {
-		p.define(g.name, g.shape)
+	for _, g := range arrowShapes {
+		p.defineShape(g.name, g.shape)
 	}
 	for kind, g := range glyphs {
 		if p.legendUse.marks[kind] {
-			p.define(g.name, g.shape)
+			p.defineShape(g.name, g.shape)
 		}
 	}
 	p.raw("</defs>\n")
 }
 
-func (p *picture) define(name, shape string) {
+func (p *picture) defineShape(name, shape string) {
 	p.raw(`<g id="synod-` + name + `">` + shape + "</g>")
 }
 
-// hairlines draws a thin line from each label above the diagram to the event that it describes. For
-// a violation, the line crosses all lifelines.
-func (p *picture) hairlines() {
+// drawHairlines draws a thin line from each label above the diagram to the event that it describes.
+// For a violation, the line crosses all lifelines.
+func (p *picture) drawHairlines() {
 	last := p.row(uint8(max(p.d.rows-1, 0)))
 	for k := range p.marksShown() {
 		m := &p.d.Marks[k]
 		if m.Lane < FirstHeader || m.Lane == NoLane {
 			continue
 		}
-		to := last + rowRoom - 6
+		to := last + rowMargin - 6
 		if m.Row != NoRow && m.Kind != Violation {
 			to = p.row(m.Row) - 4
 		}
 		x, y := p.point(m.X, 0)
 		if p.d.opt.Vertical {
-			p.raw(`<path class="` + hairClass(m.Kind))
-			p.f(`" d="M% %h%"/>`, x-p.d.opt.RowHeight/2, y, last+p.d.opt.RowHeight)
+			p.raw(`<path class="` + hairlineClass(m.Kind))
+			p.printf(`" d="M% %h%"/>`, x-p.d.opt.RowHeight/2, y, last+p.d.opt.RowHeight)
 			continue
 		}
-		top := p.top - rowRoom - int32(m.Lane-FirstHeader)*headerLine - 10
+		top := p.top - rowMargin - int32(m.Lane-FirstHeader)*headerLine - 10
 		if p.cuts {
-			top -= bandRoom
+			top -= bandHeight
 		}
-		p.raw(`<path class="` + hairClass(m.Kind))
-		p.f(`" d="M% %V%"/>`, x, top, y+to)
+		p.raw(`<path class="` + hairlineClass(m.Kind))
+		p.printf(`" d="M% %V%"/>`, x, top, y+to)
 	}
 }
 
-func hairClass(k MarkKind) string {
+func hairlineClass(k MarkKind) string {
 	if k == Violation || k == Alarm {
 		return "hair bad"
 	}
@@ -125,15 +126,15 @@ func markClass(k MarkKind) string {
 	return "t"
 }
 
-// marks draws the symbol of each event at a node. An event that has no node gets only a label.
-func (p *picture) marks() {
+// drawMarks draws the symbol of each event at a node. An event that has no node gets only a label.
+func (p *picture) drawMarks() {
 	for k := range p.marksShown() {
 		m := &p.d.Marks[k]
 		if m.Row == NoRow {
 			continue
 		}
 		x, y := p.point(m.X, p.row(m.Row))
-		p.use(glyphs[m.Kind].name, m.Hue, x, y)
+		p.useShape(glyphs[m.Kind].name, m.Hue, x, y)
 	}
 	p.raw("\n")
 }

@@ -1,17 +1,17 @@
 package diagram
 
-// ink holds a theme's colors for the background, the text and everything else that is not colored
-// by node.
-type ink struct{ paper, text, soft, faint, line, tint, bad string }
+// themeColors holds a theme's colors for the background, the text and everything else that is not
+// colored by node.
+type themeColors struct{ background, text, soft, faint, line, tint, bad string }
 
 var (
-	lightInk = ink{paper: "#ffffff", text: "#1d2026", soft: "#5d6470", faint: "#c3c8d0",
-		line: "#9aa1ac", tint: "#f8f7f3", bad: "#c4122f"}
-	darkInk = ink{paper: "#14161b", text: "#eceef2", soft: "#a3aab6", faint: "#3d434e",
-		line: "#6d7582", tint: "#20232b", bad: "#ff6b7d"}
+	lightColors = themeColors{background: "#ffffff", text: "#1d2026", soft: "#5d6470",
+		faint: "#c3c8d0", line: "#9aa1ac", tint: "#f8f7f3", bad: "#c4122f"}
+	darkColors = themeColors{background: "#14161b", text: "#eceef2", soft: "#a3aab6",
+		faint: "#3d434e", line: "#6d7582", tint: "#20232b", bad: "#ff6b7d"}
 )
 
-const shapeSheet = `text{font:11px system-ui,-apple-system,"Segoe UI",Roboto,sans-serif;` +
+const shapeCSS = `text{font:11px system-ui,-apple-system,"Segoe UI",Roboto,sans-serif;` +
 	`font-variant-numeric:tabular-nums}` +
 	`.title{font-size:16px;font-weight:600}.about{font-size:12.5px}` +
 	`.name{font-size:12px;font-weight:600}` +
@@ -29,19 +29,20 @@ const shapeSheet = `text{font:11px system-ui,-apple-system,"Segoe UI",Roboto,san
 	`.x{stroke:currentColor;stroke-width:2;stroke-linecap:round}.e{stroke-width:1.25}` +
 	`.i{stroke-width:1.8;stroke-linecap:round;stroke-linejoin:round}.q{stroke-width:1.1}`
 
-// sheet writes the style sheet: first the rules common to all themes, then the colors of each
-// theme. It uses no CSS variables, because many programs that rasterize SVG do not support them.
-func (p *picture) sheet() {
-	p.raw("<style>" + shapeSheet)
+// writeStyleSheet writes the style sheet: first the rules common to all themes, then the colors of
+// each theme. It uses no CSS variables, because many programs that rasterize SVG do not support
+// them.
+func (p *picture) writeStyleSheet() {
+	p.raw("<style>" + shapeCSS)
 	switch p.svg.Theme {
 	case ThemeDark:
-		p.colours(&darkInk, true)
+		p.writeColors(&darkColors, true)
 	case ThemeLight:
-		p.colours(&lightInk, false)
+		p.writeColors(&lightColors, false)
 	default:
-		p.colours(&lightInk, false)
+		p.writeColors(&lightColors, false)
 		p.raw("@media (prefers-color-scheme:dark){")
-		p.colours(&darkInk, true)
+		p.writeColors(&darkColors, true)
 		p.raw("}")
 	}
 	if p.d.opt.Vertical {
@@ -50,8 +51,8 @@ func (p *picture) sheet() {
 	p.raw("</style>\n")
 }
 
-func (p *picture) colours(k *ink, dark bool) {
-	p.raw(".paper,.p,.fold{fill:" + k.paper + "}.t,.e,.i{stroke:" + k.paper + "}" +
+func (p *picture) writeColors(k *themeColors, dark bool) {
+	p.raw(".paper,.p,.fold{fill:" + k.background + "}.t,.e,.i{stroke:" + k.background + "}" +
 		"text{fill:" + k.text + "}.about,.tick,.skip,.key{fill:" + k.soft + "}" +
 		".life,.still{stroke:" + k.line + "}.gone,.axis,.cut{stroke:" + k.faint + "}" +
 		".hair,.q{stroke:" + k.soft + "}.g{fill:" + k.soft + "}.band{fill:" + k.tint + "}" +
@@ -59,7 +60,7 @@ func (p *picture) colours(k *ink, dark bool) {
 		".v{fill:" + k.bad + "}.hair.bad{stroke:" + k.bad + "}.t.bad{fill:" + k.bad + "}" +
 		".t.said{fill:" + k.text + "}")
 	for hue, colour := range Palette(dark) {
-		p.f(".o%{color:", int32(hue))
+		p.printf(".o%{color:", int32(hue))
 		p.raw(colour + "}")
 	}
 }

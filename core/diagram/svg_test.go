@@ -144,7 +144,7 @@ func TestTimesAreFormattedInReadableUnits(t *testing.T) {
 	for us, want := range map[int64]string{0: "0", 1: "1 µs", 999: "999 µs", 1000: "1 ms",
 		12_500: "12.5 ms", 100_050: "100.05 ms", 1_250_000: "1.25 s", -1500: "-1.5 ms",
 		3_600_000_000: "3600 s", 1_000_001: "1 s"} {
-		p := pen{}
+		p := svgWriter{}
 		p.micros(us)
 		require.Equal(t, want, string(p.out))
 	}
@@ -152,23 +152,23 @@ func TestTimesAreFormattedInReadableUnits(t *testing.T) {
 
 func TestThousandthsAreFormattedWithoutTrailingZeros(t *testing.T) {
 	for n, want := range map[int32]string{0: "0", 1000: "1", -500: "-0.5", 7: "0.007"} {
-		p := pen{}
+		p := svgWriter{}
 		p.milli(n)
 		require.Equal(t, want, string(p.out))
 	}
 }
 
 func TestTextIsTruncatedToTheAvailableWidth(t *testing.T) {
-	require.Equal(t, "short", cut("short", 100))
-	long := cut(strings.Repeat("wide ", 100), 100)
+	require.Equal(t, "short", ellipsize("short", 100))
+	long := ellipsize(strings.Repeat("wide ", 100), 100)
 	require.True(t, strings.HasSuffix(long, "…"))
-	require.LessOrEqual(t, width([]byte(long)), int32(101))
-	require.Equal(t, "…", cut("anything", 1))
+	require.LessOrEqual(t, textWidth([]byte(long)), int32(101))
+	require.Equal(t, "…", ellipsize("anything", 1))
 }
 
 func TestIntegerSquareRootRoundsDown(t *testing.T) {
 	for _, n := range []int64{0, 1, 2, 3, 4, 8, 9, 99, 100, 1 << 40, math.MaxInt64 / 4} {
-		r := root(n)
+		r := intSqrt(n)
 		require.True(t, r*r <= n && (r+1)*(r+1) > n, "%d", n)
 	}
 }
@@ -191,9 +191,9 @@ func luminance(t *testing.T, colour string) float64 {
 }
 
 func TestTextColoursMeetAAContrast(t *testing.T) {
-	for dark, k := range map[bool]*ink{false: &lightInk, true: &darkInk} {
+	for dark, k := range map[bool]*themeColors{false: &lightColors, true: &darkColors} {
 		colours := Palette(dark)
-		for _, back := range []string{k.paper, k.tint} {
+		for _, back := range []string{k.background, k.tint} {
 			for _, front := range append(colours[:], k.text, k.soft, k.bad) {
 				a, b := luminance(t, front), luminance(t, back)
 				ratio := (max(a, b) + .05) / (min(a, b) + .05)
@@ -215,7 +215,7 @@ func FuzzAnyLogIsDrawn(f *testing.F) {
 			r.From, r.To = trace.Node(data[2]%5), trace.Node(data[2]/5%5)
 			r.At, r.Cause, r.Message = s.now, uint32(data[3]), uint32(data[4]%8)
 			r.Type, r.Ballot = data[4]%11, int64(data[4]>>4)
-			r.Note = s.Names.Of(wordTexts[data[3]%uint8(wordCount)])
+			r.Note = s.Names.Of(noteTexts[data[3]%uint8(numNoteKinds)])
 			r.Value = s.Names.Of(string(data[:2]))
 			s.now += int64(data[1]) * int64(data[2]) * 100
 			s.Append(r)

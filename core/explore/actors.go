@@ -13,53 +13,54 @@ import (
 // and no learners, messages of the kinds "accepted" and "chosen" are never delivered.
 type Actors struct {
 	*view
-	owners []int // by index in Scene.Numbers: the actor that may use the number
-	seats  []int // the actors that are proposers
+	owners    []int // by index in Scene.Numbers: the actor that may use the number
+	proposers []int // the actors that are proposers
 }
 
 // NewActors returns a model of all nodes in s.
 func NewActors(s *Scene) *Actors {
-	m := &Actors{view: &view{stage: newStage(s), learns: true}}
+	m := &Actors{view: &view{modelBase: newModelBase(s), fillsCaches: true}}
 	var all []sim.Node
 	for i := range s.Place.Nodes {
 		all = append(all, sim.Node(i))
 		if s.Place.Roles[i]&sim.Proposer != 0 {
-			m.seats = append(m.seats, i)
+			m.proposers = append(m.proposers, i)
 		}
 	}
-	if !s.Whole && apart(s) && len(s.Place.With(sim.Learner)) == 0 {
+	if !s.Whole && hasSeparateRoles(s) && len(s.Place.With(sim.Learner)) == 0 {
 		// Never deliver messages of the kinds "accepted" and "chosen". The checks derive the chosen
 		// value from the votes, and informing the proposers of it would only multiply the number of
 		// states.
 		m.undelivered = 1<<s.Kinds.Accepted | 1<<s.Kinds.Chosen
 	}
-	m.act(all)
-	m.lay(m.assign())
-	if m.begins = m.owners; s.Attempts > 0 {
-		m.begins = m.seats
+	m.addActors(all)
+	m.initLayout(m.assignOwners())
+	if m.begunActors = m.owners; s.Attempts > 0 {
+		m.begunActors = m.proposers
 	}
 	m.next = make([]uint64, m.Words())
 	return m
 }
 
-// assign finds the owner of each proposal number. It returns the widths in bits of the state fields
-// that track started rounds: a flag for each number, or an attempt counter for each proposer.
-func (m *Actors) assign() (begun []uint) {
+// assignOwners finds the owner of each proposal number. It returns the widths in bits of the state
+// fields that track started rounds: a flag for each number, or an attempt counter for each
+// proposer.
+func (m *Actors) assignOwners() (begun []uint) {
 	s := m.scene
 	if s.Attempts > 0 {
 		for _, v := range s.Values {
-			m.starts = append(m.starts, start{sim.NoNumber, v})
+			m.starts = append(m.starts, roundStart{sim.NoNumber, v})
 		}
-		for range m.seats {
+		for range m.proposers {
 			begun = append(begun, uint(bits.Len(uint(s.Attempts))))
 		}
 		return begun
 	}
 	for i, n := range s.Numbers {
 		for _, v := range s.Values {
-			m.starts = append(m.starts, start{n, v})
+			m.starts = append(m.starts, roundStart{n, v})
 		}
-		owner := m.owner(i, m.seats)
+		owner := m.owner(i, m.proposers)
 		if owner < 0 {
 			m.unowned = append(m.unowned, n)
 		}
@@ -84,11 +85,11 @@ func (k *view) owner(i int, seats []int) int {
 }
 
 // Start implements Model.
-func (m *Actors) Start(emit func([]uint64)) { m.begin(emit) }
+func (m *Actors) Start(emit func([]uint64)) { m.emitInitial(emit) }
 
 // Grow implements Grower.
 func (m *Actors) Grow() (move func(out, state []uint64)) {
-	if move = m.stage.grow(); move != nil {
+	if move = m.modelBase.grow(); move != nil {
 		m.next = make([]uint64, m.Words())
 	}
 	return move
@@ -102,48 +103,48 @@ func (m *Actors) Next(state []uint64, emit func(Action, []uint64)) {
 // Fork implements Forker.
 func (m *Actors) Fork() Reader {
 	reader := *m
-	reader.view = &view{stage: m.stage, next: scratch(m.Words())}
+	reader.view = &view{modelBase: m.modelBase, next: paddedWords(m.Words())}
 	return &reader
 }
 
 // Move describes action a, taken in the given state.
-func (m *Actors) Move(a Action, state []uint64) Move { return m.move(a, state) }
+func (m *Actors) Move(a Action, state []uint64) Move { return m.describeMove(a, state) }
 
 // Learnt returns nil, because in this model every event is an explicit transition.
 func (m *Actors) Learnt([]uint64) []Move { return nil }
 
 // Peek implements Reader. On the model itself, as opposed to a fork, it always returns true.
 func (m *Actors) Peek(state []uint64, emit func(Action, []uint64)) bool {
-	m.missed = false
+	m.cacheMiss = false
 	m.actorsNext(m, state, emit)
-	return !m.missed
+	return !m.cacheMiss
 }
 
 // PeekAwake implements Sleeper.
 func (m *Actors) PeekAwake(
 	state, asleep []uint64, emit func(Action, []uint64),
 ) (p Passed, known bool) {
-	m.asleep, m.passed = asleep, Passed{}
+	m.sleepSet, m.passed = asleep, Passed{}
 	known = m.Peek(state, emit)
-	m.asleep = nil
-	m.resolve(state, asleep)
+	m.sleepSet = nil
+	m.checkSkipped(state, asleep)
 	return m.passed, known
 }
 
 func (k *view) actorsNext(m *Actors, state []uint64, emit func(Action, []uint64)) {
-	if k.ends() {
+	if k.mustStop() {
 		return
 	}
 	// The order of the transitions determines the state numbers, and thus which of several shortest
 	// paths is reported.
 	for i := range k.actors {
-		k.deliveries(i, state, emit)
+		k.emitDeliveries(i, state, emit)
 		k.localSteps(i, state, emit)
 	}
 	k.startNumbers(m, state, emit)
 	k.startAttempts(m, state, emit)
 	if k.scene.Once {
-		k.faults(state, emit)
+		k.emitFaults(state, emit)
 	}
 }
 
@@ -152,11 +153,11 @@ func (k *view) actorsNext(m *Actors, state []uint64, emit func(Action, []uint64)
 func (k *view) startNumbers(m *Actors, state []uint64, emit func(Action, []uint64)) {
 	for i, seat := range m.owners {
 		begun := &k.begun[i]
-		if seat < 0 || begun.of(state) != 0 {
+		if seat < 0 || begun.get(state) != 0 {
 			continue
 		}
 		for v := range k.scene.Values {
-			k.start(seat, i*len(k.scene.Values)+v, state, func() {
+			k.emitStart(seat, i*len(k.scene.Values)+v, state, func() {
 				begun.put(k.next, 1)
 			}, emit)
 		}
@@ -168,14 +169,14 @@ func (k *view) startAttempts(m *Actors, state []uint64, emit func(Action, []uint
 	if k.scene.Attempts == 0 {
 		return
 	}
-	for i, seat := range m.seats {
+	for i, seat := range m.proposers {
 		begun := &k.begun[i]
-		if int(begun.of(state)) >= k.scene.Attempts {
+		if int(begun.get(state)) >= k.scene.Attempts {
 			continue
 		}
 		for v := range k.scene.Values {
-			k.start(seat, v, state, func() {
-				begun.put(k.next, begun.of(k.next)+1)
+			k.emitStart(seat, v, state, func() {
+				begun.put(k.next, begun.get(k.next)+1)
 			}, emit)
 		}
 	}
@@ -185,8 +186,8 @@ func (k *view) startAttempts(m *Actors, state []uint64, emit func(Action, []uint
 // numbers that it did not store on disk, and resets its attempt counter. The more abstract model,
 // [Soup], allows such reuse, and this model must find every violation that Soup finds.
 func (k *view) forgetStarts(i int, l int32) {
-	for j, owner := range k.begins {
-		if owner != i || k.scene.Once || k.begun[j].of(k.next) == 0 {
+	for j, owner := range k.begunActors {
+		if owner != i || k.scene.Once || k.begun[j].get(k.next) == 0 {
 			continue
 		}
 		what := j * len(k.scene.Values)
@@ -199,23 +200,23 @@ func (k *view) forgetStarts(i int, l int32) {
 	}
 }
 
-// start emits the transition in which a proposer starts a round. seat is the proposer's index in
-// k.actors, and k.starts[what] holds the proposal number and the value. The callback named note
+// emitStart emits the transition in which a proposer starts a round. seat is the proposer's index
+// in k.actors, and k.starts[arg] holds the proposal number and the value. The callback named note
 // must record the start in the next state.
-func (k *view) start(seat, what int, state []uint64, note func(),
+func (k *view) emitStart(seat, what int, state []uint64, note func(),
 	emit func(Action, []uint64)) {
-	e := k.actors[seat].effect(k, int32(k.locals[seat].of(state)), causeStart|cause(what))
+	e := k.actors[seat].effect(k, int32(k.locals[seat].get(state)), causeStart|cause(what))
 	if e != nil {
-		put(k.next, state)
+		copyState(k.next, state)
 		note()
 		k.apply(seat, e)
 		emit(action(MoveStart, seat, what), k.next)
 	}
 }
 
-// faults emits the transitions that lose or duplicate a message.
-func (k *view) faults(state []uint64, emit func(Action, []uint64)) {
-	lose, double := k.left(state, ofLosses), k.left(state, ofDuplicates)
+// emitFaults emits the transitions that lose or duplicate a message.
+func (k *view) emitFaults(state []uint64, emit func(Action, []uint64)) {
+	lose, double := k.hasBudget(state, lossBudget), k.hasBudget(state, duplicateBudget)
 	if !lose && !double {
 		return
 	}
@@ -223,15 +224,15 @@ func (k *view) faults(state []uint64, emit func(Action, []uint64)) {
 		for ; word != 0; word &= word - 1 {
 			m := w*64 + bits.TrailingZeros64(word)
 			if lose {
-				put(k.next, state)
-				k.take(m)
-				k.spend(ofLosses)
+				copyState(k.next, state)
+				k.removeMessage(m)
+				k.spendBudget(lossBudget)
 				emit(action(MoveLose, 0, m), k.next)
 			}
 			if double {
-				put(k.next, state)
-				k.spares(uint32(m), 1)
-				k.spend(ofDuplicates)
+				copyState(k.next, state)
+				k.addSpareCopy(uint32(m), 1)
+				k.spendBudget(duplicateBudget)
 				emit(action(MoveCopy, 0, m), k.next)
 			}
 		}

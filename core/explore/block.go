@@ -10,31 +10,32 @@ const blockStates = 128
 // A block holds a range of consecutively numbered states and their successors, which are called
 // candidates. A successor that equals its parent is counted but not stored.
 type block struct {
-	from, to  int      // range of state numbers
-	own       []uint64 // a copy of the states, which may be scattered over the shards
-	missed    bool     // a worker skipped some states; see expandSkipped
-	parents   []parent
-	states    []uint64 // the successors, after symmetry reduction
-	hashes    []uint64
-	wrong     []fault
-	decided   []bool   // by successor, if the model implements Decided
-	asleep    []uint64 // by state: the steps that it can skip (its sleep set)
-	actions   []Action // by successor, if sleep sets are in use
-	inherited []uint64 // by new successor: the steps that it can skip
-	sorted    []int32  // successor indexes grouped by shard, in order within each shard
-	ends      []int32  // by shard: the end of its group in sorted
-	_         padding
+	from, to   int      // range of state numbers
+	sources    []uint64 // a copy of the states, which may be scattered over the shards
+	hasSkipped bool     // a worker skipped some states; see expandSkipped
+	parents    []parent
+	states     []uint64 // the successors, after symmetry reduction
+	hashes     []uint64
+	violations []violatingState
+	decided    []bool   // by successor, if the model implements Decided
+	sleepSets  []uint64 // by state: the steps that it can skip (its sleep set)
+	actions    []Action // by successor, if sleep sets are in use
+	inherited  []uint64 // by new successor: the steps that it can skip
+	sorted     []int32  // successor indexes grouped by shard, in order within each shard
+	shardEnds  []int32  // by shard: the end of its group in sorted
+	_          padding
 }
 
-// fault is a successor state in which Model.Judge found a violation.
-type fault struct {
+// violatingState is a successor state in which Model.Judge found a violation.
+type violatingState struct {
 	candidate int
 	violation uint32
 }
 
-// faults returns how many successor states with an index below candidate violate a property.
-func (b *block) faults(candidate int) int {
-	at, _ := slices.BinarySearchFunc(b.wrong, candidate, func(f fault, c int) int {
+// violationsBefore returns how many successor states with an index below candidate violate a
+// property.
+func (b *block) violationsBefore(candidate int) int {
+	at, _ := slices.BinarySearchFunc(b.violations, candidate, func(f violatingState, c int) int {
 		return f.candidate - c
 	})
 	return at
@@ -43,11 +44,12 @@ func (b *block) faults(candidate int) int {
 // violation returns the violation code of the successor state with the given index, or 0 if it has
 // none.
 func (b *block) violation(candidate int) uint32 {
-	if len(b.wrong) == 0 {
+	if len(b.violations) == 0 {
 		return 0
 	}
-	if at := b.faults(candidate); at < len(b.wrong) && b.wrong[at].candidate == candidate {
-		return b.wrong[at].violation
+	at := b.violationsBefore(candidate)
+	if at < len(b.violations) && b.violations[at].candidate == candidate {
+		return b.violations[at].violation
 	}
 	return 0
 }
@@ -61,66 +63,67 @@ type parent struct {
 	end     int32 // index just past its last successor
 	emitted int32
 	changes bool // some transition leads to a different state
-	missed  bool // skipped for now, because its transitions were not cached
+	skipped bool // skipped for now, because its transitions were not cached
 }
 
 func (b *block) reset(from, to int, asleep []uint64) {
 	b.from, b.to = from, to
 	b.parents, b.states = b.parents[:0], b.states[:0]
 	b.hashes = b.hashes[:0]
-	b.wrong, b.decided = b.wrong[:0], b.decided[:0]
-	b.asleep, b.actions, b.inherited = asleep, b.actions[:0], b.inherited[:0]
+	b.violations, b.decided = b.violations[:0], b.decided[:0]
+	b.sleepSets, b.actions, b.inherited = asleep, b.actions[:0], b.inherited[:0]
 }
 
-// sort groups the block's successor states by the shard that will store them.
-func (b *block) sort(shards int) {
+// groupByShard groups the block's successor states by the shard that will store them.
+func (b *block) groupByShard(shards int) {
 	mask := uint64(shards - 1)
-	b.ends = slices.Grow(b.ends[:0], shards)[:shards]
-	clear(b.ends)
+	b.shardEnds = slices.Grow(b.shardEnds[:0], shards)[:shards]
+	clear(b.shardEnds)
 	for _, h := range b.hashes {
-		b.ends[h&mask]++
+		b.shardEnds[h&mask]++
 	}
 	at := int32(0)
-	for i, n := range b.ends {
-		b.ends[i] = at
+	for i, n := range b.shardEnds {
+		b.shardEnds[i] = at
 		at += n
 	}
 	b.sorted = slices.Grow(b.sorted[:0], len(b.hashes))[:len(b.hashes)]
 	// The sort must be stable. Of two equal successors, the first must count as the new state, or
 	// state numbers would depend on the number of workers.
 	for i, h := range b.hashes {
-		end := &b.ends[h&mask]
+		end := &b.shardEnds[h&mask]
 		b.sorted[*end] = int32(i)
 		*end++
 	}
 }
 
-// of returns the indexes of the successor states that belong to a shard.
-func (b *block) of(shard int) []int32 {
+// inShard returns the indexes of the successor states that belong to a shard.
+func (b *block) inShard(shard int) []int32 {
 	from := int32(0)
 	if shard > 0 {
-		from = b.ends[shard-1]
+		from = b.shardEnds[shard-1]
 	}
-	return b.sorted[from:b.ends[shard]]
+	return b.sorted[from:b.shardEnds[shard]]
 }
 
 // state returns the i-th state of the block.
-func (b *block) state(i, words int) []uint64 { return b.own[i*words : (i+1)*words] }
+func (b *block) state(i, words int) []uint64 { return b.sources[i*words : (i+1)*words] }
 
-// cut truncates the block's list of successor states to the length kept.
-func (b *block) cut(kept, words int) {
+// truncate truncates the block's list of successor states to the length kept.
+func (b *block) truncate(kept, words int) {
 	b.hashes, b.states = b.hashes[:kept], b.states[:kept*words]
 	b.decided = b.decided[:min(kept, len(b.decided))]
-	b.wrong = b.wrong[:b.faults(kept)]
+	b.violations = b.violations[:b.violationsBefore(kept)]
 	b.actions = b.actions[:min(kept, len(b.actions))]
 }
 
-// take appends to b the successor states of block old that have indexes in [from, to).
-func (b *block) take(old *block, from, to, words int) {
+// appendFrom appends to b the successor states of block old that have indexes in [from, to).
+func (b *block) appendFrom(old *block, from, to, words int) {
 	b.states = append(b.states, old.states[from*words:to*words]...)
 	b.hashes = append(b.hashes, old.hashes[from:to]...)
-	for _, f := range old.wrong[old.faults(from):old.faults(to)] {
-		b.wrong = append(b.wrong, fault{f.candidate + len(b.hashes) - to, f.violation})
+	for _, f := range old.violations[old.violationsBefore(from):old.violationsBefore(to)] {
+		b.violations = append(b.violations,
+			violatingState{f.candidate + len(b.hashes) - to, f.violation})
 	}
 	if len(old.decided) > 0 {
 		b.decided = append(b.decided, old.decided[from:to]...)
@@ -130,5 +133,5 @@ func (b *block) take(old *block, from, to, words int) {
 	}
 }
 
-// asleepIn returns the sleep set of the block's i-th state: the steps that it can skip.
-func (b *block) asleepIn(i, steps int) []uint64 { return b.asleep[i*steps : (i+1)*steps] }
+// sleepSetOf returns the sleep set of the block's i-th state: the steps that it can skip.
+func (b *block) sleepSetOf(i, steps int) []uint64 { return b.sleepSets[i*steps : (i+1)*steps] }

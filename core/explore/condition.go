@@ -34,10 +34,10 @@ const (
 // bit in the bit sets below. A predicate is evaluated once for each local state of a node or each
 // history of events, not for each global state.
 type conditions struct {
-	parts  []Part
-	not    uint64
-	judged uint64   // set of the predicates that have a Judged function
-	each   []uint64 // by condition: the set of its predicates
+	parts     []Part
+	negated   uint64
+	onChecker uint64   // set of the predicates that have a Judged function
+	masks     []uint64 // by condition: the set of its predicates
 }
 
 func newConditions(all []Condition) (c conditions) {
@@ -46,21 +46,21 @@ func newConditions(all []Condition) (c conditions) {
 		for _, p := range parts {
 			bit := uint64(1) << len(c.parts)
 			if set |= bit; p.Not {
-				c.not |= bit
+				c.negated |= bit
 			}
 			if p.Judged != nil {
-				c.judged |= bit
+				c.onChecker |= bit
 			}
 			c.parts = append(c.parts, p)
 		}
-		c.each = append(c.each, set)
+		c.masks = append(c.masks, set)
 	}
 	return c
 }
 
-// local evaluates the predicates on the local state of node n, and returns the bit set of those
+// evalLocal evaluates the predicates on the local state of node n, and returns the bit set of those
 // that hold.
-func (c *conditions) local(w *sim.World, n sim.Node) (set uint64) {
+func (c *conditions) evalLocal(w *sim.World, n sim.Node) (set uint64) {
 	for i := range c.parts {
 		if p := &c.parts[i]; p.Local != nil && p.Node == n && p.Local(w) {
 			set |= 1 << i
@@ -69,9 +69,9 @@ func (c *conditions) local(w *sim.World, n sim.Node) (set uint64) {
 	return set
 }
 
-// fact evaluates the predicates on past events, and returns the bit set of those that match trace
-// record r.
-func (c *conditions) fact(r *trace.Record) (set uint64) {
+// evalRecord evaluates the predicates on past events, and returns the bit set of those that match
+// trace record r.
+func (c *conditions) evalRecord(r *trace.Record) (set uint64) {
 	for i := range c.parts {
 		if p := &c.parts[i]; p.Fact != nil && p.Fact(r) {
 			set |= 1 << i
@@ -80,12 +80,12 @@ func (c *conditions) fact(r *trace.Record) (set uint64) {
 	return set
 }
 
-// judge reevaluates the predicates on the checker's state, and updates their bits in the bit set
-// passed as the first argument. Unlike a predicate on a past event, such a predicate can stop
+// evalChecker reevaluates the predicates on the checker's state, and updates their bits in the bit
+// set passed as the first argument. Unlike a predicate on a past event, such a predicate can stop
 // holding, for example when a leader steps down.
-func (c *conditions) judge(so uint64, j *check.Judge) uint64 {
-	so &^= c.judged
-	for rest := c.judged; rest != 0; rest &= rest - 1 {
+func (c *conditions) evalChecker(so uint64, j *check.Judge) uint64 {
+	so &^= c.onChecker
+	for rest := c.onChecker; rest != 0; rest &= rest - 1 {
 		if i := bits.TrailingZeros64(rest); c.parts[i].Judged(j) {
 			so |= 1 << i
 		}
@@ -96,9 +96,9 @@ func (c *conditions) judge(so uint64, j *check.Judge) uint64 {
 // met returns the bit set of the conditions that hold. Its argument is the bit set of the
 // predicates whose functions returned true, before any negation by Part.Not.
 func (c *conditions) met(so uint64) (set uint32) {
-	for i, parts := range c.each {
+	for i, parts := range c.masks {
 		// The XOR inverts the bits of the negated predicates.
-		if (so^c.not)&parts == parts {
+		if (so^c.negated)&parts == parts {
 			set |= 1 << i
 		}
 	}
@@ -106,10 +106,10 @@ func (c *conditions) met(so uint64) (set uint32) {
 }
 
 // conditionsMet returns the conditions that hold in a state.
-func (s *stage) conditionsMet(state []uint64) uint32 {
-	so := s.histories.list[s.history.of(state)].holds
+func (s *modelBase) conditionsMet(state []uint64) uint32 {
+	so := s.histories.list[s.history.get(state)].predicates
 	for i, a := range s.actors {
-		so |= a.locals[s.locals[i].of(state)].holds
+		so |= a.locals[s.locals[i].get(state)].predicates
 	}
 	return s.histories.conditions.met(so)
 }

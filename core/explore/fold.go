@@ -21,9 +21,9 @@ type Fold struct {
 	*Soup
 	acceptors, values int
 
-	renamings []renaming // all renamings except the identity
-	closed    int        // the value of countLearnt when close last ran
-	own       image
+	renamings     []renaming // all renamings except the identity
+	verifiedCount int        // the value of countResults when verifySymmetry last ran
+	scratch       canonicalizer
 }
 
 // Uneven is the reason that Full returns if symmetry reduction stopped the search, because the
@@ -77,26 +77,27 @@ func NewFold(m *Soup, acceptors, values bool) *Fold {
 			}
 		}
 	}
-	f.watch()
+	f.observeResults()
 	for i := range f.renamings {
 		for j := range m.rounds {
 			r := &m.rounds[j]
-			f.need(f.alike(&f.renamings[i], r.prepares, r.prepares))
+			f.require(f.sameMessages(&f.renamings[i], r.prepares, r.prepares))
 			if r.restart >= 0 {
-				f.need(f.alike(&f.renamings[i], []int32{r.restartMark}, []int32{r.restartMark}))
+				f.require(f.sameMessages(&f.renamings[i], []int32{r.restartMark},
+					[]int32{r.restartMark}))
 			}
 		}
 	}
-	f.close()
+	f.verifySymmetry()
 	return f
 }
 
-// watch makes the model record each result that it computes, so that Fold.close can check that the
-// result is symmetric.
-func (f *Fold) watch() {
-	f.watched = true
+// observeResults makes the model record each result that it computes, so that Fold.verifySymmetry
+// can check that the result is symmetric.
+func (f *Fold) observeResults() {
+	f.observing = true
 	for _, a := range f.actors {
-		a.watched = true
+		a.observing = true
 	}
 }
 
@@ -115,10 +116,10 @@ func permutations(n int) [][]int {
 	return all
 }
 
-// need stops the search if ok is false, which means that a symmetry check has failed.
-func (f *Fold) need(ok bool) {
-	if !ok && f.full == "" {
-		f.full = Uneven
+// require stops the search if ok is false, which means that a symmetry check has failed.
+func (f *Fold) require(ok bool) {
+	if !ok && f.limitReached == "" {
+		f.limitReached = Uneven
 	}
 }
 
@@ -126,26 +127,26 @@ func (f *Fold) need(ok bool) {
 // found local states, messages and trace records.
 func (f *Fold) Next(state []uint64, emit func(Action, []uint64)) {
 	f.view.soupNext(f.Soup, state, func(a Action, next []uint64) {
-		// Call close first, to extend the renamings to all parts of next. emit applies every
-		// renaming to next in order to find the smallest equivalent state.
-		f.close()
+		// Call verifySymmetry first, to extend the renamings to all parts of next. emit applies
+		// every renaming to next in order to find the smallest equivalent state.
+		f.verifySymmetry()
 		emit(a, next)
 	})
-	f.close()
+	f.verifySymmetry()
 }
 
 // Start implements Model. It verifies that renaming acceptors or values never changes the initial
 // state.
 func (f *Fold) Start(emit func([]uint64)) {
-	f.begin(func(state []uint64) {
+	f.emitInitial(func(state []uint64) {
 		there := f.Sent(make([]uint64, len(state)), state)
 		for i := range f.renamings {
-			f.need(f.alike(&f.renamings[i], there, there))
+			f.require(f.sameMessages(&f.renamings[i], there, there))
 		}
-		f.close()
+		f.verifySymmetry()
 		// A state that does not fit in the encoding is truncated and cannot be checked. Start is
 		// called again after Grow.
-		f.need(f.Narrow() || f.Orbit(state) == 1)
+		f.require(f.Narrow() || f.Orbit(state) == 1)
 		emit(state)
 	})
 }
@@ -153,14 +154,14 @@ func (f *Fold) Start(emit func([]uint64)) {
 // Grow implements Grower.
 func (f *Fold) Grow() (move func(out, state []uint64)) {
 	if move = f.Soup.Grow(); move != nil {
-		f.closed = 0
-		f.close()
+		f.verifiedCount = 0
+		f.verifySymmetry()
 	}
 	return move
 }
 
 // Canonical implements Symmetric.
-func (f *Fold) Canonical(state []uint64) { f.own.least(f, state) }
+func (f *Fold) Canonical(state []uint64) { f.scratch.canonicalize(f, state) }
 
 // Names describes what f permutes, for example "3 acceptors and 2 values". It returns "" if f
 // permutes nothing.
@@ -180,12 +181,12 @@ func (f *Fold) Names() string {
 // Orbit returns how many states the given state represents: itself, and all that differ from it
 // only by a renaming of acceptors or values.
 func (f *Fold) Orbit(state []uint64) int {
-	if f.full != "" {
+	if f.limitReached != "" {
 		return 0
 	}
 	same := 1
 	for i := range f.renamings {
-		if f.own.compare(f, &f.renamings[i], state, state) == 0 {
+		if f.scratch.compare(f, &f.renamings[i], state, state) == 0 {
 			same++
 		}
 	}
@@ -194,27 +195,27 @@ func (f *Fold) Orbit(state []uint64) int {
 
 // Fork implements Forker.
 func (f *Fold) Fork() Reader {
-	own := image{scratch(f.Words()), scratch(f.Words())}
-	return &foldReader{soupReader: f.Soup.Fork().(*soupReader), fold: f, own: own}
+	own := canonicalizer{paddedWords(f.Words()), paddedWords(f.Words())}
+	return &foldReader{soupReader: f.Soup.Fork().(*soupReader), fold: f, scratch: own}
 }
 
 type foldReader struct {
 	*soupReader
-	fold *Fold
-	own  image
+	fold    *Fold
+	scratch canonicalizer
 }
 
 // Canonical implements Symmetric.
-func (r *foldReader) Canonical(state []uint64) { r.own.least(r.fold, state) }
+func (r *foldReader) Canonical(state []uint64) { r.scratch.canonicalize(r.fold, state) }
 
-// image is scratch space for renamed copies of a state.
-type image struct{ best, trial []uint64 }
+// canonicalizer is scratch space for renamed copies of a state.
+type canonicalizer struct{ best, trial []uint64 }
 
-// least replaces state with the smallest state that results from renaming its acceptors and values.
-// States are compared by the IDs of their local states, messages and history, so the result does
-// not depend on the bit layout.
-func (x *image) least(f *Fold, state []uint64) {
-	if f.full != "" {
+// canonicalize replaces state with the smallest state that results from renaming its acceptors and
+// values. States are compared by the IDs of their local states, messages and history, so the result
+// does not depend on the bit layout.
+func (x *canonicalizer) canonicalize(f *Fold, state []uint64) {
+	if f.limitReached != "" {
 		return // the search has stopped, and the renamings may be incomplete
 	}
 	x.best = append(x.best[:0], state...)
@@ -228,12 +229,12 @@ func (x *image) least(f *Fold, state []uint64) {
 
 // compare applies renaming m to state and compares the result with best. If the result is smaller,
 // compare returns a negative number and leaves the result in x.trial.
-func (x *image) compare(f *Fold, m *renaming, state, best []uint64) int {
+func (x *canonicalizer) compare(f *Fold, m *renaming, state, best []uint64) int {
 	order := 0
 	// Compare the local states first. They decide most comparisons, so the renamed state rarely has
 	// to be built.
 	for j, i := range m.from {
-		a, b := m.locals[i][f.locals[i].of(state)], int32(f.locals[j].of(best))
+		a, b := m.locals[i][f.locals[i].get(state)], int32(f.locals[j].get(best))
 		if order = int(a) - int(b); order != 0 {
 			break
 		}
@@ -247,7 +248,7 @@ func (x *image) compare(f *Fold, m *renaming, state, best []uint64) int {
 		order = slices.Compare(f.messages(x.trial), f.messages(best))
 	}
 	if order == 0 {
-		order = int(f.history.of(x.trial)) - int(f.history.of(best))
+		order = int(f.history.get(x.trial)) - int(f.history.get(best))
 	}
 	return order
 }

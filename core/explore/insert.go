@@ -1,52 +1,54 @@
 package explore
 
-// last reports whether the search has reached its depth limit, in which case it stores no further
-// successors.
-func (s *Search) last() bool { return s.limits.Depth > 0 && s.result.Depth >= s.limits.Depth }
+// atDepthLimit reports whether the search has reached its depth limit, in which case it stores no
+// further successors.
+func (s *Search) atDepthLimit() bool {
+	return s.limits.Depth > 0 && s.result.Depth >= s.limits.Depth
+}
 
-// ahead is the number of states that are looked up in the hash table together. The search is
+// lookupBatch is the number of states that are looked up in the hash table together. The search is
 // limited by memory latency, and grouping the lookups lets their loads overlap.
-const ahead = 64
+const lookupBatch = 64
 
 // insertInto looks up, in order, the successor states that belong to one shard, and stores the new
 // ones. The results stay in the shard until the next batch, because writing them to the blocks
 // would make several workers write to the same cache lines.
 func (s *Search) insertInto(number int) {
 	shard := &s.shards[number]
-	shard.answers, shard.begins = shard.answers[:0], shard.begins[:0]
+	shard.results, shard.blockStarts = shard.results[:0], shard.blockStarts[:0]
 	for n := range s.insert.used {
 		b, p, before := &s.insert.blocks[n], 0, shard.count
-		shard.begins = append(shard.begins, len(shard.answers))
-		mine := b.of(number)
-		for at := 0; at < len(mine); at += ahead {
-			some := mine[at:min(at+ahead, len(mine))]
-			shard.touch(b, some)
+		shard.blockStarts = append(shard.blockStarts, len(shard.results))
+		mine := b.inShard(number)
+		for at := 0; at < len(mine); at += lookupBatch {
+			some := mine[at:min(at+lookupBatch, len(mine))]
+			shard.prefetch(b, some)
 			for j, i := range some {
 				for ; i >= b.parents[p].end; p++ {
 					before = shard.count
 				}
-				answer := s.insertOne(shard, b, int(i), shard.near[j], before)
-				shard.answers = append(shard.answers, answer)
+				answer := s.insertOne(shard, b, int(i), shard.startSlots[j], before)
+				shard.results = append(shard.results, answer)
 			}
 		}
 	}
 }
 
-// touch prefetches the hash table slots and stored states that are needed to look up the given
+// prefetch prefetches the hash table slots and stored states that are needed to look up the given
 // successor states. It uses separate tight loops so that the processor can keep many loads in
 // flight.
-func (s *shard) touch(b *block, some []int32) {
+func (s *shard) prefetch(b *block, some []int32) {
 	s.reserve(len(some))
-	near, sink := s.near[:len(some)], uint64(0)
+	near, sink := s.startSlots[:len(some)], uint64(0)
 	for j, i := range some {
 		near[j] = s.slot(b.hashes[i])
 	}
 	for _, slot := range near {
 		sink += uint64(s.table[slot])
 	}
-	known := s.known[:0]
+	known := s.candidates[:0]
 	for j, i := range some {
-		at, place := s.like(b.hashes[i], near[j])
+		at, place := s.probe(b.hashes[i], near[j])
 		if near[j] = at; place >= 0 {
 			known = append(known, place)
 		}
@@ -54,7 +56,7 @@ func (s *shard) touch(b *block, some []int32) {
 	for _, place := range known {
 		// Go has no prefetch instruction, so read the state instead. Adding it to sink keeps the
 		// compiler from removing the read.
-		sink += s.at(place)[0]
+		sink += s.state(place)[0]
 	}
 	s.sink = sink
 }
@@ -73,7 +75,7 @@ func (s *Search) insertOne(shard *shard, b *block, i, slot, before int) (answer 
 		return 0
 	case place >= 0:
 		return foundEarlier
-	case s.last():
+	case s.atDepthLimit():
 		// Do not store a state beyond the depth limit. It only matters that one exists.
 		return 1
 	}

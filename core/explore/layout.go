@@ -15,40 +15,40 @@ import (
 //	budgets  the crashes, restarts, losses, duplicates, timeouts and suspicions used so far
 //	begun    the numbers or attempts started so far, if the messages do not show that
 type layout struct {
-	locals  []place
-	history place
-	spare   place
-	budgets [6]place
-	begun   []place
-	allowed [6]int // the limit of each budget
+	locals       []bitField
+	history      bitField
+	spareCopies  bitField
+	budgets      [6]bitField
+	begun        []bitField
+	budgetLimits [6]int // the limit of each budget
 
 	noFaults bool // all budgets are 0
 
-	head  int // words before the set of messages
-	words int // words in the set of messages
+	headWords int // words before the set of messages
+	words     int // words in the set of messages
 }
 
-// place is the position of a bit field in a state.
-type place struct {
+// bitField is the position of a bit field in a state.
+type bitField struct {
 	word  int
 	shift uint
 	width uint // in bits; a field of width 0 is always 0
 }
 
-func (p *place) of(state []uint64) uint32 {
+func (p *bitField) get(state []uint64) uint32 {
 	return uint32(state[p.word] >> p.shift & (1<<p.width - 1))
 }
 
 // put stores x in the bit field. It truncates a value that does not fit, which is safe because the
 // search then widens the encoding before it stores any state.
-func (p *place) put(state []uint64, x uint32) {
+func (p *bitField) put(state []uint64, x uint32) {
 	mask := uint64(1)<<p.width - 1
 	state[p.word] = state[p.word]&^(mask<<p.shift) | uint64(x)&mask<<p.shift
 }
 
-// open initializes the layout with narrow fields.
-func (l *layout) open(s *Scene, actors int, begun []uint) {
-	l.locals = make([]place, actors)
+// init initializes the layout with narrow fields.
+func (l *layout) init(s *Scene, actors int, begun []uint) {
+	l.locals = make([]bitField, actors)
 	for i := range l.locals {
 		// 4 bits hold 16 local states. That is enough for a small search, and a large one widens
 		// the field.
@@ -56,25 +56,25 @@ func (l *layout) open(s *Scene, actors int, begun []uint) {
 	}
 	l.history.width = 4
 	if s.Once {
-		l.spare.width = 4
+		l.spareCopies.width = 4
 	}
-	l.allowed = s.budgets()
-	l.noFaults = l.allowed == [6]int{}
-	for i, n := range l.allowed {
+	l.budgetLimits = s.budgets()
+	l.noFaults = l.budgetLimits == [6]int{}
+	for i, n := range l.budgetLimits {
 		l.budgets[i].width = uint(bits.Len(uint(n)))
 	}
 	for _, width := range begun {
-		l.begun = append(l.begun, place{width: width})
+		l.begun = append(l.begun, bitField{width: width})
 	}
 	l.words = 1
-	l.line()
+	l.packFields()
 }
 
-// lacks reports whether the field is too narrow for the given number of distinct values.
-func (p *place) lacks(numbers int) bool { return p.width != 0 && numbers > 1<<p.width }
+// tooNarrow reports whether the field is too narrow for the given number of distinct values.
+func (p *bitField) tooNarrow(numbers int) bool { return p.width != 0 && numbers > 1<<p.width }
 
-// need makes the field wide enough for twice the given number of distinct values.
-func (p *place) need(numbers int) {
+// widenFor makes the field wide enough for twice the given number of distinct values.
+func (p *bitField) widenFor(numbers int) {
 	if p.width != 0 {
 		p.width = uint(bits.Len(uint(numbers-1))) + 1
 	}
@@ -87,13 +87,13 @@ func (l *layout) clone() layout {
 	return c
 }
 
-// each calls visit for every field, always in the same order.
-func (l *layout) each(visit func(p *place)) {
+// eachField calls visit for every field, always in the same order.
+func (l *layout) eachField(visit func(p *bitField)) {
 	for i := range l.locals {
 		visit(&l.locals[i])
 	}
 	visit(&l.history)
-	visit(&l.spare)
+	visit(&l.spareCopies)
 	for i := range l.budgets {
 		visit(&l.budgets[i])
 	}
@@ -102,36 +102,36 @@ func (l *layout) each(visit func(p *place)) {
 	}
 }
 
-// widest is the maximum width of a field in bits, because IDs are uint32 values.
-const widest = 32
+// maxFieldBits is the maximum width of a field in bits, because IDs are uint32 values.
+const maxFieldBits = 32
 
 // arrange assigns positions to the fields. It distributes the unused bits among the fields that can
 // grow, in proportion to their widths, so that the states rarely need to be rewritten.
 func (l *layout) arrange() {
-	spare, all := -l.line(), uint(0)
-	grow := []*place{&l.history, &l.spare}
+	spare, all := -l.packFields(), uint(0)
+	grow := []*bitField{&l.history, &l.spareCopies}
 	for i := range l.locals {
 		grow = append(grow, &l.locals[i])
 	}
 	for _, p := range grow {
 		all += p.width
 	}
-	head, narrow := l.head, l.clone()
+	head, narrow := l.headWords, l.clone()
 	spare += 64 * uint(head)
 	for _, p := range grow {
-		p.width = min(p.width+p.width*spare/all, widest)
+		p.width = min(p.width+p.width*spare/all, maxFieldBits)
 	}
 	// A field may not span two words, so the wider fields may need an extra word. In that case,
 	// keep the narrow layout.
-	if l.line(); l.head > head {
+	if l.packFields(); l.headWords > head {
 		*l = narrow
 	}
 }
 
-// line assigns consecutive positions to the fields, and returns the sum of their widths.
-func (l *layout) line() (used uint) {
+// packFields assigns consecutive positions to the fields, and returns the sum of their widths.
+func (l *layout) packFields() (used uint) {
 	at := uint(0)
-	l.each(func(p *place) {
+	l.eachField(func(p *bitField) {
 		if at%64+p.width > 64 {
 			at += 64 - at%64
 		}
@@ -141,31 +141,31 @@ func (l *layout) line() (used uint) {
 		at += p.width
 		used += p.width
 	})
-	l.head = int(at+63) / 64
+	l.headWords = int(at+63) / 64
 	return used
 }
 
 // rewriter returns a function that converts a state from layout old to layout l.
 func (l *layout) rewriter(old *layout) func(out, state []uint64) {
-	var from, to []place
-	old.each(func(p *place) { from = append(from, *p) })
-	l.each(func(p *place) { to = append(to, *p) })
+	var from, to []bitField
+	old.eachField(func(p *bitField) { from = append(from, *p) })
+	l.eachField(func(p *bitField) { to = append(to, *p) })
 	return func(out, state []uint64) {
 		for i := range from {
-			to[i].put(out, from[i].of(state))
+			to[i].put(out, from[i].get(state))
 		}
 		copy(l.messages(out), old.messages(state))
 	}
 }
 
 // Words implements Model.
-func (l *layout) Words() int { return l.head + l.words }
+func (l *layout) Words() int { return l.headWords + l.words }
 
 // messages returns the set of messages of a state.
-func (l *layout) messages(state []uint64) []uint64 { return state[l.head:] }
+func (l *layout) messages(state []uint64) []uint64 { return state[l.headWords:] }
 
-// lives returns the maximum number of restarts that the bounds allow.
-func (b *Bounds) lives() int {
+// maxRestarts returns the maximum number of restarts that the bounds allow.
+func (b *Bounds) maxRestarts() int {
 	if b.Stay {
 		return 0
 	}

@@ -12,25 +12,25 @@ import (
 func TestStateBitFieldsAreWideEnoughAndDisjoint(t *testing.T) {
 	rng := rand.New(rand.NewSource(7))
 	for range 20_000 {
-		l := layout{locals: make([]place, 1+rng.Intn(6)), begun: make([]place, rng.Intn(60))}
-		l.each(func(p *place) { p.width = uint(rng.Intn(3)) })
+		l := layout{locals: make([]bitField, 1+rng.Intn(6)), begun: make([]bitField, rng.Intn(60))}
+		l.eachField(func(p *bitField) { p.width = uint(rng.Intn(3)) })
 		var numbers []int
-		grow := func(p *place) {
+		grow := func(p *bitField) {
 			p.width, numbers = 4, append(numbers, 1+rng.Intn(1<<rng.Intn(31)))
-			if n := numbers[len(numbers)-1]; p.lacks(n) {
-				p.need(n)
+			if n := numbers[len(numbers)-1]; p.tooNarrow(n) {
+				p.widenFor(n)
 			}
 		}
 		for i := range l.locals {
 			grow(&l.locals[i])
 		}
 		grow(&l.history)
-		l.line()
-		head := l.head
+		l.packFields()
+		head := l.headWords
 		l.arrange()
-		require.Equal(t, head, l.head)
-		used := make([]uint64, l.head)
-		l.each(func(p *place) {
+		require.Equal(t, head, l.headWords)
+		used := make([]uint64, l.headWords)
+		l.eachField(func(p *bitField) {
 			mask := (uint64(1)<<p.width - 1) << p.shift
 			require.LessOrEqual(t, p.shift+p.width, uint(64))
 			require.True(t, p.width == 0 || used[p.word]&mask == 0)
@@ -39,8 +39,8 @@ func TestStateBitFieldsAreWideEnoughAndDisjoint(t *testing.T) {
 			}
 		})
 		for i := range l.locals {
-			require.False(t, l.locals[i].lacks(numbers[i]))
+			require.False(t, l.locals[i].tooNarrow(numbers[i]))
 		}
-		require.False(t, l.history.lacks(numbers[len(l.locals)]))
+		require.False(t, l.history.tooNarrow(numbers[len(l.locals)]))
 	}
 }

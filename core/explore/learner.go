@@ -9,7 +9,7 @@ import "slices"
 type learner struct {
 	actor        *actor
 	messages     []int32       // the known messages addressed to it
-	found        pairs         // maps a subset of messages to the records of the values learned
+	cache        pairMap       // maps a subset of messages to the records of the values learned
 	observations []observation // the entries of found, for the symmetry check
 }
 
@@ -21,23 +21,23 @@ func (k *view) learnChosen() {
 		if there == 0 {
 			continue
 		}
-		if _, known := h.found.get(there, 0); !known && !k.learns {
-			k.missed = true
+		if _, known := h.cache.get(there, 0); !known && !k.fillsCaches {
+			k.cacheMiss = true
 			return
 		}
 		// Record the value as learned right away. Messages are never removed, so it could also be
 		// learned in every later state.
-		k.tell(k.learntFrom(i, there))
+		k.addRecords(k.learntFrom(i, there))
 	}
 }
 
 // learntFrom is like learnable, but caches the result.
 func (k *view) learntFrom(i int, there uint32) (chain uint32) {
 	h := k.learners[i]
-	chain, known := h.found.get(there, 0)
+	chain, known := h.cache.get(there, 0)
 	if !known {
 		chain = k.learnable(i, there)
-		h.found.put(there, 0, chain)
+		h.cache.put(there, 0, chain)
 		h.observations = append(h.observations, observation{0, cause(there), chain})
 	}
 	return chain
@@ -46,9 +46,9 @@ func (k *view) learntFrom(i int, there uint32) (chain uint32) {
 // learnable returns the ID of a list of trace records, one for each value that the i-th learner
 // learns from a subset of its messages. The bit mask "there" selects that subset.
 func (k *view) learnable(i int, there uint32) (chain uint32) {
-	for _, l := range k.lessons(i, there) {
+	for _, l := range k.learnedValues(i, there) {
 		if k.learnsFrom(i, l) {
-			chain = k.histories.chains.cons(chain, l.fact)
+			chain = k.histories.recordLists.cons(chain, l.record)
 		}
 	}
 	return chain
@@ -56,24 +56,24 @@ func (k *view) learnable(i int, there uint32) (chain uint32) {
 
 // learnsFrom reports whether the i-th learner is the one that learns the value of l. Values are
 // assigned to the learners round-robin.
-func (k *view) learnsFrom(i int, l lesson) bool {
+func (k *view) learnsFrom(i int, l learnedValue) bool {
 	// A value that is not in Scene.Values is assigned to the first learner.
-	v := max(slices.Index(k.scene.Values, k.histories.facts[l.fact].Value), 0)
+	v := max(slices.Index(k.scene.Values, k.histories.records[l.record].Value), 0)
 	return v%len(k.learners) == i
 }
 
-// lesson describes how a learner learns one value: the ID of the trace record that reports it, and
-// the messages that the learner must receive.
-type lesson struct {
-	fact uint32
-	from []int32
+// learnedValue describes how a learner learns one value: the ID of the trace record that reports
+// it, and the messages that the learner must receive.
+type learnedValue struct {
+	record   uint32
+	messages []int32
 }
 
-// lessons returns each value that the i-th learner can learn, with the messages from which it
+// learnedValues returns each value that the i-th learner can learn, with the messages from which it
 // learns it. The result is sorted by trace record ID. The bit mask "there" selects which of the
-// learner's messages are available. lessons tries all delivery sequences that are no longer than a
+// learner's messages are available. It tries all delivery sequences that are no longer than a
 // quorum.
-func (k *view) lessons(i int, there uint32) (all []lesson) {
+func (k *view) learnedValues(i int, there uint32) (all []learnedValue) {
 	h, heard := k.learners[i], []int32(nil)
 	for j, m := range h.messages {
 		if there>>j&1 == 1 {
@@ -89,8 +89,8 @@ func (k *view) lessons(i int, there uint32) (all []lesson) {
 				continue
 			}
 			path = append(path, m)
-			if e.chain != 0 {
-				all = keepLesson(all, k.histories.chains.list[e.chain-1].top, path)
+			if e.recordList != 0 {
+				all = addLearnedValue(all, k.histories.recordLists.list[e.recordList-1].top, path)
 			} else if len(path) < k.scene.Judge.Quorum {
 				study(e.next)
 			}
@@ -101,18 +101,19 @@ func (k *view) lessons(i int, there uint32) (all []lesson) {
 	return all
 }
 
-// keepLesson adds a learned value to the sorted list, unless it is already there. fact is the ID of
-// the trace record that reports the value, and path holds the messages from which it is learned.
-func keepLesson(all []lesson, fact uint32, path []int32) []lesson {
+// addLearnedValue adds a learned value to the sorted list, unless it is already there. fact is the
+// ID of the trace record that reports the value, and path holds the messages from which it is
+// learned.
+func addLearnedValue(all []learnedValue, fact uint32, path []int32) []learnedValue {
 	at := 0
-	for at < len(all) && all[at].fact < fact {
+	for at < len(all) && all[at].record < fact {
 		at++
 	}
-	if at < len(all) && all[at].fact == fact {
+	if at < len(all) && all[at].record == fact {
 		return all
 	}
-	all = append(all, lesson{})
+	all = append(all, learnedValue{})
 	copy(all[at+1:], all[at:])
-	all[at] = lesson{fact, append([]int32(nil), path...)}
+	all[at] = learnedValue{fact, append([]int32(nil), path...)}
 	return all
 }

@@ -4,9 +4,9 @@ package explore
 // found them.
 func (s *Search) mergeAll(w *worker) {
 	for n := range s.merge.used {
-		b, answers, from := &s.merge.blocks[n], w.read(s, n), int32(0)
+		b, answers, from := &s.merge.blocks[n], w.insertResults(s, n), int32(0)
 		for _, p := range b.parents {
-			going := s.adopt(b, answers, int(from), int(p.end))
+			going := s.numberNewStates(b, answers, int(from), int(p.end))
 			from = p.end
 			s.result.Generated += int(p.emitted)
 			if b.from >= 0 {
@@ -15,13 +15,13 @@ func (s *Search) mergeAll(w *worker) {
 					s.result.Terminal++
 				}
 			}
-			// Call s.note even if the search is about to stop, so that the last violation found
-			// also gets a snapshot of the Result.
-			s.note()
+			// Call s.stampFindings even if the search is about to stop, so that the last violation
+			// found also gets a snapshot of the Result.
+			s.stampFindings()
 			if !going {
 				return
 			}
-			s.tree.close()
+			s.tree.nextParent()
 		}
 	}
 	if s.limits.Bytes > 0 && s.Bytes()+s.modelBytes() > s.limits.Bytes {
@@ -29,10 +29,10 @@ func (s *Search) mergeAll(w *worker) {
 	}
 }
 
-// adopt assigns state numbers to the new states among the block's successors with indexes in [from,
-// to). These are the successors of one state, or the initial states. It reports whether the search
-// should continue.
-func (s *Search) adopt(b *block, answers []uint32, from, to int) bool {
+// numberNewStates assigns state numbers to the new states among the block's successors with indexes
+// in [from, to). These are the successors of one state, or the initial states. It reports whether
+// the search should continue.
+func (s *Search) numberNewStates(b *block, answers []uint32, from, to int) bool {
 	r := &s.result
 	for i := from; i < to; i++ {
 		if answers[i] == 0 || answers[i] == foundEarlier {
@@ -40,7 +40,7 @@ func (s *Search) adopt(b *block, answers []uint32, from, to int) bool {
 		}
 		// Check the depth limit before the state limit. A state beyond the depth limit is never
 		// counted, so it must not trigger the state limit.
-		if s.last() {
+		if s.atDepthLimit() {
 			r.Bounded = BoundedDepth
 			return true
 		}
@@ -50,23 +50,23 @@ func (s *Search) adopt(b *block, answers []uint32, from, to int) bool {
 		}
 		number := int(b.hashes[i] & uint64(len(s.shards)-1))
 		place := int(answers[i] - 1)
-		s.name(number, place)
-		s.tree.child()
-		if s.finds(b.violation(i)); s.sought == 0 {
+		s.numberState(number, place)
+		s.tree.addChild()
+		if s.recordViolations(b.violation(i)); s.sought == 0 {
 			return false
 		}
 	}
 	return true
 }
 
-// finds records the violations of the state that was just numbered.
-func (s *Search) finds(violation uint32) {
+// recordViolations records the violations of the state that was just numbered.
+func (s *Search) recordViolations(violation uint32) {
 	// States are numbered in order of depth, so only the first state with each violation matters.
 	fresh := violation & s.sought
 	if fresh == 0 {
 		return
 	}
-	if s.sought &^= fresh; !s.several {
+	if s.sought &^= fresh; !s.findAll {
 		s.sought = 0
 	}
 	r := &s.result
@@ -76,8 +76,8 @@ func (s *Search) finds(violation uint32) {
 	}
 }
 
-// note stores a snapshot of the current Result in each Finding that was just added.
-func (s *Search) note() {
+// stampFindings stores a snapshot of the current Result in each Finding that was just added.
+func (s *Search) stampFindings() {
 	for i := len(s.found) - 1; i >= 0 && s.found[i].Then.Distinct == 0; i-- {
 		f := &s.found[i]
 		f.Then = s.Result()

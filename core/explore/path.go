@@ -10,7 +10,7 @@ func (s *Search) Walk(i int, visit func(a Action, state []uint64)) {
 	for ; i >= 0; i = s.tree.parent(i) {
 		chain = append(chain, i)
 	}
-	w := walker{search: s, state: make([]uint64, s.model.Words())}
+	w := pathFinder{search: s, state: make([]uint64, s.model.Words())}
 	w.canonical = make([]uint64, len(w.state))
 	w.next = make([]uint64, len(w.state))
 	for n := len(chain) - 1; n >= 0; n-- {
@@ -18,9 +18,9 @@ func (s *Search) Walk(i int, visit func(a Action, state []uint64)) {
 		// The tree stores no actions, so run the model again to find the one that leads to the
 		// goal.
 		if n == len(chain)-1 {
-			s.model.Start(func(state []uint64) { w.try(0, state) })
+			s.model.Start(func(state []uint64) { w.visit(0, state) })
 		} else {
-			s.model.Next(w.state, w.try)
+			s.model.Next(w.state, w.visit)
 		}
 		copy(w.state, w.next)
 		visit(w.action, w.state)
@@ -34,8 +34,8 @@ func (s *Search) Path(i int) []Action {
 	return path[1:]
 }
 
-// A walker finds the transition of a state that leads to the next state on a path.
-type walker struct {
+// A pathFinder finds the transition of a state that leads to the next state on a path.
+type pathFinder struct {
 	search    *Search
 	goal      []uint64
 	state     []uint64 // the current state
@@ -45,16 +45,16 @@ type walker struct {
 	found     bool
 }
 
-func (w *walker) try(a Action, next []uint64) {
+func (w *pathFinder) visit(a Action, next []uint64) {
 	// Several transitions may lead to the goal. Use the first.
 	if w.found {
 		return
 	}
 	copy(w.canonical, next)
-	if rename := w.search.whole.canonical; rename != nil {
+	if rename := w.search.serialWorker.canonical; rename != nil {
 		rename(w.canonical)
 	}
-	if same(w.goal, w.canonical) {
+	if sameState(w.goal, w.canonical) {
 		w.found, w.action = true, a
 		copy(w.next, next)
 	}

@@ -29,12 +29,12 @@ type observation struct {
 	effect uint32
 }
 
-// outcome records the arguments and the result of one search for quorums (Soup.foundIn). Symmetry
-// reduction uses it to check that renamed arguments give the renamed result.
-type outcome struct {
-	round      int
-	there, how uint32
-	list       []int32
+// quorumResult records the arguments and the result of one search for quorums (Soup.findQuorums).
+// Symmetry reduction uses it to check that renamed arguments give the renamed result.
+type quorumResult struct {
+	round          int
+	available, how uint32
+	quorums        []int32
 }
 
 // renaming returns the renaming that permutes the actors by p and the values by q.
@@ -66,15 +66,15 @@ func (m *renaming) node(n sim.Node) sim.Node {
 	return n
 }
 
-func (f *Fold) value(m *renaming, v sim.Value) sim.Value {
+func (f *Fold) renameValue(m *renaming, v sim.Value) sim.Value {
 	if i := slices.Index(f.scene.Values, v); i >= 0 {
 		return m.values[i]
 	}
 	return v
 }
 
-// swaps reports whether m renames values.
-func (f *Fold) swaps(m *renaming) bool { return !slices.Equal(m.values, f.scene.Values) }
+// renamesValues reports whether m renames values.
+func (f *Fold) renamesValues(m *renaming) bool { return !slices.Equal(m.values, f.scene.Values) }
 
 // message returns the ID of the message that n is renamed to, or -1 if that is not known yet.
 func (m *renaming) message(n int32) int32 {
@@ -84,11 +84,11 @@ func (m *renaming) message(n int32) int32 {
 	return m.messages[n]
 }
 
-// alike reports whether renaming the messages in a gives exactly the messages in b, in any order.
-// If the renamed form of a message is not known yet, alike picks a message in b whose visible
-// fields match, and remembers it. Bodies are opaque and are not compared; a difference would show
-// up in the receivers' behavior.
-func (f *Fold) alike(m *renaming, a, b []int32) bool {
+// sameMessages reports whether renaming the messages in a gives exactly the messages in b, in any
+// order. If the renamed form of a message is not known yet, alike picks a message in b whose
+// visible fields match, and remembers it. Bodies are opaque and are not compared; a difference
+// would show up in the receivers' behavior.
+func (f *Fold) sameMessages(m *renaming, a, b []int32) bool {
 	for _, n := range a {
 		if y := m.message(n); y >= 0 {
 			if !slices.Contains(b, y) {
@@ -99,7 +99,7 @@ func (f *Fold) alike(m *renaming, a, b []int32) bool {
 		// Two messages must not be renamed to the same message, even if their visible fields are
 		// equal.
 		at := slices.IndexFunc(b, func(y int32) bool {
-			return f.shows(m, n, y) && !slices.ContainsFunc(a, func(x int32) bool {
+			return f.sameFields(m, n, y) && !slices.ContainsFunc(a, func(x int32) bool {
 				return m.message(x) == y
 			})
 		})
@@ -114,37 +114,38 @@ func (f *Fold) alike(m *renaming, a, b []int32) bool {
 	return len(a) == len(b)
 }
 
-// shows reports whether the visible fields of message y equal those of message n after renaming.
-func (f *Fold) shows(m *renaming, n, y int32) bool {
-	a, b := &f.wire.messages[n], &f.wire.messages[y]
+// sameFields reports whether the visible fields of message y equal those of message n after
+// renaming.
+func (f *Fold) sameFields(m *renaming, n, y int32) bool {
+	a, b := &f.messageIDs.messages[n], &f.messageIDs.messages[y]
 	// H is the ID of a list of values and is not renamed, so a message that has one can match only
 	// if m leaves the values unchanged.
 	return a.Kind == b.Kind && m.node(a.From) == b.From && m.node(a.To) == b.To && a.N == b.N &&
-		a.NA == b.NA && a.Seq == b.Seq && a.Max == b.Max && f.value(m, a.V) == b.V &&
-		f.value(m, a.VA) == b.VA && a.H == b.H && (a.H == 0 || !f.swaps(m))
+		a.NA == b.NA && a.Seq == b.Seq && a.Max == b.Max && f.renameValue(m, a.V) == b.V &&
+		f.renameValue(m, a.VA) == b.VA && a.H == b.H && (a.H == 0 || !f.renamesValues(m))
 }
 
-// chain applies renaming m to the list of trace records with the given ID, and returns the ID of
-// the resulting list.
-func (f *Fold) chain(m *renaming, chain uint32) uint32 {
+// renameRecords applies renaming m to the list of trace records with the given ID, and returns the
+// ID of the resulting list.
+func (f *Fold) renameRecords(m *renaming, chain uint32) uint32 {
 	if chain == 0 {
 		return 0
 	}
-	c := f.histories.chains.list[chain-1]
-	x := f.histories.facts[c.top]
-	f.need(x.State == 0 || !f.swaps(m))
+	c := f.histories.recordLists.list[chain-1]
+	x := f.histories.records[c.top]
+	f.require(x.State == 0 || !f.renamesValues(m))
 	x.Node, x.From, x.To = m.node(x.Node), m.node(x.From), m.node(x.To)
-	x.Value, x.VValue = f.value(m, x.Value), f.value(m, x.VValue)
-	return f.histories.chains.cons(f.chain(m, c.rest), f.histories.fact(&x))
+	x.Value, x.VValue = f.renameValue(m, x.Value), f.renameValue(m, x.VValue)
+	return f.histories.recordLists.cons(f.renameRecords(m, c.rest), f.histories.internRecord(&x))
 }
 
 // renameState applies renaming m to state and writes the result to out, which must start as a copy
 // of state.
 func (f *Fold) renameState(m *renaming, out, state []uint64) {
 	for i, j := range m.to {
-		f.locals[j].put(out, uint32(m.locals[i][f.locals[i].of(state)]))
+		f.locals[j].put(out, uint32(m.locals[i][f.locals[i].get(state)]))
 	}
-	f.history.put(out, m.histories[f.history.of(state)])
+	f.history.put(out, m.histories[f.history.get(state)])
 	set := f.messages(out)
 	clear(set)
 	for w, word := range f.messages(state) {
@@ -157,24 +158,25 @@ func (f *Fold) renameState(m *renaming, out, state []uint64) {
 	}
 }
 
-// close checks that each newly computed result is symmetric under every renaming. Checking may
-// compute further results, so close repeats until there are no new ones.
-func (f *Fold) close() {
-	for n := f.countLearnt(); n != f.closed && f.full == ""; n = f.countLearnt() {
-		known := len(f.wire.messages)
+// verifySymmetry checks that each newly computed result is symmetric under every renaming. Checking
+// may compute further results, so it repeats until there are no new ones.
+func (f *Fold) verifySymmetry() {
+	for n := f.countResults(); n != f.verifiedCount && f.limitReached == ""; n = f.countResults() {
+		known := len(f.messageIDs.messages)
 		for i := range f.renamings {
 			f.renameAll(&f.renamings[i])
 		}
 		f.fillInboxes()
-		f.sort(min(known, f.sorted))
-		f.sorted = len(f.wire.messages)
-		f.closed = n
+		f.assignMessages(min(known, f.assigned))
+		f.assigned = len(f.messageIDs.messages)
+		f.verifiedCount = n
 	}
 }
 
-// countLearnt returns the total number of computed results, which close uses to detect new ones.
-func (f *Fold) countLearnt() int {
-	n := len(f.wire.messages) + len(f.histories.list) + len(f.outcomes)
+// countResults returns the total number of computed results, which verifySymmetry uses to detect
+// new ones.
+func (f *Fold) countResults() int {
+	n := len(f.messageIDs.messages) + len(f.histories.list) + len(f.quorumResults)
 	for _, a := range f.actors {
 		n += len(a.observations)
 	}
@@ -187,8 +189,8 @@ func (f *Fold) countLearnt() int {
 func (f *Fold) renameAll(m *renaming) {
 	for i, a := range f.actors {
 		// This is not a range loop, because sameObservation may append to a.observations.
-		for ; m.observations[i] < len(a.observations) && f.full == ""; m.observations[i]++ {
-			f.need(f.sameObservation(m, i, a.observations[m.observations[i]]))
+		for ; m.observations[i] < len(a.observations) && f.limitReached == ""; m.observations[i]++ {
+			f.require(f.sameObservation(m, i, a.observations[m.observations[i]]))
 		}
 	}
 	for i, h := range f.learners {
@@ -197,13 +199,14 @@ func (f *Fold) renameAll(m *renaming) {
 			m.learnt[i]++
 		}
 	}
-	for ; m.outcomes < len(f.outcomes) && f.sameOutcome(m, f.outcomes[m.outcomes]); m.outcomes++ {
+	for ; m.outcomes < len(f.quorumResults) &&
+		f.sameQuorumResult(m, f.quorumResults[m.outcomes]); m.outcomes++ {
 	}
 	for g := len(m.histories); g < len(f.histories.list); g++ {
 		x := f.histories.list[g]
-		n := f.histories.after(m.histories[x.parent], f.chain(m, x.chain))
+		n := f.histories.extend(m.histories[x.parent], f.renameRecords(m, x.recordList))
 		y := &f.histories.list[n]
-		f.need(x.ends == y.ends && x.broken == y.broken && x.decided == y.decided)
+		f.require(x.failedAtEnd == y.failedAtEnd && x.failed == y.failed && x.decided == y.decided)
 		m.histories = append(m.histories, n)
 	}
 }
@@ -214,7 +217,7 @@ func (f *Fold) renameAll(m *renaming) {
 func (f *Fold) sameObservation(m *renaming, i int, d observation) bool {
 	c := d.cause
 	if c.kind() == causeDeliver {
-		n := m.message(int32(c.what()))
+		n := m.message(int32(c.arg()))
 		if n < 0 {
 			return false
 		}
@@ -229,13 +232,14 @@ func (f *Fold) sameObservation(m *renaming, i int, d observation) bool {
 	if int(e.next) == len(m.locals[i]) {
 		m.locals[i] = append(m.locals[i], there.next)
 	}
-	return m.locals[i][e.next] == there.next && f.tells(m, e.chain, there.chain) &&
-		f.alike(m, e.sends, there.sends)
+	return m.locals[i][e.next] == there.next && f.sameRecords(m, e.recordList, there.recordList) &&
+		f.sameMessages(m, e.sends, there.sends)
 }
 
-// subsetOf applies renaming m to a subset of messages. Both the subset and the result are bit masks
-// over the slice messages. known is false if a renamed message is not in that slice yet.
-func (f *Fold) subsetOf(m *renaming, messages []int32, there uint32) (image uint32, known bool) {
+// renameSubset applies renaming m to a subset of messages. Both the subset and the result are bit
+// masks over the slice messages. known is false if a renamed message is not in that slice yet.
+func (f *Fold) renameSubset(m *renaming, messages []int32,
+	there uint32) (image uint32, known bool) {
 	for ; there != 0; there &= there - 1 {
 		j := slices.Index(messages, m.message(messages[bits.TrailingZeros32(there)]))
 		if j < 0 {
@@ -250,42 +254,44 @@ func (f *Fold) subsetOf(m *renaming, messages []int32, there uint32) (image uint
 // renamed by m, it must learn the renamed values. It returns false if the check must wait because
 // the renamed form of a message is not known yet.
 func (f *Fold) sameLearnt(m *renaming, i int, d observation) (known bool) {
-	there, known := f.subsetOf(m, f.learners[i].messages, uint32(d.cause))
+	there, known := f.renameSubset(m, f.learners[i].messages, uint32(d.cause))
 	if known {
-		f.need(f.tells(m, d.effect, f.learntFrom(i, there)))
+		f.require(f.sameRecords(m, d.effect, f.learntFrom(i, there)))
 	}
 	return known
 }
 
-// tells reports whether renaming the trace records in list a gives exactly the records in list b,
-// in any order.
-func (f *Fold) tells(m *renaming, a, b uint32) bool { return f.facts(f.chain(m, a)) == f.facts(b) }
+// sameRecords reports whether renaming the trace records in list a gives exactly the records in
+// list b, in any order.
+func (f *Fold) sameRecords(m *renaming, a, b uint32) bool {
+	return f.recordSet(f.renameRecords(m, a)) == f.recordSet(b)
+}
 
-// facts converts a list of trace records to an unordered set. Both are identified by their IDs.
-func (f *Fold) facts(chain uint32) (set uint32) {
-	for c := chain; c != 0; c = f.histories.chains.list[c-1].rest {
-		set = f.histories.sets.add(set, f.histories.chains.list[c-1].top, false)
+// recordSet converts a list of trace records to an unordered set. Both are identified by their IDs.
+func (f *Fold) recordSet(chain uint32) (set uint32) {
+	for c := chain; c != 0; c = f.histories.recordLists.list[c-1].rest {
+		set = f.histories.sets.add(set, f.histories.recordLists.list[c-1].top, false)
 	}
 	return set
 }
 
-// sameOutcome checks that the quorums in x are symmetric under m. It returns false if the check
-// must wait because the renamed form of a message is not known yet.
-func (f *Fold) sameOutcome(m *renaming, x outcome) (known bool) {
+// sameQuorumResult checks that the quorums in x are symmetric under m. It returns false if the
+// check must wait because the renamed form of a message is not known yet.
+func (f *Fold) sameQuorumResult(m *renaming, x quorumResult) (known bool) {
 	r := &f.rounds[x.round]
 	answers, how := r.promises, x.how
-	if how >= afterAsking {
+	if how >= afterAccepts {
 		if how%2 == 0 {
 			answers = r.votes
 		}
-		how = f.ready(m, r, (how-afterAsking)/2) + how%2
+		how = f.matchQuorum(m, r, (how-afterAccepts)/2) + how%2
 	}
-	there, known := f.subsetOf(m, answers, x.there)
+	there, known := f.renameSubset(m, answers, x.available)
 	if !known {
 		return false
 	}
-	list := f.foundIn(f.view, x.round, there, how)
-	f.need(len(list) == len(x.list) && !slices.ContainsFunc(x.list, func(g int32) bool {
+	list := f.findQuorums(f.view, x.round, there, how)
+	f.require(len(list) == len(x.quorums) && !slices.ContainsFunc(x.quorums, func(g int32) bool {
 		return !slices.ContainsFunc(list, func(h int32) bool {
 			return f.sameQuorum(m, f.quorums[g], f.quorums[h])
 		})
@@ -293,20 +299,21 @@ func (f *Fold) sameOutcome(m *renaming, x outcome) (known bool) {
 	return true
 }
 
-// ready finds the quorum of round r that corresponds to quorum g under renaming m. It returns that
-// quorum encoded as the "how" argument of foundIn; see afterAsking.
-func (f *Fold) ready(m *renaming, r *round, g uint32) uint32 {
+// matchQuorum finds the quorum of round r that corresponds to quorum g under renaming m. It returns
+// that quorum encoded as the "how" argument of findQuorums; see afterAccepts.
+func (f *Fold) matchQuorum(m *renaming, r *round, g uint32) uint32 {
 	for _, h := range r.quorums {
 		x := &f.quorums[h]
-		if x.afterRestart == f.quorums[g].afterRestart && f.alike(m, f.quorums[g].sends, x.sends) {
-			return afterAsking + 2*uint32(h)
+		if x.afterRestart == f.quorums[g].afterRestart &&
+			f.sameMessages(m, f.quorums[g].sends, x.sends) {
+			return afterAccepts + 2*uint32(h)
 		}
 	}
-	f.need(false)
-	return afterAsking + 2*g
+	f.require(false)
+	return afterAccepts + 2*g
 }
 
 func (f *Fold) sameQuorum(m *renaming, a, b quorum) bool {
-	return a.times == b.times && f.alike(m, a.set, b.set) && f.alike(m, a.sends, b.sends) &&
-		f.tells(m, a.chain, b.chain)
+	return a.multiplicity == b.multiplicity && f.sameMessages(m, a.set, b.set) &&
+		f.sameMessages(m, a.sends, b.sends) && f.sameRecords(m, a.recordList, b.recordList)
 }

@@ -9,39 +9,39 @@ import (
 // round is one Paxos round in the [Soup] model. It represents either a fixed proposal number, or
 // one attempt of a proposer that picks its own numbers.
 type round struct {
-	proposer    *actor
-	starts      []int // by value: the index in stage.starts that starts this round
-	prepares    []int32
-	n           int64
-	next        int      // the same proposer's next attempt, or -1
-	before      int      // its previous attempt, or -1
-	restart     int      // its first attempt after a restart during this one, or -1
-	restartOf   int      // the attempt whose restart leads to this one, or -1
-	restartMark int32    // pseudo-message that records a restart during this attempt
-	begun       []int32  // by value: the proposer's local state after the start
-	begunAgain  []int32  // like begun, after a restart that forgot the number
-	promises    []int32  // the known promises for this round
-	votes       []int32  // the known accepted messages for this round
-	accepts     []uint64 // set of its accept messages
-	found       pairs    // caches foundIn: maps its arguments to an index in lists
-	lists       [][]int32
-	quorums     []int32 // quorums of promises, one for each distinct set of accepts
-	asksSome    bool    // it sends accepts to only some of the acceptors
+	proposer       *actor
+	starts         []int // by value: the index in modelBase.starts that starts this round
+	prepares       []int32
+	n              int64
+	next           int      // the same proposer's next attempt, or -1
+	previous       int      // its previous attempt, or -1
+	restart        int      // its first attempt after a restart during this one, or -1
+	restartOf      int      // the attempt whose restart leads to this one, or -1
+	restartMark    int32    // pseudo-message that records a restart during this attempt
+	startStates    []int32  // by value: the proposer's local state after the start
+	restartStates  []int32  // like startStates, after a restart that forgot the number
+	promises       []int32  // the known promises for this round
+	votes          []int32  // the known accepted messages for this round
+	accepts        []uint64 // set of its accept messages
+	quorumCache    pairMap  // caches findQuorums: maps its arguments to an index in lists
+	lists          [][]int32
+	quorums        []int32 // quorums of promises, one for each distinct set of accepts
+	partialAccepts bool    // it sends accepts to only some of the acceptors
 }
 
-// numbers creates one round for each proposal number in Scene.Numbers.
-func (m *Soup) numbers(proposers []sim.Node) {
+// addNumberedRounds creates one round for each proposal number in Scene.Numbers.
+func (m *Soup) addNumberedRounds(proposers []sim.Node) {
 	s := m.scene
 	for i, n := range s.Numbers {
 		for _, v := range s.Values {
-			m.starts = append(m.starts, start{n, v})
+			m.starts = append(m.starts, roundStart{n, v})
 		}
 		rounds := len(m.rounds)
 		// Assign the numbers round-robin. If one proposer owned them all, proposers would never
 		// compete.
 		for j := range proposers {
-			a := newActor(m.stage, proposers[(i+j)%len(proposers)])
-			r := round{proposer: a, next: -1, before: -1, restart: -1, restartOf: -1}
+			a := newActor(m.modelBase, proposers[(i+j)%len(proposers)])
+			r := round{proposer: a, next: -1, previous: -1, restart: -1, restartOf: -1}
 			for v := range s.Values {
 				r.starts = append(r.starts, i*len(s.Values)+v)
 			}
@@ -56,26 +56,26 @@ func (m *Soup) numbers(proposers []sim.Node) {
 	}
 }
 
-// attempts creates one round for each attempt of each proposer, with the number that the proposer
-// picks if it has seen no other proposer's number. Values are assigned to the proposers
+// addAttemptRounds creates one round for each attempt of each proposer, with the number that the
+// proposer picks if it has seen no other proposer's number. Values are assigned to the proposers
 // round-robin.
-func (m *Soup) attempts(proposers []sim.Node) {
+func (m *Soup) addAttemptRounds(proposers []sim.Node) {
 	for _, v := range m.scene.Values {
-		m.starts = append(m.starts, start{sim.NoNumber, v})
+		m.starts = append(m.starts, roundStart{sim.NoNumber, v})
 	}
 	for j, p := range proposers {
-		m.addLives(newActor(m.stage, p), j, 0, 0)
+		m.addRestartRounds(newActor(m.modelBase, p), j, 0, 0)
 	}
 }
 
-// addLives creates the rounds that a proposer can run between two restarts, beginning in the local
-// state from. It calls itself for each restart that the bounds allow, and life counts the restarts
-// so far. After a restart, a proposer remembers only its disk, and proposes the next of
-// Scene.Values. addLives returns the index of the first round that it created.
-func (m *Soup) addLives(a *actor, value int, from int32, life int) (first int) {
+// addRestartRounds creates the rounds that a proposer can run between two restarts, beginning in
+// the local state from. It calls itself for each restart that the bounds allow, and life counts the
+// restarts so far. After a restart, a proposer remembers only its disk, and proposes the next of
+// Scene.Values. addRestartRounds returns the index of the first round that it created.
+func (m *Soup) addRestartRounds(a *actor, value int, from int32, life int) (first int) {
 	first = len(m.rounds)
 	for i := range m.scene.Attempts {
-		r := round{proposer: a, next: -1, before: -1, restart: -1, restartOf: -1,
+		r := round{proposer: a, next: -1, previous: -1, restart: -1, restartOf: -1,
 			starts: []int{value % len(m.scene.Values)}}
 		if !m.startRound(&r, []int32{from}) {
 			break
@@ -84,37 +84,38 @@ func (m *Soup) addLives(a *actor, value int, from int32, life int) (first int) {
 		// After a restart, a proposer may send the same prepares as before, so add a pseudo-message
 		// that distinguishes the two rounds.
 		if life > 0 {
-			r.prepares = append(slices.Clone(r.prepares), m.marker(m.scene.Kinds.Prepare, at))
+			r.prepares = append(slices.Clone(r.prepares),
+				m.markerMessage(m.scene.Kinds.Prepare, at))
 		}
 		if i > 0 {
-			m.rounds[at-1].next, r.before = at, at-1
+			m.rounds[at-1].next, r.previous = at, at-1
 		}
 		m.rounds = append(m.rounds, r)
-		from = r.begun[0]
+		from = r.startStates[0]
 	}
-	if life == m.scene.lives() {
+	if life == m.scene.maxRestarts() {
 		return first
 	}
 	for i := first; i < first+m.scene.Attempts && i < len(m.rounds); i++ {
-		e := a.effect(m.view, m.rounds[i].begun[0], causeRestart)
+		e := a.effect(m.view, m.rounds[i].startStates[0], causeRestart)
 		if e == nil {
 			continue
 		}
-		child := m.addLives(a, value+1, e.next, life+1)
+		child := m.addRestartRounds(a, value+1, e.next, life+1)
 		if child < len(m.rounds) {
 			m.rounds[i].restart, m.rounds[child].restartOf = child, i
-			m.rounds[i].restartMark = m.marker(m.scene.Kinds.Promise, i)
+			m.rounds[i].restartMark = m.markerMessage(m.scene.Kinds.Promise, i)
 		}
 	}
 	return first
 }
 
-// marker returns a pseudo-message without a recipient. Its presence in the message set records that
-// a round was started after a restart, or was ended by one.
-func (m *Soup) marker(kind uint8, round int) int32 {
+// markerMessage returns a pseudo-message without a recipient. Its presence in the message set
+// records that a round was started after a restart, or was ended by one.
+func (m *Soup) markerMessage(kind uint8, round int) int32 {
 	x := sim.NewMessage(kind)
 	x.From, x.To, x.Seq = sim.NoNode, sim.NoNode, int64(round)
-	return m.wire.number(&x)
+	return m.messageIDs.intern(&x)
 }
 
 // startRound runs the start of round r for each value v, from the proposer's local state from[v].
@@ -126,12 +127,12 @@ func (m *Soup) startRound(r *round, from []int32) bool {
 			return false
 		}
 		next, sends := m.afterWrites(r.proposer, e)
-		r.begun = append(r.begun, next)
+		r.startStates = append(r.startStates, next)
 		if v == 0 {
 			r.prepares = sends
 			// The proposer picks the number of an attempt itself, so read it from the prepares.
 			for _, ask := range sends {
-				r.n = m.wire.messages[ask].N
+				r.n = m.messageIDs.messages[ask].N
 			}
 		}
 	}
@@ -158,13 +159,14 @@ func (m *Soup) widenRounds() {
 		r := &m.rounds[i]
 		r.accepts = make([]uint64, m.words)
 	}
-	m.sort(0)
+	m.assignMessages(0)
 }
 
-// sort assigns each message whose ID is at least from to the rounds and learners that it concerns.
-func (m *Soup) sort(from int) {
-	for i := from; i < min(len(m.wire.messages), 64*m.words); i++ {
-		x := &m.wire.messages[i]
+// assignMessages assigns each message whose ID is at least from to the rounds and learners that it
+// concerns.
+func (m *Soup) assignMessages(from int) {
+	for i := from; i < min(len(m.messageIDs.messages), 64*m.words); i++ {
+		x := &m.messageIDs.messages[i]
 		for _, h := range m.learners {
 			if h.actor.node == x.To && !slices.Contains(h.messages, int32(i)) {
 				h.messages = append(h.messages, int32(i))
@@ -172,13 +174,13 @@ func (m *Soup) sort(from int) {
 		}
 		for j := range m.rounds {
 			if r := &m.rounds[j]; r.n == x.N {
-				r.sort(m.scene.Kinds, x, i)
+				r.assignMessage(m.scene.Kinds, x, i)
 			}
 		}
 	}
 }
 
-func (r *round) sort(kinds *Kinds, x *sim.Message, i int) {
+func (r *round) assignMessage(kinds *Kinds, x *sim.Message, i int) {
 	me := r.proposer.node
 	switch {
 	case x.Kind == kinds.Accept && x.From == me:
@@ -192,52 +194,53 @@ func (r *round) sort(kinds *Kinds, x *sim.Message, i int) {
 	}
 }
 
-// ask emits the transition that starts round i. A round with a fixed proposal number can start at
-// any time, even repeatedly. If proposers pick their own numbers (Bounds.Attempts), a round starts
-// only once, after the proposer's previous round. ask then also emits the proposer's restart.
-func (k *view) ask(m *Soup, i int, state []uint64, emit func(Action, []uint64)) {
+// emitRoundStart emits the transition that starts round i. A round with a fixed proposal number can
+// start at any time, even repeatedly. If proposers pick their own numbers (Bounds.Attempts), a
+// round starts only once, after the proposer's previous round. emitRoundStart then also emits the
+// proposer's restart.
+func (k *view) emitRoundStart(m *Soup, i int, state []uint64, emit func(Action, []uint64)) {
 	r, set := &m.rounds[i], k.messages(state)
 	if k.scene.Attempts == 0 || !m.hasBegun(i, set) &&
-		(r.before < 0 || m.current(r.before, set)) &&
+		(r.previous < 0 || m.isCurrentAttempt(r.previous, set)) &&
 		(r.restartOf < 0 || m.hasRestarted(r.restartOf, set)) {
-		k.askOnce(r, i, state, emit)
+		k.emitPrepares(r, i, state, emit)
 	}
-	if r.restart >= 0 && m.current(i, set) && k.restarts(state) {
-		put(k.next, state)
+	if r.restart >= 0 && m.isCurrentAttempt(i, set) && k.mayRestart(state) {
+		copyState(k.next, state)
 		k.send([]int32{r.restartMark})
-		k.spend(ofCrashes)
-		k.spend(ofRestarts)
-		emit(action(MoveRestart, nobody, i), k.next)
+		k.spendBudget(crashBudget)
+		k.spendBudget(restartBudget)
+		emit(action(MoveRestart, noActor, i), k.next)
 	}
 }
 
-// askOnce emits the transition that sends the prepares of round r.
-func (k *view) askOnce(r *round, i int, state []uint64, emit func(Action, []uint64)) {
+// emitPrepares emits the transition that sends the prepares of round r.
+func (k *view) emitPrepares(r *round, i int, state []uint64, emit func(Action, []uint64)) {
 	// The TLC model checker, whose counts this model matches, counts a start that changes nothing
 	// as a transition. Emitting the original slice lets the worker see that nothing changed without
 	// comparing the states.
-	if k.has(k.messages(state), r.prepares) {
+	if k.hasAll(k.messages(state), r.prepares) {
 		emit(action(MoveStart, 0, i), state)
 		return
 	}
-	put(k.next, state)
+	copyState(k.next, state)
 	k.send(r.prepares)
 	emit(action(MoveStart, 0, i), k.next)
 }
 
-// nobody is the node index in an Action that restarts a proposer. The [Soup] model keeps no local
-// state for proposers, so they have no index in stage.actors.
-const nobody = 0xff
+// noActor is the node index in an Action that restarts a proposer. The [Soup] model keeps no local
+// state for proposers, so they have no index in modelBase.actors.
+const noActor = 0xff
 
-// restarts reports whether the bounds allow another restart in this state.
-func (k *view) restarts(state []uint64) bool {
+// mayRestart reports whether the bounds allow another restart in this state.
+func (k *view) mayRestart(state []uint64) bool {
 	b := &k.scene.Bounds
-	return b.lives() > 0 && (b.Crashes == 0 || k.left(state, ofCrashes)) &&
-		(b.Restarts == 0 || k.left(state, ofRestarts))
+	return b.maxRestarts() > 0 && (b.Crashes == 0 || k.hasBudget(state, crashBudget)) &&
+		(b.Restarts == 0 || k.hasBudget(state, restartBudget))
 }
 
-// current reports whether attempt i is its proposer's current attempt.
-func (m *Soup) current(i int, set []uint64) bool {
+// isCurrentAttempt reports whether attempt i is its proposer's current attempt.
+func (m *Soup) isCurrentAttempt(i int, set []uint64) bool {
 	r := &m.rounds[i]
 	return m.hasBegun(i, set) && (r.next < 0 || !m.hasBegun(r.next, set)) && !m.hasRestarted(i, set)
 }
@@ -248,13 +251,13 @@ func (m *Soup) hasRestarted(i int, set []uint64) bool {
 	return r.restart >= 0 && bit(set, r.restartMark) == 1
 }
 
-// asked reports whether round i has sent its accepts.
-func (m *Soup) asked(i int, set []uint64) bool {
+// sentAccepts reports whether round i has sent its accepts.
+func (m *Soup) sentAccepts(i int, set []uint64) bool {
 	if m.scene.Attempts == 0 {
-		return meets(m.rounds[i].accepts, set)
+		return intersects(m.rounds[i].accepts, set)
 	}
 	for _, g := range m.rounds[i].quorums {
-		if m.has(set, m.quorums[g].sends) {
+		if m.hasAll(set, m.quorums[g].sends) {
 			return true
 		}
 	}
@@ -262,10 +265,10 @@ func (m *Soup) asked(i int, set []uint64) bool {
 }
 
 // hasBegun reports whether a round was started.
-func (m *Soup) hasBegun(i int, set []uint64) bool { return m.has(set, m.rounds[i].prepares) }
+func (m *Soup) hasBegun(i int, set []uint64) bool { return m.hasAll(set, m.rounds[i].prepares) }
 
-// has reports whether all of messages are in set.
-func (s *stage) has(set []uint64, messages []int32) bool {
+// hasAll reports whether all of messages are in set.
+func (s *modelBase) hasAll(set []uint64, messages []int32) bool {
 	for _, x := range messages {
 		if bit(set, x) == 0 {
 			return false
@@ -274,8 +277,8 @@ func (s *stage) has(set []uint64, messages []int32) bool {
 	return true
 }
 
-// meets reports whether two sets of messages have one in common.
-func meets(a, b []uint64) bool {
+// intersects reports whether two sets of messages have one in common.
+func intersects(a, b []uint64) bool {
 	for i := range a {
 		if a[i]&b[i] != 0 {
 			return true

@@ -11,32 +11,32 @@ type Search struct {
 	limits Limits
 	phase  int
 
-	several bool // continue until every sought violation has been found
+	findAll bool // continue until every sought violation has been found
 
-	memory  Memory
-	workers []worker
-	whole   worker // generates the successors that parallel workers cannot compute
-	shards  []shard
+	memory       Memory
+	workers      []worker
+	serialWorker worker // generates the successors that parallel workers cannot compute
+	shards       []shard
 	batches
-	order   [][]uint32 // with several shards: each state's shard and index in it
-	sleep   sleep
-	planned int // states numbered below this have been scheduled for expansion
-	level   int // the current level ends before this state number
-	before  int // the current level starts at this state number
-	settle  settle
+	locations  [][]uint32 // with several shards: each state's shard and index in it
+	sleep      sleepSets
+	planned    int // states numbered below this have been scheduled for expansion
+	levelEnd   int // the current level ends before this state number
+	levelStart int // the current level starts at this state number
+	stuck      stuckFinder
 
 	_        padding // the fields below are written while other workers expand states
 	result   Result
 	sought   uint32 // violations that have not been found yet
 	found    []Finding
-	tree     tree
+	tree     parentTree
 	expanded int // number of states whose successors have been stored and numbered
 	_        padding
 }
 
 // New returns a search of m that has not started yet.
 func New(m Model, limits Limits) *Search {
-	s := &Search{model: m, limits: limits, memory: heap{}, sought: ^uint32(0)}
+	s := &Search{model: m, limits: limits, memory: heapMemory{}, sought: ^uint32(0)}
 	s.result.At, s.result.StuckAt = -1, -1
 	s.Share(1)
 	return s
@@ -57,29 +57,29 @@ func (s *Search) Share(workers int) int {
 		s.shards = make([]shard, 2<<bits.Len(uint(workers-1)))
 		s.batches = newBatches(64 * workers)
 	}
-	s.open()
+	s.initWorkers()
 	return workers
 }
 
-// open initializes the workers and the shards for the model's current state width.
-func (s *Search) open() {
+// initWorkers initializes the workers and the shards for the model's current state width.
+func (s *Search) initWorkers() {
 	words := s.model.Words()
-	s.whole.open(words, Whole(s.model), s.decided())
+	s.serialWorker.init(words, Whole(s.model), s.decided())
 	for i := range s.workers {
 		// A single worker can use the model directly, so it never has to skip a state whose
 		// transitions are not cached.
 		if len(s.workers) == 1 {
-			s.workers[i].open(words, Whole(s.model), s.decided())
+			s.workers[i].init(words, Whole(s.model), s.decided())
 		} else {
-			s.workers[i].open(words, s.model.(Forker).Fork(), s.decided())
+			s.workers[i].init(words, s.model.(Forker).Fork(), s.decided())
 		}
 	}
 	for i := range s.shards {
 		s.shards[i] = shard{}
-		s.shards[i].open(words, s.memory)
+		s.shards[i].init(words, s.memory)
 	}
-	s.order = nil
-	s.sleep.open(&s.whole, s.level-s.before, s.result.Distinct-s.level)
+	s.locations = nil
+	s.sleep.resize(&s.serialWorker, s.levelEnd-s.levelStart, s.result.Distinct-s.levelEnd)
 }
 
 // decided returns the model's Decided method, or nil if it has none.
@@ -90,10 +90,10 @@ func (s *Search) decided() func(state []uint64) bool {
 	return nil
 }
 
-// grown widens the model's state encoding if it is too narrow, and converts all stored states. It
-// reports whether it did so, in which case the successors of the last batch must be generated
-// again.
-func (s *Search) grown() bool {
+// widenIfNeeded widens the model's state encoding if it is too narrow, and converts all stored
+// states. It reports whether it did so, in which case the successors of the last batch must be
+// generated again.
+func (s *Search) widenIfNeeded() bool {
 	grower, ok := s.model.(Grower)
 	if !ok {
 		return false
@@ -102,7 +102,7 @@ func (s *Search) grown() bool {
 	if move == nil {
 		return false
 	}
-	if canonical := s.whole.canonical; canonical != nil {
+	if canonical := s.serialWorker.canonical; canonical != nil {
 		bare := move
 		move = func(out, state []uint64) {
 			bare(out, state)
@@ -118,7 +118,7 @@ func (s *Search) grown() bool {
 	}
 	old := *s
 	s.shards = make([]shard, len(old.shards))
-	s.open()
+	s.initWorkers()
 	s.result.Distinct = 0
 	s.reserve(old.result.Distinct)
 	decided := s.decided()
@@ -134,7 +134,7 @@ func (s *Search) grown() bool {
 		if decided != nil {
 			shard.setCanDecide(place, decided(state))
 		}
-		s.name(number, place)
+		s.numberState(number, place)
 	}
 	return true
 }
@@ -143,7 +143,7 @@ func (s *Search) grown() bool {
 // returns, and stop once it has found them all. The search continues past a violating state as it
 // would past any other, so each violation is found at its minimum depth. Without Seek, a search
 // stops at the first state with any violation. Seek must be called before the search starts.
-func (s *Search) Seek(violations uint32) { s.sought, s.several = violations, true }
+func (s *Search) Seek(violations uint32) { s.sought, s.findAll = violations, true }
 
 // Findings returns the violations found so far, in order of depth. There is at most one unless Seek
 // was called. The caller must not modify the slice.
@@ -153,13 +153,13 @@ func (s *Search) Findings() []Finding { return s.found }
 // starts.
 func (s *Search) Keep(m Memory) {
 	s.memory = m
-	s.open()
+	s.initWorkers()
 }
 
 // Run continues the search on the calling goroutine until it has processed about budget more
 // states. It reports whether the search is finished.
 func (s *Search) Run(budget int) (done bool) {
-	for until := s.spent() + budget; s.spent() < until; {
+	for until := s.expansions() + budget; s.expansions() < until; {
 		tasks := s.Tasks()
 		if tasks == 0 {
 			return true
@@ -168,26 +168,26 @@ func (s *Search) Run(budget int) (done bool) {
 			s.Do(0, i)
 		}
 	}
-	return s.phase == finished
+	return s.phase == phaseDone
 }
 
-// spent returns how many times the search has generated the successors of a state. That includes
-// the final phase, which finds the states that cannot reach a decision.
-func (s *Search) spent() int { return s.expanded + s.settle.spent }
+// expansions returns how many times the search has generated the successors of a state. That
+// includes the final phase, which finds the states that cannot reach a decision.
+func (s *Search) expansions() int { return s.expanded + s.stuck.expansions }
 
-// reserve grows s.order to hold the given number of additional states. A search with one shard does
-// not need s.order, because that shard stores the states in order.
+// reserve grows s.locations to hold the given number of additional states. A search with one shard
+// does not need s.locations, because that shard stores the states in order.
 func (s *Search) reserve(states int) {
-	for len(s.shards) > 1 && len(s.order)<<pageBits < s.result.Distinct+states {
-		s.order = append(s.order, make([]uint32, pageStates))
+	for len(s.shards) > 1 && len(s.locations)<<pageBits < s.result.Distinct+states {
+		s.locations = append(s.locations, make([]uint32, pageStates))
 	}
 }
 
-// name assigns the next state number to a stored state. Its arguments are the index of the shard
-// and the state's index within that shard.
-func (s *Search) name(number, place int) {
+// numberState assigns the next state number to a stored state. Its arguments are the index of the
+// shard and the state's index within that shard.
+func (s *Search) numberState(number, place int) {
 	if len(s.shards) > 1 {
-		page := s.order[s.result.Distinct>>pageBits]
+		page := s.locations[s.result.Distinct>>pageBits]
 		page[s.result.Distinct&pageMask] = uint32(place*len(s.shards) + number)
 	}
 	s.result.Distinct++
@@ -197,10 +197,10 @@ func (s *Search) name(number, place int) {
 // The slice refers to the search's storage and must not be modified.
 func (s *Search) State(i int) []uint64 {
 	if len(s.shards) == 1 {
-		return s.shards[0].at(i)
+		return s.shards[0].state(i)
 	}
-	at := int(s.order[i>>pageBits][i&pageMask])
-	return s.shards[at&(len(s.shards)-1)].at(at / len(s.shards))
+	at := int(s.locations[i>>pageBits][i&pageMask])
+	return s.shards[at&(len(s.shards)-1)].state(at / len(s.shards))
 }
 
 // Each calls visit for every state found so far, in order. The state must not be modified or
@@ -215,7 +215,7 @@ func (s *Search) Each(visit func(i int, state []uint64)) {
 func (s *Search) Result() Result {
 	r := s.result
 	r.Frontier = r.Distinct - s.expanded
-	if r.Distinct > s.level {
+	if r.Distinct > s.levelEnd {
 		r.Depth++ // count the level that is still being filled
 	}
 	return r
@@ -224,7 +224,7 @@ func (s *Search) Result() Result {
 // Bytes returns the memory that the search uses for its states, hash tables, sleep sets and parent
 // tree. It does not include the model's own memory.
 func (s *Search) Bytes() int {
-	bytes := 4*len(s.order)*pageStates + 8*cap(s.tree.words) + s.sleep.bytes()
+	bytes := 4*len(s.locations)*pageStates + 8*cap(s.tree.words) + s.sleep.bytes()
 	for i := range s.shards {
 		bytes += s.shards[i].bytes()
 	}

@@ -10,11 +10,11 @@ const (
 	pageMask   = pageStates - 1
 )
 
-// A hash table starts with 2^firstBits slots. They are grouped into buckets of 2^bucketBits slots,
-// which fill one cache line.
+// A hash table starts with 2^initialTableBits slots. They are grouped into buckets of 2^bucketBits
+// slots, which fill one cache line.
 const (
-	firstBits  = 10
-	bucketBits = 4
+	initialTableBits = 10
+	bucketBits       = 4
 )
 
 // A shard stores the states whose hashes have its number in their low bits. It holds the complete
@@ -36,21 +36,21 @@ type shard struct {
 	pages [][]uint64
 	count int
 
-	table  []uint32
-	strays []uint64 // set of slots whose entry overflowed from an earlier bucket
-	k      uint
-	room   int // number of states that fit before the table must grow
+	table      []uint32
+	overflowed []uint64 // set of slots whose entry overflowed from an earlier bucket
+	tableBits  uint
+	capacity   int // number of states that fit before the table must grow
 
 	memory    Memory
 	canDecide []uint64 // bit set of the states that are known to lead to a decided state
 
-	answers []uint32 // results of insertOne for this shard's part of the last batch
-	begins  []int    // by block: the index of its first result in answers
+	results     []uint32 // results of insertOne for this shard's part of the last batch
+	blockStarts []int    // by block: the index of its first result in results
 
-	near  [ahead]int // for each state being looked up: the slot to start at
-	known [ahead]int // indexes of stored states that may match those lookups
-	sink  uint64     // keeps the compiler from removing the loads in touch
-	_     padding
+	startSlots [lookupBatch]int // for each state being looked up: the slot to start at
+	candidates [lookupBatch]int // indexes of stored states that may match those lookups
+	sink       uint64           // keeps the compiler from removing the loads in prefetch
+	_          padding
 }
 
 // Memory allocates the large zeroed slices in which a search stores its states and hash tables. A
@@ -62,53 +62,55 @@ type Memory interface {
 	Table(slots int) []uint32
 }
 
-// heap is the default Memory, which allocates with make.
-type heap struct{}
+// heapMemory is the default Memory, which allocates with make.
+type heapMemory struct{}
 
-func (heap) States(words int) []uint64 { return make([]uint64, words) }
-func (heap) Table(slots int) []uint32  { return make([]uint32, slots) }
+func (heapMemory) States(words int) []uint64 { return make([]uint64, words) }
+func (heapMemory) Table(slots int) []uint32  { return make([]uint32, slots) }
 
-func (s *shard) open(words int, memory Memory) {
+func (s *shard) init(words int, memory Memory) {
 	s.words, s.memory = words, memory
-	s.resize(firstBits)
+	s.resize(initialTableBits)
 }
 
-// at returns the state with the given index in this shard. The slice refers to the shard's storage.
-func (s *shard) at(place int) []uint64 {
+// state returns the state with the given index in this shard. The slice refers to the shard's
+// storage.
+func (s *shard) state(place int) []uint64 {
 	from := (place & pageMask) * s.words
 	return s.pages[place>>pageBits][from : from+s.words : from+s.words]
 }
 
 // slot returns the first slot of the bucket for the given hash.
 func (s *shard) slot(hash uint64) int {
-	return int(hash>>((64-s.k+bucketBits)&63)) << bucketBits
+	return int(hash>>((64-s.tableBits+bucketBits)&63)) << bucketBits
 }
 
 // tag returns the upper bits of a table entry: the bits of the hash that follow those that select
 // the bucket.
 func (s *shard) tag(hash uint64) uint32 {
-	return uint32(hash<<((s.k-bucketBits)&63)>>32) &^ s.places()
+	return uint32(hash<<((s.tableBits-bucketBits)&63)>>32) &^ s.indexMask()
 }
 
-// places returns the mask for the low bits of a table entry, which hold a state's index plus one.
-func (s *shard) places() uint32 { return 1<<(s.k&63) - 1 }
+// indexMask returns the mask for the low bits of a table entry, which hold a state's index plus
+// one.
+func (s *shard) indexMask() uint32 { return 1<<(s.tableBits&63) - 1 }
 
 // find looks up a state with the given hash, scanning the hash table from slot. It returns the
 // state's slot in the table and its index in the shard. If the state is absent, it returns the free
 // slot for it and -1.
 func (s *shard) find(hash uint64, state []uint64, slot int) (at, place int) {
-	at, place = s.like(hash, slot)
-	for place >= 0 && !same(s.at(place), state) {
-		at, place = s.like(hash, at+1)
+	at, place = s.probe(hash, slot)
+	for place >= 0 && !sameState(s.state(place), state) {
+		at, place = s.probe(hash, at+1)
 	}
 	return at, place
 }
 
-// like scans the hash table from slot until it finds a free slot, or an entry whose stored hash
+// probe scans the hash table from slot until it finds a free slot, or an entry whose stored hash
 // bits match hash. It returns that slot and the index of the entry's state, or -1 as the index if
 // the slot is free.
-func (s *shard) like(hash uint64, slot int) (at, place int) {
-	tag, places, last := s.tag(hash), s.places(), len(s.table)-1
+func (s *shard) probe(hash uint64, slot int) (at, place int) {
+	tag, places, last := s.tag(hash), s.indexMask(), len(s.table)-1
 	for ; ; slot++ {
 		entry := s.table[slot&last]
 		if entry == 0 {
@@ -123,8 +125,8 @@ func (s *shard) like(hash uint64, slot int) (at, place int) {
 // reserve grows the table to hold the given number of additional states. Call it before looking
 // them up, because growing moves the entries.
 func (s *shard) reserve(states int) {
-	for s.room < states {
-		s.resize(s.k + 1)
+	for s.capacity < states {
+		s.resize(s.tableBits + 1)
 	}
 }
 
@@ -133,12 +135,12 @@ func (s *shard) reserve(states int) {
 func (s *shard) add(hash uint64, state []uint64, at int) (place int) {
 	place = s.count
 	if place>>pageBits == len(s.pages) {
-		s.extend()
+		s.addPages()
 	}
 	s.count++
-	s.room--
-	put(s.at(place), state)
-	s.enter(hash, place, at)
+	s.capacity--
+	copyState(s.state(place), state)
+	s.setEntry(hash, place, at)
 	return place
 }
 
@@ -153,8 +155,8 @@ func (s *shard) setCanDecide(place int, hopeful bool) {
 	}
 }
 
-// extend allocates more pages for states: a sixteenth of the current number, but at least one.
-func (s *shard) extend() {
+// addPages allocates more pages for states: a sixteenth of the current number, but at least one.
+func (s *shard) addPages() {
 	pages := max(1, len(s.pages)/16)
 	size := pageStates * s.words
 	block := s.memory.States(pages * size)
@@ -163,44 +165,44 @@ func (s *shard) extend() {
 	}
 }
 
-// enter writes the hash table entry for a state to the given slot. If the entry has overflowed from
-// the state's own bucket, enter also adds the slot to s.strays.
-func (s *shard) enter(hash uint64, place, at int) {
+// setEntry writes the hash table entry for a state to the given slot. If the entry has overflowed
+// from the state's own bucket, enter also adds the slot to s.overflowed.
+func (s *shard) setEntry(hash uint64, place, at int) {
 	slot := at & (len(s.table) - 1)
 	s.table[slot] = s.tag(hash) | uint32(place+1)
 	if at>>bucketBits != s.slot(hash)>>bucketBits {
-		s.strays[slot>>6] |= 1 << (slot & 63)
+		s.overflowed[slot>>6] |= 1 << (slot & 63)
 	}
 }
 
 // reinsert rehashes a stored state and adds it to the table.
 func (s *shard) reinsert(place int) {
-	h := hash(s.at(place))
+	h := hash(s.state(place))
 	at := s.slot(h)
 	for last := len(s.table) - 1; s.table[at&last] != 0; at++ {
 	}
-	s.enter(h, place, at)
+	s.setEntry(h, place, at)
 }
 
 // resize creates the first table or doubles the current one, to 2^k slots. The maximum load factor
 // is 3/4.
 func (s *shard) resize(k uint) {
-	old, strays := s.table, s.strays
+	old, strays := s.table, s.overflowed
 	// Grow in place if the Memory provided spare capacity.
-	if s.k = k; cap(old) >= 1<<k {
+	if s.tableBits = k; cap(old) >= 1<<k {
 		s.table = old[:1<<k]
 	} else {
 		s.table = s.memory.Table(1 << k)
 		copy(s.table, old)
 	}
-	s.strays = make([]uint64, 1<<k>>6)
-	s.room = len(s.table)/4*3 - s.count
-	s.spread(len(old), strays)
+	s.overflowed = make([]uint64, 1<<k>>6)
+	s.capacity = len(s.table)/4*3 - s.count
+	s.redistribute(len(old), strays)
 }
 
-// spread redistributes the entries in the first half of a table that has just doubled.
-func (s *shard) spread(half int, strays []uint64) {
-	place, displaced := uint32(1)<<(s.k-1)-1, []uint32(nil)
+// redistribute redistributes the entries in the first half of a table that has just doubled.
+func (s *shard) redistribute(half int, strays []uint64) {
+	place, displaced := uint32(1)<<(s.tableBits-1)-1, []uint32(nil)
 	for bucket := half - 1<<bucketBits; bucket >= 0; bucket -= 1 << bucketBits {
 		var entries [1 << bucketBits]uint32
 		// Copy the bucket, because bucket 0 is also one of its own two destinations.
@@ -230,11 +232,11 @@ func (s *shard) spread(half int, strays []uint64) {
 // scratch space for one state.
 func (s *shard) rewrite(state []uint64, move func(out, state []uint64)) {
 	clear(s.table)
-	clear(s.strays)
+	clear(s.overflowed)
 	for place := range s.count {
 		clear(state)
-		move(state, s.at(place))
-		copy(s.at(place), state)
+		move(state, s.state(place))
+		copy(s.state(place), state)
 	}
 	for place := range s.count {
 		s.reinsert(place)
@@ -245,12 +247,12 @@ func (s *shard) rewrite(state []uint64, move func(out, state []uint64)) {
 func (s *shard) bytes() int {
 	begun := (s.count + pageMask) &^ pageMask
 	return 8*begun*s.words + 4*len(s.table) +
-		8*(len(s.strays)+cap(s.canDecide))
+		8*(len(s.overflowed)+cap(s.canDecide))
 }
 
-// put copies the slice from into state. A state has so few words that a loop is faster than the
-// built-in copy.
-func put(state, from []uint64) {
+// copyState copies the slice from into state. A state has so few words that a loop is faster than
+// the built-in copy.
+func copyState(state, from []uint64) {
 	state = state[:len(from)]
 	//lint:ignore S1001 see above
 	for i, word := range from {
@@ -258,7 +260,7 @@ func put(state, from []uint64) {
 	}
 }
 
-func same(a, b []uint64) bool {
+func sameState(a, b []uint64) bool {
 	for i, w := range a {
 		if b[i] != w {
 			return false

@@ -2,60 +2,60 @@ package explore
 
 import "slices"
 
-// sleep stores the sleep set of each state that has been found but not expanded. A sleep set holds
-// the steps that need not be taken, because they lead to states that are found anyway.
+// sleepSets stores the sleep set of each state that has been found but not expanded. A sleep set
+// holds the steps that need not be taken, because they lead to states that are found anyway.
 //
 // Suppose that steps a and b commute, and lead from one state to the states A and B. If A is found
 // first, it is expanded first and takes step b, so B need not take step a. A new state therefore
 // inherits these steps from its parent, provided that they commute with the step that led to it:
 // the parent's own sleep set, the steps that change nothing in the parent, and the steps that lead
 // to states found before the new one.
-type sleep struct {
-	words     int      // size of one set in 64-bit words; 0 if sleep sets are disabled
-	now, next []uint64 // the sets of the states in the current level and in the next
+type sleepSets struct {
+	words         int      // size of one set in 64-bit words; 0 if sleep sets are disabled
+	current, next []uint64 // the sets of the states in the current level and in the next
 }
 
-// open resizes the stored sets of skippable steps to the size that worker w uses. The arguments now
-// and next are the numbers of states in the current and the next level of the search.
-func (z *sleep) open(w *worker, now, next int) {
+// resize resizes the stored sets of skippable steps to the size that worker w uses. The arguments
+// now and next are the numbers of states in the current and the next level of the search.
+func (z *sleepSets) resize(w *worker, now, next int) {
 	// If the size has changed, start with empty sets. That costs time but loses no state, because
 	// no step is skipped.
 	if w.steps != z.words {
-		z.now, z.next = make([]uint64, w.steps*now), make([]uint64, w.steps*next)
+		z.current, z.next = make([]uint64, w.steps*now), make([]uint64, w.steps*next)
 	}
 	z.words = w.steps
 }
 
-// turn advances to the next level of the breadth-first search.
-func (z *sleep) turn() { z.now, z.next = z.next, z.now[:0] }
+// nextLevel advances to the next level of the breadth-first search.
+func (z *sleepSets) nextLevel() { z.current, z.next = z.next, z.current[:0] }
 
-// of returns the sleep sets (the skippable steps) of the states with indexes in [from, to) in the
-// current level of the search.
-func (z *sleep) of(from, to int) []uint64 { return z.now[from*z.words : to*z.words] }
+// slice returns the sleep sets (the skippable steps) of the states with indexes in [from, to) in
+// the current level of the search.
+func (z *sleepSets) slice(from, to int) []uint64 { return z.current[from*z.words : to*z.words] }
 
-func (z *sleep) bytes() int { return 8 * (cap(z.now) + cap(z.next)) }
+func (z *sleepSets) bytes() int { return 8 * (cap(z.current) + cap(z.next)) }
 
-// keep stores the sleep sets (the skippable steps) of a block's new states.
-func (z *sleep) keep(b *block) {
+// store stores the sleep sets (the skippable steps) of a block's new states.
+func (z *sleepSets) store(b *block) {
 	if cap(z.next)-len(z.next) < len(b.inherited) {
 		z.next = slices.Grow(z.next, max(len(z.next), len(b.inherited)))
 	}
 	z.next = append(z.next, b.inherited...)
 }
 
-// inherit computes the steps that each new state can skip (its sleep set), for the n-th block of
-// the batch being merged. An initial state can skip no steps.
-func (w *worker) inherit(s *Search, n int) {
+// inheritSleepSets computes the steps that each new state can skip (its sleep set), for the n-th
+// block of the batch being merged. An initial state can skip no steps.
+func (w *worker) inheritSleepSets(s *Search, n int) {
 	b := &s.merge.blocks[n]
 	if b.from < 0 {
 		b.inherited = append(b.inherited, make([]uint64, w.steps*len(b.hashes))...)
 		return
 	}
-	answers, from := w.read(s, n), 0
+	answers, from := w.insertResults(s, n), 0
 	for i := range b.parents {
 		to := int(b.parents[i].end)
 		w.state = b.state(i, w.words)
-		w.inheritFrom(b, answers, b.asleepIn(i, w.steps), from, to)
+		w.inheritFrom(b, answers, b.sleepSetOf(i, w.steps), from, to)
 		from = to
 	}
 }

@@ -9,12 +9,12 @@ import "github.com/synodlab/synod/core/sim"
 // local states.
 type Soup struct {
 	*view
-	rounds   []round
-	quorums  []quorum
-	watched  bool // keep each new result of foundIn in outcomes, for the symmetry check
-	outcomes []outcome
-	sorted   int  // number of messages already assigned to rounds and learners
-	tells    bool // announcing a chosen value is a transition too
+	rounds        []round
+	quorums       []quorum
+	observing     bool // keep each new result of findQuorums, for the symmetry check
+	quorumResults []quorumResult
+	assigned      int  // number of messages already assigned to rounds and learners
+	announces     bool // announcing a chosen value is a transition too
 }
 
 // Pure reports whether s can be searched with the [Soup] model, in which proposers have no local
@@ -25,11 +25,12 @@ func Pure(s *Scene) bool {
 		len(s.Numbers) == 0 && s.Attempts == 0 {
 		return false
 	}
-	return apart(s)
+	return hasSeparateRoles(s)
 }
 
-// apart reports whether s is single-value Paxos in which every node has exactly one role.
-func apart(s *Scene) bool {
+// hasSeparateRoles reports whether s is single-value Paxos in which every node has exactly one
+// role.
+func hasSeparateRoles(s *Scene) bool {
 	if s.Kinds == nil {
 		return false
 	}
@@ -45,20 +46,20 @@ func apart(s *Scene) bool {
 
 // NewSoup returns a model of s in which proposers have no local state. Pure(s) must be true.
 func NewSoup(s *Scene) *Soup {
-	m := &Soup{view: &view{stage: newStage(s), learns: true}}
-	m.quiet = s.Kinds.Prepare + 1
-	m.act(s.Place.With(sim.Acceptor))
+	m := &Soup{view: &view{modelBase: newModelBase(s), fillsCaches: true}}
+	m.uncountedKind = s.Kinds.Prepare + 1
+	m.addActors(s.Place.With(sim.Acceptor))
 	proposers := s.Place.With(sim.Proposer)
 	if s.Attempts > 0 {
-		m.attempts(proposers)
+		m.addAttemptRounds(proposers)
 	} else {
-		m.numbers(proposers)
+		m.addNumberedRounds(proposers)
 	}
 	for _, n := range s.Place.With(sim.Learner) {
-		m.learners = append(m.learners, &learner{actor: newActor(m.stage, n)})
+		m.learners = append(m.learners, &learner{actor: newActor(m.modelBase, n)})
 	}
-	m.tells = s.Attempts > 0 || len(m.learners) > 0
-	m.lay(nil)
+	m.announces = s.Attempts > 0 || len(m.learners) > 0
+	m.initLayout(nil)
 	m.widenRounds()
 	return m
 }
@@ -66,7 +67,7 @@ func NewSoup(s *Scene) *Soup {
 // Grow implements Grower.
 func (m *Soup) Grow() (move func(out, state []uint64)) {
 	words := m.words
-	if move = m.stage.grow(); move == nil {
+	if move = m.modelBase.grow(); move == nil {
 		return nil
 	}
 	m.next = make([]uint64, m.Words())
@@ -77,18 +78,18 @@ func (m *Soup) Grow() (move func(out, state []uint64)) {
 }
 
 // Start implements Model.
-func (m *Soup) Start(emit func([]uint64)) { m.begin(emit) }
+func (m *Soup) Start(emit func([]uint64)) { m.emitInitial(emit) }
 
 // Next implements Model. It also assigns any new messages to their rounds and learners.
 func (m *Soup) Next(state []uint64, emit func(Action, []uint64)) {
-	known := len(m.wire.messages)
+	known := len(m.messageIDs.messages)
 	m.view.soupNext(m, state, emit)
-	m.sort(known)
+	m.assignMessages(known)
 }
 
 // Fork implements Forker.
 func (m *Soup) Fork() Reader {
-	return &soupReader{m, &view{stage: m.stage, next: scratch(m.Words())}}
+	return &soupReader{m, &view{modelBase: m.modelBase, next: paddedWords(m.Words())}}
 }
 
 type soupReader struct {
@@ -98,27 +99,27 @@ type soupReader struct {
 
 // Peek implements Reader.
 func (r *soupReader) Peek(state []uint64, emit func(Action, []uint64)) bool {
-	r.own.missed = false
+	r.own.cacheMiss = false
 	r.own.soupNext(r.Soup, state, emit)
-	return !r.own.missed
+	return !r.own.cacheMiss
 }
 
 func (k *view) soupNext(m *Soup, state []uint64, emit func(Action, []uint64)) {
-	if k.ends() {
+	if k.mustStop() {
 		return
 	}
 	set := k.messages(state)
 	for i := range m.rounds {
-		k.ask(m, i, state, emit)
+		k.emitRoundStart(m, i, state, emit)
 	}
 	for i := range k.actors {
-		k.deliveries(i, state, emit)
+		k.emitDeliveries(i, state, emit)
 		k.localSteps(i, state, emit)
 	}
 	for i := range m.rounds {
-		k.gather(m, i, set, state, emit)
-		if m.tells {
-			k.announce(m, i, set, state, emit)
+		k.emitAccepts(m, i, set, state, emit)
+		if m.announces {
+			k.emitAnnouncements(m, i, set, state, emit)
 		}
 	}
 }
@@ -126,11 +127,11 @@ func (k *view) soupNext(m *Soup, state []uint64, emit func(Action, []uint64)) {
 // Learnt returns the deliveries through which the learners learn their values in the given state.
 func (m *Soup) Learnt(state []uint64) (all []Move) {
 	for i, h := range m.learners {
-		for _, l := range m.lessons(i, m.subset(h.messages, m.messages(state))) {
+		for _, l := range m.learnedValues(i, m.subset(h.messages, m.messages(state))) {
 			if !m.learnsFrom(i, l) {
 				continue
 			}
-			for _, x := range l.from {
+			for _, x := range l.messages {
 				all = append(all, Move{Kind: MoveDeliver, Node: h.actor.node,
 					Messages: []int32{x}})
 			}
@@ -143,7 +144,7 @@ func (m *Soup) Learnt(state []uint64) (all []Move) {
 func (m *Soup) Move(a Action, state []uint64) Move {
 	kind, actor, what := a.parts()
 	switch {
-	case kind == MoveRestart && actor == nobody:
+	case kind == MoveRestart && actor == noActor:
 		r := &m.rounds[what]
 		return Move{Kind: kind, Node: r.proposer.node, N: r.n, Up: true, Round: what}
 	case kind == MoveStart:
@@ -155,5 +156,5 @@ func (m *Soup) Move(a Action, state []uint64) Move {
 		return Move{Kind: kind, Node: m.rounds[g.round].proposer.node, N: m.rounds[g.round].n,
 			Value: g.value, Anew: g.afterRestart, Messages: g.messages, Round: g.round}
 	}
-	return m.move(a, state)
+	return m.describeMove(a, state)
 }

@@ -1,8 +1,8 @@
 package explore
 
-// pairs is a map from pairs of uint32 values to uint32 values. It is an open-addressing hash table
-// that supports neither deletion nor iteration.
-type pairs struct {
+// pairMap is a map from pairs of uint32 values to uint32 values. It is an open-addressing hash
+// table that supports neither deletion nor iteration.
+type pairMap struct {
 	cells []cell
 	used  int
 }
@@ -14,13 +14,13 @@ type cell struct {
 }
 
 // get returns the value for the key (a, b), and whether the key is present.
-func (p *pairs) get(a, b uint32) (uint32, bool) {
+func (p *pairMap) get(a, b uint32) (uint32, bool) {
 	if p.used == 0 {
 		return 0, false
 	}
 	key := uint64(a)<<32 | uint64(b)
 	mask := uint64(len(p.cells) - 1)
-	for i := blend(key) & mask; ; i = (i + 1) & mask {
+	for i := mixHash(key) & mask; ; i = (i + 1) & mask {
 		switch c := &p.cells[i]; {
 		case c.val == 0:
 			return 0, false
@@ -31,7 +31,7 @@ func (p *pairs) get(a, b uint32) (uint32, bool) {
 }
 
 // put stores v under the key (a, b), which must not be present yet.
-func (p *pairs) put(a, b, v uint32) {
+func (p *pairMap) put(a, b, v uint32) {
 	// Keep the table at most half full, so that probe sequences stay short.
 	if 2*(p.used+1) > len(p.cells) {
 		p.grow()
@@ -40,16 +40,16 @@ func (p *pairs) put(a, b, v uint32) {
 	p.insert(cell{uint64(a)<<32 | uint64(b), uint64(v) + 1})
 }
 
-func (p *pairs) insert(c cell) {
+func (p *pairMap) insert(c cell) {
 	mask := uint64(len(p.cells) - 1)
-	i := blend(c.key) & mask
+	i := mixHash(c.key) & mask
 	for p.cells[i].val != 0 {
 		i = (i + 1) & mask
 	}
 	p.cells[i] = c
 }
 
-func (p *pairs) grow() {
+func (p *pairMap) grow() {
 	old := p.cells
 	p.cells = make([]cell, max(16, 2*len(old)))
 	for _, c := range old {
@@ -59,33 +59,33 @@ func (p *pairs) grow() {
 	}
 }
 
-// blend hashes h with the finalizer of SplitMix64.
-func blend(h uint64) uint64 {
+// mixHash hashes h with the finalizer of SplitMix64.
+func mixHash(h uint64) uint64 {
 	h = (h ^ h>>30) * 0xbf58476d1ce4e5b9
 	h = (h ^ h>>27) * 0x94d049bb133111eb
 	return h ^ h>>31
 }
 
-// sets assigns IDs to sets and multisets of numbers by hash consing. A set is stored as its highest
-// element and the ID of the rest, so equal sets have equal IDs. ID 0 is the empty set.
-type sets struct {
-	list  []consed
-	index pairs
+// setInterner assigns IDs to sets and multisets of numbers by hash consing. A set is stored as its
+// highest element and the ID of the rest, so equal sets have equal IDs. ID 0 is the empty set.
+type setInterner struct {
+	list  []consCell
+	index pairMap
 }
 
-type consed struct{ rest, top uint32 }
+type consCell struct{ rest, top uint32 }
 
-func (s *sets) cons(rest, top uint32) uint32 {
+func (s *setInterner) cons(rest, top uint32) uint32 {
 	if at, ok := s.index.get(rest, top); ok {
 		return at
 	}
-	s.list = append(s.list, consed{rest, top})
+	s.list = append(s.list, consCell{rest, top})
 	s.index.put(rest, top, uint32(len(s.list)))
 	return uint32(len(s.list))
 }
 
 // add returns set with x added. If x is already present, it adds another copy only if many is true.
-func (s *sets) add(set, x uint32, many bool) uint32 {
+func (s *setInterner) add(set, x uint32, many bool) uint32 {
 	if set == 0 {
 		return s.cons(0, x)
 	}
@@ -100,7 +100,7 @@ func (s *sets) add(set, x uint32, many bool) uint32 {
 }
 
 // remove returns set with one copy of x removed. The set must contain x.
-func (s *sets) remove(set, x uint32) uint32 {
+func (s *setInterner) remove(set, x uint32) uint32 {
 	c := s.list[set-1]
 	if c.top == x {
 		return c.rest
@@ -109,7 +109,7 @@ func (s *sets) remove(set, x uint32) uint32 {
 }
 
 // has reports whether x is in set.
-func (s *sets) has(set, x uint32) bool {
+func (s *setInterner) has(set, x uint32) bool {
 	for set != 0 {
 		c := s.list[set-1]
 		if c.top <= x {

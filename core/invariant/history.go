@@ -26,7 +26,7 @@ type diskSet uint64
 // disks than that.
 const maxDisks = 64
 
-func count(s diskSet) int { return bits.OnesCount64(uint64(s)) }
+func countDisks(s diskSet) int { return bits.OnesCount64(uint64(s)) }
 
 type disk struct {
 	id       paxos.DiskID
@@ -35,11 +35,11 @@ type disk struct {
 	writes   []write      // records that are not durable yet
 	reads    []read       // reads that are not confirmed yet
 
-	replaying bool
-	lostVotes bool       // the replica was told that its disk has lost votes
-	handedOut paxos.Slot // the last chosen slot that the replica has returned for execution
-	skipped   paxos.Slot // the last slot that the replica skipped by installing a snapshot
-	marked    paxos.Slot // slot of the last snapshot that the log records as installed
+	replaying      bool
+	lostVotes      bool       // the replica was told that its disk has lost votes
+	lastDelivered  paxos.Slot // the last chosen slot that the replica has returned for execution
+	lastSkipped    paxos.Slot // the last slot that the replica skipped by installing a snapshot
+	loggedSnapshot paxos.Slot // slot of the last snapshot that the log records as installed
 }
 
 // A write describes a log record, leaving out its entries.
@@ -51,14 +51,14 @@ type write struct {
 }
 
 type read struct {
-	ballot paxos.Ballot
-	round  uint64
-	floor  paxos.Slot // the highest slot that any replica had executed when the read began
+	ballot   paxos.Ballot
+	round    uint64
+	minIndex paxos.Slot // the highest slot that any replica had executed when the read began
 }
 
 type ballot struct {
-	promised  diskSet    // disks with a durable record at exactly this ballot
-	unchecked paxos.Slot // first slot with a proposal that checkCertificate has not checked, or 0
+	promised       diskSet    // disks with a durable record at exactly this ballot
+	firstUnchecked paxos.Slot // first proposed slot that checkCertificate has not checked, or 0
 
 	// The replies that have reached the ballot's owner.
 	parts  []promisePart
@@ -159,17 +159,17 @@ func (h *history) eraOf(s paxos.Slot) *era {
 	return &h.eras[i]
 }
 
-// maxPending is the protocol's limit on configurations that are chosen but not yet in effect.
-const maxPending = 6
+// maxPendingEras is the protocol's limit on configurations that are chosen but not yet in effect.
+const maxPendingEras = 6
 
 // choose appends p to the chosen entries. If p is a membership change chosen in slot s, it takes
 // effect at slot s + h.window. The change is ignored if it was made for an outdated configuration,
-// or if maxPending changes are already waiting to take effect.
+// or if maxPendingEras changes are already waiting to take effect.
 func (h *history) choose(p proposal) {
 	h.chosen = append(h.chosen, p)
 	data, s, n := p.entry.Data, h.prefix(), len(h.eras)
 	if len(data) < 4 || int(binary.LittleEndian.Uint32(data)) != n ||
-		n > maxPending && h.eras[n-maxPending].from > s {
+		n > maxPendingEras && h.eras[n-maxPendingEras].from > s {
 		return
 	}
 	if m, err := paxos.DecodeMembers(data[4:]); err == nil {
@@ -179,14 +179,14 @@ func (h *history) choose(p proposal) {
 
 func (h *history) hasQuorum(s paxos.Slot, p *proposal) bool {
 	e := h.eraOf(s)
-	return count(p.voters&e.voters) >= e.members.Accept()
+	return countDisks(p.voters&e.voters) >= e.members.Accept()
 }
 
 // noteProposals records that ballot b proposed entries for the slots starting at first, and checks
 // that they do not conflict with earlier proposals.
 func (c *Checker) noteProposals(b paxos.Ballot, first paxos.Slot, entries []paxos.Entry) {
-	if known := c.ballot(b); known.unchecked == 0 || first < known.unchecked {
-		known.unchecked = first
+	if known := c.ballot(b); known.firstUnchecked == 0 || first < known.firstUnchecked {
+		known.firstUnchecked = first
 	}
 	for i := range entries {
 		s, digest := first+paxos.Slot(i), digestOf(&entries[i])
@@ -233,7 +233,7 @@ func (c *Checker) makeDurable(d *disk, w *write) {
 func (c *Checker) checkQuorums(s paxos.Slot) {
 	for i := range c.slots[s-1] {
 		switch p := &c.slots[s-1][i]; {
-		case c.partial || s > c.prefix()+1 || !c.hasQuorum(s, p):
+		case c.isolated || s > c.prefix()+1 || !c.hasQuorum(s, p):
 		case s > c.prefix():
 			c.choose(*p)
 		case p.digest != c.chosen[s-1].digest:

@@ -40,15 +40,15 @@ import (
 // to the Checker, and identifies each replica by its disk ID. The zero value checks nothing.
 type Checker struct {
 	history
-	on        bool
-	partial   bool       // only one replica is observed; see Isolate
+	enabled   bool
+	isolated  bool       // only one replica is observed; see Isolate
 	executed  paxos.Slot // the highest slot that any replica has returned for execution
 	violation string
 }
 
 // New returns a Checker for a cluster that has not started. g must be valid.
 func New(g *paxos.Genesis) *Checker {
-	c := &Checker{on: true}
+	c := &Checker{enabled: true}
 	c.history.init(g)
 	return c
 }
@@ -64,28 +64,28 @@ func (c *Checker) Violation() string {
 
 // fail records a violation of the named invariant. s is the affected slot, or 0 if there is none.
 func (c *Checker) fail(name string, s paxos.Slot, problem string) {
-	if !c.on {
+	if !c.enabled {
 		return
 	}
 	if s != 0 {
 		problem += " in slot " + strconv.FormatUint(uint64(s), 10)
 	}
-	c.on, c.violation = false, problem+` (invariant "`+name+`")`
+	c.enabled, c.violation = false, problem+` (invariant "`+name+`")`
 }
 
 // disk returns the Checker's state for a disk, or nil if the Checker has stopped.
 func (c *Checker) disk(id paxos.DiskID) *disk {
-	if !c.on {
+	if !c.enabled {
 		return nil
 	}
 	d := c.findDisk(id)
-	c.on = len(c.disks) <= maxDisks
+	c.enabled = len(c.disks) <= maxDisks
 	return d
 }
 
 // Replayed reports a record that a restarting replica found on its disk.
 func (c *Checker) Replayed(id paxos.DiskID, rec *paxos.Record) {
-	c.on = c.on && !c.partial
+	c.enabled = c.enabled && !c.isolated
 	if d := c.disk(id); d != nil {
 		// After a restart, a replica executes the chosen slots above its snapshot a second time,
 		// which is not a violation.
@@ -98,13 +98,13 @@ func (c *Checker) Replayed(id paxos.DiskID, rec *paxos.Record) {
 
 // Started reports that r has replayed its log and started.
 func (c *Checker) Started(id paxos.DiskID, r *paxos.Replica) {
-	c.on = c.on && !c.partial
+	c.enabled = c.enabled && !c.isolated
 	d := c.disk(id)
 	if d == nil {
 		return
 	}
 	d.writes, d.reads, d.replaying = d.writes[:0], d.reads[:0], false
-	d.handedOut, d.skipped = r.Prefix(), 0
+	d.lastDelivered, d.lastSkipped = r.Prefix(), 0
 	if r.Promised() < d.promised {
 		c.fail("durable", 0, "has forgotten a promise after a restart")
 	}
@@ -139,7 +139,7 @@ func (c *Checker) Believe(id paxos.DiskID, m *paxos.Message) {
 //
 // An isolated Checker assumes that the entries in the replica's Output.Chosen really are chosen,
 // and checks all other output against those entries. It stops checking when the replica restarts.
-func (c *Checker) Isolate() { c.partial = true }
+func (c *Checker) Isolate() { c.isolated = true }
 
 // Read tells the Checker that r.Read has started a linearizable read. round is the number that
 // r.Read returned.
@@ -167,18 +167,18 @@ func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
 		return
 	}
 	c.checkExecuted(o.First, o.Chosen)
-	if len(o.Chosen) > 0 && c.on {
+	if len(o.Chosen) > 0 && c.enabled {
 		c.checkMembers(r)
 	}
 	if !d.replaying {
-		c.checkHandedOut(d, o)
+		c.checkDelivered(d, o)
 	}
 	for i := range o.Write {
 		c.checkRecord(d, &o.Write[i])
 		c.checkVotes(d, r, &o.Write[i])
 	}
 	for _, s := range o.Supply {
-		if !s.Snapshot && s.Span.Lo <= d.skipped {
+		if !s.Snapshot && s.Span.Lo <= d.lastSkipped {
 			c.fail("snapshot", s.Span.Lo, "asks its log for an entry that came with a snapshot")
 		}
 	}
@@ -197,11 +197,11 @@ func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
 }
 
 func (c *Checker) checkExecuted(first paxos.Slot, entries []paxos.Entry) {
-	if c.partial {
+	if c.isolated {
 		// Stop checking if a snapshot skipped slots, because they may have held configurations that
 		// this Checker has not seen.
-		c.on = c.on && first <= c.prefix()+1
-		for s := c.prefix() + 1; c.on && s < first+paxos.Slot(len(entries)); s++ {
+		c.enabled = c.enabled && first <= c.prefix()+1
+		for s := c.prefix() + 1; c.enabled && s < first+paxos.Slot(len(entries)); s++ {
 			c.choose(newProposal(paxos.Certain, &entries[s-first]))
 		}
 	}
@@ -209,16 +209,16 @@ func (c *Checker) checkExecuted(first paxos.Slot, entries []paxos.Entry) {
 	c.executed = max(c.executed, first+paxos.Slot(len(entries))-1)
 }
 
-// checkHandedOut checks that the replica returns each chosen slot for execution only once. It also
+// checkDelivered checks that the replica returns each chosen slot for execution only once. It also
 // notes any slots that the replica skipped by installing a snapshot.
-func (c *Checker) checkHandedOut(d *disk, o *paxos.Output) {
+func (c *Checker) checkDelivered(d *disk, o *paxos.Output) {
 	switch {
-	case o.First <= d.handedOut:
+	case o.First <= d.lastDelivered:
 		c.fail("chosen", o.First, "goes back to execute a command again")
-	case o.First > d.handedOut+1:
-		d.skipped = o.First - 1
+	case o.First > d.lastDelivered+1:
+		d.lastSkipped = o.First - 1
 	}
-	d.handedOut = o.First + paxos.Slot(len(o.Chosen)) - 1
+	d.lastDelivered = o.First + paxos.Slot(len(o.Chosen)) - 1
 }
 
 // checkMembers checks that r has the right configuration for its first undecided slot.
@@ -240,11 +240,11 @@ func (c *Checker) checkChosen(first paxos.Slot, entries []paxos.Entry, problem s
 
 func (c *Checker) checkRecord(d *disk, rec *paxos.Record) {
 	if snapshot, ok := rec.Mark(); ok {
-		d.marked = max(d.marked, snapshot)
+		d.loggedSnapshot = max(d.loggedSnapshot, snapshot)
 	}
 	switch {
-	case rec.Chosen >= d.skipped && d.marked < d.skipped:
-		c.fail("snapshot", d.skipped, "records a chosen prefix, but not the snapshot that ends")
+	case rec.Chosen >= d.lastSkipped && d.loggedSnapshot < d.lastSkipped:
+		c.fail("snapshot", d.lastSkipped, "records a chosen prefix, but not the snapshot that ends")
 	case rec.Chosen > c.prefix():
 		c.fail("chosen", c.prefix()+1, "records a chosen prefix, though nothing is chosen")
 	case rec.Kind == paxos.Chosen:
@@ -260,7 +260,7 @@ func (c *Checker) checkRecord(d *disk, rec *paxos.Record) {
 func (c *Checker) checkVotes(d *disk, r *paxos.Replica, rec *paxos.Record) {
 	own := rec.Ballot.Node() == r.Node()
 	if own && rec.Kind == paxos.Promised {
-		c.ballot(rec.Ballot).hear(d, paxos.Span{Lo: 1, Hi: paxos.Forever})
+		c.ballot(rec.Ballot).addPromisePart(d, paxos.Span{Lo: 1, Hi: paxos.Forever})
 	}
 	for s := rec.Span.Lo; rec.Kind == paxos.Accepted && s < rec.Span.Hi; s++ {
 		// A leader records each proposal as its own vote, even in slots where it is not a voter.
@@ -283,14 +283,14 @@ func (c *Checker) checkOutcome(f *paxos.Fate) {
 	if f.Outcome == paxos.Unknown {
 		return
 	}
-	if f.Slot > c.prefix() || f.Outcome != c.outcome(f) {
+	if f.Slot > c.prefix() || f.Outcome != c.expectedOutcome(f) {
 		c.fail("outcome", f.Slot, "reports the wrong outcome of the command")
 	}
 }
 
-// outcome works out from the chosen entries which outcome the replica should have reported in f.
-// The slot f.Slot must be chosen.
-func (c *Checker) outcome(f *paxos.Fate) paxos.Outcome {
+// expectedOutcome works out from the chosen entries which outcome the replica should have reported
+// in f. The slot f.Slot must be chosen.
+func (c *Checker) expectedOutcome(f *paxos.Fate) paxos.Outcome {
 	switch e, from := &c.chosen[f.Slot-1].entry, f.Slot+c.window; {
 	case e.Kind != f.Kind || e.Client != f.Client || e.Seq != f.Seq:
 		return paxos.Lost
@@ -306,7 +306,7 @@ func (c *Checker) checkReads(d *disk, done *paxos.Confirmed) {
 		if done.Refusal != paxos.Taken {
 			continue
 		}
-		if done.Index < d.reads[n].floor {
+		if done.Index < d.reads[n].minIndex {
 			c.fail("read", done.Index+1, "confirms a read that misses what was executed earlier")
 		}
 		c.checkConfirmed(d, &d.reads[n], done.Index, done.Until != paxos.Never)

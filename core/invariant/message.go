@@ -47,8 +47,9 @@ func (c *Checker) checkCertificate(m *paxos.Message) {
 	if m.Ballot.Node() != m.From || m.Ballot.Life() != m.Life || m.Ballot == 0 {
 		return
 	}
-	for b := c.ballot(m.Ballot); b.unchecked != 0 && b.unchecked <= m.Chosen; b.unchecked++ {
-		s := b.unchecked
+	b := c.ballot(m.Ballot)
+	for ; b.firstUnchecked != 0 && b.firstUnchecked <= m.Chosen; b.firstUnchecked++ {
+		s := b.firstUnchecked
 		if p := c.proposal(s, m.Ballot); p != nil && p.digest != c.chosen[s-1].digest {
 			c.fail("certificate", s, "marks its own proposal as chosen, though it lost")
 		}
@@ -72,7 +73,7 @@ func (c *Checker) checkAccept(m *paxos.Message) {
 // before.
 func (c *Checker) SentByWitness(id paxos.DiskID, m *paxos.Message) {
 	switch d := c.disk(id); {
-	case d == nil || c.partial:
+	case d == nil || c.isolated:
 	case m.Kind != paxos.Nack && m.Ballot != 0 && m.Ballot < d.promised:
 		c.fail("durable", 0, "goes back on a promise")
 	case m.Kind == paxos.Promise:

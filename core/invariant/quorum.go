@@ -24,7 +24,7 @@ func (c *Checker) Received(from paxos.DiskID, m *paxos.Message) {
 	switch d := c.disk(from); {
 	case d == nil:
 	case m.Kind == paxos.Promise:
-		c.ballot(m.Ballot).hear(d, m.Span)
+		c.ballot(m.Ballot).addPromisePart(d, m.Span)
 	default:
 		b := c.ballot(m.Ballot)
 		if b.rounds == nil {
@@ -34,15 +34,15 @@ func (c *Checker) Received(from paxos.DiskID, m *paxos.Message) {
 	}
 }
 
-func (b *ballot) hear(d *disk, span paxos.Span) {
+func (b *ballot) addPromisePart(d *disk, span paxos.Span) {
 	if part := (promisePart{d.bit, span}); !slices.Contains(b.parts, part) {
 		b.parts = append(b.parts, part)
 	}
 }
 
-// heardAbout returns the disks whose promises for slot s are durable and have reached the ballot's
+// promisersOf returns the disks whose promises for slot s are durable and have reached the ballot's
 // owner.
-func (b *ballot) heardAbout(s paxos.Slot) (from diskSet) {
+func (b *ballot) promisersOf(s paxos.Slot) (from diskSet) {
 	for _, part := range b.parts {
 		if part.span.Has(s) {
 			from |= part.from
@@ -54,7 +54,7 @@ func (b *ballot) heardAbout(s paxos.Slot) (from diskSet) {
 // reportsNeeded returns how many voters of e must have reported a slot to the leader on disk d.
 func (d *disk) reportsNeeded(e *era) int {
 	if d.lostVotes { // such a leader needs only enough of them to overlap every accept quorum
-		return count(e.voters) - e.members.Accept() + 1
+		return countDisks(e.voters) - e.members.Accept() + 1
 	}
 	return e.members.Prepare()
 }
@@ -65,13 +65,13 @@ func (d *disk) reportsNeeded(e *era) int {
 // ballot between b and p's own.
 func (c *Checker) checkPrepared(d *disk, s paxos.Slot, p *proposal) {
 	e := c.eraOf(s)
-	quorum := c.ballot(p.ballot).heardAbout(s) & e.voters
+	quorum := c.ballot(p.ballot).promisersOf(s) & e.voters
 	// A configuration takes effect c.window slots after the slot in which it is chosen. The voters
 	// of a slot further ahead than that cannot be known yet.
-	if s > c.prefix()+c.window || count(quorum) < d.reportsNeeded(e) {
+	if s > c.prefix()+c.window || countDisks(quorum) < d.reportsNeeded(e) {
 		c.fail("prepared", s, "proposes without the promises of a quorum")
 	}
-	if c.partial {
+	if c.isolated {
 		return // the proposals of other nodes are unknown
 	}
 	var last paxos.Ballot
@@ -85,7 +85,7 @@ func (c *Checker) checkPrepared(d *disk, s paxos.Slot, p *proposal) {
 			quorum &^= q.voters
 		}
 	}
-	if count(quorum) < d.reportsNeeded(e) {
+	if countDisks(quorum) < d.reportsNeeded(e) {
 		c.fail("prepared", s, "ignores a vote that was reported")
 	}
 }
@@ -107,10 +107,10 @@ func (c *Checker) checkConfirmed(d *disk, r *read, index paxos.Slot, leased bool
 		if e.from > index+c.window || e.from <= index && e != c.eraOf(index+1) {
 			continue
 		}
-		if count(b.heardAbout(max(e.from, index+1))&e.voters) < d.reportsNeeded(e) {
+		if countDisks(b.promisersOf(max(e.from, index+1))&e.voters) < d.reportsNeeded(e) {
 			c.fail("read", 0, "confirms a read before phase 1 is complete")
 		}
-		if count(answered&e.voters) < e.members.Accept() {
+		if countDisks(answered&e.voters) < e.members.Accept() {
 			c.fail("read", 0, "confirms a read without the answers of a quorum")
 		}
 	}

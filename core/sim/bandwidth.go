@@ -9,9 +9,9 @@ package sim
 type connection uint8
 
 const (
-	forData connection = iota
-	forSigns
-	connections
+	dataConnection connection = iota
+	controlConnection
+	numConnections
 )
 
 // frameBytes is the overhead of a message on a link, in addition to its body or values.
@@ -26,58 +26,59 @@ type Sender interface {
 
 // SetBandwidth limits the link from -> to to the given bits per second. 0 means unlimited.
 func (w *World) SetBandwidth(from, to Node, bits int64) {
-	w.link(from, to).bits = bits
-	w.narrow = w.narrow || bits > 0
+	w.link(from, to).bitsPerSecond = bits
+	w.limitsBandwidth = w.limitsBandwidth || bits > 0
 }
 
 // connection returns the connection of l that carries the given kind of message.
 func (w *World) connection(l *link, kind uint8) connection {
-	if l.bits > 0 && w.signs>>kind&1 == 1 {
-		return forSigns
+	if l.bitsPerSecond > 0 && w.controlKinds>>kind&1 == 1 {
+		return controlConnection
 	}
-	return forData
+	return dataConnection
 }
 
-// put queues m for transmission on l, and returns the time until it is fully transmitted.
-func (w *World) put(l *link, m *Message) Micros {
-	if l.bits == 0 {
+// enqueueOnLink queues m for transmission on l, and returns the time until it is fully transmitted.
+func (w *World) enqueueOnLink(l *link, m *Message) Micros {
+	if l.bitsPerSecond == 0 {
 		return 0
 	}
 	// Round up. Otherwise a fast link could carry any number of small messages in zero time.
-	takes := Micros((int64(w.size(m))*8_000_000 + l.bits - 1) / l.bits)
+	takes := Micros((int64(w.messageSize(m))*8_000_000 + l.bitsPerSecond - 1) / l.bitsPerSecond)
 	c := w.connection(l, m.Kind)
-	if l.busy[forData] <= w.Now {
+	if l.busyUntil[dataConnection] <= w.Now {
 		l.burst = 0
 	}
-	l.burst += w.size(m)
-	l.busy[c] = max(l.busy[c], w.Now) + takes
+	l.burst += w.messageSize(m)
+	l.busyUntil[c] = max(l.busyUntil[c], w.Now) + takes
 	// A heartbeat overtakes the queued data but still uses bandwidth, so it delays that data.
-	if c == forSigns {
-		l.busy[forData] = max(l.busy[forData], w.Now) + takes
+	if c == controlConnection {
+		l.busyUntil[dataConnection] = max(l.busyUntil[dataConnection], w.Now) + takes
 	}
-	return l.busy[c] - w.Now
+	return l.busyUntil[c] - w.Now
 }
 
 // Queued returns the number of bytes waiting to be transmitted on the link from -> to.
-func (w *World) Queued(from, to Node) int { return w.queued(w.link(from, to)) }
+func (w *World) Queued(from, to Node) int { return w.queuedBytes(w.link(from, to)) }
 
-// queued returns the number of bytes waiting to be transmitted on l.
-func (w *World) queued(l *link) int {
+// queuedBytes returns the number of bytes waiting to be transmitted on l.
+func (w *World) queuedBytes(l *link) int {
 	// The estimate is based on transmission times, which are rounded up to a microsecond. A fast
 	// link carries kilobytes in that time, so a few small messages would appear to fill the queue.
 	// To prevent that, cap the estimate at the number of bytes actually sent.
-	return min(int(int64(max(l.busy[forData]-w.Now, 0))*l.bits/8_000_000), l.burst)
+	return min(int(int64(max(l.busyUntil[dataConnection]-w.Now, 0))*l.bitsPerSecond/8_000_000),
+		l.burst)
 }
 
-// full reports whether m must be dropped because the send queue of l is full.
-func (w *World) full(l *link, m *Message) bool {
+// sendQueueFull reports whether m must be dropped because the send queue of l is full.
+func (w *World) sendQueueFull(l *link, m *Message) bool {
 	// Never drop heartbeats, or a leader whose queue is full would appear to have failed.
-	return l.bits > 0 && w.settings.Queue > 0 && w.connection(l, m.Kind) == forData &&
-		w.queued(l) > w.settings.Queue
+	return l.bitsPerSecond > 0 && w.settings.Queue > 0 &&
+		w.connection(l, m.Kind) == dataConnection && w.queuedBytes(l) > w.settings.Queue
 }
 
-// size returns the size of m on a link, in bytes.
-func (w *World) size(m *Message) int {
+// messageSize returns the size of m on a link, in bytes.
+func (w *World) messageSize(m *Message) int {
 	if len(m.Body) > 0 {
 		return frameBytes + len(m.Body)
 	}
@@ -96,16 +97,16 @@ func (p *Place) Size(v Value) int {
 	return size
 }
 
-// tellLinks calls Sender.Carries on the process at n, if it implements Sender, for each of its
+// reportLinks calls Sender.Carries on the process at n, if it implements Sender, for each of its
 // outgoing links with limited bandwidth.
-func (w *World) tellLinks(n Node) {
+func (w *World) reportLinks(n Node) {
 	s, ok := w.nodes[n].proc.(Sender)
 	if !ok {
 		return
 	}
 	for to := range w.nodes {
-		if l := w.link(n, Node(to)); l.bits > 0 {
-			s.Carries(Node(to), uint64(l.bits)/8, w.queued(l))
+		if l := w.link(n, Node(to)); l.bitsPerSecond > 0 {
+			s.Carries(Node(to), uint64(l.bitsPerSecond)/8, w.queuedBytes(l))
 		}
 	}
 }

@@ -31,10 +31,10 @@ func TestMessagesQueueOnALowBandwidthLink(t *testing.T) {
 		w.Convey(thousand(0))
 	}
 	require.Equal(t, []Micros{12_000, 22_000, 32_000}, arrivals(w, 0))
-	require.Equal(t, 3000, w.queued(w.link(0, 1)))
-	require.Zero(t, w.queued(w.link(1, 0)), "each direction is a link")
+	require.Equal(t, 3000, w.queuedBytes(w.link(0, 1)))
+	require.Zero(t, w.queuedBytes(w.link(1, 0)), "each direction is a link")
 	w.Next()
-	require.Equal(t, 1800, w.queued(w.link(0, 1)))
+	require.Equal(t, 1800, w.queuedBytes(w.link(0, 1)))
 	w.SetBandwidth(0, 1, 0)
 	w.Convey(thousand(0))
 	require.Equal(t, []Micros{22_000, 32_000, 32_000}, arrivals(w, 0), "still in order")
@@ -42,7 +42,7 @@ func TestMessagesQueueOnALowBandwidthLink(t *testing.T) {
 
 func TestHeartbeatsDoNotQueueBehindData(t *testing.T) {
 	w := pair(Settings{Bits: 800_000})
-	w.signs |= 1 << 1
+	w.controlKinds |= 1 << 1
 	w.Convey(thousand(0))
 	w.Convey(thousand(1))
 	w.Convey(thousand(1))
@@ -89,8 +89,8 @@ func TestLinkBacklogIsPartOfTheState(t *testing.T) {
 		m := thousand(0)
 		m.Body = m.Body[i:]
 		w.Convey(m)
-		for w.first >= 0 { // the link stays busy even though the message is lost
-			w.Lose(int(w.first))
+		for w.firstFlight >= 0 { // the link stays busy even though the message is lost
+			w.Lose(int(w.firstFlight))
 		}
 	}
 	require.NotEqual(t, state(a), state(b))

@@ -41,7 +41,7 @@ type Choice struct {
 //
 // Held messages, and the deliveries and timers of a paused node, are not listed.
 func (w *World) Choices(dst []Choice) []Choice {
-	for i := w.first; i >= 0; i = w.flights[i].next {
+	for i := w.firstFlight; i >= 0; i = w.flights[i].next {
 		dst = w.choicesOfFlight(dst, int(i))
 	}
 	for i := range w.nodes {
@@ -54,7 +54,7 @@ func (w *World) choicesOfFlight(dst []Choice, i int) []Choice {
 	f := &w.flights[i]
 	m := &f.Message
 	// List only the oldest copy of a message. The others would lead to the same next state.
-	if f.held || f.copied && w.another(i) {
+	if f.held || f.copied && w.hasOlderCopy(i) {
 		return dst
 	}
 	c := Choice{Node: m.To, Flight: i, ID: m.ID}
@@ -82,11 +82,11 @@ func (w *World) choicesOfNode(dst []Choice, n Node) []Choice {
 		return dst
 	}
 	for t := range nd.timers {
-		if nd.timers[t].runs && !nd.paused {
+		if nd.timers[t].running && !nd.paused {
 			dst = append(dst, Choice{Kind: ChooseFire, Node: n, Timer: uint8(t)})
 		}
 	}
-	waiting := nd.disk.waiting()
+	waiting := nd.disk.pendingRecords()
 	if waiting > 0 {
 		dst = append(dst, Choice{Kind: ChooseSync, Node: n})
 	}
@@ -98,9 +98,9 @@ func (w *World) choicesOfNode(dst []Choice, n Node) []Choice {
 	return dst
 }
 
-// another reports whether an older copy of the same message is in flight and not held.
-func (w *World) another(i int) bool {
-	for o := w.first; o != int32(i); o = w.flights[o].next {
+// hasOlderCopy reports whether an older copy of the same message is in flight and not held.
+func (w *World) hasOlderCopy(i int) bool {
+	for o := w.firstFlight; o != int32(i); o = w.flights[o].next {
 		if f := &w.flights[o]; f.Message.ID == w.flights[i].Message.ID && !f.held {
 			return true
 		}
@@ -140,7 +140,7 @@ func (w *World) crashAfter(n Node, keep int) (refusal string) {
 	if keep == 0 {
 		return w.Crash(n)
 	}
-	kept := make([]bool, w.nodes[n].disk.waiting())
+	kept := make([]bool, w.nodes[n].disk.pendingRecords())
 	for i := range min(keep, len(kept)) {
 		kept[i] = true
 	}
@@ -174,12 +174,12 @@ func (w *World) AppendChoice(dst []byte, c Choice) []byte {
 func (w *World) appendSelector(dst []byte, flight int) []byte {
 	m := &w.flights[flight].Message
 	dst = append(dst, w.Log.Kinds[m.Kind]...)
-	for i := w.first; i >= 0; i = w.flights[i].next {
+	for i := w.firstFlight; i >= 0; i = w.flights[i].next {
 		// The oldest matching message needs no number, because a selector without one refers to it.
-		if o := &w.flights[i].Message; alike(o, m) {
+		if o := &w.flights[i].Message; sameSelector(o, m) {
 			if o.ID != m.ID {
 				dst = append(dst, " #"...)
-				dst = strconv.AppendInt(dst, int64(w.ordinal(m)), 10)
+				dst = strconv.AppendInt(dst, int64(w.messageOrdinal(m)), 10)
 			}
 			break
 		}
@@ -188,11 +188,13 @@ func (w *World) appendSelector(dst []byte, flight int) []byte {
 	return append(append(dst, " -> "...), w.Log.Nodes[m.To]...)
 }
 
-func alike(a, b *Message) bool { return a.Kind == b.Kind && a.From == b.From && a.To == b.To }
+func sameSelector(a, b *Message) bool {
+	return a.Kind == b.Kind && a.From == b.From && a.To == b.To
+}
 
-// ordinal returns the position of m, from 1, among the sent messages with the same kind, sender and
-// receiver.
-func (w *World) ordinal(m *Message) int {
+// messageOrdinal returns the position of m, from 1, among the sent messages with the same kind,
+// sender and receiver.
+func (w *World) messageOrdinal(m *Message) int {
 	n := 0
 	for i := range w.Log.Records {
 		r := &w.Log.Records[i]

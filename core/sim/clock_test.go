@@ -29,16 +29,16 @@ func TestClockFollowsRateChangesAndJumps(t *testing.T) {
 // A timer must fire at the first moment when its node's clock has reached the deadline.
 func TestTimerFiresByItsNodesClock(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		c := clock{shows: Micros(rapid.IntRange(0, 10_000).Draw(t, "shows")),
-			since: Micros(rapid.IntRange(0, 10_000).Draw(t, "since")),
-			rate:  int32(rapid.IntRange(MinRate, MaxRate).Draw(t, "rate")), skewed: true}
-		now := c.since + Micros(rapid.IntRange(0, 10_000).Draw(t, "now"))
-		shows := c.at(now) + Micros(rapid.IntRange(0, 10_000).Draw(t, "wait"))
-		due := c.when(shows, now)
-		require.GreaterOrEqual(t, c.at(due), shows)
+		c := clock{localBase: Micros(rapid.IntRange(0, 10_000).Draw(t, "shows")),
+			globalBase: Micros(rapid.IntRange(0, 10_000).Draw(t, "since")),
+			rate:       int32(rapid.IntRange(MinRate, MaxRate).Draw(t, "rate")), skewed: true}
+		now := c.globalBase + Micros(rapid.IntRange(0, 10_000).Draw(t, "now"))
+		shows := c.localTime(now) + Micros(rapid.IntRange(0, 10_000).Draw(t, "wait"))
+		due := c.globalTime(shows, now)
+		require.GreaterOrEqual(t, c.localTime(due), shows)
 		require.GreaterOrEqual(t, due, now)
 		if due > now {
-			require.Less(t, c.at(due-1), shows)
+			require.Less(t, c.localTime(due-1), shows)
 		}
 	})
 }
@@ -56,7 +56,7 @@ func TestRepeatedlyResetTimerFiresOnce(t *testing.T) {
 				w.nodes[0].timers[0].stop()
 				due = -1
 			case 1, 2:
-				w.set(0, &effect{wait: Range{Lo: wait, Hi: wait}})
+				w.setTimer(0, &effect{wait: Range{Lo: wait, Hi: wait}})
 				due = w.Now + wait
 			default:
 				at, any := w.Due()

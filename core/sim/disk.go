@@ -4,14 +4,14 @@ package sim
 // written to it, and one append-only log, called the stream. A write is pending until it becomes
 // durable, and a crash loses pending writes.
 type Disk struct {
-	image
-	pending []pendingWrite
-	bytes   []byte // the data of the pending writes, concatenated
-	last    LSN    // sequence number of the last write
-	durable LSN
-	wiped   int    // number of wipes; restoring a backup does not reset it
-	truth   *image // for a lying disk, the contents that will survive the next crash
-	backup  *image
+	diskImage
+	pending        []pendingWrite
+	bytes          []byte // the data of the pending writes, concatenated
+	lastLSN        LSN    // sequence number of the last write
+	durable        LSN
+	wipeCount      int        // number of wipes; restoring a backup does not reset it
+	survivingImage *diskImage // for a lying disk, the contents that will survive the next crash
+	backup         *diskImage
 }
 
 type pendingWrite struct {
@@ -21,10 +21,10 @@ type pendingWrite struct {
 	size  int
 }
 
-// renewed returns an empty disk that reuses the memory of d.
-func (d *Disk) renewed() Disk {
-	return Disk{image: image{fields: d.fields[:0], stream: d.stream[:0]}, pending: d.pending[:0],
-		bytes: d.bytes[:0]}
+// emptied returns an empty disk that reuses the memory of d.
+func (d *Disk) emptied() Disk {
+	return Disk{diskImage: diskImage{fields: d.fields[:0], stream: d.stream[:0]},
+		pending: d.pending[:0], bytes: d.bytes[:0]}
 }
 
 // Field returns the durable record of a field, or nil if there is none or it is damaged. The slice
@@ -54,7 +54,7 @@ func (d *Disk) Records(yield func(lsn LSN, record []byte) bool) {
 func (d *Disk) Wipes() int { return d.wipes }
 
 // Last returns the highest sequence number that this disk has assigned to a write.
-func (d *Disk) Last() LSN { return d.last }
+func (d *Disk) Last() LSN { return d.lastLSN }
 
 // Durable returns the sequence number up to which all writes are durable.
 func (d *Disk) Durable() LSN { return d.durable }
@@ -63,19 +63,19 @@ func (d *Disk) Durable() LSN { return d.durable }
 func (d *Disk) write(lsn LSN, field uint8, record []byte) {
 	d.pending = append(d.pending, pendingWrite{lsn: lsn, field: field, size: len(record)})
 	d.bytes = append(d.bytes, record...)
-	d.last = lsn
+	d.lastLSN = lsn
 }
 
 // trim discards all log records before the given sequence number. It takes effect once the pending
 // writes are durable.
 func (d *Disk) trim(below LSN) {
 	if len(d.pending) == 0 {
-		d.forget(below)
+		d.trimBefore(below)
 		return
 	}
 	// The snapshot that replaces these records may still be pending. If the trim took effect first,
 	// a crash would lose both.
-	d.pending = append(d.pending, pendingWrite{lsn: d.last, trim: below})
+	d.pending = append(d.pending, pendingWrite{lsn: d.lastLSN, trim: below})
 }
 
 // sync makes everything pending up to lsn durable.
@@ -84,15 +84,15 @@ func (d *Disk) sync(to LSN) {
 	for n < len(d.pending) && d.pending[n].lsn <= to {
 		n++
 	}
-	d.finish(n)
+	d.persistFirst(n)
 	d.durable = max(d.durable, to)
 }
 
-// finish makes the first n pending writes durable.
-func (d *Disk) finish(n int) {
+// persistFirst makes the first n pending writes durable.
+func (d *Disk) persistFirst(n int) {
 	size := 0
 	for _, w := range d.pending[:n] {
-		d.keep(w, d.bytes[size:size+w.size])
+		d.persistWrite(w, d.bytes[size:size+w.size])
 		size += w.size
 		d.durable = max(d.durable, w.lsn)
 	}
@@ -100,10 +100,10 @@ func (d *Disk) finish(n int) {
 	d.bytes = append(d.bytes[:0], d.bytes[size:]...)
 }
 
-func (d *Disk) keep(w pendingWrite, record []byte) {
+func (d *Disk) persistWrite(w pendingWrite, record []byte) {
 	switch {
 	case w.trim != 0:
-		d.forget(w.trim)
+		d.trimBefore(w.trim)
 	case w.field == Stream:
 		d.stream = appendUint64(appendUint64(d.stream, uint64(w.lsn)), uint64(w.size))
 		d.stream = append(d.stream, record...)
@@ -120,8 +120,8 @@ func (d *Disk) keep(w pendingWrite, record []byte) {
 	}
 }
 
-// waiting returns how many records are pending.
-func (d *Disk) waiting() int {
+// pendingRecords returns how many records are pending.
+func (d *Disk) pendingRecords() int {
 	n := 0
 	for i := range d.pending {
 		if d.pending[i].trim == 0 {
@@ -131,8 +131,8 @@ func (d *Disk) waiting() int {
 	return n
 }
 
-// place returns the number of pending writes at or before lsn.
-func (d *Disk) place(lsn LSN) int64 {
+// pendingUpTo returns the number of pending writes at or before lsn.
+func (d *Disk) pendingUpTo(lsn LSN) int64 {
 	n := int64(0)
 	for i := range d.pending {
 		if d.pending[i].lsn <= lsn {
@@ -156,30 +156,30 @@ func (d *Disk) empty() bool {
 // them (see World.Lie), it loses those too. The sequence numbers of lost writes are not reused.
 func (d *Disk) crash() {
 	d.pending, d.bytes = d.pending[:0], d.bytes[:0]
-	d.durable = d.last
-	if d.truth != nil {
+	d.durable = d.lastLSN
+	if d.survivingImage != nil {
 		// Restore a copy of the true contents, because the next crash needs them again.
-		d.image = d.truth.copy()
+		d.diskImage = d.survivingImage.copy()
 	}
 }
 
-// survive makes the i-th oldest pending record durable if kept[i] is set. The caller must crash the
-// disk next.
+// persistSelected makes the i-th oldest pending record durable if kept[i] is set. The caller must
+// crash the disk next.
 //
 // The append-only log cannot have gaps, so once one of its records is lost, its later records are
 // lost too. A pending trim takes effect only if every record before it was kept, and Durable
 // advances only up to the first lost record.
-func (d *Disk) survive(kept []bool) {
+func (d *Disk) persistSelected(kept []bool) {
 	i, size, holes, hole := 0, 0, false, false
 	for _, w := range d.pending {
 		if w.trim != 0 {
 			if !holes {
-				d.forget(w.trim)
+				d.trimBefore(w.trim)
 			}
 			continue
 		}
 		if i < len(kept) && kept[i] && !(hole && w.field == Stream) {
-			d.keep(w, d.bytes[size:size+w.size])
+			d.persistWrite(w, d.bytes[size:size+w.size])
 			if !holes {
 				d.durable = w.lsn
 			}
@@ -192,31 +192,31 @@ func (d *Disk) survive(kept []bool) {
 	}
 }
 
-// spoilField damages a stored field. If the disk only pretends to store writes (see World.Lie), it
+// damageField damages a stored field. If the disk only pretends to store writes (see World.Lie), it
 // also damages the field in the true contents, which a crash restores.
-func (d *Disk) spoilField(field uint8) {
+func (d *Disk) damageField(field uint8) {
 	d.badFields |= 1 << field
-	if d.truth != nil && d.truth.fields[field] != nil {
-		d.truth.badFields |= 1 << field
+	if d.survivingImage != nil && d.survivingImage.fields[field] != nil {
+		d.survivingImage.badFields |= 1 << field
 	}
 }
 
-// spoilRecord damages a stored record of the append-only log.
-func (d *Disk) spoilRecord(lsn LSN) {
+// damageRecord damages a stored record of the append-only log.
+func (d *Disk) damageRecord(lsn LSN) {
 	d.damage(lsn)
-	if d.truth == nil {
+	if d.survivingImage == nil {
 		return
 	}
-	d.truth.records(func(at LSN, _ []byte) bool {
+	d.survivingImage.records(func(at LSN, _ []byte) bool {
 		if at == lsn {
-			d.truth.damage(lsn)
+			d.survivingImage.damage(lsn)
 		}
 		return at < lsn
 	})
 }
 
-// lose erases a durable field, to simulate a disk that lied about a write.
-func (d *Disk) lose(field uint8) {
+// loseField erases a durable field, to simulate a disk that lied about a write.
+func (d *Disk) loseField(field uint8) {
 	if int(field) < len(d.fields) {
 		d.fields[field] = nil
 		d.badFields &^= 1 << field
@@ -225,14 +225,14 @@ func (d *Disk) lose(field uint8) {
 
 // wipe empties the disk. The sequence numbers of earlier writes are not reused.
 func (d *Disk) wipe() {
-	d.wiped++
+	d.wipeCount++
 	clear(d.fields)
-	d.image = image{fields: d.fields, stream: d.stream[:0], wipes: d.wiped}
+	d.diskImage = diskImage{fields: d.fields, stream: d.stream[:0], wipes: d.wipeCount}
 	// Empty the true contents of a disk that only pretends to store writes. Otherwise d.crash below
 	// would restore them.
-	if d.truth != nil {
-		empty := d.image.copy()
-		d.truth = &empty
+	if d.survivingImage != nil {
+		empty := d.diskImage.copy()
+		d.survivingImage = &empty
 	}
 	d.crash()
 }
@@ -241,9 +241,9 @@ func (d *Disk) wipe() {
 // omits the sequence numbers of records, so two disks that a process cannot distinguish have equal
 // encodings.
 func (d *Disk) appendState(dst []byte) []byte {
-	dst = d.image.appendState(dst)
-	if d.truth != nil {
-		dst = d.truth.appendState(append(dst, "lies"...))
+	dst = d.diskImage.appendState(dst)
+	if d.survivingImage != nil {
+		dst = d.survivingImage.appendState(append(dst, "lies"...))
 	}
 	if d.backup != nil {
 		dst = d.backup.appendState(append(dst, "backup"...))

@@ -2,10 +2,10 @@ package sim
 
 import "github.com/synodlab/synod/core/trace"
 
-// start boots n from its disk.
-func (w *World) start(n Node) { w.startAs(n, w.boot(n)) }
+// startNode boots n from its disk.
+func (w *World) startNode(n Node) { w.startNodeAs(n, w.boot(n)) }
 
-func (w *World) startAs(n Node, p Process) {
+func (w *World) startNodeAs(n Node, p Process) {
 	nd := &w.nodes[n]
 	if heir, ok := p.(Heir); ok && nd.proc != nil {
 		heir.Inherit(nd.proc)
@@ -13,8 +13,8 @@ func (w *World) startAs(n Node, p Process) {
 	nd.proc = p
 	nd.up = true
 	nd.suspected = 0
-	w.run(n, Input{Kind: Boot, Now: w.Now, Disk: &nd.disk}, w.cause)
-	w.watch(n)
+	w.runEvent(n, Input{Kind: Boot, Now: w.Now, Disk: &nd.disk}, w.cause)
+	w.startDetector(n)
 }
 
 // Up reports whether n is running. A paused node counts as running.
@@ -30,7 +30,7 @@ func (w *World) Crash(n Node) (refusal string) {
 		return "the node is already down"
 	}
 	w.crash(n)
-	w.happened()
+	w.countEvent()
 	return ""
 }
 
@@ -38,32 +38,32 @@ func (w *World) crash(n Node) {
 	nd := &w.nodes[n]
 	// Record in the trace any promises and votes that are durable but not yet traced. They still
 	// bind the node after a restart, and the checks need them to detect a broken promise.
-	for _, x := range nd.inbox[nd.next:] {
+	for _, x := range nd.inbox[nd.inboxNext:] {
 		if x.kind == Durable {
 			w.traceDurable(n, x.lsn) // the sync completed while the node was paused
 		}
 	}
-	if nd.disk.truth == nil {
+	if nd.disk.survivingImage == nil {
 		w.traceWithheld(n, nd.disk.durable) // the node may be partway through releasing them
 	}
 	nd.up, nd.paused = false, false
 	nd.disk.crash()
-	nd.syncing++
-	nd.withheld, nd.held = nd.withheld[:0], nd.held[:0]
-	w.self = w.self[:0]
+	nd.syncGen++
+	nd.withheld, nd.withheldBodies = nd.withheld[:0], nd.withheldBodies[:0]
+	w.selfMessages = w.selfMessages[:0]
 	for i := range nd.timers {
 		nd.timers[i].stop()
 	}
 	w.record(trace.New(trace.Crash, n))
-	// Start at nd.next, because a node that crashes during Resume has already handled the earlier
-	// inputs.
-	for _, x := range nd.inbox[nd.next:] {
+	// Start at nd.inboxNext, because a node that crashes during Resume has already handled the
+	// earlier inputs.
+	for _, x := range nd.inbox[nd.inboxNext:] {
 		if x.kind == Deliver {
 			w.drop(x.flight)
 		}
 	}
-	nd.inbox, nd.next = nd.inbox[:0], 0
-	w.missed(n)
+	nd.inbox, nd.inboxNext = nd.inbox[:0], 0
+	w.announceCrash(n)
 }
 
 // Restart boots node n again from its disk, crashing it first if it is up. It erases the durable
@@ -76,11 +76,11 @@ func (w *World) Restart(n Node, lost []uint8) (refusal string) {
 		w.crash(n)
 	}
 	for _, f := range lost {
-		w.nodes[n].disk.lose(f)
+		w.nodes[n].disk.loseField(f)
 	}
 	p := w.boot(n)
-	if w.nodes[n].disk.Damaged() && !salvages(p) {
-		w.unreadable(n)
+	if w.nodes[n].disk.Damaged() && !canSalvage(p) {
+		w.recordDiskAlarm(n)
 		return ""
 	}
 	r := trace.New(trace.Restart, n)
@@ -90,9 +90,9 @@ func (w *World) Restart(n Node, lost []uint8) (refusal string) {
 		r.Note = w.Log.Names.Of(text)
 	}
 	w.cause = uint32(w.record(r) + 1)
-	w.startAs(n, p)
+	w.startNodeAs(n, p)
 	w.cause = 0
-	w.back(n)
+	w.announceRestart(n)
 	return ""
 }
 
@@ -105,7 +105,7 @@ func (w *World) Wipe(n Node) (refusal string) {
 	r := trace.New(trace.Note, n)
 	r.Note = w.note(noteWiped)
 	w.record(r)
-	w.happened()
+	w.countEvent()
 	return ""
 }
 
@@ -120,7 +120,7 @@ func (w *World) Pause(n Node) (refusal string) {
 	}
 	nd.paused = true
 	w.recordNote(notePauses, n)
-	w.happened()
+	w.countEvent()
 	return ""
 }
 
@@ -132,31 +132,31 @@ func (w *World) Resume(n Node) (refusal string) {
 	}
 	nd.paused = false
 	w.recordNote(noteResumes, n)
-	w.happened()
+	w.countEvent()
 	// Do not use range here: a crash during one of these events empties the inbox and must end the
 	// loop.
-	for nd.next < len(nd.inbox) {
-		nd.next++
-		w.resume(n, &nd.inbox[nd.next-1])
+	for nd.inboxNext < len(nd.inbox) {
+		nd.inboxNext++
+		w.deliverQueuedInput(n, &nd.inbox[nd.inboxNext-1])
 	}
-	nd.inbox, nd.next = nd.inbox[:0], 0
+	nd.inbox, nd.inboxNext = nd.inbox[:0], 0
 	return ""
 }
 
-// resume delivers one input that was queued while n was paused.
-func (w *World) resume(n Node, x *waiting) {
+// deliverQueuedInput delivers one input that was queued while n was paused.
+func (w *World) deliverQueuedInput(n Node, x *queuedInput) {
 	switch x.kind {
 	case Deliver:
 		w.deliver(x.flight)
 	case Fired:
 		// An earlier input in the inbox may have reset or stopped the timer.
 		if w.nodes[n].timers[x.timer].gen == x.gen {
-			w.fired(n, x.timer)
+			w.runTimer(n, x.timer)
 		}
 	case Durable:
-		w.persisted(n, x.lsn, x.cause)
+		w.runPersisted(n, x.lsn, x.cause)
 	default:
-		w.verdict(n, x.kind, x.peer)
+		w.notifySuspicion(n, x.kind, x.peer)
 	}
 }
 
@@ -166,7 +166,7 @@ func (w *World) Sync(n Node) (refusal string) {
 	if len(nd.disk.pending) == 0 {
 		return "the node has no unsynced writes"
 	}
-	w.synced(n, nd.disk.last)
+	w.completeSync(n, nd.disk.lastLSN)
 	return ""
 }
 
@@ -174,7 +174,7 @@ func (w *World) Sync(n Node) (refusal string) {
 func (w *World) Writing(n Node) bool { return len(w.nodes[n].disk.pending) > 0 }
 
 // Running reports whether timer t of n is set.
-func (w *World) Running(n Node, t int) bool { return w.nodes[n].timers[t].runs }
+func (w *World) Running(n Node, t int) bool { return w.nodes[n].timers[t].running }
 
 // Do passes n an input from a user or a scenario; see InputKind.
 func (w *World) Do(n Node, in Input) (refusal string) {
@@ -187,9 +187,9 @@ func (w *World) Do(n Node, in Input) (refusal string) {
 	}
 	in.Now = w.Now
 	if in.Kind == Suspect || in.Kind == Trust {
-		return w.verdicts(n, &in)
+		return w.notifySuspicions(n, &in)
 	}
-	return w.run(n, in, 0)
+	return w.runEvent(n, in, 0)
 }
 
 // Fire fires timer t of n now. If t is negative, it fires the timer that is due first.
@@ -200,15 +200,15 @@ func (w *World) Fire(n Node, t int) (refusal string) {
 	}
 	if t < 0 {
 		for i := range nd.timers {
-			if nd.timers[i].runs && (t < 0 || nd.timers[i].due < nd.timers[t].due) {
+			if nd.timers[i].running && (t < 0 || nd.timers[i].due < nd.timers[t].due) {
 				t = i
 			}
 		}
 	}
-	if t < 0 || !nd.timers[t].runs {
+	if t < 0 || !nd.timers[t].running {
 		return "the node has no such timer running"
 	}
-	w.fire(n, uint8(t))
+	w.fireTimer(n, uint8(t))
 	return ""
 }
 
@@ -221,7 +221,7 @@ func (w *World) Deliver(flight int) (refusal string) {
 	if !w.Linked(m.From, m.To) {
 		return "the link is cut"
 	}
-	w.touch(flight)
+	w.cancelArrival(flight)
 	w.arrive(flight)
 	return ""
 }
@@ -232,18 +232,18 @@ func (w *World) Lose(flight int) (refusal string) {
 	if f.Message.From == f.Message.To {
 		return "a message from a node to itself cannot be lost"
 	}
-	w.touch(flight)
-	w.land(flight)
+	w.cancelArrival(flight)
+	w.removeFlight(flight)
 	w.recordMessage(trace.Lose, f.Message.From, &f.Message, f.Sent+1)
-	w.vacate(flight)
-	w.happened()
+	w.freeFlight(flight)
+	w.countEvent()
 	return ""
 }
 
 // Copy duplicates a message in flight and returns the flight index of the duplicate.
 func (w *World) Copy(flight int) int {
-	c := w.copy(flight)
-	w.happened()
+	c := w.duplicateFlight(flight)
+	w.countEvent()
 	return c
 }
 
@@ -253,10 +253,10 @@ func (w *World) Hold(flight int) (refusal string) {
 	if f.held {
 		return "the message is already held"
 	}
-	w.touch(flight)
-	// Call w.moves before setting f.held, because w.moves ignores held messages. Release uses the
-	// opposite order.
-	w.moves(f, -1)
+	w.cancelArrival(flight)
+	// Call w.countMoving before setting f.held, because w.countMoving ignores held messages.
+	// Release uses the opposite order.
+	w.countMoving(f, -1)
 	f.held = true
 	w.recordFlight(noteHolds, f)
 	return ""
@@ -269,9 +269,9 @@ func (w *World) Release(flight int) (refusal string) {
 		return "the message is not held"
 	}
 	f.held = false
-	w.moves(f, 1)
+	w.countMoving(f, 1)
 	w.recordFlight(noteReleases, f)
-	w.schedule(flight)
+	w.scheduleArrival(flight)
 	return ""
 }
 
@@ -286,9 +286,9 @@ func (w *World) Corrupt(flight int) {
 func (w *World) Delay(flight int, by Micros) {
 	f := &w.flights[flight]
 	due := f.due
-	w.touch(flight)
-	if due == never { // the arrival is not scheduled yet; schedule will add the delay
-		f.extra += by
+	w.cancelArrival(flight)
+	if due == never { // not scheduled yet; scheduleArrival will add the delay
+		f.extraDelay += by
 		return
 	}
 	w.arriveAt(flight, due+by)

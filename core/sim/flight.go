@@ -9,29 +9,29 @@ const never Micros = 1<<63 - 1
 // Flight is one copy of a message in flight between two nodes. Methods of World identify it by its
 // flight index, which is reused after the message has arrived or been lost.
 type Flight struct {
-	Message Message
-	Sent    uint32 // number of the event that sent it
-	due     Micros
-	gen     uint64 // incremented to invalidate the queued arrivals of this flight
-	nth     uint64 // messages sent on the link before it
-	next    int32
-	prev    int32
-	ahead   int32  // previous message in its connection's FIFO order; -1 if none
-	behind  int32  // next message in its connection's FIFO order; -1 if none
-	extra   Micros // added by World.Delay, applied when the arrival is scheduled
-	used    bool
-	held    bool
-	touched bool // the caller changed its arrival, so later messages may overtake it
-	corrupt bool
-	copied  bool
-	by      connection
-	body    []byte
+	Message     Message
+	Sent        uint32 // number of the event that sent it
+	due         Micros
+	gen         uint64 // incremented to invalidate the queued arrivals of this flight
+	linkSeq     uint64 // messages sent on the link before it
+	next        int32
+	prev        int32
+	fifoPrev    int32  // previous message in its connection's FIFO order; -1 if none
+	fifoNext    int32  // next message in its connection's FIFO order; -1 if none
+	extraDelay  Micros // added by World.Delay, applied when the arrival is scheduled
+	inUse       bool
+	held        bool
+	rescheduled bool // the caller changed its arrival, so later messages may overtake it
+	corrupt     bool
+	copied      bool
+	connection  connection
+	body        []byte
 }
 
 // Flights calls yield for each message in flight, oldest first, until it returns false. yield may
 // act on that message, but not on any other.
 func (w *World) Flights(yield func(flight int, f *Flight) bool) {
-	for i := w.first; i >= 0; {
+	for i := w.firstFlight; i >= 0; {
 		f := &w.flights[i]
 		next := f.next
 		if !yield(int(i), f) {
@@ -55,11 +55,11 @@ func (w *World) Arrival(flight int) (Micros, bool) {
 func (w *World) transmit(m *Message, body []byte) {
 	m.Body = body
 	if m.From == m.To && !w.settings.Self {
-		w.toSelf(m)
+		w.sendToSelf(m)
 		return
 	}
-	w.ids++
-	m.ID = w.ids
+	w.lastMessageID++
+	m.ID = w.lastMessageID
 	l := w.link(m.From, m.To)
 	// Count the message even if it is lost. Random draws are keyed by this count, and losing one
 	// message must not change the delays of all later ones.
@@ -70,10 +70,11 @@ func (w *World) transmit(m *Message, body []byte) {
 		w.recordMessage(trace.Lose, m.From, m, uint32(sent+1))
 		return
 	}
-	i, c := w.launch(*m, uint32(sent), nth), -1
-	w.schedule(i)
-	if m.From != m.To && l.copies > 0 && l.copies.hit(w.draw(purposeCopy, m, nth)) {
-		c = w.copy(i)
+	i, c := w.addFlight(*m, uint32(sent), nth), -1
+	w.scheduleArrival(i)
+	if m.From != m.To && l.duplication > 0 &&
+		l.duplication.hit(w.randomFor(purposeDuplicate, m, nth)) {
+		c = w.duplicateFlight(i)
 	}
 	// Call the hook after making the copy, because it may lose the message and free its index.
 	if w.Hooks.Sent != nil {
@@ -89,18 +90,18 @@ func (w *World) lostAtOnce(l *link, m *Message, nth uint64) bool {
 		return false
 	}
 	return l.down() || w.Hooks.Loses != nil && w.Hooks.Loses(m) ||
-		l.loss > 0 && l.loss.hit(w.draw(purposeLoss, m, nth)) || w.full(l, m)
+		l.loss > 0 && l.loss.hit(w.randomFor(purposeLoss, m, nth)) || w.sendQueueFull(l, m)
 }
 
-func (w *World) draw(p Purpose, m *Message, nth uint64) uint64 {
-	return draw(w.place.Seed, p, uint64(m.From), uint64(m.To), nth)
+func (w *World) randomFor(p Purpose, m *Message, nth uint64) uint64 {
+	return keyedRandom(w.place.Seed, p, uint64(m.From), uint64(m.To), nth)
 }
 
-// launch appends m to the list of messages in flight and returns its flight index.
-func (w *World) launch(m Message, sent uint32, nth uint64) int {
+// addFlight appends m to the list of messages in flight and returns its flight index.
+func (w *World) addFlight(m Message, sent uint32, nth uint64) int {
 	var i int32
-	if n := len(w.free); n > 0 {
-		i, w.free = w.free[n-1], w.free[:n-1]
+	if n := len(w.freeFlights); n > 0 {
+		i, w.freeFlights = w.freeFlights[n-1], w.freeFlights[:n-1]
 	} else {
 		i = int32(len(w.flights))
 		w.flights = append(w.flights, Flight{})
@@ -109,60 +110,61 @@ func (w *World) launch(m Message, sent uint32, nth uint64) int {
 	body := append(f.body[:0], m.Body...)
 	// Flight indexes are reused, so increment the generation. Otherwise an arrival event that is
 	// still queued for the previous message at this index would deliver the new one.
-	*f = Flight{Message: m, Sent: sent, due: never, gen: f.gen + 1, nth: nth, next: -1,
-		prev:  w.last,
-		ahead: -1, behind: -1, used: true, body: body}
+	*f = Flight{Message: m, Sent: sent, due: never, gen: f.gen + 1, linkSeq: nth, next: -1,
+		prev:     w.lastFlight,
+		fifoPrev: -1, fifoNext: -1, inUse: true, body: body}
 	f.Message.Body = body
-	if w.last >= 0 {
-		w.flights[w.last].next = i
+	if w.lastFlight >= 0 {
+		w.flights[w.lastFlight].next = i
 	} else {
-		w.first = i
+		w.firstFlight = i
 	}
-	w.last = i
-	w.moves(f, 1)
-	w.queueUp(i)
+	w.lastFlight = i
+	w.countMoving(f, 1)
+	w.joinFIFO(i)
 	return int(i)
 }
 
-// moves adds 1 or -1 to w.moving, the count of messages in flight that [World.Quiet] checks. Held
-// messages and heartbeats are not counted.
-func (w *World) moves(f *Flight, by int) {
-	if !f.held && w.beats>>f.Message.Kind&1 == 0 {
-		w.moving += by
+// countMoving adds 1 or -1 to w.activeFlights, the count of messages in flight that [World.Quiet]
+// checks. Held messages and heartbeats are not counted.
+func (w *World) countMoving(f *Flight, by int) {
+	if !f.held && w.heartbeatKinds>>f.Message.Kind&1 == 0 {
+		w.activeFlights += by
 	}
 }
 
-// queueUp appends a message in flight to its connection's queue. On a FIFO link, messages arrive in
-// that order.
-func (w *World) queueUp(i int32) {
+// joinFIFO appends a message in flight to its connection's queue. On a FIFO link, messages arrive
+// in that order.
+func (w *World) joinFIFO(i int32) {
 	f := &w.flights[i]
 	l := w.link(f.Message.From, f.Message.To)
-	f.by = w.connection(l, f.Message.Kind)
-	tail := &l.tail[f.by]
-	f.ahead = *tail
+	f.connection = w.connection(l, f.Message.Kind)
+	tail := &l.tail[f.connection]
+	f.fifoPrev = *tail
 	if *tail >= 0 {
-		w.flights[*tail].behind = i
+		w.flights[*tail].fifoNext = i
 	}
 	*tail = i
 }
 
-// leaveLane removes a message in flight from its connection's FIFO queue.
-func (w *World) leaveLane(i int) {
+// leaveFIFO removes a message in flight from its connection's FIFO queue.
+func (w *World) leaveFIFO(i int) {
 	f := &w.flights[i]
-	if f.ahead >= 0 {
-		w.flights[f.ahead].behind = f.behind
+	if f.fifoPrev >= 0 {
+		w.flights[f.fifoPrev].fifoNext = f.fifoNext
 	}
-	if f.behind >= 0 {
-		w.flights[f.behind].ahead = f.ahead
+	if f.fifoNext >= 0 {
+		w.flights[f.fifoNext].fifoPrev = f.fifoPrev
 	} else {
-		w.link(f.Message.From, f.Message.To).tail[f.by] = f.ahead
+		w.link(f.Message.From, f.Message.To).tail[f.connection] = f.fifoPrev
 	}
-	f.ahead, f.behind = -1, -1
+	f.fifoPrev, f.fifoNext = -1, -1
 }
 
-// schedule sets a message in flight to arrive after its transmission time and the link's delay. It
-// does nothing if the message is held, or if automatic delivery is turned off (see World.Rest).
-func (w *World) schedule(i int) {
+// scheduleArrival sets a message in flight to arrive after its transmission time and the link's
+// delay. It does nothing if the message is held, or if automatic delivery is turned off (see
+// World.Rest).
+func (w *World) scheduleArrival(i int) {
 	f := &w.flights[i]
 	if w.resting || f.held {
 		return
@@ -171,25 +173,25 @@ func (w *World) schedule(i int) {
 	// A duplicate has the same random key as its original, so use a different purpose to give it an
 	// independent delay.
 	if f.copied {
-		purpose = purposeCopyDelay
+		purpose = purposeDuplicateDelay
 	}
 	l := w.link(f.Message.From, f.Message.To)
-	wait := f.extra + l.delay.Lo
+	wait := f.extraDelay + l.delay.Lo
 	if l.delay.Hi > l.delay.Lo {
-		wait = f.extra + l.delay.In(w.draw(purpose, &f.Message, f.nth))
+		wait = f.extraDelay + l.delay.In(w.randomFor(purpose, &f.Message, f.linkSeq))
 	}
-	if !f.touched { // a rescheduled message does not use bandwidth again
-		wait += w.put(l, &f.Message)
+	if !f.rescheduled { // a rescheduled message does not use bandwidth again
+		wait += w.enqueueOnLink(l, &f.Message)
 	}
 	w.arriveAfter(i, wait)
-	f.extra = 0
+	f.extraDelay = 0
 }
 
 func (w *World) arriveAfter(i int, delay Micros) {
 	f := &w.flights[i]
 	due := w.Now + delay
-	if f.ahead >= 0 && !w.link(f.Message.From, f.Message.To).reorder {
-		if d := w.flights[f.ahead].due; d != never {
+	if f.fifoPrev >= 0 && !w.link(f.Message.From, f.Message.To).reorder {
+		if d := w.flights[f.fifoPrev].due; d != never {
 			due = max(due, d)
 		}
 	}
@@ -200,79 +202,81 @@ func (w *World) arriveAt(i int, due Micros) {
 	f := &w.flights[i]
 	f.gen++
 	f.due = due
-	w.queue.push(item{kind: itemArrival, at: due, a: uint32(i), gen: f.gen, node: f.Message.To})
+	w.queue.push(queueItem{kind: itemArrival, at: due, arg: uint32(i), gen: f.gen,
+		node: f.Message.To})
 }
 
-// touch cancels the scheduled arrival of a message and removes the message from its connection's
-// FIFO queue. Call it before delivering, losing, holding or delaying the message explicitly.
-func (w *World) touch(i int) {
+// cancelArrival cancels the scheduled arrival of a message and removes the message from its
+// connection's FIFO queue. Call it before delivering, losing, holding or delaying the message
+// explicitly.
+func (w *World) cancelArrival(i int) {
 	f := &w.flights[i]
-	if !f.touched {
-		w.leaveLane(i)
+	if !f.rescheduled {
+		w.leaveFIFO(i)
 	}
-	f.touched = true
+	f.rescheduled = true
 	f.gen++
 	f.due = never
 }
 
-// copy duplicates message i, adds the duplicate to the end of the list of messages in flight, and
-// returns its index.
-func (w *World) copy(i int) int {
+// duplicateFlight duplicates message i, adds the duplicate to the end of the list of messages in
+// flight, and returns its index.
+func (w *World) duplicateFlight(i int) int {
 	f := &w.flights[i]
 	m, corrupt := f.Message, f.corrupt
 	at := w.recordMessage(trace.Duplicate, m.From, &m, f.Sent+1)
-	c := w.launch(m, uint32(at), f.nth)
+	c := w.addFlight(m, uint32(at), f.linkSeq)
 	w.flights[c].corrupt, w.flights[c].copied = corrupt, true
-	w.schedule(c)
+	w.scheduleArrival(c)
 	return c
 }
 
-// land removes a message from the list of messages in flight. Its index stays in use until vacate
-// is called.
-func (w *World) land(i int) {
+// removeFlight removes a message from the list of messages in flight. Its index stays in use until
+// vacate is called.
+func (w *World) removeFlight(i int) {
 	f := &w.flights[i]
-	w.moves(f, -1)
+	w.countMoving(f, -1)
 	if f.prev >= 0 {
 		w.flights[f.prev].next = f.next
 	} else {
-		w.first = f.next
+		w.firstFlight = f.next
 	}
 	if f.next >= 0 {
 		w.flights[f.next].prev = f.prev
 	} else {
-		w.last = f.prev
+		w.lastFlight = f.prev
 	}
-	if !f.touched {
-		w.leaveLane(i)
+	if !f.rescheduled {
+		w.leaveFIFO(i)
 	}
 	f.gen++
 }
 
-// vacate frees the flight index of a message that is no longer in flight.
-func (w *World) vacate(i int) {
-	w.flights[i].used = false
-	w.free = append(w.free, int32(i))
+// freeFlight frees the flight index of a message that is no longer in flight.
+func (w *World) freeFlight(i int) {
+	w.flights[i].inUse = false
+	w.freeFlights = append(w.freeFlights, int32(i))
 }
 
 // arrive handles the arrival of a message. The message is lost if the receiver is down or the link
 // is cut. A corrupt message is lost too, unless the receiver does not verify checksums (see
 // Believer).
 func (w *World) arrive(i int) {
-	w.land(i)
+	w.removeFlight(i)
 	f := &w.flights[i]
 	m := &f.Message
 	to := &w.nodes[m.To]
 	switch {
 	case !to.up || !w.Linked(m.From, m.To):
 		w.recordMessage(trace.Lose, m.To, m, f.Sent+1)
-		w.vacate(i)
-		w.happened()
-	case f.corrupt && !believes(to.proc):
+		w.freeFlight(i)
+		w.countEvent()
+	case f.corrupt && !skipsChecksums(to.proc):
 		w.Log.Records[w.recordMessage(trace.Lose, m.To, m, f.Sent+1)].Note = w.note(noteCorrupts)
-		w.vacate(i)
-		w.happened()
+		w.freeFlight(i)
+		w.countEvent()
 	case to.paused:
-		to.inbox = append(to.inbox, waiting{kind: Deliver, flight: i})
+		to.inbox = append(to.inbox, queuedInput{kind: Deliver, flight: i})
 	default:
 		w.deliver(i)
 	}
@@ -284,28 +288,28 @@ func (w *World) deliver(i int) {
 	f := &w.flights[i]
 	m := f.Message
 	if f.corrupt {
-		damage(&m)
+		flipBit(&m)
 	}
 	at := w.recordMessage(trace.Deliver, m.To, &m, f.Sent+1)
-	if m.Kind == w.ping {
-		w.heard(m.To, m.From)
-		w.vacate(i)
-		w.happened()
+	if m.Kind == w.pingKind {
+		w.onPing(m.To, m.From)
+		w.freeFlight(i)
+		w.countEvent()
 		return
 	}
 	// Copy the message before freeing its index, which the node's replies may reuse.
-	got := w.nodes[m.To].took(&m)
-	w.vacate(i)
-	w.run(m.To, Input{Kind: Deliver, Now: w.Now, Message: got}, uint32(at+1))
+	got := w.nodes[m.To].copyReceived(&m)
+	w.freeFlight(i)
+	w.runEvent(m.To, Input{Kind: Deliver, Now: w.Now, Message: got}, uint32(at+1))
 }
 
-func believes(p Process) bool {
+func skipsChecksums(p Process) bool {
 	b, ok := p.(Believer)
 	return ok && b.Believes()
 }
 
-// damage flips one bit of m, for a receiver that does not verify checksums.
-func damage(m *Message) {
+// flipBit flips one bit of m, for a receiver that does not verify checksums.
+func flipBit(m *Message) {
 	switch {
 	case m.Seq != NoNumber:
 		m.Seq ^= 1
@@ -318,14 +322,14 @@ func damage(m *Message) {
 func (w *World) drop(i int) {
 	f := &w.flights[i]
 	w.recordMessage(trace.Lose, f.Message.To, &f.Message, f.Sent+1)
-	w.vacate(i)
+	w.freeFlight(i)
 }
 
 // InFlight reports whether the message with the given ID is still in flight at the given index.
 func (w *World) InFlight(flight int, id uint32) bool {
 	f := &w.flights[flight]
 	// A message queued at a paused node still holds its index, but is no longer in the list.
-	return f.used && f.Message.ID == id && (w.first == int32(flight) || f.prev >= 0 &&
+	return f.inUse && f.Message.ID == id && (w.firstFlight == int32(flight) || f.prev >= 0 &&
 		w.flights[f.prev].next == int32(flight))
 }
 

@@ -4,24 +4,24 @@ import "github.com/synodlab/synod/core/trace"
 
 // link is one direction between two nodes.
 type link struct {
-	delay   Range
-	loss    Share
-	copies  Share
-	reorder bool
-	cut     bool
-	walled  bool   // cut by a partition, until Heal or the next partition
-	sent    uint64 // number of messages sent on the link
-	bits    int64  // bandwidth in bits per second; 0 is unlimited
-	// busy is the time at which each connection will have transmitted its queued messages.
-	busy [connections]Micros
+	delay         Range
+	loss          Share
+	duplication   Share
+	reorder       bool
+	cut           bool
+	partitioned   bool   // cut by a partition, until Heal or the next partition
+	sent          uint64 // number of messages sent on the link
+	bitsPerSecond int64  // bandwidth in bits per second; 0 is unlimited
+	// busyUntil is the time at which each connection will have transmitted its queued messages.
+	busyUntil [numConnections]Micros
 	// burst is how many bytes were given to the link since it was last idle.
 	burst int
 	// tail is the last message in each connection's FIFO order, or -1 if there is none.
-	tail [connections]int32
+	tail [numConnections]int32
 }
 
 // down reports whether the link is cut, individually or by a partition.
-func (l *link) down() bool { return l.cut || l.walled }
+func (l *link) down() bool { return l.cut || l.partitioned }
 
 func (w *World) link(from, to Node) *link { return &w.links[int(from)*len(w.nodes)+int(to)] }
 
@@ -32,12 +32,12 @@ func (w *World) SetDelay(from, to Node, delay Range) { w.link(from, to).delay = 
 func (w *World) SetLoss(from, to Node, loss Share) { w.link(from, to).loss = loss }
 
 // SetCopies overrides the probability that a message on the link from -> to is duplicated.
-func (w *World) SetCopies(from, to Node, copies Share) { w.link(from, to).copies = copies }
+func (w *World) SetCopies(from, to Node, copies Share) { w.link(from, to).duplication = copies }
 
 // Calm turns off random loss and duplication on every link. Delays are unchanged.
 func (w *World) Calm() {
 	for i := range w.links {
-		w.links[i].loss, w.links[i].copies = 0, 0
+		w.links[i].loss, w.links[i].duplication = 0, 0
 	}
 	w.noteText("calm", trace.NoNode)
 }
@@ -68,7 +68,7 @@ func (w *World) Mend(from, to Node) (refusal string) {
 		return "the link is not cut"
 	}
 	w.link(from, to).cut = false
-	w.noteLink(noteMends, from, to)
+	w.noteLink(noteHeals, from, to)
 	return ""
 }
 
@@ -78,25 +78,25 @@ func (w *World) Partition(group []int) {
 	for a := range w.nodes {
 		for b := range w.nodes {
 			wall := group[a] != 0 && group[b] != 0 && group[a] != group[b]
-			w.wall(Node(a), Node(b), wall)
+			w.setPartitioned(Node(a), Node(b), wall)
 		}
 	}
 }
 
-func (w *World) wall(a, b Node, wall bool) {
+func (w *World) setPartitioned(a, b Node, wall bool) {
 	l := w.link(a, b)
-	if l.walled == wall {
+	if l.partitioned == wall {
 		return
 	}
 	was := l.down()
-	l.walled = wall
+	l.partitioned = wall
 	switch {
 	case was == l.down():
 		// The link was also cut by Cut, so its state does not change and nothing is recorded.
 	case wall:
 		w.noteLink(noteCuts, a, b)
 	default:
-		w.noteLink(noteMends, a, b)
+		w.noteLink(noteHeals, a, b)
 	}
 }
 
@@ -108,8 +108,8 @@ func (w *World) Heal() {
 			if l.down() {
 				// Clear both flags together, so that a link that is both cut and partitioned gets
 				// only one trace record.
-				l.cut, l.walled = false, false
-				w.noteLink(noteMends, Node(a), Node(b))
+				l.cut, l.partitioned = false, false
+				w.noteLink(noteHeals, Node(a), Node(b))
 			}
 		}
 	}

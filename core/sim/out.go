@@ -7,15 +7,15 @@ import "github.com/synodlab/synod/core/trace"
 // node's earlier writes are durable, so that a node never reveals state that it could still lose
 // (scenario B-01).
 type Out struct {
-	effects []effect
-	sent    []Message // messages of the send effects
-	told    []Record  // records of the emit effects
-	bytes   []byte
-	written LSN // sequence number of the last write
-	names   *trace.Names
-	table   *table // sampled before each emitted record; nil if changes are not recorded
-	free    bool
-	kept    bool
+	effects       []effect
+	sent          []Message // messages of the send effects
+	emitted       []Record  // records of the emit effects
+	bytes         []byte
+	lastLSN       LSN // sequence number of the last write
+	names         *trace.Names
+	table         *stateTable // sampled before each emitted record; nil if changes are not recorded
+	skipsDiskWait bool
+	kept          bool
 }
 
 type effectKind uint8
@@ -30,21 +30,21 @@ const (
 )
 
 type effect struct {
-	kind  effectKind
-	now   bool // skip the wait for pending writes; for a timer, it means SetIdle
-	timer uint8
-	field uint8
-	wait  Range
-	lsn   LSN
-	at    int // index of its message in sent, or of its record in told
-	from  int // bytes[from:to] is a message's body or a record
-	to    int
+	kind      effectKind
+	immediate bool // skip the wait for pending writes; for a timer, it means SetIdle
+	timer     uint8
+	field     uint8
+	wait      Range
+	lsn       LSN
+	index     int // index of its message in sent, or of its record in emitted
+	from      int // bytes[from:to] is a message's body or a record
+	to        int
 }
 
 // reset empties o for the next event. last is the sequence number of the node's latest write.
 func (o *Out) reset(last LSN) {
-	o.effects, o.sent, o.told, o.bytes = o.effects[:0], o.sent[:0], o.told[:0], o.bytes[:0]
-	o.written, o.free = last, false
+	o.effects, o.sent, o.emitted, o.bytes = o.effects[:0], o.sent[:0], o.emitted[:0], o.bytes[:0]
+	o.lastLSN, o.skipsDiskWait = last, false
 }
 
 // Send sends m to the given node once all of this node's earlier writes are durable. A message to
@@ -53,14 +53,14 @@ func (o *Out) Send(to Node, m Message) {
 	from := len(o.bytes)
 	o.bytes = append(o.bytes, m.Body...)
 	m.To, m.Body = to, nil
-	o.effects = append(o.effects, effect{kind: effectSend, now: o.free, at: len(o.sent),
-		from: from, to: len(o.bytes)})
+	o.effects = append(o.effects, effect{kind: effectSend, immediate: o.skipsDiskWait,
+		index: len(o.sent), from: from, to: len(o.bytes)})
 	o.sent = append(o.sent, m)
 }
 
 // Free makes the later messages and records of this event skip the wait for pending writes. It is
 // for a process that withholds its own output until its writes are durable.
-func (o *Out) Free() { o.free = true }
+func (o *Out) Free() { o.skipsDiskWait = true }
 
 // Kept reports whether any sent message can be delivered repeatedly, as in a state space search;
 // see World.Keep. If so, a process that holds back its own messages should drop a message if an
@@ -82,7 +82,7 @@ func (o *Out) Set(timer uint8, r Range) {
 // SetIdle is like Set, but for a timer that runs even in an idle system, such as one that
 // heartbeats keep resetting. [World.Quiet] ignores such a timer.
 func (o *Out) SetIdle(timer uint8, r Range) {
-	o.effects = append(o.effects, effect{kind: effectSet, timer: timer, wait: r, now: true})
+	o.effects = append(o.effects, effect{kind: effectSet, timer: timer, wait: r, immediate: true})
 }
 
 // Stop stops timer, if it runs.
@@ -95,12 +95,12 @@ func (o *Out) Stop(timer uint8) {
 // them. The process receives a Durable input when the write is on disk, which is right after this
 // event if the disk has no delay.
 func (o *Out) Write(field uint8, record []byte) LSN {
-	o.written++
-	e := effect{kind: effectWrite, field: field, lsn: o.written, from: len(o.bytes)}
+	o.lastLSN++
+	e := effect{kind: effectWrite, field: field, lsn: o.lastLSN, from: len(o.bytes)}
 	o.bytes = append(o.bytes, record...)
 	e.to = len(o.bytes)
 	o.effects = append(o.effects, e)
-	return o.written
+	return o.lastLSN
 }
 
 // Stream is the field number of a disk's append-only log. Every record written to it is kept until

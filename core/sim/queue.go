@@ -1,9 +1,9 @@
 package sim
 
-// queue is a 4-ary heap of scheduled events, ordered by time and then by insertion order. Canceled
-// items stay in the heap and are recognized by their outdated generation.
-type queue struct {
-	items []item
+// eventQueue is a 4-ary heap of scheduled events, ordered by time and then by insertion order.
+// Canceled items stay in the heap and are recognized by their outdated generation.
+type eventQueue struct {
+	items []queueItem
 	order uint64
 }
 
@@ -18,33 +18,33 @@ const (
 	itemPing                    // node pings all
 )
 
-type item struct {
+type queueItem struct {
 	at    Micros
 	order uint64
 	gen   uint64
 	lsn   LSN
-	a     uint32
+	arg   uint32
 	node  Node
 	kind  itemKind
 }
 
-func (x *item) before(y *item) bool {
+func (x *queueItem) before(y *queueItem) bool {
 	return x.at < y.at || x.at == y.at && x.order < y.order
 }
 
-// next returns the next insertion order number.
-func (q *queue) next() uint64 {
+// nextOrder returns the next insertion order number.
+func (q *eventQueue) nextOrder() uint64 {
 	q.order++
 	return q.order
 }
 
-func (q *queue) push(it item) {
-	it.order = q.next()
+func (q *eventQueue) push(it queueItem) {
+	it.order = q.nextOrder()
 	q.insert(it)
 }
 
 // insert is like push, for an item whose order is already set.
-func (q *queue) insert(it item) {
+func (q *eventQueue) insert(it queueItem) {
 	q.items = append(q.items, it)
 	i := len(q.items) - 1
 	for i > 0 {
@@ -59,21 +59,22 @@ func (q *queue) insert(it item) {
 }
 
 // pop removes the first item. The queue must not be empty.
-func (q *queue) pop() item {
+func (q *eventQueue) pop() queueItem {
 	first := q.items[0]
 	last := q.items[len(q.items)-1]
 	q.items = q.items[:len(q.items)-1]
 	if len(q.items) > 0 {
-		q.sink(last)
+		q.siftDown(last)
 	}
 	return first
 }
 
 // replace replaces the first item in the queue with the given item.
-func (q *queue) replace(it item) { q.sink(it) }
+func (q *eventQueue) replace(it queueItem) { q.siftDown(it) }
 
-// sink overwrites the root with the given item and sifts that item down to restore the heap order.
-func (q *queue) sink(it item) {
+// siftDown overwrites the root with the given item and sifts that item down to restore the heap
+// order.
+func (q *eventQueue) siftDown(it queueItem) {
 	i, n := 0, len(q.items)
 	for {
 		least := 4*i + 1

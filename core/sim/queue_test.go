@@ -11,19 +11,19 @@ import (
 
 func TestEventQueueBehavesLikeASortedList(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var q queue
-		var list []item
+		var q eventQueue
+		var list []queueItem
 		order := uint64(0)
 		for range rapid.IntRange(0, 200).Draw(t, "n") {
 			if len(list) == 0 || rapid.IntRange(0, 2).Draw(t, "push") > 0 {
 				order++
-				it := item{at: Micros(rapid.IntRange(0, 20).Draw(t, "at")), a: uint32(order)}
+				it := queueItem{at: Micros(rapid.IntRange(0, 20).Draw(t, "at")), arg: uint32(order)}
 				q.push(it)
 				it.order = order
 				list = append(list, it)
 				continue
 			}
-			slices.SortFunc(list, func(x, y item) int {
+			slices.SortFunc(list, func(x, y queueItem) int {
 				return cmp.Or(cmp.Compare(x.at, y.at), cmp.Compare(x.order, y.order))
 			})
 			require.Equal(t, list[0], q.pop())

@@ -6,14 +6,14 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// note identifies a kind of event that the simulator itself adds to the trace as a trace.Note
+// noteKind identifies a kind of event that the simulator itself adds to the trace as a trace.Note
 // record, such as a cut link or a paused node. Its text is added to the log's table of texts on
 // first use.
-type note uint8
+type noteKind uint8
 
 const (
-	noteCuts note = iota
-	noteMends
+	noteCuts noteKind = iota
+	noteHeals
 	noteHolds
 	noteReleases
 	noteCorrupts
@@ -22,13 +22,13 @@ const (
 	noteWiped
 	noteSuspects
 	noteTrusts
-	notes
+	numNotes
 )
 
-var noteTexts = [notes]string{trace.Cuts, trace.Mends, trace.Holds, trace.Releases, trace.Corrupts,
-	trace.Pauses, trace.Resumes, trace.Wiped, trace.Suspects, trace.Trusts}
+var noteTexts = [numNotes]string{trace.Cuts, trace.Mends, trace.Holds, trace.Releases,
+	trace.Corrupts, trace.Pauses, trace.Resumes, trace.Wiped, trace.Suspects, trace.Trusts}
 
-func (w *World) note(n note) trace.Value {
+func (w *World) note(n noteKind) trace.Value {
 	if w.notes[n] == 0 {
 		w.notes[n] = w.Log.Names.Of(noteTexts[n])
 	}
@@ -43,20 +43,20 @@ func (w *World) record(r Record) int {
 	if r.Cause == 0 {
 		r.Cause = w.cause
 	}
-	w.room()
+	w.growLog()
 	return w.Log.Append(r)
 }
 
-// room makes sure that the log has capacity for one more record. It doubles the capacity, because
-// append grows large slices so slowly that each record would be copied about five times.
-func (w *World) room() {
+// growLog makes sure that the log has capacity for one more record. It doubles the capacity,
+// because append grows large slices so slowly that each record would be copied about five times.
+func (w *World) growLog() {
 	if n := len(w.Log.Records); n == cap(w.Log.Records) {
 		w.Log.Records = slices.Grow(w.Log.Records, max(n, 256))
 	}
 }
 
 func (w *World) recordMessage(kind trace.Kind, at Node, m *Message, cause uint32) int {
-	w.room()
+	w.growLog()
 	n := len(w.Log.Records)
 	w.Log.Records = w.Log.Records[:n+1]
 	r := &w.Log.Records[n]
@@ -74,7 +74,7 @@ func (w *World) recordMessage(kind trace.Kind, at Node, m *Message, cause uint32
 	return n
 }
 
-func (w *World) recordNote(n note, at Node) int {
+func (w *World) recordNote(n noteKind, at Node) int {
 	r := trace.New(trace.Note, at)
 	r.Note = w.note(n)
 	return w.record(r)
@@ -87,13 +87,13 @@ func (w *World) noteText(text string, n Node) int {
 	return w.record(r)
 }
 
-func (w *World) noteLink(n note, from, to Node) {
+func (w *World) noteLink(n noteKind, from, to Node) {
 	r := trace.New(trace.Note, from)
 	r.From, r.To, r.Note = from, to, w.note(n)
 	w.record(r)
 }
 
-func (w *World) recordFlight(n note, f *Flight) {
+func (w *World) recordFlight(n noteKind, f *Flight) {
 	w.Log.Records[w.recordMessage(trace.Note, f.Message.From, &f.Message,
 		f.Sent+1)].Note = w.note(n)
 }

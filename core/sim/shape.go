@@ -46,7 +46,8 @@ func (w *World) Topology(s Shape, nodes []Node) {
 	for a := range w.nodes {
 		for b := range w.nodes {
 			i, j := place[a], place[b]
-			w.wall(Node(a), Node(b), a != b && i >= 0 && j >= 0 && !s.reaches(i, j, len(nodes)))
+			w.setPartitioned(Node(a), Node(b),
+				a != b && i >= 0 && j >= 0 && !s.reaches(i, j, len(nodes)))
 		}
 	}
 }

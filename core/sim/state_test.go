@@ -39,8 +39,8 @@ func TestStateIncludesOrderAndTimeInATimedSchedule(t *testing.T) {
 // differ.
 func TestStateEncodingReflectsEveryRelevantChange(t *testing.T) {
 	for name, do := range map[string]func(w *World){
-		"a message is held":      func(w *World) { w.Hold(int(w.first)) },
-		"a message is corrupt":   func(w *World) { w.Corrupt(int(w.first)) },
+		"a message is held":      func(w *World) { w.Hold(int(w.firstFlight)) },
+		"a message is corrupt":   func(w *World) { w.Corrupt(int(w.firstFlight)) },
 		"a link is cut":          func(w *World) { w.Cut(0, 1) },
 		"a partition":            func(w *World) { w.Partition([]int{1, 2}) },
 		"a node is paused":       func(w *World) { w.Pause(0) },
@@ -102,17 +102,17 @@ func TestChoicesAndAppendStateAllocateNothingAfterWarmUp(t *testing.T) {
 	w.Sync(0)
 	var choices []Choice
 	var bytes []byte
-	look := func() { choices, bytes = w.Choices(choices[:0]), w.AppendState(bytes[:0]) }
-	look()
+	inspect := func() { choices, bytes = w.Choices(choices[:0]), w.AppendState(bytes[:0]) }
+	inspect()
 	require.NotEmpty(t, choices)
-	require.Zero(t, testing.AllocsPerRun(20, look))
+	require.Zero(t, testing.AllocsPerRun(20, inspect))
 }
 
 func TestDuplicateMessageAddsNoSchedulingChoice(t *testing.T) {
 	w := pair(Settings{ByHand: true})
 	w.Forge(Message{Kind: 1, From: 0, To: 1})
 	before := w.Choices(nil)
-	w.Copy(int(w.first))
+	w.Copy(int(w.firstFlight))
 	require.Equal(t, before, w.Choices(nil))
 	require.Equal(t, "", w.Take(before[0]))
 	require.NotEqual(t, "", w.Take(before[0]), "the original has arrived")

@@ -2,51 +2,51 @@ package sim
 
 import "github.com/synodlab/synod/core/trace"
 
-// table tracks a node's state table, the summary of its state that is shown to users. It detects
-// the changes that an event makes, and attaches each change to a trace record.
+// stateTable tracks a node's state table, the summary of its state that is shown to users. It
+// detects the changes that an event makes, and attaches each change to a trace record.
 //
 // A process changes its state and then emits a record about it, so a change belongs to the next
 // record that the process emits. For example, a newly executed command appears at the Execute
 // record, not at the reply that follows (scenario M-05). If no record follows a change, it belongs
 // to the previous record, or to the event itself if the process emitted none.
-type table struct {
-	proc    Process
-	cells   []Cell // the state table at the previous sample
-	now     []Cell
-	changes []rowChange // not yet attached to a record
-	told    int         // number of records that processes emitted before this step
-	boots   bool
-	last    int // the last record that shows changes of this event
+type stateTable struct {
+	proc          Process
+	cells         []Cell // the state table at the previous sample
+	current       []Cell
+	changes       []rowChange // not yet attached to a record
+	emittedBefore int         // number of records that processes emitted before this step
+	booting       bool
+	lastRecord    int // the last record that shows changes of this event
 }
 
 type rowChange struct {
-	told int // number of the next emitted record
-	row  uint16
-	cell Cell
+	recordSeq int // number of the next emitted record
+	row       uint16
+	cell      Cell
 }
 
-// look samples the state table and collects the changes since the previous sample.
-func (t *table) look(told int) {
-	for i := range t.now {
-		t.now[i] = trace.Absent
+// sample samples the state table and collects the changes since the previous sample.
+func (t *stateTable) sample(seq int) {
+	for i := range t.current {
+		t.current[i] = trace.Absent
 	}
-	t.proc.Rows(t.now)
-	for i, c := range t.now {
+	t.proc.Rows(t.current)
+	for i, c := range t.current {
 		if c != t.cells[i] {
 			t.cells[i] = c
-			t.changes = append(t.changes, rowChange{told, uint16(i), c})
+			t.changes = append(t.changes, rowChange{seq, uint16(i), c})
 		}
 	}
 }
 
-// tells samples the node's displayed state just before the process emits a trace record. The
+// beforeEmit samples the node's displayed state just before the process emits a trace record. The
 // argument already is the number of records that the process has emitted in this step.
-func (t *table) tells(already int) {
-	next := t.told + already + 1
-	if t.boots && already == 0 {
-		next = t.told // state loaded from disk belongs to the boot, not to the first record
+func (t *stateTable) beforeEmit(already int) {
+	next := t.emittedBefore + already + 1
+	if t.booting && already == 0 {
+		next = t.emittedBefore // state loaded from disk belongs to the boot, not the first record
 	}
-	t.look(next)
+	t.sample(next)
 }
 
 // watchRows starts tracking changes to the displayed state of node n for a new event.
@@ -55,39 +55,42 @@ func (w *World) watchRows(n Node, boots bool) {
 		return
 	}
 	t, next := &w.table, len(w.Log.Records)
-	t.proc, t.cells, t.boots, t.last = w.nodes[n].proc, w.nodes[n].cells, boots, next
+	t.proc, t.cells, t.booting, t.lastRecord = w.nodes[n].proc, w.nodes[n].cells, boots, next
 	if next > 0 && int(w.cause) == next {
-		t.last-- // the event's own record is already in the log
+		t.lastRecord-- // the event's own record is already in the log
 	}
 	w.out.table = t
 }
 
 // showRows attaches changes in the displayed state of node n to a trace record. The argument at is
-// that record's index in the log, and told is its sequence number among the records that processes
+// that record's index in the log, and seq is its sequence number among the records that processes
 // emitted. Only changes made before the record was emitted are attached.
-func (w *World) showRows(n Node, told, at int) {
+func (w *World) showRows(n Node, seq, at int) {
 	if !w.settings.Rows {
 		return
 	}
 	t, shown := &w.table, 0
-	for ; shown < len(t.changes) && t.changes[shown].told <= told; shown++ {
+	for ; shown < len(t.changes) && t.changes[shown].recordSeq <= seq; shown++ {
 		c := &t.changes[shown]
 		w.Log.Changes = append(w.Log.Changes, trace.Change{Event: uint32(at), Node: n, Row: c.row,
 			Cell: c.cell})
 	}
 	t.changes = append(t.changes[:0], t.changes[shown:]...)
-	t.last = at
+	t.lastRecord = at
 }
 
-// showRest records the remaining changes to the displayed state of node n at the end of an event.
-func (w *World) showRest(n Node) {
+// showRemainingRows records the remaining changes to the displayed state of node n at the end of an
+// event.
+func (w *World) showRemainingRows(n Node) {
 	if w.settings.Rows {
-		w.table.look(w.table.told)
-		w.showRows(n, w.table.told, w.latest())
+		w.table.sample(w.table.emittedBefore)
+		w.showRows(n, w.table.emittedBefore, w.lastEventRecord())
 	}
 }
 
-// latest returns the index of the trace record to which an event's final state changes are
+// lastEventRecord returns the index of the trace record to which an event's final state changes are
 // attached. These are the changes made after the process emitted its last record. If the event
 // added no record, latest returns the last record in the log.
-func (w *World) latest() int { return max(min(w.table.last, len(w.Log.Records)-1), 0) }
+func (w *World) lastEventRecord() int {
+	return max(min(w.table.lastRecord, len(w.Log.Records)-1), 0)
+}

@@ -77,35 +77,35 @@ type World struct {
 	Events int    // number of events so far
 	Line   uint32 // scenario line that is being executed; 0 while the clock drives events
 
-	place    *Place
-	schema   *Schema
-	settings Settings
-	boot     func(Node) Process
-	nodes    []node
-	links    []link
-	flights  []Flight
-	free     []int32
-	first    int32 // head of the list of messages in flight, in send order; -1 if empty
-	last     int32
-	moving   int // number of messages in flight, excluding held ones and heartbeats
-	ids      uint32
-	queue    queue
-	out      Out
-	input    Input     // input of the current event
-	self     []Message // messages to oneself that arrive after this event
-	bodies   []byte    // bodies of the messages in self
-	cause    uint32
-	resting  bool
-	conveyed bool   // Convey was called
-	beats    uint64 // set of the message kinds that are heartbeats
-	signs    uint64 // set of the message kinds that do not queue behind data
-	narrow   bool   // some link has limited bandwidth
-	ping     uint8  // kind of the detector's pings
-	pinging  Message
-	table    table
-	notes    [notes]trace.Value
-	spots    []spot // scratch space for AppendState
-	sorted   []byte
+	place           *Place
+	schema          *Schema
+	settings        Settings
+	boot            func(Node) Process
+	nodes           []node
+	links           []link
+	flights         []Flight
+	freeFlights     []int32
+	firstFlight     int32 // head of the list of messages in flight, in send order; -1 if empty
+	lastFlight      int32
+	activeFlights   int // number of messages in flight, excluding held ones and heartbeats
+	lastMessageID   uint32
+	queue           eventQueue
+	out             Out
+	input           Input     // input of the current event
+	selfMessages    []Message // messages to oneself that arrive after this event
+	selfBodies      []byte    // the bodies of selfMessages
+	cause           uint32
+	resting         bool
+	conveyed        bool   // Convey was called
+	heartbeatKinds  uint64 // set of the message kinds that are heartbeats
+	controlKinds    uint64 // set of the message kinds that do not queue behind data
+	limitsBandwidth bool   // some link has limited bandwidth
+	pingKind        uint8  // kind of the detector's pings
+	pingMessage     Message
+	table           stateTable
+	notes           [numNotes]trace.Value
+	byteRanges      []byteRange // scratch space for AppendState
+	sorted          []byte
 }
 
 // New returns a simulation. It calls boot to create each node's process, and again at each restart.
@@ -119,43 +119,44 @@ func New(p *Place, s *Schema, settings Settings, boot func(Node) Process) *World
 // Renew resets w to the state that New would return, reusing its memory. A new process that
 // implements Heir is given the process that last ran on its node.
 func (w *World) Renew(p *Place, s *Schema, settings Settings, boot func(Node) Process) {
-	*w = World{Log: p.Log, place: p, schema: s, settings: settings, boot: boot, first: -1,
-		last: -1, nodes: w.nodes, flights: w.flights, free: w.free[:0],
-		queue: queue{items: w.queue.items[:0]}, out: w.out, self: w.self[:0],
-		bodies: w.bodies[:0], spots: w.spots, sorted: w.sorted, links: w.links,
-		table: table{now: w.table.now, changes: w.table.changes[:0]}}
+	*w = World{Log: p.Log, place: p, schema: s, settings: settings, boot: boot, firstFlight: -1,
+		lastFlight: -1, nodes: w.nodes, flights: w.flights, freeFlights: w.freeFlights[:0],
+		queue: eventQueue{items: w.queue.items[:0]}, out: w.out, selfMessages: w.selfMessages[:0],
+		selfBodies: w.selfBodies[:0], byteRanges: w.byteRanges, sorted: w.sorted, links: w.links,
+		table: stateTable{current: w.table.current, changes: w.table.changes[:0]}}
 	w.resting = settings.ByHand
 	w.out.names, w.out.table, w.out.kept = &p.Log.Names, nil, false
 	for len(w.nodes) < len(p.Nodes) {
 		w.nodes = append(w.nodes, node{})
 	}
 	w.nodes = w.nodes[:len(p.Nodes)]
-	w.links = zeros(w.links, len(p.Nodes)*len(p.Nodes))
-	w.table.now = zeros(w.table.now, len(s.Rows))
+	w.links = zeroedSlice(w.links, len(p.Nodes)*len(p.Nodes))
+	w.table.current = zeroedSlice(w.table.current, len(s.Rows))
 	// Iterate backwards so that flight indexes are handed out from 0, as they are after New. A
 	// Choice holds such an index, and must refer to the same message in a new and a reused World.
 	for i := len(w.flights) - 1; i >= 0; i-- {
 		w.flights[i] = Flight{body: w.flights[i].body}
-		w.free = append(w.free, int32(i))
+		w.freeFlights = append(w.freeFlights, int32(i))
 	}
 	w.Log.Nodes = p.Nodes
 	w.Log.Kinds = append(append(w.Log.Kinds[:0], s.Kinds...), Ping)
-	w.ping = uint8(len(s.Kinds))
-	w.beats = 1 << w.ping
+	w.pingKind = uint8(len(s.Kinds))
+	w.heartbeatKinds = 1 << w.pingKind
 	for _, k := range s.Beats {
-		w.beats |= 1 << k
+		w.heartbeatKinds |= 1 << k
 	}
-	w.signs = w.beats
+	w.controlKinds = w.heartbeatKinds
 	for _, k := range s.Signs {
-		w.signs |= 1 << k
+		w.controlKinds |= 1 << k
 	}
-	w.narrow = settings.Bits > 0
+	w.limitsBandwidth = settings.Bits > 0
 	for i := range w.links {
-		w.links[i] = link{delay: settings.Delay, loss: settings.Loss, copies: settings.Copies,
-			reorder: settings.Reorder, bits: settings.Bits, tail: [connections]int32{-1, -1}}
+		w.links[i] = link{delay: settings.Delay, loss: settings.Loss, duplication: settings.Copies,
+			reorder: settings.Reorder, bitsPerSecond: settings.Bits,
+			tail: [numConnections]int32{-1, -1}}
 	}
 	for i := range w.nodes {
-		w.nodes[i].renew(w)
+		w.nodes[i].reset(w)
 	}
 }
 
@@ -171,39 +172,39 @@ func (w *World) Keep() { w.out.kept = true }
 // Start boots every node, in order.
 func (w *World) Start() {
 	for i := range w.nodes {
-		w.start(Node(i))
+		w.startNode(Node(i))
 	}
 }
 
 // Next runs the earliest scheduled event, and reports whether there was one.
 func (w *World) Next() bool {
-	if !w.any() {
+	if !w.hasEvent() {
 		return false
 	}
 	it := w.queue.pop()
 	// The caller may have advanced w.Now past the event's due time.
 	w.Now = max(w.Now, it.at)
-	w.happen(&it)
+	w.dispatch(&it)
 	return true
 }
 
 // Due returns the time of the earliest scheduled event, and reports whether there is one.
 func (w *World) Due() (Micros, bool) {
-	if !w.any() {
+	if !w.hasEvent() {
 		return 0, false
 	}
 	return max(w.queue.items[0].at, w.Now), true
 }
 
-// any reports whether an event is scheduled. It discards stale items, so that the earliest valid
-// event is at the head of the queue.
-func (w *World) any() bool {
+// hasEvent reports whether an event is scheduled. It discards stale items, so that the earliest
+// valid event is at the head of the queue.
+func (w *World) hasEvent() bool {
 	for len(w.queue.items) > 0 {
 		it := &w.queue.items[0]
-		if it.kind == itemTimer && w.later(it) {
+		if it.kind == itemTimer && w.postponeTimer(it) {
 			continue
 		}
-		if !w.stale(it) {
+		if !w.isCanceled(it) {
 			return true
 		}
 		w.queue.pop()
@@ -211,14 +212,14 @@ func (w *World) any() bool {
 	return false
 }
 
-// later handles a timer's entry at the head of the event queue. If the timer was reset after the
-// entry was queued, later moves the entry to the timer's new due time and returns true.
-func (w *World) later(it *item) bool {
-	t := &w.nodes[it.node].timers[it.a]
-	if t.item != it.gen {
+// postponeTimer handles a timer's entry at the head of the event queue. If the timer was reset
+// after the entry was queued, later moves the entry to the timer's new due time and returns true.
+func (w *World) postponeTimer(it *queueItem) bool {
+	t := &w.nodes[it.node].timers[it.arg]
+	if t.itemGen != it.gen {
 		return false
 	}
-	if !t.runs {
+	if !t.running {
 		t.queued = false
 		return false
 	}
@@ -226,45 +227,45 @@ func (w *World) later(it *item) bool {
 	if t.order == it.order {
 		return false
 	}
-	t.at = t.due
-	w.queue.replace(t.queueItem(it.node, uint8(it.a)))
+	t.queuedAt = t.due
+	w.queue.replace(t.queueItem(it.node, uint8(it.arg)))
 	return true
 }
 
-// stale reports whether the item was canceled after it was queued.
-func (w *World) stale(it *item) bool {
+// isCanceled reports whether the item was canceled after it was queued.
+func (w *World) isCanceled(it *queueItem) bool {
 	n := &w.nodes[it.node]
 	switch it.kind {
 	case itemArrival:
-		return w.flights[it.a].gen != it.gen
+		return w.flights[it.arg].gen != it.gen
 	case itemTimer:
-		return n.timers[it.a].item != it.gen || !n.timers[it.a].runs
+		return n.timers[it.arg].itemGen != it.gen || !n.timers[it.arg].running
 	case itemSync:
 		// A manual sync of a later write also completes the earlier writes.
-		return n.syncing != it.gen || n.disk.durable >= it.lsn
+		return n.syncGen != it.gen || n.disk.durable >= it.lsn
 	default:
 		return w.staleDetection(it)
 	}
 }
 
-func (w *World) happen(it *item) {
+func (w *World) dispatch(it *queueItem) {
 	switch it.kind {
 	case itemArrival:
-		w.arrive(int(it.a))
+		w.arrive(int(it.arg))
 	case itemTimer:
-		w.nodes[it.node].timers[it.a].queued = false
-		w.fire(it.node, uint8(it.a))
+		w.nodes[it.node].timers[it.arg].queued = false
+		w.fireTimer(it.node, uint8(it.arg))
 	case itemSync:
-		w.synced(it.node, it.lsn)
+		w.completeSync(it.node, it.lsn)
 	default:
-		w.detect(it)
+		w.runDetection(it)
 	}
 }
 
 // Quiet reports whether the run has come to rest: no messages are in flight except held ones and
 // heartbeats, no writes are pending, and no timers are running except those set with Out.SetIdle.
 func (w *World) Quiet() bool {
-	if w.moving > 0 {
+	if w.activeFlights > 0 {
 		return false
 	}
 	for i := range w.nodes {
@@ -282,12 +283,12 @@ func (w *World) Arm() {
 	w.resting = false
 	// Schedule the oldest first, because on a FIFO link a message's arrival time depends on that of
 	// the message before it.
-	for i := w.first; i >= 0; i = w.flights[i].next {
-		w.schedule(int(i))
+	for i := w.firstFlight; i >= 0; i = w.flights[i].next {
+		w.scheduleArrival(int(i))
 	}
 	for i := range w.nodes {
 		if n := &w.nodes[i]; len(n.disk.pending) > 0 {
-			w.queueSync(Node(i), n.disk.last)
+			w.queueSync(Node(i), n.disk.lastLSN)
 		}
 	}
 }
@@ -296,16 +297,16 @@ func (w *World) Arm() {
 // calls. It reverses Arm.
 func (w *World) Rest() {
 	w.resting = true
-	for i := w.first; i >= 0; i = w.flights[i].next {
+	for i := w.firstFlight; i >= 0; i = w.flights[i].next {
 		w.flights[i].gen++
 		w.flights[i].due = never
 	}
 	for i := range w.nodes {
-		w.nodes[i].syncing++
+		w.nodes[i].syncGen++
 	}
 	for i := range w.links {
 		// Reset the link's send queue. Arm will transmit the messages in flight again, and their
 		// transmission time must not count twice.
-		w.links[i].busy = [connections]Micros{}
+		w.links[i].busyUntil = [numConnections]Micros{}
 	}
 }

@@ -94,7 +94,7 @@ func TestSimulatorAllocatesNothingAfterWarmUp(t *testing.T) {
 				w.SetSync(1, 5000)
 			}
 			w.Log.Records = make([]Record, 0, 100_000)
-			w.queue.items = make([]item, 0, 100_000)
+			w.queue.items = make([]queueItem, 0, 100_000)
 			for range 50 {
 				serve(w)
 			}
@@ -133,11 +133,11 @@ func TestManualScheduleRunsNothingAutomatically(t *testing.T) {
 	require.True(t, due, "its timer can be overdue later")
 	require.True(t, w.Writing(0))
 	require.Equal(t, "", w.Sync(0))
-	require.Zero(t, w.flights[w.first].Message.Seq-1)
+	require.Zero(t, w.flights[w.firstFlight].Message.Seq-1)
 	w.Arm()
 	require.True(t, w.Next())
 	w.Rest()
-	for i := w.first; i >= 0; i = w.flights[i].next {
+	for i := w.firstFlight; i >= 0; i = w.flights[i].next {
 		require.Equal(t, never, w.flights[i].due)
 	}
 }
@@ -145,12 +145,12 @@ func TestManualScheduleRunsNothingAutomatically(t *testing.T) {
 func TestMessageIDStaysUniqueWhenItsStorageIsReused(t *testing.T) {
 	w := pair(Settings{ByHand: true})
 	serve(w)
-	at, id := int(w.first), w.flights[w.first].Message.ID
+	at, id := int(w.firstFlight), w.flights[w.firstFlight].Message.ID
 	require.True(t, w.InFlight(at, id))
 	require.Equal(t, "", w.Lose(at))
 	require.False(t, w.InFlight(at, id))
 	serve(w)
-	require.Equal(t, at, int(w.first), "the place is used again")
+	require.Equal(t, at, int(w.firstFlight), "the place is used again")
 	require.False(t, w.InFlight(at, id))
 }
 
@@ -173,16 +173,16 @@ func (f *fool) Step(in *Input, out *Out) string {
 func TestCorruptMessageIsDroppedUnlessTheReceiverOptsIn(t *testing.T) { // B-55
 	w := pair(Settings{Delay: Range{Lo: 10, Hi: 10}, ByHand: true})
 	serve(w)
-	w.Corrupt(int(w.first))
-	w.Deliver(int(w.first))
+	w.Corrupt(int(w.firstFlight))
+	w.Deliver(int(w.firstFlight))
 	require.Equal(t, trace.Lose, w.Log.Records[len(w.Log.Records)-1].Kind)
 
 	f := &fool{player: player{ball{self: 1}}}
 	w.nodes[1].proc = f
 	serve(w)
-	w.Corrupt(int(w.first))
+	w.Corrupt(int(w.firstFlight))
 	require.Equal(t, "", w.Pause(1))
-	w.Deliver(int(w.first))
+	w.Deliver(int(w.firstFlight))
 	require.Empty(t, f.got)
 	require.Equal(t, "", w.Resume(1))
 	require.Len(t, f.got, 1)
@@ -253,24 +253,24 @@ func TestSimulatorIsQuietOnlyWithoutPendingWork(t *testing.T) {
 	require.True(t, w.Quiet())
 	serve(w)
 	require.False(t, w.Quiet(), "a write is on its way")
-	for w.first < 0 {
+	for w.firstFlight < 0 {
 		w.Next()
 	}
-	require.Equal(t, 1, w.moving)
-	f := int(w.first)
+	require.Equal(t, 1, w.activeFlights)
+	f := int(w.firstFlight)
 	require.Equal(t, "", w.Hold(f))
-	require.Zero(t, w.moving)
+	require.Zero(t, w.activeFlights)
 	require.False(t, w.Quiet(), "a timer runs")
 	w.Crash(0)
 	require.True(t, w.Quiet(), "what is held moves nothing")
 	require.Equal(t, "", w.Release(f))
 	require.False(t, w.Quiet())
 	w.Copy(f)
-	require.Equal(t, 2, w.moving)
+	require.Equal(t, 2, w.activeFlights)
 	w.Crash(1)
 	for w.Next() {
 	}
-	require.Zero(t, w.moving)
+	require.Zero(t, w.activeFlights)
 	require.True(t, w.Quiet())
 }
 
@@ -321,15 +321,15 @@ func requireOrder(t *rapid.T, w *World) {
 		if !f.held {
 			moving++
 		}
-		if !f.touched {
-			require.Equal(t, tail, f.ahead)
+		if !f.rescheduled {
+			require.Equal(t, tail, f.fifoPrev)
 			require.GreaterOrEqual(t, f.due, due, "FIFO unless a step touched it")
 			tail, due = int32(i), f.due
 		}
 		return true
 	})
-	require.Equal(t, moving, w.moving)
-	require.Equal(t, tail, w.link(0, 1).tail[forData])
+	require.Equal(t, moving, w.activeFlights)
+	require.Equal(t, tail, w.link(0, 1).tail[dataConnection])
 }
 
 // chatter writes once and then sends the same message repeatedly.
@@ -397,7 +397,7 @@ func TestMessagesAwaitingSyncAreSentFirstAfterAPause(t *testing.T) {
 	hello := NewMessage(0)
 	hello.From, hello.To = 1, 0
 	w.Forge(hello)
-	require.Equal(t, "", w.Deliver(int(w.last)))
+	require.Equal(t, "", w.Deliver(int(w.lastFlight)))
 	require.Equal(t, "", w.Sync(0))
 	require.Equal(t, "", w.Resume(0))
 	var sent []int64
@@ -450,7 +450,7 @@ func TestCrashTracesEachDurablePromiseOnce(t *testing.T) {
 			hello := NewMessage(0)
 			hello.From, hello.To = 1, 0
 			w.Forge(hello)
-			require.Equal(t, "", w.Deliver(int(w.last)))
+			require.Equal(t, "", w.Deliver(int(w.lastFlight)))
 		}
 		crash(w)
 		require.False(t, w.Up(0), name)

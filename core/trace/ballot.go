@@ -44,17 +44,17 @@ func AppendBallot(dst []byte, n int64) []byte {
 	return strconv.AppendInt(append(dst, '.'), int64(node), 10)
 }
 
-// ballotOf parses the output of AppendBallot. It returns NoNumber if text is invalid.
-func ballotOf(text []byte) int64 {
+// parseBallot parses the output of AppendBallot. It returns NoNumber if text is invalid.
+func parseBallot(text []byte) int64 {
 	var parts [3]int64
 	k, start := 0, 0
 	for i := range text {
 		if text[i] == '.' && k < 2 {
-			parts[k] = integer(text[start:i], -1)
+			parts[k] = parseInteger(text[start:i], -1)
 			k, start = k+1, i+1
 		}
 	}
-	last := integer(text[start:], NoNumber)
+	last := parseInteger(text[start:], NoNumber)
 	if k == 0 && last > PartsFrom {
 		return last
 	}

@@ -5,8 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// shownHistory is the maximum number of commands that StateText writes out.
-const shownHistory = 16
+// maxShownCommands is the maximum number of commands that StateText writes out.
+const maxShownCommands = 16
 
 // AppendJSON appends record i as one line of JSON, with its newline. It leaves out absent fields;
 // the order of fields is fixed:
@@ -54,15 +54,15 @@ func (l *Log) appendEvent(dst []byte, i int) []byte {
 // StateText returns the commands of h in order, separated by spaces. In a long sequence, the
 // earliest commands are replaced by their count.
 func (l *Log) StateText(h History) string {
-	var buf [shownHistory]Value
+	var buf [maxShownCommands]Value
 	n := int(l.Histories.Len(h))
-	shown := buf[:min(n, shownHistory)]
+	shown := buf[:min(n, maxShownCommands)]
 	for i := len(shown) - 1; i >= 0; i-- {
 		shown[i], h = l.Histories.Last(h)
 	}
 	var text []byte
-	if n > shownHistory {
-		text = append(append(text, "("...), strconv.Itoa(n-shownHistory)+" more) "...)
+	if n > maxShownCommands {
+		text = append(append(text, "("...), strconv.Itoa(n-maxShownCommands)+" more) "...)
 	}
 	for i, v := range shown {
 		if i > 0 {

@@ -17,90 +17,91 @@ import "strconv"
 
 // merger is the state that a Reader needs to merge the event streams of live nodes.
 type merger struct {
-	clocked  bool // the input comes from live nodes, with wall-clock times
-	queues   [MaxNodes]queue
-	sights   map[uint32]sight // by message id: the send or delivery seen so far
-	seen     int              // size of sights after the last dropSights
-	delays   []int64          // by sender and receiver: shortest apparent delay of a message
-	base     int64            // the time of the first record
-	based    bool
-	messages uint32 // number of messages in the log
-	thinner
+	wallClock     bool // the input comes from live nodes, with wall-clock times
+	queues        [MaxNodes]nodeQueue
+	sightings     map[uint32]sighting // by message id: the send or delivery seen so far
+	sightingsKept int                 // size of sightings after the last dropSightings
+	delays        []int64             // by sender and receiver: shortest apparent message delay
+	baseTime      int64               // the time of the first record
+	hasBase       bool
+	messages      uint32 // number of messages in the log
+	sampler
 }
 
-// queue holds the events of one node that have not been merged yet.
-type queue struct {
-	waiting []Record
-	next    int   // index of the first unmerged event
-	number  int64 // sequence number of the last event received, whose time is in q.at
+// nodeQueue holds the events of one node that have not been merged yet.
+type nodeQueue struct {
+	waiting      []Record
+	next         int   // index of the first unmerged event
+	lastSeq      int64 // sequence number of the last event received, whose time is in q.lastAt
+	lastAt       int64
+	clockOffset  int64 // offset to add to the node's clock
+	since        int64 // time of the first event received, if earlier ones were missed
+	heard        bool
+	unresponsive bool // the node has stopped responding
+}
+
+// sighting records that a message has been seen. It describes the message's send event or, if that
+// has not been seen, its delivery.
+type sighting struct {
 	at      int64
-	behind  int64 // offset to add to the node's clock
-	since   int64 // time of the first event received, if earlier ones were missed
-	heard   bool
-	gone    bool // the node has stopped responding
-}
-
-// sight records that a message has been seen. It describes the message's send event or, if that has
-// not been seen, its delivery.
-type sight struct {
-	at     int64
-	node   Node
-	kind   Kind
-	kept   bool   // the message is in the log or queued for it
-	both   bool   // both the send and the delivery have been seen
-	record uint32 // 1 + index of its Send record in the log
-	number uint32 // the message's id in the log
+	node    Node
+	kind    Kind
+	kept    bool   // the message is in the log or queued for it
+	matched bool   // both the send and the delivery have been seen
+	record  uint32 // 1 + index of its Send record in the log
+	number  uint32 // the message's id in the log
 }
 
 const (
 	unknownDelay = 1 << 62
-	// forgetShift sets how fast the estimate of the shortest delay adapts: each longer sample moves
-	// it by 1/2^forgetShift of the difference. Old samples must fade because clocks drift.
-	forgetShift = 10
-	// digestLetters is the number of hex digits of a command's digest that are shown. That is
+	// delayDecayShift sets how fast the estimate of the shortest delay adapts: each longer sample
+	// moves it by 1/2^delayDecayShift of the difference. Old samples must fade because clocks
+	// drift.
+	delayDecayShift = 10
+	// digestDigits is the number of hex digits of a command's digest that are shown. That is
 	// enough to distinguish the commands issued within about a minute.
-	digestLetters = 4
+	digestDigits = 4
 )
 
 // Tell adds an event of a live node, as if it had been read from a line of JSON. The node names,
 // the message kind and the value are passed as strings rather than in x. If x.Note is set, it must
 // be the ID of a text in r.Log.Names.
 func (r *Reader) Tell(x Record, node, from, to, message, value string) {
-	r.begun, r.clocked = true, true
+	r.begun, r.wallClock = true, true
 	n := r.node([]byte(node))
 	if n == NoNode {
 		return
 	}
-	r.hear(&line{number: r.queues[n].number + 1, at: x.At, kind: x.Kind, node: []byte(node),
-		from: []byte(from), to: []byte(to), message: []byte(message), value: []byte(value),
-		id: int64(x.Message), ballot: x.Ballot, vballot: x.VBallot, slot: x.Slot,
-		note: r.Log.Names.Bytes(x.Note), round: NoNumber, slots: 1})
+	r.queueLiveEvent(&jsonLine{number: r.queues[n].lastSeq + 1, at: x.At, kind: x.Kind,
+		node: []byte(node), from: []byte(from), to: []byte(to), message: []byte(message),
+		value: []byte(value), id: int64(x.Message), ballot: x.Ballot, vballot: x.VBallot,
+		slot: x.Slot, note: r.Log.Names.Bytes(x.Note), round: NoNumber, slots: 1})
 }
 
-// hear queues an event that a live node reported.
-func (r *Reader) hear(l *line) {
+// queueLiveEvent queues an event that a live node reported.
+func (r *Reader) queueLiveEvent(l *jsonLine) {
 	n := r.node(l.node)
 	if n == NoNode {
 		r.Skipped++
 		return
 	}
 	q := &r.queues[n]
-	if !r.Whole && q.heard && l.number <= q.number && l.at <= q.at {
+	if !r.Whole && q.heard && l.number <= q.lastSeq && l.at <= q.lastAt {
 		return // a duplicate, already received on an earlier connection
 	}
 	if !r.Whole && !q.heard && l.number > 0 {
 		q.since = l.at
 	}
-	q.heard, q.number, q.at = true, l.number, l.at
-	if q.gone {
-		q.gone = false
-		r.tell(n, Restart, Returns, l.at)
+	q.heard, q.lastSeq, q.lastAt = true, l.number, l.at
+	if q.unresponsive {
+		q.unresponsive = false
+		r.queueOwnRecord(n, Restart, Returns, l.at)
 	}
 	if l.id != 0 && (l.kind == Send || l.kind == Deliver) {
-		if !r.see(l, n) {
+		if !r.noteSighting(l, n) {
 			return
 		}
-	} else if !r.keeps(l, n) {
+	} else if !r.keepsEvent(l, n) {
 		return
 	}
 	l.value, l.vvalue = shortDigest(l.value), shortDigest(l.vvalue)
@@ -111,45 +112,45 @@ func (r *Reader) hear(l *line) {
 // reader records that the node has returned.
 func (r *Reader) Lose(name string) {
 	n := r.node([]byte(name))
-	if now := r.newest(); n != NoNode && !r.queues[n].gone && now > 0 {
-		r.queues[n].gone = true
-		r.tell(n, Crash, Vanishes, now-r.queues[n].behind)
+	if now := r.newestTime(); n != NoNode && !r.queues[n].unresponsive && now > 0 {
+		r.queues[n].unresponsive = true
+		r.queueOwnRecord(n, Crash, Vanishes, now-r.queues[n].clockOffset)
 	}
 }
 
-func (r *Reader) tell(n Node, kind Kind, note string, at int64) {
+func (r *Reader) queueOwnRecord(n Node, kind Kind, note string, at int64) {
 	x := New(kind, n)
 	x.At, x.Note = at, r.Log.Names.Of(note)
 	r.queues[n].waiting = append(r.queues[n].waiting, x)
 }
 
-// newest returns the adjusted time of the latest event received from any node.
-func (r *Reader) newest() int64 {
+// newestTime returns the adjusted time of the latest event received from any node.
+func (r *Reader) newestTime() int64 {
 	at := int64(0)
 	for n := range r.Log.Nodes {
 		if q := &r.queues[n]; q.heard {
-			at = max(at, q.at+q.behind)
+			at = max(at, q.lastAt+q.clockOffset)
 		}
 	}
 	return at
 }
 
-// see records the send or the delivery of a message, and reports whether to keep the event in the
-// log. The send and the delivery are either both kept or both dropped. Once both have been seen,
-// see updates the delay estimate that is used to compare the two nodes' clocks.
-func (r *Reader) see(l *line, n Node) (keep bool) {
-	if r.sights == nil {
-		r.sights = make(map[uint32]sight)
+// noteSighting records the send or the delivery of a message, and reports whether to keep the event
+// in the log. The send and the delivery are either both kept or both dropped. Once both have been
+// seen, see updates the delay estimate that is used to compare the two nodes' clocks.
+func (r *Reader) noteSighting(l *jsonLine, n Node) (keep bool) {
+	if r.sightings == nil {
+		r.sightings = make(map[uint32]sighting)
 		r.delays = make([]int64, MaxNodes*MaxNodes)
 		for i := range r.delays {
 			r.delays[i] = unknownDelay
 		}
 	}
 	id := uint32(l.id)
-	other, seen := r.sights[id]
+	other, seen := r.sightings[id]
 	if !seen || other.kind == l.kind {
-		keep = (string(l.message) != "beat" || r.Beats) && r.keeps(l, n)
-		r.sights[id] = sight{at: l.at, node: n, kind: l.kind, kept: keep}
+		keep = (string(l.message) != "beat" || r.Beats) && r.keepsEvent(l, n)
+		r.sightings[id] = sighting{at: l.at, node: n, kind: l.kind, kept: keep}
 		return keep
 	}
 	from, to, took := other.node, n, l.at-other.at
@@ -160,16 +161,16 @@ func (r *Reader) see(l *line, n Node) (keep bool) {
 	if *d == unknownDelay || took < *d {
 		*d = took
 	} else {
-		*d += (took - *d) >> forgetShift
+		*d += (took - *d) >> delayDecayShift
 	}
 	switch {
 	case !other.kept:
-		delete(r.sights, id)
+		delete(r.sightings, id)
 	case l.kind == Send: // the delivery was seen first, and must be merged after this send
-		r.sights[id] = sight{at: l.at, node: n, kind: Send, kept: true, both: true}
+		r.sightings[id] = sighting{at: l.at, node: n, kind: Send, kept: true, matched: true}
 	default:
-		other.both = true
-		r.sights[id] = other
+		other.matched = true
+		r.sightings[id] = other
 	}
 	return other.kept
 }
@@ -201,9 +202,9 @@ func (r *Reader) setClocks() {
 						continue
 					}
 					known[b], changed = true, true
-					r.queues[b].behind = r.queues[a].behind
+					r.queues[b].clockOffset = r.queues[a].clockOffset
 					if there < 0 || back < 0 {
-						r.queues[b].behind -= (there - back) / 2
+						r.queues[b].clockOffset -= (there - back) / 2
 					}
 				}
 			}
@@ -212,17 +213,17 @@ func (r *Reader) setClocks() {
 }
 
 // Began returns the time at which the log begins, on the clock of the first node.
-func (r *Reader) Began() int64 { return r.base }
+func (r *Reader) Began() int64 { return r.baseTime }
 
 // Behind returns the offset, in microseconds, that Merge adds to the clock of node n.
-func (r *Reader) Behind(n Node) int64 { return r.queues[n].behind }
+func (r *Reader) Behind(n Node) int64 { return r.queues[n].clockOffset }
 
-// heard returns the time up to which every responding node has reported its events.
-func (r *Reader) heard() int64 {
-	at := r.newest()
+// watermark returns the time up to which every responding node has reported its events.
+func (r *Reader) watermark() int64 {
+	at := r.newestTime()
 	for n := range r.Log.Nodes {
-		if q := &r.queues[n]; !q.gone {
-			at = min(at, q.at+q.behind)
+		if q := &r.queues[n]; !q.unresponsive {
+			at = min(at, q.lastAt+q.clockOffset)
 		}
 	}
 	return at
@@ -232,49 +233,50 @@ func (r *Reader) heard() int64 {
 // when every node has reported a later time, or when it is more than lag microseconds older than
 // the newest event. If lag is 0, all events are moved.
 func (r *Reader) Merge(lag int64) {
-	if !r.clocked {
+	if !r.wallClock {
 		return
 	}
 	r.setClocks()
-	r.dropSights()
-	until := max(r.heard(), r.newest()-lag)
+	r.dropSightings()
+	until := max(r.watermark(), r.newestTime()-lag)
 	for {
-		n := r.first()
+		n := r.nextNodeToMerge()
 		if n < 0 {
 			return
 		}
 		q := &r.queues[n]
 		x := q.waiting[q.next]
-		x.At += q.behind
+		x.At += q.clockOffset
 		if lag > 0 && x.At > until {
 			return
 		}
 		if q.next++; q.next == len(q.waiting) {
 			q.waiting, q.next = q.waiting[:0], 0
 		}
-		r.place(x)
+		r.appendMerged(x)
 	}
 }
 
-// dropSights forgets old messages whose matching send or delivery will never be seen. A reader that
-// watches a cluster for days would otherwise accumulate the messages sent to nodes that are down.
-func (r *Reader) dropSights() {
+// dropSightings forgets old messages whose matching send or delivery will never be seen. A reader
+// that watches a cluster for days would otherwise accumulate the messages sent to nodes that are
+// down.
+func (r *Reader) dropSightings() {
 	const few, late = 1 << 12, 60 * second
-	if len(r.sights) < max(few, 2*r.seen) {
+	if len(r.sightings) < max(few, 2*r.sightingsKept) {
 		return
 	}
-	since := r.newest() - late
-	for id, s := range r.sights {
+	since := r.newestTime() - late
+	for id, s := range r.sightings {
 		if s.at < since && (!s.kept || s.record > 0) { // keep entries still queued for the log
-			delete(r.sights, id)
+			delete(r.sightings, id)
 		}
 	}
-	r.seen = len(r.sights)
+	r.sightingsKept = len(r.sightings)
 }
 
-// first returns the node whose next queued event should be merged first, or -1 if no event is
-// queued.
-func (r *Reader) first() int {
+// nextNodeToMerge returns the node whose next queued event should be merged first, or -1 if no
+// event is queued.
+func (r *Reader) nextNodeToMerge() int {
 	best, early := -1, int64(0)
 	stuck, stuckAt := -1, int64(0)
 	for n := range r.Log.Nodes {
@@ -283,8 +285,8 @@ func (r *Reader) first() int {
 			continue
 		}
 		x := &q.waiting[q.next]
-		at := x.At + q.behind
-		s := r.sights[x.Message]
+		at := x.At + q.clockOffset
+		s := r.sightings[x.Message]
 		if x.Kind == Deliver && s.kind == Send && s.kept && s.record == 0 {
 			if stuck < 0 || at < stuckAt {
 				stuck, stuckAt = n, at
@@ -299,21 +301,21 @@ func (r *Reader) first() int {
 	return best
 }
 
-// place appends x to the log, with its time made relative to the first record.
-func (r *Reader) place(x Record) {
+// appendMerged appends x to the log, with its time made relative to the first record.
+func (r *Reader) appendMerged(x Record) {
 	if last := len(r.Log.Records); last == maxRecords {
 		r.Skipped++
 		return
 	}
-	if !r.based {
+	if !r.hasBase {
 		for n := range r.Log.Nodes { // start only when every node's stream has begun
-			if q := &r.queues[n]; x.At < q.since+q.behind {
+			if q := &r.queues[n]; x.At < q.since+q.clockOffset {
 				return
 			}
 		}
-		r.based, r.base = true, x.At
+		r.hasBase, r.baseTime = true, x.At
 	}
-	x.At = min(max(x.At-r.base, 0), fromClock-1)
+	x.At = min(max(x.At-r.baseTime, 0), minWallClock-1)
 	if n := len(r.Log.Records); n > 0 {
 		last := &r.Log.Records[n-1]
 		x.At = max(x.At, last.At)
@@ -323,30 +325,30 @@ func (r *Reader) place(x Record) {
 			x.At = last.At
 		}
 	}
-	r.tellPart(x.At)
+	r.announceSampling(x.At)
 	switch x.Kind {
 	case Send:
-		if s, ok := r.sights[x.Message]; ok {
-			gone := x.To < MaxNodes && r.queues[x.To].gone
-			if !s.both && !gone && r.told > 1 { // its delivery was dropped by sampling
-				delete(r.sights, x.Message)
+		if s, ok := r.sightings[x.Message]; ok {
+			gone := x.To < MaxNodes && r.queues[x.To].unresponsive
+			if !s.matched && !gone && r.announced > 1 { // its delivery was dropped by sampling
+				delete(r.sightings, x.Message)
 				return
 			}
 			id := x.Message
 			r.messages++
 			x.Message, s.number = r.messages, r.messages
 			s.record = uint32(r.append(x)) + 1
-			if r.sights[id] = s; gone && !s.both {
+			if r.sightings[id] = s; gone && !s.matched {
 				x.Kind, x.Node, x.Cause = Lose, x.To, s.record
 				r.append(x)
 			}
 			return
 		}
 	case Deliver:
-		if s := r.sights[x.Message]; s.kind == Send {
-			delete(r.sights, x.Message)
+		if s := r.sightings[x.Message]; s.kind == Send {
+			delete(r.sightings, x.Message)
 			x.Cause, x.Message = s.record, s.number
-		} else if r.told > 1 { // its send was dropped by sampling
+		} else if r.announced > 1 { // its send was dropped by sampling
 			return
 		} else {
 			r.messages++
@@ -360,40 +362,40 @@ func (r *Reader) place(x Record) {
 // microseconds. It returns how many records it dropped. The remaining records move to a new r.Log,
 // in which records, texts and histories are renumbered but times are unchanged.
 func (r *Reader) Forget(span int64) int {
-	old, since := r.Log, r.newest()-span
+	old, since := r.Log, r.newestTime()-span
 	first := len(old.Records)
-	for first > 0 && old.Records[first-1].At >= since-r.base {
+	for first > 0 && old.Records[first-1].At >= since-r.baseTime {
 		first--
 	}
-	for id, s := range r.sights {
+	for id, s := range r.sightings {
 		if s.at < since || 0 < s.record && s.record <= uint32(first) {
-			delete(r.sights, id)
+			delete(r.sightings, id)
 		} else if s.record > 0 {
 			s.record -= uint32(first)
-			r.sights[id] = s
+			r.sightings[id] = s
 		}
 	}
 	if first == 0 {
 		return 0
 	}
 	r.Log, r.states = &Log{Nodes: old.Nodes, Kinds: old.Kinds}, nil
-	r.rows.restart(old, r.Log, first)
+	r.rows.carryOver(old, r.Log, first)
 	r.Initial = len(r.Log.Changes)
 	for _, x := range old.Records[first:] {
-		r.move(old, &x)
+		r.remapRecord(old, &x)
 		x.Cause -= min(x.Cause, uint32(first))
 		r.append(x)
 	}
 	for n := range r.queues {
 		for i := range r.queues[n].waiting {
-			r.move(old, &r.queues[n].waiting[i])
+			r.remapRecord(old, &r.queues[n].waiting[i])
 		}
 	}
 	return first
 }
 
-// move renumbers the texts and the state of x from the old log to r.Log.
-func (r *Reader) move(old *Log, x *Record) {
+// remapRecord renumbers the texts and the state of x from the old log to r.Log.
+func (r *Reader) remapRecord(old *Log, x *Record) {
 	for _, v := range [...]*Value{&x.Value, &x.VValue, &x.Note} {
 		*v = r.Log.Names.OfBytes(old.Names.Bytes(*v))
 	}
@@ -407,50 +409,50 @@ func shortDigest(text []byte) []byte {
 	for i < len(text) && (isDigit(text[i]) || 'a' <= text[i] && text[i] <= 'f') {
 		i++
 	}
-	if i <= digestLetters || i == len(text) || text[i] != '/' ||
-		integer(text[i+1:], -1) < 0 {
+	if i <= digestDigits || i == len(text) || text[i] != '/' ||
+		parseInteger(text[i+1:], -1) < 0 {
 		return text
 	}
-	return text[:digestLetters]
+	return text[:digestDigits]
 }
 
-// thinner samples the events of a busy cluster. It keeps one out of every N commands, together with
+// sampler samples the events of a busy cluster. It keeps one out of every N commands, together with
 // all events and messages about that command. N is stored in the field named "every".
-type thinner struct {
-	every  int64
-	told   int64 // the sampling interval last announced in the log
-	nodes  int64 // the largest sampling interval that a node itself applies
-	judged int64 // the second in which every was last adjusted
-	rates  [MaxNodes]rate
+type sampler struct {
+	interval     int64
+	announced    int64 // the sampling interval last announced in the log
+	nodeInterval int64 // the largest sampling interval that a node itself applies
+	adjustedAt   int64 // the second in which every was last adjusted
+	rates        [MaxNodes]eventRate
 }
 
-// rate counts the events of a node in the current second and the last one.
-type rate struct {
-	second    int64
-	now, last int
-	every     int64 // the sampling interval that the node itself applies
+// eventRate counts the events of a node in the current second and the last one.
+type eventRate struct {
+	second            int64
+	current, previous int
+	interval          int64 // the sampling interval that the node itself applies
 }
 
 const second = 1_000_000
 
-// keeps reports whether an event is kept.
-func (r *Reader) keeps(l *line, n Node) bool {
+// keepsEvent reports whether an event is kept.
+func (r *Reader) keepsEvent(l *jsonLine, n Node) bool {
 	if r.Whole {
 		return true
 	}
-	t := &r.thinner
-	if c := &t.rates[n]; l.every != c.every {
-		c.every, t.nodes = l.every, 1
+	t := &r.sampler
+	if c := &t.rates[n]; l.every != c.interval {
+		c.interval, t.nodeInterval = l.every, 1
 		for i := range t.rates {
-			t.nodes = max(t.nodes, t.rates[i].every)
+			t.nodeInterval = max(t.nodeInterval, t.rates[i].interval)
 		}
 	}
 	turn := l.slot
 	if l.round != NoNumber {
 		turn = l.round
 	}
-	if turn >= 0 && isOfCommand(l) {
-		if part := max(t.every, t.nodes, 1); (turn+part-1)/part*part >= turn+l.slots {
+	if turn >= 0 && isCommandEvent(l) {
+		if part := max(t.interval, t.nodeInterval, 1); (turn+part-1)/part*part >= turn+l.slots {
 			return false
 		}
 	}
@@ -460,9 +462,9 @@ func (r *Reader) keeps(l *line, n Node) bool {
 	return true
 }
 
-// isOfCommand reports whether an event concerns an individual command, and may therefore be dropped
-// by sampling. Leadership events are rare and are always kept.
-func isOfCommand(l *line) bool {
+// isCommandEvent reports whether an event concerns an individual command, and may therefore be
+// dropped by sampling. Leadership events are rare and are always kept.
+func isCommandEvent(l *jsonLine) bool {
 	switch l.kind {
 	case Accept, Chosen, Execute:
 		return true
@@ -473,37 +475,38 @@ func isOfCommand(l *line) bool {
 	return false
 }
 
-func (t *thinner) count(now int64, n Node, most int) {
+func (t *sampler) count(now int64, n Node, most int) {
 	c := &t.rates[n]
 	if now != c.second {
-		c.second, c.last, c.now = now, c.now, 0
+		c.second, c.previous, c.current = now, c.current, 0
 	}
-	c.now++
-	if now <= t.judged {
+	c.current++
+	if now <= t.adjustedAt {
 		return
 	}
-	t.judged = now
+	t.adjustedAt = now
 	all := 0
 	for i := range t.rates {
 		if c := &t.rates[i]; c.second >= now-1 {
-			all += c.last
+			all += c.previous
 		}
 	}
-	for t.every = max(t.every, 1); all > most; all /= 2 {
-		t.every *= 2
+	for t.interval = max(t.interval, 1); all > most; all /= 2 {
+		t.interval *= 2
 	}
-	if t.every > 1 && all*4 < most {
-		t.every /= 2
+	if t.interval > 1 && all*4 < most {
+		t.interval /= 2
 	}
 }
 
-// tellPart appends a record that announces the new sampling interval, if the interval has changed.
-func (r *Reader) tellPart(at int64) {
-	part := max(r.every, r.nodes, 1)
-	if part == max(r.told, 1) {
+// announceSampling appends a record that announces the new sampling interval, if the interval has
+// changed.
+func (r *Reader) announceSampling(at int64) {
+	part := max(r.interval, r.nodeInterval, 1)
+	if part == max(r.announced, 1) {
 		return
 	}
-	r.told = part
+	r.announced = part
 	x := New(Note, NoNode)
 	x.At, x.Note = at, r.Log.Names.Of(PartText(part))
 	r.append(x)
@@ -519,4 +522,4 @@ func PartText(part int64) string {
 }
 
 // Part returns the current sampling interval N: the log keeps one out of every N commands.
-func (r *Reader) Part() int64 { return max(r.told, 1) }
+func (r *Reader) Part() int64 { return max(r.announced, 1) }

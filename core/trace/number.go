@@ -17,7 +17,7 @@ func plainNumber(text []byte) (plain []byte, whole bool) {
 		if rest = rest[1:]; rest[0] == '+' {
 			rest = rest[1:]
 		}
-		exponent = max(integer(rest, maxDigits+1), -maxDigits)
+		exponent = max(parseInteger(rest, maxDigits+1), -maxDigits)
 	} else if len(rest) > 0 || point < 0 {
 		return text, true
 	}
@@ -35,7 +35,7 @@ func plainNumber(text []byte) (plain []byte, whole bool) {
 	const zeros = "0000000000000000000"
 	digits := append(append(append([]byte(zeros+"0"), text[sign:end]...), fraction...), zeros...)
 	cut := len(zeros) + 1 + end - sign + int(exponent)
-	if integer(digits[:cut], -1) < 0 {
+	if parseInteger(digits[:cut], -1) < 0 {
 		return nil, false
 	}
 	whole = true

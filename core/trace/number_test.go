@@ -35,7 +35,8 @@ func FuzzPlainNumber(f *testing.F) {
 		if number.MatchString(text) {
 			want, _ := new(big.Rat).SetString(text)
 			require.Equal(t, want.IsInt(), whole)
-			require.Equal(t, new(big.Int).Quo(want.Num(), want.Denom()).Int64(), integer(plain, 1))
+			require.Equal(t, new(big.Int).Quo(want.Num(), want.Denom()).Int64(),
+				parseInteger(plain, 1))
 		}
 	})
 }

@@ -5,8 +5,8 @@ import (
 	"unicode/utf8"
 )
 
-// line holds the fields of one line of JSON. Its byte slices may point into the input.
-type line struct {
+// jsonLine holds the fields of one line of JSON. Its byte slices may point into the input.
+type jsonLine struct {
 	number int64 // the "event" field
 	at     int64
 	kind   Kind
@@ -22,19 +22,19 @@ type line struct {
 
 // parse parses one line, ignoring unknown fields. It reports whether the line is a valid JSON
 // object whose kind, if it has one, is known.
-func (l *line) parse(text []byte) bool {
-	*l = line{number: NoNumber, ballot: NoNumber, vballot: NoNumber, slot: NoNumber,
+func (l *jsonLine) parse(text []byte) bool {
+	*l = jsonLine{number: NoNumber, ballot: NoNumber, vballot: NoNumber, slot: NoNumber,
 		round: NoNumber, cause: -1, slots: 1}
 	p := parser{text: text}
-	if !p.take('{') {
+	if !p.consume('{') {
 		return false
 	}
-	for first := true; !p.take('}'); first = false {
-		if !first && !p.take(',') {
+	for first := true; !p.consume('}'); first = false {
+		if !first && !p.consume(',') {
 			return false
 		}
 		key := p.quoted()
-		if !p.take(':') || p.bad {
+		if !p.consume(':') || p.bad {
 			return false
 		}
 		value := p.value()
@@ -42,12 +42,12 @@ func (l *line) parse(text []byte) bool {
 			return false
 		}
 	}
-	return p.next() == 0
+	return p.peek() == 0
 }
 
 // set stores one field. It returns false for an unknown kind of event, and for a number that is too
 // large or has a fraction where an integer is required.
-func (l *line) set(key string, value []byte) bool {
+func (l *jsonLine) set(key string, value []byte) bool {
 	switch key {
 	case "event", "at", "id", "cause", "line", "ballot", "vballot", "slot", "round", "slots",
 		"every":
@@ -59,11 +59,11 @@ func (l *line) set(key string, value []byte) bool {
 	}
 	switch key {
 	case "event":
-		l.number = integer(value, NoNumber)
+		l.number = parseInteger(value, NoNumber)
 	case "at":
-		l.at = integer(value, 0)
+		l.at = parseInteger(value, 0)
 	case "kind":
-		l.kind = kindOf(string(value))
+		l.kind = parseKind(string(value))
 		return l.kind != None
 	case "node":
 		l.node = value
@@ -82,29 +82,29 @@ func (l *line) set(key string, value []byte) bool {
 	case "note":
 		l.note = value
 	case "id":
-		l.id = integer(value, 0)
+		l.id = parseInteger(value, 0)
 	case "cause":
-		l.cause = integer(value, -1)
+		l.cause = parseInteger(value, -1)
 	case "line":
-		l.place = integer(value, 0)
+		l.place = parseInteger(value, 0)
 	case "ballot":
-		l.ballot = ballotOf(value)
+		l.ballot = parseBallot(value)
 	case "vballot":
-		l.vballot = ballotOf(value)
+		l.vballot = parseBallot(value)
 	case "slot":
-		l.slot = integer(value, NoNumber)
+		l.slot = parseInteger(value, NoNumber)
 	case "round":
-		l.round = integer(value, NoNumber)
+		l.round = parseInteger(value, NoNumber)
 	case "slots":
-		l.slots = max(integer(value, 1), 1)
+		l.slots = max(parseInteger(value, 1), 1)
 	case "every":
-		l.every = integer(value, 0)
+		l.every = parseInteger(value, 0)
 	}
 	return true
 }
 
-func kindOf(name string) Kind {
-	for k := Send; k < kinds; k++ {
+func parseKind(name string) Kind {
+	for k := Send; k < numKinds; k++ {
 		if kindNames[k] == name {
 			return k
 		}
@@ -112,9 +112,9 @@ func kindOf(name string) Kind {
 	return None
 }
 
-// integer parses the integer at the start of text. It returns absent if there is none or if it
+// parseInteger parses the integer at the start of text. It returns absent if there is none or if it
 // overflows an int64.
-func integer(text []byte, absent int64) int64 {
+func parseInteger(text []byte, absent int64) int64 {
 	i, n := 0, int64(0)
 	if len(text) > 0 && text[0] == '-' {
 		i = 1
@@ -139,15 +139,15 @@ func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
 // parser reads the tokens of a line.
 type parser struct {
-	text []byte
-	at   int
-	bad  bool
+	text   []byte
+	offset int
+	bad    bool
 }
 
-// next skips white space and returns the next byte without consuming it. It returns 0 at the end.
-func (p *parser) next() byte {
-	for ; p.at < len(p.text); p.at++ {
-		switch c := p.text[p.at]; c {
+// peek skips white space and returns the next byte without consuming it. It returns 0 at the end.
+func (p *parser) peek() byte {
+	for ; p.offset < len(p.text); p.offset++ {
+		switch c := p.text[p.offset]; c {
 		case ' ', '\t', '\r', '\n', 0:
 		default:
 			return c
@@ -156,11 +156,11 @@ func (p *parser) next() byte {
 	return 0
 }
 
-func (p *parser) take(c byte) bool {
-	if p.next() != c {
+func (p *parser) consume(c byte) bool {
+	if p.peek() != c {
 		return false
 	}
-	p.at++
+	p.offset++
 	return true
 }
 
@@ -168,19 +168,19 @@ func (p *parser) take(c byte) bool {
 // and nil for null, an object or an array.
 func (p *parser) value() []byte {
 	for depth := 0; ; {
-		switch c := p.next(); c {
+		switch c := p.peek(); c {
 		case '"':
 			if text := p.quoted(); depth == 0 {
 				return text
 			}
 		case '{', '[':
 			depth++
-			p.at++
+			p.offset++
 		case '}', ']':
 			depth--
-			p.at++
+			p.offset++
 		case ',', ':':
-			p.at++
+			p.offset++
 			p.bad = p.bad || depth == 0
 		default:
 			word := p.word()
@@ -201,36 +201,36 @@ func (p *parser) value() []byte {
 
 // word reads an unquoted token: a number, true, false or null.
 func (p *parser) word() []byte {
-	start := p.at
-	for ; p.at < len(p.text); p.at++ {
-		c := p.text[p.at]
+	start := p.offset
+	for ; p.offset < len(p.text); p.offset++ {
+		c := p.text[p.offset]
 		if !isDigit(c) && c != '-' && c != '+' && c != '.' && (c|0x20 < 'a' || c|0x20 > 'z') {
 			break
 		}
 	}
-	return p.text[start:p.at]
+	return p.text[start:p.offset]
 }
 
 // quoted reads a JSON string. The result points into the line, unless the string has escapes.
 func (p *parser) quoted() []byte {
-	if !p.take('"') {
+	if !p.consume('"') {
 		p.bad = true
 		return nil
 	}
 	var out []byte
-	start := p.at
-	for p.at < len(p.text) {
-		c := p.text[p.at]
-		p.at++
+	start := p.offset
+	for p.offset < len(p.text) {
+		c := p.text[p.offset]
+		p.offset++
 		switch c {
 		case '"':
 			if out == nil {
-				return p.text[start : p.at-1]
+				return p.text[start : p.offset-1]
 			}
-			return append(out, p.text[start:p.at-1]...)
+			return append(out, p.text[start:p.offset-1]...)
 		case '\\':
-			out = p.escape(append(out, p.text[start:p.at-1]...))
-			start = p.at
+			out = p.escape(append(out, p.text[start:p.offset-1]...))
+			start = p.offset
 		}
 	}
 	p.bad = true
@@ -240,9 +240,9 @@ func (p *parser) quoted() []byte {
 // escape decodes the escape sequence after a backslash and appends it to out.
 func (p *parser) escape(out []byte) []byte {
 	const letters, signs = `"\/bfnrt`, "\"\\/\b\f\n\r\t"
-	if p.at < len(p.text) {
-		c := p.text[p.at]
-		p.at++
+	if p.offset < len(p.text) {
+		c := p.text[p.offset]
+		p.offset++
 		for i := range letters {
 			if letters[i] == c {
 				return append(out, signs[i])
@@ -250,8 +250,8 @@ func (p *parser) escape(out []byte) []byte {
 		}
 		if c == 'u' {
 			r := p.hex()
-			if r>>10 == 0xd800>>10 && p.at+1 < len(p.text) && p.text[p.at] == '\\' {
-				p.at += 2 // skip the \u of the second half of a surrogate pair
+			if r>>10 == 0xd800>>10 && p.offset+1 < len(p.text) && p.text[p.offset] == '\\' {
+				p.offset += 2 // skip the \u of the second half of a surrogate pair
 				r = 0x10000 + (r-0xd800)<<10 + p.hex() - 0xdc00
 			}
 			return utf8.AppendRune(out, r)
@@ -263,9 +263,9 @@ func (p *parser) escape(out []byte) []byte {
 
 // hex reads four hexadecimal digits.
 func (p *parser) hex() rune {
-	if p.at+4 <= len(p.text) {
-		n, err := strconv.ParseUint(string(p.text[p.at:p.at+4]), 16, 16)
-		if p.at += 4; err == nil {
+	if p.offset+4 <= len(p.text) {
+		n, err := strconv.ParseUint(string(p.text[p.offset:p.offset+4]), 16, 16)
+		if p.offset += 4; err == nil {
 			return rune(n)
 		}
 	}

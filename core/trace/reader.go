@@ -25,14 +25,14 @@ type Reader struct {
 	// left out by sampling.
 	Whole bool
 
-	rest    []byte // the start of an incomplete line
-	dropped bool   // the current line is too long and is being skipped
-	begun   bool
-	parts   bool // a ballot of the form round.incarnation.node was seen
+	partialLine      []byte // the start of an incomplete line
+	skippingLine     bool   // the current line is too long and is being skipped
+	begun            bool
+	threePartBallots bool // a ballot of the form round.incarnation.node was seen
 	merger
-	numbers []int64 // by record: the "event" field of its line
-	rows    cells
-	states  map[string]History
+	eventNumbers []int64 // by record: the "event" field of its line
+	rows         stateTables
+	states       map[string]History
 }
 
 const (
@@ -41,9 +41,9 @@ const (
 	maxLine = 1 << 20
 	// maxRecords limits the number of records, so that untrusted input cannot exhaust memory.
 	maxRecords = 1 << 20
-	// fromClock is the smallest time that is interpreted as microseconds since 1970. It is about 3
-	// years, longer than any simulated run.
-	fromClock = 1e14
+	// minWallClock is the smallest time that is interpreted as microseconds since 1970. It is about
+	// 3 years, longer than any simulated run.
+	minWallClock = 1e14
 	// maxKinds is the maximum number of message kinds that Record.Type can represent.
 	maxKinds = 254
 )
@@ -66,21 +66,21 @@ func (r *Reader) Take(text []byte) {
 		if c != '\n' {
 			continue
 		}
-		if !r.dropped {
+		if !r.skippingLine {
 			piece := text[start:i]
-			if len(r.rest) > 0 {
-				r.rest = append(r.rest, piece...)
-				piece = r.rest
+			if len(r.partialLine) > 0 {
+				r.partialLine = append(r.partialLine, piece...)
+				piece = r.partialLine
 			}
-			r.line(piece)
+			r.readLine(piece)
 		}
-		r.rest, r.dropped, start = r.rest[:0], false, i+1
+		r.partialLine, r.skippingLine, start = r.partialLine[:0], false, i+1
 	}
-	if r.dropped {
+	if r.skippingLine {
 		return
 	}
-	if r.rest = append(r.rest, text[start:]...); len(r.rest) > maxLine {
-		r.rest, r.dropped = r.rest[:0], true
+	if r.partialLine = append(r.partialLine, text[start:]...); len(r.partialLine) > maxLine {
+		r.partialLine, r.skippingLine = r.partialLine[:0], true
 		r.Skipped++
 	}
 }
@@ -89,9 +89,9 @@ func (r *Reader) Take(text []byte) {
 // then sorts the nodes, grouping them by the letters of their names and ordering each group by
 // number.
 func (r *Reader) Finish() {
-	if len(r.rest) > 0 {
-		r.line(r.rest)
-		r.rest = r.rest[:0]
+	if len(r.partialLine) > 0 {
+		r.readLine(r.partialLine)
+		r.partialLine = r.partialLine[:0]
 	}
 	r.Merge(0)
 	r.sortNodes()
@@ -99,16 +99,16 @@ func (r *Reader) Finish() {
 
 // FromNodes reports whether the events come from production nodes rather than from a simulated
 // textbook protocol.
-func (r *Reader) FromNodes() bool { return r.clocked || r.parts }
+func (r *Reader) FromNodes() bool { return r.wallClock || r.threePartBallots }
 
-func (r *Reader) line(text []byte) {
+func (r *Reader) readLine(text []byte) {
 	const mark = "\ufeff" // byte order mark, which some editors add
 	if len(text) >= len(mark) && string(text[:len(mark)]) == mark {
 		text = text[len(mark):]
 	}
-	var l line
+	var l jsonLine
 	p := parser{text: text}
-	if p.next() == 0 {
+	if p.peek() == 0 {
 		return
 	}
 	if !l.parse(text) {
@@ -119,27 +119,27 @@ func (r *Reader) line(text []byte) {
 		return
 	}
 	if !r.begun {
-		r.begun, r.clocked = true, l.at >= fromClock
+		r.begun, r.wallClock = true, l.at >= minWallClock
 	}
-	if r.clocked {
-		r.hear(&l)
+	if r.wallClock {
+		r.queueLiveEvent(&l)
 	} else if len(r.Log.Records) < maxRecords {
 		record := r.record(&l)
 		record.Cause = r.causeOf(l.cause)
 		r.append(record)
-		r.numbers = append(r.numbers, l.number)
+		r.eventNumbers = append(r.eventNumbers, l.number)
 	} else {
 		r.Skipped++
 	}
 }
 
 // record makes a record of a line, without its cause.
-func (r *Reader) record(l *line) Record {
+func (r *Reader) record(l *jsonLine) Record {
 	x := New(l.kind, r.node(l.node))
 	names := &r.Log.Names
 	x.At, x.Ballot, x.VBallot, x.Slot = l.at, l.ballot, l.vballot, l.slot
 	if _, parts := OwnerOf(l.ballot); parts {
-		r.parts = true
+		r.threePartBallots = true
 	}
 	x.Message, x.Line = uint32(l.id), uint32(l.place)
 	x.Value, x.VValue = names.OfBytes(l.value), names.OfBytes(l.vvalue)
@@ -196,13 +196,13 @@ func (r *Reader) stateOf(text []byte) History {
 	}
 	all := &r.Log.Histories
 	before, command := History(0), text
-	for i, tries := len(text)-1, 0; i > 0 && tries < shownHistory; i-- {
+	for i, tries := len(text)-1, 0; i > 0 && tries < maxShownCommands; i-- {
 		if text[i] != ' ' {
 			continue
 		}
 		tries++
 		h, ok := r.states[string(text[:i])]
-		if ok && all.Len(h) < shownHistory && i+1 < len(text) {
+		if ok && all.Len(h) < maxShownCommands && i+1 < len(text) {
 			before, command = h, text[i+1:]
 			break
 		}
@@ -218,16 +218,16 @@ func (r *Reader) stateOf(text []byte) History {
 // causeOf returns the Record.Cause that refers to the event with the given number, or 0 if that
 // event is not in the log.
 func (r *Reader) causeOf(number int64) uint32 {
-	lo, hi := 0, len(r.numbers)
+	lo, hi := 0, len(r.eventNumbers)
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
-		if r.numbers[mid] < number {
+		if r.eventNumbers[mid] < number {
 			lo = mid + 1
 		} else {
 			hi = mid
 		}
 	}
-	if lo < len(r.numbers) && r.numbers[lo] == number {
+	if lo < len(r.eventNumbers) && r.eventNumbers[lo] == number {
 		return uint32(lo) + 1
 	}
 	return 0
@@ -236,7 +236,7 @@ func (r *Reader) causeOf(number int64) uint32 {
 // append adds a record and the state table changes that it implies.
 func (r *Reader) append(x Record) int {
 	i := r.Log.Append(x)
-	r.rows.follow(r.Log, i)
+	r.rows.applyRecord(r.Log, i)
 	return i
 }
 
@@ -247,7 +247,7 @@ func (r *Reader) sortNodes() {
 	order := make([]int, len(l.Nodes)) // old node indexes, in the new order
 	for i := range order {
 		k := i
-		for ; k > 0 && l.before(i, order[k-1]); k-- {
+		for ; k > 0 && l.nodeLess(i, order[k-1]); k-- {
 			order[k] = order[k-1]
 		}
 		order[k] = i
@@ -270,26 +270,26 @@ func (r *Reader) sortNodes() {
 	}
 }
 
-// before reports whether node a sorts before node b, which appeared earlier in the input.
-func (l *Log) before(a, b int) bool {
-	letters, number := split(l.Nodes[a])
-	others, than := split(l.Nodes[b])
+// nodeLess reports whether node a sorts before node b, which appeared earlier in the input.
+func (l *Log) nodeLess(a, b int) bool {
+	letters, number := splitNodeName(l.Nodes[a])
+	others, than := splitNodeName(l.Nodes[b])
 	if letters == others {
 		return number < than
 	}
 	for n := range b { // a goes first if its group appeared before b
-		if first, _ := split(l.Nodes[n]); first == letters {
+		if first, _ := splitNodeName(l.Nodes[n]); first == letters {
 			return true
 		}
 	}
 	return false
 }
 
-// split divides the name of a node into letters and a number.
-func split(name string) (string, int64) {
+// splitNodeName divides the name of a node into letters and a number.
+func splitNodeName(name string) (string, int64) {
 	end := len(name)
 	for end > 0 && isDigit(name[end-1]) {
 		end--
 	}
-	return name[:end], integer([]byte(name[end:]), 0)
+	return name[:end], parseInteger([]byte(name[end:]), 0)
 }

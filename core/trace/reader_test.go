@@ -87,7 +87,7 @@ type node struct {
 
 const epoch = 1_700_000_000_000_000
 
-func (n *node) tell(at int64, rest string, args ...any) {
+func (n *node) report(at int64, rest string, args ...any) {
 	const head = `{"event":%d,"at":%d,"node":%q,`
 	n.lines = append(n.lines, fmt.Sprintf(head, n.count, epoch+at+n.ahead, n.name)+
 		fmt.Sprintf(rest, args...)+"}\n")
@@ -101,11 +101,11 @@ func exchange(a, b *node, id int, at int64, about string) {
 	message := func(from, to *node, id int, at int64, kind string) {
 		ends := fmt.Sprintf(`"id":%d,"from":%q,"to":%q,"message":%q,%s`, id, from.name, to.name,
 			kind, about)
-		from.tell(at, `"kind":"send",%s`, ends)
-		to.tell(at+way, `"kind":"deliver",%s`, ends)
+		from.report(at, `"kind":"send",%s`, ends)
+		to.report(at+way, `"kind":"deliver",%s`, ends)
 	}
 	message(a, b, id, at, "accept")
-	b.tell(at+way+10, `"kind":"accept",%s`, about)
+	b.report(at+way+10, `"kind":"accept",%s`, about)
 	message(b, a, id+1, at+way+20, "accepted")
 }
 
@@ -195,7 +195,7 @@ func TestReaderSamplesWholeCommandsOfABusyCluster(t *testing.T) {
 
 func TestDiscardingOldEventsKeepsTableAndArrowsConsistent(t *testing.T) {
 	a, b := &node{name: "1"}, &node{name: "2"}
-	a.tell(0, `"kind":"promise","ballot":"1.1.1"`)
+	a.report(0, `"kind":"promise","ballot":"1.1.1"`)
 	for i := range 100 {
 		exchange(a, b, 1+2*i, int64(i)*second, fmt.Sprintf(`"slot":%d,"value":"v%d"`, i, i))
 	}
@@ -218,9 +218,9 @@ func TestDiscardingOldEventsKeepsTableAndArrowsConsistent(t *testing.T) {
 func TestMergeHoldsAnEventUntilAllNodesReachItsTime(t *testing.T) {
 	a, b := &node{name: "1"}, &node{name: "2"}
 	for i := range 10 {
-		a.tell(int64(i)*second, `"kind":"chosen","slot":%d`, i)
+		a.report(int64(i)*second, `"kind":"chosen","slot":%d`, i)
 	}
-	b.tell(5*second, `"kind":"chosen","slot":1`)
+	b.report(5*second, `"kind":"chosen","slot":1`)
 	r := NewReader("1", "2")
 	r.Take([]byte(strings.Join(a.lines, "")))
 	r.Merge(7 * second)
@@ -248,11 +248,11 @@ func TestMessagesToANodeThatIsDownAreForgotten(t *testing.T) {
 	a := &node{name: "1"}
 	r := NewReader("1", "2")
 	for i := range 20_000 {
-		a.tell(int64(i)*second/10, `"kind":"send","id":%d,"from":"1","message":"beat"`, i+1)
+		a.report(int64(i)*second/10, `"kind":"send","id":%d,"from":"1","message":"beat"`, i+1)
 		r.Take([]byte(a.lines[i]))
 		r.Merge(second)
 	}
-	require.Less(t, len(r.sights), 1<<13)
+	require.Less(t, len(r.sightings), 1<<13)
 }
 
 func TestUnresponsiveNodeHasAGapUntilItReportsAgain(t *testing.T) {
@@ -263,11 +263,11 @@ func TestUnresponsiveNodeHasAGapUntilItReportsAgain(t *testing.T) {
 	r.Take([]byte(strings.Join(append(a.lines, b.lines...), "")))
 	r.Lose("2")
 	r.Lose("2")
-	a.tell(5000, `"kind":"send","id":9,"from":"1","to":"2","message":"accept","slot":2`)
+	a.report(5000, `"kind":"send","id":9,"from":"1","to":"2","message":"accept","slot":2`)
 	r.Take([]byte(a.lines[2]))
 	r.Merge(0)
 	b.count = 0 // the node restarts, and numbers its events from the start
-	b.tell(9000, `"kind":"lead","ballot":"2.2.2"`)
+	b.report(9000, `"kind":"lead","ballot":"2.2.2"`)
 	r.Take([]byte(b.lines[3]))
 	r.Merge(0)
 	var after []string

@@ -44,16 +44,16 @@ const (
 	Configure      // a configuration from Slot on; Ballot is its number, Value its members
 	Note           // anything else that a reader should see
 	Violation      // a check is violated here; Note is its name
-	kinds
+	numKinds
 )
 
-var kindNames = [kinds]string{"none", "send", "deliver", "lose", "duplicate", "timer", "write",
+var kindNames = [numKinds]string{"none", "send", "deliver", "lose", "duplicate", "timer", "write",
 	"sync", "crash", "restart", "promise", "accept", "chosen", "execute", "reply", "lead",
 	"step-down", "configure", "note", "violation"}
 
 // String returns the name of k as it appears in a trace file.
 func (k Kind) String() string {
-	if k >= kinds {
+	if k >= numKinds {
 		return "none"
 	}
 	return kindNames[k]
@@ -96,13 +96,13 @@ type Record struct {
 	_       uint32
 }
 
-// blank is a record in which every field is absent.
-var blank = Record{Ballot: NoNumber, VBallot: NoNumber, Slot: NoNumber,
+// blankRecord is a record in which every field is absent.
+var blankRecord = Record{Ballot: NoNumber, VBallot: NoNumber, Slot: NoNumber,
 	Node: NoNode, From: NoNode, To: NoNode}
 
 // New returns a record that has a kind and a node, and no other field.
 func New(kind Kind, node Node) Record {
-	r := blank
+	r := blankRecord
 	r.Kind, r.Node = kind, node
 	return r
 }

@@ -12,25 +12,25 @@ const (
 	rowCount
 )
 
-// cells holds the state table of every node as of the last record.
-type cells struct {
-	now [MaxNodes][rowCount]Cell
+// stateTables holds the state table of every node as of the last record.
+type stateTables struct {
+	current [MaxNodes][rowCount]Cell
 }
 
-func (c *cells) empty() {
-	for n := range c.now {
-		c.now[n] = [rowCount]Cell{Empty, Empty, Empty, Empty}
+func (c *stateTables) empty() {
+	for n := range c.current {
+		c.current[n] = [rowCount]Cell{Empty, Empty, Empty, Empty}
 	}
 }
 
-// follow updates the table for record i, and appends the changes to the log.
-func (c *cells) follow(l *Log, i int) {
+// applyRecord updates the table for record i, and appends the changes to the log.
+func (c *stateTables) applyRecord(l *Log, i int) {
 	r := &l.Records[i]
 	if r.Node >= MaxNodes {
 		return
 	}
 	set := func(row uint16, cell Cell) {
-		if now := &c.now[r.Node][row]; *now != cell {
+		if now := &c.current[r.Node][row]; *now != cell {
 			*now = cell
 			change := Change{Cell: cell, Event: uint32(i), Row: row, Node: r.Node}
 			l.Changes = append(l.Changes, change)
@@ -52,9 +52,9 @@ func (c *cells) follow(l *Log, i int) {
 		if parts {
 			set(rowPromised, ballotCell(l, r.Ballot))
 		}
-		set(rowAccepted, placeCell(r))
+		set(rowAccepted, slotCell(r))
 	case Chosen:
-		set(rowChosen, placeCell(r))
+		set(rowChosen, slotCell(r))
 	}
 }
 
@@ -65,30 +65,30 @@ func ballotCell(l *Log, n int64) Cell {
 	return NumberCell(n)
 }
 
-// placeCell returns the cell that shows an Accept or Chosen record: its slot, or its value if the
+// slotCell returns the cell that shows an Accept or Chosen record: its slot, or its value if the
 // protocol has no slots.
-func placeCell(r *Record) Cell {
+func slotCell(r *Record) Cell {
 	if r.Slot != NoNumber {
 		return NumberCell(r.Slot)
 	}
 	return ValueCell(r.Value)
 }
 
-// restart carries the nodes' state tables over from an old log to a new log l, which begins at the
-// old record with index first. It resets the tables to their contents just before that record, and
-// writes those contents to l as its initial changes.
-func (c *cells) restart(old, l *Log, first int) {
+// carryOver carries the nodes' state tables over from an old log to a new log l, which begins at
+// the old record with index first. It resets the tables to their contents just before that record,
+// and writes those contents to l as its initial changes.
+func (c *stateTables) carryOver(old, l *Log, first int) {
 	c.empty()
 	for _, x := range old.Changes {
 		if int(x.Event) < first {
-			c.now[x.Node][x.Row] = x.Cell
+			c.current[x.Node][x.Row] = x.Cell
 		}
 	}
-	for n := range c.now {
-		for row, cell := range c.now[n] {
+	for n := range c.current {
+		for row, cell := range c.current[n] {
 			if v, text := cell.Value(); text {
 				cell = ValueCell(l.Names.OfBytes(old.Names.Bytes(v)))
-				c.now[n][row] = cell
+				c.current[n][row] = cell
 			}
 			if cell != Empty {
 				l.Changes = append(l.Changes, Change{Cell: cell, Row: uint16(row), Node: Node(n)})

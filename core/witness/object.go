@@ -21,8 +21,8 @@ import (
 
 const (
 	version = 1
-	// keepBytes limits the total size of the votes in storage.
-	keepBytes = 64 << 20
+	// maxVoteBytes limits the total size of the votes in storage.
+	maxVoteBytes = 64 << 20
 	// maxEntryBytes ensures that an entry fits in one storage row of a Cloudflare Durable Object.
 	// maxWindow limits the number of undecided log slots, so that they fit in the object's memory.
 	maxEntryBytes = 1_900_000
@@ -96,7 +96,7 @@ func (o *Object) Step(now paxos.Time, b []byte) error {
 // loads the witness, unless it is already loaded.
 func (o *Object) open(g *paxos.Genesis) (err error) {
 	l, id := g.Limits, g.ID()
-	if 4*l.WindowBytes > keepBytes || l.EntryBytes > maxEntryBytes || l.Window > maxWindow {
+	if 4*l.WindowBytes > maxVoteBytes || l.EntryBytes > maxEntryBytes || l.Window > maxWindow {
 		return errLimits
 	}
 	if o.identity == nil {
@@ -118,20 +118,20 @@ func (o *Object) open(g *paxos.Genesis) (err error) {
 	}
 	if o.witness == nil {
 		o.arena = make([]paxos.Entry, l.BatchEntries)
-		o.witness, err = paxos.OpenWitness(l, keepBytes, votes{o.table})
+		o.witness, err = paxos.OpenWitness(l, maxVoteBytes, voteStorage{o.table})
 	}
 	return err
 }
 
-// votes is the storage that the paxos.Witness sees. It shifts every key by one, because row 0 of
-// the underlying table holds the Object's identity.
-type votes struct{ table paxos.WitnessStorage }
+// voteStorage is the storage that the paxos.Witness sees. It shifts every key by one, because row 0
+// of the underlying table holds the Object's identity.
+type voteStorage struct{ table paxos.WitnessStorage }
 
 // Next implements paxos.WitnessStorage.
-func (o votes) Next(s paxos.Slot) (paxos.Slot, []byte) {
+func (o voteStorage) Next(s paxos.Slot) (paxos.Slot, []byte) {
 	at, row := o.table.Next(s + 1)
 	return at - 1, row
 }
 
 // Put implements paxos.WitnessStorage.
-func (o votes) Put(s paxos.Slot, row []byte) { o.table.Put(s+1, row) }
+func (o voteStorage) Put(s paxos.Slot, row []byte) { o.table.Put(s+1, row) }

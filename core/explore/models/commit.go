@@ -19,8 +19,8 @@ type TwoPhase struct {
 	Managers int
 	Sorted   bool // use the symmetry of the resource managers
 
-	next  []uint64
-	orbit orbit
+	next     []uint64
+	symmetry canonicalizer
 }
 
 // The message bits in the word of the transaction manager and of a resource manager.
@@ -35,7 +35,7 @@ func (p *TwoPhase) Words() int { return 1 + p.Managers }
 // Start emits the initial state, in which all managers are working.
 func (p *TwoPhase) Start(emit func([]uint64)) {
 	p.next = make([]uint64, p.Words())
-	p.orbit = orbit{orders: permutations(1), sorted: p.Sorted}
+	p.symmetry = canonicalizer{permutations: permutations(1), sorted: p.Sorted}
 	emit(p.next)
 }
 
@@ -74,9 +74,9 @@ func (p *TwoPhase) Next(state []uint64, emit func(explore.Action, []uint64)) {
 }
 
 // Judge returns 1 if one resource manager has committed and another has aborted.
-func (p *TwoPhase) Judge(state []uint64) uint32 { return torn(state[1:]) }
+func (p *TwoPhase) Judge(state []uint64) uint32 { return checkConsistent(state[1:]) }
 
-func torn(managers []uint64) uint32 {
+func checkConsistent(managers []uint64) uint32 {
 	seen := 0
 	for _, manager := range managers {
 		seen |= 1 << (manager & 3)
@@ -90,7 +90,7 @@ func torn(managers []uint64) uint32 {
 // Canonical sorts the resource managers if Sorted is set.
 func (p *TwoPhase) Canonical(state []uint64) {
 	if p.Sorted {
-		p.orbit.least(state, 1, nil)
+		p.symmetry.canonicalize(state, 1, nil)
 	}
 }
 
@@ -129,4 +129,4 @@ func (p TCommit) Next(state []uint64, emit func(explore.Action, []uint64)) {
 }
 
 // Judge returns 1 if one resource manager has committed and another has aborted.
-func (p TCommit) Judge(state []uint64) uint32 { return torn(state) }
+func (p TCommit) Judge(state []uint64) uint32 { return checkConsistent(state) }

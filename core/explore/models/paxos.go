@@ -30,9 +30,9 @@ type Paxos struct {
 
 	SortAcceptors, SortValues bool // the symmetries to use
 
-	next  []uint64
-	emit  func(explore.Action, []uint64)
-	orbit orbit
+	next     []uint64
+	emit     func(explore.Action, []uint64)
+	symmetry canonicalizer
 }
 
 // Defect selects a rule of Paxos to break.
@@ -68,9 +68,9 @@ func (p *Paxos) Words() int { return 1 + p.Acceptors }
 // Start emits the initial state, in which no message has been sent.
 func (p *Paxos) Start(emit func([]uint64)) {
 	p.next = make([]uint64, p.Words())
-	p.orbit = orbit{orders: permutations(1), sorted: p.SortAcceptors}
+	p.symmetry = canonicalizer{permutations: permutations(1), sorted: p.SortAcceptors}
 	if p.SortValues {
-		p.orbit.orders = permutations(p.Values)
+		p.symmetry.permutations = permutations(p.Values)
 	}
 	p.next[0] = uint64(p.Restarts) << 60
 	emit(p.next)
@@ -95,19 +95,19 @@ func (p *Paxos) bit1b(b, report int) int {
 	return 12 + p.Ballots*p.Values + (b-1)*(1+p.Ballots*p.Values) + report
 }
 
-// report encodes the vote that a promise reports. 0 means that nothing was accepted.
-func (p *Paxos) report(ballot, value int) int {
+// encodeVote encodes the vote that a promise reports. 0 means that nothing was accepted.
+func (p *Paxos) encodeVote(ballot, value int) int {
 	if ballot == 0 {
 		return 0
 	}
 	return 1 + (ballot-1)*p.Values + value - 1
 }
 
-func has(word uint64, bit int) bool { return word>>bit&1 != 0 }
+func hasBit(word uint64, bit int) bool { return word>>bit&1 != 0 }
 
-// knows decodes an acceptor's state into the ballot that it promised, and the ballot and value of
-// its last vote. Paxos.tla calls them maxBal, maxVBal and maxVal.
-func knows(word uint64) (promise, ballot, value int) {
+// decodeAcceptor decodes an acceptor's state into the ballot that it promised, and the ballot and
+// value of its last vote. Paxos.tla calls them maxBal, maxVBal and maxVal.
+func decodeAcceptor(word uint64) (promise, ballot, value int) {
 	return int(word & 15), int(word >> 4 & 15), int(word >> 8 & 15)
 }
 
@@ -123,11 +123,11 @@ func (p *Paxos) Next(state []uint64, emit func(explore.Action, []uint64)) {
 	}
 	for a := range p.Acceptors {
 		for b := 1; b <= p.Ballots; b++ {
-			if has(state[0], p.bit1a(b)) {
+			if hasBit(state[0], p.bit1a(b)) {
 				p.promise(state, a, b)
 			}
 			for v := 1; v <= p.Values; v++ {
-				if has(state[0], p.bit2a(b, v)) {
+				if hasBit(state[0], p.bit2a(b, v)) {
 					p.vote(state, a, b, v)
 				}
 			}
@@ -147,9 +147,9 @@ func (p *Paxos) send(state []uint64, bit int) {
 	p.emit(explore.Action(bit), p.next)
 }
 
-// say emits the transition in which acceptor a sets its variables and sends a message. bit is the
-// position of that message in the acceptor's encoded state, or negative to send no message.
-func (p *Paxos) say(state []uint64, a, promise, ballot, value, bit int) {
+// acceptorSend emits the transition in which acceptor a sets its variables and sends a message. bit
+// is the position of that message in the acceptor's encoded state, or negative to send no message.
+func (p *Paxos) acceptorSend(state []uint64, a, promise, ballot, value, bit int) {
 	copy(p.next, state)
 	own := state[1+a]&^0xFFF | uint64(promise|ballot<<4|value<<8)
 	if bit >= 0 {
@@ -162,22 +162,22 @@ func (p *Paxos) say(state []uint64, a, promise, ballot, value, bit int) {
 // promise emits the transition in which acceptor a promises ballot b, if it may (Phase1b in
 // Paxos.tla).
 func (p *Paxos) promise(state []uint64, a, b int) {
-	promise, ballot, value := knows(state[1+a])
+	promise, ballot, value := decodeAcceptor(state[1+a])
 	if b < promise || b == promise && p.Defect != PrepareAgain {
 		return
 	}
-	report := p.report(ballot, value)
+	report := p.encodeVote(ballot, value)
 	if p.Defect == ReportsNothing {
 		report = 0
 	}
 	if p.Defect != PrepareForgets {
 		promise = b
 	}
-	p.say(state, a, promise, ballot, value, p.bit1b(b, report))
+	p.acceptorSend(state, a, promise, ballot, value, p.bit1b(b, report))
 }
 
-// votes reports whether an acceptor with the given promise accepts a proposal in ballot b.
-func (p *Paxos) votes(promise, b int) bool {
+// mayVote reports whether an acceptor with the given promise accepts a proposal in ballot b.
+func (p *Paxos) mayVote(promise, b int) bool {
 	switch p.Defect {
 	case AcceptEqual:
 		return b == promise
@@ -192,8 +192,8 @@ func (p *Paxos) votes(promise, b int) bool {
 // vote emits the transition in which acceptor a accepts value v in ballot b, if it may (Phase2b in
 // Paxos.tla).
 func (p *Paxos) vote(state []uint64, a, b, v int) {
-	promise, ballot, value := knows(state[1+a])
-	if !p.votes(promise, b) {
+	promise, ballot, value := decodeAcceptor(state[1+a])
+	if !p.mayVote(promise, b) {
 		return
 	}
 	if p.Defect != AcceptNoRaise && p.Defect != AcceptHighest {
@@ -202,14 +202,14 @@ func (p *Paxos) vote(state []uint64, a, b, v int) {
 	if p.Defect != AcceptHighest || b >= ballot {
 		ballot, value = b, v
 	}
-	p.say(state, a, promise, ballot, value, p.bit2b(b, v))
+	p.acceptorSend(state, a, promise, ballot, value, p.bit2b(b, v))
 }
 
 func (p *Paxos) restart(state []uint64, a int) {
 	if state[0]>>60 == 0 {
 		return
 	}
-	promise, ballot, value := knows(state[1+a])
+	promise, ballot, value := decodeAcceptor(state[1+a])
 	switch p.Defect {
 	case LosePromise:
 		promise = 0
@@ -226,7 +226,7 @@ func (p *Paxos) restart(state []uint64, a int) {
 		next[0] = lighter
 		emit(a, next)
 	}
-	p.say(state, a, promise, ballot, value, -1)
+	p.acceptorSend(state, a, promise, ballot, value, -1)
 	p.emit = emit
 }
 
@@ -241,7 +241,7 @@ func quorum(size, members int) int {
 // it once for each quorum of promises and each promise in it that justifies v.
 func (p *Paxos) propose(state []uint64, b, v int) {
 	for w := 1; w <= p.Values; w++ {
-		if has(state[0], p.bit2a(b, w)) && (p.Defect != TwoValues || w == v) {
+		if hasBit(state[0], p.bit2a(b, w)) && (p.Defect != TwoValues || w == v) {
 			return
 		}
 	}
@@ -249,7 +249,7 @@ func (p *Paxos) propose(state []uint64, b, v int) {
 		if bits.OnesCount(uint(q)) != quorum(p.Prepare, p.Acceptors) {
 			continue
 		}
-		witnesses := p.heard(state, q, b).speakFor(v, p.Defect)
+		witnesses := p.collectPromises(state, q, b).supportFor(v, p.Defect)
 		if p.Decision {
 			witnesses = min(witnesses, 1)
 		}
@@ -263,16 +263,16 @@ func (p *Paxos) propose(state []uint64, b, v int) {
 type reports struct {
 	complete        bool
 	lowest, highest int         // range of the reported ballots; 0 if there are none
-	of              [16][16]int // by ballot and value: how many promises report that vote
+	counts          [16][16]int // by ballot and value: how many promises report that vote
 }
 
-func (p *Paxos) heard(state []uint64, q, b int) (r reports) {
+func (p *Paxos) collectPromises(state []uint64, q, b int) (r reports) {
 	from := b
 	if p.Defect == PromiseLower {
 		from = 1
 	}
 	for a := range p.Acceptors {
-		if q>>a&1 != 0 && !p.hear(state[1+a], from, b, &r) {
+		if q>>a&1 != 0 && !p.addPromises(state[1+a], from, b, &r) {
 			return r
 		}
 	}
@@ -280,17 +280,18 @@ func (p *Paxos) heard(state []uint64, q, b int) (r reports) {
 	return r
 }
 
-// hear adds one acceptor's promises for ballots from..b to r, and reports whether there are any.
-func (p *Paxos) hear(word uint64, from, b int, r *reports) (promised bool) {
+// addPromises adds one acceptor's promises for ballots from..b to r, and reports whether there are
+// any.
+func (p *Paxos) addPromises(word uint64, from, b int, r *reports) (promised bool) {
 	for ; from <= b; from++ {
-		promised = promised || has(word, p.bit1b(from, 0))
+		promised = promised || hasBit(word, p.bit1b(from, 0))
 		for ballot := 1; ballot <= p.Ballots; ballot++ {
 			for value := 1; value <= p.Values; value++ {
-				if !has(word, p.bit1b(from, p.report(ballot, value))) {
+				if !hasBit(word, p.bit1b(from, p.encodeVote(ballot, value))) {
 					continue
 				}
 				promised = true
-				r.of[ballot][value]++
+				r.counts[ballot][value]++
 				r.highest = max(r.highest, ballot)
 				if r.lowest == 0 || ballot < r.lowest {
 					r.lowest = ballot
@@ -301,23 +302,23 @@ func (p *Paxos) hear(word uint64, from, b int, r *reports) (promised bool) {
 	return promised
 }
 
-// speakFor returns how many of the reported votes justify proposing v. It returns 1 if no vote was
-// reported, because any value may then be proposed.
-func (r reports) speakFor(v int, defect Defect) (witnesses int) {
+// supportFor returns how many of the reported votes justify proposing v. It returns 1 if no vote
+// was reported, because any value may then be proposed.
+func (r reports) supportFor(v int, defect Defect) (witnesses int) {
 	switch {
 	case !r.complete:
 		return 0
 	case r.highest == 0 || defect == ReportsIgnored:
 		return 1
 	case defect == PickLowest:
-		return r.of[r.lowest][v]
+		return r.counts[r.lowest][v]
 	case defect == PickAny:
-		for _, values := range r.of {
+		for _, values := range r.counts {
 			witnesses += values[v]
 		}
 		return witnesses
 	}
-	return r.of[r.highest][v]
+	return r.counts[r.highest][v]
 }
 
 // chosen returns the set of values that a quorum has voted for.
@@ -340,7 +341,7 @@ func (p *Paxos) chosen(state []uint64) (values int) {
 
 func (p *Paxos) voters(state []uint64, b, v int) (set int) {
 	for a := range p.Acceptors {
-		if has(state[1+a], p.bit2b(b, v)) {
+		if hasBit(state[1+a], p.bit2b(b, v)) {
 			set |= 1 << a
 		}
 	}
@@ -388,7 +389,7 @@ func (p *Paxos) Decided(state []uint64) bool { return p.chosen(state) != 0 }
 // enable.
 func (p *Paxos) Canonical(state []uint64) {
 	if p.SortAcceptors || p.SortValues {
-		p.orbit.least(state, 1, p.rename)
+		p.symmetry.canonicalize(state, 1, p.rename)
 	}
 }
 
@@ -396,24 +397,25 @@ func (p *Paxos) rename(out, state []uint64, order []int) {
 	out[0] = state[0]&^(1<<60-1) | state[0]&(1<<p.Ballots-1)
 	out[0] |= uint64(order[state[0]>>56&3]) << 56
 	for i := range p.Acceptors {
-		promise, ballot, value := knows(state[1+i])
+		promise, ballot, value := decodeAcceptor(state[1+i])
 		out[1+i] = uint64(promise | ballot<<4 | order[value]<<8)
 	}
 	for b := 1; b <= p.Ballots; b++ {
-		p.move(out, state, p.bit1b(b, 0), p.bit1b(b, 0))
+		p.copyBit(out, state, p.bit1b(b, 0), p.bit1b(b, 0))
 		for v, w := range order[1:] {
 			out[0] |= state[0] >> p.bit2a(b, v+1) & 1 << p.bit2a(b, w)
-			p.move(out, state, p.bit2b(b, v+1), p.bit2b(b, w))
+			p.copyBit(out, state, p.bit2b(b, v+1), p.bit2b(b, w))
 			for c := 1; c <= p.Ballots; c++ {
-				p.move(out, state, p.bit1b(b, p.report(c, v+1)), p.bit1b(b, p.report(c, w)))
+				p.copyBit(out, state, p.bit1b(b, p.encodeVote(c, v+1)),
+					p.bit1b(b, p.encodeVote(c, w)))
 			}
 		}
 	}
 }
 
-// move copies one bit of each acceptor's encoded state from state to out. from and to are the bit's
-// positions in state and in out.
-func (p *Paxos) move(out, state []uint64, from, to int) {
+// copyBit copies one bit of each acceptor's encoded state from state to out. from and to are the
+// bit's positions in state and in out.
+func (p *Paxos) copyBit(out, state []uint64, from, to int) {
 	for i := 1; i <= p.Acceptors; i++ {
 		out[i] |= state[i] >> from & 1 << to
 	}

@@ -46,8 +46,8 @@ const (
 
 const ticketServers = 3
 
-// pairs lists the majorities of the three servers, as bit sets.
-var pairs = [3]int{0b011, 0b101, 0b110}
+// majorities lists the majorities of the three servers, as bit sets.
+var majorities = [3]int{0b011, 0b101, 0b110}
 
 // Words implements explore.Model.
 func (p *Tickets) Words() int { return 4 }
@@ -66,16 +66,16 @@ func bitOf(u, t, c, s int) int { return ((u*3+t-1)*2+c-1)*3 + s }
 
 func clientAt(u int) int { return 24 + 6*u }
 
-// executed is a bit offset in state[0]. The bit at position executed+c is set once command c has
-// been executed.
-const executed = 36
+// executedOffset is a bit offset in state[0]. The bit at position executed+c is set once command c
+// has been executed.
+const executedOffset = 36
 
 func (p *Tickets) client(state []uint64, u int) (t, c int, proposed bool) {
 	field := int(state[0] >> clientAt(u))
 	return field & 7, field >> 3 & 3, field>>5&1 != 0
 }
 
-func stores(state []uint64, s int) (highest, stored, command int) {
+func decodeServer(state []uint64, s int) (highest, stored, command int) {
 	field := int(state[0] >> (8 * s))
 	return field & 7, field >> 3 & 7, field >> 6 & 3
 }
@@ -84,7 +84,7 @@ func stores(state []uint64, s int) (highest, stored, command int) {
 func (p *Tickets) Next(state []uint64, emit func(explore.Action, []uint64)) {
 	p.emit = emit
 	for u := range 2 {
-		p.ask(state, u)
+		p.requestTicket(state, u)
 		p.propose(state, u)
 		for t := 1; t <= p.Attempts; t++ {
 			p.execute(state, u, t)
@@ -96,62 +96,63 @@ func (p *Tickets) Next(state []uint64, emit func(explore.Action, []uint64)) {
 	}
 }
 
-// begin initializes the next state as a copy of state.
-func (p *Tickets) begin(state []uint64) { copy(p.next, state) }
+// beginStep initializes the next state as a copy of state.
+func (p *Tickets) beginStep(state []uint64) { copy(p.next, state) }
 
-func (p *Tickets) end(kind, u, t, more int) {
+func (p *Tickets) emitStep(kind, u, t, more int) {
 	p.emit(explore.Action(kind<<12|u<<10|t<<6|more), p.next)
 }
 
-// become sets the state of client u: its proposal number (ticket) t, its command c, and whether it
-// has proposed.
-func (p *Tickets) become(u, t, c, proposed int) {
+// setClient sets the state of client u: its proposal number (ticket) t, its command c, and whether
+// it has proposed.
+func (p *Tickets) setClient(u, t, c, proposed int) {
 	at := clientAt(u)
 	p.next[0] = p.next[0]&^(0x3F<<at) | uint64(t|c<<3|proposed<<5)<<at
 }
 
-// ask emits the transitions in which client u starts a new attempt, or restarts and forgets its
-// proposal number (ticket).
-func (p *Tickets) ask(state []uint64, u int) {
+// requestTicket emits the transitions in which client u starts a new attempt, or restarts and
+// forgets its proposal number (ticket).
+func (p *Tickets) requestTicket(state []uint64, u int) {
 	t, c, _ := p.client(state, u)
 	if t < p.Attempts {
-		p.begin(state)
-		p.become(u, t+1, c, 0)
-		p.end(1, u, t+1, 0)
+		p.beginStep(state)
+		p.setClient(u, t+1, c, 0)
+		p.emitStep(1, u, t+1, 0)
 	}
 	if state[0]>>60 != 0 && t > 0 {
-		p.begin(state)
+		p.beginStep(state)
 		p.next[0] -= 1 << 60
-		p.become(u, 0, 2-u, 0)
-		p.end(2, u, 0, 0)
+		p.setClient(u, 0, 2-u, 0)
+		p.emitStep(2, u, 0, 0)
 	}
 }
 
-// asked reports whether client u has ever requested a promise for proposal number (ticket) t.
-func (p *Tickets) asked(state []uint64, u, t int) bool {
+// hasRequested reports whether client u has ever requested a promise for proposal number (ticket)
+// t.
+func (p *Tickets) hasRequested(state []uint64, u, t int) bool {
 	now, _, _ := p.client(state, u)
-	return t <= now || state[0]>>60 < uint64(p.Restarts) && p.heard(state, u, t)
+	return t <= now || state[0]>>60 < uint64(p.Restarts) && p.hasPromise(state, u, t)
 }
 
-func (p *Tickets) heard(state []uint64, u, t int) bool {
+func (p *Tickets) hasPromise(state []uint64, u, t int) bool {
 	return state[1]>>bitOK(u, t, 0)&0o777 != 0
 }
 
 // grant emits the transition in which server s promises proposal number (ticket) t to client u.
 func (p *Tickets) grant(state []uint64, u, t, s int) {
-	highest, stored, command := stores(state, s)
+	highest, stored, command := decodeServer(state, s)
 	fits := t > highest || t == highest && p.Defect == EqualIsGranted
-	if !p.asked(state, u, t) || !fits || state[1]>>bitOK(u, t, s)&7 != 0 {
+	if !p.hasRequested(state, u, t) || !fits || state[1]>>bitOK(u, t, s)&7 != 0 {
 		return
 	}
-	p.begin(state)
+	p.beginStep(state)
 	p.next[0] = p.next[0]&^(7<<(8*s)) | uint64(t)<<(8*s)
 	says := 1
 	if stored != 0 {
 		says = 2 + command - 1 + 2*(stored-1)
 	}
 	p.next[1] |= uint64(says) << bitOK(u, t, s)
-	p.end(3, u, t, s)
+	p.emitStep(3, u, t, s)
 }
 
 // propose emits the transitions in which client u sends a proposal to two servers that have
@@ -161,7 +162,7 @@ func (p *Tickets) propose(state []uint64, u int) {
 	if t == 0 || proposed {
 		return
 	}
-	for n, pair := range pairs {
+	for n, pair := range majorities {
 		complete, newest, of := p.reports(state, u, t, pair)
 		if !complete {
 			continue
@@ -173,10 +174,10 @@ func (p *Tickets) propose(state []uint64, u int) {
 				forced = (of[1]|of[2]|of[3])>>c&1 != 0
 			}
 			if free || forced {
-				p.begin(state)
-				p.become(u, t, c, 1)
+				p.beginStep(state)
+				p.setClient(u, t, c, 1)
 				p.next[2] |= 1 << bitOf(u, t, c, n)
-				p.end(4, u, t, n<<2|c)
+				p.emitStep(4, u, t, n<<2|c)
 			}
 		}
 	}
@@ -207,22 +208,22 @@ func (p *Tickets) reports(
 
 // store emits the transitions in which server s stores a proposal and replies with success.
 func (p *Tickets) store(state []uint64, u, t, s int) {
-	highest, _, _ := stores(state, s)
+	highest, _, _ := decodeServer(state, s)
 	if t != highest && p.Defect != TicketIgnored {
 		return
 	}
 	for c := 1; c <= 2; c++ {
 		reached := false
-		for n, pair := range pairs {
-			reached = reached || pair>>s&1 != 0 && has(state[2], bitOf(u, t, c, n))
+		for n, pair := range majorities {
+			reached = reached || pair>>s&1 != 0 && hasBit(state[2], bitOf(u, t, c, n))
 		}
-		if !reached || has(state[3], bitOf(u, t, c, s)) {
+		if !reached || hasBit(state[3], bitOf(u, t, c, s)) {
 			continue
 		}
-		p.begin(state)
+		p.beginStep(state)
 		p.next[0] = p.next[0]&^(0xF8<<(8*s)) | uint64(t<<3|c<<6)<<(8*s)
 		p.next[3] |= 1 << bitOf(u, t, c, s)
-		p.end(5, u, t, s<<2|c)
+		p.emitStep(5, u, t, s<<2|c)
 	}
 }
 
@@ -235,14 +236,14 @@ func (p *Tickets) execute(state []uint64, u, t int) {
 	}
 	for c := 1; c <= 2; c++ {
 		if state[2]>>bitOf(u, t, c, 0)&7 != 0 {
-			p.begin(state)
-			p.next[0] |= 1 << (executed + c)
-			p.end(6, u, t, c)
+			p.beginStep(state)
+			p.next[0] |= 1 << (executedOffset + c)
+			p.emitStep(6, u, t, c)
 		}
 	}
 }
 
 // Judge returns 1 if both commands have been executed.
 func (p *Tickets) Judge(state []uint64) uint32 {
-	return uint32(state[0] >> (executed + 1) & (state[0] >> (executed + 2)) & 1)
+	return uint32(state[0] >> (executedOffset + 1) & (state[0] >> (executedOffset + 2)) & 1)
 }

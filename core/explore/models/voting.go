@@ -19,8 +19,8 @@ type Voting struct {
 	Recursive bool
 	Sorted    bool // use the symmetry of acceptors and values
 
-	next  []uint64
-	orbit orbit
+	next     []uint64
+	symmetry canonicalizer
 }
 
 // Words implements explore.Model.
@@ -29,9 +29,9 @@ func (p *Voting) Words() int { return p.Acceptors }
 // Start emits the initial state, in which no acceptor has voted.
 func (p *Voting) Start(emit func([]uint64)) {
 	p.next = make([]uint64, p.Words())
-	p.orbit = orbit{orders: permutations(1), sorted: p.Sorted}
+	p.symmetry = canonicalizer{permutations: permutations(1), sorted: p.Sorted}
 	if p.Sorted {
-		p.orbit.orders = permutations(p.Values)
+		p.symmetry.permutations = permutations(p.Values)
 	}
 	emit(p.next)
 }
@@ -83,7 +83,7 @@ func (p *Voting) safe(state []uint64, b, v int) bool {
 	for q := range 1 << p.Acceptors {
 		size := bits.OnesCount(uint(q))
 		if size == p.Acceptors/2+1 || p.Recursive && size > p.Acceptors/2 {
-			if p.shows(state, q, b, v) {
+			if p.showsSafeAt(state, q, b, v) {
 				return true
 			}
 		}
@@ -91,9 +91,9 @@ func (p *Voting) safe(state []uint64, b, v int) bool {
 	return false
 }
 
-// shows reports whether quorum q proves that value v is safe to vote for in ballot b. All members
-// of q must have reached b, and their latest vote below b, if any, must be for v.
-func (p *Voting) shows(state []uint64, q, b, v int) bool {
+// showsSafeAt reports whether quorum q proves that value v is safe to vote for in ballot b. All
+// members of q must have reached b, and their latest vote below b, if any, must be for v.
+func (p *Voting) showsSafeAt(state []uint64, q, b, v int) bool {
 	for a := range p.Acceptors {
 		if q>>a&1 != 0 && int(state[a]&15) < b {
 			return false
@@ -144,7 +144,7 @@ func (p *Voting) Judge(state []uint64) uint32 {
 // Canonical implements explore.Symmetric. It has no effect unless Sorted is set.
 func (p *Voting) Canonical(state []uint64) {
 	if p.Sorted {
-		p.orbit.least(state, 0, p.rename)
+		p.symmetry.canonicalize(state, 0, p.rename)
 	}
 }
 

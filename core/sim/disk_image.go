@@ -2,8 +2,8 @@ package sim
 
 import "slices"
 
-// image is the durable content of a disk, as a restart finds it or a backup holds it.
-type image struct {
+// diskImage is the durable content of a disk, as a restart finds it or a backup holds it.
+type diskImage struct {
 	fields     [][]byte // by field; nil if never written
 	stream     []byte   // the append-only log; each record follows its LSN and length
 	wipes      int      // the number of the disk: see Disk.Wipes
@@ -12,8 +12,8 @@ type image struct {
 }
 
 // copy returns a copy of the disk contents that shares no memory with m.
-func (m *image) copy() image {
-	c := image{fields: make([][]byte, len(m.fields)), stream: slices.Clone(m.stream),
+func (m *diskImage) copy() diskImage {
+	c := diskImage{fields: make([][]byte, len(m.fields)), stream: slices.Clone(m.stream),
 		wipes: m.wipes, badFields: m.badFields, badRecords: slices.Clone(m.badRecords)}
 	for i, f := range m.fields {
 		c.fields[i] = slices.Clone(f)
@@ -23,7 +23,7 @@ func (m *image) copy() image {
 
 // records calls yield for each record of the append-only log, damaged or not, until it returns
 // false.
-func (m *image) records(yield func(lsn LSN, record []byte) bool) {
+func (m *diskImage) records(yield func(lsn LSN, record []byte) bool) {
 	for rest := m.stream; len(rest) > 0; {
 		lsn, size := LSN(getUint64(rest)), int(getUint64(rest[8:]))
 		if !yield(lsn, rest[16:16+size]) {
@@ -33,8 +33,8 @@ func (m *image) records(yield func(lsn LSN, record []byte) bool) {
 	}
 }
 
-// forget drops the records of the append-only log whose sequence numbers are less than below.
-func (m *image) forget(below LSN) {
+// trimBefore drops the records of the append-only log whose sequence numbers are less than below.
+func (m *diskImage) trimBefore(below LSN) {
 	cut := 0
 	m.records(func(lsn LSN, record []byte) bool {
 		if lsn >= below {
@@ -50,7 +50,7 @@ func (m *image) forget(below LSN) {
 }
 
 // truncate drops the last n records of the append-only log.
-func (m *image) truncate(n int) {
+func (m *diskImage) truncate(n int) {
 	var ends []int
 	at := 0
 	m.records(func(_ LSN, record []byte) bool {
@@ -69,15 +69,17 @@ func (m *image) truncate(n int) {
 }
 
 // damage makes the record with sequence number lsn in the append-only log fail its checksum.
-func (m *image) damage(lsn LSN) {
+func (m *diskImage) damage(lsn LSN) {
 	if at, found := slices.BinarySearch(m.badRecords, lsn); !found {
 		m.badRecords = slices.Insert(m.badRecords, at, lsn)
 	}
 }
 
-func (m *image) damagedField(field uint8) bool { return field < 64 && m.badFields>>field&1 == 1 }
+func (m *diskImage) damagedField(field uint8) bool {
+	return field < 64 && m.badFields>>field&1 == 1
+}
 
-func (m *image) damagedRecord(lsn LSN) bool {
+func (m *diskImage) damagedRecord(lsn LSN) bool {
 	_, found := slices.BinarySearch(m.badRecords, lsn)
 	return found
 }
@@ -85,11 +87,11 @@ func (m *image) damagedRecord(lsn LSN) bool {
 // Damaged reports whether a stored record fails its checksum. This includes the last record,
 // because it was durable when it was acknowledged (B-07). A record torn by a crash was never
 // durable, and is simply absent.
-func (m *image) Damaged() bool { return m.badFields != 0 || len(m.badRecords) > 0 }
+func (m *diskImage) Damaged() bool { return m.badFields != 0 || len(m.badRecords) > 0 }
 
 // appendState appends the canonical encoding of the disk contents, including which records are
 // damaged.
-func (m *image) appendState(dst []byte) []byte {
+func (m *diskImage) appendState(dst []byte) []byte {
 	dst = appendUint64(dst, uint64(m.wipes))
 	for _, f := range m.fields {
 		dst = appendBytes(dst, f)

@@ -5,14 +5,14 @@ import (
 	"unicode/utf8"
 )
 
-// pen appends SVG markup. Only its text method escapes, so every string passed to the other methods
-// must be a constant of this package.
-type pen struct{ out []byte }
+// svgWriter appends SVG markup. Only its text method escapes, so every string passed to the other
+// methods must be a constant of this package.
+type svgWriter struct{ out []byte }
 
-func (p *pen) raw(s string) { p.out = append(p.out, s...) }
+func (p *svgWriter) raw(s string) { p.out = append(p.out, s...) }
 
-// f writes format, with each '%' replaced by the next of n.
-func (p *pen) f(format string, n ...int32) {
+// printf writes format, with each '%' replaced by the next of n.
+func (p *svgWriter) printf(format string, n ...int32) {
 	for i := 0; i < len(format); i++ {
 		if format[i] != '%' || len(n) == 0 {
 			p.out = append(p.out, format[i])
@@ -24,7 +24,7 @@ func (p *pen) f(format string, n ...int32) {
 }
 
 // milli writes n thousandths as a decimal number.
-func (p *pen) milli(n int32) {
+func (p *svgWriter) milli(n int32) {
 	if n < 0 {
 		p.out = append(p.out, '-')
 		n = -n
@@ -43,7 +43,7 @@ func (p *pen) milli(n int32) {
 
 // text writes s, escaped for use as character data or an attribute value. s is untrusted, so
 // characters that XML forbids and bidirectional control characters are replaced with U+FFFD.
-func (p *pen) text(s string) {
+func (p *svgWriter) text(s string) {
 	for _, r := range s {
 		switch {
 		case r == '&':
@@ -71,14 +71,14 @@ func isForbidden(r rune) bool {
 		r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 || r == 0x200e || r == 0x200f
 }
 
-// cut returns s, shortened with an ellipsis if it is wider than px.
-func cut(s string, px int32) string {
-	if width([]byte(s)) <= px {
+// ellipsize returns s, shortened with an ellipsis if it is wider than px.
+func ellipsize(s string, px int32) string {
+	if textWidth([]byte(s)) <= px {
 		return s
 	}
-	end, taken := 0, width([]byte("…"))
+	end, taken := 0, textWidth([]byte("…"))
 	for i, r := range s {
-		w := width([]byte(string(r)))
+		w := textWidth([]byte(string(r)))
 		if taken+w > px {
 			break
 		}
@@ -89,7 +89,7 @@ func cut(s string, px int32) string {
 }
 
 // micros writes a duration in a readable unit, such as 340 µs, 12.5 ms or 1.25 s.
-func (p *pen) micros(us int64) {
+func (p *svgWriter) micros(us int64) {
 	unit, scale := " µs", int64(1)
 	switch size := max(us, -us); {
 	case us == 0:

@@ -23,9 +23,9 @@ const (
 	TearAfter       // it is durable, but the node is not notified
 )
 
-// reach makes the writes of node n durable up to the given sequence number. It returns false if
+// syncUpTo makes the writes of node n durable up to the given sequence number. It returns false if
 // Hooks.Writes crashed the node during one of those writes.
-func (w *World) reach(n Node, to LSN) (alive bool) {
+func (w *World) syncUpTo(n Node, to LSN) (alive bool) {
 	d := &w.nodes[n].disk
 	if w.Hooks.Writes == nil {
 		d.sync(to)
@@ -44,7 +44,7 @@ func (w *World) reach(n Node, to LSN) (alive bool) {
 			continue
 		}
 		if tear := w.Hooks.Writes(n, p.field, record); tear != NoTear {
-			w.tear(n, tear, i)
+			w.crashAtWrite(n, tear, i)
 			return false
 		}
 	}
@@ -52,13 +52,13 @@ func (w *World) reach(n Node, to LSN) (alive bool) {
 	return true
 }
 
-// tear crashes n at the i-th of its pending writes.
-func (w *World) tear(n Node, tear Tear, i int) {
+// crashAtWrite crashes n at the i-th of its pending writes.
+func (w *World) crashAtWrite(n Node, tear Tear, i int) {
 	d := &w.nodes[n].disk
 	if tear == TearAfter {
 		i++
 	}
-	d.finish(i)
+	d.persistFirst(i)
 	// Trace the durable votes before calling w.crash, which drops the trace records that were
 	// waiting for the disk.
 	w.traceDurable(n, d.durable)
@@ -73,17 +73,17 @@ func (w *World) tear(n Node, tear Tear, i int) {
 // The node's other pending output is discarded.
 func (w *World) traceDurable(n Node, to LSN) {
 	nd := &w.nodes[n]
-	if nd.disk.truth != nil {
+	if nd.disk.survivingImage != nil {
 		return // the disk only pretends to store writes, so the crash loses the votes
 	}
 	w.traceWithheld(n, to)
-	w.out.reset(nd.disk.last)
+	w.out.reset(nd.disk.lastLSN)
 	w.out.table = nil // the node is crashing, so leave its state table unchanged
-	w.input = Input{Kind: Durable, Now: nd.clock.at(w.Now), LSN: to}
+	w.input = Input{Kind: Durable, Now: nd.clock.localTime(w.Now), LSN: to}
 	nd.proc.Step(&w.input, &w.out)
 	for i := range w.out.effects {
 		if e := &w.out.effects[i]; e.kind == effectEmit {
-			w.traceVote(n, &w.out.told[e.at])
+			w.traceVote(n, &w.out.emitted[e.index])
 		}
 	}
 }
@@ -93,7 +93,7 @@ func (w *World) traceDurable(n Node, to LSN) {
 func (w *World) traceWithheld(n Node, to LSN) {
 	nd := &w.nodes[n]
 	for i := range nd.withheld {
-		if h := &nd.withheld[i]; h.tells && !h.traced && h.lsn <= to {
+		if h := &nd.withheld[i]; h.isRecord && !h.traced && h.lsn <= to {
 			w.traceVote(n, &h.record)
 			h.traced = true
 		}
@@ -164,12 +164,12 @@ func (w *World) CrashKeeping(n Node, kept []bool) (refusal string) {
 	before := nd.disk.durable
 	// Trace votes only up to the first lost record. A vote is not released until all earlier writes
 	// are durable.
-	if nd.disk.survive(kept); nd.disk.durable > before {
+	if nd.disk.persistSelected(kept); nd.disk.durable > before {
 		w.traceDurable(n, nd.disk.durable)
 	}
 	w.noteText("disk keeps "+strconv.Itoa(count)+" of "+strconv.Itoa(len(kept))+" records", n)
 	w.crash(n)
-	w.happened()
+	w.countEvent()
 	return ""
 }
 
@@ -183,14 +183,14 @@ func (w *World) Damage(n Node, which []bool) (refusal string) {
 			continue
 		}
 		if i < len(which) && which[i] {
-			d.spoilField(uint8(f))
+			d.damageField(uint8(f))
 			count++
 		}
 		i++
 	}
 	d.records(func(lsn LSN, _ []byte) bool {
 		if i < len(which) && which[i] {
-			d.spoilRecord(lsn)
+			d.damageRecord(lsn)
 			count++
 		}
 		i++
@@ -200,22 +200,22 @@ func (w *World) Damage(n Node, which []bool) (refusal string) {
 		return "the disk has no such record"
 	}
 	w.noteText("disk corrupts "+strconv.Itoa(count)+" of "+strconv.Itoa(i)+" records", n)
-	w.happened()
+	w.countEvent()
 	return ""
 }
 
-func salvages(p Process) bool {
+func canSalvage(p Process) bool {
 	s, ok := p.(Salvager)
 	return ok && s.Salvages()
 }
 
-// unreadable records the alarm of a node that stays down because its disk is damaged.
-func (w *World) unreadable(n Node) {
+// recordDiskAlarm records the alarm of a node that stays down because its disk is damaged.
+func (w *World) recordDiskAlarm(n Node) {
 	r := trace.New(trace.Note, n)
 	r.Note = w.Log.Names.Of(Alarm)
 	r.Value = w.Log.Names.Of("its disk holds a damaged record: it does not start")
 	w.record(r)
-	w.happened()
+	w.countEvent()
 }
 
 // Truncate crashes node n if it is up, and removes the last count durable records of its
@@ -239,7 +239,7 @@ func (w *World) Truncate(n Node, count int) (refusal string) {
 // while automatic delivery is turned on (see Arm and Rest).
 func (w *World) SetSync(n Node, sync Micros) (refusal string) {
 	w.noteText("disk sync "+strconv.FormatInt(int64(sync), 10)+"us", n)
-	w.pace(n, sync, false)
+	w.setSyncDelay(n, sync, false)
 	return ""
 }
 
@@ -250,22 +250,22 @@ func (w *World) Stall(n Node) (refusal string) {
 		return "the disk is already stalled"
 	}
 	w.noteText("disk stalls", n)
-	w.pace(n, w.nodes[n].sync, true)
+	w.setSyncDelay(n, w.nodes[n].syncDelay, true)
 	return ""
 }
 
-func (w *World) pace(n Node, sync Micros, stalled bool) {
+func (w *World) setSyncDelay(n Node, sync Micros, stalled bool) {
 	nd := &w.nodes[n]
-	nd.sync, nd.stalled = sync, stalled
-	nd.syncing++
-	w.happened()
+	nd.syncDelay, nd.stalled = sync, stalled
+	nd.syncGen++
+	w.countEvent()
 	switch {
 	case stalled || len(nd.disk.pending) == 0:
 	case sync == 0:
 		// The queued syncs were just invalidated, so complete the pending writes here.
-		w.synced(n, nd.disk.last)
+		w.completeSync(n, nd.disk.lastLSN)
 	case !w.resting:
-		w.queueSync(n, nd.disk.last)
+		w.queueSync(n, nd.disk.lastLSN)
 	}
 }
 
@@ -273,37 +273,37 @@ func (w *World) pace(n Node, sync Micros, stalled bool) {
 // keeps lying after a wipe or a restore.
 func (w *World) Lie(n Node) (refusal string) {
 	d := &w.nodes[n].disk
-	if d.truth != nil {
+	if d.survivingImage != nil {
 		return "the disk is already lying"
 	}
-	truth := d.image.copy()
-	d.truth = &truth
+	truth := d.diskImage.copy()
+	d.survivingImage = &truth
 	w.noteText("disk lies", n)
-	w.happened()
+	w.countEvent()
 	return ""
 }
 
 // Behave undoes Lie, Stall and SetSync. Writes that the disk of n reported as durable become truly
 // durable, and its speed returns to Settings.Sync.
 func (w *World) Behave(n Node) (refusal string) {
-	w.nodes[n].disk.truth = nil
+	w.nodes[n].disk.survivingImage = nil
 	w.noteText("disk behaves", n)
-	w.pace(n, w.settings.Sync, false)
+	w.setSyncDelay(n, w.settings.Sync, false)
 	return ""
 }
 
 // Backup saves a copy of the durable contents of the disk of n, replacing any previous backup.
 func (w *World) Backup(n Node) (refusal string) {
 	d := &w.nodes[n].disk
-	from := &d.image
+	from := &d.diskImage
 	// If the disk only pretends to store writes, copy just the data that is truly durable.
-	if d.truth != nil {
-		from = d.truth
+	if d.survivingImage != nil {
+		from = d.survivingImage
 	}
 	copied := from.copy()
 	d.backup = &copied
 	w.noteText(Copied, n)
-	w.happened()
+	w.countEvent()
 	return ""
 }
 
@@ -318,12 +318,12 @@ func (w *World) Restore(n Node) (refusal string) {
 	if nd.up {
 		w.crash(n)
 	}
-	nd.disk.image = nd.disk.backup.copy()
+	nd.disk.diskImage = nd.disk.backup.copy()
 	// If the disk only pretends to store writes (see Lie), reset its true contents too. Otherwise
 	// the next crash would undo the restore.
-	if nd.disk.truth != nil {
+	if nd.disk.survivingImage != nil {
 		truth := nd.disk.backup.copy()
-		nd.disk.truth = &truth
+		nd.disk.survivingImage = &truth
 	}
 	w.noteText("disk is the backup", n)
 	return ""

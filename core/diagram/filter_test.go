@@ -43,8 +43,8 @@ func patience() (s *story, missed int) {
 	return s, missed
 }
 
-// told returns the records of a log that are visible at a level of detail.
-func told(d *Diagram, log *trace.Log, detail Detail) (events []int) {
+// shownEvents returns the records of a log that are visible at a level of detail.
+func shownEvents(d *Diagram, log *trace.Log, detail Detail) (events []int) {
 	d.Layout(log, &Options{Detail: detail, Beats: 1 << (beat - 1)})
 	for i := range log.Records {
 		if len(d.Left) == 0 || !d.Left[i] {
@@ -58,7 +58,7 @@ func TestStoryViewShowsOnlyTheMissedHeartbeat(t *testing.T) {
 	s, missed := patience()
 	var d Diagram
 	var kinds []trace.Kind
-	for _, i := range told(&d, s.Log, Story) {
+	for _, i := range shownEvents(&d, s.Log, Story) {
 		r := &s.Records[i]
 		kinds = append(kinds, r.Kind)
 		require.True(t, r.Type != beat || i == missed || int(r.Cause) == missed+1, i)
@@ -75,10 +75,10 @@ func TestStoryViewShowsOnlyTheMissedHeartbeat(t *testing.T) {
 func TestMessagesViewOmitsTimersAndWrites(t *testing.T) {
 	s, _ := patience()
 	var d Diagram
-	events := told(&d, s.Log, Messages)
+	events := shownEvents(&d, s.Log, Messages)
 	require.Len(t, events, len(s.Records)-9)
 	require.Len(t, d.Arrows, 8)
-	require.Len(t, told(&d, s.Log, All), len(s.Records))
+	require.Len(t, shownEvents(&d, s.Log, All), len(s.Records))
 	require.Empty(t, d.Left)
 }
 
@@ -92,7 +92,7 @@ func TestSuspicionShowsTheMissedHeartbeat(t *testing.T) {
 	s.note(trace.Suspects, 1, func(r *trace.Record) { r.To = 0 })
 	late := s.deliver(first)
 	var d Diagram
-	require.Equal(t, []int{first, 2, late}, told(&d, s.Log, Story), "it came too late")
+	require.Equal(t, []int{first, 2, late}, shownEvents(&d, s.Log, Story), "it came too late")
 }
 
 func TestStoryViewShowsAWriteLostInACrash(t *testing.T) {
@@ -102,7 +102,7 @@ func TestStoryViewShowsAWriteLostInACrash(t *testing.T) {
 	lost := s.event(trace.Write, 0)
 	crash := s.event(trace.Crash, 0)
 	var d Diagram
-	require.Equal(t, []int{lost, crash}, told(&d, s.Log, Story))
+	require.Equal(t, []int{lost, crash}, shownEvents(&d, s.Log, Story))
 }
 
 // This test lays out a log as it grows. Only the end of the log shows which heartbeat was missed.
@@ -110,11 +110,11 @@ func TestIncrementalLayoutFindsTheSameMissedHeartbeat(t *testing.T) {
 	s, _ := patience()
 	for _, detail := range []Detail{Messages, Story} {
 		var whole, pieces Diagram
-		told(&whole, s.Log, detail)
+		shownEvents(&whole, s.Log, detail)
 		part := *s.Log
 		for n := range len(s.Records) + 1 {
 			part.Records = s.Records[:n]
-			told(&pieces, &part, detail)
+			shownEvents(&pieces, &part, detail)
 		}
 		require.Equal(t, whole.X, pieces.X)
 		require.Equal(t, whole.Arrows, pieces.Arrows)

@@ -11,5 +11,5 @@ import (
 func TestTableSizeConstantsMatchTheRealSizes(t *testing.T) {
 	require.EqualValues(t, unsafe.Sizeof(history{}), historyBytes)
 	require.EqualValues(t, unsafe.Sizeof(cell{}), cellBytes)
-	require.EqualValues(t, unsafe.Sizeof(consed{}), consedBytes)
+	require.EqualValues(t, unsafe.Sizeof(consCell{}), consCellBytes)
 }

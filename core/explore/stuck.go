@@ -2,28 +2,29 @@ package explore
 
 import "math/bits"
 
-// settle finds the stuck states, from which no decided state is reachable. It marks the decided
-// states, and then every state that leads to a marked state; the states left unmarked are stuck.
+// stuckFinder finds the stuck states, from which no decided state is reachable. It marks the
+// decided states, and then every state that leads to a marked state; the states left unmarked are
+// stuck.
 //
 // The first pass marks the parents of marked states, which the search tree provides without running
 // the model. Each further pass expands all unmarked states, newest first, until a pass marks
 // nothing. Few passes are needed, because most transitions lead to newer states.
-type settle struct {
-	left     int // states left in this pass
-	climb    climb
-	climbs   bool // this is the first pass, which follows parent links
-	shard    int  // the shard that a later pass is working on; place counts its remaining states
-	place    int
-	changed  bool // this pass has marked a state
-	spent    int
-	reaches  bool
-	scratch  []uint64
-	searched *Search
+type stuckFinder struct {
+	remaining  int // states left in this pass
+	parents    parentIterator
+	firstPass  bool // this is the first pass, which follows parent links
+	shard      int  // the shard that a later pass is working on; place counts its remaining states
+	place      int
+	changed    bool // this pass has marked a state
+	expansions int
+	reaches    bool
+	scratch    []uint64
+	search     *Search
 }
 
-// settleStates is the number of states that one task examines while the search looks for states
+// stuckTaskStates is the number of states that one task examines while the search looks for states
 // that cannot reach a decision.
-const settleStates = 8 * blockStates
+const stuckTaskStates = 8 * blockStates
 
 // end finishes the search, or starts the final phase, which finds the states that cannot reach a
 // decision.
@@ -31,35 +32,37 @@ func (s *Search) end() int {
 	// In an incomplete search, states whose successors are unknown would wrongly count as unable to
 	// reach a decision.
 	if s.decided() == nil || s.result.Bounded != "" || s.result.Violation != 0 {
-		s.phase = finished
+		s.phase = phaseDone
 		return 0
 	}
-	s.phase = settling
-	t := &s.settle
-	t.searched, t.scratch = s, make([]uint64, s.model.Words())
-	t.left, t.climbs, t.climb = s.result.Distinct, true, s.tree.climb(s.result.Distinct)
-	return s.settleNext()
+	s.phase = phaseFindStuck
+	t := &s.stuck
+	t.search, t.scratch = s, make([]uint64, s.model.Words())
+	t.remaining, t.firstPass = s.result.Distinct, true
+	t.parents = s.tree.iterator(s.result.Distinct)
+	return s.nextStuckPass()
 }
 
-func (s *Search) settleNext() int {
-	t := &s.settle
-	if t.left > 0 {
+func (s *Search) nextStuckPass() int {
+	t := &s.stuck
+	if t.remaining > 0 {
 		return 1
 	}
 	// Start another pass. A state may have been examined before one of its successors was found to
 	// reach a decision.
-	if (t.climbs || t.changed) && s.result.Distinct > 0 {
-		t.climbs, t.changed = false, false
-		t.left, t.shard, t.place = s.result.Distinct, 0, s.shards[0].count
+	if (t.firstPass || t.changed) && s.result.Distinct > 0 {
+		t.firstPass, t.changed = false, false
+		t.remaining, t.shard, t.place = s.result.Distinct, 0, s.shards[0].count
 		return 1
 	}
-	s.count()
-	s.phase = finished
+	s.countStuck()
+	s.phase = phaseDone
 	return 0
 }
 
-// count counts the states that cannot reach a decision, and records the first one in the result.
-func (s *Search) count() {
+// countStuck counts the states that cannot reach a decision, and records the first one in the
+// result.
+func (s *Search) countStuck() {
 	r := &s.result
 	r.Settled, r.Stuck = true, r.Distinct
 	for i := range s.shards {
@@ -68,7 +71,7 @@ func (s *Search) count() {
 		}
 	}
 	if r.Stuck > 0 {
-		for r.StuckAt = 0; s.canDecide(s.where(r.StuckAt)); r.StuckAt++ {
+		for r.StuckAt = 0; s.canDecide(s.locate(r.StuckAt)); r.StuckAt++ {
 		}
 	}
 }
@@ -76,45 +79,47 @@ func (s *Search) count() {
 // Settling reports whether the search has found all states and is now determining which of them
 // cannot reach a decision. That takes several passes over the states, and left is the number of
 // states remaining in the current pass.
-func (s *Search) Settling() (left int, going bool) { return s.settle.left, s.phase == settling }
+func (s *Search) Settling() (left int, going bool) {
+	return s.stuck.remaining, s.phase == phaseFindStuck
+}
 
-// settleRun determines, for the next group of states, whether each can reach a decision. It
+// runStuckTask determines, for the next group of states, whether each can reach a decision. It
 // examines the newest states first.
-func (s *Search) settleRun() {
-	t := &s.settle
-	t.spent += settleStates / blockStates
-	if !t.climbs {
-		s.settleRest()
+func (s *Search) runStuckTask() {
+	t := &s.stuck
+	t.expansions += stuckTaskStates / blockStates
+	if !t.firstPass {
+		s.scanShard()
 		return
 	}
-	for stop := max(0, t.left-settleStates); t.left > stop; {
-		t.left--
+	for stop := max(0, t.remaining-stuckTaskStates); t.remaining > stop; {
+		t.remaining--
 		// Call parent for every state, even if the result is unused, because each call advances the
 		// iterator.
-		parent := t.climb.parent()
-		number, place := s.where(t.left)
+		parent := t.parents.parent()
+		number, place := s.locate(t.remaining)
 		if !s.canDecide(number, place) && !s.reachesDecided(number, place) {
 			continue
 		}
 		if parent >= 0 {
-			s.setCanDecide(s.where(parent))
+			s.setCanDecide(s.locate(parent))
 		}
 	}
 }
 
-// settleRest examines the next group of states in one shard, skipping those that are already known
+// scanShard examines the next group of states in one shard, skipping those that are already known
 // to reach a decision.
-func (s *Search) settleRest() {
-	t := &s.settle
+func (s *Search) scanShard() {
+	t := &s.stuck
 	for t.place == 0 {
 		t.shard++
 		t.place = s.shards[t.shard].count
 	}
 	shard := &s.shards[t.shard]
-	for stop := max(0, t.place-settleStates); t.place > stop; {
+	for stop := max(0, t.place-stuckTaskStates); t.place > stop; {
 		word := (t.place - 1) >> 6
 		some := t.place - word<<6
-		t.left, t.place = t.left-some, word<<6
+		t.remaining, t.place = t.remaining-some, word<<6
 		for rest := ^shard.canDecide[word] & (1<<some - 1); rest != 0; {
 			last := bits.Len64(rest) - 1
 			rest &^= 1 << last
@@ -126,10 +131,10 @@ func (s *Search) settleRest() {
 // reachesDecided reports whether a state has a successor that is known to reach a decision. If so,
 // it records that the state can reach one too.
 func (s *Search) reachesDecided(number, place int) bool {
-	t := &s.settle
-	t.spent++
+	t := &s.stuck
+	t.expansions++
 	t.reaches = false
-	if s.model.Next(s.shards[number].at(place), t.try); t.reaches {
+	if s.model.Next(s.shards[number].state(place), t.visit); t.reaches {
 		s.setCanDecide(number, place)
 	}
 	return t.reaches
@@ -144,21 +149,21 @@ func (s *Search) setCanDecide(number, place int) {
 	word, bit := &s.shards[number].canDecide[place>>6], uint64(1)<<(place&63)
 	if *word&bit == 0 {
 		*word |= bit
-		s.settle.changed = true
+		s.stuck.changed = true
 	}
 }
 
-// try sets t.reaches if next, a successor of the state being examined, is known to reach a
+// visit sets t.reaches if next, a successor of the state being examined, is known to reach a
 // decision.
-func (t *settle) try(_ Action, next []uint64) {
+func (t *stuckFinder) visit(_ Action, next []uint64) {
 	// Model.Next cannot be interrupted, so ignore the remaining successors.
 	if t.reaches {
 		return
 	}
-	s := t.searched
+	s := t.search
 	copy(t.scratch, next)
-	if s.whole.canonical != nil {
-		s.whole.canonical(t.scratch)
+	if s.serialWorker.canonical != nil {
+		s.serialWorker.canonical(t.scratch)
 	}
 	h := hash(t.scratch)
 	number := int(h & uint64(len(s.shards)-1))
@@ -167,11 +172,11 @@ func (t *settle) try(_ Action, next []uint64) {
 	t.reaches = s.canDecide(number, place)
 }
 
-// where returns the index of the shard that holds state i, and the state's index in that shard.
-func (s *Search) where(i int) (number, place int) {
+// locate returns the index of the shard that holds state i, and the state's index in that shard.
+func (s *Search) locate(i int) (number, place int) {
 	if len(s.shards) == 1 {
 		return 0, i
 	}
-	at := int(s.order[i>>pageBits][i&pageMask])
+	at := int(s.locations[i>>pageBits][i&pageMask])
 	return at & (len(s.shards) - 1), at / len(s.shards)
 }

@@ -6,16 +6,16 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// wire assigns IDs, starting at 0, to the distinct messages sent during a search. Two messages are
-// the same if they differ only in the simulator's message ID.
-type wire struct {
+// messageTable assigns IDs, starting at 0, to the distinct messages sent during a search. Two
+// messages are the same if they differ only in the simulator's message ID.
+type messageTable struct {
 	messages []sim.Message
 	index    map[string]int32
 	key      []byte
 }
 
-// number returns the ID of m, and assigns one if m is new. It does not retain m.
-func (w *wire) number(m *sim.Message) int32 {
+// intern returns the ID of m, and assigns one if m is new. It does not retain m.
+func (w *messageTable) intern(m *sim.Message) int32 {
 	k := append(w.key[:0], m.Kind, byte(m.From), byte(m.To))
 	for _, x := range [...]int64{m.N, m.NA, m.Seq, m.Max, int64(m.V), int64(m.VA), int64(m.H)} {
 		k = append(k, byte(x), byte(x>>8), byte(x>>16), byte(x>>24), byte(x>>32), byte(x>>40),

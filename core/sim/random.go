@@ -10,27 +10,27 @@ type Purpose uint64
 
 // The purposes that the scenario language defines, each with the three numbers that key its draws.
 const (
-	purposeDelay     Purpose = 1 + iota // message delay: sender, receiver, message count
-	purposeLoss                         // message loss: same key
-	purposeCopy                         // message duplication: same key
-	purposeCopyDelay                    // delay of a duplicate: same key
-	purposeTimer                        // timer duration: node, timer, times set
-	purposeOwn                          // a protocol's own draw: node, topic, draw count
+	purposeDelay          Purpose = 1 + iota // message delay: sender, receiver, message count
+	purposeLoss                              // message loss: same key
+	purposeDuplicate                         // message duplication: same key
+	purposeDuplicateDelay                    // delay of a duplicate: same key
+	purposeTimer                             // timer duration: node, timer, times set
+	purposeProtocol                          // a protocol's own draw: node, topic, draw count
 )
 
-// mix is the output function of SplitMix64.
-func mix(z uint64) uint64 {
+// splitMix64 is the output function of SplitMix64.
+func splitMix64(z uint64) uint64 {
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
 	z = (z ^ z>>27) * 0x94d049bb133111eb
 	return z ^ z>>31
 }
 
-// draw returns the pseudo-random number for purpose p and the key (a, b, k).
-func draw(seed uint64, p Purpose, a, b, k uint64) uint64 {
+// keyedRandom returns the pseudo-random number for purpose p and the key (a, b, k).
+func keyedRandom(seed uint64, p Purpose, a, b, k uint64) uint64 {
 	h := seed
 	for _, x := range [4]uint64{uint64(p), a, b, k} {
-		// Add the increment of SplitMix64, because mix(0) is 0.
-		h = mix(h + 0x9e3779b97f4a7c15 + x)
+		// Add the increment of SplitMix64, because splitMix64(0) is 0.
+		h = splitMix64(h + 0x9e3779b97f4a7c15 + x)
 	}
 	return h
 }
@@ -39,7 +39,7 @@ func draw(seed uint64, p Purpose, a, b, k uint64) uint64 {
 // arguments: the seed, the node, a number (what) that the protocol picks to identify the purpose,
 // and a counter k.
 func Own(seed uint64, self Node, what, k uint64) uint64 {
-	return draw(seed, purposeOwn, uint64(self), what, k)
+	return keyedRandom(seed, purposeProtocol, uint64(self), what, k)
 }
 
 // In maps the random number h to a time within r.

@@ -19,11 +19,11 @@ func (j *Judge) isNoOp(v trace.Value) bool {
 func (j *Judge) onNote(i int, r *trace.Record) {
 	switch string(j.log.Names.Bytes(r.Note)) {
 	case trace.Proposes:
-		j.commands.issue(i, r, j.shown.len())
+		j.commands.issue(i, r, j.shownStates.len())
 	case trace.Round:
 		j.rounds.begin(i, r, j.decisions())
 	case trace.Refuses:
-		j.rounds.refuse(r, j.decisions())
+		j.rounds.markPreempted(r, j.decisions())
 	case trace.Waits:
 		j.waits.begin(i, r)
 	case trace.Settled:
@@ -35,17 +35,17 @@ func (j *Judge) onNote(i int, r *trace.Record) {
 	case trace.Violates:
 		j.checkInvariants(i, r)
 	case trace.Hopeless:
-		j.waits.hopeless = true
+		j.waits.stuck = true
 	case trace.Cuts:
-		j.rounds.link(r, true)
+		j.rounds.setLinkCut(r, true)
 	case trace.Mends:
-		j.rounds.link(r, false)
-		j.waits.hopeless = false
+		j.rounds.setLinkCut(r, false)
+		j.waits.stuck = false
 	case trace.Wiped:
 		j.votes.wiped = j.votes.wiped.With(r.Node)
-		j.rounds.fault()
+		j.rounds.countFault()
 	case trace.Pauses, trace.Corrupts:
-		j.rounds.fault()
+		j.rounds.countFault()
 	}
 }
 
@@ -57,11 +57,11 @@ func (j *Judge) sentence(parts ...any) string {
 		case string:
 			text = append(text, p...)
 		case trace.Node:
-			text = append(text, j.node(p)...)
+			text = append(text, j.nodeName(p)...)
 		case trace.Value:
-			text = append(text, j.value(p)...)
+			text = append(text, j.valueText(p)...)
 		case trace.History:
-			text = append(text, j.state(p)...)
+			text = append(text, j.stateText(p)...)
 		case int64:
 			text = strconv.AppendInt(text, p, 10)
 		}
@@ -69,29 +69,29 @@ func (j *Judge) sentence(parts ...any) string {
 	return string(text)
 }
 
-func (j *Judge) node(n trace.Node) string {
+func (j *Judge) nodeName(n trace.Node) string {
 	if int(n) < len(j.log.Nodes) {
 		return j.log.Nodes[n]
 	}
 	return "node " + strconv.Itoa(int(n))
 }
 
-func (j *Judge) value(v trace.Value) string {
+func (j *Judge) valueText(v trace.Value) string {
 	if v == 0 {
 		return "nothing"
 	}
 	return j.log.Names.Text(v)
 }
 
-func (j *Judge) state(h trace.History) string {
+func (j *Judge) stateText(h trace.History) string {
 	if h == 0 {
 		return "nothing"
 	}
 	return j.log.StateText(h)
 }
 
-// numbered returns word followed by the number n, or "" if n is NoNumber.
-func numbered(word string, n int64) string {
+// withNumber returns word followed by the number n, or "" if n is NoNumber.
+func withNumber(word string, n int64) string {
 	if n == trace.NoNumber {
 		return ""
 	}

@@ -9,14 +9,14 @@ import (
 // aboutLinesMax is the maximum number of lines into which SVG.About is wrapped.
 const aboutLinesMax = 5
 
-// isUncut reports whether the image grows to fit its texts instead of truncating them.
-func (p *picture) isUncut() bool { return p.svg.Uncut && !p.d.opt.Vertical }
+// growsToFit reports whether the image grows to fit its texts instead of truncating them.
+func (p *picture) growsToFit() bool { return p.svg.Uncut && !p.d.opt.Vertical }
 
-// makeRoom widens the image to the end of the last label, and wraps SVG.About.
-func (p *picture) makeRoom() {
+// growToFit widens the image to the end of the last label, and wraps SVG.About.
+func (p *picture) growToFit() {
 	reach := func(x int32, label trace.Value) {
 		if x != NoPlace {
-			p.width = max(p.width, p.left+x-p.x0+width([]byte(p.d.Labels.Text(label)))+margin)
+			p.width = max(p.width, p.left+x-p.x0+textWidth([]byte(p.d.Labels.Text(label)))+margin)
 		}
 	}
 	for k := range p.arrowsShown() {
@@ -25,11 +25,11 @@ func (p *picture) makeRoom() {
 	for k := range p.marksShown() {
 		reach(p.d.Marks[k].LabelX, trace.Value(p.d.Marks[k].Label))
 	}
-	p.width = max(p.width, min(width([]byte(p.svg.Title))*14/10+3*margin, 2*leastWidth))
+	p.width = max(p.width, min(textWidth([]byte(p.svg.Title))*14/10+3*margin, 2*minWidth))
 	for len(p.about) < aboutLinesMax {
 		last := len(p.about) - 1
 		rest := p.about[last]
-		fits := cut(rest, p.aboutWidth())
+		fits := ellipsize(rest, p.aboutWidth())
 		blank := strings.LastIndexByte(fits, ' ')
 		if fits == rest || blank < 0 {
 			return

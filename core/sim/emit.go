@@ -19,10 +19,11 @@ const (
 
 func (o *Out) emit(r Record) {
 	if o.table != nil {
-		o.table.tells(len(o.told))
+		o.table.beforeEmit(len(o.emitted))
 	}
-	o.effects = append(o.effects, effect{kind: effectEmit, at: len(o.told), now: o.free})
-	o.told = append(o.told, r)
+	o.effects = append(o.effects,
+		effect{kind: effectEmit, index: len(o.emitted), immediate: o.skipsDiskWait})
+	o.emitted = append(o.emitted, r)
 }
 
 // Promise records that this node promises number n in slot, or in every slot if slot is NoNumber.

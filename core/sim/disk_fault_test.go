@@ -10,7 +10,7 @@ func records(d *Disk, kept ...bool) []string {
 	for i, r := range []string{"a", "b", "c"} {
 		d.write(LSN(i+1), Stream, []byte(r))
 	}
-	d.survive(kept)
+	d.persistSelected(kept)
 	d.crash()
 	return streamed(d)
 }
@@ -27,7 +27,7 @@ func TestAnySubsetOfUnsyncedFieldsMaySurviveACrash(t *testing.T) {
 	d.write(1, 0, []byte("a"))
 	d.write(2, 1, []byte("b"))
 	d.write(3, 2, []byte("c"))
-	d.survive([]bool{false, true, false})
+	d.persistSelected([]bool{false, true, false})
 	require.Zero(t, d.Durable(), "there is a hole before it")
 	d.crash()
 	require.Nil(t, d.Field(0))
@@ -43,7 +43,7 @@ func TestTrimSurvivesACrashOnlyWithAllEarlierWrites(t *testing.T) {
 		d.sync(1)
 		d.write(2, Stream, []byte("b"))
 		d.trim(2)
-		d.survive([]bool{kept})
+		d.persistSelected([]bool{kept})
 		d.crash()
 		require.Len(t, streamed(&d), want)
 		require.Equal(t, map[bool]string{true: "b", false: "a"}[kept], streamed(&d)[0])
@@ -53,7 +53,7 @@ func TestTrimSurvivesACrashOnlyWithAllEarlierWrites(t *testing.T) {
 func TestLyingDiskLosesAcknowledgedWritesInACrash(t *testing.T) {
 	w := pair(Settings{})
 	serve(w)
-	before := w.nodes[0].disk.image.copy()
+	before := w.nodes[0].disk.diskImage.copy()
 	require.Equal(t, "", w.Lie(0))
 	serve(w)
 	require.EqualValues(t, 2, getUint64(w.nodes[0].disk.Field(0)))
@@ -126,7 +126,7 @@ func TestDamagedLogRecordReadsAsNil(t *testing.T) {
 	d.damage(2)
 	require.Equal(t, []string{"a", "", "c"}, streamed(&d))
 	require.True(t, d.Damaged())
-	d.forget(3)
+	d.trimBefore(3)
 	require.False(t, d.Damaged(), "it is gone")
 	d.damage(3)
 	d.truncate(1)

@@ -35,25 +35,26 @@ func permutations(n int) [][]int {
 	return all
 }
 
-// An orbit implements symmetry reduction. Of all states that differ only by a renaming of the
-// values, it finds the smallest. If sorted is set, it also renames the nodes. Each node's state is
-// a single uint64, so sorting those numbers gives the same result however the nodes are named.
-type orbit struct {
-	orders [][]int
-	sorted bool
-	trial  []uint64
-	best   []uint64
+// A canonicalizer implements symmetry reduction. Of all states that differ only by a renaming of
+// the values, it finds the smallest. If sorted is set, it also renames the nodes. Each node's state
+// is a single uint64, so sorting those numbers gives the same result however the nodes are named.
+type canonicalizer struct {
+	permutations [][]int
+	sorted       bool
+	trial        []uint64
+	best         []uint64
 }
 
-// least replaces state with the smallest state that differs from it only by a renaming of values or
-// nodes. state[from:] must hold one element for each node. The function rename must write to out a
-// copy of state with its values permuted.
-func (o *orbit) least(state []uint64, from int, rename func(out, state []uint64, order []int)) {
+// canonicalize replaces state with the smallest state that differs from it only by a renaming of
+// values or nodes. state[from:] must hold one element for each node. The function rename must write
+// to out a copy of state with its values permuted.
+func (o *canonicalizer) canonicalize(state []uint64, from int,
+	rename func(out, state []uint64, order []int)) {
 	o.best = append(o.best[:0], state...)
 	o.arrange(o.best[from:])
-	if len(o.orders) > 1 {
+	if len(o.permutations) > 1 {
 		o.trial = append(o.trial[:0], state...)
-		for _, order := range o.orders[1:] {
+		for _, order := range o.permutations[1:] {
 			rename(o.trial, state, order)
 			o.arrange(o.trial[from:])
 			if slices.Compare(o.trial, o.best) < 0 {
@@ -64,7 +65,7 @@ func (o *orbit) least(state []uint64, from int, rename func(out, state []uint64,
 	copy(state, o.best)
 }
 
-func (o *orbit) arrange(members []uint64) {
+func (o *canonicalizer) arrange(members []uint64) {
 	if o.sorted {
 		slices.Sort(members)
 	}
