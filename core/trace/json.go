@@ -1,9 +1,6 @@
 package trace
 
-import (
-	"strconv"
-	"unicode/utf8"
-)
+import "strconv"
 
 // maxShownCommands is the maximum number of commands that StateText writes out.
 const maxShownCommands = 16
@@ -20,7 +17,8 @@ func (l *Log) AppendJSON(dst []byte, i int) []byte {
 	return append(dst, '}', '\n')
 }
 
-// appendEvent appends the JSON of record i without its "line" field and closing brace.
+// appendEvent appends the JSON of record i without its "line" field and closing brace. It runs for
+// every event that is hashed, so it appends constant keys, which is faster than a JSONWriter.
 func (l *Log) appendEvent(dst []byte, i int) []byte {
 	r := &l.Records[i]
 	dst = append(dst, `{"event":`...)
@@ -141,25 +139,4 @@ func appendNumber(dst []byte, key string, n int64, there bool) []byte {
 		return dst
 	}
 	return strconv.AppendInt(append(dst, key...), n, 10)
-}
-
-// AppendString appends s as a JSON string. Bytes that are not UTF-8 become U+FFFD.
-func AppendString(dst []byte, s string) []byte {
-	const hex = "0123456789abcdef"
-	dst = append(dst, '"')
-	for _, r := range s {
-		switch {
-		case r == '"' || r == '\\':
-			dst = append(dst, '\\', byte(r))
-		case r == '\n':
-			dst = append(dst, '\\', 'n')
-		case r == '\t':
-			dst = append(dst, '\\', 't')
-		case r < 0x20 || r == '<' || r == '>' || r == '&' || r == 0x2028 || r == 0x2029:
-			dst = append(dst, '\\', 'u', hex[r>>12&15], hex[r>>8&15], hex[r>>4&15], hex[r&15])
-		default:
-			dst = utf8.AppendRune(dst, r)
-		}
-	}
-	return append(dst, '"')
 }

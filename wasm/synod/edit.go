@@ -27,7 +27,11 @@ func insertStatement(n uint32, c, event int32) uint32 {
 	if err != nil {
 		return setError(err)
 	}
-	session.out = append(trace.AppendString(append(session.out[:0], `{"text":`...), longer), '}')
+	w := trace.JSONWriter{Buf: session.out[:0]}
+	w.Open("", '{')
+	w.String("text", longer)
+	w.Close('}')
+	session.out = w.Buf
 	return 1
 }
 

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"strconv"
 	"strings"
 
 	"github.com/synodlab/synod/core/diagram"
@@ -135,36 +134,46 @@ func heartbeatKinds() uint64 {
 // state table changes that precede the first event. `part` is the sampling interval: one command in
 // that many is kept. `skipped` is the number of lines that could not be parsed.
 func describeFeed(dst []byte, r *trace.Reader) []byte {
-	dst = append(dst, `{"title":"","about":[],"protocol":"","seed":0,"words":"`...)
-	dst = append(append(dst, protocols.Vocabularies[0]...), `","openAt":-1,"nodes":[`...)
-	for i, name := range r.Log.Nodes {
-		dst = trace.AppendString(append(appendComma(dst, i), `{"name":`...), name)
-		dst = append(dst, `,"roles":[],"leads":false}`...)
+	w := &trace.JSONWriter{Buf: dst}
+	w.Open("", '{')
+	w.String("title", "")
+	w.Strings("about", nil)
+	w.String("protocol", "")
+	w.Int("seed", 0)
+	w.String("words", protocols.Vocabularies[0])
+	w.Int("openAt", -1)
+	w.Open("nodes", '[')
+	for _, name := range r.Log.Nodes {
+		w.Open("", '{')
+		w.String("name", name)
+		w.Strings("roles", nil)
+		w.Bool("leads", false)
+		w.Close('}')
 	}
-	dst = append(dst, `],"vocabularies":[`...)
-	for i, name := range protocols.Vocabularies {
-		if !r.FromNodes() {
-			dst = trace.AppendString(appendComma(dst, i), name)
-		}
+	w.Close(']')
+	vocabularies := protocols.Vocabularies
+	if r.FromNodes() {
+		vocabularies = nil
 	}
-	dst = append(dst, `],"tables":{},"rows":[`...)
-	for i, name := range trace.RowNames {
-		dst = trace.AppendString(append(appendComma(dst, i), `{"name":`...), name)
-		dst = append(dst, `,"nodes":[`...)
+	w.Strings("vocabularies", vocabularies)
+	w.Open("tables", '{')
+	w.Close('}')
+	w.Open("rows", '[')
+	for _, name := range trace.RowNames {
+		w.Open("", '{')
+		w.String("name", name)
+		w.Open("nodes", '[')
 		for n := range r.Log.Nodes {
-			dst = strconv.AppendInt(appendComma(dst, n), int64(n), 10)
+			w.Int("", int64(n))
 		}
-		dst = append(dst, `]}`...)
+		w.Close(']')
+		w.Close('}')
 	}
-	dst = strconv.AppendInt(append(dst, `],"initial":`...), int64(r.Initial), 10)
-	dst = strconv.AppendInt(append(dst, `,"part":`...), r.Part(), 10)
-	dst = strconv.AppendInt(append(dst, `,"skipped":`...), int64(r.Skipped), 10)
-	return append(session.converter.appendComparison(dst), '}')
-}
-
-func appendComma(dst []byte, i int) []byte {
-	if i > 0 {
-		return append(dst, ',')
-	}
-	return dst
+	w.Close(']')
+	w.Int("initial", int64(r.Initial))
+	w.Int("part", r.Part())
+	w.Int("skipped", int64(r.Skipped))
+	session.converter.writeComparison(w)
+	w.Close('}')
+	return w.Buf
 }

@@ -125,9 +125,15 @@ func (r *recordingConverter) advanceClock(at paxos.Time) int64 {
 	now := c.Epoch + int64(at)/1000
 	if c.Different > r.player.Foreign().Different && !r.diverged {
 		r.diverged = true
-		line := strconv.AppendInt([]byte(`{"at":`), r.now, 10)
-		session.feed.Take(append(line, `,"node":"`+r.self+`","kind":"note","note":"`+trace.Alarm+
-			`","value":"not as recorded"}`+"\n"...))
+		var w trace.JSONWriter
+		w.Open("", '{')
+		w.Int("at", r.now)
+		w.String("node", r.self)
+		w.String("kind", "note")
+		w.String("note", trace.Alarm)
+		w.String("value", "not as recorded")
+		w.Close('}')
+		session.feed.Take(append(w.Buf, '\n'))
 	}
 	if r.epoch != 0 && r.epoch != c.Epoch {
 		r.mark(trace.Crash, r.now)
@@ -155,26 +161,29 @@ func (r *recordingConverter) shouldDraw(i int) bool {
 	return true
 }
 
-// appendComparison appends two optional fields to the JSON description of a replayed recording. It
+// writeComparison writes two optional fields to the JSON description of a replayed recording. It
 // adds `foreign` if another version of Synod made the recording, and `replayed` if the recording is
 // an excerpt from `synod trace`.
-func (r *recordingConverter) appendComparison(dst []byte) []byte {
+func (r *recordingConverter) writeComparison(w *trace.JSONWriter) {
 	if r.player == nil {
-		return dst
+		return
 	}
 	if f := r.player.Foreign(); f.Parts > 0 {
-		dst = trace.AppendString(append(dst, `,"foreign":{"program":`...), f.Program)
-		dst = strconv.AppendUint(append(dst, `,"different":`...), f.Different, 10)
-		dst = append(strconv.AppendUint(append(dst, `,"abandoned":`...), f.Abandoned, 10), '}')
+		w.Open("foreign", '{')
+		w.String("program", f.Program)
+		w.Uint("different", f.Different)
+		w.Uint("abandoned", f.Abandoned)
+		w.Close('}')
 	}
-	if r.epoch == 0 {
-		return dst
+	if r.epoch != 0 {
+		c := r.player.Comparison()
+		w.Open("replayed", '{')
+		w.Uint("decisions", c.Decisions)
+		w.Uint("different", c.Different)
+		w.Uint("first", c.First)
+		w.Bool("thinned", r.omittedEvents)
+		w.Close('}')
 	}
-	c := r.player.Comparison()
-	dst = strconv.AppendUint(append(dst, `,"replayed":{"decisions":`...), c.Decisions, 10)
-	dst = strconv.AppendUint(append(dst, `,"different":`...), c.Different, 10)
-	dst = strconv.AppendUint(append(dst, `,"first":`...), c.First, 10)
-	return append(strconv.AppendBool(append(dst, `,"thinned":`...), r.omittedEvents), '}')
 }
 
 // addMessage adds the send event and the deliver event of a message to the trace.

@@ -3,8 +3,6 @@
 package main
 
 import (
-	"strconv"
-
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/trace"
 )
@@ -59,9 +57,12 @@ func buildSearchScenario(event int32, effort uint32) uint32 {
 	if err != nil {
 		return setError(err)
 	}
-	session.out = trace.AppendString(append(session.out[:0], `{"text":`...), asked)
-	session.out = trace.AppendString(append(session.out, `,"words":`...), words)
-	more := effort+1 < scenario.Efforts
-	session.out = append(strconv.AppendBool(append(session.out, `,"more":`...), more), '}')
+	w := trace.JSONWriter{Buf: session.out[:0]}
+	w.Open("", '{')
+	w.String("text", asked)
+	w.String("words", words)
+	w.Bool("more", effort+1 < scenario.Efforts)
+	w.Close('}')
+	session.out = w.Buf
 	return 1
 }

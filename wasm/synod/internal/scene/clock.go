@@ -52,17 +52,17 @@ func (t *Timeline) appendClock(w *writer, s *state, id trace.Node) {
 	if n.down || !t.hasClocks && t.leaseLength == 0 {
 		return
 	}
-	w.open("clock", '{')
+	w.Open("clock", '{')
 	w.time("now", n.clock.localTime(s.now))
-	w.number("rate", linkLength*(100+n.clock.drift)/100)
-	w.close('}')
+	w.Int("rate", linkLength*(100+n.clock.drift)/100)
+	w.Close('}')
 	if t.leaseLength == 0 || t.reportedStatus(s, id).leaseUntil == 0 {
 		return
 	}
 	holder, left := t.leaseLeft(s, id)
-	w.open("lease", '{')
+	w.Open("lease", '{')
 	w.node("holder", holder)
 	w.time("left", left+999) // round up, because 0 means that the lease has expired
 	w.time("length", t.leaseLength)
-	w.close('}')
+	w.Close('}')
 }

@@ -10,21 +10,21 @@ import (
 // AppendConflict appends, as JSON, the two facts that made a check fail, the earlier one first. The
 // page declares the same fields as its type Fact.
 func (t *Timeline) AppendConflict(dst []byte, failed check.Result) []byte {
-	w := &writer{dst: dst}
-	w.open("", '[')
+	w := newWriter(dst)
+	w.Open("", '[')
 	for _, i := range [2]int{failed.Other, failed.Event} {
 		if i < 0 {
 			continue
 		}
 		headline, text := t.factAt(i)
-		w.open("", '{')
+		w.Open("", '{')
 		w.time("at", t.log.Records[i].At)
-		w.text("headline", headline)
-		w.text("text", text)
-		w.close('}')
+		w.String("headline", headline)
+		w.String("text", text)
+		w.Close('}')
 	}
-	w.close(']')
-	return w.dst
+	w.Close(']')
+	return w.Buf
 }
 
 // factAt describes record i in a few words, and in a sentence.

@@ -160,21 +160,21 @@ func (t *Timeline) appendFlight(w *writer, s *state, f *flight) {
 		return
 	}
 	r := &t.log.Records[f.sendRecord]
-	w.open("", '{')
+	w.Open("", '{')
 	if t.clockDriven {
-		w.number("id", int64(r.Message))
-		w.number("position", t.flightPosition(f, s.now))
+		w.Int("id", int64(r.Message))
+		w.Int("position", t.flightPosition(f, s.now))
 		w.flag("doomed", f.lostAt != none)
 	} else {
-		w.number("id", int64(f.sendRecord))
+		w.Int("id", int64(f.sendRecord))
 	}
 	t.appendEndpoints(w, r)
-	w.text("label", t.label(s, r))
+	w.String("label", t.label(s, r))
 	w.optional("kind", t.kindOfEntry(t.firstEntryIn(s, r)))
 	w.flag("heartbeat", t.isHeartbeat(r))
 	w.flag("held", f.held)
 	w.flag("lost", f.lostAt != none && s.now >= f.lostAt)
-	w.close('}')
+	w.Close('}')
 }
 
 // appendEndpoints writes the fields that a message in flight shares with its arrow in the history.
@@ -185,8 +185,8 @@ func (t *Timeline) appendEndpoints(w *writer, r *trace.Record) {
 	if r.Ballot == trace.NoNumber && !t.clockDriven {
 		owner = t.clientOf(r.Value)
 	}
-	w.number("from", int64(r.From))
-	w.number("to", int64(r.To))
+	w.Int("from", int64(r.From))
+	w.Int("to", int64(r.To))
 	w.node("owner", owner)
 	w.flag("answer", owner == r.To || t.Clients.Has(r.To))
 }

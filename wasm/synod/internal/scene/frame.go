@@ -11,53 +11,53 @@ import (
 // between the times from and to. The times are in microseconds. The page declares the same fields
 // as its type Frame.
 func (t *Timeline) AppendFrame(dst []byte, at, from, to int64) []byte {
-	s, w := t.seek(at), &writer{dst: dst}
-	w.open("", '{')
+	s, w := t.seek(at), newWriter(dst)
+	w.Open("", '{')
 	w.time("at", at)
 	w.flag("stalled", !s.hasQuorum())
 	sentence, detail := t.describe(s, at)
-	w.text("sentence", sentence)
-	w.text("detail", detail)
-	w.open("broken", '[')
+	w.String("sentence", sentence)
+	w.String("detail", detail)
+	w.Open("broken", '[')
 	for _, i := range s.violations {
-		w.text("", t.log.Names.Text(t.log.Records[i].Note))
+		w.String("", t.log.Names.Text(t.log.Records[i].Note))
 	}
-	w.close(']')
+	w.Close(']')
 	if asked, wanted := t.pendingChange(s); wanted != 0 {
-		w.open("pending", '{')
-		w.text("label", t.changeLabel(s.members, wanted))
+		w.Open("pending", '{')
+		w.String("label", t.changeLabel(s.members, wanted))
 		w.set("members", wanted)
 		w.node("node", asked)
-		w.close('}')
+		w.Close('}')
 	}
 	t.appendCluster(w, s)
 	t.appendHistory(w, from, to)
-	w.close('}')
-	return w.dst
+	w.Close('}')
+	return w.Buf
 }
 
 // appendCluster writes the fields that every picture has.
 func (t *Timeline) appendCluster(w *writer, s *state) {
-	w.number("events", int64(s.nextRecord))
+	w.Int("events", int64(s.nextRecord))
 	w.node("leader", s.leader())
 	w.flag("leases", t.leaseLength > 0)
-	w.open("nodes", '[')
+	w.Open("nodes", '[')
 	for n := range s.nodes {
 		t.appendNode(w, s, trace.Node(n))
 	}
-	w.close(']')
-	w.open("messages", '[')
+	w.Close(']')
+	w.Open("messages", '[')
 	for i := range s.flights {
 		t.appendFlight(w, s, &s.flights[i])
 	}
-	w.close(']')
+	w.Close(']')
 }
 
 func (t *Timeline) appendNode(w *writer, s *state, id trace.Node) {
 	n, role := &s.nodes[id], t.roleOf(s, id)
-	w.open("", '{')
-	w.text("name", t.log.Nodes[id])
-	w.text("role", role)
+	w.Open("", '{')
+	w.String("name", t.log.Nodes[id])
+	w.String("role", role)
 	w.flag("member", s.members.Has(id))
 	w.flag("outsider", t.isNonMember(s, id))
 	w.flag("upper", t.isNonVoter(id) || t.Clients.Has(id))
@@ -69,11 +69,11 @@ func (t *Timeline) appendNode(w *writer, s *state, id trace.Node) {
 		w.node("owner", n.ballotOwner)
 	}
 	if t.clockDriven {
-		w.text("status", t.statusOf(n, role, s.now))
+		w.String("status", t.statusOf(n, role, s.now))
 		w.flag("hidden", !s.isVisible(id))
 		t.appendProgress(w, s, n, role)
 	} else {
-		w.text("status", t.titleOf(s, id, role))
+		w.String("status", t.titleOf(s, id, role))
 	}
 	if !t.Clients.Has(id) {
 		w.optional("promised", ballotText(t.reportedStatus(s, id).promised))
@@ -84,14 +84,14 @@ func (t *Timeline) appendNode(w *writer, s *state, id trace.Node) {
 		w.flag("wrote", !reads)
 	}
 	t.appendLog(w, s, n)
-	w.close('}')
+	w.Close('}')
 }
 
 // appendProgress writes a follower's election timer, or the votes that a proposer has collected.
 func (t *Timeline) appendProgress(w *writer, s *state, n *node, role string) {
 	switch c := n.firstUnchosen(); {
 	case role == "follower" && t.Timeout > 0:
-		w.number("timer", max(linkLength-linkLength*n.electionElapsed(s.now)/t.Timeout, 0))
+		w.Int("timer", max(linkLength-linkLength*n.electionElapsed(s.now)/t.Timeout, 0))
 	case role == "candidate":
 		appendVotes(w, (n.promises & s.members).Len(), s.quorum())
 	case role == "leader" && c != nil:
@@ -105,10 +105,10 @@ func (n *node) electionElapsed(now int64) int64 {
 }
 
 func appendVotes(w *writer, have, need int) {
-	w.open("votes", '{')
-	w.number("have", int64(min(have, need)))
-	w.number("need", int64(need))
-	w.close('}')
+	w.Open("votes", '{')
+	w.Int("have", int64(min(have, need)))
+	w.Int("need", int64(need))
+	w.Close('}')
 }
 
 // isNonMember reports whether a node is a server that has not joined yet, or has been removed.

@@ -51,12 +51,12 @@ func (t *Timeline) addToHistory(s *state, r *trace.Record) {
 // appendHistory writes the diagram between two times.
 func (t *Timeline) appendHistory(w *writer, from, to int64) {
 	h, records := &t.history, t.log.Records
-	w.open("history", '{')
+	w.Open("history", '{')
 	w.time("from", from)
 	w.time("to", to)
 	w.set("rows", h.rows|t.Members|t.Clients)
 
-	w.open("arrows", '[')
+	w.Open("arrows", '[')
 	first := sort.Search(len(h.arrows), func(i int) bool {
 		return records[h.arrows[i].sendRecord].At >= from-maxArrowAge
 	})
@@ -66,9 +66,9 @@ func (t *Timeline) appendHistory(w *writer, from, to int64) {
 		}
 		t.appendArrow(w, a)
 	}
-	w.close(']')
+	w.Close(']')
 
-	w.open("marks", '[')
+	w.Open("marks", '[')
 	for _, i := range h.marks {
 		// A crash before the visible time range still determines how the lifeline is drawn.
 		r := &records[i]
@@ -76,13 +76,13 @@ func (t *Timeline) appendHistory(w *writer, from, to int64) {
 			t.appendMark(w, r)
 		}
 	}
-	w.close(']')
-	w.close('}')
+	w.Close(']')
+	w.Close('}')
 }
 
 func (t *Timeline) appendArrow(w *writer, a arrow) {
 	r := &t.log.Records[a.sendRecord]
-	w.open("", '{')
+	w.Open("", '{')
 	t.appendEndpoints(w, r)
 	w.time("sent", r.At)
 	ends, position := r.At+t.travelTime(r.Message), int64(linkLength)
@@ -98,22 +98,22 @@ func (t *Timeline) appendArrow(w *writer, a arrow) {
 		ends = now + t.Travel // it was held, and is still in flight
 	}
 	w.time("ends", ends)
-	w.number("position", position)
-	w.close('}')
+	w.Int("position", position)
+	w.Close('}')
 }
 
 func (t *Timeline) appendMark(w *writer, r *trace.Record) {
-	w.open("", '{')
-	w.text("kind", r.Kind.String())
-	w.number("node", int64(r.Node))
+	w.Open("", '{')
+	w.String("kind", r.Kind.String())
+	w.Int("node", int64(r.Node))
 	w.time("at", r.At)
 	owner := r.Node
 	if r.Kind == trace.Chosen {
 		c := t.withChosenBallot(&t.newestState, cellOf(r))
 		if owner = c.owner; t.kindOfEntry(c) != noOpEntry {
-			w.text("label", t.cellText(c))
+			w.String("label", t.cellText(c))
 		}
 	}
 	w.node("owner", owner)
-	w.close('}')
+	w.Close('}')
 }

@@ -128,7 +128,7 @@ func (t *Timeline) recoverLog(s *state, n *node) {
 }
 
 func (t *Timeline) appendLog(w *writer, s *state, n *node) {
-	w.open("log", '[')
+	w.Open("log", '[')
 	for slot := n.firstKeptSlot(); slot < n.logEnd; slot++ {
 		if c := n.cell(slot); c.value != 0 || c.chosen {
 			t.appendCell(w, s, t.withChosenBallot(s, *c))
@@ -138,7 +138,7 @@ func (t *Timeline) appendLog(w *writer, s *state, n *node) {
 	if !t.hasSlots && !t.hasVotes {
 		t.appendExecuted(w, s, n.executed, keptSlots)
 	}
-	w.close(']')
+	w.Close(']')
 }
 
 // appendExecuted writes the last `count` commands of h, each in the color of its client.
@@ -161,13 +161,13 @@ func (t *Timeline) clientOf(v trace.Value) trace.Node {
 }
 
 func (t *Timeline) appendCell(w *writer, s *state, c cell) {
-	w.open("", '{')
-	w.number("slot", c.slot)
-	w.text("label", t.cellText(c))
+	w.Open("", '{')
+	w.Int("slot", c.slot)
+	w.String("label", t.cellText(c))
 	w.optional("kind", t.kindOfEntry(c))
 	w.optional("ballot", ballotText(c.ballot))
 	w.node("owner", c.owner)
 	w.flag("chosen", c.chosen)
 	w.flag("disputed", c.chosen && len(t.decisionsIn(c.slot, s.nextRecord)) > 1)
-	w.close('}')
+	w.Close('}')
 }

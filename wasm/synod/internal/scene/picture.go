@@ -17,19 +17,19 @@ const (
 func (t *Timeline) AppendPicture(dst []byte, position int, reports []Report) []byte {
 	reports = reports[:min(len(reports), len(t.log.Nodes))]
 	t.assumeLeader(reports)
-	s, w := t.withReports(t.seekRecord(position), reports), &writer{dst: dst}
-	w.open("", '{')
+	s, w := t.withReports(t.seekRecord(position), reports), newWriter(dst)
+	w.Open("", '{')
 	t.appendCluster(w, s)
 	longest := t.longestCell
 	if t.hasSlots || t.logServers != 0 {
 		longest = max(longest, 1)
 	}
-	w.number("longestCell", int64(longest))
+	w.Int("longestCell", int64(longest))
 	t.appendQuorums(w, s)
 	t.appendEras(w, s)
 	t.appendActivity(w, s)
-	w.close('}')
-	return w.dst
+	w.Close('}')
+	return w.Buf
 }
 
 // appendQuorums writes the chosen values with their voters. Of a log, it writes only the first slot
@@ -40,22 +40,22 @@ func (t *Timeline) appendQuorums(w *writer, s *state) {
 	if slot > 0 && len(all) < 2 {
 		return
 	}
-	w.open("quorums", '[')
+	w.Open("quorums", '[')
 	for _, d := range all[:min(len(all), maxQuorums)] {
-		w.open("", '{')
-		w.number("slot", slot)
+		w.Open("", '{')
+		w.Int("slot", slot)
 		c := cell{slot: slot, ballot: d.ballot, value: d.value}
 		if t.kindOfEntry(c) == noOpEntry {
-			w.text("value", "no-op")
+			w.String("value", "no-op")
 		} else {
-			w.text("value", t.cellText(c))
+			w.String("value", t.cellText(c))
 		}
 		w.optional("ballot", ballotText(d.ballot))
 		w.node("owner", d.owner)
 		w.set("voters", d.voters)
-		w.close('}')
+		w.Close('}')
 	}
-	w.close(']')
+	w.Close(']')
 }
 
 // appendEras writes the newest sets of members, if the run changes them or could replace one.
@@ -64,20 +64,20 @@ func (t *Timeline) appendEras(w *writer, s *state) {
 		len(t.eras) == 0 && (t.logServers == 0 || t.spares|t.crashed&t.Members == 0) {
 		return
 	}
-	w.open("eras", '[')
+	w.Open("eras", '[')
 	for i := max(s.eras+1-maxEras, 0); i <= s.eras; i++ {
 		members, from := t.Members, int64(1)
 		if i > 0 {
 			members, from = t.eras[i-1].members, t.log.Records[t.eras[i-1].record].Slot
 		}
-		w.open("", '{')
+		w.Open("", '{')
 		if t.logServers != 0 {
-			w.number("from", from)
+			w.Int("from", from)
 		}
 		w.set("members", members)
-		w.close('}')
+		w.Close('}')
 	}
-	w.close(']')
+	w.Close(']')
 }
 
 // shownDisks returns the nodes whose disks matter in this run: those that restart, and all
@@ -97,18 +97,18 @@ func (t *Timeline) appendDisk(w *writer, s *state, id trace.Node) {
 	n, status := &s.nodes[id], t.reportedStatus(s, id)
 	switch {
 	case status.unsynced && !n.down:
-		w.text("disk", "unsynced")
+		w.String("disk", "unsynced")
 	case n.wiped:
-		w.text("disk", "wiped")
+		w.String("disk", "wiped")
 	}
 	// An unreliable disk does not hold what its node reads from it.
 	if !t.shownDisks().Has(id) || n.lostWrites {
 		return
 	}
-	w.open("stored", '{')
+	w.Open("stored", '{')
 	w.optional("used", ballotText(status.disk.lastStarted))
 	w.optional("promised", ballotText(status.disk.promised))
 	w.optional("accepted", ballotText(status.disk.accepted))
 	w.optional("value", t.shortValue(status.disk.value))
-	w.close('}')
+	w.Close('}')
 }

@@ -98,11 +98,11 @@ func (t *Timeline) appendActivity(w *writer, s *state) {
 	if r.Kind == trace.Send {
 		kind = t.kindOf(r)
 	}
-	w.open("activity", '{')
-	w.number("event", int64(s.activity))
-	w.text("kind", kind)
+	w.Open("activity", '{')
+	w.Int("event", int64(s.activity))
+	w.String("kind", kind)
 	w.node("node", r.Node)
-	w.text("entry", t.entryName(cellOf(r)))
-	w.number("slot", slotOf(r))
-	w.close('}')
+	w.String("entry", t.entryName(cellOf(r)))
+	w.Int("slot", slotOf(r))
+	w.Close('}')
 }
