@@ -103,6 +103,17 @@ func firstAnswer(ctx context.Context, conn *grpc.ClientConn, method string, requ
 	return string(answer.ProtoReflect().GetUnknown())
 }
 
+func TestInvalidRequestIsReportedBeforeMissingLogin(t *testing.T) {
+	t.Parallel()
+	u := newWithUsers(t)
+	ctx, conn := t.Context(), u.ActiveConnection()
+	require.Contains(t, firstAnswer(ctx, conn, "/etcdserverpb.KV/Put", &pb.PutRequest{}),
+		"key is not provided")
+	watch := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
+		CreateRequest: &pb.WatchCreateRequest{StartRevision: -1}}}
+	require.Contains(t, firstAnswer(ctx, conn, "/etcdserverpb.Watch/Watch", watch), "compacted")
+}
+
 func TestEveryGRPCMethodChecksCredentials(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)

@@ -1,9 +1,12 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/synodlab/synod/core/kv"
 )
@@ -51,6 +54,11 @@ func (s *kvServer) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, 
 func execute[Message any](ctx context.Context, s *kvServer, r *kv.Request, local bool) (
 	*Message, error) {
 	response, err := s.do(ctx, r, local)
+	// As in etcd, an invalid request is reported first, because logging in would not help.
+	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) ||
+		errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) {
+		err = cmp.Or(s.check(r), err)
+	}
 	if err != nil {
 		return nil, err
 	}

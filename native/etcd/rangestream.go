@@ -59,7 +59,8 @@ func (s *kvServer) storeToStream(ctx context.Context, r *kv.Request, local bool)
 	switch q := &r.Range; {
 	case s.node.state == nil:
 		return nil, notServed("KV.RangeStream", "use Range with a limit to read in pages")
-	case q.Target != kv.SortByKey || q.Order == kv.SortDescend:
+	// etcd accepts any sort target without an order. The store then sorts as it does for Range.
+	case q.Order == kv.SortDescend || q.Order == kv.SortAscend && q.Target != kv.SortByKey:
 		return nil, status.Error(codes.Unimplemented,
 			"RangeStream does not support custom sort orders")
 	case q.MinMod != 0 || q.MaxMod != 0 || q.MinCreate != 0 || q.MaxCreate != 0:

@@ -63,7 +63,9 @@ func TestRangeStreamChunksAddUpToTheRangeResponse(t *testing.T) {
 		{request: pb.RangeRequest{Revision: 99}, refusal: "future revision"},
 		{request: pb.RangeRequest{SortOrder: 9}, refusal: "invalid sort option"},
 		{request: pb.RangeRequest{SortOrder: pb.RangeRequest_DESCEND}, refusal: "custom sort"},
-		{request: pb.RangeRequest{SortTarget: pb.RangeRequest_MOD}, refusal: "custom sort"},
+		{request: pb.RangeRequest{SortTarget: pb.RangeRequest_MOD}, chunks: 3},
+		{request: pb.RangeRequest{SortTarget: pb.RangeRequest_MOD,
+			SortOrder: pb.RangeRequest_ASCEND}, refusal: "custom sort"},
 		{request: pb.RangeRequest{MaxModRevision: 3}, refusal: "revision filters"},
 	} {
 		r := &c.request

@@ -102,7 +102,8 @@ func (s *watchStream) receive(stream pb.Watch_WatchServer, server *watchServer) 
 				return stream.Context().Err()
 			}
 		}
-		if create := r.GetCreateRequest(); create != nil {
+		// A negative start revision is refused regardless of the caller, as in etcd.
+		if create := r.GetCreateRequest(); create != nil && create.StartRevision >= 0 {
 			err = s.admit(stream.Context(), server.endpoint, create)
 		}
 		switch now := server.node.follower.Stats(); {
@@ -200,12 +201,12 @@ func watchOf(r *pb.WatchCreateRequest) kv.Watch {
 func (s *watchStream) refuses(w *watcher) string {
 	unbounded := len(w.End) == 1 && w.End[0] == 0
 	switch {
+	case w.next.Revision < 0: // must come first, because the caller has not been checked
+		return rpctypes.ErrorDesc(rpctypes.ErrGRPCCompacted)
 	case len(w.End) > 0 && !unbounded && bytes.Compare(w.Key, w.End) >= 0:
 		return "mvcc: watcher range is empty"
 	case w.id != 0 && s.watchers[w.id] != nil:
 		return "mvcc: duplicate watch ID provided on the WatchStream"
-	case w.next.Revision < 0:
-		return rpctypes.ErrorDesc(rpctypes.ErrGRPCCompacted)
 	case w.Check() != kv.OK:
 		return longKey(max(len(w.Key), len(w.End)))
 	case len(s.watchers) >= maxWatchers:
