@@ -199,6 +199,11 @@ programs: bin/synod
 	.ci/setup programs
 	SYNOD_SOAK=1 go -C native/bench test -count=1 -v -timeout 30m ./programs
 
+## differential: compare the answers of etcd and Synod to random requests; SEED=n replays a seed
+differential: bin/synod
+	SYNOD_SOAK=1 go -C native/bench test -count=1 -v -timeout 30m ./differential \
+	  $(if $(SEED),-seed $(SEED))
+
 ## soak: run the long tests: `make mutants mutants-sim` and the four targets below (needs 4 GB)
 soak: mutants mutants-sim soak-tests soak-clients soak-seeds soak-parsers
 
@@ -219,8 +224,8 @@ soak-tests: build systems wasm-core
 	.ci/setup npm wasm/npm/deno
 	$(built) go test -timeout 60m ./wasm/...
 
-## soak-clients: run `make programs`, and the test suites of Kubernetes, etcd and a Node client
-soak-clients: programs
+## soak-clients: run `make programs differential`, and the tests of Kubernetes, etcd and a Node client
+soak-clients: programs differential
 	.ci/kubernetes/run
 	.ci/setup npm .ci/etcd3
 	SYNOD_COMMAND=bin/synod node --test .ci/etcd3/

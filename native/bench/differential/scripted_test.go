@@ -1,0 +1,117 @@
+package differential
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+)
+
+// sendScriptedRequests covers the cases that random requests reach rarely or must avoid.
+func sendScriptedRequests(p *pair) {
+	p.must("Status", &pb.StatusRequest{})
+	p.must("HashKV", &pb.HashKVRequest{})
+	expireLease(p)
+	p.send("root", "Txn", &pb.TxnRequest{Success: operations(
+		&pb.PutRequest{Key: []byte("missing"), IgnoreValue: true, Lease: 9})})
+	compactEachRevision(p)
+	readLongRanges(p)
+	exceedLimits(p)
+	enableAuth(p)
+	p.send(anonymous, "Txn", &pb.TxnRequest{})
+	p.send(expired, "AuthStatus", &pb.AuthStatusRequest{})
+	p.send("root", "UserDelete", &pb.AuthUserDeleteRequest{Name: "root"})
+	p.send("root", "UserRevokeRole", &pb.AuthUserRevokeRoleRequest{Name: "root", Role: "root"})
+	changePasswords(p)
+	grantUnusualPermissions(p)
+}
+
+func expireLease(p *pair) {
+	key := []byte("leased")
+	p.must("WatchCreate", &pb.WatchCreateRequest{Key: key, PrevKv: true})
+	p.must("LeaseGrant", &pb.LeaseGrantRequest{ID: -1, TTL: -1}) // gets the shortest TTL
+	p.must("LeaseGrant", &pb.LeaseGrantRequest{ID: 1, TTL: 3})
+	p.must("Put", &pb.PutRequest{Key: key, Lease: 1})
+	for _, s := range []*server{p.etcd, p.synod} {
+		require.Eventually(p.t, func() bool {
+			return s.call("root", "Range", allKeys()).header().GetRevision() > p.revision
+		}, timeout, 50*time.Millisecond, "the lease did not expire")
+	}
+	p.must("WatchFinish", &pb.WatchProgressRequest{})
+	p.must("LeaseTimeToLive", &pb.LeaseTimeToLiveRequest{ID: 1})
+}
+
+func compactEachRevision(p *pair) {
+	for revision := int64(-1); revision <= p.revision+1; revision++ {
+		p.compact("root", revision)
+		for at := int64(-1); at <= p.revision; at++ {
+			p.send("root", "HashKV", &pb.HashKVRequest{Revision: at})
+			p.must("WatchCreate",
+				&pb.WatchCreateRequest{RangeEnd: []byte{0}, StartRevision: at, PrevKv: true})
+			p.must("WatchFinish", &pb.WatchProgressRequest{})
+		}
+	}
+}
+
+func readLongRanges(p *pair) {
+	for i := range 100 {
+		p.must("Put", &pb.PutRequest{Key: fmt.Append(nil, i), Value: fmt.Append(nil, i%3)})
+	}
+	r := allKeys()
+	for _, r.Limit = range []int64{10, 11, 99, 100, 0} {
+		p.must("RangeStream", r)
+	}
+	r.SortTarget = pb.RangeRequest_MOD
+	p.must("RangeStream", r)
+	r.SortTarget, r.SortOrder = pb.RangeRequest_VALUE, pb.RangeRequest_ASCEND
+	p.must("Range", r)
+}
+
+func exceedLimits(p *pair) {
+	key := []byte("large")
+	for _, n := range []int{127, 128, 129} {
+		r := &pb.TxnRequest{Success: slices.Repeat(operations(&pb.RangeRequest{Key: key}), n)}
+		p.send("root", "Txn", r)
+		p.send("root", "Txn", &pb.TxnRequest{Success: operations(r)})
+	}
+	for _, kib := range []int{1535, 1537} {
+		p.send("root", "Put", &pb.PutRequest{Key: key, Value: make([]byte, kib<<10)})
+	}
+}
+
+func changePasswords(p *pair) {
+	const name = "alice"
+	passwords := []string{"", "one"}
+	logIn := func() {
+		for _, password := range passwords {
+			p.send(name, "UserGet", &pb.AuthUserGetRequest{Name: name})
+			p.send(name, "Authenticate", &pb.AuthenticateRequest{Name: name, Password: password})
+		}
+	}
+	for _, options := range []*authpb.UserAddOptions{nil, {}, {NoPassword: true}} {
+		for _, first := range passwords {
+			p.must("UserAdd", &pb.AuthUserAddRequest{Name: name, Password: first, Options: options})
+			logIn()
+			for _, next := range passwords {
+				p.send("root", "UserChangePassword",
+					&pb.AuthUserChangePasswordRequest{Name: name, Password: next})
+				logIn()
+			}
+			p.must("UserDelete", &pb.AuthUserDeleteRequest{Name: name})
+		}
+	}
+}
+
+// grantUnusualPermissions leaves the servers with different roles, so it must come last.
+func grantUnusualPermissions(p *pair) {
+	p.must("RoleAdd", &pb.AuthRoleAddRequest{Name: "red"})
+	p.send("root", "RoleGrantPermission", &pb.AuthRoleGrantPermissionRequest{Name: "red"})
+	p.must("RoleGrantPermission", grant("red", authpb.READ, "a", "b"))
+	p.must("RoleGrantPermission", grant("red", authpb.READ, "a", "c"))
+	p.must("RoleGrantPermission", grant("red", authpb.WRITE, "a", "c"))
+	p.must("RoleGet", &pb.AuthRoleGetRequest{Role: "red"})
+	p.send("root", "RoleGrantPermission", grant("red", 3, "b", ""))
+}
