@@ -14,18 +14,18 @@ import (
 // behaves like an etcd without users and roles, and refuses to create any.
 type authServer struct{ endpoint }
 
-func (s *authServer) headerNow() *pb.ResponseHeader {
+func (s *authServer) currentHeader() *pb.ResponseHeader {
 	return s.header(s.node.briefStatus().Revision)
 }
 
 // read returns the users and roles, including every acknowledged change. The caller must be root
 // or, if own is not nil, a user for whom own returns true.
 func (s *authServer) read(ctx context.Context, own func(*kv.User) bool) (*kv.Auth, error) {
-	if err := s.confirm(ctx); err != nil {
+	if err := s.readBarrier(ctx); err != nil {
 		return nil, err
 	}
 	a := s.auth()
-	_, err := s.judge(ctx, func(a *kv.Auth, c kv.Caller) kv.Code {
+	_, err := s.authorize(ctx, func(a *kv.Auth, c kv.Caller) kv.Code {
 		if u := a.User(c.User); own != nil && u != nil && own(u) {
 			return kv.OK
 		}
@@ -44,11 +44,11 @@ func (s *authServer) change(ctx context.Context, c kv.AuthChange) (*pb.ResponseH
 	// cluster cannot be downgraded to a release without users.
 	switch next, code := a.With(&c); {
 	case code != kv.OK:
-		return nil, refusal(code)
+		return nil, refusalError(code)
 	case next == a:
-		return s.headerNow(), nil
+		return s.currentHeader(), nil
 	case s.logins == nil:
-		return nil, errNoAuthority
+		return nil, errAuthUnsupported
 	}
 	response, err := s.do(ctx, &kv.Request{Op: kv.OpAuth, Auth: &c}, false)
 	if err != nil {
@@ -59,11 +59,11 @@ func (s *authServer) change(ctx context.Context, c kv.AuthChange) (*pb.ResponseH
 
 func (s *authServer) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (
 	*pb.AuthStatusResponse, error) {
-	if err := s.confirm(ctx); err != nil {
+	if err := s.readBarrier(ctx); err != nil {
 		return nil, err
 	}
 	all := s.auth().Accounts()
-	return &pb.AuthStatusResponse{Header: s.headerNow(), Enabled: all.Enabled,
+	return &pb.AuthStatusResponse{Header: s.currentHeader(), Enabled: all.Enabled,
 		AuthRevision: all.Revision}, nil
 }
 
@@ -84,7 +84,7 @@ func (s *authServer) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (
 	c := kv.AuthChange{Action: kv.AddUser, User: r.Name,
 		NoPassword: r.Options != nil && r.Options.NoPassword}
 	if !c.NoPassword {
-		if c.Password, err = s.hashOf(r.Password, r.HashedPassword); err != nil {
+		if c.Password, err = s.passwordHash(r.Password, r.HashedPassword); err != nil {
 			return nil, err
 		}
 	}
@@ -96,7 +96,7 @@ func (s *authServer) UserChangePassword(ctx context.Context, r *pb.AuthUserChang
 	_ *pb.AuthUserChangePasswordResponse, err error) {
 	c := kv.AuthChange{Action: kv.ChangePassword, User: r.Name}
 	if r.Password != "" || r.HashedPassword != "" { // otherwise no password will match, as in etcd
-		if c.Password, err = s.hashOf(r.Password, r.HashedPassword); err != nil {
+		if c.Password, err = s.passwordHash(r.Password, r.HashedPassword); err != nil {
 			return nil, err
 		}
 	}
@@ -114,7 +114,7 @@ func (s *authServer) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (
 	if u == nil {
 		return nil, rpctypes.ErrGRPCUserNotFound
 	}
-	return &pb.AuthUserGetResponse{Header: s.headerNow(), Roles: u.Roles}, nil
+	return &pb.AuthUserGetResponse{Header: s.currentHeader(), Roles: u.Roles}, nil
 }
 
 func (s *authServer) UserList(ctx context.Context, _ *pb.AuthUserListRequest) (
@@ -123,7 +123,7 @@ func (s *authServer) UserList(ctx context.Context, _ *pb.AuthUserListRequest) (
 	if err != nil {
 		return nil, err
 	}
-	answer := &pb.AuthUserListResponse{Header: s.headerNow()}
+	answer := &pb.AuthUserListResponse{Header: s.currentHeader()}
 	for _, u := range a.Accounts().Users {
 		answer.Users = append(answer.Users, u.Name)
 	}
@@ -168,7 +168,7 @@ func (s *authServer) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (
 	if role.Name == kv.Root { // the root role has full access, regardless of its grants
 		all = []kv.Permission{{Access: kv.MayReadWrite, End: []byte{0}}}
 	}
-	answer := &pb.AuthRoleGetResponse{Header: s.headerNow()}
+	answer := &pb.AuthRoleGetResponse{Header: s.currentHeader()}
 	for _, p := range all {
 		answer.Perm = append(answer.Perm, &authpb.Permission{
 			PermType: authpb.Permission_Type(p.Access), Key: p.Key, RangeEnd: p.End})
@@ -182,7 +182,7 @@ func (s *authServer) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (
 	if err != nil {
 		return nil, err
 	}
-	answer := &pb.AuthRoleListResponse{Header: s.headerNow()}
+	answer := &pb.AuthRoleListResponse{Header: s.currentHeader()}
 	for _, role := range a.Accounts().Roles {
 		answer.Roles = append(answer.Roles, role.Name)
 	}

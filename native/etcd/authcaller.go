@@ -26,8 +26,8 @@ type Authority interface {
 }
 
 var (
-	nobody  kv.Caller
-	trusted = kv.Caller{Trusted: true}
+	anonymousCaller kv.Caller
+	trustedCaller   = kv.Caller{Trusted: true}
 )
 
 // auth returns this node's users and roles, or nil if the node does not support them.
@@ -45,13 +45,13 @@ type callerKey struct{}
 // lock can outlive the token that it started with. A password change still invalidates the
 // identity.
 func withCaller(ctx context.Context, c kv.Caller) context.Context {
-	if c == nobody {
+	if c == anonymousCaller {
 		return ctx
 	}
 	return context.WithValue(ctx, callerKey{}, c)
 }
 
-// headersOf returns a function that looks up the call's metadata by name, like caller.Header.
+// headersOf returns a function that looks up the call's metadata by name, like unaryCall.Header.
 func headersOf(ctx context.Context) func(name string) string {
 	return func(name string) string {
 		return cmp.Or(metadata.ValueFromIncomingContext(ctx, name)...)
@@ -59,31 +59,31 @@ func headersOf(ctx context.Context) func(name string) string {
 }
 
 // callerOf identifies the caller from the users and tokens in a, without blocking. While
-// authentication is disabled it returns the zero Caller, nobody. Commands then carry no caller, so
-// older nodes can execute them too.
+// authentication is disabled it returns the zero Caller, anonymousCaller. Commands then carry no
+// caller, so older nodes can execute them too.
 func (e endpoint) callerOf(ctx context.Context, a *kv.Auth, header func(string) string) (
 	c kv.Caller, code kv.Code) {
 	if !a.Enabled() {
-		return nobody, kv.OK
+		return anonymousCaller, kv.OK
 	}
 	token := cmp.Or(header(rpctypes.TokenFieldNameGRPC), header(rpctypes.TokenFieldNameSwagger))
 	if token != "" {
 		c = e.useToken(a, strings.TrimPrefix(token, "Bearer "))
 	} else {
-		c.User = certifiedName(ctx)
+		c.User = certCommonName(ctx)
 	}
 	if fixed, ok := ctx.Value(callerKey{}).(kv.Caller); ok {
 		c = fixed
 	}
-	if c == nobody && token != "" {
-		return nobody, kv.InvalidToken
+	if c == anonymousCaller && token != "" {
+		return anonymousCaller, kv.InvalidToken
 	}
 	return c, a.Knows(c)
 }
 
-// certifiedName returns the common name in the client's certificate, or "" if TLS has not verified
+// certCommonName returns the common name in the client's certificate, or "" if TLS has not verified
 // a certificate.
-func certifiedName(ctx context.Context) string {
+func certCommonName(ctx context.Context) string {
 	if p, ok := peer.FromContext(ctx); ok {
 		if info, ok := p.AuthInfo.(credentials.TLSInfo); ok && len(info.State.VerifiedChains) > 0 {
 			return info.State.VerifiedChains[0][0].Subject.CommonName
@@ -92,19 +92,20 @@ func certifiedName(ctx context.Context) string {
 	return ""
 }
 
-// judge identifies the caller and checks it against rule. A nil rule allows any known user. This
-// node may lag behind the node that issued a token or granted a role, so judge catches up and
-// checks again before it refuses.
-func (e endpoint) judge(ctx context.Context, rule func(*kv.Auth, kv.Caller) kv.Code) (
+// authorize identifies the caller and checks it against rule. A nil rule allows any known user.
+// This node may lag behind the node that issued a token or granted a role, so authorize catches up
+// and checks again before it refuses.
+func (e endpoint) authorize(ctx context.Context, rule func(*kv.Auth, kv.Caller) kv.Code) (
 	kv.Caller, error) {
-	return e.judgeCall(ctx, headersOf(ctx), rule, endpoint.confirm)
+	return e.authorizeCall(ctx, headersOf(ctx), rule, endpoint.readBarrier)
 }
 
 // A catchUpFunc brings the node up to date with its cluster, or returns an error if it cannot.
 type catchUpFunc func(endpoint, context.Context) error
 
-// judgeCall is like judge, but takes the call's headers and the catch-up function as arguments.
-func (e endpoint) judgeCall(ctx context.Context, header func(string) string,
+// authorizeCall is like authorize, but takes the call's headers and the catch-up function as
+// arguments.
+func (e endpoint) authorizeCall(ctx context.Context, header func(string) string,
 	rule func(*kv.Auth, kv.Caller) kv.Code, catchUp catchUpFunc) (kv.Caller, error) {
 	for caughtUp := false; ; caughtUp = true {
 		a := e.auth()
@@ -118,27 +119,28 @@ func (e endpoint) judgeCall(ctx context.Context, header func(string) string,
 		// If no leader is known, refuse without trying to catch up. The exception is an unknown
 		// token: waiting for an election is better then, because some clients cannot log in again.
 		if caughtUp || code != kv.InvalidToken && e.node.briefStatus().LeaderID == 0 {
-			return nobody, refusal(code)
+			return anonymousCaller, refusalError(code)
 		}
 		if err := catchUp(e, ctx); err != nil {
-			return nobody, err
+			return anonymousCaller, err
 		}
 	}
 }
 
-// permit checks the caller's permission for r against this node's state, and sets r.Caller. The
-// store checks every command from a client, so permit is needed only for operations that do not
-// become such a command, like watches and lease renewals.
-func (e endpoint) permit(ctx context.Context, r *kv.Request) error {
-	_, err := e.judge(ctx, func(_ *kv.Auth, c kv.Caller) kv.Code {
+// checkPermission checks the caller's permission for r against this node's state, and sets
+// r.Caller. The store checks every command from a client, so checkPermission is needed only for
+// operations that do not become such a command, like watches and lease renewals.
+func (e endpoint) checkPermission(ctx context.Context, r *kv.Request) error {
+	_, err := e.authorize(ctx, func(_ *kv.Auth, c kv.Caller) kv.Code {
 		r.Caller = c
 		return e.logins.node.Permits(r)
 	})
 	return err
 }
 
-// readOf returns the read request that a caller must be allowed to make in order to watch a range.
-func readOf(key, end []byte) *kv.Request {
+// equivalentRead returns the read request that a caller must be allowed to make in order to watch a
+// range.
+func equivalentRead(key, end []byte) *kv.Request {
 	return &kv.Request{Op: kv.OpRange, Range: kv.Range{Key: key, End: end}}
 }
 
@@ -146,14 +148,15 @@ func (e endpoint) permitKeepAlive(ctx context.Context, id int64) error {
 	if !e.auth().Enabled() {
 		return nil
 	}
-	return e.permit(ctx, &kv.Request{Op: kv.OpLeaseKeepAlive, Leases: []kv.Lease{{ID: id}}})
+	return e.checkPermission(ctx,
+		&kv.Request{Op: kv.OpLeaseKeepAlive, Leases: []kv.Lease{{ID: id}}})
 }
 
-// admit authenticates a client's request and sets r.Caller. Every request of the KV service passes
-// through admit, including those on the fast path. local means that the client accepts a stale
-// result.
-func (e endpoint) admit(ctx context.Context, header func(string) string, r *kv.Request, local bool,
-	catchUp catchUpFunc) (err error) {
+// authenticate authenticates a client's request and sets r.Caller. Every request of the KV service
+// passes through authenticate, including those on the fast path. local means that the client
+// accepts a stale result.
+func (e endpoint) authenticate(ctx context.Context, header func(string) string, r *kv.Request,
+	local bool, catchUp catchUpFunc) (err error) {
 	// The store checks the user of a command, but not the token. The token may have been revoked
 	// while this node was down, so catch up before checking it here.
 	if !local && e.auth().Enabled() && !e.caughtUp() {
@@ -161,33 +164,34 @@ func (e endpoint) admit(ctx context.Context, header func(string) string, r *kv.R
 			return err
 		}
 	}
-	r.Caller, err = e.judgeCall(ctx, header, nil, catchUp)
+	r.Caller, err = e.authorizeCall(ctx, header, nil, catchUp)
 	return err
 }
 
-// asCaller admits r and calls run. It retries once if authentication was enabled in the meantime.
-func (e endpoint) asCaller(ctx context.Context, r *kv.Request, local bool,
+// runAsCaller admits r and calls run. It retries once if authentication was enabled in the
+// meantime.
+func (e endpoint) runAsCaller(ctx context.Context, r *kv.Request, local bool,
 	run func() error) (err error) {
 	for range 2 {
-		if err = e.admit(ctx, headersOf(ctx), r, local, endpoint.confirm); err != nil {
+		if err = e.authenticate(ctx, headersOf(ctx), r, local, endpoint.readBarrier); err != nil {
 			return err
 		}
-		if err = run(); !e.enabledMeanwhile(r.Caller != nobody, err) {
+		if err = run(); !e.authJustEnabled(r.Caller != anonymousCaller, err) {
 			break
 		}
 	}
 	return err
 }
 
-// enabledMeanwhile reports whether err refused a command that was built before this node learned
+// authJustEnabled reports whether err refused a command that was built before this node learned
 // that authentication is enabled. Such a command names no caller, and should be retried. named says
 // whether the command named one.
-func (e endpoint) enabledMeanwhile(named bool, err error) bool {
+func (e endpoint) authJustEnabled(named bool, err error) bool {
 	return !named && errors.Is(err, rpctypes.ErrGRPCUserEmpty) && e.auth().Enabled()
 }
 
-// startAgain retries a fast-path call through the regular, blocking path.
-func (w *started) startAgain() {
+// retryOnSlowPath retries a fast-path call through the regular, blocking path.
+func (w *fastCall) retryOnSlowPath() {
 	md := metadata.MD{}
 	for _, name := range [...]string{rpctypes.TokenFieldNameGRPC, rpctypes.TokenFieldNameSwagger} {
 		md.Set(name, w.call.Header(name))
@@ -198,7 +202,7 @@ func (w *started) startAgain() {
 	_ = kv.DecodeRequest(w.command, &r) // cannot fail, because this process encoded the command
 	response, err := w.do(ctx, &r, false)
 	if err == nil {
-		message = kvAnswer(response, w.header(response.Revision))
+		message = kvResponse(response, w.header(response.Revision))
 	}
 	w.counts.endUnary(w.began, err)
 	w.call.Answer(message, err)

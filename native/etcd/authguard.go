@@ -19,76 +19,77 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-// rule specifies who may call a method while authentication is enabled.
-type rule uint8
+// accessRule specifies who may call a method while authentication is enabled.
+type accessRule uint8
 
 const (
-	// forRoot allows only root, and works without a leader. It is the default for unlisted methods.
-	forRoot rule = iota
-	// forRootNow allows only root, after the node has caught up with all acknowledged writes. It is
-	// for changes whose permission check cannot be left to the store. Without catching up, a node
-	// with a new disk would know no users and allow anyone.
-	forRootNow
-	forUsers   // any known user; the method may check further permissions
-	forLocks   // like forUsers, but a node that has just started first catches up
-	forAnybody // anyone who can reach the port
-	byCommand  // the store checks the command that the method submits
-	byMessage  // the method checks each message on its stream
+	// allowRoot allows only root, and works without a leader. It is the default for unlisted
+	// methods.
+	allowRoot accessRule = iota
+	// allowRootCaughtUp allows only root, after the node has caught up with all acknowledged
+	// writes. It is for changes whose permission check cannot be left to the store. Without
+	// catching up, a node with a new disk would know no users and allow anyone.
+	allowRootCaughtUp
+	allowUsers      // any known user; the method may check further permissions
+	allowLockUsers  // like allowUsers, but a node that has just started first catches up
+	allowAnyone     // anyone who can reach the port
+	checkPerCommand // the store checks the command that the method submits
+	checkPerMessage // the method checks each message on its stream
 )
 
 // membersMethod is the gRPC method that `synod member` uses to list and change members.
 const membersMethod = "/synod.Members/Ask"
 
-// rules maps each method to its access rule, matching etcd 3.6.12 and 3.7.
-var rules = map[string]rule{
-	"/etcdserverpb.KV/Range":       byCommand,
-	"/etcdserverpb.KV/RangeStream": byCommand,
-	"/etcdserverpb.KV/Put":         byCommand,
-	"/etcdserverpb.KV/DeleteRange": byCommand,
-	"/etcdserverpb.KV/Txn":         byCommand,
-	"/etcdserverpb.KV/Compact":     forRootNow,
-	"/etcdserverpb.Watch/Watch":    byMessage,
+// accessRules maps each method to its access rule, matching etcd 3.6.12 and 3.7.
+var accessRules = map[string]accessRule{
+	"/etcdserverpb.KV/Range":       checkPerCommand,
+	"/etcdserverpb.KV/RangeStream": checkPerCommand,
+	"/etcdserverpb.KV/Put":         checkPerCommand,
+	"/etcdserverpb.KV/DeleteRange": checkPerCommand,
+	"/etcdserverpb.KV/Txn":         checkPerCommand,
+	"/etcdserverpb.KV/Compact":     allowRootCaughtUp,
+	"/etcdserverpb.Watch/Watch":    checkPerMessage,
 
-	"/etcdserverpb.Lease/LeaseGrant":      byCommand,
-	"/etcdserverpb.Lease/LeaseRevoke":     byCommand,
-	"/etcdserverpb.Lease/LeaseTimeToLive": byCommand,
-	"/etcdserverpb.Lease/LeaseLeases":     byCommand,
-	"/etcdserverpb.Lease/LeaseKeepAlive":  byMessage,
+	"/etcdserverpb.Lease/LeaseGrant":      checkPerCommand,
+	"/etcdserverpb.Lease/LeaseRevoke":     checkPerCommand,
+	"/etcdserverpb.Lease/LeaseTimeToLive": checkPerCommand,
+	"/etcdserverpb.Lease/LeaseLeases":     checkPerCommand,
+	"/etcdserverpb.Lease/LeaseKeepAlive":  checkPerMessage,
 
-	"/v3lockpb.Lock/Lock":             forLocks,
-	"/v3lockpb.Lock/Unlock":           forLocks,
-	"/v3electionpb.Election/Campaign": forLocks,
-	"/v3electionpb.Election/Proclaim": forLocks,
-	"/v3electionpb.Election/Leader":   forLocks,
-	"/v3electionpb.Election/Resign":   forLocks,
-	"/v3electionpb.Election/Observe":  forLocks,
+	"/v3lockpb.Lock/Lock":             allowLockUsers,
+	"/v3lockpb.Lock/Unlock":           allowLockUsers,
+	"/v3electionpb.Election/Campaign": allowLockUsers,
+	"/v3electionpb.Election/Proclaim": allowLockUsers,
+	"/v3electionpb.Election/Leader":   allowLockUsers,
+	"/v3electionpb.Election/Resign":   allowLockUsers,
+	"/v3electionpb.Election/Observe":  allowLockUsers,
 
-	"/etcdserverpb.Cluster/MemberList":     forUsers,
-	"/etcdserverpb.Cluster/MemberAdd":      forRootNow,
-	"/etcdserverpb.Cluster/MemberRemove":   forRootNow,
-	"/etcdserverpb.Cluster/MemberUpdate":   forRootNow,
-	"/etcdserverpb.Cluster/MemberPromote":  forRootNow,
-	"/etcdserverpb.Maintenance/Status":     forUsers,
-	"/etcdserverpb.Maintenance/Alarm":      forRootNow,
-	"/etcdserverpb.Maintenance/MoveLeader": forRootNow,
-	membersMethod:                          forRootNow,
+	"/etcdserverpb.Cluster/MemberList":     allowUsers,
+	"/etcdserverpb.Cluster/MemberAdd":      allowRootCaughtUp,
+	"/etcdserverpb.Cluster/MemberRemove":   allowRootCaughtUp,
+	"/etcdserverpb.Cluster/MemberUpdate":   allowRootCaughtUp,
+	"/etcdserverpb.Cluster/MemberPromote":  allowRootCaughtUp,
+	"/etcdserverpb.Maintenance/Status":     allowUsers,
+	"/etcdserverpb.Maintenance/Alarm":      allowRootCaughtUp,
+	"/etcdserverpb.Maintenance/MoveLeader": allowRootCaughtUp,
+	membersMethod:                          allowRootCaughtUp,
 
-	"/etcdserverpb.Auth/Authenticate": forAnybody,
-	"/etcdserverpb.Auth/AuthStatus":   forAnybody,
-	"/etcdserverpb.Auth/UserGet":      forUsers,
-	"/etcdserverpb.Auth/RoleGet":      forUsers,
-	"/grpc.health.v1.Health/Check":    forAnybody,
-	"/grpc.health.v1.Health/Watch":    forAnybody,
+	"/etcdserverpb.Auth/Authenticate": allowAnyone,
+	"/etcdserverpb.Auth/AuthStatus":   allowAnyone,
+	"/etcdserverpb.Auth/UserGet":      allowUsers,
+	"/etcdserverpb.Auth/RoleGet":      allowUsers,
+	"/grpc.health.v1.Health/Check":    allowAnyone,
+	"/grpc.health.v1.Health/Watch":    allowAnyone,
 }
 
 // ruleOf returns the access rule for a call, and how long its client is willing to wait for a
 // leader. Alarm and membersMethod serve both queries and changes, so their rule depends on the
 // request.
-func ruleOf(method string, request any) (_ rule, wait time.Duration) {
+func ruleOf(method string, request any) (_ accessRule, wait time.Duration) {
 	switch r := request.(type) {
 	case *pb.AlarmRequest:
-		if rules[method] == forRootNow && r.Action == pb.AlarmRequest_GET {
-			return forUsers, 0
+		if accessRules[method] == allowRootCaughtUp && r.Action == pb.AlarmRequest_GET {
+			return allowUsers, 0
 		}
 	case *wrapperspb.BytesValue:
 		var ask struct {
@@ -96,61 +97,63 @@ func ruleOf(method string, request any) (_ rule, wait time.Duration) {
 			WaitMS int64  `json:"wait_ms"`
 		}
 		if method == membersMethod && json.Unmarshal(r.Value, &ask) == nil && ask.Op == "list" {
-			return forUsers, 0
+			return allowUsers, 0
 		}
 		wait = time.Duration(ask.WaitMS) * time.Millisecond
 	}
-	if r, listed := rules[method]; listed {
+	if r, listed := accessRules[method]; listed {
 		return r, wait
 	}
-	return forRoot, wait
+	return allowRoot, wait
 }
 
-// guard applies the method's access rule. If the call is allowed, it returns the call's context,
-// with the caller attached if the rule required identifying one.
-func (e endpoint) guard(ctx context.Context, method string, request any) (context.Context, error) {
+// checkAccess applies the method's access rule. If the call is allowed, it returns the call's
+// context, with the caller attached if the rule required identifying one.
+func (e endpoint) checkAccess(ctx context.Context, method string,
+	request any) (context.Context, error) {
 	rule, wait := ruleOf(method, request)
 	needs := (*kv.Auth).IsRoot
 	switch {
-	case rule == forAnybody || rule == byCommand:
+	case rule == allowAnyone || rule == checkPerCommand:
 		return ctx, nil
 	case e.logins == nil:
-		return ctx, e.refuseIfEnabled(ctx)
-	case rule == forUsers && e.logins.openLists && (method == "/etcdserverpb.Cluster/MemberList" ||
-		method == "/etcdserverpb.Maintenance/Alarm"):
+		return ctx, e.refuseIfAuthEnabled(ctx)
+	case rule == allowUsers && e.logins.openLists &&
+		(method == "/etcdserverpb.Cluster/MemberList" ||
+			method == "/etcdserverpb.Maintenance/Alarm"):
 		return ctx, nil
-	case rule == forUsers:
+	case rule == allowUsers:
 		needs = nil
-	case rule == forLocks || rule == byMessage:
+	case rule == allowLockUsers || rule == checkPerMessage:
 		// These calls are long-lived, and keep the caller's identity from this check until they
 		// end. A node that has just started may have loaded outdated users and tokens from its
 		// disk, so catch up first.
-		if err := e.confirmAfterStart(ctx); err != nil {
-			return ctx, notCaughtUp(err)
+		if err := e.initialReadBarrier(ctx); err != nil {
+			return ctx, catchUpError(err)
 		}
 		needs = nil
-	case rule == forRootNow:
-		if err := e.confirmWithin(ctx, wait); err != nil {
+	case rule == allowRootCaughtUp:
+		if err := e.readBarrierWithin(ctx, wait); err != nil {
 			return ctx, err
 		}
 	// Synod's own gRPC methods expose data that has passed through the node. Refuse them until the
 	// node is ready, because it does not know before then whether authentication is enabled.
-	case strings.HasPrefix(method, "/synod.") && e.node.briefStatus().NotReady && !e.isAstray():
+	case strings.HasPrefix(method, "/synod.") && e.node.briefStatus().NotReady && !e.hasDiverged():
 		return ctx, nodeError(ErrNotReady)
 	case e.auth() != nil || !e.caughtUp(): // users may have been added while the node was down
-		e.catchUp(ctx)
+		e.tryCatchUp(ctx)
 	}
-	c, err := e.judge(ctx, needs)
-	if rule == byMessage {
+	c, err := e.authorize(ctx, needs)
+	if rule == checkPerMessage {
 		err = nil // clients expect each message to be refused, not the whole stream
 	}
 	return withCaller(ctx, c), err
 }
 
-// notCaughtUp converts the error of a failed attempt to catch up with the leader into one that
+// catchUpError converts the error of a failed attempt to catch up with the leader into one that
 // makes clients retry at any member. ErrGRPCNoLeader would make etcd's client abandon its watches
 // permanently.
-func notCaughtUp(err error) error {
+func catchUpError(err error) error {
 	if errors.Is(err, rpctypes.ErrGRPCNoLeader) ||
 		errors.Is(err, rpctypes.ErrGRPCRequestTooManyRequests) {
 		return nodeError(ErrNotReady)
@@ -158,35 +161,38 @@ func notCaughtUp(err error) error {
 	return err
 }
 
-var errNoAuthority = notServed("users and roles here", "its Node does not implement etcd.Authority")
+var errAuthUnsupported = unsupportedError("users and roles here",
+	"its Node does not implement etcd.Authority")
 
-// refuseIfEnabled returns an error if the store has authentication enabled. Otherwise a client
+// refuseIfAuthEnabled returns an error if the store has authentication enabled. Otherwise a client
 // could bypass authentication by connecting to a server that cannot identify callers.
-func (e endpoint) refuseIfEnabled(ctx context.Context) error {
-	if _, err := e.run(ctx, readNothing(nobody), true); errors.Is(err, rpctypes.ErrGRPCUserEmpty) {
-		return errNoAuthority
+func (e endpoint) refuseIfAuthEnabled(ctx context.Context) error {
+	_, err := e.run(ctx, readNothing(anonymousCaller), true)
+	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) {
+		return errAuthUnsupported
 	}
 	return nil
 }
 
-// isAstray reports whether this node's store has diverged from the others. Such a node follows the
-// log but serves no reads.
-func (e endpoint) isAstray() bool {
+// hasDiverged reports whether this node's store has diverged from the others. Such a node follows
+// the log but serves no reads.
+func (e endpoint) hasDiverged() bool {
 	s := e.node.briefStatus()
 	return s.Astray>>s.MemberID&1 != 0
 }
 
-// confirmWithin waits until the node has applied all acknowledged writes, like confirm. If wait is
-// not 0, it keeps retrying for that long while no leader is available.
-func (e endpoint) confirmWithin(ctx context.Context, wait time.Duration) error {
+// readBarrierWithin waits until the node has applied all acknowledged writes, like readBarrier. If
+// wait is not 0, it keeps retrying for that long while no leader is available.
+func (e endpoint) readBarrierWithin(ctx context.Context, wait time.Duration) error {
 	const pause = 50 * time.Millisecond
 	// Allow at least a second, so that an existing leader has time to answer.
-	limit := max(cmp.Or(wait, e.node.stretch(requestTimeout)), e.node.stretch(time.Second))
+	limit := max(cmp.Or(wait, e.node.scaleTimeout(requestTimeout)),
+		e.node.scaleTimeout(time.Second))
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	// A diverged node cannot catch up, but must still serve the request that replaces it.
-	for !e.isAstray() {
-		err := e.confirm(bounded)
+	for !e.hasDiverged() {
+		err := e.readBarrier(bounded)
 		if err != nil && bounded.Err() != nil && ctx.Err() == nil {
 			return rpctypes.ErrGRPCNoLeader
 		}
@@ -199,19 +205,19 @@ func (e endpoint) confirmWithin(ctx context.Context, wait time.Duration) error {
 	return nil
 }
 
-// catchUp tries to apply all acknowledged writes, and ignores failure. It is for calls that must
+// tryCatchUp tries to apply all acknowledged writes, and ignores failure. It is for calls that must
 // also work without a leader.
-func (e endpoint) catchUp(ctx context.Context) {
+func (e endpoint) tryCatchUp(ctx context.Context) {
 	if e.node.briefStatus().LeaderID != 0 {
-		ctx, cancel := context.WithTimeout(ctx, e.node.stretch(time.Second))
+		ctx, cancel := context.WithTimeout(ctx, e.node.scaleTimeout(time.Second))
 		defer cancel()
-		_ = e.confirm(ctx) // on failure, use the state that this node has
+		_ = e.readBarrier(ctx) // on failure, use the state that this node has
 	}
 }
 
 func (e endpoint) guardUnary(ctx context.Context, r any, info *grpc.UnaryServerInfo,
 	next grpc.UnaryHandler) (any, error) {
-	ctx, err := e.guard(ctx, info.FullMethod, r)
+	ctx, err := e.checkAccess(ctx, info.FullMethod, r)
 	if err != nil {
 		return nil, err
 	}
@@ -220,22 +226,22 @@ func (e endpoint) guardUnary(ctx context.Context, r any, info *grpc.UnaryServerI
 
 func (e endpoint) guardStream(server any, s grpc.ServerStream, info *grpc.StreamServerInfo,
 	next grpc.StreamHandler) error {
-	ctx, err := e.guard(s.Context(), info.FullMethod, nil)
+	ctx, err := e.checkAccess(s.Context(), info.FullMethod, nil)
 	if err != nil {
 		return err
 	}
 	return next(server, contextStream{s, ctx})
 }
 
-// guarded is a grpc.ServiceRegistrar that adds the access check to each method. It is for servers
-// whose interceptors this package does not control.
-type guarded struct {
+// guardedRegistrar is a grpc.ServiceRegistrar that adds the access check to each method. It is for
+// servers whose interceptors this package does not control.
+type guardedRegistrar struct {
 	endpoint
 	server grpc.ServiceRegistrar
 }
 
 // RegisterService implements grpc.ServiceRegistrar.
-func (g guarded) RegisterService(desc *grpc.ServiceDesc, service any) {
+func (g guardedRegistrar) RegisterService(desc *grpc.ServiceDesc, service any) {
 	d := *desc
 	d.Methods, d.Streams = slices.Clone(d.Methods), slices.Clone(d.Streams)
 	for i, m := range d.Methods {

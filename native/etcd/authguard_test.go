@@ -246,19 +246,19 @@ func TestTokenStaysValidWhileItIsUsed(t *testing.T) {
 	e.logins.now = func() time.Time {
 		return time.Now().Add(time.Duration(minutes.Load()) * time.Minute)
 	}
-	stream, err := e.guard(idle, "/etcdserverpb.Watch/Watch", nil)
+	stream, err := e.checkAccess(idle, "/etcdserverpb.Watch/Watch", nil)
 	require.NoError(t, err)
 	before := e.auth()
 	minutes.Store(4)
-	u.ok(e.judge(used, nil))
+	u.ok(e.authorize(used, nil))
 	require.Eventually(t, func() bool { return e.auth() != before }, time.Minute, time.Millisecond)
 	minutes.Store(8)
-	u.ok(e.judge(used, nil))
-	u.ok(e.judge(stream, nil))
-	_, err = e.judge(idle, nil)
+	u.ok(e.authorize(used, nil))
+	u.ok(e.authorize(stream, nil))
+	_, err = e.authorize(idle, nil)
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 	u.ok(u.UserDelete(u.as("root"), "ann"))
-	_, err = e.judge(stream, nil)
+	_, err = e.authorize(stream, nil)
 	require.ErrorIs(t, err, rpctypes.ErrGRPCInvalidAuthToken)
 }
 
@@ -282,7 +282,7 @@ func TestLaggingNodeMakesTheSameAuthDecisions(t *testing.T) {
 	put := func(ctx context.Context, old *kv.Auth, times int64) error {
 		f, node := NewFrontend(u.node), &lagging{Authority: u.node.(Authority), old: old}
 		node.times.Store(times)
-		f.starts.methods["/etcdserverpb.KV/Put"].logins.node = node
+		f.fastPath.methods["/etcdserverpb.KV/Put"].logins.node = node
 		_, err := pb.NewKVClient(dialServer(t, f)).Put(ctx, &pb.PutRequest{Key: []byte("ann")})
 		return err
 	}

@@ -53,14 +53,14 @@ type Logins struct {
 // in the store, with expiry times in Unix milliseconds, so every node knows them, even after a
 // restart.
 type logins struct {
-	node      Authority
-	ttl       time.Duration
-	cost      int
-	openLists bool
-	now       func() time.Time
-	hashing   chan struct{} // semaphore that limits concurrent password hashing
-	renewing  sync.Map      // IDs of the tokens that are being renewed
-	local     sync.Map      // maps a token ID to its *kv.Token, for LocalLogin
+	node          Authority
+	ttl           time.Duration
+	bcryptCost    int
+	openLists     bool
+	now           func() time.Time
+	hashSemaphore chan struct{} // semaphore that limits concurrent password hashing
+	renewing      sync.Map      // IDs of the tokens that are being renewed
+	localTokens   sync.Map      // maps a token ID to its *kv.Token, for LocalLogin
 }
 
 func newEndpoint(node Node, o Logins) endpoint {
@@ -68,9 +68,9 @@ func newEndpoint(node Node, o Logins) endpoint {
 	if a := e.node.authority; a != nil {
 		// Anyone may attempt to log in, so hashing may use only half of the processors.
 		e.logins = &logins{node: a, ttl: cmp.Or(o.TokenTTL, 5*time.Minute), now: time.Now,
-			openLists: o.OpenLists,
-			cost:      min(cmp.Or(o.BcryptCost, bcrypt.DefaultCost), MaxBcryptCost),
-			hashing:   make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+			openLists:     o.OpenLists,
+			bcryptCost:    min(cmp.Or(o.BcryptCost, bcrypt.DefaultCost), MaxBcryptCost),
+			hashSemaphore: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 	}
 	return e
 }
@@ -80,18 +80,18 @@ func tokenID(token string) string {
 	return string(sum[:])
 }
 
-// useToken returns the token's owner, or nobody if the token is unknown or has expired. It renews
-// the token in the background if less than a full TTL remains.
+// useToken returns the token's owner, or anonymousCaller if the token is unknown or has expired. It
+// renews the token in the background if less than a full TTL remains.
 func (e endpoint) useToken(a *kv.Auth, token string) kv.Caller {
 	l, id := e.logins, tokenID(token)
 	t, now := a.Token(id), l.now().UnixMilli()
 	local := t == nil
 	if local {
-		found, _ := l.local.Load(id)
+		found, _ := l.localTokens.Load(id)
 		t, _ = found.(*kv.Token)
 	}
 	if t == nil || t.Expires < now {
-		return nobody
+		return anonymousCaller
 	}
 	c := kv.Caller{User: t.User, Epoch: t.Epoch}
 	if t.Expires < now+l.ttl.Milliseconds() && a.Knows(c) == kv.OK {
@@ -104,27 +104,27 @@ func (e endpoint) useToken(a *kv.Auth, token string) kv.Caller {
 
 func (e endpoint) renewToken(t *kv.Token, local bool) {
 	defer e.logins.renewing.Delete(t.ID)
-	_ = e.keepToken(context.Background(), kv.RenewToken, *t, local) // the next use tries again
+	_ = e.storeToken(context.Background(), kv.RenewToken, *t, local) // the next use tries again
 }
 
-// keepToken stores a token with an expiry of 1.25 times the TTL from now. The extra quarter means
+// storeToken stores a token with an expiry of 1.25 times the TTL from now. The extra quarter means
 // that a busy client causes only four renewal commands per TTL.
-func (e endpoint) keepToken(ctx context.Context, action kv.AuthAction, t kv.Token,
+func (e endpoint) storeToken(ctx context.Context, action kv.AuthAction, t kv.Token,
 	local bool) error {
 	l := e.logins
 	now := l.now().UnixMilli()
 	t.Expires = now + l.ttl.Milliseconds()*5/4
 	if !local {
-		_, err := e.run(ctx, &kv.Request{Op: kv.OpAuth, Caller: trusted,
+		_, err := e.run(ctx, &kv.Request{Op: kv.OpAuth, Caller: trustedCaller,
 			Auth: &kv.AuthChange{Action: action, Token: t, Now: now}}, false)
 		return err
 	}
-	for id, old := range l.local.Range {
+	for id, old := range l.localTokens.Range {
 		if old.(*kv.Token).Expires < now {
-			l.local.Delete(id)
+			l.localTokens.Delete(id)
 		}
 	}
-	l.local.Store(t.ID, &t)
+	l.localTokens.Store(t.ID, &t)
 	return nil
 }
 
@@ -134,8 +134,8 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 	*pb.AuthenticateResponse, error) {
 	local := headersOf(ctx)(LocalLogin) != ""
 	if local {
-		s.catchUp(ctx)
-	} else if err := s.confirm(ctx); err != nil {
+		s.tryCatchUp(ctx)
+	} else if err := s.readBarrier(ctx); err != nil {
 		return nil, err
 	}
 	a := s.auth()
@@ -153,17 +153,17 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 	}
 	token := rand.Text()
 	t := kv.Token{ID: tokenID(token), User: u.Name, Epoch: u.Epoch}
-	err := s.keepToken(ctx, kv.AddToken, t, local)
+	err := s.storeToken(ctx, kv.AddToken, t, local)
 	if errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) { // the password was changed meanwhile
 		err = rpctypes.ErrGRPCAuthFailed
 	}
-	return &pb.AuthenticateResponse{Header: s.headerNow(), Token: token}, err
+	return &pb.AuthenticateResponse{Header: s.currentHeader(), Token: token}, err
 }
 
 func (l *logins) checkPassword(ctx context.Context, u *kv.User, password string) error {
 	select {
-	case l.hashing <- struct{}{}:
-		defer func() { <-l.hashing }()
+	case l.hashSemaphore <- struct{}{}:
+		defer func() { <-l.hashSemaphore }()
 	case <-ctx.Done():
 		return status.FromContextError(ctx.Err()).Err()
 	}
@@ -173,14 +173,14 @@ func (l *logins) checkPassword(ctx context.Context, u *kv.User, password string)
 	return nil
 }
 
-// hashOf returns the bcrypt hash to store for a password. If the client sent a precomputed hash
-// instead, hashOf validates and returns that.
-func (e endpoint) hashOf(password, hashed string) ([]byte, error) {
+// passwordHash returns the bcrypt hash to store for a password. If the client sent a precomputed
+// hash instead, passwordHash validates and returns that.
+func (e endpoint) passwordHash(password, hashed string) ([]byte, error) {
 	if e.logins == nil {
-		return nil, errNoAuthority
+		return nil, errAuthUnsupported
 	}
 	if password != "" || hashed == "" {
-		return bcrypt.GenerateFromPassword([]byte(password), e.logins.cost)
+		return bcrypt.GenerateFromPassword([]byte(password), e.logins.bcryptCost)
 	}
 	hash, err := base64.StdEncoding.DecodeString(hashed)
 	if cost, noHash := bcrypt.Cost(hash); err != nil || noHash != nil || cost > MaxBcryptCost {

@@ -14,7 +14,7 @@ type backend struct {
 	authority    Authority
 	follower     Follower
 	lessor       Lessor
-	planner      planner
+	planner      memberPlanner
 	state        stateNode
 	compactor    compactor
 	defragmenter defragmenter
@@ -44,7 +44,7 @@ func newBackend(n Node) *backend {
 	b.authority, _ = n.(Authority)
 	b.follower, _ = n.(Follower)
 	b.lessor, _ = n.(Lessor)
-	b.planner, _ = n.(planner)
+	b.planner, _ = n.(memberPlanner)
 	b.state, _ = n.(stateNode)
 	b.compactor, _ = n.(compactor)
 	b.defragmenter, _ = n.(defragmenter)
@@ -62,10 +62,10 @@ func (b *backend) briefStatus() Status {
 	return withoutMembers(&s)
 }
 
-// stretch adapts a wait for other members to the node's election timeout; see base.Stretch.
-func (b *backend) stretch(wait time.Duration) time.Duration {
+// scaleTimeout adapts a wait for other members to the node's election timeout; see base.Stretch.
+func (b *backend) scaleTimeout(wait time.Duration) time.Duration {
 	if b.own == nil {
 		return wait
 	}
-	return b.own.stretch(wait)
+	return b.own.scaleTimeout(wait)
 }

@@ -54,23 +54,23 @@ func newCallMetrics() *callMetrics {
 
 // Describe implements prometheus.Collector.
 func (m *callMetrics) Describe(ch chan<- *prometheus.Desc) {
-	for _, c := range m.all() {
+	for _, c := range m.collectors() {
 		c.Describe(ch)
 	}
 }
 
 // Collect implements prometheus.Collector.
 func (m *callMetrics) Collect(ch chan<- prometheus.Metric) {
-	for _, c := range m.all() {
+	for _, c := range m.collectors() {
 		c.Collect(ch)
 	}
 }
 
-func (m *callMetrics) all() []prometheus.Collector {
+func (m *callMetrics) collectors() []prometheus.Collector {
 	return []prometheus.Collector{m.started, m.handled, m.received, m.sent, m.seconds}
 }
 
-func (m *callMetrics) of(kind, path string) *methodMetrics {
+func (m *callMetrics) forMethod(kind, path string) *methodMetrics {
 	if known, ok := m.methods.Load(path); ok {
 		return known.(*methodMetrics)
 	}
@@ -106,7 +106,7 @@ func (c *methodMetrics) endUnary(began time.Time, err error) {
 
 func (m *callMetrics) unary(ctx context.Context, r any, info *grpc.UnaryServerInfo,
 	next grpc.UnaryHandler) (any, error) {
-	c, began := m.of("unary", info.FullMethod), time.Now()
+	c, began := m.forMethod("unary", info.FullMethod), time.Now()
 	c.beginUnary()
 	answer, err := next(ctx, r)
 	c.endUnary(began, err)
@@ -122,7 +122,7 @@ func (m *callMetrics) stream(server any, s grpc.ServerStream, info *grpc.StreamS
 	if info.IsClientStream {
 		kind = "bidi_stream"
 	}
-	c, began := m.of(kind, info.FullMethod), time.Now()
+	c, began := m.forMethod(kind, info.FullMethod), time.Now()
 	c.started.Inc()
 	err := next(server, countedStream{s, c})
 	c.end(began, err)

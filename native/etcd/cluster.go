@@ -20,7 +20,7 @@ type clusterServer struct{ endpoint }
 func (s *clusterServer) MemberList(ctx context.Context, r *pb.MemberListRequest) (
 	*pb.MemberListResponse, error) {
 	if r.Linearizable {
-		if err := s.confirm(ctx); err != nil {
+		if err := s.readBarrier(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -34,14 +34,15 @@ func (s *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 	*pb.MemberAddResponse, error) {
 	p := s.node.planner
 	if p == nil {
-		return nil, notServed("Cluster.MemberAdd", "start the node with `synod serve --join`, "+
-			"then make it a voter with `synod member add`")
+		return nil,
+			unsupportedError("Cluster.MemberAdd", "start the node with `synod serve --join`, "+
+				"then make it a voter with `synod member add`")
 	}
-	m, err := p.add(ctx, r.PeerURLs, r.IsLearner)
+	m, err := p.planAdd(ctx, r.PeerURLs, r.IsLearner)
 	if err != nil {
 		return nil, err
 	}
-	return &pb.MemberAddResponse{Header: s.header(0), Member: m.message(),
+	return &pb.MemberAddResponse{Header: s.header(0), Member: m.toProto(),
 		Members: s.members()}, nil
 }
 
@@ -51,7 +52,7 @@ func (s *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequ
 	if err := s.node.Remove(ctx, r.ID); err != nil {
 		return nil, nodeError(err)
 	}
-	s.catchUp(ctx) // the leader's response may arrive before this node has applied the change
+	s.tryCatchUp(ctx) // the leader's response may arrive before this node has applied the change
 	return &pb.MemberRemoveResponse{Header: s.header(0), Members: s.members()}, nil
 }
 
@@ -60,10 +61,11 @@ func (s *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequ
 	*pb.MemberUpdateResponse, error) {
 	p := s.node.planner
 	if p == nil {
-		return nil, notServed("Cluster.MemberUpdate", "a member advertises its own address: "+
-			"restart it with the new address in `synod serve --peers`")
+		return nil,
+			unsupportedError("Cluster.MemberUpdate", "a member advertises its own address: "+
+				"restart it with the new address in `synod serve --peers`")
 	}
-	if err := p.update(ctx, r.ID, r.PeerURLs); err != nil {
+	if err := p.planUpdate(ctx, r.ID, r.PeerURLs); err != nil {
 		return nil, err
 	}
 	return &pb.MemberUpdateResponse{Header: s.header(0), Members: s.members()}, nil
@@ -86,7 +88,7 @@ func (s *clusterServer) MemberPromote(ctx context.Context, r *pb.MemberPromoteRe
 	if err != nil {
 		return nil, nodeError(err)
 	}
-	s.catchUp(ctx)
+	s.tryCatchUp(ctx)
 	return &pb.MemberPromoteResponse{Header: s.header(0), Members: s.members()}, nil
 }
 
@@ -98,12 +100,12 @@ func (s *clusterServer) members() (out []*pb.Member) {
 		all = p.members()
 	}
 	for i := range all {
-		out = append(out, all[i].message())
+		out = append(out, all[i].toProto())
 	}
 	return out
 }
 
-func (m *Member) message() *pb.Member {
+func (m *Member) toProto() *pb.Member {
 	return &pb.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs,
 		IsLearner: m.Learner}
 }

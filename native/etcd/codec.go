@@ -12,10 +12,10 @@ import (
 // result. That would triple the memory of a large range response, and double the work for watches.
 type codec struct {
 	encoding.CodecV2
-	answers *answers
+	budget *responseBudget
 }
 
-func newCodec(a *answers) codec { return codec{encoding.GetCodecV2(proto.Name), a} }
+func newCodec(a *responseBudget) codec { return codec{encoding.GetCodecV2(proto.Name), a} }
 
 // isLarge reports whether a response of the given encoded size may share memory with the store or
 // hold part of the memory budget for large responses. Such a response must be encoded with Marshal.
@@ -24,9 +24,9 @@ func isLarge(answer any, bytes int) bool {
 	case sharedRange, sharedWrite:
 		return true
 	case *pb.RangeResponse:
-		return bytes+pairBytes*len(r.Kvs) >= sharingAnswer
+		return bytes+pairOverheadBytes*len(r.Kvs) >= minSharingResponse
 	}
-	return bytes >= largeAnswer
+	return bytes >= largeResponseBytes
 }
 
 // sharedRange is the response to a single-key read whose value is sent directly from the store's
@@ -50,17 +50,17 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	}
 	size := m.Size()
 	if r, ok := v.(*pb.RangeResponse); ok && isLarge(v, size) {
-		if release, large := take(c.answers, r); large {
+		if release, large := takeRelease(c.budget, r); large {
 			return encodeRange(r, release)
 		}
 	}
 	if r, ok := v.(*pb.TxnResponse); ok && isLarge(v, size) {
-		if release, given := take(c.answers, r); given {
+		if release, given := takeRelease(c.budget, r); given {
 			// Do not use the pool, which would retain a buffer this large even if it is never
 			// needed again.
 			b := make([]byte, size)
 			_, err := m.MarshalToSizedBuffer(b)
-			return mem.BufferSlice{untilSent(&b, release)}, err
+			return mem.BufferSlice{releaseWhenSent(&b, release)}, err
 		}
 	}
 	if mem.IsBelowBufferPoolingThreshold(size) {

@@ -11,10 +11,10 @@ import (
 
 // The conversions in this file do not copy keys or values: the result shares them with the input.
 
-// narrow converts a protobuf enum value to the corresponding 8-bit type of package kv. An
+// narrowEnum converts a protobuf enum value to the corresponding 8-bit type of package kv. An
 // out-of-range value becomes 255, which Check refuses as unknown. Plain truncation would turn 257
 // into the valid value 1.
-func narrow[T ~uint8](n int32) T {
+func narrowEnum[T ~uint8](n int32) T {
 	if n < 0 || n > math.MaxUint8 {
 		return math.MaxUint8
 	}
@@ -27,8 +27,8 @@ func rangeRequest(r *pb.RangeRequest) kv.Request {
 		Limit: r.Limit, Revision: r.Revision,
 		MinMod: r.MinModRevision, MaxMod: r.MaxModRevision,
 		MinCreate: r.MinCreateRevision, MaxCreate: r.MaxCreateRevision,
-		Order:    narrow[kv.SortOrder](int32(r.SortOrder)),
-		Target:   narrow[kv.SortTarget](int32(r.SortTarget)),
+		Order:    narrowEnum[kv.SortOrder](int32(r.SortOrder)),
+		Target:   narrowEnum[kv.SortTarget](int32(r.SortTarget)),
 		KeysOnly: r.KeysOnly, CountOnly: r.CountOnly,
 	}}
 }
@@ -47,14 +47,14 @@ func deleteRequest(r *pb.DeleteRangeRequest) kv.Request {
 }
 
 func txnRequest(r *pb.TxnRequest) kv.Request {
-	t := &kv.Txn{Success: operations(r.Success), Failure: operations(r.Failure)}
+	t := &kv.Txn{Success: convertOps(r.Success), Failure: convertOps(r.Failure)}
 	for _, c := range r.Compare {
-		t.Compare = append(t.Compare, compare(c))
+		t.Compare = append(t.Compare, convertCompare(c))
 	}
 	return kv.Request{Op: kv.OpTxn, Txn: t}
 }
 
-func operations(ops []*pb.RequestOp) []kv.Request {
+func convertOps(ops []*pb.RequestOp) []kv.Request {
 	requests := make([]kv.Request, len(ops))
 	for i, op := range ops {
 		switch u := op.Request.(type) {
@@ -71,13 +71,13 @@ func operations(ops []*pb.RequestOp) []kv.Request {
 	return requests
 }
 
-// compare converts a comparison. It uses the operand that matches the target. If the message holds
-// an operand of another kind, the operand is zero, as in etcd.
-func compare(c *pb.Compare) kv.Compare {
+// convertCompare converts a comparison. It uses the operand that matches the target. If the message
+// holds an operand of another kind, the operand is zero, as in etcd.
+func convertCompare(c *pb.Compare) kv.Compare {
 	k := kv.Compare{
 		Key: c.Key, End: c.RangeEnd,
-		Target: narrow[kv.CompareTarget](int32(c.Target)),
-		Result: narrow[kv.CompareResult](int32(c.Result)),
+		Target: narrowEnum[kv.CompareTarget](int32(c.Target)),
+		Result: narrowEnum[kv.CompareResult](int32(c.Result)),
 	}
 	switch c.Target {
 	case pb.Compare_VERSION:
@@ -95,19 +95,19 @@ func compare(c *pb.Compare) kv.Compare {
 }
 
 func rangeResponse(r *kv.Response) *pb.RangeResponse {
-	return &pb.RangeResponse{Kvs: pairs(r.KVs), More: r.More, Count: r.Count}
+	return &pb.RangeResponse{Kvs: pairsToProto(r.KVs), More: r.More, Count: r.Count}
 }
 
 func putResponse(r *kv.Response) *pb.PutResponse {
 	answer := new(pb.PutResponse)
 	if len(r.KVs) > 0 {
-		answer.PrevKv = pairs(r.KVs)[0]
+		answer.PrevKv = pairsToProto(r.KVs)[0]
 	}
 	return answer
 }
 
 func deleteResponse(r *kv.Response) *pb.DeleteRangeResponse {
-	return &pb.DeleteRangeResponse{Deleted: r.Count, PrevKvs: pairs(r.KVs)}
+	return &pb.DeleteRangeResponse{Deleted: r.Count, PrevKvs: pairsToProto(r.KVs)}
 }
 
 func txnResponse(r *kv.Response) *pb.TxnResponse {
@@ -143,20 +143,20 @@ func responseOp(r *kv.Response) *pb.ResponseOp {
 	return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseTxn{ResponseTxn: a}}
 }
 
-func pairs(kvs []kv.KeyValue) []*mvccpb.KeyValue {
+func pairsToProto(kvs []kv.KeyValue) []*mvccpb.KeyValue {
 	if len(kvs) == 0 {
 		return nil
 	}
 	block := make([]mvccpb.KeyValue, len(kvs))
 	out := make([]*mvccpb.KeyValue, len(kvs))
 	for i := range kvs {
-		block[i] = pair(&kvs[i])
+		block[i] = pairToProto(&kvs[i])
 		out[i] = &block[i]
 	}
 	return out
 }
 
-func pair(p *kv.KeyValue) mvccpb.KeyValue {
+func pairToProto(p *kv.KeyValue) mvccpb.KeyValue {
 	return mvccpb.KeyValue{
 		Key: p.Key, Value: p.Value, Lease: p.Lease,
 		CreateRevision: p.Create, ModRevision: p.Mod, Version: p.Version,

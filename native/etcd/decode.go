@@ -40,8 +40,8 @@ type decoder struct {
 	declined bool
 }
 
-// decodedOps is the length of the longest list in a transaction that a decoder accepts.
-const decodedOps = 16
+// maxDecodedOps is the length of the longest list in a transaction that a decoder accepts.
+const maxDecodedOps = 16
 
 // decode decodes a message into r, which is valid until the message changes or d is used again.
 // local reports whether r is a serializable read.
@@ -126,9 +126,9 @@ func (d *decoder) rangeOp(message []byte, q *kv.Range) (local bool) {
 		case numberField + 4:
 			q.Revision = f.number
 		case numberField + 5:
-			q.Order = narrow[kv.SortOrder](int32(f.number))
+			q.Order = narrowEnum[kv.SortOrder](int32(f.number))
 		case numberField + 6:
-			q.Target = narrow[kv.SortTarget](int32(f.number))
+			q.Target = narrowEnum[kv.SortTarget](int32(f.number))
 		case numberField + 7:
 			local = f.number != 0
 		case numberField + 8:
@@ -190,11 +190,11 @@ func (d *decoder) transaction(message []byte) {
 	t := &d.txn
 	for f := (field{rest: message}); d.next(&f); {
 		switch {
-		case f.tag == bytesField+1 && len(t.Compare) < decodedOps:
+		case f.tag == bytesField+1 && len(t.Compare) < maxDecodedOps:
 			t.Compare = append(t.Compare, d.compare(f.bytes))
-		case f.tag == bytesField+2 && len(t.Success) < decodedOps:
+		case f.tag == bytesField+2 && len(t.Success) < maxDecodedOps:
 			t.Success = append(t.Success, d.requestOp(f.bytes))
-		case f.tag == bytesField+3 && len(t.Failure) < decodedOps:
+		case f.tag == bytesField+3 && len(t.Failure) < maxDecodedOps:
 			t.Failure = append(t.Failure, d.requestOp(f.bytes))
 		default:
 			d.declined = true
@@ -219,9 +219,9 @@ func (d *decoder) compare(message []byte) (c kv.Compare) {
 	for f := (field{rest: message}); d.next(&f); {
 		switch f.tag {
 		case numberField + 1:
-			c.Result = narrow[kv.CompareResult](int32(f.number))
+			c.Result = narrowEnum[kv.CompareResult](int32(f.number))
 		case numberField + 2:
-			c.Target = narrow[kv.CompareTarget](int32(f.number))
+			c.Target = narrowEnum[kv.CompareTarget](int32(f.number))
 		case bytesField + 3:
 			c.Key = f.bytes
 		case numberField + 4, numberField + 5, numberField + 6, bytesField + 7, numberField + 8:

@@ -12,8 +12,9 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-// caller is a unary call as the transport, gRPC or /kv, presents it. See rpc.Call for the methods.
-type caller interface {
+// unaryCall is a unary call as the transport, gRPC or /kv, presents it. See rpc.Call for the
+// methods.
+type unaryCall interface {
 	Header(name string) string
 	Connection() context.Context
 	Err() error
@@ -22,39 +23,39 @@ type caller interface {
 	Flush()
 }
 
-// starts is the fast path, which serves writes and single-key reads without a goroutine per call.
+// fastPath is the fast path, which serves writes and single-key reads without a goroutine per call.
 // It takes a call only if the call can be submitted immediately, and leaves all other calls,
 // including those to be refused, to the method's regular handler.
-type starts struct {
-	work    func()              // must be called after a batch of calls has been started
-	methods map[string]*starter // by method path; empty unless the Node comes from FromNode
+type fastPath struct {
+	afterBatch func()                 // must be called after a batch of calls has been started
+	methods    map[string]*fastMethod // by method path; empty unless the Node comes from FromNode
 }
 
-// starter submits the calls of one gRPC method on the fast path, without a goroutine per call.
-type starter struct {
+// fastMethod submits the calls of one gRPC method on the fast path, without a goroutine per call.
+type fastMethod struct {
 	endpoint
 	replica replica
 	op      kv.Op
 	counts  *methodMetrics
 }
 
-func newStarts(e endpoint, counts *callMetrics) starts {
+func newFastPath(e endpoint, counts *callMetrics) fastPath {
 	r := e.node.own
 	if r == nil {
-		return starts{work: func() {}}
+		return fastPath{afterBatch: func() {}}
 	}
-	s := starts{work: r.Work, methods: map[string]*starter{}}
+	s := fastPath{afterBatch: r.Work, methods: map[string]*fastMethod{}}
 	for name, op := range map[string]kv.Op{"Range": kv.OpRange, "Put": kv.OpPut,
 		"DeleteRange": kv.OpDelete, "Txn": kv.OpTxn} {
 		path := "/etcdserverpb.KV/" + name
-		s.methods[path] = &starter{e, *r, op, counts.of("unary", path)}
+		s.methods[path] = &fastMethod{e, *r, op, counts.forMethod("unary", path)}
 	}
 	return s
 }
 
 // decode decodes a request, and reports whether it qualifies for the fast path. Range reads and
 // read-only transactions do not, because they may take long or have to wait for memory.
-func (w *started) decode(message []byte, r *kv.Request) (local, ok bool) {
+func (w *fastCall) decode(message []byte, r *kv.Request) (local, ok bool) {
 	if local, ok = w.decoder.decode(w.op, message, r); !ok {
 		local, ok = unmarshalRequest(w.op, message, &w.limits, r)
 	} else if t := r.Txn; t != nil {
@@ -63,19 +64,19 @@ func (w *started) decode(message []byte, r *kv.Request) (local, ok bool) {
 	return local, ok && len(r.Range.End) == 0 && (w.op != kv.OpTxn || !r.ReadOnly())
 }
 
-// cannotWait replaces the function that catches up with the leader, for the fast path, which must
-// not block. It always fails, which leaves the call to the method's regular handler.
-func cannotWait(endpoint, context.Context) error { return ErrBehind }
+// refuseCatchUp replaces the function that catches up with the leader, for the fast path, which
+// must not block. It always fails, which leaves the call to the method's regular handler.
+func refuseCatchUp(endpoint, context.Context) error { return ErrBehind }
 
 // start tries to serve a call on the fast path, and reports whether it took the call. See
 // rpc.Starter.
-func (s *starter) start(c caller, message []byte) bool {
+func (s *fastMethod) start(c unaryCall, message []byte) bool {
 	var r kv.Request
-	w := idleCalls.Get().(*started)
-	w.starter, w.call, w.began = s, c, time.Now()
+	w := fastCallPool.Get().(*fastCall)
+	w.fastMethod, w.call, w.began = s, c, time.Now()
 	local, ok := w.decode(message, &r)
 	if !ok || lacksLeader(s.node, c.Header) ||
-		s.admit(c.Connection(), c.Header, &r, local, cannotWait) != nil {
+		s.authenticate(c.Connection(), c.Header, &r, local, refuseCatchUp) != nil {
 		return false
 	}
 	command, err := s.encodeCommand(w.command[:0], &r)
@@ -83,7 +84,7 @@ func (s *starter) start(c caller, message []byte) bool {
 		return false
 	}
 	w.decoder.reset() // message belongs to the transport
-	w.command, w.named = command, r.Caller != nobody
+	w.command, w.hasCaller = command, r.Caller != anonymousCaller
 	switch {
 	case local:
 		w.Answer(nil, nil)
@@ -98,38 +99,38 @@ func (s *starter) start(c caller, message []byte) bool {
 	return ok
 }
 
-// started is a fast-path call that is waiting for the node.
-type started struct {
-	*starter
-	call     caller
-	command  []byte
-	began    time.Time
-	named    bool // the command names its caller
-	handedOn bool // a separate goroutine will answer the call
+// fastCall is a fast-path call that is waiting for the node.
+type fastCall struct {
+	*fastMethod
+	call      unaryCall
+	command   []byte
+	began     time.Time
+	hasCaller bool // the command names its caller
+	handedOff bool // a separate goroutine will answer the call
 
 	decoder decoder
-	// answer can be reused, because a response is encoded before caller.Answer returns.
-	answer usualAnswers
+	// answer can be reused, because a response is encoded before unaryCall.Answer returns.
+	answer reusableResponses
 }
 
-// idleCalls pools finished *started values, which would otherwise make up most of a busy node's
+// fastCallPool pools finished *fastCall values, which would otherwise make up most of a busy node's
 // garbage.
-var idleCalls = sync.Pool{New: func() any { return new(started) }}
+var fastCallPool = sync.Pool{New: func() any { return new(fastCall) }}
 
-// reusedBytes is the size of the largest command buffer that is returned to the pool.
-const reusedBytes = 16 << 10
+// maxPooledBytes is the size of the largest command buffer that is returned to the pool.
+const maxPooledBytes = 16 << 10
 
-var _ node.Waiter = (*started)(nil)
+var _ node.Waiter = (*fastCall)(nil)
 
 // Gone implements node.Waiter.
-func (w *started) Gone() bool {
-	return w.call.Err() != nil || time.Since(w.began) > w.node.stretch(requestTimeout)
+func (w *fastCall) Gone() bool {
+	return w.call.Err() != nil || time.Since(w.began) > w.node.scaleTimeout(requestTimeout)
 }
 
 // Deadline returns the time after which the node may drop the command from whichever queue it is
 // in.
-func (w *started) Deadline() (time.Time, bool) {
-	latest := w.began.Add(w.node.stretch(requestTimeout))
+func (w *fastCall) Deadline() (time.Time, bool) {
+	latest := w.began.Add(w.node.scaleTimeout(requestTimeout))
 	if call, ok := w.call.(*rpc.Call); ok {
 		if at, known := call.Deadline(); known && at.Before(latest) {
 			return at, true
@@ -139,48 +140,48 @@ func (w *started) Deadline() (time.Time, bool) {
 }
 
 // Flush implements node.Waiter. It is the node's last call on w, so w can then be reused.
-func (w *started) Flush() {
+func (w *fastCall) Flush() {
 	w.call.Flush()
-	if !w.handedOn && cap(w.command) <= reusedBytes {
-		w.starter, w.call = nil, nil
+	if !w.handedOff && cap(w.command) <= maxPooledBytes {
+		w.fastMethod, w.call = nil, nil
 		w.answer.release()
-		idleCalls.Put(w)
+		fastCallPool.Put(w)
 	}
 }
 
 // Answer implements node.Waiter.
-func (w *started) Answer(answer []byte, err error) {
+func (w *fastCall) Answer(answer []byte, err error) {
 	if err == nil && w.op == kv.OpRange {
 		w.read()
 		return
 	}
-	if len(answer) < largeAnswer {
+	if len(answer) < largeResponseBytes {
 		w.finish(answer, err)
 		return
 	}
 	w.finishLarge(answer)
 }
 
-func (w *started) finish(answer []byte, err error) {
+func (w *fastCall) finish(answer []byte, err error) {
 	var message any
 	var response kv.Response
 	if err != nil {
 		err = callError(err, w.call.Err(), w.op == kv.OpRange)
 	} else if err = decodeResponse(answer, w.op, &response); err == nil {
-		message = w.message(&response)
+		message = w.toProto(&response)
 	}
 	w.reply(message, err)
 }
 
 // read answers a single-key read from the store's current state.
-func (w *started) read() {
+func (w *fastCall) read() {
 	if response, ok := w.replica.TryQuery(w.command); ok {
 		w.replyToRead(response)
 		return
 	}
 	// The store is busy, possibly with a slow command. Wait on a new goroutine, because other calls
 	// need this one.
-	w.handedOn = true
+	w.handedOff = true
 	go func() {
 		response, err := w.replica.Query(w.command)
 		if err != nil {
@@ -192,23 +193,23 @@ func (w *started) read() {
 	}()
 }
 
-func (w *started) replyToRead(r kv.Response) {
+func (w *fastCall) replyToRead(r kv.Response) {
 	if r.Code != kv.OK {
-		w.reply(nil, refusal(r.Code))
+		w.reply(nil, refusalError(r.Code))
 		return
 	}
-	answer := w.message(&r)
-	if len(r.KVs) > 0 && len(r.KVs[0].Value) >= sharingAnswer {
+	answer := w.toProto(&r)
+	if len(r.KVs) > 0 && len(r.KVs[0].Value) >= minSharingResponse {
 		w.reply(sharedRange{answer.(*pb.RangeResponse)}, nil)
 	} else {
 		w.reply(answer, nil)
 	}
 }
 
-func (w *started) reply(message any, err error) {
-	if err != nil && w.enabledMeanwhile(w.named, err) {
-		w.handedOn = true
-		go w.startAgain()
+func (w *fastCall) reply(message any, err error) {
+	if err != nil && w.authJustEnabled(w.hasCaller, err) {
+		w.handedOff = true
+		go w.retryOnSlowPath()
 		return
 	}
 	w.counts.endUnary(w.began, err)
@@ -217,14 +218,14 @@ func (w *started) reply(message any, err error) {
 	}
 }
 
-// message converts a response to etcd's message, which is valid until Flush.
-func (w *started) message(r *kv.Response) any {
+// toProto converts a response to etcd's message, which is valid until Flush.
+func (w *fastCall) toProto(r *kv.Response) any {
 	status := w.node.briefStatus()
 	return w.answer.convert(r, statusHeader(&status, r.Revision))
 }
 
-// kvAnswer converts the result of a range, put, delete or transaction to etcd's response message.
-func kvAnswer(r *kv.Response, header *pb.ResponseHeader) any {
+// kvResponse converts the result of a range, put, delete or transaction to etcd's response message.
+func kvResponse(r *kv.Response, header *pb.ResponseHeader) any {
 	switch r.Op {
 	case kv.OpRange:
 		a := rangeResponse(r)

@@ -17,19 +17,19 @@ import (
 // costs a fraction of a grpc.Server but accepts none of its options. Use [NewServer] if you need
 // them.
 type Frontend struct {
-	rpc     *rpc.Server
-	codec   codec
-	limits  Limits
-	starts  starts
-	methods map[string]served // by path: /etcdserverpb.KV/Put
-	unary   grpc.UnaryServerInterceptor
-	stream  grpc.StreamServerInterceptor
-	stopped context.Context // done once the frontend stops accepting requests
-	stop    context.CancelFunc
+	rpc      *rpc.Server
+	codec    codec
+	limits   Limits
+	fastPath fastPath
+	methods  map[string]registeredMethod // by path: /etcdserverpb.KV/Put
+	unary    grpc.UnaryServerInterceptor
+	stream   grpc.StreamServerInterceptor
+	stopped  context.Context // done once the frontend stops accepting requests
+	stop     context.CancelFunc
 }
 
-// served is a registered method, which is either unary or streaming.
-type served struct {
+// registeredMethod is a registered method, which is either unary or streaming.
+type registeredMethod struct {
 	server any
 	unary  grpc.MethodHandler
 	stream *grpc.StreamDesc
@@ -38,17 +38,18 @@ type served struct {
 // NewFrontend returns a frontend for node. It ignores all options except those defined in this
 // package. Stopping the frontend does not stop the node.
 func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
-	set, answers := settingsOf(node, opts), newAnswers()
-	f := &Frontend{methods: map[string]served{}, starts: newStarts(set.endpoint, set.counts.calls),
-		unary: chainUnary(set.unary), stream: chainStream(set.stream), codec: newCodec(answers),
+	set, answers := settingsOf(node, opts), newResponseBudget()
+	f := &Frontend{methods: map[string]registeredMethod{},
+		fastPath: newFastPath(set.endpoint, set.counts.calls),
+		unary:    chainUnary(set.unary), stream: chainStream(set.stream), codec: newCodec(answers),
 		limits: set.endpoint.limits}
 	f.stopped, f.stop = context.WithCancel(context.Background())
 	f.rpc = rpc.NewServer(rpc.Options{Codec: f.codec, Unary: f.unary, Stream: f.stream,
 		MaxMessageBytes: f.limits.messageBytes(), Unknown: unknownMethod,
-		Started: f.starts.work})
-	set.counts.watches = register(f, set.endpoint, set.progress, answers)
+		Started: f.fastPath.afterBatch})
+	set.counts.watches = register(f, set.endpoint, set.progressInterval, answers)
 	set.counts.traffic = f.rpc.Traffic
-	for path, m := range f.starts.methods {
+	for path, m := range f.fastPath.methods {
 		f.rpc.RegisterStarter(path, func(c *rpc.Call, r []byte) bool { return m.start(c, r) })
 	}
 	return f
@@ -58,10 +59,12 @@ func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 func (f *Frontend) RegisterService(desc *grpc.ServiceDesc, server any) {
 	f.rpc.RegisterService(desc, server)
 	for _, m := range desc.Methods {
-		f.methods["/"+desc.ServiceName+"/"+m.MethodName] = served{server: server, unary: m.Handler}
+		f.methods["/"+desc.ServiceName+"/"+m.MethodName] = registeredMethod{server: server,
+			unary: m.Handler}
 	}
 	for _, m := range desc.Streams {
-		f.methods["/"+desc.ServiceName+"/"+m.StreamName] = served{server: server, stream: &m}
+		f.methods["/"+desc.ServiceName+"/"+m.StreamName] = registeredMethod{server: server,
+			stream: &m}
 	}
 }
 

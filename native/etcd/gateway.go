@@ -23,8 +23,8 @@ func (f *Frontend) Gateway() http.Handler {
 	mux := gateway.NewServeMux(gateway.WithMarshalerOption(gateway.MIMEWildcard, gatewayJSON))
 	for route, method := range gatewayRoutes {
 		handle := func(w http.ResponseWriter, r *http.Request, _ map[string]string) {
-			c := &jsonCall{w: w, control: http.NewResponseController(w), answers: f.codec.answers,
-				most: int64(max(jsonBytes, 2*f.limits.requestBytes()))}
+			c := &jsonCall{w: w, control: http.NewResponseController(w), budget: f.codec.budget,
+				maxBytes: int64(max(maxJSONBytes, 2*f.limits.requestBytes()))}
 			c.finish(f.serveJSON(c, mux, r, method))
 		}
 		for _, prefix := range [...]string{"/v3/", "/v3beta/"} {
@@ -40,7 +40,7 @@ func (f *Frontend) serveJSON(c *jsonCall, mux *gateway.ServeMux, r *http.Request
 	method string) error {
 	m, known := f.methods[method]
 	switch {
-	case fromPage(r):
+	case isFromBrowser(r):
 		return status.Error(codes.PermissionDenied, "synod: web pages may not use the gateway: "+
 			"this request has an Origin or Sec-Fetch-Site header")
 	case !known:
@@ -73,11 +73,11 @@ func (f *Frontend) serveJSON(c *jsonCall, mux *gateway.ServeMux, r *http.Request
 	return err
 }
 
-// fromPage reports whether a POST request comes from a browser. Browsers add an Origin header to
-// every POST, and scripts cannot remove it. This port serves no page, so even an origin equal to
+// isFromBrowser reports whether a POST request comes from a browser. Browsers add an Origin header
+// to every POST, and scripts cannot remove it. This port serves no page, so even an origin equal to
 // the host is foreign, and indicates DNS rebinding. No list of allowed host names is therefore
 // needed.
-func fromPage(r *http.Request) bool {
+func isFromBrowser(r *http.Request) bool {
 	return r.Header["Origin"] != nil || r.Header["Sec-Fetch-Site"] != nil
 }
 

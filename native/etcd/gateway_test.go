@@ -59,7 +59,7 @@ func TestGatewayReturnsTheSameJSONAsEtcd(t *testing.T) {
 	for _, method := range gatewayRoutes {
 		require.Contains(t, g.methods, method)
 	}
-	large := strings.Repeat("AAAA", largeAnswer/2)
+	large := strings.Repeat("AAAA", largeResponseBytes/2)
 	for _, c := range []struct {
 		path, body string
 		code       int
@@ -79,13 +79,13 @@ func TestGatewayReturnsTheSameJSONAsEtcd(t *testing.T) {
 		{"/v3/maintenance/snapshot", ``, 200, `"blob":`},
 		{"/v3/kv/put", ``, 400, `{"code":3,"message":"etcdserver: key is not provided"}`},
 		{"/v3/kv/put", `{"key"`, 400, `{"code":3,"message":"unexpected EOF"}`},
-		{"/v3/kv/put", strings.Repeat(" ", jsonBytes+1), 429, `too large`},
+		{"/v3/kv/put", strings.Repeat(" ", maxJSONBytes+1), 429, `too large`},
 		{"/v3/watch", `[]`, 400, `{"error":{"code":3,`},
 		{"/v3/nothing", ``, 404, `"Not Found"`},
 	} {
 		require.Contains(t, g.post(c.code, c.path, c.body), c.want)
 	}
-	require.Empty(t, g.codec.answers.room, "the large answer gave its room back")
+	require.Empty(t, g.codec.budget.semaphore, "the large answer gave its room back")
 }
 
 func TestWebPageCannotUseTheGateway(t *testing.T) {

@@ -23,13 +23,14 @@ import (
 )
 
 const (
-	// jsonBytes is the size limit of a JSON request, unless twice Limits.MaxRequestBytes is larger.
-	jsonBytes = 4 << 20
+	// maxJSONBytes is the size limit of a JSON request, unless twice Limits.MaxRequestBytes is
+	// larger.
+	maxJSONBytes = 4 << 20
 	// jsonGrowth estimates the memory needed to convert a response to JSON, as a multiple of its
 	// protobuf size.
 	jsonGrowth = 4
-	// jsonWriteWait is how long a client may take to read one response.
-	jsonWriteWait = 2 * time.Minute
+	// jsonWriteTimeout is how long a client may take to read one response.
+	jsonWriteTimeout = 2 * time.Minute
 )
 
 var (
@@ -42,35 +43,35 @@ var (
 
 func (c *jsonCall) tooLarge() error {
 	return status.Errorf(codes.ResourceExhausted,
-		"synod: request is too large: the limit is %d bytes of JSON", c.most)
+		"synod: request is too large: the limit is %d bytes of JSON", c.maxBytes)
 }
 
 // jsonCall adapts one HTTP request of the JSON gateway to grpc.ServerStream. Errors from the
 // http.ResponseController are ignored. They only mean that the ResponseWriter does not support the
 // setting, or that the next write will fail anyway.
 type jsonCall struct {
-	ctx     context.Context
-	w       http.ResponseWriter
-	control *http.ResponseController
-	answers *answers
-	most    int64 // size limit of one request in bytes
-	lines   bool  // responses are streamed, one per line, wrapped in "result" or "error"
-	many    bool  // the client sends a stream of requests
-	duplex  bool  // requests are read while responses are written
+	ctx           context.Context
+	w             http.ResponseWriter
+	control       *http.ResponseController
+	budget        *responseBudget
+	maxBytes      int64 // size limit of one request in bytes
+	serverStreams bool  // responses are streamed, one per line, wrapped in "result" or "error"
+	clientStreams bool  // the client sends a stream of requests
+	duplex        bool  // requests are read while responses are written
 
-	writing sync.Mutex
-	sent    bool // the HTTP status has been written
-	over    bool // the call has finished, and nothing more may be written
+	writeMu    sync.Mutex
+	headerSent bool // the HTTP status has been written
+	finished   bool // the call has finished, and nothing more may be written
 
-	reading  sync.Mutex
+	readMu   sync.Mutex
 	body     io.LimitedReader
 	requests *json.Decoder // decodes body; nil once the call has finished
 }
 
 // begin prepares to read requests from the body of r. stream is nil for a unary method.
 func (c *jsonCall) begin(r *http.Request, stream *grpc.StreamDesc) error {
-	c.many = stream != nil && stream.ClientStreams
-	c.duplex = c.many && (r.ContentLength < 0 || r.ContentLength > c.most)
+	c.clientStreams = stream != nil && stream.ClientStreams
+	c.duplex = c.clientStreams && (r.ContentLength < 0 || r.ContentLength > c.maxBytes)
 	if c.duplex {
 		_ = c.control.EnableFullDuplex()
 		c.w.Header().Set("Connection", "close") // the call may end in the middle of the body
@@ -78,16 +79,16 @@ func (c *jsonCall) begin(r *http.Request, stream *grpc.StreamDesc) error {
 	} else {
 		// Read the whole body now, because net/http only detects a disconnected client once the
 		// body has been consumed.
-		all, err := io.ReadAll(io.LimitReader(r.Body, c.most+1))
+		all, err := io.ReadAll(io.LimitReader(r.Body, c.maxBytes+1))
 		if err != nil {
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
-		if int64(len(all)) > c.most {
+		if int64(len(all)) > c.maxBytes {
 			return c.tooLarge()
 		}
 		c.body.R = bytes.NewReader(all)
 	}
-	c.requests, c.lines = json.NewDecoder(&c.body), stream != nil
+	c.requests, c.serverStreams = json.NewDecoder(&c.body), stream != nil
 	_ = c.control.SetReadDeadline(time.Time{})
 	_ = c.control.SetWriteDeadline(time.Time{})
 	return nil
@@ -95,12 +96,12 @@ func (c *jsonCall) begin(r *http.Request, stream *grpc.StreamDesc) error {
 
 // RecvMsg implements grpc.ServerStream.
 func (c *jsonCall) RecvMsg(v any) error {
-	c.reading.Lock()
-	defer c.reading.Unlock()
+	c.readMu.Lock()
+	defer c.readMu.Unlock()
 	if c.requests == nil {
 		return io.EOF
 	}
-	c.body.N = c.most + 1
+	c.body.N = c.maxBytes + 1
 	var text json.RawMessage
 	err := c.requests.Decode(&text)
 	switch {
@@ -108,7 +109,7 @@ func (c *jsonCall) RecvMsg(v any) error {
 		err = gatewayJSON.UnmarshalOptions.Unmarshal(text, messageOf(v))
 	case c.body.N == 0:
 		return c.tooLarge()
-	case err == io.EOF && c.many:
+	case err == io.EOF && c.clientStreams:
 		return io.EOF
 	case err == io.EOF: // an empty body is a request with no fields set
 		return nil
@@ -126,30 +127,30 @@ func messageOf(v any) protoadapt.MessageV2 {
 
 // SendMsg implements grpc.ServerStream.
 func (c *jsonCall) SendMsg(v any) error {
-	if err := c.ctx.Err(); err != nil && c.lines {
+	if err := c.ctx.Err(); err != nil && c.serverStreams {
 		return err
 	}
-	if size := c.takeOver(v); size > 0 {
-		release, err := c.answers.reserve(c.ctx, jsonGrowth*size)
+	if size := c.releaseReservation(v); size > 0 {
+		release, err := c.budget.reserve(c.ctx, jsonGrowth*size)
 		if err != nil {
 			return err
 		}
 		defer release()
-		defer time.AfterFunc(slowest, release).Stop()
+		defer time.AfterFunc(maxReservationTime, release).Stop()
 	}
 	return c.write(http.StatusOK, "result", messageOf(v))
 }
 
-// takeOver releases a large response's memory reservation and returns the response's size, or 0 if
-// it has no reservation. The caller must then make a larger reservation, because the JSON encoding
-// cannot share values with the store.
-func (c *jsonCall) takeOver(v any) (size int) {
+// releaseReservation releases a large response's memory reservation and returns the response's
+// size, or 0 if it has no reservation. The caller must then make a larger reservation, because the
+// JSON encoding cannot share values with the store.
+func (c *jsonCall) releaseReservation(v any) (size int) {
 	var release func()
 	switch r := v.(type) {
 	case *pb.RangeResponse:
-		release, _ = take(c.answers, r)
+		release, _ = takeRelease(c.budget, r)
 	case *pb.TxnResponse:
-		release, _ = take(c.answers, r)
+		release, _ = takeRelease(c.budget, r)
 	}
 	if release == nil {
 		return 0
@@ -163,38 +164,38 @@ func (c *jsonCall) takeOver(v any) (size int) {
 func (c *jsonCall) write(code int, field string, m protoadapt.MessageV2) error {
 	text, err := gatewayJSON.MarshalOptions.Marshal(m)
 	if err != nil {
-		return unreadable(err.Error())
+		return badResponseError(err.Error())
 	}
 	var b bytes.Buffer
-	if c.lines {
+	if c.serverStreams {
 		b.WriteString(`{"` + field + `":`)
 	}
 	// Compact the JSON, because protojson adds spaces after commas in some builds, which would
 	// break scripts that search the output.
 	if err := json.Compact(&b, text); err != nil {
-		return unreadable(err.Error())
+		return badResponseError(err.Error())
 	}
-	if c.lines && code == http.StatusServiceUnavailable {
+	if c.serverStreams && code == http.StatusServiceUnavailable {
 		// Clients written for etcd 3.5, such as Patroni 3, read a stream's error code from this
 		// field. Without it they would give up instead of retrying on another node.
 		b.Truncate(b.Len() - len("}"))
 		fmt.Fprintf(&b, `,"grpc_code":%d}`, codes.Unavailable)
 	}
-	if c.lines {
+	if c.serverStreams {
 		b.WriteString("}\n")
 	}
-	c.writing.Lock()
-	defer c.writing.Unlock()
-	if c.over {
+	c.writeMu.Lock()
+	defer c.writeMu.Unlock()
+	if c.finished {
 		return context.Canceled
 	}
-	_ = c.control.SetWriteDeadline(time.Now().Add(jsonWriteWait))
-	if !c.sent {
-		c.sent = true
+	_ = c.control.SetWriteDeadline(time.Now().Add(jsonWriteTimeout))
+	if !c.headerSent {
+		c.headerSent = true
 		c.w.Header().Set("Content-Type", "application/json")
 		c.w.WriteHeader(code)
 	}
-	if _, err := c.w.Write(b.Bytes()); err != nil || !c.lines {
+	if _, err := c.w.Write(b.Bytes()); err != nil || !c.serverStreams {
 		return err
 	}
 	err = c.control.Flush()
@@ -216,12 +217,12 @@ func (c *jsonCall) finish(err error) {
 	if c.duplex {
 		_ = c.control.SetReadDeadline(time.Now()) // interrupt a blocked RecvMsg
 	}
-	c.reading.Lock()
-	defer c.reading.Unlock()
-	c.writing.Lock()
-	defer c.writing.Unlock()
-	c.requests, c.over = nil, true
-	_ = c.control.SetWriteDeadline(time.Now().Add(jsonWriteWait)) // for net/http's final write
+	c.readMu.Lock()
+	defer c.readMu.Unlock()
+	c.writeMu.Lock()
+	defer c.writeMu.Unlock()
+	c.requests, c.finished = nil, true
+	_ = c.control.SetWriteDeadline(time.Now().Add(jsonWriteTimeout)) // for net/http's final write
 }
 
 // Context implements grpc.ServerStream.

@@ -45,7 +45,7 @@ func TestIdleWatchesAndShortReadsDoNotMakePutsCopyTheStore(t *testing.T) {
 	watched := bytesPerPut(t, n, func() {})
 
 	read := bytesPerPut(t, n, func() {
-		_, err := newBackend(n).query(readOf([]byte("a"), []byte("z")))
+		_, err := newBackend(n).query(equivalentRead([]byte("a"), []byte("z")))
 		require.NoError(t, err)
 	})
 	t.Logf("%d bytes alone, %d with idle watches, %d with a read", alone, watched, read)
@@ -97,19 +97,19 @@ func benchmarkWatchers(b *testing.B, kind string, n int) {
 		return r
 	}
 	for i := range n {
-		h.open().create(request(2*i+1), h.told)
+		h.openStream().create(request(2*i+1), h.dispatchedRev)
 	}
-	s, r := h.open(), request(n)
+	s, r := h.openStream(), request(n)
 	events := []kv.Event{{KV: &kv.KeyValue{Key: r.Key}}}
 	if kind == "all" { // this range overlaps all others
 		r.Key, r.RangeEnd = []byte("/"), []byte("0")
 	}
 	for b.Loop() {
-		s.create(r, h.told)
-		events[0].KV.Mod = h.told + 1
+		s.create(r, h.dispatchedRev)
+		events[0].KV.Mod = h.dispatchedRev + 1
 		h.advanceBy(events)
-		s.cancel(r.WatchId, "", h.told)
-		messages, _ := s.take()
+		s.cancel(r.WatchId, "", h.dispatchedRev)
+		messages, _ := s.takeQueued()
 		require.Len(b, messages, 3)
 	}
 }

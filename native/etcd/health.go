@@ -9,9 +9,9 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// healthPause is how often Watch polls the node's status, and therefore the longest delay before a
-// client learns of a change.
-const healthPause = 500 * time.Millisecond
+// healthPollInterval is how often Watch polls the node's status, and therefore the longest delay
+// before a client learns of a change.
+const healthPollInterval = 500 * time.Millisecond
 
 // healthServer implements the gRPC health protocol, except for List. A member is SERVING if it
 // knows a leader, has caught up at least once, and is not a learner.
@@ -46,18 +46,18 @@ func (s *healthServer) Watch(r *healthpb.HealthCheckRequest,
 	if s.node.lessor != nil {
 		stopped = s.node.lessor.Done()
 	}
-	tick := time.NewTicker(healthPause)
+	tick := time.NewTicker(healthPollInterval)
 	defer tick.Stop()
-	for told := healthpb.HealthCheckResponse_UNKNOWN; ; {
+	for reported := healthpb.HealthCheckResponse_UNKNOWN; ; {
 		now := healthpb.HealthCheckResponse_SERVICE_UNKNOWN
 		if r.Service == "" {
 			now = s.state()
 		}
-		if now != told {
+		if now != reported {
 			if err := stream.Send(&healthpb.HealthCheckResponse{Status: now}); err != nil {
 				return err
 			}
-			told = now
+			reported = now
 		}
 		select {
 		case <-stream.Context().Done():

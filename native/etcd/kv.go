@@ -14,7 +14,7 @@ import (
 // kvServer serves the KV service: each request is one command.
 type kvServer struct {
 	endpoint
-	answers *answers // budget for large responses; nil if the server does not use our codec
+	budget *responseBudget // budget for large responses; nil if the server does not use our codec
 }
 
 func (s *kvServer) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
@@ -57,12 +57,12 @@ func execute[Message any](ctx context.Context, s *kvServer, r *kv.Request, local
 	// As in etcd, an invalid request is reported first, because logging in would not help.
 	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) ||
 		errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) {
-		err = cmp.Or(s.check(r), err)
+		err = cmp.Or(s.validateRequest(r), err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return kvAnswer(response, s.header(response.Revision)).(*Message), nil
+	return kvResponse(response, s.header(response.Revision)).(*Message), nil
 }
 
 // Compact takes effect for readers immediately, on every replica, but the memory is freed

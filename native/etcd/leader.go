@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	// leaderCheck is how often a stream that requires a leader checks that there is one.
-	leaderCheck = 500 * time.Millisecond
-	// leaderless is how long a stream that requires a leader may continue without one. It is longer
-	// than an election takes.
-	leaderless = 3 * time.Second
+	// leaderCheckInterval is how often a stream that requires a leader checks that there is one.
+	leaderCheckInterval = 500 * time.Millisecond
+	// maxLeaderlessTime is how long a stream that requires a leader may continue without one. It is
+	// longer than an election takes.
+	maxLeaderlessTime = 3 * time.Second
 )
 
 // requiresLeader reports whether the client used clientv3.WithRequireLeader. Such a client wants an
@@ -86,20 +86,20 @@ func (s contextStream) Context() context.Context { return s.ctx }
 // few seconds (see the constant leaderless).
 func awaitLeader(ctx context.Context, node *backend) error {
 	for began := time.Now(); node.Status().LeaderID == 0; {
-		if time.Since(began) > node.stretch(leaderless) {
+		if time.Since(began) > node.scaleTimeout(maxLeaderlessTime) {
 			return rpctypes.ErrGRPCNoLeader
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(leaderCheck / 10):
+		case <-time.After(leaderCheckInterval / 10):
 		}
 	}
 	return nil
 }
 
 func watchLeader(ctx context.Context, node *backend, end context.CancelCauseFunc) {
-	tick := time.NewTicker(leaderCheck)
+	tick := time.NewTicker(leaderCheckInterval)
 	defer tick.Stop()
 	seen := time.Now()
 	for {
@@ -109,7 +109,7 @@ func watchLeader(ctx context.Context, node *backend, end context.CancelCauseFunc
 		case now := <-tick.C:
 			if node.Status().LeaderID != 0 {
 				seen = now
-			} else if now.Sub(seen) > node.stretch(leaderless) {
+			} else if now.Sub(seen) > node.scaleTimeout(maxLeaderlessTime) {
 				end(rpctypes.ErrGRPCNoLeader)
 				return
 			}

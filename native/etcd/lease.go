@@ -121,7 +121,7 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 				}
 				return nil
 			}
-			if err := s.keepAlive(stream, withWaiting(id, asked)); err != nil {
+			if err := s.keepAlive(stream, withQueuedIDs(id, asked)); err != nil {
 				return err
 			}
 		case <-ctx.Done():
@@ -132,8 +132,8 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 	}
 }
 
-// withWaiting returns id followed by the IDs that are already waiting in the queue.
-func withWaiting(id int64, queue <-chan int64) []int64 {
+// withQueuedIDs returns id followed by the IDs that are already waiting in the queue.
+func withQueuedIDs(id int64, queue <-chan int64) []int64 {
 	ids := []int64{id}
 	for len(ids) < keepAliveQueue {
 		select {

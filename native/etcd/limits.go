@@ -52,25 +52,25 @@ func (l *Limits) checkTxn(r *pb.TxnRequest) error {
 	return nil
 }
 
-func fitsOps(r *pb.TxnRequest, room int, total *int) bool {
+func fitsOps(r *pb.TxnRequest, remaining int, total *int) bool {
 	ops := max(len(r.Compare), len(r.Success), len(r.Failure))
 	*total += len(r.Compare) + len(r.Success) + len(r.Failure)
 	for _, branch := range [...][]*pb.RequestOp{r.Success, r.Failure} {
 		for _, op := range branch {
-			if inner := op.GetRequestTxn(); inner != nil && !fitsOps(inner, room-ops, total) {
+			if inner := op.GetRequestTxn(); inner != nil && !fitsOps(inner, remaining-ops, total) {
 				return false
 			}
 		}
 	}
-	return ops <= room
+	return ops <= remaining
 }
 
-// check returns a gRPC error for a request that the store would refuse as invalid. If the request
-// exceeds the store's usual size limits, check sets r.Large, which selects higher limits, and
-// checks it again.
-func (e endpoint) check(r *kv.Request) error {
+// validateRequest returns a gRPC error for a request that the store would refuse as invalid. If the
+// request exceeds the store's usual size limits, it sets r.Large, which selects higher limits,
+// and checks it again.
+func (e endpoint) validateRequest(r *kv.Request) error {
 	code := r.Check()
-	if (code == kv.TooLarge || code == kv.TooManyOps) && e.enlarge(r) {
+	if (code == kv.TooLarge || code == kv.TooManyOps) && e.markLarge(r) {
 		code = r.Check()
 	}
 	// etcd does not limit key sizes, so it has no error for this case.
@@ -78,14 +78,14 @@ func (e endpoint) check(r *kv.Request) error {
 		return status.Error(codes.InvalidArgument, longKey(r.LongestKey()))
 	}
 	if code != kv.OK {
-		return refusal(code)
+		return refusalError(code)
 	}
 	return nil
 }
 
-// enlarge sets r.Large, which makes the store apply higher size limits to r. It reports false if
+// markLarge sets r.Large, which makes the store apply higher size limits to r. It reports false if
 // the flag is already set, or if the node or the operation does not support large requests.
-func (e endpoint) enlarge(r *kv.Request) bool {
+func (e endpoint) markLarge(r *kv.Request) bool {
 	if e.node.own == nil || r.Large || r.Op > kv.OpTxn {
 		return false
 	}
@@ -100,7 +100,7 @@ func longKey(bytes int) string {
 
 // encodeCommand checks r and appends its encoding to buf. It returns gRPC errors.
 func (e endpoint) encodeCommand(buf []byte, r *kv.Request) ([]byte, error) {
-	if err := e.check(r); err != nil {
+	if err := e.validateRequest(r); err != nil {
 		return nil, err
 	}
 	command := kv.AppendRequest(buf, r)
@@ -108,7 +108,7 @@ func (e endpoint) encodeCommand(buf []byte, r *kv.Request) ([]byte, error) {
 	case len(command) > e.limits.requestBytes():
 	case len(command) <= kv.MaxCommandBytes || r.Large:
 		return command, nil
-	case e.enlarge(r):
+	case e.markLarge(r):
 		return kv.AppendRequest(command[:0], r), nil
 	}
 	return nil, nodeError(ErrTooLarge)

@@ -25,10 +25,10 @@ func registerLocks(s grpc.ServiceRegistrar, kv pb.KVServer, leases *leaseServer,
 	watches pb.WatchServer) {
 	// The services use the client's own context only to delete the key of a caller that has stopped
 	// waiting. That context may therefore bypass the permission checks.
-	own := withCaller(context.Background(), trusted)
+	own := withCaller(context.Background(), trustedCaller)
 	c := clientv3.NewCtxClient(own, clientv3.WithZapLogger(zap.NewNop()))
 	c.KV = clientv3.NewKVFromKVClient(adapter.KvServerToKvClient(kv), c)
-	c.Lease = briefLease{clientv3.NewLeaseFromLeaseClient(
+	c.Lease = noKeepAliveLease{clientv3.NewLeaseFromLeaseClient(
 		adapter.LeaseServerToLeaseClient(leases), c, time.Second)}
 	c.Watcher = trustedWatcher{
 		clientv3.NewWatchFromWatchClient(adapter.WatchServerToWatchClient(watches), c)}
@@ -56,7 +56,7 @@ type (
 
 func (s lockServer) Lock(ctx context.Context, r *v3lockpb.LockRequest) (
 	answer *v3lockpb.LockResponse, err error) {
-	err = whileItRuns(ctx, s.lessor, func(ctx context.Context) error {
+	err = untilNodeStops(ctx, s.lessor, func(ctx context.Context) error {
 		answer, err = s.LockServer.Lock(ctx, r)
 		return err
 	})
@@ -65,7 +65,7 @@ func (s lockServer) Lock(ctx context.Context, r *v3lockpb.LockRequest) (
 	}
 	// etcd's service checks only that the key exists. It may have been deleted and created again,
 	// at the end of the queue.
-	if _, err := holds(ctx, s.keys, r.Name, answer.Key); err != nil {
+	if _, err := checkHolder(ctx, s.keys, r.Name, answer.Key); err != nil {
 		return nil, err
 	}
 	return answer, nil
@@ -73,7 +73,7 @@ func (s lockServer) Lock(ctx context.Context, r *v3lockpb.LockRequest) (
 
 func (s electionServer) Campaign(ctx context.Context, r *v3electionpb.CampaignRequest) (
 	answer *v3electionpb.CampaignResponse, err error) {
-	err = whileItRuns(ctx, s.lessor, func(ctx context.Context) error {
+	err = untilNodeStops(ctx, s.lessor, func(ctx context.Context) error {
 		answer, err = s.ElectionServer.Campaign(ctx, r)
 		return err
 	})
@@ -82,7 +82,7 @@ func (s electionServer) Campaign(ctx context.Context, r *v3electionpb.CampaignRe
 	}
 	// etcd's service waits for the earlier candidates to leave, but never rechecks its own key,
 	// which may have been deleted.
-	created, err := holds(ctx, s.keys, r.Name, answer.Leader.Key)
+	created, err := checkHolder(ctx, s.keys, r.Name, answer.Leader.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -92,10 +92,11 @@ func (s electionServer) Campaign(ctx context.Context, r *v3electionpb.CampaignRe
 	return answer, nil
 }
 
-// holds checks that key is first in the queue of the lock or election called name, and returns the
-// revision at which it was created. A local read is enough: the service has just finished a write
-// or a linearizable read at this node.
-func holds(ctx context.Context, keys clientv3.KV, name, key []byte) (created int64, err error) {
+// checkHolder checks that key is first in the queue of the lock or election called name, and
+// returns the revision at which it was created. A local read is enough: the service has just
+// finished a write or a linearizable read at this node.
+func checkHolder(ctx context.Context, keys clientv3.KV,
+	name, key []byte) (created int64, err error) {
 	first, err := keys.Get(ctx, string(name)+"/",
 		append(clientv3.WithFirstCreate(), clientv3.WithSerializable())...)
 	if err != nil {
@@ -111,8 +112,10 @@ func (s electionServer) Observe(r *v3electionpb.LeaderRequest,
 	stream v3electionpb.Election_ObserveServer) error {
 	prefix := string(r.Name) + "/"
 	end := clientv3.GetPrefixRangeEnd(prefix)
-	return whileItRuns(stream.Context(), s.lessor, func(ctx context.Context) error {
-		permit := func() error { return s.permit(ctx, readOf([]byte(prefix), []byte(end))) }
+	return untilNodeStops(stream.Context(), s.lessor, func(ctx context.Context) error {
+		permit := func() error {
+			return s.checkPermission(ctx, equivalentRead([]byte(prefix), []byte(end)))
+		}
 		if err := s.ElectionServer.Observe(r, observeStream{stream, ctx, permit}); err != nil {
 			return err
 		}
@@ -140,8 +143,8 @@ func (s observeStream) Send(r *v3electionpb.LeaderResponse) error {
 // Context implements grpc.ServerStream.
 func (s observeStream) Context() context.Context { return s.ctx }
 
-// whileItRuns calls wait with a context that is also canceled when the node stops.
-func whileItRuns(ctx context.Context, node Lessor, wait func(context.Context) error) error {
+// untilNodeStops calls wait with a context that is also canceled when the node stops.
+func untilNodeStops(ctx context.Context, node Lessor, wait func(context.Context) error) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	go func() {
@@ -168,17 +171,17 @@ func (w trustedWatcher) Watch(ctx context.Context, key string,
 	opts ...clientv3.OpOption) clientv3.WatchChan {
 	// Drop the metadata. Otherwise later callers' watches on the shared stream would keep renewing
 	// the first caller's token.
-	ctx = metadata.NewIncomingContext(withCaller(ctx, trusted), nil)
+	ctx = metadata.NewIncomingContext(withCaller(ctx, trustedCaller), nil)
 	return w.Watcher.Watch(ctx, key, opts...)
 }
 
-// briefLease is a clientv3.Lease whose KeepAlive does nothing. The Lock and Election services start
-// a keep-alive and cancel it immediately, because their callers renew the leases themselves. The
-// real client would leave its keep-alive goroutines running forever.
-type briefLease struct{ clientv3.Lease }
+// noKeepAliveLease is a clientv3.Lease whose KeepAlive does nothing. The Lock and Election services
+// start a keep-alive and cancel it immediately, because their callers renew the leases themselves.
+// The real client would leave its keep-alive goroutines running forever.
+type noKeepAliveLease struct{ clientv3.Lease }
 
 // KeepAlive implements clientv3.Lease.
-func (briefLease) KeepAlive(ctx context.Context, _ clientv3.LeaseID) (
+func (noKeepAliveLease) KeepAlive(ctx context.Context, _ clientv3.LeaseID) (
 	<-chan *clientv3.LeaseKeepAliveResponse, error) {
 	ended := make(chan *clientv3.LeaseKeepAliveResponse)
 	context.AfterFunc(ctx, func() { close(ended) })

@@ -76,7 +76,7 @@ func (s *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequ
 	*pb.DefragmentResponse, error) {
 	var err error
 	if node := s.node.defragmenter; node != nil {
-		s.catchUp(ctx) // a compaction may just have been requested at another member
+		s.tryCatchUp(ctx) // a compaction may just have been requested at another member
 		err = node.Defragment(ctx)
 	}
 	switch {
@@ -103,6 +103,7 @@ func (s *maintenanceServer) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequ
 // Downgrade is not served.
 func (s *maintenanceServer) Downgrade(context.Context, *pb.DowngradeRequest) (
 	*pb.DowngradeResponse, error) {
-	return nil, notServed("Maintenance.Downgrade", "to downgrade, restart the nodes with the "+
-		"older version, one at a time")
+	return nil,
+		unsupportedError("Maintenance.Downgrade", "to downgrade, restart the nodes with the "+
+			"older version, one at a time")
 }

@@ -31,8 +31,8 @@ var pipePaths = [256]string{
 	pipeline.Authenticate: "/etcdserverpb.Auth/Authenticate",
 }
 
-// pipePatience is how long a client may take to read one message.
-const pipePatience = time.Minute
+// pipeWriteTimeout is how long a client may take to read one message.
+const pipeWriteTimeout = time.Minute
 
 // Pipeline returns the handler for /kv, whose protocol package pipeline describes. It refuses web
 // pages from other origins. When the frontend stops, each connection closes as soon as its requests
@@ -47,7 +47,7 @@ func (f *Frontend) Pipeline() http.Handler {
 		}
 		ctx, cancel := context.WithCancel(peer.NewContext(context.Background(), httpPeer(r)))
 		p := &pipe{frontend: f, conn: conn, ctx: ctx, wake: make(chan struct{}, 1),
-			open: make(chan struct{}, pipeline.MaxOutstanding)}
+			inFlight: make(chan struct{}, pipeline.MaxOutstanding)}
 		p.token.Store(new(string))
 		go func() {
 			defer cancel()
@@ -65,7 +65,7 @@ type pipe struct {
 	conn     *wire.Conn
 	ctx      context.Context // carries the peer, and is canceled when the connection ends
 	token    atomic.Pointer[string]
-	open     chan struct{} // semaphore with one entry per request whose response is unsent
+	inFlight chan struct{} // semaphore with one entry per request whose response is unsent
 	wake     chan struct{} // signaled when responses are waiting
 
 	mu     sync.Mutex
@@ -98,7 +98,7 @@ func (p *pipe) read() {
 
 // beginAll starts all requests in a WebSocket message.
 func (p *pipe) beginAll(message []byte) (err error) {
-	work := p.frontend.starts.work
+	work := p.frontend.fastPath.afterBatch
 	defer p.Flush()
 	defer work()
 	for len(message) > 0 {
@@ -107,12 +107,12 @@ func (p *pipe) beginAll(message []byte) (err error) {
 			return err
 		}
 		select {
-		case p.open <- struct{}{}:
+		case p.inFlight <- struct{}{}:
 		default:
 			work() // the limit is reached, so the earlier requests must run to free a slot
 			p.Flush()
 			select {
-			case p.open <- struct{}{}:
+			case p.inFlight <- struct{}{}:
 			case <-p.ctx.Done():
 				return nil
 			}
@@ -123,8 +123,8 @@ func (p *pipe) beginAll(message []byte) (err error) {
 }
 
 func (p *pipe) begin(r *pipeline.Record) {
-	call, path := &pipeCall{pipe: p, id: r.ID, user: p.token.Load()}, pipePaths[r.Kind]
-	switch s := p.frontend.starts.methods[path]; {
+	call, path := &pipeCall{pipe: p, id: r.ID, authToken: p.token.Load()}, pipePaths[r.Kind]
+	switch s := p.frontend.fastPath.methods[path]; {
 	case path == "":
 		call.Answer(nil, status.Errorf(codes.Unimplemented, "synod: /kv has no method %d", r.Kind))
 	case p.frontend.stopped.Err() != nil:
@@ -136,7 +136,7 @@ func (p *pipe) begin(r *pipeline.Record) {
 
 func (p *pipe) write() {
 	var a pipeAnswers
-	for stopped := p.frontend.stopped.Done(); stopped != nil || len(p.open) > 0; {
+	for stopped := p.frontend.stopped.Done(); stopped != nil || len(p.inFlight) > 0; {
 		select {
 		case <-p.ctx.Done():
 			return
@@ -144,7 +144,7 @@ func (p *pipe) write() {
 			stopped = nil
 		case <-p.wake:
 		}
-		if cap(a.small) > largeAnswer {
+		if cap(a.small) > largeResponseBytes {
 			a.small = nil
 		}
 		p.mu.Lock()
@@ -162,14 +162,14 @@ func (p *pipe) write() {
 		p.memory.Release(a.bytes)
 		p.mu.Unlock()
 		for range a.count {
-			<-p.open
+			<-p.inFlight
 		}
 	}
 	p.conn.Close(wire.CodeAway, "the node is stopping")
 }
 
 func (p *pipe) send(message []byte) bool {
-	defer time.AfterFunc(pipePatience, p.conn.Cut).Stop()
+	defer time.AfterFunc(pipeWriteTimeout, p.conn.Cut).Stop()
 	return p.conn.Write(message, false) == nil
 }
 
@@ -190,9 +190,9 @@ func (p *pipe) Flush() {
 // pipeCall is one request on a pipe.
 type pipeCall struct {
 	*pipe
-	id       uint32
-	user     *string // the connection's token at the time that the request arrived
-	reserved int     // see Reserve
+	id        uint32
+	authToken *string // the connection's token at the time that the request arrived
+	reserved  int     // see Reserve
 }
 
 // Reserve implements caller.
@@ -209,16 +209,16 @@ func (c *pipeCall) Reserve(bytes int) error {
 // Header implements caller.
 func (c *pipeCall) Header(name string) string {
 	if name == rpctypes.TokenFieldNameGRPC {
-		return *c.user
+		return *c.authToken
 	}
 	return ""
 }
 
 // serve runs the method's regular handler and sends its response.
-func (c *pipeCall) serve(m served, request []byte) {
+func (c *pipeCall) serve(m registeredMethod, request []byte) {
 	md := metadata.MD{}
-	if *c.user != "" {
-		md.Set(rpctypes.TokenFieldNameGRPC, *c.user)
+	if *c.authToken != "" {
+		md.Set(rpctypes.TokenFieldNameGRPC, *c.authToken)
 	}
 	decode := func(v any) error {
 		err := c.frontend.codec.Unmarshal(mem.BufferSlice{mem.SliceBuffer(request)}, v)

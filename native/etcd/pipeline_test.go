@@ -37,7 +37,7 @@ func TestPipelineAnswersAsGRPCDoes(t *testing.T) {
 	t.Parallel()
 	for _, n := range []Node{newReplica(t, nil), newMemoryNode()} {
 		_, c, _ := servePipeline(t, n)
-		key, large := []byte("k"), bytes.Repeat([]byte("v"), 2*largeAnswer)
+		key, large := []byte("k"), bytes.Repeat([]byte("v"), 2*largeResponseBytes)
 		put := &pb.PutRequest{Key: key, Value: large}
 		require.NoError(t, askPipeline(t, c, pipeline.Put, put).Err())
 		for _, r := range []pb.RangeRequest{{Key: key}, {Key: key, Serializable: true},

@@ -15,28 +15,28 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-// planner is a Node that can record plans. A plan announces a new member, or a member's new
+// memberPlanner is a Node that can record plans. A plan announces a new member, or a member's new
 // address, before the node is started there. The methods return gRPC errors.
-type planner interface {
-	add(ctx context.Context, urls []string, learner bool) (Member, error)
-	update(ctx context.Context, id uint64, urls []string) error
+type memberPlanner interface {
+	planAdd(ctx context.Context, urls []string, learner bool) (Member, error)
+	planUpdate(ctx context.Context, id uint64, urls []string) error
 	// members returns the members from Status, updated with the new members and addresses that have
 	// been announced.
 	members() []Member
 }
 
-func (r replica) add(ctx context.Context, urls []string, learner bool) (Member, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.stretch(requestTimeout))
+func (r replica) planAdd(ctx context.Context, urls []string, learner bool) (Member, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.scaleTimeout(requestTimeout))
 	defer cancel()
 	p, err := r.PlanMember(ctx, peerAddresses(urls), learner)
-	return r.planned(&p), planError(err)
+	return r.plannedMember(&p), planError(err)
 }
 
-func (r replica) update(ctx context.Context, id uint64, urls []string) error {
+func (r replica) planUpdate(ctx context.Context, id uint64, urls []string) error {
 	if id >= paxos.MaxNodes {
 		return rpctypes.ErrGRPCMemberNotFound
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.stretch(requestTimeout))
+	ctx, cancel := context.WithTimeout(ctx, r.scaleTimeout(requestTimeout))
 	defer cancel()
 	return planError(r.PlanAddress(ctx, paxos.NodeID(id), peerAddresses(urls)))
 }
@@ -45,7 +45,7 @@ func (r replica) members() []Member {
 	plans := r.Plans() // read before Status, so that a member that starts meanwhile is not missed
 	all := r.Status().Members
 	for _, p := range plans {
-		m := r.planned(&p)
+		m := r.plannedMember(&p)
 		switch i := slices.IndexFunc(all, func(o Member) bool { return o.ID == m.ID }); {
 		case p.Kind == node.Witness:
 		case i < 0 && p.Kind == node.NewAddress: // the member has been removed
@@ -63,9 +63,9 @@ func (r replica) members() []Member {
 	return all
 }
 
-// planned returns the member that an announcement describes. Until the node has started, the member
-// has no name, which makes etcd's tools show it as unstarted.
-func (r replica) planned(p *node.Plan) Member {
+// plannedMember returns the member that an announcement describes. Until the node has started, the
+// member has no name, which makes etcd's tools show it as unstarted.
+func (r replica) plannedMember(p *node.Plan) Member {
 	s := r.Node.Status()
 	m := Member{ID: uint64(p.Node), Learner: p.Kind == node.NewLearner}
 	if p.Started {

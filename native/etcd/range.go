@@ -15,31 +15,32 @@ import (
 )
 
 const (
-	// sharedBytes is the size from which a value is sent directly from the store's memory. For a
+	// minSharedValue is the size from which a value is sent directly from the store's memory. For a
 	// smaller value, keeping a reference costs as much as copying it.
-	sharedBytes = 512
-	// sharingAnswer is the response size from which it pays to send values directly from the
+	minSharedValue = 512
+	// minSharingResponse is the response size from which it pays to send values directly from the
 	// store's memory instead of copying them.
-	sharingAnswer = 16 << 10
+	minSharingResponse = 16 << 10
 	// pieceBytes is the size of the buffers that hold the unshared parts of a response.
 	pieceBytes = 64 << 10
-	// pairBytes estimates the memory overhead of each key-value pair while a response is built.
-	pairBytes = 160
+	// pairOverheadBytes estimates the memory overhead of each key-value pair while a response is
+	// built.
+	pairOverheadBytes = 160
 )
 
 // readAsCaller checks that a request is valid, names its caller in it, and calls read. Unless local
 // is set, the node has by then applied every write acknowledged before the call.
 func (s *kvServer) readAsCaller(ctx context.Context, request *kv.Request, local bool,
 	read func() error) error {
-	if err := s.check(request); err != nil {
+	if err := s.validateRequest(request); err != nil {
 		return err
 	}
 	if !local {
-		if err := s.confirm(ctx); err != nil {
+		if err := s.readBarrier(ctx); err != nil {
 			return err
 		}
 	}
-	return s.asCaller(ctx, request, local, read)
+	return s.runAsCaller(ctx, request, local, read)
 }
 
 // storeFor returns a copy of the node's store from which to answer a request, if it is permitted.
@@ -50,7 +51,7 @@ func (s *kvServer) storeFor(ctx context.Context, request *kv.Request, local bool
 			return nodeError(err)
 		}
 		if code := store.Permits(request); code != kv.OK {
-			return refusal(code)
+			return refusalError(code)
 		}
 		return nil
 	})
@@ -65,7 +66,7 @@ func (s *kvServer) query(ctx context.Context, request *kv.Request, local bool) (
 			return nodeError(err)
 		}
 		if response.Code != kv.OK {
-			return refusal(response.Code)
+			return refusalError(response.Code)
 		}
 		return nil
 	})
@@ -94,8 +95,8 @@ func (s *kvServer) rangeOf(ctx context.Context, request *kv.Request, local bool)
 	found, bytes, shared := response.KVs, 0, 0
 	for i := range found {
 		p := &found[i]
-		bytes += pairBytes + len(p.Key)
-		if len(p.Value) < sharedBytes {
+		bytes += pairOverheadBytes + len(p.Key)
+		if len(p.Value) < minSharedValue {
 			bytes += len(p.Value)
 		} else {
 			shared += len(p.Value)
@@ -104,20 +105,21 @@ func (s *kvServer) rangeOf(ctx context.Context, request *kv.Request, local bool)
 	answer := &pb.RangeResponse{Header: s.header(response.Revision), More: response.More,
 		Count: response.Count}
 	// A moderate answer with nothing to share is cheaper to encode into one pooled buffer.
-	if s.answers != nil && (shared > 0 && bytes+shared >= sharingAnswer || bytes >= largeAnswer) {
+	if s.budget != nil && (shared > 0 && bytes+shared >= minSharingResponse ||
+		bytes >= largeResponseBytes) {
 		release := func() {}
-		if bytes+shared >= largeAnswer {
-			if release, err = s.answers.reserve(ctx, bytes); err != nil {
+		if bytes+shared >= largeResponseBytes {
+			if release, err = s.budget.reserve(ctx, bytes); err != nil {
 				return nil, status.FromContextError(err).Err()
 			}
 		}
-		give(s.answers, answer, release)
+		storeRelease(s.budget, answer, release)
 	}
 	if len(found) > 0 {
 		block := make([]mvccpb.KeyValue, len(found))
 		answer.Kvs = make([]*mvccpb.KeyValue, len(found))
 		for i := range found {
-			block[i] = pair(&found[i])
+			block[i] = pairToProto(&found[i])
 			answer.Kvs[i] = &block[i]
 		}
 	}
@@ -134,12 +136,12 @@ func (s *kvServer) readTxn(ctx context.Context, request *kv.Request, local bool)
 	}
 	answer := txnResponse(&response)
 	answer.Header = s.header(response.Revision)
-	if bytes := answer.Size(); s.answers != nil && bytes >= largeAnswer {
-		release, err := s.answers.reserve(ctx, bytes)
+	if bytes := answer.Size(); s.budget != nil && bytes >= largeResponseBytes {
+		release, err := s.budget.reserve(ctx, bytes)
 		if err != nil {
 			return nil, status.FromContextError(err).Err()
 		}
-		give(s.answers, answer, release)
+		storeRelease(s.budget, answer, release)
 	}
 	return answer, nil
 }
@@ -147,9 +149,9 @@ func (s *kvServer) readTxn(ctx context.Context, request *kv.Request, local bool)
 // encodeRange encodes a range response without copying its large values. It calls release once the
 // response has been sent or discarded, or after a timeout.
 func encodeRange(r *pb.RangeResponse, release func()) (mem.BufferSlice, error) {
-	e := encoder{size: pieceBytes}
+	e := encoder{minPieceBytes: pieceBytes}
 	if len(r.Kvs) == 1 {
-		e.size = 0 // allocate only as much as each piece needs
+		e.minPieceBytes = 0 // allocate only as much as each piece needs
 	}
 	rest := *r
 	rest.Kvs, rest.More, rest.Count = nil, false, 0
@@ -162,7 +164,7 @@ func encodeRange(r *pb.RangeResponse, release func()) (mem.BufferSlice, error) {
 	for _, p := range r.Kvs {
 		e.pair(rangeKvs, p)
 	}
-	e.cut()
+	e.flush()
 	rest = pb.RangeResponse{More: r.More, Count: r.Count}
 	last := make([]byte, 2<<10) // gRPC does not reference-count smaller buffers
 	n, err := rest.MarshalToSizedBuffer(last)
@@ -171,46 +173,46 @@ func encodeRange(r *pb.RangeResponse, release func()) (mem.BufferSlice, error) {
 		return nil, err
 	}
 	last = append(last[:0], last[len(last)-n:]...)
-	return append(e.out, untilSent(&last, release, e.pooled...)), nil
+	return append(e.out, releaseWhenSent(&last, release, e.pooled...)), nil
 }
 
 // encoder builds a response as a list of buffers, in which encoded pieces alternate with values
 // that are shared with the store.
 type encoder struct {
-	out    mem.BufferSlice
-	size   int // minimum size of a new piece
-	piece  []byte
-	from   int      // piece[:from] has already been added to out
-	pooled []*piece // the pieces that came from idlePieces
+	out           mem.BufferSlice
+	minPieceBytes int // minimum size of a new piece
+	piece         []byte
+	flushed       int      // piece[:from] has already been added to out
+	pooled        []*piece // the pieces that came from piecePool
 }
 
 // piece is the memory for a part of an encoded response.
 type piece [pieceBytes]byte
 
-// idlePieces pools the pieces of sent responses, which would be most of the garbage of a list.
-var idlePieces = sync.Pool{New: func() any { return new(piece) }}
+// piecePool pools the pieces of sent responses, which would be most of the garbage of a list.
+var piecePool = sync.Pool{New: func() any { return new(piece) }}
 
 // grow returns the current piece, after starting a new one if fewer than the given number of bytes
 // are free.
 func (e *encoder) grow(bytes int) []byte {
 	if cap(e.piece)-len(e.piece) < bytes {
-		e.cut()
-		if size := max(bytes, e.size); size == pieceBytes {
-			p := idlePieces.Get().(*piece)
+		e.flush()
+		if size := max(bytes, e.minPieceBytes); size == pieceBytes {
+			p := piecePool.Get().(*piece)
 			e.piece, e.pooled = p[:0], append(e.pooled, p)
 		} else {
 			e.piece = make([]byte, 0, size)
 		}
-		e.from = 0
+		e.flushed = 0
 	}
 	return e.piece
 }
 
-// cut adds the bytes written since the previous cut to out.
-func (e *encoder) cut() {
-	if to := len(e.piece); to > e.from {
-		e.out = append(e.out, mem.SliceBuffer(e.piece[e.from:to:to]))
-		e.from = to
+// flush adds the bytes written since the previous flush to out.
+func (e *encoder) flush() {
+	if to := len(e.piece); to > e.flushed {
+		e.out = append(e.out, mem.SliceBuffer(e.piece[e.flushed:to:to]))
+		e.flushed = to
 	}
 }
 
@@ -229,7 +231,7 @@ const (
 func (e *encoder) pair(field protowire.Number, p *mvccpb.KeyValue) {
 	const numbers = 100 // upper bound on the encoded size of everything but key and value
 	copied := p.Value
-	if len(copied) >= sharedBytes {
+	if len(copied) >= minSharedValue {
 		copied = nil
 	}
 	b := e.grow(numbers + len(p.Key) + len(copied))
@@ -249,7 +251,7 @@ func (e *encoder) pair(field protowire.Number, p *mvccpb.KeyValue) {
 	}
 	e.piece = b
 	if len(copied) < len(p.Value) {
-		e.cut()
+		e.flush()
 		e.out = append(e.out, rpc.Shared{SliceBuffer: p.Value})
 	}
 	e.piece = appendNumber(e.piece, pairLease, p.Lease)

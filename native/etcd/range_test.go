@@ -32,9 +32,9 @@ func (n openNode) State() (*kv.Store, <-chan struct{}, error) {
 	return n.store.Clone(), nil, nil
 }
 
-// filled returns a node whose store has the given number of pairs under "f/", with values of the
-// given size.
-func filled(pairs, bytes int) openNode {
+// filledNode returns a node whose store has the given number of pairs under "f/", with values of
+// the given size.
+func filledNode(pairs, bytes int) openNode {
 	n := openNode{newMemoryNode(), kv.New(kv.Limits{})}
 	for i := range pairs {
 		n.store.Apply(kv.AppendRequest(nil, &kv.Request{Op: kv.OpPut, Put: kv.Put{
@@ -45,8 +45,8 @@ func filled(pairs, bytes int) openNode {
 
 func TestLargeResponseIsEncodedAsGRPCDoes(t *testing.T) {
 	rng := rand.New(rand.NewSource(1))
-	bytes := func(most int) []byte {
-		b := make([]byte, max(rng.Intn(2*most)-most, 0))
+	bytes := func(limit int) []byte {
+		b := make([]byte, max(rng.Intn(2*limit)-limit, 0))
 		rng.Read(b)
 		return b
 	}
@@ -56,7 +56,7 @@ func TestLargeResponseIsEncodedAsGRPCDoes(t *testing.T) {
 			More: rng.Intn(2) == 0, Count: 1 + number()}
 		for range 1 + rng.Intn(100) {
 			r.Kvs = append(r.Kvs, &mvccpb.KeyValue{Key: bytes(2 * pieceBytes / 100),
-				Value: bytes(4 * sharedBytes), CreateRevision: number(), ModRevision: number(),
+				Value: bytes(4 * minSharedValue), CreateRevision: number(), ModRevision: number(),
 				Version: number(), Lease: number()})
 		}
 		want, err := r.Marshal()
@@ -78,8 +78,8 @@ func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
 		pairs, bytes int
 		most         float64 // bytes allocated for one byte of the answer
 	}{{1000, 8000, 0.1}, {4000, 1000, 0.5}, {20_000, 100, 4}} {
-		a := newAnswers()
-		node := newBackend(filled(c.pairs, c.bytes))
+		a := newResponseBudget()
+		node := newBackend(filledNode(c.pairs, c.bytes))
 		server, codec := &kvServer{endpoint{node: node}, a}, newCodec(a)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -93,16 +93,16 @@ func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
 		require.Greater(t, encoded.Len(), c.pairs*c.bytes)
 		took := float64(after.TotalAlloc-before.TotalAlloc) / float64(encoded.Len())
 		require.Less(t, took, c.most, "%d values of %d bytes", c.pairs, c.bytes)
-		require.NotEmpty(t, a.room)
+		require.NotEmpty(t, a.semaphore)
 		encoded.Free()
-		require.Empty(t, a.room)
+		require.Empty(t, a.semaphore)
 	}
 }
 
 // A transaction copies the values that it reads only once, even if it also writes.
 func TestRangeInATransactionCopiesValuesOnce(t *testing.T) {
-	node := filled(1000, 8000)
-	a := newAnswers()
+	node := filledNode(1000, 8000)
+	a := newResponseBudget()
 	server, codec := &kvServer{endpoint{node: newBackend(node)}, a}, newCodec(a)
 	read := func() *pb.RequestOp {
 		return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{
@@ -118,9 +118,9 @@ func TestRangeInATransactionCopiesValuesOnce(t *testing.T) {
 	require.Len(t, answer.Responses[0].GetResponseRange().Kvs, 1000)
 	require.Greater(t, encoded.Len(), 1000*8000)
 	require.Less(t, float64(after.TotalAlloc-before.TotalAlloc), 1.2*float64(encoded.Len()))
-	require.NotEmpty(t, a.room)
+	require.NotEmpty(t, a.semaphore)
 	encoded.Free()
-	require.Empty(t, a.room)
+	require.Empty(t, a.semaphore)
 
 	write := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{
 		Key: []byte("k")}}}
@@ -130,11 +130,11 @@ func TestRangeInATransactionCopiesValuesOnce(t *testing.T) {
 	response := node.store.Apply(command, nil)
 	runtime.ReadMemStats(&after)
 	require.Greater(t, len(response), 1000*8000)
-	most := 1.2
+	limit := 1.2
 	if detectsRaces() { // with the race detector, growing a slice allocates an extra copy
-		most = 2.2
+		limit = 2.2
 	}
-	require.Less(t, float64(after.TotalAlloc-before.TotalAlloc), most*float64(len(response)))
+	require.Less(t, float64(after.TotalAlloc-before.TotalAlloc), limit*float64(len(response)))
 }
 
 func detectsRaces() bool {
@@ -143,8 +143,8 @@ func detectsRaces() bool {
 }
 
 func TestLargeResponsesWaitForEachOther(t *testing.T) {
-	a := newAnswers()
-	release, err := a.reserve(t.Context(), 10*roomBytes)
+	a := newResponseBudget()
+	release, err := a.reserve(t.Context(), 10*budgetBytes)
 	require.NoError(t, err, "the largest comes alone")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
@@ -152,24 +152,24 @@ func TestLargeResponsesWaitForEachOther(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	next := make(chan func())
 	go func() {
-		release, _ := a.reserve(context.Background(), roomBytes/2)
+		release, _ := a.reserve(context.Background(), budgetBytes/2)
 		next <- release
 	}()
 	release()
 	release()
 	(<-next)()
-	require.Empty(t, a.room)
+	require.Empty(t, a.semaphore)
 
 	release, err = a.reserve(t.Context(), 1)
 	require.NoError(t, err)
-	give(a, new(pb.RangeResponse), release) // the response is never encoded
-	require.Eventually(t, func() bool { runtime.GC(); return len(a.room) == 0 }, 10*time.Second,
-		time.Millisecond)
+	storeRelease(a, new(pb.RangeResponse), release) // the response is never encoded
+	require.Eventually(t, func() bool { runtime.GC(); return len(a.semaphore) == 0 },
+		10*time.Second, time.Millisecond)
 }
 
 func TestConcurrentLargeRangesReturnEveryKey(t *testing.T) {
 	const pairs = 3000
-	client := serve(t, filled(pairs, 1000))
+	client := serve(t, filledNode(pairs, 1000))
 	all := []clientv3.OpOption{clientv3.WithPrefix(), clientv3.WithSerializable()}
 	errs := make(chan error)
 	for range 8 {

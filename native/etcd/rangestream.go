@@ -32,20 +32,20 @@ type rangeChunk = wrapperspb.BytesValue
 func (s *kvServer) RangeStream(r *pb.RangeRequest,
 	stream grpc.ServerStreamingServer[rangeChunk]) error {
 	request := rangeRequest(r)
-	if err := s.check(&request); err != nil {
+	if err := s.validateRequest(&request); err != nil {
 		return err
 	}
 	store, err := s.storeToStream(stream.Context(), &request, r.Serializable)
 	if err != nil {
 		return err
 	}
-	w := chunkWriter{stream: stream, keysOnly: r.KeysOnly, pairs: firstChunkPairs}
+	w := chunkWriter{stream: stream, keysOnly: r.KeysOnly, maxPairs: firstChunkPairs}
 	// For a keys-only request, let chunkWriter drop the values. The store would collect all pairs
 	// in memory before dropping them.
 	request.Range.KeysOnly = false
 	response := store.Range(&request.Range, w.add)
 	if response.Code != kv.OK {
-		return refusal(response.Code)
+		return refusalError(response.Code)
 	}
 	w.chunk.Header = s.header(response.Revision)
 	w.chunk.More, w.chunk.Count = response.More, response.Count
@@ -58,7 +58,7 @@ func (s *kvServer) storeToStream(ctx context.Context, r *kv.Request, local bool)
 	error) {
 	switch q := &r.Range; {
 	case s.node.state == nil:
-		return nil, notServed("KV.RangeStream", "use Range with a limit to read in pages")
+		return nil, unsupportedError("KV.RangeStream", "use Range with a limit to read in pages")
 	// etcd accepts any sort target without an order. The store then sorts as it does for Range.
 	case q.Order == kv.SortDescend || q.Order == kv.SortAscend && q.Target != kv.SortByKey:
 		return nil, status.Error(codes.Unimplemented,
@@ -76,7 +76,7 @@ type chunkWriter struct {
 	keysOnly bool
 	chunk    pb.RangeResponse
 	bytes    int // estimated size of chunk
-	pairs    int // maximum number of pairs in chunk
+	maxPairs int // maximum number of pairs in chunk
 	err      error
 }
 
@@ -86,15 +86,15 @@ func (w *chunkWriter) add(p *kv.KeyValue) {
 	}
 	// Send a full chunk only when another pair arrives, because the last chunk must carry the
 	// header.
-	if len(w.chunk.Kvs) == w.pairs || w.bytes >= chunkBytes {
+	if len(w.chunk.Kvs) == w.maxPairs || w.bytes >= chunkBytes {
 		w.flush()
 	}
-	out := pair(p)
+	out := pairToProto(p)
 	if w.keysOnly {
 		out.Value = nil
 	}
 	w.chunk.Kvs = append(w.chunk.Kvs, &out)
-	w.bytes += pairBytes + len(out.Key) + len(out.Value)
+	w.bytes += pairOverheadBytes + len(out.Key) + len(out.Value)
 }
 
 func (w *chunkWriter) flush() {
@@ -105,5 +105,5 @@ func (w *chunkWriter) flush() {
 	if b, w.err = w.chunk.Marshal(); w.err == nil {
 		w.err = w.stream.Send(&rangeChunk{Value: b})
 	}
-	w.pairs, w.bytes, w.chunk.Kvs = 2*len(w.chunk.Kvs), 0, w.chunk.Kvs[:0]
+	w.maxPairs, w.bytes, w.chunk.Kvs = 2*len(w.chunk.Kvs), 0, w.chunk.Kvs[:0]
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-// refusals maps the store's result codes to gRPC errors. etcd's clients recognize the rpctypes
+// errorsByCode maps the store's result codes to gRPC errors. etcd's clients recognize the rpctypes
 // errors by their exact text.
-var refusals = map[kv.Code]error{
+var errorsByCode = map[kv.Code]error{
 	kv.EmptyKey:       rpctypes.ErrGRPCEmptyKey,
 	kv.KeyNotFound:    rpctypes.ErrGRPCKeyNotFound,
 	kv.ValueProvided:  rpctypes.ErrGRPCValueProvided,
@@ -61,9 +61,9 @@ var refusals = map[kv.Code]error{
 	kv.InvalidAuthChange:    rpctypes.ErrGRPCInvalidAuthMgmt,
 }
 
-// refusal returns the gRPC error for a command that the state machine did not execute.
-func refusal(code kv.Code) error {
-	if err, ok := refusals[code]; ok {
+// refusalError returns the gRPC error for a command that the state machine did not execute.
+func refusalError(code kv.Code) error {
+	if err, ok := errorsByCode[code]; ok {
 		return err
 	}
 	return status.Error(codes.Internal, "synod: "+code.String())
@@ -116,15 +116,15 @@ func callError(err, gone error, read bool) error {
 	return nodeError(gone)
 }
 
-// unreadable returns the error for a response that cannot be decoded or does not match its command.
-// The command may nevertheless have been executed.
-func unreadable(why string) error {
+// badResponseError returns the error for a response that cannot be decoded or does not match its
+// command. The command may nevertheless have been executed.
+func badResponseError(why string) error {
 	return status.Error(codes.Internal,
 		"synod: "+ErrUnknownOutcome.Error()+": its answer cannot be read: "+why)
 }
 
-// unserved handles calls to services that are not registered.
-func unserved(_ any, stream grpc.ServerStream) error {
+// handleUnknownService handles calls to services that are not registered.
+func handleUnknownService(_ any, stream grpc.ServerStream) error {
 	method, _ := grpc.MethodFromServerStream(stream)
 	return unknownMethod(method)
 }
@@ -133,8 +133,8 @@ func unknownMethod(method string) error {
 	return status.Error(codes.Unimplemented, "synod does not serve "+method)
 }
 
-// notServed returns the error for a method that is deliberately unsupported. instead tells the user
-// what to do.
-func notServed(what, instead string) error {
+// unsupportedError returns the error for a method that is deliberately unsupported. instead tells
+// the user what to do.
+func unsupportedError(what, instead string) error {
 	return status.Error(codes.Unimplemented, "synod does not serve "+what+": "+instead)
 }

@@ -73,7 +73,7 @@ func TestCallerTimeoutIsReportedAsDeadlineExceeded(t *testing.T) {
 func TestServerSideTimeoutIsAnUnknownOutcome(t *testing.T) {
 	node := newMemoryNode()
 	node.failWith(func(context.Context, []byte) error { return context.DeadlineExceeded })
-	_, err := endpoint{node: newBackend(node)}.ask(t.Context(), nil, false, false)
+	_, err := endpoint{node: newBackend(node)}.submit(t.Context(), nil, false, false)
 	require.ErrorIs(t, err, ErrUnknownOutcome)
 }
 
@@ -91,19 +91,19 @@ func TestCanceledReadIsNotAnUnknownOutcome(t *testing.T) {
 	require.ErrorContains(t, err, "unknown outcome")
 }
 
-// babbler is a node that answers every command with the same bytes.
-type babbler struct {
+// fixedResponseNode is a node that answers every command with the same bytes.
+type fixedResponseNode struct {
 	*memoryNode
 	answer []byte
 }
 
-func (b babbler) Do(context.Context, []byte) ([]byte, error) { return b.answer, nil }
+func (b fixedResponseNode) Do(context.Context, []byte) ([]byte, error) { return b.answer, nil }
 
 func TestMalformedResponseIsAnInternalError(t *testing.T) {
 	for _, answer := range [][]byte{
 		nil, []byte("junk"), kv.AppendResponse(nil, &kv.Response{Op: kv.OpRange}),
 	} {
-		client := serve(t, babbler{newMemoryNode(), answer})
+		client := serve(t, fixedResponseNode{newMemoryNode(), answer})
 		_, err := client.Put(t.Context(), "a", "1")
 		require.Equal(t, codes.Internal, status.Code(err))
 		require.ErrorContains(t, err, "unknown outcome")
@@ -112,9 +112,9 @@ func TestMalformedResponseIsAnInternalError(t *testing.T) {
 
 func TestEveryStateMachineCodeMapsToAnError(t *testing.T) {
 	for code := kv.OK + 1; code.String() != "unknown code"; code++ {
-		require.NotEqual(t, codes.Internal, status.Code(refusal(code)), "%v", code)
+		require.NotEqual(t, codes.Internal, status.Code(refusalError(code)), "%v", code)
 	}
-	require.Equal(t, codes.Internal, status.Code(refusal(200)))
-	require.ErrorContains(t, refusal(kv.SessionExpired), "unknown outcome")
-	require.ErrorContains(t, refusal(kv.ReplyGone), "took effect, once")
+	require.Equal(t, codes.Internal, status.Code(refusalError(200)))
+	require.ErrorContains(t, refusalError(kv.SessionExpired), "unknown outcome")
+	require.ErrorContains(t, refusalError(kv.ReplyGone), "took effect, once")
 }

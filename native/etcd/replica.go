@@ -24,20 +24,20 @@ type replica struct{ *node.Node }
 
 // Promote implements Node.
 func (r replica) Promote(ctx context.Context, id uint64) error {
-	return r.change(ctx, node.Promote, id)
+	return r.changeMembers(ctx, node.Promote, id)
 }
 
 // Remove implements Node.
 func (r replica) Remove(ctx context.Context, id uint64) error {
-	return r.change(ctx, node.Remove, id)
+	return r.changeMembers(ctx, node.Remove, id)
 }
 
 // Lead implements Node.
 func (r replica) Lead(ctx context.Context, id uint64) error {
-	return r.change(ctx, node.Lead, id)
+	return r.changeMembers(ctx, node.Lead, id)
 }
 
-func (r replica) change(ctx context.Context, op node.Op, id uint64) error {
+func (r replica) changeMembers(ctx context.Context, op node.Op, id uint64) error {
 	// Clients may send any 64-bit ID. Truncated to a node number, 257 would remove node 1.
 	if id == 0 || id >= paxos.MaxNodes {
 		return ErrNoMember
@@ -52,7 +52,7 @@ func (r replica) change(ctx context.Context, op node.Op, id uint64) error {
 	return err
 }
 
-func (r replica) stretch(wait time.Duration) time.Duration {
+func (r replica) scaleTimeout(wait time.Duration) time.Duration {
 	return base.Stretch(wait, r.ElectionTimeout())
 }
 

@@ -23,16 +23,16 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-// trio is a cluster of three nodes that keep their addresses when they restart.
-type trio struct {
+// threeNodes is a cluster of three nodes that keep their addresses when they restart.
+type threeNodes struct {
 	t     *testing.T
 	root  string
 	peers map[paxos.NodeID]string
 	nodes [4]atomic.Pointer[node.Node] // by number; nil while stopped
 }
 
-func newTrio(t *testing.T) *trio {
-	c := &trio{t: t, root: t.TempDir(), peers: map[paxos.NodeID]string{}}
+func newTrio(t *testing.T) *threeNodes {
+	c := &threeNodes{t: t, root: t.TempDir(), peers: map[paxos.NodeID]string{}}
 	for id := paxos.NodeID(1); id <= 3; id++ {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			n := c.nodes[id].Load()
@@ -49,11 +49,13 @@ func newTrio(t *testing.T) *trio {
 	return c
 }
 
-func (c *trio) dir(id paxos.NodeID) string { return filepath.Join(c.root, strconv.Itoa(int(id))) }
+func (c *threeNodes) dir(id paxos.NodeID) string {
+	return filepath.Join(c.root, strconv.Itoa(int(id)))
+}
 
-func (c *trio) node(id paxos.NodeID) Node { return FromNode(c.nodes[id].Load()) }
+func (c *threeNodes) node(id paxos.NodeID) Node { return FromNode(c.nodes[id].Load()) }
 
-func (c *trio) start(ids ...paxos.NodeID) {
+func (c *threeNodes) start(ids ...paxos.NodeID) {
 	for _, id := range ids {
 		n, err := node.Open(node.Config{Dir: c.dir(id), Cluster: "test", Node: id, Peers: c.peers,
 			SegmentBytes: 16 << 20, Election: 300 * time.Millisecond})
@@ -62,7 +64,7 @@ func (c *trio) start(ids ...paxos.NodeID) {
 	}
 }
 
-func (c *trio) stop(ids ...paxos.NodeID) {
+func (c *threeNodes) stop(ids ...paxos.NodeID) {
 	for _, id := range ids {
 		if n := c.nodes[id].Swap(nil); n != nil {
 			require.NoError(c.t, n.Close())
@@ -72,7 +74,7 @@ func (c *trio) stop(ids ...paxos.NodeID) {
 
 // await waits until a node has caught up with a leader, and has removed the file that marks its
 // data directory as incomplete.
-func (c *trio) await(id paxos.NodeID) {
+func (c *threeNodes) await(id paxos.NodeID) {
 	require.Eventually(c.t, func() bool {
 		_, err := c.node(id).Read(c.t.Context(), nil)
 		_, marked := os.Stat(filepath.Join(c.dir(id), "INCOMPLETE"))

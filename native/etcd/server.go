@@ -35,42 +35,42 @@ const (
 // are added to the server's own options. Stopping the server does not stop the node.
 func NewServer(node Node, opts ...grpc.ServerOption) *grpc.Server {
 	set := settingsOf(node, opts)
-	answers := newAnswers()
+	budget := newResponseBudget()
 	own := []grpc.ServerOption{
 		grpc.MaxRecvMsgSize(set.endpoint.limits.messageBytes()),
 		grpc.MaxSendMsgSize(math.MaxInt32),
-		grpc.ForceServerCodecV2(newCodec(answers)),
+		grpc.ForceServerCodecV2(newCodec(budget)),
 		grpc.MaxConcurrentStreams(math.MaxUint32),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
 			MinTime: pingInterval, PermitWithoutStream: true,
 		}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: idlePing, Timeout: pingTimeout}),
-		grpc.UnknownServiceHandler(unserved),
+		grpc.UnknownServiceHandler(handleUnknownService),
 		grpc.ChainUnaryInterceptor(set.unary...),
 		grpc.ChainStreamInterceptor(set.stream...),
 	}
 	s := grpc.NewServer(append(own, opts...)...)
-	set.counts.watches = register(s, set.endpoint, set.progress, answers)
+	set.counts.watches = register(s, set.endpoint, set.progressInterval, budget)
 	return s
 }
 
 // settings holds the values of this package's options, and the interceptors for every call.
 type settings struct {
-	endpoint endpoint
-	progress time.Duration
-	counts   *metrics
-	unary    []grpc.UnaryServerInterceptor
-	stream   []grpc.StreamServerInterceptor
+	endpoint         endpoint
+	progressInterval time.Duration
+	counts           *metrics
+	unary            []grpc.UnaryServerInterceptor
+	stream           []grpc.StreamServerInterceptor
 }
 
 func settingsOf(node Node, opts []grpc.ServerOption) settings {
-	set := settings{progress: progressInterval, counts: newMetrics()}
+	set := settings{progressInterval: progressInterval, counts: newMetrics()}
 	var logins Logins
 	var limits Limits
 	for _, o := range opts {
 		switch o := o.(type) {
 		case watchProgress:
-			set.progress = o.interval
+			set.progressInterval = o.interval
 		case Logins:
 			logins = o
 		case Limits:
@@ -95,14 +95,15 @@ func settingsOf(node Node, opts []grpc.ServerOption) settings {
 // clientv3.WithRequireLeader.
 func Register(s *grpc.Server, node Node) {
 	e := newEndpoint(node, Logins{})
-	register(guarded{e, s}, e, progressInterval, nil)
+	register(guardedRegistrar{e, s}, e, progressInterval, nil)
 }
 
-// register registers all services with s, and returns the watch server for use in metrics. answers
+// register registers all services with s, and returns the watch server for use in metrics. budget
 // is the memory budget of the server's codec, or nil if the server uses another codec.
-func register(s grpc.ServiceRegistrar, e endpoint, progress time.Duration, answers *answers) (
+func register(s grpc.ServiceRegistrar, e endpoint, progress time.Duration,
+	budget *responseBudget) (
 	watches *watchServer) {
-	kvs := &kvServer{e, answers}
+	kvs := &kvServer{e, budget}
 	kvs.register(s)
 	(&maintenanceServer{e}).register(s)
 	(&clusterServer{e}).register(s)
@@ -112,7 +113,7 @@ func register(s grpc.ServiceRegistrar, e endpoint, progress time.Duration, answe
 	if e.node.lessor != nil {
 		leases.register(s)
 	}
-	watches = &watchServer{endpoint: e, progress: progress}
+	watches = &watchServer{endpoint: e, progressInterval: progress}
 	if e.node.follower != nil {
 		watches.register(s)
 	}
@@ -145,7 +146,7 @@ func statusHeader(status *Status, revision int64) *pb.ResponseHeader {
 // do is like run, but executes r as the authenticated caller.
 func (e endpoint) do(ctx context.Context, r *kv.Request, local bool) (response *kv.Response,
 	err error) {
-	err = e.asCaller(ctx, r, local, func() error {
+	err = e.runAsCaller(ctx, r, local, func() error {
 		response, err = e.run(ctx, r, local)
 		return err
 	})
@@ -158,7 +159,7 @@ func (e endpoint) run(ctx context.Context, r *kv.Request, local bool) (*kv.Respo
 	if err != nil {
 		return nil, err
 	}
-	answer, err := e.ask(ctx, command, r.ReadOnly(), local)
+	answer, err := e.submit(ctx, command, r.ReadOnly(), local)
 	if err != nil {
 		return nil, callError(err, ctx.Err(), r.ReadOnly())
 	}
@@ -172,21 +173,21 @@ func (e endpoint) run(ctx context.Context, r *kv.Request, local bool) (*kv.Respo
 // decodeResponse decodes the response to an operation, and converts a refusal to a gRPC error.
 func decodeResponse(answer []byte, op kv.Op, response *kv.Response) error {
 	if err := kv.DecodeResponse(answer, response); err != nil {
-		return unreadable(err.Error())
+		return badResponseError(err.Error())
 	}
 	if response.Code != kv.OK {
-		return refusal(response.Code)
+		return refusalError(response.Code)
 	}
 	if response.Op != op {
-		return unreadable("it belongs to another operation")
+		return badResponseError("it belongs to another operation")
 	}
 	return nil
 }
 
-// ask passes a command to the node, and waits for the result with a timeout. If that timeout
+// submit passes a command to the node, and waits for the result with a timeout. If that timeout
 // expires, the error is ErrUnknownOutcome for a write and ErrNoLeader or ErrBehind for a read. If
 // the caller's own deadline expires first, it is reported unchanged.
-func (e endpoint) ask(ctx context.Context, command []byte, read, local bool) ([]byte, error) {
+func (e endpoint) submit(ctx context.Context, command []byte, read, local bool) ([]byte, error) {
 	if local {
 		return e.node.ReadLocal(command)
 	}
@@ -195,7 +196,7 @@ func (e endpoint) ask(ctx context.Context, command []byte, read, local bool) ([]
 	if len(command) > kv.MaxCommandBytes {
 		limit += time.Duration(len(command)>>20) * time.Second
 	}
-	limit = e.node.stretch(limit)
+	limit = e.node.scaleTimeout(limit)
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	do, late := e.node.Do, ErrUnknownOutcome

@@ -18,13 +18,13 @@ func (s *kvServer) register(r grpc.ServiceRegistrar) {
 		unary("DeleteRange", s.DeleteRange),
 		unary("Txn", s.Txn),
 		unary("Compact", s.Compact),
-		toClient[rangeChunk]("RangeStream", s.RangeStream),
+		serverStreaming[rangeChunk]("RangeStream", s.RangeStream),
 	)
 }
 
 func (s *watchServer) register(r grpc.ServiceRegistrar) {
 	service(r, "etcdserverpb.Watch", s,
-		bothWays[pb.WatchRequest, pb.WatchResponse]("Watch", s.Watch),
+		bidiStreaming[pb.WatchRequest, pb.WatchResponse]("Watch", s.Watch),
 	)
 }
 
@@ -34,7 +34,7 @@ func (s *leaseServer) register(r grpc.ServiceRegistrar) {
 		unary("LeaseRevoke", s.LeaseRevoke),
 		unary("LeaseTimeToLive", s.LeaseTimeToLive),
 		unary("LeaseLeases", s.LeaseLeases),
-		bothWays[pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse]("LeaseKeepAlive",
+		bidiStreaming[pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse]("LeaseKeepAlive",
 			s.LeaseKeepAlive),
 	)
 }
@@ -58,7 +58,7 @@ func (s *maintenanceServer) register(r grpc.ServiceRegistrar) {
 		unary("HashKV", s.HashKV),
 		unary("MoveLeader", s.MoveLeader),
 		unary("Downgrade", s.Downgrade),
-		toClient[pb.SnapshotResponse]("Snapshot", s.Snapshot),
+		serverStreaming[pb.SnapshotResponse]("Snapshot", s.Snapshot),
 	)
 }
 
@@ -97,7 +97,7 @@ func (s electionServer) register(r grpc.ServiceRegistrar) {
 		unary("Proclaim", s.Proclaim),
 		unary("Leader", s.Leader),
 		unary("Resign", s.Resign),
-		toClient[v3electionpb.LeaderResponse]("Observe", s.Observe),
+		serverStreaming[v3electionpb.LeaderResponse]("Observe", s.Observe),
 	)
 }
 
@@ -132,8 +132,8 @@ func unary[In, Out any](name string, serve func(context.Context, *In) (*Out, err
 	}
 }
 
-// toClient describes a server-streaming method.
-func toClient[Out, In, Stream any](name string, serve func(*In, Stream) error) method {
+// serverStreaming describes a server-streaming method.
+func serverStreaming[Out, In, Stream any](name string, serve func(*In, Stream) error) method {
 	return streaming(name, false, func(_ any, s grpc.ServerStream) error {
 		in := new(In)
 		if err := s.RecvMsg(in); err != nil {
@@ -143,8 +143,8 @@ func toClient[Out, In, Stream any](name string, serve func(*In, Stream) error) m
 	})
 }
 
-// bothWays describes a bidirectional streaming method.
-func bothWays[In, Out, Stream any](name string, serve func(Stream) error) method {
+// bidiStreaming describes a bidirectional streaming method.
+func bidiStreaming[In, Out, Stream any](name string, serve func(Stream) error) method {
 	return streaming(name, true, func(_ any, s grpc.ServerStream) error {
 		return serve(any(&grpc.GenericServerStream[In, Out]{ServerStream: s}).(Stream))
 	})

@@ -20,10 +20,10 @@ type stateNode interface {
 	State() (store *kv.Store, changed <-chan struct{}, err error)
 }
 
-// confirm waits until the node has applied every write that any member acknowledged before the
+// readBarrier waits until the node has applied every write that any member acknowledged before the
 // call.
-func (e endpoint) confirm(ctx context.Context) error {
-	_, err := e.run(ctx, readNothing(trusted), false)
+func (e endpoint) readBarrier(ctx context.Context) error {
+	_, err := e.run(ctx, readNothing(trustedCaller), false)
 	return err
 }
 
@@ -33,13 +33,13 @@ func (e endpoint) caughtUp() bool {
 	return e.node.startup == nil || e.node.startup.CaughtUp()
 }
 
-// confirmAfterStart calls confirm if the node has not caught up since it started, and otherwise
-// returns at once.
-func (e endpoint) confirmAfterStart(ctx context.Context) error {
+// initialReadBarrier calls readBarrier if the node has not caught up since it started, and
+// otherwise returns at once.
+func (e endpoint) initialReadBarrier(ctx context.Context) error {
 	if e.caughtUp() {
 		return nil
 	}
-	return e.confirm(ctx)
+	return e.readBarrier(ctx)
 }
 
 func readNothing(c kv.Caller) *kv.Request {
@@ -56,11 +56,11 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	stream pb.Maintenance_SnapshotServer) error {
 	node := s.node.state
 	if node == nil {
-		return notServed("Maintenance.Snapshot", "`etcdctl make-mirror` copies all keys")
+		return unsupportedError("Maintenance.Snapshot", "`etcdctl make-mirror` copies all keys")
 	}
 	ctx := stream.Context()
 	// A member that has a leader but is still catching up must not pass its state off as a backup.
-	if err := s.confirm(ctx); err != nil && !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
+	if err := s.readBarrier(ctx); err != nil && !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
 		return err
 	}
 	store, _, err := node.State()
@@ -69,12 +69,12 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	}
 	// Check the caller again. The check before this method ran may have used an older state, in
 	// which there were no users yet.
-	if _, err := s.judge(ctx, (*kv.Auth).IsRoot); err != nil {
+	if _, err := s.authorize(ctx, (*kv.Auth).IsRoot); err != nil {
 		return err
 	}
 	file, err := snapfile.New(store)
 	if err != nil {
-		return unreadable(err.Error())
+		return badResponseError(err.Error())
 	}
 	w := blobWriter{stream: stream, left: file.Bytes()}
 	if _, err := file.WriteTo(&w); err != nil {

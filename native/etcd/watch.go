@@ -19,11 +19,11 @@ import (
 // watches. It subscribes to the store's changes, and is unrelated to the consensus role of that
 // name. The nodes of package node implement it.
 type Follower interface {
-	// Follow calls tell with a copy of the replica's store, and again with a newer copy whenever
-	// more commands have been applied, until ctx is done or the replica stops. tell owns the
+	// Follow calls notify with a copy of the replica's store, and again with a newer copy whenever
+	// more commands have been applied, until ctx is done or the replica stops. notify owns the
 	// copies. Every event applied on this replica is in at least one copy, even if it is compacted
 	// in the meantime. Follow returns the errors of Node.ReadLocal, or ctx.Err().
-	Follow(ctx context.Context, tell func(*kv.Store)) error
+	Follow(ctx context.Context, notify func(*kv.Store)) error
 	// Stats returns statistics of the replica's store. They are at least as recent as any response
 	// that the replica has given.
 	Stats() kv.Stats
@@ -48,18 +48,18 @@ type watchProgress struct {
 // store and distributes them. The hub exists only while at least one stream is open.
 type watchServer struct {
 	endpoint
-	progress time.Duration
+	progressInterval time.Duration
 
 	mu  sync.Mutex
 	hub *watchHub // nil while nobody watches
 }
 
-// join registers a new stream with the hub, and starts the hub if necessary.
-func (s *watchServer) join() *watchStream {
+// addStream registers a new stream with the hub, and starts the hub if necessary.
+func (s *watchServer) addStream() *watchStream {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h := s.hub
-	if h == nil || h.isOver() {
+	if h == nil || h.isStopped() {
 		ctx, cancel := context.WithCancel(context.Background())
 		h = newWatchHub(cancel)
 		if s.logins != nil {
@@ -68,14 +68,14 @@ func (s *watchServer) join() *watchStream {
 		s.hub = h
 		go h.run(ctx, s.node)
 	}
-	return h.open()
+	return h.openStream()
 }
 
-// leave unregisters a stream, and stops the hub if that was its last stream.
-func (s *watchServer) leave(w *watchStream) {
+// removeStream unregisters a stream, and stops the hub if that was its last stream.
+func (s *watchServer) removeStream(w *watchStream) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if h := w.hub; h.close(w) == 0 {
+	if h := w.hub; h.closeStream(w) == 0 {
 		h.cancel()
 		if s.hub == h {
 			s.hub = nil
@@ -86,8 +86,8 @@ func (s *watchServer) leave(w *watchStream) {
 // Watch serves one stream. A new goroutine handles the client's requests, while this goroutine
 // sends the responses.
 func (s *watchServer) Watch(stream pb.Watch_WatchServer) error {
-	w := s.join()
-	defer s.leave(w)
+	w := s.addStream()
+	defer s.removeStream(w)
 	failed := make(chan error, 1)
 	go func() {
 		if err := w.receive(stream, s); !errors.Is(err, io.EOF) {
@@ -113,21 +113,21 @@ func (s *watchServer) send(stream pb.Watch_WatchServer, w *watchStream, failed <
 			return ctx.Err()
 		case err := <-failed:
 			return err
-		case <-w.disowned:
+		case <-w.callerRevoked:
 			return errCallerGone
-		case <-w.hub.over:
+		case <-w.hub.done:
 			return nodeError(w.hub.err)
 		case <-due:
-			w.noticeProgress()
+			w.notifyProgress()
 		case <-w.wake:
 		}
 		if err := w.catchUp(); err != nil {
 			return nodeError(err)
 		}
-		messages, notify := w.take()
+		messages, notify := w.takeQueued()
 		if notify && due == nil {
 			// Add up to 10% of jitter, so that the streams do not all send at the same time.
-			ticker := time.NewTicker(s.progress + rand.N(s.progress/10+1))
+			ticker := time.NewTicker(s.progressInterval + rand.N(s.progressInterval/10+1))
 			defer ticker.Stop()
 			due = ticker.C
 		}

@@ -36,7 +36,7 @@ func checkWatchRequests(t *testing.T, first, second []byte) {
 		store.Apply(kv.AppendRequest(nil, &r), nil)
 	}
 	h := newWatchHub(func() {})
-	s := h.open()
+	s := h.openStream()
 	put("a")
 	h.advance(store.Clone())
 	heard := map[*watcher][]int64{} // revisions that each watcher has received
@@ -50,7 +50,7 @@ func checkWatchRequests(t *testing.T, first, second []byte) {
 		s.handle(r, store.Stats())
 		for id, w := range s.watchers {
 			if before[id] != w {
-				from[w] = w.next.Revision
+				from[w] = w.nextRev.Revision
 			}
 		}
 		put("a")
@@ -58,7 +58,7 @@ func checkWatchRequests(t *testing.T, first, second []byte) {
 		h.advance(store.Clone())
 		for range 4 {
 			require.NoError(t, s.catchUp())
-			messages, _ := s.take()
+			messages, _ := s.takeQueued()
 			for _, m := range messages {
 				w := s.watchers[m.WatchId]
 				for _, e := range m.Events {
@@ -75,8 +75,8 @@ func checkWatchRequests(t *testing.T, first, second []byte) {
 		}
 		require.Equal(t, want, heard[w])
 	}
-	require.Zero(t, h.close(s))
-	require.Zero(t, h.waiting)
+	require.Zero(t, h.closeStream(s))
+	require.Zero(t, h.queuedBytes)
 	require.Empty(t, h.index.keys)
 	require.Zero(t, h.index.ranges.Len())
 }

@@ -46,32 +46,32 @@ func (n *memoryNode) Stats() kv.Stats {
 	return n.store.Stats()
 }
 
-// watching is a stream of the Watch service.
-type watching struct {
+// watchClient is a stream of the Watch service.
+type watchClient struct {
 	t *testing.T
 	pb.Watch_WatchClient
 }
 
-func openWatch(t *testing.T, client *clientv3.Client) watching {
+func openWatch(t *testing.T, client *clientv3.Client) watchClient {
 	t.Helper()
 	stream, err := pb.NewWatchClient(client.ActiveConnection()).Watch(t.Context())
 	require.NoError(t, err)
-	return watching{t, stream}
+	return watchClient{t, stream}
 }
 
-func (w watching) ask(r *pb.WatchRequest) { require.NoError(w.t, w.Send(r)) }
+func (w watchClient) ask(r *pb.WatchRequest) { require.NoError(w.t, w.Send(r)) }
 
-func (w watching) create(r *pb.WatchCreateRequest) {
+func (w watchClient) create(r *pb.WatchCreateRequest) {
 	w.ask(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r}})
 }
 
-func (w watching) cancel(id int64) {
+func (w watchClient) cancel(id int64) {
 	w.ask(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{
 		CancelRequest: &pb.WatchCancelRequest{WatchId: id},
 	}})
 }
 
-func (w watching) progress() {
+func (w watchClient) progress() {
 	w.ask(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
 		ProgressRequest: &pb.WatchProgressRequest{},
 	}})
@@ -79,7 +79,7 @@ func (w watching) progress() {
 
 // next returns the next count responses as text, sorted by watch ID, because etcd does not define
 // the order of the responses that one write causes.
-func (w watching) next(count int) string {
+func (w watchClient) next(count int) string {
 	w.t.Helper()
 	var lines []string
 	for range count {
@@ -159,7 +159,7 @@ type history struct {
 }
 
 // listen reads a stream until a progress response says that it is up to date.
-func (w watching) listen(watches map[int64]*history) {
+func (w watchClient) listen(watches map[int64]*history) {
 	for {
 		r, err := w.Recv()
 		if !assert.NoError(w.t, err) || r.WatchId == anyWatch {
@@ -197,7 +197,7 @@ func TestWatchReceivesMatchingEventsOnceAndInOrder(t *testing.T) {
 		}
 	}
 	var all []*history
-	var open []watching
+	var open []watchClient
 	var listeners sync.WaitGroup
 	for range streams {
 		write(writes / streams)
@@ -257,7 +257,7 @@ func TestSlowWatcherMissesNoEventsAndDelaysNoOthers(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	slow, quick := openWatch(t, client), openWatch(t, client)
-	for _, w := range []watching{slow, quick} {
+	for _, w := range []watchClient{slow, quick} {
 		w.create(&pb.WatchCreateRequest{Key: []byte("k"), PrevKv: true})
 		w.next(1)
 	}
@@ -344,14 +344,14 @@ func TestHistoryGapCancelsTheAffectedWatches(t *testing.T) {
 	put := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("a"), Value: []byte("1")}}
 	h := newWatchHub(func() {})
 	h.advance(store.Clone())
-	s := h.open()
+	s := h.openStream()
 	for id, from := range map[int64]int64{1: 0, 2: 4, 3: 5, 4: 9} {
 		r := &pb.WatchCreateRequest{Key: []byte("a"), WatchId: id, StartRevision: from}
 		s.handle(&pb.WatchRequest{
 			RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r},
 		}, store.Stats())
 	}
-	s.take()
+	s.takeQueued()
 	for range 5 { // revisions 2 to 6
 		apply(put)
 	}
@@ -360,7 +360,7 @@ func TestHistoryGapCancelsTheAffectedWatches(t *testing.T) {
 	heard := map[int64]string{}
 	for range 4 {
 		require.NoError(t, s.catchUp())
-		messages, _ := s.take()
+		messages, _ := s.takeQueued()
 		for _, m := range messages {
 			heard[m.WatchId] += responseText(m)
 		}
@@ -376,7 +376,7 @@ func TestHistoryGapCancelsTheAffectedWatches(t *testing.T) {
 		apply(put)
 	}
 	h.advance(store.Clone())
-	messages, _ := s.take()
+	messages, _ := s.takeQueued()
 	events := map[int64]int{}
 	for _, m := range messages {
 		events[m.WatchId] += len(m.Events)
@@ -392,17 +392,17 @@ func TestNewWatchSeesACompactionBeforeTheHubDoes(t *testing.T) {
 	}
 	h := newWatchHub(func() {})
 	h.advance(store.Clone())
-	s := h.open()
+	s := h.openStream()
 	apply(kv.Request{Op: kv.OpCompact, Revision: 4})
 	r := &pb.WatchCreateRequest{Key: []byte("a"), StartRevision: 2}
 	s.handle(&pb.WatchRequest{
 		RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r},
 	}, store.Stats())
 	require.NoError(t, s.catchUp())
-	messages, _ := s.take()
+	messages, _ := s.takeQueued()
 	require.Len(t, messages, 1, "the hub has not heard of it yet")
 	h.advance(store.Clone())
 	require.NoError(t, s.catchUp())
-	messages, _ = s.take()
+	messages, _ = s.takeQueued()
 	require.Equal(t, "  watch 0 revision 0 canceled compacted 4\n", responseText(messages[0]))
 }

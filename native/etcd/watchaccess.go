@@ -13,36 +13,37 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-// confirmationReuse is how long a stream skips asking the leader whether this node is up to date,
+// barrierReuseTime is how long a stream skips asking the leader whether this node is up to date,
 // after the last answer. A client that creates thousands of watches thus does not wait each time,
 // however far away the leader is. Sharing a check only among requests that have already arrived
 // would not do, because etcd's client sends each request after the response to the previous one.
-const confirmationReuse = 500 * time.Millisecond
+const barrierReuseTime = 500 * time.Millisecond
 
 // errCallerGone ends a stream whose caller is no longer a valid user. Its status code makes etcd's
 // client log in again and resume its watches where they stopped.
 var errCallerGone = status.Error(codes.Unavailable, "synod: authentication was enabled or the "+
 	"user's credentials changed: log in and watch again")
 
-// admit returns nil if the watch r may start. It checks that the caller may read the keys and, for
-// a watch that starts at the current revision, first brings the node up to date.
-func (s *watchStream) admit(ctx context.Context, e endpoint, r *pb.WatchCreateRequest) error {
+// authorizeWatch returns nil if the watch r may start. It checks that the caller may read the keys
+// and, for a watch that starts at the current revision, first brings the node up to date.
+func (s *watchStream) authorizeWatch(ctx context.Context, e endpoint,
+	r *pb.WatchCreateRequest) error {
 	if r.StartRevision == 0 {
-		if err := s.confirmNow(ctx, e); err != nil {
+		if err := s.catchUpNode(ctx, e); err != nil {
 			return err
 		}
 	}
 	w := watchOf(r)
-	read := readOf(w.Key, w.End)
-	if err := e.permit(ctx, read); err != nil {
+	read := equivalentRead(w.Key, w.End)
+	if err := e.checkPermission(ctx, read); err != nil {
 		return err
 	}
 	// No caller is identified while authentication is disabled. Remember the identity of this
 	// package's own services and of clients with a certificate anyway. They need no login, so their
 	// watches can continue when authentication is enabled.
-	if read.Caller == nobody {
-		if read.Caller, _ = ctx.Value(callerKey{}).(kv.Caller); read.Caller == nobody {
-			read.Caller.User = certifiedName(ctx)
+	if read.Caller == anonymousCaller {
+		if read.Caller, _ = ctx.Value(callerKey{}).(kv.Caller); read.Caller == anonymousCaller {
+			read.Caller.User = certCommonName(ctx)
 		}
 	}
 	s.hub.mu.Lock()
@@ -51,25 +52,25 @@ func (s *watchStream) admit(ctx context.Context, e endpoint, r *pb.WatchCreateRe
 	return nil
 }
 
-// confirmNow brings the node up to date before a watch begins at its current revision. A node that
+// catchUpNode brings the node up to date before a watch begins at its current revision. A node that
 // returns from a pause or a partition would otherwise report old writes as new.
-func (s *watchStream) confirmNow(ctx context.Context, e endpoint) error {
+func (s *watchStream) catchUpNode(ctx context.Context, e endpoint) error {
 	// A stream waits for an election once, not once for each of its watches.
-	if time.Since(s.confirmed) < confirmationReuse ||
-		s.cutOff && e.node.briefStatus().LeaderID == 0 {
+	if time.Since(s.lastBarrier) < barrierReuseTime ||
+		s.noLeader && e.node.briefStatus().LeaderID == 0 {
 		return nil
 	}
-	err := e.confirm(ctx)
+	err := e.readBarrier(ctx)
 	// As in etcd, a member without a leader still accepts watches, at its own revision. A member
 	// that has just started never gets here, because its streams wait in the access check until it
 	// has caught up.
-	if s.cutOff = errors.Is(err, rpctypes.ErrGRPCNoLeader); s.cutOff {
+	if s.noLeader = errors.Is(err, rpctypes.ErrGRPCNoLeader); s.noLeader {
 		return nil
 	}
 	if err != nil {
-		return notCaughtUp(err)
+		return catchUpError(err)
 	}
-	s.confirmed = time.Now()
+	s.lastBarrier = time.Now()
 	return nil
 }
 
@@ -80,27 +81,27 @@ func accessChanged(before, after *kv.Auth) bool {
 		before.Accounts().Revision != after.Accounts().Revision
 }
 
-// recheck ends a watch whose user may no longer read its keys. The hub's mu must be held.
+// recheckAccess ends a watch whose user may no longer read its keys. The hub's mu must be held.
 //
 // It checks against the node's current state. The hub's copy of the store may be older, and may
 // lack the permission with which the watch was created.
-func (s *watchStream) recheck(w *watcher, now int64) {
+func (s *watchStream) recheckAccess(w *watcher, now int64) {
 	a := s.hub.authority
 	if a == nil || !a.Auth().Enabled() {
 		return
 	}
-	read := readOf(w.Key, w.End)
+	read := equivalentRead(w.Key, w.End)
 	read.Caller = s.caller
 	switch code := a.Permits(read); code {
 	case kv.OK:
 	case kv.PermissionDenied:
-		s.cancel(w.id, refusal(code).Error(), now)
+		s.cancel(w.id, refusalError(code).Error(), now)
 	default:
 		// Logging in again may help, so end the whole stream. Do not send a cancellation, because
 		// the client would then not resume the watch.
-		s.forget(w)
+		s.removeWatch(w)
 		select {
-		case s.disowned <- struct{}{}:
+		case s.callerRevoked <- struct{}{}:
 		default:
 		}
 	}

@@ -16,10 +16,10 @@ import (
 )
 
 // watch opens a stream with the credentials in ctx, and waits until it watches each of keys.
-func (u *withUsers) watch(ctx context.Context, keys ...string) watching {
+func (u *withUsers) watch(ctx context.Context, keys ...string) watchClient {
 	stream, err := pb.NewWatchClient(u.ActiveConnection()).Watch(ctx)
 	require.NoError(u.t, err)
-	w := watching{u.t, stream}
+	w := watchClient{u.t, stream}
 	for _, key := range keys {
 		w.create(&pb.WatchCreateRequest{Key: []byte(key)})
 		require.NotContains(u.t, w.next(1), "canceled")
@@ -43,7 +43,7 @@ func TestRevokedPermissionCancelsOnlyTheAffectedWatch(t *testing.T) {
 func TestWatchStreamEndsWhenItsCallerIsNoLongerAValidUser(t *testing.T) {
 	t.Parallel()
 	u := newWithUsers(t)
-	ends := func(w watching, key string) {
+	ends := func(w watchClient, key string) {
 		u.ok(u.Put(u.as("root"), key, "secret"))
 		heard, err := w.Recv()
 		require.Equal(t, codes.Unavailable, status.Code(err), "%v", heard)
@@ -136,12 +136,12 @@ func TestWatchesShareASlowCheckWithTheLeader(t *testing.T) {
 			return nil
 		})
 		for range 30 {
-			require.NoError(t, stream.confirmNow(t.Context(), endpoint{node: newBackend(node)}))
+			require.NoError(t, stream.catchUpNode(t.Context(), endpoint{node: newBackend(node)}))
 			time.Sleep(time.Millisecond)
 		}
 		require.Equal(t, 1, node.confirmations())
-		time.Sleep(confirmationReuse)
-		require.NoError(t, stream.confirmNow(t.Context(), endpoint{node: newBackend(node)}))
+		time.Sleep(barrierReuseTime)
+		require.NoError(t, stream.catchUpNode(t.Context(), endpoint{node: newBackend(node)}))
 		require.Equal(t, 2, node.confirmations())
 	})
 }

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// roundBytes is roughly how many bytes of events are distributed to the watchers at a time.
-	roundBytes = 1 << 20
-	// streamBytes limits the bytes queued for one client. Beyond it, the client's watchers start to
-	// lag: they keep only their position in the history, and read the events later.
-	streamBytes = 4 << 20
-	// hubBytes limits the bytes queued for all clients together. Beyond it, only streams with an
+	// dispatchBytes is roughly how many bytes of events are distributed to the watchers at a time.
+	dispatchBytes = 1 << 20
+	// maxStreamBytes limits the bytes queued for one client. Beyond it, the client's watchers start
+	// to lag: they keep only their position in the history, and read the events later.
+	maxStreamBytes = 4 << 20
+	// maxHubBytes limits the bytes queued for all clients together. Beyond it, only streams with an
 	// empty queue receive more events.
-	hubBytes = 64 << 20
+	maxHubBytes = 64 << 20
 	// messageBytes is the estimated size of a message without its events.
 	messageBytes = 256
 	// fragmentBytes is the maximum size of a message for a watch that allows fragmentation. It
@@ -31,12 +31,12 @@ const (
 // same store.
 //
 // Each watcher is in one of two states. An up-to-date watcher is in the index, and all its events
-// up to the revision watchHub.told have been sent or queued. A lagging watcher is in its stream's
-// lagging list, and has received the events before the position watcher.next. A watcher changes
-// state only under mu, so it neither misses nor repeats events.
+// up to the revision watchHub.dispatchedRev have been sent or queued. A lagging watcher is in its
+// stream's lagging list, and has received the events before the position watcher.nextRev. A watcher
+// changes state only under mu, so it neither misses nor repeats events.
 type watchHub struct {
 	cancel context.CancelFunc
-	over   chan struct{} // closed when the hub has stopped; err holds the reason
+	done   chan struct{} // closed when the hub has stopped; err holds the reason
 	err    error
 	// authority checks the permissions of running watches; nil if the node does not support users.
 	authority Authority
@@ -44,43 +44,43 @@ type watchHub struct {
 	// to the hub with every change.
 	source stateNode
 
-	mu      sync.Mutex
-	store   *kv.Store     // newest copy of the store, if there is no source
-	stats   kv.Stats      // only the revisions are current; zero until the first copy arrives
-	auth    *kv.Auth      // the permissions against which all watches have been checked
-	touched []*watchGroup // reused by tell
-	told    int64         // revision up to which events have been distributed
-	index   *watchIndex
-	streams map[*watchStream]struct{}
-	asking  map[*watchStream]struct{} // streams with an unanswered progress request
-	early   map[*watchStream]struct{} // streams that are waiting for the hub to advance
-	waiting int                       // bytes in all queues
+	mu               sync.Mutex
+	store            *kv.Store     // newest copy of the store, if there is no source
+	stats            kv.Stats      // only the revisions are current; zero before the first copy
+	auth             *kv.Auth      // the permissions against which all watches have been checked
+	touchedGroups    []*watchGroup // reused by dispatch
+	dispatchedRev    int64         // revision up to which events have been distributed
+	index            *watchIndex
+	streams          map[*watchStream]struct{}
+	awaitingProgress map[*watchStream]struct{} // streams with an unanswered progress request
+	streamsAhead     map[*watchStream]struct{} // streams that are waiting for the hub to advance
+	queuedBytes      int                       // bytes in all queues
 }
 
 // watcher is one watch of a stream. The hub's mu guards it.
 type watcher struct {
 	kv.Watch
-	fragment bool // messages may be split within a revision
-	stream   *watchStream
-	id       int64
-	next     kv.Position // all earlier events have been delivered or are not wanted
-	notify   bool        // the client wants progress notifications while the watch is idle
-	quiet    bool        // nothing has been sent since the last progress interval ended
+	fragment      bool // messages may be split within a revision
+	stream        *watchStream
+	id            int64
+	nextRev       kv.Position // all earlier events have been delivered or are not wanted
+	wantsProgress bool        // the client wants progress notifications while the watch is idle
+	idle          bool        // nothing has been sent since the last progress interval ended
 
-	group *watchGroup // the watcher's group in the index; nil while it lags
-	place int         // index in group.watchers
+	group      *watchGroup // the watcher's group in the index; nil while it lags
+	groupIndex int         // index in group.watchers
 }
 
 // newWatchHub returns a hub. cancel is the function that stops it.
 func newWatchHub(cancel context.CancelFunc) *watchHub {
-	return &watchHub{cancel: cancel, over: make(chan struct{}), index: newWatchIndex(),
-		streams: map[*watchStream]struct{}{}, asking: map[*watchStream]struct{}{},
-		early: map[*watchStream]struct{}{}}
+	return &watchHub{cancel: cancel, done: make(chan struct{}), index: newWatchIndex(),
+		streams: map[*watchStream]struct{}{}, awaitingProgress: map[*watchStream]struct{}{},
+		streamsAhead: map[*watchStream]struct{}{}}
 }
 
-func (h *watchHub) isOver() bool {
+func (h *watchHub) isStopped() bool {
 	select {
-	case <-h.over:
+	case <-h.done:
 		return true
 	default:
 		return false
@@ -89,7 +89,7 @@ func (h *watchHub) isOver() bool {
 
 // run subscribes to the node's store, and distributes its events until ctx is done.
 func (h *watchHub) run(ctx context.Context, node *backend) {
-	defer close(h.over)
+	defer close(h.done)
 	if r := node.own; r != nil {
 		h.source = r // no watcher reads this before the first call of advance
 		h.err = r.FollowEvents(ctx, h.advance, h.advanceBy)
@@ -101,40 +101,40 @@ func (h *watchHub) run(ctx context.Context, node *backend) {
 // started reports whether the hub has learned the state of the store.
 func (h *watchHub) started() bool { return h.stats.Revision > 0 }
 
-// advanceBy distributes the events of the revisions that directly follow h.told.
+// advanceBy distributes the events of the revisions that directly follow h.dispatchedRev.
 func (h *watchHub) advanceBy(events []kv.Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.tell(events)
-	h.told = events[len(events)-1].KV.Mod
-	h.stats.Revision = h.told
-	h.wakeEarly()
-	for s := range h.asking {
+	h.dispatch(events)
+	h.dispatchedRev = events[len(events)-1].KV.Mod
+	h.stats.Revision = h.dispatchedRev
+	h.wakeStreamsAhead()
+	for s := range h.awaitingProgress {
 		s.answerProgress()
 	}
 }
 
-func (h *watchHub) wakeEarly() {
-	for s := range h.early {
+func (h *watchHub) wakeStreamsAhead() {
+	for s := range h.streamsAhead {
 		s.wakeUp()
 	}
-	clear(h.early)
+	clear(h.streamsAhead)
 }
 
 // advance distributes the new events in store to the watchers that are up to date.
 func (h *watchHub) advance(store *kv.Store) {
 	newest := store.Stats().Revision
 	h.mu.Lock()
-	first, next := !h.started(), kv.Position{Revision: h.told + 1}
+	first, next := !h.started(), kv.Position{Revision: h.dispatchedRev + 1}
 	if first {
-		h.told = newest
+		h.dispatchedRev = newest
 	}
 	// Recheck permissions before publishing the new copy, so that no event written after a
 	// revocation reaches a watch that has lost its permission.
 	if first || accessChanged(h.auth, store.Auth()) {
 		for s := range h.streams {
 			for _, w := range s.watchers {
-				s.recheck(w, newest)
+				s.recheckAccess(w, newest)
 			}
 		}
 	}
@@ -142,7 +142,7 @@ func (h *watchHub) advance(store *kv.Store) {
 	if h.source == nil {
 		h.store = store
 	}
-	h.wakeEarly()
+	h.wakeStreamsAhead()
 	h.mu.Unlock()
 	if first {
 		return
@@ -151,40 +151,40 @@ func (h *watchHub) advance(store *kv.Store) {
 	var events []kv.Event
 	for next.Revision <= newest {
 		var code kv.Code
-		events, next, code = store.Watch(&all, next, roundBytes, events[:0])
+		events, next, code = store.Watch(&all, next, dispatchBytes, events[:0])
 		h.mu.Lock()
 		if code != kv.OK {
-			h.skip(newest)
+			h.skipGap(newest)
 			next.Revision = newest + 1
 		} else {
-			h.tell(events)
-			h.told = next.Revision - 1
+			h.dispatch(events)
+			h.dispatchedRev = next.Revision - 1
 		}
-		for s := range h.asking {
+		for s := range h.awaitingProgress {
 			s.answerProgress()
 		}
 		h.mu.Unlock()
 	}
 }
 
-// skip moves the hub past a gap in the history. A gap occurs when this node installs another node's
-// snapshot in which some events are already compacted. Every watcher then has to read the history
-// itself, and so finds out whether it missed any events.
-func (h *watchHub) skip(newest int64) {
+// skipGap moves the hub past a gap in the history. A gap occurs when this node installs another
+// node's snapshot in which some events are already compacted. Every watcher then has to read the
+// history itself, and so finds out whether it missed any events.
+func (h *watchHub) skipGap(newest int64) {
 	for s := range h.streams {
 		for _, w := range s.watchers {
 			if w.group != nil {
-				h.fallBehind(w)
+				h.markLagging(w)
 			}
 		}
 	}
-	h.told = newest
+	h.dispatchedRev = newest
 }
 
-// tell queues events for the watchers that want them. The events must directly follow h.told, the
-// last revision that has been distributed.
-func (h *watchHub) tell(events []kv.Event) {
-	touched := h.touched[:0]
+// dispatch queues events for the watchers that want them. The events must directly follow
+// h.dispatchedRev, the last revision that has been distributed.
+func (h *watchHub) dispatch(events []kv.Event) {
+	touched := h.touchedGroups[:0]
 	for i := range events {
 		e := &events[i]
 		var plain, full *mvccpb.Event // shared by all watchers; full includes the previous pair
@@ -210,46 +210,47 @@ func (h *watchHub) tell(events []kv.Event) {
 		// Iterate backward. A watcher that falls behind is removed from the slice, and the last
 		// element takes its place.
 		for i := len(g.watchers) - 1; i >= 0; i-- {
-			h.queue(g.watchers[i], g.events, g.bytes)
+			h.enqueue(g.watchers[i], g.events, g.bytes)
 		}
 		g.events, g.bytes = nil, 0 // the queued messages still use the slice, so do not reuse it
 	}
 	clear(touched)
-	h.touched = touched
+	h.touchedGroups = touched
 }
 
-// queue delivers new events to a watcher. If too many bytes are already queued, it marks the
+// enqueue delivers new events to a watcher. If too many bytes are already queued, it marks the
 // watcher as lagging instead, so that it reads the events from the history later.
-func (h *watchHub) queue(w *watcher, events []*mvccpb.Event, bytes int) {
-	if w.next.Revision > events[0].Kv.ModRevision {
+func (h *watchHub) enqueue(w *watcher, events []*mvccpb.Event, bytes int) {
+	if w.nextRev.Revision > events[0].Kv.ModRevision {
 		events = events[sort.Search(len(events), func(i int) bool {
-			return events[i].Kv.ModRevision >= w.next.Revision
+			return events[i].Kv.ModRevision >= w.nextRev.Revision
 		}):]
 		if len(events) == 0 {
 			return
 		}
 	}
 	s := w.stream
-	if s.waiting > 0 && (s.waiting+bytes > streamBytes || h.waiting+bytes > hubBytes) {
-		h.fallBehind(w)
+	if s.queuedBytes > 0 && (s.queuedBytes+bytes > maxStreamBytes ||
+		h.queuedBytes+bytes > maxHubBytes) {
+		h.markLagging(w)
 		return
 	}
 	s.deliver(w, events, events[len(events)-1].Kv.ModRevision, bytes)
 }
 
-// fallBehind moves an up-to-date watcher from the index to its stream's lagging list. From there it
-// reads the events after revision h.told from the history.
-func (h *watchHub) fallBehind(w *watcher) {
+// markLagging moves an up-to-date watcher from the index to its stream's lagging list. From there
+// it reads the events after revision h.dispatchedRev from the history.
+func (h *watchHub) markLagging(w *watcher) {
 	h.index.remove(w)
-	w.next.Revision = max(w.next.Revision, h.told+1)
+	w.nextRev.Revision = max(w.nextRev.Revision, h.dispatchedRev+1)
 	w.stream.lagging = append(w.stream.lagging, w)
 	w.stream.wakeUp()
 }
 
-// place adds w to the index of up-to-date watchers, or to its stream's list of lagging watchers if
-// it still needs earlier events. It reports whether w is up to date.
-func (h *watchHub) place(w *watcher) bool {
-	if h.started() && w.next.Revision > h.told {
+// addWatcher adds w to the index of up-to-date watchers, or to its stream's list of lagging
+// watchers if it still needs earlier events. It reports whether w is up to date.
+func (h *watchHub) addWatcher(w *watcher) bool {
+	if h.started() && w.nextRev.Revision > h.dispatchedRev {
 		h.index.add(w)
 		return true
 	}
@@ -258,8 +259,8 @@ func (h *watchHub) place(w *watcher) bool {
 	return false
 }
 
-// knows reports whether the hub's view of the store is at least as recent as stats.
-func (h *watchHub) knows(stats *kv.Stats) bool {
+// hasReached reports whether the hub's view of the store is at least as recent as stats.
+func (h *watchHub) hasReached(stats *kv.Stats) bool {
 	return h.started() && h.stats.Revision >= stats.Revision &&
 		h.stats.CompactRevision >= stats.CompactRevision
 }
@@ -275,7 +276,7 @@ func watchEvent(e *kv.Event, withPrev bool) *mvccpb.Event {
 		full := &struct {
 			plain
 			prev mvccpb.KeyValue
-		}{prev: pair(e.Prev)}
+		}{prev: pairToProto(e.Prev)}
 		made, full.event.PrevKv = &full.plain, &full.prev
 	} else {
 		made = new(plain)
@@ -285,7 +286,7 @@ func watchEvent(e *kv.Event, withPrev bool) *mvccpb.Event {
 		made.event.Type = mvccpb.DELETE
 		made.kv = mvccpb.KeyValue{Key: e.KV.Key, ModRevision: e.KV.Mod}
 	} else {
-		made.kv = pair(e.KV)
+		made.kv = pairToProto(e.KV)
 	}
 	return &made.event
 }

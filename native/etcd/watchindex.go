@@ -16,8 +16,8 @@ type watchIndex struct {
 	ranges adt.IntervalTree         // groups that watch a range; each value is a *[]*watchGroup
 	// To find or delete a range, the tree visits all ranges that overlap it. Its values are
 	// therefore also in a map, and a range stays for a while after its last group has left.
-	lists  map[adt.Interval]*[]*watchGroup
-	unused int // number of empty lists
+	lists      map[adt.Interval]*[]*watchGroup
+	emptyLists int // number of empty lists
 
 	// A search of ranges reuses these fields, so that an event that nobody watches costs no memory.
 	probe   keyProbe
@@ -83,8 +83,8 @@ func interval(w *kv.Watch) adt.Interval {
 	return adt.Interval{Begin: rangeBound(w.Key), End: rangeBound(w.End)}
 }
 
-// like returns the groups that watch the same key or range as w, regardless of their filters.
-func (x *watchIndex) like(w *kv.Watch) []*watchGroup {
+// groupsFor returns the groups that watch the same key or range as w, regardless of their filters.
+func (x *watchIndex) groupsFor(w *kv.Watch) []*watchGroup {
 	if len(w.End) == 0 {
 		return x.keys[string(w.Key)]
 	}
@@ -94,8 +94,8 @@ func (x *watchIndex) like(w *kv.Watch) []*watchGroup {
 	return nil
 }
 
-// replace sets the list of groups that watch the same key or range as w.
-func (x *watchIndex) replace(w *kv.Watch, groups []*watchGroup) {
+// setGroups sets the list of groups that watch the same key or range as w.
+func (x *watchIndex) setGroups(w *kv.Watch, groups []*watchGroup) {
 	switch {
 	case len(w.End) > 0:
 		x.replaceRange(interval(w), groups)
@@ -112,12 +112,12 @@ func (x *watchIndex) replaceRange(keys adt.Interval, groups []*watchGroup) {
 		list = new([]*watchGroup)
 		x.insert(keys, list)
 	} else if len(*list) == 0 {
-		x.unused--
+		x.emptyLists--
 	}
 	if *list = groups; len(groups) == 0 {
-		x.unused++
+		x.emptyLists++
 	}
-	if 2*x.unused > len(x.lists) {
+	if 2*x.emptyLists > len(x.lists) {
 		x.dropUnused()
 	}
 }
@@ -130,7 +130,7 @@ func (x *watchIndex) insert(keys adt.Interval, list *[]*watchGroup) {
 // dropUnused rebuilds the tree from the ranges that are still watched.
 func (x *watchIndex) dropUnused() {
 	old := x.lists
-	x.ranges, x.lists, x.unused = adt.NewIntervalTree(), map[adt.Interval]*[]*watchGroup{}, 0
+	x.ranges, x.lists, x.emptyLists = adt.NewIntervalTree(), map[adt.Interval]*[]*watchGroup{}, 0
 	for keys, list := range old {
 		if len(*list) > 0 {
 			x.insert(keys, list)
@@ -139,7 +139,7 @@ func (x *watchIndex) dropUnused() {
 }
 
 func (x *watchIndex) add(w *watcher) {
-	groups := x.like(&w.Watch)
+	groups := x.groupsFor(&w.Watch)
 	for _, g := range groups {
 		if g.NoPut == w.NoPut && g.NoDelete == w.NoDelete && g.PrevKV == w.PrevKV {
 			w.join(g)
@@ -148,26 +148,26 @@ func (x *watchIndex) add(w *watcher) {
 	}
 	g := &watchGroup{Watch: w.Watch}
 	w.join(g)
-	x.replace(&w.Watch, append(groups, g))
+	x.setGroups(&w.Watch, append(groups, g))
 }
 
 func (x *watchIndex) remove(w *watcher) {
 	g := w.group
 	last := len(g.watchers) - 1
 	moved := g.watchers[last]
-	g.watchers[w.place], moved.place = moved, w.place
+	g.watchers[w.groupIndex], moved.groupIndex = moved, w.groupIndex
 	g.watchers[last] = nil
 	g.watchers, w.group = g.watchers[:last], nil
 	if last > 0 {
 		return
 	}
 	var rest []*watchGroup
-	for _, other := range x.like(&w.Watch) {
+	for _, other := range x.groupsFor(&w.Watch) {
 		if other != g {
 			rest = append(rest, other)
 		}
 	}
-	x.replace(&w.Watch, rest)
+	x.setGroups(&w.Watch, rest)
 }
 
 // visit calls f with each group that watches a key.
@@ -189,6 +189,6 @@ func (x *watchIndex) visit(key []byte, f func(*watchGroup)) {
 
 // join puts w into a group.
 func (w *watcher) join(g *watchGroup) {
-	w.group, w.place = g, len(g.watchers)
+	w.group, w.groupIndex = g, len(g.watchers)
 	g.watchers = append(g.watchers, w)
 }

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// lagBytes is roughly how many bytes of events a lagging watcher reads at a time.
-	lagBytes = 64 << 10
+	// catchUpBytes is roughly how many bytes of events a lagging watcher reads at a time.
+	catchUpBytes = 64 << 10
 	// maxWatchers is the maximum number of watches on one stream.
 	maxWatchers = 100_000
 	// anyWatch is the watch ID in responses that concern no watch, or all watches of a stream.
@@ -25,43 +25,43 @@ const (
 
 // watchStream holds one client's watches and the messages waiting to be sent to it.
 type watchStream struct {
-	hub  *watchHub
-	wake chan struct{} // signaled when the sending goroutine has work
-	room chan struct{} // signaled when sent messages have freed space in the queue
+	hub        *watchHub
+	wake       chan struct{} // signaled when the sending goroutine has work
+	spaceFreed chan struct{} // signaled when sent messages have freed space in the queue
 
-	disowned chan struct{} // signaled when the caller is no longer a valid user
+	callerRevoked chan struct{} // signaled when the caller is no longer a valid user
 
 	// Only the receiving goroutine uses these two fields.
-	confirmed time.Time // when the last successful check with the leader ended
-	cutOff    bool      // the last such check found no leader
+	lastBarrier time.Time // when the last successful check with the leader ended
+	noLeader    bool      // the last such check found no leader
 
 	// The hub's mu guards the rest.
-	caller   kv.Caller // the user whose permissions apply to the watches
-	watchers map[int64]*watcher
-	lastID   int64 // the last watch ID that the server assigned
-	lagging  []*watcher
-	queue    []*pb.WatchResponse
-	waiting  int   // bytes that are queued or being sent
-	sending  int   // bytes that are being sent
-	asked    int64 // minimum revision for the pending progress response; 0 if none is pending
-	notify   bool  // some watcher wants progress notifications
-	// known is the state of the store when the client created its latest watch. Watchers that read
-	// the history wait until the hub's view of the store is at least as recent. Otherwise they
-	// could overlook a write or a compaction that the client has already seen.
-	known kv.Stats
+	caller        kv.Caller // the user whose permissions apply to the watches
+	watchers      map[int64]*watcher
+	lastID        int64 // the last watch ID that the server assigned
+	lagging       []*watcher
+	queue         []*pb.WatchResponse
+	queuedBytes   int   // bytes that are queued or being sent
+	sendingBytes  int   // bytes that are being sent
+	progressRev   int64 // minimum revision for the pending progress response; 0 if none is pending
+	wantsProgress bool  // some watcher wants progress notifications
+	// statsAtCreate is the state of the store when the client created its latest watch. Watchers
+	// that read the history wait until the hub's view of the store is at least as recent. Otherwise
+	// they could overlook a write or a compaction that the client has already seen.
+	statsAtCreate kv.Stats
 }
 
-func (h *watchHub) open() *watchStream {
-	s := &watchStream{hub: h, wake: make(chan struct{}, 1), room: make(chan struct{}, 1),
-		disowned: make(chan struct{}, 1), watchers: map[int64]*watcher{}, lastID: -1}
+func (h *watchHub) openStream() *watchStream {
+	s := &watchStream{hub: h, wake: make(chan struct{}, 1), spaceFreed: make(chan struct{}, 1),
+		callerRevoked: make(chan struct{}, 1), watchers: map[int64]*watcher{}, lastID: -1}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.streams[s] = struct{}{}
 	return s
 }
 
-// close removes a stream from the hub, and returns the number of remaining streams.
-func (h *watchHub) close(s *watchStream) int {
+// closeStream removes a stream from the hub, and returns the number of remaining streams.
+func (h *watchHub) closeStream(s *watchStream) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, w := range s.watchers {
@@ -69,11 +69,11 @@ func (h *watchHub) close(s *watchStream) int {
 			h.index.remove(w)
 		}
 	}
-	h.waiting -= s.waiting
-	s.watchers, s.lagging, s.queue, s.waiting = nil, nil, nil, 0
+	h.queuedBytes -= s.queuedBytes
+	s.watchers, s.lagging, s.queue, s.queuedBytes = nil, nil, nil, 0
 	delete(h.streams, s)
-	delete(h.asking, s)
-	delete(h.early, s)
+	delete(h.awaitingProgress, s)
+	delete(h.streamsAhead, s)
 	return len(h.streams)
 }
 
@@ -95,23 +95,23 @@ func (s *watchStream) receive(stream pb.Watch_WatchServer, server *watchServer) 
 		// Stop handling requests from a client that does not read its responses. Queued events
 		// alone never reach this limit. The margin is needed because a client may send many
 		// requests before it resumes reading.
-		for s.holds(2 * streamBytes) {
+		for s.hasQueued(2 * maxStreamBytes) {
 			select {
-			case <-s.room:
+			case <-s.spaceFreed:
 			case <-done:
 				return stream.Context().Err()
 			}
 		}
 		// A negative start revision is refused regardless of the caller, as in etcd.
 		if create := r.GetCreateRequest(); create != nil && create.StartRevision >= 0 {
-			err = s.admit(stream.Context(), server.endpoint, create)
+			err = s.authorizeWatch(stream.Context(), server.endpoint, create)
 		}
 		switch now := server.node.follower.Stats(); {
 		case err == nil:
 			s.handle(r, now)
 		// End the stream, so that the client tries another member.
 		case status.Code(err) == codes.Unavailable:
-			return notCaughtUp(err)
+			return catchUpError(err)
 		default:
 			s.deny(err, now.Revision)
 		}
@@ -132,11 +132,12 @@ func (s *watchStream) refuse(why string, now int64) {
 		now, 0)
 }
 
-// holds reports whether at least the given number of bytes are waiting to be sent to the client.
-func (s *watchStream) holds(bytes int) bool {
+// hasQueued reports whether at least the given number of bytes are waiting to be sent to the
+// client.
+func (s *watchStream) hasQueued(bytes int) bool {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
-	return s.waiting >= bytes
+	return s.queuedBytes >= bytes
 }
 
 // handle executes a client's request. now is the store's current state. As in etcd, unknown
@@ -149,21 +150,22 @@ func (s *watchStream) handle(r *pb.WatchRequest, now kv.Stats) {
 	}
 	switch {
 	case r.GetCreateRequest() != nil:
-		s.known = now
+		s.statsAtCreate = now
 		s.create(r.GetCreateRequest(), now.Revision)
 	case r.GetCancelRequest() != nil:
 		s.cancel(r.GetCancelRequest().WatchId, "", now.Revision)
 	case r.GetProgressRequest() != nil:
-		s.asked = now.Revision
-		s.hub.asking[s] = struct{}{}
+		s.progressRev = now.Revision
+		s.hub.awaitingProgress[s] = struct{}{}
 		s.answerProgress()
 	}
 }
 
 func (s *watchStream) create(r *pb.WatchCreateRequest, now int64) {
 	w := &watcher{Watch: watchOf(r), fragment: r.Fragment, stream: s, id: r.WatchId,
-		next: kv.Position{Revision: r.StartRevision}, notify: r.ProgressNotify, quiet: true}
-	if why := s.refuses(w); why != "" {
+		nextRev: kv.Position{Revision: r.StartRevision}, wantsProgress: r.ProgressNotify,
+		idle: true}
+	if why := s.refusalReason(w); why != "" {
 		s.refuse(why, now)
 		return
 	}
@@ -173,14 +175,14 @@ func (s *watchStream) create(r *pb.WatchCreateRequest, now int64) {
 		}
 		w.id = s.lastID
 	}
-	if w.next.Revision == 0 {
-		w.next.Revision = now + 1
+	if w.nextRev.Revision == 0 {
+		w.nextRev.Revision = now + 1
 	}
 	s.watchers[w.id] = w
-	s.notify = s.notify || w.notify
+	s.wantsProgress = s.wantsProgress || w.wantsProgress
 	s.push(&pb.WatchResponse{WatchId: w.id, Created: true}, now, 0)
-	s.hub.place(w)
-	s.recheck(w, now) // the permission may have been revoked since admit checked it
+	s.hub.addWatcher(w)
+	s.recheckAccess(w, now) // the permission may have been revoked since authorizeWatch
 }
 
 // watchOf converts a create request to the keys and filters that it watches.
@@ -196,12 +198,12 @@ func watchOf(r *pb.WatchCreateRequest) kv.Watch {
 	return w
 }
 
-// refuses returns the reason why w cannot be created, or "" if it can. It uses etcd's wording where
-// etcd has the same check.
-func (s *watchStream) refuses(w *watcher) string {
+// refusalReason returns the reason why w cannot be created, or "" if it can. It uses etcd's wording
+// where etcd has the same check.
+func (s *watchStream) refusalReason(w *watcher) string {
 	unbounded := len(w.End) == 1 && w.End[0] == 0
 	switch {
-	case w.next.Revision < 0: // must come first, because the caller has not been checked
+	case w.nextRev.Revision < 0: // must come first, because the caller has not been checked
 		return rpctypes.ErrorDesc(rpctypes.ErrGRPCCompacted)
 	case len(w.End) > 0 && !unbounded && bytes.Compare(w.Key, w.End) >= 0:
 		return "mvcc: watcher range is empty"
@@ -222,13 +224,13 @@ func (s *watchStream) cancel(id int64, why string, now int64) {
 	if w == nil {
 		return
 	}
-	s.forget(w)
+	s.removeWatch(w)
 	s.push(&pb.WatchResponse{WatchId: id, Canceled: true, CancelReason: why}, now, 0)
 	s.answerProgress()
 }
 
-// forget removes a watch without notifying the client.
-func (s *watchStream) forget(w *watcher) {
+// removeWatch removes a watch without notifying the client.
+func (s *watchStream) removeWatch(w *watcher) {
 	delete(s.watchers, w.id)
 	if w.group != nil {
 		s.hub.index.remove(w)
@@ -240,16 +242,16 @@ func (s *watchStream) forget(w *watcher) {
 func (s *watchStream) push(r *pb.WatchResponse, revision int64, eventBytes int) {
 	r.Header = &pb.ResponseHeader{Revision: revision}
 	s.queue = append(s.queue, r)
-	s.waiting += eventBytes + messageBytes
-	s.hub.waiting += eventBytes + messageBytes
+	s.queuedBytes += eventBytes + messageBytes
+	s.hub.queuedBytes += eventBytes + messageBytes
 	s.wakeUp()
 }
 
 // deliver queues events for a watcher. They must include all its remaining events up to revision.
 func (s *watchStream) deliver(w *watcher, events []*mvccpb.Event, revision int64, bytes int) {
-	w.quiet = false
+	w.idle = false
 	if w.fragment && bytes > fragmentBytes {
-		for n := fragment(events); n < len(events); n = fragment(events) {
+		for n := fragmentLen(events); n < len(events); n = fragmentLen(events) {
 			part := &pb.WatchResponse{WatchId: w.id, Events: events[:n], Fragment: true}
 			s.push(part, revision, 0)
 			events = events[n:]
@@ -258,32 +260,32 @@ func (s *watchStream) deliver(w *watcher, events []*mvccpb.Event, revision int64
 	s.push(&pb.WatchResponse{WatchId: w.id, Events: events}, revision, bytes)
 }
 
-// fragment returns how many events fit into one message, at least one.
-func fragment(events []*mvccpb.Event) int {
-	room := fragmentBytes - messageBytes
+// fragmentLen returns how many events fit into one message, at least one.
+func fragmentLen(events []*mvccpb.Event) int {
+	remaining := fragmentBytes - messageBytes
 	for i, e := range events {
 		const tagBytes = 6 // upper bound on the protobuf tag and length before each event
-		if room -= e.Size() + tagBytes; room < 0 && i > 0 {
+		if remaining -= e.Size() + tagBytes; remaining < 0 && i > 0 {
 			return i
 		}
 	}
 	return len(events)
 }
 
-// take returns the queued messages for sending. Call it only after the previous batch has been
-// sent, because it stops counting that batch toward the queue limits.
-func (s *watchStream) take() (messages []*pb.WatchResponse, notify bool) {
+// takeQueued returns the queued messages for sending. Call it only after the previous batch has
+// been sent, because it stops counting that batch toward the queue limits.
+func (s *watchStream) takeQueued() (messages []*pb.WatchResponse, notify bool) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
-	s.hub.waiting -= s.sending
-	s.waiting -= s.sending
-	s.sending = s.waiting
+	s.hub.queuedBytes -= s.sendingBytes
+	s.queuedBytes -= s.sendingBytes
+	s.sendingBytes = s.queuedBytes
 	messages, s.queue = s.queue, nil
 	select {
-	case s.room <- struct{}{}:
+	case s.spaceFreed <- struct{}{}:
 	default:
 	}
-	return messages, s.notify
+	return messages, s.wantsProgress
 }
 
 // answerProgress answers a pending progress request with the latest revision that the hub has
@@ -291,32 +293,34 @@ func (s *watchStream) take() (messages []*pb.WatchResponse, notify bool) {
 // revision. The revision must be at least the store's revision at the time of the request. No watch
 // may be ahead of it either, which happens if the client resumed from a more up-to-date node.
 func (s *watchStream) answerProgress() {
-	if s.asked == 0 || len(s.lagging) > 0 || !s.hub.started() || s.hub.told < s.asked {
+	if s.progressRev == 0 || len(s.lagging) > 0 || !s.hub.started() ||
+		s.hub.dispatchedRev < s.progressRev {
 		return
 	}
 	for _, w := range s.watchers {
-		if heard := w.next.Revision - 1; heard > s.hub.told {
-			s.asked = heard // check again only when the hub reaches this revision
+		if heard := w.nextRev.Revision - 1; heard > s.hub.dispatchedRev {
+			s.progressRev = heard // check again only when the hub reaches this revision
 			return
 		}
 	}
-	s.asked = 0
-	delete(s.hub.asking, s)
+	s.progressRev = 0
+	delete(s.hub.awaitingProgress, s)
 	if len(s.watchers) > 0 { // as in etcd, a stream without watches gets no response
-		s.push(&pb.WatchResponse{WatchId: anyWatch}, s.hub.told, 0)
+		s.push(&pb.WatchResponse{WatchId: anyWatch}, s.hub.dispatchedRev, 0)
 	}
 }
 
-// noticeProgress sends a progress notification to each up-to-date watch that wants them and has
+// notifyProgress sends a progress notification to each up-to-date watch that wants them and has
 // been idle for a whole interval.
-func (s *watchStream) noticeProgress() {
+func (s *watchStream) notifyProgress() {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	for _, w := range s.watchers {
-		if w.notify && w.quiet && w.group != nil && w.next.Revision <= s.hub.told+1 {
-			s.push(&pb.WatchResponse{WatchId: w.id}, s.hub.told, 0)
+		if w.wantsProgress && w.idle && w.group != nil &&
+			w.nextRev.Revision <= s.hub.dispatchedRev+1 {
+			s.push(&pb.WatchResponse{WatchId: w.id}, s.hub.dispatchedRev, 0)
 		}
-		w.quiet = true
+		w.idle = true
 	}
 }
 
@@ -326,14 +330,14 @@ func (s *watchStream) catchUp() error {
 	h := s.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(s.lagging) > 0 && !h.knows(&s.known) {
-		h.early[s] = struct{}{}
+	if len(s.lagging) > 0 && !h.hasReached(&s.statsAtCreate) {
+		h.streamsAhead[s] = struct{}{}
 		return nil
 	}
-	for len(s.lagging) > 0 && s.waiting == s.sending {
+	for len(s.lagging) > 0 && s.queuedBytes == s.sendingBytes {
 		w := s.lagging[0]
 		if s.watchers[w.id] == w { // otherwise the watch has been canceled
-			if err := s.read(w); err != nil {
+			if err := s.readHistory(w); err != nil {
 				return err
 			}
 		}
@@ -349,12 +353,12 @@ func (s *watchStream) catchUp() error {
 	return nil
 }
 
-// read reads the next batch of events for a lagging watcher from a copy of the store. The caller
-// holds the hub's mu, which read releases while it reads, so that a long history does not delay
-// other streams.
-func (s *watchStream) read(w *watcher) (err error) {
+// readHistory reads the next batch of events for a lagging watcher from a copy of the store. The
+// caller holds the hub's mu, which read releases while it reads, so that a long history does not
+// delay other streams.
+func (s *watchStream) readHistory(w *watcher) (err error) {
 	h := s.hub
-	if w.next.Revision > h.told {
+	if w.nextRev.Revision > h.dispatchedRev {
 		h.index.add(w)
 		return nil
 	}
@@ -366,16 +370,16 @@ func (s *watchStream) read(w *watcher) (err error) {
 			return err
 		}
 	}
-	events, next, code := store.Watch(&w.Watch, w.next, lagBytes, nil)
-	told, bytes := make([]*mvccpb.Event, len(events)), 0
+	events, next, code := store.Watch(&w.Watch, w.nextRev, catchUpBytes, nil)
+	reported, bytes := make([]*mvccpb.Event, len(events)), 0
 	for i := range events {
-		told[i] = watchEvent(&events[i], w.PrevKV)
+		reported[i] = watchEvent(&events[i], w.PrevKV)
 		bytes += events[i].Bytes()
 	}
 	h.mu.Lock()
 	// The copy may be ahead of the hub, and hold events from after a revocation.
 	if s.watchers[w.id] == w && accessChanged(h.auth, store.Auth()) {
-		s.recheck(w, store.Stats().Revision)
+		s.recheckAccess(w, store.Stats().Revision)
 	}
 	if s.watchers[w.id] != w {
 		return nil
@@ -388,9 +392,9 @@ func (s *watchStream) read(w *watcher) (err error) {
 		return nil
 	}
 	if len(events) > 0 {
-		s.deliver(w, told, next.Revision-1, bytes)
+		s.deliver(w, reported, next.Revision-1, bytes)
 	}
-	w.next = next
-	h.place(w)
+	w.nextRev = next
+	h.addWatcher(w)
 	return nil
 }

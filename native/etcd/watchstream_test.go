@@ -25,7 +25,7 @@ func TestWatchProgressNeverOvertakesEvents(t *testing.T) {
 		CreateRequest: &pb.WatchCreateRequest{Key: fmt.Append(nil, writes-1), RangeEnd: []byte{0},
 			StartRevision: 1}}}
 	for range 20 {
-		progressWhileItReads(t, h.open(), last, store.Stats())
+		progressWhileItReads(t, h.openStream(), last, store.Stats())
 	}
 }
 
@@ -33,7 +33,7 @@ func TestWatchProgressNeverOvertakesEvents(t *testing.T) {
 // continually requesting its progress.
 func progressWhileItReads(t *testing.T, s *watchStream, watch *pb.WatchRequest, now kv.Stats) {
 	s.handle(watch, now)
-	s.take()
+	s.takeQueued()
 	caughtUp := make(chan struct{})
 	go func() {
 		defer close(caughtUp)
@@ -49,7 +49,7 @@ func progressWhileItReads(t *testing.T, s *watchStream, watch *pb.WatchRequest, 
 		}
 		s.handle(ask, now)
 	}
-	messages, _ := s.take()
+	messages, _ := s.takeQueued()
 	require.Greater(t, len(messages), 1)
 	require.Len(t, messages[0].Events, 1, "it comes before any notice of progress")
 }
@@ -59,24 +59,24 @@ func TestWatchProgressDoesNotGoBackOnALaggingNode(t *testing.T) {
 	store := kv.New(kv.Limits{})
 	h := newWatchHub(func() {})
 	h.advance(store.Clone())
-	s := h.open()
+	s := h.openStream()
 	const heard = 4
 	s.handle(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
 		CreateRequest: &pb.WatchCreateRequest{Key: []byte("a"), StartRevision: heard + 1,
 			ProgressNotify: true}}}, store.Stats())
-	s.take()
+	s.takeQueued()
 	for store.Stats().Revision < heard {
 		s.handle(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
 			ProgressRequest: &pb.WatchProgressRequest{}}}, store.Stats())
-		s.noticeProgress()
-		messages, _ := s.take()
+		s.notifyProgress()
+		messages, _ := s.takeQueued()
 		require.Empty(t, messages, "at revision %d", store.Stats().Revision)
 		store.Apply(kv.AppendRequest(nil, &kv.Request{Op: kv.OpPut,
 			Put: kv.Put{Key: []byte("b")}}), nil)
 		h.advance(store.Clone())
 	}
-	s.noticeProgress()
-	messages, _ := s.take()
+	s.notifyProgress()
+	messages, _ := s.takeQueued()
 	require.Len(t, messages, 2, "an answer and a notice")
 	for _, m := range messages {
 		require.EqualValues(t, heard, m.Header.Revision)
@@ -92,14 +92,14 @@ func TestLaggingWatchIsRecheckedIfItsCopyIsAheadOfTheHub(t *testing.T) {
 	h := newWatchHub(func() {})
 	h.source, h.authority = r, r
 	h.advance(store)
-	s := h.open()
-	s.caller, s.known = kv.Caller{User: "bob"}, store.Stats()
-	s.create(&pb.WatchCreateRequest{Key: []byte("bob"), StartRevision: 1}, h.told)
-	s.take()
+	s := h.openStream()
+	s.caller, s.statsAtCreate = kv.Caller{User: "bob"}, store.Stats()
+	s.create(&pb.WatchCreateRequest{Key: []byte("bob"), StartRevision: 1}, h.dispatchedRev)
+	s.takeQueued()
 	u.ok(u.RoleRevokePermission(root, "bob", "bob", "c"))
 	u.ok(u.Put(root, "bob", "secret"))
 	require.NoError(t, s.catchUp())
-	messages, _ := s.take()
+	messages, _ := s.takeQueued()
 	require.Len(t, messages, 1)
 	require.True(t, messages[0].Canceled)
 }

@@ -15,26 +15,26 @@ import (
 
 // finishLarge answers a write whose encoded response is large. The response counts toward the
 // connection's limit at once, but is converted on a new goroutine, so as not to block the node.
-func (w *started) finishLarge(answer []byte) {
+func (w *fastCall) finishLarge(answer []byte) {
 	if err := w.call.Reserve(len(answer)); err != nil {
 		w.reply(nil, err)
 		return
 	}
-	w.handedOn = true
+	w.handedOff = true
 	go func() {
 		w.reply(w.largeMessage(answer))
 		w.Flush()
 	}()
 }
 
-func (w *started) largeMessage(answer []byte) (any, error) {
+func (w *fastCall) largeMessage(answer []byte) (any, error) {
 	var response kv.Response
 	if err := decodeResponse(answer, w.op, &response); err != nil {
 		return nil, err
 	}
 	store, _, err := w.replica.State()
 	shares := err == nil && shareValues(store, &response)
-	message := kvAnswer(&response, w.header(response.Revision))
+	message := kvResponse(&response, w.header(response.Revision))
 	if shares {
 		return sharedWrite{message.(pipeline.Message)}, nil
 	}
@@ -46,7 +46,7 @@ func (w *started) largeMessage(answer []byte) (any, error) {
 func shareValues(store *kv.Store, r *kv.Response) bool {
 	for i := range r.KVs {
 		p := &r.KVs[i]
-		if len(p.Value) < sharedBytes {
+		if len(p.Value) < minSharedValue {
 			continue
 		}
 		q, found := kv.Range{Key: p.Key, Revision: max(p.Mod, store.Stats().CompactRevision)}, false
@@ -84,9 +84,9 @@ const (
 )
 
 func (r sharedWrite) encode() (mem.BufferSlice, error) {
-	e := encoder{size: 4 << 10} // small, because unused space is not counted toward any limit
+	e := encoder{minPieceBytes: 4 << 10} // small, because no limit counts the unused space
 	err := e.response(r.Message)
-	e.cut()
+	e.flush()
 	return e.out, err
 }
 
@@ -104,7 +104,7 @@ func (e *encoder) response(m pipeline.Message) error {
 			return e.withPairs(&pb.PutResponse{Header: r.Header}, putPrevKv, r.PrevKv)
 		}
 	case *pb.TxnResponse:
-		err := e.whole(&pb.TxnResponse{Header: r.Header, Succeeded: r.Succeeded})
+		err := e.encodeCopy(&pb.TxnResponse{Header: r.Header, Succeeded: r.Succeeded})
 		for i := 0; i < len(r.Responses) && err == nil; i++ {
 			field, inner := responseIn(r.Responses[i])
 			e.beginField(txnResponses, r.Responses[i].Size())
@@ -113,7 +113,7 @@ func (e *encoder) response(m pipeline.Message) error {
 		}
 		return err
 	}
-	return e.whole(m)
+	return e.encodeCopy(m)
 }
 
 func responseIn(op *pb.ResponseOp) (protowire.Number, pipeline.Message) {
@@ -130,15 +130,15 @@ func responseIn(op *pb.ResponseOp) (protowire.Number, pipeline.Message) {
 
 func (e *encoder) withPairs(rest pipeline.Message, field protowire.Number,
 	pairs ...*mvccpb.KeyValue) error {
-	err := e.whole(rest)
+	err := e.encodeCopy(rest)
 	for _, p := range pairs {
 		e.pair(field, p)
 	}
 	return err
 }
 
-// whole encodes m without sharing any of its memory.
-func (e *encoder) whole(m pipeline.Message) error {
+// encodeCopy encodes m without sharing any of its memory.
+func (e *encoder) encodeCopy(m pipeline.Message) error {
 	size := m.Size()
 	b := e.grow(size)
 	e.piece = b[:len(b)+size]

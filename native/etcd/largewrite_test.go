@@ -17,7 +17,7 @@ import (
 
 func TestLargeWriteResponsesMatchTheRegularHandler(t *testing.T) {
 	t.Parallel()
-	large, prev := strings.Repeat("v", largeAnswer), clientv3.WithPrevKV()
+	large, prev := strings.Repeat("v", largeResponseBytes), clientv3.WithPrevKV()
 	txn := func(ops ...clientv3.Op) clientv3.Op { return clientv3.OpTxn(nil, ops, nil) }
 	fast, regular := serve(t, newReplica(t, nil)), serve(t, newMemoryNode())
 	for i, op := range []clientv3.Op{
@@ -44,9 +44,9 @@ func TestWriteResponseSharesValuesUntilCompaction(t *testing.T) {
 		return out
 	}
 	put := kv.Request{Op: kv.OpPut,
-		Put: kv.Put{Key: []byte("k"), Value: make([]byte, largeAnswer), PrevKV: true}}
+		Put: kv.Put{Key: []byte("k"), Value: make([]byte, largeResponseBytes), PrevKV: true}}
 	do(put)
-	own := store.Query(readOf(put.Put.Key, nil)).KVs[0].Value
+	own := store.Query(equivalentRead(put.Put.Key, nil)).KVs[0].Value
 	replaced := do(put)
 	require.True(t, shareValues(store, &replaced))
 	require.Same(t, &own[0], &replaced.KVs[0].Value[0])
@@ -63,7 +63,7 @@ func TestPipelineDropsAnswersBeyondItsMemoryLimit(t *testing.T) {
 	p := new(pipe)
 	first, second := &pipeCall{pipe: p}, &pipeCall{pipe: p}
 	require.NoError(t, first.Reserve(1<<30), "a single response may have any size")
-	require.Equal(t, codes.ResourceExhausted, status.Code(second.Reserve(largeAnswer)))
+	require.Equal(t, codes.ResourceExhausted, status.Code(second.Reserve(largeResponseBytes)))
 	second.Answer(&pb.AuthenticateResponse{Token: strings.Repeat("t", 1<<16)}, nil)
 	r, _, err := pipeline.Cut(p.unsent.small)
 	require.NoError(t, err)

@@ -18,19 +18,19 @@ func TestReusedResponsesEqualFreshOnes(t *testing.T) {
 		all = append(all, kv.Response{Op: kv.OpTxn, Responses: []kv.Response{r}},
 			kv.Response{Op: kv.OpTxn, Succeeded: true, Responses: []kv.Response{r}})
 	}
-	var u usualAnswers
+	var u reusableResponses
 	for _, earlier := range all {
 		for _, r := range all {
 			header := &pb.ResponseHeader{MemberId: 1, Revision: 9}
 			u.convert(&earlier, new(pb.ResponseHeader))
-			require.Equal(t, kvAnswer(&r, header), u.convert(&r, header))
+			require.Equal(t, kvResponse(&r, header), u.convert(&r, header))
 		}
 	}
 }
 
 // countedCall is a caller that allocates nothing.
 type countedCall struct {
-	caller
+	unaryCall
 	err  error
 	done chan error
 }
@@ -61,11 +61,11 @@ func TestFastPathAllocatesLittle(t *testing.T) {
 		{"Txn", &pb.TxnRequest{Compare: []*pb.Compare{{Key: key}}, Success: ops, Failure: ops}, 5},
 		{"Range", &pb.RangeRequest{Key: key}, 3},
 	} {
-		s, message := f.starts.methods["/etcdserverpb.KV/"+c.method], marshaled(t, c.request)
+		s, message := f.fastPath.methods["/etcdserverpb.KV/"+c.method], marshaled(t, c.request)
 		call := &countedCall{done: make(chan error, 1)}
 		allocs := testing.AllocsPerRun(200, func() {
 			require.True(t, s.start(call, message))
-			f.starts.work()
+			f.fastPath.afterBatch()
 			require.NoError(t, <-call.done)
 		})
 		require.LessOrEqual(t, allocs, c.most, c.method)
