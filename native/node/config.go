@@ -121,9 +121,10 @@ type Config struct {
 	WitnessSecretFile string
 
 	largeBytes int64 // replaces largeStoreBytes in tests
-	// adjust, if it is not nil, changes the engine's settings. Tests and the simulator set it.
-	adjust func(*base.Config)
+	override         // changes the engine's settings in tests and in the simulator
 }
+
+type override = base.Override
 
 const (
 	// DefaultSnapshotBytes is the default for Config.SnapshotBytes.
@@ -172,8 +173,6 @@ func (c *Config) settings() base.Config {
 		FlightBytes: c.FlightBytes, Record: c.Record, Logger: c.Logger, Dialect: dialect(),
 		MemoryBytes: c.MemoryBytes, Name: c.Name, Priority: c.Priority,
 	}
-	if c.adjust != nil {
-		c.adjust(&cfg)
-	}
+	cfg.Apply(c.override)
 	return cfg
 }

@@ -14,6 +14,8 @@ import (
 
 // Node is one running member of a cluster. Its methods may be called from many goroutines.
 type Node struct {
+	handle // gives the simulator access to the engine
+
 	cfg     *base.Config
 	quota   quota
 	engine  *engine.Node
@@ -25,6 +27,8 @@ type Node struct {
 	toldFull  lastWarning // rate-limits the warning that the NOSPACE alarm failed
 	toldAlarm lastWarning // rate-limits the warning that the CORRUPT alarm failed
 }
+
+type handle = engine.Handle
 
 // Open starts a node: it replays the log and begins to dial the peers. The caller must serve
 // [Node.Peers] at the node's peer address. Open fails with a configuration error, a *MismatchError,
@@ -48,21 +52,10 @@ func Open(c Config) (*Node, error) {
 	if n.engine, err = engine.Open(cfg, n.machine); err != nil {
 		return nil, err
 	}
+	n.handle = n.engine.Handle()
 	n.quota.countsOverhead.Store(n.engine.RecallFile(quotaFile))
 	n.engine.Run()
 	return n, nil
-}
-
-func init() {
-	engine.OpenStore = func(config any, adjust func(*base.Config)) (any, *engine.Node, error) {
-		c := config.(Config)
-		c.adjust = adjust
-		n, err := Open(c)
-		if err != nil {
-			return nil, nil, err
-		}
-		return n, n.engine, nil
-	}
 }
 
 // Close stops the node, closes its log, and returns when it has stopped. Queued commands fail with

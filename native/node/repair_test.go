@@ -26,7 +26,7 @@ func scrubbed(t *testing.T, pause time.Duration) (*cluster, *memfs.Disk) {
 	d := memfs.New(64 << 20)
 	c := newCluster(t, 1, func(c *Config) {
 		c.SnapshotBytes = 600 << 10
-		c.adjust = func(c *base.Config) { c.Files, c.ScrubPause = d.Mount(), pause }
+		base.SetOverride(c, func(c *base.Config) { c.Files, c.ScrubPause = d.Mount(), pause })
 	})
 	c.start(1)
 	for i := range 400 {
@@ -182,7 +182,7 @@ func TestDamagedFileIsKeptUntilSpaceIsShort(t *testing.T) {
 // snapshot.
 func behindASnapshot(t *testing.T) *cluster {
 	c := newCluster(t, 3, func(c *Config) {
-		c.adjust = func(c *base.Config) { c.ScrubPause = time.Hour }
+		base.SetOverride(c, func(c *base.Config) { c.ScrubPause = time.Hour })
 	})
 	c.startAll()
 	c.leader()

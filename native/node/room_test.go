@@ -18,7 +18,9 @@ import (
 )
 
 // onDisk puts the data directory of a node on a disk in memory.
-func onDisk(c *Config, d *memfs.Disk) { c.adjust = func(c *base.Config) { c.Files = d.Mount() } }
+func onDisk(c *Config, d *memfs.Disk) {
+	base.SetOverride(c, func(c *base.Config) { c.Files = d.Mount() })
+}
 
 // onDisks gives each node an in-memory disk of the given size.
 func onDisks(disks map[paxos.NodeID]*memfs.Disk) func(*Config) {

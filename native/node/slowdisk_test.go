@@ -62,7 +62,9 @@ func TestRepairKeepsTheLogUntilItsSnapshotIsVerified(t *testing.T) {
 				return nil
 			}}
 			c := newCluster(t, 1, func(c *Config) {
-				c.adjust = func(c *base.Config) { c.Files, c.ScrubPause = files, time.Millisecond }
+				base.SetOverride(c, func(c *base.Config) {
+					c.Files, c.ScrubPause = files, time.Millisecond
+				})
 			})
 			c.start(1)
 			defer faulty.Store(false)
@@ -102,7 +104,9 @@ func TestJoiningNodeSurvivesAPowerCutBeforeItsFirstRecord(t *testing.T) {
 		}
 		return nil
 	}}
-	c.change = func(c *Config) { c.adjust = func(c *base.Config) { c.Files = files } }
+	c.change = func(c *Config) {
+		base.SetOverride(c, func(c *base.Config) { c.Files = files })
+	}
 	c.start(3)
 	c.eventually("the first record", stalled.Load)
 	time.Sleep(time.Second) // long enough to fetch a snapshot

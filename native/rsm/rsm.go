@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/metric"
 	"github.com/synodlab/synod/native/internal/rsm/backup"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/engine"
@@ -40,6 +39,8 @@ type Machine interface {
 
 // A Group is this process's node of a replicated state machine. Any goroutine may call its methods.
 type Group struct {
+	handle // gives package rsmprom access to the engine
+
 	cfg     *base.Config
 	engine  *engine.Node
 	machine *plain.Machine
@@ -50,12 +51,7 @@ type Group struct {
 	beginClose context.CancelFunc
 }
 
-func init() {
-	metric.OfGroup = func(group any) (string, int, func(metric.Sink)) {
-		g := group.(*Group)
-		return g.cfg.Cluster, int(g.cfg.Node), g.engine.Collect
-	}
-}
+type handle = engine.Handle
 
 // Open starts a node. The machine must be in its initial state: Open restores it from the data
 // directory before it returns. Open does not wait for the other nodes, but Do and Read do.
@@ -93,6 +89,7 @@ func open(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 	if g.engine, err = engine.Open(cfg, g.machine); err != nil {
 		return nil, classify(errors.Join(err, g.server.close()), ErrStorage)
 	}
+	g.handle = g.engine.Handle()
 	g.close = sync.OnceValue(g.stop)
 	g.closing, g.beginClose = context.WithCancel(g.engine.Context())
 	g.engine.Run()

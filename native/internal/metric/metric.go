@@ -101,7 +101,3 @@ func (h *Histogram) Collect(out Sink) {
 	h.mu.Unlock()
 	out(s)
 }
-
-// OfGroup returns the name, the node number and the metrics of an *rsm.Group. Package rsm sets this
-// variable, so that it need not export anything for package rsmprom.
-var OfGroup func(group any) (name string, node int, collect func(Sink))

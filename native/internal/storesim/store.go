@@ -54,12 +54,15 @@ func newService(w *sim.World) sim.Writer {
 		watchers: map[*sim.Process]*watcher{}}
 }
 
-func (s *service) Open(p *sim.Process, c *base.Config, adjust func(*base.Config)) (err error) {
-	p.Node, p.Engine, err = engine.OpenStore(node.Config{Dir: c.Dir, Cluster: c.Cluster,
+func (s *service) Open(p *sim.Process, c *base.Config, adjust func(*base.Config)) error {
+	config := node.Config{Dir: c.Dir, Cluster: c.Cluster,
 		Node: c.Node, Peers: c.Peers, Join: c.Join, Election: c.Election, Limits: c.Limits,
 		SegmentBytes: c.SegmentBytes, SnapshotBytes: c.SnapshotBytes, ClientURLs: c.ClientURLs,
-		TraceValues: c.TraceValues, Logger: c.Logger, KeepFor: s.keep}, adjust)
+		TraceValues: c.TraceValues, Logger: c.Logger, KeepFor: s.keep}
+	base.SetOverride(&config, adjust)
+	n, err := node.Open(config)
 	if err == nil {
+		p.Node, p.Engine = n, engine.Of(n)
 		p.Go(func() { s.watch(p) })
 	}
 	return err

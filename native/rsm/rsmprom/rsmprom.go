@@ -15,6 +15,7 @@ import (
 	"github.com/synodlab/synod/native/internal/metric"
 	"github.com/synodlab/synod/native/internal/metric/prom"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/engine"
 	"github.com/synodlab/synod/native/internal/version"
 	"github.com/synodlab/synod/native/rsm"
 )
@@ -28,12 +29,13 @@ func Register(r prometheus.Registerer, g *rsm.Group) error {
 	if r == nil || g == nil {
 		return fmt.Errorf("%w: the registry or the group is nil", rsm.ErrInvalid)
 	}
-	name, node, collect := metric.OfGroup(g)
+	n := engine.Of(g)
+	name, node := n.ClusterName(), int(n.Status().Node)
 	r = prometheus.WrapRegistererWith(
 		prometheus.Labels{"group": name, "node": strconv.Itoa(node)}, r)
 	s, err := findSlot(r)
 	if err == nil {
-		err = s.fill(collect, g.Done())
+		err = s.fill(n.Collect, g.Done())
 	}
 	if err != nil {
 		return fmt.Errorf("%w: registering node %d of %q: %w", rsm.ErrInvalid, node, name, err)

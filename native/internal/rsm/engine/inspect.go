@@ -17,6 +17,9 @@ import (
 // Status returns a copy of the node's status. It reflects every request that the node has answered.
 func (n *Node) Status() status.Status { return n.loop.reporter.Status() }
 
+// ClusterName returns Config.Cluster.
+func (n *Node) ClusterName() string { return n.cfg.Cluster }
+
 // CaughtUp reports whether this node has caught up with its cluster at least once since Open.
 func (n *Node) CaughtUp() bool { return n.loop.readiness.CaughtUp() }
 

@@ -83,11 +83,6 @@ func (n *Node) Run() {
 	n.inbox.open(l.takeTurn)
 }
 
-// OpenStore is a variant of node.Open for the simulator, which must replace the node's clock,
-// network and files, and needs access to its engine. It takes a node.Config and returns a
-// *node.Node. Package node sets this variable, so that it need not export anything for the purpose.
-var OpenStore func(config any, adjust func(*base.Config)) (store any, n *Node, err error)
-
 // newLoop opens the data directory and creates the components of the event loop.
 func newLoop(n *Node, m base.Machine) (l *loop, err error) {
 	cfg := n.cfg

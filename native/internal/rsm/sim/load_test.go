@@ -70,10 +70,15 @@ type loadService struct {
 	test *loadTest
 }
 
-func (loadService) Open(p *Process, c *base.Config, adjust func(*base.Config)) (err error) {
-	p.Node, p.Engine, err = engine.OpenStore(node.Config{Dir: c.Dir, Cluster: c.Cluster,
+func (loadService) Open(p *Process, c *base.Config, adjust func(*base.Config)) error {
+	config := node.Config{Dir: c.Dir, Cluster: c.Cluster,
 		Node: c.Node, Peers: c.Peers, Join: c.Join, Election: c.Election, Limits: c.Limits,
-		SegmentBytes: c.SegmentBytes, Logger: c.Logger}, adjust)
+		SegmentBytes: c.SegmentBytes, Logger: c.Logger}
+	base.SetOverride(&config, adjust)
+	n, err := node.Open(config)
+	if err == nil {
+		p.Node, p.Engine = n, engine.Of(n)
+	}
 	return err
 }
 

@@ -1,0 +1,21 @@
+package base
+
+// An Override lets tests and the simulator change settings that a public configuration does not
+// offer, such as the clock and the files. That configuration embeds the Override under an
+// unexported alias. An Override has no exported fields or methods, so it adds nothing to the public
+// API. The zero value changes nothing.
+type Override struct{ adjust func(*Config) }
+
+func (o *Override) set(adjust func(*Config)) { o.adjust = adjust }
+
+// SetOverride stores adjust in a configuration that embeds an Override.
+func SetOverride(config interface{ set(func(*Config)) }, adjust func(*Config)) {
+	config.set(adjust)
+}
+
+// Apply changes c with the function that o holds, if there is one.
+func (c *Config) Apply(o Override) {
+	if o.adjust != nil {
+		o.adjust(c)
+	}
+}
