@@ -120,8 +120,9 @@ type Config struct {
 	// read each time the witness is dialed.
 	WitnessSecretFile string
 
-	largeBytes int64 // replaces largeStoreBytes in tests
-	override         // changes the engine's settings in tests and in the simulator
+	largeBytes int64  // replaces largeStoreBytes in tests
+	level      uint16 // replaces kv.Level in tests
+	override          // changes the engine's settings in tests and in the simulator
 }
 
 type override = base.Override
@@ -170,8 +171,8 @@ func (c *Config) settings() base.Config {
 		Election: c.Election, Beat: c.Beat, Limits: c.Limits, Buffered: c.Buffered,
 		SegmentBytes: c.SegmentBytes, SnapshotBytes: c.SnapshotBytes, ClientURLs: c.ClientURLs,
 		HTTPAddress: c.HTTPAddress, Feed: c.Feed, TraceValues: c.TraceValues,
-		FlightBytes: c.FlightBytes, Record: c.Record, Logger: c.Logger, Dialect: dialect(),
-		MemoryBytes: c.MemoryBytes, Name: c.Name, Priority: c.Priority,
+		FlightBytes: c.FlightBytes, Record: c.Record, Logger: c.Logger, Codec: codec{},
+		MemoryBytes: c.MemoryBytes, Name: c.Name, Priority: c.Priority, OlderVoters: true,
 	}
 	cfg.Apply(c.override)
 	return cfg

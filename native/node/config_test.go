@@ -12,7 +12,7 @@ import (
 // Nodes of all versions compare this digest. If it changed for the same limits, old and new nodes
 // would refuse each other.
 func TestLimitsDigestIsStableAcrossVersions(t *testing.T) {
-	c := base.Config{Limits: DefaultLimits(), Dialect: dialect()}
+	c := base.Config{Limits: DefaultLimits(), Codec: codec{}}
 	require.Equal(t, uint64(0x6672c58b7dce0ec9), c.Digest())
 	c.Limits = testLimits()
 	require.Equal(t, uint64(0x1f471de9686d006c), c.Digest())
@@ -21,8 +21,7 @@ func TestLimitsDigestIsStableAcrossVersions(t *testing.T) {
 func TestEngineAndTheStoreAgreeOnTheirLimitsAndLevels(t *testing.T) {
 	require.Equal(t, kv.MaxCommandBytes, DefaultLimits().EntryBytes)
 	require.Equal(t, kv.MaxMemoBytes, base.MaxMemoBytes)
-	d := dialect()
-	require.Equal(t, d.PlanLevel, kv.LevelNeeded(d.SetMemo(nil, nil)))
+	require.Equal(t, storeFormat.PlanLevel, kv.LevelNeeded(codec{}.MemoCommand(nil, nil)))
 	require.EqualValues(t, levelOfAlarms, kv.LevelNeeded(encode(kv.Request{Op: kv.OpAlarm,
 		Raise: kv.Alarms{NoSpace: 1}})))
 }

@@ -93,9 +93,9 @@ func TestAccessRulesAreEnforcedOnlyOnceDurable(t *testing.T) {
 func TestAuthChangesWaitForSyncButLoginsAndWritesDoNot(t *testing.T) {
 	for action := kv.EnableAuth; action <= kv.RenewToken; action++ {
 		command := authChange(kv.AuthChange{Action: action})
-		require.Equal(t, action < kv.AddToken, changesRules(command), action)
+		require.Equal(t, action < kv.AddToken, codec{}.MustHold(command), action)
 	}
-	require.False(t, changesRules(put("a", "1")))
+	require.False(t, codec{}.MustHold(put("a", "1")))
 }
 
 func TestAcknowledgedRemovalSurvivesAPowerCut(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
@@ -22,7 +21,7 @@ func TestFeatureLevelRisesWhenNeededAndSupportedByAll(t *testing.T) {
 	knows := map[paxos.NodeID]uint16{1: next, 2: next, 3: kv.Level, 4: kv.Level}
 	c := newCluster(t, 3, func(c *Config) {
 		c.SnapshotBytes, c.Join = 16<<10, c.Node == 4
-		base.SetOverride(c, func(c *base.Config) { c.Dialect.Level = knows[c.Node] })
+		c.level = knows[c.Node]
 	})
 	c.startAll()
 	leader := c.leader()

@@ -125,7 +125,7 @@ func KeptPeers(dir string) (peers map[paxos.NodeID]string, join bool) { return p
 // A command raises the level that it needs by itself, but only while all voters are running.
 // Releases that do not support the level can no longer take part afterwards.
 func (n *Node) UseLevel(ctx context.Context, level uint16) error {
-	if level > n.cfg.Dialect.Level {
+	if level > n.cfg.Codec.Format().Level {
 		return fmt.Errorf("%w: this node does not support feature level %d", ErrOlderNode, level)
 	}
 	return n.engine.UseLevel(ctx, level)

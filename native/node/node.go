@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/engine"
 )
@@ -43,13 +42,9 @@ func Open(c Config) (*Node, error) {
 	n.quota.set(cmp.Or(c.QuotaBytes, DefaultQuotaBytes), c.MemoryBytes)
 	n.machine.compaction.auto = newSchedule(&c, 0)
 	n.machine.onBatch = n.metrics.onBatch
-	cfg.Dialect.Load = n.machine.load
 	cfg.OnSync, cfg.OnPing = n.metrics.onSync, n.metrics.onRoundTrip
-	cfg.Dialect.RefuseForSpace, cfg.Dialect.Diverged = n.refuseQueued, n.onDiverged
-	terms := &n.machine.terms
-	cfg.Dialect.Note = func(unserved paxos.Time) []byte { return terms.note(cfg.Now(), unserved) }
-	cfg.Dialect.OnNote = func(note []byte) { terms.hear(cfg.Now(), note) }
-	if n.engine, err = engine.Open(cfg, n.machine); err != nil {
+	m := &liveMachine{stateMachine: n.machine, node: n, level: cmp.Or(c.level, storeFormat.Level)}
+	if n.engine, err = engine.Open(cfg, m); err != nil {
 		return nil, err
 	}
 	n.handle = n.engine.Handle()

@@ -79,9 +79,9 @@ func loadStore(r io.Reader) (base.Image, error) { return readStore(r, kv.NewLoad
 // installs a snapshot.
 const largeStoreBytes = 128 << 20
 
-// load implements base.Dialect.Load for a running node. If the current store is large, load only
+// Load implements base.Codec for a running node. If the current store is large, Load only
 // verifies the snapshot, and Adopt reads it again after freeing the old store.
-func (m *stateMachine) load(r io.Reader) (base.Image, error) {
+func (m *liveMachine) Load(r io.Reader) (base.Image, error) {
 	if weight(&m.published.Load().stats) < m.largeBytes {
 		return loadStore(r)
 	}

@@ -81,7 +81,7 @@ func (n *Node) refuseForSpace(ctx context.Context, command []byte) ([]byte, erro
 	return nil, nil
 }
 
-// refuseQueued implements base.Dialect.RefuseForSpace.
+// refuseQueued returns a NoSpace response if the command may add data, and nil otherwise.
 func (n *Node) refuseQueued(command []byte) []byte {
 	if !adds(command) {
 		return nil
@@ -160,8 +160,8 @@ func (n *Node) raiseAlarm(ctx context.Context, on kv.Alarms) error {
 	return err
 }
 
-// onDiverged implements base.Dialect.Diverged. It raises the CORRUPT alarm in the background. It
-// does not retry, because the event loop calls it again for as long as the stores differ.
+// onDiverged raises the CORRUPT alarm in the background. It does not retry, because the event
+// loop calls it again for as long as the stores differ.
 func (n *Node) onDiverged(nodes paxos.NodeSet) {
 	on := kv.Alarms{Corrupt: uint64(nodes)}
 	if on.Corrupt&^n.Stats().Alarms.Corrupt == 0 || !n.raising.CompareAndSwap(false, true) {

@@ -124,8 +124,10 @@ func TestQuotaAboveTheBuiltInLimitNeedsAFeatureLevel(t *testing.T) {
 func TestTraceNamesAlarms(t *testing.T) {
 	some := kv.Alarms{NoSpace: 0b110, Corrupt: 1 << 9}
 	const text = "NOSPACE of node 1, NOSPACE of node 2, CORRUPT of node 9"
-	require.Equal(t, "raise "+text, describe(encode(kv.Request{Op: kv.OpAlarm, Raise: some})))
-	require.Equal(t, "clear "+text, describe(encode(kv.Request{Op: kv.OpAlarm, Clear: some})))
+	require.Equal(t, "raise "+text,
+		codec{}.Describe(encode(kv.Request{Op: kv.OpAlarm, Raise: some})))
+	require.Equal(t, "clear "+text,
+		codec{}.Describe(encode(kv.Request{Op: kv.OpAlarm, Clear: some})))
 }
 
 func TestRepeatedWarningIsLoggedOnceAMinute(t *testing.T) {

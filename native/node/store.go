@@ -15,6 +15,8 @@ import (
 // stateMachine implements base.Machine for the key-value store. Only one goroutine at a time
 // applies commands and changes the store. Long reads get a copy-on-write clone.
 type stateMachine struct {
+	codec
+
 	cfg     *base.Config
 	onBatch func(took time.Duration) // may be nil
 	limit   int64                    // the store's built-in size limit at feature level 0

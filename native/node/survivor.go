@@ -44,8 +44,7 @@ func ReadSurvivor(dir string, logger *slog.Logger) (*Survivor, error) {
 		return nil, err
 	}
 	m := newSilentMachine()
-	s, err := storage.ReadSurvivor(base.Config{Dir: dir, Files: files, Logger: logger,
-		Dialect: dialect()}, m)
+	s, err := storage.ReadSurvivor(base.Config{Dir: dir, Files: files, Logger: logger}, m)
 	if err != nil {
 		return nil, err
 	}

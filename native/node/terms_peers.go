@@ -41,7 +41,7 @@ func (t *terms) share(now, unserved paxos.Time) {
 	}
 }
 
-// note encodes the ages of lease renewals for a peer. It implements base.Dialect.Note.
+// note encodes the ages of lease renewals for a peer.
 func (t *terms) note(now, unserved paxos.Time) []byte {
 	s := t.shared.Load()
 	if s == nil || s.unserved != unserved {
@@ -56,8 +56,7 @@ func (t *terms) note(now, unserved paxos.Time) []byte {
 	return b
 }
 
-// hear decodes the ages of lease renewals that a peer has sent, and ignores malformed data. It
-// implements base.Dialect.OnNote.
+// hear decodes the ages of lease renewals that a peer has sent, and ignores malformed data.
 func (t *terms) hear(now paxos.Time, note []byte) {
 	const maxAge = 1 << 42 // milliseconds, which is over a century and fits a Time
 	var marks []mark

@@ -79,7 +79,7 @@ func (c *Config) settings() (*base.Config, error) {
 		Peers: map[paxos.NodeID]string{}, WitnessSecretFile: c.WitnessSecretFile,
 		Priority: c.Priority,
 		Election: c.ElectionTimeout, SnapshotBytes: c.SnapshotBytes, Logger: c.Logger,
-		SegmentBytes: disk.SegmentBytesFor(c.Dir), Dialect: plain.Dialect()}
+		SegmentBytes: disk.SegmentBytesFor(c.Dir), Codec: plain.Codec{}}
 	number := c.Node
 	if len(c.Peers) == 0 {
 		number = cmp.Or(number, 1)

@@ -37,7 +37,7 @@ func (r rack) awaitTrimming(node int) {
 	last := slices.Max(r.files(node, "log-"))
 	for n := 0; slices.Contains(r.files(node, "log-"), last); n++ {
 		require.Less(r.t, n, 100_000)
-		_, _ = r.groups[node].engine.Do(r.t.Context(), plain.Dialect().Noop)
+		_, _ = r.groups[node].engine.Do(r.t.Context(), plain.Codec{}.NoopCommand())
 	}
 }
 

@@ -76,7 +76,6 @@ func open(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 	if err := g.machine.Check(); err != nil {
 		return nil, err
 	}
-	cfg.Dialect = g.machine.Dialect()
 	// Listening comes first, so that an address that is taken leaves no data directory behind.
 	if len(c.Peers) > 0 {
 		if g.server, err = listen(c, cfg); err != nil {

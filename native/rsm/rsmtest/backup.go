@@ -38,7 +38,7 @@ func (s *service) checkBackup() (err error) {
 	cfg := base.Config{Dir: "restored", Cluster: "sim", Node: 1, Limits: s.w.Plan.Limits,
 		Peers: map[paxos.NodeID]string{1: "127.0.0.1:1"}, Files: memfs.New(1 << 30).Mount(),
 		SegmentBytes: 32 << 10, FlightBytes: -1, Logger: slog.New(slog.DiscardHandler),
-		Dialect: plain.Dialect()}
+		Codec: plain.Codec{}}
 	r, err := backup.NewReader(bytes.NewReader(s.backup.data))
 	if err != nil {
 		return err

@@ -125,7 +125,7 @@ func (s *service) Open(p *sim.Process, cfg *base.Config, adjust func(*base.Confi
 
 func (n *node) start(cfg *base.Config, adjust func(*base.Config)) (err error) {
 	n.cfg, n.wrapper = cfg, plain.New(n.machine())
-	cfg.Dialect = n.wrapper.Dialect()
+	cfg.Codec = n.wrapper // the simulator uses it to inspect the data directory
 	adjust(cfg)
 	if err := cfg.Fill(); err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 // hold delays the execution of certain chosen entries until the local log durably records that they
 // are chosen, so that a restart cannot undo them. Most entries are executed at once, and after a
 // restart a node may have to learn from its peers again that they were chosen. That is not
-// acceptable for a command for which Dialect.Held is true, such as a change of the access rules,
+// acceptable for a command for which Codec.MustHold is true, such as a change of the access rules,
 // because a restarted node serves local reads from its own state even if no peer is up.
 //
 // Entries that follow a delayed entry are delayed too. The event loop keeps voting and sending
@@ -19,7 +19,7 @@ type hold struct {
 	replica  *recording.Replica
 	held     func(command []byte) bool
 	steps    []*step      // oldest first
-	commands []paxos.Slot // the slot of the first Dialect.Held command in each unexecuted batch
+	commands []paxos.Slot // the slot of the first held command in each unexecuted batch
 	before   paxos.Record // the snapshot metadata from before the delayed entries
 }
 

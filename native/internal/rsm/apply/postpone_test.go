@@ -15,6 +15,7 @@ type verboseMachine struct {
 	response, log []byte
 }
 
+func (*verboseMachine) Format() base.Format   { return base.Format{} }
 func (*verboseMachine) BeginBatch()           {}
 func (*verboseMachine) EndBatch()             {}
 func (*verboseMachine) Summary() base.Summary { return base.Summary{} }

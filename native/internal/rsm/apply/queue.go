@@ -54,6 +54,8 @@ type Queue struct {
 	turn    *base.Turn
 	replica *recording.Replica
 	machine base.Machine
+	quick   base.QuickMachine // nil if any call of the machine may be slow
+	level   uint16            // the highest feature level that the machine supports
 
 	hold     hold
 	ready    []*step // steps that the next job will run
@@ -98,7 +100,8 @@ type step struct {
 // NewQueue returns an empty queue for a machine in its initial state.
 func NewQueue(cfg *base.Config, turn *base.Turn, r *recording.Replica, m base.Machine) *Queue {
 	q := &Queue{cfg: cfg, turn: turn, replica: r, machine: m, Summary: m.Summary(),
-		hold: hold{replica: r, held: cfg.Dialect.Held}}
+		hold: hold{replica: r, held: m.MustHold}, level: m.Format().Level}
+	q.quick, _ = m.(base.QuickMachine)
 	q.summary = q.Summary
 	if d, ok := m.(base.DiskMachine); ok && d.OnDisk() {
 		q.Disk = d
@@ -138,14 +141,13 @@ func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *step {
 	for i := range entries {
 		size += len(entries[i].Data)
 	}
-	quick := q.cfg.Dialect.Quick
 	*s = step{first: first, entries: append(s.entries[:0], entries...),
-		data: slices.Grow(s.data[:0], size), results: s.results[:0], quick: quick != nil}
+		data: slices.Grow(s.data[:0], size), results: s.results[:0], quick: q.Quick()}
 	for i := range s.entries {
 		e, at := &s.entries[i], len(s.data)
 		s.data = append(s.data, e.Data...)
 		e.Data = s.data[at:len(s.data):len(s.data)]
-		s.quick = s.quick && (e.Kind != paxos.Value || quick(e.Data))
+		s.quick = s.quick && (e.Kind != paxos.Value || q.quick.IsQuick(e.Data))
 		q.Highest = max(q.Highest, e.Client)
 	}
 	q.entries, q.bytes = q.entries+len(entries), q.bytes+size
@@ -167,13 +169,16 @@ func (q *Queue) Overdrawn() bool {
 }
 
 // FirstHeld returns the slot of the first unexecuted command that a restart must not undo (see
-// base.Dialect.Held), or paxos.Forever if there is none.
+// base.Codec.MustHold), or paxos.Forever if there is none.
 func (q *Queue) FirstHeld() paxos.Slot {
 	if len(q.hold.commands) == 0 {
 		return paxos.Forever
 	}
 	return q.hold.commands[0]
 }
+
+// Quick reports whether the machine is a base.QuickMachine.
+func (q *Queue) Quick() bool { return q.quick != nil }
 
 // Call queues work, a function that uses the state machine. After work has run, the event loop
 // calls done. Neither is called if the node stops first. Set quick if work takes only microseconds.
@@ -295,7 +300,7 @@ func (q *Queue) start(tending bool) {
 		q.ready = append(q.ready, q.running[n:]...)
 		q.running, q.tending, q.tendAt = slices.Delete(q.running, n, len(q.running)), false, 0
 	}
-	q.job.Quick = q.cfg.Dialect.Quick != nil &&
+	q.job.Quick = q.Quick() &&
 		!slices.ContainsFunc(q.running, func(s *step) bool { return !s.quick })
 	q.Speed.begin(q.turn.Now, countCommands(q.running))
 	q.turn.Start(&q.job)
@@ -345,8 +350,8 @@ func (q *Queue) execute(s *step) error {
 		e := &s.entries[i]
 		// The lowest four bits of a client ID are the number of the node that needs the response.
 		r := q.machine.Apply(s.first+paxos.Slot(i), e, paxos.NodeID(e.Client&15) == q.cfg.Node)
-		if err := q.cfg.CheckLevel(r.Level, "the log"); err != nil {
-			return err
+		if r.Level > q.level {
+			return q.cfg.CheckLevel(r.Level, "the log")
 		}
 		s.results = append(s.results, r)
 		if q.responseBytes += len(r.Response); q.responseBytes >= maxResponseBytes {

@@ -15,7 +15,7 @@ func Examine(dir string, verify bool, progress func(share float64)) (*examine.Di
 	plain.Facts, error) {
 	var facts plain.Facts
 	d, err := examine.Kind{
-		Dialect: plain.NewInspector().Dialect(),
+		Codec: plain.NewInspector(),
 		NewMachine: func() (base.Machine, func(*examine.State)) {
 			m := plain.NewInspector()
 			return m, func(s *examine.State) { facts, s.Compacted = m.Facts(), -1 }

@@ -44,7 +44,6 @@ func ReadSurvivor(c base.Config) (s *Survivor, err error) {
 		}
 	}
 	m := plain.NewInspector()
-	c.Dialect = m.Dialect()
 	found, err := storage.ReadSurvivor(c, m)
 	if err != nil {
 		return nil, err
@@ -169,7 +168,6 @@ func (t target) foundFromCopy(c base.Config, m *plain.Machine) error {
 			"cluster %q, expected node %d of cluster %q", p.Node, p.Cluster, c.Node, c.Cluster)}
 	}
 	old := t.copyConfig(&c)
-	old.Dialect = m.Dialect()
 	m.ExpectVotesAfter(p.Chosen)
 	s, err := storage.ReadSurvivor(old, m)
 	if err == nil {

@@ -52,7 +52,7 @@ func newDisk() *memfs.Disk { return memfs.New(1 << 30) }
 // config returns the configuration of a single node with small files.
 func config(files disk.FS) base.Config {
 	return base.Config{Dir: "data", Files: files, Node: 1, Cluster: "test", SegmentBytes: 128 << 10,
-		Peers: map[paxos.NodeID]string{1: "127.0.0.1:0"}, Dialect: plain.Dialect(), FlightBytes: -1,
+		Peers: map[paxos.NodeID]string{1: "127.0.0.1:0"}, Codec: plain.Codec{}, FlightBytes: -1,
 		Limits: paxos.Limits{Window: 16, EntryBytes: 4 << 10, WindowBytes: 64 << 10,
 			BatchEntries: 4, BatchBytes: 8 << 10}}
 }
@@ -61,7 +61,6 @@ func config(files disk.FS) base.Config {
 func use(t *testing.T, d *memfs.Disk, user plain.UserMachine, f func(*engine.Node, *base.Config)) {
 	t.Helper()
 	c, m := config(d.Mount()), plain.New(user)
-	c.Dialect = m.Dialect()
 	require.NoError(t, c.Fill())
 	require.NoError(t, Finish(c, user))
 	n, err := engine.Open(&c, m)

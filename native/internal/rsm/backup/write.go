@@ -22,7 +22,7 @@ func Write(ctx context.Context, n *engine.Node, c *base.Config, w io.Writer) err
 		return err
 	}
 	if n.Status().Applied == 0 { // a snapshot needs at least one slot
-		if _, err := n.Do(ctx, c.Dialect.Noop); err != nil {
+		if _, err := n.Do(ctx, c.Codec.NoopCommand()); err != nil {
 			return err
 		}
 	}

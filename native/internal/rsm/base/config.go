@@ -50,8 +50,12 @@ type Config struct {
 	Priority          int
 	Logger            *slog.Logger
 
-	// Dialect describes the commands and files of the state machine.
-	Dialect Dialect
+	// Codec is the part of the state machine that any goroutine may call. The functions that take a
+	// Machine set it to that machine, so only tools that work without one have to set it.
+	Codec Codec
+	// OlderVoters is true if some voters may be running release 0.1 or 0.2. Those releases record
+	// on disk which slots are chosen only when they write their next vote.
+	OlderVoters bool
 	// OnSync and OnPing, if they are not nil, are called with the duration of each log sync and of
 	// each ping. They may be called from any goroutine.
 	OnSync func(took time.Duration)
@@ -243,8 +247,8 @@ func (c *Config) Core(g paxos.Genesis, disk paxos.DiskID, seed uint64) *paxos.Co
 func (c *Config) Digest() uint64 {
 	h, l := fnv.New64a(), &c.Limits
 	fmt.Fprintf(h, "{Window:%d EntryBytes:%d WindowBytes:%d BatchEntries:%d BatchBytes:%d} %s %d",
-		l.Window, l.EntryBytes, l.WindowBytes, l.BatchEntries, l.BatchBytes, c.Dialect.Digest,
-		wire.DefaultMaxMessageBytes)
+		l.Window, l.EntryBytes, l.WindowBytes, l.BatchEntries, l.BatchBytes,
+		c.Codec.Format().Digest, wire.DefaultMaxMessageBytes)
 	return h.Sum64()
 }
 
@@ -252,13 +256,14 @@ func (c *Config) Digest() uint64 {
 // The argument where names the place in which the level was found, such as "the log", for the error
 // message.
 func (c *Config) CheckLevel(level uint16, where string) error {
-	if d := &c.Dialect; level > d.Level && d.TooOld != nil {
-		return fmt.Errorf("data directory %s: %w", c.Dir, d.TooOld(level, d.Level, where))
+	supported := c.Codec.Format().Level
+	if level <= supported {
+		return nil
 	}
-	if level > c.Dialect.Level {
-		return &LevelError{Dir: c.Dir, Level: level, Knows: c.Dialect.Level, Reason: where}
+	if m, ok := c.Codec.(LevelExplainer); ok {
+		return fmt.Errorf("data directory %s: %w", c.Dir, m.TooOld(level, supported, where))
 	}
-	return nil
+	return &LevelError{Dir: c.Dir, Level: level, Knows: supported, Reason: where}
 }
 
 // WithDir adds the data directory to an error that reports damage or another version, because

@@ -10,9 +10,12 @@ import (
 // There are two implementations: the key-value store of package node, and the wrapper that package
 // rsm puts around a user's machine.
 //
-// These methods are called one at a time and outside the event loop, so they may take as long as
-// they need.
+// Apart from those of Codec, the methods are called one at a time and outside the event loop, so
+// they may take as long as they need. A machine may also implement DiskMachine and the interfaces
+// in optional.go.
 type Machine interface {
+	Codec
+
 	// BeginBatch and EndBatch enclose a series of calls to Apply.
 	BeginBatch()
 	EndBatch()
@@ -53,7 +56,7 @@ type Result struct {
 }
 
 // A Summary holds everything that the event loop knows about the machine's state. The loop never
-// calls the machine directly.
+// reads that state directly.
 type Summary struct {
 	Hash     uint64
 	Unhashed bool   // as in Result
@@ -79,7 +82,7 @@ type View struct {
 	Idle     bool // all commands that Tend returned earlier have completed
 }
 
-// An Image is the content of a snapshot file, after Dialect.Load has read and checked it.
+// An Image is the content of a snapshot file, after Codec.Load has read and checked it.
 type Image struct {
 	Level uint16
 	// Checkpoint reports that the snapshot lacks the data of a DiskMachine, which must itself hold
@@ -91,63 +94,3 @@ type Image struct {
 	// Open reopens the snapshot, for a machine that cannot hold two states in memory.
 	Open func() (io.ReadCloser, error)
 }
-
-// A Dialect describes the commands and files of one kind of Machine. Any goroutine may call its
-// functions, and all but Load must return at once.
-type Dialect struct {
-	// Magic begins the header of each log segment. It has eight bytes and ends in a version digit.
-	Magic string
-	// Digest describes the state machine's settings that must be the same on all nodes. It is part
-	// of the hash that nodes compare when they connect (see Config.Digest).
-	Digest string
-	// Level is the highest feature level that this program supports. The other three fields are the
-	// levels that a cluster needs for announcing membership changes in advance, for using a
-	// witness, and for shutting out removed disks.
-	Level, PlanLevel, WitnessLevel, RemovalLevel uint16
-
-	// Load reads a whole snapshot. If it fails after it has read the snapshot's feature level, it
-	// still sets Level in the result.
-	Load func(io.Reader) (Image, error)
-	// RaiseLevel returns the command that raises the feature level.
-	RaiseLevel func(level uint16) []byte
-	// SetMemo returns a compare-and-swap command for Summary.Memo, the replicated string that lists
-	// pending membership changes. MemoWasSet decodes the response to that command.
-	SetMemo    func(old, new []byte) []byte
-	MemoWasSet func(response []byte) (bool, error)
-	// Held reports whether a restart must never undo a command. The execution of such a command is
-	// delayed until the local log durably records that it is chosen.
-	Held func(command []byte) bool
-	// Describe returns a short description of a command, for traces.
-	Describe func(command []byte) string
-	// Noop is a command without effect.
-	Noop []byte
-
-	// The remaining fields are optional.
-
-	// TooOld words the error for a program that does not support the feature level in use.
-	TooOld func(used, supported uint16, where string) error
-	// Quick reports whether a command is known to take only microseconds.
-	Quick func(command []byte) bool
-	// Urgent reports whether a command is a small one that must not be queued behind others.
-	Urgent func(command []byte) bool
-	// Note returns state machine data for a peer that has restarted or was partitioned, such as how
-	// long ago each lease was renewed. OnNote receives such data from a peer.
-	//
-	// The argument of Note is the total time without a leader, as in View.Unserved. If the machine
-	// has not seen that value yet, its data does not account for the latest outage, and Note
-	// returns nil.
-	Note   func(unserved paxos.Time) []byte
-	OnNote func(note []byte)
-	// Released is true if some voters may be running release 0.1 or 0.2. Those releases record on
-	// disk which slots are chosen only when they write their next vote.
-	Released bool
-	// RefuseForSpace is called while too few voters have free disk space. It returns the response
-	// with which to reject a command, or nil if the command may be proposed. A peer that forwarded
-	// the command receives a plain refusal instead of the response.
-	RefuseForSpace func(command []byte) []byte
-	// Diverged is called with the nodes whose states differ when no majority agrees on a state.
-	Diverged func(paxos.NodeSet)
-}
-
-// IsUrgent returns the result of Urgent, or false if Urgent is nil.
-func (d *Dialect) IsUrgent(command []byte) bool { return d.Urgent != nil && d.Urgent(command) }

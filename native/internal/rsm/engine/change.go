@@ -52,7 +52,7 @@ func (n *Node) changeConfiguration(ctx context.Context, c member.Change) (paxos.
 	if _, err := call.Wait(ctx, n.cfg.Env, nil); err != nil {
 		return paxos.Governed{}, err
 	}
-	if c.Op != member.Lead && n.cfg.Dialect.Released {
+	if c.Op != member.Lead && n.cfg.OlderVoters {
 		n.flushOlderVoters(ctx)
 	}
 	return change.Governed(), nil
@@ -64,7 +64,7 @@ func (n *Node) changeConfiguration(ctx context.Context, c member.Change) (paxos.
 func (n *Node) flushOlderVoters(ctx context.Context) {
 	ctx, cancel := n.cfg.Env.WithTimeout(ctx, n.cfg.Stretch(request.ChangeGrace))
 	defer cancel()
-	_, _ = n.Do(ctx, n.cfg.Dialect.Noop) // the change is made whether this succeeds or not
+	_, _ = n.Do(ctx, n.cfg.Codec.NoopCommand()) // the change is made whether this succeeds or not
 }
 
 // planWitness publishes the URL of a new witness through the log. All nodes then dial the witness,
@@ -100,7 +100,7 @@ func (n *Node) planWitness(ctx context.Context, c *member.Change, url string) er
 	if _, err := link.Probe(ctx); err != nil {
 		return refusal("the witness is unreachable: %v", err)
 	}
-	if err := n.UseLevel(ctx, n.cfg.Dialect.WitnessLevel); err != nil {
+	if err := n.UseLevel(ctx, n.cfg.Codec.Format().WitnessLevel); err != nil {
 		return err
 	}
 	_, err := n.writePlan(ctx, []string{url}, choose)

@@ -16,7 +16,7 @@ type condition struct {
 
 	servedAt paxos.Time // when a leader was last known to work
 	unserved paxos.Time // total time without a working leader
-	hasNote  bool       // a peer has sent the data of Dialect.Note, such as lease ages
+	hasNote  bool       // a peer has sent the data of a base.NoteSharer, such as lease ages
 }
 
 // shareCondition tells the peers whether this node lacks disk space. It then decides, from the
@@ -26,7 +26,7 @@ func (l *loop) shareCondition(all []wire.PeerStatus) {
 	if l.storage.Space.Lacks() {
 		flags |= frame.LacksSpace
 	}
-	if !l.hasNote && l.cfg.Dialect.OnNote != nil {
+	if _, ok := l.cfg.Codec.(base.NoteSharer); ok && !l.hasNote {
 		flags |= frame.WantsNote
 	}
 	up := l.peers.Connected()
@@ -48,9 +48,9 @@ func (l *loop) onCondition(from paxos.NodeID, flags frame.Flags) {
 	// Send the requested state machine data, such as the ages of leases, only while this node has a
 	// leader. The data depends on the length of each outage, which is unknown until the outage
 	// ends.
-	if note := l.cfg.Dialect.Note; flags&frame.WantsNote != 0 && note != nil &&
+	if m, ok := l.cfg.Codec.(base.NoteSharer); ok && flags&frame.WantsNote != 0 &&
 		l.turn.Now-l.servedAt <= l.minOutage() {
-		if b := note(l.unserved); b != nil {
+		if b := m.Note(l.unserved); b != nil {
 			l.peers.Send(from, wire.Bulk, frame.AppendNote(l.peers.Buf[:0], l.peers.Tag, b))
 		}
 	}
@@ -59,8 +59,8 @@ func (l *loop) onCondition(from paxos.NodeID, flags frame.Flags) {
 // onNote passes data from a peer's state machine, such as the ages of leases, to this node's. A
 // node that is still catching up keeps asking for newer data.
 func (l *loop) onNote(from paxos.NodeID, note []byte) {
-	if l.cfg.Dialect.OnNote != nil {
-		l.cfg.Dialect.OnNote(note)
+	if m, ok := l.cfg.Codec.(base.NoteSharer); ok {
+		m.OnNote(note)
 		l.hasNote = !l.reporter.Status().Behind
 	} else {
 		l.copies.Results.OnNote(from, note)

@@ -175,7 +175,7 @@ func (l *loop) tendRemovals() {
 func (l *loop) mayExclude(id paxos.NodeID) bool {
 	k := &l.removals
 	return slices.ContainsFunc(k.Pending, func(r member.Removal) bool { return r.Node == id }) &&
-		!k.out.Load() && l.level.Obstacle(l.cfg.Dialect.RemovalLevel) == nil
+		!k.out.Load() && l.level.Obstacle(l.cfg.Codec.Format().RemovalLevel) == nil
 }
 
 // tellExcluded notifies the excluded nodes that they have been removed.

@@ -42,6 +42,7 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 		return nil, errors.New("node: Windows is not supported: the data directory is not synced " +
 			"there, so a power failure could make the node forget a vote")
 	}
+	cfg.Codec = m
 	n := &Node{cfg: cfg, inbox: newInbox(cfg.Env), done: make(chan struct{})}
 	n.logs = queueLogs(cfg)
 	n.stopped, n.stop = context.WithCancel(context.Background())

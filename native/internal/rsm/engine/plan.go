@@ -155,15 +155,14 @@ func (n *Node) writePlan(ctx context.Context, addresses []string,
 // setMemo does a compare-and-swap on the memo, the replicated string that lists pending membership
 // changes and removed disks. It reports whether the memo still equaled old and was replaced.
 func (n *Node) setMemo(ctx context.Context, old string, memo []byte) (bool, error) {
-	d := &n.cfg.Dialect
-	if err := n.UseLevel(ctx, d.PlanLevel); err != nil {
+	if err := n.UseLevel(ctx, n.cfg.Codec.Format().PlanLevel); err != nil {
 		return false, err
 	}
-	response, err := n.Do(ctx, d.SetMemo([]byte(old), memo))
+	response, err := n.Do(ctx, n.cfg.Codec.MemoCommand([]byte(old), memo))
 	if err != nil {
 		return false, err
 	}
-	return d.MemoWasSet(response)
+	return n.cfg.Codec.MemoWasSet(response)
 }
 
 // owners returns the nodes that use one of the addresses, or for which one of them has been

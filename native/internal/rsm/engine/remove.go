@@ -60,7 +60,7 @@ func (n *Node) awaitGoverning(ctx context.Context) (paxos.Governed, error) {
 			c.Answer(nil, nil)
 		})
 		if err == nil {
-			_, err = n.Do(ctx, n.cfg.Dialect.Noop)
+			_, err = n.Do(ctx, n.cfg.Codec.NoopCommand())
 		}
 		if err != nil {
 			return paxos.Governed{}, err
@@ -95,7 +95,7 @@ func (n *Node) recordRemoval(r member.Removal) {
 	defer cancel()
 	// If any step below fails, the event loop calls recordRemoval again later.
 	defer n.inbox.call(func() { n.loop.removals.recording = false })
-	if n.UseLevel(ctx, n.cfg.Dialect.RemovalLevel) != nil || n.Read(ctx, nil) != nil {
+	if n.UseLevel(ctx, n.cfg.Codec.Format().RemovalLevel) != nil || n.Read(ctx, nil) != nil {
 		return
 	}
 	s := n.Status()

@@ -20,7 +20,7 @@ func (n *Node) Do(ctx context.Context, command []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: it has %d bytes, and the limit is %d", base.ErrTooLarge, size,
 			limit)
 	}
-	if !clients.Admit(size) && !(n.cfg.Dialect.IsUrgent(command) && clients.AdmitUrgent(size)) {
+	if !clients.Admit(size) && !(n.cfg.Codec.IsUrgent(command) && clients.AdmitUrgent(size)) {
 		return nil, base.ErrBusy
 	}
 	call, err := clients.NewCall(ctx), n.awaitReady(ctx)
@@ -176,7 +176,7 @@ func (n *Node) UseLevel(ctx context.Context, level uint16) error {
 		}
 		// Go straight to the target level instead of raising it step by step. Each raise makes all
 		// nodes reconnect, which briefly interrupts their communication.
-		if _, err := n.Do(ctx, n.cfg.Dialect.RaiseLevel(level)); err != nil {
+		if _, err := n.Do(ctx, n.cfg.Codec.LevelCommand(level)); err != nil {
 			return err
 		}
 	}

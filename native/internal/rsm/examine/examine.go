@@ -23,7 +23,7 @@ import (
 
 // A Kind tells an examination how to read the state of one kind of machine.
 type Kind struct {
-	Dialect base.Dialect
+	Codec base.Codec
 	// NewMachine returns a machine in its initial state, and a function that adds the details of
 	// that machine's current state to a State.
 	NewMachine func() (m base.Machine, describe func(*State))
@@ -151,7 +151,7 @@ func (x *examination) identify() error {
 		Header: func(b []byte) []byte { return b }})
 	if err != nil {
 		if id, head := disk.HeaderIn(x.files); head != nil {
-			h, wrong := storage.ParseHeader(head, x.kind.Dialect.Magic)
+			h, wrong := storage.ParseHeader(head, x.kind.Codec.Format().Magic)
 			if errors.Is(wrong, storage.ErrOtherMachine) {
 				return wrong
 			}
@@ -163,14 +163,15 @@ func (x *examination) identify() error {
 	}
 	defer log.Close()
 	x.Disk = log.ID().String()
-	h, err := storage.HeaderOf(log, x.kind.Dialect.Magic)
+	h, err := storage.HeaderOf(log, x.kind.Codec.Format().Magic)
 	if err != nil {
 		return err
 	}
 	x.Node, x.Cluster, x.top = h.Node, h.Name, h.Top
 	var last *File
 	for _, s := range log.Segments() {
-		h, _ := storage.ParseHeader(s.Head, x.kind.Dialect.Magic) // the replay reports a bad header
+		// The replay reports a bad header.
+		h, _ := storage.ParseHeader(s.Head, x.kind.Codec.Format().Magic)
 		last.end(s.First-1, h.Top)
 		if last = x.file(s.Name); last != nil {
 			last.Holds = "the log"
@@ -196,7 +197,7 @@ func (f *File) end(record uint64, slot paxos.Slot) {
 
 // loadSnapshots reads every snapshot to its end.
 func (x *examination) loadSnapshots() error {
-	c := base.Config{Dir: x.Path, Dialect: x.kind.Dialect, Logger: slog.New(slog.DiscardHandler)}
+	c := base.Config{Dir: x.Path, Codec: x.kind.Codec, Logger: slog.New(slog.DiscardHandler)}
 	files := snapshot.NewFiles(&c, disk.SnapshotsIn(x.files))
 	for i := range x.Files {
 		f := &x.Files[i]
@@ -238,7 +239,7 @@ func (x *examination) checkSideFiles() {
 // ignores snapshots whose slot is greater than the argument most.
 func (x *examination) replay(most paxos.Slot) error {
 	m, describe := x.kind.NewMachine()
-	c := base.Config{Dir: x.Path, Files: x.files, Dialect: x.kind.Dialect}
+	c := base.Config{Dir: x.Path, Files: x.files}
 	d, err := storage.OpenStopped(c, m)
 	if err != nil {
 		return err

@@ -218,7 +218,7 @@ func (k *Copies) MayBeWrong() bool { return k.other != 0 && !k.majority().Has(k.
 
 // judge acts on the comparisons. If this node's state differs from the majority's, the node stops
 // serving clients and gives up leadership. If all voters have been compared and no majority agrees,
-// no node's answers can be trusted. judge then calls Dialect.Diverged, which in the key-value store
+// no node's answers can be trusted. judge then notifies the machine. The key-value store
 // raises an alarm that stops all writes until an operator intervenes.
 func (k *Copies) judge() {
 	wrong, all := k.Wrong(), (k.same | k.other).With(k.cfg.Node)
@@ -235,8 +235,9 @@ func (k *Copies) judge() {
 		k.undecided = 0
 		return
 	}
-	if k.undecided++; k.undecided > maxUndecided && k.cfg.Dialect.Diverged != nil {
-		k.cfg.Dialect.Diverged(k.other.With(k.cfg.Node))
+	k.undecided++
+	if m, ok := k.cfg.Codec.(base.DivergenceHandler); ok && k.undecided > maxUndecided {
+		m.OnDiverged(k.other.With(k.cfg.Node))
 	}
 }
 

@@ -61,9 +61,9 @@ func TestDivergenceVerdictRequiresTheNodesOwnComparison(t *testing.T) {
 
 func TestStoresThatWereNotComparedWithEachOtherRaiseNoAlarm(t *testing.T) {
 	p := noPeers()
-	var raised paxos.NodeSet
+	machine := new(testCodec)
 	k := &Copies{cfg: p.Config, peers: p, voters: paxos.NodeSet(0).With(1).With(2).With(3)}
-	p.Config.Dialect.Diverged = func(corrupt paxos.NodeSet) { raised = corrupt }
+	p.Config.Codec = machine
 	judge := func() {
 		for range 2 * maxUndecided {
 			k.judge()
@@ -77,12 +77,12 @@ func TestStoresThatWereNotComparedWithEachOtherRaiseNoAlarm(t *testing.T) {
 	k.OnHolds(3, &frame.Holds{Slot: 11, Hash: 3})
 	require.Equal(t, paxos.NodeSet(0).With(2).With(3), k.other)
 	judge()
-	require.Zero(t, raised)
+	require.Zero(t, machine.diverged)
 	require.Zero(t, k.Wrong())
 	k.OnHolds(2, &frame.Holds{Slot: 11, Hash: 3})
 	require.Equal(t, paxos.NodeSet(0).With(1), k.Wrong(), "both reported the same slot")
 
 	k.OnHolds(2, &frame.Holds{Slot: 12, Hash: 2, Other: paxos.NodeSet(0).With(3)})
 	judge()
-	require.EqualValues(t, 0b1110, raised, "all three differ")
+	require.EqualValues(t, 0b1110, machine.diverged, "all three differ")
 }

@@ -17,7 +17,8 @@ func TestPeerIdentityMustMatchItsCertificate(t *testing.T) {
 	t.Parallel()
 	named := &x509.Certificate{URIs: []*url.URL{{Scheme: "synod", Opaque: "test/node/2"}}}
 	hosted := &x509.Certificate{DNSNames: []string{"node3"}}
-	c := base.Config{Cluster: "test", Peers: map[paxos.NodeID]string{3: "node3:2380"}}
+	c := base.Config{Cluster: "test", Peers: map[paxos.NodeID]string{3: "node3:2380"},
+		Codec: new(testCodec)}
 	for _, s := range []struct {
 		tls, plain bool
 		node       uint8

@@ -13,6 +13,15 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
+// testCodec records the nodes that were reported as diverged.
+type testCodec struct {
+	base.Codec
+	diverged paxos.NodeSet
+}
+
+func (*testCodec) Format() base.Format              { return base.Format{} }
+func (c *testCodec) OnDiverged(nodes paxos.NodeSet) { c.diverged = nodes }
+
 // noPeers returns the Peers of node 1 before its cluster is bootstrapped.
 func noPeers() *Peers {
 	cfg := &base.Config{Node: 1, Election: time.Second, Logger: slog.New(slog.DiscardHandler)}

@@ -36,7 +36,7 @@ func NewRoster(c *base.Config, disk disk.ID, incarnation uint64) *Roster {
 	return &Roster{cfg: c, expect: c.Peers, hello: wire.Hello{
 		Cluster: c.Cluster, Node: uint8(c.Node), Disk: disk, Address: c.Peers[c.Node],
 		Alpha: uint32(c.Limits.Window), Limits: c.Digest(), Incarnation: incarnation,
-		Level: c.Dialect.Level, Messages: frame.Revision,
+		Level: c.Codec.Format().Level, Messages: frame.Revision,
 	}}
 }
 
@@ -71,8 +71,8 @@ func (r *Roster) Judge(h wire.Hello) error {
 	if id == 0 || id >= paxos.MaxNodes {
 		return fmt.Errorf("node %d: node numbers must be from 1 to %d", h.Node, paxos.MaxNodes-1)
 	}
-	if tooOld := r.cfg.Dialect.TooOld; h.Level < r.level && tooOld != nil {
-		return fmt.Errorf("node %d is too old: %w", h.Node, tooOld(r.level, h.Level, "the group"))
+	if m, ok := r.cfg.Codec.(base.LevelExplainer); ok && h.Level < r.level {
+		return fmt.Errorf("node %d is too old: %w", h.Node, m.TooOld(r.level, h.Level, "the group"))
 	}
 	if h.Level < r.level {
 		return fmt.Errorf("node %d runs a version that is too old: it supports feature level %d, "+

@@ -94,7 +94,7 @@ func (m *Machine) Attach(owner paxos.DiskID) (h base.Holding, err error) {
 	case k.at.slot == restoring:
 		h.Restoring = true
 	case k.at.version > m.supported:
-		return h, tooOld(k.at.version, m.supported, "the machine's data")
+		return h, m.TooOld(k.at.version, m.supported, "the machine's data")
 	default:
 		m.state.at, m.stored, h.Slot = k.at, k.encode(), k.at.slot
 	}

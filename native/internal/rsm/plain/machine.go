@@ -68,37 +68,10 @@ const (
 
 var le = binary.LittleEndian
 
-// Dialect describes the entries and files of a plain machine to the engine.
-func Dialect() base.Dialect {
-	return base.Dialect{
-		Magic:  "synodsm1",
-		Digest: fmt.Sprintf("rsm{Sessions:%d Window:%d}", maxSessions, window),
-		Load:   load,
-		RaiseLevel: func(level uint16) []byte {
-			return le.AppendUint16([]byte{raiseLevel}, level)
-		},
-		SetMemo: func(old, new []byte) []byte {
-			return append(append(le.AppendUint32([]byte{setMemo}, uint32(len(old))), old...),
-				new...)
-		},
-		MemoWasSet: func(response []byte) (bool, error) { return len(response) > 0, nil },
-		Held:       held,
-		TooOld:     tooOld,
-		Urgent:     func(entry []byte) bool { return len(entry) > 0 && entry[0] != userCommand },
-		Describe:   func([]byte) string { return "command" },
-		Noop:       le.AppendUint16([]byte{raiseLevel}, 0),
-	}
-}
-
-// held implements base.Dialect.Held. A rise of the version is held so that older code refuses the
-// directory from the moment at which the new version is used.
-func held(entry []byte) bool {
-	return len(entry) > 0 && entry[0] == setMemo ||
-		len(entry) == 3 && entry[0] == raiseLevel && le.Uint16(entry[1:]) > 0
-}
-
 // Machine implements base.DiskMachine.
 type Machine struct {
+	Codec
+
 	user  UserMachine
 	state state
 	slot  paxos.Slot // the last slot that state covers

@@ -43,7 +43,7 @@ func snapshotOf(t *testing.T, m *Machine) []byte {
 }
 
 func restore(snapshot []byte) (*Machine, error) {
-	image, err := load(bytes.NewReader(snapshot))
+	image, err := Codec{}.Load(bytes.NewReader(snapshot))
 	if err != nil {
 		return nil, err
 	}
@@ -81,10 +81,10 @@ func TestSessionsDetectDuplicatesAndForgetOnlyOldCommands(t *testing.T) {
 
 // The file was written by the first version of the format, after the same three commands.
 func TestFormat1SnapshotRestoresSessionsMemoAndState(t *testing.T) {
-	m, d := New(new(text)), Dialect()
+	m, d := New(new(text)), Codec{}
 	apply(m, 7, 1, []byte("\x00hello"))
-	apply(m, 7, 3, d.SetMemo(nil, []byte("plans")))
-	apply(m, 9, 1, d.RaiseLevel(1))
+	apply(m, 7, 3, d.MemoCommand(nil, []byte("plans")))
+	apply(m, 9, 1, d.LevelCommand(1))
 	stored, err := os.ReadFile("testdata/snapshot-1")
 	require.NoError(t, err)
 	require.Equal(t, stored, snapshotOf(t, m))
@@ -96,14 +96,14 @@ func TestFormat1SnapshotRestoresSessionsMemoAndState(t *testing.T) {
 	require.ErrorIs(t, apply(restored, 7, 1, []byte("\x00hello")).Err, base.ErrUnknownOutcome)
 	require.NoError(t, apply(restored, 7, 2, []byte("\x00 world")).Err)
 	require.Equal(t, "hello world", restored.user.(*text).all)
-	require.Empty(t, apply(restored, 7, 4, d.SetMemo([]byte("other"), nil)).Response)
+	require.Empty(t, apply(restored, 7, 4, d.MemoCommand([]byte("other"), nil)).Response)
 	require.Equal(t, "plans", restored.Summary().Memo)
 }
 
 func FuzzAnyEntryLeavesAStateThatASnapshotRestores(f *testing.F) {
 	f.Add([]byte("\x00hello"))
-	f.Add(Dialect().SetMemo(nil, []byte("plans")))
-	f.Add(Dialect().RaiseLevel(1))
+	f.Add(Codec{}.MemoCommand(nil, []byte("plans")))
+	f.Add(Codec{}.LevelCommand(1))
 	f.Fuzz(func(t *testing.T, entry []byte) {
 		m := New(new(text))
 		apply(m, 1, 1, entry)

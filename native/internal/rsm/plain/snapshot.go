@@ -177,9 +177,9 @@ func readState(r io.Reader) (s state, err error) {
 	return s, nil
 }
 
-// load checks a snapshot by reading it to its end. The result holds only the size of the user's
+// Load checks a snapshot by reading it to its end. The result holds only the size of the user's
 // data, not the data itself, because a user's machine can be restored only in place.
-func load(r io.Reader) (base.Image, error) {
+func (Codec) Load(r io.Reader) (base.Image, error) {
 	s, err := readState(r)
 	if err != nil {
 		return base.Image{Level: s.level}, err

@@ -28,11 +28,11 @@ func (m *Machine) Check() error {
 	return nil
 }
 
-// Dialect returns the dialect with the versions that the user's machine supports.
-func (m *Machine) Dialect() base.Dialect {
-	d := Dialect()
-	d.Level = m.supported
-	return d
+// Format implements base.Codec. It includes the version that the user's machine supports.
+func (m *Machine) Format() base.Format {
+	f := format
+	f.Level = m.supported
+	return f
 }
 
 // versionError wraps base.ErrOlderNode without repeating its text.
@@ -42,7 +42,10 @@ func (e versionError) Error() string { return string(e) }
 
 func (versionError) Unwrap() error { return base.ErrOlderNode }
 
-func tooOld(used, supported uint16, where string) error {
+var _ base.LevelExplainer = Codec{}
+
+// TooOld implements base.LevelExplainer.
+func (Codec) TooOld(used, supported uint16, where string) error {
 	return versionError(fmt.Sprintf("%s uses version %d of the machine, but the node's code "+
 		"supports only versions up to %d: deploy newer code", where, used, supported))
 }

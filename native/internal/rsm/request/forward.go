@@ -113,7 +113,7 @@ func (k *Proposals) withdraw(p *Proposal) {
 // it. Duplicates are detected before the ballot is checked: the first copy may still be chosen, so
 // a duplicate must not be refused.
 func (k *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
-	left, urgent := f.TimeLeft, k.cfg.Dialect.IsUrgent(f.Body)
+	left, urgent := f.TimeLeft, k.cfg.Codec.IsUrgent(f.Body)
 	if f.Kind == frame.Forward {
 		left = 2 * k.cfg.LeaderWait() // no node waits longer
 	}

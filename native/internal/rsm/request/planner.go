@@ -110,7 +110,7 @@ func (k *planner) withdraw(id paxos.NodeID) bool {
 }
 
 func (k *planner) write(all *member.Plans, old string) {
-	command := k.peers.Config.Dialect.SetMemo([]byte(old), all.Memo(member.ParseRemovals(old)))
+	command := k.peers.Config.Codec.MemoCommand([]byte(old), all.Memo(member.ParseRemovals(old)))
 	k.writing, k.ballot = k.proposals.addOwn(command), k.peers.Replica.Ballot()
 }
 

@@ -137,7 +137,7 @@ func (k *Proposals) Gathering() (bool, paxos.Time) { return k.gather.waits, k.ga
 func (k *Proposals) Add(all []*Proposal) {
 	for _, p := range all {
 		p.deadline = k.turn.Now + k.leaderWait
-		p.urgent = k.cfg.Dialect.IsUrgent(p.command)
+		p.urgent = k.cfg.Codec.IsUrgent(p.command)
 		if k.admit(k.turn.Now, p) {
 			k.enqueue(p)
 		} else {
@@ -178,7 +178,7 @@ func (k *Proposals) AddTended(ballot paxos.Ballot, commands [][]byte) {
 // AddFillers queues no-op commands whose only purpose is to use up slots. They may be forwarded to
 // any leader, and TendedIdle reports false until they have ended.
 func (k *Proposals) AddFillers(count int) {
-	for noop := k.cfg.Dialect.Noop; count > 0 && k.clients.Admit(len(noop)); count-- {
+	for noop := k.cfg.Codec.NoopCommand(); count > 0 && k.clients.Admit(len(noop)); count-- {
 		p := &Proposal{command: noop}
 		k.Add([]*Proposal{p})
 		k.tended = append(k.tended, p)
@@ -197,7 +197,7 @@ func (p *Proposal) ended() bool { return p.state == answered }
 // addOwn queues an internal command of the leader. The command is proposed at the current ballot or
 // not at all. addOwn returns nil if too many commands are pending.
 func (k *Proposals) addOwn(command []byte) *Proposal {
-	urgent := k.cfg.Dialect.IsUrgent(command)
+	urgent := k.cfg.Codec.IsUrgent(command)
 	if !k.clients.Admit(len(command)) && !(urgent && k.clients.AdmitUrgent(len(command))) {
 		return nil
 	}
@@ -293,7 +293,7 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 // never fails a command that an earlier leader may have received, because that command may still
 // take effect.
 func (k *Proposals) refuseForSpace(p *Proposal) bool {
-	refuse, space := k.cfg.Dialect.RefuseForSpace, k.storage.Space
+	space := k.storage.Space
 	switch {
 	case p.doubtful:
 		return false
@@ -302,10 +302,14 @@ func (k *Proposals) refuseForSpace(p *Proposal) bool {
 		// get the result.
 		k.fail(p, base.ErrDiskFull)
 		return true
-	case refuse == nil || !space.Refuses():
+	case !space.Refuses():
 		return false
 	}
-	response := refuse(p.command)
+	limiter, ok := k.cfg.Codec.(base.SpaceLimiter)
+	if !ok {
+		return false
+	}
+	response := limiter.RefuseForSpace(p.command)
 	if response != nil {
 		k.end(p, response, nil)
 	}

@@ -17,10 +17,16 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
+// testCodec treats commands that begin with an exclamation mark as urgent.
+type testCodec struct{ base.Codec }
+
+func (testCodec) IsUrgent(command []byte) bool { return len(command) > 0 && command[0] == '!' }
+
 // noReads returns the Reads of a node whose cluster is not bootstrapped yet.
 func noReads() *Reads {
 	turn := &base.Turn{Wall: time.Now(), Random: rand.New(rand.NewPCG(1, 1))}
-	p := peer.NewPeers(&base.Config{Node: 3, Election: time.Second}, turn, recording.New(nil),
+	cfg := &base.Config{Node: 3, Election: time.Second, Codec: testCodec{}}
+	p := peer.NewPeers(cfg, turn, recording.New(nil),
 		new(base.Counters), paxos.DiskID{3})
 	return NewReads(p, peer.NewPairs(p, func() bool { return false }),
 		new(Clients), new(apply.Queue))
@@ -193,7 +199,6 @@ func TestAvailableResponseWinsOverClientCancellation(t *testing.T) {
 
 func TestUrgentCommandsGoFirstAndKeepTheirOrder(t *testing.T) {
 	k, _ := oneForwarded()
-	k.cfg.Dialect.Urgent = func(command []byte) bool { return command[0] == '!' }
 	for _, command := range []string{"a", "!1", "b", "!2"} {
 		k.Add([]*Proposal{NewProposal([]byte(command), NewCall())})
 	}

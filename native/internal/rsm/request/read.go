@@ -155,7 +155,7 @@ func (k *Reads) end(r *Read, err error) {
 	case r.waiter == nil:
 	case r.then != nil && err == nil:
 		// The read counts as pending while it is queued, which bounds the queue.
-		k.machine.Call(r.then, k.peers.Config.Dialect.Quick != nil, k.clients.DismissRead)
+		k.machine.Call(r.then, k.machine.Quick(), k.clients.DismissRead)
 	default:
 		k.clients.DismissRead()
 		k.clients.answer(r.waiter, nil, err)

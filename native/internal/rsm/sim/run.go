@@ -209,13 +209,13 @@ func (w *World) start(m *Machine) {
 	}
 	cfg.Join = cfg.Join && len(cfg.Peers) > 1
 	err := w.service.Open(p, &cfg, func(c *base.Config) {
-		c.Env, c.Files, c.Observer, w.dialect = p, p.files, p.observer, c.Dialect
+		c.Env, c.Files, c.Observer, w.codec = p, p.files, p.observer, c.Codec
 		c.ScrubPause, c.Priority = w.Plan.ScrubPause, w.Plan.Priorities[m.ID]
-		// With Dialect.Released set, the engine commits a no-op after each membership change, for
+		// With OlderVoters set, the engine commits a no-op after each membership change, for
 		// the sake of voters that run older releases. Turn it off in most runs, because the no-op
 		// would hide a bug that reports a change as done before it is durable.
 		if w.result.Seed%4 != 0 {
-			c.Dialect.Released = false
+			c.OlderVoters = false
 		}
 		if w.options.Trace {
 			c.OnEvent = func(line []byte) { m.events = append(append(m.events, line...), '\n') }

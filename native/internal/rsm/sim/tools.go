@@ -78,7 +78,7 @@ func (w *World) inspect(m *Machine) {
 	// schedules is run.
 	env := &Process{w: w, machine: m, dead: true}
 	d, err := storage.OpenStopped(base.Config{Dir: "copy", Files: m.disk.Copy().Mount(), Env: env,
-		Dialect: w.dialect, Logger: slog.New(slog.DiscardHandler)}, inspector{p: env})
+		Logger: slog.New(slog.DiscardHandler)}, inspector{w.codec, env})
 	if err == nil {
 		_ = d.Replay(paxos.Forever) // errors are checked when the node itself starts
 		_ = d.Close()
@@ -87,8 +87,8 @@ func (w *World) inspect(m *Machine) {
 
 // inspector is a stateless base.Machine that compares the replayed entries with the history.
 type inspector struct {
-	base.Machine // nil; a replay calls only the methods defined below
-	p            *Process
+	base.Codec
+	p *Process
 }
 
 func (x inspector) Apply(slot paxos.Slot, e *paxos.Entry, _ bool) base.Result {
@@ -101,3 +101,6 @@ func (inspector) EndBatch()                           {}
 func (inspector) Adopt(paxos.Slot, *base.Image) error { return nil }
 func (inspector) Summary() base.Summary               { return base.Summary{} }
 func (inspector) Freeze(paxos.Slot) io.WriterTo       { return nil }
+func (inspector) Trim()                               {}
+
+func (inspector) Tend(base.View) ([][]byte, paxos.Time) { return nil, paxos.Never }

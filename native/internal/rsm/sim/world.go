@@ -27,7 +27,7 @@ type World struct {
 	result  *Result
 	options Options
 	service Service
-	dialect base.Dialect // copied from the service's engine configuration
+	codec   base.Codec // copied from the service's engine configuration
 
 	machines [paxos.MaxNodes]*Machine // indexed by node ID; nil for unused IDs
 	links    [paxos.MaxNodes][paxos.MaxNodes]link

@@ -24,15 +24,21 @@ func TestTransferOnASlowLinkStopsDuplicatingRequests(t *testing.T) {
 	require.Less(t, interruptedTransfer(t, 1500*time.Millisecond), 2*base.MinInFlight)
 }
 
+// testCodec accepts any snapshot.
+type testCodec struct{ base.Codec }
+
+func (testCodec) Format() base.Format { return base.Format{} }
+
+func (testCodec) Load(r io.Reader) (base.Image, error) {
+	_, err := io.Copy(io.Discard, r)
+	return base.Image{}, err
+}
+
 // interruptedTransfer fetches a snapshot over a link that takes the given time for each piece, and
 // is down for a while. It returns the number of bytes that were sent needlessly.
 func interruptedTransfer(t *testing.T, perPiece time.Duration) int {
 	const slot, size = 7, 4 << 20
-	cfg := &base.Config{Logger: slog.New(slog.DiscardHandler), Dialect: base.Dialect{
-		Load: func(r io.Reader) (base.Image, error) {
-			_, err := io.Copy(io.Discard, r)
-			return base.Image{}, err
-		}}}
+	cfg := &base.Config{Logger: slog.New(slog.DiscardHandler), Codec: testCodec{}}
 	newFiles := func() *Files { return NewFiles(cfg, disk.SnapshotsIn(memfs.New(4*size).Mount())) }
 	source := newFiles()
 	require.NoError(t, source.Write(&State{Frozen: bytes.NewReader(make([]byte, size)),

@@ -248,7 +248,7 @@ func (f *Files) Load(slot paxos.Slot) (*State, error) {
 // if the snapshot is unreadable or is for a different slot, and tooNew if it is intact but needs a
 // newer program.
 func (f *Files) check(r io.Reader, number uint64) (*State, error) {
-	s, err := Read(r, f.cfg.Dialect.Load)
+	s, err := Read(r, f.cfg.Codec.Load)
 	known := (*disk.CorruptError)(nil)
 	if s != nil && !errors.As(err, &known) {
 		if old := f.cfg.CheckLevel(s.Image.Level, disk.SnapshotName(number)); old != nil {

@@ -356,7 +356,7 @@ func (v *Events) value(e *paxos.Entry) string {
 		return e.Kind.String()
 	}
 	if v.cfg.TraceValues {
-		return v.cfg.Dialect.Describe(e.Data)
+		return v.cfg.Codec.Describe(e.Data)
 	}
 	b := strconv.AppendUint(make([]byte, 0, 32), e.Digest()|1<<63, 16) // always 16 digits
 	return string(strconv.AppendInt(append(b, '/'), int64(len(e.Data)), 10))

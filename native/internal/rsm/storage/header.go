@@ -36,7 +36,7 @@ var ErrOtherMachine = errors.New("it holds another kind of state machine: the di
 	"`synod serve` and those of programs built on package rsm are not interchangeable")
 
 func appendHeader(dst []byte, c *base.Config, top paxos.Slot, format []byte) []byte {
-	dst = append(append(dst, c.Dialect.Magic...), byte(c.Node))
+	dst = append(append(dst, c.Codec.Format().Magic...), byte(c.Node))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(top))
 	dst = append(append(dst, byte(len(c.Cluster))), c.Cluster...)
 	return append(dst, format...)
@@ -75,7 +75,7 @@ func HeaderOf(log *disk.Log, magic string) (Header, error) {
 
 // checkHeader checks that a data directory belongs to the configuration.
 func checkHeader(c *base.Config, log *disk.Log) error {
-	h, err := HeaderOf(log, c.Dialect.Magic)
+	h, err := HeaderOf(log, c.Codec.Format().Magic)
 	if errors.As(err, new(*disk.CorruptError)) {
 		return c.WithDir(err)
 	}

@@ -270,8 +270,9 @@ func (j *Journal) append() error {
 func (j *Journal) release(to paxos.Slot) (paxos.Slot, error) {
 	segments := j.log.Segments()
 	// Search from the newest segment, to remove as many as possible. Skip damaged headers.
+	magic := j.cfg.Codec.Format().Magic
 	for i := len(segments) - 1; i > 0; i-- {
-		if h, err := ParseHeader(segments[i].Head, j.cfg.Dialect.Magic); err == nil && h.Top <= to {
+		if h, err := ParseHeader(segments[i].Head, magic); err == nil && h.Top <= to {
 			return h.Top, j.log.Release(segments[i].First)
 		}
 	}

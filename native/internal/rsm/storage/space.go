@@ -113,7 +113,7 @@ func (k *Space) Trouble() string {
 		return k.stallText()
 	case k.full.Load():
 		return FullText
-	case k.refuses.Load() && k.s.cfg.Dialect.RefuseForSpace != nil:
+	case k.refuses.Load() && k.machineRefuses():
 		return k.refusal()
 	case k.lacks.Load():
 		return k.lackText()
@@ -121,12 +121,18 @@ func (k *Space) Trouble() string {
 	return ""
 }
 
+// machineRefuses reports whether the state machine refuses any commands for lack of space.
+func (k *Space) machineRefuses() bool {
+	_, ok := k.s.cfg.Codec.(base.SpaceLimiter)
+	return ok
+}
+
 // NoteCluster records which voters lack disk space. refuses is true if the remaining voters cannot
 // form a quorum, so that commands that add data must be refused.
 func (k *Space) NoteCluster(lacking paxos.NodeSet, refuses bool) {
 	k.lacking = lacking
 	k.wanted.Store(lacking != 0)
-	if k.refuses.Swap(refuses) == refuses || k.s.cfg.Dialect.RefuseForSpace == nil {
+	if k.refuses.Swap(refuses) == refuses || !k.machineRefuses() {
 		return
 	}
 	if refuses {

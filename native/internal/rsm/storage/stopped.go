@@ -35,14 +35,15 @@ type Stopped struct {
 }
 
 // OpenStopped opens a data directory for replay into m, which must be in its initial state. Only
-// Dir, Files, Logger and Dialect have to be set in c; the rest is read from the directory.
+// Dir, Files and Logger have to be set in c; the rest is read from the directory.
 func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
+	c.Codec = m
 	log, err := disk.Open(c.Dir, disk.Options{FS: c.Files, KeepSummary: true,
 		Header: func(b []byte) []byte { return b }})
 	if err != nil {
 		return nil, c.WithDir(err)
 	}
-	h, err := HeaderOf(log, c.Dialect.Magic)
+	h, err := HeaderOf(log, c.Codec.Format().Magic)
 	if err = errors.Join(err, log.Close()); err != nil {
 		return nil, c.WithDir(err)
 	}

@@ -16,6 +16,10 @@ import (
 
 const magic = "synodnd2"
 
+type testCodec struct{ base.Codec }
+
+func (testCodec) Format() base.Format { return base.Format{Magic: magic} }
+
 // keptWriters returns the content of a WritersFile, which lists the processes that wrote a log.
 func keptWriters(t testing.TB) []byte {
 	all := []writer{{Process: 71, After: 0}, {Process: 72, After: 150}}
@@ -50,14 +54,14 @@ func FuzzWritersAndHeadersThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
 			require.Equal(t, known, read)
 		}
 		if h, err := ParseHeader(b, magic); err == nil {
-			c := base.Config{Node: h.Node, Cluster: h.Name, Dialect: base.Dialect{Magic: magic}}
+			c := base.Config{Node: h.Node, Cluster: h.Name, Codec: testCodec{}}
 			require.Equal(t, b, appendHeader(nil, &c, h.Top, h.Format))
 		}
 	})
 }
 
 func TestDirectoryOfAnotherVersionOrStateMachineIsRefused(t *testing.T) {
-	c := base.Config{Dir: "data/1", Node: 1, Cluster: "a", Dialect: base.Dialect{Magic: magic}}
+	c := base.Config{Dir: "data/1", Node: 1, Cluster: "a", Codec: testCodec{}}
 	for header, says := range map[string]string{
 		"synodnd1\x01": "data directory data/1: the log's header has format 1, and this program " +
 			"reads format 2: an older version wrote it",
@@ -76,7 +80,7 @@ func TestDirectoryOfAnotherVersionOrStateMachineIsRefused(t *testing.T) {
 func TestRecordsAreWrittenInOrderOnceSpaceIsFreed(t *testing.T) {
 	small := memfs.New(1 << 20)
 	c := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Files: small.Mount(),
-		Peers: map[paxos.NodeID]string{1: nowhere}, Dialect: base.Dialect{Magic: magic},
+		Peers: map[paxos.NodeID]string{1: nowhere}, Codec: testCodec{},
 		SegmentBytes: 256 << 10, Limits: paxos.Limits{Window: 64, EntryBytes: 4096,
 			WindowBytes: 64 << 10, BatchEntries: 16, BatchBytes: 8 << 10}}
 	require.NoError(t, c.Fill())

@@ -46,7 +46,7 @@ func (s *Storage) survey() (*Survey, error) {
 	v := &Survey{log: s.Log.NewReader()}
 	file, _ := s.Log.Summaries()
 	recorded, header := parseFacts(file)
-	if h, err := ParseHeader(header, s.cfg.Dialect.Magic); err == nil {
+	if h, err := ParseHeader(header, s.cfg.Codec.Format().Magic); err == nil {
 		v.noteFormat(h.Format)
 	}
 	history, _ := readHistory(s.Log) // without the file, assume that an older release wrote the log
@@ -93,7 +93,7 @@ func (s *Storage) survey() (*Survey, error) {
 func (v *Survey) read(s *Storage, installs *installFinder) error {
 	r, bounded := &v.readable, 0 // bounded counts the gaps that a record has followed
 	onHeader := func(at disk.Segment) error {
-		h, err := ParseHeader(at.Head, s.cfg.Dialect.Magic)
+		h, err := ParseHeader(at.Head, s.cfg.Codec.Format().Magic)
 		r.top, r.promised = max(r.top, h.Top), max(r.promised, v.noteFormat(h.Format))
 		if at.First == s.Log.First() {
 			v.removedTop = max(v.removedTop, h.Top)

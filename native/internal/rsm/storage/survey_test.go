@@ -44,7 +44,7 @@ func newHandWritten(t *testing.T) *handWritten {
 
 func (h *handWritten) open() {
 	c := &base.Config{Dir: "unused", Cluster: "test", Node: 1, Files: h.disk.Mount(),
-		Peers: map[paxos.NodeID]string{1: nowhere}, Dialect: base.Dialect{Magic: magic},
+		Peers: map[paxos.NodeID]string{1: nowhere}, Codec: testCodec{},
 		SegmentBytes: 64 << 10, Limits: paxos.Limits{Window: window, EntryBytes: 100,
 			WindowBytes: 1000, BatchEntries: 4, BatchBytes: 400}}
 	require.NoError(h.t, c.Fill())

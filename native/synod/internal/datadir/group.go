@@ -84,7 +84,7 @@ func (f *restoreFlags) makeGroup(c *cobra.Command, held string,
 	defer stop()
 	bar := cli.NewBar(c.ErrOrStderr(), "writing "+f.dir)
 	err := write(ctx, base.Config{Dir: f.dir, Cluster: f.cluster, Node: paxos.NodeID(f.node),
-		SegmentBytes: disk.SegmentBytesFor(f.dir), Dialect: plain.Dialect()})
+		SegmentBytes: disk.SegmentBytesFor(f.dir), Codec: plain.Codec{}})
 	if bar.End(); err != nil && errors.Is(before, fs.ErrNotExist) {
 		_ = os.Remove(f.dir) // it stays if another process has put files there
 	}

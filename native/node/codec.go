@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"strconv"
 
 	"github.com/synodlab/synod/core/kv"
@@ -22,43 +23,44 @@ const (
 	levelOfWitnesses = 3
 )
 
-// dialect describes the store's commands and files to the engine.
-func dialect() base.Dialect {
-	s := &storeLimits
-	noop := kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
-		Range: kv.Range{Key: []byte{0}, CountOnly: true}})
-	return base.Dialect{
-		Magic: "synodnd2",
-		// Releases 0.1 and 0.2 hash exactly this text for their handshakes, so it must not change.
-		Digest: fmt.Sprintf("{Sessions:%d Window:%d ReplyBytes:%d Leases:%d Bytes:%d}",
-			s.Sessions, s.Window, s.ReplyBytes, s.Leases, s.Bytes),
-		Level: kv.Level, PlanLevel: levelOfPlans, WitnessLevel: levelOfWitnesses,
-		RemovalLevel: kv.LargeLevel,
-		Load:         loadStore,
-		RaiseLevel: func(level uint16) []byte {
-			return kv.AppendRequest(nil, &kv.Request{Op: kv.OpLevel, Level: level})
-		},
-		SetMemo: func(old, new []byte) []byte {
-			return kv.AppendRequest(nil, &kv.Request{Op: kv.OpMemo,
-				Memo: &kv.MemoChange{Old: old, New: new}})
-		},
-		MemoWasSet: memoWasSet,
-		Held:       changesRules,
-		Describe:   describe,
-		Quick:      kv.Quick,
-		// Renewals go first, so that a lease does not expire because its renewal waits behind
-		// writes. The other urgent commands are the steps of a membership change.
-		Urgent: func(command []byte) bool {
-			op := kv.OpOf(command)
-			return op == kv.OpLeaseKeepAlive || op == kv.OpMemo || op == kv.OpLevel ||
-				bytes.Equal(command, noop)
-		},
-		Noop:     noop,
-		Released: true,
-	}
+// codec implements base.Codec for the store's commands and files.
+type codec struct{}
+
+var storeFormat = base.Format{
+	Magic: "synodnd2",
+	// Releases 0.1 and 0.2 hash exactly this text for their handshakes, so it must not change.
+	Digest: fmt.Sprintf("{Sessions:%d Window:%d ReplyBytes:%d Leases:%d Bytes:%d}",
+		storeLimits.Sessions, storeLimits.Window, storeLimits.ReplyBytes, storeLimits.Leases,
+		storeLimits.Bytes),
+	Level: kv.Level, PlanLevel: levelOfPlans, WitnessLevel: levelOfWitnesses,
+	RemovalLevel: kv.LargeLevel,
 }
 
-func memoWasSet(response []byte) (bool, error) {
+var noopCommand = kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
+	Range: kv.Range{Key: []byte{0}, CountOnly: true}})
+
+// Format implements base.Codec.
+func (codec) Format() base.Format { return storeFormat }
+
+// Load implements base.Codec.
+func (codec) Load(r io.Reader) (base.Image, error) { return loadStore(r) }
+
+// NoopCommand implements base.Codec.
+func (codec) NoopCommand() []byte { return noopCommand }
+
+// LevelCommand implements base.Codec.
+func (codec) LevelCommand(level uint16) []byte {
+	return kv.AppendRequest(nil, &kv.Request{Op: kv.OpLevel, Level: level})
+}
+
+// MemoCommand implements base.Codec.
+func (codec) MemoCommand(old, new []byte) []byte {
+	return kv.AppendRequest(nil, &kv.Request{Op: kv.OpMemo,
+		Memo: &kv.MemoChange{Old: old, New: new}})
+}
+
+// MemoWasSet implements base.Codec.
+func (codec) MemoWasSet(response []byte) (bool, error) {
 	var r kv.Response
 	if err := kv.DecodeResponse(response, &r); err != nil {
 		return false, err
@@ -69,8 +71,19 @@ func memoWasSet(response []byte) (bool, error) {
 	return r.Succeeded, nil
 }
 
-// changesRules reports whether a command may change users, roles or announced membership changes.
-func changesRules(command []byte) bool {
+// IsQuick implements base.QuickMachine.
+func (codec) IsQuick(command []byte) bool { return kv.Quick(command) }
+
+// IsUrgent implements base.Codec. Renewals go first, so that a lease does not expire because its
+// renewal waits behind writes. The other urgent commands are the steps of a membership change.
+func (codec) IsUrgent(command []byte) bool {
+	op := kv.OpOf(command)
+	return op == kv.OpLeaseKeepAlive || op == kv.OpMemo || op == kv.OpLevel ||
+		bytes.Equal(command, noopCommand)
+}
+
+// MustHold reports whether a command may change users, roles or announced membership changes.
+func (codec) MustHold(command []byte) bool {
 	switch kv.OpOf(command) {
 	case kv.OpMemo:
 		return true
@@ -87,8 +100,8 @@ func changesRules(command []byte) bool {
 // shownValueBytes is how much of a key or a value a trace shows.
 const shownValueBytes = 64
 
-// describe returns a short description of a store command, for traces.
-func describe(command []byte) string {
+// Describe returns a short description of a store command, for traces.
+func (codec) Describe(command []byte) string {
 	var r kv.Request
 	if kv.DecodeRequest(command, &r) != nil {
 		return "malformed"

@@ -1,0 +1,43 @@
+package base
+
+import "github.com/synodlab/synod/core/paxos"
+
+// A Machine may implement any of the interfaces in this file. Any goroutine may call their methods,
+// which must return at once.
+
+// A QuickMachine needs only microseconds for a read, for Tend and for some of its commands. The
+// engine may do such work without switching to another goroutine.
+type QuickMachine interface {
+	// IsQuick reports whether a command is known to take only microseconds.
+	IsQuick(command []byte) bool
+}
+
+// A NoteSharer has data outside the replicated state that a peer needs after a restart or a
+// partition, such as how long ago each lease was renewed.
+type NoteSharer interface {
+	// Note returns the data for a peer. Its argument is the total time without a leader, as in
+	// View.Unserved. If the machine has not seen that value yet, its data does not account for the
+	// latest outage, and Note returns nil.
+	Note(unserved paxos.Time) []byte
+	// OnNote receives the data of a peer.
+	OnNote(note []byte)
+}
+
+// A SpaceLimiter refuses some commands while too few voters have free disk space.
+type SpaceLimiter interface {
+	// RefuseForSpace returns the response with which to reject a command, or nil if the command may
+	// be proposed. A peer that forwarded the command receives a plain refusal instead.
+	RefuseForSpace(command []byte) []byte
+}
+
+// A DivergenceHandler is notified when no majority agrees on a state.
+type DivergenceHandler interface {
+	// OnDiverged is called with the nodes whose states differ.
+	OnDiverged(paxos.NodeSet)
+}
+
+// A LevelExplainer has its own wording for errors about feature levels.
+type LevelExplainer interface {
+	// TooOld returns the error for a program that does not support the feature level in use.
+	TooOld(used, supported uint16, where string) error
+}
