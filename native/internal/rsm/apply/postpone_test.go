@@ -27,7 +27,7 @@ func (m *verboseMachine) Apply(_ paxos.Slot, e *paxos.Entry, _ bool) base.Result
 
 func TestLargeResponsesAreHandedOverBeforeMoreCommandsRun(t *testing.T) {
 	m := &verboseMachine{response: make([]byte, maxResponseBytes/2)}
-	q := NewQueue(new(base.Config), new(base.Turn), nil, m)
+	q := NewQueue(base.Context{Config: new(base.Config), Turn: new(base.Turn)}, m)
 	add := func(commands string) {
 		var entries []paxos.Entry
 		for _, c := range []byte(commands) {

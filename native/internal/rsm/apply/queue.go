@@ -98,9 +98,9 @@ type step struct {
 }
 
 // NewQueue returns an empty queue for a machine in its initial state.
-func NewQueue(cfg *base.Config, turn *base.Turn, r *recording.Replica, m base.Machine) *Queue {
-	q := &Queue{cfg: cfg, turn: turn, replica: r, machine: m, Summary: m.Summary(),
-		hold: hold{replica: r, held: m.MustHold}, level: m.Format().Level}
+func NewQueue(c base.Context, m base.Machine) *Queue {
+	q := &Queue{cfg: c.Config, turn: c.Turn, replica: c.Replica, machine: m, Summary: m.Summary(),
+		hold: hold{replica: c.Replica, held: m.MustHold}, level: m.Format().Level}
 	q.quick, _ = m.(base.QuickMachine)
 	q.summary = q.Summary
 	if d, ok := m.(base.DiskMachine); ok && d.OnDisk() {

@@ -77,7 +77,7 @@ func (l *loop) feedBacklog(now paxos.Time) {
 // missed. Otherwise the replica would wait for a heartbeat, which costs two more round trips.
 func (l *loop) fetchAtOnce(from paxos.NodeID) {
 	if l.backlog.asked || !l.founding.Announced() ||
-		!(l.peers.Connected() & l.peers.Current).Has(from) {
+		!(l.peers.Connected() & l.peers.Current()).Has(from) {
 		return
 	}
 	l.backlog.asked = true

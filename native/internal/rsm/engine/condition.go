@@ -31,12 +31,12 @@ func (l *loop) shareCondition(all []wire.PeerStatus) {
 	}
 	up := l.peers.Connected()
 	for id := range paxos.NodeID(paxos.MaxNodes) {
-		if (up & l.peers.Current).Has(id) {
-			l.peers.Send(id, wire.Urgent, frame.AppendCondition(l.peers.Buf[:0], l.peers.Tag,
+		if (up & l.peers.Current()).Has(id) {
+			l.peers.Send(id, wire.Urgent, frame.AppendCondition(l.peers.Buffer(), l.peers.Tag(),
 				flags))
 		}
 	}
-	l.lacking &= l.peers.Current
+	l.lacking &= l.peers.Current()
 	l.checkSpace(all)
 }
 
@@ -51,7 +51,7 @@ func (l *loop) onCondition(from paxos.NodeID, flags frame.Flags) {
 	if m, ok := l.cfg.Codec.(base.NoteSharer); ok && flags&frame.WantsNote != 0 &&
 		l.turn.Now-l.servedAt <= l.minOutage() {
 		if b := m.Note(l.unserved); b != nil {
-			l.peers.Send(from, wire.Bulk, frame.AppendNote(l.peers.Buf[:0], l.peers.Tag, b))
+			l.peers.Send(from, wire.Bulk, frame.AppendNote(l.peers.Buffer(), l.peers.Tag(), b))
 		}
 	}
 }
@@ -78,12 +78,12 @@ func (l *loop) minOutage() paxos.Time {
 // the time until the leader's failure was detected, and any time for which this process was frozen.
 func (l *loop) noteService() {
 	at := l.turn.Now
-	switch leader := l.peers.Leader(); leader {
+	switch leader := l.replica.LiveLeader(); leader {
 	case paxos.NoNode:
 		return
 	case l.cfg.Node:
 	default:
-		at = l.peers.Known.Nodes[leader].HeardAt
+		at = l.peers.Info(leader).HeardAt
 	}
 	if gap := at - l.servedAt; gap > l.minOutage() {
 		l.unserved += gap
@@ -101,7 +101,7 @@ func (l *loop) checkSpace(all []wire.PeerStatus) {
 	for _, m := range l.peers.Members(all) {
 		// A brief reconnection must not cause writes to be refused, so a peer counts as down only
 		// after some time.
-		seenAt := l.peers.Known.Nodes[m.Node].SeenAt
+		seenAt := l.peers.Info(m.Node).SeenAt
 		switch {
 		case m.Life == 0 || !m.Up && (seenAt == 0 || l.turn.Now-seenAt > reconnect):
 		case l.lacking.Has(m.Node) || m.Node == l.cfg.Node && l.storage.Space.Lacks():

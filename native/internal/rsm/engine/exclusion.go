@@ -87,7 +87,7 @@ func (l *loop) noteMembers(next paxos.Members) {
 	// Ignore removals seen during catch-up. They are old, and may have been made by an earlier
 	// version that did not exclude disks.
 	for id := gone.Next(0); id != paxos.NoNode && l.readiness.CaughtUp(); id = gone.Next(id + 1) {
-		address := cmp.Or(l.peers.Known.Nodes[id].Address, l.cfg.Peers[id])
+		address := cmp.Or(l.peers.Info(id).Address, l.cfg.Peers[id])
 		l.addPendingRemoval(member.NewRemoval(id, k.members.Disk(id), address), followerDelay)
 	}
 	k.members = next
@@ -124,13 +124,14 @@ func (l *loop) updateExclusion() {
 	}
 	var set paxos.NodeSet
 	for id := range paxos.NodeID(paxos.MaxNodes) {
-		if excluded(id, l.peers.Known.Nodes[id].Disk) {
+		if excluded(id, l.peers.Info(id).Disk) {
 			set = set.With(id)
 		}
 	}
-	out := excluded(l.cfg.Node, l.peers.Disk) || l.machine.Applied < k.OutAt
-	if was := k.out.Swap(out); out != was || set != l.peers.Excluded {
-		l.peers.Excluded, l.peers.Removed, l.statusAt = set, out, 0
+	out := excluded(l.cfg.Node, l.peers.DiskOf(l.cfg.Node)) || l.machine.Applied < k.OutAt
+	if was := k.out.Swap(out); out != was || set != l.peers.Excluded() {
+		l.peers.SetExcluded(set, out)
+		l.statusAt = 0
 		if out && !was {
 			l.cfg.Logger.Warn(base.ErrRemoved.Error())
 		}
@@ -180,16 +181,16 @@ func (l *loop) mayExclude(id paxos.NodeID) bool {
 
 // tellExcluded notifies the excluded nodes that they have been removed.
 func (l *loop) tellExcluded() {
-	all := l.peers.Excluded & l.peers.Current
+	all := l.peers.Excluded() & l.peers.Current()
 	for id := all.Next(0); id != paxos.NoNode; id = all.Next(id + 1) {
-		l.peers.Send(id, wire.Urgent, frame.AppendRemoved(l.peers.Buf[:0], l.peers.Tag,
-			l.machine.Applied, l.peers.Known.Nodes[id].Disk))
+		l.peers.Send(id, wire.Urgent, frame.AppendRemoved(l.peers.Buffer(), l.peers.Tag(),
+			l.machine.Applied, l.peers.Info(id).Disk))
 	}
 }
 
 // onRemoved handles a peer's report that a disk is excluded after the given slot.
 func (l *loop) onRemoved(slot paxos.Slot, disk paxos.DiskID) {
-	if k := &l.removals; disk == l.peers.Disk && slot > l.machine.Applied && !k.out.Load() {
+	if k := &l.removals; disk == l.peers.DiskOf(l.cfg.Node) && slot > l.machine.Applied && !k.out.Load() {
 		k.OutAt = slot
 		l.keepRemovals()
 		l.updateExclusion()
@@ -199,7 +200,7 @@ func (l *loop) onRemoved(slot paxos.Slot, disk paxos.DiskID) {
 // permitted returns the leading entries that a peer may see, of the chosen entries from slot first
 // on. It withholds entries from a peer that has been or may have been removed from the cluster.
 func (l *loop) permitted(to paxos.NodeID, first paxos.Slot, entries []paxos.Entry) []paxos.Entry {
-	if l.followMemo(); l.peers.Excluded.Has(to) {
+	if l.followMemo(); l.peers.Excluded().Has(to) {
 		return nil
 	}
 	// An entry that has not been executed yet may exclude the recipient from the cluster. Send a

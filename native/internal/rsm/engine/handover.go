@@ -20,9 +20,9 @@ func (l *loop) placeLeader(all []wire.PeerStatus) {
 	v := l.placementView(all)
 	fitness := l.placement.Fitness(&v)
 	for i := range all {
-		if p := &all[i]; p.Up && l.peers.Latest.Has(paxos.NodeID(p.Node)) {
+		if p := &all[i]; p.Up && l.peers.Latest().Has(paxos.NodeID(p.Node)) {
 			l.peers.Send(paxos.NodeID(p.Node), wire.Urgent,
-				frame.AppendCandidacy(l.peers.Buf[:0], l.peers.Tag, fitness))
+				frame.AppendCandidacy(l.peers.Buffer(), l.peers.Tag(), fitness))
 		}
 	}
 	next, why := l.placement.Decide(&v)
@@ -41,7 +41,7 @@ func (l *loop) placeLeader(all []wire.PeerStatus) {
 
 // successor returns the node that should lead after this one has stopped, or paxos.NoNode.
 func (l *loop) successor() paxos.NodeID {
-	v := l.placementView(l.peers.Network.Status())
+	v := l.placementView(l.network.Status())
 	return l.placement.Successor(&v)
 }
 
@@ -53,7 +53,7 @@ func (l *loop) onAppointed(id paxos.NodeID) {
 
 func (l *loop) placementView(all []wire.PeerStatus) placement.View {
 	r, space, s := l.replica, l.storage.Space, l.reporter.Status()
-	v := placement.View{Now: l.turn.Now, Leader: l.peers.Leader(), Chosen: r.Prefix(),
+	v := placement.View{Now: l.turn.Now, Leader: l.replica.LiveLeader(), Chosen: r.Prefix(),
 		Applied: l.machine.Applied, Lacking: l.lacking, Stuck: s.Stuck,
 		LacksSpace: space.Lacks() && !space.Refuses(), DiskFails: space.ShouldNotLead(),
 		Changing: l.changes.Busy() || r.Era().From > r.Prefix()+1,

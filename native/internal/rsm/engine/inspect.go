@@ -24,7 +24,7 @@ func (n *Node) ClusterName() string { return n.cfg.Cluster }
 func (n *Node) CaughtUp() bool { return n.loop.readiness.CaughtUp() }
 
 // Network returns the node's end of its connections.
-func (n *Node) Network() base.Network { return n.loop.peers.Network }
+func (n *Node) Network() base.Network { return n.loop.network }
 
 // Space returns the disk space monitor. Callers may use only those of its methods that are
 // documented as safe for any goroutine.
@@ -40,7 +40,7 @@ func (n *Node) LogStatus() disk.Status { return n.loop.storage.Log.Status() }
 func (n *Node) Roster() *peer.Roster { return n.loop.roster }
 
 // Counters returns the node's counters.
-func (n *Node) Counters() *base.Counters { return &n.counters }
+func (n *Node) Counters() *base.Counters { return n.loop.counters }
 
 // Pending returns the numbers of commands and of reads that have no answer yet.
 func (n *Node) Pending() (commands, reads int64) {

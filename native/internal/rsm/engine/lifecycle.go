@@ -13,7 +13,6 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/member"
 	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/internal/rsm/placement"
-	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/internal/rsm/request"
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 	"github.com/synodlab/synod/native/internal/rsm/status"
@@ -23,11 +22,10 @@ import (
 
 // Node is one running member of a cluster. Any goroutine may call its methods.
 type Node struct {
-	cfg      *base.Config
-	loop     *loop // other goroutines may use only the parts documented as safe
-	inbox    *inbox
-	counters base.Counters
-	logs     *logQueue
+	cfg   *base.Config
+	loop  *loop // other goroutines may use only the parts documented as safe
+	inbox *inbox
+	logs  *logQueue
 
 	stop    context.CancelFunc
 	stopped context.Context // done when the node begins to stop
@@ -55,13 +53,15 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	l.removals.record = func(r member.Removal) { cfg.Env.Go(func() { n.recordRemoval(r) }) }
 	l.recallRemovals()
 	if err = l.restart(); err == nil {
-		l.peers.Network, err = cfg.Env.NewNetwork(n.networkConfig())
+		l.network, err = cfg.Env.NewNetwork(n.networkConfig())
 	}
 	if err != nil {
 		return nil, errors.Join(err, l.storage.Close())
 	}
+	l.peers.SetNetwork(l.network)
+	l.metrics.SetNetwork(l.network)
 	l.addresses.Load()
-	l.roster.NoteAddresses(l.peers.Known)
+	l.addresses.UpdateRoster()
 	if l.salvage != nil {
 		l.fail(l.storage.Forget())
 	}
@@ -86,43 +86,43 @@ func (n *Node) Run() {
 
 // newLoop opens the data directory and creates the components of the event loop.
 func newLoop(n *Node, m base.Machine) (l *loop, err error) {
-	cfg := n.cfg
-	l = &loop{cfg: cfg, turn: base.NewTurn(cfg), inbox: n.inbox, replica: recording.New(cfg.Logger),
+	cfg, c := n.cfg, base.NewContext(n.cfg)
+	l = &loop{cfg: cfg, turn: c.Turn, replica: c.Replica, counters: c.Counters, inbox: n.inbox,
 		spare: new(batch), wakeAt: paxos.Never,
 		arena: make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
 	l.cancel, l.stopped, l.state = n.stop, n.stopped.Done(), m
 	l.finish = func(err error) { cfg.Env.Go(func() { n.finish(err) }) }
 	l.replica.Observer = cfg.Observer
 	l.sent = l.turn.Random.Uint32() // keeps message numbers in traces distinct across restarts
-	l.machine = apply.NewQueue(cfg, l.turn, l.replica, m)
-	l.storage, err = storage.Open(cfg, l.turn, l.replica, l.machine, l.stopped)
+	l.machine = apply.NewQueue(c, m)
+	l.storage, err = storage.Open(c, l.machine, l.stopped)
 	if err != nil {
 		return nil, err
 	}
 	id, incarnation := l.storage.Log.ID(), l.turn.Random.Uint64()
-	l.peers = peer.NewPeers(cfg, l.turn, l.replica, &n.counters, paxos.DiskID(id))
+	l.peers = peer.NewPeers(c, paxos.DiskID(id))
 	l.roster = peer.NewRoster(cfg, id, incarnation)
-	l.founding = peer.NewFounding(l.peers, l.roster)
-	l.level = peer.NewFeatureLevel(l.peers, l.roster)
-	l.copies = peer.NewCopies(l.peers, incarnation)
-	l.addresses = peer.NewAddressBook(l.peers, l.roster, l.storage)
+	l.founding = peer.NewFounding(c, l.peers, l.roster)
+	l.level = peer.NewFeatureLevel(c, l.peers, l.roster)
+	l.copies = peer.NewCopies(c, l.peers, incarnation)
+	l.addresses = peer.NewAddressBook(c, l.peers, l.roster, l.storage)
 
 	l.supplier = l.storage.NewSupplier(l.sendBulk, l.onSupplied)
 	l.fetcher = snapshot.NewFetcher(l.storage.Files, l.turn, l.sendBulk, l.install)
 
-	l.pairs = peer.NewPairs(l.peers, l.storage.Repair.Active.Load)
-	l.reads = request.NewReads(l.peers, l.pairs, &l.clients, l.machine)
-	l.proposals = request.NewProposals(l.reads, l.machine, l.storage)
-	l.changes = request.NewChanges(l.proposals)
+	l.pairs = peer.NewPairs(c, l.peers, l.storage.Repair.Active.Load)
+	l.reads = request.NewReads(c, l.peers, l.pairs, &l.clients, l.machine)
+	l.proposals = request.NewProposals(c, l.peers, l.reads, &l.clients, l.machine, l.storage)
+	l.changes = request.NewChanges(c, l.peers, l.proposals, &l.clients, l.machine)
 	l.placement = placement.New(cfg.Node, uint8(cfg.Priority), cfg.Election)
 	l.changes.OnTransfer = l.onAppointed
-	l.transfers = request.NewTransfers(l.peers, &l.clients, l.successor)
-	l.readiness = request.NewReadiness(l.reads, l.storage)
+	l.transfers = request.NewTransfers(c, l.peers, &l.clients, l.successor)
+	l.readiness = request.NewReadiness(c, l.reads, l.storage)
 
-	l.reporter = status.NewReporter(l.peers, l.copies, l.roster, l.storage)
+	l.reporter = status.NewReporter(c, l.peers, l.copies, l.roster, l.storage)
 	l.reporter.Priority = l.placement.Priority
 	l.events = status.NewEvents(cfg, l.turn)
-	l.metrics = status.NewMetrics(l.reporter, &l.clients)
+	l.metrics = status.NewMetrics(c, l.reporter, &l.clients, l.storage)
 	l.storage.Journal.OnSync = l.metrics.Synced
 	l.machine.OnExecuted, l.machine.OnAdopted = l.onExecuted, l.onAdopted
 	l.machine.OnCommands = l.proposals.AddTended
@@ -137,7 +137,10 @@ func (n *Node) networkConfig() wire.Config {
 		OnHello: in.onHello, Receive: in.receive, OnFrame: in.onFrame,
 		TLS: n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers, Logger: n.cfg.Logger,
 		OnDuplicate: func(why string) {
-			in.call(func() { l.peers.Duplicate, l.statusAt = why, 0 })
+			in.call(func() {
+				l.peers.SetDuplicate(why)
+				l.statusAt = 0
+			})
 		},
 	}
 }
@@ -260,7 +263,7 @@ func (n *Node) finish(err error) {
 	if l.flight != nil {
 		l.flight.Store.Close()
 	}
-	l.peers.Network.Close()
+	l.network.Close()
 	n.err = errors.Join(err, l.storage.Close())
 	n.logs.setDeferred(false)
 	n.cfg.Env.Close()

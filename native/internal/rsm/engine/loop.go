@@ -25,10 +25,12 @@ import (
 // goroutine that is running the current iteration may use it. The components do not refer back to
 // the loop.
 type loop struct {
-	cfg     *base.Config
-	turn    *base.Turn
-	inbox   *inbox
-	replica *recording.Replica // open once the cluster's initial configuration is known
+	cfg      *base.Config
+	turn     *base.Turn
+	replica  *recording.Replica // open once the cluster's initial configuration is known
+	counters *base.Counters
+	inbox    *inbox
+	network  base.Network
 
 	machine  *apply.Queue
 	storage  *storage.Storage
@@ -76,6 +78,10 @@ type loop struct {
 	condition
 
 	ending
+}
+
+func (l *loop) context() base.Context {
+	return base.Context{Config: l.cfg, Turn: l.turn, Replica: l.replica, Counters: l.counters}
 }
 
 // takeTurn runs one iteration of the event loop. It takes all inputs from the inbox and processes
@@ -215,7 +221,7 @@ func (l *loop) startJobs() {
 			l.fetcher.Work(r.Prefix())
 		}
 		l.noteService()
-		l.machine.Tend(base.View{Now: l.turn.Now, Leader: l.peers.Leader(), Ballot: r.Ballot(),
+		l.machine.Tend(base.View{Now: l.turn.Now, Leader: r.LiveLeader(), Ballot: r.Ballot(),
 			Leads: r.Role() == paxos.Leader, Idle: l.proposals.TendedIdle(), Unserved: l.unserved})
 	}
 }
@@ -277,8 +283,8 @@ func (l *loop) drain() {
 		l.reads.OnExecuted(l.machine.Applied)
 		for i := range o.Supply {
 			to := o.Supply[i].To
-			l.supplier.Supply(&o.Supply[i], l.peers.Tag,
-				storage.Link{Streams: l.peers.Current.Has(to), Patience: l.peers.Patience(to, 0)})
+			l.supplier.Supply(&o.Supply[i], l.peers.Tag(),
+				storage.Link{Streams: l.peers.Current().Has(to), Patience: l.peers.Patience(to, 0)})
 		}
 		l.wakeAt = o.WakeAt
 	}
@@ -300,7 +306,7 @@ func (l *loop) send(m *paxos.Message) {
 		m.Kind == paxos.Fetch {
 		lane = wire.Urgent
 	}
-	f := frame.AppendMessage(l.peers.Buf[:0], l.peers.Tag, number, m)
+	f := frame.AppendMessage(l.peers.Buffer(), l.peers.Tag(), number, m)
 	if l.thrift.Delays(l.turn.Now, m) {
 		l.peers.SendWithNext(m.To, f)
 	} else {
@@ -321,7 +327,7 @@ func (l *loop) sendChosen(m *paxos.Message) {
 // sendBulk sends a frame, and may be called from any goroutine. Errors are ignored, because a peer
 // that misses the frame asks again.
 func (l *loop) sendBulk(to paxos.NodeID, f []byte) {
-	_ = l.peers.Network.Send(uint8(to), wire.Bulk, f)
+	_ = l.network.Send(uint8(to), wire.Bulk, f)
 }
 
 // write queues the records in the replica's output for the next write to the log.
@@ -437,7 +443,7 @@ func (l *loop) checkConfiguration() {
 // report runs twice a second. It checks the peers, sends them this node's state, and updates the
 // status and the metrics.
 func (l *loop) report() {
-	all := l.peers.Network.Status()
+	all := l.network.Status()
 	if l.salvage != nil {
 		l.reporter.Report(all) // the members are unknown, so do not save their addresses
 		return
@@ -447,7 +453,7 @@ func (l *loop) report() {
 	}
 	l.peers.Update(all)
 	l.pairs.NotePings(all)
-	l.roster.NoteAddresses(l.peers.Known)
+	l.addresses.UpdateRoster()
 	l.copies.Tell(all, l.storage.Summarizer.Recorded)
 	if l.replica.IsOpen() {
 		l.shareCondition(all)

@@ -16,7 +16,7 @@ func (l *loop) receive(now paxos.Time, b *batch) error {
 		f, err := frame.Decode(b.data[p.lo:p.hi:p.hi])
 		switch {
 		case err != nil || p.from >= paxos.MaxNodes:
-			l.peers.Counters.Drop(base.DropGarbage)
+			l.counters.Drop(base.DropGarbage)
 		// These two kinds of frames are valid even before this node knows its cluster's ID.
 		case f.Kind == frame.About:
 			l.peers.NoteAbout(p.from, f.HTTPAddress, f.ClientURLs)
@@ -25,11 +25,11 @@ func (l *loop) receive(now paxos.Time, b *batch) error {
 				return err
 			}
 		case !l.replica.IsOpen():
-			l.peers.Counters.Drop(base.DropEarly)
+			l.counters.Drop(base.DropEarly)
 		case f.Kind == frame.AskGenesis: // the sender does not know the cluster's ID yet
 			l.founding.OnAskGenesis(p.from)
-		case f.Tag != l.peers.Tag:
-			l.peers.Counters.Drop(base.DropCluster)
+		case f.Tag != l.peers.Tag():
+			l.counters.Drop(base.DropCluster)
 		case f.Kind == frame.Message:
 			l.step(now, p, &f)
 		default:
@@ -43,7 +43,7 @@ func (l *loop) receive(now paxos.Time, b *batch) error {
 func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 	// A node that was removed from the cluster may still send data to this node, but its requests
 	// are ignored.
-	if l.peers.Excluded.Has(p.from) && f.Kind != frame.SnapshotPiece && f.Kind != frame.Removed {
+	if l.peers.Excluded().Has(p.from) && f.Kind != frame.SnapshotPiece && f.Kind != frame.Removed {
 		// It may have asked for its own removal, and lost the answer when the nodes reconnected at
 		// a new feature level.
 		if f.Kind == frame.Change {
@@ -78,7 +78,7 @@ func (l *loop) dispatch(now paxos.Time, p *packet, f *frame.Frame) {
 		// replace the file before the machine has read it. A snapshot also must not reach the disk
 		// before the first record, which identifies the node.
 		if !l.machine.Adopting() && l.founding.Announced() {
-			l.fetcher.Take(p.from, f, l.peers.Current.Has(p.from))
+			l.fetcher.Take(p.from, f, l.peers.Current().Has(p.from))
 		}
 	case frame.Addresses:
 		l.roster.NoteVouched(f.Body)
@@ -106,12 +106,12 @@ func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
 	n, err := paxos.DecodeMessage(f.Body, &m, l.arena)
 	switch {
 	case err != nil || n != len(f.Body):
-		l.peers.Counters.Drop(base.DropGarbage)
+		l.counters.Drop(base.DropGarbage)
 		return
 	case m.From != p.from || m.Life != p.life: // a vote on behalf of another disk (B-11)
-		l.peers.Counters.Drop(base.DropSender)
+		l.counters.Drop(base.DropSender)
 		return
-	case m.Kind == paxos.Fetch && l.peers.Excluded.Has(m.From),
+	case m.Kind == paxos.Fetch && l.peers.Excluded().Has(m.From),
 		m.Kind == paxos.Voted && !l.pairs.Allows(m.From):
 		return
 	}
@@ -126,7 +126,7 @@ func (l *loop) step(now paxos.Time, p *packet, f *frame.Frame) {
 	}
 	switch m.Kind {
 	case paxos.Beat:
-		l.peers.Known.Heard(m.From, m.Chosen, now)
+		l.peers.NoteHeartbeat(m.From, m.Chosen)
 	case paxos.Fetch:
 		l.supplier.Confirm(m.From, m.Span.Lo)
 	case paxos.Accepted:

@@ -78,7 +78,7 @@ func (n *Node) awaitExclusion(ctx context.Context, id paxos.NodeID, era paxos.Er
 	errPending := errors.New("pending")
 	check := func(c *request.Call) {
 		// If this node is excluded itself, it will never learn more.
-		if l := n.loop; !l.peers.Removed && (l.era < era || l.mayExclude(id)) {
+		if l := n.loop; !l.peers.Removed() && (l.era < era || l.mayExclude(id)) {
 			c.Answer(nil, errPending)
 			return
 		}

@@ -29,8 +29,8 @@ func (l *loop) beginSalvage(failure error) (err error) {
 		l.storage.LostVotes != nil || failure.Error() == l.salvaged {
 		return failure
 	}
-	l.salvage, err = salvage.New(salvage.Node{Config: l.cfg, Turn: l.turn, Storage: l.storage,
-		Replica: l.replica, Queue: l.machine, Machine: l.state, Send: l.sendBulk,
+	l.salvage, err = salvage.New(salvage.Node{Context: l.context(), Storage: l.storage,
+		Queue: l.machine, Machine: l.state, Send: l.sendBulk,
 		Stopped: l.stopped, Done: l.endSalvage})
 	if err != nil {
 		return errors.Join(failure, err)
@@ -78,22 +78,22 @@ func (l *loop) advanceSalvage(b *batch) {
 	now := l.turn.Now
 	for i := range b.packets {
 		p := &b.packets[i]
-		if f, err := frame.Decode(b.data[p.lo:p.hi:p.hi]); err == nil && f.Tag == l.peers.Tag &&
+		if f, err := frame.Decode(b.data[p.lo:p.hi:p.hi]); err == nil && f.Tag == l.peers.Tag() &&
 			p.from < paxos.MaxNodes {
 			l.salvage.Take(p.from, f)
 		}
 	}
-	l.salvage.Work(salvage.Peers{Up: l.peers.Connected(), Current: l.peers.Current})
+	l.salvage.Work(salvage.Peers{Up: l.peers.Connected(), Current: l.peers.Current()})
 	l.wakeAt = now + salvage.Period
 }
 
 // fillForRepair asks the leader to propose no-ops in the slots that hold up a repair. This node can
 // remove its damaged log files only after all slots in them are chosen.
 func (l *loop) fillForRepair() {
-	switch to, leader := l.storage.Repair.Awaits(), l.peers.Leader(); {
+	switch to, leader := l.storage.Repair.Awaits(), l.replica.LiveLeader(); {
 	case to == 0 || leader == paxos.NoNode:
-	case leader != l.cfg.Node && l.peers.Current.Has(leader):
-		l.peers.Send(leader, wire.Urgent, frame.AppendFill(l.peers.Buf[:0], l.peers.Tag, to))
+	case leader != l.cfg.Node && l.peers.Current().Has(leader):
+		l.peers.Send(leader, wire.Urgent, frame.AppendFill(l.peers.Buffer(), l.peers.Tag(), to))
 	default:
 		l.fill(to)
 	}
@@ -104,8 +104,8 @@ func (l *loop) fillForRepair() {
 func (l *loop) fill(to paxos.Slot) {
 	// A leader of an earlier release does not understand Fill requests, so its followers propose
 	// the no-ops instead.
-	prefix, leader := l.replica.Prefix(), l.peers.Leader()
-	inCharge := leader == l.cfg.Node || leader != paxos.NoNode && !l.peers.Current.Has(leader)
+	prefix, leader := l.replica.Prefix(), l.replica.LiveLeader()
+	inCharge := leader == l.cfg.Node || leader != paxos.NoNode && !l.peers.Current().Has(leader)
 	if inCharge && to > prefix && l.proposals.TendedIdle() {
 		l.proposals.AddFillers(int(min(to-prefix, maxFill)))
 	}

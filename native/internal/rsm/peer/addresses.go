@@ -15,6 +15,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
@@ -173,11 +174,13 @@ const logEndsPeriod = 10 * paxos.Time(time.Second)
 
 // AddressBook loads and updates AddressesFile.
 type AddressBook struct {
-	cfg    *base.Config
-	log    *disk.Log
-	files  *storage.SideFiles
-	peers  *Peers
-	roster *Roster
+	cfg     *base.Config
+	turn    *base.Turn
+	replica *recording.Replica
+	log     *disk.Log
+	files   *storage.SideFiles
+	peers   *Peers
+	roster  *Roster
 
 	members []Member               // the members that were saved last
 	ends    [paxos.MaxNodes]logEnd // each peer's last durable record, as saved in the file
@@ -185,9 +188,13 @@ type AddressBook struct {
 }
 
 // NewAddressBook returns the address book of a data directory.
-func NewAddressBook(p *Peers, r *Roster, s *storage.Storage) *AddressBook {
-	return &AddressBook{cfg: p.Config, log: s.Log, files: s.SideFiles, peers: p, roster: r}
+func NewAddressBook(c base.Context, p *Peers, r *Roster, s *storage.Storage) *AddressBook {
+	return &AddressBook{cfg: c.Config, turn: c.Turn, replica: c.Replica, log: s.Log,
+		files: s.SideFiles, peers: p, roster: r}
 }
+
+// UpdateRoster passes the addresses that the peers have announced to the roster.
+func (k *AddressBook) UpdateRoster() { k.roster.noteAddresses(k.peers.known) }
 
 // Load reads the saved addresses. Addresses in the configuration are tried first.
 func (k *AddressBook) Load() {
@@ -220,13 +227,13 @@ func (k *AddressBook) Load() {
 }
 
 func (k *AddressBook) recallAddress(n *nodeAddresses) {
-	p := &k.peers.Known.Nodes[n.Node]
+	p := &k.peers.known.Nodes[n.Node]
 	switch configured := k.cfg.Peers[n.Node]; {
 	case n.Peer == "":
 	case configured == "":
 		// Before bootstrap, dial only configured peers: they alone are the initial members.
-		if k.peers.Replica.IsOpen() {
-			p.Address, p.SeenAt = n.Peer, k.peers.Turn.Now
+		if k.replica.IsOpen() {
+			p.Address, p.SeenAt = n.Peer, k.turn.Now
 			k.peers.dial(n.Node, n.Peer)
 		}
 	case n.Configured == configured || n.Configured == "":
@@ -249,8 +256,8 @@ func (k *AddressBook) KeepLast() {
 // Keep saves the addresses of the voters and of this node. Removed members drop out of the file.
 func (k *AddressBook) Keep(members []Member) {
 	k.members = members
-	founded := k.peers.Replica.IsOpen()
-	if now := k.peers.Turn.Now; now >= k.endsAt {
+	founded := k.replica.IsOpen()
+	if now := k.turn.Now; now >= k.endsAt {
 		k.ends, k.endsAt = k.roster.logEnds(), now+logEndsPeriod
 	}
 	a := addresses{Version: addressesVersion, Join: !founded && k.cfg.Join}

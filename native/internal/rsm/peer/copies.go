@@ -7,6 +7,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -31,6 +32,7 @@ type Copies struct {
 	Results Results
 
 	cfg     *base.Config
+	replica *recording.Replica
 	peers   *Peers
 	process uint64 // the random number that identifies this process
 	astray  atomic.Bool
@@ -48,9 +50,9 @@ type Copies struct {
 
 // NewCopies returns a Copies. The argument process is the random number that identifies this
 // process.
-func NewCopies(p *Peers, process uint64) *Copies {
-	return &Copies{cfg: p.Config, peers: p, process: process,
-		Results: *NewResults(p.Config.Node, p.Config.Logger)}
+func NewCopies(c base.Context, p *Peers, process uint64) *Copies {
+	return &Copies{cfg: c.Config, replica: c.Replica, peers: p, process: process,
+		Results: *NewResults(c.Config.Node, c.Config.Logger)}
 }
 
 // Astray reports whether this node's state differs from the majority's. Any goroutine may call it.
@@ -74,12 +76,12 @@ func (k *Copies) Executed(s paxos.Slot, hash uint64) {
 // only if the summary has gone back too.
 func (k *Copies) Tell(all []wire.PeerStatus, recorded paxos.LSN) {
 	p := k.peers
-	if !p.Replica.IsOpen() {
+	if !k.replica.IsOpen() {
 		return
 	}
 	h := frame.Holds{Process: k.process, Record: uint64(recorded), Slot: k.last,
 		Hash: k.hashes[k.last%hashedSlots], Same: k.same, Other: k.other}
-	era := p.Replica.Era()
+	era := k.replica.Era()
 	k.voters = era.Members.Voters() &^ era.Members.Witnesses() // witnesses have no state
 	there := paxos.NodeSet(0)
 	for i := range all {
@@ -88,7 +90,7 @@ func (k *Copies) Tell(all []wire.PeerStatus, recorded paxos.LSN) {
 			there = there.With(id)
 		}
 		if all[i].Up && all[i].Hello.Version >= tellsHolds {
-			p.Send(id, wire.Urgent, frame.AppendHolds(p.Buf[:0], p.Tag, &h))
+			p.Send(id, wire.Urgent, frame.AppendHolds(p.buf[:0], p.tag, &h))
 		}
 		k.compare(id)
 	}
@@ -103,8 +105,8 @@ func (k *Copies) TellResults() {
 	if k.Results.digests == nil {
 		return
 	}
-	k.Results.Tell(p.Connected()&p.Current&^p.Excluded, func(to paxos.NodeID, note []byte) {
-		p.Send(to, wire.Bulk, frame.AppendNote(p.Buf[:0], p.Tag, note))
+	k.Results.Tell(p.Connected()&p.current&^p.excluded, func(to paxos.NodeID, note []byte) {
+		p.Send(to, wire.Bulk, frame.AppendNote(p.buf[:0], p.tag, note))
 	})
 }
 
@@ -224,7 +226,7 @@ func (k *Copies) judge() {
 	wrong, all := k.Wrong(), (k.same | k.other).With(k.cfg.Node)
 	astray := wrong.Has(k.cfg.Node)
 	k.astray.Store(astray)
-	if r := k.peers.Replica; astray && r.Role() == paxos.Leader {
+	if r := k.replica; astray && r.Role() == paxos.Leader {
 		for next := k.majority() & k.voters; next != 0; next = next.Without(next.Next(0)) {
 			if r.Transfer(next.Next(0)) == paxos.Taken {
 				break

@@ -11,7 +11,8 @@ import (
 
 func TestStoreHashesAreComparedOnlyAtTheSameSlot(t *testing.T) {
 	p := noPeers()
-	k := &Copies{cfg: p.Config, peers: p, voters: paxos.NodeSet(0).With(1).With(2).With(3)}
+	k := &Copies{cfg: p.cfg, replica: p.replica, peers: p,
+		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
 	tell := func(id paxos.NodeID, slot paxos.Slot, hash uint64) {
 		k.OnHolds(id, &frame.Holds{Process: 7, Slot: slot, Hash: hash})
 	}
@@ -49,7 +50,8 @@ func TestStoreHashesAreComparedOnlyAtTheSameSlot(t *testing.T) {
 
 func TestDivergenceVerdictRequiresTheNodesOwnComparison(t *testing.T) {
 	p := noPeers()
-	k := &Copies{cfg: p.Config, peers: p, voters: paxos.NodeSet(0).With(1).With(2).With(3)}
+	k := &Copies{cfg: p.cfg, replica: p.replica, peers: p,
+		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
 	k.heard[3].Same = paxos.NodeSet(0).With(2) // stale: node 3's state has changed since
 	k.other = paxos.NodeSet(0).With(3)
 	require.Zero(t, k.Wrong())
@@ -62,8 +64,9 @@ func TestDivergenceVerdictRequiresTheNodesOwnComparison(t *testing.T) {
 func TestStoresThatWereNotComparedWithEachOtherRaiseNoAlarm(t *testing.T) {
 	p := noPeers()
 	machine := new(testCodec)
-	k := &Copies{cfg: p.Config, peers: p, voters: paxos.NodeSet(0).With(1).With(2).With(3)}
-	p.Config.Codec = machine
+	k := &Copies{cfg: p.cfg, replica: p.replica, peers: p,
+		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
+	p.cfg.Codec = machine
 	judge := func() {
 		for range 2 * maxUndecided {
 			k.judge()

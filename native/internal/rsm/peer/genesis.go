@@ -12,10 +12,11 @@ import (
 // which is its initial configuration. The node either creates the genesis together with its peers,
 // or gets it from an existing member. Founding also answers other nodes' requests for the genesis.
 type Founding struct {
-	cfg     *base.Config
-	replica *recording.Replica
-	peers   *Peers
-	roster  *Roster
+	cfg      *base.Config
+	replica  *recording.Replica
+	counters *base.Counters
+	peers    *Peers
+	roster   *Roster
 
 	genesis   *paxos.Genesis // the cluster's initial configuration; nil until it is known
 	hellos    [paxos.MaxNodes]wire.Hello
@@ -26,12 +27,12 @@ type Founding struct {
 }
 
 // NewFounding returns the Founding for a node that does not know its cluster yet.
-func NewFounding(p *Peers, r *Roster) *Founding {
-	return &Founding{cfg: p.Config, replica: p.Replica, peers: p, roster: r}
+func NewFounding(c base.Context, p *Peers, r *Roster) *Founding {
+	return &Founding{cfg: c.Config, replica: c.Replica, counters: c.Counters, peers: p, roster: r}
 }
 
 // Begin records the cluster's initial configuration, once the replica has been opened with it.
-func (f *Founding) Begin(g *paxos.Genesis) { f.genesis, f.peers.Tag = g, frame.TagOf(g.ID()) }
+func (f *Founding) Begin(g *paxos.Genesis) { f.genesis, f.peers.tag = g, frame.TagOf(g.ID()) }
 
 // Announced reports whether the cluster's initial configuration is durable on this node, so that
 // its handshakes include the cluster ID.
@@ -86,13 +87,13 @@ func (f *Founding) create() *paxos.Genesis {
 // AskGenesis requests the cluster's initial configuration from each connected node that belongs to
 // a cluster. It is called repeatedly until that configuration is known.
 func (f *Founding) AskGenesis() {
-	if f.peers.Network == nil {
+	if f.peers.network == nil {
 		return
 	}
 	var none [32]byte
-	for _, p := range f.peers.Network.Status() {
+	for _, p := range f.peers.network.Status() {
 		if p.Up && p.Hello.ClusterID != none {
-			f.peers.Send(paxos.NodeID(p.Node), wire.Bulk, frame.AppendAskGenesis(f.peers.Buf[:0]))
+			f.peers.Send(paxos.NodeID(p.Node), wire.Bulk, frame.AppendAskGenesis(f.peers.buf[:0]))
 		}
 	}
 }
@@ -101,7 +102,7 @@ func (f *Founding) AskGenesis() {
 // nothing until that configuration is durable here.
 func (f *Founding) OnAskGenesis(from paxos.NodeID) {
 	if f.announced {
-		f.peers.Send(from, wire.Bulk, frame.AppendGenesis(f.peers.Buf[:0], f.peers.Tag, f.genesis))
+		f.peers.Send(from, wire.Bulk, frame.AppendGenesis(f.peers.buf[:0], f.peers.tag, f.genesis))
 	}
 }
 
@@ -117,7 +118,7 @@ func (f *Founding) OnGenesis(in *frame.Frame) *paxos.Genesis {
 	n, err := paxos.DecodeGenesis(in.Body, g)
 	if err != nil || n != len(in.Body) || in.Tag != frame.TagOf(g.ID()) ||
 		g.Name != f.cfg.Cluster || g.Limits != f.cfg.Limits {
-		f.peers.Counters.Drop(base.DropGarbage)
+		f.counters.Drop(base.DropGarbage)
 		return nil
 	}
 	return g

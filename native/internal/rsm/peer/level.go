@@ -7,20 +7,23 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/notice"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
 // FeatureLevel tracks the cluster's feature level, a version number that rises when the cluster
 // starts to use a newer feature. Every node's program must support that level.
 type FeatureLevel struct {
-	cfg    *base.Config
-	peers  *Peers
-	roster *Roster
-	used   uint16 // the level that the log has reached
+	cfg     *base.Config
+	turn    *base.Turn
+	replica *recording.Replica
+	peers   *Peers
+	roster  *Roster
+	used    uint16 // the level that the log has reached
 }
 
 // NewFeatureLevel returns a FeatureLevel that starts at level 0.
-func NewFeatureLevel(p *Peers, r *Roster) *FeatureLevel {
-	return &FeatureLevel{cfg: p.Config, peers: p, roster: r}
+func NewFeatureLevel(c base.Context, p *Peers, r *Roster) *FeatureLevel {
+	return &FeatureLevel{cfg: c.Config, turn: c.Turn, replica: c.Replica, peers: p, roster: r}
 }
 
 // Follow records the state machine's feature level, and from then on refuses nodes that do not
@@ -32,7 +35,7 @@ func (f *FeatureLevel) Follow(level uint16, where string) {
 		notice.Log(f.cfg.Logger, "the cluster uses a feature level that older versions do not "+
 			"support; they can no longer take part", slog.Int("level", int(level)),
 			slog.String("says", where))
-		if f.peers.Network != nil {
+		if f.peers.network != nil {
 			f.peers.ShakeHands() // an older node may already be connected
 		}
 	}
@@ -46,17 +49,17 @@ func (f *FeatureLevel) Obstacle(level uint16) error {
 	if level <= f.used { // the level has been raised in the meantime
 		return nil
 	}
-	r, now := f.peers.Replica, f.peers.Turn.Now
+	r, now := f.replica, f.turn.Now
 	if !r.IsOpen() {
 		return base.ErrNotReady
 	}
-	era, all := r.Era(), f.peers.Network.Status()
+	era, all := r.Era(), f.peers.network.Status()
 	// Witnesses execute no commands, so they need not support the level.
 	missing := era.Members.Voters().Without(f.cfg.Node) &^ era.Members.Witnesses()
 	for i := range all {
 		p := &all[i]
 		id := paxos.NodeID(p.Node)
-		seen := f.peers.Known.Nodes[id].SeenAt
+		seen := f.peers.known.Nodes[id].SeenAt
 		switch {
 		case p.Up && p.Hello.Level < level:
 			return fmt.Errorf("%w: node %d runs an older version", base.ErrOlderNode, id)

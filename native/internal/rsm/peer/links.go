@@ -30,7 +30,7 @@ type linkLoad struct {
 // changed.
 func (p *Peers) MeasureLinks() {
 	for i := range p.links {
-		b := p.Network.Backlog(uint8(i))
+		b := p.network.Backlog(uint8(i))
 		if w := p.witness; w.link != nil && int(w.node) == i {
 			b = w.link.Backlog()
 		}
@@ -40,7 +40,7 @@ func (p *Peers) MeasureLinks() {
 		known.forwarded = 0 // the measured backlog includes the forwarded bytes
 		if now != *known {
 			*known = now
-			p.Replica.Carries(paxos.NodeID(i), now.rate, now.queued)
+			p.replica.Carries(paxos.NodeID(i), now.rate, now.queued)
 		}
 	}
 }
@@ -67,7 +67,7 @@ func (l *linkLoad) takes(bytes int) time.Duration {
 // node if the leader changes.
 func (p *Peers) Crowded(to paxos.NodeID) bool {
 	l := &p.links[to]
-	return l.takes(l.queued+l.forwarded) > p.Config.Election/2
+	return l.takes(l.queued+l.forwarded) > p.cfg.Election/2
 }
 
 // NoteForwarded records that a command frame of the given size was sent to a leader.
@@ -79,6 +79,6 @@ func (p *Peers) NoteForwarded(to paxos.NodeID, bytes int) { p.links[to].forwarde
 func (p *Peers) Patience(with paxos.NodeID, bytes int) paxos.Time {
 	l := &p.links[with]
 	// The node may itself have to ask others before it can reply, which takes a second round trip.
-	return 2*p.Known.Nodes[with].RoundTrip +
+	return 2*p.known.Nodes[with].RoundTrip +
 		paxos.Time(base.ResendAfter+2*l.takes(l.queued)+16*l.takes(bytes))
 }

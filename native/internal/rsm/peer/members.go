@@ -61,7 +61,7 @@ func (p *Peers) NoteAboutAbsent(f *frame.Frame) {
 // NoteName handles a Name frame. The name that a node announces for itself takes precedence over a
 // relayed one.
 func (p *Peers) NoteName(from paxos.NodeID, f *frame.Frame) {
-	if id := f.Absent; id == from || id != p.Config.Node && p.names[id] == "" {
+	if id := f.Absent; id == from || id != p.cfg.Node && p.names[id] == "" {
 		p.names[id] = string(f.Body)
 	}
 }
@@ -70,18 +70,18 @@ func (p *Peers) NoteName(from paxos.NodeID, f *frame.Frame) {
 func (p *Peers) Members(all []wire.PeerStatus) []Member {
 	var out []Member
 	var era paxos.Governed
-	founded := p.Replica.IsOpen()
+	founded := p.replica.IsOpen()
 	if founded {
-		era = p.Replica.Era()
+		era = p.replica.Era()
 	}
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		m := p.member(id, &era, all)
-		m.Up = m.Up && !p.Excluded.Has(id)
-		_, configured := p.Config.Peers[id]
+		m.Up = m.Up && !p.excluded.Has(id)
+		_, configured := p.cfg.Peers[id]
 		if m.Life != 0 || m.Witness || m.Up && founded || configured && !founded {
 			out = append(out, m)
 		}
-		if connected := disk.ID(p.diskOf(id)); m.Life != 0 && m.Up && connected != m.Disk {
+		if connected := disk.ID(p.DiskOf(id)); m.Life != 0 && m.Up && connected != m.Disk {
 			m.Disk, m.Life = connected, 0 // a different disk is connected under the voter's number
 			out = append(out, m)
 			out[len(out)-2].Up = false
@@ -90,19 +90,19 @@ func (p *Peers) Members(all []wire.PeerStatus) []Member {
 	return out
 }
 
-// diskOf returns the ID of the disk that is, or was last, connected under the given node number.
-func (p *Peers) diskOf(id paxos.NodeID) paxos.DiskID {
-	if id == p.Config.Node {
-		return p.Disk
+// DiskOf returns the ID of the disk that is, or was last, connected under the given node number.
+func (p *Peers) DiskOf(id paxos.NodeID) paxos.DiskID {
+	if id == p.cfg.Node {
+		return p.disk
 	}
-	return p.Known.Nodes[id].Disk
+	return p.known.Nodes[id].Disk
 }
 
 func (p *Peers) member(id paxos.NodeID, era *paxos.Governed, all []wire.PeerStatus) Member {
 	a := &p.abouts[id]
-	m := Member{Node: id, Name: p.names[id], Disk: disk.ID(p.diskOf(id)),
-		PeerAddress: p.Config.Peers[id],
-		HTTPAddress: a.address, ClientURLs: a.clients, Up: id == p.Config.Node}
+	m := Member{Node: id, Name: p.names[id], Disk: disk.ID(p.DiskOf(id)),
+		PeerAddress: p.cfg.Peers[id],
+		HTTPAddress: a.address, ClientURLs: a.clients, Up: id == p.cfg.Node}
 	if life := era.Members.Life(id); life != 0 {
 		m.Life, m.Disk = life, disk.ID(era.Members.Disk(id))
 	}
@@ -111,13 +111,13 @@ func (p *Peers) member(id paxos.NodeID, era *paxos.Governed, all []wire.PeerStat
 			m.Up, m.RoundTrip = true, all[i].RTT
 		}
 	}
-	if peer := &p.Known.Nodes[id]; id != p.Config.Node {
+	if peer := &p.known.Nodes[id]; id != p.cfg.Node {
 		m.Behind = -1
-		if p.Replica.IsOpen() && peer.HeardAt != 0 {
-			m.Behind = int64(p.Replica.Prefix() - min(peer.Prefix, p.Replica.Prefix()))
+		if p.replica.IsOpen() && peer.HeardAt != 0 {
+			m.Behind = int64(p.replica.Prefix() - min(peer.Prefix, p.replica.Prefix()))
 		}
 	}
-	if address := p.Known.Nodes[id].Address; address != "" {
+	if address := p.known.Nodes[id].Address; address != "" {
 		m.PeerAddress = address
 	}
 	if w := p.witness; id == w.node && id != 0 {
@@ -129,18 +129,18 @@ func (p *Peers) member(id paxos.NodeID, era *paxos.Governed, all []wire.PeerStat
 // Announce sends all peers the name and client addresses of this node, and of the voters that are
 // down.
 func (p *Peers) Announce(all []wire.PeerStatus, members []Member) {
-	own := &p.abouts[p.Config.Node]
-	p.sendAll(all, wire.Urgent, frame.AppendAbout(p.Buf[:0], p.Tag, own.texts()))
+	own := &p.abouts[p.cfg.Node]
+	p.sendAll(all, wire.Urgent, frame.AppendAbout(p.buf[:0], p.tag, own.texts()))
 	current := slices.DeleteFunc(slices.Clone(all), func(s wire.PeerStatus) bool {
-		return !p.Current.Has(paxos.NodeID(s.Node))
+		return !p.current.Has(paxos.NodeID(s.Node))
 	})
 	for i := range members {
 		m := &members[i]
-		if m.Node == p.Config.Node || m.Life != 0 && !m.Up && m.Name != "" {
-			p.sendAll(current, wire.Urgent, frame.AppendName(p.Buf[:0], p.Tag, m.Node, m.Name))
+		if m.Node == p.cfg.Node || m.Life != 0 && !m.Up && m.Name != "" {
+			p.sendAll(current, wire.Urgent, frame.AppendName(p.buf[:0], p.tag, m.Node, m.Name))
 		}
 		if a := &p.abouts[m.Node]; m.Life != 0 && !m.Up && !a.empty() {
-			f := frame.AppendAboutAbsent(p.Buf[:0], p.Tag, m.Node, a.texts())
+			f := frame.AppendAboutAbsent(p.buf[:0], p.tag, m.Node, a.texts())
 			p.sendAll(all, wire.Bulk, f)
 		}
 	}

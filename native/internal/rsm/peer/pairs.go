@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -23,6 +25,8 @@ const (
 // message per batch, and make the leader's reads wait for them. They therefore go only to distant
 // followers that have clients.
 type Pairs struct {
+	turn      *base.Turn
+	replica   *recording.Replica
 	peers     *Peers
 	repairing func() bool
 
@@ -32,21 +36,21 @@ type Pairs struct {
 }
 
 // NewPairs returns a Pairs that pauses while repairing reports damage to this node's files.
-func NewPairs(p *Peers, repairing func() bool) *Pairs {
-	return &Pairs{peers: p, repairing: repairing}
+func NewPairs(c base.Context, p *Peers, repairing func() bool) *Pairs {
+	return &Pairs{turn: c.Turn, replica: c.Replica, peers: p, repairing: repairing}
 }
 
 // Allows reports whether this node may act as a pair with node n now.
-func (k *Pairs) Allows(n paxos.NodeID) bool { return k.peers.Latest.Has(n) && !k.repairing() }
+func (k *Pairs) Allows(n paxos.NodeID) bool { return k.peers.latest.Has(n) && !k.repairing() }
 
 // NoteRequest records that node n has sent a command or a read for its clients.
-func (k *Pairs) NoteRequest(n paxos.NodeID) { k.servingUntil[n] = k.peers.Turn.Now + pairMemory }
+func (k *Pairs) NoteRequest(n paxos.NodeID) { k.servingUntil[n] = k.turn.Now + pairMemory }
 
 // NotePings records which peers are near. A peer that has answered no ping yet counts as distant.
 func (k *Pairs) NotePings(all []wire.PeerStatus) {
 	for i := range all {
 		if s := &all[i]; s.RTT > 0 && s.RTT < nearRoundTrip {
-			k.nearUntil[s.Node] = k.peers.Turn.Now + pairMemory
+			k.nearUntil[s.Node] = k.turn.Now + pairMemory
 		}
 	}
 }
@@ -55,12 +59,12 @@ func (k *Pairs) NotePings(all []wire.PeerStatus) {
 func (k *Pairs) Share() {
 	if set := k.partners(); set != k.sharing {
 		k.sharing = set
-		k.peers.Replica.ShareVotes(set)
+		k.replica.ShareVotes(set)
 	}
 }
 
 func (k *Pairs) partners() (set paxos.NodeSet) {
-	now := k.peers.Turn.Now
+	now := k.turn.Now
 	for n := range paxos.NodeID(paxos.MaxNodes) {
 		if now < k.servingUntil[n] && now >= k.nearUntil[n] && k.Allows(n) {
 			set = set.With(n)

@@ -13,8 +13,8 @@ import (
 
 func TestVotesAreSharedOnlyWithDistantFollowersThatHaveClients(t *testing.T) {
 	const distant, near, idle, older = 1, 2, 3, 4
-	p, repairing := &Peers{Turn: new(base.Turn), Latest: 1<<distant | 1<<near | 1<<idle}, false
-	k := NewPairs(p, func() bool { return repairing })
+	p, repairing := &Peers{latest: 1<<distant | 1<<near | 1<<idle}, false
+	k := NewPairs(base.Context{Turn: new(base.Turn)}, p, func() bool { return repairing })
 	k.NotePings([]wire.PeerStatus{{Node: distant, RTT: 80 * time.Millisecond},
 		{Node: near, RTT: time.Millisecond}})
 	k.NotePings([]wire.PeerStatus{{Node: near, RTT: time.Second}})
@@ -27,7 +27,7 @@ func TestVotesAreSharedOnlyWithDistantFollowersThatHaveClients(t *testing.T) {
 	require.Zero(t, k.partners())
 
 	repairing = false
-	p.Turn.Now += pairMemory
+	k.turn.Now += pairMemory
 	k.NoteRequest(near)
 	require.EqualValues(t, 1<<near, k.partners(), "one has lost its clients, and one has moved")
 }

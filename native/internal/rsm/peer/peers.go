@@ -21,31 +21,24 @@ const strangerPatience = time.Minute
 
 // Peers sends frames to the other nodes and holds the event loop's information about them.
 type Peers struct {
-	Config   *base.Config
-	Turn     *base.Turn
-	Replica  *recording.Replica
-	Counters *base.Counters
-	Disk     paxos.DiskID // this node's disk ID
+	cfg      *base.Config
+	turn     *base.Turn
+	replica  *recording.Replica
+	counters *base.Counters
+	disk     paxos.DiskID // this node's disk ID
 
-	// Network is nil until the local log has been replayed, so that no peer connects before then.
-	Network base.Network
-	Known   *member.Peers // from handshakes and heartbeats
-	Tag     frame.Tag     // identifies the cluster in frames; zero before bootstrap
-	Buf     []byte        // for building the next frame
-	// Duplicate is set if another process is using the same disk ID, and explains why this process
-	// takes no part in the cluster.
-	Duplicate string
+	// network is nil until the local log has been replayed, so that no peer connects before then.
+	network base.Network
+	known   *member.Peers // from handshakes and heartbeats
+	buf     []byte        // for building the next frame
 
-	// Current holds the nodes that understand the frames of revision 1, and Latest holds those that
-	// also understand revision 2.
-	Current, Latest paxos.NodeSet
-	// Excluded holds the peers whose disks were removed from the cluster. Removed is true if this
-	// node's own disk was removed.
-	Excluded paxos.NodeSet
-	Removed  bool
-	// Processes holds the random number that identifies each peer's process. It changes when the
-	// peer restarts.
-	Processes [paxos.MaxNodes]uint64
+	// These fields are described at their accessors in known.go.
+	tag             frame.Tag
+	duplicate       string
+	current, latest paxos.NodeSet
+	excluded        paxos.NodeSet
+	removed         bool
+	processes       [paxos.MaxNodes]uint64
 
 	dialed  paxos.NodeSet // the nodes whose addresses are known
 	abouts  [paxos.MaxNodes]about
@@ -63,16 +56,16 @@ type Peers struct {
 }
 
 // NewPeers returns the peers of the node with this disk.
-func NewPeers(cfg *base.Config, turn *base.Turn, r *recording.Replica, counters *base.Counters,
-	disk paxos.DiskID) *Peers {
-	p := &Peers{Config: cfg, Turn: turn, Replica: r, Counters: counters, Disk: disk,
-		Known: member.NewPeers(), flushAt: paxos.Never, witness: new(witness)}
+func NewPeers(c base.Context, disk paxos.DiskID) *Peers {
+	cfg := c.Config
+	p := &Peers{cfg: cfg, turn: c.Turn, replica: c.Replica, counters: c.Counters, disk: disk,
+		known: member.NewPeers(), flushAt: paxos.Never, witness: new(witness)}
 	for id := range cfg.Peers {
 		p.dialed = p.dialed.With(id)
 	}
 	p.abouts[cfg.Node] = about{cfg.HTTPAddress, cfg.ClientURLs}
 	p.names[cfg.Node] = cfg.Name
-	p.refresh = base.Job{Kind: base.ExternalJob, Work: func() { p.Network.Refresh() },
+	p.refresh = base.Job{Kind: base.ExternalJob, Work: func() { p.network.Refresh() },
 		Done: func() error {
 			if p.refreshDue {
 				p.ShakeHands()
@@ -82,14 +75,17 @@ func NewPeers(cfg *base.Config, turn *base.Turn, r *recording.Replica, counters 
 	return p
 }
 
+// SetNetwork sets the network. It must be called before Connect.
+func (p *Peers) SetNetwork(n base.Network) { p.network = n }
+
 // Connect begins to dial the peers that the configuration names. Each is dialed at its configured
 // address first, and then at the one that it announced before this node restarted.
 func (p *Peers) Connect() {
-	for _, id := range slices.Sorted(maps.Keys(p.Config.Peers)) {
-		if id != p.Config.Node {
+	for _, id := range slices.Sorted(maps.Keys(p.cfg.Peers)) {
+		if id != p.cfg.Node {
 			// It fails only after Close.
-			_ = p.Network.Connect(uint8(id), peerURL(p.Config, p.Config.Peers[id]))
-			if saved := p.Known.Nodes[id].Address; saved != "" {
+			_ = p.network.Connect(uint8(id), peerURL(p.cfg, p.cfg.Peers[id]))
+			if saved := p.known.Nodes[id].Address; saved != "" {
 				p.dial(id, saved)
 			}
 		}
@@ -99,33 +95,27 @@ func (p *Peers) Connect() {
 // ShakeHands makes all connections repeat their handshakes, and does not wait for them.
 func (p *Peers) ShakeHands() {
 	if p.refreshDue = p.refresh.Running(); !p.refreshDue {
-		p.Turn.Start(&p.refresh)
+		p.turn.Start(&p.refresh)
 	}
 }
 
 // DueAt returns when Flush must be called next.
 func (p *Peers) DueAt() paxos.Time { return p.flushAt }
 
-// Leader returns the current leader, which may be this node. It returns NoNode if the leader has
-// been silent for too long.
-func (p *Peers) Leader() paxos.NodeID {
-	if !p.Replica.IsOpen() || !p.Replica.Led() {
-		return paxos.NoNode
-	}
-	return p.Replica.Leader()
-}
+// Buffer returns an empty buffer in which to build a frame. It is valid until a frame is sent.
+func (p *Peers) Buffer() []byte { return p.buf[:0] }
 
-// Send passes a frame to the network. The frame may have been built in p.Buf. A frame that the
+// Send passes a frame to the network. The frame may have been built in Buffer. A frame that the
 // network cannot take is dropped, just as it might be lost in transit.
 func (p *Peers) Send(to paxos.NodeID, lane wire.Lane, f []byte) {
-	p.Buf = f[:0]
+	p.buf = f[:0]
 	if len(f) <= SmallFrame && p.links[to].queued > 0 {
 		lane = wire.Urgent // overtake bulk data, because a client may be waiting for this frame
 	}
 	if lane == wire.Bulk {
 		p.queue(to, f, &p.queued)
-	} else if err := p.Network.Send(uint8(to), lane, f); err != nil {
-		p.Counters.Drop(base.DropUnsent)
+	} else if err := p.network.Send(uint8(to), lane, f); err != nil {
+		p.counters.Drop(base.DropUnsent)
 	}
 }
 
@@ -137,14 +127,14 @@ func (p *Peers) SendWithNext(to paxos.NodeID, f []byte) {
 		p.Send(to, wire.Bulk, f)
 		return
 	}
-	p.Buf = f[:0]
+	p.buf = f[:0]
 	p.queue(to, f, &p.later)
-	p.flushAt = min(p.flushAt, p.Turn.Now+thriftTime)
+	p.flushAt = min(p.flushAt, p.turn.Now+thriftTime)
 }
 
 func (p *Peers) queue(to paxos.NodeID, f []byte, waiting *paxos.NodeSet) {
-	if err := p.Network.Queue(uint8(to), f); err != nil {
-		p.Counters.Drop(base.DropUnsent)
+	if err := p.network.Queue(uint8(to), f); err != nil {
+		p.counters.Drop(base.DropUnsent)
 		return
 	}
 	*waiting = waiting.With(to)
@@ -157,7 +147,7 @@ func (p *Peers) Flush(now paxos.Time) {
 		p.queued |= p.later
 	}
 	for id := p.queued.Next(0); id != paxos.NoNode; id = p.queued.Next(id + 1) {
-		p.Network.Flush(uint8(id))
+		p.network.Flush(uint8(id))
 		p.laterBytes[id] = 0
 	}
 	if p.queued, p.later = 0, p.later&^p.queued; p.later == 0 {
@@ -174,7 +164,7 @@ func (p *Peers) sendAll(to []wire.PeerStatus, lane wire.Lane, f []byte) {
 
 // Connected returns the nodes that are connected now.
 func (p *Peers) Connected() (up paxos.NodeSet) {
-	for _, peer := range p.Network.Status() {
+	for _, peer := range p.network.Status() {
 		if peer.Up {
 			up = up.With(paxos.NodeID(peer.Node))
 		}
@@ -184,17 +174,17 @@ func (p *Peers) Connected() (up paxos.NodeSet) {
 
 // NoteHello records a node's handshake, and begins to dial the address that the node announced.
 func (p *Peers) NoteHello(h *wire.Hello) {
-	p.Processes[h.Node] = h.Incarnation
+	p.processes[h.Node] = h.Incarnation
 	id := paxos.NodeID(h.Node)
-	p.Known.Met(id, paxos.DiskID(h.Disk), p.Turn.Now)
-	if p.Current = p.Current.Without(id); h.Messages >= 1 {
-		p.Current = p.Current.With(id)
+	p.known.Met(id, paxos.DiskID(h.Disk), p.turn.Now)
+	if p.current = p.current.Without(id); h.Messages >= 1 {
+		p.current = p.current.With(id)
 	}
-	if p.Latest = p.Latest.Without(id); h.Messages >= 2 {
-		p.Latest = p.Latest.With(id)
+	if p.latest = p.latest.Without(id); h.Messages >= 2 {
+		p.latest = p.latest.With(id)
 	}
 	if Dialable(h.Address) {
-		p.Known.Nodes[id].Address = h.Address
+		p.known.Nodes[id].Address = h.Address
 		p.dial(id, h.Address)
 	}
 	p.WarnOfDisk(id)
@@ -203,7 +193,7 @@ func (p *Peers) NoteHello(h *wire.Hello) {
 // dial adds an address of a node.
 func (p *Peers) dial(id paxos.NodeID, address string) {
 	p.dialed = p.dialed.With(id)
-	_ = p.Network.Offer(uint8(id), peerURL(p.Config, address)) // it fails only after Close
+	_ = p.network.Offer(uint8(id), peerURL(p.cfg, address)) // it fails only after Close
 }
 
 // Dialable reports whether address is a valid host:port for a peer.
@@ -215,17 +205,17 @@ func Dialable(address string) bool {
 // WarnOfDisk logs a warning, once per disk, if a voter has connected with a different disk than the
 // one in the configuration.
 func (p *Peers) WarnOfDisk(id paxos.NodeID) {
-	if !p.Replica.IsOpen() || id == p.Config.Node {
+	if !p.replica.IsOpen() || id == p.cfg.Node {
 		return
 	}
-	peer, era := &p.Known.Nodes[id], p.Replica.Era()
+	peer, era := &p.known.Nodes[id], p.replica.Era()
 	named := era.Members.Disk(id)
 	if named == (paxos.DiskID{}) || peer.Disk == (paxos.DiskID{}) || named == peer.Disk ||
 		peer.Announced == peer.Disk {
 		return
 	}
 	peer.Announced = peer.Disk
-	p.Config.Logger.Warn("a voter connected with a wiped or replaced disk; it is a learner and "+
+	p.cfg.Logger.Warn("a voter connected with a wiped or replaced disk; it is a learner and "+
 		"cannot vote until you run `synod member replace`",
 		"peer", id, "disk", brief(peer.Disk), "votes", brief(named))
 }
@@ -233,27 +223,27 @@ func (p *Peers) WarnOfDisk(id paxos.NodeID) {
 // Update records which nodes are connected, and sends every peer the addresses of the others. It
 // stops dialing nodes that have long been unreachable and are neither voters nor configured peers.
 func (p *Peers) Update(all []wire.PeerStatus) {
-	now := p.Turn.Now
+	now := p.turn.Now
 	var voters paxos.NodeSet
-	if p.Replica.IsOpen() {
-		p.Known.SamplePrefix(now, p.Replica.Prefix(), paxos.Time(p.Config.Election))
-		era := p.Replica.Era()
+	if p.replica.IsOpen() {
+		p.known.SamplePrefix(now, p.replica.Prefix(), paxos.Time(p.cfg.Election))
+		era := p.replica.Era()
 		voters = era.Members.Voters() &^ era.Members.Witnesses()
 	}
-	f := frame.BeginAddresses(p.Buf[:0], p.Tag)
+	f := frame.BeginAddresses(p.buf[:0], p.tag)
 	for i := range all {
 		id := paxos.NodeID(all[i].Node)
-		peer := &p.Known.Nodes[id]
-		_, configured := p.Config.Peers[id]
+		peer := &p.known.Nodes[id]
+		_, configured := p.cfg.Peers[id]
 		switch {
 		case all[i].Up:
 			peer.SeenAt, peer.RoundTrip = now, paxos.Time(all[i].RTT)
 			f = frame.AppendAddress(f, id, peer.Address)
 		case voters.Has(id):
 			// A node that joins while this voter is down needs the voter's address too.
-			f = frame.AppendAddress(f, id, cmp.Or(peer.Address, p.Config.Peers[id]))
+			f = frame.AppendAddress(f, id, cmp.Or(peer.Address, p.cfg.Peers[id]))
 		case !configured && now-peer.SeenAt > paxos.Time(strangerPatience):
-			p.Network.Disconnect(uint8(id))
+			p.network.Disconnect(uint8(id))
 			p.dialed = p.dialed.Without(id)
 		}
 	}
@@ -264,11 +254,11 @@ func (p *Peers) Update(all []wire.PeerStatus) {
 // have both moved can find each other only in this way.
 func (p *Peers) DialRelayed(addresses []byte) {
 	for id, address := range frame.EachAddress(addresses) {
-		if id == p.Config.Node || id == 0 || id >= paxos.MaxNodes || !Dialable(address) {
+		if id == p.cfg.Node || id == 0 || id >= paxos.MaxNodes || !Dialable(address) {
 			continue
 		}
 		if !p.dialed.Has(id) {
-			p.Known.Nodes[id].SeenAt = p.Turn.Now
+			p.known.Nodes[id].SeenAt = p.turn.Now
 		}
 		p.dial(id, address)
 	}
@@ -276,11 +266,11 @@ func (p *Peers) DialRelayed(addresses []byte) {
 
 // Unlocated lists the voters whose addresses are unknown.
 func (p *Peers) Unlocated() (out []paxos.NodeID) {
-	if !p.Replica.IsOpen() {
+	if !p.replica.IsOpen() {
 		return nil
 	}
-	era := p.Replica.Era()
-	others := era.Members.Voters().Without(p.Config.Node) &^ era.Members.Witnesses()
+	era := p.replica.Era()
+	others := era.Members.Voters().Without(p.cfg.Node) &^ era.Members.Witnesses()
 	for id := others.Next(0); id != paxos.NoNode; id = others.Next(id + 1) {
 		if !p.dialed.Has(id) {
 			out = append(out, id)

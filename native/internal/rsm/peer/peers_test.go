@@ -25,7 +25,8 @@ func (c *testCodec) OnDiverged(nodes paxos.NodeSet) { c.diverged = nodes }
 // noPeers returns the Peers of node 1 before its cluster is bootstrapped.
 func noPeers() *Peers {
 	cfg := &base.Config{Node: 1, Election: time.Second, Logger: slog.New(slog.DiscardHandler)}
-	return NewPeers(cfg, new(base.Turn), recording.New(nil), new(base.Counters), paxos.DiskID{1})
+	return NewPeers(base.Context{Config: cfg, Turn: new(base.Turn), Replica: recording.New(nil),
+		Counters: new(base.Counters)}, paxos.DiskID{1})
 }
 
 func TestOnlyABusyLeaderDelaysNonUrgentMessages(t *testing.T) {

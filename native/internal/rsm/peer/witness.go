@@ -65,7 +65,7 @@ func witnessTLS(peers *tls.Config, address string) *tls.Config {
 // WitnessVoter returns the configuration entry of node id if it is a witness in the current or the
 // newest configuration. Otherwise it returns the zero Member.
 func (p *Peers) WitnessVoter(id paxos.NodeID) paxos.Member {
-	for _, m := range [...]paxos.Members{p.Replica.Era().Members, p.Replica.Members()} {
+	for _, m := range [...]paxos.Members{p.replica.Era().Members, p.replica.Members()} {
 		if m.Witnesses().Has(id) {
 			return m.Member(id)
 		}
@@ -94,7 +94,7 @@ func (p *Peers) CloseWitness() {
 func (p *Peers) UpdateWitness(memo string, g *paxos.Genesis, receive Receiver) {
 	all := member.ParsePlans(memo)
 	id, url := all.Witness()
-	if p.Duplicate != "" {
+	if p.duplicate != "" {
 		id, url = 0, "" // a copied data directory must not form a quorum with the witness
 	}
 	w := p.witness
@@ -113,11 +113,11 @@ func (p *Peers) UpdateWitness(memo string, g *paxos.Genesis, receive Receiver) {
 	}
 	disk, err := w.link.Status()
 	if w.disk = disk; w.disk.IsWitness() {
-		p.Known.Met(id, disk, p.Turn.Now)
+		p.known.Met(id, disk, p.turn.Now)
 	}
 	was := w.trouble
 	if w.trouble = p.witnessTrouble(w, err); w.trouble != "" && was == "" {
-		p.Config.Logger.Warn(w.trouble)
+		p.cfg.Logger.Warn(w.trouble)
 	}
 }
 
@@ -129,20 +129,20 @@ func (p *Peers) SingleCopies() paxos.Slot {
 	if w.node == 0 || w.voter.Load().Life == 0 {
 		return 0
 	}
-	members, forgotten := p.Replica.Members(), paxos.Slot(max(w.firstKept.Load(), 1)-1)
-	other := (members.Voters() &^ members.Witnesses()).Without(p.Config.Node).Next(0)
+	members, forgotten := p.replica.Members(), paxos.Slot(max(w.firstKept.Load(), 1)-1)
+	other := (members.Voters() &^ members.Witnesses()).Without(p.cfg.Node).Next(0)
 	if other == paxos.NoNode {
 		return 0
 	}
 	if w.disk.IsWitness() && w.disk != w.voter.Load().Disk && !p.Connected().Has(other) {
 		forgotten = paxos.Forever // the witness has lost its storage
 	}
-	last := min(forgotten, p.Replica.Prefix())
-	return last - min(p.Known.Nodes[other].Prefix, last)
+	last := min(forgotten, p.replica.Prefix())
+	return last - min(p.known.Nodes[other].Prefix, last)
 }
 
 func (p *Peers) witnessTrouble(w *witness, err error) string {
-	voter, lacks := w.voter.Load(), uint64(p.Replica.Prefix())+1
+	voter, lacks := w.voter.Load(), uint64(p.replica.Prefix())+1
 	switch kept := w.firstKept.Load(); {
 	case wire.WitnessRefused(err):
 		return fmt.Sprintf("witness %d cannot vote: %v", w.node, err)
@@ -153,15 +153,15 @@ func (p *Peers) witnessTrouble(w *witness, err error) string {
 			"and add it again", w.node)
 	case lacks < kept:
 		return fmt.Sprintf("node %d is waiting for the other machine: it lacks slots %d to %d, "+
-			"and witness %d keeps only later ones", p.Config.Node, lacks, kept-1, w.node)
+			"and witness %d keeps only later ones", p.cfg.Node, lacks, kept-1, w.node)
 	}
 	return ""
 }
 
 func (p *Peers) dialWitness(w *witness, g *paxos.Genesis, receive Receiver) {
-	cfg, tag := WitnessConfig(p.Config, w.url, g), p.Tag
+	cfg, tag := WitnessConfig(p.cfg, w.url, g), p.tag
 	arena := make([]paxos.Entry, max(g.Limits.BatchEntries, 1))
-	received := p.Turn.Random.Uint32() // keeps message numbers in traces distinct
+	received := p.turn.Random.Uint32() // keeps message numbers in traces distinct
 	cfg.Receive = func(disk [16]byte, b []byte) {
 		voter := w.voter.Load()
 		if voter.Life == 0 || voter.Disk != disk {
@@ -181,7 +181,7 @@ func (p *Peers) dialWitness(w *witness, g *paxos.Genesis, receive Receiver) {
 			receive(w.node, m.Life, frame.AppendMessage(nil, tag, number, &m))
 		}
 	}
-	w.link = p.Config.Env.NewWitness(cfg)
+	w.link = p.cfg.Env.NewWitness(cfg)
 	w.stop = w.link.Connect()
 }
 
@@ -192,16 +192,16 @@ func (p *Peers) SendWitness(m *paxos.Message) {
 		// next message carries the same information.
 		return
 	}
-	if p.witness.transit.repeats(p.Turn.Now, &p.links[m.To], m) {
+	if p.witness.transit.repeats(p.turn.Now, &p.links[m.To], m) {
 		return
 	}
-	p.Buf = paxos.AppendMessage(p.Buf[:0], m)
+	p.buf = paxos.AppendMessage(p.buf[:0], m)
 	// Send only heartbeats and read confirmations with high priority. Prepare and Fetch messages
 	// are small too, but their large replies would delay the replies to heartbeats.
 	if m.Kind == paxos.Beat || m.Kind == paxos.Read {
-		p.witness.link.SendUrgent(p.Buf)
+		p.witness.link.SendUrgent(p.buf)
 	} else {
-		p.witness.link.Send(p.Buf)
+		p.witness.link.Send(p.buf)
 	}
 }
 
@@ -214,9 +214,9 @@ func (w *witness) describe(m *Member) {
 
 // Compose calls member.Cluster.Compose with this node's view of the cluster.
 func (p *Peers) Compose(now paxos.Time, c *member.Change) (paxos.Members, string, error) {
-	cluster := member.Cluster{Replica: p.Replica, Peers: p.Known,
-		Connected: p.Connected() &^ p.Excluded,
-		Election:  paxos.Time(p.Config.Election), Window: paxos.Slot(p.Config.Limits.Window)}
+	cluster := member.Cluster{Replica: p.replica, Peers: p.known,
+		Connected: p.Connected() &^ p.excluded,
+		Election:  paxos.Time(p.cfg.Election), Window: paxos.Slot(p.cfg.Limits.Window)}
 	if w := p.witness; w.disk.IsWitness() {
 		cluster.Connected = cluster.Connected.With(w.node)
 	} else if c.Node == w.node && c.Op != member.Remove {

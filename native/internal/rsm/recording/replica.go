@@ -45,8 +45,8 @@ type State interface {
 }
 
 // Replica is a Paxos replica that records its inputs once RecordTo has been called. Its methods
-// have the same contracts as those of [paxos.Replica]. Before Open, only IsOpen, RecordTo and Close
-// may be called.
+// have the same contracts as those of [paxos.Replica]. Before Open, only IsOpen, LiveLeader,
+// RecordTo and Close may be called.
 type Replica struct {
 	State
 	replica *paxos.Replica // nil before Open
@@ -103,6 +103,15 @@ func (r *Replica) EndExcerpt() { r.excerpt = nil }
 
 // IsOpen reports whether Open has succeeded.
 func (r *Replica) IsOpen() bool { return r.replica != nil }
+
+// LiveLeader returns the current leader, which may be this node. It returns NoNode before Open, and
+// if the leader has been silent for too long.
+func (r *Replica) LiveLeader() paxos.NodeID {
+	if !r.IsOpen() || !r.Led() {
+		return paxos.NoNode
+	}
+	return r.Leader()
+}
 
 // Open creates the replica. After an error it is not open, and nothing has been recorded.
 func (r *Replica) Open(c *paxos.Config) error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/apply"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 	"github.com/synodlab/synod/native/internal/rsm/member"
@@ -107,12 +108,15 @@ type Changes struct {
 	// OnTransfer is called when this node hands over to the node that a client has chosen.
 	OnTransfer func(to paxos.NodeID)
 
-	cfg     *base.Config
-	replica *recording.Replica
-	peers   *peer.Peers
-	settled paxos.Era
-	planner *planner
-	clients *Clients
+	cfg       *base.Config
+	turn      *base.Turn
+	replica   *recording.Replica
+	machine   *apply.Queue
+	proposals *Proposals
+	peers     *peer.Peers
+	settled   paxos.Era
+	planner   *planner
+	clients   *Clients
 
 	process uint64 // random, so that request IDs differ between processes
 	number  uint64 // the sequence number of the last client change
@@ -129,11 +133,12 @@ type pastChange struct {
 }
 
 // NewChanges returns a Changes with no changes in progress.
-func NewChanges(proposals *Proposals) *Changes {
-	p := proposals.peers
-	return &Changes{cfg: p.Config, replica: p.Replica, peers: p, clients: proposals.clients,
-		planner: &planner{peers: p, machine: proposals.machine, proposals: proposals},
-		process: p.Turn.Random.Uint64()}
+func NewChanges(c base.Context, p *peer.Peers, proposals *Proposals, clients *Clients,
+	machine *apply.Queue) *Changes {
+	return &Changes{cfg: c.Config, turn: c.Turn, replica: c.Replica, machine: machine,
+		proposals: proposals, peers: p, clients: clients, process: c.Turn.Random.Uint64(),
+		planner: &planner{cfg: c.Config, replica: c.Replica, peers: p, machine: machine,
+			proposals: proposals}}
 }
 
 // Busy reports whether any change has no answer yet.
@@ -143,7 +148,7 @@ func (k *Changes) Busy() bool { return len(k.open) > 0 }
 func (k *Changes) Add(c *Change) {
 	c.id = k.nextID()
 	c.Wait = min(cmp.Or(max(c.Wait, 0), k.cfg.Stretch(defaultChangeWait)), maxChangeWait)
-	c.deadline = k.peers.Turn.Now + paxos.Time(c.Wait)
+	c.deadline = k.turn.Now + paxos.Time(c.Wait)
 	k.admit(c)
 }
 
@@ -214,7 +219,7 @@ func (k *Changes) Work(now paxos.Time) {
 		}
 		// Peers send a removed node no entries and ignore its new requests. Wait only for an answer
 		// that the leader has already given.
-		if k.peers.Removed && c.state != changeWaiting && c.state != changeTransferring {
+		if k.peers.Removed() && c.state != changeWaiting && c.state != changeTransferring {
 			c.deadline = min(c.deadline, now)
 		}
 		if now >= c.deadline {
@@ -243,8 +248,8 @@ func (k *Changes) resumeWithdrawal(c *Change) {
 // fillTo sends no-ops to the leader until a slot is chosen. A proposal of an earlier ballot has no
 // outcome before then, and an idle leader that never saw the proposal would leave its slot empty.
 func (k *Changes) fillTo(slot paxos.Slot) {
-	prefix, proposals := k.replica.Prefix(), k.planner.proposals
-	if slot > prefix && k.peers.Leader() != paxos.NoNode && proposals.TendedIdle() {
+	prefix, proposals := k.replica.Prefix(), k.proposals
+	if slot > prefix && k.replica.LiveLeader() != paxos.NoNode && proposals.TendedIdle() {
 		proposals.AddFillers(int(min(slot-prefix, MaxBatch)))
 	}
 }
@@ -255,7 +260,7 @@ func (k *Changes) OnSettled(era paxos.Era) { k.settled = era }
 // durable reports whether configuration g would still be in effect after a power failure, and this
 // node has executed the slots before it.
 func (k *Changes) durable(g *paxos.Governed) bool {
-	return k.settled >= g.Era && k.planner.machine.Applied+1 >= g.From
+	return k.settled >= g.Era && k.machine.Applied+1 >= g.From
 }
 
 // expire ends a change whose time is up.
@@ -278,7 +283,7 @@ func (k *Changes) expire(now paxos.Time, c *Change) {
 // whyUnknown explains why a change has timed out without an outcome.
 func (k *Changes) whyUnknown(c *Change) string {
 	switch {
-	case k.peers.Removed:
+	case k.peers.Removed():
 		return "this node has been removed from the cluster; ask another node for the members"
 	case c.state == changeDecided:
 		// The change is chosen but not yet durable on a quorum. Do not report success, because the
@@ -301,15 +306,15 @@ func (k *Changes) attempt(now paxos.Time, c *Change) {
 		k.propose(now, c)
 	case c.fromPeer(): // a change is forwarded only once; the peer must find the leader
 		k.refuse(c, notLeading(k.cfg.Node))
-	case k.peers.Leader() == paxos.NoNode:
+	case k.replica.LiveLeader() == paxos.NoNode:
 		c.waits = "no leader is known"
-	case k.peers.Leader() == c.leader && !c.silent(now, paxos.Time(base.ResendAfter)):
+	case k.replica.LiveLeader() == c.leader && !c.silent(now, paxos.Time(base.ResendAfter)):
 		// That node has just refused the change, and its successor is not known here yet.
 		c.waits = notLeading(c.leader)
 	default:
 		c.state = changeForwarded
-		c.leader, c.ballot, c.before = k.peers.Leader(), r.Ballot(), r.Era()
-		c.process = k.peers.Processes[c.leader]
+		c.leader, c.ballot, c.before = k.replica.LiveLeader(), r.Ballot(), r.Era()
+		c.process = k.peers.Process(c.leader)
 		k.forward(now, c)
 	}
 }
@@ -337,7 +342,7 @@ func (k *Changes) forward(now paxos.Time, c *Change) {
 	change := c.Change
 	elapsed := c.Wait - time.Duration(c.deadline-now)
 	change.Wait = max(c.Wait-elapsed.Truncate(time.Second), 0)
-	f := frame.AppendChange(k.peers.Buf[:0], k.peers.Tag, c.id, &change)
+	f := frame.AppendChange(k.peers.Buffer(), k.peers.Tag(), c.id, &change)
 	k.peers.Send(c.leader, wire.Bulk, f)
 }
 
@@ -390,7 +395,7 @@ func (k *Changes) propose(now paxos.Time, c *Change) {
 	}
 	// Wait if this node is still connected to a previous witness. The connection is updated only
 	// twice a second.
-	all := member.ParsePlans(k.planner.machine.Summary.Memo)
+	all := member.ParsePlans(k.machine.Summary.Memo)
 	id, url := all.Witness()
 	if dialed, at := k.peers.Witness(); id != dialed || url != at {
 		c.waits = "the witness is being dialed"
@@ -460,7 +465,7 @@ func (k *Changes) OnChangeResult(f *frame.Frame) {
 		// Ignore the refusal of a resent change if the leader has restarted. It may have made the
 		// change when it got the first copy, so only the log can show the outcome. A leader that
 		// has merely stepped down remembers the first copy, and repeats its answer.
-		why, restarted := f.ChangeResult.Refused, k.peers.Processes[c.leader] != c.process
+		why, restarted := f.ChangeResult.Refused, k.peers.Process(c.leader) != c.process
 		if c.process == 0 { // release 0.1 sends no process ID, so stepping down may mean a restart
 			restarted = restarted || why == notLeading(c.leader) || k.replica.Ballot() != c.ballot
 		}
@@ -500,7 +505,7 @@ func (k *Changes) end(c *Change, r changeResult) {
 }
 
 func (k *Changes) tell(to paxos.NodeID, id frame.ID, r *changeResult) {
-	f := frame.AppendChangeResult(k.peers.Buf[:0], k.peers.Tag, id, r.frame())
+	f := frame.AppendChangeResult(k.peers.Buffer(), k.peers.Tag(), id, r.frame())
 	k.peers.Send(to, wire.Bulk, f)
 }
 

@@ -27,7 +27,7 @@ const maxTimeout = 30 * 24 * time.Hour
 func (k *Proposals) forward(now paxos.Time, p *Proposal) {
 	p.sent(now)
 	var f []byte
-	if buf, tag := k.peers.Buf[:0], k.peers.Tag; k.peers.Current.Has(p.leader) {
+	if buf, tag := k.peers.Buffer(), k.peers.Tag(); k.peers.Current().Has(p.leader) {
 		f = frame.AppendTimedForward(buf, tag, k.timeLeft(p), p.ballot, p.id, p.command)
 	} else {
 		f = frame.AppendForward(buf, tag, p.ballot, p.id, p.command)
@@ -102,9 +102,9 @@ func (k *Proposals) noteCrossed(p *Proposal) {
 // withdraw notifies the leader that a forwarded command is no longer wanted, for example because
 // its client has disconnected. The leader may have proposed it already.
 func (k *Proposals) withdraw(p *Proposal) {
-	if p.state == forwarded && k.peers.Current.Has(p.leader) {
+	if p.state == forwarded && k.peers.Current().Has(p.leader) {
 		k.peers.Send(p.leader, wire.Bulk,
-			frame.AppendTimedForward(k.peers.Buf[:0], k.peers.Tag, 0, p.ballot, p.id, nil))
+			frame.AppendTimedForward(k.peers.Buffer(), k.peers.Tag(), 0, p.ballot, p.id, nil))
 	}
 }
 
@@ -120,7 +120,7 @@ func (k *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
 	switch {
 	// A peer's command with this process's client ID would be mistaken for a local one.
 	case f.ID.Client == 0 || f.ID.Client == k.client || len(f.Body) > k.cfg.Limits.EntryBytes:
-		k.peers.Counters.Drop(base.DropGarbage)
+		k.counters.Drop(base.DropGarbage)
 		return
 	case left == 0:
 		if p := k.forwarded[f.ID]; p != nil && p.from == from && p.state == waiting {
@@ -182,7 +182,7 @@ func (k *Proposals) forget(p *Proposal) {
 }
 
 func (k *Proposals) tellFate(to paxos.NodeID, id frame.ID, f frame.Fate) {
-	k.peers.Send(to, wire.Bulk, frame.AppendForwardResult(k.peers.Buf[:0], k.peers.Tag, id, f))
+	k.peers.Send(to, wire.Bulk, frame.AppendForwardResult(k.peers.Buffer(), k.peers.Tag(), id, f))
 }
 
 // OnForwardResult handles the leader's report that a forwarded command failed, and queues the

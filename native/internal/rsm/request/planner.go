@@ -8,12 +8,15 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/member"
 	"github.com/synodlab/synod/native/internal/rsm/peer"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
 // planner carries out announced membership changes (plans) while this node is the leader. For
 // example, it makes an announced node a voter once the node has caught up. It keeps no state that a
 // new leader would need: any step that is lost is repeated at the next check.
 type planner struct {
+	cfg       *base.Config
+	replica   *recording.Replica
 	peers     *peer.Peers
 	machine   *apply.Queue
 	proposals *Proposals
@@ -32,7 +35,7 @@ func (k *planner) work(now paxos.Time) {
 		return
 	}
 	k.lookAt = now + base.StatusPeriod
-	r, memo := k.peers.Replica, k.machine.Summary.Memo
+	r, memo := k.replica, k.machine.Summary.Memo
 	if memo == "" || !r.IsOpen() || r.Role() != paxos.Leader || !k.idle() {
 		return
 	}
@@ -62,7 +65,7 @@ func (k *planner) work(now paxos.Time) {
 			k.giveVote(now, p.Node)
 		case !arrived && k.warned[p.Node] != address:
 			k.warned[p.Node] = address
-			k.peers.Config.Logger.Warn("a node connected with a different address than it was "+
+			k.cfg.Logger.Warn("a node connected with a different address than it was "+
 				"added with, and will not become a voter: correct its peer list (--peers or "+
 				"Config.Peers), or run `etcdctl member update`",
 				"node", p.Node, "address", address, "expected", p.Addresses)
@@ -76,10 +79,10 @@ func (k *planner) work(now paxos.Time) {
 // address returns the address that a node has announced, or "" if it is not connected.
 func (k *planner) address(id paxos.NodeID) string {
 	switch {
-	case id == k.peers.Config.Node:
-		return k.peers.Config.Peers[id]
+	case id == k.cfg.Node:
+		return k.cfg.Peers[id]
 	case k.peers.Connected().Has(id):
-		return k.peers.Known.Nodes[id].Address
+		return k.peers.Info(id).Address
 	}
 	return ""
 }
@@ -88,7 +91,7 @@ func (k *planner) address(id paxos.NodeID) string {
 // is harmless, because only the first change based on a given configuration has any effect.
 func (k *planner) giveVote(now paxos.Time, id paxos.NodeID) {
 	m, waits, err := k.peers.Compose(now, &member.Change{Op: member.Promote, Node: id})
-	if r := k.peers.Replica; err == nil && waits == "" {
+	if r := k.replica; err == nil && waits == "" {
 		r.Reconfigure(r.Era().Era, &m)
 	}
 }
@@ -110,8 +113,8 @@ func (k *planner) withdraw(id paxos.NodeID) bool {
 }
 
 func (k *planner) write(all *member.Plans, old string) {
-	command := k.peers.Config.Codec.MemoCommand([]byte(old), all.Memo(member.ParseRemovals(old)))
-	k.writing, k.ballot = k.proposals.addOwn(command), k.peers.Replica.Ballot()
+	command := k.cfg.Codec.MemoCommand([]byte(old), all.Memo(member.ParseRemovals(old)))
+	k.writing, k.ballot = k.proposals.addOwn(command), k.replica.Ballot()
 }
 
 // idle reports whether no command that changes the announced members is in flight. While one is,

@@ -63,14 +63,15 @@ func NewProposal(command []byte, w Waiter) *Proposal {
 // forwarded by peers until their outcome is known. It proposes each command or forwards it to the
 // leader, and leaves the rest to package paxos.
 type Proposals struct {
-	cfg     *base.Config
-	turn    *base.Turn
-	replica *recording.Replica
-	peers   *peer.Peers
-	reads   *Reads
-	clients *Clients
-	machine *apply.Queue
-	storage *storage.Storage
+	cfg      *base.Config
+	turn     *base.Turn
+	replica  *recording.Replica
+	counters *base.Counters
+	peers    *peer.Peers
+	reads    *Reads
+	clients  *Clients
+	machine  *apply.Queue
+	storage  *storage.Storage
 
 	client    uint64                 // this process's client ID in the log
 	seq       uint64                 // the sequence number of its last command
@@ -98,11 +99,12 @@ type Proposals struct {
 }
 
 // NewProposals returns a Proposals with no pending commands.
-func NewProposals(r *Reads, machine *apply.Queue, s *storage.Storage) *Proposals {
-	p := r.peers
-	return &Proposals{cfg: p.Config, turn: p.Turn, replica: p.Replica, peers: p, reads: r,
-		clients: r.clients, machine: machine, storage: s, own: map[frame.ID]*Proposal{},
-		forwarded: map[frame.ID]*Proposal{}, leaderWait: paxos.Time(p.Config.LeaderWait())}
+func NewProposals(c base.Context, p *peer.Peers, r *Reads, clients *Clients, machine *apply.Queue,
+	s *storage.Storage) *Proposals {
+	return &Proposals{cfg: c.Config, turn: c.Turn, replica: c.Replica, counters: c.Counters,
+		peers: p, reads: r, clients: clients, machine: machine, storage: s,
+		own: map[frame.ID]*Proposal{}, forwarded: map[frame.ID]*Proposal{},
+		leaderWait: paxos.Time(c.Config.LeaderWait())}
 }
 
 // NewClient gives this process a new client ID. It is called at startup, and whenever the session
@@ -239,7 +241,7 @@ func (k *Proposals) Give(now paxos.Time) {
 		case p.state != waiting: // answered meanwhile
 		case k.expire(now, p), k.refuseForSpace(p), k.shed(now, p, needs):
 		case full || now < p.notBefore || !k.giveOne(now, p, &full):
-			kept, p.blocked = append(kept, p), k.peers.Leader() != paxos.NoNode
+			kept, p.blocked = append(kept, p), k.replica.LiveLeader() != paxos.NoNode
 		default:
 			k.last, k.gather.sentAt, p.givenAt = p, now, now
 		}
@@ -275,7 +277,7 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 	}
 	why, wait := base.ErrNoLeader, k.leaderWait
 	switch {
-	case k.peers.Leader() != paxos.NoNode:
+	case k.replica.LiveLeader() != paxos.NoNode:
 		// There is a leader, but it cannot take more commands yet. On a slow link that can take
 		// long, so wait longer.
 		why, wait = base.ErrBusy, 2*k.leaderWait
@@ -319,7 +321,7 @@ func (k *Proposals) refuseForSpace(p *Proposal) bool {
 // giveOne proposes or forwards a command, and reports whether the command has left the queue. It
 // sets *full if there is no point in trying later commands.
 func (k *Proposals) giveOne(now paxos.Time, p *Proposal, full *bool) bool {
-	leader := k.peers.Leader()
+	leader := k.replica.LiveLeader()
 	switch {
 	case k.replica.Role() == paxos.Leader:
 		return k.propose(now, p, full)
@@ -437,7 +439,7 @@ func (k *Proposals) end(p *Proposal, data []byte, err error) {
 	if call, blocks := p.waiter.(*Call); blocks {
 		k.clients.expect(call)
 	} else if err != nil {
-		k.peers.Counters.Failed.Add(1)
+		k.counters.Failed.Add(1)
 	}
 	k.clients.answer(p.waiter, data, err)
 }

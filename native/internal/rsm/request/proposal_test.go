@@ -26,9 +26,10 @@ func (testCodec) IsUrgent(command []byte) bool { return len(command) > 0 && comm
 func noReads() *Reads {
 	turn := &base.Turn{Wall: time.Now(), Random: rand.New(rand.NewPCG(1, 1))}
 	cfg := &base.Config{Node: 3, Election: time.Second, Codec: testCodec{}}
-	p := peer.NewPeers(cfg, turn, recording.New(nil),
-		new(base.Counters), paxos.DiskID{3})
-	return NewReads(p, peer.NewPairs(p, func() bool { return false }),
+	c := base.Context{Config: cfg, Turn: turn, Replica: recording.New(nil),
+		Counters: new(base.Counters)}
+	p := peer.NewPeers(c, paxos.DiskID{3})
+	return NewReads(c, p, peer.NewPairs(c, p, func() bool { return false }),
 		new(Clients), new(apply.Queue))
 }
 
@@ -47,7 +48,9 @@ func answerOf(clients *Clients, r *request) *Call {
 // oneForwarded returns a Proposals with a single command, which has been forwarded to node 2.
 func oneForwarded() (*Proposals, *Proposal) {
 	reads := noReads()
-	k := NewProposals(reads, reads.machine, nil)
+	c := base.Context{Config: reads.cfg, Turn: reads.turn, Replica: reads.replica,
+		Counters: reads.counters}
+	k := NewProposals(c, reads.peers, reads, reads.clients, reads.machine, nil)
 	p := &Proposal{state: forwarded, ballot: paxos.NewBallot(1, 1, 2)}
 	p.id, p.leader, p.waiter = frame.ID{Client: 7, Seq: 1}, 2, NewCall()
 	k.client, k.last = 7, p
@@ -151,7 +154,7 @@ func TestPendingRequestsAreBoundedInCountAndBytes(t *testing.T) {
 }
 
 func TestNewClientIDExceedsAllEarlierOnes(t *testing.T) {
-	turn := noReads().peers.Turn
+	turn := noReads().turn
 	for _, highest := range []uint64{0, mint(turn, 0, 3), 1 << 63} {
 		id := mint(turn, highest, 3)
 		require.Greater(t, id, highest)

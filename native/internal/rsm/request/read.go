@@ -47,11 +47,14 @@ func NewRead(w Waiter, then func()) *Read {
 // read index requests of peers. A read moves through the lists below, and returns to the first list
 // if the leader fails to confirm it. Reads have no side effects, so retrying is always safe.
 type Reads struct {
-	replica *recording.Replica
-	peers   *peer.Peers
-	pairs   *peer.Pairs
-	clients *Clients
-	machine *apply.Queue
+	cfg      *base.Config
+	turn     *base.Turn
+	replica  *recording.Replica
+	counters *base.Counters
+	peers    *peer.Peers
+	pairs    *peer.Pairs
+	clients  *Clients
+	machine  *apply.Queue
 
 	process uint64     // random, so that replies to an earlier process are ignored
 	number  uint64     // the number of the last request to a leader
@@ -67,9 +70,10 @@ type Reads struct {
 }
 
 // NewReads returns a Reads with no pending reads.
-func NewReads(p *peer.Peers, pairs *peer.Pairs, clients *Clients, machine *apply.Queue) *Reads {
-	return &Reads{replica: p.Replica, peers: p, pairs: pairs, clients: clients, machine: machine,
-		process: p.Turn.Random.Uint64()}
+func NewReads(c base.Context, p *peer.Peers, pairs *peer.Pairs, clients *Clients,
+	machine *apply.Queue) *Reads {
+	return &Reads{cfg: c.Config, turn: c.Turn, replica: c.Replica, counters: c.Counters, peers: p,
+		pairs: pairs, clients: clients, machine: machine, process: c.Turn.Random.Uint64()}
 }
 
 // Busy reports whether any read of this node has no answer yet.
@@ -80,7 +84,7 @@ func (k *Reads) Busy() bool {
 // Add queues new reads. While a leader is known, a read waits until its caller's deadline. If the
 // caller has none, it waits as long as a command does.
 func (k *Reads) Add(all []*Read) {
-	turn, wait := k.peers.Turn, paxos.Time(k.peers.Config.LeaderWait())
+	turn, wait := k.turn, paxos.Time(k.cfg.LeaderWait())
 	for _, r := range all {
 		r.leaderBy, r.deadline = turn.Now+wait, turn.Now+2*wait
 		if w, ok := r.waiter.(Impatient); ok {
@@ -130,9 +134,9 @@ func (k *Reads) ask(now paxos.Time, leader paxos.NodeID) {
 		vouched = k.replica.Vouch()
 	}
 	if vouched == 0 {
-		p.Send(leader, wire.Bulk, frame.AppendReadIndex(p.Buf[:0], p.Tag, id))
+		p.Send(leader, wire.Bulk, frame.AppendReadIndex(p.Buffer(), p.Tag(), id))
 	} else {
-		p.Send(leader, wire.Bulk, frame.AppendVouchedRead(p.Buf[:0], p.Tag, id, vouched))
+		p.Send(leader, wire.Bulk, frame.AppendVouchedRead(p.Buffer(), p.Tag(), id, vouched))
 	}
 	for _, r := range k.waiting {
 		r.first, r.vouched = cmp.Or(r.first, k.number), cmp.Or(r.vouched, vouched)
@@ -244,7 +248,7 @@ func (k *Reads) OnReadIndex(now paxos.Time, from paxos.NodeID, life paxos.Life, 
 }
 
 func (k *Reads) tellIndex(to paxos.NodeID, id frame.ID, index paxos.Slot, taken bool) {
-	f := frame.AppendReadIndexResult(k.peers.Buf[:0], k.peers.Tag, id, index, taken)
+	f := frame.AppendReadIndexResult(k.peers.Buffer(), k.peers.Tag(), id, index, taken)
 	k.peers.Send(to, wire.Bulk, f)
 }
 
@@ -252,7 +256,7 @@ func (k *Reads) tellIndex(to paxos.NodeID, id frame.ID, index paxos.Slot, taken 
 // even if the sender is no longer the leader.
 func (k *Reads) OnReadIndexResult(now paxos.Time, f *frame.Frame) {
 	if f.ID.Client != k.process || f.ID.Seq > k.number {
-		k.peers.Counters.Drop(base.DropSender)
+		k.counters.Drop(base.DropSender)
 		return
 	}
 	if !f.Taken { // an immediate retry would be refused again
@@ -283,12 +287,12 @@ func (k *Reads) CheckTimeouts(now paxos.Time) {
 		}
 	}
 	k.asked = k.finish(k.asked, lost, 0, false)
-	leaderless := k.peers.Leader() == paxos.NoNode
+	leaderless := k.replica.LiveLeader() == paxos.NoNode
 	unconfirmed := func(r *Read) bool {
 		if !r.overdue(now) && (!leaderless || now < r.leaderBy) {
 			return false
 		}
-		k.end(r, fmt.Errorf("%w within %v", base.ErrNoLeader, k.peers.Config.LeaderWait()))
+		k.end(r, fmt.Errorf("%w within %v", base.ErrNoLeader, k.cfg.LeaderWait()))
 		return true
 	}
 	k.waiting = slices.DeleteFunc(k.waiting, unconfirmed)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
@@ -19,6 +20,7 @@ const incompleteText = "synod incomplete 1\n" +
 // complete state at any time, the node serves local reads, however stale they are. Once the current
 // process has caught up with the cluster, the node also serves watches.
 type Readiness struct {
+	replica *recording.Replica
 	reads   *Reads
 	storage *storage.Storage
 
@@ -30,8 +32,8 @@ type Readiness struct {
 }
 
 // NewReadiness returns a Readiness. Call Recall to read its state from the disk.
-func NewReadiness(k *Reads, s *storage.Storage) *Readiness {
-	return &Readiness{reads: k, storage: s, reached: make(chan struct{})}
+func NewReadiness(c base.Context, reads *Reads, s *storage.Storage) *Readiness {
+	return &Readiness{replica: c.Replica, reads: reads, storage: s, reached: make(chan struct{})}
 }
 
 // CaughtUp reports whether this process has caught up at least once. Any goroutine may call it.
@@ -62,10 +64,10 @@ func (r *Readiness) Recall(isNew bool) error {
 // node has executed everything that was chosen before it started. Check reports whether a new disk
 // has just become ready as a result.
 func (r *Readiness) Check() (reached bool) {
-	k, files := r.reads, r.storage.SideFiles
+	files := r.storage.SideFiles
 	switch {
 	case r.caughtUp.Load():
-		if r.durable != 0 && k.replica.Durable() >= r.durable {
+		if r.durable != 0 && r.replica.Durable() >= r.durable {
 			r.durable = 0
 			files.Keep(storage.IncompleteFile, nil)
 		}
@@ -74,12 +76,12 @@ func (r *Readiness) Check() (reached bool) {
 		if r.read = nil; r.caughtUp.Load() && !base.Closed(r.reached) {
 			// A crash would lose the records that are not durable yet, so keep IncompleteFile until
 			// they are.
-			r.durable = k.replica.Written()
+			r.durable = r.replica.Written()
 			close(r.reached)
 			return true
 		}
-	case r.read == nil && k.peers.Leader() != paxos.NoNode:
-		r.read = k.addOwn()
+	case r.read == nil && r.replica.LiveLeader() != paxos.NoNode:
+		r.read = r.reads.addOwn()
 	}
 	return false
 }

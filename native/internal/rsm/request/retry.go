@@ -43,7 +43,7 @@ func (k *Proposals) CheckTimeouts(now paxos.Time) {
 	}
 	if k.inherited != nil {
 		k.checkInherited()
-	} else if orphaned && k.peers.Leader() != paxos.NoNode {
+	} else if orphaned && k.replica.LiveLeader() != paxos.NoNode {
 		k.inherited, k.heir = k.reads.addOwn(), k.replica.Ballot()
 	}
 }

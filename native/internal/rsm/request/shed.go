@@ -45,7 +45,7 @@ func (k *Proposals) followProgress(now paxos.Time) {
 	k.slowStart.noteFinished(now, ballot, uint64(k.replica.Prefix()))
 	k.forwarding.noteFinished(now, ballot, k.crossed)
 	// A wait for a leader says nothing about the load, and older slots may never be chosen.
-	if k.ballot != ballot || k.peers.Leader() == paxos.NoNode {
+	if k.ballot != ballot || k.replica.LiveLeader() == paxos.NoNode {
 		k.ballot, k.ledAt, k.lastSlot = ballot, now, 0
 		k.forecast, k.transit = forecast{work: k.forecast.work}, transit{}
 	}
@@ -89,7 +89,7 @@ func (k *Proposals) dueAt(p *Proposal) paxos.Time {
 // outlasts the node's own time limits, but only while there is a leader.
 func (k *Proposals) awaited(p *Proposal) bool {
 	left, _ := k.clientTimeLeft(p)
-	return left > 0 && !p.gone() && k.peers.Leader() != paxos.NoNode
+	return left > 0 && !p.gone() && k.replica.LiveLeader() != paxos.NoNode
 }
 
 // admit reports whether a new command of a client is likely to finish in time, and if so adds it to
@@ -100,7 +100,7 @@ func (k *Proposals) admit(now paxos.Time, p *Proposal) bool {
 	}
 	f, work := &k.forecast, commandWork+len(p.command)
 	// A lone command is always admitted, because only a measurement can end the overload.
-	if !f.calm(now) && f.work > 0 && k.Busy() && k.peers.Leader() != paxos.NoNode {
+	if !f.calm(now) && f.work > 0 && k.Busy() && k.replica.LiveLeader() != paxos.NoNode {
 		// A leader notices sooner than the forecast that the round trip has become longer.
 		f.unloaded = max(f.unloaded, min(k.slowStart.fastest, f.standing))
 		// Leave a margin for errors, since a late command wastes its work.
@@ -156,7 +156,7 @@ func (k *Proposals) shed(now paxos.Time, p *Proposal, needs paxos.Time) bool {
 	}
 	// A follower that forwards every command too late sees none executed, and so never measures the
 	// time that they need. After a miss, it therefore forwards only commands with time to spare.
-	if now < k.missedAt+k.missedTimeout && k.peers.Leader() != k.cfg.Node {
+	if now < k.missedAt+k.missedTimeout && k.replica.LiveLeader() != k.cfg.Node {
 		needs = max(needs, min(k.missedTimeout, k.dueAt(p)-p.arrivedAt)*2/3)
 	}
 	if needs == 0 {
@@ -172,7 +172,7 @@ func (k *Proposals) shed(now paxos.Time, p *Proposal, needs paxos.Time) bool {
 	switch {
 	case !p.fromPeer():
 		k.end(p, nil, errOverloaded)
-	case k.peers.Latest.Has(p.from):
+	case k.peers.Latest().Has(p.from):
 		k.tellFate(p.from, p.id, frame.Busy)
 		k.forget(p)
 	default:

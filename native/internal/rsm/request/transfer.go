@@ -28,8 +28,9 @@ type Transfers struct {
 
 // NewTransfers returns a Transfers with no leadership transfers in progress. The function choose
 // returns the successor, or paxos.NoNode if there is none.
-func NewTransfers(p *peer.Peers, clients *Clients, choose func() paxos.NodeID) *Transfers {
-	return &Transfers{cfg: p.Config, replica: p.Replica, peers: p, clients: clients, choose: choose}
+func NewTransfers(c base.Context, p *peer.Peers, clients *Clients,
+	choose func() paxos.NodeID) *Transfers {
+	return &Transfers{cfg: c.Config, replica: c.Replica, peers: p, clients: clients, choose: choose}
 }
 
 // Busy reports whether a transfer is in progress.
@@ -74,7 +75,7 @@ func (k *Transfers) unfinished(now paxos.Time, t *transfer, connected paxos.Node
 		// Nodes that do not know the new leader yet may still forward commands here. Stay up for
 		// a heartbeat interval and a round trip to refuse them, or their outcome would be unknown
 		// to their clients.
-		t.end = now + paxos.Time(k.cfg.Beat) + k.peers.Known.Nodes[r.Leader()].RoundTrip
+		t.end = now + paxos.Time(k.cfg.Beat) + k.peers.Info(r.Leader()).RoundTrip
 		return true
 	}
 	return connected.Has(t.successor) // do not wait for a successor that has stopped too

@@ -10,7 +10,6 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/apply"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
-	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
@@ -27,10 +26,8 @@ const (
 
 // A Node holds the components that are needed to recover a node whose log replay has failed.
 type Node struct {
-	Config  *base.Config
-	Turn    *base.Turn
+	base.Context
 	Storage *storage.Storage
-	Replica *recording.Replica
 	Queue   *apply.Queue
 	Machine base.Machine
 	Send    snapshot.Send

@@ -19,7 +19,7 @@ type state struct {
 func newState(cfg *base.Config, turn *base.Turn, core *paxos.Config, failed *recording.Replica,
 	q *apply.Queue, m base.Machine) (*state, error) {
 	s := &state{replica: recording.New(cfg.Logger)}
-	s.queue = apply.NewQueue(cfg, turn, s.replica, m)
+	s.queue = apply.NewQueue(base.Context{Config: cfg, Turn: turn, Replica: s.replica}, m)
 	s.queue.OnExecuted = func(paxos.Slot, []paxos.Entry, []base.Result) {}
 	s.queue.OnAdopted = func(paxos.Slot, *base.Summary) {}
 	s.queue.Highest = q.Highest

@@ -13,27 +13,39 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/metric"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/internal/rsm/request"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
 // Metrics are the Prometheus metrics that every replicated state machine has. Collect runs on other
 // goroutines, which must not touch the replica. The event loop therefore copies the replica's
 // numbers here twice a second.
 type Metrics struct {
+	cfg      *base.Config
+	replica  *recording.Replica
+	counters *base.Counters
+	network  base.Network
+	storage  *storage.Storage
 	reporter *Reporter
 	clients  *request.Clients
 	fsync    *metric.Histogram
 
-	mu       sync.Mutex // guards what follows
-	counters []uint64   // the replica's, indexed by paxos.Counter; empty before bootstrap
-	queued   int        // commands that have not been given to a leader yet
-	open     int        // commands of this node's clients that were given to a leader
+	mu     sync.Mutex // guards what follows
+	copied []uint64   // the replica's counters, indexed by paxos.Counter; empty before bootstrap
+	queued int        // commands that have not been given to a leader yet
+	open   int        // commands of this node's clients that were given to a leader
 }
 
 // NewMetrics returns the metrics of a node.
-func NewMetrics(r *Reporter, clients *request.Clients) *Metrics {
-	return &Metrics{reporter: r, clients: clients, fsync: SyncHistogram("synod_fsync_seconds")}
+func NewMetrics(c base.Context, r *Reporter, clients *request.Clients,
+	s *storage.Storage) *Metrics {
+	return &Metrics{cfg: c.Config, replica: c.Replica, counters: c.Counters, storage: s,
+		reporter: r, clients: clients, fsync: SyncHistogram("synod_fsync_seconds")}
 }
+
+// SetNetwork sets the network. It must be called before Collect.
+func (m *Metrics) SetNetwork(n base.Network) { m.network = n }
 
 // SyncHistogram returns a histogram for the durations of syncs.
 func SyncHistogram(name string) *metric.Histogram {
@@ -46,7 +58,7 @@ func SyncHistogram(name string) *metric.Histogram {
 // Synced notes the duration of a sync. Any goroutine may call it.
 func (m *Metrics) Synced(took time.Duration) {
 	m.fsync.Observe(took.Seconds())
-	if onSync := m.reporter.cfg.OnSync; onSync != nil {
+	if onSync := m.cfg.OnSync; onSync != nil {
 		onSync(took)
 	}
 }
@@ -55,10 +67,10 @@ func (m *Metrics) Synced(took time.Duration) {
 func (m *Metrics) Copy(queued, open int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.queued, m.open, m.counters = queued, open, m.counters[:0]
-	if r := m.reporter.replica; r.IsOpen() {
+	m.queued, m.open, m.copied = queued, open, m.copied[:0]
+	if r := m.replica; r.IsOpen() {
 		for i := range paxos.Counters() {
-			m.counters = append(m.counters, r.Counter(paxos.Counter(i)))
+			m.copied = append(m.copied, r.Counter(paxos.Counter(i)))
 		}
 	}
 }
@@ -182,11 +194,11 @@ func (m *Metrics) collectReplica(out metric.Sink) {
 // other counters as synod_replica_total.
 func (m *Metrics) collectCounters(out metric.Sink) {
 	for why := range base.DropReasons {
-		out.Count(droppedDesc, m.reporter.peers.Counters.Dropped[why].Load(), why.String())
+		out.Count(droppedDesc, m.counters.Dropped[why].Load(), why.String())
 	}
 	// The sink may block, and the loop must not wait for the lock meanwhile.
 	m.mu.Lock()
-	open, queued, counters := m.open, m.queued, slices.Clone(m.counters)
+	open, queued, counters := m.open, m.queued, slices.Clone(m.copied)
 	m.mu.Unlock()
 	out.Gauge(openDesc, float64(open))
 	out.Gauge(queuedDesc, float64(queued))
@@ -203,7 +215,7 @@ func (m *Metrics) collectCounters(out metric.Sink) {
 }
 
 func (m *Metrics) collectPeers(out metric.Sink) {
-	up, network := 0.0, m.reporter.peers.Network
+	up, network := 0.0, m.network
 	for _, p := range network.Status() {
 		if p.Up {
 			up++
@@ -219,7 +231,7 @@ func (m *Metrics) collectPeers(out metric.Sink) {
 }
 
 func (m *Metrics) collectDisk(out metric.Sink) {
-	c, s := m.reporter.cfg, m.reporter.storage
+	c, s := m.cfg, m.storage
 	stats := s.Log.Status().Stats
 	out.Count(logBytesDesc, stats.Bytes)
 	out.Count(logRecsDesc, stats.Records)

@@ -13,9 +13,9 @@ import (
 func (r *Reporter) whyNoVote() string {
 	p := r.replica
 	switch {
-	case r.peers.Duplicate != "":
+	case r.peers.Duplicate() != "":
 		return "inactive: this data directory is a copy, or was copied, and the other one is in " +
-			"use: stop this process and remove " + r.cfg.Dir + " (" + r.peers.Duplicate + ")"
+			"use: stop this process and remove " + r.cfg.Dir + " (" + r.peers.Duplicate() + ")"
 	case r.storage.Repair.Salvaging():
 		return "" // the repair reports its own health message
 	case !p.IsOpen() && r.cfg.Join:
@@ -28,7 +28,7 @@ func (r *Reporter) whyNoVote() string {
 	era, own := p.Era(), p.Node()
 	named := era.Members.Disk(own)
 	switch {
-	case named == r.peers.Disk: // the configuration is chosen, but not in effect yet
+	case named == r.disk: // the configuration is chosen, but not in effect yet
 		return fmt.Sprintf("learner: this disk votes from slot %d on", era.From)
 	case p.Life() != 0:
 		return fmt.Sprintf("learner: this disk no longer votes, because it is not in the "+

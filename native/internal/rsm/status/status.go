@@ -68,7 +68,9 @@ type Reporter struct {
 	Priority func(paxos.NodeID) uint8
 
 	cfg     *base.Config
+	turn    *base.Turn
 	replica *recording.Replica
+	disk    paxos.DiskID
 	peers   *peer.Peers
 	copies  *peer.Copies
 	roster  *peer.Roster
@@ -89,12 +91,13 @@ type Reporter struct {
 }
 
 // NewReporter returns the reporter of a node.
-func NewReporter(p *peer.Peers, copies *peer.Copies, roster *peer.Roster,
+func NewReporter(c base.Context, p *peer.Peers, copies *peer.Copies, roster *peer.Roster,
 	s *storage.Storage) *Reporter {
-	return &Reporter{cfg: p.Config, replica: p.Replica, peers: p, copies: copies, roster: roster,
-		lag: lag{election: p.Config.Election}, applyLag: lag{current: true},
-		storage: s, last: Status{Node: p.Config.Node, Behind: true, Updated: p.Turn.Wall,
-			Disk: disk.ID(p.Disk), Leader: paxos.NoNode}}
+	return &Reporter{cfg: c.Config, turn: c.Turn, replica: c.Replica,
+		disk: paxos.DiskID(s.Log.ID()), peers: p, copies: copies, roster: roster, storage: s,
+		lag: lag{election: c.Config.Election}, applyLag: lag{current: true},
+		last: Status{Node: c.Config.Node, Behind: true, Updated: c.Turn.Wall, Disk: s.Log.ID(),
+			Leader: paxos.NoNode}}
 }
 
 // Status returns a copy of the status.
@@ -124,14 +127,14 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 	s.Hash, s.Level, s.Memo, s.Revision = state.Hash, state.Level, state.Memo, state.Revision
 	s.Unhashed = state.Unhashed
 	space := r.storage.Space
-	s.Applied, s.Ready, s.Updated = machine.Applied, ready && !r.peers.Removed, r.peers.Turn.Wall
-	s.Removed = r.peers.Removed
+	s.Applied, s.Ready, s.Updated = machine.Applied, ready && !r.peers.Removed(), r.turn.Wall
+	s.Removed = r.peers.Removed()
 	// Full stays false while the whole cluster refuses writes for lack of space. Otherwise every
 	// node would report itself unhealthy, and clients could reach none of them to delete keys.
 	s.Stalled, s.Full = space.Stalled(), space.Full() && !space.Refuses()
 	if p := r.replica; p.IsOpen() {
 		s.Cluster = p.Cluster()
-		leader := r.peers.Leader()
+		leader := r.replica.LiveLeader()
 		if leader != s.Leader && leader != paxos.NoNode {
 			r.leaders.Add(1)
 		}
@@ -140,13 +143,13 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 		s.Chosen, s.Life, s.Votes = p.Prefix(), p.Life(), p.Votes()
 		var round uint64
 		if leader != paxos.NoNode {
-			round, r.ledAt = s.Ballot.Round(), r.peers.Turn.Now
+			round, r.ledAt = s.Ballot.Round(), r.turn.Now
 		}
 		s.Electing = leader == paxos.NoNode && r.expectsLeader()
 		r.term.note(p, round, r.storage)
 		s.Term = r.term.round
-		r.lag.note(r.peers.Turn.Now, p.Prefix(), r.peers.Known.LongestPrefix(), caughtUp)
-		r.applyLag.note(r.peers.Turn.Now, machine.Applied, p.Prefix(), true)
+		r.lag.note(r.turn.Now, p.Prefix(), r.peers.LongestPrefix(), caughtUp)
+		r.applyLag.note(r.turn.Now, machine.Applied, p.Prefix(), true)
 	}
 	r.leadership.note(s)
 	s.Stuck = !r.applyLag.current
@@ -156,7 +159,7 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 // expectsLeader reports whether this node has only just lost its leader and is not cut off, as
 // during a hand-over.
 func (r *Reporter) expectsLeader() bool {
-	if r.ledAt == 0 || r.peers.Turn.Now-r.ledAt > paxos.Time(r.cfg.Election) {
+	if r.ledAt == 0 || r.turn.Now-r.ledAt > paxos.Time(r.cfg.Election) {
 		return false
 	}
 	for id := range paxos.NodeID(paxos.MaxNodes) {
@@ -171,7 +174,7 @@ func (r *Reporter) expectsLeader() bool {
 // reports the node's state to the logger, the live feed and the peers.
 func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	if r.replica.IsOpen() {
-		r.lead.note(r.cfg.Logger, r.peers.Turn.Now, r.peers.Leader(),
+		r.lead.note(r.cfg.Logger, r.turn.Now, r.replica.LiveLeader(),
 			r.replica.Promised().Round())
 	}
 	members, troubles := r.peers.Members(all), r.troubles(all)
@@ -185,7 +188,7 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	r.last.Members, r.last.Troubles, r.last.LogBytes = members, troubles, r.storage.Journal.Bytes()
 	r.last.OtherStores, r.last.WrongStores = r.copies.Other(), r.copies.Wrong()
 	r.last.SingleCopies = r.singleCopies()
-	r.last.Excluded = r.peers.Excluded & r.peers.Connected()
+	r.last.Excluded = r.peers.Excluded() & r.peers.Connected()
 	s := r.last
 	r.mu.Unlock()
 	r.peers.Announce(all, members)
@@ -202,7 +205,7 @@ const contradicted = "a leader proposed two different values for one slot at the
 
 // troubles returns the current health messages for operators.
 func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
-	if r.peers.Removed {
+	if r.peers.Removed() {
 		return []string{base.ErrRemoved.Error()}
 	}
 	if text := r.whyNoVote(); text != "" {
@@ -221,7 +224,7 @@ func (r *Reporter) troubles(all []wire.PeerStatus) (out []string) {
 		out = append(out, text)
 	}
 	// Every node is briefly behind after it starts, so report only a lag that persists.
-	if r.peers.Leader() != paxos.NoNode && r.peers.Turn.Now-r.lag.okAt > r.lag.stretch(farBehind) {
+	if r.replica.LiveLeader() != paxos.NoNode && r.turn.Now-r.lag.okAt > r.lag.stretch(farBehind) {
 		out = append(out, behindText)
 	}
 	// Some commands wait for the disk before they are applied. The machine is not to blame then.

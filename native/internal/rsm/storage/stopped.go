@@ -52,15 +52,16 @@ func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
 	if err := c.Fill(); err != nil {
 		return nil, err
 	}
-	s, turn := &Stopped{Config: &c, Replica: recording.New(c.Logger)}, base.NewTurn(&c)
-	q := apply.NewQueue(&c, turn, s.Replica, m)
+	shared := base.NewContext(&c)
+	s := &Stopped{Config: &c, Replica: shared.Replica}
+	q := apply.NewQueue(shared, m)
 	q.OnExecuted = func(first paxos.Slot, _ []paxos.Entry, results []base.Result) {
 		for i := range results {
 			s.noteHash(first+paxos.Slot(i), results[i].Hash)
 		}
 	}
 	q.OnAdopted = func(slot paxos.Slot, state *base.Summary) { s.noteHash(slot, state.Hash) }
-	s.Storage, err = Open(&c, turn, s.Replica, q, nil)
+	s.Storage, err = Open(shared, q, nil)
 	return s, err
 }
 

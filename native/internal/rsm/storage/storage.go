@@ -66,8 +66,8 @@ type Storage struct {
 
 // Open opens the data directory and checks that it belongs to this node. Closing stopped aborts any
 // snapshot that is being written.
-func Open(cfg *base.Config, turn *base.Turn, r *recording.Replica, q *apply.Queue,
-	stopped <-chan struct{}) (*Storage, error) {
+func Open(c base.Context, q *apply.Queue, stopped <-chan struct{}) (*Storage, error) {
+	cfg, turn, r := c.Config, c.Turn, c.Replica
 	j := newJournal(cfg, turn, r)
 	if err := j.open(); err != nil {
 		return nil, err

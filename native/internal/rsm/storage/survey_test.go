@@ -13,7 +13,6 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/memfs"
 	"github.com/synodlab/synod/native/internal/rsm/base"
-	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
 // The enumeration of disk damage covers logs that this version wrote. These tests cover records
@@ -49,7 +48,7 @@ func (h *handWritten) open() {
 			WindowBytes: 1000, BatchEntries: 4, BatchBytes: 400}}
 	require.NoError(h.t, c.Fill())
 	var err error
-	h.Storage, err = Open(c, base.NewTurn(c), recording.New(c.Logger), nil, nil)
+	h.Storage, err = Open(base.NewContext(c), nil, nil)
 	require.NoError(h.t, err)
 }
 
